@@ -8,6 +8,7 @@ import (
 	"sigrun/internal/base/rng"
 	"sigrun/internal/ds/hnsw"
 	"sigrun/internal/ds/vec"
+	"sigrun/internal/testkit"
 	"sigrun/internal/testkit/heaptest"
 )
 
@@ -65,7 +66,11 @@ func recall(x, flat *Index, next func() []byte, q Query) (searched, walked float
 }
 
 func TestRecall(t *testing.T) {
-	for _, metric := range []vec.Metric{vec.L2, vec.IP, vec.Cosine} {
+	metrics := []vec.Metric{vec.L2}
+	if testkit.All() {
+		metrics = append(metrics, vec.IP, vec.Cosine)
+	}
+	for _, metric := range metrics {
 		x := manual(t, Options{Metric: metric, Dim: 64, M: 16, EFConstruction: 100})
 		flat, next := manual(t, Options{Metric: metric, Dim: 64}), clustered(64, 40)
 		vectors, handles := make([][]byte, 6000), map[*Index][]Handle{}

@@ -50,14 +50,18 @@ func newRig(t testing.TB) *rig {
 	return &rig{s, table}
 }
 
-// loop returns a function that runs its lines as one transaction, and returns their replies.
-func (r *rig) loop() func(lines ...string) string {
-	gate := r.Keyspace.NewGate()
-	c := &command.Ctx{
+func (r *rig) newCtx(gate *keyspace.Gate) *command.Ctx {
+	return &command.Ctx{
 		Tx:       r.Keyspace.NewTxn(gate, nil),
 		W:        &resp.Writer{},
 		Settings: &command.Settings{MaxBulk: 1 << 20, Limits: r.Config.Limits()},
 	}
+}
+
+// loop returns a function that runs its lines as one transaction, and returns their replies.
+func (r *rig) loop() func(lines ...string) string {
+	gate := r.Keyspace.NewGate()
+	c := r.newCtx(gate)
 	begin := func(line string) {
 		argv := bytes.Fields([]byte(line))
 		c.Begin(r.table.LookupReplayed(argv[0]), argv)

@@ -1,0 +1,144 @@
+package index
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"sigrun/internal/datatype/cmdtest"
+	"sigrun/internal/datatype/hash/hashcmd"
+	"sigrun/internal/module/search/document"
+	"sigrun/internal/module/search/postings"
+	"sigrun/internal/module/search/schema"
+	"sigrun/internal/storage/value"
+	"sigrun/internal/sys/contain"
+	"sigrun/internal/sys/logs"
+	"sigrun/internal/testkit"
+	"sigrun/internal/testkit/heaptest"
+)
+
+// The model test of package searcher checks indexing, sweeping, saving and loading against queries.
+
+// fixture is a locked index, and the keys for it.
+type fixture struct {
+	*Index
+	keys *cmdtest.Rig
+}
+
+var ample = MemoryLimit{Kept: 1 << 30, Peak: 1 << 30}
+
+func newFixture(t *testing.T, definition string) fixture {
+	s, err := schema.Parse("i", bytes.Fields([]byte(definition)))
+	testkit.NoError(t, err)
+	panics := contain.New(func(logs.Level, string, ...any) {})
+	x := New(heaptest.NewLoose(t).Space(), s, AnalyzerOptions{MinStem: 4}, func(int64) {}, panics)
+	x.Lock()
+	t.Cleanup(func() {
+		for !x.Free() {
+		}
+		x.Unlock()
+	})
+	keys := cmdtest.New(t, hashcmd.Handlers())
+	keys.Ctx.Settings.Limits = new(value.Limits)
+	return fixture{x, keys}
+}
+
+// put sets fields of a key and indexes it.
+func (f fixture) put(limit MemoryLimit, key string, fields ...string) (fits bool) {
+	f.keys.Do(append([]string{"HSET", key}, fields...)...)
+	return f.Put(f.keys.Object(key), 0, limit)
+}
+
+func TestPostings(t *testing.T) {
+	f := newFixture(t, "SCHEMA t TEXT u TEXT WEIGHT 10")
+	for _, key := range []string{"first", "second"} { // the second finds its stems in the cache
+		f.put(ample, key, "t", "Cities of the fox", "u", "fox cities owl")
+		id := f.Docs.ByKey([]byte(key)).ID()
+		for term, want := range map[string]string{ // frequency, fields, positions
+			"fox":    "11 3 [2 3]",
+			"cities": "11 3 [1 4]",
+			"+citi":  "3 3 [1 4]",
+			"owl":    "10 2 [5]",
+		} {
+			it := f.Terms.Find(f.Heap, []byte(term)).Iterator(f.Heap)
+			found := it.Seek(id) == id
+			o := Occurrence(it.Payload())
+			mask, _ := o.Fields()
+			if got := fmt.Sprint(o.Freq(), mask[0], o.AppendPositions(nil)); !found || got != want {
+				t.Errorf("%s in %s: got %s, want %s", term, key, got, want)
+			}
+		}
+		if got, want := f.Docs.Metadata(id), (Metadata{document.Never, 1, 32, 11}); got != want {
+			t.Errorf("got %+v, want %+v", got, want)
+		}
+	}
+}
+
+func TestOnlyIndexedValuesChangeTheID(t *testing.T) {
+	f := newFixture(t, "SCHEMA n NUMERIC")
+	f.put(ample, "k", "n", "1")
+	f.put(ample, "k", "other", "x")
+	if f.Stats.LastID != 1 {
+		t.Error("a field outside the schema has the document indexed again")
+	}
+	f.put(ample, "k", "n", "x")
+	if f.Docs.Len() != 0 || f.Fields[0].Failures.Key != "k" {
+		t.Errorf("a bad number leaves %d documents and %+v", f.Docs.Len(), f.Fields[0].Failures)
+	}
+}
+
+func TestADocumentOverTheLimitChangesNothing(t *testing.T) {
+	f := newFixture(t, "SCHEMA t TEXT g TAG")
+	limit := MemoryLimit{Kept: 20_000, Peak: 1 << 20}
+	if !f.put(limit, "k", "t", strings.Repeat("same ", 1000), "g", strings.Repeat("same,", 1000)) {
+		t.Fatal("a repeated word is counted as many terms")
+	}
+	before := f.Stats
+	distinct := ""
+	for i := range 1000 {
+		distinct += fmt.Sprintf("w%d,", i)
+	}
+	if f.put(limit, "k", "t", distinct) || f.put(limit, "k", "t", "", "g", distinct) || f.Stats != before {
+		t.Errorf("a thousand terms fit into 20 KB: %+v", f.Stats)
+	}
+}
+
+func TestResumePointFollowsChangedDocuments(t *testing.T) {
+	f := newFixture(t, "SCHEMA n NUMERIC")
+	for _, key := range []string{"a", "b", "c", "d"} {
+		f.put(ample, key, "n", "0")
+	}
+	p := f.NewResumePoint()
+	p.Pass(f.Docs.ByKey([]byte("a")).ID())
+	for i := range 100 {
+		for _, key := range []string{"a", "b", "new"} {
+			f.put(ample, key, "n", strconv.Itoa(i))
+		}
+	}
+	f.Delete([]byte("c"))
+
+	var rest []string
+	for id := p.Next(); id != postings.End; id = p.Next() {
+		if d := f.Docs.ByID(id); d.Exists() && p.Ahead(id) {
+			rest = append(rest, string(d.Key()))
+		}
+		p.Pass(id)
+	}
+	if want := []string{"d", "b"}; !slices.Equal(rest, want) {
+		t.Errorf("got %v, want %v", rest, want)
+	}
+}
+
+func TestOnlyAPanicDuringAChangeDisables(t *testing.T) {
+	h := Health{panics: contain.New(func(logs.Level, string, ...any) {})}
+	fail := func() { panic("injected") }
+	if h.try(fail) || h.Disabled() {
+		t.Error("a panic that changed nothing is mishandled")
+	}
+	if h.change(fail) || h.Err() != errDamaged || h.try(func() {}) {
+		t.Error("a half changed index stays in use")
+	}
+}
