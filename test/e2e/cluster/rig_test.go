@@ -10,7 +10,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	harness.SetParallelism(10) // each cluster waits two seconds before it serves
+	harness.SetParallelism(6) // each cluster waits two seconds before it serves
 	os.Exit(m.Run())
 }
 

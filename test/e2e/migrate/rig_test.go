@@ -20,7 +20,7 @@ import (
 const patience = time.Minute
 
 func TestMain(m *testing.M) {
-	harness.SetParallelism(8)
+	harness.SetParallelism(4)
 	os.Exit(m.Run())
 }
 

@@ -24,7 +24,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	harness.SetParallelism(8)
+	harness.SetParallelism(6)
 	goleak.VerifyTestMain(m)
 }
 
