@@ -1,5 +1,5 @@
 // Package jsoncmd has the commands of JSON documents. Their replies and errors are those of RedisJSON 2.8.
-// docs/json.md lists the differences.
+// docs/using/json.md lists the differences.
 //
 // Each command takes a path. To a JSONPath it replies with an array that has an entry for each match, and null for a
 // match of the wrong kind. To a legacy path it replies with one value or an error.

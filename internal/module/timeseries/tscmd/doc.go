@@ -1,4 +1,5 @@
-// Package tscmd has the TS.* commands, in the dialect of RedisTimeSeries. docs/time-series.md lists the differences.
+// Package tscmd has the TS.* commands, in the dialect of RedisTimeSeries. docs/using/time-series.md lists the
+// differences.
 //
 // Clients rely on two liberties of that dialect: an option counts wherever its keyword first stands, and unknown words
 // are ignored. So the handlers find their options with [command.Args.Seek].
