@@ -8,6 +8,7 @@ import (
 
 	"sigrun/internal/command"
 	"sigrun/internal/module/search/expr"
+	"sigrun/internal/testkit"
 )
 
 // manyGroups is just past a size at which Go's maps double, so that they are as empty as they get.
@@ -35,10 +36,14 @@ func liveHeap() int {
 }
 
 func TestGroupsAreChargedWhatTheyTake(t *testing.T) {
-	for _, reduce := range []string{
-		"COUNT 0", "SUM 1 n", "AVG 1 n", "MIN 1 n", "MAX 1 n", "STDDEV 1 n", "QUANTILE 2 n 0.5", "TOLIST 1 n",
-		"COUNT_DISTINCT 1 n", "COUNT_DISTINCTISH 1 n", "FIRST_VALUE 1 n", "RANDOM_SAMPLE 2 n 1", "COLLECT 2 FIELDS *",
-	} {
+	reducers := []string{"COUNT 0", "SUM 1 n", "TOLIST 1 n"}
+	if testkit.All() {
+		reducers = append(reducers,
+			"AVG 1 n", "MIN 1 n", "MAX 1 n", "STDDEV 1 n", "QUANTILE 2 n 0.5", "COUNT_DISTINCT 1 n",
+			"COUNT_DISTINCTISH 1 n", "FIRST_VALUE 1 n", "RANDOM_SAMPLE 2 n 1", "COLLECT 2 FIELDS *",
+		)
+	}
+	for _, reduce := range reducers {
 		plan := Plan{Limits: Limits{math.MaxInt, math.MaxInt, math.MaxInt}}
 		plan.ParseStep(command.NewArgs(bytes.Fields([]byte("GROUPBY 1 @n REDUCE " + reduce))))
 		source, before := new(longCounter), liveHeap()

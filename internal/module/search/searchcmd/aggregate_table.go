@@ -73,7 +73,7 @@ func (s *tableWriter) Reader(path string, original bool) func(uint64) expr.Value
 	return read
 }
 
-// send writes a row, and reports whether there is room for more.
+// send writes a row, and reports whether more may follow.
 func (s *tableWriter) send(doc uint64, properties ...expr.Value) bool {
 	for _, v := range properties {
 		s.w.Buf = v.Encode(s.w.Buf)

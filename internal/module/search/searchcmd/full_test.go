@@ -25,6 +25,7 @@ func (c searcher) fillCache() {
 }
 
 func TestSearchStepsOverAnOversizedDocument(t *testing.T) {
+	testkit.Long(t, "it fills the memory of a server several times")
 	args := searchArgs("--maxmemory", "20mb", "--search-save-content", "no")
 	s := testkit.StartSigrun(t, args...)
 	c := dialSearch(t, s)
@@ -87,6 +88,7 @@ func TestSearchSaysWhenItHasForgottenDeferredKeys(t *testing.T) {
 }
 
 func TestSearchDropSparesSkippedKeys(t *testing.T) {
+	testkit.Long(t, "it fills the memory of a server several times")
 	for _, test := range []struct {
 		name, options, drop string
 		write               func(c searcher)

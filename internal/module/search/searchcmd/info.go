@@ -29,7 +29,7 @@ const (
 // noError stands for the last error of an index that has had none.
 const noError = "N/A"
 
-// info is FT.INFO index. Frameworks read the reply by position, so its order is fixed. Figures about structures that
+// info is FT.INFO index. Frameworks read the reply by position, so its order is fixed. Numbers about structures that
 // only Redis Search has are 0.
 func (f indexCommands) info(c *command.Ctx) error {
 	ix, err := openIndex(f.svc, c, errUnknownName)

@@ -143,6 +143,7 @@ func TestSearchLeavesOutADocumentThatNeedsTooMuch(t *testing.T) {
 }
 
 func TestSearchEvictionConverges(t *testing.T) {
+	testkit.Long(t, "it fills the memory of a server several times")
 	unique := func(words int) func(int) string {
 		return func(i int) string { return numbered(fmt.Sprint(i, "w#"), words) }
 	}
@@ -182,6 +183,7 @@ func TestSearchSweepsOneLargeDocument(t *testing.T) {
 }
 
 func TestSearchDefinitionsCountTowardsMaxmemory(t *testing.T) {
+	testkit.Long(t, "it fills the memory of a server several times")
 	c := startSearch(t)
 	long := strings.Repeat("x", 20_000)
 	for _, line := range []string{
