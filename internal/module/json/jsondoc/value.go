@@ -249,19 +249,10 @@ func deepSize(s *offheap.Space, run []byte) int {
 
 // Equal reports whether v and w have the same kind and content. The order of members does
 // not matter; 3 and 3.0 differ.
-func (v Value) Equal(w Value) bool { return v.equal(w, false) }
-
-// Equivalent is like Equal, but 3 and 3.0 are the same, at any depth.
-func (v Value) Equivalent(w Value) bool { return v.equal(w, true) }
-
-func (v Value) equal(w Value, mixNumbers bool) bool {
-	if v.Kind() != w.Kind() {
-		return mixNumbers && v.Kind().IsNumber() && w.Kind().IsNumber() && v.Float() == w.Float()
-	}
-	if v.items() != w.items() {
+func (v Value) Equal(w Value) bool {
+	if v.Kind() != w.Kind() || v.items() != w.items() {
 		return false
 	}
-
 	switch v.Kind() {
 	case String:
 		return bytes.Equal(v.Bytes(), w.Bytes())
@@ -270,7 +261,7 @@ func (v Value) equal(w Value, mixNumbers bool) bool {
 	case Array:
 		a, b := v.Cursor(0), w.Cursor(0)
 		for a.More() {
-			if !a.Next().equal(b.Next(), mixNumbers) {
+			if !a.Next().Equal(b.Next()) {
 				return false
 			}
 		}
@@ -281,7 +272,7 @@ func (v Value) equal(w Value, mixNumbers bool) bool {
 		}
 		for name, a := range w.Members() {
 			b, ok := v.Member(name)
-			if !ok || !a.equal(b, mixNumbers) {
+			if !ok || !a.Equal(b) {
 				return false
 			}
 		}

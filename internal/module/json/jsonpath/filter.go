@@ -95,7 +95,7 @@ func (f *Finder) holds(c *condition, current jsondoc.Value) bool {
 		return a.Kind() == jsondoc.String && f.matches(a.Bytes(), b.Bytes())
 	case testsEquality && c.left.isPath() && c.right.isPath():
 		// Two values of the document are compared deeply.
-		equal := a.Len() == b.Len() && f.spend(f.chargedSize(a)/bytesPerCompare) && a.Equivalent(b)
+		equal := a.Len() == b.Len() && f.spend(f.chargedSize(a)/bytesPerCompare) && a.Equal(b)
 		return equal == (c.op == opEqual)
 	case a.Kind().IsContainer(): // containers have no order
 		return false
