@@ -9,9 +9,10 @@ import (
 
 // insert copies a record into the document table and the trees.
 func (x *Index) insert(key, record []byte) Doc {
+	// This check comes first: the map of ids grows to fit any id, and a forged file may hold a huge one.
+	invariant.Assert(Doc{b: record}.ID() <= x.Stats.LastID, "a document's id was never given out")
 	ref := x.Docs.add(key, record)
 	d := x.Docs.at(ref)
-	invariant.Assert(d.ID() <= x.Stats.LastID, "a document's id was never given out")
 	d.rec.SetEpoch(x.epoch)
 	x.updateTrees(ref, 1, (*btree.Tree).Insert)
 	return d
