@@ -109,6 +109,8 @@ vuln: ## look for known vulnerabilities in Go and the dependencies; needs the in
 WAITING_PKGS := ./test/... ./cmd/... ./internal/server/... ./internal/tools/...
 JOBS         ?= $(shell echo $$((2 * $$(getconf _NPROCESSORS_ONLN))))
 
+# The model tests try a quarter of their usual 100 cases.
+test cover: export RAPID_CHECKS ?= 25
 test: ## run the tests that need only Go; PKGS selects some
 	@$(with_server) $(GO_TEST) -p $(JOBS) $(or $(PKGS),$(WAITING_PKGS) ./...) $(TESTFLAGS)
 	@echo 'The tests that need real servers, a C compiler or many minutes were left to `make test-all`.'

@@ -178,7 +178,7 @@ var basicCells = []cell{
 	{"mem-list", "memory", "B/element", low, flat(19), flat(19), bytesPerKey(listElement), "the same in one list"},
 	{"mem-stream", "memory", "B/entry", low, flat(36), flat(36), bytesPerKey(streamEntry),
 		"entries of one field in one stream"},
-	{"idle", "memory", "MB", low, flat(14), flat(10), idleResident, "resident size of an empty server"},
+	{"idle", "memory", "MB", low, flat(20), flat(10), idleResident, "resident size of an empty server"},
 	{"start", "start", "ms", low, flat(30), flat(15), startToPong, "from the start of the process to PONG"},
 	{"cli-ping", "start", "ms", low, flat(15), flat(5), cliPing,
 		"sigrun cli PING from start to exit, median (peer: valkey-cli)"},

@@ -79,7 +79,7 @@ func TestKeywordsIgnoreOnlyTheCaseOfLetters(t *testing.T) {
 		for y := range 128 {
 			want := x == y || x < 128 && strings.EqualFold(string(rune(x)), string(rune(y)))
 			if got := isKeyword([]byte{byte(x)}, string(rune(y))); got != want {
-				t.Errorf("%q and %q: got %v", x, y, got)
+				t.Errorf("%q and %q: got %v", rune(x), rune(y), got)
 			}
 		}
 	}

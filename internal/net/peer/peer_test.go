@@ -156,7 +156,9 @@ func TestSignalsCoalesce(t *testing.T) {
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
 	s.Raise()
-	if s.Wait(ended) || s.Wait(ended) {
-		t.Error("Wait missed the end of its context")
+	for range 2 { // with the signal raised, and without
+		if s.Wait(ended) {
+			t.Error("Wait missed the end of its context")
+		}
 	}
 }
