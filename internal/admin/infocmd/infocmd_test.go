@@ -160,8 +160,10 @@ func TestMemoryIsTrue(t *testing.T) {
 	if mean := grown / n; usage < mean*95/100 || usage > mean*105/100 {
 		t.Errorf("MEMORY USAGE says %d bytes, a key takes %d", usage, mean)
 	}
-	if over := number("used_memory_overhead") + number("used_memory_dataset"); over != number("used_memory") {
-		t.Errorf("overhead and data set are %d together, used %d", over, number("used_memory"))
+	info := c.ReadInfo("memory") // one report, because clients' memory changes from call to call
+	parts := info.Int(t, "used_memory_overhead") + info.Int(t, "used_memory_dataset")
+	if parts != info.Int(t, "used_memory") {
+		t.Errorf("overhead and data set are %d together, used %d", parts, info.Int(t, "used_memory"))
 	}
 }
 

@@ -85,14 +85,17 @@ func load(r *rdb.ModuleReader, b value.Builder) {
 		}
 	}
 
-	if r.Err() == nil {
-		// Redis lets a node have more links than we keep. Dropping the rest can leave its neighbours with too few.
-		var scratch hnsw.Scratch
-		for id := range l.set.Graph.All() {
-			l.set.Graph.Reconnect(&scratch, id)
-		}
+	if r.End() != nil {
+		value.Discard(b.Heap(), value.KindVectorSet, uint64(l.set.Ref()))
+		return
 	}
-	value.FinishLoad(r, b, value.KindVectorSet, l.set.Ref())
+
+	// Redis lets a node have more links than we keep. Dropping the rest can leave its neighbours with too few.
+	var scratch hnsw.Scratch
+	for id := range l.set.Graph.All() {
+		l.set.Graph.Reconnect(&scratch, id)
+	}
+	b.Value(value.KindVectorSet, uint64(l.set.Ref()))
 }
 
 // readElement copies the parts of the next element, because each read may overwrite the previous string.

@@ -5,7 +5,8 @@ import "github.com/HdrHistogram/hdrhistogram-go"
 // significantDigits is the precision of the percentiles in the reports of valkey-check-rdb.
 const significantDigits = 3
 
-// histogram is an HDR histogram that takes no memory until its first value, because most groups stay empty.
+// histogram is an HDR histogram that grows with its largest value. A file may have thousands of groups, and the whole
+// range would take 100 KB for each.
 type histogram struct {
 	limit  int64 // larger values are not counted
 	values *hdrhistogram.Histogram
@@ -15,10 +16,18 @@ func (h *histogram) add(n int64) {
 	if n > h.limit {
 		return
 	}
-	if h.values == nil {
-		h.values = hdrhistogram.New(1, h.limit, significantDigits)
+	if h.values == nil || n > h.values.HighestTrackableValue() {
+		h.grow(2 * max(n, 1))
 	}
 	_ = h.values.RecordValue(n) // it is within the range
+}
+
+func (h *histogram) grow(highest int64) {
+	larger := hdrhistogram.New(1, highest, significantDigits)
+	if h.values != nil {
+		larger.Merge(h.values)
+	}
+	h.values = larger
 }
 
 // percentile returns the value that p percent of all do not exceed, or 0 if there are none. From 2,048 on, that is the

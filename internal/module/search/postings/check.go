@@ -38,7 +38,8 @@ func (l *List) Check(h *offheap.Heap, lastID uint64) error {
 		if b.size == 0 {
 			return fmt.Errorf("block %d is empty", i)
 		}
-		for it := (Iterator{data: b.bytes(h)}); it.nextInBlock(); postings++ {
+		it := Iterator{data: b.bytes(h)}
+		for ; it.nextInBlock(); postings++ {
 			if it.ID <= previous {
 				return fmt.Errorf("id %d follows %d", it.ID, previous)
 			}

@@ -178,7 +178,8 @@ func (l *List) AppendBlock(h *offheap.Heap, data []byte, maxID uint64) {
 	header, _ := binary.Uvarint(data)
 	if firstID := header >> sizeBits; firstID <= l.tail.last {
 		// A sweep has repacked the blocks while they were being saved, so this one overlaps the one before.
-		for it := (Iterator{data: data}); it.nextInBlock(); {
+		it := Iterator{data: data}
+		for it.nextInBlock() {
 			if it.ID <= maxID {
 				l.Append(h, it.ID, it.Payload())
 			}
@@ -187,7 +188,8 @@ func (l *List) AppendBlock(h *offheap.Heap, data []byte, maxID uint64) {
 	}
 
 	var b block
-	for it := (Iterator{data: data}); it.nextInBlock() && it.ID <= maxID; {
+	it := Iterator{data: data}
+	for it.nextInBlock() && it.ID <= maxID {
 		b.last = it.ID
 		b.size = uint64(it.end)
 		l.count++

@@ -24,7 +24,8 @@ func (l *List) Sweep(h *offheap.Heap, id uint64, alive func(id uint64) bool) (ne
 	var kept List
 	for i := from; i < to; i++ {
 		b := l.at(h, i)
-		for it := (Iterator{data: b.bytes(h)}); it.nextInBlock(); seen++ {
+		it := Iterator{data: b.bytes(h)}
+		for ; it.nextInBlock(); seen++ {
 			if alive(it.ID) {
 				kept.Append(h, it.ID, it.Payload())
 			}
@@ -39,7 +40,8 @@ func (l *List) Sweep(h *offheap.Heap, id uint64, alive func(id uint64) bool) (ne
 // allAlive reports whether the blocks in [from, to) have nothing to remove. If so, it counts their postings.
 func (l *List) allAlive(h *offheap.Heap, from, to int, alive func(id uint64) bool) (postings int, all bool) {
 	for i := from; i < to; i++ {
-		for it := (Iterator{data: l.at(h, i).bytes(h)}); it.nextInBlock(); postings++ {
+		it := Iterator{data: l.at(h, i).bytes(h)}
+		for ; it.nextInBlock(); postings++ {
 			if !alive(it.ID) {
 				return 0, false
 			}

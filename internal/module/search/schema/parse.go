@@ -2,7 +2,6 @@ package schema
 
 import (
 	"math"
-	"strings"
 
 	"sigrun/internal/command"
 	"sigrun/internal/module/search/analysis"
@@ -88,7 +87,7 @@ var flagWords = [...]struct {
 // parseFlag takes the next argument if it is one of flagWords.
 func (s *Schema) parseFlag(a *command.Args) bool {
 	for _, f := range flagWords {
-		if a.Flag(strings.ToLower(f.word)) {
+		if a.Flag(f.word) {
 			s.Flags = s.Flags&^f.clear | f.set
 			return true
 		}

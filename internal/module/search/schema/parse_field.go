@@ -152,7 +152,7 @@ func (f *Field) parseOption(a *command.Args) bool {
 func (f *Field) parseFlag(a *command.Args) bool {
 	for _, o := range optionWords {
 		suits := f.Type&o.types != 0 && (o.option != Unnormalized || f.Is(Sortable))
-		if suits && a.Flag(strings.ToLower(o.word)) {
+		if suits && a.Flag(o.word) {
 			f.Options |= o.option
 			return true
 		}

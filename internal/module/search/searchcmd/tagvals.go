@@ -52,7 +52,8 @@ func occurs(tx *keyspace.Txn, ix *search.Index, t *postings.Term, in schema.Mask
 	if t == nil {
 		return false
 	}
-	for it := t.Iterator(ix.Heap); it.Seek(it.ID+1) != postings.End; {
+	it := t.Iterator(ix.Heap)
+	for it.Seek(it.ID+1) != postings.End {
 		fields, _ := index.Occurrence(it.Payload()).Fields()
 		isLive := ix.Docs.Metadata(it.ID).Expiry >= tx.Now()
 		if fields.Intersects(in) && isLive && !tx.Hidden(ix.Docs.ByID(it.ID).Key()) {

@@ -28,7 +28,7 @@ func trapezoid(p, q Sample) float64 {
 func (a *Accumulator) addArea(samples []Sample) {
 	previous := a.Previous
 	switch {
-	case a.N > 0:
+	case a.N != 0:
 	case a.Preceded:
 		previous = interpolate(previous, samples[0], a.From)
 	default:

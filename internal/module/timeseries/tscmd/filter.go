@@ -58,6 +58,9 @@ func parseValueList(text []byte) (values [][]byte, ok bool) {
 	if !closed || len(inner) == 0 {
 		return nil, closed
 	}
+	if bytes.Contains(inner, []byte(",,")) { // before the split, which takes 24 bytes for each comma
+		return nil, false
+	}
 	values = bytes.Split(inner, []byte(","))
 	slices.SortFunc(values, bytes.Compare)
 	return slices.CompactFunc(values, bytes.Equal), len(values[0]) > 0
