@@ -34,7 +34,7 @@ func (st *Store) Handlers() map[string]command.Handler {
 
 func usersOf(c *command.Ctx) *acl.Users { return exec.EngineOf(c).ACL }
 
-// hideArgs keeps all arguments out of the logs: they tell of users and passwords.
+// hideArgs keeps all arguments out of the logs: they contain user names and passwords.
 func hideArgs(c *command.Ctx) { c.HideFrom(2) }
 
 // ACL SETUSER username [rule ...]
@@ -81,8 +81,8 @@ func delUser(c *command.Ctx) error {
 	return nil
 }
 
-// endSessions closes the connections of users that are no more: the one that asks
-// once it has its reply.
+// endSessions closes the connections of deleted users. If the caller is one of them, it gets its
+// reply first.
 func endSessions(c *command.Ctx, gone []*acl.User) {
 	if len(gone) == 0 {
 		return

@@ -96,7 +96,7 @@ func writePart(c *command.Ctx, p acl.Part) {
 
 // ACL GENPASS [bits]
 
-// The bits of a password, four for each digit.
+// The default and the largest size of a password, in bits. Each hexadecimal digit holds four.
 const (
 	usualBits = 256
 	mostBits  = 4096
@@ -124,7 +124,7 @@ func genPass(c *command.Ctx) error {
 
 // ACL LOG [count | RESET]
 
-// usualEntries is how many entries LOG shows that is not told how many.
+// usualEntries is how many entries LOG shows without a count.
 const usualEntries = 10
 
 func log(c *command.Ctx) error {

@@ -119,7 +119,7 @@ func (st *Store) configLines() (lines []config.RewriteLine) {
 
 func (st *Store) file() string { return st.config.String(config.ACLFile) }
 
-// path is the ACL file, as seen from dir.
+// path locates the ACL file. A relative name starts from the setting dir.
 func (st *Store) path() string {
 	if filepath.IsAbs(st.file()) {
 		return st.file()
@@ -127,7 +127,7 @@ func (st *Store) path() string {
 	return filepath.Join(st.config.String(config.Dir), st.file())
 }
 
-// read reads the ACL file, which has to be right as a whole.
+// read parses the ACL file. One wrong line makes it reject the whole file.
 func (st *Store) read() (*acl.Replacement, error) {
 	content, err := vfs.ReadFile(st.fs, st.path())
 	if err != nil {
@@ -142,8 +142,8 @@ const errNoFile = command.ReplyError("ERR This instance is not configured to use
 
 // ACL LOAD
 
-// load makes the users those of the file. A connection whose user is not there any
-// more is closed.
+// load replaces all users by those in the file. It closes the connections of users that the
+// file lacks.
 func (st *Store) load(c *command.Ctx) error {
 	if st.file() == "" {
 		return errNoFile

@@ -2,8 +2,7 @@ package clock
 
 import "time"
 
-// Pacing is about the machine, not about the time that a Clock tells: a test
-// that moves its clock still waits as long as it takes.
+// The functions in this file wait in real time. A Manual clock does not affect them.
 
 // NewTicker returns a real-time ticker. The caller must stop it.
 func NewTicker(d time.Duration) *time.Ticker { return time.NewTicker(d) }

@@ -16,7 +16,7 @@ func AfterFunc(c Clock, d time.Duration, f func()) (stop func()) {
 	return func() { t.Stop() }
 }
 
-// alarms are what a Manual clock calls when it is moved.
+// alarms are the pending AfterFunc calls of a Manual clock.
 type alarms struct {
 	mu   sync.Mutex
 	list []*alarm
@@ -39,7 +39,7 @@ func (m *Manual) afterFunc(d time.Duration, f func()) (stop func()) {
 	}
 }
 
-// ring starts what is due at now.
+// ring starts and removes the alarms that are due at the monotonic time now.
 func (s *alarms) ring(now int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -9,7 +9,7 @@ package invariant
 import "fmt"
 
 // Assert panics with "BUG: msg" unless cond holds. It is for our own mistakes,
-// never for a client's or the world's.
+// never for a client's mistake or a failure of the environment.
 func Assert(cond bool, msg string) {
 	if !cond {
 		panic("BUG: " + msg)

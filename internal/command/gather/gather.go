@@ -40,7 +40,7 @@ type Again [][]byte
 // Error implements error.
 func (Again) Error() string { return "ERR The nodes did not agree on the query" }
 
-// Write encodes a part, or a piece of one, again.
+// Write encodes a parsed reply, such as a part or one of its elements, into w.
 func Write(w *resp.Writer, r client.Reply) {
 	switch r.Kind {
 	case resp.Null:

@@ -26,15 +26,15 @@ type Sandbox struct {
 	limit   int64 // of its memory, in bytes; 0 for none
 	names   int64 // bytes in the views' sets of names
 	views   map[int]*view
-	flushed bool // no real key shows any more
+	flushed bool // the script has run FLUSHALL, which hides all real keys
 }
 
 // view says how a database of the sandbox relates to the real data.
 type view struct {
 	origin   int             // the real database; SWAPDB changes it
 	copied   map[string]bool // the keys that no longer come from there, absent ones included
-	complete bool            // none does
-	changed  bool
+	complete bool            // no key comes from there any more
+	changed  bool            // the script may have written to this database
 }
 
 // New returns a sandbox for the data of live. Its clock stands still. The caller must close it.

@@ -1,0 +1,98 @@
+package clock
+
+import (
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestManual(t *testing.T) {
+	m := NewManual(5_000_000)
+	began := m.Mono()
+	if began <= 0 {
+		t.Errorf("the monotonic clock starts at %d, but its users take 0 for no time", began)
+	}
+
+	for _, step := range []struct {
+		advance            time.Duration
+		wall, millis, mono int64 // mono counts from the start
+	}{
+		{0, 5_000_000, 5000, 0},
+		{999 * time.Microsecond, 5_000_999, 5000, 999_000},
+		{time.Microsecond, 5_001_000, 5001, 1_000_000},
+		{-2 * time.Second, 3_001_000, 3001, 1_000_000},
+		{time.Second, 4_001_000, 4001, 1_001_000_000},
+	} {
+		m.Advance(step.advance)
+		got := [3]int64{m.Wall(), Millis(m), m.Mono() - began}
+		if want := [3]int64{step.wall, step.millis, step.mono}; got != want {
+			t.Errorf("after %v: Wall, Millis and Mono are %d, want %d", step.advance, got, want)
+		}
+	}
+}
+
+// In a synctest bubble the machine's clock is exact, and sleeping takes no real time.
+func TestReal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began := Real.Mono()
+		deadline := Deadline(time.Minute)
+		Sleep(time.Minute)
+
+		if got := Real.Mono() - began; got != 60e9 {
+			t.Errorf("a minute has %d ns", got)
+		}
+		if got, want := Real.Wall(), time.Now().UnixNano()/1000; got != want {
+			t.Errorf("Wall = %d, want %d", got, want)
+		}
+		if left := time.Until(deadline); left != 0 {
+			t.Errorf("%v are left until the deadline", left)
+		}
+	})
+}
+
+func TestAfterFunc(t *testing.T) {
+	t.Run("real", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) { checkAfterFunc(t, Real, Sleep) })
+	})
+	t.Run("manual", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			m := NewManual(0)
+			checkAfterFunc(t, m, m.Advance)
+		})
+	})
+}
+
+func checkAfterFunc(t *testing.T, c Clock, advance func(time.Duration)) {
+	advance(time.Hour) // a delay counts from the call, not from the clock's start
+	var early, stopped, late atomic.Int32
+	stopEarly := AfterFunc(c, time.Second, func() { early.Add(1) })
+	stop := AfterFunc(c, time.Second, func() { stopped.Add(1) })
+	AfterFunc(c, 2*time.Second, func() { late.Add(1) })
+	stop()
+
+	expectAfter := func(d time.Duration, want [3]int32) {
+		t.Helper()
+		advance(d)
+		synctest.Wait()
+		if got := [3]int32{early.Load(), stopped.Load(), late.Load()}; got != want {
+			t.Errorf("the early, stopped and late functions ran %d times, want %d", got, want)
+		}
+	}
+	expectAfter(time.Second-1, [3]int32{0, 0, 0})
+	expectAfter(1, [3]int32{1, 0, 0})
+	stopEarly() // too late, and it must not stop another function
+	expectAfter(time.Hour, [3]int32{1, 0, 1})
+	expectAfter(time.Hour, [3]int32{1, 0, 1})
+}
+
+func TestAlarmIgnoresWallClockJumps(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := NewManual(1e12)
+		rang := make(chan struct{})
+		AfterFunc(m, time.Second, func() { close(rang) })
+		m.Advance(-time.Hour)
+		m.Advance(time.Second)
+		<-rang // the bubble fails the test if this blocks for good
+	})
+}
