@@ -58,7 +58,7 @@ func (s *Service) Read(c *command.Ctx, ix *Index, r *Request, f func(*View) erro
 	}
 	if v == nil || v.conflict {
 		c.W.Buf = c.W.Buf[:mark]
-		c.Tx.Locks.LockEachShard()
+		c.Tx.LockEachShard()
 		v, err = s.attempt(limits, ix, true, f)
 		c.Tx.Unlock()
 	}

@@ -86,7 +86,7 @@ func (e *Evictor) take(t *Txn, p Policy, c candidate) int64 {
 	if o := l.object(); lazily(o) {
 		later = int64(o.Class().Outside(o))
 	}
-	l.vanish(t, k, Evicted)
+	t.vanish(&l, k, Evicted)
 	return before - l.sh.heap.Used() + later
 }
 

@@ -56,7 +56,7 @@ func (s *Sweeper) Expire(t *Txn, k Key) {
 	if t.find(k, &l) {
 		s.parts.expire(t, k, sweepParts)
 	} else {
-		l.bury(t, k)
+		t.bury(&l, k)
 	}
 }
 

@@ -99,7 +99,8 @@ func (l *Locks) lockedAll() {
 
 // LockEachShard locks all shards one by one. Unlike LockAll it keeps the gate, so no global Txn
 // comes in between, and it does not allow global operations.
-func (l *Locks) LockEachShard() {
+func (t *Txn) LockEachShard() {
+	l := &t.Locks
 	for i := range l.ks.shards {
 		l.set[i/64] |= 1 << (i % 64)
 	}
@@ -111,7 +112,7 @@ func (l *Locks) LockEachShard() {
 func (t *Txn) RelockEachShard() {
 	if !t.Locks.all {
 		t.Unlock()
-		t.Locks.LockEachShard()
+		t.LockEachShard()
 	}
 }
 

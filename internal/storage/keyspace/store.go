@@ -51,7 +51,7 @@ func expiryOf(r dict.Rec) int64 {
 
 // insert adds a new record for a key that find didn't find.
 func (l *location) insert(t *Txn, k Key, s dict.Shape) []byte {
-	l.bury(t, k)
+	t.bury(l, k)
 	h := l.sh.heap
 	r := h.Alloc(s.Size(len(k.B)), offheap.Records)
 	v := s.Write(h.Ptr(r), k.B)

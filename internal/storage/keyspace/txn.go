@@ -171,7 +171,7 @@ func (t *Txn) find(k Key, l *location) bool {
 		if t.Timeless || t.ks.keepDead.Load() {
 			return t.Timeless || t.SeeExpired
 		}
-		l.vanish(t, k, Expired)
+		t.vanish(l, k, Expired)
 		return false
 	}
 	return true
@@ -179,14 +179,14 @@ func (t *Txn) find(k Key, l *location) bool {
 
 // bury deletes the expired record of k that find has kept and hidden, for a new
 // one takes its place.
-func (l *location) bury(t *Txn, k Key) {
+func (t *Txn) bury(l *location, k Key) {
 	if t.ks.keepDead.Load() && !t.SeeExpired && l.d.Find(l.sh.heap, k.Hash, k.B, &l.pos) {
-		l.vanish(t, k, Expired)
+		t.vanish(l, k, Expired)
 	}
 }
 
 // vanish deletes the record at l, which no command asked to delete.
-func (l *location) vanish(t *Txn, k Key, why Reason) {
+func (t *Txn) vanish(l *location, k Key, why Reason) {
 	dirty := t.Dirty
 	t.vanishes = true
 	l.remove(t, k)

@@ -131,7 +131,7 @@ func (f *filter) matches(labels series.Labels, b *budget.Budget) bool {
 // denied says that there are others.
 func (f *filter) withMatches(c *command.Ctx, use func(found []match, denied bool) error) error {
 	if !c.Tx.Locks.All() {
-		c.Tx.Locks.LockEachShard()
+		c.Tx.LockEachShard()
 		defer c.Tx.Unlock()
 	}
 	// Invariant builds check each access to a key through Used. This function checks the rights itself.
