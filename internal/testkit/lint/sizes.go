@@ -12,7 +12,7 @@ const (
 	maxFunction = 70   // lines
 	maxFile     = 600  // lines
 	hardFile    = 1000 // lines; no exception goes beyond it, tests included
-	maxPackage  = 5000 // lines of code, without tests: a comment must never be what breaks this limit
+	maxPackage  = 4500 // lines of code, without tests: a comment must never be what breaks this limit
 )
 
 var generated = regexp.MustCompile(`(?m)^// Code generated .* DO NOT EDIT\.$`)
