@@ -1,20 +1,29 @@
 package testkit
 
 import (
+	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
 
 // HasModule reports whether the tree has the module in the named folder of internal/module. A module can be removed by
 // deleting its folder and its line in package builtin, and the other tests must still pass then.
+//
+// It panics if the folder is missing and is not that of a removable module. Otherwise a typo would skip a test forever.
 func HasModule(folder string) bool {
 	root, err := FindRoot()
 	if err != nil {
 		return true // let the test run, and fail for its own reason
 	}
 	_, err = os.Stat(filepath.Join(root, "internal", "module", folder))
+	isRemovable := slices.Contains(slices.Collect(maps.Values(removableModules)), folder)
+	if err != nil && !isRemovable {
+		panic(fmt.Sprintf("%q is neither a folder of internal/module nor a removable module", folder))
+	}
 	return err == nil
 }
 
