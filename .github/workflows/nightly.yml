@@ -31,3 +31,15 @@ jobs:
         with:
           name: failing-inputs
           path: "**/testdata/fuzz"
+
+  removal:
+    name: make test-removal THEN=test
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-go@v6
+        with:
+          go-version: "1.26"
+          check-latest: true
+      - run: make test-removal THEN=test
