@@ -91,6 +91,9 @@ type Instance struct {
 	Wrap map[string]func(command.Handler) command.Handler
 	// Gather says how commands without keys work across a cluster.
 	Gather map[string]gather.Rule
+	// ActForCommand names the command whose handler is fanout.ActFor. A node sends it to the others before any command
+	// of any module's Gather. Exactly one module has it.
+	ActForCommand string
 	// State is what the module saves and loads beside the keys. Only one module may have it.
 	State persist.ModuleState
 	// Reconcile is exec.Hooks.Reconcile: it may adjust keys on which a replayed command has found something else than

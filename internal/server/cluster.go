@@ -36,7 +36,7 @@ func (s *Server) openCluster() (err error) {
 	})
 	s.slots.fanout = fanout.New(fanout.Options{
 		Engine: s.engine, Dialer: creds.replicationDialer(), Router: s.slots.Router,
-		Definitions: s.persist.Modules.Commands, Rules: s.modules.gather,
+		Definitions: s.persist.Modules.Commands, Rules: s.modules.gather, ActForCommand: s.modules.actForCommand,
 		Reachable: func(id string) bool { return s.cluster.Reachable(id) },
 	})
 	s.cluster, err = bus.Open(bus.Options{

@@ -19,11 +19,12 @@ import (
 
 // modules are the built-in modules of one server.
 type modules struct {
-	instances []*module.Instance
-	gather    map[string]gather.Rule
-	sections  []infocmd.Section
-	state     persist.ModuleState // may be nil, and so may reconcile
-	reconcile func(c *command.Ctx, err error) (again bool)
+	instances     []*module.Instance
+	gather        map[string]gather.Rule
+	actForCommand string
+	sections      []infocmd.Section
+	state         persist.ModuleState // may be nil, and so may reconcile
+	reconcile     func(c *command.Ctx, err error) (again bool)
 }
 
 // startModules starts all built-in modules.
@@ -39,6 +40,10 @@ func (ms *modules) add(in *module.Instance) {
 	ms.instances = append(ms.instances, in)
 	ms.sections = append(ms.sections, in.Info...)
 	maps.Copy(ms.gather, in.Gather)
+	if in.ActForCommand != "" {
+		invariant.Assert(ms.actForCommand == "", "two modules have an ActForCommand")
+		ms.actForCommand = in.ActForCommand
+	}
 	if in.State != nil {
 		invariant.Assert(ms.state == nil, "two modules have a State")
 		ms.state = in.State

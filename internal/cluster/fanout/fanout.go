@@ -12,8 +12,8 @@
 //	ask.go     questions of background work
 //
 // A node is an ordinary client of the others. It connects as a replica would, and then sends
-// FT._FANOUT with the name of its own client's user. From then on the connection has that user's
-// rights, and its commands concern only the node that gets them. A node closes such connections
+// Options.ActForCommand with the name of its own client's user. From then on the connection has that
+// user's rights, and its commands concern only the node that gets them. A node closes such connections
 // whenever its users change, so each of them stands for a login that would still succeed.
 package fanout
 
@@ -47,6 +47,8 @@ type Options struct {
 	Definitions func() []byte
 	// Rules has the rule of each command, by its name in lower case.
 	Rules map[string]gather.Rule
+	// ActForCommand is the name of the command whose handler is [ActFor].
+	ActForCommand string
 }
 
 // Service asks the other nodes for one server.
@@ -67,7 +69,13 @@ func New(o Options) *Service {
 	s := &Service{Options: o, worker: o.Engine.NewBackground()}
 	s.password = o.Engine.Config.String(config.RequirePass)
 	s.ctx, s.cancel = context.WithCancel(context.Background())
-	s.links = links{ctx: s.ctx, dial: o.Dialer.Open, config: o.Engine.Config, pools: map[destination]*pool{}}
+	s.links = links{
+		ctx:           s.ctx,
+		dial:          o.Dialer.Open,
+		config:        o.Engine.Config,
+		actForCommand: o.ActForCommand,
+		pools:         map[destination]*pool{},
+	}
 	return s
 }
 
@@ -134,15 +142,11 @@ func (s *Service) hasAllKeys() bool {
 	return len(s.view.Migrating) == 0 && s.view.ShardSlots().Len() == hashslot.Slots
 }
 
-// Handlers returns the handler of FT._FANOUT user.
-func Handlers() map[string]command.Handler {
-	return map[string]command.Handler{"ft._fanout": actFor}
-}
-
 var errUserOff = access.NoPermission("The user does not exist or is disabled")
 
-// actFor marks a connection as that of another node, and gives it the rights of a user.
-func actFor(c *command.Ctx) error {
+// ActFor is the handler of a command whose only argument is a user. It marks the connection as that
+// of another node, and gives it the rights of that user.
+func ActFor(c *command.Ctx) error {
 	from := exec.SessionOf(c)
 	switch {
 	case !exec.EngineOf(c).Config.Bool(config.ClusterEnabled):

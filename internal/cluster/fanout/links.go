@@ -34,9 +34,10 @@ type destination struct {
 
 // links keeps connections for reuse. Each carries one request at a time.
 type links struct {
-	ctx    context.Context
-	dial   func(context.Context, string) (net.Conn, error) // the socket closes with its context
-	config *config.Store
+	ctx           context.Context
+	dial          func(context.Context, string) (net.Conn, error) // the socket closes with its context
+	config        *config.Store
+	actForCommand string
 
 	mu    sync.Mutex // guards the pools
 	pools map[destination]*pool
@@ -165,7 +166,7 @@ func (l *links) connect(ctx context.Context, to destination) (*conn, error) {
 		login.User = l.config.String(config.PrimaryUser)
 	}
 	user := cmp.Or(to.user, login.User, "default")
-	commands := append(login.Login(), []string{"FT._FANOUT", user})
+	commands := append(login.Login(), []string{l.actForCommand, user})
 
 	c := &conn{Conn: client.NewConn(socket), hangUp: hangUp}
 	for _, words := range commands {

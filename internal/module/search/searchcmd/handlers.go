@@ -1,8 +1,6 @@
 package searchcmd
 
 import (
-	"maps"
-
 	"sigrun/internal/cluster/fanout"
 	"sigrun/internal/command"
 	"sigrun/internal/command/gather"
@@ -17,7 +15,7 @@ type queryCommands struct{ svc *search.Service }
 
 func handlers(svc *search.Service) map[string]command.Handler {
 	x, q := indexCommands{svc}, queryCommands{svc}
-	all := map[string]command.Handler{
+	return map[string]command.Handler{
 		"ft.create":       x.skipIfReplayed(x.create),
 		"ft.alter":        x.skipIfReplayed(x.alter),
 		"ft.dropindex":    x.skipIfReplayed(x.drop),
@@ -61,9 +59,9 @@ func handlers(svc *search.Service) map[string]command.Handler {
 		"ft.sugdel": sugDel,
 		"ft.sugget": sugGet,
 		"ft.suglen": sugLen,
+
+		"ft._fanout": fanout.ActFor,
 	}
-	maps.Copy(all, fanout.Handlers())
-	return all
 }
 
 // gatherRules says how the commands work across the shards of a cluster.

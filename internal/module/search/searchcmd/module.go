@@ -52,11 +52,12 @@ func start(env *module.Env) *module.Instance {
 	}
 	expirer := &expirer{env: env, svc: svc}
 	return &module.Instance{
-		Handlers: handlers(svc),
-		Gather:   gatherRules(svc),
-		State:    search.NewState(svc),
-		Info:     []infocmd.Section{info},
-		Cron:     expirer.cron,
-		Close:    svc.Close,
+		Handlers:      handlers(svc),
+		Gather:        gatherRules(svc),
+		ActForCommand: "FT._FANOUT",
+		State:         search.NewState(svc),
+		Info:          []infocmd.Section{info},
+		Cron:          expirer.cron,
+		Close:         svc.Close,
 	}
 }
