@@ -10,28 +10,34 @@ import (
 // tells which, and the texts are those of Valkey and the modules. A parser that meets an unknown
 // option often takes it for the next ID or number, and complains about that.
 
-// syntaxPhrases occur, in any case, in the replies to arguments that a command can't parse.
-var syntaxPhrases = []string{
-	// Any family.
-	"syntax error", "wrong number of", "unknown", "unrecognized", "unsupported", "invalid", "bad arg",
-	"couldn't parse", "cannot parse", "error parsing", "not compatible", "only support", "must be",
-	"should be", "is not an integer", "is not a valid float", "is not a float",
-	// The core.
-	"not valid string range", "need numeric", "exactly one of", "must be called", "wrong restore policy",
-	"option supports", "unbalanced", "payload version", "bad data format",
-	// JSON, and its paths.
-	"wrong format", "wrong reply format", "error occurred on position", "expected",
-	// Time series and sketches.
-	"wrong fromtimestamp", "wrong totimestamp", "requires exactly one", "wrong keyword", "needs to be",
-	"bad capacity", "bad error rate", "bad expansion",
+// ErrorPhrases are parts of error replies, in lower case, by which [Spec.IsSyntaxError] tells the two reasons apart.
+type ErrorPhrases struct {
+	Syntax []string // occur in the replies to arguments that a command can't parse
+	Data   []string // occur in replies that have a phrase of Syntax, but are about something else
 }
 
-// dataPhrases occur in replies that have one of the syntaxPhrases, but are about something else.
-var dataPhrases = []string{
-	"wrongtype", "invalidobj", "hash value is not", "invalid expire time", "invalid longitude",
-	"the id specified in", "bit offset is not", "timestamp must be equal to or higher",
-	"unknown index name", "invalid chunk", "invalid offset", "invalid position", "invalid header",
-	"source key and destination key", "must be created at the root",
+// errorPhrases are those of the core, followed by those that the modules have added.
+var errorPhrases = ErrorPhrases{
+	Syntax: []string{
+		// Any family.
+		"syntax error", "wrong number of", "unknown", "unrecognized", "unsupported", "invalid", "bad arg",
+		"couldn't parse", "cannot parse", "error parsing", "not compatible", "only support", "must be",
+		"should be", "is not an integer", "is not a valid float", "is not a float", "expected",
+		// The core.
+		"not valid string range", "need numeric", "exactly one of", "must be called", "wrong restore policy",
+		"option supports", "unbalanced", "payload version", "bad data format",
+	},
+	Data: []string{
+		"wrongtype", "invalidobj", "hash value is not", "invalid expire time", "invalid longitude",
+		"the id specified in", "bit offset is not",
+	},
+}
+
+// AddErrorPhrases adds the phrases of a module. They count for all commands, because one module may pass on the errors
+// of another. Call it only while the program initializes.
+func AddErrorPhrases(p ErrorPhrases) {
+	errorPhrases.Syntax = append(errorPhrases.Syntax, p.Syntax...)
+	errorPhrases.Data = append(errorPhrases.Data, p.Data...)
 }
 
 // counters answer a stored value that is no number as they answer such an argument.
@@ -46,5 +52,5 @@ func (s *Spec) IsSyntaxError(reply string) bool {
 	}
 	text, _, _ := strings.Cut(strings.ToLower(reply), " '") // what is quoted comes from the client
 	occurs := func(phrase string) bool { return strings.Contains(text, phrase) }
-	return slices.ContainsFunc(syntaxPhrases, occurs) && !slices.ContainsFunc(dataPhrases, occurs)
+	return slices.ContainsFunc(errorPhrases.Syntax, occurs) && !slices.ContainsFunc(errorPhrases.Data, occurs)
 }

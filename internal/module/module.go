@@ -30,6 +30,8 @@ type Module struct {
 	Info   command.ModuleInfo // for MODULE LIST and HELLO; the version is the one that the tests compare with
 	Config config.Module      // for loadmodule lines
 	Specs  []*command.Spec
+	// Errors tell whether a replayed command has failed for its syntax. They add to the phrases of package command.
+	Errors command.ErrorPhrases
 	// Start creates the module's part of one server, before that loads its data.
 	Start func(*Env) *Instance
 }
@@ -41,6 +43,7 @@ var registered []*Module // by name
 func Register(m Module) *Module {
 	command.Complete("module", m.Specs)
 	m.claim(m.Specs)
+	command.AddErrorPhrases(m.Errors)
 	registered = append(registered, &m)
 	slices.SortFunc(registered, func(a, b *Module) int { return strings.Compare(a.Info.Name, b.Info.Name) })
 	return &m

@@ -15,6 +15,10 @@ var Module = module.Register(module.Module{
 		File: "bloom", Prefix: "bf-", Renamed: map[string]string{"cfmaxexpansions": "cf-max-expansions"},
 	},
 	Specs: slices.Concat(bloomRows, cuckooRows, countMinRows, topKRows, digestRows),
+	Errors: command.ErrorPhrases{
+		Syntax: []string{"wrong keyword", "needs to be", "bad capacity", "bad error rate", "bad expansion"},
+		Data:   []string{"invalid chunk", "invalid offset", "invalid position", "invalid header"},
+	},
 	Start: start,
 })
 

@@ -23,7 +23,11 @@ var Module = module.Register(module.Module{
 	Info:   command.ModuleInfo{Name: "ReJSON", Version: 20803},
 	Config: config.Module{File: "json", Prefix: "json."},
 	Specs:  rows,
-	Start:  start,
+	Errors: command.ErrorPhrases{
+		Syntax: []string{"wrong format", "wrong reply format", "error occurred on position"},
+		Data:   []string{"must be created at the root"},
+	},
+	Start: start,
 })
 
 // settingMaxDocumentSize is in bytes, and 0 for no limit. It has the name that Valkey's JSON module gives it.

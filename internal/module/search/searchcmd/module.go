@@ -30,6 +30,7 @@ var Module = module.Register(module.Module{
 	Info:   command.ModuleInfo{Name: "search", Version: 21005},
 	Config: moduleConfig,
 	Specs:  specs(),
+	Errors: command.ErrorPhrases{Data: []string{"unknown index name"}},
 	Start:  start,
 })
 

@@ -11,7 +11,11 @@ var Module = module.Register(module.Module{
 	Info:   command.ModuleInfo{Name: "timeseries", Version: 11202},
 	Config: config.Module{File: "timeseries", Prefix: "ts-", Renamed: map[string]string{"chunktype": "ts-encoding"}},
 	Specs:  withSharedTraits(rows),
-	Start:  start,
+	Errors: command.ErrorPhrases{
+		Syntax: []string{"wrong fromtimestamp", "wrong totimestamp", "requires exactly one"},
+		Data:   []string{"timestamp must be equal to or higher", "source key and destination key"},
+	},
+	Start: start,
 })
 
 // instance is the module in one server. Its methods are the handlers that depend on settings.
