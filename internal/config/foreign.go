@@ -4,6 +4,9 @@ import "path/filepath"
 
 // relatives lists the settings of related servers that Valkey does not know. A config file
 // may contain them. Names are patterns.
+//
+// The prefixes of Redis 8's modules are a fact about that server's files. So they belong here, and
+// stay whichever modules Sigrun is built with.
 var relatives = []struct {
 	server   string
 	settings []string
