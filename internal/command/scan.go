@@ -46,6 +46,19 @@ func (a *Args) ScanOption(s *Scan) {
 	}
 }
 
+// ScanOptions reads the remaining arguments of a scan of one key, and reports whether ownFlag is among them. That is
+// the flag that only this command has, such as "novalues", or "" if it has none.
+func (a *Args) ScanOptions(s *Scan, ownFlag string) (flagged bool) {
+	for a.More() {
+		if ownFlag != "" && a.Flag(ownFlag) {
+			flagged = true
+		} else {
+			a.ScanOption(s)
+		}
+	}
+	return flagged
+}
+
 // Matches reports whether the scan asks for a key or element of that name.
 func (s *Scan) Matches(name []byte) bool { return s.Pattern == nil || Matches(s.Pattern, name) }
 
@@ -60,6 +73,12 @@ func (c *Ctx) ReplyCursor(next uint64) {
 	c.W.Array(2)
 	var buf [num.MaxIntLen]byte
 	c.W.Bulk(num.AppendUint(buf[:0], next))
+}
+
+// ReplyEmptyScan writes the whole reply of a scan of a key that does not exist.
+func (c *Ctx) ReplyEmptyScan() {
+	c.ReplyCursor(0)
+	c.W.Array(0)
 }
 
 // TypeName reads the argument of the option TYPE, and returns it as the command TYPE spells it.

@@ -21,18 +21,10 @@ func runHScan(c *command.Ctx) error {
 		return err
 	}
 	if !ok {
-		c.ReplyCursor(0)
-		c.W.Array(0)
+		c.ReplyEmptyScan()
 		return nil
 	}
-	bare := false
-	for a.More() {
-		if a.Flag("novalues") {
-			bare = true
-		} else {
-			a.ScanOption(&p)
-		}
-	}
+	bare := a.ScanOptions(&p, "novalues")
 	if err := a.Err(); err != nil {
 		return err
 	}

@@ -20,13 +20,10 @@ func runSScan(c *command.Ctx) error {
 		return err
 	}
 	if !ok {
-		c.ReplyCursor(0)
-		c.W.Array(0)
+		c.ReplyEmptyScan()
 		return nil
 	}
-	for a.More() {
-		a.ScanOption(&p)
-	}
+	a.ScanOptions(&p, "")
 	if err := a.Err(); err != nil {
 		return err
 	}

@@ -26,18 +26,10 @@ func runZScan(c *command.Ctx) error {
 	case err != nil:
 		return err
 	case !ok:
-		c.ReplyCursor(0)
-		c.W.Array(0)
+		c.ReplyEmptyScan()
 		return nil
 	}
-	bare := false
-	for a.More() {
-		if a.Flag("noscores") {
-			bare = true
-		} else {
-			a.ScanOption(&p)
-		}
-	}
+	bare := a.ScanOptions(&p, "noscores")
 	if err := a.Err(); err != nil {
 		return err
 	}
