@@ -36,7 +36,8 @@ func kind(reply string) string {
 	return word[:1]
 }
 
-// fieldsOfLoading are the fields of INFO about loading, and what is certain of them.
+// fieldsOfLoading are the fields of INFO about loading, and what is certain of them. It does not use
+// testkit.ParseInfo, whose map would lose the order of the fields, which must be the peer's too.
 func fieldsOfLoading(reply string) string {
 	var b strings.Builder
 	for line := range strings.SplitSeq(reply, "\r\n") {

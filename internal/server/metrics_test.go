@@ -107,8 +107,8 @@ func TestReadiness(t *testing.T) {
 func TestInfoSigrunIsDocumented(t *testing.T) {
 	page, err := os.ReadFile(filepath.Join(testkit.Root(t), "docs", "operating", "monitoring.md"))
 	testkit.NoError(t, err)
-	for line := range strings.Lines(testkit.StartSigrun(t).Do("INFO", "sigrun").Text) {
-		if field, _, ok := strings.Cut(line, ":"); ok && !strings.Contains(string(page), "`"+field+"`") {
+	for field := range testkit.StartSigrun(t).Dial(t).ReadInfo("sigrun") {
+		if !strings.Contains(string(page), "`"+field+"`") {
 			t.Errorf("docs/operating/monitoring.md does not explain %s", field)
 		}
 	}
