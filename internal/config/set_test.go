@@ -221,7 +221,7 @@ func TestIneffectiveIsToldOnce(t *testing.T) {
 		}
 	}
 	if name == "" {
-		t.Skip("every setting counts")
+		t.Fatal("this test needs a yes/no setting that can be changed and has the flag NoEffect")
 	}
 	var logged []string
 	s := New(Options{Log: func(_ int64, line string) { logged = append(logged, line) }})
