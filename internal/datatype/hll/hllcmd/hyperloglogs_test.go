@@ -97,9 +97,7 @@ func TestSIMD(t *testing.T) {
 }
 
 func TestSelfTest(t *testing.T) {
-	if !testkit.All() {
-		t.Skip("counts a million elements")
-	}
+	testkit.Long(t, "counts a million elements")
 	if got := newRig(t).Line("pfselftest"); got != "+OK\r\n" {
 		t.Error(got)
 	}
