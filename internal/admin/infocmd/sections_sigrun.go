@@ -1,0 +1,44 @@
+package infocmd
+
+import (
+	"strconv"
+	"time"
+
+	"sigrun/internal/base/version"
+	"sigrun/internal/config"
+	"sigrun/internal/sys/offheap"
+)
+
+// sigrunRows are the fields that Valkey lacks. docs/operating/monitoring.md must explain each of them.
+var sigrunRows = []row{
+	{"sigrun_version", constant(version.Sigrun)},
+	{"sigrun_loops", num(func(r *report) int64 { return int64(len(r.net.Loops())) })},
+	{"sigrun_loops_active", num(func(r *report) int64 { return int64(r.net.Active()) })},
+	{"sigrun_shards", num(func(r *report) int64 { return int64(r.engine.Keyspace.Shards()) })},
+	{"sigrun_go_heap_bytes", num(func(r *report) int64 { return r.mem.Heap })},
+	{"sigrun_go_live_bytes", num(func(r *report) int64 { return r.mem.Live })},
+	{"sigrun_go_mapped_bytes", num(func(r *report) int64 { return r.mem.Runtime })},
+	{"sigrun_gc_cpu_percent", fixed((*report).collecting)},
+	{"sigrun_data_bytes", num(func(r *report) int64 { return r.mem.Data })},
+	{"sigrun_data_mapped_bytes", num(func(r *report) int64 { return r.mem.Mapped })},
+	{"sigrun_scavenged_bytes", num(func(r *report) int64 { return r.host.Cycle.Reclaim.Scavenged.Load() })},
+	{"sigrun_audit_written", num(func(r *report) int64 { n, _ := r.engine.Stats.AuditCounts(); return n })},
+	{"sigrun_audit_dropped", num(func(r *report) int64 { _, n := r.engine.Stats.AuditCounts(); return n })},
+	{"sigrun_audit_suppressed", num(func(r *report) int64 { return r.engine.Stats.AuditSuppressed() })},
+	{"sigrun_log_suppressed", num(func(r *report) int64 { return r.engine.ClientLog.Suppressed() })},
+	{"sigrun_contained_panics", num(func(r *report) int64 { return r.engine.Panics.Count() })},
+	{"sigrun_index_definitions_left_out", num(func(r *report) int64 { return r.modules.leftOut })},
+	{"sigrun_cluster_dirty_keys", num(func(r *report) int64 { return r.slots.DirtyKeys })},
+	{"sigrun_repl_spill_bytes", num(func(r *report) int64 { return r.repl.Spilled })},
+	{"sigrun_repl_spill_limit", setting(config.ReplSpillLimit)},
+	{"sigrun_repl_failed_command", only(func(r *report) bool { return failedCommand(r) != "" }, text(failedCommand))},
+	{"sigrun_repl_retry_in_seconds", num(func(r *report) int64 { return int64(r.repl.Link.RetryIn / time.Second) })},
+	{"sigrun_log_end", num(func(r *report) int64 { return int64(r.engine.Feed.End()) })},
+}
+
+// purposes are the lines about what the data takes, by purpose.
+func purposes(r *report) {
+	for p, name := range offheap.PurposeNames {
+		r.line("sigrun_data_"+name+"_bytes", strconv.AppendInt(nil, r.engine.Keyspace.UsedFor(offheap.Purpose(p)), 10))
+	}
+}
