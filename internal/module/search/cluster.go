@@ -17,21 +17,24 @@ import (
 )
 
 // Scores depend on how many documents have each term, in the whole cluster. So a query that needs scores takes two
-// rounds, like dfs_query_then_fetch of Elasticsearch: the first adds up the statistics of the shards, and the second
-// searches with the sums. "Shard" means a part of the cluster in this file.
+// rounds, like dfs_query_then_fetch of Elasticsearch: the first adds up the statistics of the cluster shards, and the
+// second searches with the sums.
+//
+// A cluster shard is a primary with its replicas. Elsewhere in this module, a plain "shard" is a part of one server's
+// keyspace, with a lock of its own.
 
-// The elements of a shard's part.
+// The elements of a cluster shard's part.
 const (
 	atSchemaHash = iota
 	atContent    // what the command has written, or nil
-	atCorpus     // nil, or the shard's statistics in place of the content
+	atCorpus     // nil, or the cluster shard's statistics in place of the content
 	atWarnings
 	partElements
 )
 
 var errNeedsCorpus = errors.New("the statistics of all shards are needed")
 
-// schemaHash is a hash of what shards must agree on to merge their results.
+// schemaHash is a hash of what cluster shards must agree on to merge their results.
 func schemaHash(s *schema.Schema) int64 {
 	h := fnv.New64a()
 	fmt.Fprintf(h, "%q %t %q %q", s.Name, s.JSON, s.Prefixes, s.Filter.Source)
@@ -41,7 +44,7 @@ func schemaHash(s *schema.Schema) int64 {
 	return int64(h.Sum64())
 }
 
-// ReadPart is Read for one shard of a cluster. f writes one reply, which Merge hands on.
+// ReadPart is Read for one cluster shard. f writes one reply, which Merge hands on.
 func (s *Service) ReadPart(c *command.Ctx, ix *Index, r *Request, f func(*View) error) error {
 	if r.corpus == nil {
 		r.corpus = &searcher.Corpus{Terms: map[string]int{}}
@@ -61,7 +64,7 @@ func (s *Service) ReadPart(c *command.Ctx, ix *Index, r *Request, f func(*View) 
 }
 
 // NeedScores follows Match in a part that is going to compute scores. If there is an error, the
-// part returns it before it writes anything. It then runs again with the statistics of all shards.
+// part returns it before it writes anything. It then runs again with the statistics of all cluster shards.
 func (v *View) NeedScores() error {
 	if r := v.request; !r.corpus.Complete && r.Scorer != "DOCSCORE" && r.Scorer != "DISMAX" {
 		return errNeedsCorpus
@@ -91,11 +94,11 @@ func asArgs(words []string) (argv [][]byte) {
 	return argv
 }
 
-// MergeFunc writes a reply from what f of ReadPart has written on each shard.
+// MergeFunc writes a reply from what f of ReadPart has written on each cluster shard.
 type MergeFunc func(v *View, contents []client.Reply) error
 
-// Merge is Read for the node that merges the results of ReadPart. The view has their warnings. If the shards have sent
-// their statistics instead of results, Merge adds those up and has the query repeated with the sums.
+// Merge is Read for the node that merges the results of ReadPart. The view has their warnings. If the cluster shards
+// have sent their statistics instead of results, Merge adds those up and has the query repeated with the sums.
 func (s *Service) Merge(c *command.Ctx, ix *Index, r *Request, parts []client.Reply, f MergeFunc) error {
 	var contents []client.Reply
 	var warnings []string

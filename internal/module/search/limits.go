@@ -57,14 +57,16 @@ func (l *Limits) over(since, limit int64) bool {
 	return limit > 0 && time.Duration(l.clock.Mono()-since).Milliseconds() >= limit
 }
 
+// expired is the deadline of the timer. A conflict, a spent budget and the ceiling stop a query at any stage. Its own
+// timeout stops only the search, and not the writing of the reply.
 func (l *Limits) expired() bool {
 	timeout := l.request.Timeout
 	switch {
-	case l.conflict || l.Budget().Spent() || l.over(l.arrived, l.ceiling):
+	case l.conflict, l.Budget().Spent(), l.over(l.arrived, l.ceiling):
 		return true
 	case l.searchEnded:
 		return false
-	case l.request.Chunk == 0:
+	case l.request.Chunk == 0: // not a cursor
 		return l.over(l.began, timeout)
 	case l.cannotPause:
 		return l.over(l.began, timeout) && l.over(l.began, minChunkTime.Milliseconds())
@@ -97,13 +99,19 @@ func (l *Limits) NoteProgress() { l.cannotPause = l.cannotPause && l.timer.Spent
 
 // Paused reports whether the time for a cursor's chunk is over, and nothing is lost by that.
 func (l *Limits) Paused() bool {
-	return l.request.Chunk > 0 && !l.cannotPause && !l.searchEnded && l.timer.Spent() && !l.Budget().Spent()
+	isCursor := l.request.Chunk > 0
+	mayPause := isCursor && !l.cannotPause && !l.searchEnded
+	return mayPause && l.timer.Spent() && !l.Budget().Spent()
 }
 
 // timedOut reports whether the result lacks something because of a limit.
 func (l *Limits) timedOut() bool {
-	return l.late || l.timer.Spent() && !l.Paused() || l.Budget().Spent()
+	stoppedForGood := l.timer.Spent() && !l.Paused()
+	return l.late || stoppedForGood || l.Budget().Spent()
 }
 
 // cutShort reports whether a limit has ended the writing of the reply.
-func (l *Limits) cutShort() bool { return l.searchEnded && l.timer.Spent() || l.Budget().Spent() }
+func (l *Limits) cutShort() bool {
+	stoppedWhileWriting := l.searchEnded && l.timer.Spent()
+	return stoppedWhileWriting || l.Budget().Spent()
+}

@@ -192,7 +192,7 @@ func (r *Request) mask(s *schema.Schema) (m schema.Mask) {
 	return m
 }
 
-// corpusOption passes the statistics of all shards: documents, length, count, (term, documents)...
+// corpusOption passes the statistics of all cluster shards: documents, length, count, (term, documents)...
 const corpusOption = "_CORPUS"
 
 // addCorpus adds what corpusWords has written.

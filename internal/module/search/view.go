@@ -27,7 +27,7 @@ type View struct {
 
 	tx             *keyspace.Txn
 	matches        []*searcher.Matches
-	reported       []string // the warnings of all shards, while their parts are merged
+	reported       []string // the warnings of all cluster shards, while their parts are merged
 	partial        bool     // the index lacks documents that the query depends on
 	lacksNewFields bool     // its words may miss what only a new field has
 

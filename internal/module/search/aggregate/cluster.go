@@ -8,7 +8,7 @@ import (
 	"sigrun/internal/module/search/expr"
 )
 
-// Candidates finds the documents of one shard that can get past the first SORTBY or LIMIT, in
+// Candidates finds the documents of one cluster shard that can get past the first SORTBY or LIMIT, in
 // ascending order. dropped is how many others count towards the total. If ok is false, the plan
 // needs all documents, and none has been read.
 func (plan *Plan) Candidates(source Source) (docs []uint64, dropped int, ok bool, err error) {
@@ -18,7 +18,7 @@ func (plan *Plan) Candidates(source Source) (docs []uint64, dropped int, ok bool
 	}
 	head, wider := *plan, *first
 	if wider.count > 0 {
-		wider.count += wider.offset // any shard may have all the rows that are skipped
+		wider.count += wider.offset // any cluster shard may have all the rows that are skipped
 		wider.offset = 0
 	}
 	var kept stage // later stages only load fields
@@ -43,8 +43,8 @@ func (p *Pipeline) AddDropped(n int) { p.total += n }
 // ReadsAll reports whether the pipeline calls Source.Each.
 func (p *Pipeline) ReadsAll() bool { return p.scope.loadAll }
 
-// splitReducers are those that shards can begin: what each shard does, and what merges their results.
-var splitReducers = map[string]struct{ shard, merge func(reducerArgs) newReducer }{
+// splitReducers are those that cluster shards can begin: what each cluster shard does, and what merges their results.
+var splitReducers = map[string]struct{ clusterShard, merge func(reducerArgs) newReducer }{
 	"AVG":               {partialFold(plus), mergeFolds(plus, mean)},
 	"COUNT":             {count, reducers["SUM"]},
 	"COUNT_DISTINCTISH": {reducers["HLL"], reducers["HLL_SUM"]},
@@ -54,7 +54,7 @@ var splitReducers = map[string]struct{ shard, merge func(reducerArgs) newReducer
 	"TOLIST":            {toList, toList},
 }
 
-// partialFold is folding on a shard. Its result is the fold as a list of two numbers.
+// partialFold is folding on a cluster shard. Its result is the fold as a list of two numbers.
 func partialFold(combine func(x, y float64) float64) func(reducerArgs) newReducer {
 	return func(c reducerArgs) newReducer {
 		slot := c.property()
@@ -90,28 +90,28 @@ func mergeFolds(combine, finish func(x, y float64) float64) func(reducerArgs) ne
 	}
 }
 
-// Split divides a plan in the middle of its first GROUPBY. Each shard runs head, and tail takes their results as
-// properties. Both are nil if the plan cannot be divided so.
+// Split divides a plan in the middle of its first GROUPBY. Each cluster shard runs head, and tail takes their results
+// as properties. Both are nil if the plan cannot be divided so.
 func (plan *Plan) Split() (head, tail *Plan) {
 	whole, ok := plan.first.(*groupStep)
 	if !ok {
 		return nil, nil
 	}
-	onShard, onMerge := groupStep{by: whole.by}, groupStep{by: whole.by}
+	onClusterShard, onMerge := groupStep{by: whole.by}, groupStep{by: whole.by}
 	for _, r := range whole.reductions {
 		halves, ok := splitReducers[strings.ToUpper(r.function)]
 		if !ok {
 			return nil, nil
 		}
-		r.override = halves.shard
-		onShard.reductions = append(onShard.reductions, r)
+		r.override = halves.clusterShard
+		onClusterShard.reductions = append(onClusterShard.reductions, r)
 		r.override = halves.merge
 		r.args = [][]byte{[]byte("@" + r.name)}
 		onMerge.reductions = append(onMerge.reductions, r)
 	}
 
 	before, after := plan.steps[:plan.firstAt], plan.steps[plan.firstAt+1:]
-	head = &Plan{Limits: plan.Limits, steps: append(slices.Clone(before), onShard.build)}
+	head = &Plan{Limits: plan.Limits, steps: append(slices.Clone(before), onClusterShard.build)}
 	tail = &Plan{Limits: plan.Limits, steps: slices.Insert(slices.Clone(after), 0, onMerge.build)}
 	return head, tail
 }

@@ -25,7 +25,7 @@ type Plan struct {
 
 	steps    []func(*Pipeline)
 	sortStep *sortStep // the last one since a GROUPBY
-	first    any       // the first *sortStep or *groupStep, where the work of shards ends
+	first    any       // the first *sortStep or *groupStep, where the work of cluster shards ends
 	firstAt  int       // its place among the steps
 }
 

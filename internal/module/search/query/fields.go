@@ -15,9 +15,23 @@ import (
 	"sigrun/internal/module/search/shape"
 )
 
+// This file parses the clauses that name a field, and the two that follow an arrow:
+//
+//	@title|body:words          text, in some of the fields
+//	@color:{red | blue}        tags
+//	@year:[1990 (2000]         a range; "(" excludes a bound
+//	@year>=2000                a comparison
+//	@place:[lon lat 5 km]      a circle
+//	@area:[WITHIN $shape]      a relation to a shape
+//	@v:[VECTOR_RANGE 0.5 $q]   the vectors within a distance
+//	filter=>[KNN 10 @v $q]     the nearest vectors
+//	clause=>{$weight: 2}       attributes
+//
+// The syntax alone decides which of them a clause is. The planner checks later whether the field has a type that fits.
+
 // fieldClause reads what begins with @name.
 func (p *parser) fieldClause() *Node {
-	if p.inField && p.modern {
+	if p.inField && p.sinceDialect2 {
 		p.unexpected()
 	}
 	name := p.value(p.take())
@@ -67,10 +81,10 @@ func (p *parser) tags(f *schema.Field) *Node {
 			tag.Text = analysis.Fold(tag.Text)
 		}
 		n.Children = append(n.Children, tag)
-		for !p.modern && p.accept(tokCloseBrace) { // in dialect 1, the list may go on behind the brace
+		for !p.sinceDialect2 && p.accept(tokCloseBrace) { // in dialect 1, the list may go on behind the brace
 		}
 	}
-	if p.modern {
+	if p.sinceDialect2 {
 		p.expect(tokCloseBrace)
 	}
 	return n
@@ -110,13 +124,16 @@ func (p *parser) numeric(mayBeOpen bool) operand {
 	for p.accept(tokMinus) {
 		o.sign = -o.sign
 	}
-	if p.tok.kind != tokNumber && (p.tok.kind != tokParam || !p.modern) {
+	atNumber := p.tok.kind == tokNumber || p.tok.kind == tokParam && p.sinceDialect2
+	if !atNumber {
 		p.unexpected()
 	}
 	o.token = p.take()
 	return o
 }
 
+// badNumber notes that the parameter t is no number, unless a parameter has failed before. For a missing parameter,
+// this error replaces the one that value notes.
 func (p *parser) badNumber(t token) {
 	earlier := p.paramErr
 	p.paramErr = cmp.Or(earlier, command.Errorf("Invalid numeric value (%s) for parameter `%s`", p.value(t), t.text))
@@ -134,6 +151,7 @@ func (p *parser) number(o operand) float64 {
 	return o.sign * f
 }
 
+// bound returns an end of a range. The parenthesis that excludes it may stand in the query or in a parameter's value.
 func (p *parser) bound(o operand, side string) (f float64, open bool) {
 	if !o.param {
 		return p.number(o), o.open
@@ -163,26 +181,29 @@ func (p *parser) comparison(field string) *Node {
 	return n
 }
 
-// bracketed reads a range, a circle, or something that begins with a keyword.
+// bracketed reads a range, a circle, or something that begins with a keyword. A range and a circle both begin with two
+// numbers, so their values are worked out only when it is clear which of the two it is.
 func (p *parser) bracketed() *Node {
-	if p.modern && p.tok.kind == tokWord {
+	if p.sinceDialect2 && p.tok.kind == tokWord {
 		return p.keywordClause(p.take())
 	}
 	n := New(NumericRange)
 	first := p.numeric(true)
-	if p.modern && !first.open && p.tok.kind == tokCloseBracket {
+	if p.sinceDialect2 && !first.open && p.tok.kind == tokCloseBracket {
 		x := p.number(first)
 		n.Range = Range{Min: x, Max: x}
 		return n
 	}
 	second := p.numeric(true)
-	if p.tok.kind == tokCloseBracket || p.modern && (first.open || second.open) {
+	hasOpenBound := first.open || second.open
+	isRange := p.tok.kind == tokCloseBracket || p.sinceDialect2 && hasOpenBound
+	if isRange {
 		n.Range.Min, n.Range.OpenMin = p.bound(first, "lower")
 		n.Range.Max, n.Range.OpenMax = p.bound(second, "upper")
 		return n
 	}
 	center := geo.Point{Lon: p.number(first), Lat: p.number(second)}
-	radius := p.number(p.numeric(!p.modern))
+	radius := p.number(p.numeric(!p.sinceDialect2))
 	unit := strings.ToLower(p.value(p.term()))
 	n.Kind = GeoRadius
 	n.Circle = &Circle{Center: center, Radius: radius, Unit: unit}
@@ -211,6 +232,7 @@ func (p *parser) keywordClause(keyword token) *Node {
 	return n
 }
 
+// blob reads the parameter that holds a query vector.
 func (p *parser) blob() *Vector {
 	name := p.expect(tokParam).text
 	return &Vector{Blob: p.param(name), param: name}
@@ -307,7 +329,7 @@ func (p *parser) setAttribute(n *Node, name, value string) (ok bool) {
 			p.failf("Distance field was specified twice for vector query: %s and %s", v.DistanceName, value)
 		}
 		v.DistanceName = value
-	case v != nil && key == "shard_k_ratio": // no effect: each shard sends K
+	case v != nil && key == "shard_k_ratio": // no effect: each cluster shard sends K
 	case v != nil && slices.Contains(vectorOptions, key):
 		v.Options = append(v.Options, Attribute{name, value})
 	default:

@@ -49,9 +49,13 @@ type token struct {
 }
 
 // lexer takes the longest token at each place, and skips punctuation that means nothing.
+//
+// It keeps no position. The parser asks for the token after a given one, so it can look ahead or go back by keeping a
+// token. after calls scan, which tries the tokens with a mark of their own (w'…', @field, =>, comparisons), then an
+// operand with its stars, and last a single byte of punctuation.
 type lexer struct {
-	src    string
-	modern bool // dialect 2 or later
+	src           string
+	sinceDialect2 bool // the dialect is 2 or later
 }
 
 func isDigit(c byte) bool  { return '0' <= c && c <= '9' }
@@ -100,6 +104,8 @@ func (l *lexer) signEnd(i int) int {
 	return i
 }
 
+// numberEnd takes "inf" or a decimal number, with an optional sign. A point or an exponent counts only if digits follow
+// it. In dialect 1, only "inf" may have a plus sign.
 func (l *lexer) numberEnd(i int) int {
 	first := l.signEnd(i)
 	infEnd := first + len("inf")
@@ -107,7 +113,7 @@ func (l *lexer) numberEnd(i int) int {
 		return infEnd
 	}
 	end := l.digitsEnd(first)
-	if end == first || !l.modern && l.at(i) == '+' {
+	if end == first || !l.sinceDialect2 && l.at(i) == '+' {
 		return i
 	}
 	if l.at(end) == '.' && l.digitsEnd(end+1) > end+1 {
@@ -120,9 +126,10 @@ func (l *lexer) numberEnd(i int) int {
 	return end
 }
 
+// quotedEnd takes a text with both its quotes. Dialect 1 has no such token: there the parser puts a phrase together.
 func (l *lexer) quotedEnd(i int, quote byte) int {
 	escaped := quote == '\'' && i > 0 && l.at(i-1) == '\\'
-	if !l.modern || l.at(i) != quote || escaped {
+	if !l.sinceDialect2 || l.at(i) != quote || escaped {
 		return i
 	}
 	for j := i + 1; j < len(l.src); j++ {
@@ -166,7 +173,9 @@ func (l *lexer) affixed(i int) token {
 	}
 	t := l.operand(i)
 	after := l.at(t.end) == '*'
-	if t.kind == tokEnd || t.param && !l.modern || !before && !after {
+	takesStars := t.kind != tokEnd && (!t.param || l.sinceDialect2)
+	hasStars := before || after
+	if !takesStars || !hasStars {
 		return t
 	}
 
@@ -198,7 +207,7 @@ func (l *lexer) scan(i int, prev *token) token {
 		return token{kind: tokField, end: end, text: l.src[i+1 : end]}
 	case c == '=' && l.at(i+1) == '>':
 		return token{kind: tokArrow, end: i + 2, text: l.src[i+1 : min(i+3, len(l.src))]}
-	case l.modern && prev.kind == tokField:
+	case l.sinceDialect2 && prev.kind == tokField:
 		for _, op := range []string{"==", "!=", "<=", ">=", "<", ">"} {
 			if strings.HasPrefix(l.src[i:], op) {
 				return token{kind: tokCompare, end: i + len(op), text: prev.text}

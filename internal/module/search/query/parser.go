@@ -42,8 +42,8 @@ type grammar struct {
 	and, field int             // of the implicit AND, and of @field:
 }
 
-// legacyGrammar is that of dialect 1, where | binds more tightly than AND.
-var legacyGrammar = grammar{
+// dialect1Grammar is that of dialect 1, where | binds more tightly than AND.
+var dialect1Grammar = grammar{
 	precedence: [tokenKinds]int{
 		tokTilde:  1,
 		tokQuote:  2,
@@ -56,8 +56,8 @@ var legacyGrammar = grammar{
 	and:   10,
 }
 
-// modernGrammar is that of dialect 2 and later.
-var modernGrammar = grammar{
+// dialect2Grammar is that of dialect 2 and later.
+var dialect2Grammar = grammar{
 	precedence: [tokenKinds]int{
 		tokOr:    1,
 		tokField: 2, tokQuoted: 2, tokWord: 2, tokQuote: 2, tokOpen: 2,
@@ -72,9 +72,9 @@ var modernGrammar = grammar{
 // parser works by precedence climbing. Its methods return nil for a clause that has only stop words.
 // After the first error it sees no more tokens, so they need not check for one.
 type parser struct {
-	lexer  lexer
-	tok    token
-	modern bool // dialect 2 or later
+	lexer         lexer
+	tok           token
+	sinceDialect2 bool // the dialect is 2 or later; they all have the same syntax
 	*grammar
 	*Options
 	schema *schema.Schema
@@ -89,10 +89,10 @@ type parser struct {
 
 // Parse returns the tree of a query, and charges b for its memory. Errors are replies.
 func Parse(src string, s *schema.Schema, o *Options, b *budget.Budget) (*Node, error) {
-	p := parser{modern: o.Dialect > 1, grammar: &legacyGrammar, Options: o, schema: s, budget: b}
-	p.lexer = lexer{src: src, modern: p.modern}
-	if p.modern {
-		p.grammar = &modernGrammar
+	p := parser{sinceDialect2: o.Dialect > 1, grammar: &dialect1Grammar, Options: o, schema: s, budget: b}
+	p.lexer = lexer{src: src, sinceDialect2: p.sinceDialect2}
+	if p.sinceDialect2 {
+		p.grammar = &dialect2Grammar
 	}
 	p.charge(textFactor * len(src))
 	p.take()
@@ -103,7 +103,7 @@ func Parse(src string, s *schema.Schema, o *Options, b *budget.Budget) (*Node, e
 	} else if p.tok.kind != tokEnd {
 		root = p.expression(0)
 	}
-	if p.modern && p.accept(tokArrow) {
+	if p.sinceDialect2 && p.accept(tokArrow) {
 		root = p.knn(root)
 	}
 	p.expect(tokEnd)
@@ -119,6 +119,7 @@ func Parse(src string, s *schema.Schema, o *Options, b *budget.Budget) (*Node, e
 
 func (p *parser) failf(format string, a ...any) { p.fail(command.Errorf(format, a...)) }
 
+// fail keeps the first error, and skips the rest of the input so that all loops end.
 func (p *parser) fail(err error) {
 	p.err = cmp.Or(p.err, err)
 	p.tok.kind = tokEnd
@@ -149,7 +150,7 @@ func (p *parser) take() token {
 	t := p.tok
 	p.countToken()
 	p.tok = p.lexer.after(p.tok)
-	if !p.modern && p.tok.kind == tokWord && p.isStopWord(p.tok.text) {
+	if !p.sinceDialect2 && p.tok.kind == tokWord && p.isStopWord(p.tok.text) {
 		p.tok.kind = tokStopWord
 	}
 	return t
@@ -178,7 +179,7 @@ func (p *parser) isStopWord(word string) bool {
 // acceptStar takes a lone *, which may stand in parentheses.
 func (p *parser) acceptStar() bool {
 	start, open := p.tok, 0
-	for p.modern && open < maxDepth && p.accept(tokOpen) {
+	for p.sinceDialect2 && open < maxDepth && p.accept(tokOpen) {
 		open++
 	}
 	if !p.accept(tokStar) {
@@ -206,8 +207,9 @@ func (p *parser) expression(floor int) *Node {
 	n := p.primary()
 	for p.precedence[p.tok.kind] > floor {
 		left := n
+		mayBeKNN := p.sinceDialect2 && p.tok.kind == tokArrow
 		switch {
-		case p.tok.kind == tokArrow && p.modern && p.lexer.after(p.tok).kind == tokOpenBracket:
+		case mayBeKNN && p.lexer.after(p.tok).kind == tokOpenBracket:
 			return n // a KNN clause, which only Parse takes
 		case p.accept(tokArrow):
 			p.attributes(n)
@@ -223,6 +225,7 @@ func (p *parser) expression(floor int) *Node {
 	return n
 }
 
+// primary reads one operand of AND or OR.
 func (p *parser) primary() *Node {
 	switch p.tok.kind {
 	case tokOpen:
@@ -243,7 +246,7 @@ func (p *parser) primary() *Node {
 	case tokQuoted:
 		return p.phrase(p.take().text)
 	case tokQuote:
-		return p.legacyPhrase()
+		return p.dialect1Phrase()
 	case tokStopWord:
 		p.take()
 		return nil
@@ -261,7 +264,8 @@ func (p *parser) unary(k Kind) *Node {
 
 func (p *parser) atTerm() bool {
 	k := p.tok.kind
-	return k == tokWord || k == tokNumber || k == tokStopWord || k == tokQuoted || k == tokParam && p.modern
+	isLiteral := k == tokWord || k == tokNumber || k == tokStopWord || k == tokQuoted
+	return isLiteral || k == tokParam && p.sinceDialect2
 }
 
 func (p *parser) term() token {
@@ -271,6 +275,7 @@ func (p *parser) term() token {
 	return p.take()
 }
 
+// param returns the value of $name. Each use is charged, because a short query can name a large parameter many times.
 func (p *parser) param(name string) []byte {
 	v, ok := p.Params[name]
 	if !ok && p.paramErr == nil {
@@ -299,26 +304,32 @@ func (p *parser) value(t token) string {
 // word returns the node of a term. Numbers are not stemmed.
 func (p *parser) word(t token) *Node {
 	n := leaf(Term, analysis.Fold(p.value(t)))
-	n.verbatim = p.modern && t.kind == tokNumber
+	n.verbatim = p.sinceDialect2 && t.kind == tokNumber
 	if t.param {
 		_, n.verbatim = args.ParseFloat([]byte(n.Text))
 	}
 	return n
 }
 
-// words reads one word. In dialect 1, adjacent words are one operand.
+// words reads one word, or ismissing(@field) from dialect 2 on. In dialect 1, adjacent words are one operand.
 func (p *parser) words() *Node {
 	t := p.term()
 	n := p.word(t)
+	isDialect2Word := p.sinceDialect2 && t.kind == tokWord
+	mayBeIsMissing := isDialect2Word && n.Text == "ismissing" && !p.inField
 	switch {
-	case p.modern && t.kind == tokWord && n.Text == "ismissing" && !p.inField && p.accept(tokOpen):
+	case mayBeIsMissing && p.accept(tokOpen): // without the parenthesis, it is an ordinary word
 		n.Kind = Missing
 		n.Field = p.value(p.expect(tokField))
 		p.expect(tokClose)
-	case p.modern && t.kind == tokWord && p.isStopWord(t.text):
+	case isDialect2Word && p.isStopWord(t.text): // in dialect 1, take has marked the stop words
 		return nil
 	}
-	for !p.modern && (p.tok.kind == tokWord || p.tok.kind == tokNumber && n.Kind == Term) {
+	for !p.sinceDialect2 {
+		isSecondAndNumber := p.tok.kind == tokNumber && n.Kind == Term // a later number is an operand of its own
+		if p.tok.kind != tokWord && !isSecondAndNumber {
+			break
+		}
 		n = join(And, n, p.word(p.take()))
 	}
 	return n
@@ -348,10 +359,10 @@ func (p *parser) phrase(s string) *Node {
 	return n
 }
 
-// legacyPhrase reads a phrase of dialect 1, in which the quotes are tokens of their own.
-func (p *parser) legacyPhrase() *Node {
+// dialect1Phrase reads a phrase of dialect 1, in which the quotes are tokens of their own.
+func (p *parser) dialect1Phrase() *Node {
 	p.take()
-	if p.modern {
+	if p.sinceDialect2 {
 		p.unexpected()
 	}
 	n := New(Phrase)

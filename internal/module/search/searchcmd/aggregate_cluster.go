@@ -12,8 +12,8 @@ import (
 	"sigrun/internal/net/client"
 )
 
-// For FT.AGGREGATE, each shard sends its groups, or else the fields that the steps read, and the client's node does the
-// rest. So all reducers stay exact, and a cursor needs no other node.
+// For FT.AGGREGATE, each cluster shard sends its groups, or else the fields that the steps read, and the client's node
+// does the rest. So all reducers stay exact, and a cursor needs no other node.
 
 // The extra numbers of a table.
 const (

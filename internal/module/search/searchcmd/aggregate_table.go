@@ -12,7 +12,7 @@ import (
 	"sigrun/internal/net/resp"
 )
 
-// The elements of a shard's table. A row is the encoded values of its properties and its
+// The elements of a cluster shard's table. A row is the encoded values of its properties and its
 // columns, and then a map with what LOAD * reads.
 const (
 	atProperties = iota // names
@@ -26,7 +26,7 @@ const errBadTable = command.ReplyError("ERR A node has sent rows that do not fit
 
 func columnName(path string, original bool) string { return strconv.FormatBool(original) + path }
 
-// tableWriter writes the rows of a shard. It learns which fields a plan reads by being its source.
+// tableWriter writes the rows of a cluster shard. It learns which fields a plan reads by being its source.
 type tableWriter struct {
 	aggregate.Source
 	columns []string
@@ -91,7 +91,7 @@ func (s *tableWriter) send(doc uint64, properties ...expr.Value) bool {
 	return s.fits()
 }
 
-// maxTable bounds the rows of one shard, in bytes.
+// maxTable bounds the rows of one cluster shard, in bytes.
 const maxTable = aggregate.MaxBytes / 4
 
 func (s *tableWriter) fits() bool { return len(s.w.Buf)-s.mark <= maxTable && s.view.ChargeReply(0) }
@@ -108,7 +108,7 @@ func (s *tableWriter) finish(extra ...int) error {
 	return nil
 }
 
-// tableSource is the rows of all shards as an aggregate.Source. They stay encoded until they are read.
+// tableSource is the rows of all cluster shards as an aggregate.Source. They stay encoded until they are read.
 type tableSource struct {
 	*keyList // for the schema, the clock and the size; it has no keys
 	columns  []string
@@ -123,7 +123,7 @@ type tableSource struct {
 // rowBytes is about what a received row takes besides its text, in lists and rankings.
 const rowBytes = 48
 
-// receive reads the tables of all shards.
+// receive reads the tables of all cluster shards.
 func receive(ix *search.Index, v *search.View, tables []client.Reply) (*tableSource, error) {
 	properties, columns := tables[0].At(atProperties).Texts(), tables[0].At(atColumns).Texts()
 	s := &tableSource{

@@ -64,7 +64,7 @@ func handlers(svc *search.Service) map[string]command.Handler {
 	}
 }
 
-// gatherRules says how the commands work across the shards of a cluster.
+// gatherRules says how the commands work across the cluster shards.
 func gatherRules(svc *search.Service) map[string]gather.Rule {
 	q := queryCommands{svc}
 	return map[string]gather.Rule{

@@ -14,7 +14,7 @@ import (
 // atKey is where a row of hybridPart has the document's key, behind its two scores.
 const atKey = fusedScore
 
-// hybridProperties are what a shard says about each document in one of its two rankings.
+// hybridProperties are what a cluster shard says about each document in one of its two rankings.
 var hybridProperties = []string{textScore: "text", vectorScore: "vector", atKey: schema.KeyProperty}
 
 // hybridPart writes a table with the documents of both rankings.
@@ -49,7 +49,7 @@ func (f queryCommands) hybridPart(c *command.Ctx, profiler *search.Profiler) err
 	})
 }
 
-// mergeHybrid merges each of the two rankings before it fuses them, because a rank in one shard says nothing.
+// mergeHybrid merges each of the two rankings before it fuses them, because a rank in one cluster shard says nothing.
 func (f queryCommands) mergeHybrid(c *command.Ctx, parts []client.Reply) error {
 	began := f.svc.Clock.Mono()
 	ix, h, err := f.openHybrid(c, nil)

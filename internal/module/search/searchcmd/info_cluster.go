@@ -10,19 +10,19 @@ import (
 	"sigrun/internal/net/client"
 )
 
-// mergeInfo merges the replies to FT.INFO, which have the same shape on all shards.
+// mergeInfo merges the replies to FT.INFO, which have the same shape on all cluster shards.
 func mergeInfo(c *command.Ctx, parts []client.Reply) error {
 	gather.Write(c.W, mergeInfoValues("", parts))
 	return nil
 }
 
-// mergeInfoValues merges the values that the shards give for a name.
+// mergeInfoValues merges the values that the cluster shards give for a name.
 func mergeInfoValues(name string, values []client.Reply) client.Reply {
 	switch name {
 	case "index_name", "index_options", "index_definition", "attributes", "stopwords_list",
 		"identifier", "attribute", "index_capacity":
 		return values[0]
-	case backfillStatus: // only the shards whose backfills have halted give one
+	case backfillStatus: // only the cluster shards whose backfills have halted give one
 		return values[0]
 	case "last indexing error", "last indexing error key":
 		i := slices.IndexFunc(values, func(v client.Reply) bool { return v.Text != noError })

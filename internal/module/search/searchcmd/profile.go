@@ -89,7 +89,7 @@ func (f queryCommands) runProfiled(c *command.Ctx, q profiledQuery, run queryHan
 	return nil
 }
 
-// mergeProfile gives the merged result, and the profile of each shard.
+// mergeProfile gives the merged result, and the profile of each cluster shard.
 func (f queryCommands) mergeProfile(c *command.Ctx, parts []client.Reply) error {
 	q, err := f.parseProfile(c)
 	if err != nil {

@@ -12,7 +12,11 @@ import (
 	"sigrun/internal/net/client"
 )
 
-// The elements of a shard's part of FT.SEARCH.
+// In a cluster, FT.SEARCH has two halves. Each cluster shard runs searchPart, which sends its best hits with their sort
+// keys, and each hit's finished piece of the reply. The client's node runs mergeSearch, which sorts all hits and copies
+// the pieces of those on the page. So it needs no second request for the documents.
+
+// The elements of a cluster shard's part of FT.SEARCH.
 const (
 	atTotal = iota
 	atK     // of a KNN query, or notKNN
@@ -40,7 +44,7 @@ func (f queryCommands) searchPart(c *command.Ctx, profiler *search.Profiler) err
 	if err != nil {
 		return err
 	}
-	s.count += s.offset // any shard may have the whole page, and all before it
+	s.count += s.offset // any cluster shard may have the whole page, and all before it
 	s.offset = 0
 
 	return f.svc.ReadPart(c, ix, s.request, func(v *search.View) error {
@@ -82,22 +86,23 @@ func (r *results) writeHits(hits []collector.Hit) {
 	}
 }
 
-// shardHit is a hit of any shard.
-type shardHit struct {
+// clusterShardHit is a hit of any cluster shard.
+type clusterShardHit struct {
 	collector.Hit
 	distance float64
 	result   string
 }
 
-// shardHitBytes is about what a shardHit takes in a growing list.
-const shardHitBytes = 128
+// clusterShardHitBytes is about what a clusterShardHit takes in a growing list.
+const clusterShardHitBytes = 128
 
-// idBits leaves space in an id for the number of the shard. So ties go by shard, and then as they do there.
+// idBits leaves space in an id for the number of the cluster shard. So ties go by cluster shard, and then as they do
+// there.
 const idBits = 50
 
-func readHit(shard int, r client.Reply) shardHit {
-	h := shardHit{distance: gather.Float(r.At(atDistance)), result: r.At(atResult).Text}
-	h.ID = uint64(shard)<<idBits | uint64(r.At(atID).Int())
+func readHit(clusterShard int, r client.Reply) clusterShardHit {
+	h := clusterShardHit{distance: gather.Float(r.At(atDistance)), result: r.At(atResult).Text}
+	h.ID = uint64(clusterShard)<<idBits | uint64(r.At(atID).Int())
 	h.Key = document.Value{
 		Kind:   document.Kind(r.At(atKeyKind).Int()),
 		Number: gather.Float(r.At(atKeyNumber)),
@@ -106,34 +111,36 @@ func readHit(shard int, r client.Reply) shardHit {
 	return h
 }
 
+// mergeSearch writes the reply from what searchPart has written on each cluster shard. For a KNN query, it keeps the K
+// nearest hits of the whole cluster before SORTBY and LIMIT apply.
 func (f queryCommands) mergeSearch(c *command.Ctx, parts []client.Reply) error {
 	ix, s, err := f.parseSearch(c, nil)
 	if err != nil {
 		return err
 	}
 	return f.svc.Merge(c, ix, s.request, parts, func(v *search.View, contents []client.Reply) error {
-		var hits []shardHit
+		var hits []clusterShardHit
 		total := 0
-		for shard, content := range contents {
+		for clusterShard, content := range contents {
 			total += int(content.At(atTotal).Int())
 			for _, h := range content.At(atHits).Elems {
-				if !v.Budget().Take(shardHitBytes + len(h.At(atKeyBytes).Text)) {
+				if !v.Budget().Take(clusterShardHitBytes + len(h.At(atKeyBytes).Text)) {
 					return v.Budget().Err()
 				}
-				hits = append(hits, readHit(shard, h))
+				hits = append(hits, readHit(clusterShard, h))
 			}
 		}
 
 		k := int(contents[0].At(atK).Int())
 		if k >= 0 {
-			slices.SortFunc(hits, func(a, b shardHit) int {
+			slices.SortFunc(hits, func(a, b clusterShardHit) int {
 				return cmp.Or(cmp.Compare(a.distance, b.distance), cmp.Compare(a.ID, b.ID))
 			})
 			hits = hits[:min(len(hits), k)]
 			total = min(total, k)
 		}
 		if k < 0 || s.sortBy != nil {
-			slices.SortFunc(hits, func(a, b shardHit) int { return s.order.Compare(a.Hit, b.Hit) })
+			slices.SortFunc(hits, func(a, b clusterShardHit) int { return s.order.Compare(a.Hit, b.Hit) })
 		}
 
 		hits = hits[min(s.offset, len(hits)):]

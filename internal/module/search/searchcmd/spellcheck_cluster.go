@@ -8,7 +8,7 @@ import (
 	"sigrun/internal/net/client"
 )
 
-// spellCheckPart writes the number of documents, and the shard's reply in RESP2.
+// spellCheckPart writes the number of documents, and the cluster shard's reply in RESP2.
 func (f queryCommands) spellCheckPart(c *command.Ctx) error {
 	ix, err := openIndex(f.svc, c, errUnknownIndex)
 	if err != nil {
@@ -25,15 +25,15 @@ func (f queryCommands) spellCheckPart(c *command.Ctx) error {
 	return f.spellCheck(c)
 }
 
-// shardCorrections is what spellCheckPart has written.
-type shardCorrections struct {
+// clusterShardCorrections is what spellCheckPart has written.
+type clusterShardCorrections struct {
 	documents   float64
 	terms       []string
 	suggestions map[string][]client.Reply // by term; each is a score and a word
 }
 
-func readCorrections(part client.Reply) shardCorrections {
-	s := shardCorrections{documents: gather.Float(part.At(0)), suggestions: map[string][]client.Reply{}}
+func readCorrections(part client.Reply) clusterShardCorrections {
+	s := clusterShardCorrections{documents: gather.Float(part.At(0)), suggestions: map[string][]client.Reply{}}
 	for _, row := range part.At(1).Elems {
 		term := row.At(1).Text
 		s.terms = append(s.terms, term)
@@ -42,26 +42,26 @@ func readCorrections(part client.Reply) shardCorrections {
 	return s
 }
 
-// mergeSpellCheck corrects the terms that no shard has.
+// mergeSpellCheck corrects the terms that no cluster shard has.
 func mergeSpellCheck(c *command.Ctx, parts []client.Reply) error {
-	var shards []shardCorrections
+	var clusterShards []clusterShardCorrections
 	documents := 0.0
 	for _, part := range parts {
-		shard := readCorrections(part)
-		shards = append(shards, shard)
-		documents += shard.documents
+		clusterShard := readCorrections(part)
+		clusterShards = append(clusterShards, clusterShard)
+		documents += clusterShard.documents
 	}
 
 	var reply corrections
-	for _, term := range shards[0].terms {
+	for _, term := range clusterShards[0].terms {
 		misspelled := true
 		scores := map[string]float64{} // counts of documents at first
-		for _, shard := range shards {
-			suggestions, listed := shard.suggestions[term]
+		for _, clusterShard := range clusterShards {
+			suggestions, listed := clusterShard.suggestions[term]
 			misspelled = misspelled && listed
 			for _, s := range suggestions {
 				share, word := gather.Float(s.At(0)), s.At(1).Text
-				scores[word] += math.Round(share * shard.documents)
+				scores[word] += math.Round(share * clusterShard.documents)
 			}
 		}
 		for word := range scores {

@@ -7,7 +7,7 @@ import (
 	"sigrun/internal/module/search/postings"
 )
 
-// Corpus is what scores depend on besides the document itself. The shards of a cluster add
+// Corpus is what scores depend on besides the document itself. The cluster shards add
 // theirs up, so that their scores are those of a single index.
 type Corpus struct {
 	Documents, Length int
@@ -49,7 +49,7 @@ func (s statistics) documentFrequency(terms *postings.TermDict, term []byte, own
 	return max(own, c.Terms[key])
 }
 
-// dictName names a dictionary in the same way on all shards.
+// dictName names a dictionary in the same way on all cluster shards.
 func (s statistics) dictName(terms *postings.TermDict) string {
 	if terms == nil {
 		return "synonyms"
@@ -62,7 +62,7 @@ func (s statistics) dictName(terms *postings.TermDict) string {
 	return "text"
 }
 
-// clusterSize is the size of n in all shards, as far as the corpus knows it.
+// clusterSize is the size of n in all cluster shards, as far as the corpus knows it.
 func (s statistics) clusterSize(n *node) (size int) {
 	switch {
 	case s.corpus == nil:

@@ -101,7 +101,7 @@ type termIterator struct {
 	tag       bool // it is no term of a text field, and has no positions
 	time      *budget.Budget
 	idf       float64 // for the scorer in use
-	documents int     // that have it, in all shards of a cluster
+	documents int     // that have it, in all cluster shards
 }
 
 func (t *termIterator) occurrence() index.Occurrence { return t.postings.Payload() }

@@ -10,6 +10,14 @@ import (
 	"sigrun/internal/storage/keyspace"
 )
 
+// TS.ADD, TS.MADD, TS.INCRBY and TS.DECRBY take the same steps for a sample:
+//
+//  1. They lock more shards if the sample may reach the destination of a rule (links.go). That comes before any change,
+//     because it may release the command's own shards for a moment.
+//  2. They store the sample and pass it to the rules (add, and cascade.go). TS.MADD has a shortcut for late samples
+//     (backfill.go).
+//  3. They propagate it in a form that does not depend on a replica's clock or default policy (addition.go).
+
 const (
 	errNotSeries = tsErr + "the key is not a TSDB key"
 	errTooOld    = tsErr + "Timestamp is older than retention"
@@ -19,18 +27,23 @@ const (
 	errIncrLate  = bareErr + "timestamp must be equal to or higher than the maximum existing timestamp"
 )
 
-// add puts a into s, which is open in m, and feeds the rules. It replies unless it fails.
-func (in instance) add(c *command.Ctx, m *keyspace.Mutable, s keyed, a *addition) error {
+// add stores a sample in the series s, passes it to the compaction rules, and replies with its time. m is the key of s,
+// opened for writing. If add returns an error, it has not replied.
+//
+// It records in a which duplicate policy applied and what became of the sample. The caller needs both to propagate it.
+func (in instance) add(c *command.Ctx, m *keyspace.Mutable, s keyedSeries, a *addition) error {
 	serverPolicy := series.Block + series.Policy(in.config.Int(settingDuplicatePolicy))
 	a.policy = cmp.Or(a.policy, s.Options().Policy, serverPolicy)
-	a.near = s.Ignores(a.Sample)
-	if a.near && a.policy == series.KeepLast {
+	a.nearDuplicate = s.Ignores(a.Sample)
+	// IGNORE applies only under the policy LAST. The client then gets the time of the sample that stays.
+	if a.nearDuplicate && a.policy == series.KeepLast {
 		a.outcome = series.Unchanged
 		last, _ := s.Last()
 		c.W.Int(last.Time)
 		return nil
 	}
 
+	// The budget pays for the rules in advance, so that a refusal cannot leave a destination behind its source.
 	rules := cascade{c: c, origin: s.Ref}
 	if len(s.Rules()) > 0 {
 		if !rules.charge(s, a.Time) {
@@ -52,11 +65,9 @@ func (in instance) add(c *command.Ctx, m *keyspace.Mutable, s keyed, a *addition
 	return nil
 }
 
-// openOrCreate opens the command's series for a sample at time t, and locks the shards that this needs. The definition
-// of a new series starts at the argument with the number options.
-func (in instance) openOrCreate(
-	c *command.Ctx, m *keyspace.Mutable, t int64, options int,
-) (s keyed, created bool, err error) {
+// openOrCreate opens the command's key into m, and locks the shards that a sample at time t needs. If the key is
+// missing, it creates the series from the arguments c.Argv[options:], and returns true.
+func (in instance) openOrCreate(c *command.Ctx, m *keyspace.Mutable, t int64, options int) (keyedSeries, bool, error) {
 	k := c.Keys[0]
 	policy := in.config.String(settingCompactionPolicy)
 	if policy != "" {
@@ -64,10 +75,10 @@ func (in instance) openOrCreate(
 			lockForRules(c)
 		}
 	}
-	s, err = mutate(c, m, k)
+	s, err := mutate(c, m, k)
 	if err == nil && reachesDestination(s.Series, t) {
 		lockForRules(c)
-		s, err = mutate(c, m, k)
+		s, err = mutate(c, m, k) // others may have changed the key while its shard was unlocked
 	}
 	if err != errNoKey {
 		return s, false, err
@@ -99,6 +110,7 @@ func (in instance) runAdd(c *command.Ctx) error {
 		return err
 	}
 	options := c.Args(firstOption)
+	// On an existing series, ON_DUPLICATE overrides the policy for this one sample.
 	if !created && options.Seek("on_duplicate") {
 		a.policy = takePolicy(&options)
 	}

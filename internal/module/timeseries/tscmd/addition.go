@@ -29,11 +29,11 @@ func timeOrNow(c *command.Ctx, b []byte) (int64, error) {
 // addition is one sample on its way into a series, and what became of it.
 type addition struct {
 	series.Sample
-	args     [][]byte      // they begin with its key, time and value
-	policy   series.Policy // for a duplicate; 0 for that of the series
-	outcome  series.Outcome
-	near     bool // it is so near to the newest sample that the policy LAST ignores it
-	inserted bool // it was late, and its time had no sample
+	args          [][]byte      // they begin with its key, time and value
+	policy        series.Policy // for a duplicate; 0 for that of the series
+	outcome       series.Outcome
+	nearDuplicate bool // it is within the IGNORE limits of the newest sample, so the policy LAST drops it
+	inserted      bool // it was late, and its time had no sample
 }
 
 // The positions in addition.args.
@@ -57,12 +57,12 @@ func (a *addition) parse(c *command.Ctx, args [][]byte) (err error) {
 
 // verbatim reports whether the arguments can be propagated as they are: they do the same on any server and at any time.
 func (a *addition) verbatim() bool {
-	return a.outcome == series.Appended && !a.near && string(a.args[timeArg]) != "*"
+	return a.outcome == series.Appended && !a.nearDuplicate && string(a.args[timeArg]) != "*"
 }
 
 // storedUnderAnyPolicy reports whether a was stored, and would be whatever the policy for duplicates.
 func (a *addition) storedUnderAnyPolicy() bool {
-	return a.inserted || a.outcome == series.Appended && !a.near
+	return a.inserted || a.outcome == series.Appended && !a.nearDuplicate
 }
 
 // propagate spells out the time and the policy, because a replica has its own clock and its own default.

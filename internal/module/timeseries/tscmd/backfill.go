@@ -20,7 +20,7 @@ type backfill struct {
 
 // gap is the part of a series that is being filled: the times that share a bucket with time, under each rule.
 type gap struct {
-	s     keyed
+	s     keyedSeries
 	time  int64
 	stale bool // the rules have not seen all samples
 }
@@ -38,7 +38,7 @@ func (g *gap) covers(t int64) bool {
 
 // insert stores a in s, which is open in m, if it is a new sample in the gap of s. It reports
 // whether it did.
-func (b *backfill) insert(m *keyspace.Mutable, s keyed, a *addition) bool {
+func (b *backfill) insert(m *keyspace.Mutable, s keyedSeries, a *addition) bool {
 	g := b.byRef[s.Ref]
 	if g == nil || !g.covers(a.Time) || !b.c.Budget().Work(stepsPerRule*len(s.Rules())) {
 		return false
@@ -59,7 +59,7 @@ func (b *backfill) insert(m *keyspace.Mutable, s keyed, a *addition) bool {
 }
 
 // beforeAdd ends the gaps that matter to a sample that is about to go into s in the usual way.
-func (b *backfill) beforeAdd(s keyed) {
+func (b *backfill) beforeAdd(s keyedSeries) {
 	if len(b.gaps) == 0 {
 		return
 	}
@@ -72,7 +72,7 @@ func (b *backfill) beforeAdd(s keyed) {
 }
 
 // afterAdd follows a sample that went into s in the usual way, and may begin a gap with it.
-func (b *backfill) afterAdd(s keyed, a *addition) {
+func (b *backfill) afterAdd(s keyedSeries, a *addition) {
 	switch {
 	case a.outcome.Changed() && !a.storedUnderAnyPolicy():
 		// Replicas get another command from here on. Their work must not exceed what was charged.
@@ -89,7 +89,7 @@ func (b *backfill) afterAdd(s keyed, a *addition) {
 
 // mayPostpone reports whether only the last result of each rule of s at time t matters. In a
 // chain, the results in between can leave a trace.
-func (b *backfill) mayPostpone(s keyed, t int64) bool {
+func (b *backfill) mayPostpone(s keyedSeries, t int64) bool {
 	if _, isDestination := s.Source(); isDestination || len(s.Rules()) == 0 {
 		return false
 	}

@@ -31,7 +31,7 @@ const stepsPerRule = 20
 
 // charge charges the budget for the work that the rules of s have if its sample at time t changes, and reports whether
 // that may happen. Unless the sample is the newest, each rule computes its bucket again.
-func (cs cascade) charge(s keyed, t int64) bool {
+func (cs cascade) charge(s keyedSeries, t int64) bool {
 	if len(s.Rules()) == 0 {
 		return true
 	}
@@ -58,7 +58,7 @@ func (cs cascade) charge(s keyed, t int64) bool {
 }
 
 // put adds a sample to s, which is open in m.
-func (cs cascade) put(m *keyspace.Mutable, s keyed, x series.Sample, p series.Policy) series.Outcome {
+func (cs cascade) put(m *keyspace.Mutable, s keyedSeries, x series.Sample, p series.Policy) series.Outcome {
 	outcome := s.Put(x, p)
 	if !outcome.Changed() {
 		return outcome
@@ -78,7 +78,7 @@ func (cs cascade) put(m *keyspace.Mutable, s keyed, x series.Sample, p series.Po
 }
 
 // afterAppend feeds the newest sample to the rules, and writes the buckets that it closes.
-func (cs cascade) afterAppend(s keyed, x series.Sample) {
+func (cs cascade) afterAppend(s keyedSeries, x series.Sample) {
 	for r, key := range s.EachRule {
 		if closed, ok := r.Feed(x); ok && cs.writeBucket(s, key, closed) {
 			cs.c.Event(command.EventModule, "ts.add:dest", key)
@@ -87,7 +87,7 @@ func (cs cascade) afterAppend(s keyed, x series.Sample) {
 }
 
 // afterAmend has each rule compute the bucket of a late sample again.
-func (cs cascade) afterAmend(s keyed, t int64) {
+func (cs cascade) afterAmend(s keyedSeries, t int64) {
 	newest, _ := s.Last()
 	for r, key := range s.EachRule {
 		if newestBucket, _ := r.Around(newest.Time); t >= newestBucket || r.Holds(t) {
@@ -99,7 +99,7 @@ func (cs cascade) afterAmend(s keyed, t int64) {
 }
 
 // delete removes the samples in [from, to] from s, which is open in m, and returns their number.
-func (cs cascade) delete(m *keyspace.Mutable, s keyed, from, to int64) int {
+func (cs cascade) delete(m *keyspace.Mutable, s keyedSeries, from, to int64) int {
 	n := s.Delete(from, to)
 	if n > 0 {
 		m.Changed(1)
@@ -113,7 +113,7 @@ func (cs cascade) delete(m *keyspace.Mutable, s keyed, from, to int64) int {
 
 // afterDelete brings a rule and its destination up to date. The bucket of the newest sample that is left becomes the
 // open one. Of the closed buckets in the range, the two at its ends may still have samples.
-func (cs cascade) afterDelete(s keyed, r *series.Rule, key []byte, from, to int64) {
+func (cs cascade) afterDelete(s keyedSeries, r *series.Rule, key []byte, from, to int64) {
 	firstBucket, _ := r.Around(from)
 	lastBucket, _ := r.Around(to)
 	newest, hasSamples := s.Last()
@@ -142,7 +142,7 @@ func (cs cascade) afterDelete(s keyed, r *series.Rule, key []byte, from, to int6
 // The other methods change the destination of s that has the given key.
 
 // open opens the destination into m, unless the cascade has to stop here.
-func (cs cascade) open(m *keyspace.Mutable, s keyed, key []byte) (d keyed, ok bool) {
+func (cs cascade) open(m *keyspace.Mutable, s keyedSeries, key []byte) (d keyedSeries, ok bool) {
 	d, ok = destinationOf(cs.c, s, key)
 	if !ok || d.Ref == cs.origin || cs.depth > maxChain {
 		return d, false
@@ -150,13 +150,13 @@ func (cs cascade) open(m *keyspace.Mutable, s keyed, key []byte) (d keyed, ok bo
 	return d, m.Open(cs.c.Tx, d.key)
 }
 
-func (cs cascade) writeBucket(s keyed, key []byte, bucket series.Sample) (changed bool) {
+func (cs cascade) writeBucket(s keyedSeries, key []byte, bucket series.Sample) (changed bool) {
 	var m keyspace.Mutable
 	d, ok := cs.open(&m, s, key)
 	return ok && cs.put(&m, d, bucket, series.Overwrite).Changed()
 }
 
-func (cs cascade) deleteBuckets(s keyed, key []byte, from, to int64) {
+func (cs cascade) deleteBuckets(s keyedSeries, key []byte, from, to int64) {
 	var m keyspace.Mutable
 	if d, ok := cs.open(&m, s, key); ok {
 		cs.delete(&m, d, from, to)
@@ -164,7 +164,7 @@ func (cs cascade) deleteBuckets(s keyed, key []byte, from, to int64) {
 }
 
 // recomputeBucket computes the closed bucket of time t again.
-func (cs cascade) recomputeBucket(s keyed, r *series.Rule, key []byte, t int64) {
+func (cs cascade) recomputeBucket(s keyedSeries, r *series.Rule, key []byte, t int64) {
 	again := r.Recomputed(s.View(), t)
 	if bucket, ok := again.Latest(); ok {
 		cs.writeBucket(s, key, bucket)

@@ -134,14 +134,14 @@ func encodingName(o series.Options) string {
 }
 
 // create stores a new series under k.
-func (d *definition) create(c *command.Ctx, k keyspace.Key) keyed {
+func (d *definition) create(c *command.Ctx, k keyspace.Key) keyedSeries {
 	s := series.New(c.Tx.Heap(k), d.Options, d.labels)
 	c.Tx.Store(k, value.KindSeries, uint64(s.Ref), keyspace.NoExpiry)
 	c.Event(command.EventNew, "new", k.B)
 	if c.Propagating() {
 		d.propagate(c, k.B)
 	}
-	return keyed{s, k}
+	return keyedSeries{s, k}
 }
 
 // propagate spells out the defaults too, because a replica may have others.

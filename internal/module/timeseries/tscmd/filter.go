@@ -166,7 +166,9 @@ type match struct {
 	order uint64 // the first 8 bytes of its key after the prefix that all matches share
 }
 
-func (m match) series() keyed { return keyed{timeseries.Of(m.Object), keyspace.KeyOf(m.Rec.Key())} }
+func (m match) series() keyedSeries {
+	return keyedSeries{timeseries.Of(m.Object), keyspace.KeyOf(m.Rec.Key())}
+}
 
 func (m match) labels() series.Labels { return timeseries.Of(m.Object).Labels() }
 

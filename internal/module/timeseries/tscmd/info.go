@@ -64,7 +64,7 @@ func runInfo(c *command.Ctx) error {
 }
 
 // writeLinks writes the fields sourceKey and rules.
-func writeLinks(c *command.Ctx, s keyed) {
+func writeLinks(c *command.Ctx, s keyedSeries) {
 	w := field(c.W, "sourceKey")
 	if from, r := sourceOf(c, s); r == nil {
 		w.Null()

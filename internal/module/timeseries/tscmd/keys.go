@@ -16,33 +16,33 @@ const (
 	errWrongType = "ERR " + command.ErrWrongType
 )
 
-// keyed is a series with its key.
-type keyed struct {
+// keyedSeries is a series with its key. A series does not know its own key, but rules and events need it.
+type keyedSeries struct {
 	series.Series
 	key keyspace.Key
 }
 
 // read looks up a series that must exist.
-func read(c *command.Ctx, k keyspace.Key) (keyed, error) {
+func read(c *command.Ctx, k keyspace.Key) (keyedSeries, error) {
 	switch o, ok, err := c.Read(k, timeseries.Is); {
 	case err != nil:
-		return keyed{}, errWrongType
+		return keyedSeries{}, errWrongType
 	case !ok:
-		return keyed{}, errNoKey
+		return keyedSeries{}, errNoKey
 	default:
-		return keyed{timeseries.Of(o), k}, nil
+		return keyedSeries{timeseries.Of(o), k}, nil
 	}
 }
 
 // mutate is read for a series that may change. It opens the key into m.
-func mutate(c *command.Ctx, m *keyspace.Mutable, k keyspace.Key) (keyed, error) {
+func mutate(c *command.Ctx, m *keyspace.Mutable, k keyspace.Key) (keyedSeries, error) {
 	switch {
 	case !m.Open(c.Tx, k):
-		return keyed{}, errNoKey
+		return keyedSeries{}, errNoKey
 	case !timeseries.Is(m.Object):
-		return keyed{}, errWrongType
+		return keyedSeries{}, errWrongType
 	}
-	return keyed{timeseries.Of(m.Object), k}, nil
+	return keyedSeries{timeseries.Of(m.Object), k}, nil
 }
 
 // change applies edit to a series that exists.
@@ -53,9 +53,9 @@ func change(c *command.Ctx, k keyspace.Key, edit func(series.Series)) {
 }
 
 // peek looks up a series without any side effect. It may have expired.
-func peek(c *command.Ctx, k keyspace.Key) (s keyed, ok bool) {
+func peek(c *command.Ctx, k keyspace.Key) (s keyedSeries, ok bool) {
 	if o, ok := c.Tx.LookupRaw(k); ok && timeseries.Is(o) {
-		return keyed{timeseries.Of(o), k}, true
+		return keyedSeries{timeseries.Of(o), k}, true
 	}
 	return s, false
 }

@@ -43,7 +43,7 @@ func mayLink(c *command.Ctx, a, b keyspace.Key) bool {
 
 // follow looks up another series that s names. A write command deletes that series if it has expired, so that replicas
 // miss it too.
-func follow(c *command.Ctx, s keyed, key []byte) (other keyed, ok bool) {
+func follow(c *command.Ctx, s keyedSeries, key []byte) (other keyedSeries, ok bool) {
 	k := keyspace.KeyOf(key)
 	if bytes.Equal(key, s.key.B) || !mayLink(c, s.key, k) {
 		return other, false
@@ -57,11 +57,11 @@ func follow(c *command.Ctx, s keyed, key []byte) (other keyed, ok bool) {
 			return other, false
 		}
 	}
-	return keyed{timeseries.Of(o), k}, true
+	return keyedSeries{timeseries.Of(o), k}, true
 }
 
 // destinationOf returns the series under key, if it names s as its source.
-func destinationOf(c *command.Ctx, s keyed, key []byte) (d keyed, ok bool) {
+func destinationOf(c *command.Ctx, s keyedSeries, key []byte) (d keyedSeries, ok bool) {
 	if d, ok = follow(c, s, key); !ok {
 		return d, false
 	}
@@ -70,7 +70,7 @@ func destinationOf(c *command.Ctx, s keyed, key []byte) (d keyed, ok bool) {
 }
 
 // sourceOf returns the series that is compacted into s, and its live rule. The rule is nil if there is none.
-func sourceOf(c *command.Ctx, s keyed) (from keyed, r *series.Rule) {
+func sourceOf(c *command.Ctx, s keyedSeries) (from keyedSeries, r *series.Rule) {
 	key, ok := s.Source()
 	if !ok {
 		return from, nil
@@ -82,7 +82,7 @@ func sourceOf(c *command.Ctx, s keyed) (from keyed, r *series.Rule) {
 }
 
 // liveLinks returns copies of the live rules.
-func liveLinks(c *command.Ctx, s keyed) (live []series.Link) {
+func liveLinks(c *command.Ctx, s keyedSeries) (live []series.Link) {
 	for _, l := range s.Links() {
 		if _, ok := destinationOf(c, s, l.Key); ok {
 			live = append(live, l)
@@ -92,7 +92,7 @@ func liveLinks(c *command.Ctx, s keyed) (live []series.Link) {
 }
 
 // openBucket returns what the option LATEST adds to s: no sample or one.
-func openBucket(c *command.Ctx, s keyed) []series.Sample {
+func openBucket(c *command.Ctx, s keyedSeries) []series.Sample {
 	_, r := sourceOf(c, s)
 	if r == nil {
 		return nil
@@ -105,7 +105,7 @@ func openBucket(c *command.Ctx, s keyed) []series.Sample {
 }
 
 // appendNewest appends the newest sample to dst, if there is one. With latest, that may be the open bucket.
-func appendNewest(c *command.Ctx, s keyed, dst []series.Sample, latest bool) []series.Sample {
+func appendNewest(c *command.Ctx, s keyedSeries, dst []series.Sample, latest bool) []series.Sample {
 	if latest {
 		if open := openBucket(c, s); open != nil {
 			return append(dst, open...)

@@ -77,7 +77,7 @@ func parseMillis(s string) int64 {
 
 // applyCompactionPolicy gives a new series the rules of the policy, and creates their destinations. It skips a rule
 // whose destination exists already, or lies in another hash slot.
-func (in instance) applyCompactionPolicy(c *command.Ctx, s keyed, policy string) {
+func (in instance) applyCompactionPolicy(c *command.Ctx, s keyedSeries, policy string) {
 	rules, _ := parseCompactionPolicy(policy) // the setting has checked it
 	for _, rule := range rules {
 		kind := []byte(strings.ToUpper(rule.State.Kind.String()))

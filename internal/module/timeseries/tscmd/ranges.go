@@ -65,7 +65,7 @@ func runRange(c *command.Ctx) error {
 }
 
 // addColumns runs the request on s, which is its key with that number.
-func (r *request) addColumns(c *command.Ctx, t *table, s keyed, key int) error {
+func (r *request) addColumns(c *command.Ctx, t *table, s keyedSeries, key int) error {
 	var open []series.Sample
 	if r.latest {
 		open = openBucket(c, s)
@@ -102,7 +102,7 @@ func (r *request) writeRows(c *command.Ctx, t *table) {
 }
 
 // stream is addColumns and writeRows for a single column, which it never holds as a whole.
-func (r *request) stream(c *command.Ctx, t *table, s keyed) error {
+func (r *request) stream(c *command.Ctx, t *table, s keyedSeries) error {
 	mark := c.W.Mark()
 	rows := 0
 	r.Drain = func(batch []series.Sample) {

@@ -19,7 +19,7 @@ func keepingRules(rename command.Handler) command.Handler {
 		}
 		oldKey, newKey := c.Keys[0], c.Keys[1]
 		if s, ok := peek(c, newKey); ok {
-			old := keyed{s.Series, oldKey} // as its source and its destinations still know it
+			old := keyedSeries{s.Series, oldKey} // as its source and its destinations still know it
 			relinkDestinations(c, old, newKey)
 			relinkSource(c, old, newKey)
 		}
@@ -28,7 +28,7 @@ func keepingRules(rename command.Handler) command.Handler {
 }
 
 // relinkDestinations tells the destinations of old of its new key. A destination that had this key is gone.
-func relinkDestinations(c *command.Ctx, old keyed, key keyspace.Key) {
+func relinkDestinations(c *command.Ctx, old keyedSeries, key keyspace.Key) {
 	links := without(liveLinks(c, old), key.B)
 	for _, l := range links {
 		change(c, keyspace.KeyOf(l.Key), func(s series.Series) { s.SetSource(key.B) })
@@ -37,7 +37,7 @@ func relinkDestinations(c *command.Ctx, old keyed, key keyspace.Key) {
 }
 
 // relinkSource tells the source of old of its new key.
-func relinkSource(c *command.Ctx, old keyed, key keyspace.Key) {
+func relinkSource(c *command.Ctx, old keyedSeries, key keyspace.Key) {
 	source, r := sourceOf(c, old)
 	if r == nil {
 		change(c, key, series.Series.ClearSource)

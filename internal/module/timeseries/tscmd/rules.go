@@ -75,7 +75,7 @@ func parseRule(c *command.Ctx) (r series.Rule, err error) {
 }
 
 // checkChain refuses a rule that makes a second source, a cycle or too long a chain.
-func checkChain(c *command.Ctx, from, to keyed) error {
+func checkChain(c *command.Ctx, from, to keyedSeries) error {
 	room := maxChain - 1 // for the rules before and after the new one
 	for s, r := sourceOf(c, from); r != nil; s, r = sourceOf(c, s) {
 		room--
@@ -93,7 +93,7 @@ func checkChain(c *command.Ctx, from, to keyed) error {
 }
 
 // chainsBeyond reports whether a chain of more than n rules starts at s.
-func chainsBeyond(c *command.Ctx, s keyed, n int) bool {
+func chainsBeyond(c *command.Ctx, s keyedSeries, n int) bool {
 	for _, key := range s.EachRule {
 		if d, ok := destinationOf(c, s, key); ok && (n == 0 || chainsBeyond(c, d, n-1)) {
 			return true
@@ -103,7 +103,7 @@ func chainsBeyond(c *command.Ctx, s keyed, n int) bool {
 }
 
 // link adds a rule, and drops those of from that are no longer live.
-func link(c *command.Ctx, from keyed, to keyspace.Key, r series.Rule) {
+func link(c *command.Ctx, from keyedSeries, to keyspace.Key, r series.Rule) {
 	links := append(liveLinks(c, from), series.Link{Rule: r, Key: to.B})
 	change(c, from.key, func(s series.Series) { s.SetLinks(links) })
 	change(c, to, func(s series.Series) { s.SetSource(from.key.B) })
