@@ -54,7 +54,8 @@ func (p *program) runCommand() error {
 	return err
 }
 
-// completeCommand applies --quoted-input, -x and -X.
+// completeCommand applies the options that change the words of the command. --quoted-input unquotes each. -x appends
+// all of standard input as one more, and -X puts it in the place of a given word.
 func (p *program) completeCommand() error {
 	if p.has("--quoted-input") {
 		for i, quoted := range p.command {

@@ -22,6 +22,10 @@ func (e ReplyError) Error() string { return "the server replied " + e.Text }
 
 // Counter counts the replies in a stream of RESP2 or RESP3 that arrives in pieces. It skips
 // pushes and attributes. The zero value is ready for use.
+//
+// It builds no values and needs no stack. It only keeps the number of values that the current reply still lacks: the
+// header of an aggregate adds its elements, and each value that ends takes one off. At 0 the reply is complete. Bulk
+// strings are skipped by their length, without a look at their bytes.
 type Counter struct {
 	// Refused judges an error reply. If it returns nil, the reply counts like any other.
 	// Without Refused, every error reply is an error.
@@ -136,6 +140,7 @@ func (c *Counter) refuse(reply ReplyError) error {
 
 func malformed(line []byte) error { return fmt.Errorf("malformed reply %.40q", line) }
 
+// parseLength reads the number in a header. Only -1, the null of RESP2, may be negative.
 func parseLength(b []byte) (n int64, ok bool) {
 	if string(b) == "-1" {
 		return -1, true

@@ -21,6 +21,14 @@ const (
 )
 
 // checker turns the surveys of both servers into a report.
+//
+// Each rule is a method that looks at one subject. It can find three things:
+//
+//   - A problem (refuse) ends the run before anything has changed.
+//   - A warning (warn) is only shown.
+//   - A gap is something that cannot be copied or compared. It is a problem unless the user has accepted it by name.
+//
+// All rules run even after a problem, so the user sees everything at once.
 type checker struct {
 	Report
 	options  Options
@@ -136,6 +144,8 @@ func (c *checker) roles() {
 	c.standalone("target", c.dst)
 }
 
+// standalone refuses a server whose role something else controls: a cluster, Sentinel, a failover, or an earlier
+// cut-over that has left it fenced.
 func (c *checker) standalone(name string, s *survey) {
 	if s.info["cluster_enabled"] == "1" {
 		c.refuse("The %s is part of a cluster. Only standalone servers can be migrated.", name)
@@ -231,6 +241,7 @@ func addUnknownModules(gaps verify.Gaps, modules []string) {
 	}
 }
 
+// modules looks for module data that the comparison could miss, or that the target could not load.
 func (c *checker) modules() {
 	addUnknownModules(c.gaps, c.src.modules)
 	if c.dst.setting("rdb-skip-modules") == "yes" && c.Method == byReplication && c.options.Sample > 0 {
@@ -268,6 +279,8 @@ func (c *checker) definitions() {
 	}
 }
 
+// definitionsOf notes what one server does not reveal about its functions and its search. If a snapshot can show the
+// rest about search, that is a warning about its cost instead of a gap.
 func (c *checker) definitionsOf(side string, s *survey) {
 	// A server that is too old for functions matters only if there are some to copy.
 	if err := s.libraries.Err; err != nil && (!remote.Unknown(err) || c.Source.Libraries > 0) {

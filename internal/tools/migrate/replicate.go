@@ -15,6 +15,13 @@ import (
 )
 
 // replicator moves data by making the target a replica of the source.
+//
+// The servers do the copying, and the replicator only watches their INFO. It attaches the target, waits until that has
+// caught up, and compares the data. At the cut-over, the two swap roles (failover.go). With --no-way-back, the source
+// is fenced and the target promoted instead.
+//
+// The target may still be attached from an earlier run, so each step looks at the roles first. REPLICAOF is sent with a
+// context that cannot be cancelled, so that an interrupt does not leave its outcome unknown.
 type replicator struct {
 	*job
 	result *verify.Result
@@ -25,7 +32,8 @@ const maxFullSyncs = 3
 
 var errNoSync = errors.New("the target cannot copy the source")
 
-// copy copies once more if an earlier run has left the target with other data than the source.
+// copy attaches the target, waits for the data and compares it. It copies once more if an earlier run has left the
+// target with other data than the source.
 func (r *replicator) copy(ctx context.Context) error {
 	src, dst, err := r.Info(ctx, "default")
 	if err != nil {
@@ -122,6 +130,9 @@ func (r *replicator) attach(ctx context.Context, src, dst client.Info) error {
 }
 
 // awaitSync waits until the target has loaded a snapshot and the writes that came meanwhile.
+//
+// The goal is fixed when the target comes online, because a busy source would always be ahead. The timeout counts from
+// the last progress, so a large copy may take as long as it needs.
 func (r *replicator) awaitSync(ctx context.Context, srcBefore, dstBefore client.Info) error {
 	var (
 		goal         int64  // the source's offset when the target came online
@@ -201,6 +212,7 @@ func (r *replicator) keepUp(ctx context.Context) error {
 	return verify.WaitForOffset(ctx, r.Target, src)
 }
 
+// cutOver makes the target the primary. It makes its last checks and lets the target catch up before it changes a role.
 func (r *replicator) cutOver(ctx context.Context) error {
 	if err := r.checkTargetMemory(ctx); err != nil {
 		return err

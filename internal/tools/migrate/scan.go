@@ -48,6 +48,8 @@ func newScanner(j *job) *scanner {
 	}
 }
 
+// copy makes the first passes, while clients still write. It does not demand that the servers become equal. It
+// subscribes first, so that it hears of writes to keys that a pass has already seen.
 func (s *scanner) copy(ctx context.Context) error {
 	if err := s.events.subscribe(ctx); err != nil {
 		return err
@@ -59,6 +61,7 @@ func (s *scanner) copy(ctx context.Context) error {
 	return err
 }
 
+// cutOver makes the last passes behind the fence. Now one of them has to find nothing to copy.
 func (s *scanner) cutOver(ctx context.Context) error {
 	s.recopied = map[dbKey]verify.Mismatch{}
 	s.rules.lastRefusal = nil
@@ -209,6 +212,7 @@ func (s *scanner) copyFunctions(ctx context.Context, gaps verify.Gaps) error {
 	return err
 }
 
+// loadFunctions flushes the target's libraries first, so that none stays which the source lacks.
 func (s *scanner) loadFunctions(ctx context.Context, wanted map[string]string) error {
 	commands := []remote.Command{{"FUNCTION", "FLUSH"}}
 	for _, code := range wanted {

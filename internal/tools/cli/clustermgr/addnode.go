@@ -9,6 +9,9 @@ import (
 )
 
 // addNode adds an empty node, as a primary without slots or as a replica.
+//
+// It checks the cluster and the newcomer before it changes either. Function libraries do not spread through a cluster
+// by themselves, so a new primary gets a copy before it joins.
 func addNode(c *cluster, args []string) error {
 	newcomer, newcomerErr := nodeAt(args[0])
 	member, memberErr := nodeAt(args[1])
@@ -82,6 +85,7 @@ func (a *addition) join() error {
 	}
 
 	if a.primary != nil {
+		// A node can replicate only a primary that it knows.
 		if err := awaitJoin(a.cluster); err != nil {
 			return err
 		}

@@ -14,6 +14,9 @@ import (
 )
 
 // backup saves a snapshot of each primary, and the layout as nodes.json.
+//
+// The primaries are saved one after another, so the files do not show the same instant. Problems of the cluster do not
+// stop a backup. They cause a warning, and their number goes into nodes.json.
 func backup(c *cluster, args []string) error {
 	if err := c.load(args[0]); err != nil {
 		return err

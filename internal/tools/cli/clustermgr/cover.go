@@ -49,6 +49,7 @@ func (r repair) cover() error {
 		}
 	}
 
+	// assign has given each of these slots to its first holder. The keys of the others follow now that it has an owner.
 	for _, slot := range byKind[scattered] {
 		if err := r.gatherKeys(slot, holders[slot][0], holders[slot][1:]); err != nil {
 			return err

@@ -9,6 +9,8 @@ import (
 )
 
 // create joins empty nodes into a cluster.
+//
+// It plans the whole layout and shows it first. The nodes change only after the user has approved.
 func create(c *cluster, addresses []string) error {
 	for _, address := range addresses {
 		n, err := nodeAt(address)
@@ -96,6 +98,9 @@ func (c *creation) spreadReplicas() {
 }
 
 // apply gives the nodes their slots, joins them, and attaches the replicas.
+//
+// The order matters. A node accepts SET-CONFIG-EPOCH only while it knows no other node, and REPLICATE only once it
+// knows the primary.
 func (c *creation) apply() error {
 	for _, n := range c.nodes {
 		if err := n.clusterDoSlots("ADDSLOTS", n.Slots); err != nil {

@@ -3,6 +3,8 @@ package clustermgr
 import "slices"
 
 // deleteNode removes a node that has no slots, even one that is down.
+//
+// The other nodes forget it first. Then it is reset, if it can be reached, so that it forgets them too.
 func deleteNode(c *cluster, args []string) error {
 	member, err := nodeAt(args[0])
 	if err != nil {
@@ -55,6 +57,7 @@ func forget(c *cluster, removed *node) error {
 		if err := n.clusterDo("REPLICATE %s", primary.ID); err != nil {
 			return err
 		}
+		// The next choice has to count this replica, or all would go to the same primary.
 		n.Primary = primary.ID
 	}
 	return each(except(c.nodes, removed), func(n *node) error {

@@ -11,7 +11,13 @@ import (
 // up the slot before the new owner raises its epoch.
 type repair struct{ *cluster }
 
-// fix repairs what check finds.
+// fix repairs what check finds, in this order:
+//
+//  1. Uncovered slots, which have no owner (cover.go).
+//  2. Open slots, which a node still marks as migrating or importing.
+//  3. Shared slots, which several primaries claim or have keys of. It looks for them only if the options say so.
+//
+// The last two end alike: one node owns the slot, and gatherKeys brings it the keys that others have.
 func fix(c *cluster) error {
 	if err := info(c); err != nil {
 		return err

@@ -8,6 +8,9 @@ import (
 )
 
 // importKeys moves or copies database 0 of a standalone server into the cluster.
+//
+// It scans the source, and has that MIGRATE each key to the owner of its slot. So the values do not pass through this
+// program, and the source must be able to reach the nodes.
 func importKeys(c *cluster, args []string) error {
 	member, err := nodeAt(args[0])
 	if err != nil {

@@ -6,6 +6,9 @@ import (
 )
 
 // rebalance gives each primary slots in proportion to its weight.
+//
+// It does nothing unless the imbalance is above the threshold. But then it evens out all primaries, and not only those
+// that are beyond it.
 func rebalance(c *cluster) error {
 	shares, err := sharesOf(c.primaries(), c.options)
 	if err != nil {
@@ -45,7 +48,8 @@ func rebalance(c *cluster) error {
 // Weights other than 0 stay in a range where sums and quotients fit a float32.
 const minWeight, maxWeight = 1e-15, 1e15
 
-// sharesOf returns the primaries that take part, with their weights.
+// sharesOf returns the primaries that take part, with their weights, which are 1 by default. A primary without slots
+// takes part only if the options say so.
 func sharesOf(primaries []*node, o Options) (shares []share, err error) {
 	weights := map[*node]float32{}
 	for _, n := range primaries {

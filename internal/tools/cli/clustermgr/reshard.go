@@ -11,7 +11,8 @@ import (
 	"sigrun/internal/tools/cli/session"
 )
 
-// reshard moves a number of slots to one primary.
+// reshard moves a number of slots to one primary. planReshard decides which slots each source gives, and a mover moves
+// them. It waits for gossip at the end, so that the next command finds the nodes in agreement.
 func reshard(c *cluster) error {
 	if inspect(c, c.nodes) > 0 {
 		return errors.New("*** Please fix your cluster problems before resharding")
@@ -33,6 +34,7 @@ type resharding struct {
 	sources []*node
 }
 
+// chooseCount asks until the answer is in range, unless the options give a count.
 func (r *resharding) chooseCount() error {
 	for r.options.Slots == 0 && (r.count < 1 || r.count > hashslot.Slots) {
 		answer, err := r.ask(fmt.Sprintf("How many slots do you want to move (from 1 to %d)? ", hashslot.Slots))
@@ -89,6 +91,8 @@ func (r *resharding) askSources() error {
 	}
 }
 
+// addSource takes the ID of a primary, or "all" for every one but the target. To name the target only prints a
+// complaint.
 func (r *resharding) addSource(id string) error {
 	if id == "all" {
 		r.sources = except(r.primaries(), r.target)

@@ -13,6 +13,9 @@ import (
 	"sigrun/internal/tools/cli/session"
 )
 
+// A reply becomes a table in two steps: pairGrid or entries turns it into a grid of texts, and draw aligns that. Either
+// step may give up, for a reply of an unexpected shape or a terminal that is too narrow. table then reports false.
+
 // grid is a table whose first row is its heading. It is nil if a reply has the wrong shape.
 type grid [][]string
 
@@ -24,7 +27,7 @@ func (p Printer) table(command []string, r client.Reply) (text string, ok bool) 
 		return slices.ContainsFunc(options, func(word string) bool { return strings.EqualFold(word, option) })
 	}
 	switch {
-	case len(r.Elems) == 0:
+	case len(r.Elems) == 0: // nothing to draw
 	case session.Is(command, "hgetall"), session.Is(command, "hrandfield") && with("withvalues"):
 		text = p.draw(pairGrid(r, "field", "value"))
 	case session.Is(command, "config get"):
@@ -60,6 +63,7 @@ func pairs(r client.Reply) (all [][]client.Reply) {
 	return all
 }
 
+// pairGrid makes a row of each pair. It returns nil if a pair holds a list or a map.
 func pairGrid(r client.Reply, heading ...string) grid {
 	g := grid{heading}
 	for _, pair := range pairs(r) {

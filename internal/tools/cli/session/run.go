@@ -11,6 +11,10 @@ import (
 	"sigrun/internal/sys/vfs"
 )
 
+// A command passes four functions. Run repeats it. runOnce follows redirections to other nodes. exchange sends it, and
+// handles the commands that turn the connection into something else: the debugger, SYNC and MONITOR. awaitReply tells
+// its reply from the messages that may arrive before it.
+
 // maxHops ends a circle of redirections. Nodes may disagree for a moment, so each hop waits a
 // millisecond longer than the last: five seconds in all.
 const maxHops = 100
@@ -57,6 +61,7 @@ func (s *Session) runOnce(ctx context.Context, command []string) error {
 		if s.Person != nil && !s.Person.Approve(command) {
 			return ErrReported
 		}
+		// A read knows no context, so closing the connection is what interrupts it.
 		stop := context.AfterFunc(ctx, s.Conn.Close)
 		err := s.exchange(command)
 		stop()
@@ -112,6 +117,9 @@ func (s *Session) exchange(command []string) error {
 }
 
 // awaitReply returns the last reply to a command. It prints the earlier ones, and messages.
+//
+// A command such as SUBSCRIBE has no single reply, but one confirmation for each channel. The last of them counts as
+// its reply.
 func (s *Session) awaitReply(command []string) (client.Reply, error) {
 	due := s.State.confirmations(command) // how many are still to come
 	listening := due > 0 || s.State.Subscribed()

@@ -18,6 +18,10 @@ import (
 	"sigrun/internal/tools/cli/format"
 )
 
+// Here the client poses as a replica. After SYNC or PSYNC, a primary sends a snapshot as an RDB file, and then the
+// stream of its writes. SaveRDB keeps the file and hangs up. followPrimary discards the file and prints the stream. The
+// file is not an ordinary reply, so both read it from the connection's buffer, without the RESP parser.
+
 // markSize is the length of the mark that ends an RDB file of unknown size.
 const markSize = 40
 
@@ -145,6 +149,8 @@ func (s *Session) awaitTransfer() (transfer, error) {
 }
 
 // copy moves the RDB file from in to w, without the mark, and sets its size.
+//
+// With a mark, it consumes nothing beyond that, because the stream of writes follows in the same buffer.
 func (t *transfer) copy(w io.Writer, in *bufio.Reader) error {
 	if t.mark == nil {
 		_, err := io.CopyN(w, in, t.size)

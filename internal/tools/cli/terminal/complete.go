@@ -12,6 +12,10 @@ import (
 	"sigrun/internal/tools/cli/syntax"
 )
 
+// Completion has two sources. Keywords come from the syntax of the command. Keys, fields, members and settings come
+// from the server, which is asked only for the kind of name that the next argument takes. A scan may end early, and a
+// note then says that there may be more.
+
 // collection says how to list the keys of a group of commands, and the elements of such a key.
 type collection struct {
 	group   command.Group
@@ -98,6 +102,9 @@ func fitMenu(all []readline.Completion, width, rows int) []readline.Completion {
 }
 
 // completeWord appends text to a word as it was typed, and closes its quote.
+//
+// The text is any name from the server, so it may need escapes, which only double quotes allow. An open single quote is
+// then closed first, and the rest follows in double quotes.
 func completeWord(typed, text string) string {
 	escaped := pretty.Escape(text, `"\`)
 	if syntax.Parse(typed).Open {
@@ -118,7 +125,8 @@ func completeWord(typed, text string) string {
 	return typed + text
 }
 
-// names returns the keys, fields, members or settings that fit the next argument.
+// names returns the keys, fields, members or settings that fit the next argument. complete is false if a scan has not
+// reached its end.
 func (e *editor) names(a analysis, prefix string) (names []string, complete bool) {
 	m := a.before
 	if e.prefs.NoScan || m.Command == nil {
