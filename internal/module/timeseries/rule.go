@@ -27,6 +27,8 @@ func writeRule(w *rdb.ModuleWriter, r *series.Rule, destination []byte, version 
 	writeState(w, r)
 }
 
+// writeState writes the accumulator of the open bucket. What X and Y mean depends on the aggregator; see
+// series.Accumulator.
 func writeState(w *rdb.ModuleWriter, r *series.Rule) {
 	a := r.State
 	switch a.Kind {
@@ -63,6 +65,8 @@ func writeState(w *rdb.ModuleWriter, r *series.Rule) {
 	}
 }
 
+// readRule reads a rule of any version. Before withNaN, a file does not say whether the open bucket has samples, and it
+// is taken to have some.
 func readRule(r *rdb.ModuleReader) (l series.Link) {
 	version := r.ID.Version()
 	l.Key = bytes.Clone(r.String())
@@ -84,6 +88,7 @@ func readRule(r *rdb.ModuleReader) (l series.Link) {
 	return l
 }
 
+// readState reads what writeState writes, and skips the fields that only older versions have.
 func readState(r *rdb.ModuleReader, a *series.Accumulator) {
 	version := r.ID.Version()
 	a.X = r.Double()
@@ -115,6 +120,7 @@ func readState(r *rdb.ModuleReader, a *series.Accumulator) {
 	}
 }
 
+// readTWA reads the rest of the state of a time-weighted average.
 func readTWA(r *rdb.ModuleReader, a *series.Accumulator) {
 	a.Previous = series.Sample{Time: r.Int(), Value: r.Double()}
 	bucketStart := r.Int()

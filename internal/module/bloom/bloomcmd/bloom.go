@@ -9,6 +9,9 @@ import (
 	"sigrun/internal/storage/keyspace"
 )
 
+// BF.ADD, BF.MADD and BF.INSERT all end in addToBloom, which creates the filter if it is missing. A command with
+// several items can succeed in part. It then keeps what it has added, and propagates only those items, as a BF.MADD.
+
 const (
 	errRateRange       = command.ReplyError("ERR (0 < error rate range < 1) ")
 	errCapacityRange   = command.ReplyError("ERR (capacity should be larger than 0)")
@@ -149,7 +152,7 @@ func (in *instance) addToBloom(c *command.Ctx, items [][]byte, options func() bl
 	case !variadic(c) && refusedOnWriterToo(c, err):
 		c.W.Bool(false)
 		return nil
-	case !variadic(c), overBudget(err) && !changed && !created:
+	case !variadic(c), overBudget(err) && !changed && !created: // the error is the whole reply
 		return bloomRefusal(err)
 	default:
 		c.W.Error(bloomRefusal(err).Error())

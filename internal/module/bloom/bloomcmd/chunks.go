@@ -33,7 +33,8 @@ func chunkAfter(s sketch.Sketch, cursor int64) (next int64, chunk []byte) {
 	return cursor + int64(len(chunk)), chunk
 }
 
-// loadChunk writes the command's chunk into the filter that is open in m.
+// loadChunk writes the command's chunk into the filter that is open in m. The cursor marks the end of the chunk, so its
+// length leads back to its start. A chunk must lie within one array.
 func loadChunk(c *command.Ctx, m *keyspace.Mutable, cursor int64) error {
 	s, chunk := bloom.Of(m.Object), c.Arg(3)
 	array, offset, ok := s.Locate(cursor - headerCursor - int64(len(chunk)))
@@ -50,7 +51,8 @@ func loadChunk(c *command.Ctx, m *keyspace.Mutable, cursor int64) error {
 	return replyOK(c)
 }
 
-// BF.SCANDUMP key cursor
+// bloomScanDump answers BF.SCANDUMP key cursor with the next cursor and a chunk. A client begins with the cursor 0,
+// which gives the header, and has all chunks when it gets 0 back.
 func bloomScanDump(c *command.Ctx) error {
 	b, err := blooms.read(c, 0, errNotFound)
 	if err != nil {
@@ -74,7 +76,7 @@ func bloomScanDump(c *command.Ctx) error {
 	return nil
 }
 
-// BF.LOADCHUNK key cursor chunk
+// bloomLoadChunk answers BF.LOADCHUNK key cursor chunk. The header creates the filter, and the other chunks fill it.
 func (in *instance) bloomLoadChunk(c *command.Ctx) error {
 	cursor, ok := num.ParseInt(c.Arg(2))
 	if !ok {
@@ -100,7 +102,7 @@ func (in *instance) bloomLoadChunk(c *command.Ctx) error {
 	return replyOK(c)
 }
 
-// BF.LOAD key dump
+// bloomLoad answers BF.LOAD key dump. It creates a whole filter from a dump in Valkey's format.
 func bloomLoad(c *command.Ctx) error {
 	const failed = command.ReplyError("ERR bloom object decoding failed")
 	if err := blooms.checkAbsent(c, command.ErrBusyKey); err != nil {
@@ -118,7 +120,8 @@ func bloomLoad(c *command.Ctx) error {
 	return replyOK(c)
 }
 
-// CF.SCANDUMP key cursor
+// cuckooScanDump answers CF.SCANDUMP key cursor like bloomScanDump. But a filter without items has no chunks, not even
+// a header.
 func cuckooScanDump(c *command.Ctx) error {
 	cursor, ok := num.ParseInt(c.Arg(2))
 	if !ok || cursor < 0 {
@@ -143,7 +146,7 @@ func cuckooScanDump(c *command.Ctx) error {
 	return nil
 }
 
-// CF.LOADCHUNK key cursor chunk
+// cuckooLoadChunk answers CF.LOADCHUNK key cursor chunk like bloomLoadChunk, but with other errors.
 func (in *instance) cuckooLoadChunk(c *command.Ctx) error {
 	cursor, ok := num.ParseInt(c.Arg(2))
 	if !ok || cursor == 0 {

@@ -11,6 +11,13 @@ import (
 	"sigrun/internal/sys/budget"
 )
 
+// The CF.* commands work on cuckoo filters (package sketch). Unlike a Bloom filter, those can delete items, and can
+// hold one item several times.
+//
+// A command that adds may create the filter first, with defaults from the settings. A replica may have other settings.
+// So the creation is propagated as a CF.RESERVE with all options spelled out, and the items follow in a command of
+// their own.
+
 const errSmallCapacity = command.ReplyError("Capacity must be at least (BucketSize * 2)")
 
 // The limits of the options.
@@ -205,6 +212,7 @@ func (in *instance) cuckooInsert(mode addMode) command.Handler {
 		if filter.State().Items != before {
 			m.Changed(1)
 		}
+		// Only the items that went in are propagated, so a replica need not repeat the test of CF.INSERTNX.
 		if len(added) > 0 {
 			propagate(c, "CF.INSERT", "ITEMS", added...)
 		}

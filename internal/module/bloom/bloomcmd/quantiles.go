@@ -11,6 +11,10 @@ import (
 	"sigrun/internal/sys/budget"
 )
 
+// The queries of a t-digest all have one form: a key, some numbers, and an answer for each. digestQuery makes a handler
+// from a parser and an answer. Ranks are worked out from the estimated CDF and quantiles, with the total weight as the
+// number of values. The minimum and the maximum are known exactly, so the answers deal with the ends first.
+
 // answer writes the reply to one argument of a query.
 type answer func(w *resp.Writer, t sketch.TDigest, x float64)
 

@@ -110,6 +110,7 @@ func digestAdd(c *command.Ctx) error {
 	if err != nil {
 		return err
 	}
+	// All values are parsed and paid for first, so that an error adds none of them.
 	values, err := appendNumbers(make([]float64, 0, usualNumbers), c, parseObservation)
 	if err != nil {
 		return err
@@ -204,6 +205,7 @@ func (in *instance) digestMerge(c *command.Ctx) error {
 		return limitErrorOr(err, errTooLarge)
 	}
 
+	// The result is a new digest, because the destination may be among the sources.
 	merged := sketch.NewTDigest(heap(c), compression)
 	for _, t := range sources {
 		merged.Merge(t)

@@ -100,6 +100,7 @@ func addToTopK(c *command.Ctx, argsPerItem int) error {
 
 	if end > firstItem {
 		m.Changed(1)
+		// A replica gets only the items that were added.
 		if end < len(c.Argv) {
 			c.Effect(c.Argv[:end]...)
 		}
@@ -107,7 +108,8 @@ func addToTopK(c *command.Ctx, argsPerItem int) error {
 	return nil
 }
 
-// addOneToTopK takes an item and perhaps its increment, and replies unless it fails.
+// addOneToTopK takes an item and perhaps its increment. Unless it fails, it replies with the item that has dropped out
+// of the top k, or with null.
 func addOneToTopK(c *command.Ctx, t sketch.TopK, args [][]byte) error {
 	item := args[0]
 	n := int64(1)

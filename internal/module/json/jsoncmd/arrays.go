@@ -10,6 +10,10 @@ import (
 	"sigrun/internal/net/resp"
 )
 
+// A path can match several arrays, and each command here acts on all of them, in the stages that writer describes.
+// Whatever can fail, such as an index out of bounds, is checked for every target before editEach changes the first. A
+// negative index counts from the end of each array.
+
 // arrAppend answers JSON.ARRAPPEND key path value [value ...].
 func arrAppend(w *writer) error {
 	path := w.ctx.Arg(2)
@@ -197,6 +201,7 @@ func arrTrim(w *writer) error {
 		n := array.Len()
 		to := min(n, clampIndex(stop, n, n)+1)
 		from := clampIndex(start, n, to)
+		// The tail goes first, so that the positions in the head stay valid.
 		w.editor.Delete(p, to, n)
 		w.editor.Delete(p, 0, from)
 

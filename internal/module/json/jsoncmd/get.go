@@ -9,6 +9,15 @@ import (
 	"sigrun/internal/module/json/jsonpath"
 )
 
+// JSON.GET and JSON.MGET reply with JSON text. Its shape depends on the paths:
+//
+//	a legacy path   its first match
+//	a JSONPath      an array of all its matches, which may be empty
+//	several paths   an object with one of those for each path
+//
+// The text is printed straight into the reply, and PatchBulk puts its length in front afterwards. An error may come
+// halfway through; call.end then takes the unfinished reply back.
+
 // get answers JSON.GET key [INDENT text] [NEWLINE text] [SPACE text] [FORMAT format] [NOESCAPE] [path ...].
 func get(r *reader) error {
 	const usualPaths = 4 // so many stay on the stack
@@ -206,6 +215,7 @@ func (r *reader) printValue(v jsondoc.Value, level int) {
 		return
 	}
 
+	// Indentation can make the text far larger than the document, so it is printed and charged in pieces.
 	const bytesPerCharge = 16 << 10
 	r.printer.Start(v, level)
 	for done := false; !done && r.meter.chargeReply(0) == nil; {

@@ -55,6 +55,8 @@ func raise(base, exponent int64) (result int64, exact bool) {
 }
 
 // run answers JSON.NUMINCRBY, JSON.NUMMULTBY or JSON.NUMPOWBY key path number, with the new values.
+//
+// It computes all results before it stores any. So an overflow at one target leaves the whole document as it was.
 func (op *arithmetic) run(w *writer) error {
 	if err := w.prepare(w.ctx.Arg(2), aNumber); err != nil {
 		return err

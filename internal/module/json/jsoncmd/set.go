@@ -65,6 +65,7 @@ func (a *assignment) run(w *writer) (err error) {
 // floatTypes are the values of FPHA. The option allows a server to store floats with less precision. Sigrun never does.
 var floatTypes = []string{"bf16", "fp16", "fp32", "fp64"}
 
+// parseOptions reads what follows the value. JSON.SET takes at most one of NX and XX, and JSON.MERGE neither.
 func (a *assignment) parseOptions(ctx *command.Ctx) error {
 	for args := ctx.Args(4); args.More(); {
 		takesCondition := !a.merge && !a.nx && !a.xx
@@ -119,6 +120,7 @@ func (a *assignment) checkWholeSize(w *writer) error {
 
 // planChange is plan for the current document.
 func (a *assignment) planChange(w *writer) (action, error) {
+	// Setting the root needs no search for targets.
 	if isRoot(a.path) && !a.merge {
 		switch {
 		case a.nx:

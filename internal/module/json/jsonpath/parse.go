@@ -277,6 +277,7 @@ func unquote(text []byte) (content []byte, size int) {
 	return nil, 0
 }
 
+// or parses a filter, or what stands in parentheses. It calls and, which calls test, so && binds more tightly than ||.
 func (p *parser) or() *condition {
 	p.nesting++
 	c := p.and()
@@ -295,6 +296,7 @@ func (p *parser) and() *condition {
 	return c
 }
 
+// test parses a condition in parentheses, a comparison, or a lone operand, which tests for existence.
 func (p *parser) test() *condition {
 	p.countPart()
 	if p.take("(") {
@@ -314,6 +316,7 @@ func (p *parser) test() *condition {
 	return c
 }
 
+// operand parses a literal, or a path from the current value (@) or from the root ($).
 func (p *parser) operand() operand {
 	origin := p.peek()
 	if origin != '@' && origin != '$' {
@@ -328,6 +331,7 @@ func (p *parser) operand() operand {
 	return operand{origin: origin, selectors: p.selectors(selectors)}
 }
 
+// literal parses a constant. Each has a JSON parser of its own, because a value lives in the memory of its parser.
 func (p *parser) literal() jsondoc.Value {
 	var values jsondoc.Parser
 	if isQuote(p.peek()) {

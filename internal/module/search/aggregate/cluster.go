@@ -8,6 +8,16 @@ import (
 	"sigrun/internal/module/search/expr"
 )
 
+// In a cluster, the first SORTBY, LIMIT or GROUPBY of a plan decides how much a cluster shard has to send:
+//
+//   - For a SORTBY or a LIMIT, it sends only the documents that can get past that step (Candidates). The client's node
+//     runs the whole plan on them.
+//   - For a GROUPBY whose reducers can all be merged, it sends its groups (Split). The client's node merges them, and
+//     runs the rest of the plan.
+//   - Otherwise it sends a row for every document.
+//
+// A KNN query uses neither shortcut, because the nearest K of the whole cluster have to be chosen first.
+
 // Candidates finds the documents of one cluster shard that can get past the first SORTBY or LIMIT, in
 // ascending order. dropped is how many others count towards the total. If ok is false, the plan
 // needs all documents, and none has been read.

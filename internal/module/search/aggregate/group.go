@@ -9,6 +9,10 @@ import (
 	"sigrun/internal/module/search/expr"
 )
 
+// GROUPBY is a blocking stage. It feeds each row to the reducers of its group, and keeps no rows itself. When the input
+// has ended, each group becomes one row of a new scope: the values that it is grouped by, and then the result of each
+// reducer. Later steps cannot reach the documents any more.
+
 // maxFanOut is to how many groups the lists of one row may lead.
 const maxFanOut = 1 << 16
 
@@ -22,6 +26,7 @@ type reduceStep struct {
 	override       func(reducerArgs) newReducer // unless nil, it stands for the function in a cluster
 }
 
+// parseReduction takes "function count argument… [AS name]". Without AS, it makes up a name from the rest.
 func parseReduction(a *command.Args) (r reduceStep) {
 	r.function = string(args.Value(a, "REDUCE"))
 	r.args = args.List(a, r.function)
@@ -62,6 +67,7 @@ type groupStep struct {
 	reductions []reduceStep
 }
 
+// build resolves all inputs in the old scope, before it switches to the new one.
 func (step *groupStep) build(p *Pipeline) {
 	by, reductions := step.by, step.reductions
 	g := &grouper{
@@ -104,14 +110,14 @@ type grouper struct {
 	scope       *scope
 	slots       []int
 	newReducers []newReducer
-	byKey       map[string]int
-	byText      map[string]int
+	byKey       map[string]int // the numbers of the groups, by the AppendKey of their values
+	byText      map[string]int // the same for groups whose only value is a string
 	blocks      []block
 	count       int // of groups
 
 	reducerBytes int // of one new group
 
-	current []expr.Value
+	current []expr.Value // the values of the group that spread has got to
 	key     []byte
 	out     row
 }
@@ -198,6 +204,7 @@ func (g *grouper) reducersOf(i int) []reducer {
 	return g.blocks[i/blockGroups].reducers[i%blockGroups*n:][:n]
 }
 
+// finish lets go of the maps, for no more rows come, and returns the number of groups.
 func (g *grouper) finish() int {
 	g.byKey, g.byText = nil, nil
 	g.p.total = g.count

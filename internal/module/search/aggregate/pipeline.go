@@ -134,6 +134,7 @@ func (plan *Plan) Start(source Source) (*Pipeline, error) {
 			step(p)
 		}
 	}
+	// The columns that no step has needed are read last, and so only for the rows that are left.
 	for i := range p.scope.columns {
 		p.fill(i)
 	}
@@ -313,7 +314,8 @@ func (p *Pipeline) addBlockingStage(add func(*row), finish func() int, result fu
 		}
 		for r == nil {
 			// After a timeout, the first rows are still worth their time.
-			if next == count || p.err != nil || next >= rowsAfterTimeout && p.source.Expired() {
+			ended := next == count || p.err != nil
+			if ended || next >= rowsAfterTimeout && p.source.Expired() {
 				return nil
 			}
 			r = result(next)

@@ -8,6 +8,14 @@ import (
 	"sigrun/internal/module/search/expr"
 )
 
+// A step comes to life in three phases:
+//
+//  1. ParseStep reads its arguments, and adds a function to the plan. No index is needed for that.
+//  2. Plan.Start calls the function. It resolves names to columns, and most steps wrap Pipeline.last in a new stage.
+//  3. The stage runs whenever the next one asks for a row.
+//
+// So a mistake in the arguments goes to the command's Args, but an unknown property goes to the pipeline.
+
 // Limits are what the settings allow.
 type Limits struct {
 	Rows, Offset int // of a LIMIT
@@ -56,6 +64,8 @@ func (plan *Plan) add(step func(*Pipeline)) { plan.steps = append(plan.steps, st
 
 func propertyName(arg []byte) string { return strings.TrimPrefix(string(arg), "@") }
 
+// parseLoad takes "*" or a list of fields. LOAD adds no stage. It only declares columns, which are read when a later
+// step or the result needs them.
 func (plan *Plan) parseLoad(a *command.Args) {
 	all := a.Flag("*")
 	var list [][]byte
@@ -97,6 +107,8 @@ func (p *Pipeline) load(a *command.Args) {
 	}
 }
 
+// parseExpression takes the source of an expression. It is compiled only when the plan starts, but the caller must know
+// before whether to provide expr.Terms. So a look at the text decides that.
 func (plan *Plan) parseExpression(a *command.Args) string {
 	src := string(args.Value(a, "APPLY/FILTER"))
 	plan.Terms = plan.Terms || strings.Contains(strings.ToLower(src), "matched_terms")

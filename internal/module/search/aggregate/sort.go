@@ -82,6 +82,7 @@ func parseSortKeys(a *command.Args) (keys []sortKey) {
 	return keys
 }
 
+// parseSort takes "count key… [MAX n]". It joins an earlier LIMIT, but after an earlier SORTBY it is a step of its own.
 func (plan *Plan) parseSort(a *command.Args) {
 	if plan.Sorted() {
 		plan.sortStep = nil
@@ -94,6 +95,8 @@ func (plan *Plan) parseSort(a *command.Args) {
 	}
 }
 
+// build adds the stage. A LIMIT without sort keys does not block: it passes rows on, and stops asking for more once it
+// has enough.
 func (step *sortStep) build(p *Pipeline) {
 	switch {
 	case step.count == 0: // only the total is wanted
@@ -120,6 +123,7 @@ func (step *sortStep) build(p *Pipeline) {
 	}
 }
 
+// numberedRow is a row with its position in the input, which breaks ties.
 type numberedRow struct {
 	row
 	number int
@@ -167,6 +171,7 @@ func (s *sorter) compare(a, b numberedRow) int {
 
 func (r *numberedRow) size() int { return 96 + len(r.pin) + expr.Size(r.values...) }
 
+// add copies r, unless the last trim has kept enough rows that are better.
 func (s *sorter) add(r *row) {
 	s.seen++
 	if s.kept > 0 && s.compare(numberedRow{row: *r, number: s.seen}, s.rows[s.kept-1]) > 0 {
@@ -183,6 +188,7 @@ func (s *sorter) add(r *row) {
 	}
 }
 
+// trim sorts the rows, and drops those beyond the offset and the count.
 func (s *sorter) trim() {
 	slices.SortFunc(s.rows, s.compare)
 	if len(s.rows)-s.offset > s.count {

@@ -12,7 +12,7 @@ const withJSON Kind = 0xff
 // maxNesting is more than any source of rows needs.
 const maxNesting = 8
 
-// Encode appends v in a form that only Decode reads.
+// Encode appends v in a form that only Decode reads. The nodes of a cluster send each other rows in it.
 func (v Value) Encode(dst []byte) []byte {
 	if json := v.JSON(); json != "" {
 		dst = append(dst, byte(withJSON))
@@ -34,6 +34,7 @@ func (v Value) Encode(dst []byte) []byte {
 // Decode reads the value with which src begins. Its strings are parts of src.
 func Decode(src string) (v Value, rest string, ok bool) { return decode(src, 0) }
 
+// decode does not trust src. No length or count may exceed the bytes that are left, and the depth is bounded.
 func decode(src string, depth int) (v Value, rest string, ok bool) {
 	if src == "" || depth > maxNesting {
 		return v, "", false

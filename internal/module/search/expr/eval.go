@@ -8,6 +8,13 @@ import (
 	"sigrun/internal/sys/budget"
 )
 
+// A compiled expression is a tree of Expr. Each node holds the function that evaluates it, so evaluation needs no
+// switch over kinds of nodes. The parser takes these functions from the table of operators below, or from the table in
+// functions.go.
+//
+// They return no errors. They note the first one in the frame and go on, and evaluate looks at it in the end. The frame
+// also counts the bytes that functions produce, because nested calls such as format() can multiply the size of a row.
+
 const (
 	// maxProduced is how many bytes the functions of one evaluation may produce.
 	maxProduced = 64 << 20
@@ -98,6 +105,7 @@ func property(e *Expr, f *frame) Value {
 	return f.fail(command.Errorf("%s: has no value, consider using EXISTS if applicable", e.name))
 }
 
+// present is exists(@property). Unlike property, it does not fail for a missing value.
 func present(e *Expr, f *frame) Value { return boolean(f.row[e.slot].Kind() != KindMissing) }
 
 func not(e *Expr, f *frame) Value { return boolean(!f.value(e.args[0]).True()) }
@@ -118,6 +126,7 @@ func choose(e *Expr, f *frame) Value {
 	return f.value(e.args[2])
 }
 
+// equality makes == and !=. A number and a string that spells none are just unequal, whereas ordering fails for them.
 func equality(want bool) func(*Expr, *frame) Value {
 	return func(e *Expr, f *frame) Value {
 		order, _ := Compare(f.value(e.args[0]), f.value(e.args[1]))
@@ -125,7 +134,7 @@ func equality(want bool) func(*Expr, *frame) Value {
 	}
 }
 
-// ordering is true if Compare gives low or high.
+// ordering makes <, <=, >= and >. The result is true if Compare gives low or high, and neither operand is NaN.
 func ordering(low, high int) func(*Expr, *frame) Value {
 	return func(e *Expr, f *frame) Value {
 		a, b := f.value(e.args[0]), f.value(e.args[1])
@@ -148,6 +157,7 @@ func arithmetic(op func(x, y float64) float64) func(*Expr, *frame) Value {
 	}
 }
 
+// divide gives NaN for a divisor of 0, and not an infinity.
 func divide(x, y float64) float64 {
 	if y == 0 {
 		return math.NaN()

@@ -63,6 +63,8 @@ const badKind = "Invalid type (%d) for argument %d in function '%s'. VALIDATE_AR
 
 // call evaluates the arguments, checks their kinds, and runs the body.
 func (fn function) call(e *Expr, f *frame) Value {
+	// All calls of an evaluation share one stack for their arguments. It can be cut back before the body runs, because
+	// a body evaluates nothing that could overwrite them.
 	base := len(f.stack)
 	for _, arg := range e.args {
 		v := f.value(arg)
@@ -107,7 +109,7 @@ func toNumber(f *frame, a []Value) Value {
 	return f.fail(command.Errorf("to_number: cannot convert string '%s'", cmp.Or(a[0].text, "(null)")))
 }
 
-// matchedTerms gets the terms behind its optional limit.
+// matchedTerms is matched_terms([limit]). The parser appends the property Terms as its last argument.
 func matchedTerms(_ *frame, a []Value) Value {
 	const maxTerms = 100.0
 	terms := a[len(a)-1].Items()

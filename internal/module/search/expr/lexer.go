@@ -35,8 +35,11 @@ func (l *lexer) skip(i int, fits func(byte) bool) int {
 	return i
 }
 
+// escapes reports whether s begins with a backslash that protects the next byte. Before a letter, a digit or a byte
+// outside ASCII, a backslash stands for itself.
 func escapes(s string) bool { return len(s) > 1 && s[0] == '\\' && (!isWord(s[1]) || s[1] == '_') }
 
+// numberEnd returns the end of the number at i. An "e" belongs to it only if an exponent follows.
 func (l *lexer) numberEnd(i int) int {
 	i = l.skip(i, isDigit)
 	if l.at(i) == '.' {
@@ -52,6 +55,8 @@ func (l *lexer) numberEnd(i int) int {
 	return i
 }
 
+// next moves to the next token: a number, a name, a quoted string or an operator. It never fails. Any other byte, and a
+// quote that is not closed, is a token of its own, which the parser then refuses.
 func (l *lexer) next() {
 	i := l.skip(l.end, func(c byte) bool { return c <= ' ' })
 	if i == len(l.src) {

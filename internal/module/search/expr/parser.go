@@ -33,6 +33,7 @@ func Compile(src string, slot func(name string) (int, error)) (*Expr, error) {
 	p.next()
 	e := p.expression(precOr)
 	p.expect("")
+	// Properties are resolved last, so slot is not called for an expression with a syntax error.
 	for _, prop := range p.properties {
 		if p.err == nil {
 			prop.slot, p.err = slot(prop.name)
@@ -44,6 +45,7 @@ func Compile(src string, slot func(name string) (int, error)) (*Expr, error) {
 	return e, nil
 }
 
+// failf keeps the first error, and skips the rest of the source. It returns a placeholder, so callers need no check.
 func (p *parser) failf(format string, a ...any) *Expr {
 	if p.err == nil {
 		p.err = command.Errorf(format, a...)
@@ -89,12 +91,15 @@ func (p *parser) expression(minPrecedence int) *Expr {
 
 func constant(v Value) *Expr { return &Expr{eval: literal, value: v} }
 
+// property makes a node that reads the row. Compile fills in its slot.
 func (p *parser) property(name string, eval func(*Expr, *frame) Value) *Expr {
 	e := &Expr{eval: eval, name: name}
 	p.properties = append(p.properties, e)
 	return e
 }
 
+// operand parses what a binary operator can join. "!" covers a whole comparison, so !a == b is !(a == b). A sign binds
+// more tightly than any operator, so -2^2 is 4. It is compiled as 0 - x or 0 + x.
 func (p *parser) operand() *Expr {
 	switch t := p.token; {
 	case p.take("("):
@@ -123,6 +128,11 @@ func (p *parser) operand() *Expr {
 	return constant(Number(f))
 }
 
+// call parses a function call. Three functions cannot just take the values of their arguments:
+//
+//   - case evaluates only one of its branches.
+//   - exists must not fail for a missing property.
+//   - matched_terms reads a property that the expression does not name.
 func (p *parser) call(name string) *Expr {
 	p.next()
 	if !p.take("(") {
@@ -152,6 +162,7 @@ func (p *parser) call(name string) *Expr {
 	return e
 }
 
+// isLastProperty reports whether e, which has just been parsed, is a bare property.
 func (p *parser) isLastProperty(e *Expr) bool {
 	return len(p.properties) > 0 && e == p.properties[len(p.properties)-1]
 }

@@ -8,6 +8,12 @@ import (
 	"sigrun/internal/command"
 )
 
+// These are the bodies of the string functions. function.call has already checked the number of arguments, and the
+// kinds that the table in functions.go demands.
+//
+// Memory is counted by Size, which sees only the length of a string. A short piece of a long string would keep all of
+// that alive, so substr and split copy their results.
+
 // recase leaves bytes that are no UTF-8 as they are.
 func recase(convert func(string) string) body {
 	return func(_ *frame, a []Value) Value {
@@ -52,15 +58,17 @@ func offset(x float64, n int) int {
 	return 0
 }
 
+// substr takes a text, an offset and a length, in bytes. A negative offset counts from the end, and a negative length
+// leaves out so many bytes at the end.
 func substr(f *frame, a []Value) Value {
 	if a[0].Kind() != KindString {
 		return f.fail(command.Errorf("Invalid type for substr. Expected string"))
 	}
 	rest := a[0].text[offset(a[1].number, len(a[0].text)):]
-	return String(strings.Clone(rest[:offset(a[2].number, len(rest))])) // so that Size is true
+	return String(strings.Clone(rest[:offset(a[2].number, len(rest))]))
 }
 
-// split takes a text, the separators, and the characters to trim.
+// split takes a text, the separators (a comma by default), and the characters to trim (a space). It drops empty parts.
 func split(f *frame, a []Value) Value {
 	sets := [...]string{",", " "}
 	for i, set := range a[1:] {
@@ -84,6 +92,7 @@ func split(f *frame, a []Value) Value {
 	return List(items)
 }
 
+// format takes a layout and its values. The only verbs are %s and %%.
 func format(f *frame, a []Value) Value {
 	size := Size(a...) // at least that of the result
 	if !f.produce(size) {

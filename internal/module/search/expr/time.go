@@ -35,6 +35,7 @@ func startOfMonth(t time.Time) int64 {
 	return time.Date(t.Year(), t.Month(), 1, 0, 0, 0, 0, time.UTC).Unix()
 }
 
+// formatTime is timefmt(seconds [, layout]), with the layouts of strftime. It gives NULL if it cannot format the time.
 func formatTime(_ *frame, a []Value) Value {
 	layout := "%FT%TZ"
 	if len(a) > 1 {
@@ -56,7 +57,8 @@ var gmt = time.FixedZone("GMT", 0)
 func parseTime(_ *frame, a []Value) Value {
 	text, layout := strings.TrimLeft(a[0].text, " "), a[1].text
 	for n := min(len(text), len(layout)+64); n > 0 && len(layout) <= maxTimeText; n-- {
-		if n < len(text) && isDigit(text[n-1]) && isDigit(text[n]) {
+		cutsNumber := n < len(text) && isDigit(text[n-1]) && isDigit(text[n])
+		if cutsNumber {
 			continue
 		}
 		if t, err := timefmt.Parse(text[:n], layout); err == nil {

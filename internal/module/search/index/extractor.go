@@ -22,6 +22,10 @@ import (
 
 // extractor reads the values of a document and encodes its record. All that can fail happens here, before the index
 // changes.
+//
+// It has four steps. admits applies the index's FILTER. extract reads the values of all fields into one list.
+// fingerprint hashes them. encode checks them, and turns them into the cells of the record. The buffers are reused from
+// one document to the next.
 type extractor struct {
 	source document.Source
 	limit  MemoryLimit
@@ -92,6 +96,7 @@ func filterValue(v document.Value) expr.Value {
 	return expr.Value{}
 }
 
+// valuesOf returns the part of e.values that extract has found for f.
 func (e *extractor) valuesOf(f *schema.Field) []document.Value {
 	if f.Number == 0 {
 		return e.values[:e.ends[0]]
@@ -158,6 +163,8 @@ func (e *extractor) addText(b []byte) {
 	e.values = append(e.values, document.TextValue(b))
 }
 
+// extractField appends the values of one field. That of a hash is always text here, even in a numeric field, and encode
+// parses it. A field that is neither indexed nor sortable is not read at all.
 func (e *extractor) extractField(f *schema.Field, json bool) (found bool, err error) {
 	switch {
 	case f.Is(schema.NoIndex) && !f.Is(schema.Sortable):
@@ -179,6 +186,7 @@ func (e *extractor) extractField(f *schema.Field, json bool) (found bool, err er
 	return false, nil
 }
 
+// extractMatches appends the values at a JSON path. An array stands for its elements, except in a shape field.
 func (e *extractor) extractMatches(f *schema.Field) (found bool, err error) {
 	tooComplex := e.source.Matches(f.Path, func(v jsondoc.Value) bool {
 		found = true
@@ -207,6 +215,7 @@ func (e *extractor) extractElements(f *schema.Field, array jsondoc.Value) error 
 	return nil
 }
 
+// extractScalar appends v if its type fits the field. A null fits any field, and adds nothing.
 func (e *extractor) extractScalar(f *schema.Field, v jsondoc.Value) (fits bool) {
 	switch k := v.Kind(); {
 	case k == jsondoc.String && f.Type != schema.Numeric:
@@ -264,6 +273,7 @@ func (e *extractor) encode(s *schema.Schema) (*schema.Field, error) {
 // People group by such tags, and reading each key would take most of the time.
 const shortTag = 24
 
+// encodeField writes the cells of a field that has values. Only the first value is copied for sorting and grouping.
 func (e *extractor) encodeField(f *schema.Field, values []document.Value, json bool) error {
 	first := values[0].Bytes
 	isSortableText := f.Is(schema.Sortable) && f.Type != schema.Numeric

@@ -103,9 +103,11 @@ func (x *Index) build(s *hnsw.Scratch) bool {
 		id := popFront(&b.toUnlink)
 		returned = b.changeGraph(x.options.Panics, func() { x.graph.Unlink(s, id) })
 		b.unlinked = append(b.unlinked, id)
-	case x.doc(b.toLink[0]) == deleted:
+	case x.doc(b.toLink[0]) == deleted: // it never got into the graph
 		b.unlinked = append(b.unlinked, popFront(&b.toLink))
 	default:
+		// The node stays in the queue until it is linked, so that searches do not miss it. If it is deleted meanwhile,
+		// Delete leaves it to the check below.
 		b.linking = b.toLink[0]
 		returned = b.changeGraph(x.options.Panics, func() { x.graph.Link(s, b.linking, x.options.EFConstruction) })
 		b.linking = 0
@@ -127,7 +129,8 @@ func (b *builder) changeGraph(panics *contain.Panics, task func()) (returned boo
 	return panics.Try("building a vector graph", task)
 }
 
-// abandonGraph abandons the graph. The vectors themselves are intact, and searches go on with those.
+// abandonGraph stops all linking after a task has panicked, and hands the deleted nodes to Reclaim. The vectors
+// themselves are intact, and searches go on with those.
 func (x *Index) abandonGraph() {
 	b := &x.builder
 	b.failed.Store(true)

@@ -53,6 +53,7 @@ func byDistance(a, b float64) int { return cmp.Compare(-b, -a) }
 func (c *collector) trim() {
 	all := c.candidates
 	sameDoc := func(a, b candidate) bool { return a.doc == b.doc }
+	// The vectors of one document have different distances. Only its nearest counts.
 	if c.multi {
 		slices.SortFunc(all, func(a, b candidate) int {
 			return cmp.Or(cmp.Compare(a.doc, b.doc), byDistance(a.low, b.low))

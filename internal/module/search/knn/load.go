@@ -52,6 +52,8 @@ func (l loader) load() error {
 	return errors.Join(l.checkChains(), l.index.graph.Check())
 }
 
+// node reads the block of one node, and puts it back into the queue that it was in when the snapshot began. A deleted
+// node was saved only if it was still linked, because other nodes may point to it.
 func (l loader) node(id hnsw.ID, tag byte) error {
 	x := l.index
 	level := int(tag & tagLevel)

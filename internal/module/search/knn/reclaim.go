@@ -35,7 +35,8 @@ func (x *Index) discardQueued() (unlink bool) {
 		return false
 	}
 	queuedDead := x.graph.Len() - x.live - len(b.toUnlink) - len(b.unlinked)
-	if queuedDead > 1 && 2*deadShare*queuedDead > len(b.toLink) { // one may be the builder's task
+	worthAPass := 2*deadShare*queuedDead > len(b.toLink)
+	if queuedDead > 1 && worthAPass { // one may be the builder's task
 		b.toLink = slices.DeleteFunc(slices.Clone(b.toLink), func(id hnsw.ID) bool { // readers keep views
 			gone := id != b.linking && x.doc(id) == deleted
 			if gone {

@@ -164,6 +164,7 @@ func (x *Index) searchGraph(s *searchState, q *Query) bool {
 	if !x.hasGraph() {   // asked only now, because giving up empties the queue
 		return false
 	}
+	// From this EF on, a graph search would measure about as many vectors as a scan.
 	maxEF := (x.live - len(queued)) / visitsPerEF
 	if !x.postFilter(s, q, maxEF) && !x.filterInGraph(s, q, maxEF) {
 		return false
@@ -177,7 +178,9 @@ func (x *Index) searchGraph(s *searchState, q *Query) bool {
 // postFilter searches without the filter, which costs less. It reports whether K documents pass
 // among the nearer two thirds of what it finds. The rest is less reliable.
 func (x *Index) postFilter(s *searchState, q *Query, maxEF int) bool {
-	if q.Accept == nil || q.Range || q.EF/3 < q.K || q.EF >= maxEF {
+	isFilteredKNN := q.Accept != nil && !q.Range
+	hasSpareResults := q.EF/3 >= q.K
+	if !isFilteredKNN || !hasSpareResults || q.EF >= maxEF {
 		return false
 	}
 	found, _ := x.graph.Search(&s.scratch, &hnsw.Query{Code: s.code, EF: q.EF, Stop: q.Stop})

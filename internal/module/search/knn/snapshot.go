@@ -109,6 +109,8 @@ func (s *Snapshot) appendSome(dst []byte, id hnsw.ID) ([]byte, hnsw.ID, error) {
 	return dst, id, nil
 }
 
+// appendNode appends the tag and the block of a node, with the document that it had when the snapshot began. A node
+// that is not linked is left out if it was deleted by then, or added later.
 func (s *Snapshot) appendNode(dst []byte, id hnsw.ID) []byte {
 	g := &s.index.graph
 	if !g.Has(id) {
@@ -121,7 +123,7 @@ func (s *Snapshot) appendNode(dst []byte, id hnsw.ID) []byte {
 	tag := tagQueued
 	if g.Linked(id) {
 		tag = tagLinked
-	} else if doc >= absent {
+	} else if doc >= absent { // absent or deleted
 		return append(dst, tagFree)
 	}
 	dst = append(dst, byte(tag+g.Level(id)))

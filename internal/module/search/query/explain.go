@@ -18,6 +18,7 @@ func Explain(n *Node, s *schema.Schema, b *budget.Budget) string {
 	return p.String()
 }
 
+// printer prints one line for each leaf, and braces around the indented children of any other node.
 type printer struct {
 	strings.Builder
 	schema  *schema.Schema
@@ -46,6 +47,7 @@ var labels = [...]string{
 	Fuzzy:     "FUZZY{%s}",
 }
 
+// node prints n and all below it. Each call first charges for the text that has been added since the last one.
 func (p *printer) node(n *Node, depth int) {
 	if !p.budget.Take(2 * (p.Len() - p.charged)) {
 		return
@@ -159,6 +161,7 @@ func (p *printer) vector(n *Node, depth int) {
 	p.WriteByte('}')
 }
 
+// attributes prints those that differ from their defaults. A slop always comes with its $inorder.
 func (p *printer) attributes(n *Node) {
 	list := ""
 	if n.Weight != 1 {

@@ -132,8 +132,7 @@ func (p *parser) numeric(mayBeOpen bool) operand {
 	return o
 }
 
-// badNumber notes that the parameter t is no number, unless a parameter has failed before. For a missing parameter,
-// this error replaces the one that value notes.
+// badNumber notes that the parameter t is no number, unless a parameter has failed before.
 func (p *parser) badNumber(t token) {
 	earlier := p.paramErr
 	p.paramErr = cmp.Or(earlier, command.Errorf("Invalid numeric value (%s) for parameter `%s`", p.value(t), t.text))

@@ -9,6 +9,10 @@ import (
 	"sigrun/internal/module/search/document"
 )
 
+// Nothing separates the fields of a SCHEMA from each other. A field ends at the first word that is not an option for
+// its type, and that word is the path of the next one. So an option that does not suit a field gives no error of its
+// own, and is read as the beginning of a field.
+
 // parseFields reads definitions of fields up to the last argument, and adds them to s.
 func (s *Schema) parseFields(a *command.Args) {
 	for a.More() {
@@ -151,8 +155,9 @@ func (f *Field) parseOption(a *command.Args) bool {
 // parseFlag takes the next argument if it is one of optionWords and suits f.
 func (f *Field) parseFlag(a *command.Args) bool {
 	for _, o := range optionWords {
-		suits := f.Type&o.types != 0 && (o.option != Unnormalized || f.Is(Sortable))
-		if suits && a.Flag(o.word) {
+		suitsType := f.Type&o.types != 0
+		lacksSortable := o.option == Unnormalized && !f.Is(Sortable) // UNF must follow SORTABLE
+		if suitsType && !lacksSortable && a.Flag(o.word) {
 			f.Options |= o.option
 			return true
 		}

@@ -129,7 +129,7 @@ func (v *VectorOptions) parseVamanaOption(a *command.Args) bool {
 		v.EFConstruction = positive()
 	case a.Flag("SEARCH_WINDOW_SIZE"):
 		v.EFRuntime = positive()
-	case a.Flag("COMPRESSION"), a.Flag("TRAINING_THRESHOLD"), a.Flag("REDUCE"):
+	case a.Flag("COMPRESSION"), a.Flag("TRAINING_THRESHOLD"), a.Flag("REDUCE"): // without effect
 		args.Value(a, what)
 	default:
 		return false

@@ -33,6 +33,8 @@ func Read(from *rdb.ModuleReader) (*Schema, error) {
 	return s, cmp.Or(unsupported, s.compileFilter())
 }
 
+// decoder reads the layout that rdb.go describes, in more versions than the encoder writes. The reader notes a damaged
+// file, so the methods need not check each step. The caller of Read asks it in the end.
 type decoder struct{ *rdb.ModuleReader }
 
 func (r decoder) since(version int) bool { return r.ID.Version() >= version }
@@ -81,6 +83,7 @@ func (r decoder) optionalPath() *document.Path {
 	return document.NewPath(r.text())
 }
 
+// rule reads which keys the index covers, and where a document has its own language, score and payload.
 func (r decoder) rule(s *Schema) {
 	s.JSON = r.text() == "JSON"
 	s.Prefixes = r.list()
@@ -177,6 +180,7 @@ func (r decoder) vector(v *VectorOptions) {
 	r.graph(v, algorithm)
 }
 
+// graph reads the options of a graph. A Vamana graph becomes an HNSW graph, which is the only kind that Sigrun builds.
 func (r decoder) graph(v *VectorOptions, algorithm int) {
 	v.Graph = true
 	if algorithm == algorithmVamana {

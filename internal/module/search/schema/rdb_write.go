@@ -52,6 +52,9 @@ func (s *Schema) fileFlags() Flag {
 	return flags
 }
 
+// encoder writes the layout that rdb.go describes. Nothing in it has a name or a tag, so the order of the calls is the
+// format, and must match rdb_read.go. Maps are written in sorted order, so that a definition always gives the same
+// bytes.
 type encoder struct {
 	*rdb.ModuleWriter
 	version int
@@ -94,6 +97,7 @@ func (w encoder) list(list []string) {
 	}
 }
 
+// rule writes which keys the index covers, and where a document has its own language, score and payload.
 func (w encoder) rule(s *Schema) {
 	w.text(s.KeyType())
 	w.list(s.Prefixes)
@@ -177,10 +181,10 @@ func (w encoder) vector(v *VectorOptions, multi bool) {
 	w.ints(int(v.Type), v.Dim, int(v.Metric))
 	w.bool(multi)
 
-	switch old := w.version < versionVamana; {
-	case old && v.Graph:
+	switch hasCapacity := w.version < versionVamana; {
+	case hasCapacity && v.Graph:
 		w.ints(initialCapacity, v.M, v.EFConstruction, v.EFRuntime)
-	case old:
+	case hasCapacity:
 		w.ints(initialCapacity, blockSize)
 	case v.Graph:
 		w.ints(v.M, v.EFConstruction, v.EFRuntime)

@@ -50,6 +50,7 @@ func (f queryCommands) aggregatePart(c *command.Ctx, profiler *search.Profiler) 
 	})
 }
 
+// sendGroups runs the head of a split plan, and writes its groups as a table that has only properties.
 func sendGroups(c *command.Ctx, head *aggregate.Plan, found *matchSource) error {
 	p, err := head.Start(found)
 	if err != nil {
@@ -93,6 +94,8 @@ func (q *aggregation) send(out *tableWriter, found *matchSource, values []expr.V
 	return out.finish(notKNN, dropped)
 }
 
+// mergeAggregate runs the plan on the rows of all cluster shards. If those have sent groups, only the tail of the plan
+// is left to run. Plan.Split decides that in the same way here as there.
 func (f queryCommands) mergeAggregate(c *command.Ctx, parts []client.Reply) error {
 	ix, q, err := f.parseAggregate(c, nil)
 	if err != nil {

@@ -20,6 +20,7 @@ type rowWriter struct {
 func (r rowWriter) chunk(p *aggregate.Pipeline, count int) (done bool, err error) {
 	fields, more := p.Next()
 	total := 0
+	// A cursor that pauses before its first row keeps its count for the next chunk.
 	if more || !r.view.Paused() {
 		total = p.TakeTotal()
 	}
@@ -95,6 +96,7 @@ func (r rowWriter) fields(fields []aggregate.Field) {
 	}
 }
 
+// value writes v. For a list or a map, the switch writes only the header, and the loop the items.
 func (r rowWriter) value(v expr.Value) {
 	switch kind := v.Kind(); {
 	case v.JSON() != "":
@@ -116,6 +118,7 @@ func (r rowWriter) value(v expr.Value) {
 	}
 }
 
+// number writes a string, unless FORMAT EXPAND asks for the types of RESP3.
 func (r rowWriter) number(x float64) {
 	switch {
 	case !r.expand:

@@ -10,6 +10,9 @@ import (
 	"sigrun/internal/module/search/args"
 )
 
+// FT.CONFIG is a second way to reach the settings of search, under other names. It keeps no values: it reads and sets
+// the same store as CONFIG, and translates the spellings that differ, such as "true" for "yes".
+
 const noEffect = "Accepted, but has no effect"
 
 // options are the names that settings have in FT.CONFIG.
@@ -110,6 +113,7 @@ func (f indexCommands) setOption(c *command.Ctx) error {
 		c.W.OK()
 		return nil
 	}
+	// The store has refused the value, but FT.CONFIG has error texts of its own.
 	if _, ok := num.ParseInt(c.Arg(3)); ok {
 		return command.ReplyError(args.OutOfBounds)
 	}

@@ -77,7 +77,7 @@ func (e *expirer) expire(ix *search.Index) (decided bool) {
 		return inUse
 	}
 	precedes := func(n *topology.Node) bool { return !n.Replica && n.ID < q.me.ID }
-	if slices.ContainsFunc(holders, precedes) {
+	if slices.ContainsFunc(holders, precedes) { // it is that primary's turn
 		return false
 	}
 	return e.markAndDrop(q, holders)
@@ -161,7 +161,8 @@ func primariesOf(nodes []*topology.Node) []*topology.Node {
 	return slices.DeleteFunc(slices.Clone(nodes), func(n *topology.Node) bool { return n.Replica })
 }
 
-// fromHolders returns the answers to FT._IDLE of the nodes that have the index.
+// fromHolders returns the answers to FT._IDLE of the nodes that have the index. A node without the search module cannot
+// have it. Any other failure is an error, because that node may be using the index.
 func fromHolders(answers []fanout.Answer) (held []fanout.Answer, err error) {
 	for _, a := range answers {
 		lacksSearch := a.Reply.Err != nil && strings.HasPrefix(a.Reply.Err.Error(), "ERR unknown command")

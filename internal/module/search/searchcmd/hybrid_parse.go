@@ -14,6 +14,15 @@ import (
 	"sigrun/internal/module/search/query"
 )
 
+// FT.HYBRID ranks the documents twice, by a text query and by a vector, and fuses the two rankings. Its sections come
+// in this order:
+//
+//	SEARCH query [SCORER name]
+//	VSIM @field vector [KNN clause | RANGE clause] [FILTER …]
+//	[COMBINE RRF clause | COMBINE LINEAR clause], the steps of an aggregation, and the shared options
+//
+// Each of SEARCH, VSIM and COMBINE gives a score, which YIELD_SCORE_AS can name for the results.
+
 // The scores of a hybrid query.
 const (
 	textScore = iota
@@ -64,6 +73,7 @@ func parseClause(a *command.Args, what string, names ...string) clause {
 	return parsePairs(a, what, n, names)
 }
 
+// parsePairs takes n words as pairs. Each name must be one of names, and may come only once. what is for errors.
 func parsePairs(a *command.Args, what string, n int, names []string) clause {
 	if n%2 != 0 {
 		a.Failf("Invalid argument count: %d (must be a positive even number for key/value pairs)", n)
@@ -95,6 +105,7 @@ func (c clause) require(name string) {
 	}
 }
 
+// number returns a finite value that is not below least, or otherwise if the clause lacks the name.
 func (c clause) number(name string, least, otherwise float64) float64 {
 	if !c.has(name) {
 		return otherwise
@@ -106,6 +117,7 @@ func (c clause) number(name string, least, otherwise float64) float64 {
 	return x
 }
 
+// count is number for a positive integer.
 func (c clause) count(name string, otherwise int) int {
 	x := c.number(name, 1, float64(otherwise))
 	if x != math.Trunc(x) {
@@ -180,6 +192,7 @@ func (f queryCommands) parseHybrid(c *command.Ctx) (*hybrid, error) {
 	return h, a.Err()
 }
 
+// parseVector takes the section VSIM. Without KNN or RANGE, the clause stays empty, and so gives all defaults.
 func (h *hybrid) parseVector(a *command.Args) {
 	field, ok := bytes.CutPrefix(args.Value(a, "VSIM"), []byte("@"))
 	if !ok {
@@ -224,6 +237,8 @@ func (h *hybrid) parseFilter(a *command.Args) {
 	h.tune("batch_size", c.values["BATCH_SIZE"])
 }
 
+// parseCombine takes the method of fusion: LINEAR, a weighted sum of the scores, or RRF, reciprocal rank fusion. The
+// two weights must be given together.
 func (h *hybrid) parseCombine(a *command.Args) {
 	var c clause
 	h.linear = a.Flag("linear")

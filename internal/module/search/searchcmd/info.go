@@ -104,7 +104,8 @@ func indexingStatusOf(ix *search.Index) indexingStatus {
 		s.failures = index.Failures{Count: s.failures.Count + 1, Reason: haltReason, Key: key}
 	}
 	s.halted = halted
-	s.busy = s.progress < 1 && !halted || ix.Backlog() > busyBacklog
+	backfilling := s.progress < 1 && !halted
+	s.busy = backfilling || ix.Backlog() > busyBacklog
 	return s
 }
 
@@ -160,6 +161,7 @@ func (f indexCommands) hiddenDocs(t *keyspace.Txn, ix *search.Index) (n int) {
 	return n
 }
 
+// hidesSlots reports whether any slot is hidden. Usually none is, which spares hiddenDocs a pass over all documents.
 func hidesSlots(t *keyspace.Txn) bool {
 	for slot := range hashslot.Slots {
 		if t.HashSlots().Hidden(slot) {

@@ -50,6 +50,8 @@ func mergeInfoValues(name string, values []client.Reply) client.Reply {
 	return merged
 }
 
+// mergeInfoNumbers adds numbers up, except for those whose sum would mean nothing. The mean of averages is not
+// weighted.
 func mergeInfoNumbers(name string, values []client.Reply) float64 {
 	var sum, highest float64
 	for _, v := range values {

@@ -14,6 +14,15 @@ import (
 	"sigrun/internal/net/resp"
 )
 
+// FT.SEARCH has four steps:
+//
+//  1. parseSearch reads the options (search_parse.go).
+//  2. match plans the query, and resolves the names in the options.
+//  3. collect walks the matches, and keeps the ids and sort keys of the best.
+//  4. writePage reads the documents of the page, and writes them (search_reply.go).
+//
+// Service.Read may run the last three twice, so they keep their state in results, which is new for each attempt.
+
 // search is FT.SEARCH index query [option ...].
 func (f queryCommands) search(c *command.Ctx, profiler *search.Profiler) error {
 	ix, s, err := f.parseSearch(c, profiler)
@@ -163,6 +172,7 @@ func (r *results) collect() (total int, page []collector.Hit) {
 			top.CollectScore(id, -float64(total))
 		default:
 			top.CollectScore(id, m.Score())
+			// Matches that cannot beat the worst hit so far need no score, but they count towards the total.
 			if threshold, ok := top.Threshold(); ok {
 				total += m.SkipUpTo(threshold)
 			}

@@ -96,8 +96,8 @@ type clusterShardHit struct {
 // clusterShardHitBytes is about what a clusterShardHit takes in a growing list.
 const clusterShardHitBytes = 128
 
-// idBits leaves space in an id for the number of the cluster shard. So ties go by cluster shard, and then as they do
-// there.
+// idBits leaves space in an id for the number of the cluster shard. So ties go by that number, and then by the local
+// id.
 const idBits = 50
 
 func readHit(clusterShard int, r client.Reply) clusterShardHit {

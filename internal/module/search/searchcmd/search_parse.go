@@ -15,6 +15,10 @@ import (
 	"sigrun/internal/module/search/schema"
 )
 
+// The options of FT.SEARCH may come in any order. Those that it shares with other commands go to search.Request, and
+// the rest to searchArgs. The parsers return no errors: they leave them in command.Args, and parseSearch looks there at
+// the end. They do not know the index, so the names of fields are checked later.
+
 // searchArgs is FT.SEARCH parsed.
 type searchArgs struct {
 	request       *search.Request
@@ -51,6 +55,7 @@ func markupOf[T any](all []markup[T], field []byte) (how T, ok bool) {
 	return how, ok
 }
 
+// checkFields fails if a clause names a field that the schema lacks.
 func checkFields[T any](all []markup[T], s *schema.Schema) error {
 	for _, t := range all {
 		for _, name := range t.fields {
@@ -103,6 +108,7 @@ func (s *searchArgs) parse(a *command.Args, maxResults int) {
 	}
 }
 
+// parseLimit takes "offset count". A count of 0 asks only for the total, so its offset does not matter.
 func (s *searchArgs) parseLimit(a *command.Args, maxResults int) {
 	const bad = "LIMIT needs two numeric arguments"
 	if a.Left() < 2 {
@@ -133,6 +139,8 @@ func (s *searchArgs) parseSortBy(a *command.Args) {
 	}
 }
 
+// parseReturn takes a list of "path [AS name]". Of several items with one name, the first counts. An empty list is the
+// same as NOCONTENT.
 func (s *searchArgs) parseReturn(a *command.Args) {
 	names := command.NewArgs(args.List(a, "RETURN"))
 	seen := map[string]bool{}
@@ -156,6 +164,7 @@ func (s *searchArgs) parseReturn(a *command.Args) {
 	s.noContent = s.noContent || len(s.returned) == 0
 }
 
+// parseFilter takes "field min max", and returns the node that @field:[min max] would have in the query.
 func parseFilter(a *command.Args) *query.Node {
 	if a.Left() < 3 {
 		a.Failf("FILTER requires 3 arguments")
@@ -172,6 +181,7 @@ func parseFilter(a *command.Args) *query.Node {
 	return n
 }
 
+// parseGeoFilter is parseFilter for "field longitude latitude radius unit".
 func parseGeoFilter(a *command.Args) *query.Node {
 	if a.Left() < 5 {
 		a.Failf("GEOFILTER requires 5 arguments")
@@ -191,6 +201,7 @@ func parseGeoFilter(a *command.Args) *query.Node {
 	return n
 }
 
+// parseMarkup takes "[FIELDS count field…]", and leaves the rest of the clause to parse.
 func parseMarkup[T any](a *command.Args, keyword string, parse func(*command.Args) T) (t markup[T]) {
 	trial := *a // any error inside the clause gives the same reply
 	if trial.Flag("FIELDS") {

@@ -13,6 +13,17 @@ import (
 	"sigrun/internal/net/resp"
 )
 
+// The reply of FT.SEARCH has another shape in each protocol:
+//
+//	RESP2: [total, key, score, payload, sort key, content, key, …]
+//	RESP3: {attributes, total_results, format, results: [{id, score, …}, …], warning}
+//
+// Of the parts of a result, only the key is always there. Both shapes have them in the same order, so one function
+// writes both, and label adds the names for RESP3. When a limit is reached, the writers just stop (see stopped). The
+// unfinished reply is then thrown away.
+
+// writePage writes the reply of a single server. It prefetches the keys of the hits in batches, just before it reads
+// them.
 func (r *results) writePage(total int, page []collector.Hit) {
 	r.writeReply(total, len(page), func(i int) {
 		if i%search.PrefetchBatch == 0 && r.readsKeys() {
@@ -100,6 +111,7 @@ func (r *results) label(name string) {
 	}
 }
 
+// writeResult writes one hit. The search has moved on since it found the hit, so it has to revisit the document.
 func (r *results) writeResult(h *collector.Hit) {
 	w, m := r.w, r.matches
 	m.Revisit(h.ID, r.scores || r.hasMarkup())
@@ -166,6 +178,8 @@ func explanation(e searcher.Explanation) any {
 }
 
 // writeContent writes the attributes of the current document.
+//
+// Missing values are left out, so their number is known only at the end, and is then patched in.
 func (r *results) writeContent() {
 	mark := r.w.Mark()
 	r.written = 0

@@ -43,6 +43,9 @@ func readCorrections(part client.Reply) clusterShardCorrections {
 }
 
 // mergeSpellCheck corrects the terms that no cluster shard has.
+//
+// A score is a share of the documents of one cluster shard. So it is turned back into a count, added up, and divided by
+// the documents of the whole cluster.
 func mergeSpellCheck(c *command.Ctx, parts []client.Reply) error {
 	var clusterShards []clusterShardCorrections
 	documents := 0.0

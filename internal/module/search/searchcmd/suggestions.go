@@ -13,6 +13,9 @@ import (
 	"sigrun/internal/storage/value"
 )
 
+// The FT.SUG* commands complete what a user has begun to type. They have nothing to do with indexes: a suggestion
+// dictionary is the value of an ordinary key, and package suggest is its data type.
+
 const errSuggestionScore = command.ReplyError("ERR invalid score")
 
 func parseSugAdd(c *command.Ctx) (e suggest.Entry, incr bool, err error) {
@@ -26,7 +29,7 @@ func parseSugAdd(c *command.Ctx) (e suggest.Entry, incr bool, err error) {
 			incr = true
 		case a.Option("payload"):
 			e.Payload = a.Next()
-		case a.Flag("payload"):
+		case a.Flag("payload"): // it has no value
 			a.Failf("Invalid payload: %s", args.Absent)
 		default:
 			a.Fail(command.Errorf("Unknown argument `%s`", a.Next()))
@@ -56,6 +59,7 @@ func sugAdd(c *command.Ctx) error {
 		m.Open(c.Tx, c.Keys[0])
 	}
 	d := suggest.Of(m.Object)
+	// Without PAYLOAD, an entry keeps the one that it has. INCR can give NaN, by adding opposite infinities.
 	if e.Score != 0 && suggest.Fits(e.Text) {
 		old, _ := d.Get(e.Text)
 		if incr {
@@ -128,7 +132,7 @@ func parseSugGet(c *command.Ctx) (sugGetArgs, error) {
 	}
 	for a.More() {
 		switch {
-		case a.Flag("optimize"):
+		case a.Flag("optimize"): // accepted, but without effect
 		case a.Flag("fuzzy"):
 			p.fuzzy = true
 		case a.Flag("trim"):
@@ -145,7 +149,7 @@ func parseSugGet(c *command.Ctx) (sugGetArgs, error) {
 			} else if n < 1 || n > math.MaxUint32 {
 				a.Fail(command.Errorf("MAX: %s", args.OutOfBounds))
 			}
-		case a.Flag("max"):
+		case a.Flag("max"): // it has no value
 			a.Fail(command.Errorf("MAX: %s", args.Absent))
 		default:
 			a.Fail(command.Errorf("Unrecognized argument: %s", a.Next()))
@@ -171,6 +175,7 @@ func sugGet(c *command.Ctx) error {
 		return command.ReplyError("Invalid query")
 	}
 	d := suggest.Of(o)
+	// MAX may be huge, but the search cannot find more entries than there are.
 	if !c.Budget().Take(foundBytes * min(p.most, d.Len())) {
 		return c.Budget().Err()
 	}
@@ -181,6 +186,7 @@ func sugGet(c *command.Ctx) error {
 	return p.reply(c, found)
 }
 
+// reply writes one flat array: each text, followed by its score and its payload if the client has asked for them.
 func (p sugGetArgs) reply(c *command.Ctx, found []suggest.Entry) error {
 	perEntry := 1 + zeroOrOne(p.scores) + zeroOrOne(p.payloads)
 	c.W.Array(perEntry * len(found))

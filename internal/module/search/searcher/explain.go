@@ -6,6 +6,10 @@ import (
 	"sigrun/internal/module/search/query"
 )
 
+// EXPLAINSCORE shows a score as a tree with the shape of the query: the total, below it each clause that has matched,
+// and the terms as leaves. The scores in it come from the same methods that rank the results, so the two cannot
+// disagree. Only the formulas are spelled out here.
+
 // Explanation is how a score came about, in the words of Redis Search.
 type Explanation struct {
 	Text     string
@@ -16,6 +20,7 @@ func explainf(children []Explanation, format string, a ...any) Explanation {
 	return Explanation{fmt.Sprintf(format, a...), children}
 }
 
+// explainTotal explains the score of the current document. DOCSCORE and HAMMING ignore the query, and show no clauses.
 func (s *scoring) explainTotal(root *node) Explanation {
 	children := []Explanation{s.explainClause(root)}
 	sum, own := s.clause(root), s.doc.Score
@@ -68,6 +73,7 @@ const (
 		"(F %.2f + k1 1.2 * (1 - b 0.5 + b 0.5 * Doc Len %d / Average Doc Len %.2f)))"
 )
 
+// explainLeaf explains a node without active children. That is a term, or a clause without an IDF, such as a range.
 func (s *scoring) explainLeaf(n *node) Explanation {
 	f, weight := n.factors()
 	score, t := s.leaf(n), n.term

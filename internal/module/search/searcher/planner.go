@@ -12,6 +12,12 @@ import (
 )
 
 // planner turns the tree of a query into nodes. A nil node matches nothing.
+//
+// plan recurses over the tree, and gives each clause an iterator over document ids and an estimate of its size. It
+// simplifies on the way: an intersection with a nil child is nil, a union drops such children, and a single child
+// usually stands for its parent. terms.go, ranges.go and vector.go plan the leaves.
+//
+// A clause that fails gives nil too, and leaves the reason in err.
 type planner struct {
 	*Options
 	out      *Matches
@@ -141,6 +147,9 @@ func (p *planner) unary(q *query.Node) *node {
 	return n
 }
 
+// intersect plans an AND or a phrase. It keeps the children in two orders. The search goes by size, because the rarest
+// child skips the most documents. Scores and positions go by the order of the query if that matters for a match, and
+// else by scoringRank.
 func (p *planner) intersect(q *query.Node, children []*node) *node {
 	switch {
 	case len(children) == 0 || slices.Contains(children, nil):
@@ -194,6 +203,7 @@ func (p *planner) uniteOrSingle(q *query.Node, children []*node) *node {
 	return p.unite(q, children)
 }
 
+// unite plans an OR of children that are not nil. Its size is only a bound, for they may share documents.
 func (p *planner) unite(q *query.Node, children []*node) *node {
 	if len(children) == 0 {
 		return nil

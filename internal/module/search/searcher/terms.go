@@ -9,6 +9,11 @@ import (
 	"sigrun/internal/module/search/schema"
 )
 
+// Words, tags and missing fields are all terms in a dictionary, each with a list of its documents. All text fields
+// share one dictionary, and masks tell them apart. Each tag field has its own, and one more lists the documents that
+// lack a field. So the same functions plan all three: a term becomes an iterator over its list, and a pattern becomes
+// the union of the terms that it matches.
+
 const needsIndexEmpty = "Use `INDEXEMPTY` in field creation in order to index and query for empty strings"
 
 // text plans a term or a pattern in text fields.
@@ -159,6 +164,7 @@ func (p *planner) tags(q *query.Node) *node {
 	return p.unite(q, withoutNil(children))
 }
 
+// missing plans ismissing(@field). The name of the field is the term.
 func (p *planner) missing(q *query.Node) *node {
 	f := p.field(q, schema.AnyType)
 	if f != nil && !f.Is(schema.IndexMissing) {

@@ -12,6 +12,10 @@ import (
 	"sigrun/internal/module/search/schema"
 )
 
+// A vector clause cannot be searched lazily in the order of ids, as other clauses are. So the planner runs the whole
+// vector search (package knn) while it plans, and puts a sorted list of the hits into the tree. A range clause may then
+// stand anywhere in a query. A KNN clause is always the root, and the rest of the query is its filter.
+
 // vectorSearch is a KNN or range clause with its options.
 type vectorSearch struct {
 	knn.Query
@@ -90,6 +94,8 @@ func (s *vectorSearch) setOptions(options []query.Attribute, filtered bool) (why
 	return ""
 }
 
+// setOption applies one option, whose name is in upper case, or returns what is wrong with it. BATCH_SIZE is checked,
+// but has no effect.
 func (s *vectorSearch) setOption(name, value string) (why string) {
 	x, _ := args.ParseFloat([]byte(value))
 	valid := x > 0 && x == math.Trunc(x)
@@ -203,6 +209,7 @@ func (p *planner) searchFiltered(s *vectorSearch, filter *node) []knn.Hit {
 	return s.vectors.Search(nil, &s.Query)
 }
 
+// filtersInGraph chooses between the two ways of searchFiltered. HYBRID_POLICY overrides the estimate of their costs.
 func (p *planner) filtersInGraph(s *vectorSearch, filter *node) bool {
 	switch {
 	case !s.field.Vector.Graph:

@@ -10,6 +10,11 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
+// The entries that begin with a prefix are neighbors in the tree, so Complete walks only that range. A fuzzy search
+// first turns the prefix into all its variants, and walks the range of each. Entries gather in a list that is cut back
+// to the best whenever it has twice as many as are wanted. The worst score that survives is the floor, and subtrees
+// that cannot beat it are skipped.
+
 // typoWeight is what is left of the score of an entry that needs an edit.
 const typoWeight = 1 / (math.E * math.E)
 
@@ -20,7 +25,7 @@ type search struct {
 	most   int
 	found  []Entry
 	floor  float32 // once there are enough entries: the score to beat
-	full   bool
+	full   bool    // there are enough entries, so floor is set
 }
 
 // Complete returns the best entries that begin with prefix in any case, up to most, which
@@ -66,6 +71,7 @@ func (s *search) variants() (prefixes [][]byte) {
 			from = slices.Concat(branch, []byte{0xff}) // no byte of UTF-8 is as great
 		}
 	}
+	// A variant that begins with another would visit the same entries again.
 	slices.SortFunc(all, bytes.Compare)
 	for _, variant := range all {
 		if len(prefixes) == 0 || !bytes.HasPrefix(variant, prefixes[len(prefixes)-1]) {
@@ -103,6 +109,7 @@ func (s *search) visit(r offheap.Ref, variant []byte) {
 	}
 }
 
+// offer adds the entry of n if it can be among the best. It leaves out the exact match, which Complete has added.
 func (s *search) offer(n *node) {
 	e := n.entry()
 	if !bytes.HasPrefix(n.key().lower, s.prefix) {
@@ -118,6 +125,7 @@ func (s *search) offer(n *node) {
 	}
 }
 
+// trim keeps the best entries, and raises the floor. The sort is stable, so equal scores keep their order.
 func (s *search) trim() {
 	slices.SortStableFunc(s.found, func(a, b Entry) int { return cmp.Compare(b.Score, a.Score) })
 	if len(s.found) >= s.most {

@@ -38,6 +38,8 @@ func Fits(text []byte) bool {
 	return len(text) > 0 && len(text) <= maxBytes && utf8.RuneCount(text) <= maxRunes
 }
 
+// node is the head of an entry's block. best and shortestRunes describe its whole subtree (invariant 2). textLen is 0
+// if the text is its own lower case.
 type node struct {
 	child                [2]offheap.Ref
 	payloadLen           int
@@ -49,6 +51,7 @@ type node struct {
 
 const nodeSize = int(unsafe.Sizeof(node{}))
 
+// tail is the rest of the block: the lower case, the text and the payload.
 func (n *node) tail() []byte {
 	return unsafe.Slice((*byte)(unsafe.Add(unsafe.Pointer(n), nodeSize)), int(n.lowerLen+n.textLen)+n.payloadLen)
 }
@@ -106,7 +109,8 @@ func (d Dictionary) Bytes() int { return d.head().bytes }
 // setFrozen says whether a snapshot is saving d, and has to be told of changes.
 func (d Dictionary) setFrozen(frozen bool) { d.head().frozen = frozen }
 
-// seek returns the link to the first node that compares with k as least or more, or nil.
+// seek returns the link to the first node from k on if least is 0, or after k if least is 1. It returns nil if there is
+// none. With the link, Defrag can move the node.
 func (d Dictionary) seek(k key, least int) (found *offheap.Ref) {
 	for link := &d.head().top; *link != 0; {
 		if n := d.at(*link); n.key().compare(k) >= least {
@@ -179,6 +183,9 @@ func (d Dictionary) split(r offheap.Ref, k key) (less, equal, greater offheap.Re
 }
 
 // replace puts node r, or nothing, in the place of k. It reports whether a node was there.
+//
+// Every insertion and deletion goes through it: it splits the tree at k and merges the parts again, which restores both
+// invariants without rotations.
 func (d Dictionary) replace(k key, r offheap.Ref) bool {
 	head := d.head()
 	if head.frozen {

@@ -6,7 +6,11 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// frozen saves a dictionary in order. An entry that is about to change jumps the queue.
+// frozen saves a dictionary as it was when a snapshot began, while clients go on changing it.
+//
+// Take saves the entries in order, a few at a time. Before an entry changes that Take has not reached, changing saves
+// its old state and notes its text, so that Take skips it. A new entry is only noted. The entries may thus be saved out
+// of order, which load does not mind.
 type frozen struct {
 	root    offheap.Ref
 	last    []byte           // the text up to which all is saved
@@ -15,6 +19,7 @@ type frozen struct {
 	left    int              // entries
 }
 
+// freeze begins to save o in parts. It returns nil for a dictionary that is too small to need that.
 func freeze(o value.Object) value.Saving {
 	d := Of(o)
 	if d.Bytes() < value.FreezeFrom {

@@ -8,6 +8,9 @@ import (
 	"sigrun/internal/command"
 )
 
+// These commands look only at the labels of series, and at no samples. They leave out the series that the user may not
+// read, whereas TS.MGET and TS.MRANGE fail if their filter matches one.
+
 const (
 	errSubtype      = tsErr + "unknown subtype, must be one of LABELS|VALUES"
 	errNotFilter    = tsErr + "unknown argument, expected FILTER"

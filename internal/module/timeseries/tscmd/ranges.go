@@ -9,6 +9,9 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
+// A range query runs once for each aggregator of each series. Each run gives a column of a table (table.go), and the
+// reply joins the columns by time. The usual query has only one column, and streams it into the reply instead.
+
 const (
 	errNumKeys   = tsErr + "numkeys must be a positive integer"
 	errGetOption = tsErr + "wrong 3rd argument"
@@ -163,6 +166,7 @@ const (
 	freeMissingPerSample = 4
 )
 
+// writeSideBySide writes the rows of TS.NRANGE. A column that has no sample at the time of a row shows NaN.
 func (r *request) writeSideBySide(c *command.Ctx, t *table) error {
 	for i := range t.columns {
 		t.columns[i].missing = math.NaN()

@@ -30,6 +30,7 @@ type reading struct {
 // maxHeld is how many samples end a wait early. No budget pays for what a waiting client holds.
 const maxHeld = 1 << 16
 
+// parseReading is stricter than the other commands: it refuses any word beyond its two options and their values.
 func parseReading(c *command.Ctx) (*reading, error) {
 	options := c.Args(3)
 	expected := 0
@@ -77,6 +78,9 @@ func (r *reading) parseBlock(c *command.Ctx, a *command.Args) {
 }
 
 // runRead answers TS.READ key (time | - | + | $) [BLOCK milliseconds least] [MAX_COUNT most].
+//
+// While the command blocks, it runs again after changes of the key, with the reading of its first run. So + and $ keep
+// the meaning that they had then. Each run collects the samples anew, and a timeout replies with those of the last run.
 func runRead(c *command.Ctx) (err error) {
 	var r *reading
 	resumed := c.Resumed != nil

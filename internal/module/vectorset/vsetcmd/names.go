@@ -2,6 +2,9 @@ package vsetcmd
 
 import "sigrun/internal/command"
 
+// VRANGE and VRANDMEMBER look only at the names of the elements. A set can find a name by its rank in byte order, so
+// both work out ranks, and writeNames turns those into names.
+
 // writeNames writes n names in order, starting at a rank. It stops when the budget is spent.
 func (w *workspace) writeNames(c *command.Ctx, rank, n int) {
 	for name := range w.set.Names(rank, n) {

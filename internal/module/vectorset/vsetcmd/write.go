@@ -27,6 +27,8 @@ type addArgs struct {
 	setAttributes bool
 }
 
+// parseAdd does not know yet whether the set exists. With REDUCE, the vector has InputDim components, and the set
+// stores its projection to Dim.
 func parseAdd(c *command.Ctx, w *workspace) (addArgs, error) {
 	p := addArgs{Options: vset.Options{Quantization: vec.Q8, M: vectorset.DefaultM}, ef: defaultLinkEF}
 	a := c.Args(2)
@@ -100,6 +102,9 @@ func (p *addArgs) encode(w *workspace) (vec.Code, error) {
 }
 
 // runAdd answers VADD key [REDUCE dim] vector element [option ...] with whether the element is new.
+//
+// A new set is stored under its key only at the end, when it has its element. An element that is added again without a
+// change raises no event, and does not count as a write.
 func runAdd(c *command.Ctx, w *workspace) error {
 	p, err := parseAdd(c, w)
 	if err != nil {
