@@ -19,7 +19,7 @@ type ErrorPhrases struct {
 // errorPhrases are those of the core, followed by those that the modules have added.
 var errorPhrases = ErrorPhrases{
 	Syntax: []string{
-		// Any family.
+		// Any command.
 		"syntax error", "wrong number of", "unknown", "unrecognized", "unsupported", "invalid", "bad arg",
 		"couldn't parse", "cannot parse", "error parsing", "not compatible", "only support", "must be",
 		"should be", "is not an integer", "is not a valid float", "is not a float", "expected",

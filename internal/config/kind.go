@@ -41,7 +41,7 @@ type fileLine struct {
 	force bool // put it into a file that does not mention the setting yet
 }
 
-// reason is why a value is refused, in the words that the client is told.
+// reason is why a value is refused, as the client's error reply says it.
 type reason string
 
 func (r reason) Error() string { return string(r) }

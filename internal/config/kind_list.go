@@ -19,8 +19,7 @@ const (
 	errOOMValues        = reason("Invalid oom-score-adj-values, elements must be between -2000 and 2000.")
 )
 
-// bindKind is a list of addresses to listen on: []string. Whether they can be
-// bound is found out by who binds them.
+// bindKind is a list of addresses to listen on: []string. It does not check that they can be bound.
 type bindKind struct{}
 
 func (bindKind) parse(in input) (stored, error) {

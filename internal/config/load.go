@@ -153,7 +153,7 @@ func (l *loader) loadAll(config, options string) error {
 	return l.load(options, 0, 2+strings.Count(config, "\n")) // as further lines of the file
 }
 
-// maxMistakes ends the report about a file that is no config file at all.
+// maxMistakes cuts the report short for a file that is not a config file at all.
 const maxMistakes = 50
 
 // load reads a file's content, whose lines are numbered from first. It notes wrong lines

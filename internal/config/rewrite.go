@@ -26,7 +26,7 @@ const configPerm fs.FileMode = 0o600
 // its text.
 type RewriteLine struct{ Name, Text string }
 
-// rewriter is who knows the lines of some directives.
+// rewriter supplies the lines of some directives for CONFIG REWRITE.
 type rewriter struct {
 	names []string
 	lines func() []RewriteLine

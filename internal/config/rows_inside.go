@@ -2,9 +2,10 @@ package config
 
 import "math"
 
-// insideRows are Sigrun's own settings about looking into the server. All of it is off
-// by default, and shown only to who asks by its full name.
-var insideRows = []row{
+// guardRows are Sigrun's own settings that watch and bound what clients do: the audit file,
+// metrics, and the limits of commands and scripts. CONFIG GET shows them only under their full
+// names.
+var guardRows = []row{
 	{
 		id: AuditEvents, name: "audit-events", kind: auditEvents, def: "auth denied admin",
 		flags: Hidden | Protected | MultiArg,
@@ -27,8 +28,8 @@ var insideRows = []row{
 
 // The bits of AuditEvents.
 const (
-	AuditAuth   int64 = 1 << iota // who says who he is
-	AuditDenied                   // what somebody may not do
+	AuditAuth   int64 = 1 << iota // attempts to log in
+	AuditDenied                   // refused commands
 	AuditAdmin                    // commands of the category admin
 	AuditWrite                    // commands that change data
 	AuditRead                     // commands that read them

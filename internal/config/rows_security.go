@@ -2,7 +2,7 @@ package config
 
 import "math"
 
-// securityRows are the settings of who may do what.
+// securityRows are the settings of access control.
 var securityRows = []row{
 	{
 		id: ACLPubSubDefault, name: "acl-pubsub-default", kind: enum("allchannels", "resetchannels"),

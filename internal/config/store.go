@@ -63,7 +63,7 @@ type Store struct {
 	users      userSources
 }
 
-// hook is who acts on a change of one of ids.
+// hook is a function that runs when one of ids changes.
 type hook struct {
 	ids   []ID
 	apply func() error
@@ -86,8 +86,8 @@ func New(opt Options) *Store {
 	return s
 }
 
-// sentinelPort is where a Sentinel listens unless it is told another port. It
-// is open to other machines: it holds no data, and needs to be reached.
+// sentinelPort is the default port of a Sentinel. It is open to other machines, because a Sentinel
+// holds no data and has to be reachable.
 const sentinelPort = 26379
 
 // parseDefault is the default of r, which no check may refuse.

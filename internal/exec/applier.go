@@ -127,7 +127,7 @@ func (s *Stream) turn(b batch.Batch, input []byte) (relayed int, err error) {
 	case b.AllShards:
 		tx.LockAll()
 		defer tx.Unlock()
-	case a.crew.pays(b.Commands):
+	case a.crew.worthSplitting(b.Commands):
 		a.engine.Keyspace.Exclude(a.gate)
 		defer a.engine.Keyspace.Readmit(a.gate)
 		run = a.crew.run

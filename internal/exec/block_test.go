@@ -80,7 +80,7 @@ func (r *rig) empty() {
 
 func popped(key, element string) string { return "[" + key + " " + element + "]" }
 
-// TestWaitersInOrder has each element go to who has waited longest.
+// TestWaitersInOrder checks that each element goes to the client that has waited longest.
 func TestWaitersInOrder(t *testing.T) {
 	for _, loops := range []int{1, 4} {
 		r := newRig(t, loops, clock.Real)
@@ -313,7 +313,7 @@ func TestChain(t *testing.T) {
 	}
 }
 
-// TestCircle has moves in a circle come to an end: who was served waits no more.
+// TestCircle checks that moves in a circle end, because a served client no longer waits.
 func TestCircle(t *testing.T) {
 	r := newRig(t, 2, clock.Real)
 	there := r.waiter("BLMOVE", "a", "b", "LEFT", "LEFT", "0")
@@ -328,7 +328,7 @@ func TestCircle(t *testing.T) {
 	r.empty()
 }
 
-// TestDisconnected has nothing go to who has gone.
+// TestDisconnected checks that no element goes to a client that has disconnected.
 func TestDisconnected(t *testing.T) {
 	r := newRig(t, 4, clock.Real)
 	gone := r.waiter("BLPOP", "k", "l", "100")
@@ -529,8 +529,8 @@ func (h *hunt) check(t *testing.T) {
 	}
 }
 
-// TestWaitingIsNotIdle: who had to wait for longer than idle clients may stay is not closed
-// for it afterwards.
+// TestWaitingIsNotIdle checks that a client that was blocked for longer than the idle timeout is
+// not closed afterwards.
 func TestWaitingIsNotIdle(t *testing.T) {
 	clk := clock.NewManual(1_700_000_000_000_000)
 	r := newRig(t, 1, clk)

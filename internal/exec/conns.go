@@ -118,7 +118,7 @@ func (e *Engine) Message(l *netio.Loop, m any) {
 	w.output.EndTurn()
 }
 
-// turnFor begins a turn of the worker on whose loop c lives. The caller leaves its gate.
+// turnFor begins a turn of the worker on whose loop c lives. The caller unlocks its gate.
 func (e *Engine) turnFor(c *netio.Conn) *Worker {
 	w := e.workers[c.Loop().Index]
 	w.beginTurn(c.Loop())

@@ -24,16 +24,16 @@ type crew struct {
 	busy   sync.WaitGroup
 
 	clientCalls uint64 // commands of all loops at the last divided batch
-	owed        uint64 // commands that the lead runs alone before the next one
+	cooldown    uint64 // commands that the lead runs alone before the next split
 }
 
 // Sizes in commands.
 const (
-	soloBatch     = 256  // stays in the first-level cache
-	crewBatch     = 2048 // stops the loops for a fraction of a millisecond
-	minCrewBatch  = 1024 // repays waking the other threads
-	owedPerClient = 64   // run alone for each command of a client
-	maxOwed       = 64 * crewBatch
+	soloBatch       = 256  // stays in the first-level cache
+	crewBatch       = 2048 // stops the loops for a fraction of a millisecond
+	minCrewBatch    = 1024 // repays waking the other threads
+	cooldownPerCall = 64   // added to the cooldown for each command of a client
+	maxCooldown     = 64 * crewBatch
 )
 
 // maxLanes is how many lanes one decoder can keep busy.
@@ -57,10 +57,10 @@ func (c *crew) batchSize() int {
 	return crewBatch
 }
 
-// pays reports whether to divide a batch.
-func (c *crew) pays(commands []batch.Command) bool {
-	c.owed -= min(c.owed, uint64(len(commands)))
-	if len(c.lanes) == 1 || len(commands) < minCrewBatch || c.owed > 0 || c.orderShows() {
+// worthSplitting reports whether to divide a batch among the lanes. It also counts down the cooldown.
+func (c *crew) worthSplitting(commands []batch.Command) bool {
+	c.cooldown -= min(c.cooldown, uint64(len(commands)))
+	if len(c.lanes) == 1 || len(commands) < minCrewBatch || c.cooldown > 0 || c.orderVisible() {
 		return false
 	}
 	for i := range commands {
@@ -72,11 +72,11 @@ func (c *crew) pays(commands []batch.Command) bool {
 	return true
 }
 
-// orderShows reports whether a client would be told of the commands one by one.
-func (c *crew) orderShows() bool {
+// orderVisible reports whether a client could observe the order of the commands.
+func (c *crew) orderVisible() bool {
 	e := c.lead.w.engine
 	return c.lead.w.Messages.Monitor.Active() || e.Sessions.Counts.Blocked.Load() > 0 ||
-		e.Config.Int(config.NotifyKeyspaceEvents) != 0 && !e.Sessions.Hub.Deaf()
+		e.Config.Int(config.NotifyKeyspaceEvents) != 0 && !e.Sessions.Hub.NoSubscribers()
 }
 
 // onlyKey returns the index of the key in a write that looks at nothing else, or 0.
@@ -92,10 +92,10 @@ func onlyKey(spec *command.Spec, argv [][]byte) int {
 	return first
 }
 
-// run is applyLane.run for a batch that pays. The caller holds all gates.
+// run is applyLane.run for a batch that is worth splitting. The caller holds all gates.
 func (c *crew) run(commands []batch.Command) (done int, err error) {
 	c.countClients()
-	if c.orderShows() {
+	if c.orderVisible() {
 		return c.lead.run(commands)
 	}
 	for _, cmd := range commands {
@@ -124,11 +124,12 @@ func (c *crew) runShare(i int) {
 	c.shares[i] = c.shares[i][:0]
 }
 
-// countClients puts off the next divided batch, the longer the busier the clients were.
+// countClients sets the cooldown: the busier the clients were, the later the next split.
 func (c *crew) countClients() {
 	var calls uint64
 	for _, w := range c.lead.w.engine.Workers() {
 		calls += w.Stats.Calls
 	}
-	c.owed, c.clientCalls = min(calls-c.clientCalls, maxOwed/owedPerClient)*owedPerClient, calls
+	c.cooldown = min(calls-c.clientCalls, maxCooldown/cooldownPerCall) * cooldownPerCall
+	c.clientCalls = calls
 }

@@ -83,7 +83,7 @@ func (r *rig) dial() *testkit.Client { return testkit.Dial(r.t, r.addr) }
 // global calls f with all shards locked.
 func (r *rig) global(f func()) { r.within(func(*keyspace.Txn) { f() }) }
 
-// within is global for who needs the transaction.
+// within is like global, but passes the transaction to f.
 func (r *rig) within(f func(tx *keyspace.Txn)) {
 	g := r.Keyspace.NewGate()
 	defer r.Keyspace.DropGate(g)

@@ -7,9 +7,9 @@ import (
 	"sigrun/internal/exec/state"
 )
 
-// execute runs the admitted command in the frame: it locks the shards, calls the handler,
-// commits the effects, serves the clients that were blocked on the changed keys, and leaves.
-// An error means that nothing has happened: admission changed its mind, or keys are evicted first.
+// execute runs the admitted command in the frame: it locks the shards, calls the handler, commits
+// the effects, serves the clients that were blocked on the changed keys, and unlocks. An error
+// means that nothing has happened: admission changed its mind, or keys are evicted first.
 func (w *Worker) execute() error {
 	c, s := &w.frame.Ctx, w.frame.Session
 	began := w.Stats.Start(c.Spec, len(c.Argv))

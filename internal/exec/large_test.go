@@ -133,8 +133,8 @@ func TestLimitStopsLargeReplies(t *testing.T) {
 	}
 }
 
-// TestAllBeforeTheEnd: who has nothing more to ask gets all replies, also if the server has
-// ended the conversation already.
+// TestAllBeforeTheEnd checks that a client that has stopped sending gets all replies, even if the
+// server is already closing the connection.
 func TestAllBeforeTheEnd(t *testing.T) {
 	const size = 16 << 20
 	r := newRig(t, 1, clock.Real)

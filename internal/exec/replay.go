@@ -13,14 +13,14 @@ import (
 	"sigrun/internal/storage/keyspace"
 )
 
-// Replayer runs commands that were accepted before: those of an append-only
-// file. It skips admission and drops the replies.
+// Replayer runs commands that were accepted before: those of an append-only file. It skips
+// admission and drops the replies.
 //
-// A command that has a single key and looks at nothing else can be queued: its lane,
-// that of the key's shard, runs it in turn there, while other lanes run theirs.
+// A command that uses a single key and nothing else can be queued. The key's shard selects a lane.
+// Each lane runs its commands in order, in parallel with the other lanes.
 type Replayer struct {
 	engine *Engine
-	lanes  []*lane // the first runs all that is not queued, too
+	lanes  []*lane // the first also runs the commands that are not queued
 	busy   sync.WaitGroup
 }
 
@@ -40,8 +40,8 @@ type replayed struct {
 	offset int64 // in its file
 }
 
-// touchAhead is by how many commands a lane asks for memory before it needs it.
-const touchAhead = 8
+// prefetchAhead is how many commands ahead a lane prefetches.
+const prefetchAhead = 8
 
 // mostLanes is how many lanes one goroutine can keep busy.
 const mostLanes = 6
@@ -75,12 +75,12 @@ func (r *Replayer) Close() {
 // Select makes the commands that follow apply to database db.
 func (r *Replayer) Select(db int) { r.lanes[0].s.DB = db }
 
-// frames are the commands that change nothing, but are run: those of an AOF, and the one
-// that has function libraries compiled.
+// frames are the commands that run although they change no data: those that structure an AOF, and
+// FUNCTION LIST, which compiles the function libraries.
 var frames = map[string]bool{"select": true, "multi": true, "exec": true, "discard": true, "function|list": true}
 
-// Queue takes a command for the next Flush, and returns false if this is none of those
-// that can wait: then Apply has to run it. The arguments are in use until Flush returns.
+// Queue queues a command for the next Flush. It returns false if the command cannot be queued, and
+// Apply has to run it. The arguments are in use until Flush returns.
 func (r *Replayer) Queue(argv [][]byte, offset int64) bool {
 	spec, err := command.Resolve(r.engine.Table.LookupReplayed(argv[0]), argv)
 	if err != nil {
@@ -121,7 +121,7 @@ func (r *Replayer) Flush() (failures []aof.Failure) {
 func (l *lane) run() {
 	l.begin()
 	for i := range l.queue {
-		if next := i + touchAhead; next < len(l.queue) {
+		if next := i + prefetchAhead; next < len(l.queue) {
 			l.w.engine.Keyspace.Prefetcher().Bucket(l.s.DB, l.queue[next].key[0].Hash)
 		}
 		q := &l.queue[i]
@@ -130,7 +130,7 @@ func (l *lane) run() {
 		}
 	}
 	l.end()
-	clear(l.queue) // the arguments are another's again
+	clear(l.queue) // the caller may reuse the arguments
 	l.queue = l.queue[:0]
 }
 

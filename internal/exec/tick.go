@@ -65,7 +65,7 @@ func (w *Worker) runWindow() {
 	w.Stats.EndWindow()
 }
 
-// endTick hands the output to the loop, drops the input that ran, and leaves the gate.
+// endTick hands the output to the loop, drops the input that ran, and unlocks the gate.
 func (w *Worker) endTick() {
 	cutShort := w.output.Full()
 	w.output.SwitchTo(nil)

@@ -28,7 +28,7 @@ func newDownload(o *Options) *download {
 	d := &download{Options: o, path: filepath.Join(o.Config.String(config.Dir), fmt.Sprintf(downloadForm, o.PID))}
 	f, err := vfs.Create(d.FS, d.path, 0o644)
 	if d.check(err) {
-		d.file = &vfs.Steady{File: f}
+		d.file = &vfs.WritebackFile{File: f}
 	}
 	return d
 }

@@ -14,12 +14,12 @@ func TestAwaitedJobStopsGivingWay(t *testing.T) {
 		var cut keyspace.Cut
 		testkit.NoError(t, j.begin(rewriting, false))
 		j.attach(&cut)
-		if !cut.Pacer.GivesWay() {
+		if !cut.Pacer.MayYield() {
 			t.Fatal("the job hurries although nobody waits")
 		}
 		var waiter sync.WaitGroup
 		waiter.Go(func() { await(&j) })
-		testkit.Eventually(t, "the job to hurry", func() bool { return !cut.Pacer.GivesWay() })
+		testkit.Eventually(t, "the job to hurry", func() bool { return !cut.Pacer.MayYield() })
 		j.end()
 		waiter.Wait()
 	}

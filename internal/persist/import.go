@@ -33,8 +33,7 @@ type ImportOptions struct {
 	Commit func(streamDB int)
 	// Loading brackets the time in which the old data are gone and the new ones incomplete.
 	Loading func(on bool)
-	// FirstLoad brackets a load beside old data that has no keys. It may be told more than once
-	// that the load has ended.
+	// FirstLoad brackets a load beside old data that has no keys. It may be called more than once with false.
 	FirstLoad func(on bool)
 	// OpenSlots, unless nil, gets the AUX field in which a cluster node of Valkey lists the slots
 	// that it migrates or imports. It must not block.

@@ -101,7 +101,7 @@ func (l *loader) loadRDB() error {
 	}
 	defer f.Close()
 	if size, err := f.Size(); err == nil && size == 0 && !isDir(l.FS, path) {
-		// Somebody has made it with touch, to mount it into a container.
+		// It was probably made with touch, to mount it into a container.
 		l.Logf(logs.Warning, "The RDB file %s is empty. Starting without data.", path)
 		return nil
 	}
@@ -136,7 +136,7 @@ func (l *loader) loadFile(f vfs.File, merge bool) (Position, error) {
 	return position, nil
 }
 
-// fileSize is the size of f in bytes, 0 if that can't be told.
+// fileSize is the size of f in bytes, or 0 if that is unknown.
 func fileSize(f vfs.File) int64 {
 	size, err := f.Size()
 	if err != nil {

@@ -112,8 +112,8 @@ func (m *Manager) prepare() (*survey, error) {
 	return newSurvey(&m.Options)
 }
 
-// finishStaged repairs a mounted snapshot that the last process was overwriting when it
-// died. A sound one stays: somebody may have put it there since.
+// finishStaged repairs a mounted snapshot that the last process was overwriting when it died. A
+// valid one stays, because an operator may have put it there since.
 func (m *Manager) finishStaged() error {
 	path := m.rdbPath()
 	if !vfs.Exists(m.FS, vfs.StagedName(path)) {

@@ -137,8 +137,8 @@ func newStuck(mem vfs.FS, kind vfs.OpKind, part string) *stuck {
 	return s
 }
 
-// TestOneJobAtATime has each job under way while all others are asked for. Who saves
-// in the foreground is refused or, by a rewrite, made to wait.
+// TestOneJobAtATime has each job under way while all others are asked for. A foreground save is
+// refused or, by a rewrite, made to wait.
 func TestOneJobAtATime(t *testing.T) {
 	for _, c := range []struct {
 		name       string

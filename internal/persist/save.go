@@ -125,11 +125,11 @@ func (s *Saver) begin(t *keyspace.Txn, kind saveKind) (image, error) {
 func (s *Saver) write(img image) error {
 	img.options.Header.AOFID = s.aofID()
 	walked := false
-	err := vfs.ReplaceFile(vfs.Patient{FS: s.FS, While: img.cut.Pacer.GivesWay}, s.rdbPath(), s.tempPath(), 0o644,
+	err := vfs.ReplaceFile(vfs.LowPriorityFS{FS: s.FS, While: img.cut.Pacer.MayYield}, s.rdbPath(), s.tempPath(), 0o644,
 		func(w io.Writer) error {
 			walked = true
 			if f, ok := w.(vfs.File); ok && s.Config.Bool(config.RDBSaveIncrementalFsync) {
-				w = &vfs.Steady{File: f}
+				w = &vfs.WritebackFile{File: f}
 			}
 			err := s.source.write(img, w)
 			if s.jobs.cancelled() { // an aborted cut may end inside of a value, which is no failure
@@ -195,7 +195,7 @@ func (s *Saver) end(err error, background bool) {
 		s.Logf(logs.Warning, "Background saving terminated by signal %d", 10)
 	case err != nil:
 		s.logFailure(err)
-		if background { // who saves in the foreground is told
+		if background { // a foreground save returns the error to its client
 			s.history.lastOK = false
 			s.Logf(logs.Warning, "Background saving error")
 		}
@@ -322,14 +322,14 @@ func (s *Saver) sweepTemp(form string) {
 	dir := s.Config.String(config.Dir)
 	files, err := s.FS.List(dir)
 	if err != nil {
-		return // who loads from there will tell
+		return // the load will report it
 	}
 	for _, f := range files {
 		pid := 0
 		if n, _ := fmt.Sscanf(f.Name(), form, &pid); n == 0 || pid <= 0 || fmt.Sprintf(form, pid) != f.Name() {
 			continue
 		}
-		if f.Name() == s.Config.String(config.DBFilename) { // somebody is rescuing it
+		if f.Name() == s.Config.String(config.DBFilename) { // an operator is recovering data from it
 			continue
 		}
 		if pid != s.PID && (s.Alive == nil || s.Alive(pid)) {

@@ -173,8 +173,8 @@ func (s *survey) snapshotInDoubt() bool {
 	if !s.snapshotWritten.After(s.aofWritten) {
 		return s.snapshot.hasData && len(s.aofFiles) == 0 && s.snapshot.aofID == ""
 	}
-	// A shutdown saves after the last write to the AOF. A backup that somebody has put back
-	// has a new file time too, but was created earlier.
+	// A shutdown saves after the last write to the AOF. A restored backup has a new file time too,
+	// but was created earlier.
 	fromThisAOF := s.snapshot.aofID != unknownAOF && s.snapshot.aofID == identify(s.cfg)
 	return !fromThisAOF || s.aofWritten.Unix() > s.snapshot.created.Unix()
 }

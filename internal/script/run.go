@@ -49,8 +49,8 @@ type run struct {
 	inServer bool // a command runs, or other clients are served
 }
 
-// callsPerLook is after how many commands the clock is looked at: they may take much longer than what else a script
-// does.
+// callsPerLook is how many commands a script calls between two reads of the clock. Commands may
+// take much longer than the script's own steps.
 const callsPerLook = 16
 
 // stepsPerCall has the same effect under the debugger, where only Lua's ticks look at the clock.
@@ -249,7 +249,7 @@ func (rn *runner) tooLong(r *run, engine *exec.Engine, now int64) {
 		(now-r.began)/1e6, word, name)
 }
 
-// killed is why the script has to end, if somebody wants that.
+// killed returns the error that ends the script, if it has been killed.
 func (r *run) killed() error {
 	switch {
 	case !r.script.Killed():

@@ -2,7 +2,7 @@
 // script runs in a transaction over all shards, so it is atomic and need not declare
 // its keys.
 //
-//	scripts.go    the engine and its commands
+//	engine.go     the engine and its commands
 //	eval.go       EVAL and SCRIPT
 //	functions.go  FCALL and FUNCTION; package persist keeps the libraries' sources
 //	cache.go      the compiled scripts of EVAL
@@ -93,8 +93,7 @@ func (e *Engine) Handlers() map[string]command.Handler {
 	}
 }
 
-// announced shows a command to those who see all of them before it runs a script: that
-// one's commands come after it.
+// announced shows a command to MONITOR before it runs its script, so the script's commands follow it.
 func announced(h command.Handler) command.Handler {
 	return func(c *command.Ctx) error {
 		exec.WorkerOf(c).Scripts.Announce(c, exec.SessionOf(c))

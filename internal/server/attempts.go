@@ -6,20 +6,19 @@ import (
 	"sigrun/internal/admin/servercmd"
 )
 
-// attempts orders the attempts to stop a server. One runs at a time; one that was
-// asked for by a signal begins with the next round of the keeper, and may be taken
-// back until then.
+// attempts serializes the attempts to stop a server. An attempt that a signal requests begins with
+// the housekeeper's next round, and can be cancelled until then.
 type attempts struct {
 	mu       sync.Mutex
-	asked    *servercmd.ShutdownOptions // by a signal, and not begun
-	signal   bool                       // the attempt that runs was asked for by one
+	asked    *servercmd.ShutdownOptions // requested by a signal, and not yet begun
+	signal   bool                       // a signal requested the running attempt
 	running  bool
-	draining bool                       // the attempt is not yet past its wait for replicas, and can be taken back
+	draining bool                       // the attempt has not finished waiting for replicas, and can be cancelled
 	hurried  *servercmd.ShutdownOptions // a SHUTDOWN NOW that came meanwhile
 	closing  bool                       // Close was called, so nobody waits for replicas any more
 }
 
-// ask notes that a signal asked.
+// ask records a signal's request to shut down.
 func (a *attempts) ask(o *servercmd.ShutdownOptions) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -42,7 +41,7 @@ func (a *attempts) takeBack() bool {
 	return asked
 }
 
-// begin begins an attempt, unless one runs. If it drains, it can be taken back from now on.
+// begin starts an attempt, unless one is running. If drains is true, takeBack can cancel it.
 func (a *attempts) begin(drains bool) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()

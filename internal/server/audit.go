@@ -13,9 +13,8 @@ type auditFile struct {
 	current *audit.Log // nil without audit-file
 }
 
-// open follows the settings about the audit file. The file is opened anew each
-// time, so that one that was moved away is begun again. After an error all is as it
-// was.
+// open applies the settings of the audit file. It always reopens the file, so that a new one
+// follows a log rotation. After an error nothing has changed.
 func (a *auditFile) open() error {
 	var log *audit.Log
 	if path := a.opt.Config.String(config.AuditFile); path != "" {
@@ -30,7 +29,7 @@ func (a *auditFile) open() error {
 	a.engine.Stats.SetAudit(log)
 	old := a.current
 	a.current = log
-	if old != nil { // its last line: from here on other events are told, or none
+	if old != nil { // its last line explains why the events change or stop here
 		old.Add(&audit.Event{Time: a.opt.Clock.Wall(), Kind: "admin", Result: "ok", Cmd: "audit settings changed"})
 		return old.Close()
 	}

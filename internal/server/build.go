@@ -21,8 +21,8 @@ import (
 	"sigrun/internal/sys/logs"
 )
 
-// leastShards is the number of shards even with few loops. A snapshot holds one of them half of the time, and a command
-// that needs that one has to wait.
+// leastShards is the minimum number of shards, however few loops there are. A snapshot keeps one
+// shard locked half of the time, and a command that needs that shard has to wait.
 const leastShards = 32
 
 // builder makes the parts of a server and joins them. Its fields are what only these steps share.
@@ -48,7 +48,7 @@ func (s *Server) build() error {
 		_ = s.ks.Close()
 		return err
 	}
-	s.tellMemory()
+	s.warnIfNoMaxMemory()
 	b.engine()
 	if err := b.network(); err != nil {
 		return err
@@ -106,8 +106,8 @@ func (b *builder) engine() {
 		Panics:   b.panics,
 		Hooks:    b.engineHooks(),
 	})
-	s.keeper.worker = s.engine.NewBackground()
-	s.keeper.evictor = s.evictor
+	s.housekeeper.worker = s.engine.NewBackground()
+	s.housekeeper.evictor = s.evictor
 	b.creds.clientLog = s.engine.ClientLog
 	s.evictor.configure()
 	if s.opt.Config.Int(config.MetricsPort) != 0 {
@@ -123,8 +123,8 @@ func (b *builder) engineHooks() exec.Hooks {
 		Evict:          s.evictor.evict,
 		EvictFirst:     s.evictor.evictFirst,
 		ScriptAccess:   b.scripts.ScriptAccess,
-		Active:         s.keeper.endRest,
-		Opened:         b.creds.certify,
+		Active:         s.housekeeper.endRest,
+		Opened:         b.creds.logInByCertificate,
 		Reconcile:      s.modules.reconcile,
 		DropsEmptyJSON: func() bool { return s.persist.Replication.DropsEmptyJSON() },
 		AOFBroken:      func() bool { return s.persist.AOF.Err() != nil },
@@ -183,7 +183,7 @@ func (b *builder) services() {
 		Dialer:  b.creds.replicationDialer(),
 		Exit:    s.opt.Exit,
 	})
-	s.keeper.reclaimer = defrag.Start(s.ks, s.opt.Config, &s.host.Cycle.Reclaim)
+	s.housekeeper.reclaimer = defrag.Start(s.ks, s.opt.Config, &s.host.Cycle.Reclaim)
 }
 
 func (b *builder) persistOptions() persist.Options {

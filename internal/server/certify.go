@@ -8,10 +8,10 @@ import (
 	"sigrun/internal/sys/logs"
 )
 
-// certify makes a client the user whom its certificate names (the setting
-// tls-auth-clients-user): its common name, or the first of its URIs that is a user's.
-// A client whose certificate names nobody is who it would have been without.
-func (c *credentials) certify(w *exec.Worker, x *session.Session) {
+// logInByCertificate implements tls-auth-clients-user. It logs a client in as the user that its
+// certificate names: the common name, or the first URI that matches a user. If no user matches, the
+// client stays the default user.
+func (c *credentials) logInByCertificate(w *exec.Worker, x *session.Session) {
 	field := c.Config.Int(config.TLSAuthClientsUser)
 	if field == config.TLSUserOff {
 		return

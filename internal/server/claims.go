@@ -19,7 +19,7 @@ type claims struct {
 	active atomic.Pointer[exec.Claim] // nil for none; changes under mu
 
 	mu     sync.Mutex
-	taken  bool // the keeper has seen the active claim
+	taken  bool // the housekeeper has seen the active claim
 	others []*exec.Claim
 }
 
@@ -29,7 +29,7 @@ type goal struct {
 	except keyspace.Hashes // keys that have to stay
 }
 
-// goal is below limit while a claim is active, so that nobody refills the room.
+// goal lowers limit by the active claim, so that other writes do not use up the room made for it.
 func (cs *claims) goal(limit int64) goal {
 	if c := cs.active.Load(); c != nil {
 		return goal{limit - c.Bytes, c.Keys}

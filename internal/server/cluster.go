@@ -56,7 +56,7 @@ func (s *Server) openCluster() (err error) {
 	return s.cluster.Prepare(sockets)
 }
 
-// spread makes the handlers that concern all shards of a cluster ask the other nodes.
+// spread wraps the handlers of commands that span the cluster, so that they ask the other nodes too.
 func spread(s *core, handlers map[string]command.Handler) {
 	if !s.opt.Config.Bool(config.ClusterEnabled) {
 		return

@@ -63,12 +63,12 @@ func (b *builder) handlers() map[string]command.Handler {
 		}),
 		infocmd.Handlers(s),
 		statscmd.LatencyHandlers(),
-		statscmd.MemoryHandlers(func(done func()) { s.keeper.reclaimer.Purge(done) }, s),
+		statscmd.MemoryHandlers(func(done func()) { s.housekeeper.reclaimer.Purge(done) }, s),
 		migratecmd.Handlers(s.migrateOptions()),
 		servercmd.Handlers(),
 		replcmd.Handlers(s),
 		servercmd.SaveHandlers(s),
-		statscmd.KeyHandlers(func() *hotkeys.Largest { return s.keeper.largest }, statscmd.SizeOf),
+		statscmd.KeyHandlers(func() *hotkeys.Largest { return s.housekeeper.largest }, statscmd.SizeOf),
 		b.scripts.Handlers(),
 	} {
 		maps.Copy(all, h)
@@ -82,7 +82,7 @@ func (b *builder) handlers() map[string]command.Handler {
 	return all
 }
 
-// resetCounts is what CONFIG RESETSTAT does beside the engine.
+// resetCounts does the part of CONFIG RESETSTAT that lies outside the engine.
 func (s *Server) resetCounts() {
 	for _, l := range s.net.Loops() {
 		l.ResetCounts()
@@ -98,8 +98,8 @@ func (s *Server) resetCounts() {
 // flushSleep is DEBUG AOF-FLUSH-SLEEP.
 func (s *Server) flushSleep(d time.Duration) { s.persist.AOF.SetNap(d) }
 
-// renameCommands does what the lines rename-command say. A command that the
-// catalog knows but the server doesn't have yet has nothing to rename.
+// renameCommands applies the rename-command directives. It ignores a command that is in the catalog
+// but has no handler in this server.
 func (b *builder) renameCommands() error {
 	s := b.s
 	known := map[string]bool{}

@@ -28,19 +28,19 @@ type Options struct {
 	FS     vfs.FS      // nil means the machine's files
 	// Logf writes a line of the server's log; nil drops it.
 	Logf func(level logs.Level, format string, args ...any)
-	// Logger is what settings about the log apply to; may be nil.
+	// Logger receives the log settings; may be nil.
 	Logger *logs.Logger
 	// OwnProcess means that the server has the process to itself, so it may tune the
 	// garbage collector.
 	OwnProcess bool
-	// Title, unless empty, is the name of the program in the title of the process. The
-	// title is written over the memory of its arguments and of its environment: those
-	// of package os must have been copied.
+	// Title, unless empty, is the program's name in the process title. The title overwrites the
+	// memory of the arguments and the environment, so the caller must have copied those of package
+	// os.
 	Title string
 	// Driver is how sockets are served.
 	Driver netio.Driver
-	// Exit is called when the server can't go on: what was promised would not be
-	// kept. It should end the server, or the process; nil does neither.
+	// Exit is called when the server cannot go on without breaking its guarantees. It should end
+	// the server or the process; nil does neither.
 	Exit func(code int)
 	// Abort ends the process by a signal, after a crash report. With nil, Exit gets the status
 	// that shells show for that signal.

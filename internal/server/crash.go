@@ -53,7 +53,7 @@ func (o *Options) crashOnRequest(headline string, segfault bool) {
 	o.crash(sig, headline)
 }
 
-// TraceBy logs what the server is doing, for a signal of that name that asks for it.
+// TraceBy logs the stacks of all goroutines in response to the named signal.
 func (o *Options) TraceBy(name string) {
 	o.Logf(logs.Warning, "Received %s", name)
 	o.logTrace()

@@ -15,16 +15,15 @@ import (
 	"sigrun/internal/telemetry/hotkeys"
 )
 
-// keeper does what is due from time to time, on a goroutine of its own: it
-// deletes expired keys, goes on with evictions that commands left, measures
-// memory and rates, gives memory back, and has persist look after its files.
-//
-// Its times are those of the machine, but for what keys are told of time.
-type keeper struct {
+// housekeeper does the server's periodic work on a goroutine of its own. It deletes expired keys,
+// finishes the evictions that commands left, samples memory and rates, returns memory to the
+// system, and runs the cron of persist. It paces itself by the real clock; only the expiry of keys
+// follows the server's clock.
+type housekeeper struct {
 	s       *core
 	evictor *evictor
 	largest *hotkeys.Largest
-	chores  func() // what other parts do in each round
+	chores  func() // the periodic work of other parts
 
 	resting    atomic.Bool   // rounds come once per restPeriod
 	woken      chan struct{} // asks for a round now
@@ -38,42 +37,42 @@ type keeper struct {
 	gc        gcTuner
 	calls     uint64 // commands executed before the last round
 	idle      int    // rounds since the last one in which there was something to do
-	untidy    bool   // memory is left to be taken back
+	untidy    bool   // tidy has left memory to take back
 
-	looked    uint64 // commands executed when the search for large keys came round last
-	unchanged bool   // there were none from one time to the next
+	looked    uint64 // commands executed when the last search for large keys ended
+	unchanged bool   // no command ran between the ends of the last two searches
 }
 
 // samplePeriod is how often memory and rates are measured, at most.
 const samplePeriod = 100 * time.Millisecond
 
-// A server that nobody uses has a round each restPeriod only, after so many rounds
-// without anything to do that all rates have come down to zero.
+// An idle server runs only one round per restPeriod. It starts to rest after restAfter idle rounds,
+// when all averaged rates have reached zero.
 const (
 	restPeriod = time.Second
 	restAfter  = 20
 )
 
-func newKeeper(s *core, chores func()) *keeper {
-	return &keeper{s: s, chores: chores, largest: hotkeys.NewLargest(statscmd.SizeOf),
+func newHousekeeper(s *core, chores func()) *housekeeper {
+	return &housekeeper{s: s, chores: chores, largest: hotkeys.NewLargest(statscmd.SizeOf),
 		woken: make(chan struct{}, 1), quit: make(chan struct{}), done: make(chan struct{})}
 }
 
 // stop ends run and waits for it.
-func (k *keeper) stop() {
+func (k *housekeeper) stop() {
 	close(k.quit)
 	<-k.done
 }
 
-// endRest implements exec.Hooks.Active: it ends the keeper's rest.
-func (k *keeper) endRest() {
+// endRest implements exec.Hooks.Active: it ends the housekeeper's rest.
+func (k *housekeeper) endRest() {
 	if k.resting.CompareAndSwap(true, false) {
 		k.wake()
 	}
 }
 
 // wake asks for a round now.
-func (k *keeper) wake() {
+func (k *housekeeper) wake() {
 	select {
 	case k.woken <- struct{}{}:
 	default: // one is due already
@@ -81,7 +80,7 @@ func (k *keeper) wake() {
 }
 
 // run does the rounds until stop.
-func (k *keeper) run() {
+func (k *housekeeper) run() {
 	defer close(k.done)
 	var hz int64
 	period := restPeriod
@@ -109,10 +108,10 @@ func (k *keeper) run() {
 	}
 }
 
-func (k *keeper) hz() int64 { return max(k.s.opt.Config.Int(config.Hz), 1) }
+func (k *housekeeper) hz() int64 { return max(k.s.opt.Config.Int(config.Hz), 1) }
 
 // period is the time until the next round.
-func (k *keeper) period() time.Duration {
+func (k *housekeeper) period() time.Duration {
 	rests := k.rests()
 	k.resting.Store(rests)
 	if rests {
@@ -121,9 +120,8 @@ func (k *keeper) period() time.Duration {
 	return time.Second / time.Duration(k.hz())
 }
 
-// rests reports whether the next round may come later than usual. It is to be asked
-// once after each round.
-func (k *keeper) rests() bool {
+// rests reports whether the next round may come later than usual. Call it once after each round.
+func (k *housekeeper) rests() bool {
 	s := k.s
 	calls := s.engine.Stats.RecentCalls()
 	hasGarbage := k.untidy || s.ks.PendingFrees() > 0
@@ -138,11 +136,11 @@ func (k *keeper) rests() bool {
 	return k.idle > restAfter
 }
 
-// tidyTurns is how often memory is taken back in a round, at most: see Keyspace.Tidy.
+// tidyTurns is the most calls of Keyspace.Tidy in one round.
 const tidyTurns = 20
 
-// tidy takes back memory that was freed in the name of others.
-func (k *keeper) tidy() {
+// tidy returns to each shard's heap the blocks that other shards have freed.
+func (k *housekeeper) tidy() {
 	k.untidy = true
 	for n := 0; k.untidy && n < tidyTurns; n++ {
 		k.worker.Do(func() { k.untidy = k.worker.Tx.Keyspace().Tidy() })
@@ -150,8 +148,8 @@ func (k *keeper) tidy() {
 	}
 }
 
-// round is what is done hz times a second, unless nobody uses the server.
-func (k *keeper) round() {
+// round does the periodic work. It runs hz times a second, unless the server is idle.
+func (k *housekeeper) round() {
 	s := k.s
 	if s.host.Knobs.NoCron.Load() {
 		return
@@ -178,7 +176,7 @@ func (k *keeper) round() {
 }
 
 // sample measures memory and rates.
-func (k *keeper) sample(now int64) {
+func (k *housekeeper) sample(now int64) {
 	h := k.s.host
 	h.Meter.Sample()
 	var in, out, turns uint64
@@ -194,7 +192,7 @@ func (k *keeper) sample(now int64) {
 		m := h.Meter.Read()
 		k.gc.tune(m.Live)
 		k.gc.giveBack(m, now)
-		k.gc.settle(m, calls, now)
+		k.gc.collectIfIdle(m, calls, now)
 	}
 	h.Rates.Calls.Add(int64(calls), now)
 	h.Rates.NetIn.Add(int64(in), now)
@@ -213,7 +211,7 @@ func expirePercent(effort int64) int64 { return 25 + 2*(effort-1) }
 
 // expire deletes expired keys, in slices, until there are no more or its share
 // of the round's time is up.
-func (k *keeper) expire() {
+func (k *housekeeper) expire() {
 	s := k.s
 	if s.host.Knobs.NoActiveExpire.Load() || s.engine.State.Any(keepsKeys) {
 		return
@@ -241,23 +239,22 @@ func (k *keeper) expire() {
 }
 
 // sweep deletes expired keys until a monotonic time, and reports whether it found them all.
-func (k *keeper) sweep(until int64) (done bool) {
+func (k *housekeeper) sweep(until int64) (done bool) {
 	if e := k.s.engine; e.State.Any(state.Replica) {
 		return e.Local.Expire(k.worker.Tx, &k.sweeper)
 	}
 	return k.sweeper.Sweep(k.worker.Tx, func() bool { return clock.Real.Mono() < until })
 }
 
-// The search for large keys takes about lookNanos of each round, in steps of so many
-// buckets of keys, ten in each.
+// The search for large keys takes about lookNanos of each round. Each step covers lookBuckets
+// buckets, of about ten keys each.
 const (
 	lookNanos   = int64(250 * time.Microsecond)
 	lookBuckets = 8
 )
 
-// lookForLarge goes on with the search for large keys. Once it has come round without
-// any command meanwhile there is nothing to look for.
-func (k *keeper) lookForLarge() {
+// lookForLarge continues the search for large keys. It stops after a whole pass during which no command ran.
+func (k *housekeeper) lookForLarge() {
 	s := k.s
 	if s.engine.State.Any(state.Loading) {
 		return
@@ -278,8 +275,8 @@ func (k *keeper) lookForLarge() {
 	}
 }
 
-// evict goes on with what a command had no time for, and makes room for the writes that wait.
-func (k *keeper) evict() {
+// evict finishes the evictions that commands had no time for, and makes room for the writes that wait.
+func (k *housekeeper) evict() {
 	claimed := k.evictor.claims.take()
 	vanished := false
 	for more := true; more; {
@@ -295,9 +292,9 @@ func (k *keeper) evict() {
 	}
 }
 
-// do has the worker do f, and reports whether keys vanished by it. The counts that
-// tell belong to who has locked all shards too, who may set them to zero.
-func (k *keeper) do(f func()) (vanished bool) {
+// do runs f in a turn of the worker, and reports whether keys expired or were evicted. It compares
+// the counters inside the turn, because CONFIG RESETSTAT may reset them between turns.
+func (k *housekeeper) do(f func()) (vanished bool) {
 	k.worker.Do(func() {
 		before := k.worker.Tx.Stats
 		f()

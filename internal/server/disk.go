@@ -15,8 +15,8 @@ func misconfAOF(err error) error {
 	return command.ReplyError("MISCONF Errors writing to the AOF file: " + vfs.Reason(err))
 }
 
-// diskFailed has writes refused from now on, and lets go of replies to reads that
-// wait for what can't be written.
+// diskFailed makes the server refuse writes. It also releases the replies to reads that wait for
+// the failed write.
 func (s *Server) diskFailed(upTo uint64) {
 	s.engine.State.Set(state.DiskError, true)
 	s.net.ReleaseReads(upTo)

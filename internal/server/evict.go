@@ -14,30 +14,29 @@ import (
 	"sigrun/internal/sys/logs"
 )
 
-// evictor keeps memory below maxmemory: before a command runs, and on the
-// keeper's goroutine when a command had no time to finish it.
+// evictor keeps memory below maxmemory. It evicts before a command runs. If the command runs out of
+// time, the housekeeper finishes the job.
 type evictor struct {
-	s     *core
-	limit atomic.Int64  // maxmemory in bytes; 0 for none
-	turn  atomic.Uint32 // changes with the settings, and makes all looks void
-	looks []look        // by worker
-	kick  chan struct{} // wakes the keeper
+	s      *core
+	limit  atomic.Int64  // maxmemory in bytes; 0 for none
+	turn   atomic.Uint32 // incremented to invalidate all checks
+	checks []memoryCheck // by worker
+	kick   chan struct{} // wakes the housekeeper
 
 	claims claims
 }
 
-// look is what a worker found when it looked at the memory in use. While there
-// is much room it looks only now and then, for the sum over all shards costs as
-// much as a short command.
-type look struct {
+// memoryCheck caches a worker's last check of the memory in use. Summing over all shards costs as
+// much as a short command, so a worker rarely checks while there is much room.
+type memoryCheck struct {
 	turn uint32
-	next uint64 // Worker.Calls at which to look again,
-	full int64  // and Keyspace.Claimed
+	next uint64 // check again when Worker.Stats.Calls reaches this,
+	full int64  // or when Keyspace.Claimed reaches this
 	_    [40]byte
 }
 
-// With more room than a part of the limit, and at least roomBytes, a worker
-// looks again after as many commands, or when half of the room may be gone.
+// If the room exceeds both limit/roomPart and roomBytes, a worker checks again only after roomCalls
+// commands, or when half of the room may be gone.
 const (
 	roomPart  = 64
 	roomBytes = 1 << 20
@@ -45,11 +44,10 @@ const (
 )
 
 func newEvictor(s *core, workers int) *evictor {
-	return &evictor{s: s, looks: make([]look, workers), kick: make(chan struct{}, 1)}
+	return &evictor{s: s, checks: make([]memoryCheck, workers), kick: make(chan struct{}, 1)}
 }
 
-// configure takes over the settings. The caller has locked all shards, or
-// nobody is served yet.
+// configure applies the settings. The caller has locked all shards, or no client is served yet.
 func (v *evictor) configure() {
 	cfg := v.s.opt.Config
 	limit := int64(min(cfg.Uint(config.MaxMemory), math.MaxInt64))
@@ -59,7 +57,7 @@ func (v *evictor) configure() {
 	v.turn.Add(1)
 	v.s.engine.State.Set(state.MemoryLimit, limit > 0)
 	if v.s.opt.OwnProcess {
-		limitUnusedBuffers(limit, len(v.looks))
+		limitUnusedBuffers(limit, len(v.checks))
 	}
 	if used := v.s.host.Meter.Limited(); limit > 0 && used > limit {
 		if changed {
@@ -72,7 +70,7 @@ func (v *evictor) configure() {
 	}
 }
 
-// limitUnusedBuffers keeps the buffers that wait for their next use small beside maxmemory.
+// limitUnusedBuffers keeps the pools of idle buffers small relative to maxmemory.
 func limitUnusedBuffers(maxMemory int64, loops int) {
 	const (
 		share = 16      // of maxmemory, for the loops' output and for freed buffers each
@@ -100,8 +98,8 @@ func (v *evictor) wake() {
 	}
 }
 
-// keepsKeys are the states in which no key may go by itself: least of all while an AOF is
-// replayed that goes on about it.
+// keepsKeys are the states in which keys neither expire nor are evicted. During a load, for
+// example, later commands of the AOF may still need them.
 const keepsKeys = state.Paused | state.WritesHeld | state.Importing | state.Loading
 
 // ignored reports whether the server leaves eviction to its primary.
@@ -124,8 +122,8 @@ func (v *evictor) roleChanged() {
 
 // evict implements exec.Hooks.Evict.
 func (v *evictor) evict(w *exec.Worker) bool {
-	l := &v.looks[w.Turn.Worker]
-	if l.turn == v.turn.Load() && w.Stats.Calls < l.next && v.s.ks.Claimed() < l.full {
+	last := &v.checks[w.Turn.Worker]
+	if last.turn == v.turn.Load() && w.Stats.Calls < last.next && v.s.ks.Claimed() < last.full {
 		return true
 	}
 	limit := v.limit.Load()
@@ -134,10 +132,10 @@ func (v *evictor) evict(w *exec.Worker) bool {
 	}
 	room := v.claims.goal(limit).bytes - v.s.host.Meter.Limited()
 	if room >= 0 {
-		l.turn, l.next = v.turn.Load(), w.Stats.Calls
+		last.turn, last.next = v.turn.Load(), w.Stats.Calls
 		if room > max(limit/roomPart, roomBytes) {
-			l.next += roomCalls
-			l.full = v.s.ks.Claimed() + room/2
+			last.next += roomCalls
+			last.full = v.s.ks.Claimed() + room/2
 		}
 		v.within()
 		return true
@@ -147,7 +145,7 @@ func (v *evictor) evict(w *exec.Worker) bool {
 	case freedEnough:
 		v.within()
 	case freedNothing:
-		// Memory that is being freed in the background will do soon. A claim refuses nobody.
+		// Background freeing will make room soon. A claim alone is no reason to refuse a write.
 		return v.s.ks.PendingFrees() > 0 || v.s.host.Meter.Limited() <= limit
 	case outOfTime:
 		v.wake()
@@ -197,8 +195,8 @@ const (
 	outOfTime
 )
 
-// keysPerLook is how many keys are evicted between looks at the clock.
-const keysPerLook = 16
+// keysPerClockRead is how many keys are evicted between two reads of the clock.
+const keysPerClockRead = 16
 
 // free evicts keys until no more than limit is in use, less what is claimed, for at most nanos.
 func (v *evictor) free(w *exec.Worker, limit, nanos int64) outcome {
@@ -219,7 +217,7 @@ func (v *evictor) free(w *exec.Worker, limit, nanos int64) outcome {
 			return freedNothing
 		}
 		over -= freed
-		if n%keysPerLook == 0 {
+		if n%keysPerClockRead == 0 {
 			used = v.s.host.Meter.Limited() // others may be evicting too
 			target = v.claims.goal(limit)
 			over = used - target.bytes
@@ -244,7 +242,7 @@ func (v *evictor) tenacity() int64 {
 	return math.MaxInt64
 }
 
-// beyond and within note since when, and until when, memory is over its limit.
+// beyond notes that memory is over its limit, and within that it no longer is. INFO reports the time between.
 func (v *evictor) beyond() {
 	v.s.host.Cycle.EvictionSince.CompareAndSwap(0, v.s.opt.Clock.Mono())
 }
@@ -256,8 +254,8 @@ func (v *evictor) within() {
 	}
 }
 
-// watch is called some times a second: when nobody sends commands it has to be
-// noticed that memory is within its limit again, or that it is not.
+// watch runs several times a second. It notices when memory crosses the limit, in either direction,
+// while no commands run.
 func (v *evictor) watch() {
 	switch limit := v.limit.Load(); {
 	case limit == 0 || v.s.host.Meter.Limited() <= limit:
@@ -267,6 +265,6 @@ func (v *evictor) watch() {
 	}
 }
 
-// sliceNanos is how long the keeper works before it lets a command that needs
+// sliceNanos is how long the housekeeper works before it lets a command that needs
 // all shards pass.
 const sliceNanos = int64(500 * time.Microsecond)

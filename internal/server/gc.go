@@ -7,26 +7,25 @@ import (
 	"sigrun/internal/telemetry/stats"
 )
 
-// The Go heap holds connections and control state only. It may grow to its
-// double before it is collected, and by gcBallast in any case: a server with few
-// clients is not to collect its few megabytes all the time.
+// The Go heap holds only connections and control state. It may double between collections, and may
+// grow by at least gcBallast. Without that minimum, a server with few clients would collect its few
+// megabytes constantly.
 const (
 	gcPercent = 100
 	gcBallast = 4 << 20
 	gcMost    = 1600 // percent
 )
 
-// gcTuner sets how often Go collects garbage. It is for a process that belongs
-// to one server.
+// gcTuner sets how often Go collects garbage. Use it only if the server has the process to itself.
 type gcTuner struct {
 	live   int64
 	gaveAt int64 // when memory was given back last, in nanoseconds
 	left   int64 // bytes that Go held then
-	settler
+	idleGC
 }
 
-// tune takes the bytes of live objects. To change the setting stops the world
-// for a moment, so small changes are passed over.
+// tune sets the GC percentage for a heap of live bytes. That stops the world briefly, so it ignores
+// small changes.
 func (g *gcTuner) tune(live int64) {
 	if live <= 0 || live > g.live*3/4 && live < g.live*5/4 {
 		return
@@ -35,17 +34,16 @@ func (g *gcTuner) tune(live int64) {
 	debug.SetGCPercent(int(min(max(gcPercent, gcPercent*gcBallast/live), gcMost)))
 }
 
-// Memory that Go holds without need goes back to the system when there may be
-// this much of it, in bytes, but not more often than this, in nanoseconds: it
-// means a collection.
+// Returning memory to the system forces a collection. So giveBack waits until Go holds giveBackFrom
+// bytes, and runs at most once in giveBackEvery nanoseconds.
 const (
 	giveBackFrom  = 32 << 20
 	giveBackEvery = 5e9
 	giveBackAgain = 30e9 // if there was little to give the last time
 )
 
-// giveBack gives memory back to the system that a burst has left, such as the
-// buffers of huge requests and replies.
+// giveBack returns to the system the memory that a burst has left, such as the buffers of huge
+// requests and replies.
 func (g *gcTuner) giveBack(m stats.Memory, now int64) {
 	wait := int64(giveBackEvery)
 	if m.Runtime < g.left+giveBackFrom/2 {
@@ -58,51 +56,50 @@ func (g *gcTuner) giveBack(m stats.Memory, now int64) {
 	g.gaveAt, g.left = now, m.Runtime
 }
 
-// settler has garbage collected in time when little happens: what a huge request
-// held counts as memory in use until the next collection, and that may be minutes
-// away.
-type settler struct {
-	calls    uint64 // commands executed at the last look
-	cycles   uint64 // collections,
-	cycledAt int64  // and when a new one was seen first, in nanoseconds
-	asked    bool   // that one was ours
-	tries    int    // ours that left more than the floor
-	floor    int64  // bytes that are alive for good, as far as is known
+// idleGC forces a collection when the server is nearly idle. Otherwise the buffers of a huge
+// request would count as memory in use until the next collection, which may be minutes away.
+type idleGC struct {
+	calls    uint64 // commands executed at the last check
+	cycles   uint64 // collections so far
+	cycledAt int64  // when the latest one was noticed, in nanoseconds
+	asked    bool   // a forced collection has yet to be noticed
+	tries    int    // forced collections that left more than floor
+	floor    int64  // estimate of the bytes that stay live for good
 }
 
-// A collection is asked for if at least settleBytes may have died since the last one,
-// settleAfter nanoseconds ago, while no more than settleCalls commands ran between
-// two looks. What is still alive after settleTries of them, each after twice as
-// long, is so for good: pools and loops let go of their memory a bit later.
+// idleGC forces a collection if three things hold: the live heap is idleGCBytes above the floor,
+// the last collection was idleGCAfter nanoseconds ago, and at most idleGCCalls commands ran since
+// the last check. Pools and loops release their memory late, so it tries idleGCTries times, and
+// doubles the delay each time. What survives all tries becomes the new floor.
 const (
-	settleBytes = 512 << 10
-	settleAfter = int64(200e6)
-	settleCalls = 100
-	settleTries = 4
-	settleEmpty = 3 << 20 // more than is alive in an empty server; a first look may come late
+	idleGCBytes = 512 << 10
+	idleGCAfter = int64(200e6)
+	idleGCCalls = 100
+	idleGCTries = 4
+	idleGCEmpty = 3 << 20 // caps the first floor, which may be measured late; an empty server needs less
 )
 
-// settle is to be called some ten times a second, with the commands executed so
-// far and the time in nanoseconds.
-func (s *settler) settle(m stats.Memory, calls uint64, now int64) {
-	busy := calls-s.calls > settleCalls
-	s.calls = calls
-	if s.cycles == 0 {
-		s.floor = min(m.Live, settleEmpty)
+// collectIfIdle should be called about ten times a second. calls is the commands executed so far,
+// and now is in nanoseconds.
+func (g *idleGC) collectIfIdle(m stats.Memory, calls uint64, now int64) {
+	busy := calls-g.calls > idleGCCalls
+	g.calls = calls
+	if g.cycles == 0 {
+		g.floor = min(m.Live, idleGCEmpty)
 	}
-	if m.GCCycles != s.cycles {
-		s.cycles, s.cycledAt = m.GCCycles, now
-		if s.asked {
-			s.tries++
+	if m.GCCycles != g.cycles {
+		g.cycles, g.cycledAt = m.GCCycles, now
+		if g.asked {
+			g.tries++
 		}
-		if m.Live < s.floor+settleBytes || s.tries == settleTries {
-			s.floor, s.tries = m.Live, 0
+		if m.Live < g.floor+idleGCBytes || g.tries == idleGCTries {
+			g.floor, g.tries = m.Live, 0
 		}
-		s.asked = false
+		g.asked = false
 	}
-	if busy || s.asked || m.Live < s.floor+settleBytes || now-s.cycledAt < settleAfter<<s.tries {
+	if busy || g.asked || m.Live < g.floor+idleGCBytes || now-g.cycledAt < idleGCAfter<<g.tries {
 		return
 	}
-	s.asked = true
+	g.asked = true
 	runtime.GC()
 }

@@ -8,8 +8,8 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// Who sends much behind a command that waits, and goes away, is noticed: what he has
-// sent would keep the end of the connection from being seen if nobody took it.
+// The server notices a blocked client that sends a lot and then disconnects. Unless the server
+// reads that input, it hides the end of the connection.
 func TestGoneWhileWaiting(t *testing.T) {
 	s := testkit.StartSigrun(t)
 	for _, size := range []int{100, 40 << 10, 300 << 10, 4 << 20} {

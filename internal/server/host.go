@@ -13,7 +13,7 @@ import (
 	"sigrun/internal/telemetry/stats"
 )
 
-// newHost is what the server tells about itself. The keyspace is still empty.
+// newHost gathers the facts that the server reports about itself. The keyspace is still empty.
 func (s *Server) newHost() *stats.Host {
 	executable, _ := os.Executable() // or "", where it can't be known
 	m := machine()
@@ -35,9 +35,9 @@ func (s *Server) newHost() *stats.Host {
 // Memory is how much memory the process can have, in bytes; 0 if that is not known.
 func Memory() int64 { return machine().TotalMemory }
 
-// tellMemory warns who runs in a container and has set no limit: the system kills a
-// process that wants more than there is.
-func (s *Server) tellMemory() {
+// warnIfNoMaxMemory warns if the process has a memory limit, as in a container, but maxmemory is
+// not set. The system kills a process that exceeds its limit.
+func (s *Server) warnIfNoMaxMemory() {
 	if m := &s.host.Machine; m.Limited && s.opt.Config.Uint(config.MaxMemory) == 0 {
 		s.opt.Logf(logs.Warning,
 			"This process is limited to %d MB of memory, and maxmemory is not set. It will be killed if "+

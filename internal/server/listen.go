@@ -187,8 +187,8 @@ func listenOnAll[L io.Closer](
 	return all, nil
 }
 
-// isMissing reports whether err means that the machine lacks an address, which may be
-// so if that is optional, or a whole family of them.
+// isMissing reports whether err may be ignored: the machine lacks an optional address, or the whole
+// address family.
 func isMissing(err error, optional bool) bool {
 	unsupported := errors.Is(err, syscall.EAFNOSUPPORT) || errors.Is(err, syscall.EPROTONOSUPPORT)
 	return unsupported || optional && errors.Is(err, syscall.EADDRNOTAVAIL)
@@ -213,7 +213,7 @@ func unlisten[L io.Closer](all []L) {
 	}
 }
 
-// The answers to a change of port or bind that the system doesn't allow.
+// The errors of CONFIG SET when the system refuses a new port or address.
 var (
 	errPort = errors.New("Unable to listen on this port. Check server logs.")
 	errBind = errors.New("Failed to bind to specified addresses.")
@@ -226,8 +226,8 @@ func (l *listeners) followSettings() {
 	l.Config.OnApply(l.rebind, config.Bind)
 }
 
-// movePort follows a change of the setting port. If that fails the setting will be
-// taken back, and the same is done for it.
+// movePort applies a change of the setting port. If it fails, the setting is rolled back and
+// movePort runs again.
 func (l *listeners) movePort() error {
 	unlisten(l.tcp)
 	if l.listenTCP() != nil {

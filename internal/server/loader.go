@@ -16,7 +16,7 @@ type loader struct {
 	loaded atomic.Bool // the load at the start has finished
 }
 
-// reloadPoll is how often a shutdown looks whether the data have been loaded again.
+// reloadPoll is how often a shutdown checks whether a reload has finished.
 const reloadPoll = 5 * time.Millisecond
 
 // replaying calls f, in which r runs the commands of an append-only file.
@@ -27,8 +27,7 @@ func (l *loader) replaying(r *exec.Replayer, f func() error) error {
 	return f()
 }
 
-// loading keeps everybody else from the data, of which half is there, until done is
-// called.
+// loading keeps clients away from the half-loaded data until done is called.
 func (l *loader) loading() (done func()) {
 	l.engine.State.Set(state.Loading, true)
 	return func() { l.engine.State.Set(state.Loading, false) }
@@ -40,8 +39,8 @@ func (l *loader) reload(t *keyspace.Txn, noSave, noFlush bool) error {
 	return l.persist.Reload(t, noSave, noFlush)
 }
 
-// reloadAOF is DEBUG LOADAOF. The replayer's gate comes and goes outside t: it
-// may have to wait for a global transaction, which waits for t's gate.
+// reloadAOF is DEBUG LOADAOF. It adds and drops the replayer's gate while t's gate is unlocked.
+// Both steps may wait for a global transaction, which in turn waits for t's gate.
 func (l *loader) reloadAOF(t *keyspace.Txn) error {
 	defer l.loading()()
 	var r *exec.Replayer
@@ -57,7 +56,7 @@ func (l *loader) load() error {
 	if err := l.replaying(r, l.persist.Open); err != nil {
 		return err
 	}
-	// INFO tells how many there are, unless rename-command has taken the command away.
+	// Compile the function libraries, so that INFO can count them. rename-command may make this fail.
 	_ = r.Apply([][]byte{[]byte("FUNCTION"), []byte("LIST")})
 	l.repl.Restore()
 	l.loaded.Store(true)

@@ -15,8 +15,7 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// TestNothingIsSavedWhileLoading: who is connected while the data are being loaded
-// can't have the half of them saved, that is there so far, over the file.
+// TestNothingIsSavedWhileLoading checks that a client cannot save half-loaded data over the file.
 func TestNothingIsSavedWhileLoading(t *testing.T) {
 	mem := vfs.NewMem()
 	first := startOn(t, mem, clock.Real)
@@ -174,8 +173,7 @@ func dialSoon(t *testing.T, port int) *testkit.Client {
 	return c
 }
 
-// TestNothingToLoad has somebody write as soon as he is connected, while a new server looks
-// for data: it has none, and he is not told of it.
+// TestNothingToLoad writes as soon as it can connect. A new server without data must not answer LOADING.
 func TestNothingToLoad(t *testing.T) {
 	port := testkit.FreePort(t)
 	var early *testkit.Client

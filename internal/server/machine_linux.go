@@ -15,7 +15,7 @@ import (
 	"sigrun/internal/telemetry/stats"
 )
 
-// machine tells about the system.
+// machine describes the system.
 func machine() stats.Machine {
 	m := stats.Machine{RSS: residentBytes, CPU: cpuUsages, Thread: threadUsage}
 	var u unix.Utsname
@@ -58,7 +58,7 @@ func text(b []byte) string {
 	return string(s)
 }
 
-// residentBytes is what of the process lies in memory.
+// residentBytes is the resident set size of the process.
 func residentBytes() int64 {
 	b, err := vfs.ReadFile(vfs.OS(""), "/proc/self/statm")
 	if err != nil {

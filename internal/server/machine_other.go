@@ -8,7 +8,7 @@ import (
 	"sigrun/internal/telemetry/stats"
 )
 
-// machine tells about the system what Go knows of it.
+// machine describes the system, as far as Go knows it.
 func machine() stats.Machine {
 	return stats.Machine{
 		OS:  runtime.GOOS + " " + runtime.GOARCH,

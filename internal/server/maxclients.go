@@ -16,9 +16,8 @@ const ownFiles = 32
 // fileLimit keeps the limit on open files and maxclients in step.
 type fileLimit struct{ *Options }
 
-// fitClients sees to it that the process may have as many open files as
-// maxclients needs, or lowers maxclients to what the system allows. The limit of
-// a process that is not the server's alone is not its business.
+// fitClients raises the limit on open files to what maxclients needs, or else lowers maxclients to
+// what the system allows. It does nothing if the server shares its process.
 func (f fileLimit) fitClients() error {
 	if !f.OwnProcess {
 		return nil
@@ -49,14 +48,14 @@ func (f fileLimit) apply() error {
 	return nil
 }
 
-// raise raises the limit of open files to what maxclients needs, if it is
-// lower, and returns it. When the system refuses it says so in the log too.
+// raise raises the limit on open files to what maxclients needs, and returns the new limit. It logs
+// a refusal by the system.
 func (f fileLimit) raise() (got uint64, err error) {
 	clients := f.Config.Uint(config.MaxClients)
 	need := clients + ownFiles
 	had, err := netio.RaiseFileLimit(0)
 	if err != nil || had == 0 || had >= need {
-		return had, nil // what can't be read, or isn't there, limits nobody
+		return had, nil // an unknown limit counts as none
 	}
 	if got, err = netio.RaiseFileLimit(need); err == nil {
 		f.Logf(logs.Notice, "Increased maximum number of open files to %d (it was originally set to %d).", got, had)

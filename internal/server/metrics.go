@@ -15,7 +15,7 @@ import (
 	"sigrun/internal/telemetry/stats"
 )
 
-// metricsSource is the server as those see it who ask by HTTP.
+// metricsSource gives the HTTP endpoints their view of the server.
 type metricsSource struct {
 	s      *core
 	info   infocmd.Server

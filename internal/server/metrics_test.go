@@ -80,7 +80,7 @@ func TestMetrics(t *testing.T) {
 	}
 }
 
-// TestReadiness: who is loading lives, but is not ready.
+// TestReadiness checks that a loading server is live, but not ready.
 func TestReadiness(t *testing.T) {
 	port := testkit.FreePort(t)
 	s := testkit.StartSigrun(t, "--metrics-port", strconv.Itoa(port), "--key-load-delay", "0")

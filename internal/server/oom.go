@@ -12,13 +12,12 @@ import (
 	"sigrun/internal/sys/vfs"
 )
 
-// oomScore is how willingly the system kills this process when memory is short, see
-// oom-score-adj.
+// oomScore applies oom-score-adj, which tells Linux how readily to kill this process when memory is short.
 type oomScore struct {
 	*Options
 	replica bool
-	ours    bool // the system goes by our setting
-	base    int  // what it went by before
+	ours    bool // our setting is in effect
+	base    int  // the score before that
 }
 
 const oomScoreFile = "/proc/self/oom_score_adj"
@@ -36,7 +35,7 @@ func (o *oomScore) roleChanged(replica bool) {
 	}
 }
 
-// apply follows the settings. What was there before them comes back when they are off.
+// apply applies the settings. Turning them off restores the original score.
 func (o *oomScore) apply() error {
 	mode := o.Config.Int(config.OOMScoreAdj)
 	if mode == config.OOMScoreNo && !o.ours {

@@ -8,14 +8,14 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// TestRest: the keeper of a server that nobody uses has less to do, until somebody
+// TestRest: the housekeeper of a server that nobody uses has less to do, until somebody
 // sends a command; and while there are keys that expire it does not rest.
 func TestRest(t *testing.T) {
 	s := startOn(t, vfs.NewMem(), clock.Real, "appendonly", "yes")
 	c := client(t, s)
-	testkit.Eventually(t, "rest", s.keeper.resting.Load)
+	testkit.Eventually(t, "rest", s.housekeeper.resting.Load)
 	c.MustDo("SET", "k", "v", "PX", "300")
-	testkit.Eventually(t, "an end of the rest", func() bool { return !s.keeper.resting.Load() })
+	testkit.Eventually(t, "an end of the rest", func() bool { return !s.housekeeper.resting.Load() })
 	testkit.Eventually(t, "the key's end", func() bool { return expired(s) == 1 })
 }
 
@@ -31,7 +31,7 @@ func expired(s *Server) (n uint64) {
 	return s.engine.Stats.Totals().Keys.Expired
 }
 
-// TestResetWhileKeysExpire sets the counts to zero while the keeper counts: the race
+// TestResetWhileKeysExpire sets the counts to zero while the housekeeper counts: the race
 // detector looks on.
 func TestResetWhileKeysExpire(t *testing.T) {
 	s := startOn(t, vfs.NewMem(), clock.Real, "hz", "500")

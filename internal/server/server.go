@@ -6,7 +6,7 @@
 //	core           the options and the layers below: keyspace, engine, network, files
 //	listeners      the sockets, and through credentials the certificates of TLS
 //	loader         loading at the start and for DEBUG RELOAD
-//	keeper         periodic work
+//	housekeeper    periodic work
 //	evictor        maxmemory
 //	stopper        SHUTDOWN, signals and Close
 //	supervisor     notifications to systemd
@@ -41,31 +41,31 @@ type Server struct {
 	acls       *aclcmd.Store
 	migrations migratecmd.Pool
 
-	listeners  *listeners
-	loader     *loader
-	keeper     *keeper
-	evictor    *evictor
-	stopper    *stopper
-	supervisor *supervisor
-	watchdog   *watchdog
-	oom        *oomScore
-	audit      *auditFile
-	metrics    *metricsSource                // nil without metrics-port
-	sentinel   atomic.Pointer[daemon.Daemon] // nil in a server with data
+	listeners   *listeners
+	loader      *loader
+	housekeeper *housekeeper
+	evictor     *evictor
+	stopper     *stopper
+	supervisor  *supervisor
+	watchdog    *watchdog
+	oom         *oomScore
+	audit       *auditFile
+	metrics     *metricsSource                // nil without metrics-port
+	sentinel    atomic.Pointer[daemon.Daemon] // nil in a server with data
 }
 
 // newServer connects the parts around an empty core.
 func newServer(o *Options) *Server {
 	c := &core{opt: o, feed: feed.New(0)}
 	s := &Server{core: c, loader: &loader{core: c}, supervisor: newSupervisor(o), audit: &auditFile{core: c}}
-	s.keeper = newKeeper(c, func() {
+	s.housekeeper = newHousekeeper(c, func() {
 		s.stopper.runScheduled()
 		s.listeners.credentials.reloadIfDue()
 	})
 	s.oom = &oomScore{Options: s.opt}
-	s.watchdog = &watchdog{core: c, quit: s.keeper.quit}
+	s.watchdog = &watchdog{core: c, quit: s.housekeeper.quit}
 	s.stopper = &stopper{core: c, loader: s.loader, supervisor: s.supervisor,
-		wakeKeeper: s.keeper.wake, closeParts: s.closeParts, stopped: make(chan struct{}),
+		wakeHousekeeper: s.housekeeper.wake, closeParts: s.closeParts, stopped: make(chan struct{}),
 		removeSocketFile: func() { s.listeners.removeSocketFile() }}
 	return s
 }
@@ -74,8 +74,8 @@ func newServer(o *Options) *Server {
 // with LOADING.
 const loadsUnnoticed = 100 * time.Millisecond
 
-// Start starts a server: it listens, loads its data, and is ready when Start
-// returns. Of an error the reason has been logged.
+// Start starts a server: it listens, loads its data, and is ready when Start returns. Start logs
+// any error that it returns.
 func Start(o Options) (*Server, error) {
 	o.setDefaults()
 	s := newServer(&o)
@@ -118,7 +118,7 @@ func Start(o Options) (*Server, error) {
 	}
 	s.net.Start()
 	s.repl.Start()
-	go s.keeper.run()
+	go s.housekeeper.run()
 	s.listeners.logReady()
 	s.supervisor.notify("READY=1\n" + statusReady)
 	return s, nil
@@ -144,7 +144,7 @@ func (s *Server) Wait() { <-s.stopper.stopped }
 func (s *Server) release() {
 	s.closeLinks()
 	s.migrations.Close()
-	s.keeper.reclaimer.Close()
+	s.housekeeper.reclaimer.Close()
 	_ = s.metrics.close()
 	_ = s.audit.close()
 	_ = s.net.Close()
@@ -152,8 +152,7 @@ func (s *Server) release() {
 	_ = s.ks.Close()
 }
 
-// Close stops the server as SHUTDOWN NOSAVE does: what the append-only file was
-// promised is written, no snapshot is saved.
+// Close stops the server as SHUTDOWN NOSAVE does. It completes the append-only file, but saves no snapshot.
 func (s *Server) Close() error { return s.stopper.close(false) }
 
 // SaveAndClose is Close, but first saves a snapshot if there are save points. The server
@@ -178,10 +177,10 @@ func (s *Server) AbortShutdown() bool { return s.stopper.abort() }
 
 // closeParts stops the parts of a running server, each before those that it uses.
 func (s *Server) closeParts() error {
-	s.keeper.stop()
+	s.housekeeper.stop()
 	s.Sentinel().Close()
 	s.migrations.Close()
-	s.keeper.reclaimer.Close()
+	s.housekeeper.reclaimer.Close()
 	s.persist.StopJobs() // a loop may be waiting for one (DEBUG RELOAD)
 	s.closeLinks()
 	err := errors.Join(s.metrics.close(), s.net.Close(), s.audit.close(), s.persist.Close())
@@ -190,8 +189,8 @@ func (s *Server) closeParts() error {
 	return errors.Join(err, s.ks.Close())
 }
 
-// ListenAt lets clients in at another address than those of the settings: a
-// network and an address as for netio.Server.Listen. It returns where that is.
+// ListenAt adds a listener to those of the settings, and returns its address. network and addr are
+// as for netio.Server.Listen.
 func (s *Server) ListenAt(network, addr string) (string, error) {
 	ln, err := s.net.Listen(network, addr, netio.ListenOptions{})
 	if err != nil {

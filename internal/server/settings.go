@@ -8,7 +8,7 @@ import (
 	"sigrun/internal/sys/logs"
 )
 
-// hookSettings makes what the server itself does follow its settings.
+// hookSettings registers the hooks that apply changed settings to the server.
 func (s *Server) hookSettings() {
 	s.opt.Config.OnApply(func() error {
 		s.evictor.configure()
@@ -47,7 +47,7 @@ func (s *Server) hookSettings() {
 		return nil
 	}, config.LogLevel, config.LogFormat, config.LogTimestampFormat)
 	if s.opt.OwnProcess {
-		_ = s.oom.apply() // why it doesn't is in the log, and the server can do without
+		_ = s.oom.apply() // it logs the reason, and the server can do without
 		s.opt.Config.OnApply(s.oom.apply, config.OOMScoreAdj, config.OOMScoreAdjValues)
 	}
 	_ = s.watchdog.apply()
@@ -56,8 +56,8 @@ func (s *Server) hookSettings() {
 	s.opt.Config.OnApply(title{s.opt}.show, config.ProcTitleTemplate, config.Port, config.TLSPort, config.Bind)
 }
 
-// boundLoops follows io-threads. What held before need not be what the setting said: all
-// loops serve unless somebody sets it.
+// boundLoops returns the hook for io-threads. The hook remembers the previous bound for a rollback,
+// because the old value of the setting does not tell: all loops serve until it is set explicitly.
 func (s *Server) boundLoops() func() error {
 	now, before := math.MaxInt32, math.MaxInt32
 	return func() error {
@@ -89,8 +89,8 @@ func (s *Server) configureLog() {
 		logs.Stamp(s.opt.Config.Int(config.LogTimestampFormat)))
 }
 
-// hookPersistence makes what keeps the data on disk follow its settings, also those that
-// have changed while the data were loaded.
+// hookPersistence registers the hooks for the settings of persistence, and applies any change made
+// during the load.
 func (s *Server) hookPersistence() error {
 	s.opt.Config.OnApply(s.persist.Rewriter.Configure,
 		config.AppendOnly, config.AppendFsync, config.AOFTimestampEnabled, config.AOFChecksum,

@@ -22,7 +22,7 @@ type stopper struct {
 	*core
 	loader           *loader
 	supervisor       *supervisor
-	wakeKeeper       func() // the keeper calls runScheduled
+	wakeHousekeeper  func() // the housekeeper calls runScheduled
 	closeParts       func() error
 	removeSocketFile func()
 
@@ -40,13 +40,13 @@ func (s *stopper) schedule(name string, o servercmd.ShutdownOptions) {
 		return
 	}
 	s.attempts.ask(&o)
-	if !s.loader.loaded.Load() { // there is no keeper yet
+	if !s.loader.loaded.Load() { // there is no housekeeper yet
 		s.opt.Logf(logs.Warning, "Received shutdown signal during loading, scheduling shutdown.")
 		s.runScheduled()
 		return
 	}
 	s.opt.Logf(logs.Warning, "Received %s scheduling shutdown...", name)
-	s.wakeKeeper()
+	s.wakeHousekeeper()
 }
 
 // runScheduled shuts the server down if a signal asked for it.
@@ -54,7 +54,7 @@ func (s *stopper) runScheduled() {
 	if o := s.attempts.beginAsked(); o != nil {
 		go func() {
 			defer s.attempts.end()
-			_ = s.attempt(*o) // the log tells
+			_ = s.attempt(*o) // it logs its error
 		}()
 	}
 }
@@ -98,7 +98,7 @@ func (s *stopper) attempt(o servercmd.ShutdownOptions) error {
 	s.loader.awaitReload()
 	if s.engine.State.Any(state.Loading) {
 		// What is loaded so far must not replace what is on disk.
-		s.farewell()
+		s.announceExit()
 		s.opt.Exit(0)
 		return nil
 	}
@@ -112,14 +112,14 @@ func (s *stopper) attempt(o servercmd.ShutdownOptions) error {
 	}
 	err := s.leaveCluster(o)
 	if err == nil {
-		err = s.lastWords(o)
+		err = s.persistBeforeExit(o)
 	}
 	if err != nil {
 		s.repl.EndDrain()
 		s.opt.Logf(logs.Warning, "Errors trying to shut down the server. Check the logs for more information.")
 		return err
 	}
-	return s.end(s.farewell)
+	return s.end(s.announceExit)
 }
 
 // leaveCluster does what the options FAILOVER and SAFE ask for.
@@ -170,7 +170,7 @@ func (s *stopper) awaitAttempt() error {
 	if !s.hasStopped() {
 		return errAborted
 	}
-	return errStopping // no client is left to hear it
+	return errStopping // no client is left to get this reply
 }
 
 func (s *stopper) hasStopped() bool {
@@ -191,14 +191,13 @@ func (s *stopper) endAtOnce() {
 		}
 	}
 	s.persist.Saver.RemoveTemp()
-	s.net.StopListening() // or somebody could still connect when the first connections have ended
-	s.farewell()
+	s.net.StopListening() // or a client could still connect after the first connections have closed
+	s.announceExit()
 	s.opt.Exit(0)
 }
 
-// lastWords brings what is in memory only to disk. An error stands against the
-// shutdown.
-func (s *stopper) lastWords(o servercmd.ShutdownOptions) error {
+// persistBeforeExit writes to disk what exists only in memory. An error cancels the shutdown.
+func (s *stopper) persistBeforeExit(o servercmd.ShutdownOptions) error {
 	o.NoSave = o.NoSave || s.persist.Replication.Emptied()
 	save := o.Save || !o.NoSave && len(s.opt.Config.SavePoints()) > 0
 	unsaved := !save && !o.NoSave && s.persist.AOF.State() == aof.Waiting // for its first rewrite to begin
@@ -224,15 +223,15 @@ func (s *stopper) lastWords(o servercmd.ShutdownOptions) error {
 	return err
 }
 
-// farewell ends what others see of the server.
-func (s *stopper) farewell() {
+// announceExit notifies systemd, removes the pid file and the Unix socket, and logs the last line.
+func (s *stopper) announceExit() {
 	s.supervisor.notify("STOPPING=1") // no earlier: systemd would kill a server whose shutdown failed
 	s.removePIDFile()
 	s.removeSocketFile()
 	s.opt.Logf(logs.Warning, "Valkey is now ready to exit, bye bye...")
 }
 
-// removePIDFile leaves a file that names another process: a successor may have started already.
+// removePIDFile keeps a file that names another process, because a successor may have started already.
 func (s *stopper) removePIDFile() {
 	path := s.opt.Config.String(config.PIDFile)
 	if path == "" || !s.opt.OwnProcess {

@@ -16,7 +16,7 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// TestAbortShutdown takes back what a signal asked for before the keeper got to it.
+// TestAbortShutdown takes back what a signal asked for before the housekeeper got to it.
 func TestAbortShutdown(t *testing.T) {
 	s := startOn(t, vfs.NewMem(), clock.Real)
 	c := client(t, s)

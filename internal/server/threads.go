@@ -39,8 +39,8 @@ func planThreads(o *Options) (cpus, loops int) {
 		o.Logf(logs.Warning, "The system limits the threads of this process. Event loops: %d.", loops)
 	}
 	if o.OwnProcess {
-		// Loops keep their threads. A snapshot takes all the time that it gets: those who
-		// write and sync the AOF, whom loops wait for, must not stand in line behind it.
+		// Loops keep their processors, and a snapshot uses one fully. The goroutines that write and
+		// sync the AOF need another, because the loops wait for them.
 		runtime.GOMAXPROCS(max(cpus, loops+background))
 		thread.Spare.Store(true)
 	}
@@ -53,7 +53,7 @@ const background = 2
 
 // wantedLoops is how many event loops the server may use.
 func wantedLoops(o *Options) int {
-	if o.Config.IsGiven(config.IOThreads) { // 1, Valkey's default, is one loop only if somebody said so
+	if o.Config.IsGiven(config.IOThreads) { // Valkey's default, 1, means one loop only if it is set explicitly
 		return int(o.Config.Int(config.IOThreads))
 	}
 	return usableCPUs()
@@ -61,7 +61,7 @@ func wantedLoops(o *Options) int {
 
 // usableCPUs is how many CPUs there are for the process, a started one included.
 func usableCPUs() int {
-	n := runtime.GOMAXPROCS(0) // which minds the control group's limit, but takes less than 2 for 2
+	n := runtime.GOMAXPROCS(0) // this respects the cgroup's limit, but is never below 2
 	if limit := cgroup.CPULimit(vfs.OS("")); limit > 0 {
 		n = min(n, int(math.Ceil(limit)))
 	}

@@ -11,8 +11,7 @@ import (
 // title is what ps shows as the command line.
 type title struct{ *Options }
 
-// show shows the title of the process, as the settings want it, where its
-// command line was. That it can't is no reason to fail.
+// show sets the process title as the settings ask. A failure is only logged.
 func (t title) show() error {
 	if t.Title == "" || !t.Config.Bool(config.SetProcTitle) {
 		return nil

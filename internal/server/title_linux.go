@@ -13,9 +13,9 @@ import (
 // titleMu guards the memory that shows the title.
 var titleMu sync.Mutex
 
-// setTitle writes text over the arguments of the process and, as far as it is longer
-// than those, over its environment behind them, which is where the system looks for
-// them. This memory is written by way of the file that the system has for it.
+// setTitle overwrites the arguments of the process with text. A longer text runs on into the
+// environment, which follows them in memory and where Linux looks for the rest. It writes through
+// /proc/self/mem.
 func setTitle(text string) error {
 	titleMu.Lock()
 	defer titleMu.Unlock()

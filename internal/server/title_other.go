@@ -2,6 +2,5 @@
 
 package server
 
-// setTitle does nothing: where there is no file for the memory of the process its
-// command line stays as it was.
+// setTitle does nothing: without /proc/self/mem the command line cannot be changed.
 func setTitle(string) error { return nil }

@@ -19,7 +19,7 @@ type credentials struct {
 	*Options
 	clientLog *logs.Limited
 	set       atomic.Pointer[tlsconfig.Set] // in force; nil before TLS was first asked for
-	checking  atomic.Bool                   // files are being looked at in the background
+	checking  atomic.Bool                   // a background check of the files is running
 
 	mu     sync.Mutex // guards what follows, and is held while files are read
 	now    tlsconfig.Options
@@ -28,7 +28,7 @@ type credentials struct {
 	looked int64 // when files were last read, by clock.Real.Mono
 }
 
-// tlsSettings are the settings that certs.Load goes by.
+// tlsSettings are the settings that affect tlsconfig.Load.
 var tlsSettings = []config.ID{
 	config.TLSSessionCacheTimeout, config.TLSCluster, config.TLSReplication,
 	config.TLSSessionCaching, config.TLSCertFile, config.TLSKeyFile, config.TLSKeyFilePass,
@@ -36,10 +36,10 @@ var tlsSettings = []config.ID{
 	config.TLSCACertFile, config.TLSCACertDir, config.TLSProtocols, config.TLSCiphers, config.TLSCiphersuites,
 }
 
-// errTLS is the answer to settings of TLS that can't be followed.
+// errTLS is the error of CONFIG SET for TLS settings that cannot be applied.
 var errTLS = errors.New("Unable to update TLS configuration. Check server logs.")
 
-// settings are the settings for certs.Load.
+// settings returns the options for tlsconfig.Load.
 func (c *credentials) settings() tlsconfig.Options {
 	str, on := c.Config.String, c.Config.Bool
 	checksClients := c.Config.Int(config.TLSAuthClients) != config.TLSAuthNo
@@ -79,7 +79,7 @@ func (c *credentials) start() error {
 	return err
 }
 
-// apply follows a change of settings. Connections keep what they have agreed upon.
+// apply applies a change of settings. Open connections keep what they have negotiated.
 func (c *credentials) apply() error {
 	if !c.wanted() {
 		return nil
@@ -87,9 +87,9 @@ func (c *credentials) apply() error {
 	return c.load()
 }
 
-// load reads the files and puts them in force, or leaves those in force that are.
-// Settings that are taken back get what was read for them, even if that can no longer
-// be read.
+// load reads the files and starts to use them. After an error the current ones stay in use. A
+// rollback of the settings restores the earlier certificates, even if their files can no longer be
+// read.
 func (c *credentials) load() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -111,14 +111,14 @@ func (c *credentials) load() error {
 	return nil
 }
 
-// logNotes logs what set can't do as it is asked.
+// logNotes logs the settings that set cannot honour.
 func (c *credentials) logNotes(set *tlsconfig.Set) {
 	for _, note := range set.Notes {
 		c.Logf(logs.Notice, "%s", note)
 	}
 }
 
-// handshake is what the next handshake goes by.
+// handshake returns the configuration for the next handshake.
 func (c *credentials) handshake() *tls.Config {
 	auth := tlsconfig.AuthYes
 	switch c.Config.Int(config.TLSAuthClients) {
@@ -171,7 +171,8 @@ func (c *credentials) handshakeFailed(err error, remote, local string) {
 	c.clientLog.Logf(logs.Warning, "Error accepting a client connection: %v (addr=%s laddr=%s)", err, remote, local)
 }
 
-// reloadIfDue has the files looked at if that is due. A disk that hangs holds up nobody.
+// reloadIfDue checks the files for changes once per tls-auto-reload-interval. It does so in the
+// background, so a hanging disk blocks nothing.
 func (c *credentials) reloadIfDue() {
 	period := c.Config.Int(config.TLSAutoReloadInterval)
 	if period == 0 || !c.wanted() || !c.checking.CompareAndSwap(false, true) {
@@ -193,7 +194,7 @@ func (c *credentials) reloadIfDue() {
 	}()
 }
 
-// check puts the files in force if they have changed and can be used.
+// check starts to use the files if they have changed and are valid.
 func (c *credentials) check() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

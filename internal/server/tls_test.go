@@ -270,7 +270,7 @@ func TestTLSReload(t *testing.T) {
 	busy.Wait()
 }
 
-// TestTLSUsers: who shows a certificate is the user whom it names.
+// TestTLSUsers checks that a client becomes the user that its certificate names.
 func TestTLSUsers(t *testing.T) {
 	s := secure(t, "tls-auth-clients-user", "CN", "requirepass", "secret")
 	c := testkit.Dial(t, s.plain)

@@ -9,8 +9,8 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// TestWaitAOFHearsOfSync: who waits for the disk is answered when the sync is
-// done, on whatever loop he is, and not at the next cron.
+// TestWaitAOFHearsOfSync checks that WAITAOF is answered when the sync ends, on any loop, and not
+// at the next cron.
 func TestWaitAOFHearsOfSync(t *testing.T) {
 	// no second passes: nothing is synced
 	s := startOn(t, vfs.NewMem(), clock.NewManual(1_700_000_000_000_000), "appendonly", "yes")

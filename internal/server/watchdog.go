@@ -31,8 +31,7 @@ func (d *watchdog) apply() error {
 	return nil
 }
 
-// watch asks all loops for a sign of life, and logs what the server is doing if one
-// has given none for a whole period.
+// watch pings all loops, and logs the stacks if one has not answered for a whole period.
 func (d *watchdog) watch(period time.Duration, end <-chan struct{}) {
 	ticker := clock.NewTicker(period)
 	defer ticker.Stop()
@@ -42,7 +41,7 @@ func (d *watchdog) watch(period time.Duration, end <-chan struct{}) {
 		stuck := false
 		for i, l := range loops {
 			if silent[i].Swap(true) {
-				stuck = true // and has the last question before it
+				stuck = true // it has yet to answer the last ping
 				continue
 			}
 			l.Post(func(*exec.Worker) { silent[i].Store(false) })

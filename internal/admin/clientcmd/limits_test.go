@@ -74,7 +74,7 @@ func TestOutputLimit(t *testing.T) {
 	began := time.Now()
 	soft := s.Dial(t)
 	pour(soft, get, 25*len(get)) // of which the kernel takes up to ten
-	// Nobody reads before both are over: who reads in time keeps within the soft limit.
+	// Neither client reads before both are closed: one that reads in time stays within the soft limit.
 	testkit.Eventually(t, "both are closed", func() bool {
 		return me.Info("client_output_buffer_limit_disconnections") == "2"
 	})

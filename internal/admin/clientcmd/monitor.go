@@ -9,8 +9,7 @@ const errMonitorNested = command.ReplyError("ERR MONITOR isn't allowed for DENY 
 
 // MONITOR
 
-// monitor shows the client all commands from now on. Who sees them already gets
-// no reply.
+// monitor shows the client all commands from now on. A client that already monitors gets no reply.
 func monitor(c *command.Ctx) error {
 	if c.Nested() {
 		return errMonitorNested

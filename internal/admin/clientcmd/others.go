@@ -86,7 +86,7 @@ func end(c *command.Ctx, found []*session.Session) {
 
 func pause(c *command.Ctx) error {
 	all := true
-	switch { // what follows the mode is not looked at, nor is the mode then
+	switch { // with further arguments, both they and the mode are ignored
 	case len(c.Argv) == 4 && command.Is(c.Argv[3], "write"):
 		all = false
 	case len(c.Argv) == 4 && !command.Is(c.Argv[3], "all"):

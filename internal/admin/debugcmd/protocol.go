@@ -7,7 +7,7 @@ import (
 	"sigrun/internal/net/resp"
 )
 
-// examples are replies of each type, for who tests a client.
+// examples are replies of each type, for testing clients.
 var examples = []struct {
 	name  string
 	reply func(w *resp.Writer) error

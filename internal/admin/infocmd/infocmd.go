@@ -58,7 +58,7 @@ func info(c *command.Ctx, s Server) error {
 	return nil
 }
 
-// scope says with which words a section is told, beside its own names.
+// scope says which arguments of INFO select a section, besides its own names.
 type scope uint8
 
 const (

@@ -100,7 +100,7 @@ func gather(w *exec.Worker, tx *keyspace.Txn, s Server) *report {
 	return r
 }
 
-// hub knows who listens to channels.
+// hub returns the server's subscriptions.
 func (r *report) hub() *pubsub.Hub { return r.engine.Sessions.Hub }
 
 // collecting is the share of the process's CPU time that Go's collector took, in percent.

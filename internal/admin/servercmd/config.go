@@ -83,7 +83,7 @@ func resetStat(c *command.Ctx) error {
 	e.ResetStats()
 	e.Host.Cycle.Reset()
 	e.Host.Scripts.Evicted.Store(0)
-	e.Host.Cycle.LazyFreed.Store(-e.Keyspace.LazyFreed()) // the sum of both is told
+	e.Host.Cycle.LazyFreed.Store(-e.Keyspace.LazyFreed()) // INFO reports the sum of both
 	c.W.OK()
 	return nil
 }

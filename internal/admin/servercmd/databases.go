@@ -34,8 +34,8 @@ const allDBs = -1
 
 // FLUSHDB [ASYNC | SYNC], FLUSHALL [ASYNC | SYNC]
 
-// flush empties a database or all. That is logged even if they are empty, for a
-// replica may still hold keys that have expired here.
+// flush empties one database or all. It is propagated even if they are empty, because a replica may
+// still hold keys that have expired here.
 func flush(c *command.Ctx, db int, emptying func(waits bool) func()) error {
 	async, err := parseFlush(c)
 	if err != nil {

@@ -65,7 +65,7 @@ func lolwut(c *command.Ctx) error {
 	return nil
 }
 
-// signature is the last line: the name and version that clients are told.
+// signature is the last line: the name and version that the server reports.
 func signature(c *command.Ctx, between string) string {
 	if exec.EngineOf(c).Config.Bool(config.ExtendedRedisCompatibility) {
 		return "Redis" + between + version.Redis + "\n"

@@ -13,8 +13,8 @@ import (
 	"sigrun/internal/telemetry/hotkeys"
 )
 
-// This file implements Sigrun's commands HOTKEYS and BIGKEYS. They report what
-// package sampling has already found, and do no searching themselves.
+// This file implements Sigrun's commands HOTKEYS and BIGKEYS. They report what package hotkeys has
+// already found, and do no searching themselves.
 
 // KeyHandlers are the commands of this package. largest knows the large keys.
 func KeyHandlers(largest func() *hotkeys.Largest, size func(o value.Object) int) map[string]command.Handler {
@@ -24,7 +24,7 @@ func KeyHandlers(largest func() *hotkeys.Largest, size func(o value.Object) int)
 	}
 }
 
-// usual is how many keys are told unless somebody says.
+// usual is the default number of keys in a reply.
 const usual = 10
 
 // options are what both commands may be given.
@@ -135,8 +135,8 @@ func round(f float64) float64 { return math.Round(f*100) / 100 }
 
 // BIGKEYS [COUNT n] [BY MEMORY|ELEMENTS] [TYPE type]
 
-// bigKeys replies with keys that are still there, as large as they are now. Those whose names
-// were too long to keep can't be looked up: they are told as they were met.
+// bigKeys replies with the keys that still exist, at their current size. A key whose name was too
+// long to keep cannot be looked up, and is reported as it was found.
 func bigKeys(c *command.Ctx, l *hotkeys.Largest, size func(o value.Object) int) error {
 	o, err := parse(c, "memory", "elements", true)
 	if err != nil {

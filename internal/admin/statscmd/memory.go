@@ -42,7 +42,7 @@ func MemoryHandlers(reclaim func(done func()), s Server) map[string]command.Hand
 
 // MEMORY USAGE key [SAMPLES count]
 
-// usage takes SAMPLES for those who give it: nothing is estimated here.
+// usage accepts SAMPLES but ignores it, because it estimates nothing.
 func usage(c *command.Ctx) error {
 	a := c.Args(3)
 	for a.More() {

@@ -1,4 +1,4 @@
-// Package gather lets a family say how a command without keys works across the shards of a
+// Package gather lets a cmd package say how a command without keys works across the shards of a
 // cluster. Package fanout carries that out.
 package gather
 

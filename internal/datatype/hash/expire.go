@@ -82,8 +82,7 @@ func (t table) expire(now int64, n int, gone func(field []byte)) (due int64) {
 			t.remove(&p)
 			n--
 		}
-		// A segment that gave some is looked at again, which makes its earliest
-		// expiry exact.
+		// A segment that had expired fields is scanned again, which makes its earliest expiry exact.
 		if len(refs) == 0 {
 			pos, end = next, next == 0
 		}

@@ -161,8 +161,8 @@ func (b largeBuilder) Limits() *value.Limits {
 	return &l
 }
 
-// give hands a hash that was loaded as a sound listpack to b. What is logged of
-// one that is none, for a field has no value or comes twice, is damage.
+// give hands b a hash that was loaded as a valid listpack. damage is the error text if a field has
+// no value or occurs twice.
 func give(r *rdb.Reader, b value.Builder, lp []byte, damage string) error {
 	n := listpack.Len(lp)
 	switch {

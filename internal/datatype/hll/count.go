@@ -83,10 +83,10 @@ func (h *histogram) dense(regs []byte) {
 	*h = t.sum()
 }
 
-// estimate is the number of elements that h speaks for: the improved raw estimator
-// of Ertl, "New cardinality estimation algorithms for HyperLogLog sketches"
-// (arXiv:1702.01284), in his letters. Products are rounded before they are added
-// on every machine, so that all estimate alike.
+// estimate is the number of elements that h indicates: the improved raw estimator of Ertl, "New
+// cardinality estimation algorithms for HyperLogLog sketches" (arXiv:1702.01284), in the paper's
+// notation. Products are rounded before they are added on every machine, so that all estimate
+// alike.
 func (h *histogram) estimate() uint64 {
 	const m = float64(Registers)
 	const alpha = 0.721347520444481703680 // 1 / (2 ln 2)

@@ -13,9 +13,8 @@ const (
 	maxValueLen = 4
 	zerosBit    = 0x40
 	valueBit    = 0x80
-	// mergeScan is how many runs are looked at, beginning before one that changed,
-	// for neighbours to be joined. It is part of what makes the bytes the same as
-	// Valkey's.
+	// mergeScan is how many runs are checked for neighbours to merge, starting before the run that
+	// changed. It has to match Valkey's, or the bytes would differ.
 	mergeScan = 5
 )
 
@@ -99,7 +98,7 @@ type Editor struct {
 	Limit int
 
 	b     []byte
-	lent  bool   // b is what Load was told, and not to be changed
+	lent  bool   // b is the argument of Load, and must not be changed
 	room  []byte // for a copy of that
 	whole Set    // scratch of becoming dense
 

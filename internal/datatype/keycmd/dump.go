@@ -181,7 +181,7 @@ type restored struct {
 	text  []byte
 	n     int64
 	isInt bool
-	kind  dict.Kind // of a value that is no string, else 0
+	kind  dict.Kind // 0 for a string
 	word  uint64
 }
 

@@ -10,7 +10,7 @@ import (
 	"sigrun/internal/storage/value"
 )
 
-// Handlers returns the handlers of this family by the names of their rows.
+// Handlers returns the handlers of this package by the names of their rows.
 func Handlers() map[string]command.Handler {
 	return map[string]command.Handler{
 		"copy":            runCopy,

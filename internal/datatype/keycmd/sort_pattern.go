@@ -20,7 +20,7 @@ type pattern struct {
 
 var arrow = []byte("->")
 
-// parsePattern reads a pattern. A NUL byte ends what is looked at for signs.
+// parsePattern parses a pattern. The search for "*" and "->" stops at a NUL byte.
 func parsePattern(b []byte) (p pattern) {
 	seen := untilNUL(b)
 	i := bytes.IndexByte(seen, '*')

@@ -48,8 +48,7 @@ func (s *saving) TakeRDB(h *offheap.Heap, n int) (done bool) {
 	return done
 }
 
-// maxSteps bounds how many nodes are looked at while a list is held: those that
-// are new are passed over.
+// maxSteps bounds the nodes that are visited while a list is locked, including the new ones that are skipped.
 const maxSteps = 256
 
 func (s *saving) take(b []byte, plain bool) {

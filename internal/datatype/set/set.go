@@ -226,7 +226,7 @@ func compareInts(a, b []byte, visit func(m Member, both bool) bool) {
 type ints struct {
 	set  []byte
 	next int // of the integers of set, the first that was not read
-	i, n int // read[i:n] are to be looked at
+	i, n int // read[i:n] are still to visit
 	read [64]int64
 }
 

@@ -14,8 +14,8 @@ type saving struct {
 	next step // nil when all is saved
 	g, c int  // the group and the consumer that it is at
 
-	// What the current call was told, and what was taken: bytes as they go out, and
-	// among them blocks of entries that are still to be encoded.
+	// The arguments of the current call, and what it has taken: finished bytes, with blocks of
+	// entries among them that still need encoding.
 	h      *offheap.Heap
 	key    []byte
 	out    line

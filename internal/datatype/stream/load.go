@@ -74,7 +74,7 @@ func (l *loading) text() []byte {
 	return l.name
 }
 
-// fail remembers damage that no error of the reader told.
+// fail records damage that the reader did not report.
 func (l *loading) fail(format string, args ...any) {
 	if l.err == nil {
 		l.err = l.r.Corruptf(format, args...)

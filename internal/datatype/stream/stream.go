@@ -1,6 +1,6 @@
-// Package stream implements the stream type: freeing, copying, counting, digests,
-// saving and loading. ds/stream holds the data structure, and a key's record holds the
-// ref of its root.
+// Package stream implements the stream type: freeing, copying, counting, digests, saving and
+// loading. Package streamlog holds the data structure, and a key's record holds the ref of its
+// root.
 package stream
 
 import (

@@ -57,7 +57,7 @@ func increment(c *command.Ctx, by int64) error {
 		c.Tx.Strings().SetInt(k, sum, keyspace.KeepTTL)
 	}
 	if c.Notifying() {
-		told(c, k, !found, "incrby")
+		notifyChange(c, k, !found, "incrby")
 	}
 	c.W.Int(sum)
 	return nil

@@ -38,7 +38,7 @@ func runIncrByFloat(c *command.Ctx) error {
 	b := num.AppendLongDouble(buf[:0], sum)
 	added := c.Tx.Strings().SetText(k, b, keyspace.KeepTTL)
 	c.Effect(wordSet, k.B, b, wordKeepTTL)
-	told(c, k, added, "incrbyfloat")
+	notifyChange(c, k, added, "incrbyfloat")
 	c.W.Bulk(b)
 	return nil
 }

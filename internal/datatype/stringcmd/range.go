@@ -24,7 +24,7 @@ func runAppend(c *command.Ctx) error {
 	} else {
 		c.Tx.Strings().Set(k, tail, keyspace.NoExpiry)
 	}
-	told(c, k, !found, "append")
+	notifyChange(c, k, !found, "append")
 	c.W.Int(int64(n))
 	return nil
 }
@@ -57,7 +57,7 @@ func runSetRange(c *command.Ctx) error {
 	}
 	n = max(n, int(offset)+len(part))
 	copy(c.Tx.Strings().Edit(k, n)[offset:], part)
-	told(c, k, !found, "setrange")
+	notifyChange(c, k, !found, "setrange")
 	c.W.Int(int64(n))
 	return nil
 }

@@ -13,7 +13,7 @@ import (
 	"sigrun/internal/storage/value"
 )
 
-// Handlers returns the handlers of this family by the names of their rows.
+// Handlers returns the handlers of this package by the names of their rows.
 func Handlers() map[string]command.Handler {
 	return map[string]command.Handler{
 		"append":      runAppend,
@@ -108,14 +108,14 @@ func store(c *command.Ctx, k keyspace.Key, b []byte, expiry int64) {
 	if !c.Notifying() {
 		return
 	}
-	told(c, k, added, "set")
+	notifyChange(c, k, added, "set")
 	if expiry >= 0 {
 		c.Event(command.EventGeneric, "expire", k.B)
 	}
 }
 
-// told tells that event happened to k, and before it that k is new if it is.
-func told(c *command.Ctx, k keyspace.Key, added bool, event string) {
+// notifyChange emits a keyspace event for k, after the event "new" if the key was added.
+func notifyChange(c *command.Ctx, k keyspace.Key, added bool, event string) {
 	if added {
 		c.Event(command.EventNew, "new", k.B)
 	}

@@ -145,7 +145,9 @@ func (c *Checker) AdmitInScript(
 		if step >= Memory && scriptErr != nil {
 			break
 		}
-		if !rows[step].inScript || s.Is(session.Internal) || wrote && (step == Disk || step == MinReplicas) {
+		applies := rows[step].inScript && !s.Is(session.Internal)
+		wouldInterruptWrites := wrote && (step == Disk || step == MinReplicas)
+		if !applies || wouldInterruptWrites {
 			continue
 		}
 		if err := c.run(step, Request{Session: s, Spec: spec, Argv: argv, InScript: true}); err != nil {

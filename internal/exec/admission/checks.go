@@ -34,7 +34,7 @@ func checkProtected(c *Checker, r *Request) error {
 		"-command option is set to \"local\", you can run it from a local connection, otherwise you need to set this option in the configuration file, and then restart the server.")
 }
 
-// checkReplayOnly refuses every client. What a primary or an AOF says passes no admission.
+// checkReplayOnly refuses every client. The commands of a primary or an AOF skip admission.
 func checkReplayOnly(_ *Checker, r *Request) error {
 	return command.ReplyError("ERR Command '" + r.Spec.Name +
 		"' is accepted only from a primary or an append-only file")
@@ -86,7 +86,9 @@ func checkMemory(c *Checker, r *Request) error {
 // checkDisk refuses writes that could not become durable. It refuses PING too, so that
 // health checks notice.
 func checkDisk(c *Checker, r *Request) error {
-	if r.Any(command.Write) || r.Queue() != nil && r.Any(command.MayReplicate) || r.Spec.Name == "ping" && !r.InScript {
+	writes := r.Any(command.Write) || r.Queue() != nil && r.Any(command.MayReplicate)
+	isHealthCheck := r.Spec.Name == "ping" && !r.InScript
+	if writes || isHealthCheck {
 		return c.DiskError()
 	}
 	return nil
@@ -159,7 +161,11 @@ func checkPause(c *Checker, r *Request) error {
 	}
 	until, all := c.State.PausedUntil()
 	paused := c.Turn.Now < until
-	if paused && all || (paused || c.State.Any(state.WritesHeld)) && requestMayWrite(c, r) {
+	if paused && all {
+		return ErrPostponed
+	}
+	writesWait := paused || c.State.Any(state.WritesHeld)
+	if writesWait && requestMayWrite(c, r) {
 		return ErrPostponed
 	}
 	return nil

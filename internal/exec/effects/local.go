@@ -83,7 +83,7 @@ func (l *Local) Expire(t *keyspace.Txn, sweeper *keyspace.Sweeper) (done bool) {
 		k := keyspace.KeyOf([]byte(key.name))
 		t.Select(key.db)
 		t.Locks.LockOne(k.Hash)
-		if due, _ := t.Expiry().Due(k); due == remembered { // or somebody has written it since
+		if due, _ := t.Expiry().Due(k); due == remembered { // otherwise it was written again since
 			sweeper.Expire(t, k)
 			l.remember(t, k)
 		}

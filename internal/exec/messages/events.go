@@ -28,7 +28,7 @@ func (e *Events) Configure(setting int64) command.Events {
 
 // KeyEvent implements command.Events.
 func (e *Events) KeyEvent(class command.EventClass, event string, key []byte, db int) {
-	if e.setting&settingBits(class) == 0 || e.hub.Deaf() {
+	if e.setting&settingBits(class) == 0 || e.hub.NoSubscribers() {
 		return
 	}
 	if e.setting&config.NotifyKeyspace != 0 {

@@ -47,8 +47,8 @@ func (p *Parts) BeginTurn() {
 	p.Mailbox.Deliver()
 }
 
-// Locked is called when a command of s has locked its shards. It delivers what others
-// sent before they left these shards, so s never reads a change before its message.
+// Locked is called when a command of s has locked its shards. It delivers what others sent before
+// they unlocked these shards, so s never reads a change before its message.
 func (p *Parts) Locked(s *session.Session) {
 	if s.Push.Listener != nil {
 		p.Mailbox.Deliver()

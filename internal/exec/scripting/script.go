@@ -1,8 +1,8 @@
-// Package scripting runs the commands that a script calls. It knows nothing of Lua:
-// admin/scripts hands it command lines and gets RESP back.
+// Package scripting runs the commands that a script calls. It knows nothing of Lua: package script
+// hands it command lines and gets RESP back.
 //
-// The commands are parts of the command that runs the script, such as EVAL. That command
-// has locked all shards, and their effects become its effects.
+// The commands are parts of the command that runs the script, such as EVAL. That command has locked
+// all shards, and their effects become its effects.
 package scripting
 
 import (

@@ -111,7 +111,7 @@ type Import interface {
 	Failed(reply []byte)
 }
 
-// Debugger is a script that the session steps through. Package admin/scripts implements it.
+// Debugger is a script that the session steps through. Package script implements it.
 type Debugger interface {
 	// Take copies a request to the debugger, and returns the command that acts on it.
 	Take(request [][]byte) (spec *command.Spec, argv [][]byte)

@@ -73,7 +73,7 @@ func (c *contentFile) save(cancelled func() bool) {
 	case len(current) > 0 && !upToDate:
 		err = vfs.ReplaceFile(s.FS, path, path+".temp", 0o600, func(w io.Writer) error {
 			if f, ok := w.(vfs.File); ok {
-				w = &vfs.Steady{File: f}
+				w = &vfs.WritebackFile{File: f}
 			}
 			return writeContent(&checksumWriter{w: w, sum: xxhash.New(), cancelled: cancelled}, current)
 		})

@@ -68,7 +68,7 @@ func (b *balancer) tick(now int64) {
 		}
 	}
 	idle := b.idleCPUs(span)
-	if span < 30*sampleNs { // else the counters cover a time that says nothing
+	if span < 30*sampleNs { // after a longer gap the averages mean nothing
 		b.act(b.policy.Next(b.samples, int(b.s.maximum.Load()), idle))
 	}
 }
@@ -84,7 +84,7 @@ func (b *balancer) open() bool {
 		path := fmt.Sprintf("/proc/self/task/%d/schedstat", e.tid.Load())
 		fd, err := unix.Open(path, unix.O_RDONLY|unix.O_CLOEXEC, 0)
 		if err != nil {
-			fd = -1 // the thread's CPU clock must do
+			fd = -1 // fall back on the thread's CPU clock
 		}
 		b.sched = append(b.sched, fd)
 	}
@@ -129,8 +129,8 @@ func number(b []byte) (n int64, rest []byte) {
 	return n, b
 }
 
-// idleCPUs is how many CPUs were idle lately, or -1. The system counts in ticks of
-// which a period has few, so periods are averaged.
+// idleCPUs is how many CPUs were idle lately, or -1. The kernel counts in ticks, and a period has
+// only a few, so the result is a moving average.
 func (b *balancer) idleCPUs(span int64) float64 {
 	if b.stat < 0 {
 		return -1
@@ -176,9 +176,8 @@ func (b *balancer) act(d balance.Decision) {
 	}
 }
 
-// Transfer asks epoll loop from to give half of its connections to loop to, idle ones
-// and those in use halved each. It is what balances the load; any goroutine may call
-// it.
+// Transfer asks epoll loop from to give half of its idle connections, and half of its active ones,
+// to loop to. Any goroutine may call it.
 func (s *Server) Transfer(from, to int) {
 	target := s.loops[to]
 	s.loops[from].postCall(func(l *Loop) {
@@ -202,7 +201,7 @@ func (e *epollLoop) carryOut() {
 		e.leaving = false
 		return
 	}
-	turn := [2]int{} // idle connections and those in use are halved each for itself
+	turn := [2]int{} // counts idle and active connections separately
 	for _, c := range l.conns {
 		if c == nil {
 			continue
@@ -227,7 +226,7 @@ func (e *epollLoop) carryOut() {
 	e.leaving = t.all && l.NumConns() > 0 && l.Index >= l.srv.Active()
 }
 
-// give sends c to another loop, unless it is in a state in which it cannot go.
+// give moves c to another loop, unless its state forbids that.
 func (e *epollLoop) give(c *Conn, to *Loop) {
 	l := e.l
 	if c.is(isClosing|isFlushing|isHeld|isAgain|isDirty) || !l.srv.mayMove(c, to) {

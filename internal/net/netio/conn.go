@@ -21,8 +21,8 @@ const (
 	isBacklogged             // Backlog was called, Drained is due
 	isWaiting                // waits for the socket to take more output
 	isWritable               // the socket may take more output
-	isDeaf                   // input is not polled
-	isHalf                   // the peer has ended its half
+	isReadOff                // input is not polled
+	isHalf                   // the peer has closed its sending side
 	inCarry                  // In is a view of carry, not of the arena
 	isAcking                 // this turn's output makes a promise
 )
@@ -35,7 +35,7 @@ type Conn struct {
 	In []byte
 	// User is the handler's.
 	User any
-	// ID is unique in the process's life of the Server and never 0.
+	// ID is unique within the Server, and never 0.
 	ID uint64
 
 	loop   atomic.Pointer[Loop]
@@ -49,7 +49,7 @@ type Conn struct {
 	remote netip.AddrPort
 	failed error // why it closes
 
-	want     int    // bytes that In must have before the next Tick; once flushing: unsent bytes when last looked at
+	want     int    // bytes that In must have before the next Tick; once flushing: unsent bytes at the last check
 	most     int    // bytes of input that are kept while it is paused
 	carryAt  int    // consumed bytes at the front of carry
 	outStart uint64 // queue position at which this turn's output begins
@@ -64,11 +64,11 @@ type Conn struct {
 
 func (c *Conn) is(bits uint16) bool { return c.state&bits != 0 }
 
-// Loop returns the loop on which c lives. Any goroutine may ask; unless it is that
-// loop's own the answer may be out of date at once.
+// Loop returns the loop on which c lives. Any goroutine may call it, but on any other than that
+// loop's the answer may be out of date at once.
 func (c *Conn) Loop() *Loop { return c.loop.Load() }
 
-// Fd is c's file descriptor, or -1 with the net driver. It stays c's.
+// Fd is c's file descriptor, or -1 with the net driver. c still owns it.
 func (c *Conn) Fd() int { return int(c.fd) }
 
 // Listener is where c was accepted, nil for Server.Attach and Server.Serve.
@@ -100,11 +100,10 @@ func (c *Conn) owesPromise() bool { return c.is(isAcking) || c.out != nil && c.o
 // revoked reports whether that promise is from an earlier term.
 func (c *Conn) revoked() bool { return c.owesPromise() && c.term != c.Lease().Term() }
 
-// Closing reports that c takes no more part: it is closed, or will be as soon as
-// its output is gone.
+// Closing reports whether c is closed, or will be as soon as its output is sent.
 func (c *Conn) Closing() bool { return c.is(isClosing | isFlushing) }
 
-// Closed reports that c has been closed: what is still written to it gets lost.
+// Closed reports whether c has been closed. Further output is dropped.
 func (c *Conn) Closed() bool { return c.is(isClosing) }
 
 // Pending returns the number of unsent output bytes outside this turn's arena.
@@ -122,8 +121,8 @@ func (c *Conn) Pending() int {
 // InputBytes is the number of input bytes that were kept from earlier turns.
 func (c *Conn) InputBytes() int { return len(c.carry) - c.carryAt }
 
-// Memory is about how many bytes c occupies, its buffers included, and how many it has of
-// output that others may hold, too.
+// Memory returns about how many bytes c occupies, including its buffers, and how many bytes of
+// output it may share with other connections.
 func (c *Conn) Memory() (own, shared int) {
 	if c.out != nil {
 		own, shared = c.out.Size()
@@ -147,10 +146,9 @@ func (c *Conn) Write(b []byte) {
 	l.queueOf(c).Append(b)
 }
 
-// Post has Handler.Message called with m on the loop where c then lives, after
-// everything posted to c before, however often c moves meanwhile. Any goroutine may
-// call it. It reports false, and drops m, if c is closed; m is dropped too if c
-// closes before it is delivered.
+// Post passes m to Handler.Message on c's loop. Messages to c keep their order, even if c moves
+// between loops. Any goroutine may call it. If c is closed, Post returns false and drops m. m is
+// also dropped if c closes before it is delivered.
 func (c *Conn) Post(m any) bool {
 	n := letters.Get().(*letter)
 	n.msg = m
@@ -161,19 +159,18 @@ func (c *Conn) Post(m any) bool {
 	return taken
 }
 
-// Pause stops input: no Tick is called for c until Resume. Up to most bytes are read and
-// kept, so that the end of the connection, behind what its peer has sent, is noticed and
-// closes it.
+// Pause stops input: no Tick is called for c until Resume. The loop still reads and buffers up to
+// most bytes, so that it notices when the peer disconnects.
 func (c *Conn) Pause(most int) {
 	c.state |= isPaused
-	c.most = min(most, hoard)
+	c.most = min(most, maxPausedInput)
 }
 
 // Paused reports whether c is paused.
 func (c *Conn) Paused() bool { return c.is(isPaused) }
 
-// Resume ends Pause. If c has unconsumed input Tick is called for it in the next
-// turn even if no more arrives, paused or not.
+// Resume ends Pause. If c has unconsumed input, the next turn calls Tick for it even if no more
+// arrives. That also works if c was not paused.
 func (c *Conn) Resume() {
 	if c.is(isClosing) {
 		return
@@ -184,15 +181,14 @@ func (c *Conn) Resume() {
 		c.state |= isAgain
 		l.again = append(l.again, c)
 	}
-	if c.is(isDeaf) && !c.is(isFlushing) {
-		c.state &^= isDeaf
+	if c.is(isReadOff) && !c.is(isFlushing) {
+		c.state &^= isReadOff
 		l.drv.poll(c)
 	}
 }
 
-// Want says that In must have n bytes in all, from the first unconsumed one, before
-// Tick is of any use. It holds until then or until it is called again; 0 takes it
-// back. Memory grows with what really arrives.
+// Want delays the next Tick for c until In has n bytes, counted from the first unconsumed one.
+// Another call replaces n, and 0 cancels it. Memory grows only as the bytes arrive.
 func (c *Conn) Want(n int) {
 	if !c.is(isFlushing) {
 		c.want = n

@@ -7,8 +7,8 @@ import (
 )
 
 const (
-	// farewellTime is how long a peer may take nothing of a connection's last output.
-	farewellTime = 10 * time.Second
+	// closeTimeout is how long a closing connection waits for a peer that reads none of its output.
+	closeTimeout = 10 * time.Second
 	// promiseTime is how long a promise may block a connection once the disk has failed.
 	promiseTime = time.Second
 	// trimEvery is how often idle buffers go back to the system.
@@ -22,7 +22,7 @@ func (l *Loop) cron() {
 	now := l.srv.opts.Clock.Mono()
 	l.endUnkeptPromises(now)
 	l.intake.advance(l)
-	// What has been queued before in this turn lies in Out until its end.
+	// Output that was queued earlier in this turn stays in Out until the turn ends.
 	if now >= l.trimAt && len(l.segs) == 0 && len(l.Out) == 0 {
 		l.trimAt = now + int64(trimEvery)
 		l.Out = l.arena.Shrink(l.Out)
@@ -31,8 +31,8 @@ func (l *Loop) cron() {
 		}
 	}
 	if now >= l.staleAt {
-		l.staleAt = now + int64(farewellTime)
-		l.endStaleFarewells()
+		l.staleAt = now + int64(closeTimeout)
+		l.endStalledCloses()
 	}
 }
 
@@ -52,9 +52,9 @@ func (l *Loop) endUnkeptPromises(now int64) {
 	}
 }
 
-// endStaleFarewells closes connections whose peer has not taken any of their last
-// output since the last call: such a one could stay for ever.
-func (l *Loop) endStaleFarewells() {
+// endStalledCloses cuts off the closing connections whose peer has read nothing since the last
+// call. Otherwise they could stay forever.
+func (l *Loop) endStalledCloses() {
 	l.Conns(func(c *Conn) bool {
 		if c.is(isFlushing) && !c.is(isHeld) {
 			if left := c.Pending(); left == c.want {

@@ -41,8 +41,8 @@ func (ln *Listener) beginEpoll() {
 	})
 }
 
-// stopEpoll closes ln's socket. Nobody can connect any more when it returns; the
-// descriptor goes when loop 0 cannot be using it.
+// stopEpoll stops ln's socket from accepting connections at once. Loop 0 closes the descriptor
+// later, when it cannot be using it.
 func (ln *Listener) stopEpoll() {
 	if ln.fd < 0 {
 		return
@@ -61,9 +61,8 @@ func (e *epollLoop) watch(w *watched, op int, events uint32) {
 	}
 }
 
-// accept takes in the connections that wait at the listener named key. It stops for
-// a while when there is no room for more; nothing that happens to one connection
-// keeps it from the next.
+// accept accepts the pending connections of the listener with that key. It pauses the listener when
+// descriptors or memory run out. An error of one connection does not stop it.
 func (e *epollLoop) accept(key int32) {
 	w := e.accepts[key]
 	if w == nil || w.halted || w.stopped.Load() {
@@ -74,9 +73,9 @@ func (e *epollLoop) accept(key int32) {
 		switch {
 		case err == nil:
 			if w.opts.TLS != nil {
-				e.greet(w.Listener, fd, sa)
+				e.startTLS(w.Listener, fd, sa)
 			} else {
-				e.welcome(w.Listener, fd, sa)
+				e.assignToLoop(w.Listener, fd, sa)
 			}
 		case err == unix.EAGAIN || w.stopped.Load():
 			return
@@ -91,7 +90,7 @@ func (e *epollLoop) accept(key int32) {
 	}
 }
 
-// peerGaveUp tells the errors of accept4 that concern only the one connection.
+// peerGaveUp reports whether an error of accept4 concerns only one connection.
 func peerGaveUp(err error) bool {
 	switch err {
 	case unix.EINTR, unix.ECONNABORTED, unix.EPROTO, unix.EPERM, unix.ENETDOWN, unix.ENOPROTOOPT,
@@ -101,8 +100,7 @@ func peerGaveUp(err error) bool {
 	return false
 }
 
-// retryAccepts watches listeners again that had to stop, and reports whether there
-// were any.
+// retryAccepts polls the paused listeners again, and reports whether there were any.
 func (e *epollLoop) retryAccepts() (any bool) {
 	for _, w := range e.accepts {
 		if w.halted {
@@ -113,8 +111,8 @@ func (e *epollLoop) retryAccepts() (any bool) {
 	return any
 }
 
-// welcome gives a new connection to a loop.
-func (e *epollLoop) welcome(ln *Listener, fd int, sa unix.Sockaddr) {
+// assignToLoop gives a new connection to a loop.
+func (e *epollLoop) assignToLoop(ln *Listener, fd int, sa unix.Sockaddr) {
 	s := ln.srv
 	c := s.newConn(ln, fd)
 	c.remote = addrPort(sa)

@@ -17,19 +17,18 @@ import (
 
 const defaultDriver = DriverEpoll
 
-// Sizes of an epoll loop. A read offers readRoom bytes of the input arena; since the
-// next read begins where the last one ended, the arena stays dense. When less than
-// readRoom is left the turn runs with what there is.
+// Sizes of an epoll loop. A read offers readRoom bytes of the input arena. The next read begins
+// where the last one ended, so the arena stays dense. When less than readRoom is left, the turn
+// runs with the input so far.
 const (
 	eventsMax = 128
 	arenaSize = 256 << 10
 	readRoom  = 32 << 10
-	// carryDirect is the size from which on carried input is read in place rather
-	// than by way of the arena.
+	// carryDirect is the size of carried input from which reads go straight into the carry buffer.
 	carryDirect = 32 << 10
-	// readMost bounds a read into a carry buffer, and writeMost a write: no thread
-	// may stop for the collector while it copies. turnMost bounds what one
-	// connection may send per turn.
+	// readMost bounds a read into a carry buffer, and writeMost a write, because the garbage
+	// collector cannot stop a thread inside a raw system call. turnMost bounds one connection's
+	// output per turn.
 	readMost  = 512 << 10
 	writeMost = 2 << 20
 	turnMost  = 2 << 20
@@ -57,7 +56,7 @@ type epollLoop struct {
 	inAt      int    // used bytes of in
 	iov       [iovMax]unix.Iovec
 	guess     predictor
-	brief     predictor // whether the next sleep will be
+	brief     predictor // whether the next sleep will be brief
 	moderator moderator
 	turns     uint32    // since the clock was read
 	cronAt    int64     // when Cron is due, by the clock's Mono,
@@ -69,12 +68,11 @@ type epollLoop struct {
 	tls       *tlsScratch // nil before the first connection with TLS
 }
 
-// predictor guesses whether events wait already, from how the last looks went.
-// If they do, a raw system call that cannot sleep is the cheapest way to get them;
-// if not, it is one call too many.
+// predictor guesses from recent polls whether events are already pending. If they are, a raw
+// non-blocking system call is the cheapest way to get them. If not, that call is wasted.
 type predictor struct {
 	score int8
-	since uint8 // waits without a look
+	since uint8 // waits without a poll
 }
 
 func (p *predictor) look() bool {
@@ -152,7 +150,7 @@ func (e *epollLoop) wake() {
 func (e *epollLoop) run() {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	thread.Hurry() // and not wait for one of the server that saves, frees or gets memory ready
+	thread.Hurry() // so that it preempts the server's background threads
 	tid := int32(unix.Gettid())
 	e.ran0 = threadTime(tid)
 	e.tid.Store(tid)
@@ -170,7 +168,7 @@ func (e *epollLoop) run() {
 		}
 		e.inAt = 0
 		e.endings()
-		e.keepHouse()
+		e.betweenTurns()
 	}
 	e.shutdown()
 }
@@ -190,12 +188,12 @@ func (e *epollLoop) wait() int {
 		}
 	}
 	if e.moderator.pause() {
-		if n := e.takeBreath(); n > 0 {
+		if n := e.pauseAndPoll(); n > 0 {
 			return n
 		}
 	}
 	timeout := e.untilCron()
-	if timeout == 0 || !l.inbox.mayLieDown() {
+	if timeout == 0 || !l.inbox.prepareToSleep() {
 		return e.pollNow()
 	}
 	if thread.Spare.Load() && e.brief.look() {
@@ -217,15 +215,15 @@ func (e *epollLoop) wait() int {
 	return int(n)
 }
 
-// briefly is how long a loop sleeps without telling Go's scheduler, in milliseconds. That
-// one would find it asleep too often, take its processor away, and look after the others 2,000
-// times a second, each time on some loop's core.
+// briefly is how long a loop sleeps without telling Go's scheduler, in milliseconds. Otherwise Go's
+// monitor thread would often find the loop in a system call and take its processor away. The
+// monitor would then wake up 2,000 times a second, each time on some loop's core.
 const briefly = 1
 
 func (e *epollLoop) pollNow() int { return e.pollFor(0) }
 
-// pollFor waits for so many milliseconds, in which the thread keeps Go's processor. A signal
-// ends it when the collector wants all goroutines to stop.
+// pollFor waits for events for up to timeout milliseconds. The thread keeps its Go processor
+// meanwhile. When the garbage collector stops the world, its signal ends the wait.
 func (e *epollLoop) pollFor(timeout uintptr) int {
 	n, _, errno := unix.RawSyscall6(unix.SYS_EPOLL_PWAIT, uintptr(e.epfd),
 		uintptr(unsafe.Pointer(&e.events)), eventsMax, timeout, 0, 0)
@@ -235,7 +233,7 @@ func (e *epollLoop) pollFor(timeout uintptr) int {
 	return int(n)
 }
 
-// clockEvery is after how many turns without sleep the clock is read.
+// clockEvery is how many turns without sleep pass between two reads of the clock.
 const clockEvery = 16
 
 // awake reports whether the loop has a Cron.
@@ -255,8 +253,8 @@ func (e *epollLoop) untilCron() int {
 	return int(min((left+999_999)/1_000_000, 60_000))
 }
 
-// keepHouse does what is due between turns.
-func (e *epollLoop) keepHouse() {
+// betweenTurns does what is due between turns.
+func (e *epollLoop) betweenTurns() {
 	e.sleepTo = e.cronAt // whatever woke the loop has ended its rest
 	if e.move.pending {
 		e.carryOut()
@@ -295,7 +293,7 @@ func (e *epollLoop) keepHouse() {
 func (e *epollLoop) collect(n int) {
 	l := e.l
 	if len(l.again) > 0 {
-		l.gatherAgain() // who has waited comes before who sends now
+		l.gatherAgain() // waiting input goes before new input
 	}
 	for i := range n {
 		ev := &e.events[i]
@@ -322,26 +320,26 @@ func (e *epollLoop) collect(n int) {
 	}
 }
 
-// input handles an event that tells of input or of the end of c.
+// input handles an event that reports input or the end of c.
 func (e *epollLoop) input(c *Conn, events uint32) {
 	if room := arenaSize - e.inAt; room < readRoom || room < tlsRoom && c.tls != nil || e.l.carried >= carriedMost {
 		e.l.turn()
 		e.inAt = 0
 	}
 	switch {
-	case c.is(isClosing | isReady | isAgain): // what it has comes before what it sends, or its end
-	case !c.is(isPaused | isFlushing), e.hoards(c):
+	case c.is(isClosing | isReady | isAgain): // its pending input runs first
+	case !c.is(isPaused | isFlushing), e.readsWhilePaused(c):
 		e.read(c)
 	case events&(unix.EPOLLRDHUP|unix.EPOLLHUP|unix.EPOLLERR) != 0:
 		e.l.hungUp(c, socketError(int(c.fd)))
-	case !c.is(isDeaf):
-		c.state |= isDeaf
+	case !c.is(isReadOff):
+		c.state |= isReadOff
 		e.poll(c)
 	}
 }
 
-// hoards reports whether c is to be read although nobody wants its input yet.
-func (e *epollLoop) hoards(c *Conn) bool {
+// readsWhilePaused reports whether c is paused, but has room to buffer more input; see Conn.Pause.
+func (e *epollLoop) readsWhilePaused(c *Conn) bool {
 	return c.is(isPaused) && !c.is(isFlushing) && c.tls == nil && c.InputBytes() < c.most
 }
 
@@ -442,7 +440,7 @@ func (e *epollLoop) makeReady(c *Conn) {
 // 0, io.EOF or the system's error at the end.
 func readRaw(fd int, b []byte) (int, error) {
 	for {
-		// recvfrom(2) does the same as read(2) with less work on the way.
+		// recvfrom(2) does the same as read(2), on a shorter path through the kernel.
 		n, _, errno := unix.RawSyscall6(unix.SYS_RECVFROM, uintptr(fd), uintptr(unsafe.Pointer(unsafe.SliceData(b))),
 			uintptr(len(b)), 0, 0, 0)
 		switch {
@@ -471,7 +469,7 @@ func eventsOf(c *Conn) uint32 {
 	if !c.is(isHalf) {
 		events |= unix.EPOLLRDHUP
 	}
-	if !c.is(isDeaf) {
+	if !c.is(isReadOff) {
 		events |= unix.EPOLLIN
 	}
 	if c.is(isWaiting) {
@@ -480,12 +478,11 @@ func eventsOf(c *Conn) uint32 {
 	return events
 }
 
-// hangUp implements driver. After a farewell what the peer still sent is read away:
-// closing a socket with unread input resets the connection, and the peer might never
-// see the farewell.
+// hangUp implements driver. On a graceful close it first discards unread input. Closing a socket
+// with unread input resets the connection, and the peer might lose the last replies.
 func (e *epollLoop) hangUp(c *Conn) {
 	if c.tls != nil {
-		e.farewellTLS(c)
+		e.sendCloseNotify(c)
 	}
 	if c.is(isFlushing) && c.failed == nil {
 		_ = unix.Shutdown(int(c.fd), unix.SHUT_WR)
@@ -495,7 +492,7 @@ func (e *epollLoop) hangUp(c *Conn) {
 			}
 		}
 	}
-	_ = unix.Close(int(c.fd)) // nothing is lost that was not lost before
+	_ = unix.Close(int(c.fd)) // an error changes nothing now
 }
 
 // scratch is arena room that no view uses.
@@ -523,8 +520,8 @@ func (e *epollLoop) cpu() time.Duration {
 // thread implements driver.
 func (e *epollLoop) thread() int { return int(e.tid.Load()) }
 
-// threadTime is how long a thread has run, in nanoseconds, by its CPU clock, which
-// clock_gettime(2) numbers so.
+// threadTime is how long a thread has run, in nanoseconds. The expression is how Linux encodes a
+// thread's CPU clock for clock_gettime(2).
 func threadTime(tid int32) int64 {
 	var ts unix.Timespec
 	if unix.ClockGettime(^tid<<3|6, &ts) != nil {

@@ -36,7 +36,7 @@ func (e *epollLoop) flush(c *Conn) {
 // send implements driver.
 func (e *epollLoop) send(c *Conn, b []byte, end string) (done int) {
 	if c.tls != nil {
-		return 0 // to encrypt so much is for when the shard has been left
+		return 0 // encrypting this much must wait until the shard is unlocked
 	}
 	for done < len(b) && done < turnMost {
 		iovs, before := e.gather(c, writeMost)
@@ -150,7 +150,7 @@ func (e *epollLoop) advance(c *Conn, k int) {
 	}
 }
 
-// waitOrGoOn has epoll report when c's socket takes output again, or stops that.
+// waitOrGoOn turns epoll's reports that c's socket is writable on or off.
 func (e *epollLoop) waitOrGoOn(c *Conn, wait bool) {
 	c.state &^= isWritable
 	if wait == c.is(isWaiting) {
@@ -165,8 +165,8 @@ func (e *epollLoop) sent(k int) {
 	out.Store(out.Load() + uint64(k))
 }
 
-// writeRaw writes without blocking, in pieces of writeMost. full tells that the
-// socket took less than it was offered.
+// writeRaw writes without blocking, in pieces of writeMost. full reports that the socket took less
+// than it was offered.
 func writeRaw(fd int, b []byte) (done int, full bool, err error) {
 	for done < len(b) && done < turnMost {
 		piece := b[done:min(len(b), done+writeMost)]

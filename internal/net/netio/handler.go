@@ -38,8 +38,8 @@ type Handler interface {
 
 // Mover may be implemented by a Handler that wants a say in moves.
 type Mover interface {
-	// Moving is called on c's loop before c moves to another one, with nothing of
-	// c unsent by barrier. If it returns false c stays.
+	// Moving is called on c's loop before c moves to another one, when no barrier holds back its
+	// output. If it returns false, c stays.
 	Moving(c *Conn, to *Loop) bool
 }
 
@@ -58,8 +58,8 @@ type Options struct {
 	Driver  Driver
 	// Loops is the number of loops that serve sockets, by default one per CPU.
 	Loops int
-	// NetLoops is the number of loops that serve Attach and Serve beside the epoll
-	// driver, by default 1. The net driver has no such: there Loops serve all.
+	// NetLoops is the number of loops that serve Attach and Serve beside the epoll driver, by
+	// default 1. The net driver ignores it, because its Loops serve everything.
 	NetLoops int
 	// ActiveMax bounds the number of loops among which connections are spread as
 	// load demands; by default Loops.

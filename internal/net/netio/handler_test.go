@@ -151,7 +151,7 @@ func (h *lines) one(l *Loop, c *Conn, s *lineSession) bool {
 		}
 	case "block":
 		s.blocked = true
-		c.Pause(hoard)
+		c.Pause(maxPausedInput)
 	case "promise":
 		c.Promise()
 		l.SetBarrier(uint64(n))

@@ -12,16 +12,16 @@ import (
 	"sigrun/internal/base/clock"
 )
 
-// handshakesMost bounds the TLS handshakes that are under way. If there is one more
-// the oldest is given up: most of so many wait for a peer that says nothing.
+// handshakesMost bounds the TLS handshakes in progress. Beyond it the oldest is aborted, because
+// with so many, most are waiting for a silent peer.
 const handshakesMost = 4096
 
-// errCrowded ends a handshake that others have to make room for.
+// errCrowded ends a handshake that is aborted to make room for others.
 var errCrowded = errors.New("too many TLS handshakes at the same time")
 
-// handshakes are the TLS handshakes that are under way, each on a goroutine of its
-// own. Only few compute at the same time, so that those who are connected already
-// have the processors; a handshake that waits for its peer has no turn.
+// handshakes are the TLS handshakes in progress, each on a goroutine of its own. Only a few compute
+// at the same time, which leaves CPUs to the connected clients. A handshake gives up its turn while
+// it waits for its peer.
 type handshakes struct {
 	turns turnstile
 
@@ -37,12 +37,12 @@ type handshake struct {
 	all  *handshakes // nil once it is done
 	at   *list.Element
 	gone error         // why it was given up; guarded by all.mu
-	quit chan struct{} // closed when it is
+	quit chan struct{} // closed when it is given up
 	turn bool          // it may compute
 	end  time.Time     // the peer has until then
 }
 
-// socket is what a handshake needs of a connection; *os.File and net.Conn are such.
+// socket is what a handshake needs of a connection. *os.File and net.Conn implement it.
 type socket interface {
 	io.ReadWriteCloser
 	SetDeadline(t time.Time) error
@@ -72,7 +72,7 @@ func (h *handshake) wait(call func(b []byte) (int, error), b []byte) (int, error
 	return n, err
 }
 
-// enter waits for a turn, for which the peer gets as much more time.
+// enter waits for a turn, and extends the peer's deadline by the time that took.
 func (h *handshake) enter() bool {
 	turns := &h.all.turns
 	began := turns.clk.Mono()
@@ -91,7 +91,7 @@ func (h *handshake) leave() {
 	}
 }
 
-// Write writes to the peer, who may be slow to take it.
+// Write writes to the peer, which may be slow to read.
 func (h *handshake) Write(b []byte) (int, error) {
 	return h.wait(h.socket.Write, b)
 }
@@ -138,7 +138,7 @@ func (a *handshakes) makeRoom(n int) {
 	}
 }
 
-// end gives up all, also those that are still to come.
+// end aborts all handshakes, including future ones.
 func (a *handshakes) end() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -148,7 +148,7 @@ func (a *handshakes) end() {
 	}
 }
 
-// shake makes the handshake of tc, which lies over h, and waits for its turns.
+// shake performs the handshake of tc, which runs over h.
 func (s *Server) shake(h *handshake, tc *tls.Conn) error {
 	h.end = clock.Deadline(s.opts.HandshakeTime)
 	s.shakes.add(h)
@@ -167,7 +167,7 @@ func (s *Server) shake(h *handshake, tc *tls.Conn) error {
 	return err
 }
 
-// handshakeFailed reports why a handshake came to nothing.
+// handshakeFailed reports why a handshake failed.
 func (s *Server) handshakeFailed(err error, remote, local string) {
 	if f := s.opts.HandshakeFailed; f != nil && !errors.Is(err, ErrServerClosed) {
 		f(err, remote, local)
@@ -189,8 +189,8 @@ func (h *netHandshake) Close() error { return h.Conn.Close() }
 // SetDeadline sets the deadline of both directions.
 func (h *netHandshake) SetDeadline(t time.Time) error { return h.Conn.SetDeadline(t) }
 
-// greetNet serves nc once its handshake is done.
-func (s *Server) greetNet(nc net.Conn, ln *Listener) {
+// handshakeNet serves nc once its handshake is done.
+func (s *Server) handshakeNet(nc net.Conn, ln *Listener) {
 	h := &netHandshake{Conn: nc}
 	h.socket = nc
 	tc := tls.Server(h, ln.opts.TLS())
@@ -202,7 +202,7 @@ func (s *Server) greetNet(nc net.Conn, ln *Listener) {
 	_ = s.attach(tc, ln) // fails only when the server closes
 }
 
-// beneath is what nc encrypts, or nc itself.
+// beneath returns the connection under nc's TLS layer, or nc if it has none.
 func beneath(nc net.Conn) net.Conn {
 	if t, ok := nc.(*tls.Conn); ok {
 		nc = t.NetConn()

@@ -16,9 +16,9 @@ type letter struct {
 
 var letters = sync.Pool{New: func() any { return new(letter) }}
 
-// stack is a list of letters with many producers and one consumer who takes all
-// at once. Nothing is ever popped singly, so a letter that is used again while a
-// producer looks at it does no harm: the producer links to whatever is on top.
+// stack is a lock-free list of letters, with many producers and one consumer that takes all at
+// once. Nothing is popped singly, so there is no ABA problem: a producer links to whatever is on
+// top, even if that letter was reused meanwhile.
 type stack struct{ head atomic.Pointer[letter] }
 
 // closedBox marks a stack that takes no more letters.
@@ -87,8 +87,8 @@ type inbox struct {
 	ring    func()
 }
 
-// post adds a letter from any goroutine. After the loop has ended letters pile up
-// until Server.Close throws them away.
+// post adds a letter from any goroutine. After the loop has ended, letters pile up until
+// Server.Close drops them.
 func (b *inbox) post(n *letter) {
 	if taken, _ := b.push(n); !taken || b.state.Load() != bellAsleep {
 		return
@@ -100,9 +100,9 @@ func (b *inbox) post(n *letter) {
 	b.ringers.Add(-1)
 }
 
-// mayLieDown announces sleep and reports whether the inbox is still empty.
-// If it is not the loop must not sleep.
-func (b *inbox) mayLieDown() bool {
+// prepareToSleep announces that the loop will sleep, and reports whether the inbox is still empty.
+// If it is not, the loop must not sleep.
+func (b *inbox) prepareToSleep() bool {
 	b.state.Store(bellAsleep)
 	if b.head.Load() == nil {
 		return true
@@ -147,7 +147,7 @@ func (b *inbox) takeCalls() (first *letter) {
 
 func (b *inbox) wakeUp() { b.state.Store(bellAwake) }
 
-// retire makes sure that nobody rings any more.
+// retire stops further wake-ups, and waits for those in progress.
 func (b *inbox) retire(yield func()) {
 	b.state.Store(bellGone)
 	for b.ringers.Load() != 0 {

@@ -1,26 +1,25 @@
 package netio
 
-// innerTurns is how a loop serves connections although its handler is not done with a
-// Tick, and won't be for long: by turns within the one that runs, which have lists and
-// output of their own. The one connection that stays with the Tick is left alone: it is
-// ready before an inner turn has read anything. Letters for the handler, and for
-// connections, wait until the Tick is over, for they may be about that one.
+// innerTurns lets a loop serve connections during a Tick that takes long, as with a slow script.
+// Inner turns run inside that Tick, with their own lists and output. They leave alone the one
+// connection that stays with the Tick: it is marked ready before they read anything. Messages for
+// the handler and for connections wait until the Tick ends, because they may concern that
+// connection.
 type innerTurns struct {
 	gathered
 	out      []byte
 	requests int
-	running  bool    // one is
-	spared   []*Conn // that are to be closed, but stay with the Tick
+	running  bool    // an inner turn is running
+	spared   []*Conn // closing connections that stay with the Tick until it ends
 	drv      any     // the driver's
 }
 
-// Ready is what Tick was called for. Only Tick may ask.
+// Ready returns the connections of the running Tick. Only Tick may call it.
 func (l *Loop) Ready() []*Conn { return l.ready }
 
-// BeginTurns prepares for Turn: of all connections of the Tick that runs only stay
-// remains, in the returned list, which replaces the one that Tick has got. What the
-// handler has not consumed of the others comes again. Only Tick may call it; at its end
-// it calls EndTurns.
+// BeginTurns prepares for Turn. It removes all connections but stay from the running Tick, and
+// returns the list that replaces Tick's argument. The unconsumed input of the others comes again in
+// a later turn. Only Tick may call it, and must call EndTurns before it returns.
 func (l *Loop) BeginTurns(stay *Conn) (ready []*Conn) {
 	for _, c := range l.ready {
 		if c == stay {
@@ -63,7 +62,7 @@ func (l *Loop) swapInner() {
 	l.Requests, n.requests = n.requests, l.Requests
 }
 
-// EndTurns ends what BeginTurns began. What has waited meanwhile comes after the Tick.
+// EndTurns ends what BeginTurns began. Work that was deferred meanwhile runs after the Tick.
 func (l *Loop) EndTurns() {
 	n := l.inner
 	if n == nil {
@@ -73,13 +72,12 @@ func (l *Loop) EndTurns() {
 	n.arena.Close(n.out)
 	l.again = append(l.again, n.again...)
 	for _, c := range l.ready {
-		l.drv.poll(c) // who has input for it may wait
+		l.drv.poll(c) // its reader may be waiting with input
 	}
 	l.postCall(func(*Loop) {}) // the inbox is not empty
 }
 
-// spares reports whether c, which is to be closed, stays with the Tick that runs, at
-// whose end it will be.
+// spares reports whether the closing connection c belongs to the outer Tick. If so, it closes when that ends.
 func (l *Loop) spares(c *Conn) bool {
 	if l.inner == nil || !l.inner.running || !c.is(isReady) {
 		return false

@@ -53,13 +53,13 @@ func pop(list *[][]byte, size int) []byte {
 	return b
 }
 
-// hoard is how many bytes of input a paused connection keeps at most.
-const hoard = 64 << 20
+// maxPausedInput is the most input that a paused connection buffers, in bytes.
+const maxPausedInput = 64 << 20
 
 const (
-	// trust is how many bytes are set aside for each byte that has arrived, at most. A length
-	// that a client merely announces must not take memory.
-	trust = 64
+	// maxReserveRatio is the most bytes that are reserved per byte received. A length that a client
+	// merely announces must not take memory.
+	maxReserveRatio = 64
 	// usualMax bounds largeInput.usual.
 	usualMax = 16 << 20
 )
@@ -120,19 +120,24 @@ func (c *Conn) capacityFor(n int) int {
 	likely := c.want
 	switch in := c.large; {
 	case in == nil || c.want == 0:
-	case in.to > 0: // just enough to earn a block
-		likely = in.to/trust + 1
+	case in.to > 0: // just enough to qualify for a block
+		likely = in.to/maxReserveRatio + 1
 	default:
 		likely = max(likely, in.usual)
 	}
-	return max(n, 2*c.InputBytes(), min(likely, trust*n))
+	return max(n, 2*c.InputBytes(), min(likely, maxReserveRatio*n))
 }
 
 // borrow moves c's input to a block for the expected value, with room for n more bytes, and
 // reports whether it did.
 func (l *Loop) borrow(c *Conn, n int) bool {
 	in := c.large
-	if in == nil || in.to == 0 || l.srv.opts.Space == nil || c.borrowed() || in.to/trust > c.InputBytes() {
+	expectsValue := in != nil && in.to != 0
+	if !expectsValue || l.srv.opts.Space == nil || c.borrowed() {
+		return false
+	}
+	receivedEnough := c.InputBytes() >= in.to/maxReserveRatio
+	if !receivedEnough {
 		return false
 	}
 	size := in.to

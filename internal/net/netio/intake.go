@@ -6,14 +6,13 @@ import (
 )
 
 const (
-	// intakeFrom is the size in bytes from which a request needs a permit, and permitMin the
-	// least that a permit counts: more arguments may follow those that were announced.
+	// intakeFrom is the size in bytes from which a request needs a permit. permitMin is the least
+	// that a permit counts for, because more arguments may follow the announced ones.
 	intakeFrom = 128 << 10
 	permitMin  = 512 << 10
 	// permitsMin requests are always read, whatever their size.
 	permitsMin = 2
-	// After permitTime a slow sender no longer keeps others waiting, and after intakeWait
-	// nobody does.
+	// After permitTime a slow sender no longer keeps others waiting. No request waits longer than intakeWait.
 	permitTime = 200 * time.Millisecond
 	intakeWait = 2 * time.Second
 )
@@ -59,7 +58,7 @@ func (q *intake) admits(l *Loop, c *Conn) bool {
 		return true
 	}
 	q.waiting, in.intake = append(q.waiting, t), intakeWaiting
-	c.state |= isDeaf
+	c.state |= isReadOff
 	l.drv.poll(c)
 	return false
 }
@@ -102,7 +101,7 @@ func (q *intake) drop(i int) {
 	q.reading = slices.Delete(q.reading, i, i+1)
 }
 
-// advance admits those whose turn has come.
+// advance admits the waiting requests whose turn has come.
 func (q *intake) advance(l *Loop) {
 	if len(q.waiting) == 0 {
 		return
@@ -126,7 +125,7 @@ func (q *intake) advance(l *Loop) {
 
 func listenAgain(l *Loop, c *Conn) {
 	if !c.Closing() {
-		c.state &^= isDeaf
+		c.state &^= isReadOff
 		l.drv.poll(c)
 	}
 }

@@ -23,8 +23,8 @@ func TestIntake(t *testing.T) {
 		t.Helper()
 		l.intake.advance(l)
 		for i, c := range conns {
-			if c.is(isDeaf) != (i >= heard) {
-				t.Fatalf("%s: connection %d waits: %v", when, i, c.is(isDeaf))
+			if c.is(isReadOff) != (i >= heard) {
+				t.Fatalf("%s: connection %d waits: %v", when, i, c.is(isReadOff))
 			}
 		}
 	}

@@ -23,8 +23,8 @@ type ListenOptions struct {
 	Perm uint32
 	// Group is the group id that a Unix socket is given; nil leaves it.
 	Group *int
-	// TLS, unless nil, is asked for the settings of each handshake; a connection comes in
-	// when its handshake is done. The handler never sees those that fail.
+	// TLS, unless nil, returns the configuration for each handshake. The handler sees a connection
+	// only after its handshake has succeeded.
 	TLS func() *tls.Config
 }
 
@@ -76,10 +76,10 @@ func (ln *Listener) Close() error {
 	return nil
 }
 
-// Listen opens a listener; connections are accepted once the server runs. network is
-// "tcp4", "tcp6" (IPv6 only) or "unix". addr is "host:port", where an empty host means
-// all addresses and port 0 any free one, or a path; a socket at that path is replaced,
-// unless somebody listens on it. The error wraps the system's.
+// Listen opens a listener; connections are accepted once the server runs. network is "tcp4", "tcp6"
+// (IPv6 only) or "unix". addr is "host:port", where an empty host means all addresses and port 0
+// any free one, or a path; a socket at that path is replaced, unless a process listens on it. The
+// error wraps the system's.
 func (s *Server) Listen(network, addr string, o ListenOptions) (*Listener, error) {
 	if o.Backlog <= 0 {
 		o.Backlog = 511
@@ -129,7 +129,7 @@ func (ln *Listener) stop() {
 	ln.stopped.Store(true)
 	ln.RemoveFile()
 	if ln.ln != nil {
-		_ = ln.ln.Close() // there is nobody to tell, and nothing to be done
+		_ = ln.ln.Close() // nothing can be done about an error
 	} else {
 		ln.stopEpoll()
 	}

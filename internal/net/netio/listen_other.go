@@ -4,8 +4,8 @@ package netio
 
 import "net"
 
-// open creates ln's socket. The system has no modes of Unix sockets, no choice of
-// the queue's length, and needs no SO_REUSEADDR.
+// open creates ln's socket. These systems have no modes for Unix sockets and no backlog setting,
+// and need no SO_REUSEADDR.
 func (ln *Listener) open(Driver) error {
 	l, err := net.Listen(ln.network, ln.addr)
 	if err != nil {

@@ -11,9 +11,8 @@ import (
 	"sigrun/internal/sys/bigbuf"
 )
 
-// Loop runs the handler for its connections, one call at a time. Except for Index, Post
-// and the counters its fields and methods belong to the goroutine that runs it, that is
-// to handler calls.
+// Loop runs the handler for its connections, one call at a time. Except for Index, Post and the
+// counters, only the handler's calls on this loop may use its fields and methods.
 type Loop struct {
 	// Index counts the loops of a server from 0.
 	Index int
@@ -38,7 +37,7 @@ type Loop struct {
 	bufs    bufPool
 	epoch   uint32 // counts load samples
 	trimAt  int64  // when idle memory is given back next, by the clock's Mono
-	staleAt int64  // when farewells are looked at again, by the clock's Mono
+	staleAt int64  // when endStalledCloses runs next, by the clock's Mono
 	rest    int64  // how much later than usual the next Cron may be, in nanoseconds
 	stopped bool
 	counts  counters
@@ -82,10 +81,10 @@ type segment struct {
 type driver interface {
 	// flush sends what c may send, and takes care that the rest follows.
 	flush(c *Conn)
-	// send sends what c has queued and then as much of b and end as goes without
-	// waiting, and returns how much of these; c has no older output.
+	// send sends what c has queued, and then as much of b and end as the socket takes at once. It
+	// returns how many bytes of b and end were sent. c has no older output.
 	send(c *Conn, b []byte, end string) int
-	// poll follows a change of isDeaf or isHalf.
+	// poll follows a change of isReadOff or isHalf.
 	poll(c *Conn)
 	// hangUp lets go of c's transport.
 	hangUp(c *Conn)
@@ -213,10 +212,9 @@ func (l *Loop) addSegment(from, to int) int32 {
 	return int32(len(l.segs) - 1)
 }
 
-// Send makes Out[from:to] the next output of c, sends it together with all that
-// was queued for c, if nothing has to wait, and then as much of b and end as the
-// socket takes. It returns how much of these was sent; b is not kept. Only Tick and
-// Message may call it.
+// Send queues Out[from:to] for c. Unless output has to wait, it then sends the queue at once,
+// followed by as much of b and end as the socket takes. It returns how many bytes of b and end were
+// sent, and does not keep b. Only Tick and Message may call it.
 func (l *Loop) Send(c *Conn, from, to int, b []byte, end string) int {
 	l.Queue(c, from, to)
 	if c.is(isClosing|isFlushing|isWaiting) || c.out != nil || !l.srv.passedFor(c).Lets(l.barrier, true) {
@@ -225,9 +223,8 @@ func (l *Loop) Send(c *Conn, from, to int, b []byte, end string) int {
 	return l.drv.send(c, b, end)
 }
 
-// ReadyFirst has those whose input this Tick is about be sent their output before
-// all others that had none so far: they may go on while that of many others is being
-// sent. Only Tick may call it.
+// ReadyFirst makes the loop write to this Tick's connections before any other that has no output
+// yet. Their clients can then go on while many others are being written to. Only Tick may call it.
 func (l *Loop) ReadyFirst() {
 	for _, c := range l.ready {
 		if !c.is(isClosing) {
@@ -241,14 +238,13 @@ func (l *Loop) ReadyFirst() {
 func (l *Loop) SendFirst(f func()) {
 	others := len(l.dirty)
 	f()
-	slices.Reverse(l.dirty[:others]) // three turns around make one swap
+	slices.Reverse(l.dirty[:others]) // three reversals swap the two parts
 	slices.Reverse(l.dirty[others:])
 	slices.Reverse(l.dirty)
 }
 
-// Rest lets the next Cron come d after this one if nothing happens on l meanwhile:
-// neither input nor a message. It is for Cron, where nothing is due that would
-// not wake the loop. A driver may take no notice of it.
+// Rest delays the next Cron until d after this one, unless input or a message arrives first. Cron
+// calls it when all pending work would wake the loop anyway. A driver may ignore it.
 func (l *Loop) Rest(d time.Duration) { l.rest = int64(d) }
 
 // SetBarrier holds back all output queued in this turn until Release(n) or more.
@@ -301,8 +297,9 @@ func (l *Loop) holdBack(c *Conn) bool {
 	return c.out != nil && c.out.Held()
 }
 
-// turn runs the handler over the gathered input, sends, and buries the dead. An inner
-// turn is also for what the handler itself has to say.
+// turn passes the gathered input to the handler, sends the output, and ends the closing
+// connections. An inner turn calls Tick even without input, because the handler may have output of
+// its own.
 func (l *Loop) turn() {
 	count(&l.counts.turns, 1)
 	if len(l.ready) > 0 || l.inner != nil && l.inner.running {
@@ -316,7 +313,7 @@ func (l *Loop) turn() {
 	}
 	for len(l.dirty)+len(l.closing) > 0 {
 		l.flushDirty()
-		l.bury()
+		l.endClosing()
 	}
 	for _, c := range l.promising {
 		c.state &^= isAcking
@@ -391,8 +388,7 @@ func (l *Loop) remember(c *Conn) {
 	}
 }
 
-// unhold has all held connections flushed again; those that still must wait
-// come back to the list.
+// unhold schedules a flush of all held connections. Those that must still wait return to the list.
 func (l *Loop) unhold() {
 	if len(l.held) == 0 {
 		return
@@ -413,8 +409,8 @@ func (l *Loop) freeQueue(c *Conn) {
 	c.out = nil
 }
 
-// bury ends all connections that are closing.
-func (l *Loop) bury() {
+// endClosing ends all connections that are closing.
+func (l *Loop) endClosing() {
 	for i := 0; i < len(l.closing); i++ {
 		c := l.closing[i]
 		if l.spares(c) {
@@ -489,8 +485,8 @@ func (l *Loop) receive() {
 	}
 }
 
-// deliver hands c's mail to the handler, or the note of it to the loop on which c
-// lives now. While c is between two loops the mail waits until it arrives.
+// deliver hands c's mail to the handler. If c has moved, it notifies c's new loop instead. While c
+// is between two loops, the mail waits until it arrives.
 func (l *Loop) deliver(c *Conn) {
 	if home := c.Loop(); home != l {
 		home.postMail(c)
@@ -519,14 +515,14 @@ func (l *Loop) gatherAgain() {
 	l.again = l.again[:0]
 }
 
-// hungUp ends c because its peer did, err saying how. Replies to commands that came
-// before the end still go out if the peer only closed its sending side.
+// hungUp ends c because its peer has ended the connection with err. If the peer closed only its
+// sending side, pending replies still go out.
 func (l *Loop) hungUp(c *Conn, err error) {
 	if err == io.EOF && c.Pending() > 0 && !c.is(isHalf) {
 		if !c.is(isFlushing) {
 			c.failed = err
 		}
-		c.state |= isDeaf | isHalf
+		c.state |= isReadOff | isHalf
 		c.CloseAfterFlush()
 		l.drv.poll(c)
 		return

@@ -8,19 +8,18 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// moderator decides when a loop lets input gather before it looks for more.
+// moderator decides when a loop pauses to let input accumulate, like the interrupt moderation of
+// network cards.
 //
-// A loop that is quicker than its clients runs out of input every few requests.
-// Each time it goes to sleep and is woken again, which costs it and the client as
-// much as some dozens of commands. If many clients send pipelines and few of them
-// are ready at a time, a pause of some microseconds instead has several ready at
-// once, and holds none of them up: their turn comes when the others' is over. It is
-// what network cards do and call interrupt moderation. Measured with 50 clients and
-// pipelines of 16: 9 % less processor time per command, 5 % more commands a second,
+// A loop that is faster than its clients runs out of input every few requests. Each sleep and
+// wake-up costs it and the client as much as dozens of commands. If many clients send pipelines and
+// only a few are ready at a time, a pause of some microseconds lets several become ready at once.
+// That holds none of them up, because they would have waited for each other anyway. Measured with
+// 50 clients and pipelines of 16: 9 % less processor time per command, 5 % more commands a second,
 // a median reply 10 µs later, and the slowest percent of them earlier.
 //
-// A pause that few clients used, or most of them (who then waited for it), did not
-// pay; the next ones are left out, twice as many after each such.
+// A pause is wasted if few clients became ready, or if most did and so had to wait for it. The
+// moderator then skips the next pauses, with exponential backoff.
 type moderator struct {
 	turns   int // with input since the loop last slept or paused
 	ready   int // connections that had input in the last one
@@ -32,7 +31,7 @@ type moderator struct {
 }
 
 const (
-	pauseNs     = 20_000 // to which the system adds up to 50 µs as it likes
+	pauseNs     = 20_000 // the kernel's timer slack adds up to 50 µs
 	pauseTurns  = 3      // a loop that sleeps after fewer turns is not busy
 	pauseReady  = 4      // if more are ready, turns are long enough
 	pauseBulk   = 8      // requests per connection that make a pipeline
@@ -46,7 +45,7 @@ func (m *moderator) sent() { m.counted++ }
 // epoch begins a new epoch.
 func (m *moderator) epoch() { m.active, m.counted = m.counted, 0 }
 
-// turn notes a turn of so many connections and their requests.
+// turn records a turn's number of ready connections and of requests.
 func (m *moderator) turn(ready, requests int) {
 	m.turns++
 	m.ready, m.bulk = ready, requests
@@ -76,8 +75,8 @@ func (m *moderator) gathered(n int) {
 	m.skip = m.penalty
 }
 
-// takeBreath pauses and returns how many events there are then.
-func (e *epollLoop) takeBreath() int {
+// pauseAndPoll pauses and returns how many events there are then.
+func (e *epollLoop) pauseAndPoll() int {
 	ts := unix.NsecToTimespec(pauseNs)
 	// Raw: short enough not to tell the scheduler. A signal may end it early.
 	_, _, _ = unix.RawSyscall(unix.SYS_NANOSLEEP, uintptr(unsafe.Pointer(&ts)), 0, 0)

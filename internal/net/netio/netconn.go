@@ -18,16 +18,16 @@ import (
 const (
 	netReadStart = 2 << 10
 	netReadMost  = 32 << 10
-	// lingerBytes and lingerTime bound what is read after a farewell.
+	// lingerBytes and lingerTime bound what is read during a graceful close.
 	lingerBytes = 1 << 20
 	lingerTime  = 500 * time.Millisecond
-	// netBacklog is how much output a writer may be behind before the handler hears
-	// of a backlog: a little is always on its way.
+	// netBacklog is how far a writer may fall behind before the handler gets Backlog. Some output
+	// is always in flight.
 	netBacklog = 16 << 10
 )
 
-// netLoop drives a Loop without a thread of its own: whoever has something for it
-// enters it, does it, and leaves.
+// netLoop drives a Loop without a thread of its own. Any goroutine with work for the loop locks it,
+// runs a turn, and unlocks it.
 type netLoop struct {
 	l    *Loop
 	mu   sync.Mutex    // held while the loop runs
@@ -55,8 +55,8 @@ func (n *netLoop) enter() {
 	n.in = n.l.srv.opts.Clock.Mono()
 }
 
-// leave ends a turn. Connections that asked for another Tick get it, once; if they
-// ask again the loop's own goroutine goes on, so that nobody is kept here for ever.
+// leave runs a turn and unlocks the loop. Connections that asked for another Tick get one. If they
+// ask again, the loop's own goroutine takes over, so the caller is never kept forever.
 func (n *netLoop) leave() {
 	l := n.l
 	l.turn()
@@ -79,7 +79,7 @@ func (n *netLoop) run() {
 	defer ticker.Stop()
 	for {
 		due := false
-		if l.inbox.mayLieDown() {
+		if l.inbox.prepareToSleep() {
 			ticks := ticker.C
 			if l.Index > 0 && l.NumConns() == 0 {
 				ticks = nil // the first connection rings the bell
@@ -121,7 +121,7 @@ func (n *netLoop) shutdown() {
 // innerPause is how long the loop is left to others for an inner turn.
 const innerPause = 100 * time.Microsecond
 
-// innerTurn implements driver: whoever has something for the loop may do it meanwhile.
+// innerTurn implements driver. It unlocks the loop briefly, so that other goroutines can run their turns.
 func (n *netLoop) innerTurn() {
 	n.l.turn()
 	in := n.in
@@ -217,8 +217,8 @@ func (k *netLink) read() {
 	}
 }
 
-// linger reads what the peer still sends after a farewell, for a short time: closing
-// a socket with unread input resets the connection, and the farewell might be lost.
+// linger briefly reads what the peer still sends during a graceful close. Closing a socket with
+// unread input resets the connection, and the peer might lose the last replies.
 func (k *netLink) linger(buf []byte, err error) {
 	k.mu.Lock()
 	for !k.gone {
@@ -264,7 +264,7 @@ func (k *netLink) input(b []byte, err error) bool {
 			l.turn()
 		}
 	}
-	for err != nil && c.is(isAgain) && !c.is(isClosing) { // what it has comes before its end
+	for err != nil && c.is(isAgain) && !c.is(isClosing) { // its pending input runs before it closes
 		l.gatherAgain()
 		l.turn()
 	}
@@ -283,14 +283,13 @@ func causeOf(err error) error {
 	return err
 }
 
-// mayRead waits while c is paused and has hoarded enough. It reports false when c is
-// closed.
+// mayRead waits while c is paused and its buffer is full. It returns false once c is closed.
 func (k *netLink) mayRead() bool {
 	k.n.mu.Lock()
 	defer k.n.mu.Unlock()
 	c := k.c
 	for c.is(isPaused) && !c.is(isClosing) && c.InputBytes() >= c.most {
-		c.state |= isDeaf
+		c.state |= isReadOff
 		k.resumed.Wait()
 	}
 	return !c.is(isClosing)
@@ -320,7 +319,7 @@ func (k *netLink) write() {
 		}
 	}
 	batch.Reset()
-	k.farewell()
+	k.closeWrite()
 }
 
 // send writes all of q, and tells the loop when nothing is unsent any more.
@@ -346,13 +345,13 @@ func (k *netLink) send(q *outq.Queue) (err error) {
 	return nil
 }
 
-// farewell tells the peer that nothing more comes. The reader closes the transport.
-func (k *netLink) farewell() {
+// closeWrite tells the peer that nothing more comes. The reader closes the transport.
+func (k *netLink) closeWrite() {
 	if !k.bye {
 		return // closed already
 	}
 	if half, ok := k.nc.(interface{ CloseWrite() error }); !ok || half.CloseWrite() != nil {
-		_ = k.nc.Close() // there are no halves
+		_ = k.nc.Close() // it cannot be half-closed
 		return
 	}
 	_ = k.nc.SetReadDeadline(clock.Deadline(lingerTime))
@@ -406,7 +405,7 @@ func (n *netLoop) hangUp(c *Conn) {
 	if bye {
 		return // writer and reader close it
 	}
-	// Nothing is to be said, so nothing to be waited for.
+	// There is no output to deliver, so close at once.
 	_ = beneath(k.nc).Close() // unblocks both goroutines
 }
 
@@ -437,7 +436,7 @@ func (ln *Listener) acceptNet() {
 		nc, err := ln.ln.Accept()
 		if err == nil {
 			if ln.opts.TLS != nil {
-				s.wg.Go(func() { s.greetNet(nc, ln) })
+				s.wg.Go(func() { s.handshakeNet(nc, ln) })
 			} else {
 				_ = s.attach(nc, ln) // fails only when the server closes
 			}

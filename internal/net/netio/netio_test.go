@@ -483,7 +483,7 @@ func TestStaleFarewell(t *testing.T) {
 		c.send("big %d\nquit\n", 32<<20)
 		testkit.Eventually(t, "a backlog", func() bool { return h.backlog.Load() > 0 })
 		testkit.Eventually(t, "the end", func() bool {
-			manual.Advance(farewellTime / 4)
+			manual.Advance(closeTimeout / 4)
 			_, told := h.closedWith(id)
 			return told && s.NumConns() == 0
 		})

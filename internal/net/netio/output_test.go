@@ -80,7 +80,7 @@ func FuzzCarry(f *testing.F) {
 	})
 }
 
-// TestSendFirst: who got his first output last is sent it first.
+// TestSendFirst checks that a connection whose first output comes from SendFirst is written first.
 func TestSendFirst(t *testing.T) {
 	a, b, c, d := &Conn{ID: 1}, &Conn{ID: 2}, &Conn{ID: 3}, &Conn{ID: 4}
 	l := &Loop{}

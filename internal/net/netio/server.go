@@ -252,8 +252,7 @@ func (s *Server) newConn(ln *Listener, fd int) *Conn {
 	return &Conn{ID: s.NewID(), lst: ln, fd: int32(fd), slot: -1, first: -1}
 }
 
-// choose picks the loop for a new connection among the loops from first on: the next
-// one in turn if all are in use, else the one with the fewest.
+// choose picks the loop for a new connection: round robin if fixed, else the one with the fewest connections.
 func choose(loops []*Loop, turn *atomic.Uint32, fixed bool) *Loop {
 	if fixed {
 		return loops[int(turn.Add(1)-1)%len(loops)]

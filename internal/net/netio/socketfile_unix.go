@@ -8,8 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// removeStaleSocket makes room for a Unix socket at path. A socket on which somebody listens stays,
-// and so does any other kind of file: bind then reports that the address is in use.
+// removeStaleSocket makes room for a Unix socket at path. A socket on which a process listens
+// stays, and so does any other kind of file: bind then reports that the address is in use.
 func removeStaleSocket(path string) {
 	var st unix.Stat_t
 	isSocket := unix.Lstat(path, &st) == nil && st.Mode&unix.S_IFMT == unix.S_IFSOCK

@@ -15,9 +15,8 @@ import (
 	"sigrun/internal/base/invariant"
 )
 
-// Sizes of TLS on an epoll loop, in bytes. What is read from a socket at once, and
-// the rest of a record that came before, need tlsRoom in the input arena when they
-// are decrypted.
+// Sizes of TLS on an epoll loop, in bytes. Decrypting one read, plus the rest of an earlier record,
+// needs tlsRoom in the input arena.
 const (
 	rawRoom     = 32 << 10
 	recordMost  = 16 << 10 // of plain text in one record
@@ -34,11 +33,11 @@ const (
 //	socket → tlsScratch.raw → in → tls.Conn → input arena, or the carry buffer
 //	output arena, queue → tls.Conn → out → socket
 //
-// A read that finds no more in than half a record ends with errLater, which tls.Conn
-// takes for an accident that passes, as it must: the half stays in its own buffer.
-// Any error of a write it would keep for good, so writes do not fail: out takes all,
-// and the loop encrypts more only when the socket has taken that. What tls.Conn says by
-// itself meanwhile has a little room behind it.
+// When in holds only part of a record, the read ends with errLater. tls.Conn treats
+// that error as temporary, and keeps the part in its own buffer. It treats any write
+// error as permanent, so writes do not fail: out takes everything, and the loop encrypts
+// more only once the socket has taken that. out has a little spare room for the alerts
+// and key updates that tls.Conn writes meanwhile.
 type secure struct {
 	tc    *tls.Conn
 	shake *handshake // nil once it is done
@@ -48,13 +47,12 @@ type secure struct {
 	owned bool       // out is a buffer from the pool, not tlsScratch.records
 }
 
-// tlsScratch is what the TLS connections of a loop share: nothing lies in it between
-// two calls.
+// tlsScratch is the buffers that the TLS connections of a loop share. They hold nothing between two calls.
 type tlsScratch struct {
 	raw     []byte
 	plain   []byte // what becomes one record
 	records []byte
-	ending  []*Conn // have ended, but their last input came with the end
+	ending  []*Conn // have ended, but the handler has yet to see their last input
 }
 
 func (e *epollLoop) scratchTLS() *tlsScratch {
@@ -64,7 +62,7 @@ func (e *epollLoop) scratchTLS() *tlsScratch {
 	return e.tls
 }
 
-// later is the error that a read of a socket ends with that has no more for now.
+// later is the error of a read that has no more input for now.
 type later struct{}
 
 func (later) Error() string   { return "netio: no more input for now" }
@@ -94,17 +92,16 @@ func (t *secure) Write(b []byte) (int, error) {
 		return t.shake.Write(b)
 	}
 	if t.owned && len(b) > cap(t.out)-len(t.out) {
-		return 0, errDeaf
+		return 0, errNotReading
 	}
 	t.out = append(t.out, b...)
 	return len(b), nil
 }
 
-// errDeaf ends a connection whose peer asks for new keys again and again, but reads
-// nothing.
-var errDeaf = errors.New("the peer is not reading its replies")
+// errNotReading ends a connection whose peer keeps requesting key updates, but reads nothing.
+var errNotReading = errors.New("the peer is not reading its replies")
 
-// What else a net.Conn has is of no use to a tls.Conn whose connection is the loop's.
+// The other methods of net.Conn do nothing, because the loop owns the socket.
 
 func (t *secure) Close() error                     { return nil }
 func (t *secure) LocalAddr() net.Addr              { return nil }
@@ -140,12 +137,12 @@ func (t *secure) memory() int {
 	return tlsMemory
 }
 
-// greet has the handshake of a new connection made, which then goes to a loop.
-func (e *epollLoop) greet(ln *Listener, fd int, sa unix.Sockaddr) {
+// startTLS runs the handshake of a new connection on a goroutine, and then gives the connection to a loop.
+func (e *epollLoop) startTLS(ln *Listener, fd int, sa unix.Sockaddr) {
 	s := ln.srv
 	s.wg.Go(func() {
 		remote, local := addrPort(sa).String(), localAddr(&Conn{fd: int32(fd)})
-		t, fd, err := s.greetSocket(ln, fd)
+		t, fd, err := s.handshakeSocket(ln, fd)
 		if err != nil {
 			s.handshakeFailed(err, remote, local)
 			return
@@ -159,9 +156,9 @@ func (e *epollLoop) greet(ln *Listener, fd int, sa unix.Sockaddr) {
 	})
 }
 
-// greetSocket makes the handshake over fd, which it owns, and returns the descriptor
-// that the connection has then: Go's poller waits for the first one.
-func (s *Server) greetSocket(ln *Listener, fd int) (t *secure, now int, err error) {
+// handshakeSocket performs the handshake over fd, which it takes over. It returns a duplicate of
+// fd, because the original is registered with Go's poller.
+func (s *Server) handshakeSocket(ln *Listener, fd int) (t *secure, now int, err error) {
 	f := os.NewFile(uintptr(fd), "tls")
 	defer f.Close()
 	t = &secure{shake: &handshake{socket: f}}
@@ -271,7 +268,7 @@ func (t *secure) decrypt(room []byte) (n int, err error) {
 	return n, nil
 }
 
-// endLater ends c for why when the handler has seen its last input.
+// endLater closes c with the error why, once the handler has seen its last input.
 func (e *epollLoop) endLater(c *Conn, why error) {
 	c.tls.end = why
 	s := e.scratchTLS()
@@ -287,7 +284,7 @@ func (e *epollLoop) endings() {
 	for _, c := range e.tls.ending {
 		switch {
 		case c.is(isClosing):
-		case c.is(isReady | isAgain): // what it has comes before its end
+		case c.is(isReady | isAgain): // its pending input runs before it closes
 			wait = append(wait, c)
 		default:
 			e.l.hungUp(c, c.tls.end)
@@ -365,8 +362,7 @@ func (e *epollLoop) encrypt(c *Conn, limit int) (int, error) {
 	return total, err
 }
 
-// sendRecords sends what is encrypted, as far as c's socket takes it; full tells that
-// it does not take all.
+// sendRecords sends the encrypted output of c. full reports that the socket did not take all of it.
 func (e *epollLoop) sendRecords(c *Conn) (full bool, err error) {
 	t := c.tls
 	k, full, err := writeRaw(int(c.fd), t.out)
@@ -390,11 +386,11 @@ func (e *epollLoop) dropRecords(c *Conn) {
 	c.tls.out = nil
 }
 
-// farewellTLS tells the peer that nothing more comes, if the socket takes that at
+// sendCloseNotify tells the peer that nothing more comes, if the socket takes that at
 // once.
-func (e *epollLoop) farewellTLS(c *Conn) {
+func (e *epollLoop) sendCloseNotify(c *Conn) {
 	if len(c.tls.out) == 0 {
-		_ = c.tls.tc.CloseWrite() // fails if there was an error, of which the peer has been told
+		_ = c.tls.tc.CloseWrite() // fails after an error, for which the peer has had an alert
 	}
 	_, _, _ = writeRaw(int(c.fd), c.tls.out)
 	e.dropRecords(c)

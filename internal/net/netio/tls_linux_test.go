@@ -4,8 +4,8 @@ package netio
 
 import "testing"
 
-// TestDeafPeer: who asks for answers, and reads none of them, makes no buffer grow.
-func TestDeafPeer(t *testing.T) {
+// TestPeerThatNeverReads checks that no buffer grows for a peer that asks for answers but reads none.
+func TestPeerThatNeverReads(t *testing.T) {
 	var p bufPool
 	s := secure{owned: true, out: append(p.get(recordsMost+answersRoom), make([]byte, recordsMost)...)}
 	room := cap(s.out)

@@ -93,7 +93,7 @@ func (p *patient) SetDeadline(t time.Time) error {
 	return nil
 }
 
-// A peer does not pay for the time that his handshake waits for its turn.
+// The time that a handshake waits for its turn does not count against the peer.
 func TestTurnsAreNotThePeers(t *testing.T) {
 	clk := clock.NewManual(0)
 	all, conn, began := &handshakes{turns: turnstile{clk: clk}}, &patient{}, time.Unix(1000, 0)

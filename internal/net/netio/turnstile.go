@@ -8,23 +8,21 @@ import (
 	"sigrun/internal/base/clock"
 )
 
-// lateTurn is how long who came first may have waited for a turn until those who
-// came last go first.
+// lateTurn is how long the oldest waiter may wait before the turnstile switches to newest first.
 const lateTurn = time.Second
 
-// turnstile lets few compute at the same time. Turns go to who came first, as long
-// as that is soon enough. When there are more than can be served all would wait
-// longer and longer, and be served when they have given up; then turns go to who
-// came last, so that as many as possible are served in time.
+// turnstile is a semaphore with an adaptive LIFO queue. Normally the oldest waiter goes first.
+// Under overload that would serve every waiter only after its client has given up. So the newest
+// then goes first, and as many as possible are served in time.
 type turnstile struct {
 	clk clock.Clock
 
 	mu    sync.Mutex
 	free  int
-	queue []ticket // who came first in front
+	queue []ticket // oldest first
 }
 
-// ticket is the place of one who waits.
+// ticket is a waiter's place in the queue.
 type ticket struct {
 	turn  chan struct{} // closed when it is its turn
 	since int64         // by the clock's Mono
@@ -52,7 +50,7 @@ func (t *turnstile) enter(quit <-chan struct{}) bool {
 		t.queue = slices.Delete(t.queue, i, i+1)
 	}
 	t.mu.Unlock()
-	if i < 0 { // both at once
+	if i < 0 { // it got the turn just as it quit
 		t.leave()
 	}
 	return false

@@ -19,7 +19,8 @@ import (
 // The fields that are functions stand for settings that may change while the server runs. Each dial calls them anew,
 // and any of them may be nil.
 type Dialer struct {
-	// Source returns the local IP address to connect from. If that is no IP address, the system chooses one.
+	// Source returns the local IP address to connect from. If that is not an IP address, the system
+	// chooses one.
 	Source func() string
 	// Multipath reports whether to try Multipath TCP (RFC 8684).
 	Multipath func() bool

@@ -77,9 +77,9 @@ func word(b []byte) (size, used int, ok bool) {
 	return size, used, quote == 0
 }
 
-// unescape reads the escape at the start of b, a backslash inside quotes: the byte that it stands for and how
-// many bytes it takes. What is not an escape stands for itself; so does a backslash with a single byte after it,
-// for that byte can only be the closing quote.
+// unescape reads the escape at the start of b, a backslash inside quotes: the byte that it stands
+// for and how many bytes it takes. What is not an escape stands for itself; so does a backslash
+// with a single byte after it, because that byte can only be the closing quote.
 func unescape(b []byte, quote byte) (c byte, n int) {
 	switch {
 	case len(b) < 3:

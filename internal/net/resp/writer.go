@@ -17,9 +17,9 @@ const (
 
 const crlf = "\r\n"
 
-// Writer appends replies to Buf, in version 3 of the protocol if Proto3 is set and else in version 2. The zero
-// Writer is ready for use. Its owner takes Buf, sends it and gives back an empty slice; it may do so only
-// between replies, for a mark is an offset into Buf.
+// Writer appends replies to Buf, in version 3 of the protocol if Proto3 is set and else in version
+// 2. The zero Writer is ready for use. Its owner takes Buf, sends it and gives back an empty slice;
+// it may do so only between replies, because a mark is an offset into Buf.
 //
 // A method that takes bytes copies them.
 type Writer struct {

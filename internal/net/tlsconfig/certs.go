@@ -36,8 +36,8 @@ type Auth uint8
 
 const (
 	AuthNo       Auth = iota // they are not asked for one
-	AuthYes                  // who has no valid one is refused
-	AuthOptional             // who has an invalid one is refused
+	AuthYes                  // a client without a valid one is refused
+	AuthOptional             // a client with an invalid one is refused
 	numAuths
 )
 

@@ -339,8 +339,7 @@ func TestVersions(t *testing.T) {
 	}
 }
 
-// TestClientCertificates: who has none, a bad one or a good one, by what is asked
-// for.
+// TestClientCertificates tries no certificate, a bad one and a good one under each setting.
 func TestClientCertificates(t *testing.T) {
 	f := newFiles(t)
 	set, err := Load(f, clock.Real, usual())
@@ -372,8 +371,7 @@ func TestClientCertificates(t *testing.T) {
 	}
 }
 
-// TestNames reads who a certificate names, of which nobody is believed who has not
-// shown that it is his.
+// TestNames reads the names in a certificate. They count only if the certificate was verified.
 func TestNames(t *testing.T) {
 	f := newFiles(t)
 	set, err := Load(f, clock.Real, usual())
@@ -391,8 +389,8 @@ func TestNames(t *testing.T) {
 	}
 }
 
-// TestNameWithNUL: a name is taken whole or not at all. Who reads "alice\x00.example"
-// up to the zero byte lets in alice, for whom the authority never signed.
+// TestNameWithNUL: a name is taken whole or not at all. Code that reads "alice\x00.example" up to
+// the zero byte lets in alice, for whom the authority never signed.
 func TestNameWithNUL(t *testing.T) {
 	for name, want := range map[string]string{"alice": "[alice]", "alice\x00.example": "[]", "\x00": "[]", "": "[]"} {
 		cert := &x509.Certificate{

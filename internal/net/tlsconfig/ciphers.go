@@ -174,16 +174,16 @@ func parseProtocols(list string) (v versions, err error) {
 	return v, nil
 }
 
-// What clients are refused for whom crypto/tls itself would let in.
+// The errors for clients that crypto/tls itself would accept.
 var (
 	errVersion = errors.New("tls-protocols does not allow the version")
 	errSuite   = errors.New("tls-ciphersuites does not allow the cipher suite")
 )
 
-// restrict makes c allow the versions of v only, and of TLS 1.3 the suites of only13
-// unless it is nil. crypto/tls can be told the least and the highest version, and
-// nothing about suites of TLS 1.3: what it must not choose is kept from it, or found
-// out before the handshake is over.
+// restrict makes c allow only the versions in v and, unless only13 is nil, only those suites of TLS
+// 1.3. crypto/tls has settings for the lowest and highest version, but none for the suites of TLS
+// 1.3. So restrict hides from it what it must not choose, or detects that before the handshake
+// ends.
 func (v versions) restrict(c *tls.Config, only13 []uint16) {
 	c.MinVersion, c.MaxVersion = slices.Min(v), slices.Max(v)
 	c.VerifyConnection = func(s tls.ConnectionState) error {

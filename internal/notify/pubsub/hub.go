@@ -93,8 +93,7 @@ type Listener struct {
 	sub    *subscription
 }
 
-// patterns are the topics of kind Pattern in one list, which those who publish read
-// without a lock.
+// patterns lists the topics of kind Pattern. Publishers read it without a lock.
 type patterns struct {
 	mu   sync.Mutex
 	all  atomic.Pointer[[]*topic]
@@ -128,8 +127,8 @@ func (h *Hub) Topics(k Kind) int { return int(h.dirs[k].count.Load()) }
 // Clients returns the number of clients with a subscription other than MONITOR.
 func (h *Hub) Clients() int { return int(h.clients.Load()) }
 
-// Deaf reports whether there are no channel or pattern subscriptions.
-func (h *Hub) Deaf() bool {
+// NoSubscribers reports whether there are no channel or pattern subscriptions.
+func (h *Hub) NoSubscribers() bool {
 	return h.dirs[Channel].count.Load() == 0 && h.dirs[Pattern].count.Load() == 0
 }
 
@@ -242,8 +241,8 @@ func (p *patterns) add(t *topic) {
 	p.all.Store(&all)
 }
 
-// remove makes a new list when half of the old one is gone: others may be reading that,
-// and a client may leave many patterns at once. Who publishes finds no listeners.
+// remove rebuilds the list only when half of it is gone, because others may be reading it, and a
+// client may drop many patterns at once. Until then publishers find the topic without listeners.
 func (p *patterns) remove(t *topic) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -69,8 +69,8 @@ type modelOf struct {
 	heard  string
 }
 
-// TestModel compares a hub with maps: who is subscribed, who hears what and in which
-// order, while clients come, go and move.
+// TestModel compares a hub with maps: the subscriptions, and the messages and their order, while
+// clients come, go and move.
 func TestModel(t *testing.T) {
 	names := []string{"a", "b", "ab", "c", "d", "e", "f", "g", "h", "i", "j"}
 	patterns := []string{"a*", "*", "[bc]", "zz"}
@@ -168,7 +168,7 @@ func ofKind(m *modelOf, k Kind) (names []string) {
 	return names
 }
 
-// publishToModel notes who is to hear a message; patterns in the order of the hub.
+// publishToModel records which clients should get a message, with patterns in the hub's order.
 func publishToModel(r *rig, model map[*Client]*modelOf, k topicKey) (n int) {
 	tell := func(t topicKey, text string) {
 		for _, m := range model {

@@ -10,7 +10,7 @@ import (
 	"sigrun/internal/notify/pubsub"
 )
 
-// Handlers returns the handlers of this family by the names of their rows.
+// Handlers returns the handlers of this package by the names of their rows.
 func Handlers() map[string]command.Handler {
 	return map[string]command.Handler{
 		"subscribe":            subscribe(pubsub.Channel),
@@ -47,8 +47,7 @@ type Session interface {
 
 func session(c *command.Ctx) Session { return c.Caller.(Session) }
 
-// count is how many subscriptions the client is told that it has: shard channels
-// are counted for themselves.
+// count is the number of subscriptions in a confirmation. Shard channels are counted separately.
 func count(s Session, k pubsub.Kind) int {
 	if k == pubsub.Shard {
 		return s.Subscriptions(k)
@@ -72,7 +71,7 @@ func confirm(c *command.Ctx, k pubsub.Kind, name []byte) {
 	})
 }
 
-// errNested is how a transaction is told that it can't wait for shard channels.
+// errNested is the reply to SSUBSCRIBE inside a transaction.
 const errNested = command.ReplyError("ERR SSUBSCRIBE isn't allowed for a DENY BLOCKING client")
 
 // subscribe is SUBSCRIBE channel [channel ...] and its like.

@@ -72,8 +72,7 @@ func prefixesOf(c *Client) []string {
 	return c.Prefixes
 }
 
-// clientsOf are those who want to know of keys with a prefix. The list must not be
-// changed.
+// clientsOf returns the clients that track a prefix. The caller must not change the list.
 func (ps *prefixes) clientsOf(name string) []*Client {
 	ps.mu.RLock()
 	defer ps.mu.RUnlock()
@@ -86,7 +85,7 @@ func (ps *prefixes) clientsOf(name string) []*Client {
 // Changes collects the keys that one goroutine changed during its turn and that clients
 // in broadcasting mode track. The zero value is empty.
 type Changes struct {
-	by map[string]map[string]uint64 // prefix, key: the id of who changed it last, or 0
+	by map[string]map[string]uint64 // by prefix and key: the id of the last client to change it, or 0
 }
 
 // Note records that the client with ID by changed key. 0 means no client.

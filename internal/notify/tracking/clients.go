@@ -15,7 +15,7 @@ const (
 	Broadcast Mode = 1 << iota // all keys with certain prefixes, whether it reads them or not
 	OptIn                      // what it reads after CLIENT CACHING YES
 	OptOut                     // what it reads but after CLIENT CACHING NO
-	NoLoop                     // is not told of its own changes
+	NoLoop                     // gets no invalidations for its own changes
 )
 
 // Client holds a connection's CLIENT TRACKING ON options. Except for Broken it is

@@ -29,8 +29,8 @@ func (c compiler) at(line int) *site { return c.share(site{line: int32(line)}) }
 
 func (c compiler) named(e syntax.Expr, line int) *site { return c.share(nameOf(e, line)) }
 
-// levelsPerTick is how deep a function may nest what it does for each tick that a call
-// of it costs: the stacks are looked at every so many ticks (see depth.go).
+// levelsPerTick is how many levels of nesting in a function add one tick to the cost of calling it.
+// The stacks are checked at a fixed interval of ticks (see depth.go).
 const levelsPerTick = 16
 
 func (c compiler) function(fn *syntax.Function) *proto {

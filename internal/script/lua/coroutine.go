@@ -15,11 +15,11 @@ type Coroutine struct {
 	parent *Coroutine
 }
 
-// yielded is what a coroutine gives to who resumed it.
+// yielded is what a coroutine passes to its resumer.
 type yielded struct {
 	vals []Value
 	err  *Error
-	bug  any // a panic that is no Lua error
+	bug  any // a panic other than a Lua error
 	done bool
 }
 
@@ -152,7 +152,7 @@ func (co *Coroutine) end() {
 		}
 	}
 	co.stop()
-	co.in, co.t.stack, co.t.frames = nil, nil, nil // who keeps a dead coroutine keeps nothing else
+	co.in, co.t.stack, co.t.frames = nil, nil, nil // a reference to a dead coroutine must keep nothing else alive
 	co.t.top, co.t.depth, co.t.held = 0, 0, 0
 	co.t.one, co.t.pair = [1]Value{}, [2]Value{}
 	co.fn, co.resume, co.stop = Nil, nil, nil

@@ -48,7 +48,7 @@ func (st *State) checkStacks() {
 	n := stacks() - st.others
 	st.deep = st.deep || n > restful
 	if n > limit {
-		st.budget = 0 // who catches it is asked again at once, and goes no deeper
+		st.budget = 0 // if pcall catches this, the next tick checks again
 		t.Raise(String(t.where() + "stack overflow"))
 	}
 }

@@ -116,7 +116,9 @@ func asLeaf(e syntax.Expr, ops string) *leaf {
 	}
 	x, okX := inPlace(b.X)
 	y, okY := inPlace(b.Y)
-	if !okX || !okY || x.slot < 0 || y.slot < 0 && !y.constant.IsNumber() {
+	xIsLocal := okX && x.slot >= 0
+	yIsLocalOrNumber := okY && (y.slot >= 0 || y.constant.IsNumber())
+	if !xIsLocal || !yIsLocalOrNumber {
 		return nil
 	}
 	return &leaf{b.Op, x.slot, y.slot, y.constant.n}

@@ -33,11 +33,12 @@ func (st *State) squeeze(n int) {
 	st.check()
 }
 
-// litter is how many bytes scripts may drop, if not their limit, before somebody looks after them.
+// litter is the least garbage, in bytes, that scripts must leave before sweep acts.
 const litter = 64 << 20
 
-// sweep takes the bytes that a script has dropped. A process with a small heap lets it grow to many times its size
-// before it collects garbage; so that is asked for if the heap has become larger than scripts make it.
+// sweep counts the bytes that a script has dropped. A process with a small heap lets it grow to
+// many times its size before it collects garbage. So sweep forces a collection if the heap has
+// grown by more than scripts need.
 func (st *State) sweep(dropped int) {
 	limit := max(st.MemoryLimit, litter)
 	if st.heap < 0 {

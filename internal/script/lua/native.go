@@ -57,8 +57,8 @@ func (t *Thread) frameAbove(level int) (f *frame, ok bool) {
 	return nil, level < 1
 }
 
-// Where returns "script:line: " of the function so many calls above the running native one,
-// or "" if that is no Lua function.
+// Where returns "script:line: " of the function level calls above the running native one, or "" if
+// that is not a Lua function.
 func (t *Thread) Where(level int) string {
 	if f, _ := t.frameAbove(level); f != nil {
 		return f.where()
@@ -66,8 +66,8 @@ func (t *Thread) Where(level int) string {
 	return ""
 }
 
-// Caller returns the function so many calls above the running native one, or Nil if that is
-// no Lua function. ok is false if there are fewer calls.
+// Caller returns the function level calls above the running native one, or Nil if that is not a Lua
+// function. ok is false if there are fewer calls.
 func (t *Thread) Caller(level int) (fn Value, ok bool) {
 	f, ok := t.frameAbove(level)
 	if f == nil {

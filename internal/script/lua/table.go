@@ -216,7 +216,7 @@ func (t *Table) insert(k Value) *Value {
 		n.key = k
 		return &n.val
 	}
-	// Who lies at k's main position lies there by chance: it moves to the free place.
+	// The node in k's main position belongs to another chain, so it moves to the free place.
 	prev := other
 	for t.nodes[prev].next != int32(main)+1 {
 		prev = int(t.nodes[prev].next) - 1

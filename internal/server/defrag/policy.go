@@ -23,8 +23,8 @@ type settings struct {
 // ignoreBytes is the waste that is not worth any work.
 const ignoreBytes = 1 << 20
 
-// settingsOf reads the settings. Two of Valkey's defaults, "off" and "ignore 100 MB", count
-// only if somebody has set them.
+// settingsOf reads the settings. Two of Valkey's defaults, "off" and "ignore 100 MB", count only if
+// they are set explicitly.
 func settingsOf(cfg *config.Store) settings {
 	s := settings{
 		enabled:     cfg.Bool(config.ActiveDefrag) || !cfg.IsGiven(config.ActiveDefrag),

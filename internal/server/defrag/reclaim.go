@@ -159,7 +159,7 @@ func (r *Reclaimer) defragment() {
 func (r *Reclaimer) step(pass *keyspace.Compaction) (done bool) {
 	r.gate.Lock()
 	defer r.gate.Unlock()
-	r.resumed = clock.Real.Mono() // to wait for a script is no work
+	r.resumed = clock.Real.Mono() // waiting for the gate does not count as work
 	before := *pass
 	done = pass.Step(r.tx, sliceBlocks)
 	r.stats.Hits.Add(pass.Mover.Moved - before.Mover.Moved)

@@ -86,7 +86,7 @@ func TestReadAheadLong(t *testing.T) {
 	}
 }
 
-// TestReadAheadStop: who stops early leaves nobody behind.
+// TestReadAheadStop checks that stopping early leaves no goroutine behind.
 func TestReadAheadStop(t *testing.T) {
 	var text []byte
 	for range 100_000 {

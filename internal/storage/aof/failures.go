@@ -68,7 +68,7 @@ type Failures struct {
 // mostReported bounds the lines that failed commands put into the log, and Failures.Skipped.
 const mostReported = 100
 
-// applyError marks an error that is no fault of the file's form.
+// applyError marks an error that is not caused by the file's syntax.
 type applyError struct{ error }
 
 func (e *applyError) Unwrap() error { return e.error }

@@ -56,10 +56,9 @@ type LoadResult struct {
 	Failures Failures
 }
 
-// Load loads the files that m names, base first. An append-only file from
-// before there were manifests, in the directory above, is adopted first, which
-// changes m. Of an error everything has been logged: the server must exit, for
-// the data is not complete.
+// Load loads the files that m names, base first. An append-only file from before there were
+// manifests, in the directory above, is adopted first, which changes m. Load logs any error that it
+// returns. The server must then exit, because the data is incomplete.
 func Load(m *Manifest, o *LoadOptions) (LoadResult, error) {
 	if err := adopt(m, &o.Config); err != nil {
 		return LoadResult{}, err

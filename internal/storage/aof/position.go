@@ -25,7 +25,7 @@ import (
 //	PING repl-at:none                   the history has ended
 //
 // Each file begins with an anchor, and one follows every start and change of history. Each
-// write is one run. A command outside of a run, or a wrong CRC, shows that somebody else has
+// write is one run. A command outside of a run, or a wrong CRC, shows that another program has
 // changed the file, and the position is unknown from there on.
 //
 // B is the checksum of the base, and N that of the base which a rewrite is about to put in its
@@ -211,7 +211,7 @@ func (f *positionTracker) anchor(p Position, namesBase bool) {
 	*f = positionTracker{base: f.base, baseNamed: f.baseNamed || namesBase, read: p, applied: p, lost: gap}
 }
 
-// command takes a command that is no marker, and its bytes.
+// command takes a command other than a marker, and its bytes.
 func (f *positionTracker) command(args [][]byte, raw []byte) {
 	if f.read.ID == "" || f.lost {
 		return

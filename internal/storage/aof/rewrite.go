@@ -27,11 +27,11 @@ import (
 //	  manifest                   base2 incr2                  base2 incr2
 //	  the old files removed
 //
-// While the writer is Waiting the increment has a temporary name, for it is not
+// While the writer is Waiting the increment has a temporary name, as it is not
 // complete without the base, and only Commit enters it in the manifest. While
 // it is Off there is a base only.
 //
-// A Rewrite has one user, whom the Writer may take it away from. Commit or Abort ends it.
+// A Rewrite has one user, but the Writer may cancel it. Commit or Abort ends it.
 type Rewrite struct {
 	w     *Writer
 	rdb   bool
@@ -80,7 +80,7 @@ func (r *Rewrite) open() error {
 	}
 	r.base = base
 	if w.settings.Load().IncrementalSync {
-		r.base = &vfs.Steady{File: base}
+		r.base = &vfs.WritebackFile{File: base}
 	}
 	switch r.state {
 	case On:
@@ -219,7 +219,7 @@ func (r *Rewrite) Commit() error {
 	w.rewrite = nil
 	r.gone.Store(true)
 	w.rewrites.end(w.Clock, outcomeDone)
-	w.removeHistory(vfs.Patient{FS: w.FS})
+	w.removeHistory(vfs.LowPriorityFS{FS: w.FS})
 	w.Logf(logs.Notice, "Background AOF rewrite finished successfully")
 	w.wake()
 	return nil
@@ -467,7 +467,7 @@ func (w *Writer) removeHistory(files vfs.FS) {
 	m := w.manifest.clone()
 	m.History = nil
 	for _, f := range w.manifest.History {
-		if m.needs(f.Name) { // somebody has listed it twice
+		if m.needs(f.Name) { // the manifest lists it twice
 			continue
 		}
 		if slices.Contains(m.Unloaded, f.Name) && w.setAside(f.Name) != nil {

@@ -121,7 +121,7 @@ func (s *scanner) command(args [][]byte, raw []byte) (isMarker bool) {
 	return false
 }
 
-// annotation passes over a line that is no command.
+// annotation skips a line that is not a command.
 func (s *scanner) annotation(line []byte) error {
 	if s.sums != nil {
 		if _, err := s.sums.Line(line); err != nil {

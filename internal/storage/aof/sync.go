@@ -335,7 +335,7 @@ func (k *workers) init() {
 // start starts the goroutines, the first time that it is called.
 func (k *workers) start(w *Writer) {
 	k.started.Do(func() {
-		k.wait.Go(func() { k.run(k.toCommit, func() { w.company.commit(w) }) })
+		k.wait.Go(func() { k.run(k.toCommit, func() { w.groupCommit.commit(w) }) })
 		k.wait.Go(func() { k.run(k.toSync, w.syncRound) })
 	})
 }

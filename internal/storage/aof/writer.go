@@ -99,13 +99,13 @@ const (
 // Locks, in the order in which they are taken:
 //
 //	admin   one change of state, manifest or rewrite at a time; held across I/O
-//	syncMu  one sync of the current file at a time; who holds it may change files
+//	syncMu  one sync of the current file at a time; its holder may change files
 //	mu      one writer at a time; loops only try it, unless they sync or maxBehind bytes wait
 //
 // The writer's own errors: with Always any is fatal. Otherwise a failed write is
 // undone and repeated until it succeeds, and a failed sync needs a rewrite;
-// until then Err tells, for write commands to be refused. What the failed write
-// was to hold is not acknowledged before it is written.
+// until then Err reports it, so that write commands are refused. The commands of a
+// failed write are not acknowledged before they are written.
 type Writer struct {
 	Options
 	settings atomic.Pointer[Settings]
@@ -133,8 +133,8 @@ type Writer struct {
 	mu  sync.Mutex
 	out output
 
-	kick    workers
-	company groupCommit
+	kick        workers
+	groupCommit groupCommit
 }
 
 // noSplit is the split that is never reached.
@@ -240,7 +240,7 @@ func (w *Writer) Flush(upTo uint64) bool {
 			w.catchUp()
 		case w.trySyncRound():
 		case w.mayBlock():
-			if upTo >= w.company.expect.Load() {
+			if upTo >= w.groupCommit.expect.Load() {
 				w.kick.commit()
 			}
 		default:
@@ -330,7 +330,7 @@ func (w *Writer) afterWrite() {
 	w.wake()
 }
 
-// park notes that somebody waits for offset upTo.
+// park notes that a reply waits for offset upTo.
 func (w *Writer) park(upTo uint64) {
 	for {
 		p := w.parked.Load()
@@ -347,14 +347,14 @@ func (w *Writer) trouble(upTo uint64) {
 	}
 }
 
-// wake calls OnSafe if somebody is parked.
+// wake calls OnSafe if any reply is parked.
 func (w *Writer) wake() {
 	p := w.parked.Load()
 	if p == 0 {
 		return
 	}
 	if w.Safe() >= p {
-		w.parked.CompareAndSwap(p, 0) // if it fails, somebody waits for more
+		w.parked.CompareAndSwap(p, 0) // if it fails, a reply waits for more
 	}
 	if w.OnSafe != nil {
 		w.OnSafe()
@@ -541,7 +541,7 @@ func (w *Writer) Disable() error {
 	defer w.admin.Unlock()
 	w.abandon()
 	err := w.finish()
-	if !w.dead.Load() { // else the promise of those who wait is broken
+	if !w.dead.Load() { // otherwise the waiting replies would acknowledge lost writes
 		w.state.Store(uint32(Off))
 		w.wake()
 	}

@@ -569,9 +569,9 @@ func BenchmarkFlush(b *testing.B) {
 	})
 }
 
-// TestCompany: a commit waits for those whom the last one answered, though not for
+// TestGroupCommit: a commit waits for those whom the last one answered, though not for
 // ever, and not again and again in vain.
-func TestCompany(t *testing.T) {
+func TestGroupCommit(t *testing.T) {
 	w := &Writer{Options: Options{Feed: feed.New(0), Clock: clock.NewManual(0)}}
 	w.kick.init()
 	reader, _ := w.Feed.Tail()
@@ -588,22 +588,22 @@ func TestCompany(t *testing.T) {
 			w.kick.commit()
 		}
 	}()
-	w.company.penalty = 5
-	for w.company.penalty != 0 { // on a busy machine they may be late
-		w.company.skip = 0
-		w.company.await(w, all)
+	w.groupCommit.penalty = 5
+	for w.groupCommit.penalty != 0 { // on a busy machine they may be late
+		w.groupCommit.skip = 0
+		w.groupCommit.await(w, all)
 	}
-	if w.Feed.End() < all.expect || w.company.skip != 0 || w.company.expect.Load() != 0 {
-		t.Errorf("the feed ends at %d, want %d at least; %+v", w.Feed.End(), all.expect, &w.company)
+	if w.Feed.End() < all.expect || w.groupCommit.skip != 0 || w.groupCommit.expect.Load() != 0 {
+		t.Errorf("the feed ends at %d, want %d at least; %+v", w.Feed.End(), all.expect, &w.groupCommit)
 	}
 
 	for want := 1; want <= 3; want = 2*want + 1 {
-		w.company.await(w, last(longSync)) // returns although nobody comes
-		if w.company.skip != want {
-			t.Errorf("%d commits wait for nobody, want %d", w.company.skip, want)
+		w.groupCommit.await(w, last(longSync)) // returns although nobody comes
+		if w.groupCommit.skip != want {
+			t.Errorf("%d commits wait for nobody, want %d", w.groupCommit.skip, want)
 		}
 		for range want {
-			w.company.await(w, last(time.Hour)) // must not wait
+			w.groupCommit.await(w, last(time.Hour)) // must not wait
 		}
 	}
 }

@@ -48,7 +48,7 @@ type Pos struct {
 // Feed is the ordered stream of all effects. It is safe for concurrent use.
 type Feed struct {
 	end     atomic.Uint64 // offset after the last published byte; written under mu
-	enabled atomic.Bool   // somebody reads: readers or a backlog; written under mu
+	enabled atomic.Bool   // there are readers or a backlog; written under mu
 	keeps   atomic.Bool   // backlog > 0; written under mu
 
 	mu      sync.Mutex

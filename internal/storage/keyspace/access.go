@@ -6,7 +6,7 @@ import "sigrun/internal/ds/dict"
 // they were used.
 type Access struct{ t *Txn }
 
-// Access is that view of t.
+// Access returns t's view of the access times and frequencies of keys.
 func (t *Txn) Access() Access { return Access{t} }
 
 // IdleSeconds is how long ago r was accessed, under an LRU policy.
@@ -15,7 +15,7 @@ func (a Access) IdleSeconds(r dict.Rec) int64 { return int64(a.t.access.idle(r))
 // Frequency is the decayed counter of r, under an LFU policy.
 func (a Access) Frequency(r dict.Rec) uint8 { return uint8(a.t.access.decayed(r.Access())) }
 
-// SetIdle makes k seem to have been accessed that many seconds ago, if an LRU policy rules.
+// SetIdle sets the last access of k to that many seconds ago. It does nothing under an LFU policy.
 func (a Access) SetIdle(k Key, seconds int64) {
 	var l location
 	if a.t.find(k, &l) && !a.t.access.lfu {
@@ -23,7 +23,7 @@ func (a Access) SetIdle(k Key, seconds int64) {
 	}
 }
 
-// SetFrequency sets the counter of k, if an LFU policy rules.
+// SetFrequency sets the counter of k. It does nothing unless the policy is LFU.
 func (a Access) SetFrequency(k Key, counter uint8) {
 	var l location
 	if a.t.find(k, &l) && a.t.access.lfu {
@@ -41,13 +41,12 @@ type AccessReader struct {
 	kind  Policy
 }
 
-// Idle is how many seconds ago r was accessed; ok is false unless an LRU policy
-// rules.
+// Idle is how many seconds ago r was accessed; ok is false unless the policy is LRU.
 func (a *AccessReader) Idle(r dict.Rec) (seconds int64, ok bool) {
 	return int64(a.clock.idle(r)), a.kind == VolatileLRU || a.kind == AllKeysLRU
 }
 
-// Frequency is the decayed counter of r; ok is false unless an LFU policy rules.
+// Frequency is the decayed counter of r; ok is false unless the policy is LFU.
 func (a *AccessReader) Frequency(r dict.Rec) (counter uint8, ok bool) {
 	if !a.clock.lfu {
 		return 0, false

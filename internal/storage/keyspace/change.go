@@ -2,10 +2,10 @@ package keyspace
 
 import "sigrun/internal/base/invariant"
 
-// changed notes a change of k: it counts, and whoever watches k learns of it.
+// changed counts a change of k, and reports it to the Tracker, the Indexer, watchers and blocked clients.
 func (sh *shard) changed(t *Txn, k Key) { sh.noteChange(t, k, false) }
 
-// noteChange is changed, or with gone the same for a key that is about to be deleted.
+// noteChange implements changed. gone says that k is about to be deleted.
 func (sh *shard) noteChange(t *Txn, k Key, gone bool) {
 	t.Dirty++
 	if invariant.Enabled && t.Used != nil && !gone {
@@ -27,7 +27,7 @@ func (sh *shard) noteChange(t *Txn, k Key, gone bool) {
 	sh.noteReady(t, id)
 }
 
-// noteReady remembers that a key has changed that somebody may wait for.
+// noteReady adds a changed key to t's ready keys, if a client is blocked on it.
 func (sh *shard) noteReady(t *Txn, id watchKey) {
 	if q := sh.waiting[id]; q != nil && q.ready != t {
 		q.ready = t
@@ -35,8 +35,8 @@ func (sh *shard) noteReady(t *Txn, id watchKey) {
 	}
 }
 
-// notify tells o's watcher that the key changed, or is gone. To who has watched it
-// since it expired nothing changes then: it watches a key that is not there.
+// notify tells o's watcher that the key changed, or is gone. Deleting a key that had already
+// expired at WATCH is no change, because the watcher never saw it.
 func (o *watched) notify(gone bool) {
 	if gone && o.expired {
 		o.expired = false

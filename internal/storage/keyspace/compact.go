@@ -9,13 +9,13 @@ import (
 )
 
 // Compaction is one pass of defragmentation: it offers all tables, records and values to an
-// offheap.Mover, a slice at a time, while commands and snapshots go on. The zero value is a
-// pass that has not begun.
+// offheap.Mover, a slice at a time, while commands and snapshots go on. The zero value is a pass
+// that has not begun.
 //
-// A block may move whenever its shard is locked, because nobody keeps a Ref after leaving a
-// shard. That includes this pass, which remembers only positions and keys, and the walker of
-// a cut, whose epoch bits move with the records. The exception is a frozen value. The cut
-// knows it by its blocks, so the pass skips it.
+// A block may move whenever its shard is locked, because nobody keeps a Ref after unlocking a
+// shard. That includes this pass, which remembers only positions and keys, and the walker of a cut,
+// whose epoch bits move with the records. The exception is a frozen value. The cut knows it by its
+// blocks, so the pass skips it.
 type Compaction struct {
 	Mover offheap.Mover
 	// KeysMoved and KeysStayed count keys by whether a block moved in their first slice.

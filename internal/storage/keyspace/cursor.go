@@ -13,51 +13,51 @@ type Cursor struct {
 	refs      []offheap.Ref
 }
 
-// emptyTables is how many empty tables a step passes over.
+// emptyTables is the most empty tables that one call of Next skips.
 const emptyTables = 64
 
 // Next visits the keys of at most the given number of buckets of one shard, and reports
 // whether the round is complete. visit must not change anything; keys that have expired
 // and are not deleted yet are visited too. The owner of t holds its gate and has no
 // shard locked.
-func (tr *Cursor) Next(t *Txn, buckets int, visit func(db int, o value.Object)) (round bool) {
+func (c *Cursor) Next(t *Txn, buckets int, visit func(db int, o value.Object)) (round bool) {
 	t.Locks.settleSlots()
 	ks := t.ks
 	for range emptyTables {
-		if tr.db >= ks.dbs {
-			tr.db, tr.shard, tr.pos = 0, 0, 0
+		if c.db >= ks.dbs {
+			c.db, c.shard, c.pos = 0, 0, 0
 			return true
 		}
-		if tr.step(t, ks.shards[tr.shard], buckets, visit) {
+		if c.step(t, ks.shards[c.shard], buckets, visit) {
 			return false
 		}
 	}
 	return false
 }
 
-// step visits the next keys of a shard and goes on to the next one behind its last.
-// It reports whether there were any.
-func (tr *Cursor) step(t *Txn, sh *shard, buckets int, visit func(db int, o value.Object)) (some bool) {
+// step visits the next keys of a shard, and reports whether the shard has any. At the end of its
+// table it advances to the next shard.
+func (c *Cursor) step(t *Txn, sh *shard, buckets int, visit func(db int, o value.Object)) (some bool) {
 	t.Locks.lockShard(sh)
 	defer t.Unlock()
-	if tr.db < len(sh.tables) && sh.tables[tr.db].d.Len() > 0 {
-		d := &sh.tables[tr.db].d
+	if c.db < len(sh.tables) && sh.tables[c.db].d.Len() > 0 {
+		d := &sh.tables[c.db].d
 		for some = true; buckets > 0; buckets-- {
-			tr.refs, tr.pos = d.Scan(sh.heap, tr.pos, tr.refs[:0])
-			for _, r := range tr.refs {
-				visit(t.ks.Number(tr.db), sh.object(r))
+			c.refs, c.pos = d.Scan(sh.heap, c.pos, c.refs[:0])
+			for _, r := range c.refs {
+				visit(t.ks.Number(c.db), sh.object(r))
 			}
-			if tr.pos == 0 {
+			if c.pos == 0 {
 				break
 			}
 		}
 	}
-	if !some || tr.pos == 0 {
-		tr.pos = 0
-		tr.shard++
-		if tr.shard == len(t.ks.shards) {
-			tr.shard = 0
-			tr.db++
+	if !some || c.pos == 0 {
+		c.pos = 0
+		c.shard++
+		if c.shard == len(t.ks.shards) {
+			c.shard = 0
+			c.db++
 		}
 	}
 	return some

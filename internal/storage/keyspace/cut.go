@@ -12,49 +12,48 @@ import (
 	"sigrun/internal/sys/thread"
 )
 
-// Saver turns records into bytes; its methods but Parts, Text and Finish run inside a shard and must
-// be quick. They may be called concurrently for different shards.
+// Saver turns records into bytes. Except for Parts, Text and Finish, its methods run with a shard
+// locked and must be quick. They may be called concurrently for different shards.
 type Saver interface {
-	// Select appends what says that the following records belong to database db.
+	// Select appends the marker that assigns the following records to database db.
 	Select(dst []byte, db int) []byte
 	// Record appends a record.
 	Record(dst []byte, o value.Object) []byte
 	// Contiguous reports whether a value's bytes must not be interrupted by other
 	// records.
 	Contiguous() bool
-	// Ends is what comes before and behind the elements or parts of a record whose
-	// value is saved a little at a time, and the RDB type that Elements is to be
-	// told. n is the number of elements; negative for a value.Saving or a string.
+	// Ends returns the bytes before and after the elements or parts of a value that is saved in
+	// slices, and the RDB type to pass to Elements. n is the number of elements; it is negative for
+	// a value.Saving or a string.
 	Ends(o value.Object, n int) (head, tail []byte, typ byte)
 	// Elements appends elements refs, in h, of the value of key, of class e and type
 	// typ.
 	Elements(dst, key []byte, e *value.Elements, h *offheap.Heap, refs []offheap.Ref, typ byte) []byte
-	// Take copies about n bytes of the parts of s, the value of key, and reports
-	// whether that was the rest; Parts, which needs no shard, appends them.
+	// Take copies about n bytes of the parts of s, the value of key, and reports whether those were
+	// the last. Parts then appends them, and needs no lock.
 	Take(s value.Saving, key []byte, h *offheap.Heap, n int) (done bool)
 	Parts(dst []byte, s value.Saving, key []byte) []byte
 	// Text encodes s, the long string of key, which goes between the record's Ends. Each call
 	// of next returns a piece that is valid until the next call.
 	Text(key, s []byte) (next func() (p []byte, more bool))
-	// Finish does what Record and Elements have put off until the shard was left, and
-	// returns what becomes of p, all that they have appended to an empty slice. That is
-	// valid until the next call. Only the walker's is called.
+	// Finish does the work that Record and Elements have deferred until the shard is unlocked. p is
+	// all that they have appended to an empty slice. The result replaces p, and is valid until the
+	// next call. Only the walker's Saver gets this call.
 	Finish(p []byte) []byte
 }
 
-// Cut is a point in time at which the keyspace is being read while it goes on
-// changing.
+// Cut is a point-in-time snapshot of the keyspace, which is read while commands go on changing it.
 //
-// Each record carries one epoch bit. Making a cut flips the keyspace's own bit
-// with all shards locked: from then on a record whose bit differs is older
-// than the cut and not saved yet. The walker saves such records in the order of
-// their hashes and flips their bit; whoever is about to change or delete one
-// saves it first, into a buffer of its shard that the walker picks up. New
-// records are born with the new bit. When the walk is over all bits agree again,
-// so there is one cut at a time; and as the bit travels with the record, tables
-// may grow, shrink, be swapped or be discarded meanwhile.
+// Each record carries one epoch bit. A cut begins by flipping the keyspace's own bit with all
+// shards locked. From then on, a record whose bit differs is older than the cut and not saved yet.
+// The walker saves such records in the order of their hashes, and flips their bit. A writer that is
+// about to change or delete one saves it first, into a buffer of its shard that the walker
+// collects. New records get the new bit.
+//
+// All bits agree again only when the walk ends, so there is one cut at a time. The bit travels with
+// the record, so tables may grow, shrink, be swapped or be discarded meanwhile.
 type Cut struct {
-	// Pacer makes Walk give way to the event loops. Whoever waits for the walk calls its Hurry.
+	// Pacer makes Walk yield to the event loops. A caller that waits for the walk calls its Hurry.
 	Pacer thread.Pacer
 
 	ks       *Keyspace
@@ -68,7 +67,7 @@ type Cut struct {
 	taken    [][]byte      // the walker's: what was handed over and is to be emitted
 	spare    [][]byte      // the walker's: empty blocks for writers
 	slices   int           // the walker's: how many it has saved
-	refs     []offheap.Ref // the walker's: records that it is about to look at
+	refs     []offheap.Ref // the walker's: the records that it visits next
 	ends     []bucketEnd   // the walker's: of their buckets
 	chosen   []offheap.Ref // the walker's: elements that it is about to save
 	broken   atomic.Bool
@@ -81,8 +80,8 @@ type Cut struct {
 	frozen []*frozen // values to be saved a little at a time
 }
 
-// handed is what writers saved in a shard since the walker was there: blocks, each
-// of which begins with a Select. Nothing is copied when they become many.
+// handed is the records that writers have saved in a shard since the walker last collected them. It
+// is a list of blocks, so it grows without copying. Each block begins with a Select.
 type handed struct {
 	full  [][]byte
 	buf   []byte
@@ -91,7 +90,7 @@ type handed struct {
 }
 
 const (
-	handedBlock = 64 << 10 // bytes from which on a block is full
+	handedBlock = 64 << 10 // bytes at which a block counts as full
 	spareBlocks = 16       // how many empty ones the walker keeps
 )
 
@@ -182,7 +181,7 @@ func (g Global) startCut(only *hashslot.SlotSet, walker, writers Saver) *Cut {
 		ks.shards[i].heap.Guard = c.guard(ks.shards[i])
 		ks.shards[i].heap.Saving = ks.shards[i].saving
 	}
-	// The walker's gate joins those that t has taken, and is given back with them.
+	// Add the walker's gate to those that t holds. Unlock releases it with them.
 	c.gate.mu.Lock()
 	ks.gates.all = append(ks.gates.all, c.gate)
 	ks.cut.Store(c)

@@ -11,15 +11,14 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// A cursor is a position on the line of all hashes, shards first, cut to the
-// bits that can differ. It fits 53 bits, for clients that keep it in a double.
+// A SCAN cursor is a position in hash order, with the shard in its high bits. It keeps only the
+// bits that can differ, and so fits 53 bits, for clients that store it in a double.
 const cursorShift = 64 - dict.CursorBits - 8
 
-// Database is the selected database of a Txn as a whole: its counts, and ways through its keys.
-// It leaves out hidden hash slots.
+// Database counts and iterates over the keys of a Txn's selected database. It skips hidden hash slots.
 type Database struct{ t *Txn }
 
-// Database is that view of t, which has locked all shards. It follows Select.
+// Database returns t's view of the selected database, which follows Select. t has locked all shards.
 func (t *Txn) Database() Database {
 	invariant.Assert(t.Locks.all, "a whole database needs all shards")
 	return Database{t}
@@ -61,7 +60,7 @@ func (db Database) Scan(cursor uint64, count int, visit func(o value.Object)) ui
 }
 
 // ScanFor is Scan for a caller that wants only the keys which match a glob pattern, or all if that
-// is nil. It passes over the hash slots that cannot have any.
+// is nil. It skips the hash slots that cannot have any.
 func (db Database) ScanFor(pattern []byte, cursor uint64, count int, visit func(o value.Object)) uint64 {
 	if slot, ok := db.slotOf(pattern); ok {
 		return HashSlots(db).scanBetween(slot, slot, cursor, count, visit)
@@ -118,7 +117,7 @@ func (db Database) Volatile() (n int) {
 	return n - HashSlots(db).sumHidden((*dict.Dict).Expires)
 }
 
-// Timed is the number of keys of the database parts of whose values expire.
+// Timed is the number of keys whose values have parts that expire, such as hash fields.
 func (db Database) Timed() (n int) {
 	for _, sh := range db.t.ks.shards {
 		n += sh.tables[db.t.db].d.Timed()
@@ -126,10 +125,9 @@ func (db Database) Timed() (n int) {
 	return n - HashSlots(db).sumHidden((*dict.Dict).Timed)
 }
 
-// Random is some key of the database that has not expired; ok is false if there
-// is none. The bytes are a copy.
+// Random returns a copy of a random key that has not expired; ok is false if there is none.
 func (db Database) Random(r *rng.Source) (key []byte, ok bool) {
-	for tries := 100; tries > 0; { // then an expired key is good enough, if all are
+	for tries := 100; tries > 0; { // after that, settle for an expired key: all may have expired
 		n := db.Len()
 		if n == 0 {
 			return nil, false
@@ -139,7 +137,7 @@ func (db Database) Random(r *rng.Source) (key []byte, ok bool) {
 		if db.t.Exists(KeyOf(key)) {
 			return key, true
 		}
-		if db.t.ks.keepDead.Load() { // else it is deleted now
+		if db.t.ks.keepDead.Load() { // otherwise Exists has just deleted it
 			tries--
 		}
 	}
@@ -192,7 +190,7 @@ func (db Database) AverageTTL(r *rng.Source) int64 {
 	return sum / n
 }
 
-// TableStats adds up the shape of the database.
+// TableStats adds up the statistics of the database's hash tables.
 func (db Database) TableStats() (s dict.Stats) {
 	for _, sh := range db.t.ks.shards {
 		sh.tables[db.t.db].d.AddStats(sh.heap, &s)

@@ -4,7 +4,7 @@ import "sigrun/internal/storage/value"
 
 // Eraser deletes the keys of hash slots, a few at a time. The zero value is ready.
 type Eraser struct {
-	cursor uint64 // going on from it spares the empty buckets of a large slot
+	cursor uint64 // resuming here skips the emptied buckets of a large slot
 	keys   parts
 }
 

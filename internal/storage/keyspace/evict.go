@@ -23,12 +23,12 @@ type Evictor struct {
 	random *rng.Source
 	refs   []offheap.Ref
 	nextDB int
-	quiet  []uint8  // samples for which a database that had nothing to give is left out
-	spare  [][]byte // of candidates that are gone, for new ones
+	quiet  []uint8  // by database: how many more samples skip it
+	spare  [][]byte // key buffers of dropped candidates, for reuse
 }
 
-// quietSamples is for how many samples a database is left out that had no key
-// that may go: most have none, and to look costs as much as to evict.
+// quietSamples is how many samples skip a database that had no evictable key. Most databases have
+// none, and checking one costs as much as an eviction.
 const quietSamples = 64
 
 // NewEvictor returns an evictor for one owner.
@@ -37,9 +37,9 @@ func NewEvictor() *Evictor { return &Evictor{random: rng.NewRandom()} }
 // Hashes is a set of keys by their Key.Hash, in all databases.
 type Hashes map[uint64]bool
 
-// Evict deletes one key as the policy says and returns its size in bytes, with what
-// indexes have given back for it; 0 if there is none that may go. It spares the keys in
-// except, which may be nil. The owner of t holds its gate and has no shard locked.
+// Evict deletes one key as the policy says. It returns the bytes freed, including those in indexes,
+// or 0 if no key may be evicted. It spares the keys in except, which may be nil. The owner of t
+// holds its gate and has no shard locked.
 func (e *Evictor) Evict(t *Txn, except Hashes) int64 {
 	p := t.ks.Policy()
 	here := t.db
@@ -82,7 +82,7 @@ func (e *Evictor) take(t *Txn, p Policy, c candidate) int64 {
 		return 0
 	}
 	before := l.sh.heap.Used()
-	later := int64(0) // what will be freed, but not now
+	later := int64(0) // bytes that are freed in the background
 	if o := l.object(); lazily(o) {
 		later = int64(o.Class().Outside(o))
 	}
@@ -206,7 +206,7 @@ func (e *Evictor) offer(t *Txn, p Policy, r dict.Rec) {
 	e.pool[i] = c
 }
 
-// room is space for the key of a candidate.
+// room returns an empty buffer for the key of a candidate.
 func (e *Evictor) room() []byte {
 	n := len(e.spare)
 	if n == 0 {
@@ -220,5 +220,5 @@ func (e *Evictor) room() []byte {
 	return b[:0]
 }
 
-// maxSpare is the longest key whose space is used again.
+// maxSpare is the largest key buffer that is reused, in bytes.
 const maxSpare = 1 << 10

@@ -18,15 +18,13 @@ type Sweeper struct {
 	volatile  bool
 }
 
-// Volatile reports whether the last Sweep came by keys, or parts of values, that
-// expire some time. Unless it does there is nothing to look for until a command
-// has run.
+// Volatile reports whether the last Sweep met any key, or part of a value, with an expiry. If not,
+// there is nothing to sweep until a command has run.
 func (s *Sweeper) Volatile() bool { return s.volatile }
 
-// Sweep deletes expired keys as long as more() says so and reports whether it
-// came round. It asks more() after every segment (some hundred keys at most, or
-// as many parts as sweepParts) and holds one shard meanwhile. The owner of t
-// holds its gate.
+// Sweep deletes expired keys while more returns true, and reports whether it completed a round. It
+// locks one shard at a time, and calls more after every segment: a few hundred keys at most, or
+// sweepParts parts. The owner of t holds its gate.
 func (s *Sweeper) Sweep(t *Txn, more func() bool) (done bool) {
 	t.Locks.settleSlots()
 	if t.ks.keepDead.Load() {
@@ -94,7 +92,7 @@ func (s *Sweeper) segment(t *Txn) (last bool) {
 		}
 		left -= s.parts.expire(t, k, left)
 		if left <= 0 {
-			return false // the rest of the segment is for the next time
+			return false // the next call does the rest of the segment
 		}
 	}
 	s.pos = next
@@ -104,7 +102,7 @@ func (s *Sweeper) segment(t *Txn) (last bool) {
 // sweepParts is how many parts of values are deleted while a shard is held.
 const sweepParts = 512
 
-// parts are copies of parts of a value that are gone.
+// parts holds copies of the deleted parts of a value.
 type parts struct {
 	bytes []byte
 	ends  []int
@@ -116,7 +114,7 @@ func (p *parts) add(b []byte) {
 	p.ends = append(p.ends, len(p.bytes))
 }
 
-// list is all of them; it is valid until the next change.
+// list returns all parts. The result is valid until the next change.
 func (p *parts) list() [][]byte {
 	p.views = p.views[:0]
 	start := 0

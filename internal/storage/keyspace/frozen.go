@@ -10,53 +10,49 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// freezeFrom is the number of elements from which on a table is not saved as a
-// whole, by whoever is about to change it or by the walker, but a little at a
-// time. For values whose parts have an order it is value.FreezeFrom.
+// freezeFrom is the number of elements from which a table is saved in slices instead of at once.
+// For values with ordered parts the threshold is value.FreezeFrom.
 const freezeFrom = 256
 
-// frozen is a large value that a cut saves a little at a time. It is one of three
-// sorts.
+// frozen is a large value that a cut saves in slices. There are three kinds.
 //
-// A table keeps apart which elements are still to be saved (see dict.Freeze). Who
-// changes one of these has it saved into buf first; the walker does the others, and
-// puts it all together, in whatever order.
+// A table marks the elements that are still unsaved (see dict.Freeze). A writer saves such an
+// element into buf before changing it. The walker saves the others and emits both, in any order.
 //
-// A row, such as a list, keeps what it was by itself, in order, while it changes
-// (see value.Saving); the walker alone saves it.
+// A row, such as a list, preserves its own old content, in order, while it changes (see
+// value.Saving). Only the walker saves it.
 //
-// A long string is pinned (see offheap.Pin), and the walker saves it without its shard.
+// A long string is pinned (see offheap.Pin), and the walker saves it without locking its shard.
 //
-// A table or row that is deleted meanwhile becomes the walker's, who frees it when it is
-// saved.
+// If a table or row is deleted meanwhile, the walker takes it over and frees it once it is saved.
 //
-// In an RDB file nothing may come between the bytes of a value. So what is handed
-// over elsewhere while one is saved is kept until that one has been emitted, and so
-// are the elements of a table that change before its turn comes: at most what the
-// records and elements that change meanwhile took at the cut, which no other bound
-// could do than to have writers wait for the disk. Commands can be interrupted.
+// In an RDB file the bytes of a value must be contiguous. So while one value is being saved, the
+// records that writers hand over stay in memory. So do the elements of a table that change before
+// its turn. This takes at most what the changed records and elements took at the cut; a tighter
+// bound would make writers wait for the disk. A value that is saved as commands need not be
+// contiguous.
 type frozen struct {
 	class      *value.Class
 	db         int
 	kind       dict.Kind
 	word       uint64
 	structure  unsafe.Pointer
-	home       atomic.Pointer[shard] // where it lives; a rename changes it
+	home       atomic.Pointer[shard] // the shard that holds it; a rename changes this
 	key        []byte
-	head, tail []byte // what comes before and behind the elements or parts
+	head, tail []byte // the bytes before and after the elements or parts
 	typ        byte   // for Saver.Elements
-	deserted   bool   // no record holds it any more; belongs to who is in home
+	orphaned   bool   // no record holds it any more; guarded by the lock of home
 
 	row   value.Saving // nil for a table
 	table *dict.Dict   // nil for a row
-	buf   []byte       // elements that writers saved; as deserted
+	buf   []byte       // elements that writers saved; guarded like orphaned
 
 	text []byte // nil unless it is a string
 	pin  offheap.Pin
 }
 
-// freeze makes o, which the cut needs, a value that is saved a little at a time,
-// if it is large enough. The caller has locked sh and set o's epoch bit.
+// freeze queues o to be saved in slices if it is large enough, and reports whether it did. The
+// caller has locked sh and set o's epoch bit.
 func (c *Cut) freeze(sh *shard, db int, o value.Object) bool {
 	if o.Rec.Kind() == dict.KindBlob {
 		return c.freezeText(db, o)
@@ -98,8 +94,8 @@ func (c *Cut) enqueue(f *frozen) {
 	c.frozen = append(c.frozen, f)
 }
 
-// begin begins the saving of o and returns what is saved and the number of its
-// elements, a negative one for a row, or 0 if o is better saved as a whole.
+// begin starts saving o in slices. It returns the row or the table, and the number of elements.
+// That is negative for a row, and 0 if o is better saved at once.
 func begin(o value.Object) (row value.Saving, table *dict.Dict, n int) {
 	if class := o.Class(); class.Freeze != nil {
 		row = class.Freeze(o)
@@ -116,8 +112,8 @@ func begin(o value.Object) (row value.Saving, table *dict.Dict, n int) {
 	return nil, table, table.Len()
 }
 
-// structureOf is what o is known by while it is saved a little at a time: its table
-// or its first block; nil if it never is.
+// structureOf returns the address that identifies o while it is frozen: its table or its first
+// block. It is nil for a value that has neither.
 func structureOf(o value.Object) unsafe.Pointer {
 	switch {
 	case o.Rec.Kind() <= dict.KindBlob:
@@ -169,11 +165,11 @@ func rehome(from, to *shard, o value.Object) {
 	}
 }
 
-// discard frees the value of a record that is about to vanish, or leaves it to
-// the walker who is saving it. The caller has locked sh.
+// discard frees the value of a record that is about to vanish. If the walker is still saving the
+// value, the walker frees it later. The caller has locked sh.
 func (sh *shard) discard(o value.Object) {
 	if f := sh.frozenAt(o); f != nil {
-		f.deserted = true
+		f.orphaned = true
 		return
 	}
 	o.Class().Free(o)

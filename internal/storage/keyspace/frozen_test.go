@@ -206,7 +206,7 @@ func TestLargeValueLeavesEarly(t *testing.T) {
 	f.gate.Unlock()
 
 	large := c.frozen[0]
-	sh := c.enterHome(large)
+	sh := c.lockHome(large)
 	_, pos := c.elements(large, sh, 0, nil)
 	alone := saver.elements.Swap(0)
 	var other sync.WaitGroup
@@ -219,7 +219,7 @@ func TestLargeValueLeavesEarly(t *testing.T) {
 	if wanted := saver.elements.Load(); wanted == 0 || wanted > alone/2 {
 		t.Errorf("%d members were saved while somebody waited, %d while nobody did", wanted, alone)
 	}
-	c.leaveHome(sh)
+	c.unlockHome(sh)
 	other.Wait()
 	testkit.NoError(t, c.Walk(func([]byte) error { return nil }))
 	f.gate.Lock()

@@ -7,27 +7,27 @@ import (
 	"sigrun/internal/sys/thread"
 )
 
-// Gate is held by an event loop or worker while it executes. It is what a
-// global Txn waits for.
+// Gate is a lock that an event loop or worker holds while it executes. A global Txn takes all
+// gates, and so waits until nobody else executes.
 type Gate struct {
 	mu thread.Mutex
 	_  [56]byte // a cache line of its own
 }
 
-// Lock holds the gate. Between Lock and Unlock its owner may open Txns.
+// Lock takes the gate. Between Lock and Unlock its owner may open Txns.
 func (g *Gate) Lock() { g.mu.Lock() }
 
-// Unlock lets global Txns pass.
+// Unlock releases the gate, which lets global Txns run.
 func (g *Gate) Unlock() { g.mu.Unlock() }
 
 type gates struct {
 	mu   sync.Mutex // held while gates are added or all are taken, so that two global Txns take them in turn
 	all  []*Gate
 	lent []*Gate   // by the global Txn that holds the others; see Txn.Lend
-	over sync.Cond // of mu: nothing is lent any more
+	over sync.Cond // of mu: signals the end of lending
 }
 
-// lock locks mu when nobody has taken the gates, not even some of them.
+// lock locks mu, and waits until no gates are lent.
 func (gs *gates) lock() {
 	gs.mu.Lock()
 	for gs.lent != nil {
@@ -75,9 +75,10 @@ func (gs *gates) takeAll() {
 	lockAll(gs.all)
 }
 
-// visit is takeAll for the owner of own, who has left it. If that is lent, or is lent
-// while he waits, he is a guest: all that are lent are taken, which giveLent gives back.
-func (gs *gates) visit(own *Gate) (guest bool) {
+// takeAllOrBorrow is takeAll for the owner of own, which has unlocked it. If own is lent, now or
+// while this call waits, it takes only the lent gates and returns true. giveLent then releases
+// them.
+func (gs *gates) takeAllOrBorrow(own *Gate) (borrowed bool) {
 	gs.mu.Lock()
 	for gs.lent != nil {
 		if slices.Contains(gs.lent, own) {
@@ -99,7 +100,7 @@ func (gs *gates) giveAll() {
 	gs.mu.Unlock()
 }
 
-// lend gives some of the gates that are all taken, until retake.
+// lend releases some gates until retake. The caller holds all gates.
 func (gs *gates) lend(some []*Gate) {
 	gs.lent = some
 	gs.giveLent()
@@ -110,7 +111,7 @@ func (gs *gates) giveLent() {
 	gs.mu.Unlock()
 }
 
-// retake takes what is lent. It may be lent again; giveAll ends that.
+// retake takes the lent gates back. They count as lent, and may be released again, until giveAll.
 func (gs *gates) retake() {
 	gs.mu.Lock()
 	lockAll(gs.lent)

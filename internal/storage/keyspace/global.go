@@ -8,10 +8,10 @@ import (
 	"sigrun/internal/ds/dict"
 )
 
-// Global is what only a Txn that has locked all shards may do to the keyspace.
+// Global has the operations that need all shards locked.
 type Global struct{ t *Txn }
 
-// Global is that view of t. It is valid until t leaves.
+// Global returns t's view of all databases. It is valid until t unlocks.
 func (t *Txn) Global() Global {
 	invariant.Assert(t.Locks.all, "a global operation needs all shards")
 	return Global{t}
@@ -70,8 +70,8 @@ func (g Global) Swap(a, b int) {
 	g.t.Dirty++
 }
 
-// changedAll notes that the databases in the slots a and b (which may be equal) were
-// emptied or swapped: watched keys that are in one of them changed.
+// changedAll notes that the databases in slots a and b were swapped, or emptied if a equals b.
+// Their watched keys may have changed, and their awaited keys become ready.
 func (g Global) changedAll(a, b int) {
 	first, second := g.t.ks.Number(a), g.t.ks.Number(b)
 	for _, sh := range g.t.ks.shards {
@@ -111,9 +111,9 @@ func (sh *shard) holds(slot int, k Key, now int64) (ok, dead bool) {
 	return true, rec.HasExpiry() && rec.Expiry() < now
 }
 
-// replaced tells o's watcher that its database was emptied or replaced: whether the key
-// was there before and is after, maybe past its expiry. A key that is none for the
-// watcher in both cases has not changed.
+// replaced tells o's watcher that its database was emptied or swapped. before and after say whether
+// the key existed, and dead that it is now past its expiry. A key that was absent or expired on
+// both sides has not changed.
 func (o *watched) replaced(before, after, dead bool) {
 	switch {
 	case !before && !after:

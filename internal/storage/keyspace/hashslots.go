@@ -19,7 +19,7 @@ import (
 // them out, and neither the Sweeper nor an Evictor deletes them.
 type HashSlots struct{ t *Txn }
 
-// HashSlots is that view of t. It follows Select.
+// HashSlots returns t's view of the selected database by hash slot. It follows Select.
 func (t *Txn) HashSlots() HashSlots {
 	invariant.Assert(t.ks.slotted, "hash slots need a slotted keyspace")
 	return HashSlots{t}

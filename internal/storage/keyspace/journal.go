@@ -38,7 +38,7 @@ func (j *journal) note(t *Txn, k Key) {
 // Journal is the changes of a Txn that the Indexer has yet to see.
 type Journal struct{ t *Txn }
 
-// Journal is that view of t.
+// Journal returns t's view of its unreported changes.
 func (t *Txn) Journal() Journal { return Journal{t} }
 
 // Flush tells the Indexer of the changes so far. Unlock does it too.

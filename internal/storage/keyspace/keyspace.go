@@ -66,11 +66,11 @@ type Keyspace struct {
 	hidden   *hashslot.SlotSet // see HashSlots
 	inverted *hashslot.SlotSet // hash slots whose epoch bit is the opposite of the keyspace's
 
-	waitingKeys atomic.Int64 // for which somebody waits
-	waitingGone atomic.Int64 // of them those with a Waiter that is Gone
+	waitingKeys atomic.Int64 // keys on which clients are blocked
+	waitingGone atomic.Int64 // those of them that have a Waiter with Gone
 	lazyFreed   atomic.Int64 // values left to the trash
-	otherHeaps  int          // beside those of the shards,
-	otherUsed   atomic.Int64 // and what they take, in bytes
+	otherHeaps  int          // heaps made by NewHeap
+	otherUsed   atomic.Int64 // bytes in use outside the shards' heaps
 }
 
 // New returns an empty keyspace.
@@ -153,7 +153,7 @@ func (ks *Keyspace) NewHeap() *offheap.Heap {
 	return offheap.NewHeap(ks.space, uint16(MaxShards+ks.otherHeaps))
 }
 
-// AddUsed makes n bytes more of such heaps count as Used, or less.
+// AddUsed adds n bytes of such heaps to Used. n may be negative.
 func (ks *Keyspace) AddUsed(n int64) { ks.otherUsed.Add(n) }
 
 // UsedFor is the part of Used that serves p.
@@ -167,15 +167,14 @@ func (ks *Keyspace) UsedFor(p offheap.Purpose) (n int64) {
 // Mapped is the number of bytes that the system provides for data.
 func (ks *Keyspace) Mapped() int64 { return ks.space.Mapped() }
 
-// Claimed is the number of bytes in the pages that hold data. It grows no less than Used
-// beyond the free places of these pages, and costs less to ask.
+// Claimed is the number of bytes in the pages that hold data. It is cheaper to read than Used. Once
+// the free blocks of these pages are taken, it grows at least as fast as Used.
 func (ks *Keyspace) Claimed() int64 { return ks.space.InUse() }
 
-// LazyFreed is how many values were left to be freed a little at a time, since the
-// start.
+// LazyFreed is how many values were freed in the background since the start.
 func (ks *Keyspace) LazyFreed() int64 { return ks.lazyFreed.Load() }
 
-// Relax is to be called some ten times a second: see offheap.Space.Relax.
+// Relax should be called about ten times a second: see offheap.Space.Relax.
 func (ks *Keyspace) Relax() { ks.space.Relax() }
 
 // Slack is the number of free bytes in slabs that are in use.

@@ -2,7 +2,7 @@ package keyspace
 
 import "sigrun/internal/base/invariant"
 
-// parked is what a Txn that has lent gates goes on with.
+// parked is the state that Lend saves and Retake restores.
 type parked struct {
 	lends, noTouch, seeExpired bool
 	dirty, db                  int

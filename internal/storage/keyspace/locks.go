@@ -13,7 +13,7 @@ type Locks struct {
 	gate     *Gate // the owner's
 	open     bool  // between a Lock and its Unlock
 	all      bool
-	borrowed bool                   // all, as Borrowed says
+	borrowed bool                   // all shards are locked, but only on loan; see Borrowed
 	one      int                    // the only shard locked, or -1
 	set      [MaxShards / 64]uint64 // the shards locked, if there are several
 }
@@ -71,8 +71,8 @@ func (l *Locks) lockSet() {
 	l.open = true
 }
 
-// LockAll locks every shard. The owner holds its gate; others may run between
-// the call and its effect, so nothing seen before in the same batch still holds.
+// LockAll locks every shard. The owner holds its gate. Other Txns may run before LockAll returns,
+// so anything read earlier in the batch may be out of date.
 func (t *Txn) LockAll() {
 	l := &t.Locks
 	l.gate.Unlock()
@@ -80,15 +80,15 @@ func (t *Txn) LockAll() {
 	l.lockedAll()
 }
 
-// LockAllOrBorrow is LockAll that does not wait for a Txn that has lent gates, l's own among
-// them: then Borrowed is true, and what is said at Lend holds.
+// LockAllOrBorrow is like LockAll, but does not wait for a Txn that has lent l's gate. It borrows
+// the lent gates instead. Borrowed is then true, and the rules of Lend apply.
 func (l *Locks) LockAllOrBorrow() {
 	l.gate.Unlock()
-	l.borrowed = l.ks.gates.visit(l.gate)
+	l.borrowed = l.ks.gates.takeAllOrBorrow(l.gate)
 	l.lockedAll()
 }
 
-// Borrowed reports whether l has locked all shards in the midst of another Txn.
+// Borrowed reports whether l holds all shards on loan from an unfinished Txn.
 func (l *Locks) Borrowed() bool { return l.borrowed }
 
 func (l *Locks) lockedAll() {
@@ -189,8 +189,8 @@ func (l *Locks) settleSlots() {
 	}
 }
 
-// hold and drop note who is in a shard; the race detector doesn't see memory
-// outside the Go heap, so builds with invariants check each access instead.
+// hold and drop record which Txn has locked a shard. The race detector cannot see memory outside
+// the Go heap, so builds with invariants check each access instead.
 func (sh *shard) hold(l *Locks) {
 	if invariant.Enabled {
 		invariant.Assert(sh.holder.CompareAndSwap(nil, l), "two transactions in one shard")

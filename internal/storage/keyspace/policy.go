@@ -27,7 +27,7 @@ func (p Policy) random() bool { return p == VolatileRandom || p == AllKeysRandom
 
 func (p Policy) volatile() bool { return p >= VolatileLRU && p <= VolatileTTL }
 
-// policy is how keys age and are chosen for eviction; changed at any time.
+// policy is the settings of eviction. They may change at any time.
 type policy struct {
 	kind      atomic.Uint32
 	samples   atomic.Int32
@@ -59,10 +59,9 @@ const (
 	lfuInitial = 5 // of a new key, so that it isn't evicted at once
 )
 
-// accessClock is the policy's view of one moment: what the 24 access bits of a
-// record mean and become. Under an LRU policy they are the clock in seconds at
-// the last access; under LFU 16 bits of minutes when the counter last decayed
-// and 8 bits of a logarithmic counter (antirez's Morris counter).
+// accessClock interprets and updates the 24 access bits of records, as of one moment. Under an LRU
+// policy the bits are the time of the last access, in seconds. Under LFU they are 16 bits for the
+// minute of the last decay, and 8 bits for a logarithmic (Morris) counter.
 type accessClock struct {
 	lru     uint32
 	minutes uint32
@@ -131,7 +130,7 @@ func (a *accessClock) increment(counter uint32) uint32 {
 // idle is how many seconds ago r was last accessed, under an LRU policy.
 func (a *accessClock) idle(r dict.Rec) uint32 { return (a.lru - r.Access()) & accessMask }
 
-// score says how soon r should go.
+// score ranks r for eviction: the higher, the sooner.
 func (a *accessClock) score(p Policy, r dict.Rec) uint64 {
 	switch {
 	case p.lfu():

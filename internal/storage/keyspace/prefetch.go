@@ -12,14 +12,13 @@ import (
 // so that the cache misses overlap each other and other work. It changes nothing.
 type Prefetcher struct{ ks *Keyspace }
 
-// Prefetcher is that view of ks.
+// Prefetcher returns the prefetcher for the keys of ks.
 func (ks *Keyspace) Prefetcher() Prefetcher { return Prefetcher{ks} }
 
-// Part starts loading what a command about a part of k's value will look at there:
-// the bucket of the part in the table of a large value (a field of a hash, a member of
-// a set), to be followed by Record; of another value its first block. It does
-// nothing while the shard is locked. The caller holds its gate and has no shard
-// locked; the record of k should be on its way already.
+// Part starts loading what a command needs to reach one part of k's value, such as a hash field or
+// a set member. If the value is a table, that is the part's bucket, and Record should follow.
+// Otherwise it is the value's first block. Part does nothing while the shard is locked. The caller
+// holds its gate, has no shard locked, and should have prefetched the record of k already.
 func (f Prefetcher) Part(db int, k Key, part []byte) (p Place) {
 	ks := f.ks
 	_, sh := ks.shardOf(k.Hash)
@@ -93,7 +92,7 @@ type SlotPrefetcher struct {
 	}
 }
 
-// NewSlotPrefetcher returns the Approach for ks.
+// NewSlotPrefetcher returns a SlotPrefetcher for ks.
 func NewSlotPrefetcher(ks *Keyspace) (a SlotPrefetcher) {
 	if ks.slotted {
 		a.ks = ks

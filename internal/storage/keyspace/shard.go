@@ -21,11 +21,11 @@ type shard struct {
 	mu      thread.Mutex
 	heap    *offheap.Heap
 	tables  []*table // by slot, see slots.go
-	fresh   []*table // behind them
+	fresh   []*table // by slot, after those in tables
 	watched map[watchKey][]*watched
 	waiting map[watchKey]*queue
 	frozen  map[unsafe.Pointer]*frozen // values that are being saved, by their tables
-	holder  atomic.Pointer[Locks]      // in builds with invariants: who has locked
+	holder  atomic.Pointer[Locks]      // in builds with invariants: the holder of mu
 	index   int                        // its place among the shards; never changes
 	_       [8]byte
 }
@@ -34,7 +34,7 @@ type shard struct {
 type table struct {
 	d    partition.Table
 	cut  *Cut // the current one, if the table is part of it
-	home int  // the database that it served then
+	home int  // its database at the time of that cut
 
 	tags   *tagindex.Index // nil until a value has tags
 	staged bool            // it belongs to a Staging

@@ -9,18 +9,19 @@ import (
 
 // nearDatabases is how many databases have tables from the start.
 //
-// There may be billions of databases, most of which nobody ever uses. So a table
-// is found by its database's slot. The slot of one of the first nearDatabases is its
-// number; each other one takes the next slot when it is first selected. A shard
-// makes its table for a new slot when it first needs it, and keeps it apart
-// (shard.fresh), for others may look into shard.tables without being in the shard;
-// the next global transaction gives all shards their tables for all slots.
+// There may be billions of databases, most of them never used. So a table is found by its
+// database's slot. For the first nearDatabases the slot is the database's number. Any other
+// database takes the next free slot when it is first selected.
+//
+// A shard makes its table for a new slot on first use, and keeps it in shard.fresh, because others
+// read shard.tables without locking the shard. The next global transaction gives all shards their
+// tables for all slots.
 const nearDatabases = 64
 
 // stagedSlot is the slot of a Txn that works on a Staging.
 const stagedSlot = math.MaxInt
 
-// slots tells which slot a database has that is not near.
+// slots maps the databases from nearDatabases on to their slots, and back.
 type slots struct {
 	mu      sync.RWMutex
 	of      map[int]int  // by number
@@ -28,7 +29,7 @@ type slots struct {
 	count   atomic.Int32 // of slots, with the near ones
 }
 
-// slot is the slot of database db. It takes one if there is none.
+// slot returns the slot of database db, and assigns one if it has none.
 func (ks *Keyspace) slot(db int) int {
 	if db < nearDatabases {
 		return db
@@ -70,7 +71,7 @@ func (ks *Keyspace) Number(slot int) int {
 	return s.numbers[slot-nearDatabases]
 }
 
-// InUse are the numbers of the databases that may hold keys, in ascending order.
+// InUse returns the numbers of the databases that may hold keys, in ascending order.
 func (ks *Keyspace) InUse() []int {
 	dbs := make([]int, ks.slots.count.Load())
 	for i := range dbs {

@@ -69,7 +69,7 @@ func (g Global) Replace(s *Staging) {
 	}
 }
 
-// changedEverything tells all who watch or wait for a key in sh that it has changed.
+// changedEverything marks all watched keys of sh as changed, and all awaited ones as ready.
 func (g Global) changedEverything(sh *shard) {
 	for id := range sh.waiting {
 		sh.noteReady(g.t, id)

@@ -98,17 +98,16 @@ func (l *location) reshape(t *Txn, key []byte, s dict.Shape) []byte {
 	switch is := s.Kind == dict.KindTimed; {
 	case is != timed:
 		l.tb.d.SetTimed(l.d, h, &l.pos, is)
-	case is: // it may be another value, other parts of which expire
+	case is: // the new value may have other parts that expire
 		l.d.NoteDue(h, &l.pos, 0)
 	}
 	return v
 }
 
-// Reserve makes room for about n keys in t's database, where a shard has none yet,
-// so that they are stored without the growing of tables. The owner holds its gate
-// and has no shard locked.
+// Reserve sizes the empty tables of t's database for about n keys in all, so that they need not
+// grow during a load. The owner holds its gate and has no shard locked.
 func (t *Txn) Reserve(n int) {
-	each := n / len(t.ks.shards) * 4 / 5 // what a few segments lack they grow by
+	each := n / len(t.ks.shards) * 4 / 5 // aim low: a segment that is too small grows
 	for _, sh := range t.ks.shards {
 		t.Locks.lockShard(sh)
 		if t.db < len(sh.tables) {
@@ -130,8 +129,7 @@ func (t *Txn) Delete(k Key) bool {
 	return true
 }
 
-// rewrite gives the record at l, which keeps its value, room for an expiry or
-// takes it away.
+// rewrite adds an expiry to the record at l, or removes it. The value stays.
 func (l *location) rewrite(t *Txn, key []byte, ms int64) {
 	rec := dict.At(l.sh.heap, l.pos.Ref())
 	t.buf = append(t.buf[:0], rec.Value()...)
@@ -148,8 +146,8 @@ func (t *Txn) Rename(src, dst Key) {
 // Move moves the value of k to database db, where k must be absent.
 func (t *Txn) Move(k Key, db int) { t.move(k, t.ks.slot(db), k) }
 
-// move hands the value over from record to record. What lies outside stays where
-// it is, even if that is the heap of another shard: see offheap.Heap.Free.
+// move transfers the value from one record to another. Blocks outside the record stay where they
+// are, even in the heap of another shard: see offheap.Heap.Free.
 func (t *Txn) move(src Key, slot int, dst Key) {
 	var l location
 	if !t.find(src, &l) {
@@ -172,9 +170,8 @@ func (t *Txn) move(src Key, slot int, dst Key) {
 	to.filled(t, dst, s.Kind)
 }
 
-// shapeOf is the shape of a record that holds o's value under another key. A
-// string that Valkey keeps in a block of its own, as it is too long to share one
-// with its key, stays there under a shorter key too.
+// shapeOf is the shape of a record that holds o's value under another key. As in Valkey, a string
+// with the encoding "raw" keeps it, even if it would fit "embstr" under a shorter key.
 func shapeOf(o value.Object) dict.Shape {
 	s := dict.Shape{Kind: o.Rec.Kind(), Len: len(o.Rec.Value()), Expiry: expiryOf(o.Rec)}
 	if s.Kind == dict.KindRaw && o.Class().Encoding(o) == "raw" {

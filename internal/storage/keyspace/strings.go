@@ -13,7 +13,7 @@ const maxIntText = 20
 // Strings stores and edits the strings of a Txn's keys. An expiry is a time in Unix milliseconds, NoExpiry or KeepTTL.
 type Strings struct{ t *Txn }
 
-// Strings is that view of t.
+// Strings returns t's view for storing and editing strings.
 func (t *Txn) Strings() Strings { return Strings{t} }
 
 // Set stores the string b under k, as an integer if it is the text of one. It
@@ -27,7 +27,7 @@ func (s Strings) Set(k Key, b []byte, expiry int64) (added bool) {
 	return s.setBytes(k, b, dict.KindRaw, expiry)
 }
 
-// SetText is Set for a string that is to stay text whatever it looks like.
+// SetText is like Set, but never stores b as an integer.
 func (s Strings) SetText(k Key, b []byte, expiry int64) (added bool) {
 	return s.setBytes(k, b, dict.KindRaw, expiry)
 }
@@ -130,8 +130,8 @@ func (l *location) newString(t *Txn, k Key, n int) []byte {
 	return v
 }
 
-// grownSize is the room that a growing string of n bytes gets: double, but at
-// most a megabyte more, as Valkey's strings.
+// grownSize is the capacity that a growing string of n bytes gets. As in Valkey it doubles, but by
+// at most a megabyte.
 func grownSize(n int) int { return n + min(n, 1<<20) }
 
 func editBlob(l *location, o value.Object, n int) []byte {
@@ -153,8 +153,8 @@ func editBlob(l *location, o value.Object, n int) []byte {
 	return v
 }
 
-// SetBlock makes k hold the string of n bytes at the beginning of block r of
-// Heap(k), which belongs to the keyspace then. It reports whether the key is new.
+// SetBlock makes k hold the first n bytes of block r of Heap(k). The keyspace takes over the block.
+// SetBlock reports whether the key is new.
 func (s Strings) SetBlock(k Key, r offheap.Ref, n int, expiry int64) (added bool) {
 	t := s.t
 	var l location

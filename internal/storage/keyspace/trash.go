@@ -11,9 +11,9 @@ import (
 	"sigrun/internal/sys/thread"
 )
 
-// drain frees about n records, from position pos on, of a table that no database
-// holds any more, handing those that the cut needs to it, and returns the
-// position behind them; 0 when the table is empty. The caller has locked sh.
+// drain frees about n records of a discarded table, from position pos on. It first hands the cut
+// those that it needs. It returns the next position, or 0 once the table is empty. The caller has
+// locked sh.
 func (ks *Keyspace) drain(sh *shard, tb *table, pos uint64, n int) uint64 {
 	var room [64]offheap.Ref
 	c := ks.cut.Load()
@@ -53,8 +53,8 @@ type discarded struct {
 	word uint64
 }
 
-// trash frees discarded tables and values in slices, each holding its shard for as long as
-// a few commands take.
+// trash frees discarded tables and values in the background. It works in slices, each of which
+// locks a shard for as long as a few commands take.
 type trash struct {
 	ks    *Keyspace
 	gate  *Gate
@@ -150,8 +150,7 @@ func (ks *Keyspace) PendingFrees() int {
 	return len(ks.trash.list)
 }
 
-// lazyEffort is how many blocks a value may have that is freed at once; larger
-// ones are left to the keyspace's worker.
+// lazyEffort is the most blocks of a value that is freed at once. Larger values go to the trash.
 const lazyEffort = 64
 
 // lazily reports whether o is better freed a little at a time.
@@ -173,9 +172,8 @@ func (ks *Keyspace) free(sh *shard, o value.Object) {
 	ks.trash.add(discarded{sh: sh, kind: o.Rec.Kind(), word: o.Rec.Word()})
 }
 
-// Tidy takes back some of the memory that was freed in the name of other shards
-// than those that it came from, and reports whether there is more. The caller holds
-// its gate.
+// Tidy returns to each shard's heap some of its blocks that other shards have freed, and reports
+// whether more are left. The caller holds its gate.
 func (ks *Keyspace) Tidy() (more bool) {
 	began := clock.Real.Mono()
 	for _, sh := range ks.shards {

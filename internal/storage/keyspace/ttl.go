@@ -10,7 +10,7 @@ import (
 // Expiry sets and reads when keys expire, as of a Txn's frozen time.
 type Expiry struct{ t *Txn }
 
-// Expiry is that view of t.
+// Expiry returns t's view of the expiry times of keys.
 func (t *Txn) Expiry() Expiry { return Expiry{t} }
 
 // Set makes k expire at ms (Unix milliseconds), or never if ms is NoExpiry, and
@@ -36,7 +36,7 @@ func (e Expiry) Set(k Key, ms int64) bool {
 	return true
 }
 
-// Hides reports whether o has expired and is not there for t.
+// Hides reports whether o has expired, so that t treats it as absent.
 func (e Expiry) Hides(o value.Object) bool {
 	t := e.t
 	return o.Rec.HasExpiry() && o.Rec.Expiry() < t.now && !(t.SeeExpired && t.ks.keepDead.Load())
@@ -57,16 +57,14 @@ func (e Expiry) Due(k Key) (ms int64, ok bool) {
 	return ms, ms != math.MaxInt64
 }
 
-// Past reports whether a key that is given this expiry (Unix milliseconds, may
-// be negative) is to be deleted at once: the time has come, and this server
-// deletes such keys.
+// Past reports whether setting this expiry should delete the key at once: the time has come, and
+// this server deletes expired keys. ms is in Unix milliseconds, and may be negative.
 func (e Expiry) Past(ms int64) bool {
 	t := e.t
 	return ms <= t.now && !t.Timeless && !t.ks.keepDead.Load()
 }
 
-// Horizon is the time before which parts of values expire that are not there for
-// t any more, in Unix milliseconds.
+// Horizon returns a time in Unix milliseconds. t treats the parts of values that expire before it as absent.
 func (e Expiry) Horizon() int64 {
 	t := e.t
 	if t.Timeless || t.SeeExpired && t.ks.keepDead.Load() {

@@ -22,8 +22,8 @@ const (
 // the call.
 type Observer interface {
 	Vanished(t *Txn, key []byte, why Reason)
-	// PartsVanished reports that parts of the value of key (fields of a hash) have
-	// expired, and with the last of them the key itself if gone.
+	// PartsVanished reports that parts of the value of key, such as hash fields, have expired. gone
+	// says that they were the last, so the key is deleted too.
 	PartsVanished(t *Txn, key []byte, parts [][]byte, gone bool)
 }
 
@@ -43,7 +43,7 @@ type Stats struct {
 	Hits, Misses, Expired, Evicted, Parts uint64
 }
 
-// Txn is the only way to a key. Its owner, a loop or a background worker, uses it again and again: Lock, some
+// Txn is the only way to a key. Its owner, a loop or a background worker, reuses it: Lock, some
 // operations, Unlock. It is not safe for concurrent use.
 //
 // Its own methods lock shards, and look up, store, move and delete keys of any type. Each other subject is a view of
@@ -65,7 +65,8 @@ type Txn struct {
 	Dirty int
 	// NoTouch keeps reads from changing access times (CLIENT NO-TOUCH).
 	NoTouch bool
-	// SeeExpired makes expired keys be there that KeepExpired keeps.
+	// SeeExpired makes lookups find the expired keys that KeepExpired has kept. The commands of a
+	// primary need this, because only the primary decides when a key expires.
 	SeeExpired bool
 	// Timeless makes nothing count as expired. It is for the keys of hidden hash slots.
 	Timeless bool
@@ -85,7 +86,7 @@ type Txn struct {
 	db       int      // slot of the selected database
 	staged   []*table // by shard, if that is stagedSlot
 	now      int64    // Unix milliseconds, frozen by the owner
-	vanishes bool     // a key, that no command has asked to delete
+	vanishes bool     // t is deleting an expired or evicted key
 	access   accessClock
 	ready    readyKeys
 	buf      []byte // scratch
@@ -94,7 +95,7 @@ type Txn struct {
 	journal  journal
 }
 
-// readyKeys are the changed keys that somebody waits for.
+// readyKeys are the changed keys on which clients are blocked.
 type readyKeys struct {
 	keys   []ReadyKey
 	served int // how many NextReady has taken
@@ -158,9 +159,8 @@ func (sh *shard) selected(t *Txn) *table {
 	return sh.freshTable(t.ks, t.db)
 }
 
-// find looks for k and fills l: its shard and table in any case, its place if it
-// is there. A key that has expired is not there, and gone for good unless this
-// server keeps such keys.
+// find looks k up. It always fills in the shard and table of l, and the position if k exists. An
+// expired key counts as absent, and find deletes it unless this server keeps expired keys.
 func (t *Txn) find(k Key, l *location) bool {
 	sh, tb := t.home(k)
 	l.sh, l.tb, l.d = sh, tb, tb.d.For(k.Hash)
@@ -177,8 +177,7 @@ func (t *Txn) find(k Key, l *location) bool {
 	return true
 }
 
-// bury deletes the expired record of k that find has kept and hidden, for a new
-// one takes its place.
+// bury deletes the expired record of k that find has kept but hidden, before a new record takes its place.
 func (t *Txn) bury(l *location, k Key) {
 	if t.ks.keepDead.Load() && !t.SeeExpired && l.d.Find(l.sh.heap, k.Hash, k.B, &l.pos) {
 		t.vanish(l, k, Expired)
@@ -233,8 +232,8 @@ func (t *Txn) LookupNoTouch(k Key) (o value.Object, ok bool) {
 	return l.object(), true
 }
 
-// LookupRaw looks k up without noting the access and without counting. It finds
-// also a key that has expired and is not deleted yet.
+// LookupRaw looks k up without noting the access and without counting. It also finds an expired key
+// that is not deleted yet.
 func (t *Txn) LookupRaw(k Key) (o value.Object, ok bool) {
 	var pos dict.Pos
 	sh, tb := t.home(k)
@@ -258,7 +257,7 @@ func (t *Txn) LookupWrite(k Key) (o value.Object, ok bool) {
 	return o, true
 }
 
-// Exists reports whether k exists, and changes nothing but what expired.
+// Exists reports whether k exists. It changes nothing, except that it may delete k if it has expired.
 func (t *Txn) Exists(k Key) bool {
 	var l location
 	return t.find(k, &l)
@@ -272,8 +271,7 @@ func (l *location) remove(t *Txn, k Key) {
 	l.detach(t, k)
 }
 
-// detach takes the record at l, which the cut needs no more, away from its
-// value.
+// detach deletes the record at l without freeing its value. The caller has preserved it for the cut.
 func (l *location) detach(t *Txn, k Key) {
 	l.sh.noteChange(t, k, true)
 	if l.tb.tags != nil {

@@ -15,9 +15,8 @@ type Mutable struct {
 	k Key
 }
 
-// Mutate looks k up for a command that may change its value in place, and notes
-// the access. If there is a cut that needs the value it has got it when Mutate
-// returns.
+// Mutate looks k up for a command that may change its value in place, and notes the access. A
+// running cut that needs the value gets it first.
 func (t *Txn) Mutate(k Key) (m Mutable, ok bool) {
 	ok = m.Open(t, k)
 	return m, ok
@@ -38,14 +37,14 @@ func (m *Mutable) Open(t *Txn, k Key) bool {
 	return true
 }
 
-// Kind and Word are what the record holds.
+// Kind is the kind of the record.
 func (m *Mutable) Kind() dict.Kind { return m.Rec.Kind() }
 
 // Word is the word of the record, which must not be a string's.
 func (m *Mutable) Word() uint64 { return m.Rec.Word() }
 
-// Set makes the record hold another word, perhaps of another kind. What the old
-// one stood for is the caller's.
+// Set stores another word, perhaps of another kind, in the record. The caller owns whatever the old
+// word referred to.
 func (m *Mutable) Set(kind dict.Kind, word uint64) {
 	was := m.Rec.Kind()
 	m.Rec.SetWord(kind, word)
@@ -58,9 +57,8 @@ func (m *Mutable) Set(kind dict.Kind, word uint64) {
 // milliseconds).
 func (m *Mutable) NoteDue(ms int64) { m.l.d.NoteDue(m.Heap, &m.l.pos, ms) }
 
-// Text is the string that m holds, for the caller to change in place; its record
-// becomes one for strings that change, if it isn't, which is no change by itself.
-// Earlier views of the string are dead.
+// Text returns the string of m for the caller to change in place. It may convert the record to an
+// editable kind, which does not count as a change. Earlier views of the string become invalid.
 func (m *Mutable) Text() []byte {
 	switch m.Rec.Kind() {
 	case dict.KindLoose:

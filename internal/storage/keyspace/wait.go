@@ -9,14 +9,14 @@ import "slices"
 type Waiter struct {
 	Keys  []Key  // the waiter's own
 	DB    int    //
-	Class string // name of the class that a key must have to be of use
-	Gone  bool   // also wants to know when a key is not there
-	Owner any    // whose it is
+	Class string // name of the class of value that it waits for
+	Gone  bool   // it also wakes when a key is deleted
+	Owner any    // the caller's state for this wait
 
 	spots []spot // in the queues of Keys; none when it does not wait
 }
 
-// Waiting reports whether b hangs in queues.
+// Waiting reports whether b is queued for any key.
 func (b *Waiter) Waiting() bool { return len(b.spots) > 0 }
 
 // spot is a place in a queue.
@@ -26,12 +26,12 @@ type spot struct {
 	prev, next *spot
 }
 
-// queue is who waits for a key, who came first in front.
+// queue is the waiters of one key, oldest first.
 type queue struct {
 	key         ReadyKey
 	first, last *spot
 	gone        int  // waiters with Gone
-	ready       *Txn // the last that has noted it in its list of ready keys
+	ready       *Txn // the last Txn that added the key to its ready keys
 }
 
 // ReadyKey is a key that has waiters and has changed.
@@ -76,10 +76,10 @@ func (ks *Keyspace) WaitedFor() int64 { return ks.waitingKeys.Load() }
 // deleted. Any goroutine may call it.
 func (ks *Keyspace) WaitedForEnd() int64 { return ks.waitingGone.Load() }
 
-// Waits is the way to the queues of blocked clients, and to the keys that a Txn has made ready.
+// Waits manages the queues of blocked clients, and the keys that a Txn has made ready.
 type Waits struct{ t *Txn }
 
-// Waits is that view of t.
+// Waits returns t's view of the blocked clients.
 func (t *Txn) Waits() Waits { return Waits{t} }
 
 // Await makes b wait; the Txn has locked the shards of its keys.

@@ -8,18 +8,17 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// These bound what the walker does while it holds a shard: that many
-// records or bytes, some ten microseconds.
+// The walker unlocks a shard after this many records or bytes, which take some ten microseconds.
 const (
 	walkRecords = 64
 	walkBytes   = 32 << 10
 )
 
-// together is how many records gather loads at a time, or buckets if these are empty.
+// together is how many records gather prefetches at a time, and the most buckets that it scans.
 const together = 16
 
-// collectEvery is how many slices the walker saves before it looks for what was
-// handed over in all shards, lest it piles up in those that are not its turn.
+// collectEvery is how many slices the walker saves before it collects from all shards. Otherwise
+// records would pile up in the shards whose tables it has finished.
 const collectEvery = 16
 
 // walkPosition is how far the walker has come.
@@ -44,11 +43,10 @@ type bucketEnd struct {
 	pos  uint64
 }
 
-// Walk saves all records of the cut and ends it. emit gets the saved bytes, in
-// pieces that each begin with a Select; they are valid until it returns. After
-// an error of emit, or Abort, the walk goes on without saving, for the bits must
-// agree in the end, and the error is returned. It must run in a goroutine of its
-// own, for it takes time.
+// Walk saves all records of the cut and ends it. emit gets the saved bytes in pieces, each of which
+// begins with a Select and is valid until emit returns. After Abort or an error of emit, the walk
+// continues without saving, because all epoch bits must agree in the end. Walk then returns that
+// error. It takes long, so run it on a goroutine of its own.
 func (c *Cut) Walk(emit func(p []byte) error) (err error) {
 	put := func(p []byte) {
 		if err != nil || len(p) == 0 || c.broken.Load() {
@@ -64,9 +62,8 @@ func (c *Cut) Walk(emit func(p []byte) error) (err error) {
 	return err
 }
 
-// step saves one slice and reports whether there are more. The tables of a database take
-// turns. If the walker stayed in one shard, it would be back there before those who wait for
-// it have woken up.
+// step saves one slice and reports whether there are more. The tables of a database take turns. If
+// the walker stayed with one shard, it would lock it again before the waiters had woken up.
 func (c *Cut) step(at *walkPosition, put func(p []byte)) (more bool) {
 	column := c.tables[at.db]
 	if len(at.left) == 0 {
@@ -85,7 +82,7 @@ func (c *Cut) step(at *walkPosition, put func(p []byte)) (more bool) {
 	} else {
 		at.turn++
 	}
-	if len(at.left) < len(column) && c.due() { // there are shards where it does not come by
+	if len(at.left) < len(column) && c.due() { // it no longer visits some shards
 		c.collectAll(put)
 	}
 	if len(at.left) == 0 {
@@ -116,10 +113,9 @@ func (c *Cut) slice(db, i int, tb *table, pos uint64, own []byte) (_ []byte, nex
 	return own, next
 }
 
-// buckets calls save for the records of one bucket after the other, from position
-// pos on, until the walker has been in sh for long enough or somebody wants it, and returns the
-// position to go on from; 0 after the last bucket. save returns how many bytes it has
-// made of all these records.
+// buckets calls save for the records of each bucket from position pos on. It stops when the walker
+// has held sh long enough, or another thread wants the lock. It returns the next position, or 0
+// after the last bucket. save returns the total size of its output so far, in bytes.
 func (c *Cut) buckets(sh *shard, scan scanner, pos uint64, save func(refs []offheap.Ref) (size int)) (next uint64) {
 	for n := 0; ; {
 		c.gather(sh.heap, scan, pos)
@@ -151,8 +147,8 @@ func (c *Cut) save(db int, sh *shard, refs []offheap.Ref, own []byte) []byte {
 	return own
 }
 
-// gather finds the records of the next buckets from pos on. The memory of all is being
-// loaded when it returns: one after the other that would take most of the walk.
+// gather finds the records of the next buckets from pos on, and prefetches them together. Taken one
+// at a time, their cache misses would dominate the walk.
 func (c *Cut) gather(h *offheap.Heap, scan scanner, pos uint64) {
 	c.refs, c.ends = c.refs[:0], c.ends[:0]
 	for len(c.refs) < together && len(c.ends) < together {
@@ -214,10 +210,9 @@ func (c *Cut) collectAll(put func([]byte)) {
 	}
 }
 
-// finish ends the cut with everything standing still for a moment, and emits
-// what writers handed over until then. By then no value is old enough to freeze.
-// Nothing of the keyspace knows the cut afterwards, and the cut no table: it may
-// be kept for its counts.
+// finish ends the cut, for which it briefly takes all gates, and emits what writers have handed
+// over. By then no value is old enough to freeze. Afterwards the keyspace and the cut no longer
+// refer to each other's data, so the cut may be kept for its counts.
 func (c *Cut) finish(put func([]byte)) {
 	c.saveFrozen(put)
 	c.ks.gates.takeAll()
@@ -238,7 +233,7 @@ func (c *Cut) finish(put func([]byte)) {
 	c.tables, c.handed, c.frozen, c.taken, c.spare = nil, nil, nil, nil, nil
 }
 
-// saveFrozen saves the values that wait for it.
+// saveFrozen saves the queued frozen values.
 func (c *Cut) saveFrozen(put func(p []byte)) {
 	for {
 		c.mu.Lock()
@@ -259,7 +254,7 @@ func (c *Cut) saveFrozen(put func(p []byte)) {
 			c.saveElements(f, put)
 		}
 		put(f.tail)
-		c.freeDeserted(f)
+		c.freeOrphaned(f)
 		c.saved.Add(1)
 		c.collectAll(put)
 	}
@@ -281,14 +276,14 @@ func (c *Cut) saveElements(f *frozen, put func(p []byte)) {
 	var own, others []byte
 	var pos uint64
 	c.Pacer.Run(func() bool {
-		sh := c.enterHome(f)
+		sh := c.lockHome(f)
 		own, pos = c.elements(f, sh, pos, own[:0])
 		f.buf, others = others[:0], f.buf
 		if pos == 0 {
 			f.table.Thaw()
 			delete(sh.frozen, f.structure)
 		}
-		c.leaveHome(sh)
+		c.unlockHome(sh)
 		put(c.walker.Finish(own))
 		put(others)
 		c.pause(f, put)
@@ -296,14 +291,13 @@ func (c *Cut) saveElements(f *frozen, put func(p []byte)) {
 	})
 }
 
-// saveParts saves the parts of f, which is a row. They are copied while its home is
-// locked, and encoded afterwards: whoever waits for the value all the while would
-// hardly get in between two slices that take as long as that.
+// saveParts saves the parts of f, which is a row. It copies them with the shard locked, and encodes
+// them after unlocking. Encoding under the lock would starve the commands that use the value.
 func (c *Cut) saveParts(f *frozen, put func(p []byte)) {
 	var own []byte
 	var done bool
 	c.Pacer.Run(func() bool {
-		sh := c.enterHome(f)
+		sh := c.lockHome(f)
 		broken := c.broken.Load()
 		if broken {
 			done = f.row.Skip(sh.heap, walkRecords)
@@ -312,9 +306,9 @@ func (c *Cut) saveParts(f *frozen, put func(p []byte)) {
 		}
 		if done {
 			delete(sh.frozen, f.structure)
-			f.deserted = f.deserted || f.row.Gone()
+			f.orphaned = f.orphaned || f.row.Gone()
 		}
-		c.leaveHome(sh)
+		c.unlockHome(sh)
 		if !broken {
 			own = c.walker.Parts(own[:0], f.row, f.key)
 			put(own)
@@ -324,7 +318,7 @@ func (c *Cut) saveParts(f *frozen, put func(p []byte)) {
 	})
 }
 
-// pause is between two slices of f.
+// pause runs between two slices of f. If the format allows, it emits what writers have handed over.
 func (c *Cut) pause(f *frozen, put func(p []byte)) {
 	if c.due() && !c.walker.Contiguous() {
 		c.collectAll(put)
@@ -332,22 +326,22 @@ func (c *Cut) pause(f *frozen, put func(p []byte)) {
 	}
 }
 
-// freeDeserted frees f, which is saved, if no record holds it any more.
-func (c *Cut) freeDeserted(f *frozen) {
-	if !f.deserted {
+// freeOrphaned frees f, which is saved, if no record holds it any more.
+func (c *Cut) freeOrphaned(f *frozen) {
+	if !f.orphaned {
 		return
 	}
 	var done bool
 	c.Pacer.Run(func() bool {
-		sh := c.enterHome(f)
+		sh := c.lockHome(f)
 		f.word, done = f.class.FreeSome(sh.heap, f.kind, f.word, trashSlice)
-		c.leaveHome(sh)
+		c.unlockHome(sh)
 		return !done
 	})
 }
 
-// enterHome locks the shard in which f lives.
-func (c *Cut) enterHome(f *frozen) *shard {
+// lockHome locks the shard in which f lives.
+func (c *Cut) lockHome(f *frozen) *shard {
 	for {
 		c.gate.Lock()
 		sh := f.home.Load()
@@ -355,11 +349,11 @@ func (c *Cut) enterHome(f *frozen) *shard {
 		if f.home.Load() == sh {
 			return sh
 		}
-		c.leaveHome(sh)
+		c.unlockHome(sh)
 	}
 }
 
-func (c *Cut) leaveHome(sh *shard) {
+func (c *Cut) unlockHome(sh *shard) {
 	sh.mu.Unlock()
 	c.gate.Unlock()
 }

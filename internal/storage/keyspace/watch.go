@@ -2,14 +2,14 @@ package keyspace
 
 import "sync/atomic"
 
-// Watcher is what WATCH leaves with keys: it learns whether one of them changed.
-// Of its fields all but changed and byKey belong to its session.
+// Watcher is the state of one session's WATCH. It learns whether any of its keys has changed. All
+// fields except changed and byKey belong to the session.
 type Watcher struct {
 	changed atomic.Bool
 	byKey   atomic.Bool // not only because a database was emptied or replaced
 	keys    []*watched
 	bytes   int                   // of their names
-	known   map[watchKey]struct{} // the keys, once they are too many to look through
+	known   map[watchKey]struct{} // the same keys, once they are too many for a linear search
 }
 
 type watchKey struct {
@@ -17,17 +17,17 @@ type watchKey struct {
 	key string
 }
 
-// watched is a key that a Watcher watches. What changes of it belongs to whoever
-// has locked the key's shard, for the watcher may be busy in another one.
+// watched is one key of a Watcher. The lock of the key's shard guards its mutable fields, because
+// the watcher's session may be running in another shard.
 type watched struct {
 	watchKey
 	w       *Watcher
 	hash    uint64
 	at      int  // its place in the shard's list of the key
-	expired bool // was already when the watch began
+	expired bool // the key had already expired at WATCH
 }
 
-// fewWatched is how many keys are looked through to see whether one is watched already.
+// fewWatched is the most keys for which watches uses a linear search.
 const fewWatched = 8
 
 // watches reports whether w watches id, and notes that it does from now on.

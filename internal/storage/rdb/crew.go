@@ -59,7 +59,7 @@ type worker struct {
 	later []int // records whose turn comes when the others have been loaded
 }
 
-// keysAhead is by how many keys a sink is told of them before they come.
+// keysAhead is how many keys ahead they are announced to a sink.
 const keysAhead = 12
 
 // retries is how many times a worker comes back to keys that it could not take
@@ -180,8 +180,7 @@ func (w *worker) announce(r *run, i int) {
 	}
 }
 
-// fail notes an error at an offset. That at the lowest one counts, so that who
-// was faster does not matter.
+// fail records an error at an offset. The lowest offset wins, so the result does not depend on timing.
 func (c *crew) fail(offset int64, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -191,10 +190,10 @@ func (c *crew) fail(offset int64, err error) {
 	}
 }
 
-// share hands out the records of keys that stand complete in l's buffer. It leaves
-// l at a record that somebody else has to load, or at one that is not complete.
+// share hands out the records of keys that are complete in l's buffer. It stops at an incomplete
+// record, or at one that the workers cannot load.
 func (c *crew) share(l *loader) error {
-	if l.meta != NoMeta || l.r.Offset() < c.barren { // the next record begins in front of here, or was looked at
+	if l.meta != NoMeta || l.r.Offset() < c.barren { // the next record began earlier, or was already scanned
 		return nil
 	}
 	view := l.r.buffered()

@@ -257,7 +257,7 @@ func (l *loader) record() error {
 	return l.readKey(typ)
 }
 
-// refuseType returns the error of a type or opcode of somebody else's files.
+// refuseType returns the error for a type or opcode that only other servers write.
 func (l *loader) refuseType(code byte) error {
 	if name, ok := l.file.stranger(code); ok {
 		return l.r.Refusef("The RDB file contains %s (type %d), which Sigrun does not support", name, code)

@@ -1,10 +1,10 @@
-// Package value is the common interface of all data types. Each type has a Class that
-// names, frees, copies, saves, loads and digests its values. The keyspace knows no
-// type: it holds records and calls the class of each record's kind.
+// Package value is the common interface of all data types. Each type has a Class that names, frees,
+// copies, saves, loads and digests its values. The keyspace knows no type: it holds records and
+// calls the class of each record's kind.
 //
-// A short string is stored inside its record (dict.Rec). Longer strings and all other
-// types are stored in blocks that the record refers to. A new type needs a structure
-// under ds, a package under types that registers its Class, and a family of commands.
+// A short string is stored inside its record (dict.Rec). Longer strings and all other types are
+// stored in blocks that the record refers to. A new type gets a folder under datatype or module,
+// with its structure, a package that registers its Class, and a cmd package.
 package value
 
 import (

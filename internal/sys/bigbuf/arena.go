@@ -62,7 +62,7 @@ func (a *Arena) Reset(b []byte) []byte {
 	return a.b[:0]
 }
 
-// release gives up the mapping, of which those who share it may need the first n bytes.
+// release gives up the mapping. Those that share it may still need the first n bytes.
 func (a *Arena) release(n int) {
 	s := a.shared
 	if s == nil {

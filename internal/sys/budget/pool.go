@@ -14,7 +14,7 @@ type Usage struct {
 
 // Pool is the memory that all running commands share. It is safe for concurrent use.
 //
-// Its size is not what is free below maxmemory, for a full cache has nothing free. Commands may
+// Its size is not what is free below maxmemory, because a full cache has nothing free. Commands may
 // together go beyond maxmemory by half of it, 8 MB and Usage.Extra. Stored data may use only three
 // quarters of that margin, so that reads still work after a write has gone as far as it can.
 type Pool struct {

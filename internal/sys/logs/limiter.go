@@ -17,8 +17,8 @@ type Limiter[S comparable] struct {
 	Clock clock.Clock
 	// PerSource and Total are the lines allowed in a period. So one source can't silence the others.
 	PerSource, Total int
-	// Report is told how many lines of a source were suppressed. The zero source stands for all that
-	// came too late in a period for a line of their own. Report must not use the Limiter.
+	// Report receives how many lines of a source were suppressed. The zero source stands for all
+	// that came too late in a period for a line of their own. Report must not use the Limiter.
 	Report func(source S, suppressed int64)
 
 	mu         sync.Mutex

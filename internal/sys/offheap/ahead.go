@@ -7,10 +7,9 @@ import (
 	"sigrun/internal/sys/thread"
 )
 
-// The first touch of a huge page costs the time to clear two megabytes, and in a
-// virtual machine that of as many faults in its host: milliseconds in which an
-// event loop would answer nobody. So when few pages are left that were touched
-// before, somebody else commits the next chunk and touches it.
+// The first touch of a huge page clears two megabytes, and in a virtual machine also faults them in
+// on the host. That would stall an event loop for milliseconds. So when few touched pages are left,
+// a background goroutine commits the next chunk and touches it.
 
 // aheadPages is when: enough for some thousand small records, few enough that
 // hardly any memory lies ready for nothing.
@@ -40,8 +39,8 @@ func (a *ahead) start(s *Space) {
 
 func (a *ahead) wait() { a.done.Wait() }
 
-// prepare commits the next chunk, which joins the free pages, and has the system
-// provide its memory. What it can't get it leaves to who needs it.
+// prepare commits the next chunk, adds it to the free pages, and faults its memory in. If that
+// fails, the first user of the memory does it.
 func (s *Space) prepare() {
 	from, pages := s.nextChunk()
 	chunk, widen := s.nextToWiden()

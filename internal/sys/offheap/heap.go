@@ -230,8 +230,7 @@ func (h *Heap) Trim() {
 	}
 }
 
-// Builds with invariants fill what is freed, so that who goes on using it fails
-// soon.
+// Builds with invariants overwrite freed blocks, so that a use after free fails soon.
 const (
 	poisonByte = 0xdb
 	poisoned   = 64 << 10 // bytes of a large block

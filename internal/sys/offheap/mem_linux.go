@@ -41,10 +41,9 @@ func populate(p unsafe.Pointer, size uintptr) {
 	_ = unix.Madvise(unsafe.Slice((*byte)(p), size), unix.MADV_POPULATE_WRITE)
 }
 
-// collapse copies small pages to huge ones. Systems too old for it, and those that
-// have none free, leave them as they are. Who touches the pages meanwhile waits: so
-// that copying is all that this takes, the huge pages are first taken, cleared and
-// given back, to be at hand.
+// collapse copies small pages to huge ones. It does nothing if the kernel is too old or has no free
+// huge page. A thread that touches the pages meanwhile has to wait. To keep that wait short,
+// collapse first allocates, clears and frees the huge pages, so that the kernel has them at hand.
 func collapse(p unsafe.Pointer, size uintptr) {
 	if spare, err := reserve(size, size); err == nil {
 		if commit(spare, size) == nil {

@@ -127,7 +127,7 @@ func (p *Pin) Release() {
 	*p = Pin{}
 }
 
-// unpin reports whether nobody is left who needs span i.
+// unpin reports whether span i has no user left.
 func (s *Space) unpin(i uint32) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -24,7 +24,7 @@ type span struct {
 	head     uint16
 	fresh    uint16 // slab: blocks from here on were never used
 	used     uint16 // slab: blocks in use
-	heap     uint16 // slab and large: who allocated it
+	heap     uint16 // slab and large: the heap that allocated it
 	blocks   uint16 // slab: as many fit
 	_        [2]byte
 }

@@ -20,7 +20,7 @@ type strays struct {
 // takeBack is how many strays are taken back when memory is needed.
 const takeBack = 256
 
-// enlist makes h known to those who free its blocks.
+// enlist registers h, so that other heaps can return its blocks.
 func (s *Space) enlist(h *Heap) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -27,8 +27,8 @@ type Mutex struct {
 const (
 	free    = iota
 	held    // and nobody sleeps
-	wanted  // held, and somebody may sleep
-	granted // free for those who have slept
+	wanted  // held, and a waiter may be asleep
+	granted // free, but reserved for waiters that have slept
 )
 
 // Lock locks m.
@@ -61,7 +61,7 @@ func (m *Mutex) handOver() {
 	m.wake()
 }
 
-// wake wakes one who sleeps.
+// wake wakes one sleeping waiter.
 func (m *Mutex) wake() {
 	_, _, _ = syscall.RawSyscall(syscall.SYS_FUTEX, uintptr(unsafe.Pointer(&m.state)), futexWake, 1)
 }

@@ -21,7 +21,7 @@ func TestMutexIsGranted(t *testing.T) {
 		runtime.Gosched()
 	}
 	m.state.Store(held)                       // somebody has unlocked it, and somebody else was quicker
-	for m.passed.Load() == 0 || !m.Wanted() { // he may have slept before the lock was said to be only held
+	for m.passed.Load() == 0 || !m.Wanted() { // the waiter may have slept before the lock was marked as only held
 		m.wake()
 		runtime.Gosched()
 	}
@@ -31,7 +31,7 @@ func TestMutexIsGranted(t *testing.T) {
 		t.Error("who has the lock still counts as waiting, or two have it")
 	}
 
-	m.passed.Store(1) // as if he were about to sleep again
+	m.passed.Store(1) // as if the waiter were about to sleep again
 	m.Unlock()
 	if m.TryLock() {
 		t.Error("somebody who has not waited took a lock that was granted")

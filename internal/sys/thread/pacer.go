@@ -17,7 +17,7 @@ import (
 // The zero value is ready. Only Hurry may be called concurrently with other methods.
 type Pacer struct {
 	hurried atomic.Bool
-	low     bool // the work is on a thread that has stepped back
+	low     bool // the work is on a thread of low priority
 
 	// Monotonic nanoseconds.
 	resumed int64 // when the last yield returned
@@ -38,16 +38,16 @@ const (
 	maxSpell    = int64(time.Second)
 )
 
-// Hurry ends all giving way, for good: somebody waits for the work.
+// Hurry stops all yielding for good. Call it when something waits for the work.
 func (p *Pacer) Hurry() { p.hurried.Store(true) }
 
-// GivesWay reports whether the work can afford to let others go first now.
-func (p *Pacer) GivesWay() bool { return !p.hurried.Load() && clock.Real.Mono() >= p.until }
+// MayYield reports whether the work can afford to let others go first now.
+func (p *Pacer) MayYield() bool { return !p.hurried.Load() && clock.Real.Mono() >= p.until }
 
 // Yield lets other threads have the core if the work can afford it. Call it after each
 // slice of some ten microseconds, with no lock held.
 func (p *Pacer) Yield() {
-	if p.GivesWay() {
+	if p.MayYield() {
 		began := clock.Real.Mono()
 		Yield()
 		p.account(began, clock.Real.Mono())
@@ -76,7 +76,7 @@ func (p *Pacer) account(began, now int64) {
 func (p *Pacer) Run(step func() (more bool)) {
 	more := true
 	steps := func() {
-		for more && p.GivesWay() == p.low {
+		for more && p.MayYield() == p.low {
 			more = step()
 			p.Yield()
 		}
@@ -85,7 +85,7 @@ func (p *Pacer) Run(step func() (more bool)) {
 		p.low = !p.low
 		elsewhere(func() {
 			if p.low {
-				stepBack(patient)
+				lowerPriority(niceLow)
 			}
 			steps()
 		})
@@ -110,13 +110,13 @@ var crowdedUntil atomic.Int64
 func noteCrowded(now int64) { crowdedUntil.Store(now + 2*maxSpell) }
 
 // Aside calls f at low priority, unless such threads have starved lately, and waits for it.
-func Aside(f func()) { aside(patient, f) }
+func Aside(f func()) { aside(niceLow, f) }
 
 // Briefly is Aside, at a still lower priority, for a call that computes for a millisecond or
 // two and waits for no device. If it takes much longer, it has starved.
 func Briefly(f func()) {
 	began := clock.Real.Mono()
-	aside(veryPatient, f)
+	aside(niceLowest, f)
 	if now := clock.Real.Mono(); now-began > firstSpell {
 		noteCrowded(now)
 	}
@@ -128,7 +128,7 @@ func aside(niceness int, f func()) {
 		return
 	}
 	elsewhere(func() {
-		stepBack(niceness)
+		lowerPriority(niceness)
 		f()
 	})
 }

@@ -24,7 +24,7 @@ func simulate(lost time.Duration) (took time.Duration, yielding float64) {
 	return time.Duration(now), float64(yields) / slices
 }
 
-func TestPacerGivesWayToALoop(t *testing.T) {
+func TestPacerYieldsToALoop(t *testing.T) {
 	if _, yielding := simulate(50 * time.Microsecond); yielding != 1 {
 		t.Errorf("only %.2f of the slices yield", yielding)
 	}

@@ -11,12 +11,12 @@ import (
 	"sigrun/internal/sys/seccomp"
 )
 
-// Yield lets other threads of the machine run that wait for this core. Beside busy processes
-// each call loses milliseconds, so workers call it through a Pacer.
+// Yield gives the core to other threads that wait for it. Beside busy processes each call loses
+// milliseconds, so workers call it through a Pacer.
 func Yield() { _, _, _ = syscall.RawSyscall(syscall.SYS_SCHED_YIELD, 0, 0, 0) }
 
-// Nap is clock.Sleep for short times: that knows no less than a millisecond when
-// nothing else happens. It takes a thread.
+// Nap is clock.Sleep for short times. In an idle process, Go's timers cannot sleep for less than a
+// millisecond. Nap blocks a thread.
 func Nap(d time.Duration) {
 	ts := syscall.NsecToTimespec(int64(d))
 	for syscall.Nanosleep(&ts, &ts) == syscall.EINTR {
@@ -24,21 +24,19 @@ func Nap(d time.Duration) {
 	}
 }
 
-// Doze is Nap for a thread that does nothing else, and has a processor of Go's for itself,
-// which it keeps: Go's monitor would else be on its feet as often. A signal may end it early.
+// Doze is like Nap, but keeps the thread's Go processor, so the sleep does not wake Go's monitor
+// thread. Use it only on a thread that has a processor to itself. A signal may end it early.
 func Doze(d time.Duration) {
 	ts := syscall.NsecToTimespec(int64(d))
 	_, _, _ = syscall.RawSyscall(syscall.SYS_NANOSLEEP, uintptr(unsafe.Pointer(&ts)), 0, 0)
 }
 
-// sliceNs is the least time that the scheduler can be asked to let a thread run at
-// a stretch, in nanoseconds.
+// sliceNs is the shortest time slice that Linux grants, in nanoseconds.
 const sliceNs = 100_000
 
-// Hurry asks for short turns on the processor for the calling thread, and the right that
-// comes with them: to run at once after a sleep, although another thread is in the middle
-// of a turn of several milliseconds. The share of the processor is the same. Linux before
-// 6.12 has no ear for it.
+// Hurry requests short time slices for the calling thread. When it wakes up, it then preempts a
+// thread in the middle of a long slice. Its share of the CPU stays the same. Linux before 6.12
+// ignores the request.
 func Hurry() {
 	if !seccomp.Allows(seccomp.SchedSetattr) {
 		return
@@ -51,22 +49,21 @@ func Hurry() {
 	_ = unix.SchedSetAttr(0, attr, 0)
 }
 
-// Niceness of threads that have time. One of 10 gets a tenth of an event loop's share of a
-// core that both want, one of 15 a thirtieth.
+// Nice values of background threads. On a shared core, 10 gets a tenth of an event loop's share,
+// and 15 a thirtieth.
 const (
-	patient     = 10
-	veryPatient = 15
+	niceLow    = 10
+	niceLowest = 15
 )
 
-// stepBack lets all others go before the calling goroutine, and keeps it on its thread
-// until both end: without privileges none gets its priority back.
+// lowerPriority lowers the priority of the calling goroutine's thread. It locks the two together
+// until both end, because only a privileged thread can raise its priority again.
 //
-// On a single core that spares clients milliseconds. Whose turn it is Linux decides
-// when somebody wakes up, and else some 250 times a second: an event loop that woke up
-// before it was owed its turn waits for so long. It is owed it at once by a thread that
-// is nice, that never takes the core from others (SCHED_BATCH), and that has slept, so
-// that it does not go on with a turn from before.
-func stepBack(niceness int) {
+// On a single core this saves clients milliseconds. Linux reschedules when a thread wakes up, and
+// otherwise about 250 times a second. An event loop that wakes up before it is eligible to run
+// waits for that next tick. It is eligible at once if the running thread is nice, never preempts
+// others (SCHED_BATCH), and has slept, which ends its earlier time slice.
+func lowerPriority(niceness int) {
 	if !seccomp.Allows(seccomp.SchedSetattr) {
 		return
 	}

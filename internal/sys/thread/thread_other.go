@@ -19,14 +19,14 @@ func Nap(d time.Duration) { clock.Sleep(d) }
 // Doze is Nap.
 func Doze(d time.Duration) { clock.Sleep(d) }
 
-// Niceness of threads that have time.
+// Nice values of background threads. They have no effect here.
 const (
-	patient = iota
-	veryPatient
+	niceLow = iota
+	niceLowest
 )
 
-// stepBack does nothing here.
-func stepBack(int) {}
+// lowerPriority does nothing here.
+func lowerPriority(int) {}
 
 // Mutex is a lock for what is held for microseconds.
 type Mutex struct{ sync.Mutex }

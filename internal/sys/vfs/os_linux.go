@@ -13,7 +13,7 @@ func syncData(f *os.File) error {
 	return control(f, "fdatasync", unix.Fdatasync)
 }
 
-// Flush implements File. Who writes faster than the disk waits here, not at the end.
+// Flush implements File. A writer that is faster than the disk waits here, not at the final sync.
 func (f osFile) Flush(off, n int64) error {
 	err := control(f.File, "sync_file_range", func(fd int) error {
 		if err := unix.SyncFileRange(fd, off, n, unix.SYNC_FILE_RANGE_WRITE); err != nil || off == 0 {

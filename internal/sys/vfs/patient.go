@@ -2,16 +2,17 @@ package vfs
 
 import "sigrun/internal/sys/thread"
 
-// Patient is a file system in which files go away without haste. When the last name of a
-// large one does, the system frees its pages or blocks at once, which takes milliseconds;
-// on a thread that lets others go first no client has to wait for that.
-type Patient struct {
+// LowPriorityFS removes and replaces files on a thread of low priority. When a large file loses its
+// last name, the kernel frees its pages or blocks at once. That takes milliseconds, which clients
+// must not have to wait for.
+type LowPriorityFS struct {
 	FS
-	// While, unless nil, reports whether there is time for that: not if somebody waits.
+	// While, unless nil, reports whether low priority is affordable now. It is not if something
+	// waits for the call.
 	While func() bool
 }
 
-func (p Patient) do(f func()) {
+func (p LowPriorityFS) do(f func()) {
 	if p.While == nil || p.While() {
 		thread.Aside(f)
 	} else {
@@ -20,13 +21,13 @@ func (p Patient) do(f func()) {
 }
 
 // Rename implements FS: the file that newPath named may be large.
-func (p Patient) Rename(oldPath, newPath string) (err error) {
+func (p LowPriorityFS) Rename(oldPath, newPath string) (err error) {
 	p.do(func() { err = p.FS.Rename(oldPath, newPath) })
 	return err
 }
 
 // Remove implements FS.
-func (p Patient) Remove(path string) (err error) {
+func (p LowPriorityFS) Remove(path string) (err error) {
 	p.do(func() { err = p.FS.Remove(path) })
 	return err
 }

@@ -1,21 +1,21 @@
 package vfs
 
-// steadyBytes is after how many bytes a Steady file has them written to the disk.
-const steadyBytes = 4 << 20
+// writebackBytes is how many new bytes make a WritebackFile flush.
+const writebackBytes = 4 << 20
 
-// Steady is a file whose bytes go to the disk while it is written, each time that some
-// MB are new: the disk is kept busy steadily, and the sync at the end does not take long.
-type Steady struct {
+// WritebackFile is a file that flushes to the disk every few megabytes while it is written. That
+// keeps the disk evenly busy, and the final sync short.
+type WritebackFile struct {
 	File
 	fresh int64 // bytes since the last time
 	at    int64 // where these begin
 }
 
 // Write implements io.Writer. The error may be that of a Flush.
-func (s *Steady) Write(p []byte) (int, error) {
+func (s *WritebackFile) Write(p []byte) (int, error) {
 	n, err := s.File.Write(p)
 	s.fresh += int64(n)
-	if err == nil && s.fresh >= steadyBytes {
+	if err == nil && s.fresh >= writebackBytes {
 		err = s.Flush(s.at, s.fresh)
 		s.at, s.fresh = s.at+s.fresh, 0
 	}

@@ -24,17 +24,17 @@ type Event struct {
 	Kind   string // one of auth, denied, admin, write, read
 	Result string // "ok", or the code of the error
 	User   string
-	As     string // who the client wanted to be, if it was refused
+	As     string // the user that a refused login named
 	Client uint64 // id
 	Addr   string
 	Name   string // that the client gave itself
 	DB     int
 	Cmd    string
 	Keys   [][]byte
-	Args   [][]byte // without secrets; nil: not told
+	Args   [][]byte // without secrets; nil to omit them
 }
 
-// The most that is told of an event.
+// Limits on how much of an event is written.
 const (
 	maxList = 16  // keys, arguments
 	maxText = 128 // bytes of a text
@@ -117,7 +117,7 @@ func (l *Log) write() {
 		w.round()
 	}
 	w.round()
-	_ = l.file.Close() // nothing is promised: who reads it sees what is there
+	_ = l.file.Close() // the audit file promises no durability
 }
 
 // writer is the state of the goroutine that writes.

@@ -18,7 +18,7 @@ import (
 // one request after the other. It is written here because net/http costs an idle
 // server 4 MB of memory, asked or not.
 
-// Who asks has so long for the question, and to take the answer.
+// Timeouts for a client to send its request, and to read the response.
 const (
 	questionTime = 90 * time.Second // idle connections included; scrapers come every 15 to 60 s
 	answerTime   = 30 * time.Second
@@ -75,7 +75,7 @@ func NewServer(src Source) *Server {
 	return &Server{src: src, gathering: make(chan struct{}, 1), quit: make(chan struct{}), open: map[io.Closer]bool{}}
 }
 
-// Serve answers who comes by ln, which it closes in the end, until Close.
+// Serve answers the requests that arrive on ln until Close, and then closes ln.
 func (s *Server) Serve(ln net.Listener) {
 	if !s.enter(ln) {
 		return
@@ -132,9 +132,8 @@ func (s *Server) Close() error {
 	return nil
 }
 
-// welcome answers who is at the other end of c. If there are too many already, who has
-// taken the longest time to ask or to take the answer makes room: a probe must always get
-// through.
+// welcome serves c. If there are too many connections, it closes the one that has spent longest
+// sending its request or reading its response, because a probe must always get through.
 func (s *Server) welcome(c net.Conn) {
 	s.mu.Lock()
 	for s.conns >= maxConns && s.slow.Len() == 0 { // each is about to begin an exchange, or to end

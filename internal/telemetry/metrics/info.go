@@ -185,7 +185,7 @@ func (p *page) databases(count string) {
 	}
 }
 
-// maxEmpty bounds how many databases without keys are told of.
+// maxEmpty bounds how many empty databases are reported.
 const maxEmpty = 1024
 
 // replication is a field about a replica, or about the primary of this server.

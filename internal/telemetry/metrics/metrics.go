@@ -8,7 +8,7 @@ package metrics
 
 import dto "github.com/prometheus/client_model/go"
 
-// Report is what is told. Its parts belong to who gathered it until Append returns.
+// Report is the data of one scrape. Its parts belong to the code that gathered it until Append returns.
 type Report struct {
 	Info      string                     // text of INFO everything
 	Setting   func(name string) string   // as CONFIG GET tells it

@@ -130,7 +130,7 @@ var gauges = map[string]string{
 	"expired_keys_with_volatile_items_stale_perc": "expired_keys_with_volatile_items_stale_percentage",
 }
 
-// counters are the fields that only grow, until somebody resets them.
+// counters are the fields that only grow, until CONFIG RESETSTAT.
 var counters = map[string]string{
 	"total_connections_received":                "connections_received_total",
 	"total_commands_processed":                  "commands_processed_total",

@@ -11,7 +11,7 @@ type Watched struct {
 	Primary         []string
 	Replicas, Peers [][]string
 	Quorum          string // the reply to SENTINEL CKQUORUM
-	HasQuorum       bool   // that is no error
+	HasQuorum       bool   // Quorum is not an error message
 }
 
 var (

@@ -14,7 +14,7 @@ import (
 // Source is the server that is looked into. Its methods are called by several
 // goroutines, but Report by one at a time.
 type Source interface {
-	// Report gathers what is told. It may wait for commands that are running.
+	// Report gathers the data of one scrape. It may wait for running commands.
 	Report() *Report
 	// Ready says why the server can't serve clients now, or nil.
 	Ready() error
@@ -76,7 +76,7 @@ func (s *Server) metrics() answer {
 	return answer{kind: "text/plain; version=0.0.4; charset=utf-8", body: s.report}
 }
 
-// How long a profile may be recorded, and is unless somebody says.
+// The default and the longest duration of a profile.
 const (
 	profileTime = 30 * time.Second
 	profileMost = 5 * time.Minute

@@ -14,8 +14,7 @@ type Histogram struct {
 	total  uint64
 }
 
-// The range that is told apart, in nanoseconds; what lies outside counts as the end
-// that it is nearest to.
+// The range that a histogram resolves, in nanoseconds. Values outside are clamped to it.
 const (
 	leastTime = 1
 	mostTime  = 1e9

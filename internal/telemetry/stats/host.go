@@ -2,8 +2,8 @@ package stats
 
 import "sync/atomic"
 
-// Host is what is known of a server beside its data and its clients: who it
-// is, what it takes of the machine, and what its periodic work has done.
+// Host is what is known of a server besides its data and its clients: its identity, its use of the
+// machine, and what its periodic work has done.
 type Host struct {
 	RunID      string // 40 hexadecimal digits
 	Executable string // absolute name
@@ -69,7 +69,7 @@ func (c *Cycle) Reset() {
 
 // Knobs are what DEBUG turns.
 type Knobs struct {
-	NoActiveExpire atomic.Bool // expired keys stay until somebody asks for them
+	NoActiveExpire atomic.Bool // expired keys stay until a command looks them up
 	NoCron         atomic.Bool // no periodic work at all
 	NoChecksum     atomic.Bool // RDB files and payloads are read without checking their sums
 	TrialScripts   atomic.Bool // scripts may run some commands that are not for them

@@ -92,9 +92,9 @@ func (m *Meter) Begin() {
 	m.startup.Store(m.used())
 }
 
-// Limited is what of the memory in use maxmemory limits: all but Other, for that may be
-// garbage, or what a script holds, and no key that is evicted would make it less. It is
-// cheap enough to be asked for each command.
+// Limited is the memory in use that counts toward maxmemory. It leaves out Other, which may be
+// garbage or belong to a script, so that evicting keys would not reduce it. It is cheap enough to
+// call for each command.
 func (m *Meter) Limited() int64 {
 	return m.ks.Used() + m.clients() + m.scripts.Load() + m.modules.Load() + m.own.Load()
 }
@@ -107,8 +107,8 @@ func (m *Meter) SetScripts(bytes int64) { m.scripts.Store(bytes) }
 
 func (m *Meter) used() int64 { return m.Limited() + m.other.Load() }
 
-// noise is how much more may be in use on the Go heap than is known of, in bytes, before
-// it is told: what is garbage and what is not depends on when it is collected.
+// noise is how many unexplained bytes of the Go heap go unreported. How much of the heap is garbage
+// depends on when it was last collected.
 const noise = 2 << 20
 
 // Sample measures what is not counted as it changes.

@@ -18,7 +18,7 @@ import (
 	"sigrun/internal/testkit/scripttest"
 )
 
-// Suite says how the commands of one family are compared.
+// Suite says how the commands of one module are compared.
 type Suite struct {
 	// Peer starts the server for Run and Stream; nil stands for testkit.StartModulePeer. A script names its own.
 	Peer  func(t testing.TB, args ...string) *testkit.Server

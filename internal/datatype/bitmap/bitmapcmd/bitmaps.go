@@ -1,9 +1,9 @@
-// Package bitmapcmd implements the commands that treat strings as bit arrays: GETBIT,
-// SETBIT, BITCOUNT, BITPOS, BITOP and BITFIELD.
+// Package bitmapcmd implements the commands that treat strings as bit arrays: GETBIT, SETBIT,
+// BITCOUNT, BITPOS, BITOP and BITFIELD.
 //
-// Each command or small group has a file with its parsed form, parser and handler.
-// ds/bitmap does the bit operations. Handlers allocate only for errors and very long
-// commands, and change a string in place if it is long enough.
+// Each command or small group has a file with its parsed form, parser and handler. Package bitmap
+// does the bit operations. Handlers allocate only for errors and very long commands, and change a
+// string in place if it is long enough.
 package bitmapcmd
 
 import (
@@ -13,7 +13,7 @@ import (
 	"sigrun/internal/storage/value"
 )
 
-// Handlers returns the handlers of this family by the names of their rows.
+// Handlers returns the handlers of this package by the names of their rows.
 func Handlers() map[string]command.Handler {
 	return map[string]command.Handler{
 		"bitcount":    runBitCount,

@@ -1,7 +1,7 @@
 // Package geocmd implements the commands that store and search locations in sorted sets.
 //
-// A location is a member whose score is its geohash (see ds/geo). All search commands,
-// old and new, parse into one form: see search.go.
+// A location is a member whose score is its geohash (see package geo). All search commands, old and
+// new, parse into one form: see search.go.
 package geocmd
 
 import (
@@ -16,7 +16,7 @@ import (
 	"sigrun/internal/storage/keyspace"
 )
 
-// Handlers returns the handlers of this family by the names of their rows.
+// Handlers returns the handlers of this package by the names of their rows.
 func Handlers() map[string]command.Handler {
 	return map[string]command.Handler{
 		"geoadd":               runGeoAdd,

@@ -1,8 +1,8 @@
 // Package hashcmd implements the hash commands.
 //
-// Each command or small group has its own file. types/hash stores the fields and knows
-// which have expired; this package produces the replies, events and effects. Replies go
-// straight from the hash to the reply buffer.
+// Each command or small group has its own file. Package hash stores the fields and knows which have
+// expired; this package produces the replies, events and effects. Replies go straight from the hash
+// to the reply buffer.
 package hashcmd
 
 import (
@@ -13,7 +13,7 @@ import (
 	"sigrun/internal/storage/keyspace"
 )
 
-// Handlers returns the handlers of this family by the names of their rows.
+// Handlers returns the handlers of this package by the names of their rows.
 func Handlers() map[string]command.Handler {
 	return map[string]command.Handler{
 		"hdel":         runHDel,

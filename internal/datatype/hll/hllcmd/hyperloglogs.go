@@ -1,9 +1,8 @@
-// Package hllcmd implements PFADD, PFCOUNT and PFMERGE, and the test commands
-// PFDEBUG and PFSELFTEST.
+// Package hllcmd implements PFADD, PFCOUNT and PFMERGE, and the test commands PFDEBUG and PFSELFTEST.
 //
-// A HyperLogLog is a string in Valkey's format (see ds/hll), so either server can use
-// the other's values. Dense values change in place. Sparse values are short and change
-// size, so they are edited in a buffer.
+// A HyperLogLog is a string in Valkey's format (see package hll), so either server can use the
+// other's values. Dense values change in place. Sparse values are short and change size, so they
+// are edited in a buffer.
 package hllcmd
 
 import (
@@ -17,7 +16,7 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// Handlers returns the handlers of this family by the names of their rows.
+// Handlers returns the handlers of this package by the names of their rows.
 func Handlers() map[string]command.Handler {
 	return map[string]command.Handler{
 		"pfadd":      runPFAdd,
@@ -90,11 +89,11 @@ func store(c *command.Ctx, k keyspace.Key, m *keyspace.Mutable, found bool, b []
 		put(c, k, b)
 		c.Tx.Dirty += n - 1
 	}
-	told(c, k, !found)
+	notifyChange(c, k, !found)
 }
 
-// put makes k hold b in a block of just that size, for a value that is dense grows
-// no more. It counts one change.
+// put stores b under k in a block of exactly that size, because a dense value never grows. It
+// counts one change.
 func put(c *command.Ctx, k keyspace.Key, b []byte) {
 	h := c.Tx.Heap(k)
 	r := h.Alloc(len(b), offheap.Values)
@@ -102,8 +101,8 @@ func put(c *command.Ctx, k keyspace.Key, b []byte) {
 	c.Tx.Strings().SetBlock(k, r, len(b), keyspace.KeepTTL)
 }
 
-// told tells that k changed, and before it that it is new if it is.
-func told(c *command.Ctx, k keyspace.Key, added bool) {
+// notifyChange emits the keyspace event for a change of k, after the event "new" if the key was added.
+func notifyChange(c *command.Ctx, k keyspace.Key, added bool) {
 	if added {
 		c.Event(command.EventNew, "new", k.B)
 	}

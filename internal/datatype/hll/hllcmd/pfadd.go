@@ -46,7 +46,7 @@ func addDense(c *command.Ctx, k keyspace.Key, m *keyspace.Mutable, elems [][]byt
 	if changes > 0 {
 		hll.Invalidate(b)
 		m.Changed(changes)
-		told(c, k, false)
+		notifyChange(c, k, false)
 	}
 	return changes
 }

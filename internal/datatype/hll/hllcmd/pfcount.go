@@ -75,9 +75,9 @@ func (s *scratch) unite(values []value.Object) error {
 // usual is the number of values up to which no memory is needed to list them.
 const usual = 8
 
-// gather appends what the command's keys hold to dst, up to the first that is no
-// HyperLogLog. If somebody hears of keys that are absent it ends with one that is
-// damaged, for no further key is looked at then.
+// gather appends the values of the command's keys to dst, up to the first that is not a
+// HyperLogLog. If key misses are published, it also stops at a damaged value, because no later key
+// may be looked up then.
 func gather(c *command.Ctx, dst []value.Object) ([]value.Object, error) {
 	for _, k := range c.Keys {
 		o, found, err := read(c, k)

@@ -46,7 +46,7 @@ func runPFMerge(c *command.Ctx) error {
 // mergedInPlace answers once the value of destkey, m, has been changed where it is.
 func mergedInPlace(c *command.Ctx, m *keyspace.Mutable) {
 	m.Changed(1)
-	told(c, c.Keys[0], false)
+	notifyChange(c, c.Keys[0], false)
 	c.W.OK()
 }
 

@@ -5,7 +5,7 @@ import (
 	"sigrun/internal/net/resp"
 )
 
-// noElements answers who has waited in vain.
+// noElements writes the reply to a blocking command that timed out.
 func noElements(w *resp.Writer) { w.NullArray() }
 
 // runBLPop answers BLPOP key [key ...] timeout: the first key that holds a list and

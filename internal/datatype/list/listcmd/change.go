@@ -82,8 +82,8 @@ func runLRem(c *command.Ctx) error {
 	return nil
 }
 
-// runLTrim answers LTRIM key start stop: OK. If all elements stay it is no change, for
-// those who watch the key, but there is an event.
+// runLTrim answers LTRIM key start stop: OK. If all elements stay, WATCH sees no change, but there
+// is still an event.
 func runLTrim(c *command.Ctx) error {
 	start, err := integer(c.Arg(2))
 	if err != nil {

@@ -40,7 +40,7 @@ func signed(b []byte) (n int64, err error) {
 	return n, nil
 }
 
-// natural is an argument that is no negative integer; otherwise err is the error.
+// natural parses a non-negative integer, and returns wrong for anything else.
 func natural(b []byte, wrong error) (n int64, err error) {
 	n, ok := num.ParseInt(b)
 	if !ok || n < 0 {
@@ -136,8 +136,8 @@ func (p *lpos) search(c *command.Ctx, l *list.List) {
 type seeker struct {
 	r    list.Reader
 	m    list.Matcher
-	i    int // elements looked at
-	left int // elements still to be looked at
+	i    int // elements visited
+	left int // elements still to visit
 	back bool
 }
 

@@ -16,8 +16,7 @@ func runLLen(c *command.Ctx) error {
 	return nil
 }
 
-// runLIndex answers LINDEX key index: the element, or nil. What the key holds is
-// looked at before the index is.
+// runLIndex answers LINDEX key index: the element, or nil. It checks the key before the index.
 func runLIndex(c *command.Ctx) error {
 	l, ok, err := read(c, c.Keys[0])
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 //
 // The list has an epoch bit, and so has each node. Freeze flips the list's: what
 // has another bit is a node as it was then, and still to be saved. New nodes are
-// born with the new bit. Who is about to change the elements of an unsaved node
+// born with the new bit. Before a writer changes the elements of an unsaved node, it
 // shields it: a copy is kept, and the node gets the new bit.
 //
 // No index says where a kept node belongs: it is kept with the node that it is a
@@ -27,14 +27,14 @@ import (
 // unsaved, is put in front of the chain of the node behind it, as C here; behind
 // the last node there is a chain, too. So the chains and the unsaved nodes are all
 // the nodes there were, in their order, whatever is inserted, merged or trimmed; and
-// a node that is dropped is neither copied nor encoded by who drops it.
+// a node that is dropped is neither copied nor encoded by the command that drops it.
 //
-// Who uses the list up stands at a node: what belongs before it is done. All that
+// The reader stands at a node, and everything before that is done. All that
 // is done is freed or has the new bit, so when nothing is left all bits agree.
 //
 // A list that becomes a listpack meanwhile leaves its root behind: see Gone.
 //
-// The heap that a method is told is the one of who holds the list at that time. A
+// Each method takes the heap of the shard that holds the list at that time. A
 // change of the list finds its Frozen by the heap's Saving.
 type Frozen struct {
 	root offheap.Ref
@@ -97,8 +97,8 @@ func (f *Frozen) keep(c chain, r, past offheap.Ref) {
 	c.node(r).setEpoch(c.root.epoch)
 }
 
-// leave is told that node r has left the list, where node next, 0 for none, was
-// behind it. It reports whether the node belongs to f now.
+// leave notes that node r was removed from the list. next is the node that followed it, or 0. It
+// reports whether f now owns the node.
 func (f *Frozen) leave(c chain, r, next offheap.Ref) (ours bool) {
 	kept := f.kept[r]
 	delete(f.kept, r)

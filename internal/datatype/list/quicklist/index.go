@@ -85,8 +85,8 @@ func (s seeker) forget() {
 	}
 }
 
-// moved is told that n elements have gone from the front, or -n have come there,
-// and that some may have gone from the back. The root counts them already.
+// moved notes that n elements were removed from the front, or -n added there, and that some may
+// have been removed from the back. The root already counts them.
 func (s seeker) moved(n int) {
 	x := s.index()
 	if x == nil {

@@ -1,7 +1,7 @@
 // Package setcmd implements the set commands.
 //
-// Each command or small group has its own file. types/set stores the members; this
-// package produces the replies, events and effects.
+// Each command or small group has its own file. Package set stores the members; this package
+// produces the replies, events and effects.
 package setcmd
 
 import (
@@ -11,7 +11,7 @@ import (
 	"sigrun/internal/storage/keyspace"
 )
 
-// Handlers returns the handlers of this family by the names of their rows.
+// Handlers returns the handlers of this package by the names of their rows.
 func Handlers() map[string]command.Handler {
 	return map[string]command.Handler{
 		"sadd":        runSAdd,

@@ -2,7 +2,7 @@ package streamcmd
 
 import "sigrun/internal/command"
 
-// Handlers returns the handlers of this family by the names of their rows.
+// Handlers returns the handlers of this package by the names of their rows.
 func Handlers() map[string]command.Handler {
 	return map[string]command.Handler{
 		"xack":                  runXAck,

@@ -14,8 +14,7 @@ const (
 	errRangeEnd   = command.ReplyError("ERR invalid end ID for the interval")
 )
 
-// maxIDText is the length of the longest text that is looked at as an ID, in
-// bytes.
+// maxIDText is the longest text that is parsed as an ID, in bytes.
 const maxIDText = 127
 
 // partID is an ID as a client may write it: perhaps without its second part.

@@ -153,8 +153,8 @@ func runGroupSetID(c *command.Ctx) error {
 	return nil
 }
 
-// runGroupDestroy answers XGROUP DESTROY key group: 1, or 0 if there was none.
-// Who waits for entries of the group hears that it is gone.
+// runGroupDestroy answers XGROUP DESTROY key group: 1, or 0 if there was none. Clients that are
+// blocked on the group learn that it is gone.
 func runGroupDestroy(c *command.Ctx) error {
 	k := c.Keys[0]
 	m, s, ok, err := mutate(c, k)

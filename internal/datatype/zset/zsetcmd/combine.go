@@ -210,7 +210,7 @@ func (p *combineArgs) option(a *command.Args, f flavour) error {
 	return nil
 }
 
-// weighted is a score times the weight, zero where that is no number.
+// weighted is a score times the weight, or zero if that is NaN.
 func (s *source) weighted(score float64) float64 {
 	score *= s.weight
 	if score == score {

@@ -49,7 +49,7 @@ func (e *end) take(c *command.Ctx, k keyspace.Key, m *keyspace.Mutable, s *zset.
 	s.DeleteRange(from, from+n)
 	removed := keep(m, s, n)
 	if c.Notifying() {
-		told(c, k, e.event, removed)
+		notifyChange(c, k, e.event, removed)
 	}
 }
 

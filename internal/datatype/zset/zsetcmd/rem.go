@@ -20,7 +20,7 @@ func runZRem(c *command.Ctx) error {
 	}
 	removed := keep(&m, &s, n)
 	if n > 0 && c.Notifying() {
-		told(c, k, "zrem", removed)
+		notifyChange(c, k, "zrem", removed)
 	}
 	c.W.Int(int64(n))
 	return nil
@@ -47,7 +47,7 @@ func removeSpan(c *command.Ctx, by selector, event string) error {
 	s.DeleteRange(from, to)
 	removed := keep(&m, &s, to-from)
 	if to > from {
-		told(c, k, event, removed)
+		notifyChange(c, k, event, removed)
 	}
 	c.W.Int(int64(to - from))
 	return nil

@@ -13,7 +13,7 @@ import (
 	"sigrun/internal/storage/keyspace"
 )
 
-// Handlers returns the handlers of this family by the names of their rows.
+// Handlers returns the handlers of this package by the names of their rows.
 func Handlers() map[string]command.Handler {
 	return map[string]command.Handler{
 		"bzmpop":           runBZMPop,
@@ -95,8 +95,8 @@ func keep(m *keyspace.Mutable, s *zset.Set, n int) (removed bool) {
 	return true
 }
 
-// told tells of event, and that k is gone if it is.
-func told(c *command.Ctx, k keyspace.Key, event string, removed bool) {
+// notifyChange emits a keyspace event for k, followed by "del" if the key was removed.
+func notifyChange(c *command.Ctx, k keyspace.Key, event string, removed bool) {
 	c.Event(command.EventZSet, event, k.B)
 	if removed {
 		c.Event(command.EventGeneric, "del", k.B)

@@ -78,7 +78,7 @@ func (x *Index) run() {
 	var pacer thread.Pacer
 	turn := clock.Real.Mono()
 	for x.build(&s.scratch) {
-		if !pacer.GivesWay() && clock.Real.Mono()-turn > int64(time.Millisecond) {
+		if !pacer.MayYield() && clock.Real.Mono()-turn > int64(time.Millisecond) {
 			thread.Yield()
 			turn = clock.Real.Mono()
 		}

@@ -36,8 +36,8 @@ func (d Decision) String() string { return fmt.Sprintf("%v %d→%d", d.Move, d.F
 
 // The policy's thresholds. A period is about 100 ms.
 const (
-	saturated   = 0.90 // busy share from which on a loop is a bottleneck
-	contended   = 0.10 // wait share from which on the CPUs, not the loop, are the bottleneck
+	saturated   = 0.90 // busy share from which a loop is a bottleneck
+	contended   = 0.10 // wait share from which the CPUs, not the loop, are the bottleneck
 	crowded     = 0.25 // wait share at which a loop is one too many
 	spareCPU    = 0.60 // idle CPUs that a further loop needs to be worth it
 	fits        = 0.60 // busy share to which loops are filled when one is given up
@@ -53,11 +53,12 @@ const (
 	restMax     = 600  // doubled with each failure up to here
 )
 
-// Policy decides how many loops serve. More loops are better only when one is
-// saturated and there are idle CPUs: smaller batches and more wake-ups make the same
-// work dearer, and threads that wait for a CPU make it later. So a further loop is an
-// attempt, which is kept if more work gets done and undone if not; attempts that fail
-// become rare. The zero value is ready. It reads no clock: one call is one period.
+// Policy decides how many loops serve. More loops help only when one is saturated and CPUs are
+// idle. Otherwise smaller batches and more wake-ups raise the cost of the same work, and threads
+// that wait for a CPU add latency. So each further loop is a trial. It stays if throughput rises,
+// and failed trials back off exponentially.
+//
+// The zero value is ready. It reads no clock: one call is one period.
 type Policy struct {
 	hot, cold, crowd int     // periods in a row
 	calm             int     // periods in a row without a busy loop
@@ -68,8 +69,8 @@ type Policy struct {
 	before, during   float64 // work before the attempt, and summed up during it
 }
 
-// Next takes the samples of all loops in use, and how many CPUs are idle (negative:
-// not known), and decides. At most most loops may be in use.
+// Next decides on a move. loops has a sample for each loop in use, most is the limit on their
+// number, and idle is how many CPUs are idle, or negative if that is unknown.
 func (p *Policy) Next(loops []Sample, most int, idle float64) Decision {
 	p.resting = max(p.resting-1, 0)
 	last := len(loops) - 1
@@ -89,7 +90,7 @@ func (p *Policy) Next(loops []Sample, most int, idle float64) Decision {
 	p.count(&p.hot, loops[hottest].Busy >= saturated && loops[hottest].Wait < contended)
 	p.count(&p.calm, loops[hottest].Busy < slack)
 	if p.calm >= coldPeriods {
-		p.rest, p.resting = 0, 0 // what comes next is another load
+		p.rest, p.resting = 0, 0 // the next load may be different
 	}
 	switch {
 	case p.crowd >= crowdPeriod:
@@ -130,7 +131,7 @@ func (p *Policy) count(n *int, yes bool) {
 	}
 }
 
-// judge watches an attempt and undoes it if it brought nothing.
+// judge follows a trial, and undoes it if throughput did not rise.
 func (p *Policy) judge(loops []Sample, wait float64) Decision {
 	p.trial--
 	p.during += work(loops)
@@ -148,7 +149,7 @@ func (p *Policy) judge(loops []Sample, wait float64) Decision {
 	return Decision{}
 }
 
-// fail gives up a loop that did not pay, and rests.
+// fail gives up a loop that did not help, and backs off.
 func (p *Policy) fail(last int) Decision {
 	p.rest = min(max(2*p.rest, restMin), restMax)
 	p.resting = p.rest

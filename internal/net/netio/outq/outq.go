@@ -12,8 +12,8 @@ import (
 // chunkSize is the size of an output queue's usual chunk, in bytes.
 const chunkSize = 16 << 10
 
-// chunkMax bounds the chunks that hold larger writes. From adoptMin on a range of an
-// arena is not copied to the queue: the queue keeps the arena.
+// chunkMax bounds the chunks that hold larger writes. An arena range of adoptMin bytes or more is
+// not copied: the queue keeps the arena instead.
 const (
 	chunkMax = 1 << 20
 	adoptMin = 256 << 10
@@ -51,14 +51,13 @@ type mark struct {
 	deadline     int64 // by the clock's Mono, or 0; see Overdue
 }
 
-// Passed is how far barriers have been released: for all output, and for such as
-// promises nothing.
+// Passed is how far barriers have been released: for all output, and for output without a promise.
 type Passed struct {
 	All, Reads uint64
 	NoPromises bool // they wait, whatever their barrier
 }
 
-// Lets reports whether output may leave that barrier has held back.
+// Lets reports whether output behind barrier may leave. acks says that it makes a promise.
 func (p Passed) Lets(barrier uint64, acks bool) bool {
 	if acks {
 		return barrier <= p.All && !p.NoPromises
@@ -195,8 +194,7 @@ func (q *Queue) Overdue(p Passed, now, patience int64) bool {
 	return now >= m.deadline
 }
 
-// Sendable returns how many bytes may leave now that barriers have been released as
-// p tells.
+// Sendable returns how many bytes may leave once barriers are released up to p.
 func (q *Queue) Sendable(p Passed) int {
 	k := 0
 	for k < len(q.marks) && p.Lets(q.marks[k].barrier, q.marks[k].acks) {

@@ -200,8 +200,8 @@ func (e *jsonEncoder) str(s string) {
 	e.count()
 }
 
-// arrayLength returns the highest index if all keys are positive integers, else -1. An index that is no int in C is the
-// lowest one there, which any other exceeds.
+// arrayLength returns the highest index if all keys are positive integers, else -1. As in C, an
+// index that overflows int becomes the lowest int, which any other exceeds.
 func (e *jsonEncoder) arrayLength(v lua.Value) int {
 	tb := v.Table()
 	top, items := 0, 0

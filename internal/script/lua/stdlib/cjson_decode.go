@@ -73,7 +73,7 @@ func (d *jsonDecoder) expected(what string) {
 	d.t.Errorf("Expected %s but found %s at character %d", what, cmp.Or(jsonTokenNames[d.tok], d.text), d.start+1)
 }
 
-// invalid notes a token that is none; who expects something else says so.
+// invalid records an invalid token. The caller reports what it expected instead.
 func (d *jsonDecoder) invalid(text string) { d.tok, d.text = jsonInvalid, text }
 
 func (d *jsonDecoder) next() {
@@ -130,7 +130,7 @@ const (
 	maxDecodeDepth = 7998
 )
 
-// maxNumber is how many bytes of a number are looked at.
+// maxNumber is the most bytes of a number that are parsed.
 const maxNumber = 512
 
 // beyondJSON reports whether s starts with a number that only strtod reads: hexadecimal,

@@ -87,7 +87,7 @@ func readHead(fs vfs.FS, path string) ([]byte, error) {
 	return head[:n], nil
 }
 
-// isManifest: the first line that is no comment begins so.
+// isManifest reports whether the first line after any comments begins like a manifest's.
 func isManifest(head []byte) bool {
 	for len(head) > 0 && head[0] == '#' {
 		_, head, _ = bytes.Cut(head, []byte("\n"))
