@@ -2,7 +2,7 @@
 // script runs in a transaction over all shards, so it is atomic and need not declare
 // its keys.
 //
-//	engine.go     the engine and its commands
+//	script.go     the engine and its commands
 //	eval.go       EVAL and SCRIPT
 //	functions.go  FCALL and FUNCTION; package persist keeps the libraries' sources
 //	cache.go      the compiled scripts of EVAL
