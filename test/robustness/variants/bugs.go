@@ -30,3 +30,17 @@ var ReplicationBugs = []Edit{
 		New:  "r.core.adoptHistory(id, offset, 0)",
 	},
 }
+
+// SendBeforeSave lets a cluster node tell its epochs and votes before nodes.conf has them.
+var SendBeforeSave = []Edit{{
+	File: "internal/cluster/stepper.go",
+	Old:  "s.outbox[0].revision <= s.saved {",
+	New:  "true {",
+}}
+
+// NoHandoverPause lets the source of a slot migration take writes while it hands its slots over.
+var NoHandoverPause = []Edit{{
+	File: "internal/cluster/migration/stepper.go",
+	Old:  "m.Slots(Paused).Union(m.view.Unsettled.Intersect(own)),",
+	New:  "m.view.Unsettled.Intersect(own),",
+}}

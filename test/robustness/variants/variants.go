@@ -66,9 +66,35 @@ func apply(root string, edits []Edit) (map[string]string, error) {
 func Build(t testing.TB, dir string, edits ...Edit) (binary string) {
 	t.Helper()
 	testkit.Long(t, "it builds a server of its own")
+	binary = filepath.Join(dir, "sigrun")
+	build := exec.Command("go", "build", "-pgo=off", "-overlay", overlay(t, dir, edits), "-o", binary, "./cmd/sigrun")
+	build.Dir = testkit.Root(t)
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("building a server with edits: %v\n%s", err, out)
+	}
+	return binary
+}
+
+// BreakTest runs a test of the package in the current folder on the edited source. It fails t unless that test
+// fails with a message that contains want.
+func BreakTest(t testing.TB, test, want string, edits ...Edit) {
+	t.Helper()
+	testkit.Long(t, "it builds its package again")
+	file := overlay(t, t.TempDir(), edits)
+	run := exec.Command("go", "test", "-count=1", "-vet=off", "-overlay", file, "-run", "^"+test+"$")
+	out, err := run.CombinedOutput()
+	if err == nil || !strings.Contains(string(out), want) {
+		t.Errorf("%s should fail with %q, but ends with error %v:\n%.4000s", test, want, err, out)
+	}
+}
+
+// overlay writes the edited files into dir, and returns a file for the -overlay flag of the go command.
+func overlay(t testing.TB, dir string, edits []Edit) string {
+	t.Helper()
 	root := testkit.Root(t)
 	changed, err := apply(root, edits)
 	testkit.NoError(t, err)
+
 	replace := map[string]string{}
 	for path, text := range changed {
 		flatName := strings.ReplaceAll(strings.TrimPrefix(path, root), string(filepath.Separator), "_")
@@ -76,15 +102,10 @@ func Build(t testing.TB, dir string, edits ...Edit) (binary string) {
 		testkit.NoError(t, os.WriteFile(copied, []byte(text), 0o644))
 		replace[path] = copied
 	}
-	overlay, err := json.Marshal(map[string]any{"Replace": replace})
+
+	text, err := json.Marshal(map[string]any{"Replace": replace})
 	testkit.NoError(t, err)
-	overlayFile := filepath.Join(dir, "overlay.json")
-	binary = filepath.Join(dir, "sigrun")
-	testkit.NoError(t, os.WriteFile(overlayFile, overlay, 0o644))
-	build := exec.Command("go", "build", "-pgo=off", "-overlay", overlayFile, "-o", binary, "./cmd/sigrun")
-	build.Dir = root
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("building a server with edits: %v\n%s", err, out)
-	}
-	return binary
+	file := filepath.Join(dir, "overlay.json")
+	testkit.NoError(t, os.WriteFile(file, text, 0o644))
+	return file
 }

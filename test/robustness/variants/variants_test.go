@@ -17,8 +17,10 @@ func TestEditsFit(t *testing.T) {
 		"BlindExec":               BlindExec,
 		"FileFaults and Defences": slices.Concat(FileFaults, Defences),
 		"NoFlush":                 NoFlush,
+		"NoHandoverPause":         NoHandoverPause,
 		"Panics":                  Panics,
 		"ReplicationBugs":         ReplicationBugs,
+		"SendBeforeSave":          SendBeforeSave,
 	} {
 		if _, err := apply(testkit.Root(t), edits); err != nil {
 			t.Errorf("%s:\n%v", name, err)

@@ -15,6 +15,6 @@
 // in TestMigrations also a list of commands.
 //
 // TestFleets and TestMigrations play random faults and check invariants. Each control breaks one rule
-// in the model, and must end in a violation. The scenarios each pin down one rule of the protocol.
-// TestScale measures a large cluster.
+// in the model or in a stepper, and must end in a violation. The scenarios each pin down one rule of
+// the protocol. TestScale measures a large cluster.
 package cluster
