@@ -1,5 +1,7 @@
 package catalog
 
+import "sigrun/internal/command/getkeys"
+
 // bitmapRows are the rows of the group bitmap.
 var bitmapRows = rows{
 	{
@@ -23,7 +25,7 @@ var bitmapRows = rows{
 	{
 		Name: "bitfield", Arity: -2, Since: "3.2.0",
 		Flags: write | denyOOM, Categories: catBitmap,
-		GetKeys: bitfieldKeys,
+		GetKeys: getkeys.Bitfield,
 		Keys: keys(noted(at(1, rw|access|update|variable),
 			"This command allows both access and modification of the key")),
 		Summary:    "Reads, sets and adds to integers of any width inside a string.",

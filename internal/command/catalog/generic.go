@@ -1,6 +1,9 @@
 package catalog
 
-import "sigrun/internal/command"
+import (
+	"sigrun/internal/command"
+	"sigrun/internal/command/getkeys"
+)
 
 // genericRows are the rows of the group generic.
 var genericRows = rows{
@@ -90,7 +93,7 @@ var genericRows = rows{
 	{
 		Name: "migrate", Arity: -6, Since: "2.6.0",
 		Flags: write | movableKeys | sideEffects, Categories: catKeyspace | catDangerous,
-		GetKeys:    migrateKeys,
+		GetKeys:    getkeys.Migrate,
 		Keys:       keys(at(3, rw|access|remove), behind("KEYS", -2, -1, rw|access|remove|incomplete)),
 		Tips:       tips("nondeterministic_output"),
 		Summary:    "Moves keys to another server in one atomic step.",
@@ -278,7 +281,7 @@ var genericRows = rows{
 	{
 		Name: "sort", Arity: -2, Since: "1.0.0",
 		Flags: write | denyOOM | movableKeys, Categories: catSet | catSortedSet | catList | catDangerous,
-		GetKeys: sortKeys, Wide: sortReads,
+		GetKeys: getkeys.Sort, Wide: getkeys.SortReadsByPattern,
 		Keys: keys(
 			at(1, ro|access),
 			noted(hidden(ro|access),
@@ -301,7 +304,7 @@ var genericRows = rows{
 	{
 		Name: "sort_ro", Arity: -2, Since: "7.0.0",
 		Flags: readOnly | movableKeys, Categories: catSet | catSortedSet | catList | catDangerous,
-		Wide: sortReads,
+		Wide: getkeys.SortReadsByPattern,
 		Keys: keys(
 			at(1, ro|access),
 			noted(hidden(ro|access),

@@ -1,5 +1,7 @@
 package catalog
 
+import "sigrun/internal/command/getkeys"
+
 // geoRows are the rows of the group geo.
 var geoRows = rows{
 	{
@@ -48,7 +50,7 @@ var geoRows = rows{
 	{
 		Name: "georadius", Arity: -6, Since: "3.2.0",
 		Flags: write | denyOOM | movableKeys, Categories: catGeo,
-		GetKeys: georadiusKeys,
+		GetKeys: getkeys.GeoRadius,
 		Keys: keys(
 			at(1, ro|access),
 			behind("STORE", 6, 0, ow|update|variable),
@@ -97,7 +99,7 @@ var geoRows = rows{
 	{
 		Name: "georadiusbymember", Arity: -5, Since: "3.2.0",
 		Flags: write | denyOOM | movableKeys, Categories: catGeo,
-		GetKeys: georadiusKeys,
+		GetKeys: getkeys.GeoRadius,
 		Keys: keys(
 			at(1, ro|access),
 			behind("STORE", 5, 0, ow|update|variable),

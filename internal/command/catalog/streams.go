@@ -1,5 +1,7 @@
 package catalog
 
+import "sigrun/internal/command/getkeys"
+
 // streamRows are the rows of the group stream.
 var streamRows = rows{
 	{
@@ -247,7 +249,7 @@ var streamRows = rows{
 		Name: "xreadgroup", Arity: -7, Since: "5.0.0",
 		Flags: write | blocking | movableKeys, Categories: catStream,
 		Keys:       keys(halfBehind("STREAMS", 4, ro|access)),
-		GetKeys:    readGroupKeys,
+		GetKeys:    getkeys.ReadGroup,
 		Summary:    "Delivers new or pending entries from several streams to a consumer, optionally blocking.",
 		Complexity: "O(M) per stream for M entries returned",
 		Args: args(

@@ -1,5 +1,7 @@
 package catalog
 
+import "sigrun/internal/command/getkeys"
+
 // stringRows are the rows of the group string.
 var stringRows = rows{
 	{
@@ -179,7 +181,7 @@ var stringRows = rows{
 	{
 		Name: "set", Arity: -3, Since: "1.0.0",
 		Flags: write | denyOOM | constantTime, Categories: catString,
-		GetKeys:    setKeys,
+		GetKeys:    getkeys.Set,
 		Keys:       keys(noted(at(1, rw|access|update|variable), "RW and ACCESS due to the optional `GET` argument")),
 		Summary:    "Stores a string under a key, replacing any previous value.",
 		Complexity: "O(1)",

@@ -1,4 +1,4 @@
-package catalog_test
+package getkeys_test
 
 import (
 	"errors"
@@ -10,8 +10,7 @@ import (
 	"sigrun/internal/module/builtin"
 )
 
-// TestKeyPositions: whatever the arguments, keys stand among them, behind the
-// name.
+// Whatever the arguments are, each key is one of them, and is not the name of the command.
 func TestKeyPositions(t *testing.T) {
 	var served []*command.Spec
 	var collect func(list []*command.Spec)
@@ -31,7 +30,7 @@ func TestKeyPositions(t *testing.T) {
 	}
 	rapid.Check(t, func(t *rapid.T) {
 		s := rapid.SampledFrom(served).Draw(t, "command")
-		least := shortest(s)
+		least := max(s.Arity, -s.Arity)
 		argc := least
 		if s.Arity < 0 {
 			argc = rapid.IntRange(least, least+8).Draw(t, "argc")
