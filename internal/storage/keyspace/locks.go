@@ -199,7 +199,7 @@ func (sh *shard) hold(l *Locks) {
 
 func (sh *shard) drop(l *Locks) {
 	if invariant.Enabled {
-		invariant.Assert(sh.holder.CompareAndSwap(l, nil), "a shard left by who is not in it")
+		invariant.Assert(sh.holder.CompareAndSwap(l, nil), "unlocking a shard that this Txn does not hold")
 	}
 }
 
