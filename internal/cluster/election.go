@@ -185,7 +185,10 @@ func (e *election) cannotWin(age time.Duration) bool {
 	// Voters refuse a candidate that has missed a migration, and tell it of that.
 	missedMigration := cp.slots != cp.primary.slots
 	splitVote := cp.contested || e.c.currentEpoch > cp.epoch
-	return missedMigration && age > maxDelayUnit || splitVote && age > maxDelayUnit+cp.jitter
+	if missedMigration && age > maxDelayUnit {
+		return true
+	}
+	return splitVote && age > maxDelayUnit+cp.jitter
 }
 
 // plan begins a campaign, and tells the other replicas this one's offset for their ranks.

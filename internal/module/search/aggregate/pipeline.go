@@ -255,7 +255,8 @@ func (p *Pipeline) declare(name string) {
 func (p *Pipeline) use(name string, implicit bool, unknown string) int {
 	if s := p.scope; s.find(name) < 0 && name != expr.Terms {
 		known, sortable := p.source.Field(name)
-		if !s.documents || !known || !(sortable || implicit || s.loadAll) {
+		needsNoLoad := sortable || implicit || s.loadAll
+		if !s.documents || !known || !needsNoLoad {
 			p.failf(unknown, name)
 			return 0
 		}

@@ -270,8 +270,11 @@ func firstValue(c reducerArgs) newReducer {
 	}
 	c.end()
 	precedes := func(a, b expr.Value) bool {
+		if direction == 0 || isNull(a) {
+			return false
+		}
 		order, _ := expr.Compare(a, b)
-		return direction != 0 && !isNull(a) && (isNull(b) || order*direction < 0)
+		return isNull(b) || order*direction < 0
 	}
 
 	return func() reducer {

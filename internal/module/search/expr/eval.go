@@ -142,7 +142,8 @@ func ordering(low, high int) func(*Expr, *frame) Value {
 		if !ok {
 			return f.fail(command.Errorf("Error converting string '%s' to number", a.text+b.text))
 		}
-		return boolean((order == low || order == high) && !math.IsNaN(a.number) && !math.IsNaN(b.number))
+		hasNaN := math.IsNaN(a.number) || math.IsNaN(b.number)
+		return boolean(!hasNaN && (order == low || order == high))
 	}
 }
 

@@ -217,7 +217,9 @@ func (r *results) markUp(name, text []byte) []byte {
 	tags, highlight := markupOf(r.highlights, name)
 	summary, summarize := markupOf(r.summaries, name)
 	f := r.schema.Field(string(name))
-	if f == nil || f.Type != schema.Text || !highlight && !summarize {
+	isText := f != nil && f.Type == schema.Text
+	isWanted := highlight || summarize
+	if !isText || !isWanted {
 		return text
 	}
 

@@ -56,7 +56,8 @@ func anyNumber(f *schema.Field, test func(float64) bool) func(index.Doc) bool {
 
 func (p *planner) numericRange(q *query.Node) *node {
 	f, r := p.field(q, schema.Numeric), q.Range
-	if f == nil || r.Min == r.Max && (r.OpenMin || r.OpenMax) {
+	excludesItsOnlyValue := r.Min == r.Max && (r.OpenMin || r.OpenMax)
+	if f == nil || excludesItsOnlyValue {
 		return nil
 	}
 	if r.OpenMin {

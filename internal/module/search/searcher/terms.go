@@ -30,7 +30,8 @@ func (p *planner) text(q *query.Node) *node {
 func (p *planner) termNode(q *query.Node, terms *postings.TermDict, text []byte, t *postings.Term) *node {
 	mask := q.Mask.And(p.Fields)
 	isText := terms == &p.Index.Terms
-	if t == nil || isText && mask.IsEmpty() || !p.countNode() {
+	searchesNoField := isText && mask.IsEmpty()
+	if t == nil || searchesNoField || !p.countNode() {
 		return nil
 	}
 

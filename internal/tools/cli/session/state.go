@@ -49,7 +49,8 @@ func (s *Session) track(command []string, r client.Reply) error {
 	name := strings.ToLower(command[0])
 
 	// EXEC ends a transaction even if it fails. A SELECT in it counts only if the commands have run.
-	if st.InMulti && (name == "exec" || (name == "discard" && r.Err == nil)) {
+	endsMulti := name == "exec" || name == "discard" && r.Err == nil
+	if st.InMulti && endsMulti {
 		st.InMulti, st.watching = false, false
 		if r.Kind != resp.Array {
 			s.setDB(st.dbBeforeMulti)
