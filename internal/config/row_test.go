@@ -71,7 +71,7 @@ func TestDefaults(t *testing.T) {
 	for name, text := range ours {
 		// Package builtin checks the settings of modules, and that the manual has no others.
 		if id, ok := Lookup(name); ok && table[id].def != text {
-			t.Errorf("the manual has a setting %s with the default %q", name, text)
+			t.Errorf("docs/operating/settings.md gives %s the default %q, not %q", name, text, table[id].def)
 		}
 	}
 	ours["sanitize-dump-payload"] = "no" // 9.1.2 takes it in a file only, and ignores it there
@@ -80,9 +80,13 @@ func TestDefaults(t *testing.T) {
 		if e.id.Flags()&Hidden != 0 {
 			name = e.id.Name() // the file has no older names of hidden settings
 		}
-		_, known := want[name]
-		if _, alone := ours[name]; known == alone {
-			t.Errorf("%s: in the real server %t, in the manual as ours %t", e.name, known, alone)
+		_, inValkey := want[name]
+		_, listedAsOurs := ours[name]
+		switch {
+		case inValkey && listedAsOurs:
+			t.Errorf("%s is a setting of Valkey: remove its row from docs/operating/settings.md", e.name)
+		case !inValkey && !listedAsOurs:
+			t.Errorf("Valkey has no setting %s: make it Hidden, and add a row to docs/operating/settings.md", e.name)
 		}
 	}
 	for _, p := range s.Get("*") {

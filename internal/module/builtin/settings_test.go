@@ -28,7 +28,7 @@ func TestManualHasTheSettingsOfModules(t *testing.T) {
 	manual := manualDefaults(t)
 	for _, id := range config.All() {
 		if text, listed := manual[id.Name()]; id.OfModule() && (!listed || text != id.Default()) {
-			t.Errorf("the manual lacks the setting %s with the default %q", id.Name(), id.Default())
+			t.Errorf("docs/operating/settings.md needs a row for %s with the default %q", id.Name(), id.Default())
 		}
 	}
 }
@@ -38,7 +38,7 @@ func TestManualHasNoOtherSettings(t *testing.T) {
 	testkit.NeedModule(t, "bloom")
 	for name := range manualDefaults(t) {
 		if _, found := config.Lookup(name); !found {
-			t.Errorf("the manual has a setting %s", name)
+			t.Errorf("docs/operating/settings.md lists %s, which is not a setting", name)
 		}
 	}
 }
