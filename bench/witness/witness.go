@@ -95,12 +95,13 @@ func Call(core int) (*Witness, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer out.Close()
 	cmd := exec.Command(self)
 	cmd.Env = append(os.Environ(), Env+"=1")
 	cmd.Stdout = out
 	testkit.DieWithUs(cmd)
-	if err := host.StartPinned(cmd, []int{core}); err != nil {
+	err = host.StartPinned(cmd, []int{core})
+	out.Close() // otherwise the read below would wait forever for a witness that has ended
+	if err != nil {
 		in.Close()
 		return nil, err
 	}

@@ -13,8 +13,14 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// TestMain lets a witness be what the program makes of itself: here that is this test.
+// envGiveUp makes a witness end at once, as it does when it may not raise its priority.
+const envGiveUp = "SIGRUN_TEST_WITNESS_GIVES_UP"
+
+// TestMain runs the witness if Call has started this binary as one.
 func TestMain(m *testing.M) {
+	if os.Getenv(envGiveUp) != "" {
+		return
+	}
 	if os.Getenv(Env) != "" {
 		_ = Testify(os.Stdout) // it ends when nobody listens
 		return
@@ -83,5 +89,15 @@ func TestWitnessSeesAbsence(t *testing.T) {
 	})
 	if time.Duration(w.Longest) < pause || w.Excuses((begin+end)/2, end) != end-(begin+end)/2 {
 		t.Errorf("longest absence %v, %v in all; it was stopped for %v", time.Duration(w.Longest), w.gaps, pause)
+	}
+}
+
+func TestCallFailsIfTheWitnessEnds(t *testing.T) {
+	t.Setenv(envGiveUp, "1")
+	cores, err := host.AllowedCores()
+	testkit.NoError(t, err)
+	if w, err := Call(cores[0]); err == nil {
+		w.Dismiss()
+		t.Error("Call has returned a witness that is not running")
 	}
 }
