@@ -3,8 +3,6 @@ package metrics
 import (
 	"strconv"
 	"strings"
-
-	dto "github.com/prometheus/client_model/go"
 )
 
 // info adds the metrics of the fields of INFO.
@@ -127,15 +125,14 @@ func (p *page) errors(name, value string) {
 func (p *page) percentiles(name, value string) {
 	cmd := strings.TrimPrefix(name, "latency_percentiles_usec_")
 	calls := p.fields["cmdstat_"+cmd] // its section comes first
-	s := &dto.Summary{
-		SampleSum: new(number(part(calls, "usec"))), SampleCount: new(uint64(number(part(calls, "calls")))),
-	}
+	f := p.family("redis_latency_percentiles_usec", summary)
 	for pair := range strings.SplitSeq(value, ",") {
 		if percentile, v, ok := strings.Cut(pair, "="); ok && percentile != "" {
-			s.Quantile = append(s.Quantile, &dto.Quantile{Quantile: new(number(percentile[1:])), Value: new(number(v))})
+			quantile := formatFloat(number(percentile[1:]))
+			f.sample("", labels("cmd", cmd, "quantile", quantile), number(v))
 		}
 	}
-	p.sample("redis_latency_percentiles_usec", dto.MetricType_SUMMARY, labels("cmd", cmd)).Summary = s
+	f.totals(labels("cmd", cmd), number(part(calls, "usec")), number(part(calls, "calls")))
 }
 
 func (p *page) database(name, value string) {

@@ -6,8 +6,6 @@
 // report is gathered on request and costs nothing between scrapes.
 package metrics
 
-import dto "github.com/prometheus/client_model/go"
-
 // Report is the data of one scrape. Its parts belong to the code that gathered it until Append returns.
 type Report struct {
 	Info      string                     // text of INFO everything
@@ -37,7 +35,7 @@ type Delay struct {
 
 // Append appends the report as Prometheus text, version 0.0.4.
 func Append(dst []byte, r *Report) []byte {
-	p := page{byName: map[string]*dto.MetricFamily{}, fields: map[string]string{}}
+	p := page{byName: map[string]*family{}, fields: map[string]string{}}
 	p.one("redis_up", gauge, 1)
 	p.info(r.Info)
 	p.instance()
@@ -66,12 +64,12 @@ func Append(dst []byte, r *Report) []byte {
 // latencies adds the histograms of commands; their sums are those of INFO.
 func (p *page) latencies(all []Latency) {
 	for _, l := range all {
-		h := &dto.Histogram{
-			SampleCount: new(l.Calls), SampleSum: new(number(part(p.fields["cmdstat_"+l.Command], "usec"))),
-		}
+		f := p.family("redis_commands_latencies_usec", histogram)
 		for _, s := range l.Steps {
-			h.Bucket = append(h.Bucket, &dto.Bucket{UpperBound: new(float64(s.Micros)), CumulativeCount: new(s.Calls)})
+			f.sample("_bucket", labels("cmd", l.Command, "le", formatFloat(float64(s.Micros))), float64(s.Calls))
 		}
-		p.sample("redis_commands_latencies_usec", dto.MetricType_HISTOGRAM, labels("cmd", l.Command)).Histogram = h
+		f.sample("_bucket", labels("cmd", l.Command, "le", "+Inf"), float64(l.Calls))
+		micros := number(part(p.fields["cmdstat_"+l.Command], "usec"))
+		f.totals(labels("cmd", l.Command), micros, float64(l.Calls))
 	}
 }

@@ -96,7 +96,8 @@ func TestText(t *testing.T) {
 	wellFormed(t, text)
 }
 
-// wellFormed has Prometheus' parser read the text, and wants help for every metric.
+// wellFormed has Prometheus' parser read the text, and its encoder write the same again.
+// Every metric must have help.
 func wellFormed(t *testing.T, text string) {
 	t.Helper()
 	parser := expfmt.NewTextParser(model.LegacyValidation)
@@ -105,6 +106,12 @@ func wellFormed(t *testing.T, text string) {
 	for name, f := range families {
 		if f.GetHelp() == "" {
 			t.Errorf("%s has no help", name)
+		}
+		var again strings.Builder
+		_, err := expfmt.MetricFamilyToText(&again, f)
+		testkit.NoError(t, err)
+		if !strings.Contains(text, again.String()) {
+			t.Errorf("the text lacks these lines, as Prometheus writes them:\n%s", &again)
 		}
 	}
 }

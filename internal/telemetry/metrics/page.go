@@ -1,78 +1,109 @@
 package metrics
 
 import (
-	"bytes"
+	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"unicode/utf8"
-
-	dto "github.com/prometheus/client_model/go"
-	"github.com/prometheus/common/expfmt"
 )
 
-// The two types of single values.
+// This file writes Prometheus's text format, version 0.0.4:
+// https://prometheus.io/docs/instrumenting/exposition_formats/. Prometheus's own encoder would link protobuf into
+// the server, so it only serves the tests, as their oracle.
+
+// metricType is the type of a metric, as its TYPE line spells it.
+type metricType string
+
 const (
-	gauge   = dto.MetricType_GAUGE
-	counter = dto.MetricType_COUNTER
+	gauge     metricType = "gauge"
+	counter   metricType = "counter"
+	summary   metricType = "summary"
+	histogram metricType = "histogram"
 )
 
-// page collects the metrics of one scrape.
+var (
+	helpEscaper  = strings.NewReplacer(`\`, `\\`, "\n", `\n`)
+	labelEscaper = strings.NewReplacer(`\`, `\\`, "\n", `\n`, `"`, `\"`)
+)
+
+// page collects the metrics of one scrape. The format wants all samples of a metric to stand together.
 type page struct {
-	families []*dto.MetricFamily // in the order of their first samples
-	byName   map[string]*dto.MetricFamily
+	families []*family // in the order of their first samples
+	byName   map[string]*family
 	fields   map[string]string // of INFO
 }
 
-// sample adds a sample, whose value the caller fills in.
-func (p *page) sample(name string, kind dto.MetricType, labels []*dto.LabelPair) *dto.Metric {
+// family is a metric with all its samples.
+type family struct {
+	name, help string
+	kind       metricType
+	samples    []byte // one line each
+}
+
+// family returns the metric of that name, and adds it to the page if it is new.
+func (p *page) family(name string, kind metricType) *family {
 	f := p.byName[name]
 	if f == nil {
-		f = &dto.MetricFamily{Name: &name, Type: &kind, Help: new(help[name])}
+		f = &family{name: name, help: help[name], kind: kind}
 		p.byName[name] = f
 		p.families = append(p.families, f)
 	}
-	m := &dto.Metric{Label: labels}
-	f.Metric = append(f.Metric, m)
-	return m
+	if f.kind != kind {
+		panic("BUG: samples of two types under the name " + name)
+	}
+	return f
+}
+
+// sample adds a line. Its name is the metric's, followed by suffix. The labels come from the function labels.
+func (f *family) sample(suffix string, labels []string, v float64) {
+	f.samples = append(f.samples, f.name+suffix...)
+	if len(labels) > 0 {
+		f.samples = fmt.Appendf(f.samples, "{%s}", strings.Join(labels, ","))
+	}
+	f.samples = fmt.Appendf(f.samples, " %s\n", formatFloat(v))
+}
+
+// totals adds the two lines that end a summary or a histogram.
+func (f *family) totals(labels []string, sum, count float64) {
+	f.sample("_sum", labels, sum)
+	f.sample("_count", labels, count)
 }
 
 // add adds a sample of a gauge or counter.
-func (p *page) add(name string, kind dto.MetricType, labels []*dto.LabelPair, v float64) {
-	m := p.sample(name, kind, labels)
-	if kind == counter {
-		m.Counter = &dto.Counter{Value: &v}
-	} else {
-		m.Gauge = &dto.Gauge{Value: &v}
-	}
+func (p *page) add(name string, kind metricType, labels []string, v float64) {
+	p.family(name, kind).sample("", labels, v)
 }
 
-func (p *page) one(name string, kind dto.MetricType, v float64) { p.add(name, kind, nil, v) }
+func (p *page) one(name string, kind metricType, v float64) { p.add(name, kind, nil, v) }
 
 // described is one for a metric whose help text is not in the table.
-func (p *page) described(name, text string, kind dto.MetricType, v float64) {
+func (p *page) described(name, text string, kind metricType, v float64) {
 	p.one(name, kind, v)
-	p.byName[name].Help = &text
+	p.byName[name].help = text
 }
 
 func (p *page) append(dst []byte) []byte {
-	b := bytes.NewBuffer(dst)
 	for _, f := range p.families {
-		if _, err := expfmt.MetricFamilyToText(b, f); err != nil {
-			panic("BUG: " + err.Error()) // samples of two types under one name
-		}
+		dst = fmt.Appendf(dst, "# HELP %s %s\n", f.name, helpEscaper.Replace(f.help))
+		dst = fmt.Appendf(dst, "# TYPE %s %s\n", f.name, f.kind)
+		dst = append(dst, f.samples...)
 	}
-	return b.Bytes()
+	return dst
 }
 
-// labels pairs names and values, given in turn. Scripts choose the names of errors, and
-// Prometheus rejects a whole page for one byte that is not UTF-8, so such values are quoted.
-func labels(pairs ...string) (all []*dto.LabelPair) {
+// labels takes names and values in turn, and returns each pair as name="value". Scripts choose the names of errors,
+// and Prometheus rejects a whole page for one byte that is not UTF-8, so such values are quoted once more.
+func labels(pairs ...string) (all []string) {
 	for pair := range slices.Chunk(pairs, 2) {
-		value := pair[1]
+		name, value := pair[0], pair[1]
 		if !utf8.ValidString(value) {
 			value = strconv.Quote(value)
 		}
-		all = append(all, &dto.LabelPair{Name: &pair[0], Value: &value})
+		all = append(all, name+`="`+labelEscaper.Replace(value)+`"`)
 	}
 	return all
 }
+
+// formatFloat returns the shortest text that parses as v. Go spells NaN, +Inf and -Inf as the format does.
+func formatFloat(v float64) string { return strconv.FormatFloat(v, 'g', -1, 64) }

@@ -64,7 +64,7 @@ func (p *page) watched(w Watched) {
 func (p *page) ofWatched(metric, help string, value float64, labelPairs []string) {
 	name := "redis_sentinel_master_" + metric
 	p.add(name, gauge, labels(labelPairs...), value)
-	p.byName[name].Help = &help
+	p.byName[name].help = help
 }
 
 func fieldOf(instance []string, name string) string {
