@@ -1,13 +1,17 @@
 package command
 
-import "strings"
+import (
+	"slices"
+	"strconv"
+	"strings"
+)
 
-// A row may describe its arguments in Spec.Syntax, in the notation of manuals, instead of spelling out Spec.Args:
+// A row describes its arguments in Spec.Syntax, in the notation of manuals:
 //
 //	KEYWORD         that word; anything with an upper-case letter is one
 //	name            a string
-//	name:int        an integer; name:double is a float
-//	name:key        a key of the row's first KeySpec; name:key2 is one of its second
+//	name:int        an integer; the other types are double, pattern and time (a Unix time)
+//	name:key        a key of the row's first KeySpec; name:key2 and name:key3 belong to the next two
 //	(a b)           a block
 //	(a | b c)       one of several choices
 //	[a b], [a | b]  the same, but optional
@@ -18,30 +22,52 @@ import "strings"
 // the keyword can also be the token of a single one.
 //
 //	name:(a | b)    a group with a name of its own
+//	name:'WORD'     a keyword with a name of its own, as in equal:'='
 //	KEYWORD=a       a, with the keyword as its token; a is a name, with or without a type or a group
 //
 // For example: "key:key [condition:(NX | XX)] [FORMAT=format:(STRING | JSON)] [path ...]".
+//
+// A note in braces tells COMMAND DOCS more about the argument before it, as in "[GET {since 6.2.0}]". See syntaxNotes.
 
 // bracketSpacer makes each bracket end a word, or be one.
-var bracketSpacer = strings.NewReplacer("[", "[ ", "]", " ]", "(", "( ", ")", " )")
+var bracketSpacer = strings.NewReplacer("[", "[ ", "]", " ]", "(", "( ", ")", " )", "{", "{ ", "}", " }")
 
 // syntaxTypes has what may follow the colon after a name.
 var syntaxTypes = map[string]Arg{
-	"":       {Type: ArgString},
-	"int":    {Type: ArgInteger},
-	"double": {Type: ArgDouble},
-	"key":    {Type: ArgKey, KeySpec: 1},
-	"key2":   {Type: ArgKey, KeySpec: 2},
+	"":        {Type: ArgString},
+	"int":     {Type: ArgInteger},
+	"double":  {Type: ArgDouble},
+	"key":     {Type: ArgKey, KeySpec: 1},
+	"key2":    {Type: ArgKey, KeySpec: 2},
+	"key3":    {Type: ArgKey, KeySpec: 3},
+	"pattern": {Type: ArgPattern},
+	"time":    {Type: ArgUnixTime},
 }
 
-// parseSyntax returns the arguments that syntax describes. It also returns the least number of words that they take,
-// and whether they can take more.
-func parseSyntax(syntax string) (args []Arg, words int, variable bool) {
+// syntaxNotes has the words that may begin a note. The function gets the rest of the note.
+var syntaxNotes = map[string]func(a *Arg, text string){
+	"since":        func(a *Arg, version string) { a.Since = version },
+	"deprecated":   func(a *Arg, version string) { a.Deprecated = version },
+	"summary":      func(a *Arg, sentence string) { a.Summary = sentence },
+	"shown":        func(a *Arg, text string) { a.Display = text }, // in a synopsis, instead of its name
+	"repeat-token": func(a *Arg, _ string) { a.Flags |= MultipleToken },
+	"keyspec":      func(a *Arg, number string) { a.KeySpec, _ = strconv.Atoi(number) }, // from 1, for what is no key
+}
+
+// Arguments returns the arguments of s, which the caller must not change. It parses s.Syntax at each call: only
+// COMMAND DOCS and the cli need the result, and the arguments of all commands would take half a megabyte.
+func (s *Spec) Arguments() []Arg {
+	if s.Reported != nil {
+		return s.Reported
+	}
+	return parseSyntax(s.Syntax)
+}
+
+// parseSyntax returns the arguments that syntax describes.
+func parseSyntax(syntax string) []Arg {
 	p := syntaxParser{words: strings.Fields(bracketSpacer.Replace(syntax))}
-	args, _ = p.sequence()
-	words = minWords(Arg{Type: ArgBlock, Sub: args})
-	variable = strings.Contains(syntax, "[") || strings.Contains(syntax, "...")
-	return args, words, variable
+	args, _ := p.sequence()
+	return args
 }
 
 // minWords is the least number of words that a takes. Of several choices it measures the first, so a row has to list
@@ -85,6 +111,8 @@ func (p *syntaxParser) sequence() (args []Arg, end string) {
 			return args, word
 		case "...":
 			args[len(args)-1].Flags |= Multiple
+		case "{":
+			p.note(&args[len(args)-1])
 		case "(":
 			args = append(args, p.group())
 		case "[":
@@ -96,6 +124,17 @@ func (p *syntaxParser) sequence() (args []Arg, end string) {
 		}
 	}
 	return args, ""
+}
+
+// note reads what follows an opening brace, up to and including the closing one, and applies it to a.
+func (p *syntaxParser) note(a *Arg) {
+	end := slices.Index(p.words, "}")
+	apply := syntaxNotes[p.words[0]]
+	if apply == nil {
+		panic("BUG: unknown note " + p.words[0] + " on the argument " + a.Name)
+	}
+	apply(a, strings.Join(p.words[1:end], " "))
+	p.words = p.words[end+1:]
 }
 
 // group reads what follows an opening bracket, up to and including the closing one.
@@ -120,6 +159,9 @@ func combine(t ArgType, args []Arg) Arg {
 
 // argument reads the argument that starts with word.
 func (p *syntaxParser) argument(word string) Arg {
+	if name, quoted, found := strings.Cut(word, ":'"); found {
+		return Arg{Name: name, Type: ArgPureToken, Token: strings.TrimSuffix(quoted, "'")}
+	}
 	if token, rest, found := strings.Cut(word, "="); found {
 		a := p.argument(rest)
 		a.Token = token

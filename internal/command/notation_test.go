@@ -29,10 +29,23 @@ func TestSyntaxDescribesArguments(t *testing.T) {
 			a,
 			{Name: "b", Flags: Optional},
 		}}},
+		"p:pattern {keyspec 2} at:time": {
+			{Name: "p", Type: ArgPattern, KeySpec: 2},
+			{Name: "at", Type: ArgUnixTime},
+		},
+		"equal:'=' help:''": {
+			{Name: "equal", Type: ArgPureToken, Token: "="},
+			{Name: "help", Type: ArgPureToken},
+		},
+		"[GET=a ... {repeat-token}]": {{Name: "a", Token: "GET", Flags: Optional | Multiple | MultipleToken}},
+		"a {shown ip:port} {since 1.0.0} {deprecated 2.0.0} {summary Two words.} b": {
+			{Name: "a", Display: "ip:port", Since: "1.0.0", Deprecated: "2.0.0", Summary: "Two words."},
+			b,
+		},
 		"[MAX=n:int]":         {{Name: "n", Type: ArgInteger, Token: "MAX", Flags: Optional}},
 		"IF=mode:(NX | XX) a": {{Name: "mode", Type: ArgOneOf, Token: "IF", Sub: []Arg{nx, xx}}, a},
 	} {
-		if got, _, _ := parseSyntax(syntax); !reflect.DeepEqual(got, want) {
+		if got := parseSyntax(syntax); !reflect.DeepEqual(got, want) {
 			t.Errorf("%q:\n got %+v\nwant %+v", syntax, got, want)
 		}
 	}

@@ -1,37 +1,33 @@
 package command
 
-import (
-	"cmp"
-	"strings"
-)
+import "strings"
 
 // Complete fills in what rows, and the rows of their subcommands, may leave out:
 //
 //   - the group;
 //   - the ACL categories that follow from the flags;
-//   - Args, from Syntax (see notation.go). The arity follows from that too, unless the row gives one.
+//   - the arity, which follows from Syntax (see notation.go).
 //
 // It must be called before the rows go into a table.
 func Complete(group Group, rows []*Spec) {
 	for _, s := range rows {
 		s.Group = group
 		s.Categories |= impliedCategories(s)
-		if s.Args == nil {
-			s.applySyntax()
+		if s.Arity == 0 {
+			s.Arity = impliedArity(s)
 		}
 		Complete(group, s.Sub)
 	}
 }
 
-func (s *Spec) applySyntax() {
-	args, words, variable := parseSyntax(s.Syntax)
+// impliedArity returns the arity that s has because of its syntax.
+func impliedArity(s *Spec) int {
 	nameWords := 1 + strings.Count(s.Name, "|")
-	arity := nameWords + words
-	if variable {
-		arity = -arity
+	least := nameWords + minWords(Arg{Type: ArgBlock, Sub: s.Arguments()})
+	if strings.Contains(s.Syntax, "[") || strings.Contains(s.Syntax, "...") {
+		return -least
 	}
-	s.Args = args
-	s.Arity = cmp.Or(s.Arity, arity)
+	return least
 }
 
 // KeyAt returns the key specifications of a command whose only key is argument number pos.

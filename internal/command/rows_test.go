@@ -19,7 +19,6 @@ func TestCompleteDerivesTheArity(t *testing.T) {
 		{Spec{Name: "c", Syntax: "MAX=n:int IF=mode:(NX | XX)"}, 5},
 		{Spec{Name: "c|sub", Syntax: "key:key [path]"}, -3},
 		{Spec{Name: "c", Syntax: "key:key", Arity: -2}, -2},
-		{Spec{Name: "c", Syntax: "ignored", Args: []Arg{{}, {}}, Arity: 3}, 3},
 	} {
 		Complete("module", []*Spec{&c.row})
 		if c.row.Arity != c.want {
@@ -52,7 +51,7 @@ func TestSubcommandsAreCompletedAndNamed(t *testing.T) {
 	rows := []*Spec{{Name: "a", Arity: -2, Sub: []*Spec{sub}}, {Name: "b"}}
 	Complete("module", rows)
 
-	if sub.Group != "module" || sub.Categories != CatWrite|CatSlow || len(sub.Args) != 1 {
+	if sub.Group != "module" || sub.Categories != CatWrite|CatSlow || sub.Arity != 3 {
 		t.Errorf("the subcommand is %+v", sub)
 	}
 	if got := Names(rows); !slices.Equal(got, []string{"a", "a|sub", "b"}) {

@@ -225,8 +225,8 @@ type Spec struct {
 	Deprecated string   // deprecated_since
 	ReplacedBy string
 	History    [][2]string
-	Args       []Arg
-	Syntax     string // stands for Args, and for Arity if that is 0; see notation.go
+	Syntax     string // its arguments; see notation.go
+	Reported   []Arg  // instead of Syntax, in a row that the cli has made from the COMMAND DOCS of a server
 	Sub        []*Spec
 	Synonyms   []Synonym
 

@@ -88,7 +88,7 @@ func briefOf(s *Spec) int {
 	switch {
 	case !s.Any(Fast | ConstantTime):
 		return 0
-	case hasCount(s.Args):
+	case hasCount(s.Arguments()):
 		return max(s.Arity, -s.Arity)
 	}
 	return briefWords

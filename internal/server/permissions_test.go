@@ -225,7 +225,7 @@ func (r *rightsRig) judge(spec *command.Spec, line []string) {
 // line makes a line of a command as its documentation says, or not quite.
 func (r *rightsRig) line(spec *command.Spec) []string {
 	line := strings.Split(spec.Name, "|")
-	line = append(line, r.args(spec.Args)...)
+	line = append(line, r.args(spec.Arguments())...)
 	for r.chance.Uint64n(3) == 0 {
 		at := 1 + r.below(len(line))
 		switch {

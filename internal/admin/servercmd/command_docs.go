@@ -35,8 +35,8 @@ func writeDocs(w *resp.Writer, s *command.Spec) {
 			w.BulkString(h[1])
 		}
 	}
-	if m.when(len(s.Args) > 0, "arguments") {
-		writeArgs(w, s.Args)
+	if args := s.Arguments(); m.when(len(args) > 0, "arguments") {
+		writeArgs(w, args)
 	}
 	if m.when(len(s.Sub) > 0, "subcommands") {
 		w.Map(len(s.Sub))

@@ -11,16 +11,7 @@ var bitmapRows = rows{
 		Summary:    "Counts the set bits in a string or in a range of it.",
 		Complexity: "O(N) for N bytes examined",
 		History:    history{{"7.0.0", "BYTE and BIT"}, {"8.0.0", "end is optional"}},
-		Args: args(
-			key("key"),
-			block("range",
-				integer("start"),
-				block("end-unit-block",
-					integer("end"),
-					oneOf("unit", token("BYTE"), token("BIT")).since("7.0.0").opt(),
-				).opt(),
-			).opt(),
-		),
+		Syntax:     "key:key [range:(start:int [end-unit-block:(end:int [unit:(BYTE | BIT) {since 7.0.0}])])]",
 	},
 	{
 		Name: "bitfield", Arity: -2, Since: "3.2.0",
@@ -30,23 +21,10 @@ var bitmapRows = rows{
 			"This command allows both access and modification of the key")),
 		Summary:    "Reads, sets and adds to integers of any width inside a string.",
 		Complexity: "O(1) per operation",
-		Args: args(
-			key("key"),
-			oneOf("operation",
-				block("get-block", text("encoding"), integer("offset")).after("GET"),
-				block("write",
-					oneOf("overflow-block", token("WRAP"), token("SAT"), token("FAIL")).after("OVERFLOW").opt(),
-					oneOf("write-operation",
-						block("set-block", text("encoding"), integer("offset"), integer("value")).after("SET"),
-						block("incrby-block",
-							text("encoding"),
-							integer("offset"),
-							integer("increment"),
-						).after("INCRBY"),
-					),
-				),
-			).opt().many(),
-		),
+		Syntax: "key:key [operation:(GET=get-block:(encoding offset:int) | " +
+			"write:([OVERFLOW=overflow-block:(WRAP | SAT | FAIL)] " +
+			"write-operation:(SET=set-block:(encoding offset:int value:int) | " +
+			"INCRBY=incrby-block:(encoding offset:int increment:int)))) ...]",
 	},
 	{
 		Name: "bitfield_ro", Arity: -2, Since: "6.0.0",
@@ -54,10 +32,7 @@ var bitmapRows = rows{
 		Keys:       keys(at(1, ro|access)),
 		Summary:    "Reads integers of any width inside a string.",
 		Complexity: "O(1) per operation",
-		Args: args(
-			key("key"),
-			block("get-block", text("encoding"), integer("offset")).after("GET").opt().many().eachToken(),
-		),
+		Syntax:     "key:key [GET=get-block:(encoding offset:int) ... {repeat-token}]",
 	},
 	{
 		Name: "bitop", Arity: -4, Since: "2.6.0",
@@ -65,11 +40,7 @@ var bitmapRows = rows{
 		Keys:       keys(at(2, ow|update), span(3, -1, ro|access)),
 		Summary:    "Combines strings bit by bit and stores the result.",
 		Complexity: "O(N) for N bytes in the longest string",
-		Args: args(
-			oneOf("operation", token("AND"), token("OR"), token("XOR"), token("NOT")),
-			key("destkey"),
-			key("key").spec(1).many(),
-		),
+		Syntax:     "operation:(AND | OR | XOR | NOT) destkey:key key:key2 ...",
 	},
 	{
 		Name: "bitpos", Arity: -3, Since: "2.8.7",
@@ -78,17 +49,7 @@ var bitmapRows = rows{
 		Summary:    "Finds the first 1 or 0 bit in a string.",
 		Complexity: "O(N) for N bytes examined",
 		History:    history{{"7.0.0", "BYTE and BIT"}},
-		Args: args(
-			key("key"),
-			integer("bit"),
-			block("range",
-				integer("start"),
-				block("end-unit-block",
-					integer("end"),
-					oneOf("unit", token("BYTE"), token("BIT")).since("7.0.0").opt(),
-				).opt(),
-			).opt(),
-		),
+		Syntax:     "key:key bit:int [range:(start:int [end-unit-block:(end:int [unit:(BYTE | BIT) {since 7.0.0}])])]",
 	},
 	{
 		Name: "getbit", Arity: 3, Since: "2.2.0",
@@ -96,7 +57,7 @@ var bitmapRows = rows{
 		Keys:       keys(at(1, ro|access)),
 		Summary:    "Reads one bit of a string.",
 		Complexity: "O(1)",
-		Args:       args(key("key"), integer("offset")),
+		Syntax:     "key:key offset:int",
 	},
 	{
 		Name: "setbit", Arity: 4, Since: "2.2.0",
@@ -104,6 +65,6 @@ var bitmapRows = rows{
 		Keys:       keys(at(1, rw|access|update)),
 		Summary:    "Writes one bit of a string and returns its old value.",
 		Complexity: "O(1)",
-		Args:       args(key("key"), integer("offset"), integer("value")),
+		Syntax:     "key:key offset:int value:int",
 	},
 }

@@ -8,7 +8,7 @@ var connectionRows = rows{
 		Summary:    "Logs the connection in.",
 		Complexity: "O(N) for N passwords of the user",
 		History:    history{{"6.0.0", "user name before the password"}},
-		Args:       args(text("username").since("6.0.0").opt(), text("password")),
+		Syntax:     "[username {since 6.0.0}] password",
 	},
 	{
 		Name: "client", Arity: -2, Since: "2.4.0",
@@ -21,14 +21,14 @@ var connectionRows = rows{
 				Flags: noScript | loading | stale | sentinel | allowBusy, Categories: catConnection,
 				Summary:    "Chooses whether the keys of the next command are tracked.",
 				Complexity: "O(1)",
-				Args:       args(oneOf("mode", token("YES"), token("NO"))),
+				Syntax:     "mode:(YES | NO)",
 			},
 			{
 				Name: "client|capa", Arity: -3, Since: "8.0.0",
 				Flags: noScript | loading | stale | allowBusy, Categories: catConnection,
 				Summary:    "Declares this client's capabilities.",
 				Complexity: "O(1)",
-				Args:       args(text("capability").many()),
+				Syntax:     "capability ...",
 			},
 			{
 				Name: "client|getname", Arity: 2, Since: "2.6.9",
@@ -59,7 +59,7 @@ var connectionRows = rows{
 				Flags: noScript | loading | stale, Categories: catConnection,
 				Summary:    "Marks this client as the data source for a server in import mode.",
 				Complexity: "O(1)",
-				Args:       args(oneOf("enabled", token("ON"), token("OFF"))),
+				Syntax:     "enabled:(ON | OFF)",
 			},
 			{
 				Name: "client|info", Arity: 2, Since: "6.2.0",
@@ -84,54 +84,44 @@ var connectionRows = rows{
 					{"8.1.0", "several IDs in the ID filter"},
 					{"9.0.0", "NAME, IDLE, FLAGS, LIB-NAME, LIB-VER, DB, CAPA, IP and the filters that begin with NOT"},
 				},
-				Args: args(
-					oneOf("filter",
-						text("old-format").shownAs("ip:port").deprecated("2.8.12"),
-						oneOf("new-format",
-							integer("client-id").after("ID").since("2.8.12").opt().many(),
-							oneOf("client-type",
-								token("NORMAL"),
-								token("MASTER").since("3.2.0"),
-								token("PRIMARY").since("8.0.0"),
-								token("SLAVE"),
-								token("REPLICA").since("5.0.0"),
-								token("PUBSUB"),
-							).after("TYPE").since("2.8.12").opt(),
-							text("username").after("USER").opt(),
-							text("addr").after("ADDR").shownAs("ip:port").opt(),
-							text("laddr").after("LADDR").shownAs("ip:port").since("6.2.0").opt(),
-							oneOf("skipme", token("YES"), token("NO")).after("SKIPME").opt(),
-							integer("maxage").after("MAXAGE").since("8.0.0").opt(),
-							text("name").after("NAME").since("9.0.0").opt(),
-							integer("idle").after("IDLE").since("9.0.0").opt(),
-							text("flags").after("FLAGS").since("9.0.0").opt(),
-							text("lib-name").after("LIB-NAME").since("9.0.0").opt(),
-							text("lib-ver").after("LIB-VER").since("9.0.0").opt(),
-							integer("db").after("DB").since("9.0.0").opt(),
-							text("capa").after("CAPA").since("9.0.0").opt(),
-							text("ip").after("IP").since("9.0.0").opt(),
-							oneOf("not-client-type",
-								token("NORMAL"),
-								token("MASTER"),
-								token("PRIMARY"),
-								token("SLAVE"),
-								token("REPLICA"),
-								token("PUBSUB"),
-							).after("NOT-TYPE").since("9.0.0").opt(),
-							integer("not-client-id").after("NOT-ID").since("9.0.0").opt().many(),
-							text("not-username").after("NOT-USER").since("9.0.0").opt(),
-							text("not-addr").after("NOT-ADDR").shownAs("ip:port").since("9.0.0").opt(),
-							text("not-laddr").after("NOT-LADDR").shownAs("ip:port").since("9.0.0").opt(),
-							text("not-name").after("NOT-NAME").since("9.0.0").opt(),
-							text("not-flags").after("NOT-FLAGS").since("9.0.0").opt(),
-							text("not-lib-name").after("NOT-LIB-NAME").since("9.0.0").opt(),
-							text("not-lib-ver").after("NOT-LIB-VER").since("9.0.0").opt(),
-							integer("not-db").after("NOT-DB").since("9.0.0").opt(),
-							text("not-capa").after("NOT-CAPA").since("9.0.0").opt(),
-							text("not-ip").after("NOT-IP").since("9.0.0").opt(),
-						).many(),
-					),
-				),
+				Syntax: "filter:(old-format {shown ip:port} {deprecated 2.8.12} | " +
+					"new-format:([ID=client-id:int ... {since 2.8.12}] | " +
+					"[TYPE=client-type:(NORMAL | " +
+					"MASTER {since 3.2.0} | " +
+					"PRIMARY {since 8.0.0} | " +
+					"SLAVE | " +
+					"REPLICA {since 5.0.0} | " +
+					"PUBSUB) {since 2.8.12}] | " +
+					"[USER=username] | " +
+					"[ADDR=addr {shown ip:port}] | " +
+					"[LADDR=laddr {shown ip:port} {since 6.2.0}] | " +
+					"[SKIPME=skipme:(YES | NO)] | " +
+					"[MAXAGE=maxage:int {since 8.0.0}] | " +
+					"[NAME=name {since 9.0.0}] | " +
+					"[IDLE=idle:int {since 9.0.0}] | " +
+					"[FLAGS=flags {since 9.0.0}] | " +
+					"[LIB-NAME=lib-name {since 9.0.0}] | " +
+					"[LIB-VER=lib-ver {since 9.0.0}] | " +
+					"[DB=db:int {since 9.0.0}] | " +
+					"[CAPA=capa {since 9.0.0}] | " +
+					"[IP=ip {since 9.0.0}] | " +
+					"[NOT-TYPE=not-client-type:(NORMAL | " +
+					"MASTER | " +
+					"PRIMARY | " +
+					"SLAVE | " +
+					"REPLICA | " +
+					"PUBSUB) {since 9.0.0}] | " +
+					"[NOT-ID=not-client-id:int ... {since 9.0.0}] | " +
+					"[NOT-USER=not-username {since 9.0.0}] | " +
+					"[NOT-ADDR=not-addr {shown ip:port} {since 9.0.0}] | " +
+					"[NOT-LADDR=not-laddr {shown ip:port} {since 9.0.0}] | " +
+					"[NOT-NAME=not-name {since 9.0.0}] | " +
+					"[NOT-FLAGS=not-flags {since 9.0.0}] | " +
+					"[NOT-LIB-NAME=not-lib-name {since 9.0.0}] | " +
+					"[NOT-LIB-VER=not-lib-ver {since 9.0.0}] | " +
+					"[NOT-DB=not-db:int {since 9.0.0}] | " +
+					"[NOT-CAPA=not-capa {since 9.0.0}] | " +
+					"[NOT-IP=not-ip {since 9.0.0}]) ...)",
 			},
 			{
 				Name: "client|list", Arity: -2, Since: "2.4.0",
@@ -150,59 +140,47 @@ var connectionRows = rows{
 					{"8.1.0", "USER, ADDR, LADDR, SKIPME and MAXAGE"},
 					{"9.0.0", "NAME, IDLE, FLAGS, LIB-NAME, LIB-VER, DB, CAPA, IP and the filters that begin with NOT"},
 				},
-				Args: args(
-					oneOf("client-type",
-						token("NORMAL"),
-						token("MASTER"),
-						token("REPLICA"),
-						token("PUBSUB"),
-					).after("TYPE").since("5.0.0").opt(),
-					integer("client-id").after("ID").since("6.2.0").opt().many(),
-					text("username").after("USER").since("8.1.0").opt(),
-					text("addr").after("ADDR").shownAs("ip:port").since("8.1.0").opt(),
-					text("laddr").after("LADDR").shownAs("ip:port").since("8.1.0").opt(),
-					oneOf("skipme", token("YES"), token("NO")).after("SKIPME").since("8.1.0").opt(),
-					integer("maxage").after("MAXAGE").since("8.1.0").opt(),
-					text("name").after("NAME").since("9.0.0").opt(),
-					integer("idle").after("IDLE").since("9.0.0").opt(),
-					text("flags").after("FLAGS").since("9.0.0").opt(),
-					text("lib-name").after("LIB-NAME").since("9.0.0").opt(),
-					text("lib-ver").after("LIB-VER").since("9.0.0").opt(),
-					integer("db").after("DB").since("9.0.0").opt(),
-					text("capa").after("CAPA").since("9.0.0").opt(),
-					text("ip").after("IP").since("9.0.0").opt(),
-					oneOf("not-client-type",
-						token("NORMAL"),
-						token("MASTER"),
-						token("REPLICA"),
-						token("PUBSUB"),
-					).after("NOT-TYPE").since("9.0.0").opt(),
-					integer("not-client-id").after("NOT-ID").since("9.0.0").opt().many(),
-					text("not-username").after("NOT-USER").since("9.0.0").opt(),
-					text("not-addr").after("NOT-ADDR").shownAs("ip:port").since("9.0.0").opt(),
-					text("not-laddr").after("NOT-LADDR").shownAs("ip:port").since("9.0.0").opt(),
-					text("not-name").after("NOT-NAME").since("9.0.0").opt(),
-					text("not-flags").after("NOT-FLAGS").since("9.0.0").opt(),
-					text("not-lib-name").after("NOT-LIB-NAME").since("9.0.0").opt(),
-					text("not-lib-ver").after("NOT-LIB-VER").since("9.0.0").opt(),
-					integer("not-db").after("NOT-DB").since("9.0.0").opt(),
-					text("not-capa").after("NOT-CAPA").since("9.0.0").opt(),
-					text("not-ip").after("NOT-IP").since("9.0.0").opt(),
-				),
+				Syntax: "[TYPE=client-type:(NORMAL | MASTER | REPLICA | PUBSUB) {since 5.0.0}] " +
+					"[ID=client-id:int ... {since 6.2.0}] " +
+					"[USER=username {since 8.1.0}] " +
+					"[ADDR=addr {shown ip:port} {since 8.1.0}] " +
+					"[LADDR=laddr {shown ip:port} {since 8.1.0}] " +
+					"[SKIPME=skipme:(YES | NO) {since 8.1.0}] " +
+					"[MAXAGE=maxage:int {since 8.1.0}] " +
+					"[NAME=name {since 9.0.0}] " +
+					"[IDLE=idle:int {since 9.0.0}] " +
+					"[FLAGS=flags {since 9.0.0}] " +
+					"[LIB-NAME=lib-name {since 9.0.0}] " +
+					"[LIB-VER=lib-ver {since 9.0.0}] " +
+					"[DB=db:int {since 9.0.0}] " +
+					"[CAPA=capa {since 9.0.0}] " +
+					"[IP=ip {since 9.0.0}] " +
+					"[NOT-TYPE=not-client-type:(NORMAL | MASTER | REPLICA | PUBSUB) {since 9.0.0}] " +
+					"[NOT-ID=not-client-id:int ... {since 9.0.0}] " +
+					"[NOT-USER=not-username {since 9.0.0}] " +
+					"[NOT-ADDR=not-addr {shown ip:port} {since 9.0.0}] " +
+					"[NOT-LADDR=not-laddr {shown ip:port} {since 9.0.0}] " +
+					"[NOT-NAME=not-name {since 9.0.0}] " +
+					"[NOT-FLAGS=not-flags {since 9.0.0}] " +
+					"[NOT-LIB-NAME=not-lib-name {since 9.0.0}] " +
+					"[NOT-LIB-VER=not-lib-ver {since 9.0.0}] " +
+					"[NOT-DB=not-db:int {since 9.0.0}] " +
+					"[NOT-CAPA=not-capa {since 9.0.0}] " +
+					"[NOT-IP=not-ip {since 9.0.0}]",
 			},
 			{
 				Name: "client|no-evict", Arity: 3, Since: "7.0.0",
 				Flags: admin | noScript | loading | stale | sentinel | allowBusy, Categories: catConnection,
 				Summary:    "Exempts this connection from client eviction.",
 				Complexity: "O(1)",
-				Args:       args(oneOf("enabled", token("ON"), token("OFF"))),
+				Syntax:     "enabled:(ON | OFF)",
 			},
 			{
 				Name: "client|no-touch", Arity: 3, Since: "7.2.0",
 				Flags: noScript | loading | stale | allowBusy, Categories: catConnection,
 				Summary:    "Keeps this connection's commands from updating the LRU or LFU data of keys.",
 				Complexity: "O(1)",
-				Args:       args(oneOf("enabled", token("ON"), token("OFF"))),
+				Syntax:     "enabled:(ON | OFF)",
 			},
 			{
 				Name: "client|pause", Arity: -3, Since: "3.0.0",
@@ -210,14 +188,14 @@ var connectionRows = rows{
 				Summary:    "Pauses the commands of all clients for a given time.",
 				Complexity: "O(1)",
 				History:    history{{"6.2.0", "mode WRITE"}},
-				Args:       args(integer("timeout"), oneOf("mode", token("WRITE"), token("ALL")).since("6.2.0").opt()),
+				Syntax:     "timeout:int [mode:(WRITE | ALL) {since 6.2.0}]",
 			},
 			{
 				Name: "client|reply", Arity: 3, Since: "3.2.0",
 				Flags: noScript | loading | stale | sentinel | noMulti | allowBusy, Categories: catConnection,
 				Summary:    "Turns the replies to this connection on or off.",
 				Complexity: "O(1)",
-				Args:       args(oneOf("action", token("ON"), token("OFF"), token("SKIP"))),
+				Syntax:     "action:(ON | OFF | SKIP)",
 			},
 			{
 				Name: "client|setinfo", Arity: 4, Since: "7.2.0",
@@ -225,12 +203,7 @@ var connectionRows = rows{
 				Tips:       tips("request_policy:all_nodes", "response_policy:all_succeeded"),
 				Summary:    "Stores the name or the version of the client's library.",
 				Complexity: "O(1)",
-				Args: args(
-					oneOf("attr",
-						text("libname").after("LIB-NAME"),
-						text("libver").after("LIB-VER"),
-					),
-				),
+				Syntax:     "attr:(LIB-NAME=libname | LIB-VER=libver)",
 			},
 			{
 				Name: "client|setname", Arity: 3, Since: "2.6.9",
@@ -238,22 +211,15 @@ var connectionRows = rows{
 				Tips:       tips("request_policy:all_nodes", "response_policy:all_succeeded"),
 				Summary:    "Names this connection.",
 				Complexity: "O(1)",
-				Args:       args(text("connection-name")),
+				Syntax:     "connection-name",
 			},
 			{
 				Name: "client|tracking", Arity: -3, Since: "6.0.0",
 				Flags: noScript | loading | stale | sentinel | allShards, Categories: catConnection,
 				Summary:    "Turns invalidation messages for cached keys on or off.",
 				Complexity: "O(1), plus the cost of the options",
-				Args: args(
-					oneOf("status", token("ON"), token("OFF")),
-					integer("client-id").after("REDIRECT").opt(),
-					text("prefix").after("PREFIX").opt().many().eachToken(),
-					token("BCAST").opt(),
-					token("OPTIN").opt(),
-					token("OPTOUT").opt(),
-					token("NOLOOP").opt(),
-				),
+				Syntax: "status:(ON | OFF) [REDIRECT=client-id:int] [PREFIX=prefix ... {repeat-token}] [BCAST] " +
+					"[OPTIN] [OPTOUT] [NOLOOP]",
 			},
 			{
 				Name: "client|trackinginfo", Arity: 2, Since: "6.2.0",
@@ -266,7 +232,7 @@ var connectionRows = rows{
 				Flags: admin | noScript | loading | stale | sentinel | allShards, Categories: catConnection,
 				Summary:    "Interrupts another connection's blocking command.",
 				Complexity: "O(log N) for N connections",
-				Args:       args(integer("client-id"), oneOf("unblock-type", token("TIMEOUT"), token("ERROR")).opt()),
+				Syntax:     "client-id:int [unblock-type:(TIMEOUT | ERROR)]",
 			},
 			{
 				Name: "client|unpause", Arity: 2, Since: "6.2.0",
@@ -281,7 +247,7 @@ var connectionRows = rows{
 		Flags: loading | stale | fast, Categories: catConnection,
 		Summary:    "Returns its argument.",
 		Complexity: "O(1)",
-		Args:       args(text("message")),
+		Syntax:     "message",
 	},
 	{
 		Name: "hello", Arity: -1, Since: "6.0.0",
@@ -289,13 +255,7 @@ var connectionRows = rows{
 		Summary:    "Selects the protocol version and describes the server.",
 		Complexity: "O(1)",
 		History:    history{{"8.1.0", "field availability_zone"}, {"6.2.0", "the version is optional"}},
-		Args: args(
-			block("arguments",
-				integer("protover"),
-				block("auth", text("username"), text("password")).after("AUTH").opt(),
-				text("clientname").after("SETNAME").opt(),
-			).opt(),
-		),
+		Syntax:     "[arguments:(protover:int [AUTH=auth:(username password)] [SETNAME=clientname])]",
 	},
 	{
 		Name: "ping", Arity: -1, Since: "1.0.0",
@@ -303,7 +263,7 @@ var connectionRows = rows{
 		Tips:       tips("request_policy:all_shards", "response_policy:all_succeeded"),
 		Summary:    "Replies to show that the server is alive.",
 		Complexity: "O(1)",
-		Args:       args(text("message").opt()),
+		Syntax:     "[message]",
 	},
 	{
 		Name: "quit", Arity: -1, Since: "1.0.0",
@@ -324,6 +284,6 @@ var connectionRows = rows{
 		Flags: loading | stale | fast | allowBusy, Categories: catConnection,
 		Summary:    "Selects this connection's database.",
 		Complexity: "O(1)",
-		Args:       args(integer("index")),
+		Syntax:     "index:int",
 	},
 }

@@ -1,9 +1,6 @@
 package catalog
 
-import (
-	"sigrun/internal/command"
-	"sigrun/internal/command/getkeys"
-)
+import "sigrun/internal/command/getkeys"
 
 // genericRows are the rows of the group generic.
 var genericRows = rows{
@@ -13,12 +10,7 @@ var genericRows = rows{
 		Keys:       keys(at(1, ro|access), at(2, ow|update)),
 		Summary:    "Duplicates a value under another key.",
 		Complexity: "O(N) for N elements in the value",
-		Args: args(
-			key("source"),
-			key("destination").spec(1),
-			integer("destination-db").after("DB").opt(),
-			token("REPLACE").opt(),
-		),
+		Syntax:     "source:key destination:key2 [DB=destination-db:int] [REPLACE]",
 	},
 	{
 		Name: "del", Arity: -2, Since: "1.0.0",
@@ -27,7 +19,7 @@ var genericRows = rows{
 		Tips:       tips("request_policy:multi_shard", "response_policy:agg_sum"),
 		Summary:    "Removes keys and their values.",
 		Complexity: "O(N), where N counts the keys and the elements of their values",
-		Args:       args(key("key").many()),
+		Syntax:     "key:key ...",
 	},
 	{
 		Name: "dump", Arity: 2, Since: "2.6.0",
@@ -36,7 +28,7 @@ var genericRows = rows{
 		Tips:       tips("nondeterministic_output"),
 		Summary:    "Serializes a value into a payload for RESTORE.",
 		Complexity: "O(N) in the size of the value",
-		Args:       args(key("key")),
+		Syntax:     "key:key",
 	},
 	{
 		Name: "exists", Arity: -2, Since: "1.0.0",
@@ -46,7 +38,7 @@ var genericRows = rows{
 		Summary:    "Counts how many of the given keys exist.",
 		Complexity: "O(N) for N keys",
 		History:    history{{"3.0.3", "several keys at once"}},
-		Args:       args(key("key").many()),
+		Syntax:     "key:key ...",
 	},
 	{
 		Name: "expire", Arity: -3, Since: "1.0.0",
@@ -55,11 +47,7 @@ var genericRows = rows{
 		Summary:    "Sets how many seconds a key has left to live.",
 		Complexity: "O(1)",
 		History:    history{{"7.0.0", "NX, XX, GT and LT"}},
-		Args: args(
-			key("key"),
-			integer("seconds"),
-			oneOf("condition", token("NX"), token("XX"), token("GT"), token("LT")).since("7.0.0").opt(),
-		),
+		Syntax:     "key:key seconds:int [condition:(NX | XX | GT | LT) {since 7.0.0}]",
 	},
 	{
 		Name: "expireat", Arity: -3, Since: "1.2.0",
@@ -68,11 +56,7 @@ var genericRows = rows{
 		Summary:    "Sets the Unix time, in seconds, at which a key expires.",
 		Complexity: "O(1)",
 		History:    history{{"7.0.0", "NX, XX, GT and LT"}},
-		Args: args(
-			key("key"),
-			unixTime("unix-time-seconds"),
-			oneOf("condition", token("NX"), token("XX"), token("GT"), token("LT")).since("7.0.0").opt(),
-		),
+		Syntax:     "key:key unix-time-seconds:time [condition:(NX | XX | GT | LT) {since 7.0.0}]",
 	},
 	{
 		Name: "expiretime", Arity: 2, Since: "7.0.0",
@@ -80,7 +64,7 @@ var genericRows = rows{
 		Keys:       keys(at(1, ro|access)),
 		Summary:    "Returns the Unix time, in seconds, at which a key expires.",
 		Complexity: "O(1)",
-		Args:       args(key("key")),
+		Syntax:     "key:key",
 	},
 	{
 		Name: "keys", Arity: 2, Since: "1.0.0",
@@ -88,7 +72,7 @@ var genericRows = rows{
 		Tips:       tips("request_policy:all_shards", "nondeterministic_output_order"),
 		Summary:    "Lists every key whose name matches a pattern.",
 		Complexity: "O(N) for N keys in the database",
-		Args:       args(pattern("pattern")),
+		Syntax:     "pattern:pattern",
 	},
 	{
 		Name: "migrate", Arity: -6, Since: "2.6.0",
@@ -99,20 +83,10 @@ var genericRows = rows{
 		Summary:    "Moves keys to another server in one atomic step.",
 		Complexity: "O(N) in the size of the values: a DUMP and a DEL on the source, a RESTORE on the target",
 		History:    history{{"3.0.0", "COPY and REPLACE"}, {"3.0.6", "KEYS"}, {"4.0.7", "AUTH"}, {"6.0.0", "AUTH2"}},
-		Args: args(
-			text("host"),
-			integer("port"),
-			oneOf("key-selector", key("key"), word("empty-string", command.EmptyToken)),
-			integer("destination-db"),
-			integer("timeout"),
-			token("COPY").since("3.0.0").opt(),
-			token("REPLACE").since("3.0.0").opt(),
-			oneOf("authentication",
-				text("auth").after("AUTH").shownAs("password").since("4.0.7"),
-				block("auth2", text("username"), text("password")).after("AUTH2").since("6.0.0"),
-			).opt(),
-			key("keys").spec(1).after("KEYS").shownAs("key").since("3.0.6").opt().many(),
-		),
+		Syntax: "host port:int key-selector:(key:key | empty-string:'\"\"') destination-db:int timeout:int " +
+			"[COPY {since 3.0.0}] [REPLACE {since 3.0.0}] " +
+			"[authentication:(AUTH=auth {shown password} {since 4.0.7} | " +
+			"AUTH2=auth2:(username password) {since 6.0.0})] [KEYS=keys:key2 ... {shown key} {since 3.0.6}]",
 	},
 	{
 		Name: "move", Arity: 3, Since: "1.0.0",
@@ -120,7 +94,7 @@ var genericRows = rows{
 		Keys:       keys(at(1, rw|access|update)),
 		Summary:    "Transfers a key to another database.",
 		Complexity: "O(1)",
-		Args:       args(key("key"), integer("db")),
+		Syntax:     "key:key db:int",
 	},
 	{
 		Name: "object", Arity: -2, Since: "2.2.3",
@@ -134,7 +108,7 @@ var genericRows = rows{
 				Tips:       tips("nondeterministic_output"),
 				Summary:    "Returns the name of a value's encoding.",
 				Complexity: "O(1)",
-				Args:       args(key("key")),
+				Syntax:     "key:key",
 			},
 			{
 				Name: "object|freq", Arity: 3, Since: "4.0.0",
@@ -143,7 +117,7 @@ var genericRows = rows{
 				Tips:       tips("nondeterministic_output"),
 				Summary:    "Returns a key's logarithmic access counter.",
 				Complexity: "O(1)",
-				Args:       args(key("key")),
+				Syntax:     "key:key",
 			},
 			{
 				Name: "object|help", Arity: 2, Since: "6.2.0",
@@ -158,7 +132,7 @@ var genericRows = rows{
 				Tips:       tips("nondeterministic_output"),
 				Summary:    "Returns the seconds since a key was last used.",
 				Complexity: "O(1)",
-				Args:       args(key("key")),
+				Syntax:     "key:key",
 			},
 			{
 				Name: "object|refcount", Arity: 3, Since: "2.2.3",
@@ -167,7 +141,7 @@ var genericRows = rows{
 				Tips:       tips("nondeterministic_output"),
 				Summary:    "Returns a value's reference count.",
 				Complexity: "O(1)",
-				Args:       args(key("key")),
+				Syntax:     "key:key",
 			},
 		},
 	},
@@ -177,7 +151,7 @@ var genericRows = rows{
 		Keys:       keys(at(1, rw|update)),
 		Summary:    "Clears a key's time to live.",
 		Complexity: "O(1)",
-		Args:       args(key("key")),
+		Syntax:     "key:key",
 	},
 	{
 		Name: "pexpire", Arity: -3, Since: "2.6.0",
@@ -186,11 +160,7 @@ var genericRows = rows{
 		Summary:    "Sets how many milliseconds a key has left to live.",
 		Complexity: "O(1)",
 		History:    history{{"7.0.0", "NX, XX, GT and LT"}},
-		Args: args(
-			key("key"),
-			integer("milliseconds"),
-			oneOf("condition", token("NX"), token("XX"), token("GT"), token("LT")).since("7.0.0").opt(),
-		),
+		Syntax:     "key:key milliseconds:int [condition:(NX | XX | GT | LT) {since 7.0.0}]",
 	},
 	{
 		Name: "pexpireat", Arity: -3, Since: "2.6.0",
@@ -199,11 +169,7 @@ var genericRows = rows{
 		Summary:    "Sets the Unix time, in milliseconds, at which a key expires.",
 		Complexity: "O(1)",
 		History:    history{{"7.0.0", "NX, XX, GT and LT"}},
-		Args: args(
-			key("key"),
-			unixTime("unix-time-milliseconds"),
-			oneOf("condition", token("NX"), token("XX"), token("GT"), token("LT")).since("7.0.0").opt(),
-		),
+		Syntax:     "key:key unix-time-milliseconds:time [condition:(NX | XX | GT | LT) {since 7.0.0}]",
 	},
 	{
 		Name: "pexpiretime", Arity: 2, Since: "7.0.0",
@@ -211,7 +177,7 @@ var genericRows = rows{
 		Keys:       keys(at(1, ro|access)),
 		Summary:    "Returns the Unix time, in milliseconds, at which a key expires.",
 		Complexity: "O(1)",
-		Args:       args(key("key")),
+		Syntax:     "key:key",
 	},
 	{
 		Name: "pttl", Arity: 2, Since: "2.6.0",
@@ -221,7 +187,7 @@ var genericRows = rows{
 		Summary:    "Returns how many milliseconds a key has left to live.",
 		Complexity: "O(1)",
 		History:    history{{"2.8.0", "returns -2 for a missing key"}},
-		Args:       args(key("key")),
+		Syntax:     "key:key",
 	},
 	{
 		Name: "randomkey", Arity: 1, Since: "1.0.0",
@@ -236,7 +202,7 @@ var genericRows = rows{
 		Keys:       keys(at(1, rw|access|remove), at(2, ow|update)),
 		Summary:    "Renames a key, replacing any key that has the new name.",
 		Complexity: "O(1)",
-		Args:       args(key("key"), key("newkey").spec(1)),
+		Syntax:     "key:key newkey:key2",
 	},
 	{
 		Name: "renamenx", Arity: 3, Since: "1.0.0",
@@ -245,7 +211,7 @@ var genericRows = rows{
 		Summary:    "Renames a key, unless the new name is taken.",
 		Complexity: "O(1)",
 		History:    history{{"3.2.0", "renaming a key to itself is no longer an error"}},
-		Args:       args(key("key"), key("newkey").spec(1)),
+		Syntax:     "key:key newkey:key2",
 	},
 	{
 		Name: "restore", Arity: -4, Since: "2.6.0",
@@ -254,15 +220,8 @@ var genericRows = rows{
 		Summary:    "Creates a key from a DUMP payload.",
 		Complexity: "O(N) in the size of the value; O(N*log(N)) for a sorted set",
 		History:    history{{"3.0.0", "REPLACE"}, {"5.0.0", "ABSTTL"}, {"5.0.0", "IDLETIME and FREQ"}},
-		Args: args(
-			key("key"),
-			integer("ttl"),
-			text("serialized-value"),
-			token("REPLACE").since("3.0.0").opt(),
-			token("ABSTTL").since("5.0.0").opt(),
-			integer("seconds").after("IDLETIME").since("5.0.0").opt(),
-			integer("frequency").after("FREQ").since("5.0.0").opt(),
-		),
+		Syntax: "key:key ttl:int serialized-value [REPLACE {since 3.0.0}] [ABSTTL {since 5.0.0}] " +
+			"[IDLETIME=seconds:int {since 5.0.0}] [FREQ=frequency:int {since 5.0.0}]",
 	},
 	{
 		Name: "scan", Arity: -2, Since: "2.8.0",
@@ -271,12 +230,7 @@ var genericRows = rows{
 		Summary:    "Iterates over the keys of the database, a few with each call.",
 		Complexity: "O(1) per call, O(N) for a full scan of N keys",
 		History:    history{{"6.0.0", "TYPE"}},
-		Args: args(
-			integer("cursor"),
-			pattern("pattern").after("MATCH").opt(),
-			integer("count").after("COUNT").opt(),
-			text("type").after("TYPE").since("6.0.0").opt(),
-		),
+		Syntax:     "cursor:int [MATCH=pattern:pattern] [COUNT=count:int] [TYPE=type {since 6.0.0}]",
 	},
 	{
 		Name: "sort", Arity: -2, Since: "1.0.0",
@@ -291,15 +245,9 @@ var genericRows = rows{
 		),
 		Summary:    "Returns or stores the elements of a list, set or sorted set in sorted order.",
 		Complexity: "O(N+M*log(M)) for N elements in the key and M returned",
-		Args: args(
-			key("key"),
-			pattern("by-pattern").spec(1).after("BY").shownAs("pattern").opt(),
-			block("limit", integer("offset"), integer("count")).after("LIMIT").opt(),
-			pattern("get-pattern").spec(1).after("GET").shownAs("pattern").opt().many().eachToken(),
-			oneOf("order", token("ASC"), token("DESC")).opt(),
-			word("sorting", "ALPHA").opt(),
-			key("destination").spec(2).after("STORE").opt(),
-		),
+		Syntax: "key:key [BY=by-pattern:pattern {keyspec 2} {shown pattern}] [LIMIT=limit:(offset:int count:int)] " +
+			"[GET=get-pattern:pattern ... {repeat-token} {keyspec 2} {shown pattern}] [order:(ASC | DESC)] " +
+			"[sorting:'ALPHA'] [STORE=destination:key3]",
 	},
 	{
 		Name: "sort_ro", Arity: -2, Since: "7.0.0",
@@ -312,14 +260,9 @@ var genericRows = rows{
 		),
 		Summary:    "Returns the elements of a list, set or sorted set in order.",
 		Complexity: "O(N+M*log(M)) for N elements in the key and M returned",
-		Args: args(
-			key("key"),
-			pattern("by-pattern").spec(1).after("BY").shownAs("pattern").opt(),
-			block("limit", integer("offset"), integer("count")).after("LIMIT").opt(),
-			pattern("get-pattern").spec(1).after("GET").shownAs("pattern").opt().many().eachToken(),
-			oneOf("order", token("ASC"), token("DESC")).opt(),
-			word("sorting", "ALPHA").opt(),
-		),
+		Syntax: "key:key [BY=by-pattern:pattern {keyspec 2} {shown pattern}] [LIMIT=limit:(offset:int count:int)] " +
+			"[GET=get-pattern:pattern ... {repeat-token} {keyspec 2} {shown pattern}] [order:(ASC | DESC)] " +
+			"[sorting:'ALPHA']",
 	},
 	{
 		Name: "touch", Arity: -2, Since: "3.2.1",
@@ -328,7 +271,7 @@ var genericRows = rows{
 		Tips:       tips("request_policy:multi_shard", "response_policy:agg_sum"),
 		Summary:    "Marks keys as just used and counts those that exist.",
 		Complexity: "O(N) for N keys",
-		Args:       args(key("key").many()),
+		Syntax:     "key:key ...",
 	},
 	{
 		Name: "ttl", Arity: 2, Since: "1.0.0",
@@ -338,7 +281,7 @@ var genericRows = rows{
 		Summary:    "Returns how many seconds a key has left to live.",
 		Complexity: "O(1)",
 		History:    history{{"2.8.0", "returns -2 for a missing key"}},
-		Args:       args(key("key")),
+		Syntax:     "key:key",
 	},
 	{
 		Name: "type", Arity: 2, Since: "1.0.0",
@@ -346,7 +289,7 @@ var genericRows = rows{
 		Keys:       keys(at(1, ro)),
 		Summary:    "Returns the type of a key's value.",
 		Complexity: "O(1)",
-		Args:       args(key("key")),
+		Syntax:     "key:key",
 	},
 	{
 		Name: "unlink", Arity: -2, Since: "4.0.0",
@@ -355,7 +298,7 @@ var genericRows = rows{
 		Tips:       tips("request_policy:multi_shard", "response_policy:agg_sum"),
 		Summary:    "Removes keys, and frees large values in the background.",
 		Complexity: "O(1) per key, then O(N) in the background for a value of N blocks",
-		Args:       args(key("key").many()),
+		Syntax:     "key:key ...",
 	},
 	{
 		Name: "wait", Arity: 3, Since: "3.0.0",
@@ -363,7 +306,7 @@ var genericRows = rows{
 		Tips:       tips("request_policy:all_shards", "response_policy:agg_min"),
 		Summary:    "Waits until enough replicas have received this connection's writes.",
 		Complexity: "O(1)",
-		Args:       args(integer("numreplicas"), integer("timeout")),
+		Syntax:     "numreplicas:int timeout:int",
 	},
 	{
 		Name: "waitaof", Arity: 4, Since: "7.2.0",
@@ -371,6 +314,6 @@ var genericRows = rows{
 		Tips:       tips("request_policy:all_shards", "response_policy:agg_min"),
 		Summary:    "Waits until this connection's writes are on the disks of this server and of enough replicas.",
 		Complexity: "O(1)",
-		Args:       args(integer("numlocal"), integer("numreplicas"), integer("timeout")),
+		Syntax:     "numlocal:int numreplicas:int timeout:int",
 	},
 }

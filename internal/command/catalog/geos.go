@@ -11,12 +11,8 @@ var geoRows = rows{
 		Summary:    "Adds locations to a geo set by longitude and latitude.",
 		Complexity: "O(log(N)) per location for N locations in the key",
 		History:    history{{"6.2.0", "CH, NX and XX"}},
-		Args: args(
-			key("key"),
-			oneOf("condition", token("NX"), token("XX")).since("6.2.0").opt(),
-			word("change", "CH").since("6.2.0").opt(),
-			block("data", double("longitude"), double("latitude"), text("member")).many(),
-		),
+		Syntax: "key:key [condition:(NX | XX) {since 6.2.0}] [change:'CH' {since 6.2.0}] " +
+			"data:(longitude:double latitude:double member) ...",
 	},
 	{
 		Name: "geodist", Arity: -4, Since: "3.2.0",
@@ -24,12 +20,7 @@ var geoRows = rows{
 		Keys:       keys(at(1, ro|access)),
 		Summary:    "Measures the distance between two locations in a geo set.",
 		Complexity: "O(1)",
-		Args: args(
-			key("key"),
-			text("member1"),
-			text("member2"),
-			oneOf("unit", token("M"), token("KM"), token("FT"), token("MI")).opt(),
-		),
+		Syntax:     "key:key member1 member2 [unit:(M | KM | FT | MI)]",
 	},
 	{
 		Name: "geohash", Arity: -2, Since: "3.2.0",
@@ -37,7 +28,7 @@ var geoRows = rows{
 		Keys:       keys(at(1, ro|access)),
 		Summary:    "Returns the geohashes of locations.",
 		Complexity: "O(1) a place",
-		Args:       args(key("key"), text("member").opt().many()),
+		Syntax:     "key:key [member ...]",
 	},
 	{
 		Name: "geopos", Arity: -2, Since: "3.2.0",
@@ -45,7 +36,7 @@ var geoRows = rows{
 		Keys:       keys(at(1, ro|access)),
 		Summary:    "Returns the longitude and latitude of locations.",
 		Complexity: "O(1) a place",
-		Args:       args(key("key"), text("member").opt().many()),
+		Syntax:     "key:key [member ...]",
 	},
 	{
 		Name: "georadius", Arity: -6, Since: "3.2.0",
@@ -59,22 +50,9 @@ var geoRows = rows{
 		Summary:    "Finds the locations around a point, and optionally stores them.",
 		Complexity: "O(N+log(M)) for N locations in the box around the circle and M inside the circle",
 		History:    history{{"6.2.0", "ANY after COUNT"}, {"7.0.0", "units in upper case"}},
-		Args: args(
-			key("key"),
-			double("longitude"),
-			double("latitude"),
-			double("radius"),
-			oneOf("unit", token("M"), token("KM"), token("FT"), token("MI")),
-			token("WITHCOORD").opt(),
-			token("WITHDIST").opt(),
-			token("WITHHASH").opt(),
-			block("count-block", integer("count").after("COUNT"), token("ANY").since("6.2.0").opt()).opt(),
-			oneOf("order", token("ASC"), token("DESC")).opt(),
-			oneOf("store",
-				key("storekey").spec(1).after("STORE").shownAs("key"),
-				key("storedistkey").spec(2).after("STOREDIST").shownAs("key"),
-			).opt(),
-		),
+		Syntax: "key:key longitude:double latitude:double radius:double unit:(M | KM | FT | MI) [WITHCOORD] " +
+			"[WITHDIST] [WITHHASH] [count-block:(COUNT=count:int [ANY {since 6.2.0}])] [order:(ASC | DESC)] " +
+			"[store:(STORE=storekey:key2 {shown key} | STOREDIST=storedistkey:key3 {shown key})]",
 	},
 	{
 		Name: "georadius_ro", Arity: -6, Since: "3.2.10",
@@ -83,18 +61,8 @@ var geoRows = rows{
 		Summary:    "Finds the locations around a point.",
 		Complexity: "O(N+log(M)) for N locations in the box around the circle and M inside the circle",
 		History:    history{{"6.2.0", "ANY after COUNT"}, {"7.0.0", "units in upper case"}},
-		Args: args(
-			key("key"),
-			double("longitude"),
-			double("latitude"),
-			double("radius"),
-			oneOf("unit", token("M"), token("KM"), token("FT"), token("MI")),
-			token("WITHCOORD").opt(),
-			token("WITHDIST").opt(),
-			token("WITHHASH").opt(),
-			block("count-block", integer("count").after("COUNT"), token("ANY").since("6.2.0").opt()).opt(),
-			oneOf("order", token("ASC"), token("DESC")).opt(),
-		),
+		Syntax: "key:key longitude:double latitude:double radius:double unit:(M | KM | FT | MI) [WITHCOORD] " +
+			"[WITHDIST] [WITHHASH] [count-block:(COUNT=count:int [ANY {since 6.2.0}])] [order:(ASC | DESC)]",
 	},
 	{
 		Name: "georadiusbymember", Arity: -5, Since: "3.2.0",
@@ -108,21 +76,9 @@ var geoRows = rows{
 		Summary:    "Finds the locations around another location, and optionally stores them.",
 		Complexity: "O(N+log(M)) for N locations in the box around the circle and M inside the circle",
 		History:    history{{"6.2.0", "ANY after COUNT"}, {"7.0.0", "units in upper case"}},
-		Args: args(
-			key("key"),
-			text("member"),
-			double("radius"),
-			oneOf("unit", token("M"), token("KM"), token("FT"), token("MI")),
-			token("WITHCOORD").opt(),
-			token("WITHDIST").opt(),
-			token("WITHHASH").opt(),
-			block("count-block", integer("count").after("COUNT"), token("ANY").opt()).opt(),
-			oneOf("order", token("ASC"), token("DESC")).opt(),
-			oneOf("store",
-				key("storekey").spec(1).after("STORE").shownAs("key"),
-				key("storedistkey").spec(2).after("STOREDIST").shownAs("key"),
-			).opt(),
-		),
+		Syntax: "key:key member radius:double unit:(M | KM | FT | MI) [WITHCOORD] [WITHDIST] [WITHHASH] " +
+			"[count-block:(COUNT=count:int [ANY])] [order:(ASC | DESC)] " +
+			"[store:(STORE=storekey:key2 {shown key} | STOREDIST=storedistkey:key3 {shown key})]",
 	},
 	{
 		Name: "georadiusbymember_ro", Arity: -5, Since: "3.2.10",
@@ -131,17 +87,8 @@ var geoRows = rows{
 		Summary:    "Finds the locations around another location.",
 		Complexity: "O(N+log(M)) for N locations in the box around the circle and M inside the circle",
 		History:    history{{"6.2.0", "ANY after COUNT"}, {"7.0.0", "units in upper case"}},
-		Args: args(
-			key("key"),
-			text("member"),
-			double("radius"),
-			oneOf("unit", token("M"), token("KM"), token("FT"), token("MI")),
-			token("WITHCOORD").opt(),
-			token("WITHDIST").opt(),
-			token("WITHHASH").opt(),
-			block("count-block", integer("count").after("COUNT"), token("ANY").opt()).opt(),
-			oneOf("order", token("ASC"), token("DESC")).opt(),
-		),
+		Syntax: "key:key member radius:double unit:(M | KM | FT | MI) [WITHCOORD] [WITHDIST] [WITHHASH] " +
+			"[count-block:(COUNT=count:int [ANY])] [order:(ASC | DESC)]",
 	},
 	{
 		Name: "geosearch", Arity: -7, Since: "6.2.0",
@@ -150,33 +97,12 @@ var geoRows = rows{
 		Summary:    "Finds the locations inside a circle, a box or a polygon.",
 		Complexity: "O(N+log(M)) for N locations in the box around the shape and M inside the shape",
 		History:    history{{"7.0.0", "units in upper case"}, {"9.0.0", "BYPOLYGON"}},
-		Args: args(
-			key("key"),
-			oneOf("from",
-				text("member").after("FROMMEMBER"),
-				block("fromlonlat", double("longitude"), double("latitude")).after("FROMLONLAT"),
-			).opt(),
-			oneOf("by",
-				block("circle",
-					double("radius").after("BYRADIUS"),
-					oneOf("unit", token("M"), token("KM"), token("FT"), token("MI")),
-				),
-				block("box",
-					double("width").after("BYBOX"),
-					double("height"),
-					oneOf("unit", token("M"), token("KM"), token("FT"), token("MI")),
-				),
-				block("polygon",
-					integer("num-vertices").after("BYPOLYGON"),
-					block("vertices", double("longitude"), double("latitude")).many(),
-				).since("9.0.0"),
-			),
-			oneOf("order", token("ASC"), token("DESC")).opt(),
-			block("count-block", integer("count").after("COUNT"), token("ANY").opt()).opt(),
-			token("WITHCOORD").opt(),
-			token("WITHDIST").opt(),
-			token("WITHHASH").opt(),
-		),
+		Syntax: "key:key [from:(FROMMEMBER=member | FROMLONLAT=fromlonlat:(longitude:double latitude:double))] " +
+			"by:(circle:(BYRADIUS=radius:double unit:(M | KM | FT | MI)) | " +
+			"box:(BYBOX=width:double height:double unit:(M | KM | FT | MI)) | " +
+			"polygon:(BYPOLYGON=num-vertices:int " +
+			"vertices:(longitude:double latitude:double) ...) {since 9.0.0}) [order:(ASC | DESC)] " +
+			"[count-block:(COUNT=count:int [ANY])] [WITHCOORD] [WITHDIST] [WITHHASH]",
 	},
 	{
 		Name: "geosearchstore", Arity: -8, Since: "6.2.0",
@@ -185,31 +111,12 @@ var geoRows = rows{
 		Summary:    "Stores the locations inside a circle, a box or a polygon as another geo set.",
 		Complexity: "O(N+log(M)) for N locations in the box around the shape and M inside the shape",
 		History:    history{{"7.0.0", "units in upper case"}, {"9.0.0", "BYPOLYGON"}},
-		Args: args(
-			key("destination"),
-			key("source").spec(1),
-			oneOf("from",
-				text("member").after("FROMMEMBER"),
-				block("fromlonlat", double("longitude"), double("latitude")).after("FROMLONLAT"),
-			).opt(),
-			oneOf("by",
-				block("circle",
-					double("radius").after("BYRADIUS"),
-					oneOf("unit", token("M"), token("KM"), token("FT"), token("MI")),
-				),
-				block("box",
-					double("width").after("BYBOX"),
-					double("height"),
-					oneOf("unit", token("M"), token("KM"), token("FT"), token("MI")),
-				),
-				block("polygon",
-					integer("num-vertices").after("BYPOLYGON"),
-					block("vertices", double("longitude"), double("latitude")).many(),
-				).since("9.0.0"),
-			),
-			oneOf("order", token("ASC"), token("DESC")).opt(),
-			block("count-block", integer("count").after("COUNT"), token("ANY").opt()).opt(),
-			token("STOREDIST").opt(),
-		),
+		Syntax: "destination:key source:key2 " +
+			"[from:(FROMMEMBER=member | FROMLONLAT=fromlonlat:(longitude:double latitude:double))] " +
+			"by:(circle:(BYRADIUS=radius:double unit:(M | KM | FT | MI)) | " +
+			"box:(BYBOX=width:double height:double unit:(M | KM | FT | MI)) | " +
+			"polygon:(BYPOLYGON=num-vertices:int " +
+			"vertices:(longitude:double latitude:double) ...) {since 9.0.0}) [order:(ASC | DESC)] " +
+			"[count-block:(COUNT=count:int [ANY])] [STOREDIST]",
 	},
 }

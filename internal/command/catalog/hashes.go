@@ -9,7 +9,7 @@ var hashRows = rows{
 		Summary:    "Removes fields from a hash, and deletes the hash if it becomes empty.",
 		Complexity: "O(N) for N fields",
 		History:    history{{"2.4.0", "several fields at once"}},
-		Args:       args(key("key"), text("field").many()),
+		Syntax:     "key:key field ...",
 	},
 	{
 		Name: "hexists", Arity: 3, Since: "2.0.0",
@@ -17,7 +17,7 @@ var hashRows = rows{
 		Keys:       keys(at(1, ro)),
 		Summary:    "Checks whether a hash has a field.",
 		Complexity: "O(1)",
-		Args:       args(key("key"), text("field")),
+		Syntax:     "key:key field",
 	},
 	{
 		Name: "hexpire", Arity: -6, Since: "9.0.0",
@@ -25,12 +25,7 @@ var hashRows = rows{
 		Keys:       keys(at(1, rw|update)),
 		Summary:    "Sets how many seconds fields of a hash have left to live.",
 		Complexity: "O(N) for N fields",
-		Args: args(
-			key("key"),
-			integer("seconds"),
-			oneOf("condition", token("NX"), token("XX"), token("GT"), token("LT")).opt(),
-			block("fields", integer("numfields"), text("field").many()).after("FIELDS"),
-		),
+		Syntax:     "key:key seconds:int [condition:(NX | XX | GT | LT)] FIELDS=fields:(numfields:int field ...)",
 	},
 	{
 		Name: "hexpireat", Arity: -6, Since: "9.0.0",
@@ -38,12 +33,8 @@ var hashRows = rows{
 		Keys:       keys(at(1, rw|update)),
 		Summary:    "Sets the Unix time, in seconds, at which fields of a hash expire.",
 		Complexity: "O(N) for N fields",
-		Args: args(
-			key("key"),
-			integer("unix-time-seconds"),
-			oneOf("condition", token("NX"), token("XX"), token("GT"), token("LT")).since("9.0.0").opt(),
-			block("fields", integer("numfields").spec(0), text("field").many()).after("FIELDS"),
-		),
+		Syntax: "key:key unix-time-seconds:int [condition:(NX | XX | GT | LT) {since 9.0.0}] " +
+			"FIELDS=fields:(numfields:int {keyspec 1} field ...)",
 	},
 	{
 		Name: "hexpiretime", Arity: -5, Since: "9.0.0",
@@ -51,10 +42,7 @@ var hashRows = rows{
 		Keys:       keys(at(1, ro|access)),
 		Summary:    "Returns the Unix time, in seconds, at which fields of a hash expire.",
 		Complexity: "O(N) for N fields",
-		Args: args(
-			key("key"),
-			block("fields", integer("numfields").spec(0), text("field").many()).after("FIELDS"),
-		),
+		Syntax:     "key:key FIELDS=fields:(numfields:int {keyspec 1} field ...)",
 	},
 	{
 		Name: "hget", Arity: 3, Since: "2.0.0",
@@ -62,7 +50,7 @@ var hashRows = rows{
 		Keys:       keys(at(1, ro|access)),
 		Summary:    "Reads a field of a hash.",
 		Complexity: "O(1)",
-		Args:       args(key("key"), text("field")),
+		Syntax:     "key:key field",
 	},
 	{
 		Name: "hgetall", Arity: 2, Since: "2.0.0",
@@ -71,7 +59,7 @@ var hashRows = rows{
 		Tips:       tips("nondeterministic_output_order"),
 		Summary:    "Reads a whole hash.",
 		Complexity: "O(N) for N fields in the hash",
-		Args:       args(key("key")),
+		Syntax:     "key:key",
 	},
 	{
 		Name: "hgetdel", Arity: -5, Since: "9.1.0",
@@ -79,10 +67,7 @@ var hashRows = rows{
 		Keys:       keys(at(1, rw|access|remove)),
 		Summary:    "Reads fields of a hash and removes them.",
 		Complexity: "O(N) for N fields",
-		Args: args(
-			key("key"),
-			block("fields", integer("numfields").spec(0), text("field").many()).after("FIELDS"),
-		),
+		Syntax:     "key:key FIELDS=fields:(numfields:int {keyspec 1} field ...)",
 	},
 	{
 		Name: "hgetex", Arity: -5, Since: "9.0.0",
@@ -90,17 +75,8 @@ var hashRows = rows{
 		Keys:       keys(at(1, rw|access|update)),
 		Summary:    "Reads fields of a hash and optionally sets or clears their expiry.",
 		Complexity: "O(N) for N fields",
-		Args: args(
-			key("key"),
-			oneOf("expiration",
-				integer("seconds").after("EX"),
-				integer("milliseconds").after("PX"),
-				unixTime("unix-time-seconds").after("EXAT"),
-				unixTime("unix-time-milliseconds").after("PXAT"),
-				token("PERSIST"),
-			).opt(),
-			block("fields", integer("numfields").spec(0), text("field").many()).after("FIELDS"),
-		),
+		Syntax: "key:key [expiration:(EX=seconds:int | PX=milliseconds:int | EXAT=unix-time-seconds:time | " +
+			"PXAT=unix-time-milliseconds:time | PERSIST)] FIELDS=fields:(numfields:int {keyspec 1} field ...)",
 	},
 	{
 		Name: "hincrby", Arity: 4, Since: "2.0.0",
@@ -108,7 +84,7 @@ var hashRows = rows{
 		Keys:       keys(at(1, rw|access|update)),
 		Summary:    "Adds an amount to the integer in a field. A missing field counts as 0.",
 		Complexity: "O(1)",
-		Args:       args(key("key"), text("field"), integer("increment")),
+		Syntax:     "key:key field increment:int",
 	},
 	{
 		Name: "hincrbyfloat", Arity: 4, Since: "2.6.0",
@@ -116,7 +92,7 @@ var hashRows = rows{
 		Keys:       keys(at(1, rw|access|update)),
 		Summary:    "Adds a floating-point amount to the number in a field. A missing field counts as 0.",
 		Complexity: "O(1)",
-		Args:       args(key("key"), text("field"), double("increment")),
+		Syntax:     "key:key field increment:double",
 	},
 	{
 		Name: "hkeys", Arity: 2, Since: "2.0.0",
@@ -125,7 +101,7 @@ var hashRows = rows{
 		Tips:       tips("nondeterministic_output_order"),
 		Summary:    "Lists the fields of a hash.",
 		Complexity: "O(N) for N fields in the hash",
-		Args:       args(key("key")),
+		Syntax:     "key:key",
 	},
 	{
 		Name: "hlen", Arity: 2, Since: "2.0.0",
@@ -133,7 +109,7 @@ var hashRows = rows{
 		Keys:       keys(at(1, ro)),
 		Summary:    "Counts the fields of a hash.",
 		Complexity: "O(1)",
-		Args:       args(key("key")),
+		Syntax:     "key:key",
 	},
 	{
 		Name: "hmget", Arity: -3, Since: "2.0.0",
@@ -141,7 +117,7 @@ var hashRows = rows{
 		Keys:       keys(at(1, ro|access)),
 		Summary:    "Reads several fields of a hash.",
 		Complexity: "O(N) for N fields",
-		Args:       args(key("key"), text("field").many()),
+		Syntax:     "key:key field ...",
 	},
 	{
 		Name: "hmset", Arity: -4, Since: "2.0.0",
@@ -149,7 +125,7 @@ var hashRows = rows{
 		Keys:       keys(at(1, rw|update)),
 		Summary:    "Writes several fields of a hash.",
 		Complexity: "O(N) for N fields",
-		Args:       args(key("key"), block("data", text("field"), text("value")).many()),
+		Syntax:     "key:key data:(field value) ...",
 	},
 	{
 		Name: "hpersist", Arity: -5, Since: "9.0.0",
@@ -157,10 +133,7 @@ var hashRows = rows{
 		Keys:       keys(at(1, rw|update)),
 		Summary:    "Clears the time to live of hash fields.",
 		Complexity: "O(N) for N fields",
-		Args: args(
-			key("key"),
-			block("fields", integer("numfields").spec(0), text("field").many()).after("FIELDS"),
-		),
+		Syntax:     "key:key FIELDS=fields:(numfields:int {keyspec 1} field ...)",
 	},
 	{
 		Name: "hpexpire", Arity: -6, Since: "9.0.0",
@@ -168,12 +141,8 @@ var hashRows = rows{
 		Keys:       keys(at(1, rw|update)),
 		Summary:    "Sets how many milliseconds fields of a hash have left to live.",
 		Complexity: "O(N) for N fields",
-		Args: args(
-			key("key"),
-			integer("milliseconds"),
-			oneOf("condition", token("NX"), token("XX"), token("GT"), token("LT")).since("9.0.0").opt(),
-			block("fields", integer("numfields").spec(0), text("field").many()).after("FIELDS"),
-		),
+		Syntax: "key:key milliseconds:int [condition:(NX | XX | GT | LT) {since 9.0.0}] " +
+			"FIELDS=fields:(numfields:int {keyspec 1} field ...)",
 	},
 	{
 		Name: "hpexpireat", Arity: -6, Since: "9.0.0",
@@ -181,12 +150,8 @@ var hashRows = rows{
 		Keys:       keys(at(1, rw|update)),
 		Summary:    "Sets the Unix time, in milliseconds, at which fields of a hash expire.",
 		Complexity: "O(N) for N fields",
-		Args: args(
-			key("key"),
-			integer("unix-time-milliseconds"),
-			oneOf("condition", token("NX"), token("XX"), token("GT"), token("LT")).since("9.0.0").opt(),
-			block("fields", integer("numfields").spec(0), text("field").many()).after("FIELDS"),
-		),
+		Syntax: "key:key unix-time-milliseconds:int [condition:(NX | XX | GT | LT) {since 9.0.0}] " +
+			"FIELDS=fields:(numfields:int {keyspec 1} field ...)",
 	},
 	{
 		Name: "hpexpiretime", Arity: -5, Since: "9.0.0",
@@ -194,10 +159,7 @@ var hashRows = rows{
 		Keys:       keys(at(1, ro|access)),
 		Summary:    "Returns the Unix time, in milliseconds, at which fields of a hash expire.",
 		Complexity: "O(N) for N fields",
-		Args: args(
-			key("key"),
-			block("fields", integer("numfields").spec(0), text("field").many()).after("FIELDS"),
-		),
+		Syntax:     "key:key FIELDS=fields:(numfields:int {keyspec 1} field ...)",
 	},
 	{
 		Name: "hpttl", Arity: -5, Since: "9.0.0",
@@ -205,10 +167,7 @@ var hashRows = rows{
 		Keys:       keys(at(1, ro|access)),
 		Summary:    "Returns how many milliseconds fields of a hash have left to live.",
 		Complexity: "O(N) for N fields",
-		Args: args(
-			key("key"),
-			block("fields", integer("numfields").spec(0), text("field").many()).after("FIELDS"),
-		),
+		Syntax:     "key:key FIELDS=fields:(numfields:int {keyspec 1} field ...)",
 	},
 	{
 		Name: "hrandfield", Arity: -2, Since: "6.2.0",
@@ -217,7 +176,7 @@ var hashRows = rows{
 		Tips:       tips("nondeterministic_output"),
 		Summary:    "Picks fields of a hash at random.",
 		Complexity: "O(N) for N fields returned",
-		Args:       args(key("key"), block("options", integer("count"), token("WITHVALUES").opt()).opt()),
+		Syntax:     "key:key [options:(count:int [WITHVALUES])]",
 	},
 	{
 		Name: "hscan", Arity: -3, Since: "2.8.0",
@@ -226,13 +185,7 @@ var hashRows = rows{
 		Tips:       tips("nondeterministic_output"),
 		Summary:    "Iterates over a hash, a few fields with each call.",
 		Complexity: "O(1) per call, O(N) for a full scan of N fields",
-		Args: args(
-			key("key"),
-			integer("cursor"),
-			pattern("pattern").after("MATCH").opt(),
-			integer("count").after("COUNT").opt(),
-			token("NOVALUES").opt(),
-		),
+		Syntax:     "key:key cursor:int [MATCH=pattern:pattern] [COUNT=count:int] [NOVALUES]",
 	},
 	{
 		Name: "hset", Arity: -4, Since: "2.0.0",
@@ -241,7 +194,7 @@ var hashRows = rows{
 		Summary:    "Writes fields of a hash and counts the new ones.",
 		Complexity: "O(N) for N fields",
 		History:    history{{"4.0.0", "several fields at once"}},
-		Args:       args(key("key"), block("data", text("field"), text("value")).many()),
+		Syntax:     "key:key data:(field value) ...",
 	},
 	{
 		Name: "hsetex", Arity: -6, Since: "9.0.0",
@@ -249,22 +202,9 @@ var hashRows = rows{
 		Keys:       keys(at(1, rw|insert)),
 		Summary:    "Writes fields of a hash with one condition and one expiry for all of them.",
 		Complexity: "O(N) for N fields",
-		Args: args(
-			key("key"),
-			oneOf("key-condition", token("NX"), token("XX")).opt(),
-			oneOf("fields-condition", token("FNX"), token("FXX")).opt(),
-			oneOf("expiration",
-				integer("seconds").after("EX"),
-				integer("milliseconds").after("PX"),
-				unixTime("unix-time-seconds").after("EXAT"),
-				unixTime("unix-time-milliseconds").after("PXAT"),
-				token("KEEPTTL"),
-			).opt(),
-			block("fields",
-				integer("numfields").spec(0),
-				block("data", text("field"), text("value")).many(),
-			).after("FIELDS"),
-		),
+		Syntax: "key:key [key-condition:(NX | XX)] [fields-condition:(FNX | FXX)] [expiration:(EX=seconds:int | " +
+			"PX=milliseconds:int | EXAT=unix-time-seconds:time | PXAT=unix-time-milliseconds:time | KEEPTTL)] " +
+			"FIELDS=fields:(numfields:int {keyspec 1} data:(field value) ...)",
 	},
 	{
 		Name: "hsetnx", Arity: 4, Since: "2.0.0",
@@ -272,7 +212,7 @@ var hashRows = rows{
 		Keys:       keys(at(1, rw|insert)),
 		Summary:    "Writes a field of a hash, unless it already exists.",
 		Complexity: "O(1)",
-		Args:       args(key("key"), text("field"), text("value")),
+		Syntax:     "key:key field value",
 	},
 	{
 		Name: "hstrlen", Arity: 3, Since: "3.2.0",
@@ -280,7 +220,7 @@ var hashRows = rows{
 		Keys:       keys(at(1, ro)),
 		Summary:    "Returns the length of a field's value in bytes.",
 		Complexity: "O(1)",
-		Args:       args(key("key"), text("field")),
+		Syntax:     "key:key field",
 	},
 	{
 		Name: "httl", Arity: -5, Since: "9.0.0",
@@ -288,10 +228,7 @@ var hashRows = rows{
 		Keys:       keys(at(1, ro|access)),
 		Summary:    "Returns how many seconds fields of a hash have left to live.",
 		Complexity: "O(N) for N fields",
-		Args: args(
-			key("key"),
-			block("fields", integer("numfields").spec(0), text("field").many()).after("FIELDS"),
-		),
+		Syntax:     "key:key FIELDS=fields:(numfields:int {keyspec 1} field ...)",
 	},
 	{
 		Name: "hvals", Arity: 2, Since: "2.0.0",
@@ -300,6 +237,6 @@ var hashRows = rows{
 		Tips:       tips("nondeterministic_output_order"),
 		Summary:    "Lists the values of a hash.",
 		Complexity: "O(N) for N fields in the hash",
-		Args:       args(key("key")),
+		Syntax:     "key:key",
 	},
 }

@@ -8,7 +8,7 @@ var hyperLogLogRows = rows{
 		Keys:       keys(at(1, rw|insert)),
 		Summary:    "Records elements in a HyperLogLog.",
 		Complexity: "O(1) per element",
-		Args:       args(key("key"), text("element").opt().many()),
+		Syntax:     "key:key [element ...]",
 	},
 	{
 		Name: "pfcount", Arity: -2, Since: "2.8.9",
@@ -19,7 +19,7 @@ var hyperLogLogRows = rows{
 		),
 		Summary:    "Estimates how many different elements one or several HyperLogLogs have seen.",
 		Complexity: "O(1) for one key, O(N) for N keys",
-		Args:       args(key("key").many()),
+		Syntax:     "key:key ...",
 	},
 	{
 		Name: "pfdebug", Arity: 3, Since: "2.8.9",
@@ -28,7 +28,7 @@ var hyperLogLogRows = rows{
 		DocFlags:   []string{"syscmd"},
 		Summary:    "Inspects a HyperLogLog. For testing the server.",
 		Complexity: "Depends on the subcommand",
-		Args:       args(text("subcommand"), key("key")),
+		Syntax:     "subcommand key:key",
 	},
 	{
 		Name: "pfmerge", Arity: -2, Since: "2.8.9",
@@ -36,7 +36,7 @@ var hyperLogLogRows = rows{
 		Keys:       keys(at(1, rw|access|insert), span(2, -1, ro|access)),
 		Summary:    "Merges HyperLogLogs into one.",
 		Complexity: "O(N) for N keys",
-		Args:       args(key("destkey"), key("sourcekey").spec(1).opt().many()),
+		Syntax:     "destkey:key [sourcekey:key2 ...]",
 	},
 	{
 		Name: "pfselftest", Arity: 1, Since: "2.8.9",

@@ -77,7 +77,7 @@ func shortest(s *command.Spec) int { return max(s.Arity, -s.Arity) }
 // TestArguments: the tree of arguments is well formed.
 func TestArguments(t *testing.T) {
 	eachRow(t, func(t *testing.T, s *command.Spec) {
-		if len(s.Sub) > 0 && len(s.Args) > 0 {
+		if len(s.Sub) > 0 && len(s.Arguments()) > 0 {
 			t.Error("has subcommands and arguments")
 		}
 		var walk func(list []command.Arg)
@@ -88,7 +88,7 @@ func TestArguments(t *testing.T) {
 				walk(a.Sub)
 			}
 		}
-		walk(s.Args)
+		walk(s.Arguments())
 	})
 }
 
@@ -137,7 +137,7 @@ func TestArity(t *testing.T) {
 			}
 			return
 		}
-		least, open := words(s.Args)
+		least, open := words(s.Arguments())
 		least += 1 + strings.Count(s.Name, "|")
 		same := least == shortest(s) && open == (s.Arity < 0)
 		if _, odd := oddArity[s.Name]; odd == same {

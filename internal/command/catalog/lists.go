@@ -8,13 +8,7 @@ var listRows = rows{
 		Keys:       keys(at(1, rw|access|remove), at(2, rw|insert)),
 		Summary:    "Moves an element from one end of a list to one end of another, blocking if there is none.",
 		Complexity: "O(1)",
-		Args: args(
-			key("source"),
-			key("destination").spec(1),
-			oneOf("wherefrom", token("LEFT"), token("RIGHT")),
-			oneOf("whereto", token("LEFT"), token("RIGHT")),
-			double("timeout"),
-		),
+		Syntax:     "source:key destination:key2 wherefrom:(LEFT | RIGHT) whereto:(LEFT | RIGHT) timeout:double",
 	},
 	{
 		Name: "blmpop", Arity: -5, Since: "7.0.0",
@@ -22,13 +16,7 @@ var listRows = rows{
 		Keys:       keys(counted(2, rw|access|remove)),
 		Summary:    "Pops elements from the first non-empty list, blocking if all are empty.",
 		Complexity: "O(N+M) for N keys and M elements returned",
-		Args: args(
-			double("timeout"),
-			integer("numkeys"),
-			key("key").many(),
-			oneOf("where", token("LEFT"), token("RIGHT")),
-			integer("count").after("COUNT").opt(),
-		),
+		Syntax:     "timeout:double numkeys:int key:key ... where:(LEFT | RIGHT) [COUNT=count:int]",
 	},
 	{
 		Name: "blpop", Arity: -3, Since: "2.0.0",
@@ -37,7 +25,7 @@ var listRows = rows{
 		Summary:    "Pops the head of the first non-empty list, blocking if all are empty.",
 		Complexity: "O(N) for N keys",
 		History:    history{{"6.0.0", "the timeout may be a fraction"}},
-		Args:       args(key("key").many(), double("timeout")),
+		Syntax:     "key:key ... timeout:double",
 	},
 	{
 		Name: "brpop", Arity: -3, Since: "2.0.0",
@@ -46,7 +34,7 @@ var listRows = rows{
 		Summary:    "Pops the tail of the first non-empty list, blocking if all are empty.",
 		Complexity: "O(N) for N keys",
 		History:    history{{"6.0.0", "the timeout may be a fraction"}},
-		Args:       args(key("key").many(), double("timeout")),
+		Syntax:     "key:key ... timeout:double",
 	},
 	{
 		Name: "brpoplpush", Arity: 4, Since: "2.2.0",
@@ -55,7 +43,7 @@ var listRows = rows{
 		Summary:    "Moves the tail of a list to the head of another, blocking if there is none.",
 		Complexity: "O(1)",
 		History:    history{{"6.0.0", "the timeout may be a fraction"}},
-		Args:       args(key("source"), key("destination").spec(1), double("timeout")),
+		Syntax:     "source:key destination:key2 timeout:double",
 	},
 	{
 		Name: "lindex", Arity: 3, Since: "1.0.0",
@@ -63,7 +51,7 @@ var listRows = rows{
 		Keys:       keys(at(1, ro|access)),
 		Summary:    "Reads the element at an index.",
 		Complexity: "O(N) for N elements from the nearer end to the index",
-		Args:       args(key("key"), integer("index")),
+		Syntax:     "key:key index:int",
 	},
 	{
 		Name: "linsert", Arity: 5, Since: "2.2.0",
@@ -71,7 +59,7 @@ var listRows = rows{
 		Keys:       keys(at(1, rw|insert)),
 		Summary:    "Inserts an element before or after a pivot element.",
 		Complexity: "O(N) for N elements before the pivot",
-		Args:       args(key("key"), oneOf("where", token("BEFORE"), token("AFTER")), text("pivot"), text("element")),
+		Syntax:     "key:key where:(BEFORE | AFTER) pivot element",
 	},
 	{
 		Name: "llen", Arity: 2, Since: "1.0.0",
@@ -79,7 +67,7 @@ var listRows = rows{
 		Keys:       keys(at(1, ro)),
 		Summary:    "Counts the elements of a list.",
 		Complexity: "O(1)",
-		Args:       args(key("key")),
+		Syntax:     "key:key",
 	},
 	{
 		Name: "lmove", Arity: 5, Since: "6.2.0",
@@ -87,12 +75,7 @@ var listRows = rows{
 		Keys:       keys(at(1, rw|access|remove), at(2, rw|insert)),
 		Summary:    "Moves an element from one end of a list to one end of another.",
 		Complexity: "O(1)",
-		Args: args(
-			key("source"),
-			key("destination").spec(1),
-			oneOf("wherefrom", token("LEFT"), token("RIGHT")),
-			oneOf("whereto", token("LEFT"), token("RIGHT")),
-		),
+		Syntax:     "source:key destination:key2 wherefrom:(LEFT | RIGHT) whereto:(LEFT | RIGHT)",
 	},
 	{
 		Name: "lmpop", Arity: -4, Since: "7.0.0",
@@ -100,12 +83,7 @@ var listRows = rows{
 		Keys:       keys(counted(1, rw|access|remove)),
 		Summary:    "Pops elements from the first non-empty list.",
 		Complexity: "O(N+M) for N keys and M elements returned",
-		Args: args(
-			integer("numkeys"),
-			key("key").many(),
-			oneOf("where", token("LEFT"), token("RIGHT")),
-			integer("count").after("COUNT").opt(),
-		),
+		Syntax:     "numkeys:int key:key ... where:(LEFT | RIGHT) [COUNT=count:int]",
 	},
 	{
 		Name: "lpop", Arity: -2, Since: "1.0.0",
@@ -114,7 +92,7 @@ var listRows = rows{
 		Summary:    "Pops elements from the head of a list.",
 		Complexity: "O(N) for N elements returned",
 		History:    history{{"6.2.0", "count"}},
-		Args:       args(key("key"), integer("count").since("6.2.0").opt()),
+		Syntax:     "key:key [count:int {since 6.2.0}]",
 	},
 	{
 		Name: "lpos", Arity: -3, Since: "6.0.6",
@@ -122,13 +100,7 @@ var listRows = rows{
 		Keys:       keys(at(1, ro|access)),
 		Summary:    "Finds the position of an element in a list.",
 		Complexity: "O(N) for N elements compared",
-		Args: args(
-			key("key"),
-			text("element"),
-			integer("rank").after("RANK").opt(),
-			integer("num-matches").after("COUNT").opt(),
-			integer("len").after("MAXLEN").opt(),
-		),
+		Syntax:     "key:key element [RANK=rank:int] [COUNT=num-matches:int] [MAXLEN=len:int]",
 	},
 	{
 		Name: "lpush", Arity: -3, Since: "1.0.0",
@@ -137,7 +109,7 @@ var listRows = rows{
 		Summary:    "Pushes elements onto the head of a list, creating the list if needed.",
 		Complexity: "O(N) for N elements",
 		History:    history{{"2.4.0", "several elements at once"}},
-		Args:       args(key("key"), text("element").many()),
+		Syntax:     "key:key element ...",
 	},
 	{
 		Name: "lpushx", Arity: -3, Since: "2.2.0",
@@ -146,7 +118,7 @@ var listRows = rows{
 		Summary:    "Pushes elements onto the head of an existing list.",
 		Complexity: "O(N) for N elements",
 		History:    history{{"4.0.0", "several elements at once"}},
-		Args:       args(key("key"), text("element").many()),
+		Syntax:     "key:key element ...",
 	},
 	{
 		Name: "lrange", Arity: 4, Since: "1.0.0",
@@ -154,7 +126,7 @@ var listRows = rows{
 		Keys:       keys(at(1, ro|access)),
 		Summary:    "Reads the elements between two indexes.",
 		Complexity: "O(S+N) for S elements skipped and N returned",
-		Args:       args(key("key"), integer("start"), integer("stop")),
+		Syntax:     "key:key start:int stop:int",
 	},
 	{
 		Name: "lrem", Arity: 4, Since: "1.0.0",
@@ -162,7 +134,7 @@ var listRows = rows{
 		Keys:       keys(at(1, rw|remove)),
 		Summary:    "Removes elements that equal a given one.",
 		Complexity: "O(N+M) for N elements in the list and M removed",
-		Args:       args(key("key"), integer("count"), text("element")),
+		Syntax:     "key:key count:int element",
 	},
 	{
 		Name: "lset", Arity: 4, Since: "1.0.0",
@@ -170,7 +142,7 @@ var listRows = rows{
 		Keys:       keys(at(1, rw|update)),
 		Summary:    "Replaces the element at an index.",
 		Complexity: "O(N) for N elements from the nearer end to the index",
-		Args:       args(key("key"), integer("index"), text("element")),
+		Syntax:     "key:key index:int element",
 	},
 	{
 		Name: "ltrim", Arity: 4, Since: "1.0.0",
@@ -178,7 +150,7 @@ var listRows = rows{
 		Keys:       keys(at(1, rw|remove)),
 		Summary:    "Removes all but the elements between two indexes.",
 		Complexity: "O(N) for N elements removed",
-		Args:       args(key("key"), integer("start"), integer("stop")),
+		Syntax:     "key:key start:int stop:int",
 	},
 	{
 		Name: "rpop", Arity: -2, Since: "1.0.0",
@@ -187,7 +159,7 @@ var listRows = rows{
 		Summary:    "Pops elements from the tail of a list.",
 		Complexity: "O(N) for N elements returned",
 		History:    history{{"6.2.0", "count"}},
-		Args:       args(key("key"), integer("count").since("6.2.0").opt()),
+		Syntax:     "key:key [count:int {since 6.2.0}]",
 	},
 	{
 		Name: "rpoplpush", Arity: 3, Since: "1.2.0",
@@ -195,7 +167,7 @@ var listRows = rows{
 		Keys:       keys(at(1, rw|access|remove), at(2, rw|insert)),
 		Summary:    "Moves the tail of a list to the head of another.",
 		Complexity: "O(1)",
-		Args:       args(key("source"), key("destination").spec(1)),
+		Syntax:     "source:key destination:key2",
 	},
 	{
 		Name: "rpush", Arity: -3, Since: "1.0.0",
@@ -204,7 +176,7 @@ var listRows = rows{
 		Summary:    "Pushes elements onto the tail of a list, creating the list if needed.",
 		Complexity: "O(N) for N elements",
 		History:    history{{"2.4.0", "several elements at once"}},
-		Args:       args(key("key"), text("element").many()),
+		Syntax:     "key:key element ...",
 	},
 	{
 		Name: "rpushx", Arity: -3, Since: "2.2.0",
@@ -213,6 +185,6 @@ var listRows = rows{
 		Summary:    "Pushes elements onto the tail of an existing list.",
 		Complexity: "O(N) for N elements",
 		History:    history{{"4.0.0", "several elements at once"}},
-		Args:       args(key("key"), text("element").many()),
+		Syntax:     "key:key element ...",
 	},
 }

@@ -8,9 +8,7 @@ var ownRows = rows{
 		Tips:       tips("nondeterministic_output", "request_policy:all_shards", "response_policy:special"),
 		Summary:    "Lists the largest keys that the latest background scan found.",
 		Complexity: "O(1)",
-		Args: args(integer("count").after("COUNT").opt(),
-			oneOf("by", token("MEMORY"), token("ELEMENTS")).after("BY").opt(),
-			text("type").after("TYPE").opt()),
+		Syntax:     "[COUNT=count:int] [BY=by:(MEMORY | ELEMENTS)] [TYPE=type]",
 	},
 	{
 		Name: "hotkeys", Arity: -1, Since: "0.1.0",
@@ -18,8 +16,7 @@ var ownRows = rows{
 		Tips:       tips("nondeterministic_output", "request_policy:all_shards", "response_policy:special"),
 		Summary:    "Lists the most used keys of the last two minutes, estimated by sampling.",
 		Complexity: "O(1)",
-		Args: args(integer("count").after("COUNT").opt(), oneOf("by", token("CALLS"), token("TIME")).after("BY").opt(),
-			token("RESET").opt()),
+		Syntax:     "[COUNT=count:int] [BY=by:(CALLS | TIME)] [RESET]",
 	},
 	{
 		Name: "liftlimits", Arity: 1, Since: "0.1.0",

@@ -12,7 +12,7 @@ var scriptingRows = rows{
 		),
 		Summary:    "Runs a script.",
 		Complexity: "Depends on the script",
-		Args:       args(text("script"), integer("numkeys"), key("key").opt().many(), text("arg").opt().many()),
+		Syntax:     "script numkeys:int [key:key ...] [arg ...]",
 	},
 	{
 		Name: "eval_ro", Arity: -3, Since: "7.0.0",
@@ -24,7 +24,7 @@ var scriptingRows = rows{
 		),
 		Summary:    "Runs a script in read-only mode.",
 		Complexity: "Depends on the script",
-		Args:       args(text("script"), integer("numkeys"), key("key").opt().many(), text("arg").opt().many()),
+		Syntax:     "script numkeys:int [key:key ...] [arg ...]",
 	},
 	{
 		Name: "evalsha", Arity: -3, Since: "2.6.0",
@@ -33,7 +33,7 @@ var scriptingRows = rows{
 		Keys:       keys(counted(2, rw|access|update)),
 		Summary:    "Runs the script that has a given SHA1 digest.",
 		Complexity: "Depends on the script",
-		Args:       args(text("sha1"), integer("numkeys"), key("key").opt().many(), text("arg").opt().many()),
+		Syntax:     "sha1 numkeys:int [key:key ...] [arg ...]",
 	},
 	{
 		Name: "evalsha_ro", Arity: -3, Since: "7.0.0",
@@ -42,7 +42,7 @@ var scriptingRows = rows{
 		Keys:       keys(counted(2, ro|access)),
 		Summary:    "Runs the script that has a given SHA1 digest, in read-only mode.",
 		Complexity: "Depends on the script",
-		Args:       args(text("sha1"), integer("numkeys"), key("key").opt().many(), text("arg").opt().many()),
+		Syntax:     "sha1 numkeys:int [key:key ...] [arg ...]",
 	},
 	{
 		Name: "fcall", Arity: -3, Since: "7.0.0",
@@ -54,7 +54,7 @@ var scriptingRows = rows{
 		),
 		Summary:    "Runs a function.",
 		Complexity: "Depends on the function",
-		Args:       args(text("function"), integer("numkeys"), key("key").opt().many(), text("arg").opt().many()),
+		Syntax:     "function numkeys:int [key:key ...] [arg ...]",
 	},
 	{
 		Name: "fcall_ro", Arity: -3, Since: "7.0.0",
@@ -66,7 +66,7 @@ var scriptingRows = rows{
 		),
 		Summary:    "Runs a function in read-only mode.",
 		Complexity: "Depends on the function",
-		Args:       args(text("function"), integer("numkeys"), key("key").opt().many(), text("arg").opt().many()),
+		Syntax:     "function numkeys:int [key:key ...] [arg ...]",
 	},
 	{
 		Name: "function", Arity: -2, Since: "7.0.0",
@@ -79,7 +79,7 @@ var scriptingRows = rows{
 				Tips:       tips("request_policy:all_shards", "response_policy:all_succeeded"),
 				Summary:    "Removes a library with its functions.",
 				Complexity: "O(1)",
-				Args:       args(text("library-name")),
+				Syntax:     "library-name",
 			},
 			{
 				Name: "function|dump", Arity: 2, Since: "7.0.0",
@@ -93,7 +93,7 @@ var scriptingRows = rows{
 				Tips:       tips("request_policy:all_shards", "response_policy:all_succeeded"),
 				Summary:    "Removes all libraries.",
 				Complexity: "O(N) for N functions",
-				Args:       args(oneOf("flush-type", token("ASYNC"), token("SYNC")).opt()),
+				Syntax:     "[flush-type:(ASYNC | SYNC)]",
 			},
 			{
 				Name: "function|help", Arity: 2, Since: "7.0.0",
@@ -114,7 +114,7 @@ var scriptingRows = rows{
 				Tips:       tips("nondeterministic_output_order"),
 				Summary:    "Lists the libraries with their functions.",
 				Complexity: "O(N) for N functions",
-				Args:       args(text("library-name-pattern").after("LIBRARYNAME").opt(), token("WITHCODE").opt()),
+				Syntax:     "[LIBRARYNAME=library-name-pattern] [WITHCODE]",
 			},
 			{
 				Name: "function|load", Arity: -3, Since: "7.0.0",
@@ -122,7 +122,7 @@ var scriptingRows = rows{
 				Tips:       tips("request_policy:all_shards", "response_policy:all_succeeded"),
 				Summary:    "Creates a library from its source.",
 				Complexity: "O(1), plus the time to compile it",
-				Args:       args(token("REPLACE").opt(), text("function-code")),
+				Syntax:     "[REPLACE] function-code",
 			},
 			{
 				Name: "function|restore", Arity: -3, Since: "7.0.0",
@@ -130,10 +130,7 @@ var scriptingRows = rows{
 				Tips:       tips("request_policy:all_shards", "response_policy:all_succeeded"),
 				Summary:    "Creates libraries from a FUNCTION DUMP payload.",
 				Complexity: "O(N) for N functions in the payload",
-				Args: args(
-					text("serialized-value"),
-					oneOf("policy", token("FLUSH"), token("APPEND"), token("REPLACE")).opt(),
-				),
+				Syntax:     "serialized-value [policy:(FLUSH | APPEND | REPLACE)]",
 			},
 			{
 				Name: "function|stats", Arity: 2, Since: "7.0.0",
@@ -154,10 +151,7 @@ var scriptingRows = rows{
 				Flags: noScript, Categories: catScripting,
 				Summary:    "Sets how the next scripts of this connection are debugged.",
 				Complexity: "O(1)",
-				Args: args(
-					oneOf("mode", token("YES"), token("SYNC"), token("NO")),
-					text("engine").since("9.1.0").opt(),
-				),
+				Syntax:     "mode:(YES | SYNC | NO) [engine {since 9.1.0}]",
 			},
 			{
 				Name: "script|exists", Arity: -3, Since: "2.6.0",
@@ -165,7 +159,7 @@ var scriptingRows = rows{
 				Tips:       tips("request_policy:all_shards", "response_policy:agg_logical_and"),
 				Summary:    "Checks for each digest whether its script is cached.",
 				Complexity: "O(N) for N digests",
-				Args:       args(text("sha1").many()),
+				Syntax:     "sha1 ...",
 			},
 			{
 				Name: "script|flush", Arity: -2, Since: "2.6.0",
@@ -174,7 +168,7 @@ var scriptingRows = rows{
 				Summary:    "Removes all cached scripts.",
 				Complexity: "O(N) for N scripts",
 				History:    history{{"6.2.0", "ASYNC and SYNC"}},
-				Args:       args(oneOf("flush-type", token("ASYNC"), token("SYNC")).since("6.2.0").opt()),
+				Syntax:     "[flush-type:(ASYNC | SYNC) {since 6.2.0}]",
 			},
 			{
 				Name: "script|help", Arity: 2, Since: "5.0.0",
@@ -195,14 +189,14 @@ var scriptingRows = rows{
 				Tips:       tips("request_policy:all_nodes", "response_policy:all_succeeded"),
 				Summary:    "Caches a script and returns its digest.",
 				Complexity: "O(N) for N bytes in the script",
-				Args:       args(text("script")),
+				Syntax:     "script",
 			},
 			{
 				Name: "script|show", Arity: 3, Since: "8.0.0",
 				Flags: noScript | stale | allShards, Categories: catScripting,
 				Summary:    "Prints the source of a cached script.",
 				Complexity: "O(1)",
-				Args:       args(text("sha1")),
+				Syntax:     "sha1",
 			},
 		},
 	},

@@ -14,18 +14,14 @@ var dataRows = rows{
 		Summary:    "Starts saving the data to disk in the background.",
 		Complexity: "O(1)",
 		History:    history{{"3.2.2", "SCHEDULE"}, {"8.1.0", "CANCEL"}},
-		Args:       args(oneOf("operation", token("SCHEDULE").since("3.2.2"), token("CANCEL").since("8.1.0")).opt()),
+		Syntax:     "[operation:(SCHEDULE {since 3.2.2} | CANCEL {since 8.1.0})]",
 	},
 	{
 		Name: "failover", Arity: -1, Since: "6.2.0",
 		Flags:      admin | noScript | stale | allShards,
 		Summary:    "Hands the role of the primary over to a replica.",
 		Complexity: "O(1)",
-		Args: args(
-			block("target", text("host"), integer("port"), token("FORCE").opt()).after("TO").opt(),
-			token("ABORT").opt(),
-			integer("milliseconds").after("TIMEOUT").opt(),
-		),
+		Syntax:     "[TO=target:(host port:int [FORCE])] [ABORT] [TIMEOUT=milliseconds:int]",
 	},
 	{
 		Name: "flushall", Arity: -1, Since: "1.0.0",
@@ -34,7 +30,7 @@ var dataRows = rows{
 		Summary:    "Removes all keys of all databases.",
 		Complexity: "O(N) for N keys in all databases",
 		History:    history{{"4.0.0", "ASYNC"}, {"6.2.0", "SYNC"}},
-		Args:       args(oneOf("flush-type", token("ASYNC").since("4.0.0"), token("SYNC").since("6.2.0")).opt()),
+		Syntax:     "[flush-type:(ASYNC {since 4.0.0} | SYNC {since 6.2.0})]",
 	},
 	{
 		Name: "flushdb", Arity: -1, Since: "1.0.0",
@@ -43,13 +39,13 @@ var dataRows = rows{
 		Summary:    "Removes all keys of the database.",
 		Complexity: "O(N) for N keys in the database",
 		History:    history{{"4.0.0", "ASYNC"}, {"6.2.0", "SYNC"}},
-		Args:       args(oneOf("flush-type", token("ASYNC").since("4.0.0"), token("SYNC").since("6.2.0")).opt()),
+		Syntax:     "[flush-type:(ASYNC {since 4.0.0} | SYNC {since 6.2.0})]",
 	},
 	{
 		Name: "psync", Arity: -3, Since: "2.8.0",
 		Flags:   admin | noScript | noAsyncLoading | noMulti | allShards,
 		Summary: "Requests the replication stream, from an offset if possible. Used by replicas.",
-		Args:    args(text("replicationid"), integer("offset")),
+		Syntax:  "replicationid offset:int",
 	},
 	{
 		Name: "replconf", Arity: -1, Since: "3.0.0",
@@ -63,12 +59,7 @@ var dataRows = rows{
 		Flags:      admin | noScript | stale | noAsyncLoading | allShards,
 		Summary:    "Makes this server a replica of another, or a primary.",
 		Complexity: "O(1)",
-		Args: args(
-			oneOf("args",
-				block("host-port", text("host"), integer("port")),
-				block("no-one", token("NO"), token("ONE")),
-			),
-		),
+		Syntax:     "args:(host-port:(host port:int) | no-one:(NO ONE))",
 	},
 	{
 		Name: "restore-asking", Arity: -4, Since: "3.0.0",
@@ -78,15 +69,8 @@ var dataRows = rows{
 		Summary:    "Creates a key from a DUMP payload while its slot is being migrated.",
 		Complexity: "O(N) in the size of the value; O(N*log(N)) for a sorted set",
 		History:    history{{"3.0.0", "REPLACE"}, {"5.0.0", "ABSTTL"}, {"5.0.0", "IDLETIME and FREQ"}},
-		Args: args(
-			key("key"),
-			integer("ttl"),
-			text("serialized-value"),
-			token("REPLACE").since("3.0.0").opt(),
-			token("ABSTTL").since("5.0.0").opt(),
-			integer("seconds").after("IDLETIME").since("5.0.0").opt(),
-			integer("frequency").after("FREQ").since("5.0.0").opt(),
-		),
+		Syntax: "key:key ttl:int serialized-value [REPLACE {since 3.0.0}] [ABSTTL {since 5.0.0}] " +
+			"[IDLETIME=seconds:int {since 5.0.0}] [FREQ=frequency:int {since 5.0.0}]",
 	},
 	{
 		Name: "save", Arity: 1, Since: "1.0.0",
@@ -100,18 +84,8 @@ var dataRows = rows{
 		Summary:    "Stops the server, saving first if so configured.",
 		Complexity: "O(N) when saving N keys, otherwise O(1)",
 		History:    history{{"7.0.0", "NOW, FORCE and ABORT"}, {"9.0.0", "SAFE and FAILOVER"}},
-		Args: args(
-			oneOf("abort-selector",
-				block("save-selector-block",
-					oneOf("save-selector", token("NOSAVE"), token("SAVE")).opt(),
-					token("NOW").since("7.0.0").opt(),
-					token("FORCE").since("7.0.0").opt(),
-					token("SAFE").since("9.0.0").opt(),
-					token("FAILOVER").since("9.0.0").opt(),
-				),
-				token("ABORT").since("7.0.0"),
-			).opt(),
-		),
+		Syntax: "[abort-selector:(save-selector-block:([save-selector:(NOSAVE | SAVE)] [NOW {since 7.0.0}] " +
+			"[FORCE {since 7.0.0}] [SAFE {since 9.0.0}] [FAILOVER {since 9.0.0}]) | ABORT {since 7.0.0})]",
 	},
 	{
 		Name: "slaveof", Arity: 3, Since: "1.0.0",
@@ -119,19 +93,14 @@ var dataRows = rows{
 		DocFlags: []string{"deprecated"}, Deprecated: "5.0.0", ReplacedBy: "`REPLICAOF`",
 		Summary:    "Makes this server a replica of another, or a primary; the older name of REPLICAOF.",
 		Complexity: "O(1)",
-		Args: args(
-			oneOf("args",
-				block("host-port", text("host"), integer("port")),
-				block("no-one", token("NO"), token("ONE")),
-			),
-		),
+		Syntax:     "args:(host-port:(host port:int) | no-one:(NO ONE))",
 	},
 	{
 		Name: "swapdb", Arity: 3, Since: "4.0.0",
 		Flags: write | fast | allShards, Categories: catKeyspace | catDangerous,
 		Summary:    "Exchanges two databases.",
 		Complexity: "O(N) for N clients that watch or wait for keys in either database",
-		Args:       args(integer("index1"), integer("index2")),
+		Syntax:     "index1:int index2:int",
 	},
 	{
 		Name: "sync", Arity: 1, Since: "1.0.0",

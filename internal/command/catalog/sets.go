@@ -9,7 +9,7 @@ var setRows = rows{
 		Summary:    "Adds members to a set and counts the new ones.",
 		Complexity: "O(N) for N members",
 		History:    history{{"2.4.0", "several members at once"}},
-		Args:       args(key("key"), text("member").many()),
+		Syntax:     "key:key member ...",
 	},
 	{
 		Name: "scard", Arity: 2, Since: "1.0.0",
@@ -17,7 +17,7 @@ var setRows = rows{
 		Keys:       keys(at(1, ro)),
 		Summary:    "Counts the members of a set.",
 		Complexity: "O(1)",
-		Args:       args(key("key")),
+		Syntax:     "key:key",
 	},
 	{
 		Name: "sdiff", Arity: -2, Since: "1.0.0",
@@ -26,7 +26,7 @@ var setRows = rows{
 		Tips:       tips("nondeterministic_output_order"),
 		Summary:    "Lists the members of the first set that no other set has.",
 		Complexity: "O(N) for N members in all sets",
-		Args:       args(key("key").many()),
+		Syntax:     "key:key ...",
 	},
 	{
 		Name: "sdiffstore", Arity: -3, Since: "1.0.0",
@@ -34,7 +34,7 @@ var setRows = rows{
 		Keys:       keys(at(1, ow|update), span(2, -1, ro|access)),
 		Summary:    "Stores the members of the first set that no other set has.",
 		Complexity: "O(N) for N members in all sets",
-		Args:       args(key("destination"), key("key").spec(1).many()),
+		Syntax:     "destination:key key:key2 ...",
 	},
 	{
 		Name: "sinter", Arity: -2, Since: "1.0.0",
@@ -43,7 +43,7 @@ var setRows = rows{
 		Tips:       tips("nondeterministic_output_order"),
 		Summary:    "Lists the members that all sets have in common.",
 		Complexity: "O(N*M) for N members in the smallest set and M sets",
-		Args:       args(key("key").many()),
+		Syntax:     "key:key ...",
 	},
 	{
 		Name: "sintercard", Arity: -3, Since: "7.0.0",
@@ -51,7 +51,7 @@ var setRows = rows{
 		Keys:       keys(counted(1, ro|access)),
 		Summary:    "Counts the members that all sets have in common.",
 		Complexity: "O(N*M) for N members in the smallest set and M sets",
-		Args:       args(integer("numkeys"), key("key").many(), integer("limit").after("LIMIT").opt()),
+		Syntax:     "numkeys:int key:key ... [LIMIT=limit:int]",
 	},
 	{
 		Name: "sinterstore", Arity: -3, Since: "1.0.0",
@@ -59,7 +59,7 @@ var setRows = rows{
 		Keys:       keys(at(1, ow|update), span(2, -1, ro|access)),
 		Summary:    "Stores the members that all sets have in common.",
 		Complexity: "O(N*M) for N members in the smallest set and M sets",
-		Args:       args(key("destination"), key("key").spec(1).many()),
+		Syntax:     "destination:key key:key2 ...",
 	},
 	{
 		Name: "sismember", Arity: 3, Since: "1.0.0",
@@ -67,7 +67,7 @@ var setRows = rows{
 		Keys:       keys(at(1, ro)),
 		Summary:    "Checks whether a set has a member.",
 		Complexity: "O(1)",
-		Args:       args(key("key"), text("member")),
+		Syntax:     "key:key member",
 	},
 	{
 		Name: "smembers", Arity: 2, Since: "1.0.0",
@@ -76,7 +76,7 @@ var setRows = rows{
 		Tips:       tips("nondeterministic_output_order"),
 		Summary:    "Lists a whole set.",
 		Complexity: "O(N) for N members in the set",
-		Args:       args(key("key")),
+		Syntax:     "key:key",
 	},
 	{
 		Name: "smismember", Arity: -3, Since: "6.2.0",
@@ -84,7 +84,7 @@ var setRows = rows{
 		Keys:       keys(at(1, ro|access)),
 		Summary:    "Checks for each of several members whether a set has it.",
 		Complexity: "O(N) for N members",
-		Args:       args(key("key"), text("member").many()),
+		Syntax:     "key:key member ...",
 	},
 	{
 		Name: "smove", Arity: 4, Since: "1.0.0",
@@ -92,7 +92,7 @@ var setRows = rows{
 		Keys:       keys(at(1, rw|access|remove), at(2, rw|insert)),
 		Summary:    "Transfers a member from one set to another.",
 		Complexity: "O(1)",
-		Args:       args(key("source"), key("destination").spec(1), text("member")),
+		Syntax:     "source:key destination:key2 member",
 	},
 	{
 		Name: "spop", Arity: -2, Since: "1.0.0",
@@ -102,7 +102,7 @@ var setRows = rows{
 		Summary:    "Pops random members from a set.",
 		Complexity: "O(N) for N members returned",
 		History:    history{{"3.2.0", "count"}},
-		Args:       args(key("key"), integer("count").since("3.2.0").opt()),
+		Syntax:     "key:key [count:int {since 3.2.0}]",
 	},
 	{
 		Name: "srandmember", Arity: -2, Since: "1.0.0",
@@ -112,7 +112,7 @@ var setRows = rows{
 		Summary:    "Picks members of a set at random.",
 		Complexity: "O(N) for N members returned",
 		History:    history{{"2.6.0", "count"}},
-		Args:       args(key("key"), integer("count").since("2.6.0").opt()),
+		Syntax:     "key:key [count:int {since 2.6.0}]",
 	},
 	{
 		Name: "srem", Arity: -3, Since: "1.0.0",
@@ -121,7 +121,7 @@ var setRows = rows{
 		Summary:    "Removes members from a set, and deletes the set if it becomes empty.",
 		Complexity: "O(N) for N members",
 		History:    history{{"2.4.0", "several members at once"}},
-		Args:       args(key("key"), text("member").many()),
+		Syntax:     "key:key member ...",
 	},
 	{
 		Name: "sscan", Arity: -3, Since: "2.8.0",
@@ -130,12 +130,7 @@ var setRows = rows{
 		Tips:       tips("nondeterministic_output"),
 		Summary:    "Iterates over a set, a few members with each call.",
 		Complexity: "O(1) per call, O(N) for a full scan of N members",
-		Args: args(
-			key("key"),
-			integer("cursor"),
-			pattern("pattern").after("MATCH").opt(),
-			integer("count").after("COUNT").opt(),
-		),
+		Syntax:     "key:key cursor:int [MATCH=pattern:pattern] [COUNT=count:int]",
 	},
 	{
 		Name: "sunion", Arity: -2, Since: "1.0.0",
@@ -144,7 +139,7 @@ var setRows = rows{
 		Tips:       tips("nondeterministic_output_order"),
 		Summary:    "Lists the members that are in any of the sets.",
 		Complexity: "O(N) for N members in all sets",
-		Args:       args(key("key").many()),
+		Syntax:     "key:key ...",
 	},
 	{
 		Name: "sunionstore", Arity: -3, Since: "1.0.0",
@@ -152,6 +147,6 @@ var setRows = rows{
 		Keys:       keys(at(1, ow|update), span(2, -1, ro|access)),
 		Summary:    "Stores the members that are in any of the sets.",
 		Complexity: "O(N) for N members in all sets",
-		Args:       args(key("destination"), key("key").spec(1).many()),
+		Syntax:     "destination:key key:key2 ...",
 	},
 }

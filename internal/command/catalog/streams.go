@@ -10,7 +10,7 @@ var streamRows = rows{
 		Keys:       keys(at(1, rw|update)),
 		Summary:    "Acknowledges entries for a consumer group.",
 		Complexity: "O(1) per entry",
-		Args:       args(key("key"), text("group"), text("id").many()),
+		Syntax:     "key:key group id ...",
 	},
 	{
 		Name: "xadd", Arity: -5, Since: "5.0.0",
@@ -20,18 +20,9 @@ var streamRows = rows{
 		Summary:    "Appends an entry to a stream, and optionally trims it.",
 		Complexity: "O(1), and O(N) for N entries trimmed",
 		History:    history{{"6.2.0", "NOMKSTREAM, MINID and LIMIT"}, {"7.0.0", "IDs of the form <ms>-*"}},
-		Args: args(
-			key("key"),
-			token("NOMKSTREAM").since("6.2.0").opt(),
-			block("trim",
-				oneOf("strategy", token("MAXLEN"), token("MINID").since("6.2.0")),
-				oneOf("operator", word("equal", "="), word("approximately", "~")).opt(),
-				text("threshold"),
-				integer("count").after("LIMIT").since("6.2.0").opt(),
-			).opt(),
-			oneOf("id-selector", word("auto-id", "*"), text("id")),
-			block("data", text("field"), text("value")).many(),
-		),
+		Syntax: "key:key [NOMKSTREAM {since 6.2.0}] [trim:(strategy:(MAXLEN | MINID {since 6.2.0}) " +
+			"[operator:(equal:'=' | approximately:'~')] threshold [LIMIT=count:int {since 6.2.0}])] " +
+			"id-selector:(auto-id:'*' | id) data:(field value) ...",
 	},
 	{
 		Name: "xautoclaim", Arity: -6, Since: "6.2.0",
@@ -41,15 +32,7 @@ var streamRows = rows{
 		Summary:    "Transfers idle pending entries to another consumer, a few with each call.",
 		Complexity: "O(1) if COUNT is small",
 		History:    history{{"7.0.0", "the reply lists entries that were deleted"}},
-		Args: args(
-			key("key"),
-			text("group"),
-			text("consumer"),
-			text("min-idle-time"),
-			text("start"),
-			integer("count").after("COUNT").opt(),
-			token("JUSTID").opt(),
-		),
+		Syntax:     "key:key group consumer min-idle-time start [COUNT=count:int] [JUSTID]",
 	},
 	{
 		Name: "xclaim", Arity: -6, Since: "5.0.0",
@@ -58,19 +41,8 @@ var streamRows = rows{
 		Tips:       tips("nondeterministic_output"),
 		Summary:    "Transfers the given pending entries to another consumer.",
 		Complexity: "O(log(N)) for N pending entries in the group",
-		Args: args(
-			key("key"),
-			text("group"),
-			text("consumer"),
-			text("min-idle-time"),
-			text("id").many(),
-			integer("ms").after("IDLE").opt(),
-			unixTime("unix-time-milliseconds").after("TIME").opt(),
-			integer("count").after("RETRYCOUNT").opt(),
-			token("FORCE").opt(),
-			token("JUSTID").opt(),
-			text("lastid").after("LASTID").opt(),
-		),
+		Syntax: "key:key group consumer min-idle-time id ... [IDLE=ms:int] [TIME=unix-time-milliseconds:time] " +
+			"[RETRYCOUNT=count:int] [FORCE] [JUSTID] [LASTID=lastid]",
 	},
 	{
 		Name: "xdel", Arity: -3, Since: "5.0.0",
@@ -78,7 +50,7 @@ var streamRows = rows{
 		Keys:       keys(at(1, rw|remove)),
 		Summary:    "Removes entries of a stream.",
 		Complexity: "O(1) per entry",
-		Args:       args(key("key"), text("id").many()),
+		Syntax:     "key:key id ...",
 	},
 	{
 		Name: "xgroup", Arity: -2, Since: "5.0.0",
@@ -92,13 +64,8 @@ var streamRows = rows{
 				Summary:    "Adds a consumer group to a stream.",
 				Complexity: "O(1)",
 				History:    history{{"7.0.0", "ENTRIESREAD"}},
-				Args: args(
-					key("key"),
-					text("group"),
-					oneOf("id-selector", text("id"), word("new-id", "$")),
-					token("MKSTREAM").opt(),
-					integer("entriesread").after("ENTRIESREAD").shownAs("entries-read").opt(),
-				),
+				Syntax: "key:key group id-selector:(id | new-id:'$') [MKSTREAM] " +
+					"[ENTRIESREAD=entriesread:int {shown entries-read}]",
 			},
 			{
 				Name: "xgroup|createconsumer", Arity: 5, Since: "6.2.0",
@@ -106,7 +73,7 @@ var streamRows = rows{
 				Keys:       keys(at(2, rw|insert)),
 				Summary:    "Adds a consumer to a group.",
 				Complexity: "O(1)",
-				Args:       args(key("key"), text("group"), text("consumer")),
+				Syntax:     "key:key group consumer",
 			},
 			{
 				Name: "xgroup|delconsumer", Arity: 5, Since: "5.0.0",
@@ -114,7 +81,7 @@ var streamRows = rows{
 				Keys:       keys(at(2, rw|remove)),
 				Summary:    "Removes a consumer of a group.",
 				Complexity: "O(1)",
-				Args:       args(key("key"), text("group"), text("consumer")),
+				Syntax:     "key:key group consumer",
 			},
 			{
 				Name: "xgroup|destroy", Arity: 4, Since: "5.0.0",
@@ -122,7 +89,7 @@ var streamRows = rows{
 				Keys:       keys(at(2, rw|remove)),
 				Summary:    "Removes a consumer group.",
 				Complexity: "O(N) for N pending entries in the group",
-				Args:       args(key("key"), text("group")),
+				Syntax:     "key:key group",
 			},
 			{
 				Name: "xgroup|help", Arity: 2, Since: "5.0.0",
@@ -137,12 +104,8 @@ var streamRows = rows{
 				Summary:    "Sets the entry after which a group continues reading.",
 				Complexity: "O(1)",
 				History:    history{{"7.0.0", "ENTRIESREAD"}},
-				Args: args(
-					key("key"),
-					text("group"),
-					oneOf("id-selector", text("id"), word("new-id", "$")),
-					integer("entriesread").after("ENTRIESREAD").shownAs("entries-read").opt(),
-				),
+				Syntax: "key:key group id-selector:(id | new-id:'$') " +
+					"[ENTRIESREAD=entriesread:int {shown entries-read}]",
 			},
 		},
 	},
@@ -159,7 +122,7 @@ var streamRows = rows{
 				Summary:    "Describes the consumers of a group.",
 				Complexity: "O(1) a consumer",
 				History:    history{{"7.2.0", "field inactive, and a new meaning of idle"}},
-				Args:       args(key("key"), text("group")),
+				Syntax:     "key:key group",
 			},
 			{
 				Name: "xinfo|groups", Arity: 3, Since: "5.0.0",
@@ -168,7 +131,7 @@ var streamRows = rows{
 				Summary:    "Describes the groups of a stream.",
 				Complexity: "O(1) a group",
 				History:    history{{"7.0.0", "fields entries-read and lag"}},
-				Args:       args(key("key")),
+				Syntax:     "key:key",
 			},
 			{
 				Name: "xinfo|help", Arity: 2, Since: "5.0.0",
@@ -190,10 +153,7 @@ var streamRows = rows{
 					},
 					{"7.2.0", "field active-time, and a new meaning of seen-time"},
 				},
-				Args: args(
-					key("key"),
-					block("full-block", token("FULL"), integer("count").after("COUNT").opt()).opt(),
-				),
+				Syntax: "key:key [full-block:(FULL [COUNT=count:int])]",
 			},
 		},
 	},
@@ -203,7 +163,7 @@ var streamRows = rows{
 		Keys:       keys(at(1, ro)),
 		Summary:    "Counts the entries of a stream.",
 		Complexity: "O(1)",
-		Args:       args(key("key")),
+		Syntax:     "key:key",
 	},
 	{
 		Name: "xpending", Arity: -3, Since: "5.0.0",
@@ -213,17 +173,7 @@ var streamRows = rows{
 		Summary:    "Lists the entries that a group has delivered but that are not yet acknowledged.",
 		Complexity: "O(N) for N entries returned or, with IDLE, examined",
 		History:    history{{"6.2.0", "IDLE and exclusive bounds"}},
-		Args: args(
-			key("key"),
-			text("group"),
-			block("filters",
-				integer("min-idle-time").after("IDLE").since("6.2.0").opt(),
-				text("start"),
-				text("end"),
-				integer("count"),
-				text("consumer").opt(),
-			).opt(),
-		),
+		Syntax:     "key:key group [filters:([IDLE=min-idle-time:int {since 6.2.0}] start end count:int [consumer])]",
 	},
 	{
 		Name: "xrange", Arity: -4, Since: "5.0.0",
@@ -232,18 +182,14 @@ var streamRows = rows{
 		Summary:    "Lists the entries between two IDs.",
 		Complexity: "O(N) for N entries returned",
 		History:    history{{"6.2.0", "exclusive bounds"}},
-		Args:       args(key("key"), text("start"), text("end"), integer("count").after("COUNT").opt()),
+		Syntax:     "key:key start end [COUNT=count:int]",
 	},
 	{
 		Name: "xread", Arity: -4, Since: "5.0.0",
 		Flags: readOnly | blocking | movableKeys, Categories: catStream,
 		Keys:    keys(halfBehind("STREAMS", 1, ro|access)),
 		Summary: "Reads the entries after given IDs from several streams, optionally blocking.",
-		Args: args(
-			integer("count").after("COUNT").opt(),
-			integer("milliseconds").after("BLOCK").opt(),
-			block("streams", key("key").many(), text("id").many()).after("STREAMS"),
-		),
+		Syntax:  "[COUNT=count:int] [BLOCK=milliseconds:int] STREAMS=streams:(key:key ... id ...)",
 	},
 	{
 		Name: "xreadgroup", Arity: -7, Since: "5.0.0",
@@ -252,13 +198,8 @@ var streamRows = rows{
 		GetKeys:    getkeys.ReadGroup,
 		Summary:    "Delivers new or pending entries from several streams to a consumer, optionally blocking.",
 		Complexity: "O(M) per stream for M entries returned",
-		Args: args(
-			block("group-block", text("group"), text("consumer")).after("GROUP"),
-			integer("count").after("COUNT").opt(),
-			integer("milliseconds").after("BLOCK").opt(),
-			token("NOACK").opt(),
-			block("streams", key("key").many(), text("id").many()).after("STREAMS"),
-		),
+		Syntax: "GROUP=group-block:(group consumer) [COUNT=count:int] [BLOCK=milliseconds:int] [NOACK] " +
+			"STREAMS=streams:(key:key ... id ...)",
 	},
 	{
 		Name: "xrevrange", Arity: -4, Since: "5.0.0",
@@ -267,7 +208,7 @@ var streamRows = rows{
 		Summary:    "Lists the entries between two IDs, backwards.",
 		Complexity: "O(N) for N entries returned",
 		History:    history{{"6.2.0", "exclusive bounds"}},
-		Args:       args(key("key"), text("end"), text("start"), integer("count").after("COUNT").opt()),
+		Syntax:     "key:key end start [COUNT=count:int]",
 	},
 	{
 		Name: "xsetid", Arity: -3, Since: "5.0.0",
@@ -276,12 +217,8 @@ var streamRows = rows{
 		Summary:    "Sets the last ID of a stream. Used in the append-only file.",
 		Complexity: "O(1)",
 		History:    history{{"7.0.0", "ENTRIESADDED and MAXDELETEDID"}},
-		Args: args(
-			key("key"),
-			text("last-id"),
-			integer("entries-added").after("ENTRIESADDED").since("7.0.0").opt(),
-			text("max-deleted-id").after("MAXDELETEDID").since("7.0.0").opt(),
-		),
+		Syntax: "key:key last-id [ENTRIESADDED=entries-added:int {since 7.0.0}] " +
+			"[MAXDELETEDID=max-deleted-id {since 7.0.0}]",
 	},
 	{
 		Name: "xtrim", Arity: -4, Since: "5.0.0",
@@ -291,14 +228,7 @@ var streamRows = rows{
 		Summary:    "Removes the oldest entries of a stream.",
 		Complexity: "O(N) for N entries removed",
 		History:    history{{"6.2.0", "MINID and LIMIT"}},
-		Args: args(
-			key("key"),
-			block("trim",
-				oneOf("strategy", token("MAXLEN"), token("MINID").since("6.2.0")),
-				oneOf("operator", word("equal", "="), word("approximately", "~")).opt(),
-				text("threshold"),
-				integer("count").after("LIMIT").since("6.2.0").opt(),
-			),
-		),
+		Syntax: "key:key trim:(strategy:(MAXLEN | MINID {since 6.2.0}) [operator:(equal:'=' | approximately:'~')] " +
+			"threshold [LIMIT=count:int {since 6.2.0}])",
 	},
 }

@@ -10,7 +10,7 @@ var stringRows = rows{
 		Keys:       keys(at(1, rw|insert)),
 		Summary:    "Appends bytes to a string, creating the key if needed.",
 		Complexity: "O(1) amortised over many appends",
-		Args:       args(key("key"), text("value")),
+		Syntax:     "key:key value",
 	},
 	{
 		Name: "decr", Arity: 2, Since: "1.0.0",
@@ -18,7 +18,7 @@ var stringRows = rows{
 		Keys:       keys(at(1, rw|access|update)),
 		Summary:    "Subtracts one from the integer at a key. A missing key counts as 0.",
 		Complexity: "O(1)",
-		Args:       args(key("key")),
+		Syntax:     "key:key",
 	},
 	{
 		Name: "decrby", Arity: 3, Since: "1.0.0",
@@ -26,7 +26,7 @@ var stringRows = rows{
 		Keys:       keys(at(1, rw|access|update)),
 		Summary:    "Subtracts a given amount from the integer at a key. A missing key counts as 0.",
 		Complexity: "O(1)",
-		Args:       args(key("key"), integer("decrement")),
+		Syntax:     "key:key decrement:int",
 	},
 	{
 		Name: "delifeq", Arity: 3, Since: "9.0.0",
@@ -34,7 +34,7 @@ var stringRows = rows{
 		Keys:       keys(at(1, rm|remove)),
 		Summary:    "Removes a key if its value equals the given string.",
 		Complexity: "O(1)",
-		Args:       args(key("key"), text("value")),
+		Syntax:     "key:key value",
 	},
 	{
 		Name: "get", Arity: 2, Since: "1.0.0",
@@ -42,7 +42,7 @@ var stringRows = rows{
 		Keys:       keys(at(1, ro|access)),
 		Summary:    "Reads a string.",
 		Complexity: "O(1)",
-		Args:       args(key("key")),
+		Syntax:     "key:key",
 	},
 	{
 		Name: "getdel", Arity: 2, Since: "6.2.0",
@@ -50,7 +50,7 @@ var stringRows = rows{
 		Keys:       keys(at(1, rw|access|remove)),
 		Summary:    "Reads a string and removes its key.",
 		Complexity: "O(1)",
-		Args:       args(key("key")),
+		Syntax:     "key:key",
 	},
 	{
 		Name: "getex", Arity: -2, Since: "6.2.0",
@@ -58,16 +58,8 @@ var stringRows = rows{
 		Keys:       keys(noted(at(1, rw|access|update), "RW and UPDATE because it changes the TTL")),
 		Summary:    "Reads a string and optionally sets or clears the expiry of its key.",
 		Complexity: "O(1)",
-		Args: args(
-			key("key"),
-			oneOf("expiration",
-				integer("seconds").after("EX"),
-				integer("milliseconds").after("PX"),
-				unixTime("unix-time-seconds").after("EXAT"),
-				unixTime("unix-time-milliseconds").after("PXAT"),
-				token("PERSIST"),
-			).opt(),
-		),
+		Syntax: "key:key [expiration:(EX=seconds:int | PX=milliseconds:int | EXAT=unix-time-seconds:time | " +
+			"PXAT=unix-time-milliseconds:time | PERSIST)]",
 	},
 	{
 		Name: "getrange", Arity: 4, Since: "2.4.0",
@@ -75,7 +67,7 @@ var stringRows = rows{
 		Keys:       keys(at(1, ro|access)),
 		Summary:    "Reads the bytes of a string between two offsets.",
 		Complexity: "O(N) for N bytes returned",
-		Args:       args(key("key"), integer("start"), integer("end")),
+		Syntax:     "key:key start:int end:int",
 	},
 	{
 		Name: "getset", Arity: 3, Since: "1.0.0",
@@ -83,7 +75,7 @@ var stringRows = rows{
 		Keys:       keys(at(1, rw|access|update)),
 		Summary:    "Stores a new string and returns the previous one.",
 		Complexity: "O(1)",
-		Args:       args(key("key"), text("value")),
+		Syntax:     "key:key value",
 	},
 	{
 		Name: "incr", Arity: 2, Since: "1.0.0",
@@ -91,7 +83,7 @@ var stringRows = rows{
 		Keys:       keys(at(1, rw|access|update)),
 		Summary:    "Adds one to the integer at a key. A missing key counts as 0.",
 		Complexity: "O(1)",
-		Args:       args(key("key")),
+		Syntax:     "key:key",
 	},
 	{
 		Name: "incrby", Arity: 3, Since: "1.0.0",
@@ -99,7 +91,7 @@ var stringRows = rows{
 		Keys:       keys(at(1, rw|access|update)),
 		Summary:    "Adds a given amount to the integer at a key. A missing key counts as 0.",
 		Complexity: "O(1)",
-		Args:       args(key("key"), integer("increment")),
+		Syntax:     "key:key increment:int",
 	},
 	{
 		Name: "incrbyfloat", Arity: 3, Since: "2.6.0",
@@ -107,7 +99,7 @@ var stringRows = rows{
 		Keys:       keys(at(1, rw|access|update)),
 		Summary:    "Adds a floating-point amount to the number at a key. A missing key counts as 0.",
 		Complexity: "O(1)",
-		Args:       args(key("key"), double("increment")),
+		Syntax:     "key:key increment:double",
 	},
 	{
 		Name: "lcs", Arity: -3, Since: "7.0.0",
@@ -115,14 +107,7 @@ var stringRows = rows{
 		Keys:       keys(span(1, 1, ro|access)),
 		Summary:    "Compares two strings by their longest common subsequence.",
 		Complexity: "O(N*M) for strings of lengths N and M",
-		Args: args(
-			key("key1"),
-			key("key2"),
-			token("LEN").opt(),
-			token("IDX").opt(),
-			integer("min-match-len").after("MINMATCHLEN").opt(),
-			token("WITHMATCHLEN").opt(),
-		),
+		Syntax:     "key1:key key2:key [LEN] [IDX] [MINMATCHLEN=min-match-len:int] [WITHMATCHLEN]",
 	},
 	{
 		Name: "mget", Arity: -2, Since: "1.0.0",
@@ -131,7 +116,7 @@ var stringRows = rows{
 		Tips:       tips("request_policy:multi_shard"),
 		Summary:    "Reads the strings of several keys in one go.",
 		Complexity: "O(N) for N keys",
-		Args:       args(key("key").many()),
+		Syntax:     "key:key ...",
 	},
 	{
 		Name: "mset", Arity: -3, Since: "1.0.1",
@@ -140,7 +125,7 @@ var stringRows = rows{
 		Tips:       tips("request_policy:multi_shard", "response_policy:all_succeeded"),
 		Summary:    "Writes several strings in one go.",
 		Complexity: "O(N) for N keys",
-		Args:       args(block("data", key("key"), text("value")).many()),
+		Syntax:     "data:(key:key value) ...",
 	},
 	{
 		Name: "msetex", Arity: -4, Since: "9.1.0",
@@ -149,18 +134,8 @@ var stringRows = rows{
 		Tips:       tips("request_policy:multi_shard", "response_policy:all_succeeded"),
 		Summary:    "Writes several strings with one condition and one expiry for all of them.",
 		Complexity: "O(N) for N keys",
-		Args: args(
-			integer("numkeys"),
-			block("data", key("key"), text("value")).many(),
-			oneOf("condition", token("NX"), token("XX")).opt(),
-			oneOf("expiration",
-				integer("seconds").after("EX"),
-				integer("milliseconds").after("PX"),
-				unixTime("unix-time-seconds").after("EXAT"),
-				unixTime("unix-time-milliseconds").after("PXAT"),
-				token("KEEPTTL"),
-			).opt(),
-		),
+		Syntax: "numkeys:int data:(key:key value) ... [condition:(NX | XX)] [expiration:(EX=seconds:int | " +
+			"PX=milliseconds:int | EXAT=unix-time-seconds:time | PXAT=unix-time-milliseconds:time | KEEPTTL)]",
 	},
 	{
 		Name: "msetnx", Arity: -3, Since: "1.0.1",
@@ -168,7 +143,7 @@ var stringRows = rows{
 		Keys:       keys(spanEvery(1, -1, 2, ow|insert)),
 		Summary:    "Writes several strings, unless any of the keys exists.",
 		Complexity: "O(N) for N keys",
-		Args:       args(block("data", key("key"), text("value")).many()),
+		Syntax:     "data:(key:key value) ...",
 	},
 	{
 		Name: "psetex", Arity: 4, Since: "2.6.0",
@@ -176,7 +151,7 @@ var stringRows = rows{
 		Keys:       keys(at(1, ow|update)),
 		Summary:    "Stores a string with a time to live in milliseconds.",
 		Complexity: "O(1)",
-		Args:       args(key("key"), integer("milliseconds"), text("value")),
+		Syntax:     "key:key milliseconds:int value",
 	},
 	{
 		Name: "set", Arity: -3, Since: "1.0.0",
@@ -192,24 +167,11 @@ var stringRows = rows{
 			{"7.0.0", "NX and GET can be combined"},
 			{"8.1.0", "IFEQ"},
 		},
-		Args: args(
-			key("key"),
-			text("value"),
-			oneOf("condition",
-				token("NX").since("2.6.12"),
-				token("XX").since("2.6.12"),
-				text("comparison-value").after("IFEQ").since("8.1.0").
-					summary("Sets the key's value only if the current value matches the specified comparison value."),
-			).opt(),
-			token("GET").since("6.2.0").opt(),
-			oneOf("expiration",
-				integer("seconds").after("EX").since("2.6.12"),
-				integer("milliseconds").after("PX").since("2.6.12"),
-				unixTime("unix-time-seconds").after("EXAT").since("6.2.0"),
-				unixTime("unix-time-milliseconds").after("PXAT").since("6.2.0"),
-				token("KEEPTTL").since("6.0.0"),
-			).opt(),
-		),
+		Syntax: "key:key value [condition:(NX {since 2.6.12} | XX {since 2.6.12} | " +
+			"IFEQ=comparison-value {since 8.1.0} {summary The value that the key must hold.})] [GET {since 6.2.0}] " +
+			"[expiration:(EX=seconds:int {since 2.6.12} | PX=milliseconds:int {since 2.6.12} | " +
+			"EXAT=unix-time-seconds:time {since 6.2.0} | PXAT=unix-time-milliseconds:time {since 6.2.0} | " +
+			"KEEPTTL {since 6.0.0})]",
 	},
 	{
 		Name: "setex", Arity: 4, Since: "2.0.0",
@@ -217,7 +179,7 @@ var stringRows = rows{
 		Keys:       keys(at(1, ow|update)),
 		Summary:    "Stores a string with a time to live in seconds.",
 		Complexity: "O(1)",
-		Args:       args(key("key"), integer("seconds"), text("value")),
+		Syntax:     "key:key seconds:int value",
 	},
 	{
 		Name: "setnx", Arity: 3, Since: "1.0.0",
@@ -225,7 +187,7 @@ var stringRows = rows{
 		Keys:       keys(at(1, ow|insert)),
 		Summary:    "Stores a string, unless the key exists.",
 		Complexity: "O(1)",
-		Args:       args(key("key"), text("value")),
+		Syntax:     "key:key value",
 	},
 	{
 		Name: "setrange", Arity: 4, Since: "2.2.0",
@@ -233,7 +195,7 @@ var stringRows = rows{
 		Keys:       keys(at(1, rw|update)),
 		Summary:    "Overwrites part of a string at an offset, padding with zero bytes if needed.",
 		Complexity: "O(M) for M bytes written",
-		Args:       args(key("key"), integer("offset"), text("value")),
+		Syntax:     "key:key offset:int value",
 	},
 	{
 		Name: "strlen", Arity: 2, Since: "2.2.0",
@@ -241,7 +203,7 @@ var stringRows = rows{
 		Keys:       keys(at(1, ro)),
 		Summary:    "Returns the length of a string in bytes.",
 		Complexity: "O(1)",
-		Args:       args(key("key")),
+		Syntax:     "key:key",
 	},
 	{
 		Name: "substr", Arity: 4, Since: "1.0.0",
@@ -249,6 +211,6 @@ var stringRows = rows{
 		Keys:       keys(at(1, ro|access)),
 		Summary:    "Reads the bytes of a string between two offsets; the older name of GETRANGE.",
 		Complexity: "O(N) for N bytes returned",
-		Args:       args(key("key"), integer("start"), integer("end")),
+		Syntax:     "key:key start:int end:int",
 	},
 }

@@ -32,6 +32,6 @@ var transactionRows = rows{
 		Keys:       keys(span(1, -1, ro)),
 		Summary:    "Makes the next EXEC fail if any of the keys changes first.",
 		Complexity: "O(N) for N keys",
-		Args:       args(key("key").many()),
+		Syntax:     "key:key ...",
 	},
 }

@@ -1,10 +1,6 @@
 package catalog
 
-import (
-	"strings"
-
-	"sigrun/internal/command"
-)
+import "sigrun/internal/command"
 
 // This file is the vocabulary in which rows are written.
 
@@ -137,69 +133,3 @@ func noted(k command.KeySpec, note string) command.KeySpec {
 	k.Notes = note
 	return k
 }
-
-// arg is an argument under construction.
-type arg command.Arg
-
-func args(list ...arg) []command.Arg {
-	out := make([]command.Arg, len(list))
-	for i, a := range list {
-		out[i] = command.Arg(a)
-	}
-	return out
-}
-
-func text(name string) arg     { return arg{Name: name, Type: command.ArgString} }
-func integer(name string) arg  { return arg{Name: name, Type: command.ArgInteger} }
-func double(name string) arg   { return arg{Name: name, Type: command.ArgDouble} }
-func pattern(name string) arg  { return arg{Name: name, Type: command.ArgPattern} }
-func unixTime(name string) arg { return arg{Name: name, Type: command.ArgUnixTime} }
-
-// key is a key of the row's first key spec; see spec for the others.
-func key(name string) arg { return arg{Name: name, Type: command.ArgKey, KeySpec: 1} }
-
-// token is a word that stands for itself.
-func token(tok string) arg { return word(strings.ToLower(tok), tok) }
-
-// word is a token whose name in the documentation isn't the token itself.
-func word(name, tok string) arg { return arg{Name: name, Type: command.ArgPureToken, Token: tok} }
-
-// bare is a token whose word COMMAND DOCS doesn't tell.
-func bare(name string) arg { return word(name, "") }
-
-// oneOf is exactly one of its alternatives.
-func oneOf(name string, list ...arg) arg {
-	return arg{Name: name, Type: command.ArgOneOf, Sub: args(list...)}
-}
-
-// block is all of its parts in a row.
-func block(name string, list ...arg) arg {
-	return arg{Name: name, Type: command.ArgBlock, Sub: args(list...)}
-}
-
-// after is a behind the word tok.
-func (a arg) after(tok string) arg { a.Token = tok; return a }
-
-// shownAs is a with another text in a synopsis than its name.
-func (a arg) shownAs(text string) arg { a.Display = text; return a }
-
-// spec is a as key of the row's key spec i, counted from zero.
-func (a arg) spec(i int) arg { a.KeySpec = i + 1; return a }
-
-// summary is a with a sentence about it.
-func (a arg) summary(s string) arg { a.Summary = s; return a }
-
-// since is a that came with a later version than its command.
-func (a arg) since(version string) arg { a.Since = version; return a }
-
-// deprecated is a that version advised against.
-func (a arg) deprecated(version string) arg { a.Deprecated = version; return a }
-
-// opt is a that may be left out.
-func (a arg) opt() arg { a.Flags |= command.Optional; return a }
-
-// many is a that may be repeated.
-func (a arg) many() arg { a.Flags |= command.Multiple; return a }
-
-// eachToken is a whose word is repeated with it.
-func (a arg) eachToken() arg { a.Flags |= command.MultipleToken; return a }

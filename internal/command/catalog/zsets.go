@@ -8,13 +8,7 @@ var sortedSetRows = rows{
 		Keys:       keys(counted(2, rw|access|remove)),
 		Summary:    "Pops the lowest or highest members of the first non-empty sorted set, blocking if all are empty.",
 		Complexity: "O(K+M*log(N)) for K keys, N members in the set and M returned",
-		Args: args(
-			double("timeout"),
-			integer("numkeys"),
-			key("key").many(),
-			oneOf("where", token("MIN"), token("MAX")),
-			integer("count").after("COUNT").opt(),
-		),
+		Syntax:     "timeout:double numkeys:int key:key ... where:(MIN | MAX) [COUNT=count:int]",
 	},
 	{
 		Name: "bzpopmax", Arity: -3, Since: "5.0.0",
@@ -23,7 +17,7 @@ var sortedSetRows = rows{
 		Summary:    "Pops the highest member of the first non-empty sorted set, blocking if all are empty.",
 		Complexity: "O(log(N)) for N members in the key",
 		History:    history{{"6.0.0", "the timeout may be a fraction"}},
-		Args:       args(key("key").many(), double("timeout")),
+		Syntax:     "key:key ... timeout:double",
 	},
 	{
 		Name: "bzpopmin", Arity: -3, Since: "5.0.0",
@@ -32,7 +26,7 @@ var sortedSetRows = rows{
 		Summary:    "Pops the lowest member of the first non-empty sorted set, blocking if all are empty.",
 		Complexity: "O(log(N)) for N members in the key",
 		History:    history{{"6.0.0", "the timeout may be a fraction"}},
-		Args:       args(key("key").many(), double("timeout")),
+		Syntax:     "key:key ... timeout:double",
 	},
 	{
 		Name: "zadd", Arity: -4, Since: "1.2.0",
@@ -45,14 +39,8 @@ var sortedSetRows = rows{
 			{"3.0.2", "XX, NX, CH and INCR"},
 			{"6.2.0", "GT and LT"},
 		},
-		Args: args(
-			key("key"),
-			oneOf("condition", token("NX"), token("XX")).since("3.0.2").opt(),
-			oneOf("comparison", token("GT"), token("LT")).since("6.2.0").opt(),
-			word("change", "CH").since("3.0.2").opt(),
-			word("increment", "INCR").since("3.0.2").opt(),
-			block("data", double("score"), text("member")).many(),
-		),
+		Syntax: "key:key [condition:(NX | XX) {since 3.0.2}] [comparison:(GT | LT) {since 6.2.0}] " +
+			"[change:'CH' {since 3.0.2}] [increment:'INCR' {since 3.0.2}] data:(score:double member) ...",
 	},
 	{
 		Name: "zcard", Arity: 2, Since: "1.2.0",
@@ -60,7 +48,7 @@ var sortedSetRows = rows{
 		Keys:       keys(at(1, ro)),
 		Summary:    "Counts the members of a sorted set.",
 		Complexity: "O(1)",
-		Args:       args(key("key")),
+		Syntax:     "key:key",
 	},
 	{
 		Name: "zcount", Arity: 4, Since: "2.0.0",
@@ -68,7 +56,7 @@ var sortedSetRows = rows{
 		Keys:       keys(at(1, ro|access)),
 		Summary:    "Counts the members with a score in a range.",
 		Complexity: "O(log(N)) for N members in the key",
-		Args:       args(key("key"), double("min"), double("max")),
+		Syntax:     "key:key min:double max:double",
 	},
 	{
 		Name: "zdiff", Arity: -3, Since: "6.2.0",
@@ -76,7 +64,7 @@ var sortedSetRows = rows{
 		Keys:       keys(counted(1, ro|access)),
 		Summary:    "Lists the members of the first sorted set that no other has.",
 		Complexity: "O(L+(N-K)*log(N)) for L members in all sets, N in the first and K in the result",
-		Args:       args(integer("numkeys"), key("key").many(), token("WITHSCORES").opt()),
+		Syntax:     "numkeys:int key:key ... [WITHSCORES]",
 	},
 	{
 		Name: "zdiffstore", Arity: -4, Since: "6.2.0",
@@ -84,7 +72,7 @@ var sortedSetRows = rows{
 		Keys:       keys(at(1, ow|update), counted(2, ro|access)),
 		Summary:    "Stores the members of the first sorted set that no other has.",
 		Complexity: "O(L+(N-K)*log(N)) for L members in all sets, N in the first and K in the result",
-		Args:       args(key("destination"), integer("numkeys"), key("key").spec(1).many()),
+		Syntax:     "destination:key numkeys:int key:key2 ...",
 	},
 	{
 		Name: "zincrby", Arity: 4, Since: "1.2.0",
@@ -92,7 +80,7 @@ var sortedSetRows = rows{
 		Keys:       keys(at(1, rw|access|update)),
 		Summary:    "Adds to a member's score. A missing member starts at 0.",
 		Complexity: "O(log(N)) for N members in the key",
-		Args:       args(key("key"), integer("increment"), text("member")),
+		Syntax:     "key:key increment:int member",
 	},
 	{
 		Name: "zinter", Arity: -3, Since: "6.2.0",
@@ -100,13 +88,8 @@ var sortedSetRows = rows{
 		Keys:       keys(counted(1, ro|access)),
 		Summary:    "Lists the members that all sorted sets have in common.",
 		Complexity: "O(N*K+M*log(M)) for K sets, N members in the smallest and M in the result",
-		Args: args(
-			integer("numkeys"),
-			key("key").many(),
-			integer("weight").after("WEIGHTS").opt().many(),
-			oneOf("aggregate", token("SUM"), token("MIN"), token("MAX")).after("AGGREGATE").opt(),
-			token("WITHSCORES").opt(),
-		),
+		Syntax: "numkeys:int key:key ... [WEIGHTS=weight:int ...] [AGGREGATE=aggregate:(SUM | MIN | MAX)] " +
+			"[WITHSCORES]",
 	},
 	{
 		Name: "zintercard", Arity: -3, Since: "7.0.0",
@@ -114,7 +97,7 @@ var sortedSetRows = rows{
 		Keys:       keys(counted(1, ro|access)),
 		Summary:    "Counts the members that all sorted sets have in common.",
 		Complexity: "O(N*K) for N members in the smallest set and K sets",
-		Args:       args(integer("numkeys"), key("key").many(), integer("limit").after("LIMIT").opt()),
+		Syntax:     "numkeys:int key:key ... [LIMIT=limit:int]",
 	},
 	{
 		Name: "zinterstore", Arity: -4, Since: "2.0.0",
@@ -122,13 +105,8 @@ var sortedSetRows = rows{
 		Keys:       keys(at(1, ow|update), counted(2, ro|access)),
 		Summary:    "Stores the members that all sorted sets have in common.",
 		Complexity: "O(N*K+M*log(M)) for K sets, N members in the smallest and M in the result",
-		Args: args(
-			key("destination"),
-			integer("numkeys"),
-			key("key").spec(1).many(),
-			integer("weight").after("WEIGHTS").opt().many(),
-			oneOf("aggregate", token("SUM"), token("MIN"), token("MAX")).after("AGGREGATE").opt(),
-		),
+		Syntax: "destination:key numkeys:int key:key2 ... [WEIGHTS=weight:int ...] " +
+			"[AGGREGATE=aggregate:(SUM | MIN | MAX)]",
 	},
 	{
 		Name: "zlexcount", Arity: 4, Since: "2.8.9",
@@ -136,7 +114,7 @@ var sortedSetRows = rows{
 		Keys:       keys(at(1, ro|access)),
 		Summary:    "Counts the members in a lexicographic range.",
 		Complexity: "O(log(N)) for N members in the key",
-		Args:       args(key("key"), text("min"), text("max")),
+		Syntax:     "key:key min max",
 	},
 	{
 		Name: "zmpop", Arity: -4, Since: "7.0.0",
@@ -144,12 +122,7 @@ var sortedSetRows = rows{
 		Keys:       keys(counted(1, rw|access|remove)),
 		Summary:    "Pops the lowest or highest members of the first non-empty sorted set.",
 		Complexity: "O(K+M*log(N)) for K keys, N members in the set and M returned",
-		Args: args(
-			integer("numkeys"),
-			key("key").many(),
-			oneOf("where", token("MIN"), token("MAX")),
-			integer("count").after("COUNT").opt(),
-		),
+		Syntax:     "numkeys:int key:key ... where:(MIN | MAX) [COUNT=count:int]",
 	},
 	{
 		Name: "zmscore", Arity: -3, Since: "6.2.0",
@@ -157,7 +130,7 @@ var sortedSetRows = rows{
 		Keys:       keys(at(1, ro|access)),
 		Summary:    "Returns the scores of several members.",
 		Complexity: "O(N) for N members requested",
-		Args:       args(key("key"), text("member").many()),
+		Syntax:     "key:key member ...",
 	},
 	{
 		Name: "zpopmax", Arity: -2, Since: "5.0.0",
@@ -165,7 +138,7 @@ var sortedSetRows = rows{
 		Keys:       keys(at(1, rw|access|remove)),
 		Summary:    "Pops the highest members of a sorted set.",
 		Complexity: "O(M*log(N)) for N members in the key and M returned",
-		Args:       args(key("key"), integer("count").opt()),
+		Syntax:     "key:key [count:int]",
 	},
 	{
 		Name: "zpopmin", Arity: -2, Since: "5.0.0",
@@ -173,7 +146,7 @@ var sortedSetRows = rows{
 		Keys:       keys(at(1, rw|access|remove)),
 		Summary:    "Pops the lowest members of a sorted set.",
 		Complexity: "O(M*log(N)) for N members in the key and M returned",
-		Args:       args(key("key"), integer("count").opt()),
+		Syntax:     "key:key [count:int]",
 	},
 	{
 		Name: "zrandmember", Arity: -2, Since: "6.2.0",
@@ -182,7 +155,7 @@ var sortedSetRows = rows{
 		Tips:       tips("nondeterministic_output"),
 		Summary:    "Picks members of a sorted set at random.",
 		Complexity: "O(N) for N members returned",
-		Args:       args(key("key"), block("options", integer("count"), token("WITHSCORES").opt()).opt()),
+		Syntax:     "key:key [options:(count:int [WITHSCORES])]",
 	},
 	{
 		Name: "zrange", Arity: -4, Since: "1.2.0",
@@ -191,15 +164,8 @@ var sortedSetRows = rows{
 		Summary:    "Lists a range of members by rank, by score or in lexicographic order.",
 		Complexity: "O(log(N)+M) for N members in the key and M returned",
 		History:    history{{"6.2.0", "REV, BYSCORE, BYLEX and LIMIT"}},
-		Args: args(
-			key("key"),
-			text("start"),
-			text("stop"),
-			oneOf("sortby", token("BYSCORE"), token("BYLEX")).since("6.2.0").opt(),
-			token("REV").since("6.2.0").opt(),
-			block("limit", integer("offset"), integer("count")).after("LIMIT").since("6.2.0").opt(),
-			token("WITHSCORES").opt(),
-		),
+		Syntax: "key:key start stop [sortby:(BYSCORE | BYLEX) {since 6.2.0}] [REV {since 6.2.0}] " +
+			"[LIMIT=limit:(offset:int count:int) {since 6.2.0}] [WITHSCORES]",
 	},
 	{
 		Name: "zrangebylex", Arity: -4, Since: "2.8.9",
@@ -207,12 +173,7 @@ var sortedSetRows = rows{
 		Keys:       keys(at(1, ro|access)),
 		Summary:    "Lists members in a lexicographic range.",
 		Complexity: "O(log(N)+M) for N members in the key and M returned",
-		Args: args(
-			key("key"),
-			text("min"),
-			text("max"),
-			block("limit", integer("offset"), integer("count")).after("LIMIT").opt(),
-		),
+		Syntax:     "key:key min max [LIMIT=limit:(offset:int count:int)]",
 	},
 	{
 		Name: "zrangebyscore", Arity: -4, Since: "1.0.5",
@@ -221,13 +182,7 @@ var sortedSetRows = rows{
 		Summary:    "Lists members with a score in a range.",
 		Complexity: "O(log(N)+M) for N members in the key and M returned",
 		History:    history{{"2.0.0", "WITHSCORES"}},
-		Args: args(
-			key("key"),
-			double("min"),
-			double("max"),
-			token("WITHSCORES").since("2.0.0").opt(),
-			block("limit", integer("offset"), integer("count")).after("LIMIT").opt(),
-		),
+		Syntax:     "key:key min:double max:double [WITHSCORES {since 2.0.0}] [LIMIT=limit:(offset:int count:int)]",
 	},
 	{
 		Name: "zrangestore", Arity: -5, Since: "6.2.0",
@@ -235,15 +190,7 @@ var sortedSetRows = rows{
 		Keys:       keys(at(1, ow|update), at(2, ro|access)),
 		Summary:    "Stores a range of members selected by rank, by score or in lexicographic order.",
 		Complexity: "O(log(N)+M) for N members in the key and M stored",
-		Args: args(
-			key("dst"),
-			key("src").spec(1),
-			text("min"),
-			text("max"),
-			oneOf("sortby", token("BYSCORE"), token("BYLEX")).opt(),
-			token("REV").opt(),
-			block("limit", integer("offset"), integer("count")).after("LIMIT").opt(),
-		),
+		Syntax:     "dst:key src:key2 min max [sortby:(BYSCORE | BYLEX)] [REV] [LIMIT=limit:(offset:int count:int)]",
 	},
 	{
 		Name: "zrank", Arity: -3, Since: "2.0.0",
@@ -252,7 +199,7 @@ var sortedSetRows = rows{
 		Summary:    "Returns a member's rank, counted from the lowest score.",
 		Complexity: "O(log(N)) for N members in the key",
 		History:    history{{"7.2.0", "WITHSCORE"}},
-		Args:       args(key("key"), text("member"), token("WITHSCORE").opt()),
+		Syntax:     "key:key member [WITHSCORE]",
 	},
 	{
 		Name: "zrem", Arity: -3, Since: "1.2.0",
@@ -261,7 +208,7 @@ var sortedSetRows = rows{
 		Summary:    "Removes members from a sorted set, and deletes the set if it becomes empty.",
 		Complexity: "O(M*log(N)) for N members in the key and M removed",
 		History:    history{{"2.4.0", "several members at once"}},
-		Args:       args(key("key"), text("member").many()),
+		Syntax:     "key:key member ...",
 	},
 	{
 		Name: "zremrangebylex", Arity: 4, Since: "2.8.9",
@@ -269,7 +216,7 @@ var sortedSetRows = rows{
 		Keys:       keys(at(1, rw|remove)),
 		Summary:    "Removes members in a lexicographic range.",
 		Complexity: "O(log(N)+M) for N members in the key and M removed",
-		Args:       args(key("key"), text("min"), text("max")),
+		Syntax:     "key:key min max",
 	},
 	{
 		Name: "zremrangebyrank", Arity: 4, Since: "2.0.0",
@@ -277,7 +224,7 @@ var sortedSetRows = rows{
 		Keys:       keys(at(1, rw|remove)),
 		Summary:    "Removes members in a range of ranks.",
 		Complexity: "O(log(N)+M) for N members in the key and M removed",
-		Args:       args(key("key"), integer("start"), integer("stop")),
+		Syntax:     "key:key start:int stop:int",
 	},
 	{
 		Name: "zremrangebyscore", Arity: 4, Since: "1.2.0",
@@ -285,7 +232,7 @@ var sortedSetRows = rows{
 		Keys:       keys(at(1, rw|remove)),
 		Summary:    "Removes members with a score in a range.",
 		Complexity: "O(log(N)+M) for N members in the key and M removed",
-		Args:       args(key("key"), double("min"), double("max")),
+		Syntax:     "key:key min:double max:double",
 	},
 	{
 		Name: "zrevrange", Arity: -4, Since: "1.2.0",
@@ -293,7 +240,7 @@ var sortedSetRows = rows{
 		Keys:       keys(at(1, ro|access)),
 		Summary:    "Lists members in a range of ranks, from the highest score down.",
 		Complexity: "O(log(N)+M) for N members in the key and M returned",
-		Args:       args(key("key"), integer("start"), integer("stop"), token("WITHSCORES").opt()),
+		Syntax:     "key:key start:int stop:int [WITHSCORES]",
 	},
 	{
 		Name: "zrevrangebylex", Arity: -4, Since: "2.8.9",
@@ -301,12 +248,7 @@ var sortedSetRows = rows{
 		Keys:       keys(at(1, ro|access)),
 		Summary:    "Lists members in a lexicographic range, backwards.",
 		Complexity: "O(log(N)+M) for N members in the key and M returned",
-		Args: args(
-			key("key"),
-			text("max"),
-			text("min"),
-			block("limit", integer("offset"), integer("count")).after("LIMIT").opt(),
-		),
+		Syntax:     "key:key max min [LIMIT=limit:(offset:int count:int)]",
 	},
 	{
 		Name: "zrevrangebyscore", Arity: -4, Since: "2.2.0",
@@ -315,13 +257,7 @@ var sortedSetRows = rows{
 		Summary:    "Lists members with a score in a range, from the highest down.",
 		Complexity: "O(log(N)+M) for N members in the key and M returned",
 		History:    history{{"2.1.6", "bounds may be exclusive"}},
-		Args: args(
-			key("key"),
-			double("max"),
-			double("min"),
-			token("WITHSCORES").opt(),
-			block("limit", integer("offset"), integer("count")).after("LIMIT").opt(),
-		),
+		Syntax:     "key:key max:double min:double [WITHSCORES] [LIMIT=limit:(offset:int count:int)]",
 	},
 	{
 		Name: "zrevrank", Arity: -3, Since: "2.0.0",
@@ -330,7 +266,7 @@ var sortedSetRows = rows{
 		Summary:    "Returns a member's rank, counted from the highest score.",
 		Complexity: "O(log(N)) for N members in the key",
 		History:    history{{"7.2.0", "WITHSCORE"}},
-		Args:       args(key("key"), text("member"), token("WITHSCORE").opt()),
+		Syntax:     "key:key member [WITHSCORE]",
 	},
 	{
 		Name: "zscan", Arity: -3, Since: "2.8.0",
@@ -340,13 +276,7 @@ var sortedSetRows = rows{
 		Summary:    "Iterates over a sorted set, a few members with each call.",
 		Complexity: "O(1) per call, O(N) for a full scan of N members",
 		History:    history{{"8.0.0", "NOSCORES"}},
-		Args: args(
-			key("key"),
-			integer("cursor"),
-			pattern("pattern").after("MATCH").opt(),
-			integer("count").after("COUNT").opt(),
-			token("NOSCORES").opt(),
-		),
+		Syntax:     "key:key cursor:int [MATCH=pattern:pattern] [COUNT=count:int] [NOSCORES]",
 	},
 	{
 		Name: "zscore", Arity: 3, Since: "1.2.0",
@@ -354,7 +284,7 @@ var sortedSetRows = rows{
 		Keys:       keys(at(1, ro|access)),
 		Summary:    "Returns the score of a member.",
 		Complexity: "O(1)",
-		Args:       args(key("key"), text("member")),
+		Syntax:     "key:key member",
 	},
 	{
 		Name: "zunion", Arity: -3, Since: "6.2.0",
@@ -362,13 +292,8 @@ var sortedSetRows = rows{
 		Keys:       keys(counted(1, ro|access)),
 		Summary:    "Lists the members that are in any of the sorted sets.",
 		Complexity: "O(N+M*log(M)) for N members in all sets and M in the result",
-		Args: args(
-			integer("numkeys"),
-			key("key").many(),
-			integer("weight").after("WEIGHTS").opt().many(),
-			oneOf("aggregate", token("SUM"), token("MIN"), token("MAX")).after("AGGREGATE").opt(),
-			token("WITHSCORES").opt(),
-		),
+		Syntax: "numkeys:int key:key ... [WEIGHTS=weight:int ...] [AGGREGATE=aggregate:(SUM | MIN | MAX)] " +
+			"[WITHSCORES]",
 	},
 	{
 		Name: "zunionstore", Arity: -4, Since: "2.0.0",
@@ -376,12 +301,7 @@ var sortedSetRows = rows{
 		Keys:       keys(at(1, ow|update), counted(2, ro|access)),
 		Summary:    "Stores the members that are in any of the sorted sets.",
 		Complexity: "O(N+M*log(M)) for N members in all sets and M in the result",
-		Args: args(
-			key("destination"),
-			integer("numkeys"),
-			key("key").spec(1).many(),
-			integer("weight").after("WEIGHTS").opt().many(),
-			oneOf("aggregate", token("SUM"), token("MIN"), token("MAX")).after("AGGREGATE").opt(),
-		),
+		Syntax: "destination:key numkeys:int key:key2 ... [WEIGHTS=weight:int ...] " +
+			"[AGGREGATE=aggregate:(SUM | MIN | MAX)]",
 	},
 }

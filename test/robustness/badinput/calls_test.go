@@ -67,7 +67,7 @@ func (g *generator) call(spec *command.Spec) (c call) {
 	for name := range strings.SplitSeq(spec.Name, "|") {
 		c = append(c, word{text: name})
 	}
-	return g.appendArgs(c, spec.Args)
+	return g.appendArgs(c, spec.Arguments())
 }
 
 func (g *generator) appendArgs(c call, args []command.Arg) call {

@@ -35,7 +35,7 @@ func parseCommands(r client.Reply) (docs Docs) {
 			Summary:    doc.Field("summary").Text,
 			Complexity: doc.Field("complexity").Text,
 			ReplacedBy: doc.Field("replaced_by").Text,
-			Args:       parseArgs(doc.Field("arguments")),
+			Reported:   parseArgs(doc.Field("arguments")),
 			Sub:        parseCommands(doc.Field("subcommands")),
 		})
 	}

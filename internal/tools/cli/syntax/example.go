@@ -18,7 +18,7 @@ func Example(s *command.Spec) string {
 			return strings.TrimSpace(line)
 		}
 	}
-	return strings.Join(sequenceOf(s.Args, nil).appendExample([]string{Title(s)}), " ")
+	return strings.Join(sequenceOf(s.Arguments(), nil).appendExample([]string{Title(s)}), " ")
 }
 
 // appendExample appends a word for each required argument. Of alternatives, it takes the first.

@@ -181,4 +181,4 @@ func (it item) synopsis() string {
 }
 
 // Synopsis returns the arguments of a command in the usual notation.
-func Synopsis(s *command.Spec) string { return sequenceOf(s.Args, nil).join(" ") }
+func Synopsis(s *command.Spec) string { return sequenceOf(s.Arguments(), nil).join(" ") }

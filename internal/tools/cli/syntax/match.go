@@ -52,11 +52,11 @@ func (m *Match) take(word string) Role {
 	if s := m.names.find(word); s != nil {
 		m.Command = s
 		m.names = s.Sub
-		m.readings = []sequence{sequenceOf(s.Args, nil)}
+		m.readings = []sequence{sequenceOf(s.Arguments(), nil)}
 		return Name
 	}
 
-	if len(m.names) == 0 && len(m.Command.Args) == 0 { // DEBUG and many modules document no arguments
+	if len(m.names) == 0 && len(m.Command.Arguments()) == 0 { // DEBUG and many modules document no arguments
 		return Value
 	}
 	var tokens, values []derivative

@@ -13,12 +13,11 @@ import (
 
 // ownCommands describes the commands that the shell runs itself.
 func ownCommands() syntax.Docs {
-	address := []command.Arg{{Name: "host"}, {Name: "port", Type: command.ArgInteger}}
 	return syntax.Docs{
 		{Name: "help", Summary: "Explains a command, or lists a @group."},
 		{Name: "clear", Summary: "Clears the screen."},
 		{Name: "exit", Summary: "Leaves the cli."},
-		{Name: "connect", Summary: "Goes to another server.", Args: address},
+		{Name: "connect", Summary: "Goes to another server.", Syntax: "host port:int"},
 		{
 			Name:    ":set",
 			Summary: "Switches hints, pretty, pager, confirm, scan or production on, or off with the prefix no.",
