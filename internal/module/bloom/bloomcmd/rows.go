@@ -13,11 +13,11 @@ const (
 // Most commands have one key, with the rights that command.OnFirstKey gives it. These are the others.
 var (
 	// A writer whose reply has stored data needs the right to read too.
-	revealingKey = []command.KeySpec{firstKey(command.KeyRW | command.KeyUpdate | command.KeyAccess)}
+	revealingKey = command.KeyAt(1, command.KeyRW|command.KeyUpdate|command.KeyAccess)
 
 	// The destination of a merge is followed by the number of sources, and by those.
 	mergeKeys = []command.KeySpec{
-		firstKey(command.KeyRW | command.KeyUpdate),
+		command.KeyAt(1, command.KeyRW|command.KeyUpdate)[0],
 		{
 			Flags:  command.KeyRO | command.KeyAccess,
 			Search: command.SearchIndex, Pos: 2,
@@ -25,10 +25,6 @@ var (
 		},
 	}
 )
-
-func firstKey(flags command.KeyFlag) command.KeySpec {
-	return command.KeySpec{Flags: flags, Search: command.SearchIndex, Pos: 1, Find: command.FindRange, Step: 1}
-}
 
 // inCategory gives rows their ACL category, and the usual key to those that state none.
 func inCategory(category command.Category, rows []*command.Spec) []*command.Spec {

@@ -85,7 +85,7 @@ func (p *ResumePoint) flip(id uint64) {
 	p.moved.Set(h, id/64, p.moved.Get(h, id/64)^1<<(id%64))
 }
 
-// renumber tells the resumePoints that a document has got a new id.
+// renumber tells the resume points that a document has got a new id.
 func (points *resumePoints) renumber(old, id uint64) {
 	points.prune()
 	for _, p := range points.all {
@@ -99,7 +99,7 @@ func (points *resumePoints) renumber(old, id uint64) {
 	}
 }
 
-// prune frees the closed resumePoints.
+// prune frees the closed resume points.
 func (points *resumePoints) prune() {
 	points.all = slices.DeleteFunc(points.all, func(p *ResumePoint) bool {
 		if !p.Closed() {
@@ -112,7 +112,7 @@ func (points *resumePoints) prune() {
 	})
 }
 
-// clear closes and frees all resumePoints.
+// clear closes and frees all resume points.
 func (points *resumePoints) clear() {
 	for _, p := range points.all {
 		p.Close()
