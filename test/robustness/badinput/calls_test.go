@@ -41,6 +41,17 @@ func (c call) with(i int, text string) call {
 	return c
 }
 
+// parsedArguments has the results of argumentsOf. No test of this package is parallel.
+var parsedArguments = map[*command.Spec][]command.Arg{}
+
+// argumentsOf returns the same slice each time, so that an argument can be known by its address.
+func argumentsOf(spec *command.Spec) []command.Arg {
+	if parsedArguments[spec] == nil {
+		parsedArguments[spec] = spec.Arguments()
+	}
+	return parsedArguments[spec]
+}
+
 // leaves returns the arguments of a command that are not made of other arguments.
 func leaves(args []command.Arg) (all []*command.Arg) {
 	for i := range args {
@@ -67,7 +78,7 @@ func (g *generator) call(spec *command.Spec) (c call) {
 	for name := range strings.SplitSeq(spec.Name, "|") {
 		c = append(c, word{text: name})
 	}
-	return g.appendArgs(c, spec.Arguments())
+	return g.appendArgs(c, argumentsOf(spec))
 }
 
 func (g *generator) appendArgs(c call, args []command.Arg) call {

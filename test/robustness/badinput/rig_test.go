@@ -159,7 +159,7 @@ func (r *rig) commands() (found []*command.Spec) {
 	for _, top := range builtin.Commands() {
 		for _, spec := range append([]*command.Spec{top}, top.Sub...) {
 			canRun := slices.Contains(served, spec.Name) && leftOut[spec.Name] == "" && top.Group != "cluster"
-			if canRun && slices.ContainsFunc(leaves(spec.Arguments()), isKeyOrNumber) {
+			if canRun && slices.ContainsFunc(leaves(argumentsOf(spec)), isKeyOrNumber) {
 				found = append(found, spec)
 			}
 		}
@@ -185,7 +185,7 @@ func (r *rig) validCalls(spec *command.Spec) []call {
 func (r *rig) findValidCalls(spec *command.Spec) (calls []call) {
 	// Each command has its own seed, so that its calls do not depend on which other commands and tests there are.
 	gen := generator{chance: rng.New(*seed + xxhash.Sum64String(spec.Name)), texts: r.gen.texts}
-	missing := leaves(spec.Arguments())
+	missing := leaves(argumentsOf(spec))
 	setup := lines("RESET; DEL k;" + sampleFor(spec))
 	for try := 0; try < 5000 && len(missing) > 0; try++ {
 		gen.repeats = 1 + try%3
