@@ -168,7 +168,9 @@ var stringRows = rows{
 			{"8.1.0", "IFEQ"},
 		},
 		Syntax: "key:key value [condition:(NX {since 2.6.12} | XX {since 2.6.12} | " +
-			"IFEQ=comparison-value {since 8.1.0} {summary The value that the key must hold.})] [GET {since 6.2.0}] " +
+			"IFEQ=comparison-value {since 8.1.0} " +
+			"{summary Sets the key's value only if the current value matches the specified comparison value.})] " +
+			"[GET {since 6.2.0}] " +
 			"[expiration:(EX=seconds:int {since 2.6.12} | PX=milliseconds:int {since 2.6.12} | " +
 			"EXAT=unix-time-seconds:time {since 6.2.0} | PXAT=unix-time-milliseconds:time {since 6.2.0} | " +
 			"KEEPTTL {since 6.0.0})]",
