@@ -54,8 +54,9 @@ var syntaxNotes = map[string]func(a *Arg, text string){
 	"keyspec":      func(a *Arg, number string) { a.KeySpec, _ = strconv.Atoi(number) }, // from 1, for what is no key
 }
 
-// Arguments returns the arguments of s, which the caller must not change. It parses s.Syntax at each call: only
-// COMMAND DOCS and the cli need the result, and the arguments of all commands would take half a megabyte.
+// Arguments returns the arguments of s, which the caller must not change. It parses s.Syntax at each call, because
+// keeping the arguments of all commands would take half a megabyte. That suits the start, COMMAND DOCS and the cli,
+// but not the path of a command.
 func (s *Spec) Arguments() []Arg {
 	if s.Reported != nil {
 		return s.Reported
