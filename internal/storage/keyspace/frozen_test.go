@@ -185,7 +185,7 @@ func (c *Cut) waiting() (n int) {
 	return n
 }
 
-// TestLargeValueLeavesEarly: the walker unlocks the shard of a large value early if
+// TestLargeValueLeavesEarly: the walker unlocks the shard of a large value after one bucket if
 // somebody waits for it.
 func TestLargeValueLeavesEarly(t *testing.T) {
 	if runtime.GOOS != "linux" {
@@ -207,17 +207,26 @@ func TestLargeValueLeavesEarly(t *testing.T) {
 
 	large := c.frozen[0]
 	sh := c.lockHome(large)
+	// The hash seed decides how many members a bucket has, and it may have none. So the
+	// expectations come from the table.
+	_, afterFirst := large.table.Scan(sh.heap, 0, nil)
 	_, pos := c.elements(large, sh, 0, nil)
-	alone := saver.elements.Swap(0)
+	if pos <= afterFirst {
+		t.Errorf("the walker stopped at %#x while nobody waited; the first bucket ends at %#x", pos, afterFirst)
+	}
+
 	var other sync.WaitGroup
 	other.Go(func() {
 		sh.mu.Lock()
 		defer sh.mu.Unlock()
 	})
 	testkit.Eventually(t, "the shard is wanted", sh.mu.Wanted)
-	c.elements(large, sh, pos, nil)
-	if wanted := saver.elements.Load(); wanted == 0 || wanted > alone/2 {
-		t.Errorf("%d members were saved while somebody waited, %d while nobody did", wanted, alone)
+	bucket, afterBucket := large.table.Scan(sh.heap, pos, nil)
+	saver.elements.Store(0)
+	_, pos = c.elements(large, sh, pos, nil)
+	if saved := int(saver.elements.Load()); saved != len(bucket) || pos != afterBucket {
+		t.Errorf("while somebody waited, the walker saved %d members up to %#x; want one bucket, %d up to %#x",
+			saved, pos, len(bucket), afterBucket)
 	}
 	c.unlockHome(sh)
 	other.Wait()
