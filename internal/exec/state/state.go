@@ -73,6 +73,17 @@ func (s *State) Set(bits Bits, on bool) {
 	}
 }
 
+// Refresh makes a condition agree with what holds reports. Others may set the condition at any
+// time, once they have made holds true. Refresh does not leave it cleared then.
+func (s *State) Refresh(bit Bits, holds func() bool) {
+	if s.Any(bit) && !holds() {
+		s.Set(bit, false)
+	}
+	if holds() { // also if it became true just now
+		s.Set(bit, true)
+	}
+}
+
 // Stop keeps all clients waiting until every Stop has had its Resume. The caller
 // has locked all shards.
 func (s *State) Stop() {

@@ -20,6 +20,30 @@ func TestPauseOnlyGrows(t *testing.T) {
 	exectest.Equal(t, "the next pause", fmt.Sprint(s.PausedUntil()), "100 false")
 }
 
+// TestRefreshKeepsANewFailure lets the disk fail right after Refresh has found it well.
+func TestRefreshKeepsANewFailure(t *testing.T) {
+	for _, failedBefore := range []bool{false, true} {
+		s := state.New(nil)
+		s.Set(state.DiskError, failedBefore)
+		failing := false
+		s.Refresh(state.DiskError, func() bool {
+			seen := failing
+			failing = true
+			s.Set(state.DiskError, true)
+			return seen
+		})
+		exectest.Equal(t, fmt.Sprint("failed before: ", failedBefore), s.Load(), state.DiskError)
+	}
+}
+
+func TestRefreshFollowsTheCause(t *testing.T) {
+	s := state.New(nil)
+	for _, failing := range []bool{false, true, true, false} {
+		s.Refresh(state.DiskError, func() bool { return failing })
+		exectest.Equal(t, "the condition", s.Any(state.DiskError), failing)
+	}
+}
+
 func TestEveryStopNeedsItsResume(t *testing.T) {
 	s := state.New(nil)
 	s.Stop()
