@@ -1,7 +1,6 @@
 package testkit
 
 import (
-	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -54,14 +53,24 @@ func reserve(port int) (release func() error, err error) {
 	if err != nil {
 		return nil, nil
 	}
-	l, err := net.Listen("tcp", address)
-	if err != nil {
+	if !canListen(address) {
 		return nil, sign.Close()
 	}
-	if err := l.Close(); err != nil {
-		return nil, errors.Join(err, sign.Close())
-	}
 	return sign.Close, nil
+}
+
+// AwaitPort waits until a port that this process has listened on is free again. A process that
+// another test is starting can keep a closed listener open for a moment.
+func AwaitPort(t testing.TB, port string) {
+	t.Helper()
+	Eventually(t, "port "+port+" is free", func() bool { return canListen(net.JoinHostPort(loopback, port)) })
+}
+
+func canListen(address string) bool {
+	resume := pauseForks()
+	defer resume()
+	l, err := net.Listen("tcp", address)
+	return err == nil && l.Close() == nil
 }
 
 func portRange() (low, high int, err error) {

@@ -11,3 +11,10 @@ import (
 func DieWithUs(cmd *exec.Cmd) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 }
+
+// pauseForks keeps this process from starting others until resume is called. A child holds a copy of
+// every socket until it has called exec, so a listener that is closed meanwhile keeps its port.
+func pauseForks() (resume func()) {
+	syscall.ForkLock.RLock()
+	return syscall.ForkLock.RUnlock
+}

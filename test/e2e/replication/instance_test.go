@@ -84,6 +84,7 @@ func (in *instance) run(settings ...string) *instance {
 		}
 		testkit.NoError(in.t, cfg.Assign(id, words[1:]...))
 	}
+	testkit.AwaitPort(in.t, in.Port)
 	var err error
 	fs := smallDisk{vfs.NewFaulty(in.files, in.inject), &in.available}
 	in.server, err = server.Start(server.Options{Config: cfg, FS: fs, Logf: in.logf})
