@@ -251,7 +251,16 @@ func (c *crowd) clients() string {
 // checkEnd wants nobody to be left.
 func (c *crowd) checkEnd() {
 	probe := dial(c.t, c.s)
-	probe.MustDo("CLIENT", "UNPAUSE")
+	// The last commands of the crowd may still be running, and one of them may kill the probe.
+	ask := func(args ...string) string {
+		reply, err := probe.TryDo(args...)
+		if err != nil {
+			probe.Close()
+			probe = dial(c.t, c.s)
+			return err.Error()
+		}
+		return reply.Text
+	}
 	list, info := "", ""
 	defer func() { // Eventually ends the test
 		if c.t.Failed() {
@@ -259,7 +268,9 @@ func (c *crowd) checkEnd() {
 		}
 	}()
 	testkit.Eventually(c.t, "clients are left", func() bool {
-		list, info = probe.MustDo("CLIENT", "LIST").Text, probe.MustDo("INFO", "clients").Text
+		ask("CLIENT", "UNPAUSE")
+		list = ask("CLIENT", "LIST")
+		info = ask("INFO", "clients")
 		for _, line := range []string{
 			"connected_clients:1\r", "blocked_clients:0\r", "total_blocking_keys:0\r", "watching_clients:0\r",
 			"total_watched_keys:0\r",

@@ -97,6 +97,7 @@ func TestScriptsWhileStopping(t *testing.T) {
 func TestScriptsWhilePausing(t *testing.T) {
 	s := startOn(t, vfs.NewMem(), clock.Real)
 	count := startCounters(t, s)
+	count.await(t)
 	c := client(t, s)
 	for range 200 {
 		c.MustDo("CLIENT", "PAUSE", "100000", "WRITE")

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"sigrun/internal/base/rng"
 	"sigrun/internal/testkit"
@@ -62,12 +63,15 @@ func TestCachesAreNeverBehind(t *testing.T) {
 				}
 			})
 		}
+		// Slow writers send few messages to lose, so lossy readers go on until one of them is found out.
+		giveUp := time.Now().Add(time.Minute)
+		uncaught := func() bool { return lossy && behind.Load() == 0 && time.Now().Before(giveUp) }
 		for n := range readers {
 			r := &cachingReader{c: s.Dial(t), cache: map[string]int64{}, chance: rng.New(uint64(n)), lossy: lossy}
 			r.c.Hello(3)
 			r.c.MustDo("CLIENT", "TRACKING", "on")
 			all.Go(func() {
-				for range rounds {
+				for round := 0; round < rounds || uncaught(); round++ {
 					k := strconv.FormatUint(r.chance.Uint64n(keys), 10)
 					if _, cached := r.cache["key"+k]; !cached {
 						// What tells to forget it can only come after it.
@@ -93,7 +97,7 @@ func TestCachesAreNeverBehind(t *testing.T) {
 		stop.Store(true)
 		writers.Wait()
 		if n := behind.Load(); (n > 0) != lossy {
-			t.Errorf("lossy %v: %d of %d times a copy was behind", lossy, n, readers*rounds)
+			t.Errorf("lossy %v: a copy was behind %d times", lossy, n)
 		}
 	}
 }

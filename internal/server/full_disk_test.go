@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/exec/state"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
 )
@@ -55,7 +56,9 @@ func TestFullDisk(t *testing.T) {
 		} else {
 			writer.Send("EVAL", "return redis.call(unpack(ARGV))", "0", write[0], write[1], write[2])
 		}
-		testkit.Eventually(t, "the write to fail", func() bool { return s.persist.AOF.Err() != nil })
+		testkit.Eventually(t, "the write to fail", func() bool {
+			return s.persist.AOF.Err() != nil && s.engine.State.Any(state.DiskError)
+		})
 		transaction.Send("MULTI")
 		transaction.Send("SET", "k", "refused")
 		transaction.Send("EXEC")

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"sigrun/internal/testkit"
 )
@@ -133,8 +134,13 @@ func TestScriptsEvictNothing(t *testing.T) {
 	c := s.Dial(t)
 	limit(t, c, "allkeys-lru", 50<<20)
 	c.MustDo("DEBUG", "POPULATE", "30000", "k", "1000")
-	c.MustDo("EVAL_RO", "local t = {} for i = 1, 60000 do t[i] = i .. string.rep('z', 1000) end return #t", "0")
+	const script = "local t = {} for i = 1, 60000 do t[i] = i .. string.rep('z', 1000) end return #t"
+	var ran time.Time
 	testkit.Eventually(t, "what the script held is noticed", func() bool {
+		if time.Since(ran) > 2*time.Second { // the figure soon falls again, so a stalled test can miss it
+			c.MustDo("EVAL_RO", script, "0")
+			ran = time.Now()
+		}
 		return info(t, c, "mem_not_counted_for_evict") > 10<<20
 	})
 	testkit.Eventually(t, "and that it has gone", func() bool { return info(t, c, "mem_not_counted_for_evict") == 0 })

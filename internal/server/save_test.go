@@ -345,6 +345,7 @@ func TestSavePoints(t *testing.T) {
 	clk := clock.NewManual(1_700_000_000_000_000)
 	s := startOn(t, fsys, clk, "save", "60 5", "stop-writes-on-bgsave-error", "no")
 	c := client(t, s)
+	c.MustDo("DEBUG", "PAUSE-CRON", "1") // the test runs the rounds itself
 	saves := func() int64 { return s.persist.Info().Saves }
 	dirty := func(n int64) {
 		t.Helper()

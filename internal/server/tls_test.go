@@ -262,9 +262,9 @@ func TestTLSReload(t *testing.T) {
 	}
 	s.write("server.key", key)
 	testkit.Eventually(t, "a reload", func() bool { return c.Info("tls_server_cert_serial") != serial })
-	if !s.log.has("TLS materials reloaded successfully") {
-		t.Error("the log does not tell of it")
-	}
+	testkit.Eventually(t, "its line in the log", func() bool {
+		return s.log.has("TLS materials reloaded successfully")
+	})
 	testkit.Eventually(t, "nothing new", func() bool { return s.log.has("TLS reload skipped: materials unchanged") })
 	stop.Store(true)
 	busy.Wait()

@@ -197,8 +197,8 @@ func TestEvictionSparesOthers(t *testing.T) {
 	greedy := named(t, s, "greedy")
 	// a second write could find the connection closed
 	testkit.NoError(t, greedy.SendRaw([]byte(strings.Repeat("GET big\r\n", 10))))
-	greedy.ReadAll()
 	testkit.Eventually(t, "the end of the greedy", func() bool { return list(t, me)["greedy"] == nil })
+	greedy.ReadAll() // not earlier: a client that keeps up is not cut off
 
 	want(t, me, "OK", "CONFIG", "SET", "maxmemory-clients", "0", "client-output-buffer-limit", "normal 0 0 0")
 	leaving := named(t, s, "leaving")

@@ -32,7 +32,8 @@ func TestHotKeys(t *testing.T) {
 	c.Hello(3)
 	c.MustDo("SELECT", "2")
 	c.MustDo("SET", "hot", strings.Repeat("v", 1000))
-	const batch, rounds = 100, 300
+	// The server takes about one sample in eight rounds. A quarter of 190 samples stands out for certain.
+	const batch, rounds = 100, 1500
 	for r := range rounds {
 		var lines [][]string
 		for i := range batch {

@@ -208,11 +208,11 @@ func (h *lines) Moved(c *Conn, from *Loop) {
 
 func (h *lines) Closed(c *Conn, err error) {
 	h.session(c).dead = true
-	h.ended.Add(1)
 	h.mu.Lock()
 	h.errs[c.ID] = err
 	delete(h.conns, c.ID)
 	h.mu.Unlock()
+	h.ended.Add(1) // last, because tests wait for it
 }
 
 // news is what Cron tells connections.

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -54,18 +55,20 @@ func TestAddresses(t *testing.T) {
 func TestBothFamilies(t *testing.T) {
 	drivers(t, func(t *testing.T, o Options) {
 		s, _, _ := start(t, o)
-		ln, err := s.Listen("tcp6", ":0", ListenOptions{})
+		// For ":0" the kernel could choose a port that is taken on IPv4.
+		addr := ":" + strconv.Itoa(testkit.FreePort(t))
+		ln, err := s.Listen("tcp6", addr, ListenOptions{})
 		if err != nil {
 			testkit.NotRun(t, err)
 		}
-		four, err := s.Listen("tcp4", ":"+port(ln), ListenOptions{})
+		four, err := s.Listen("tcp4", addr, ListenOptions{})
 		if err != nil {
 			t.Fatal(err)
 		}
 		if four.Port() != ln.Port() {
 			t.Errorf("ports %d and %d", four.Port(), ln.Port())
 		}
-		_, err = s.Listen("tcp4", ":"+port(ln), ListenOptions{})
+		_, err = s.Listen("tcp4", addr, ListenOptions{})
 		if !errors.Is(err, syscall.EADDRINUSE) {
 			t.Errorf("a second listener: %v", err)
 		}
@@ -73,11 +76,6 @@ func TestBothFamilies(t *testing.T) {
 			t.Errorf("udp: %v", err)
 		}
 	})
-}
-
-func port(ln *Listener) string {
-	_, p, _ := net.SplitHostPort(ln.Addr())
-	return p
 }
 
 func TestUnixSocket(t *testing.T) {

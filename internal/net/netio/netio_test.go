@@ -530,9 +530,7 @@ func TestTLS(t *testing.T) {
 		testkit.Eventually(t, "Closed", func() bool { return s.NumConns() == 0 })
 		// One that says nothing, and one in the middle of its handshake.
 		open()
-		if _, err := net.Dial("tcp", ln.Addr()); err != nil {
-			t.Fatal(err)
-		}
+		dial(t, ln.Addr())
 		testkit.Eventually(t, "both there", func() bool { return s.NumConns() == 2 })
 	})
 }

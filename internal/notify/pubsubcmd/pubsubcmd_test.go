@@ -52,11 +52,10 @@ func TestSlowListener(t *testing.T) {
 			t.Errorf("%d bytes came", n)
 		}
 	}
+	// A loop closes the socket first, and ends the subscriptions afterwards.
+	testkit.Eventually(t, "INFO to count one listener", func() bool { return me.Info("pubsub_clients") == "1" })
 	if n := me.Do("PUBLISH", "all", "x").Int(); n != 1 {
 		t.Errorf("%d listeners are left", n)
-	}
-	if n := me.Info("pubsub_clients"); n != "1" {
-		t.Errorf("INFO tells of %s", n)
 	}
 }
 

@@ -16,7 +16,9 @@ func TestControlKill(t *testing.T) {
 	lack(t, "flush")
 	for _, policy := range []string{"always", "everysec"} {
 		t.Run(policy, func(t *testing.T) {
-			v := killRepeatedly(t, testkit.StartSigrun(t, mode(policy)...), controlKills)
+			// A kill may also lose only what a reader has seen. That is not yet what this control looks for.
+			lost := func(v *verdict) int { return v.lost }
+			v := killRepeatedly(t, testkit.StartSigrun(t, mode(policy)...), controlKills, lost)
 			t.Log(v)
 			if v.lost == 0 {
 				t.Errorf("no acknowledged write was lost in %d kills", v.kills)

@@ -59,7 +59,7 @@ func TestPeerAlways(t *testing.T) {
 }
 
 func mustKeep(t *testing.T, s *testkit.Server, n int) {
-	v := killRepeatedly(t, s, n)
+	v := killRepeatedly(t, s, n, (*verdict).broken)
 	if v.refusedReplies > 0 {
 		t.Errorf("%d writes were refused", v.refusedReplies)
 	}
@@ -77,8 +77,8 @@ func (v *verdict) mustHold(t *testing.T) {
 }
 
 // killRepeatedly kills s n times under load, and judges after each restart what
-// is left of all rounds.
-func killRepeatedly(t *testing.T, s *testkit.Server, n int) *verdict {
+// is left of all rounds. It stops as soon as damage counts anything.
+func killRepeatedly(t *testing.T, s *testkit.Server, n int, damage func(*verdict) int) *verdict {
 	random := source(t)
 	v := &verdict{}
 	for round := range n {
@@ -93,7 +93,7 @@ func killRepeatedly(t *testing.T, s *testkit.Server, n int) *verdict {
 		if size := s.Do("DBSIZE").Int(); size != int64(v.present) {
 			t.Fatalf("round %d: %d keys, but the rounds so far left %d", round, size, v.present)
 		}
-		if v.broken() > 0 {
+		if damage(v) > 0 {
 			return v
 		}
 		if round == n-1 {

@@ -203,7 +203,7 @@ func save(c *conn, l *load, saved *atomic.Int64) error {
 			return err
 		}
 		if info := testkit.ParseInfo(reply.Text); info["rdb_bgsave_in_progress"] == "0" {
-			if info["rdb_last_bgsave_status"] == "ok" && !l.over.Load() {
+			if info["rdb_last_bgsave_status"] == "ok" && l.hears(time.Since(l.began)) {
 				saved.Store(int64(began))
 			}
 			break
