@@ -5,13 +5,14 @@ FUZZTIME ?= 20s
 PORT     ?= 6379
 ARGS     ?=
 SEEDS    ?= 10000
+ROUNDS   ?= 20
 
 export CGO_ENABLED = 0
 
 .PHONY: build help run packages clean \
 	check fmt vet staticcheck lint cross workflows vuln \
 	test cover test-all needs peers test-unit test-invariants test-portable race test-removal test-packages \
-	compat faults fleets sentinels clusters sim fuzz clients readme bench profile
+	compat faults fleets sentinels clusters sim fuzz repeat clients readme bench profile
 
 # -w leaves out what only a debugger needs, a fifth of the file. Stack traces and profiles still work.
 build: ## build bin/sigrun
@@ -47,12 +48,16 @@ clean: ## remove builds and downloads
 QUICK_FLAGS := -trimpath -pgo=off -gcflags=all=-dwarf=false '-toolexec=env GOGC=400 GOMEMLIMIT=1GiB' \
 	$(foreach library,redis valkey-io,'-gcflags=github.com/$(library)/...=-dwarf=false -N -l')
 QUICK_TARGETS := vet staticcheck lint cross workflows vuln \
-	test test-unit test-invariants test-portable race test-removal test-packages
+	test test-unit test-invariants test-portable race test-removal test-packages repeat
 $(QUICK_TARGETS): export GOFLAGS += $(QUICK_FLAGS)
 
 # Go's test cache cannot tell that the code of a server started by a test has changed, hence -count=1.
 # `make vet` does the vetting.
 GO_TEST = $(GO) test -count=1 -vet=off
+
+# Whether a change passes must not depend on luck, so the model tests try the same cases in every run.
+# `make repeat` tries new ones.
+test cover test-unit test-invariants test-portable race: export RAPID_SEED ?= 20261
 
 # $(call with_server,FLAGS) begins a command line. It builds the server once, for all test processes.
 with_server = set -e; dir=$$(mktemp -d); trap 'rm -rf "$$dir"' EXIT; export SIGRUN_BIN=$$dir/sigrun; \
@@ -241,6 +246,10 @@ fuzz: ## run every fuzz target in turn, for FUZZTIME (20s) each
 			$(GO) test -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 10x $$pkg; \
 		done; \
 	done
+
+repeat: ## run the tests ROUNDS (20) times, each with new seeds; PKGS and TESTFLAGS select some
+	@$(with_server) $(GO_TEST) -p $(JOBS) -timeout 0 -exec '"$(CURDIR)/test/repeat" $(ROUNDS)' \
+		$(or $(PKGS),./...) $(TESTFLAGS)
 
 # Downloads the libraries into .cache/. Needs python3 with pip, node with npm, and a JDK with mvn.
 CLIENT_TESTS := 'TestClients|TestApplications|TestTimeSeries|TestSearch|TestSentinel|TestCluster|TestExporter'

@@ -16,7 +16,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [sim, fuzz, faults, fleets, clusters, sentinels, compat]
+        target: [sim, fuzz, repeat, faults, fleets, clusters, sentinels, compat]
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
