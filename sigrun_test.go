@@ -229,14 +229,17 @@ func TestNothingIsLeft(t *testing.T) {
 		testkit.NoError(t, s.Close())
 	}
 	round()
-	before := mappings(t)
-	for range 10 {
-		round()
-	}
-	// The Go heap may have grown by a piece or two.
-	if after := mappings(t); after > before+8 {
-		t.Errorf("%d mappings before, %d after", before, after)
-	}
+	// A leak shows in every try. New threads and buffers that are still being unmapped do not.
+	testkit.Retry(t, 10, func() error {
+		before := mappings(t)
+		for range 20 {
+			round()
+		}
+		if after := mappings(t); after > before+8 { // the Go heap may have grown by a piece or two
+			return fmt.Errorf("%d mappings before, %d after", before, after)
+		}
+		return nil
+	})
 }
 
 func TestLogger(t *testing.T) {
