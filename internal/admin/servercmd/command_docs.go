@@ -19,7 +19,8 @@ func writeDocs(w *resp.Writer, s *command.Spec) {
 	if s.Module != nil {
 		m.text("module", s.Module.Name)
 	}
-	if m.when(len(s.DocFlags) > 0, "doc_flags") {
+	if len(s.DocFlags) > 0 {
+		m.key("doc_flags")
 		w.Set(len(s.DocFlags))
 		for _, f := range s.DocFlags {
 			w.SimpleString(f)
@@ -27,7 +28,8 @@ func writeDocs(w *resp.Writer, s *command.Spec) {
 	}
 	m.text("deprecated_since", s.Deprecated)
 	m.text("replaced_by", s.ReplacedBy)
-	if m.when(len(s.History) > 0, "history") {
+	if len(s.History) > 0 {
+		m.key("history")
 		w.Set(len(s.History))
 		for _, h := range s.History {
 			w.Array(2)
@@ -35,10 +37,12 @@ func writeDocs(w *resp.Writer, s *command.Spec) {
 			w.BulkString(h[1])
 		}
 	}
-	if args := s.Arguments(); m.when(len(args) > 0, "arguments") {
+	if args := s.Arguments(); len(args) > 0 {
+		m.key("arguments")
 		writeArgs(w, args)
 	}
-	if m.when(len(s.Sub) > 0, "subcommands") {
+	if len(s.Sub) > 0 {
+		m.key("subcommands")
 		w.Map(len(s.Sub))
 		for _, sub := range s.Sub {
 			writeDocs(w, sub)
@@ -59,11 +63,12 @@ func writeArg(w *resp.Writer, a *command.Arg) {
 	m.text("name", a.Name)
 	m.text("type", a.Type.String())
 	m.text("display_text", displayText(a))
-	if m.when(a.KeySpec > 0, "key_spec_index") {
+	if a.KeySpec > 0 {
+		m.key("key_spec_index")
 		w.Int(int64(a.KeySpec - 1))
 	}
 	if a.Token == command.EmptyToken {
-		m.when(true, "token")
+		m.key("token")
 		w.BulkString("")
 	} else {
 		m.text("token", a.Token)
@@ -71,10 +76,12 @@ func writeArg(w *resp.Writer, a *command.Arg) {
 	m.text("summary", a.Summary)
 	m.text("since", a.Since)
 	m.text("deprecated_since", a.Deprecated)
-	if m.when(a.Flags != 0, "flags") {
+	if a.Flags != 0 {
+		m.key("flags")
 		writeArgFlags(w, a.Flags)
 	}
-	if m.when(len(a.Sub) > 0, "arguments") {
+	if len(a.Sub) > 0 {
+		m.key("arguments")
 		writeArgs(w, a.Sub)
 	}
 	m.end()
@@ -105,17 +112,15 @@ type fields struct {
 	n    int
 }
 
-// when begins field name if there is one: its value must come next.
-func (m *fields) when(there bool, name string) bool {
-	if there {
-		m.w.BulkString(name)
-		m.n++
-	}
-	return there
+// key begins a field. Its value must come next.
+func (m *fields) key(name string) {
+	m.w.BulkString(name)
+	m.n++
 }
 
 func (m *fields) text(name, value string) {
-	if m.when(value != "", name) {
+	if value != "" {
+		m.key(name)
 		m.w.BulkString(value)
 	}
 }
