@@ -89,6 +89,10 @@ func TestSystemdFilter(t *testing.T) {
 	c := s.Dial(t)
 	c.MustDo("DEBUG", "POPULATE", "6000", "key", "4000") // enough for huge pages
 	c.MustDo("FLUSHALL", "ASYNC")
+	testkit.Eventually(t, "the snapshot that FLUSHALL has scheduled", func() bool {
+		info := c.ReadInfo("persistence")
+		return info.Int(t, "rdb_saves") == 1 && info.Int(t, "rdb_bgsave_in_progress") == 0
+	})
 	c.MustDo("SET", "large", strings.Repeat("x", 2<<20))
 	c.Do("CONFIG", "SET", "maxclients", "4000000") // tries to raise the limit of open files
 	for _, line := range []string{"GET large", "MEMORY PURGE", "EVAL return 0", "SAVE", "BGSAVE", "BGREWRITEAOF",
