@@ -56,7 +56,7 @@ $(QUICK_TARGETS): export GOFLAGS += $(QUICK_FLAGS)
 GO_TEST = $(GO) test -count=1 -vet=off
 
 # Whether a change passes must not depend on luck, so the model tests try the same cases in every run.
-# `make repeat` tries new ones.
+# RAPID_SEED=0 and `make repeat` try new ones.
 test cover test-unit test-invariants test-portable race: export RAPID_SEED ?= 20261
 
 # $(call with_server,FLAGS) begins a command line. It builds the server once, for all test processes.
@@ -115,7 +115,7 @@ WAITING_PKGS := ./test/... ./cmd/... ./internal/server/... ./internal/tools/...
 JOBS         ?= $(shell echo $$((2 * $$(getconf _NPROCESSORS_ONLN))))
 
 # The model tests try a quarter of their usual 100 cases.
-test cover: export RAPID_CHECKS ?= 25
+test cover repeat: export RAPID_CHECKS ?= 25
 test: ## run the tests that need only Go; PKGS selects some
 	@$(with_server) $(GO_TEST) -p $(JOBS) $(or $(PKGS),$(WAITING_PKGS) ./...) $(TESTFLAGS)
 	@echo 'The tests that need real servers, a C compiler or many minutes were left to `make test-all`.'
@@ -247,7 +247,7 @@ fuzz: ## run every fuzz target in turn, for FUZZTIME (20s) each
 		done; \
 	done
 
-repeat: ## run the tests ROUNDS (20) times, each with new seeds; PKGS and TESTFLAGS select some
+repeat: ## run the tests in ROUNDS (20) new processes; PKGS and TESTFLAGS select some
 	@$(with_server) $(GO_TEST) -p $(JOBS) -timeout 0 -exec '"$(CURDIR)/test/repeat" $(ROUNDS)' \
 		$(or $(PKGS),./...) $(TESTFLAGS)
 
