@@ -254,6 +254,9 @@ func (c *crowd) checkEnd() {
 	// The last commands of the crowd may still be running, and one of them may kill the probe.
 	ask := func(args ...string) string {
 		reply, err := probe.TryDo(args...)
+		if errors.Is(err, os.ErrDeadlineExceeded) {
+			c.t.Fatalf("no reply to %q", args)
+		}
 		if err != nil {
 			probe.Close()
 			probe = dial(c.t, c.s)

@@ -44,6 +44,7 @@ func TestFullDisk(t *testing.T) {
 	c := client(t, s)
 	c.MustDo("SET", "k", "before")
 	for round := range 5 {
+		c.MustDo("DEBUG", "PAUSE-CRON", "1") // the failed write itself has to stop the next ones
 		full.Store(true)
 		writer, popper, transaction := client(t, s), client(t, s), client(t, s)
 		popper.Send("BLPOP", "list", "0")
@@ -59,6 +60,7 @@ func TestFullDisk(t *testing.T) {
 		testkit.Eventually(t, "the write to fail", func() bool {
 			return s.persist.AOF.Err() != nil && s.engine.State.Any(state.DiskError)
 		})
+		c.MustDo("DEBUG", "PAUSE-CRON", "0")
 		transaction.Send("MULTI")
 		transaction.Send("SET", "k", "refused")
 		transaction.Send("EXEC")

@@ -68,9 +68,9 @@ func Eventually(t testing.TB, what string, cond func() bool) {
 	}
 }
 
-// Retry is for a bound on real time, which a busy machine can break without any fault
-// of the server. It calls attempt until that returns nil, and ends the test after so many
-// tries. attempt returns an error only for what a delay can cause, and reports any other
+// Retry is for a bound that a busy machine can break without any fault of the server, such as
+// one on real time. It calls attempt until that returns nil, and ends the test after so many
+// tries. attempt returns an error only for what scheduling can cause, and reports any other
 // failure through t.
 func Retry(t testing.TB, tries int, attempt func() error) {
 	t.Helper()

@@ -32,7 +32,7 @@ func TestHotKeys(t *testing.T) {
 	c.Hello(3)
 	c.MustDo("SELECT", "2")
 	c.MustDo("SET", "hot", strings.Repeat("v", 1000))
-	// The server takes about one sample in eight rounds. A quarter of 190 samples stands out for certain.
+	// These rounds give about 190 samples, a quarter of them of the hot key. With 40 it sometimes had none.
 	const batch, rounds = 100, 1500
 	for r := range rounds {
 		var lines [][]string

@@ -74,7 +74,8 @@ func (s *State) Set(bits Bits, on bool) {
 }
 
 // Refresh makes a condition agree with what holds reports. Others may set the condition at any
-// time, once they have made holds true. Refresh does not leave it cleared then.
+// time, once they have made holds true. If that happens just as Refresh clears an old condition, the
+// bit is clear for a moment, but set again before Refresh returns.
 func (s *State) Refresh(bit Bits, holds func() bool) {
 	if s.Any(bit) && !holds() {
 		s.Set(bit, false)

@@ -27,10 +27,12 @@ func TestRefreshKeepsANewFailure(t *testing.T) {
 		s.Set(state.DiskError, failedBefore)
 		failing := false
 		s.Refresh(state.DiskError, func() bool {
-			seen := failing
+			if failing {
+				return true
+			}
 			failing = true
 			s.Set(state.DiskError, true)
-			return seen
+			return false
 		})
 		exectest.Equal(t, fmt.Sprint("failed before: ", failedBefore), s.Load(), state.DiskError)
 	}
