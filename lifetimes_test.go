@@ -262,6 +262,9 @@ func (c *crowd) checkEnd() {
 			probe = dial(c.t, c.s)
 			return err.Error()
 		}
+		if reply.IsError() {
+			c.t.Fatalf("%q: %s", args, reply)
+		}
 		return reply.Text
 	}
 	list, info := "", ""

@@ -158,9 +158,7 @@ func (k *housekeeper) round() {
 	defer func() { s.host.Cycle.RoundMicros.Add((clock.Real.Mono() - began) / 1000) }()
 	k.chores()
 	s.persist.Cron()
-	s.engine.State.Refresh(state.DiskError, func() bool {
-		return s.persist.AOF.Err() != nil || s.persist.Saver.Broken()
-	})
+	s.engine.State.Refresh(state.DiskError, func() bool { return s.diskError() != nil })
 	k.expire()
 	s.modules.cron(k.worker)
 	k.tidy()

@@ -23,11 +23,11 @@ func (s *Server) diskFailed(upTo uint64) {
 }
 
 // diskError is the reply to writes while the disk can't be written.
-func (s *Server) diskError() error {
-	if err := s.persist.AOF.Err(); err != nil {
+func (c *core) diskError() error {
+	if err := c.persist.AOF.Err(); err != nil {
 		return misconfAOF(err)
 	}
-	if s.persist.Saver.Broken() {
+	if c.persist.Saver.Broken() {
 		return errMisconfRDB
 	}
 	return nil

@@ -3,7 +3,6 @@ package testkit
 import (
 	"net"
 	"os/exec"
-	"runtime"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -13,9 +12,6 @@ import (
 // TestPortIsFreeBesideForks: a reserved port can be used at once, and again after AwaitPort,
 // although other tests start processes meanwhile.
 func TestPortIsFreeBesideForks(t *testing.T) {
-	if runtime.GOOS != "linux" {
-		t.Skip("only Linux pauses forks")
-	}
 	missing := t.TempDir() + "/missing" // the child exists before exec finds that out
 	var stop atomic.Bool
 	var forking sync.WaitGroup

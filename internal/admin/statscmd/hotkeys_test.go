@@ -32,7 +32,7 @@ func TestHotKeys(t *testing.T) {
 	c.Hello(3)
 	c.MustDo("SELECT", "2")
 	c.MustDo("SET", "hot", strings.Repeat("v", 1000))
-	// These rounds give about 190 samples, a quarter of them of the hot key. With 40 it sometimes had none.
+	// These rounds give about 190 samples, so that chance cannot hide the hot key.
 	const batch, rounds = 100, 1500
 	for r := range rounds {
 		var lines [][]string

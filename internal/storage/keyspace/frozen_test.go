@@ -209,10 +209,15 @@ func TestLargeValueLeavesEarly(t *testing.T) {
 	sh := c.lockHome(large)
 	// The hash seed decides how many members a bucket has, and it may have none. So the
 	// expectations come from the table.
-	_, afterFirst := large.table.Scan(sh.heap, 0, nil)
+	var afterSlice uint64
+	for work := 0; work < walkRecords; {
+		members, next := large.table.Scan(sh.heap, afterSlice, nil)
+		work += len(members) + 1 // a bucket counts like a member
+		afterSlice = next
+	}
 	_, pos := c.elements(large, sh, 0, nil)
-	if pos <= afterFirst {
-		t.Errorf("the walker stopped at %#x while nobody waited; the first bucket ends at %#x", pos, afterFirst)
+	if pos != afterSlice {
+		t.Errorf("while nobody waited, the walker stopped at %#x; want a whole slice, up to %#x", pos, afterSlice)
 	}
 
 	var other sync.WaitGroup
