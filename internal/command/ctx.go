@@ -63,6 +63,8 @@ type Settings struct {
 	// AwaitEviction, unless nil, takes a request whose budget has refused it n bytes for new data. It
 	// reports whether the client now waits until a cache has evicted that much.
 	AwaitEviction func(c *Ctx, n int64) bool
+	// EndSlice, unless nil, does the work of Ctx.EndSlice for a client's own request.
+	EndSlice func(c *Ctx) error
 
 	Replaying bool // all commands come from an AOF or a primary
 }
