@@ -74,29 +74,17 @@ func StartPinned(cmd *exec.Cmd, cores []int) error {
 	return errors.Join(err, unix.SchedSetaffinity(0, &before))
 }
 
-// CPUNanos is the CPU time of all threads of a process, in nanoseconds. It is
-// exact for threads that sleep, as those of an idle server do.
+// CPUNanos is the CPU time of all threads of a process, in nanoseconds, including those that have ended. It is exact
+// for threads that sleep, as those of an idle server do.
 func CPUNanos(pid int) (int64, error) {
-	files, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", pid))
-	if err != nil || len(files) == 0 {
-		return 0, fmt.Errorf("no CPU time accounting for process %d", pid)
+	// This is how clock_getcpuclockid(3) names the clock of a process on Linux.
+	const pidShift, schedulerClock = 3, 2
+	clock := int32(^pid<<pidShift | schedulerClock)
+	var used unix.Timespec
+	if err := unix.ClockGettime(clock, &used); err != nil {
+		return 0, fmt.Errorf("the CPU time of process %d: %w", pid, err)
 	}
-	total := int64(0)
-	for _, file := range files {
-		text, err := os.ReadFile(file)
-		if errors.Is(err, os.ErrNotExist) || errors.Is(err, unix.ESRCH) {
-			continue // the thread has ended
-		}
-		if err != nil {
-			return 0, err
-		}
-		var ns int64
-		if _, err := fmt.Sscan(string(text), &ns); err != nil {
-			return 0, fmt.Errorf("%s: %w", file, err)
-		}
-		total += ns
-	}
-	return total, nil
+	return used.Nano(), nil
 }
 
 // Resident is the resident size of a process in bytes.
