@@ -12,7 +12,7 @@ export CGO_ENABLED = 0
 .PHONY: build help run packages clean \
 	check fmt vet staticcheck lint cross workflows vuln \
 	test cover test-all needs peers test-unit test-invariants test-portable race test-removal test-packages \
-	compat faults fleets sentinels clusters sim fuzz repeat clients readme bench profile
+	compat faults fleets sentinels clusters sim fuzz repeat clients readme bench bench-inputs profile
 
 # -w leaves out what only a debugger needs, a fifth of the file. Stack traces and profiles still work.
 build: ## build bin/sigrun
@@ -263,6 +263,10 @@ readme: ## run the README's commands as they are printed
 # BENCH='-scale 0.05 -rounds 2' gives a quick first look. BENCH=-check fails if a bar is missed.
 bench: peers ## benchmark against Valkey; BENCH=-list describes the measurements
 	$(GO) run ./bench $(BENCH)
+
+# Needs node with npm, Python with pip, and apt. A cell whose input is missing says NOT RUN.
+bench-inputs: ## download BullMQ, tantivy, FAISS and the data of the real workloads into .cache/
+	@bench/inputs/install
 
 # The profile guides the compiler's optimizations. Record it again on an idle machine whenever the hot path changes.
 profile: peers ## record a new cmd/sigrun/default.pgo

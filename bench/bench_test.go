@@ -35,6 +35,18 @@ func TestUniformStaysBelow(t *testing.T) {
 	}
 }
 
+func TestScatteredDrawsEachOnce(t *testing.T) {
+	const n = 1500
+	seen := map[uint64]bool{}
+	s := &scattered{n: n}
+	for range n {
+		seen[s.next()] = true
+	}
+	if len(seen) != n || seen[n] {
+		t.Errorf("drew %d different numbers", len(seen))
+	}
+}
+
 // TestZipfShape compares the frequency of the first ranks with their probability.
 func TestZipfShape(t *testing.T) {
 	const n, draws = 1000, 400_000

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"text/tabwriter"
 	"time"
+
+	"sigrun/bench/retrieval"
 )
 
 // cell is one line of the table.
@@ -73,6 +75,9 @@ type limit struct {
 	ofPeer bool
 }
 
+// noLimit is for a figure that is only reported.
+var noLimit limit
+
 func times(ratio float64) limit { return limit{ratio, true} }
 func flat(value float64) limit  { return limit{value, false} }
 
@@ -89,6 +94,9 @@ func (l limit) holds(out outcome, higher bool) bool {
 }
 
 func (l limit) text(higher bool) string {
+	if l == noLimit {
+		return "-"
+	}
 	sign, unit := "≤", ""
 	if higher {
 		sign = "≥"
@@ -113,6 +121,12 @@ var cells = slices.Concat(
 	ofModule("bloom", sketchCells),
 	slotCells,
 	vectorCells,
+	scriptCells,
+	cacheCells,
+	retrievalCells("text", retrieval.Text, textComparisons),
+	retrievalCells("embeddings", retrieval.Vectors, vectorComparisons),
+	stallCells(heavyCommands...),
+	ofModule("timeseries", stallCells(heavyRange)),
 )
 
 var basicCells = []cell{

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
@@ -11,8 +10,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/fstest"
 
 	"sigrun/bench/host"
+	"sigrun/internal/base/rng"
 	"sigrun/internal/testkit"
 	"sigrun/test/harness"
 )
@@ -20,18 +21,22 @@ import (
 // tiny measures everything once, on next to nothing. The figures are worth nothing.
 var tiny = options{rounds: 1, scale: 0.001, keys: 1000}
 
-// TestSomeCells needs no peer: Sigrun plays both parts. It takes a cell for each way to start servers.
-func TestSomeCells(t *testing.T) {
+// rigWithoutPeer lets Sigrun play both parts.
+func rigWithoutPeer(t *testing.T) *rig {
 	allowed, err := host.AllowedCores()
 	testkit.NoError(t, err)
-	r := &rig{options: tiny, dir: t.TempDir(), restoreHost: func() {}}
+	r := &rig{options: tiny, dir: t.TempDir(), inputs: t.TempDir(), restoreHost: func() {}}
 	r.cores = placement{server: allowed, generator: allowed, all: allowed}
 	for who, name := range contenderNames {
 		r.kinds[who] = newKind(name, harness.Sigrun.Command(t)...)
 	}
-	defer r.close()
+	t.Cleanup(r.close)
+	return r
+}
 
-	chosen, err := chooseCells("get-p16,list-index,mem-16+16,load-rdb,evict-lru,wait-1")
+// expectFigures checks that the cells come to figures for both servers.
+func expectFigures(t *testing.T, r *rig, names string) {
+	chosen, err := chooseCells(names)
 	testkit.NoError(t, err)
 	for _, c := range chosen {
 		res := r.measure(c)
@@ -39,6 +44,12 @@ func TestSomeCells(t *testing.T) {
 			t.Errorf("%s: %+v", c.name, res)
 		}
 	}
+}
+
+// TestSomeCells takes a cell for each way to start servers.
+func TestSomeCells(t *testing.T) {
+	r := rigWithoutPeer(t)
+	expectFigures(t, r, "get-p16,list-index,mem-16+16,load-rdb,evict-lru,wait-1,limiter")
 
 	broken := &cell{run: func(r *rig) outcome {
 		return r.each(1, nil, func(_ int, s *server) float64 { return float64(s.Do("NOSUCH").Int()) })
@@ -46,6 +57,27 @@ func TestSomeCells(t *testing.T) {
 	if res := r.measure(broken); res.err == nil || !strings.HasPrefix(res.err.Error(), "peer: ") {
 		t.Errorf("a failing command gives %+v", res)
 	}
+}
+
+// TestCacheCells makes up its documents, so that these cells are tested where the real ones are not installed.
+func TestCacheCells(t *testing.T) {
+	testkit.Long(t, "it fills four servers")
+	var documents strings.Builder
+	chance := rng.New(seed)
+	for range 1000 {
+		var checksums []string
+		for range 40 {
+			checksums = append(checksums, fmt.Sprintf(`"%016x"`, chance.Uint64()))
+		}
+		fmt.Fprintf(&documents, `{"checksums": [%s]}`+"\n", strings.Join(checksums, ", "))
+	}
+
+	r := rigWithoutPeer(t)
+	testkit.NoError(t, os.CopyFS(r.inputs, fstest.MapFS{
+		"documents/packages.jsonl": {Data: []byte(documents.String())},
+		"documents/pins":           {},
+	}))
+	expectFigures(t, r, "cache")
 }
 
 // waitingGroups mostly wait for the timers of their servers, so they can run beside the others.
@@ -83,13 +115,8 @@ func runProgram(t *testing.T, names []string) []row {
 	cmd.Stdout, cmd.Stderr = t.Output(), t.Output()
 	testkit.NoError(t, cmd.Run())
 
-	text, err := os.ReadFile(file)
+	figures, err := readFigures(file)
 	testkit.NoError(t, err)
-	var figures struct {
-		Environment map[string]string
-		Cells       []row
-	}
-	testkit.NoError(t, json.Unmarshal(text, &figures))
 	if figures.Environment["kernel"] == "" || figures.Environment["peer"] == "" {
 		t.Errorf("the environment is missing: %v", figures.Environment)
 	}
@@ -102,6 +129,9 @@ func checkRow(t *testing.T, got row) {
 		return
 	}
 	t.Run(got.Cell, func(t *testing.T) {
+		if got.NotRun != "" {
+			testkit.NotRun(t, errors.New(got.NotRun))
+		}
 		if lack := whatThePeerLacks(t, got); got.Ours != nil && lack != "" {
 			testkit.NotRun(t, errors.New("the peer's figure needs "+lack))
 		}

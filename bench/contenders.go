@@ -28,11 +28,7 @@ type contenders struct {
 }
 
 // findContenders builds or installs the servers, unless the options name them.
-func findContenders(o options) (c contenders, err error) {
-	root, err := testkit.FindRoot()
-	if err != nil {
-		return c, err
-	}
+func findContenders(o options, root string) (c contenders, err error) {
 	c.versions = map[string]string{"go": runtime.Version(), "ours": o.ours}
 	if o.ours == "" {
 		if o.ours, err = buildOurs(root); err != nil {

@@ -5,6 +5,8 @@
 //	go run ./bench -cells speed,types       some groups of cells; -list shows all
 //	go run ./bench -scale 0.05 -rounds 2    a quick first look
 //	go run ./bench -cells get-p16,mem-16+16 -json figures.json
+//	go run ./bench -cells real -json real.json -chart real.svg
+//	go run ./bench -from real.json -chart real.svg
 //	go run ./bench -check                   exit status 1 when a bar is missed
 //
 // How it measures:
@@ -27,6 +29,11 @@
 //   - Replicas are of their primary's kind and run on the generator's cores, with
 //     dual-channel syncs. Where a cell measures how a full sync affects the primary, the
 //     generator plays the replica and discards the data.
+//   - The real workloads, but for their GETs and large values, leave both sides free on
+//     all cores, so that the server runs with the threads that it would choose.
+//
+// Some of the real workloads need programs and data that bench/inputs/install provides.
+// Without them a cell says NOT RUN, and why.
 //
 // The servers come from test/harness. A step that fails ends its cell, much as t.Fatal ends a
 // test, and the run goes on with the next cell.
@@ -60,6 +67,8 @@ type options struct {
 	scale       float64
 	keys        int64
 	jsonFile    string
+	chartFile   string
+	from        string
 	profile     string
 	check       bool
 	list        bool
@@ -83,18 +92,25 @@ func (o options) settling(d time.Duration) time.Duration {
 	return time.Duration(min(1, 100*o.scale) * float64(d))
 }
 
+// meaningful reports whether the loads are large enough for the servers to behave as they do at full scale.
+func (o options) meaningful() bool { return o.scale >= 0.1 }
+
 func parseFlags() options {
 	var o options
-	flag.StringVar(&o.cells, "cells", "all", "what to measure: names or groups, comma-separated")
+	flag.StringVar(&o.cells, "cells", "all",
+		"what to measure, comma-separated: cells, groups, or \"real\" for the real workloads")
 	flag.IntVar(&o.rounds, "rounds", 5, "rounds per server; the best one counts")
 	flag.Float64Var(&o.scale, "scale", 1,
 		"scale factor for operation counts, and for key counts in memory and latency cells")
 	flag.Int64Var(&o.keys, "keys", 1_000_000,
 		"number of keys in the speed cells; too few fit in the CPU caches and flatter both servers")
 	flag.StringVar(&o.jsonFile, "json", "", "also write figures and environment to this `file`")
+	flag.StringVar(&o.chartFile, "chart", "", "also draw the ratios of the real workloads into this SVG `file`")
+	flag.StringVar(&o.from, "from", "",
+		"instead of measuring, draw the chart from these JSON `files`, comma-separated; a cell's last figures count")
 	flag.StringVar(&o.profile, "profile", "",
 		"instead of measuring, write Sigrun's CPU profile under the chosen cells' loads to this `file`")
-	flag.BoolVar(&o.check, "check", false, "exit with status 1 if a bar is missed")
+	flag.BoolVar(&o.check, "check", false, "exit with status 1 if a bar is missed or a cell is not run")
 	flag.BoolVar(&o.list, "list", false, "list the cells and exit")
 	flag.StringVar(&o.peer, "peer", "", "valkey-server to compare with (default: the one that test/peers installs)")
 	flag.StringVar(&o.ours, "ours", "", "sigrun to measure (default: built from this tree)")
@@ -133,6 +149,9 @@ func run(o options) error {
 	if flag.NArg() > 0 {
 		return fmt.Errorf("unexpected argument %q", flag.Arg(0))
 	}
+	if o.from != "" {
+		return redraw(o)
+	}
 	if o.rounds < 1 || o.scale <= 0 || o.keys < 1 {
 		return errors.New("-rounds, -scale and -keys must be positive")
 	}
@@ -156,12 +175,19 @@ func run(o options) error {
 		rep.add(c, r.measure(c))
 	}
 	rep.foot()
-	if o.jsonFile != "" {
-		if err := rep.writeJSON(o.jsonFile); err != nil {
-			return err
-		}
+	return errors.Join(rep.save(o), rep.verdict(o.check))
+}
+
+// redraw draws the chart from the figures of earlier runs.
+func redraw(o options) error {
+	if o.chartFile == "" {
+		return errors.New("-from needs -chart")
 	}
-	return rep.verdict(o.check)
+	earlier, err := readFigures(strings.Split(o.from, ",")...)
+	if err != nil {
+		return err
+	}
+	return writeChart(o.chartFile, earlier)
 }
 
 // cleanUpOn removes what the servers wrote when the run is interrupted. The
@@ -186,7 +212,11 @@ func chooseCells(list string) ([]*cell, error) {
 	for i := range cells {
 		c := &cells[i]
 		take := false
-		for _, name := range []string{"all", c.name, c.group} {
+		names := []string{"all", c.name, c.group}
+		if isReal(c) {
+			names = append(names, realWorkloads)
+		}
+		for _, name := range names {
 			if _, ok := wanted[name]; ok {
 				wanted[name], take = true, true
 			}

@@ -5,10 +5,15 @@ import (
 	"path/filepath"
 
 	"sigrun/internal/testkit"
+	"sigrun/test/harness"
 )
 
-// noModules marks the figures of a cell that had no peer.
-const noModules = "peer_lacks_modules"
+const (
+	peerWithModules = "redis-stack/bin/valkey-server" // below .cache
+
+	noModules      = "peer_lacks_modules" // marks the figures of a cell that had no peer
+	modulesMissing = "`make peers` has not installed the modules"
+)
 
 // ofModule returns the cells, or none if the module in that folder has been removed from the tree.
 func ofModule(folder string, cells []cell) []cell {
@@ -20,7 +25,7 @@ func ofModule(folder string, cells []cell) []cell {
 
 // withModules runs a cell beside the peer that has the modules of Redis Stack loaded, and
 // withRedis beside Redis 8. If that is missing, Sigrun takes its turns, and it gets no figure.
-func withModules(run runner) runner { return withInstalled("redis-stack/bin/valkey-server", run) }
+func withModules(run runner) runner { return withInstalled(peerWithModules, run) }
 func withRedis(run runner) runner   { return withInstalled("redis-8.8/bin/redis-server", run) }
 
 func withInstalled(path string, run runner) runner {
@@ -29,18 +34,22 @@ func withInstalled(path string, run runner) runner {
 		own.warm = warmPair{}
 		defer own.warm.drop()
 
-		binary := filepath.Join(checked(testkit.FindRoot()), ".cache", path)
-		if _, err := os.Stat(binary); err != nil {
+		kind, installed := r.installedPeer(path)
+		if !installed {
 			own.kinds[peer] = r.kinds[ours]
-			return outcome{
-				peer: none,
-				ours: run(&own).ours,
-				note: "`make peers` has not installed the modules",
-				more: map[string]float64{noModules: 1},
-			}
+			more := map[string]float64{noModules: 1}
+			return outcome{peer: none, ours: run(&own).ours, note: modulesMissing, more: more}
 		}
-		own.kinds[peer] = newKind(contenderNames[peer], binary)
-		own.kinds[peer].Env = append([]string{"SIGRUN_PEER=" + binaryOf(r.kinds[peer])}, r.kinds[peer].Env...)
+		own.kinds[peer] = kind
 		return run(&own)
 	}
+}
+
+// installedPeer returns the server at a path below .cache.
+func (r *rig) installedPeer(path string) (kind harness.Kind, installed bool) {
+	binary := filepath.Join(checked(testkit.FindRoot()), ".cache", path)
+	kind = newKind(contenderNames[peer], binary)
+	kind.Env = append([]string{"SIGRUN_PEER=" + binaryOf(r.kinds[peer])}, r.kinds[peer].Env...)
+	_, err := os.Stat(binary)
+	return kind, err == nil
 }

@@ -1,11 +1,10 @@
 package main
 
 import (
-	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
-	"os"
 	"runtime"
 	"slices"
 	"strconv"
@@ -17,27 +16,10 @@ import (
 
 // report prints the table line by line, as the figures come in.
 type report struct {
-	out    io.Writer
-	facts  map[string]string // the environment
-	rows   []row
-	missed int
-	failed int
-}
-
-// row is one line of the table, as the JSON file has it. A figure that does not
-// exist is left out.
-type row struct {
-	Cell  string             `json:"cell"`
-	Unit  string             `json:"unit"`
-	Peer  *float64           `json:"peer,omitempty"`
-	Ours  *float64           `json:"ours,omitempty"`
-	Ratio *float64           `json:"ratio,omitempty"`
-	Bar   string             `json:"bar"`
-	Goal  string             `json:"goal"`
-	Held  bool               `json:"bar_held"`
-	Met   bool               `json:"goal_met"`
-	More  map[string]float64 `json:"more,omitempty"`
-	Error string             `json:"error,omitempty"`
+	out                    io.Writer
+	facts                  map[string]string // the environment
+	rows                   []row
+	missed, failed, notRun int
 }
 
 func newReport(r *rig, out io.Writer) *report {
@@ -67,7 +49,7 @@ func coreList(cores []int) string {
 // The forms of the table's lines: the name, which is printed first because some
 // cells take minutes; then unit, figures, bar, goal and note.
 const (
-	name = "%-16s "
+	name = "%-22s "
 	line = "%-10s %10s %10s %7s  %-7s %-7s %-9s %s\n"
 )
 
@@ -84,37 +66,51 @@ func (p *report) begin(c *cell) { fmt.Fprintf(p.out, name, c.name) }
 
 func (p *report) add(c *cell, res result) {
 	entry := row{Cell: c.name, Unit: c.unit, Bar: c.bar.text(c.higher), Goal: c.goal.text(c.higher)}
-	if res.err != nil {
-		entry.Error = res.err.Error()
+	verdict, note := "", res.note
+	missing, isMissing := errors.AsType[notRunError](res.err)
+	switch {
+	case isMissing:
+		p.notRun++
+		entry.NotRun = missing.Error()
+		verdict, note = "NOT RUN", entry.NotRun
+	case res.err != nil:
 		p.failed++
-		why := strings.ReplaceAll(strings.TrimSpace(entry.Error), "\n", "; ")
-		fmt.Fprintf(p.out, line, c.unit, "-", "-", "-", entry.Bar, entry.Goal, "FAILED", why)
-	} else {
-		entry.Peer, entry.Ours, entry.More = figure(res.peer), figure(res.ours), res.more
-		if res.peer > 0 {
-			entry.Ratio = figure(res.ours / res.peer)
-		}
-		entry.Held, entry.Met = c.bar.holds(res.outcome, c.higher), c.goal.holds(res.outcome, c.higher)
-		verdict := "bar held"
-		switch {
-		case c.bar.ofPeer && res.peer == none:
-			verdict = "no peer"
-		case !entry.Held:
-			verdict = "MISSED"
-			p.missed++
-		case entry.Met:
-			verdict = "goal met"
-		}
-		fmt.Fprintf(p.out, line, c.unit, figureText(entry.Peer), figureText(entry.Ours), figureText(entry.Ratio),
-			entry.Bar, entry.Goal, verdict, res.note)
+		entry.Error = res.err.Error()
+		verdict, note = "FAILED", strings.ReplaceAll(strings.TrimSpace(entry.Error), "\n", "; ")
+	default:
+		verdict = p.judge(c, res.outcome, &entry)
 	}
+	fmt.Fprintf(p.out, line, c.unit, figureText(entry.Peer), figureText(entry.Ours), figureText(entry.Ratio),
+		entry.Bar, entry.Goal, verdict, note)
 	p.rows = append(p.rows, entry)
+}
+
+// judge puts the figures into entry, and says how they compare with the cell's limits.
+func (p *report) judge(c *cell, out outcome, entry *row) (verdict string) {
+	entry.Peer, entry.Ours, entry.More = figure(out.peer), figure(out.ours), out.more
+	if out.peer > 0 {
+		entry.Ratio = figure(out.ours / out.peer)
+	}
+	if c.bar == noLimit {
+		return "no bar"
+	}
+	entry.Held, entry.Met = c.bar.holds(out, c.higher), c.goal.holds(out, c.higher)
+	switch {
+	case c.bar.ofPeer && out.peer == none:
+		return "no peer"
+	case !entry.Held:
+		p.missed++
+		return "MISSED"
+	case entry.Met:
+		return "goal met"
+	}
+	return "bar held"
 }
 
 func (p *report) foot() {
 	p.facts["load average after"] = host.LoadAverage()
-	fmt.Fprintf(p.out, "\n%d cells, %d bars missed, %d failed; load average after: %s\n",
-		len(p.rows), p.missed, p.failed, p.facts["load average after"])
+	fmt.Fprintf(p.out, "\n%d cells, %d bars missed, %d failed, %d not run; load average after: %s\n",
+		len(p.rows), p.missed, p.failed, p.notRun, p.facts["load average after"])
 }
 
 // verdict is the outcome of the whole run.
@@ -125,18 +121,24 @@ func (p *report) verdict(check bool) error {
 	if check && p.missed > 0 {
 		return errMissed
 	}
+	if check && p.notRun > 0 {
+		return fmt.Errorf("%d cells were not run", p.notRun)
+	}
 	return nil
 }
 
-func (p *report) writeJSON(file string) error {
-	text, err := json.MarshalIndent(struct {
-		Environment map[string]string `json:"environment"`
-		Cells       []row             `json:"cells"`
-	}{p.facts, p.rows}, "", "\t")
-	if err != nil {
-		return err
+// save writes the files that the options ask for.
+func (p *report) save(o options) error {
+	measured := figures{p.facts, p.rows}
+	if o.jsonFile != "" {
+		if err := measured.write(o.jsonFile); err != nil {
+			return err
+		}
 	}
-	return os.WriteFile(file, append(text, '\n'), 0o644)
+	if o.chartFile != "" {
+		return writeChart(o.chartFile, measured)
+	}
+	return nil
 }
 
 // figure is v for the JSON file, nil for none.

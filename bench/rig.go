@@ -3,8 +3,10 @@ package main
 import (
 	"errors"
 	"os"
+	"path/filepath"
 
 	"sigrun/bench/host"
+	"sigrun/internal/testkit"
 	"sigrun/test/harness"
 )
 
@@ -18,6 +20,8 @@ type rig struct {
 	cores placement
 	dir   string // holds the servers' folders
 
+	inputs string // the folder that bench/inputs/install fills
+
 	cell *harness.Scope // ends with the cell that is being measured
 	// These servers stay up for the cells that follow.
 	warm  warmPair
@@ -28,11 +32,16 @@ type rig struct {
 
 func newRig(o options) (r *rig, err error) {
 	r = &rig{options: o, restoreHost: func() {}}
+	root, err := testkit.FindRoot()
+	if err != nil {
+		return nil, err
+	}
+	r.inputs = filepath.Join(root, ".cache", "bench-inputs")
 	if r.cores, err = placeCores(o); err != nil {
 		return nil, err
 	}
 	// Builds run before this process confines itself to the generator's cores.
-	if r.contenders, err = findContenders(o); err != nil {
+	if r.contenders, err = findContenders(o, root); err != nil {
 		return nil, err
 	}
 	if err := host.PinSelf(r.cores.generator); err != nil {
@@ -95,6 +104,34 @@ func (r *rig) each(rounds int, settings []string, measure func(who int, s *serve
 		defer stop(s)
 		return measure(who, s)
 	}).least()
+}
+
+// onAllCores lets both the servers and the generator use all cores. A server on one core starts no more threads, and
+// so hides both what they cost and what they are good for.
+func onAllCores(run runner) runner {
+	return func(r *rig) outcome {
+		defer r.cores.freeGenerator()()
+		own := *r
+		own.cores.server = r.cores.all
+		return run(&own)
+	}
+}
+
+// once lets several cells share a measurement. If it fails, they all do.
+func once[T any](measure func(r *rig) T) func(r *rig) T {
+	type attempt struct {
+		result T
+		err    error
+	}
+	attempts := map[string]attempt{} // by the rig's folder
+	return func(r *rig) T {
+		a, made := attempts[r.dir]
+		if !made {
+			a.err = harness.Try(func() { a.result = measure(r) })
+			attempts[r.dir] = a
+		}
+		return checked(a.result, a.err)
+	}
 }
 
 // lastingServers outlive the cell that has started them.

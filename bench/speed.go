@@ -15,6 +15,8 @@ const (
 	lcsKeys    = 1000
 	sortKeys   = 100
 	smallKeys  = 100_000
+
+	limitedUsers = 50_000
 )
 
 // loadSpec is the load of one cell of speed.
@@ -60,6 +62,7 @@ var loads = map[string]loadSpec{
 	"eval-incr-p16":     {evalSHA("incr", "1 called:############"), manyKeys, 16, 1_000_000, "scripts", false},
 	"eval-limit-p16":    {evalSHA("limit", "1 called:############"), manyKeys, 16, 1_000_000, "scripts", false},
 	"eval-loop-p1":      {evalSHA("loop", "0"), manyKeys, 1, 40_000, "scripts", false},
+	"limiter":           {evalSHA("window", "1 user:############ 100"), limitedUsers, 16, 300_000, "scripts", false},
 	"lcs-p1":            {"LCS lcs:############ lcs:000000000000", lcsKeys, 1, 60_000, "lcs", true},
 	"sort-p1":           {"SORT numbers:############ LIMIT 0 1", sortKeys, 1, 20_000, "numbers", true},
 
@@ -82,6 +85,8 @@ var scripts = map[string]string{
 	"incr":  "return redis.call('incr', KEYS[1])",
 	"limit": "return redis.call('expire', KEYS[1], 60 + redis.call('incr', KEYS[1]))",
 	"loop":  "for i = 1, 10000 do end",
+
+	"window": slidingWindow,
 }
 
 // evalSHA is a command that calls a script, as client libraries do.

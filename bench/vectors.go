@@ -31,17 +31,16 @@ var vectorCells = []cell{
 
 // sharedRun makes cells that each show one figure of the same run of a load.
 func sharedRun(l vectorload.Load, withPeer func(runner) runner) func(vectorload.Figure) runner {
-	runs := map[string][2]vectorload.Figures{} // by the rig's folder
+	run := once(func(r *rig) (figures [2]vectorload.Figures) {
+		r.each(1, nil, func(who int, s *server) float64 {
+			figures[who] = l.Run(s, func() int64 { return cpuNanos(s) }, r.scaled(l.Size), r.rounds)
+			return 0
+		})
+		return figures
+	})
 	return func(which vectorload.Figure) runner {
 		return withPeer(func(r *rig) outcome {
-			figures, known := runs[r.dir]
-			if !known {
-				r.each(1, nil, func(who int, s *server) float64 {
-					figures[who] = l.Run(s, func() int64 { return cpuNanos(s) }, r.scaled(l.Size), r.rounds)
-					return 0
-				})
-				runs[r.dir] = figures
-			}
+			figures := run(r)
 			note := l.Note(which, figures[peer], figures[ours])
 			return outcome{peer: figures[peer][which], ours: figures[ours][which], note: note}
 		})

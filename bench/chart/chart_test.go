@@ -1,0 +1,56 @@
+package chart
+
+import (
+	"encoding/xml"
+	"slices"
+	"testing"
+
+	"sigrun/internal/testkit"
+)
+
+type shape struct {
+	Class  string  `xml:"class,attr"`
+	X      float64 `xml:"x1,attr"`
+	Centre float64 `xml:"cx,attr"`
+}
+
+// The axis runs from 1/4 to 4, so each doubling takes a quarter of the plot.
+func TestMarksLieAtTheirRatios(t *testing.T) {
+	c := Chart{Title: "a < b", Panels: []Panel{{Step: 2, Sections: []Section{{Rows: []Row{
+		{Label: "held", Ratio: 0.25, Bar: 0.5},
+		{Label: "missed", Ratio: 4, Bar: 2},
+		{Label: "without a bar", Ratio: 2},
+		{Label: "absent & skipped", Bar: 1},
+	}}}}}}
+	var svg struct {
+		Lines   []shape  `xml:"line"`
+		Circles []shape  `xml:"circle"`
+		Texts   []string `xml:"text"`
+	}
+	testkit.NoError(t, xml.Unmarshal(c.SVG(), &svg))
+	at := func(quarters float64) float64 { return plotLeft + quarters*(plotRight-plotLeft)/4 }
+
+	const legendDots = 2
+	dots := []shape{{Class: "held", Centre: at(0)}, {Class: "missed", Centre: at(4)}, {Class: "held", Centre: at(3)}}
+	if got := svg.Circles[legendDots:]; !slices.Equal(got, dots) {
+		t.Errorf("the dots are %v, want %v", got, dots)
+	}
+	for _, want := range []shape{{Class: "bar", X: at(1)}, {Class: "peer", X: at(2)}, {Class: "bar", X: at(3)}} {
+		if !slices.Contains(svg.Lines, want) {
+			t.Errorf("no line %v among %v", want, svg.Lines)
+		}
+	}
+	for _, want := range []string{"a < b", "0.5", "4.00", "absent & skipped", "not measured"} {
+		if !slices.Contains(svg.Texts, want) {
+			t.Errorf("no text %q among %q", want, svg.Texts)
+		}
+	}
+}
+
+func TestRatioText(t *testing.T) {
+	for ratio, want := range map[float64]string{4.8: "4.80", 0.7: "0.70", 0.0234: "0.023", 0.00071: "0.00071"} {
+		if got := ratioText(ratio); got != want {
+			t.Errorf("%v is written as %s, want %s", ratio, got, want)
+		}
+	}
+}

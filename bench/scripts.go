@@ -1,0 +1,62 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+
+	"sigrun/internal/testkit"
+)
+
+var scriptCells = []cell{
+	{"bullmq", "scripts", "µs CPU/job", low, times(0.7), times(0.5), onAllCores(bullMQ),
+		"a job of BullMQ is added, worked on and completed, all in Lua"},
+	{"limiter", "scripts", cpuPerOpUnit, low, times(0.65), times(0.5), onAllCores(limiter),
+		"a rate limiter with a sliding window in Lua, 50,000 users, pipelines of 16"},
+}
+
+const bullMQJobs = 20_000
+
+// slidingWindow allows a user ARGV[1] calls a minute. A sorted set holds the times of the calls, in microseconds.
+const slidingWindow = `
+local time = redis.call('TIME')
+local now = time[1] * 1000000 + time[2]
+redis.call('ZREMRANGEBYSCORE', KEYS[1], 0, now - 60000000)
+local calls = redis.call('ZCARD', KEYS[1])
+if calls >= tonumber(ARGV[1]) then
+	return {0, calls}
+end
+redis.call('ZADD', KEYS[1], now, now)
+redis.call('PEXPIRE', KEYS[1], 60000)
+return {1, calls + 1}`
+
+// limiter takes fresh servers for each round, because the sorted sets grow.
+func limiter(r *rig) outcome {
+	l := loads["limiter"]
+	return r.each(r.rounds, nil, func(_ int, s *server) float64 {
+		l.prepare(s, r.options)
+		micros, _ := cpuPerOp(s, l.loop(r.options))
+		return micros
+	})
+}
+
+func bullMQ(r *rig) outcome {
+	modules := filepath.Join(r.input("bullmq"), "node_modules")
+	node := needProgram("node")
+	jobs := r.scaled(bullMQJobs)
+	return r.each(r.rounds, nil, func(_ int, s *server) float64 {
+		ctx, cancel := context.WithTimeout(context.Background(), loadTimeout)
+		defer cancel()
+		cmd := exec.CommandContext(ctx, node, inputProgram("bullmq.js"), s.Host, s.Port, fmt.Sprint(jobs))
+		cmd.Env = append(os.Environ(), "NODE_PATH="+modules)
+		testkit.DieWithUs(cmd)
+
+		before := cpuNanos(s)
+		if out, err := cmd.CombinedOutput(); err != nil {
+			failf("%s: %w\n%s", cmd, err, out)
+		}
+		return float64(cpuNanos(s)-before) / float64(jobs) / 1000
+	})
+}
