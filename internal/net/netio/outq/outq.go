@@ -9,8 +9,12 @@ import (
 	"sigrun/internal/sys/bigbuf"
 )
 
-// chunkSize is the size of an output queue's usual chunk, in bytes.
-const chunkSize = 16 << 10
+// chunkSize is the size of an output queue's usual chunk, in bytes. A chunk of gapSize takes the few
+// bytes between two held chunks, such as the end of one string and the head of the next.
+const (
+	chunkSize = 16 << 10
+	gapSize   = 32
+)
 
 // chunkMax bounds the chunks that hold larger writes. An arena range of adoptMin bytes or more is
 // not copied: the queue keeps the arena instead.
@@ -87,8 +91,7 @@ func (q *Queue) Append(b []byte) {
 	for len(b) > 0 {
 		last := len(q.chunks) - 1
 		if last < 0 || len(q.chunks[last].b) == cap(q.chunks[last].b) {
-			// A long queue has big chunks, so that the list of chunks stays short.
-			q.chunks = append(q.chunks, chunk{b: newChunk(max(len(b), q.own/16))})
+			q.chunks = append(q.chunks, chunk{b: q.newChunk(len(b))})
 			last++
 		}
 		tail := q.chunks[last].b
@@ -141,7 +144,13 @@ func (q *Queue) MoveTo(to *Queue, n int) {
 	q.Consume(n)
 }
 
-func newChunk(want int) []byte {
+// newChunk returns an empty buffer for the next n bytes, or for the first of them.
+func (q *Queue) newChunk(n int) []byte {
+	followsHeld := len(q.chunks) > 0 && q.chunks[len(q.chunks)-1].held != nil
+	if followsHeld && n <= gapSize {
+		return make([]byte, 0, gapSize)
+	}
+	want := max(n, q.own/16) // a long queue has big chunks, so that the list of chunks stays short
 	if want < bigbuf.Min {
 		return chunkPool.Get().(*[chunkSize]byte)[:0]
 	}
@@ -266,7 +275,8 @@ func (q *Queue) Size() (own, shared int) {
 		if c.shared {
 			shared += cap(c.b)
 		} else {
-			own += c.before + max(len(c.b), chunkSize) // the rest of a large buffer is untouched
+			touched := max(len(c.b), min(cap(c.b), chunkSize)) // not the rest of a large buffer
+			own += c.before + touched
 		}
 	}
 	return own, shared

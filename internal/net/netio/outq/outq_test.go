@@ -102,3 +102,16 @@ func TestSizeCountsTheSentFrontOfAnArena(t *testing.T) {
 		t.Errorf("%d unsent bytes take %d", q.Len(), own)
 	}
 }
+
+func TestGapsBetweenSharedStringsAreSmall(t *testing.T) {
+	const gaps = 100
+	var q Queue
+	defer q.Reset()
+	for range gaps {
+		q.Share(bigbuf.Share([]byte("a string")), 0)
+		q.Append([]byte("\r\n$100000\r\n"))
+	}
+	if own, _ := q.Size(); own != gaps*gapSize {
+		t.Errorf("%d gaps take %d bytes", gaps, own)
+	}
+}
