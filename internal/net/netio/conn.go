@@ -193,6 +193,9 @@ func (c *Conn) Want(n int) {
 	if !c.is(isFlushing) {
 		c.want = n
 	}
+	if n > mediumMin {
+		c.largeInput().medium = n <= mediumMax
+	}
 }
 
 // CloseAfterFlush closes c as soon as all its output has been sent, with a nil

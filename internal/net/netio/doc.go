@@ -47,8 +47,8 @@
 // burst of new clients does not delay existing ones. Afterwards the epoll driver gives
 // the tls.Conn buffers in place of its socket (tls_linux.go). The loop still reads and
 // writes the socket itself, once per turn, decrypting into the arena and encrypting out
-// of it. Output is counted, held back and dropped as plaintext. At most 64 KB are
-// encrypted ahead of the socket.
+// of it. Output is counted, held back and dropped as plaintext. It is encrypted in
+// batches of 60 KB, or of 240 KB if the socket has room for them.
 //
 // # Invariants
 //

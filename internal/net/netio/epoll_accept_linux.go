@@ -130,6 +130,7 @@ func (e *epollLoop) adopt(c *Conn, from *Loop) {
 	l := e.l
 	l.insert(c)
 	c.seen = l.epoch
+	c.setLowWater(0) // this loop does not know of it
 	err := ErrServerClosed
 	if !l.stopped {
 		err = e.ctl(unix.EPOLL_CTL_ADD, int(c.fd), eventsOf(c), c.slot, int32(c.ID))

@@ -58,6 +58,7 @@ type epollLoop struct {
 	guess     predictor
 	brief     predictor // whether the next sleep will be brief
 	moderator moderator
+	lowWaters lowWaters
 	turns     uint32    // since the clock was read
 	cronAt    int64     // when Cron is due, by the clock's Mono,
 	sleepTo   int64     // and until when the loop may sleep, if nothing happens
@@ -218,7 +219,10 @@ func (e *epollLoop) wait() int {
 // briefly is how long a loop sleeps without telling Go's scheduler, in milliseconds. Otherwise Go's
 // monitor thread would often find the loop in a system call and take its processor away. The
 // monitor would then wake up 2,000 times a second, each time on some loop's core.
-const briefly = 1
+//
+// It is longer than the kernel's usual tick of 4 ms. For an earlier timeout the kernel has to program
+// the timer hardware twice per sleep, which takes microseconds in a virtual machine.
+const briefly = 5
 
 func (e *epollLoop) pollNow() int { return e.pollFor(0) }
 
@@ -274,6 +278,7 @@ func (e *epollLoop) betweenTurns() {
 	retried := e.retryAccepts()
 	e.l.rest = 0
 	e.iov = [iovMax]unix.Iovec{} // it keeps alive what was sent last
+	e.lowWaters.clear(e.l)
 	e.l.cron()
 	if e.bal != nil {
 		e.bal.tick(now)
@@ -322,7 +327,7 @@ func (e *epollLoop) collect(n int) {
 
 // input handles an event that reports input or the end of c.
 func (e *epollLoop) input(c *Conn, events uint32) {
-	if room := arenaSize - e.inAt; room < readRoom || room < tlsRoom && c.tls != nil || e.l.carried >= carriedMost {
+	if arenaSize-e.inAt < c.arenaRoom() || e.l.carried >= carriedMost {
 		e.l.turn()
 		e.inAt = 0
 	}
@@ -360,19 +365,39 @@ func (e *epollLoop) read(c *Conn) {
 	}
 	switch {
 	case c.want >= intakeFrom && !l.intake.admits(l, c):
+		return
 	case c.tls != nil:
-		for n := 0; n < drainMost && e.readTLS(c); n += rawRoom {
+		for until := c.InputBytes() + drainMost; c.InputBytes() < until && e.readTLS(c); {
 		}
 	case c.want > 0 || c.InputBytes() >= carryDirect || c.is(isPaused):
 		e.readCarried(c)
 	default:
 		e.readArena(c)
 	}
+	if c.large != nil {
+		e.lowWaters.adjust(c)
+	}
+}
+
+// readSize is how many bytes a read from c asks for, unless the handler wants a large request.
+func (c *Conn) readSize() int {
+	if c.large != nil && c.large.medium && c.carry == nil {
+		return mediumMax
+	}
+	return readRoom
+}
+
+// arenaRoom is how many bytes of the input arena such a read needs.
+func (c *Conn) arenaRoom() int {
+	if c.tls != nil {
+		return c.readSize() + recordMost
+	}
+	return c.readSize()
 }
 
 // readArena reads by way of the arena.
 func (e *epollLoop) readArena(c *Conn) {
-	room := e.in[e.inAt : e.inAt+readRoom]
+	room := e.in[e.inAt:][:c.readSize()]
 	switch k := e.receive(c, room); {
 	case k == 0:
 	case c.carry == nil:

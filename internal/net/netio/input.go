@@ -64,12 +64,21 @@ const (
 	usualMax = 16 << 20
 )
 
+// Requests between these sizes in bytes are too large for a usual read, and too small to repay a
+// second one. A connection that has sent one is read in pieces of mediumMax.
+const (
+	mediumMin = 32 << 10
+	mediumMax = 128 << 10
+)
+
 // largeInput is the state of a connection that sends large requests.
 type largeInput struct {
 	from, to int         // see Conn.Expect; to is 0 if no value is expected
 	block    offheap.Pin // unless zero, the carry buffer is a block of Options.Space
 	intake   intakeState
-	usual    int // the last carry buffer's length: the next one need not grow step by step
+	medium   bool // the last large request had at most mediumMax bytes
+	lowWater int  // the socket's low-water mark in bytes, 0 if it has none
+	usual    int  // the last carry buffer's length: the next one need not grow step by step
 }
 
 // Expect announces that In[from:to], counted as for Want, will be a value that the handler may

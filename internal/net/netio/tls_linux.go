@@ -15,22 +15,26 @@ import (
 	"sigrun/internal/base/invariant"
 )
 
-// Sizes of TLS on an epoll loop, in bytes. Decrypting one read, plus the rest of an earlier record,
-// needs tlsRoom in the input arena.
+// Sizes of TLS on an epoll loop, in bytes.
 const (
-	rawRoom     = 32 << 10
 	recordMost  = 16 << 10 // of plain text in one record
-	tlsRoom     = rawRoom + recordMost + 1<<10
-	recordsMost = 64 << 10 // of plain text that is encrypted ahead of the socket
 	answersRoom = 4 << 10  // behind records that wait for the socket, for alerts and new keys
 	tlsMemory   = 4 << 10  // of a connection, beside its buffers
+)
+
+// A batch is the plain text that is encrypted for one write, in bytes. The kernel's cost goes by
+// packets of almost 64 KB, and these sizes fill one and four of them. With their overhead and
+// answersRoom they also fit buffers of 64 and 256 KB.
+const (
+	smallBatch = 60_000
+	largeBatch = 15 * recordMost // only if the socket has room for it
 )
 
 // secure is TLS over a connection of an epoll loop. The handshake is made on a
 // goroutine, over the socket itself. Then the loop owns it, and a tls.Conn that
 // knows of no loops works on buffers:
 //
-//	socket → tlsScratch.raw → in → tls.Conn → input arena, or the carry buffer
+//	socket → input arena → in → tls.Conn → input arena, or the carry buffer
 //	output arena, queue → tls.Conn → out → socket
 //
 // When in holds only part of a record, the read ends with errLater. tls.Conn treats
@@ -49,7 +53,6 @@ type secure struct {
 
 // tlsScratch is the buffers that the TLS connections of a loop share. They hold nothing between two calls.
 type tlsScratch struct {
-	raw     []byte
 	plain   []byte // what becomes one record
 	records []byte
 	ending  []*Conn // have ended, but the handler has yet to see their last input
@@ -57,7 +60,7 @@ type tlsScratch struct {
 
 func (e *epollLoop) scratchTLS() *tlsScratch {
 	if e.tls == nil {
-		e.tls = &tlsScratch{raw: make([]byte, rawRoom), plain: make([]byte, 0, recordMost)}
+		e.tls = &tlsScratch{plain: make([]byte, 0, recordMost)}
 	}
 	return e.tls
 }
@@ -210,17 +213,28 @@ func (e *epollLoop) firstInput(c *Conn) {
 
 // readTLS takes what c's socket has and decrypts it, into the arena or into c's
 // carry buffer. It reports whether the socket may have more that the handler waits for.
+//
+// The records go to the free part of the arena, after a gap of recordMost. The plain text is at most
+// that much longer than they are, because tls.Conn may hold the start of the first one. So plain text
+// that is written from the start of the gap never reaches a record that tls.Conn has yet to take.
 func (e *epollLoop) readTLS(c *Conn) (more bool) {
-	l, t, s := e.l, c.tls, e.scratchTLS()
-	k, end := readRaw(int(c.fd), s.raw)
+	l, t := e.l, c.tls
+	room := e.in[e.inAt:]
+	raw := room[recordMost:]
+	surelyWanted := c.want - c.InputBytes() - recordMost
+	direct := surelyWanted >= readRoom
+	if direct {
+		raw = raw[:min(len(raw), surelyWanted)]
+	} else {
+		raw = raw[:c.readSize()]
+	}
+	k, end := readRaw(int(c.fd), raw)
 	if k == 0 && end == nil {
 		return false
 	}
-	t.in, t.end = s.raw[:k], end
-	room := e.in[e.inAt:]
-	direct := c.want-c.InputBytes() >= tlsRoom
+	t.in, t.end = raw[:k], end
 	if direct {
-		room = l.reserve(c, tlsRoom)
+		room = l.reserve(c, k+recordMost)
 	}
 	n, err := t.decrypt(room)
 	invariant.Assert(len(t.in) == 0 || err != nil, "netio: encrypted input was left over")
@@ -249,7 +263,7 @@ func (e *epollLoop) readTLS(c *Conn) (more bool) {
 	if err != nil {
 		e.endLater(c, err)
 	}
-	return err == nil && k == len(s.raw) && c.want > c.InputBytes()
+	return err == nil && k == len(raw) && c.want > c.InputBytes()
 }
 
 // decrypt reads all that there is into room. The error is nil if there may be more
@@ -307,7 +321,7 @@ func (e *epollLoop) flushTLS(c *Conn) {
 	full := false
 	for budget := turnMost; !full; {
 		if len(t.out) == 0 {
-			n, err := e.encrypt(c, min(budget, recordsMost))
+			n, err := e.encrypt(c, budget)
 			if err != nil {
 				e.dropRecords(c)
 				c.Close(err)
@@ -328,38 +342,61 @@ func (e *epollLoop) flushTLS(c *Conn) {
 	e.waitOrGoOn(c, full || c.out != nil && c.out.Sendable(l.srv.passedFor(c)) > 0)
 }
 
-// encrypt turns up to limit bytes that c may send now into records.
+// encrypt turns one batch of what c may send now into records, but no more than limit bytes.
 func (e *epollLoop) encrypt(c *Conn, limit int) (int, error) {
 	if limit <= 0 {
 		return 0, nil
 	}
-	iovs, total := e.gather(c, limit)
+	iovs, total := e.gather(c, min(limit, largeBatch))
+	if total > smallBatch && !hasSendRoom(int(c.fd), total) {
+		iovs, total = e.gather(c, smallBatch)
+	}
 	if total == 0 {
 		return 0, nil
 	}
 	t, s := c.tls, e.scratchTLS()
 	t.out, t.owned = s.records[:0], false
-	var err error
-	plain := s.plain[:0]
-	for i := range iovs {
-		b := unsafe.Slice(e.iov[i].Base, e.iov[i].Len)
+	if total > smallBatch { // an idle loop is not to keep this much
+		t.out, t.owned = e.l.bufs.get(largeBatch+recordMost), true
+	}
+	err := t.writeRecords(e.iov[:iovs], s.plain[:0])
+	if !t.owned {
+		s.records = t.out[:0]
+	}
+	e.advance(c, total)
+	e.sent(total)
+	return total, err
+}
+
+// hasSendRoom reports whether a socket is likely to take n bytes at once. It leaves as much again
+// for the kernel's own overhead.
+func hasSendRoom(fd, n int) bool {
+	buffer, err := unix.GetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_SNDBUF)
+	if err != nil {
+		return false
+	}
+	queued, err := unix.IoctlGetUint32(fd, unix.SIOCOUTQ)
+	return err == nil && int(queued)+2*n <= buffer
+}
+
+// writeRecords encrypts pieces into t.out. It joins short ones in plain, an empty buffer for one record.
+func (t *secure) writeRecords(pieces []unix.Iovec, plain []byte) (err error) {
+	for i, piece := range pieces {
+		b, last := unsafe.Slice(piece.Base, piece.Len), i == len(pieces)-1
 		for len(b) > 0 && err == nil {
-			if len(plain) == 0 && (i == iovs-1 || len(b) >= recordMost) {
+			if len(plain) == 0 && (last || len(b) >= recordMost) {
 				_, err = t.tc.Write(b)
 				break
 			}
 			k := min(len(b), cap(plain)-len(plain))
 			plain, b = append(plain, b[:k]...), b[k:]
-			if len(plain) == cap(plain) || i == iovs-1 && len(b) == 0 {
+			if len(plain) == cap(plain) || last && len(b) == 0 {
 				_, err = t.tc.Write(plain)
 				plain = plain[:0]
 			}
 		}
 	}
-	s.records = t.out[:0]
-	e.advance(c, total)
-	e.sent(total)
-	return total, err
+	return err
 }
 
 // sendRecords sends the encrypted output of c. full reports that the socket did not take all of it.

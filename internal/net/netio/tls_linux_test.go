@@ -2,12 +2,22 @@
 
 package netio
 
-import "testing"
+import (
+	"crypto/tls"
+	"io"
+	"net"
+	"strings"
+	"testing"
+
+	"golang.org/x/sys/unix"
+
+	"sigrun/internal/testkit"
+)
 
 // TestPeerThatNeverReads checks that no buffer grows for a peer that asks for answers but reads none.
 func TestPeerThatNeverReads(t *testing.T) {
 	var p bufPool
-	s := secure{owned: true, out: append(p.get(recordsMost+answersRoom), make([]byte, recordsMost)...)}
+	s := secure{owned: true, out: append(p.get(smallBatch+answersRoom), make([]byte, smallBatch)...)}
 	room := cap(s.out)
 	answer, n := make([]byte, 30), 0
 	for err := error(nil); err == nil && n < 1<<20; n++ {
@@ -16,4 +26,51 @@ func TestPeerThatNeverReads(t *testing.T) {
 	if n < answersRoom/len(answer) || cap(s.out) != room {
 		t.Errorf("%d answers, capacity %d, was %d", n, cap(s.out), room)
 	}
+}
+
+// TestDecryptingBehindAHeldRecord is the worst case for the gap of readTLS: the first byte of a
+// read completes a whole record.
+func TestDecryptingBehindAHeldRecord(t *testing.T) {
+	secureDrivers(t, func(t *testing.T, o Options) {
+		_, _, addr := start(t, o)
+		nc, err := net.Dial("tcp", strings.TrimPrefix(addr, "tls!"))
+		testkit.NoError(t, err)
+		held := &holding{Conn: nc, open: true}
+		c := wrap(t, tls.Client(held, &tls.Config{InsecureSkipVerify: true, DynamicRecordSizingDisabled: true}))
+		c.send("echo handshake\n")
+		c.expect("+handshake")
+
+		held.open = false
+		text := strings.Repeat("y", recordMost-len("echo \n"))
+		c.send("echo first\n")
+		c.send("echo %s\n", text)
+		cut := len(held.kept) - 1
+		c.send("echo %s\n", text)
+		_, err = nc.Write(held.kept[:cut])
+		testkit.NoError(t, err)
+		c.expect("+first")
+		_, err = nc.Write(held.kept[cut:])
+		testkit.NoError(t, err)
+		c.expect("+" + text)
+		c.expect("+" + text)
+	})
+}
+
+// TestSlowReaderHoldsASmallBatch checks that nothing large is encrypted for a socket without room.
+func TestSlowReaderHoldsASmallBatch(t *testing.T) {
+	const size = 16 << 20 // more than the sockets take
+	secureDrivers(t, func(t *testing.T, o Options) {
+		_, h, addr := start(t, o)
+		c := dial(t, addr)
+		conn := h.only()
+		testkit.NoError(t, unix.SetsockoptInt(conn.Fd(), unix.SOL_SOCKET, unix.SO_SNDBUF, 100_000))
+		c.send("big %d\n", size)
+		testkit.Eventually(t, "a backlog", func() bool { return h.backlog.Load() > 0 })
+		if n := onLoop(conn, conn.tls.memory); n > tlsMemory+64<<10 {
+			t.Errorf("TLS takes %d bytes", n)
+		}
+		_, err := io.CopyN(io.Discard, c.r, size)
+		testkit.NoError(t, err)
+		c.expect("")
+	})
 }
