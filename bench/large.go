@@ -36,7 +36,10 @@ var largeLoads = []largeLoad{
 	{"get-1m", 1e6, 1e6, "SET k## V", "GET k##", nil},
 	{"get-10m", 10e6, 10e6, "SET k## V", "GET k##", nil},
 	{"get-tls-1m", 1e6, 1e6, "SET k## V", "GET k##", nil},
+	{"get-tls-10m", 10e6, 10e6, "SET k## V", "GET k##", nil},
 	{"lrange-300k", 1000, 300e3, "RPUSH k##" + strings.Repeat(" V", 300), "LRANGE k## 0 -1", nil},
+	{"lrange-5m", 100e3, 5e6, "RPUSH k##" + strings.Repeat(" V", 50), "LRANGE k## 0 -1", nil},
+	{"lrange-tls-5m", 100e3, 5e6, "RPUSH k##" + strings.Repeat(" V", 50), "LRANGE k## 0 -1", nil},
 	{"lrange-10m", 100e3, 10e6, "RPUSH k##" + strings.Repeat(" V", 100), "LRANGE k## 0 -1", nil},
 }
 
