@@ -62,6 +62,39 @@ func TestPinnedValueChangesWhileItIsSent(t *testing.T) {
 	})
 }
 
+// TestPinnedElementsChangeWhileTheyAreSent is the same for the elements of a list.
+func TestPinnedElementsChangeWhileTheyAreSent(t *testing.T) {
+	const size, elements = 100_000, 120 // more than the sockets take
+	withLargeValues(t, func(t *testing.T, r *busyRig) {
+		c, slow := r.dial(), r.dial()
+		var want []string
+		for i := range elements {
+			want = append(want, patterned(i, size), "short")
+			c.MustDo("RPUSH", "k", want[2*i], "short")
+		}
+		testkit.Eventually(t, "the end of the requests", func() bool { return r.ks.Space().Pins() == 0 })
+		slow.Send("LRANGE", "k", "0", "-1")
+		testkit.Eventually(t, "a pin", func() bool { return r.ks.Space().Pins() > 0 })
+		c.MustDo("LSET", "k", "-2", patterned(-1, size))
+		c.MustDo("LTRIM", "k", "0", "-4")
+		c.MustDo("LMOVE", "k", "other", "RIGHT", "LEFT")
+		c.MustDo("DEL", "k")
+		for range elements { // would take the blocks that were freed
+			c.MustDo("RPUSH", "next", patterned(-2, size))
+		}
+		reply, err := slow.Receive()
+		testkit.NoError(t, err)
+		for i, element := range want {
+			if reply.Elems[i].Text != element {
+				t.Fatalf("element %d has changed", i)
+			}
+		}
+		if moved := c.MustDo("LINDEX", "other", "0"); moved.Text != patterned(elements-2, size) {
+			t.Error("the element that was moved has changed")
+		}
+	})
+}
+
 // TestPinnedValueStaysWhereItWasReceived: the block that a request is read into becomes the value.
 func TestPinnedValueStaysWhereItWasReceived(t *testing.T) {
 	const size = 4 << 20

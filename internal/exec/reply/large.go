@@ -12,7 +12,8 @@ const ShareMin = 256 << 10
 
 // SendLarge implements resp.Writer.Large. It writes a string from its value straight to
 // the socket, while its shard is locked. If the socket leaves much of it, the connection
-// pins the string and sends the rest later.
+// pins the string and sends the rest later. Further strings of the same reply are only pinned, so
+// that they leave together, in full packets.
 func (o *Output) SendLarge(b []byte, end string) (sent int) {
 	s, c, l := o.Turn.Session, o.Turn.Command, o.Turn.Loop
 	if s == nil {
@@ -29,13 +30,13 @@ func (o *Output) SendLarge(b []byte, end string) (sent int) {
 	}
 	l.Out = o.W.Buf
 	// A reply must not leave before the changes that it shows are durable.
-	if !c.Spec.Is(command.Write) && !c.Nested() && o.Durability.Reached() {
+	if o.bypassed == 0 && !c.Spec.Is(command.Write) && !c.Nested() && o.Durability.Reached() {
 		sent = l.Send(s.Conn, o.unqueued, to, b, end)
 	} else {
 		l.Queue(s.Conn, o.unqueued, to)
 	}
-	if len(b)-sent >= ShareMin {
-		l.QueueShared(s.Conn, bigbuf.Keep(c.Tx.Keyspace().Space(), b), sent)
+	if shared := share(c, b, len(b)-sent); shared != nil {
+		l.QueueShared(s.Conn, shared, sent)
 		o.budgetEnd -= len(b) - sent // that is output too
 		sent = len(b)
 	}
@@ -43,6 +44,19 @@ func (o *Output) SendLarge(b []byte, end string) (sent int) {
 	o.unqueued = to
 	o.bypassed += sent
 	return sent
+}
+
+// share keeps b for a connection that has yet to send its last unsent bytes. It returns nil if
+// copying those to the reply is cheaper.
+func share(c *command.Ctx, b []byte, unsent int) *bigbuf.Shared {
+	space := c.Tx.Keyspace().Space()
+	switch {
+	case unsent >= ShareMin:
+		return bigbuf.Keep(space, b)
+	case unsent >= resp.LargeMin:
+		return bigbuf.Pin(space, b)
+	}
+	return nil
 }
 
 // plainTransaction reports whether s runs a transaction that only reads and writes its keys.

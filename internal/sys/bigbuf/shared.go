@@ -34,9 +34,17 @@ func Own(b []byte) *Shared {
 // Keep shares the bytes that view b has now. It pins their block if space can (see
 // offheap.Space.Pin), and copies them otherwise. space may be nil.
 func Keep(space *offheap.Space, b []byte) *Shared {
+	if s := Pin(space, b); s != nil {
+		return s
+	}
+	return Own(append(Alloc(len(b)), b...))
+}
+
+// Pin is Keep without the copy: it returns nil if space cannot pin b.
+func Pin(space *offheap.Space, b []byte) *Shared {
 	pin, ok := space.Pin(b)
 	if !ok {
-		return Own(append(Alloc(len(b)), b...))
+		return nil
 	}
 	s := Share(pin.View(b))
 	s.pin = pin

@@ -127,6 +127,15 @@ func reply(w *resp.Writer, e list.Element) {
 	w.Bulk(e.Bytes)
 }
 
+// view is reply for an element that may be sent in place; see resp.Writer.View.
+func view(w *resp.Writer, e list.Element) {
+	if e.IsInt {
+		w.BulkInt(e.Int)
+		return
+	}
+	w.View(e.Bytes)
+}
+
 // integer is an argument that is an integer.
 func integer(b []byte) (n int64, err error) {
 	n, ok := num.ParseInt(b)

@@ -31,7 +31,7 @@ func runLIndex(c *command.Ctx) error {
 		return err
 	}
 	if e, ok := l.At(int(index)); ok {
-		reply(c.W, e)
+		view(c.W, e)
 	} else {
 		c.W.Null()
 	}
@@ -74,7 +74,7 @@ func replyRun(w *resp.Writer, r *list.Reader, n int) (done int) {
 	lp, p := r.Pack()
 	if lp == nil {
 		e, _ := r.Next()
-		reply(w, e)
+		view(w, e)
 		return 1
 	}
 	p, done = w.Listpack(lp, p, n)

@@ -78,9 +78,9 @@ func (c chain) adopt(pack offheap.Ref) {
 }
 
 // insertPlain puts b as a node of its own behind node prev; 0 is in front of all. The
-// index is the caller's.
+// index is the caller's. The block of a plain node never changes, so replies may pin it.
 func (c chain) insertPlain(prev offheap.Ref, b []byte) offheap.Ref {
-	r := c.newNode(c.copyOf(b))
+	r := c.newNode(c.h.Clone(b))
 	c.node(r).setPlain(len(b))
 	c.link(prev, r)
 	c.root.count++
@@ -91,7 +91,7 @@ func (c chain) insertPlain(prev offheap.Ref, b []byte) offheap.Ref {
 func (c chain) replacePlain(r offheap.Ref, b []byte) {
 	n := c.node(r)
 	was := *n
-	c.setBlock(n, c.copyOf(b))
+	c.setBlock(n, c.h.Clone(b))
 	n.setPlain(len(b))
 	if !c.unsaved(r) {
 		c.h.Free(was.block(), offheap.Values)
