@@ -5,60 +5,10 @@ import (
 	"encoding/binary"
 	"iter"
 
-	"sigrun/internal/base/invariant"
 	"sigrun/internal/module/search/analysis"
 	"sigrun/internal/module/search/postings"
 	"sigrun/internal/module/search/schema"
 )
-
-// Occurrence is the payload of a posting: how a term occurs in a document. That of a tag is
-// empty. All parts are uvarints:
-//
-//	| frequency<<2 + words of the mask | the mask, unless it is the first field | gaps between positions |
-//
-// A single occurrence in the first field is just its position, if that takes one byte. Without
-// positions it is empty, and other payloads end in a 0.
-type Occurrence []byte
-
-// Freq is the weighted number of times.
-func (o Occurrence) Freq() uint64 {
-	if len(o) < 2 {
-		return 1
-	}
-	head := uint64(o[0] & 0x7f)
-	for i := 1; o[i-1] >= 0x80; i++ { // binary.Uvarint would keep this from being inlined
-		head |= uint64(o[i]&0x7f) << (7 * i)
-	}
-	return head >> 2
-}
-
-// Fields returns the text fields, and the bytes of the positions.
-func (o Occurrence) Fields() (m schema.Mask, positions []byte) {
-	m[0] = 1
-	if len(o) < 2 {
-		return m, o
-	}
-	head, n := binary.Uvarint(o)
-	for i := range head % 4 {
-		o = o[n:]
-		m[i], n = binary.Uvarint(o)
-	}
-	return m, o[n:]
-}
-
-// AppendPositions appends the positions in ascending order. They count words from 1, through
-// all fields.
-func (o Occurrence) AppendPositions(dst []int) []int {
-	_, b := o.Fields()
-	for at := 0; len(b) > 0 && (at > 0 || b[0] != 0); {
-		gap, n := binary.Uvarint(b)
-		invariant.Assert(n > 0, "the positions of a term are cut off")
-		at += int(gap)
-		b = b[n:]
-		dst = append(dst, at)
-	}
-	return dst
-}
 
 // docTerm is one term of the document that is being analyzed. Term.Slot is its position in analyzer.terms, which
 // spares a hash table for each document. A Slot that is left from an earlier document leads to another term, or none.
@@ -79,6 +29,7 @@ type analyzer struct {
 	terms     []docTerm
 	position  int
 	tokenizer analysis.Tokenizer
+	lookahead analysis.Tokenizer // see prefetchTerms
 	buf       []byte
 
 	length, maxFreq uint64 // see Metadata
@@ -87,7 +38,10 @@ type analyzer struct {
 
 // analyze writes the postings of the extracted document, under id.
 func (a *analyzer) analyze(x *Index, e *extractor, id uint64) {
-	*a = analyzer{x: x, language: e.language, terms: a.terms[:0], tokenizer: a.tokenizer, buf: a.buf}
+	*a = analyzer{
+		x: x, language: e.language,
+		terms: a.terms[:0], tokenizer: a.tokenizer, lookahead: a.lookahead, buf: a.buf,
+	}
 	for _, f := range x.schema.Fields {
 		for i, v := range e.valuesOf(f) {
 			switch {
@@ -105,12 +59,12 @@ func (a *analyzer) analyze(x *Index, e *extractor, id uint64) {
 		}
 	}
 	for _, f := range e.missing {
-		a.post(a.intern(&x.Missing, []byte(f.Name)), len(f.Name), id, nil)
+		a.post(a.intern(&x.Missing, []byte(f.Name)), len(f.Name), plainPosting(id))
 	}
 	for i := range a.terms {
-		t := &a.terms[i]
-		a.buf = t.appendOccurrence(a.buf[:0], x.schema)
-		a.post(t.term, t.size, id, a.buf)
+		t, p := &a.terms[i], plainPosting(id)
+		t.fill(p, x.schema)
+		a.post(t.term, t.size, p)
 	}
 }
 
@@ -128,7 +82,11 @@ func (a *analyzer) addText(f *schema.Field, s []byte) {
 		a.length += weight
 		a.count(nil, f, weight)
 	}
+	a.lookahead.Reset(s, a.language)
 	for t.Reset(s, a.language); t.Next(); {
+		if t.End > a.lookahead.End {
+			a.prefetchTerms()
+		}
 		if x.schema.StopWords.Has(t.Word) {
 			continue
 		}
@@ -146,6 +104,17 @@ func (a *analyzer) addText(f *schema.Field, s []byte) {
 			}
 		}
 	}
+}
+
+// prefetchTerms starts loading the terms of the next words. Waiting for them one by one took a third of the time.
+func (a *analyzer) prefetchTerms() {
+	var p postings.Prefetcher
+	for t := &a.lookahead; !p.Full() && t.Next(); {
+		if !a.x.schema.StopWords.Has(t.Word) {
+			p.Add(a.x.Heap, &a.x.Terms, t.Word)
+		}
+	}
+	p.Finish(a.x.Heap)
 }
 
 // stem puts the term for the stem of word into buf, and reports whether the stem differs from word.
@@ -200,32 +169,6 @@ func (a *analyzer) count(word []byte, f *schema.Field, weight uint64) *postings.
 	return term
 }
 
-// appendOccurrence encodes t as an Occurrence, without the parts that s turns off.
-func (t *docTerm) appendOccurrence(dst []byte, s *schema.Schema) []byte {
-	freq := t.freq
-	if !s.Has(schema.Freqs) {
-		freq = 1
-	}
-	mask := t.mask[:]
-	if onlyFirstField := (schema.Mask{1}); t.mask == onlyFirstField || !s.Has(schema.FieldMasks) {
-		mask = nil
-	} else if mask[1] == 0 {
-		mask = mask[:1]
-	}
-	if freq == 1 && mask == nil && len(t.positions) < 2 {
-		return append(dst, t.positions...)
-	}
-
-	dst = binary.AppendUvarint(dst, freq<<2|uint64(len(mask)))
-	for _, word := range mask {
-		dst = binary.AppendUvarint(dst, word)
-	}
-	if len(t.positions) == 0 {
-		return append(dst, 0) // so that it is longer than the short form
-	}
-	return append(dst, t.positions...)
-}
-
 // tags yields the tags in one value of a tag field. Each is valid until the next.
 func (a *analyzer) tags(f *schema.Field, s []byte) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
@@ -250,17 +193,17 @@ func (a *analyzer) tags(f *schema.Field, s []byte) iter.Seq[[]byte] {
 // addTags writes the postings of one value of a tag field.
 func (a *analyzer) addTags(f *schema.Field, s []byte, id uint64) {
 	for tag := range a.tags(f, s) {
-		a.post(a.intern(&a.x.Fields[f.Number].Tags, tag), len(tag), id, nil)
+		a.post(a.intern(&a.x.Fields[f.Number].Tags, tag), len(tag), plainPosting(id))
 	}
 }
 
 // post appends a posting to a term whose text has size bytes. The document's footprint grows by
 // the posting, and by an equal share of the term.
-func (a *analyzer) post(t *postings.Term, size int, id uint64, payload []byte) {
+func (a *analyzer) post(t *postings.Term, size int, p *postings.Posting) {
 	a.x.Health.changing = true
-	if t.Append(a.x.Heap, id, payload) {
+	if t.Append(a.x.Heap, p) {
 		a.x.Stats.Records++
-		a.footprint += uint64(postingBytes + len(payload) + (termBytes+size)/t.Len())
+		a.footprint += uint64(postingBytes + len(p.Payload) + (termBytes+size)/t.Len())
 	}
 	a.x.Health.changing = false
 }

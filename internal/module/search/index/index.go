@@ -1,7 +1,7 @@
 // Package index holds the content of one search index, off the Go heap.
 //
 //	documents  a DocTable of records (Doc), found by key and by id
-//	text       one term dictionary for all text fields; Occurrence is the payload of its postings
+//	text       one term dictionary for all text fields; occurrence.go has the meaning of its postings
 //	tags       a term dictionary for each field
 //	numbers    a B+tree of documents for each field; geohashes and shapes use one too
 //	vectors    a knn.Index for each field

@@ -65,14 +65,30 @@ func TestPostings(t *testing.T) {
 		} {
 			it := f.Terms.Find(f.Heap, []byte(term)).Iterator(f.Heap)
 			found := it.Seek(id) == id
-			o := Occurrence(it.Payload())
-			mask, _ := o.Fields()
-			if got := fmt.Sprint(o.Freq(), mask[0], o.AppendPositions(nil)); !found || got != want {
+			got := fmt.Sprint(it.Freq(), FieldsOf(&it)[0], PositionsOf(&it).AppendTo(nil))
+			if !found || got != want {
 				t.Errorf("%s in %s: got %s, want %s", term, key, got, want)
 			}
 		}
 		if got, want := f.Docs.Metadata(id), (Metadata{document.Never, 1, 32, 11}); got != want {
 			t.Errorf("got %+v, want %+v", got, want)
+		}
+	}
+}
+
+func TestPostingsOfManyFields(t *testing.T) {
+	definition := "SCHEMA"
+	for i := range 128 {
+		definition += fmt.Sprint(" f", i, " TEXT")
+	}
+	f := newFixture(t, definition)
+	for _, field := range []string{"f1", "f55", "f56", "f63", "f64", "f127"} {
+		f.put(ample, field, field, "fox owl fox")
+		it := f.Terms.Find(f.Heap, []byte("fox")).Iterator(f.Heap)
+		it.Seek(f.Stats.LastID)
+		positions := PositionsOf(&it).AppendTo(nil)
+		if FieldsOf(&it) != f.Schema().MaskOf(field) || !slices.Equal(positions, []int{1, 3}) {
+			t.Errorf("%s: fields %x, positions %v", field, FieldsOf(&it), positions)
 		}
 	}
 }

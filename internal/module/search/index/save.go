@@ -135,7 +135,7 @@ func (s *saver) slice(fill func() (done bool)) (done bool, err error) {
 }
 
 func (s *saver) terms(i int) error {
-	var term []byte
+	var term, block []byte
 	var saved uint64 // the last id of term that is written
 	return s.section(func() bool {
 		for text, t := range s.x.termDict(i).From(s.x.Heap, term) {
@@ -143,8 +143,9 @@ func (s *saver) terms(i int) error {
 				term, saved = append(term[:0], text...), 0
 			}
 			for saved < s.lastID {
-				block, last := t.Block(s.x.Heap, saved+1)
-				if block == nil {
+				var last uint64
+				block, last = t.EncodeBlock(block[:0], s.x.Heap, saved+1)
+				if last == 0 {
 					break
 				}
 				saved = last
@@ -241,7 +242,7 @@ func (l *loader) fill(x *Index) error {
 		for l.pair() {
 			t := x.termDict(i).Intern(x.Heap, l.b)
 			x.Stats.Records -= int64(t.Len())
-			t.AppendBlock(x.Heap, l.a, x.Stats.LastID)
+			l.err = t.AppendBlock(x.Heap, l.a, x.Stats.LastID)
 			x.Stats.Records += int64(t.Len())
 		}
 	}

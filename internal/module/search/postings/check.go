@@ -35,19 +35,18 @@ func (l *List) Check(h *offheap.Heap, lastID uint64) error {
 	var previous uint64
 	for i := range l.blocks() {
 		b := l.at(h, i)
-		if b.size == 0 {
-			return fmt.Errorf("block %d is empty", i)
+		data := b.bytes(h)
+		found, err := describe(b.rows, b.layout, data)
+		switch {
+		case err != nil:
+			return fmt.Errorf("block %d: %w", i, err)
+		case found.last != b.last || found.payloadBytes != b.payloadBytes:
+			return fmt.Errorf("block %d differs from its entry", i)
+		case firstID(data) <= previous:
+			return fmt.Errorf("id %d follows %d", firstID(data), previous)
 		}
-		it := Iterator{data: b.bytes(h)}
-		for ; it.nextInBlock(); postings++ {
-			if it.ID <= previous {
-				return fmt.Errorf("id %d follows %d", it.ID, previous)
-			}
-			previous = it.ID
-		}
-		if previous != b.last {
-			return fmt.Errorf("block %d ends with id %d, not with %d", i, previous, b.last)
-		}
+		previous = b.last
+		postings += int(b.rows)
 	}
 	if previous > lastID || postings != l.Len() {
 		return errors.New("it has entries that nobody has added")

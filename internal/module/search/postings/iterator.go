@@ -1,71 +1,118 @@
 package postings
 
-import "sigrun/internal/sys/offheap"
+import (
+	"iter"
 
-// Iterator reads a posting list forwards. It must not be used after a change of the list.
+	"sigrun/internal/sys/offheap"
+)
+
+// Iterator reads a posting list forwards. The list may grow and be swept meanwhile, provided that the heap keeps freed
+// blocks intact. The iterator then finds all postings that were there at its start and still are, and perhaps others.
 type Iterator struct {
 	ID uint64 // of the current posting: 0 before the first, End behind the last
 
-	data       []byte // the current block
-	last       uint64 // its last id
-	start, end int    // of the current payload in data
-	list       *List
-	heap       *offheap.Heap
+	data   []byte // the current block
+	last   uint64 // its last id
+	layout layout
+	at     uint // the first bit of the current row
+
+	// Payloads are located only on demand. That of the row at the bit located ends at payloadEnd.
+	located    uint
+	payloadEnd int
+
+	list *List
+	heap *offheap.Heap
+	hint int // probably the number of the next block
 }
 
 // Iterator returns an iterator before the first posting.
 func (l *List) Iterator(h *offheap.Heap) Iterator { return Iterator{list: l, heap: h} }
 
 // Rewind moves back before the first posting.
-func (it *Iterator) Rewind() { it.ID, it.last = 0, 0 }
+func (it *Iterator) Rewind() { it.ID, it.last, it.hint = 0, 0, 0 }
 
 // Seek moves on to the first posting from id on, and returns its id. It skips whole blocks by the directory.
 func (it *Iterator) Seek(id uint64) uint64 {
-	if id > it.last {
-		it.ID, it.start, it.end = 0, 0, 0
-		it.data, it.last = it.list.Block(it.heap, id)
-		if len(it.data) == 0 {
-			it.ID, it.last = End, End
-		}
+	if id > it.ID {
+		it.advance(id)
 	}
-	it.seekInBlock(id)
 	return it.ID
 }
 
-// Payload is a view of the current posting's payload.
-func (it *Iterator) Payload() []byte { return it.data[it.start:it.end] }
+func (it *Iterator) advance(target uint64) {
+	if target > it.last && !it.enterBlockOf(target) {
+		return
+	}
+	rows, rowBits, gapMask := &it.data[0], it.layout.rowBits(), maskOf(it.layout.gap)
+	id, at := it.ID, it.at // local copies stay in registers
+	for id < target {
+		at += rowBits
+		id += bitsAt(rows, at) & gapMask
+	}
+	it.ID, it.at = id, at
+}
 
-// nextInBlock moves to the next posting of the current block, and reports whether there is one.
-func (it *Iterator) nextInBlock() bool {
-	if it.end >= len(it.data) {
+// enterBlockOf moves to the first block that reaches id, and reports whether there is one.
+func (it *Iterator) enterBlockOf(id uint64) bool {
+	l := it.list
+	if id > l.tail.last {
+		it.ID, it.last = End, End
 		return false
 	}
-	it.seekInBlock(it.ID + 1)
+	i := l.find(it.heap, id, it.hint)
+	b := l.at(it.heap, i)
+	it.enter(b, b.bytes(it.heap))
+	it.hint = i + 1
+	l.prefetchBlock(it.heap, it.hint)
 	return true
 }
 
-// seekInBlock is Seek for a target that the current block reaches.
-func (it *Iterator) seekInBlock(target uint64) {
-	data, id, start, end := it.data, it.ID, it.start, it.end // local copies stay in registers
-	for id < target {
-		var header uint64
-		header, start = uvarint(data, end)
-		size := header & longPayload
-		if size == longPayload {
-			size, start = uvarint(data, start)
-		}
-		id += header >> sizeBits
-		end = start + int(size)
-	}
-	it.ID, it.start, it.end = id, start, end
+// enter moves to the first posting of b, whose bytes are data.
+func (it *Iterator) enter(b *block, data []byte) {
+	it.data, it.last, it.layout = data, b.last, b.layout
+	it.at, it.located = 0, 0
+	it.payloadEnd = len(data) - firstIDBytes
+	it.ID = firstID(data)
 }
 
-// uvarint is binary.Uvarint at b[i:] without the checks for damage. It returns where the number ends.
-func uvarint(b []byte, i int) (v uint64, end int) {
-	v = uint64(b[i] & 0x7f)
-	for shift := uint(7); b[i] >= 0x80; shift += 7 {
-		i++
-		v |= uint64(b[i]&0x7f) << (shift % 64) // the remainder spares a check for wide shifts
+// column reads the bits of the current row that begin at offset.
+func (it *Iterator) column(offset uint, width uint8) uint64 {
+	return bitsAt(&it.data[0], it.at+offset) & maskOf(width)
+}
+
+// Freq is that of the current posting.
+func (it *Iterator) Freq() uint64 { return it.column(it.layout.freqOffset(), it.layout.freq) + 1 }
+
+// Fields are those of the current posting.
+func (it *Iterator) Fields() uint64 {
+	return it.column(it.layout.fieldsOffset(), it.layout.fields) ^ FirstField
+}
+
+// Payload is a view of the current posting's payload.
+func (it *Iterator) Payload() []byte {
+	rows, rowBits := &it.data[0], it.layout.rowBits()
+	sizeOffset, sizeMask := it.layout.sizeOffset(), maskOf(it.layout.size)
+	end := it.payloadEnd
+	for at := it.located; at < it.at; at += rowBits {
+		end -= int(bitsAt(rows, at+sizeOffset) & sizeMask)
 	}
-	return v, i + 1
+	it.located, it.payloadEnd = it.at, end
+	size := int(bitsAt(rows, it.at+sizeOffset) & sizeMask)
+	return it.data[end-size : end]
+}
+
+// scan yields the postings of b, whose bytes are data.
+func (b *block) scan(data []byte) iter.Seq[Posting] {
+	return func(yield func(Posting) bool) {
+		l, id, end := b.layout, firstID(data), len(data)-firstIDBytes
+		for i := range uint(b.rows) {
+			r := l.get(&data[0], i*l.rowBits())
+			id += r.gap
+			start := end - int(r.size)
+			if !yield(Posting{id, r.freq + 1, r.fields ^ FirstField, data[start:end]}) {
+				return
+			}
+			end = start
+		}
+	}
 }

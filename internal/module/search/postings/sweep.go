@@ -3,7 +3,7 @@ package postings
 import "sigrun/internal/sys/offheap"
 
 // sweepBlocks is how many blocks one Sweep packs together.
-const sweepBlocks = 16
+const sweepBlocks = 8
 
 // Sweep removes the documents that are not alive from a few blocks, beginning with the one that reaches id. It returns
 // the id at which to go on, or End after the last block, and how many postings it has seen.
@@ -11,7 +11,7 @@ func (l *List) Sweep(h *offheap.Heap, id uint64, alive func(id uint64) bool) (ne
 	if l.count == 0 {
 		return End, 0
 	}
-	from := l.find(h, id)
+	from := l.find(h, id, 0)
 	to := min(from+sweepBlocks, l.blocks())
 	next = End
 	if to < l.blocks() {
@@ -21,31 +21,35 @@ func (l *List) Sweep(h *offheap.Heap, id uint64, alive func(id uint64) bool) (ne
 		return next, postings
 	}
 
-	var kept List
+	var kept packer
 	for i := from; i < to; i++ {
 		b := l.at(h, i)
-		it := Iterator{data: b.bytes(h)}
-		for ; it.nextInBlock(); seen++ {
-			if alive(it.ID) {
-				kept.Append(h, it.ID, it.Payload())
+		for p := range b.scan(b.bytes(h)) {
+			if alive(p.ID) {
+				kept.add(h, p)
 			}
 		}
-		h.Free(b.ref, offheap.Values)
+		seen += int(b.rows)
 	}
-	l.count -= uint32(seen) - kept.count
-	l.splice(h, from, to, &kept)
+	kept.flush(h)
+	for i := from; i < to; i++ {
+		h.Free(l.at(h, i).ref(), offheap.Values)
+	}
+	l.count -= uint32(seen) - kept.list.count
+	l.splice(h, from, to, &kept.list)
 	return next, seen
 }
 
 // allAlive reports whether the blocks in [from, to) have nothing to remove. If so, it counts their postings.
 func (l *List) allAlive(h *offheap.Heap, from, to int, alive func(id uint64) bool) (postings int, all bool) {
 	for i := from; i < to; i++ {
-		it := Iterator{data: l.at(h, i).bytes(h)}
-		for ; it.nextInBlock(); postings++ {
-			if !alive(it.ID) {
+		b := l.at(h, i)
+		for p := range b.scan(b.bytes(h)) {
+			if !alive(p.ID) {
 				return 0, false
 			}
 		}
+		postings += int(b.rows)
 	}
 	return postings, true
 }

@@ -55,6 +55,33 @@ func (d *TermDict) Find(h *offheap.Heap, text []byte) *Term {
 	return termOf(dict.At(h, pos.Ref()))
 }
 
+// Prefetcher loads what Find will read for several texts, so that their cache misses overlap. The zero value is empty.
+type Prefetcher struct {
+	buckets [32]unsafe.Pointer
+	tags    [32]uint8
+	n       int
+}
+
+// Full reports whether Add would ignore a further text.
+func (p *Prefetcher) Full() bool { return p.n == len(p.buckets) }
+
+// Add starts loading the bucket of a text.
+func (p *Prefetcher) Add(h *offheap.Heap, d *TermDict, text []byte) {
+	if !p.Full() && d.Len() > 0 {
+		p.buckets[p.n], p.tags[p.n] = d.table.Prefetch(h, dict.Hash(text))
+		p.n++
+	}
+}
+
+// Finish starts loading the terms of the texts. Their dictionaries must not have changed since Add.
+func (p *Prefetcher) Finish(h *offheap.Heap) {
+	for i, bucket := range p.buckets[:p.n] {
+		if bucket != nil {
+			dict.PrefetchRecord(h.Space(), bucket, p.tags[i])
+		}
+	}
+}
+
 // Intern is Find, but adds a term that is missing.
 func (d *TermDict) Intern(h *offheap.Heap, text []byte) *Term {
 	if t := d.Find(h, text); t != nil {

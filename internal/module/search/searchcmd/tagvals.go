@@ -54,9 +54,8 @@ func occurs(tx *keyspace.Txn, ix *search.Index, t *postings.Term, in schema.Mask
 	}
 	it := t.Iterator(ix.Heap)
 	for it.Seek(it.ID+1) != postings.End {
-		fields, _ := index.Occurrence(it.Payload()).Fields()
 		isLive := ix.Docs.Metadata(it.ID).Expiry >= tx.Now()
-		if fields.Intersects(in) && isLive && !tx.Hidden(ix.Docs.ByID(it.ID).Key()) {
+		if index.FieldsOf(&it).Intersects(in) && isLive && !tx.Hidden(ix.Docs.ByID(it.ID).Key()) {
 			return true
 		}
 	}

@@ -104,8 +104,6 @@ type termIterator struct {
 	documents int     // that have it, in all cluster shards
 }
 
-func (t *termIterator) occurrence() index.Occurrence { return t.postings.Payload() }
-
 func (t *termIterator) move(id uint64) uint64 {
 	if id < t.target {
 		t.postings.Rewind()
@@ -114,10 +112,7 @@ func (t *termIterator) move(id uint64) uint64 {
 	return t.postings.Seek(id)
 }
 
-func (t *termIterator) inFields() bool {
-	fields, _ := t.occurrence().Fields()
-	return fields.Intersects(t.mask)
-}
+func (t *termIterator) inFields() bool { return index.FieldsOf(&t.postings).Intersects(t.mask) }
 
 func (t *termIterator) seek(id uint64) uint64 {
 	id = t.move(id)

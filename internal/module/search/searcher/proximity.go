@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"sigrun/internal/module/search/index"
 	"sigrun/internal/sys/budget"
 )
 
@@ -31,9 +32,9 @@ func (p *positionBuffer) of(nodes []*node, time *budget.Budget) [][]int {
 
 func (p *positionBuffer) add(n *node, time *budget.Budget) {
 	if n.term != nil && !n.term.tag {
-		o := n.term.occurrence() // it has at least a byte for each position
-		if time.Work(1+len(o)) && p.reserve(len(p.all)+len(o)) {
-			p.all = o.AppendPositions(p.all)
+		encoded := index.PositionsOf(&n.term.postings)
+		if time.Work(1+len(encoded)) && p.reserve(len(p.all)+len(encoded)) {
+			p.all = encoded.AppendTo(p.all)
 		}
 	}
 	for _, child := range n.active {

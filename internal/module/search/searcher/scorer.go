@@ -115,7 +115,7 @@ func (n *node) unwrapOptional() *node {
 // factors returns the frequency and the weight of a leaf.
 func (n *node) factors() (freq, weight float64) {
 	if n.term != nil {
-		return float64(n.term.occurrence().Freq()), n.weight
+		return float64(n.term.postings.Freq()), n.weight
 	}
 	switch n.source.Kind {
 	case query.Optional:

@@ -73,7 +73,7 @@ func (m *Matches) upperBound(id uint64) (sum float64) {
 		switch t := n.term; {
 		case t.postings.ID != id:
 		case s.Scorer == TFIDF:
-			sum += n.weight * float64(t.occurrence().Freq()) * t.idf
+			sum += n.weight * float64(t.postings.Freq()) * t.idf
 		default:
 			sum += s.leaf(n)
 		}

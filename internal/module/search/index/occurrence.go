@@ -1,0 +1,83 @@
+package index
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"sigrun/internal/base/invariant"
+	"sigrun/internal/module/search/postings"
+	"sigrun/internal/module/search/schema"
+)
+
+// The posting of a word has its weighted frequency, the mask of its text fields, and its Positions as the payload. A
+// mask that is too wide for a posting precedes the positions instead, as two uvarints.
+
+// wideMask is the Fields of a posting whose mask is in its payload.
+const wideMask = 0
+
+// plainPosting is the posting of a tag, or of a word about which nothing more is stored.
+func plainPosting(id uint64) *postings.Posting {
+	return &postings.Posting{ID: id, Freq: 1, Fields: postings.FirstField}
+}
+
+func isWide(m schema.Mask) bool { return m[0]>>postings.ValueBits != 0 || m[1] != 0 }
+
+// fill turns a plain posting into that of t, without the parts that s turns off. It may be called only once.
+func (t *docTerm) fill(p *postings.Posting, s *schema.Schema) {
+	if s.Has(schema.Freqs) {
+		p.Freq = t.freq
+	}
+	switch {
+	case !s.Has(schema.FieldMasks):
+	case isWide(t.mask):
+		p.Fields = wideMask
+		words := binary.AppendUvarint(make([]byte, 0, 2*binary.MaxVarintLen64), t.mask[0])
+		t.positions = slices.Insert(t.positions, 0, binary.AppendUvarint(words, t.mask[1])...)
+	default:
+		p.Fields = t.mask[0]
+	}
+	p.Payload = t.positions
+}
+
+func splitWideMask(payload []byte) (m schema.Mask, rest Positions) {
+	for i := range m {
+		var n int
+		m[i], n = binary.Uvarint(payload)
+		payload = payload[n:]
+	}
+	return m, payload
+}
+
+// FieldsOf returns the text fields in which the term of an iterator occurs in its current document.
+func FieldsOf(it *postings.Iterator) schema.Mask {
+	if fields := it.Fields(); fields != wideMask {
+		return schema.Mask{fields}
+	}
+	m, _ := splitWideMask(it.Payload())
+	return m
+}
+
+// PositionsOf returns a view of where the term of an iterator occurs in its current document.
+func PositionsOf(it *postings.Iterator) Positions {
+	if it.Fields() != wideMask {
+		return it.Payload()
+	}
+	_, positions := splitWideMask(it.Payload())
+	return positions
+}
+
+// Positions are the gaps between the positions of a term, as uvarints. So there is at least a byte for each. Positions
+// count words from 1, through all fields.
+type Positions []byte
+
+// AppendTo appends the positions in ascending order.
+func (p Positions) AppendTo(dst []int) []int {
+	for at := 0; len(p) > 0; {
+		gap, n := binary.Uvarint(p)
+		invariant.Assert(n > 0, "the positions of a term are cut off")
+		at += int(gap)
+		p = p[n:]
+		dst = append(dst, at)
+	}
+	return dst
+}
