@@ -70,12 +70,21 @@ func NewWithRows(t testing.TB, rows []*command.Spec, handlers ...map[string]comm
 	if err != nil {
 		t.Fatal(err)
 	}
+	r := newRig(t, table, ks)
+	t.Cleanup(r.close)
+	return r
+}
+
+// Beside returns another Rig on the keyspace of r, like another client. It has its own clock, and may run at the same
+// time as r.
+func (r *Rig) Beside() *Rig { return newRig(r.t, r.table, r.keyspace) }
+
+func newRig(t testing.TB, table *command.Table, ks *keyspace.Keyspace) *Rig {
 	r := &Rig{t: t, table: table, keyspace: ks, gate: ks.NewGate(), now: Start}
 	r.Ctx.Tx = ks.NewTxn(r.gate, r)
 	r.Ctx.W = &r.writer
 	r.Ctx.Settings = &command.Settings{MaxBulk: maxBulk, Events: r}
 	r.Ctx.Outcome.Effects.Wanted = true
-	t.Cleanup(r.close)
 	return r
 }
 

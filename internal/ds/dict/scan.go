@@ -130,7 +130,7 @@ func (d *Dict) checkSegment(h *offheap.Heap, i uint64, e *entry, all *tally) err
 
 // Drain takes the records of the bucket that holds position pos out of the
 // table, appends them, and returns the position behind the bucket; 0 when that
-// was the last one. The table is no good for anything else meanwhile but Scan;
+// was the last one. The table is no good for anything else meanwhile but Scan and Find;
 // Clear it when its Len is 0.
 func (d *Dict) Drain(h *offheap.Heap, pos uint64, dst []offheap.Ref) ([]offheap.Ref, uint64) {
 	from := len(dst)

@@ -105,24 +105,34 @@ func (x *Index) compact() {
 
 // Candidates visits at least the keys that have a tag of each clause, and without clauses all keys.
 // It follows the clause with the fewest keys, and visits a key once for each of its tags there.
-func (x *Index) Candidates(clauses [][]uint64, visit func(key string)) {
+//
+// The index may change during visit. Only the keys that are set meanwhile may then be missed, or
+// found by their old tags. That is because lists only grow at their ends, and compact makes new ones.
+func (x *Index) Candidates(clauses [][]uint64, visit func(key string) (more bool)) (complete bool) {
 	if len(clauses) == 0 {
-		for key := range x.numbers {
-			visit(key)
+		for _, e := range x.entries {
+			if e.tags > 0 && !visit(e.key) {
+				return false
+			}
 		}
-		return
+		return true
 	}
 	for _, tag := range x.rarest(clauses) {
+		entries := x.entries // those that the list refers to
 		for _, n := range x.lists[tag] {
-			if e := x.entries[n]; e.tags > 0 {
-				visit(e.key)
+			if e := entries[n]; e.tags > 0 && !visit(e.key) {
+				return false
 			}
 		}
 	}
+	return true
 }
 
 // rarest returns the clause whose lists are the shortest.
 func (x *Index) rarest(clauses [][]uint64) (best []uint64) {
+	if len(clauses) == 1 {
+		return clauses[0]
+	}
 	least := math.MaxInt
 	for _, clause := range clauses {
 		n := 0

@@ -47,21 +47,6 @@ func (c Changes) LookupRaw(db int, k Key) (value.Object, bool) {
 	return c.t.LookupRaw(k)
 }
 
-// Tagged visits the keys of the selected database that tagindex.Index.Candidates finds, unless
-// they are expired or hidden. t has locked each shard. visit must not change keys.
-func (t *Txn) Tagged(clauses [][]uint64, visit func(value.Object)) {
-	for _, sh := range t.ks.shards {
-		if index := sh.selected(t).tags; index != nil {
-			index.Candidates(clauses, func(key string) {
-				t.buf = append(t.buf[:0], key...)
-				if o, _ := t.LookupRaw(KeyOf(t.buf)); !t.Expiry().Hides(o) && !t.Hidden(t.buf) {
-					visit(o)
-				}
-			})
-		}
-	}
-}
-
 // Pass goes once through the selected database of a Txn, which may be a staged one. It visits
 // every key that is there all the time.
 type Pass struct {

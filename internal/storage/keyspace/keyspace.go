@@ -58,6 +58,7 @@ type Keyspace struct {
 	cut        atomic.Pointer[Cut]
 	epoch      atomic.Uint32 // its lowest bit is the epoch bit of records that the current cut needs no more
 	trash      trash
+	instants   instants
 	indexer    Indexer     // changes with all shards locked
 	keepDead   atomic.Bool // expired keys are hidden, not deleted (a replica, or writes are paused)
 
@@ -108,6 +109,7 @@ func New(o Options) (*Keyspace, error) {
 		}
 		ks.shards = append(ks.shards, sh)
 	}
+	ks.instants.open.Store(new([]*Instant))
 	ks.policy.init(ks)
 	ks.trash.init(ks)
 	return ks, nil

@@ -107,13 +107,22 @@ func (t *Txn) LockEachShard() {
 	l.lockSet()
 }
 
-// RelockEachShard is LockEachShard for a command that finds it needs more than the shards of its keys. It unlocks
-// those first, so the command must not have changed anything, and must look at its keys again.
-func (t *Txn) RelockEachShard() {
-	if !t.Locks.all {
-		t.Unlock()
-		t.LockEachShard()
+// Relock is for a command that finds it needs the shards of more keys. To keep the order of locking, it unlocks
+// its shards and locks them again with the new ones. So the command must not have changed anything, and must
+// look at its keys again.
+func (t *Txn) Relock(more []Key) {
+	l := &t.Locks
+	set := l.set
+	if l.one >= 0 {
+		set[l.one/64] |= 1 << (l.one % 64)
 	}
+	for _, k := range more {
+		i, _ := l.ks.shardOf(k.Hash)
+		set[i/64] |= 1 << (i % 64)
+	}
+	t.Unlock()
+	l.set = set
+	l.lockSet()
 }
 
 // Outside calls f, which may take long, without l's gate, so that global
@@ -147,6 +156,7 @@ func (t *Txn) Unlock() {
 	if len(t.journal.entries) > 0 {
 		t.Journal().Flush()
 	}
+	t.instants = nil
 	t.Locks.release()
 }
 

@@ -25,6 +25,7 @@ func (l *location) put(t *Txn, k Key, found bool, s dict.Shape) []byte {
 	o := l.object()
 	t.ks.preserve(l.sh, l.tb, o.Rec)
 	if l.tb.tags != nil {
+		l.announce(t)
 		l.tb.untag(t.ks, o)
 	}
 	t.ks.free(l.sh, o)
@@ -38,6 +39,7 @@ func (l *location) put(t *Txn, k Key, found bool, s dict.Shape) []byte {
 func (l *location) filled(t *Txn, k Key, kind dict.Kind) {
 	if value.HasTags(kind) {
 		o, _ := t.LookupRaw(k)
+		l.announceNew(t, o.Rec.Key())
 		l.tb.tag(t.ks, o)
 	}
 }
@@ -157,6 +159,7 @@ func (t *Txn) move(src Key, slot int, dst Key) {
 	o := l.object()
 	s := shapeOf(o)
 	t.buf = append(t.buf[:0], o.Rec.Value()...)
+	l.announce(t)
 	t.ks.preserve(l.sh, l.tb, o.Rec)
 	_, home := t.ks.shardOf(dst.Hash)
 	rehome(l.sh, home, o)

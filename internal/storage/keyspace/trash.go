@@ -12,18 +12,20 @@ import (
 )
 
 // drain frees about n records of a discarded table, from position pos on. It first hands the cut
-// those that it needs. It returns the next position, or 0 once the table is empty. The caller has
-// locked sh.
+// and the instants those that they need. It returns the next position, or 0 once the table is empty.
+// The caller has locked sh.
 func (ks *Keyspace) drain(sh *shard, tb *table, pos uint64, n int) uint64 {
 	var room [64]offheap.Ref
 	c := ks.cut.Load()
 	inSlices := n != math.MaxInt
-	tb.dropTags(ks)
 	for {
 		var refs []offheap.Ref
 		refs, pos = tb.d.Drain(sh.heap, pos, room[:0])
 		for _, r := range refs {
 			o := sh.object(r)
+			if tb.tags != nil {
+				announce(*ks.instants.open.Load(), sh, tb, o)
+			}
 			if c != nil && tb.cut == c { // not if it was discarded before the cut
 				c.take(sh, tb, o)
 			}
@@ -36,6 +38,7 @@ func (ks *Keyspace) drain(sh *shard, tb *table, pos uint64, n int) uint64 {
 		}
 		if pos == 0 {
 			tb.d.Clear(sh.heap)
+			tb.dropTags(ks) // not earlier: an Instant may still look for the keys that are left
 			return 0
 		}
 		n -= len(refs) + 1

@@ -23,6 +23,7 @@ func (e Expiry) Set(k Key, ms int64) bool {
 	}
 	l.sh.changed(t, k)
 	o := l.object()
+	l.announce(t)
 	t.ks.preserve(l.sh, l.tb, o.Rec)
 	if o.Rec.HasExpiry() && ms >= 0 {
 		o.Rec.SetExpiry(ms)

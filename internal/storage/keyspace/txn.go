@@ -58,7 +58,7 @@ type Stats struct {
 //	HashSlots  its keys by hash slot
 //	Global     all databases
 //
-// Work that spans many transactions has its own types: Watcher, Evictor, Sweeper, Cursor and Compaction.
+// Work that spans many transactions has its own types: Watcher, Evictor, Sweeper, Cursor, Compaction and Instant.
 type Txn struct {
 	// Dirty counts the changes since the owner last set it to 0, except for keys that
 	// vanished.
@@ -93,6 +93,7 @@ type Txn struct {
 	random   *rng.Source
 	parked   parked
 	journal  journal
+	instants *[]*Instant // those that t comes after, or nil if that is still open; see instants.earlier
 }
 
 // readyKeys are the changed keys on which clients are blocked.
@@ -266,6 +267,7 @@ func (t *Txn) Exists(k Key) bool {
 // remove deletes the record at l.
 func (l *location) remove(t *Txn, k Key) {
 	o := l.object()
+	l.announce(t)
 	t.ks.preserve(l.sh, l.tb, o.Rec)
 	t.ks.free(l.sh, o)
 	l.detach(t, k)

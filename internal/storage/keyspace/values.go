@@ -30,6 +30,7 @@ func (m *Mutable) Open(t *Txn, k Key) bool {
 		return false
 	}
 	m.Object = m.l.object()
+	m.l.announce(t)
 	t.ks.preserve(m.l.sh, m.l.tb, m.Rec)
 	if !t.NoTouch {
 		t.access.touch(m.Rec)

@@ -30,6 +30,7 @@ func (s Series) Effort() int {
 // operation.
 func (s Series) FreeSome(n int) (done bool) {
 	keep := max(0, s.chunks.len-n)
+	s.recall(s.chunks.all(s.heap)[keep:])
 	for _, c := range s.chunks.all(s.heap)[keep:] {
 		s.heap.Free(c.ref(), offheap.Values)
 	}
@@ -72,6 +73,9 @@ func (s Series) Defrag(m *offheap.Mover, from int) (next int, done bool) {
 		}
 	}
 
+	if len(s.loans()) > 0 { // they know the chunks by their blocks
+		return 0, true
+	}
 	chunks := s.chunks.all(s.heap)
 	for i := from; i < len(chunks); i++ {
 		chunks[i].setRef(m.Move(chunks[i].ref(), offheap.Values))

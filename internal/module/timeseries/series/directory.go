@@ -50,6 +50,12 @@ func overlapping(chunks []Chunk, from, to int64) (i, j int) {
 	return i, i + n
 }
 
+// contains reports whether c is one of the chunks.
+func contains(chunks []Chunk, c Chunk) bool {
+	i, j := overlapping(chunks, c.First, c.First)
+	return i < j && chunks[i] == c
+}
+
 // workspace has room for one chunk, both decoded and encoded.
 type workspace struct {
 	codec   chunk.Codec

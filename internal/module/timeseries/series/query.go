@@ -26,17 +26,22 @@ type Query struct {
 	Budget *budget.Budget
 	// Drain, unless nil, takes the rows in batches, and Run returns none. It must not keep them.
 	Drain func(rows []Sample)
+	// Pacer may be nil. Once it has ended the query, the result is incomplete.
+	Pacer Pacer
 }
 
-// drainRows is the size of a batch for Query.Drain.
-const drainRows = 1024
+const (
+	drainRows      = 1024 // the size of a batch for Query.Drain
+	stepsPerBucket = 3    // to end a bucket and begin the next
+)
 
 // Run appends the rows for v to dst: its samples if kind is None, or else one row for each bucket. latest is empty, or
 // has one more sample, which is newer than all of v.
-func (q *Query) Run(dst []Sample, v View, latest []Sample, kind Aggregator) []Sample {
+func (q *Query) Run(dst []Sample, v *View, latest []Sample, kind Aggregator) []Sample {
 	if q.From > q.To {
 		return dst
 	}
+	v.pacer = q.Pacer
 	r := runner{Query: q, view: v, rows: dst, left: q.Count, state: Accumulator{Kind: kind}, viewEnd: math.MaxInt64}
 	i, j := within(latest, q.From, q.To)
 	latest = slices.Clone(latest[i:j]) // take overwrites its argument
@@ -80,7 +85,7 @@ func (q *Query) rejects(s Sample) bool {
 // runner is one run of a query. In its methods, "next" and "previous" follow the query's direction.
 type runner struct {
 	*Query
-	view View
+	view *View
 	rows []Sample
 	left int // rows that may still be added
 
@@ -109,6 +114,9 @@ func (r *runner) add(rows ...Sample) {
 	r.left -= len(rows)
 	if len(r.rows) >= drainRows {
 		r.drain()
+	}
+	if !r.Pacer.Spend(stepsPerBucket) {
+		r.left = 0
 	}
 }
 

@@ -1,6 +1,7 @@
 package series
 
 import (
+	"fmt"
 	"math"
 	"slices"
 	"testing"
@@ -78,7 +79,8 @@ func TestAggregatorsAgainstModel(t *testing.T) {
 			ByValue: r.Uint64n(3) == 0, Min: 30, Max: 100,
 			Buckets: Buckets{Duration: 1 << r.Uint64n(12)},
 		}
-		got, want := q.Run(nil, s.View(), nil, kind), naiveRows(q, kind, samples)
+		v := s.View()
+		got, want := q.Run(nil, &v, nil, kind), naiveRows(q, kind, samples)
 		if !slices.EqualFunc(got, want, nearlyEqual) {
 			t.Fatalf("%v of %+v:\ngot  %v\nwant %v", kind, q, got, want)
 		}
@@ -99,7 +101,7 @@ func TestTWAOfALine(t *testing.T) {
 
 	for _, reverse := range []bool{false, true} {
 		q := Query{From: 10, To: 90, Reverse: reverse, Count: math.MaxInt, Buckets: Buckets{Duration: 10}, Empty: true}
-		got := q.Run(nil, v, nil, TWA)
+		got := q.Run(nil, &v, nil, TWA)
 		if reverse {
 			slices.Reverse(got)
 		}
@@ -138,6 +140,33 @@ func TestPoliciesWithNaN(t *testing.T) {
 		got, ok := c.policy.resolve(c.old, c.v)
 		if math.Float64bits(got) != math.Float64bits(c.want) || ok == c.refused {
 			t.Errorf("policy %d, %v and then %v: got %v, %v", c.policy, c.old, c.v, got, ok)
+		}
+	}
+}
+
+// A reduction has its own arithmetic, which must round and overflow like that of a bucket.
+func TestReductionEqualsAccumulators(t *testing.T) {
+	const times = 200
+	r := rng.New(1)
+	values := []float64{0.1, -2.5, 3, 1e9, 0, math.Copysign(0, -1), math.NaN(), math.MaxFloat64, math.Inf(-1)}
+	for _, kind := range []Aggregator{Min, Max, Sum, Avg, Count, Range, StdP, StdS, VarP, VarS, CountNaN, CountAll} {
+		reduction := NewReduction(kind, nil)
+		buckets := slices.Repeat([]Accumulator{{Kind: kind}}, times)
+		for range 5 {
+			for time := r.Uint64n(3); time < times; time += 1 + r.Uint64n(2) {
+				x := []Sample{{Time: int64(time), Value: values[r.Uint64n(uint64(len(values)))]}}
+				reduction.Add(x)
+				buckets[time].Add(x)
+			}
+		}
+		for _, got := range reduction.Samples() {
+			want := math.NaN()
+			if a := buckets[got.Time]; a.N > 0 || kind == CountNaN {
+				want = a.Value()
+			}
+			if fmt.Sprint(got.Value) != fmt.Sprint(want) {
+				t.Fatalf("%v at %d: got %v, want %v", kind, got.Time, got.Value, want)
+			}
 		}
 	}
 }

@@ -11,7 +11,7 @@
 //
 //   - Times strictly increase through the chunks and the tail.
 //   - No chunk is empty.
-//   - A chunk is replaced, never changed, so a [Snapshot] reads it without a lock.
+//   - A chunk is replaced, never changed, so a [Snapshot] or a detached [View] reads it without the series' lock.
 package series
 
 import (
@@ -47,6 +47,7 @@ type root struct {
 	destinations array[byte] // such a key for each rule
 	chunkBytes   int         // in the blocks of all chunks
 	frozen       bool        // the heap's Saving has a Snapshot
+	lender       uint32      // its number in the register of loans, or 0
 }
 
 // Series is a handle of a time series. It is not safe for concurrent use.

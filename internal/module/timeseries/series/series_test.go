@@ -79,7 +79,7 @@ func (m *modeled) step(r *rng.Source, scale float64) {
 func expect(t *testing.T, v View, want []Sample) {
 	t.Helper()
 	q := Query{To: math.MaxInt64, Count: math.MaxInt, Reverse: true}
-	back := q.Run(nil, v, nil, None)
+	back := q.Run(nil, &v, nil, None)
 	slices.Reverse(back)
 	if v.Len() != len(want) || !slices.Equal(back, want) || !slices.Equal(v.Append(nil, 0, math.MaxInt), want) {
 		t.Fatalf("%d samples (%d counted) differ from the model's %d", len(back), v.Len(), len(want))
@@ -96,6 +96,7 @@ func FuzzSeries(f *testing.F) {
 		for range 6 {
 			frozen, then := m.Freeze(), slices.Clone(m.visible())
 			h.Saving = func(unsafe.Pointer) any { return frozen }
+			detached := detach(m.Series)
 			for range 10 {
 				m.step(r, []float64{10, math.Pi}[seed%2])
 				expect(t, m.View(), m.visible())
@@ -106,6 +107,8 @@ func FuzzSeries(f *testing.F) {
 			copied := At(h, m.Copy(h))
 			for !m.FreeSome(2) {
 			}
+			expect(t, detached, then)
+			detached.Release()
 			m.Series = copied
 			if int64(m.Size()) != h.Used() {
 				t.Fatalf("size %d in a heap of %d", m.Size(), h.Used())
@@ -131,7 +134,7 @@ func TestEmptyBucketsAreLimited(t *testing.T) {
 	for count, fits := range map[int]bool{50: true, 500: false} {
 		q := Query{To: math.MaxInt64, Count: count, Buckets: Buckets{Duration: 1}, Empty: true}
 		q.Budget = budget.Steps(100 * stepsPerRow)
-		if rows := q.Run(nil, v, nil, Sum); q.Budget.Spent() == fits || len(rows) == count != fits {
+		if rows := q.Run(nil, &v, nil, Sum); q.Budget.Spent() == fits || len(rows) == count != fits {
 			t.Errorf("COUNT %d: %d rows, %v", count, len(rows), q.Budget.Err())
 		}
 	}
@@ -162,6 +165,8 @@ func TestDefragKeepsTheSamples(t *testing.T) {
 	}
 
 	m := offheap.Mover{Heap: h}
+	detached := detach(survivors[0])
+	defer detached.Release()
 	for _, s := range survivors {
 		for next, done := 0, false; !done; {
 			m.Budget = 2
@@ -175,4 +180,5 @@ func TestDefragKeepsTheSamples(t *testing.T) {
 		expect(t, s.View(), want)
 		s.FreeSome(math.MaxInt)
 	}
+	expect(t, detached, want)
 }

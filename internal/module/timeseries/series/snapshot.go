@@ -26,8 +26,7 @@ func (s Series) Freeze() *Snapshot {
 
 // adopt takes over a chunk that the series has dropped, if it is a part of the snapshot.
 func (p *Snapshot) adopt(c Chunk) bool {
-	i, j := overlapping(p.chunks, c.First, c.First)
-	if i == j || p.chunks[i] != c {
+	if !contains(p.chunks, c) {
 		return false
 	}
 	p.retired = append(p.retired, c.ref())

@@ -36,14 +36,24 @@ func within(samples []Sample, from, to int64) (i, j int) {
 	return before(samples, from), upTo(samples, to)
 }
 
-// View reads the samples of a series within its retention. It is valid until the series changes.
+// View reads the samples of a series within its retention. It is valid until the series changes, unless it is
+// detached (see [Series.Detach]).
 type View struct {
 	space  *offheap.Space
 	chunks []Chunk
 	tail   []Sample
 	floor  int64 // earlier samples are hidden
 	stored int   // samples, hidden ones included
+	loan   *loan // of the chunks, if the view is detached
+	pacer  Pacer // of the running query
 }
+
+// Pacer hears of the work of a long query, in the steps of a budget. It may pause the query, after it has detached
+// the view that is being read. It returns false once the query has to end.
+type Pacer func(steps int) (more bool)
+
+// Spend calls p, unless it is nil.
+func (p Pacer) Spend(steps int) (more bool) { return p == nil || p(steps) }
 
 // Scan visits the samples in [from, to] in runs, until visit returns false. With reverse, the newest sample comes
 // first. A run is not empty. visit may overwrite it but must not keep it.
@@ -64,8 +74,9 @@ func (v *View) Scan(from, to int64, reverse bool, visit func(run []Sample) bool)
 		}
 		run := v.tail
 		if k < end {
-			run = w.decode(v.space, v.chunks[k], 0)
+			run = v.decode(w, v.chunks[k])
 		}
+		work := len(run)
 		i, j := within(run, from, to)
 		run = run[i:j]
 		if k == end {
@@ -75,10 +86,28 @@ func (v *View) Scan(from, to int64, reverse bool, visit func(run []Sample) bool)
 		if reverse {
 			slices.Reverse(run)
 		}
-		if len(run) > 0 && !visit(run) {
+		stopped := len(run) > 0 && !visit(run)
+		if !v.pacer.Spend(work) || stopped {
 			return
 		}
 	}
+}
+
+func (v *View) decode(w *workspace, c Chunk) []Sample {
+	if v.loan != nil {
+		return v.loan.decode(w, c)
+	}
+	return w.decode(v.space, c, 0)
+}
+
+// Narrowed returns a view that has at least the samples in [from, to], and costs less to detach. It is good only for
+// queries within these times.
+func (v View) Narrowed(from, to int64) View {
+	first, end := overlapping(v.chunks, max(from, v.floor), to)
+	v.chunks = v.chunks[first:end]
+	i, j := within(v.tail, from, to)
+	v.tail = v.tail[i:max(i, j)]
+	return v
 }
 
 // Append appends the first n samples from a time on to dst, or as many as there are.

@@ -12,8 +12,8 @@ import (
 
 // TS.ADD, TS.MADD, TS.INCRBY and TS.DECRBY take the same steps for a sample:
 //
-//  1. They lock more shards if the sample may reach the destination of a rule (links.go). That comes before any change,
-//     because it may release the command's own shards for a moment.
+//  1. They lock more shards if the sample may reach the destination of a rule (locking.go). That comes before any
+//     change, because it may release the command's own shards for a moment.
 //  2. They store the sample and pass it to the rules (add, and cascade.go). TS.MADD has a shortcut for late samples
 //     (backfill.go).
 //  3. They propagate it in a form that does not depend on a replica's clock or default policy (addition.go).
@@ -69,19 +69,16 @@ func (in instance) add(c *command.Ctx, m *keyspace.Mutable, s keyedSeries, a *ad
 // missing, it creates the series from the arguments c.Argv[options:], and returns true.
 func (in instance) openOrCreate(c *command.Ctx, m *keyspace.Mutable, t int64, options int) (keyedSeries, bool, error) {
 	k := c.Keys[0]
-	policy := in.config.String(settingCompactionPolicy)
-	if policy != "" {
-		if o, ok := c.Tx.LookupRaw(k); !ok || c.Tx.Expiry().Hides(o) { // the policy will create destinations
-			lockForRules(c)
-		}
-	}
 	s, err := mutate(c, m, k)
-	if err == nil && reachesDestination(s.Series, t) {
-		lockForRules(c)
-		s, err = mutate(c, m, k) // others may have changed the key while its shard was unlocked
+	if err == nil && reachesDestination(s.Series, t) && lockDestinations(c, s) {
+		return in.openOrCreate(c, m, t, options)
 	}
 	if err != errNoKey {
 		return s, false, err
+	}
+	policy, _ := parseCompactionPolicy(in.config.String(settingCompactionPolicy)) // the setting has checked it
+	if lockPolicy(c, k.B, policy) {
+		return in.openOrCreate(c, m, t, options)
 	}
 
 	d := in.defaults()
@@ -134,7 +131,7 @@ func (in instance) runMAdd(c *command.Ctx) error {
 		return command.ErrArity(c.Spec)
 	}
 	if anyReachesDestination(c) {
-		lockForRules(c)
+		lockIfLinked(c)
 	}
 
 	const usualSamples = 16 // so many need no allocation

@@ -10,6 +10,7 @@ import (
 	"sigrun/internal/module/timeseries"
 	"sigrun/internal/module/timeseries/series"
 	"sigrun/internal/net/client"
+	"sigrun/internal/net/resp"
 )
 
 // gatherRules say how queries by labels work across a cluster.
@@ -21,8 +22,9 @@ var gatherRules = map[string]gather.Rule{
 	"ts.querylabels": {Merge: gather.Union},
 }
 
-// A primary's part of a selection has an entry for each series: [key, [name, value, …], column, …]. A column is a
-// string of plain samples. Grouping is left to mergeParts, so that sums round as they do on a single server.
+// A primary's part of a selection has an entry for each series: [key, [name, value, …], column, …]. The labels are
+// left out unless the reply needs them. A column is a string of plain samples. Grouping is left to mergeParts, so that
+// sums round as they do on a single server.
 const (
 	entryKey = iota
 	entryLabels
@@ -36,9 +38,9 @@ func writePart(c *command.Ctx) error {
 	}
 	mark := c.W.Mark()
 	entries := 0
-	err = s.each(c, func(key []byte, labels series.Labels, t *table) {
+	err = s.each(func(key string, labels series.Labels, t *table) {
 		if c.ChargeReply(len(labels) + timeseries.SampleBytes*len(t.samples)) {
-			writePartEntry(c, key, labels, t)
+			writePartEntry(c.W, key, labels, t, s.Pacer)
 			entries++
 		}
 	})
@@ -49,10 +51,9 @@ func writePart(c *command.Ctx) error {
 	return nil
 }
 
-func writePartEntry(c *command.Ctx, key []byte, labels series.Labels, t *table) {
-	w := c.W
+func writePartEntry(w *resp.Writer, key string, labels series.Labels, t *table, p series.Pacer) {
 	w.Array(entryColumns + len(t.columns))
-	w.Bulk(key)
+	w.BulkString(key)
 	w.Array(2 * labels.Len())
 	for name, value := range labels.All {
 		w.Bulk(name)
@@ -60,8 +61,13 @@ func writePartEntry(c *command.Ctx, key []byte, labels series.Labels, t *table) 
 	}
 	for _, col := range t.columns {
 		w.BulkHeader(timeseries.SampleBytes * (col.end - col.start))
-		for _, x := range t.samples[col.start:col.end] {
-			w.Buf = timeseries.AppendSample(w.Buf, x)
+		for batch := range slices.Chunk(t.samples[col.start:col.end], batchSize) {
+			for _, x := range batch {
+				w.Buf = timeseries.AppendSample(w.Buf, x)
+			}
+			if !p.Spend(len(batch)) {
+				return
+			}
 		}
 		w.BulkEnd()
 	}
@@ -106,6 +112,9 @@ func mergeParts(c *command.Ctx, parts []client.Reply) error {
 	for _, part := range parts {
 		for _, entry := range part.Elems {
 			all = append(all, newRemoteSeries(entry))
+			if !s.Pacer(stepsPerSeries) {
+				return s.pacer.err()
+			}
 		}
 	}
 	slices.SortFunc(all, func(a, b remoteSeries) int {
@@ -116,8 +125,9 @@ func mergeParts(c *command.Ctx, parts []client.Reply) error {
 	var t table
 	for _, one := range all {
 		one.fill(&t, s.kindsOf(0))
-		r.add([]byte(one.key()), one.labels, &t)
-		if err := c.Budget().Err(); err != nil {
+		r.add(one.key(), one.labels, &t)
+		s.Pacer(stepsPerSeries)
+		if err := s.pacer.err(); err != nil {
 			return err
 		}
 	}

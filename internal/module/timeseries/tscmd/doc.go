@@ -4,7 +4,8 @@
 // Clients rely on two liberties of that dialect: an option counts wherever its keyword first stands, and unknown words
 // are ignored. So the handlers find their options with [command.Args.Seek].
 //
-// These commands use keys that they do not name ([command.UndeclaredKeys]). A query by labels locks each shard. A write
-// does so only when it reaches the destination of a rule, which most samples do not. Compaction is deterministic, so
-// replicas get only the samples of the source.
+// These commands use keys that they do not name ([command.UndeclaredKeys]). A query by labels reads one instant,
+// in slices that lock one shard at a time (reader.go). A write locks the shards of a rule's destinations only when it
+// reaches them, which most samples do not (locking.go). Compaction is deterministic, so replicas get only the samples
+// of the source.
 package tscmd

@@ -2,15 +2,10 @@ package tscmd
 
 import (
 	"bytes"
-	"cmp"
-	"encoding/binary"
 	"slices"
 
-	"sigrun/internal/command"
 	"sigrun/internal/module/timeseries"
 	"sigrun/internal/module/timeseries/series"
-	"sigrun/internal/storage/keyspace"
-	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/budget"
 )
 
@@ -115,93 +110,19 @@ const (
 	freeStepsPerSeries = 256
 )
 
+func stepsToMatch(labels series.Labels) int { return stepsPerMatcher + len(labels)/labelBytesPerStep }
+
+// steps is the most work of matches.
+func (f *filter) steps(labels series.Labels) int { return len(f.matchers) * stepsToMatch(labels) }
+
 // matches returns false once the budget is spent.
 func (f *filter) matches(labels series.Labels, b *budget.Budget) bool {
 	b.Allow(freeStepsPerSeries)
-	steps := stepsPerMatcher + len(labels)/labelBytesPerStep
+	steps := stepsToMatch(labels)
 	for i := range f.matchers {
 		if !b.Work(steps) || !f.matchers[i].matches(labels) {
 			return false
 		}
 	}
 	return true
-}
-
-// withMatches locks each shard, and calls use with the matches that the user may read, in the order of their keys.
-// denied says that there are others.
-func (f *filter) withMatches(c *command.Ctx, use func(found []match, denied bool) error) error {
-	if !c.Tx.Locks.All() {
-		c.Tx.LockEachShard()
-		defer c.Tx.Unlock()
-	}
-	// Invariant builds check each access to a key through Used. This function checks the rights itself.
-	used := c.Tx.Used
-	c.Tx.Used = nil
-	defer func() { c.Tx.Used = used }()
-
-	var found []match
-	var denied bool
-	readsAll := c.ReadsAllKeys()
-	c.Tx.Tagged(f.clauses, func(o value.Object) {
-		if !f.matches(timeseries.Of(o).Labels(), c.Budget()) {
-			return
-		}
-		if !readsAll && !c.MayUseKey(o.Rec.Key(), false) {
-			denied = true
-			return
-		}
-		if room, ok := budget.Grow(c.Budget(), found, 1); ok {
-			found = append(room, match{Object: o})
-		}
-	})
-	if err := c.Budget().Err(); err != nil {
-		return err
-	}
-	return use(sortByKey(found), denied)
-}
-
-// match is a series that a filter has selected.
-type match struct {
-	value.Object
-	order uint64 // the first 8 bytes of its key after the prefix that all matches share
-}
-
-func (m match) series() keyedSeries {
-	return keyedSeries{timeseries.Of(m.Object), keyspace.KeyOf(m.Rec.Key())}
-}
-
-func (m match) labels() series.Labels { return timeseries.Of(m.Object).Labels() }
-
-// sortByKey also removes repetitions. With match.order, most comparisons need not load the keys.
-func sortByKey(all []match) []match {
-	if len(all) < 2 {
-		return all
-	}
-	shared := commonPrefixLen(all)
-	for i := range all {
-		var b [8]byte
-		copy(b[:], all[i].Rec.Key()[shared:])
-		all[i].order = binary.BigEndian.Uint64(b[:])
-	}
-
-	slices.SortFunc(all, func(a, b match) int {
-		if a.order != b.order {
-			return cmp.Compare(a.order, b.order)
-		}
-		return bytes.Compare(a.Rec.Key(), b.Rec.Key())
-	})
-	return slices.Compact(all)
-}
-
-func commonPrefixLen(all []match) int {
-	prefix := all[0].Rec.Key()
-	for _, m := range all {
-		key := m.Rec.Key()
-		n := 0
-		for n < min(len(key), len(prefix)) && key[n] == prefix[n] {
-			n++
-		}
-		prefix = prefix[:n]
-	}
-	return len(prefix)
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"sigrun/internal/command"
+	"sigrun/internal/module/timeseries/series"
 )
 
 // These commands look only at the labels of series, and at no samples. They leave out the series that the user may not
@@ -23,16 +24,21 @@ func runQueryIndex(c *command.Ctx) error {
 	if err != nil {
 		return err
 	}
-	return f.withMatches(c, func(found []match, _ bool) error {
-		c.W.Set(len(found))
-		for _, m := range found {
-			if !c.ChargeReply(len(m.Rec.Key())) {
-				break
-			}
-			c.W.Bulk(m.Rec.Key())
+	r := newReader(newPacer(c), needs{filter: &f})
+	defer r.close()
+	found, _, err := r.findMatches(nil)
+	if err != nil {
+		return err
+	}
+
+	c.W.Set(len(found))
+	for _, m := range found {
+		if !c.ChargeReply(len(m.key)) || !r.spend(stepsPerValue) {
+			break
 		}
-		return c.Budget().Err()
-	})
+		c.W.BulkString(m.key)
+	}
+	return r.err()
 }
 
 // labelQuery is a TS.QUERYLABELS.
@@ -73,37 +79,41 @@ func runQueryLabels(c *command.Ctx) error {
 	if err != nil {
 		return err
 	}
-	return q.filter.withMatches(c, func(found []match, _ bool) error {
-		texts := q.collect(c, found)
-		if err := c.Budget().Err(); err != nil {
-			return err
+	r := newReader(newPacer(c), needs{filter: &q.filter})
+	defer r.close()
+	texts, err := q.collect(r)
+	if err != nil {
+		return err
+	}
+
+	c.W.Set(len(texts))
+	for _, text := range slices.Sorted(maps.Keys(texts)) {
+		if !r.spend(stepsPerValue) {
+			break
 		}
-		c.W.Set(len(texts))
-		for _, text := range slices.Sorted(maps.Keys(texts)) {
-			c.W.BulkString(text)
-		}
-		return nil
-	})
+		c.W.BulkString(text)
+	}
+	return r.err()
 }
 
-// collect returns the names or values that q asks for, as far as the budget allows.
-func (q *labelQuery) collect(c *command.Ctx, found []match) map[string]bool {
+// collect returns the names or values that q asks for.
+func (q *labelQuery) collect(r *reader) (map[string]bool, error) {
 	const overhead = 64 // bytes for a text in the map and in the sorted list
 	texts := map[string]bool{}
 	add := func(text []byte) {
 		size := overhead + 2*len(text) // the reply has it once more
-		if !texts[string(text)] && c.Budget().Take(size) {
+		if !texts[string(text)] && r.c.Budget().Take(size) {
 			texts[string(text)] = true
 		}
 	}
-	for _, m := range found {
-		for name, value := range m.labels().All {
+	_, err := r.eachMatch(func(_ string, labels series.Labels) {
+		for name, value := range labels.All {
 			if !q.values {
 				add(name)
 			} else if bytes.Equal(name, q.label) {
 				add(value)
 			}
 		}
-	}
-	return texts
+	})
+	return texts, err
 }

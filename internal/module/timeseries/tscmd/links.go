@@ -12,40 +12,21 @@ import (
 // A rule is live only while its source and its destination name each other. So deleting, expiring or overwriting either
 // key ends it, and a forged RESTORE payload cannot reach other keys.
 
-// lockForRules locks each shard, so that the command can follow rules. It may release the command's own shards in
-// between, so earlier lookups are no longer valid. In a cluster it does nothing: there a rule stays within a hash slot,
-// and so within a shard.
-func lockForRules(c *command.Ctx) {
-	if c.Settings.OneSlot == nil {
-		c.Tx.RelockEachShard()
-	}
-}
-
-// lockIfLinked calls lockForRules if a key of the command has a source or rules.
-func lockIfLinked(c *command.Ctx) (linked bool) {
-	for _, k := range c.Keys {
-		s, ok := peek(c, k)
-		if !ok {
-			continue
-		}
-		if _, hasSource := s.Source(); hasSource || len(s.Rules()) > 0 {
-			lockForRules(c)
-			return true
-		}
-	}
-	return false
-}
-
 // mayLink reports whether a rule may join two keys.
 func mayLink(c *command.Ctx, a, b keyspace.Key) bool {
 	return c.Settings.OneSlot == nil || a.Slot() == b.Slot()
+}
+
+// mayFollow reports whether a series may name another key as its source or destination.
+func mayFollow(c *command.Ctx, own, other keyspace.Key) bool {
+	return !bytes.Equal(own.B, other.B) && mayLink(c, own, other)
 }
 
 // follow looks up another series that s names. A write command deletes that series if it has expired, so that replicas
 // miss it too.
 func follow(c *command.Ctx, s keyedSeries, key []byte) (other keyedSeries, ok bool) {
 	k := keyspace.KeyOf(key)
-	if bytes.Equal(key, s.key.B) || !mayLink(c, s.key, k) {
+	if !mayFollow(c, s.key, k) {
 		return other, false
 	}
 	o, ok := c.Tx.LookupRaw(k)
@@ -65,8 +46,7 @@ func destinationOf(c *command.Ctx, s keyedSeries, key []byte) (d keyedSeries, ok
 	if d, ok = follow(c, s, key); !ok {
 		return d, false
 	}
-	source, ok := d.Source()
-	return d, ok && bytes.Equal(source, s.key.B)
+	return d, hasSource(d.Series, s.key.B)
 }
 
 // sourceOf returns the series that is compacted into s, and its live rule. The rule is nil if there is none.
@@ -94,25 +74,25 @@ func liveLinks(c *command.Ctx, s keyedSeries) (live []series.Link) {
 // openBucket returns what the option LATEST adds to s: no sample or one.
 func openBucket(c *command.Ctx, s keyedSeries) []series.Sample {
 	_, r := sourceOf(c, s)
+	last, hasSamples := s.Last()
+	return bucketAfter(r, last, hasSamples)
+}
+
+// bucketAfter returns the open bucket of r, if it is newer than the last sample of its destination. r may be nil.
+func bucketAfter(r *series.Rule, last series.Sample, hasSamples bool) []series.Sample {
 	if r == nil {
 		return nil
 	}
-	last, hasSamples := s.Last()
 	if x, ok := r.Latest(); ok && (!hasSamples || x.Time > last.Time) {
 		return []series.Sample{x}
 	}
 	return nil
 }
 
-// appendNewest appends the newest sample to dst, if there is one. With latest, that may be the open bucket.
-func appendNewest(c *command.Ctx, s keyedSeries, dst []series.Sample, latest bool) []series.Sample {
-	if latest {
-		if open := openBucket(c, s); open != nil {
-			return append(dst, open...)
-		}
-	}
-	if last, ok := s.Last(); ok {
+// appendNewest appends the open bucket to dst, or else the last sample, or nothing.
+func appendNewest(dst, open []series.Sample, last series.Sample, hasSamples bool) []series.Sample {
+	if open == nil && hasSamples {
 		return append(dst, last)
 	}
-	return dst
+	return append(dst, open...)
 }

@@ -75,17 +75,23 @@ func parseMillis(s string) int64 {
 	return n * unit
 }
 
+func (r policyRule) aggregator() []byte { return []byte(strings.ToUpper(r.State.Kind.String())) }
+
+// destination returns the key to which r compacts the series of a key.
+func (r policyRule) destination(key []byte) []byte {
+	name := fmt.Appendf(nil, "%s_%s_%d", key, r.aggregator(), r.Duration)
+	if r.Align != 0 {
+		name = fmt.Append(name, "_", r.Align)
+	}
+	return name
+}
+
 // applyCompactionPolicy gives a new series the rules of the policy, and creates their destinations. It skips a rule
 // whose destination exists already, or lies in another hash slot.
-func (in instance) applyCompactionPolicy(c *command.Ctx, s keyedSeries, policy string) {
-	rules, _ := parseCompactionPolicy(policy) // the setting has checked it
+func (in instance) applyCompactionPolicy(c *command.Ctx, s keyedSeries, rules []policyRule) {
 	for _, rule := range rules {
-		kind := []byte(strings.ToUpper(rule.State.Kind.String()))
-		bucket := decimal(rule.Duration)
-		name := fmt.Appendf(nil, "%s_%s_%s", s.key.B, kind, bucket)
-		if rule.Align != 0 {
-			name = fmt.Append(name, "_", rule.Align)
-		}
+		kind, bucket := rule.aggregator(), decimal(rule.Duration)
+		name := rule.destination(s.key.B)
 		destination := keyspace.KeyOf(name)
 		if !mayLink(c, s.key, destination) || c.Tx.Exists(destination) {
 			continue

@@ -34,8 +34,13 @@ func runGet(c *command.Ctx) error {
 		return errGetOption
 	}
 
+	var open []series.Sample
+	if latest {
+		open = openBucket(c, s)
+	}
 	var room [1]series.Sample
-	writeNewest(c.W, appendNewest(c, s, room[:0], latest))
+	last, hasSamples := s.Last()
+	writeNewest(c.W, appendNewest(room[:0], open, last, hasSamples))
 	return nil
 }
 
@@ -73,18 +78,24 @@ func (r *request) addColumns(c *command.Ctx, t *table, s keyedSeries, key int) e
 	if r.latest {
 		open = openBucket(c, s)
 	}
+	v := s.View()
+	r.addColumnsOf(t, &v, open, key)
+	return r.Budget.Err()
+}
+
+// addColumnsOf is addColumns for the samples of v, which the open bucket of a compaction may follow.
+func (r *request) addColumnsOf(t *table, v *series.View, open []series.Sample, key int) {
 	for _, kind := range r.kindsOf(key) {
 		start := len(t.samples)
-		t.samples = r.Run(t.samples, s.View(), open, kind)
+		t.samples = r.Run(t.samples, v, open, kind)
 		t.endColumn(start, kind)
 	}
-	return r.Budget.Err()
 }
 
 // writeRows writes the columns of one series, each row as its time and its values. It stops when the budget is spent.
 func (r *request) writeRows(c *command.Ctx, t *table) {
 	if len(t.columns) == 1 {
-		writeSamples(c, t.samples)
+		writeSamples(c, t.samples, r.Pacer)
 		return
 	}
 	mark := c.W.Mark()
@@ -97,7 +108,7 @@ func (r *request) writeRows(c *command.Ctx, t *table) {
 		c.W.Array(1 + len(t.columns))
 		c.W.Int(time)
 		t.writeRow(c.W, time)
-		if !c.ChargeReply(0) {
+		if !c.ChargeReply(0) || !r.Pacer.Spend(stepsPerValue*len(t.columns)) {
 			return
 		}
 	}
@@ -109,7 +120,7 @@ func (r *request) stream(c *command.Ctx, t *table, s keyedSeries) error {
 	mark := c.W.Mark()
 	rows := 0
 	r.Drain = func(batch []series.Sample) {
-		writeEach(c, batch)
+		writeEach(c, batch, nil)
 		rows += len(batch)
 	}
 	if err := r.addColumns(c, t, s, 0); err != nil {

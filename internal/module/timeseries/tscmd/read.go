@@ -106,7 +106,7 @@ func runRead(c *command.Ctx) (err error) {
 	enough := int64(len(r.found)) >= min(r.least, maxHeld)
 	deleted := resumed && !exists
 	if enough || deleted || c.Budget().Spent() {
-		writeSamples(c, r.found)
+		writeSamples(c, r.found, nil)
 		return c.Budget().Err()
 	}
 	if !c.MayBlock() {
@@ -135,7 +135,8 @@ func (r *reading) resolveStart(from []byte, s series.Series) {
 func (r *reading) collect(c *command.Ctx, s series.Series) {
 	if newest, _ := s.Last(); r.after < newest.Time {
 		q := series.Query{From: r.after + 1, To: math.MaxInt64, Count: int(r.most), Budget: c.Budget()}
-		r.found = q.Run(r.found, s.View(), nil, series.None)
+		v := s.View()
+		r.found = q.Run(r.found, &v, nil, series.None)
 	}
 }
 

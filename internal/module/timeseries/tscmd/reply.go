@@ -25,20 +25,19 @@ func writeSample(w *resp.Writer, s series.Sample) {
 	writeValue(w, s.Value)
 }
 
-// writeSamples writes an array of samples. It stops when the budget is spent.
-func writeSamples(c *command.Ctx, samples []series.Sample) {
+// writeSamples writes an array of samples. It stops when the budget is spent, or when p says so. p may be nil.
+func writeSamples(c *command.Ctx, samples []series.Sample, p series.Pacer) {
 	c.W.Array(len(samples))
-	writeEach(c, samples)
+	writeEach(c, samples, p)
 }
 
 // writeEach is writeSamples without the head of the array.
-func writeEach(c *command.Ctx, samples []series.Sample) {
-	const batchSize = 512
+func writeEach(c *command.Ctx, samples []series.Sample, p series.Pacer) {
 	for batch := range slices.Chunk(samples, batchSize) {
 		for _, s := range batch {
 			writeSample(c.W, s)
 		}
-		if !c.ChargeReply(0) {
+		if !c.ChargeReply(0) || !p.Spend(stepsPerValue*len(batch)) {
 			return
 		}
 	}

@@ -36,23 +36,23 @@ func newReport(c *command.Ctx, s *selection) *report {
 	return r
 }
 
-// add takes the series in the order of their groups and keys. It keeps none of its arguments.
-func (r *report) add(key []byte, labels series.Labels, t *table) {
+// add takes the series in the order of their groups and keys. It keeps neither the labels nor the table.
+func (r *report) add(key string, labels series.Labels, t *table) {
 	switch {
 	case r.asked.grouped():
 		r.addToGroup(key, labels.Get(r.asked.groupBy), t.samples)
 	case r.asked.newestOnly:
-		r.beginEntry(key, labels, 0)
+		r.beginEntry([]byte(key), labels, 0)
 		writeNewest(r.w, t.samples)
 	default:
-		r.beginEntry(key, labels, 1)
+		r.beginEntry([]byte(key), labels, 1)
 		writeList(r.w, "aggregators", r.aggregators...)
 		r.asked.writeRows(r.c, t)
 	}
 }
 
 // addToGroup ignores a series that lacks the label, and so has a nil value.
-func (r *report) addToGroup(key, value []byte, samples []series.Sample) {
+func (r *report) addToGroup(key string, value []byte, samples []series.Sample) {
 	if value == nil {
 		return
 	}
@@ -61,8 +61,13 @@ func (r *report) addToGroup(key, value []byte, samples []series.Sample) {
 		reduction := series.NewReduction(r.asked.reducer, r.c.Budget())
 		r.group = &group{Reduction: reduction, value: bytes.Clone(value)}
 	}
-	r.group.sources = append(r.group.sources, string(key))
-	r.group.Add(samples)
+	r.group.sources = append(r.group.sources, key)
+	for batch := range slices.Chunk(samples, batchSize) {
+		r.group.Add(batch)
+		if !r.asked.Pacer(len(batch)) {
+			return
+		}
+	}
 }
 
 // beginEntry writes an entry up to its labels. That many lists follow in RESP3, and then the samples.
@@ -112,13 +117,13 @@ func (r *report) endGroup() {
 	if s.Reverse {
 		slices.Reverse(samples)
 	}
-	writeSamples(r.c, samples[:min(len(samples), s.Count)])
+	writeSamples(r.c, samples[:min(len(samples), s.Count)], s.Pacer)
 }
 
 func (r *report) finish() error {
 	r.endGroup()
 	endEntries(r.w, r.mark, r.entries)
-	return r.c.Budget().Err()
+	return r.asked.pacer.err()
 }
 
 // runByLabels answers TS.MGET, TS.MRANGE and TS.MREVRANGE.
@@ -128,7 +133,7 @@ func runByLabels(c *command.Ctx) error {
 		return err
 	}
 	r := newReport(c, s)
-	if err := s.each(c, r.add); err != nil {
+	if err := s.each(r.add); err != nil {
 		return err
 	}
 	return r.finish()

@@ -34,18 +34,20 @@ var endsOfSelected = []string{
 // selection is a TS.MGET, TS.MRANGE or TS.MREVRANGE: a request for all series that a filter selects.
 type selection struct {
 	request
+	pacer        *pacer
 	filter       filter
 	newestOnly   bool     // TS.MGET
 	allLabels    bool     // WITHLABELS
 	someLabels   [][]byte // SELECTED_LABELS
 	excludeEmpty bool
-	groupBy      []byte            // the name of a label
+	groupBy      []byte            // the name of a label; nil without GROUPBY
 	reducer      series.Aggregator // None without GROUPBY
 }
 
 // parseSelection takes its steps in the order that decides which of several errors the client gets.
 func parseSelection(c *command.Ctx) (*selection, error) {
-	s := &selection{newestOnly: c.Spec.Name == "ts.mget"}
+	s := &selection{pacer: newPacer(c), newestOnly: c.Spec.Name == "ts.mget"}
+	s.Pacer = s.pacer.spend
 	a := c.Args(1)
 	if s.newestOnly {
 		s.parseMGet(c, &a)
@@ -153,41 +155,74 @@ func (s *selection) compareGroups(a, b series.Labels) int {
 	return bytes.Compare(a.Get(s.groupBy), b.Get(s.groupBy))
 }
 
-// each passes the result for each of this server's series to visit, in the order of their groups and keys. It stops
-// when the budget is spent.
-func (s *selection) each(c *command.Ctx, visit func(key []byte, labels series.Labels, t *table)) error {
-	r := s.request
-	if s.grouped() && r.Reverse && r.kinds != nil {
+// needs returns what s reads.
+func (s *selection) needs() needs {
+	n := needs{filter: &s.filter, samples: !s.newestOnly, from: s.From, to: s.To, links: s.latest}
+	if slices.Contains(s.kindsOf(0), series.TWA) { // it looks for the samples on both sides of the range
+		n.from, n.to = 0, math.MaxInt64
+	}
+	return n
+}
+
+// each passes the result for each of this server's series to visit, in the order of their groups and keys. No shard
+// is locked then, unless all are.
+func (s *selection) each(visit func(key string, labels series.Labels, t *table)) error {
+	r := newReader(s.pacer, s.needs())
+	defer r.close()
+	found, denied, err := r.findMatches(s.groupBy)
+	if err != nil {
+		return err
+	}
+	if denied {
+		return errDenied
+	}
+
+	q := s.request
+	if s.grouped() && q.Reverse && q.kinds != nil {
 		// The buckets of a group are filled forwards. The report reverses and cuts the group's rows.
-		r.Reverse = false
-		r.Count = math.MaxInt
+		q.Reverse = false
+		q.Count = math.MaxInt
 	}
 	t := newTable()
 	defer t.release()
+	var labels series.Labels
+	for _, m := range found {
+		t.reset()
+		labels = s.read(r, &q, m.key, t, labels[:0])
+		r.unlock()
+		if err := r.check(); err != nil {
+			return err
+		}
+		if len(t.samples) > 0 || !s.excludeEmpty {
+			visit(m.key, labels, t)
+		}
+		if !r.c.ChargeReply(0) || !r.spend(stepsPerSeries+len(labels)/labelBytesPerStep) {
+			break
+		}
+	}
+	return r.err()
+}
 
-	return s.filter.withMatches(c, func(found []match, denied bool) error {
-		if denied {
-			return errDenied
-		}
-		if s.grouped() {
-			slices.SortStableFunc(found, func(a, b match) int { return s.compareGroups(a.labels(), b.labels()) })
-		}
-		for _, m := range found {
-			one := m.series()
-			t.reset()
-			if s.newestOnly {
-				t.samples = appendNewest(c, one, t.samples, s.latest)
-				t.endColumn(0, series.None)
-			} else if err := r.addColumns(c, t, one, 0); err != nil {
-				return err
-			}
-			if len(t.samples) > 0 || !s.excludeEmpty {
-				visit(one.key.B, one.Labels(), t)
-			}
-			if !c.ChargeReply(0) {
-				return c.Budget().Err()
-			}
-		}
-		return nil
-	})
+// read fills t with the result of q for the series of a key, and appends its labels to dst if s needs them.
+func (s *selection) read(r *reader, q *request, key string, t *table, dst series.Labels) series.Labels {
+	var open []series.Sample
+	if s.latest {
+		open = r.openBucket(key)
+	}
+	one, ok := r.lookup(key)
+	if !ok { // its image was refused
+		return dst
+	}
+	if s.allLabels || s.someLabels != nil || s.grouped() {
+		dst = append(dst, one.Labels()...)
+	}
+
+	if s.newestOnly {
+		last, hasSamples := one.Last()
+		t.samples = appendNewest(t.samples, open, last, hasSamples)
+		t.endColumn(0, series.None)
+	} else {
+		r.withSamples(one, func(v *series.View) { q.addColumnsOf(t, v, open, 0) })
+	}
+	return dst
 }

@@ -1,0 +1,180 @@
+package keyspace
+
+import (
+	"iter"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"sigrun/internal/base/hashslot"
+	"sigrun/internal/ds/dict"
+	"sigrun/internal/storage/value"
+)
+
+// Instant lets a query read the values with tags of one database as they were at one instant,
+// although it locks only one shard at a time, and may pause. This is snapshot isolation by
+// before-images: a writer announces each value before it changes it, and the query keeps what it
+// needs of it. A key that was never announced is still as it was.
+//
+// An Instant has the tables that the database had at that time. So it does not notice a swap. After
+// a flush it reads the discarded tables, whose values are announced as they are freed.
+type Instant struct {
+	t        *Txn
+	tables   []*table // by shard
+	hidden   *hashslot.SlotSet
+	horizon  int64 // see Expiry.Horizon
+	listener Listener
+	atomic   bool   // t has locked all shards, so nothing can change
+	locked   *shard // or nil
+}
+
+// Listener keeps the before-images for an Instant.
+type Listener interface {
+	// Changing announces that a key is about to change. Only the first call for a key tells how it
+	// was at the instant: it had the value o, or none with tags if ok is false.
+	//
+	// Writers call it concurrently, with the key's shard locked, and even shortly after Instant.End.
+	// The arguments are valid only during the call.
+	Changing(key []byte, o value.Object, ok bool)
+}
+
+// instants are those that have not ended.
+type instants struct {
+	mu   sync.Mutex                 // held to replace the list
+	open atomic.Pointer[[]*Instant] // a list never changes
+}
+
+func (all *instants) update(edit func([]*Instant) []*Instant) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	list := edit(slices.Clone(*all.open.Load()))
+	all.open.Store(&list)
+}
+
+// NewInstant returns the present instant of t's database, which the caller must end. The owner of t
+// holds its gate, and has locked all shards or none. Until End, it locks shards only through the Instant.
+func (t *Txn) NewInstant(l Listener) *Instant {
+	in := &Instant{t: t, hidden: t.ks.hidden, horizon: t.Expiry().Horizon(), listener: l, atomic: t.Locks.all}
+	in.tables = make([]*table, len(t.ks.shards))
+	for i, sh := range t.ks.shards {
+		if fresh := t.db >= len(sh.tables); fresh {
+			in.lock(sh)
+		}
+		in.tables[i] = sh.selected(t)
+	}
+	in.Unlock()
+	if !in.atomic {
+		t.ks.instants.update(func(list []*Instant) []*Instant { return append(list, in) })
+	}
+	return in
+}
+
+// End unlocks the shard and ends the announcements. It needs no gate.
+func (in *Instant) End() {
+	in.Unlock()
+	if in.atomic {
+		return
+	}
+	in.t.ks.instants.update(func(list []*Instant) []*Instant {
+		return slices.DeleteFunc(list, func(other *Instant) bool { return other == in })
+	})
+}
+
+func (in *Instant) lock(sh *shard) {
+	if in.locked != sh && !in.atomic {
+		in.Unlock()
+		in.t.Locks.lockShard(sh)
+		in.locked = sh
+	}
+}
+
+// Unlock unlocks the shard that Lookup or Candidates has locked, if there is one. The views of its values end.
+func (in *Instant) Unlock() {
+	if in.locked != nil {
+		in.locked = nil
+		in.t.Unlock()
+	}
+}
+
+// Lookup locks the shard of a key in place of any other, and returns the key's present value. ok is
+// false unless that has tags, and the instant neither hides it nor counts it as expired. If the key
+// has been announced, the result says nothing about the instant.
+func (in *Instant) Lookup(key string) (o value.Object, ok bool) {
+	t := in.t
+	t.buf = append(t.buf[:0], key...)
+	k := KeyOf(t.buf)
+	i, sh := t.ks.shardOf(k.Hash)
+	in.lock(sh)
+	var pos dict.Pos
+	if !in.tables[i].d.For(k.Hash).Find(sh.heap, k.Hash, k.B, &pos) {
+		return o, false
+	}
+	o = sh.object(pos.Ref())
+	return o, value.HasTags(o.Rec.Kind()) && in.shows(o)
+}
+
+func (in *Instant) shows(o value.Object) bool {
+	expired := o.Rec.HasExpiry() && o.Rec.Expiry() < in.horizon
+	hidden := in.hidden != nil && in.hidden.Has(hashslot.Slot(o.Rec.Key()))
+	return !expired && !hidden
+}
+
+// Candidates yields the keys that tagindex.Index.Candidates finds, shard by shard. It may miss those
+// that have been announced. The body of the loop may call Lookup and Unlock.
+func (in *Instant) Candidates(clauses [][]uint64) iter.Seq[string] {
+	return func(yield func(key string) bool) {
+		defer in.Unlock()
+		for i, sh := range in.t.ks.shards {
+			visit := func(key string) (more bool) {
+				more = yield(key)
+				if more {
+					in.lock(sh)
+				}
+				return more
+			}
+			in.lock(sh)
+			if index := in.tables[i].tags; index != nil && !index.Candidates(clauses, visit) {
+				return
+			}
+		}
+	}
+}
+
+// earlier returns the instants that must not see the changes of t.
+//
+// The list is read once while t holds its shards, so that an instant sees all of t's changes or none.
+// One that begins later has to wait for those shards, and then finds all changes made.
+func (all *instants) earlier(t *Txn) []*Instant {
+	if t.instants == nil {
+		t.instants = all.open.Load()
+	}
+	return *t.instants
+}
+
+// announce tells the instants that the record at l is about to change.
+func (l *location) announce(t *Txn) {
+	if l.tb.tags != nil {
+		l.announceTagged(t)
+	}
+}
+
+// announceTagged keeps announce small enough to be inlined.
+func (l *location) announceTagged(t *Txn) { announce(t.ks.instants.earlier(t), l.sh, l.tb, l.object()) }
+
+// announce tells those instants that have table tb that o is about to change.
+func announce(to []*Instant, sh *shard, tb *table, o value.Object) {
+	for _, in := range to {
+		if in.tables[sh.index] == tb && value.HasTags(o.Rec.Kind()) {
+			in.listener.Changing(o.Rec.Key(), o, in.shows(o))
+		}
+	}
+}
+
+// announceNew tells the instants that a key is getting a new value with tags.
+func (l *location) announceNew(t *Txn, key []byte) {
+	for _, in := range t.ks.instants.earlier(t) {
+		if in.tables[l.sh.index] == l.tb {
+			in.listener.Changing(key, value.Object{}, false)
+		}
+	}
+}
