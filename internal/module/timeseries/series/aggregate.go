@@ -136,7 +136,7 @@ func (a *Accumulator) addValid(samples []Sample) {
 		a.X, a.Y = sum, squares
 	case Avg:
 		for i, s := range samples {
-			a.addToMean(s.Value, float64(a.N+int64(i)+1))
+			a.X, a.Mean = addToMean(a.X, a.Mean, s.Value, float64(a.N+int64(i)+1))
 		}
 	case First:
 		if a.N == 0 {
@@ -165,17 +165,15 @@ func (a *Accumulator) addExtremes(samples []Sample) {
 	a.X, a.Y = hi, lo
 }
 
-// addToMean adds the nth value.
-func (a *Accumulator) addToMean(v, n float64) {
+// addToMean adds the nth value to x, which is the sum so far, or the mean once the sum has overflowed.
+func addToMean(x float64, isMean bool, v, n float64) (float64, bool) {
 	switch {
-	case a.Mean:
-		a.X = float64(a.X/n*(n-1)) + v/n
-	case math.IsInf(a.X+v, 0):
-		a.X = a.X/n + v/n
-		a.Mean = true
-	default:
-		a.X += v
+	case isMean:
+		return float64(x/n*(n-1)) + v/n, true
+	case math.IsInf(x+v, 0):
+		return x/n + v/n, true
 	}
+	return x + v, false
 }
 
 // restart begins the next bucket, which starts at edge.
