@@ -104,6 +104,7 @@ func New(o Options) (*Keyspace, error) {
 	}
 	for i := range 1 << ks.shardBits {
 		sh := &shard{index: i, heap: offheap.NewHeap(space, uint16(i)), tables: make([]*table, ks.dbs)}
+		sh.heap.ShareSlabs()
 		for db := range sh.tables {
 			sh.tables[db] = ks.newTable()
 		}

@@ -10,7 +10,8 @@ import (
 const (
 	fineMax     = 256
 	fineClasses = fineMax / 8
-	classCount  = fineClasses + 16*5 // 512, 1024, 2048, 4096, 8192
+	classCount  = fineClasses + 16*8 // eight doublings lead to maxClass
+	maxClass    = 64 << 10           // bytes; only strings use the classes above MaxSlab
 )
 
 type class struct {
@@ -47,7 +48,10 @@ func classSize(i int) int {
 // a whole span is empty.
 func spanPages(size int) uint32 {
 	step, most := 4, 1.0/48
-	if size > fineMax {
+	switch {
+	case size > MaxSlab:
+		step, most = 1, 1.0/256
+	case size > fineMax:
 		step, most = 1, 1.0/60
 	}
 	best, bestWaste := step, 1.0
@@ -71,15 +75,22 @@ func spanPages(size int) uint32 {
 // most heaps need few blocks of most classes.
 const firstSlabs = 3
 
+// The slabs of a fine class begin with one page, and gain another after every slabsPerStep. So the slack in the last
+// one stays a small part of the class.
+const slabsPerStep = 32
+
 // slabPages is how many pages the next span of c has in a heap that has n of them.
 func (c *class) slabPages(n uint32) uint32 {
+	if c.size <= fineMax {
+		return min(1+n/slabsPerStep, c.pages)
+	}
 	if n >= firstSlabs {
 		return c.pages
 	}
 	return min((c.size+pageSize-1)>>pageShift<<n, c.pages)
 }
 
-// classOf is the class of the smallest block that holds n bytes, 1 ≤ n ≤ MaxSlab.
+// classOf is the class of the smallest block that holds n bytes, 1 ≤ n ≤ maxClass.
 func classOf(n int) int {
 	if n <= fineMax {
 		return (n+7)>>3 - 1
@@ -89,7 +100,7 @@ func classOf(n int) int {
 	return fineClasses + e*16 + (n-low-1)/(low/16)
 }
 
-// RoundUp is the number of bytes that a block asked for with n really has.
+// RoundUp is the number of bytes that a block really has for which Alloc is asked with n.
 func RoundUp(n int) int {
 	switch {
 	case n <= 0:

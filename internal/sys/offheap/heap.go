@@ -14,6 +14,8 @@ type Heap struct {
 	space   *Space
 	partial [classCount]list   // spans with a free block
 	slabs   [classCount]uint32 // spans in all
+	shared  [classCount]uint32 // about how many blocks it has in shared slabs
+	shares  bool               // see ShareSlabs
 	id      uint16
 	kept    uint32                 // the empty span that stays, or one that was
 	used    [purposes]atomic.Int64 // bytes of blocks; written by the owner only
@@ -70,8 +72,11 @@ func (h *Heap) count(p Purpose, n int64) {
 }
 
 // Alloc returns a block of at least n bytes. Its contents are undefined.
-func (h *Heap) Alloc(n int, p Purpose) Ref {
-	if n > MaxSlab {
+func (h *Heap) Alloc(n int, p Purpose) Ref { return h.alloc(n, p, MaxSlab) }
+
+// alloc is Alloc with the size of the largest block that may lie in a slab: MaxSlab, or maxClass for a string.
+func (h *Heap) alloc(n int, p Purpose, inSlab int) Ref {
+	if n > inSlab {
 		return h.allocLarge(n, p)
 	}
 	if n == 0 {
@@ -81,6 +86,10 @@ func (h *Heap) Alloc(n int, p Purpose) Ref {
 	c := &classes[ci]
 	i := h.partial[ci].head
 	if i == 0 {
+		worthLock := n > fineMax || inSlab == maxClass
+		if worthLock && h.prefersShared(ci) {
+			return h.allocShared(ci, p)
+		}
 		i = h.newSlab(ci)
 	}
 	sp := h.space.span(i)
@@ -153,7 +162,7 @@ func (h *Heap) Free(r Ref, p Purpose) {
 		poison(h.space.Bytes(r, min(int(sp.blockSize()), poisoned)))
 	}
 	if sp.heap != h.id {
-		h.space.stray(r, sp, p)
+		h.freeForeign(r, sp, p)
 		return
 	}
 	if sp.state == spanLarge {
@@ -186,7 +195,16 @@ func (h *Heap) Free(r Ref, p Purpose) {
 	}
 }
 
-// keep makes span i the empty one that stays, in the place of the one before.
+// freeForeign is Free for a block of span sp, which is not h's own.
+func (h *Heap) freeForeign(r Ref, sp *span, p Purpose) {
+	if sp.heap == sharedID {
+		h.freeShared(r, sp, p)
+	} else {
+		h.space.stray(r, sp, p)
+	}
+}
+
+// keep makes span i the empty one that stays, in the place of the one before. i may be 0, for none.
 func (h *Heap) keep(i uint32) {
 	old := h.kept
 	h.kept = i
@@ -219,6 +237,9 @@ func (h *Heap) Size(r Ref) int {
 // Trim frees the empty span that Free keeps, and takes back all strays.
 func (h *Heap) Trim() {
 	h.TakeBack(math.MaxInt)
+	if h.shares {
+		h.space.shared.trim()
+	}
 	for ci := range h.partial {
 		for i := h.partial[ci].head; i != 0; {
 			next := h.space.span(i).next

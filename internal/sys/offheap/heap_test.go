@@ -25,7 +25,7 @@ func newTestHeap(t testing.TB) *Heap {
 }
 
 func TestClasses(t *testing.T) {
-	for n := 1; n <= MaxSlab; n++ {
+	for n := 1; n <= maxClass; n++ {
 		c := classOf(n)
 		if got := classSize(c); got < n {
 			t.Fatalf("class %d of %d holds only %d", c, n, got)

@@ -6,8 +6,8 @@ package offheap
 //
 // A block of a sparse slab moves to the slab that Alloc fills next. So after every block
 // has been offered once, each slab of a class is either dense or empty, except for one. A
-// second pass replaces that one by a slab that just fits. Blocks above MaxSlab have their
-// pages to themselves and never move.
+// second pass replaces that one by a slab that just fits. Blocks above MaxSlab never move,
+// except for strings below PinMin.
 type Mover struct {
 	// Heap receives the blocks that move. The caller must own it.
 	Heap *Heap
@@ -59,12 +59,12 @@ func (m *Mover) Relocate(r Ref, p Purpose) Ref {
 		m.Gained -= int64(sp.pagesNeeded()) << pageShift
 	}
 	switch {
-	case sp.heap != h.id: // the slab becomes free later, when its heap takes back its strays
+	case sp.heap != h.id && sp.heap != sharedID: // the slab becomes free later, when its heap takes back its strays
 		m.Gained += int64(sp.pages) << pageShift / int64(sp.used)
 	case sp.used == 1:
 		m.Gained += int64(sp.pages) << pageShift
 	}
-	to := h.Alloc(size, p)
+	to := h.alloc(size, p, maxClass)
 	copy(h.space.Bytes(to, size), h.space.Bytes(r, size))
 	h.Free(r, p)
 	m.Moved++
@@ -75,19 +75,23 @@ func (m *Mover) Relocate(r Ref, p Purpose) Ref {
 // drains reports whether the blocks of span i should leave it.
 func (h *Heap) drains(i uint32) bool {
 	sp := h.space.span(i)
-	used, blocks := int(sp.used), int(sp.blocks)
 	switch {
 	case sp.state != spanSlab:
 		return false
+	case sp.heap == sharedID:
+		return h.space.shared.drains(i, sp)
 	case sp.heap != h.id:
 		// The value was renamed into this shard. The slab's heap may be changing the count,
 		// which is only a hint here. These moves need new slabs, so they must gain more.
-		return 4*used <= 3*blocks
+		return 4*int(sp.used) <= 3*int(sp.blocks)
 	case h.partial[sp.class].head == i:
 		return sp.next == 0 && sp.pagesNeeded() < sp.pages
 	}
-	return 16*used < 15*blocks
+	return sp.sparse()
 }
+
+// sparse reports whether more than a sixteenth of the slab's blocks are free.
+func (sp *span) sparse() bool { return 16*int(sp.used) < 15*int(sp.blocks) }
 
 // pagesNeeded is the length of the shortest slab that holds the blocks in use of sp.
 func (sp *span) pagesNeeded() uint32 {

@@ -9,7 +9,7 @@
 //
 //	Space   pages ── free spans, kept by length and coalesced when freed
 //	          │      large spans: one block of more than 8 KiB
-//	          └───── slab spans: blocks of one size class, owned by one Heap
+//	          └───── slab spans: blocks of one size class, owned by one Heap or shared (shared.go)
 //
 // A Heap is one shard's allocator and is used by one goroutine at a time. Several Heaps
 // share a Space, which locks only to hand out or take back spans. Blocks have no
@@ -54,7 +54,7 @@ const (
 	unitShift = 3 // a Ref counts 8 bytes
 	refsPage  = pageShift - unitShift
 
-	// MaxSlab is the largest block, in bytes, that shares a span with others.
+	// MaxSlab is the largest block, in bytes, that Alloc puts into a slab.
 	MaxSlab = 8 << 10
 )
 

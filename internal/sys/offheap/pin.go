@@ -198,12 +198,14 @@ func (s *Space) givePinnable(i uint32) {
 }
 
 // AllocString returns a block of at least n bytes for a string, counted as Values. Once it is
-// filled, it may only be changed after a call of Writable.
+// filled, it may only be changed after a call of Writable. Below PinMin it lies in a slab, even above MaxSlab: whole
+// pages would waste a tenth of such strings.
 func (h *Heap) AllocString(n int) Ref {
-	r := h.Alloc(n, Values)
-	if n >= PinMin {
-		h.space.span(h.space.spanOf(r)).pinnable = true
+	if n < PinMin {
+		return h.alloc(n, Values, maxClass)
 	}
+	r := h.allocLarge(n, Values)
+	h.space.span(h.space.spanOf(r)).pinnable = true
 	return r
 }
 

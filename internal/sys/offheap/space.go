@@ -44,9 +44,10 @@ type Space struct {
 	holes      uint32 // free pages in chunks that are partly in use
 	smallBelow uint32 // the pages below this one get no new huge pages
 
-	heaps []*Heap // by id
-	ahead ahead
-	pins  pins
+	heaps  []*Heap // by id
+	shared sharedHeaps
+	ahead  ahead
+	pins   pins
 
 	inUse atomic.Int64  // bytes of slab and large spans
 	limit atomic.Uint64 // refs below it may be read, whatever they are: see Readable
@@ -94,6 +95,9 @@ func NewSpace(o Options) (*Space, error) {
 	for _, size := range sizes {
 		size = (size + chunkSize - 1) &^ (chunkSize - 1)
 		s := &Space{size: size, top: 1, spanCount: 1}
+		for i := range s.shared {
+			s.shared[i].heap.space, s.shared[i].heap.id = s, sharedID
+		}
 		if err = s.reserve(); err == nil {
 			return s, nil
 		}
