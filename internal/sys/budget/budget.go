@@ -20,6 +20,7 @@
 package budget
 
 import (
+	"cmp"
 	"errors"
 	"math"
 	"math/bits"
@@ -63,6 +64,8 @@ type Budget struct {
 	stepsDue int64 // the count at which Work has to look at the limit or the deadline
 	maxSteps int64 // 0 for no limit
 	expired  func() bool
+	poll     int64 // see SetPollSteps
+	locks    Locks // see SetLocks
 
 	err error
 }
@@ -209,7 +212,7 @@ func (b *Budget) Check() bool {
 	case b.expired != nil && b.expired():
 		return b.refuse(ErrDeadline)
 	case b.expired != nil:
-		b.stepsDue = b.steps + pollSteps
+		b.stepsDue = b.nextPoll()
 	case b.maxSteps == 0:
 		b.stepsDue = huge
 	case b.steps > b.maxSteps || b.steps == huge:
@@ -236,9 +239,15 @@ func (b *Budget) SetDeadline(expired func() bool) {
 	}
 	b.expired = expired
 	if b.err == nil {
-		b.stepsDue = b.steps + pollSteps
+		b.stepsDue = b.nextPoll()
 	}
 }
+
+// SetPollSteps makes Work look at the deadline every n steps, or with 0 about every thousand. Call it before
+// SetDeadline.
+func (b *Budget) SetPollSteps(n int) { b.poll = int64(n) }
+
+func (b *Budget) nextPoll() int64 { return b.steps + cmp.Or(b.poll, pollSteps) }
 
 // clamp treats a negative amount as one that has overflowed.
 func clamp(n int) int64 { return int64(min(uint64(n), huge)) }
