@@ -15,8 +15,13 @@ func (s *idSet) reset(top ID) {
 		s.bits[id/64] = 0
 	}
 	s.members = s.members[:0]
+	s.grow(top)
+}
+
+// grow makes room for the IDs up to top.
+func (s *idSet) grow(top ID) {
 	if n := int(top/64) + 1; n > len(s.bits) {
-		s.bits = make([]uint64, n+n/4)
+		s.bits = append(s.bits, make([]uint64, n+n/4-len(s.bits))...)
 	}
 }
 

@@ -10,7 +10,7 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// Query says what to search for.
+// Query says what to search for. While Accept or Stop runs, the graph may change in any way but Remove.
 type Query struct {
 	Code vec.Code
 	// EF, at least 1, is how many of the nearest nodes to find. A higher EF takes longer, and misses fewer of the very
@@ -147,9 +147,10 @@ func (s *Scratch) follow(g *Graph, level int) (fresh []ID, more bool) {
 // searchLevel searches one level (algorithm 2 of the paper). It starts from the nodes in s.best, and leaves the result
 // there. It returns false if q has ended the search early.
 func (s *Scratch) searchLevel(g *Graph, q *Query, level int) (complete bool) {
-	s.seen.reset(g.Top())
-	s.followed.reset(g.Top())
-	s.rejected.reset(g.Top())
+	top := g.Top()
+	s.seen.reset(top)
+	s.followed.reset(top)
+	s.rejected.reset(top)
 	s.accepted = 0
 	s.next = 0
 
@@ -161,6 +162,12 @@ func (s *Scratch) searchLevel(g *Graph, q *Query, level int) (complete bool) {
 	s.offer(q, s.measured)
 
 	for {
+		if g.Top() != top { // nodes were added during Accept or Stop
+			top = g.Top()
+			s.seen.grow(top)
+			s.followed.grow(top)
+			s.rejected.grow(top)
+		}
 		fresh, more := s.follow(g, level)
 		if !more {
 			return true

@@ -7,6 +7,7 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/ds/hnsw"
+	"sigrun/internal/module/search/epoch"
 	"sigrun/internal/sys/contain"
 	"sigrun/internal/sys/thread"
 )
@@ -30,8 +31,9 @@ type builder struct {
 	toLink   []hnsw.ID    // oldest first; elements are never overwritten, so readers keep views
 	linking  hnsw.ID      // toLink[0], while that is the task
 	toUnlink []hnsw.ID
-	unlinked []hnsw.ID // readers may still stand on these, so only a writer can free them
-	snapshot *Snapshot // while there is one, no link changes and no node is freed
+	unlinked []hnsw.ID            // readers may still stand on these, so only a writer can free them
+	pinned   epoch.Queue[hnsw.ID] // unlinked nodes on which a reader without the lock may stand
+	snapshot *Snapshot            // while there is one, no link changes and no node is freed
 	running  bool
 	closed   bool
 }
@@ -157,7 +159,8 @@ func popFront(queue *[]hnsw.ID) hnsw.ID {
 func (x *Index) Reclaimable() bool {
 	x.builder.mu.Lock()
 	defer x.builder.mu.Unlock()
-	return len(x.builder.unlinked) > 0 && !x.builder.paused()
+	b := &x.builder
+	return (len(b.unlinked) > 0 || b.pinned.Ready(x.options.Readers)) && !b.paused()
 }
 
 // Reclaim frees deleted vectors that have left the graph, for about a millisecond at most.
@@ -168,7 +171,17 @@ func (x *Index) Reclaim() {
 }
 
 func (x *Index) reclaim(n int) {
-	for b := &x.builder; n > 0 && len(b.unlinked) > 0 && !b.paused(); n-- {
-		x.graph.Remove(popFront(&b.unlinked))
+	b, readers := &x.builder, x.options.Readers
+	for ; n > 0 && !b.paused(); n-- {
+		switch {
+		case b.pinned.Ready(readers):
+			x.graph.Remove(b.pinned.Pop())
+		case len(b.unlinked) == 0:
+			return
+		case readers.Any():
+			b.pinned.Push(readers, popFront(&b.unlinked))
+		default:
+			x.graph.Remove(popFront(&b.unlinked))
+		}
 	}
 }

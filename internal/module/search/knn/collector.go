@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"math"
 	"slices"
+
+	"sigrun/internal/sys/budget"
 )
 
 // candidate is a document whose distance lies in [low, high]. The two differ if it was measured by a compact code.
@@ -21,10 +23,11 @@ type collector struct {
 	multi      bool    // a document may come with different distances
 	bound      float64 // no farther document is wanted
 	trimAt     int
+	budget     *budget.Budget
 }
 
 func (c *collector) reset(q *Query, multi bool) {
-	*c = collector{candidates: c.candidates[:0], k: q.K, bound: math.Inf(1), multi: multi}
+	*c = collector{candidates: c.candidates[:0], k: q.K, bound: math.Inf(1), multi: multi, budget: q.Budget}
 	if q.Range {
 		c.k = math.MaxInt
 		c.ranged = true
@@ -39,7 +42,7 @@ func (c *collector) wants(low float64) bool {
 
 // add may get a document several times. The least distance counts.
 func (c *collector) add(next candidate) {
-	c.candidates = append(c.candidates, next)
+	c.candidates = budget.Append(c.budget, c.candidates, next)
 	if len(c.candidates) >= max(c.trimAt, c.k) {
 		c.trim()
 	}
@@ -55,12 +58,12 @@ func (c *collector) trim() {
 	sameDoc := func(a, b candidate) bool { return a.doc == b.doc }
 	// The vectors of one document have different distances. Only its nearest counts.
 	if c.multi {
-		slices.SortFunc(all, func(a, b candidate) int {
+		budget.SortFunc(c.budget, all, func(a, b candidate) int {
 			return cmp.Or(cmp.Compare(a.doc, b.doc), byDistance(a.low, b.low))
 		})
 		all = slices.CompactFunc(all, sameDoc)
 	}
-	slices.SortFunc(all, func(a, b candidate) int {
+	budget.SortFunc(c.budget, all, func(a, b candidate) int {
 		return cmp.Or(byDistance(a.high, b.high), cmp.Compare(a.doc, b.doc))
 	})
 	all = slices.CompactFunc(all, sameDoc)
@@ -79,6 +82,7 @@ func (c *collector) trim() {
 }
 
 func (c *collector) appendHits(dst []Hit) []Hit {
+	dst = budget.Reserve(c.budget, dst, len(c.candidates))
 	for _, found := range c.candidates {
 		dst = append(dst, Hit{found.doc, found.low})
 	}

@@ -12,7 +12,8 @@
 //
 // The caller locks an Index. Search, PreferPrefilter, Len and Bytes need a shared lock. The
 // other methods need an exclusive one, unless they say otherwise, and only those use the
-// heap. The builder needs neither lock.
+// heap. The builder needs neither lock. A search may unlock the index during the functions of its Query, if it is
+// among Options.Readers.
 package knn
 
 import (
@@ -24,6 +25,7 @@ import (
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/ds/hnsw"
 	"sigrun/internal/ds/vec"
+	"sigrun/internal/module/search/epoch"
 	"sigrun/internal/sys/contain"
 	"sigrun/internal/sys/offheap"
 )
@@ -41,6 +43,8 @@ type Options struct {
 	EFConstruction int
 	// Panics, unless nil, contains those of the builder. All searches are exact after one.
 	Panics *contain.Panics
+	// Readers, unless nil, are the searches that have given up their lock for a while. No node is freed under them.
+	Readers *epoch.Readers
 }
 
 // Handle names the vectors of one document. The zero Handle names none.

@@ -34,7 +34,7 @@ func (x *Index) discardQueued() (unlink bool) {
 	if b.paused() {
 		return false
 	}
-	queuedDead := x.graph.Len() - x.live - len(b.toUnlink) - len(b.unlinked)
+	queuedDead := x.graph.Len() - x.live - len(b.toUnlink) - len(b.unlinked) - b.pinned.Len()
 	worthAPass := 2*deadShare*queuedDead > len(b.toLink)
 	if queuedDead > 1 && worthAPass { // one may be the builder's task
 		b.toLink = slices.DeleteFunc(slices.Clone(b.toLink), func(id hnsw.ID) bool { // readers keep views

@@ -8,6 +8,7 @@ import (
 
 	"sigrun/internal/ds/hnsw"
 	"sigrun/internal/ds/vec"
+	"sigrun/internal/sys/budget"
 )
 
 // A query with a filter is answered in one of three ways:
@@ -40,12 +41,22 @@ type Query struct {
 	// Candidates restricts the search to some documents, and makes it exact.
 	Candidates iter.Seq[Handle]
 	// Original returns a document's vectors as Add got them, or nil to drop it. The view
-	// must last until the next call.
+	// must last until the next call of any of these functions, or of Budget.
 	Original func(doc uint64) []byte
 	// Prefetch announces the next calls of Original, up to PrefetchMax.
 	Prefetch func([]Hit)
 	// Stop is asked now and then whether to give up with the hits so far.
 	Stop func() bool
+	// Budget may be nil. Long lists of candidates are sorted through it.
+	Budget *budget.Budget
+
+	// These let a search find the documents of one instant, although the index changes meanwhile.
+
+	// LastDoc, unless 0, leaves out the documents with higher numbers.
+	LastDoc uint64
+	// Retired yields the documents that pass the filters, but whose vectors have been deleted or relabelled since that
+	// instant. They are measured by Original, after the others.
+	Retired iter.Seq[uint64]
 }
 
 // PrefetchMax is the most hits that Query.Prefetch gets.
@@ -98,7 +109,31 @@ func (x *Index) Search(dst []Hit, q *Query) []Hit {
 	if q.Original == nil {
 		return dst
 	}
-	return dst[:old+len(x.Refine(dst[old:], q))]
+	hits := x.addRetired(x.Refine(dst[old:], q), q)
+	return append(dst[:old], hits...)
+}
+
+// addRetired merges the documents of q.Retired into the final hits.
+func (x *Index) addRetired(hits []Hit, q *Query) []Hit {
+	if q.Retired == nil {
+		return hits
+	}
+	retired := slices.Collect(q.Retired)
+	if len(retired) == 0 {
+		return hits
+	}
+	s := searchStates.Get().(*searchState)
+	defer searchStates.Put(s)
+	s.collector.reset(q, true) // the search may have seen a document before it was retired
+	for _, hit := range hits {
+		s.collector.add(candidate{hit.Doc, hit.Distance, hit.Distance})
+	}
+	code := x.exact.Encode(&s.query, q.Vector)
+	for _, doc := range retired {
+		x.measureOriginal(s, code, doc, q.Original(doc))
+	}
+	s.collector.trim()
+	return s.collector.appendHits(hits[:0])
 }
 
 func (x *Index) nodesOf(handles iter.Seq[Handle]) iter.Seq[hnsw.ID] {
@@ -114,27 +149,36 @@ func (x *Index) nodesOf(handles iter.Seq[Handle]) iter.Seq[hnsw.ID] {
 }
 
 func (q *Query) accepts(doc uint64) bool {
-	return doc != deleted && (q.Accept == nil || q.Accept(doc))
+	isNewer := q.LastDoc != 0 && doc > q.LastDoc
+	return doc != deleted && !isNewer && (q.Accept == nil || q.Accept(doc))
 }
 
 func (q *Query) stopped() bool { return q.Stop != nil && q.Stop() }
 
 // scan measures nodes, offers them to the collector, and trims that.
 func (x *Index) scan(s *searchState, q *Query, nodes iter.Seq[hnsw.ID]) {
-	const batchesPerCheck = 32
+	const bytesPerCheck, nodeBytes = 512 << 10, 128 // a node costs about so many bytes' worth besides its code
 	space := &x.graph.Space
-	batches := 0
+	unchecked := 0 // bytes
 	for ids := range s.scratch.Batches(nodes) {
 		s.codes = x.graph.Codes(s.codes[:0], ids)
 		s.distances = space.Distances(s.distances[:0], s.code, s.codes)
 		for i, id := range ids {
 			low, high := space.Bounds(s.distances[i], s.code, s.codes[i])
-			if s.collector.wants(low) && q.accepts(x.doc(id)) {
-				s.collector.add(candidate{x.doc(id), low, high})
+			// A node that was deleted before the search began may have been freed during Accept.
+			if !s.collector.wants(low) || !x.graph.Has(id) {
+				continue
+			}
+			if doc := x.doc(id); q.accepts(doc) {
+				s.collector.add(candidate{doc, low, high})
 			}
 		}
-		batches++
-		if batches%batchesPerCheck == 0 && q.stopped() {
+		unchecked += len(ids) * (nodeBytes + space.CodeSize())
+		if unchecked < bytesPerCheck {
+			continue
+		}
+		unchecked = 0
+		if q.stopped() {
 			break
 		}
 	}
@@ -221,18 +265,31 @@ func (x *Index) Refine(hits []Hit, q *Query) []Hit {
 	s := searchStates.Get().(*searchState)
 	defer searchStates.Put(s)
 	code := x.exact.Encode(&s.query, q.Vector)
-	size := x.options.vectorSize()
 	s.collector.reset(q, x.options.Multi)
 	for i, hit := range hits {
 		if i%PrefetchMax == 0 && q.Prefetch != nil {
 			q.Prefetch(hits[i:min(i+PrefetchMax, len(hits))])
 		}
-		for v := q.Original(hit.Doc); len(v) >= size; v = v[size:] {
-			if d := x.exact.Distance(code, x.exact.Encode(&s.other, v[:size])); s.collector.wants(d) {
-				s.collector.add(candidate{hit.Doc, d, d})
-			}
-		}
+		x.measureOriginal(s, code, hit.Doc, q.Original(hit.Doc))
 	}
 	s.collector.trim()
 	return s.collector.appendHits(hits[:0])
+}
+
+// measureOriginal offers a document to the collector, with the distance of the nearest of its vectors. It is done with
+// their view before the collector can unlock anything.
+func (x *Index) measureOriginal(s *searchState, query vec.Code, doc uint64, vectors []byte) {
+	size := x.options.vectorSize()
+	if len(vectors) < size {
+		return
+	}
+	nearest := math.NaN()
+	for ; len(vectors) >= size; vectors = vectors[size:] {
+		if d := x.exact.Distance(query, x.exact.Encode(&s.other, vectors[:size])); byDistance(d, nearest) < 0 {
+			nearest = d
+		}
+	}
+	if s.collector.wants(nearest) {
+		s.collector.add(candidate{doc, nearest, nearest})
+	}
 }
