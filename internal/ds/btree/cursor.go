@@ -19,6 +19,9 @@ func (c *Cursor) Seek(h *offheap.Heap, t *Tree, rank int) {
 	}
 }
 
+// Peek returns the key and the record of the element that c is on. There must be one.
+func (c *Cursor) Peek() (key uint64, r offheap.Ref) { return c.p.leaf.key(c.p.i), c.p.leaf.ref(c.p.i) }
+
 // Forward fills dst with the records of the element that c is on and of those
 // after it, and puts c behind them. It returns how many there are: fewer than
 // asked for only at the end.

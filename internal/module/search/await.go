@@ -12,47 +12,61 @@ import (
 	"sigrun/internal/net/resp"
 )
 
-// errBackfilling says that a query needs what a backfill has yet to deliver. AwaitBackfill waits instead.
+// backfillError says that a query needs what the backfill of an index has yet to deliver. Rerun waits instead.
+type backfillError struct{ index *Index }
+
 const errBackfilling = command.ReplyError("The index is still scanning existing keys. Try again later")
 
-// AwaitBackfill makes a query, whose first argument is an index, wait for a backfill that it depends on. In a
-// transaction or a script it finishes the backfill itself. It does not wait for memory.
-func (s *Service) AwaitBackfill(run command.Handler) command.Handler {
+func (backfillError) Error() string { return errBackfilling.Error() }
+
+// Rerun wraps a query, and runs it again if it cannot finish on the index as that is.
+//
+// A query that depends on a backfill waits for that, though not for memory. In a transaction or a script it finishes
+// the backfill itself. A long query whose index has been dropped or reloaded gets whatever has that name now.
+func (s *Service) Rerun(run command.Handler) command.Handler {
 	return func(c *command.Ctx) error {
 		if s.suspended { // a load began while the query waited
 			return command.ErrLoading
 		}
 		mark := c.W.Mark()
-		if err := run(c); err != errBackfilling {
+		err := run(c)
+		needed, waits := err.(backfillError)
+		if !waits && err != errReplaced {
 			return err
 		}
 		c.W.Buf = c.W.Buf[:mark]
 
-		ix := s.Catalog.Find(c.Tx.DB(), c.Arg(1))
+		ix := needed.index
 		switch {
+		case !waits && c.MayBlock():
+			s.WakeQueries()
+			return await(c, func() bool { return true })
+		case !waits:
+			return err
 		case c.Tx.Locks.All():
 			ix.backfill.finish(c.Tx)
 			return run(c)
 		case c.MayBlock():
 			s.background.wake()
-			return c.Block(command.Block{
-				Ready: func() bool {
-					sc := ix.backfill.scan.Load()
-					return sc == nil || sc.halted(s.Memory) != nil
-				},
-				Timeout: func(w *resp.Writer) { w.Error(timedOut) },
+			return await(c, func() bool {
+				sc := ix.backfill.scan.Load()
+				return sc == nil || sc.halted(s.Memory) != nil
 			})
 		}
 		return errBackfilling
 	}
 }
 
+func await(c *command.Ctx, ready func() bool) error {
+	return c.Block(command.Block{Ready: ready, Timeout: func(w *resp.Writer) { w.Error(timedOut) }})
+}
+
 // Ready must precede the use of the index for a query. If the query depends on a running backfill, it returns the
-// error that AwaitBackfill waits on.
+// error that Rerun waits on.
 func (v *View) Ready(root *query.Node) error {
-	v.partial = v.partial || v.index.deferred.any()
-	sc := v.index.backfill.scan.Load()
-	def, argv := v.index.Schema(), v.ctx.Argv[2:]
+	v.partial = v.partial || v.lacksDeferred
+	sc := v.scan
+	def, argv := v.Index().Schema(), v.ctx.Argv[2:]
 	if sc == nil || !sc.isNeeded(def, argv, root.DependsOn) {
 		return nil
 	}
@@ -64,7 +78,7 @@ func (v *View) Ready(root *query.Node) error {
 	case halted:
 		v.partial = true
 	case !v.request.Resumed:
-		return errBackfilling
+		return backfillError{v.index}
 	}
 	return nil
 }

@@ -118,9 +118,7 @@ func (b *background) maintain(t *keyspace.Txn, ix *Index) (more bool) {
 	}
 	ix.log.noteBackfill(t.Now())
 
-	if !ix.TryLock() { // waiting for one long query would hold up all further ones
-		return false
-	}
+	ix.Lock()
 	more = ix.Sweep(b.service.Memory().tight())
 	failures := ix.Stats.Failures
 	ix.Unlock()

@@ -2,9 +2,11 @@ package search
 
 import (
 	"slices"
+	"sync/atomic"
 
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/command"
+	"sigrun/internal/module/search/index"
 	"sigrun/internal/module/search/schema"
 	"sigrun/internal/storage/keyspace"
 )
@@ -15,6 +17,31 @@ type Catalog struct {
 	service *Service
 	indexes []*Index // in the order of creation
 	names   map[name]*Index
+	listed  atomic.Pointer[[]Listing]
+}
+
+// Listing is what can be known of an index without a gate or a lock.
+type Listing struct {
+	Index   *Index // only for Usage, Progress and Halted
+	Fields  []*schema.Field
+	Figures *index.Figures
+}
+
+// List is All for a caller that holds no gate.
+func (c *Catalog) List() []Listing {
+	if list := c.listed.Load(); list != nil {
+		return *list
+	}
+	return nil
+}
+
+// list brings List up to date. No command runs.
+func (c *Catalog) list() {
+	list := make([]Listing, len(c.indexes))
+	for i, ix := range c.indexes {
+		list[i] = Listing{ix, ix.Schema().Fields, &ix.Figures}
+	}
+	c.listed.Store(&list)
 }
 
 type name struct {
@@ -137,6 +164,8 @@ func (c *Catalog) publish(g keyspace.Global) {
 			c.names[name{ix.db, alias, true}] = ix
 		}
 	}
+
+	c.list()
 
 	s := c.service
 	if len(c.indexes) == 0 && len(s.Dictionaries.byName) == 0 {

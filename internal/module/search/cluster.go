@@ -51,7 +51,7 @@ func (s *Service) ReadPart(c *command.Ctx, ix *Index, r *Request, f func(*View) 
 	}
 	return s.Read(c, ix, r, func(v *View) error {
 		c.W.Array(partElements)
-		c.W.Int(schemaHash(ix.Schema()))
+		c.W.Int(schemaHash(v.Index().Schema()))
 		err := f(v)
 		c.W.Null() // the content if f has written none, and else the corpus
 		if errors.Is(err, errNeedsCorpus) {
@@ -97,8 +97,9 @@ func asArgs(words []string) (argv [][]byte) {
 // MergeFunc writes a reply from what f of ReadPart has written on each cluster shard.
 type MergeFunc func(v *View, contents []client.Reply) error
 
-// Merge is Read for the node that merges the results of ReadPart. The view has their warnings. If the cluster shards
-// have sent their statistics instead of results, Merge adds those up and has the query repeated with the sums.
+// Merge is Read for the node that merges the results of ReadPart. The view has their warnings and the schema, but no
+// documents. If the cluster shards have sent their statistics instead of results, Merge adds those up and has the query
+// repeated with the sums.
 func (s *Service) Merge(c *command.Ctx, ix *Index, r *Request, parts []client.Reply, f MergeFunc) error {
 	var contents []client.Reply
 	var warnings []string
@@ -122,6 +123,7 @@ func (s *Service) Merge(c *command.Ctx, ix *Index, r *Request, parts []client.Re
 
 	slices.Sort(warnings)
 	warnings = slices.Compact(warnings)
+	r.Merged = true
 	return s.Read(c, ix, r, func(v *View) error {
 		v.reported = warnings
 		return f(v, contents)

@@ -7,6 +7,7 @@ import (
 	"sigrun/internal/module/search/document"
 	"sigrun/internal/module/search/index"
 	"sigrun/internal/module/search/schema"
+	"sigrun/internal/sys/budget"
 )
 
 // Column says where the values of a name come from.
@@ -20,7 +21,7 @@ type Column struct {
 
 // Column resolves the name of an attribute, a hash field or a JSON path.
 func (v *View) Column(name string) Column {
-	s := v.index.Schema()
+	s := v.Index().Schema()
 	if f := s.Field(name); f != nil {
 		return Column{field: f, path: f.Path}
 	}
@@ -32,7 +33,7 @@ func (v *View) Column(name string) Column {
 
 // Untyped returns a column that shows the numbers of hashes as they were written.
 func (v *View) Untyped(c Column) Column {
-	if !v.index.Schema().JSON {
+	if !v.Index().Schema().JSON {
 		c.field = nil
 	}
 	return c
@@ -41,7 +42,7 @@ func (v *View) Untyped(c Column) Column {
 // InIndex reports whether the index has the values of c, so that no key needs to be read.
 func (v *View) InIndex(c *Column) bool {
 	switch f := c.field; {
-	case f == nil || c.Original && v.index.Schema().JSON:
+	case f == nil || c.Original && v.Index().Schema().JSON:
 		return false
 	case f.Type == schema.Tag && !f.Is(schema.Sortable):
 		return true // if it is short
@@ -52,7 +53,7 @@ func (v *View) InIndex(c *Column) bool {
 	}
 }
 
-// Value returns a value of d. Its bytes are valid until the view turns to another document.
+// Value returns a value of d. Its bytes are valid until the next call.
 func (v *View) Value(d index.Doc, c *Column) document.Value {
 	if v.InIndex(c) {
 		if value := d.Column(c.field); value.Kind != document.Missing {
@@ -64,7 +65,25 @@ func (v *View) Value(d index.Doc, c *Column) document.Value {
 		return document.TextValue(d.Key())
 	case !v.openKey(d):
 		return document.Value{}
-	case v.index.Schema().JSON && v.request.allMatches() && c.Original:
+	}
+
+	// A copy outlasts a pause, which unlocks the key.
+	value := v.keyValue(d, c)
+	if value.Bytes != nil {
+		copied, ok := budget.Grow(v.Budget(), v.value[:0], len(value.Bytes)+1)
+		if ok {
+			v.value = append(copied, value.Bytes...)
+		}
+		value.Bytes = v.value
+	}
+	v.reader.doneWithKey()
+	return value
+}
+
+// keyValue is Value for the open key. It returns views of that.
+func (v *View) keyValue(d index.Doc, c *Column) document.Value {
+	switch {
+	case v.Index().Schema().JSON && v.request.allMatches() && c.Original:
 		return v.allMatches(d, c)
 	case c.field != nil:
 		return index.Typed(c.field, v.source.First(c.path))
@@ -87,12 +106,13 @@ func (v *View) allMatches(d index.Doc, c *Column) document.Value {
 var rootName = []byte("$")
 
 // Each visits the content of d: the fields of a hash, or a JSON document under the name $. It leaves out the fields
-// that hold the document's language, score and payload.
+// that hold the document's language, score and payload. visit must not read other values.
 func (v *View) Each(d index.Doc, visit func(name []byte, value document.Value)) {
 	if !v.openKey(d) {
 		return
 	}
-	s := v.index.Schema()
+	defer v.reader.doneWithKey()
+	s := v.Index().Schema()
 	if s.JSON {
 		visit(rootName, v.source.Whole(v.request.allMatches()))
 		return

@@ -90,11 +90,15 @@ func (c *contentFile) indexesToSave() (all []savedIndex) {
 	if !s.Used() || !s.Config.Bool(SettingSaveContent) {
 		return nil
 	}
-	s.exclusively(func() {
-		for _, ix := range enabled(s.Catalog.indexes) {
-			all = append(all, savedIndex{ix, ix.db, identity(ix.db, ix.Signature()), ix.Version()})
-		}
-	})
+	gate := s.Keyspace.NewGate()
+	defer s.Keyspace.DropGate(gate)
+	gate.Lock()
+	defer gate.Unlock()
+	for _, ix := range enabled(s.Catalog.indexes) {
+		ix.RLock()
+		all = append(all, savedIndex{ix, ix.db, identity(ix.db, ix.Signature()), ix.Version()})
+		ix.RUnlock()
+	}
 	return all
 }
 
@@ -179,7 +183,10 @@ func (c *contentFile) loadIndex(ix *Index, saved *io.SectionReader) error {
 	defer c.mu.Unlock()
 	s := c.service
 	broken := s.wrap(ix.Index)
-	s.exclusively(func() { ix.Index = s.newContent(ix.Schema()) })
+	s.exclusively(func() {
+		ix.Index = s.newContent(ix.Schema())
+		s.Catalog.list()
+	})
 	s.background.discard(broken)
 	return err
 }

@@ -4,6 +4,7 @@ import (
 	"iter"
 	"maps"
 	"slices"
+	"sync"
 
 	"sigrun/internal/storage/keyspace"
 )
@@ -17,16 +18,36 @@ const (
 
 // Dictionary is a word list for spelling. A nil one is empty.
 type Dictionary struct {
+	mu    sync.RWMutex // guards words, which a long FT.SPELLCHECK reads without a gate
 	words map[string]bool
 	slots int // the most words that the map has had, for it never shrinks
 	text  int // bytes
 }
 
 // Has reports whether d has a word.
-func (d *Dictionary) Has(word string) bool { return d != nil && d.words[word] }
+func (d *Dictionary) Has(word string) bool {
+	if d == nil {
+		return false
+	}
+	d.mu.RLock()
+	defer d.mu.RUnlock()
+	return d.words[word]
+}
 
-// Words yields the words in no order.
-func (d *Dictionary) Words() iter.Seq[string] { return maps.Keys(d.words) }
+// Words yields the words in no order. d may change during a call of yield, as a map may.
+func (d *Dictionary) Words() iter.Seq[string] {
+	return func(yield func(string) bool) {
+		d.mu.RLock()
+		for word := range d.words {
+			d.mu.RUnlock()
+			if !yield(word) {
+				return
+			}
+			d.mu.RLock()
+		}
+		d.mu.RUnlock()
+	}
+}
 
 func (d *Dictionary) sorted() []string {
 	words := slices.AppendSeq(make([]string, 0, d.Len()), d.Words())
@@ -97,6 +118,8 @@ func (ds *Dictionaries) open(name string) *Dictionary {
 
 // Add adds words to d, and counts those that are new.
 func (ds *Dictionaries) Add(d *Dictionary, words [][]byte) (added int) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	before := d.bytes()
 	for _, word := range words {
 		if !d.words[string(word)] {
@@ -112,6 +135,8 @@ func (ds *Dictionaries) Add(d *Dictionary, words [][]byte) (added int) {
 
 // Delete removes words from d, and counts those that were there.
 func (ds *Dictionaries) Delete(d *Dictionary, words [][]byte) (deleted int) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	before := d.bytes()
 	for _, word := range words {
 		if d.words[string(word)] {
@@ -131,8 +156,10 @@ func (ds *Dictionaries) Delete(d *Dictionary, words [][]byte) (deleted int) {
 // replace gives a dictionary other words, and keeps their map.
 func (ds *Dictionaries) replace(name string, words map[string]bool) {
 	d := ds.open(name)
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	before := d.bytes()
-	*d = Dictionary{words: words, slots: len(words)}
+	d.words, d.slots, d.text = words, len(words), 0
 	for word := range words {
 		d.text += len(word)
 	}

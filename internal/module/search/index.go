@@ -20,12 +20,13 @@ type Index struct {
 	*index.Index
 	Usage Usage
 
-	service  *Service
-	db       int
-	dropped  atomic.Bool
-	backfill backfill
-	deferred deferred
-	log      indexLog
+	service   *Service
+	db        int
+	dropped   atomic.Bool
+	backfill  backfill
+	deferred  deferred
+	log       indexLog
+	oldValues oldValues
 }
 
 func (s *Service) newIndex(db int, def *schema.Schema) *Index {
@@ -44,6 +45,7 @@ func (s *Service) wrap(content *index.Index) *Index {
 	ix.backfill.index = ix
 	ix.deferred.index = ix
 	ix.log.index = ix
+	ix.oldValues.index = ix
 	return ix
 }
 

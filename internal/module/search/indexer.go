@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/value"
 )
 
 // prefixTable finds the indexes that cover a key. That costs one look-up for each length that prefixes have.
@@ -52,6 +53,17 @@ const usualIndexes = 8
 func (x *indexer) Covers(db int, key []byte) bool {
 	var buf [usualIndexes]*Index
 	return !x.service.suspended && len(x.prefixes.appendCovering(buf[:0], db, key)) > 0
+}
+
+func (x *indexer) Preserves(db int, key []byte) bool {
+	return x.service.valueSets.Load() > 0 && x.Covers(db, key)
+}
+
+func (x *indexer) Preserve(db int, key []byte, o value.Object) {
+	var buf [usualIndexes]*Index
+	for _, ix := range x.prefixes.appendCovering(buf[:0], db, key) {
+		ix.oldValues.preserve(key, o)
+	}
 }
 
 // Changed locks each index once, so queries see all of a transaction or nothing.

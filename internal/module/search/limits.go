@@ -20,35 +20,41 @@ const minChunkTime = 500 * time.Millisecond
 type Limits struct {
 	ctx     *command.Ctx
 	request *Request
+	reader  *reader // ends a slice when either budget looks at its deadline
 	clock   clock.Clock
 	timer   budget.Budget
 	ceiling int64 // milliseconds; 0 for none
 
 	arrived, began int64 // the command and its current attempt, in monotonic nanoseconds
 
-	conflict    bool // the attempt has met a busy shard, and is void
 	cannotPause bool // a cursor that stopped now would have to do the same work again
 	searchEnded bool
 	late        bool // the time was over before EndSearch
 }
 
-func (s *Service) newLimits(c *command.Ctx, r *Request) *Limits {
-	l := &Limits{ctx: c, request: r, clock: s.Clock, ceiling: s.Config.Int(SettingMaxTimeout)}
+func (l *Limits) init(s *Service, reader *reader, r *Request) {
+	*l = Limits{ctx: reader.ctx, request: r, reader: reader, clock: s.Clock, ceiling: s.Config.Int(SettingMaxTimeout)}
 	l.arrived = s.Clock.Mono()
-	c.Budget().SetDeadline(func() bool {
-		l.timer.Check() // work that only the budget hears of takes time too
+	reader.beginSlice(l.arrived)
+	l.timer.SetPollSteps(s.Slice.Steps)
+	b := l.Budget()
+	b.SetPollSteps(s.Slice.Steps)
+	b.SetLocks(reader)
+	b.SetDeadline(func() bool {
+		if !l.timer.Check() { // work that only the budget hears of takes time too
+			l.reader.poll()
+		}
 		return l.over(l.arrived, l.ceiling)
 	})
-	return l
 }
 
 // start begins an attempt.
 func (l *Limits) start() {
-	l.conflict = false
 	l.cannotPause = false
 	l.searchEnded = false
 	l.late = false
 	l.began = l.clock.Mono()
+	l.reader.beginSlice(l.began)
 	l.timer.SetDeadline(l.expired)
 }
 
@@ -57,21 +63,22 @@ func (l *Limits) over(since, limit int64) bool {
 	return limit > 0 && time.Duration(l.clock.Mono()-since).Milliseconds() >= limit
 }
 
-// expired is the deadline of the timer. A conflict, a spent budget and the ceiling stop a query at any stage. Its own
-// timeout stops only the search, and not the writing of the reply.
+// expired is the deadline of the timer. A spent budget and the ceiling stop a query at any stage. Its own
+// timeout stops only the search, and not the writing of the reply. It leaves out the waiting for busy shards.
 func (l *Limits) expired() bool {
-	timeout := l.request.Timeout
+	l.reader.poll()
+	began, timeout := l.began+l.reader.waited, l.request.Timeout
 	switch {
-	case l.conflict, l.Budget().Spent(), l.over(l.arrived, l.ceiling):
+	case l.Budget().Spent(), l.over(l.arrived, l.ceiling):
 		return true
 	case l.searchEnded:
 		return false
 	case l.request.Chunk == 0: // not a cursor
-		return l.over(l.began, timeout)
+		return l.over(began, timeout)
 	case l.cannotPause:
-		return l.over(l.began, timeout) && l.over(l.began, minChunkTime.Milliseconds())
+		return l.over(began, timeout) && l.over(began, minChunkTime.Milliseconds())
 	}
-	return l.over(l.began, timeout) || l.over(l.arrived, (l.ceiling+1)/2) // pause before the ceiling ends it
+	return l.over(began, timeout) || l.over(l.arrived, (l.ceiling+1)/2) // pause before the ceiling ends it
 }
 
 // Budget is the command's. Once it is spent, the query fails.
@@ -82,7 +89,10 @@ func (l *Limits) Expired() bool { return !l.timer.Work(1) }
 
 // ChargeReply charges the reply so far and more bytes that follow, and reports whether the query may go on.
 func (l *Limits) ChargeReply(more int) bool {
-	const bytesPerStep = 64
+	const bytesPerStep, headRoom = 64, 1 << 10
+	if w := l.ctx.W; len(w.Buf) > budget.QuickCopy && l.ctx.ChargeReply(more) {
+		w.Buf = budget.Reserve(l.Budget(), w.Buf, more+headRoom)
+	}
 	return l.Budget().Work(1+more/bytesPerStep) && l.ctx.ChargeReply(more)
 }
 

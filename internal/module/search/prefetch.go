@@ -25,12 +25,18 @@ func (v *View) PrefetchVectors(hits []knn.Hit, f *schema.Field) {
 
 func (v *View) prefetch(ids []uint64, field []byte, size int) {
 	var keys [PrefetchBatch]keyspace.Key
-	v.closeKey()
+	r, docs := &v.reader, &v.Index().Docs
 	for _, id := range ids {
-		v.index.Docs.Prefetch(id)
+		docs.Prefetch(id)
 	}
 	for i, id := range ids {
-		keys[i] = keyspace.KeyOf(v.index.Docs.ByID(id).Key())
+		keys[i] = keyspace.KeyOf(docs.ByID(id).Key())
 	}
-	v.tx.Keyspace().Prefetcher().Values(v.tx.DB(), keys[:len(ids)], field, size)
+
+	v.opened = 0
+	r.unlockShard()
+	if r.leftLoop {
+		r.lockShard(keys[0].Hash) // for the gate; it is the first that the query needs
+	}
+	v.service.Keyspace.Prefetcher().Values(v.ctx.Tx.DB(), keys[:len(ids)], field, size)
 }

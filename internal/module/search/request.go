@@ -27,7 +27,8 @@ type Request struct {
 
 	NoWarnings bool // the reply has no place for them
 	Chunk      int  // the rows that a cursor returns at a time; 0 without one
-	Resumed    bool // a cursor goes on: Read must not start over, so it locks all shards first
+	Resumed    bool // a cursor goes on, so Read must not start over
+	Merged     bool // the rows come from the cluster shards
 
 	Profiler *Profiler // nil outside FT.PROFILE
 

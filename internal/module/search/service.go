@@ -7,8 +7,9 @@
 // have to wait (deferred.go). One goroutine does the work that nobody waits for (background.go).
 //
 // A query is a Request. Service.Read gives it a View, in which package query parses it and package searcher runs it.
-// Its Limits end it, and warnings.go says what it then replies. In a cluster, each node does that for its part, and one
-// merges the parts (cluster.go).
+// A long one unlocks between its slices (reader.go), and writers hand it what they change (oldvalues.go). Its Limits
+// end it, and warnings.go says what it then replies. In a cluster, each node does that for its part, and one merges the
+// parts (cluster.go).
 //
 // The definitions of indexes are saved with the keys (state.go, definitions.go).
 //
@@ -44,6 +45,8 @@ type Options struct {
 	// Account is told, on any goroutine, by how many resident bytes the definitions, dictionaries and cursors have
 	// grown or shrunk. It may be nil.
 	Account func(bytes int64)
+	// Slice is that of long queries. With the zero Slice, they pause whenever they look at the clock.
+	Slice Slice
 }
 
 // Service is the search of one server.
@@ -57,7 +60,9 @@ type Service struct {
 	suspended     bool // data are being loaded, and the indexes ignore changes
 	background    background
 	content       contentFile
-	deferredBytes atomic.Int64 // of all indexes
+	deferredBytes atomic.Int64  // of all indexes
+	loads         atomic.Uint64 // how often it has been suspended
+	valueSets     atomic.Int32  // of all indexes
 }
 
 // New returns a service without indexes.

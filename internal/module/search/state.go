@@ -144,7 +144,10 @@ func (l *load) Discard() {
 // Suspend implements persist.ModuleState.
 func (st State) Suspend() (resume func()) {
 	s := st.s
-	s.exclusively(func() { s.suspended = true })
+	s.exclusively(func() {
+		s.suspended = true
+		s.loads.Add(1)
+	})
 	return func() {
 		s.rebuild(s.Catalog.indexes, (*keyspace.Txn).Select)
 		s.exclusively(func() { s.suspended = false })

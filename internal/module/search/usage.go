@@ -32,9 +32,6 @@ func (u *Usage) use(now int64) {
 	u.expiry.CompareAndSwap(int32(Marked), int32(Disputed))
 }
 
-// UsedDialect reports whether a query has had that dialect.
-func (u *Usage) UsedDialect(dialect int) bool { return u.Dialects.Load()&(1<<dialect) != 0 }
-
 // Last returns when this server has last used the index, in Unix milliseconds.
 func (u *Usage) Last() int64 { return u.last.Load() }
 

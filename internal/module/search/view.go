@@ -1,45 +1,40 @@
 package search
 
 import (
-	"bytes"
-
+	"sigrun/internal/base/hashslot"
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/command"
-	"sigrun/internal/config"
 	"sigrun/internal/module/search/document"
 	"sigrun/internal/module/search/index"
 	"sigrun/internal/module/search/schema"
 	"sigrun/internal/module/search/searcher"
-	"sigrun/internal/storage/keyspace"
-	"sigrun/internal/sys/thread"
 )
 
-// View is an index and its keys at one instant.
-//
-// A query holds the index's read lock and no shard. A writer holds its shard until it has updated
-// the index. So if the query can lock a key's shard, the key is just as the index knows it. It
-// only tries, since the shard's holder may be waiting for the index. If that fails, the query
-// starts again and locks all shards first.
+// View is an index and its keys at one instant. It stays so, although a long query lets writers in between its slices
+// (reader.go).
 type View struct {
-	*Limits
+	Limits
 	service *Service
 	index   *Index
+	reader  reader
+	source  document.Source
+	value   []byte // a copy of the last one
 
-	tx             *keyspace.Txn
+	// These belong to one attempt.
 	matches        []*searcher.Matches
+	scan           *scan    // the backfill that was running at the instant, or nil
+	lacksDeferred  bool     // keys were waiting for memory then
 	reported       []string // the warnings of all cluster shards, while their parts are merged
 	partial        bool     // the index lacks documents that the query depends on
 	lacksNewFields bool     // its words may miss what only a new field has
-
-	source    document.Source
-	opened    uint64 // the id of the document in source
-	allLocked bool   // all shards are locked
-	oneLocked bool   // that of the opened document is
-
+	opened         uint64   // the id of the document in source, unless the reader has unlocked its shard since
 }
 
-// Read calls f with a view of ix. It may cut the reply back and call f once more. A result that
+// Read calls f with a view of ix. It may cut the reply back and call f again. A result that
 // is incomplete becomes an error, unless the reply can carry a warning and the settings allow it.
+//
+// The command may have left its loop when f is called, and when Read returns. So both may use the index only through
+// the view, and neither may use the catalog. f may also end in a panic, which Read recovers.
 func (s *Service) Read(c *command.Ctx, ix *Index, r *Request, f func(*View) error) error {
 	if err := r.checkFormat(ix.Schema().JSON, c.W.Proto3); err != nil {
 		return err
@@ -50,20 +45,25 @@ func (s *Service) Read(c *command.Ctx, ix *Index, r *Request, f func(*View) erro
 	c.Tx.Used = nil // the keys are permitted by their prefixes
 	defer func() { c.Tx.Used = used }()
 
-	limits := s.newLimits(c, r)
-	var v *View
-	var err error
-	if !r.Resumed || c.Tx.Locks.All() {
-		v, err = s.attempt(limits, ix, c.Tx.Locks.All(), f)
+	v := &View{service: s, index: ix}
+	v.reader.init(s, c, ix)
+	v.Limits.init(s, &v.reader, r)
+	defer v.reader.end()
+	v.source.Budget = v.Budget()
+
+	precaution := askAtFirstPause
+	if r.Resumed && !r.Merged { // a cursor cannot start again
+		precaution = awaitWriters
 	}
-	if v == nil || v.conflict {
+	err := v.attempt(precaution, f)
+	for err == errMissedValue {
+		invariant.Assert(precaution < awaitWriters, "a query has missed a value that it asked for in time")
 		c.W.Buf = c.W.Buf[:mark]
-		c.Tx.LockEachShard()
-		v, err = s.attempt(limits, ix, true, f)
-		c.Tx.Unlock()
+		precaution++
+		err = v.attempt(precaution, f)
 	}
 
-	if err != errBackfilling {
+	if _, waits := err.(backfillError); !waits && v.reader.interrupted == nil {
 		err = v.finalError(err, c.W.Proto3 && !r.NoWarnings)
 	}
 	if err != nil {
@@ -72,53 +72,39 @@ func (s *Service) Read(c *command.Ctx, ix *Index, r *Request, f func(*View) erro
 	return err
 }
 
-// attempt calls f under the index's read lock. If the view has a conflict afterwards, what f has written is void.
-func (s *Service) attempt(limits *Limits, ix *Index, allLocked bool, f func(*View) error) (*View, error) {
-	c := limits.ctx
-	invariant.Assert(allLocked == c.Tx.Locks.Held(), "a query holds some shards, but not all")
-	v := &View{Limits: limits, service: s, index: ix, tx: c.Tx, allLocked: allLocked}
-	if allLocked {
-		v.reindexStale()
-	}
-
-	ix.RLock()
-	defer ix.RUnlock()
-	v.start()
-	if err := ix.Health.Err(); err != nil {
-		return v, err
-	}
-	v.conflict = !allLocked && ix.Stale(c.Now()).Len > 0
-	if v.conflict {
-		return v, nil
-	}
-
-	defer v.closeKey()
-	v.source.Budget = v.Budget()
-	if p := v.request.Profiler; p != nil {
-		*p = Profiler{clock: s.Clock, lapStart: v.began}
-		defer v.profileMatches()
-	}
-	return v, f(v)
-}
-
-// reindexStale indexes the documents again whose fields have expired but are not deleted yet.
-func (v *View) reindexStale() {
-	v.index.Lock()
-	defer v.index.Unlock()
-	if v.index.Health.Disabled() {
-		return
-	}
-	var keys [][]byte
-	for d := range v.index.Stale(v.tx.Now()).Docs {
-		keys = append(keys, bytes.Clone(d.Key()))
-	}
-	w := newWriter(v.service)
-	for _, key := range keys {
-		if o, ok := v.tx.LookupRaw(keyspace.KeyOf(key)); ok {
-			w.put(v.index, o, v.tx.Now())
+// attempt calls f with a new snapshot.
+func (v *View) attempt(p precaution, f func(*View) error) (err error) {
+	r := &v.reader
+	r.interrupted = nil
+	defer func() {
+		r.close()
+		if r.interrupted != nil {
+			_ = recover()
+			err = r.interrupted
 		}
+	}()
+
+	r.open(p, v.request.Resumed)
+	v.matches, v.reported, v.opened = nil, nil, 0
+	v.scan, v.lacksDeferred = v.index.backfill.scan.Load(), v.index.deferred.any()
+	v.partial, v.lacksNewFields = false, false
+	v.start()
+	if v.request.Merged {
+		r.close() // the rows come from elsewhere, and need only the schema
 	}
+
+	profiler := v.request.Profiler
+	if profiler == nil {
+		return f(v)
+	}
+	*profiler = Profiler{clock: v.service.Clock, lapStart: v.began}
+	err = f(v)
+	v.profileMatches()
+	return err
 }
+
+// Index is the content of the index, with its definition.
+func (v *View) Index() *index.Snapshot { return &v.reader.snapshot }
 
 // ReportBytes is about what a profile, or the explanation of a score, takes for each node of a plan.
 const ReportBytes = 1024
@@ -130,7 +116,7 @@ func (v *View) Match(r *Request) (*searcher.Matches, error) {
 		return nil, command.Errorf("No such scorer %s", r.Scorer)
 	}
 	v.cannotPause = true
-	root, err := r.Parse(v.index.Schema(), v.Budget())
+	root, err := r.Parse(v.Index().Schema(), v.Budget())
 	if err != nil {
 		return nil, err
 	}
@@ -154,14 +140,14 @@ func (v *View) Match(r *Request) (*searcher.Matches, error) {
 func (v *View) searcherOptions(r *Request, scorer searcher.Scorer) *searcher.Options {
 	settings := v.service.Config
 	o := &searcher.Options{
-		Index:    v.index.Index,
+		Index:    v.Index(),
 		Keyspace: v,
 		Time:     &v.timer,
 		Memory:   v.Budget(),
 		Batch:    r.Chunk,
-		Now:      v.tx.Now(),
+		Now:      v.ctx.Now(),
 
-		Fields:  r.mask(v.index.Schema()),
+		Fields:  r.mask(v.Index().Schema()),
 		Keys:    r.keys,
 		Slop:    r.slop,
 		InOrder: r.inOrder,
@@ -173,63 +159,56 @@ func (v *View) searcherOptions(r *Request, scorer searcher.Scorer) *searcher.Opt
 		MinPrefix:     int(settings.Int(SettingMinPrefix)),
 		MaxExpansions: int(settings.Int(SettingMaxPrefixExpansions)),
 	}
-	if settings.Bool(config.ClusterEnabled) {
-		o.Hidden = v.tx.Hidden
+	if v.reader.hidden != nil {
+		o.Hidden = v.Hidden
 	}
 	return o
 }
 
 // Find returns the document of a key, or the zero Doc if it has none or has expired.
 func (v *View) Find(key []byte) index.Doc {
-	if d := v.index.Docs.ByKey(key); d.Exists() && v.index.Docs.Metadata(d.ID()).Expiry >= v.tx.Now() {
+	docs := &v.Index().Docs
+	if d := docs.ByKey(key); d.Exists() && docs.Metadata(d.ID()).Expiry >= v.ctx.Now() {
 		return d
 	}
 	return index.Doc{}
 }
 
-// closeKey unlocks the shard of the open key.
-func (v *View) closeKey() {
-	if v.oneLocked {
-		v.tx.Unlock()
-	}
-	v.oneLocked = false
-	v.opened = 0
+// Sees reports whether there is a document with that id, which has not expired and is not hidden.
+func (v *View) Sees(id uint64) bool {
+	docs := &v.Index().Docs
+	return docs.Metadata(id).Expiry >= v.ctx.Now() && !v.Hidden(docs.ByID(id).Key())
 }
 
-// maxLockRetries is how often a busy shard is tried again. Most holders unlock it within a microsecond.
-const maxLockRetries = 16
+// Hidden reports whether a key is in a hash slot that is arriving or has left.
+func (v *View) Hidden(key []byte) bool {
+	return v.reader.hidden != nil && v.reader.hidden.Has(hashslot.Slot(key))
+}
 
-// openKey makes d the document of the source, and reports whether that worked.
+// openKey makes d the document of the source, and reports whether that worked. If so, the caller must call
+// reader.doneWithKey once it is done with the views of the source.
 func (v *View) openKey(d index.Doc) bool {
-	if v.conflict || v.opened == d.ID() {
-		return !v.conflict
-	}
-	v.closeKey()
-
-	k := keyspace.KeyOf(d.Key())
-	for retries := 0; !v.allLocked && !v.tx.Locks.TryLockOne(k.Hash); retries++ {
-		if retries == maxLockRetries {
-			v.conflict = true
-			v.timer.Check() // this ends the search
-			return false
+	const lookUpSteps = 16
+	r := &v.reader
+	if isOpen := v.opened == d.ID() && (r.shardLocked || r.atomic); !isOpen {
+		v.Budget().Work(lookUpSteps)
+		v.opened = 0
+		if o, ok := r.lookUp(d.Key()); ok && v.source.Open(o, v.Index().Schema().JSON, v.ctx.Now()) {
+			v.opened = d.ID()
 		}
-		thread.Yield()
+		if invariant.Enabled {
+			invariant.Assert(v.opened != 0, "an index has a document that its key does not hold")
+		}
 	}
-	v.oneLocked = !v.allLocked
-
-	if o, ok := v.tx.LookupRaw(k); ok && v.source.Open(o, v.index.Schema().JSON, v.tx.Now()) {
-		v.opened = d.ID()
-	}
-	if invariant.Enabled {
-		invariant.Assert(v.opened != 0, "an index has a document that its key does not hold")
-	}
-	return v.opened != 0
+	r.keyInUse = v.opened != 0
+	return r.keyInUse
 }
 
 // Vectors implements searcher.Keyspace.
 func (v *View) Vectors(d index.Doc, f *schema.Field) (blob []byte) {
 	if v.openKey(d) {
 		blob, _ = v.source.Vectors(f.Path, f.Vector.Type, f.Vector.Dim) // they fit when they were indexed
+		v.reader.doneWithKey()
 	}
 	return blob
 }

@@ -39,10 +39,20 @@ func (hs HashSlots) Lock(slot int) { hs.t.Locks.LockOne(uint64(slot)) }
 // Hide makes these slots the hidden ones. The Txn has locked all shards.
 func (hs HashSlots) Hide(slots hashslot.SlotSet) {
 	invariant.Assert(hs.t.Locks.all, "hiding slots needs all shards")
-	hs.t.ks.hidden = nil
+	ks, before := hs.t.ks, hs.t.ks.hidden
+	ks.hidden = nil
 	if !slots.Empty() {
-		hs.t.ks.hidden = &slots
+		ks.hidden = &slots
 	}
+	if before != ks.hidden {
+		ks.hidings++
+	}
+}
+
+// HiddenSet returns the hidden slots, or nil, and a number that changes whenever they do. The set itself never
+// changes. The owner of the Txn holds its gate.
+func (hs HashSlots) HiddenSet() (slots *hashslot.SlotSet, version uint64) {
+	return hs.t.ks.hidden, hs.t.ks.hidings
 }
 
 // partition returns the table of a slot whose shard is locked.

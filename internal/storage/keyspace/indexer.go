@@ -9,6 +9,11 @@ import (
 type Indexer interface {
 	// Covers reports whether changes of the key matter. It is called concurrently.
 	Covers(db int, key []byte) bool
+	// Preserves reports whether somebody needs the present value of a key that is about to change. It is called
+	// concurrently.
+	Preserves(db int, key []byte) bool
+	// Preserve follows if so, unless the Txn has changed the key since the last Changed. o is valid during the call.
+	Preserve(db int, key []byte, o value.Object)
 	// Changed is called once for all changes of a Txn, before it unlocks its shards.
 	Changed(Changes)
 	// Flushed reports that a database was emptied, or all for a negative one.

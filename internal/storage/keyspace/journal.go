@@ -6,6 +6,10 @@ type journal struct {
 	entries []journalEntry
 	names   []byte
 	after   []func() // see Journal.AfterFlush
+
+	// This is a set of the first entries, which has builds only when it is asked.
+	set                  map[watchKey]struct{} // by slot and name
+	setEntries, setNames int                   // how much of the lists it covers
 }
 
 // journalEntry is small, because a script may change any number of keys. Its key's name follows
@@ -35,6 +39,34 @@ func (j *journal) note(t *Txn, k Key) {
 	}
 }
 
+// has reports whether k is the key of any entry.
+func (j *journal) has(slot int, k Key) bool {
+	if j.set == nil && len(j.entries) > 0 {
+		j.set = map[watchKey]struct{}{}
+	}
+	for _, e := range j.entries[j.setEntries:] {
+		j.set[watchKey{e.slot, string(j.names[j.setNames:][:e.size])}] = struct{}{}
+		j.setEntries++
+		j.setNames += e.size
+	}
+	_, found := j.set[watchKey{slot, string(k.B)}]
+	return found
+}
+
+// beforeChange offers the value of k to the Indexer, before t changes or deletes it.
+func (j *journal) beforeChange(t *Txn, k Key, l *location) {
+	if t.ks.indexer != nil {
+		j.offer(t, k, l)
+	}
+}
+
+func (j *journal) offer(t *Txn, k Key, l *location) {
+	f := t.ks.indexer
+	if t.db != stagedSlot && f.Preserves(t.DB(), k.B) && !j.has(t.db, k) {
+		f.Preserve(t.DB(), k.B, l.object())
+	}
+}
+
 // Journal is the changes of a Txn that the Indexer has yet to see.
 type Journal struct{ t *Txn }
 
@@ -52,6 +84,7 @@ func (v Journal) Flush() {
 	t.Used = nil
 	t.ks.indexer.Changed(Changes{t})
 	t.Used, j.entries, j.names = used, j.entries[:0], j.names[:0]
+	j.set, j.setEntries, j.setNames = nil, 0, 0
 	after := j.after
 	j.after = nil
 	if cap(j.names) > 64<<10 {

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+
+	"sigrun/internal/storage/value"
 )
 
 // recorder follows the keys that start with "doc", and lists what it hears as "database name".
@@ -13,9 +15,11 @@ type recorder struct {
 	heard []string
 }
 
-func (*recorder) Covers(_ int, key []byte) bool { return bytes.HasPrefix(key, []byte("doc")) }
-func (*recorder) Flushed(Global, int)           {}
-func (*recorder) Swapped(Global, int, int)      {}
+func (*recorder) Covers(_ int, key []byte) bool      { return bytes.HasPrefix(key, []byte("doc")) }
+func (*recorder) Preserves(int, []byte) bool         { return false }
+func (*recorder) Preserve(int, []byte, value.Object) {}
+func (*recorder) Flushed(Global, int)                {}
+func (*recorder) Swapped(Global, int, int)           {}
 
 func (r *recorder) Changed(changes Changes) {
 	for db, k := range changes.Keys {

@@ -66,6 +66,7 @@ type Keyspace struct {
 	// These sets are nil at first. They are replaced, never changed, with all shards locked.
 	hidden   *hashslot.SlotSet // see HashSlots
 	inverted *hashslot.SlotSet // hash slots whose epoch bit is the opposite of the keyspace's
+	hidings  uint64            // how often hidden has changed
 
 	waitingKeys atomic.Int64 // keys on which clients are blocked
 	waitingGone atomic.Int64 // those of them that have a Waiter with Gone

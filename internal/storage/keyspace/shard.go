@@ -74,6 +74,9 @@ func (ks *Keyspace) shardOf(hash uint64) (int, *shard) {
 	return i, ks.shards[i]
 }
 
+// ShardHash returns a hash that leads to shard i, for work that locks one shard after another.
+func (l *Locks) ShardHash(i int) uint64 { return uint64(i) << (l.ks.shardShift & 63) }
+
 // Lane assigns k to one of n goroutines. Keys in different lanes are in different
 // shards.
 func (ks *Keyspace) Lane(k Key, n int) int {

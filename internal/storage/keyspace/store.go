@@ -15,13 +15,15 @@ const (
 // put makes the record of k one of shape s and returns its value for the caller
 // to fill. What the old value held outside the record is freed.
 func (l *location) put(t *Txn, k Key, found bool, s dict.Shape) []byte {
-	l.sh.changed(t, k)
 	if !found {
+		l.sh.changed(t, k)
 		if s.Expiry == KeepTTL {
 			s.Expiry = NoExpiry
 		}
 		return l.insert(t, k, s)
 	}
+	t.journal.beforeChange(t, k, l)
+	l.sh.changed(t, k)
 	o := l.object()
 	t.ks.preserve(l.sh, l.tb, o.Rec)
 	if l.tb.tags != nil {
@@ -127,6 +129,7 @@ func (t *Txn) Delete(k Key) bool {
 	if !t.find(k, &l) {
 		return false
 	}
+	t.journal.beforeChange(t, k, &l)
 	l.remove(t, k)
 	return true
 }
@@ -160,6 +163,7 @@ func (t *Txn) move(src Key, slot int, dst Key) {
 	s := shapeOf(o)
 	t.buf = append(t.buf[:0], o.Rec.Value()...)
 	l.announce(t)
+	t.journal.beforeChange(t, src, &l)
 	t.ks.preserve(l.sh, l.tb, o.Rec)
 	_, home := t.ks.shardOf(dst.Hash)
 	rehome(l.sh, home, o)

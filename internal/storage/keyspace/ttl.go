@@ -21,6 +21,7 @@ func (e Expiry) Set(k Key, ms int64) bool {
 	if !t.find(k, &l) {
 		return false
 	}
+	t.journal.beforeChange(t, k, &l)
 	l.sh.changed(t, k)
 	o := l.object()
 	l.announce(t)

@@ -189,6 +189,7 @@ func (t *Txn) bury(l *location, k Key) {
 func (t *Txn) vanish(l *location, k Key, why Reason) {
 	dirty := t.Dirty
 	t.vanishes = true
+	t.journal.beforeChange(t, k, l)
 	l.remove(t, k)
 	t.Dirty = dirty
 	if why == Expired {

@@ -17,6 +17,7 @@ type Heap struct {
 	shared  [classCount]uint32 // about how many blocks it has in shared slabs
 	shares  bool               // see ShareSlabs
 	id      uint16
+	lazy    bool                   // postpone is set; this shares a cache line with id
 	kept    uint32                 // the empty span that stays, or one that was
 	used    [purposes]atomic.Int64 // bytes of blocks; written by the owner only
 	pages   int64                  // of its spans; only a private heap sees them all come and go
@@ -29,6 +30,8 @@ type Heap struct {
 	// Saving, if set, is what keeps the past of a structure that is being saved while
 	// it changes. It is the owner's.
 	Saving func(structure unsafe.Pointer) any
+
+	postpone func(r Ref, p Purpose) bool
 }
 
 // NewHeap returns an empty heap. It must be made before blocks are freed
@@ -42,6 +45,12 @@ func NewHeap(s *Space, id uint16) *Heap {
 // NewPrivateHeap returns a heap whose blocks no other heap frees, and that frees none of
 // theirs. Any number of them may be made at any time.
 func NewPrivateHeap(s *Space) *Heap { return &Heap{space: s, id: math.MaxUint16} }
+
+// PostponeFrees makes Free ask postpone first. If that returns true, the block stays as it is, and the owner of h has
+// to free it again later.
+func (h *Heap) PostponeFrees(postpone func(r Ref, p Purpose) bool) {
+	h.postpone, h.lazy = postpone, true
+}
 
 // Space is the range that h allocates from.
 func (h *Heap) Space() *Space { return h.space }
@@ -152,6 +161,9 @@ func (h *Heap) allocLarge(n int, p Purpose) Ref {
 // Free gives block r, allocated for p, back. All views of it are dead. A block
 // that another heap of the space allocated goes back to that one.
 func (h *Heap) Free(r Ref, p Purpose) {
+	if h.lazy && h.postpone(r, p) {
+		return
+	}
 	i := h.space.spanOf(r)
 	sp := h.space.span(i)
 	if sp.pinnable {

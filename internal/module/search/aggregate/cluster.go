@@ -1,11 +1,13 @@
 package aggregate
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"strings"
 
 	"sigrun/internal/module/search/expr"
+	"sigrun/internal/sys/budget"
 )
 
 // In a cluster, the first SORTBY, LIMIT or GROUPBY of a plan decides how much a cluster shard has to send:
@@ -38,9 +40,9 @@ func (plan *Plan) Candidates(source Source) (docs []uint64, dropped int, ok bool
 		return nil, 0, false, err
 	}
 	for r := kept(); r != nil; r = kept() {
-		docs = append(docs, r.doc)
+		docs = budget.Append(source.Budget(), docs, r.doc)
 	}
-	slices.Sort(docs)
+	budget.SortFunc(source.Budget(), docs, cmp.Compare)
 	if wider.count == 0 || len(wider.keys) > 0 {
 		dropped = p.total - len(docs)
 	}

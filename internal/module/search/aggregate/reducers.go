@@ -3,13 +3,13 @@ package aggregate
 import (
 	"cmp"
 	"math"
-	"slices"
 	"strings"
 
 	"sigrun/internal/base/rng"
 	"sigrun/internal/command"
 	"sigrun/internal/module/search/args"
 	"sigrun/internal/module/search/expr"
+	"sigrun/internal/sys/budget"
 )
 
 // reducer sums up the rows of one group. result is called once, at the end.
@@ -191,7 +191,7 @@ func quantile(c reducerArgs) newReducer {
 		add := func(r *row) {
 			for _, v := range r.items(slot) {
 				if x, ok := v.Float(); ok {
-					all = append(all, x)
+					all = budget.Append(p.source.Budget(), all, x)
 					p.charge(numberBytes)
 				}
 			}
@@ -200,7 +200,7 @@ func quantile(c reducerArgs) newReducer {
 			if len(all) == 0 {
 				return expr.Number(0)
 			}
-			slices.Sort(all)
+			budget.SortFunc(p.source.Budget(), all, cmp.Compare)
 			rank := max(int(math.Ceil(q*float64(len(all)))), 1)
 			return expr.Number(all[rank-1])
 		}
@@ -251,7 +251,7 @@ func toList(c reducerArgs) newReducer {
 		add := func(r *row) {
 			for _, v := range r.items(slot) {
 				if seen.add(p, v) {
-					list = append(list, v)
+					list = budget.Append(p.source.Budget(), list, v)
 				}
 			}
 		}
@@ -363,6 +363,7 @@ func collect(c reducerArgs) newReducer {
 		result := func() expr.Value {
 			rows := make([]expr.Value, s.finish())
 			for i := 0; i < len(rows) && s.p.err == nil; i++ {
+				s.p.source.Budget().Work(4 * len(slots))
 				rows[i] = scope.asMap(&s.rows[i].row, slots)
 				s.p.charge(expr.Size(rows[i]))
 			}

@@ -8,6 +8,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/module/search/args"
 	"sigrun/internal/module/search/expr"
+	"sigrun/internal/sys/budget"
 )
 
 const (
@@ -182,7 +183,7 @@ func (s *sorter) add(r *row) {
 		kept.pin = s.p.source.Pin(r.doc)
 	}
 	s.p.charge(kept.size())
-	s.rows = append(s.rows, kept)
+	s.rows = budget.Append(s.p.source.Budget(), s.rows, kept)
 	if len(s.rows)/2-s.offset > s.count {
 		s.trim()
 	}
@@ -190,13 +191,16 @@ func (s *sorter) add(r *row) {
 
 // trim sorts the rows, and drops those beyond the offset and the count.
 func (s *sorter) trim() {
-	slices.SortFunc(s.rows, s.compare)
+	b := s.p.source.Budget()
+	budget.SortFunc(b, s.rows, s.compare)
 	if len(s.rows)-s.offset > s.count {
 		s.kept = s.offset + s.count
-		for _, r := range s.rows[s.kept:] {
-			s.p.charge(-r.size())
+		for i := s.kept; i < len(s.rows); i++ {
+			b.Work(1)
+			s.p.charge(-s.rows[i].size())
+			s.rows[i] = numberedRow{}
 		}
-		s.rows = slices.Delete(s.rows, s.kept, len(s.rows))
+		s.rows = s.rows[:s.kept]
 	}
 }
 

@@ -88,7 +88,7 @@ func (t *TopN) Collect(h Hit) {
 		t.full = len(t.hits) == t.n
 		return
 	}
-	t.hits = append(t.hits, h)
+	t.hits = budget.Append(t.budget, t.hits, h)
 	if len(t.hits) == 2*t.n {
 		t.hits = t.Sorted()
 		t.full = true
@@ -104,6 +104,7 @@ func (t *TopN) charge(h Hit) bool {
 	if t.full { // hits have been dropped, so it is time to count again
 		t.bytes = h.size()
 		for i := range t.hits {
+			t.budget.Work(1)
 			t.bytes += t.hits[i].size()
 		}
 	}
@@ -129,6 +130,6 @@ func (t *TopN) Threshold() (score float64, ok bool) {
 
 // Sorted returns the first n hits.
 func (t *TopN) Sorted() []Hit {
-	slices.SortFunc(t.hits, t.order.Compare)
+	budget.SortFunc(t.budget, t.hits, t.order.Compare)
 	return t.hits[:min(t.n, len(t.hits))]
 }

@@ -32,6 +32,14 @@ type Source struct {
 // maxKeptBuffer is how many bytes of scratch space outlive a key.
 const maxKeptBuffer = 1 << 20
 
+// Is reports whether o is a JSON document, or without wantJSON a hash.
+func Is(o value.Object, wantJSON bool) bool {
+	if wantJSON {
+		return json.Is(o)
+	}
+	return hash.Is(o)
+}
+
 // Open turns to o as of now, in Unix milliseconds. It reports whether o has the wanted type.
 func (s *Source) Open(o value.Object, wantJSON bool, now int64) bool {
 	s.isJSON = wantJSON
@@ -42,12 +50,12 @@ func (s *Source) Open(o value.Object, wantJSON bool, now int64) bool {
 	}
 
 	switch {
-	case wantJSON && json.Is(o):
-		s.root = json.Root(o)
-	case !wantJSON && hash.Is(o):
-		s.hash = hash.Of(o, now)
-	default:
+	case !Is(o, wantJSON):
 		return false
+	case wantJSON:
+		s.root = json.Root(o)
+	default:
+		s.hash = hash.Of(o, now)
 	}
 	return true
 }

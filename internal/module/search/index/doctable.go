@@ -11,33 +11,61 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// DocTable finds the documents of an index by key and by id.
+// DocTable finds the documents of an index by key and by id. That of a Snapshot is a copy, which answers for the
+// snapshot's instant.
 type DocTable struct {
 	heap  *offheap.Heap
 	lock  *sync.RWMutex // the index's; only for assertions
 	byKey dict.Dict
 	byID  idMap // see Metadata for its words
+
+	last uint64 // higher ids do not count
+	past *past  // nil, unless the table belongs to a snapshot that has paused
 }
 
 // Len is the number of documents.
-func (t *DocTable) Len() int { return t.byKey.Len() }
+func (t *DocTable) Len() int {
+	if t.past != nil {
+		return t.past.documents
+	}
+	return t.byKey.Len()
+}
 
 // ByID returns the document with that id, or the zero Doc.
-func (t *DocTable) ByID(id uint64) Doc { return t.at(t.ref(id)) }
+func (t *DocTable) ByID(id uint64) Doc {
+	word := t.byID.Get(t.heap, id)
+	d := t.at(offheap.Ref(word % (1 << offheap.RefBits)))
+	isRetired := word>>retiredBit == 1
+	if id > t.last || isRetired && t.retiredID(d.Key()) != id {
+		return Doc{}
+	}
+	return d
+}
+
+// retiredID returns the id of the document that a key had at the table's instant, if that has gone since, or else 0.
+func (t *DocTable) retiredID(key []byte) uint64 {
+	if t.past == nil {
+		return 0
+	}
+	return t.past.retired[string(key)]
+}
 
 // ByKey returns the document of a key, or the zero Doc.
 func (t *DocTable) ByKey(key []byte) Doc {
 	assertReadable(t.lock)
 	var pos dict.Pos
-	if !t.byKey.Find(t.heap, dict.Hash(key), key, &pos) {
-		return Doc{}
+	if t.byKey.Find(t.heap, dict.Hash(key), key, &pos) {
+		if d := t.at(pos.Ref()); d.ID() <= t.last {
+			return d
+		}
 	}
-	return t.at(pos.Ref())
+	return t.ByID(t.retiredID(key))
 }
 
-// Next returns the id of the first document from id on, or postings.End.
+// Next returns the first id from id on that may have a document, or postings.End. It has none only if the document is
+// retired for the sake of another snapshot.
 func (t *DocTable) Next(id uint64) uint64 {
-	if id, word := t.byID.Next(t.heap, id); word != 0 {
+	if id, word := t.byID.Next(t.heap, id); word != 0 && id <= t.last {
 		return id
 	}
 	return postings.End
@@ -46,7 +74,7 @@ func (t *DocTable) Next(id uint64) uint64 {
 // All yields the documents by ascending id. The caller may remove the current one.
 func (t *DocTable) All(yield func(Doc) bool) {
 	for id := t.Next(1); id != postings.End; id = t.Next(id + 1) {
-		if !yield(t.ByID(id)) {
+		if d := t.ByID(id); d.Exists() && !yield(d) {
 			return
 		}
 	}
@@ -78,21 +106,33 @@ func (t *DocTable) add(key, record []byte) offheap.Ref {
 	return ref
 }
 
-// remove frees the record of d.
-func (t *DocTable) remove(d Doc) {
+// remove frees the record of d. With retire it leaves that in the map of ids, where only snapshots find it.
+func (t *DocTable) remove(d Doc, retire bool) {
 	var pos dict.Pos
 	found := t.byKey.Find(t.heap, dict.Hash(d.Key()), d.Key(), &pos)
 	invariant.Assert(found && pos.Ref() == t.ref(d.ID()), "a document's key and id lead to different records")
 	ref := pos.Ref()
 	t.byKey.Delete(t.heap, &pos)
+	if retire {
+		t.byID.Set(t.heap, d.ID(), uint64(ref)|1<<retiredBit)
+		return
+	}
 	t.byID.Set(t.heap, d.ID(), 0)
 	t.heap.Free(ref, offheap.Records)
 }
 
-func (t *DocTable) setExpiry(d Doc, expiry int64) {
-	if d.metadata().Expiry != expiry {
-		le.PutUint64(d.b[atExpiry:], uint64(expiry))
-		t.mapID(t.ref(d.ID()))
+// setExpiry changes the expiry of d in place.
+func (t *DocTable) setExpiry(d Doc, expiry int64, snapshots *Snapshots) {
+	if d.metadata().Expiry == expiry {
+		return
+	}
+	handedOver := snapshots.keepExpiry(d)
+	le.PutUint64(d.b[atExpiry:], uint64(expiry))
+	ref := t.ref(d.ID())
+	if handedOver {
+		t.byID.Set(t.heap, d.ID(), uint64(ref)) // they would not look further than a packed word
+	} else {
+		t.mapID(ref)
 	}
 }
 
@@ -101,6 +141,9 @@ func (t *DocTable) setExpiry(d Doc, expiry int64) {
 // no record:
 //
 //	| packed: 1 bit | length | highest frequency: 9 bits | reference |
+//
+// A packed word is true for each snapshot that has its id. Any other word is the reference, and retiredBit if that
+// applies.
 type Metadata struct {
 	Expiry  int64   // of the key in Unix milliseconds, or document.Never
 	Score   float64 // the document's own weight
@@ -112,6 +155,7 @@ const (
 	freqShift   = offheap.RefBits
 	lengthShift = freqShift + 9
 	packedBit   = 63
+	retiredBit  = 62
 )
 
 func (d Doc) metadata() Metadata {
@@ -146,10 +190,27 @@ func (t *DocTable) mapID(ref offheap.Ref) {
 // Metadata returns that of a document. If there is none with that id, the expiry lies before all times.
 func (t *DocTable) Metadata(id uint64) Metadata {
 	switch word := t.byID.Get(t.heap, id); {
+	case word == 0 || id > t.last:
+		return noMetadata
 	case word>>packedBit != 0:
 		return unpack(word)
-	case word != 0:
+	case t.past == nil && word>>retiredBit == 0:
 		return t.at(offheap.Ref(word)).metadata()
 	}
-	return Metadata{Expiry: math.MinInt64}
+	return t.pastMetadata(id)
+}
+
+var noMetadata = Metadata{Expiry: math.MinInt64}
+
+// pastMetadata is Metadata for a document that may have changed since the table's instant.
+func (t *DocTable) pastMetadata(id uint64) Metadata {
+	d := t.ByID(id)
+	if !d.Exists() {
+		return noMetadata
+	}
+	m := d.metadata()
+	if expiry, changed := t.past.expiries[id]; changed {
+		m.Expiry = expiry
+	}
+	return m
 }

@@ -13,7 +13,8 @@
 // A changed document gets a new id, so posting lists only grow at their end. Deleted ids stay in them until a sweep
 // comes by (sweep.go). Everything else forgets a document at once.
 //
-// Readers hold RLock, and methods that change anything need Lock. Nobody may wait for a shard while holding either.
+// Readers hold RLock, and methods that change anything need Lock. Nobody may wait for a shard while holding either. A
+// query reads a Snapshot, which lets it unlock the index now and then.
 //
 // Builds with invariants check the locks, and the whole content after a load and before it is freed (check.go). Health
 // says what a panic does to an index.
@@ -27,7 +28,6 @@ import (
 
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/ds/btree"
-	"sigrun/internal/ds/dict"
 	"sigrun/internal/module/search/knn"
 	"sigrun/internal/module/search/postings"
 	"sigrun/internal/module/search/schema"
@@ -75,13 +75,15 @@ type FieldIndex struct {
 // Index is the content of an index. Other packages only read its fields.
 type Index struct {
 	sync.RWMutex
-	Heap    *offheap.Heap
-	Docs    DocTable
-	Terms   postings.TermDict
-	Missing postings.TermDict // the documents that lack a field, by its name
-	Fields  []*FieldIndex     // by the number of the field
-	Stats   Stats
-	Health  Health
+	Heap      *offheap.Heap
+	Docs      DocTable
+	Terms     postings.TermDict
+	Missing   postings.TermDict // the documents that lack a field, by its name
+	Fields    []*FieldIndex     // by the number of the field
+	Stats     Stats
+	Health    Health
+	Snapshots Snapshots
+	Figures   Figures
 
 	schema        *schema.Schema
 	options       AnalyzerOptions
@@ -90,21 +92,36 @@ type Index struct {
 	sweeper       sweeper
 	saver         *saver // nil unless Save runs
 	freeing       bool
-	meter         meter
-	resumePoints  resumePoints
 }
 
-// meter reports each change of an index's size, in bytes.
-type meter struct {
-	account   func(bytes int64)
+// Figures are the state of an index when a writer last unlocked it. They need no lock.
+type Figures struct {
+	Bytes              atomic.Int64 // in its blocks
+	Sweeps, SweptBytes atomic.Int64 // see Stats
+	// Uncounted is the free bytes in its pages that Index.Size leaves out. They are resident, and only this index can
+	// use them.
+	Uncounted atomic.Int64
+
+	account   func(bytes int64) // hears of each change of Index.Size
 	accounted int64
-	uncounted atomic.Int64 // see Uncounted
 }
 
-func (m *meter) update(used int64) {
-	if used != m.accounted {
-		m.account(used - m.accounted)
-		m.accounted = used
+// update takes the figures of a locked index.
+func (f *Figures) update(x *Index) {
+	if size := x.Size(); size != f.accounted {
+		f.account(size - f.accounted)
+		f.accounted = size
+	}
+	publish(&f.Bytes, x.Heap.Used())
+	publish(&f.Sweeps, x.Stats.Sweeps)
+	publish(&f.SweptBytes, x.Stats.SweptBytes)
+	publish(&f.Uncounted, max(x.Heap.Slack()-maxSlack, 0))
+}
+
+// publish stores a figure only if it has changed, for that is cheaper.
+func publish(figure *atomic.Int64, n int64) {
+	if figure.Load() != n {
+		figure.Store(n)
 	}
 }
 
@@ -112,8 +129,10 @@ func (m *meter) update(used int64) {
 func New(
 	space *offheap.Space, s *schema.Schema, o AnalyzerOptions, account func(bytes int64), panics *contain.Panics,
 ) *Index {
-	x := &Index{Heap: offheap.NewPrivateHeap(space), options: o, meter: meter{account: account}}
-	x.Docs = DocTable{heap: x.Heap, lock: &x.RWMutex}
+	x := &Index{Heap: offheap.NewPrivateHeap(space), options: o, Figures: Figures{account: account}}
+	x.Docs = DocTable{heap: x.Heap, lock: &x.RWMutex, last: math.MaxUint64}
+	x.Snapshots.index = x
+	x.Heap.PostponeFrees(x.Snapshots.postponeFree)
 	x.Health.panics = panics
 	x.Health.label = fmt.Sprintf("the search index %q", s.Name)
 	x.SetSchema(s)
@@ -124,17 +143,23 @@ func New(
 // most of its memory. More would keep eviction from seeing what it has freed.
 const maxSlack = 1 << 20
 
-// Size is the bytes of a locked index that count towards maxmemory.
-func (x *Index) Size() int64 { return x.Heap.Used() + min(x.Heap.Slack(), maxSlack) }
+// Size is the bytes of a locked index that count towards maxmemory. What it keeps for snapshots does not: their queries
+// pay for that, and eviction could not free it.
+func (x *Index) Size() int64 { return x.Heap.Used() - x.Snapshots.held + min(x.Heap.Slack(), maxSlack) }
 
-// Uncounted is the free bytes in the pages of x that Size leaves out. They are resident, and only x
-// can use them. It needs no lock.
-func (x *Index) Uncounted() int64 { return x.meter.uncounted.Load() }
+// Lock takes the write lock.
+func (x *Index) Lock() {
+	x.Snapshots.locks.Add(1)
+	x.RWMutex.Lock()
+}
 
-// Unlock ends a Lock.
+// Unlock ends a Lock. It first frees some of what snapshots have left behind.
 func (x *Index) Unlock() {
-	x.meter.update(x.Size())
-	x.meter.uncounted.Store(max(x.Heap.Slack()-maxSlack, 0))
+	if x.Snapshots.reclaimable() {
+		x.Health.change(x.Snapshots.reclaim)
+	}
+	x.Snapshots.writes.Add(1)
+	x.Figures.update(x)
 	x.RWMutex.Unlock()
 }
 
@@ -148,21 +173,22 @@ func (x *Index) SetSchema(s *schema.Schema) {
 	for _, f := range s.Fields[len(x.Fields):] {
 		p := &FieldIndex{}
 		if f.Type == schema.Vector {
-			p.Vectors = knn.New(x.Heap, vectorOptions(s, f, x.Health.panics))
+			p.Vectors = knn.New(x.Heap, vectorOptions(x, f))
 		}
 		x.Fields = append(x.Fields, p)
 	}
 }
 
-func vectorOptions(s *schema.Schema, f *schema.Field, panics *contain.Panics) knn.Options {
+func vectorOptions(x *Index, f *schema.Field) knn.Options {
 	return knn.Options{
 		Type:           f.Vector.Type,
 		Metric:         f.Vector.Metric,
 		Dim:            f.Vector.Dim,
-		Multi:          s.JSON && f.Path.Multiple(),
+		Multi:          x.schema.JSON && f.Path.Multiple(),
 		M:              f.Vector.M,
 		EFConstruction: f.Vector.EFConstruction,
-		Panics:         panics,
+		Panics:         x.Health.panics,
+		Readers:        &x.Snapshots.readers,
 	}
 }
 
@@ -181,58 +207,6 @@ func (x *Index) Backlog() (n int) {
 		n += vectors.Backlog()
 	}
 	return n
-}
-
-// Span is a run of the entries of a tree. A document occurs once for each of its numbers.
-type Span struct {
-	Len int
-
-	docs *DocTable
-	tree *btree.Tree
-	rank int // of the first entry
-}
-
-// spanOf returns the entries of t whose numbers lie in [lo, hi].
-func spanOf(t *btree.Tree, docs *DocTable, lo, hi float64) Span {
-	if t.Len() == 0 {
-		return Span{}
-	}
-	first := t.Below(docs.heap, btree.Key(lo))
-	end := t.Below(docs.heap, btree.Key(hi)+1)
-	return Span{Len: max(0, end-first), docs: docs, tree: t, rank: first}
-}
-
-// Between returns the documents with a number in [lo, hi]. That of a shape is its box's lowest x.
-func (x *Index) Between(f *schema.Field, lo, hi float64) Span {
-	assertReadable(&x.RWMutex)
-	return spanOf(&x.Fields[f.Number].tree, &x.Docs, lo, hi)
-}
-
-// Stale returns the documents of which an indexed field expired before now, in Unix milliseconds.
-func (x *Index) Stale(now int64) Span {
-	assertReadable(&x.RWMutex)
-	return spanOf(&x.byFieldExpiry, &x.Docs, math.Inf(-1), float64(now-1))
-}
-
-// Docs yields the documents in the order of their numbers.
-func (s Span) Docs(yield func(Doc) bool) {
-	if s.Len == 0 {
-		return
-	}
-	var c btree.Cursor
-	var refs [32]offheap.Ref
-	h := s.docs.heap
-	for c.Seek(h, s.tree, s.rank); s.Len > 0; s.Len -= len(refs) {
-		batch := refs[:c.Forward(h, refs[:min(s.Len, len(refs))])]
-		for _, r := range batch {
-			dict.PrefetchRef(h, r)
-		}
-		for _, r := range batch {
-			if !yield(s.docs.at(r)) {
-				return
-			}
-		}
-	}
 }
 
 // fixedTermDicts is how many term dictionaries an index has besides those of its fields.

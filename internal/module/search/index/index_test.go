@@ -52,6 +52,16 @@ func (f fixture) put(limit MemoryLimit, key string, fields ...string) (fits bool
 	return f.Put(f.keys.Object(key), 0, limit)
 }
 
+// read unlocks the index, and calls use with a snapshot.
+func (f fixture) read(use func(*Snapshot)) {
+	f.Unlock()
+	defer f.Lock()
+	var s Snapshot
+	s.Open(f.Index)
+	defer s.Close()
+	use(&s)
+}
+
 func TestPostings(t *testing.T) {
 	f := newFixture(t, "SCHEMA t TEXT u TEXT WEIGHT 10")
 	for _, key := range []string{"first", "second"} { // the second finds its stems in the cache
@@ -127,8 +137,11 @@ func TestResumePointFollowsChangedDocuments(t *testing.T) {
 	for _, key := range []string{"a", "b", "c", "d"} {
 		f.put(ample, key, "n", "0")
 	}
-	p := f.NewResumePoint()
-	p.Pass(f.Docs.ByKey([]byte("a")).ID())
+	var p *ResumePoint
+	f.read(func(s *Snapshot) {
+		p = s.NewResumePoint()
+		p.Pass(s, s.Docs.ByKey([]byte("a")).ID())
+	})
 	for i := range 100 {
 		for _, key := range []string{"a", "b", "new"} {
 			f.put(ample, key, "n", strconv.Itoa(i))
@@ -137,12 +150,13 @@ func TestResumePointFollowsChangedDocuments(t *testing.T) {
 	f.Delete([]byte("c"))
 
 	var rest []string
-	for id := p.Next(); id != postings.End; id = p.Next() {
-		if d := f.Docs.ByID(id); d.Exists() && p.Ahead(id) {
-			rest = append(rest, string(d.Key()))
+	f.read(func(s *Snapshot) {
+		for id := p.Next(); id != postings.End; id = p.Next() {
+			if d := s.Docs.ByID(id); p.Pass(s, id) && d.Exists() {
+				rest = append(rest, string(d.Key()))
+			}
 		}
-		p.Pass(id)
-	}
+	})
 	if want := []string{"d", "b"}; !slices.Equal(rest, want) {
 		t.Errorf("got %v, want %v", rest, want)
 	}

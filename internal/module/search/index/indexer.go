@@ -129,7 +129,7 @@ func (w *indexer) put(o value.Object, now int64) (fits bool) {
 	if o.Rec.HasExpiry() {
 		expiry = o.Rec.Expiry()
 	}
-	x.Docs.setExpiry(doc, expiry)
+	x.Docs.setExpiry(doc, expiry, &x.Snapshots)
 	doc.rec.SetEpoch(x.epoch)
 	return true
 }
@@ -179,7 +179,7 @@ func (w *indexer) replace(old Doc, key []byte, id uint64) Doc {
 	}
 	var garbage int64
 	if old.Exists() {
-		x.resumePoints.renumber(old.ID(), id)
+		x.Snapshots.resumePoints.renumber(old.ID(), id, x.Snapshots.readers.Any())
 		garbage = old.footprint()
 		x.remove(old)
 	}

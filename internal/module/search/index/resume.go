@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"sigrun/internal/base/invariant"
 	"sigrun/internal/module/search/postings"
 )
 
@@ -15,12 +16,16 @@ import (
 // A changed document gets a new id, beyond those of the start. So the resume point hears of each change,
 // and keeps one bit for the new id if the old one was ahead. Without changes it takes no memory.
 //
+// Each read of the cursor goes through a snapshot, in which a document keeps its old id. If the cursor passes it there,
+// its new id must not be ahead any more.
+//
 // Only one goroutine at a time uses a resume point, and it holds at least the index's read lock.
 type ResumePoint struct {
 	index  *Index
-	passed uint64 // no id up to this one is ahead
-	last   uint64 // the highest id at the start
-	moved  idMap  // the new ids that are ahead, 64 in each word
+	passed uint64          // no id up to this one is ahead
+	last   uint64          // the highest id at the start
+	moved  idMap           // the new ids that are ahead, 64 in each word
+	taken  map[uint64]bool // those of them that have been read under their old ids; only a writer may change moved
 	closed atomic.Bool
 }
 
@@ -30,11 +35,12 @@ type resumePoints struct {
 	all []*ResumePoint
 }
 
-// NewResumePoint returns a resume point before all documents of x.
-// The caller holds the read lock, and has to close it.
-func (x *Index) NewResumePoint() *ResumePoint {
-	p := &ResumePoint{index: x, last: x.Stats.LastID}
-	points := &x.resumePoints
+// NewResumePoint returns a resume point before all documents of s, which has not paused yet. The caller has to close
+// it.
+func (s *Snapshot) NewResumePoint() *ResumePoint {
+	invariant.Assert(s.pauses == 0, "a resume point has missed changes")
+	p := &ResumePoint{index: s.index, last: s.Stats.LastID}
+	points := &s.index.Snapshots.resumePoints
 	points.mu.Lock()
 	defer points.mu.Unlock()
 	// Only a writer may free bits, but there may be none for a long time.
@@ -52,13 +58,34 @@ func (p *ResumePoint) Close() { p.closed.Store(true) }
 // needs no lock.
 func (p *ResumePoint) Closed() bool { return p.closed.Load() }
 
-// Ahead reports whether the reader has yet to see the document with that id.
-func (p *ResumePoint) Ahead(id uint64) bool {
-	return id > p.passed && (id <= p.last || p.moved.Get(p.index.Heap, id/64)>>(id%64)&1 != 0)
+// ahead reports whether the reader has yet to see the document with that id.
+func (p *ResumePoint) ahead(id uint64) bool {
+	if id <= p.last {
+		return id > p.passed
+	}
+	return id > p.passed && p.moved.Get(p.index.Heap, id/64)>>(id%64)&1 != 0 && !p.taken[id]
 }
 
-// Pass moves p behind id.
-func (p *ResumePoint) Pass(id uint64) { p.passed = id }
+// Pass moves p behind the document of s with that id, and reports whether the reader had yet to see it.
+func (p *ResumePoint) Pass(s *Snapshot, id uint64) (wasAhead bool) {
+	wasAhead = p.ahead(id)
+	p.passed = id
+	if wasAhead && s.IsRetired(id) {
+		p.take(p.index.Docs.ByKey(s.Docs.ByID(id).Key()))
+	}
+	return wasAhead
+}
+
+// take notes that the reader has seen an earlier version of d, which may be zero.
+func (p *ResumePoint) take(d Doc) {
+	if !d.Exists() {
+		return
+	}
+	if p.taken == nil {
+		p.taken = map[uint64]bool{}
+	}
+	p.taken[d.ID()] = true
+}
 
 // Next returns the first id that is ahead, or postings.End.
 func (p *ResumePoint) Next() uint64 {
@@ -85,15 +112,16 @@ func (p *ResumePoint) flip(id uint64) {
 	p.moved.Set(h, id/64, p.moved.Get(h, id/64)^1<<(id%64))
 }
 
-// renumber tells the resume points that a document has got a new id.
-func (points *resumePoints) renumber(old, id uint64) {
+// renumber tells the resume points that a document has got a new id. With keepOld, a snapshot may still come by
+// the old one.
+func (points *resumePoints) renumber(old, id uint64, keepOld bool) {
 	points.prune()
 	for _, p := range points.all {
-		if !p.Ahead(old) {
+		if !p.ahead(old) {
 			continue
 		}
 		p.flip(id)
-		if old > p.last {
+		if old > p.last && !keepOld {
 			p.flip(old)
 		}
 	}

@@ -162,7 +162,7 @@ func (s *saver) documents() error {
 	id := uint64(0)
 	return s.section(func() bool {
 		for id = s.x.Docs.Next(id + 1); id <= s.lastID; id = s.x.Docs.Next(id + 1) {
-			if d := s.x.Docs.ByID(id); s.pair(d.b, d.Key()) {
+			if d := s.x.Docs.ByID(id); d.Exists() && s.pair(d.b, d.Key()) {
 				return false
 			}
 		}
@@ -234,7 +234,7 @@ func (l *loader) fill(x *Index) error {
 	for i, p := range x.Fields {
 		if p.Vectors != nil && l.err == nil {
 			p.Vectors.Free()
-			options := vectorOptions(x.schema, x.schema.Fields[i], x.Health.panics)
+			options := vectorOptions(x, x.schema.Fields[i])
 			p.Vectors, l.err = knn.Load(x.Heap, options, l.r)
 		}
 	}

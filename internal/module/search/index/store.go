@@ -20,9 +20,12 @@ func (x *Index) insert(key, record []byte) Doc {
 
 // remove takes back insert. The postings of d stay, as garbage for the sweeper.
 func (x *Index) remove(d Doc) {
-	x.sweeper.dead += d.footprint()
+	retired := x.Snapshots.retire(d)
+	if !retired {
+		x.sweeper.dead += d.footprint()
+	}
 	x.updateTrees(x.Docs.ref(d.ID()), -1, (*btree.Tree).Delete)
-	x.Docs.remove(d)
+	x.Docs.remove(d, retired)
 }
 
 // treeChange inserts an entry into a tree, or deletes it.
@@ -117,7 +120,8 @@ func (x *Index) Free() (done bool) {
 		checker{x}.assert()
 	}
 	x.freeing = true
-	x.Health.change(x.resumePoints.clear)
+	x.Snapshots.abort(ErrFreed)
+	x.Health.change(x.Snapshots.resumePoints.clear)
 	for vectors := range x.vectorIndexes {
 		vectors.Stop()
 	}
@@ -129,6 +133,10 @@ func (x *Index) Free() (done bool) {
 const freeSliceSize = 1024
 
 func (x *Index) freeSlice() (done bool) {
+	if x.Snapshots.reclaimable() {
+		x.Snapshots.reclaim()
+		return false
+	}
 	for _, f := range x.Fields {
 		if f.Vectors != nil {
 			f.Vectors.Free()

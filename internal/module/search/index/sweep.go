@@ -53,12 +53,14 @@ func (s *sweeper) beginAt(share, live int64) {
 
 // Sweep does a slice of work if a round is due, and reports whether more is left. When memory is
 // tight, even a little garbage makes a round due. It also frees some of the vectors that have left
-// their graph.
+// their graph. While snapshots are paused, it leaves the posting lists to the writers: each block that it rewrote would
+// stay in memory twice.
 func (x *Index) Sweep(tight bool) (more bool) {
 	assertLocked(&x.RWMutex)
 	x.Health.change(func() {
-		x.resumePoints.prune()
-		more = x.sweeper.slice(x, tight)
+		x.Snapshots.resumePoints.prune()
+		more = !x.Snapshots.readers.Any() && x.sweeper.slice(x, tight)
+		more = more || x.Snapshots.reclaimable() // Unlock frees that
 		for vectors := range x.vectorIndexes {
 			if vectors.Reclaimable() {
 				vectors.Reclaim()

@@ -141,7 +141,7 @@ func (p *parser) countToken() {
 }
 
 func (p *parser) charge(bytes int) {
-	if !p.budget.Take(bytes) {
+	if !p.budget.Take(bytes) || !p.budget.Work(1+bytes/64) {
 		p.fail(p.budget.Err())
 	}
 }

@@ -59,11 +59,14 @@ func (f queryCommands) aggregate(c *command.Ctx, profiler *search.Profiler) erro
 		return err
 	}
 	run := func(v *search.View) error {
+		if q.cursor != nil {
+			q.cursor.markStart(v)
+		}
 		m, err := v.Match(q.request)
 		if err != nil {
 			return err
 		}
-		found := newMatchSource(ix, v, m, q.scores, q.plan.Terms)
+		found := newMatchSource(v, m, q.scores, q.plan.Terms)
 		if q.cursor != nil {
 			return q.cursor.start(c, &q.plan, found)
 		}

@@ -10,6 +10,7 @@ import (
 	"sigrun/internal/module/search/aggregate"
 	"sigrun/internal/module/search/expr"
 	"sigrun/internal/net/client"
+	"sigrun/internal/sys/budget"
 )
 
 // For FT.AGGREGATE, each cluster shard sends its groups, or else the fields that the steps read, and the client's node
@@ -35,7 +36,7 @@ func (f queryCommands) aggregatePart(c *command.Ctx, profiler *search.Profiler) 
 		if err != nil {
 			return err
 		}
-		found := newMatchSource(ix, v, m, q.scores, q.plan.Terms)
+		found := newMatchSource(v, m, q.scores, q.plan.Terms)
 		names := found.properties
 		if m.ByDistance {
 			names = append(slices.Clip(names), "")
@@ -102,7 +103,7 @@ func (f queryCommands) mergeAggregate(c *command.Ctx, parts []client.Reply) erro
 		return err
 	}
 	merge := func(v *search.View, tables []client.Reply) error {
-		source, err := receive(ix, v, tables)
+		source, err := receive(v, tables)
 		if err != nil {
 			return err
 		}
@@ -133,11 +134,11 @@ func (f queryCommands) mergeAggregate(c *command.Ctx, parts []client.Reply) erro
 // rank returns the n rows with the highest multiple of a property, among those that have it.
 func (s *tableSource) rank(property int, factor float64, n int) (top []ranked) {
 	for i, row := range s.rows {
-		if x, ok := s.row(row)[property].Float(); ok {
+		if x, ok := s.row(row)[property].Float(); ok && s.Budget().Work(len(s.cells)) {
 			top = append(top, ranked{uint64(i), factor * x})
 		}
 	}
-	slices.SortFunc(top, byScore)
+	budget.SortFunc(s.Budget(), top, byScore)
 	return top[:min(len(top), n)]
 }
 

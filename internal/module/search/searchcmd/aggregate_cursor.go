@@ -66,15 +66,20 @@ func (k *cursor) adopt(c *command.Ctx, ix *search.Index, r *search.Request) {
 // fewDocuments is the size of an index up to which a list of its keys is small.
 const fewDocuments = 64
 
+// markStart puts the cursor before all documents of v. That must precede the view's first pause.
+func (k *cursor) markStart(v *search.View) {
+	k.entry.Close() // of an earlier attempt
+	k.entry.ResumePoint = v.Index().NewResumePoint()
+}
+
 // start writes the first chunk. It lists the matches first where running the query again for each
 // chunk would cost more than that, or give other documents.
 func (k *cursor) start(c *command.Ctx, plan *aggregate.Plan, found *matchSource) (err error) {
-	k.entry.Close() // of an attempt that has met a busy shard
-	if found.matches.Expensive || found.index.Docs.Len() <= fewDocuments {
+	if found.matches.Expensive || found.view.Index().Docs.Len() <= fewDocuments {
+		k.entry.Close()
 		k.entry.ResumePoint = nil
 		k.source, err = listRemaining(found)
 	} else {
-		k.entry.ResumePoint = found.index.NewResumePoint()
 		k.source = &replanned{matchSource: found, request: k.request, resumePoint: k.entry.ResumePoint}
 	}
 	if err == nil {

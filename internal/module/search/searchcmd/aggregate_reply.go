@@ -39,12 +39,16 @@ func (r rowWriter) chunk(p *aggregate.Pipeline, count int) (done bool, err error
 		p.TakeTotal()
 	}
 	if r.w.Proto3 {
-		r.w.PatchArray(mark, n)
+		r.patchArray(mark, n)
 		r.warnings("warning")
 	} else {
-		r.w.PatchArray(mark, 1+n)
+		r.patchArray(mark, 1+n)
 	}
 	return !more && !r.view.Paused(), p.Err()
+}
+
+func (r rowWriter) patchArray(mark, n int) {
+	patch(r.view, r.w, mark, func() { r.w.PatchArray(mark, n) })
 }
 
 // fits reports whether a reply that began at mark has room for one more row.
@@ -114,6 +118,7 @@ func (r rowWriter) value(v expr.Value) {
 		r.w.Null()
 	}
 	for _, item := range v.Items() {
+		r.view.Budget().Work(2) // one list may be most of the reply
 		r.value(item)
 	}
 }

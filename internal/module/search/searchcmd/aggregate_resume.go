@@ -41,9 +41,7 @@ func (s *replanned) Next(values []expr.Value) (doc uint64, ok bool) {
 			break
 		}
 		doc = s.matches.ID()
-		ok = s.resumePoint.Ahead(doc)
-		s.resumePoint.Pass(doc)
-		if ok {
+		if s.resumePoint.Pass(s.view.Index(), doc) {
 			return doc, true
 		}
 		clear(values)
@@ -63,7 +61,7 @@ func (s *replanned) seek(values []expr.Value) (found bool) {
 }
 
 // Pin implements aggregate.Source.
-func (s *replanned) Pin(doc uint64) string { return string(s.index.Docs.ByID(doc).Key()) }
+func (s *replanned) Pin(doc uint64) string { return string(s.find(doc).Key()) }
 
 // Locate implements aggregate.Source.
 func (s *replanned) Locate(_ uint64, key string) (doc uint64, ok bool) {
@@ -75,7 +73,7 @@ func (s *replanned) Locate(_ uint64, key string) (doc uint64, ok bool) {
 
 // listRemaining returns all further matches as a list of keys.
 func listRemaining(found *matchSource) (*keyList, error) {
-	s := newKeyList(found.index, found.view, found.properties)
+	s := newKeyList(found.view, found.properties)
 	values := make([]expr.Value, len(found.properties))
 	for doc, ok := found.Next(values); ok; doc, ok = found.Next(values) {
 		s.add(found.find(doc).Key(), values)

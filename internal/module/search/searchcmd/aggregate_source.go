@@ -18,7 +18,6 @@ const scoreProperty = "__score"
 
 // documents is the part of an aggregate.Source that reads fields.
 type documents struct {
-	index      *search.Index
 	view       *search.View
 	properties []string
 	find       func(doc uint64) index.Doc
@@ -60,7 +59,7 @@ func (s *documents) Expired() bool { return s.view.Expired() }
 
 // Field implements aggregate.Source.
 func (s *documents) Field(name string) (known, sortable bool) {
-	f := s.index.Schema().Field(name)
+	f := s.view.Index().Schema().Field(name)
 	return f != nil, f != nil && f.Is(schema.Sortable)
 }
 
@@ -69,7 +68,7 @@ func (s *documents) Reader(path string, original bool) func(uint64) expr.Value {
 	first := s.view.Column(path)
 	column := first
 	column.Original = original
-	field := s.index.Schema().Field(path)
+	field := s.view.Index().Schema().Field(path)
 	inIndex := s.view.InIndex(&column)
 	return func(doc uint64) expr.Value {
 		d := s.find(doc)
@@ -109,9 +108,10 @@ type matchSource struct {
 	scores, terms bool
 }
 
-func newMatchSource(ix *search.Index, v *search.View, m *searcher.Matches, scores, terms bool) *matchSource {
+func newMatchSource(v *search.View, m *searcher.Matches, scores, terms bool) *matchSource {
 	s := &matchSource{matches: m, scores: scores, terms: terms}
-	s.documents = documents{index: ix, view: v, properties: slices.Clone(m.DistanceNames), find: ix.Docs.ByID}
+	s.documents = documents{view: v, properties: slices.Clone(m.DistanceNames)}
+	s.find = func(id uint64) index.Doc { return s.view.Index().Docs.ByID(id) }
 	if scores {
 		s.properties = append(s.properties, scoreProperty)
 	}
@@ -162,22 +162,24 @@ type keyList struct {
 	next   uint64
 }
 
-func newKeyList(ix *search.Index, v *search.View, properties []string) *keyList {
+func newKeyList(v *search.View, properties []string) *keyList {
 	s := &keyList{ends: []int{0}}
-	s.documents = documents{ix, v, properties, func(i uint64) index.Doc {
+	s.documents = documents{v, properties, func(i uint64) index.Doc {
 		return s.view.Find(s.keys[s.ends[i]:s.ends[i+1]])
 	}}
 	return s
 }
 
 func (s *keyList) add(key []byte, values []expr.Value) {
-	s.keys = append(s.keys, key...)
-	s.values = append(s.values, values...)
-	s.ends = append(s.ends, len(s.keys))
+	b := s.Budget()
+	s.keys = append(budget.Reserve(b, s.keys, len(key)), key...)
+	s.values = append(budget.Reserve(b, s.values, len(values)), values...)
+	s.ends = budget.Append(b, s.ends, len(s.keys))
 	const endBytes = 8
 	size := endBytes + len(key) + expr.Size(values...)
 	s.bytes += size
-	s.Budget().Take(size) // a refusal ends the matches
+	b.Work(size / 16)
+	b.Take(size) // a refusal ends the matches
 }
 
 // Locate implements aggregate.Source.

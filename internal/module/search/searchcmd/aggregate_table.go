@@ -10,6 +10,7 @@ import (
 	"sigrun/internal/module/search/expr"
 	"sigrun/internal/net/client"
 	"sigrun/internal/net/resp"
+	"sigrun/internal/sys/budget"
 )
 
 // The elements of a cluster shard's table. A row is the encoded values of its properties and its
@@ -100,7 +101,7 @@ func (s *tableWriter) finish(extra ...int) error {
 	if !s.fits() {
 		return aggregate.ErrTooLarge
 	}
-	s.w.PatchBulk(s.mark)
+	patch(s.view, s.w, s.mark, func() { s.w.PatchBulk(s.mark) })
 	s.w.Array(len(extra))
 	for _, n := range extra {
 		s.w.Int(int64(n))
@@ -124,10 +125,10 @@ type tableSource struct {
 const rowBytes = 48
 
 // receive reads the tables of all cluster shards.
-func receive(ix *search.Index, v *search.View, tables []client.Reply) (*tableSource, error) {
+func receive(v *search.View, tables []client.Reply) (*tableSource, error) {
 	properties, columns := tables[0].At(atProperties).Texts(), tables[0].At(atColumns).Texts()
 	s := &tableSource{
-		keyList: newKeyList(ix, v, properties),
+		keyList: newKeyList(v, properties),
 		columns: columns,
 		sent:    len(properties),
 		cells:   make([]expr.Value, len(properties)+len(columns)+1),
@@ -151,12 +152,12 @@ func (s *tableSource) addRows(encoded string) error {
 		if !s.decode(encoded) {
 			return errBadTable
 		}
-		s.rows = append(s.rows, s.decoded)
+		s.rows = budget.Append(s.Budget(), s.rows, s.decoded)
 		s.bytes += stringBytes + len(s.decoded)
 		if s.bytes > aggregate.MaxBytes {
 			return aggregate.ErrTooLarge
 		}
-		if !s.Budget().Take(rowBytes) {
+		if !s.Budget().Work(len(s.cells)) || !s.Budget().Take(rowBytes) {
 			return s.Budget().Err()
 		}
 	}

@@ -15,11 +15,16 @@ import (
 	"sigrun/internal/command/catalog"
 	"sigrun/internal/config"
 	"sigrun/internal/datatype/hash/hashcmd"
+	"sigrun/internal/datatype/keycmd"
+	"sigrun/internal/datatype/stringcmd"
+	"sigrun/internal/module"
+	"sigrun/internal/module/json/jsoncmd"
 	"sigrun/internal/module/search"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/logs"
 	"sigrun/internal/sys/offheap"
+	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
 )
 
@@ -27,17 +32,28 @@ import (
 type rig struct {
 	*search.Service
 	table *command.Table
+	clock *clock.Manual
 }
 
-func newRig(t testing.TB) *rig {
-	ks, err := keyspace.New(keyspace.Options{Databases: 1, Shards: 4})
+func newRig(t testing.TB) *rig { return newRigWith(t, keyspace.Options{Databases: 2, Shards: 4}) }
+
+// newRigWith returns a rig whose queries end a slice whenever they count a step.
+func newRigWith(t testing.TB, o keyspace.Options) *rig {
+	ks, err := keyspace.New(o)
 	testkit.NoError(t, err)
+	now, store := clock.NewManual(0), config.New(config.Options{})
+	testkit.NoError(t, store.Assign(search.SettingTimeout, "0"))
+	if o.Slotted {
+		testkit.NoError(t, store.Assign(config.ClusterEnabled, "yes"))
+	}
 	s := search.New(search.Options{
 		Keyspace:    ks,
-		Config:      config.New(config.Options{}),
-		Clock:       clock.NewManual(0),
+		Config:      store,
+		FS:          vfs.NewMem(),
+		Clock:       now,
 		WakeQueries: func() {},
 		Logf:        func(logs.Level, string, ...any) {},
+		Slice:       search.Slice{Steps: 1},
 	})
 	t.Cleanup(func() {
 		s.Close()
@@ -45,9 +61,12 @@ func newRig(t testing.TB) *rig {
 	})
 	all := handlers(s)
 	maps.Copy(all, hashcmd.Handlers())
-	table, err := command.NewTable(slices.Concat(catalog.Specs(), Module.Specs), all)
+	maps.Copy(all, keycmd.Handlers())
+	maps.Copy(all, stringcmd.Handlers())
+	maps.Copy(all, jsoncmd.Module.Start(&module.Env{Config: store}).Handlers)
+	table, err := command.NewTable(slices.Concat(catalog.Specs(), Module.Specs, jsoncmd.Module.Specs), all)
 	testkit.NoError(t, err)
-	return &rig{s, table}
+	return &rig{s, table, now}
 }
 
 func (r *rig) newCtx(gate *keyspace.Gate) *command.Ctx {

@@ -16,6 +16,7 @@ import (
 	"sigrun/internal/module/search/expr"
 	"sigrun/internal/module/search/schema"
 	"sigrun/internal/module/search/searcher"
+	"sigrun/internal/sys/budget"
 )
 
 // hybrid is FT.HYBRID index SEARCH query VSIM @field vector [COMBINE …] [step…]. It
@@ -27,11 +28,11 @@ func (f queryCommands) hybrid(c *command.Ctx, profiler *search.Profiler) error {
 		return err
 	}
 	return f.svc.Read(c, ix, h.request, func(v *search.View) error {
-		rankings, err := h.rank(ix, v)
+		rankings, err := h.rank(v)
 		if err != nil {
 			return err
 		}
-		return f.replyHybrid(c, v, h, h.source(ix, v, h.fuse(rankings)), began)
+		return f.replyHybrid(c, v, h, h.source(v, h.fuse(v.Budget(), rankings)), began)
 	})
 }
 
@@ -72,7 +73,7 @@ func (r rowWriter) hybrid(p *aggregate.Pipeline, total int) error {
 		r.fields(fields)
 		n++
 	}
-	r.w.PatchArray(mark, n)
+	r.patchArray(mark, n)
 	r.warnings("warnings")
 	r.w.SimpleString("execution_time")
 	return p.Err()
@@ -154,23 +155,23 @@ func (h *hybrid) best(v *search.View, r *search.Request, score func(*searcher.Ma
 		if trimmed && byScore(next, top[h.window-1]) >= 0 {
 			continue
 		}
-		top = append(top, next)
+		top = budget.Append(v.Budget(), top, next)
 		if len(top) <= h.window {
 			v.Budget().Take(fusedBytes) // a refusal ends the matches
 		}
 		if len(top) == 2*h.window {
-			slices.SortFunc(top, byScore)
+			budget.SortFunc(v.Budget(), top, byScore)
 			top = top[:h.window]
 			trimmed = true
 		}
 	}
-	slices.SortFunc(top, byScore)
+	budget.SortFunc(v.Budget(), top, byScore)
 	return top[:min(len(top), h.window)], nil
 }
 
 // rank runs the two queries.
-func (h *hybrid) rank(ix *search.Index, v *search.View) (both rankings, err error) {
-	field := ix.Schema().Field(h.field)
+func (h *hybrid) rank(v *search.View) (both rankings, err error) {
+	field := v.Index().Schema().Field(h.field)
 	if field == nil || field.Type != schema.Vector {
 		return both, command.Errorf("Expected a VECTOR field `%s`", h.field)
 	}
@@ -211,14 +212,18 @@ type fusedDoc struct {
 // fuse merges the rankings, best first. LINEAR adds up a document's weighted scores. Reciprocal rank fusion adds up
 // 1 / (constant + rank), so it does not matter that the scores of text and of vectors have different scales (Cormack,
 // Clarke and Büttcher, "Reciprocal Rank Fusion outperforms Condorcet and individual Rank Learning Methods", 2009).
-func (h *hybrid) fuse(both rankings) []*fusedDoc {
+func (h *hybrid) fuse(b *budget.Budget, both rankings) []*fusedDoc {
+	const docSteps = 8
+	var list []*fusedDoc
 	docs := map[uint64]*fusedDoc{}
 	for side, ranking := range both {
 		for i, r := range ranking {
+			b.Work(docSteps)
 			d := docs[r.id]
 			if d == nil {
 				d = &fusedDoc{ranked: ranked{id: r.id}}
 				docs[r.id] = d
+				list = budget.Append(b, list, d)
 			}
 			if h.linear {
 				d.score += h.weights[side] * r.score
@@ -229,7 +234,8 @@ func (h *hybrid) fuse(both rankings) []*fusedDoc {
 			d.scores[fusedScore] = expr.Number(d.score)
 		}
 	}
-	return slices.SortedFunc(maps.Values(docs), func(a, b *fusedDoc) int { return byScore(a.ranked, b.ranked) })
+	budget.SortFunc(b, list, func(x, y *fusedDoc) int { return byScore(x.ranked, y.ranked) })
+	return list
 }
 
 // fused is the source of a hybrid query. Steps may use __key and __score like fields.
@@ -257,11 +263,11 @@ func (h *hybrid) shown() (properties []string, values func(key string, d *fusedD
 	}
 }
 
-func (h *hybrid) source(ix *search.Index, v *search.View, docs []*fusedDoc) fused {
+func (h *hybrid) source(v *search.View, docs []*fusedDoc) fused {
 	properties, values := h.shown()
-	s := newKeyList(ix, v, properties)
+	s := newKeyList(v, properties)
 	for _, d := range docs {
-		key := ix.Docs.ByID(d.id).Key()
+		key := v.Index().Docs.ByID(d.id).Key()
 		s.add(key, values(string(key), d))
 	}
 	return fused{s, docs}

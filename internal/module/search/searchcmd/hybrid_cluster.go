@@ -2,13 +2,13 @@ package searchcmd
 
 import (
 	"cmp"
-	"slices"
 
 	"sigrun/internal/command"
 	"sigrun/internal/module/search"
 	"sigrun/internal/module/search/expr"
 	"sigrun/internal/module/search/schema"
 	"sigrun/internal/net/client"
+	"sigrun/internal/sys/budget"
 )
 
 // atKey is where a row of hybridPart has the document's key, behind its two scores.
@@ -28,19 +28,20 @@ func (f queryCommands) hybridPart(c *command.Ctx, profiler *search.Profiler) err
 			_, err := v.Match(h.request) // this gathers the statistics
 			return cmp.Or(err, needed)
 		}
-		rankings, err := h.rank(ix, v)
+		rankings, err := h.rank(v)
 		if err != nil {
 			return err
 		}
-		docs := h.fuse(rankings)
-		slices.SortFunc(docs, func(a, b *fusedDoc) int { return cmp.Compare(a.id, b.id) }) // ties keep their order
+		docs := h.fuse(v.Budget(), rankings)
+		// In this order, ties stay as they are.
+		budget.SortFunc(v.Budget(), docs, func(a, b *fusedDoc) int { return cmp.Compare(a.id, b.id) })
 
-		out, err := newTableWriter(rowWriter{w: c.W, view: v}, &h.plan, h.source(ix, v, docs), hybridProperties)
+		out, err := newTableWriter(rowWriter{w: c.W, view: v}, &h.plan, h.source(v, docs), hybridProperties)
 		if err != nil {
 			return err
 		}
 		for i, d := range docs {
-			key := expr.String(string(ix.Docs.ByID(d.id).Key()))
+			key := expr.String(string(v.Index().Docs.ByID(d.id).Key()))
 			if !out.send(uint64(i), d.scores[textScore], d.scores[vectorScore], key) {
 				break
 			}
@@ -57,7 +58,7 @@ func (f queryCommands) mergeHybrid(c *command.Ctx, parts []client.Reply) error {
 		return err
 	}
 	return f.svc.Merge(c, ix, h.request, parts, func(v *search.View, tables []client.Reply) error {
-		s, err := receive(ix, v, tables)
+		s, err := receive(v, tables)
 		if err != nil || s.sent != len(hybridProperties) {
 			return cmp.Or[error](err, errBadTable)
 		}
@@ -65,7 +66,7 @@ func (f queryCommands) mergeHybrid(c *command.Ctx, parts []client.Reply) error {
 		if !h.ranged {
 			nearest = min(h.k, h.window)
 		}
-		docs := h.fuse(rankings{
+		docs := h.fuse(v.Budget(), rankings{
 			textScore:   s.rank(textScore, 1, h.window),
 			vectorScore: s.rank(vectorScore, 1, nearest),
 		})

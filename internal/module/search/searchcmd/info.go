@@ -6,13 +6,13 @@ import (
 	"slices"
 	"strconv"
 
-	"sigrun/internal/base/hashslot"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/module/search"
 	"sigrun/internal/module/search/analysis"
 	"sigrun/internal/module/search/document"
 	"sigrun/internal/module/search/index"
+	"sigrun/internal/module/search/postings"
 	"sigrun/internal/module/search/schema"
 	"sigrun/internal/storage/keyspace"
 )
@@ -36,20 +36,35 @@ func (f indexCommands) info(c *command.Ctx) error {
 	if err != nil {
 		return err
 	}
+	reply := f.describe(ix, c.W.Proto3)
+	if f.hidesSlots(c.Tx) && !ix.Health.Disabled() {
+		if reply[atNumDocs], err = f.countServed(c, ix); err != nil {
+			return err
+		}
+	}
+	write(c.W, reply)
+	return nil
+}
+
+// atNumDocs is where the reply has the value of num_docs.
+const atNumDocs = 9
+
+// describe waits for one write or one slice of a query at most.
+func (f indexCommands) describe(ix *search.Index, resp3 bool) pairs {
 	ix.RLock()
 	defer ix.RUnlock()
 	s, status := ix.Schema(), indexingStatusOf(ix)
 
 	var attributes list
 	for _, field := range s.Fields {
-		attributes = append(attributes, attribute(field, c.W.Proto3))
+		attributes = append(attributes, attribute(field, resp3))
 	}
 	reply := pairs{
 		"index_name", s.Name,
 		"index_options", simpleStrings(s.Flags.Words()),
 		"index_definition", definition(s),
 		"attributes", attributes,
-		"num_docs", ix.Docs.Len() - f.hiddenDocs(c.Tx, ix),
+		"num_docs", ix.Docs.Len(),
 		"max_doc_id", int64(ix.Stats.LastID),
 		"num_terms", ix.Terms.Len(),
 		"num_records", ix.Stats.Records,
@@ -69,15 +84,14 @@ func (f indexCommands) info(c *command.Ctx) error {
 		reply = append(reply, "stopwords_list", bulkStrings(slices.Sorted(maps.Keys(s.StopWords))))
 	}
 	reply = append(reply,
-		"dialect_stats", dialectStats(ix),
+		"dialect_stats", dialectStats(ix.Usage.Dialects.Load()),
 		"Index Errors", status.errors(),
 		"field statistics", fieldStats(ix),
 	)
 	if n := ix.Usage.Incomplete.Load(); n > 0 {
 		reply = append(reply, "incomplete_queries", n)
 	}
-	write(c.W, reply)
-	return nil
+	return reply
 }
 
 func zeroOrOne(b bool) int {
@@ -128,11 +142,10 @@ func gcStats(stats *index.Stats) pairs {
 	}
 }
 
-// dialectStats says for each dialect whether any of the indexes has had a query in it.
-func dialectStats(indexes ...*search.Index) (stats pairs) {
+// dialectStats says for each dialect whether its bit is set in used.
+func dialectStats(used uint32) (stats pairs) {
 	for dialect := 1; dialect <= search.MaxDialect; dialect++ {
-		used := slices.ContainsFunc(indexes, func(ix *search.Index) bool { return ix.Usage.UsedDialect(dialect) })
-		stats = append(stats, "dialect_"+strconv.Itoa(dialect), zeroOrOne(used))
+		stats = append(stats, "dialect_"+strconv.Itoa(dialect), int(used>>dialect&1))
 	}
 	return stats
 }
@@ -148,27 +161,28 @@ func fieldStats(ix *search.Index) (stats list) {
 	return stats
 }
 
-// hiddenDocs counts the documents in slots that are arriving or have left.
-func (f indexCommands) hiddenDocs(t *keyspace.Txn, ix *search.Index) (n int) {
-	if !f.svc.Config.Bool(config.ClusterEnabled) || ix.Health.Disabled() || !hidesSlots(t) {
-		return 0
-	}
-	for d := range ix.Docs.All {
-		if t.Hidden(d.Key()) {
-			n++
+// countServed counts the documents that are not in slots that are arriving or have left.
+func (f indexCommands) countServed(c *command.Ctx, ix *search.Index) (n int, err error) {
+	const docSteps = 8
+	err = f.svc.Read(c, ix, new(search.Request), func(v *search.View) error {
+		docs := &v.Index().Docs
+		for id := docs.Next(1); id != postings.End && v.Budget().Work(docSteps); id = docs.Next(id + 1) {
+			if d := docs.ByID(id); d.Exists() && !v.Hidden(d.Key()) {
+				n++
+			}
 		}
-	}
-	return n
+		return nil
+	})
+	return n, err
 }
 
-// hidesSlots reports whether any slot is hidden. Usually none is, which spares hiddenDocs a pass over all documents.
-func hidesSlots(t *keyspace.Txn) bool {
-	for slot := range hashslot.Slots {
-		if t.HashSlots().Hidden(slot) {
-			return true
-		}
+// hidesSlots reports whether any slot is hidden. Usually none is, which spares a pass over all documents.
+func (f indexCommands) hidesSlots(t *keyspace.Txn) bool {
+	if !f.svc.Config.Bool(config.ClusterEnabled) {
+		return false
 	}
-	return false
+	slots, _ := t.HashSlots().HiddenSet()
+	return slots != nil
 }
 
 func (f indexCommands) cursorStats(ix *search.Index) pairs {

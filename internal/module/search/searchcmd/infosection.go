@@ -17,24 +17,24 @@ type totals struct {
 	indexingTime                time.Duration
 	sweeps, sweptBytes          int64
 	fields                      map[schema.Type]int
+	dialects                    uint32 // see search.Usage
 }
 
-func totalsOf(indexes []*search.Index) totals {
+func totalsOf(indexes []search.Listing) totals {
 	t := totals{fields: map[schema.Type]int{}}
-	for _, ix := range indexes {
+	for _, listed := range indexes {
+		ix, figures := listed.Index, listed.Figures
 		_, halted := ix.Halted()
-		ix.RLock()
-		stats := ix.Stats
-		ix.RUnlock()
 		t.backfilling += zeroOrOne(ix.Progress() < 1)
 		t.halted += zeroOrOne(halted)
 		t.incomplete += ix.Usage.Incomplete.Load()
 		t.cursors += ix.Usage.Cursors.Load()
-		t.memory += ix.Heap.Used()
+		t.memory += figures.Bytes.Load()
 		t.indexingTime += time.Duration(ix.Usage.Nanos.Load())
-		t.sweeps += stats.Sweeps
-		t.sweptBytes += stats.SweptBytes
-		for _, f := range ix.Schema().Fields {
+		t.sweeps += figures.Sweeps.Load()
+		t.sweptBytes += figures.SweptBytes.Load()
+		t.dialects |= ix.Usage.Dialects.Load()
+		for _, f := range listed.Fields {
 			t.fields[f.Type]++
 		}
 	}
@@ -53,9 +53,9 @@ func (t totals) fieldCounts() (lines pairs) {
 	return lines
 }
 
-// appendInfo appends the lines of INFO search, which follow its first title.
+// appendInfo appends the lines of INFO search, which follow its first title. It needs no gate and takes no lock.
 func appendInfo(dst []byte, svc *search.Service) []byte {
-	indexes := svc.Catalog.All()
+	indexes := svc.Catalog.List()
 	t := totalsOf(indexes)
 	dst = append(dst, "search_version:2.10.5\r\n"...)
 	dst = appendInfoSection(dst, "index", pairs{
@@ -79,7 +79,7 @@ func appendInfo(dst []byte, svc *search.Service) []byte {
 		"total_cycles", t.sweeps,
 		"total_ms_run", 0,
 	})
-	dst = appendInfoSection(dst, "dialect_statistics", dialectStats(indexes...))
+	dst = appendInfoSection(dst, "dialect_statistics", dialectStats(t.dialects))
 
 	setting := svc.Config.Text
 	return appendInfoSection(dst, "runtime_configurations", pairs{

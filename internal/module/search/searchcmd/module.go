@@ -45,6 +45,7 @@ func start(env *module.Env) *module.Instance {
 		WakeQueries: func() { env.Engine().PollBlocked() },
 		Memory:      func() search.Memory { return search.Memory(env.Memory()) },
 		Account:     env.Account,
+		Slice:       search.DefaultSlice,
 	})
 	info := infocmd.Section{
 		Name:   "search",

@@ -21,7 +21,7 @@ import (
 //  3. collect walks the matches, and keeps the ids and sort keys of the best.
 //  4. writePage reads the documents of the page, and writes them (search_reply.go).
 //
-// Service.Read may run the last three twice, so they keep their state in results, which is new for each attempt.
+// Service.Read may run the last three again, so they keep their state in results, which is new for each attempt.
 
 // search is FT.SEARCH index query [option ...].
 func (f queryCommands) search(c *command.Ctx, profiler *search.Profiler) error {
@@ -30,7 +30,7 @@ func (f queryCommands) search(c *command.Ctx, profiler *search.Profiler) error {
 		return err
 	}
 	return f.svc.Read(c, ix, s.request, func(v *search.View) error {
-		r := s.newResults(c, ix, v)
+		r := s.newResults(c, v)
 		if err := r.match(); err != nil {
 			return err
 		}
@@ -66,9 +66,9 @@ type results struct {
 	written    int      // attributes of the current document
 }
 
-func (s *searchArgs) newResults(c *command.Ctx, ix *search.Index, v *search.View) results {
+func (s *searchArgs) newResults(c *command.Ctx, v *search.View) results {
 	maxBytes := int(min(c.Settings.MaxBulk, math.MaxInt32))
-	return results{searchArgs: s, schema: ix.Schema(), view: v, w: c.W, limit: c.W.Mark() + maxBytes}
+	return results{searchArgs: s, schema: v.Index().Schema(), view: v, w: c.W, limit: c.W.Mark() + maxBytes}
 }
 
 // output is a value of each document: a distance, or else a column.

@@ -2,7 +2,6 @@ package searchcmd
 
 import (
 	"cmp"
-	"slices"
 
 	"sigrun/internal/command"
 	"sigrun/internal/command/gather"
@@ -10,6 +9,7 @@ import (
 	"sigrun/internal/module/search/collector"
 	"sigrun/internal/module/search/document"
 	"sigrun/internal/net/client"
+	"sigrun/internal/sys/budget"
 )
 
 // In a cluster, FT.SEARCH has two halves. Each cluster shard runs searchPart, which sends its best hits with their sort
@@ -48,7 +48,7 @@ func (f queryCommands) searchPart(c *command.Ctx, profiler *search.Profiler) err
 	s.offset = 0
 
 	return f.svc.ReadPart(c, ix, s.request, func(v *search.View) error {
-		r := s.newResults(c, ix, v)
+		r := s.newResults(c, v)
 		if err := r.match(); err != nil {
 			return err
 		}
@@ -61,7 +61,7 @@ func (f queryCommands) searchPart(c *command.Ctx, profiler *search.Profiler) err
 		if r.matches.ByDistance {
 			k = r.matches.K()
 			if s.sortBy != nil && s.count > 0 {
-				s.count = max(1, min(k, ix.Docs.Len()))
+				s.count = max(1, min(k, v.Index().Docs.Len()))
 			}
 		}
 
@@ -124,27 +124,27 @@ func (f queryCommands) mergeSearch(c *command.Ctx, parts []client.Reply) error {
 		for clusterShard, content := range contents {
 			total += int(content.At(atTotal).Int())
 			for _, h := range content.At(atHits).Elems {
-				if !v.Budget().Take(clusterShardHitBytes + len(h.At(atKeyBytes).Text)) {
+				if !v.Budget().Work(8) || !v.Budget().Take(clusterShardHitBytes+len(h.At(atKeyBytes).Text)) {
 					return v.Budget().Err()
 				}
-				hits = append(hits, readHit(clusterShard, h))
+				hits = budget.Append(v.Budget(), hits, readHit(clusterShard, h))
 			}
 		}
 
 		k := int(contents[0].At(atK).Int())
 		if k >= 0 {
-			slices.SortFunc(hits, func(a, b clusterShardHit) int {
+			budget.SortFunc(v.Budget(), hits, func(a, b clusterShardHit) int {
 				return cmp.Or(cmp.Compare(a.distance, b.distance), cmp.Compare(a.ID, b.ID))
 			})
 			hits = hits[:min(len(hits), k)]
 			total = min(total, k)
 		}
 		if k < 0 || s.sortBy != nil {
-			slices.SortFunc(hits, func(a, b clusterShardHit) int { return s.order.Compare(a.Hit, b.Hit) })
+			budget.SortFunc(v.Budget(), hits, func(a, b clusterShardHit) int { return s.order.Compare(a.Hit, b.Hit) })
 		}
 
 		hits = hits[min(s.offset, len(hits)):]
-		r := s.newResults(c, ix, v)
+		r := s.newResults(c, v)
 		r.writeReply(total, min(s.count, len(hits)), func(i int) { c.W.Raw(hits[i].result) })
 		return r.overflow()
 	})

@@ -10,14 +10,11 @@ import (
 	"sigrun/internal/module/search/analysis"
 	"sigrun/internal/module/search/query"
 	"sigrun/internal/module/search/schema"
-	"sigrun/internal/storage/keyspace"
 )
 
 // spellChecker is a running FT.SPELLCHECK. For each word of the query that no document has, it suggests the terms
 // within a Levenshtein distance. Their scores are the shares of the documents that have them.
 type spellChecker struct {
-	tx               *keyspace.Txn
-	index            *search.Index
 	view             *search.View
 	distance         int
 	include, exclude []*search.Dictionary
@@ -30,7 +27,7 @@ func (f queryCommands) spellCheck(c *command.Ctx) error {
 	if err != nil {
 		return err
 	}
-	s := spellChecker{tx: c.Tx, index: ix, distance: 1}
+	s := spellChecker{distance: 1}
 	r := f.svc.NewRequest(c.Arg(2))
 	r.Verbatim = true
 	r.NoWarnings = true
@@ -49,10 +46,10 @@ func (f queryCommands) spellCheck(c *command.Ctx) error {
 		if err := v.Ready(root); err != nil {
 			return err
 		}
-		s.view = v
+		s.view, s.reply = v, corrections{}
 		s.check(root)
 		if !v.Expired() {
-			s.reply.write(c)
+			v.Budget().Unlocked(func() { s.reply.write(c) })
 		}
 		return nil
 	})
@@ -100,7 +97,8 @@ func (s *spellChecker) check(n *query.Node) {
 		s.check(child)
 	}
 	if n.Kind == query.Term && !s.isCorrect(n.Text) && s.charge(len(n.Text)) {
-		s.reply.add(n.Text, s.suggest(n))
+		scores := s.suggest(n)
+		s.view.Budget().Unlocked(func() { s.reply.add(n.Text, scores) })
 	}
 }
 
@@ -109,8 +107,8 @@ func (s *spellChecker) isCorrect(word string) bool {
 	if slices.ContainsFunc(s.exclude, excludes) {
 		return true
 	}
-	term := s.index.Terms.Find(s.index.Heap, []byte(word))
-	return occurs(s.tx, s.index, term, schema.AllFields)
+	ix := s.view.Index()
+	return occurs(s.view, ix.Terms.Find(ix.Heap, []byte(word)), schema.AllFields)
 }
 
 // charge reports whether there is memory for a word of that size, on its way into the reply.
@@ -121,7 +119,7 @@ func (s *spellChecker) charge(size int) bool {
 
 // suggest returns the words near n with their scores.
 func (s *spellChecker) suggest(n *query.Node) map[string]float64 {
-	ix := s.index
+	ix := s.view.Index()
 	fuzzy := analysis.NewFuzzyMatcher(n.Text, s.distance)
 	scores := map[string]float64{}
 	for _, dict := range s.include {
@@ -134,11 +132,11 @@ func (s *spellChecker) suggest(n *query.Node) map[string]float64 {
 			}
 		}
 	}
-	for word, t := range ix.Terms.From(ix.Heap, nil) {
+	for word, t := range ix.TermsFrom(&ix.Terms, nil) {
 		if s.view.Expired() {
 			return nil
 		}
-		if !analysis.IsDerived(word) && fuzzy.Matches(word) && occurs(s.tx, ix, t, n.Mask) && s.charge(len(word)) {
+		if !analysis.IsDerived(word) && fuzzy.Matches(word) && occurs(s.view, t, n.Mask) && s.charge(len(word)) {
 			scores[string(word)] = min(1, float64(t.Len())/float64(ix.Docs.Len()))
 		}
 	}

@@ -7,7 +7,6 @@ import (
 	"sigrun/internal/module/search/postings"
 	"sigrun/internal/module/search/query"
 	"sigrun/internal/module/search/schema"
-	"sigrun/internal/storage/keyspace"
 )
 
 // tagVals is FT.TAGVALS index field.
@@ -32,30 +31,30 @@ func (f queryCommands) tagVals(c *command.Ctx) error {
 			return err
 		}
 		mark, n := c.W.Mark(), 0
-		for tag, t := range ix.Fields[field.Number].Tags.From(ix.Heap, nil) {
+		for tag, t := range v.Index().TermsFrom(&v.Index().Fields[field.Number].Tags, nil) {
 			if !v.ChargeReply(len(tag)) {
 				break
 			}
-			if occurs(c.Tx, ix, t, schema.AllFields) {
+			if occurs(v, t, schema.AllFields) {
 				c.W.Bulk(tag)
 				n++
 			}
 		}
-		c.W.PatchSet(mark, n)
+		patch(v, c.W, mark, func() { c.W.PatchSet(mark, n) })
 		return nil
 	})
 }
 
-// occurs reports whether a document that tx can see has a term, which may be nil, in one of the fields. A term stays in
+// occurs reports whether a document that v can see has a term, which may be nil, in one of the fields. A term stays in
 // its dictionary for a while after its last document has gone.
-func occurs(tx *keyspace.Txn, ix *search.Index, t *postings.Term, in schema.Mask) bool {
+func occurs(v *search.View, t *postings.Term, in schema.Mask) bool {
+	const postingSteps = 4
 	if t == nil {
 		return false
 	}
-	it := t.Iterator(ix.Heap)
-	for it.Seek(it.ID+1) != postings.End {
-		isLive := ix.Docs.Metadata(it.ID).Expiry >= tx.Now()
-		if index.FieldsOf(&it).Intersects(in) && isLive && !tx.Hidden(ix.Docs.ByID(it.ID).Key()) {
+	it := t.Iterator(v.Index().Heap)
+	for it.Seek(it.ID+1) != postings.End && v.Budget().Work(postingSteps) {
+		if index.FieldsOf(&it).Intersects(in) && v.Sees(it.ID) {
 			return true
 		}
 	}

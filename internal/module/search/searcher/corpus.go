@@ -18,7 +18,7 @@ type Corpus struct {
 // statistics answers from the corpus where that is complete. Otherwise it answers from the index, and notes the
 // answers in the corpus.
 type statistics struct {
-	index  *index.Index
+	index  *index.Snapshot
 	corpus *Corpus // nil outside a cluster
 }
 

@@ -131,7 +131,17 @@ type idList struct {
 }
 
 // newIDList sorts ids in place, and drops repetitions.
-func newIDList(ids []uint64) *idList {
+func newIDList(ids []uint64, b *budget.Budget) *idList {
+	const quick = 4096 // ids
+	if len(ids) <= quick {
+		return sortIDs(ids)
+	}
+	var list *idList
+	b.Unlocked(func() { list = sortIDs(ids) })
+	return list
+}
+
+func sortIDs(ids []uint64) *idList {
 	const few, maxWordsPerID = 16, 4
 	if len(ids) > few {
 		lo, hi := slices.Min(ids), slices.Max(ids)
@@ -206,18 +216,23 @@ func (f *filterIterator) listSpans() {
 		if !f.Memory.Take(2 * span.Len * idBytes) {
 			break
 		}
-		ids = slices.Grow(ids, span.Len)
+		ids = budget.Reserve(f.Memory, ids, span.Len)
 		for d := range span.Docs {
 			if !f.Time.Work(1) {
 				break
 			}
 			if f.exact || f.test(d.ID()) {
-				ids = append(ids, d.ID())
+				ids = budget.Append(f.Memory, ids, d.ID())
 			}
 		}
 	}
+	for d := range f.Index.Retired {
+		if f.Time.Work(8) && f.test(d.ID()) {
+			ids = budget.Append(f.Memory, ids, d.ID())
+		}
+	}
 	f.spans = nil
-	f.list = newIDList(ids)
+	f.list = newIDList(ids, f.Memory)
 }
 
 // conjunction is the intersection of its children. The smallest one leads, and the others are only asked about its

@@ -20,7 +20,7 @@ import (
 
 // Keyspace is what a query needs from the keys themselves.
 type Keyspace interface {
-	// Vectors returns the vectors of a document at full precision, valid until the next call.
+	// Vectors returns the vectors of a document at full precision, valid until the next call or pause.
 	Vectors(d index.Doc, f *schema.Field) []byte
 	// PrefetchVectors starts loading what Vectors will read for up to knn.PrefetchMax hits.
 	PrefetchVectors(hits []knn.Hit, f *schema.Field)
@@ -28,7 +28,7 @@ type Keyspace interface {
 
 // Options are the context of a query.
 type Options struct {
-	Index    *index.Index // locked for as long as the matches are in use
+	Index    *index.Snapshot // open for as long as the matches are in use; it may pause whenever a budget counts work
 	Keyspace Keyspace
 	Time     *budget.Budget // has the deadline, which also passes once Memory is spent
 	Memory   *budget.Budget
@@ -201,8 +201,9 @@ func (m *Matches) Distance(i int) (float64, bool) {
 // queries, and never NaN.
 func (m *Matches) KNNDistance() float64 {
 	if m.knn.byID == nil && m.ByDistance {
-		m.knn.byID = make(map[uint64]float64, len(m.knn.ranked))
+		m.knn.byID = map[uint64]float64{}
 		for _, h := range m.knn.ranked {
+			m.options.Memory.Work(4)
 			m.knn.byID[h.Doc] = h.Distance
 		}
 	}

@@ -33,10 +33,11 @@ type record struct {
 
 type model struct {
 	testing.TB
-	random *rng.Source
-	heap   *offheap.Heap
-	index  *index.Index
-	docs   map[int]record
+	random   *rng.Source
+	heap     *offheap.Heap
+	index    *index.Index
+	snapshot index.Snapshot // of the queries
+	docs     map[int]record
 }
 
 const modelKeys = 600
@@ -191,7 +192,7 @@ func (m *model) run(text string, dialect int, expired func() bool) (*Matches, er
 	time := new(budget.Budget)
 	time.SetDeadline(expired)
 	return Run(q, &Options{
-		Index:         m.index,
+		Index:         &m.snapshot,
 		Time:          time,
 		Fields:        schema.AllFields,
 		Slop:          query.AnySlop,
@@ -243,8 +244,8 @@ func (m *model) checkSkipping(text string) {
 }
 
 func (m *model) check() {
-	m.index.RLock()
-	defer m.index.RUnlock()
+	m.snapshot.Open(m.index)
+	defer m.snapshot.Close()
 	testkit.NoError(m, m.index.Check())
 	m.checkSkipping(fmt.Sprintf("%-*s", 24+6*m.intN(2), "@u:"+m.word()+"|"+m.word()+"*")) // the length picks the scorer
 	text, matches := m.clause(m.intN(4))
@@ -294,8 +295,8 @@ func FuzzQueries(f *testing.F) {
 		`@s:[WITHIN ,@v:[VECTOR_RANGE $n $b],=>[KNN 2 @v $b,AS,=>{$slop:1},ismissing(,é`, ",")
 	f.Fuzz(func(t *testing.T, seed uint64) {
 		m := newModel(t, seed)
-		m.index.RLock()
-		defer m.index.RUnlock()
+		m.snapshot.Open(m.index)
+		defer m.snapshot.Close()
 		for range 20000 {
 			text := ""
 			for range 1 + m.intN(8) {
@@ -321,8 +322,8 @@ func FuzzQueryText(f *testing.F) {
 	}
 	m := newModel(f, 1)
 	f.Fuzz(func(_ *testing.T, text string) {
-		m.index.RLock()
-		defer m.index.RUnlock()
+		m.snapshot.Open(m.index)
+		defer m.snapshot.Close()
 		for dialect := 1; dialect <= 2; dialect++ {
 			found, err := m.run(text, dialect, never)
 			for n := 0; err == nil && n < 5 && found.Next(); n++ {

@@ -55,8 +55,9 @@ func (p *planner) warnUnknown(field string) {
 
 // countNode reports whether there is memory for one more node.
 func (p *planner) countNode() bool {
+	const nodeSteps = 16
 	p.out.Nodes++
-	return p.Memory.Take(nodeBytes)
+	return p.Memory.Work(nodeSteps) && p.Memory.Take(nodeBytes)
 }
 
 // planRoot is plan for a whole query, which it restricts to Keys.
@@ -67,11 +68,11 @@ func (p *planner) planRoot(q *query.Node) *node {
 	}
 	var ids []uint64
 	for _, key := range p.Keys {
-		if d := p.Index.Docs.ByKey(key); d.Exists() {
+		if d := p.Index.Docs.ByKey(key); d.Exists() && p.Memory.Work(8) {
 			ids = append(ids, d.ID())
 		}
 	}
-	keys := &node{iter: newIDList(ids), source: query.New(query.MatchNone), size: len(ids), weight: 1}
+	keys := &node{iter: newIDList(ids, p.Memory), source: query.New(query.MatchNone), size: len(ids), weight: 1}
 	return p.intersect(query.New(query.And), []*node{keys, root})
 }
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"sigrun/internal/module/search/query"
+	"sigrun/internal/sys/budget"
 )
 
 // Profile is what an iterator has done, for FT.PROFILE.
@@ -47,21 +48,22 @@ var profileTypes = [...]string{
 
 // Profile describes the work so far.
 func (m *Matches) Profile() Profile {
-	p := m.root.profile()
+	p := m.root.profile(m.options.Memory)
 	if m.knn.policy != "" {
 		p.Label, p.Detail = "Vector search mode", m.knn.policy
 	}
 	return p
 }
 
-func (n *node) profile() Profile {
-	if n == nil {
+func (n *node) profile(b *budget.Budget) Profile {
+	const nodeSteps = 16
+	if n == nil || !b.Work(nodeSteps) {
 		return emptyProfile
 	}
 	q := n.source
 	p := Profile{Type: profileTypes[q.Kind], Visits: n.visits, Size: NoSize}
 	for _, child := range n.children {
-		p.Children = append(p.Children, child.profile())
+		p.Children = budget.Append(b, p.Children, child.profile(b))
 	}
 	leaf := func(term string) {
 		p.Label, p.Detail = "Term", term

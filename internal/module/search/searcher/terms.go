@@ -7,6 +7,7 @@ import (
 	"sigrun/internal/module/search/postings"
 	"sigrun/internal/module/search/query"
 	"sigrun/internal/module/search/schema"
+	"sigrun/internal/sys/budget"
 )
 
 // Words, tags and missing fields are all terms in a dictionary, each with a list of its documents. All text fields
@@ -81,7 +82,7 @@ func (p *planner) expand(q *query.Node, terms *postings.TermDict) *node {
 
 	var children []*node
 	prefix, matches := p.matcher(q)
-	for text, t := range terms.From(p.Index.Heap, prefix) {
+	for text, t := range p.Index.TermsFrom(terms, prefix) {
 		if !bytes.HasPrefix(text, prefix) || !p.Time.Work(1+len(text)/bytesPerStep) {
 			break
 		}
@@ -92,7 +93,7 @@ func (p *planner) expand(q *query.Node, terms *postings.TermDict) *node {
 			break
 		}
 		if n := p.termNode(q, terms, text, t); n != nil {
-			children = append(children, n)
+			children = budget.Append(p.Memory, children, n)
 		}
 	}
 	return p.unite(q, children)

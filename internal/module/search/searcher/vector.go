@@ -2,6 +2,7 @@ package searcher
 
 import (
 	"cmp"
+	"iter"
 	"math"
 	"slices"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"sigrun/internal/module/search/knn"
 	"sigrun/internal/module/search/query"
 	"sigrun/internal/module/search/schema"
+	"sigrun/internal/sys/budget"
 )
 
 // A vector clause cannot be searched lazily in the order of ids, as other clauses are. So the planner runs the whole
@@ -22,6 +24,7 @@ type vectorSearch struct {
 	field   *schema.Field
 	vectors *knn.Index
 	policy  string // HYBRID_POLICY in upper case
+	filter  *node  // nil if all documents count
 }
 
 // The values of HYBRID_POLICY. The first asks for pre-filtering, and the second for filtering in the graph.
@@ -47,6 +50,9 @@ func (p *planner) vectorSearch(q *query.Node) *vectorSearch {
 		Stop:     p.stopped,
 		Original: func(id uint64) []byte { return p.Keyspace.Vectors(p.Index.Docs.ByID(id), f) },
 		Prefetch: func(hits []knn.Hit) { p.Keyspace.PrefetchVectors(hits, f) },
+		Budget:   p.Memory,
+		LastDoc:  p.Index.Stats.LastID,
+		Retired:  s.retired(p.Options),
 	}
 	problem := s.setOptions(v.Options, len(q.Children) > 0)
 
@@ -68,6 +74,19 @@ func (p *planner) vectorSearch(q *query.Node) *vectorSearch {
 		return s
 	}
 	return nil
+}
+
+// retired is knn.Query.Retired for s.
+func (s *vectorSearch) retired(o *Options) iter.Seq[uint64] {
+	return func(yield func(uint64) bool) {
+		for d := range o.Index.Retired {
+			id := d.ID()
+			counts := o.Time.Work(8) && d.Handle(s.field) != 0 && o.visible(id)
+			if counts && (s.filter == nil || s.filter.has(id)) && !yield(id) {
+				return
+			}
+		}
+	}
 }
 
 // setOptions returns what is wrong with the options, if anything.
@@ -128,9 +147,10 @@ func (p *planner) hitsNode(q *query.Node, hits []knn.Hit) *node {
 	if p.listed > 2*maxListed+p.Index.Docs.Len() {
 		return p.failf("The vector ranges of the query match too many documents")
 	}
-	slices.SortFunc(hits, func(a, b knn.Hit) int { return cmp.Compare(a.Doc, b.Doc) })
-	ids := make([]uint64, len(hits))
+	budget.SortFunc(p.Memory, hits, func(a, b knn.Hit) int { return cmp.Compare(a.Doc, b.Doc) })
+	ids := budget.Reserve(p.Memory, []uint64{}, len(hits))[:len(hits)]
 	for i, h := range hits {
+		p.Memory.Work(1)
 		ids[i] = h.Doc
 	}
 	if q.Vector.DistanceName != "" {
@@ -164,12 +184,14 @@ func (p *planner) knn(q *query.Node) *node {
 	}
 	p.out.ByDistance = true
 	p.out.knn.k = s.K
+	s.filter = filter
 	if s.K > 0 && filter != nil {
 		p.out.knn.ranked = p.searchFiltered(s, filter)
 	} else if s.K > 0 && !filtered {
 		p.out.knn.ranked = p.searchVisible(s, nil)
 	}
-	n := p.hitsNode(q, slices.Clone(p.out.knn.ranked))
+	ranked := p.out.knn.ranked
+	n := p.hitsNode(q, append(budget.Reserve(p.Memory, []knn.Hit{}, len(ranked)), ranked...))
 	if filter == nil || n == nil {
 		return n
 	}
@@ -185,7 +207,7 @@ func (p *planner) knn(q *query.Node) *node {
 func (p *planner) searchVisible(s *vectorSearch, accept func(id uint64) bool) []knn.Hit {
 	s.Accept = accept
 	hits := s.vectors.Search(nil, &s.Query)
-	if !slices.ContainsFunc(hits, func(h knn.Hit) bool { return !p.visible(h.Doc) }) {
+	if !slices.ContainsFunc(hits, func(h knn.Hit) bool { return p.Memory.Work(4) && !p.visible(h.Doc) }) {
 		return hits
 	}
 	s.Accept = func(id uint64) bool { return p.visible(id) && (accept == nil || accept(id)) }
@@ -201,7 +223,8 @@ func (p *planner) searchFiltered(s *vectorSearch, filter *node) []knn.Hit {
 	p.out.knn.policy = "HYBRID_ADHOC_BF"
 	s.Candidates = func(yield func(knn.Handle) bool) {
 		for id := filter.seek(1); id != end && p.Time.Work(1); id = filter.seek(id + 1) {
-			if p.visible(id) && !yield(p.Index.Docs.ByID(id).Handle(s.field)) {
+			// The handle of a retired document is dead.
+			if p.visible(id) && !p.Index.IsRetired(id) && !yield(p.Index.Docs.ByID(id).Handle(s.field)) {
 				return
 			}
 		}

@@ -1,0 +1,162 @@
+package index
+
+import (
+	"bytes"
+	"errors"
+	"iter"
+	"math"
+
+	"sigrun/internal/base/invariant"
+	"sigrun/internal/module/search/epoch"
+	"sigrun/internal/module/search/postings"
+	"sigrun/internal/module/search/schema"
+	"sigrun/internal/sys/offheap"
+)
+
+// Snapshot is the content of an index at one instant. It holds the index's read lock, except between Pause and Resume.
+// One that never pauses costs writers nothing. For the others, four rules keep that instant alive:
+//
+//   - A changed document gets a new id, so the snapshot ignores the ids above its last one.
+//   - A document that goes is only retired: it stays in the map of ids, and so the sweep leaves its postings.
+//   - An expiry changes in place, so the writer hands the old one over.
+//   - No block of the heap is freed. So views of documents, terms and postings outlast a pause. Positions in trees do
+//     not, and TermsFrom and Span find theirs again.
+//
+// The lengths of posting lists and of spans are the present ones. They are only estimates anyway.
+//
+// One goroutine uses a snapshot, and writers call Abort and Held. It must not be copied.
+type Snapshot struct {
+	// These are like those of Index. The tables are copies of its headers, which Resume renews.
+	Heap    *offheap.Heap
+	Docs    DocTable
+	Terms   postings.TermDict
+	Missing postings.TermDict
+	Fields  []*FieldIndex
+	Stats   Stats
+
+	index  *Index
+	schema *schema.Schema
+	locked bool
+	pauses int
+
+	// These are set by the first pause. The index's lock guards them.
+	epoch         epoch.Epoch
+	garbageBefore int64 // Snapshots.postponed at that time
+	err           error // see Abort
+}
+
+// Open locks x, and makes s its snapshot. s must be zero or closed.
+func (s *Snapshot) Open(x *Index) {
+	x.RLock()
+	*s = Snapshot{Heap: x.Heap, Docs: x.Docs, Terms: x.Terms, Missing: x.Missing, Fields: x.Fields, Stats: x.Stats}
+	s.index, s.schema = x, x.schema
+	s.Docs.last = x.Stats.LastID
+	s.locked = true
+}
+
+// Close ends s, whether it is paused or not. Further calls do nothing.
+func (s *Snapshot) Close() {
+	if s.locked {
+		s.locked = false
+		s.index.RUnlock()
+	}
+	if s.pauses > 0 {
+		s.index.Snapshots.remove(s)
+	}
+}
+
+// Pause unlocks the index. Until Resume, nothing of it may be read, not even through a view.
+func (s *Snapshot) Pause() {
+	if s.pauses == 0 {
+		s.Docs.past = &past{documents: s.Docs.Len()}
+		s.index.Snapshots.add(s)
+	}
+	s.pauses++
+	s.locked = false
+	s.index.RUnlock()
+}
+
+// Resume locks the index again. After an error, s may only be closed, and all views are invalid.
+func (s *Snapshot) Resume() error {
+	x := s.index
+	x.RLock()
+	s.locked = true
+	if s.err != nil {
+		return s.err
+	}
+	s.Docs.byKey, s.Docs.byID = x.Docs.byKey, x.Docs.byID
+	s.Terms, s.Missing = x.Terms, x.Missing
+	return x.Health.Err()
+}
+
+// Locked reports whether s is open and not paused.
+func (s *Snapshot) Locked() bool { return s.locked }
+
+// ErrFreed is the error of Resume for an index that has been emptied.
+var ErrFreed = errors.New("the content of the index is gone")
+
+// Abort gives up a paused snapshot, so that it holds no more memory. Resume returns err. The caller holds Lock.
+func (s *Snapshot) Abort(err error) {
+	assertLocked(&s.index.RWMutex)
+	s.err = err
+	s.index.Snapshots.remove(s)
+}
+
+// Held is about how many bytes writers have kept for s, on the Go heap and off it. The caller holds either lock.
+func (s *Snapshot) Held() int64 {
+	if s.Docs.past == nil {
+		return 0
+	}
+	return s.index.Snapshots.postponed - s.garbageBefore + s.Docs.past.bytes
+}
+
+// Schema is the definition at the instant of s.
+func (s *Snapshot) Schema() *schema.Schema { return s.schema }
+
+// Retired yields the documents of s that have been changed or deleted since, in no order. Trees and vector indexes
+// have forgotten those.
+func (s *Snapshot) Retired(yield func(Doc) bool) {
+	if s.Docs.past == nil {
+		return
+	}
+	for _, id := range s.Docs.past.retired {
+		if !yield(s.Docs.ByID(id)) {
+			return
+		}
+	}
+}
+
+// IsRetired reports whether a document of s is one of those.
+func (s *Snapshot) IsRetired(id uint64) bool { return s.pauses > 0 && !s.index.Docs.ByID(id).Exists() }
+
+// TermsFrom is terms.From for a loop in which s may pause.
+func (s *Snapshot) TermsFrom(terms *postings.TermDict, from []byte) iter.Seq2[[]byte, *postings.Term] {
+	return func(yield func([]byte, *postings.Term) bool) {
+		for paused := true; paused; {
+			pauses := s.pauses
+			paused = false
+			for text, t := range terms.From(s.Heap, from) {
+				if !yield(text, t) {
+					return
+				}
+				if s.pauses != pauses {
+					from = append(bytes.Clone(text), 0) // the next possible text
+					paused = true
+					break
+				}
+			}
+		}
+	}
+}
+
+// Between returns the documents with a number in [lo, hi]. That of a shape is its box's lowest x.
+func (s *Snapshot) Between(f *schema.Field, lo, hi float64) Span {
+	invariant.Assert(s.locked, "a paused snapshot is read")
+	return s.spanOf(&s.Fields[f.Number].tree, lo, hi)
+}
+
+// Stale returns the documents of which an indexed field expired before now, in Unix milliseconds.
+func (s *Snapshot) Stale(now int64) Span {
+	invariant.Assert(s.locked, "a paused snapshot is read")
+	return s.spanOf(&s.index.byFieldExpiry, math.Inf(-1), float64(now-1))
+}

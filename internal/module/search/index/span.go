@@ -1,0 +1,74 @@
+package index
+
+import (
+	"sigrun/internal/ds/btree"
+	"sigrun/internal/ds/dict"
+	"sigrun/internal/sys/offheap"
+)
+
+// Span is a run of the entries of a tree. A document occurs once for each of its numbers.
+type Span struct {
+	Len int
+
+	snapshot *Snapshot
+	tree     *btree.Tree
+	key, end uint64 // of the first entry, and behind the last
+	member   []byte // with key, where the first entry lies
+	rank     int    // of the first entry
+	pauses   int    // of the snapshot, when rank and Len were right
+}
+
+// spanOf returns the entries of t whose numbers lie in [lo, hi].
+func (s *Snapshot) spanOf(t *btree.Tree, lo, hi float64) Span {
+	span := Span{snapshot: s, tree: t, key: btree.Key(lo), end: btree.Key(hi) + 1}
+	span.locate()
+	return span
+}
+
+// locate finds the entries in the tree as it is now.
+func (s *Span) locate() {
+	s.pauses, s.Len = s.snapshot.pauses, 0
+	h := s.snapshot.Heap
+	if s.tree.Len() > 0 {
+		s.rank = s.tree.Rank(h, s.key, s.member)
+		s.Len = max(0, s.tree.Below(h, s.end)-s.rank)
+	}
+}
+
+// Docs yields the documents in the order of their numbers. The snapshot may pause meanwhile. From its first pause on,
+// it may yield documents that the snapshot lacks, and miss those of Snapshot.Retired.
+func (s Span) Docs(yield func(Doc) bool) {
+	var c btree.Cursor
+	var refs [32]offheap.Ref
+	h := s.snapshot.Heap
+	for first := true; ; first = false {
+		moved := s.pauses != s.snapshot.pauses
+		if moved {
+			s.locate()
+		}
+		if s.Len == 0 {
+			return
+		}
+		if first || moved {
+			c.Seek(h, s.tree, s.rank)
+		}
+
+		batch := refs[:c.Forward(h, refs[:min(s.Len, len(refs))])]
+		s.Len -= len(batch)
+		if s.Len > 0 {
+			key, next := c.Peek()
+			s.key, s.member = key, dict.At(h, next).Key()
+		}
+		for _, r := range batch {
+			dict.PrefetchRef(h, r)
+		}
+		for _, r := range batch {
+			if !yield(s.snapshot.Docs.at(r)) {
+				return
+			}
+		}
+		if s.Len == 0 {
+			return
+		}
+	}
+}
