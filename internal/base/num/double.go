@@ -117,13 +117,14 @@ func parseDouble(b []byte) (f float64, exact, ok bool) {
 	return f, !math.IsInf(f, 0) && (f != 0 || d.zero), true
 }
 
-// parseShortInt reads the commonest numbers: an optional minus sign and 1 to 15 digits, but not -0.
+// parseShortInt reads the commonest numbers: an optional minus sign and 1 to 18 digits, but not -0.
+// They fit into an int64, whose conversion rounds to the nearest double as ParseFloat does.
 func parseShortInt(b []byte) (f float64, ok bool) {
 	neg := len(b) > 0 && b[0] == '-'
 	if neg {
 		b = b[1:]
 	}
-	if len(b) == 0 || len(b) > 15 {
+	if len(b) == 0 || len(b) > 18 {
 		return 0, false
 	}
 	v := int64(0)

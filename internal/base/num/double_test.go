@@ -256,3 +256,16 @@ func BenchmarkDouble(b *testing.B) {
 		})
 	}
 }
+
+// Integers beyond 2^53 take a short path, too, and have to be rounded there.
+func TestParseLongIntegers(t *testing.T) {
+	for _, base := range []int64{1 << 53, 1 << 54, 1 << 59, 1e18 - 300, -1 << 53, -1 << 59} {
+		for n := base; n < base+600; n++ {
+			text := strconv.FormatInt(n, 10)
+			want, _ := strconv.ParseFloat(text, 64)
+			if got, ok := ParseBound([]byte(text)); !ok || got != want {
+				t.Fatalf("%s is %v, want %v", text, got, want)
+			}
+		}
+	}
+}
