@@ -154,9 +154,10 @@ func split(name []byte) (head uint64, rest []byte) {
 	if len(name) >= 8 {
 		return lower(binary.LittleEndian.Uint64(name)), name[8:]
 	}
-	var b [8]byte
-	copy(b[:], name)
-	return lower(binary.LittleEndian.Uint64(b[:])), nil
+	for i, c := range name { // a word that is read back from single bytes would stall the processor
+		head |= uint64(c) << (8 * i % 64)
+	}
+	return lower(head), nil
 }
 
 // lower turns eight bytes to lower case at once: the high bit of each byte of

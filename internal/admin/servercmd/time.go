@@ -1,8 +1,6 @@
 package servercmd
 
 import (
-	"strconv"
-
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
 )
@@ -29,7 +27,7 @@ func Handlers() map[string]command.Handler {
 func now(c *command.Ctx) error {
 	wall := exec.WorkerOf(c).Turn.Micros(c)
 	c.W.Array(2)
-	c.W.BulkString(strconv.FormatInt(wall/1e6, 10))
-	c.W.BulkString(strconv.FormatInt(wall%1e6, 10))
+	c.W.BulkInt(wall / 1e6)
+	c.W.BulkInt(wall % 1e6)
 	return nil
 }
