@@ -30,8 +30,8 @@ type balancer struct {
 
 // reading is a loop's counters at one time.
 type reading struct {
-	ran, waited int64 // nanoseconds
-	bytes       uint64
+	ran, waited, exclusive int64 // nanoseconds
+	bytes                  uint64
 }
 
 func newBalancer(s *Server) *balancer {
@@ -64,6 +64,8 @@ func (b *balancer) tick(now int64) {
 				Busy: float64(r.ran-was.ran) / float64(span),
 				Wait: float64(r.waited-was.waited) / float64(span),
 				Work: float64(max(int64(r.bytes-was.bytes), 0)) / float64(span) * 1e9, // it may have been reset
+
+				Exclusive: float64(r.exclusive-was.exclusive) / float64(span),
 			})
 		}
 	}
@@ -105,7 +107,7 @@ func (b *balancer) close() {
 
 func (b *balancer) read(i int, e *epollLoop) reading {
 	in, out := e.l.Traffic()
-	r := reading{bytes: in + out}
+	r := reading{bytes: in + out, exclusive: e.l.Exclusive.Load()}
 	n, err := 0, error(nil)
 	if b.sched[i] >= 0 {
 		n, err = unix.Pread(b.sched[i], b.buf[:], 0)
@@ -116,7 +118,7 @@ func (b *balancer) read(i int, e *epollLoop) reading {
 	}
 	ran, rest := number(b.buf[:n])
 	waited, _ := number(rest)
-	return reading{ran, waited, r.bytes}
+	return reading{ran, waited, r.exclusive, r.bytes}
 }
 
 // number parses the decimal number that b begins with, after spaces.

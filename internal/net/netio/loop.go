@@ -22,6 +22,9 @@ type Loop struct {
 	Out []byte
 	// Requests is for the handler to add how many requests it found in a Tick.
 	Requests int
+	// Exclusive is the nanoseconds that the handler has spent on work that stops all other loops. The handler
+	// adds to it. More loops do not make such work faster.
+	Exclusive atomic.Int64
 
 	srv   *Server
 	drv   driver

@@ -9,6 +9,10 @@ type Sample struct {
 	Busy float64 // share of the period that its thread ran
 	Wait float64 // share that its thread was ready to run but waited for a CPU
 	Work float64 // bytes moved per second
+
+	// Exclusive is the share that it spent on work that stops all other loops, such as scripts, or on
+	// waiting for its turn to do so.
+	Exclusive float64
 }
 
 // Move is what the policy wants done.
@@ -39,6 +43,7 @@ const (
 	saturated   = 0.90 // busy share from which a loop is a bottleneck
 	contended   = 0.10 // wait share from which the CPUs, not the loop, are the bottleneck
 	crowded     = 0.25 // wait share at which a loop is one too many
+	serial      = 0.50 // exclusive share from which loops would mostly take turns
 	spareCPU    = 0.60 // idle CPUs that a further loop needs to be worth it
 	fits        = 0.60 // busy share to which loops are filled when one is given up
 	slack       = 0.60 // busy share up to which a loop takes over from a saturated one
@@ -56,7 +61,8 @@ const (
 // Policy decides how many loops serve. More loops help only when one is saturated and CPUs are
 // idle. Otherwise smaller batches and more wake-ups raise the cost of the same work, and threads
 // that wait for a CPU add latency. So each further loop is a trial. It stays if throughput rises,
-// and failed trials back off exponentially.
+// and failed trials back off exponentially. Work that stops all other loops gets no trial: two loops
+// would hand it back and forth through the kernel.
 //
 // The zero value is ready. It reads no clock: one call is one period.
 type Policy struct {
@@ -85,9 +91,10 @@ func (p *Policy) Next(loops []Sample, most int, idle float64) Decision {
 	if p.trial > 0 {
 		return p.judge(loops, wait)
 	}
-	p.count(&p.crowd, last > 0 && wait >= crowded)
+	takingTurns := exclusive(loops) >= serial
+	p.count(&p.crowd, last > 0 && (wait >= crowded || takingTurns))
 	p.count(&p.cold, last > 0 && busy < fits*float64(last))
-	p.count(&p.hot, loops[hottest].Busy >= saturated && loops[hottest].Wait < contended)
+	p.count(&p.hot, loops[hottest].Busy >= saturated && loops[hottest].Wait < contended && !takingTurns)
 	p.count(&p.calm, loops[hottest].Busy < slack)
 	if p.calm >= coldPeriods {
 		p.rest, p.resting = 0, 0 // the next load may be different
@@ -175,6 +182,14 @@ func summarize(loops []Sample) (hottest, coolest int, busy, wait float64) {
 		wait += s.Wait
 	}
 	return hottest, coolest, busy, wait / float64(len(loops))
+}
+
+// exclusive returns the mean exclusive share.
+func exclusive(loops []Sample) (mean float64) {
+	for _, s := range loops {
+		mean += s.Exclusive / float64(len(loops))
+	}
+	return mean
 }
 
 func work(loops []Sample) (total float64) {

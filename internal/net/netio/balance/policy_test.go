@@ -26,6 +26,13 @@ func TestPolicy(t *testing.T) {
 		}
 		return s
 	}
+	inScripts := func(exclusive float64, shares ...float64) []Sample {
+		s := busy(shares...)
+		for i := range s {
+			s[i].Exclusive = exclusive
+		}
+		return s
+	}
 	for _, tc := range []struct {
 		name   string
 		most   int
@@ -40,6 +47,9 @@ func TestPolicy(t *testing.T) {
 		{"saturated, no CPU idle", 4, []period{{busy(0.99), 0.5, 50}}, ""},
 		{"saturated, idle CPUs not known", 4, []period{{busy(0.99), -1, 2}}, "grow 0→1 "},
 		{"saturated, but its thread waits", 4, []period{{waiting(0.2, 0.95), 4, 50}}, ""},
+		{"saturated by scripts", 4, []period{{inScripts(0.7, 0.99), 3, 50}}, ""},
+		{"saturated, with a few scripts", 4, []period{{inScripts(0.3, 0.99), 3, 2}}, "grow 0→1 "},
+		{"loops that take turns", 2, []period{{inScripts(0.8, 0.6, 0.6), 1, crowdPeriod}}, "shrink 1→0 "},
 		{"an attempt that pays", 2, []period{{busy(0.99), 1, 2}, {busy(0.8, 0.8), 0.4, 40}}, "grow 0→1 "},
 		{
 			"an attempt that does not", 2, []period{{busy(0.99), 1, 2}, {busy(0.5, 0.5), 1, settle + trial}},
