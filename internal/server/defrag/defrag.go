@@ -33,6 +33,7 @@ type Reclaimer struct {
 	// The rest belongs to the goroutine.
 	gate    *keyspace.Gate
 	tx      *keyspace.Txn
+	churn   churn
 	slack   slackPolicy
 	idle    idlePolicy
 	pacer   thread.Pacer
@@ -103,8 +104,11 @@ func (r *Reclaimer) usage() usage {
 
 // reclaimDue does what the policies ask for.
 func (r *Reclaimer) reclaimDue() {
-	set := settingsOf(r.cfg)
-	r.percent = r.slack.effort(r.usage(), set)
+	set, u := settingsOf(r.cfg), r.usage()
+	if r.churn.changing(u.used) {
+		set.ignoreBytes = set.ignoreWhileChanging
+	}
+	r.percent = r.slack.effort(u, set)
 	if r.percent > 0 {
 		r.defragment()
 		r.idle.defragmented = true

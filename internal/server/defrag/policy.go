@@ -16,12 +16,17 @@ type usage struct {
 type settings struct {
 	enabled                bool
 	ignoreBytes            int64
+	ignoreWhileChanging    int64 // takes the place of ignoreBytes while the data changes
 	lower, upper           int64 // slack, in percent of the bytes in use
 	minPercent, maxPercent int64 // of a core, at those two thresholds
 }
 
 // ignoreBytes is the waste that is not worth any work.
 const ignoreBytes = 1 << 20
+
+// Data that keeps changing, such as a queue, fills its gaps and leaves new ones faster than a pass can close them.
+// So meanwhile more waste is ignored: so many bytes, but at most this part of maxmemory.
+const ignoreWhileChanging, ignoredPart = 32 << 20, 32
 
 // settingsOf reads the settings. Two of Valkey's defaults, "off" and "ignore 100 MB", count only if
 // they are set explicitly.
@@ -34,10 +39,33 @@ func settingsOf(cfg *config.Store) settings {
 		minPercent:  cfg.Int(config.ActiveDefragCycleMin),
 		maxPercent:  cfg.Int(config.ActiveDefragCycleMax),
 	}
+	s.ignoreWhileChanging = ignoreWhileChanging
+	if limit := cfg.Int(config.MaxMemory); limit > 0 {
+		s.ignoreWhileChanging = min(max(limit/ignoredPart, ignoreBytes), ignoreWhileChanging)
+	}
 	if cfg.IsGiven(config.ActiveDefragIgnoreBytes) {
 		s.ignoreBytes = cfg.Int(config.ActiveDefragIgnoreBytes)
+		s.ignoreWhileChanging = s.ignoreBytes
 	}
 	return s
+}
+
+// churn tells from the size of the data whether it is changing.
+type churn struct {
+	used   int64
+	steady int // checks in a row that found this size
+}
+
+// steadyChecks is how many checks must find the same size for the data to be at rest: half a second.
+const steadyChecks = 5
+
+// changing notes the bytes in use at a check.
+func (c *churn) changing(used int64) bool {
+	if used != c.used {
+		*c = churn{used: used}
+	}
+	c.steady++
+	return c.steady < steadyChecks
 }
 
 // slackPolicy decides when to defragment. Some slack cannot be removed, so it learns from each

@@ -1,6 +1,11 @@
 package defrag
 
-import "testing"
+import (
+	"testing"
+
+	"sigrun/internal/config"
+	"sigrun/internal/testkit"
+)
 
 const mb = 1 << 20
 
@@ -18,6 +23,33 @@ func TestEffortGrowsWithSlack(t *testing.T) {
 		wantEffort(t, &slackPolicy{}, usage{used: 100 * mb, slack: slack * mb}, want)
 	}
 	wantEffort(t, &slackPolicy{}, usage{slack: mb - 1}, 0)
+}
+
+func TestDataComesToRest(t *testing.T) {
+	var c churn
+	for _, used := range []int64{mb, 2 * mb, mb} {
+		for check := 1; check <= 2*steadyChecks; check++ {
+			if got := c.changing(used); got != (check < steadyChecks) {
+				t.Errorf("check %d at %d bytes: changing is %v", check, used, got)
+			}
+		}
+	}
+}
+
+func TestIgnoredWhileChanging(t *testing.T) {
+	for _, c := range []struct {
+		setting, value string
+		want           int64
+	}{
+		{"maxmemory", "0", 32 * mb}, {"maxmemory", "8gb", 32 * mb}, {"maxmemory", "128mb", 4 * mb},
+		{"maxmemory", "8mb", mb}, {"active-defrag-ignore-bytes", "2mb", 2 * mb},
+	} {
+		cfg := config.New(config.Options{})
+		testkit.NoError(t, cfg.Set([]config.Pair{{Name: c.setting, Value: c.value}}, config.Caller{}))
+		if got := settingsOf(cfg).ignoreWhileChanging; got != c.want {
+			t.Errorf("with %s %s, %d bytes are ignored, want %d", c.setting, c.value, got, c.want)
+		}
+	}
 }
 
 func TestUselessPassIsNotRepeated(t *testing.T) {
