@@ -45,7 +45,7 @@ const (
 	AtOnce         // runs inside MULTI instead of being queued
 	WhileListening // may be used by who listens to channels and speaks RESP2
 	OfElement      // argument 2 is a field or member of the value at argument 1
-	OfValue        // reads the whole value at argument 1
+	OfValue        // reads the whole value of its key
 	ReplayOnly     // is accepted only from a primary or an AOF
 	ConstantTime   // is as quick as a Fast command, although COMMAND INFO does not say so
 	SideEffects    // changes something besides keys, so a script that is being debugged cannot undo it

@@ -4,7 +4,7 @@ package catalog
 var scriptingRows = rows{
 	{
 		Name: "eval", Arity: -3, Since: "2.6.0",
-		Flags:      noScript | stale | skipMonitor | mayReplicate | noMandatoryKeys | movableKeys | allShards,
+		Flags:      noScript | stale | skipMonitor | mayReplicate | noMandatoryKeys | movableKeys | allShards | ofValue,
 		Categories: catScripting,
 		Keys: keys(
 			noted(counted(2, rw|access|update),
@@ -16,7 +16,7 @@ var scriptingRows = rows{
 	},
 	{
 		Name: "eval_ro", Arity: -3, Since: "7.0.0",
-		Flags:      readOnly | noScript | stale | skipMonitor | noMandatoryKeys | movableKeys | allShards,
+		Flags:      readOnly | noScript | stale | skipMonitor | noMandatoryKeys | movableKeys | allShards | ofValue,
 		Categories: catScripting,
 		Keys: keys(
 			noted(counted(2, ro|access),
@@ -28,7 +28,7 @@ var scriptingRows = rows{
 	},
 	{
 		Name: "evalsha", Arity: -3, Since: "2.6.0",
-		Flags:      noScript | stale | skipMonitor | mayReplicate | noMandatoryKeys | movableKeys | allShards,
+		Flags:      noScript | stale | skipMonitor | mayReplicate | noMandatoryKeys | movableKeys | allShards | ofValue,
 		Categories: catScripting,
 		Keys:       keys(counted(2, rw|access|update)),
 		Summary:    "Runs the script that has a given SHA1 digest.",
@@ -37,7 +37,7 @@ var scriptingRows = rows{
 	},
 	{
 		Name: "evalsha_ro", Arity: -3, Since: "7.0.0",
-		Flags:      readOnly | noScript | stale | skipMonitor | noMandatoryKeys | movableKeys | allShards,
+		Flags:      readOnly | noScript | stale | skipMonitor | noMandatoryKeys | movableKeys | allShards | ofValue,
 		Categories: catScripting,
 		Keys:       keys(counted(2, ro|access)),
 		Summary:    "Runs the script that has a given SHA1 digest, in read-only mode.",
@@ -46,7 +46,7 @@ var scriptingRows = rows{
 	},
 	{
 		Name: "fcall", Arity: -3, Since: "7.0.0",
-		Flags:      noScript | stale | skipMonitor | mayReplicate | noMandatoryKeys | movableKeys | allShards,
+		Flags:      noScript | stale | skipMonitor | mayReplicate | noMandatoryKeys | movableKeys | allShards | ofValue,
 		Categories: catScripting,
 		Keys: keys(
 			noted(counted(2, rw|access|update),
@@ -58,7 +58,7 @@ var scriptingRows = rows{
 	},
 	{
 		Name: "fcall_ro", Arity: -3, Since: "7.0.0",
-		Flags:      readOnly | noScript | stale | skipMonitor | noMandatoryKeys | movableKeys | allShards,
+		Flags:      readOnly | noScript | stale | skipMonitor | noMandatoryKeys | movableKeys | allShards | ofValue,
 		Categories: catScripting,
 		Keys: keys(
 			noted(counted(2, ro|access),

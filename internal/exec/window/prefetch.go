@@ -29,6 +29,11 @@ func (r *Request) looksIntoValue() bool {
 	return r.Spec != nil && r.Spec.Flags&(command.OfElement|command.OfValue) != 0 && r.keyCount == 1
 }
 
+// runsScript reports whether r is EVAL, FCALL or one of their kind. A script mostly uses the keys that it declares.
+func (r *Request) runsScript() bool {
+	return r.Spec.Categories&command.CatScripting != 0 && r.Spec.Is(command.MovableKeys)
+}
+
 // Prefetch starts loading the bucket of every key. The loop is short, so the
 // processor works on many directories at once.
 func (w *Window) Prefetch() {

@@ -52,6 +52,7 @@ type Window struct {
 	inline   []byte // copies of inline requests
 	running  int    // index of the request that runs
 	prefetch prefetcher
+	finder   command.KeyFinder
 
 	lastName []byte
 	lastSpec *command.Spec
@@ -157,6 +158,9 @@ func (w *Window) add(s *session.Session, spec *command.Spec, firstArg, start int
 	r.firstKey = int32(len(w.keys))
 	w.keys, r.Hashed = r.Spec.AppendSimpleKeys(w.keys, argv)
 	r.Hashed = r.Hashed && len(r.Spec.Sub) == 0
+	if r.runsScript() && spec.ArityOK(len(argv)) {
+		w.keys, r.Hashed = w.finder.Append(w.keys, spec, argv), true
+	}
 	r.keyCount = int32(len(w.keys)) - r.firstKey
 	w.SlotPrefetcher.Add(s.DB, w.keys[r.firstKey:])
 	if r.looksIntoValue() {
@@ -211,6 +215,7 @@ const maxKept = 16 << 10
 
 // Trim frees the room that a huge request needed.
 func (w *Window) Trim() {
+	w.finder.Trim()
 	if cap(w.args) > maxKept {
 		w.args = nil
 	}

@@ -46,6 +46,16 @@ func TestFillTakesWholeRequestsOfAllSessions(t *testing.T) {
 	exectest.Contains(t, "long argument", w.Requests[2].Err, "invalid bulk length")
 }
 
+func TestKeysOfScriptsAreHashed(t *testing.T) {
+	r := exectest.New(t)
+	w, s := newWindow(r), r.Connect()
+	s.Conn.In = []byte("evalsha f 2 x y arg\nevalsha f 3 x\nevalsha f\n")
+	fill(w, s)
+	for i, want := range [][]keyspace.Key{{keyspace.KeyOf([]byte("x")), keyspace.KeyOf([]byte("y"))}, {}, {}} {
+		exectest.Equal(t, "keys", fmt.Sprint(w.Keys(&w.Requests[i])), fmt.Sprint(want))
+	}
+}
+
 func TestWindowEnds(t *testing.T) {
 	for _, c := range []struct {
 		why, rules, line string
