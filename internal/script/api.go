@@ -2,6 +2,7 @@ package script
 
 import (
 	"math"
+	"slices"
 	"strings"
 
 	"sigrun/internal/base/num"
@@ -16,7 +17,6 @@ import (
 // argBuffer holds the arguments of one call of redis.call.
 type argBuffer struct {
 	text []byte
-	ends []int
 	argv [][]byte
 }
 
@@ -26,7 +26,6 @@ const maxKept = 1 << 16
 // fill takes the arguments over and reports whether all can be. Long ones count for the
 // script.
 func (b *argBuffer) fill(t *lua.Thread, args []lua.Value) bool {
-	b.text, b.ends, b.argv = b.text[:0], b.ends[:0], b.argv[:0]
 	total := 0
 	for _, v := range args {
 		total += len(v.Str())
@@ -34,22 +33,21 @@ func (b *argBuffer) fill(t *lua.Thread, args []lua.Value) bool {
 	if total > maxKept {
 		t.State.Alloc(total)
 	}
+	// If numbers make text grow, the earlier arguments stay where they are.
+	text, argv := slices.Grow(b.text[:0], total), b.argv[:0]
 	for _, v := range args {
+		from := len(text)
 		switch {
 		case v.IsString():
-			b.text = append(b.text, v.Str()...)
+			text = append(text, v.Str()...)
 		case v.IsNumber():
-			b.text = appendArg(b.text, v.Num())
+			text = appendArg(text, v.Num())
 		default:
 			return false
 		}
-		b.ends = append(b.ends, len(b.text))
+		argv = append(argv, slices.Clip(text[from:]))
 	}
-	from := 0
-	for _, to := range b.ends {
-		b.argv = append(b.argv, b.text[from:to:to])
-		from = to
-	}
+	b.text, b.argv = text, argv
 	return true
 }
 
@@ -126,8 +124,6 @@ func pcall(t *lua.Thread, args []lua.Value) []lua.Value {
 func (rn *runner) api(eval bool) *lua.Table {
 	tb := lua.NewTable(0, 32)
 	fns := map[string]lua.Native{
-		"call":          func(t *lua.Thread, args []lua.Value) []lua.Value { return rn.call(t, args, true) },
-		"pcall":         func(t *lua.Thread, args []lua.Value) []lua.Value { return rn.call(t, args, false) },
 		"error_reply":   func(t *lua.Thread, args []lua.Value) []lua.Value { return singleField(t, args, "err") },
 		"status_reply":  func(t *lua.Thread, args []lua.Value) []lua.Value { return singleField(t, args, "ok") },
 		"sha1hex":       sha1hex,
@@ -147,6 +143,8 @@ func (rn *runner) api(eval bool) *lua.Table {
 	for name, fn := range fns {
 		tb.SetString(name, lua.NewNative(fn))
 	}
+	tb.SetString("call", rn.caller(true))
+	tb.SetString("pcall", rn.caller(false))
 	for name, n := range map[string]float64{
 		"LOG_DEBUG": 0, "LOG_VERBOSE": 1, "LOG_NOTICE": 2, "LOG_WARNING": 3,
 		"REPL_NONE": 0, "REPL_AOF": 1, "REPL_REPLICA": 2, "REPL_SLAVE": 2, "REPL_ALL": 3,
@@ -190,7 +188,19 @@ func pass(t *lua.Thread, tb *lua.Table, raising bool) []lua.Value {
 	return t.Return1(tb.Value())
 }
 
-func (rn *runner) call(t *lua.Thread, args []lua.Value, raising bool) []lua.Value {
+// caller makes redis.call, which raises errors, or redis.pcall.
+func (rn *runner) caller(raising bool) lua.Value {
+	return lua.NewNativePair(
+		func(t *lua.Thread, args []lua.Value) []lua.Value { return rn.call(t, args, raising, true) },
+		func(t *lua.Thread, args []lua.Value) []lua.Value { return rn.call(t, args, raising, false) })
+}
+
+// maxSkipped is the longest reply that is not converted if the script drops it, in bytes. A longer one may
+// still take the script to its memory limit.
+const maxSkipped = 256
+
+// call runs a command. wanted says whether the script looks at the result.
+func (rn *runner) call(t *lua.Thread, args []lua.Value, raising, wanted bool) []lua.Value {
 	switch {
 	case rn.run.script == nil:
 		t.Errorf("Script attempted to access nonexistent global variable 'call'")
@@ -209,9 +219,13 @@ func (rn *runner) call(t *lua.Thread, args []lua.Value, raising bool) []lua.Valu
 		tb.SetString(counted, lua.Bool(true))
 		return pass(t, tb, raising)
 	}
+	failed := b[0] == '-'
+	if !wanted && !failed && len(b) <= maxSkipped {
+		return nil
+	}
 	d := decoder{t, b}
 	v := d.value()
-	if b[0] == '-' {
+	if failed {
 		v.Table().SetString(counted, lua.Bool(true))
 		return pass(t, v.Table(), raising)
 	}

@@ -147,21 +147,40 @@ func (d *decoder) line() []byte {
 	return l
 }
 
-func (d *decoder) size() int {
-	n, _ := strconv.Atoi(string(d.line()))
-	return n
+// integer reads the rest of a line that holds one.
+func (d *decoder) integer() (n int64) {
+	digits, sign := d.b, int64(1)
+	if digits[0] == '-' {
+		digits, sign = digits[1:], -1
+	}
+	i := 0
+	for ; digits[i] != '\r'; i++ {
+		n = n*10 + int64(digits[i]-'0')
+	}
+	d.b = digits[i+2:]
+	return sign * n
 }
 
-func (d *decoder) text(n int) string {
-	s := string(d.b[:n])
+func (d *decoder) size() int { return int(d.integer()) }
+
+func (d *decoder) bulk(n int) []byte {
+	b := d.b[:n]
 	d.b = d.b[n+2:]
-	return s
+	return b
 }
+
+// The fields of the tables that stand for replies.
+var (
+	okField, errField     = lua.Constant("ok"), lua.Constant("err")
+	mapField, setField    = lua.Constant("map"), lua.Constant("set")
+	doubleField, bigField = lua.Constant("double"), lua.Constant("big_number")
+	verbatimField         = lua.Constant("verbatim_string")
+)
 
 // record makes a table of one field.
-func (d *decoder) record(name string, v lua.Value) lua.Value {
+func (d *decoder) record(name, v lua.Value) lua.Value {
 	tb := d.t.NewTable(0, 1)
-	tb.SetString(name, v)
+	tb.Set(name, v)
 	return tb.Value()
 }
 
@@ -170,18 +189,17 @@ func (d *decoder) value() lua.Value {
 	d.b = d.b[1:]
 	switch kind {
 	case resp.Int:
-		n, _ := strconv.ParseInt(string(d.line()), 10, 64)
-		return lua.Number(float64(n))
+		return lua.Number(float64(d.integer()))
 	case resp.Bulk:
 		n := d.size()
 		if n < 0 {
 			return lua.Bool(false)
 		}
-		return d.t.NewString(d.text(n))
+		return d.t.State.CopyString(d.bulk(n))
 	case resp.SimpleString:
-		return d.record("ok", d.t.NewString(string(d.line())))
+		return d.record(okField, d.t.State.CopyString(d.line()))
 	case resp.Error:
-		return d.record("err", d.t.NewString(string(d.line())))
+		return d.record(errField, d.t.State.CopyString(d.line()))
 	case resp.Array, resp.Push:
 		n := d.size()
 		if n < 0 {
@@ -202,7 +220,7 @@ func (d *decoder) value() lua.Value {
 			d.t.State.Alloc(tb.Set(k, d.value()))
 		}
 		d.t.Drop(at)
-		return d.record("map", tb.Value())
+		return d.record(mapField, tb.Value())
 	case resp.Set:
 		tb := d.t.NewTable(0, 0)
 		at := d.t.Keep(tb.Value())
@@ -210,7 +228,7 @@ func (d *decoder) value() lua.Value {
 			d.t.State.Alloc(tb.Set(d.value(), lua.Bool(true)))
 		}
 		d.t.Drop(at)
-		return d.record("set", tb.Value())
+		return d.record(setField, tb.Value())
 	case '|': // an attribute, of which scripts don't hear
 		for range 2 * d.size() {
 			d.value()
@@ -223,15 +241,15 @@ func (d *decoder) value() lua.Value {
 		return lua.Bool(d.line()[0] == 't')
 	case resp.Double:
 		n, _ := strconv.ParseFloat(string(d.line()), 64)
-		return d.record("double", lua.Number(n))
+		return d.record(doubleField, lua.Number(n))
 	case resp.BigNumber:
-		return d.record("big_number", d.t.NewString(string(d.line())))
+		return d.record(bigField, d.t.State.CopyString(d.line()))
 	case resp.Verbatim:
-		format, text, _ := strings.Cut(d.text(d.size()), ":")
+		format, text, _ := strings.Cut(string(d.bulk(d.size())), ":")
 		tb := d.t.NewTable(0, 2)
 		tb.SetString("string", d.t.NewString(text))
 		tb.SetString("format", d.t.NewString(format))
-		return d.record("verbatim_string", tb.Value())
+		return d.record(verbatimField, tb.Value())
 	}
 	panic("BUG: a command replied with the unknown type " + string(rune(kind)))
 }

@@ -55,29 +55,24 @@ var keysName, argvName = lua.Constant("KEYS"), lua.Constant("ARGV")
 
 func (e *Engine) runScript(c *command.Ctx, s *script, keys int) error {
 	st := e.state(c, &e.eval)
+	if e.eval.immutable {
+		st.BeginRecycling() // s.fn has no upvalues
+	}
 	setArguments(st, c, keys)
 	err := e.runner.execute(c, st, s.flags, c.Spec.Is(command.ReadOnly), "", s.fn)
 	// Nothing that the script has made outlives it.
 	st.Globals().Set(keysName, lua.Nil)
 	st.Globals().Set(argvName, lua.Nil)
 	s.fn.SetEnv(nil)
+	st.Recycle()
 	e.settle(c, &e.eval)
 	return err
 }
 
 func setArguments(st *lua.State, c *command.Ctx, keys int) {
 	g := st.Globals()
-	g.Set(keysName, list(c.Argv[3:3+keys]))
-	g.Set(argvName, list(c.Argv[3+keys:]))
-}
-
-// list makes a table of strings.
-func list(args [][]byte) lua.Value {
-	tb := lua.NewTable(len(args), 0)
-	for i, a := range args {
-		tb.SetInt(i+1, lua.String(string(a)))
-	}
-	return tb.Value()
+	g.Set(keysName, st.NewList(c.Argv[3:3+keys]))
+	g.Set(argvName, st.NewList(c.Argv[3+keys:]))
 }
 
 // SCRIPT LOAD script

@@ -48,8 +48,13 @@ func (e *Engine) runFcall(c *command.Ctx) error {
 		return err
 	}
 	defer e.settle(c, &e.functions)
-	return e.runner.execute(c, e.state(c, &e.functions), f.flags, c.Spec.Is(command.ReadOnly), f.name, f.fn,
-		list(c.Argv[3:3+n]), list(c.Argv[3+n:]))
+	st := e.state(c, &e.functions)
+	if e.functions.immutable && f.library.immutable {
+		st.BeginRecycling()
+		defer st.Recycle()
+	}
+	return e.runner.execute(c, st, f.flags, c.Spec.Is(command.ReadOnly), f.name, f.fn,
+		st.NewList(c.Argv[3:3+n]), st.NewList(c.Argv[3+n:]))
 }
 
 // FUNCTION LOAD [REPLACE] code

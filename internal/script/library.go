@@ -17,6 +17,7 @@ type library struct {
 	code      []byte // shared with Libraries once it is kept there
 	compiled  int    // bytes of its compiled code
 	functions []*function
+	immutable bool // its functions cannot keep a value from one call to the next
 }
 
 // entryBytes is about what the registry takes for a library or a function.
@@ -115,7 +116,15 @@ func (rn *runner) load(
 	if _, err := st.Run(chunk.Function()); err != nil {
 		return nil, command.ReplyError("ERR Error registering functions: " + errorText(err.Value))
 	}
+	l.immutable = st.Immutable(l.callbacks()...)
 	return l, l.check()
+}
+
+func (l *library) callbacks() (fns []lua.Value) {
+	for _, f := range l.functions {
+		fns = append(fns, f.fn)
+	}
+	return fns
 }
 
 // check reports what is wrong with the functions that a library has registered.

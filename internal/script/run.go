@@ -20,10 +20,11 @@ const errLongReply = command.ReplyError("ERR The reply of the script is longer t
 
 // runner runs one script, function or library at a time, and is the server as they see it.
 type runner struct {
-	run     run
-	args    argBuffer
-	random  *num.Random             // of both states, and of those that come after a flush
-	running atomic.Pointer[running] // nil if none takes long
+	run         run
+	args        argBuffer
+	random      *num.Random             // of both states, and of those that come after a flush
+	interrupter func() error            // rn.interrupt, which would be allocated for each run
+	running     atomic.Pointer[running] // nil if none takes long
 
 	debugger *ldb.Debugger // nil, except in a stepper
 }
@@ -118,7 +119,7 @@ func (rn *runner) execute(
 	}
 	sc := beginScript(c, f, readOnly)
 	rn.run = run{c: c, script: sc, name: name}
-	st.Interrupt = rn.interrupt
+	st.Interrupt = rn.interrupter
 	ret, err, returned := rn.interpret(st, fn, args)
 	defer clear(ret) // or a large result would stay in memory until the next script
 	sc.End()

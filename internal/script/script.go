@@ -61,6 +61,7 @@ type Engine struct {
 // New returns an Engine. It does not call libraries until a command runs.
 func New(libraries func() Libraries) *Engine {
 	e := &Engine{libraries: libraries, cache: newCache(), runner: runner{random: num.NewRandom()}}
+	e.runner.interrupter = e.runner.interrupt
 	e.registry.version = ^uint64(0)
 	return e
 }

@@ -12,6 +12,7 @@ import (
 type vm struct {
 	state      *lua.State // nil until it is needed
 	deprecated bool       // it has the functions of lua-enable-insecure-api
+	immutable  bool       // no script can leave a value in its globals, or in the environment of a function
 	bytes      int        // that its values took when they were last measured
 }
 
@@ -20,12 +21,13 @@ func (e *Engine) state(c *command.Ctx, v *vm) *lua.State {
 	if v.state == nil {
 		v.state = e.runner.newState(c, v == &e.eval)
 		v.state.LimitName = limitName
+		v.immutable = v.state.Immutable()
 		e.measure(c, v)
 	}
 	v.state.MemoryLimit = limit(c)
 	if on := exec.EngineOf(c).Config.Bool(config.LuaEnableInsecureAPI); on != v.deprecated {
 		stdlib.SetDeprecated(v.state, on)
-		v.deprecated = on
+		v.deprecated, v.immutable = on, false // what setfenv has set stays when setfenv is gone
 	}
 	return v.state
 }

@@ -40,7 +40,11 @@ func (t *Thread) grow(n int) {
 	for size < need {
 		size *= 2
 	}
-	t.State.Alloc((size - len(t.stack)) * valueBytes)
+	if size <= cap(t.stack) {
+		t.stack = t.stack[:size]
+		return
+	}
+	t.State.Alloc((size - cap(t.stack)) * valueBytes)
 	grown := make([]Value, size)
 	copy(grown, t.stack[:t.top])
 	t.stack = grown
@@ -91,9 +95,14 @@ func (t *Thread) invoke(fv Value, base, n int) []Value {
 	if fn.native == nil {
 		return t.callLua(fn, base, n)
 	}
+	return fn.native.call(t, base, n)
+}
+
+// call is Thread.invoke for a function of the host.
+func (fn Native) call(t *Thread, base, n int) []Value {
 	t.bare = false
 	t.State.budget--
-	ret := fn.native(t, t.stack[base:base+n:base+n])
+	ret := fn(t, t.stack[base:base+n:base+n])
 	t.top = base
 	return ret
 }
@@ -172,13 +181,14 @@ func (f *frame) prepare(fn *Function, base, n int) {
 	t.top = top
 	f.fn, f.base, f.regs, f.site = fn, base, t.stack[base:t.top], nil
 	if p.cells > 0 {
-		f.cells = make([]*cell, p.cells)
+		r := &t.State.recycler
+		f.cells = r.captures.get(r, p.cells, pointerBytes)
 		for i, c := range p.argCell {
 			if c >= 0 {
-				f.cells[c] = &cell{f.regs[i]}
+				f.cells[c] = r.cell(f.regs[i])
 			}
 		}
-		t.State.Alloc(p.cells * 32)
+		t.State.Alloc(p.cells * cellBytes)
 	}
 }
 

@@ -32,15 +32,22 @@ func (block exec) run(f *frame) signal {
 
 // proto is the compiled code of a function, which all its closures share.
 type proto struct {
-	source  *source
-	params  int
-	vararg  bool
-	slots   int // registers that it needs
-	cells   int // captured locals that it declares
-	ups     []syntax.Upvalue
-	body    exec
-	argCell []int // the cell of each parameter, or -1
-	cost    int   // ticks of a call
+	source   *source
+	params   int
+	vararg   bool
+	slots    int       // registers that it needs
+	cells    int       // captured locals that it declares
+	captures []capture // ups, in the few bytes that making a closure needs
+	ups      []syntax.Upvalue
+	body     exec
+	argCell  []int // the cell of each parameter, or -1
+	cost     int   // ticks of a call
+}
+
+// capture is a variable that a new closure takes from the running function: one of its cells, or of its upvalues.
+type capture struct {
+	local bool
+	index int32
 }
 
 // source is the chunk that a function comes from.

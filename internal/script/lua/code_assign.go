@@ -9,8 +9,9 @@ func genDeclare(l *syntax.Local) setter {
 	}
 	c := l.Cell
 	return func(f *frame, v Value) {
-		f.t.State.Alloc(32)
-		f.cells[c] = &cell{v}
+		st := f.t.State
+		st.Alloc(cellBytes)
+		f.cells[c] = st.recycler.cell(v)
 	}
 }
 

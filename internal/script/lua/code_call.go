@@ -66,7 +66,14 @@ func genCallValue(c *call) eval {
 //go:noinline
 func genCallStatement(c *call) exec {
 	return func(f *frame) signal {
-		c.results(f)
+		switch fn, base, n := c.push(f); {
+		case !fn.IsFunction():
+			f.t.invoke(fn, base, n)
+		case fn.o.fn.native == nil:
+			f.t.callLua(fn.o.fn, base, n)
+		default:
+			fn.o.fn.statement.call(f.t, base, n)
+		}
 		return next
 	}
 }
@@ -101,23 +108,45 @@ func genReturn(l *list) exec {
 
 // closure makes a function of p inside the running function f.
 func (p *proto) closure(f *frame) Value {
-	fn := p.function(f.fn.env)
-	if len(p.ups) > 0 {
-		fn.up = make([]*cell, len(p.ups))
-		for i, u := range p.ups {
-			if u.FromLocal {
-				fn.up[i] = f.cells[u.Local.Cell]
+	r := &f.t.State.recycler
+	fn := r.functions.get(r, functionBytes)
+	fn.init(p, f.fn.env)
+	if len(p.captures) > 0 {
+		up := r.captures.get(r, len(p.captures), pointerBytes)
+		for i, c := range p.captures {
+			if c.local {
+				up[i] = f.cells[c.index]
 			} else {
-				fn.up[i] = f.fn.up[u.Index]
+				up[i] = f.fn.up[c.index]
 			}
 		}
+		fn.up = up
 	}
-	f.t.State.Alloc(functionBytes + 8*len(p.ups))
+	f.t.State.Alloc(functionBytes + pointerBytes*len(p.captures))
 	return Value{o: &fn.self}
 }
 
+// genLocalFunction declares a local function that lives in a cell. The function sees its own variable.
+//
+//go:noinline
+func genLocalFunction(index int, p *proto) exec {
+	return func(f *frame) signal {
+		st := f.t.State
+		st.Alloc(cellBytes)
+		c := st.recycler.cell(Nil)
+		f.cells[index] = c
+		c.v = p.closure(f)
+		return next
+	}
+}
+
 func (p *proto) function(env *Table) *Function {
-	fn := &Function{proto: p, env: env}
-	fn.self = object{kind: KindFunction, fn: fn}
+	fn := &Function{}
+	fn.init(p, env)
 	return fn
+}
+
+func (fn *Function) init(p *proto, env *Table) {
+	fn.self.kind, fn.self.fn = KindFunction, fn
+	fn.proto, fn.env = p, env
 }

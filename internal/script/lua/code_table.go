@@ -29,7 +29,9 @@ func (c *field) find(tb *Table) *Value {
 	if i < 0 {
 		return nil
 	}
-	c.node, c.key = i, tb.nodes[i].key.o
+	if key := tb.nodes[i].key.o; !key.transient {
+		c.node, c.key = i, key
+	}
 	return &tb.nodes[i].val
 }
 
@@ -41,6 +43,9 @@ func (c *field) get(f *frame, obj Value) Value {
 		}
 		if p != nil && p.o != nil {
 			return *p
+		}
+		if tb.meta == nil {
+			return Nil
 		}
 	}
 	return f.index(obj, c.name, c.at)
@@ -60,13 +65,30 @@ func (c *field) set(f *frame, obj, v Value) {
 	f.setIndex(obj, c.name, v, c.at)
 }
 
-func (c *field) global(f *frame) Value { return c.get(f, f.t.State.envOf(f.fn).Value()) }
-
 func (c *field) setGlobal(f *frame, v Value) { c.set(f, f.t.State.envOf(f.fn).Value(), v) }
 
 //go:noinline
-func genField(obj *operand, c *field) eval {
-	return func(f *frame) Value { return c.get(f, obj.get(f)) }
+func genGlobal(c *field) eval {
+	return func(f *frame) Value {
+		env := f.t.State.envOf(f.fn)
+		if p := c.cached(env); p != nil && !p.IsNil() {
+			return *p
+		}
+		return c.get(f, env.Value())
+	}
+}
+
+//go:noinline
+func genField(x *operand, c *field) eval {
+	return func(f *frame) Value {
+		obj := x.get(f)
+		if tb := obj.Table(); tb != nil {
+			if p := c.cached(tb); p != nil && !p.IsNil() {
+				return *p
+			}
+		}
+		return c.get(f, obj)
+	}
 }
 
 // genIndex makes x[y].
@@ -81,6 +103,19 @@ func genIndex(b *binary) eval {
 			}
 		}
 		return f.index(obj, k, b.atX)
+	}
+}
+
+// genElement makes x[i] for a constant i, such as KEYS[1].
+//
+//go:noinline
+func genElement(x *operand, i int, at *site) eval {
+	return func(f *frame) Value {
+		obj := x.get(f)
+		if tb := obj.Table(); tb != nil && i <= len(tb.array) && !tb.array[i-1].IsNil() {
+			return tb.array[i-1]
+		}
+		return f.index(obj, Number(float64(i)), at)
 	}
 }
 
@@ -112,7 +147,7 @@ func (c *constructor) build(f *frame) Value {
 		it := &c.items[i]
 		if !it.keyed {
 			n++
-			f.rawSet(tb, Number(float64(n)), it.y.get(f), c.at)
+			f.setItem(tb, n, it.y.get(f), c.at)
 			continue
 		}
 		k, v := it.x.get(f), it.y.get(f)
@@ -132,13 +167,24 @@ func (c *constructor) build(f *frame) Value {
 	return tb.Value()
 }
 
+// setItem stores the nth positional item of a constructor.
+func (f *frame) setItem(tb *Table, n int, v Value, at *site) {
+	if n <= len(tb.array) {
+		tb.array[n-1] = v
+		return
+	}
+	f.rawSet(tb, Number(float64(n)), v, at)
+}
+
+var countKey = Constant("n")
+
 // argTable holds what came for "...", and its number as n.
 func (f *frame) argTable() Value {
 	tb := f.t.NewTable(len(f.varargs), 1)
 	for i, v := range f.varargs {
 		tb.SetInt(i+1, v)
 	}
-	tb.SetString("n", Number(float64(len(f.varargs))))
+	tb.Set(countKey, Number(float64(len(f.varargs))))
 	return tb.Value()
 }
 

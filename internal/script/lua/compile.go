@@ -36,7 +36,7 @@ const levelsPerTick = 16
 func (c compiler) function(fn *syntax.Function) *proto {
 	return &proto{
 		source: c.source, params: fn.Params, vararg: fn.Vararg, slots: fn.Slots, cells: fn.Cells, ups: fn.Upvalues,
-		body: c.block(fn.Body), argCell: fn.ParamCells, cost: 1 + fn.Depth/levelsPerTick,
+		body: c.block(fn.Body), argCell: fn.ParamCells, cost: 1 + fn.Depth/levelsPerTick, captures: capturesOf(fn),
 	}
 }
 
@@ -54,9 +54,11 @@ func (c compiler) statement(s syntax.Stmt) exec {
 	switch s := s.(type) {
 	case *syntax.LocalStmt:
 		return c.local(s)
-	case *syntax.LocalFunctionStmt: // the function sees its own variable
-		return sequence(genSet(genDeclare(s.Var), &operand{slot: -1}),
-			genSet(genSetLocal(s.Var), new(c.operand(s.Func))))
+	case *syntax.LocalFunctionStmt:
+		if s.Var.Captured {
+			return genLocalFunction(s.Var.Cell, c.function(s.Func.Func))
+		}
+		return c.setRegister(s.Var.Slot, s.Func)
 	case *syntax.AssignStmt:
 		return c.assign(s)
 	case *syntax.CallStmt:
@@ -205,10 +207,13 @@ func (c compiler) eval(e syntax.Expr) eval {
 		i := e.Index
 		return func(f *frame) Value { return f.fn.up[i].v }
 	case *syntax.GlobalExpr:
-		return newField(e.Name, c.at(e.Line)).global
+		return genGlobal(newField(e.Name, c.at(e.Line)))
 	case *syntax.IndexExpr:
 		if name, ok := constantString(e.Key); ok {
 			return genField(new(c.operand(e.Object)), newField(name, c.named(e.Object, e.Line)))
+		}
+		if i, ok := constantIndex(e.Key); ok {
+			return genElement(new(c.operand(e.Object)), i, c.named(e.Object, e.Line))
 		}
 		return genIndex(c.keptPair(e.Object, e.Key, e.Line))
 	case *syntax.FunctionExpr:

@@ -25,5 +25,8 @@
 // error "not enough memory", which it may catch. Nesting is limited as in C Lua. No
 // script can cause a panic that escapes Run or PCall.
 //
+// A script that can change nothing older than itself may run in the objects of the script
+// before it. recycle.go says why that is safe.
+//
 // A State belongs to one goroutine at a time.
 package lua

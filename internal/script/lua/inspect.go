@@ -41,6 +41,26 @@ func constantString(e syntax.Expr) (string, bool) {
 	return s, ok
 }
 
+// constantIndex returns e if it is a constant that may be an index of a table's array.
+func constantIndex(e syntax.Expr) (int, bool) {
+	c, _ := plain(e).(syntax.ConstExpr)
+	n, ok := c.Value.(float64)
+	return int(n), ok && arrayClass(Number(n)) >= 0
+}
+
+// capturesOf lists where a closure of fn finds its upvalues.
+func capturesOf(fn *syntax.Function) []capture {
+	captures := make([]capture, len(fn.Upvalues))
+	for i, u := range fn.Upvalues {
+		if u.FromLocal {
+			captures[i] = capture{local: true, index: int32(u.Local.Cell)}
+		} else {
+			captures[i] = capture{index: int32(u.Index)}
+		}
+	}
+	return captures
+}
+
 // nameOf says what an expression is called in errors.
 func nameOf(e syntax.Expr, line int) site {
 	s := site{line: int32(line)}

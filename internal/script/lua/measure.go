@@ -1,9 +1,18 @@
 package lua
 
+import (
+	"slices"
+
+	"sigrun/internal/script/lua/syntax"
+)
+
 // measure returns the bytes that are reachable from the State or from roots.
-func (st *State) measure(roots ...Value) int {
+func (st *State) measure(roots ...Value) int { return st.walk(roots).bytes }
+
+// walk visits all that is reachable from the State or from roots.
+func (st *State) walk(roots []Value) *meter {
 	st.round++
-	m := meter{round: st.round}
+	m := &meter{round: st.round}
 	for _, v := range roots {
 		m.value(v)
 	}
@@ -25,7 +34,7 @@ func (st *State) measure(roots ...Value) int {
 		case len(m.todoCos) > 0:
 			m.thread(pop(&m.todoCos).t)
 		default:
-			return m.bytes
+			return m
 		}
 	}
 }
@@ -39,8 +48,9 @@ func pop[T any](list *[]T) T {
 
 // meter walks values without recursion.
 type meter struct {
-	round uint32
-	bytes int
+	round   uint32
+	bytes   int
+	mutable bool // a script could store a value in something that was visited
 
 	todo      []*Table
 	todoFuncs []*Function
@@ -61,6 +71,7 @@ func (m *meter) table(t *Table) {
 	}
 	t.mark = m.round
 	m.bytes += t.bytes()
+	m.mutable = m.mutable || !t.readonly
 	m.todo = append(m.todo, t)
 }
 
@@ -99,6 +110,7 @@ func (m *meter) coroutine(c *Coroutine) {
 	if c.mark != m.round {
 		c.mark = m.round
 		m.bytes += coroutineBytes
+		m.mutable = true
 		m.value(c.fn)
 		m.todoCos = append(m.todoCos, c)
 	}
@@ -128,10 +140,19 @@ func (m *meter) function(fn *Function) {
 		return
 	}
 	m.funcs[fn] = struct{}{}
-	m.bytes += functionBytes + 8*len(fn.up)
+	m.bytes += functionBytes + pointerBytes*len(fn.up)
+	m.mutable = m.mutable || fn.mutable()
 	m.code(fn.proto)
 	m.table(fn.env)
 	m.todoFuncs = append(m.todoFuncs, fn)
+}
+
+// mutable reports whether a call of fn may store a value in what fn has captured.
+func (fn *Function) mutable() bool {
+	if fn.native != nil {
+		return len(fn.up) > 0
+	}
+	return slices.ContainsFunc(fn.proto.ups, func(u syntax.Upvalue) bool { return u.Local.SetByClosure })
 }
 
 // code counts what a function was compiled to. The functions of a chunk share it.
@@ -157,13 +178,13 @@ func (m *meter) cell(c *cell) {
 	}
 	if _, seen := m.cells[c]; !seen {
 		m.cells[c] = struct{}{}
-		m.bytes += 32
+		m.bytes += cellBytes
 		m.value(c.v)
 	}
 }
 
 func (m *meter) thread(t *Thread) {
-	m.bytes += len(t.stack)*valueBytes + len(t.frames)*frameBytes + t.held
+	m.bytes += cap(t.stack)*valueBytes + len(t.frames)*frameBytes + t.held
 	m.value(t.one[0])
 	m.value(t.pair[0])
 	m.value(t.pair[1])
@@ -183,6 +204,8 @@ func (m *meter) thread(t *Thread) {
 }
 
 const (
+	pointerBytes   = 8
+	cellBytes      = 32
 	stringBytes    = 48
 	functionBytes  = 128
 	frameBytes     = 192

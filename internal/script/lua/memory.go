@@ -78,6 +78,7 @@ func (st *State) Unsettled() bool {
 
 // Collect stops counting what the running script can no longer reach.
 func (st *State) Collect() {
+	st.recycler.abandon() // the pools would hold what no longer counts
 	before := st.used
 	st.used, st.settled = st.measure(), -1
 	st.Charge(st.used >> 8)
@@ -116,13 +117,46 @@ func (t *Thread) NewFunction(fn Native, captured ...Value) Value {
 // NewString makes a string that counts.
 func (t *Thread) NewString(s string) Value {
 	t.AllocString(len(s))
-	return Value{o: &object{kind: KindString, s: s}}
+	return t.State.recycler.string(s)
+}
+
+// CloneString is Thread.NewString for a part of a longer string, which it does not keep alive.
+func (st *State) CloneString(s string) Value {
+	st.current().AllocString(len(s))
+	return st.recycler.clone(s)
+}
+
+// CopyString is Thread.NewString for bytes, which it does not keep.
+func (st *State) CopyString(b []byte) Value {
+	st.current().AllocString(len(b))
+	return st.recycler.copy(b)
+}
+
+// NewList makes a table with a string for each item. It is not counted, and does not keep items.
+func (st *State) NewList(items [][]byte) Value {
+	tb := st.recycler.table(len(items), 0)
+	for i, item := range items {
+		tb.array[i] = st.recycler.copy(item)
+	}
+	return tb.Value()
+}
+
+// scratchBytes is the capacity of Scratch.
+const scratchBytes = 16 << 10
+
+// Scratch returns an empty buffer in which to put a short string together. It is not counted. It is the caller's
+// until that returns or calls into Lua.
+func (st *State) Scratch() []byte {
+	if st.scratch == nil {
+		st.scratch = make([]byte, 0, scratchBytes)
+	}
+	return st.scratch
 }
 
 // NewTable makes a table that counts.
 func (t *Thread) NewTable(array, hash int) *Table {
 	t.State.Alloc(tableBytes + array*valueBytes + hash*nodeBytes)
-	return NewTable(array, hash)
+	return t.State.recycler.table(array, hash)
 }
 
 // CloneTable makes a table that counts, with the keys and values of tb in the same places.

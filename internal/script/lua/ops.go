@@ -272,17 +272,29 @@ func (f *frame) concat(n int, sites []*site) Value {
 		}
 	}
 	t.State.Alloc(stringBytes + total)
+	if total > maxPacked { // it will be an allocation of its own
+		return t.State.recycler.string(joinLong(vals, total))
+	}
+	b := t.State.Scratch()
+	for _, v := range vals {
+		b = v.AppendText(b)
+	}
+	return t.State.recycler.copy(b)
+}
+
+// joinLong joins strings and numbers of about size bytes, and copies each only once.
+func joinLong(vals []Value, size int) string {
 	var b strings.Builder
-	b.Grow(total)
+	b.Grow(size)
 	var buf [32]byte
 	for _, v := range vals {
 		if v.o == &numberObject {
-			b.Write(AppendNumber(buf[:0], v.n, 14))
+			b.Write(v.AppendText(buf[:0]))
 		} else {
 			b.WriteString(v.o.s)
 		}
 	}
-	return String(b.String())
+	return b.String()
 }
 
 func (f *frame) concatSlow(vals []Value, sites []*site) Value {

@@ -23,8 +23,9 @@ func (st *State) endRun() {
 		f.regs = nil
 	}
 	if len(m.stack) > 1<<14 {
-		m.stack = make([]Value, 256)
+		m.stack = make([]Value, mainStack)
 	}
+	m.stack = m.stack[:firstStack]
 	if len(m.frames) > 256 {
 		m.frames = m.frames[:256:256]
 	}

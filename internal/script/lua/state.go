@@ -10,6 +10,8 @@ const (
 	maxNative     = 200   // calls from native functions and metamethods, nested
 	maxStack      = 1 << 20
 	ticksPerCheck = 1000
+	mainStack     = 256 // values that the main thread has room for
+	firstStack    = 32  // how many of them a run starts with; it has to clear all that it may have used
 )
 
 // State is a world of globals in which chunks run. It belongs to one goroutine at a time.
@@ -28,6 +30,8 @@ type State struct {
 	// step through the table without a call.
 	Pairs, Ipairs Value
 
+	recycler   recycler
+	scratch    []byte // see Scratch
 	globals    *Table
 	env        *Table // the default environment if a script has set one
 	main       *Thread
@@ -83,7 +87,7 @@ type frame struct {
 // New makes a state without any globals.
 func New() *State {
 	st := &State{globals: NewTable(0, 0), budget: ticksPerCheck, Random: num.NewRandom()}
-	st.main = newThread(st, 256)
+	st.main = newThread(st, mainStack)
 	return st
 }
 

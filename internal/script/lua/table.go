@@ -13,6 +13,7 @@ type Table struct {
 	nodes    []node // a power of two, or none
 	lastFree int    // all nodes at and above it are taken
 	meta     *Table
+	recycler *recycler // makes its array and nodes
 	readonly bool
 	mark     uint32 // the round of measuring that saw it last
 }
@@ -32,13 +33,24 @@ const (
 
 // NewTable makes a table with room for that many array elements and other keys. It is not counted; see Thread.NewTable.
 func NewTable(array, hash int) *Table {
-	t := &Table{}
-	t.self = object{kind: KindTable, table: t}
-	if array > 0 {
-		t.array = make([]Value, array)
+	return heap.table(array, hash)
+}
+
+// heap is never active. It serves the tables that may outlive a run.
+var heap recycler
+
+func (t *Table) init(r *recycler, array, hash int) {
+	t.self.kind, t.self.table = KindTable, t
+	t.recycler = &heap
+	if r.active {
+		t.recycler = r
 	}
-	t.setNodes(hash)
-	return t
+	if array > 0 {
+		t.array = r.arrays.get(r, array, valueBytes)
+	}
+	if hash > 0 {
+		t.setNodes(hash)
+	}
 }
 
 // Value returns the table as a value.
@@ -59,11 +71,8 @@ func (t *Table) Meta() *Table { return t.meta }
 func (t *Table) setNodes(size int) {
 	t.nodes, t.lastFree = nil, 0
 	if size > 0 {
-		n := 1
-		for n < size {
-			n *= 2
-		}
-		t.nodes = make([]node, n)
+		n := 1 << bits.Len(uint(size-1))
+		t.nodes = t.recycler.nodes.get(t.recycler, n, nodeBytes)
 		t.lastFree = n
 	}
 }
@@ -191,7 +200,13 @@ func (t *Table) Set(k, v Value) int {
 func (t *Table) SetString(k string, v Value) int { return t.Set(String(k), v) }
 
 // SetInt stores v at an integer key.
-func (t *Table) SetInt(i int, v Value) int { return t.Set(Number(float64(i)), v) }
+func (t *Table) SetInt(i int, v Value) int {
+	if uint(i-1) < uint(len(t.array)) {
+		t.array[i-1] = v
+		return 0
+	}
+	return t.Set(Number(float64(i)), v)
+}
 
 // insert makes a place for k, which has none.
 func (t *Table) insert(k Value) *Value {
@@ -309,7 +324,7 @@ func (t *Table) resize(array, hash int) {
 	oldNodes := t.nodes
 	oldArray := t.array
 	if array > len(oldArray) {
-		grown := make([]Value, array)
+		grown := t.recycler.arrays.get(t.recycler, array, valueBytes)
 		copy(grown, oldArray)
 		t.array = grown
 	} else if array < len(oldArray) {

@@ -14,6 +14,9 @@ func (st *State) Charge(n int) { st.budget -= n }
 func (st *State) check() {
 	st.budget = ticksPerCheck
 	st.checkStacks()
+	if st.used-st.recycler.usedBefore > maxRecycled {
+		st.recycler.abandon()
+	}
 	if st.Interrupt == nil {
 		return
 	}

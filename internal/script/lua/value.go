@@ -30,13 +30,14 @@ var kindNames = [...]string{"nil", "boolean", "number", "string", "table", "func
 // object is what a value points to. A string lies in it; tables, functions and threads contain theirs and are pointed
 // back to.
 type object struct {
-	kind   Kind
-	hashed bool
-	hash   uint32 // of s, if hashed; or the identity of anything else
-	s      string
-	table  *Table // or the metatable of a userdata
-	fn     *Function
-	co     *Coroutine
+	kind      Kind
+	hashed    bool
+	transient bool   // a later run may use it for another string; see recycle.go
+	hash      uint32 // of s, if hashed; or the identity of anything else
+	s         string
+	table     *Table // or the metatable of a userdata
+	fn        *Function
+	co        *Coroutine
 }
 
 var (
@@ -153,6 +154,14 @@ func (v Value) ToText() (string, bool) {
 	return "", false
 }
 
+// AppendText appends what ToText returns for v, a string or a number.
+func (v Value) AppendText(dst []byte) []byte {
+	if v.IsNumber() {
+		return AppendNumber(dst, v.n, 14)
+	}
+	return append(dst, v.o.s...)
+}
+
 // String converts v as tostring does, without metamethods.
 func (v Value) String() string {
 	if s, ok := v.ToText(); ok {
@@ -210,11 +219,12 @@ type Native func(t *Thread, args []Value) []Value
 
 // Function is a closure over Lua code or a native function.
 type Function struct {
-	self   object
-	proto  *proto
-	up     []*cell
-	native Native
-	env    *Table // of global names; nil for the globals of the State
+	self      object
+	proto     *proto
+	up        []*cell
+	native    Native
+	statement Native // takes the place of native if the caller drops the results
+	env       *Table // of global names; nil for the globals of the State
 }
 
 // cell holds a local variable that a closure has captured.
@@ -223,12 +233,20 @@ type cell struct{ v Value }
 // NewNative makes a function of fn. The values that fn has captured count against the
 // memory limit for as long as the function is reachable.
 func NewNative(fn Native, captured ...Value) Value {
-	f := &Function{native: fn}
+	f := &Function{native: fn, statement: fn}
 	for _, v := range captured {
 		f.up = append(f.up, &cell{v})
 	}
 	f.self = object{kind: KindFunction, fn: f, hashed: true, hash: newIdentity()}
 	return Value{o: &f.self}
+}
+
+// NewNativePair makes a function of two that differ only in this: statement need not make any results. It runs in
+// place of fn if the call is a statement.
+func NewNativePair(fn, statement Native) Value {
+	v := NewNative(fn)
+	v.o.fn.statement = statement
+	return v
 }
 
 // identities numbers what is no number, string or boolean, for tables that have it as a key.

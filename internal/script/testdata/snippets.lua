@@ -785,3 +785,7 @@ return select(2, pcall(loadstring('local a\nreturn (a.x\n)\n+ 1', '=c')))
 return select(2, pcall(loadstring('local a\nreturn a.x\nor 1', '=c')))
 return select(2, pcall(loadstring('local a\nreturn a.x\n.. 1', '=c')))
 return select(2, pcall(loadstring('local a\nreturn a.x\n, 1', '=c')))
+local s = '' for i = 0, 255 do s = s .. string.char(i) .. 'ab' end return {cjson.encode(s), #cjson.encode(s:rep(100))}
+redis.call('set', 'n', '-9223372036854775807') return {tostring(redis.call('decr', 'n')), redis.call('del', 'n')}
+return string.format('%d|%d|%g|%G|%.0f|%e|%#.3g|%#.0f|%.10g|%g', -0.5, -2^53, 1e-5, 1e21, 2.5, 12345.678, 1, 1, 1e10, 100000)
+local t = {1, nil, 3} t[2^26] = 4 return {t[1], tostring(t[2]), t[3], tostring(t[4]), t[67108864], tostring(t[0]), setmetatable({nil, 2}, {__index = {7}})[1]}

@@ -269,6 +269,9 @@ func baseToString(t *lua.Thread, args []lua.Value) []lua.Value {
 	if v.IsString() {
 		return t.Return1(v)
 	}
+	if v.IsNumber() {
+		return t.Return1(t.State.CopyString(v.AppendText(t.State.Scratch())))
+	}
 	if h := t.Metamethod(v, "__tostring"); !h.IsNil() {
 		return t.Return1(first(t.Call(h, v)))
 	}

@@ -1,10 +1,6 @@
 package stdlib
 
-import (
-	"strings"
-
-	"sigrun/internal/script/lua"
-)
+import "sigrun/internal/script/lua"
 
 // buffer is a string that a library function puts together. What it takes counts as
 // reachable until the function is done with it, or an error has ended that (see PCall).
@@ -14,14 +10,21 @@ type buffer struct {
 	held int // the capacity of b when it was last counted
 }
 
+// newBuffer returns a buffer for a function that does not call into Lua before it is done with it.
+func newBuffer(t *lua.Thread) buffer {
+	return buffer{t: t, b: t.State.Scratch()}
+}
+
 // room makes sure of n more bytes. The larger block is counted before it is there, while
 // the present one still counts.
 func (o *buffer) room(n int) {
-	n += len(o.b)
-	if n <= cap(o.b) {
-		return
+	if n > cap(o.b)-len(o.b) {
+		o.grow(n)
 	}
-	n = max(n, cap(o.b)+cap(o.b)/4, 64)
+}
+
+func (o *buffer) grow(n int) {
+	n = max(len(o.b)+n, cap(o.b)+cap(o.b)/4, 64)
 	o.t.State.Alloc(n)
 	o.b = append(make([]byte, 0, n), o.b...)
 	o.count()
@@ -47,7 +50,7 @@ func (o *buffer) put(c byte) {
 // value ends the buffer and returns what is in it.
 func (o *buffer) value() lua.Value {
 	o.count()
-	v := o.t.NewString(string(o.b))
+	v := o.t.State.CopyString(o.b)
 	o.t.Hold(-o.held)
 	o.b, o.held = nil, 0
 	return v
@@ -61,7 +64,7 @@ const largeString = 64
 func part(t *lua.Thread, s string, from, to int) lua.Value {
 	p := s[from:to]
 	if len(s) > largeString && len(p) < len(s) {
-		p = strings.Clone(p)
+		return t.State.CloneString(p)
 	}
 	return t.NewString(p)
 }

@@ -3,7 +3,6 @@ package stdlib
 import (
 	"math/bits"
 	"slices"
-	"strings"
 
 	"sigrun/internal/script/lua"
 )
@@ -14,9 +13,25 @@ import (
 // layout. That takes a rehash at each power of two. But documents repeat themselves: so a
 // small table with the same keys as an earlier one starts as a copy of that one.
 type builder struct {
-	t      *lua.Thread
+	t    *lua.Thread
+	seen *seen // nil for a document that is too short to repeat itself
+}
+
+// seen is what a builder remembers of its document.
+type seen struct {
 	keys   [128]lua.Value // short strings, by a hash of their text
 	shapes [32]shape      // by a hash of their keys
+}
+
+// shortDocument is the most bytes of a document that is not worth remembering.
+const shortDocument = 512
+
+// newBuilder returns a builder for a document of so many bytes.
+func newBuilder(t *lua.Thread, size int) builder {
+	if size <= shortDocument {
+		return builder{t: t}
+	}
+	return builder{t, &seen{}}
 }
 
 // shape is a finished table with its keys in the order of the document.
@@ -46,12 +61,12 @@ func sketch(s string) uint {
 
 // key makes a string of s, which may be a part of the document.
 func (b *builder) key(s string) lua.Value {
-	if len(s) > largeString {
-		return b.t.NewString(strings.Clone(s))
+	if b.seen == nil || len(s) > largeString {
+		return b.t.State.CloneString(s)
 	}
-	k := &b.keys[sketch(s)%uint(len(b.keys))]
+	k := &b.seen.keys[sketch(s)%uint(len(b.seen.keys))]
 	if k.IsNil() || k.Str() != s {
-		*k = b.t.NewString(strings.Clone(s))
+		*k = b.t.State.CloneString(s)
 	}
 	return *k
 }
@@ -95,7 +110,12 @@ func (b *builder) array(d *draft) lua.Value {
 
 // set adds an entry to an object. k is neither nil nor NaN.
 func (b *builder) set(d *draft, k, v lua.Value) {
-	if d.table == nil && (d.n == maxPending || v.IsNil()) {
+	switch {
+	case d.table != nil:
+	case b.seen == nil:
+		d.table = b.t.NewTable(0, 0)
+		d.at = b.t.Keep(d.table.Value())
+	case d.n == maxPending || v.IsNil():
 		d.table = b.t.CloneTable(b.object(d).Table()) // the original may serve as a shape
 		d.at = b.t.Keep(d.table.Value())
 	}
@@ -122,7 +142,7 @@ func (b *builder) object(d *draft) lua.Value {
 // record makes a table of entries, which are keys and values in turn.
 func (b *builder) record(entries []lua.Value) *lua.Table {
 	n := len(entries) / 2
-	s := &b.shapes[(sketch(entries[0].Str())+uint(n))%uint(len(b.shapes))]
+	s := &b.seen.shapes[(sketch(entries[0].Str())+uint(n))%uint(len(b.seen.shapes))]
 	same := len(s.keys) == n
 	for i := 0; same && i < n; i++ {
 		same = s.keys[i].IsString() && lua.RawEqual(s.keys[i], entries[2*i])

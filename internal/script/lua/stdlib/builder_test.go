@@ -29,7 +29,7 @@ func TestBuilderLayout(t *testing.T) {
 		keys := rapid.SliceOfN(rapid.IntRange(0, 99), 80, 80).Draw(t, "keys")
 		var got, want []*lua.Table
 		_, err := lua.New().Run(lua.NewNative(func(th *lua.Thread, _ []lua.Value) []lua.Value {
-			b := builder{t: th}
+			b := newBuilder(th, rapid.SampledFrom([]int{shortDocument + 1, 0}).Draw(t, "size"))
 			for round := range 12 {
 				var array, object draft
 				plainArray, plainObject := lua.NewTable(0, 0), lua.NewTable(0, 0)

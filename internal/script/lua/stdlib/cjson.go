@@ -38,7 +38,7 @@ func fillCJSON(tb *lua.Table) {
 			if len(args) != 1 {
 				t.ArgError(1, "expected 1 argument")
 			}
-			e := jsonEncoder{buffer: buffer{t: t}, c: c}
+			e := jsonEncoder{buffer: newBuffer(t), c: c}
 			e.any(args[0], 0)
 			return t.Return1(e.value())
 		},
@@ -179,24 +179,31 @@ func (e *jsonEncoder) number(v lua.Value) {
 	e.b = lua.AppendNumber(e.b, v.Num(), e.c.precision)
 }
 
-var jsonEscapes = [256]string{'"': `\"`, '\\': `\\`, '/': `\/`, 8: `\b`, 9: `\t`, 10: `\n`, 12: `\f`, 13: `\r`}
+// jsonEscapes has what stands for each byte in a string, or "" if the byte itself does.
+var jsonEscapes = func() [256]string {
+	escapes := [256]string{
+		'"': `\"`, '\\': `\\`, '/': `\/`, 8: `\b`, 9: `\t`, 10: `\n`, 12: `\f`, 13: `\r`, 127: `\u007f`,
+	}
+	for c := range ' ' {
+		if escapes[c] == "" {
+			escapes[c] = `\u00` + string([]byte{hexDigits[c>>4], hexDigits[c&15]})
+		}
+	}
+	return escapes
+}()
 
 func (e *jsonEncoder) str(s string) {
 	e.room(len(s) + 2)
 	e.b = append(e.b, '"')
+	written := 0
 	for i := range len(s) {
-		switch c := s[i]; {
-		case c == '"' || c == '\\' || c == '/' || c >= 8 && c <= 13 && c != 11:
-			e.room(len(s) - i + 6)
-			e.b = append(e.b, jsonEscapes[c]...)
-		case c < 32 || c == 127:
-			e.room(len(s) - i + 6)
-			e.b = append(e.b, '\\', 'u', '0', '0', hexDigits[c>>4], hexDigits[c&15])
-		default:
-			e.b = append(e.b, c)
+		if escape := jsonEscapes[s[i]]; escape != "" {
+			e.b = append(e.b, s[written:i]...)
+			e.room(len(s) - i + len(escape))
+			e.b, written = append(e.b, escape...), i+1
 		}
 	}
-	e.b = append(e.b, '"')
+	e.b = append(append(e.b, s[written:]...), '"')
 	e.count()
 }
 

@@ -58,7 +58,7 @@ func decodeJSON(t *lua.Thread, c *jsonConfig, s string) lua.Value {
 	if len(s) >= 2 && (s[0] == 0 || s[1] == 0) {
 		t.Errorf("JSON parser does not support UTF-16 or UTF-32")
 	}
-	d := jsonDecoder{t: t, c: c, build: builder{t: t}, s: lua.CString(s)}
+	d := jsonDecoder{t: t, c: c, build: newBuilder(t, len(s)), s: lua.CString(s)}
 	t.State.Charge(len(s) >> 8)
 	d.next()
 	v := d.value()
@@ -256,7 +256,7 @@ func (d *jsonDecoder) value() lua.Value {
 	d.t.State.Tick()
 	switch d.tok {
 	case jsonString:
-		return d.t.NewString(strings.Clone(d.text))
+		return d.t.State.CloneString(d.text)
 	case jsonNumber, jsonBool, jsonNil:
 		return d.val
 	case jsonObjBegin:

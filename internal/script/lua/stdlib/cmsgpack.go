@@ -29,7 +29,7 @@ func msgPack(t *lua.Thread, args []lua.Value) []lua.Value {
 	if len(args) > maxResults/2 { // in C they are copied on the stack
 		t.ArgError(0, "Too many arguments for MessagePack pack.")
 	}
-	p := packer{buffer{t: t}}
+	p := packer{newBuffer(t)}
 	for _, v := range args {
 		p.any(v, 0)
 	}
@@ -169,17 +169,15 @@ func unpackLimited(t *lua.Thread, args []lua.Value, offset, limit int) []lua.Val
 }
 
 func unpackMany(t *lua.Thread, s string, offset, limit int) ([]lua.Value, int) {
-	u := unpacker{t: t, s: s, pos: offset, build: builder{t: t}}
-	var out []lua.Value
-	for u.pos < len(s) && len(out) < limit {
-		if len(out) >= maxResults {
+	u := unpacker{t: t, s: s, pos: offset, build: newBuilder(t, len(s)-offset)}
+	below := t.Keep(lua.Nil) // the values follow it
+	for n := 0; u.pos < len(s) && n < limit; n++ {
+		if n >= maxResults {
 			t.Errorf("too many values to unpack")
 		}
-		v := u.value(0)
-		t.Keep(v)
-		out = append(out, v)
+		t.Keep(u.value(0))
 	}
-	return out, u.pos
+	return t.Kept(below + 1), u.pos
 }
 
 // unpacker reads MessagePack.

@@ -3,6 +3,7 @@ package stdlib
 import (
 	"fmt"
 	"math"
+	"strconv"
 	"strings"
 
 	"sigrun/internal/script/lua"
@@ -11,7 +12,7 @@ import (
 // strFormat is string.format. What C's printf does with flags, width and precision is left to fmt where both agree.
 func strFormat(t *lua.Thread, args []lua.Value) []lua.Value {
 	format := checkString(t, args, 0)
-	b := buffer{t: t}
+	b := newBuffer(t)
 	n := 0
 	for i := 0; i < len(format); i++ {
 		c := format[i]
@@ -33,6 +34,11 @@ func strFormat(t *lua.Thread, args []lua.Value) []lua.Value {
 		}
 		if n >= len(args) {
 			t.ArgError(n+1, "no value")
+		}
+		if spec == "" && verb == 'd' { // the commonest, without a string in between
+			b.room(maxNumberText)
+			b.b = strconv.AppendInt(b.b, int64(checkNumber(t, args, n)), 10)
+			continue
 		}
 		b.add(formatOne(t, args, n, spec, verb))
 	}
@@ -72,7 +78,7 @@ func formatOne(t *lua.Thread, args []lua.Value, n int, spec string, verb byte) s
 		flags, width, _ := split(spec)
 		return lua.CString(justify(flags, width, string([]byte{byte(checkInt(t, args, n))})))
 	case 'd', 'i':
-		return formatInt(spec, 'd', int64(checkNumber(t, args, n)))
+		return formatInt(spec, int64(checkNumber(t, args, n)))
 	case 'o', 'u', 'x', 'X':
 		x := checkNumber(t, args, n)
 		u := uint64(int64(x))
@@ -151,13 +157,13 @@ func signOf(flags string, negative bool) string {
 	return ""
 }
 
-func formatInt(spec string, verb byte, n int64) string {
+func formatInt(spec string, n int64) string {
 	flags, width, precision := split(spec)
 	u := uint64(n)
 	if n < 0 {
 		u = -u
 	}
-	return digits(flags, width, precision, signOf(flags, n < 0), fmt.Sprintf("%"+string(verb), u), u == 0)
+	return digits(flags, width, precision, signOf(flags, n < 0), strconv.FormatUint(u, 10), u == 0)
 }
 
 func formatUint(spec string, verb byte, u uint64) string {
@@ -205,14 +211,13 @@ func formatFloat(spec string, verb byte, n float64) string {
 	if precision < 0 {
 		precision = 6
 	}
-	alt := ""
-	if strings.Contains(flags, "#") {
-		alt = "#"
-	}
 	if verb|32 == 'g' && precision == 0 {
 		precision = 1
 	}
-	s := fmt.Sprintf("%"+alt+"."+fmt.Sprint(precision)+string(verb), math.Abs(n))
+	s := strconv.FormatFloat(math.Abs(n), verb, precision, 64)
+	if strings.Contains(flags, "#") {
+		s = fmt.Sprintf("%#.*"+string(verb), precision, math.Abs(n))
+	}
 	if strings.Contains(flags, "0") && !strings.Contains(flags, "-") {
 		if k := width - len(sign) - len(s); k > 0 {
 			s = strings.Repeat("0", k) + s

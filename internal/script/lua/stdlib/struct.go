@@ -85,7 +85,7 @@ func (l *layout) control(opt byte) {
 
 func structPack(t *lua.Thread, args []lua.Value) []lua.Value {
 	l := layout{t: t, format: lua.CString(checkString(t, args, 0)), align: 1}
-	b := buffer{t: t}
+	b := newBuffer(t)
 	n := 1
 	for l.pos < len(l.format) {
 		opt, size, padding := l.next(len(b.b))

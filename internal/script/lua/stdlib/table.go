@@ -33,8 +33,11 @@ func tableConcat(t *lua.Thread, args []lua.Value) []lua.Value {
 	var b strings.Builder
 	b.Grow(size)
 	for k := i; k <= j; k++ {
-		s, _ := tb.GetInt(k).ToText()
-		b.WriteString(s)
+		if v := tb.GetInt(k); v.IsNumber() {
+			b.Write(v.AppendText(t.State.Scratch()))
+		} else {
+			b.WriteString(v.Str())
+		}
 		if k < j {
 			b.WriteString(sep)
 		}
