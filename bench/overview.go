@@ -46,9 +46,10 @@ var costSections = []chartSection{
 	{"Large values: CPU, beside Valkey", [][2]string{
 		{"set-1m", "SET of 1 MB"},
 		{"get-10m", "GET of 10 MB"},
-		{"lrange-10m", "LRANGE of 10 MB"},
+		{"lrange-5m", "LRANGE of 5 MB"},
 		{"set-tls-1m", "SET of 1 MB over TLS"},
-		{"get-tls-1m", "GET of 1 MB over TLS"},
+		{"get-tls-10m", "GET of 10 MB over TLS"},
+		{"lrange-tls-5m", "LRANGE of 5 MB over TLS"},
 	}},
 	{"Heavy commands: time", [][2]string{
 		{"stall-aggregate", "FT.AGGREGATE of 300,000 hashes"},
