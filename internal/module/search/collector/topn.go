@@ -58,6 +58,10 @@ type TopN struct {
 	hits  []Hit
 	full  bool // the first n hits are sorted, and no worse one is needed
 
+	// The worst hit that CollectScore has kept, once there are n.
+	threshold   float64
+	thresholdID uint64
+
 	budget  *budget.Budget
 	charged int // the most bytes that the hits have taken
 	bytes   int // of the hits, and of some that have been dropped
@@ -69,7 +73,8 @@ const maxSorted = 32
 // NewTopN returns a collector that charges its memory to b. Once b is spent, it may lose hits. With an n of 0, it must
 // get none.
 func NewTopN(n int, order Order, b *budget.Budget) TopN {
-	return TopN{n: n, order: order, hits: make([]Hit, 0, min(n, maxSorted)), budget: b}
+	hits := make([]Hit, 0, min(n, maxSorted))
+	return TopN{n: n, order: order, hits: hits, threshold: math.Inf(-1), thresholdID: math.MaxUint64, budget: b}
 }
 
 // Collect copies the key if it keeps the hit.
@@ -113,23 +118,51 @@ func (t *TopN) charge(h Hit) bool {
 	return t.budget.Take(more)
 }
 
-// CollectScore is Collect for the highest scores, in the ascending Order. The ids must increase.
+// CollectScore is Collect for the highest scores, in the ascending Order. No score may be NaN.
 func (t *TopN) CollectScore(id uint64, score float64) {
-	if threshold, ok := t.Threshold(); !ok || score > threshold {
+	if !t.Admits(id, score) {
+		return
+	}
+	if t.n <= maxSorted {
+		t.insertNumber(id, -score)
+	} else {
 		t.Collect(Hit{id, document.NumberValue(-score)})
+	}
+	if t.full {
+		last := &t.hits[t.n-1]
+		t.threshold, t.thresholdID = -last.Key.Number, last.ID
 	}
 }
 
-// Threshold is the score that CollectScore demands to be exceeded, once there is one.
-func (t *TopN) Threshold() (score float64, ok bool) {
+// Admits reports whether CollectScore may keep a hit. It admits NaN.
+func (t *TopN) Admits(id uint64, score float64) bool {
+	return !(score < t.threshold || score == t.threshold && id > t.thresholdID)
+}
+
+// Threshold is the lowest score that CollectScore may still keep. That is -Inf at first.
+func (t *TopN) Threshold() float64 { return t.threshold }
+
+// insertNumber puts a hit that is among the first n into the sorted hits, whose keys are all numbers.
+func (t *TopN) insertNumber(id uint64, key float64) {
 	if !t.full {
-		return 0, false
+		t.hits = append(t.hits, Hit{Key: document.NumberValue(0)})
+		t.full = len(t.hits) == t.n
 	}
-	return -t.hits[t.n-1].Key.Number, true
+	hits, i := t.hits, len(t.hits)-1
+	for ; i > 0; i-- {
+		before := &hits[i-1]
+		if before.Key.Number < key || before.Key.Number == key && before.ID < id {
+			break
+		}
+		hits[i].ID, hits[i].Key.Number = before.ID, before.Key.Number
+	}
+	hits[i].ID, hits[i].Key.Number = id, key
 }
 
 // Sorted returns the first n hits.
 func (t *TopN) Sorted() []Hit {
-	budget.SortFunc(t.budget, t.hits, t.order.Compare)
+	if t.n > maxSorted {
+		budget.SortFunc(t.budget, t.hits, t.order.Compare)
+	}
 	return t.hits[:min(t.n, len(t.hits))]
 }

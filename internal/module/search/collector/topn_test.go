@@ -24,7 +24,8 @@ func TestAgainstSorting(t *testing.T) {
 		byScore, byText := NewTopN(n, Order{}, nil), NewTopN(n, Order{Descending: true}, nil)
 		scores := map[uint64]uint64{}
 		var text []byte // the collector has to copy it
-		for id := range uint64(500) {
+		for i := range uint64(500) {
+			id := i * 7 % 500 // in no order
 			scores[id] = random.Uint64n(50)
 			byScore.CollectScore(id, float64(scores[id]))
 			text = fmt.Appendf(text[:0], "%02d", scores[id])

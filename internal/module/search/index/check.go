@@ -31,7 +31,7 @@ func (c checker) assert() {
 
 func (c checker) all() error {
 	x := c.x
-	if err := cmp.Or(x.Docs.byKey.Check(x.Heap), c.documents(), c.vectors()); err != nil {
+	if err := cmp.Or(x.Docs.byKey.Check(x.Heap), c.documents(), c.norms(), c.vectors()); err != nil {
 		return err
 	}
 
@@ -76,6 +76,20 @@ func (c checker) documents() error {
 	}
 	if count != x.Docs.Len() || length != x.Stats.Length || size != x.Stats.DocBytes {
 		return errors.New("the statistics do not match the documents")
+	}
+	return nil
+}
+
+// norms verifies that each norm is that of a document.
+func (c checker) norms() error {
+	docs := &c.x.Docs
+	for i, word := docs.norms.Next(docs.heap, 0); word != 0; i, word = docs.norms.Next(docs.heap, i+1) {
+		for id := i * normsPerWord; id < (i+1)*normsPerWord; id++ {
+			norm, d := Norm(word>>normShift(id)), docs.ByID(id)
+			if norm != NoNorm && (!d.Exists() || norm != d.norm()) {
+				return fmt.Errorf("id %d has a wrong norm", id)
+			}
+		}
 	}
 	return nil
 }

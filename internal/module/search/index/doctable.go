@@ -18,6 +18,7 @@ type DocTable struct {
 	lock  *sync.RWMutex // the index's; only for assertions
 	byKey dict.Dict
 	byID  idMap // see Metadata for its words
+	norms idMap
 
 	last uint64 // higher ids do not count
 	past *past  // nil, unless the table belongs to a snapshot that has paused
@@ -113,6 +114,7 @@ func (t *DocTable) remove(d Doc, retire bool) {
 	invariant.Assert(found && pos.Ref() == t.ref(d.ID()), "a document's key and id lead to different records")
 	ref := pos.Ref()
 	t.byKey.Delete(t.heap, &pos)
+	t.setNorm(d.ID(), NoNorm)
 	if retire {
 		t.byID.Set(t.heap, d.ID(), uint64(ref)|1<<retiredBit)
 		return
@@ -131,6 +133,7 @@ func (t *DocTable) setExpiry(d Doc, expiry int64, snapshots *Snapshots) {
 	ref := t.ref(d.ID())
 	if handedOver {
 		t.byID.Set(t.heap, d.ID(), uint64(ref)) // they would not look further than a packed word
+		t.setNorm(d.ID(), NoNorm)
 	} else {
 		t.mapID(ref)
 	}
@@ -142,8 +145,8 @@ func (t *DocTable) setExpiry(d Doc, expiry int64, snapshots *Snapshots) {
 //
 //	| packed: 1 bit | length | highest frequency: 9 bits | reference |
 //
-// A packed word is true for each snapshot that has its id. Any other word is the reference, and retiredBit if that
-// applies.
+// A packed word is true for each snapshot that has its id, and so is a Norm. Any other word is the reference, and
+// retiredBit if that applies.
 type Metadata struct {
 	Expiry  int64   // of the key in Unix milliseconds, or document.Never
 	Score   float64 // the document's own weight
@@ -167,13 +170,12 @@ func (d Doc) metadata() Metadata {
 	}
 }
 
+func usualMetadata(length, maxFreq uint32) Metadata {
+	return Metadata{Expiry: document.Never, Score: 1, Length: length, MaxFreq: maxFreq}
+}
+
 func unpack(word uint64) Metadata {
-	return Metadata{
-		Expiry:  document.Never,
-		Score:   1,
-		Length:  uint32(word % (1 << packedBit) >> lengthShift),
-		MaxFreq: uint32(word % (1 << lengthShift) >> freqShift),
-	}
+	return usualMetadata(uint32(word%(1<<packedBit)>>lengthShift), uint32(word%(1<<lengthShift)>>freqShift))
 }
 
 // mapID puts a document into the map of ids, with its metadata if that fits.
@@ -185,6 +187,7 @@ func (t *DocTable) mapID(ref offheap.Ref) {
 		word = uint64(ref)
 	}
 	t.byID.Set(t.heap, d.ID(), word)
+	t.setNorm(d.ID(), d.norm())
 }
 
 // Metadata returns that of a document. If there is none with that id, the expiry lies before all times.

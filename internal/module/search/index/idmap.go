@@ -34,6 +34,16 @@ func (m *idMap) Get(h *offheap.Heap, id uint64) uint64 {
 	return (*leaf)(h.Ptr(r))[id%leafLen]
 }
 
+var emptyBranch branch
+
+// branchOf returns the branch that covers id, which nobody may change.
+func (m *idMap) branchOf(h *offheap.Heap, id uint64) *branch {
+	if id>>topShift >= uint64(len(m.top)) || m.top[id>>topShift] == 0 {
+		return &emptyBranch
+	}
+	return (*branch)(h.Ptr(m.top[id>>topShift]))
+}
+
 // Next returns the first identifier from id on and its word. The word is 0 if there is none.
 func (m *idMap) Next(h *offheap.Heap, id uint64) (next, word uint64) {
 	for id>>topShift < uint64(len(m.top)) {

@@ -22,6 +22,9 @@ func plainPosting(id uint64) *postings.Posting {
 
 func isWide(m schema.Mask) bool { return m[0]>>postings.ValueBits != 0 || m[1] != 0 }
 
+// MayHaveWideMasks reports whether the Fields of a posting may be other than the first word of its mask.
+func MayHaveWideMasks(s *schema.Schema) bool { return len(s.Fields) > postings.ValueBits }
+
 // fill turns a plain posting into that of t, without the parts that s turns off. It may be called only once.
 func (t *docTerm) fill(p *postings.Posting, s *schema.Schema) {
 	if s.Has(schema.Freqs) {

@@ -84,7 +84,7 @@ func (s *Snapshot) Resume() error {
 	if s.err != nil {
 		return s.err
 	}
-	s.Docs.byKey, s.Docs.byID = x.Docs.byKey, x.Docs.byID
+	s.Docs.byKey, s.Docs.byID, s.Docs.norms = x.Docs.byKey, x.Docs.byID, x.Docs.norms
 	s.Terms, s.Missing = x.Terms, x.Missing
 	return x.Health.Err()
 }

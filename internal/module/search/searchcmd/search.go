@@ -162,21 +162,19 @@ func (r *results) sortsByScore() bool { return r.sortBy == nil && !r.matches.ByD
 func (r *results) collect() (total int, page []collector.Hit) {
 	m := r.matches
 	top := collector.NewTopN(r.offset+r.count, r.order, r.view.Budget())
-	for ; m.Next(); total++ {
-		id := m.ID()
-		switch {
-		case r.count == 0:
-		case r.sortBy != nil:
-			top.Collect(collector.Hit{ID: id, Key: r.value(&r.sortOutput)})
-		case m.ByDistance: // they come in their final order
-			top.CollectScore(id, -float64(total))
-		default:
-			top.CollectScore(id, m.Score())
-			// Matches that cannot beat the worst hit so far need no score, but they count towards the total.
-			if threshold, ok := top.Threshold(); ok {
-				total += m.SkipUpTo(threshold)
-			}
+	switch {
+	case r.count == 0:
+		total = m.Collect(nil)
+	case r.sortBy != nil:
+		for ; m.Next(); total++ {
+			top.Collect(collector.Hit{ID: m.ID(), Key: r.value(&r.sortOutput)})
 		}
+	case m.ByDistance: // they come in their final order
+		for ; m.Next(); total++ {
+			top.CollectScore(m.ID(), -float64(total))
+		}
+	default:
+		total = m.Collect(&top)
 	}
 	if r.sortsByScore() {
 		r.view.EndStage("Scorer", total)

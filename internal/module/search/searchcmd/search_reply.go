@@ -26,7 +26,7 @@ import (
 // them.
 func (r *results) writePage(total int, page []collector.Hit) {
 	r.writeReply(total, len(page), func(i int) {
-		if i%search.PrefetchBatch == 0 && r.readsKeys() {
+		if i%search.PrefetchBatch == 0 {
 			r.prefetch(page[i:])
 		}
 		r.writeResult(&page[i])
@@ -90,7 +90,11 @@ func (r *results) prefetch(page []collector.Hit) {
 	for _, h := range page[:min(len(page), cap(ids))] {
 		ids = append(ids, h.ID)
 	}
-	r.view.Prefetch(ids)
+	if r.readsKeys() {
+		r.view.Prefetch(ids)
+	} else {
+		r.matches.PrefetchDocs(ids)
+	}
 }
 
 // partsPerResult is the number of things that the reply says about each document.

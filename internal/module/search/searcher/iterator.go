@@ -41,7 +41,9 @@ type node struct {
 	term     *termIterator // unless nil, the same as iter
 
 	from, id uint64 // seek(from) is id
-	visits   int    // for FT.PROFILE
+	rank     int    // its place among the children of a disjunction
+
+	visits, listed int // the matches that it has given its parent, and a window; for FT.PROFILE
 }
 
 func (n *node) seek(id uint64) uint64 {
@@ -70,12 +72,17 @@ func (n *node) isDisjunction() bool {
 	return ok
 }
 
-// reset drops what the nodes remember. SkipUpTo and the end of the time make it unreliable.
-func (n *node) reset() {
+// forget drops what n remembers.
+func (n *node) forget() {
 	if d, ok := n.iter.(*disjunction); ok {
-		d.heap = nil
+		d.heap = d.heap[:0]
 	}
 	n.from, n.id = 0, 0
+}
+
+// reset makes all nodes forget. The end of the time makes their answers unreliable.
+func (n *node) reset() {
+	n.forget()
 	for _, child := range n.children {
 		child.reset()
 	}
@@ -98,6 +105,7 @@ type termIterator struct {
 	text      []byte
 	mask      schema.Mask
 	masked    bool // only the occurrences in the fields of mask count
+	wideMasks bool // it is masked, and some postings may have their fields in the payload
 	tag       bool // it is no term of a text field, and has no positions
 	time      *budget.Budget
 	idf       float64 // for the scorer in use
@@ -319,7 +327,7 @@ func (d *disjunction) seek(id uint64) uint64 {
 }
 
 func (d *disjunction) seekWithHeap(id uint64) uint64 {
-	if d.heap == nil || id < d.target {
+	if len(d.heap) == 0 || id < d.target {
 		d.heap = append(d.heap[:0], d.children...)
 		for i := len(d.heap) - 1; i >= 0 && d.time.Work(1); i-- {
 			d.heap[i].seek(id)
@@ -337,6 +345,9 @@ func (d *disjunction) seekWithHeap(id uint64) uint64 {
 		return end
 	}
 	d.activate(0)
+	if !d.source.Kind.IsPattern() { // the order affects the score, so it must not depend on the history of the heap
+		slices.SortFunc(d.active, func(a, b *node) int { return a.rank - b.rank })
+	}
 	return d.heap[0].id
 }
 

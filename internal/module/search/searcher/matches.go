@@ -3,7 +3,10 @@
 // The planner turns the query into a tree of iterators over document ids, which is evaluated one document at a time.
 // A conjunction goes through its smallest child and only asks the others about membership. The graph search of a KNN
 // query asks its filter in the same way, so a filter is never listed just to be looked up. The scorer then reads the
-// terms of the current match from the tree. Collecting the best matches is up to the caller.
+// terms of the current match from the tree.
+//
+// Collect wants all matches at once. Where it can, it evaluates the same tree for thousands of documents at a time
+// (window.go).
 package searcher
 
 import (
@@ -11,6 +14,7 @@ import (
 	"math"
 	"slices"
 
+	"sigrun/internal/module/search/collector"
 	"sigrun/internal/module/search/index"
 	"sigrun/internal/module/search/knn"
 	"sigrun/internal/module/search/query"
@@ -73,7 +77,6 @@ type Matches struct {
 	next      uint64      // the last id that Next has passed; if ByDistance, how many neighbors
 	knn       neighbors   // if ByDistance
 	distances [][]knn.Hit // for each of DistanceNames, by id
-	union     []*node     // see unionTerms
 	scoring   scoring
 }
 
@@ -92,12 +95,14 @@ func (m *Matches) K() int { return m.knn.k }
 func Run(q *query.Node, o *Options) (*Matches, error) {
 	stats := statistics{o.Index, o.Corpus}
 	documents, length := stats.size()
+	averageLength := float64(length) / float64(max(documents, 1))
 	m := &Matches{options: o}
 	m.scoring = scoring{
 		Options:       o,
 		stats:         stats,
 		best:          1,
-		averageLength: float64(length) / float64(max(documents, 1)),
+		averageLength: averageLength,
+		lengthDivisor: max(averageLength, math.SmallestNonzeroFloat32),
 		positions:     positionBuffer{memory: o.Memory},
 	}
 
@@ -106,7 +111,6 @@ func Run(q *query.Node, o *Options) (*Matches, error) {
 		m.root = p.knn(q)
 	} else {
 		m.root = p.planRoot(q)
-		m.union = m.unionTerms()
 	}
 	if o.Scorer == BM25StdNorm && p.err == nil {
 		m.findBestScore()
@@ -117,11 +121,9 @@ func Run(q *query.Node, o *Options) (*Matches, error) {
 // findBestScore goes through all matches once, so that scores can be divided by the best.
 func (m *Matches) findBestScore() {
 	m.Expensive = true
-	best := 0.0
-	for m.Next() {
-		best = max(best, m.Score())
-	}
-	m.scoring.best = best
+	top := collector.NewTopN(1, collector.Order{}, m.options.Memory)
+	m.Collect(&top)
+	m.scoring.best = max(top.Threshold(), 0)
 	m.next = 0
 }
 
@@ -170,6 +172,13 @@ func (m *Matches) Revisit(id uint64, rematch bool) {
 	}
 }
 
+// PrefetchDocs starts loading what Doc will read for those ids.
+func (m *Matches) PrefetchDocs(ids []uint64) {
+	for _, id := range ids {
+		m.options.Index.Docs.Prefetch(id)
+	}
+}
+
 // Doc is the current document.
 func (m *Matches) Doc() index.Doc { return m.options.Index.Docs.ByID(m.ID()) }
 
@@ -177,11 +186,13 @@ func (m *Matches) Doc() index.Doc { return m.options.Index.Docs.ByID(m.ID()) }
 func (m *Matches) ID() uint64 { return m.scoring.id }
 
 // Score is the relevance of the current document. It may be infinite, but is never NaN.
-func (m *Matches) Score() float64 {
-	if score := m.scoring.total(m.root); !math.IsNaN(score) {
-		return score
+func (m *Matches) Score() float64 { return zeroIfNaN(m.scoring.total(m.root)) }
+
+func zeroIfNaN(score float64) float64 {
+	if math.IsNaN(score) {
+		return 0
 	}
-	return 0
+	return score
 }
 
 // Explain says how Score comes about.

@@ -3,6 +3,7 @@ package searcher
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -29,6 +30,9 @@ type record struct {
 	t, u []string
 	tag  string // "" if missing
 	n    int
+
+	score  string // "" for the default
+	expiry int64  // 0 for none
 }
 
 type model struct {
@@ -53,8 +57,8 @@ func newModel(t testing.TB, seed uint64) *model {
 
 // renew makes an empty index, which must give back all of its memory in the end.
 func (m *model) renew() {
-	const definition = `SCHEMA t TEXT PHONETIC dm:en u TEXT g TAG INDEXMISSING n NUMERIC l GEO s GEOSHAPE
-		v VECTOR FLAT 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2`
+	const definition = `SCORE_FIELD score SCHEMA t TEXT PHONETIC dm:en u TEXT g TAG INDEXMISSING n NUMERIC l GEO
+		s GEOSHAPE v VECTOR FLAT 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2`
 	s, err := schema.Parse("i", bytes.Fields([]byte(definition)))
 	testkit.NoError(m, err)
 	x := index.New(m.heap.Space(), s, index.AnalyzerOptions{MinStem: 4, MinPhonetic: 9}, func(int64) {}, nil)
@@ -76,17 +80,19 @@ func (m *model) word() string   { return fmt.Sprint("w", m.intN(1<<m.intN(9))) }
 func (m *model) put(k int) {
 	d, h := m.docs[k], hash.New(m.heap)
 	for name, text := range map[string]string{
-		"t": strings.Join(d.t, " "),
-		"u": strings.Join(d.u, " "),
-		"g": d.tag,
-		"n": fmt.Sprint(d.n),
-		"v": string(vec.Float32.Append(nil, float64(k))),
+		"t":     strings.Join(d.t, " "),
+		"u":     strings.Join(d.u, " "),
+		"g":     d.tag,
+		"n":     fmt.Sprint(d.n),
+		"score": d.score,
+		"v":     string(vec.Float32.Append(nil, float64(k))),
 	} {
 		if text != "" {
 			h.Set(&value.Limits{}, []byte(name), []byte(text), hash.NoExpiry)
 		}
 	}
-	ref, word := dict.NewRecord(m.heap, offheap.Records, dict.Shape{Kind: h.Kind, Expiry: -1}, fmt.Append(nil, k))
+	shape := dict.Shape{Kind: h.Kind, Expiry: cmp.Or(d.expiry, -1)}
+	ref, word := dict.NewRecord(m.heap, offheap.Records, shape, fmt.Append(nil, k))
 	dict.PutWord(word, h.Word)
 	m.index.Lock()
 	defer m.index.Unlock()
@@ -95,13 +101,17 @@ func (m *model) put(k int) {
 	h.Free()
 }
 
+func (m *model) remove(k int) {
+	delete(m.docs, k)
+	m.index.Lock()
+	defer m.index.Unlock()
+	m.index.Delete(fmt.Append(nil, k))
+}
+
 func (m *model) change() {
 	k := m.intN(modelKeys)
 	if m.intN(4) == 0 {
-		delete(m.docs, k)
-		m.index.Lock()
-		defer m.index.Unlock()
-		m.index.Delete(fmt.Append(nil, k))
+		m.remove(k)
 		return
 	}
 	m.docs[k] = record{
@@ -222,33 +232,12 @@ func (m *model) find(text string, expired func() bool) (keys []int) {
 	return keys
 }
 
-// checkSkipping compares the total and the series of new best scores with and without SkipUpTo.
-func (m *model) checkSkipping(text string) {
-	var results [2][]float64
-	for skip := range results {
-		found, _ := m.run(text, 2, never)
-		total, best := 0, 0.0
-		for ; found.Next(); total++ {
-			if found.Score() > best+1e-9 {
-				best, results[skip] = found.Score(), append(results[skip], found.Score())
-			}
-			if skip == 1 {
-				total += found.SkipUpTo(best)
-			}
-		}
-		results[skip] = append(results[skip], float64(total))
-	}
-	if !slices.Equal(results[0], results[1]) {
-		m.Fatalf("%s: skipping changes %v to %v", text, results[0], results[1])
-	}
-}
-
 func (m *model) check() {
 	m.snapshot.Open(m.index)
 	defer m.snapshot.Close()
 	testkit.NoError(m, m.index.Check())
-	m.checkSkipping(fmt.Sprintf("%-*s", 24+6*m.intN(2), "@u:"+m.word()+"|"+m.word()+"*")) // the length picks the scorer
 	text, matches := m.clause(m.intN(4))
+	m.checkCollect(text, m.options(pick(m, TFIDF, BM25Std)))
 	all := slices.Sorted(maps.Keys(m.docs))
 	want := slices.DeleteFunc(slices.Clone(all), func(k int) bool { return !matches(m.docs[k]) })
 	for text, want := range map[string][]int{

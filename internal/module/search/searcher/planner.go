@@ -211,7 +211,8 @@ func (p *planner) unite(q *query.Node, children []*node) *node {
 	}
 	n := &node{source: q, weight: q.Weight, children: children}
 	n.iter = &disjunction{node: n, time: p.Time}
-	for _, child := range children {
+	for i, child := range children {
+		child.rank = i
 		n.size += child.size
 	}
 	return n

@@ -1,6 +1,7 @@
 package searcher
 
 import (
+	"cmp"
 	"fmt"
 
 	"sigrun/internal/module/search/query"
@@ -61,7 +62,7 @@ func (n *node) profile(b *budget.Budget) Profile {
 		return emptyProfile
 	}
 	q := n.source
-	p := Profile{Type: profileTypes[q.Kind], Visits: n.visits, Size: NoSize}
+	p := Profile{Type: profileTypes[q.Kind], Visits: cmp.Or(n.listed, n.visits), Size: NoSize}
 	for _, child := range n.children {
 		p.Children = budget.Append(b, p.Children, child.profile(b))
 	}

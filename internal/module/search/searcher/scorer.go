@@ -58,8 +58,13 @@ func ParseScorer(name string) (Scorer, bool) {
 	return Scorer(i), i >= 0
 }
 
-func (s Scorer) isTFIDF() bool   { return s <= TFIDFDocNorm }
-func (s Scorer) isBM25Std() bool { return s >= BM25Std }
+func (s Scorer) isTFIDF() bool       { return s <= TFIDFDocNorm }
+func (s Scorer) isBM25Std() bool     { return s >= BM25Std }
+func (s Scorer) addsTerms() bool     { return s != DocScore && s != Hamming }
+func (s Scorer) dividesBySlop() bool { return s <= BM25 }
+
+// isProportional reports whether the score grows in proportion to the sum of the terms.
+func (s Scorer) isProportional() bool { return s.addsTerms() && s != BM25StdTanh }
 
 // The parameters of BM25. Redis Search has them in single precision.
 const (
@@ -75,6 +80,7 @@ type scoring struct {
 	id            uint64
 	doc           index.Metadata
 	averageLength float64
+	lengthDivisor float64 // the same, but never 0
 	best          float64 // what BM25STD is divided by
 	positions     positionBuffer
 }
@@ -147,8 +153,7 @@ func (s *scoring) children(n *node) (score float64) {
 	return score
 }
 
-// leaf is the value of one term. The conversions to float64 keep the compiler from fusing operations, which would round
-// differently on some processors.
+// leaf is the value of one term.
 func (s *scoring) leaf(n *node) float64 {
 	f, weight := n.factors()
 	idf := 1.0
@@ -156,18 +161,34 @@ func (s *scoring) leaf(n *node) float64 {
 		idf = n.term.idf
 	}
 	switch {
-	case s.Scorer.isTFIDF():
-		return weight * f * idf
-	case s.Scorer == DisMax:
-		return weight * f
-	case s.Scorer == BM25:
-		return weight * idf * f / (f + float64(k1*(1-bm25B+bm25B*s.averageLength)))
+	case !s.Scorer.isBM25Std():
+		return s.withoutLength(weight, f, idf)
 	case n.term == nil && n.source.Kind != query.MatchAll:
 		return 0
 	}
-	lengthTerm := bm25B * float64(s.doc.Length) / max(s.averageLength, math.SmallestNonzeroFloat32)
+	return s.bm25Std(weight, f, idf, s.doc.Length)
+}
+
+// withoutLength is the value of a term for the scorers that do not look at the document. Here and in bm25Std, the
+// conversions to float64 keep the compiler from fusing operations, which would round differently on some processors.
+func (s *scoring) withoutLength(weight, f, idf float64) float64 {
+	switch s.Scorer {
+	case DisMax:
+		return weight * f
+	case BM25:
+		return weight * idf * f / (f + float64(k1*(1-bm25B+bm25B*s.averageLength)))
+	}
+	return weight * f * idf
+}
+
+// bm25Std is the value of a term in a document of that length.
+func (s *scoring) bm25Std(weight, f, idf float64, length uint32) float64 {
+	lengthTerm := bm25B * float64(length) / s.lengthDivisor
 	return weight * idf * f * k1PlusOne / (f + float64(k1*(1-bm25B+lengthTerm)))
 }
+
+// mayHaveSlop reports whether more than one child of n can count for a score.
+func (n *node) mayHaveSlop() bool { return n.term == nil && !n.source.Kind.IsPattern() }
 
 // slop is how far apart the clauses of a match are: the Euclidean norm of the distances between neighbors.
 func (s *scoring) slop(root *node) float64 {
@@ -207,14 +228,43 @@ func (s *scoring) hammingDistance() (distance int, ok bool) {
 	return distance, true
 }
 
+// total is the score of the current match.
 func (s *scoring) total(root *node) float64 {
+	score := s.withoutSlop(s.sum(root))
+	if s.Scorer.dividesBySlop() {
+		return score / s.slop(root)
+	}
+	return score
+}
+
+// sum is what the clauses of the current match add up to, if the scorer asks for that.
+func (s *scoring) sum(root *node) float64 {
+	if !s.Scorer.addsTerms() {
+		return 0
+	}
+	return s.clause(root)
+}
+
+// divisor is what a proportional scorer divides the sum by in withoutSlop, for a document with that norm.
+func (s *scoring) divisor(n index.Norm) float64 {
+	switch s.Scorer {
+	case TFIDF:
+		return float64(n.MaxFreq())
+	case TFIDFDocNorm:
+		return float64(n.Length())
+	}
+	return s.best
+}
+
+// withoutSlop is the score of the current document if its terms stand side by side.
+func (s *scoring) withoutSlop(sum float64) float64 {
 	switch s.Scorer {
 	case TFIDF, TFIDFDocNorm:
-		return s.doc.Score * s.clause(root) / float64(s.norm()) / s.slop(root)
+		return s.doc.Score * sum / float64(s.norm())
 	case BM25:
-		return s.doc.Score * s.clause(root) / s.slop(root)
+		return s.doc.Score * sum
 	case DisMax:
-		return s.clause(root)
+		return sum
 	case DocScore:
 		return s.doc.Score
 	case Hamming:
@@ -223,7 +273,7 @@ func (s *scoring) total(root *node) float64 {
 		}
 		return 0
 	case BM25StdTanh:
-		return math.Tanh(s.doc.Score * s.clause(root) / s.TanhFactor)
+		return math.Tanh(s.doc.Score * sum / s.TanhFactor)
 	}
-	return s.doc.Score * s.clause(root) / s.best
+	return s.doc.Score * sum / s.best
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"sigrun/internal/module/search/analysis"
+	"sigrun/internal/module/search/index"
 	"sigrun/internal/module/search/postings"
 	"sigrun/internal/module/search/query"
 	"sigrun/internal/module/search/schema"
@@ -41,11 +42,13 @@ func (p *planner) termNode(q *query.Node, terms *postings.TermDict, text []byte,
 		iter termIterator
 	})
 	documents := p.stats.documentFrequency(terms, text, t.Len())
+	masked := isText && mask != schema.AllFields && p.schema.Has(schema.FieldMasks)
 	both.iter = termIterator{
 		postings:  t.Iterator(p.Index.Heap),
 		text:      text,
 		mask:      mask,
-		masked:    isText && mask != schema.AllFields && p.schema.Has(schema.FieldMasks),
+		masked:    masked,
+		wideMasks: masked && index.MayHaveWideMasks(p.schema),
 		tag:       !isText,
 		time:      p.Time,
 		documents: documents,

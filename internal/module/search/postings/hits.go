@@ -1,0 +1,57 @@
+package postings
+
+// Hit is a document and a number. That is the frequency of a term at first, and a query turns it into a score.
+type Hit struct {
+	ID    uint64
+	Value float64
+}
+
+// AnyField is the set of all fields.
+const AnyField = ^uint64(0)
+
+// AppendHits appends the current posting and those that follow in its block, as far as the id last. It leaves out those
+// that have none of the fields, and stops at the last that it has read. dst must have room for BlockLen more.
+func (it *Iterator) AppendHits(dst []Hit, last, fields uint64) []Hit {
+	hits, first := dst[len(dst):len(dst)+BlockLen], it.at
+	hits = hits[:it.readHits(hits, min(last, it.last))]
+	if fields != AnyField {
+		hits = it.keepInFields(hits, first, fields)
+	}
+	return dst[:len(dst)+len(hits)]
+}
+
+// readHits fills hits as far as the id last, which lies within the block, and returns their number.
+func (it *Iterator) readHits(hits []Hit, last uint64) (n int) {
+	rows, rowBits, freqOffset := &it.data[0], it.layout.rowBits(), it.layout.freqOffset()
+	gapMask, freqMask := maskOf(it.layout.gap), maskOf(it.layout.freq)
+	id, at := it.ID, it.at
+	for {
+		hits[n] = Hit{id, float64(int64(bitsAt(rows, at+freqOffset)&freqMask) + 1)}
+		n++
+		if id == last {
+			break
+		}
+		next := id + bitsAt(rows, at+rowBits)&gapMask
+		if next > last {
+			break
+		}
+		id, at = next, at+rowBits
+	}
+	it.ID, it.at = id, at
+	return n
+}
+
+// keepInFields filters hits, whose rows begin at a bit.
+func (it *Iterator) keepInFields(hits []Hit, at uint, fields uint64) []Hit {
+	rows, rowBits, mask := &it.data[0], it.layout.rowBits(), maskOf(it.layout.fields)
+	at += it.layout.fieldsOffset()
+	n := 0
+	for _, hit := range hits {
+		hits[n] = hit
+		if (bitsAt(rows, at)&mask^FirstField)&fields != 0 {
+			n++
+		}
+		at += rowBits
+	}
+	return hits[:n]
+}

@@ -1,0 +1,286 @@
+package searcher
+
+import (
+	"slices"
+	"sync"
+
+	"sigrun/internal/module/search/index"
+	"sigrun/internal/module/search/postings"
+	"sigrun/internal/sys/budget"
+)
+
+// The tree of iterators takes several calls for each document and term. Most queries have to see all their matches, if
+// only to count them, and a window does that with a few short loops. Like Lucene's bulk scorers, it takes a range of
+// ids at a time, and lists one clause after the other:
+//
+//	a term           reads its blocks, and turns the frequencies into scores
+//	a union          joins the lists of its children, and adds up the scores of each document
+//	an intersection  lists its rarest child, and then each other one only among the documents that are left
+//	any other clause asks its iterator about those documents, so it cannot be the first
+//
+// It does the same arithmetic in the same order as scoring.clause, so the scores are equal to the last bit.
+
+type hit = postings.Hit
+
+const (
+	// usualWindowHits is how many hits a window aims at. They fit into the processor's first cache.
+	usualWindowHits = 2048
+	// maxWindowHits is how many it may have, at all levels of the tree together. Beyond that it tries a narrower range.
+	maxWindowHits = 4 * usualWindowHits
+	// maxWindowNodes is the largest plan for a window. The hits of a single id always fit.
+	maxWindowNodes = maxWindowHits / 2
+	// hitsPerStep is how many hits a loop handles in one step of the budget.
+	hitsPerStep = 4
+)
+
+// windowBuffers are too large to allocate for each query.
+type windowBuffers struct {
+	hits  [2 * (maxWindowHits + postings.BlockLen)]hit // a merge needs the second half
+	slots [2 * slotsPerHit * maxWindowHits]uint16
+	norms [postings.BlockLen]index.Norm
+}
+
+var windowBufferPool = sync.Pool{New: func() any { return new(windowBuffers) }}
+
+// window lists the matches of a query, one range of ids at a time. They may include deleted documents.
+type window struct {
+	scoring *scoring
+	docs    *index.DocTable
+	time    *budget.Budget
+	root    *node
+	scored  bool // otherwise the values of the hits mean nothing
+
+	first, last uint64 // the range
+	width       uint64 // of the next range
+
+	buffers *windowBuffers
+	hits    []hit // a stack of lists; in the end, that of the root, in any order
+	peak    int   // the most hits that the range has had
+}
+
+// canList reports whether a window can list n without being told which documents to try.
+func (n *node) canList() bool {
+	switch iter := n.iter.(type) {
+	case *termIterator:
+		return n.term != nil && !iter.wideMasks
+	case *disjunction:
+		return !slices.ContainsFunc(n.children, func(child *node) bool { return !child.canList() })
+	case *conjunction:
+		return iter.slop < 0 && n.children[0] == iter.bySize[0] && n.children[0].canList()
+	}
+	return false
+}
+
+// open prepares w for the matches of m, and reports whether it can list them. If so, it has to be closed.
+func (w *window) open(m *Matches, scored bool) bool {
+	if m.root == nil || m.ByDistance || m.Nodes > maxWindowNodes || !m.root.canList() {
+		return false
+	}
+	o := m.options
+	*w = window{scoring: &m.scoring, docs: &o.Index.Docs, time: o.Time, root: m.root, scored: scored}
+	w.width = o.Index.Stats.LastID/uint64(m.root.size/usualWindowHits+1) + 1
+	w.buffers = windowBufferPool.Get().(*windowBuffers)
+	return true
+}
+
+func (w *window) close() {
+	if w.time.Spent() {
+		w.root.reset()
+	}
+	windowBufferPool.Put(w.buffers)
+}
+
+// next lists the matches in the next range. It returns false after the last, and when the time is over.
+func (w *window) next() bool {
+	lastID := w.scoring.Index.Stats.LastID
+	w.first = w.last + 1
+	for w.first <= lastID {
+		w.last = min(w.first+w.width-1, lastID)
+		w.hits, w.peak = w.buffers.hits[:0], 0
+		w.list(w.root, nil)
+		if !w.overflows() {
+			if w.peak < usualWindowHits/2 {
+				w.width *= 2
+			}
+			return !w.time.Spent()
+		}
+		w.width = max(w.width/4, 1)
+	}
+	return false
+}
+
+func (w *window) overflows() bool { return w.peak > maxWindowHits }
+
+// goesOn charges steps, and reports whether there is time, and room for another block.
+func (w *window) goesOn(steps int) bool {
+	w.peak = max(w.peak, len(w.hits))
+	return !w.overflows() && w.time.Work(steps)
+}
+
+// list pushes the matches of n in the range, each with the score of the clause. Unless among is nil, it tries only
+// those documents, which are sorted.
+func (w *window) list(n *node, among []hit) {
+	start := len(w.hits)
+	c, isConjunction := n.iter.(*conjunction)
+	switch {
+	case n.term != nil:
+		w.listTerm(n, among)
+	case n.isDisjunction():
+		w.unite(n, among)
+	case isConjunction && c.slop < 0:
+		w.intersect(n, among)
+	default:
+		w.askIterator(n, among)
+		return
+	}
+	n.forget() // the postings have moved
+	if w.goesOn(1) {
+		n.listed += len(w.hits) - start
+	}
+}
+
+func (w *window) listTerm(n *node, among []hit) {
+	start, t := len(w.hits), n.term
+	if among == nil {
+		w.readPostings(t)
+	} else {
+		w.seekPostings(t, among)
+	}
+	if w.scored {
+		w.scoreTerm(n, w.hits[start:])
+	}
+}
+
+func (w *window) readPostings(t *termIterator) {
+	fields := postings.AnyField
+	if t.masked {
+		fields = t.mask[0]
+	}
+	for t.move(w.first); t.postings.ID <= w.last && w.goesOn(postings.BlockLen/hitsPerStep); {
+		w.hits = t.postings.AppendHits(w.hits, w.last, fields)
+		t.move(t.postings.ID + 1)
+	}
+}
+
+func (w *window) seekPostings(t *termIterator, among []hit) {
+	for len(among) > 0 && w.goesOn(1) {
+		id := t.move(among[0].ID)
+		if id != among[0].ID {
+			among = skipTo(among, id)
+			continue
+		}
+		if !t.masked || t.inFields() {
+			w.hits = append(w.hits, hit{ID: id, Value: float64(t.postings.Freq())})
+		}
+		among = among[1:]
+	}
+}
+
+// scoreTerm replaces the frequencies of a term's hits by scores.
+func (w *window) scoreTerm(n *node, hits []hit) {
+	weight, idf := n.weight, n.term.idf
+	if !w.scoring.Scorer.isBM25Std() {
+		for i := range hits {
+			hits[i].Value = w.scoring.withoutLength(weight, hits[i].Value, idf)
+		}
+		return
+	}
+	for chunk := range slices.Chunk(hits, postings.BlockLen) {
+		for i, norm := range w.norms(chunk) {
+			h, length := &chunk[i], norm.Length()
+			if norm == index.NoNorm {
+				length = w.docs.Metadata(h.ID).Length
+			}
+			h.Value = w.scoring.bm25Std(weight, h.Value, idf, length)
+		}
+	}
+}
+
+// norms returns those of up to BlockLen hits. They are valid until the next call.
+func (w *window) norms(hits []hit) []index.Norm {
+	norms := w.buffers.norms[:len(hits)]
+	w.time.Work(len(hits) / hitsPerStep)
+	w.docs.ReadNorms(norms, hits)
+	return norms
+}
+
+func (w *window) unite(n *node, among []hit) {
+	start, lists := len(w.hits), 0
+	for _, child := range n.children {
+		before := len(w.hits)
+		w.list(child, among)
+		if len(w.hits) > before {
+			lists++
+		}
+	}
+	if lists > 1 && w.goesOn((len(w.hits)-start)/hitsPerStep) {
+		w.keep(start, fold(w.hits[start:], w.buffers.slots[:], w.combiner(n)))
+	}
+	scale(w.hits[start:], n.weight)
+}
+
+// combiner says how the scores of the children of a union add up.
+func (w *window) combiner(n *node) func(a, b float64) float64 {
+	switch {
+	case n.source.Kind.IsPattern(): // its children are in byte order, and only the first counts
+		return func(first, _ float64) float64 { return first }
+	case w.scoring.Scorer == DisMax:
+		return func(a, b float64) float64 { return max(a, b) }
+	}
+	return func(a, b float64) float64 { return a + b }
+}
+
+// keep shortens the list at start to kept, which is a view of it.
+func (w *window) keep(start int, kept []hit) { w.hits = w.hits[:start+len(kept)] }
+
+func (w *window) intersect(n *node, among []hit) {
+	start := len(w.hits)
+	for i, child := range n.children {
+		hits, ok := w.listSorted(child, among)
+		if !ok {
+			return
+		}
+		if i > 0 {
+			w.keep(start, addScores(among, hits))
+		}
+		among = w.hits[start:]
+		if len(among) == 0 {
+			return
+		}
+	}
+	scale(among, n.weight)
+}
+
+// listSorted is list in the order of ids. It returns the hits, unless the window has to stop.
+func (w *window) listSorted(n *node, among []hit) (hits []hit, ok bool) {
+	start := len(w.hits)
+	w.list(n, among)
+	hits = w.hits[start:]
+	for w.goesOn(len(hits) / hitsPerStep) {
+		if !n.isDisjunction() || mergeRuns(hits) {
+			return hits, true
+		}
+	}
+	return nil, false
+}
+
+func (w *window) askIterator(n *node, among []hit) {
+	const prefetchDistance = 8
+	readsRecords := len(n.children) == 0
+	for i, h := range among {
+		if !w.goesOn(1) {
+			return
+		}
+		if readsRecords && i+prefetchDistance < len(among) {
+			w.docs.Prefetch(among[i+prefetchDistance].ID)
+		}
+		if !n.has(h.ID) {
+			continue
+		}
+		if w.scored {
+			w.scoring.doc = w.docs.Metadata(h.ID)
+			h.Value = w.scoring.clause(n)
+		}
+		w.hits = append(w.hits, h)
+	}
+}
