@@ -108,6 +108,9 @@ func pcall(t *lua.Thread, args []lua.Value) []lua.Value {
 		args = []lua.Value{lua.Bool(true)} // Valkey's puts its result below the arguments before it calls the lowest
 	}
 	ret, err := t.PCall(args[0], args[1:]...)
+	if err == nil && len(ret) == 1 { // the commonest, without garbage
+		return append(t.Results(2)[:0], lua.Bool(true), ret[0])
+	}
 	if err == nil {
 		return append([]lua.Value{lua.Bool(true)}, ret...)
 	}

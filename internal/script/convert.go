@@ -119,7 +119,7 @@ func (r *replier) table(tb *lua.Table, slots int) {
 }
 
 func entries(tb *lua.Table) (n int) {
-	for k, _, _ := tb.Next(lua.Nil); !k.IsNil(); k, _, _ = tb.Next(k) {
+	for range tb.All() {
 		n++
 	}
 	return n

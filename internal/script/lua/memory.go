@@ -108,10 +108,21 @@ func (t *Thread) AllocString(n int) {
 	t.State.Alloc(stringBytes + n)
 }
 
-// NewFunction makes a native function that counts; see NewNative.
+// NewFunction makes a native function that counts. So do the values that fn has captured, for as long as the
+// function is reachable.
 func (t *Thread) NewFunction(fn Native, captured ...Value) Value {
 	t.State.Alloc(2 * functionBytes)
-	return NewNative(fn, captured...)
+	r := &t.State.recycler
+	f := r.functions.get(r, functionBytes)
+	f.init(nil, nil)
+	f.native, f.statement = fn, fn
+	if len(captured) > 0 {
+		f.up = r.captures.get(r, len(captured), pointerBytes)
+	}
+	for i, v := range captured {
+		f.up[i] = r.cell(v)
+	}
+	return Value{o: &f.self}
 }
 
 // NewString makes a string that counts.

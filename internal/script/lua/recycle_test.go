@@ -101,6 +101,7 @@ func TestRecycledRunAllocatesNothing(t *testing.T) {
 		local job = cjson.decode(args[1])
 		local function key(suffix) return 'queue:' .. job.name .. ':' .. suffix end
 		local function keys(n) local t = {} for i = 1, n do table.insert(t, key(i)) end return t end
+		local name = key(1):gsub('q', 'Q'):match(':(%a+):')
 		return #cmsgpack.unpack(cmsgpack.pack(keys(job.tries))) + #cjson.encode(job) + #tostring(1.5) > 0`)
 	recycled(t, st, fn, arg)
 	testkit.Allocs(t, 0, func() { recycled(t, st, fn, arg) }) // a block of text is rare, and is rounded away

@@ -1,6 +1,7 @@
 package lua
 
 import (
+	"iter"
 	"math"
 	"math/bits"
 )
@@ -383,6 +384,22 @@ func (t *Table) Len() int {
 func (t *Table) Next(k Value) (key, val Value, ok bool) {
 	key, val, at := t.after(k, 0)
 	return key, val, at >= 0
+}
+
+// All yields the keys and values in the order of pairs. Meanwhile t must not change.
+func (t *Table) All() iter.Seq2[Value, Value] {
+	return func(yield func(k, v Value) bool) {
+		for i, v := range t.array {
+			if !v.IsNil() && !yield(Number(float64(i+1)), v) {
+				return
+			}
+		}
+		for i := range t.nodes {
+			if n := &t.nodes[i]; !n.val.IsNil() && !yield(n.key, n.val) {
+				return
+			}
+		}
+	}
 }
 
 // after is Next that also returns the position of key, or -1 if k is not a key. Positions count

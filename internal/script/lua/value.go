@@ -230,13 +230,9 @@ type Function struct {
 // cell holds a local variable that a closure has captured.
 type cell struct{ v Value }
 
-// NewNative makes a function of fn. The values that fn has captured count against the
-// memory limit for as long as the function is reachable.
-func NewNative(fn Native, captured ...Value) Value {
+// NewNative makes a function of fn. It is not counted, and fn must hold no Value; see Thread.NewFunction.
+func NewNative(fn Native) Value {
 	f := &Function{native: fn, statement: fn}
-	for _, v := range captured {
-		f.up = append(f.up, &cell{v})
-	}
 	f.self = object{kind: KindFunction, fn: f, hashed: true, hash: newIdentity()}
 	return Value{o: &f.self}
 }

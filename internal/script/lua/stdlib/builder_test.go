@@ -66,6 +66,15 @@ func TestBuilderLayout(t *testing.T) {
 	})
 }
 
+func TestPlainText(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		s := string(rapid.SliceOf(rapid.SampledFrom([]byte("aaaaaaaa!#[]\x00\xa2\xdc\xff\"\\"))).Draw(t, "text"))
+		if got, want := plainText(s), strings.IndexAny(s+`"`, `"\`); got != want {
+			t.Fatalf("%q begins with %d plain bytes, not %d", s, want, got)
+		}
+	})
+}
+
 // TestDecodeAllocations: each further record of a document takes a table and its nodes, and nothing for its keys.
 func TestDecodeAllocations(t *testing.T) {
 	const records = 1000

@@ -212,7 +212,7 @@ func (e *jsonEncoder) str(s string) {
 func (e *jsonEncoder) arrayLength(v lua.Value) int {
 	tb := v.Table()
 	top, items := 0, 0
-	for k, _, _ := tb.Next(lua.Nil); !k.IsNil(); k, _, _ = tb.Next(k) {
+	for k := range tb.All() {
 		if !k.IsNumber() || k.Num() < 1 || k.Num() != math.Trunc(k.Num()) {
 			return -1
 		}
@@ -247,7 +247,7 @@ func (e *jsonEncoder) table(v lua.Value, depth int) {
 	}
 	e.b = append(e.b, '{')
 	comma := false
-	for k, val, _ := tb.Next(lua.Nil); !k.IsNil(); k, val, _ = tb.Next(k) {
+	for k, val := range tb.All() {
 		if comma {
 			e.b = append(e.b, ',')
 		}

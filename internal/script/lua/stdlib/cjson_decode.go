@@ -2,7 +2,9 @@ package stdlib
 
 import (
 	"cmp"
+	"encoding/binary"
 	"math"
+	"math/bits"
 	"strconv"
 	"strings"
 	"unicode/utf16"
@@ -171,11 +173,25 @@ func (d *jsonDecoder) number() {
 	d.invalid("invalid number")
 }
 
-func (d *jsonDecoder) str() {
-	i := d.pos + 1
-	for i < len(d.s) && d.s[i] != '"' && d.s[i] != '\\' {
-		i++
+// plainText returns how many bytes at the start of s are neither a quote nor a backslash.
+func plainText(s string) (n int) {
+	const ones, highs = 0x0101010101010101, 0x8080808080808080
+	for ; n+8 <= len(s); n += 8 {
+		w := binary.LittleEndian.Uint64([]byte(s[n : n+8]))
+		quotes, backslashes := w^'"'*ones, w^'\\'*ones
+		// The lowest bit that remains belongs to the first zero byte of either word.
+		if found := ((quotes-ones)&^quotes | (backslashes-ones)&^backslashes) & highs; found != 0 {
+			return n + bits.TrailingZeros64(found)/8
+		}
 	}
+	for n < len(s) && s[n] != '"' && s[n] != '\\' {
+		n++
+	}
+	return n
+}
+
+func (d *jsonDecoder) str() {
+	i := d.pos + 1 + plainText(d.s[d.pos+1:])
 	if i < len(d.s) && d.s[i] == '"' {
 		d.tok, d.text, d.pos = jsonString, d.s[d.pos+1:i], i+1
 		return
@@ -189,8 +205,9 @@ func (d *jsonDecoder) str() {
 			return
 		}
 		if c != '\\' {
-			b.WriteByte(c)
-			i++
+			n := plainText(d.s[i:])
+			b.WriteString(d.s[i : i+n])
+			i += n
 			continue
 		}
 		n, why := unescape(&b, d.s[i:])

@@ -110,7 +110,7 @@ func packNumber(b []byte, n float64) []byte {
 
 func (p *packer) table(tb *lua.Table, depth int) {
 	count, top, array := 0, 0.0, true
-	for k, _, _ := tb.Next(lua.Nil); !k.IsNil(); k, _, _ = tb.Next(k) {
+	for k := range tb.All() {
 		count++
 		if !k.IsNumber() || k.Num() < 1 || k.Num() != math.Trunc(k.Num()) {
 			array = false
@@ -126,7 +126,7 @@ func (p *packer) table(tb *lua.Table, depth int) {
 		return
 	}
 	p.b = packHead(p.b, count, 0x80, 15, 0, 0xde, 0xdf)
-	for k, v, _ := tb.Next(lua.Nil); !k.IsNil(); k, v, _ = tb.Next(k) {
+	for k, v := range tb.All() {
 		p.any(k, depth)
 		p.any(v, depth)
 	}

@@ -345,18 +345,29 @@ func (m *matcher) value(i, from, to int) lua.Value {
 	return part(m.t, m.src, c.at, c.at+c.n)
 }
 
-// captures appends what the match captured, or all of it. It is kept, see Keep.
-func (m *matcher) captures(dst []lua.Value, from, to int, whole bool) []lua.Value {
-	n := m.level
-	if n == 0 && whole {
-		n = 1
+// captures returns what the match captured, or all of it. The values are kept, see Keep.
+func (m *matcher) captures(from, to int) []lua.Value {
+	at := m.t.Keep(m.value(0, from, to))
+	for i := 1; i < m.level; i++ {
+		m.t.Keep(m.value(i, from, to))
 	}
-	for i := range n {
-		v := m.value(i, from, to)
-		m.t.Keep(v)
-		dst = append(dst, v)
+	return m.t.Kept(at)
+}
+
+// positions is captures for string.find, which begins with the first and the last position of the match.
+func (m *matcher) positions(from, to int) []lua.Value {
+	at := m.t.Keep(lua.Number(float64(from + 1)))
+	m.t.Keep(lua.Number(float64(to)))
+	if m.level > 0 {
+		m.captures(from, to)
 	}
-	return dst
+	return m.t.Kept(at)
+}
+
+// isPlain reports whether a pattern has no special character before its end, which may be a NUL.
+func isPlain(pattern string) bool {
+	special := strings.IndexAny(pattern, "\x00^$*+?.([%-")
+	return special < 0 || pattern[special] == 0
 }
 
 func strFind(t *lua.Thread, args []lua.Value) []lua.Value  { return find(t, args, true) }
@@ -372,8 +383,7 @@ func find(t *lua.Thread, args []lua.Value, positions bool) []lua.Value {
 	if init > len(s) {
 		init = len(s)
 	}
-	special := strings.IndexAny(p, "\x00^$*+?.([%-")
-	if positions && (arg(args, 3).Truth() || special < 0 || p[special] == 0) {
+	if positions && (arg(args, 3).Truth() || isPlain(p)) {
 		t.State.Charge(len(s) >> 8)
 		if i := strings.Index(s[init:], p); i >= 0 {
 			return t.Return2(lua.Number(float64(init+i+1)), lua.Number(float64(init+i+len(p))))
@@ -386,10 +396,9 @@ func find(t *lua.Thread, args []lua.Value, positions bool) []lua.Value {
 		m.level = 0
 		if e := m.match(at, 0); e >= 0 {
 			if positions {
-				out := []lua.Value{lua.Number(float64(at + 1)), lua.Number(float64(e))}
-				return m.captures(out, at, e, false)
+				return m.positions(at, e)
 			}
-			return m.captures(nil, at, e, true)
+			return m.captures(at, e)
 		}
 		if anchored {
 			break
@@ -411,7 +420,7 @@ func strGmatch(t *lua.Thread, args []lua.Value) []lua.Value {
 				if e == from {
 					at++
 				}
-				return m.captures(nil, from, e, true)
+				return m.captures(from, e)
 			}
 		}
 		return nil
@@ -431,6 +440,9 @@ func strGsub(t *lua.Thread, args []lua.Value) []lua.Value {
 	pat, anchored := strings.CutPrefix(p, "^")
 	m := newMatcher(t, s, pat)
 	b := buffer{t: t}
+	if repl.IsString() { // a function or a table may call into Lua
+		b = newBuffer(t)
+	}
 	at, n := 0, 0
 	for n < limit {
 		m.level = 0
@@ -467,7 +479,7 @@ func (m *matcher) replace(b *buffer, repl lua.Value, from, to int) {
 		v = t.Index(repl, m.value(0, from, to))
 	case lua.KindFunction:
 		at := t.Keep(repl)
-		v = first(t.Call(repl, m.captures(nil, from, to, true)...))
+		v = first(t.Call(repl, m.captures(from, to)...))
 		t.Drop(at)
 	default:
 		text, _ := repl.ToText()

@@ -75,7 +75,7 @@ func tableGetn(t *lua.Thread, args []lua.Value) []lua.Value {
 
 func tableMaxn(t *lua.Thread, args []lua.Value) []lua.Value {
 	tb, top := checkTable(t, args, 0), 0.0
-	for k, _, _ := tb.Next(lua.Nil); !k.IsNil(); k, _, _ = tb.Next(k) {
+	for k := range tb.All() {
 		if k.IsNumber() {
 			top = max(top, k.Num())
 		}
