@@ -34,7 +34,7 @@ func (r *replier) error(tb *lua.Table, text string) {
 	r.w.Error(text)
 	r.failed = true
 	if tb == nil || !tb.GetString(counted).Truth() {
-		r.errors.CountCustom(text)
+		r.errors.CountCustom(strings.Clone(text)) // it keeps the code
 	}
 }
 

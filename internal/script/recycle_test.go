@@ -30,6 +30,17 @@ func TestFunctionsKeepTheirValues(t *testing.T) {
 	check("local function get() return v end", "setfenv(get, {v = args[1]})", "get()")
 }
 
+// TestKeptTextsAreCloned covers all that keeps a script's string after its run. The next run overwrites the bytes.
+func TestKeptTextsAreCloned(t *testing.T) {
+	c := testkit.StartSigrun(t).Dial(t)
+	c.Do("EVAL", "collectgarbage(ARGV[1], 150) return {err = ARGV[2]}", "0", "setpause", "MINE went wrong")
+	pause := c.MustDo("EVAL", "return collectgarbage('setpause', 200)", "0", strings.Repeat("x", 100)).Int()
+	if pause != 150 {
+		t.Errorf("the pause was %d", pause)
+	}
+	wantReply(t, c.Do("INFO", "errorstats"), "errorstat_MINE:count=1")
+}
+
 // TestDroppedReplies: a call that is a statement skips the conversion of its reply, and nothing else.
 func TestDroppedReplies(t *testing.T) {
 	c := testkit.StartSigrun(t, "--lua-memory-limit", "1mb").Dial(t)

@@ -5,9 +5,12 @@ import (
 	"strconv"
 )
 
+// maxNumberText is more than any number takes as a text, in bytes.
+const maxNumberText = 32
+
 // FormatNumber writes a number as Lua's tostring does, %.14g.
 func FormatNumber(n float64) string {
-	var b [32]byte
+	var b [maxNumberText]byte
 	return string(AppendNumber(b[:0], n, 14))
 }
 

@@ -2,7 +2,6 @@ package lua
 
 import (
 	"math"
-	"strings"
 
 	"sigrun/internal/base/num"
 )
@@ -272,29 +271,7 @@ func (f *frame) concat(n int, sites []*site) Value {
 		}
 	}
 	t.State.Alloc(stringBytes + total)
-	if total > maxPacked { // it will be an allocation of its own
-		return t.State.recycler.string(joinLong(vals, total))
-	}
-	b := t.State.Scratch()
-	for _, v := range vals {
-		b = v.AppendText(b)
-	}
-	return t.State.recycler.copy(b)
-}
-
-// joinLong joins strings and numbers of about size bytes, and copies each only once.
-func joinLong(vals []Value, size int) string {
-	var b strings.Builder
-	b.Grow(size)
-	var buf [32]byte
-	for _, v := range vals {
-		if v.o == &numberObject {
-			b.Write(v.AppendText(buf[:0]))
-		} else {
-			b.WriteString(v.o.s)
-		}
-	}
-	return b.String()
+	return t.State.recycler.join(vals, total)
 }
 
 func (f *frame) concatSlow(vals []Value, sites []*site) Value {

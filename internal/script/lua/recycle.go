@@ -10,18 +10,15 @@ import "strings"
 //   - Tables and variables that were there before. State.Immutable shows that the run can write to none.
 //   - Stacks, frames and coroutines. Run clears or ends them.
 //   - Compiled code. Its inline caches remember no string that is marked transient.
-//   - Native functions. They must not keep a Value after the run; the bytes of strings they may keep.
+//   - Native functions. They keep no Value after the run.
 //   - The host's own: arguments and results, which it lets go before it calls Recycle.
 //
-// The bytes of a string are never reused, because Go expects strings not to change.
+// The bytes of strings are used again too. So a Go string that comes from a Value, or any part of it, is valid only
+// until Recycle. Whoever keeps one has to clone it. Assigning to a map keeps the key, even if it was there already.
 
-const (
-	// maxRecycled is how many bytes the pools may hold, and how many a run may allocate while it uses them. Dead
-	// objects in a pool keep alive what they point to, so a run that goes beyond this gives the pools up.
-	maxRecycled = 1 << 20
-	// Strings of up to maxPacked bytes lie side by side in blocks of textBlock bytes.
-	maxPacked, textBlock = 1 << 10, 8 << 10
-)
+// maxRecycled is how many bytes the pools may hold, and how many a run may allocate while it uses them. Dead
+// objects in a pool keep alive what they point to, so a run that goes beyond this gives the pools up.
+const maxRecycled = 1 << 20
 
 // recycler allocates the values of a State: from its pools while it is active, else from Go's heap.
 type recycler struct {
@@ -36,7 +33,7 @@ type recycler struct {
 	arrays    slicePool[Value]
 	nodes     slicePool[node]
 	captures  slicePool[*cell]
-	text      strings.Builder // the present block
+	text      textArena
 }
 
 // Immutable reports whether scripts can change nothing that the globals or roots lead to: all those tables are
@@ -46,12 +43,19 @@ func (st *State) Immutable(roots ...Value) bool { return !st.walk(roots).mutable
 
 // BeginRecycling makes all values temporary that st creates until Recycle. The host may call it only if the
 // function that it then runs is Immutable.
-func (st *State) BeginRecycling() { st.recycler.active, st.recycler.usedBefore = true, st.used }
+func (st *State) BeginRecycling() {
+	r := &st.recycler
+	r.active, r.usedBefore = true, st.used
+	if r.text == nil {
+		r.text = make(textArena, 0, textBytes)
+	}
+}
 
-// Recycle invalidates all values that st has created since BeginRecycling, if that was called. The host must have
-// removed those that it put into the globals.
+// Recycle invalidates all values, and their texts, that st has created since BeginRecycling, if that was called.
+// The host must have removed those that it put into the globals.
 func (st *State) Recycle() {
 	r := &st.recycler
+	r.text.reset()
 	if !r.active {
 		return
 	}
@@ -77,7 +81,7 @@ func (r *recycler) admit(bytes int) bool {
 // abandon leaves the objects of the run, and those in the pools, to Go's collector.
 func (r *recycler) abandon() {
 	if r.active {
-		*r = recycler{}
+		*r = recycler{text: r.text} // which points to nothing
 	}
 }
 
@@ -88,37 +92,51 @@ func (r *recycler) string(s string) Value {
 	return Value{o: o}
 }
 
-// packs reports whether a string of n bytes goes into r.text, and makes room for it there. Outside of a recycled run
-// none does, because a string that stays would keep its whole block.
-func (r *recycler) packs(n int) bool {
-	if !r.active || n > maxPacked {
-		return false
-	}
-	if r.text.Cap()-r.text.Len() < n {
-		r.text.Reset()
-		r.text.Grow(textBlock)
-	}
-	return true
-}
+// fits reports whether a string of n bytes goes into r.text.
+func (r *recycler) fits(n int) bool { return r.active && n <= cap(r.text)-len(r.text) }
 
 // copy makes a string of a copy of b.
 func (r *recycler) copy(b []byte) Value {
-	if !r.packs(len(b)) {
+	if !r.fits(len(b)) {
 		return r.string(string(b))
 	}
-	from := r.text.Len()
-	r.text.Write(b)
-	return r.string(r.text.String()[from:])
+	from := len(r.text)
+	r.text = append(r.text, b...)
+	return r.string(r.text.since(from))
 }
 
 // clone makes a string of a copy of s.
 func (r *recycler) clone(s string) Value {
-	if !r.packs(len(s)) {
+	if !r.fits(len(s)) {
 		return r.string(strings.Clone(s))
 	}
-	from := r.text.Len()
-	r.text.WriteString(s)
-	return r.string(r.text.String()[from:])
+	from := len(r.text)
+	r.text = append(r.text, s...)
+	return r.string(r.text.since(from))
+}
+
+// join makes a string of strings and numbers, which take about size bytes.
+func (r *recycler) join(parts []Value, size int) Value {
+	if r.fits(size + len(parts)*maxNumberText) {
+		text := r.text
+		for _, v := range parts {
+			text = v.AppendText(text)
+		}
+		from := len(r.text)
+		r.text = text
+		return r.string(text.since(from))
+	}
+	var b strings.Builder
+	b.Grow(size)
+	var number [maxNumberText]byte
+	for _, v := range parts {
+		if v.IsNumber() {
+			b.Write(v.AppendText(number[:0]))
+		} else {
+			b.WriteString(v.o.s)
+		}
+	}
+	return r.string(b.String())
 }
 
 func (r *recycler) table(array, hash int) *Table {

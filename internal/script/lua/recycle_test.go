@@ -1,7 +1,9 @@
 package lua_test
 
 import (
+	"bytes"
 	"runtime"
+	"strings"
 	"testing"
 
 	"sigrun/internal/script/lua"
@@ -48,7 +50,7 @@ func recycled(t *testing.T, st *lua.State, fn lua.Value, args ...[]byte) string 
 	if err != nil {
 		t.Fatal(err)
 	}
-	return ret[0].String()
+	return strings.Clone(ret[0].String())
 }
 
 func TestImmutable(t *testing.T) {
@@ -87,15 +89,21 @@ func TestInlineCachesForgetRecycledKeys(t *testing.T) {
 	}
 }
 
-func TestTextOutlivesItsRun(t *testing.T) {
-	st, fn := sealed(t, nil), function(t, "return (...)[1] .. '!'")
-	first := recycled(t, st, fn, []byte("first"))
-	if second := recycled(t, st, fn, []byte("other")); first != "first!" || second != "other!" {
-		t.Errorf("got %q and %q", first, second)
+// A text that is longer than the rest of the arena goes to the heap, and leaves those before it alone.
+func TestTextsOutgrowTheArena(t *testing.T) {
+	st, fn := sealed(t, nil), function(t, `local args = ...
+		local all = {}
+		for i = 1, 200 do all[i] = i / 3 .. args[1] .. -1e300 / i end
+		for i, s in ipairs(all) do if s ~= table.concat{i / 3, args[1], -1e300 / i} then return i end end
+		return #all`)
+	for _, size := range []int{1000, 0, 700} {
+		if got := recycled(t, st, fn, bytes.Repeat([]byte("x"), size)); got != "200" {
+			t.Errorf("of texts with %d bytes, number %s is wrong", size, got)
+		}
 	}
 }
 
-func TestRecycledRunAllocatesNothing(t *testing.T) {
+func TestAllocsOfARecycledRun(t *testing.T) {
 	st, arg := sealed(t, nil), []byte(`{"name":"send","tries":3,"to":["a","b"]}`)
 	fn := function(t, `local args = ...
 		local job = cjson.decode(args[1])
@@ -104,7 +112,7 @@ func TestRecycledRunAllocatesNothing(t *testing.T) {
 		local name = key(1):gsub('q', 'Q'):match(':(%a+):')
 		return #cmsgpack.unpack(cmsgpack.pack(keys(job.tries))) + #cjson.encode(job) + #tostring(1.5) > 0`)
 	recycled(t, st, fn, arg)
-	testkit.Allocs(t, 0, func() { recycled(t, st, fn, arg) }) // a block of text is rare, and is rounded away
+	testkit.Allocs(t, 1, func() { recycled(t, st, fn, arg) }) // the clone of the result
 }
 
 // Dead tables in a pool must not keep their contents from the collector.

@@ -116,7 +116,7 @@ func (v Value) Truth() bool { return v.o != nil && (v.o != &boolObject || v.n !=
 // Num returns the number in v, which must be one.
 func (v Value) Num() float64 { return v.n }
 
-// Str returns the string in v, or "" if it is none.
+// Str returns the string in v, or "" if it is none. It is valid for as long as v is; see State.Recycle.
 func (v Value) Str() string {
 	if v.o == nil {
 		return ""

@@ -44,7 +44,7 @@ func baseAssert(t *lua.Thread, args []lua.Value) []lua.Value {
 // collectGarbage returns the function collectgarbage. Go collects the garbage, so the
 // settings of Lua's collector are only remembered.
 func collectGarbage() lua.Native {
-	settings := map[string]int{"setpause": 200, "setstepmul": 200}
+	settings := map[string]*int{"setpause": new(200), "setstepmul": new(200)}
 	return func(t *lua.Thread, args []lua.Value) []lua.Value {
 		result := t.Return1(lua.Number(0)) // replaces an earlier result, which would count as reachable
 		switch what := optString(t, args, 0, "collect"); what {
@@ -53,8 +53,8 @@ func collectGarbage() lua.Native {
 		case "count":
 			result[0] = lua.Number(float64(t.State.Used()) / 1024)
 		case "setpause", "setstepmul":
-			result[0] = lua.Number(float64(settings[what]))
-			settings[what] = optInt(t, args, 1, 0)
+			result[0] = lua.Number(float64(*settings[what]))
+			*settings[what] = optInt(t, args, 1, 0)
 		case "step":
 			result[0] = lua.Bool(true)
 		case "stop", "restart":
