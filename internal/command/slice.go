@@ -7,9 +7,9 @@ var ErrAbandoned = Errorf("the client has gone")
 // millisecond calls it about every 100 microseconds. It has no shard locked then, and holds no lock
 // that another command may need.
 //
-// A command that has run for long leaves its loop here, and goes on beside it. From then on it holds
-// its gate only while it has a shard locked. So any other command may run during this call and after
-// it, even one that locks all shards, such as FLUSHALL, SWAPDB or a script.
+// A command that has run for long leaves its loop here, and goes on beside it. Commands on other shards
+// may run at any time. During this call any command may run, even one that locks all shards, such as
+// FLUSHALL, SWAPDB or a script.
 //
 // It returns ErrAbandoned once nobody waits for the reply, and the handler then returns that error.
 // Inside a transaction, a script or a replay it does nothing, and may be called with shards locked.

@@ -48,6 +48,7 @@ const (
 	OfValue        // reads the whole value of its key
 	ReplayOnly     // is accepted only from a primary or an AOF
 	ConstantTime   // is as quick as a Fast command, although COMMAND INFO does not say so
+	NoData         // needs no key, and goes on during any slow command; with AllShards it only observes
 	SideEffects    // changes something besides keys, so a script that is being debugged cannot undo it
 
 	// These commands may use keys that are not among their arguments. On its own, such a command locks the shards of
@@ -269,6 +270,18 @@ func (s *Spec) Replayed() bool {
 // Brief reports whether a command line of n words is too fast to be worth timing
 // individually.
 func (s *Spec) Brief(n int) bool { return n <= s.brief }
+
+// Preemptible reports whether a command line of n words works on data and may take long, so that its loop
+// may go on without it. For a script, that is decided for each command that it calls.
+func (s *Spec) Preemptible(n int) bool {
+	return !s.Brief(n) && s.Any(ReadOnly|Write) && s.Categories&CatScripting == 0
+}
+
+// UsesData reports whether s reads or writes keys, or runs commands that may.
+func (s *Spec) UsesData() bool { return s.Any(ReadOnly|Write|MayReplicate) || s.Name == "exec" }
+
+// MayReadInSlices reports whether s is a read that finds its keys itself; see Ctx.EndSlice.
+func (s *Spec) MayReadInSlices() bool { return s.Is(ReadOnly) && s.Any(UndeclaredKeys|IndexedKeys) }
 
 // Parent is the container of a subcommand, nil for a command.
 func (s *Spec) Parent() *Spec { return s.parent }

@@ -121,7 +121,7 @@ func (s *Stream) turn(b batch.Batch, input []byte) (relayed int, err error) {
 	if err := s.admit(); err != nil {
 		return 0, err
 	}
-	run := a.crew.lead.run
+	run := a.crew.lead.runAlone
 	tx := a.crew.lead.w.Tx
 	switch {
 	case b.AllShards:

@@ -48,6 +48,13 @@ func (f *applyLane) run(commands []batch.Command) (done int, err error) {
 	return done, err
 }
 
+// runAlone is run for a lane that has the gate to itself, and so can step aside during a slow command.
+func (f *applyLane) runAlone(commands []batch.Command) (done int, err error) {
+	f.w.Turn.Monitor = &f.w.engine.Slow.monitor
+	defer func() { f.w.Turn.Monitor = nil }()
+	return f.run(commands)
+}
+
 // runWindow runs as many single commands as fit into a window.
 func (f *applyLane) runWindow(commands []batch.Command) (done int, err error) {
 	w := f.w
@@ -132,6 +139,7 @@ func (f *applyLane) call(cmd *batch.Command, keys []keyspace.Key) error {
 	c.Keys, c.W.Buf = keys, c.W.Buf[:0]
 	began := w.Stats.Start(c.Spec, len(c.Argv))
 	if cmd.Kind == batch.Change {
+		w.Turn.Since = began
 		w.Tx.Select(s.DB)
 		w.Tx.NoTouch, w.Tx.SeeExpired = false, true
 		w.runner.Run(&w.frame)

@@ -196,7 +196,7 @@ func TestUnblock(t *testing.T) {
 	unblock := func(why error) (n int) {
 		r.global(func() {
 			r.Sessions.Each(func(s *session.Session) {
-				if r.workers[0].Blocking.Unblock(s, why) {
+				if r.loops[0].worker.Blocking.Unblock(s, why) {
 					n++
 				}
 			})
@@ -538,7 +538,7 @@ func TestWaitingIsNotIdle(t *testing.T) {
 	look := func(c *testkit.Client) {
 		t.Helper()
 		done := make(chan struct{})
-		r.workers[0].loop.Load().Post(func(w *Worker) {
+		r.loops[0].post(func(w *Worker) {
 			w.guard.Patrol()
 			close(done)
 		})

@@ -17,14 +17,39 @@ type caller struct {
 	frame  *call.Frame
 }
 
-// SessionOf returns the session for which a command runs.
-func SessionOf(c *command.Ctx) *session.Session { return c.Caller.(*caller).frame.Session }
+// SessionOf returns the session for which a command runs. The handler is no longer preemptible afterwards.
+func SessionOf(c *command.Ctx) *session.Session {
+	by := c.Caller.(*caller)
+	by.worker.Turn.Interrupt()
+	return by.frame.Session
+}
 
-// WorkerOf returns the worker that runs a command.
-func WorkerOf(c *command.Ctx) *Worker { return c.Caller.(*caller).worker }
+// WorkerOf returns the worker that runs a command. The handler is no longer preemptible afterwards.
+func WorkerOf(c *command.Ctx) *Worker {
+	w := c.Caller.(*caller).worker
+	w.Turn.Interrupt()
+	return w
+}
 
-// EngineOf returns the engine that runs a command.
-func EngineOf(c *command.Ctx) *Engine { return WorkerOf(c).engine }
+// EngineOf returns the engine that runs a command. A handler that is preemptible may use only those
+// parts of it that are safe for concurrent use.
+func EngineOf(c *command.Ctx) *Engine { return c.Caller.(*caller).worker.engine }
+
+// Preemptible calls f in a section (see package turn), for a handler that is otherwise not in one.
+func Preemptible(c *command.Ctx, f func()) {
+	t := &WorkerOf(c).Turn
+	t.BeginSection()
+	f()
+	t.Interrupt()
+}
+
+// StopObserving lets the other loops go on, once a command that only looks has copied what it needs. Within a
+// transaction or a script, the shards stay locked.
+func StopObserving(c *command.Ctx) {
+	if !c.Nested() {
+		c.Tx.Unlock()
+	}
+}
 
 // Handlers returns the handlers of the transaction commands.
 func Handlers() map[string]command.Handler {
@@ -90,6 +115,8 @@ func ResetSession(c *command.Ctx) {
 func (c *caller) Unlimited() bool { return c.frame.Session.Is(session.Unlimited) }
 
 func (c *caller) Unsent() int {
+	t := &c.worker.Turn
+	defer t.Continue(t.Interrupt())
 	if s := c.frame.Session; s != nil && s.Backlog.Present {
 		return s.Usage.Unsent
 	}

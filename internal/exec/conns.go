@@ -8,6 +8,7 @@ import (
 	"sigrun/internal/config"
 	"sigrun/internal/exec/blocking"
 	"sigrun/internal/exec/session"
+	"sigrun/internal/exec/turn"
 	"sigrun/internal/net/netio"
 	"sigrun/internal/sys/logs"
 )
@@ -35,12 +36,12 @@ func (e *Engine) Open(c *netio.Conn) {
 	s.Measure()
 }
 
-// Moved implements netio.Handler. It locks all shards, so nobody sees the session on
-// both workers or on neither.
+// Moved implements netio.Handler. It takes all gates, so nobody sees the session on
+// both workers or on neither, and nobody publishes.
 func (e *Engine) Moved(c *netio.Conn, from *netio.Loop) {
-	s, old := session.Of(c), e.workers[from.Index]
-	w := e.turnFor(c)
-	w.Tx.Locks.LockAllOrBorrow()
+	s, w := session.Of(c), e.turnFor(c)
+	w.Tx.Locks.Observe()
+	old := e.loops[from.Index].worker
 	e.Sessions.Move(s, w.Turn.Worker)
 	w.Messages.Mailbox.Adopt(s, &old.Messages.Mailbox)
 	w.Blocking.Adopt(s, &old.Blocking)
@@ -53,10 +54,9 @@ func (e *Engine) Moved(c *netio.Conn, from *netio.Loop) {
 // Closed implements netio.Handler.
 func (e *Engine) Closed(c *netio.Conn, err error) {
 	s := session.Of(c)
-	w := e.workers[s.Worker]
+	w := e.loops[s.Worker].worker
 	w.beginTurn(c.Loop())
 	defer w.gate.Unlock()
-	w.Blocking.Closed(s) // first, because another loop may be running its command
 	switch {
 	case err == nil || s.Is(session.Closing) || !w.verbose():
 	case err == io.EOF:
@@ -64,19 +64,31 @@ func (e *Engine) Closed(c *netio.Conn, err error) {
 	default:
 		e.Logf(logs.Verbose, "Reading from client: %v", err)
 	}
+	if !s.Is(session.Rejected) {
+		e.Sessions.Counts.Clients.Add(-1)
+	}
+	w.loop.parking.Forget(s)
+	s.Set(session.Closing, true)
+	w.forget(s)
+}
+
+// forget drops all that belongs to a session whose connection is gone.
+func (w *Worker) forget(s *session.Session) {
+	// This comes first, because another loop may be running the command that s is blocked in.
+	if stall := w.Blocking.Closed(s); stall.Exists() {
+		w.Turn.Parking.PostAfter(stall, func(w *Worker) { w.forget(s) })
+		return
+	}
 	w.multi.Reset(s)
-	s.Detach()
+	s.Drop()
 	if d := s.Input.Debugger; d != nil {
 		d.Close(s)
 	}
 	if s.Link != nil {
 		s.Link.Closed()
 	}
-	e.Sessions.Remove(s)
+	w.engine.Sessions.Remove(s)
 	w.publish() // a loop without connections has no cron
-	if !s.Is(session.Rejected) {
-		e.Sessions.Counts.Clients.Add(-1)
-	}
 }
 
 // Backlog implements netio.Handler.
@@ -99,7 +111,7 @@ func (e *Engine) Drained(c *netio.Conn) {
 
 // Message implements netio.Handler. m is a function, and runs in a turn of its own.
 func (e *Engine) Message(l *netio.Loop, m any) {
-	w := e.workers[l.Index]
+	w := e.loops[l.Index].worker
 	w.beginTurn(l)
 	w.Messages.BeginTurn()
 	switch f := m.(type) {
@@ -109,6 +121,8 @@ func (e *Engine) Message(l *netio.Loop, m any) {
 		f(w)
 	case func(*blocking.Clients):
 		f(&w.Blocking)
+	case func(*turn.Turn):
+		f(&w.Turn)
 	default:
 		panic(fmt.Sprintf("BUG: a %T was posted to a loop", m))
 	}
@@ -120,7 +134,7 @@ func (e *Engine) Message(l *netio.Loop, m any) {
 
 // turnFor begins a turn of the worker on whose loop c lives. The caller unlocks its gate.
 func (e *Engine) turnFor(c *netio.Conn) *Worker {
-	w := e.workers[c.Loop().Index]
+	w := e.loops[c.Loop().Index].worker
 	w.beginTurn(c.Loop())
 	return w
 }

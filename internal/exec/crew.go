@@ -47,6 +47,7 @@ func newCrew(e *Engine, gate *keyspace.Gate, cpus int) *crew {
 		c.lanes = append(c.lanes, newApplyLane(e, gate))
 	}
 	c.lead = c.lanes[0]
+	e.Slow.monitor.Watch(gate)
 	return c
 }
 
@@ -127,8 +128,10 @@ func (c *crew) runShare(i int) {
 // countClients sets the cooldown: the busier the clients were, the later the next split.
 func (c *crew) countClients() {
 	var calls uint64
-	for _, w := range c.lead.w.engine.Workers() {
-		calls += w.Stats.Calls
+	for _, w := range c.lead.w.engine.workers {
+		if w.loop != nil {
+			calls += w.Stats.Calls
+		}
 	}
 	c.cooldown = min(calls-c.clientCalls, maxCooldown/cooldownPerCall) * cooldownPerCall
 	c.clientCalls = calls

@@ -9,7 +9,7 @@ import (
 
 // Cron implements netio.Handler. It does a loop's periodic work, hz times a second.
 func (e *Engine) Cron(l *netio.Loop) {
-	w := e.workers[l.Index]
+	w := e.loops[l.Index].worker
 	w.beginTurn(l)
 	if until, _ := e.State.PausedUntil(); until != 0 && w.Turn.Now >= until {
 		e.State.EndPause()
@@ -20,9 +20,8 @@ func (e *Engine) Cron(l *netio.Loop) {
 	w.Messages.Tracker.Cron()
 	w.guard.Patrol()
 	w.Blocking.Poll()
-	if !e.State.Any(state.Busy) {
-		w.Blocking.ServeVanished()
-	}
+	w.Blocking.ServeVanished()
+	retryStalled(&w.Turn)
 	w.Messages.Tracker.Broadcast()
 	w.Stats.CronRan(e.Clock.Mono() - w.Turn.Clock.LastRead)
 	w.idle.crons++
@@ -64,6 +63,8 @@ func (w *Worker) publish() {
 
 // mayRest reports whether everything that can happen on this loop would also wake it.
 func (w *Worker) mayRest() bool {
-	return w.idle.crons >= restAfter && len(w.roster.All) <= restSessions && len(w.roster.Postponed) == 0 &&
-		!w.Blocking.Polling() && !w.engine.State.Any(state.Paused|state.Stopping|state.Loading)
+	roster := w.roster()
+	anyWaits := len(roster.Postponed) > 0 || !w.loop.parking.Empty() || w.Blocking.Polling()
+	return w.idle.crons >= restAfter && len(roster.All) <= restSessions && !anyWaits &&
+		!w.engine.State.Any(state.Paused|state.Stopping|state.Loading)
 }

@@ -8,6 +8,9 @@
 //	request.go  admit one request, then notify and reply
 //	execute.go  lock its shards, call its handler, commit its effects
 //
+// A command that takes long leaves its loop to another worker: see handover.go, and the
+// packages preempt, parking and longread.
+//
 // The commands of a primary take another way, without admission and replies:
 //
 //	applier.go   apply a batch of the stream, and relay it to the feed
@@ -24,5 +27,6 @@
 //
 // A Worker executes for one loop and holds its gate of the keyspace during each turn.
 // Whoever has locked all shards holds all gates, and may therefore read or change
-// any worker and any session.
+// any worker and any session. So may whoever observes (keyspace.Locks.Observe), except
+// for the data, and for what a section uses (package turn).
 package exec

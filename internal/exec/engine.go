@@ -27,18 +27,19 @@ import (
 
 // Options configure an Engine.
 type Options struct {
-	Keyspace *keyspace.Keyspace
-	Table    *command.Table
-	Config   *config.Store
-	Feed     *feed.Feed
-	Clock    clock.Clock
-	ACL      *acl.Users   // nil for the default user alone
-	Host     *stats.Host  // may be nil
-	Memory   *budget.Pool // for the budgets of commands; nil for no limit
-	Loops    int
-	Logf     func(level logs.Level, format string, args ...any) // writes to the server's log; may be nil
-	Hooks    Hooks
-	Panics   *contain.Panics // nil if every panic ends the process
+	Keyspace   *keyspace.Keyspace
+	Table      *command.Table
+	Config     *config.Store
+	Feed       *feed.Feed
+	Clock      clock.Clock
+	ACL        *acl.Users   // nil for the default user alone
+	Host       *stats.Host  // may be nil
+	Memory     *budget.Pool // for the budgets of commands; nil for no limit
+	Loops      int
+	SlowLimits SlowLimits
+	Logf       func(level logs.Level, format string, args ...any) // writes to the server's log; may be nil
+	Hooks      Hooks
+	Panics     *contain.Panics // nil if every panic ends the process
 }
 
 // Hooks are the calls from the engine into the rest of the server.
@@ -86,16 +87,19 @@ type Engine struct {
 	Local      effects.Local
 	ClientLog  *logs.Limited // for the lines that any client can cause at will
 	Dirty      atomic.Int64  // changes since the last save; see PublishChanges
+	Slow       Slow
 
-	workers     []*Worker        // one per loop
-	allWorkers  []*Worker        // also those without a loop; it grows with all shards locked
-	loopGates   []*keyspace.Gate // of the workers with a loop
+	loops       []*loop
+	workers     []*Worker // all of them, also those without a loop; Slow.mu guards additions
 	valueLimits atomic.Pointer[value.Limits]
 
 	polledClients atomic.Int64
 }
 
-var _ netio.Handler = (*Engine)(nil)
+var (
+	_ netio.Handler = (*Engine)(nil)
+	_ netio.Mover   = (*Engine)(nil)
+)
 
 // NewEngine returns an engine without connections.
 func NewEngine(o Options) *Engine {
@@ -118,13 +122,17 @@ func NewEngine(o Options) *Engine {
 	}
 	e.Sessions = session.Registry{
 		Config: o.Config, Users: o.ACL, Host: o.Host, Rosters: make([]session.Roster, o.Loops),
-		Hub:      pubsub.New(o.Loops, func(loop int) { e.workers[loop].post(deliverMessages) }),
+		Hub:      pubsub.New(o.Loops, func(loop int) { e.loops[loop].post(deliverMessages) }),
 		Tracking: tracking.New(o.Keyspace.NewHeap, o.Keyspace.AddUsed),
 	}
 	e.ConfigureValues()
+	e.Slow.init(o)
+	gates := &e.Keyspace.Gates
+	gates.StallEnded = func() { e.postToAll(retryStalled) }
+	gates.Lent = e.lent
 	for i := range o.Loops {
-		w := e.addWorker(i, e.Keyspace.NewGate())
-		e.workers, e.loopGates = append(e.workers, w), append(e.loopGates, w.gate)
+		e.loops = append(e.loops, newLoop(e))
+		e.loops[i].worker = e.addWorker(i, gates.NewLoopGate())
 	}
 	return e
 }
@@ -136,23 +144,36 @@ var deliverMessages = func() {}
 // Worker.Do. No client is served yet.
 func (e *Engine) NewBackground() *Worker { return e.addWorker(session.NoWorker, e.Keyspace.NewGate()) }
 
+// NewObserver is NewBackground for a worker that only looks at the server, with keyspace.Locks.Observe.
+// Like the loops, it goes on while a slow command has all shards.
+func (e *Engine) NewObserver() *Worker {
+	return e.addWorker(session.NoWorker, e.Keyspace.Gates.NewLoopGate())
+}
+
+// addWorker returns a new worker. The caller holds a gate, or no client is served yet.
 func (e *Engine) addWorker(index int, gate *keyspace.Gate) *Worker {
 	w := newWorker(e, index, gate)
-	e.allWorkers = append(e.allWorkers, w)
+	e.Slow.mu.Lock()
+	defer e.Slow.mu.Unlock()
+	e.workers = append(e.workers, w)
 	e.Stats.Include(&w.Stats)
 	return w
 }
 
-// Workers returns the workers of the loops, by index. Only a caller that has locked all
-// shards may look into another worker than its own.
-func (e *Engine) Workers() []*Worker { return e.workers }
+// Workers returns the workers that serve the loops now, by index. The caller holds all gates.
+func (e *Engine) Workers() (all []*Worker) {
+	for _, l := range e.loops {
+		all = append(all, l.worker)
+	}
+	return all
+}
 
 // ConfigureValues applies the settings about the encodings of values.
 func (e *Engine) ConfigureValues() { e.valueLimits.Store(e.Config.Limits()) }
 
-// PublishChanges brings Dirty up to date. The caller has locked all shards.
+// PublishChanges brings Dirty up to date. The caller holds all gates.
 func (e *Engine) PublishChanges() {
-	for _, w := range e.allWorkers {
+	for _, w := range e.workers {
 		w.effects.Publish()
 	}
 }
@@ -161,6 +182,8 @@ func (e *Engine) PublishChanges() {
 func (e *Engine) ResetStats() {
 	e.Stats.Reset()
 	e.Sessions.Counts.Reset()
+	e.Slow.HandOvers.Store(0)
+	e.Slow.Parkings.Store(0)
 }
 
 // Unpause ends a pause and resumes the postponed clients. The caller has locked all shards.
@@ -172,24 +195,20 @@ func (e *Engine) Unpause() {
 // ResumePostponed makes the postponed clients try again, unless CLIENT PAUSE is in effect. The
 // caller has locked all shards.
 func (e *Engine) ResumePostponed() {
-	for _, w := range e.Workers() {
-		if len(w.roster.Postponed) > 0 {
-			w.post((*Worker).resumePostponed)
+	for i, l := range e.loops {
+		if len(e.Sessions.Rosters[i].Postponed) > 0 {
+			l.post((*Worker).resumePostponed)
 		}
 	}
 }
 
 // WakePostponed is ResumePostponed for any goroutine. It never blocks.
-func (e *Engine) WakePostponed() {
-	for _, w := range e.Workers() {
-		w.post((*Worker).resumePostponed)
-	}
-}
+func (e *Engine) WakePostponed() { e.postToAll((*Worker).resumePostponed) }
 
 // Track is messages.Tracker.Enable for all workers. The caller has locked all shards.
 func (e *Engine) Track(s *session.Session, mode tracking.Mode, prefixes []string, target *session.Session) {
-	e.workers[s.Worker].Messages.Tracker.Enable(s, mode, prefixes, target)
-	for _, w := range e.allWorkers {
+	e.loops[s.Worker].worker.Messages.Tracker.Enable(s, mode, prefixes, target)
+	for _, w := range e.workers {
 		w.Messages.Tracker.Attach()
 	}
 }
@@ -197,17 +216,10 @@ func (e *Engine) Track(s *session.Session, mode tracking.Mode, prefixes []string
 // PollBlocked makes the loops check their clients that wait for something other than keys,
 // without waiting for the next cron. Any goroutine may call it; it never blocks.
 func (e *Engine) PollBlocked() {
-	if e.polledClients.Load() == 0 {
-		return
-	}
-	for _, w := range e.Workers() {
-		w.post((*blocking.Clients).Poll)
+	if e.polledClients.Load() > 0 {
+		e.postToAll((*blocking.Clients).Poll)
 	}
 }
 
 // EvictClients makes the loops apply maxmemory-clients soon. Any goroutine may call it.
-func (e *Engine) EvictClients() {
-	for _, w := range e.Workers() {
-		w.post(func(w *Worker) { w.guard.EvictClients() })
-	}
-}
+func (e *Engine) EvictClients() { e.postToAll(func(w *Worker) { w.guard.EvictClients() }) }

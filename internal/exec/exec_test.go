@@ -197,7 +197,7 @@ func TestWatchAcrossLoops(t *testing.T) {
 func (r *rig) heldSessions() (n int) {
 	r.global(func() {
 		for _, w := range r.Workers() {
-			n += len(w.roster.Postponed)
+			n += len(w.roster().Postponed)
 		}
 	})
 	return n

@@ -5,19 +5,27 @@ import (
 	"sigrun/internal/exec/multi"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
+	"sigrun/internal/sys/thread"
 )
 
 // execute runs the admitted command in the frame: it locks the shards, calls the handler, commits
 // the effects, serves the clients that were blocked on the changed keys, and unlocks. An error
-// means that nothing has happened: admission changed its mind, or keys are evicted first.
+// means that nothing has happened: admission changed its mind, a slow command holds the shards, or
+// keys are evicted first.
 func (w *Worker) execute() error {
 	c, s := &w.frame.Ctx, w.frame.Session
 	began := w.Stats.Start(c.Spec, len(c.Argv))
+	w.Turn.Since = began
+	if w.Turn.MayPreempt() {
+		if w.loop.holdsBack(c, s) {
+			return w.Admission.Park(thread.Stall{})
+		}
+		w.output.ShowEarlier()
+	}
 	if began != 0 {
 		w.effects.Publish()
 	}
-	locked, err := w.lockShards(c, s)
-	if err != nil {
+	if err := w.lockShards(c, s); err != nil {
 		return err
 	}
 	w.runner.Run(&w.frame)
@@ -26,48 +34,66 @@ func (w *Worker) execute() error {
 		w.Blocking.Block(&w.frame, w.Stats.Since(began))
 		began = 0 // its time counts when the wait ends
 	}
-	if locked {
+	if w.Tx.Locks.Held() {
 		w.Blocking.Serve()
 		w.Tx.Unlock()
 		w.Blocking.ServeRest()
 	}
+	if began != 0 && !c.Outcome.Postponed {
+		w.account(c, s, w.Stats.Since(began))
+	}
+	if w.Turn.Detached {
+		w.rejoin()
+	}
+	w.output.QueueKept()
 	if c.Outcome.Postponed {
 		return errEvicting
-	}
-	if began == 0 {
-		return nil
-	}
-	nanos := w.Stats.Since(began)
-	w.Stats.ChargeSlot(w.Admission.Slot, nanos, 0, 0)
-	if w.Stats.Finished(c, s, nanos) {
-		w.Turn.SetNow(w.engine.Clock.Wall() / 1000) // later commands must not count from before it
 	}
 	return nil
 }
 
-// lockShards locks the shards that the command needs, and reports whether it needs any.
-func (w *Worker) lockShards(c *command.Ctx, s *session.Session) (locked bool, err error) {
+// account records the time of a command that was timed on its own.
+func (w *Worker) account(c *command.Ctx, s *session.Session, nanos int64) {
+	w.Stats.ChargeSlot(w.Admission.Slot, nanos, 0, 0)
+	if w.Stats.Finished(c, s, nanos) {
+		w.Turn.SetNow(w.engine.Clock.Wall() / 1000) // later commands must not count from before it
+	}
+	if c.Spec.UsesData() {
+		s.Set(session.WasSlow, w.Turn.Detached)
+		w.tick.charge(s, nanos)
+	}
+}
+
+// lockShards locks the shards that the command needs, if any.
+func (w *Worker) lockShards(c *command.Ctx, s *session.Session) error {
 	tx := w.Tx
 	tx.Select(s.DB)
 	tx.NoTouch = s.Is(session.NoTouch)
 	tx.SeeExpired = s.Is(session.Internal) || s.Is(session.ImportSource) && w.engine.State.Any(state.Importing)
-	locked = true
-	switch {
-	case c.Spec.Everywhere(c.Argv):
-		tx.Locks.LockAllOrBorrow()
+	var stall thread.Stall
+	switch everywhere := c.Spec.Everywhere(c.Argv); {
+	case everywhere && c.Spec.Is(command.NoData):
+		tx.Locks.Observe()
+		w.Admission.Recheck = true
+	case everywhere:
+		stall = w.Turn.LockAll()
 	case len(c.Keys) > 0:
-		tx.Lock(c.Keys)
-	default:
-		locked = s.Is(session.InMulti) && multi.IsExec(c.Spec) && w.multi.Lock(s)
+		stall = w.Turn.Lock(c.Keys)
+	case s.Is(session.InMulti) && multi.IsExec(c.Spec):
+		stall = w.multi.Lock(s)
+	}
+	recheck := w.Admission.Recheck || tx.Locks.All()
+	w.Admission.Recheck = false
+	if stall.Exists() {
+		return w.Admission.Park(stall)
 	}
 	w.Messages.Locked(s)
-	if tx.Locks.All() || w.Admission.Recheck {
-		err = w.Admission.AdmitAfterWait(s, c.Spec, c.Argv)
-		w.Admission.Recheck = false
-		if err != nil {
-			tx.Unlock()
-			return false, err
-		}
+	if !recheck {
+		return nil
 	}
-	return locked, nil
+	err := w.Admission.AdmitAfterWait(s, c.Spec, c.Argv)
+	if err != nil {
+		tx.Unlock()
+	}
+	return err
 }

@@ -35,16 +35,38 @@ func (w *Worker) process(r *window.Request) {
 	case err == nil:
 		w.complete(s, r.End-r.Start)
 	case err == admission.ErrPostponed:
-		w.roster.Postpone(s, r.Start)
+		w.roster().Postpone(s, r.Start)
+		return
+	case err == admission.ErrParked:
+		w.loop.parking.Park(s, r.Start, w.Admission.Stall)
 		return
 	case err == errEvicting:
 		s.Rewind(r.Start)
 		s.Hold()
+		w.Messages.Mailbox.CatchUp(s)
 		return
 	default:
 		w.reject(s, err)
 	}
 	w.Messages.AfterRequest(s, spec)
+}
+
+// processUnusual is process for a session in a state that needs more.
+func (w *Worker) processUnusual(r *window.Request) {
+	s := r.Session
+	switch {
+	case s.Input.Debugger != nil:
+		w.debug(r)
+	case s.Is(session.SlotImport):
+		w.processImported(r)
+	case s.Is(session.Asking):
+		w.processAsking(r)
+	default:
+		w.process(r)
+	}
+	if s.Is(session.Parked) {
+		w.loop.parking.Tried(s)
+	}
 }
 
 // debug is process for a request to the Lua debugger. Each one runs as the script's EVAL, and
@@ -63,7 +85,9 @@ func (w *Worker) debug(r *window.Request) {
 	}
 	switch {
 	case err == admission.ErrPostponed, err == nil && d.Unfinished():
-		w.roster.Postpone(s, r.Start)
+		w.roster().Postpone(s, r.Start)
+	case err == admission.ErrParked:
+		w.loop.parking.Park(s, r.Start, w.Admission.Stall)
 	case err == nil:
 		w.output.EndReply(s)
 	default:

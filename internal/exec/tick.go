@@ -8,27 +8,46 @@ import (
 // tick is the connections of the running tick.
 type tick struct {
 	ready    []*netio.Conn
-	unparsed []*netio.Conn // the end of ready that may have more requests
+	unparsed []*netio.Conn   // the end of ready that may have more requests
+	detached *netio.Detached // while the running request has left its loop
+
+	session *session.Session // whose commands were timed last,
+	nanos   int64            // and how long they took together
+}
+
+// sessionShare is how long the commands of one session run before the others get their turn, in nanoseconds.
+const sessionShare = 1e6
+
+// charge notes the time of a command, and leaves the further requests of s to the next tick if it has had its share.
+func (t *tick) charge(s *session.Session, nanos int64) {
+	if s != t.session {
+		t.session, t.nanos = s, 0
+	}
+	t.nanos += nanos
+	if t.nanos >= sessionShare {
+		s.Set(session.Yielded, true)
+	}
 }
 
 // Tick implements netio.Handler. It runs the requests of all ready connections.
 func (e *Engine) Tick(l *netio.Loop, ready []*netio.Conn) {
-	w := e.workers[l.Index]
-	before := l.Requests
+	w := e.loops[l.Index].worker
+	requests := 0
 	w.beginTick(l, ready)
 	for len(w.tick.unparsed) > 0 && !w.output.Full() {
 		w.tick.unparsed = w.window.Fill(w.tick.unparsed, int(w.settings.MaxBulk))
-		l.Requests += len(w.window.Requests)
+		requests += len(w.window.Requests)
 		w.runWindow()
 	}
+	l.Requests += requests
 	w.endTick()
-	w.makeDurable(l.Requests - before)
+	w.makeDurable(requests)
 }
 
 func (w *Worker) beginTick(l *netio.Loop, ready []*netio.Conn) {
 	w.beginTurn(l)
 	w.Turn.Ticking = true
-	w.tick = tick{ready, ready}
+	w.tick = tick{ready: ready, unparsed: ready}
 	w.output.BeginTick()
 	w.Messages.BeginTurn()
 	w.output.StartBudget()
@@ -36,10 +55,10 @@ func (w *Worker) beginTick(l *netio.Loop, ready []*netio.Conn) {
 
 func (w *Worker) runWindow() {
 	w.Stats.BeginWindow(&w.window)
-	for i := 0; i < len(w.window.Requests); i++ { // a slow script shortens the window
+	for i := 0; i < len(w.window.Requests); i++ { // a hand-over shortens the window
 		r := &w.window.Requests[i]
 		s := r.Session
-		if s.Is(session.Closing|session.Held) || w.output.Full() {
+		if s.Is(session.Stopped) || w.output.Full() {
 			s.Rewind(r.Start) // it is parsed again when s continues
 			continue
 		}
@@ -51,15 +70,10 @@ func (w *Worker) runWindow() {
 			continue
 		}
 		w.window.Advance(i)
-		switch {
-		case s.Input.Debugger != nil:
-			w.debug(r)
-		case !s.Is(session.Asking | session.SlotImport):
+		if s.Input.Debugger == nil && !s.Is(session.Asking|session.SlotImport|session.Parked) {
 			w.process(r)
-		case s.Is(session.SlotImport):
-			w.processImported(r)
-		default:
-			w.processAsking(r)
+		} else {
+			w.processUnusual(r)
 		}
 	}
 	w.Stats.EndWindow()
@@ -72,7 +86,9 @@ func (w *Worker) endTick() {
 	w.Messages.Flush()
 	for _, c := range w.tick.ready {
 		s := session.Of(c)
-		if cutShort && s.Input.Parsed < len(c.In) && !s.Is(session.Closing|session.Held) {
+		interrupted := cutShort || s.Is(session.Yielded)
+		s.Set(session.Yielded, false)
+		if interrupted && s.Input.Parsed < len(c.In) && !s.Is(session.Stopped) {
 			c.Resume() // the rest runs in the next tick
 		}
 		s.DiscardParsed()

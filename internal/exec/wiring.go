@@ -8,6 +8,7 @@ import (
 	"sigrun/internal/exec/call"
 	"sigrun/internal/exec/effects"
 	"sigrun/internal/exec/limits"
+	"sigrun/internal/exec/longread"
 	"sigrun/internal/exec/messages"
 	"sigrun/internal/exec/multi"
 	"sigrun/internal/exec/reply"
@@ -19,6 +20,7 @@ import (
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/sys/logs"
+	"sigrun/internal/sys/thread"
 )
 
 // newWorker builds the parts of a worker and gives each the others that it needs.
@@ -28,7 +30,7 @@ func newWorker(e *Engine, index int, gate *keyspace.Gate) *Worker {
 	w.Turn = turn.Turn{Worker: index, Tx: w.Tx, Command: &w.frame.Ctx, Clock: turn.Clock{Source: e.Clock}}
 	t := &w.Turn
 	if index != session.NoWorker {
-		w.roster = &e.Sessions.Rosters[index]
+		w.joinLoop(e.loops[index])
 	}
 	w.settings.Dump.Damaged = w.logDamagedPayload
 	w.settings.DropsEmptyJSON = e.Hooks.DropsEmptyJSON
@@ -62,12 +64,29 @@ func newWorker(e *Engine, index int, gate *keyspace.Gate) *Worker {
 	w.Scripts = scripting.Host{
 		Turn: t, Runner: &w.runner, Frame: w.initFrame(new(call.Frame), new(resp.Writer), command.FromScript),
 		Admission: &w.Admission, Monitor: &w.Messages.Monitor, Table: e.Table, Config: e.Config, State: e.State,
-		Knobs: &e.Host.Knobs, Yielder: &yielder{worker: w},
+		Knobs: &e.Host.Knobs, OnBusy: func() { e.postToAll(releaseParked) },
 	}
+	w.frame.Turn, w.multi.Frame.Turn, w.Scripts.Frame.Turn = t, t, t
 	w.Blocking = blocking.Clients{Turn: t, Runner: &w.runner, Frame: w.initFrame(new(call.Frame), new(resp.Writer), 0),
 		Output: &w.output, Access: &w.Access, Tracker: &w.Messages.Tracker, State: e.State,
 		Counts: &e.Sessions.Counts, AllPolled: &e.polledClients}
 	return w
+}
+
+// joinLoop makes w a worker that can serve l, and leave it during a slow command.
+func (w *Worker) joinLoop(l *loop) {
+	slow := &w.engine.Slow
+	w.loop, w.Turn.Parking, w.Turn.Monitor = l, &l.parking, &slow.monitor
+	w.gate.Preempted = w.detach
+	slow.monitor.Watch(w.gate)
+	reader := &w.longRead
+	*reader = longread.Reader{Turn: &w.Turn, Places: slow.places, MayDetach: func() bool { return w.mayDetach(false) }}
+	w.settings.EndSlice = func(c *command.Ctx) error {
+		if c != &w.frame.Ctx {
+			return nil // a blocked command that runs again is in no tick of its own
+		}
+		return reader.EndSlice(w.frame.Session)
+	}
 }
 
 func (w *Worker) initFrame(f *call.Frame, out *resp.Writer, origin command.Origin) *call.Frame {
@@ -78,10 +97,11 @@ func (w *Worker) initFrame(f *call.Frame, out *resp.Writer, origin command.Origi
 }
 
 // makeRoom is admission.Checker.MakeRoom. Clients hear of evicted keys before the reply.
-func (w *Worker) makeRoom() bool {
-	enough := w.engine.Hooks.Evict(w)
+func (w *Worker) makeRoom() (enough bool, stall thread.Stall) {
+	w.Evictor.Stall = thread.Stall{}
+	enough = w.engine.Hooks.Evict(w)
 	w.Messages.Mailbox.Deliver()
-	return enough
+	return enough, w.Evictor.Stall
 }
 
 // logDamagedPayload logs why RESTORE could not decode a payload, without showing data.

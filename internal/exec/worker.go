@@ -2,7 +2,6 @@ package exec
 
 import (
 	"math"
-	"sync/atomic"
 
 	"sigrun/internal/command"
 	"sigrun/internal/config"
@@ -12,6 +11,7 @@ import (
 	"sigrun/internal/exec/call"
 	"sigrun/internal/exec/effects"
 	"sigrun/internal/exec/limits"
+	"sigrun/internal/exec/longread"
 	"sigrun/internal/exec/measure"
 	"sigrun/internal/exec/messages"
 	"sigrun/internal/exec/multi"
@@ -25,7 +25,8 @@ import (
 	"sigrun/internal/storage/keyspace"
 )
 
-// Worker executes commands for one loop. It owns one of each part, and connects them.
+// Worker executes commands for one loop, or runs one slow command beside it. It owns one of
+// each part, and connects them.
 type Worker struct {
 	Tx   *keyspace.Txn
 	Turn turn.Turn
@@ -50,13 +51,13 @@ type Worker struct {
 	guard    limits.Guard
 	settings command.Settings
 	batch    command.Batch
-	roster   *session.Roster // nil without a loop
 
-	engine *Engine
-	gate   *keyspace.Gate
-	loop   atomic.Pointer[netio.Loop] // Turn.Loop, for other goroutines
-	tick   tick
-	idle   idleness
+	engine   *Engine
+	gate     *keyspace.Gate
+	loop     *loop // nil for a background worker
+	tick     tick
+	idle     idleness
+	longRead longread.Reader
 }
 
 // Engine returns the engine that w belongs to.
@@ -71,7 +72,7 @@ func (w *Worker) beginTurn(l *netio.Loop) {
 // prepareTurn is beginTurn for a worker whose gate is held already.
 func (w *Worker) prepareTurn(l *netio.Loop) {
 	if w.Turn.Loop != l {
-		w.loop.Store(l)
+		w.loop.net.Store(l)
 	}
 	w.Turn.Begin(l)
 	w.Configure()
@@ -106,20 +107,15 @@ func (w *Worker) Do(f func()) {
 	w.Messages.Tracker.Broadcast()
 }
 
-// post sends m to Engine.Message on the worker's loop. A loop that never ran has no
-// sessions, and gets nothing.
-func (w *Worker) post(m any) {
-	if l := w.loop.Load(); l != nil {
-		l.Post(m)
-	}
-}
+// roster returns the sessions of the worker's loop.
+func (w *Worker) roster() *session.Roster { return &w.engine.Sessions.Rosters[w.Turn.Worker] }
 
 // resumePostponed lets the postponed clients try again, but not before CLIENT PAUSE has ended.
 // Whoever paused the server may demote it first, and then disconnect the writers so that they
 // look for the new primary. An earlier try would answer them with an error instead.
 func (w *Worker) resumePostponed() {
 	if !w.engine.State.Any(state.Paused) {
-		w.roster.Resume(w.Turn.Loop, w.Turn.Now)
+		w.roster().Resume(w.Turn.Loop, w.Turn.Now)
 	}
 }
 

@@ -174,6 +174,20 @@ func (n *Node) Tick() {
 	n.Primary.tick()
 }
 
+// KeepAlive sends the pings and acknowledgements that are due, so that the other ends keep their links. The
+// driver calls it in place of Tick while it cannot stop the writes. It changes no condition, and drops nobody.
+func (n *Node) KeepAlive() {
+	r := &n.Replica
+	hasLink := r.state != NoPrimary && r.state != Retrying
+	if hasLink && n.core.since(r.attempt.lastSent) >= heartbeatPeriod {
+		r.sendHeartbeat()
+	}
+	if n.mayAppend() {
+		n.Primary.pingIfDue()
+	}
+	n.Primary.keepWaitersAlive()
+}
+
 // Idle reports whether Tick has nothing to do, however much time passes.
 func (n *Node) Idle() bool {
 	return !n.IsReplica() && !n.core.history.Shared && len(n.Primary.peers) == 0 && n.failover.state == NoFailover

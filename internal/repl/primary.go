@@ -177,34 +177,45 @@ func (p *Primary) dropIfUnhealthy(r *peer) {
 }
 
 func (p *Primary) tick() {
-	c := p.core
 	for _, r := range p.peers {
 		p.dropIfUnhealthy(r)
 	}
-	if c.since(p.lastKeepAlive) >= time.Second {
-		p.lastKeepAlive = c.at.Now
-		for _, r := range p.peers {
-			if r.awaitsSnapshot() {
-				c.do(Reply{Peer: r.id, Text: keepAlive})
-			}
+	p.keepWaitersAlive()
+	p.takeSnapshotIfDue()
+}
+
+// keepWaitersAlive sends a newline each second to the replicas that wait for a snapshot.
+func (p *Primary) keepWaitersAlive() {
+	c := p.core
+	if c.since(p.lastKeepAlive) < time.Second {
+		return
+	}
+	p.lastKeepAlive = c.at.Now
+	for _, r := range p.peers {
+		if r.awaitsSnapshot() {
+			c.do(Reply{Peer: r.id, Text: keepAlive})
 		}
 	}
-	p.takeSnapshotIfDue()
+}
+
+// pingIfDue appends a PING to the stream if it is time for one.
+func (p *Primary) pingIfDue() {
+	c := p.core
+	pingDue := len(p.peers) > 0 && c.since(p.lastPing) >= c.settings.Primary.PingPeriod
+	// To a cluster, offset 0 means that a replica has never synced.
+	emptyStream := c.at.End == 0 && slices.ContainsFunc(p.peers, (*peer).acknowledges)
+	if pingDue || emptyStream {
+		p.lastPing = c.at.Now
+		c.append(pingCommand)
+	}
 }
 
 // tickAsWriter does the periodic work of the node that appends to the stream.
 func (p *Primary) tickAsWriter() {
 	c, s := p.core, &p.core.settings.Primary
-	pingDue := len(p.peers) > 0 && c.since(p.lastPing) >= s.PingPeriod
-	// To a cluster, offset 0 means that a replica has never synced.
-	emptyStream := c.at.End == 0 && slices.ContainsFunc(p.peers, (*peer).acknowledges)
+	p.pingIfDue()
 	backlogExpired := len(p.peers) == 0 && s.BacklogTTL > 0 && c.since(p.lastPeer) > s.BacklogTTL
-
-	switch {
-	case pingDue || emptyStream:
-		p.lastPing = c.at.Now
-		c.append(pingCommand)
-	case backlogExpired && c.history.Shared:
+	if backlogExpired && c.history.Shared {
 		c.forgetHistory()
 		c.noticef("Replication backlog freed after %d seconds without connected replicas.", s.BacklogTTL/time.Second)
 	}

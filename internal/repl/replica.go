@@ -285,6 +285,9 @@ func (r *Replica) Acknowledge() {
 	}
 }
 
+// heartbeatPeriod is the time between two calls of sendHeartbeat.
+const heartbeatPeriod = time.Second
+
 // sendHeartbeat keeps the primary from timing the link out: with an acknowledgement, or with an empty line during
 // a load.
 func (r *Replica) sendHeartbeat() {
@@ -331,7 +334,7 @@ func (r *Replica) tick() {
 		}
 	case c.since(r.attempt.lastHeard) > c.settings.Timeout:
 		r.fail(cheap, timeoutReasons[r.state])
-	case c.since(r.attempt.lastSent) >= time.Second:
+	case c.since(r.attempt.lastSent) >= heartbeatPeriod:
 		r.sendHeartbeat()
 	}
 }

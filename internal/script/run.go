@@ -148,6 +148,7 @@ func (rn *runner) interpret(
 			panics.Record("a script", recover())
 		}
 	}()
+	r.script.Interpret()
 	ret, err := st.Run(fn, args...)
 	return ret, err, true
 }
@@ -192,6 +193,7 @@ func (rn *runner) interrupt() error {
 	}
 	limit := engine.Config.Int(config.BusyReplyThreshold)
 	if limit <= 0 || now-r.began < limit*1e6 || now-r.yielded < yieldEvery {
+		r.script.GiveWay(now)
 		return nil
 	}
 	refusal := errBusyScript
@@ -202,7 +204,7 @@ func (rn *runner) interrupt() error {
 		rn.tooLong(r, engine, now)
 	}
 	r.inServer = true
-	r.script.Yield(refusal)
+	r.script.Refuse(refusal)
 	r.inServer = false
 	r.yielded = engine.Clock.Mono()
 	return r.killed()

@@ -18,9 +18,9 @@
 //
 // EVAL scripts share one Lua state, and functions share another. Anything through which
 // scripts could affect each other is read-only. Only one script runs at a time: all
-// state here belongs to the goroutine that has locked all shards. A script that
-// exceeds busy-reply-threshold yields regularly, so that other clients get a BUSY reply
-// and can kill it.
+// state here belongs to the goroutine that has locked all shards. A slow script leaves its
+// loop to others, who wait unless they need no data. After busy-reply-threshold they get a BUSY
+// reply, and can kill it.
 package script
 
 import (

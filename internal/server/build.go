@@ -93,18 +93,19 @@ func (b *builder) commands() (err error) {
 func (b *builder) engine() {
 	s := b.s
 	s.engine = exec.NewEngine(exec.Options{
-		Keyspace: s.ks,
-		Table:    s.table,
-		ACL:      s.acls.Users,
-		Config:   s.opt.Config,
-		Feed:     s.feed,
-		Clock:    s.opt.Clock,
-		Host:     s.host,
-		Loops:    b.loops + netLoops,
-		Logf:     s.opt.Logf,
-		Memory:   b.pool,
-		Panics:   b.panics,
-		Hooks:    b.engineHooks(),
+		Keyspace:   s.ks,
+		Table:      s.table,
+		ACL:        s.acls.Users,
+		Config:     s.opt.Config,
+		Feed:       s.feed,
+		Clock:      s.opt.Clock,
+		Host:       s.host,
+		Loops:      b.loops + netLoops,
+		SlowLimits: exec.SlowLimits{CPUs: b.cpus, Threads: spareThreads(s.opt, b.loops)},
+		Logf:       s.opt.Logf,
+		Memory:     b.pool,
+		Panics:     b.panics,
+		Hooks:      b.engineHooks(),
 	})
 	s.housekeeper.worker = s.engine.NewBackground()
 	s.housekeeper.evictor = s.evictor

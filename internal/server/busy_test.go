@@ -204,8 +204,8 @@ func (r *busyRig) refused(c *testkit.Client, kill string) {
 	}
 }
 
-// TestBusyOff is the control of TestBusy: with busy-reply-threshold 0 nobody hears
-// anything.
+// TestBusyOff is the control of TestBusy: with busy-reply-threshold 0, nobody who asks for data
+// hears anything.
 func TestBusyOff(t *testing.T) {
 	r := startBusy(t, netio.DriverAuto, 2, "busy-reply-threshold", "0")
 	runner, near, far := r.dial(), r.dial(), client(t, r.Server)
@@ -214,10 +214,10 @@ func TestBusyOff(t *testing.T) {
 	testkit.Eventually(t, "no loop to answer", func() bool { return !answers(near) && !answers(far) })
 }
 
-// answers reports whether a PING of c is answered soon.
+// answers reports whether a GET of c is answered soon.
 func answers(c *testkit.Client) bool {
 	_ = c.Conn().SetDeadline(time.Now().Add(100 * time.Millisecond))
-	if _, err := c.Conn().Write([]byte("PING\r\n")); err != nil {
+	if _, err := c.Conn().Write([]byte("GET k\r\n")); err != nil {
 		return false
 	}
 	_, err := c.Conn().Read(make([]byte, 100))

@@ -20,7 +20,7 @@ type evictor struct {
 	s      *core
 	limit  atomic.Int64  // maxmemory in bytes; 0 for none
 	turn   atomic.Uint32 // incremented to invalidate all checks
-	checks []memoryCheck // by worker
+	checks []memoryCheck // by loop
 	kick   chan struct{} // wakes the housekeeper
 
 	claims claims
@@ -29,10 +29,11 @@ type evictor struct {
 // memoryCheck caches a worker's last check of the memory in use. Summing over all shards costs as
 // much as a short command, so a worker rarely checks while there is much room.
 type memoryCheck struct {
+	by   *exec.Worker // a hand-over replaces the worker of a loop
 	turn uint32
 	next uint64 // check again when Worker.Stats.Calls reaches this,
 	full int64  // or when Keyspace.Claimed reaches this
-	_    [40]byte
+	_    [32]byte
 }
 
 // If the room exceeds both limit/roomPart and roomBytes, a worker checks again only after roomCalls
@@ -123,7 +124,7 @@ func (v *evictor) roleChanged() {
 // evict implements exec.Hooks.Evict.
 func (v *evictor) evict(w *exec.Worker) bool {
 	last := &v.checks[w.Turn.Worker]
-	if last.turn == v.turn.Load() && w.Stats.Calls < last.next && v.s.ks.Claimed() < last.full {
+	if last.by == w && last.turn == v.turn.Load() && w.Stats.Calls < last.next && v.s.ks.Claimed() < last.full {
 		return true
 	}
 	limit := v.limit.Load()
@@ -132,7 +133,7 @@ func (v *evictor) evict(w *exec.Worker) bool {
 	}
 	room := v.claims.goal(limit).bytes - v.s.host.Meter.Limited()
 	if room >= 0 {
-		last.turn, last.next = v.turn.Load(), w.Stats.Calls
+		last.by, last.turn, last.next = w, v.turn.Load(), w.Stats.Calls
 		if room > max(limit/roomPart, roomBytes) {
 			last.next += roomCalls
 			last.full = v.s.ks.Claimed() + room/2

@@ -24,7 +24,7 @@ type metricsSource struct {
 }
 
 func newMetricsSource(s *core, info infocmd.Server) *metricsSource {
-	m := &metricsSource{s: s, info: info, worker: s.engine.NewBackground()}
+	m := &metricsSource{s: s, info: info, worker: s.engine.NewObserver()}
 	m.http = metrics.NewServer(m)
 	return m
 }
@@ -68,10 +68,11 @@ func (m *metricsSource) Ready() error { return checkReadiness(m.s) }
 func (m *metricsSource) Report() *metrics.Report {
 	r := &metrics.Report{Setting: m.setting, Logs: map[string]int{}, Watched: watchedBy(m.info.Sentinel())}
 	m.worker.Do(func() {
-		m.worker.Tx.LockAll()
-		defer m.worker.Tx.Unlock()
-		r.Info = infocmd.Text(m.worker, m.info, "everything")
+		m.worker.Tx.Locks.Observe()
+		text := infocmd.Gather(m.worker, m.info, "everything")
 		r.Latencies = m.latencies()
+		m.worker.Tx.Unlock()
+		r.Info = text()
 	})
 	h := m.s.host
 	for _, event := range h.Delays.Events() {
@@ -102,8 +103,7 @@ func (m *metricsSource) setting(name string) string {
 	return ""
 }
 
-// latencies are those of all commands that were called. The worker has locked all
-// shards.
+// latencies are those of all commands that were called. The worker holds all gates.
 func (m *metricsSource) latencies() (all []metrics.Latency) {
 	add := func(spec *command.Spec) {
 		h, calls := m.s.engine.Stats.Latency(spec.ID())

@@ -2,6 +2,7 @@ package server
 
 import (
 	"maps"
+	"slices"
 
 	"sigrun/internal/admin/infocmd"
 	"sigrun/internal/base/invariant"
@@ -9,6 +10,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/command/gather"
 	"sigrun/internal/exec"
+	"sigrun/internal/exec/state"
 	"sigrun/internal/module"
 	"sigrun/internal/module/builtin"
 	"sigrun/internal/persist"
@@ -22,6 +24,7 @@ type modules struct {
 	instances     []*module.Instance
 	gather        map[string]gather.Rule
 	actForCommand string
+	lastTexts     [][]byte // of the sections; all gates guard them
 	sections      []infocmd.Section
 	state         persist.ModuleState // may be nil, and so may reconcile
 	reconcile     func(c *command.Ctx, err error) (again bool)
@@ -39,6 +42,7 @@ func startModules(env *module.Env) *modules {
 func (ms *modules) add(in *module.Instance) {
 	ms.instances = append(ms.instances, in)
 	ms.sections = append(ms.sections, in.Info...)
+	ms.lastTexts = make([][]byte, len(ms.sections))
 	maps.Copy(ms.gather, in.Gather)
 	if in.ActForCommand != "" {
 		invariant.Assert(ms.actForCommand == "", "two modules have an ActForCommand")
@@ -94,5 +98,18 @@ func moduleEnv(s *core, v *evictor, pool *budget.Pool, panics *contain.Panics) *
 	}
 }
 
-// ModuleSections implements infocmd.Server.
-func (s *Server) ModuleSections() []infocmd.Section { return s.modules.sections }
+// ModuleSections implements infocmd.Server. A slow command that has all shards may be changing anything of a
+// module. Meanwhile each section has the text that it had last.
+func (s *Server) ModuleSections() []infocmd.Section {
+	all := slices.Clone(s.modules.sections)
+	for i, live := range s.modules.sections {
+		last := &s.modules.lastTexts[i]
+		all[i].Append = func(dst []byte) []byte {
+			if !s.engine.State.Any(state.Exclusive) {
+				*last = live.Append((*last)[:0])
+			}
+			return append(dst, *last...)
+		}
+	}
+	return all
+}

@@ -40,7 +40,7 @@ func planThreads(o *Options) (cpus, loops int) {
 	}
 	if o.OwnProcess {
 		// Loops keep their processors, and a snapshot uses one fully. The goroutines that write and
-		// sync the AOF need another, because the loops wait for them.
+		// sync the AOF need another, because the loops wait for them. The monitor of slow commands keeps one.
 		runtime.GOMAXPROCS(max(cpus, loops+background))
 		thread.Spare.Store(true)
 	}
@@ -49,7 +49,16 @@ func planThreads(o *Options) (cpus, loops int) {
 
 // background is how many goroutines can run at once besides the loops. More would also
 // collect garbage at once, and take the processors from the loops.
-const background = 2
+const background = 3
+
+// spareThreads is exec.SlowLimits.Threads. The threads of the loops that the server could have had are
+// free, except for one that the monitor of slow commands takes.
+func spareThreads(o *Options, loops int) int {
+	if o.MaxLoops == 0 {
+		return -1
+	}
+	return max(min(o.MaxLoops-loops, math.MaxInt16)*threadsPerLoop-1, 0)
+}
 
 // wantedLoops is how many event loops the server may use.
 func wantedLoops(o *Options) int {

@@ -20,11 +20,19 @@ func list(c *command.Ctx) error {
 	if err != nil {
 		return err
 	}
-	var text []byte
-	for _, s := range f.find(c) {
-		text = appendInfo(text, c, s)
+	found, view := f.find(c), exec.WorkerOf(c).Turn.View()
+	descriptions := make([]session.Description, len(found))
+	for i, s := range found {
+		descriptions[i] = view.Describe(s)
 	}
-	c.W.Verbatim("txt", text)
+	exec.StopObserving(c)
+	exec.Preemptible(c, func() {
+		var text []byte
+		for i := range descriptions {
+			text = append(descriptions[i].Append(text), '\n')
+		}
+		c.W.Verbatim("txt", text)
+	})
 	return nil
 }
 

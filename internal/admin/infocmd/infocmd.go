@@ -38,7 +38,8 @@ type Server interface {
 type Section struct {
 	Name  string // in lower case
 	Title string
-	// Append appends the lines that follow the title, each as "name:value\r\n". All shards are locked.
+	// Append appends the lines that follow the title, each as "name:value\r\n". All gates are held, but slow
+	// commands may be using their shards. It must not wait for those.
 	Append func(dst []byte) []byte
 }
 
@@ -52,8 +53,9 @@ func Handlers(s Server) map[string]command.Handler {
 // INFO [section ...]
 
 func info(c *command.Ctx, s Server) error {
-	r := gather(exec.WorkerOf(c), c.Tx, s)
-	r.tell(c.Argv[1:])
+	r := gather(exec.WorkerOf(c), s, c.Argv[1:])
+	exec.StopObserving(c)
+	r.tell()
 	c.W.Verbatim("txt", r.b)
 	return nil
 }
@@ -72,35 +74,57 @@ const (
 // scope up to its own.
 var words = map[string]scope{"default": byDefault, "all": inAll, "everything": inEverything}
 
-// Text returns INFO's reply for these section names. Worker w has locked all shards.
-// If a command is running, w must not be the worker that runs it.
-func Text(w *exec.Worker, s Server, words ...string) string {
-	r := gather(w, w.Tx, s)
+// Gather collects what INFO would reply for these section names, and returns a function that makes the
+// text. w observes (keyspace.Locks.Observe) and runs no command. For the function it only has to hold its gate.
+func Gather(w *exec.Worker, s Server, words ...string) (text func() string) {
 	names := make([][]byte, len(words))
 	for i, word := range words {
 		names[i] = []byte(word)
 	}
-	r.tell(names)
-	return string(r.b)
+	r := gather(w, s, names)
+	return func() string {
+		r.tell()
+		return string(r.b)
+	}
 }
 
-// tell appends the sections that the words name.
-func (r *report) tell(words [][]byte) {
-	all := slices.Clone(sections)
-	for _, m := range r.modules.sections {
-		lines := func(r *report) { r.b = m.Append(r.b) }
-		all = append(all, section{name: m.Name, title: m.Title, scope: inEverything, lines: lines})
+// choice is the sections of one report.
+type choice []section
+
+// newChoice finds the sections of server that the words name. It has the modules write theirs at once.
+func newChoice(server Server, words [][]byte) (chosen choice) {
+	all, modules := slices.Clone(sections), server.ModuleSections()
+	for _, m := range modules {
+		all = append(all, section{name: m.Name, title: m.Title, scope: inEverything})
 	}
 	for i, wanted := range choose(all, words) {
-		if wanted && r.has(&all[i]) {
-			r.section(&all[i])
+		s := all[i]
+		if !wanted || !s.existsIn(server) {
+			continue
 		}
+		if i >= len(sections) {
+			text := modules[i-len(sections)].Append(nil)
+			s.lines = func(r *report) { r.b = append(r.b, text...) }
+		}
+		chosen = append(chosen, s)
+	}
+	return chosen
+}
+
+func (c choice) has(name string) bool {
+	return slices.ContainsFunc(c, func(s section) bool { return s.name == name })
+}
+
+// tell appends the chosen sections.
+func (r *report) tell() {
+	for i := range r.chosen {
+		r.section(&r.chosen[i])
 	}
 }
 
-// has reports whether this kind of server has a section.
-func (r *report) has(s *section) bool {
-	if r.sentinel == nil {
+// existsIn reports whether this kind of server has the section.
+func (s *section) existsIn(server Server) bool {
+	if server.Sentinel() == nil {
 		return s.name != "sentinel"
 	}
 	return slices.Contains([]string{"server", "clients", "stats", "cpu", "sentinel"}, s.name)

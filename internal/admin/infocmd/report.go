@@ -22,36 +22,42 @@ import (
 
 // report is what is known when the command runs, and the text that tells it.
 type report struct {
-	modules         moduleInfo
-	engine          *exec.Engine
-	cfg             *config.Store
-	host            *stats.Host
-	net             *netio.Server
-	sentinel        *daemon.Daemon
-	tx              *keyspace.Txn
-	mem             stats.Memory
-	totals          measure.Totals
-	clients         clientSums
-	rdb             persist.Info
-	load            persist.LoadInfo
-	aof             aof.Info
-	repl            link.Info
-	cluster         *bus.Service // may be nil
-	slots           slots.Info
-	replIn, replOut uint64 // bytes from the primary, and to replicas
-	cpu             stats.Usages
-	certs           certInfos
-	migrateSockets  int
-	in, out         uint64 // bytes over the network
-	wall            int64  // Unix microseconds
+	chosen         choice
+	engine         *exec.Engine
+	cfg            *config.Store
+	host           *stats.Host
+	net            *netio.Server
+	sentinel       *daemon.Daemon
+	data           dataInfo
+	mem            stats.Memory
+	totals         measure.Totals
+	latencies      []*stats.Histogram // by Spec.ID; nil unless that section is chosen
+	clients        clientSums
+	rdb            persist.Info
+	load           persist.LoadInfo
+	aof            aof.Info
+	repl           link.Info
+	cluster        *bus.Service // may be nil
+	slots          slots.Info
+	cpu            stats.Usages
+	certs          certInfos
+	migrateSockets int
+	traffic        traffic
+	wall           int64 // Unix microseconds
 
 	b []byte
 }
 
-// moduleInfo is what the modules have to tell.
-type moduleInfo struct {
-	sections []Section
-	leftOut  int64 // definitions that a module could not take
+// dataInfo is what is known about the data.
+type dataInfo struct {
+	databases []keyspace.DatabaseCount
+	leftOut   int64 // definitions that a module could not take
+}
+
+// traffic is how many bytes have passed.
+type traffic struct {
+	in, out         uint64 // over the network
+	replIn, replOut uint64 // from the primary, and to replicas
 }
 
 // certInfos are the certificates in use.
@@ -64,40 +70,56 @@ type clientSums struct {
 	maxOut      int
 	watching    int
 	watchedKeys int
+	postponed   int64
 }
 
-// gather reads everything that a section may tell. The worker w has locked all
-// shards in tx.
-func gather(w *exec.Worker, tx *keyspace.Txn, s Server) *report {
+// gather reads what the sections that the words name may tell, as far as that needs all gates. The worker w
+// observes, or has locked all shards.
+func gather(w *exec.Worker, s Server, words [][]byte) *report {
 	e := w.Engine()
 	e.PublishChanges() // or the latest writes on other loops would seem to be saved
 	r := &report{
-		engine: e, cfg: e.Config, host: e.Host, net: s.Network(), tx: tx, cluster: s.Cluster(), sentinel: s.Sentinel(),
+		engine: e, cfg: e.Config, host: e.Host, net: s.Network(), cluster: s.Cluster(), sentinel: s.Sentinel(),
 		mem: e.Host.Meter.Read(), totals: e.Stats.Totals(), rdb: s.Persist().Info(), load: s.Persist().Loading(),
 		cpu: e.Host.Machine.CPU(), wall: e.Clock.Wall(), aof: s.Persist().AOF.Info(),
 		migrateSockets: s.MigrateSockets(),
 	}
-	r.modules = moduleInfo{sections: s.ModuleSections(), leftOut: s.Persist().Modules.LeftOut()}
+	r.chosen = newChoice(s, words)
 	r.repl, r.slots = s.Replication().Info(w), s.Slots().Info(w)
-	r.replIn, r.replOut = s.Replication().Traffic()
-	r.in = r.replIn // no loop counts these
+	r.traffic.replIn, r.traffic.replOut = s.Replication().Traffic()
+	r.traffic.in = r.traffic.replIn // no loop counts these
 	r.certs.server, r.certs.client, r.certs.ca = s.Certificates()
 	for _, l := range r.net.Loops() {
 		in, out := l.Traffic()
-		r.in += in
-		r.out += out
+		r.traffic.in += in
+		r.traffic.out += out
 	}
-	r.clients.watchedKeys = tx.Global().WatchedKeys()
-	e.Sessions.Each(func(o *session.Session) {
-		u := w.Turn.View().Usage(o)
-		r.clients.memory += u.Memory
-		r.clients.maxIn = max(r.clients.maxIn, u.Unread)
-		r.clients.maxOut = max(r.clients.maxOut, u.Unsent)
-		if o.Multi.Watched() > 0 {
-			r.clients.watching++
+	r.clients = sumClients(w)
+	e.Host.Census.Update(w.Tx, r.chosen.has("keyspace"))
+	r.data.databases, r.clients.watchedKeys = e.Host.Census.Totals()
+	r.data.leftOut = s.Persist().Modules.LeftOut()
+	if r.chosen.has("latencystats") {
+		for id := range r.totals.Commands {
+			h, _ := e.Stats.Latency(id)
+			r.latencies = append(r.latencies, h)
+		}
+	}
+	return r
+}
+
+func sumClients(w *exec.Worker) (sums clientSums) {
+	all, view := &w.Engine().Sessions, w.Turn.View()
+	sums.postponed = all.Postponed()
+	all.Each(func(s *session.Session) {
+		u := view.Usage(s)
+		sums.memory += u.Memory
+		sums.maxIn = max(sums.maxIn, u.Unread)
+		sums.maxOut = max(sums.maxOut, u.Unsent)
+		if s.Multi.Watched() > 0 {
+			sums.watching++
 		}
 	})
-	return r
+	return sums
 }
 
 // hub returns the server's subscriptions.

@@ -112,7 +112,7 @@ var clientRows = []row{
 	{"client_recent_max_input_buffer", num(func(r *report) int64 { return int64(r.clients.maxIn) })},
 	{"client_recent_max_output_buffer", num(func(r *report) int64 { return int64(r.clients.maxOut) })},
 	{"blocked_clients", num(func(r *report) int64 {
-		return r.engine.Sessions.Counts.Blocked.Load() + r.engine.Sessions.Postponed()
+		return r.engine.Sessions.Counts.Blocked.Load() + r.clients.postponed
 	})},
 	{"tracking_clients", num(func(r *report) int64 { return r.engine.Sessions.Tracking.Clients.Len() })},
 	{"pubsub_clients", num(func(r *report) int64 { return int64(r.hub().Clients()) })},

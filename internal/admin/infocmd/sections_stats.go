@@ -8,7 +8,6 @@ import (
 
 	"sigrun/internal/acl"
 	"sigrun/internal/base/clock"
-	"sigrun/internal/base/rng"
 	"sigrun/internal/config"
 	"sigrun/internal/exec/state"
 	"sigrun/internal/notify/pubsub"
@@ -70,10 +69,10 @@ var statsRows = []row{
 	{"total_connections_received", num(func(r *report) int64 { return r.engine.Sessions.Counts.Accepted.Load() })},
 	{"total_commands_processed", num(func(r *report) int64 { return int64(r.totals.Calls) })},
 	{"instantaneous_ops_per_sec", num(func(r *report) int64 { return int64(r.host.Rates.Calls.PerSecond()) })},
-	{"total_net_input_bytes", num(func(r *report) int64 { return int64(r.in) })},
-	{"total_net_output_bytes", num(func(r *report) int64 { return int64(r.out) })},
-	{"total_net_repl_input_bytes", num(func(r *report) int64 { return int64(r.replIn) })},
-	{"total_net_repl_output_bytes", num(func(r *report) int64 { return int64(r.replOut) })},
+	{"total_net_input_bytes", num(func(r *report) int64 { return int64(r.traffic.in) })},
+	{"total_net_output_bytes", num(func(r *report) int64 { return int64(r.traffic.out) })},
+	{"total_net_repl_input_bytes", num(func(r *report) int64 { return int64(r.traffic.replIn) })},
+	{"total_net_repl_output_bytes", num(func(r *report) int64 { return int64(r.traffic.replOut) })},
 	{"total_net_cluster_slot_import_bytes", num(func(r *report) int64 { return r.slots.Imported })},
 	{"total_net_cluster_slot_export_bytes", num(func(r *report) int64 { return r.slots.Exported })},
 	{"instantaneous_input_kbps", fixed(func(r *report) float64 { return r.host.Rates.NetIn.PerSecond() / 1024 })},
@@ -227,8 +226,7 @@ func latencyStats(r *report) {
 	if !r.cfg.Bool(config.LatencyTracking) {
 		return
 	}
-	for id := range r.totals.Commands {
-		h, _ := r.engine.Stats.Latency(id)
+	for id, h := range r.latencies {
 		if h == nil {
 			continue
 		}
@@ -261,16 +259,10 @@ func errorStats(r *report) {
 
 // databases are the lines about databases that are not empty.
 func databases(r *report) {
-	here := r.tx.DB()
-	random := rng.NewRandom()
-	for _, db := range r.engine.Keyspace.InUse() {
-		r.tx.Select(db)
-		if keys := r.tx.Database().Len(); keys > 0 {
-			r.line("db"+strconv.Itoa(db), fmt.Appendf(nil, "keys=%d,expires=%d,avg_ttl=%d,keys_with_volatile_items=%d",
-				keys, r.tx.Database().Volatile(), r.tx.Database().AverageTTL(random), r.tx.Database().Timed()))
-		}
+	for _, d := range r.data.databases {
+		r.line("db"+strconv.Itoa(d.DB), fmt.Appendf(nil, "keys=%d,expires=%d,avg_ttl=%d,keys_with_volatile_items=%d",
+			d.Keys, d.Volatile, d.AverageTTL(), d.Timed))
 	}
-	r.tx.Select(here)
 }
 
 var debugRows = []row{

@@ -41,15 +41,17 @@ func flush(c *command.Ctx, db int, emptying func(waits bool) func()) error {
 	if err != nil {
 		return err
 	}
-	if flushing := exec.EngineOf(c).Hooks.Flushing; flushing != nil {
-		flushing(exec.WorkerOf(c))
+	w := exec.WorkerOf(c)
+	if flushing := w.Engine().Hooks.Flushing; flushing != nil {
+		flushing(w)
 	}
 	var last func()
 	if emptying != nil {
 		last = emptying(c.MayBlock())
 	}
 	host := exec.EngineOf(c).Host
-	removed := c.Tx.Global().Flush(db, async)
+	removed := 0
+	exec.Preemptible(c, func() { removed = c.Tx.Global().Flush(db, async) })
 	switch {
 	case removed == 0:
 		c.Tx.Dirty++

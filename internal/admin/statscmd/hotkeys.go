@@ -70,7 +70,7 @@ func hotKeys(c *command.Ctx, size func(o value.Object) int) error {
 	if err != nil {
 		return err
 	}
-	e := exec.EngineOf(c)
+	e := exec.WorkerOf(c).Engine() // the loops must stay away from their samples
 	if o.reset {
 		if !c.ReadsAllKeys() {
 			return command.ReplyError("NOPERM No permissions to access all keys")

@@ -22,6 +22,9 @@ func Match(pattern, s []byte) bool { return match(pattern, s, false) }
 // class.
 func MatchFold(pattern, s []byte) bool { return match(pattern, s, true) }
 
+// Prefix returns the beginning of pattern that every match begins with too. It may be empty.
+func Prefix(pattern []byte) []byte { return pattern[:literalLen(pattern)] }
+
 // literalLen is how many bytes of p stand for themselves, from its first one on.
 func literalLen(p []byte) int {
 	for i, c := range p {

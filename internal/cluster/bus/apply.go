@@ -56,9 +56,9 @@ func (a *applier) exclusively(f func(w *exec.Worker)) {
 }
 
 // engineHangs reports whether clients get no replies. As in Valkey, loading and slow scripts do not
-// count, because clients get errors then.
+// count, because clients get errors then. Nor does a slow command, during which other clients are served.
 func (a *applier) engineHangs() bool {
-	if a.d.Engine.State.Any(state.Busy | state.Loading) {
+	if e := a.d.Engine; e.State.Any(state.Busy|state.Loading) || e.Keyspace.Gates.Slow() {
 		return false
 	}
 	since := a.waitingSince.Load()

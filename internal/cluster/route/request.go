@@ -11,6 +11,7 @@ import (
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
 	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/sys/thread"
 )
 
 // request is a command, or an EXEC with all of its commands.
@@ -111,6 +112,8 @@ type keyFacts struct {
 	present, missing bool // at least one is
 	several          bool // they are not all the same
 	changesDB        bool // the other database may have its key on either node
+
+	stall thread.Stall // kept it from looking for some keys
 }
 
 // findKeys looks for the keys of all commands, each in the database that it will run in.
@@ -152,7 +155,10 @@ func (q request) findKeys() (f keyFacts) {
 
 func (f *keyFacts) lookUp(tx *keyspace.Txn, keys []keyspace.Key) {
 	if !tx.Locks.HoldsAll(keys) {
-		tx.Lock(keys)
+		if stall := tx.Locks.LockUnlessStalled(keys); stall.Exists() {
+			f.stall = stall
+			return
+		}
 		defer tx.Unlock()
 	}
 	for _, k := range keys {

@@ -193,6 +193,8 @@ func (r *Router) inOpenSlot(q request, slot int, target *topology.Node) (decided
 	migrating := target != nil
 	asking := q.Session.Is(session.Asking) || q.Spec.Is(command.Asking)
 	switch {
+	case keys.stall.Exists():
+		return true, q.Checker.Park(keys.stall)
 	case keys.changesDB, migrating && keys.missing && keys.present:
 		return true, errTryAgain
 	case migrating && keys.missing:

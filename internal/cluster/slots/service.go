@@ -65,6 +65,8 @@ type Service struct {
 	cancel   context.CancelFunc
 	running  sync.WaitGroup
 	wakeup   peer.Signal // for run
+
+	dirtyKeys int64 // at the last Info; all gates guard it
 }
 
 // New returns the slots of a server that serves no clients yet. Its keyspace is slotted.
@@ -130,12 +132,16 @@ type Info struct {
 	ImportMemory, ExportMemory int64 // bytes that the connections hold
 }
 
-// Info returns the present figures. They are zero if s is nil.
+// Info returns the present figures. They are zero if s is nil. w holds all gates. Unless it has locked all
+// shards too, DirtyKeys is what it was last.
 func (s *Service) Info(w *exec.Worker) (i Info) {
 	if s == nil {
 		return i
 	}
-	i.DirtyKeys = int64(migration.CountKeys(host{s, w}, s.stepper.Dirty.All()))
+	if w.Tx.Locks.All() {
+		s.dirtyKeys = int64(migration.CountKeys(host{s, w}, s.stepper.Dirty.All()))
+	}
+	i.DirtyKeys = s.dirtyKeys
 	i.Imported = s.imported.Load()
 	i.Exported = s.exported.Load()
 	for _, j := range s.stepper.Machine.Jobs() {

@@ -119,7 +119,7 @@ var clusterRows = rows{
 			},
 			{
 				Name: "cluster|info", Arity: 2, Since: "3.0.0",
-				Flags:      loading | stale,
+				Flags:      loading | stale | noData,
 				Tips:       tips("nondeterministic_output"),
 				Summary:    "Reports the state of the cluster as this node sees it.",
 				Complexity: "O(1)",
@@ -133,7 +133,7 @@ var clusterRows = rows{
 			},
 			{
 				Name: "cluster|links", Arity: 2, Since: "7.0.0",
-				Flags:      stale,
+				Flags:      stale | noData,
 				Tips:       tips("nondeterministic_output"),
 				Summary:    "Describes the links between this node and the others.",
 				Complexity: "O(N) for N nodes",
@@ -156,7 +156,7 @@ var clusterRows = rows{
 			},
 			{
 				Name: "cluster|myid", Arity: 2, Since: "3.0.0",
-				Flags:      loading | stale,
+				Flags:      loading | stale | noData,
 				Summary:    "Returns the ID of this node.",
 				Complexity: "O(1)",
 			},
@@ -169,7 +169,7 @@ var clusterRows = rows{
 			},
 			{
 				Name: "cluster|nodes", Arity: 2, Since: "3.0.0",
-				Flags:      loading | stale,
+				Flags:      loading | stale | noData,
 				Tips:       tips("nondeterministic_output"),
 				Summary:    "Prints all nodes as lines of the nodes file.",
 				Complexity: "O(N) for N nodes",
@@ -222,7 +222,7 @@ var clusterRows = rows{
 			},
 			{
 				Name: "cluster|shards", Arity: 2, Since: "7.0.0",
-				Flags:      loading | stale,
+				Flags:      loading | stale | noData,
 				Tips:       tips("nondeterministic_output"),
 				Summary:    "Lists the shards with their slots and nodes.",
 				Complexity: "O(N) for N nodes",
@@ -248,7 +248,7 @@ var clusterRows = rows{
 			},
 			{
 				Name: "cluster|slots", Arity: 2, Since: "3.0.0",
-				Flags:      loading | stale,
+				Flags:      loading | stale | noData,
 				Tips:       tips("nondeterministic_output"),
 				Summary:    "Lists ranges of slots with their nodes.",
 				Complexity: "O(N) for N nodes",
@@ -278,13 +278,13 @@ var clusterRows = rows{
 	},
 	{
 		Name: "readonly", Arity: 1, Since: "3.0.0",
-		Flags: loading | stale | fast, Categories: catConnection,
+		Flags: loading | stale | fast | noData, Categories: catConnection,
 		Summary:    "Lets this connection read from a replica in the cluster.",
 		Complexity: "O(1)",
 	},
 	{
 		Name: "readwrite", Arity: 1, Since: "3.0.0",
-		Flags: loading | stale | fast, Categories: catConnection,
+		Flags: loading | stale | fast | noData, Categories: catConnection,
 		Summary:    "Cancels READONLY for this connection.",
 		Complexity: "O(1)",
 	},

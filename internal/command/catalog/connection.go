@@ -4,7 +4,7 @@ package catalog
 var connectionRows = rows{
 	{
 		Name: "auth", Arity: -2, Since: "1.0.0",
-		Flags: noScript | loading | stale | fast | noAuth | sentinel | allowBusy, Categories: catConnection,
+		Flags: noScript | loading | stale | fast | noAuth | sentinel | allowBusy | noData, Categories: catConnection,
 		Summary:    "Logs the connection in.",
 		Complexity: "O(N) for N passwords of the user",
 		History:    history{{"6.0.0", "user name before the password"}},
@@ -25,20 +25,20 @@ var connectionRows = rows{
 			},
 			{
 				Name: "client|capa", Arity: -3, Since: "8.0.0",
-				Flags: noScript | loading | stale | allowBusy, Categories: catConnection,
+				Flags: noScript | loading | stale | allowBusy | noData, Categories: catConnection,
 				Summary:    "Declares this client's capabilities.",
 				Complexity: "O(1)",
 				Syntax:     "capability ...",
 			},
 			{
 				Name: "client|getname", Arity: 2, Since: "2.6.9",
-				Flags: noScript | loading | stale | sentinel | allowBusy, Categories: catConnection,
+				Flags: noScript | loading | stale | sentinel | allowBusy | noData, Categories: catConnection,
 				Summary:    "Returns the name of this connection.",
 				Complexity: "O(1)",
 			},
 			{
 				Name: "client|getredir", Arity: 2, Since: "6.0.0",
-				Flags: noScript | loading | stale | sentinel | allowBusy, Categories: catConnection,
+				Flags: noScript | loading | stale | sentinel | allowBusy | noData, Categories: catConnection,
 				Summary:    "Returns the ID of the client that receives this connection's invalidation messages.",
 				Complexity: "O(1)",
 			},
@@ -50,7 +50,7 @@ var connectionRows = rows{
 			},
 			{
 				Name: "client|id", Arity: 2, Since: "5.0.0",
-				Flags: noScript | loading | stale | sentinel | allowBusy, Categories: catConnection,
+				Flags: noScript | loading | stale | sentinel | allowBusy | noData, Categories: catConnection,
 				Summary:    "Returns this connection's ID.",
 				Complexity: "O(1)",
 			},
@@ -63,14 +63,14 @@ var connectionRows = rows{
 			},
 			{
 				Name: "client|info", Arity: 2, Since: "6.2.0",
-				Flags: noScript | loading | stale | sentinel, Categories: catConnection,
+				Flags: noScript | loading | stale | sentinel | noData, Categories: catConnection,
 				Tips:       tips("nondeterministic_output"),
 				Summary:    "Describes this connection.",
 				Complexity: "O(1)",
 			},
 			{
 				Name: "client|kill", Arity: -3, Since: "2.4.0",
-				Flags: admin | noScript | loading | stale | sentinel | allShards, Categories: catConnection,
+				Flags: admin | noScript | loading | stale | sentinel | allShards | noData, Categories: catConnection,
 				Summary:    "Closes the connections that match a filter.",
 				Complexity: "O(N) for N connections",
 				History: history{
@@ -125,7 +125,7 @@ var connectionRows = rows{
 			},
 			{
 				Name: "client|list", Arity: -2, Since: "2.4.0",
-				Flags: admin | noScript | loading | stale | sentinel | allShards, Categories: catConnection,
+				Flags: admin | noScript | loading | stale | sentinel | allShards | noData, Categories: catConnection,
 				Tips:       tips("nondeterministic_output"),
 				Summary:    "Describes the connections that match a filter.",
 				Complexity: "O(N) for N connections",
@@ -170,14 +170,14 @@ var connectionRows = rows{
 			},
 			{
 				Name: "client|no-evict", Arity: 3, Since: "7.0.0",
-				Flags: admin | noScript | loading | stale | sentinel | allowBusy, Categories: catConnection,
+				Flags: admin | noScript | loading | stale | sentinel | allowBusy | noData, Categories: catConnection,
 				Summary:    "Exempts this connection from client eviction.",
 				Complexity: "O(1)",
 				Syntax:     "enabled:(ON | OFF)",
 			},
 			{
 				Name: "client|no-touch", Arity: 3, Since: "7.2.0",
-				Flags: noScript | loading | stale | allowBusy, Categories: catConnection,
+				Flags: noScript | loading | stale | allowBusy | noData, Categories: catConnection,
 				Summary:    "Keeps this connection's commands from updating the LRU or LFU data of keys.",
 				Complexity: "O(1)",
 				Syntax:     "enabled:(ON | OFF)",
@@ -192,14 +192,14 @@ var connectionRows = rows{
 			},
 			{
 				Name: "client|reply", Arity: 3, Since: "3.2.0",
-				Flags: noScript | loading | stale | sentinel | noMulti | allowBusy, Categories: catConnection,
+				Flags: noScript | loading | stale | sentinel | noMulti | allowBusy | noData, Categories: catConnection,
 				Summary:    "Turns the replies to this connection on or off.",
 				Complexity: "O(1)",
 				Syntax:     "action:(ON | OFF | SKIP)",
 			},
 			{
 				Name: "client|setinfo", Arity: 4, Since: "7.2.0",
-				Flags: noScript | loading | stale | sentinel | allowBusy, Categories: catConnection,
+				Flags: noScript | loading | stale | sentinel | allowBusy | noData, Categories: catConnection,
 				Tips:       tips("request_policy:all_nodes", "response_policy:all_succeeded"),
 				Summary:    "Stores the name or the version of the client's library.",
 				Complexity: "O(1)",
@@ -207,7 +207,7 @@ var connectionRows = rows{
 			},
 			{
 				Name: "client|setname", Arity: 3, Since: "2.6.9",
-				Flags: noScript | loading | stale | sentinel | allowBusy, Categories: catConnection,
+				Flags: noScript | loading | stale | sentinel | allowBusy | noData, Categories: catConnection,
 				Tips:       tips("request_policy:all_nodes", "response_policy:all_succeeded"),
 				Summary:    "Names this connection.",
 				Complexity: "O(1)",
@@ -223,7 +223,7 @@ var connectionRows = rows{
 			},
 			{
 				Name: "client|trackinginfo", Arity: 2, Since: "6.2.0",
-				Flags: noScript | loading | stale | sentinel, Categories: catConnection,
+				Flags: noScript | loading | stale | sentinel | noData, Categories: catConnection,
 				Summary:    "Describes how this connection tracks keys.",
 				Complexity: "O(1)",
 			},
@@ -244,14 +244,14 @@ var connectionRows = rows{
 	},
 	{
 		Name: "echo", Arity: 2, Since: "1.0.0",
-		Flags: loading | stale | fast, Categories: catConnection,
+		Flags: loading | stale | fast | noData, Categories: catConnection,
 		Summary:    "Returns its argument.",
 		Complexity: "O(1)",
 		Syntax:     "message",
 	},
 	{
 		Name: "hello", Arity: -1, Since: "6.0.0",
-		Flags: noScript | loading | stale | fast | noAuth | sentinel | allowBusy, Categories: catConnection,
+		Flags: noScript | loading | stale | fast | noAuth | sentinel | allowBusy | noData, Categories: catConnection,
 		Summary:    "Selects the protocol version and describes the server.",
 		Complexity: "O(1)",
 		History:    history{{"8.1.0", "field availability_zone"}, {"6.2.0", "the version is optional"}},
@@ -259,7 +259,7 @@ var connectionRows = rows{
 	},
 	{
 		Name: "ping", Arity: -1, Since: "1.0.0",
-		Flags: fast | sentinel | whileListening, Categories: catConnection,
+		Flags: fast | sentinel | whileListening | noData, Categories: catConnection,
 		Tips:       tips("request_policy:all_shards", "response_policy:all_succeeded"),
 		Summary:    "Replies to show that the server is alive.",
 		Complexity: "O(1)",
@@ -267,7 +267,7 @@ var connectionRows = rows{
 	},
 	{
 		Name: "quit", Arity: -1, Since: "1.0.0",
-		Flags:      noScript | loading | stale | fast | noAuth | allowBusy | atOnce | whileListening,
+		Flags:      noScript | loading | stale | fast | noAuth | allowBusy | atOnce | whileListening | noData,
 		Categories: catConnection,
 		Summary:    "Closes the connection.",
 		Complexity: "O(1)",
@@ -281,7 +281,7 @@ var connectionRows = rows{
 	},
 	{
 		Name: "select", Arity: 2, Since: "1.0.0",
-		Flags: loading | stale | fast | allowBusy, Categories: catConnection,
+		Flags: loading | stale | fast | allowBusy | noData, Categories: catConnection,
 		Summary:    "Selects this connection's database.",
 		Complexity: "O(1)",
 		Syntax:     "index:int",

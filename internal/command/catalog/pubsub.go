@@ -23,7 +23,7 @@ var pubSubRows = rows{
 		Sub: rows{
 			{
 				Name: "pubsub|channels", Arity: -2, Since: "2.8.0",
-				Flags:      pubSub | loading | stale,
+				Flags:      pubSub | loading | stale | noData,
 				Summary:    "Lists the channels that have subscribers.",
 				Complexity: "O(N) for N active channels",
 				Syntax:     "[pattern:pattern]",
@@ -36,13 +36,13 @@ var pubSubRows = rows{
 			},
 			{
 				Name: "pubsub|numpat", Arity: 2, Since: "2.8.0",
-				Flags:      pubSub | loading | stale,
+				Flags:      pubSub | loading | stale | noData,
 				Summary:    "Counts the patterns that have subscribers.",
 				Complexity: "O(1)",
 			},
 			{
 				Name: "pubsub|numsub", Arity: -2, Since: "2.8.0",
-				Flags:      pubSub | loading | stale,
+				Flags:      pubSub | loading | stale | noData,
 				Summary:    "Counts the subscribers of channels.",
 				Complexity: "O(N) for N channels",
 				Syntax:     "[channel ...]",

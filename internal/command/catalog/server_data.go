@@ -49,7 +49,7 @@ var dataRows = rows{
 	},
 	{
 		Name: "replconf", Arity: -1, Since: "3.0.0",
-		Flags:      admin | noScript | loading | stale | allowBusy,
+		Flags:      admin | noScript | loading | stale | allowBusy | noData,
 		DocFlags:   []string{"syscmd"},
 		Summary:    "Exchanges replication settings and state with the primary. Used by replicas.",
 		Complexity: "O(1)",

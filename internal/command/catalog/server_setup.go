@@ -103,7 +103,7 @@ var setupRows = rows{
 			},
 			{
 				Name: "acl|whoami", Arity: 2, Since: "6.0.0",
-				Flags:      noScript | loading | stale | sentinel,
+				Flags:      noScript | loading | stale | sentinel | noData,
 				Summary:    "Returns the user that this connection is logged in as.",
 				Complexity: "O(1)",
 			},
@@ -111,20 +111,20 @@ var setupRows = rows{
 	},
 	{
 		Name: "command", Arity: -1, Since: "2.8.13",
-		Flags: loading | stale | sentinel, Categories: catConnection,
+		Flags: loading | stale | sentinel | noData, Categories: catConnection,
 		Tips:       tips("nondeterministic_output_order"),
 		Summary:    "Describes every command.",
 		Complexity: "O(N) for N commands",
 		Sub: rows{
 			{
 				Name: "command|count", Arity: 2, Since: "2.8.13",
-				Flags: loading | stale | sentinel, Categories: catConnection,
+				Flags: loading | stale | sentinel | noData, Categories: catConnection,
 				Summary:    "Counts the commands.",
 				Complexity: "O(1)",
 			},
 			{
 				Name: "command|docs", Arity: -2, Since: "7.0.0",
-				Flags: loading | stale | sentinel, Categories: catConnection,
+				Flags: loading | stale | sentinel | noData, Categories: catConnection,
 				Tips:       tips("nondeterministic_output_order"),
 				Summary:    "Returns the documentation of commands.",
 				Complexity: "O(N) for N commands requested",
@@ -152,7 +152,7 @@ var setupRows = rows{
 			},
 			{
 				Name: "command|info", Arity: -2, Since: "2.8.13",
-				Flags: loading | stale | sentinel, Categories: catConnection,
+				Flags: loading | stale | sentinel | noData, Categories: catConnection,
 				Tips:       tips("nondeterministic_output_order"),
 				Summary:    "Describes commands.",
 				Complexity: "O(N) for N commands requested",
@@ -161,7 +161,7 @@ var setupRows = rows{
 			},
 			{
 				Name: "command|list", Arity: -2, Since: "7.0.0",
-				Flags: loading | stale | sentinel, Categories: catConnection,
+				Flags: loading | stale | sentinel | noData, Categories: catConnection,
 				Tips:       tips("nondeterministic_output_order"),
 				Summary:    "Lists the names of commands.",
 				Complexity: "O(N) for N commands",
@@ -176,7 +176,7 @@ var setupRows = rows{
 		Sub: rows{
 			{
 				Name: "commandlog|get", Arity: 4, Since: "8.1.0",
-				Flags:      admin | loading | stale,
+				Flags:      admin | loading | stale | noData,
 				Tips:       tips("request_policy:all_nodes", "nondeterministic_output"),
 				Summary:    "Lists the newest entries of one of the logs.",
 				Complexity: "O(N) for N entries returned",
@@ -190,7 +190,7 @@ var setupRows = rows{
 			},
 			{
 				Name: "commandlog|len", Arity: 3, Since: "8.1.0",
-				Flags:      admin | loading | stale,
+				Flags:      admin | loading | stale | noData,
 				Tips:       tips("request_policy:all_nodes", "response_policy:agg_sum", "nondeterministic_output"),
 				Summary:    "Counts the entries of one of the logs.",
 				Complexity: "O(1)",
@@ -198,7 +198,7 @@ var setupRows = rows{
 			},
 			{
 				Name: "commandlog|reset", Arity: 3, Since: "8.1.0",
-				Flags:      admin | loading | stale,
+				Flags:      admin | loading | stale | noData,
 				Tips:       tips("request_policy:all_nodes", "response_policy:all_succeeded"),
 				Summary:    "Empties one of the logs.",
 				Complexity: "O(N) for N entries in the log",
@@ -213,7 +213,7 @@ var setupRows = rows{
 		Sub: rows{
 			{
 				Name: "config|get", Arity: -3, Since: "2.0.0",
-				Flags:      admin | noScript | loading | stale,
+				Flags:      admin | noScript | loading | stale | noData,
 				Summary:    "Reads the settings whose names match a pattern.",
 				Complexity: "O(N) for N patterns",
 				History:    history{{"7.0.0", "several patterns at once"}},

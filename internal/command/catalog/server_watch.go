@@ -18,7 +18,7 @@ var watchRows = rows{
 	},
 	{
 		Name: "info", Arity: -1, Since: "1.0.0",
-		Flags: loading | stale | sentinel | allShards, Categories: catDangerous,
+		Flags: loading | stale | sentinel | allShards | noData, Categories: catDangerous,
 		Tips:       tips("nondeterministic_output", "request_policy:all_shards", "response_policy:special"),
 		Summary:    "Reports the state and the counters of the server.",
 		Complexity: "O(1)",
@@ -27,7 +27,7 @@ var watchRows = rows{
 	},
 	{
 		Name: "lastsave", Arity: 1, Since: "1.0.0",
-		Flags: loading | stale | fast, Categories: catAdmin | catDangerous,
+		Flags: loading | stale | fast | noData, Categories: catAdmin | catDangerous,
 		Tips:       tips("nondeterministic_output"),
 		Summary:    "Returns the Unix time of the last successful save.",
 		Complexity: "O(1)",
@@ -39,14 +39,14 @@ var watchRows = rows{
 		Sub: rows{
 			{
 				Name: "latency|doctor", Arity: 2, Since: "2.8.13",
-				Flags:      admin | noScript | loading | stale,
+				Flags:      admin | noScript | loading | stale | noData,
 				Tips:       tips("nondeterministic_output", "request_policy:all_nodes", "response_policy:special"),
 				Summary:    "Analyzes the recorded latency spikes.",
 				Complexity: "O(1)",
 			},
 			{
 				Name: "latency|graph", Arity: 3, Since: "2.8.13",
-				Flags:      admin | noScript | loading | stale,
+				Flags:      admin | noScript | loading | stale | noData,
 				Tips:       tips("nondeterministic_output", "request_policy:all_nodes", "response_policy:special"),
 				Summary:    "Draws a graph of one event's latency spikes.",
 				Complexity: "O(1)",
@@ -60,7 +60,7 @@ var watchRows = rows{
 			},
 			{
 				Name: "latency|histogram", Arity: -2, Since: "7.0.0",
-				Flags:      admin | noScript | loading | stale | allShards,
+				Flags:      admin | noScript | loading | stale | allShards | noData,
 				Tips:       tips("nondeterministic_output", "request_policy:all_nodes", "response_policy:special"),
 				Summary:    "Shows the latency distribution of commands.",
 				Complexity: "O(N) for N commands shown",
@@ -68,7 +68,7 @@ var watchRows = rows{
 			},
 			{
 				Name: "latency|history", Arity: 3, Since: "2.8.13",
-				Flags:      admin | noScript | loading | stale,
+				Flags:      admin | noScript | loading | stale | noData,
 				Tips:       tips("nondeterministic_output", "request_policy:all_nodes", "response_policy:special"),
 				Summary:    "Lists the recorded latency spikes of one event.",
 				Complexity: "O(1)",
@@ -76,7 +76,7 @@ var watchRows = rows{
 			},
 			{
 				Name: "latency|latest", Arity: 2, Since: "2.8.13",
-				Flags:      admin | noScript | loading | stale,
+				Flags:      admin | noScript | loading | stale | noData,
 				Tips:       tips("nondeterministic_output", "request_policy:all_nodes", "response_policy:special"),
 				Summary:    "Lists the latest latency spike of each event.",
 				Complexity: "O(1)",
@@ -159,7 +159,7 @@ var watchRows = rows{
 			},
 			{
 				Name: "module|list", Arity: 2, Since: "4.0.0",
-				Flags:      admin | noScript,
+				Flags:      admin | noScript | noData,
 				Tips:       tips("nondeterministic_output_order"),
 				Summary:    "Lists the loaded modules.",
 				Complexity: "O(N) for N modules",
@@ -194,7 +194,7 @@ var watchRows = rows{
 	},
 	{
 		Name: "role", Arity: 1, Since: "2.8.12",
-		Flags: noScript | loading | stale | fast | sentinel | allShards, Categories: catAdmin | catDangerous,
+		Flags: noScript | loading | stale | fast | sentinel | allShards | noData, Categories: catAdmin | catDangerous,
 		Summary:    "Reports this server's role in replication.",
 		Complexity: "O(1)",
 	},
@@ -205,7 +205,7 @@ var watchRows = rows{
 		Sub: rows{
 			{
 				Name: "slowlog|get", Arity: -2, Since: "2.2.12",
-				Flags:      admin | loading | stale,
+				Flags:      admin | loading | stale | noData,
 				Tips:       tips("request_policy:all_nodes", "nondeterministic_output"),
 				Summary:    "Lists the newest entries of the slow log.",
 				Complexity: "O(N) for N entries returned",
@@ -220,14 +220,14 @@ var watchRows = rows{
 			},
 			{
 				Name: "slowlog|len", Arity: 2, Since: "2.2.12",
-				Flags:      admin | loading | stale,
+				Flags:      admin | loading | stale | noData,
 				Tips:       tips("request_policy:all_nodes", "response_policy:agg_sum", "nondeterministic_output"),
 				Summary:    "Counts the entries of the slow log.",
 				Complexity: "O(1)",
 			},
 			{
 				Name: "slowlog|reset", Arity: 2, Since: "2.2.12",
-				Flags:      admin | loading | stale,
+				Flags:      admin | loading | stale | noData,
 				Tips:       tips("request_policy:all_nodes", "response_policy:all_succeeded"),
 				Summary:    "Empties the slow log.",
 				Complexity: "O(N) for N entries in the slow log",
@@ -236,7 +236,7 @@ var watchRows = rows{
 	},
 	{
 		Name: "time", Arity: 1, Since: "2.6.0",
-		Flags:      loading | stale | fast,
+		Flags:      loading | stale | fast | noData,
 		Tips:       tips("nondeterministic_output"),
 		Summary:    "Returns the server's time.",
 		Complexity: "O(1)",

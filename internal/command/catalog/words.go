@@ -37,6 +37,7 @@ const (
 	ofElement            = command.OfElement
 	ofValue              = command.OfValue
 	constantTime         = command.ConstantTime
+	noData               = command.NoData
 	sideEffects          = command.SideEffects
 	linkedKeys           = command.LinkedKeys
 

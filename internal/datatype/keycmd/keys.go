@@ -1,6 +1,9 @@
 package keycmd
 
 import (
+	"bytes"
+
+	"sigrun/internal/base/glob"
 	"sigrun/internal/base/num"
 	"sigrun/internal/command"
 	"sigrun/internal/storage/keyspace"
@@ -10,9 +13,11 @@ import (
 // runKeys answers KEYS pattern: the keys that match.
 func runKeys(c *command.Ctx) error {
 	pattern := c.Arg(1)
+	prefix := glob.Prefix(pattern)
 	mark, n := c.W.Mark(), 0
 	c.Tx.Database().EachFor(pattern, func(o value.Object) {
-		if key := o.Rec.Key(); !c.Tx.Expiry().Hides(o) && command.Matches(pattern, key) {
+		key := o.Rec.Key()
+		if bytes.HasPrefix(key, prefix) && command.Matches(pattern, key) && !c.Tx.Expiry().Hides(o) {
 			c.W.Bulk(key)
 			n++
 		}

@@ -12,6 +12,7 @@ import (
 	"sigrun/internal/exec/exectest"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
+	"sigrun/internal/sys/thread"
 	"sigrun/internal/testkit"
 )
 
@@ -31,7 +32,7 @@ func TestOrder(t *testing.T) {
 	spec, argv := r.Parse("set k v")
 	spec.Flags |= command.Protected | command.ReplayOnly | command.NoMulti
 	s.LogIn(r.User("nobody", "on"))
-	r.Admission.MakeRoom = func() bool { return false }
+	r.Admission.MakeRoom = func() (bool, thread.Stall) { return false, thread.Stall{} }
 	r.Admission.DiskError = func() error { return command.ReplyError("MISCONF") }
 	r.State.SetBusy("BUSY")
 	r.State.Pause(exectest.Start+1, false)
@@ -66,6 +67,7 @@ func TestOrder(t *testing.T) {
 		{"MASTERDOWN", service(admission.Stale, "MASTERDOWN")},
 		{"LOADING", server(state.Loading)},
 		{"BUSY", server(state.Busy)},
+		{"parked", server(state.Exclusive)},
 		{"can't interact", client(session.Monitoring)},
 		{"can't interact", client(session.Replica)},
 		{"postponed", server(state.Debugging)},
@@ -74,7 +76,9 @@ func TestOrder(t *testing.T) {
 	exectest.Equal(t, "number of checks", len(reasons), int(admission.Pause)+1)
 	for i, reason := range reasons {
 		step := admission.Step(i)
-		r.State.Set(state.Busy, step > admission.Memory && step <= admission.Busy) // it would turn Memory off
+		// These two would turn Memory off.
+		r.State.Set(state.Busy, step > admission.Memory && step <= admission.Busy)
+		r.State.Set(state.Exclusive, step > admission.Memory && step <= admission.Exclusive)
 		exectest.Contains(t, fmt.Sprint("step ", i), r.Admission.Admit(s, spec, argv, nil), reason.refusal)
 		reason.remove()
 	}
@@ -111,9 +115,9 @@ func TestCheckInstalledDuringEvictionApplies(t *testing.T) {
 	r := exectest.New(t)
 	s := r.Connect()
 	r.State.Set(state.MemoryLimit, true)
-	r.Admission.MakeRoom = func() bool {
+	r.Admission.MakeRoom = func() (bool, thread.Stall) {
 		r.Admission.Services.Set(admission.ReadOnly, refuse("READONLY"))
-		return true
+		return true, thread.Stall{}
 	}
 	exectest.Contains(t, "SET", admit(r, s, "set k v"), "READONLY")
 }
@@ -122,7 +126,10 @@ func TestAfterWaitEvictsNothing(t *testing.T) {
 	r := exectest.New(t)
 	s := r.Connect()
 	spec, argv := r.Parse("flushall")
-	r.Admission.MakeRoom = func() bool { t.Error("eviction with all shards entered"); return true }
+	r.Admission.MakeRoom = func() (bool, thread.Stall) {
+		t.Error("eviction with all shards entered")
+		return true, thread.Stall{}
+	}
 	r.State.Set(state.MemoryLimit|state.WritesHeld, true)
 	exectest.Equal(t, "a client", r.Admission.AdmitAfterWait(s, spec, argv), admission.ErrPostponed)
 	exectest.Equal(t, "a replay", r.Admission.AdmitAfterWait(r.Sessions.NewInternal(), spec, argv), nil)

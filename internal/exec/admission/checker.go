@@ -8,10 +8,11 @@ import (
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
 	"sigrun/internal/exec/turn"
+	"sigrun/internal/sys/thread"
 )
 
-// Check is the admission check of a service. It returns nil, ErrPostponed or the reply
-// error. All loops call it concurrently, each with its gate held.
+// Check is the admission check of a service. It returns nil, ErrPostponed, the result of
+// Checker.Park or the reply error. All loops call it concurrently, each with its gate held.
 type Check func(r *Request) error
 
 // Services is the checks that services have installed. The zero value has none.
@@ -42,8 +43,9 @@ type Checker struct {
 	Services *Services
 	Config   *config.Store
 	Access   *access.Checker
-	// MakeRoom evicts keys if necessary and reports whether there is enough memory.
-	MakeRoom func() bool
+	// MakeRoom evicts keys if necessary and reports whether there is enough memory. It
+	// also returns a slow command whose keys it could not evict.
+	MakeRoom func() (enough bool, stall thread.Stall)
 	// DiskError returns the reply to a write while the state has DiskError.
 	DiskError func() error
 	// ScriptAccess, unless nil, returns what the script of a command line declares: ReadOnly,
@@ -51,6 +53,8 @@ type Checker struct {
 	ScriptAccess func(spec *command.Spec, argv [][]byte) command.Flag
 
 	Routing
+	// Stall is what the request waits for after ErrParked.
+	Stall thread.Stall
 
 	request     Request
 	script      command.Spec // stands for the script in AdmitScript
@@ -62,7 +66,7 @@ type Checker struct {
 
 // Admit decides about a request of a client. lineErr is the result of command.Resolve,
 // and spec may be nil only together with such an error. Admit returns nil, ErrPostponed,
-// command.ErrHTTP or the reply error.
+// ErrParked, command.ErrHTTP or the reply error.
 func (c *Checker) Admit(s *session.Session, spec *command.Spec, argv [][]byte, lineErr error) error {
 	if !s.LoggedIn() && lineErr != command.ErrHTTP && (spec == nil || !spec.Is(command.NoAuth)) {
 		return command.ErrNoAuth // a stranger does not learn which commands exist
@@ -84,6 +88,12 @@ func (c *Checker) Admit(s *session.Session, spec *command.Spec, argv [][]byte, l
 		}
 	}
 	return nil
+}
+
+// Park returns ErrParked. The request starts again when the stall has ended, or any stall if it does not exist.
+func (c *Checker) Park(stall thread.Stall) error {
+	c.Stall = stall
+	return ErrParked
 }
 
 // AdmitAfterWait checks an admitted command again once it has locked all shards. Other

@@ -73,11 +73,16 @@ func checkPermission(c *Checker, r *Request) error {
 
 // checkMemory makes room, and refuses a command that needs memory if there is none.
 func checkMemory(c *Checker, r *Request) error {
-	if c.State.Any(state.Busy) {
+	if c.State.Any(state.Busy | state.Exclusive) {
 		return nil // no key may vanish in the middle of a script
 	}
-	c.outOfMemory = !c.MakeRoom()
-	if c.outOfMemory && r.Any(command.DenyOOM) {
+	enough, stall := c.MakeRoom()
+	c.outOfMemory = !enough
+	switch {
+	case enough:
+	case stall.Exists() && r.Any(command.DenyOOM|command.MayReplicate) && !r.Spec.Is(command.PubSub):
+		return c.Park(stall) // its shards may have keys to evict
+	case r.Any(command.DenyOOM):
 		return command.ErrOOM
 	}
 	return nil
@@ -120,6 +125,20 @@ func checkBusy(c *Checker, r *Request) error {
 		return nil
 	}
 	return c.State.BusyError()
+}
+
+// helloChannel is where Sentinels greet each other, on the connections that carry their pings too.
+const helloChannel = "__sentinel__:hello"
+
+// checkExclusive parks whatever could see the half-done work of a slow command that has all shards. Once
+// a script is Busy, that check has decided.
+func checkExclusive(c *Checker, r *Request) error {
+	usesChannel := r.Spec.Name == "publish" || r.Spec.Name == "subscribe" && len(r.Argv) == 2
+	isHello := usesChannel && string(r.Argv[1]) == helloChannel
+	if r.Spec.Is(command.NoData) || isHello || c.State.Any(state.Busy) {
+		return nil
+	}
+	return c.Park(c.Turn.Tx.Keyspace().Gates.GlobalStall())
 }
 
 func checkMonitor(_ *Checker, r *Request) error {
@@ -165,7 +184,16 @@ func checkPause(c *Checker, r *Request) error {
 		return ErrPostponed
 	}
 	writesWait := paused || c.State.Any(state.WritesHeld)
-	if writesWait && requestMayWrite(c, r) {
+	if !writesWait {
+		return nil
+	}
+	if tx := c.Turn.Tx; !tx.Locks.All() && c.ScriptAccess != nil && r.mayRunWritingScript() {
+		if stall := tx.Locks.LockAllUnlessStalled(); stall.Exists() {
+			return c.Park(stall)
+		}
+		defer tx.Unlock()
+	}
+	if requestMayWrite(c, r) {
 		return ErrPostponed
 	}
 	return nil
@@ -178,14 +206,11 @@ func requestMayWrite(c *Checker, r *Request) bool {
 	return mayWrite(c, r.Spec, r.Argv)
 }
 
-// mayWrite reports whether a command line may change data, as far as it declares.
+// mayWrite reports whether a command line may change data, as far as it declares. For a script, all
+// shards are locked.
 func mayWrite(c *Checker, spec *command.Spec, argv [][]byte) bool {
-	if !spec.Is(command.MayReplicate) || spec.Categories&command.CatScripting == 0 || c.ScriptAccess == nil {
+	if !mayRunWritingScript(spec) || c.ScriptAccess == nil {
 		return spec.Any(command.Write | command.MayReplicate)
-	}
-	if tx := c.Turn.Tx; !tx.Locks.All() {
-		tx.Locks.LockAllOrBorrow()
-		defer tx.Unlock()
 	}
 	return c.ScriptAccess(spec, argv) != command.ReadOnly
 }

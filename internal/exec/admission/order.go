@@ -37,6 +37,7 @@ const (
 	Stale                   // service: replica-serve-stale-data
 	Loading                 // the data set is being loaded
 	Busy                    // a script is slow
+	Exclusive               // a slow command has all shards
 	Monitor                 // a monitor may not use keys
 	ReplicaLink             // a replica may only acknowledge
 	Debugging               // another client steps through a script on the real data
@@ -68,6 +69,7 @@ var rows = [steps]row{
 	Stale:       {afterWait: true, inScript: true},
 	Loading:     {when: trigger{server: state.Loading | state.FirstLoad}, check: checkLoading, afterWait: true},
 	Busy:        {when: trigger{server: state.Busy}, check: checkBusy, afterWait: true},
+	Exclusive:   {when: trigger{server: state.Exclusive}, check: checkExclusive},
 	Monitor:     {when: trigger{session: session.Monitoring}, check: checkMonitor},
 	ReplicaLink: {when: trigger{session: session.Replica}, check: checkReplicaLink},
 	Debugging:   {when: trigger{server: state.Debugging}, check: checkDebugging, afterWait: true},

@@ -11,6 +11,9 @@ import (
 // ErrPostponed means that the command has to wait. The worker tries it again later.
 var ErrPostponed = errors.New("postponed until a pause ends")
 
+// ErrParked means that the command has to wait for a slow one; see Checker.Park.
+var ErrParked = errors.New("parked until a slow command ends")
+
 // Request is a command line that wants to run. A check must not keep it.
 type Request struct {
 	Session  *session.Session
@@ -43,4 +46,17 @@ func (r *Request) All(flags command.Flag) bool {
 		return !slices.ContainsFunc(q.Commands, func(q session.Queued) bool { return !q.Spec.Is(flags) })
 	}
 	return r.Spec.Is(flags)
+}
+
+// mayRunWritingScript reports whether the command runs a script that may write. For EXEC it looks at the
+// queued commands.
+func (r *Request) mayRunWritingScript() bool {
+	if q := r.Queue(); q != nil {
+		return slices.ContainsFunc(q.Commands, func(q session.Queued) bool { return mayRunWritingScript(q.Spec) })
+	}
+	return mayRunWritingScript(r.Spec)
+}
+
+func mayRunWritingScript(spec *command.Spec) bool {
+	return spec.Is(command.MayReplicate) && spec.Categories&command.CatScripting != 0
 }

@@ -29,6 +29,7 @@ import (
 	"sigrun/internal/net/netio"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/sys/thread"
 )
 
 // Clients blocks and serves clients on behalf of one worker. A func(*Clients) that is
@@ -51,10 +52,10 @@ type Clients struct {
 
 // wait is one blocked command. It implements session.Wait.
 type wait struct {
-	how       command.Block
-	waiter    keyspace.Waiter
-	blockedBy *Clients
-	session   *session.Session
+	how     command.Block
+	waiter  keyspace.Waiter
+	counts  *session.Counts
+	session *session.Session
 
 	// Another loop may run the command, so the wait has copies of all that it needs.
 	spec    *command.Spec
@@ -68,6 +69,8 @@ type wait struct {
 	firstNanos int64 // how long the command ran before it blocked
 	stopTimer  func()
 	ended      bool // guarded by the shards of keys
+	// over is set when the wait ends, or earlier if its client goes while a slow command has its shards.
+	over atomic.Bool
 }
 
 // result is how a wait ended.
@@ -85,7 +88,7 @@ type result struct {
 // still locked, so no change can slip in. nanos is how long the handler took.
 func (b *Clients) Block(f *call.Frame, nanos int64) {
 	c, s := &f.Ctx, f.Session
-	w := &wait{how: *c.Outcome.Block, blockedBy: b, session: s, spec: c.Spec, secrets: c.Outcome.Secrets,
+	w := &wait{how: *c.Outcome.Block, counts: b.Counts, session: s, spec: c.Spec, secrets: c.Outcome.Secrets,
 		proto3: s.Proto3, flags: s.Flags(), firstNanos: nanos}
 	w.argv = make([][]byte, len(c.Argv))
 	for i, a := range c.Argv {
@@ -115,28 +118,37 @@ func (b *Clients) startTimer(w *wait) {
 		return
 	}
 	b.Counts.Timeouts.Add(1)
-	w.stopTimer = clock.AfterFunc(b.Turn.Clock.Source, time.Duration(millis)*time.Millisecond, func() {
-		w.session.Conn.Post(func(home *Clients) {
-			home.ifWaiting(w, func() { home.finish(w, w.timeout()) })
-		})
+	w.stopTimer = clock.AfterFunc(b.Turn.Clock.Source, time.Duration(millis)*time.Millisecond, w.expire)
+}
+
+// expire has the session's loop end the wait with a timeout.
+func (w *wait) expire() {
+	w.session.Conn.Post(func(home *Clients) {
+		if stall := home.ifWaiting(w, func() { home.finish(w, w.timeout()) }); stall.Exists() {
+			home.Turn.Parking.PostAfter(stall, w.expire)
+		}
 	})
 }
 
-// ifWaiting locks the shards of w and calls f, unless the wait has ended.
-func (b *Clients) ifWaiting(w *wait, f func()) {
+// ifWaiting locks the shards of w and calls f, unless the wait has ended. It returns the stall that
+// keeps it from that, if any.
+func (b *Clients) ifWaiting(w *wait, f func()) thread.Stall {
 	if len(w.keys) > 0 {
-		b.Turn.Tx.Lock(w.keys)
+		if stall := b.Turn.Lock(w.keys); stall.Exists() {
+			return stall
+		}
 		defer b.Turn.Tx.Unlock()
 	}
 	if !w.ended {
 		f()
 	}
+	return thread.Stall{}
 }
 
 // KeysOf returns all keys of the command in which s waits for keys, or nil. The caller has locked
 // all shards.
 func KeysOf(s *session.Session) []keyspace.Key {
-	if w, ok := s.Wait.(*wait); ok && !w.ended && !w.isPolled() {
+	if w, ok := s.Wait.(*wait); ok && !w.Ended() && !w.isPolled() {
 		return w.keys
 	}
 	return nil
@@ -167,17 +179,19 @@ func (b *Clients) Dismiss(s *session.Session, err error) {
 	b.finish(s.Wait.(*wait), r)
 }
 
-// Closed forgets a session of this worker whose connection is gone.
-func (b *Clients) Closed(s *session.Session) {
+// Closed forgets a session of this worker whose connection is gone. If it returns a stall, the
+// caller has to call it again after that.
+func (b *Clients) Closed(s *session.Session) thread.Stall {
 	w, ok := s.Wait.(*wait)
 	if !ok {
-		return
+		return thread.Stall{}
 	}
-	b.ifWaiting(w, func() {
+	w.Cancel()
+	b.stopPolling(s)
+	return b.ifWaiting(w, func() {
 		w.end(b.Turn.Tx)
 		s.Wait = nil
 	})
-	b.stopPolling(s)
 }
 
 // finish ends a wait whose shards are locked, and sends the result to the session's loop.
@@ -265,15 +279,21 @@ func (w *wait) end(tx *keyspace.Txn) {
 		w.how.Ended()
 	}
 	tx.Waits().Forget(&w.waiter)
-	w.blockedBy.Counts.Blocked.Add(-1)
+	w.Cancel()
+}
+
+func (w *wait) Cancel() {
+	if w.over.Swap(true) {
+		return
+	}
+	w.counts.Blocked.Add(-1)
 	if w.stopTimer != nil {
 		w.stopTimer()
-		w.blockedBy.Counts.Timeouts.Add(-1)
+		w.counts.Timeouts.Add(-1)
 	}
 }
 
 func (w *wait) isPolled() bool { return len(w.how.Keys) == 0 }
 
-func (w *wait) Ended() bool { return w.ended }
-func (w *wait) Cancel()     { w.end(w.blockedBy.Frame.Ctx.Tx) }
+func (w *wait) Ended() bool { return w.over.Load() }
 func (w *wait) Memory() int { return w.memory }

@@ -127,7 +127,7 @@ func TestWaitOwnsItsKeys(t *testing.T) {
 		c.W.Bulk(c.Resumed.Keys[0].B)
 		return nil
 	}
-	*r.Frame = r.Frame.Fresh() // or the next request would put the same key in that place
+	*r.Frame = *r.NewFrame(&r.Output.W, 0) // or the next request would put the same key in that place
 	r.start("rpush l a")
 	exectest.Equal(t, "awaited key", r.Received(s), "$1 l")
 }

@@ -26,10 +26,13 @@ func (b *Clients) Poll() {
 			}
 		case w.how.Ready != nil && b.mayResume(w) && w.how.Ready():
 			b.Turn.Tx.SetNow(b.Turn.Clock.Millis())
-			b.ifWaiting(w, func() {
+			stall := b.ifWaiting(w, func() {
 				b.runAgain(w)
 				b.Serve()
 			})
+			if stall.Exists() {
+				b.Turn.Parking.PostAfter(stall, (*Clients).Poll)
+			}
 			b.ServeRest()
 		}
 	}
@@ -37,19 +40,23 @@ func (b *Clients) Poll() {
 
 // mayResume lets a read finish during a pause, since it was admitted.
 func (b *Clients) mayResume(w *wait) bool {
-	if b.State.Any(state.Busy | state.Stopping) {
+	if b.State.Any(state.Busy | state.Exclusive | state.Stopping) {
 		return false
 	}
 	return w.spec.Is(command.ReadOnly) || !b.State.Any(state.Paused|state.WritesHeld)
 }
 
-// Adopt takes over a session that comes from another worker. The caller has locked all
-// shards.
+// Adopt takes over a session that comes from another worker. The caller holds all gates.
 func (b *Clients) Adopt(s *session.Session, from *Clients) {
 	if w, ok := s.Wait.(*wait); ok && w.isPolled() {
 		from.stopPolling(s)
 		b.startPolling(s)
 	}
+}
+
+// TakePolled takes over the polled sessions from another worker of the same loop.
+func (b *Clients) TakePolled(from *Clients) {
+	b.polled, from.polled = append(b.polled, from.polled...), nil
 }
 
 func (b *Clients) startPolling(s *session.Session) {

@@ -5,7 +5,9 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/exec/access"
 	"sigrun/internal/exec/session"
+	"sigrun/internal/exec/state"
 	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/sys/thread"
 )
 
 // Serve runs the commands that wait for keys which the worker's open transaction has
@@ -47,44 +49,71 @@ func (b *Clients) ServeRest() {
 }
 
 func (b *Clients) serveUnserved() {
-	tx := b.Turn.Tx
 	for len(b.unserved) > 0 {
 		k := b.unserved[0]
 		b.unserved = b.unserved[1:]
-		for _, w := range b.waitsFor(k) {
-			tx.Lock(w.keys)
-			tx.Select(k.DB)
-			if !w.ended && tx.Waits().Useful(&w.waiter, k) {
-				b.runAgain(w)
-				b.Serve()
-			}
-			tx.Unlock()
+		if stall := b.serveKey(k); stall.Exists() {
+			b.Turn.Parking.PostAfter(stall, func(b *Clients) { b.serveLater(k) })
 		}
 	}
 	b.unserved = nil
 }
 
+// serveKey runs the commands that wait for k. It passes over those that need the shards of a slow
+// command, and returns one such stall.
+func (b *Clients) serveKey(k keyspace.ReadyKey) thread.Stall {
+	tx := b.Turn.Tx
+	waits, last := b.waitsFor(k)
+	for _, w := range waits {
+		stall := b.ifWaiting(w, func() {
+			tx.Select(k.DB)
+			if tx.Waits().Useful(&w.waiter, k) {
+				b.runAgain(w)
+				b.Serve()
+			}
+		})
+		if stall.Exists() {
+			last = stall
+		}
+	}
+	return last
+}
+
+// holdsWrites are the states in which a command that had to wait for a slow one must wait further.
+const holdsWrites = state.Exclusive | state.Stopping | state.Paused | state.WritesHeld
+
+// serveLater serves a key that was left over in an earlier turn.
+func (b *Clients) serveLater(k keyspace.ReadyKey) {
+	if b.State.Any(holdsWrites) {
+		b.Turn.Parking.PostAfter(thread.Stall{}, func(b *Clients) { b.serveLater(k) })
+		return
+	}
+	b.unserved = append(b.unserved, k)
+	b.serveUnserved()
+}
+
 // ServeVanished serves the clients that wait for keys which expired or were evicted
-// outside of a command. No shard is locked.
+// outside of a command. No shard is locked. During a slow command it leaves them to a later call.
 func (b *Clients) ServeVanished() {
-	if tx := b.Turn.Tx; tx.Waits().HasReady() {
-		tx.LockAll()
+	if tx := b.Turn.Tx; tx.Waits().HasReady() && !tx.Locks.LockAllUnlessStalled().Exists() {
 		b.serveReady()
 		tx.Unlock()
 	}
 }
 
 // waitsFor returns the waits that could use what k holds now.
-func (b *Clients) waitsFor(k keyspace.ReadyKey) (all []*wait) {
+func (b *Clients) waitsFor(k keyspace.ReadyKey) (all []*wait, stall thread.Stall) {
 	tx := b.Turn.Tx
-	tx.Locks.LockOne(k.Hash)
+	if stall := b.Turn.Lock([]keyspace.Key{k.Key}); stall.Exists() {
+		return nil, stall
+	}
 	defer tx.Unlock()
 	tx.Select(k.DB)
 	tx.Waits().EachWaiter(k, func(waiter *keyspace.Waiter) bool {
 		all = append(all, waiter.Owner.(*wait))
 		return true
 	})
-	return all
+	return all, stall
 }
 
 // runAgain runs a blocked command whose shards are locked. If it blocks again, the wait
@@ -92,7 +121,7 @@ func (b *Clients) waitsFor(k keyspace.ReadyKey) (all []*wait) {
 // its own loop leaves alone while it is blocked.
 func (b *Clients) runAgain(w *wait) {
 	s, tx := w.session, b.Turn.Tx
-	if b.Turn.Owns(s) && s.Conn.Closing() { // whatever it popped would be lost
+	if w.Ended() || b.Turn.Owns(s) && s.Conn.Closing() { // whatever it popped would be lost
 		w.end(tx)
 		return
 	}

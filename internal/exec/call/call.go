@@ -15,6 +15,7 @@ import (
 	"sigrun/internal/exec/measure"
 	"sigrun/internal/exec/reply"
 	"sigrun/internal/exec/session"
+	"sigrun/internal/exec/turn"
 	"sigrun/internal/sys/contain"
 )
 
@@ -23,6 +24,8 @@ import (
 type Frame struct {
 	Ctx     command.Ctx
 	Session *session.Session
+	// Turn, unless nil, is where the handlers of data commands that may take long run in a section.
+	Turn *turn.Turn
 
 	keys command.KeyFinder
 }
@@ -37,13 +40,11 @@ func (f *Frame) Begin(s *session.Session, spec *command.Spec, argv [][]byte) {
 // FindKeys finds and hashes the keys of the command line.
 func (f *Frame) FindKeys() { f.Ctx.Keys = f.keys.Find(f.Ctx.Spec, f.Ctx.Argv) }
 
-// Fresh returns an idle frame that can take the place of f.
-func (f *Frame) Fresh() Frame {
-	c := &f.Ctx
-	fresh := Frame{Ctx: command.Ctx{Tx: c.Tx, W: c.W, Settings: c.Settings, Caller: c.Caller, Origin: c.Origin}}
-	fresh.Ctx.Batch = c.Batch
-	fresh.Ctx.Outcome.Effects.Space = c.Outcome.Effects.Space
-	return fresh
+// endSection follows a handler. Even one that is not preemptible may have begun a section.
+func (f *Frame) endSection() {
+	if f.Turn != nil {
+		f.Turn.Interrupt()
+	}
 }
 
 // Trim lets go of the last command, and frees the room that a huge one needed.
@@ -83,12 +84,16 @@ func (r *Runner) Run(f *Frame) {
 	if observed {
 		r.Observer.BeforeHandler(c, s)
 	}
+	if f.Turn != nil && c.Spec.Preemptible(len(c.Argv)) {
+		f.Turn.BeginSection()
+	}
 	var err error
 	if containable(c.Spec) {
 		err = r.read(f)
 	} else {
 		err = c.Spec.Run(c)
 	}
+	f.endSection()
 	if r.Reconcile != nil && c.Tx.Dirty == 0 && r.Reconcile(c, err) {
 		c.W.Buf = c.W.Buf[:0] // a replay keeps no earlier replies
 		err = c.Spec.Run(c)

@@ -66,10 +66,7 @@ func TestFrameLetsGoOfTheRequest(t *testing.T) {
 	c := r.Load(s, "mset a 1 b 2")
 	exectest.Equal(t, "keys", len(c.Keys), 2)
 	c.Outcome.Effects.Space = r.Tx.Keyspace().Space()
-	fresh := r.Frame.Fresh()
 	r.Frame.Trim()
-	for _, idle := range []*command.Ctx{c, &fresh.Ctx} {
-		exectest.Equal(t, "views of the input", len(idle.Argv)+len(idle.Keys), 0)
-		exectest.Equal(t, "has its space", idle.Outcome.Effects.Space != nil, true)
-	}
+	exectest.Equal(t, "views of the input", len(c.Argv)+len(c.Keys), 0)
+	exectest.Equal(t, "has its space", c.Outcome.Effects.Space != nil, true)
 }

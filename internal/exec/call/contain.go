@@ -19,6 +19,7 @@ func (r *Runner) read(f *Frame) (err error) {
 			return
 		}
 		r.Panics.Record("the command '"+c.Spec.Name+"'", recover())
+		f.endSection()
 		if !locked && c.Tx.Locks.Held() {
 			c.Tx.Unlock()
 		}

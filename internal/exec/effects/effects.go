@@ -79,9 +79,8 @@ func (w *Writer) append(c *command.Ctx, s *session.Session) {
 		return
 	}
 	s.Wrote = w.Feed.AppendUnit(&w.unit)
-	// A blocked client of another loop gets its promise there, with its reply.
-	if c.Tx.Dirty > 0 && !c.Spec.Is(command.ReadOnly) && w.Turn.Owns(s) {
-		s.Conn.Promise()
+	if c.Tx.Dirty > 0 && !c.Spec.Is(command.ReadOnly) {
+		w.Turn.Promise(s)
 	}
 }
 
@@ -95,7 +94,7 @@ func (w *Writer) EndTransaction(s *session.Session) {
 		return
 	}
 	s.Wrote = w.Feed.AppendUnit(&w.unit)
-	s.Conn.Promise()
+	w.Turn.Promise(s)
 }
 
 // BeginScript makes the commands of a script the effects of c, the command that runs it.

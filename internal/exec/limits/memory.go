@@ -30,7 +30,7 @@ func (g *Guard) EvictClients() {
 	if limit == 0 || host.Clients.Load() <= limit {
 		return
 	}
-	g.Turn.Tx.Locks.LockAllOrBorrow()
+	g.Turn.Tx.Locks.Observe()
 	defer g.Turn.Tx.Unlock()
 	var all []*session.Session // including those that close once their output is sent
 	for i := range g.Sessions.Rosters {

@@ -27,12 +27,15 @@ func (g *Guard) outputLimit(s *session.Session) config.OutputLimit {
 // CheckReply closes s if n bytes of replies reach its hard limit. The limit thus stops
 // a client that asks for too much, however fast it reads.
 func (g *Guard) CheckReply(s *session.Session, n int) {
-	if s.Is(session.Closing) {
-		return
+	if g.ReachesLimit(s, n) {
+		g.CloseForOutput(s)
 	}
-	if limit := g.outputLimit(s); limit.Hard > 0 && uint64(n) >= limit.Hard {
-		g.closeForOutput(s)
-	}
+}
+
+// ReachesLimit reports whether CheckReply would close s. A preemptible handler may call it.
+func (g *Guard) ReachesLimit(s *session.Session, n int) bool {
+	limit := g.outputLimit(s)
+	return limit.Hard > 0 && uint64(n) >= limit.Hard
 }
 
 // Backlogged checks a session whose socket did not take all of its output.
@@ -63,11 +66,15 @@ func (g *Guard) checkBacklog(s *session.Session) {
 	tooMuch := limit.Hard > 0 && pending >= limit.Hard
 	tooLong := *since != 0 && g.Turn.Now-*since > int64(limit.SoftSeconds)*1000
 	if tooMuch || tooLong {
-		g.closeForOutput(s)
+		g.CloseForOutput(s)
 	}
 }
 
-func (g *Guard) closeForOutput(s *session.Session) {
+// CloseForOutput closes s, which has reached its output limit, unless it is closing anyway.
+func (g *Guard) CloseForOutput(s *session.Session) {
+	if s.Is(session.Closing) {
+		return
+	}
 	g.Sessions.Counts.OutLimit.Add(1)
 	g.Logf(logs.Warning, "Client %s closed for overcoming of output buffer limits.", g.Turn.View().ForLog(s))
 	s.Abort(errOutputLimit)

@@ -23,8 +23,7 @@ type Server struct {
 	slots    atomic.Pointer[[hashslot.Slots]SlotUse] // nil until it is needed
 }
 
-// Include makes r count toward all sums. The caller has locked all shards, or no client is
-// served yet.
+// Include makes r count toward all sums. Only one goroutine at a time may call it.
 func (m *Server) Include(r *Recorder) {
 	all := append(m.recorders(), r)
 	m.included.Store(&all)

@@ -14,11 +14,11 @@ type Totals struct {
 	Calls    uint64
 }
 
-// Totals adds up the counts. The caller has locked all shards.
+// Totals adds up the counts. The caller holds all gates.
 func (m *Server) Totals() Totals {
 	t := Totals{Commands: make([]stats.Command, m.Table.Len()), Errors: map[string]uint64{}}
 	for _, r := range m.recorders() {
-		keys := &r.turn.Tx.Stats
+		keys := r.turn.KeyStats()
 		t.Keys.Hits += keys.Hits
 		t.Keys.Misses += keys.Misses
 		t.Keys.Expired += keys.Expired
@@ -53,7 +53,7 @@ func (m *Server) Reset() {
 		r.latencies.reset()
 		r.cycles.reset()
 		r.Errors.Reset()
-		r.turn.Tx.Stats = keyspace.Stats{}
+		r.turn.ResetKeyStats()
 		r.Calls = 0
 	}
 }

@@ -5,11 +5,13 @@ import (
 
 	"sigrun/internal/command"
 	"sigrun/internal/config"
+	"sigrun/internal/exec/turn"
 	"sigrun/internal/notify/pubsub"
 )
 
 // Events publishes keyspace events.
 type Events struct {
+	turn      *turn.Turn
 	hub       *pubsub.Hub
 	publisher *pubsub.Publisher
 	setting   int64 // notify-keyspace-events
@@ -31,6 +33,7 @@ func (e *Events) KeyEvent(class command.EventClass, event string, key []byte, db
 	if e.setting&settingBits(class) == 0 || e.hub.NoSubscribers() {
 		return
 	}
+	defer e.turn.Continue(e.turn.Interrupt())
 	if e.setting&config.NotifyKeyspace != 0 {
 		e.channel = append(appendPrefix(e.channel[:0], "__keyspace@", db), key...)
 		e.publisher.Publish(pubsub.Channel, e.channel, []byte(event))

@@ -19,7 +19,7 @@ type Mailbox struct {
 
 // Deliver sends all waiting messages, after the replies so far and before later ones.
 func (m *Mailbox) Deliver() {
-	if !m.box.Empty() {
+	if !m.box.Empty() && !m.turn.Detached {
 		m.deliverAll()
 	}
 }
@@ -50,8 +50,11 @@ func (m *Mailbox) deliver(item *pubsub.Item) {
 		if !ok {
 			continue
 		}
-		if s.Conn.Loop() != l { // it is moving to another loop
+		if isMoving := s.Conn.Loop() != l; isMoving || s.Is(session.Detached) {
 			s.Push.Undelivered = item.Append(s.Push.Undelivered, head, s.Proto3)
+			if !isMoving {
+				m.out.Guard.CheckReply(s, len(s.Push.Undelivered))
+			}
 			continue
 		}
 		n := len(head) + len(item.Bytes)
@@ -83,14 +86,32 @@ func (m *Mailbox) Unsubscribed(s *session.Session) {
 	if len(waiting) == 0 {
 		return
 	}
+	if s.Is(session.Detached) {
+		s.Push.Undelivered = append(s.Push.Undelivered, waiting...)
+		return
+	}
 	if s == m.turn.Session {
 		m.out.QueueEarlier()
 	}
 	m.out.Push(s, waiting)
 }
 
+// CatchUp sends s the messages that arrived while it was detached, after the replies so far.
+func (m *Mailbox) CatchUp(s *session.Session) {
+	if s.Push.Undelivered != nil {
+		m.catchUp(s)
+	}
+}
+
+func (m *Mailbox) catchUp(s *session.Session) {
+	m.out.BeginMessages()
+	m.out.Push(s, s.Push.Undelivered)
+	m.out.EndMessages()
+	s.Push.Undelivered = nil
+}
+
 // Adopt takes over the subscriptions of a session that comes from another loop, and
-// sends the messages that waited for it there. The caller has locked all shards.
+// sends the messages that waited for it there. The caller holds all gates.
 func (m *Mailbox) Adopt(s *session.Session, from *Mailbox) {
 	if s.Push.Listener == nil {
 		return

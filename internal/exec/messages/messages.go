@@ -35,7 +35,7 @@ func (p *Parts) Init(out *reply.Output, all *session.Registry) {
 	if t.Worker != session.NoWorker {
 		p.Mailbox.box = all.Hub.Box(t.Worker)
 	}
-	p.Events = Events{hub: all.Hub, publisher: p.Publisher}
+	p.Events = Events{turn: t, hub: all.Hub, publisher: p.Publisher}
 	p.Monitor = Monitor{hub: all.Hub, publisher: p.Publisher, clock: t.Clock.Source}
 	p.Tracker = Tracker{turn: t, table: all.Tracking, config: all.Config, publisher: p.Publisher, mailbox: &p.Mailbox}
 }
@@ -57,6 +57,7 @@ func (p *Parts) Locked(s *session.Session) {
 
 // AfterRequest delivers the messages that follow the reply to a request. spec may be nil.
 func (p *Parts) AfterRequest(s *session.Session, spec *command.Spec) {
+	p.Mailbox.CatchUp(s)
 	p.Mailbox.Deliver()
 	if s.Push.Caching {
 		endCaching(s, spec)

@@ -111,7 +111,7 @@ func TestBrokenRedirection(t *testing.T) {
 	s := r.Connect()
 	target := r.Connect()
 	track(r, s, 0, target)
-	target.Detach()
+	target.Drop()
 	run(r, s, "get k", "incr k")
 	exectest.Equal(t, "output", r.Received(s), fmt.Sprint("_ :1 >2 $21 tracking-redir-broken :", target.ID))
 }

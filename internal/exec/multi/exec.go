@@ -6,24 +6,24 @@ import (
 	"sigrun/internal/exec/access"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/sys/thread"
 )
 
-// Lock locks the shards that the EXEC of s needs. It returns false, and locks nothing,
-// if the transaction was aborted.
-func (x *Executor) Lock(s *session.Session) bool {
-	switch q := s.Multi.Queue; {
-	case q.Aborted:
-		return false
-	case q.AllShards:
-		x.Turn.Tx.Locks.LockAllOrBorrow()
-	default:
-		x.Turn.Tx.Lock(x.allKeys(&s.Multi))
-		if q.LinkedKeys && x.mayMeetLinks(q) {
-			x.Turn.Tx.Unlock()
-			x.Turn.Tx.Locks.LockAllOrBorrow()
-		}
+// Lock locks the shards that the EXEC of s needs, or returns the stall that keeps it from that. It
+// locks nothing if the transaction was aborted.
+func (x *Executor) Lock(s *session.Session) thread.Stall {
+	tx, q := x.Turn.Tx, s.Multi.Queue
+	if q.Aborted {
+		return thread.Stall{}
 	}
-	return true
+	if !q.AllShards {
+		stall := x.Turn.Lock(x.allKeys(&s.Multi))
+		if stall.Exists() || !q.LinkedKeys || !x.mayMeetLinks(q) {
+			return stall
+		}
+		tx.Unlock()
+	}
+	return x.Turn.LockAll()
 }
 
 // mayMeetLinks reports whether a transaction may use a value that links to other keys. If not, its RENAME needs
@@ -96,7 +96,8 @@ func (x *Executor) runAll(s *session.Session, commands []session.Queued) {
 		x.Runner.Stats.Finished(c, s, now-began)
 		x.Runner.Stats.Replied(c, s, x.Output.Size()) // as in Valkey: EXEC's reply so far
 		x.Output.CheckLimit()
-		began = now
+		x.Turn.GiveWay(now)
+		began = max(now, x.Turn.Since)
 	}
 	x.Runner.Effects.EndTransaction(s)
 	x.Turn.Command = outer

@@ -141,10 +141,18 @@ func (x *Executor) unwatch(c *command.Ctx, s *session.Session) error {
 }
 
 func (x *Executor) forgetWatched(s *session.Session) {
-	if w, tx := s.Multi.Watch, x.Turn.Tx; w != nil && w.Len() > 0 {
-		tx.Lock(w.Keys(nil))
-		w.Unwatch(tx)
-		tx.Unlock()
+	if w := s.Multi.Watch; w != nil && w.Len() > 0 {
+		unwatch(x.Turn, w)
 	}
 	s.Multi.Watch = nil
+}
+
+// unwatch ends the watches of a Watcher that no session uses any more, now or after a slow command.
+func unwatch(t *turn.Turn, w *keyspace.Watcher) {
+	if stall := t.Lock(w.Keys(nil)); stall.Exists() {
+		t.Parking.PostAfter(stall, func(t *turn.Turn) { unwatch(t, w) })
+		return
+	}
+	w.Unwatch(t.Tx)
+	t.Tx.Unlock()
 }

@@ -15,18 +15,38 @@ const ShareMin = 256 << 10
 // pins the string and sends the rest later. Further strings of the same reply are only pinned, so
 // that they leave together, in full packets.
 func (o *Output) SendLarge(b []byte, end string) (sent int) {
-	s, c, l := o.Turn.Session, o.Turn.Command, o.Turn.Loop
-	if s == nil {
+	t := o.Turn
+	if t.Session == nil {
 		return 0
 	}
+	since, present := t.Tx.Locks.EndPreemption()
+	if present {
+		defer t.Continue(since != 0)
+	}
+	if !present || t.Detached {
+		return o.keepLarge(b, end)
+	}
+	o.QueueKept()
+	return o.sendLarge(b, end)
+}
+
+// mayLeaveEarly reports whether a string of the running reply may go to the connection before the rest. It
+// must not if the reply can still be taken back.
+func (o *Output) mayLeaveEarly(b []byte) bool {
+	s, c := o.Turn.Session, o.Turn.Command
+	return len(b) >= resp.LargeMin && (!c.Nested() || plainTransaction(s)) &&
+		!s.Is(session.Closing|session.Muted|session.ReplySkip)
+}
+
+func (o *Output) sendLarge(b []byte, end string) (sent int) {
+	s, c, l := o.Turn.Session, o.Turn.Command, o.Turn.Loop
 	to := len(o.W.Buf)
 	o.Guard.CheckReply(s, to-o.unqueued+s.Conn.Pending())
-	switch {
-	case s.Conn.Closed():
+	if s.Conn.Closed() {
 		return len(b) + len(end) // nobody receives it
-	case c.Nested() && !plainTransaction(s), len(b) < resp.LargeMin,
-		s.Is(session.Closing | session.Muted | session.ReplySkip):
-		return 0 // the reply may still be taken back
+	}
+	if !o.mayLeaveEarly(b) {
+		return 0
 	}
 	l.Out = o.W.Buf
 	// A reply must not leave before the changes that it shows are durable.

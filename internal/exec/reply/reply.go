@@ -31,11 +31,7 @@ type Output struct {
 	budgetEnd  int  // length of W.Buf at which the tick ends
 	readyFirst bool // the loop knows that replies leave before messages in this tick
 	pushed     bool // there is output that no tick may make durable
-}
-
-// Fresh returns an empty Output of the same worker. It works only in the place of o.
-func (o *Output) Fresh() Output {
-	return Output{W: resp.Writer{Large: o.W.Large}, Turn: o.Turn, Guard: o.Guard, Durability: o.Durability}
+	aside      asideReply
 }
 
 // BeginTick borrows the loop's buffer.
@@ -75,6 +71,7 @@ func (o *Output) Written() []byte { return o.W.Buf[min(o.replyStart, len(o.W.Buf
 // TakeBack drops the output from offset mark on. It returns false if some of that has been
 // handed to the connection already, as large strings are.
 func (o *Output) TakeBack(mark int) bool {
+	o.aside.dropFrom(mark)
 	sent := o.Turn.Session != nil && o.unqueued > mark
 	if sent {
 		mark = o.unqueued
@@ -103,8 +100,20 @@ func (o *Output) mute(s *session.Session) {
 
 // CheckLimit closes the current session if its unqueued replies reach its output limit.
 func (o *Output) CheckLimit() {
-	if n := len(o.W.Buf) - o.unqueued; n > limits.SmallReply {
+	if n := len(o.W.Buf) - o.unqueued + o.aside.bytes; n > limits.SmallReply {
 		o.Guard.CheckReply(o.Turn.Session, n)
+	}
+}
+
+// ShowEarlier lets the loop see the replies so far. It precedes a command that may be preempted.
+func (o *Output) ShowEarlier() { o.Turn.Loop.Out = o.W.Buf }
+
+// Detach is QueueEarlier for another goroutine than the preempted handler's, which may be using W.
+func (o *Output) Detach() {
+	if s, n := o.Turn.Session, o.replyStart-o.unqueued; n > 0 {
+		s.Usage.NetOut += uint64(n)
+		o.Turn.Loop.Queue(s.Conn, o.unqueued, o.replyStart)
+		o.unqueued = o.replyStart
 	}
 }
 

@@ -32,7 +32,7 @@ type Host struct {
 	Config    *config.Store
 	State     *state.State
 	Knobs     *stats.Knobs
-	Yielder   Yielder
+	OnBusy    func() // is called when a script has set the state Busy
 
 	script Script // reused
 }
@@ -42,7 +42,7 @@ type Script struct {
 	ReadOnly   bool // it may not write
 	OOMAllowed bool // it may use memory beyond maxmemory
 	// Wrote says that it has called a write command. Other loops may read this only while
-	// the script yields.
+	// the state is Busy.
 	Wrote bool
 	// Sandbox runs its commands instead of the server, unless it is nil.
 	Sandbox *sandbox.Sandbox
@@ -54,7 +54,7 @@ type Script struct {
 	changes      int
 	noEffects    bool
 	replyTooLong bool
-	yielding     bool
+	busy         bool
 	killed       atomic.Bool
 }
 
@@ -104,9 +104,8 @@ func (sc *Script) Proto3() bool { return sc.host.Frame.Ctx.W.Proto3 }
 // itself is in the reply.
 func (sc *Script) Call(argv [][]byte) (answer []byte, err error) {
 	h := sc.host
-	if sc.yielding {
-		h.Turn.Tx.Retake()
-		defer h.Turn.Tx.Lend(h.Yielder.Gates())
+	defer h.Turn.Continue(h.Turn.Interrupt())
+	if sc.busy {
 		h.Turn.Instant = 0 // a slow script may be waiting for the clock
 	}
 	if sc.Killed() || h.State.ScriptsMustEnd() {
@@ -235,7 +234,10 @@ const maxKeptReply = 1 << 20
 // End ends the script. Its changes become those of the command that ran it.
 func (sc *Script) End() {
 	h, tx := sc.host, sc.host.Turn.Tx
-	sc.stopYielding()
+	h.Turn.Interrupt()
+	if sc.busy {
+		h.State.Set(state.Busy, false)
+	}
 	sc.session.DB = sc.outerDB
 	tx.Select(sc.outerDB)
 	h.Runner.Effects.EndScript(sc.outerDB)

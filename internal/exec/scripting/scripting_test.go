@@ -11,30 +11,24 @@ import (
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
 	"sigrun/internal/net/resp"
-	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/sys/thread"
 	"sigrun/internal/telemetry/stats"
 	"sigrun/internal/testkit"
 )
 
-// rig is also the Yielder of its scripts.
 type rig struct {
 	*exectest.Rig
-	host   scripting.Host
-	yields string
+	host scripting.Host
+	busy int // calls of OnBusy
 }
 
 func newRig(t *testing.T) *rig {
 	r := &rig{Rig: exectest.New(t)}
 	r.host = scripting.Host{Turn: &r.Turn, Runner: &r.Runner, Frame: r.NewFrame(new(resp.Writer), command.FromScript),
 		Admission: &r.Admission, Monitor: &r.Messages.Monitor, Table: r.Table, Config: r.Config, State: r.State,
-		Knobs: new(stats.Knobs), Yielder: r}
+		Knobs: new(stats.Knobs), OnBusy: func() { r.busy++ }}
 	return r
 }
-
-func (r *rig) Gates() []*keyspace.Gate { return nil }
-func (r *rig) SuspendTick()            { r.yields += "suspend " }
-func (r *rig) ServeOthers()            { r.yields += "serve " }
-func (r *rig) ResumeTick()             { r.yields += "resume" }
 
 // eval runs body as the script of an EVAL.
 func (r *rig) eval(s *session.Session, body func(sc *scripting.Script)) {
@@ -91,7 +85,7 @@ func TestMemoryStopsOnlyTheFirstWrite(t *testing.T) {
 	r := newRig(t)
 	s := r.Connect()
 	r.State.Set(state.MemoryLimit, true)
-	r.Admission.MakeRoom = func() bool { return false }
+	r.Admission.MakeRoom = func() (bool, thread.Stall) { return false, thread.Stall{} }
 	spec, argv := r.Parse("eval body 0")
 	testkit.NoError(t, r.Admission.Admit(s, spec, argv, nil))
 	r.eval(s, func(sc *scripting.Script) {
@@ -105,15 +99,15 @@ func TestSlowScriptYieldsAndCanBeKilled(t *testing.T) {
 	r := newRig(t)
 	s := r.Connect()
 	r.eval(s, func(sc *scripting.Script) {
-		sc.Yield("BUSY script")
+		sc.Refuse("BUSY script")
 		exectest.Contains(t, "refusal for others", r.State.BusyError(), "BUSY script")
+		exectest.Equal(t, "has stepped aside", r.Tx.Locks.Aside(), true)
 		exectest.Equal(t, "its own command", do(sc, "get a"), "$-1")
-		exectest.Equal(t, "holds the shards between commands", r.Tx.Locks.All(), false)
-		sc.Yield("BUSY script")
+		sc.Refuse("BUSY script")
 		sc.Kill()
 		exectest.Contains(t, "after Kill", do(sc, "get a"), "killed")
 	})
-	exectest.Equal(t, "calls", r.yields, "suspend serve serve resume")
+	exectest.Equal(t, "calls of OnBusy", r.busy, 1)
 	exectest.Equal(t, "state", r.State.Load(), 0)
 }
 

@@ -2,56 +2,48 @@ package scripting
 
 import (
 	"sigrun/internal/command"
-	"sigrun/internal/exec/state"
 	"sigrun/internal/storage/keyspace"
 )
 
-// A slow script must not leave all other clients without an answer. When it first yields,
-// it sets the state Busy and lends the gates of all loops (keyspace.Txn.Lend). The loops
-// run again, but admission refuses every command that could touch data. The script takes
-// the gates back for each command that it calls. Whoever holds a gate therefore knows that
-// the script is between two commands, and that Busy does not change.
+// A script's own code runs in a section (see package turn), so a slow script leaves its loop like any
+// slow command. It lends the gates of all loops, whose requests are parked unless they need no data.
+//
+// After busy-reply-threshold it sets the state Busy, and those requests get an error instead. The script
+// takes the gates back for each command that it calls. Whoever holds a gate therefore knows that
+// Busy and Wrote do not change.
 
-// Yielder lets the script's own loop serve its other clients in the middle of a tick.
-type Yielder interface {
-	// Gates returns the gates of all loops.
-	Gates() []*keyspace.Gate
-	// SuspendTick takes all other clients out of the running tick.
-	SuspendTick()
-	// ServeOthers makes one turn of the loop for them.
-	ServeOthers()
-	// ResumeTick undoes SuspendTick.
-	ResumeTick()
-}
+// Interpret says that the script's own code runs from now on, until End.
+func (sc *Script) Interpret() { sc.host.Turn.BeginSection() }
 
-// Yield lets other clients be served from now on. Most of their commands get refusal. The
-// script calls Yield again and again, outside of Call, for the clients of its own loop.
-func (sc *Script) Yield(refusal command.ReplyError) {
-	h := sc.host
-	if !h.Turn.Ticking {
+// GiveWay is turn.Turn.GiveWay for the script's own code. now is in monotonic nanoseconds.
+func (sc *Script) GiveWay(now int64) {
+	t := sc.host.Turn
+	if t.Tx.Locks.Aside() {
 		return
 	}
-	if !sc.yielding {
-		sc.yielding = true
-		h.Yielder.SuspendTick()
+	defer t.Continue(t.Interrupt())
+	t.GiveWay(now)
+}
+
+// Refuse has the other clients get refusal from now on, for most of their commands. The script calls it
+// again and again, outside of Call, so that they can use their shards to wait, watch and leave.
+func (sc *Script) Refuse(refusal command.ReplyError) {
+	h, t := sc.host, sc.host.Turn
+	inSection := t.Interrupt()
+	if servesClient := t.Ticking || t.Detached; !servesClient {
+		t.Continue(inSection)
+		return
+	}
+	if !sc.busy {
+		sc.busy = true
 		h.State.SetBusy(refusal)
-		h.Turn.Tx.Lend(h.Yielder.Gates())
+		h.OnBusy()
 	}
-	h.Yielder.ServeOthers()
-}
-
-func (sc *Script) stopYielding() {
-	if !sc.yielding {
-		return
-	}
-	sc.yielding = false
-	sc.host.Turn.Tx.Retake()
-	sc.host.State.Set(state.Busy, false)
-	sc.host.Yielder.ResumeTick()
+	t.StepAside(keyspace.Idle)
 }
 
 // Kill makes the script end soon: it calls no further command. Other loops may call Kill
-// only while the script yields.
+// only while the state is Busy.
 func (sc *Script) Kill() { sc.killed.Store(true) }
 
 // Killed reports whether Kill was called.

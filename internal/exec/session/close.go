@@ -1,37 +1,64 @@
 package session
 
+import "errors"
+
 // Quit closes the session once its replies are sent, including that of the running
 // command. It runs on the loop of s.
 func (s *Session) Quit() {
-	s.flags |= Closing
-	s.Conn.CloseAfterFlush()
+	s.Set(Closing, true)
+	if !s.Is(Detached) {
+		s.Conn.CloseAfterFlush()
+	}
 }
 
 // Abort closes the session and drops its output. It runs on the loop of s.
 func (s *Session) Abort(why error) {
-	s.flags |= Closing
+	s.Set(Closing, true)
 	s.setMemory(0, 0)
+	if s.Is(Detached) {
+		s.Set(Aborted, true)
+		return
+	}
 	s.Conn.Close(why)
 }
 
-// Kill is Abort for any loop that has locked all shards. why may be nil.
+var errAborted = errors.New("closed by the server")
+
+// Attach ends the state Detached. Until then Quit, Abort and Hold only take note, because their caller may
+// not own the loop. It runs on the loop of s.
+func (s *Session) Attach() {
+	s.Set(Detached, false)
+	switch {
+	case s.Is(Aborted):
+		s.Abort(errAborted)
+	case s.Is(Closing):
+		s.Quit()
+	case s.Is(Held):
+		s.Hold()
+	}
+}
+
+// Kill is Abort for any loop that holds all gates. why may be nil.
 func (s *Session) Kill(why error) {
 	if s.Is(Primary) {
-		s.flags |= Closing
+		s.Set(Closing, true)
 		s.registry.peer.Kill()
 		return
 	}
 	if s.Blocked() {
 		s.Wait.Cancel() // or it could pop an element that nobody receives
 	}
-	s.Detach()
+	s.Drop()
+	if s.Is(Detached) {
+		s.Abort(why)
+	}
 	s.Conn.Post(func() { s.Conn.Close(why) })
 }
 
-// Detach marks s as closing. It receives no more messages, and its memory no longer
+// Drop marks s as closing. It receives no more messages, and its memory no longer
 // counts. Clients that redirect invalidations to s will learn that it is gone.
-func (s *Session) Detach() {
-	s.flags |= Closing
+func (s *Session) Drop() {
+	s.Set(Closing, true)
 	s.StopListening()
 	s.StopTracking()
 	if s.Push.Target != nil {

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"net/netip"
 	"strconv"
 
 	"sigrun/internal/config"
@@ -9,7 +10,7 @@ import (
 )
 
 // View is the point from which a worker looks at sessions. To look at a session of
-// another worker, it must have locked all shards.
+// another worker, it must hold all gates.
 type View struct {
 	Worker  int
 	Now     int64    // Unix milliseconds
@@ -31,50 +32,92 @@ func (v View) Usage(s *Session) Usage {
 	return u
 }
 
-// AppendInfo appends the line of s in CLIENT LIST, without a line end. The fields are
-// Valkey's; those about buffers that Sigrun does not have are zero.
-func (v View) AppendInfo(dst []byte, s *Session) []byte { return v.appendInfo(dst, s, false) }
+// Description is a copy of what CLIENT LIST shows of a session.
+type Description struct {
+	id, calls                         uint64
+	remote                            netip.AddrPort
+	addr, localAddr                   string // addr only if remote is not valid
+	name, user, libName, libVer       string
+	flags, capa, command              string
+	usage                             Usage
+	fd, age, idle, redirect, argBytes int64
+	db, proto                         int
+	subscriptions                     [3]int // to channels, patterns and shard channels
+	queued, queuedBytes, watched      int
+}
 
-func (v View) appendInfo(dst []byte, s *Session, hide bool) []byte {
-	l := line{dst}
-	use := v.Usage(s)
-	queued, queuedBytes := s.Multi.Queued()
-	if s.Multi.WatchChanged() { // EXEC will run nothing
-		queued, queuedBytes = 0, 0
+// Describe returns the description of s. Formatting it takes much longer, and needs no gate.
+func (v View) Describe(s *Session) Description {
+	d := Description{
+		id: s.ID, calls: s.Calls, localAddr: s.localAddr, fd: s.fd(), usage: v.Usage(s),
+		name: s.Name, user: userName(s), libName: s.LibName, libVer: s.LibVer,
+		flags: string(s.AppendFlags(make([]byte, 0, len(sessionFlags)))), capa: s.Capa(), command: lastCommand(s),
+		age: max(v.Now-s.Created, 0) / 1000, idle: max(v.Now-s.Active, 0) / 1000,
+		redirect: s.Push.RedirectsTo(), argBytes: v.argBytes(s), db: s.DB, proto: s.Proto(), watched: s.Multi.Watched(),
 	}
-	l.text("id=", strconv.FormatUint(s.ID, 10))
-	l.text(" addr=", s.Addr())
-	l.text(" laddr=", s.localAddr)
-	l.int(" fd=", s.fd())
-	l.private(" name=", s.Name, hide)
-	l.int(" age=", max(v.Now-s.Created, 0)/1000)
-	l.int(" idle=", max(v.Now-s.Active, 0)/1000)
-	l.text(" flags=", string(s.AppendFlags(nil)))
-	l.text(" capa=", s.Capa())
-	l.int(" db=", int64(s.DB))
-	l.int(" sub=", int64(s.Push.Subscriptions(pubsub.Channel)))
-	l.int(" psub=", int64(s.Push.Subscriptions(pubsub.Pattern)))
-	l.int(" ssub=", int64(s.Push.Subscriptions(pubsub.Shard)))
-	l.int(" multi=", int64(queued))
-	l.int(" watch=", int64(s.Multi.Watched()))
+	if s.Conn != nil {
+		d.remote = s.Conn.Remote()
+	}
+	if !d.remote.IsValid() {
+		d.addr = s.Addr()
+	}
+	for i, kind := range [...]pubsub.Kind{pubsub.Channel, pubsub.Pattern, pubsub.Shard} {
+		d.subscriptions[i] = s.Push.Subscriptions(kind)
+	}
+	if !s.Multi.WatchChanged() { // or EXEC will run nothing
+		d.queued, d.queuedBytes = s.Multi.Queued()
+	}
+	return d
+}
+
+// AppendInfo appends the line of s in CLIENT LIST, without a line end.
+func (v View) AppendInfo(dst []byte, s *Session) []byte {
+	d := v.Describe(s)
+	return d.Append(dst)
+}
+
+// Append appends the line of CLIENT LIST, without a line end. The fields are Valkey's; those about
+// buffers that Sigrun does not have are zero.
+func (d *Description) Append(dst []byte) []byte { return d.append(dst, false) }
+
+func (d *Description) append(dst []byte, hide bool) []byte {
+	l, use := line{dst}, d.usage
+	l.text("id=", strconv.FormatUint(d.id, 10))
+	l.text(" addr=", d.addr)
+	if d.remote.IsValid() {
+		l.b = d.remote.AppendTo(l.b)
+	}
+	l.text(" laddr=", d.localAddr)
+	l.int(" fd=", d.fd)
+	l.private(" name=", d.name, hide)
+	l.int(" age=", d.age)
+	l.int(" idle=", d.idle)
+	l.text(" flags=", d.flags)
+	l.text(" capa=", d.capa)
+	l.int(" db=", int64(d.db))
+	l.int(" sub=", int64(d.subscriptions[0]))
+	l.int(" psub=", int64(d.subscriptions[1]))
+	l.int(" ssub=", int64(d.subscriptions[2]))
+	l.int(" multi=", int64(d.queued))
+	l.int(" watch=", int64(d.watched))
 	l.int(" qbuf=", int64(use.Unread))
 	l.int(" qbuf-free=", 0)
-	l.int(" argv-mem=", v.argBytes(s))
-	l.int(" multi-mem=", int64(queuedBytes))
+	l.int(" argv-mem=", d.argBytes)
+	l.int(" multi-mem=", int64(d.queuedBytes))
 	l.text(" rbs=", "0 rbp=0 obl=0") // replies have no buffer before their queue
 	l.int(" oll=", blocks(use.Unsent))
 	l.int(" omem=", int64(use.Unsent))
 	l.int(" tot-mem=", int64(use.Memory))
 	l.text(" events=", events(use))
-	l.text(" cmd=", lastCommand(s))
-	l.private(" user=", userName(s), hide)
-	l.int(" redir=", s.Push.RedirectsTo())
-	l.int(" resp=", int64(s.Proto()))
-	l.text(" lib-name=", s.LibName)
-	l.text(" lib-ver=", s.LibVer)
+	l.text(" cmd=", d.command)
+	l.private(" user=", d.user, hide)
+	l.int(" redir=", d.redirect)
+	l.int(" resp=", int64(d.proto))
+	l.text(" lib-name=", d.libName)
+	l.text(" lib-ver=", d.libVer)
 	l.int(" tot-net-in=", int64(use.NetIn))
 	l.int(" tot-net-out=", int64(use.NetOut))
-	l.int(" tot-cmds=", int64(s.Calls))
+	l.int(" tot-cmds=", int64(d.calls))
 	return l.b
 }
 
@@ -95,7 +138,8 @@ func (s *Session) Brief() string {
 
 // ForLog is AppendInfo for the server's log. It obeys hide-user-data-from-log.
 func (v View) ForLog(s *Session) string {
-	return string(v.appendInfo(nil, s, s.registry.Config.Bool(config.HideUserDataFromLog)))
+	d := v.Describe(s)
+	return string(d.append(nil, s.registry.Config.Bool(config.HideUserDataFromLog)))
 }
 
 // line is a line of fields that is being put together.

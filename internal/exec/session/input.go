@@ -5,6 +5,7 @@ import (
 
 	"sigrun/internal/config"
 	"sigrun/internal/net/resp"
+	"sigrun/internal/storage/keyspace"
 )
 
 // Input is how far a session has read the input of its connection.
@@ -16,6 +17,8 @@ type Input struct {
 
 	// LastTry is the command, as Session.Calls counts them, for which eviction has made too little room.
 	LastTry uint64
+	// Age is how often its parked request has met a slow command.
+	Age keyspace.Age
 }
 
 // unauthenticatedInput is the input limit of a client that has not logged in, in bytes.
@@ -62,14 +65,24 @@ func (s *Session) DiscardParsed() {
 
 // Hold stops running the input of s until Release. It runs on the loop of s.
 func (s *Session) Hold() {
-	s.flags |= Held
-	s.Conn.Pause(s.InputLimit())
+	s.Set(Held, true)
+	if !s.Is(Detached) {
+		s.Conn.Pause(s.InputLimit())
+	}
+}
+
+// Park holds s with the request that begins at offset start of its input. That request runs after
+// Release even if the client has left by then, as it would have without the wait.
+func (s *Session) Park(start int) {
+	s.Rewind(start)
+	s.Set(Held|Parked, true)
+	s.Conn.Suspend()
 }
 
 // Release lets a held session continue. now, in Unix milliseconds, becomes the time
 // of its last activity, because a client that has to wait is not idle.
 func (s *Session) Release(now int64) {
-	s.flags &^= Held
+	s.Set(Held, false)
 	s.Active = now
 	if !s.Is(Closing) {
 		s.Conn.Resume()

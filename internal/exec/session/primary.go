@@ -10,7 +10,7 @@ type Peer struct {
 // now is in Unix milliseconds. The caller has locked all shards.
 func (r *Registry) OpenPrimary(p Peer, now int64) *Session {
 	s := r.NewInternal()
-	s.flags |= Primary
+	s.Set(Primary, true)
 	s.Created, s.Active, s.localAddr = now, now, p.LocalAddr
 	if r.NewID != nil {
 		s.ID = r.NewID()

@@ -9,7 +9,7 @@ import (
 // invalidations and the lines of MONITOR. Package messages delivers them.
 type Push struct {
 	Listener    *pubsub.Client   // nil until something may be sent to the session
-	Undelivered []byte           // messages that arrived while it moved between loops
+	Undelivered []byte           // messages that arrived while it moved between loops, or was detached
 	Tracker     *tracking.Client // nil unless CLIENT TRACKING is on
 	Target      *tracking.Target // nil unless another client redirects invalidations here
 	Caching     bool             // CLIENT CACHING applies to the next command
@@ -66,7 +66,7 @@ func (s *Session) Monitor() bool {
 		return false
 	}
 	s.Subscribe(pubsub.Monitor, nil)
-	s.flags |= Monitoring
+	s.Set(Monitoring, true)
 	return true
 }
 
@@ -74,7 +74,7 @@ func (s *Session) Monitor() bool {
 func (s *Session) StopListening() {
 	if s.Push.Listener != nil {
 		s.Push.Listener.Leave()
-		s.flags &^= Subscribed | Monitoring
+		s.Set(Subscribed|Monitoring, false)
 	}
 }
 

@@ -59,7 +59,9 @@ func (r *Registry) Open(c *netio.Conn, worker int, now int64) *Session {
 // NewInternal returns a session without a connection that may do everything. It is
 // on no roster.
 func (r *Registry) NewInternal() *Session {
-	return &Session{Worker: NoWorker, flags: Authenticated | Internal, user: r.Users.Default(), registry: r}
+	s := &Session{Worker: NoWorker, user: r.Users.Default(), registry: r}
+	s.Set(Authenticated|Internal, true)
+	return s
 }
 
 // NoWorker is the index of every worker that has no loop.

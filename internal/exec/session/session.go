@@ -8,6 +8,8 @@
 package session
 
 import (
+	"sync/atomic"
+
 	"sigrun/internal/acl"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
@@ -45,6 +47,14 @@ const (
 	SlotImport                       // it is the source of a slot migration, has ReplyOff, and its Link is an Import
 	Node                             // another node of the cluster asks for this one's part of each command
 	Unlimited                        // LIFTLIMITS, or a SlotImport: no setting limits the size of its requests
+	Parked                           // its next request has had to wait for a slow command
+	Yielded                          // it has had its share of this tick
+	Detached                         // its request runs beside the loop; see Attach
+	Aborted                          // it was aborted while it was detached
+	WasSlow                          // its last timed command was detached
+
+	// Stopped are the states in which no further request runs in this tick.
+	Stopped = Closing | Held | Yielded
 
 	// Muted are the states in which the client does not want the current reply.
 	Muted = ReplyOff | ReplySkipping
@@ -55,8 +65,8 @@ type Session struct {
 	Conn   *netio.Conn // nil if the session is Internal
 	Worker int         // index of the worker that owns it
 	DB     int
-	Proto3 bool // it speaks RESP3
-	flags  Flags
+	Proto3 bool          // it speaks RESP3
+	flags  atomic.Uint32 // Flags; a preemptible handler reads them without the gate
 	Input  Input
 
 	Active int64         // time of its last command, in Unix milliseconds
@@ -87,7 +97,7 @@ type Session struct {
 type Wait interface {
 	// Ended reports whether the wait is over. The reply may not have arrived yet.
 	Ended() bool
-	// Cancel ends the wait without a reply. The caller has locked all shards.
+	// Cancel makes sure that the command does not run again. It needs no shard.
 	Cancel()
 	// Memory is what the wait takes, in bytes.
 	Memory() int
@@ -125,17 +135,18 @@ type Debugger interface {
 func Of(c *netio.Conn) *Session { return c.User.(*Session) }
 
 // Flags returns all flags that are set.
-func (s *Session) Flags() Flags { return s.flags }
+func (s *Session) Flags() Flags { return Flags(s.flags.Load()) }
 
 // Is reports whether at least one of the flags is set.
-func (s *Session) Is(flags Flags) bool { return s.flags&flags != 0 }
+func (s *Session) Is(flags Flags) bool { return s.Flags()&flags != 0 }
 
 // Set sets or clears flags.
 func (s *Session) Set(flags Flags, on bool) {
-	if on {
-		s.flags |= flags
-	} else {
-		s.flags &^= flags
+	switch present := s.Flags() & flags; {
+	case on && present != flags:
+		s.flags.Or(uint32(flags))
+	case !on && present != 0:
+		s.flags.And(^uint32(flags))
 	}
 }
 

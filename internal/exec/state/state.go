@@ -28,6 +28,7 @@ const (
 	Debugging                    // SCRIPT DEBUG SYNC has stopped a script halfway
 	// FirstLoad is a replica without keys that loads a snapshot. Unlike in Loading, it can be reconfigured meanwhile.
 	FirstLoad
+	Exclusive // a slow command has all shards, and the loops go on without them
 )
 
 // keepsExpired are the conditions under which nobody deletes an expired key.

@@ -8,6 +8,7 @@ package turn
 
 import (
 	"sigrun/internal/command"
+	"sigrun/internal/exec/parking"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/net/netio"
 	"sigrun/internal/storage/keyspace"
@@ -23,7 +24,9 @@ type Turn struct {
 	Session *session.Session // whose requests the tick is running; nil between sessions
 	Command *command.Ctx     // the running request, or the running command of its transaction
 	Clock   Clock
-	Instant int64 // see Micros; a transaction or script starts by clearing it
+	Instant int64          // see Micros; a transaction or script starts by clearing it
+	Parking *parking.Queue // of the loop; nil for a worker without one
+	Preemption
 
 	deferred []func()
 }
@@ -49,9 +52,34 @@ func (t *Turn) Micros(c *command.Ctx) int64 {
 	return t.Instant
 }
 
-// Owns reports whether s belongs to this worker and is not moving to another loop.
+// Owns reports whether the worker may use the connection of s: it belongs to the worker's loop, is not
+// moving to another, and the worker has not left that loop.
 func (t *Turn) Owns(s *session.Session) bool {
-	return s.Worker == t.Worker && s.Conn != nil && s.Conn.Loop() == t.Loop
+	return s.Worker == t.Worker && s.Conn != nil && s.Conn.Loop() == t.Loop && !t.Detached
+}
+
+// Promise says that the reply to the running request of s acknowledges a write; see netio.Conn.Promise.
+// It does nothing for a blocked client of another loop, which gets its promise there, with its reply.
+func (t *Turn) Promise(s *session.Session) {
+	switch {
+	case t.Owns(s):
+		s.Conn.Promise()
+	case t.Detached && s == t.Session && !t.promised:
+		t.promised, t.term = true, s.Conn.Lease().Term()
+	}
+}
+
+// Attach continues the tick when a detached command is back on its loop.
+func (t *Turn) Attach() {
+	promised := t.promised
+	t.Detached, t.Ticking, t.promised = false, true, false
+	switch s := t.Session; {
+	case !promised:
+	case t.term == s.Conn.Lease().Term():
+		s.Conn.Promise()
+	default:
+		s.Abort(netio.ErrRevoked)
+	}
 }
 
 // Defer calls f at the end of the tick. That is a turn sooner than posting f to the
@@ -74,12 +102,11 @@ func (t *Turn) EndTick() {
 	t.deferred = t.deferred[:0]
 }
 
-// Fresh returns an idle Turn of the same worker, whose requests run in c.
-func (t *Turn) Fresh(c *command.Ctx) Turn {
-	return Turn{Worker: t.Worker, Loop: t.Loop, Tx: t.Tx, Command: c, Clock: t.Clock}
-}
-
 // View is this worker's point of view, from which it describes sessions.
 func (t *Turn) View() session.View {
-	return session.View{Worker: t.Worker, Now: t.Now, Running: t.Session, Argv: t.Command.Argv}
+	v := session.View{Worker: t.Worker, Now: t.Now, Running: t.Session, Argv: t.Command.Argv}
+	if t.Detached {
+		v.Worker = session.NoWorker
+	}
+	return v
 }

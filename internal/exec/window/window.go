@@ -8,7 +8,6 @@ package window
 
 import (
 	"bytes"
-	"slices"
 
 	"sigrun/internal/command"
 	"sigrun/internal/exec/limits"
@@ -58,11 +57,6 @@ type Window struct {
 	lastSpec *command.Spec
 }
 
-// Fresh returns an empty window of the same worker.
-func (w *Window) Fresh() Window {
-	return Window{Keyspace: w.Keyspace, SlotPrefetcher: w.SlotPrefetcher, Table: w.Table, Guard: w.Guard}
-}
-
 // Argv returns the command line of r.
 func (w *Window) Argv(r *Request) [][]byte { return w.args[r.firstArg : r.firstArg+r.argCount] }
 
@@ -101,7 +95,7 @@ func (w *Window) Add(s *session.Session, spec *command.Spec, argv [][]byte) {
 func (w *Window) parse(s *session.Session, maxBulk int) (done bool) {
 	in := &s.Input
 	maxBulk = s.Limit(maxBulk)
-	for !s.Is(session.Closing | session.Held) {
+	for !s.Is(session.Stopped) {
 		lim := resp.Limits{MaxBulk: maxBulk, Unauthenticated: !s.LoggedIn()}
 		firstArg, start := len(w.args), in.Parsed
 		args, n, err := in.Parser.Next(w.copyIfInline(s.Conn.In[start:]), w.args, lim)
@@ -197,17 +191,12 @@ func (w *Window) lookup(name []byte) *command.Spec {
 	return spec
 }
 
-// KeepOnly removes the requests of all sessions but s that have not run yet. Their
-// sessions will parse them again.
-func (w *Window) KeepOnly(s *session.Session) {
-	waiting := w.Requests[w.running+1:]
-	kept := slices.DeleteFunc(waiting, func(r Request) bool {
-		if r.Session != s {
-			r.Session.Rewind(r.Start)
-		}
-		return r.Session != s
-	})
-	w.Requests = w.Requests[:w.running+1+len(kept)]
+// DropWaiting removes the requests that have not run yet. Their sessions will parse them again.
+func (w *Window) DropWaiting() {
+	for _, r := range w.Requests[w.running+1:] {
+		r.Session.Rewind(r.Start)
+	}
+	w.Requests = w.Requests[:w.running+1]
 }
 
 // maxKept is how many arguments and keys a window keeps room for between ticks.

@@ -81,10 +81,10 @@ func TestRemovedRequestsAreParsedAgain(t *testing.T) {
 	s.Conn.In, other.Conn.In = []byte("get a\nget b\n"), []byte(`get "\x63"`+"\nget d\n")
 	fill(w, s, other)
 	w.Advance(0)
-	w.KeepOnly(s)
-	exectest.Equal(t, "kept", requests(w), "[get a][get b]")
+	w.DropWaiting()
+	exectest.Equal(t, "kept", requests(w), "[get a]")
 	fill(w, s, other)
-	exectest.Equal(t, "parsed again", requests(w), "[get c][get d]")
+	exectest.Equal(t, "parsed again", requests(w), "[get b][get c][get d]")
 }
 
 func TestAllocsOfAWindow(t *testing.T) {

@@ -231,11 +231,11 @@ func (e *epollLoop) carryOut() {
 // give moves c to another loop, unless its state forbids that.
 func (e *epollLoop) give(c *Conn, to *Loop) {
 	l := e.l
-	if c.is(isClosing|isFlushing|isHeld|isAgain|isDirty) || !l.srv.mayMove(c, to) {
+	if c.is(isClosing|isFlushing|isHeld|isAgain|isDirty|isSuspended) || !l.srv.mayMove(c, to) {
 		return
 	}
 	l.remove(c)
-	if err := e.ctl(unix.EPOLL_CTL_DEL, int(c.fd), 0, 0, 0); err != nil {
+	if err := e.set.ctl(unix.EPOLL_CTL_DEL, int(c.fd), 0, 0, 0); err != nil {
 		l.insert(c)
 		c.Close(err)
 		return

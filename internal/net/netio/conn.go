@@ -25,10 +25,12 @@ const (
 	isHalf                   // the peer has closed its sending side
 	inCarry                  // In is a view of carry, not of the arena
 	isAcking                 // this turn's output makes a promise
+	isSuspended              // not even the end of its input is acted on
+	isDetached               // belongs to a Tick that has handed its loop over
 )
 
 // Conn is a connection. Its methods and fields belong to the goroutine that runs
-// its loop, except for ID, User's initial value, Loop, Post and the addresses.
+// its loop, except for ID, User's initial value, Loop, Post, Gone and the addresses.
 type Conn struct {
 	// In is the unconsumed input, valid until the turn ends. It is empty outside
 	// Handler.Tick.
@@ -60,6 +62,7 @@ type Conn struct {
 	seen     uint32 // Loop.epoch of the last input
 	term     uint32 // of the lease, when it made its oldest unsent promise
 	state    uint16
+	gone     atomic.Bool
 }
 
 func (c *Conn) is(bits uint16) bool { return c.state&bits != 0 }
@@ -166,6 +169,24 @@ func (c *Conn) Pause(most int) {
 	c.most = min(most, maxPausedInput)
 }
 
+// Suspend is Pause for a request that has to run even if its sender leaves meanwhile. The loop
+// reads nothing until Resume, and keeps c open when the peer closes it.
+func (c *Conn) Suspend() {
+	c.Pause(0)
+	c.suspend()
+}
+
+func (c *Conn) suspend() {
+	c.state |= isSuspended
+	if c.is(isReadOff) {
+		c.Loop().drv.poll(c)
+	}
+}
+
+// Gone reports whether c was closed, or its peer has ended the input while c was suspended or
+// detached. Any goroutine may ask.
+func (c *Conn) Gone() bool { return c.gone.Load() }
+
 // Paused reports whether c is paused.
 func (c *Conn) Paused() bool { return c.is(isPaused) }
 
@@ -176,14 +197,16 @@ func (c *Conn) Resume() {
 		return
 	}
 	c.state &^= isPaused
-	l := c.Loop()
-	if !c.is(isAgain) {
-		c.state |= isAgain
-		l.again = append(l.again, c)
-	}
+	c.Loop().offerAgain(c)
+	c.listen()
+}
+
+// listen has the driver report input again.
+func (c *Conn) listen() {
+	c.state &^= isSuspended
 	if c.is(isReadOff) && !c.is(isFlushing) {
 		c.state &^= isReadOff
-		l.drv.poll(c)
+		c.Loop().drv.poll(c)
 	}
 }
 
@@ -218,6 +241,7 @@ func (c *Conn) Close(err error) {
 	}
 	c.state |= isClosing
 	c.failed = err
+	c.gone.Store(true)
 	l := c.Loop()
 	l.closing = append(l.closing, c)
 }

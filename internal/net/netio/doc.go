@@ -40,6 +40,8 @@
 // Many connections may have the same large output: their queues then hold one
 // [bigbuf.Shared] copy of it.
 //
+// A Tick that takes long can hand its loop over to another goroutine: see handover.go.
+//
 // # TLS
 //
 // The handshake runs on its own goroutine, with Go's network poller, before the

@@ -56,7 +56,7 @@ func (ln *Listener) stopEpoll() {
 }
 
 func (e *epollLoop) watch(w *watched, op int, events uint32) {
-	if err := e.ctl(op, w.fd, events, w.key, 0); err != nil {
+	if err := e.set.ctl(op, w.fd, events, w.key, 0); err != nil {
 		w.srv.acceptFailed(os.NewSyscallError("epoll_ctl", err))
 	}
 }
@@ -133,7 +133,7 @@ func (e *epollLoop) adopt(c *Conn, from *Loop) {
 	c.setLowWater(0) // this loop does not know of it
 	err := ErrServerClosed
 	if !l.stopped {
-		err = e.ctl(unix.EPOLL_CTL_ADD, int(c.fd), eventsOf(c), c.slot, int32(c.ID))
+		err = e.set.ctl(unix.EPOLL_CTL_ADD, int(c.fd), eventsOf(c), c.slot, int32(c.ID))
 	}
 	if from == nil {
 		l.srv.handler.Open(c)

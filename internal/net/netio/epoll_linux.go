@@ -3,7 +3,6 @@
 package netio
 
 import (
-	"fmt"
 	"io"
 	"runtime"
 	"sync/atomic"
@@ -21,7 +20,6 @@ const defaultDriver = DriverEpoll
 // where the last one ended, so the arena stays dense. When less than readRoom is left, the turn
 // runs with the input so far.
 const (
-	eventsMax = 128
 	arenaSize = 256 << 10
 	readRoom  = 32 << 10
 	// carryDirect is the size of carried input from which reads go straight into the carry buffer.
@@ -39,19 +37,13 @@ const (
 	iovMax      = 64
 )
 
-// wakeKey names the eventfd among the events; listeners have keys below it, and
-// connections their slot.
-const wakeKey = -1
-
 // epollLoop drives a Loop over epoll.
 type epollLoop struct {
-	l      *Loop
-	epfd   int
-	wakefd int
-	tid    atomic.Int32 // 0 while the loop has no thread
-	ran0   int64        // what the thread had run before it became the loop's
+	l    *Loop
+	set  epollSet
+	tid  atomic.Int32 // 0 while the loop has no thread
+	ran0 int64        // what the thread had run before it became the loop's
 
-	events    [eventsMax]unix.EpollEvent
 	in        []byte // input arena
 	inAt      int    // used bytes of in
 	iov       [iovMax]unix.Iovec
@@ -63,6 +55,7 @@ type epollLoop struct {
 	cronAt    int64     // when Cron is due, by the clock's Mono,
 	sleepTo   int64     // and until when the loop may sleep, if nothing happens
 	bal       *balancer // of loop 0
+	relay     relay
 	move      transfer
 	leaving   bool        // has connections that must go to the loops in use
 	accepts   acceptor    // of loop 0
@@ -95,15 +88,15 @@ func (p *predictor) saw(hit bool) {
 func (s *Server) addEpollLoops(n int) error {
 	for range n {
 		l := newLoop(s, len(s.loops))
-		e := &epollLoop{l: l, in: make([]byte, arenaSize)}
-		if err := e.open(); err != nil {
+		e := &epollLoop{l: l, in: make([]byte, arenaSize), relay: relay{baton: make(chan struct{})}}
+		if err := e.set.open(); err != nil {
 			for _, e := range s.epolls {
-				e.release()
+				e.set.release()
 			}
 			return err
 		}
 		l.drv = e
-		l.inbox.ring = e.wake
+		l.inbox.ring = e.set.wake
 		s.epolls = append(s.epolls, e)
 		s.loops = append(s.loops, l)
 	}
@@ -111,39 +104,6 @@ func (s *Server) addEpollLoops(n int) error {
 		s.epolls[0].bal = newBalancer(s)
 	}
 	return nil
-}
-
-func (e *epollLoop) open() (err error) {
-	if e.epfd, err = unix.EpollCreate1(unix.EPOLL_CLOEXEC); err != nil {
-		return fmt.Errorf("creating an epoll instance: %w", err)
-	}
-	if e.wakefd, err = unix.Eventfd(0, unix.EFD_CLOEXEC|unix.EFD_NONBLOCK); err != nil {
-		_ = unix.Close(e.epfd)
-		return fmt.Errorf("creating an eventfd: %w", err)
-	}
-	// Edge-triggered: it need not be read to be armed again.
-	if err = e.ctl(unix.EPOLL_CTL_ADD, e.wakefd, unix.EPOLLIN|unix.EPOLLET, wakeKey, 0); err != nil {
-		e.release()
-		return fmt.Errorf("watching an eventfd: %w", err)
-	}
-	return nil
-}
-
-func (e *epollLoop) release() {
-	_ = unix.Close(e.epfd)
-	_ = unix.Close(e.wakefd)
-}
-
-// ctl changes what is watched. key and tag come back with each event.
-func (e *epollLoop) ctl(op, fd int, events uint32, key, tag int32) error {
-	ev := unix.EpollEvent{Events: events, Fd: key, Pad: tag}
-	return unix.EpollCtl(e.epfd, op, fd, &ev)
-}
-
-var one = [8]byte{1}
-
-func (e *epollLoop) wake() {
-	_, _, _ = unix.RawSyscall(unix.SYS_WRITE, uintptr(e.wakefd), uintptr(unsafe.Pointer(&one)), 8)
 }
 
 // run is the loop. It owns its thread: nothing else runs there, so the thread is
@@ -155,8 +115,17 @@ func (e *epollLoop) run() {
 	tid := int32(unix.Gettid())
 	e.ran0 = threadTime(tid)
 	e.tid.Store(tid)
+	e.drive(true)
+}
+
+// drive makes turns until the loop ends, or a substitute is no longer needed.
+func (e *epollLoop) drive(original bool) {
 	l := e.l
-	for !l.stopped {
+	for e.relay.pass(original) {
+		if l.stopped && l.closeAll() {
+			e.shutdown()
+			return
+		}
 		n := e.wait()
 		l.receive()
 		e.collect(n)
@@ -171,7 +140,6 @@ func (e *epollLoop) run() {
 		e.endings()
 		e.betweenTurns()
 	}
-	e.shutdown()
 }
 
 // wait returns how many events there are, and sleeps for them if the loop has
@@ -179,10 +147,10 @@ func (e *epollLoop) run() {
 func (e *epollLoop) wait() int {
 	l := e.l
 	if len(l.again) > 0 || e.move.pending {
-		return e.pollNow()
+		return e.set.pollNow()
 	}
 	if e.guess.look() {
-		n := e.pollNow()
+		n := e.set.pollNow()
 		e.guess.saw(n > 0)
 		if n > 0 {
 			return n
@@ -195,10 +163,10 @@ func (e *epollLoop) wait() int {
 	}
 	timeout := e.untilCron()
 	if timeout == 0 || !l.inbox.prepareToSleep() {
-		return e.pollNow()
+		return e.set.pollNow()
 	}
 	if thread.Spare.Load() && e.brief.look() {
-		n := e.pollFor(briefly)
+		n := e.set.pollFor(briefly)
 		e.brief.saw(n > 0)
 		if n > 0 {
 			l.inbox.wakeUp()
@@ -206,14 +174,10 @@ func (e *epollLoop) wait() int {
 			return n
 		}
 	}
-	n, _, errno := unix.Syscall6(unix.SYS_EPOLL_PWAIT, uintptr(e.epfd),
-		uintptr(unsafe.Pointer(&e.events)), eventsMax, uintptr(timeout), 0, 0)
+	n := e.set.sleep(timeout)
 	l.inbox.wakeUp()
 	e.turns = clockEvery // it may have slept: look at the clock
-	if errno != 0 {
-		return 0
-	}
-	return int(n)
+	return n
 }
 
 // briefly is how long a loop sleeps without telling Go's scheduler, in milliseconds. Otherwise Go's
@@ -223,19 +187,6 @@ func (e *epollLoop) wait() int {
 // It is longer than the kernel's usual tick of 4 ms. For an earlier timeout the kernel has to program
 // the timer hardware twice per sleep, which takes microseconds in a virtual machine.
 const briefly = 5
-
-func (e *epollLoop) pollNow() int { return e.pollFor(0) }
-
-// pollFor waits for events for up to timeout milliseconds. The thread keeps its Go processor
-// meanwhile. When the garbage collector stops the world, its signal ends the wait.
-func (e *epollLoop) pollFor(timeout uintptr) int {
-	n, _, errno := unix.RawSyscall6(unix.SYS_EPOLL_PWAIT, uintptr(e.epfd),
-		uintptr(unsafe.Pointer(&e.events)), eventsMax, timeout, 0, 0)
-	if errno != 0 {
-		return 0
-	}
-	return int(n)
-}
 
 // clockEvery is how many turns without sleep pass between two reads of the clock.
 const clockEvery = 16
@@ -301,19 +252,21 @@ func (e *epollLoop) collect(n int) {
 		l.gatherAgain() // waiting input goes before new input
 	}
 	for i := range n {
-		ev := &e.events[i]
+		ev := e.set.events[i] // after a hand-over it may be old, or repeat another one
 		if ev.Fd < 0 {
 			if ev.Fd != wakeKey {
 				e.accept(ev.Fd)
 			}
 			continue
 		}
-		if int(ev.Fd) >= len(l.conns) {
-			continue
+		c := e.connOf(ev)
+		if c != nil && e.lacksRoomFor(c) {
+			l.turn()
+			e.inAt = 0
+			c = e.connOf(ev)
 		}
-		c := l.conns[ev.Fd]
-		if c == nil || int32(c.ID) != ev.Pad {
-			continue // closed earlier in this round
+		if c == nil {
+			continue
 		}
 		if ev.Events&unix.EPOLLOUT != 0 {
 			c.state |= isWritable
@@ -325,19 +278,47 @@ func (e *epollLoop) collect(n int) {
 	}
 }
 
+// connOf returns the connection of an event, or nil if that has left the loop since.
+func (e *epollLoop) connOf(ev unix.EpollEvent) *Conn {
+	if int(ev.Fd) >= len(e.l.conns) {
+		return nil
+	}
+	if c := e.l.conns[ev.Fd]; c != nil && int32(c.ID) == ev.Pad {
+		return c
+	}
+	return nil
+}
+
+// lacksRoomFor reports whether the input so far has to run before c is read.
+func (e *epollLoop) lacksRoomFor(c *Conn) bool {
+	return arenaSize-e.inAt < c.arenaRoom() || e.l.carried >= carriedMost
+}
+
+// endEvents are the events that report the end of the input.
+const endEvents = unix.EPOLLRDHUP | unix.EPOLLHUP | unix.EPOLLERR
+
 // input handles an event that reports input or the end of c.
 func (e *epollLoop) input(c *Conn, events uint32) {
-	if arenaSize-e.inAt < c.arenaRoom() || e.l.carried >= carriedMost {
-		e.l.turn()
-		e.inAt = 0
-	}
 	switch {
+	case c.is(isSuspended):
+		e.ignoreInput(c, events)
 	case c.is(isClosing | isReady | isAgain): // its pending input runs first
 	case !c.is(isPaused | isFlushing), e.readsWhilePaused(c):
 		e.read(c)
-	case events&(unix.EPOLLRDHUP|unix.EPOLLHUP|unix.EPOLLERR) != 0:
+	case events&endEvents != 0:
 		e.l.hungUp(c, socketError(int(c.fd)))
 	case !c.is(isReadOff):
+		c.state |= isReadOff
+		e.poll(c)
+	}
+}
+
+// ignoreInput keeps epoll from repeating an event of a suspended connection.
+func (e *epollLoop) ignoreInput(c *Conn, events uint32) {
+	if events&endEvents != 0 {
+		c.gone.Store(true)
+	}
+	if !c.is(isReadOff) {
 		c.state |= isReadOff
 		e.poll(c)
 	}
@@ -484,7 +465,7 @@ func readRaw(fd int, b []byte) (int, error) {
 
 // poll implements driver: it tells epoll which events of c matter now.
 func (e *epollLoop) poll(c *Conn) {
-	if err := e.ctl(unix.EPOLL_CTL_MOD, int(c.fd), eventsOf(c), c.slot, int32(c.ID)); err != nil {
+	if err := e.set.ctl(unix.EPOLL_CTL_MOD, int(c.fd), eventsOf(c), c.slot, int32(c.ID)); err != nil {
 		c.Close(err)
 	}
 }
@@ -499,6 +480,9 @@ func eventsOf(c *Conn) uint32 {
 	}
 	if c.is(isWaiting) {
 		events |= unix.EPOLLOUT
+	}
+	if c.is(isSuspended) && c.is(isReadOff) {
+		events |= unix.EPOLLET // the end of the connection cannot be masked
 	}
 	return events
 }
@@ -555,20 +539,17 @@ func threadTime(tid int32) int64 {
 	return ts.Nano()
 }
 
-// shutdown ends the loop: what can be sent is sent, then everything closes.
+// release frees a loop that never ran.
+func (e *epollLoop) release() { e.set.release() }
+
+// shutdown ends a loop that has no connections any more.
 func (e *epollLoop) shutdown() {
-	l := e.l
 	e.tid.Store(0)
 	if e.bal != nil {
 		e.bal.close()
 	}
-	l.Conns(func(c *Conn) bool {
-		c.Close(ErrServerClosed)
-		return true
-	})
-	l.turn()
-	l.inbox.retire(runtime.Gosched)
-	e.release()
+	e.l.inbox.retire(runtime.Gosched)
+	e.set.release()
 }
 
 // localAddr asks for c's own address.

@@ -80,8 +80,6 @@ const (
 // inbox is a loop's stack of letters and the bell that wakes the loop.
 type inbox struct {
 	stack
-	kept    *letter // the oldest of those that takeCalls has left,
-	newest  *letter // and the newest
 	state   atomic.Int32
 	ringers atomic.Int32 // posters that may be about to ring
 	ring    func()
@@ -109,40 +107,6 @@ func (b *inbox) prepareToSleep() bool {
 	}
 	b.state.Store(bellAwake)
 	return false
-}
-
-// take empties the inbox and returns its letters, the oldest first.
-func (b *inbox) take() *letter {
-	n := b.stack.take()
-	if b.kept == nil {
-		return n
-	}
-	first := b.kept
-	b.newest.next = n
-	b.kept, b.newest = nil, nil
-	return first
-}
-
-// takeCalls takes the calls for the loop itself, the oldest first, and leaves all
-// else for take.
-func (b *inbox) takeCalls() (first *letter) {
-	var last *letter
-	for n := b.stack.take(); n != nil; {
-		next := n.next
-		n.next = nil
-		switch {
-		case n.call != nil && first == nil:
-			first, last = n, n
-		case n.call != nil:
-			last.next, last = n, n
-		case b.kept == nil:
-			b.kept, b.newest = n, n
-		default:
-			b.newest.next, b.newest = n, n
-		}
-		n = next
-	}
-	return first
 }
 
 func (b *inbox) wakeUp() { b.state.Store(bellAwake) }

@@ -34,7 +34,7 @@ type Loop struct {
 	free  []int32 // free slots
 	held  []*Conn // have output behind a barrier
 	gathered
-	inner *innerTurns // while the handler serves others in the midst of a Tick
+	detached int // Ticks that are away; see handover.go
 
 	intake  intake
 	bufs    bufPool
@@ -98,8 +98,11 @@ type driver interface {
 	cpu() time.Duration
 	// thread is the system's number of the loop's thread, 0 if it has none of its own.
 	thread() int
-	// innerTurn makes a turn within the one that runs; see Loop.Turn.
-	innerTurn()
+	// handOver has the loop run elsewhere while the Tick of d is away.
+	handOver(d *Detached)
+	// rejoin returns when the calling goroutine runs the loop, which is then between two turns. It
+	// is the one method that is called from outside the loop.
+	rejoin(d *Detached)
 }
 
 func newLoop(s *Server, index int) *Loop {
@@ -301,11 +304,10 @@ func (l *Loop) holdBack(c *Conn) bool {
 }
 
 // turn passes the gathered input to the handler, sends the output, and ends the closing
-// connections. An inner turn calls Tick even without input, because the handler may have output of
-// its own.
+// connections.
 func (l *Loop) turn() {
 	count(&l.counts.turns, 1)
-	if len(l.ready) > 0 || l.inner != nil && l.inner.running {
+	if len(l.ready) > 0 {
 		count(&l.counts.reads, len(l.ready))
 		l.srv.handler.Tick(l, l.ready)
 		for _, c := range l.ready {
@@ -416,8 +418,8 @@ func (l *Loop) freeQueue(c *Conn) {
 func (l *Loop) endClosing() {
 	for i := 0; i < len(l.closing); i++ {
 		c := l.closing[i]
-		if l.spares(c) {
-			continue
+		if c.is(isDetached) {
+			continue // its Tick still has views of its input
 		}
 		l.remove(c)
 		l.drv.hangUp(c)
@@ -472,11 +474,7 @@ func (l *Loop) remove(c *Conn) {
 
 // receive handles the letters that are in the inbox now.
 func (l *Loop) receive() {
-	take := l.inbox.take
-	if l.inner != nil {
-		take = l.inbox.takeCalls
-	}
-	for n := take(); n != nil; n = n.recycle() {
+	for n := l.inbox.take(); n != nil; n = n.recycle() {
 		switch {
 		case n.call != nil:
 			n.call(l)
@@ -489,19 +487,27 @@ func (l *Loop) receive() {
 }
 
 // deliver hands c's mail to the handler. If c has moved, it notifies c's new loop instead. While c
-// is between two loops, the mail waits until it arrives.
+// is between two loops or detached, the mail waits until it is back.
 func (l *Loop) deliver(c *Conn) {
 	if home := c.Loop(); home != l {
 		home.postMail(c)
 		return
 	}
-	if c.slot < 0 {
+	if c.slot < 0 || c.is(isDetached) {
 		return
 	}
 	for n := c.mail.take(); n != nil; n = n.recycle() {
 		if !c.is(isClosing) {
 			l.srv.handler.Message(l, n.msg)
 		}
+	}
+}
+
+// offerAgain has the next turn offer the carried input of c, even if no more arrives.
+func (l *Loop) offerAgain(c *Conn) {
+	if !c.is(isAgain) {
+		c.state |= isAgain
+		l.again = append(l.again, c)
 	}
 }
 

@@ -80,7 +80,7 @@ func (e *epollLoop) pauseAndPoll() int {
 	ts := unix.NsecToTimespec(pauseNs)
 	// Raw: short enough not to tell the scheduler. A signal may end it early.
 	_, _, _ = unix.RawSyscall(unix.SYS_NANOSLEEP, uintptr(unsafe.Pointer(&ts)), 0, 0)
-	n := e.pollNow()
+	n := e.set.pollNow()
 	e.moderator.gathered(n)
 	return n
 }

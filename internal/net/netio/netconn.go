@@ -34,6 +34,9 @@ type netLoop struct {
 	bell chan struct{} // wakes run; capacity 1
 	ran  atomic.Int64  // nanoseconds between enter and leave
 	in   int64         // Mono of the last enter
+	// runner counts the goroutines that have served the inbox; inRun says that the latest holds mu.
+	runner int
+	inRun  bool
 }
 
 func newNetLoop(l *Loop) *netLoop {
@@ -55,23 +58,23 @@ func (n *netLoop) enter() {
 	n.in = n.l.srv.opts.Clock.Mono()
 }
 
-// leave runs a turn and unlocks the loop. Connections that asked for another Tick get one. If they
-// ask again, the loop's own goroutine takes over, so the caller is never kept forever.
+// leave runs a turn and unlocks the loop. Connections that ask for another Tick are left to the loop's own
+// goroutine. The caller serves one connection, which must not wait for the commands of another.
 func (n *netLoop) leave() {
-	l := n.l
-	l.turn()
-	if len(l.again) > 0 {
-		l.gatherAgain()
-		l.turn()
-		if len(l.again) > 0 {
-			n.ring()
-		}
+	n.l.turn()
+	if len(n.l.again) > 0 {
+		n.ring()
 	}
-	n.ran.Add(l.srv.opts.Clock.Mono() - n.in)
+	n.unlock()
+}
+
+func (n *netLoop) unlock() {
+	n.ran.Add(n.l.srv.opts.Clock.Mono() - n.in)
+	n.inRun = false
 	n.mu.Unlock()
 }
 
-// run serves the inbox and Cron.
+// run serves the inbox, Cron and the connections that ask for another Tick.
 func (n *netLoop) run() {
 	l := n.l
 	period := time.Duration(l.srv.cronNs.Load())
@@ -91,17 +94,9 @@ func (n *netLoop) run() {
 			}
 			l.inbox.wakeUp()
 		}
-		n.enter()
-		l.receive()
-		if l.stopped {
-			n.shutdown()
+		if !n.serve(due) {
 			return
 		}
-		if due && (l.Index == 0 || l.NumConns() > 0) {
-			l.epoch++
-			l.cron()
-		}
-		n.leave()
 		if now := time.Duration(l.srv.cronNs.Load()); now != period {
 			period = now
 			ticker.Reset(period)
@@ -109,26 +104,40 @@ func (n *netLoop) run() {
 	}
 }
 
-func (n *netLoop) shutdown() {
-	n.l.Conns(func(c *Conn) bool {
-		c.Close(ErrServerClosed)
-		return true
-	})
-	n.leave()
-	n.l.inbox.retire(runtime.Gosched)
+// serve makes one turn for run, and reports whether run goes on.
+func (n *netLoop) serve(cronDue bool) bool {
+	l := n.l
+	n.enter()
+	defer n.leave()
+	n.inRun = true
+	self := n.runner
+	l.receive()
+	if l.stopped && l.closeAll() {
+		l.inbox.retire(runtime.Gosched)
+		return false
+	}
+	if cronDue && (l.Index == 0 || l.NumConns() > 0) {
+		l.epoch++
+		l.cron()
+	}
+	l.gatherAgain()
+	l.turn()
+	return n.runner == self
 }
 
-// innerPause is how long the loop is left to others for an inner turn.
-const innerPause = 100 * time.Microsecond
+// handOver implements driver. If the slow Tick is one of run, another goroutine takes its place.
+func (n *netLoop) handOver(*Detached) {
+	if n.inRun {
+		n.runner++
+		n.l.srv.wg.Go(n.run)
+	}
+	n.l.srv.wg.Go(n.leave) // it sends the output of the Tick so far
+}
 
-// innerTurn implements driver. It unlocks the loop briefly, so that other goroutines can run their turns.
-func (n *netLoop) innerTurn() {
-	n.l.turn()
-	in := n.in
-	n.mu.Unlock()
-	clock.Sleep(innerPause)
-	n.mu.Lock()
-	n.in = in
+// rejoin implements driver.
+func (n *netLoop) rejoin(*Detached) {
+	n.enter()
+	n.ring() // a loop that has to stop may be waiting for this Tick
 }
 
 // cpu implements driver.
@@ -237,9 +246,7 @@ func (k *netLink) linger(buf []byte, err error) {
 // input hands b to the handler. It reports whether to read on.
 func (k *netLink) input(b []byte, err error) bool {
 	c, l := k.c, k.n.l
-	for c.is(isReady) { // this is an inner turn, and c stays with the Tick around it
-		k.resumed.Wait()
-	}
+	k.awaitResume(err)
 	if c.is(isClosing) {
 		return false
 	}
@@ -264,7 +271,8 @@ func (k *netLink) input(b []byte, err error) bool {
 			l.turn()
 		}
 	}
-	for err != nil && c.is(isAgain) && !c.is(isClosing) { // its pending input runs before it closes
+	for err != nil && c.is(isAgain|isSuspended) && !c.is(isClosing) { // its pending input runs before it closes
+		k.awaitResume(err)
 		l.gatherAgain()
 		l.turn()
 	}
@@ -273,6 +281,19 @@ func (k *netLink) input(b []byte, err error) bool {
 		return false
 	}
 	return !c.is(isClosing)
+}
+
+// awaitResume waits while the connection is suspended. err is that of the last read.
+func (k *netLink) awaitResume(err error) {
+	c := k.c
+	for c.is(isSuspended) && !c.is(isClosing) {
+		if err != nil {
+			c.gone.Store(true)
+		}
+		c.state |= isReadOff
+		k.resumed.Wait()
+		k.n.in = k.n.l.srv.opts.Clock.Mono()
+	}
 }
 
 // causeOf reduces the errors of readers and writers to what matters.

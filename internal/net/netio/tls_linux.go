@@ -298,7 +298,8 @@ func (e *epollLoop) endings() {
 	for _, c := range e.tls.ending {
 		switch {
 		case c.is(isClosing):
-		case c.is(isReady | isAgain): // its pending input runs before it closes
+		case c.is(isReady | isAgain | isSuspended): // its pending input runs before it closes
+			c.gone.Store(c.is(isSuspended))
 			wait = append(wait, c)
 		default:
 			e.l.hungUp(c, c.tls.end)

@@ -23,7 +23,7 @@ type Info struct {
 	DrainLeft time.Duration // how much longer a shutdown waits for the replicas; 0 if none does
 }
 
-// Info returns the present state.
+// Info returns the present state. w need only observe (keyspace.Locks.Observe).
 func (s *Service) Info(w *exec.Worker) Info {
 	u := s.d.up
 	f := s.d.Engine.Feed
@@ -37,10 +37,15 @@ func (s *Service) Info(w *exec.Worker) Info {
 		Failures:     u.failures.Load(),
 		DrainLeft:    s.drainLeft(),
 	}
-	s.d.step(w, func(n *repl.Node) {
+	view := func(n *repl.Node) {
 		s.d.down.observe(n)
 		i.View = n.View()
-	})
+	}
+	if w.Tx.Locks.All() {
+		s.d.step(w, view)
+	} else {
+		s.d.concurrentStep(view)
+	}
 
 	if i.History.Shared {
 		i.Memory = int64(f.End()-f.Start()) + s.d.disk.Memory()

@@ -14,6 +14,7 @@
 package link
 
 import (
+	"sync"
 	"sync/atomic"
 
 	"sigrun/internal/base/clock"
@@ -113,15 +114,52 @@ func (s *Service) run() {
 		case <-timer.C:
 		}
 		again := true
+		ticked := s.keepLinksAlive()
 		s.d.lockAndStep(func(n *repl.Node) {
 			s.d.down.observe(n)
 			s.d.up.observe(n)
 			again = s.d.stepper.Tick()
 		})
+		ticked()
 		s.d.Engine.Durability.Flush()
 		if again {
 			timer.Reset(drive.TickPeriod)
 		}
+	}
+}
+
+// keepLinksAlive sends the heartbeats of the ticks until the result is called. A tick needs all shards, and so
+// waits for slow commands. It sends none if the engine hangs for another reason.
+func (s *Service) keepLinksAlive() (stop func()) {
+	stopped := make(chan struct{})
+	var beating sync.Mutex
+	cancel := clock.AfterFunc(clock.Real, drive.TickPeriod, func() {
+		beating.Lock()
+		defer beating.Unlock()
+		s.beatUntil(stopped)
+	})
+	return func() {
+		cancel()
+		close(stopped)
+		beating.Lock() // wait for the last beat
+		defer beating.Unlock()
+	}
+}
+
+func (s *Service) beatUntil(stopped <-chan struct{}) {
+	timer := clock.NewTimer(0)
+	defer timer.Stop()
+	for {
+		select {
+		case <-stopped:
+			return
+		case <-timer.C:
+		}
+		if s.d.Engine.Keyspace.Gates.Slow() {
+			s.d.concurrentStep((*repl.Node).KeepAlive)
+			s.d.Engine.Durability.Flush()
+		}
+		timer.Reset(drive.TickPeriod)
 	}
 }
 

@@ -38,7 +38,9 @@ func (c *Cursor) Next(t *Txn, buckets int, visit func(db int, o value.Object)) (
 // step visits the next keys of a shard, and reports whether the shard has any. At the end of its
 // table it advances to the next shard.
 func (c *Cursor) step(t *Txn, sh *shard, buckets int, visit func(db int, o value.Object)) (some bool) {
-	t.Locks.lockShard(sh)
+	if t.Locks.lockShardUnlessStalled(sh).Exists() {
+		return true // a later call goes on here
+	}
 	defer t.Unlock()
 	if c.db < len(sh.tables) && sh.tables[c.db].d.Len() > 0 {
 		d := &sh.tables[c.db].d

@@ -161,7 +161,7 @@ func (g Global) StartCut(walker, writers Saver) *Cut {
 func (g Global) startCut(only *hashslot.SlotSet, walker, writers Saver) *Cut {
 	invariant.Assert(!g.t.ks.Cutting(), "one cut at a time")
 	ks := g.t.ks
-	c := &Cut{ks: ks, walker: walker, writers: writers, handed: make([]handed, len(ks.shards)), gate: &Gate{}}
+	c := &Cut{ks: ks, walker: walker, writers: writers, handed: make([]handed, len(ks.shards))}
 	c.bit, c.inverted, c.only = uint8(ks.epoch.Load()&1), ks.inverted, only
 	for db := range ks.dbs {
 		column := make([]*table, len(ks.shards))
@@ -182,8 +182,9 @@ func (g Global) startCut(only *hashslot.SlotSet, walker, writers Saver) *Cut {
 		ks.shards[i].heap.Saving = ks.shards[i].saving
 	}
 	// Add the walker's gate to those that t holds. Unlock releases it with them.
-	c.gate.mu.Lock()
-	ks.gates.all = append(ks.gates.all, c.gate)
+	c.gate = ks.Gates.newGate()
+	c.gate.Lock()
+	ks.Gates.add(c.gate)
 	ks.cut.Store(c)
 	return c
 }

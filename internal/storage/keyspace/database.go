@@ -87,18 +87,29 @@ func (db Database) slotOf(pattern []byte) (slot int, ok bool) {
 // Each visits every key of the database, also one that has expired and is not
 // deleted yet: see Hides. visit must not change anything.
 func (db Database) Each(visit func(o value.Object)) {
-	var room [64]offheap.Ref
+	var room [2][2 * eachBatch]offheap.Ref
 	for _, sh := range db.t.ks.shards {
-		d := &sh.tables[db.t.db].d
-		for pos, first := uint64(0), true; first || pos != 0; first = false {
-			var refs []offheap.Ref
-			refs, pos = d.ScanSome(sh.heap, pos, sh.partitionsOf(db.t.ks, db.t.ks.hidden, false), room[:0])
-			for _, r := range refs {
+		d, visible := &sh.tables[db.t.db].d, sh.partitionsOf(db.t.ks, db.t.ks.hidden, false)
+		// The records of one batch are on their way from memory while the batch before is visited.
+		arrived, coming := room[0][:0], room[1][:0]
+		for pos, more := uint64(0), true; more || len(arrived) > 0; arrived, coming = coming, arrived[:0] {
+			for more && len(coming) < eachBatch {
+				from := len(coming)
+				coming, pos = d.ScanSome(sh.heap, pos, visible, coming)
+				more = pos != 0
+				for _, r := range coming[from:] {
+					dict.PrefetchRef(sh.heap, r)
+				}
+			}
+			for _, r := range arrived {
 				visit(sh.object(r))
 			}
 		}
 	}
 }
+
+// eachBatch is about how many records Each prefetches at a time.
+const eachBatch = 32
 
 // Len is the number of keys of the database, expired ones that are not deleted
 // yet included.
@@ -161,33 +172,6 @@ func (db Database) randomRecord(r *rng.Source, n int) dict.Rec {
 		return dict.At(sh.heap, refs[r.Uint64n(uint64(len(refs)))])
 	}
 	panic("BUG: fewer keys than counted")
-}
-
-// AverageTTL estimates the mean time to live, in milliseconds, of the keys of
-// the database that have one.
-func (db Database) AverageTTL(r *rng.Source) int64 {
-	var sum, n int64
-	for _, sh := range db.t.ks.shards {
-		d := &sh.tables[db.t.db].d
-		if d.Expires() == 0 {
-			continue
-		}
-		pos := r.Uint64()
-		for range 8 {
-			var refs []offheap.Ref
-			refs, pos = d.Scan(sh.heap, pos, nil)
-			for _, ref := range refs {
-				if rec := dict.At(sh.heap, ref); rec.HasExpiry() {
-					sum += max(rec.Expiry()-db.t.now, 0)
-					n++
-				}
-			}
-		}
-	}
-	if n == 0 {
-		return 0
-	}
-	return sum / n
 }
 
 // TableStats adds up the statistics of the database's hash tables.

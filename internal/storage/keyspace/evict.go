@@ -4,6 +4,7 @@ import (
 	"sigrun/internal/base/rng"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/sys/offheap"
+	"sigrun/internal/sys/thread"
 )
 
 // poolSize is how many good candidates an Evictor remembers from earlier samples.
@@ -19,6 +20,9 @@ type candidate struct {
 // Evictor chooses keys to evict: it samples some keys of each database, keeps
 // the best candidates of all samples so far, and takes the best of them.
 type Evictor struct {
+	// Stall is the last slow command whose shard the Evictor has passed over, if any.
+	Stall thread.Stall
+
 	pool   []candidate // by ascending score
 	random *rng.Source
 	refs   []offheap.Ref
@@ -74,7 +78,9 @@ func (e *Evictor) Evict(t *Txn, except Hashes) int64 {
 // take evicts candidate c if it is still there.
 func (e *Evictor) take(t *Txn, p Policy, c candidate) int64 {
 	t.db = c.db
-	t.Locks.LockOne(c.hash)
+	if _, sh := t.ks.shardOf(c.hash); t.Locks.lockShardUnlessStalled(sh).Exists() {
+		return 0
+	}
 	defer t.Unlock()
 	k := Key{c.key, c.hash}
 	var l location
@@ -145,7 +151,10 @@ func (e *Evictor) pickShard(ks *Keyspace) int {
 // sampleShard offers some keys of one shard to the pool and returns how many.
 func (e *Evictor) sampleShard(t *Txn, p Policy, shard, want int) (got int) {
 	sh := t.ks.shards[shard]
-	t.Locks.lockShard(sh)
+	if stall := t.Locks.lockShardUnlessStalled(sh); stall.Exists() {
+		e.Stall = stall
+		return 0
+	}
 	defer t.Unlock()
 	d := sh.tables[t.db].d.Pick(e.random, p.volatile(), sh.partitionsOf(t.ks, t.ks.hidden, false))
 	if d == nil {

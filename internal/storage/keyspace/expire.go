@@ -70,7 +70,10 @@ func (s *Sweeper) advance(ks *Keyspace) {
 // whether that was the last one of its table.
 func (s *Sweeper) segment(t *Txn) (last bool) {
 	sh := t.ks.shards[s.shard]
-	t.Locks.lockShard(sh)
+	if t.Locks.lockShardUnlessStalled(sh).Exists() {
+		s.pos, s.volatile = 0, true // the next round looks again
+		return true
+	}
 	defer t.Unlock()
 	d := &sh.tables[s.db].d
 	s.volatile = s.volatile || d.Expires()+d.Timed() > 0

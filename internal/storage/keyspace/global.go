@@ -127,14 +127,6 @@ func (o *watched) replaced(before, after, dead bool) {
 	}
 }
 
-// WatchedKeys is the number of keys that are watched.
-func (g Global) WatchedKeys() (n int) {
-	for _, sh := range g.t.ks.shards {
-		n += len(sh.watched)
-	}
-	return n
-}
-
 // Check verifies the tables of all shards.
 func (g Global) Check() error {
 	for i, sh := range g.t.ks.shards {

@@ -9,7 +9,8 @@
 // Scripts, FLUSHALL and the cut of a snapshot lock all shards without taking any shard
 // lock. Each event loop and background worker holds its own Gate while it uses shards,
 // and a global Txn takes all gates. A loop holds its gate for a whole batch of
-// commands, so it pays for one uncontended lock per batch.
+// commands, so it pays for one uncontended lock per batch. A slow command keeps its shards but gives
+// up its gate: see aside.go.
 //
 // Snapshots don't fork: see cut.go. Expiry and eviction: expire.go, evict.go.
 // In a cluster, the hash slot selects the shard: see hashslots.go.
@@ -45,6 +46,8 @@ type Options struct {
 
 // Keyspace is all databases. Its methods may be called from any goroutine.
 type Keyspace struct {
+	Gates Gates
+
 	space      *offheap.Space
 	shards     []*shard
 	shardBits  uint
@@ -53,7 +56,6 @@ type Keyspace struct {
 	slots      slots
 	dbs        int // slots for which all shards have tables; changes with all shards locked
 	clock      clock.Clock
-	gates      gates
 	policy     policy
 	cut        atomic.Pointer[Cut]
 	epoch      atomic.Uint32 // its lowest bit is the epoch bit of records that the current cut needs no more
@@ -94,7 +96,7 @@ func New(o Options) (*Keyspace, error) {
 		return nil, errors.Join(err, space.Close())
 	}
 	ks := &Keyspace{space: space, databases: o.Databases, dbs: min(o.Databases, nearDatabases), clock: o.Clock}
-	ks.gates.over.L = &ks.gates.mu
+	ks.Gates.init(ks)
 	ks.slots.count.Store(int32(ks.dbs))
 	ks.shardBits = uint(bits.Len(uint(min(o.Shards, MaxShards) - 1)))
 	ks.slotted = o.Slotted
@@ -106,6 +108,7 @@ func New(o Options) (*Keyspace, error) {
 	for i := range 1 << ks.shardBits {
 		sh := &shard{index: i, heap: offheap.NewHeap(space, uint16(i)), tables: make([]*table, ks.dbs)}
 		sh.heap.ShareSlabs()
+		sh.mu.StallEnded = ks.Gates.stallEnded
 		for db := range sh.tables {
 			sh.tables[db] = ks.newTable()
 		}

@@ -296,7 +296,7 @@ func TestWatch(t *testing.T) {
 	}
 	f.Unlock()
 	f.LockAll()
-	if n := f.Global().WatchedKeys(); n != 0 {
+	if n := watchedKeys(f.Txn); n != 0 {
 		t.Errorf("%d keys are still watched", n)
 	}
 }

@@ -5,42 +5,79 @@ import (
 	"slices"
 
 	"sigrun/internal/base/invariant"
+	"sigrun/internal/sys/thread"
 )
 
 // Locks are the shards that a Txn has locked. They know nothing of keys but their hashes.
+//
+// The methods that begin with Lock wait as long as it takes, and step aside meanwhile. Those that end
+// in UnlessStalled return a Stall instead of waiting for a slow command, and have then locked nothing.
 type Locks struct {
-	ks       *Keyspace
-	gate     *Gate // the owner's
-	open     bool  // between a Lock and its Unlock
-	all      bool
-	borrowed bool                   // all shards are locked, but only on loan; see Borrowed
-	one      int                    // the only shard locked, or -1
-	set      [MaxShards / 64]uint64 // the shards locked, if there are several
+	shardSet
+	ks   *Keyspace
+	gate *Gate // the owner's
+	open bool  // between a Lock and its Unlock
+
+	observing bool            // see Observe
+	observed  []*thread.Mutex // the gates that it has taken besides those of the loops
+}
+
+// shardSet is a set of shards.
+type shardSet struct {
+	all bool
+	one int                    // the only shard, or -1
+	set [MaxShards / 64]uint64 // the shards, if there are several
+}
+
+func (s *shardSet) add(i int) { s.set[i/64] |= 1 << (i % 64) }
+
+// indexes yields the shards in ascending order, unless s has all.
+func (s *shardSet) indexes(yield func(int) bool) {
+	if s.one >= 0 {
+		yield(s.one)
+		return
+	}
+	for w, word := range s.set {
+		for ; word != 0; word &= word - 1 {
+			if !yield(w*64 + bits.TrailingZeros64(word)) {
+				return
+			}
+		}
+	}
 }
 
 // LockOne locks the shard of the key with the given hash. The owner holds its gate.
 func (l *Locks) LockOne(hash uint64) {
-	i, sh := l.ks.shardOf(hash)
-	sh.mu.Lock()
-	l.one, l.open = i, true
-	sh.hold(l)
+	_, sh := l.ks.shardOf(hash)
+	l.lockShard(sh)
 }
 
 // TryLockOne is like LockOne, but returns false if the shard is locked.
 func (l *Locks) TryLockOne(hash uint64) bool {
-	i, sh := l.ks.shardOf(hash)
+	_, sh := l.ks.shardOf(hash)
 	if !sh.mu.TryLock() {
 		return false
 	}
-	l.one, l.open = i, true
-	sh.hold(l)
+	l.lockedOne(sh)
 	return true
 }
 
-// lockShard is LockOne for work that goes from shard to shard. LockOne does not call it, because
-// nearly every command passes there.
+// lockShard is LockOne for work that goes from shard to shard.
 func (l *Locks) lockShard(sh *shard) {
-	sh.mu.Lock()
+	l.gate.lockShard(sh)
+	l.lockedOne(sh)
+}
+
+// lockShardUnlessStalled is lockShard for work that can skip a shard.
+func (l *Locks) lockShardUnlessStalled(sh *shard) thread.Stall {
+	stall := sh.mu.LockUnlessStalled()
+	if !stall.Exists() {
+		l.lockedOne(sh)
+	}
+	return stall
+}
+
+func (l *Locks) lockedOne(sh *shard) {
 	l.one, l.open = sh.index, true
 	sh.hold(l)
 }
@@ -52,49 +89,111 @@ func (t *Txn) Lock(keys []Key) {
 		l.LockOne(keys[0].Hash)
 		return
 	}
+	l.addKeys(keys)
+	l.lockSet()
+}
+
+// LockUnlessStalled locks the shards of all keys. The owner holds its gate.
+func (l *Locks) LockUnlessStalled(keys []Key) thread.Stall {
+	if len(keys) != 1 {
+		l.addKeys(keys)
+		return l.lockSetUnlessStalled()
+	}
+	_, sh := l.ks.shardOf(keys[0].Hash)
+	if !sh.mu.TryLock() {
+		return l.lockShardUnlessStalled(sh)
+	}
+	l.lockedOne(sh)
+	return thread.Stall{}
+}
+
+func (l *Locks) addKeys(keys []Key) {
 	for _, k := range keys {
 		i, _ := l.ks.shardOf(k.Hash)
-		l.set[i/64] |= 1 << (i % 64)
+		l.add(i)
 	}
-	l.lockSet()
 }
 
 // lockSet locks the shards in l.set. All transactions go in ascending order, so none can deadlock.
 func (l *Locks) lockSet() {
-	for w, word := range l.set {
-		for ; word != 0; word &= word - 1 {
-			sh := l.ks.shards[w*64+bits.TrailingZeros64(word)]
-			sh.mu.Lock()
-			sh.hold(l)
-		}
+	for i := range l.indexes {
+		sh := l.ks.shards[i]
+		l.gate.lockShard(sh)
+		sh.hold(l)
 	}
 	l.open = true
+}
+
+func (l *Locks) lockSetUnlessStalled() thread.Stall {
+	for i := range l.indexes {
+		sh := l.ks.shards[i]
+		if stall := sh.mu.LockUnlessStalled(); stall.Exists() {
+			l.unlockSet(i)
+			return stall
+		}
+		sh.hold(l)
+	}
+	l.open = true
+	return thread.Stall{}
+}
+
+// unlockSet unlocks the shards of l.set that come before end, and empties the set.
+func (l *Locks) unlockSet(end int) {
+	for i := range l.indexes {
+		if i >= end {
+			break
+		}
+		sh := l.ks.shards[i]
+		sh.drop(l)
+		sh.mu.Unlock()
+	}
+	clear(l.set[:])
 }
 
 // LockAll locks every shard. The owner holds its gate. Other Txns may run before LockAll returns,
 // so anything read earlier in the batch may be out of date.
 func (t *Txn) LockAll() {
 	l := &t.Locks
-	l.gate.Unlock()
-	l.ks.gates.takeAll()
+	l.leaveGate()
+	l.ks.Gates.takeAll()
 	l.lockedAll()
 }
 
-// LockAllOrBorrow is like LockAll, but does not wait for a Txn that has lent l's gate. It borrows
-// the lent gates instead. Borrowed is then true, and the rules of Lend apply.
-func (l *Locks) LockAllOrBorrow() {
-	l.gate.Unlock()
-	l.borrowed = l.ks.gates.takeAllOrBorrow(l.gate)
-	l.lockedAll()
+// LockAllUnlessStalled locks every shard, as Txn.LockAll does. Other Txns may run before it returns
+// a Stall, too.
+func (l *Locks) LockAllUnlessStalled() thread.Stall {
+	l.leaveGate()
+	stall := l.ks.Gates.tryTakeAll()
+	if stall.Exists() {
+		l.gate.Lock()
+	} else {
+		l.lockedAll()
+	}
+	return stall
 }
 
-// Borrowed reports whether l holds all shards on loan from an unfinished Txn.
-func (l *Locks) Borrowed() bool { return l.borrowed }
+func (l *Locks) leaveGate() {
+	l.Resume()
+	l.gate.Unlock()
+}
 
 func (l *Locks) lockedAll() {
 	l.ks.settle()
 	l.all, l.open = true, true
-	l.holdAll()
+	l.ks.Gates.recordHolder(l)
+}
+
+// Observe is LockAll for a caller that must not wait for slow commands, and needs no data. If there
+// are any, it takes only the gates, and All is false. No owner of a gate is present then, so the
+// caller may use whatever gates protect. Txn.Unlock ends it.
+func (l *Locks) Observe() {
+	gs := &l.ks.Gates
+	if !gs.Slow() && !l.LockAllUnlessStalled().Exists() {
+		return
+	}
+	l.leaveGate()
+	l.observed = gs.observe()
+	l.observing, l.open = true, true
 }
 
 // LockEachShard locks all shards one by one. Unlike LockAll it keeps the gate, so no global Txn
@@ -102,7 +201,7 @@ func (l *Locks) lockedAll() {
 func (t *Txn) LockEachShard() {
 	l := &t.Locks
 	for i := range l.ks.shards {
-		l.set[i/64] |= 1 << (i % 64)
+		l.add(i)
 	}
 	l.lockSet()
 }
@@ -130,7 +229,7 @@ func (t *Txn) Relock(more []Key) {
 // holds its gate and has no shard locked.
 func (l *Locks) Outside(f func()) {
 	invariant.Assert(!l.open, "a transaction is open")
-	l.gate.Unlock()
+	l.leaveGate()
 	defer l.gate.Lock()
 	f()
 }
@@ -168,33 +267,27 @@ func (l *Locks) release() {
 		sh.mu.Unlock()
 		l.one = -1
 	case l.all:
-		l.dropAll()
+		l.Resume()
+		l.ks.Gates.recordHolder(nil)
 		l.all = false
-		if l.borrowed {
-			l.borrowed = false
-			l.ks.gates.giveLent()
-		} else {
-			l.ks.gates.giveAll()
-		}
+		l.ks.Gates.giveAll()
+		l.gate.Lock()
+	case l.observing:
+		unlockAll(l.observed)
+		unlockAll(l.ks.Gates.loops)
+		l.observing, l.observed = false, nil
 		l.gate.Lock()
 	default:
-		for w, word := range l.set {
-			for ; word != 0; word &= word - 1 {
-				sh := l.ks.shards[w*64+bits.TrailingZeros64(word)]
-				sh.drop(l)
-				sh.mu.Unlock()
-			}
-			l.set[w] = 0
-		}
+		l.unlockSet(MaxShards)
 	}
 	l.open = false
 }
 
-// settleSlots is settle for work that visits databases one shard at a time. The owner of t holds
-// its gate and has no shard locked.
+// settleSlots is settle for work that visits databases one shard at a time. During a slow command
+// it leaves that to a later call. The owner of t holds its gate and has no shard locked.
 func (l *Locks) settleSlots() {
-	if int(l.ks.slots.count.Load()) != l.ks.dbs {
-		l.LockAllOrBorrow()
+	unsettled := int(l.ks.slots.count.Load()) != l.ks.dbs
+	if unsettled && !l.LockAllUnlessStalled().Exists() {
 		l.release()
 	}
 }
@@ -213,18 +306,13 @@ func (sh *shard) drop(l *Locks) {
 	}
 }
 
-func (l *Locks) holdAll() {
-	if invariant.Enabled {
-		for _, sh := range l.ks.shards {
-			sh.hold(l)
-		}
+// recordHolder is hold for all shards, or drop if l is nil.
+func (gs *Gates) recordHolder(l *Locks) {
+	if !invariant.Enabled {
+		return
 	}
-}
-
-func (l *Locks) dropAll() {
-	if invariant.Enabled {
-		for _, sh := range l.ks.shards {
-			sh.drop(l)
-		}
+	for _, sh := range gs.ks.shards {
+		before := sh.holder.Swap(l)
+		invariant.Assert(l == nil || before == nil || before == l, "two transactions in one shard")
 	}
 }

@@ -53,13 +53,17 @@ type Place struct {
 // shard, so the result may be stale and serves for nothing else.
 func (f Prefetcher) Bucket(db int, hash uint64) Place {
 	ks := f.ks
-	if db >= nearDatabases {
+	if !f.mayRead(db) {
 		return Place{}
 	}
 	_, sh := ks.shardOf(hash)
 	b, tag := sh.tables[db].d.For(hash).Prefetch(sh.heap, hash)
 	return Place{at: b, tag: tag}
 }
+
+// mayRead reports whether a gate is enough to read the tables of database db. A global Txn that has lent the
+// gate may be replacing them.
+func (f Prefetcher) mayRead(db int) bool { return db < nearDatabases && !f.ks.Gates.lent.Load() }
 
 // Prefetch is Prefetcher.Bucket for the database of s that t has selected.
 func (s *Staging) Prefetch(t *Txn, hash uint64) {
@@ -103,7 +107,7 @@ func NewSlotPrefetcher(ks *Keyspace) (a SlotPrefetcher) {
 // Add starts loading the headers for keys of database db, and the directories for some earlier
 // ones. The caller holds its gate.
 func (a *SlotPrefetcher) Add(db int, keys []Key) {
-	if a.ks != nil && db < nearDatabases {
+	if a.ks != nil && a.ks.Prefetcher().mayRead(db) {
 		a.add(db, keys)
 	}
 }

@@ -27,7 +27,7 @@ type shard struct {
 	frozen  map[unsafe.Pointer]*frozen // values that are being saved, by their tables
 	holder  atomic.Pointer[Locks]      // in builds with invariants: the holder of mu
 	index   int                        // its place among the shards; never changes
-	_       [8]byte
+	_       [8]byte                    // up to two cache lines
 }
 
 // table is one database's part in a shard.

@@ -133,7 +133,7 @@ func (tr *trash) free(d discarded) {
 
 // slice frees some of d, from position pos on.
 func (tr *trash) slice(d *discarded, pos uint64) (next uint64, done bool) {
-	d.sh.mu.Lock()
+	tr.gate.lockShard(d.sh)
 	defer d.sh.mu.Unlock()
 	if d.tb == nil {
 		d.word, done = value.FreeSome(d.sh.heap, d.kind, d.word, trashSlice)
@@ -184,7 +184,9 @@ func (ks *Keyspace) Tidy() (more bool) {
 			if clock.Real.Mono()-began > trashTurn {
 				return true
 			}
-			sh.mu.Lock()
+			if sh.mu.LockUnlessStalled().Exists() {
+				break
+			}
 			sh.heap.TakeBack(tidyBlocks)
 			sh.mu.Unlock()
 		}

@@ -91,7 +91,6 @@ type Txn struct {
 	ready    readyKeys
 	buf      []byte // scratch
 	random   *rng.Source
-	parked   parked
 	journal  journal
 	instants *[]*Instant // those that t comes after, or nil if that is still open; see instants.earlier
 }
@@ -104,7 +103,8 @@ type readyKeys struct {
 
 // NewTxn returns a Txn for the owner of gate. The observer may be nil.
 func (ks *Keyspace) NewTxn(gate *Gate, observer Observer) *Txn {
-	t := &Txn{ks: ks, Locks: Locks{ks: ks, gate: gate, one: -1}, observer: observer, random: rng.NewRandom()}
+	t := &Txn{ks: ks, Locks: Locks{ks: ks, gate: gate}, observer: observer, random: rng.NewRandom()}
+	t.Locks.one = -1
 	t.SetNow(ks.clock.Wall() / 1000)
 	return t
 }

@@ -129,6 +129,12 @@ func (w Waits) Forget(b *Waiter) {
 // HasReady reports whether any key with waiters has changed.
 func (w Waits) HasReady() bool { return len(w.t.ready.keys) > w.t.ready.served }
 
+// Adopt takes over the ready keys of another Txn, whose owner is idle.
+func (w Waits) Adopt(from *Txn) {
+	w.t.ready.keys = append(w.t.ready.keys, from.ready.keys[from.ready.served:]...)
+	from.ready = readyKeys{}
+}
+
 // NextReady takes the first ready key among the shards that the Txn has locked. Ready keys
 // in other shards, which were evicted, are left for a transaction that locks those.
 func (w Waits) NextReady() (k ReadyKey, ok bool) {

@@ -96,7 +96,7 @@ func (c *Cut) step(at *walkPosition, put func(p []byte)) (more bool) {
 func (c *Cut) slice(db, i int, tb *table, pos uint64, own []byte) (_ []byte, next uint64) {
 	sh := c.ks.shards[i]
 	c.gate.Lock()
-	sh.mu.Lock()
+	c.gate.lockShard(sh)
 	defer func() {
 		sh.mu.Unlock()
 		c.gate.Unlock()
@@ -202,7 +202,7 @@ func (c *Cut) due() bool {
 func (c *Cut) collectAll(put func([]byte)) {
 	for i, sh := range c.ks.shards {
 		c.gate.Lock()
-		sh.mu.Lock()
+		c.gate.lockShard(sh)
 		c.collect(i)
 		sh.mu.Unlock()
 		c.gate.Unlock()
@@ -215,7 +215,7 @@ func (c *Cut) collectAll(put func([]byte)) {
 // refer to each other's data, so the cut may be kept for its counts.
 func (c *Cut) finish(put func([]byte)) {
 	c.saveFrozen(put)
-	c.ks.gates.takeAll()
+	c.ks.Gates.takeAll()
 	c.ks.cut.Store(nil)
 	for i, sh := range c.ks.shards {
 		c.collect(i)
@@ -226,9 +226,9 @@ func (c *Cut) finish(put func([]byte)) {
 			tb.cut = nil
 		}
 	}
-	c.ks.gates.remove(c.gate)
+	c.ks.Gates.remove(c.gate)
 	c.gate.Unlock()
-	c.ks.gates.giveAll()
+	c.ks.Gates.giveAll()
 	c.emitTaken(put)
 	c.tables, c.handed, c.frozen, c.taken, c.spare = nil, nil, nil, nil, nil
 }
@@ -345,7 +345,7 @@ func (c *Cut) lockHome(f *frozen) *shard {
 	for {
 		c.gate.Lock()
 		sh := f.home.Load()
-		sh.mu.Lock()
+		c.gate.lockShard(sh)
 		if f.home.Load() == sh {
 			return sh
 		}

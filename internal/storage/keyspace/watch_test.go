@@ -51,8 +51,8 @@ func TestWatchers(t *testing.T) {
 				watched[k] = true
 			}
 		}
-		if f.Global().WatchedKeys() != len(watched) {
-			t.Fatalf("step %d: %d keys are watched, not %d", step, f.Global().WatchedKeys(), len(watched))
+		if watchedKeys(f.Txn) != len(watched) {
+			t.Fatalf("step %d: %d keys are watched, not %d", step, watchedKeys(f.Txn), len(watched))
 		}
 	}
 }
@@ -76,7 +76,7 @@ func TestWatchMany(t *testing.T) {
 	for i := range watchers {
 		watchers[i].Unwatch(f.Txn)
 	}
-	if n := f.Global().WatchedKeys(); n != 0 {
+	if n := watchedKeys(f.Txn); n != 0 {
 		t.Errorf("%d keys are still watched", n)
 	}
 }
@@ -122,4 +122,11 @@ func TestWatchElsewhere(t *testing.T) {
 	}
 	w.Unwatch(f.Txn)
 	f.Unlock()
+}
+
+func watchedKeys(t *Txn) int {
+	var c Census
+	c.Update(t, false)
+	_, n := c.Totals()
+	return n
 }

@@ -1,7 +1,7 @@
 // Package thread provides what Go's scheduler does not: a lock whose waiters the kernel
 // wakes directly, and thread priorities.
 //
-// Outside Linux it falls back on the standard library.
+// Outside Linux it falls back on Go's scheduler.
 package thread
 
 import "sync/atomic"

@@ -4,7 +4,6 @@ package thread
 
 import (
 	"runtime"
-	"sync"
 	"time"
 
 	"sigrun/internal/base/clock"
@@ -27,9 +26,3 @@ const (
 
 // lowerPriority does nothing here.
 func lowerPriority(int) {}
-
-// Mutex is a lock for what is held for microseconds.
-type Mutex struct{ sync.Mutex }
-
-// Wanted always returns false, because waiters cannot be detected on this system.
-func (*Mutex) Wanted() bool { return false }

@@ -1,6 +1,10 @@
 package stats
 
-import "sync/atomic"
+import (
+	"sync/atomic"
+
+	"sigrun/internal/storage/keyspace"
+)
 
 // Host is what is known of a server besides its data and its clients: its identity, its use of the
 // machine, and what its periodic work has done.
@@ -12,6 +16,7 @@ type Host struct {
 	Started    int64  // Unix milliseconds
 	Machine    Machine
 	Meter      *Meter
+	Census     keyspace.Census
 	Clients    atomic.Int64 // bytes that clients take, as their loops have measured them,
 	Shared     atomic.Int64 // and the part that several may take together: it counts for each
 	Rates      Rates

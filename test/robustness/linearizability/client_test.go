@@ -56,14 +56,16 @@ func (c *client) nextValue() int64 {
 // timed runs one command and returns its reply and when it was sent and answered,
 // on the monotonic clock since the beginning of the history.
 func (c *client) timed(args ...string) (reply testkit.Reply, sent, answered int64) {
-	sent = int64(time.Since(c.began))
+	sent = c.now()
 	reply, err := c.c.TryDo(args...)
-	answered = int64(time.Since(c.began))
+	answered = c.now()
 	if err != nil {
 		c.t.Errorf("client %d: %v: %v", c.id, args, err)
 	}
 	return reply, sent, answered
 }
+
+func (c *client) now() int64 { return int64(time.Since(c.began)) }
 
 func (c *client) book(input, output any, sent, answered int64) {
 	o := porcupine.Operation{ClientId: c.id, Input: input, Output: output, Call: sent, Return: answered}

@@ -10,6 +10,8 @@
 //	       between: an unanswered call ran before the kill, or never
 //	group  MSET, MGET, MULTI and EXEC, transfers under WATCH, RENAME and COPY
 //	       among three keys
+//	slow   the same, with pipelines, and with transactions and scripts that stop
+//	       halfway for milliseconds: they leave their loops, and others are parked
 //
 // A key with a TTL may appear expired from its earliest possible deadline, and must
 // appear expired from its latest. Once a client has seen it expired, it must stay gone
@@ -20,6 +22,7 @@
 //
 // -seeds sets the number of histories of each kind, and -seed the first seed.
 // SIGRUN_FAULTS=all runs 200, and 500 with crashes. A history that is not linearizable
-// is written out as an HTML page. Two controls show that the checker works: histories
-// with a known fault, and a server that does not check WATCH.
+// is written out as an HTML page. Three controls show that the checker works: histories
+// with a known fault, a server that does not check WATCH, and one that lets clients in
+// during a slow script.
 package linearizability

@@ -16,6 +16,20 @@ var BlindExec = []Edit{{
 	New:  "changed = w.Changed(c.Tx) && false",
 }}
 
+// OpenScripts lets the other clients use the data while a slow script has lent them their gates.
+var OpenScripts = []Edit{
+	{
+		File: "internal/storage/keyspace/aside.go",
+		Old:  "gs.setFenced(how != Idle)",
+		New:  "",
+	},
+	{
+		File: "internal/exec/handover.go",
+		Old:  "e.State.Set(state.Exclusive, on)",
+		New:  "e.State.Set(state.Exclusive, false)",
+	},
+}
+
 // ReplicationBugs has two bugs, which do not affect each other's tests. WAIT ignores the offsets of replicas, and a
 // replica takes the position of its primary before it has the data.
 var ReplicationBugs = []Edit{

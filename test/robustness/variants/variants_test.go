@@ -18,6 +18,7 @@ func TestEditsFit(t *testing.T) {
 		"FileFaults and Defences": slices.Concat(FileFaults, Defences),
 		"NoFlush":                 NoFlush,
 		"NoHandoverPause":         NoHandoverPause,
+		"OpenScripts":             OpenScripts,
 		"Panics":                  Panics,
 		"ReplicationBugs":         ReplicationBugs,
 		"SendBeforeSave":          SendBeforeSave,

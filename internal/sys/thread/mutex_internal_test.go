@@ -22,7 +22,7 @@ func TestMutexIsGranted(t *testing.T) {
 	}
 	m.state.Store(held)                       // somebody has unlocked it, and somebody else was quicker
 	for m.passed.Load() == 0 || !m.Wanted() { // the waiter may have slept before the lock was marked as only held
-		m.wake()
+		m.state.wakeOne()
 		runtime.Gosched()
 	}
 	m.Unlock()

@@ -1,0 +1,124 @@
+package exec
+
+import (
+	"sync"
+	"sync/atomic"
+
+	"sigrun/internal/exec/longread"
+	"sigrun/internal/exec/parking"
+	"sigrun/internal/exec/preempt"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/exec/state"
+	"sigrun/internal/net/netio"
+)
+
+// A command that takes long is detached from its loop. Its worker and its goroutine stay with it, and a
+// spare worker serves the loop's other connections. When the command has committed and unlocked its
+// shards, its worker takes the loop back and replies as usual.
+//
+// So a detached command never needs its loop while it holds shards, and the loop may wait for those.
+
+// SlowLimits bound what runs beside the loops.
+type SlowLimits struct {
+	CPUs    int // how many long reads run at once; 0 means 1
+	Threads int // how many commands may be detached in all; negative for no limit
+}
+
+// Slow is what the workers share about slow commands. The counts are for INFO.
+type Slow struct {
+	Running   atomic.Int64 // detached now
+	HandOvers atomic.Int64 // how many have been detached
+	parking.Counts
+
+	monitor preempt.Monitor
+	places  longread.Places
+	mu      sync.Mutex // for adding a worker, which any loop may do
+}
+
+func (s *Slow) init(o Options) {
+	s.monitor.Clock = o.Clock
+	s.places = make(longread.Places, max(o.SlowLimits.CPUs, 1))
+}
+
+const (
+	// maxDetached is the most commands that one loop leaves running beside it. Each has a worker, and
+	// may have a thread.
+	maxDetached = 128
+	// maxLongReads is how many of them make the loop park further reads that might be long.
+	maxLongReads = maxDetached / 2
+)
+
+// mayDetach reports whether the running request can leave its loop. A global transaction always can: there
+// is only one, and a script must not keep SCRIPT KILL out.
+func (w *Worker) mayDetach(global bool) bool {
+	if !w.Turn.Ticking {
+		return false
+	}
+	limit := w.engine.SlowLimits.Threads
+	hasThread := limit < 0 || w.engine.Slow.Running.Load() < int64(limit)
+	return global || hasThread && w.loop.detached < maxDetached
+}
+
+// detach implements keyspace.Gate.Preempted: it hands the loop over, if it may. It can run on the
+// monitor's goroutine while the handler goes on, and so leaves the frames, the Txn and the reply buffer alone.
+func (w *Worker) detach(global bool) {
+	if !w.mayDetach(global) {
+		return
+	}
+	net, running := w.Turn.Loop, w.Turn.Session
+	w.window.DropWaiting()
+	w.output.Detach()
+	for _, c := range w.tick.ready {
+		if s := session.Of(c); s != running {
+			s.Set(session.Yielded, false)
+			s.DiscardParsed()
+		}
+	}
+	w.tick.detached = net.Detach(running.Conn)
+	running.Set(session.Detached, true)
+
+	w.Turn.EndTick()
+	w.Messages.Flush()
+	w.Messages.EndTurn()
+	w.output.AwaitDurability()
+	w.publish()
+	w.Turn.Detached = true
+
+	next := w.loop.takeSpare(w)
+	next.Blocking.TakePolled(&w.Blocking)
+	w.loop.worker = next
+	w.loop.detached++
+	w.engine.Slow.Running.Add(1)
+	w.engine.Slow.HandOvers.Add(1)
+	net.HandOver(w.tick.detached)
+}
+
+// rejoin takes the loop back for the rest of the request, which ends the tick. No shard is locked.
+func (w *Worker) rejoin() {
+	s := w.Turn.Session
+	w.longRead.End()
+	w.gate.Unlock()
+	ready := w.Turn.Loop.Rejoin(w.tick.detached)
+	w.gate.Lock()
+	w.tick = tick{ready: ready}
+
+	other := w.loop.worker
+	other.publish()
+	w.Blocking.TakePolled(&other.Blocking)
+	w.Tx.Waits().Adopt(other.Tx)
+	w.loop.worker, w.loop.spares = w, append(w.loop.spares, other)
+	w.loop.detached--
+	w.engine.Slow.Running.Add(-1)
+
+	w.prepareTurn(w.Turn.Loop)
+	w.Turn.Attach()
+	s.Attach()
+	s.Set(session.Yielded, true)
+	retryStalled(&w.Turn)
+}
+
+// lent implements keyspace.Gates.Lent.
+func (e *Engine) lent(on bool) { e.State.Set(state.Exclusive, on) }
+
+// Moving implements netio.Mover. A move locks all shards, so it would wait for a slow command.
+func (e *Engine) Moving(*netio.Conn, *netio.Loop) bool { return !e.Keyspace.Gates.Slow() }

@@ -1,0 +1,104 @@
+// Package preempt notices commands that take long, and makes their workers step aside.
+//
+// Its Monitor is to workers what the monitor thread of Go's runtime is to threads in a system call.
+// It runs only while commands that may take long are running, so GET and SET never pay for it.
+package preempt
+
+import (
+	"runtime"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/sys/thread"
+)
+
+// Limit is how long a command may run before it is preempted. A hand-over costs about a twentieth of it.
+const Limit = 2 * time.Millisecond
+
+// quietLooks is how often the monitor looks in vain before it ends.
+const quietLooks = 8
+
+// States of a Monitor.
+const (
+	stopped = iota
+	quiet   // no section has begun since its last look
+	needed
+)
+
+// Monitor watches the preemptible sections of some gates. It is safe for concurrent use.
+type Monitor struct {
+	// Clock is the one by whose Mono the sections begin.
+	Clock clock.Clock
+
+	state atomic.Int32
+	mu    sync.Mutex // for adding a gate
+	gates atomic.Pointer[[]*keyspace.Gate]
+}
+
+// Watch adds a gate.
+func (m *Monitor) Watch(g *keyspace.Gate) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.gates.Store(new(append(slices.Clone(m.watched()), g)))
+}
+
+func (m *Monitor) watched() []*keyspace.Gate {
+	if gates := m.gates.Load(); gates != nil {
+		return *gates
+	}
+	return nil
+}
+
+// Began must follow the beginning of each section. It never blocks.
+func (m *Monitor) Began() {
+	if m.state.Load() != needed && m.state.Swap(needed) == stopped {
+		go m.run()
+	}
+}
+
+// run looks at the gates until no section has been open for a while.
+func (m *Monitor) run() {
+	sleep := clock.Sleep
+	if thread.Spare.Load() {
+		// Go's timers are late while the other processors are busy, which is when they matter here.
+		runtime.LockOSThread()
+		defer runtime.UnlockOSThread()
+		thread.Hurry()
+		sleep = thread.Doze
+	}
+	for idle := 0; ; idle++ {
+		// A section that begins after this Swap sets the state again, and look sees any earlier one.
+		began := m.state.Swap(quiet) == needed
+		next, open := m.look()
+		if began || open {
+			idle = 0
+		}
+		if idle >= quietLooks && m.state.CompareAndSwap(quiet, stopped) {
+			return
+		}
+		sleep(next)
+	}
+}
+
+// look preempts the sections that are overdue. It returns when the next one can be, and whether any is open.
+func (m *Monitor) look() (next time.Duration, open bool) {
+	next = Limit
+	now := m.Clock.Mono()
+	for _, g := range m.watched() {
+		since := g.PreemptibleSince()
+		if since == 0 {
+			continue
+		}
+		open = true
+		if left := Limit - time.Duration(now-since); left > 0 {
+			next = min(next, left)
+		} else {
+			g.Preempt(since)
+		}
+	}
+	return next, open
+}

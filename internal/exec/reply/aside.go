@@ -1,0 +1,72 @@
+package reply
+
+import (
+	"sigrun/internal/exec/session"
+	"sigrun/internal/sys/bigbuf"
+)
+
+// asideReply is the large strings that a handler has replied with while it could not use its loop.
+type asideReply struct {
+	strings []keptString
+	bytes   int  // of those
+	tooLong bool // strings were dropped, because the connection has to close
+}
+
+// keptString belongs at an offset of the reply buffer.
+type keptString struct {
+	at     int
+	shared *bigbuf.Shared
+}
+
+// keepLarge is SendLarge for a worker that is aside or detached.
+func (o *Output) keepLarge(b []byte, end string) (kept int) {
+	s, a := o.Turn.Session, &o.aside
+	if s.Is(session.Closing) || o.Guard.ReachesLimit(s, o.Size()) {
+		a.tooLong = true
+		return len(b) + len(end)
+	}
+	if !o.mayLeaveEarly(b) {
+		return 0
+	}
+	shared := share(o.Turn.Command, b, len(b))
+	if shared == nil {
+		return 0
+	}
+	a.strings = append(a.strings, keptString{len(o.W.Buf), shared})
+	a.bytes += len(b)
+	o.bypassed += len(b)
+	return len(b)
+}
+
+// QueueKept hands the loop the strings that SendLarge had to keep, and the reply up to the last of them.
+// It follows a command that may have been preempted, when its worker has the loop again.
+func (o *Output) QueueKept() {
+	if o.aside.bytes > 0 || o.aside.tooLong {
+		o.queueKept()
+	}
+}
+
+func (o *Output) queueKept() {
+	s := o.Turn.Session
+	if o.aside.tooLong {
+		o.Guard.CloseForOutput(s)
+	}
+	o.Guard.CheckReply(s, len(o.W.Buf)-o.unqueued+o.aside.bytes)
+	for _, kept := range o.aside.strings {
+		size := len(kept.shared.Bytes())
+		o.queue(kept.at)
+		s.Usage.NetOut += uint64(size)
+		o.budgetEnd -= size
+		o.Turn.Loop.QueueShared(s.Conn, kept.shared, 0)
+	}
+	o.aside = asideReply{}
+}
+
+// dropFrom forgets the strings behind offset mark.
+func (a *asideReply) dropFrom(mark int) {
+	for last := len(a.strings) - 1; last >= 0 && a.strings[last].at > mark; last-- {
+		a.bytes -= len(a.strings[last].shared.Bytes())
+		a.strings[last].shared.Release()
+		a.strings = a.strings[:last]
+	}
+}

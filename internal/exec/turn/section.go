@@ -1,0 +1,106 @@
+package turn
+
+import (
+	"time"
+
+	"sigrun/internal/exec/preempt"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/sys/thread"
+)
+
+// A section is a part of a command during which its worker may be preempted: the handler of a data
+// command, or Lua code. Another goroutine may then take the loop and the gate at any moment. So code in a
+// section uses only its arguments, its shards, its reply buffer and what is safe for concurrent use.
+// To reach anything else, such as its session, it calls Interrupt first.
+
+// Preemption is the part of a Turn that concerns slow commands.
+type Preemption struct {
+	// Monitor is nil while the worker runs nothing that may be preempted.
+	Monitor *preempt.Monitor
+	// Since is when the command began, or last got its gate back, in monotonic nanoseconds. It is 0
+	// for a command that is too quick to be timed, and such a one is never preempted.
+	Since int64
+	// Detached says that the command has left its loop, which another worker serves. Until it is
+	// back, it must not use the loop or any connection.
+	Detached bool
+
+	keyStats keyspace.Stats // Tx.Stats when the section began
+	promised bool           // a detached command has made a promise,
+	term     uint32         // in this term of the lease
+}
+
+// MayPreempt reports whether the running command may step aside.
+func (t *Turn) MayPreempt() bool { return t.Monitor != nil && t.Since != 0 }
+
+// BeginSection begins a section, if the worker may be preempted.
+func (t *Turn) BeginSection() {
+	if !t.MayPreempt() {
+		return
+	}
+	t.keyStats = t.Tx.Stats
+	t.Tx.Locks.AllowPreemption(t.Since)
+	t.Monitor.Began()
+}
+
+// Interrupt ends the section, and reports whether there was one. If the worker has been preempted,
+// it waits for the gate. The caller must hold no lock but shards.
+func (t *Turn) Interrupt() (inSection bool) {
+	since, present := t.Tx.Locks.EndPreemption()
+	if present {
+		return since != 0
+	}
+	t.Tx.Locks.Resume()
+	t.Since = t.Clock.Source.Mono()
+	return true
+}
+
+// Continue undoes Interrupt, whose result it takes.
+func (t *Turn) Continue(inSection bool) {
+	if inSection {
+		t.BeginSection()
+	}
+}
+
+// StepAside is a preemption that the worker chooses itself, outside of a section. It lasts until Interrupt.
+func (t *Turn) StepAside(how keyspace.Manner) {
+	t.keyStats = t.Tx.Stats
+	t.Tx.Locks.StepAside(how)
+}
+
+const (
+	// detachedShare is how long a detached command keeps a gate from its loop.
+	detachedShare = time.Millisecond
+	// othersShare is how long it then leaves the gate to a loop that wants it.
+	othersShare = 100 * time.Microsecond
+)
+
+// GiveWay lets others have a turn if the command has held its gate for long. A command that consists
+// of many short ones calls it between them, outside of a section, because the monitor would rarely
+// find it in one. now is in monotonic nanoseconds.
+func (t *Turn) GiveWay(now int64) {
+	share := preempt.Limit
+	if t.Detached {
+		share = detachedShare
+	}
+	if !t.MayPreempt() || now-t.Since < int64(share) {
+		return
+	}
+	if t.Detached && !t.Tx.Locks.Wanted() {
+		return
+	}
+	t.StepAside(keyspace.Working)
+	thread.Nap(othersShare)
+	t.Interrupt()
+}
+
+// KeyStats returns Tx.Stats, or an earlier state of them if the worker is aside. The caller holds the
+// worker's gate.
+func (t *Turn) KeyStats() keyspace.Stats {
+	if t.Tx.Locks.Aside() {
+		return t.keyStats
+	}
+	return t.Tx.Stats
+}
+
+// ResetKeyStats clears them. The caller has locked all shards.
+func (t *Turn) ResetKeyStats() { t.Tx.Stats, t.keyStats = keyspace.Stats{}, keyspace.Stats{} }

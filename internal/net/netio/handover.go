@@ -1,0 +1,85 @@
+package netio
+
+import "sigrun/internal/sys/bigbuf"
+
+// A Tick that takes long can give its loop to another goroutine, much as Go's scheduler takes the
+// processor from a thread that blocks:
+//
+//	the slow Tick   ──── Detach, HandOver ·······(touches nothing of the loop)······· Rejoin ────▶
+//	a substitute                     └──── turn ──── turn ──── turn ──── turn ────────┘
+//
+// The slow Tick keeps one connection, and the arenas that its views point into. The loop goes on
+// sending that connection's earlier output, but does not read from it, deliver its mail, move it
+// or end it. Several Ticks of one loop may be away at the same time.
+
+// Detached is what a slow Tick has taken from its loop.
+type Detached struct {
+	conn  *Conn
+	arena bigbuf.Arena
+	out   []byte
+	in    []byte // the driver's input arena, if it has one
+}
+
+// Detach ends the running Tick for all connections but stay. Their unconsumed input comes again in a
+// later turn. Out is new and empty afterwards, and the Tick may go on appending to the old one.
+//
+// The Tick itself may call Detach, or a goroutine that knows that the Tick is not using the loop. The
+// caller owns the loop until it calls HandOver.
+func (l *Loop) Detach(stay *Conn) *Detached {
+	for _, c := range l.ready {
+		if c == stay {
+			continue
+		}
+		l.keep(c)
+		if c.carry != nil {
+			l.offerAgain(c)
+		}
+	}
+	l.ready, l.carried = nil, 0
+	stay.state |= isDetached
+	stay.suspend()
+	l.detached++
+
+	for _, c := range l.dirty {
+		l.spill(c, 0)
+	}
+	d := &Detached{conn: stay, arena: l.arena, out: l.Out}
+	l.arena, l.segs = bigbuf.Arena{}, l.segs[:0]
+	l.Out = l.arena.Reset(nil)
+	return d
+}
+
+// HandOver lets another goroutine run the loop. The caller must not use it any more.
+func (l *Loop) HandOver(d *Detached) { l.drv.handOver(d) }
+
+// Rejoin waits until the loop is between two turns, and gives it back to the Tick that d was taken
+// from. That Tick must call it before it returns, and must hold no lock that the loop may wait for.
+// Out is the old one again, and the result replaces the Tick's argument.
+func (l *Loop) Rejoin(d *Detached) (ready []*Conn) {
+	l.drv.rejoin(d)
+	l.detached--
+	l.arena.Close(l.Out)
+	l.arena, l.Out = d.arena, d.out
+
+	c := d.conn
+	c.state &^= isDetached
+	l.ready = append(l.ready, c)
+	if c.is(isClosing) {
+		l.closing = append(l.closing, c) // endClosing has passed it over
+		return l.ready
+	}
+	c.listen()
+	l.postMail(c)
+	return l.ready
+}
+
+// closeAll closes the connections of a loop that has to stop. It reports whether the loop can end,
+// which it must not while a Tick is away.
+func (l *Loop) closeAll() (done bool) {
+	l.Conns(func(c *Conn) bool {
+		c.Close(ErrServerClosed)
+		return true
+	})
+	l.turn()
+	return l.detached == 0
+}

@@ -1,0 +1,225 @@
+package thread
+
+import (
+	"runtime"
+	"sync/atomic"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/base/invariant"
+)
+
+// Mutex is a lock for critical sections that usually take a few microseconds. On Linux a waiter
+// sleeps in the kernel, which wakes it directly. A sync.Mutex goes through Go's scheduler instead.
+// On a busy core, that takes two more threads and a tenth of a millisecond to resume a goroutine
+// locked to its thread. The zero value is unlocked. A Mutex must not be copied.
+//
+// A newcomer may take a free lock ahead of a waiter that is still waking up, but only
+// once. After that the lock is granted, and only a thread that has slept may take it.
+// Otherwise this is the second mutex in Drepper, "Futexes Are Tricky" (2011).
+//
+// A critical section that turns out to be long is marked as a stall. LockUnlessStalled does not
+// wait for its end, so an event loop can do something else meanwhile.
+type Mutex struct {
+	// StallEnded, unless nil, is called by the Unlock that ends a stall. It must not block. Set it
+	// before the first use.
+	StallEnded func()
+
+	state  futex
+	passed atomic.Int32  // how many still wait although they were woken
+	stalls atomic.Uint32 // how many have ended
+}
+
+// States of a Mutex.
+const (
+	free    = iota
+	held    // and nobody sleeps
+	wanted  // held, and a waiter may be asleep
+	stalled // held for long, and a waiter may be asleep
+	granted // free, but reserved for waiters that have slept
+)
+
+// Patience is how long LockUnlessStalled waits before it marks a stall.
+const Patience = time.Millisecond
+
+// Stall is one long critical section of a Mutex. The zero value is none.
+type Stall struct {
+	mutex  *Mutex
+	number uint32
+}
+
+// Exists reports whether s is not the zero value.
+func (s Stall) Exists() bool { return s.mutex != nil }
+
+// Ended reports whether the critical section is over. That is true for the zero value.
+func (s Stall) Ended() bool { return s.mutex == nil || s.mutex.stalls.Load() != s.number }
+
+// Await waits until the mutex was free once. s exists.
+func (s Stall) Await() {
+	s.mutex.Lock()
+	s.mutex.Unlock()
+}
+
+// Lock locks m.
+func (m *Mutex) Lock() {
+	if !m.state.CompareAndSwap(free, held) {
+		m.wait(false)
+	}
+}
+
+// TryLock locks m if it is free, and reports whether it did.
+func (m *Mutex) TryLock() bool { return m.state.CompareAndSwap(free, held) }
+
+// LockUnlessStalled locks m and returns no Stall, unless m is marked as stalled or stays locked
+// for longer than Patience. A call of StallEnded follows each Stall that it returns.
+func (m *Mutex) LockUnlessStalled() Stall {
+	if m.state.CompareAndSwap(free, held) {
+		return Stall{}
+	}
+	return m.wait(true)
+}
+
+// MarkStalled says that m will stay locked for long. It does nothing if m is free. Any goroutine may call it.
+func (m *Mutex) MarkStalled() {
+	for {
+		state := m.state.Load()
+		if state != held && state != wanted || m.state.CompareAndSwap(state, stalled) {
+			return
+		}
+	}
+}
+
+// Stall returns the present stall of m, if it has one.
+func (m *Mutex) Stall() Stall {
+	number := m.stalls.Load() // first, or the stall could end unnoticed
+	if m.state.Load() != stalled {
+		return Stall{}
+	}
+	return Stall{m, number}
+}
+
+// Unlock unlocks m, which any goroutine may do.
+func (m *Mutex) Unlock() {
+	if !m.state.CompareAndSwap(held, free) {
+		m.handOver()
+	}
+}
+
+// Wanted reports whether m, which must be locked, may have waiters.
+func (m *Mutex) Wanted() bool {
+	state := m.state.Load()
+	return state == wanted || state == stalled
+}
+
+func (m *Mutex) handOver() {
+	invariant.Assert(m.Wanted(), "unlocking a mutex that is not locked")
+	next := uint32(free)
+	if m.passed.Load() > 0 {
+		next = granted
+	}
+	before := m.state.Swap(next)
+	m.state.wakeOne()
+	if before != stalled {
+		return
+	}
+	m.stalls.Add(1)
+	if m.StallEnded != nil {
+		m.StallEnded()
+	}
+}
+
+// spins is how often a waiter looks at a held lock before it blocks. That takes about a microsecond, which is less than
+// falling asleep and waking up.
+const spins = 1000
+
+// maxYields is how often a waiter calls Gosched before it blocks, if no processor is spare. A thread in futex keeps its
+// P for up to 10 ms, which can starve the holder.
+const maxYields = 100
+
+// wait locks m. If impatient, it returns a stall instead of waiting for its end.
+func (m *Mutex) wait(impatient bool) Stall {
+	for range spins {
+		if m.state.Load() == free && m.TryLock() {
+			return Stall{}
+		}
+	}
+	w := waiter{m: m}
+	if impatient {
+		w.deadline = clock.Real.Mono() + int64(Patience)
+	}
+	for !w.take() {
+		if stall := w.giveUp(); stall.Exists() {
+			return stall
+		}
+		w.sleep()
+	}
+	return Stall{}
+}
+
+// waiter is one call of Mutex.wait.
+type waiter struct {
+	m        *Mutex
+	deadline int64 // in monotonic nanoseconds; 0 for none
+	sleeps   int
+	passed   bool // it counts in m.passed
+}
+
+// take locks the mutex if the waiter may have it now.
+func (w *waiter) take() bool {
+	if !w.mayTake(w.m.state.Load()) {
+		return false
+	}
+	// Others may still sleep, so the next Unlock has to wake one.
+	if !w.m.state.CompareAndSwap(free, wanted) && !w.m.state.CompareAndSwap(granted, wanted) {
+		return false
+	}
+	if w.passed {
+		w.m.passed.Add(-1)
+	}
+	return true
+}
+
+// mayTake allows for a grant whose waiter has given up.
+func (w *waiter) mayTake(state uint32) bool {
+	return state == free || state == granted && (w.sleeps > 0 || w.m.passed.Load() == 0)
+}
+
+// giveUp returns the stall for which an impatient waiter leaves, if there is one.
+func (w *waiter) giveUp() Stall {
+	if w.deadline == 0 {
+		return Stall{}
+	}
+	if clock.Real.Mono() >= w.deadline {
+		w.m.MarkStalled()
+	}
+	stall := w.m.Stall()
+	if stall.Exists() && w.passed {
+		w.m.passed.Add(-1)
+		w.m.state.CompareAndSwap(granted, free) // the stall may have ended just now
+		w.m.state.wakeOne()
+	}
+	return stall
+}
+
+// sleep returns when the state may have changed.
+func (w *waiter) sleep() {
+	m := w.m
+	m.state.CompareAndSwap(held, wanted)
+	state := m.state.Load()
+	if state == held || w.mayTake(state) {
+		return
+	}
+	if w.sleeps > 0 && !w.passed {
+		w.passed = true
+		m.passed.Add(1)
+	}
+	w.sleeps++
+	switch {
+	case w.sleeps <= maxYields && !Spare.Load():
+		runtime.Gosched()
+	case w.deadline == 0:
+		m.state.wait(state, 0)
+	default:
+		m.state.wait(state, time.Duration(max(w.deadline-clock.Real.Mono(), 1)))
+	}
+}

@@ -1,0 +1,60 @@
+package thread_test
+
+import (
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"sigrun/internal/sys/thread"
+)
+
+func TestImpatientWaiterMarksAStall(t *testing.T) {
+	ends := 0
+	m := thread.Mutex{StallEnded: func() { ends++ }}
+	m.MarkStalled()
+	if m.LockUnlessStalled().Exists() || m.Stall().Exists() {
+		t.Fatal("a free mutex is stalled")
+	}
+	stall := m.LockUnlessStalled()
+	if !stall.Exists() || stall != m.Stall() || stall.Ended() || ends != 0 {
+		t.Fatalf("while it is held: %v, %d ends", stall, ends)
+	}
+	m.Unlock()
+	m.Lock()
+	m.Unlock()
+	if !stall.Ended() || ends != 1 {
+		t.Errorf("afterwards: %v, %d ends", stall, ends)
+	}
+}
+
+// Waiters that give up must not take a wake-up or a grant with them, or the patient ones would hang.
+func TestWaitersGiveUpWithoutHarm(t *testing.T) {
+	const goroutines, rounds = 8, 2000
+	var m thread.Mutex
+	var count int
+	var entered atomic.Int64
+	var all sync.WaitGroup
+	for i := range goroutines {
+		all.Go(func() {
+			for n := range rounds {
+				if i%2 == 0 {
+					m.Lock()
+				} else if m.LockUnlessStalled().Exists() {
+					continue
+				}
+				count++
+				entered.Add(1)
+				if n%8 == 0 {
+					thread.Yield()
+					m.MarkStalled()
+				}
+				m.Unlock()
+			}
+		})
+	}
+	all.Wait()
+	m.Lock()
+	if int64(count) != entered.Load() {
+		t.Errorf("counted to %d instead of %d", count, entered.Load())
+	}
+}
