@@ -18,6 +18,9 @@ func Nap(d time.Duration) { clock.Sleep(d) }
 // Doze is Nap.
 func Doze(d time.Duration) { clock.Sleep(d) }
 
+// Hurry does nothing here.
+func Hurry() {}
+
 // Nice values of background threads. They have no effect here.
 const (
 	niceLow = iota
