@@ -111,5 +111,8 @@ func RoundUp(n int) int {
 	return (n + pageSize - 1) &^ (pageSize - 1)
 }
 
+// PrefetchAt is Prefetch for a variable in any kind of memory.
+func PrefetchAt[T any](p *T) { Prefetch(unsafe.Pointer(p)) }
+
 // SizeOf is the size of a T in bytes, in any kind of memory.
 func SizeOf[T any]() int { return int(unsafe.Sizeof(*new(T))) }

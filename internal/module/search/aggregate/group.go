@@ -16,8 +16,8 @@ import (
 // maxFanOut is to how many groups the lists of one row may lead.
 const maxFanOut = 1 << 16
 
-// groupBytes is the most that a group takes in the map that finds it, besides the bytes of its key.
-const groupBytes = 72
+// groupBytes is what the allocator adds to a group's share of its block.
+const groupBytes = 12
 
 // reduceStep is a REDUCE as written.
 type reduceStep struct {
@@ -73,8 +73,6 @@ func (step *groupStep) build(p *Pipeline) {
 	g := &grouper{
 		p:       p,
 		scope:   new(scope),
-		byKey:   map[string]int{},
-		byText:  map[string]int{},
 		current: make([]expr.Value, len(by)),
 	}
 	for _, name := range by {
@@ -110,10 +108,8 @@ type grouper struct {
 	scope       *scope
 	slots       []int
 	newReducers []newReducer
-	byKey       map[string]int // the numbers of the groups, by the AppendKey of their values
-	byText      map[string]int // the same for groups whose only value is a string
+	keys        keyTable // numbers the groups by the AppendKey of their values
 	blocks      []block
-	count       int // of groups
 
 	reducerBytes int // of one new group
 
@@ -155,25 +151,21 @@ func (g *grouper) spread(r *row, i, fanOut int) {
 
 // find returns the number of the group of g.current.
 func (g *grouper) find() int {
-	if len(g.current) == 1 && g.current[0].Kind() == expr.KindString { // the usual case needs no key
-		if i, known := g.byText[g.current[0].Text()]; known {
-			return i
-		}
-		return g.add(g.byText, g.current[0].Text())
-	}
 	g.key = g.key[:0]
 	for _, v := range g.current {
 		g.key = v.AppendKey(g.key)
 	}
-	if i, known := g.byKey[string(g.key)]; known {
-		return i
+	i, isNew := g.keys.intern(g.p, hashed(g.key))
+	if isNew {
+		g.add(i)
 	}
-	return g.add(g.byKey, string(g.key))
+	return i
 }
 
-// add makes the group of g.current, and returns its number.
-func (g *grouper) add(index map[string]int, key string) int {
-	i := g.count
+// add makes the group of g.current, which has the next number.
+func (g *grouper) add(i int) {
+	const groupSteps = 16
+	g.p.source.Budget().Work(groupSteps)
 	if i >= g.p.limits.Groups {
 		g.p.failf("Aggregate GROUPBY exceeded MAX_AGGREGATE_GROUPS limit of %d groups", g.p.limits.Groups)
 	}
@@ -184,14 +176,13 @@ func (g *grouper) add(index map[string]int, key string) int {
 		g.blocks = append(g.blocks, block{values, reducers})
 	}
 	b := &g.blocks[i/blockGroups]
-	b.values = append(b.values, g.current...)
+	for _, v := range g.current {
+		b.values = append(b.values, v.Clone())
+	}
 	for _, newReducer := range g.newReducers {
 		b.reducers = append(b.reducers, newReducer())
 	}
-	g.p.chargeUnpadded(groupBytes + g.reducerBytes + len(key) + expr.Size(g.current...))
-	index[key] = i
-	g.count++
-	return i
+	g.p.chargeUnpadded(groupBytes + g.reducerBytes + expr.Size(g.current...))
 }
 
 func (g *grouper) valuesOf(i int) []expr.Value {
@@ -204,11 +195,11 @@ func (g *grouper) reducersOf(i int) []reducer {
 	return g.blocks[i/blockGroups].reducers[i%blockGroups*n:][:n]
 }
 
-// finish lets go of the maps, for no more rows come, and returns the number of groups.
+// finish lets go of the keys, for no more rows come, and returns the number of groups.
 func (g *grouper) finish() int {
-	g.byKey, g.byText = nil, nil
-	g.p.total = g.count
-	return g.count
+	g.p.total = g.keys.count
+	g.keys = keyTable{}
+	return g.p.total
 }
 
 func (g *grouper) result(i int) *row {

@@ -11,8 +11,8 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// manyGroups is just past a size at which Go's maps double, so that they are as empty as they get.
-const manyGroups = 30_000
+// manyGroups is just past a size at which a keyTable doubles, so that it is as empty as it gets.
+const manyGroups = 25_000
 
 // longCounter has manyGroups documents, and measures the heap after the last.
 type longCounter struct {

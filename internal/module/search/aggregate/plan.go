@@ -124,9 +124,10 @@ func (p *Pipeline) compile(src string) func(*row) expr.Value {
 		return i, p.err
 	})
 	p.fail(err)
+	var evaluator expr.Evaluator
 	return func(r *row) expr.Value {
 		p.source.Budget().Work(len(src) / 4) // the next charge notices a refusal
-		v, err := e.EvalWithin(r.values, p.source.Budget())
+		v, err := evaluator.Eval(e, r.values, p.source.Budget())
 		p.fail(err)
 		return v
 	}

@@ -185,14 +185,14 @@ func quantile(c reducerArgs) newReducer {
 	}
 	c.end()
 
-	const numberBytes = 16 // in a growing list
+	const floatBytes = 16 // in a growing list
 	return func() reducer {
 		var all []float64
 		add := func(r *row) {
 			for _, v := range r.items(slot) {
 				if x, ok := v.Float(); ok {
 					all = budget.Append(p.source.Budget(), all, x)
-					p.charge(numberBytes)
+					p.charge(floatBytes)
 				}
 			}
 		}
@@ -204,58 +204,6 @@ func quantile(c reducerArgs) newReducer {
 			rank := max(int(math.Ceil(q*float64(len(all)))), 1)
 			return expr.Number(all[rank-1])
 		}
-		return reducer{add, result}
-	}
-}
-
-// valueSet is a set of values.
-type valueSet map[string]struct{}
-
-// firstSlots is the bytes that a map takes with its first element.
-const firstSlots = 192
-
-// add reports whether v is new.
-func (s valueSet) add(p *Pipeline, v expr.Value) bool {
-	p.key = v.AppendKey(p.key[:0])
-	if _, known := s[string(p.key)]; known {
-		return false
-	}
-	if len(s) == 0 {
-		p.charge(firstSlots)
-	}
-	s[string(p.key)] = struct{}{}
-	p.charge(2 * expr.Size(v))
-	return true
-}
-
-func countDistinct(c reducerArgs) newReducer {
-	slot, p := c.property(), c.p
-	return func() reducer {
-		seen := valueSet{}
-		add := func(r *row) {
-			if !isNull(r.values[slot]) {
-				seen.add(p, r.values[slot])
-			}
-		}
-		result := func() expr.Value { return expr.Number(float64(len(seen))) }
-		return reducer{add, result}
-	}
-}
-
-// toList gives the distinct values in the order of their first appearance.
-func toList(c reducerArgs) newReducer {
-	slot, p := c.property(), c.p
-	return func() reducer {
-		var list []expr.Value
-		seen := valueSet{}
-		add := func(r *row) {
-			for _, v := range r.items(slot) {
-				if seen.add(p, v) {
-					list = budget.Append(p.source.Budget(), list, v)
-				}
-			}
-		}
-		result := func() expr.Value { return expr.List(list) }
 		return reducer{add, result}
 	}
 }
@@ -282,8 +230,8 @@ func firstValue(c reducerArgs) newReducer {
 		add := func(r *row) {
 			if first.Kind() == expr.KindMissing || precedes(r.values[by], key) {
 				p.charge(expr.Size(r.values[slot], r.values[by]) - expr.Size(first, key))
-				first = r.values[slot].OrNull()
-				key = r.values[by]
+				first = r.values[slot].OrNull().Clone()
+				key = r.values[by].Clone()
 			}
 		}
 		result := func() expr.Value { return first }
@@ -313,10 +261,10 @@ func randomSample(c reducerArgs) newReducer {
 			seen++
 			if seen <= size {
 				p.charge(expr.Size(v))
-				sample = append(sample, v)
+				sample = append(sample, v.Clone())
 			} else if i := random.Uint64n(seen); i < size {
 				p.charge(expr.Size(v) - expr.Size(sample[i]))
-				sample[i] = v
+				sample[i] = v.Clone()
 			}
 		}
 		result := func() expr.Value { return expr.List(sample) }

@@ -179,6 +179,9 @@ func (s *sorter) add(r *row) {
 		return
 	}
 	kept := numberedRow{row: row{r.doc, slices.Clone(r.values)}, number: s.seen}
+	for i, v := range kept.values {
+		kept.values[i] = v.Clone()
+	}
 	if s.documents {
 		kept.pin = s.p.source.Pin(r.doc)
 	}

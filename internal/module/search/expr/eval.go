@@ -79,15 +79,22 @@ func (f *frame) value(e *Expr) Value { return e.eval(e, f) }
 // Eval computes e over a row that has all its slots. To use a missing value is an error,
 // except in exists().
 func (e *Expr) Eval(row []Value) (Value, error) {
-	return e.evaluate(frame{row: row, limit: min(baseProduced+rowFactor*Size(row...), maxProduced)})
+	return e.evaluate(&frame{row: row, limit: min(baseProduced+rowFactor*Size(row...), maxProduced)})
 }
 
-// EvalWithin is Eval for a command, whose budget pays for the work and for temporary values.
-func (e *Expr) EvalWithin(row []Value, b *budget.Budget) (Value, error) {
-	return e.evaluate(frame{row: row, budget: b, limit: maxProduced})
+// Evaluator computes expressions for a command. It reuses its memory from row to row. The zero value is ready.
+type Evaluator struct{ frame frame }
+
+// Eval is Expr.Eval with a budget, which pays for the work and for temporary values.
+func (ev *Evaluator) Eval(e *Expr, row []Value, b *budget.Budget) (Value, error) {
+	f := &ev.frame
+	*f = frame{row: row, stack: f.stack[:0], budget: b, limit: maxProduced}
+	v, err := e.evaluate(f)
+	clear(f.stack[:cap(f.stack)]) // the arguments may be large
+	return v, err
 }
 
-func (e *Expr) evaluate(f frame) (Value, error) {
+func (e *Expr) evaluate(f *frame) (Value, error) {
 	v := f.value(e)
 	f.budget.Release(f.produced)
 	if f.err == nil {
