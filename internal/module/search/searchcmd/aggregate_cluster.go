@@ -83,7 +83,9 @@ func (q *aggregation) send(out *tableWriter, found *matchSource, values []expr.V
 	if err != nil {
 		return err
 	}
-	for !limited && m.Next() && send() {
+	for more := !limited; more; clear(values) {
+		doc, ok := found.Next(values)
+		more = ok && out.send(doc, values...)
 	}
 	found.view.EndSearch()
 	for _, doc := range docs {

@@ -21,17 +21,19 @@ type replanned struct {
 func (s *replanned) attach(v *search.View) { s.view = v }
 
 func (s *replanned) detach() (int, error) {
-	s.view, s.matches = nil, nil
+	s.view, s.matches, s.ahead = nil, nil, search.Lookahead{}
+	s.texts.Reset()
 	return 0, s.err
 }
 
 // Next implements aggregate.Source.
-func (s *replanned) Next(values []expr.Value) (doc uint64, ok bool) {
+func (s *replanned) Next(values []expr.Value) (uint64, bool) {
 	if s.matches == nil && !s.ended {
 		s.matches, s.err = s.view.Match(s.request)
+		s.ahead = search.NewLookahead(s.matches, s.view)
 	}
 	for s.err == nil && !s.ended {
-		found := s.seek(values)
+		doc, found := s.seek(values)
 		if s.view.Expired() { // what the matches have said since means nothing
 			return 0, false
 		}
@@ -40,7 +42,6 @@ func (s *replanned) Next(values []expr.Value) (doc uint64, ok bool) {
 			s.ended = true
 			break
 		}
-		doc = s.matches.ID()
 		if s.resumePoint.Pass(s.view.Index(), doc) {
 			return doc, true
 		}
@@ -50,14 +51,13 @@ func (s *replanned) Next(values []expr.Value) (doc uint64, ok bool) {
 }
 
 // seek finds the first match from the resume point on, which may be a new document.
-func (s *replanned) seek(values []expr.Value) (found bool) {
+func (s *replanned) seek(values []expr.Value) (doc uint64, found bool) {
 	from := s.resumePoint.Next()
 	if from == postings.End {
-		return false
+		return 0, false
 	}
-	s.matches.SkipTo(from)
-	_, found = s.matchSource.Next(values)
-	return found
+	s.ahead.SkipTo(from)
+	return s.matchSource.Next(values)
 }
 
 // Pin implements aggregate.Source.
@@ -90,5 +90,6 @@ func (s *keyList) attach(v *search.View) { s.view = v }
 
 func (s *keyList) detach() (int, error) {
 	s.view = nil
+	s.texts.Reset()
 	return s.bytes, nil
 }

@@ -21,9 +21,10 @@ type documents struct {
 	view       *search.View
 	properties []string
 	find       func(doc uint64) index.Doc
+	texts      expr.Arena
 }
 
-func valueOf(v *document.Value) expr.Value {
+func (s *documents) valueOf(v *document.Value) expr.Value {
 	switch v.Kind {
 	case document.Missing:
 		if v.Null {
@@ -36,7 +37,7 @@ func valueOf(v *document.Value) expr.Value {
 		text := string(v.Bytes)
 		return expr.String(text).WithJSON(text)
 	}
-	return expr.String(string(v.Bytes))
+	return s.texts.String(v.Bytes)
 }
 
 // Properties implements aggregate.Source.
@@ -81,23 +82,23 @@ func (s *documents) Reader(path string, original bool) func(uint64) expr.Value {
 			}
 		case inIndex:
 			if text := d.Text(field); text != nil {
-				return expr.String(string(text))
+				return s.texts.String(text)
 			}
 		}
 		v := s.view.Value(d, &column)
 		if v.Kind != document.JSON {
-			return valueOf(&v)
+			return s.valueOf(&v)
 		}
 		all := string(v.Bytes)
 		v = s.view.Value(d, &first)
-		return valueOf(&v).OrNull().WithJSON(all)
+		return s.valueOf(&v).OrNull().WithJSON(all)
 	}
 }
 
 // Each implements aggregate.Source.
 func (s *documents) Each(doc uint64, visit func(aggregate.Field)) {
 	s.view.Each(s.find(doc), func(name []byte, v document.Value) {
-		visit(aggregate.Field{Name: string(name), Value: valueOf(&v)})
+		visit(aggregate.Field{Name: string(name), Value: s.valueOf(&v)})
 	})
 }
 
@@ -105,11 +106,12 @@ func (s *documents) Each(doc uint64, visit func(aggregate.Field)) {
 type matchSource struct {
 	documents
 	matches       *searcher.Matches
+	ahead         search.Lookahead // of the matches, unless there are properties
 	scores, terms bool
 }
 
 func newMatchSource(v *search.View, m *searcher.Matches, scores, terms bool) *matchSource {
-	s := &matchSource{matches: m, scores: scores, terms: terms}
+	s := &matchSource{matches: m, ahead: search.NewLookahead(m, v), scores: scores, terms: terms}
 	s.documents = documents{view: v, properties: slices.Clone(m.DistanceNames)}
 	s.find = func(id uint64) index.Doc { return s.view.Index().Docs.ByID(id) }
 	if scores {
@@ -123,6 +125,9 @@ func newMatchSource(v *search.View, m *searcher.Matches, scores, terms bool) *ma
 
 // Next implements aggregate.Source.
 func (s *matchSource) Next(values []expr.Value) (doc uint64, ok bool) {
+	if len(s.properties) == 0 {
+		return s.ahead.Next()
+	}
 	m := s.matches
 	if !m.Next() {
 		return 0, false
@@ -164,9 +169,8 @@ type keyList struct {
 
 func newKeyList(v *search.View, properties []string) *keyList {
 	s := &keyList{ends: []int{0}}
-	s.documents = documents{v, properties, func(i uint64) index.Doc {
-		return s.view.Find(s.keys[s.ends[i]:s.ends[i+1]])
-	}}
+	s.documents = documents{view: v, properties: properties}
+	s.find = func(i uint64) index.Doc { return s.view.Find(s.keys[s.ends[i]:s.ends[i+1]]) }
 	return s
 }
 
