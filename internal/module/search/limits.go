@@ -1,6 +1,7 @@
 package search
 
 import (
+	"slices"
 	"time"
 
 	"sigrun/internal/base/clock"
@@ -27,6 +28,8 @@ type Limits struct {
 
 	arrived, began int64 // the command and its current attempt, in monotonic nanoseconds
 
+	prepared int // the length up to which the reply may grow with locks held
+
 	cannotPause bool // a cursor that stopped now would have to do the same work again
 	searchEnded bool
 	late        bool // the time was over before EndSearch
@@ -34,6 +37,7 @@ type Limits struct {
 
 func (l *Limits) init(s *Service, reader *reader, r *Request) {
 	*l = Limits{ctx: reader.ctx, request: r, reader: reader, clock: s.Clock, ceiling: s.Config.Int(SettingMaxTimeout)}
+	l.prepared = l.ctx.W.Mark() + budget.QuickCopy
 	l.arrived = s.Clock.Mono()
 	reader.beginSlice(l.arrived)
 	l.timer.SetPollSteps(s.Slice.Steps)
@@ -89,11 +93,27 @@ func (l *Limits) Expired() bool { return !l.timer.Work(1) }
 
 // ChargeReply charges the reply so far and more bytes that follow, and reports whether the query may go on.
 func (l *Limits) ChargeReply(more int) bool {
-	const bytesPerStep, headRoom = 64, 1 << 10
-	if w := l.ctx.W; len(w.Buf) > budget.QuickCopy && l.ctx.ChargeReply(more) {
-		w.Buf = budget.Reserve(l.Budget(), w.Buf, more+headRoom)
+	const bytesPerStep = 64
+	if !l.Budget().Work(1+more/bytesPerStep) || !l.ctx.ChargeReply(more) {
+		return false
 	}
-	return l.Budget().Work(1+more/bytesPerStep) && l.ctx.ChargeReply(more)
+	if l.ctx.W.Mark()+more > l.prepared {
+		l.prepareReply(more)
+	}
+	return true
+}
+
+// prepareReply makes room for more bytes and for those that follow. It does that without locks, for a long reply may
+// have to move, and the first write to a huge page can take milliseconds.
+func (l *Limits) prepareReply(more int) {
+	const ahead, heads = budget.QuickCopy, 4 << 10 // the second is for what is written before it is charged
+	w := l.ctx.W
+	end := w.Mark() + more
+	l.prepared = end + ahead
+	l.Budget().Unlocked(func() {
+		w.Buf = slices.Grow(w.Buf, more+ahead+heads)
+		clear(w.Buf[end : end+ahead+heads])
+	})
 }
 
 // EndSearch stops the query's own clock, so that what has been found can be written.
