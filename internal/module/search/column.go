@@ -69,12 +69,11 @@ func (v *View) Value(d index.Doc, c *Column) document.Value {
 
 	// A copy outlasts a pause, which unlocks the key.
 	value := v.keyValue(d, c)
-	if value.Bytes != nil {
-		copied, ok := budget.Grow(v.Budget(), v.value[:0], len(value.Bytes)+1)
-		if ok {
-			v.value = append(copied, value.Bytes...)
-		}
-		value.Bytes = v.value
+	if size := len(value.Bytes); size > cap(v.value) {
+		v.value, _ = budget.Grow(v.Budget(), v.value[:0], size) // after a refusal, the reply is thrown away
+	}
+	if len(value.Bytes) > 0 {
+		value.Bytes = v.value[:copy(v.value[:cap(v.value)], value.Bytes)]
 	}
 	v.reader.doneWithKey()
 	return value

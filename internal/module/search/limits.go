@@ -1,7 +1,6 @@
 package search
 
 import (
-	"slices"
 	"time"
 
 	"sigrun/internal/base/clock"
@@ -19,16 +18,15 @@ const minChunkTime = 500 * time.Millisecond
 // command fails. The timer has the query's own timeout. When that is over, the search ends, but what
 // it has found can still be written.
 type Limits struct {
-	ctx     *command.Ctx
-	request *Request
-	reader  *reader // ends a slice when either budget looks at its deadline
-	clock   clock.Clock
-	timer   budget.Budget
-	ceiling int64 // milliseconds; 0 for none
+	ctx      *command.Ctx
+	request  *Request
+	reader   *reader // ends a slice when either budget looks at its deadline
+	clock    clock.Clock
+	timer    budget.Budget
+	deadline func() bool // of the timer
+	ceiling  int64       // milliseconds; 0 for none
 
 	arrived, began int64 // the command and its current attempt, in monotonic nanoseconds
-
-	prepared int // the length up to which the reply may grow with locks held
 
 	cannotPause bool // a cursor that stopped now would have to do the same work again
 	searchEnded bool
@@ -36,8 +34,9 @@ type Limits struct {
 }
 
 func (l *Limits) init(s *Service, reader *reader, r *Request) {
-	*l = Limits{ctx: reader.ctx, request: r, reader: reader, clock: s.Clock, ceiling: s.Config.Int(SettingMaxTimeout)}
-	l.prepared = l.ctx.W.Mark() + budget.QuickCopy
+	l.ctx, l.request, l.reader, l.clock = reader.ctx, r, reader, s.Clock
+	l.ceiling = s.Config.Int(SettingMaxTimeout)
+	l.deadline = l.expired
 	l.arrived = s.Clock.Mono()
 	reader.beginSlice(l.arrived)
 	l.timer.SetPollSteps(s.Slice.Steps)
@@ -59,7 +58,7 @@ func (l *Limits) start() {
 	l.late = false
 	l.began = l.clock.Mono()
 	l.reader.beginSlice(l.began)
-	l.timer.SetDeadline(l.expired)
+	l.timer.SetDeadline(l.deadline)
 }
 
 // over reports whether a limit in milliseconds, unless it is 0, has passed since a time.
@@ -68,7 +67,7 @@ func (l *Limits) over(since, limit int64) bool {
 }
 
 // expired is the deadline of the timer. A spent budget and the ceiling stop a query at any stage. Its own
-// timeout stops only the search, and not the writing of the reply. It leaves out the waiting for busy shards.
+// timeout stops only the search, and not the writing of the reply. It leaves out the waits between slices.
 func (l *Limits) expired() bool {
 	l.reader.poll()
 	began, timeout := l.began+l.reader.waited, l.request.Timeout
@@ -97,30 +96,17 @@ func (l *Limits) ChargeReply(more int) bool {
 	if !l.Budget().Work(1+more/bytesPerStep) || !l.ctx.ChargeReply(more) {
 		return false
 	}
-	if l.ctx.W.Mark()+more > l.prepared {
-		l.prepareReply(more)
+	if l.ctx.W.Mark()+more > l.reader.prepared {
+		l.reader.prepareReply(more)
 	}
 	return true
-}
-
-// prepareReply makes room for more bytes and for those that follow. It does that without locks, for a long reply may
-// have to move, and the first write to a huge page can take milliseconds.
-func (l *Limits) prepareReply(more int) {
-	const ahead, heads = budget.QuickCopy, 4 << 10 // the second is for what is written before it is charged
-	w := l.ctx.W
-	end := w.Mark() + more
-	l.prepared = end + ahead
-	l.Budget().Unlocked(func() {
-		w.Buf = slices.Grow(w.Buf, more+ahead+heads)
-		clear(w.Buf[end : end+ahead+heads])
-	})
 }
 
 // EndSearch stops the query's own clock, so that what has been found can be written.
 func (l *Limits) EndSearch() {
 	l.late = l.timer.Spent()
 	l.searchEnded = true
-	l.timer.SetDeadline(l.expired)
+	l.timer.SetDeadline(l.deadline)
 	l.timer.Check()
 }
 

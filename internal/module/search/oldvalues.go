@@ -194,8 +194,8 @@ func (o *oldValues) free(v *oldValue) {
 }
 
 // changed is called for a changed key just before the locked index learns of that. It also ends the queries for which
-// writers have kept more than limit bytes.
-func (o *oldValues) changed(key []byte, limit int64) {
+// writers have kept more than a write may take.
+func (o *oldValues) changed(key []byte, m *Memory) {
 	if o.count.Load() == 0 {
 		return
 	}
@@ -205,7 +205,7 @@ func (o *oldValues) changed(key []byte, limit int64) {
 		switch {
 		case set.snapshot == nil: // the query is going to see this change
 			o.forget(set, key)
-		case set.overflowed.Load() || set.bytes.Load()+set.snapshot.Held() > limit:
+		case set.overflowed.Load() || set.bytes.Load()+set.snapshot.Held() > m.writeLimit().Kept:
 			set.overflowed.Store(true)
 			set.snapshot.Abort(budget.ErrMemory)
 		case set.lacks(key):

@@ -35,8 +35,5 @@ func (v *View) prefetch(ids []uint64, field []byte, size int) {
 
 	v.opened = 0
 	r.unlockShard()
-	if r.leftLoop {
-		r.lockShard(keys[0].Hash) // for the gate; it is the first that the query needs
-	}
 	v.service.Keyspace.Prefetcher().Values(v.ctx.Tx.DB(), keys[:len(ids)], field, size)
 }

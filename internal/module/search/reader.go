@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"runtime"
+	"slices"
 	"time"
 
 	"sigrun/internal/base/clock"
@@ -33,6 +34,8 @@ var DefaultSlice = Slice{Time: 100 * time.Microsecond}
 // handed over its old value (oldvalues.go). The query only tries that lock, since the shard's holder may be waiting for
 // the index. If that fails, it pauses and waits for the shard.
 //
+// Commands that need all shards run only during Ctx.EndSlice. Those can drop the index or replace its keys.
+//
 // A slice can end whenever the query's budgets count work, deep inside any loop. If the query cannot go on then, none
 // of those loops may take another step, for their memory may be gone. So interrupt unwinds the stack with a panic,
 // which View.attempt recovers.
@@ -44,27 +47,29 @@ type reader struct {
 	index   *Index
 	content *index.Index // of index, where a load may replace it
 	atomic  bool         // all shards are locked
+	merges  bool         // the query has its rows from elsewhere, so the index may go
 
 	// The instant that the query sees.
 	snapshot   index.Snapshot
-	old        *valueSet // nil until it is needed
-	charged    int64     // the bytes of both that the budget has paid for
-	db         int
+	old        *valueSet         // nil until it is needed
+	charged    int64             // the bytes of both that the budget has paid for
+	db         int               // of the command
 	loads      uint64            // Service.loads
 	hidden     *hashslot.SlotSet // nil if no slot is
 	hiddenFrom uint64            // the version of that set
 
-	shard       uint64 // a hash in the shard that was locked last
+	awaited     uint64 // a hash in the shard for which it waits
 	shardLocked bool
 	keyInUse    bool // there are views of a value, so the shard has to stay locked
 	keysRead    int
+	prepared    int // the length up to which the reply may grow with locks held
 
 	sliceEnd    int64  // in monotonic nanoseconds
 	slices      int    // that have ended since the attempt began
 	writes      uint64 // of the index, when the slice began
-	waited      int64  // nanoseconds, for busy shards
-	leftLoop    bool   // EndSlice has been called, so the gate is held only together with a shard
-	overdue     bool   // the last slice has ended without that call, for a key was in use
+	waited      int64  // nanoseconds, between slices
+	yielded     bool   // it has called Ctx.EndSlice
+	overdue     bool   // the last slice has ended without Ctx.EndSlice, for a key was in use
 	interrupted error
 }
 
@@ -78,17 +83,22 @@ func (r *reader) init(s *Service, c *command.Ctx, ix *Index) {
 	invariant.Assert(c.Tx.Locks.All() == c.Tx.Locks.Held(), "a query holds some shards, but not all")
 	r.ctx, r.service, r.index = c, s, ix
 	r.content = ix.Index
+	r.prepared = c.W.Mark() + budget.QuickCopy
 	r.atomic = c.Tx.Locks.All()
 	r.db, r.loads = c.Tx.DB(), s.loads.Load()
 	r.hidden, r.hiddenFrom = r.hiddenSlots()
 }
 
-// hiddenSlots needs the gate.
 func (r *reader) hiddenSlots() (slots *hashslot.SlotSet, version uint64) {
 	if !r.service.Config.Bool(config.ClusterEnabled) {
 		return nil, 0
 	}
 	return r.ctx.Tx.HashSlots().HiddenSet()
+}
+
+func (r *reader) slotsHaveChanged() bool {
+	_, version := r.hiddenSlots()
+	return version != r.hiddenFrom
 }
 
 // interrupt ends the attempt with an error. It does not return.
@@ -118,20 +128,18 @@ func (r *reader) open(p precaution, resumed bool) {
 	}
 
 	for {
-		if r.leftLoop {
-			r.lockShard(r.shard) // without the gate, the snapshot could have half of a transaction
-			if _, version := r.hiddenSlots(); version != r.hiddenFrom && !resumed {
-				r.interrupt(errReplaced)
-			}
+		if r.yielded && !resumed && r.slotsHaveChanged() {
+			r.interrupt(errReplaced)
 		}
 		r.snapshot.Open(r.content)
 		if err := r.content.Health.Err(); err != nil {
 			r.interrupt(err)
 		}
-		key, stale := r.staleKey()
-		if !stale {
+		stale := r.snapshot.FirstStale(r.ctx.Now())
+		if !stale.Exists() || r.merges {
 			break
 		}
+		key := bytes.Clone(stale.Key())
 		r.snapshot.Close()
 		r.reindex(key)
 	}
@@ -142,15 +150,7 @@ func (r *reader) open(p precaution, resumed bool) {
 	}
 }
 
-// staleKey returns the key of a document whose fields have expired but are not deleted yet.
-func (r *reader) staleKey() (key []byte, found bool) {
-	for d := range r.snapshot.Stale(r.ctx.Now()).Docs {
-		return bytes.Clone(d.Key()), true
-	}
-	return nil, false
-}
-
-// reindex indexes a key again.
+// reindex indexes a key again whose fields have expired but are not deleted yet.
 func (r *reader) reindex(key []byte) {
 	k, tx := keyspace.KeyOf(key), r.ctx.Tx
 	r.poll()
@@ -177,7 +177,12 @@ func (r *reader) close() {
 }
 
 // end follows the last close. The command's budget outlives the reader, and must end no more slices.
-func (r *reader) end() { r.atomic = true }
+func (r *reader) end() {
+	r.atomic = true
+	if r.yielded {
+		r.ctx.Tx.Select(r.db)
+	}
+}
 
 // beginSlice starts a slice at a time in monotonic nanoseconds.
 func (r *reader) beginSlice(now int64) {
@@ -215,15 +220,36 @@ func (r *reader) Unlocked(work func()) {
 
 // endSlice lets others go first. The index is not locked. With a shard locked, that lets in only its writers.
 func (r *reader) endSlice() {
+	began := r.service.Clock.Mono()
 	r.overdue = r.shardLocked
 	if !r.shardLocked {
-		r.leftLoop = true
+		r.yielded = true
 		if err := r.ctx.EndSlice(); err != nil {
 			r.interrupt(err)
 		}
+		r.followIndex()
 		r.yieldToWriters()
 	}
-	r.beginSlice(r.service.Clock.Mono())
+	r.endWait(began)
+}
+
+// endWait begins a slice after a wait that began at a time in monotonic nanoseconds.
+func (r *reader) endWait(began int64) {
+	now := r.service.Clock.Mono()
+	r.waited += now - began
+	r.beginSlice(now)
+}
+
+// followIndex selects the database to which SWAPDB may have moved the index. It interrupts the query if the keys may
+// have changed without a copy.
+func (r *reader) followIndex() {
+	if r.merges {
+		return
+	}
+	if r.index.Dropped() || r.service.loads.Load() != r.loads {
+		r.interrupt(errReplaced)
+	}
+	r.ctx.Tx.Select(r.index.db)
 }
 
 // yieldToWriters stays away from the index while writers keep coming, for up to a slice. Otherwise each write of a
@@ -251,9 +277,9 @@ const manyKeys, fewSlices = 64, 4
 // resume locks the index again, and pays for what writers have kept for the query meanwhile.
 func (r *reader) resume() {
 	err := r.snapshot.Resume()
-	r.verify()
-	if err == index.ErrFreed {
-		err = errReplaced
+	if r.old.overflowed.Load() {
+		r.ctx.Budget().Deny()
+		err = budget.ErrMemory
 	}
 	if err != nil {
 		r.interrupt(err)
@@ -269,48 +295,30 @@ func (r *reader) resume() {
 	}
 }
 
-// verify interrupts the query if keys may have changed without a copy. With a shard locked, that cannot begin.
-func (r *reader) verify() {
-	if r.index.Dropped() || r.service.loads.Load() != r.loads {
-		r.interrupt(errReplaced)
-	}
-	if r.old != nil && r.old.overflowed.Load() {
-		r.ctx.Budget().Deny()
-		r.interrupt(budget.ErrMemory)
-	}
-}
-
 // lockShard locks the shard of a hash, in place of any other. If it is busy, the query waits without any lock.
 func (r *reader) lockShard(hash uint64) {
 	if r.atomic {
 		return
 	}
 	r.unlockShard()
-	r.shard = hash
 	r.shardLocked = r.ctx.Tx.Locks.TryLockOne(hash)
 	if !r.shardLocked {
+		r.awaited = hash
 		r.Unlocked(r.awaitShard)
-	}
-	if r.leftLoop {
-		r.verify()
-		r.ctx.Tx.Select(r.index.db) // SWAPDB takes the index along
 	}
 }
 
 func (r *reader) awaitShard() {
 	r.endSlice()
 	began := r.service.Clock.Mono()
-	r.ctx.Tx.Locks.LockOne(r.shard)
+	r.ctx.Tx.Locks.LockOne(r.awaited)
 	r.shardLocked = true
-	now := r.service.Clock.Mono()
-	r.waited += now - began
-	r.beginSlice(now)
+	r.endWait(began)
 }
 
 func (r *reader) unlockShard() {
 	if r.shardLocked {
 		r.shardLocked = false
-		r.ctx.Tx.Select(r.db)
 		r.ctx.Tx.Unlock()
 	}
 }
@@ -335,3 +343,16 @@ func (r *reader) lookUp(key []byte) (o value.Object, found bool) {
 
 // doneWithKey lets the next pause unlock the shard. Until then the value stays valid, for it is often read again.
 func (r *reader) doneWithKey() { r.keyInUse = false }
+
+// prepareReply makes room for more bytes and for those that follow. It does that without locks, for a long reply may
+// have to move, and the first write to a huge page can take milliseconds.
+func (r *reader) prepareReply(more int) {
+	const ahead, heads = budget.QuickCopy, 4 << 10 // the second is for what is written before it is charged
+	w := r.ctx.W
+	end := w.Mark() + more
+	r.prepared = end + ahead
+	r.Unlocked(func() {
+		w.Buf = slices.Grow(w.Buf, more+ahead+heads)
+		clear(w.Buf[end : end+ahead+heads])
+	})
+}

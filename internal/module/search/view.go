@@ -47,6 +47,7 @@ func (s *Service) Read(c *command.Ctx, ix *Index, r *Request, f func(*View) erro
 
 	v := &View{service: s, index: ix}
 	v.reader.init(s, c, ix)
+	v.reader.merges = r.Merged
 	v.Limits.init(s, &v.reader, r)
 	defer v.reader.end()
 	v.source.Budget = v.Budget()
@@ -89,8 +90,8 @@ func (v *View) attempt(p precaution, f func(*View) error) (err error) {
 	v.scan, v.lacksDeferred = v.index.backfill.scan.Load(), v.index.deferred.any()
 	v.partial, v.lacksNewFields = false, false
 	v.start()
-	if v.request.Merged {
-		r.close() // the rows come from elsewhere, and need only the schema
+	if r.merges {
+		r.close() // it needs only the schema
 	}
 
 	profiler := v.request.Profiler

@@ -27,7 +27,7 @@ func (w *writer) apply(ix *Index, changes keyspace.Changes) {
 		if db != ix.db || !ix.Schema().Covers(k.B) {
 			continue
 		}
-		ix.oldValues.changed(k.B, w.memory.writeLimit().Kept)
+		ix.oldValues.changed(k.B, &w.memory)
 		if o, ok := changes.LookupRaw(db, k); ok {
 			w.put(ix, o, changes.Now())
 		} else {

@@ -130,13 +130,13 @@ func (t *DocTable) setExpiry(d Doc, expiry int64, snapshots *Snapshots) {
 	}
 	handedOver := snapshots.keepExpiry(d)
 	le.PutUint64(d.b[atExpiry:], uint64(expiry))
-	ref := t.ref(d.ID())
-	if handedOver {
-		t.byID.Set(t.heap, d.ID(), uint64(ref)) // they would not look further than a packed word
-		t.setNorm(d.ID(), NoNorm)
-	} else {
-		t.mapID(ref)
+	if !handedOver {
+		t.mapID(t.ref(d.ID()))
+		return
 	}
+	// They would not look further than a packed word or a norm.
+	t.byID.Set(t.heap, d.ID(), uint64(t.ref(d.ID())))
+	t.setNorm(d.ID(), NoNorm)
 }
 
 // Metadata is what it takes to count and to score a document. Most documents have no expiry, a score of 1 and small

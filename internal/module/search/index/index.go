@@ -108,14 +108,15 @@ type Figures struct {
 
 // update takes the figures of a locked index.
 func (f *Figures) update(x *Index) {
-	if size := x.Size(); size != f.accounted {
+	used, slack := x.Heap.Used(), x.Heap.Slack()
+	if size := countedSize(used-x.Snapshots.held, slack); size != f.accounted {
 		f.account(size - f.accounted)
 		f.accounted = size
 	}
-	publish(&f.Bytes, x.Heap.Used())
+	publish(&f.Bytes, used)
 	publish(&f.Sweeps, x.Stats.Sweeps)
 	publish(&f.SweptBytes, x.Stats.SweptBytes)
-	publish(&f.Uncounted, max(x.Heap.Slack()-maxSlack, 0))
+	publish(&f.Uncounted, max(slack-maxSlack, 0))
 }
 
 // publish stores a figure only if it has changed, for that is cheaper.
@@ -145,7 +146,9 @@ const maxSlack = 1 << 20
 
 // Size is the bytes of a locked index that count towards maxmemory. What it keeps for snapshots does not: their queries
 // pay for that, and eviction could not free it.
-func (x *Index) Size() int64 { return x.Heap.Used() - x.Snapshots.held + min(x.Heap.Slack(), maxSlack) }
+func (x *Index) Size() int64 { return countedSize(x.Heap.Used()-x.Snapshots.held, x.Heap.Slack()) }
+
+func countedSize(used, slack int64) int64 { return used + min(slack, maxSlack) }
 
 // Lock takes the write lock.
 func (x *Index) Lock() {

@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"errors"
 	"iter"
-	"math"
 
 	"sigrun/internal/base/invariant"
+	"sigrun/internal/ds/btree"
 	"sigrun/internal/module/search/epoch"
 	"sigrun/internal/module/search/postings"
 	"sigrun/internal/module/search/schema"
@@ -92,8 +92,8 @@ func (s *Snapshot) Resume() error {
 // Locked reports whether s is open and not paused.
 func (s *Snapshot) Locked() bool { return s.locked }
 
-// ErrFreed is the error of Resume for an index that has been emptied.
-var ErrFreed = errors.New("the content of the index is gone")
+// errFreed is the error of Resume for an index that has been emptied.
+var errFreed = errors.New("the content of the index is gone")
 
 // Abort gives up a paused snapshot, so that it holds no more memory. Resume returns err. The caller holds Lock.
 func (s *Snapshot) Abort(err error) {
@@ -152,11 +152,22 @@ func (s *Snapshot) TermsFrom(terms *postings.TermDict, from []byte) iter.Seq2[[]
 // Between returns the documents with a number in [lo, hi]. That of a shape is its box's lowest x.
 func (s *Snapshot) Between(f *schema.Field, lo, hi float64) Span {
 	invariant.Assert(s.locked, "a paused snapshot is read")
-	return s.spanOf(&s.Fields[f.Number].tree, lo, hi)
+	span := Span{snapshot: s, tree: &s.Fields[f.Number].tree, key: btree.Key(lo), end: btree.Key(hi) + 1}
+	span.locate()
+	return span
 }
 
-// Stale returns the documents of which an indexed field expired before now, in Unix milliseconds.
-func (s *Snapshot) Stale(now int64) Span {
-	invariant.Assert(s.locked, "a paused snapshot is read")
-	return s.spanOf(&s.index.byFieldExpiry, math.Inf(-1), float64(now-1))
+// FirstStale returns a document of which an indexed field expired before now, in Unix milliseconds, or the zero Doc.
+func (s *Snapshot) FirstStale(now int64) Doc {
+	invariant.Assert(s.locked && s.pauses == 0, "the tree of expiries has moved on")
+	tree := &s.index.byFieldExpiry
+	if tree.Len() == 0 {
+		return Doc{}
+	}
+	var c btree.Cursor
+	c.Seek(s.Heap, tree, 0)
+	if expiry, ref := c.Peek(); expiry < btree.Key(float64(now)) {
+		return s.Docs.at(ref)
+	}
+	return Doc{}
 }

@@ -18,13 +18,6 @@ type Span struct {
 	pauses   int    // of the snapshot, when rank and Len were right
 }
 
-// spanOf returns the entries of t whose numbers lie in [lo, hi].
-func (s *Snapshot) spanOf(t *btree.Tree, lo, hi float64) Span {
-	span := Span{snapshot: s, tree: t, key: btree.Key(lo), end: btree.Key(hi) + 1}
-	span.locate()
-	return span
-}
-
 // locate finds the entries in the tree as it is now.
 func (s *Span) locate() {
 	s.pauses, s.Len = s.snapshot.pauses, 0

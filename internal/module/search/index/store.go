@@ -120,7 +120,7 @@ func (x *Index) Free() (done bool) {
 		checker{x}.assert()
 	}
 	x.freeing = true
-	x.Snapshots.abort(ErrFreed)
+	x.Snapshots.abort(errFreed)
 	x.Health.change(x.Snapshots.resumePoints.clear)
 	for vectors := range x.vectorIndexes {
 		vectors.Stop()

@@ -138,10 +138,14 @@ func (p *parser) countToken() {
 		p.failf("The query is too long")
 	}
 	p.charge(tokenBytes)
+	const tokensPerCheck = 256 // a long query may pause here
+	if p.tokens%tokensPerCheck == 0 && !p.budget.Check() {
+		p.fail(p.budget.Err())
+	}
 }
 
 func (p *parser) charge(bytes int) {
-	if !p.budget.Take(bytes) || !p.budget.Work(1+bytes/64) {
+	if !p.budget.Take(bytes) {
 		p.fail(p.budget.Err())
 	}
 }

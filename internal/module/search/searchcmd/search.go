@@ -9,6 +9,7 @@ import (
 	"sigrun/internal/module/search"
 	"sigrun/internal/module/search/collector"
 	"sigrun/internal/module/search/document"
+	"sigrun/internal/module/search/index"
 	"sigrun/internal/module/search/schema"
 	"sigrun/internal/module/search/searcher"
 	"sigrun/internal/net/resp"
@@ -61,9 +62,10 @@ type results struct {
 	w       *resp.Writer
 	limit   int // where in w the reply has to end
 
-	sortOutput output   // what SORTBY names
-	outputs    []output // all of RETURN, or what precedes the whole document
-	written    int      // attributes of the current document
+	sortOutput output    // what SORTBY names
+	outputs    []output  // all of RETURN, or what precedes the whole document
+	doc        index.Doc // the current one
+	written    int       // attributes of the current document
 }
 
 func (s *searchArgs) newResults(c *command.Ctx, v *search.View) results {
@@ -92,7 +94,7 @@ func (r *results) newOutput(path, name []byte) output {
 // value returns an output of the current document.
 func (r *results) value(o *output) document.Value {
 	if o.distance == notDistance {
-		return r.view.Value(r.matches.Doc(), &o.column)
+		return r.view.Value(r.doc, &o.column)
 	}
 	if d, ok := r.matches.Distance(o.distance); ok {
 		return document.NumberValue(d)
@@ -166,9 +168,7 @@ func (r *results) collect() (total int, page []collector.Hit) {
 	case r.count == 0:
 		total = m.Collect(nil)
 	case r.sortBy != nil:
-		for ; m.Next(); total++ {
-			top.Collect(collector.Hit{ID: m.ID(), Key: r.value(&r.sortOutput)})
-		}
+		total = r.collectSorted(&top)
 	case m.ByDistance: // they come in their final order
 		for ; m.Next(); total++ {
 			top.CollectScore(m.ID(), -float64(total))
@@ -182,4 +182,22 @@ func (r *results) collect() (total int, page []collector.Hit) {
 	page = top.Sorted()
 	r.view.EndStage("Sorter", len(page))
 	return total, page[min(r.offset, len(page)):]
+}
+
+// collectSorted gives top each match with the value that SORTBY names, and counts them.
+func (r *results) collectSorted(top *collector.TopN) (total int) {
+	m, by := r.matches, &r.sortOutput
+	if by.distance != notDistance {
+		for ; m.Next(); total++ {
+			top.Collect(collector.Hit{ID: m.ID(), Key: r.value(by)})
+		}
+		return total
+	}
+
+	ahead, docs := search.NewLookahead(m, r.view), &r.view.Index().Docs
+	for id, ok := ahead.Next(); ok; id, ok = ahead.Next() {
+		top.Collect(collector.Hit{ID: id, Key: r.view.Value(docs.ByID(id), &by.column)})
+		total++
+	}
+	return total
 }

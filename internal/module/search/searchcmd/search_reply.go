@@ -119,11 +119,12 @@ func (r *results) label(name string) {
 func (r *results) writeResult(h *collector.Hit) {
 	w, m := r.w, r.matches
 	m.Revisit(h.ID, r.scores || r.hasMarkup())
+	r.doc = m.Doc()
 	if w.Proto3 {
 		w.Map(r.partsPerResult() + 1)
 	}
 	r.label("id")
-	w.Bulk(m.Doc().Key())
+	w.Bulk(r.doc.Key())
 
 	if r.explain {
 		r.label("score")
@@ -134,7 +135,7 @@ func (r *results) writeResult(h *collector.Hit) {
 	}
 	if r.payloads {
 		r.label("payload")
-		bulkOrNull(w, m.Doc().Payload())
+		bulkOrNull(w, r.doc.Payload())
 	}
 	if r.sortKeys {
 		r.label("sortkey")
@@ -191,7 +192,7 @@ func (r *results) writeContent() {
 		r.writeAttribute(r.outputs[i].name, r.value(&r.outputs[i]))
 	}
 	if r.returned == nil {
-		r.view.Each(r.matches.Doc(), func(name []byte, v document.Value) {
+		r.view.Each(r.doc, func(name []byte, v document.Value) {
 			isWritten := slices.ContainsFunc(r.outputs, func(o output) bool { return slices.Equal(o.name, name) })
 			if !isWritten {
 				r.writeAttribute(name, v)

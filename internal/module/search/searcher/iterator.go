@@ -81,10 +81,11 @@ func (n *node) forget() {
 }
 
 // reset makes all nodes forget. The end of the time makes their answers unreliable.
-func (n *node) reset() {
+func (n *node) reset(b *budget.Budget) {
 	n.forget()
 	for _, child := range n.children {
-		child.reset()
+		b.Work(2)
+		child.reset(b)
 	}
 }
 
@@ -327,15 +328,16 @@ func (d *disjunction) seek(id uint64) uint64 {
 }
 
 func (d *disjunction) seekWithHeap(id uint64) uint64 {
+	const heapSteps = 8 // to move a child, and to find its place
 	if len(d.heap) == 0 || id < d.target {
 		d.heap = append(d.heap[:0], d.children...)
-		for i := len(d.heap) - 1; i >= 0 && d.time.Work(1); i-- {
+		for i := len(d.heap) - 1; i >= 0 && d.time.Work(heapSteps); i-- {
 			d.heap[i].seek(id)
 			d.siftDown(i)
 		}
 	}
 	d.target = id
-	for d.heap[0].id < id && d.time.Work(1) {
+	for d.heap[0].id < id && d.time.Work(heapSteps) {
 		d.heap[0].seek(id)
 		d.siftDown(0)
 	}

@@ -140,7 +140,7 @@ func (m *Matches) Next() bool {
 	for {
 		id := m.root.seek(m.next + 1)
 		if id == end || !o.Time.Work(1) {
-			m.root.reset()
+			m.root.reset(o.Memory)
 			return false
 		}
 		m.next = id

@@ -57,7 +57,7 @@ func (m *Matches) Profile() Profile {
 }
 
 func (n *node) profile(b *budget.Budget) Profile {
-	const nodeSteps = 16
+	const nodeSteps = 32
 	if n == nil || !b.Work(nodeSteps) {
 		return emptyProfile
 	}

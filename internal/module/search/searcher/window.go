@@ -85,7 +85,7 @@ func (w *window) open(m *Matches, scored bool) bool {
 
 func (w *window) close() {
 	if w.time.Spent() {
-		w.root.reset()
+		w.root.reset(nil) // the plan is small, and an interrupted query must not pause
 	}
 	windowBufferPool.Put(w.buffers)
 }
