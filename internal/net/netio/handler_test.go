@@ -33,6 +33,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 //	block          → pauses; "released" after Resume
 //	barrier N      → +held, after N was released
 //	push TEXT      → +TEXT through Conn.Write
+//	slow           → +slow, handing the loop over until the test sends to finish
 //	quit, kill     → ends the connection, with or without a reply
 type lines struct {
 	t       testing.TB
@@ -46,6 +47,8 @@ type lines struct {
 	news    atomic.Bool  // Cron tells each connection something
 	ticks   atomic.Int64
 	refuse  atomic.Bool
+	away    chan *Conn    // a slow command sends its connection when it has handed over
+	finish  chan struct{} // ends a slow command
 
 	mu     sync.Mutex
 	conns  map[uint64]*Conn
@@ -57,12 +60,16 @@ type lines struct {
 type lineSession struct {
 	dead     bool
 	blocked  bool
+	rejoined bool
 	bulk     int // bytes of the bulk that is being received; 0 without
 	backlogs int
 }
 
 func newLines(t testing.TB) *lines {
-	return &lines{t: t, conns: map[uint64]*Conn{}, errs: map[uint64]error{}}
+	return &lines{
+		t: t, conns: map[uint64]*Conn{}, errs: map[uint64]error{},
+		away: make(chan *Conn, 1), finish: make(chan struct{}),
+	}
 }
 
 // enter checks that calls for one loop never overlap.
@@ -107,6 +114,11 @@ func (h *lines) Tick(l *Loop, ready []*Conn) {
 			h.reply(l, c, "released\n")
 		}
 		for !c.Closing() && !c.Paused() && h.one(l, c, s) {
+			if s.rejoined {
+				s.rejoined = false
+				c.Resume()
+				return // the other connections are no longer this Tick's
+			}
 		}
 	}
 }
@@ -161,6 +173,9 @@ func (h *lines) one(l *Loop, c *Conn, s *lineSession) bool {
 		h.reply(l, c, "+held\n")
 	case "push":
 		c.Write(append(append([]byte("+"), arg...), '\n'))
+	case "slow":
+		h.slow(l, c)
+		s.rejoined = true
 	case "quit":
 		h.reply(l, c, "+bye\n")
 		c.CloseAfterFlush()
@@ -171,6 +186,25 @@ func (h *lines) one(l *Loop, c *Conn, s *lineSession) bool {
 	}
 	c.Discard(end + 1)
 	return true
+}
+
+// slow writes half of its reply before it hands the loop over, and the rest while it is away.
+func (h *lines) slow(l *Loop, c *Conn) {
+	from := len(l.Out)
+	l.Out = append(l.Out, "+sl"...)
+	out := l.Out
+	d := l.Detach(c)
+	h.owners[l.Index].Add(-1)
+	l.HandOver(d)
+
+	h.away <- c
+	<-h.finish
+	out = append(out, "ow\n"...)
+
+	l.Rejoin(d)
+	h.enter(l)
+	l.Out = out
+	l.Queue(c, from, len(out))
 }
 
 var errKilled = fmt.Errorf("killed")

@@ -1,0 +1,89 @@
+package netio
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"sigrun/internal/testkit"
+)
+
+// onOneLoop runs f for each driver, with a server that has one loop.
+func onOneLoop(t *testing.T, f func(t *testing.T, h *lines, addr string)) {
+	drivers(t, func(t *testing.T, o Options) {
+		o.Loops = 1
+		_, h, addr := start(t, o)
+		t.Cleanup(func() { close(h.finish) })
+		f(t, h, addr)
+	})
+}
+
+func TestLoopGoesOnDuringASlowTick(t *testing.T) {
+	onOneLoop(t, func(t *testing.T, h *lines, addr string) {
+		slow, old := dial(t, addr), dial(t, addr)
+		old.send("echo half")
+		slow.send("echo before\nslow\necho pipelined\n")
+		<-h.away
+		slow.send("echo later\n")
+		slow.expect("+before")
+
+		old.send(" and half\n")
+		old.expect("+half and half")
+		// Enough to overwrite any input or output that the slow Tick has failed to keep.
+		fresh, filler := dial(t, addr), strings.Repeat("x", 1000)
+		for range 1000 {
+			fresh.send("echo %s\n", filler)
+			fresh.expect("+" + filler)
+		}
+
+		h.finish <- struct{}{}
+		slow.expect("+slow")
+		slow.expect("+pipelined")
+		slow.expect("+later")
+	})
+}
+
+func TestSeveralSlowTicksOfOneLoop(t *testing.T) {
+	onOneLoop(t, func(t *testing.T, h *lines, addr string) {
+		clients := []*client{dial(t, addr), dial(t, addr), dial(t, addr), dial(t, addr)}
+		for round := range 20 {
+			for i, c := range clients {
+				c.send("slow\necho %d %d\n", round, i)
+			}
+			for range clients {
+				<-h.away
+			}
+			for range clients {
+				h.finish <- struct{}{}
+			}
+			for i, c := range clients {
+				c.expect("+slow")
+				c.expect(fmt.Sprintf("+%d %d", round, i))
+			}
+		}
+	})
+}
+
+func TestConnectionOutlivesItsSlowTick(t *testing.T) {
+	onOneLoop(t, func(t *testing.T, h *lines, addr string) {
+		slow, other := dial(t, addr), dial(t, addr)
+		slow.send("slow\n")
+		conn := <-h.away
+		conn.Loop().Post(func(*Loop) { conn.Close(errKilled) })
+		testkit.Eventually(t, "the Tick can tell", conn.Gone)
+		for range 3 {
+			other.send("echo turn\n")
+			other.expect("+turn")
+		}
+		if _, closed := h.closedWith(conn.ID); closed {
+			t.Fatal("Closed was called during the Tick")
+		}
+
+		h.finish <- struct{}{}
+		testkit.Eventually(t, "Closed is called", func() bool {
+			err, _ := h.closedWith(conn.ID)
+			return errors.Is(err, errKilled)
+		})
+	})
+}
