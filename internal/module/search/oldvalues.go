@@ -83,15 +83,21 @@ func (o *oldValues) begin(set *valueSet, snapshot *index.Snapshot) {
 	set.snapshot = snapshot
 }
 
-// close frees a set. That takes time, so the caller should hold no lock.
-func (o *oldValues) close(set *valueSet) {
+// close frees a set. That takes time, so the caller holds no lock, and gets a call of pause after each slice.
+func (o *oldValues) close(set *valueSet, pause func()) {
+	const valuesPerSlice = 512
 	o.mu.Lock()
 	o.sets = slices.DeleteFunc(o.sets, func(other *valueSet) bool { return other == set })
 	o.count.Add(-1)
 	o.index.service.valueSets.Add(-1)
 	o.mu.Unlock()
 
+	done := 0
 	for _, v := range set.byKey {
+		done++
+		if done%valuesPerSlice == 0 {
+			pause()
+		}
 		o.mu.Lock()
 		unused := v.release()
 		o.mu.Unlock()

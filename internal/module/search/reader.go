@@ -120,6 +120,9 @@ const (
 // began, because a cluster shard has already said which slots it answers for.
 func (r *reader) open(p precaution, resumed bool) {
 	r.slices, r.keysRead = 0, 0
+	if r.yielded {
+		r.followIndex()
+	}
 	if p >= askAtOnce && !r.atomic {
 		r.old = r.index.oldValues.open()
 	}
@@ -171,7 +174,10 @@ func (r *reader) close() {
 	r.unlockShard()
 	r.snapshot.Close()
 	if r.old != nil {
-		r.index.oldValues.close(r.old)
+		r.index.oldValues.close(r.old, func() {
+			r.yielded = true
+			_ = r.ctx.EndSlice() // they have to be freed even if the client has gone
+		})
 		r.old = nil
 	}
 }

@@ -11,15 +11,20 @@ import (
 
 // recorder follows the keys that start with "doc", and lists what it hears as "database name".
 type recorder struct {
-	t     *testing.T
-	heard []string
+	t       *testing.T
+	heard   []string
+	offered []string // as "name=value"
 }
 
-func (*recorder) Covers(_ int, key []byte) bool      { return bytes.HasPrefix(key, []byte("doc")) }
-func (*recorder) Preserves(int, []byte) bool         { return false }
-func (*recorder) Preserve(int, []byte, value.Object) {}
-func (*recorder) Flushed(Global, int)                {}
-func (*recorder) Swapped(Global, int, int)           {}
+func (*recorder) Covers(_ int, key []byte) bool { return bytes.HasPrefix(key, []byte("doc")) }
+func (*recorder) Flushed(Global, int)           {}
+func (*recorder) Swapped(Global, int, int)      {}
+
+func (r *recorder) Preserves(db int, key []byte) bool { return r.Covers(db, key) }
+
+func (r *recorder) Preserve(_ int, key []byte, o value.Object) {
+	r.offered = append(r.offered, fmt.Sprintf("%s=%s", key, o.AppendString(nil)))
+}
 
 func (r *recorder) Changed(changes Changes) {
 	for db, k := range changes.Keys {
@@ -61,6 +66,20 @@ func TestJournalKeepsNamesApart(t *testing.T) {
 	want := []string{"0 doc", "1 doc", "1 doc:doc:1", "1 doc:1", "1 doc"}
 	if !slices.Equal(r.heard, want) {
 		t.Errorf("the Indexer heard %q, want %q", r.heard, want)
+	}
+}
+
+func TestOnlyTheValueFromBeforeATransactionIsOffered(t *testing.T) {
+	f, r := followed(t)
+	for _, transaction := range [][]string{{"doc1", "doc1"}, {"doc2", "doc1", "other", "doc2", "doc1"}, {"doc2"}} {
+		f.LockAll()
+		for i, name := range transaction {
+			f.Strings().Set(KeyOf([]byte(name)), fmt.Append(nil, "v", i), NoExpiry)
+		}
+		f.Unlock()
+	}
+	if want := []string{"doc1=v1", "doc2=v3"}; !slices.Equal(r.offered, want) {
+		t.Errorf("the Indexer was offered %q, want %q", r.offered, want)
 	}
 }
 

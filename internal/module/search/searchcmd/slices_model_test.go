@@ -41,7 +41,8 @@ type conn struct {
 	rig    *rig
 	gate   *keyspace.Gate
 	db     int
-	reruns int // how often a command has asked to run again
+	asPart bool // it runs queries as a cluster shard does
+	reruns int  // how often a command has asked to run again
 }
 
 func (r *rig) connect(t testing.TB) *conn {
@@ -82,8 +83,19 @@ func (c *conn) begin(line string) {
 	c.W.Buf = c.W.Buf[:0]
 }
 
+func (c *conn) part() command.Handler {
+	if !c.asPart {
+		return nil
+	}
+	return gatherRules(c.rig.Service)[c.Spec.Name].Part
+}
+
 func (c *conn) run() {
-	if err := c.Spec.Run(c.Ctx); err != nil {
+	run := c.Spec.Run
+	if part := c.part(); part != nil {
+		run = part
+	}
+	if err := run(c.Ctx); err != nil {
 		c.W.Error(err.Error())
 	}
 }
@@ -312,10 +324,11 @@ func (w *world) verify() {
 func TestALongQuerySeesOneInstant(t *testing.T) {
 	for seed := range uint64(testkit.Cases(1, 6)) {
 		w := newWorld(t, seed, testkit.Cases(200, 700))
-		for round := range 2 {
+		for round := range 3 {
+			w.reader.asPart = round == 1
 			for _, template := range queries {
 				line := w.fill(template)
-				changes := w.keys / (8 - 7*round) // few, and then as many as there are keys
+				changes := w.keys / (7 - 3*round) // in the end as many as there are keys
 				got, want := w.compare(line, func(slices int) func() error { return w.changing(changes, slices) })
 				if got != want {
 					t.Fatalf("seed %d: %.200s\n got %.3000s\nwant %.3000s", seed, line, got, want)

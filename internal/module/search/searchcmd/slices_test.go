@@ -31,13 +31,13 @@ func atSlice(n int, f func()) func() error {
 	}
 }
 
-func (w *world) rewriteAll() {
-	for i := range w.keys {
+func (w *world) rewriteHalf() {
+	for i := 0; i < w.keys; i += 2 {
 		w.writer.exec(w.fill(fmt.Sprint("HSET d:", i, " ", allFields)))
 	}
 }
 
-// Each event happens early, in the middle and late in a query, and all documents change afterwards.
+// Each event happens early, in the middle and late in a query, and half of the documents change afterwards.
 func TestEventsOfTheWholeIndexDuringAQuery(t *testing.T) {
 	flush := func(w *world) { w.writer.lockingAll(func() { w.writer.Tx.Global().Flush(-1, false) }) }
 	for name, test := range map[string]struct {
@@ -55,7 +55,7 @@ func TestEventsOfTheWholeIndexDuringAQuery(t *testing.T) {
 		"FLUSHALL":        {flush, 1},
 		"a load": {func(w *world) {
 			resume := search.NewState(w.Service).Suspend()
-			w.rewriteAll()
+			w.rewriteHalf()
 			resume()
 		}, 1},
 		"a full sync": {func(w *world) {
@@ -72,7 +72,7 @@ func TestEventsOfTheWholeIndexDuringAQuery(t *testing.T) {
 			got, want := w.compare(readAll, func(slices int) func() error {
 				return atSlice(slices*quarter/4, func() {
 					test.event(w)
-					w.rewriteAll()
+					w.rewriteHalf()
 				})
 			})
 			if test.reruns > 0 {
@@ -82,6 +82,19 @@ func TestEventsOfTheWholeIndexDuringAQuery(t *testing.T) {
 				t.Fatalf("%s, %d reruns:\n got %s\nwant %s", name, w.reader.reruns, got, want)
 			}
 			w.verify()
+		}
+	}
+}
+
+// A document whose indexed values stay keeps its id, and only its expiry changes.
+func TestAKeyThatHadExpiredStaysAway(t *testing.T) {
+	for _, line := range []string{"FT.SEARCH i * NOCONTENT LIMIT 0 99", "FT.SEARCH i same LIMIT 0 0"} {
+		w := newWorld(t, 1, 20)
+		w.writer.exec("HSET d:99 t same", "PEXPIRE d:99 1")
+		w.clock.Advance(time.Second)
+		revive := func() { w.writer.exec("HSET d:99 t same") }
+		if got, want := w.compare(line, func(int) func() error { return atSlice(1, revive) }); got != want {
+			t.Errorf("%s:\n got %s\nwant %s", line, got, want)
 		}
 	}
 }
@@ -293,4 +306,20 @@ func TestSumsStayWhileWritersRun(t *testing.T) {
 	}
 	done.Store(true)
 	running.Wait()
+}
+
+// Long queries take turns, and must not time out because of each other.
+func TestTheTimeBetweenSlicesCountsOnlyTowardsTheCeiling(t *testing.T) {
+	w := newWorld(t, 1, 20)
+	wait := func() error {
+		w.clock.Advance(time.Second)
+		return nil
+	}
+	if got := w.reader.query(readAll+" TIMEOUT 1", wait); got.IsError() {
+		t.Error(got.Text)
+	}
+	testkit.NoError(t, w.Config.Assign(search.SettingMaxTimeout, "5000"))
+	if got := w.reader.query(readAll, wait); !strings.Contains(got.Text, "Timeout") {
+		t.Errorf("got %s", got)
+	}
 }
