@@ -20,7 +20,7 @@ import (
 const Limit = 2 * time.Millisecond
 
 // quietLooks is how often the monitor looks in vain before it ends.
-const quietLooks = 8
+const quietLooks = 2
 
 // States of a Monitor.
 const (

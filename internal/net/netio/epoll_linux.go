@@ -48,7 +48,7 @@ type epollLoop struct {
 	inAt      int    // used bytes of in
 	iov       [iovMax]unix.Iovec
 	guess     predictor
-	brief     predictor // whether the next sleep will be brief
+	sleeper   sleeper
 	moderator moderator
 	lowWaters lowWaters
 	turns     uint32    // since the clock was read
@@ -161,32 +161,16 @@ func (e *epollLoop) wait() int {
 			return n
 		}
 	}
-	timeout := e.untilCron()
+	now := l.srv.opts.Clock.Mono()
+	timeout := e.untilCron(now)
 	if timeout == 0 || !l.inbox.prepareToSleep() {
 		return e.set.pollNow()
 	}
-	if thread.Spare.Load() && e.brief.look() {
-		n := e.set.pollFor(briefly)
-		e.brief.saw(n > 0)
-		if n > 0 {
-			l.inbox.wakeUp()
-			e.turns = clockEvery
-			return n
-		}
-	}
-	n := e.set.sleep(timeout)
+	n := e.sleeper.sleep(&e.set, now, timeout)
 	l.inbox.wakeUp()
 	e.turns = clockEvery // it may have slept: look at the clock
 	return n
 }
-
-// briefly is how long a loop sleeps without telling Go's scheduler, in milliseconds. Otherwise Go's
-// monitor thread would often find the loop in a system call and take its processor away. The
-// monitor would then wake up 2,000 times a second, each time on some loop's core.
-//
-// It is longer than the kernel's usual tick of 4 ms. For an earlier timeout the kernel has to program
-// the timer hardware twice per sleep, which takes microseconds in a virtual machine.
-const briefly = 5
 
 // clockEvery is how many turns without sleep pass between two reads of the clock.
 const clockEvery = 16
@@ -197,11 +181,11 @@ func (e *epollLoop) awake() bool {
 }
 
 // untilCron is the time that the loop may sleep in milliseconds, -1 for ever.
-func (e *epollLoop) untilCron() int {
+func (e *epollLoop) untilCron(now int64) int {
 	if !e.awake() {
 		return -1
 	}
-	left := e.sleepTo - e.l.srv.opts.Clock.Mono()
+	left := e.sleepTo - now
 	if left <= 0 {
 		return 0
 	}

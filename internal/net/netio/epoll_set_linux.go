@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"unsafe"
 
+	"sigrun/internal/sys/thread"
+
 	"golang.org/x/sys/unix"
 )
 
@@ -77,4 +79,37 @@ func (s *epollSet) sleep(timeout int) int {
 		return 0
 	}
 	return int(n)
+}
+
+// sleeper chooses how a loop sleeps. After recent events it keeps its Go processor. Each time that the
+// whole process has slept, Go's monitor thread wakes up some fifty times within a few milliseconds. At a
+// hundred requests a second, that cost four times as much as the requests.
+type sleeper struct {
+	hadEvents bool  // the last sleep ended with events
+	keepUntil int64 // by the clock's Mono
+}
+
+const (
+	// keepFor is how long after an event a loop keeps its processor, in nanoseconds. Go interrupts it
+	// every 10 to 20 ms meanwhile, so beyond that an ordinary sleep costs less.
+	keepFor = 100e6
+	// longestKeep bounds one such sleep, in milliseconds, in case Go's signals are turned off.
+	longestKeep = 25
+)
+
+// sleep waits for events, for up to timeout milliseconds unless that is -1. It may return early.
+func (s *sleeper) sleep(set *epollSet, now int64, timeout int) (events int) {
+	if s.hadEvents && thread.Spare.Load() {
+		s.keepUntil = now + keepFor
+	}
+	switch {
+	case now >= s.keepUntil:
+		events = set.sleep(timeout)
+	case timeout < 0:
+		events = set.pollFor(longestKeep)
+	default:
+		events = set.pollFor(uintptr(min(timeout, longestKeep)))
+	}
+	s.hadEvents = events > 0
+	return events
 }
