@@ -4,6 +4,7 @@ import (
 	"iter"
 	"math"
 	"math/bits"
+	"slices"
 	"sync/atomic"
 	"unsafe"
 
@@ -74,11 +75,13 @@ func (g *Graph) Entry() ID { return ID(g.Header.entry.Load()) }
 // Bytes is the size of all blocks.
 func (g *Graph) Bytes() int64 { return g.Header.bytes }
 
-// slot is the place of an ID in the table. A Ref counts in units of 8 bytes, so it advances by one for each slot.
-func (g *Graph) slot(id ID) *atomic.Uint64 {
+// slotRef is the place of an ID in the table. A Ref counts in units of 8 bytes, so it advances by one for each slot.
+func (h *Header) slotRef(id ID) offheap.Ref {
 	k := (bits.Len32(uint32(id)) - 1) & 31 // the mask spares a bounds check
-	return (*atomic.Uint64)(g.Heap.Ptr(g.Header.chunks[k] + offheap.Ref(id-1<<k)))
+	return h.chunks[k] + offheap.Ref(id-1<<k)
 }
+
+func (g *Graph) slot(id ID) *atomic.Uint64 { return (*atomic.Uint64)(g.Heap.Ptr(g.Header.slotRef(id))) }
 
 func (g *Graph) ref(id ID) offheap.Ref { return offheap.Ref(g.slot(id).Load() & refMask) }
 
@@ -93,6 +96,19 @@ func (g *Graph) Level(id ID) int { return int(uint8(g.slot(id).Load() >> levelSh
 
 // Code is a view of a node's vector.
 func (g *Graph) Code(id ID) vec.Code { return vec.Code(g.Heap.Ptr(g.ref(id))) }
+
+// Codes appends the codes of some nodes. Most slots miss the cache. The shorter this loop is, the more of these misses
+// the processor overlaps.
+func (g *Graph) Codes(dst []vec.Code, ids []ID) []vec.Code {
+	old := len(dst)
+	dst = slices.Grow(dst, len(ids))[:old+len(ids)]
+	codes, header, space := dst[old:][:len(ids)], g.Header, g.Heap.Space()
+	for i, id := range ids {
+		slot := (*atomic.Uint64)(space.Ptr(header.slotRef(id)))
+		codes[i] = vec.Code(space.Ptr(offheap.Ref(slot.Load() & refMask)))
+	}
+	return dst
+}
 
 // Word is the owner's word i in a node. It is zero at first.
 func (g *Graph) Word(id ID, i int) *uint64 {

@@ -10,17 +10,14 @@ func (g *Graph) Link(s *Scratch, id ID, ef int) {
 	if entry := g.Entry(); entry != 0 {
 		q := Query{Code: g.Code(id), EF: max(ef, minEF), linking: true}
 		top := min(g.Level(id), g.Level(entry))
-		s.descend(g, &q, entry, top)
-		for level := top; level >= 0; level-- {
-			s.searchLevel(g, &q, level)
-			s.candidates[level] = append(s.candidates[level][:0], s.best...)
-		}
+		_, coarse := s.find(g, &q, entry, top)
 
 		// Links are added from the bottom up, so that a reader who descends through the node finds links below.
 		isSelf := func(m Match) bool { return m.ID() == id } // Reconnect links a node that searches can find
 		for level, candidates := range s.candidates[:top+1] {
 			e := editor{g, s, level}
-			e.chooseNeighbours(id, slices.DeleteFunc(candidates, isSelf))
+			candidates = slices.DeleteFunc(candidates, isSelf)
+			e.chooseNeighbours(id, candidates, coarse && !s.refineIfNear(g, &q, candidates))
 		}
 	}
 	g.MarkLinked(id)
@@ -34,17 +31,18 @@ func (e editor) between(a, b ID) Match {
 // minDegree is the number of links that a node does not give up for the sake of others.
 func (e editor) minDegree() int { return min(max(e.g.MaxLinks(e.level)/4, 1), 32) }
 
-// chooseNeighbours gives a node up to M links to candidates, which are sorted by their distance from it.
+// chooseNeighbours gives a node up to M links to candidates, which are sorted by their distance from it. coarse
+// says that those are the distances of coarse codes.
 //
 // It uses the heuristic of the paper's algorithm 4: take the nearest candidate, drop those that are better reached
 // through it, and repeat. The links then point in different directions, and so also connect separate clusters.
-func (e editor) chooseNeighbours(id ID, candidates []Match) {
+func (e editor) chooseNeighbours(id ID, candidates []Match, coarse bool) {
 	own := e.g.list(id, e.level)
 	e.s.matches = append(e.s.matches[:0], candidates...)
 	for rest := e.s.matches; len(rest) > 0 && own.degree() < e.g.M; rest = rest[1:] {
 		nearest := rest[0]
 		if own.has(nearest.ID()) || e.connectTo(id, nearest) {
-			rest = e.prune(rest)
+			rest = e.prune(rest, coarse)
 		}
 	}
 
@@ -69,12 +67,12 @@ func (e editor) connectTo(id ID, candidate Match) bool {
 
 // prune keeps the first candidate, which has just become a neighbour. Of the others, it drops those that are nearer to
 // that neighbour than to the node, and those with the same vector as the neighbour.
-func (e editor) prune(candidates []Match) []Match {
+func (e editor) prune(candidates []Match, coarse bool) []Match {
 	e.s.ids = e.s.ids[:0]
 	for _, c := range candidates {
 		e.s.ids = append(e.s.ids, c.ID())
 	}
-	q := Query{Code: e.g.Code(e.s.ids[0]), linking: true}
+	q := Query{Code: e.g.Code(e.s.ids[0]), linking: true, coarse: coarse}
 	fromNeighbour := e.s.measure(e.g, &q, e.s.ids)
 	toItself := fromNeighbour[0].Distance() // not always 0, because of rounding
 

@@ -16,6 +16,8 @@ type Query struct {
 	// EF, at least 1, is how many of the nearest nodes to find. A higher EF takes longer, and misses fewer of the very
 	// nearest.
 	EF int
+	// K, at most EF, is how many of those the caller is going to keep. It may be 0.
+	K int
 	// Accept, if set, picks the nodes that count. The search passes through the others.
 	Accept func(ID) bool
 	// Stop, if set, is asked now and then whether to end the search early.
@@ -24,6 +26,7 @@ type Query struct {
 	Effort int
 
 	linking bool // measure by vec.Space.Separation
+	coarse  bool // measure in vec.Space.Coarse; see coarse.go
 }
 
 // Scratch is the memory that one goroutine needs to search or change any graph. The zero
@@ -45,28 +48,25 @@ type Scratch struct {
 	distances []float64
 	measured  []Match
 
+	again []ID // the nodes that are measured again with their whole codes
+
 	// These are for linking and unlinking. Batches uses ids too.
 	candidates [MaxLevel + 1][]Match
 	ids        []ID
 	matches    []Match
 }
 
-// Codes appends the codes of some nodes.
-func (g *Graph) Codes(dst []vec.Code, ids []ID) []vec.Code {
-	for _, id := range ids {
-		// This spells out Code in one expression, which is just small enough for Codes to be inlined.
-		dst = append(dst, vec.Code(g.Heap.Ptr(offheap.Ref(g.slot(id).Load()&refMask))))
-	}
-	return dst
-}
-
 // measure returns some nodes with their distances from q, in s.measured.
 func (s *Scratch) measure(g *Graph, q *Query, ids []ID) []Match {
 	s.codes = g.Codes(s.codes[:0], ids)
+	space := &g.Space
+	if q.coarse {
+		space = space.Coarse()
+	}
 	if q.linking {
-		s.distances = g.Space.Separations(s.distances[:0], q.Code, s.codes)
+		s.distances = space.Separations(s.distances[:0], q.Code, s.codes)
 	} else {
-		s.distances = g.Space.Distances(s.distances[:0], q.Code, s.codes)
+		s.distances = space.Distances(s.distances[:0], q.Code, s.codes)
 	}
 
 	measured := s.measured[:0]
@@ -132,6 +132,7 @@ func (s *Scratch) follow(g *Graph, level int) (fresh []ID, more bool) {
 		if id := s.best[s.next].ID(); !s.followed.has(id) {
 			l := g.list(id, level)
 			offheap.PrefetchPair(unsafe.Pointer(&l[0]))
+			offheap.Prefetch(unsafe.Pointer(&l[len(l)-1])) // the usual 128 bytes lie in three cache lines
 			s.followed.add(id)
 			s.lists = append(s.lists, l)
 		}
@@ -144,9 +145,18 @@ func (s *Scratch) follow(g *Graph, level int) (fresh []ID, more bool) {
 	return s.seen.members[old:], len(s.lists) > 0
 }
 
+// outcome says how a search has ended.
+type outcome uint8
+
+const (
+	finished  outcome = iota
+	gaveUp            // because of Query.Stop or Query.Effort
+	tooCoarse         // it has to start again with whole codes
+)
+
 // searchLevel searches one level (algorithm 2 of the paper). It starts from the nodes in s.best, and leaves the result
-// there. It returns false if q has ended the search early.
-func (s *Scratch) searchLevel(g *Graph, q *Query, level int) (complete bool) {
+// there.
+func (s *Scratch) searchLevel(g *Graph, q *Query, level int) outcome {
 	top := g.Top()
 	s.seen.reset(top)
 	s.followed.reset(top)
@@ -161,7 +171,7 @@ func (s *Scratch) searchLevel(g *Graph, q *Query, level int) (complete bool) {
 	}
 	s.offer(q, s.measured)
 
-	for {
+	for checkAt := firstCheck; ; {
 		if g.Top() != top { // nodes were added during Accept or Stop
 			top = g.Top()
 			s.seen.grow(top)
@@ -169,11 +179,17 @@ func (s *Scratch) searchLevel(g *Graph, q *Query, level int) (complete bool) {
 			s.rejected.grow(top)
 		}
 		fresh, more := s.follow(g, level)
+		if q.coarse && (!more || len(s.followed.members) >= checkAt) {
+			checkAt *= checkGrowth
+			if s.isTooCoarse(g, q) {
+				return tooCoarse
+			}
+		}
 		if !more {
-			return true
+			return finished
 		}
 		if q.givesUp(len(s.seen.members)) {
-			return false
+			return gaveUp
 		}
 		s.offer(q, s.measure(g, q, fresh))
 	}
@@ -188,33 +204,52 @@ func (q *Query) givesUp(seen int) bool {
 	return seen > quickSearch && q.Stop != nil && q.Stop()
 }
 
+// maxPaths is the highest EF on the way down.
+const maxPaths = 8
+
 // descend searches the levels above the given one, and leaves the starting points for that level in s.best.
 //
 // The paper follows a single path down. This follows a few, because a single one often ends in the wrong cluster. Their
 // number grows with EF, and is highest just above the given level.
 func (s *Scratch) descend(g *Graph, q *Query, entry ID, level int) {
-	const minPaths, maxPaths, efPerPath = 2, 8, 25
+	const minPaths, efPerPath = 2, 25
 	paths := min(minPaths+q.EF/efPerPath, maxPaths)
 
 	s.best = append(s.best[:0], s.measure(g, q, []ID{entry})...)
-	upper := Query{Code: q.Code, linking: q.linking}
+	upper := Query{Code: q.Code, linking: q.linking, coarse: q.coarse}
 	for l := g.Level(entry); l > level; l-- {
 		upper.EF = max(paths/(l-level), minPaths)
 		s.searchLevel(g, &upper, l)
 	}
 }
 
+// searchLevels descends to level top, and searches all levels from there on. A query for linking leaves the result of
+// each in s.candidates.
+func (s *Scratch) searchLevels(g *Graph, q *Query, entry ID, top int) outcome {
+	s.descend(g, q, entry, top)
+	for level := top; level >= 0; level-- {
+		if end := s.searchLevel(g, q, level); end != finished {
+			return end
+		}
+		if q.linking {
+			s.candidates[level] = append(s.candidates[level][:0], s.best...)
+		}
+	}
+	return finished
+}
+
 // Search returns up to q.EF linked nodes near q.Code, nearest first, in memory of s.
 // complete is false if q.Stop or q.Effort ended the search.
+//
+// If the space has coarse codes, the distances may be theirs. There can then be a few more nodes, for the sake of q.K.
 func (g *Graph) Search(s *Scratch, q *Query) (found []Match, complete bool) {
 	entry := g.Entry()
 	if entry == 0 {
 		return nil, true
 	}
-	s.descend(g, q, entry, 0)
-	complete = s.searchLevel(g, q, 0)
+	end, _ := s.find(g, q, entry, 0)
 	found = slices.DeleteFunc(s.best, func(m Match) bool { return s.rejected.has(m.ID()) })
-	return found, complete
+	return found, end == finished
 }
 
 // Batches yields ids in groups of a good size for vec.Space.Distances, in memory of s.

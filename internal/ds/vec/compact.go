@@ -43,12 +43,19 @@ func (o origin) distance(dot float64, b *compactTrailer) float64 {
 // correct digits; see Bounds.
 func Compact(m Metric, dim int) Space { return newSpace(compact, int16Type, m, dim) }
 
+// smallestNormal is the least step.
+const smallestNormal = 0x1p-126
+
+// canScale reports whether a vector has a code, given its length or its largest magnitude.
+func (s *Space) canScale(size float64) bool {
+	hasNoDirection := size == 0 && s.metric == Cosine
+	return !math.IsNaN(size) && !math.IsInf(size, 0) && !hasNoDirection
+}
+
 func (s *Space) encodeCompact(c Code, v []byte) {
-	const smallestNormal = 0x1p-126
 	t := trailer[compactTrailer](s, c)
 	length := lengthOf(v)
-	hasNoDirection := length == 0 && s.metric == Cosine
-	if math.IsNaN(length) || math.IsInf(length, 0) || hasNoDirection {
+	if !s.canScale(length) {
 		t.step = float32(math.NaN())
 		return
 	}
@@ -60,35 +67,14 @@ func (s *Space) encodeCompact(c Code, v []byte) {
 		scaled := float64(float32At(v, i)) * factor
 		components[i] = int16(math.RoundToEven(scaled))
 	}
+	s.finishCompact(c)
+}
 
+// finishCompact completes the trailer of a code that has its components and its step.
+func (s *Space) finishCompact(c Code) {
+	t := trailer[compactTrailer](s, c)
 	t.squares = int32(s.dot(c, c, s.size))
 	if s.metric == Cosine { // the rounded vector gets length 1
 		t.step = float32(1 / math.Sqrt(float64(t.squares)))
 	}
-}
-
-// Bounds takes the Distance d of two codes. It returns an interval that contains the distance of their vectors in the
-// Exact space. Unless s is Compact, both bounds are d.
-func (s *Space) Bounds(d float64, a, b Code) (low, high float64) {
-	if s.form != compact {
-		return d, d
-	}
-	const (
-		componentError = 0.55    // in steps: a half from rounding, and a margin for float32 arithmetic
-		resultError    = 0x1p-22 // from subtracting the dot product from 1 as a float32
-	)
-	vectorError := componentError * math.Sqrt(float64(s.dim)) // its length, in steps
-	stepA := float64(trailer[compactTrailer](s, a).step)
-	stepB := float64(trailer[compactTrailer](s, b).step)
-
-	var slack float64
-	if s.metric == L2 {
-		// By the triangle inequality, the root of d is off by no more than both errors together.
-		rootError := vectorError * (stepA + stepB)
-		slack = rootError * (2*math.Sqrt(math.Abs(d)) + rootError)
-	} else {
-		// By the Cauchy-Schwarz inequality, each error adds at most its length times that of the other vector.
-		slack = 2*vectorError*compactLength*stepA*stepB + resultError
-	}
-	return d - slack, d + slack
 }

@@ -14,7 +14,7 @@ type batchKernel func(sums []float64, a *byte, codes []Code, n int)
 
 // The assembly for amd64 has these numbers too.
 const (
-	prefetchAhead = 8   // codes that are being loaded while one is measured
+	prefetchAhead = 16  // codes that are being loaded while one is measured
 	prefetchBytes = 512 // of each code; the processor's own prefetcher loads the rest
 )
 
@@ -27,6 +27,11 @@ type kernels struct {
 	dot  [numTypes]kernel
 	l2   [Int8]kernel          // only for floats; for integers it follows exactly from dot products
 	dots [numTypes]batchKernel // optional
+
+	// These are optional too.
+	twoLevel  kernel // see twoLevelDot
+	twoLevels batchKernel
+	normalize func(c *byte, n int) // see normalizeFloat32
 }
 
 // padding is the number of bytes to which the components of a code are rounded up.
@@ -92,6 +97,15 @@ func l2Of[T float32 | float64](a, b *byte, n int) float64 {
 		sum += T((x - y[i]) * (x - y[i]))
 	}
 	return float64(sum)
+}
+
+// normalizeFloat32 divides the components in the n bytes at c by their length.
+func normalizeFloat32(c *byte, n int) {
+	length := float32(lengthOf(view[byte](c, n)))
+	components := view[float32](c, n)
+	for i := range components {
+		components[i] /= length
+	}
 }
 
 // dotHalf returns the dot product for floats of 16 bits, which widen decodes.

@@ -11,6 +11,8 @@ var assembly = []kernels{
 		},
 		l2:   [...]kernel{l2F32AVX512, l2F64AVX512, l2BF16AVX512, l2F16AVX512},
 		dots: [numTypes]batchKernel{Int8: dotsI8AVX512, int16Type: dotsI16AVX512},
+
+		twoLevel: dotTwoLevelAVX512, twoLevels: dotsTwoLevelAVX512, normalize: normalizeF32AVX2,
 	},
 	{
 		name: "AVX2", usable: cpu.X86.HasAVX2 && cpu.X86.HasFMA, block: 32,
@@ -19,6 +21,8 @@ var assembly = []kernels{
 		},
 		l2:   [...]kernel{l2F32AVX2, l2F64AVX2, l2BF16AVX2, l2F16AVX2},
 		dots: [numTypes]batchKernel{Int8: dotsI8AVX2, int16Type: dotsI16AVX2},
+
+		twoLevel: dotTwoLevelAVX2, twoLevels: dotsTwoLevelAVX2, normalize: normalizeF32AVX2,
 	},
 }
 
@@ -29,6 +33,7 @@ func dotF16AVX512(a, b *byte, n int) float64
 func dotI8AVX512(a, b *byte, n int) float64
 func dotU8AVX512(a, b *byte, n int) float64
 func dotI16AVX512(a, b *byte, n int) float64
+func dotTwoLevelAVX512(a, b *byte, n int) float64
 func l2F32AVX512(a, b *byte, n int) float64
 func l2F64AVX512(a, b *byte, n int) float64
 func l2BF16AVX512(a, b *byte, n int) float64
@@ -41,13 +46,18 @@ func dotF16AVX2(a, b *byte, n int) float64
 func dotI8AVX2(a, b *byte, n int) float64
 func dotU8AVX2(a, b *byte, n int) float64
 func dotI16AVX2(a, b *byte, n int) float64
+func dotTwoLevelAVX2(a, b *byte, n int) float64
 func l2F32AVX2(a, b *byte, n int) float64
 func l2F64AVX2(a, b *byte, n int) float64
 func l2BF16AVX2(a, b *byte, n int) float64
 func l2F16AVX2(a, b *byte, n int) float64
 
+func normalizeF32AVX2(c *byte, n int)
+
 func dotsI8AVX512(sums []float64, a *byte, codes []Code, n int)
 func dotsI16AVX512(sums []float64, a *byte, codes []Code, n int)
+func dotsTwoLevelAVX512(sums []float64, a *byte, codes []Code, n int)
 
 func dotsI8AVX2(sums []float64, a *byte, codes []Code, n int)
 func dotsI16AVX2(sums []float64, a *byte, codes []Code, n int)
+func dotsTwoLevelAVX2(sums []float64, a *byte, codes []Code, n int)

@@ -5,6 +5,7 @@
 
 // These load components into r, as float32, float64 or int16.
 #define WHOLE(m, r) VMOVUPS m, r
+#define F32(m, r)   VCVTPS2PD m, r
 #define BF16(m, r)  VPMOVZXWD m, r; VPSLLD $16, r, r
 #define F16(m, r)   VCVTPH2PS m, r
 #define I8(m, r)    VPMOVSXBW m, r
@@ -85,17 +86,72 @@ done: \
 	ADD Y1, Y0, Y0; \
 	SUM
 
-// BATCH measures code R11 while it loads code R11+8 with its trailer, or 512 bytes of that.
-#define BATCH(KERNEL, LOAD, w) \
+// LEVELS sums over two codes of CX bytes with two levels. It adds the products of the coarse parts
+// into s0, those of a coarse part and a residual into s1, and those of the residuals into s2.
+#define LEVELS(w, s0, s1, s2, x, xRest, y, yRest, product) \
+	SUBQ $8, CX; \
+	SHRQ $1, CX; \
+	LEAQ 8(CX), DX; \
+	VPXOR X0, X0, X0; \
+	VPXOR X1, X1, X1; \
+	VPXOR X2, X2, X2; \
+levels: \
+	I8((SI), x); \
+	I8((DI), y); \
+	I8((SI)(DX*1), xRest); \
+	I8((DI)(DX*1), yRest); \
+	VPMADDWD x, yRest, product; \
+	VPADDD product, s1, s1; \
+	DOTW(y, x, s0); \
+	DOTW(xRest, y, s1); \
+	DOTW(xRest, yRest, s2); \
+	ADDQ $w, SI; \
+	ADDQ $w, DI; \
+	SUBQ $w, CX; \
+	JNZ levels
+
+// These add the upper half of a register of int32 to its lower half.
+#define HALVEZ(z, y) VEXTRACTI64X4 $1, z, Y3; VPADDD Y3, y, y
+#define HALVEY(y, x) VEXTRACTI128 $1, y, X3; VPADDD X3, x, x
+
+// SUMLEVELS adds up the lanes of (Y0 × 256 + Y1) × 256 + Y2, into a float64 in X0.
+#define SUMLEVELS \
+	HALVEY(Y0, X0); \
+	HALVEY(Y1, X1); \
+	HALVEY(Y2, X2); \
+	VPMOVSXDQ X0, Y0; \
+	VPMOVSXDQ X1, Y1; \
+	VPMOVSXDQ X2, Y2; \
+	VPSLLQ $16, Y0, Y0; \
+	VPSLLQ $8, Y1, Y1; \
+	VPADDQ Y1, Y0, Y0; \
+	VPADDQ Y2, Y0, Y0; \
+	FOLD(VPADDQ); \
+	VMOVQ X0, AX; \
+	VCVTSI2SDQ AX, X0, X0
+
+#define TWOLEVELAVX2 \
+	LEVELS(16, Y0, Y1, Y2, Y3, Y4, Y5, Y6, Y7); \
+	SUMLEVELS
+
+#define TWOLEVELAVX512 \
+	LEVELS(32, Z0, Z1, Z2, Z3, Z4, Z5, Z6, Z7); \
+	HALVEZ(Z0, Y0); \
+	HALVEZ(Z1, Y1); \
+	HALVEZ(Z2, Y2); \
+	SUMLEVELS
+
+// BATCH measures code R11 while it loads code R11+16 with its trailer, or 512 bytes of that.
+#define BATCH(KERNEL) \
 	MOVQ sums_base+0(FP), R8; \
 	MOVQ codes_base+32(FP), R9; \
 	MOVQ codes_len+40(FP), R10; \
 	MOVQ $512, R12; \
 	CMPQ R12, n+56(FP); \
 	CMOVQGT n+56(FP), R12; \
-	MOVQ $-8, R11; \
+	MOVQ $-16, R11; \
 code: \
-	LEAQ 8(R11), AX; \
+	LEAQ 16(R11), AX; \
 	CMPQ AX, R10; \
 	JAE measure; \
 	MOVQ (R9)(AX*8), AX; \
@@ -112,7 +168,7 @@ measure: \
 	MOVQ a+24(FP), SI; \
 	MOVQ (R9)(R11*8), DI; \
 	MOVQ n+56(FP), CX; \
-	KERNEL(LOAD, w, DOTW, VPADDD, SUMD); \
+	KERNEL; \
 	VMOVSD X0, (R8)(R11*8); \
 next: \
 	INCQ R11; \
@@ -275,17 +331,59 @@ TEXT ·l2F16AVX512(SB), NOSPLIT, $0-32
 	RET
 
 TEXT ·dotsI8AVX2(SB), NOSPLIT, $0-64
-	BATCH(AVX2, I8, 16)
+	BATCH(AVX2(I8, 16, DOTW, VPADDD, SUMD))
 	RET
 
 TEXT ·dotsI16AVX2(SB), NOSPLIT, $0-64
-	BATCH(AVX2, WHOLE, 32)
+	BATCH(AVX2(WHOLE, 32, DOTW, VPADDD, SUMD))
 	RET
 
 TEXT ·dotsI8AVX512(SB), NOSPLIT, $0-64
-	BATCH(AVX512, I8, 32)
+	BATCH(AVX512(I8, 32, DOTW, VPADDD, SUMD))
 	RET
 
 TEXT ·dotsI16AVX512(SB), NOSPLIT, $0-64
-	BATCH(AVX512, WHOLE, 64)
+	BATCH(AVX512(WHOLE, 64, DOTW, VPADDD, SUMD))
+	RET
+
+TEXT ·dotTwoLevelAVX2(SB), NOSPLIT, $0-32
+	ARGUMENTS
+	TWOLEVELAVX2
+	VZEROUPPER
+	MOVSD X0, ret+24(FP)
+	RET
+
+TEXT ·dotsTwoLevelAVX2(SB), NOSPLIT, $0-64
+	BATCH(TWOLEVELAVX2)
+	RET
+
+TEXT ·dotTwoLevelAVX512(SB), NOSPLIT, $0-32
+	ARGUMENTS
+	TWOLEVELAVX512
+	VZEROUPPER
+	MOVSD X0, ret+24(FP)
+	RET
+
+TEXT ·dotsTwoLevelAVX512(SB), NOSPLIT, $0-64
+	BATCH(TWOLEVELAVX512)
+	RET
+
+TEXT ·normalizeF32AVX2(SB), NOSPLIT, $0-16
+	MOVQ c+0(FP), SI
+	MOVQ SI, DI
+	MOVQ n+8(FP), CX
+	AVX2(F32, 16, DOTPD, VADDPD, SUMPD) // it leaves DI at the end
+	VSQRTSD X0, X0, X0
+	VCVTSD2SS X0, X0, X0
+	VBROADCASTSS X0, Y0
+	MOVQ c+0(FP), SI
+
+divide:
+	VMOVUPS (SI), Y1
+	VDIVPS Y0, Y1, Y1
+	VMOVUPS Y1, (SI)
+	ADDQ $32, SI
+	CMPQ SI, DI
+	JB divide
+	VZEROUPPER
 	RET

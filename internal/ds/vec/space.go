@@ -16,7 +16,8 @@ type form uint8
 
 const (
 	exact    form = iota // see Exact; the trailer is the squared length, as a float64
-	compact              // see Compact; the trailer is a compactTrailer
+	compact              // see Compact and Space.Coarse; the trailer is a compactTrailer
+	twoLevel             // see TwoLevel
 	unit                 // see Unit, with NoQuant; the trailer is a Scale
 	unitQ8               // the same with Q8
 	unitBits             // the same with Binary
@@ -30,6 +31,8 @@ type Space struct {
 	sum   kernel // the one that the metric needs
 	dot   kernel
 	batch batchKernel // of sum, or nil
+
+	coarse *Space // nil unless the form is twoLevel
 
 	size   int // bytes of a code without its trailer
 	dim    int
@@ -86,6 +89,8 @@ func (s *Space) Encode(b *Buffer, v []byte) Code {
 		s.encodeExact(c, v)
 	case compact:
 		s.encodeCompact(c, v)
+	case twoLevel:
+		s.encodeTwoLevel(c, v)
 	default:
 		s.encodeUnit(c, v)
 	}
@@ -113,10 +118,10 @@ func (s *Space) encodeExact(c Code, v []byte) {
 // normalize scales the code c, which holds a copy of v, to length 1.
 func (s *Space) normalize(c Code, v []byte) {
 	if s.typ == Float32 {
-		length := float32(lengthOf(v))
-		components := view[float32](c, len(v))
-		for i := range components {
-			components[i] /= length
+		if fast := kernelsFor(s.dim, s.size).normalize; fast != nil {
+			fast(c, s.size)
+		} else {
+			normalizeFloat32(c, s.size)
 		}
 		return
 	}
@@ -167,6 +172,8 @@ func (s *Space) Distances(dst []float64, a Code, codes []Code) []float64 {
 		for i, b := range codes {
 			sums[i] = from.distance(sums[i], trailer[compactTrailer](s, b))
 		}
+	case twoLevel:
+		s.finishTwoLevel(sums, a, codes)
 	case unitQ8:
 		from := trailer[Scale](s, a).step()
 		for i, b := range codes {
@@ -185,6 +192,10 @@ func (s *Space) finish(sum float64, a, b Code) float64 {
 	switch {
 	case s.form == compact:
 		return s.origin(a).distance(sum, trailer[compactTrailer](s, b))
+	case s.form == twoLevel:
+		sums := [1]float64{sum}
+		s.finishTwoLevel(sums[:], a, []Code{b})
+		return sums[0]
 	case s.form == unitQ8:
 		return q8Distance(sum, trailer[Scale](s, a).step(), trailer[Scale](s, b).step())
 	case s.form == unitBits:
@@ -210,10 +221,13 @@ func (s *Space) integerDistance(ab, aa, bb float64) float32 {
 	return 1 - float32(ab/math.Sqrt(aa*bb))
 }
 
-// square is the squared length of a code that is exact or compact.
+// square is the squared length of a code that is not in a Unit space. It is not for Cosine.
 func (s *Space) square(c Code) float64 {
-	if s.form == compact {
+	switch s.form {
+	case compact:
 		return trailer[compactTrailer](s, c).square()
+	case twoLevel:
+		return s.twoLevelSquare(c)
 	}
 	return *trailer[float64](s, c)
 }

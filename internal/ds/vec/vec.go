@@ -1,10 +1,11 @@
 // Package vec measures distances between vectors.
 //
 // A vector is given as bytes: its components in a row, little endian. A [Space] turns vectors into codes, and compares
-// codes. There are three kinds of spaces:
+// codes. There are four kinds of spaces:
 //
 //   - [Exact] keeps the components in their own type.
 //   - [Compact] quantizes float32 components to 16 bits, with known bounds on the error.
+//   - [TwoLevel] does that too, and lets a search read just the upper 8 bits.
 //   - [Unit] normalizes and quantizes as the vector sets of Redis do.
 //
 // A code is the vector as an index stores it. It is padded with zeros, so that no kernel needs a loop for a remainder.

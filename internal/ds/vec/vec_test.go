@@ -119,19 +119,101 @@ func TestBoundsEncloseExactDistances(t *testing.T) {
 		m, dim := Metric(i%3), 32+int(src.Uint64n(300))
 		a := random(src, Float32, dim, math.Pow(10, 12*src.Float64()-6))
 		b := random(src, Float32, dim, math.Pow(10, 12*src.Float64()-6))
-		switch i % 4 {
+		widest := 0.06 // for Cosine and coarse codes
+		switch i % 5 {
 		case 0: // nearly the same
 			copy(b, a[:len(a)-4])
+			widest = 0.2 // the last component may be far larger than the others
 		case 1: // all rounding errors point the same way
 			a, b = bytes.Repeat(a[:4], dim), bytes.Repeat(b[:4], dim)
+		case 2: // and they are the largest that a coarse code can have, for it loses all but one component
+			b = bytes.Repeat(b[:4], dim)
+			a = append(Float32.Append(nil, 255*Float32.At(a, 0)), bytes.Repeat(a[:4], dim-1)...)
+			widest = 0.2
 		}
-		s := Compact(m, dim)
-		low, high := s.Bounds(distance(s, a, b), s.Encode(new(Buffer), a), s.Encode(new(Buffer), b))
-		if want := distance(Exact(Float32, m, dim), a, b); !(low <= want && want <= high) {
-			t.Fatalf("case %d, %v: %v is not within %v and %v", i, m, want, low, high)
+
+		want := distance(Exact(Float32, m, dim), a, b)
+		check := func(name string, encoder, s *Space, widest float64) {
+			ofA, ofB := encoder.Encode(new(Buffer), a), encoder.Encode(new(Buffer), b)
+			bounds := s.Bounds(ofA)
+			low, high := bounds.Around(s.Distance(ofA, ofB), ofB)
+			if !(low <= want && want <= high) {
+				t.Fatalf("case %d, %s, %v: %v is not within %v and %v", i, name, m, want, low, high)
+			}
+			if m == Cosine && high-low > widest {
+				t.Fatalf("case %d, %s: the bounds %v and %v are loose", i, name, low, high)
+			}
+			if self := s.Distance(ofA, ofA); m == L2 && self != 0 {
+				t.Fatalf("case %d, %s: a code is at %v from itself", i, name, self)
+			}
 		}
-		if m == Cosine && high-low > 0.002 {
-			t.Fatalf("case %d: the bounds %v and %v are loose", i, low, high)
+		compact, twoLevel := Compact(m, dim), TwoLevel(m, dim)
+		check("compact", &compact, &compact, 0.002)
+		check("two levels", &twoLevel, &twoLevel, 0.002)
+		check("coarse", &twoLevel, twoLevel.Coarse(), widest)
+	}
+}
+
+// wholeDot is the dot product of two codes with two levels, by its definition. Each level has n bytes.
+func wholeDot(a, b []byte, n int) float64 {
+	whole := func(c []byte, i int) int64 { return 256*int64(int8(c[i])) + int64(int8(c[n+trailerSize+i])) }
+	var sum int64
+	for i := range n {
+		sum += whole(a, i) * whole(b, i)
+	}
+	return float64(sum)
+}
+
+func TestTwoLevelKernels(t *testing.T) {
+	src := rng.New(4)
+	for _, k := range append([]kernels{plain}, assembly...) {
+		if k.name != "" && !k.usable {
+			continue // TestAssemblyAgainstPlainGo reports that
+		}
+		for _, n := range []int{64, 128, 192, 1024, MaxDim} {
+			size := 2*n + trailerSize
+			a, b := random(src, Int8, size, 1), random(src, Int8, size, 1)
+			if n == MaxDim { // the largest sums
+				a = slices.Concat(bytes.Repeat([]byte{127}, n+trailerSize), bytes.Repeat([]byte{128}, n))
+				b = a
+			}
+			got := []float64{twoLevelDot(k.dot[Int8])(&a[0], &b[0], size)}
+			if k.twoLevel != nil {
+				sums := make([]float64, 20)
+				k.twoLevels(sums, &a[0], slices.Repeat([]Code{&b[0]}, len(sums)), size)
+				got = slices.Concat(got, sums, []float64{k.twoLevel(&a[0], &b[0], size)})
+			}
+			if want := wholeDot(a, b, n); slices.Min(got) != want || slices.Max(got) != want {
+				t.Errorf("%s, %d components: got %v, want %v", k.name, n, got, want)
+			}
+		}
+	}
+}
+
+func TestNormalizeAgainstPlainGo(t *testing.T) {
+	src := rng.New(5)
+	for _, k := range assembly {
+		for n := padding; k.usable && k.normalize != nil && n <= 40*padding; n += padding {
+			got := random(src, Float32, n/float32Size+8, math.Pow(10, 60*src.Float64()-30)) // the last 8 must stay
+			want := slices.Clone(got)
+			k.normalize(&got[0], n)
+			normalizeFloat32(&want[0], n)
+			if !bytes.Equal(got, want) {
+				t.Errorf("%s differs for %d bytes", k.name, n)
+			}
+		}
+	}
+}
+
+func TestVectorsWithoutACodeAreAtNaN(t *testing.T) {
+	const dim = 100
+	zeros, usual := make([]byte, float32Size*dim), random(rng.New(6), Float32, dim, 1)
+	for m, first := range map[Metric]float64{L2: math.NaN(), IP: math.Inf(-1), Cosine: 0} {
+		v := append(Float32.Append(nil, first), zeros[float32Size:]...)
+		s := TwoLevel(m, dim)
+		a, b := s.Encode(new(Buffer), v), s.Encode(new(Buffer), usual)
+		if whole, coarse := s.Distance(a, b), s.Coarse().Distance(b, a); !math.IsNaN(whole) || !math.IsNaN(coarse) {
+			t.Errorf("%v: the distances are %v and %v", m, whole, coarse)
 		}
 	}
 }

@@ -8,7 +8,8 @@
 //	Add ─► queued ─► linked ─► Delete ─► queued ─► unlinked ─► Reclaim
 //
 // The documents hold their vectors anyway. So a graph of long Float32 vectors stores
-// compact codes only, and the last few candidates are ranked by their originals.
+// compact codes only, and the last few candidates are ranked by their originals. Of longer
+// codes, a search mostly reads only the coarse half.
 //
 // The caller locks an Index. Search, PreferPrefilter, Len and Bytes need a shared lock. The
 // other methods need an exclusive one, unless they say otherwise, and only those use the
@@ -61,6 +62,9 @@ const deleted = math.MaxUint64
 // minCompactDim is the least dimension at which compact codes save enough to be worth it.
 const minCompactDim = 32
 
+// minTwoLevelDim is the same for codes with a coarse half. Shorter codes save less than two cache lines that way.
+const minTwoLevelDim = 96
+
 // Index holds the vectors of one field.
 type Index struct {
 	options Options
@@ -83,7 +87,10 @@ func New(h *offheap.Heap, o Options) *Index {
 	if o.M != 0 {
 		x.graph.M = min(max(o.M, 2), hnsw.MaxM)
 		x.compact = o.Type == vec.Float32 && o.Dim >= minCompactDim
-		if x.compact {
+		switch {
+		case x.compact && o.Dim >= minTwoLevelDim:
+			x.graph.Space = vec.TwoLevel(o.Metric, o.Dim)
+		case x.compact:
 			x.graph.Space = vec.Compact(o.Metric, o.Dim)
 		}
 	}

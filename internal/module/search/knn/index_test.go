@@ -68,7 +68,10 @@ func saved(t *testing.T, s *Snapshot) []byte {
 }
 
 func FuzzIndex(f *testing.F) {
-	for kind := range 72 {
+	for kind := range 144 {
+		if isLong := kind >= 72; isLong && vec.Type(kind%6) != vec.Float32 {
+			continue // only this type has other codes then
+		}
 		ops, src := make([]byte, 600), rng.New(uint64(kind))
 		for i := range ops {
 			ops[i] = byte(src.Uint64())
@@ -79,7 +82,7 @@ func FuzzIndex(f *testing.F) {
 		o := Options{
 			Type:   vec.Type(kind % 6),
 			Metric: vec.Metric(kind / 6 % 3),
-			Dim:    33,
+			Dim:    []int{33, minTwoLevelDim + 1}[kind/72%2],
 			Multi:  kind/18%2 == 1,
 			M:      int(kind/36%2) * 3,
 		}
@@ -110,6 +113,9 @@ func FuzzIndex(f *testing.F) {
 				past.compare(t, loaded, q)
 			case op == 12:
 				q.Range, q.Radius = true, []float64{450, -650, 0.25}[o.Metric]
+				if o.Metric != vec.Cosine {
+					q.Radius *= float64(o.Dim) / 33
+				}
 				m.compare(t, x, q)
 			case op == 13:
 				q.Candidates = maps.Values(handles)
@@ -120,6 +126,29 @@ func FuzzIndex(f *testing.F) {
 			}
 		}
 	})
+}
+
+// A scan drops most vectors by their coarse codes. It must stay exact, also where those say little or nothing.
+func TestScansStayExact(t *testing.T) {
+	for metric := range vec.Cosine + 1 {
+		for _, offset := range []float64{0, 30, 3000} {
+			o := Options{Metric: metric, Dim: minTwoLevelDim, M: 2}
+			x, m, src := manual(t, o), model{}, rng.New(1)
+			draw := func() (v []byte) {
+				for range o.Dim {
+					v = vec.Float32.Append(v, offset+src.Float64()-0.5)
+				}
+				return v
+			}
+			for doc := range uint64(400) {
+				m[doc] = draw()
+				x.Add(doc, m[doc])
+			}
+			for k := 1; k < 30; k += 4 {
+				m.compare(t, x, Query{Vector: draw(), K: k, EF: len(m)})
+			}
+		}
+	}
 }
 
 func TestLoadSurvivesDamage(t *testing.T) {

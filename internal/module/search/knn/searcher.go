@@ -159,12 +159,15 @@ func (q *Query) stopped() bool { return q.Stop != nil && q.Stop() }
 func (x *Index) scan(s *searchState, q *Query, nodes iter.Seq[hnsw.ID]) {
 	const bytesPerCheck, nodeBytes = 512 << 10, 128 // a node costs about so many bytes' worth besides its code
 	space := &x.graph.Space
+	bounds := space.Bounds(s.code)
 	unchecked := 0 // bytes
 	for ids := range s.scratch.Batches(nodes) {
+		unchecked += len(ids) * (nodeBytes + space.CodeSize())
+		ids = s.dropFar(&x.graph, ids)
 		s.codes = x.graph.Codes(s.codes[:0], ids)
 		s.distances = space.Distances(s.distances[:0], s.code, s.codes)
 		for i, id := range ids {
-			low, high := space.Bounds(s.distances[i], s.code, s.codes[i])
+			low, high := bounds.Around(s.distances[i], s.codes[i])
 			// A node that was deleted before the search began may have been freed during Accept.
 			if !s.collector.wants(low) || !x.graph.Has(id) {
 				continue
@@ -173,7 +176,6 @@ func (x *Index) scan(s *searchState, q *Query, nodes iter.Seq[hnsw.ID]) {
 				s.collector.add(candidate{doc, low, high})
 			}
 		}
-		unchecked += len(ids) * (nodeBytes + space.CodeSize())
 		if unchecked < bytesPerCheck {
 			continue
 		}
@@ -183,6 +185,24 @@ func (x *Index) scan(s *searchState, q *Query, nodes iter.Seq[hnsw.ID]) {
 		}
 	}
 	s.collector.trim()
+}
+
+// dropFar removes the nodes whose coarse codes prove that the collector does not want them. It overwrites ids.
+func (s *searchState) dropFar(g *hnsw.Graph, ids []hnsw.ID) []hnsw.ID {
+	coarse := g.Space.Coarse()
+	if coarse == nil || math.IsInf(s.collector.bound, 1) {
+		return ids
+	}
+	bounds := coarse.Bounds(s.code)
+	s.codes = g.Codes(s.codes[:0], ids)
+	s.distances = coarse.Distances(s.distances[:0], s.code, s.codes)
+	near := ids[:0]
+	for i, id := range ids {
+		if low, _ := bounds.Around(s.distances[i], s.codes[i]); !(low > s.collector.bound) { // NaN proves nothing
+			near = append(near, id)
+		}
+	}
+	return near
 }
 
 const (
@@ -198,7 +218,9 @@ func (x *Index) collect(s *searchState, q *Query, found []hnsw.Match) {
 	for _, m := range found {
 		s.ids = append(s.ids, m.ID())
 	}
-	x.scan(s, q, slices.Values(s.ids))
+	nearest := min(s.collector.k, len(s.ids)) // they go first, so that their bound rules out most of the others
+	x.scan(s, q, slices.Values(s.ids[:nearest]))
+	x.scan(s, q, slices.Values(s.ids[nearest:]))
 }
 
 // searchGraph collects what the graph finds, and the vectors that wait for it. It returns false if a
@@ -241,6 +263,8 @@ func (x *Index) filterInGraph(s *searchState, q *Query, maxEF int) (enough bool)
 	}
 	if q.Range {
 		ask.EF = max(q.EF, rangeEF)
+	} else {
+		ask.K = q.K
 	}
 	for ; !enough && ask.EF < maxEF; ask.EF *= efGrowth {
 		found, complete := x.graph.Search(&s.scratch, &ask)

@@ -12,7 +12,7 @@ import (
 // A saved index is a header, and then one tag byte for each ID. The tag of a node is its
 // state plus its level, and its block follows.
 const (
-	formatVersion = 1
+	formatVersion = 2
 
 	tagFree   = 0
 	tagQueued = 1 << 6
