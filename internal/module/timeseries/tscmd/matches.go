@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"sigrun/internal/module/timeseries/series"
+	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/budget"
 )
 
@@ -44,6 +45,27 @@ func (r *reader) findMatches(groupBy []byte) (found []match, denied bool, err er
 		return nil, false, err
 	}
 	return sortMatches(found), denied, nil
+}
+
+// prefetchBatch is how many series are prefetched together.
+const prefetchBatch = 16
+
+// prefetch starts loading the first matches. Each is several cache misses away, which overlap this way. No shard is
+// locked, unless all are.
+func (r *reader) prefetch(next []match) {
+	next = next[:min(len(next), prefetchBatch)]
+	r.names = r.names[:0]
+	for _, m := range next {
+		r.names = append(r.names, m.key...)
+	}
+	keys := make([]keyspace.Key, 0, prefetchBatch)
+	names := r.names
+	for _, m := range next {
+		keys = append(keys, keyspace.KeyOf(names[:len(m.key)]))
+		names = names[len(m.key):]
+	}
+	tx := r.c.Tx
+	tx.Keyspace().Prefetcher().Values(tx.DB(), keys, nil, 0)
 }
 
 // intern returns the one copy of value in known. It returns nil if value is nil, or if the budget is spent.

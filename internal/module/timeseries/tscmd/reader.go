@@ -19,6 +19,7 @@ type reader struct {
 	current  series.Series // the last one that was found unchanged
 	view     series.View   // the samples that are being read
 	attached bool          // view is one of current, and so needs its shard
+	names    []byte        // of the keys that are being prefetched
 }
 
 // newReader begins a query, whose reader the caller must close. The command has locked all shards or none.

@@ -186,7 +186,10 @@ func (s *selection) each(visit func(key string, labels series.Labels, t *table))
 	t := newTable()
 	defer t.release()
 	var labels series.Labels
-	for _, m := range found {
+	for i, m := range found {
+		if i%prefetchBatch == 0 {
+			r.prefetch(found[i:])
+		}
 		t.reset()
 		labels = s.read(r, &q, m.key, t, labels[:0])
 		r.unlock()
