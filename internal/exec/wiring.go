@@ -78,6 +78,7 @@ func (w *Worker) joinLoop(l *loop) {
 	slow := &w.engine.Slow
 	w.loop, w.Turn.Parking, w.Turn.Monitor = l, &l.parking, &slow.monitor
 	w.gate.Preempted = w.detach
+	w.gate.Waiting = w.longRead.End
 	slow.monitor.Watch(w.gate)
 	reader := &w.longRead
 	*reader = longread.Reader{Turn: &w.Turn, Places: slow.places, MayDetach: func() bool { return w.mayDetach(false) }}

@@ -80,7 +80,8 @@ func (r *Reader) pause(globalWaits bool) {
 	r.hasPlace, r.since = true, clock.Mono()
 }
 
-// End gives up the worker's place, if it has one. It follows each command that has left its loop.
+// End gives up the worker's place, if it has one. It follows each command that has left its loop, and
+// precedes a long wait.
 func (r *Reader) End() {
 	if r.hasPlace {
 		r.hasPlace = false

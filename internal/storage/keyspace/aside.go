@@ -158,6 +158,9 @@ func (g *Gate) awaitShard(sh *shard) {
 		return
 	}
 	g.Preempt(g.PreemptibleSince())
+	if g.inSlices && g.Waiting != nil {
+		g.Waiting()
+	}
 	if g.state.Load() == aside || g.gates.excluded {
 		sh.mu.Lock()
 		return

@@ -3,6 +3,8 @@ package keyspace
 import (
 	"fmt"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"testing"
 
 	"sigrun/internal/base/clock"
@@ -151,6 +153,38 @@ func TestGlobalTxnRunsBetweenSlices(t *testing.T) {
 	}
 	l.slow.Locks.BetweenSlices(func(bool) { <-ran })
 	l.slow.Locks.Resume()
+}
+
+// A long read that waits for a slow command must not pass that wait on to others.
+func TestLongReadIsStalledWhileItWaitsForAShard(t *testing.T) {
+	l := newOneLoop(t)
+	l.ks.Gates.StallEnded = nil
+	gate := l.slow.Locks.gate
+	reader := l.ks.NewTxn(gate.Sibling(), nil)
+	var waits atomic.Bool
+	reader.Locks.gate.Waiting = func() { waits.Store(true) }
+
+	gate.Unlock()
+	reader.Locks.gate.Lock()
+	reader.Locks.StepAside(InSlices) // its pass is the first that a global Txn meets
+	pass := reader.Locks.gate.pass
+	gate.Lock()
+	l.slow.Lock(l.busy)
+	l.preempt()
+
+	var reading sync.WaitGroup
+	reading.Go(func() {
+		reader.Lock(l.busy)
+		reader.Unlock()
+		reader.Locks.BetweenSlices(func(bool) {})
+	})
+	testkit.Eventually(t, "the read says that it waits", waits.Load)
+	l.expectLocks(t, true, false, false)
+	l.finish()
+	reading.Wait()
+	if pass.Stall().Exists() {
+		t.Fatal("the pass is still stalled after the slice")
+	}
 }
 
 func TestCensusRemembersAHeldShard(t *testing.T) {

@@ -15,6 +15,8 @@ type Gate struct {
 	// Preempted, unless nil, is called when the owner steps aside, before the gate is unlocked. global
 	// says that it has locked all shards. It may run on another goroutine, beside the owner's preemptible section.
 	Preempted func(global bool)
+	// Waiting, unless nil, is called by an owner that is InSlices before it waits for a stalled shard.
+	Waiting func()
 
 	mu    *thread.Mutex // the workers of one loop share it
 	gates *Gates
