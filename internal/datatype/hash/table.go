@@ -58,15 +58,16 @@ func (t table) fill(v, b []byte) {
 		copy(v, b)
 		return
 	}
-	value.PutBlob(v, t.Heap.Clone(b), len(b))
-	t.AddBytes(offheap.RoundUp(len(b)))
+	r := t.Heap.Clone(b)
+	value.PutBlob(v, r, len(b))
+	t.AddBytes(t.Heap.Size(r))
 }
 
 // drop frees what a record holds outside itself.
 func (t table) drop(rec dict.Rec) {
 	if rec.Kind() == dict.KindBlob {
-		r, n := value.Object{Heap: t.Heap, Rec: rec}.Blob()
-		t.AddBytes(-offheap.RoundUp(n))
+		r, _ := value.Object{Heap: t.Heap, Rec: rec}.Blob()
+		t.AddBytes(-t.Heap.Size(r))
 		t.Heap.Free(r, offheap.Values)
 	}
 }
