@@ -19,6 +19,7 @@ type fakeIndex struct {
 }
 
 func (fakeIndex) Covers(int, []byte) bool    { return true }
+func (fakeIndex) Preserves(int, []byte) bool { return false }
 func (f fakeIndex) Changed(keyspace.Changes) { f.changed() }
 
 // A query that finds the slot released trusts the index. So that must have dropped the key by then.

@@ -15,7 +15,10 @@ import (
 func startEvictingCache(t *testing.T, policy string, args ...string) (*testkit.Server, *testkit.Client) {
 	s := testkit.StartSigrun(t, append(args, "--maxmemory", "40mb", "--maxmemory-policy", policy)...)
 	c := s.Dial(t)
-	c.MustDo("EVAL", "for i = 1, 3000 do server.call('SETEX', 'f' .. i, 9999, ARGV[1]) end", "0", repeat("x", 10_000))
+	c.MustDo("EVAL", "for i = 1, 3000 do server.call('SETEX', 'f' .. i, 9999, ARGV[1]) end", "0", repeat("x", 12_000))
+	if used := c.InfoInt("used_memory"); used < 35<<20 {
+		t.Fatalf("the keys do not nearly fill the cache: %d bytes are used", used)
+	}
 	return s, c
 }
 
