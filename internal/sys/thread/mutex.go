@@ -57,6 +57,7 @@ func (s Stall) Ended() bool { return s.mutex == nil || s.mutex.stalls.Load() != 
 // Await waits until the mutex was free once. s exists.
 func (s Stall) Await() {
 	s.mutex.Lock()
+	//lint:ignore SA2001 only the wait matters
 	s.mutex.Unlock()
 }
 

@@ -21,6 +21,7 @@ func TestImpatientWaiterMarksAStall(t *testing.T) {
 	}
 	m.Unlock()
 	m.Lock()
+	//lint:ignore SA2001 an ordinary unlock must not count as the end of a stall
 	m.Unlock()
 	if !stall.Ended() || ends != 1 {
 		t.Errorf("afterwards: %v, %d ends", stall, ends)
