@@ -278,6 +278,18 @@ func TestLongScriptsAndTransactionsLeaveTheirLoop(t *testing.T) {
 	})
 }
 
+// Sentinel changes the role and kills the clients in one transaction. They must not hear of the role first.
+func TestAdministrativeTransactionKeepsItsLoop(t *testing.T) {
+	withSlowCommands(t, func(t *testing.T, r *slowRig) {
+		before := r.look.InfoInt("sigrun_hand_overs")
+		r.look.Pipeline([]string{"MULTI"}, []string{"DEBUG", "SLEEP", "0.01"}, []string{"SMEMBERS", "set"})
+		r.look.MustDo("EXEC")
+		if got := r.look.InfoInt("sigrun_hand_overs"); got != before {
+			t.Errorf("%d hand-overs", got-before)
+		}
+	})
+}
+
 func TestCountersDoNotFallDuringAHandOver(t *testing.T) {
 	withSlowCommands(t, func(t *testing.T, r *slowRig) {
 		p := r.trap("smembers")

@@ -71,6 +71,10 @@ func (x *Executor) exec(c *command.Ctx, s *session.Session) error {
 		w.Unwatch(c.Tx)
 		s.Multi.Watch = nil
 	}
+	if q.Flags&command.Admin != 0 {
+		// Others must not see half of a change to the server, such as a new role before Sentinel's CLIENT KILL.
+		x.Turn.ForbidPreemption()
+	}
 	if changed {
 		c.W.NullArray()
 	} else {

@@ -32,6 +32,10 @@ type Preemption struct {
 // MayPreempt reports whether the running command may step aside.
 func (t *Turn) MayPreempt() bool { return t.Monitor != nil && t.Since != 0 }
 
+// ForbidPreemption keeps the running command on its loop, unless it steps aside by itself. Call it
+// outside of a section.
+func (t *Turn) ForbidPreemption() { t.Since = 0 }
+
 // BeginSection begins a section, if the worker may be preempted.
 func (t *Turn) BeginSection() {
 	if !t.MayPreempt() {
