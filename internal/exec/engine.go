@@ -183,6 +183,7 @@ func (e *Engine) ResetStats() {
 	e.Stats.Reset()
 	e.Sessions.Counts.Reset()
 	e.Slow.HandOvers.Store(0)
+	e.Slow.Yields.Store(0)
 	e.Slow.Parkings.Store(0)
 }
 

@@ -58,9 +58,13 @@ func (w *Worker) account(c *command.Ctx, s *session.Session, nanos int64) {
 	if w.Stats.Finished(c, s, nanos) {
 		w.Turn.SetNow(w.engine.Clock.Wall() / 1000) // later commands must not count from before it
 	}
-	if c.Spec.UsesData() {
-		s.Set(session.WasSlow, w.Turn.Detached)
-		w.tick.charge(s, nanos)
+	if !c.Spec.UsesData() {
+		return
+	}
+	s.Set(session.WasSlow, w.Turn.Detached)
+	if w.tick.charge(s, nanos) {
+		s.Set(session.Yielded, true)
+		w.engine.Slow.Yields.Add(1)
 	}
 }
 

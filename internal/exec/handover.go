@@ -28,6 +28,7 @@ type SlowLimits struct {
 type Slow struct {
 	Running   atomic.Int64 // detached now
 	HandOvers atomic.Int64 // how many have been detached
+	Yields    atomic.Int64 // how often a client has used up its share of a tick
 	parking.Counts
 
 	monitor preempt.Monitor

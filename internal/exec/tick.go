@@ -18,15 +18,13 @@ type tick struct {
 // sessionShare is how long the commands of one session run before the others get their turn, in nanoseconds.
 const sessionShare = 1e6
 
-// charge notes the time of a command, and leaves the further requests of s to the next tick if it has had its share.
-func (t *tick) charge(s *session.Session, nanos int64) {
+// charge notes the time of a command, and reports whether s has had its share of the tick.
+func (t *tick) charge(s *session.Session, nanos int64) (usedUp bool) {
 	if s != t.session {
 		t.session, t.nanos = s, 0
 	}
 	t.nanos += nanos
-	if t.nanos >= sessionShare {
-		s.Set(session.Yielded, true)
-	}
+	return t.nanos >= sessionShare
 }
 
 // Tick implements netio.Handler. It runs the requests of all ready connections.

@@ -79,8 +79,27 @@ func TestTracking(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		conversation := trackers.Draw(rt, "conversation")
 		proto := rapid.SampledFrom([]string{"2", "3", "3"}).Draw(rt, "proto")
-		if diff := p.chat(conversation, proto); diff != "" {
+		if diff := p.chatInWholeTurns(conversation, proto); diff != "" {
 			rt.Fatalf("RESP%s: %s", proto, diff)
 		}
 	})
+}
+
+// chatInWholeTurns is chat for conversations that depend on where a turn of the event loop ends, because both servers
+// broadcast invalidations there. Sigrun ends a turn early after a command that has taken a millisecond, which can
+// happen to any on a busy machine. A conversation in which it did is held again.
+func (p *pair) chatInWholeTurns(conversation []remark, proto string) (diff string) {
+	yields := func() int {
+		c := p.ours.server.Dial(p.ours.t)
+		defer c.Close()
+		return c.InfoInt("sigrun_yields")
+	}
+	for range 20 {
+		before := yields()
+		diff = p.chat(conversation, proto)
+		if diff == "" || yields() == before {
+			break
+		}
+	}
+	return diff
 }

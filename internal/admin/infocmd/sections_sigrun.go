@@ -17,6 +17,7 @@ var sigrunRows = []row{
 	{"sigrun_shards", num(func(r *report) int64 { return int64(r.engine.Keyspace.Shards()) })},
 	{"sigrun_slow_commands", num(func(r *report) int64 { return r.engine.Slow.Running.Load() })},
 	{"sigrun_hand_overs", num(func(r *report) int64 { return r.engine.Slow.HandOvers.Load() })},
+	{"sigrun_yields", num(func(r *report) int64 { return r.engine.Slow.Yields.Load() })},
 	{"sigrun_parked_clients", num(func(r *report) int64 { return r.engine.Slow.Parked.Load() })},
 	{"sigrun_parkings", num(func(r *report) int64 { return r.engine.Slow.Parkings.Load() })},
 	{"sigrun_go_heap_bytes", num(func(r *report) int64 { return r.mem.Heap })},
