@@ -168,6 +168,10 @@ func (r *Request) checkFormat(json, resp3 bool) error {
 
 // Parse returns the tree of the query and its filters.
 func (r *Request) Parse(s *schema.Schema, b *budget.Budget) (*query.Node, error) {
+	return r.parseWith(query.Shortcuts{}, s, b)
+}
+
+func (r *Request) parseWith(c query.Shortcuts, s *schema.Schema, b *budget.Budget) (*query.Node, error) {
 	s = cmp.Or(r.schema, s)
 	if !r.hasLanguage {
 		r.Language = s.Language
@@ -175,7 +179,7 @@ func (r *Request) Parse(s *schema.Schema, b *budget.Budget) (*query.Node, error)
 	if len(r.Query) > query.MaxBytes {
 		return nil, command.Errorf("The query is too long")
 	}
-	root, err := query.Parse(string(r.Query), s, &r.Options, b)
+	root, err := c.Parse(string(r.Query), s, &r.Options, b)
 	if err != nil || len(r.Filters) == 0 {
 		return root, err
 	}

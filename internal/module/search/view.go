@@ -6,6 +6,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/module/search/document"
 	"sigrun/internal/module/search/index"
+	"sigrun/internal/module/search/query"
 	"sigrun/internal/module/search/schema"
 	"sigrun/internal/module/search/searcher"
 )
@@ -18,6 +19,7 @@ type View struct {
 	index   *Index
 	reader  reader
 	source  document.Source
+	arena   *searcher.Arena
 	value   []byte // a copy of the last one
 
 	// These belong to one attempt.
@@ -45,7 +47,8 @@ func (s *Service) Read(c *command.Ctx, ix *Index, r *Request, f func(*View) erro
 	c.Tx.Used = nil // the keys are permitted by their prefixes
 	defer func() { c.Tx.Used = used }()
 
-	v := &View{service: s, index: ix}
+	v := &View{service: s, index: ix, arena: searcher.NewArena()}
+	defer v.arena.Release()
 	v.reader.init(s, c, ix)
 	v.reader.merges = r.Merged
 	v.Limits.init(s, &v.reader, r)
@@ -117,7 +120,8 @@ func (v *View) Match(r *Request) (*searcher.Matches, error) {
 		return nil, command.Errorf("No such scorer %s", r.Scorer)
 	}
 	v.cannotPause = true
-	root, err := r.Parse(v.Index().Schema(), v.Budget())
+	shortcuts := query.Shortcuts{Arena: &v.arena.Syntax, Stemmer: v.Index()}
+	root, err := r.parseWith(shortcuts, v.Index().Schema(), v.Budget())
 	if err != nil {
 		return nil, err
 	}
@@ -143,6 +147,7 @@ func (v *View) searcherOptions(r *Request, scorer searcher.Scorer) *searcher.Opt
 	o := &searcher.Options{
 		Index:    v.Index(),
 		Keyspace: v,
+		Arena:    v.arena,
 		Time:     &v.timer,
 		Memory:   v.Budget(),
 		Batch:    r.Chunk,

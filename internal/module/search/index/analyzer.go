@@ -118,31 +118,15 @@ func (a *analyzer) prefetchTerms() {
 }
 
 // stem puts the term for the stem of word into buf, and reports whether the stem differs from word.
-//
-// Stemming costs more than all the rest, so the word's StemCache keeps the result if that has the usual form. From the
-// lowest, its bytes are: the language plus 1, how many bytes to drop from the word, and one byte to append, or 0.
 func (a *analyzer) stem(term *postings.Term, word []byte) bool {
 	a.buf = append(a.buf[:0], analysis.StemMark)
-	language := byte(a.language) + 1
-	if cache := term.StemCache; byte(cache) == language {
-		dropped, added := byte(cache>>8), byte(cache>>16)
-		a.buf = append(a.buf, word[:len(word)-int(dropped)]...)
-		if added != 0 {
-			a.buf = append(a.buf, added)
-		}
-		return dropped != 0 || added != 0
+	if cache := stemCache(term.StemCache); cache.isFor(a.language) {
+		a.buf = cache.appendStem(a.buf, word)
+	} else {
+		a.buf = append(a.buf, a.language.Stem(string(word))...)
+		term.StemCache = uint32(newStemCache(a.language, word, a.buf[1:]))
 	}
-
-	a.buf = append(a.buf, a.language.Stem(string(word))...)
-	stem := a.buf[1:]
-	kept, added := stem, byte(0)
-	if !bytes.HasPrefix(word, stem) {
-		kept, added = stem[:len(stem)-1], stem[len(stem)-1]
-	}
-	if bytes.HasPrefix(word, kept) {
-		term.StemCache = uint32(language) | uint32(len(word)-len(kept))<<8 | uint32(added)<<16
-	}
-	return !bytes.Equal(word, stem)
+	return !bytes.Equal(word, a.buf[1:])
 }
 
 // count notes an occurrence of a term at the current position.

@@ -10,6 +10,7 @@ import (
 
 	"sigrun/internal/datatype/cmdtest"
 	"sigrun/internal/datatype/hash/hashcmd"
+	"sigrun/internal/module/search/analysis"
 	"sigrun/internal/module/search/document"
 	"sigrun/internal/module/search/postings"
 	"sigrun/internal/module/search/schema"
@@ -82,6 +83,25 @@ func TestPostings(t *testing.T) {
 		}
 		if got, want := f.Docs.Metadata(id), (Metadata{document.Never, 1, 32, 11}); got != want {
 			t.Errorf("got %+v, want %+v", got, want)
+		}
+	}
+}
+
+func TestCachedStemsAreThoseOfTheStemmer(t *testing.T) {
+	const indexed = "walking cities fox dying skies generously häuser agreed"
+	f := newFixture(t, "SCHEMA t TEXT")
+	f.put(ample, "k", "t", indexed)
+	f.Unlock()
+	defer f.Lock()
+	var s Snapshot
+	s.Open(f.Index)
+	defer s.Close()
+	german, _ := analysis.ParseLanguage([]byte("german"))
+	for _, l := range []analysis.Language{analysis.English, german} {
+		for word := range strings.FieldsSeq(indexed + " talked +walk") {
+			if got, want := s.Stem(l, word), l.Stem(word); got != want {
+				t.Errorf("the %s stem of %s is %s, want %s", l, word, got, want)
+			}
 		}
 	}
 }

@@ -20,6 +20,9 @@ const (
 	normsPerWord = 64 / normBits
 )
 
+// MaxNormLength is the highest Length of a norm.
+const MaxNormLength = 1<<(normBits-normFreqBits) - 2
+
 // Length is that of Metadata.
 func (n Norm) Length() uint32 { return uint32(n>>normFreqBits) - 1 }
 
@@ -48,7 +51,16 @@ func (t *DocTable) setNorm(id uint64, n Norm) {
 	}
 }
 
-// ReadNorms stores the norm of each hit in dst. Nothing in its loop waits for the hit before, so cache misses overlap.
+// Norm returns that of an id.
+func (t *DocTable) Norm(id uint64) Norm {
+	if id > t.last {
+		return NoNorm
+	}
+	return Norm(t.norms.Get(t.heap, id/normsPerWord) >> normShift(id))
+}
+
+// ReadNorms stores the norm of each hit in dst. The ids must not be newer than the table. Nothing in the loop waits
+// for the hit before, so cache misses overlap.
 func (t *DocTable) ReadNorms(dst []Norm, hits []postings.Hit) {
 	const idsPerLeaf = leafLen * normsPerWord
 	const idsPerBranch = branchLen * idsPerLeaf

@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"sigrun/internal/base/invariant"
 	"sigrun/internal/module/search/postings"
 	"sigrun/internal/module/search/schema"
 )
@@ -75,12 +74,15 @@ type Positions []byte
 
 // AppendTo appends the positions in ascending order.
 func (p Positions) AppendTo(dst []int) []int {
-	for at := 0; len(p) > 0; {
-		gap, n := binary.Uvarint(p)
-		invariant.Assert(n > 0, "the positions of a term are cut off")
-		at += int(gap)
-		p = p[n:]
-		dst = append(dst, at)
+	const more = 0x80
+	at, shift := 0, uint(0)
+	for _, b := range p {
+		at += int(b&^more) << (shift % 64)
+		shift += 7
+		if b < more {
+			dst = append(dst, at)
+			shift = 0
+		}
 	}
 	return dst
 }

@@ -1,6 +1,10 @@
 package postings
 
-import "sigrun/internal/sys/offheap"
+import (
+	"unsafe"
+
+	"sigrun/internal/sys/offheap"
+)
 
 const (
 	// BlockLen is the most postings that a block holds. A seek passes half of them on average.
@@ -30,7 +34,8 @@ func (s shape) with(r row) (grown shape, ok bool) {
 	grown = shape{s.payloadBytes + uint32(r.size), s.rows + 1, s.layout}
 	if !s.layout.holds(r) {
 		grown.layout = s.layout.widened(r)
-		if uint(s.rows)*(grown.layout.rowBits()-s.layout.rowBits()) > blockOverheadBits {
+		widening := uint(s.rows) * (grown.layout.rowBits() - s.layout.rowBits())
+		if widening > blockOverheadBits || !grown.layout.isValid() {
 			return grown, false
 		}
 	}
@@ -64,6 +69,16 @@ func (b *block) ref() offheap.Ref { return offheap.Ref(b.refHigh)<<32 | offheap.
 
 func (b *block) bytes(h *offheap.Heap) []byte {
 	return h.Space().Bytes(b.ref(), capacity(b.shape().usedBytes()))
+}
+
+// prefetch starts loading the rows and the first id.
+func (b *block) prefetch(h *offheap.Heap) {
+	const pairBytes = 128
+	data := b.bytes(h)
+	for i := 0; i < b.layout.rowBytes(b.rows); i += pairBytes {
+		offheap.PrefetchPair(unsafe.Pointer(&data[i]))
+	}
+	offheap.Prefetch(unsafe.Pointer(&data[len(data)-1]))
 }
 
 // allocate gives b new memory for a shape, and returns it.

@@ -56,8 +56,7 @@ func (l *List) AppendBlock(h *offheap.Heap, encoded []byte, maxID uint64) error 
 // describe checks the rows of a block that may be damaged, and derives its entry from them.
 func describe(rows uint8, l layout, data []byte) (block, error) {
 	b := block{rows: rows, layout: l}
-	widest := max(l.gap, l.freq, l.fields, l.size)
-	if rows == 0 || rows > BlockLen || widest > ValueBits || b.shape().usedBytes() > len(data) {
+	if rows == 0 || rows > BlockLen || !l.isValid() || b.shape().usedBytes() > len(data) {
 		return b, errDamagedBlock
 	}
 	b.last = firstID(data)

@@ -20,24 +20,23 @@ func (it *Iterator) AppendHits(dst []Hit, last, fields uint64) []Hit {
 	return dst[:len(dst)+len(hits)]
 }
 
-// readHits fills hits as far as the id last, which lies within the block, and returns their number.
+// readHits fills hits as far as the id last, which lies between the current one and the end of the block,
+// and returns their number.
 func (it *Iterator) readHits(hits []Hit, last uint64) (n int) {
 	rows, rowBits, freqOffset := &it.data[0], it.layout.rowBits(), it.layout.freqOffset()
 	gapMask, freqMask := maskOf(it.layout.gap), maskOf(it.layout.freq)
-	id, at := it.ID, it.at
-	for {
-		hits[n] = Hit{id, float64(int64(bitsAt(rows, at+freqOffset)&freqMask) + 1)}
-		n++
-		if id == last {
-			break
-		}
-		next := id + bitsAt(rows, at+rowBits)&gapMask
-		if next > last {
-			break
-		}
-		id, at = next, at+rowBits
+	id, at := it.ID-bitsAt(rows, it.at)&gapMask, it.at
+	for ; id < last || n == 0; n++ {
+		word := bitsAt(rows, at)
+		id += word & gapMask
+		hits[n] = Hit{id, float64(int64(word>>(freqOffset%64)&freqMask) + 1)}
+		at += rowBits
 	}
-	it.ID, it.at = id, at
+	if id > last {
+		n--
+	}
+	it.ID = hits[n-1].ID
+	it.at += uint(n-1) * rowBits
 	return n
 }
 

@@ -25,8 +25,15 @@ type Iterator struct {
 	hint int // probably the number of the next block
 }
 
-// Iterator returns an iterator before the first posting.
-func (l *List) Iterator(h *offheap.Heap) Iterator { return Iterator{list: l, heap: h} }
+// Iterator returns an iterator before the first posting, and starts loading what that reads first.
+func (l *List) Iterator(h *offheap.Heap) Iterator {
+	if l.sealed > 0 {
+		offheap.Prefetch(h.Ptr(l.dir))
+	} else {
+		l.tail.prefetch(h)
+	}
+	return Iterator{list: l, heap: h}
+}
 
 // Rewind moves back before the first posting.
 func (it *Iterator) Rewind() { it.ID, it.last, it.hint = 0, 0, 0 }
@@ -63,7 +70,9 @@ func (it *Iterator) enterBlockOf(id uint64) bool {
 	b := l.at(it.heap, i)
 	it.enter(b, b.bytes(it.heap))
 	it.hint = i + 1
-	l.prefetchBlock(it.heap, it.hint)
+	if it.hint < l.blocks() {
+		l.at(it.heap, it.hint).prefetch(it.heap)
+	}
 	return true
 }
 

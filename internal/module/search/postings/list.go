@@ -109,15 +109,6 @@ func (l *List) push(h *offheap.Heap, b block) {
 	l.count += uint32(b.rows)
 }
 
-// prefetchBlock starts loading what a reader needs first of block i, if there is one.
-func (l *List) prefetchBlock(h *offheap.Heap, i int) {
-	if i < l.blocks() {
-		data := l.at(h, i).bytes(h)
-		offheap.Prefetch(unsafe.Pointer(&data[0]))
-		offheap.Prefetch(unsafe.Pointer(&data[len(data)-1]))
-	}
-}
-
 // Prefetch starts loading the memory that the next Append writes to.
 func (l *List) Prefetch(h *offheap.Heap) {
 	s, start := l.tail.shape(), h.Ptr(l.tail.ref())

@@ -95,8 +95,30 @@ func (m *model) check() {
 			m.expect(&it, m.want[i])
 		}
 	}
+	m.checkHits()
 	if m.list.Len() != len(m.want) || it.Seek(m.last+1) != End {
 		m.Fatalf("%d entries, want %d", m.list.Len(), len(m.want))
+	}
+}
+
+// checkHits reads the list in random pieces.
+func (m *model) checkHits() {
+	fields := []uint64{AnyField, FirstField, 6}[m.random.Uint64n(3)]
+	var got, want []Hit
+	for _, p := range m.want {
+		if fields == AnyField || p.Fields&fields != 0 {
+			want = append(want, Hit{p.ID, float64(p.Freq)})
+		}
+	}
+	for it := m.list.Iterator(m.heap); it.Seek(it.ID+1) != End; {
+		last := it.ID + m.number(20, 50)
+		got = it.AppendHits(slices.Grow(got, BlockLen), last, fields)
+		if it.ID > last {
+			m.Fatalf("has read id %d beyond %d", it.ID, last)
+		}
+	}
+	if !slices.Equal(got, want) {
+		m.Fatalf("the hits are\n%v, want\n%v", got, want)
 	}
 }
 

@@ -32,6 +32,11 @@ func (l layout) rowBits() uint      { return uint(l.gap + l.freq + l.fields + l.
 // rowBytes is the size of n rows.
 func (l layout) rowBytes(n uint8) int { return int((uint(n)*l.rowBits() + 7) / 8) }
 
+// isValid reports whether one load reads any column, and also the gap together with the frequency.
+func (l layout) isValid() bool {
+	return max(uint(l.gap)+uint(l.freq), uint(l.fields), uint(l.size)) <= ValueBits
+}
+
 // holds reports whether r fits into the columns.
 func (l layout) holds(r row) bool {
 	return r.gap>>(l.gap%64)|r.freq>>(l.freq%64)|r.fields>>(l.fields%64)|r.size>>(l.size%64) == 0

@@ -27,13 +27,15 @@ func (p *parser) expand(n *Node) *Node {
 
 // forms returns the union of a word with its synonyms, its phonetic code and its stem.
 func (p *parser) forms(word *Node) *Node {
-	union := New(Or, word)
+	const usualForms = 3
+	union := newIn(p.shortcuts.Arena, Or, "")
+	union.Children = append(make([]*Node, 0, usualForms), word)
 	union.Mask = word.Mask
 	add := func(expander string, k Kind, term string) {
 		if p.Expander != "" && p.Expander != "DEFAULT" && p.Expander != expander {
 			return
 		}
-		n := leaf(k, term)
+		n := newIn(p.shortcuts.Arena, k, term)
 		n.Expanded = true
 		n.Mask = word.Mask
 		union.Children = append(union.Children, n)
@@ -54,10 +56,17 @@ func (p *parser) forms(word *Node) *Node {
 	}
 
 	// A word that is its own stem is indexed without the mark.
-	stem := p.Language.Stem(word.Text)
+	stem := p.shortcuts.stem(p.Language, word.Text)
 	add("SBSTEM", Term, string(analysis.StemMark)+stem)
 	if stem != word.Text {
 		add("SBSTEM", Term, stem)
 	}
 	return union
+}
+
+func (c Shortcuts) stem(l analysis.Language, word string) string {
+	if c.Stemmer == nil {
+		return l.Stem(word)
+	}
+	return c.Stemmer.Stem(l, word)
 }

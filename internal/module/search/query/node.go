@@ -8,6 +8,7 @@ import (
 
 	"sigrun/internal/command"
 	"sigrun/internal/datatype/geo"
+	"sigrun/internal/module/search/arena"
 	"sigrun/internal/module/search/args"
 	"sigrun/internal/module/search/schema"
 	"sigrun/internal/module/search/shape"
@@ -83,14 +84,22 @@ type Node struct {
 
 // New returns a node without attributes.
 func New(k Kind, children ...*Node) *Node {
-	return &Node{Kind: k, Slop: AnySlop, Weight: 1, Mask: schema.AllFields, Children: children}
-}
-
-func leaf(k Kind, text string) *Node {
-	n := New(k)
-	n.Text = text
+	n := newIn(nil, k, "")
+	n.Children = children
 	return n
 }
+
+// Arena is memory for nodes.
+type Arena = arena.Of[Node]
+
+func newIn(a *Arena, k Kind, text string) *Node {
+	n := a.New()
+	n.Kind, n.Text = k, text
+	n.Slop, n.Weight, n.Mask = AnySlop, 1, schema.AllFields
+	return n
+}
+
+func leaf(k Kind, text string) *Node { return newIn(nil, k, text) }
 
 // restrict limits n and all below it to the fields in m.
 func (n *Node) restrict(m schema.Mask) {

@@ -77,8 +77,9 @@ type parser struct {
 	sinceDialect2 bool // the dialect is 2 or later; they all have the same syntax
 	*grammar
 	*Options
-	schema *schema.Schema
-	budget *budget.Budget
+	schema    *schema.Schema
+	budget    *budget.Budget
+	shortcuts Shortcuts
 
 	depth, tokens int
 	copied        int   // bytes of parameters
@@ -87,9 +88,22 @@ type parser struct {
 	paramErr      error // it counts only if the syntax is right
 }
 
+// Shortcuts make parsing cheaper, and do not change its result. Each may be nil.
+type Shortcuts struct {
+	Arena   *Arena // for the tree
+	Stemmer interface {
+		Stem(l analysis.Language, word string) string
+	}
+}
+
 // Parse returns the tree of a query, and charges b for its memory. Errors are replies.
 func Parse(src string, s *schema.Schema, o *Options, b *budget.Budget) (*Node, error) {
-	p := parser{sinceDialect2: o.Dialect > 1, grammar: &dialect1Grammar, Options: o, schema: s, budget: b}
+	return Shortcuts{}.Parse(src, s, o, b)
+}
+
+// Parse is the function of that name with shortcuts.
+func (c Shortcuts) Parse(src string, s *schema.Schema, o *Options, b *budget.Budget) (*Node, error) {
+	p := parser{sinceDialect2: o.Dialect > 1, grammar: &dialect1Grammar, Options: o, schema: s, budget: b, shortcuts: c}
 	p.lexer = lexer{src: src, sinceDialect2: p.sinceDialect2}
 	if p.sinceDialect2 {
 		p.grammar = &dialect2Grammar
@@ -307,7 +321,7 @@ func (p *parser) value(t token) string {
 
 // word returns the node of a term. Numbers are not stemmed.
 func (p *parser) word(t token) *Node {
-	n := leaf(Term, analysis.Fold(p.value(t)))
+	n := newIn(p.shortcuts.Arena, Term, analysis.Fold(p.value(t)))
 	n.verbatim = p.sinceDialect2 && t.kind == tokNumber
 	if t.param {
 		_, n.verbatim = args.ParseFloat([]byte(n.Text))

@@ -25,6 +25,11 @@ func (m *Matches) Collect(top *collector.TopN) (total int) {
 
 	defer w.close()
 	for w.next() {
+		if w.hasResults() {
+			collectResults(top, w.hits)
+			total += len(w.hits)
+			continue
+		}
 		for hits := range slices.Chunk(w.hits, postings.BlockLen) {
 			total += m.collectHits(top, &w, hits)
 		}
@@ -32,30 +37,44 @@ func (m *Matches) Collect(top *collector.TopN) (total int) {
 	return total
 }
 
-// collectHits is Collect for up to BlockLen hits of a window. Most need no more than their norms.
-func (m *Matches) collectHits(top *collector.TopN, w *window, hits []hit) (visible int) {
-	s := &m.scoring
-	normsSuffice := s.Hidden == nil && (top == nil || s.Scorer.isProportional())
-	for i, norm := range w.norms(hits) {
-		h := hits[i]
-		if normsSuffice && norm != index.NoNorm && (top == nil || !top.Admits(h.ID, h.Value/s.divisor(norm))) {
-			visible++
-			continue
-		}
-
-		s.id, s.doc = h.ID, norm.Metadata()
-		if norm == index.NoNorm {
-			s.doc = s.Index.Docs.Metadata(h.ID)
-		}
-		if s.doc.Expiry < s.Now || s.Hidden != nil && s.isHidden(h.ID) {
-			continue
-		}
-		visible++
-		if top != nil {
-			m.offer(top, h.Value)
+func collectResults(top *collector.TopN, hits []hit) {
+	for _, h := range hits {
+		if top.Admits(h.ID, h.Value) {
+			top.CollectScore(h.ID, zeroIfNaN(h.Value))
 		}
 	}
-	return visible
+}
+
+// collectHits is Collect for up to BlockLen hits of a window. Most need no more than their norms.
+func (m *Matches) collectHits(top *collector.TopN, w *window, hits []hit) (visible int) {
+	norms := w.norms(hits)
+	for {
+		skipped := m.scoring.onlyCount(top, hits, norms)
+		visible += skipped
+		if skipped == len(hits) {
+			return visible
+		}
+		if h := hits[skipped]; m.moveTo(h.ID, norms[skipped]) {
+			visible++
+			if top != nil {
+				m.offer(top, h.Value)
+			}
+		}
+		hits, norms = hits[skipped+1:], norms[skipped+1:]
+	}
+}
+
+// onlyCount returns how many of the first hits are visible but of no use to top, as far as their norms tell.
+func (s *scoring) onlyCount(top *collector.TopN, hits []hit, norms []index.Norm) int {
+	if s.Hidden != nil || top != nil && !s.Scorer.isProportional() {
+		return 0
+	}
+	for i, h := range hits {
+		if norms[i] == index.NoNorm || top != nil && top.Admits(h.ID, h.Value/s.divisor(norms[i])) {
+			return i
+		}
+	}
+	return len(hits)
 }
 
 // offer gives top the current document, whose clauses add up to sum.

@@ -51,7 +51,9 @@ func (m *model) write(k int) {
 	case 0:
 		d.t = m.prose(200 + m.intN(1000))
 	case 1, 2, 3:
-		d.score = pick(m, "0", "0.3", "7", "-2")
+		if k < modelKeys/2 { // so that some windows have none
+			d.score = pick(m, "0", "0.3", "7", "-2")
+		}
 	case 4, 5, 6:
 		d.expiry = pick[int64](m, now-1, now, now+1)
 	}
@@ -104,6 +106,7 @@ func (m *model) options(scorer Scorer) Options {
 	return Options{
 		Index:         &m.snapshot,
 		Time:          new(budget.Budget),
+		Arena:         new(Arena),
 		Now:           now,
 		Fields:        schema.AllFields,
 		Slop:          query.AnySlop,

@@ -10,9 +10,18 @@ import (
 // slotsPerHit keeps the hash table of fold so empty that collisions are rare.
 const slotsPerHit = 4
 
+// combination says how the values of a document become one.
+type combination uint8
+
+const (
+	addAll combination = iota
+	takeFirst
+	takeBest
+)
+
 // fold combines the hits of each document into the first, from left to right. It finds them by a hash table with linear
 // probing, which it keeps in slots. That is several times faster than to merge sorted lists.
-func fold(hits []hit, slots []uint16, combine func(a, b float64) float64) []hit {
+func fold(hits []hit, slots []uint16, how combination) []hit {
 	const goldenRatio = 0x9e3779b97f4a7c15 // Knuth's multiplicative hashing
 	slotBits := uint(bits.Len(uint(slotsPerHit*len(hits)) | 1))
 	slots = slots[:1<<slotBits] // each has the position of a hit plus 1, or 0
@@ -20,17 +29,19 @@ func fold(hits []hit, slots []uint16, combine func(a, b float64) float64) []hit 
 
 	n := 0
 	for _, h := range hits {
-		slot := h.ID * goldenRatio >> ((64 - slotBits) % 64)
+		slot := int(h.ID * goldenRatio >> (-slotBits % 64))
 		for slots[slot] != 0 && hits[slots[slot]-1].ID != h.ID {
-			slot = (slot + 1) & uint64(len(slots)-1)
+			slot = (slot + 1) & (len(slots) - 1)
 		}
-		if found := slots[slot]; found != 0 {
-			first := &hits[found-1]
-			first.Value = combine(first.Value, h.Value)
-		} else {
+		switch found := slots[slot]; {
+		case found == 0:
 			hits[n] = h
 			n++
 			slots[slot] = uint16(n)
+		case how == addAll:
+			hits[found-1].Value += h.Value
+		case how == takeBest:
+			hits[found-1].Value = max(hits[found-1].Value, h.Value)
 		}
 	}
 	return hits[:n]

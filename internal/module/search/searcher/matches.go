@@ -34,6 +34,7 @@ type Keyspace interface {
 type Options struct {
 	Index    *index.Snapshot // open for as long as the matches are in use; it may pause whenever a budget counts work
 	Keyspace Keyspace
+	Arena    *Arena         // outlives the matches
 	Time     *budget.Budget // has the deadline, which also passes once Memory is spent
 	Memory   *budget.Budget
 	Batch    int                   // unless 0, about how many matches are going to be read
@@ -95,14 +96,12 @@ func (m *Matches) K() int { return m.knn.k }
 func Run(q *query.Node, o *Options) (*Matches, error) {
 	stats := statistics{o.Index, o.Corpus}
 	documents, length := stats.size()
-	averageLength := float64(length) / float64(max(documents, 1))
 	m := &Matches{options: o}
 	m.scoring = scoring{
 		Options:       o,
 		stats:         stats,
 		best:          1,
-		averageLength: averageLength,
-		lengthDivisor: max(averageLength, math.SmallestNonzeroFloat32),
+		averageLength: float64(length) / float64(max(documents, 1)),
 		positions:     positionBuffer{memory: o.Memory},
 	}
 
@@ -144,12 +143,20 @@ func (m *Matches) Next() bool {
 			return false
 		}
 		m.next = id
-		m.scoring.id = id
-		m.scoring.doc = o.Index.Docs.Metadata(id)
-		if m.scoring.doc.Expiry >= o.Now && (o.Hidden == nil || !o.isHidden(id)) {
+		if m.moveTo(id, o.Index.Docs.Norm(id)) {
 			return true
 		}
 	}
+}
+
+// moveTo makes a document with that norm the current one, and reports whether the query can see it.
+func (m *Matches) moveTo(id uint64, norm index.Norm) bool {
+	s := &m.scoring
+	s.id, s.doc = id, norm.Metadata()
+	if norm == index.NoNorm {
+		s.doc = s.Index.Docs.Metadata(id)
+	}
+	return s.doc.Expiry >= s.Now && (s.Hidden == nil || !s.isHidden(id))
 }
 
 func (m *Matches) nextNeighbor() bool {

@@ -203,6 +203,7 @@ func (m *model) run(text string, dialect int, expired func() bool) (*Matches, er
 	time.SetDeadline(expired)
 	return Run(q, &Options{
 		Index:         &m.snapshot,
+		Arena:         new(Arena),
 		Time:          time,
 		Fields:        schema.AllFields,
 		Slop:          query.AnySlop,

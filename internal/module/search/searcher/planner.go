@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"sigrun/internal/command"
+	"sigrun/internal/module/search/index"
+	"sigrun/internal/module/search/postings"
 	"sigrun/internal/module/search/query"
 	"sigrun/internal/module/search/schema"
 )
@@ -62,6 +64,10 @@ func (p *planner) countNode() bool {
 
 // planRoot is plan for a whole query, which it restricts to Keys.
 func (p *planner) planRoot(q *query.Node) *node {
+	var terms postings.Prefetcher
+	prefetchWords(p.Index, q, &terms)
+	terms.Finish(p.Index.Heap)
+
 	root := p.plan(q)
 	if p.Keys == nil {
 		return root
@@ -74,6 +80,19 @@ func (p *planner) planRoot(q *query.Node) *node {
 	}
 	keys := &node{iter: newIDList(ids, p.Memory), source: query.New(query.MatchNone), size: len(ids), weight: 1}
 	return p.intersect(query.New(query.And), []*node{keys, root})
+}
+
+// prefetchWords starts looking up the first words of q.
+func prefetchWords(x *index.Snapshot, q *query.Node, terms *postings.Prefetcher) {
+	if q.Kind == query.Term {
+		terms.Add(x.Heap, &x.Terms, []byte(q.Text))
+	}
+	for _, child := range q.Children {
+		if q.Kind == query.Tags || terms.Full() {
+			return
+		}
+		prefetchWords(x, child, terms)
+	}
 }
 
 func (p *planner) plan(q *query.Node) *node {
@@ -209,8 +228,10 @@ func (p *planner) unite(q *query.Node, children []*node) *node {
 	if len(children) == 0 {
 		return nil
 	}
-	n := &node{source: q, weight: q.Weight, children: children}
-	n.iter = &disjunction{node: n, time: p.Time}
+	both := p.Arena.unions.New()
+	n := &both.node
+	*n = node{iter: &both.iter, source: q, weight: q.Weight, children: children}
+	both.iter = disjunction{node: n, time: p.Time}
 	for i, child := range children {
 		child.rank = i
 		n.size += child.size

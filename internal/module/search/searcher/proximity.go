@@ -23,7 +23,9 @@ func (p *positionBuffer) of(nodes []*node, time *budget.Budget) [][]int {
 		start := len(p.all)
 		p.add(n, time)
 		if list := p.all[start:]; len(list) > 0 {
-			slices.Sort(list)
+			if n.term == nil {
+				slices.Sort(list)
+			}
 			p.lists = append(p.lists, list)
 		}
 	}

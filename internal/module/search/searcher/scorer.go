@@ -80,7 +80,6 @@ type scoring struct {
 	id            uint64
 	doc           index.Metadata
 	averageLength float64
-	lengthDivisor float64 // the same, but never 0
 	best          float64 // what BM25STD is divided by
 	positions     positionBuffer
 }
@@ -166,10 +165,10 @@ func (s *scoring) leaf(n *node) float64 {
 	case n.term == nil && n.source.Kind != query.MatchAll:
 		return 0
 	}
-	return s.bm25Std(weight, f, idf, s.doc.Length)
+	return bm25Std(weight, f, idf, lengthFactor(s.doc.Length, s.averageLength))
 }
 
-// withoutLength is the value of a term for the scorers that do not look at the document. Here and in bm25Std, the
+// withoutLength is the value of a term for the scorers that do not look at the document. Here and below, the
 // conversions to float64 keep the compiler from fusing operations, which would round differently on some processors.
 func (s *scoring) withoutLength(weight, f, idf float64) float64 {
 	switch s.Scorer {
@@ -181,10 +180,35 @@ func (s *scoring) withoutLength(weight, f, idf float64) float64 {
 	return weight * f * idf
 }
 
-// bm25Std is the value of a term in a document of that length.
-func (s *scoring) bm25Std(weight, f, idf float64, length uint32) float64 {
-	lengthTerm := bm25B * float64(length) / s.lengthDivisor
-	return weight * idf * f * k1PlusOne / (f + float64(k1*(1-bm25B+lengthTerm)))
+// bm25Std is the value of a term in a document with that lengthFactor.
+func bm25Std(weight, f, idf, lengthFactor float64) float64 {
+	return weight * idf * f * k1PlusOne / (f + lengthFactor)
+}
+
+// lengthFactor is the part of BM25STD that depends on the length of the document.
+func lengthFactor(length uint32, average float64) float64 {
+	lengthTerm := bm25B * float64(length) / max(average, math.SmallestNonzeroFloat32)
+	return float64(k1 * (1 - bm25B + lengthTerm))
+}
+
+// lengthFactors caches lengthFactor for the lengths of norms, as Lucene does. It spares one of two divisions.
+type lengthFactors struct {
+	average float64
+	known   uint32 // all shorter lengths are
+	factors [index.MaxNormLength + 1]float64
+}
+
+func (c *lengthFactors) setAverage(average float64) {
+	if average != c.average {
+		c.average, c.known = average, 0
+	}
+}
+
+func (c *lengthFactors) of(length uint32) float64 {
+	for ; c.known <= length; c.known++ {
+		c.factors[c.known] = lengthFactor(c.known, c.average)
+	}
+	return c.factors[length]
 }
 
 // mayHaveSlop reports whether more than one child of n can count for a score.

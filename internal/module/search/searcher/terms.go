@@ -37,10 +37,7 @@ func (p *planner) termNode(q *query.Node, terms *postings.TermDict, text []byte,
 		return nil
 	}
 
-	both := new(struct { // one allocation instead of two
-		node node
-		iter termIterator
-	})
+	both := p.Arena.terms.New()
 	documents := p.stats.documentFrequency(terms, text, t.Len())
 	masked := isText && mask != schema.AllFields && p.schema.Has(schema.FieldMasks)
 	both.iter = termIterator{

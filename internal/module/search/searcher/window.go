@@ -2,8 +2,8 @@ package searcher
 
 import (
 	"slices"
-	"sync"
 
+	"sigrun/internal/module/search/arena"
 	"sigrun/internal/module/search/index"
 	"sigrun/internal/module/search/postings"
 	"sigrun/internal/sys/budget"
@@ -31,16 +31,19 @@ const (
 	maxWindowNodes = maxWindowHits / 2
 	// hitsPerStep is how many hits a loop handles in one step of the budget.
 	hitsPerStep = 4
+	// prefetchedDocs is how many records are loaded together.
+	prefetchedDocs = 32
 )
 
 // windowBuffers are too large to allocate for each query.
 type windowBuffers struct {
-	hits  [2 * (maxWindowHits + postings.BlockLen)]hit // a merge needs the second half
-	slots [2 * slotsPerHit * maxWindowHits]uint16
-	norms [postings.BlockLen]index.Norm
+	hits    [2 * (maxWindowHits + postings.BlockLen)]hit // a merge needs the second half
+	slots   [2 * slotsPerHit * maxWindowHits]uint16
+	norms   [postings.BlockLen]index.Norm
+	lengths lengthFactors
 }
 
-var windowBufferPool = sync.Pool{New: func() any { return new(windowBuffers) }}
+var windowBufferPool arena.Pool[windowBuffers]
 
 // window lists the matches of a query, one range of ids at a time. They may include deleted documents.
 type window struct {
@@ -53,9 +56,10 @@ type window struct {
 	first, last uint64 // the range
 	width       uint64 // of the next range
 
-	buffers *windowBuffers
-	hits    []hit // a stack of lists; in the end, that of the root, in any order
-	peak    int   // the most hits that the range has had
+	buffers   *windowBuffers
+	hits      []hit // a stack of lists; in the end, that of the root, in any order
+	peak      int   // the most hits that the range has had
+	ownScores bool  // scoreByLength has met a document in the range whose own score is not 1
 }
 
 // canList reports whether a window can list n without being told which documents to try.
@@ -79,7 +83,7 @@ func (w *window) open(m *Matches, scored bool) bool {
 	o := m.options
 	*w = window{scoring: &m.scoring, docs: &o.Index.Docs, time: o.Time, root: m.root, scored: scored}
 	w.width = o.Index.Stats.LastID/uint64(m.root.size/usualWindowHits+1) + 1
-	w.buffers = windowBufferPool.Get().(*windowBuffers)
+	w.buffers = windowBufferPool.Get()
 	return true
 }
 
@@ -96,7 +100,7 @@ func (w *window) next() bool {
 	w.first = w.last + 1
 	for w.first <= lastID {
 		w.last = min(w.first+w.width-1, lastID)
-		w.hits, w.peak = w.buffers.hits[:0], 0
+		w.hits, w.peak, w.ownScores = w.buffers.hits[:0], 0, false
 		w.list(w.root, nil)
 		if !w.overflows() {
 			if w.peak < usualWindowHits/2 {
@@ -146,8 +150,12 @@ func (w *window) listTerm(n *node, among []hit) {
 	} else {
 		w.seekPostings(t, among)
 	}
-	if w.scored {
-		w.scoreTerm(n, w.hits[start:])
+	switch {
+	case !w.scored:
+	case w.scoring.Scorer.isBM25Std():
+		w.keep(start, w.scoreByLength(n, w.hits[start:]))
+	default:
+		w.scoreWithoutLength(n, w.hits[start:])
 	}
 }
 
@@ -176,24 +184,66 @@ func (w *window) seekPostings(t *termIterator, among []hit) {
 	}
 }
 
-// scoreTerm replaces the frequencies of a term's hits by scores.
-func (w *window) scoreTerm(n *node, hits []hit) {
-	weight, idf := n.weight, n.term.idf
-	if !w.scoring.Scorer.isBM25Std() {
-		for i := range hits {
-			hits[i].Value = w.scoring.withoutLength(weight, hits[i].Value, idf)
-		}
-		return
+// scoreWithoutLength replaces the frequencies of a term's hits by scores.
+func (w *window) scoreWithoutLength(n *node, hits []hit) {
+	s, weight, idf := w.scoring, n.weight, n.term.idf
+	for i := range hits {
+		hits[i].Value = s.withoutLength(weight, hits[i].Value, idf)
 	}
+}
+
+// scoreByLength is the same for BM25STD. As it looks at each document anyway, it keeps only those that exist and have
+// not expired.
+func (w *window) scoreByLength(n *node, hits []hit) []hit {
+	lengths := &w.buffers.lengths
+	lengths.setAverage(w.scoring.averageLength)
+	allVisible := true
 	for chunk := range slices.Chunk(hits, postings.BlockLen) {
-		for i, norm := range w.norms(chunk) {
-			h, length := &chunk[i], norm.Length()
-			if norm == index.NoNorm {
-				length = w.docs.Metadata(h.ID).Length
+		norms := w.norms(chunk)
+		if scoreByNorms(chunk, norms, lengths, n.weight, n.term.idf) {
+			continue
+		}
+		for i, norm := range norms {
+			if norm == index.NoNorm && !w.scoreByMetadata(n, &chunk[i]) {
+				chunk[i].ID = 0
+				allVisible = false
 			}
-			h.Value = w.scoring.bm25Std(weight, h.Value, idf, length)
 		}
 	}
+	if allVisible {
+		return hits
+	}
+	return slices.DeleteFunc(hits, func(h hit) bool { return h.ID == 0 })
+}
+
+// scoreByNorms scores the hits that have a norm, and reports whether all have. Its loop calls nothing, and so keeps its
+// variables in registers.
+func scoreByNorms(hits []hit, norms []index.Norm, lengths *lengthFactors, weight, idf float64) (all bool) {
+	all = true
+	for i, norm := range norms[:len(hits)] {
+		if norm == index.NoNorm {
+			all = false
+			continue
+		}
+		hits[i].Value = bm25Std(weight, hits[i].Value, idf, lengths.of(norm.Length()))
+	}
+	return all
+}
+
+// scoreByMetadata scores any other hit, and reports whether its document exists and has not expired.
+func (w *window) scoreByMetadata(n *node, h *hit) bool {
+	doc := w.docs.Metadata(h.ID)
+	if doc.Expiry < w.scoring.Now {
+		return false
+	}
+	h.Value = bm25Std(n.weight, h.Value, n.term.idf, lengthFactor(doc.Length, w.scoring.averageLength))
+	w.ownScores = w.ownScores || doc.Score != 1
+	return true
+}
+
+// hasResults reports whether all hits of the range are visible, and their values are their final scores.
+func (w *window) hasResults() bool {
+	return w.scored && w.scoring.Scorer == BM25Std && !w.ownScores && w.scoring.Hidden == nil
 }
 
 // norms returns those of up to BlockLen hits. They are valid until the next call.
@@ -214,20 +264,20 @@ func (w *window) unite(n *node, among []hit) {
 		}
 	}
 	if lists > 1 && w.goesOn((len(w.hits)-start)/hitsPerStep) {
-		w.keep(start, fold(w.hits[start:], w.buffers.slots[:], w.combiner(n)))
+		w.keep(start, fold(w.hits[start:], w.buffers.slots[:], w.combinationOf(n)))
 	}
 	scale(w.hits[start:], n.weight)
 }
 
-// combiner says how the scores of the children of a union add up.
-func (w *window) combiner(n *node) func(a, b float64) float64 {
+// combinationOf says how the scores of the children of a union count.
+func (w *window) combinationOf(n *node) combination {
 	switch {
-	case n.source.Kind.IsPattern(): // its children are in byte order, and only the first counts
-		return func(first, _ float64) float64 { return first }
+	case n.source.Kind.IsPattern(): // its children are in byte order
+		return takeFirst
 	case w.scoring.Scorer == DisMax:
-		return func(a, b float64) float64 { return max(a, b) }
+		return takeBest
 	}
-	return func(a, b float64) float64 { return a + b }
+	return addAll
 }
 
 // keep shortens the list at start to kept, which is a view of it.
@@ -264,15 +314,21 @@ func (w *window) listSorted(n *node, among []hit) (hits []hit, ok bool) {
 	return nil, false
 }
 
+// prefetchDocs starts loading the records of up to prefetchedDocs hits.
+func (w *window) prefetchDocs(hits []hit) {
+	for _, h := range hits[:min(len(hits), prefetchedDocs)] {
+		w.docs.Prefetch(h.ID)
+	}
+}
+
 func (w *window) askIterator(n *node, among []hit) {
-	const prefetchDistance = 8
 	readsRecords := len(n.children) == 0
 	for i, h := range among {
 		if !w.goesOn(1) {
 			return
 		}
-		if readsRecords && i+prefetchDistance < len(among) {
-			w.docs.Prefetch(among[i+prefetchDistance].ID)
+		if readsRecords && i%prefetchedDocs == 0 {
+			w.prefetchDocs(among[i:])
 		}
 		if !n.has(h.ID) {
 			continue
