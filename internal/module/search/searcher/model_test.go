@@ -64,6 +64,7 @@ func (m *model) renew() {
 	x := index.New(m.heap.Space(), s, index.AnalyzerOptions{MinStem: 4, MinPhonetic: 9}, func(int64) {}, nil)
 	m.index = x
 	m.Cleanup(func() {
+		m.snapshot.Close() // a failure may have left it open
 		x.Lock()
 		defer x.Unlock()
 		for !x.Free() {
