@@ -1,0 +1,241 @@
+// Package codec compresses values in memory, with zstd and with dictionaries that it trains from the data.
+//
+// A value of a few hundred bytes has too few repetitions to shrink by itself. A dictionary supplies what it has in
+// common with its siblings. One dictionary is current and compresses new values. The earlier ones live for as long as a
+// stored Frame needs them.
+//
+// Frames never leave the process: files and replicas get the plain values. Nothing of zstd runs before the first
+// Encoder is asked for.
+package codec
+
+import (
+	"encoding/binary"
+	"runtime"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/klauspost/compress/zstd"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/base/invariant"
+)
+
+// The lengths in bytes of the values that are worth compressing. Shorter ones gain too little. Longer ones would take
+// more than a millisecond to read.
+const (
+	MinLength = 128
+	MaxLength = 1 << 20
+)
+
+// Frame is a compressed value.
+type Frame struct {
+	Body       []byte // a zstd frame without its header, which follows from the other fields
+	Length     int    // of the plain value, in bytes
+	Dictionary uint8
+}
+
+// Stats are what a Codec holds and what it has done. They may be read at any time.
+type Stats struct {
+	Frames          atomic.Int64 // that are retained
+	PlainBytes      atomic.Int64 // their lengths
+	FrameBytes      atomic.Int64 // their bodies
+	Dictionaries    atomic.Int64
+	DictionaryBytes atomic.Int64 // of the Go heap, estimated
+
+	Decodes     atomic.Int64
+	DecodeNanos atomic.Int64 // estimated from a sample
+}
+
+// Saved is about how many bytes compression saves. It is negative while the dictionaries cost more.
+func (s *Stats) Saved() int64 {
+	return s.PlainBytes.Load() - s.FrameBytes.Load() - leastSaving*s.Frames.Load() - s.DictionaryBytes.Load()
+}
+
+// maxDictionaries is how many dictionaries can be alive. While there are that many, Train adopts no other.
+const maxDictionaries = 64
+
+// Codec holds the dictionaries of one keyspace. The zero value is ready. It is safe for concurrent use.
+type Codec struct {
+	Stats Stats
+
+	slots   [maxDictionaries]atomic.Pointer[dictionary]
+	current atomic.Pointer[dictionary] // nil until one is needed
+	mu      sync.Mutex                 // held to change those two, and for idle and dictionary.lent
+	idle    []*Encoder                 // of the current dictionary
+}
+
+// dictionary is a zstd dictionary. The first one is blank: it compresses without any.
+type dictionary struct {
+	slot       uint8
+	encoded    []byte // in zstd's format; nil if it is blank
+	decoder    *zstd.Decoder
+	plainBytes atomic.Int64 // of the retained frames
+	lent       int          // encoders in use
+}
+
+// dictionaryID is what zstd knows each dictionary by. They can share it, because each has its own decoder.
+const dictionaryID = 1
+
+func newDictionary(encoded []byte) (*dictionary, error) {
+	options := []zstd.DOption{zstd.WithDecoderConcurrency(runtime.GOMAXPROCS(0))}
+	if encoded != nil {
+		options = append(options, zstd.WithDecoderDicts(encoded))
+	}
+	decoder, err := zstd.NewReader(nil, options...)
+	return &dictionary{encoded: encoded, decoder: decoder}, err
+}
+
+func (d *dictionary) blank() bool { return d.encoded == nil }
+
+// memory estimates the bytes of d. The decoder has its own copy of the content, and its tables.
+func (d *dictionary) memory() int64 {
+	const tables = 96 << 10
+	return 2*int64(len(d.encoded)) + tables
+}
+
+// Retain notes that a copy of f is stored, which keeps its dictionary alive until Release. The caller has the Encoder
+// that made f, or has retained f before.
+func (c *Codec) Retain(f Frame) { c.count(f, 1) }
+
+// Release undoes one Retain.
+func (c *Codec) Release(f Frame) { c.count(f, -1) }
+
+func (c *Codec) count(f Frame, n int64) {
+	left := c.slots[f.Dictionary].Load().plainBytes.Add(n * int64(f.Length))
+	invariant.Assert(left >= 0, "codec: a frame released twice")
+	c.Stats.Frames.Add(n)
+	c.Stats.PlainBytes.Add(n * int64(f.Length))
+	c.Stats.FrameBytes.Add(n * int64(len(f.Body)))
+}
+
+// timedDecodes is how many decodes one timed decode stands for.
+const timedDecodes = 16
+
+// Decode appends the plain value of a retained frame to dst.
+func (c *Codec) Decode(dst []byte, f Frame) []byte {
+	if c.Stats.Decodes.Add(1)%timedDecodes == 0 {
+		began := clock.Real.Mono()
+		defer func() { c.Stats.DecodeNanos.Add(timedDecodes * (clock.Real.Mono() - began)) }()
+	}
+	dst, err := c.slots[f.Dictionary].Load().decode(dst, f)
+	if err != nil {
+		invariant.Failf("codec: a compressed value is damaged: %v", err)
+	}
+	return dst
+}
+
+// wholeFrames are buffers in which a body gets its header back.
+var wholeFrames = sync.Pool{New: func() any { return new([]byte) }}
+
+// overrun is the spare capacity in bytes with which the decoder may copy in whole words.
+const overrun = 64
+
+func (d *dictionary) decode(dst []byte, f Frame) ([]byte, error) {
+	whole := wholeFrames.Get().(*[]byte)
+	defer wholeFrames.Put(whole)
+	*whole = append(d.appendHeader((*whole)[:0], f.Length), f.Body...)
+	return d.decoder.DecodeAll(*whole, slices.Grow(dst, f.Length+overrun))
+}
+
+// appendHeader appends the header of a frame: see RFC 8878, section 3.1.1.1.
+func (d *dictionary) appendHeader(dst []byte, length int) []byte {
+	const (
+		magic = "\x28\xb5\x2f\xfd"
+		// A single segment without a checksum. The dictionary's ID has one byte, and the length four.
+		descriptor = 2<<6 | 1<<5 | 1
+	)
+	id := byte(dictionaryID)
+	if d.blank() {
+		id = 0
+	}
+	dst = append(append(dst, magic...), descriptor, id)
+	return binary.LittleEndian.AppendUint32(dst, uint32(length))
+}
+
+// A dictionary pays for itself while it serves payingRatio times its memory. Values of up to helpedLength bytes shrink
+// much more with one than without.
+const (
+	payingRatio  = 4
+	helpedLength = 64 << 10
+)
+
+// Outdated reports whether a retained frame should be compressed again, with the current dictionary. Either it had
+// none, or it is among the last that keep an old one alive.
+func (c *Codec) Outdated(f Frame) bool {
+	d := c.slots[f.Dictionary].Load()
+	if d == c.current.Load() {
+		return false
+	}
+	return d.blank() && f.Length <= helpedLength || d.dwindling()
+}
+
+// HasOld reports whether an old dictionary is alive that no longer pays for itself.
+func (c *Codec) HasOld() bool {
+	if c.Stats.Frames.Load() == 0 {
+		return false
+	}
+	for i := range c.slots {
+		if d := c.slots[i].Load(); d != nil && d != c.current.Load() && d.dwindling() {
+			return true
+		}
+	}
+	return false
+}
+
+// dwindling reports whether d has frames, but too few to pay for it.
+func (d *dictionary) dwindling() bool {
+	served := d.plainBytes.Load()
+	return 0 < served && served < payingRatio*d.memory()
+}
+
+// adopt makes d the current dictionary, unless there are too many. The caller holds mu.
+func (c *Codec) adopt(d *dictionary) bool {
+	for i := range c.slots {
+		if c.slots[i].Load() != nil {
+			continue
+		}
+		d.slot = uint8(i)
+		c.slots[i].Store(d)
+		c.current.Store(d)
+		c.idle = nil
+		c.account(d, 1)
+		return true
+	}
+	return false
+}
+
+func (c *Codec) account(d *dictionary, n int64) {
+	c.Stats.DictionaryBytes.Add(n * d.memory())
+	if !d.blank() {
+		c.Stats.Dictionaries.Add(n)
+	}
+}
+
+// Collect frees the old dictionaries that nothing needs any more.
+func (c *Codec) Collect() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for i := range c.slots {
+		d := c.slots[i].Load()
+		if d != nil && d != c.current.Load() && d.unused() {
+			c.slots[i].Store(nil)
+			c.account(d, -1)
+		}
+	}
+}
+
+// unused reports whether no frame and no encoder needs d. The caller holds Codec.mu.
+func (d *dictionary) unused() bool { return d.lent == 0 && d.plainBytes.Load() == 0 }
+
+// Rest drops the idle encoders, which take a megabyte each. If no frame is left, it frees all dictionaries too, because
+// they contain pieces of values that were deleted.
+func (c *Codec) Rest() {
+	c.mu.Lock()
+	c.idle = nil
+	if d := c.current.Load(); d != nil && d.unused() && c.Stats.Frames.Load() == 0 {
+		c.current.Store(nil)
+	}
+	c.mu.Unlock()
+	c.Collect()
+}

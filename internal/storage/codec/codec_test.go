@@ -1,0 +1,143 @@
+package codec
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+
+	"sigrun/internal/testkit"
+)
+
+func documents(from, size int) (all [][]byte) {
+	for n := from; size > 0; n++ {
+		all = append(all, []byte(testkit.Document(n)))
+		size -= len(all[len(all)-1])
+	}
+	return all
+}
+
+// store compresses a value and retains its frame.
+func store(t testing.TB, c *Codec, plain []byte) Frame {
+	t.Helper()
+	e := c.Encoder()
+	defer c.Return(e)
+	f, ok := e.Encode(plain)
+	if !ok {
+		t.Fatalf("%d bytes do not shrink", len(plain))
+	}
+	f.Body = bytes.Clone(f.Body)
+	c.Retain(f)
+	return f
+}
+
+func train(t testing.TB, c *Codec, samples [][]byte) {
+	t.Helper()
+	if !c.Train(samples) {
+		t.Fatal("the dictionary was not adopted")
+	}
+}
+
+// FuzzRoundTrip repeats its input to lengths on both sides of zstd's block and window.
+func FuzzRoundTrip(f *testing.F) {
+	var blank, trained Codec
+	train(f, &trained, documents(0, LeastSamples))
+	for _, length := range []uint32{0, 127, 128, 129, 900, 1025, 65_792, 128 << 10, window, MaxLength - MinLength} {
+		f.Add([]byte(testkit.Document(int(length))), length)
+		f.Add([]byte{0}, length)
+	}
+	f.Fuzz(func(t *testing.T, piece []byte, extra uint32) {
+		piece = append(piece, 0)
+		length := MinLength + int(extra%(MaxLength-MinLength+1))
+		plain := bytes.Repeat(piece, length/len(piece)+1)[:length]
+		for _, c := range []*Codec{&blank, &trained} {
+			e := c.Encoder()
+			frame, ok := e.Encode(plain)
+			if ok && string(c.Decode([]byte("head"), frame)) != "head"+string(plain) {
+				t.Errorf("%d bytes come back changed", length)
+			}
+			if !ok && length > 8*len(piece) {
+				t.Errorf("%d bytes do not shrink", length)
+			}
+			c.Return(e)
+		}
+	})
+}
+
+func TestNoiseIsRefused(t *testing.T) {
+	var c Codec
+	if _, ok := c.Encoder().Encode([]byte(testkit.Noise(1, 5000))); ok {
+		t.Error("noise shrinks")
+	}
+}
+
+func TestDamageIsNoticed(t *testing.T) {
+	var c Codec
+	f := store(t, &c, []byte(testkit.Document(1)))
+	f.Length++
+	defer func() {
+		if text, _ := recover().(string); !strings.HasPrefix(text, "BUG: ") {
+			t.Errorf("decoding a wrong frame ends with %q", text)
+		}
+	}()
+	c.Decode(nil, f)
+}
+
+func TestOnlyBetterDictionariesAreAdopted(t *testing.T) {
+	var c Codec
+	for name, sample := range map[string]func(n int) string{
+		"noise": func(n int) string { return testkit.Noise(n, 1000) },
+		"zeros": func(int) string { return string(make([]byte, 1000)) },
+	} {
+		var samples [][]byte
+		for n := range LeastSamples / 1000 {
+			samples = append(samples, []byte(sample(n)))
+		}
+		if c.Train(samples) {
+			t.Errorf("a dictionary for %s was adopted", name)
+		}
+	}
+	unseen := []byte(testkit.Document(-1))
+	before := store(t, &c, unseen)
+	train(t, &c, documents(0, LeastSamples))
+	if after := store(t, &c, unseen); 3*len(after.Body) > len(before.Body) {
+		t.Errorf("a document takes %d bytes with a dictionary, and %d without", len(after.Body), len(before.Body))
+	}
+	if c.Train(documents(0, LeastSamples)) {
+		t.Error("the same dictionary was adopted again")
+	}
+}
+
+func TestDictionariesLiveAsLongAsTheirFrames(t *testing.T) {
+	var c Codec
+	expect := func(when string, want int64) {
+		t.Helper()
+		c.Rest()
+		if got := c.Stats.Dictionaries.Load(); got != want {
+			t.Fatalf("%d dictionaries %s, want %d", got, when, want)
+		}
+	}
+	samples := documents(0, LeastSamples)
+	train(t, &c, samples)
+	old, lent := store(t, &c, samples[0]), c.Encoder()
+	if c.Outdated(old) || c.HasOld() {
+		t.Error("the current dictionary counts as old")
+	}
+	for i := range samples {
+		samples[i] = bytes.ToUpper(samples[i])
+	}
+	train(t, &c, samples)
+	fresh := store(t, &c, samples[0])
+	expect("while a frame needs the old one", 2)
+	if !c.Outdated(old) || !c.HasOld() || string(c.Decode(nil, old)) != testkit.Document(0) {
+		t.Error("the frame of the old dictionary is not outdated, or not readable")
+	}
+	c.Release(old)
+	expect("while an encoder has the old one", 2)
+	c.Return(lent)
+	expect("when nothing needs the old one", 1)
+	c.Release(fresh)
+	expect("without frames", 0)
+	if saved := c.Stats.Saved(); saved != 0 {
+		t.Errorf("an empty codec saves %d bytes", saved)
+	}
+}

@@ -1,0 +1,108 @@
+package codec
+
+import (
+	"bytes"
+
+	"github.com/klauspost/compress/zstd"
+
+	"sigrun/internal/base/invariant"
+)
+
+// The default level of zstd saves 3 % more on documents, but takes three times the memory and up to twice the time.
+const (
+	level  = zstd.SpeedFastest
+	window = 256 << 10 // bytes
+)
+
+// Encoder compresses with the dictionary that was current when Codec.Encoder returned it. One goroutine may use it.
+type Encoder struct {
+	dictionary *dictionary
+	zstd       *zstd.Encoder // nil until it is needed
+	whole      []byte        // the latest frame, with its header
+	check      []byte        // what that decodes to
+}
+
+// Encoder lends an Encoder until Return. It returns nil in the rare case that there is no room for a dictionary.
+func (c *Codec) Encoder() *Encoder {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.current.Load() == nil && !c.adopt(must(newDictionary(nil))) {
+		return nil
+	}
+	d := c.current.Load()
+	d.lent++
+	last := len(c.idle) - 1
+	if last < 0 {
+		return &Encoder{dictionary: d}
+	}
+	e := c.idle[last]
+	c.idle = c.idle[:last]
+	return e
+}
+
+// Return ends the use of e, and of those of its frames that are not retained.
+func (c *Codec) Return(e *Encoder) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	e.dictionary.lent--
+	if e.dictionary == c.current.Load() {
+		c.idle = append(c.idle, e)
+	}
+}
+
+// A frame has to save leastSaving bytes, which pays for the reference to it, and beyond that a part of the length.
+const (
+	leastSaving = 16
+	savedPart   = 8
+)
+
+// Encode compresses a value of MinLength to MaxLength bytes. ok is false if that saves too little. The frame's body is
+// valid until the next call.
+//
+// The frame will be the only copy of the value, so Encode proves that it decodes. That adds a sixth to the time.
+func (e *Encoder) Encode(plain []byte) (f Frame, ok bool) {
+	f = e.encode(plain)
+	if len(f.Body)+leastSaving > len(plain)-len(plain)/savedPart {
+		return Frame{}, false
+	}
+	var err error
+	e.check, err = e.dictionary.decode(e.check[:0], f)
+	if err != nil || !bytes.Equal(e.check, plain) {
+		invariant.Failf("codec: zstd does not restore a value of %d bytes (error: %v)", len(plain), err)
+	}
+	return f, true
+}
+
+func (e *Encoder) encode(plain []byte) Frame {
+	if e.zstd == nil {
+		e.zstd = must(zstd.NewWriter(nil, e.dictionary.encoderOptions()...))
+	}
+	e.whole = e.zstd.EncodeAll(plain, e.whole[:0])
+	var header zstd.Header
+	body := must(header.DecodeAndStrip(e.whole))
+	return Frame{Body: body, Length: len(plain), Dictionary: e.dictionary.slot}
+}
+
+func (d *dictionary) encoderOptions() []zstd.EOption {
+	options := []zstd.EOption{
+		zstd.WithEncoderLevel(level),
+		zstd.WithWindowSize(window),
+		zstd.WithEncoderConcurrency(1),
+		zstd.WithLowerEncoderMem(true),
+		zstd.WithAllLitEntropyCompression(true), // text without repetitions, such as hex digits, still shrinks
+		zstd.WithSingleSegment(true),            // as appendHeader says
+		zstd.WithEncoderCRC(false),
+	}
+	if !d.blank() {
+		options = append(options, zstd.WithEncoderDict(d.encoded))
+	}
+	return options
+}
+
+// must is for the calls of zstd that fail only if they are used wrongly.
+func must[T any](result T, err error) T {
+	if err != nil {
+		invariant.Failf("codec: %v", err)
+	}
+	return result
+}

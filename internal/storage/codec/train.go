@@ -1,0 +1,152 @@
+package codec
+
+import (
+	"bytes"
+	"encoding/binary"
+	"math"
+
+	"github.com/klauspost/compress/zstd"
+)
+
+// The bounds in bytes of all samples for one call of Train. Twice the most would save 1 % more on documents.
+const (
+	LeastSamples = 128 << 10
+	MostSamples  = 1 << 20
+)
+
+const (
+	heldOut        = 8   // one of this many samples judges the dictionary, and takes no part in it
+	samplesPerByte = 14  // of the dictionary, so that MostSamples give 64 KB
+	entropySamples = 256 // how many are enough for the statistics of symbols
+	leastGain      = 5   // percent by which a new dictionary has to beat the current one
+)
+
+// Train makes a dictionary from samples of values. It reports whether that has become the current one, because it is
+// clearly better on such values. A megabyte takes some 20 ms.
+func (c *Codec) Train(samples [][]byte) (adopted bool) {
+	var training, judges [][]byte
+	for i, s := range samples {
+		if i%heldOut == heldOut-1 {
+			judges = append(judges, s)
+		} else {
+			training = append(training, s)
+		}
+	}
+	candidate, err := buildDictionary(training)
+	if err != nil {
+		return false // zstd refuses samples without repetitions, or with nothing else
+	}
+	current := c.Encoder()
+	if current == nil {
+		return false
+	}
+	before := current.measure(judges)
+	c.Return(current)
+	after := (&Encoder{dictionary: candidate}).measure(judges)
+	if 100*after >= (100-leastGain)*before {
+		return false
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.adopt(candidate)
+}
+
+// measure returns the number of bytes that the values take when e compresses them.
+func (e *Encoder) measure(values [][]byte) (size int) {
+	for _, v := range values {
+		size += leastSaving + len(e.encode(v).Body)
+	}
+	return size
+}
+
+func buildDictionary(samples [][]byte) (*dictionary, error) {
+	text := bytes.Join(samples, nil)
+	encoded, err := zstd.BuildDict(zstd.BuildDictOptions{
+		ID:       dictionaryID,
+		History:  selectSegments(text, len(text)/samplesPerByte/segmentLength),
+		Contents: samples[:min(len(samples), entropySamples)],
+		Offsets:  [3]int{1, 4, 8}, // those with which a frame without a dictionary begins
+		Level:    level,
+	})
+	if err != nil {
+		return nil, err
+	}
+	return newDictionary(encoded)
+}
+
+const (
+	segmentLength = 512 // bytes
+	gramLength    = 8   // bytes
+	gramBits      = 17  // of a gram's hash
+)
+
+// gramCounts has a number for each hash of a gram, which is a short run of bytes.
+type gramCounts [1 << gramBits]uint16
+
+// gramAt returns the hash of the gram at offset i.
+func gramAt(text []byte, i int) uint64 {
+	const goldenRatio = 0x9e3779b97f4a7c15
+	return binary.LittleEndian.Uint64(text[i:]) * goldenRatio >> (64 - gramBits)
+}
+
+// selectSegments returns up to n segments of text that together cover its most frequent grams. It divides the text into
+// n parts and takes the best segment of each. A gram that is covered no longer counts.
+//
+// This is the algorithm of Liao, Petri, Moffat and Wirth, "Effective Construction of Relative Lempel-Ziv Dictionaries"
+// (2016). The trainer that comes with the library takes 25 times as long, and its dictionaries are worse on documents.
+func selectSegments(text []byte, n int) (content []byte) {
+	worth, inSegment := countGrams(text), new(gramCounts)
+	for i := range n {
+		segment := bestSegment(text[i*len(text)/n:(i+1)*len(text)/n], worth, inSegment)
+		for at := 0; at+gramLength <= len(segment); at++ {
+			worth[gramAt(segment, at)] = 0
+		}
+		content = append(content, segment...)
+	}
+	return content
+}
+
+// countGrams returns how much more often each gram occurs than the collisions of hashes explain.
+func countGrams(text []byte) *gramCounts {
+	counts := new(gramCounts)
+	for at := 0; at+gramLength <= len(text); at++ {
+		if count := &counts[gramAt(text, at)]; *count < math.MaxUint16 {
+			*count++
+		}
+	}
+	noise := uint16(len(text)/len(counts) + 1)
+	for i := range counts {
+		counts[i] -= min(counts[i], noise)
+	}
+	return counts
+}
+
+// bestSegment returns the segment of part whose distinct grams are worth the most, or nil if none is worth anything.
+// inSegment is scratch, and all zero before and after.
+func bestSegment(part []byte, worth, inSegment *gramCounts) (best []byte) {
+	const segmentGrams = segmentLength - gramLength + 1
+	grams := len(part) - gramLength + 1
+	score, bestScore := 0, 0
+	for at := range grams + segmentGrams {
+		if at >= segmentGrams {
+			leaves := gramAt(part, at-segmentGrams)
+			inSegment[leaves]--
+			if inSegment[leaves] == 0 {
+				score -= int(worth[leaves])
+			}
+		}
+		if at >= grams {
+			continue
+		}
+		enters := gramAt(part, at)
+		if inSegment[enters] == 0 {
+			score += int(worth[enters])
+		}
+		inSegment[enters]++
+		if score > bestScore {
+			end := at + gramLength
+			best, bestScore = part[max(end-segmentLength, 0):end], score
+		}
+	}
+	return best
+}
