@@ -266,5 +266,9 @@ const (
 	MetricsPort        // metrics-port
 	MetricsPprof       // metrics-pprof
 
+	ValueCompression     // value-compression
+	ValueCompressionCPU  // value-compression-cpu-percent
+	ValueCompressionIdle // value-compression-idle-seconds
+
 	numCoreIDs
 )

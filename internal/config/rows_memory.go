@@ -2,7 +2,7 @@ package config
 
 import "math"
 
-// memoryRows are the settings of memory limits, eviction, expiry and defragmentation.
+// memoryRows are the settings of memory limits, eviction, expiry, defragmentation and compression.
 var memoryRows = []row{
 	{id: ActiveDefragCycleMax, name: "active-defrag-cycle-max", kind: integer(1, 99), def: "25"},
 	{id: ActiveDefragCycleMin, name: "active-defrag-cycle-min", kind: integer(1, 99), def: "1"},
@@ -43,5 +43,11 @@ var memoryRows = []row{
 	{
 		id: ReplicaIgnoreMaxMemory, name: "replica-ignore-maxmemory", alias: "slave-ignore-maxmemory", kind: boolKind{},
 		def: "yes",
+	},
+	{id: ValueCompression, name: "value-compression", kind: enum("no", "yes", "auto"), def: "auto", flags: Hidden},
+	{id: ValueCompressionCPU, name: "value-compression-cpu-percent", kind: integer(1, 100), def: "33", flags: Hidden},
+	{
+		id: ValueCompressionIdle, name: "value-compression-idle-seconds", kind: integer(0, 86400), def: "3",
+		flags: Hidden,
 	},
 }

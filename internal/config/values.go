@@ -19,6 +19,13 @@ const (
 	EvictNothing
 )
 
+// The numbers of ValueCompression.
+const (
+	CompressNothing int64 = iota
+	CompressIdle
+	CompressAuto
+)
+
 // The numbers of LogLevel, from the most talkative to silence.
 const (
 	LevelDebug int64 = iota

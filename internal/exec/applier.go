@@ -123,6 +123,7 @@ func (s *Stream) turn(b batch.Batch, input []byte) (relayed int, err error) {
 	}
 	run := a.crew.lead.runAlone
 	tx := a.crew.lead.w.Tx
+	a.engine.Keyspace.Compression.MakeRoom(tx, keyspace.RoomForStream)
 	switch {
 	case b.AllShards:
 		tx.LockAll()

@@ -14,6 +14,7 @@ import (
 	"sigrun/internal/persist"
 	"sigrun/internal/repl/link"
 	"sigrun/internal/script"
+	"sigrun/internal/server/compress"
 	"sigrun/internal/server/defrag"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/budget"
@@ -72,6 +73,10 @@ func (b *builder) storage() (err error) {
 	}
 	s.host = s.newHost()
 	s.evictor = newEvictor(s.core, b.loops+netLoops)
+	s.evictor.compressor = compress.New(compress.Options{
+		Keyspace: s.ks, Config: s.opt.Config, Clock: s.opt.Clock, Host: s.host, Panics: b.panics,
+		OwnProcess: s.opt.OwnProcess,
+	})
 	b.pool = newMemoryPool(s.core, s.evictor)
 	return nil
 }
@@ -171,7 +176,7 @@ func (b *builder) netOptions() netio.Options {
 	}
 }
 
-// services makes persistence, replication and defragmentation.
+// services makes persistence, replication, defragmentation and compression.
 func (b *builder) services() {
 	s := b.s
 	s.persist = persist.New(b.persistOptions())
@@ -185,6 +190,7 @@ func (b *builder) services() {
 		Exit:    s.opt.Exit,
 	})
 	s.housekeeper.reclaimer = defrag.Start(s.ks, s.opt.Config, &s.host.Cycle.Reclaim)
+	s.evictor.compressor.Start(s.housekeeper.reclaimer.Settle)
 }
 
 func (b *builder) persistOptions() persist.Options {

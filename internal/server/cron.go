@@ -203,6 +203,7 @@ func (k *housekeeper) sample(now int64) {
 	h.Rates.ReplOut.Add(int64(replOut), now)
 	h.Rates.Turns.Add(int64(turns), now)
 	h.Rates.Busy.Add(busy, now)
+	k.evictor.compressor.Check(calls)
 	k.evictor.watch()
 }
 

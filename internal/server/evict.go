@@ -9,13 +9,14 @@ import (
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/state"
+	"sigrun/internal/server/compress"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/bigbuf"
 	"sigrun/internal/sys/logs"
 )
 
 // evictor keeps memory below maxmemory. It evicts before a command runs. If the command runs out of
-// time, the housekeeper finishes the job.
+// time, the housekeeper finishes the job. Both try compression first.
 type evictor struct {
 	s      *core
 	limit  atomic.Int64  // maxmemory in bytes; 0 for none
@@ -23,7 +24,8 @@ type evictor struct {
 	checks []memoryCheck // by loop
 	kick   chan struct{} // wakes the housekeeper
 
-	claims claims
+	claims     claims
+	compressor *compress.Compressor
 }
 
 // memoryCheck caches a worker's last check of the memory in use. Summing over all shards costs as
@@ -54,6 +56,7 @@ func (v *evictor) configure() {
 	limit := int64(min(cfg.Uint(config.MaxMemory), math.MaxInt64))
 	v.s.ks.SetPolicy(policyOf(cfg.Int(config.MaxMemoryPolicy)), int(cfg.Int(config.MaxMemorySamples)),
 		int(cfg.Int(config.LFULogFactor)), int(cfg.Int(config.LFUDecayTime)))
+	v.compressor.Configure(limit)
 	changed := v.limit.Swap(limit) != limit
 	v.turn.Add(1)
 	v.s.engine.State.Set(state.MemoryLimit, limit > 0)
@@ -142,6 +145,9 @@ func (v *evictor) evict(w *exec.Worker) bool {
 		return true
 	}
 	v.beyond()
+	if v.compressor.Relieve(w.Tx, v.tenacity()) {
+		return true
+	}
 	switch v.free(w, limit, v.tenacity()) {
 	case freedEnough:
 		v.within()
@@ -182,6 +188,12 @@ func (v *evictor) slice(w *exec.Worker) (more bool) {
 	limit := v.limit.Load()
 	target := v.claims.goal(limit)
 	if limit == 0 || v.s.engine.State.Any(keepsKeys) || v.ignored() || v.s.host.Meter.Limited() <= target.bytes {
+		return false
+	}
+	if v.claims.pending() && v.compressor.Shrink(w.Tx, target.bytes, sliceNanos) {
+		return true
+	}
+	if !v.claims.pending() && v.compressor.Relieve(w.Tx, sliceNanos) {
 		return false
 	}
 	return v.free(w, limit, sliceNanos) == outOfTime

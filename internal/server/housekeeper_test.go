@@ -30,7 +30,7 @@ const slack = 4 << 20
 // fill stores n keys of 1000 bytes, a thousand at a time, and returns the
 // number of errors.
 func fill(c *testkit.Client, prefix string, n int, options ...string) (refused int) {
-	value := strings.Repeat("x", 1000)
+	value := testkit.Noise(0, 1000) // so that compression makes no room
 	for from := 0; from < n; from += 1000 {
 		var batch [][]string
 		for i := from; i < min(from+1000, n); i++ {

@@ -144,6 +144,7 @@ func (s *Server) Wait() { <-s.stopper.stopped }
 func (s *Server) release() {
 	s.closeLinks()
 	s.migrations.Close()
+	s.evictor.compressor.Close()
 	s.housekeeper.reclaimer.Close()
 	_ = s.metrics.close()
 	_ = s.audit.close()
@@ -180,6 +181,7 @@ func (s *Server) closeParts() error {
 	s.housekeeper.stop()
 	s.Sentinel().Close()
 	s.migrations.Close()
+	s.evictor.compressor.Close()
 	s.housekeeper.reclaimer.Close()
 	s.persist.StopJobs() // a loop may be waiting for one (DEBUG RELOAD)
 	s.closeLinks()

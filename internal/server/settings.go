@@ -13,7 +13,8 @@ func (s *Server) hookSettings() {
 	s.opt.Config.OnApply(func() error {
 		s.evictor.configure()
 		return nil
-	}, config.MaxMemory, config.MaxMemoryPolicy, config.MaxMemorySamples, config.LFULogFactor, config.LFUDecayTime)
+	}, config.MaxMemory, config.MaxMemoryPolicy, config.MaxMemorySamples, config.LFULogFactor, config.LFUDecayTime,
+		config.ValueCompression)
 	s.opt.Config.OnApply(func() error {
 		s.engine.ConfigureValues()
 		return nil

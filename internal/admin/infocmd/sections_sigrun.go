@@ -6,6 +6,7 @@ import (
 
 	"sigrun/internal/base/version"
 	"sigrun/internal/config"
+	"sigrun/internal/storage/codec"
 	"sigrun/internal/sys/offheap"
 )
 
@@ -27,6 +28,23 @@ var sigrunRows = []row{
 	{"sigrun_data_bytes", num(func(r *report) int64 { return r.mem.Data })},
 	{"sigrun_data_mapped_bytes", num(func(r *report) int64 { return r.mem.Mapped })},
 	{"sigrun_scavenged_bytes", num(func(r *report) int64 { return r.host.Cycle.Reclaim.Scavenged.Load() })},
+	{"sigrun_compressed_values", num(ofCodec(func(s *codec.Stats) int64 { return s.Frames.Load() }))},
+	{"sigrun_compressed_plain_bytes", num(ofCodec(func(s *codec.Stats) int64 { return s.PlainBytes.Load() }))},
+	{"sigrun_compressed_bytes", num(ofCodec(func(s *codec.Stats) int64 { return s.FrameBytes.Load() }))},
+	{"sigrun_compression_saved_bytes", num(ofCodec((*codec.Stats).Saved))},
+	{"sigrun_compression_dictionaries", num(ofCodec(func(s *codec.Stats) int64 { return s.Dictionaries.Load() }))},
+	{"sigrun_compression_dictionary_bytes",
+		num(ofCodec(func(s *codec.Stats) int64 { return s.DictionaryBytes.Load() }))},
+	{"sigrun_compressions", num(func(r *report) int64 { return r.host.Cycle.Compress.Stored.Load() })},
+	{"sigrun_compression_rejects", num(func(r *report) int64 { return r.host.Cycle.Compress.Rejected.Load() })},
+	{"sigrun_compression_expansions",
+		num(func(r *report) int64 { return r.engine.Keyspace.Compression.Expansion.Count.Load() })},
+	{"sigrun_compression_background_usec",
+		num(func(r *report) int64 { return r.host.Cycle.Compress.BackgroundNanos.Load() / 1000 })},
+	{"sigrun_compression_foreground_usec",
+		num(func(r *report) int64 { return r.host.Cycle.Compress.ForegroundNanos.Load() / 1000 })},
+	{"sigrun_decompressions", num(ofCodec(func(s *codec.Stats) int64 { return s.Decodes.Load() }))},
+	{"sigrun_decompression_usec", num(ofCodec(func(s *codec.Stats) int64 { return s.DecodeNanos.Load() / 1000 }))},
 	{"sigrun_audit_written", num(func(r *report) int64 { n, _ := r.engine.Stats.AuditCounts(); return n })},
 	{"sigrun_audit_dropped", num(func(r *report) int64 { _, n := r.engine.Stats.AuditCounts(); return n })},
 	{"sigrun_audit_suppressed", num(func(r *report) int64 { return r.engine.Stats.AuditSuppressed() })},
@@ -39,6 +57,11 @@ var sigrunRows = []row{
 	{"sigrun_repl_failed_command", only(func(r *report) bool { return failedCommand(r) != "" }, text(failedCommand))},
 	{"sigrun_repl_retry_in_seconds", num(func(r *report) int64 { return int64(r.repl.Link.RetryIn / time.Second) })},
 	{"sigrun_log_end", num(func(r *report) int64 { return int64(r.engine.Feed.End()) })},
+}
+
+// ofCodec is the getter of a field that the codec of compressed values counts.
+func ofCodec(get func(s *codec.Stats) int64) func(r *report) int64 {
+	return func(r *report) int64 { return get(&r.engine.Keyspace.Compression.Codec.Stats) }
 }
 
 // purposes are the lines about what the data takes, by purpose.

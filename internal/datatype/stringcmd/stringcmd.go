@@ -82,6 +82,8 @@ func reply(w *resp.Writer, o value.Object, ok bool) {
 		w.Null()
 	case o.Rec.IsInt():
 		w.BulkInt(o.Rec.Int())
+	case o.Compressed():
+		o.WithFlat(w.View)
 	default:
 		w.View(o.Bytes())
 	}

@@ -7,9 +7,9 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// Kind says what the value of a record is. The kinds up to KindBlob are known
+// Kind says what the value of a record is. The kinds below KindOther are known
 // here, as their size depends on them; the others are the caller's, with a
-// payload of 8 bytes (KindBlob: 16, KindKey: none).
+// payload of 8 bytes (KindKey: none).
 type Kind uint8
 
 // Kinds of values.
@@ -23,9 +23,11 @@ const (
 	KindInt40
 	KindInt48
 	KindInt64
-	KindBlob  // bytes in a block of their own: ref and length, 8 bytes each
-	KindOther // from here on: one word of the caller's
-	kinds     = 32
+	KindBlob             // bytes in a block of their own: ref and length, 8 bytes each
+	KindCompressedString // 16 bytes of the caller's
+	KindCompressedOther  // the same, for a value that is no string
+	KindOther            // from here on: one word of the caller's
+	kinds                = 32
 
 	KindKey   Kind = kinds - 1 // the key is all there is: a member of a set
 	KindTimed Kind = kinds - 2 // one word of the caller's, for a value parts of which expire
@@ -33,6 +35,7 @@ const (
 
 var payload = [kinds]uint8{
 	KindInt8: 1, KindInt16: 2, KindInt24: 3, KindInt32: 4, KindInt40: 5, KindInt48: 6, KindInt64: 8, KindBlob: 16,
+	KindCompressedString: 16, KindCompressedOther: 16,
 }
 
 func init() {
@@ -42,12 +45,13 @@ func init() {
 }
 
 const (
-	kindMask   = 0x1f
-	flagExpiry = 0x20
-	flagEpoch  = 0x40
-	headerSize = 4
-	keyHeader  = 1 // of a KindKey, which needs no access bits
-	expirySize = 8
+	kindMask           = 0x1f
+	flagExpiry         = 0x20
+	flagEpoch          = 0x40
+	flagIncompressible = 0x80
+	headerSize         = 4
+	keyHeader          = 1 // of a KindKey, which needs no access bits
+	expirySize         = 8
 )
 
 // Rec is a record in its block:
@@ -55,7 +59,8 @@ const (
 //	+-----------+-----------+--------------+------+--------+-----+-------+
 //	| flags u8  | access u24| [expiry u64] | klen | [vlen] | key | value |
 //	+-----------+-----------+--------------+------+--------+-----+-------+
-//	  kind 5 bits, has expiry, epoch         varints; vlen only of raw values
+//	  kind 5 bits, has expiry, epoch,        varints; vlen only of raw values
+//	  incompressible
 //
 // access belongs to the eviction policy; expiry is in milliseconds since the
 // Unix epoch; the epoch bit belongs to the snapshot. A record of KindKey has
@@ -88,6 +93,16 @@ func (r Rec) Epoch() uint8 { return *r.flags() & flagEpoch >> 6 }
 
 // SetEpoch sets the snapshot's bit.
 func (r Rec) SetEpoch(bit uint8) { *r.flags() = *r.flags()&^flagEpoch | bit<<6 }
+
+// Incompressible reports whether r is marked as a value that does not shrink. Shape.Write clears the mark.
+func (r Rec) Incompressible() bool { return *r.flags()&flagIncompressible != 0 }
+
+// SetIncompressible sets or clears that mark.
+func (r Rec) SetIncompressible(on bool) {
+	if on != r.Incompressible() {
+		*r.flags() ^= flagIncompressible
+	}
+}
 
 // Access is the eviction policy's 24 bits.
 func (r Rec) Access() uint32 { return *(*uint32)(r.p) >> 8 }
@@ -223,6 +238,13 @@ func (r Rec) Word() uint64 { return binary.LittleEndian.Uint64(r.Value()) }
 func (r Rec) SetWord(kind Kind, word uint64) {
 	PutWord(r.Value(), word)
 	*r.flags() = *r.flags()&^kindMask | uint8(kind)
+}
+
+// SetPayload changes the kind of r, and gives it the start of p as its payload. Both kinds are KindBlob or above, and
+// the new payload is no longer than the old one.
+func (r Rec) SetPayload(kind Kind, p []byte) {
+	*r.flags() = *r.flags()&^kindMask | uint8(kind)
+	copy(r.Value(), p)
 }
 
 // PutWord writes what Word reads.

@@ -5,6 +5,7 @@
 package json
 
 import (
+	"sigrun/internal/ds/dict"
 	"sigrun/internal/module/json/jsondoc"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/offheap"
@@ -13,26 +14,58 @@ import (
 // Name is what TYPE answers.
 const Name = "ReJSON-RL"
 
+// maxCompressed is the size in bytes above which a document stays plain. Making it flat would hold its shard too long.
+const maxCompressed = 256 << 10
+
 func init() {
-	value.RegisterStructure(&value.Class{
+	class := &value.Class{
 		Name:           Name,
 		Len:            length,
 		AppendRDB:      appendRDB,
 		AppendCommands: appendCommands,
 		Digest:         digest,
 		Freeze:         freeze,
-	}, value.KindJSON, docAt)
+	}
+	value.RegisterStructure(class, value.KindJSON, docAt)
+	value.RegisterCompression(class, &value.Compression{
+		Kind:       value.KindJSONCompressed,
+		Length:     func(o value.Object) int { return Of(o).Size() },
+		MaxLength:  maxCompressed,
+		AppendFlat: func(dst []byte, o value.Object) ([]byte, bool) { return Root(o).AppendFlat(dst) },
+		Restore:    restore,
+	})
 	value.RegisterModuleLoader(Name, encodingCBOR, load)
 }
 
 // Is reports whether o is a document.
-func Is(o value.Object) bool { return o.Rec.Kind() == value.KindJSON }
+func Is(o value.Object) bool {
+	return o.Rec.Kind() == value.KindJSON || o.Rec.Kind() == value.KindJSONCompressed
+}
 
-// Of returns the document that o holds.
+// Of returns the document that o holds, for editing. o is that of a keyspace.Mutable, or else is not compressed.
 func Of(o value.Object) jsondoc.Doc { return docAt(o.Heap, o.Root()) }
 
 // Root returns a view of the value of the document o. It is valid until the document changes.
-func Root(o value.Object) jsondoc.Value { return Of(o).Root() }
+func Root(o value.Object) jsondoc.Value {
+	if o.Compressed() {
+		return jsondoc.FromFlat(o.Flat())
+	}
+	return Of(o).Root()
+}
+
+// Size is about how many bytes the document o takes when it is not compressed.
+func Size(o value.Object) int {
+	if o.Compressed() {
+		return o.Frame().Length
+	}
+	return Of(o).Size()
+}
+
+func restore(h *offheap.Heap, payload, flat []byte) dict.Kind {
+	var e jsondoc.Editor
+	dict.PutWord(payload, uint64(e.New(h, jsondoc.FromFlat(flat)).Ref))
+	return value.KindJSON
+}
 
 func docAt(h *offheap.Heap, first offheap.Ref) jsondoc.Doc { return jsondoc.Doc{Heap: h, Ref: first} }
 

@@ -25,6 +25,7 @@ type Loader struct {
 	staging *keyspace.Staging // nil: keys go to the visible databases
 	inside  bool              // Key holds the gate and a shard
 
+	stored   uint   // keys so far
 	believed uint64 // keys for which room is still made if the file promises them
 }
 
@@ -126,7 +127,22 @@ func (l *Loader) Key(key []byte, m rdb.Meta, typ byte, r *rdb.Reader) error {
 	l.lock()
 	err := l.store(m, typ, r)
 	l.leave()
+	l.makeRoom()
 	return err
+}
+
+// roomEvery is how many keys are stored between two looks at the memory in use.
+const roomEvery = 16
+
+// makeRoom compresses values if memory is short. The data may have fitted only that way when it was saved.
+func (l *Loader) makeRoom() {
+	l.stored++
+	if l.stored%roomEvery != 0 {
+		return
+	}
+	l.gate.Lock()
+	defer l.gate.Unlock()
+	l.tx.Keyspace().Compression.MakeRoom(l.tx, keyspace.RoomForLoad)
 }
 
 // TryKey implements rdb.SharedSink.
@@ -142,6 +158,7 @@ func (l *Loader) TryKey(key []byte, m rdb.Meta, typ byte, r *rdb.Reader) error {
 		l.tx.Unlock()
 	}
 	l.gate.Unlock()
+	l.makeRoom()
 	return err
 }
 

@@ -8,6 +8,7 @@ package defrag
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"sigrun/internal/base/clock"
@@ -26,6 +27,7 @@ type Reclaimer struct {
 
 	check, purge, quit chan struct{}
 	running            sync.WaitGroup
+	settle             atomic.Bool
 
 	mu     sync.Mutex
 	purges []func() // to be called after the next purge
@@ -69,6 +71,9 @@ func (r *Reclaimer) Close() {
 // Check starts work if there is enough waste. Call it at least once a second.
 func (r *Reclaimer) Check() { signal(r.check) }
 
+// Settle says that the data has shrunk for good, so that the next Check returns all idle pages.
+func (r *Reclaimer) Settle() { r.settle.Store(true) }
+
 // Purge reclaims all that it can, at full speed and whatever the settings say. Then it calls
 // done on the Reclaimer's goroutine, unless Close came first.
 func (r *Reclaimer) Purge(done func()) {
@@ -111,6 +116,9 @@ func (r *Reclaimer) reclaimDue() {
 	r.percent = r.slack.effort(u, set)
 	if r.percent > 0 {
 		r.defragment()
+		r.idle.defragmented = true
+	}
+	if r.settle.Swap(false) {
 		r.idle.defragmented = true
 	}
 	r.percent = set.maxPercent

@@ -15,6 +15,19 @@ func (a Access) IdleSeconds(r dict.Rec) int64 { return int64(a.t.access.idle(r))
 // Frequency is the decayed counter of r, under an LFU policy.
 func (a Access) Frequency(r dict.Rec) uint8 { return uint8(a.t.access.decayed(r.Access())) }
 
+// Unused reports whether r has not been accessed for some seconds. LFU knows only the minute, so there that takes one
+// or two minutes.
+func (a Access) Unused(r dict.Rec, seconds uint32) bool {
+	now := &a.t.access
+	if now.lfu {
+		return (now.minutes-r.Access()>>8)&0xffff > 1+seconds/60
+	}
+	return now.idle(r) >= seconds
+}
+
+// RarelyUsed reports whether an LFU policy has counted hardly more than one access to r.
+func (a Access) RarelyUsed(r dict.Rec) bool { return a.t.access.lfu && a.Frequency(r) <= lfuInitial+1 }
+
 // SetIdle sets the last access of k to that many seconds ago. It does nothing under an LFU policy.
 func (a Access) SetIdle(k Key, seconds int64) {
 	var l location

@@ -116,7 +116,7 @@ func begin(o value.Object) (row value.Saving, table *dict.Dict, n int) {
 // block. It is nil for a value that has neither.
 func structureOf(o value.Object) unsafe.Pointer {
 	switch {
-	case o.Rec.Kind() <= dict.KindBlob:
+	case o.Rec.Kind() < dict.KindOther:
 		return nil
 	case o.Class().Freeze != nil:
 		return o.Heap.Ptr(offheap.Ref(o.Rec.Word()))

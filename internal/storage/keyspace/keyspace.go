@@ -13,6 +13,7 @@
 // up its gate: see aside.go.
 //
 // Snapshots don't fork: see cut.go. Expiry and eviction: expire.go, evict.go.
+// Compressed values: compression.go.
 // In a cluster, the hash slot selects the shard: see hashslots.go.
 //
 // Invariants: (1) only a Txn that has locked a record's shard reads or changes the
@@ -72,9 +73,11 @@ type Keyspace struct {
 
 	waitingKeys atomic.Int64 // keys on which clients are blocked
 	waitingGone atomic.Int64 // those of them that have a Waiter with Gone
-	lazyFreed   atomic.Int64 // values left to the trash
 	otherHeaps  int          // heaps made by NewHeap
 	otherUsed   atomic.Int64 // bytes in use outside the shards' heaps
+
+	// Compression has the dictionaries of the compressed values.
+	Compression Compression
 }
 
 // New returns an empty keyspace.
@@ -115,6 +118,8 @@ func New(o Options) (*Keyspace, error) {
 		ks.shards = append(ks.shards, sh)
 	}
 	ks.instants.open.Store(new([]*Instant))
+	space.Codec = &ks.Compression.Codec
+	ks.Compression.positions = make([]sweepPosition, len(ks.shards))
 	ks.policy.init(ks)
 	ks.trash.init(ks)
 	return ks, nil
@@ -179,7 +184,7 @@ func (ks *Keyspace) Mapped() int64 { return ks.space.Mapped() }
 func (ks *Keyspace) Claimed() int64 { return ks.space.InUse() }
 
 // LazyFreed is how many values were freed in the background since the start.
-func (ks *Keyspace) LazyFreed() int64 { return ks.lazyFreed.Load() }
+func (ks *Keyspace) LazyFreed() int64 { return ks.trash.values.Load() }
 
 // Relax should be called about ten times a second: see offheap.Space.Relax.
 func (ks *Keyspace) Relax() { ks.space.Relax() }

@@ -20,10 +20,13 @@ func (ks *Keyspace) NewStaging() *Staging { return &Staging{ks: ks, dbs: map[int
 func (s *Staging) Select(t *Txn, db int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for len(s.dbs[db]) < len(s.ks.shards) {
-		tb := s.ks.newTable()
-		tb.staged = true
-		s.dbs[db] = append(s.dbs[db], tb)
+	if s.dbs[db] == nil {
+		for range s.ks.shards {
+			tb := s.ks.newTable()
+			tb.staged = true
+			s.dbs[db] = append(s.dbs[db], tb)
+		}
+		s.ks.Compression.staged.add(s.dbs[db])
 	}
 	t.db, t.staged = stagedSlot, s.dbs[db]
 }
@@ -32,6 +35,7 @@ func (s *Staging) Select(t *Txn, db int) {
 // it does nothing.
 func (s *Staging) Discard() {
 	for _, column := range s.dbs {
+		s.ks.Compression.staged.remove(column)
 		for i, tb := range column {
 			s.ks.trash.add(discarded{sh: s.ks.shards[i], tb: tb})
 		}
@@ -54,6 +58,7 @@ func (g Global) Replace(s *Staging) {
 		g.changedEverything(sh)
 	}
 	for db, column := range s.dbs {
+		ks.Compression.staged.remove(column)
 		slot := ks.slot(db)
 		ks.settle()
 		for i, tb := range column {

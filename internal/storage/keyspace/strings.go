@@ -93,6 +93,7 @@ func (s Strings) Edit(k Key, n int) []byte {
 		return l.newString(t, k, n)
 	}
 	o := l.object()
+	t.ks.Compression.Expansion.BeforeEdit(k.Hash, o)
 	l.sh.changed(t, k)
 	t.ks.preserve(l.sh, l.tb, o.Rec)
 	switch {

@@ -3,6 +3,7 @@ package keyspace
 import (
 	"math"
 	"sync"
+	"sync/atomic"
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/ds/dict"
@@ -67,6 +68,8 @@ type trash struct {
 	list  []discarded
 	stop  bool
 	done  chan struct{}
+
+	values atomic.Int64 // how many single values were left to it
 }
 
 const (
@@ -171,7 +174,7 @@ func (ks *Keyspace) free(sh *shard, o value.Object) {
 		sh.discard(o)
 		return
 	}
-	ks.lazyFreed.Add(1)
+	ks.trash.values.Add(1)
 	ks.trash.add(discarded{sh: sh, kind: o.Rec.Kind(), word: o.Rec.Word()})
 }
 

@@ -217,6 +217,9 @@ func (t *Txn) LookupRead(k Key) (o value.Object, ok bool) {
 	}
 	t.Stats.Hits++
 	o = l.object()
+	if o.Compressed() {
+		t.ks.Compression.Expansion.NoteRead(k.Hash, o, t.now)
+	}
 	if !t.NoTouch {
 		t.access.touch(o.Rec)
 	}

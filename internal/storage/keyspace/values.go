@@ -16,7 +16,7 @@ type Mutable struct {
 }
 
 // Mutate looks k up for a command that may change its value in place, and notes the access. A
-// running cut that needs the value gets it first.
+// running cut that needs the value gets it first. The value is not compressed.
 func (t *Txn) Mutate(k Key) (m Mutable, ok bool) {
 	ok = m.Open(t, k)
 	return m, ok
@@ -32,6 +32,9 @@ func (m *Mutable) Open(t *Txn, k Key) bool {
 	m.Object = m.l.object()
 	m.l.announce(t)
 	t.journal.beforeChange(t, k, &m.l)
+	if m.Compressed() || m.Rec.Incompressible() {
+		t.ks.Compression.Expansion.BeforeEdit(k.Hash, m.Object)
+	}
 	t.ks.preserve(m.l.sh, m.l.tb, m.Rec)
 	if !t.NoTouch {
 		t.access.touch(m.Rec)

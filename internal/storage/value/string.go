@@ -6,6 +6,7 @@ import (
 	"sigrun/internal/base/num"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/net/resp"
+	"sigrun/internal/storage/codec"
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/sys/offheap"
 )
@@ -15,7 +16,7 @@ import (
 const MaxInline = 4 << 10
 
 func init() {
-	Register(&Class{
+	class := &Class{
 		Name:           "string",
 		Encoding:       stringEncoding,
 		Free:           freeString,
@@ -25,14 +26,33 @@ func init() {
 		AppendRDB:      appendStringRDB,
 		AppendCommands: appendSet,
 		Digest:         func(d Digester, o Object) { d.Part(o.AppendString(nil)) },
-	}, dict.KindRaw, dict.KindLoose, dict.KindInt8, dict.KindInt16, dict.KindInt24, dict.KindInt32, dict.KindInt40,
-		dict.KindInt48, dict.KindInt64, dict.KindBlob)
+	}
+	Register(class, dict.KindRaw, dict.KindLoose, dict.KindInt8, dict.KindInt16, dict.KindInt24, dict.KindInt32,
+		dict.KindInt40, dict.KindInt48, dict.KindInt64, dict.KindBlob)
+	// Strings of codec.MinLength bytes have the encoding "raw", whatever their kind.
+	RegisterCompression(class, &Compression{
+		Kind:       dict.KindCompressedString,
+		Length:     Object.StringLen,
+		MaxLength:  codec.MaxLength,
+		AppendFlat: func(dst []byte, o Object) ([]byte, bool) { return o.AppendString(dst), true },
+		Restore:    restoreString,
+	})
 	RegisterLoader(rdb.TypeString, loadString)
 }
 
+// restoreString makes a blob even of a short string, because its record must not move.
+func restoreString(h *offheap.Heap, payload, flat []byte) dict.Kind {
+	PutBlob(payload, h.Clone(flat), len(flat))
+	return dict.KindBlob
+}
+
 func appendStringRDB(dst []byte, o Object, p *rdb.Packer) []byte {
-	if o.Rec.IsInt() {
+	switch {
+	case o.Rec.IsInt():
 		return rdb.AppendIntString(dst, o.Rec.Int())
+	case o.Compressed():
+		o.WithFlat(func(flat []byte) { dst = rdb.AppendString(dst, flat, p) })
+		return dst
 	}
 	return rdb.AppendString(dst, o.Bytes(), p)
 }
@@ -61,7 +81,7 @@ func loadString(r *rdb.Reader, b Builder) error {
 }
 
 // IsString reports whether o is a string, integers included.
-func (o Object) IsString() bool { return o.Rec.Kind() < dict.KindOther }
+func (o Object) IsString() bool { return o.Rec.Kind() <= dict.KindCompressedString }
 
 // Blob is the block and the length of a string outside its record.
 func (o Object) Blob() (r offheap.Ref, n int) {
@@ -75,13 +95,16 @@ func PutBlob(v []byte, r offheap.Ref, n int) {
 	binary.LittleEndian.PutUint64(v[8:], uint64(n))
 }
 
-// Bytes is a view of a string that is not an integer.
+// Bytes is a view of a string that is not an integer. For a compressed string it is a fresh copy.
 func (o Object) Bytes() []byte {
-	if o.Rec.Kind() == dict.KindBlob {
+	switch kind := o.Rec.Kind(); {
+	case kind < dict.KindBlob:
+		return o.Rec.Value()
+	case kind == dict.KindBlob:
 		r, n := o.Blob()
 		return o.Heap.Space().Bytes(r, n)
 	}
-	return o.Rec.Value()
+	return o.Flat()
 }
 
 // AppendString appends the string o, integers in decimal.
@@ -94,8 +117,11 @@ func (o Object) AppendString(dst []byte) []byte {
 
 // StringLen is the length of the string o in bytes.
 func (o Object) StringLen() int {
-	if o.Rec.IsInt() {
+	switch {
+	case o.Rec.IsInt():
 		return num.IntWidth(o.Rec.Int())
+	case o.Compressed():
+		return o.Frame().Length
 	}
 	return len(o.Bytes())
 }

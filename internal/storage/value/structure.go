@@ -1,6 +1,7 @@
 package value
 
 import (
+	"sigrun/internal/base/invariant"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/sys/offheap"
@@ -24,7 +25,10 @@ type Structure[Cursor any] interface {
 }
 
 // Root is the first block of a value that is a [Structure].
-func (o Object) Root() offheap.Ref { return offheap.Ref(o.Rec.Word()) }
+func (o Object) Root() offheap.Ref {
+	invariant.Assert(!o.Compressed(), "a compressed value has no structure")
+	return offheap.Ref(o.Rec.Word())
+}
 
 // RegisterStructure is [RegisterModule] for a type whose values are a [Structure], of which at returns a view. It fills
 // in the operations that manage memory: Outside, Effort, FreeSome, Copy and Defrag.

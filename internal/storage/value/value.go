@@ -90,7 +90,8 @@ type Class struct {
 	// If no part is left, the value may only be freed.
 	Expire func(o Object, now int64, n int, gone func(part []byte)) (kind dict.Kind, left int)
 
-	module bool // set by RegisterModule
+	module      bool         // set by RegisterModule
+	compression *Compression // set by RegisterCompression
 }
 
 // Elements describes how to save a large value incrementally: first the number of
@@ -133,7 +134,7 @@ const FreezeFrom = 32 << 10
 
 // Table is the table of o's elements; nil if it has none.
 func (o Object) Table() *dict.Dict {
-	if o.Rec.Kind() <= dict.KindBlob {
+	if o.Rec.Kind() < dict.KindOther {
 		return nil
 	}
 	e := o.Class().Elements
@@ -165,7 +166,8 @@ const (
 	KindVectorSet
 	KindSuggestions
 
-	KindHashTimed = dict.KindTimed // a KindHash with fields that expire
+	KindHashTimed      = dict.KindTimed // a KindHash with fields that expire
+	KindJSONCompressed = dict.KindCompressedOther
 )
 
 // HasTags reports whether the class of a kind has Tags.

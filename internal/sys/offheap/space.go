@@ -29,6 +29,9 @@ const (
 type Space struct {
 	base unsafe.Pointer
 
+	// Codec is what decodes the compressed values in the space. Its owner sets it before there are any.
+	Codec any
+
 	mu        sync.Mutex
 	size      uint64 // bytes reserved
 	top       uint32 // first page that was never handed out

@@ -72,3 +72,10 @@ func lowerPriority(niceness int) {
 		&unix.SchedAttr{Size: unix.SizeofSchedAttr, Policy: unix.SCHED_BATCH, Nice: int32(niceness)}, 0)
 	Nap(50 * time.Microsecond)
 }
+
+// cpuTime returns the nanoseconds for which the calling thread has run.
+func cpuTime() int64 {
+	var used unix.Timespec
+	_ = unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &used) // every Linux has this clock
+	return used.Nano()
+}

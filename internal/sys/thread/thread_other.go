@@ -29,3 +29,6 @@ const (
 
 // lowerPriority does nothing here.
 func lowerPriority(int) {}
+
+// cpuTime stands in for the thread's CPU time with the time that passes.
+func cpuTime() int64 { return clock.Real.Mono() }

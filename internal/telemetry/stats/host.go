@@ -59,6 +59,15 @@ type Cycle struct {
 	EvictedClients atomic.Int64
 	LazyFreed      atomic.Int64 // objects freed in the background
 	Reclaim        Reclaim
+	Compress       Compress
+}
+
+// Compress counts the work of compressing values.
+type Compress struct {
+	Stored          atomic.Int64 // values that were compressed
+	Rejected        atomic.Int64 // values that did not shrink
+	BackgroundNanos atomic.Int64 // of the compressor's own goroutine
+	ForegroundNanos atomic.Int64 // of commands and loaders that had to make room
 }
 
 // Reset sets the counts to zero that CONFIG RESETSTAT does.

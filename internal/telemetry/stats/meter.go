@@ -18,7 +18,7 @@ type Memory struct {
 	Clients  int64  // buffers and state of clients, as last measured
 	Modules  int64  // what modules hold on the Go heap, with the garbage that they allow
 	Scripts  int64  // cached scripts and function libraries
-	Own      int64  // Go objects of the server itself, when it was empty
+	Own      int64  // Go objects of the server itself, when it was empty, and the dictionaries of compression
 	Other    int64  // Go objects beyond these, in use when garbage was last collected
 	Live     int64  // all Go objects that were in use then
 	Heap     int64  // Go objects, garbage among them
@@ -101,6 +101,9 @@ func (m *Meter) Limited() int64 {
 
 // AddModules reports by how many bytes search has grown on the Go heap, or shrunk.
 func (m *Meter) AddModules(bytes int64) { m.modules.Add(bytes) }
+
+// AddOwn reports by how many bytes the server's own structures have grown on the Go heap since Begin, or shrunk.
+func (m *Meter) AddOwn(bytes int64) { m.own.Add(bytes) }
 
 // SetScripts reports how many bytes cached scripts and function libraries take.
 func (m *Meter) SetScripts(bytes int64) { m.scripts.Store(bytes) }

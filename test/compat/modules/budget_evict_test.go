@@ -13,7 +13,8 @@ import (
 // startEvictingCache starts a server with a maxmemory of 40 MB, and nearly fills it with volatile
 // keys. It takes about 23 MB of new data without evicting first.
 func startEvictingCache(t *testing.T, policy string, args ...string) (*testkit.Server, *testkit.Client) {
-	s := testkit.StartSigrun(t, append(args, "--maxmemory", "40mb", "--maxmemory-policy", policy)...)
+	args = append(args, "--maxmemory", "40mb", "--maxmemory-policy", policy, "--value-compression", "no")
+	s := testkit.StartSigrun(t, args...)
 	c := s.Dial(t)
 	c.MustDo("EVAL", "for i = 1, 3000 do server.call('SETEX', 'f' .. i, 9999, ARGV[1]) end", "0", repeat("x", 12_000))
 	if used := c.InfoInt("used_memory"); used < 35<<20 {

@@ -10,9 +10,9 @@ import (
 
 // startFullCache starts a server with a maxmemory of 20 MB, and fills most of it with volatile keys.
 func startFullCache(t *testing.T, policy string) (*testkit.Server, *testkit.Client) {
-	s := testkit.StartSigrun(t, "--maxmemory", "20mb", "--maxmemory-policy", policy)
+	s := testkit.StartSigrun(t, "--maxmemory", "20mb", "--maxmemory-policy", policy, "--value-compression", "no")
 	c := s.Dial(t)
-	c.MustDo("EVAL", "for i = 1, 1200 do server.call('SETEX', 'f' .. i, 9999, ARGV[1]) end", "0", repeat("x", 10_000))
+	c.MustDo("EVAL", "for i = 1, 1200 do server.call('SETEX', 'f' .. i, 9999, ARGV[1]) end", "0", repeat("x", 12_000))
 	return s, c
 }
 

@@ -171,6 +171,7 @@ func TestBudgetAllowsWhatIsInProportion(t *testing.T) {
 	testkit.NeedModule(t, "timeseries")
 	testkit.NeedModule(t, "bloom")
 	c := testkit.StartSigrun(t, "--maxmemory", "20mb", "--maxmemory-policy", "volatile-lru").Dial(t)
+	c.MustDo("CONFIG", "SET", "value-compression", "no") // so that the cache stays full
 	converse(t, c, counting("SETRANGE f%[1]d 100000 x; EXPIRE f%[1]d 9999;", 250))
 	c.MustDo("CONFIG", "SET", "command-work-limit", "1")
 	converse(t, c, "JSON.SET j $ "+jsonArray(`{"a":1,"b":"text"}`, 20_000)+`

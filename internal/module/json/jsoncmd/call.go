@@ -16,14 +16,13 @@ const (
 	maxKeptBytes  = 256 << 10
 )
 
-// call is what a reader and a writer have in common: the running command, and its current document and path.
+// call is what a reader and a writer have in common: the running command, and its current path.
 type call struct {
 	ctx        *command.Ctx
 	out        *resp.Writer // ctx.W
 	replyStart int          // offset in out
 	meter      meter
 
-	doc    jsondoc.Doc
 	path   jsonpath.Path
 	finder jsonpath.Finder
 	parser jsondoc.Parser // holds the values among the arguments, and those that the command computes
@@ -56,12 +55,6 @@ func (c *call) end(err error) (reusable bool) {
 func (c *call) setBudget(b *budget.Budget) {
 	c.meter.budget = b
 	c.finder.Budget = b
-}
-
-// setDocument makes doc, which is that of key number i, the current document.
-func (c *call) setDocument(i int, doc jsondoc.Doc) {
-	c.doc = doc
-	c.meter.addDocument(i, doc.Size())
 }
 
 // setPath parses text and makes it the current path.

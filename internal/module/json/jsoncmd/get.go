@@ -210,7 +210,7 @@ func (r *reader) printMatches(legacy bool, level int) (found bool, err error) {
 
 // printValue appends the text of v to the reply. It stops early when the budget is spent.
 func (r *reader) printValue(v jsondoc.Value, level int) {
-	if r.printer.Compact() && r.doc.Size() <= smallDocument {
+	if r.printer.Compact() && r.size <= smallDocument {
 		r.out.Buf = v.AppendText(r.out.Buf)
 		return
 	}

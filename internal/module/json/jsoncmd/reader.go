@@ -12,6 +12,8 @@ import (
 // besides the reply.
 type reader struct {
 	call
+	root    jsondoc.Value // of the current document
+	size    int           // of that document, in bytes
 	printer jsondoc.Printer
 	first   jsondoc.Value // the result of findFirst
 }
@@ -23,14 +25,15 @@ func (r *reader) open(i int) (found bool, err error) {
 		return false, errWrongType
 	}
 	if found {
-		r.setDocument(i, json.Of(o))
+		r.root, r.size = json.Root(o), json.Size(o)
+		r.meter.addDocument(i, r.size)
 	}
 	return found, nil
 }
 
 // findFirst puts the first match of the current path into r.first.
 func (r *reader) findFirst() (found bool, err error) {
-	err = r.finder.Each(&r.path, r.doc.Root(), func(v jsondoc.Value) bool {
+	err = r.finder.Each(&r.path, r.root, func(v jsondoc.Value) bool {
 		r.first = v
 		found = true
 		return false
@@ -44,7 +47,7 @@ func (r *reader) findFirst() (found bool, err error) {
 // eachMatch calls write for the matches of the current path, and charges for what it adds to the reply. It returns
 // their number.
 func (r *reader) eachMatch(write func(i int, v jsondoc.Value)) (n int, err error) {
-	err = r.finder.Each(&r.path, r.doc.Root(), func(v jsondoc.Value) bool {
+	err = r.finder.Each(&r.path, r.root, func(v jsondoc.Value) bool {
 		write(n, v)
 		n++
 		return r.meter.chargeReply(0) == nil
@@ -72,7 +75,7 @@ func (r *reader) writeMatches(wanted kindSet, write format) error {
 // result writes nothing once the budget is spent.
 func (r *reader) chargedFirst(write format) format {
 	return func(out *resp.Writer, v jsondoc.Value) {
-		if r.doc.Size() <= smallDocument || r.meter.chargeReply(v.PrintedSize()) == nil {
+		if r.size <= smallDocument || r.meter.chargeReply(v.PrintedSize()) == nil {
 			write(out, v)
 		}
 	}

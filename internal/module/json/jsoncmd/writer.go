@@ -24,7 +24,8 @@ type writer struct {
 	call
 	maxSize func() int64 // returns json.max-document-size
 
-	record  keyspace.Mutable // of the current document
+	doc     jsondoc.Doc      // the current document
+	record  keyspace.Mutable // of that document
 	editor  jsondoc.Editor
 	matches matchList
 	targets targetList
@@ -43,7 +44,8 @@ func (w *writer) open(i int) (found bool, err error) {
 		return false, errWrongType
 	}
 	if found {
-		w.setDocument(i, json.Of(w.record.Object))
+		w.doc = json.Of(w.record.Object)
+		w.meter.addDocument(i, w.doc.Size())
 		w.editor.Open(w.doc)
 	}
 	return found, nil

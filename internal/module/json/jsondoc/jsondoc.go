@@ -35,5 +35,7 @@
 // That also makes a [Snapshot] cheap. While there is one, edits copy these blocks instead of overwriting them, a
 // technique known as path copying.
 //
+// A document can also be made flat again, as one item without links (flat.go). That is the form that is compressed.
+//
 // The packed form exists only in memory. Files and replicas get text.
 package jsondoc

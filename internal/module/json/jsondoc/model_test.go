@@ -179,11 +179,35 @@ func (r *trial) check() {
 	}
 	free(copied)
 	r.checkLookups(d.Root(), r.root)
+	r.checkFlat(want)
 	if r.snapshot == nil {
 		r.cursor, _ = d.Defrag(&offheap.Mover{Heap: r.heap, Budget: 200}, r.cursor)
 		r.snapshot, r.frozen = d.Freeze(), want
 	} else {
 		r.thaw()
+	}
+}
+
+// checkFlat makes the document flat, and a document of that again.
+func (r *trial) checkFlat(want string) {
+	flat, ok := r.editor.Doc.Root().AppendFlat([]byte("head"))
+	if !ok {
+		return // TestLongContainersAreNotFlat checks when
+	}
+	v := FromFlat(flat[len("head"):])
+	restored := new(Editor).New(r.heap, v)
+	defer free(restored)
+	r.checkLookups(restored.Root(), r.root)
+	if !v.Equal(mustParse(r.t, want)) || string(restored.Root().AppendText(nil)) != want {
+		r.t.Fatal("the flat form or the document made of it differs from the model")
+	}
+}
+
+func TestLongContainersAreNotFlat(t *testing.T) {
+	for members, want := range map[int]bool{maxFlatItems / 2: true, maxFlatItems/2 + 1: false} {
+		if _, ok := largeObject(t, members).Doc.Root().AppendFlat(nil); ok != want {
+			t.Errorf("an object of %d members: %v", members, ok)
+		}
 	}
 }
 

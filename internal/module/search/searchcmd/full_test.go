@@ -17,7 +17,7 @@ func (c searcher) putOversized(key string) {
 // so it takes only those.
 func (c searcher) fillCache() {
 	c.t.Helper()
-	c.run("CONFIG SET maxmemory-policy volatile-lru")
+	c.run("CONFIG SET maxmemory-policy volatile-lru value-compression no")
 	c.leaveRoom(8 << 20)
 	for round := 0; c.Info("evicted_keys") == "0"; round++ {
 		c.run(`EVAL "for i = 1, 50 do server.call('SETEX', 's%d:' .. i, 9999, string.rep('x', 4000)) end" 0`, round)

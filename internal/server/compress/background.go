@@ -1,0 +1,213 @@
+package compress
+
+import (
+	"runtime/debug"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/config"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/sys/thread"
+)
+
+// worker is the background goroutine. Its times are monotonic nanoseconds.
+type worker struct {
+	*Compressor
+	settled func()
+
+	gate  *keyspace.Gate // nil until the first batch, because every global transaction has to take it
+	tx    *keyspace.Txn
+	pacer thread.Pacer
+	yield yield
+	owed  int64 // the rest that the work so far demands
+
+	nextRound int64     // after a round in vain, the next waits until then
+	finished  situation // the one in which a whole round has left nothing to do
+	released  int64     // the number of compressions at the last release
+	gathered  int64     // when a batch has last found a value
+	collected int64     // when garbage was last collected
+}
+
+// situation changes with everything that could make another round worthwhile.
+type situation struct {
+	task  task
+	calls uint64
+	data  int64
+}
+
+const (
+	searchPercent = 1   // of a core, while there is little to find
+	fullPercent   = 100 // while memory is far above the limit, as for eviction
+
+	roundPause = int64(500 * time.Millisecond)
+	leastRest  = int64(2 * time.Millisecond)
+	maxRest    = int64(time.Second) // even if the work before it seemed long, as on a stalled machine
+	// The encoders go when nothing is left to do, or else after releaseAfter without a value.
+	releaseAfter = int64(3 * time.Second)
+	collectEvery = int64(10 * time.Second)
+)
+
+func (w *worker) run() {
+	for {
+		select {
+		case <-w.quit:
+			return
+		case <-w.wake:
+		}
+		for w.round() {
+			w.tidy()
+		}
+		w.train(false)
+		w.tidy()
+	}
+}
+
+func (w *worker) closing() bool {
+	select {
+	case <-w.quit:
+		return true
+	default:
+		return false
+	}
+}
+
+func (w *worker) situation() situation {
+	return situation{w.task(w.used()), w.calls.Load(), w.opt.Keyspace.Used()}
+}
+
+// round works until the sweep has come round, if that is due. It reports whether the next round should follow at once.
+func (w *worker) round() (again bool) {
+	start := w.situation()
+	waits := start == w.finished || start.task != compressAll && clock.Real.Mono() < w.nextRound
+	if start.task == nothing || waits {
+		return false
+	}
+	if start.task != w.finished.task {
+		w.yield.credit.Store(maxCredit)
+	}
+	w.finished = situation{task: start.task}
+	found, pending := false, false
+	for end := w.state.Rounds() + 1; w.state.Rounds() <= end; { // it may begin in the middle of a shard
+		t := w.task(w.used())
+		if t == nothing || w.closing() {
+			return false
+		}
+		result := w.batch(t)
+		found = found || result.stored > 0
+		pending = pending || result.pending
+		w.train(false)
+	}
+	if w.train(true) || found {
+		return true
+	}
+	w.nextRound = clock.Real.Mono() + roundPause
+	if !pending {
+		w.finished = start
+	}
+	return false
+}
+
+// batch does one batch of a task, and then gives way for as long as its share of a core demands.
+func (w *worker) batch(t task) tally {
+	if w.gate == nil {
+		w.gate = w.opt.Keyspace.NewGate()
+		w.tx = w.opt.Keyspace.NewTxn(w.gate, nil)
+	}
+	var result tally
+	cost := thread.Cost(func() { result = w.step(t) })
+	now := clock.Real.Mono()
+	w.yield.note(result)
+	if t == compressAll {
+		w.relief.note(result, now)
+	}
+	if result.gathered > 0 {
+		w.gathered = now
+	}
+	w.rest(cost, w.percent(t))
+	return result
+}
+
+func (w *worker) step(t task) tally {
+	w.gate.Lock()
+	defer w.gate.Unlock()
+	w.tx.SetNow(clock.Millis(w.opt.Clock))
+	if t != expandAll {
+		return w.compressBatch(w.tx, t, w.tx.Locks.Outside)
+	}
+	var b batch
+	b.expand(w.tx)
+	b.tally.saved = int64(b.tally.gathered) // for the yield: this search pays by what it expands
+	return b.tally
+}
+
+// percent is the share of a core for a task.
+func (w *worker) percent(t task) int64 {
+	switch limit := w.limit(); {
+	case t == compressAll && w.used()-margin(limit) > limit:
+		return fullPercent
+	case t == compressAll || w.yield.good():
+		return w.opt.Config.Int(config.ValueCompressionCPU)
+	}
+	return searchPercent
+}
+
+// rest books a time of work, and sleeps once enough has added up. Training cuts a sleep short, because each value that
+// is compressed without the dictionary has to be compressed again.
+func (w *worker) rest(worked, percent int64) {
+	w.opt.Host.Cycle.Compress.BackgroundNanos.Add(worked)
+	w.owed = min(w.owed+worked*(fullPercent-percent)/percent, maxRest)
+	if w.owed < leastRest {
+		w.pacer.Yield()
+		return
+	}
+	for w.owed > 0 && !w.closing() && !w.trainer.full() {
+		began := clock.Real.Mono()
+		clock.Sleep(time.Duration(min(w.owed, 5*leastRest)))
+		w.owed = max(w.owed-(clock.Real.Mono()-began), -leastRest)
+	}
+}
+
+// train makes a dictionary if the samples are ready, and reports whether the codec has adopted it.
+func (w *worker) train(endOfRound bool) (adopted bool) {
+	isFirst := w.codec.Stats.Dictionaries.Load() == 0
+	samples := w.trainer.take(endOfRound && isFirst)
+	if samples == nil {
+		return false
+	}
+	cost := thread.Cost(func() {
+		w.opt.Panics.Try("training a dictionary", func() { adopted = w.codec.Train(samples) })
+	})
+	w.trainer.trained(adopted, uint64(w.state.Rounds()))
+	if adopted {
+		w.nextRound, w.finished = 0, situation{}
+	}
+	w.rest(cost, w.opt.Config.Int(config.ValueCompressionCPU))
+	return adopted
+}
+
+// tidy frees old dictionaries. Once the work has come to an end, it gives back the memory that the work has needed.
+func (w *worker) tidy() {
+	now, work := clock.Real.Mono(), &w.opt.Host.Cycle.Compress
+	situation := w.situation()
+	off := situation.task == nothing && w.mode() == config.CompressNothing
+	done := off || situation == w.finished || now-max(w.gathered, w.relief.gainedAt.Load()) > releaseAfter
+	if done {
+		w.codec.Rest()
+	} else {
+		w.codec.Collect()
+	}
+	bytes := w.codec.Stats.DictionaryBytes.Load()
+	w.opt.Host.Meter.AddOwn(bytes - w.counted.Swap(bytes))
+	if bytes == 0 {
+		w.trainer.reset()
+	}
+	stored := work.Stored.Load()
+	if !done || stored == w.released || w.collected != 0 && now-w.collected < collectEvery {
+		return
+	}
+	w.released, w.collected = stored, now
+	w.settled()
+	if w.opt.OwnProcess {
+		debug.FreeOSMemory()
+	}
+}

@@ -1,0 +1,215 @@
+// Package compress decides when values are compressed, and how much time that may take. A batch does the work
+// (batch.go).
+//
+// One goroutine compresses idle values in the background, with a bounded share of a core (background.go). A client can
+// write faster than that. So at maxmemory the writers compress too, in the time that they would otherwise spend on
+// eviction (foreground.go). Both feed the training of dictionaries (trainer.go).
+package compress
+
+import (
+	"math"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/config"
+	"sigrun/internal/storage/codec"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/sys/contain"
+	"sigrun/internal/telemetry/stats"
+)
+
+// Options of a Compressor.
+type Options struct {
+	Keyspace   *keyspace.Keyspace
+	Config     *config.Store
+	Clock      clock.Clock // by which values are idle
+	Host       *stats.Host
+	Panics     *contain.Panics
+	OwnProcess bool // it may force a garbage collection
+}
+
+// Compressor compresses the values of a keyspace as the setting value-compression says. It is safe for concurrent use.
+type Compressor struct {
+	opt   Options
+	state *keyspace.Compression
+	codec *codec.Codec
+
+	maxMemory atomic.Int64 // 0 for none
+	calls     atomic.Uint64
+	counted   atomic.Int64 // bytes of dictionaries that the meter knows of
+	batches   sync.Pool
+	trainer   trainer
+	relief    relief
+
+	wake, quit chan struct{}
+	running    sync.WaitGroup
+}
+
+// New returns a Compressor that does nothing until Configure and Start. The keyspace is not in use yet.
+func New(o Options) *Compressor {
+	c := &Compressor{opt: o, wake: make(chan struct{}, 1), quit: make(chan struct{})}
+	c.state = &o.Keyspace.Compression
+	c.codec = &c.state.Codec
+	c.batches.New = func() any { return new(batch) }
+	c.state.Shrink = func(t *keyspace.Txn, limit time.Duration) { c.Shrink(t, c.limit(), int64(limit)) }
+	return c
+}
+
+// Configure is called at the start, and whenever maxmemory or value-compression changes.
+func (c *Compressor) Configure(maxMemory int64) {
+	c.maxMemory.Store(maxMemory)
+	c.relief.reset()
+	c.relief.lowest.Store(math.MaxInt64)
+}
+
+// Start begins the background work. That calls settled when it has freed memory and has come to an end.
+func (c *Compressor) Start(settled func()) {
+	c.running.Go((&worker{Compressor: c, settled: settled}).run)
+}
+
+// Close ends the background work after the present batch. Call it once, before closing the keyspace.
+func (c *Compressor) Close() {
+	close(c.quit)
+	c.running.Wait()
+}
+
+// Check starts work if there is any. Call it at least once a second, with the number of commands so far. It does not
+// block.
+func (c *Compressor) Check(calls uint64) {
+	c.calls.Store(calls)
+	used, limit := c.used(), c.limit()
+	c.relief.observe(used)
+	if used < limit-limit/nearPart {
+		c.relief.reset()
+	}
+	hot := max(limit/hotPart, 2*codec.MaxLength)
+	if used-margin(limit) > limit {
+		hot = 0
+	}
+	c.state.Expansion.Allow(limit-limit/roomyPart-used, hot)
+	if c.task(used) != nothing || c.codec.Stats.DictionaryBytes.Load() > 0 {
+		c.signal()
+	}
+}
+
+func (c *Compressor) signal() {
+	select {
+	case c.wake <- struct{}{}:
+	default:
+	}
+}
+
+// These parts of the limit mark how much room is left.
+const (
+	roomyPart = 4   // with more, values that are read often become plain again
+	nearPart  = 5   // with less, auto compresses idle values
+	fullPart  = 32  // with less, values in use are compressed too
+	hotPart   = 256 // hot values may grow by this much between two checks, even without room
+)
+
+// leastData is the size of the keyspace in bytes below which auto does nothing. The compressor would take more than it
+// saves.
+const leastData = 4 << 20
+
+func (c *Compressor) mode() int64 { return c.opt.Config.Int(config.ValueCompression) }
+
+func (c *Compressor) used() int64 { return c.opt.Host.Meter.Limited() }
+
+// limit is the number of bytes within which the server should stay: maxmemory, or else most of the machine.
+func (c *Compressor) limit() int64 {
+	if limit := c.maxMemory.Load(); limit > 0 {
+		return limit
+	}
+	if total := c.opt.Host.Machine.TotalMemory; total > 0 {
+		return total / 4 * 3
+	}
+	return math.MaxInt64
+}
+
+// enabled reports whether values may be compressed when memory is short.
+func (c *Compressor) enabled() bool {
+	if c.mode() == config.CompressAuto {
+		return c.maxMemory.Load() > 0 && c.opt.Keyspace.Used() >= leastData
+	}
+	return c.mode() == config.CompressIdle
+}
+
+// task is a kind of work.
+type task uint8
+
+const (
+	nothing     task = iota
+	expandAll        // compression has been turned off
+	compressOld      // only the frames that keep an old dictionary alive
+	compressIdle
+	compressAll // whatever is not hot
+)
+
+// task says what the background should do while that many bytes are in use.
+func (c *Compressor) task(used int64) task {
+	limit, enabled, frames := c.limit(), c.enabled(), c.codec.Stats.Frames.Load()
+	switch {
+	case c.mode() == config.CompressNothing && frames > 0 && used < limit-limit/roomyPart:
+		return expandAll
+	case enabled && used > limit-limit/fullPart && c.relief.promise.good():
+		return compressAll
+	case enabled && (used > limit-limit/nearPart || c.mode() == config.CompressIdle):
+		return compressIdle
+	case c.mode() == config.CompressAuto && c.codec.HasOld():
+		return compressOld
+	}
+	return nothing
+}
+
+func (c *Compressor) selectionFor(t task) selection {
+	return selection{
+		plain:       t != compressOld,
+		idleSeconds: uint32(c.opt.Config.Int(config.ValueCompressionIdle)),
+		urgent:      t == compressAll,
+		retry:       uint64(c.state.Rounds()) < c.trainer.retryUntil.Load(),
+	}
+}
+
+// compressBatch does the three steps of one batch. unlocked runs the middle one, for which the gate is not needed.
+func (c *Compressor) compressBatch(tx *keyspace.Txn, t task, unlocked func(func())) tally {
+	b := c.batches.Get().(*batch)
+	defer c.batches.Put(b)
+	b.gather(tx, c.selectionFor(t))
+	if b.tally.gathered == 0 {
+		return b.tally
+	}
+	e := c.codec.Encoder()
+	if e == nil {
+		return b.tally
+	}
+	defer c.codec.Return(e)
+	// After a panic of zstd, the values without a frame count as incompressible.
+	unlocked(func() { c.opt.Panics.Try("compressing a value", func() { b.encode(e) }) })
+	b.commit(tx)
+	c.opt.Host.Cycle.Compress.Stored.Add(int64(b.tally.stored))
+	c.opt.Host.Cycle.Compress.Rejected.Add(int64(b.tally.rejected))
+	if c.trainer.note(b) {
+		c.signal()
+	}
+	return b.tally
+}
+
+// yield tells whether a search for values pays, as a credit in bytes: what the latest batches have saved, less what
+// their time was worth. It is safe for concurrent use, but may then lose an update.
+type yield struct{ credit atomic.Int64 }
+
+// A record is worth looking at if that saves visitCost bytes on average. That is a few percent of the smallest keys.
+const (
+	visitCost = 4
+	triedPart = 16 // and compressing is worth a try if it saves this part
+	maxCredit = 256 << 10
+)
+
+func (y *yield) note(t tally) {
+	cost := visitCost*max(t.visited, 1) + t.gathered/triedPart
+	y.credit.Store(min(max(y.credit.Load()+t.saved-int64(cost), 0), maxCredit))
+}
+
+func (y *yield) good() bool { return y.credit.Load() > 0 }

@@ -1,0 +1,157 @@
+package compress_test
+
+import (
+	"net"
+	"strconv"
+	"strings"
+	"testing"
+
+	"sigrun/internal/testkit"
+)
+
+// load sets the keys from..to-1 as fast as it can, and returns how many were refused.
+func load(c *testkit.Client, from, to int, value func(n int) string) (refused int) {
+	for from < to {
+		var sets [][]string
+		for ; from < to && len(sets) < 200; from++ {
+			sets = append(sets, []string{"SET", "key:" + strconv.Itoa(from), value(from)})
+		}
+		for _, reply := range c.Pipeline(sets...) {
+			if reply.IsError() {
+				refused++
+			}
+		}
+	}
+	return refused
+}
+
+func port(t *testing.T, s *testkit.Server) string {
+	_, port, err := net.SplitHostPort(s.Addr)
+	testkit.NoError(t, err)
+	return port
+}
+
+// follow makes a server a replica, and returns a client of it once it is in sync.
+func follow(t *testing.T, replica, primary *testkit.Server) *testkit.Client {
+	c := replica.Dial(t)
+	c.MustDo("REPLICAOF", "127.0.0.1", port(t, primary))
+	testkit.Eventually(t, "the sync", func() bool { return c.Info("master_link_status") == "up" })
+	return c
+}
+
+func awaitRewrite(t *testing.T, c *testkit.Client) {
+	testkit.Eventually(t, "the rewrite", func() bool {
+		info := c.ReadInfo("persistence")
+		return info.Int(t, "aof_rewrite_in_progress")+info.Int(t, "aof_rewrite_scheduled") == 0
+	})
+}
+
+// The pages take twice the limit unless they are compressed.
+const (
+	limit = 10 << 20
+	pages = 5000
+)
+
+var limited = []string{"--maxmemory", strconv.Itoa(limit)}
+
+func page(n int) string { return strings.Repeat(testkit.Document(n), 7) }
+
+// dataPeak bounds the data in bytes while it is being loaded: the limit with its margin.
+const dataPeak = limit + 1<<20
+
+// TestCompressesBeforeItRefuses gives the background next to no time, so that the writers have to do the work.
+func TestCompressesBeforeItRefuses(t *testing.T) {
+	for mode, fit := range map[string]bool{"auto": true, "no": false} {
+		c := start(t, append(limited, "--value-compression", mode, "--value-compression-cpu-percent", "1")...).Dial(t)
+		if refused := load(c, 0, pages, page); (refused == 0) != fit {
+			t.Errorf("%s: %d of %d writes were refused", mode, refused, pages)
+		}
+		if data := c.InfoInt("sigrun_data_bytes"); data > dataPeak {
+			t.Errorf("%s: the data takes %d bytes", mode, data)
+		}
+	}
+}
+
+func TestCompressesBeforeItEvicts(t *testing.T) {
+	c := start(t, "--maxmemory-policy", "allkeys-lru").Dial(t)
+	load(c, 0, pages, page)
+	if n := c.InfoInt("sigrun_compressions"); n > 0 {
+		t.Errorf("%d values were compressed without a limit", n)
+	}
+	c.MustDo("CONFIG", "SET", "maxmemory", strconv.Itoa(limit))
+	testkit.Eventually(t, "the limit", func() bool { return c.InfoInt("sigrun_data_bytes") < limit })
+	if evicted := c.InfoInt("evicted_keys"); evicted > pages/10 {
+		t.Errorf("%d of %d keys were evicted", evicted, pages)
+	}
+
+	noise := testkit.Noise(1, 5000)
+	refused := load(c, pages, 2*pages, func(int) string { return noise })
+	if data := c.InfoInt("sigrun_data_bytes"); refused > 0 || data > dataPeak {
+		t.Errorf("noise: %d writes were refused, and the data takes %d bytes", refused, data)
+	}
+}
+
+// TestCompressesForALargeWrite has a module's command claim more than the margin above maxmemory.
+func TestCompressesForALargeWrite(t *testing.T) {
+	testkit.NeedModule(t, "bloom")
+	testkit.Long(t, "it fills a cache")
+	c := start(t, "--maxmemory", "40mb", "--maxmemory-policy", "allkeys-lru").Dial(t)
+	load(c, 0, 7000, page)
+	c.MustDo("CMS.INITBYDIM", "sketch", "7500000", "1")
+	if evicted := c.InfoInt("evicted_keys"); evicted > 700 {
+		t.Errorf("%d of 7000 keys were evicted", evicted)
+	}
+}
+
+// TestLoadsFit loads data that fits only compressed. Nothing is idle, and the background has next to no time.
+func TestLoadsFit(t *testing.T) {
+	testkit.Long(t, "it loads 20 MB five times")
+	settings := append(limited, "--value-compression-idle-seconds", "9999", "--value-compression-cpu-percent", "1")
+	primary := start(t, "--appendonly", "yes", "--auto-aof-rewrite-percentage", "0")
+	c := primary.Dial(t)
+	streamed := follow(t, start(t, settings...), primary)
+	load(c, 0, pages, page)
+	c.MustDo("WAIT", "1", "0")
+	c.MustDo("SAVE")
+	digest := c.MustDo("DEBUG", "DIGEST").Text
+	expect := func(what string, c *testkit.Client) {
+		// The pages that the allocator has taken show the peak, because it returns them only after a second.
+		if mapped := c.InfoInt("sigrun_data_mapped_bytes"); mapped > limit*7/4 {
+			t.Errorf("%s takes %d bytes", what, mapped)
+		}
+		if got := c.MustDo("DEBUG", "DIGEST").Text; got != digest {
+			t.Errorf("%s has the digest %s, want %s", what, got, digest)
+		}
+	}
+	expect("the stream", streamed)
+	expect("a full sync", follow(t, start(t, settings...), primary))
+	for what, aof := range map[string]string{"an AOF": "yes", "a snapshot": "no"} {
+		primary.Stop()
+		primary.Restart(append(settings, "--appendonly", aof)...)
+		expect(what, primary.Dial(t))
+	}
+}
+
+func TestDictionariesComeAndGo(t *testing.T) {
+	c := start(t, eager...).Dial(t)
+	const keys = 2000
+	small := func() bool {
+		info := c.ReadInfo("sigrun")
+		all := info.Int(t, "sigrun_compressed_values") == keys
+		return all && 4*info.Int(t, "sigrun_compressed_bytes") < info.Int(t, "sigrun_compressed_plain_bytes")
+	}
+	load(c, 0, keys, testkit.Document)
+	testkit.Eventually(t, "a dictionary to be used", small)
+	if testkit.All() {
+		testkit.Eventually(t, "a dictionary for other data", func() bool {
+			load(c, 0, keys, func(n int) string { return strings.ToUpper(testkit.Document(n)) })
+			awaitInfo(t, c, "sigrun_compressed_values", keys)
+			return small()
+		})
+		awaitInfo(t, c, "sigrun_compression_dictionaries", 1)
+	}
+
+	c.MustDo("CONFIG", "SET", "value-compression", "no")
+	awaitInfo(t, c, "sigrun_compressed_values", 0)
+	awaitInfo(t, c, "sigrun_compression_dictionary_bytes", 0)
+}

@@ -1,0 +1,148 @@
+package compress
+
+import (
+	"sync/atomic"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/storage/keyspace"
+)
+
+// relief is what the writers at the limit know about each other's work. The times are monotonic nanoseconds.
+type relief struct {
+	promise     yield        // of the batches that take values in use too
+	pausedUntil atomic.Int64 // the promise has run out, and nobody tries again before then
+	gainedAt    atomic.Int64 // when a batch has last saved memory
+	paidUntil   atomic.Int64 // when the time that commands have spent will be within their share
+	lowest      atomic.Int64 // the fewest bytes in use since the limit was set
+}
+
+// reset forgets that compression has not paid.
+func (r *relief) reset() {
+	r.promise.credit.Store(maxCredit)
+	r.pausedUntil.Store(0)
+}
+
+func (r *relief) observe(used int64) {
+	if used < r.lowest.Load() {
+		r.lowest.Store(used)
+	}
+}
+
+func (r *relief) note(t tally, now int64) {
+	r.promise.note(t)
+	if t.saved > 0 {
+		r.gainedAt.Store(now)
+	}
+}
+
+// gaining reports whether compression is making room right now.
+func (r *relief) gaining() bool {
+	const lately = int64(10 * time.Millisecond)
+	return r.promise.good() && clock.Real.Mono()-r.gainedAt.Load() < lately
+}
+
+// A search that does not pay is repeated with probeCredit, after a pause that keeps it to a hundredth of the time.
+const (
+	probeCredit = 4 << 10
+	pauseFactor = 100
+	maxPause    = int64(50 * time.Millisecond)
+)
+
+// mayTry reports whether it is time for a batch.
+func (r *relief) mayTry(now int64) bool {
+	if !r.promise.good() && now >= r.pausedUntil.Load() {
+		r.promise.credit.Store(probeCredit)
+	}
+	return r.promise.good()
+}
+
+// A cache may evict instead of compressing, and should if its writers are too many for the cores. So its commands
+// compress for one part in commandShare of the time, after a burst that may run ahead of this by maxDebt: 20 seconds
+// on end. This is the generic cell rate algorithm.
+const (
+	commandShare = 4
+	maxDebt      = int64(time.Minute)
+)
+
+func (r *relief) book(now, worked int64) {
+	r.paidUntil.Store(max(r.paidUntil.Load(), now) + commandShare*worked)
+}
+
+func (r *relief) overworked(now int64) bool { return r.paidUntil.Load()-now > maxDebt }
+
+// margin is by how many bytes the memory may exceed a limit while compression catches up.
+func margin(limit int64) int64 { return max(limit/16, 1<<20) }
+
+// catchUp is how long a command compresses once half of the margin is gone. That slows a writer of large values down.
+const catchUp = int64(10 * time.Millisecond)
+
+// Relieve is for a command that finds more than maxmemory in use. It compresses for about nanos, and reports whether
+// that makes eviction or refusal needless. The owner of tx holds its gate and has no shard locked.
+//
+// Commands pay only for growth. What was there when maxmemory was lowered is left to the background.
+func (c *Compressor) Relieve(tx *keyspace.Txn, nanos int64) bool {
+	r, limit, began := &c.relief, c.limit(), clock.Real.Mono()
+	if !r.mayTry(began) {
+		return false
+	}
+	used := c.used()
+	if !c.enabled() || c.hopeless(used, limit) {
+		r.promise.credit.Store(0)
+		r.pausedUntil.Store(began + maxPause)
+		return false
+	}
+	r.observe(used)
+	floor, margin := max(limit, r.lowest.Load()), margin(limit)
+	isCache := c.opt.Keyspace.Policy() != keyspace.NoEviction
+	if isCache && r.overworked(began) {
+		return used <= floor && r.gaining()
+	}
+	if !r.gaining() {
+		floor = max(limit, min(floor, used-1)) // one batch has to prove that the background can do it
+	}
+	gained := c.Shrink(tx, floor, nanos)
+	c.Shrink(tx, floor+margin/2, catchUp)
+	if isCache {
+		r.book(began, clock.Real.Mono()-began)
+	}
+	used = c.used()
+	if !gained && !r.gaining() {
+		return used <= limit
+	}
+	c.signal()
+	return used <= floor+margin
+}
+
+// hopeless reports whether the limit is out of reach even for data that compresses very well.
+func (c *Compressor) hopeless(used, limit int64) bool {
+	const bestRatio = 8
+	data := c.opt.Keyspace.Used()
+	return used-data+data/bestRatio > limit
+}
+
+// Shrink compresses until no more than goal bytes are in use, for about nanos at most. It gives up when that does not
+// pay. It reports whether it has saved anything. The owner of tx holds its gate and has no shard locked.
+func (c *Compressor) Shrink(tx *keyspace.Txn, goal, nanos int64) (gained bool) {
+	if !c.enabled() || c.used() <= goal {
+		return false
+	}
+	r, began := &c.relief, clock.Real.Mono()
+	if !r.mayTry(began) {
+		return false
+	}
+	now := began
+	for more := true; more; {
+		result := c.compressBatch(tx, compressAll, func(encode func()) { encode() })
+		now = clock.Real.Mono()
+		r.note(result, now)
+		gained = gained || result.saved > 0
+		hasTime := !gained || now-began < nanos // the credit bounds a search in vain, to some milliseconds
+		more = hasTime && r.promise.good() && c.used() > goal
+	}
+	if !r.promise.good() {
+		r.pausedUntil.Store(now + min(pauseFactor*(now-began), maxPause))
+	}
+	c.opt.Host.Cycle.Compress.ForegroundNanos.Add(now - began)
+	return gained
+}

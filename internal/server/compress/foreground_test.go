@@ -1,0 +1,41 @@
+package compress
+
+import (
+	"testing"
+	"time"
+)
+
+// TestWritersAreNotSlowedForGood has writers compress whenever they may, for ten minutes.
+func TestWritersAreNotSlowedForGood(t *testing.T) {
+	const step = int64(time.Millisecond)
+	var r relief
+	var worked, firstRefusal time.Duration
+	for now := step; now <= int64(10*time.Minute); now += step {
+		if !r.overworked(now) {
+			r.book(now, step)
+			worked += time.Duration(step)
+		} else if firstRefusal == 0 {
+			firstRefusal = time.Duration(now)
+		}
+	}
+	burst, rest := firstRefusal.Round(time.Second), (worked - firstRefusal).Round(time.Second)
+	if burst != 20*time.Second || rest != (10*time.Minute-burst)/4 {
+		t.Errorf("they worked for %v, at first for %v on end", worked, firstRefusal)
+	}
+}
+
+func TestSearchInVainPauses(t *testing.T) {
+	var r relief
+	r.reset()
+	batches := 0
+	for ; r.promise.good(); batches++ {
+		r.note(tally{visited: 256, gathered: 200, saved: 100}, 0)
+	}
+	if batches > 300 {
+		t.Errorf("one small value in 256 keys keeps the search going for %d batches", batches)
+	}
+	r.pausedUntil.Store(10)
+	if r.mayTry(9) || !r.mayTry(10) {
+		t.Error("the search does not resume at the end of its pause")
+	}
+}

@@ -1,0 +1,92 @@
+// Package expansion decides when a compressed value becomes plain again: before it is changed in place, and when it is
+// read often enough for the memory that is left.
+package expansion
+
+import (
+	"sync/atomic"
+
+	"sigrun/internal/storage/value"
+)
+
+// Policy is that of one keyspace. The zero value lets no read expand a value. It is safe for concurrent use, but the
+// caller has locked the shard of any value that it passes. hash is that of the value's key.
+type Policy struct {
+	// Count is how many values it has expanded.
+	Count atomic.Int64
+
+	// Bytes by which the data may still grow for values that are read often, and for hot ones.
+	often, hot atomic.Int64
+	// recent has the low halves of the hashes of some keys that were expanded for their use. Other bits of a hash
+	// choose its place.
+	recent [recentKeys]atomic.Uint32
+}
+
+// recentKeys bounds the number of values that stay plain however short memory is.
+const recentKeys = 4096
+
+// The reads in one second from which a value counts as read often, and as hot.
+const (
+	OftenReads = 4
+	HotReads   = 32
+)
+
+// Allow says by how many bytes reads may make the data grow until the next call: for values that are read often, and
+// beyond that for hot ones.
+func (p *Policy) Allow(often, hot int64) {
+	p.often.Store(often)
+	p.hot.Store(hot)
+}
+
+// NoteRead counts a read of the compressed value o at a time in Unix milliseconds, and expands it if it deserves the
+// memory. That cannot be left to the background: a script may read a value a million times before anybody else gets its
+// shard.
+func (p *Policy) NoteRead(hash uint64, o value.Object, now int64) {
+	reads := o.CountRead(now / 1000)
+	if reads >= OftenReads && spend(&p.often, o) || reads >= HotReads && spend(&p.hot, o) {
+		p.expandForUse(hash, o)
+	}
+}
+
+// spend takes from an allowance what expanding o adds, and reports whether there was enough.
+func spend(allowance *atomic.Int64, o value.Object) bool {
+	f := o.Frame()
+	growth := int64(f.Length - len(f.Body))
+	if allowance.Load() < growth {
+		return false
+	}
+	allowance.Add(-growth)
+	return true
+}
+
+// BeforeEdit prepares any value for a change in place, after which it may compress better.
+func (p *Policy) BeforeEdit(hash uint64, o value.Object) {
+	o.Rec.SetIncompressible(false)
+	if o.Compressed() {
+		p.expandForUse(hash, o)
+	}
+}
+
+// Expand makes the compressed value o plain.
+func (p *Policy) Expand(o value.Object) {
+	o.Expand()
+	p.Count.Add(1)
+}
+
+// ExpandIfRoom is Expand within the allowance for values that are read often. It reports whether that sufficed.
+func (p *Policy) ExpandIfRoom(o value.Object) bool {
+	room := spend(&p.often, o)
+	if room {
+		p.Expand(o)
+	}
+	return room
+}
+
+func (p *Policy) expandForUse(hash uint64, o value.Object) {
+	p.Expand(o)
+	p.place(hash).Store(uint32(hash))
+}
+
+// Recent reports whether a key's value was expanded for its use lately. It should then stay plain until it is idle.
+func (p *Policy) Recent(hash uint64) bool { return p.place(hash).Load() == uint32(hash) }
+
+func (p *Policy) place(hash uint64) *atomic.Uint32 { return &p.recent[hash>>32%recentKeys] }

@@ -1,0 +1,196 @@
+package keyspace
+
+import (
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"sigrun/internal/ds/dict"
+	"sigrun/internal/storage/codec"
+	"sigrun/internal/storage/expansion"
+	"sigrun/internal/storage/value"
+	"sigrun/internal/sys/offheap"
+)
+
+// Compression is what a keyspace knows about its compressed values. Package server/compress decides when to compress,
+// and does it through a Sweep. Lookups expand the values that are changed in place or read often.
+//
+// Neither step changes what a key holds. So they are nothing to a cut, a watcher, an index or the feed, and they keep
+// the record's access and epoch bits.
+//
+// It is safe for concurrent use.
+type Compression struct {
+	Codec     codec.Codec
+	Expansion expansion.Policy
+	// Shrink, unless nil, does the work of MakeRoom. Set it before the keyspace is in use.
+	Shrink func(t *Txn, limit time.Duration)
+
+	turn      atomic.Uint64   // how many shards the sweep has left behind
+	positions []sweepPosition // by shard, and guarded by its lock
+	staged    stagedTables
+}
+
+// The limits for MakeRoom. A load has to stay within the memory, whatever that takes. A replica must not fall far
+// behind its primary either.
+const (
+	RoomForLoad   = 100 * time.Millisecond
+	RoomForStream = 2 * time.Millisecond
+)
+
+// MakeRoom is for the writers that pass no admission, such as loaders. While memory is above its limit, it compresses
+// for up to about the given time. The owner of t holds its gate and has no shard locked.
+func (c *Compression) MakeRoom(t *Txn, limit time.Duration) {
+	if c.Shrink != nil {
+		c.Shrink(t, limit)
+	}
+}
+
+// Rounds is how often the sweep has passed all shards. It grows by a fraction with each shard.
+func (c *Compression) Rounds() float64 { return float64(c.turn.Load()) / float64(len(c.positions)) }
+
+// Sweep takes part in the search for values to compress, which goes round and round. All Sweeps of a keyspace share one
+// position. They finish a shard before they start the next, so that the slabs of its plain values become free as a
+// whole. They never wait for a shard.
+//
+// The zero value is ready. For Next and Relock, the owner of t holds its gate and has no shard locked.
+type Sweep struct {
+	// Visited is the number of records and buckets that the last call of Next has looked at.
+	Visited int
+	// Skipped says that a busy shard or a frozen value has been passed over since that call began.
+	Skipped bool
+
+	at   location // Next sets its shard, and Find the rest
+	refs []offheap.Ref
+}
+
+type sweepPosition struct {
+	table  int
+	pos    uint64
+	record int // within the bucket, which may hold a dozen large values
+}
+
+// sweepRecords take some ten microseconds.
+const sweepRecords = 256
+
+// Next visits the next records of one shard, until visit returns false or there have been enough. table is for Find.
+func (s *Sweep) Next(t *Txn, visit func(table int, o value.Object) (more bool)) {
+	c := &t.ks.Compression
+	turn := c.turn.Load()
+	s.at.sh, s.Visited, s.Skipped = t.ks.shards[turn%uint64(len(t.ks.shards))], 0, false
+	if !s.Relock(t) {
+		c.turn.CompareAndSwap(turn, turn+1)
+		return
+	}
+	defer t.Unlock()
+	p := &c.positions[s.at.sh.index]
+	for more := true; more && s.Visited < sweepRecords; {
+		tb := c.staged.table(s.at.sh, p.table)
+		if tb == nil {
+			*p = sweepPosition{}
+			c.turn.CompareAndSwap(turn, turn+1)
+			return
+		}
+		more = s.bucket(tb, p, visit)
+	}
+}
+
+// bucket visits the rest of one bucket, and advances the position.
+func (s *Sweep) bucket(tb *table, p *sweepPosition, visit func(int, value.Object) bool) (more bool) {
+	sh, next := s.at.sh, uint64(0)
+	s.refs, next = tb.d.Scan(sh.heap, p.pos, s.refs[:0])
+	for _, r := range s.refs {
+		offheap.Prefetch(sh.heap.Ptr(r))
+	}
+	for p.record < len(s.refs) {
+		o := sh.object(s.refs[p.record])
+		p.record++
+		s.Visited++
+		if sh.frozenAt(o) != nil { // the cut knows it by its blocks
+			s.Skipped = true
+		} else if !visit(p.table, o) {
+			return false
+		}
+	}
+	s.Visited++
+	p.pos, p.record = next, 0
+	if next == 0 {
+		p.table++
+	}
+	return true
+}
+
+// lockTries outlast a usual command.
+const lockTries = 200
+
+// Relock locks the shard that Next has visited, unless somebody holds it for longer. The caller unlocks t.
+func (s *Sweep) Relock(t *Txn) bool {
+	for range lockTries {
+		if t.Locks.TryLockOne(t.Locks.ShardHash(s.at.sh.index)) {
+			return true
+		}
+	}
+	s.Skipped = true
+	return false
+}
+
+// Find looks a key up again after Relock. The key, and even the table, may be another one by now. ok is false if it is
+// absent or frozen.
+func (s *Sweep) Find(t *Txn, table int, k Key) (o value.Object, ok bool) {
+	l := &s.at
+	l.tb = t.ks.Compression.staged.table(l.sh, table)
+	if l.tb == nil {
+		return o, false
+	}
+	l.d = l.tb.d.For(k.Hash)
+	if !l.d.Find(l.sh.heap, k.Hash, k.B, &l.pos) {
+		return o, false
+	}
+	return l.object(), l.sh.frozenAt(l.object()) == nil
+}
+
+// Replace stores f, a frame of its flat form, in the place of the value of k that Find has just returned.
+func (s *Sweep) Replace(t *Txn, k Key, f codec.Frame) {
+	o := s.at.object()
+	access, expiry := o.Rec.Access(), expiryOf(o.Rec)
+	kind, payload := o.Compress(f)
+	o.Class().Free(o)
+	copy(s.at.reshape(t, k.B, dict.Shape{Kind: kind, Expiry: expiry}), payload[:])
+	s.at.object().Rec.SetAccess(access)
+}
+
+// stagedTables are the tables of all Stagings. A replica has to compress them while it loads, because its primary's
+// data may fit in no other way.
+type stagedTables struct {
+	mu      sync.Mutex
+	columns [][]*table // each by shard
+}
+
+func (s *stagedTables) add(column []*table) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.columns = append(s.columns, column)
+}
+
+// remove has to precede whatever frees the tables.
+func (s *stagedTables) remove(column []*table) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.columns = slices.DeleteFunc(s.columns, func(c []*table) bool { return c[0] == column[0] })
+}
+
+// table returns table number i of a locked shard, or nil if it has no more. The visible tables come first.
+func (s *stagedTables) table(sh *shard, i int) *table {
+	for _, visible := range [...][]*table{sh.tables, sh.fresh} {
+		if i < len(visible) {
+			return visible[i]
+		}
+		i -= len(visible)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if i < len(s.columns) {
+		return s.columns[i][sh.index]
+	}
+	return nil
+}

@@ -1,0 +1,184 @@
+package value
+
+import (
+	"encoding/binary"
+	"sync"
+
+	"sigrun/internal/base/invariant"
+	"sigrun/internal/ds/dict"
+	"sigrun/internal/storage/codec"
+	"sigrun/internal/sys/offheap"
+)
+
+// A compressed value is a codec.Frame of its flat form, which is one run of bytes without references.
+//
+// Handlers need not know of it. Whatever reads the content gets a decoded copy: Object.Bytes for a string, and
+// Object.Flat for the accessors of other types. Whatever changes a value in place gets it from the keyspace, which
+// expands it first. The rest goes through the Class, as for any kind.
+
+// Compression says how the values of a type become flat, and back.
+type Compression struct {
+	// Kind is that of the compressed values.
+	Kind dict.Kind
+	// Length estimates the bytes of the flat form of a plain value, in constant time.
+	Length func(o Object) int
+	// MaxLength is the Length above which a value stays plain.
+	MaxLength int
+	// AppendFlat appends the flat form of a plain value. It may refuse the value.
+	AppendFlat func(dst []byte, o Object) (_ []byte, ok bool)
+	// Restore builds a plain value in h. It writes the record's payload, of at most 16 bytes, and returns its kind.
+	Restore func(h *offheap.Heap, payload, flat []byte) dict.Kind
+}
+
+// RegisterCompression lets the values of a registered class be compressed. The operations of that class that read the
+// content must accept compressed values too. It is for init functions of types.
+func RegisterCompression(plain *Class, how *Compression) {
+	plain.compression = how
+	c := *plain
+	c.Effort, c.FreeSome, c.Defrag, c.Freeze = nil, nil, nil, nil
+	c.Free = freeCompressed
+	c.Copy = copyCompressed
+	c.Outside = func(o Object) int { return o.Heap.Size(o.compressed().block()) }
+	if c.Len != nil {
+		c.Len = func(o Object) int { return o.compressed().field(elementsField) }
+	}
+	Register(&c, how.Kind)
+}
+
+// compressed is the payload of the record of a compressed value:
+//
+//	block:5 dictionary:1 reads:1 second:1 fields:8
+//
+// The block holds the frame's body. reads counts the reads in one second, whose lowest byte follows. The fields have 21
+// bits each.
+type compressed []byte
+
+const (
+	atDictionary = 5
+	atReads      = 6
+	atSecond     = 7
+	atFields     = 8
+	payloadSize  = 16
+)
+
+// The fields, from the lowest bits on.
+const (
+	lengthField   = iota // of the flat form, in bytes
+	bodyField            // the same for the frame's body
+	elementsField        // what Class.Len answers
+	fieldBits     = 21
+)
+
+func (o Object) compressed() compressed { return o.Rec.Value() }
+
+func (c compressed) block() offheap.Ref {
+	return offheap.Ref(binary.LittleEndian.Uint64(c) & (1<<offheap.RefBits - 1))
+}
+
+func (c compressed) setBlock(r offheap.Ref) { dict.PutInt(c[:atDictionary], int64(r)) }
+
+func (c compressed) field(i int) int {
+	return int(binary.LittleEndian.Uint64(c[atFields:]) >> (i * fieldBits) & (1<<fieldBits - 1))
+}
+
+func codecOf(h *offheap.Heap) *codec.Codec { return h.Space().Codec.(*codec.Codec) }
+
+// Compressed reports whether o is stored compressed.
+func (o Object) Compressed() bool {
+	kind := o.Rec.Kind()
+	return kind == dict.KindCompressedString || kind == dict.KindCompressedOther
+}
+
+// Frame is a view of the compressed value o.
+func (o Object) Frame() codec.Frame {
+	c := o.compressed()
+	body := o.Heap.Space().Bytes(c.block(), c.field(bodyField))
+	return codec.Frame{Body: body, Length: c.field(lengthField), Dictionary: c[atDictionary]}
+}
+
+// Flat returns the flat form of the compressed value o, in memory of its own.
+func (o Object) Flat() []byte { return codecOf(o.Heap).Decode(nil, o.Frame()) }
+
+var flatBuffers = sync.Pool{New: func() any { return new([]byte) }}
+
+// WithFlat is Flat without the garbage: the bytes are valid only until use returns.
+func (o Object) WithFlat(use func(flat []byte)) {
+	buf := flatBuffers.Get().(*[]byte)
+	*buf = codecOf(o.Heap).Decode((*buf)[:0], o.Frame())
+	use(*buf)
+	flatBuffers.Put(buf)
+}
+
+// Compressible reports whether the plain value o has a type and a size that can be compressed.
+func (o Object) Compressible() bool {
+	how := o.Class().compression
+	if how == nil {
+		return false
+	}
+	n := how.Length(o)
+	return codec.MinLength <= n && n <= how.MaxLength
+}
+
+// AppendFlat appends the flat form of a value that is Compressed or Compressible. ok is false if it cannot be
+// compressed after all.
+func (o Object) AppendFlat(dst []byte) (_ []byte, ok bool) {
+	if o.Compressed() {
+		return codecOf(o.Heap).Decode(dst, o.Frame()), true
+	}
+	grown, ok := o.Class().compression.AppendFlat(dst, o)
+	if n := len(grown) - len(dst); !ok || n < codec.MinLength || n > codec.MaxLength {
+		return dst, false
+	}
+	return grown, true
+}
+
+// Compress stores a copy of f, a frame of o's flat form, in o's heap. It returns the kind and the payload of a record
+// that holds it. o stays as it is.
+func (o Object) Compress(f codec.Frame) (kind dict.Kind, payload [payloadSize]byte) {
+	class, elements := o.Class(), 0
+	if class.Len != nil {
+		elements = class.Len(o)
+	}
+	fields := f.Length<<(lengthField*fieldBits) | len(f.Body)<<(bodyField*fieldBits) |
+		elements<<(elementsField*fieldBits)
+	binary.LittleEndian.PutUint64(payload[atFields:], uint64(fields))
+	payload[atDictionary] = f.Dictionary
+	compressed(payload[:]).store(o.Heap, f)
+	return class.compression.Kind, payload
+}
+
+func (c compressed) store(h *offheap.Heap, f codec.Frame) {
+	c.setBlock(h.Clone(f.Body))
+	codecOf(h).Retain(f)
+}
+
+func copyCompressed(h *offheap.Heap, dst []byte, o Object) {
+	copy(dst, o.compressed())
+	compressed(dst).store(h, o.Frame())
+}
+
+func freeCompressed(o Object) {
+	codecOf(o.Heap).Release(o.Frame())
+	o.Heap.Free(o.compressed().block(), offheap.Values)
+}
+
+// Expand makes the compressed value o plain again. The record stays where it is, so every Object of it remains valid.
+func (o Object) Expand() {
+	invariant.Assert(o.Compressed(), "expanding a plain value")
+	var payload [payloadSize]byte
+	var kind dict.Kind
+	o.WithFlat(func(flat []byte) { kind = o.Class().compression.Restore(o.Heap, payload[:], flat) })
+	freeCompressed(o)
+	o.Rec.SetPayload(kind, payload[:])
+}
+
+// CountRead notes a read of the compressed value o in the given Unix second. It returns the number of reads in that
+// second, up to 255.
+func (o Object) CountRead(second int64) int {
+	c := o.compressed()
+	if c[atSecond] != byte(second) {
+		c[atSecond], c[atReads] = byte(second), 0
+	}
+	c[atReads] = max(c[atReads]+1, c[atReads])
+	return int(c[atReads])
+}
