@@ -77,7 +77,7 @@ func TestCacheCells(t *testing.T) {
 		"documents/packages.jsonl": {Data: []byte(documents.String())},
 		"documents/pins":           {},
 	}))
-	expectFigures(t, r, "doc-mem,page-mem,doc-held-oom,doc-held-lru") // the others need value-compression
+	expectFigures(t, r, "cache")
 }
 
 // waitingGroups mostly wait for the timers of their servers, so they can run beside the others.
