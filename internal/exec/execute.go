@@ -28,6 +28,9 @@ func (w *Worker) execute() error {
 	if err := w.lockShards(c, s); err != nil {
 		return err
 	}
+	if s.Is(session.Parked) {
+		w.loop.parking.Aging.Served(&s.Input.Age) // it may run long, and nobody has to hold back for it now
+	}
 	w.runner.Run(&w.frame)
 	w.effects.Commit(c, s)
 	if c.Outcome.Block != nil {
