@@ -202,7 +202,7 @@ func (b *Clients) finish(w *wait, r result) {
 
 // onLoopOf calls f later, on the loop of s. Calls keep their order.
 func (b *Clients) onLoopOf(s *session.Session, f func(home *Clients)) {
-	if b.Turn.Ticking && b.Turn.Owns(s) {
+	if b.Turn.Ticking && b.Turn.Owns(s) && !s.Is(session.Detached) { // mail waits until a command is back
 		b.Turn.Defer(func() { f(b) })
 		return
 	}
