@@ -114,6 +114,7 @@ func (w *Worker) rejoin() {
 	w.prepareTurn(w.Turn.Loop)
 	w.Turn.Attach()
 	s.Attach()
+	s.Active = w.engine.Clock.Wall() / 1000
 	s.Set(session.Yielded, true)
 	retryStalled(&w.Turn)
 }

@@ -3,6 +3,7 @@ package server
 import (
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"regexp"
 	"strconv"
@@ -288,6 +289,45 @@ func TestAdministrativeTransactionKeepsItsLoop(t *testing.T) {
 			t.Errorf("%d hand-overs", got-before)
 		}
 	})
+}
+
+func TestRequestThatHasItsShardsHoldsNobodyBack(t *testing.T) {
+	withSlowCommands(t, func(t *testing.T, r *slowRig) {
+		p := r.trap("smembers")
+		clients := []*testkit.Client{r.start(p, "SMEMBERS set")}
+		for i := range 2 {
+			c := r.dial()
+			send(t, c, "SMEMBERS set")
+			r.await("sigrun_parked_clients", i+1)
+			clients = append(clients, c)
+		}
+		p.letGo()
+		p.await()
+		overtaken := func() bool { return r.ks.Gates.Aging.Urgency() > keyspace.Patient }
+		testkit.Eventually(t, "the last request is parked again", overtaken)
+		p.letGo()
+		p.await()
+		if overtaken() {
+			t.Error("a running request counts as overtaken")
+		}
+		p.letGo()
+		for _, c := range clients {
+			receive(t, c, "")
+		}
+	})
+}
+
+func TestClientOfASlowCommandIsNotIdle(t *testing.T) {
+	r := startSlow(t, netio.DriverAuto, 1)
+	p := r.trap("smembers")
+	slow := r.start(p, "CONFIG SET timeout 1", "SMEMBERS set")
+	for range 2 { // the second outlasts a whole round of the idle check
+		if _, err := r.dial().Receive(); !errors.Is(err, io.EOF) {
+			t.Fatalf("an idle client got %v", err)
+		}
+	}
+	p.letGo()
+	receive(t, slow, "OK", "")
 }
 
 func TestCountersDoNotFallDuringAHandOver(t *testing.T) {
