@@ -360,6 +360,21 @@ func TestParkedWriteRunsAlthoughItsClientHasLeft(t *testing.T) {
 	})
 }
 
+// The replies that a hand-over sends early show that the client has gone. Valkey would have run all requests by then.
+func TestPipelineRunsToItsEndAlthoughItsClientHasLeft(t *testing.T) {
+	withSlowCommands(t, func(t *testing.T, r *slowRig) {
+		p := r.trap("smembers")
+		slow := r.start(p, "INCR n", "SMEMBERS set", "INCR n", "SMEMBERS set", "INCR n")
+		r.await("sigrun_slow_commands", 1)
+		testkit.NoError(t, slow.Conn().(*net.TCPConn).SetLinger(0))
+		slow.Close()
+		r.lookAround()
+		p.letGo()
+		p.letGo()
+		testkit.Eventually(t, "all writes", func() bool { return r.look.MustDo("GET", "n").Text == "3" })
+	})
+}
+
 func TestKilledClientsRunNothingFurther(t *testing.T) {
 	withSlowCommands(t, func(t *testing.T, r *slowRig) {
 		p := r.trap("sunionstore")

@@ -1,8 +1,10 @@
 package netio
 
 import (
+	"errors"
 	"net/netip"
 	"sync/atomic"
+	"syscall"
 	"time"
 	"unsafe"
 
@@ -181,6 +183,13 @@ func (c *Conn) suspend() {
 	if c.is(isReadOff) {
 		c.Loop().drv.poll(c)
 	}
+}
+
+// outlives reports whether c stays open after a write has failed with err. It does if its peer has gone and
+// has left requests that were put off. Those still run, and their output counts as sent.
+func (c *Conn) outlives(err error) bool {
+	peerHasGone := errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.ECONNRESET)
+	return peerHasGone && c.is(isAgain|isSuspended)
 }
 
 // Gone reports whether c was closed, or its peer has ended the input while c was suspended or

@@ -24,7 +24,9 @@ func (e *epollLoop) flush(c *Conn) {
 	k, full, err := writeRaw(int(c.fd), b)
 	e.sent(k)
 	if err != nil {
-		c.Close(err)
+		if !c.outlives(err) {
+			c.Close(err)
+		}
 		return
 	}
 	if k < len(b) {
@@ -84,8 +86,11 @@ func (e *epollLoop) flushQueue(c *Conn) {
 		k, full, err := e.writev(c, iovs)
 		e.sent(k)
 		if err != nil {
-			c.Close(err)
-			return
+			if !c.outlives(err) {
+				c.Close(err)
+				return
+			}
+			k = total
 		}
 		e.advance(c, k)
 		if full || k < total {

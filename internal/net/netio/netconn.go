@@ -332,12 +332,19 @@ func (k *netLink) write() {
 			break
 		}
 		err := k.send(&batch)
-		if err != nil || gone {
-			k.n.enter()
+		if err == nil && !gone {
+			continue
+		}
+		k.n.enter()
+		closes := gone || !k.c.outlives(err)
+		if closes {
 			k.c.Close(causeOf(err))
-			k.n.leave()
+		}
+		k.n.leave()
+		if closes {
 			break
 		}
+		batch.Reset()
 	}
 	batch.Reset()
 	k.closeWrite()

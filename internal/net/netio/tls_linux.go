@@ -334,7 +334,10 @@ func (e *epollLoop) flushTLS(c *Conn) {
 			budget -= n
 		}
 		var err error
-		if full, err = e.sendRecords(c); err != nil {
+		full, err = e.sendRecords(c)
+		if c.outlives(err) {
+			e.dropRecords(c)
+		} else if err != nil {
 			c.Close(err)
 			return
 		}
