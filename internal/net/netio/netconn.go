@@ -320,13 +320,14 @@ func (k *netLink) mayRead() bool {
 func (k *netLink) write() {
 	defer k.n.l.srv.wg.Done()
 	var batch outq.Queue
+	var gone, bye bool
 	for {
 		k.mu.Lock()
 		for k.queue.Len() == 0 && !k.gone {
 			k.work.Wait()
 		}
 		batch, k.queue = k.queue, batch
-		gone, bye := k.gone, k.bye
+		gone, bye = k.gone, k.bye
 		k.mu.Unlock()
 		if gone && !bye {
 			break
@@ -347,7 +348,9 @@ func (k *netLink) write() {
 		batch.Reset()
 	}
 	batch.Reset()
-	k.closeWrite()
+	if bye {
+		k.closeWrite()
+	}
 }
 
 // send writes all of q, and tells the loop when nothing is unsent any more.
@@ -375,9 +378,6 @@ func (k *netLink) send(q *outq.Queue) (err error) {
 
 // closeWrite tells the peer that nothing more comes. The reader closes the transport.
 func (k *netLink) closeWrite() {
-	if !k.bye {
-		return // closed already
-	}
 	if half, ok := k.nc.(interface{ CloseWrite() error }); !ok || half.CloseWrite() != nil {
 		_ = k.nc.Close() // it cannot be half-closed
 		return
