@@ -587,7 +587,7 @@ func TestOverlappingSlowCommandsStarveNobody(t *testing.T) {
 }
 
 func TestEvictionPassesOverAHeldShard(t *testing.T) {
-	r := startSlow(t, netio.DriverAuto, 1)
+	r := startSlow(t, netio.DriverAuto, 1, "value-compression", "no") // or these values would make room
 	fillKeys(r.look, 20_000)
 	r.look.MustDo("CONFIG", "SET", "maxmemory", r.look.Info("used_memory"), "maxmemory-policy", "allkeys-random")
 	p := r.trap("smembers")
