@@ -17,17 +17,18 @@ type caller struct {
 	frame  *call.Frame
 }
 
-// SessionOf returns the session for which a command runs. The handler is no longer preemptible afterwards.
+// SessionOf returns the session for which a command runs. It ends the handler's section for good, and so
+// waits for the gate if the handler has been preempted.
 func SessionOf(c *command.Ctx) *session.Session {
 	by := c.Caller.(*caller)
-	by.worker.Turn.Interrupt()
+	by.worker.Turn.EndSection()
 	return by.frame.Session
 }
 
-// WorkerOf returns the worker that runs a command. The handler is no longer preemptible afterwards.
+// WorkerOf returns the worker that runs a command. Like SessionOf, it ends the handler's section.
 func WorkerOf(c *command.Ctx) *Worker {
 	w := c.Caller.(*caller).worker
-	w.Turn.Interrupt()
+	w.Turn.EndSection()
 	return w
 }
 
@@ -40,7 +41,7 @@ func Preemptible(c *command.Ctx, f func()) {
 	t := &WorkerOf(c).Turn
 	t.BeginSection()
 	f()
-	t.Interrupt()
+	t.EndSection()
 }
 
 // StopObserving lets the other loops go on, once a command that only looks has copied what it needs. Within a
@@ -116,7 +117,7 @@ func (c *caller) Unlimited() bool { return c.frame.Session.Is(session.Unlimited)
 
 func (c *caller) Unsent() int {
 	t := &c.worker.Turn
-	defer t.Continue(t.Interrupt())
+	defer t.ResumeSection(t.EndSection())
 	if s := c.frame.Session; s != nil && s.Backlog.Present {
 		return s.Usage.Unsent
 	}

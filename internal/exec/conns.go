@@ -20,10 +20,10 @@ func (e *Engine) Open(c *netio.Conn) {
 	s := e.Sessions.Open(c, w.Turn.Worker, w.Turn.Now)
 	switch {
 	case !w.verbose():
-	case c.Unix():
-		e.Logf(logs.Verbose, "Accepted connection to %s", c.Listener().Addr())
+	case c.Socket().Unix():
+		e.Logf(logs.Verbose, "Accepted connection to %s", c.Socket().Listener().Addr())
 	default:
-		e.Logf(logs.Verbose, "Accepted %s", c.RemoteAddr())
+		e.Logf(logs.Verbose, "Accepted %s", c.Socket().RemoteAddr())
 	}
 	if !w.guard.Accept(s) {
 		return
@@ -32,7 +32,7 @@ func (e *Engine) Open(c *netio.Conn) {
 		e.Hooks.Opened(w, s)
 	}
 	// If this fails the connection is gone, and the next read says so.
-	_ = c.SetKeepAlive(time.Duration(e.Config.Int(config.TCPKeepAlive)) * time.Second)
+	_ = c.Socket().SetKeepAlive(time.Duration(e.Config.Int(config.TCPKeepAlive)) * time.Second)
 	s.Measure()
 }
 

@@ -92,8 +92,6 @@ type Engine struct {
 	loops       []*loop
 	workers     []*Worker // all of them, also those without a loop; Slow.mu guards additions
 	valueLimits atomic.Pointer[value.Limits]
-
-	polledClients atomic.Int64
 }
 
 var (
@@ -217,7 +215,7 @@ func (e *Engine) Track(s *session.Session, mode tracking.Mode, prefixes []string
 // PollBlocked makes the loops check their clients that wait for something other than keys,
 // without waiting for the next cron. Any goroutine may call it; it never blocks.
 func (e *Engine) PollBlocked() {
-	if e.polledClients.Load() > 0 {
+	if e.Sessions.Counts.Polled.Load() > 0 {
 		e.postToAll((*blocking.Clients).Poll)
 	}
 }

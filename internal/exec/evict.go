@@ -23,7 +23,7 @@ var errEvicting = errors.New("postponed until keys are evicted")
 // awaitEviction implements command.Settings.AwaitEviction. The request starts again from its
 // input, and so passes admission again: the server may have lost its role or the slot meanwhile.
 func (w *Worker) awaitEviction(c *command.Ctx, n int64) bool {
-	defer w.Turn.Continue(w.Turn.Interrupt())
+	defer w.Turn.ResumeSection(w.Turn.EndSection())
 	s, evictFirst := w.frame.Session, w.engine.Hooks.EvictFirst
 	if evictFirst == nil || c != &w.frame.Ctx || s.Conn == nil {
 		return false

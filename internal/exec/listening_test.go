@@ -36,7 +36,7 @@ func (r *rig) session(c *testkit.Client) (found *session.Session) {
 	name := c.Conn().LocalAddr().String()
 	r.global(func() {
 		r.Sessions.Each(func(s *session.Session) {
-			if s.Conn.RemoteAddr() == name {
+			if s.Conn.Socket().RemoteAddr() == name {
 				found = s
 			}
 		})

@@ -69,7 +69,7 @@ func newWorker(e *Engine, index int, gate *keyspace.Gate) *Worker {
 	w.frame.Turn, w.multi.Frame.Turn, w.Scripts.Frame.Turn = t, t, t
 	w.Blocking = blocking.Clients{Turn: t, Runner: &w.runner, Frame: w.initFrame(new(call.Frame), new(resp.Writer), 0),
 		Output: &w.output, Access: &w.Access, Tracker: &w.Messages.Tracker, State: e.State,
-		Counts: &e.Sessions.Counts, AllPolled: &e.polledClients}
+		Counts: &e.Sessions.Counts}
 	return w
 }
 

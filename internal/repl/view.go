@@ -125,4 +125,4 @@ func (p *peer) view(now time.Duration) PeerView {
 }
 
 // ResetStats clears Stats.
-func (n *Node) ResetStats() { n.Primary.stats = Stats{} }
+func (p *Primary) ResetStats() { p.stats = Stats{} }

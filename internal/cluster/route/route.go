@@ -260,7 +260,7 @@ func ClientOf(s *session.Session, cfg *config.Store) topology.Client {
 	c := topology.Client{Prefers: topology.EndpointType(cfg.Int(config.ClusterPreferredEndpointType))}
 	if s.Conn != nil {
 		c.TLS = s.Conn.TLS() != nil
-		c.IPv6 = s.Conn.Remote().Addr().Unmap().Is6()
+		c.IPv6 = s.Conn.Socket().Remote().Addr().Unmap().Is6()
 	}
 	return c
 }

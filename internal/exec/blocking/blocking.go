@@ -43,8 +43,6 @@ type Clients struct {
 	Tracker *messages.Tracker
 	State   *state.State
 	Counts  *session.Counts
-	// AllPolled is the number of polled clients of all workers.
-	AllPolled *atomic.Int64
 
 	unserved []keyspace.ReadyKey // Serve leaves these to ServeRest
 	polled   []*session.Session

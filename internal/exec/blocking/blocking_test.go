@@ -2,7 +2,6 @@ package blocking_test
 
 import (
 	"fmt"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -25,7 +24,6 @@ func newRig(t *testing.T) rig {
 		&blocking.Clients{
 			Turn: &r.Turn, Runner: &r.Runner, Frame: r.NewFrame(new(resp.Writer), 0), Output: &r.Output,
 			Access: &r.Access, Tracker: &r.Messages.Tracker, State: r.State, Counts: &r.Sessions.Counts,
-			AllPolled: new(atomic.Int64),
 		}}
 }
 
@@ -145,6 +143,6 @@ func TestPolledWaitCountsAsACall(t *testing.T) {
 	done = true
 	r.runPosted(r.NextTick(0))
 	exectest.Equal(t, "reply", r.Received(s), ":1")
-	exectest.Equal(t, "still polled", r.clients.AllPolled.Load(), 0)
+	exectest.Equal(t, "still polled", r.Sessions.Counts.Polled.Load(), 0)
 	exectest.Equal(t, "calls", r.Counts("wait").Calls, 1)
 }

@@ -61,14 +61,14 @@ func (b *Clients) TakePolled(from *Clients) {
 
 func (b *Clients) startPolling(s *session.Session) {
 	b.polled = append(b.polled, s)
-	b.AllPolled.Add(1)
-	// The event may have happened since the handler looked, while AllPolled was still 0.
+	b.Counts.Polled.Add(1)
+	// The event may have happened since the handler looked, while no client was polled.
 	s.Conn.Post((*Clients).Poll)
 }
 
 func (b *Clients) stopPolling(s *session.Session) {
 	if i := slices.Index(b.polled, s); i >= 0 {
 		b.polled = slices.Delete(b.polled, i, i+1)
-		b.AllPolled.Add(-1)
+		b.Counts.Polled.Add(-1)
 	}
 }

@@ -43,7 +43,7 @@ func (f *Frame) FindKeys() { f.Ctx.Keys = f.keys.Find(f.Ctx.Spec, f.Ctx.Argv) }
 // endSection follows a handler. Even one that is not preemptible may have begun a section.
 func (f *Frame) endSection() {
 	if f.Turn != nil {
-		f.Turn.Interrupt()
+		f.Turn.EndSection()
 	}
 }
 

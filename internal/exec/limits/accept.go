@@ -47,7 +47,7 @@ func (g *Guard) RefuseHTTP(s *session.Session) {
 		g.Logf(logs.Warning,
 			"Possible SECURITY ATTACK detected. It looks like somebody is sending POST or Host: commands to Valkey. "+
 				"This is likely due to an attacker attempting to use Cross Protocol Scripting to compromise your Valkey instance. "+
-				"Connection from %s aborted.", s.Conn.RemoteAddr())
+				"Connection from %s aborted.", s.Conn.Socket().RemoteAddr())
 	}
 	s.Abort(command.ErrHTTP)
 }

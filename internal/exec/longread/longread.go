@@ -55,7 +55,7 @@ func (r *Reader) EndSlice(s *session.Session) error {
 // leaveLoop steps aside unless the read is still short, and reports whether it did.
 func (r *Reader) leaveLoop() bool {
 	t := r.Turn
-	t.Interrupt()
+	t.EndSection()
 	isLong := t.MayPreempt() && t.Clock.Source.Mono()-t.Since >= int64(short)
 	if t.Detached || isLong && r.MayDetach() {
 		t.StepAside(keyspace.InSlices)

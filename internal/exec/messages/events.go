@@ -33,7 +33,7 @@ func (e *Events) KeyEvent(class command.EventClass, event string, key []byte, db
 	if e.setting&settingBits(class) == 0 || e.hub.NoSubscribers() {
 		return
 	}
-	defer e.turn.Continue(e.turn.Interrupt())
+	defer e.turn.ResumeSection(e.turn.EndSection())
 	if e.setting&config.NotifyKeyspace != 0 {
 		e.channel = append(appendPrefix(e.channel[:0], "__keyspace@", db), key...)
 		e.publisher.Publish(pubsub.Channel, e.channel, []byte(event))

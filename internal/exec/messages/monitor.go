@@ -39,10 +39,10 @@ func (m *Monitor) Show(c *command.Ctx, s *session.Session) {
 		source = s.Addr()
 	case s.Conn == nil:
 		return // a replayed command
-	case s.Conn.Unix():
-		source = "unix:" + s.Conn.Listener().Addr()
+	case s.Conn.Socket().Unix():
+		source = "unix:" + s.Conn.Socket().Listener().Addr()
 	default:
-		source = s.Conn.RemoteAddr()
+		source = s.Conn.Socket().RemoteAddr()
 	}
 	now := m.clock.Wall()
 	b := strconv.AppendInt(append(m.line[:0], '+'), now/1e6, 10)

@@ -142,7 +142,7 @@ func (t *Tracker) evict(n int) {
 
 // Changed implements keyspace.Tracker.
 func (t *Tracker) Changed(_ *keyspace.Txn, k keyspace.Key, byCommand bool) {
-	defer t.turn.Continue(t.turn.Interrupt())
+	defer t.turn.ResumeSection(t.turn.EndSection())
 	by := uint64(0)
 	if byCommand && t.Actor.client != nil && !t.Actor.inScript { // NOLOOP does not cover scripts
 		by = t.Actor.client.ID
@@ -175,7 +175,7 @@ func (t *Tracker) invalidate(key []byte, by *tracking.Client) {
 
 // Flushed implements keyspace.Tracker. It invalidates everything, in all databases.
 func (t *Tracker) Flushed(*keyspace.Txn) {
-	defer t.turn.Continue(t.turn.Interrupt())
+	defer t.turn.ResumeSection(t.turn.EndSection())
 	t.table.Flush()
 	all := t.table.Clients.All()
 	slices.SortFunc(all, func(a, b *tracking.Client) int { return cmp.Compare(a.ID, b.ID) })

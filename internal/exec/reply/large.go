@@ -21,7 +21,7 @@ func (o *Output) SendLarge(b []byte, end string) (sent int) {
 	}
 	since, present := t.Tx.Locks.EndPreemption()
 	if present {
-		defer t.Continue(since != 0)
+		defer t.ResumeSection(since != 0)
 	}
 	if !present || t.Detached {
 		return o.keepLarge(b, end)

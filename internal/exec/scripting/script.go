@@ -104,7 +104,7 @@ func (sc *Script) Proto3() bool { return sc.host.Frame.Ctx.W.Proto3 }
 // itself is in the reply.
 func (sc *Script) Call(argv [][]byte) (answer []byte, err error) {
 	h := sc.host
-	defer h.Turn.Continue(h.Turn.Interrupt())
+	defer h.Turn.ResumeSection(h.Turn.EndSection())
 	if sc.busy {
 		h.Turn.Instant = 0 // a slow script may be waiting for the clock
 	}
@@ -234,7 +234,7 @@ const maxKeptReply = 1 << 20
 // End ends the script. Its changes become those of the command that ran it.
 func (sc *Script) End() {
 	h, tx := sc.host, sc.host.Turn.Tx
-	h.Turn.Interrupt()
+	h.Turn.EndSection()
 	if sc.busy {
 		h.State.Set(state.Busy, false)
 	}

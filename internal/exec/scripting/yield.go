@@ -21,7 +21,7 @@ func (sc *Script) GiveWay(now int64) {
 	if t.Tx.Locks.Aside() {
 		return
 	}
-	defer t.Continue(t.Interrupt())
+	defer t.ResumeSection(t.EndSection())
 	t.GiveWay(now)
 }
 
@@ -29,9 +29,9 @@ func (sc *Script) GiveWay(now int64) {
 // again and again, outside of Call, so that they can use their shards to wait, watch and leave.
 func (sc *Script) Refuse(refusal command.ReplyError) {
 	h, t := sc.host, sc.host.Turn
-	inSection := t.Interrupt()
+	inSection := t.EndSection()
 	if servesClient := t.Ticking || t.Detached; !servesClient {
-		t.Continue(inSection)
+		t.ResumeSection(inSection)
 		return
 	}
 	if !sc.busy {

@@ -56,7 +56,7 @@ func (v View) Describe(s *Session) Description {
 		redirect: s.Push.RedirectsTo(), argBytes: v.argBytes(s), db: s.DB, proto: s.Proto(), watched: s.Multi.Watched(),
 	}
 	if s.Conn != nil {
-		d.remote = s.Conn.Remote()
+		d.remote = s.Conn.Socket().Remote()
 	}
 	if !d.remote.IsValid() {
 		d.addr = s.Addr()
@@ -212,7 +212,7 @@ var sessionFlags = []struct {
 	{'B', func(s *Session) bool { return s.Push.Tracker != nil && s.Push.Tracker.Is(tracking.Broadcast) }},
 	{'d', func(s *Session) bool { return s.Multi.WatchChanged() }},
 	{'c', is(Closing)},
-	{'U', func(s *Session) bool { return s.Conn != nil && s.Conn.Unix() }},
+	{'U', func(s *Session) bool { return s.Conn != nil && s.Conn.Socket().Unix() }},
 	{'r', is(ReadOnly)},
 	{'e', is(NoEvict)},
 	{'T', is(NoTouch)},

@@ -43,7 +43,7 @@ func (r *Registry) Primary() *Session {
 func (s *Session) Addr() string {
 	switch {
 	case s.Conn != nil:
-		return s.Conn.RemoteAddr()
+		return s.Conn.Socket().RemoteAddr()
 	case s.Is(Primary):
 		return s.registry.peer.Addr
 	}
@@ -55,5 +55,5 @@ func (s *Session) fd() int64 {
 	if s.Conn == nil {
 		return -1
 	}
-	return int64(s.Conn.Fd())
+	return int64(s.Conn.Socket().Fd())
 }

@@ -38,6 +38,7 @@ type Counts struct {
 	InLimit  atomic.Int64 // closed because of their query buffers
 	Blocked  atomic.Int64 // waiting in a blocking command
 	Timeouts atomic.Int64 // blocked with a timeout
+	Polled   atomic.Int64 // blocked for something other than keys
 }
 
 // Reset clears the counts that CONFIG RESETSTAT clears.
@@ -49,7 +50,7 @@ func (c *Counts) Reset() {
 
 // Open creates the session of a new connection on a worker. now is in Unix milliseconds.
 func (r *Registry) Open(c *netio.Conn, worker int, now int64) *Session {
-	s := &Session{Conn: c, ID: c.ID, Worker: worker, Created: now, Active: now, localAddr: c.LocalAddr(), registry: r}
+	s := &Session{Conn: c, ID: c.ID, Worker: worker, Created: now, Active: now, localAddr: c.Socket().LocalAddr(), registry: r}
 	c.User = s
 	s.LogOut()
 	r.Rosters[worker].add(s)

@@ -178,9 +178,9 @@ func (s *Session) LocalAddr() string { return s.localAddr }
 
 // Local reports whether the client runs on this machine.
 func (s *Session) Local() bool {
-	if s.Conn.Unix() {
+	if s.Conn.Socket().Unix() {
 		return true
 	}
-	a := s.Conn.Remote()
+	a := s.Conn.Socket().Remote()
 	return !a.IsValid() || a.Addr().Unmap().IsLoopback()
 }

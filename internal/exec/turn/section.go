@@ -11,7 +11,7 @@ import (
 // A section is a part of a command during which its worker may be preempted: the handler of a data
 // command, or Lua code. Another goroutine may then take the loop and the gate at any moment. So code in a
 // section uses only its arguments, its shards, its reply buffer and what is safe for concurrent use.
-// To reach anything else, such as its session, it calls Interrupt first.
+// To reach anything else, such as its session, it calls EndSection first.
 
 // Preemption is the part of a Turn that concerns slow commands.
 type Preemption struct {
@@ -46,9 +46,9 @@ func (t *Turn) BeginSection() {
 	t.Monitor.Began()
 }
 
-// Interrupt ends the section, and reports whether there was one. If the worker has been preempted,
+// EndSection ends the section, and reports whether there was one. If the worker has been preempted,
 // it waits for the gate. The caller must hold no lock but shards.
-func (t *Turn) Interrupt() (inSection bool) {
+func (t *Turn) EndSection() (inSection bool) {
 	since, present := t.Tx.Locks.EndPreemption()
 	if present {
 		return since != 0
@@ -58,14 +58,14 @@ func (t *Turn) Interrupt() (inSection bool) {
 	return true
 }
 
-// Continue undoes Interrupt, whose result it takes.
-func (t *Turn) Continue(inSection bool) {
+// ResumeSection undoes EndSection, whose result it takes.
+func (t *Turn) ResumeSection(inSection bool) {
 	if inSection {
 		t.BeginSection()
 	}
 }
 
-// StepAside is a preemption that the worker chooses itself, outside of a section. It lasts until Interrupt.
+// StepAside is a preemption that the worker chooses itself, outside of a section. It lasts until EndSection.
 func (t *Turn) StepAside(how keyspace.Manner) {
 	t.keyStats = t.Tx.Stats
 	t.Tx.Locks.StepAside(how)
@@ -94,7 +94,7 @@ func (t *Turn) GiveWay(now int64) {
 	}
 	t.StepAside(keyspace.Working)
 	thread.Nap(othersShare)
-	t.Interrupt()
+	t.EndSection()
 }
 
 // KeyStats returns Tx.Stats, or an earlier state of them if the worker is aside. The caller holds the

@@ -5,7 +5,6 @@ import (
 	"net/netip"
 	"sync/atomic"
 	"syscall"
-	"time"
 	"unsafe"
 
 	"sigrun/internal/net/netio/outq"
@@ -32,7 +31,7 @@ const (
 )
 
 // Conn is a connection. Its methods and fields belong to the goroutine that runs
-// its loop, except for ID, User's initial value, Loop, Post, Gone and the addresses.
+// its loop, except for ID, User's initial value, Loop, Post, Gone and the addresses of its Socket.
 type Conn struct {
 	// In is the unconsumed input, valid until the turn ends. It is empty outside
 	// Handler.Tick.
@@ -72,12 +71,6 @@ func (c *Conn) is(bits uint16) bool { return c.state&bits != 0 }
 // Loop returns the loop on which c lives. Any goroutine may call it, but on any other than that
 // loop's the answer may be out of date at once.
 func (c *Conn) Loop() *Loop { return c.loop.Load() }
-
-// Fd is c's file descriptor, or -1 with the net driver. c still owns it.
-func (c *Conn) Fd() int { return int(c.fd) }
-
-// Listener is where c was accepted, nil for Server.Attach and Server.Serve.
-func (c *Conn) Listener() *Listener { return c.lst }
 
 // Discard consumes the first n bytes of In.
 func (c *Conn) Discard(n int) { c.In = c.In[n:] }
@@ -253,54 +246,4 @@ func (c *Conn) Close(err error) {
 	c.gone.Store(true)
 	l := c.Loop()
 	l.closing = append(l.closing, c)
-}
-
-// Remote is the peer's address; not valid for Unix sockets and in-memory connections.
-func (c *Conn) Remote() netip.AddrPort { return c.remote }
-
-// RemoteAddr is the peer's address as CLIENT LIST shows it: "127.0.0.1:4711",
-// "[::1]:4711", or "[/path:0]:0" for a Unix socket.
-func (c *Conn) RemoteAddr() string {
-	switch {
-	case c.remote.IsValid():
-		return c.remote.String()
-	case c.lst != nil && c.lst.network == "unix":
-		return "[" + c.lst.addr + ":0]:0"
-	case c.net != nil:
-		return c.net.nc.RemoteAddr().String()
-	}
-	return ""
-}
-
-// LocalAddr is our end's address in the form of RemoteAddr.
-func (c *Conn) LocalAddr() string {
-	switch {
-	case c.lst != nil && c.lst.network == "unix":
-		return "[" + c.lst.addr + ":0]:0"
-	case c.net != nil:
-		return c.net.nc.LocalAddr().String()
-	}
-	return localAddr(c)
-}
-
-// Unix reports whether c came in through a Unix socket.
-func (c *Conn) Unix() bool { return c.lst != nil && c.lst.network == "unix" }
-
-// Coalesce turns TCP_NODELAY off, so the kernel sends fewer and larger packets, later. It
-// does nothing for connections that are not TCP.
-func (c *Conn) Coalesce() error {
-	if c.Unix() {
-		return nil
-	}
-	return c.Loop().drv.coalesce(c)
-}
-
-// SetKeepAlive has the kernel probe a silent peer after interval (whole seconds)
-// and give it up after about twice that; 0 turns probing off. It does nothing for
-// connections that are not TCP.
-func (c *Conn) SetKeepAlive(interval time.Duration) error {
-	if c.Unix() {
-		return nil
-	}
-	return c.Loop().drv.keepAlive(c, interval)
 }

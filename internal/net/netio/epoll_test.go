@@ -97,7 +97,7 @@ func wrapMailed(t *testing.T, h *lines, addr string, stop chan struct{}, wg *syn
 	var conn *Conn
 	h.mu.Lock()
 	for _, c := range h.conns {
-		if c.RemoteAddr() == local {
+		if c.Socket().RemoteAddr() == local {
 			conn = c
 		}
 	}

@@ -20,13 +20,13 @@ func TestAddresses(t *testing.T) {
 		s, h, addr := start(t, o)
 		c := dial(t, addr)
 		conn := h.only()
-		if got, want := conn.RemoteAddr(), c.LocalAddr().String(); got != want {
+		if got, want := conn.Socket().RemoteAddr(), c.LocalAddr().String(); got != want {
 			t.Errorf("remote %q, want %q", got, want)
 		}
-		if got := "tls!" + conn.LocalAddr(); !strings.HasSuffix(got, addr) {
+		if got := "tls!" + conn.Socket().LocalAddr(); !strings.HasSuffix(got, addr) {
 			t.Errorf("local %q, want %q", got, addr)
 		}
-		if err := conn.SetKeepAlive(5 * time.Minute); err != nil {
+		if err := conn.Socket().SetKeepAlive(5 * time.Minute); err != nil {
 			t.Error(err)
 		}
 		c.send("kill\n")
@@ -39,13 +39,13 @@ func TestAddresses(t *testing.T) {
 		}
 		c = dial(t, ln.Addr())
 		conn = h.only()
-		if got, want := conn.RemoteAddr(), c.LocalAddr().String(); got != want || !strings.HasPrefix(got, "[::1]:") {
+		if got, want := conn.Socket().RemoteAddr(), c.LocalAddr().String(); got != want || !strings.HasPrefix(got, "[::1]:") {
 			t.Errorf("remote %q, want %q", got, want)
 		}
-		if got := conn.LocalAddr(); got != ln.Addr() {
+		if got := conn.Socket().LocalAddr(); got != ln.Addr() {
 			t.Errorf("local %q, want %q", got, ln.Addr())
 		}
-		if conn.Listener() != ln || conn.Unix() {
+		if conn.Socket().Listener() != ln || conn.Socket().Unix() {
 			t.Error("wrong listener")
 		}
 	})
@@ -104,10 +104,10 @@ func TestUnixSocket(t *testing.T) {
 		c.send("echo hello\n")
 		c.expect("+hello")
 		conn := h.only()
-		if want := "[" + path + ":0]:0"; conn.RemoteAddr() != want || conn.LocalAddr() != want || !conn.Unix() {
-			t.Errorf("remote %q, local %q", conn.RemoteAddr(), conn.LocalAddr())
+		if want := "[" + path + ":0]:0"; conn.Socket().RemoteAddr() != want || conn.Socket().LocalAddr() != want || !conn.Socket().Unix() {
+			t.Errorf("remote %q, local %q", conn.Socket().RemoteAddr(), conn.Socket().LocalAddr())
 		}
-		if err := conn.SetKeepAlive(time.Second); err != nil {
+		if err := conn.Socket().SetKeepAlive(time.Second); err != nil {
 			t.Error(err)
 		}
 		if err := ln.Close(); err != nil {

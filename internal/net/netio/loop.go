@@ -16,8 +16,6 @@ import (
 type Loop struct {
 	// Index counts the loops of a server from 0.
 	Index int
-	// User is the handler's.
-	User any
 	// Out is this turn's output arena: the handler appends to it and calls Queue.
 	Out []byte
 	// Requests is for the handler to add how many requests it found in a Tick.

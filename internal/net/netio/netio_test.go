@@ -425,8 +425,8 @@ func TestAttach(t *testing.T) {
 			t.Fatalf("%d bytes, %v", n, err)
 		}
 		conn := h.only()
-		if conn.Fd() != -1 || conn.RemoteAddr() != "pipe" {
-			t.Errorf("fd %d, remote %q", conn.Fd(), conn.RemoteAddr())
+		if conn.Socket().Fd() != -1 || conn.Socket().RemoteAddr() != "pipe" {
+			t.Errorf("fd %d, remote %q", conn.Socket().Fd(), conn.Socket().RemoteAddr())
 		}
 		go c.send("kill\n")
 		c.expectEOF()
@@ -520,7 +520,7 @@ func TestTLS(t *testing.T) {
 		if n, err := io.CopyN(io.Discard, c.r, 1_000_001); err != nil {
 			t.Fatalf("%d bytes, %v", n, err)
 		}
-		if err := h.only().SetKeepAlive(time.Minute); err != nil {
+		if err := h.only().Socket().SetKeepAlive(time.Minute); err != nil {
 			t.Error(err)
 		}
 		c.send("quit\n")

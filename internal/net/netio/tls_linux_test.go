@@ -63,7 +63,7 @@ func TestSlowReaderHoldsASmallBatch(t *testing.T) {
 		_, h, addr := start(t, o)
 		c := dial(t, addr)
 		conn := h.only()
-		testkit.NoError(t, unix.SetsockoptInt(conn.Fd(), unix.SOL_SOCKET, unix.SO_SNDBUF, 100_000))
+		testkit.NoError(t, unix.SetsockoptInt(conn.Socket().Fd(), unix.SOL_SOCKET, unix.SO_SNDBUF, 100_000))
 		c.send("big %d\n", size)
 		testkit.Eventually(t, "a backlog", func() bool { return h.backlog.Load() > 0 })
 		if n := onLoop(conn, conn.tls.memory); n > tlsMemory+64<<10 {

@@ -67,7 +67,7 @@ func (s *Service) Traffic() (in, out uint64) { return s.d.up.received.Load(), s.
 
 // ResetStats clears what CONFIG RESETSTAT clears.
 func (s *Service) ResetStats() {
-	s.d.concurrentStep((*repl.Node).ResetStats)
+	s.d.concurrentStep(func(n *repl.Node) { n.Primary.ResetStats() })
 	s.d.up.received.Store(0)
 	s.d.up.failures.Store(0)
 	s.d.down.sent.Store(0)

@@ -37,7 +37,7 @@ func newReplicaConn(d *driver, s *session.Session, sent *atomic.Uint64) *replica
 	p.markLoaded = sync.OnceFunc(func() { close(p.loaded) })
 	p.ctx, p.cancel = context.WithCancel(d.ctx)
 	p.options.Addr.Host = "?"
-	if remote := s.Conn.Remote(); remote.IsValid() {
+	if remote := s.Conn.Socket().Remote(); remote.IsValid() {
 		p.options.Addr.Host = remote.Addr().Unmap().String()
 	}
 	return p
@@ -52,7 +52,7 @@ func (p *replicaConn) becomeReplica(w *exec.Worker) {
 	w.Messages.Mailbox.Unsubscribed(s)
 	s.Set(session.Replica|session.ReplyOff, true)
 	if p.d.Engine.Config.Bool(config.ReplDisableTCPNoDelay) {
-		_ = s.Conn.Coalesce() // it only saves bandwidth
+		_ = s.Conn.Socket().Coalesce() // it only saves bandwidth
 	}
 }
 

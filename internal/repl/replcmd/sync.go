@@ -15,7 +15,7 @@ func (h handlers) psync(c *command.Ctx) error {
 	next, ok := num.ParseInt(c.Arg(2))
 	if !ok {
 		exec.EngineOf(c).ClientLog.Logf(logs.Warning, "Replica %s asks for synchronization but with a wrong offset",
-			exec.SessionOf(c).Conn.RemoteAddr())
+			exec.SessionOf(c).Conn.Socket().RemoteAddr())
 		return command.ErrNotInteger
 	}
 	failover := len(c.Argv) > 3 && command.Is(c.Arg(3), "failover")

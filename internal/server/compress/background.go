@@ -18,7 +18,7 @@ type worker struct {
 	gate  *keyspace.Gate // nil until the first batch, because every global transaction has to take it
 	tx    *keyspace.Txn
 	pacer thread.Pacer
-	yield yield
+	payoff payoff
 	owed  int64 // the rest that the work so far demands
 
 	nextRound int64     // after a round in vain, the next waits until then
@@ -83,7 +83,7 @@ func (w *worker) round() (again bool) {
 		return false
 	}
 	if start.task != w.finished.task {
-		w.yield.credit.Store(maxCredit)
+		w.payoff.credit.Store(maxCredit)
 	}
 	w.finished = situation{task: start.task}
 	found, pending := false, false
@@ -116,7 +116,7 @@ func (w *worker) batch(t task) tally {
 	var result tally
 	cost := thread.Cost(func() { result = w.step(t) })
 	now := clock.Real.Mono()
-	w.yield.note(result)
+	w.payoff.note(result)
 	if t == compressAll {
 		w.relief.note(result, now)
 	}
@@ -136,7 +136,7 @@ func (w *worker) step(t task) tally {
 	}
 	var b batch
 	b.expand(w.tx)
-	b.tally.saved = int64(b.tally.gathered) // for the yield: this search pays by what it expands
+	b.tally.saved = int64(b.tally.gathered) // for the payoff: this search pays by what it expands
 	return b.tally
 }
 
@@ -145,7 +145,7 @@ func (w *worker) percent(t task) int64 {
 	switch limit := w.limit(); {
 	case t == compressAll && w.used()-margin(limit) > limit:
 		return fullPercent
-	case t == compressAll || w.yield.good():
+	case t == compressAll || w.payoff.good():
 		return w.opt.Config.Int(config.ValueCompressionCPU)
 	}
 	return searchPercent

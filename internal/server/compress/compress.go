@@ -196,9 +196,9 @@ func (c *Compressor) compressBatch(tx *keyspace.Txn, t task, unlocked func(func(
 	return b.tally
 }
 
-// yield tells whether a search for values pays, as a credit in bytes: what the latest batches have saved, less what
+// payoff tells whether a search for values pays, as a credit in bytes: what the latest batches have saved, less what
 // their time was worth. It is safe for concurrent use, but may then lose an update.
-type yield struct{ credit atomic.Int64 }
+type payoff struct{ credit atomic.Int64 }
 
 // A record is worth looking at if that saves visitCost bytes on average. That is a few percent of the smallest keys.
 const (
@@ -207,9 +207,9 @@ const (
 	maxCredit = 256 << 10
 )
 
-func (y *yield) note(t tally) {
+func (p *payoff) note(t tally) {
 	cost := visitCost*max(t.visited, 1) + t.gathered/triedPart
-	y.credit.Store(min(max(y.credit.Load()+t.saved-int64(cost), 0), maxCredit))
+	p.credit.Store(min(max(p.credit.Load()+t.saved-int64(cost), 0), maxCredit))
 }
 
-func (y *yield) good() bool { return y.credit.Load() > 0 }
+func (p *payoff) good() bool { return p.credit.Load() > 0 }

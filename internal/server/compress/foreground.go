@@ -10,7 +10,7 @@ import (
 
 // relief is what the writers at the limit know about each other's work. The times are monotonic nanoseconds.
 type relief struct {
-	promise     yield        // of the batches that take values in use too
+	promise     payoff        // of the batches that take values in use too
 	pausedUntil atomic.Int64 // the promise has run out, and nobody tries again before then
 	gainedAt    atomic.Int64 // when a batch has last saved memory
 	paidUntil   atomic.Int64 // when the time that commands have spent will be within their share

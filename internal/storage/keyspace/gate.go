@@ -50,7 +50,12 @@ func (g *Gate) Unlock() {
 func (g *Gate) Sibling() *Gate { return &Gate{mu: g.mu, gates: g.gates} }
 
 // Gates is all gates of a keyspace. Its locks are taken in this order: global, the passes, the gates of
-// the loops, the other gates.
+// the loops, the other gates, the shards.
+//
+// An owner that has stepped aside goes against that order: it waits for its gate while it holds shards.
+// That cannot deadlock, because those shards are marked as stalled. Whoever holds a gate never waits for a
+// stalled shard: it gives up, or unlocks its gate first. A global Txn does not lock any shard before it has
+// the pass of each such owner.
 type Gates struct {
 	// StallEnded, unless nil, is called when a Txn that had to give up may try again. It must not
 	// block. Set it before the first Txn.

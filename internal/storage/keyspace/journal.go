@@ -7,7 +7,7 @@ type journal struct {
 	names   []byte
 	after   []func() // see Journal.AfterFlush
 
-	// This is a set of the first entries, which has builds only when it is asked.
+	// The first entries as a set. It is built only when somebody asks for a key.
 	set                  map[watchKey]struct{} // by slot and name
 	setEntries, setNames int                   // how much of the lists it covers
 }
