@@ -28,8 +28,11 @@ type Block struct {
 
 	// Ready is what it waits for if it has neither: when it reports true the command
 	// runs again, and finds Job in Ctx.Resumed. If that waits anew, it is for the same.
+	// A read passes admission again first, and may be refused then.
 	Ready func() bool
 	Job   any
+	// AllShards has a write run again with all shards locked, not only with those of its keys.
+	AllShards bool
 
 	// Ended, unless nil, is called when the waiting is over, also because the client has
 	// gone. It must not block.

@@ -1,8 +1,10 @@
 package command
 
 import (
+	"sigrun/internal/net/resp"
 	"sigrun/internal/sys/bigbuf"
 	"sigrun/internal/sys/budget"
+	"sigrun/internal/sys/thread"
 )
 
 // meter charges one command to its budget. Its methods take the Ctx that it is a part of.
@@ -49,12 +51,16 @@ func budgeted(handler Handler) Handler {
 		if !c.Replayed() {
 			m.open(c)
 		}
+		if ticket := takeTicket(c); ticket != nil {
+			m.budget.SetStanding(budget.HasWaited)
+			defer ticket.Leave()
+		}
 		defer m.budget.Close()
 		if !m.chargeScriptArguments(c) {
 			return m.budget.Err()
 		}
 		err := handler(c)
-		if m.postponeForEviction(c) {
+		if m.postponeForEviction(c) || m.queueForMemory(c, err) {
 			return nil
 		}
 		if err != nil && err == m.budget.Err() {
@@ -74,6 +80,10 @@ func (m *meter) open(c *Ctx) {
 	}
 	if c.Spec.Is(Write) && !c.Spec.Is(DenyOOM) {
 		m.budget.SetShrinking()
+	}
+	hasJob := c.Resumed != nil && c.Resumed.Job != nil
+	if c.Spec.Is(ReadOnly) && c.MayBlock() && !hasJob {
+		m.budget.SetStanding(budget.MayWait)
 	}
 	if c.readsForClient() && c.Caller.Unsent() > largeBacklog {
 		m.backlogged, m.backlogRoom = true, c.Settings.Memory.BacklogRoom()
@@ -101,9 +111,41 @@ func (m *meter) postponeForEviction(c *Ctx) bool {
 		return false
 	}
 	c.W.Buf = c.W.Buf[:m.replyStart]
-	c.Outcome.Postponed = true
+	c.Outcome.Postponed, c.Outcome.Stall = true, thread.Stall{}
 	return true
 }
+
+// queueForMemory takes back the refusal of a read that lacks only the memory that other commands hold, and
+// reports whether it did. The read then starts again after those.
+func (m *meter) queueForMemory(c *Ctx, err error) bool {
+	if !m.budget.ShouldWait() || err != budget.ErrMemory {
+		return false
+	}
+	c.W.Buf = c.W.Buf[:m.replyStart]
+	m.discardCutReply(c)
+	ticket := c.Settings.Memory.Enqueue()
+	c.Outcome.Block = &Block{
+		Ready: ticket.Ready, Job: ticket, Ended: ticket.Leave,
+		Timeout: func(w *resp.Writer) { w.Error(budget.ErrMemory.Error()) },
+	}
+	return true
+}
+
+// takeTicket returns the ticket of a read that has waited for memory, or nil. To its handler, this is the first run.
+func takeTicket(c *Ctx) *budget.Ticket {
+	if c.Resumed == nil {
+		return nil
+	}
+	ticket, ok := c.Resumed.Job.(*budget.Ticket)
+	if ok {
+		c.Resumed = nil
+	}
+	return ticket
+}
+
+// ForbidRestart is for a read that is about to do what it cannot repeat, such as advancing a cursor. If other
+// commands hold the memory that it needs, it then fails instead of waiting.
+func (c *Ctx) ForbidRestart() { c.meter.budget.SetStanding(budget.CannotWait) }
 
 // readsForClient reports whether the command changes nothing, and its reply goes to a connection.
 func (c *Ctx) readsForClient() bool {

@@ -5,6 +5,7 @@ import (
 
 	"sigrun/internal/storage/feed"
 	"sigrun/internal/sys/offheap"
+	"sigrun/internal/sys/thread"
 )
 
 // Outcome is what a handler leaves for the executor besides its reply. Handlers fill it
@@ -15,8 +16,10 @@ type Outcome struct {
 	Secrets Secrets
 	// Published says that replicas need the effects even if no data has changed.
 	Published bool
-	// Postponed says that the command has done nothing, and runs again when keys have been evicted.
+	// Postponed says that the command has done nothing. It runs again when Stall has ended, if that
+	// exists, and otherwise when keys have been evicted.
 	Postponed bool
+	Stall     thread.Stall
 }
 
 // Effects is what a command puts into the feed: its own command line, unless the handler

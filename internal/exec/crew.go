@@ -65,12 +65,20 @@ func (c *crew) worthSplitting(commands []batch.Command) bool {
 		return false
 	}
 	for i := range commands {
-		cmd := &commands[i]
-		if cmd.Kind == batch.Multi || cmd.Kind == batch.Change && onlyKey(cmd.Spec, cmd.Argv) == 0 {
+		if !fitsAnyLane(&commands[i]) {
 			return false
 		}
 	}
 	return true
+}
+
+// fitsAnyLane reports whether a command may be part of a divided batch. One that can take long may not, because the
+// loops wait for such a batch.
+func fitsAnyLane(cmd *batch.Command) bool {
+	if cmd.Kind != batch.Change {
+		return cmd.Kind != batch.Multi
+	}
+	return onlyKey(cmd.Spec, cmd.Argv) != 0 && !cmd.Spec.Preemptible(len(cmd.Argv))
 }
 
 // orderVisible reports whether a client could observe the order of the commands.

@@ -124,7 +124,7 @@ func NewEngine(o Options) *Engine {
 		Tracking: tracking.New(o.Keyspace.NewHeap, o.Keyspace.AddUsed),
 	}
 	e.ConfigureValues()
-	e.Slow.init(o)
+	e.Slow.init(e)
 	gates := &e.Keyspace.Gates
 	gates.StallEnded = func() { e.postToAll(retryStalled) }
 	gates.Lent = e.lent

@@ -1,8 +1,6 @@
 package exec
 
 import (
-	"errors"
-
 	"sigrun/internal/command"
 	"sigrun/internal/storage/keyspace"
 )
@@ -16,9 +14,6 @@ type Claim struct {
 	// goroutine may call it, once.
 	Done func(lastTry bool)
 }
-
-// errEvicting means that the request has to be held until awaitEviction releases it.
-var errEvicting = errors.New("postponed until keys are evicted")
 
 // awaitEviction implements command.Settings.AwaitEviction. The request starts again from its
 // input, and so passes admission again: the server may have lost its role or the slot meanwhile.

@@ -2,6 +2,7 @@ package exec
 
 import (
 	"sigrun/internal/command"
+	"sigrun/internal/exec/admission"
 	"sigrun/internal/exec/multi"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
@@ -11,7 +12,7 @@ import (
 // execute runs the admitted command in the frame: it locks the shards, calls the handler, commits
 // the effects, serves the clients that were blocked on the changed keys, and unlocks. An error
 // means that nothing has happened: admission changed its mind, a slow command holds the shards, or
-// keys are evicted first.
+// the request waits for something and then starts again.
 func (w *Worker) execute() error {
 	c, s := &w.frame.Ctx, w.frame.Session
 	began := w.Stats.Start(c.Spec, len(c.Argv))
@@ -28,10 +29,11 @@ func (w *Worker) execute() error {
 	if err := w.lockShards(c, s); err != nil {
 		return err
 	}
-	if s.Is(session.Parked) {
-		w.loop.parking.Aging.Served(&s.Input.Age) // it may run long, and nobody has to hold back for it now
+	if s.Is(session.Parked | session.RequestKept) {
+		w.loop.prepareRetry(c, s)
 	}
 	w.runner.Run(&w.frame)
+	c.Resumed = nil
 	w.effects.Commit(c, s)
 	if c.Outcome.Block != nil {
 		w.Blocking.Block(&w.frame, w.Stats.Since(began))
@@ -44,13 +46,28 @@ func (w *Worker) execute() error {
 	}
 	if began != 0 && !c.Outcome.Postponed {
 		w.account(c, s, w.Stats.Since(began))
+	} else if w.Tx.Decoded > 0 {
+		w.charge(s, w.Tx.Decoded*nanosPerDecodedByte)
 	}
+	w.Tx.Decoded = 0
 	if w.Turn.Detached {
 		w.rejoin()
 	}
 	w.output.QueueKept()
-	if c.Outcome.Postponed {
-		return errEvicting
+	return unfinished(c, s, &w.Admission)
+}
+
+// nanosPerDecodedByte is about what the read of a compressed value takes. A command that is not timed can take long
+// in no other way.
+const nanosPerDecodedByte = 2
+
+// unfinished returns why the request has to start again after its handler has run, or nil.
+func unfinished(c *command.Ctx, s *session.Session, checker *admission.Checker) error {
+	switch o := &c.Outcome; {
+	case o.Postponed && o.Stall.Exists():
+		return checker.Park(o.Stall)
+	case o.Postponed, o.Block != nil && s.Is(session.RequestKept):
+		return errRestarts
 	}
 	return nil
 }
@@ -65,6 +82,11 @@ func (w *Worker) account(c *command.Ctx, s *session.Session, nanos int64) {
 		return
 	}
 	s.Set(session.WasSlow, w.Turn.Detached)
+	w.charge(s, nanos)
+}
+
+// charge adds nanoseconds to the time that s has had in this tick, and ends its part once that is enough.
+func (w *Worker) charge(s *session.Session, nanos int64) {
 	if w.tick.charge(s, nanos) {
 		s.Set(session.Yielded, true)
 		w.engine.Slow.Yields.Add(1)

@@ -36,9 +36,9 @@ type Slow struct {
 	mu      sync.Mutex // for adding a worker, which any loop may do
 }
 
-func (s *Slow) init(o Options) {
-	s.monitor.Clock = o.Clock
-	s.places = make(longread.Places, max(o.SlowLimits.CPUs, 1))
+func (s *Slow) init(e *Engine) {
+	s.monitor.Clock, s.monitor.MayBlock = e.Clock, e.Durability.Enabled
+	s.places = make(longread.Places, max(e.SlowLimits.CPUs, 1))
 }
 
 const (

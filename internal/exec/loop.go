@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 
 	"sigrun/internal/command"
+	"sigrun/internal/exec/blocking"
 	"sigrun/internal/exec/parking"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/turn"
@@ -61,4 +62,14 @@ func (l *loop) holdsBack(c *command.Ctx, s *session.Session) bool {
 		return false
 	}
 	return l.parking.HoldsBack(s) || l.detached >= maxLongReads && c.Spec.MayReadInSlices()
+}
+
+// prepareRetry precedes the handler of a request that has had to wait.
+func (l *loop) prepareRetry(c *command.Ctx, s *session.Session) {
+	if !c.Spec.Brief(len(c.Argv)) { // it may run long, and nobody has to hold back for it now
+		l.parking.Aging.Served(&s.Input.Age)
+	}
+	if s.Is(session.RequestKept) {
+		blocking.Resume(c, s)
+	}
 }

@@ -1,12 +1,19 @@
 package exec
 
 import (
+	"errors"
+
 	"sigrun/internal/command"
 	"sigrun/internal/exec/admission"
+	"sigrun/internal/exec/blocking"
 	"sigrun/internal/exec/multi"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/window"
 )
+
+// errRestarts means that a request waits in its input until something releases its session: awaitEviction, or
+// the end of a blocked read.
+var errRestarts = errors.New("the request will start again")
 
 // process takes one request through admission, and then executes, queues, postpones or
 // rejects it.
@@ -40,7 +47,7 @@ func (w *Worker) process(r *window.Request) {
 	case err == admission.ErrParked:
 		w.loop.parking.Park(s, r.Start, w.Admission.Stall)
 		return
-	case err == errEvicting:
+	case err == errRestarts:
 		s.Rewind(r.Start)
 		s.Hold()
 		w.Messages.Mailbox.CatchUp(s)
@@ -55,6 +62,10 @@ func (w *Worker) process(r *window.Request) {
 func (w *Worker) processUnusual(r *window.Request) {
 	s := r.Session
 	switch {
+	case blocking.Answered(s):
+		w.output.BeginReply()
+		w.output.EndReply(s)
+		s.Set(session.Asking, false)
 	case s.Input.Debugger != nil:
 		w.debug(r)
 	case s.Is(session.SlotImport):
@@ -66,6 +77,9 @@ func (w *Worker) processUnusual(r *window.Request) {
 	}
 	if s.Is(session.Parked) {
 		w.loop.parking.Tried(s)
+	}
+	if consumed := s.Input.Parsed > r.Start; consumed && s.Is(session.RequestKept) {
+		w.Blocking.Consumed(s)
 	}
 }
 

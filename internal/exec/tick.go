@@ -51,6 +51,9 @@ func (w *Worker) beginTick(l *netio.Loop, ready []*netio.Conn) {
 	w.output.StartBudget()
 }
 
+// unusual are the states in which a request needs processUnusual.
+const unusual = session.Asking | session.SlotImport | session.Parked | session.RequestKept
+
 func (w *Worker) runWindow() {
 	w.Stats.BeginWindow(&w.window)
 	for i := 0; i < len(w.window.Requests); i++ { // a hand-over shortens the window
@@ -68,7 +71,7 @@ func (w *Worker) runWindow() {
 			continue
 		}
 		w.window.Advance(i)
-		if s.Input.Debugger == nil && !s.Is(session.Asking|session.SlotImport|session.Parked) {
+		if s.Input.Debugger == nil && !s.Is(unusual) {
 			w.process(r)
 		} else {
 			w.processUnusual(r)

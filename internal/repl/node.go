@@ -177,7 +177,11 @@ func (n *Node) Tick() {
 // KeepAlive sends the pings and acknowledgements that are due, so that the other ends keep their links. The
 // driver calls it in place of Tick while it cannot stop the writes. It changes no condition, and drops nobody.
 func (n *Node) KeepAlive() {
-	n.Replica.heartbeatIfDue()
+	r := &n.Replica
+	hasLink := r.state != NoPrimary && r.state != Retrying
+	if hasLink && n.core.since(r.attempt.lastSent) >= heartbeatPeriod {
+		r.sendHeartbeat()
+	}
 	if n.mayAppend() {
 		n.Primary.pingIfDue()
 	}

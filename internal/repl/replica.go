@@ -338,11 +338,3 @@ func (r *Replica) tick() {
 		r.sendHeartbeat()
 	}
 }
-
-// heartbeatIfDue sends a heartbeat if there is a link, and it is time for one.
-func (r *Replica) heartbeatIfDue() {
-	hasLink := r.state != NoPrimary && r.state != Retrying
-	if hasLink && r.core.since(r.attempt.lastSent) >= heartbeatPeriod {
-		r.sendHeartbeat()
-	}
-}

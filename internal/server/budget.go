@@ -23,6 +23,7 @@ func newMemoryPool(s *core, v *evictor) *budget.Pool {
 			Cache:     s.ks.Policy() != keyspace.NoEviction && !v.ignored(),
 		}
 	}}
+	pool.Advanced = func() { s.engine.PollBlocked() }
 	if s.opt.OwnProcess {
 		pool.Granted = (&collector{ks: s.ks}).makeRoom
 	}

@@ -153,10 +153,6 @@ func (h handlers) setSlot(c *command.Ctx) error {
 		return nil
 	}
 
-	if c.Resumed != nil { // a blocked command gets back only the shards of its keys
-		c.Tx.LockAll()
-		defer c.Tx.Unlock()
-	}
 	err := cmp.Or(h.maySetSlot(), parseErr)
 	if err != nil {
 		return err
@@ -170,9 +166,10 @@ func (h handlers) setSlot(c *command.Ctx) error {
 	if c.Resumed == nil {
 		if acknowledged := h.tellReplicas(c); acknowledged != nil {
 			return c.Block(command.Block{
-				Until:   until,
-				Ready:   acknowledged,
-				Timeout: func(w *resp.Writer) { w.Error("NOREPLICAS Not enough good replicas to write.") },
+				Until:     until,
+				Ready:     acknowledged,
+				AllShards: true,
+				Timeout:   func(w *resp.Writer) { w.Error("NOREPLICAS Not enough good replicas to write.") },
 			})
 		}
 	}

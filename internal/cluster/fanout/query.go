@@ -117,6 +117,7 @@ func (q *query) ask(c *command.Ctx) error {
 		answers[own].own = true
 	}
 
+	c.ForbidRestart()
 	r := q.startRound(c, answers, own)
 	if c.Outcome.Block != nil { // the own part wants to wait
 		r.cancel()

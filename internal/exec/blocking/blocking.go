@@ -6,7 +6,8 @@
 // reply to the client's own loop. Only a worker that has locked the shards of all the
 // command's keys may end a wait, so exactly one does.
 //
-// A client that waits for anything else is polled by its own worker (poll.go).
+// A client that waits for anything else is polled by its own worker (poll.go). If its
+// command is a read, that then starts again in a tick (restart.go).
 package blocking
 
 import (
@@ -105,9 +106,13 @@ func (b *Clients) Block(f *call.Frame, nanos int64) {
 		c.Tx.Waits().Await(&w.waiter)
 	}
 	s.Wait = w
+	s.Set(session.RequestKept, w.restarts())
 	s.Hold()
 	b.Counts.Blocked.Add(1)
 	b.startTimer(w)
+	if s.Is(session.Closing) { // it was killed while the handler ran beside its loop
+		w.Cancel()
+	}
 }
 
 func (b *Clients) startTimer(w *wait) {

@@ -7,6 +7,7 @@ import (
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
 	"sigrun/internal/net/resp"
+	"sigrun/internal/sys/thread"
 )
 
 // Polling reports whether a session of this worker waits for something other than keys.
@@ -25,20 +26,45 @@ func (b *Clients) Poll() {
 				b.finish(w, result{reply: out.Buf, uncounted: true})
 			}
 		case w.how.Ready != nil && b.mayResume(w) && w.how.Ready():
-			b.Turn.Tx.SetNow(b.Turn.Clock.Millis())
-			stall := b.ifWaiting(w, func() {
-				b.runAgain(w)
-				b.Serve()
-			})
-			if stall.Exists() {
-				b.Turn.Parking.PostAfter(stall, (*Clients).Poll)
-			}
-			b.ServeRest()
+			b.resume(w)
 		}
 	}
 }
 
-// mayResume lets a read finish during a pause, since it was admitted.
+// resume runs the command of a wait that is ready, or has its request start again.
+func (b *Clients) resume(w *wait) {
+	if w.restarts() {
+		b.restart(w)
+		return
+	}
+	b.Turn.Tx.SetNow(b.Turn.Clock.Millis())
+	withShards := b.ifWaiting
+	if w.how.AllShards {
+		withShards = b.ifWaitingWithAll
+	}
+	stall := withShards(w, func() {
+		b.runAgain(w)
+		b.Serve()
+	})
+	if stall.Exists() {
+		b.Turn.Parking.PostAfter(stall, (*Clients).Poll)
+	}
+	b.ServeRest()
+}
+
+// ifWaitingWithAll is ifWaiting for a command that needs all shards. Others may run before it has them.
+func (b *Clients) ifWaitingWithAll(w *wait, f func()) thread.Stall {
+	if stall := b.Turn.LockAll(); stall.Exists() {
+		return stall
+	}
+	defer b.Turn.Tx.Unlock()
+	if !w.ended && b.mayResume(w) {
+		f()
+	}
+	return thread.Stall{}
+}
+
+// mayResume leaves it to admission whether a read has to wait for the end of a pause.
 func (b *Clients) mayResume(w *wait) bool {
 	if b.State.Any(state.Busy | state.Exclusive | state.Stopping) {
 		return false
@@ -48,7 +74,7 @@ func (b *Clients) mayResume(w *wait) bool {
 
 // Adopt takes over a session that comes from another worker. The caller holds all gates.
 func (b *Clients) Adopt(s *session.Session, from *Clients) {
-	if w, ok := s.Wait.(*wait); ok && w.isPolled() {
+	if s.Wait != nil && slices.Contains(from.polled, s) {
 		from.stopPolling(s)
 		b.startPolling(s)
 	}

@@ -1,7 +1,10 @@
 package blocking
 
 import (
+	"time"
+
 	"sigrun/internal/acl"
+	"sigrun/internal/base/clock"
 	"sigrun/internal/command"
 	"sigrun/internal/exec/access"
 	"sigrun/internal/exec/session"
@@ -82,10 +85,17 @@ func (b *Clients) serveKey(k keyspace.ReadyKey) thread.Stall {
 // holdsWrites are the states in which a command that had to wait for a slow one must wait further.
 const holdsWrites = state.Exclusive | state.Stopping | state.Paused | state.WritesHeld
 
+// heldRetry is how often such a command looks whether that state has ended. A loop without connections has no
+// cron that could look.
+const heldRetry = 10 * time.Millisecond
+
 // serveLater serves a key that was left over in an earlier turn.
 func (b *Clients) serveLater(k keyspace.ReadyKey) {
 	if b.State.Any(holdsWrites) {
-		b.Turn.Parking.PostAfter(thread.Stall{}, func(b *Clients) { b.serveLater(k) })
+		loop := b.Turn.Loop
+		clock.AfterFunc(b.Turn.Clock.Source, heldRetry, func() {
+			loop.Post(func(b *Clients) { b.serveLater(k) })
+		})
 		return
 	}
 	b.unserved = append(b.unserved, k)

@@ -20,8 +20,6 @@ type Counts struct {
 }
 
 // Queue is the parked requests and the other work of one loop. The loop's gate guards it.
-//
-// Where a method takes a Stall that does not exist, the wait ends with any stall, or at the next cron.
 type Queue struct {
 	Aging  *keyspace.Aging
 	Counts *Counts
@@ -38,6 +36,7 @@ type waiting[T any] struct {
 }
 
 // Park holds s with the request that begins at offset start of its input, until the stall has ended.
+// Without a stall, s tries again when any stall ends or the urgency falls, or else at the next cron.
 func (q *Queue) Park(s *session.Session, start int, stall thread.Stall) {
 	s.Park(start)
 	q.sessions = append(q.sessions, waiting[*session.Session]{s, stall})

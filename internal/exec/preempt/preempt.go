@@ -33,6 +33,9 @@ const (
 type Monitor struct {
 	// Clock is the one by whose Mono the sections begin.
 	Clock clock.Clock
+	// MayBlock, unless nil, reports whether stepping aside may wait for a disk. The monitor then leaves
+	// that to another goroutine, and goes on watching.
+	MayBlock func() bool
 
 	state atomic.Int32
 	mu    sync.Mutex // for adding a gate
@@ -96,6 +99,8 @@ func (m *Monitor) look() (next time.Duration, open bool) {
 		open = true
 		if left := Limit - time.Duration(now-since); left > 0 {
 			next = min(next, left)
+		} else if m.MayBlock != nil && m.MayBlock() {
+			go g.Preempt(since)
 		} else {
 			g.Preempt(since)
 		}

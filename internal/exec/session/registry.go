@@ -50,7 +50,8 @@ func (c *Counts) Reset() {
 
 // Open creates the session of a new connection on a worker. now is in Unix milliseconds.
 func (r *Registry) Open(c *netio.Conn, worker int, now int64) *Session {
-	s := &Session{Conn: c, ID: c.ID, Worker: worker, Created: now, Active: now, localAddr: c.Socket().LocalAddr(), registry: r}
+	s := &Session{Conn: c, ID: c.ID, Worker: worker, Created: now, Active: now, registry: r}
+	s.localAddr = c.Socket().LocalAddr()
 	c.User = s
 	s.LogOut()
 	r.Rosters[worker].add(s)

@@ -52,6 +52,7 @@ const (
 	Detached                         // its request runs beside the loop; see Attach
 	Aborted                          // it was aborted while it was detached
 	WasSlow                          // its last timed command was detached
+	RequestKept                      // its next request has blocked, and has stayed in the input to start again
 
 	// Stopped are the states in which no further request runs in this tick.
 	Stopped = Closing | Held | Yielded

@@ -39,7 +39,8 @@ func TestAddresses(t *testing.T) {
 		}
 		c = dial(t, ln.Addr())
 		conn = h.only()
-		if got, want := conn.Socket().RemoteAddr(), c.LocalAddr().String(); got != want || !strings.HasPrefix(got, "[::1]:") {
+		got, want := conn.Socket().RemoteAddr(), c.LocalAddr().String()
+		if got != want || !strings.HasPrefix(got, "[::1]:") {
 			t.Errorf("remote %q, want %q", got, want)
 		}
 		if got := conn.Socket().LocalAddr(); got != ln.Addr() {
@@ -104,7 +105,8 @@ func TestUnixSocket(t *testing.T) {
 		c.send("echo hello\n")
 		c.expect("+hello")
 		conn := h.only()
-		if want := "[" + path + ":0]:0"; conn.Socket().RemoteAddr() != want || conn.Socket().LocalAddr() != want || !conn.Socket().Unix() {
+		socket := conn.Socket()
+		if want := "[" + path + ":0]:0"; socket.RemoteAddr() != want || socket.LocalAddr() != want || !socket.Unix() {
 			t.Errorf("remote %q, local %q", conn.Socket().RemoteAddr(), conn.Socket().LocalAddr())
 		}
 		if err := conn.Socket().SetKeepAlive(time.Second); err != nil {

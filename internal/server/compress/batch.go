@@ -43,7 +43,7 @@ type item struct {
 type selection struct {
 	plain       bool   // without this it takes none
 	idleSeconds uint32 // for how long a value has to be unused
-	urgent      bool   // those in use are taken too, unless they were expanded for that use
+	urgent      bool   // those in use are taken too, unless they are protected
 	retry       bool   // those that did not shrink before are taken too
 }
 
@@ -96,7 +96,7 @@ func (b *batch) selects(t *keyspace.Txn, s selection, o value.Object) bool {
 		return true
 	}
 	mayBeInUse := s.urgent || t.Access().RarelyUsed(o.Rec)
-	if mayBeInUse && !c.Expansion.Recent(keyspace.KeyOf(o.Rec.Key()).Hash) {
+	if mayBeInUse && !c.Expansion.Protected(keyspace.KeyOf(o.Rec.Key()).Hash) {
 		return true
 	}
 	b.tally.pending = true

@@ -3,6 +3,7 @@ package compress
 import (
 	"math"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -173,6 +174,7 @@ func TestReadsExpand(t *testing.T) {
 		f.setText(document, testkit.Document(1))
 		f.expectStored(name, allOnes, 1)
 		f.ks.Compression.Expansion.Allow(c.often, c.hot)
+		f.ks.Compression.Expansion.Renew(math.MaxInt32)
 		got := 0
 		f.locked(func() {
 			first, _ := f.LookupNoTouch(document)
@@ -190,6 +192,21 @@ func TestReadsExpand(t *testing.T) {
 		f.pass(3 * time.Second)
 		f.expectStored(name+", idle again", idleOnes, min(c.want, 1))
 	}
+}
+
+func TestLargeValuesExpandSooner(t *testing.T) {
+	f := newFixture(t)
+	f.setText(document, strings.Repeat("\x00", 1<<20))
+	f.expectStored("a megabyte", allOnes, 1)
+	f.ks.Compression.Expansion.Allow(0, math.MaxInt32)
+	f.locked(func() {
+		for _, want := range []bool{true, false} {
+			if o, _ := f.LookupRead(document); o.Compressed() != want {
+				t.Errorf("compressed: %v, want %v", o.Compressed(), want)
+			}
+		}
+	})
+	f.expectStored("in use, but beyond the reserve", allOnes, 1)
 }
 
 func TestIdleUnderLFU(t *testing.T) {

@@ -38,6 +38,7 @@ type Compressor struct {
 
 	maxMemory atomic.Int64 // 0 for none
 	calls     atomic.Uint64
+	renewAt   atomic.Int64 // when the protection of values ends, by the Mono of opt.Clock
 	counted   atomic.Int64 // bytes of dictionaries that the meter knows of
 	batches   sync.Pool
 	trainer   trainer
@@ -60,6 +61,7 @@ func New(o Options) *Compressor {
 // Configure is called at the start, and whenever maxmemory or value-compression changes.
 func (c *Compressor) Configure(maxMemory int64) {
 	c.maxMemory.Store(maxMemory)
+	c.renewAt.Store(0)
 	c.relief.reset()
 	c.relief.lowest.Store(math.MaxInt64)
 }
@@ -84,14 +86,33 @@ func (c *Compressor) Check(calls uint64) {
 	if used < limit-limit/nearPart {
 		c.relief.reset()
 	}
-	hot := max(limit/hotPart, 2*codec.MaxLength)
-	if used-margin(limit) > limit {
-		hot = 0
-	}
-	c.state.Expansion.Allow(limit-limit/roomyPart-used, hot)
+	c.allowExpansion(used, limit)
 	if c.task(used) != nothing || c.codec.Stats.DictionaryBytes.Load() > 0 {
 		c.signal()
 	}
+}
+
+// protectionTime is how long values that were expanded for their use stay plain when memory is short, in nanoseconds.
+// Those that are still hot then become plain again after a few reads.
+const protectionTime = int64(10 * time.Second)
+
+// allowExpansion says how much memory reads may take until the next Check. Hot values get what is free. A cache also
+// evicts for them, but only up to the reserve. Reads never make the server refuse a write.
+func (c *Compressor) allowExpansion(used, limit int64) {
+	policy := &c.state.Expansion
+	if now := c.opt.Clock.Mono(); now >= c.renewAt.Load() {
+		c.renewAt.Store(now + protectionTime)
+		policy.Renew(max(limit/fullPart, codec.MaxLength))
+	}
+	hot := limit - limit/fullPart - used
+	isCache := c.opt.Keyspace.Policy() != keyspace.NoEviction
+	switch {
+	case !isCache:
+		hot = max(hot, min(policy.Reserve(), (limit-used)/2))
+	case used-margin(limit) <= limit:
+		hot = max(hot, policy.Reserve())
+	}
+	policy.Allow(limit-limit/roomyPart-used, hot)
 }
 
 func (c *Compressor) signal() {
@@ -103,10 +124,9 @@ func (c *Compressor) signal() {
 
 // These parts of the limit mark how much room is left.
 const (
-	roomyPart = 4   // with more, values that are read often become plain again
-	nearPart  = 5   // with less, auto compresses idle values
-	fullPart  = 32  // with less, values in use are compressed too
-	hotPart   = 256 // hot values may grow by this much between two checks, even without room
+	roomyPart = 4  // with more, values that are read often become plain again
+	nearPart  = 5  // with less, auto compresses idle values
+	fullPart  = 32 // with less, values in use are compressed too
 )
 
 // leastData is the size of the keyspace in bytes below which auto does nothing. The compressor would take more than it

@@ -2,10 +2,12 @@ package compress_test
 
 import (
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
 
+	"sigrun/internal/storage/expansion"
 	"sigrun/internal/testkit"
 )
 
@@ -154,4 +156,43 @@ func TestDictionariesComeAndGo(t *testing.T) {
 	c.MustDo("CONFIG", "SET", "value-compression", "no")
 	awaitInfo(t, c, "sigrun_compressed_values", 0)
 	awaitInfo(t, c, "sigrun_compression_dictionary_bytes", 0)
+}
+
+// bitmap is a megabyte that compresses well.
+func bitmap(n int) string {
+	return strings.Repeat(strings.Repeat("\x00", 4000)+testkit.Noise(n, 96), 256)
+}
+
+func repeated(n int, line ...string) [][]string { return slices.Repeat([][]string{line}, n) }
+
+func TestReadsOfHotValuesTakeLittleMemory(t *testing.T) {
+	const keys, reads = 20, 100
+	for _, policy := range []string{"noeviction", "allkeys-lru"} {
+		c := start(t, append(limited, "--maxmemory-policy", policy)...).Dial(t)
+		load(c, 0, keys, bitmap)
+		load(c, keys, 1000, page)
+		before := c.MustDo("DBSIZE").Int()
+		for n := range keys {
+			c.Pipeline(repeated(reads, "GETBIT", "key:"+strconv.Itoa(n), "7")...)
+			if data := c.InfoInt("sigrun_data_bytes"); data > dataPeak {
+				t.Fatalf("%s: the data takes %d bytes", policy, data)
+			}
+			c.MustDo("SET", "key:999", "written")
+		}
+		if lost := before - c.MustDo("DBSIZE").Int(); lost > before/10 {
+			t.Errorf("%s: reads have evicted %d of %d keys", policy, lost, before)
+		}
+	}
+}
+
+// GETBIT takes constant time, and so is not timed. But here it has to decode a megabyte.
+func TestReadsOfLargeValuesGiveWay(t *testing.T) {
+	c := start(t, "--value-compression", "yes", "--value-compression-idle-seconds", "1").Dial(t)
+	c.MustDo("SET", "bits", bitmap(1))
+	awaitInfo(t, c, "sigrun_compressed_values", 1)
+	before := c.InfoInt("sigrun_yields")
+	c.Pipeline(repeated(expansion.OftenReads-1, "GETBIT", "bits", "7")...)
+	if c.InfoInt("sigrun_yields") == before {
+		t.Error("the reads have not ended their client's turn")
+	}
 }

@@ -16,19 +16,24 @@ type Policy struct {
 
 	// Bytes by which the data may still grow for values that are read often, and for hot ones.
 	often, hot atomic.Int64
-	// recent has the low halves of the hashes of some keys that were expanded for their use. Other bits of a hash
+	// reserve is how many more of those bytes may go to values that are then protected.
+	reserve atomic.Int64
+	// protected has the low halves of the hashes of some keys that were expanded for their use. Other bits of a hash
 	// choose its place.
-	recent [recentKeys]atomic.Uint32
+	protected [protectedKeys]atomic.Uint32
 }
 
-// recentKeys bounds the number of values that stay plain however short memory is.
-const recentKeys = 4096
+// protectedKeys bounds the number of values that stay plain however short memory is.
+const protectedKeys = 4096
 
 // The reads in one second from which a value counts as read often, and as hot.
 const (
 	OftenReads = 4
 	HotReads   = 32
 )
+
+// A read counts once more for each bytesPerRead of the value, because it decodes them all, however few it wants.
+const bytesPerRead = 32 << 10
 
 // Allow says by how many bytes reads may make the data grow until the next call: for values that are read often, and
 // beyond that for hot ones.
@@ -37,14 +42,35 @@ func (p *Policy) Allow(often, hot int64) {
 	p.hot.Store(hot)
 }
 
+// Renew ends the protection of all values. Those that reads expand from now on get it until they have grown by reserve
+// bytes together.
+func (p *Policy) Renew(reserve int64) {
+	for i := range p.protected {
+		p.protected[i].Store(0)
+	}
+	p.reserve.Store(reserve)
+}
+
+// Reserve is what is left of the argument of Renew.
+func (p *Policy) Reserve() int64 { return p.reserve.Load() }
+
 // NoteRead counts a read of the compressed value o at a time in Unix milliseconds, and expands it if it deserves the
 // memory. That cannot be left to the background: a script may read a value a million times before anybody else gets its
 // shard.
 func (p *Policy) NoteRead(hash uint64, o value.Object, now int64) {
-	reads := o.CountRead(now / 1000)
-	if reads >= OftenReads && spend(&p.often, o) || reads >= HotReads && spend(&p.hot, o) {
-		p.expandForUse(hash, o)
+	weight := min(1+o.Frame().Length/bytesPerRead, HotReads/2)
+	reads := o.CountReads(weight, now/1000)
+	if reads == weight {
+		return // a single read says nothing, as of a backup tool that reads all keys
 	}
+	allowed := reads >= OftenReads && spend(&p.often, o) || reads >= HotReads && spend(&p.hot, o)
+	if !allowed {
+		return
+	}
+	if spend(&p.reserve, o) {
+		p.protect(hash)
+	}
+	p.Expand(o)
 }
 
 // spend takes from an allowance what expanding o adds, and reports whether there was enough.
@@ -62,7 +88,8 @@ func spend(allowance *atomic.Int64, o value.Object) bool {
 func (p *Policy) BeforeEdit(hash uint64, o value.Object) {
 	o.Rec.SetIncompressible(false)
 	if o.Compressed() {
-		p.expandForUse(hash, o)
+		p.protect(hash)
+		p.Expand(o)
 	}
 }
 
@@ -81,12 +108,9 @@ func (p *Policy) ExpandIfRoom(o value.Object) bool {
 	return room
 }
 
-func (p *Policy) expandForUse(hash uint64, o value.Object) {
-	p.Expand(o)
-	p.place(hash).Store(uint32(hash))
-}
+func (p *Policy) protect(hash uint64) { p.place(hash).Store(uint32(hash)) }
 
-// Recent reports whether a key's value was expanded for its use lately. It should then stay plain until it is idle.
-func (p *Policy) Recent(hash uint64) bool { return p.place(hash).Load() == uint32(hash) }
+// Protected reports whether a key's value should stay plain until it is idle, even if memory is short.
+func (p *Policy) Protected(hash uint64) bool { return p.place(hash).Load() == uint32(hash) }
 
-func (p *Policy) place(hash uint64) *atomic.Uint32 { return &p.recent[hash>>32%recentKeys] }
+func (p *Policy) place(hash uint64) *atomic.Uint32 { return &p.protected[hash>>32%protectedKeys] }

@@ -206,10 +206,20 @@ func (t *Txn) LockEachShard() {
 	l.lockSet()
 }
 
-// Relock is for a command that finds it needs the shards of more keys. To keep the order of locking, it unlocks
-// its shards and locks them again with the new ones. So the command must not have changed anything, and must
-// look at its keys again.
+// Relock adds the shards of more keys. To keep the order of locking, it unlocks t first.
 func (t *Txn) Relock(more []Key) {
+	t.unlockFor(more)
+	t.Locks.lockSet()
+}
+
+// RelockUnlessStalled is Relock without a wait for a slow command. If it returns a Stall, t holds no shard.
+func (t *Txn) RelockUnlessStalled(more []Key) thread.Stall {
+	t.unlockFor(more)
+	return t.Locks.lockSetUnlessStalled()
+}
+
+// unlockFor unlocks t, and leaves in its set the shards that it had and those of more keys.
+func (t *Txn) unlockFor(more []Key) {
 	l := &t.Locks
 	set := l.set
 	if l.one >= 0 {
@@ -221,7 +231,6 @@ func (t *Txn) Relock(more []Key) {
 	}
 	t.Unlock()
 	l.set = set
-	l.lockSet()
 }
 
 // Outside calls f, which may take long, without l's gate, so that global

@@ -63,6 +63,8 @@ type Txn struct {
 	// Dirty counts the changes since the owner last set it to 0, except for keys that
 	// vanished.
 	Dirty int
+	// Decoded adds up the lengths in bytes of the compressed values that it has read, until the owner sets it to 0.
+	Decoded int64
 	// NoTouch keeps reads from changing access times (CLIENT NO-TOUCH).
 	NoTouch bool
 	// SeeExpired makes lookups find the expired keys that KeepExpired has kept. The commands of a
@@ -218,6 +220,7 @@ func (t *Txn) LookupRead(k Key) (o value.Object, ok bool) {
 	t.Stats.Hits++
 	o = l.object()
 	if o.Compressed() {
+		t.Decoded += int64(o.Frame().Length)
 		t.ks.Compression.Expansion.NoteRead(k.Hash, o, t.now)
 	}
 	if !t.NoTouch {

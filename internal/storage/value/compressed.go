@@ -2,6 +2,7 @@ package value
 
 import (
 	"encoding/binary"
+	"math"
 	"sync"
 
 	"sigrun/internal/base/invariant"
@@ -172,13 +173,13 @@ func (o Object) Expand() {
 	o.Rec.SetPayload(kind, payload[:])
 }
 
-// CountRead notes a read of the compressed value o in the given Unix second. It returns the number of reads in that
+// CountReads notes n reads of the compressed value o in the given Unix second. It returns the number of reads in that
 // second, up to 255.
-func (o Object) CountRead(second int64) int {
+func (o Object) CountReads(n int, second int64) int {
 	c := o.compressed()
 	if c[atSecond] != byte(second) {
 		c[atSecond], c[atReads] = byte(second), 0
 	}
-	c[atReads] = max(c[atReads]+1, c[atReads])
+	c[atReads] = byte(min(int(c[atReads])+n, math.MaxUint8))
 	return int(c[atReads])
 }

@@ -60,6 +60,9 @@ type Budget struct {
 	batch   *Tally // the data of the transaction or script, or nil for a single command
 	shrinks bool   // the command is a write that adds no data
 
+	standing Standing
+	crowded  bool // the refused memory would have been there without the other commands
+
 	steps    int64 // done so far
 	stepsDue int64 // the count at which Work has to look at the limit or the deadline
 	maxSteps int64 // 0 for no limit
@@ -103,7 +106,7 @@ func (b *Budget) Deny() {
 // Close returns the budget's memory to the pool, and leaves the zero Budget.
 func (b *Budget) Close() {
 	if b.held > 0 {
-		b.pool.release(b.held)
+		b.release()
 	}
 	*b = Budget{}
 }
@@ -159,13 +162,12 @@ func (b *Budget) charge(n int64, lasting bool) bool {
 	}
 	if missing := b.used + n - b.held - free; missing > 0 {
 		missing = max(missing, freeBytes)
-		if !b.pool.reserve(missing, b.room(lasting)) {
+		if !b.reserve(missing, b.room(lasting)) {
 			if lasting {
 				b.need = b.used + n
 			}
 			return b.refuse(ErrMemory)
 		}
-		b.held += missing
 		if tallied {
 			b.batch.Reset()
 		}

@@ -116,3 +116,49 @@ func TestNoLimits(t *testing.T) {
 		}
 	}
 }
+
+func TestReadsWaitForEachOther(t *testing.T) {
+	pool := poolOf(Usage{MaxMemory: 100 * mb, Used: 78 * mb}) // room for 80 MB
+	advances := 0
+	pool.Advanced = func() { advances++ }
+	open := func(s Standing, megabytes int) (_ *Budget, granted bool) {
+		b := new(pool.Open(0))
+		b.SetStanding(s)
+		return b, b.TakeMapped(megabytes * mb)
+	}
+
+	running, _ := open(MayWait, 50)
+	if b, _ := open(MayWait, 90); b.ShouldWait() {
+		t.Error("a read waits although it can never fit")
+	}
+	if b, _ := open(CannotWait, 50); b.ShouldWait() {
+		t.Error("a command waits that cannot start again")
+	}
+	if b, granted := open(MayWait, 50); granted || !b.ShouldWait() {
+		t.Error("a read that fits alone does not wait")
+	}
+
+	first, second := pool.Enqueue(), pool.Enqueue()
+	if first.Ready() {
+		t.Error("a ticket is ready while the memory is taken")
+	}
+	running.Close()
+	if !first.Ready() || second.Ready() || advances != 1 {
+		t.Errorf("ready: %v and %v, after %d advances", first.Ready(), second.Ready(), advances)
+	}
+	if b, granted := open(MayWait, 30); granted || !b.ShouldWait() {
+		t.Error("a large read overtakes the queue")
+	}
+	waited, granted := open(HasWaited, 55)
+	small, smallGranted := open(MayWait, 15)
+	if !granted || !smallGranted {
+		t.Errorf("granted to the first: %v, and to a small read beside it: %v", granted, smallGranted)
+	}
+	waited.Close()
+	first.Leave()
+	first.Leave()
+	small.Close()
+	if !second.Ready() || pool.Held() != 0 {
+		t.Errorf("the second is ready: %v, with %d bytes held", second.Ready(), pool.Held())
+	}
+}

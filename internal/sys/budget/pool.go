@@ -26,8 +26,11 @@ type Pool struct {
 	// Claimed, unless nil, reports whether a cache is making room for a write that waits. Other
 	// writes must leave that room alone, so they get only what they would in a full cache.
 	Claimed func() bool
+	// Advanced, unless nil, is called when a Ticket may have become ready. It must not block.
+	Advanced func()
 
-	held atomic.Int64
+	held  atomic.Int64
+	queue queue
 }
 
 const (
@@ -81,8 +84,6 @@ func (p *Pool) reserve(n, room int64) bool {
 		}
 	}
 }
-
-func (p *Pool) release(n int64) { p.held.Add(-n) }
 
 // Spare is by how many bytes one command may make the stored data grow. It may be negative.
 func (u Usage) Spare() int64 { return u.room(true) }

@@ -167,6 +167,7 @@ func (f queryCommands) resume(c *command.Ctx, entry *search.Cursor, count int) e
 	if entry == nil {
 		return command.ReplyError("Cursor not found")
 	}
+	c.ForbidRestart()
 	k := entry.State.(*cursor)
 	k.count = cmp.Or(count, k.count)
 	k.request.Chunk = k.count

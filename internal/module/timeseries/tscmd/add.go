@@ -70,15 +70,20 @@ func (in instance) add(c *command.Ctx, m *keyspace.Mutable, s keyedSeries, a *ad
 func (in instance) openOrCreate(c *command.Ctx, m *keyspace.Mutable, t int64, options int) (keyedSeries, bool, error) {
 	k := c.Keys[0]
 	s, err := mutate(c, m, k)
-	if err == nil && reachesDestination(s.Series, t) && lockDestinations(c, s) {
+	exists, again := err == nil, false
+	var policy []policyRule
+	switch {
+	case exists && reachesDestination(s.Series, t):
+		again, err = lockDestinations(c, s)
+	case err == errNoKey:
+		policy, _ = parseCompactionPolicy(in.config.String(settingCompactionPolicy)) // the setting has checked it
+		again, err = lockPolicy(c, k.B, policy)
+	}
+	if again && err == nil {
 		return in.openOrCreate(c, m, t, options)
 	}
-	if err != errNoKey {
+	if exists || err != nil {
 		return s, false, err
-	}
-	policy, _ := parseCompactionPolicy(in.config.String(settingCompactionPolicy)) // the setting has checked it
-	if lockPolicy(c, k.B, policy) {
-		return in.openOrCreate(c, m, t, options)
 	}
 
 	d := in.defaults()
@@ -131,7 +136,9 @@ func (in instance) runMAdd(c *command.Ctx) error {
 		return command.ErrArity(c.Spec)
 	}
 	if anyReachesDestination(c) {
-		lockIfLinked(c)
+		if _, err := lockIfLinked(c); err != nil {
+			return err
+		}
 	}
 
 	const usualSamples = 16 // so many need no allocation

@@ -15,7 +15,9 @@ func runDel(c *command.Ctx) error {
 	if err := a.Err(); err != nil {
 		return err
 	}
-	lockIfLinked(c)
+	if _, err := lockIfLinked(c); err != nil {
+		return err
+	}
 	var m keyspace.Mutable
 	s, err := mutate(c, &m, c.Keys[0])
 	if err != nil {

@@ -19,7 +19,9 @@ func runInfo(c *command.Ctx) error {
 	if len(c.Argv) > 3 {
 		return command.ErrArity(c.Spec)
 	}
-	lockIfLinked(c)
+	if _, err := lockIfLinked(c); err != nil {
+		return err
+	}
 	s, err := read(c, c.Keys[0])
 	if err != nil {
 		return err

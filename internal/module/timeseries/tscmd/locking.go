@@ -26,12 +26,13 @@ const maxFollowed = maxChain + 1
 // a hash slot, and so within a shard.
 func holdsLinkedKeys(c *command.Ctx) bool { return c.Settings.OneSlot != nil || c.Tx.Locks.All() }
 
-// lock locks the missing shards, and reports whether there were any. Earlier lookups are then no longer valid.
-func (m missingKeys) lock(c *command.Ctx) bool {
-	if len(m) > 0 {
-		c.Tx.Relock(m)
+// lock locks the missing shards, and reports whether there were any. Earlier lookups are then no longer valid. The
+// error is that of command.Ctx.Relock, here and below.
+func (m missingKeys) lock(c *command.Ctx) (again bool, err error) {
+	if len(m) == 0 {
+		return false, nil
 	}
-	return len(m) > 0
+	return true, c.Relock(m)
 }
 
 // with adds key if it is missing. Otherwise it returns the key's series, if there is one.
@@ -85,7 +86,7 @@ const usualLinks = 8
 
 // lockIfLinked locks the shards of all series that rules join to the command's keys, in either direction. It reports
 // whether there are any.
-func lockIfLinked(c *command.Ctx) (linked bool) {
+func lockIfLinked(c *command.Ctx) (linked bool, err error) {
 	for {
 		missing := make(missingKeys, 0, usualLinks)
 		seen := map[offheap.Ref]bool{}
@@ -95,30 +96,30 @@ func lockIfLinked(c *command.Ctx) (linked bool) {
 				continue
 			}
 			if holdsLinkedKeys(c) {
-				return true
+				return true, nil
 			}
 			seen[s.Ref] = true
 			missing = missing.withDestinations(c, s, maxFollowed).withSources(c, s)
 		}
-		if !missing.lock(c) {
-			return len(seen) > 0
+		if again, err := missing.lock(c); !again || err != nil {
+			return len(seen) > 0, err
 		}
 	}
 }
 
 // lockDestinations is one round of locking for a sample that leaves the open buckets of s. See missingKeys.lock.
-func lockDestinations(c *command.Ctx, s keyedSeries) (again bool) {
+func lockDestinations(c *command.Ctx, s keyedSeries) (again bool, err error) {
 	if holdsLinkedKeys(c) {
-		return false
+		return false, nil
 	}
 	missing := make(missingKeys, 0, usualLinks)
 	return missing.withDestinations(c, s, maxFollowed).lock(c)
 }
 
 // lockPolicy is one round of locking for a new series, to which the compaction policy will add destinations.
-func lockPolicy(c *command.Ctx, key []byte, rules []policyRule) (again bool) {
+func lockPolicy(c *command.Ctx, key []byte, rules []policyRule) (again bool, err error) {
 	if holdsLinkedKeys(c) {
-		return false
+		return false, nil
 	}
 	var missing missingKeys
 	for _, rule := range rules {

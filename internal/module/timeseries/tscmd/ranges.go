@@ -24,7 +24,9 @@ func runGet(c *command.Ctx) error {
 	}
 	latest := len(c.Argv) == 3
 	if latest {
-		lockIfLinked(c)
+		if _, err := lockIfLinked(c); err != nil {
+			return err
+		}
 	}
 	s, err := read(c, c.Keys[0])
 	if err != nil {
@@ -50,7 +52,9 @@ func runRange(c *command.Ctx) error {
 	a := c.Args(2)
 	r.parse(c, &a, 1)
 	if r.latest {
-		lockIfLinked(c)
+		if _, err := lockIfLinked(c); err != nil {
+			return err
+		}
 	}
 	s, err := read(c, c.Keys[0])
 	if err != nil { // a bad key is reported before a bad option
@@ -148,7 +152,9 @@ func runNRange(c *command.Ctx) error {
 		return err
 	}
 	if r.latest {
-		lockIfLinked(c)
+		if _, err := lockIfLinked(c); err != nil {
+			return err
+		}
 	}
 
 	t := newTable()

@@ -11,7 +11,11 @@ import (
 // keepingRules wraps the handler of RENAME or RENAMENX, so that a series keeps its rules and its source.
 func keepingRules(rename command.Handler) command.Handler {
 	return func(c *command.Ctx) error {
-		if !lockIfLinked(c) {
+		linked, err := lockIfLinked(c)
+		if err != nil {
+			return err
+		}
+		if !linked {
 			return rename(c)
 		}
 		if err := rename(c); err != nil || c.Tx.Dirty == 0 {

@@ -29,7 +29,9 @@ func runCreateRule(c *command.Ctx) error {
 	if err != nil {
 		return err
 	}
-	lockIfLinked(c)
+	if _, err := lockIfLinked(c); err != nil {
+		return err
+	}
 	var m keyspace.Mutable
 	from, err := mutate(c, &m, c.Keys[0])
 	if err != nil {

@@ -1,0 +1,22 @@
+package exec
+
+import (
+	"bytes"
+	"testing"
+
+	"sigrun/internal/exec/batch"
+	"sigrun/internal/exec/exectest"
+)
+
+func TestOnlyQuickWritesOfOneKeyAreDivided(t *testing.T) {
+	table := exectest.New(t).Table
+	for line, want := range map[string]bool{
+		"set k v": true, "hset k f v": true, "lpush k v": true, "ltrim k 0 0": false, "mset a 1 b 2": false,
+	} {
+		argv := bytes.Fields([]byte(line))
+		cmd := batch.Command{Kind: batch.Change, Spec: table.Lookup(argv[0]), Argv: argv}
+		if fitsAnyLane(&cmd) != want {
+			t.Errorf("%s: want %v", line, want)
+		}
+	}
+}
