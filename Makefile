@@ -269,5 +269,5 @@ bench-inputs: ## download BullMQ, tantivy, FAISS and the data of the real worklo
 	@bench/inputs/install
 
 # The profile guides the compiler's optimizations. Record it again on an idle machine whenever the hot path changes.
-profile: peers ## record a new cmd/sigrun/default.pgo
-	$(GO) run ./bench -cells speed,types -profile cmd/sigrun/default.pgo
+profile: peers bench-inputs ## record a new cmd/sigrun/default.pgo
+	$(GO) run ./bench -cells speed,types,scripts,word-tantivy -profile cmd/sigrun/default.pgo

@@ -6,6 +6,9 @@ import (
 	"path/filepath"
 	"runtime/pprof"
 	"strings"
+	"time"
+
+	"sigrun/bench/retrieval"
 
 	"sigrun"
 )
@@ -13,13 +16,30 @@ import (
 // The program is built with a profile of its hot path (cmd/sigrun/default.pgo),
 // by which the compiler inlines what is called most. With -profile a new one is
 // recorded: this program starts itself once more as a server that keeps a CPU
-// profile, and puts the loads of the speed cells on it.
+// profile, and puts the loads of the chosen cells on it.
 
 // profiledEnv makes this program a server and names the file of its profile.
 const profiledEnv = "SIGRUN_BENCH_PROFILE"
 
 // profileScale is the part of each load that is run.
 const profileScale = 0.5
+
+// profiledWork is the work of the cells that have no entry in loads.
+var profiledWork = map[string]func(r *rig, s *server){
+	"bullmq":       func(r *rig, s *server) { bullMQClient(r, 3*r.scaled(bullMQJobs))(s) },
+	"word-tantivy": profileTextQueries,
+}
+
+// profileTextQueries repeats the queries until they weigh about as much as another load.
+func profileTextQueries(r *rig, s *server) {
+	const rounds = 40
+	corpus, _ := startLibrary(r, retrieval.Text)
+	engine := retrieval.Server{Node: s, Scorer: "BM25STD", Quiet: r.settling(time.Second)}.Load(corpus, retrieval.Text)
+	for range rounds {
+		engine.Meter(retrieval.Word)()
+		engine.Meter(retrieval.AnyOfFour)()
+	}
+}
 
 // recordProfile writes a profile of ours under the loads of the chosen cells.
 func recordProfile(r *rig, chosen []*cell) {
@@ -31,6 +51,9 @@ func recordProfile(r *rig, chosen []*cell) {
 
 	loaded := map[string]bool{}
 	for _, c := range chosen {
+		if work := profiledWork[c.name]; work != nil {
+			work(r, s)
+		}
 		l, ok := loads[c.name]
 		if !ok {
 			continue

@@ -70,8 +70,8 @@ func retrievalCells(group string, index retrieval.Index, comparisons []compariso
 	return cells
 }
 
-// compareEngines returns the outcomes by the names of their cells. It leaves out those whose rival is not installed.
-func compareEngines(r *rig, index retrieval.Index, comparisons []comparison) map[string]outcome {
+// startLibrary returns the corpus for a kind of index, and the library that has indexed it.
+func startLibrary(r *rig, index retrieval.Index) (*retrieval.Corpus, *retrieval.Engine) {
 	python := retrieval.Python{
 		Binary:   needProgram("python3"),
 		Program:  inputProgram("libraries.py"),
@@ -79,7 +79,12 @@ func compareEngines(r *rig, index retrieval.Index, comparisons []comparison) map
 		WordNet:  r.input("wordnet"),
 	}
 	documents := int(max(retrievalLeast, r.scaled(retrievalDocuments)))
-	corpus, inLibrary := python.Start(r.cell, index, documents, min(retrievalQueries, documents/10))
+	return python.Start(r.cell, index, documents, min(retrievalQueries, documents/10))
+}
+
+// compareEngines returns the outcomes by the names of their cells. It leaves out those whose rival is not installed.
+func compareEngines(r *rig, index retrieval.Index, comparisons []comparison) map[string]outcome {
+	corpus, inLibrary := startLibrary(r, index)
 
 	quiet := r.settling(time.Second)
 	inSigrun := retrieval.Server{Node: r.start(r.kind(ours)), Scorer: "BM25STD", Quiet: quiet}.Load(corpus, index)

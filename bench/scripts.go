@@ -43,20 +43,27 @@ func limiter(r *rig) outcome {
 }
 
 func bullMQ(r *rig) outcome {
+	jobs := r.scaled(bullMQJobs)
+	run := bullMQClient(r, jobs)
+	return r.each(r.rounds, nil, func(_ int, s *server) float64 {
+		before := cpuNanos(s)
+		run(s)
+		return float64(cpuNanos(s)-before) / float64(jobs) / 1000
+	})
+}
+
+// bullMQClient returns a function that adds so many jobs to a server, and works them off.
+func bullMQClient(r *rig, jobs int64) func(*server) {
 	modules := filepath.Join(r.input("bullmq"), "node_modules")
 	node := needProgram("node")
-	jobs := r.scaled(bullMQJobs)
-	return r.each(r.rounds, nil, func(_ int, s *server) float64 {
+	return func(s *server) {
 		ctx, cancel := context.WithTimeout(context.Background(), loadTimeout)
 		defer cancel()
 		cmd := exec.CommandContext(ctx, node, inputProgram("bullmq.js"), s.Host, s.Port, fmt.Sprint(jobs))
 		cmd.Env = append(os.Environ(), "NODE_PATH="+modules)
 		testkit.DieWithUs(cmd)
-
-		before := cpuNanos(s)
 		if out, err := cmd.CombinedOutput(); err != nil {
 			failf("%s: %w\n%s", cmd, err, out)
 		}
-		return float64(cpuNanos(s)-before) / float64(jobs) / 1000
-	})
+	}
 }

@@ -299,7 +299,7 @@ func maskMoment(b []byte) []byte {
 		return append([]byte("+["), bytes.Fields(b)[1]...)
 	case 'i', 'r', 't':
 		word, _, _ := bytes.Cut(b, []byte("\r"))
-		return append(word, "\r\n:9999"...)
+		return slices.Concat(word, []byte("\r\n:9999")) // not in place, for b is part of what was heard
 	case 'm':
 		return []byte("modules\r\n*0\r\n") // each server lists its own
 	}

@@ -190,6 +190,7 @@ func TestReadsOfLargeValuesGiveWay(t *testing.T) {
 	c := start(t, "--value-compression", "yes", "--value-compression-idle-seconds", "1").Dial(t)
 	c.MustDo("SET", "bits", bitmap(1))
 	awaitInfo(t, c, "sigrun_compressed_values", 1)
+	c.MustDo("GETBIT", "none", "7") // the first call of any command is timed
 	before := c.InfoInt("sigrun_yields")
 	c.Pipeline(repeated(expansion.OftenReads-1, "GETBIT", "bits", "7")...)
 	if c.InfoInt("sigrun_yields") == before {
