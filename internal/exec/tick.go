@@ -1,6 +1,7 @@
 package exec
 
 import (
+	"sigrun/internal/exec/preempt"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/net/netio"
 )
@@ -16,7 +17,7 @@ type tick struct {
 }
 
 // sessionShare is how long the commands of one session run before the others get their turn, in nanoseconds.
-const sessionShare = 1e6
+const sessionShare = int64(preempt.Limit)
 
 // charge notes the time of a command, and reports whether s has had its share of the tick.
 func (t *tick) charge(s *session.Session, nanos int64) (usedUp bool) {

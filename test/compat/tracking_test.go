@@ -86,7 +86,7 @@ func TestTracking(t *testing.T) {
 }
 
 // chatInWholeTurns is chat for conversations that depend on where a turn of the event loop ends, because both servers
-// broadcast invalidations there. Sigrun ends a turn early after a command that has taken a millisecond, which can
+// broadcast invalidations there. Sigrun ends a turn early after a command that has taken two milliseconds, which can
 // happen to any on a busy machine. A conversation in which it did is held again.
 func (p *pair) chatInWholeTurns(conversation []remark, proto string) (diff string) {
 	yields := func() int {

@@ -17,11 +17,12 @@ const aheadPages = chunkPages / 10
 
 // ahead is the making of the next chunk. Space.mu guards it.
 type ahead struct {
-	busy bool
-	seen uint32 // first of the free pages at the top when Relax looked last
-	age  int    // how often it was the same
-	wide int    // chunks below hugeFrom that were made huge pages
-	done sync.WaitGroup
+	busy  bool
+	seen  uint32 // first of the free pages at the top when Relax looked last
+	age   int    // how often it was the same
+	wide  int    // chunks below hugeFrom that were made huge pages
+	small uint32 // first page of the chunk that keepSmall has chosen, or 0
+	done  sync.WaitGroup
 }
 
 // patience is how many calls of Relax the free pages at the top may lie ready
@@ -75,6 +76,9 @@ func (s *Space) Relax() {
 	s.resumeHuge()
 	i := *s.page(s.top - 1)
 	tail := s.span(i)
+	if tail.state != spanFree || tail.start != s.ahead.seen {
+		s.ahead.allowHuge(s)
+	}
 	if tail.state != spanFree || tail.pages > 2*chunkPages && !tail.clean { // too long to release under the lock
 		return
 	}
@@ -88,9 +92,28 @@ func (s *Space) Relax() {
 		return
 	}
 	s.removeFree(i)
+	a.keepSmall(s, tail.start)
 	s.advise(releasePages, tail.start, tail.pages)
 	tail.clean = true
 	s.addFree(i)
+}
+
+// keepSmall keeps Linux from making a huge page of the chunk in which the data ends. That would take back the pages
+// from end on within seconds. s is locked.
+func (a *ahead) keepSmall(s *Space, end uint32) {
+	first := end - end%chunkPages
+	if first != end && first >= hugeFrom>>pageShift {
+		a.small = first
+		s.advise(adviseSmall, first, chunkPages)
+	}
+}
+
+// allowHuge undoes keepSmall. s is locked.
+func (a *ahead) allowHuge(s *Space) {
+	if a.small != 0 && a.small >= s.smallBelow {
+		s.advise(adviseHuge, a.small, chunkPages)
+	}
+	a.small = 0
 }
 
 func (s *Space) nextChunk() (from, pages uint32) {
