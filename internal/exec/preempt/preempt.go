@@ -22,6 +22,13 @@ const Limit = 2 * time.Millisecond
 // quietLooks is how often the monitor looks in vain before it ends.
 const quietLooks = 2
 
+// Each look costs the loops a switch of threads. So after calmLooks in a row at nothing but quick commands, the
+// monitor looks only once in calmPeriod, until it finds one that has run for half of Limit.
+const (
+	calmLooks  = 50
+	calmPeriod = 2 * Limit
+)
+
 // States of a Monitor.
 const (
 	stopped = iota
@@ -73,10 +80,16 @@ func (m *Monitor) run() {
 		thread.Hurry()
 		sleep = thread.Doze
 	}
-	for idle := 0; ; idle++ {
+	for idle, calm := 0, 0; ; idle++ {
 		// A section that begins after this Swap sets the state again, and look sees any earlier one.
 		began := m.state.Swap(quiet) == needed
 		next, open := m.look()
+		calm++
+		if next < Limit/2 {
+			calm = 0
+		} else if calm > calmLooks {
+			next = calmPeriod
+		}
 		if began || open {
 			idle = 0
 		}
