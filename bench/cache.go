@@ -46,8 +46,8 @@ const (
 )
 
 // documents returns all JSON documents.
-func (r *rig) documents() []string {
-	text := checked(os.ReadFile(filepath.Join(r.input("documents"), "packages.jsonl")))
+func (in inputs) documents() []string {
+	text := checked(os.ReadFile(filepath.Join(in.folder("documents"), "packages.jsonl")))
 	return strings.Split(strings.TrimSpace(string(text)), "\n")
 }
 
@@ -85,7 +85,7 @@ func compressIdleValues(s *server) {
 // bytesPerValue is the resident growth per value, some time after the last was stored.
 func bytesPerValue(documentsPerValue int, prepare func(*server)) runner {
 	return onAllCores(func(r *rig) outcome {
-		values := pages(r.documents(), documentsPerValue)
+		values := pages(r.inputs.documents(), documentsPerValue)
 		keys := min(r.scaled(int64(len(values))), int64(len(values)))
 		servers := [2]*server{peer: r.start(r.kind(peer)), ours: r.start(r.kind(ours))}
 		prepare(servers[ours])
@@ -111,7 +111,7 @@ func bytesPerValue(documentsPerValue int, prepare func(*server)) runner {
 // note says how much of it was resident.
 func documentsHeld(policy string, write func(s *server, documents []string)) runner {
 	return onAllCores(func(r *rig) outcome {
-		documents := r.documents()
+		documents := r.inputs.documents()
 		limit := max(heldLeast, r.scaled(heldLimit))
 		var peak [2]float64
 		settings := []string{fmt.Sprint("maxmemory ", limit), "maxmemory-policy " + policy}
@@ -156,7 +156,7 @@ func writeUntilHalfEvicted(s *server, documents []string) {
 
 // compressedGet reads each document only once, because one that is used often is stored plainly again.
 func compressedGet(r *rig) outcome {
-	documents := r.documents()
+	documents := r.inputs.documents()
 	gets := r.scaled(getsPerRound)
 	keys := gets * int64(r.rounds)
 	servers := [2]*server{peer: r.start(r.kind(peer)), ours: r.start(r.kind(ours))}

@@ -25,7 +25,7 @@ var tiny = options{rounds: 1, scale: 0.001, keys: 1000}
 func rigWithoutPeer(t *testing.T) *rig {
 	allowed, err := host.AllowedCores()
 	testkit.NoError(t, err)
-	r := &rig{options: tiny, dir: t.TempDir(), inputs: t.TempDir(), restoreHost: func() {}}
+	r := &rig{options: tiny, dir: t.TempDir(), inputs: inputs(t.TempDir()), restoreHost: func() {}}
 	r.cores = placement{server: allowed, generator: allowed, all: allowed}
 	for who, name := range contenderNames {
 		r.kinds[who] = newKind(name, harness.Sigrun.Command(t)...)
@@ -73,7 +73,7 @@ func TestCacheCells(t *testing.T) {
 	}
 
 	r := rigWithoutPeer(t)
-	testkit.NoError(t, os.CopyFS(r.inputs, fstest.MapFS{
+	testkit.NoError(t, os.CopyFS(string(r.inputs), fstest.MapFS{
 		"documents/packages.jsonl": {Data: []byte(documents.String())},
 		"documents/pins":           {},
 	}))

@@ -16,9 +16,12 @@ func (e notRunError) Error() string { return string(e) }
 // notRun ends the cell.
 func notRun(why string) { must(notRunError(why)) }
 
-// input returns the folder of a program or of data that bench/inputs/install provides. Without it the cell ends.
-func (r *rig) input(name string) string {
-	folder := filepath.Join(r.inputs, name)
+// inputs is the folder with the programs and the data that bench/inputs/install provides.
+type inputs string
+
+// folder returns that of one of them. Without it the cell ends.
+func (in inputs) folder(name string) string {
+	folder := filepath.Join(string(in), name)
 	if _, err := os.Stat(filepath.Join(folder, "pins")); err != nil { // the mark of a whole installation
 		notRun("`make bench-inputs` has not installed " + name)
 	}

@@ -26,14 +26,14 @@ const profileScale = 0.5
 
 // profiledWork is the work of the cells that have no entry in loads.
 var profiledWork = map[string]func(r *rig, s *server){
-	"bullmq":       func(r *rig, s *server) { bullMQClient(r, 3*r.scaled(bullMQJobs))(s) },
+	"bullmq":       func(r *rig, s *server) { r.inputs.bullMQClient(3 * r.scaled(bullMQJobs))(s) },
 	"word-tantivy": profileTextQueries,
 }
 
 // profileTextQueries repeats the queries until they weigh about as much as another load.
 func profileTextQueries(r *rig, s *server) {
 	const rounds = 40
-	corpus, _ := startLibrary(r, retrieval.Text)
+	corpus, _ := r.inputs.startLibrary(r.cell, retrieval.Text, r.options)
 	engine := retrieval.Server{Node: s, Scorer: "BM25STD", Quiet: r.settling(time.Second)}.Load(corpus, retrieval.Text)
 	for range rounds {
 		engine.Meter(retrieval.Word)()

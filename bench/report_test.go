@@ -12,7 +12,7 @@ import (
 )
 
 func TestMissingInputIsReported(t *testing.T) {
-	r := &rig{dir: t.TempDir(), inputs: t.TempDir()}
+	r := &rig{dir: t.TempDir(), inputs: inputs(t.TempDir())}
 	runs := 0
 	shared := once(func(r *rig) string {
 		runs++

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"testing"
 	"time"
 
 	"sigrun/bench/retrieval"
@@ -71,20 +72,20 @@ func retrievalCells(group string, index retrieval.Index, comparisons []compariso
 }
 
 // startLibrary returns the corpus for a kind of index, and the library that has indexed it.
-func startLibrary(r *rig, index retrieval.Index) (*retrieval.Corpus, *retrieval.Engine) {
+func (in inputs) startLibrary(t testing.TB, index retrieval.Index, o options) (*retrieval.Corpus, *retrieval.Engine) {
 	python := retrieval.Python{
 		Binary:   needProgram("python3"),
 		Program:  inputProgram("libraries.py"),
-		Packages: r.input("libraries"),
-		WordNet:  r.input("wordnet"),
+		Packages: in.folder("libraries"),
+		WordNet:  in.folder("wordnet"),
 	}
-	documents := int(max(retrievalLeast, r.scaled(retrievalDocuments)))
-	return python.Start(r.cell, index, documents, min(retrievalQueries, documents/10))
+	documents := int(max(retrievalLeast, o.scaled(retrievalDocuments)))
+	return python.Start(t, index, documents, min(retrievalQueries, documents/10))
 }
 
 // compareEngines returns the outcomes by the names of their cells. It leaves out those whose rival is not installed.
 func compareEngines(r *rig, index retrieval.Index, comparisons []comparison) map[string]outcome {
-	corpus, inLibrary := startLibrary(r, index)
+	corpus, inLibrary := r.inputs.startLibrary(r.cell, index, r.options)
 
 	quiet := r.settling(time.Second)
 	inSigrun := retrieval.Server{Node: r.start(r.kind(ours)), Scorer: "BM25STD", Quiet: quiet}.Load(corpus, index)

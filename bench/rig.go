@@ -20,7 +20,7 @@ type rig struct {
 	cores placement
 	dir   string // holds the servers' folders
 
-	inputs string // the folder that bench/inputs/install fills
+	inputs inputs
 
 	cell *harness.Scope // ends with the cell that is being measured
 	// These servers stay up for the cells that follow.
@@ -36,7 +36,7 @@ func newRig(o options) (r *rig, err error) {
 	if err != nil {
 		return nil, err
 	}
-	r.inputs = filepath.Join(root, ".cache", "bench-inputs")
+	r.inputs = inputs(filepath.Join(root, ".cache", "bench-inputs"))
 	if r.cores, err = placeCores(o); err != nil {
 		return nil, err
 	}

@@ -35,7 +35,7 @@ type Block struct {
 	AllShards bool
 
 	// Ended, unless nil, is called when the waiting is over, also because the client has
-	// gone. It must not block.
+	// gone. It must not block. If the command waits anew, only the Ended of its last wait is called.
 	Ended func()
 }
 

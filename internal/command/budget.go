@@ -53,7 +53,7 @@ func budgeted(handler Handler) Handler {
 		}
 		if ticket := takeTicket(c); ticket != nil {
 			m.budget.SetStanding(budget.HasWaited)
-			defer ticket.Leave()
+			defer ticket.Leave() // Block.Ended is not called if the handler waits for something else
 		}
 		defer m.budget.Close()
 		if !m.chargeScriptArguments(c) {

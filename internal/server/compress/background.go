@@ -15,11 +15,11 @@ type worker struct {
 	*Compressor
 	settled func()
 
-	gate  *keyspace.Gate // nil until the first batch, because every global transaction has to take it
-	tx    *keyspace.Txn
-	pacer thread.Pacer
+	gate   *keyspace.Gate // nil until the first batch, because every global transaction has to take it
+	tx     *keyspace.Txn
+	pacer  thread.Pacer
 	payoff payoff
-	owed  int64 // the rest that the work so far demands
+	owed   int64 // the rest that the work so far demands
 
 	nextRound int64     // after a round in vain, the next waits until then
 	finished  situation // the one in which a whole round has left nothing to do

@@ -135,7 +135,7 @@ func (b *batch) encode(e *codec.Encoder) {
 
 // commit stores the frames, and marks the values that did not shrink.
 func (b *batch) commit(t *keyspace.Txn) {
-	if !b.sweep.Relock(t) {
+	if !b.sweep.TryLock(t) {
 		b.tally.pending = true
 		return
 	}

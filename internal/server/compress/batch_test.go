@@ -265,6 +265,9 @@ func TestStagedKeysAreCompressed(t *testing.T) {
 		staging.Select(f.Txn, 2)
 		f.setText(document, testkit.Document(1))
 		f.Select(2)
+		f.Locks.Outside(func() { // the sweep passes over a shard in which tables are being freed
+			testkit.Eventually(t, "the end of the earlier staging", func() bool { return f.ks.PendingFrees() == 0 })
+		})
 		if replace {
 			f.expectStored("a staged key", allOnes, 1)
 			f.locked(func() { f.Global().Replace(staging) })

@@ -54,7 +54,7 @@ func New(o Options) *Compressor {
 	c.state = &o.Keyspace.Compression
 	c.codec = &c.state.Codec
 	c.batches.New = func() any { return new(batch) }
-	c.state.Shrink = func(t *keyspace.Txn, limit time.Duration) { c.Shrink(t, c.limit(), int64(limit)) }
+	c.state.Shrink = c.makeRoom
 	return c
 }
 
@@ -97,14 +97,15 @@ func (c *Compressor) Check(calls uint64) {
 const protectionTime = int64(10 * time.Second)
 
 // allowExpansion says how much memory reads may take until the next Check. Hot values get what is free. A cache also
-// evicts for them, but only up to the reserve. Reads never make the server refuse a write.
+// evicts for them, but only up to the reserve.
 func (c *Compressor) allowExpansion(used, limit int64) {
 	policy := &c.state.Expansion
 	if now := c.opt.Clock.Mono(); now >= c.renewAt.Load() {
 		c.renewAt.Store(now + protectionTime)
 		policy.Renew(max(limit/fullPart, codec.MaxLength))
 	}
-	hot := limit - limit/fullPart - used
+	often := limit - limit/roomyPart - used
+	hot := limit - limit/fullPart - used - max(often, 0)
 	isCache := c.opt.Keyspace.Policy() != keyspace.NoEviction
 	switch {
 	case !isCache:
@@ -112,7 +113,7 @@ func (c *Compressor) allowExpansion(used, limit int64) {
 	case used-margin(limit) <= limit:
 		hot = max(hot, policy.Reserve())
 	}
-	policy.Allow(limit-limit/roomyPart-used, hot)
+	policy.Allow(often, hot)
 }
 
 func (c *Compressor) signal() {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"sigrun/internal/storage/codec"
 	"sigrun/internal/storage/expansion"
 	"sigrun/internal/testkit"
 )
@@ -174,7 +175,7 @@ func TestReadsOfHotValuesTakeLittleMemory(t *testing.T) {
 		before := c.MustDo("DBSIZE").Int()
 		for n := range keys {
 			c.Pipeline(repeated(reads, "GETBIT", "key:"+strconv.Itoa(n), "7")...)
-			if data := c.InfoInt("sigrun_data_bytes"); data > dataPeak {
+			if data := c.InfoInt("sigrun_data_bytes"); data > dataPeak+codec.MaxLength { // the reserve
 				t.Fatalf("%s: the data takes %d bytes", policy, data)
 			}
 			c.MustDo("SET", "key:999", "written")
@@ -182,6 +183,24 @@ func TestReadsOfHotValuesTakeLittleMemory(t *testing.T) {
 		if lost := before - c.MustDo("DBSIZE").Int(); lost > before/10 {
 			t.Errorf("%s: reads have evicted %d of %d keys", policy, lost, before)
 		}
+	}
+}
+
+// One script can read all values between two looks at the free memory.
+func TestReadsSpendTheFreeMemoryOnce(t *testing.T) {
+	const keys = 20
+	const script = "for i = 0, 19 do for _ = 1, 4 do redis.call('getbit', 'key:' .. i, 7) end end " +
+		"return string.match(redis.call('info', 'sigrun'), 'sigrun_data_bytes:(%d+)')"
+	c := start(t, "--value-compression", "yes", "--value-compression-idle-seconds", "1", "--maxmemory", "16mb").Dial(t)
+	load(c, 0, keys, bitmap)
+	awaitInfo(t, c, "sigrun_compressed_values", keys)
+	c.MustDo("CONFIG", "SET", "value-compression-idle-seconds", "9999")
+	testkit.Eventually(t, "room for expansions", func() bool {
+		c.Pipeline(repeated(4, "GETBIT", "key:0", "7")...)
+		return c.InfoInt("sigrun_compressed_values") < keys
+	})
+	if data := c.MustDo("EVAL", script, "0").Int(); data > 16<<20 {
+		t.Errorf("the data takes %d bytes", data)
 	}
 }
 

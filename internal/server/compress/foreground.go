@@ -10,7 +10,7 @@ import (
 
 // relief is what the writers at the limit know about each other's work. The times are monotonic nanoseconds.
 type relief struct {
-	promise     payoff        // of the batches that take values in use too
+	promise     payoff       // of the batches that take values in use too
 	pausedUntil atomic.Int64 // the promise has run out, and nobody tries again before then
 	gainedAt    atomic.Int64 // when a batch has last saved memory
 	paidUntil   atomic.Int64 // when the time that commands have spent will be within their share
@@ -27,6 +27,12 @@ func (r *relief) observe(used int64) {
 	if used < r.lowest.Load() {
 		r.lowest.Store(used)
 	}
+}
+
+// floor is the number of bytes from which memory counts as growth.
+func (r *relief) floor(used, limit int64) int64 {
+	r.observe(used)
+	return max(limit, r.lowest.Load())
 }
 
 func (r *relief) note(t tally, now int64) {
@@ -92,26 +98,42 @@ func (c *Compressor) Relieve(tx *keyspace.Txn, nanos int64) bool {
 		r.pausedUntil.Store(began + maxPause)
 		return false
 	}
-	r.observe(used)
-	floor, margin := max(limit, r.lowest.Load()), margin(limit)
+	goal, wasGaining := r.floor(used, limit), r.gaining()
 	isCache := c.opt.Keyspace.Policy() != keyspace.NoEviction
 	if isCache && r.overworked(began) {
-		return used <= floor && r.gaining()
+		return used <= goal && wasGaining
 	}
-	if !r.gaining() {
-		floor = max(limit, min(floor, used-1)) // one batch has to prove that the background can do it
+	if !wasGaining {
+		goal = max(limit, min(goal, used-1)) // one batch has to prove that the background can do it
 	}
-	gained := c.Shrink(tx, floor, nanos)
-	c.Shrink(tx, floor+margin/2, catchUp)
+	gained := c.Shrink(tx, goal, nanos)
+	c.Shrink(tx, goal+margin(limit)/2, catchUp)
 	if isCache {
 		r.book(began, clock.Real.Mono()-began)
 	}
 	used = c.used()
-	if !gained && !r.gaining() {
-		return used <= limit
+	compressionWorks := wasGaining || gained || used <= goal
+	if !compressionWorks {
+		return false
 	}
 	c.signal()
-	return used <= floor+margin
+	return used <= goal+margin(limit)
+}
+
+// makeRoom implements keyspace.Compression.Shrink. Once half of the margin is gone, the writer pays for all its growth.
+// But a replica must not fall behind for good, so that has the same bound as the commands of a cache.
+func (c *Compressor) makeRoom(tx *keyspace.Txn, atMost time.Duration) {
+	r, limit := &c.relief, c.limit()
+	c.Shrink(tx, limit, int64(atMost))
+	used := c.used()
+	goal := r.floor(used, limit) + margin(limit)/2
+	if used <= goal {
+		return
+	}
+	if began := clock.Real.Mono(); !r.overworked(began) {
+		c.Shrink(tx, goal, int64(keyspace.RoomForLoad))
+		r.book(began, clock.Real.Mono()-began)
+	}
 }
 
 // hopeless reports whether the limit is out of reach even for data that compresses very well.

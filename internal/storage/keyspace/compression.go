@@ -53,7 +53,7 @@ func (c *Compression) Rounds() float64 { return float64(c.turn.Load()) / float64
 // position. They finish a shard before they start the next, so that the slabs of its plain values become free as a
 // whole. They never wait for a shard.
 //
-// The zero value is ready. For Next and Relock, the owner of t holds its gate and has no shard locked.
+// The zero value is ready. For Next and TryLock, the owner of t holds its gate and has no shard locked.
 type Sweep struct {
 	// Visited is the number of records and buckets that the last call of Next has looked at.
 	Visited int
@@ -78,7 +78,7 @@ func (s *Sweep) Next(t *Txn, visit func(table int, o value.Object) (more bool)) 
 	c := &t.ks.Compression
 	turn := c.turn.Load()
 	s.at.sh, s.Visited, s.Skipped = t.ks.shards[turn%uint64(len(t.ks.shards))], 0, false
-	if !s.Relock(t) {
+	if !s.TryLock(t) {
 		c.turn.CompareAndSwap(turn, turn+1)
 		return
 	}
@@ -123,8 +123,8 @@ func (s *Sweep) bucket(tb *table, p *sweepPosition, visit func(int, value.Object
 // lockTries outlast a usual command.
 const lockTries = 200
 
-// Relock locks the shard that Next has visited, unless somebody holds it for longer. The caller unlocks t.
-func (s *Sweep) Relock(t *Txn) bool {
+// TryLock locks the shard that Next has visited, unless somebody holds it for longer. The caller unlocks t.
+func (s *Sweep) TryLock(t *Txn) bool {
 	for range lockTries {
 		if t.Locks.TryLockOne(t.Locks.ShardHash(s.at.sh.index)) {
 			return true
@@ -134,7 +134,7 @@ func (s *Sweep) Relock(t *Txn) bool {
 	return false
 }
 
-// Find looks a key up again after Relock. The key, and even the table, may be another one by now. ok is false if it is
+// Find looks a key up again after TryLock. The key, and even the table, may be another one by now. ok is false if it is
 // absent or frozen.
 func (s *Sweep) Find(t *Txn, table int, k Key) (o value.Object, ok bool) {
 	l := &s.at

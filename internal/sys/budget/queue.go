@@ -6,9 +6,10 @@ import (
 	"sync/atomic"
 )
 
-// Slow reads run beside each other, so their memory adds up. A read that would fit alone must not fail for that. It
-// gives back all that it has, waits in the pool's queue, and starts again when it is the first. Meanwhile the other
-// reads that can start again share only a part of the room. So small ones go on, and the first one has the rest.
+// Slow reads run beside each other, so their memory adds up. A read that would fit alone does not fail at once for
+// that. It gives back all that it has, waits in the pool's queue, and starts again when it is the first. Meanwhile the
+// other reads that can start again share only a part of the room. So small ones go on, and the first one has the rest.
+// That is its last try.
 
 // sharedPart is that part.
 const sharedPart = 4
