@@ -16,7 +16,7 @@ func TestMissingInputIsReported(t *testing.T) {
 	runs := 0
 	shared := once(func(r *rig) string {
 		runs++
-		return r.input("wordnet")
+		return r.inputs.folder("wordnet")
 	})
 	c := &cell{name: "needy", bar: times(1), run: func(r *rig) outcome { return outcome{note: shared(r)} }}
 

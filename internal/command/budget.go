@@ -81,8 +81,8 @@ func (m *meter) open(c *Ctx) {
 	if c.Spec.Is(Write) && !c.Spec.Is(DenyOOM) {
 		m.budget.SetShrinking()
 	}
-	hasJob := c.Resumed != nil && c.Resumed.Job != nil
-	if c.Spec.Is(ReadOnly) && c.MayBlock() && !hasJob {
+	servedByAnother := c.Resumed != nil && c.Resumed.Ready == nil
+	if c.Spec.Is(ReadOnly) && c.MayBlock() && !servedByAnother {
 		m.budget.SetStanding(budget.MayWait)
 	}
 	if c.readsForClient() && c.Caller.Unsent() > largeBacklog {
@@ -125,22 +125,29 @@ func (m *meter) queueForMemory(c *Ctx, err error) bool {
 	m.discardCutReply(c)
 	ticket := c.Settings.Memory.Enqueue()
 	c.Outcome.Block = &Block{
-		Ready: ticket.Ready, Job: ticket, Ended: ticket.Leave,
-		Timeout: func(w *resp.Writer) { w.Error(budget.ErrMemory.Error()) },
+		Ready: ticket.Ready, Job: memoryWait{ticket, c.Resumed}, Ended: ticket.Leave,
+		Timeout: func(w *resp.Writer) { w.Error("UNBLOCKED The command was waiting for the memory of others") },
 	}
 	return true
 }
 
-// takeTicket returns the ticket of a read that has waited for memory, or nil. To its handler, this is the first run.
+// memoryWait is the job of a read that waits for memory.
+type memoryWait struct {
+	ticket  *budget.Ticket
+	resumed *Block // Ctx.Resumed of the refused run
+}
+
+// takeTicket returns the ticket of a read that has waited for memory, or nil. Its handler gets what it had in the
+// refused run.
 func takeTicket(c *Ctx) *budget.Ticket {
 	if c.Resumed == nil {
 		return nil
 	}
-	ticket, ok := c.Resumed.Job.(*budget.Ticket)
+	wait, ok := c.Resumed.Job.(memoryWait)
 	if ok {
-		c.Resumed = nil
+		c.Resumed = wait.resumed
 	}
-	return ticket
+	return wait.ticket
 }
 
 // ForbidRestart is for a read that is about to do what it cannot repeat, such as advancing a cursor. If other

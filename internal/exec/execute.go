@@ -18,7 +18,7 @@ func (w *Worker) execute() error {
 	began := w.Stats.Start(c.Spec, len(c.Argv))
 	w.Turn.Since = began
 	if w.Turn.MayPreempt() {
-		if w.loop.holdsBack(c, s) {
+		if w.loop.holdsBack(c, s) || w.engine.outrunsReplicas(c, s) {
 			return w.Admission.Park(thread.Stall{})
 		}
 		w.output.ShowEarlier()

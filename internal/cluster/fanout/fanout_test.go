@@ -1,6 +1,7 @@
 package fanout_test
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -71,6 +72,35 @@ func TestActingForAnotherUser(t *testing.T) {
 		user := conn.MustDo("ACL", "WHOAMI").Text
 		if user != c.want || reply.IsOK() != (c.want == c.actFor) {
 			t.Errorf("%s acts for %s: got %v, and is now %s", c.login, c.actFor, reply, user)
+		}
+	}
+}
+
+// Both the node's own part and the merge lack memory while the other queries run.
+func TestQueriesWaitForEachOthersMemory(t *testing.T) {
+	t.Parallel()
+	testkit.NeedModule(t, "search")
+	const documents, clients = 8000, 16
+	query := strings.Fields("FT.AGGREGATE i * TIMEOUT 0 LOAD 1 @t SORTBY 2 @t ASC MAX 100000 " +
+		"GROUPBY 0 REDUCE COUNT 0 AS n")
+	here := harness.StartCluster(t, 2, harness.Sigrun, harness.Sigrun).Nodes[0]
+	here.Run("FT.CREATE i SCHEMA n NUMERIC")
+	var writes [][]string
+	for i := range documents {
+		writes = append(writes, []string{"HSET", fmt.Sprint("{b}", i), "t", fmt.Sprintf("%0300d", i), "n", "1"})
+	}
+	here.Client().Pipeline(writes...)
+	here.Run("CONFIG SET maxmemory 40mb cluster-node-timeout 600000")
+
+	var all []*testkit.Client
+	for i := range clients {
+		all = append(all, here.Dial())
+		testkit.NoError(t, all[i].SendRaw(testkit.AppendCommand(nil, query...)))
+	}
+	for _, c := range all {
+		reply, err := c.Receive()
+		if err != nil || len(reply.Elems) != 2 || reply.Elems[1].Elems[1].Int() != documents {
+			t.Fatalf("got %v, %v", reply, err)
 		}
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"sigrun/internal/exec/session"
 	"sigrun/internal/net/client"
 	"sigrun/internal/net/resp"
+	"sigrun/internal/sys/budget"
 )
 
 // The elements of a node's reply to a query.
@@ -117,8 +118,11 @@ func (q *query) ask(c *command.Ctx) error {
 		answers[own].own = true
 	}
 
-	c.ForbidRestart()
 	r := q.startRound(c, answers, own)
+	if c.Budget().ShouldWait() {
+		r.cancel()
+		return restartWith(c, q.ask)
+	}
 	if c.Outcome.Block != nil { // the own part wants to wait
 		r.cancel()
 		c.Outcome.Block = nil
@@ -198,11 +202,23 @@ func (q *query) merge(c *command.Ctx, answers []*answer) error {
 		parts[i] = a.reply.At(atPart)
 	}
 	err := q.rule.Merge(c, parts)
+	if c.Budget().ShouldWait() && errors.Is(err, budget.ErrMemory) {
+		return restartWith(c, func(c *command.Ctx) error { return q.merge(c, answers) })
+	}
 	if q.extra == nil && errors.As(err, &q.extra) {
 		q.tracker.candidate = nil
 		return q.ask(c)
 	}
 	return err
+}
+
+// restartWith ends a run that lacks the memory which other reads hold. When it is the query's turn, that goes on with
+// step, or from its start if this was its first run.
+func restartWith(c *command.Ctx, step command.Handler) error {
+	if c.Resumed != nil {
+		c.Resumed.Job = &round{resume: step}
+	}
+	return budget.ErrMemory
 }
 
 // covers reports whether each slot in use is in exactly one answer, and whether all nodes that
