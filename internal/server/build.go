@@ -190,7 +190,7 @@ func (b *builder) services() {
 		Exit:    s.opt.Exit,
 	})
 	s.housekeeper.reclaimer = defrag.Start(s.ks, s.opt.Config, &s.host.Cycle.Reclaim)
-	s.evictor.compressor.Start(s.housekeeper.reclaimer.Settle)
+	s.evictor.compressor.Start(s.housekeeper.reclaimer)
 }
 
 func (b *builder) persistOptions() persist.Options {

@@ -13,7 +13,6 @@ import (
 // worker is the background goroutine. Its times are monotonic nanoseconds.
 type worker struct {
 	*Compressor
-	settled func()
 
 	gate   *keyspace.Gate // nil until the first batch, because every global transaction has to take it
 	tx     *keyspace.Txn
@@ -206,7 +205,7 @@ func (w *worker) tidy() {
 		return
 	}
 	w.released, w.collected = stored, now
-	w.settled()
+	w.reclaimer.Settle()
 	if w.opt.OwnProcess {
 		debug.FreeOSMemory()
 	}

@@ -32,13 +32,15 @@ type Options struct {
 
 // Compressor compresses the values of a keyspace as the setting value-compression says. It is safe for concurrent use.
 type Compressor struct {
-	opt   Options
-	state *keyspace.Compression
-	codec *codec.Codec
+	opt       Options
+	state     *keyspace.Compression
+	codec     *codec.Codec
+	reclaimer Reclaimer
 
 	maxMemory atomic.Int64 // 0 for none
 	calls     atomic.Uint64
 	renewAt   atomic.Int64 // when the protection of values ends, by the Mono of opt.Clock
+	reclaimAt atomic.Int64 // when a load next looks for gaps, in monotonic nanoseconds
 	counted   atomic.Int64 // bytes of dictionaries that the meter knows of
 	batches   sync.Pool
 	trainer   trainer
@@ -66,9 +68,16 @@ func (c *Compressor) Configure(maxMemory int64) {
 	c.relief.lowest.Store(math.MaxInt64)
 }
 
-// Start begins the background work. That calls settled when it has freed memory and has come to an end.
-func (c *Compressor) Start(settled func()) {
-	c.running.Go((&worker{Compressor: c, settled: settled}).run)
+// Reclaimer closes the gaps that compression leaves. Its methods must not block.
+type Reclaimer interface {
+	Check()  // there may be new gaps
+	Settle() // compression has freed memory, and has come to an end
+}
+
+// Start begins the background work. Call it before any data is loaded.
+func (c *Compressor) Start(reclaimer Reclaimer) {
+	c.reclaimer = reclaimer
+	c.running.Go((&worker{Compressor: c}).run)
 }
 
 // Close ends the background work after the present batch. Call it once, before closing the keyspace.

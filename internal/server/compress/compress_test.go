@@ -94,6 +94,25 @@ func TestCompressesBeforeItEvicts(t *testing.T) {
 	}
 }
 
+// TestGapsAreClosed has a config file that turns defragmentation off, as Valkey's default does.
+func TestGapsAreClosed(t *testing.T) {
+	c := start(t, "--activedefrag", "no", "--value-compression", "yes", "--value-compression-idle-seconds", "0").Dial(t)
+	load(c, 0, pages, func(n int) string { return page(n) + testkit.Noise(n, 1000) })
+	testkit.Eventually(t, "compression", func() bool { return c.InfoInt("sigrun_compressions") >= pages })
+	thin := []string{"DEL"}
+	for n := range pages {
+		if n%4 > 0 {
+			thin = append(thin, "key:"+strconv.Itoa(n))
+		}
+	}
+	c.MustDo(thin...)
+	if moved := c.InfoInt("active_defrag_hits"); moved > 0 {
+		t.Errorf("%d blocks have moved without a limit", moved)
+	}
+	c.MustDo("CONFIG", "SET", "maxmemory", "1mb")
+	testkit.Eventually(t, "defragmentation", func() bool { return c.InfoInt("active_defrag_hits") > 0 })
+}
+
 // TestCompressesForALargeWrite has a module's command claim more than the margin above maxmemory.
 func TestCompressesForALargeWrite(t *testing.T) {
 	testkit.NeedModule(t, "bloom")

@@ -124,7 +124,9 @@ func (c *Compressor) Relieve(tx *keyspace.Txn, nanos int64) bool {
 // But a replica must not fall behind for good, so that has the same bound as the commands of a cache.
 func (c *Compressor) makeRoom(tx *keyspace.Txn, atMost time.Duration) {
 	r, limit := &c.relief, c.limit()
-	c.Shrink(tx, limit, int64(atMost))
+	if c.Shrink(tx, limit, int64(atMost)) {
+		c.reportGaps()
+	}
 	used := c.used()
 	goal := r.floor(used, limit) + margin(limit)/2
 	if used <= goal {
@@ -133,6 +135,17 @@ func (c *Compressor) makeRoom(tx *keyspace.Txn, atMost time.Duration) {
 	if began := clock.Real.Mono(); !r.overworked(began) {
 		c.Shrink(tx, goal, int64(keyspace.RoomForLoad))
 		r.book(began, clock.Real.Mono()-began)
+	}
+}
+
+// reclaimPeriod is the least time between two reports of gaps, in nanoseconds.
+const reclaimPeriod = int64(100 * time.Millisecond)
+
+// reportGaps stands in for the server's periodic work, which begins only after the data has been loaded.
+func (c *Compressor) reportGaps() {
+	if now := clock.Real.Mono(); now >= c.reclaimAt.Load() {
+		c.reclaimAt.Store(now + reclaimPeriod)
+		c.reclaimer.Check()
 	}
 }
 

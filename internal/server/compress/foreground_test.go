@@ -1,8 +1,17 @@
 package compress
 
 import (
+	"strconv"
+	"strings"
 	"testing"
 	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/config"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/sys/contain"
+	"sigrun/internal/telemetry/stats"
+	"sigrun/internal/testkit"
 )
 
 // TestWritersAreNotSlowedForGood has writers compress whenever they may, for ten minutes.
@@ -37,5 +46,29 @@ func TestSearchInVainPauses(t *testing.T) {
 	r.pausedUntil.Store(10)
 	if r.mayTry(9) || !r.mayTry(10) {
 		t.Error("the search does not resume at the end of its pause")
+	}
+}
+
+type countingReclaimer struct{ checks int }
+
+func (r *countingReclaimer) Check()  { r.checks++ }
+func (r *countingReclaimer) Settle() {}
+
+// TestLoadsReportTheirGaps has no periodic work, like a server that is starting.
+func TestLoadsReportTheirGaps(t *testing.T) {
+	f, reclaimer := newFixture(t), new(countingReclaimer)
+	zero := func() int64 { return 0 }
+	c := New(Options{
+		Keyspace: f.ks, Config: config.New(config.Options{}), Clock: clock.Real, Panics: new(contain.Panics),
+		Host: &stats.Host{Meter: stats.NewMeter(f.ks, zero, zero)},
+	})
+	c.reclaimer = reclaimer
+	c.Configure(leastData)
+	for n := 0; f.ks.Used() < 2*leastData; n++ {
+		f.setText(keyspace.KeyOf([]byte(strconv.Itoa(n))), strings.Repeat(testkit.Document(n), 7))
+	}
+	f.ks.Compression.MakeRoom(f.Txn, keyspace.RoomForLoad)
+	if f.frames() == 0 || reclaimer.checks != 1 {
+		t.Errorf("%d values were compressed, and the reclaimer has checked %d times", f.frames(), reclaimer.checks)
 	}
 }

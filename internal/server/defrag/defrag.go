@@ -44,7 +44,7 @@ type Reclaimer struct {
 	worked  int64 // nanoseconds since the last rest
 }
 
-// fullSpeed is the percentage of a core for work that a client waits for.
+// fullSpeed is the percentage of a core for work that cannot wait.
 const fullSpeed = 100
 
 // sliceBlocks is the budget of a slice: some ten microseconds.
@@ -104,12 +104,16 @@ func (r *Reclaimer) run() {
 }
 
 func (r *Reclaimer) usage() usage {
-	return usage{used: r.ks.Used(), slack: r.ks.Slack(), idle: r.ks.Idle(), cutting: r.ks.Cutting()}
+	return usage{
+		used: r.ks.Used(), slack: r.ks.Slack(), idle: r.ks.Idle(),
+		compressed: r.ks.Compression.Codec.Stats.PlainBytes.Load(), cutting: r.ks.Cutting(),
+	}
 }
 
 // reclaimDue does what the policies ask for.
 func (r *Reclaimer) reclaimDue() {
-	set, u := settingsOf(r.cfg), r.usage()
+	u := r.usage()
+	set := settingsOf(r.cfg).at(u)
 	if r.churn.changing(u.used) {
 		set.ignoreBytes = set.ignoreWhileChanging
 	}
@@ -159,11 +163,12 @@ func (r *Reclaimer) defragment() {
 		}
 		if r.pause() {
 			// More may have been deleted since the pass began, and settings may have changed.
-			set := settingsOf(r.cfg)
+			u := r.usage()
+			set := settingsOf(r.cfg).at(u)
 			if !set.enabled {
 				return
 			}
-			r.percent = min(max(r.percent, r.slack.effort(r.usage(), set)), set.maxPercent)
+			r.percent = min(max(r.percent, r.slack.effort(u, set)), set.maxPercent)
 		}
 	}
 }

@@ -319,6 +319,32 @@ func TestDefragFollowsRenamedValues(t *testing.T) {
 	r.mustCompact()
 }
 
+func TestDefragReachesStagedKeys(t *testing.T) {
+	r := newRig(t)
+	staging := r.Keyspace().NewStaging()
+	staging.Select(r.tx, 0)
+	keys := r.neighbours(10_000)
+	text := func(i int) string { return strings.Repeat(strconv.Itoa(i), 25) }
+	r.withAll(func() {
+		for i, key := range keys {
+			r.tx.Strings().Set(keyspace.KeyOf([]byte(key)), []byte(text(i)), keyspace.NoExpiry)
+		}
+		for i, key := range keys {
+			if i%4 > 0 {
+				r.tx.Delete(keyspace.KeyOf([]byte(key)))
+			}
+		}
+	})
+	r.tx.Select(0)
+	r.mustCompact()
+	r.withAll(func() { r.tx.Global().Replace(staging) })
+	for i := 0; i < len(keys); i += 4 {
+		if got := r.Do("GET", keys[i]); !strings.Contains(got, text(i)) {
+			t.Fatalf("key %s holds %q", keys[i], got)
+		}
+	}
+}
+
 func TestBuffersAreNoSlack(t *testing.T) {
 	r := newRig(t)
 	ks := r.Keyspace()

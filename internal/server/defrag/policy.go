@@ -9,7 +9,8 @@ import (
 // usage is the memory of the keyspace at one moment, in bytes.
 type usage struct {
 	used, slack, idle int64
-	cutting           bool // a snapshot runs
+	compressed        int64 // the plain size of the compressed values
+	cutting           bool  // a snapshot runs
 }
 
 // settings are activedefrag and its relatives.
@@ -19,6 +20,7 @@ type settings struct {
 	ignoreWhileChanging    int64 // takes the place of ignoreBytes while the data changes
 	lower, upper           int64 // slack, in percent of the bytes in use
 	minPercent, maxPercent int64 // of a core, at those two thresholds
+	maxMemory              int64 // 0 for none
 }
 
 // ignoreBytes is the waste that is not worth any work.
@@ -38,15 +40,36 @@ func settingsOf(cfg *config.Store) settings {
 		upper:       cfg.Int(config.ActiveDefragThresholdUpper),
 		minPercent:  cfg.Int(config.ActiveDefragCycleMin),
 		maxPercent:  cfg.Int(config.ActiveDefragCycleMax),
+		maxMemory:   cfg.Int(config.MaxMemory),
 	}
 	s.ignoreWhileChanging = ignoreWhileChanging
-	if limit := cfg.Int(config.MaxMemory); limit > 0 {
-		s.ignoreWhileChanging = min(max(limit/ignoredPart, ignoreBytes), ignoreWhileChanging)
+	if s.maxMemory > 0 {
+		s.ignoreWhileChanging = min(max(s.maxMemory/ignoredPart, ignoreBytes), ignoreWhileChanging)
 	}
 	if cfg.IsGiven(config.ActiveDefragIgnoreBytes) {
 		s.ignoreBytes = cfg.Int(config.ActiveDefragIgnoreBytes)
 		s.ignoreWhileChanging = s.ignoreBytes
 	}
+	return s
+}
+
+// urgentPart is the part of maxmemory that the gaps between compressed values may take.
+const urgentPart = 16
+
+// at returns the settings that apply at u.
+//
+// Compression moves values to smaller size classes, and their eviction makes room for larger blocks again. New writes
+// cannot fill the gaps that this leaves. Nobody has planned for them either, because Valkey has none. So once they
+// take the process beyond maxmemory, they are closed at full speed, whatever the settings say.
+func (s settings) at(u usage) settings {
+	tolerated := max(s.maxMemory/urgentPart, ignoreBytes)
+	beyondLimit := s.maxMemory > 0 && u.used+u.slack > s.maxMemory
+	if !beyondLimit || u.slack < tolerated || u.compressed < tolerated {
+		return s
+	}
+	s.enabled, s.lower = true, 0
+	s.ignoreBytes, s.ignoreWhileChanging = tolerated, tolerated
+	s.minPercent, s.maxPercent = fullSpeed, fullSpeed
 	return s
 }
 

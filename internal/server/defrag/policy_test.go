@@ -52,6 +52,29 @@ func TestIgnoredWhileChanging(t *testing.T) {
 	}
 }
 
+func TestGapsOfCompressionAreUrgent(t *testing.T) {
+	off := settings{ignoreBytes: 100 * mb, lower: 50, upper: 100, minPercent: 1, maxPercent: 25, maxMemory: 160 * mb}
+	for _, c := range []struct {
+		name string
+		u    usage
+		want int64
+	}{
+		{"full", usage{used: 160 * mb, slack: 10 * mb, compressed: 50 * mb}, fullSpeed},
+		{"few gaps", usage{used: 160 * mb, slack: 9 * mb, compressed: 50 * mb}, 0},
+		{"hardly compressed", usage{used: 160 * mb, slack: 60 * mb, compressed: mb}, 0},
+		{"within the limit", usage{used: 100 * mb, slack: 60 * mb, compressed: 50 * mb}, 0},
+	} {
+		var p slackPolicy
+		if got := p.effort(c.u, off.at(c.u)); got != c.want {
+			t.Errorf("%s: the effort is %d, want %d", c.name, got, c.want)
+		}
+		p.passed(c.u, 0, false)
+		if got := p.effort(c.u, off.at(c.u)); got != 0 {
+			t.Errorf("%s: the effort after a pass in vain is %d", c.name, got)
+		}
+	}
+}
+
 func TestUselessPassIsNotRepeated(t *testing.T) {
 	var p slackPolicy
 	u := usage{used: 100 * mb, slack: 55 * mb}

@@ -16,6 +16,8 @@ import (
 // shard. That includes this pass, which remembers only positions and keys, and the walker of a cut,
 // whose epoch bits move with the records. The exception is a frozen value. The cut knows it by its
 // blocks, so the pass skips it.
+//
+// The pass covers the tables of Stagings too, because compression leaves gaps in them.
 type Compaction struct {
 	Mover offheap.Mover
 	// KeysMoved and KeysStayed count keys by whether a block moved in their first slice.
@@ -59,22 +61,23 @@ func (c *Compaction) Step(t *Txn, budget int) (done bool) {
 	c.Mover.Heap, c.Mover.Budget = s.sh.heap, budget
 	s.sh.heap.TakeBack(budget)
 	for ; !c.Mover.Spent(); c.Mover.Budget-- {
-		switch {
-		case len(s.large) > 0:
-			c.resumeValue(s)
-		case s.slot < len(s.sh.tables):
-			c.resumeTable(s)
-		default:
+		if len(s.large) > 0 {
+			c.resumeValue(t.ks, s)
+			continue
+		}
+		tb := t.ks.Compression.staged.table(s.sh, s.slot)
+		if tb == nil {
 			c.shards = append(c.shards[:c.turn], c.shards[c.turn+1:]...)
 			return len(c.shards) == 0
 		}
+		c.resumeTable(s, tb)
 	}
 	return false
 }
 
-func (c *Compaction) resumeTable(s *shardCompaction) {
+func (c *Compaction) resumeTable(s *shardCompaction, tb *table) {
 	m := &c.Mover
-	s.pos = s.sh.tables[s.slot].d.Defrag(m, s.pos, func(r offheap.Ref) offheap.Ref {
+	s.pos = tb.d.Defrag(m, s.pos, func(r offheap.Ref) offheap.Ref {
 		before := m.Moved
 		r = m.Move(r, offheap.Records)
 		o := s.sh.object(r)
@@ -93,11 +96,12 @@ func (c *Compaction) resumeTable(s *shardCompaction) {
 	}
 }
 
-func (c *Compaction) resumeValue(s *shardCompaction) {
+func (c *Compaction) resumeValue(ks *Keyspace, s *shardCompaction) {
 	last := len(s.large) - 1
 	v := &s.large[last]
 	var p dict.Pos
-	if s.sh.tables[v.slot].d.For(v.key.Hash).Find(s.sh.heap, v.key.Hash, v.key.B, &p) {
+	tb := ks.Compression.staged.table(s.sh, v.slot) // a Staging may have ended meanwhile
+	if tb != nil && tb.d.For(v.key.Hash).Find(s.sh.heap, v.key.Hash, v.key.B, &p) {
 		v.cursor = c.value(s.sh, s.sh.object(p.Ref()), v.cursor)
 		if v.cursor != nil {
 			return

@@ -159,8 +159,8 @@ func (s *Sweep) Replace(t *Txn, k Key, f codec.Frame) {
 	s.at.object().Rec.SetAccess(access)
 }
 
-// stagedTables are the tables of all Stagings. A replica has to compress them while it loads, because its primary's
-// data may fit in no other way.
+// stagedTables are the tables of all Stagings. A replica has to compress and defragment them while it loads, because
+// its primary's data may fit in no other way.
 type stagedTables struct {
 	mu      sync.Mutex
 	columns [][]*table // each by shard
