@@ -124,7 +124,8 @@ func (c *Compressor) Relieve(tx *keyspace.Txn, nanos int64) bool {
 // But a replica must not fall behind for good, so that has the same bound as the commands of a cache.
 func (c *Compressor) makeRoom(tx *keyspace.Txn, atMost time.Duration) {
 	r, limit := &c.relief, c.limit()
-	if c.Shrink(tx, limit, int64(atMost)) {
+	gained := c.Shrink(tx, limit, int64(atMost))
+	if gained {
 		c.reportGaps()
 	}
 	used := c.used()
@@ -143,7 +144,8 @@ const reclaimPeriod = int64(100 * time.Millisecond)
 
 // reportGaps stands in for the server's periodic work, which begins only after the data has been loaded.
 func (c *Compressor) reportGaps() {
-	if now := clock.Real.Mono(); now >= c.reclaimAt.Load() {
+	now := clock.Real.Mono()
+	if now >= c.reclaimAt.Load() {
 		c.reclaimAt.Store(now + reclaimPeriod)
 		c.reclaimer.Check()
 	}

@@ -113,7 +113,7 @@ func (r *Reclaimer) usage() usage {
 // reclaimDue does what the policies ask for.
 func (r *Reclaimer) reclaimDue() {
 	u := r.usage()
-	set := settingsOf(r.cfg).at(u)
+	set := settingsOf(r.cfg).adjustedFor(u)
 	if r.churn.changing(u.used) {
 		set.ignoreBytes = set.ignoreWhileChanging
 	}
@@ -164,7 +164,7 @@ func (r *Reclaimer) defragment() {
 		if r.pause() {
 			// More may have been deleted since the pass began, and settings may have changed.
 			u := r.usage()
-			set := settingsOf(r.cfg).at(u)
+			set := settingsOf(r.cfg).adjustedFor(u)
 			if !set.enabled {
 				return
 			}

@@ -56,15 +56,16 @@ func settingsOf(cfg *config.Store) settings {
 // urgentPart is the part of maxmemory that the gaps between compressed values may take.
 const urgentPart = 16
 
-// at returns the settings that apply at u.
+// adjustedFor returns the settings that apply at u.
 //
 // Compression moves values to smaller size classes, and their eviction makes room for larger blocks again. New writes
 // cannot fill the gaps that this leaves. Nobody has planned for them either, because Valkey has none. So once they
 // take the process beyond maxmemory, they are closed at full speed, whatever the settings say.
-func (s settings) at(u usage) settings {
+func (s settings) adjustedFor(u usage) settings {
 	tolerated := max(s.maxMemory/urgentPart, ignoreBytes)
 	beyondLimit := s.maxMemory > 0 && u.used+u.slack > s.maxMemory
-	if !beyondLimit || u.slack < tolerated || u.compressed < tolerated {
+	gapsOfCompression := u.slack >= tolerated && u.compressed >= tolerated
+	if !beyondLimit || !gapsOfCompression {
 		return s
 	}
 	s.enabled, s.lower = true, 0

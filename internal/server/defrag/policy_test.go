@@ -65,11 +65,11 @@ func TestGapsOfCompressionAreUrgent(t *testing.T) {
 		{"within the limit", usage{used: 100 * mb, slack: 60 * mb, compressed: 50 * mb}, 0},
 	} {
 		var p slackPolicy
-		if got := p.effort(c.u, off.at(c.u)); got != c.want {
+		if got := p.effort(c.u, off.adjustedFor(c.u)); got != c.want {
 			t.Errorf("%s: the effort is %d, want %d", c.name, got, c.want)
 		}
 		p.passed(c.u, 0, false)
-		if got := p.effort(c.u, off.at(c.u)); got != 0 {
+		if got := p.effort(c.u, off.adjustedFor(c.u)); got != 0 {
 			t.Errorf("%s: the effort after a pass in vain is %d", c.name, got)
 		}
 	}

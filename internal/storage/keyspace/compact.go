@@ -32,14 +32,14 @@ type Compaction struct {
 // shardCompaction is how far a pass has come in one shard.
 type shardCompaction struct {
 	sh    *shard
-	slot  int
+	table int // for stagedTables.table
 	pos   uint64
 	large []largeValue // to be finished before the table goes on
 }
 
 // largeValue is a value that takes more than one slice.
 type largeValue struct {
-	slot   int
+	table  int
 	key    Key
 	cursor any
 }
@@ -65,7 +65,7 @@ func (c *Compaction) Step(t *Txn, budget int) (done bool) {
 			c.resumeValue(t.ks, s)
 			continue
 		}
-		tb := t.ks.Compression.staged.table(s.sh, s.slot)
+		tb := t.ks.Compression.staged.table(s.sh, s.table)
 		if tb == nil {
 			c.shards = append(c.shards[:c.turn], c.shards[c.turn+1:]...)
 			return len(c.shards) == 0
@@ -82,7 +82,7 @@ func (c *Compaction) resumeTable(s *shardCompaction, tb *table) {
 		r = m.Move(r, offheap.Records)
 		o := s.sh.object(r)
 		if cursor := c.value(s.sh, o, nil); cursor != nil {
-			s.large = append(s.large, largeValue{s.slot, KeyOf(bytes.Clone(o.Rec.Key())), cursor})
+			s.large = append(s.large, largeValue{s.table, KeyOf(bytes.Clone(o.Rec.Key())), cursor})
 		}
 		if m.Moved > before {
 			c.KeysMoved++
@@ -92,7 +92,7 @@ func (c *Compaction) resumeTable(s *shardCompaction, tb *table) {
 		return r
 	})
 	if s.pos == 0 {
-		s.slot++
+		s.table++
 	}
 }
 
@@ -100,7 +100,7 @@ func (c *Compaction) resumeValue(ks *Keyspace, s *shardCompaction) {
 	last := len(s.large) - 1
 	v := &s.large[last]
 	var p dict.Pos
-	tb := ks.Compression.staged.table(s.sh, v.slot) // a Staging may have ended meanwhile
+	tb := ks.Compression.staged.table(s.sh, v.table) // a Staging may have ended meanwhile
 	if tb != nil && tb.d.For(v.key.Hash).Find(s.sh.heap, v.key.Hash, v.key.B, &p) {
 		v.cursor = c.value(s.sh, s.sh.object(p.Ref()), v.cursor)
 		if v.cursor != nil {
