@@ -80,24 +80,37 @@ func (m *Monitor) run() {
 		thread.Hurry()
 		sleep = thread.Doze
 	}
-	for idle, calm := 0, 0; ; idle++ {
+	var pace backOff
+	for idle := 0; ; idle++ {
 		// A section that begins after this Swap sets the state again, and look sees any earlier one.
 		began := m.state.Swap(quiet) == needed
 		next, open := m.look()
-		calm++
-		if next < Limit/2 {
-			calm = 0
-		} else if calm > calmLooks {
-			next = calmPeriod
-		}
 		if began || open {
 			idle = 0
 		}
 		if idle >= quietLooks && m.state.CompareAndSwap(quiet, stopped) {
 			return
 		}
-		sleep(next)
+		sleep(pace.pause(next))
 	}
+}
+
+// backOff stretches the pauses of a monitor that sees nothing but quick commands.
+type backOff struct {
+	calm int // looks since the last one that found a command past half of Limit
+}
+
+// pause returns how long to sleep after a look, by which the next section can be overdue in next.
+func (b *backOff) pause(next time.Duration) time.Duration {
+	if next < Limit/2 {
+		b.calm = 0
+		return next
+	}
+	b.calm++
+	if b.calm > calmLooks {
+		return calmPeriod
+	}
+	return next
 }
 
 // look preempts the sections that are overdue. It returns when the next one can be, and whether any is open.

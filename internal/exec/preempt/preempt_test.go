@@ -33,3 +33,21 @@ func TestOnlyOverdueSectionsArePreempted(t *testing.T) {
 	locks.Resume()
 	testkit.Eventually(t, "the monitor's end", func() bool { return m.state.Load() == stopped })
 }
+
+func TestMonitorBacksOffOnlyWhileCommandsAreQuick(t *testing.T) {
+	var pace backOff
+	want := func(next, pause time.Duration) {
+		t.Helper()
+		if got := pace.pause(next); got != pause {
+			t.Fatalf("with the next section due in %v, it sleeps for %v, want %v", next, got, pause)
+		}
+	}
+	for range 2 { // a slow command starts the count again
+		for range calmLooks {
+			want(Limit, Limit)
+		}
+		want(Limit, calmPeriod)
+		want(Limit/2, calmPeriod)
+		want(Limit/4, Limit/4)
+	}
+}
