@@ -8,8 +8,11 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/exec/blocking"
 	"sigrun/internal/exec/exectest"
+	"sigrun/internal/exec/parking"
 	"sigrun/internal/exec/session"
+	"sigrun/internal/exec/state"
 	"sigrun/internal/net/resp"
+	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/testkit"
 )
 
@@ -145,4 +148,74 @@ func TestPolledWaitCountsAsACall(t *testing.T) {
 	exectest.Equal(t, "reply", r.Received(s), ":1")
 	exectest.Equal(t, "still polled", r.Sessions.Counts.Polled.Load(), 0)
 	exectest.Equal(t, "calls", r.Counts("wait").Calls, 1)
+}
+
+// The loop keeps the mail of a connection until its command is back. The end of a tick does not wait for that.
+func TestDetachedSessionIsAnsweredByMail(t *testing.T) {
+	r := newRig(t)
+	s := r.start("blpop l 0")
+	s.Set(session.Detached, true)
+	r.start("rpush l a")
+	mail := r.NextTick(0)
+	exectest.Equal(t, "waits after the tick", s.Wait != nil, true)
+
+	s.Set(session.Detached, false)
+	r.runPosted(mail)
+	exectest.Equal(t, "reply", r.Received(s), "*2 $1 l $1 a")
+}
+
+// keyApart returns a key in another shard than that of other.
+func (r rig) keyApart(other string) string {
+	ks := r.Tx.Keyspace()
+	shardOf := func(key string) int { return ks.Lane(keyspace.KeyOf([]byte(key)), ks.Shards()) }
+	for i := 0; ; i++ {
+		if key := fmt.Sprint("key", i); shardOf(key) != shardOf(other) {
+			return key
+		}
+	}
+}
+
+// holdSlowly holds the shard of a key like a slow command of another loop, until end is called.
+func (r rig) holdSlowly(key string) (end func()) {
+	ks := r.Tx.Keyspace()
+	gate := ks.Gates.NewLoopGate()
+	tx := ks.NewTxn(gate, nil)
+	gate.Lock()
+	tx.Lock([]keyspace.Key{keyspace.KeyOf([]byte(key))})
+	tx.Locks.AllowPreemption(1)
+	gate.Preempt(1)
+	return func() {
+		tx.Locks.Resume()
+		tx.Unlock()
+		gate.Unlock()
+	}
+}
+
+// A pop is a write. If a slow command has put it off, a pause that began meanwhile puts it off further.
+func TestLeftOverKeyIsServedAfterAPause(t *testing.T) {
+	r := newRig(t)
+	r.Turn.Parking = &parking.Queue{Post: r.Turn.Loop.Post}
+	free := r.keyApart("held")
+	s := r.start("blpop held " + free + " 0")
+	endSlowCommand := r.holdSlowly("held")
+	r.start("rpush " + free + " a")
+	exectest.Equal(t, "feed during the slow command", r.Fed(), "SELECT 0, rpush "+free+" a")
+
+	r.State.Set(state.Paused, true)
+	endSlowCommand()
+	r.Turn.Parking.Retry(r.Turn.Now)
+	runMail := func() bool {
+		mail := r.NextTick(time.Second)
+		r.runPosted(mail)
+		return len(mail) > 0
+	}
+	for range 3 {
+		testkit.Eventually(t, "a try during the pause", runMail)
+	}
+	exectest.Equal(t, "feed during the pause", r.Fed(), "")
+
+	r.State.Set(state.Paused, false)
+	testkit.Eventually(t, "a try after the pause", runMail)
+	exectest.Equal(t, "feed after the pause", r.Fed(), "LPOP "+free)
+	exectest.Equal(t, "reply", r.Received(s), fmt.Sprintf("*2 $%d %s $1 a", len(free), free))
 }
