@@ -1,8 +1,10 @@
 package netio
 
 import (
+	"crypto/tls"
 	"errors"
 	"fmt"
+	"net"
 	"strings"
 	"testing"
 
@@ -85,5 +87,40 @@ func TestConnectionOutlivesItsSlowTick(t *testing.T) {
 			err, _ := h.closedWith(conn.ID)
 			return errors.Is(err, errKilled)
 		})
+	})
+}
+
+// reset ends the connection at once, so that the server's writes fail.
+func (c *client) reset() {
+	socket := c.Conn
+	if secure, ok := socket.(*tls.Conn); ok {
+		socket = secure.NetConn()
+	}
+	testkit.NoError(c.t, socket.(*net.TCPConn).SetLinger(0))
+	testkit.NoError(c.t, socket.Close())
+}
+
+// Each slow Tick sends its reply before the next request runs, and so shows that the peer has gone.
+func TestPipelineOutlivesItsPeer(t *testing.T) {
+	const requests = 5
+	onOneLoop(t, func(t *testing.T, h *lines, addr string) {
+		slow := dial(t, addr)
+		slow.send("%s", strings.Repeat("slow\n", requests))
+		conn := <-h.away
+		slow.reset()
+		isClosed := func() bool {
+			_, closed := h.closedWith(conn.ID)
+			return closed
+		}
+		for ran := 1; ran < requests; ran++ {
+			h.finish <- struct{}{}
+			testkit.Eventually(t, "the next request or the end", func() bool { return len(h.away) > 0 || isClosed() })
+			if isClosed() {
+				t.Fatalf("the connection was closed after %d of %d requests", ran, requests)
+			}
+			<-h.away
+		}
+		h.finish <- struct{}{}
+		testkit.Eventually(t, "Closed is called", isClosed)
 	})
 }
