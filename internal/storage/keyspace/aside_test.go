@@ -86,6 +86,9 @@ func TestPreemptedOwnerKeepsItsShards(t *testing.T) {
 	l := newOneLoop(t)
 	l.slow.Lock(l.busy)
 	l.preempt()
+	if shard, _ := l.ks.shardOf(l.busy[0].Hash); !l.ks.shards[shard].mu.Stall().Exists() {
+		t.Fatal("the shard is not marked as stalled, so the first to want it would wait")
+	}
 	l.expectLocks(t, true, false, false)
 
 	stall := l.quick.Locks.LockUnlessStalled(l.busy)
