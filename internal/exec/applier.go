@@ -133,7 +133,7 @@ func (s *Stream) turn(b batch.Batch, input []byte) (relayed int, err error) {
 		defer a.engine.Keyspace.Readmit(a.gate)
 		run = a.crew.run
 	}
-	if err := s.admit(); err != nil { // others ran while it waited for their gates
+	if err := s.admit(); err != nil { // others ran while it made room, or waited for their gates
 		return 0, err
 	}
 	done, err := run(b.Commands)

@@ -192,9 +192,9 @@ func (l *lane) call(spec *command.Spec, argv [][]byte, keys []keyspace.Key) erro
 
 // end ends the turn.
 func (l *lane) end() {
-	l.w.engine.Keyspace.Compression.MakeRoom(l.w.Tx, keyspace.RoomForLoad)
 	l.w.effects.Publish()
 	l.w.Messages.Tracker.Broadcast()
+	l.w.engine.Keyspace.Compression.MakeRoom(l.w.Tx, keyspace.RoomForLoad)
 	l.w.gate.Unlock()
 }
 

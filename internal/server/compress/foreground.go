@@ -122,9 +122,11 @@ func (c *Compressor) Relieve(tx *keyspace.Txn, nanos int64) bool {
 
 // makeRoom implements keyspace.Compression.Shrink. Once half of the margin is gone, the writer pays for all its growth.
 // But a replica must not fall behind for good, so that has the same bound as the commands of a cache.
+//
+// It may take long, so it leaves the gate while it encodes. Otherwise INFO would wait for it, and all loops for INFO.
 func (c *Compressor) makeRoom(tx *keyspace.Txn, atMost time.Duration) {
 	r, limit := &c.relief, c.limit()
-	gained := c.Shrink(tx, limit, int64(atMost))
+	gained := c.shrink(tx, limit, int64(atMost), tx.Locks.Outside)
 	if gained {
 		c.reportGaps()
 	}
@@ -134,7 +136,7 @@ func (c *Compressor) makeRoom(tx *keyspace.Txn, atMost time.Duration) {
 		return
 	}
 	if began := clock.Real.Mono(); !r.overworked(began) {
-		c.Shrink(tx, goal, int64(keyspace.RoomForLoad))
+		c.shrink(tx, goal, int64(keyspace.RoomForLoad), tx.Locks.Outside)
 		r.book(began, clock.Real.Mono()-began)
 	}
 }
@@ -161,6 +163,11 @@ func (c *Compressor) hopeless(used, limit int64) bool {
 // Shrink compresses until no more than goal bytes are in use, for about nanos at most. It gives up when that does not
 // pay. It reports whether it has saved anything. The owner of tx holds its gate and has no shard locked.
 func (c *Compressor) Shrink(tx *keyspace.Txn, goal, nanos int64) (gained bool) {
+	return c.shrink(tx, goal, nanos, func(encode func()) { encode() })
+}
+
+// shrink is Shrink with the argument unlocked of compressBatch.
+func (c *Compressor) shrink(tx *keyspace.Txn, goal, nanos int64, unlocked func(func())) (gained bool) {
 	if !c.enabled() || c.used() <= goal {
 		return false
 	}
@@ -170,7 +177,7 @@ func (c *Compressor) Shrink(tx *keyspace.Txn, goal, nanos int64) (gained bool) {
 	}
 	now := began
 	for more := true; more; {
-		result := c.compressBatch(tx, compressAll, func(encode func()) { encode() })
+		result := c.compressBatch(tx, compressAll, unlocked)
 		now = clock.Real.Mono()
 		r.note(result, now)
 		gained = gained || result.saved > 0

@@ -3,6 +3,7 @@ package compress
 import (
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -54,9 +55,8 @@ type countingReclaimer struct{ checks int }
 func (r *countingReclaimer) Check()  { r.checks++ }
 func (r *countingReclaimer) Settle() {}
 
-// TestLoadsReportTheirGaps has no periodic work, like a server that is starting.
-func TestLoadsReportTheirGaps(t *testing.T) {
-	f, reclaimer := newFixture(t), new(countingReclaimer)
+// newLoadCompressor returns a Compressor without periodic work, like that of a server that is starting.
+func newLoadCompressor(f *fixture, reclaimer Reclaimer) *Compressor {
 	zero := func() int64 { return 0 }
 	c := New(Options{
 		Keyspace: f.ks, Config: config.New(config.Options{}), Clock: clock.Real, Panics: new(contain.Panics),
@@ -64,11 +64,46 @@ func TestLoadsReportTheirGaps(t *testing.T) {
 	})
 	c.reclaimer = reclaimer
 	c.Configure(leastData)
+	return c
+}
+
+// overfill stores plain values until twice the limit is in use. It takes no other gate than its own.
+func (f *fixture) overfill() {
 	for n := 0; f.ks.Used() < 2*leastData; n++ {
-		f.setText(keyspace.KeyOf([]byte(strconv.Itoa(n))), strings.Repeat(testkit.Document(n), 7))
+		k := keyspace.KeyOf([]byte(strconv.Itoa(n)))
+		f.Lock([]keyspace.Key{k})
+		f.Strings().Set(k, []byte(strings.Repeat(testkit.Document(n), 7)), keyspace.NoExpiry)
+		f.Unlock()
 	}
+}
+
+func TestLoadsReportTheirGaps(t *testing.T) {
+	f, reclaimer := newFixture(t), new(countingReclaimer)
+	newLoadCompressor(f, reclaimer)
+	f.overfill()
 	f.ks.Compression.MakeRoom(f.Txn, keyspace.RoomForLoad)
 	if f.frames() == 0 || reclaimer.checks != 1 {
 		t.Errorf("%d values were compressed, and the reclaimer has checked %d times", f.frames(), reclaimer.checks)
 	}
+}
+
+// The test never leaves its gate by itself, and the look of INFO needs that gate.
+func TestMakingRoomLetsOthersLook(t *testing.T) {
+	f := newFixture(t)
+	newLoadCompressor(f, new(countingReclaimer))
+	gate := f.ks.NewGate()
+	info := f.ks.NewTxn(gate, nil)
+	var looked atomic.Bool
+	go func() {
+		gate.Lock()
+		info.Locks.Observe()
+		info.Unlock()
+		gate.Unlock()
+		looked.Store(true)
+	}()
+	testkit.Eventually(t, "the look", func() bool {
+		f.overfill()
+		f.ks.Compression.MakeRoom(f.Txn, keyspace.RoomForStream)
+		return looked.Load()
+	})
 }
