@@ -40,8 +40,9 @@ type Reclaimer struct {
 	idle    idlePolicy
 	pacer   thread.Pacer
 	percent int64 // of a core that the present work may take
+	purging bool  // the present work is a purge, which ignores the settings
 	resumed int64 // monotonic nanoseconds at the end of the last pause
-	worked  int64 // nanoseconds since the last rest
+	worked  int64 // nanoseconds since the end of the last cycle
 }
 
 // fullSpeed is the percentage of a core for work that cannot wait.
@@ -53,12 +54,17 @@ const sliceBlocks = 96
 // Start returns a Reclaimer that follows the settings in cfg and counts its work in counts.
 // The caller holds no gate.
 func Start(ks *keyspace.Keyspace, cfg *config.Store, counts *stats.Reclaim) *Reclaimer {
+	r := newReclaimer(ks, cfg, counts)
+	r.running.Go(r.run)
+	return r
+}
+
+func newReclaimer(ks *keyspace.Keyspace, cfg *config.Store, counts *stats.Reclaim) *Reclaimer {
 	r := &Reclaimer{
 		ks: ks, cfg: cfg, stats: counts, gate: ks.NewGate(),
 		check: make(chan struct{}, 1), purge: make(chan struct{}, 1), quit: make(chan struct{}),
 	}
 	r.tx = ks.NewTxn(r.gate, nil)
-	r.running.Go(r.run)
 	return r
 }
 
@@ -134,7 +140,8 @@ func (r *Reclaimer) purgeNow() {
 	waiting := r.purges
 	r.purges = nil
 	r.mu.Unlock()
-	r.percent = fullSpeed
+	r.percent, r.purging = fullSpeed, true
+	defer func() { r.purging = false }()
 	// Monitoring tools purge often, so a pass over all keys has to be worth it.
 	for pass := 0; pass < 2 && r.usage().slack > r.usage().used/purgePart; pass++ {
 		r.defragment()
@@ -161,7 +168,7 @@ func (r *Reclaimer) defragment() {
 			r.slack.passed(before, pass.Mover.Gained, pass.Skipped)
 			return
 		}
-		if r.pause() {
+		if cycleEnded := r.pause(); cycleEnded && !r.purging {
 			// More may have been deleted since the pass began, and settings may have changed.
 			u := r.usage()
 			set := settingsOf(r.cfg).adjustedFor(u)
@@ -205,24 +212,27 @@ func (r *Reclaimer) interrupted() bool {
 	case <-r.quit:
 		return true
 	default:
-		return r.percent < fullSpeed && len(r.purge) > 0
+		return !r.purging && len(r.purge) > 0
 	}
 }
 
 // maxRest keeps a rest short even if the work before it seemed long, as on a stalled machine.
 const maxRest = 100 * time.Millisecond
 
-// pause comes between two slices. After active-defrag-cycle-us of work it rests for as long as
-// the percentage demands, and reports that.
-func (r *Reclaimer) pause() (rested bool) {
+// pause comes between two slices. After active-defrag-cycle-us of work it ends the cycle, and rests for as long as
+// the percentage demands.
+func (r *Reclaimer) pause() (cycleEnded bool) {
 	r.worked += clock.Real.Mono() - r.resumed
-	rested = r.percent < fullSpeed && r.worked >= r.cfg.Int(config.ActiveDefragCycleUS)*1000 && !r.interrupted()
-	if rested {
+	cycleEnded = r.worked >= r.cfg.Int(config.ActiveDefragCycleUS)*1000
+	mayRest := r.percent < fullSpeed && !r.interrupted()
+	if cycleEnded && mayRest {
 		clock.Sleep(min(time.Duration(r.worked*(fullSpeed-r.percent)/r.percent), maxRest))
-		r.worked = 0
 	} else {
 		r.pacer.Yield()
 	}
+	if cycleEnded {
+		r.worked = 0
+	}
 	r.resumed = clock.Real.Mono()
-	return rested
+	return cycleEnded
 }

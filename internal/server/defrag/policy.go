@@ -60,12 +60,13 @@ const urgentPart = 16
 //
 // Compression moves values to smaller size classes, and their eviction makes room for larger blocks again. New writes
 // cannot fill the gaps that this leaves. Nobody has planned for them either, because Valkey has none. So once they
-// take the process beyond maxmemory, they are closed at full speed, whatever the settings say.
+// take the process beyond maxmemory, they are closed at full speed, whatever the settings say. A gap does not
+// show its cause, so this goes for all of them while much data is compressed.
 func (s settings) adjustedFor(u usage) settings {
 	tolerated := max(s.maxMemory/urgentPart, ignoreBytes)
 	beyondLimit := s.maxMemory > 0 && u.used+u.slack > s.maxMemory
-	gapsOfCompression := u.slack >= tolerated && u.compressed >= tolerated
-	if !beyondLimit || !gapsOfCompression {
+	mayStemFromCompression := u.slack >= tolerated && u.compressed >= tolerated
+	if !beyondLimit || !mayStemFromCompression {
 		return s
 	}
 	s.enabled, s.lower = true, 0

@@ -1,0 +1,67 @@
+package defrag
+
+import (
+	"strconv"
+	"testing"
+
+	"sigrun/internal/config"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/telemetry/stats"
+	"sigrun/internal/testkit"
+)
+
+// keysLeft is how many keys newFragmented keeps.
+const keysLeft = 10_000
+
+// newFragmented returns a Reclaimer without its goroutine, over a keyspace that has lost three of four keys.
+// Defragmentation is off, and each slice ends a cycle.
+func newFragmented(t *testing.T) *Reclaimer {
+	ks, err := keyspace.New(keyspace.Options{Databases: 1, Shards: 8})
+	testkit.NoError(t, err)
+	t.Cleanup(func() { testkit.NoError(t, ks.Close()) })
+	cfg := config.New(config.Options{})
+	testkit.NoError(t, cfg.Assign(config.ActiveDefrag, "no"))
+	testkit.NoError(t, cfg.Assign(config.ActiveDefragCycleUS, "0"))
+	r := newReclaimer(ks, cfg, new(stats.Reclaim))
+
+	r.gate.Lock()
+	defer r.gate.Unlock()
+	r.tx.LockAll()
+	defer r.tx.Unlock()
+	key := func(n int) keyspace.Key { return keyspace.KeyOf([]byte(strconv.Itoa(n))) }
+	for n := range 4 * keysLeft {
+		r.tx.Strings().Set(key(n), make([]byte, 100), keyspace.NoExpiry)
+	}
+	for n := range 4 * keysLeft {
+		if n%4 > 0 {
+			r.tx.Delete(key(n))
+		}
+	}
+	return r
+}
+
+func (r *Reclaimer) keysVisited() int64 { return r.stats.KeyHits.Load() + r.stats.KeyMisses.Load() }
+
+func TestUrgentPassEndsWithItsReason(t *testing.T) {
+	r := newFragmented(t)
+	r.percent = fullSpeed // as if there had been a maxmemory when it began
+	r.defragment()
+	if n := r.keysVisited(); n > keysLeft/10 {
+		t.Errorf("it has gone on for %d keys", n)
+	}
+}
+
+func TestUrgentPassMakesWayForAPurge(t *testing.T) {
+	r := newFragmented(t)
+	r.percent = fullSpeed
+	r.Purge(func() {})
+	r.defragment()
+	if n := r.keysVisited(); n > 0 {
+		t.Errorf("the purge has waited for %d keys", n)
+	}
+
+	r.purgeNow() // the settings do not stop it, nor does the next purge, whose signal is still there
+	if n := r.keysVisited(); n < keysLeft {
+		t.Errorf("the purge has visited only %d keys", n)
+	}
+}
