@@ -94,9 +94,12 @@ type query struct {
 }
 
 func (s *Service) newQuery(rule gather.Rule) *query {
-	deadline := clock.Real.Mono() + int64(s.timeout())
-	return &query{Service: s, rule: rule, deadline: deadline, targets: map[string]bool{}}
+	q := &query{Service: s, rule: rule, targets: map[string]bool{}}
+	q.renewDeadline()
+	return q
 }
+
+func (q *query) renewDeadline() { q.deadline = clock.Real.Mono() + int64(q.timeout()) }
 
 func (q *query) timeLeft() time.Duration { return time.Duration(q.deadline - clock.Real.Mono()) }
 
@@ -121,7 +124,7 @@ func (q *query) ask(c *command.Ctx) error {
 	r := q.startRound(c, answers, own)
 	if c.Budget().ShouldWait() {
 		r.cancel()
-		return restartWith(c, q.ask)
+		return q.restartWith(c, q.ask)
 	}
 	if c.Outcome.Block != nil { // the own part wants to wait
 		r.cancel()
@@ -203,7 +206,7 @@ func (q *query) merge(c *command.Ctx, answers []*answer) error {
 	}
 	err := q.rule.Merge(c, parts)
 	if c.Budget().ShouldWait() && errors.Is(err, budget.ErrMemory) {
-		return restartWith(c, func(c *command.Ctx) error { return q.merge(c, answers) })
+		return q.restartWith(c, func(c *command.Ctx) error { return q.merge(c, answers) })
 	}
 	if q.extra == nil && errors.As(err, &q.extra) {
 		q.tracker.candidate = nil
@@ -214,9 +217,12 @@ func (q *query) merge(c *command.Ctx, answers []*answer) error {
 
 // restartWith ends a run that lacks the memory which other reads hold. When it is the query's turn, that goes on with
 // step, or from its start if this was its first run.
-func restartWith(c *command.Ctx, step command.Handler) error {
+func (q *query) restartWith(c *command.Ctx, step command.Handler) error {
 	if c.Resumed != nil {
-		c.Resumed.Job = &round{resume: step}
+		c.Resumed.Job = &round{resume: func(c *command.Ctx) error {
+			q.renewDeadline() // the wait was no fault of the other nodes
+			return step(c)
+		}}
 	}
 	return budget.ErrMemory
 }

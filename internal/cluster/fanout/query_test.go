@@ -4,9 +4,16 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/cluster/topology"
+	"sigrun/internal/command"
+	"sigrun/internal/command/gather"
+	"sigrun/internal/config"
+	"sigrun/internal/exec"
 	"sigrun/internal/net/client"
+	"sigrun/internal/testkit"
 )
 
 func listOf(words string) (r client.Reply) {
@@ -73,5 +80,22 @@ func TestMovesDuringAPauseCauseNoOther(t *testing.T) {
 		if c.disturbed != pauses {
 			t.Errorf("after round %d, disturbed is %t", i, c.disturbed)
 		}
+	}
+}
+
+func TestWaitForMemoryDoesNotCountAgainstTheNodes(t *testing.T) {
+	engine := &exec.Engine{Options: exec.Options{Config: config.New(config.Options{})}}
+	testkit.NoError(t, engine.Config.Assign(config.ClusterNodeTimeout, "3600000"))
+	q := (&Service{Options: Options{Engine: engine}}).newQuery(gather.Rule{})
+	c := &command.Ctx{Resumed: new(command.Block)}
+	var left time.Duration
+	_ = q.restartWith(c, func(*command.Ctx) error {
+		left = q.timeLeft()
+		return nil
+	})
+	q.deadline = clock.Real.Mono() // the wait has taken all its time
+	testkit.NoError(t, c.Resumed.Job.(*round).resume(c))
+	if left <= 0 {
+		t.Errorf("the nodes have %v to answer", left)
 	}
 }
