@@ -84,14 +84,14 @@ func (m *Monitor) run() {
 	for idle := 0; ; idle++ {
 		// A section that begins after this Swap sets the state again, and look sees any earlier one.
 		began := m.state.Swap(quiet) == needed
-		next, open := m.look()
-		if began || open {
+		seen := m.look()
+		if began || seen.open {
 			idle = 0
 		}
 		if idle >= quietLooks && m.state.CompareAndSwap(quiet, stopped) {
 			return
 		}
-		sleep(pace.pause(next))
+		sleep(pace.pause(seen))
 	}
 }
 
@@ -100,36 +100,44 @@ type backOff struct {
 	calm int // looks since the last one that found a command past half of Limit
 }
 
-// pause returns how long to sleep after a look, by which the next section can be overdue in next.
-func (b *backOff) pause(next time.Duration) time.Duration {
-	if next < Limit/2 {
+// pause returns how long to sleep after a look.
+func (b *backOff) pause(seen sight) time.Duration {
+	if seen.oldest > Limit/2 {
 		b.calm = 0
-		return next
+		return seen.next
 	}
 	b.calm++
 	if b.calm > calmLooks {
 		return calmPeriod
 	}
-	return next
+	return seen.next
 }
 
-// look preempts the sections that are overdue. It returns when the next one can be, and whether any is open.
-func (m *Monitor) look() (next time.Duration, open bool) {
-	next = Limit
+// sight is what one look has found.
+type sight struct {
+	open   bool          // there was a section
+	oldest time.Duration // the age of the oldest
+	next   time.Duration // how soon the next one can be overdue
+}
+
+// look preempts the sections that are overdue.
+func (m *Monitor) look() sight {
+	seen := sight{next: Limit}
 	now := m.Clock.Mono()
 	for _, g := range m.watched() {
 		since := g.PreemptibleSince()
 		if since == 0 {
 			continue
 		}
-		open = true
-		if left := Limit - time.Duration(now-since); left > 0 {
-			next = min(next, left)
+		age := time.Duration(now - since)
+		seen.open, seen.oldest = true, max(seen.oldest, age)
+		if age < Limit {
+			seen.next = min(seen.next, Limit-age)
 		} else if m.MayBlock != nil && m.MayBlock() {
 			go g.Preempt(since)
 		} else {
 			g.Preempt(since)
 		}
 	}
-	return next, open
+	return seen
 }

@@ -24,8 +24,9 @@ func TestOnlyOverdueSectionsArePreempted(t *testing.T) {
 
 	locks.AllowPreemption(manual.Mono())
 	manual.Advance(Limit - time.Microsecond)
-	if next, open := m.look(); next != time.Microsecond || !open || locks.Aside() {
-		t.Errorf("just before the limit: next look in %v, open %v, aside %v", next, open, locks.Aside())
+	want := sight{open: true, oldest: Limit - time.Microsecond, next: time.Microsecond}
+	if seen := m.look(); seen != want || locks.Aside() {
+		t.Errorf("just before the limit: it sees %+v, aside %v", seen, locks.Aside())
 	}
 	m.Began()
 	manual.Advance(time.Microsecond)
@@ -36,18 +37,20 @@ func TestOnlyOverdueSectionsArePreempted(t *testing.T) {
 
 func TestMonitorBacksOffOnlyWhileCommandsAreQuick(t *testing.T) {
 	var pace backOff
-	want := func(next, pause time.Duration) {
+	want := func(seen sight, pause time.Duration) {
 		t.Helper()
-		if got := pace.pause(next); got != pause {
-			t.Fatalf("with the next section due in %v, it sleeps for %v, want %v", next, got, pause)
+		if got := pace.pause(seen); got != pause {
+			t.Fatalf("after %+v it sleeps for %v, want %v", seen, got, pause)
 		}
 	}
-	for range 2 { // a slow command starts the count again
+	quick := sight{open: true, oldest: Limit / 4, next: Limit * 3 / 4}
+	nearlyDue := sight{open: true, oldest: Limit * 3 / 4, next: Limit / 4}
+	preempted := sight{open: true, oldest: 2 * Limit, next: Limit}
+	for _, slow := range []sight{nearlyDue, preempted, nearlyDue} { // each starts the count again
 		for range calmLooks {
-			want(Limit, Limit)
+			want(quick, quick.next)
 		}
-		want(Limit, calmPeriod)
-		want(Limit/2, calmPeriod)
-		want(Limit/4, Limit/4)
+		want(quick, calmPeriod)
+		want(slow, slow.next)
 	}
 }
