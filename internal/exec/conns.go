@@ -67,6 +67,9 @@ func (e *Engine) Closed(c *netio.Conn, err error) {
 	if !s.Is(session.Rejected) {
 		e.Sessions.Counts.Clients.Add(-1)
 	}
+	if s.Is(session.Replica) {
+		e.Sessions.Counts.Replicas.Add(-1)
+	}
 	w.loop.parking.Forget(s)
 	s.Set(session.Closing, true)
 	w.forget(s)

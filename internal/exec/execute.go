@@ -18,8 +18,11 @@ func (w *Worker) execute() error {
 	began := w.Stats.Start(c.Spec, len(c.Argv))
 	w.Turn.Since = began
 	if w.Turn.MayPreempt() {
-		if w.loop.holdsBack(c, s) || w.engine.outrunsReplicas(c, s) {
+		if w.loop.holdsBack(c, s) {
 			return w.Admission.Park(thread.Stall{})
+		}
+		if err := w.tick.write.begin(w.engine, s, c); err != nil {
+			return err
 		}
 		w.output.ShowEarlier()
 	}
@@ -27,6 +30,7 @@ func (w *Worker) execute() error {
 		w.effects.Publish()
 	}
 	if err := w.lockShards(c, s); err != nil {
+		w.tick.write.abandon(w.engine)
 		return err
 	}
 	if s.Is(session.Parked | session.RequestKept) {
@@ -50,6 +54,9 @@ func (w *Worker) execute() error {
 		w.charge(s, w.Tx.Decoded*nanosPerDecodedByte)
 	}
 	w.Tx.Decoded = 0
+	if w.tick.write.running() {
+		w.tick.write.finish(w.engine, s, w.Turn.Detached)
+	}
 	if w.Turn.Detached {
 		w.rejoin()
 	}

@@ -4,7 +4,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"sigrun/internal/command"
 	"sigrun/internal/exec/longread"
 	"sigrun/internal/exec/parking"
 	"sigrun/internal/exec/preempt"
@@ -28,19 +27,20 @@ type SlowLimits struct {
 // Slow is what the workers share about slow commands. The counts are for INFO.
 type Slow struct {
 	Running   atomic.Int64 // detached now
-	writing   atomic.Int64 // those of them that are writes
 	HandOvers atomic.Int64 // how many have been detached
 	Yields    atomic.Int64 // how often a client has used up its share of a tick
 	parking.Counts
 
 	monitor preempt.Monitor
 	places  longread.Places
-	mu      sync.Mutex // for adding a worker, which any loop may do
+	writes  parking.Semaphore // see write
+	mu      sync.Mutex        // for adding a worker, which any loop may do
 }
 
 func (s *Slow) init(e *Engine) {
 	s.monitor.Clock, s.monitor.MayBlock = e.Clock, e.Durability.Enabled
 	s.places = make(longread.Places, max(e.SlowLimits.CPUs, 1))
+	s.writes.Wake = func() { e.postToAll(retryStalled) }
 }
 
 const (
@@ -92,10 +92,7 @@ func (w *Worker) detach(global bool) {
 	w.loop.worker = next
 	w.loop.detached++
 	w.engine.Slow.Running.Add(1)
-	w.tick.writes = running.Last.Is(command.Write)
-	if w.tick.writes {
-		w.engine.Slow.writing.Add(1)
-	}
+	w.tick.write.handOver(w.engine)
 	w.engine.Slow.HandOvers.Add(1)
 	net.HandOver(w.tick.detached)
 }
@@ -107,10 +104,6 @@ func (w *Worker) rejoin() {
 	w.gate.Unlock()
 	ready := w.Turn.Loop.Rejoin(w.tick.detached)
 	w.gate.Lock()
-	if w.tick.writes {
-		w.engine.Slow.writing.Add(-1)
-		w.engine.postToAll(retryStalled)
-	}
 	w.tick = tick{ready: ready}
 
 	other := w.loop.worker
@@ -127,13 +120,6 @@ func (w *Worker) rejoin() {
 	s.Active = w.engine.Clock.Wall() / 1000
 	s.Set(session.Yielded, true)
 	retryStalled(&w.Turn)
-}
-
-// outrunsReplicas reports whether a request of s is likely to be a second slow write. A replica applies such writes
-// one after the other. It would fall ever further behind if they kept running side by side here.
-func (e *Engine) outrunsReplicas(c *command.Ctx, s *session.Session) bool {
-	likelySlow := s.Is(session.WasSlow) && c.Spec.Is(command.Write) && !c.Spec.Brief(len(c.Argv))
-	return likelySlow && e.Slow.writing.Load() > 0 && e.Feed.HasBacklog()
 }
 
 // lent implements keyspace.Gates.Lent.

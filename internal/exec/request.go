@@ -47,6 +47,9 @@ func (w *Worker) process(r *window.Request) {
 	case err == admission.ErrParked:
 		w.loop.parking.Park(s, r.Start, w.Admission.Stall)
 		return
+	case err == errAwaitsSemaphore:
+		w.loop.parking.ParkForSemaphore(s, r.Start)
+		return
 	case err == errRestarts:
 		s.Rewind(r.Start)
 		s.Hold()

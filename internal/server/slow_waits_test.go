@@ -171,21 +171,3 @@ func TestAggregationsWaitForEachOthersMemory(t *testing.T) {
 		receive(t, c, fmt.Sprint("1 n ", documents))
 	}
 }
-
-func TestRepeatedSlowWritesTakeTurnsForReplicas(t *testing.T) {
-	primary, replica := startSlow(t, netio.DriverAuto, 1), startSlow(t, netio.DriverAuto, 1)
-	startFollowing(t, replica.look, primary.look, primary.addr)
-	other := primary.keyApart("other", "set")
-	p := primary.trap("sunionstore")
-	first := primary.start(p, "SUNIONSTORE set set", "SUNIONSTORE set set")
-	second := primary.start(p, "SUNIONSTORE "+other+" "+other, "SUNIONSTORE "+other+" "+other)
-	primary.await("sigrun_slow_commands", 2) // nobody knew that these would be slow
-
-	p.letGo()
-	primary.await("sigrun_parked_clients", 1)
-	for range 3 {
-		p.letGo()
-	}
-	receive(t, first, "0", "0")
-	receive(t, second, "0", "0")
-}

@@ -1,4 +1,4 @@
-// Package parking holds what a loop has put off because a slow command holds its shards.
+// Package parking holds what a loop has put off because of a slow command, which usually holds its shards.
 //
 // A parked request has changed nothing and holds nothing. It stays in its connection's input, and starts
 // again with admission when the stall has ended.
@@ -21,8 +21,9 @@ type Counts struct {
 
 // Queue is the parked requests and the other work of one loop. The loop's gate guards it.
 type Queue struct {
-	Aging  *keyspace.Aging
-	Counts *Counts
+	Aging     *keyspace.Aging
+	Semaphore *Semaphore
+	Counts    *Counts
 	// Post passes a message to the loop.
 	Post func(m any)
 
@@ -31,15 +32,16 @@ type Queue struct {
 }
 
 type waiting[T any] struct {
-	what  T
-	stall thread.Stall
+	what         T
+	stall        thread.Stall
+	forSemaphore bool
 }
 
 // Park holds s with the request that begins at offset start of its input, until the stall has ended.
 // Without a stall, s tries again when any stall ends or the urgency falls, or else at the next cron.
 func (q *Queue) Park(s *session.Session, start int, stall thread.Stall) {
 	s.Park(start)
-	q.sessions = append(q.sessions, waiting[*session.Session]{s, stall})
+	q.sessions = append(q.sessions, waiting[*session.Session]{what: s, stall: stall})
 	if stall.Exists() {
 		q.Aging.Refused(&s.Input.Age)
 	}
@@ -47,9 +49,23 @@ func (q *Queue) Park(s *session.Session, start int, stall thread.Stall) {
 	q.Counts.Parkings.Add(1)
 }
 
+// ParkForSemaphore is Park for a request that the Semaphore has refused.
+func (q *Queue) ParkForSemaphore(s *session.Session, start int) {
+	q.Park(s, start, thread.Stall{})
+	q.sessions[len(q.sessions)-1].forSemaphore = true
+}
+
 // Tried follows a further try of a parked request. Unless that was parked again, it ends the request's aging.
+//
+// A request that now waits for anything else loses its place at the Semaphore. It could be waiting for a request
+// behind it.
 func (q *Queue) Tried(s *session.Session) {
-	parkedAgain := len(q.sessions) > 0 && q.sessions[len(q.sessions)-1].what == s
+	last := len(q.sessions) - 1
+	parkedAgain := last >= 0 && q.sessions[last].what == s
+	keepsItsPlace := parkedAgain && q.sessions[last].forSemaphore
+	if !keepsItsPlace {
+		q.Semaphore.Withdraw(s)
+	}
 	if !parkedAgain {
 		s.Set(session.Parked, false)
 		q.Aging.Served(&s.Input.Age)
@@ -65,12 +81,13 @@ func (q *Queue) Forget(s *session.Session) {
 		q.sessions = slices.Delete(q.sessions, i, i+1)
 		q.Counts.Parked.Add(-1)
 	}
+	q.Semaphore.Withdraw(s)
 	q.Aging.Served(&s.Input.Age)
 }
 
 // PostAfter has m posted to the loop when the stall has ended.
 func (q *Queue) PostAfter(stall thread.Stall, m any) {
-	q.messages = append(q.messages, waiting[any]{m, stall})
+	q.messages = append(q.messages, waiting[any]{what: m, stall: stall})
 }
 
 // Empty reports whether nothing waits.
@@ -95,6 +112,9 @@ func (q *Queue) release(now int64, chosen func(thread.Stall) bool) {
 	q.sessions = slices.DeleteFunc(q.sessions, func(w waiting[*session.Session]) bool {
 		if !chosen(w.stall) {
 			return false
+		}
+		if w.what.Is(session.Closing) { // it will not try again, and its last output may take for ever
+			q.Semaphore.Withdraw(w.what)
 		}
 		w.what.Release(now)
 		q.Counts.Parked.Add(-1)

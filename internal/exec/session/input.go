@@ -3,6 +3,7 @@ package session
 import (
 	"math"
 
+	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/storage/keyspace"
@@ -19,6 +20,8 @@ type Input struct {
 	LastTry uint64
 	// Age is how often its parked request has met a slow command.
 	Age keyspace.Age
+	// SlowWrite, unless nil, is a write of this session that was slow when it last ran.
+	SlowWrite *command.Spec
 }
 
 // unauthenticatedInput is the input limit of a client that has not logged in, in bytes.

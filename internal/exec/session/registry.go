@@ -33,6 +33,7 @@ type Registry struct {
 type Counts struct {
 	Accepted atomic.Int64 // connections since the start
 	Clients  atomic.Int64 // open now
+	Replicas atomic.Int64 // those of them with the flag Replica
 	Rejected atomic.Int64 // turned away by maxclients or protected mode
 	OutLimit atomic.Int64 // closed because of their output buffers
 	InLimit  atomic.Int64 // closed because of their query buffers

@@ -51,6 +51,7 @@ func (p *replicaConn) becomeReplica(w *exec.Worker) {
 	s.StopTracking()
 	w.Messages.Mailbox.Unsubscribed(s)
 	s.Set(session.Replica|session.ReplyOff, true)
+	p.d.Engine.Sessions.Counts.Replicas.Add(1)
 	if p.d.Engine.Config.Bool(config.ReplDisableTCPNoDelay) {
 		_ = s.Conn.Socket().Coalesce() // it only saves bandwidth
 	}

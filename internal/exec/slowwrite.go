@@ -1,0 +1,74 @@
+package exec
+
+import (
+	"errors"
+
+	"sigrun/internal/command"
+	"sigrun/internal/exec/multi"
+	"sigrun/internal/exec/session"
+)
+
+// A replica applies slow writes one after the other. It would fall ever further behind a primary that kept running
+// them side by side. So each slow write holds the semaphore Slow.writes. Nobody knows beforehand that a write will be
+// slow, so the first one of a client gets the semaphore by force, at its hand-over. Only one that repeats it waits.
+
+// write follows the running request of a worker, if that is a write which may be preempted, or a transaction with
+// one. The zero value is any other request.
+type write struct {
+	spec         *command.Spec
+	hasSemaphore bool
+}
+
+// errAwaitsSemaphore means that the request has a place at Slow.writes, and has to be parked.
+var errAwaitsSemaphore = errors.New("the request waits for another slow write")
+
+// begin precedes a request of s that may be preempted. Unless it returns errAwaitsSemaphore, finish or abandon
+// must follow.
+func (w *write) begin(e *Engine, s *session.Session, c *command.Ctx) error {
+	if !isLargeWrite(s, c) {
+		return nil
+	}
+	takesTurns := c.Spec == s.Input.SlowWrite && e.Sessions.Counts.Replicas.Load() > 0
+	if takesTurns && !e.Slow.writes.TryAcquire(s) {
+		return errAwaitsSemaphore
+	}
+	*w = write{spec: c.Spec, hasSemaphore: takesTurns}
+	return nil
+}
+
+// isLargeWrite reports whether the request changes data, and its time may grow with that data.
+func isLargeWrite(s *session.Session, c *command.Ctx) bool {
+	if s.Is(session.InMulti) && multi.IsExec(c.Spec) {
+		return s.Multi.Queue.Flags&command.Write != 0
+	}
+	return c.Spec.Is(command.Write) && !c.Spec.Brief(len(c.Argv))
+}
+
+func (w *write) running() bool { return w.spec != nil }
+
+// handOver notes that the request leaves its loop.
+func (w *write) handOver(e *Engine) {
+	if w.running() && !w.hasSemaphore {
+		e.Slow.writes.ForceAcquire()
+		w.hasSemaphore = true
+	}
+}
+
+// finish follows a write that has run. The session remembers whether it was slow.
+func (w *write) finish(e *Engine, s *session.Session, wasSlow bool) {
+	switch {
+	case wasSlow:
+		s.Input.SlowWrite = w.spec
+	case w.spec == s.Input.SlowWrite:
+		s.Input.SlowWrite = nil
+	}
+	w.abandon(e)
+}
+
+// abandon follows a request that has not run.
+func (w *write) abandon(e *Engine) {
+	if w.hasSemaphore {
+		e.Slow.writes.Release()
+	}
+	*w = write{}
+}
