@@ -68,10 +68,10 @@ func equal(t *testing.T, got, want string) {
 func (r *rig) empty() {
 	r.t.Helper()
 	r.blocked(0)
-	r.global(func() {
-		if n := r.Keyspace.WaitedFor(); n != 0 {
-			r.t.Errorf("%d keys are waited for by nobody", n)
-		}
+	// A client that leaves stops counting at once. Its keys are forgotten later if another loop is slow to unlock them.
+	testkit.Eventually(r.t, "no key to be waited for", func() (none bool) {
+		r.global(func() { none = r.Keyspace.WaitedFor() == 0 })
+		return none
 	})
 	if n := r.Sessions.Counts.Timeouts.Load(); n != 0 {
 		r.t.Errorf("%d timers are left", n)
