@@ -180,10 +180,12 @@ func TestEviction(t *testing.T) {
 		t.Errorf("%s were evicted", n)
 	}
 	s.WaitLog("Evicting client: id=")
+	// The spared client alone exceeds the next limit, so each cron evicts all others, even one that has just connected.
+	want(t, me, "OK", "CLIENT", "NO-EVICT", "ON")
 	// Lowering the limit counts at once, for the biggest first.
 	want(t, me, "OK", "CONFIG", "SET", "maxmemory-clients", "200kb")
 	small.ReadAll()
-	if left := list(t, s.Dial(t)); left["spared"] == nil {
+	if left := list(t, me); left["spared"] == nil {
 		t.Errorf("left are %v", left)
 	}
 }
