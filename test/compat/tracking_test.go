@@ -86,18 +86,18 @@ func TestTracking(t *testing.T) {
 }
 
 // chatInWholeTurns is chat for conversations that depend on where a turn of the event loop ends, because both servers
-// broadcast invalidations there. Sigrun ends a turn early after a command that has taken two milliseconds, which can
-// happen to any on a busy machine. A conversation in which it did is held again.
+// broadcast invalidations there. Sigrun ends a turn early after a command that has taken two milliseconds, and before
+// one whose shard stays locked for one. On a busy machine that can happen to any. Such a conversation is held again.
 func (p *pair) chatInWholeTurns(conversation []remark, proto string) (diff string) {
-	yields := func() int {
+	earlyEnds := func() int {
 		c := p.ours.server.Dial(p.ours.t)
 		defer c.Close()
-		return c.InfoInt("sigrun_yields")
+		return c.InfoInt("sigrun_yields") + c.InfoInt("sigrun_parkings")
 	}
 	for range 20 {
-		before := yields()
+		before := earlyEnds()
 		diff = p.chat(conversation, proto)
-		if diff == "" || yields() == before {
+		if diff == "" || earlyEnds() == before {
 			break
 		}
 	}
