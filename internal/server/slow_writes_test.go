@@ -33,9 +33,20 @@ func withSlowWriters(t *testing.T, multi bool, f func(w *slowWriters)) {
 		}
 		r.await("sigrun_slow_commands", writers) // nobody knew that these would be slow
 		w.end(0, 1, 2, 3)
+		testkit.Eventually(t, "a quick read by each", w.readQuickly)
 		f(w)
 		testkit.NoError(t, w.replica.Close())
 	})
+}
+
+// readQuickly has each client read, and reports whether all were quick. They would otherwise be held back whenever the
+// tick of replication waits for all shards. A quick read says nothing about a client's writes.
+func (w *slowWriters) readQuickly() bool {
+	before := w.look.InfoInt("sigrun_hand_overs")
+	for i, c := range w.clients {
+		c.MustDo("LRANGE", w.keys[i], "0", "1")
+	}
+	return w.look.InfoInt("sigrun_hand_overs") == before
 }
 
 func (w *slowWriters) send(i int) {
@@ -98,7 +109,6 @@ func TestOnlyRepeatedSlowWritesWaitForReplicas(t *testing.T) {
 	withSlowWriters(t, false, func(w *slowWriters) {
 		w.begin(0)
 		w.clients[1].MustDo("LTRIM", w.keys[1], "0", "1")
-		w.clients[2].MustDo("LRANGE", w.keys[2], "0", "1") // a quick read says nothing about its writes
 		w.queue(2)
 
 		w.replica.look.MustDo("REPLICAOF", "NO", "ONE")
