@@ -31,6 +31,7 @@ func (r *rig) waiter(args ...string) *testkit.Client {
 	c := r.dial()
 	c.Send(args...)
 	r.blocked(n + 1)
+	r.global(func() {}) // it counts before it has unlocked its shards, and a locked one could put its wake-up off
 	return c
 }
 
