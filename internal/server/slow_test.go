@@ -16,6 +16,7 @@ import (
 	"sigrun/internal/net/netio"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/bigbuf"
+	"sigrun/internal/sys/thread"
 	"sigrun/internal/testkit"
 )
 
@@ -35,7 +36,7 @@ func withSlowCommands(t *testing.T, f func(t *testing.T, r *slowRig), settings .
 			r.await("sigrun_slow_commands", 0)
 			r.await("sigrun_parked_clients", 0)
 			testkit.Eventually(t, "the end of all waits and pins", func() bool {
-				return r.ks.Gates.Aging.Urgency() == keyspace.Patient && r.ks.Space().Pins() == 0
+				return r.ks.Gates.Aging.Urgency() == thread.Patient && r.ks.Space().Pins() == 0
 			})
 			testkit.NoError(t, r.Close())
 			if n := bigbuf.InUse() - buffers; n > 0 {
@@ -303,7 +304,7 @@ func TestRequestThatHasItsShardsHoldsNobodyBack(t *testing.T) {
 		}
 		p.letGo()
 		p.await()
-		overtaken := func() bool { return r.ks.Gates.Aging.Urgency() > keyspace.Patient }
+		overtaken := func() bool { return r.ks.Gates.Aging.Urgency() > thread.Patient }
 		testkit.Eventually(t, "the last request is parked again", overtaken)
 		p.letGo()
 		p.await()
@@ -563,7 +564,7 @@ func TestOverlappingSlowCommandsStarveNobody(t *testing.T) {
 			baton.Lock()
 			defer baton.Unlock()
 			defer running.Add(-1)
-			relieved := func() bool { return running.Load() > 1 || r.ks.Gates.Aging.Urgency() != keyspace.Patient }
+			relieved := func() bool { return running.Load() > 1 || r.ks.Gates.Aging.Urgency() != thread.Patient }
 			testkit.Eventually(t, "a successor", func() bool { return relieved() || done.Load() })
 			return run(c)
 		})

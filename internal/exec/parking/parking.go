@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 
 	"sigrun/internal/exec/session"
-	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/thread"
 )
 
@@ -21,7 +20,7 @@ type Counts struct {
 
 // Queue is the parked requests and the other work of one loop. The loop's gate guards it.
 type Queue struct {
-	Aging     *keyspace.Aging
+	Aging     *thread.Aging
 	Semaphore *Semaphore
 	Counts    *Counts
 	// Post passes a message to the loop.
@@ -129,5 +128,5 @@ func (q *Queue) HoldsBack(s *session.Session) bool {
 	if urgency <= s.Input.Age.Urgency() {
 		return false
 	}
-	return urgency == keyspace.Starving || s.Is(session.WasSlow)
+	return urgency == thread.Starving || s.Is(session.WasSlow)
 }

@@ -6,7 +6,6 @@ import (
 	"sigrun/internal/exec/exectest"
 	"sigrun/internal/exec/parking"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/thread"
 )
 
@@ -42,7 +41,7 @@ func TestWhoKeepsItsPlaceAtTheSemaphore(t *testing.T) {
 			first, second := r.Connect(), r.Connect()
 			wakes := 0
 			m := &parking.Semaphore{Wake: func() { wakes++ }}
-			q := &parking.Queue{Aging: new(keyspace.Aging), Semaphore: m, Counts: new(parking.Counts)}
+			q := &parking.Queue{Aging: new(thread.Aging), Semaphore: m, Counts: new(parking.Counts)}
 			m.ForceAcquire()
 			exectest.Equal(t, "acquired while it is held", m.TryAcquire(first) || m.TryAcquire(second), false)
 			q.ParkForSemaphore(first, 0)

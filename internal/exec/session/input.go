@@ -6,7 +6,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/net/resp"
-	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/sys/thread"
 )
 
 // Input is how far a session has read the input of its connection.
@@ -19,7 +19,7 @@ type Input struct {
 	// LastTry is the command, as Session.Calls counts them, for which eviction has made too little room.
 	LastTry uint64
 	// Age is how often its parked request has met a slow command.
-	Age keyspace.Age
+	Age thread.Age
 	// SlowWrite, unless nil, is a write of this session that was slow when it last ran.
 	SlowWrite *command.Spec
 }

@@ -217,28 +217,3 @@ func TestCensusRemembersAHeldShard(t *testing.T) {
 	l.finish()
 	expectKeys(1)
 }
-
-func TestAging(t *testing.T) {
-	eased := 0
-	aging := Aging{ended: func() { eased++ }}
-	expect := func(urgency Urgency, timesEased int) {
-		t.Helper()
-		if aging.Urgency() != urgency || eased != timesEased {
-			t.Fatalf("urgency %d, eased %d times; want %d and %d", aging.Urgency(), eased, urgency, timesEased)
-		}
-	}
-	var young, old Age
-	aging.Refused(&young)
-	expect(Patient, 0)
-	aging.Refused(&young)
-	expect(Overtaken, 0)
-	for range 300 { // more than an Age can count
-		aging.Refused(&old)
-	}
-	expect(Starving, 0)
-	aging.Served(&old)
-	expect(Overtaken, 1)
-	aging.Served(&young)
-	aging.Served(&young)
-	expect(Patient, 2)
-}

@@ -64,7 +64,7 @@ type Gates struct {
 	// gates of the loops, and with false when that Txn ends. Set it before the first Txn.
 	Lent func(bool)
 	// Aging keeps slow commands from starving those that wait for them.
-	Aging Aging
+	Aging thread.Aging
 
 	ks     *Keyspace
 	global thread.Mutex                    // held by the one global Txn, and while gates are added or removed
@@ -85,7 +85,7 @@ type Gates struct {
 func (gs *Gates) init(ks *Keyspace) {
 	gs.ks = ks
 	gs.global.StallEnded = gs.stallEnded
-	gs.Aging.ended = gs.stallEnded
+	gs.Aging.Ended = gs.stallEnded
 	gs.others.Store(new([]*thread.Mutex))
 }
 
@@ -147,7 +147,7 @@ func (ks *Keyspace) Readmit(own *Gate) {
 
 // takeAll takes all gates, however long that takes. It holds none while it waits for a slow command.
 func (gs *Gates) takeAll() {
-	var age Age
+	var age thread.Age
 	for stall := gs.tryTakeAll(); stall.Exists(); stall = gs.tryTakeAll() {
 		gs.Aging.Refused(&age)
 		stall.Await()

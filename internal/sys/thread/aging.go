@@ -1,4 +1,4 @@
-package keyspace
+package thread
 
 import "sync/atomic"
 
@@ -6,8 +6,10 @@ import "sync/atomic"
 // no place in a queue, so slow commands that follow each other could overtake it for ever. The
 // executor therefore holds back new slow commands while Urgency says so. It is safe for concurrent use.
 type Aging struct {
+	// Ended is called when the urgency falls. It must not block. Set it before the first use.
+	Ended func()
+
 	overtaken, starving atomic.Int32
-	ended               func() // called when the urgency falls
 }
 
 // Age is how often one transaction has given up. The zero value is never.
@@ -64,7 +66,7 @@ func (a *Aging) Served(age *Age) {
 	lastStarving := urgency == Starving && a.starving.Add(-1) == 0
 	lastOvertaken := a.overtaken.Add(-1) == 0
 	if lastStarving || lastOvertaken {
-		a.ended()
+		a.Ended()
 	}
 }
 
