@@ -281,3 +281,28 @@ func TestStagedKeysAreCompressed(t *testing.T) {
 		}
 	})
 }
+
+// fillCompressed stores so many compressed pages, and returns their keys.
+func (f *fixture) fillCompressed(n int) (keys []keyspace.Key) {
+	for i := range n {
+		keys = append(keys, keyspace.KeyOf([]byte(strconv.Itoa(i))))
+		f.setText(keys[i], strings.Repeat(testkit.Document(i), 7))
+	}
+	f.expectStored("at first", allOnes, n)
+	return keys
+}
+
+func TestEditsProtectOnlyTheReserve(t *testing.T) {
+	const values, reserve = 100, 20_000 // room for a few of them
+	f := newFixture(t)
+	keys := f.fillCompressed(values)
+	f.ks.Compression.Expansion.Renew(reserve)
+	f.locked(func() {
+		for _, k := range keys {
+			f.Strings().Edit(k, 5000)
+		}
+	})
+	if plain := values - f.sweepOnce(allOnes, func() {}).stored; plain < 1 || plain > 10 {
+		t.Errorf("%d of %d values stay plain although memory is short", plain, values)
+	}
+}

@@ -42,8 +42,8 @@ func (p *Policy) Allow(often, hot int64) {
 	p.hot.Store(hot)
 }
 
-// Renew ends the protection of all values. Those that reads expand from now on get it until they have grown by reserve
-// bytes together.
+// Renew ends the protection of all values. Those that reads and edits expand from now on get it until they have grown
+// by reserve bytes together.
 func (p *Policy) Renew(reserve int64) {
 	for i := range p.protected {
 		p.protected[i].Store(0)
@@ -67,6 +67,12 @@ func (p *Policy) NoteRead(hash uint64, o value.Object, now int64) {
 	if !allowed {
 		return
 	}
+	p.expandForUse(hash, o)
+}
+
+// expandForUse expands o, and protects it if the reserve allows. Without that bound, a client that touches one value
+// after the other would fill the memory with values that nobody may compress.
+func (p *Policy) expandForUse(hash uint64, o value.Object) {
 	if spend(&p.reserve, o) {
 		p.protect(hash)
 	}
@@ -88,8 +94,7 @@ func spend(allowance *atomic.Int64, o value.Object) bool {
 func (p *Policy) BeforeEdit(hash uint64, o value.Object) {
 	o.Rec.SetIncompressible(false)
 	if o.Compressed() {
-		p.protect(hash)
-		p.Expand(o)
+		p.expandForUse(hash, o)
 	}
 }
 
