@@ -154,6 +154,9 @@ func (r Rec) Size() int {
 	return key + klen + vlen
 }
 
+// Bytes is a view of the whole record.
+func (r Rec) Bytes() []byte { return unsafe.Slice((*byte)(r.p), r.Size()) }
+
 // Key is a view of r's key.
 func (r Rec) Key() []byte {
 	off, klen, _ := r.layout()

@@ -17,7 +17,7 @@ import (
 type Saver interface {
 	// Select appends the marker that assigns the following records to database db.
 	Select(dst []byte, db int) []byte
-	// Record appends a record.
+	// Record appends a record. The walker's Saver also gets copies of records, without any lock.
 	Record(dst []byte, o value.Object) []byte
 	// Contiguous reports whether a value's bytes must not be interrupted by other
 	// records.
@@ -65,6 +65,7 @@ type Cut struct {
 	tables   [][]*table    // by database, then shard, as they were at the cut
 	handed   []handed      // by shard
 	taken    [][]byte      // the walker's: what was handed over and is to be emitted
+	copies   []handedCopy  // the walker's: the same for compressed values
 	spare    [][]byte      // the walker's: empty blocks for writers
 	slices   int           // the walker's: how many it has saved
 	refs     []offheap.Ref // the walker's: the records that it visits next
@@ -87,6 +88,14 @@ type handed struct {
 	buf   []byte
 	db    int
 	count int64
+	// copies are the compressed values. They stay compressed until the walker saves them, because they would
+	// otherwise take several times the memory that they had in the keyspace.
+	copies []handedCopy
+}
+
+type handedCopy struct {
+	value.CompressedCopy
+	db int
 }
 
 const (
@@ -138,6 +147,11 @@ func (c *Cut) take(sh *shard, tb *table, o value.Object) {
 		return
 	}
 	h := &c.handed[sh.index]
+	h.count++
+	if o.Compressed() {
+		h.copies = append(h.copies, handedCopy{o.CopyCompressed(), tb.home})
+		return
+	}
 	if len(h.buf) >= handedBlock {
 		h.full, h.buf, h.db = append(h.full, h.buf), nil, -1
 	}
@@ -146,7 +160,6 @@ func (c *Cut) take(sh *shard, tb *table, o value.Object) {
 		h.db = tb.home
 	}
 	h.buf = c.writers.Record(h.buf, o)
-	h.count++
 }
 
 // StartCut makes a cut. There must be no other one. The caller

@@ -93,9 +93,9 @@ func (s Strings) Edit(k Key, n int) []byte {
 		return l.newString(t, k, n)
 	}
 	o := l.object()
+	t.ks.preserve(l.sh, l.tb, o.Rec) // while the value is still small
 	t.ks.Compression.Expansion.BeforeEdit(k.Hash, o)
 	l.sh.changed(t, k)
-	t.ks.preserve(l.sh, l.tb, o.Rec)
 	switch {
 	case o.Rec.Kind() == dict.KindBlob:
 		return editBlob(&l, o, n)

@@ -32,10 +32,10 @@ func (m *Mutable) Open(t *Txn, k Key) bool {
 	m.Object = m.l.object()
 	m.l.announce(t)
 	t.journal.beforeChange(t, k, &m.l)
+	t.ks.preserve(m.l.sh, m.l.tb, m.Rec) // while the value is still small
 	if m.Compressed() || m.Rec.Incompressible() {
 		t.ks.Compression.Expansion.BeforeEdit(k.Hash, m.Object)
 	}
-	t.ks.preserve(m.l.sh, m.l.tb, m.Rec)
 	if !t.NoTouch {
 		t.access.touch(m.Rec)
 	}

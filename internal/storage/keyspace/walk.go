@@ -168,11 +168,13 @@ func (c *Cut) gather(h *offheap.Heap, scan scanner, pos uint64) {
 // in exchange. The caller has locked the shard.
 func (c *Cut) collect(i int) {
 	h := &c.handed[i]
+	c.saved.Add(h.count)
+	c.copies = append(c.copies, h.copies...)
+	h.count, h.copies = 0, nil
 	if len(h.buf) == 0 {
 		return
 	}
 	c.taken = append(append(c.taken, h.full...), h.buf)
-	c.saved.Add(h.count)
 	*h = handed{db: -1}
 	if n := len(c.spare) - 1; n >= 0 {
 		h.buf, c.spare = c.spare[n], c.spare[:n]
@@ -189,6 +191,37 @@ func (c *Cut) emitTaken(put func([]byte)) {
 		}
 	}
 	c.taken = c.taken[:0]
+	if len(c.copies) > 0 {
+		c.emitCopies(put)
+	}
+}
+
+// emitCopies saves the compressed values that collect has taken, a slice at a time.
+func (c *Cut) emitCopies(put func([]byte)) {
+	heap := offheap.NewPrivateHeap(c.ks.space)
+	defer heap.Trim()
+	var own []byte
+	c.Pacer.Run(func() bool {
+		own = c.saveCopies(heap, own[:0])
+		put(c.walker.Finish(own))
+		return len(c.copies) > 0
+	})
+}
+
+// saveCopies appends the next copies to own, which is empty, and drops them. They are all of one database.
+func (c *Cut) saveCopies(heap *offheap.Heap, own []byte) []byte {
+	db := c.copies[0].db
+	own = c.walker.Select(own, db)
+	save := func(o value.Object) {
+		if !c.broken.Load() {
+			own = c.walker.Record(own, o)
+		}
+	}
+	for len(c.copies) > 0 && c.copies[0].db == db && len(own) < walkBytes {
+		c.copies[0].Consume(heap, save)
+		c.copies[0], c.copies = handedCopy{}, c.copies[1:]
+	}
+	return own
 }
 
 // due counts slices and reports whether it is time for collectAll.
@@ -230,7 +263,7 @@ func (c *Cut) finish(put func([]byte)) {
 	c.gate.Unlock()
 	c.ks.Gates.giveAll()
 	c.emitTaken(put)
-	c.tables, c.handed, c.frozen, c.taken, c.spare = nil, nil, nil, nil, nil
+	c.tables, c.handed, c.frozen, c.taken, c.copies, c.spare = nil, nil, nil, nil, nil, nil
 }
 
 // saveFrozen saves the queued frozen values.

@@ -3,6 +3,7 @@ package value
 import (
 	"encoding/binary"
 	"math"
+	"slices"
 	"sync"
 
 	"sigrun/internal/base/invariant"
@@ -161,6 +162,32 @@ func copyCompressed(h *offheap.Heap, dst []byte, o Object) {
 func freeCompressed(o Object) {
 	codecOf(o.Heap).Release(o.Frame())
 	o.Heap.Free(o.compressed().block(), offheap.Values)
+}
+
+// CompressedCopy is a copy on the Go heap of a record with a compressed value. It keeps the value's dictionary alive
+// until its one call of Consume.
+type CompressedCopy struct {
+	record, body []byte
+}
+
+// CopyCompressed copies the compressed value o with its record, and decodes nothing.
+func (o Object) CopyCompressed() CompressedCopy {
+	f, record := o.Frame(), o.Rec.Bytes()
+	codecOf(o.Heap).Retain(f)
+	both := slices.Concat(record, f.Body)
+	return CompressedCopy{record: both[:len(record)], body: both[len(record):]}
+}
+
+// Consume calls use with the record as it was, rebuilt in h for the time of the call. h belongs to the space from
+// which it was copied.
+func (c CompressedCopy) Consume(h *offheap.Heap, use func(o Object)) {
+	record := h.Alloc(len(c.record), offheap.Values)
+	copy(h.Space().Bytes(record, len(c.record)), c.record)
+	o := Object{Heap: h, Rec: dict.At(h, record)}
+	o.compressed().setBlock(h.Clone(c.body))
+	use(o)
+	freeCompressed(o)
+	h.Free(record, offheap.Values)
 }
 
 // Expand makes the compressed value o plain again. The record stays where it is, so every Object of it remains valid.

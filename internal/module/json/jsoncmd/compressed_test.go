@@ -89,3 +89,29 @@ func TestCompressionDuringSnapshot(t *testing.T) {
 		t.Errorf("the snapshot has the digest %s, want %s", got, want)
 	}
 }
+
+// TestSnapshotOfCompressedDocuments changes and deletes compressed documents that a snapshot has yet to save.
+func TestSnapshotOfCompressedDocuments(t *testing.T) {
+	c := testkit.StartSigrun(t, "--enable-debug-command", "yes", "--rdb-key-save-delay", "20000").Dial(t)
+	const keys = 30
+	texts := shapes()
+	var changes [][]string
+	for i := range keys {
+		key := strconv.Itoa(i)
+		c.MustDo("JSON.SET", key, "$", texts[i%len(texts)])
+		change := []string{"JSON.NUMINCRBY", key, "$..order", "1"}
+		if i%2 == 0 {
+			change = []string{"DEL", key}
+		}
+		changes = append(changes, change)
+	}
+	want := c.MustDo("DEBUG", "DIGEST").Text
+	compressNow(t, c, keys)
+	c.MustDo("BGSAVE")
+	c.Pipeline(changes...)
+	testkit.Eventually(t, "the snapshot", func() bool { return c.InfoInt("rdb_bgsave_in_progress") == 0 })
+	c.MustDo("DEBUG", "RELOAD", "NOSAVE")
+	if got := c.MustDo("DEBUG", "DIGEST").Text; got != want {
+		t.Errorf("the snapshot has the digest %s, want %s", got, want)
+	}
+}
