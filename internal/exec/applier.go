@@ -2,6 +2,7 @@ package exec
 
 import (
 	"errors"
+	"sync"
 	"time"
 
 	"sigrun/internal/base/clock"
@@ -21,8 +22,11 @@ type Applier struct {
 	// anybody can take a snapshot of it. Set it before the first Attach.
 	Failed func()
 
-	engine  *Engine
-	gate    *keyspace.Gate
+	engine *Engine
+	gate   *keyspace.Gate
+	// owner is held by the stream that uses the gate and the crew, also while it has left the gate for a moment. The
+	// goroutine of a stopped stream may still be on its way out when the next one begins. It comes before the gate.
+	owner   sync.Mutex
 	cpus    int
 	crew    *crew   // nil until the first Attach
 	current *Stream // nil without a link; guarded by gate
@@ -105,6 +109,8 @@ func (s *Stream) Arriving() (from, to int) { return s.decoder.Arriving() }
 
 // unlessStopped returns err, or ErrStopped after Stop.
 func (s *Stream) unlessStopped(err error) error {
+	s.applier.owner.Lock()
+	defer s.applier.owner.Unlock()
 	s.applier.gate.Lock()
 	defer s.applier.gate.Unlock()
 	if s.applier.current != s {
@@ -116,6 +122,8 @@ func (s *Stream) unlessStopped(err error) error {
 // turn applies the batch that input begins with, and returns how many bytes it relayed.
 func (s *Stream) turn(b batch.Batch, input []byte) (relayed int, err error) {
 	a := s.applier
+	a.owner.Lock()
+	defer a.owner.Unlock()
 	a.gate.Lock()
 	defer a.gate.Unlock()
 	if err := s.admit(); err != nil {

@@ -2,6 +2,7 @@ package role
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"sigrun/internal/exec"
+	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/testkit"
@@ -175,4 +177,39 @@ func TestFailureIsReportedBeforeApplyReturns(t *testing.T) {
 	if _, _, err := r.stream.Apply(encode(t, "multi; set other v; lpush k v; exec")); err == nil || reported != 1 {
 		t.Errorf("error %v, reported %d times", err, reported)
 	}
+}
+
+// All streams use one Txn. The goroutine of a stopped one may have left the gate to make room, and be about to use it.
+func TestStreamWaitsForItsPredecessor(t *testing.T) {
+	r := newReplica(t, 1)
+	outside, comeBack := make(chan struct{}, 2), make(chan struct{})
+	r.Keyspace.Compression.Shrink = func(tx *keyspace.Txn, _ time.Duration) {
+		tx.Locks.Outside(func() {
+			outside <- struct{}{}
+			<-comeBack
+		})
+	}
+	apply := func(s *exec.Stream, line string) <-chan error {
+		input, done := encode(t, line), make(chan error, 1)
+		go func() {
+			_, _, err := s.Apply(input)
+			done <- err
+		}()
+		return done
+	}
+	old := apply(r.stream, "SET k old")
+	<-outside
+	r.global(func() { r.stream = r.applier.Attach(session.Peer{Addr: "1:1", LocalAddr: "2:2", Kill: func() {}}, 0) })
+	next := apply(r.stream, "SET k new")
+	select {
+	case <-outside:
+		t.Error("two streams use the Txn at once")
+	case <-time.After(50 * time.Millisecond): // a slow machine can only hide the fault
+	}
+	close(comeBack)
+	if err := <-old; !errors.Is(err, exec.ErrStopped) {
+		t.Errorf("the stopped stream ends with %v", err)
+	}
+	testkit.NoError(t, <-next)
+	r.wantFeed("SET k new")
 }
