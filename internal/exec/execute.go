@@ -30,7 +30,7 @@ func (w *Worker) execute() error {
 		w.effects.Publish()
 	}
 	if err := w.lockShards(c, s); err != nil {
-		w.tick.write.abandon(w.engine)
+		w.tick.write.release(w.engine)
 		return err
 	}
 	if s.Is(session.Parked | session.RequestKept) {

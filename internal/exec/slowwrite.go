@@ -10,7 +10,7 @@ import (
 
 // A replica applies slow writes one after the other. It would fall ever further behind a primary that kept running
 // them side by side. So each slow write holds the semaphore Slow.writes. Nobody knows beforehand that a write will be
-// slow, so the first one of a client gets the semaphore by force, at its hand-over. Only one that repeats it waits.
+// slow, so the first one of a client shares the semaphore from its hand-over on. Only one that repeats it waits.
 
 // write follows the running request of a worker, if that is a write which may be preempted, or a transaction with
 // one. The zero value is any other request.
@@ -22,7 +22,7 @@ type write struct {
 // errAwaitsSemaphore means that the request has a place at Slow.writes, and has to be parked.
 var errAwaitsSemaphore = errors.New("the request waits for another slow write")
 
-// begin precedes a request of s that may be preempted. Unless it returns errAwaitsSemaphore, finish or abandon
+// begin precedes a request of s that may be preempted. Unless it returns errAwaitsSemaphore, finish or release
 // must follow.
 func (w *write) begin(e *Engine, s *session.Session, c *command.Ctx) error {
 	if !isLargeWrite(s, c) {
@@ -49,8 +49,7 @@ func (w *write) running() bool { return w.spec != nil }
 // handOver notes that the request leaves its loop.
 func (w *write) handOver(e *Engine) {
 	if w.running() && !w.hasSemaphore {
-		e.Slow.writes.ForceAcquire()
-		w.hasSemaphore = true
+		w.hasSemaphore = e.Slow.writes.TryShare()
 	}
 }
 
@@ -62,11 +61,11 @@ func (w *write) finish(e *Engine, s *session.Session, wasSlow bool) {
 	case w.spec == s.Input.SlowWrite:
 		s.Input.SlowWrite = nil
 	}
-	w.abandon(e)
+	w.release(e)
 }
 
-// abandon follows a request that has not run.
-func (w *write) abandon(e *Engine) {
+// release ends the request, whether it has run or not.
+func (w *write) release(e *Engine) {
 	if w.hasSemaphore {
 		e.Slow.writes.Release()
 	}

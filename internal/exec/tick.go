@@ -69,6 +69,7 @@ func (w *Worker) runWindow() {
 			w.output.SwitchTo(s)
 		}
 		if r.Err != nil {
+			w.loop.parking.Forget(s) // a request that was parked can fail under a new limit
 			w.rejectProtocol(s, r.Err)
 			continue
 		}

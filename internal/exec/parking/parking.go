@@ -71,7 +71,7 @@ func (q *Queue) Tried(s *session.Session) {
 	}
 }
 
-// Forget drops the parked request of a session that is gone, if it has one.
+// Forget drops the parked request of a session that will run nothing more, if it has one.
 func (q *Queue) Forget(s *session.Session) {
 	if !s.Is(session.Parked) {
 		return

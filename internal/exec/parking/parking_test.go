@@ -42,7 +42,7 @@ func TestWhoKeepsItsPlaceAtTheSemaphore(t *testing.T) {
 			wakes := 0
 			m := &parking.Semaphore{Wake: func() { wakes++ }}
 			q := &parking.Queue{Aging: new(thread.Aging), Semaphore: m, Counts: new(parking.Counts)}
-			m.ForceAcquire()
+			m.TryShare()
 			exectest.Equal(t, "acquired while it is held", m.TryAcquire(first) || m.TryAcquire(second), false)
 			q.ParkForSemaphore(first, 0)
 			m.Release()
@@ -53,4 +53,14 @@ func TestWhoKeepsItsPlaceAtTheSemaphore(t *testing.T) {
 			exectest.Equal(t, "the second acquires", m.TryAcquire(second), !c.keeps)
 		})
 	}
+}
+
+func TestRunningRequestsDoNotStarveAWaiter(t *testing.T) {
+	waiter := exectest.New(t).Connect()
+	m := &parking.Semaphore{Wake: func() {}}
+	exectest.Equal(t, "shared while nobody waits", m.TryShare(), true)
+	exectest.Equal(t, "acquired while it is held", m.TryAcquire(waiter), false)
+	exectest.Equal(t, "shared while somebody waits", m.TryShare(), false)
+	m.Release()
+	exectest.Equal(t, "acquired after the release", m.TryAcquire(waiter), true)
 }

@@ -35,11 +35,16 @@ func (m *Semaphore) TryAcquire(s *session.Session) bool {
 	return true
 }
 
-// ForceAcquire acquires m beside any other holder. It is for a request that is running already.
-func (m *Semaphore) ForceAcquire() {
+// TryShare acquires m beside any other holder, for a request that is running already. It fails while somebody waits,
+// or overlapping requests could keep that one waiting for ever.
+func (m *Semaphore) TryShare() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if m.order.Len() > 0 {
+		return false
+	}
 	m.holders++
+	return true
 }
 
 // Release undoes one acquisition.
