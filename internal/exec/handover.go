@@ -33,7 +33,7 @@ type Slow struct {
 
 	monitor preempt.Monitor
 	places  longread.Places
-	writes  parking.Semaphore // see write
+	writes  parking.Semaphore // orders slow writes; see slowwrite.go
 	mu      sync.Mutex        // for adding a worker, which any loop may do
 }
 

@@ -4,13 +4,13 @@ import (
 	"errors"
 
 	"sigrun/internal/command"
-	"sigrun/internal/exec/multi"
+	"sigrun/internal/exec/admission"
 	"sigrun/internal/exec/session"
 )
 
 // A replica applies slow writes one after the other. It would fall ever further behind a primary that kept running
-// them side by side. So each slow write holds the semaphore Slow.writes. Nobody knows beforehand that a write will be
-// slow, so the first one of a client shares the semaphore from its hand-over on. Only one that repeats it waits.
+// them side by side. So a client that repeats a slow write has to acquire the semaphore Slow.writes first. Any other
+// write is known to be slow only at its hand-over. It shares the semaphore from then on, unless somebody is waiting.
 
 // write follows the running request of a worker, if that is a write which may be preempted, or a transaction with
 // one. The zero value is any other request.
@@ -38,10 +38,8 @@ func (w *write) begin(e *Engine, s *session.Session, c *command.Ctx) error {
 
 // isLargeWrite reports whether the request changes data, and its time may grow with that data.
 func isLargeWrite(s *session.Session, c *command.Ctx) bool {
-	if s.Is(session.InMulti) && multi.IsExec(c.Spec) {
-		return s.Multi.Queue.Flags&command.Write != 0
-	}
-	return c.Spec.Is(command.Write) && !c.Spec.Brief(len(c.Argv))
+	r := admission.Request{Session: s, Spec: c.Spec}
+	return r.Any(command.Write) && !c.Spec.Brief(len(c.Argv))
 }
 
 func (w *write) running() bool { return w.spec != nil }

@@ -166,7 +166,7 @@ func (c *Compressor) Shrink(tx *keyspace.Txn, goal, nanos int64) (gained bool) {
 	return c.shrink(tx, goal, nanos, func(encode func()) { encode() })
 }
 
-// shrink is Shrink with the argument unlocked of compressBatch.
+// shrink does the work of Shrink. It passes the encoding of each batch to unlocked, which may leave the gate for it.
 func (c *Compressor) shrink(tx *keyspace.Txn, goal, nanos int64, unlocked func(func())) (gained bool) {
 	if !c.enabled() || c.used() <= goal {
 		return false

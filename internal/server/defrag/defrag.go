@@ -168,7 +168,8 @@ func (r *Reclaimer) defragment() {
 			r.slack.passed(before, pass.Mover.Gained, pass.Skipped)
 			return
 		}
-		if cycleEnded := r.pause(); cycleEnded && !r.purging {
+		cycleEnded := r.pause()
+		if cycleEnded && !r.purging {
 			// More may have been deleted since the pass began, and settings may have changed.
 			u := r.usage()
 			set := settingsOf(r.cfg).adjustedFor(u)
