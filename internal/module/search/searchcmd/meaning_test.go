@@ -210,13 +210,13 @@ func (m meaning) in(fields string) meaning {
 	return m
 }
 
-// near is two words, each in its own fields, with at most slop others between them.
+// near is two words, each in its own fields and at its own position, with at most slop others between them.
 func (l *library) near(words, fields [2]string, slop int, inOrder bool) meaning {
 	x, y := l.word(words[0], fields[0]).in(fields[0]), l.word(words[1], fields[1]).in(fields[1])
 	finds := func(a article) bool {
 		for _, i := range a.positions(words[0], fields[0]) {
 			for _, j := range a.positions(words[1], fields[1]) {
-				if max(i-j, j-i) <= slop+1 && (i < j || !inOrder) {
+				if i != j && max(i-j, j-i) <= slop+1 && (i < j || !inOrder) {
 					return true
 				}
 			}
@@ -378,6 +378,8 @@ func TestPositionsBelongToFields(t *testing.T) {
 
 			pair, slop, inOrder := [2]string{garden(), town()}, l.IntN(2), l.IntN(2) == 0
 			l.checkFinds(l.near(pair, [2]string{fields, l.fields()}, slop, inOrder))
+			alike := [2]string{garden(), garden()} // both clauses match some of the same positions
+			l.checkFinds(l.near(alike, [2]string{fields, l.fields()}, slop, inOrder))
 			plain := l.near(pair, [2]string{only, only}, slop, true)
 			plain.query = pair[0] + " " + pair[1]
 			l.checkFinds(plain, "INFIELDS", "1", only, "SLOP", strconv.Itoa(slop), "INORDER")

@@ -96,9 +96,10 @@ func (p *positionBuffer) haveOneField(terms []*node) bool {
 // reserve reports whether there is memory for n positions.
 func (p *positionBuffer) reserve(n int) bool {
 	const positionBytes = 5 * idBytes // the lists keep outgrown arrays alive
-	more := max(n-p.charged, 0)
-	p.charged += more
-	return p.memory.Take(more * positionBytes)
+	if n > p.charged && p.memory.Take((n-p.charged)*positionBytes) {
+		p.charged = n
+	}
+	return n <= p.charged
 }
 
 // nextInOrder finds positions in the order of the lists, with at most slop other words between them in all, and returns
@@ -108,13 +109,14 @@ func nextInOrder(lists [][]int, slop int, time *budget.Budget) (first int, found
 	for n, first := range lists[0] {
 		last := first
 		for i := 1; i < len(lists); i++ {
-			for len(lists[i]) > 0 && lists[i][0] <= last {
-				lists[i] = lists[i][1:]
+			list, passed := lists[i], 0
+			for passed < len(list) && list[passed] <= last {
+				passed++
 			}
-			if len(lists[i]) == 0 || !time.Work(1) {
+			if passed == len(list) || !time.Work(1) {
 				return 0, false
 			}
-			last = lists[i][0]
+			lists[i], last = list[passed:], list[passed]
 		}
 		if last-first-(len(lists)-1) <= slop {
 			lists[0] = lists[0][n+1:]
@@ -124,8 +126,8 @@ func nextInOrder(lists [][]int, slop int, time *budget.Budget) (first int, found
 	return 0, false
 }
 
-// nearInAnyOrder reports whether there are such positions in any order. It slides a window that has one position of
-// each list, by advancing the list with the lowest.
+// nearInAnyOrder reports whether there are such positions in any order, and not all the same. It slides a window that
+// has one position of each list, by advancing the list with the lowest.
 func nearInAnyOrder(lists [][]int, slop int, time *budget.Budget) bool {
 	for !time.Spent() {
 		lowest, high := 0, 0
@@ -135,7 +137,11 @@ func nearInAnyOrder(lists [][]int, slop int, time *budget.Budget) bool {
 				lowest = i
 			}
 		}
-		if width := high - lists[lowest][0]; width > 0 && width-(len(lists)-1) <= slop {
+		width := high - lists[lowest][0]
+		if width == 0 { // any list may be the one that moves on
+			width = distanceToNext(lists, high)
+		}
+		if width > 0 && width-(len(lists)-1) <= slop {
 			return true
 		}
 		lists[lowest] = lists[lowest][1:]
@@ -144,6 +150,17 @@ func nearInAnyOrder(lists [][]int, slop int, time *budget.Budget) bool {
 		}
 	}
 	return false
+}
+
+// distanceToNext is the distance from a position to the nearest later one in any of the lists, or 0 if there is none.
+func distanceToNext(lists [][]int, position int) (distance int) {
+	for _, list := range lists {
+		i, _ := slices.BinarySearch(list, position+1)
+		if i < len(list) && (distance == 0 || list[i]-position < distance) {
+			distance = list[i] - position
+		}
+	}
+	return distance
 }
 
 // minDistance is the shortest distance between the positions of two sorted lists. It stops looking at 1.
