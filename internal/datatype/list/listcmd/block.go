@@ -3,6 +3,7 @@ package listcmd
 import (
 	"sigrun/internal/command"
 	"sigrun/internal/net/resp"
+	"sigrun/internal/storage/keyspace"
 )
 
 // noElements writes the reply to a blocking command that timed out.
@@ -35,10 +36,6 @@ func popOrWait(c *command.Ctx, where bool) error {
 		c.Effect(popWord(where), k.B)
 		return nil
 	}
-	if !c.MayBlock() {
-		noElements(c.W)
-		return nil
-	}
 	return wait(c, until, c.Keys)
 }
 
@@ -56,9 +53,15 @@ func runBLMPop(c *command.Ctx) error {
 	if done, err := p.run(c); done || err != nil {
 		return err
 	}
+	return wait(c, until, c.Keys)
+}
+
+// wait blocks the client until a list arrives at one of the keys, or until a time. A client that may not block gets the
+// reply of a timeout at once.
+func wait(c *command.Ctx, until int64, keys []keyspace.Key) error {
 	if !c.MayBlock() {
 		noElements(c.W)
 		return nil
 	}
-	return wait(c, until, c.Keys)
+	return c.Block(command.Block{Until: until, Timeout: noElements, Keys: keys, Class: "list"})
 }

@@ -5,7 +5,6 @@ import (
 
 	"sigrun/internal/command"
 	"sigrun/internal/datatype/list"
-	"sigrun/internal/storage/keyspace"
 )
 
 // runLMove answers LMOVE source destination <LEFT|RIGHT> <LEFT|RIGHT>: the element
@@ -111,9 +110,4 @@ func moveOrWait(c *command.Ctx, from, to bool, timeout int, name []byte) error {
 		return nil
 	}
 	return wait(c, until, c.Keys[:1])
-}
-
-// wait has the client wait for a list under one of the keys.
-func wait(c *command.Ctx, until int64, keys []keyspace.Key) error {
-	return c.Block(command.Block{Until: until, Timeout: noElements, Keys: keys, Class: "list"})
 }

@@ -66,10 +66,6 @@ func runBLMoveM(c *command.Ctx) error {
 	if done, err := p.run(c); done || err != nil {
 		return err
 	}
-	if !c.MayBlock() {
-		noElements(c.W)
-		return nil
-	}
 	return wait(c, until, c.Keys[:1])
 }
 
