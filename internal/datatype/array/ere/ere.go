@@ -65,26 +65,11 @@ func Compile(pattern []byte, fold bool, b *budget.Budget) (*Pattern, error) {
 	if err != nil {
 		return nil, errTooComplex
 	}
-	size := instructions(tree)
+	size := budget.Instructions(tree)
 	if !b.Work(budget.Product(size, instructionSteps)) || !b.Take(budget.Product(size, instructionBytes)) {
 		return nil, b.Err()
 	}
 	return &Pattern{regexp.MustCompile(text), size}, nil
-}
-
-// instructions estimates the size of the program for re, in which each repetition is written out.
-func instructions(re *syntax.Regexp) int {
-	n := 1
-	if re.Op == syntax.OpLiteral {
-		n = len(re.Rune)
-	}
-	for _, sub := range re.Sub {
-		n += instructions(sub)
-	}
-	if re.Op == syntax.OpRepeat {
-		n *= max(re.Min+1, re.Max)
-	}
-	return n
 }
 
 // Size is about the most steps that Match takes for each byte.

@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"sigrun/internal/module/json/jsondoc"
+	"sigrun/internal/sys/budget"
 )
 
 // ErrPattern is the error for an invalid regular expression behind =~.
@@ -78,21 +79,6 @@ func anchored(re *syntax.Regexp) *syntax.Regexp {
 // not pass for one without a match.
 var beyondLimits = []syntax.ErrorCode{syntax.ErrInvalidRepeatSize, syntax.ErrLarge, syntax.ErrNestingDepth}
 
-// programSize estimates how many instructions a parsed expression compiles to. Counted repetitions multiply.
-func programSize(re *syntax.Regexp) int {
-	size := 1
-	if re.Op == syntax.OpLiteral {
-		size = len(re.Rune)
-	}
-	for _, sub := range re.Sub {
-		size += programSize(sub)
-	}
-	if re.Op == syntax.OpRepeat {
-		size *= max(re.Min, re.Max, 1)
-	}
-	return min(size, maxProgramSize+1)
-}
-
 // foldedCharacters estimates from above how many characters the ranges of an expression span, if that may ignore case.
 // Package syntax then visits each of them, up to the last one that has cases.
 func foldedCharacters(source []byte) (n int) {
@@ -146,7 +132,7 @@ func (f *Finder) compile(source []byte, use patternUse) *automaton {
 		tree = anchored(tree)
 	}
 
-	if !f.chargeCompiling(programSize(tree), 0) {
+	if !f.chargeCompiling(budget.Instructions(tree), 0) {
 		return nil
 	}
 	program, err := syntax.Compile(tree.Simplify())
