@@ -2,6 +2,7 @@ package resp
 
 import (
 	"bytes"
+	"slices"
 	"strings"
 
 	"sigrun/internal/base/num"
@@ -287,6 +288,16 @@ func (w *Writer) PatchSet(mark, n int) {
 		return
 	}
 	w.patch(mark, '*', n)
+}
+
+// Lengthen adds one to the length of the finished aggregate that begins at mark. The caller appends the element, or the
+// pair if the aggregate is a map of RESP3.
+func (w *Writer) Lengthen(mark int) {
+	kind := w.Buf[mark]
+	head, _, _ := bytes.Cut(w.Buf[mark:], []byte(crlf))
+	n, _ := num.ParseInt(head[1:])
+	w.Buf = slices.Delete(w.Buf, mark, mark+len(head)+len(crlf))
+	w.patch(mark, kind, int(n)+1)
 }
 
 // patch inserts the head of an aggregate at mark.

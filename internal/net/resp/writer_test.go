@@ -80,6 +80,17 @@ func TestUpgradeNulls(t *testing.T) {
 	}
 }
 
+func TestLengthen(t *testing.T) {
+	const earlier, elements = "+OK\r\n", ":1\r\n:2\r\n"
+	for head, want := range map[string]string{"*0\r\n": "*1\r\n", "%4\r\n": "%5\r\n", "*9\r\n": "*10\r\n"} {
+		w := Writer{Buf: []byte(earlier + head + elements)}
+		w.Lengthen(len(earlier))
+		if string(w.Buf) != earlier+want+elements {
+			t.Errorf("%q becomes %q", head, w.Buf)
+		}
+	}
+}
+
 func TestWriterAllocs(t *testing.T) {
 	w := Writer{Buf: make([]byte, 0, 4096)}
 	val, ext := []byte("value"), []byte("text")

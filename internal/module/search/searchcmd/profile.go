@@ -148,7 +148,7 @@ func (f queryCommands) mergeProfile(c *command.Ctx, parts []client.Reply) error 
 func (q profiledQuery) appendProfile(w *resp.Writer, mark int, reports list, coordinator pairs) {
 	switch {
 	case q.hybrid:
-		w.Buf[mark+1]++ // the length is a single digit below 9
+		w.Lengthen(mark)
 	case w.Proto3:
 		w.Buf = slices.Insert(w.Buf, mark, []byte("%2\r\n+Results\r\n")...)
 	default:
