@@ -59,6 +59,10 @@ func TestNothingIsSavedWhileLoading(t *testing.T) {
 			t.Errorf("%s is answered with %q", line, got)
 		}
 	}
+	early.MustDo("MULTI")
+	if got := early.Do("EXEC", "NX", "k").Text; !strings.Contains(got, "LOADING") {
+		t.Errorf("a condition on half-loaded data is answered with %q", got)
+	}
 	early.Send("SHUTDOWN", "SAVE")
 	testkit.Eventually(t, "an exit without a save", func() bool { return exit.Load() == 0 })
 	if now, err := vfs.ReadFile(mem, "/dump.rdb"); err != nil || string(now) != string(file) {

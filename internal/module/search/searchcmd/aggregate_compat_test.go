@@ -148,7 +148,7 @@ var totalOfChunk = regexp.MustCompile(`^(\*\[|%\[\+attributes \*\[\] \+total_res
 
 // asInRedis7 prints a reply without the changes of Redis 8 that random pipelines meet. A FILTER lowers the total, and
 // RESP3 has it from the last row. A group without numbers has no 0 as its SUM or MAX. TestPipelinesAgainstAModel checks
-// all that.
+// such groups, and the totals of WITHCOUNT. The other totals are in aggregate-redis8.txt.
 func asInRedis7(args []string, reply testkit.Reply) string {
 	text := testkit.Show(reply)
 	countsAllFirst := slices.Contains(args, "SORTBY")
