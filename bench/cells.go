@@ -112,6 +112,7 @@ var cells = slices.Concat(
 	basicCells,
 	growthCells(),
 	clusterCells,
+	arrayCells,
 	jsonCells,
 	largeCells(),
 	replicationCells,

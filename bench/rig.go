@@ -106,6 +106,13 @@ func (r *rig) each(rounds int, settings []string, measure func(who int, s *serve
 	}).least()
 }
 
+// onFreshServers is each for a measurement that needs no settings.
+func onFreshServers(measure func(*server, options) float64) runner {
+	return func(r *rig) outcome {
+		return r.each(r.rounds, nil, func(_ int, s *server) float64 { return measure(s, r.options) })
+	}
+}
+
 // onAllCores lets both the servers and the generator use all cores. A server on one core starts no more threads, and
 // so hides both what they cost and what they are good for.
 func onAllCores(run runner) runner {

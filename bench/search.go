@@ -15,6 +15,8 @@ var searchCells = []cell{
 	searchCell("search-rare", cpuPerOpUnit, 0.6, 0.4, searching(10_000, rareWord),
 		"FT.SEARCH for a word that about 10 of 20,000 have"),
 	searchCell("search-common", cpuPerOpUnit, 0.6, 0.4, searching(500, commonWord), "for a word that 19,000 have"),
+	{"search-phrase", "search", cpuPerOpUnit, low, noLimit, noLimit,
+		withModules(onFreshServers(searching(200, commonPhrase))), "for a phrase of two such words"},
 	searchCell("search-tag", cpuPerOpUnit, 0.6, 0.4, searching(10_000, someTag), "for a tag that 200 have"),
 	searchCell("search-range", cpuPerOpUnit, 0.6, 0.4, searching(10_000, someRange), "for a range of 200"),
 	{"search-restart", "search", "s", low, times(0.2), times(0.1), withModules(searchRestart),
@@ -22,10 +24,7 @@ var searchCells = []cell{
 }
 
 func searchCell(name, unit string, bar, goal float64, measure func(*server, options) float64, about string) cell {
-	run := func(r *rig) outcome {
-		return r.each(r.rounds, nil, func(_ int, s *server) float64 { return measure(s, r.options) })
-	}
-	return cell{name, "search", unit, low, times(bar), times(goal), withModules(run), about}
+	return cell{name, "search", unit, low, times(bar), times(goal), withModules(onFreshServers(measure)), about}
 }
 
 const (
@@ -39,6 +38,8 @@ const (
 func rareWord(i int) string { return articleWord(5000 + i%5000) }
 func commonWord(int) string { return articleWord(1) }
 func someTag(i int) string  { return fmt.Sprintf("@tag:{t%d}", i%articleTags) }
+
+func commonPhrase(int) string { return `"` + articleWord(1) + " " + articleWord(3) + `"` }
 
 func someRange(i int) string {
 	const width = 200
