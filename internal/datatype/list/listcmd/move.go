@@ -105,7 +105,7 @@ func moveOrWait(c *command.Ctx, from, to bool, timeout int, name []byte) error {
 			c.Effect(append([][]byte{name}, c.Argv[1:timeout]...)...)
 		}
 		return nil
-	case !c.MayBlock():
+	case !c.MayBlock(): // a plain null, as in Valkey, where wait would reply with a null array
 		c.W.Null()
 		return nil
 	}
