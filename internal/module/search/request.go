@@ -149,6 +149,9 @@ func (r *Request) ParseOption(a *command.Args) bool {
 		r.addCorpus(a)
 	case a.Flag("EXPANDER"):
 		r.Expander = string(args.Value(a, "EXPANDER"))
+		if !query.IsExpander(r.Expander) {
+			a.Failf("No such expander %s", r.Expander)
+		}
 	case a.Flag("FORMAT"):
 		r.parseFormat(a)
 	case SkipShardOption(a):
@@ -262,16 +265,18 @@ func (r *Request) mayMeanDialect2() bool {
 	return r.Dialect < valkeyDialect && !r.given.dialect && r.Params != nil
 }
 
-// checkInFields refuses a name in INFIELDS that s lacks. Dialect 1 skips it, as Redis Search does, unless no field
-// would be left. A negated word would then find all documents.
+// checkInFields refuses a name in INFIELDS that is no text field of s. Dialect 1 skips it, as Redis Search does, unless
+// no field would be left. A negated word would then find all documents.
 func (r *Request) checkInFields(s *schema.Schema) error {
-	isKnown := func(name []byte) bool { return s.Field(string(name)) != nil }
-	if r.Dialect == 1 && slices.ContainsFunc(r.in.fields, isKnown) {
+	if r.Dialect == 1 && !r.mask(s).IsEmpty() {
 		return nil
 	}
 	for _, name := range r.in.fields {
-		if !isKnown(name) {
+		switch f := s.Field(string(name)); {
+		case f == nil:
 			return command.Errorf("Unknown field `%s` in INFIELDS", name)
+		case f.Type&schema.Text == 0:
+			return command.Errorf("Field `%s` in INFIELDS is not a TEXT field", name)
 		}
 	}
 	return nil

@@ -1,19 +1,31 @@
 package query
 
 import (
+	"slices"
+
 	"sigrun/internal/module/search/analysis"
 	"sigrun/internal/module/search/schema"
 )
 
 // expander adds to a tree what the index has made of its words.
 type expander struct {
-	parser  *parser // for its limits and its error
-	options *Options
-	schema  *schema.Schema
+	parser   *parser // for its limits and its error
+	options  *Options
+	schema   *schema.Schema
+	phonetic phoneticMode // of the innermost clause that has the attribute
 }
+
+// expanders are the names that Options.Expander may have.
+var expanders = []string{"DEFAULT", "SBSTEM", "PHONETIC", "SYNONYM"}
+
+// IsExpander reports whether name is that of an expander, which is in upper case.
+func IsExpander(name string) bool { return slices.Contains(expanders, name) }
 
 // expand replaces each word by the union of its forms. A word means the same wherever it stands, except in a phrase.
 func (e expander) expand(n *Node) *Node {
+	if n.phonetic != phoneticAsDefined {
+		e.phonetic = n.phonetic
+	}
 	switch {
 	case n.Kind == Tags:
 	case e.options.Language == analysis.Chinese && (n.Kind == Phrase || n.Kind.isText()):
@@ -45,14 +57,14 @@ func (e expander) derive(word *Node, k Kind, text string) *Node {
 	return n
 }
 
-// forms returns the union of a word with its synonyms, its phonetic code and its stem.
+// forms returns the union of a word with its synonyms, its phonetic code and its stem. All have its weight.
 func (e expander) forms(word *Node) *Node {
 	const usualForms = 3
 	union := e.derive(word, Or, "")
 	union.Children = append(make([]*Node, 0, usualForms), word)
 	add := func(k Kind, term string) *Node {
 		n := e.derive(word, k, term)
-		n.Expanded = true
+		n.Expanded, n.Weight = true, word.Weight
 		union.Children = append(union.Children, n)
 		return n
 	}
@@ -103,7 +115,7 @@ func (e expander) isPhonetic(word *Node) bool {
 	if !inPhoneticField && word.phonetic != phoneticAsDefined {
 		e.parser.failf("field does not support phonetics")
 	}
-	return inPhoneticField && word.phonetic != phoneticOff
+	return inPhoneticField && e.phonetic != phoneticOff
 }
 
 func (c Shortcuts) stem(l analysis.Language, word string) string {

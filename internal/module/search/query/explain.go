@@ -142,8 +142,7 @@ func (p *printer) word(n *Node, depth int) {
 	p.WriteString(cmp.Or(n.Text, `""`))
 	if n.Expanded {
 		p.WriteString("(expanded)")
-	}
-	if n.Weight != 1 {
+	} else if n.Weight != 1 {
 		p.printf(" => {$weight: %.6g;}", n.Weight)
 	}
 	p.WriteByte('\n')

@@ -152,7 +152,8 @@ func stopWords(isMet bool) *Node {
 
 // isPlain reports whether n has neither fields nor attributes of its own.
 func (n *Node) isPlain() bool {
-	return n.Mask == schema.AllFields && n.Weight == 1 && n.Slop == AnySlop && !n.InOrder
+	hasAttributes := n.Weight != 1 || n.Slop != AnySlop || n.InOrder || n.phonetic != phoneticAsDefined
+	return n.Mask == schema.AllFields && !hasAttributes
 }
 
 // join combines two nodes with And or Or. Stop words drop out beside any other clause.

@@ -129,7 +129,7 @@ func (c Shortcuts) Parse(src string, s *schema.Schema, o *Options, b *budget.Bud
 	p.expect(tokEnd)
 
 	if p.err == nil {
-		root = expander{&p, o, s}.expand(root)
+		root = expander{parser: &p, options: o, schema: s}.expand(root)
 	}
 	return root, cmp.Or(p.err, p.values.err)
 }
@@ -317,6 +317,8 @@ func (p *parser) words() *Node {
 	case mayBeIsMissing && p.accept(tokOpen): // without the parenthesis, it is an ordinary word
 		return p.missing()
 	case isDialect2Word && p.isStopWord(t.text): // in dialect 1, take has marked the stop words
+		return stopWords(false)
+	case t.param && p.isStopWord(n.Text):
 		return stopWords(false)
 	}
 	for !p.sinceDialect2 {

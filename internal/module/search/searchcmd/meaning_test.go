@@ -232,8 +232,11 @@ func (l *library) fields() string { return l.pick("t", "u", "t|u") }
 func (l *library) leaf() meaning {
 	word := l.words(1)[0]
 	switch l.IntN(8) {
-	case 0, 1:
+	case 0:
 		return l.word(word, "tu")
+	case 1:
+		m := l.word(word, "tu")
+		return meaning{word + "=>{$weight: 5}", m.finds, func(a article) float64 { return 5 * m.score(a) }}
 	case 2, 3:
 		fields := l.fields()
 		return l.word(word, fields).in(fields)
@@ -287,7 +290,7 @@ func (l *library) query(depth int) meaning {
 func (l *library) search(query string, options ...string) map[int]float64 {
 	l.t.Helper()
 	args := []string{"FT.SEARCH", "i", query, "DIALECT", "2", "NOCONTENT", "WITHSCORES", "LIMIT", "0", "99",
-		"PARAMS", "6", "plain", "Ann-Lee", "escaped", `ann\-lee`, "origin", floats(0)}
+		"PARAMS", "8", "plain", "Ann-Lee", "escaped", `ann\-lee`, "stop", "The", "origin", floats(0)}
 	reply := l.client.MustDo(append(args, options...)...)
 	scores := map[int]float64{}
 	for hit := range slices.Chunk(reply.Elems[1:], 2) {
@@ -413,6 +416,7 @@ func TestLawsOfQueries(t *testing.T) {
 				"De Morgan, or":   {l.find("-((%s) | (%s))", x, z), l.find("(-(%s)) (-(%s))", x, z)},
 				"optional":        {l.find("(%s) ~(%s)", x, z), inX},
 				"optional, close": {l.find(isClose, w[0], w[1], "~"+w[2]), l.find(isClose, w[0], w[1], "")},
+				"parameter":       {l.find("$stop %s", w[0]), l.find("the %s", w[0])},
 				"all fields":      {l.find("%s", w[0]), l.find("@t:%s | @u:%[1]s", w[0])},
 			} {
 				if sides[0] != sides[1] {
