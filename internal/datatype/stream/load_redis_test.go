@@ -20,7 +20,8 @@ func group(t testing.TB) []byte {
 		s.Append(streamlog.ID{Ms: uint64(i + 1)}, [][]byte{[]byte("f"), []byte("v")},
 			streamlog.Limits{Bytes: 4096, Entries: 10})
 	}
-	body := rdb.AppendLen(nil, s.Nodes())
+	_, live := s.Nodes()
+	body := rdb.AppendLen(nil, live)
 	s.EachNode(func(key streamlog.ID, lp []byte) { body = appendNode(body, key, lp, nil) })
 	body = appendHead(body, 2, streamlog.ID{Ms: 2}, streamlog.ID{Ms: 1}, streamlog.ID{}, 2, 1)
 	body = appendGroupHead(body, []byte("g"), streamlog.ID{Ms: 2}, 2, 2, nil)

@@ -12,6 +12,7 @@ import (
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/offheap"
+	"sigrun/internal/testkit"
 	"sigrun/internal/testkit/heaptest"
 )
 
@@ -96,6 +97,27 @@ func TestRDB(t *testing.T) {
 	}
 	if n := h.Used(); n != 0 {
 		t.Errorf("%d bytes were not freed", n)
+	}
+}
+
+// Valkey saves a block whose entries are all deleted. It loads, but is not saved again.
+func TestEmptyBlockOfValkey(t *testing.T) {
+	h := heaptest.New(t)
+	s, ref := streamlog.New(h)
+	defer streamlog.Free(h, ref)
+	// The counts 0 and 1, the field f, and a deleted entry with the value v.
+	const block = "\x1d\x00\x00\x00\x0a\x00" + "\x00\x01\x01\x01\x01\x01\x81f\x02\x00\x01" +
+		"\x03\x01\x00\x01\x00\x01\x81v\x02\x04\x01\xff"
+	testkit.NoError(t, s.AddNode(streamlog.ID{Ms: 1}, []byte(block)))
+	testkit.NoError(t, s.Check())
+
+	b := &built{h: h}
+	testkit.NoError(t, b.load(rdb.TypeStream3, bodyOf(h, ref)))
+	defer streamlog.Free(h, b.ref)
+	before, _ := s.Nodes()
+	after, _ := streamlog.Open(h, b.ref).Nodes()
+	if before != 1 || after != 0 {
+		t.Errorf("%d blocks before saving and %d after, want 1 and 0", before, after)
 	}
 }
 

@@ -141,6 +141,27 @@ func loadSnapshot(t *testing.T, from *harness.Node, k harness.Kind) *harness.Nod
 	return to
 }
 
+// Trimming by ID can leave a block that has only deleted entries. Redis 8.8 refuses a file with such a block.
+func TestRedisLoadsATrimmedStream(t *testing.T) {
+	t.Parallel()
+	harness.Need(t, redis)
+	for name, entries := range map[string]int{"empty": 2, "saved at once": 6, "saved in pieces": 600} {
+		t.Run(name, func(t *testing.T) {
+			from := harness.Sigrun.With("rdb-version 14", "stream-node-max-entries 2").Start(t)
+			for id := range entries {
+				from.Run("XADD s %d f %s", 1+id, strings.Repeat("v", 1000))
+			}
+			from.Run("XDEL s 2")
+			from.Run("XTRIM s MINID 2")
+
+			to := loadSnapshot(t, from, redis)
+			expectSame(t, from, to, local, producers, totals)
+			to.Do("RESTORE", "s", "0", from.Run("DUMP s").Text, "REPLACE")
+			expectSame(t, from, to, local, producers, totals)
+		})
+	}
+}
+
 func TestMigrateToRedis(t *testing.T) {
 	t.Parallel()
 	to, from := redis.Start(t), filled(t, sigrun)

@@ -46,7 +46,7 @@ func (c *audit) entries() error {
 		return fmt.Errorf("blocks: %w", err)
 	}
 	var last, first ID
-	var length uint64
+	var length, empty uint64
 	for p := s.r.nodes.seek(s.arena(), ID{}); p.ok(); p.next() {
 		r := offheap.Ref(p.words()[0])
 		c.block(r)
@@ -59,9 +59,15 @@ func (c *audit) entries() error {
 		}
 		last = end
 		length += uint64(n)
+		if n == 0 {
+			empty++
+		}
 		if s.r.tail != 0 && p.id() == s.r.tailKey && r != s.r.tail {
 			return fmt.Errorf("the last block is not %v", r)
 		}
+	}
+	if empty != s.r.empty {
+		return fmt.Errorf("%d empty blocks, counted as %d", empty, s.r.empty)
 	}
 	if it := s.Range(ID{}, MaxID, false); it.Next() {
 		first = it.ID()

@@ -22,6 +22,9 @@ func (s Stream) AddNode(key ID, lp []byte) error {
 		return err
 	}
 	s.blocks().addBlock(key, lp)
+	if entries == 0 {
+		s.r.empty++
+	}
 	s.r.length += uint64(entries)
 	s.r.last = last
 	if s.r.first.IsZero() {

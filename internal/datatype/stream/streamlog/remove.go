@@ -169,6 +169,10 @@ func (bs blocks) trimNode(t Trim, f Filter, slot *uint64, key ID) (removed int64
 		}
 		ended = verdict == KeepRest
 	}
-	bs.put(slot, addCounts(lp, -removed, removed))
+	lp = addCounts(lp, -removed, removed)
+	if removed > 0 && isEmpty(lp) {
+		bs.r.empty++
+	}
+	bs.put(slot, lp)
 	return removed, ended
 }
