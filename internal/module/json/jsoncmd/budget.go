@@ -32,7 +32,7 @@ type meter struct {
 	maxReply int64 // offset in ctx.W beyond which the reply is too long
 
 	usedKeys map[uint64]bool // by hash; only for commands with several keys
-	firstUse bool            // the command has not used the current document before
+	firstUse bool            // the command has not used the current key before
 }
 
 func (m *meter) begin(ctx *command.Ctx) {
@@ -41,18 +41,16 @@ func (m *meter) begin(ctx *command.Ctx) {
 	m.maxReply = int64(m.charged) + min(ctx.Settings.MaxBulk, math.MaxInt64/2)
 }
 
-// addDocument raises the limits for the document of key number i, which has size bytes. A key that the command repeats
-// allows a longer reply each time, but more work only once.
-func (m *meter) addDocument(i, size int) {
+// addDocument raises the limits for the document of the current key, which has size bytes. A key that the command
+// repeats allows a longer reply each time, but more work only once.
+func (m *meter) addDocument(size int) {
 	m.maxReply += maxExpansion * int64(size)
-
-	m.useKey(i)
 	if m.firstUse {
 		m.budget.Allow(jsonpath.StepsPerByte * size)
 	}
 }
 
-// useKey sets firstUse for key number i.
+// useKey makes key number i the current one, and sets firstUse.
 func (m *meter) useKey(i int) {
 	m.firstUse = true
 	if len(m.ctx.Keys) > 1 {

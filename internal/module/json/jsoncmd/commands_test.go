@@ -177,9 +177,29 @@ func TestAssignmentsToOneKeyApplyInOrder(t *testing.T) {
 	wantDocument(t, r, "other", `{"a":{"b":1}}`)
 }
 
+// A writer is used again, and must not judge a key by the document that it had open before.
+func TestMSetRefusesOtherTypes(t *testing.T) {
+	for _, line := range []string{
+		"json.mset text $.a 1",
+		"json.mset text $.a 1 text $.a 2",
+		"json.mset k $ {} k $.a 1 text $.a 1",
+		"json.mset k $ {} k $.a 1 text $.a 1 text $.a 2",
+	} {
+		r := newRig(t, 0)
+		r.Do("set", "text", "x")
+		if got := r.Line(line); !strings.Contains(got, "wrong Redis type") {
+			t.Errorf("%s replies %q", line, got)
+		}
+		if got := r.Do("exists", "k"); got != ":0\r\n" {
+			t.Errorf("%s has stored k", line)
+		}
+	}
+}
+
 // Each triplet alone is a JSON.SET. If one of those fails, JSON.MSET must change nothing.
 func TestMSetIsAllItsSetsOrNone(t *testing.T) {
 	r := newRig(t, 0)
+	r.Do("mset", "text", "x", "model-text", "x")
 	chance := moduletest.NewRand(1)
 	paths := []string{"$", "$.a", "$.b", "$.c", "$.a.a", "$.a.c", "$.c.a", "$.b[0]", "$.b[-2]", "$.*", "$..a"}
 	values := []string{"1", "{}", `{"a":{}}`, "[]", "[2,3]"}
@@ -194,7 +214,7 @@ func TestMSetIsAllItsSetsOrNone(t *testing.T) {
 		args := []string{"json.mset"}
 		allStored := true
 		for range 1 + chance.IntN(4) {
-			key := moduletest.Pick(chance, "k", "k", "k", "j")
+			key := moduletest.Pick(chance, "k", "k", "k", "k", "k", "k", "j", "j", "text")
 			path, value := moduletest.Pick(chance, paths...), moduletest.Pick(chance, values...)
 			args = append(args, key, path, value)
 			allStored = allStored && r.Do("json.set", "model-"+key, path, value) == "+OK\r\n"

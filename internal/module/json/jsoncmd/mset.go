@@ -167,7 +167,9 @@ func (w *writer) copyFor(a *assignment) (jsondoc.Doc, error) {
 	if isRoot(a.path) {
 		return w.editor.New(heap, w.parser.Bool(false)), nil
 	}
-	_, _ = w.open(a.key) // the checks have found the document
+	if found, err := w.open(a.key); !found {
+		return jsondoc.Doc{}, cmp.Or[error](err, errNotAtRoot)
+	}
 	if b := w.meter.budget; !b.Keep(w.doc.Size()) {
 		return jsondoc.Doc{}, b.Err()
 	}

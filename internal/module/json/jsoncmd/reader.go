@@ -26,7 +26,8 @@ func (r *reader) open(i int) (found bool, err error) {
 	}
 	if found {
 		r.root, r.size = json.Root(o), json.Size(o)
-		r.meter.addDocument(i, r.size)
+		r.meter.useKey(i)
+		r.meter.addDocument(r.size)
 	}
 	return found, nil
 }

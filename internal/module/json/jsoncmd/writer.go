@@ -41,18 +41,19 @@ func (w *writer) hasSmallBuffers() bool {
 	return cap(w.matches.all)+cap(w.values) <= maxKeptValues && cap(w.replies.Buf) <= maxKeptBytes
 }
 
-// open makes the document of key number i the current one, if the key exists.
+// open makes key number i the current one. If it has no document, there is no current document.
 func (w *writer) open(i int) (found bool, err error) {
+	w.meter.useKey(i)
+	w.doc = jsondoc.Doc{} // the one before may have been freed
 	found, err = w.ctx.Mutate(&w.record, w.ctx.Keys[i], json.Is)
 	if err != nil {
 		return false, errWrongType
 	}
 	if !found {
-		w.meter.useKey(i)
 		return false, nil
 	}
 	w.doc = json.Of(w.record.Object)
-	w.meter.addDocument(i, w.doc.Size())
+	w.meter.addDocument(w.doc.Size())
 	w.editor.Open(w.doc)
 	return true, nil
 }
