@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -290,10 +291,19 @@ func (s *Server) Log() string {
 	return string(text)
 }
 
-// LogTail is the end of Log.
-func (s *Server) LogTail() string {
-	lines := strings.Split(strings.TrimRight(s.Log(), "\n"), "\n")
-	return strings.Join(lines[max(0, len(lines)-tailLines):], "\n")
+// LogTail is the end of Log. If the Go runtime has reported a crash, it is the beginning of that report
+// instead, which has the cause. The rest are the stacks of bystanders.
+func (s *Server) LogTail() string { return tailOf(s.Log()) }
+
+var crashReport = regexp.MustCompile(`^(panic: |fatal error: |unexpected fault address )`)
+
+func tailOf(log string) string {
+	lines := strings.Split(strings.TrimRight(log, "\n"), "\n")
+	first := slices.IndexFunc(lines, crashReport.MatchString)
+	if first < 0 {
+		first = max(0, len(lines)-tailLines)
+	}
+	return strings.Join(lines[first:min(first+tailLines, len(lines))], "\n")
 }
 
 // WaitLog waits until text appears in the server's log.

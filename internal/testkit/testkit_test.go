@@ -100,6 +100,16 @@ func FuzzQuote(f *testing.F) {
 	})
 }
 
+func TestLogTailShowsTheCauseOfACrash(t *testing.T) {
+	filler := strings.Repeat("other\n", 2*tailLines)
+	if got := tailOf(filler + "panic: the cause\n" + filler); !strings.HasPrefix(got, "panic: the cause\n") {
+		t.Errorf("the tail of a crash begins with %.30q", got)
+	}
+	if got := tailOf(filler + "last\n"); strings.Count(got, "\n") != tailLines-1 || !strings.HasSuffix(got, "last") {
+		t.Errorf("the tail of an ordinary log is %q", got)
+	}
+}
+
 func TestServerLife(t *testing.T) {
 	s := StartSigrun(t, "--appendonly", "yes", "--appendfsync", "always")
 	c := s.Dial(t)
