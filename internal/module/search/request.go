@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"math"
 	"slices"
+	"strings"
 
 	"sigrun/internal/command"
 	"sigrun/internal/module"
@@ -148,9 +149,10 @@ func (r *Request) ParseOption(a *command.Args) bool {
 	case a.Flag(corpusOption):
 		r.addCorpus(a)
 	case a.Flag("EXPANDER"):
-		r.Expander = string(args.Value(a, "EXPANDER"))
+		name := string(args.Value(a, "EXPANDER"))
+		r.Expander = strings.ToUpper(name)
 		if !query.IsExpander(r.Expander) {
-			a.Failf("No such expander %s", r.Expander)
+			a.Failf("No such expander %s", name)
 		}
 	case a.Flag("FORMAT"):
 		r.parseFormat(a)

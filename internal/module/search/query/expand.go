@@ -15,8 +15,8 @@ type expander struct {
 	phonetic phoneticMode // of the innermost clause that has the attribute
 }
 
-// expanders are the names that Options.Expander may have.
-var expanders = []string{"DEFAULT", "SBSTEM", "PHONETIC", "SYNONYM"}
+// expanders are the names that Options.Expander may have. The last turns all off, as any unknown one does in Redis.
+var expanders = []string{"DEFAULT", "SBSTEM", "PHONETIC", "SYNONYM", "NOEXPANDER"}
 
 // IsExpander reports whether name is that of an expander, which is in upper case.
 func IsExpander(name string) bool { return slices.Contains(expanders, name) }
