@@ -116,7 +116,7 @@ func closing(*saving) step { return nil }
 // The steps of an RDB file.
 
 func rdbBegin(s *saving) step {
-	s.out.dst = rdb.AppendLen(s.out.dst, s.f.LiveNodes)
+	s.out.dst = rdb.AppendLen(s.out.dst, s.f.Nodes)
 	return rdbNode
 }
 

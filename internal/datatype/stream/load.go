@@ -123,9 +123,8 @@ func (l *loading) node() {
 func (l *loading) head() {
 	top := l.s.LastID()
 	miscounted := l.len() != l.s.Len()
-	nodes, _ := l.s.Nodes()
 	switch {
-	case miscounted && nodes == 0 && !l.r.InFile(): // Valkey's RESTORE refuses it
+	case miscounted && l.s.Nodes() == 0 && !l.r.InFile(): // Valkey's RESTORE refuses it
 		l.fail("Stream length inconsistent with rax entries")
 	case miscounted:
 		l.r.Note(rdb.NoteStreamLength)

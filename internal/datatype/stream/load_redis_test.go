@@ -20,8 +20,7 @@ func group(t testing.TB) []byte {
 		s.Append(streamlog.ID{Ms: uint64(i + 1)}, [][]byte{[]byte("f"), []byte("v")},
 			streamlog.Limits{Bytes: 4096, Entries: 10})
 	}
-	_, live := s.Nodes()
-	body := rdb.AppendLen(nil, live)
+	body := rdb.AppendLen(nil, s.Nodes())
 	s.EachNode(func(key streamlog.ID, lp []byte) { body = appendNode(body, key, lp, nil) })
 	body = appendHead(body, 2, streamlog.ID{Ms: 2}, streamlog.ID{Ms: 1}, streamlog.ID{}, 2, 1)
 	body = appendGroupHead(body, []byte("g"), streamlog.ID{Ms: 2}, 2, 2, nil)

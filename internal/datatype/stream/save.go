@@ -15,8 +15,7 @@ import (
 // appendRDB appends the form of TypeStream3, see rdb.
 func appendRDB(dst []byte, o value.Object, p *rdb.Packer) []byte {
 	s := Of(o)
-	_, live := s.Nodes()
-	dst = rdb.AppendLen(dst, live)
+	dst = rdb.AppendLen(dst, s.Nodes())
 	s.EachNode(func(key streamlog.ID, lp []byte) { dst = appendNode(dst, key, lp, p) })
 	dst = appendHead(dst, s.Len(), s.LastID(), s.FirstID(), s.MaxDeletedID(), s.Added(), s.Groups())
 	for i := range s.Groups() {

@@ -100,24 +100,20 @@ func TestRDB(t *testing.T) {
 	}
 }
 
-// Valkey saves a block whose entries are all deleted. It loads, but is not saved again.
-func TestEmptyBlockOfValkey(t *testing.T) {
+// Valkey saves a block whose entries are all deleted. It is kept only as the first one, where Valkey has it.
+func TestEmptyBlocksLoad(t *testing.T) {
 	h := heaptest.New(t)
 	s, ref := streamlog.New(h)
 	defer streamlog.Free(h, ref)
 	// The counts 0 and 1, the field f, and a deleted entry with the value v.
 	const block = "\x1d\x00\x00\x00\x0a\x00" + "\x00\x01\x01\x01\x01\x01\x81f\x02\x00\x01" +
 		"\x03\x01\x00\x01\x00\x01\x81v\x02\x04\x01\xff"
-	testkit.NoError(t, s.AddNode(streamlog.ID{Ms: 1}, []byte(block)))
+	for ms := range uint64(3) {
+		testkit.NoError(t, s.AddNode(streamlog.ID{Ms: 1 + ms}, []byte(block)))
+	}
 	testkit.NoError(t, s.Check())
-
-	b := &built{h: h}
-	testkit.NoError(t, b.load(rdb.TypeStream3, bodyOf(h, ref)))
-	defer streamlog.Free(h, b.ref)
-	before, _ := s.Nodes()
-	after, _ := streamlog.Open(h, b.ref).Nodes()
-	if before != 1 || after != 0 {
-		t.Errorf("%d blocks before saving and %d after, want 1 and 0", before, after)
+	if s.Nodes() != 1 || s.LastID().Ms != 3 {
+		t.Errorf("%d blocks up to %v, want 1 up to 3-0", s.Nodes(), s.LastID())
 	}
 }
 

@@ -1,6 +1,10 @@
 package rdb
 
-import "bytes"
+import (
+	"bytes"
+
+	"sigrun/internal/ds/listpack"
+)
 
 // The streams of Redis 8.6 and 8.8 have two things that TypeStream3 has no place for. Sigrun adds them in ways that
 // older servers accept, in files and in payloads alike.
@@ -97,7 +101,7 @@ func streamType(version int) byte {
 func (d *downgrader) stream(byte) {
 	counters := d.version >= VersionRedis70
 	d.begin(streamType(d.version))
-	d.each(func() { d.string(); d.string() })
+	d.blocks()
 	d.lens(3, true)
 	d.lens(5, counters)
 	d.each(func() {
@@ -112,6 +116,42 @@ func (d *downgrader) stream(byte) {
 		}
 	})
 	d.producers()
+}
+
+// blocks copies the blocks of entries. Trimming can leave the first one with only deleted entries. Redis 8.8 refuses
+// such a block, so the versions that it reads do not get it.
+func (d *downgrader) blocks() {
+	n := d.readLen()
+	if n == 0 {
+		d.buf = AppendLen(d.buf, 0)
+		return
+	}
+	d.text = append(d.text[:0], d.readString()...)
+	first := d.readString()
+	if !d.valid(first) {
+		return
+	}
+	if d.version < Version && hasNoEntries(first) {
+		d.buf = AppendLen(d.buf, n-1)
+	} else {
+		d.buf = AppendString(AppendLen(d.buf, n), d.text, nil)
+		d.buf = AppendString(d.buf, first, d.pack)
+	}
+	for ; n > 1 && d.err == nil; n-- {
+		d.string()
+		d.string()
+		d.spill()
+	}
+}
+
+// hasNoEntries reads the first element of a block, which counts the entries that are not deleted.
+func hasNoEntries(block []byte) bool {
+	count := listpack.First(block)
+	if count == listpack.End {
+		return true
+	}
+	e, _ := listpack.GetNext(block, count)
+	return e.IsInt && e.Int == 0
 }
 
 func (d *downgrader) consumer() {

@@ -162,6 +162,23 @@ func TestRedisLoadsATrimmedStream(t *testing.T) {
 	}
 }
 
+// A trimming that passes over entries can empty a block in the middle.
+func TestRedisLoadsAStreamWithHoles(t *testing.T) {
+	t.Parallel()
+	harness.Need(t, redis)
+	from := harness.Sigrun.With("rdb-version 14", "stream-node-max-entries 2").Start(t)
+	for id := range 6 {
+		from.Run("XADD s %d f v", 1+id)
+	}
+	from.Run("XGROUP CREATE s g 0")
+	from.Run("XREADGROUP GROUP g c STREAMS s >")
+	from.Run("XACK s g 3")
+	from.Run("XDEL s 4")
+	from.Run("XTRIM s MINID 4 ACKED")
+
+	expectSame(t, from, loadSnapshot(t, from, redis), local, producers, totals)
+}
+
 func TestMigrateToRedis(t *testing.T) {
 	t.Parallel()
 	to, from := redis.Start(t), filled(t, sigrun)

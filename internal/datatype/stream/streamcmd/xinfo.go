@@ -71,8 +71,7 @@ func runInfoStream(c *command.Ctx) error {
 	}
 	w.Map(fields)
 	infoInt(w, "length", int64(s.Len()))
-	nodes, _ := s.Nodes()
-	infoInt(w, "radix-tree-keys", int64(nodes))
+	infoInt(w, "radix-tree-keys", int64(s.Nodes()))
 	infoInt(w, "radix-tree-nodes", int64(s.RadixNodes()))
 	infoID(w, "last-generated-id", s.LastID())
 	infoID(w, "max-deleted-entry-id", s.MaxDeletedID())

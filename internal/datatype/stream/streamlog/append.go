@@ -66,9 +66,6 @@ func (bs blocks) tailTakes(payload int, l Limits) bool {
 func (bs blocks) appendTail(id ID, pairs [][]byte) {
 	bs.shieldNode(bs.r.tailKey, bs.r.tail)
 	lp := bs.mem.block(bs.r.tail)
-	if bs.r.empty > 0 && isEmpty(lp) {
-		bs.r.empty--
-	}
 	same := hasFields(lp, pairs)
 	if need := listpack.Bytes(lp) + growth + entryBound(pairs); need > len(lp) {
 		slot, _ := bs.r.nodes.find(bs.mem, bs.r.tailKey)

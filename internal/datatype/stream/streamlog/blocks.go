@@ -23,9 +23,6 @@ func (bs blocks) removeNode(key ID) {
 	if r == bs.r.tail {
 		bs.r.tail = 0
 	}
-	if isEmpty(bs.mem.list(r)) {
-		bs.r.empty--
-	}
 	if !bs.takeNode(key, r) {
 		bs.mem.free(r)
 	}

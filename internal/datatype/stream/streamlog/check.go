@@ -46,7 +46,7 @@ func (c *audit) entries() error {
 		return fmt.Errorf("blocks: %w", err)
 	}
 	var last, first ID
-	var length, empty uint64
+	var length uint64
 	for p := s.r.nodes.seek(s.arena(), ID{}); p.ok(); p.next() {
 		r := offheap.Ref(p.words()[0])
 		c.block(r)
@@ -57,17 +57,14 @@ func (c *audit) entries() error {
 		if err != nil {
 			return fmt.Errorf("block %v: %w", p.id(), err)
 		}
+		if n == 0 && !last.IsZero() {
+			return fmt.Errorf("block %v is empty, and not the first", p.id())
+		}
 		last = end
 		length += uint64(n)
-		if n == 0 {
-			empty++
-		}
 		if s.r.tail != 0 && p.id() == s.r.tailKey && r != s.r.tail {
 			return fmt.Errorf("the last block is not %v", r)
 		}
-	}
-	if empty != s.r.empty {
-		return fmt.Errorf("%d empty blocks, counted as %d", empty, s.r.empty)
 	}
 	if it := s.Range(ID{}, MaxID, false); it.Next() {
 		first = it.ID()

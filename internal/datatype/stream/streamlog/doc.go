@@ -21,8 +21,8 @@
 // ms and seq are offsets from the master's ID, modulo 2^64. elements counts the entry's
 // preceding listpack elements, for reading backwards. Flag 1 marks a deleted entry that
 // is left in place, and flag 2 an entry with the master's fields. Deleting a block's
-// last live entry frees the block. Trimming by ID can leave a block without one, as it
-// does in Valkey. Snapshots leave such a block out, because Redis 8.8 refuses to load it.
+// last live entry frees the block. Only the first block can be without one, after trimming
+// by ID, as in Valkey. Package rdb relies on that when it converts a stream for Redis.
 //
 // The trees are B+trees with nodes of up to 2 KiB (see tree). Appending costs O(1),
 // because the root points to the last block. Trees split at their right edge, so

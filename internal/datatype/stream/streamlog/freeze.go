@@ -22,10 +22,8 @@ import (
 // its Frozen by the heap's Saving.
 type Frozen struct {
 	// What the methods of Stream with these names answered.
-	Len, Added                 uint64
+	Len, Added, Nodes          uint64
 	LastID, FirstID, MaxDelete ID
-	// LiveNodes is the number of blocks that NextNode visits.
-	LiveNodes uint64
 	// Groups are those that there were, by name.
 	Groups []FrozenGroup
 	// Producers is what Producers.Summary answered.
@@ -71,9 +69,8 @@ func Freeze(h *offheap.Heap, ref offheap.Ref) *Frozen {
 	s := Open(h, ref)
 	r := s.r
 	invariant.Assert(!r.frozen, "a stream is frozen twice")
-	_, live := s.Nodes()
 	f := &Frozen{
-		Len: r.length, Added: r.added, LiveNodes: live, LastID: r.last, FirstID: r.first, MaxDelete: r.deleted,
+		Len: r.length, Added: r.added, Nodes: r.nodes.count, LastID: r.last, FirstID: r.first, MaxDelete: r.deleted,
 		ref: ref, Groups: make([]FrozenGroup, s.Groups()), Producers: s.Producers().Summary(),
 	}
 	if t := s.Producers().table(); t != nil {
@@ -128,7 +125,7 @@ func (f *FrozenGroup) findConsumer(name []byte) (i int, ok bool) {
 	return sort.Find(len(f.Consumers), func(i int) int { return bytes.Compare(name, f.Consumers[i].Name) })
 }
 
-// NextNode goes to the next block, and calls visit if EachNode would have; ok is false if
+// NextNode calls visit as EachNode would have for the next block; ok is false if
 // there is none left.
 func (f *Frozen) NextNode(h *offheap.Heap, visit func(key ID, lp []byte)) (ok bool) {
 	s := Open(h, f.ref)
@@ -140,9 +137,7 @@ func (f *Frozen) NextNode(h *offheap.Heap, visit func(key ID, lp []byte)) (ok bo
 	if invariant.Enabled {
 		f.nodes.check(s.arena().sumOfBlock(key, words))
 	}
-	if lp := s.arena().list(r); !isEmpty(lp) {
-		visit(key, lp)
-	}
+	visit(key, s.arena().list(r))
 	if noted {
 		words[0] = 0
 		s.arena().free(r)

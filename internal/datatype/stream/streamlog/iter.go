@@ -143,13 +143,11 @@ func (s Stream) LastValidID() ID {
 	return it.ID()
 }
 
-// EachNode calls f for the blocks that Nodes counts as live, in order, with the ID of the first
+// EachNode calls f for the blocks of entries in order, with the ID of the first
 // entry and the listpack as an RDB file holds it, both views.
 func (s Stream) EachNode(f func(key ID, lp []byte)) {
 	for c := s.r.nodes.seek(s.arena(), ID{}); c.ok(); c.next() {
-		if lp := s.arena().list(offheap.Ref(c.words()[0])); !isEmpty(lp) {
-			f(c.id(), lp)
-		}
+		f(c.id(), s.arena().list(offheap.Ref(c.words()[0])))
 	}
 }
 

@@ -21,9 +21,8 @@ func (s Stream) AddNode(key ID, lp []byte) error {
 	if err != nil {
 		return err
 	}
-	s.blocks().addBlock(key, lp)
-	if entries == 0 {
-		s.r.empty++
+	if entries > 0 || s.Nodes() == 0 { // only the first block may be empty
+		s.blocks().addBlock(key, lp)
 	}
 	s.r.length += uint64(entries)
 	s.r.last = last

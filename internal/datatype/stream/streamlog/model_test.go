@@ -151,10 +151,9 @@ func (m *model) compare(t *rapid.T, lo, hi ID) {
 	}
 	m.compareFinder(t, want)
 	all := m.entries(ID{}, MaxID)
-	nodes, _ := s.Nodes()
-	if uint64(len(all)) != s.Len() || int(nodes) != len(m.nodes) || s.LastID() != m.last {
+	if uint64(len(all)) != s.Len() || int(s.Nodes()) != len(m.nodes) || s.LastID() != m.last {
 		t.Fatalf("%d entries in %d blocks up to %v, want %d in %d up to %v",
-			s.Len(), nodes, s.LastID(), len(all), len(m.nodes), m.last)
+			s.Len(), s.Nodes(), s.LastID(), len(all), len(m.nodes), m.last)
 	}
 	if got, want := s.RadixNodes(), m.radixNodes(); got != want {
 		t.Fatalf("%d radix nodes, want %d", got, want)

@@ -105,12 +105,6 @@ func counts(lp []byte) (entries, deleted int64) {
 	return entries, deleted
 }
 
-// isEmpty reports whether all entries of a block are deleted.
-func isEmpty(lp []byte) bool {
-	entries, _ := listpack.GetInt(lp, listpack.First(lp))
-	return entries == 0
-}
-
 // addCounts adds to the numbers that counts returns. The result may lie
 // elsewhere.
 func addCounts(lp []byte, entries, deleted int64) []byte {

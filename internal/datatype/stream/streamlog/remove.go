@@ -116,7 +116,7 @@ func (t Trim) Filtered(s Stream, f Filter) (removed int64) {
 		allowed := t.allows(s, lp, key, entries)
 		n, ended := s.blocks().trimNode(t, f, slot, key)
 		removed += n
-		if allowed && n == entries {
+		if n == entries { // even if it is not allowed, because only the first block may be empty
 			s.blocks().removeNode(key)
 		}
 		if ended || t.Whole && !allowed || key == MaxID {
@@ -169,10 +169,6 @@ func (bs blocks) trimNode(t Trim, f Filter, slot *uint64, key ID) (removed int64
 		}
 		ended = verdict == KeepRest
 	}
-	lp = addCounts(lp, -removed, removed)
-	if removed > 0 && isEmpty(lp) {
-		bs.r.empty++
-	}
-	bs.put(slot, lp)
+	bs.put(slot, addCounts(lp, -removed, removed))
 	return removed, ended
 }

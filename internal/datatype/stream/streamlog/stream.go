@@ -22,7 +22,6 @@ type root struct {
 	added   uint64
 	length  uint64
 	bytes   uint64 // of all blocks
-	empty   uint64 // blocks whose entries are all deleted
 	tailKey ID     // key of the last block
 	tail    offheap.Ref
 
@@ -51,8 +50,8 @@ func Open(h *offheap.Heap, ref offheap.Ref) Stream {
 // Len is the number of entries.
 func (s Stream) Len() uint64 { return s.r.length }
 
-// Nodes is the number of all blocks of entries, and of those with an entry that is not deleted.
-func (s Stream) Nodes() (all, live uint64) { return s.r.nodes.count, s.r.nodes.count - s.r.empty }
+// Nodes is the number of blocks of entries.
+func (s Stream) Nodes() uint64 { return s.r.nodes.count }
 
 // Bytes is the size of all blocks of s, the root's included, and those that are kept
 // of its past.

@@ -175,8 +175,8 @@ func TestCounts(t *testing.T) {
 	for i := range n {
 		s.Append(ID{uint64(i + 1), 0}, pairsOf(i), Limits{})
 	}
-	if nodes, _ := s.Nodes(); nodes != 1 {
-		t.Fatalf("%d blocks", nodes)
+	if s.Nodes() != 1 {
+		t.Fatalf("%d blocks", s.Nodes())
 	}
 	for i := range n - 10 {
 		if !s.Delete(ID{uint64(i*7%n + 1), 0}) {
