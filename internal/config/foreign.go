@@ -19,8 +19,9 @@ var relatives = []struct {
 	{"Redis 8", []string{
 		"aof-load-corrupt-tail-max-size", "array-slice-size", "array-sparse-kmax", "array-sparse-kmin",
 		"cluster-compatibility-sample-ratio", "cluster-slot-migration-handoff-max-lag-bytes",
-		"cluster-slot-migration-write-pause-timeout", "key-memory-histograms", "lookahead",
-		"replica-full-sync-buffer-limit",
+		"cluster-slot-migration-max-archived-tasks", "cluster-slot-migration-sync-buffer-drain-timeout",
+		"cluster-slot-migration-write-pause-timeout", "key-memory-histograms", "lazyexpire-nested-arbitrary-keys",
+		"lookahead", "repl-rdb-channel", "replica-full-sync-buffer-limit",
 	}},
 	{"Redis 8.10 or later", []string{
 		"backup*", "bitmap-default-roaring", "hash-*-template-*", "off-cpu-tracking", "tls-groups",
