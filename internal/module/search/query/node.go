@@ -179,7 +179,7 @@ func apply(k Kind, n *Node) *Node {
 	switch {
 	case n.stopWords:
 		return stopWords(k == Optional || n.Kind == MatchNone)
-	case k == Not && n.Kind == Not:
+	case k == Not && n.Kind == Not && n.phonetic == phoneticAsDefined: // else its words need the attribute
 		return n.Children[0]
 	}
 	return New(k, n)
