@@ -179,6 +179,19 @@ func TestRedisLoadsAStreamWithHoles(t *testing.T) {
 	expectSame(t, from, loadSnapshot(t, from, redis), local, producers, totals)
 }
 
+// Redis's form of MAXLEN with ACKED depends on where blocks begin, so its replica must keep an emptied first block too.
+func TestEmptiedFirstBlockStays(t *testing.T) {
+	t.Parallel()
+	n := harness.Sigrun.Start(t)
+	for _, line := range []string{"XADD s 1 f v", "XADD s 2 f v", "XDEL s 2", "XTRIM s MINID 2 DELREF"} {
+		n.Run("%s", line)
+	}
+	info := n.Run("XINFO STREAM s").Elems
+	if name, blocks := info[2].Text, info[3].Int(); name != "radix-tree-keys" || blocks != 1 {
+		t.Errorf("%s is %d, want 1 block", name, blocks)
+	}
+}
+
 func TestMigrateToRedis(t *testing.T) {
 	t.Parallel()
 	to, from := redis.Start(t), filled(t, sigrun)

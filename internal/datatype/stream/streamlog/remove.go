@@ -116,7 +116,9 @@ func (t Trim) Filtered(s Stream, f Filter) (removed int64) {
 		allowed := t.allows(s, lp, key, entries)
 		n, ended := s.blocks().trimNode(t, f, slot, key)
 		removed += n
-		if n == entries { // even if it is not allowed, because only the first block may be empty
+		first := s.r.nodes.seek(s.arena(), ID{})
+		mayStayEmpty := !allowed && key == first.id() // as in Redis, which may append to it
+		if n == entries && !mayStayEmpty {
 			s.blocks().removeNode(key)
 		}
 		if ended || t.Whole && !allowed || key == MaxID {
