@@ -47,6 +47,6 @@ func tellsOfSecret(word string) bool {
 	case strings.Contains(word, "/"): // a file may have any name
 		return false
 	}
-	return strings.Contains(word, "pass") || strings.Contains(word, "auth") ||
+	return strings.Contains(word, "pass") || strings.Contains(word, "auth") || strings.Contains(word, "secret") ||
 		word == "-a" || word == "--user" || word == "setuser"
 }

@@ -15,7 +15,16 @@ import (
 // bytes and part of the rest. A file changed in other ways has either its synced or its
 // current bytes. A file whose directory entry is lost disappears, even if its bytes
 // were synced.
-func (m *Mem) CrashClone(chance *rng.Source) *Mem {
+func (m *Mem) CrashClone(chance *rng.Source) *Mem { return m.crash(chance, survivingData) }
+
+// TornClone is CrashClone for a disk that tears and reorders writes. Each sector of 64
+// bytes that has changed since its file's Sync has its synced or its current bytes,
+// whatever became of the others. The file's length lies between the synced and the
+// current one, and a new sector that is lost reads as zeros.
+func (m *Mem) TornClone(chance *rng.Source) *Mem { return m.crash(chance, tornData) }
+
+// crash returns what a power cut leaves, if survive says what it leaves of each file.
+func (m *Mem) crash(chance *rng.Source, survive func(*memNode, *rng.Source) []byte) *Mem {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	chosen := m.closure(m.lastKept(chance))
@@ -34,7 +43,7 @@ func (m *Mem) CrashClone(chance *rng.Source) *Mem {
 			s.put(kept[s.dir])
 		}
 	}
-	c := cloner{chance: chance, kept: kept, done: map[*memNode]*memNode{}}
+	c := cloner{chance: chance, survive: survive, kept: kept, done: map[*memNode]*memNode{}}
 	return &Mem{root: c.clone(m.root)}
 }
 
@@ -66,9 +75,10 @@ func (m *Mem) lastKept(chance *rng.Source) func(i int) bool {
 
 // cloner copies the nodes that survive a crash.
 type cloner struct {
-	chance *rng.Source
-	kept   map[*memNode]map[string]*memNode // surviving entries where they differ from the durable ones
-	done   map[*memNode]*memNode
+	chance  *rng.Source
+	survive func(*memNode, *rng.Source) []byte
+	kept    map[*memNode]map[string]*memNode // surviving entries where they differ from the durable ones
+	done    map[*memNode]*memNode
 }
 
 func (c *cloner) clone(n *memNode) *memNode {
@@ -78,7 +88,7 @@ func (c *cloner) clone(n *memNode) *memNode {
 	d := &memNode{dir: n.dir, mode: n.mode}
 	c.done[n] = d
 	if !n.dir {
-		d.data = c.survivingData(n)
+		d.data = c.survive(n, c.chance)
 		d.synced = append([]byte(nil), d.data...)
 		return d
 	}
@@ -95,16 +105,39 @@ func (c *cloner) clone(n *memNode) *memNode {
 }
 
 // survivingData returns a fresh copy of the bytes of n that the crash left.
-func (c *cloner) survivingData(n *memNode) []byte {
+func survivingData(n *memNode, chance *rng.Source) []byte {
 	if bytes.HasPrefix(n.data, n.synced) {
 		more := uint64(len(n.data) - len(n.synced))
-		keep := uint64(len(n.synced)) + c.chance.Uint64n(more+1)
+		keep := uint64(len(n.synced)) + chance.Uint64n(more+1)
 		return append([]byte(nil), n.data[:keep]...)
 	}
-	if c.chance.Uint64n(2) == 0 {
+	if chance.Uint64n(2) == 0 {
 		return append([]byte(nil), n.synced...)
 	}
 	return append([]byte(nil), n.data...)
+}
+
+// tornSector is far smaller than a real sector, so that small files are torn too.
+const tornSector = 64
+
+// tornData is survivingData for TornClone.
+func tornData(n *memNode, chance *rng.Source) []byte {
+	shorter, longer := min(len(n.data), len(n.synced)), max(len(n.data), len(n.synced))
+	size := shorter
+	if longer > shorter {
+		lengths := [...]int{shorter, longer, shorter + int(chance.Uint64n(uint64(longer-shorter)))}
+		size = lengths[chance.Uint64n(uint64(len(lengths)))]
+	}
+	data := make([]byte, size)
+	copy(data, n.synced)
+	written := min(size, len(n.data))
+	for at := 0; at < written; at += tornSector {
+		end := min(at+tornSector, written)
+		if !bytes.Equal(data[at:end], n.data[at:end]) && chance.Uint64n(2) == 0 {
+			copy(data[at:end], n.data[at:end])
+		}
+	}
+	return data
 }
 
 // Clone returns an independent copy of m as it is now: what is left after the

@@ -3,6 +3,8 @@ package vfs_test
 import (
 	"bytes"
 	"fmt"
+	"io"
+	"strings"
 	"testing"
 
 	"sigrun/internal/base/rng"
@@ -115,4 +117,23 @@ func TestCrashSyncedSurvives(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestTornCloneKeepsSectorsIndependently(t *testing.T) {
+	const sector = 64
+	mem := vfs.NewMem()
+	write(t, mem, "f", strings.Repeat("a", 3*sector), true)
+	must(t, mem.SyncDir("/"))
+	f, err := mem.OpenFile("f", vfs.Write, 0)
+	must(t, err)
+	_, err = f.Seek(sector, io.SeekStart)
+	must(t, err)
+	_, err = f.Write(bytes.Repeat([]byte("b"), 2*sector+1))
+	must(t, err)
+	sectors := strings.NewReplacer(strings.Repeat("a", sector), "A", strings.Repeat("b", sector), "B", "\x00", "0")
+	got := map[string]int{}
+	for seed := range uint64(300) {
+		got[sectors.Replace(read(t, mem.TornClone(rng.New(seed)), "f"))]++
+	}
+	expect(t, got, "AAA", "AAB", "ABA", "ABB", "AAA0", "AAB0", "ABA0", "ABB0", "AAAb", "AABb", "ABAb", "ABBb")
 }
