@@ -247,12 +247,3 @@ func (e *epollLoop) give(c *Conn, to *Loop) {
 func (s *Server) mayMove(c *Conn, to *Loop) bool {
 	return s.mover == nil || s.mover.Moving(c, to)
 }
-
-func (s *Server) isClosing() bool {
-	select {
-	case <-s.done:
-		return true
-	default:
-		return false
-	}
-}

@@ -2,7 +2,6 @@ package netio
 
 import (
 	"errors"
-	"net/netip"
 	"sync/atomic"
 	"syscall"
 	"unsafe"
@@ -16,7 +15,7 @@ const (
 	isAgain                  // in Loop.again: has input that wants another Tick
 	isReady                  // in Loop.ready
 	isDirty                  // in Loop.dirty
-	isHeld                   // in Loop.held
+	isHeld                   // in Loop.holds
 	isFlushing               // closes once its output is gone
 	isClosing                // in Loop.closing or gone
 	isBacklogged             // Backlog was called, Drained is due
@@ -28,6 +27,7 @@ const (
 	isAcking                 // this turn's output makes a promise
 	isSuspended              // not even the end of its input is acted on
 	isDetached               // belongs to a Tick that has handed its loop over
+	isGuarded                // this turn's output needs the guard's barrier
 )
 
 // Conn is a connection. Its methods and fields belong to the goroutine that runs
@@ -48,25 +48,25 @@ type Conn struct {
 	out    *outq.Queue // nil when there is nothing but arena output
 	net    *netLink
 	tls    *secure // TLS with the epoll driver, else nil
-	lst    *Listener
-	remote netip.AddrPort
+	peer   peer
 	failed error // why it closes
 
 	want     int    // bytes that In must have before the next Tick; once flushing: unsent bytes at the last check
-	most     int    // bytes of input that are kept while it is paused
 	carryAt  int    // consumed bytes at the front of carry
 	outStart uint64 // queue position at which this turn's output begins
+	most     int32  // bytes of input that are kept while it is paused
 	fd       int32  // -1 with the net driver
 	slot     int32  // index in Loop.conns; -1 while on no loop
 	first    int32  // first and last segment of this turn's arena output,
 	last     int32  // valid if first >= 0
 	seen     uint32 // Loop.epoch of the last input
 	term     uint32 // of the lease, when it made its oldest unsent promise
-	state    uint16
+	born     uint32 // the generation in which it was opened; see Server.Revoke
+	state    uint32
 	gone     atomic.Bool
 }
 
-func (c *Conn) is(bits uint16) bool { return c.state&bits != 0 }
+func (c *Conn) is(bits uint32) bool { return c.state&bits != 0 }
 
 // Loop returns the loop on which c lives. Any goroutine may call it, but on any other than that
 // loop's the answer may be out of date at once.
@@ -90,7 +90,7 @@ func (c *Conn) Promise() {
 }
 
 // Lease returns the lease of c's server. Any goroutine may ask.
-func (c *Conn) Lease() *Lease { return &c.Loop().srv.lease }
+func (c *Conn) Lease() *Lease { return &c.Loop().srv.barriers.lease }
 
 // owesPromise reports whether c has a promise that has yet to pass its barrier and the lease.
 func (c *Conn) owesPromise() bool { return c.is(isAcking) || c.out != nil && c.out.HoldsPromise() }
@@ -140,6 +140,7 @@ func (c *Conn) Write(b []byte) {
 	}
 	l := c.Loop()
 	l.touch(c)
+	l.holds.guard(c)
 	l.spill(c, 0)
 	l.queueOf(c).Append(b)
 }
@@ -161,7 +162,7 @@ func (c *Conn) Post(m any) bool {
 // most bytes, so that it notices when the peer disconnects.
 func (c *Conn) Pause(most int) {
 	c.state |= isPaused
-	c.most = min(most, maxPausedInput)
+	c.most = int32(min(most, maxPausedInput))
 }
 
 // Suspend is Pause for a request that has to run even if its sender leaves meanwhile. The loop
@@ -206,7 +207,7 @@ func (c *Conn) Resume() {
 // listen has the driver report input again.
 func (c *Conn) listen() {
 	c.state &^= isSuspended
-	if c.is(isReadOff) && !c.is(isFlushing) {
+	if c.is(isReadOff) && !c.is(isHalf) {
 		c.state &^= isReadOff
 		c.Loop().drv.poll(c)
 	}
@@ -225,7 +226,8 @@ func (c *Conn) Want(n int) {
 
 // CloseAfterFlush closes c as soon as all its output has been sent, with a nil
 // error. Until then it may still be written to, but Tick is not called any more. A
-// peer that takes nothing for some 10 s is cut off with ErrStale.
+// peer that takes nothing for some 10 s is cut off with ErrStale. Further input is
+// discarded, even after Closed, so that no reset destroys output that is on its way.
 func (c *Conn) CloseAfterFlush() {
 	if c.is(isClosing) {
 		return
@@ -233,6 +235,9 @@ func (c *Conn) CloseAfterFlush() {
 	c.state |= isFlushing
 	c.want = 0
 	c.Loop().touch(c)
+	if !c.is(isSuspended) {
+		c.listen() // the peer may not read before it has sent everything
+	}
 }
 
 // Close closes c at the end of the turn and drops what is unsent. err is passed to

@@ -9,6 +9,8 @@ import (
 const (
 	// closeTimeout is how long a closing connection waits for a peer that reads none of its output.
 	closeTimeout = 10 * time.Second
+	// lingerTime is how long a peer has to be silent before a graceful close lets go of the socket.
+	lingerTime = 500 * time.Millisecond
 	// promiseTime is how long a promise may block a connection once the disk has failed.
 	promiseTime = time.Second
 	// trimEvery is how often idle buffers go back to the system.
@@ -41,8 +43,8 @@ func (l *Loop) cron() {
 // overtake it. A closed connection tells the client just that: the outcome is unknown. The same
 // goes for a promise from an earlier term of the lease.
 func (l *Loop) endUnkeptPromises(now int64) {
-	p := l.srv.passed()
-	for _, c := range l.held {
+	p := l.srv.barriers.passed()
+	for _, c := range l.holds.conns {
 		switch {
 		case c.revoked():
 			c.Close(ErrRevoked)

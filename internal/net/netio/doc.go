@@ -42,6 +42,30 @@
 //
 // A Tick that takes long can hand its loop over to another goroutine: see handover.go.
 //
+// # Barriers
+//
+// A barrier is a position in a stream that all loops share. A connection's output of one turn
+// waits until [Server.Release] has reached the highest of these:
+//
+//   - the turn's [Loop.SetBarrier];
+//   - the barriers that [Loop.QueueAfter] was given for it;
+//   - what the guard ([Server.SetGuard]) says after the output was made, unless all of it came
+//     through QueueAfter.
+//
+// [Server.Revoke] ends all present connections, and no release lets their output go any more.
+//
+// # Diverting and adopting
+//
+// [ListenOptions.Divert] takes accepted connections away before the server has read from them.
+// [Server.Adopt] is the way back, and the way in for a client that another server relays. A
+// preamble then names the client's [Origin].
+//
+// # Closing
+//
+// Input to a closed socket resets the connection, and a reset destroys the output that is still on
+// its way. So [Conn.CloseAfterFlush] closes only the sending side at first. The socket lingers and
+// discards input until the peer closes it too, falls silent, or has taken 10 s.
+//
 // # TLS
 //
 // The handshake runs on its own goroutine, with Go's network poller, before the
@@ -65,4 +89,7 @@
 //     can see it.
 //  6. A loop that may sleep is woken: it announces its sleep before it looks into
 //     its inbox a last time, and a poster looks for the announcement after posting.
+//  7. Output passes only if the connection's generation is still the server's, read after the
+//     guard has answered and after the released position. Whoever sees an effect of what
+//     followed a Revoke therefore sees the Revoke too.
 package netio

@@ -4,6 +4,8 @@ package netio
 
 import (
 	"maps"
+	"net"
+	"net/netip"
 	"os"
 
 	"golang.org/x/sys/unix"
@@ -32,7 +34,7 @@ func (ln *Listener) beginEpoll() {
 		if e.accepts == nil {
 			e.accepts = acceptor{}
 		}
-		w := &watched{Listener: ln, key: wakeKey - 1}
+		w := &watched{Listener: ln, key: lingerKey - 1}
 		for e.accepts[w.key] != nil {
 			w.key--
 		}
@@ -72,11 +74,7 @@ func (e *epollLoop) accept(key int32) {
 		fd, sa, err := unix.Accept4(w.fd, unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC)
 		switch {
 		case err == nil:
-			if w.opts.TLS != nil {
-				e.startTLS(w.Listener, fd, sa)
-			} else {
-				e.assignToLoop(w.Listener, fd, sa)
-			}
+			e.serve(w.Listener, fd, addrPort(sa))
 		case err == unix.EAGAIN || w.stopped.Load():
 			return
 		case peerGaveUp(err):
@@ -111,12 +109,42 @@ func (e *epollLoop) retryAccepts() (any bool) {
 	return any
 }
 
+// serve takes care of a socket that ln has accepted.
+func (e *epollLoop) serve(ln *Listener, fd int, remote netip.AddrPort) {
+	switch take := ln.diversion(); {
+	case take != nil:
+		go ln.divert(fd, take)
+	case ln.usesTLS():
+		ln.srv.wg.Go(func() { ln.serveTLS(fd, remote) })
+	default:
+		e.assignToLoop(ln.srv.newConn(peerOf(ln, remote, nil), fd))
+	}
+}
+
+// divert passes a socket to take, as a connection of Go's poller.
+func (ln *Listener) divert(fd int, take func(nc net.Conn, ln *Listener)) {
+	f := os.NewFile(uintptr(fd), "diverted")
+	nc, err := net.FileConn(f)
+	_ = f.Close() // nc has a duplicate
+	if err != nil {
+		return // descriptors have run out, which the next accept reports
+	}
+	ln.tune(nc)
+	take(nc, ln)
+}
+
+// serveTLS makes the handshake over a socket, and then gives it to a loop.
+func (ln *Listener) serveTLS(fd int, remote netip.AddrPort) {
+	local := localAddr(&Conn{fd: int32(fd)})
+	a := adoption{ln.srv, AdoptOptions{Listener: ln}}
+	if err := a.toEpollLoop(os.NewFile(uintptr(fd), "tls"), remote); err != nil {
+		ln.srv.handshakeFailed(err, remote.String(), local)
+	}
+}
+
 // assignToLoop gives a new connection to a loop.
-func (e *epollLoop) assignToLoop(ln *Listener, fd int, sa unix.Sockaddr) {
-	s := ln.srv
-	c := s.newConn(ln, fd)
-	c.remote = addrPort(sa)
-	to := s.chooseActive()
+func (e *epollLoop) assignToLoop(c *Conn) {
+	to := e.l.srv.chooseActive()
 	c.loop.Store(to)
 	if to == e.l {
 		e.adopt(c, nil)
@@ -136,6 +164,7 @@ func (e *epollLoop) adopt(c *Conn, from *Loop) {
 		err = e.set.ctl(unix.EPOLL_CTL_ADD, int(c.fd), eventsOf(c), c.slot, int32(c.ID))
 	}
 	if from == nil {
+		c.born = l.srv.barriers.generation.Load()
 		l.srv.handler.Open(c)
 	} else {
 		l.srv.handler.Moved(c, from)
@@ -144,6 +173,8 @@ func (e *epollLoop) adopt(c *Conn, from *Loop) {
 	switch {
 	case err != nil:
 		c.Close(err)
+	case l.srv.barriers.dropped(c): // it was on no loop when the loops looked
+		c.Close(ErrDropped)
 	case c.tls != nil && from == nil:
 		e.firstInput(c)
 	}

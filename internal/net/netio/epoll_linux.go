@@ -51,6 +51,7 @@ type epollLoop struct {
 	sleeper   sleeper
 	moderator moderator
 	lowWaters lowWaters
+	lingering lingering
 	turns     uint32    // since the clock was read
 	cronAt    int64     // when Cron is due, by the clock's Mono,
 	sleepTo   int64     // and until when the loop may sleep, if nothing happens
@@ -177,7 +178,7 @@ const clockEvery = 16
 
 // awake reports whether the loop has a Cron.
 func (e *epollLoop) awake() bool {
-	return e.l.Index == 0 || e.l.counts.conns.Load() > 0
+	return e.l.Index == 0 || e.l.counts.conns.Load() > 0 || len(e.lingering.sockets) > 0
 }
 
 // untilCron is the time that the loop may sleep in milliseconds, -1 for ever.
@@ -214,6 +215,7 @@ func (e *epollLoop) betweenTurns() {
 	e.l.rest = 0
 	e.iov = [iovMax]unix.Iovec{} // it keeps alive what was sent last
 	e.lowWaters.clear(e.l)
+	e.lingering.expire(now)
 	e.l.cron()
 	if e.bal != nil {
 		e.bal.tick(now)
@@ -222,7 +224,7 @@ func (e *epollLoop) betweenTurns() {
 		e.move = transfer{pending: true, all: true}
 	}
 	e.sleepTo = e.cronAt
-	if !retried && !e.leaving {
+	if !retried && !e.leaving && len(e.lingering.sockets) == 0 {
 		e.sleepTo = max(e.cronAt, now+e.l.rest)
 	}
 	e.l.turn()
@@ -238,9 +240,7 @@ func (e *epollLoop) collect(n int) {
 	for i := range n {
 		ev := e.set.events[i] // after a hand-over it may be old, or repeat another one
 		if ev.Fd < 0 {
-			if ev.Fd != wakeKey {
-				e.accept(ev.Fd)
-			}
+			e.otherEvent(ev)
 			continue
 		}
 		c := e.connOf(ev)
@@ -259,6 +259,17 @@ func (e *epollLoop) collect(n int) {
 		if ev.Events&^unix.EPOLLOUT != 0 {
 			e.input(c, ev.Events)
 		}
+	}
+}
+
+// otherEvent handles an event that is not a connection's.
+func (e *epollLoop) otherEvent(ev unix.EpollEvent) {
+	switch ev.Fd {
+	case wakeKey:
+	case lingerKey:
+		e.lingering.input(ev.Pad, e.l.srv.opts.Clock.Mono())
+	default:
+		e.accept(ev.Fd)
 	}
 }
 
@@ -287,6 +298,10 @@ func (e *epollLoop) input(c *Conn, events uint32) {
 	case c.is(isSuspended):
 		e.ignoreInput(c, events)
 	case c.is(isClosing | isReady | isAgain): // its pending input runs first
+	case c.is(isFlushing) && !c.is(isHalf):
+		if err := e.lingering.discard(c.fd); err != nil {
+			e.l.hungUp(c, err)
+		}
 	case !c.is(isPaused | isFlushing), e.readsWhilePaused(c):
 		e.read(c)
 	case events&endEvents != 0:
@@ -310,7 +325,7 @@ func (e *epollLoop) ignoreInput(c *Conn, events uint32) {
 
 // readsWhilePaused reports whether c is paused, but has room to buffer more input; see Conn.Pause.
 func (e *epollLoop) readsWhilePaused(c *Conn) bool {
-	return c.is(isPaused) && !c.is(isFlushing) && c.tls == nil && c.InputBytes() < c.most
+	return c.is(isPaused) && !c.is(isFlushing) && c.tls == nil && c.InputBytes() < int(c.most)
 }
 
 // socketError is why a socket hung up.
@@ -471,25 +486,18 @@ func eventsOf(c *Conn) uint32 {
 	return events
 }
 
-// hangUp implements driver. On a graceful close it first discards unread input. Closing a socket
-// with unread input resets the connection, and the peer might lose the last replies.
+// hangUp implements driver.
 func (e *epollLoop) hangUp(c *Conn) {
 	if c.tls != nil {
 		e.sendCloseNotify(c)
 	}
-	if c.is(isFlushing) && c.failed == nil {
-		_ = unix.Shutdown(int(c.fd), unix.SHUT_WR)
-		for range 4 {
-			if n, err := readRaw(int(c.fd), e.scratch()); n == 0 || err != nil {
-				break
-			}
-		}
+	if graceful := c.is(isFlushing) && (c.failed == nil || c.failed == io.EOF); graceful {
+		c.setLowWater(0)
+		e.lingering.add(e, c.fd)
+		return
 	}
 	_ = unix.Close(int(c.fd)) // an error changes nothing now
 }
-
-// scratch is arena room that no view uses.
-func (e *epollLoop) scratch() []byte { return e.in[min(e.inAt, arenaSize-4096):] }
 
 // keepAlive implements driver.
 func (e *epollLoop) keepAlive(c *Conn, interval time.Duration) error {
@@ -528,6 +536,7 @@ func (e *epollLoop) release() { e.set.release() }
 
 // shutdown ends a loop that has no connections any more.
 func (e *epollLoop) shutdown() {
+	e.lingering.end()
 	e.tid.Store(0)
 	if e.bal != nil {
 		e.bal.close()

@@ -2,6 +2,8 @@
 
 package netio
 
+import "net/netip"
+
 const defaultDriver = DriverNet
 
 // epollLoop does not exist in this build.
@@ -14,5 +16,7 @@ func (*Server) addEpollLoops(int) error { return ErrNoEpoll }
 
 func (*Listener) beginEpoll() {}
 func (*Listener) stopEpoll()  {}
+
+func (adoption) toEpollLoop(rawSocket, netip.AddrPort) error { return ErrNoEpoll }
 
 func localAddr(*Conn) string { return "" }

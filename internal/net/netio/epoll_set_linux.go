@@ -14,9 +14,12 @@ import (
 // eventsMax is the most events that one wait returns.
 const eventsMax = 128
 
-// wakeKey names the eventfd among the events; listeners have keys below it, and
-// connections their slot.
-const wakeKey = -1
+// wakeKey names the eventfd among the events, and lingerKey all lingering sockets. Listeners have
+// keys below these, and connections their slot.
+const (
+	wakeKey   = -1
+	lingerKey = -2
+)
 
 // epollSet is an epoll instance that other threads can wake.
 type epollSet struct {

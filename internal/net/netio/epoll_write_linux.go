@@ -16,7 +16,7 @@ func (e *epollLoop) flush(c *Conn) {
 		e.flushTLS(c)
 		return
 	}
-	if l.holdBack(c) || c.out != nil || c.first < 0 || l.segs[c.first].next >= 0 {
+	if l.holds.holdBack(l, c) || c.out != nil || c.first < 0 || l.segs[c.first].next >= 0 {
 		e.flushQueue(c)
 		return
 	}
@@ -101,7 +101,7 @@ func (e *epollLoop) flushQueue(c *Conn) {
 		budget -= k
 	}
 	l.spill(c, 0)
-	e.waitOrGoOn(c, c.out != nil && c.out.Sendable(l.srv.passedFor(c)) > 0)
+	e.waitOrGoOn(c, c.out != nil && c.out.Sendable(l.srv.barriers.passedFor(c)) > 0)
 }
 
 // gather collects up to limit bytes that c may send now.
@@ -117,7 +117,7 @@ func (e *epollLoop) gather(c *Conn, limit int) (iovs, total int) {
 		return iovs < iovMax && total < limit
 	}
 	if c.out != nil && c.out.Len() > 0 {
-		may := c.out.Sendable(l.srv.passedFor(c))
+		may := c.out.Sendable(l.srv.barriers.passedFor(c))
 		more := may > 0
 		c.out.Each(may, func(b []byte) bool {
 			more = add(b)

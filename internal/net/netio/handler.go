@@ -98,6 +98,7 @@ var (
 	ErrStale        = errors.New("netio: the peer is not reading its remaining output")
 	ErrUnkept       = errors.New("netio: a reply waits for a write that the disk refuses")
 	ErrRevoked      = errors.New("netio: a reply acknowledges a write that a failover may have lost")
+	ErrDropped      = errors.New("netio: the connection and its unsent output were revoked")
 )
 
 func (o Options) withDefaults() Options {

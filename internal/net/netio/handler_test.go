@@ -32,6 +32,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 //	pair N         → N times the reply in two arena ranges with another's between
 //	block          → pauses; "released" after Resume
 //	barrier N      → +held, after N was released
+//	after N        → +after through QueueAfter, behind N
 //	push TEXT      → +TEXT through Conn.Write
 //	slow           → +slow, handing the loop over until the test sends to finish
 //	quit, kill     → ends the connection, with or without a reply
@@ -63,6 +64,7 @@ type lineSession struct {
 	rejoined bool
 	bulk     int // bytes of the bulk that is being received; 0 without
 	backlogs int
+	drained  func() // runs in the next Drained
 }
 
 func newLines(t testing.TB) *lines {
@@ -171,6 +173,9 @@ func (h *lines) one(l *Loop, c *Conn, s *lineSession) bool {
 	case "barrier":
 		l.SetBarrier(uint64(n))
 		h.reply(l, c, "+held\n")
+	case "after":
+		l.Out = append(l.Out, "+after\n"...)
+		l.QueueAfter(c, len(l.Out)-len("+after\n"), len(l.Out), uint64(n))
 	case "push":
 		c.Write(append(append([]byte("+"), arg...), '\n'))
 	case "slow":
@@ -227,6 +232,10 @@ func (h *lines) Drained(c *Conn) {
 		h.t.Errorf("conn %d: Drained without Backlog", c.ID)
 	} else {
 		s.backlogs = 0
+	}
+	if s := h.session(c); s.drained != nil {
+		s.drained()
+		s.drained = nil
 	}
 	h.drained.Add(1)
 }

@@ -189,19 +189,6 @@ func (h *netHandshake) Close() error { return h.Conn.Close() }
 // SetDeadline sets the deadline of both directions.
 func (h *netHandshake) SetDeadline(t time.Time) error { return h.Conn.SetDeadline(t) }
 
-// handshakeNet serves nc once its handshake is done.
-func (s *Server) handshakeNet(nc net.Conn, ln *Listener) {
-	h := &netHandshake{Conn: nc}
-	h.socket = nc
-	tc := tls.Server(h, ln.opts.TLS())
-	if err := s.shake(&h.handshake, tc); err != nil {
-		_ = nc.Close() // the first error matters
-		s.handshakeFailed(err, nc.RemoteAddr().String(), nc.LocalAddr().String())
-		return
-	}
-	_ = s.attach(tc, ln) // fails only when the server closes
-}
-
 // beneath returns the connection under nc's TLS layer, or nc if it has none.
 func beneath(nc net.Conn) net.Conn {
 	if t, ok := nc.(*tls.Conn); ok {
@@ -213,14 +200,14 @@ func beneath(nc net.Conn) net.Conn {
 	return nc
 }
 
-// TLS returns the negotiated TLS state, or nil if c does not use TLS. It builds the
-// result on each call, so keep it off hot paths.
+// TLS returns the negotiated TLS state, or nil if c does not use TLS. It is also nil if c has an
+// Origin, because the state is then the relay's. It builds the result on each call, so keep it off hot paths.
 func (c *Conn) TLS() *tls.ConnectionState {
 	tc := c.tls.conn()
 	if c.net != nil {
 		tc, _ = c.net.nc.(*tls.Conn)
 	}
-	if tc == nil {
+	if tc == nil || c.peer.origin != nil {
 		return nil
 	}
 	state := tc.ConnectionState()

@@ -26,6 +26,13 @@ type ListenOptions struct {
 	// TLS, unless nil, returns the configuration for each handshake. The handler sees a connection
 	// only after its handshake has succeeded.
 	TLS func() *tls.Config
+	// Divert, unless nil, is asked about each accepted connection before any handshake. It runs on the
+	// accepting loop and must not block. If it returns nil, the connection is served as usual.
+	// Otherwise the result is called on a new goroutine, for which Server.Close does not wait. It owns
+	// nc, which for TCP is a *net.TCPConn with the usual socket options.
+	Divert func() func(nc net.Conn, ln *Listener)
+	// Tag is for the handler to tell listeners apart; see Listener.Tag.
+	Tag int
 }
 
 // Listener is a place where connections arrive.
@@ -36,6 +43,7 @@ type Listener struct {
 	opts    ListenOptions
 	fd      int          // with the epoll driver, else -1
 	ln      net.Listener // with the net driver, else nil
+	direct  route        // of the connections that have no Origin
 	stopped atomic.Bool
 	// removeFile is nil if there is no file, or if closing ln removes it.
 	removeFile func()
@@ -51,6 +59,45 @@ func (ln *Listener) Port() int {
 		return a.Port
 	}
 	return 0
+}
+
+// Tag is ListenOptions.Tag, or 0 if ln is nil.
+func (ln *Listener) Tag() int {
+	if ln == nil {
+		return 0
+	}
+	return ln.opts.Tag
+}
+
+// TLS returns the configuration for the next handshake, or nil if ln is nil or does not use TLS.
+func (ln *Listener) TLS() *tls.Config {
+	if !ln.usesTLS() {
+		return nil
+	}
+	return ln.opts.TLS()
+}
+
+func (ln *Listener) usesTLS() bool { return ln != nil && ln.opts.TLS != nil }
+
+// diversion returns who takes the connection that has just been accepted, or nil if the server does.
+func (ln *Listener) diversion() func(nc net.Conn, ln *Listener) {
+	if ln.opts.Divert == nil {
+		return nil
+	}
+	return ln.opts.Divert()
+}
+
+// tune gives a TCP connection the options of ln, in place of those that package net has set. ln may
+// be nil.
+func (ln *Listener) tune(nc net.Conn) {
+	t, ok := nc.(*net.TCPConn)
+	if !ok {
+		return
+	}
+	_ = t.SetNoDelay(true) // the first read reports a broken connection
+	if ln != nil {
+		_ = t.SetKeepAliveConfig(keepAliveConfig(ln.opts.KeepAlive))
+	}
 }
 
 // RemoveFile removes the file of a Unix socket, unless it is gone or has been replaced. Any
@@ -100,9 +147,11 @@ func (s *Server) Listen(network, addr string, o ListenOptions) (*Listener, error
 
 // addListener takes ln over, or closes it if the server is closed.
 func (s *Server) addListener(ln *Listener) error {
+	ln.direct.ln = ln
 	s.mu.Lock()
-	err := s.errIfClosed()
-	if err == nil {
+	err := ErrServerClosed
+	if !s.closed {
+		err = nil
 		s.listeners = append(s.listeners, ln)
 		if s.started {
 			ln.begin()

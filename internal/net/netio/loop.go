@@ -30,7 +30,7 @@ type Loop struct {
 
 	conns []*Conn // by slot; nil where free
 	free  []int32 // free slots
-	held  []*Conn // have output behind a barrier
+	holds holds
 	gathered
 	detached int // Ticks that are away; see handover.go
 
@@ -55,7 +55,6 @@ type gathered struct {
 
 	carried int // bytes that the ready ones have in carry buffers
 	segs    []segment
-	barrier uint64       // 0 when this turn's output is not held
 	arena   bigbuf.Arena // provides Out
 }
 
@@ -180,8 +179,24 @@ func (l *Loop) Conns(f func(c *Conn) bool) {
 // Queue makes Out[from:to] the next output of c. The range must not change any more
 // and must not overlap another one.
 func (l *Loop) Queue(c *Conn, from, to int) {
+	if l.enqueue(c, from, to) {
+		l.holds.guard(c)
+	}
+}
+
+// QueueAfter is Queue for output that needs only barrier, 0 for none, in place of the guard's. If c
+// gets any other output in this turn, the guard's barrier applies to all of it as well. SetBarrier
+// always applies.
+func (l *Loop) QueueAfter(c *Conn, from, to int, barrier uint64) {
+	if l.enqueue(c, from, to) && barrier > l.srv.Released() {
+		l.queueOf(c).Require(barrier)
+	}
+}
+
+// enqueue adds Out[from:to] to the output of c, and reports whether there was anything to add.
+func (l *Loop) enqueue(c *Conn, from, to int) bool {
 	if from == to || c.is(isClosing) {
-		return
+		return false
 	}
 	invariant.Assert(c.Loop() == l && 0 <= from && from < to && to <= len(l.Out),
 		"netio: queueing a range that is not there")
@@ -197,6 +212,7 @@ func (l *Loop) Queue(c *Conn, from, to int) {
 		l.segs[c.last].next = next
 		c.last = next
 	}
+	return true
 }
 
 // QueueShared makes what s holds from off on the next output of c. It takes over
@@ -207,6 +223,7 @@ func (l *Loop) QueueShared(c *Conn, s *bigbuf.Shared, off int) {
 		return
 	}
 	l.touch(c)
+	l.holds.guard(c)
 	l.spill(c, 0)
 	l.queueOf(c).Share(s, off)
 }
@@ -218,10 +235,14 @@ func (l *Loop) addSegment(from, to int) int32 {
 
 // Send queues Out[from:to] for c. Unless output has to wait, it then sends the queue at once,
 // followed by as much of b and end as the socket takes. It returns how many bytes of b and end were
-// sent, and does not keep b. Only Tick and Message may call it.
+// sent, and does not keep b. It calls the guard. Only Tick and Message may call it.
 func (l *Loop) Send(c *Conn, from, to int, b []byte, end string) int {
 	l.Queue(c, from, to)
-	if c.is(isClosing|isFlushing|isWaiting) || c.out != nil || !l.srv.passedFor(c).Lets(l.barrier, true) {
+	if c.is(isClosing|isFlushing|isWaiting) || c.out != nil {
+		return 0
+	}
+	barrier := max(l.holds.barrier, l.srv.barriers.askGuard()) // before passedFor, which sees a Revoke
+	if !l.srv.barriers.passedFor(c).Lets(barrier, true) {
 		return 0
 	}
 	return l.drv.send(c, b, end)
@@ -253,7 +274,7 @@ func (l *Loop) Rest(d time.Duration) { l.rest = int64(d) }
 
 // SetBarrier holds back all output queued in this turn until Release(n) or more.
 // Barriers are positions in one stream that all loops share and only grow.
-func (l *Loop) SetBarrier(n uint64) { l.barrier = max(l.barrier, n) }
+func (l *Loop) SetBarrier(n uint64) { l.holds.barrier = max(l.holds.barrier, n) }
 
 // touch notes that c needs flushing at the turn's end.
 func (l *Loop) touch(c *Conn) {
@@ -289,18 +310,6 @@ func (l *Loop) spill(c *Conn, skip int) {
 	c.first = -1
 }
 
-// holdBack puts this turn's output of c behind the turn's barrier, if there is one,
-// and reports whether c has held output.
-func (l *Loop) holdBack(c *Conn) bool {
-	if acks := c.is(isAcking); !l.srv.passedFor(c).Lets(l.barrier, acks) {
-		l.spill(c, 0)
-		if c.out != nil && c.out.End() > c.outStart {
-			c.out.Hold(c.outStart, l.barrier, acks)
-		}
-	}
-	return c.out != nil && c.out.Held()
-}
-
 // turn passes the gathered input to the handler, sends the output, and ends the closing
 // connections.
 func (l *Loop) turn() {
@@ -324,7 +333,7 @@ func (l *Loop) turn() {
 	clear(l.promising)
 	l.promising = l.promising[:0]
 	l.emptyArena()
-	l.barrier = 0
+	l.holds.barrier = 0
 }
 
 func (l *Loop) emptyArena() {
@@ -340,11 +349,13 @@ func (l *Loop) flushDirty() {
 	for i := 0; i < len(l.dirty); i++ {
 		c := l.dirty[i]
 		c.state &^= isDirty
-		if !c.is(isClosing) {
-			l.drv.flush(c)
-			l.flushed(c)
+		if c.is(isClosing) {
+			c.first = -1
+			continue
 		}
-		c.first = -1
+		l.drv.flush(c)
+		c.first = -1 // before Drained, which may queue more
+		l.flushed(c)
 	}
 	count(&l.counts.writes, len(l.dirty))
 	clear(l.dirty)
@@ -355,7 +366,7 @@ func (l *Loop) flushDirty() {
 func (l *Loop) flushed(c *Conn) {
 	if c.out != nil {
 		if c.out.Held() && !c.is(isHeld) {
-			l.remember(c)
+			l.holds.remember(l, c)
 		}
 		if c.out.Len() == 0 {
 			l.freeQueue(c)
@@ -377,34 +388,6 @@ func (l *Loop) flushed(c *Conn) {
 		c.state |= isBacklogged
 		l.srv.handler.Backlog(c)
 	}
-}
-
-// remember adds c to the connections that wait for a barrier.
-func (l *Loop) remember(c *Conn) {
-	c.state |= isHeld
-	l.held = append(l.held, c)
-	if len(l.held) == 1 {
-		l.counts.held.Store(true)
-	}
-	if !c.out.Blocked(l.srv.passedFor(c)) {
-		l.postCall((*Loop).unhold) // the release came before it could see the flag
-	}
-}
-
-// unhold schedules a flush of all held connections. Those that must still wait return to the list.
-func (l *Loop) unhold() {
-	if len(l.held) == 0 {
-		return
-	}
-	l.counts.held.Store(false)
-	for _, c := range l.held {
-		c.state &^= isHeld
-		if !c.is(isClosing) {
-			l.touch(c)
-		}
-	}
-	clear(l.held)
-	l.held = l.held[:0]
 }
 
 func (l *Loop) freeQueue(c *Conn) {
@@ -457,17 +440,7 @@ func (l *Loop) remove(c *Conn) {
 	l.free = append(l.free, c.slot)
 	c.slot = -1
 	l.counts.conns.Add(-1)
-	if c.is(isHeld) {
-		c.state &^= isHeld
-		for i, h := range l.held {
-			if h == c {
-				last := len(l.held) - 1
-				l.held[i], l.held[last] = l.held[last], nil
-				l.held = l.held[:last]
-				break
-			}
-		}
-	}
+	l.holds.forget(c)
 }
 
 // receive handles the letters that are in the inbox now.
@@ -525,7 +498,8 @@ func (l *Loop) gatherAgain() {
 // hungUp ends c because its peer has ended the connection with err. If the peer closed only its
 // sending side, pending replies still go out.
 func (l *Loop) hungUp(c *Conn, err error) {
-	if err == io.EOF && c.Pending() > 0 && !c.is(isHalf) {
+	hasOutput := c.Pending() > 0 || c.first >= 0
+	if err == io.EOF && hasOutput && !c.is(isHalf) {
 		if !c.is(isFlushing) {
 			c.failed = err
 		}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"os"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -18,9 +19,6 @@ import (
 const (
 	netReadStart = 2 << 10
 	netReadMost  = 32 << 10
-	// lingerBytes and lingerTime bound what is read during a graceful close.
-	lingerBytes = 1 << 20
-	lingerTime  = 500 * time.Millisecond
 	// netBacklog is how far a writer may fall behind before the handler gets Backlog. Some output
 	// is always in flight.
 	netBacklog = 16 << 10
@@ -162,34 +160,22 @@ type netLink struct {
 	unsent atomic.Int64
 }
 
-// attach serves nc.
-func (s *Server) attach(nc net.Conn, ln *Listener) error {
-	s.mu.Lock()
-	err := s.errIfClosed()
-	if err == nil && !s.started {
-		err = errors.New("netio: the server has not been started")
-	}
-	if err != nil {
-		s.mu.Unlock()
+// attach serves nc, which leads to p.
+func (s *Server) attach(nc net.Conn, p peer) error {
+	if err := s.addTasks(2); err != nil {
 		_ = nc.Close() // the first error matters
 		return err
 	}
-	s.wg.Add(2)
-	s.mu.Unlock()
-
 	loops := s.loops[len(s.loops)-len(s.nets):]
 	if s.opts.Driver == DriverNet {
 		loops = loops[:s.active.Load()]
 	}
-	c := s.newConn(ln, -1)
+	c := s.newConn(p, -1)
 	l := choose(loops, &s.lastLoop, true)
 	n := l.drv.(*netLoop)
 	k := &netLink{c: c, n: n, nc: nc, resumed: sync.NewCond(&n.mu)}
 	k.work = sync.NewCond(&k.mu)
 	c.net = k
-	if a, ok := nc.RemoteAddr().(*net.TCPAddr); ok {
-		c.remote = a.AddrPort()
-	}
 	c.loop.Store(l)
 
 	n.enter()
@@ -197,6 +183,7 @@ func (s *Server) attach(nc net.Conn, ln *Listener) error {
 	if l.NumConns() == 1 {
 		n.ring() // it has a Cron from now on
 	}
+	c.born = s.barriers.generation.Load()
 	l.srv.handler.Open(c)
 	if l.stopped {
 		c.Close(ErrServerClosed)
@@ -226,7 +213,7 @@ func (k *netLink) read() {
 	}
 }
 
-// linger briefly reads what the peer still sends during a graceful close. Closing a socket with
+// linger discards what the peer still sends during a graceful close. Closing a socket with
 // unread input resets the connection, and the peer might lose the last replies.
 func (k *netLink) linger(buf []byte, err error) {
 	k.mu.Lock()
@@ -235,12 +222,29 @@ func (k *netLink) linger(buf []byte, err error) {
 	}
 	bye := k.bye
 	k.mu.Unlock()
-	for got := 0; bye && err == nil && got < lingerBytes; {
-		var n int
-		n, err = k.nc.Read(buf)
-		got += n
+	if bye && err == nil {
+		k.discard(buf)
 	}
 	_ = k.nc.Close() // unblocks the writer, if it is not at its end
+}
+
+// discard reads until the peer closes, falls silent, or has taken too long.
+func (k *netLink) discard(buf []byte) {
+	s := k.n.l.srv
+	clk := s.opts.Clock
+	began := clk.Mono()
+	for heard := began; clk.Mono()-heard < int64(lingerTime) && clk.Mono()-began < int64(closeTimeout); {
+		closing := s.isClosing()
+		if !closing {
+			_ = k.nc.SetReadDeadline(clock.Deadline(lingerTime)) // the read reports a broken connection
+		}
+		switch _, err := k.nc.Read(buf); {
+		case err == nil:
+			heard = clk.Mono()
+		case closing || !errors.Is(err, os.ErrDeadlineExceeded):
+			return
+		}
+	}
 }
 
 // input hands b to the handler. It reports whether to read on.
@@ -309,7 +313,7 @@ func (k *netLink) mayRead() bool {
 	k.n.mu.Lock()
 	defer k.n.mu.Unlock()
 	c := k.c
-	for c.is(isPaused) && !c.is(isClosing) && c.InputBytes() >= c.most {
+	for c.is(isPaused) && !c.Closing() && c.InputBytes() >= int(c.most) {
 		c.state |= isReadOff
 		k.resumed.Wait()
 	}
@@ -391,10 +395,10 @@ func (n *netLoop) send(*Conn, []byte, string) int { return 0 }
 // flush implements driver: what may be sent goes to the writer.
 func (n *netLoop) flush(c *Conn) {
 	l, k := n.l, c.net
-	l.holdBack(c)
+	l.holds.holdBack(l, c)
 	may := 0
 	if c.out != nil {
-		may = c.out.Sendable(l.srv.passedFor(c))
+		may = c.out.Sendable(l.srv.barriers.passedFor(c))
 		if may < c.out.Len() {
 			l.spill(c, 0) // stays behind what is held
 		}
@@ -443,10 +447,12 @@ func (n *netLoop) keepAlive(c *Conn, interval time.Duration) error {
 	if !ok {
 		return nil
 	}
+	return t.SetKeepAliveConfig(keepAliveConfig(interval))
+}
+
+func keepAliveConfig(interval time.Duration) net.KeepAliveConfig {
 	idle := max(interval, time.Second)
-	return t.SetKeepAliveConfig(net.KeepAliveConfig{
-		Enable: interval > 0, Idle: idle, Interval: max(idle/3, time.Second), Count: 3,
-	})
+	return net.KeepAliveConfig{Enable: interval > 0, Idle: idle, Interval: max(idle/3, time.Second), Count: 3}
 }
 
 // coalesce implements driver.
@@ -457,17 +463,31 @@ func (n *netLoop) coalesce(c *Conn) error {
 	return nil
 }
 
+// serveNet takes care of a connection that acceptNet has accepted.
+func (ln *Listener) serveNet(nc net.Conn) {
+	s := ln.srv
+	switch take := ln.diversion(); {
+	case take != nil:
+		ln.tune(nc)
+		go take(nc, ln)
+	case ln.usesTLS():
+		s.wg.Go(func() {
+			if err := (adoption{s, AdoptOptions{Listener: ln}}).toNetLoop(nc); err != nil {
+				s.handshakeFailed(err, nc.RemoteAddr().String(), nc.LocalAddr().String())
+			}
+		})
+	default:
+		_ = s.attach(nc, peerOf(ln, remoteOf(nc), nil)) // fails only when the server closes
+	}
+}
+
 // acceptNet accepts from a net.Listener until it is closed.
 func (ln *Listener) acceptNet() {
 	s := ln.srv
 	for {
 		nc, err := ln.ln.Accept()
 		if err == nil {
-			if ln.opts.TLS != nil {
-				s.wg.Go(func() { s.handshakeNet(nc, ln) })
-			} else {
-				_ = s.attach(nc, ln) // fails only when the server closes
-			}
+			ln.serveNet(nc)
 			continue
 		}
 		if ln.stopped.Load() || errors.Is(err, net.ErrClosed) {

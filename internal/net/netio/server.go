@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sigrun/internal/net/netio/outq"
 	"sigrun/internal/sys/bigbuf"
 )
 
@@ -25,9 +24,7 @@ type Server struct {
 	lastID   atomic.Uint64
 	lastLoop atomic.Uint32 // the last connection's loop, in turn
 	conns    atomic.Int64
-	released atomic.Uint64 // all barriers up to here
-	readable atomic.Uint64 // barriers up to here for output that promises nothing
-	lease    Lease
+	barriers barriers
 	active   atomic.Int32 // loops that new connections may go to: the first ones
 	maximum  atomic.Int32 // bound of active
 	fixed    atomic.Bool  // active follows maximum, not the load
@@ -50,7 +47,8 @@ func New(o Options) (*Server, error) {
 	}
 	s := &Server{handler: o.Handler, opts: o, sockets: o.Loops, done: make(chan struct{})}
 	s.shakes.turns = turnstile{clk: o.Clock, free: o.Handshakes}
-	s.lease.until.Store(NoLease)
+	s.barriers.clk = o.Clock
+	s.barriers.lease.until.Store(NoLease)
 	s.mover, _ = o.Handler.(Mover)
 	s.cronNs.Store(int64(o.CronEvery))
 	s.maximum.Store(int32(o.ActiveMax))
@@ -99,72 +97,6 @@ func (s *Server) SetCronEvery(d time.Duration) {
 
 // NumConns is the number of open connections.
 func (s *Server) NumConns() int { return int(s.conns.Load()) }
-
-// Released is the position up to which barriers have been released.
-func (s *Server) Released() uint64 { return s.released.Load() }
-
-// Release lets go of all output held by barriers up to n. Any goroutine may call it;
-// a smaller n than before changes nothing.
-func (s *Server) Release(n uint64) { s.raise(&s.released, n) }
-
-// ReleaseReads is Release for the output of connections that have not called
-// Promise in the turn that it comes from. It means that Release may never come: a connection
-// whose promise still waits a second later is closed with ErrUnkept.
-func (s *Server) ReleaseReads(n uint64) { s.raise(&s.readable, n) }
-
-func (s *Server) passed() outq.Passed {
-	return outq.Passed{All: s.released.Load(), Reads: s.readable.Load()}
-}
-
-// passedFor returns which output of c may leave now. It reads the clock anew for each connection,
-// because the process may have been frozen since the last one.
-func (s *Server) passedFor(c *Conn) outq.Passed {
-	p := s.passed()
-	if c.owesPromise() {
-		lapsed := s.lease.until.Load() != NoLease && !s.lease.Holds(s.opts.Clock.Mono())
-		p.NoPromises = lapsed || c.revoked()
-	}
-	return p
-}
-
-// SetLease lets promises leave until a time on the clock's Mono, or always for NoLease. After that
-// time they wait for a renewal. The promises of an earlier term never leave: their connections
-// close with ErrRevoked.
-//
-// SetLease reports whether it has renewed a lease that had run out. One goroutine at a time may
-// call it.
-func (s *Server) SetLease(term uint32, until int64) (resumed bool) {
-	s.lease.term.Store(term) // first, so that no promise of the old term can use the new time
-	before := s.lease.until.Swap(until)
-	now := s.opts.Clock.Mono()
-	resumed = before <= now && now < until
-	if resumed {
-		s.wakeHeld()
-	}
-	return resumed
-}
-
-// raise moves position at up to n and has loops look for what may leave now.
-func (s *Server) raise(at *atomic.Uint64, n uint64) {
-	for {
-		old := at.Load()
-		if old >= n {
-			return
-		}
-		if at.CompareAndSwap(old, n) {
-			break
-		}
-	}
-	s.wakeHeld()
-}
-
-func (s *Server) wakeHeld() {
-	for _, l := range s.loops {
-		if l.counts.held.Load() {
-			l.postCall((*Loop).unhold)
-		}
-	}
-}
 
 // Start runs the loops.
 func (s *Server) Start() {
@@ -238,18 +170,33 @@ func (s *Server) StopListening() {
 	}
 }
 
-// errIfClosed must be called with mu held.
-func (s *Server) errIfClosed() error {
-	if s.closed {
+// addTasks makes Close wait for that many more calls of wg.Done. It fails unless the server runs.
+func (s *Server) addTasks(tasks int) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case s.closed:
 		return ErrServerClosed
+	case !s.started:
+		return errors.New("netio: the server has not been started")
 	}
+	s.wg.Add(tasks)
 	return nil
 }
 
+func (s *Server) isClosing() bool {
+	select {
+	case <-s.done:
+		return true
+	default:
+		return false
+	}
+}
+
 // newConn makes a connection that is not on a loop yet.
-func (s *Server) newConn(ln *Listener, fd int) *Conn {
+func (s *Server) newConn(p peer, fd int) *Conn {
 	s.conns.Add(1)
-	return &Conn{ID: s.NewID(), lst: ln, fd: int32(fd), slot: -1, first: -1}
+	return &Conn{ID: s.NewID(), peer: p, fd: int32(fd), slot: -1, first: -1}
 }
 
 // choose picks the loop for a new connection: round robin if fixed, else the one with the fewest connections.
@@ -268,7 +215,7 @@ func (s *Server) chooseActive() *Loop {
 // Attach serves nc, of any kind, on one of the loops for net.Conn. The server owns
 // nc from now on.
 func (s *Server) Attach(nc net.Conn) error {
-	return s.attach(nc, nil)
+	return s.attach(nc, peerOf(nil, remoteOf(nc), nil))
 }
 
 // Serve accepts connections from ln in the background until ln or the server is

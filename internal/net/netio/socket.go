@@ -1,9 +1,58 @@
 package netio
 
 import (
+	"net"
 	"net/netip"
 	"time"
 )
+
+// Origin describes a client whose connection another server relays. It must not change once a
+// preamble has returned it.
+type Origin struct {
+	// Remote is the client's address.
+	Remote netip.AddrPort
+	// Local is the address that the client has connected to, in the form of Socket.LocalAddr.
+	Local string
+	// Certificate is the client's leaf certificate in DER. It is empty unless the relay has verified it.
+	Certificate []byte
+	// Via identifies the relay. This package does not interpret it.
+	Via uint64
+}
+
+// peer is the other end of a connection.
+type peer struct {
+	addr netip.AddrPort
+	*route
+}
+
+// route is how a connection has reached the server. The direct clients of a listener share one.
+type route struct {
+	ln     *Listener
+	origin *Origin
+}
+
+// noRoute is the route of direct connections without a listener.
+var noRoute route
+
+// peerOf returns the peer at addr, or the one that it relays. ln and origin may be nil.
+func peerOf(ln *Listener, addr netip.AddrPort, origin *Origin) peer {
+	switch {
+	case origin != nil:
+		return peer{origin.Remote, &route{ln, origin}}
+	case ln != nil:
+		return peer{addr, &ln.direct}
+	}
+	return peer{addr, &noRoute}
+}
+
+// remoteOf returns the address of nc's peer, which is valid only for TCP.
+func remoteOf(nc net.Conn) netip.AddrPort {
+	a, ok := nc.RemoteAddr().(*net.TCPAddr)
+	if !ok {
+		return netip.AddrPort{}
+	}
+	return netip.AddrPortFrom(a.AddrPort().Addr().Unmap(), a.AddrPort().Port())
+}
 
 // Socket is the addresses and the options of a connection. It is a view, which costs nothing to make.
 type Socket struct{ c *Conn }
@@ -14,20 +63,26 @@ func (c *Conn) Socket() Socket { return Socket{c} }
 // Fd is the file descriptor, or -1 with the net driver. The connection still owns it.
 func (s Socket) Fd() int { return int(s.c.fd) }
 
-// Listener is where the connection was accepted, nil for Server.Attach and Server.Serve.
-func (s Socket) Listener() *Listener { return s.c.lst }
+// Listener is where the connection was accepted, or AdoptOptions.Listener; nil for Server.Attach.
+func (s Socket) Listener() *Listener { return s.c.peer.ln }
+
+// Origin is the client for which another server relays the connection, nil for a direct one. Remote,
+// RemoteAddr and LocalAddr report its addresses.
+func (s Socket) Origin() *Origin { return s.c.peer.origin }
 
 // Remote is the peer's address; not valid for Unix sockets and in-memory connections.
-func (s Socket) Remote() netip.AddrPort { return s.c.remote }
+func (s Socket) Remote() netip.AddrPort { return s.c.peer.addr }
 
 // RemoteAddr is the peer's address as CLIENT LIST shows it: "127.0.0.1:4711",
 // "[::1]:4711", or "[/path:0]:0" for a Unix socket.
 func (s Socket) RemoteAddr() string {
 	switch {
-	case s.c.remote.IsValid():
-		return s.c.remote.String()
-	case s.c.lst != nil && s.c.lst.network == "unix":
-		return "[" + s.c.lst.addr + ":0]:0"
+	case s.c.peer.addr.IsValid():
+		return s.c.peer.addr.String()
+	case s.Origin() != nil:
+		return ""
+	case s.Unix():
+		return "[" + s.c.peer.ln.addr + ":0]:0"
 	case s.c.net != nil:
 		return s.c.net.nc.RemoteAddr().String()
 	}
@@ -37,8 +92,10 @@ func (s Socket) RemoteAddr() string {
 // LocalAddr is our end's address in the form of RemoteAddr.
 func (s Socket) LocalAddr() string {
 	switch {
-	case s.c.lst != nil && s.c.lst.network == "unix":
-		return "[" + s.c.lst.addr + ":0]:0"
+	case s.Origin() != nil:
+		return s.Origin().Local
+	case s.Unix():
+		return "[" + s.c.peer.ln.addr + ":0]:0"
 	case s.c.net != nil:
 		return s.c.net.nc.LocalAddr().String()
 	}
@@ -46,7 +103,7 @@ func (s Socket) LocalAddr() string {
 }
 
 // Unix reports whether the connection came in through a Unix socket.
-func (s Socket) Unix() bool { return s.c.lst != nil && s.c.lst.network == "unix" }
+func (s Socket) Unix() bool { return s.c.peer.ln != nil && s.c.peer.ln.network == "unix" }
 
 // Coalesce turns TCP_NODELAY off, so the kernel sends fewer and larger packets, later. It
 // does nothing for connections that are not TCP.

@@ -6,7 +6,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"net"
-	"os"
 	"time"
 	"unsafe"
 
@@ -140,49 +139,6 @@ func (t *secure) memory() int {
 	return tlsMemory
 }
 
-// startTLS runs the handshake of a new connection on a goroutine, and then gives the connection to a loop.
-func (e *epollLoop) startTLS(ln *Listener, fd int, sa unix.Sockaddr) {
-	s := ln.srv
-	s.wg.Go(func() {
-		remote, local := addrPort(sa).String(), localAddr(&Conn{fd: int32(fd)})
-		t, fd, err := s.handshakeSocket(ln, fd)
-		if err != nil {
-			s.handshakeFailed(err, remote, local)
-			return
-		}
-		c := s.newConn(ln, fd)
-		c.remote = addrPort(sa)
-		c.tls = t
-		to := s.chooseActive()
-		c.loop.Store(to)
-		to.postCall(func(l *Loop) { l.drv.(*epollLoop).adopt(c, nil) })
-	})
-}
-
-// handshakeSocket performs the handshake over fd, which it takes over. It returns a duplicate of
-// fd, because the original is registered with Go's poller.
-func (s *Server) handshakeSocket(ln *Listener, fd int) (t *secure, now int, err error) {
-	f := os.NewFile(uintptr(fd), "tls")
-	defer f.Close()
-	t = &secure{shake: &handshake{socket: f}}
-	t.tc = tls.Server(t, ln.opts.TLS())
-	if err := s.shake(t.shake, t.tc); err != nil {
-		return nil, -1, err
-	}
-	t.shake = nil
-	raw, err := f.SyscallConn()
-	if err != nil {
-		return nil, -1, err
-	}
-	now = -1
-	if ctl := raw.Control(func(old uintptr) {
-		now, err = unix.FcntlInt(old, unix.F_DUPFD_CLOEXEC, 0)
-	}); ctl != nil {
-		err = ctl
-	}
-	return t, now, os.NewSyscallError("fcntl", err)
-}
-
 // firstInput takes what came together with the last message of the handshake.
 func (e *epollLoop) firstInput(c *Conn) {
 	l := e.l
@@ -314,7 +270,7 @@ func (e *epollLoop) endings() {
 // socket takes: what is not encrypted yet can be counted, held back and dropped.
 func (e *epollLoop) flushTLS(c *Conn) {
 	l, t := e.l, c.tls
-	l.holdBack(c)
+	l.holds.holdBack(l, c)
 	if c.is(isWaiting) && !c.is(isWritable) {
 		l.spill(c, 0)
 		return
@@ -343,7 +299,7 @@ func (e *epollLoop) flushTLS(c *Conn) {
 		}
 	}
 	l.spill(c, 0)
-	e.waitOrGoOn(c, full || c.out != nil && c.out.Sendable(l.srv.passedFor(c)) > 0)
+	e.waitOrGoOn(c, full || c.out != nil && c.out.Sendable(l.srv.barriers.passedFor(c)) > 0)
 }
 
 // encrypt turns one batch of what c may send now into records, but no more than limit bytes.

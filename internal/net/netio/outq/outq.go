@@ -37,7 +37,8 @@ type Queue struct {
 	n      int    // unsent bytes
 	own    int    // of them, those that were copied to the queue
 	sent   uint64 // position of the first unsent byte
-	marks  []mark // ascending in pos; the first that holds back holds back all
+	marks  []mark // ascending in pos; the first that holds back holds back all, whatever the barriers of the others
+	needs  uint64 // see Require
 }
 
 // chunk is a piece of a queue: a buffer of its own, or bytes that it holds.
@@ -59,10 +60,14 @@ type mark struct {
 type Passed struct {
 	All, Reads uint64
 	NoPromises bool // they wait, whatever their barrier
+	Nothing    bool // no output passes, not even without a barrier
 }
 
 // Lets reports whether output behind barrier may leave. acks says that it makes a promise.
 func (p Passed) Lets(barrier uint64, acks bool) bool {
+	if p.Nothing {
+		return false
+	}
 	if acks {
 		return barrier <= p.All && !p.NoPromises
 	}
@@ -175,6 +180,15 @@ func (q *Queue) Hold(pos, barrier uint64, acks bool) {
 		return // already behind that one
 	}
 	q.marks = append(q.marks, mark{pos: pos, barrier: barrier, acks: acks})
+}
+
+// Require notes a barrier for output that has yet to be held. It holds nothing back by itself.
+func (q *Queue) Require(barrier uint64) { q.needs = max(q.needs, barrier) }
+
+// TakeRequired returns the highest barrier that Require has noted since the last call, or 0.
+func (q *Queue) TakeRequired() (barrier uint64) {
+	barrier, q.needs = q.needs, 0
+	return barrier
 }
 
 // Held reports whether a barrier held back bytes when Sendable looked last, or was added since.

@@ -1,0 +1,65 @@
+//go:build linux && !portable
+
+package netio
+
+import (
+	"crypto/tls"
+	"io"
+	"net/netip"
+	"os"
+
+	"golang.org/x/sys/unix"
+)
+
+// toEpollLoop serves sock, whose peer is at remote, with the epoll driver. It closes sock in every
+// case. The loop gets a duplicate, because the original is registered with Go's poller.
+func (a adoption) toEpollLoop(sock rawSocket, remote netip.AddrPort) error {
+	defer sock.Close()
+	s := a.srv
+	t, origin, err := a.negotiate(sock)
+	if err != nil {
+		return err
+	}
+	if err := s.addTasks(1); err != nil {
+		return err
+	}
+	defer s.wg.Done() // Close empties the inboxes only after this
+	fd, err := duplicate(sock)
+	if err != nil {
+		return err
+	}
+	c := s.newConn(peerOf(a.Listener, remote, origin), fd)
+	c.tls = t
+	to := s.chooseActive()
+	c.loop.Store(to)
+	to.postCall(func(l *Loop) { l.drv.(*epollLoop).adopt(c, nil) })
+	return nil
+}
+
+// negotiate runs the handshake and the preamble. t is nil without TLS. Otherwise it may hold input
+// that came with them; see firstInput.
+func (a adoption) negotiate(sock socket) (t *secure, origin *Origin, err error) {
+	var stream io.ReadWriter = sock
+	if config, needed := a.config(sock); needed {
+		t = &secure{shake: &handshake{socket: sock}}
+		defer func() { t.shake = nil }()
+		t.tc = tls.Server(t, config)
+		stream, err = t.tc, a.srv.shake(t.shake, t.tc)
+	}
+	if err == nil {
+		origin, err = a.preamble(sock, stream)
+	}
+	return t, origin, err
+}
+
+// duplicate returns another descriptor for sock.
+func duplicate(sock rawSocket) (fd int, err error) {
+	raw, err := sock.SyscallConn()
+	if err != nil {
+		return -1, err
+	}
+	if ctl := raw.Control(func(old uintptr) { fd, err = unix.FcntlInt(old, unix.F_DUPFD_CLOEXEC, 0) }); ctl != nil {
+		return -1, ctl
+	}
+	return fd, os.NewSyscallError("fcntl", err)
+}

@@ -1,0 +1,19 @@
+//go:build linux && !portable
+
+package netio
+
+import "testing"
+
+func TestRevokeDuringAMove(t *testing.T) {
+	s, h, addr := start(t, Options{Driver: DriverEpoll, Loops: 2, Fixed: true})
+	c, conn := dial(t, addr), h.only()
+	conn.Post(func(l *Loop) {
+		s.Revoke() // the other loop hears of it before it gets the connection, and this one too late
+		l.drv.(*epollLoop).give(conn, s.Loops()[1-l.Index])
+	})
+	c.expectNothing()
+	h.expectClosed(conn, ErrDropped)
+	if h.moved.Load() != 1 {
+		t.Error("the connection has not moved")
+	}
+}
