@@ -61,7 +61,7 @@ func (l *loader) loadEnviron(environ []string) error {
 			continue
 		}
 		if fromFile {
-			content, err := l.s.readFile(l.s.absolute(text))
+			content, err := l.s.machine().readFile(l.s.machine().absolute(text))
 			if err != nil {
 				return &EnvironError{name, "can't read the file '" + text + "': " + vfs.Reason(err)}
 			}
@@ -102,7 +102,7 @@ func (l *loader) setVariable(id ID, text string) error {
 			return reason("Unbalanced quotes")
 		}
 	}
-	v, err := table[id].parse(l.s.input(words, l.s.value(id)))
+	v, err := table[id].parse(l.s.machine().input(words, l.s.value(id)))
 	if err != nil {
 		return err
 	}

@@ -81,28 +81,41 @@ func (f files) ResolveDir(dir string) (string, error) {
 
 var errNotDir = errors.New("not a directory")
 
+// machine is what lies around a Store: the files, the working directory and the memory.
+type machine struct {
+	opt *Options
+	dir string
+}
+
+func (s *Store) machine() machine { return machine{&s.opt, s.value(Dir).str} }
+
+// input prepares words for a setting whose present value is old.
+func (m machine) input(words []string, old stored) input {
+	return input{words: words, old: old, fs: m.opt.FS, curDir: m.dir, memory: m.opt.Memory}
+}
+
 // absolute is name as seen from dir as it is now.
-func (s *Store) absolute(name string) string {
+func (m machine) absolute(name string) string {
 	if filepath.IsAbs(name) {
 		return name
 	}
-	return filepath.Join(s.value(Dir).str, name)
+	return filepath.Join(m.dir, name)
 }
 
 var errNoFS = errors.New("no file system")
 
-func (s *Store) readFile(name string) ([]byte, error) {
-	if s.opt.FS == nil {
+func (m machine) readFile(name string) ([]byte, error) {
+	if m.opt.FS == nil {
 		return nil, errNoFS
 	}
-	return s.opt.FS.ReadFile(name)
+	return m.opt.FS.ReadFile(name)
 }
 
 // expand lists the files that an include line names. A malformed pattern matches nothing.
-func (s *Store) expand(name string) []string {
-	if !strings.ContainsAny(name, wildcards) || s.opt.FS == nil {
+func (m machine) expand(name string) []string {
+	if !strings.ContainsAny(name, wildcards) || m.opt.FS == nil {
 		return []string{name}
 	}
-	names, _ := s.opt.FS.Glob(s.absolute(name))
+	names, _ := m.opt.FS.Glob(m.absolute(name))
 	return names
 }

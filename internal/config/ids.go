@@ -280,5 +280,13 @@ const (
 
 	ModuleReplies // module-replies
 
+	QuorumLease     // quorum-lease
+	QuorumLocalPort // quorum-local-port
+	QuorumMembers   // quorum-members
+	QuorumName      // quorum-name
+	QuorumPort      // quorum-port
+	QuorumSecret    // quorum-secret
+	QuorumTimeout   // quorum-timeout
+
 	numCoreIDs
 )

@@ -81,8 +81,8 @@ func Load(args []string, opt Options) (*Store, error) {
 	l := loader{s: s, table: directiveTable()}
 	var config strings.Builder
 	if cmd.file != "" {
-		s.file = s.absolute(cmd.file)
-		data, err := s.readFile(s.file)
+		s.file = s.machine().absolute(cmd.file)
+		data, err := s.machine().readFile(s.file)
 		if err != nil {
 			return nil, &OpenError{s.file, err}
 		}
@@ -257,7 +257,7 @@ func (l *loader) do(ln *line) error {
 
 func (l *loader) set(id ID, ln *line) error {
 	s := l.s
-	in := s.input(ln.words[1:], s.value(id))
+	in := s.machine().input(ln.words[1:], s.value(id))
 	in.more = l.again[id]
 	v, err := table[id].parse(in)
 	if err != nil {
@@ -276,9 +276,9 @@ func (l *loader) include(ln *line) error {
 	if ln.depth == maxIncludeDepth {
 		return &OpenError{name, errIncludeDepth}
 	}
-	l.s.includes = append(l.s.includes, l.s.absolute(name))
-	for _, n := range l.s.expand(name) {
-		data, err := l.s.readFile(l.s.absolute(n))
+	l.s.includes = append(l.s.includes, l.s.machine().absolute(name))
+	for _, n := range l.s.machine().expand(name) {
+		data, err := l.s.machine().readFile(l.s.machine().absolute(n))
 		if err != nil {
 			return &OpenError{n, err}
 		}
@@ -385,6 +385,9 @@ func (l *loader) finish() error {
 	s := l.s
 	if s.Bool(ClusterEnabled) && s.Primary() != (Primary{}) {
 		return &FileError{Version: s.opt.Version, Reason: "replicaof directive not allowed in cluster mode"}
+	}
+	if err := s.CheckGroup(); err != nil {
+		return &FileError{Version: s.opt.Version, Reason: err.Error()}
 	}
 	if l.alien != nil && len(s.directives.Modules) == 0 {
 		return l.wrong(l.alien,

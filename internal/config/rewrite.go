@@ -141,8 +141,8 @@ func (v revision) of(old string) string {
 func (v revision) includedUsers() map[string]bool {
 	users := map[string]bool{}
 	for _, pattern := range v.store.includes {
-		for _, file := range v.store.expand(pattern) {
-			data, err := v.store.readFile(file)
+		for _, file := range v.store.machine().expand(pattern) {
+			data, err := v.store.machine().readFile(file)
 			if err != nil {
 				v.store.users.addIncluded(users)
 			}

@@ -163,9 +163,10 @@ func TestRewriteAll(t *testing.T) {
 		switch k := table[id].kind.(type) {
 		case stringKind:
 			want = !k.optional
-		case bindKind, replicaOfKind:
+		case bindKind, wordsKind, secretsKind, replicaOfKind:
 			want = false
 		}
+		want = want || id == QuorumName // it may be empty, but is not by default
 		if id == IOThreads || id == ActiveDefrag || id == ActiveDefragIgnoreBytes {
 			want = false // nobody has set it, which is not what its default says
 		}

@@ -16,6 +16,7 @@ const (
 	MultiArg                      // its value is a list of words
 	Debug                         // its value belongs in a crash report
 	NoEffect                      // accepted for compatibility; the log says once that the server does not act on it
+	Local                         // it belongs to one machine, so a quorum group does not share it
 )
 
 // row is one setting. def is its default as a file would spell it, without

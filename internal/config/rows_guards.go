@@ -8,9 +8,9 @@ import "math"
 var guardRows = []row{
 	{
 		id: AuditEvents, name: "audit-events", kind: auditEvents, def: "auth denied admin",
-		flags: Hidden | Protected | MultiArg,
+		flags: Local | Hidden | Protected | MultiArg,
 	},
-	{id: AuditFile, name: "audit-file", kind: optional, flags: Hidden | Protected | Volatile},
+	{id: AuditFile, name: "audit-file", kind: optional, flags: Local | Hidden | Protected | Volatile},
 	{
 		id: AuditQueueBytes, name: "audit-queue-bytes", kind: size(64<<10, math.MaxInt32), def: "4194304",
 		flags: Hidden | Immutable,
@@ -23,7 +23,7 @@ var guardRows = []row{
 		flags: Immutable | Hidden | MultiArg,
 	},
 	{id: MetricsPort, name: "metrics-port", kind: integer(0, 65535), def: "0", flags: Immutable | Hidden},
-	{id: MetricsPprof, name: "metrics-pprof", kind: boolKind{}, def: "no", flags: Hidden},
+	{id: MetricsPprof, name: "metrics-pprof", kind: boolKind{}, def: "no", flags: Local | Hidden},
 	{id: ModuleReplies, name: "module-replies", kind: enum("auto", "redis", "valkey"), def: "auto", flags: Hidden},
 }
 

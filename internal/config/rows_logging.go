@@ -48,9 +48,9 @@ var loggingRows = []row{
 		flags: Hidden | NoEffect,
 	},
 
-	{id: CrashLogEnabled, name: "crash-log-enabled", kind: boolKind{}, def: "yes"},
-	{id: CrashMemCheckEnabled, name: "crash-memcheck-enabled", kind: boolKind{}, def: "yes", flags: NoEffect},
-	{id: DebugContext, name: "debug-context", kind: text, flags: Hidden | Debug | NoEffect},
+	{id: CrashLogEnabled, name: "crash-log-enabled", kind: boolKind{}, def: "yes", flags: Local},
+	{id: CrashMemCheckEnabled, name: "crash-memcheck-enabled", kind: boolKind{}, def: "yes", flags: Local | NoEffect},
+	{id: DebugContext, name: "debug-context", kind: text, flags: Local | Hidden | Debug | NoEffect},
 	{id: IgnoreWarnings, name: "ignore-warnings", kind: text, flags: NoEffect},
 	{id: LatencyMonitorThreshold, name: "latency-monitor-threshold", kind: integer(0, math.MaxInt64), def: "0"},
 	{id: LatencyTracking, name: "latency-tracking", kind: boolKind{}, def: "yes"},
@@ -58,13 +58,17 @@ var loggingRows = []row{
 		id: LatencyTrackingInfoPercentiles, name: "latency-tracking-info-percentiles", kind: percentilesKind{},
 		def: "50 99 99.9", flags: MultiArg,
 	},
-	{id: LogFormat, name: "log-format", kind: enum("legacy", "logfmt", "json"), def: "legacy"},
+	{id: LogFormat, name: "log-format", kind: enum("legacy", "logfmt", "json"), def: "legacy", flags: Local},
 	{
 		id: LogTimestampFormat, name: "log-timestamp-format", kind: enum("legacy", "iso8601", "milliseconds"),
-		def: "legacy",
+		def:   "legacy",
+		flags: Local,
 	},
 	{id: LogFile, name: "logfile", kind: text, flags: Immutable},
-	{id: LogLevel, name: "loglevel", kind: enum("debug", "verbose", "notice", "warning", "nothing"), def: "notice"},
+	{
+		id: LogLevel, name: "loglevel", kind: enum("debug", "verbose", "notice", "warning", "nothing"), def: "notice",
+		flags: Local,
+	},
 	{id: NotifyKeyspaceEvents, name: "notify-keyspace-events", kind: notifyKind{}},
 	{id: SyslogEnabled, name: "syslog-enabled", kind: boolKind{}, def: "no", flags: Immutable},
 	{
@@ -74,5 +78,5 @@ var loggingRows = []row{
 	},
 	{id: SyslogIdent, name: "syslog-ident", kind: text, def: "valkey", flags: Immutable},
 	{id: UseExitOnPanic, name: "use-exit-on-panic", kind: boolKind{}, def: "no", flags: Hidden | NoEffect},
-	{id: WatchdogPeriod, name: "watchdog-period", kind: integer(0, math.MaxInt32), def: "0", flags: Hidden},
+	{id: WatchdogPeriod, name: "watchdog-period", kind: integer(0, math.MaxInt32), def: "0", flags: Local | Hidden},
 }

@@ -38,8 +38,11 @@ var memoryRows = []row{
 		def: "noeviction",
 	},
 	{id: MaxMemorySamples, name: "maxmemory-samples", kind: integer(1, 64), def: "5"},
-	{id: OOMScoreAdj, name: "oom-score-adj", kind: oomScoreAdjModes, def: "no"},
-	{id: OOMScoreAdjValues, name: "oom-score-adj-values", kind: oomValuesKind{}, def: "0 200 800", flags: MultiArg},
+	{id: OOMScoreAdj, name: "oom-score-adj", kind: oomScoreAdjModes, def: "no", flags: Local},
+	{
+		id: OOMScoreAdjValues, name: "oom-score-adj-values", kind: oomValuesKind{}, def: "0 200 800",
+		flags: Local | MultiArg,
+	},
 	{
 		id: ReplicaIgnoreMaxMemory, name: "replica-ignore-maxmemory", alias: "slave-ignore-maxmemory", kind: boolKind{},
 		def: "yes",

@@ -4,17 +4,17 @@ import "math"
 
 // persistenceRows are the settings of snapshots, the append-only file and where they live.
 var persistenceRows = []row{
-	{id: AOFChecksum, name: "aof-checksum", kind: boolKind{}, def: "no", flags: Hidden}, // Sigrun's own
-	{id: AOFDisableAutoGC, name: "aof-disable-auto-gc", kind: boolKind{}, def: "no", flags: Hidden},
-	{id: AOFLoadTruncated, name: "aof-load-truncated", kind: boolKind{}, def: "yes"},
+	{id: AOFChecksum, name: "aof-checksum", kind: boolKind{}, def: "no", flags: Local | Hidden}, // Sigrun's own
+	{id: AOFDisableAutoGC, name: "aof-disable-auto-gc", kind: boolKind{}, def: "no", flags: Local | Hidden},
+	{id: AOFLoadTruncated, name: "aof-load-truncated", kind: boolKind{}, def: "yes", flags: Local},
 	{
 		id: AOFRewriteCPUList, name: "aof-rewrite-cpulist", alias: "aof_rewrite_cpulist", kind: optional,
 		flags: Immutable | NoEffect,
 	},
-	{id: AOFRewriteIncrementalFsync, name: "aof-rewrite-incremental-fsync", kind: boolKind{}, def: "yes"},
-	{id: AOFSkipUnknownCommands, name: "aof-skip-unknown-commands", kind: boolKind{}, def: "no", flags: Hidden},
-	{id: AOFTimestampEnabled, name: "aof-timestamp-enabled", kind: boolKind{}, def: "no"},
-	{id: AOFUseRDBPreamble, name: "aof-use-rdb-preamble", kind: boolKind{}, def: "yes"},
+	{id: AOFRewriteIncrementalFsync, name: "aof-rewrite-incremental-fsync", kind: boolKind{}, def: "yes", flags: Local},
+	{id: AOFSkipUnknownCommands, name: "aof-skip-unknown-commands", kind: boolKind{}, def: "no", flags: Local | Hidden},
+	{id: AOFTimestampEnabled, name: "aof-timestamp-enabled", kind: boolKind{}, def: "no", flags: Local},
+	{id: AOFUseRDBPreamble, name: "aof-use-rdb-preamble", kind: boolKind{}, def: "yes", flags: Local},
 	{
 		id: AppendDirName, name: "appenddirname", kind: checked(baseName("appenddirname", "dirname")),
 		def: "appendonlydir", flags: Immutable,
@@ -23,26 +23,29 @@ var persistenceRows = []row{
 		id: AppendFilename, name: "appendfilename", kind: checked(baseName("appendfilename", "filename")),
 		def: "appendonly.aof", flags: Immutable,
 	},
-	{id: AppendFsync, name: "appendfsync", kind: enum("everysec", "always", "no"), def: "everysec"},
-	{id: AppendOnly, name: "appendonly", kind: boolKind{}, def: "no", flags: DenyLoading},
+	{id: AppendFsync, name: "appendfsync", kind: enum("everysec", "always", "no"), def: "everysec", flags: Local},
+	{id: AppendOnly, name: "appendonly", kind: boolKind{}, def: "no", flags: Local | DenyLoading},
 	{id: AutoAOFRewriteMinSize, name: "auto-aof-rewrite-min-size", kind: offset(0, math.MaxInt64), def: "67108864"},
 	{id: AutoAOFRewritePercentage, name: "auto-aof-rewrite-percentage", kind: integer(0, math.MaxInt32), def: "100"},
 	{id: BGSaveCPUList, name: "bgsave-cpulist", alias: "bgsave_cpulist", kind: optional, flags: Immutable | NoEffect},
 	{
 		id: DBFilename, name: "dbfilename", kind: checked(baseName("dbfilename", "filename")), def: "dump.rdb",
-		flags: Protected,
+		flags: Local | Protected,
 	},
-	{id: Dir, name: "dir", kind: dirKind{}, flags: Protected | DenyLoading},
-	{id: KeyLoadDelay, name: "key-load-delay", kind: integer(math.MinInt32, math.MaxInt32), def: "0", flags: Hidden},
+	{id: Dir, name: "dir", kind: dirKind{}, flags: Local | Protected | DenyLoading},
+	{
+		id: KeyLoadDelay, name: "key-load-delay", kind: integer(math.MinInt32, math.MaxInt32), def: "0",
+		flags: Local | Hidden,
+	},
 	{
 		id: LoadingProcessEventsIntervalBytes, name: "loading-process-events-interval-bytes",
 		kind: integer(1024, math.MaxInt32), def: "2097152", flags: Hidden,
 	},
-	{id: NoAppendFsyncOnRewrite, name: "no-appendfsync-on-rewrite", kind: boolKind{}, def: "no"},
+	{id: NoAppendFsyncOnRewrite, name: "no-appendfsync-on-rewrite", kind: boolKind{}, def: "no", flags: Local},
 	{id: RDBDelSyncFiles, name: "rdb-del-sync-files", kind: boolKind{}, def: "no"},
 	{
 		id: RDBKeySaveDelay, name: "rdb-key-save-delay", kind: integer(math.MinInt32, math.MaxInt32), def: "0",
-		flags: Hidden,
+		flags: Local | Hidden,
 	},
 	{id: RDBSaveIncrementalFsync, name: "rdb-save-incremental-fsync", kind: boolKind{}, def: "yes"},
 	{id: RDBSkipModules, name: "rdb-skip-modules", kind: boolKind{}, def: "no", flags: Hidden},

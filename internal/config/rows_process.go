@@ -8,7 +8,7 @@ import (
 
 // processRows are the settings of the process: start, shutdown, timers and scheduling.
 var processRows = []row{
-	{id: AvailabilityZone, name: "availability-zone", kind: text},
+	{id: AvailabilityZone, name: "availability-zone", kind: text, flags: Local},
 	{id: BIOCPUList, name: "bio-cpulist", alias: "bio_cpulist", kind: optional, flags: Immutable | NoEffect},
 	{
 		id: BusyReplyThreshold, name: "busy-reply-threshold", alias: "lua-time-limit", kind: integer(0, math.MaxInt64),
@@ -24,7 +24,8 @@ var processRows = []row{
 	{id: PIDFile, name: "pidfile", kind: optional, flags: Immutable},
 	{
 		id: ProcTitleTemplate, name: "proc-title-template", kind: checked(titleTemplate),
-		def: "{title} {listen-addr} {server-mode}",
+		def:   "{title} {listen-addr} {server-mode}",
+		flags: Local,
 	},
 	{id: ServerCPUList, name: "server-cpulist", alias: "server_cpulist", kind: optional, flags: Immutable | NoEffect},
 	{id: SetProcTitle, name: "set-proc-title", kind: boolKind{}, def: "yes", flags: Immutable},

@@ -53,12 +53,16 @@ var replicationRows = []row{
 		kind: enum("auto", "81", "80", "14", "13", "12", "11", "10", "9"),
 	},
 	// Sigrun's own
-	{id: ReplSpillLimit, name: "repl-spill-limit", kind: offset(0, math.MaxInt64), def: "17179869184", flags: Hidden},
+	{
+		id: ReplSpillLimit, name: "repl-spill-limit", kind: offset(0, math.MaxInt64), def: "17179869184",
+		flags: Local | Hidden,
+	},
 	{id: ReplTimeout, name: "repl-timeout", kind: integer(1, math.MaxInt32), def: "60"},
-	{id: ReplicaAnnounceIP, name: "replica-announce-ip", alias: "slave-announce-ip", kind: optional},
+	{id: ReplicaAnnounceIP, name: "replica-announce-ip", alias: "slave-announce-ip", kind: optional, flags: Local},
 	{
 		id: ReplicaAnnouncePort, name: "replica-announce-port", alias: "slave-announce-port", kind: integer(0, 65535),
-		def: "0",
+		def:   "0",
+		flags: Local,
 	},
 	{id: ReplicaAnnounced, name: "replica-announced", kind: boolKind{}, def: "yes"},
 	{id: ReplicaIgnoreDiskWriteErrors, name: "replica-ignore-disk-write-errors", kind: boolKind{}, def: "no"},
@@ -68,7 +72,8 @@ var replicationRows = []row{
 	},
 	{
 		id: ReplicaPriority, name: "replica-priority", alias: "slave-priority", kind: integer(0, math.MaxInt32),
-		def: "100",
+		def:   "100",
+		flags: Local,
 	},
 	{
 		id: ReplicaReadOnly, name: "replica-read-only", alias: "slave-read-only", kind: boolKind{}, def: "yes",

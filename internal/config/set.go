@@ -58,6 +58,25 @@ func (s *Store) Set(pairs []Pair, who Caller) error {
 	return u.apply()
 }
 
+// Preview returns what Set would make of pairs, without changing anything: each setting under its own name, with its
+// whole new value. It runs no hook. Its errors are those of Set.
+func (s *Store) Preview(pairs []Pair, who Caller) ([]Pair, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	u := update{store: s}
+	if err := u.admit(pairs, who); err != nil {
+		return nil, err
+	}
+	if err := u.parseAll(pairs); err != nil {
+		return nil, err
+	}
+	results := make([]Pair, len(u.changes))
+	for i, c := range u.changes {
+		results[i] = Pair{Name: table[c.id].name, Value: table[c.id].kind.text(c.new)}
+	}
+	return results, nil
+}
+
 // admit finds the settings that pairs name and refuses those that the caller
 // may not set. It reports the first mistake.
 func (u *update) admit(pairs []Pair, who Caller) error {
@@ -95,7 +114,7 @@ func (u *update) parseAll(pairs []Pair) error {
 			}
 		}
 		var err error
-		c.new, err = table[c.id].parse(u.store.input([]string{pairs[i].Value}, c.old))
+		c.new, err = table[c.id].parse(u.store.machine().input([]string{pairs[i].Value}, c.old))
 		if err != nil {
 			return &SetError{c.name, err.Error()}
 		}
@@ -165,10 +184,6 @@ func (u *update) takeBack(ran []call) {
 	}
 }
 
-func (s *Store) input(words []string, old stored) input {
-	return input{words: words, old: old, fs: s.opt.FS, curDir: s.value(Dir).str, memory: s.opt.Memory}
-}
-
 // TakingBack reports whether the old values come back, because a Set has failed. It is
 // for hooks.
 func (s *Store) TakingBack() bool { return s.takingBack }
@@ -179,7 +194,7 @@ func (s *Store) TakingBack() bool { return s.takingBack }
 func (s *Store) Assign(id ID, words ...string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	v, err := table[id].parse(s.input(words, s.value(id)))
+	v, err := table[id].parse(s.machine().input(words, s.value(id)))
 	if err != nil {
 		return err
 	}

@@ -166,8 +166,8 @@ func (s *Store) IsGiven(id ID) bool {
 	return s.given[id]
 }
 
-// Addresses are the words of Bind or RDMABind. The caller does not change them.
-func (s *Store) Addresses(id ID) []string { return listOf[[]string](s, id) }
+// Words are those of a list of addresses or secrets, such as Bind. The caller does not change them.
+func (s *Store) Words(id ID) []string { return listOf[[]string](s, id) }
 
 // SavePoints are the points of Save. The caller does not change them.
 func (s *Store) SavePoints() []SavePoint { return savePoints(s.value(Save)) }

@@ -22,10 +22,10 @@ requirepass "a b"
 	if s.Uint(MaxMemory) != 1<<64-1 || s.Int(MaxMemoryClients) != -5 {
 		t.Errorf("maxmemory %d, maxmemory-clients %d", s.Uint(MaxMemory), s.Int(MaxMemoryClients))
 	}
-	if got := s.Addresses(Bind); !slices.Equal(got, []string{"127.0.0.1", "-::1"}) {
+	if got := s.Words(Bind); !slices.Equal(got, []string{"127.0.0.1", "-::1"}) {
 		t.Errorf("bind %q", got)
 	}
-	if got := s.Addresses(RDMABind); len(got) != 0 {
+	if got := s.Words(RDMABind); len(got) != 0 {
 		t.Errorf("rdma-bind %q", got)
 	}
 	if got := s.SavePoints(); !slices.Equal(got, []SavePoint{{60, 5}, {1, 0}}) {
