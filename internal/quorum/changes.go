@@ -1,0 +1,218 @@
+package quorum
+
+import "slices"
+
+// changes makes a leader's changes of the metadata, one at a time.
+//
+// A server joins in single steps: the old identity at its address is removed, the new one is added as a learner, and
+// it gets a vote when it has caught up. The leader acts only on an identity that it has probed itself.
+type changes struct {
+	t          *tenure
+	queue      []request // the first may be proposed
+	index      uint64    // of that proposal; 0 if there is none
+	removes    bool      // that proposal removes a member
+	candidates []Member  // servers that were found at a member's address under another identity
+}
+
+// request is a change that waits for its turn.
+type request struct {
+	// prepare returns the change, once all earlier ones are committed.
+	prepare func(*Metadata) (change, error)
+	done    func(error) // nil if nobody waits
+}
+
+// Add makes room for a member. A server that is empty and has this address then joins by itself.
+func (n *Node) Add(addr Addr, done func(error)) {
+	n.request(done, func(meta *Metadata) (change, error) {
+		switch _, taken := meta.find(func(m Member) bool { return m.Addr.overlaps(addr) }); {
+		case taken:
+			return change{}, ErrIsMember
+		case len(meta.Members) >= MaxMembers:
+			return change{}, ErrTooMany
+		}
+		return change{Put: &Member{Addr: addr}}, nil
+	})
+}
+
+// Remove removes the member with the host and the client port of addr.
+func (n *Node) Remove(addr Addr, done func(error)) {
+	n.request(done, func(meta *Metadata) (change, error) {
+		member, ok := meta.memberAt(addr)
+		c := change{Remove: &member.Addr}
+		switch {
+		case !ok:
+			return change{}, ErrNotMember
+		case member.ID == n.id:
+			return change{}, ErrIsLeader
+		case !meta.with(c, 0).majority(n.tenure.followers.up):
+			return change{}, ErrNoMajority
+		}
+		return c, nil
+	})
+}
+
+// Share changes shared settings or users. It is done when this member has put them into effect.
+func (n *Node) Share(shared *Shared, done func(error)) {
+	n.request(done, func(*Metadata) (change, error) { return change{Shared: shared}, nil })
+}
+
+func (n *Node) request(done func(error), prepare func(*Metadata) (change, error)) {
+	switch t := n.tenure; {
+	case t == nil:
+		n.do(Answer{done, ErrNotLeader})
+	case t.handover != nil:
+		n.do(Answer{done, ErrHandingOver})
+	default:
+		t.changes.queue = append(t.changes.queue, request{prepare, done})
+	}
+}
+
+func (c *changes) idle() bool { return len(c.queue) == 0 }
+
+func (c *changes) advance() {
+	if c.index != 0 && c.inEffect() {
+		c.answer(nil)
+		c.plan()
+	}
+	for c.index == 0 && !c.idle() && c.t.established {
+		c.propose()
+	}
+}
+
+// inEffect reports whether the proposal is committed, and this member acts on it even after a restart. Otherwise it
+// could wait for the vote of a server that an operator has removed and switched off.
+func (c *changes) inEffect() bool {
+	n := c.t.n
+	return n.committed.index >= c.index && n.log.State().Commit >= c.index && n.data.isConfigured()
+}
+
+// holdsEffects reports whether a member is about to be removed, and must not get later entries. After a crash, the
+// others may not know that the removal was committed, and need its vote. With a longer log than theirs it would refuse
+// that, and never stand for election itself.
+func (c *changes) holdsEffects() bool { return c.removes && c.t.n.committed.index < c.index }
+
+// propose proposes the first request, or answers it with an error.
+func (c *changes) propose() {
+	t, meta := c.t, c.t.n.committed.meta
+	next, err := c.queue[0].prepare(meta)
+	if err == nil && !meta.majority(t.followers.up) {
+		err = ErrNoMajority
+	}
+	if err != nil {
+		c.answer(err)
+		return
+	}
+	var taken bool
+	if conf := meta.confChange(next); conf != nil {
+		conf.Context = mustJSON(next)
+		taken = t.proposed(t.n.raft.node.ProposeConfChange(conf))
+	} else {
+		taken = t.propose(append([]byte{kindChange}, mustJSON(next)...))
+	}
+	if !taken {
+		c.answer(ErrNotLeader)
+		return
+	}
+	c.index, c.removes = t.lastIndex, next.Remove != nil
+}
+
+// answer ends the first request.
+func (c *changes) answer(err error) {
+	if done := c.queue[0].done; done != nil {
+		c.t.n.do(Answer{done, err})
+	}
+	c.queue, c.index = c.queue[1:], 0
+}
+
+// abandon ends all requests with the tenure.
+func (c *changes) abandon() {
+	if c.index != 0 {
+		c.answer(ErrUnknown)
+	}
+	for !c.idle() {
+		c.answer(ErrNotLeader)
+	}
+}
+
+// found notes the server at a member's address. id is 0 if none is there that could join.
+func (c *changes) found(addr Addr, id ID) {
+	c.candidates = slices.DeleteFunc(c.candidates, func(m Member) bool { return m.Addr == addr })
+	if id != 0 {
+		c.candidates = append(c.candidates, Member{Addr: addr, ID: id})
+		c.plan()
+	}
+}
+
+// plan queues the next change that the group needs, if nothing else is under way.
+func (c *changes) plan() {
+	t := c.t
+	if !c.idle() || !t.established || t.handover != nil || !t.n.committed.meta.majority(t.followers.up) {
+		return
+	}
+	if t.n.data.state == standalone { // it must stay the only voter until its writes go through the log
+		return
+	}
+	for _, planner := range [...]func(*Metadata) *change{c.admit, c.promote, c.form, c.raiseLevel} {
+		if next := planner(t.n.committed.meta); next != nil {
+			c.queue = append(c.queue, request{prepare: func(*Metadata) (change, error) { return *next, nil }})
+			return
+		}
+	}
+}
+
+// admit returns the next step of a candidate towards being a learner.
+func (c *changes) admit(meta *Metadata) *change {
+	n := c.t.n
+	for _, candidate := range c.candidates {
+		present, listed := meta.memberAt(candidate.Addr)
+		_, known := meta.member(candidate.ID)
+		switch {
+		case !listed || known || c.t.followers.up(present):
+		case present.ID != 0:
+			n.noticef("The server at %s has a new identity. Removing its old one.", present.Addr)
+			return &change{Put: &Member{Addr: present.Addr}}
+		default:
+			n.noticef("The server at %s joins the group.", present.Addr)
+			c.found(candidate.Addr, 0)
+			return &change{Put: &Member{Addr: present.Addr, ID: candidate.ID}}
+		}
+	}
+	return nil
+}
+
+func (c *changes) promote(meta *Metadata) *change {
+	for _, m := range meta.Members {
+		if !m.Voter && c.t.followers.caughtUp(m) {
+			c.t.n.noticef("The member %s has caught up, and gets a vote.", m.Addr)
+			m.Voter = true
+			return &change{Put: &m}
+		}
+	}
+	return nil
+}
+
+func (c *changes) form(meta *Metadata) *change {
+	if settled, _ := meta.voters(c.t.followers.settled); meta.Formed || settled < len(meta.Members) {
+		return nil
+	}
+	c.t.n.noticef("All %d members vote. The group has formed.", len(meta.Members))
+	return &change{Formed: true}
+}
+
+// raiseLevel moves to the highest format level that all members have announced in this term.
+func (c *changes) raiseLevel(meta *Metadata) *change {
+	level := c.t.n.cfg.Level
+	for _, m := range meta.Members {
+		switch f := c.t.followers.of(m.ID); {
+		case !c.t.followers.up(m):
+			return nil
+		case f != nil:
+			level = min(level, f.report.Level)
+		}
+	}
+	if level <= meta.Level {
+		return nil
+	}
+	c.t.n.noticef("All members read the format level %d. The group moves on to it.", level)
+	return &change{Level: level}
+}

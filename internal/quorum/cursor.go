@@ -1,0 +1,43 @@
+package quorum
+
+import (
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"sigrun/internal/quorum/wal"
+)
+
+// readSize is how many bytes of entries are read from the log at once.
+const readSize = 4 << 20
+
+// cursor moves through the log.
+type cursor struct {
+	position
+	whole position // the last one at which no unit was unfinished; a snapshot can continue from there
+}
+
+func newCursor(p position) cursor { return cursor{position: p, whole: p} }
+
+func (c *cursor) advance(e *pb.Entry) (content, error) {
+	found, err := c.position.advance(e)
+	if c.partial == 0 {
+		c.whole = c.position
+	}
+	return found, err
+}
+
+// replay takes the log's entries up to an index as committed. The library is not running.
+func (c *cursor) replay(log *wal.Log, last uint64) error {
+	for c.index < last {
+		entries, err := log.Entries(c.index+1, last+1, readSize)
+		if err != nil {
+			return err
+		}
+		for _, e := range entries {
+			if _, err := c.advance(e); err != nil {
+				return err
+			}
+		}
+	}
+	log.Applied(c.index)
+	return nil
+}

@@ -1,0 +1,282 @@
+package quorum
+
+import (
+	"errors"
+	"fmt"
+
+	"go.etcd.io/raft/v3"
+)
+
+// dataState says what the keyspace holds.
+//
+//	unloaded ─Load→ clean ─Follow→ following ─Lead→ leading ─Resign→ resigned ─all committed→ clean
+//	    ↑             ↑                                 │Depose           │Depose
+//	    └─ not all ───┴─ all committed ──── doubtful ←──┴─────────────────┘
+type dataState uint8
+
+const (
+	unloaded   dataState = iota // nothing that may be shown
+	clean                       // a committed prefix, which clients do not see yet
+	following                   // a committed prefix
+	leading                     // commands run
+	resigned                    // no more commands run, and their replies are being released
+	doubtful                    // effects of a past tenure, which may yet be committed
+	standalone                  // commands run, but there is no group yet
+)
+
+// data decides the jobs of the keyspace.
+type data struct {
+	n     *Node
+	state dataState
+	job   Job // the running one, or nil
+
+	offset     uint64   // the keyspace holds the effects before it; in the state leading also later ones
+	read       cursor   // the effects up to here are applied, or on their way
+	applied    position // those up to here are applied
+	unfinished [][]byte // the effects of read.partial, as far as they lie beyond offset
+	caughtUp   bool     // with Node.committed, at some time since the last load
+	needsCut   uint64   // see Report.NeedsCut
+	discarded  bool     // the content is void, whatever the running job returns
+
+	configured *Shared
+	tenure     *tenure // whose commands have run, until the state is clean or unloaded again
+}
+
+// loaded reports whether the member could lead soon.
+func (d *data) loaded() bool { return d.caughtUp && !d.discarded }
+
+// isConfigured reports whether the committed settings and users, if there are any, are in effect.
+func (d *data) isConfigured() bool {
+	shared := d.n.committed.meta.Shared
+	return shared == nil || shared == d.configured
+}
+
+// backlog is how many committed bytes wait to be applied.
+func (d *data) backlog() uint64 {
+	if d.state != following || d.n.committed.end < d.offset {
+		return 0
+	}
+	return d.n.committed.end - d.offset
+}
+
+// committedOffset returns the offset before which the keyspace's effects are known to be committed, and on this disk.
+func (d *data) committedOffset() uint64 {
+	if d.tenure != nil {
+		return min(d.tenure.effects.released, d.n.committed.end)
+	}
+	return d.offset
+}
+
+func (d *data) start(j Job) {
+	d.job = j
+	d.n.do(j)
+}
+
+func (d *data) advance() {
+	if d.state == leading && !d.tenure.ended {
+		d.read, d.applied = newCursor(d.n.committed.whole), d.n.committed.whole
+		d.offset = d.tenure.effects.released
+	}
+	if d.job != nil {
+		return
+	}
+	d.settle()
+	switch acting := d.state == leading || d.state == resigned; {
+	case acting && d.tenure.ended:
+		d.start(Depose{})
+	case !d.isConfigured():
+		d.start(Configure{Shared: d.n.committed.meta.Shared})
+	case d.state == unloaded:
+		d.load()
+	case d.state == clean && d.n.group != "":
+		d.start(Follow{Group: d.n.group, Offset: d.offset})
+	case d.state == following, d.state == standalone:
+		d.follow()
+	case d.state == leading && d.tenure.handover.wantsResignation():
+		d.start(Resign{})
+	}
+}
+
+// settle makes the changes of the state that need no job.
+func (d *data) settle() {
+	switch {
+	case d.state == resigned && !d.tenure.ended && d.tenure.effects.released == d.offset:
+		d.state, d.tenure = clean, nil
+	case d.state == doubtful && !d.discarded:
+		d.judge()
+	}
+	if d.discarded && d.state != leading && d.state != resigned {
+		d.unload()
+	}
+}
+
+// judge decides whether a deposed leader can keep its data: only if all that it ran was proposed, and those very
+// entries are committed. An entry with the same index and term is the same entry, and so are all before it.
+func (d *data) judge() {
+	n, t := d.n, d.tenure
+	last := t.effects.last()
+	kept := false
+	switch {
+	case d.offset != t.effects.end:
+	case d.offset == t.effects.released:
+		kept = true
+	case n.committed.index >= last.index:
+		term, err := n.log.Term(last.index)
+		kept = err == nil && term == t.term
+	case n.committed.term <= t.term && n.founding == nil:
+		return // it is too early to tell
+	}
+	if kept {
+		d.state, d.tenure = clean, nil
+		return
+	}
+	n.noticef("This member has run writes that the group will never commit. It loads its data again.")
+	d.unload()
+}
+
+// discard makes the data void as soon as no command runs on them.
+func (d *data) discard() { d.discarded, d.needsCut = true, 0 }
+
+func (d *data) unload() {
+	d.state, d.tenure, d.unfinished = unloaded, nil, nil
+	d.caughtUp, d.discarded = false, false
+	d.n.snapshots.spoil()
+}
+
+// tenureEnded hurries the end of a tenure whose commands may still be running.
+func (d *data) tenureEnded(t *tenure) {
+	if d.tenure == t {
+		d.n.do(Fence{})
+		d.n.snapshots.spoil()
+	}
+}
+
+func (d *data) load() {
+	n := d.n
+	switch snapshot := n.log.Snapshot(); {
+	case n.founding.loadsFiles():
+		d.start(LoadFiles{})
+	case n.group != "" && n.committed.index > 0 && snapshot.Offset >= d.needsCut:
+		d.start(Load{})
+	}
+}
+
+// follow applies what is committed, and takes the lead when there is nothing left.
+func (d *data) follow() {
+	n := d.n
+	for d.job == nil && d.state == following && d.read.index < n.committed.index && !d.discarded && !n.failed {
+		d.applyNext()
+	}
+	if d.job != nil || d.state == unloaded || d.discarded || n.failed {
+		return
+	}
+	d.caughtUp = true
+	if t := n.tenure; t.mayServe() {
+		if d.offset != t.effects.end {
+			panic(fmt.Sprintf("BUG: quorum: the data end at %d, and the log at %d", d.offset, t.effects.end))
+		}
+		d.tenure = t
+		d.start(Lead{Group: n.group, Term: t.term, Offset: d.offset})
+	}
+}
+
+// applyNext reads some committed entries, and starts a job for the units that they complete.
+func (d *data) applyNext() {
+	n := d.n
+	entries, err := n.log.Entries(d.read.index+1, n.committed.index+1, readSize)
+	if errors.Is(err, raft.ErrCompacted) { // the leader's snapshot has replaced them
+		d.unload()
+		d.load()
+		return
+	}
+	var effects [][]byte
+	for i := 0; i < len(entries) && err == nil; i++ {
+		if entries[i].GetTerm() != d.read.term {
+			d.unfinished = nil
+		}
+		var found content
+		found, err = d.read.advance(entries[i])
+		d.collect(found.effects)
+		if d.read.partial == 0 {
+			effects, d.unfinished = append(effects, d.unfinished...), nil
+		}
+	}
+	switch {
+	case err != nil:
+		n.readFailed(err)
+	case len(effects) > 0:
+		d.start(Apply{Effects: effects})
+	default:
+		d.applied = d.read.whole
+	}
+}
+
+// collect keeps the effects that were just read, without those that the keyspace has. It has them from a snapshot
+// whose cut lies behind its entry, or from its own time as the leader.
+func (d *data) collect(effects []byte) {
+	end := d.read.end + d.read.partial
+	if len(effects) == 0 || end <= d.offset {
+		return
+	}
+	fresh := min(end-d.offset, uint64(len(effects)))
+	d.unfinished = append(d.unfinished, effects[uint64(len(effects))-fresh:])
+}
+
+// Done reports the end of the running Job.
+func (n *Node) Done(r Result) {
+	d := &n.data
+	finished := d.job
+	d.job = nil
+	switch j := finished.(type) {
+	case LoadFiles, Load:
+		d.loadEnded(r)
+	case Follow:
+		d.state = following
+	case Apply:
+		d.applyEnded(r.Err)
+	case Configure:
+		d.configured = j.Shared
+	case Lead:
+		d.state = leading
+		d.tenure.setServing(!d.tenure.ended)
+	case Resign:
+		d.state, d.offset = resigned, r.Offset
+		d.discarded = d.discarded || r.Err != nil
+		d.tenure.setServing(false)
+	case Depose:
+		d.state, d.offset = doubtful, r.Offset
+		d.discarded = d.discarded || r.Err != nil
+	}
+}
+
+func (d *data) loadEnded(r Result) {
+	if d.discarded { // a repair may have taken the file away
+		return
+	}
+	start, err := positionOf(r.Snapshot)
+	if err = errors.Join(r.Err, err); err != nil {
+		d.n.readFailed(fmt.Errorf("loading the data: %w", err))
+		return
+	}
+	d.restartAt(start, r.Snapshot.Offset)
+	d.state, d.needsCut = clean, 0
+}
+
+// restartAt says that the keyspace holds the effects before offset, and that the log continues after start.
+func (d *data) restartAt(start position, offset uint64) {
+	d.read, d.applied, d.offset, d.unfinished = newCursor(start), start, offset, nil
+}
+
+func (d *data) applyEnded(err error) {
+	switch {
+	case d.discarded:
+	case err != nil:
+		d.n.warnf("A committed effect has failed on this member: %v. It goes on voting, and asks the leader for a "+
+			"fresh snapshot.", err)
+		d.unload()
+		d.needsCut = d.read.end
+	default:
+		d.offset, d.applied = d.read.end, d.read.whole
+		d.caughtUp = d.caughtUp || d.backlog() <= uint64(d.n.cfg.EntrySize)
+	}
+}

@@ -1,0 +1,268 @@
+package quorum
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"sigrun/internal/quorum/wal"
+)
+
+const (
+	// suspicionRetry is the pause between the probes of a leader whose link has broken. One probe is not enough,
+	// because a dying process still accepts connections for a moment.
+	suspicionRetry = 10 * time.Millisecond
+	// probePeriod is the longest pause between two probes of a server that answers. The pause grows to that.
+	probePeriod = time.Second
+	// patience is how long a problem must last before it is logged. Most vanish while the servers start.
+	patience = 2 * time.Second
+)
+
+// discovery probes the addresses at which something is amiss: all of them without a leader, and on the leader those of
+// the members that are silent. From the answers a server learns its own address, a founder that it may found, a leader
+// whom to admit, and a follower that its leader is dead.
+type discovery struct {
+	n        *Node
+	contacts []*contact
+	// sender is the last member that was heard. A new member knows no other address until it has a snapshot.
+	sender     Member
+	suspecting bool          // the link to the leader has broken
+	retryAt    time.Duration // of the next probe of that leader
+	own        problem       // about this server
+}
+
+// contact is what is known about one address.
+type contact struct {
+	addr    Addr
+	probing bool
+	probeAt time.Duration // the next probe waits until then
+	pause   time.Duration
+	hello   *Hello // the answer to the last probe, or nil
+	seenAt  time.Duration
+	problem problem
+}
+
+// problem is something that an operator has to repair. It is logged once, when it has lasted.
+type problem struct {
+	text   string
+	since  time.Duration
+	logged bool
+}
+
+func (p *problem) set(n *Node, text string) {
+	if text != p.text {
+		*p = problem{text: text, since: n.now}
+	}
+	if text != "" && !p.logged && n.now-p.since >= patience {
+		p.logged = true
+		n.warnf("%s", text)
+	}
+}
+
+// Hello returns the answer to another server's probe.
+func (n *Node) Hello() Hello {
+	meta := n.committed.meta
+	return Hello{
+		ID: n.id, Group: n.group, Belonged: n.group != "" || n.id == 0 || n.log.Belonged(),
+		HasFiles: n.cfg.HasFiles, Serving: n.data.state == standalone,
+		Self: n.discovery.ownAddr(), List: n.cfg.Members, Layout: n.cfg.Layout,
+		Level: n.cfg.Level, Version: n.cfg.Facts().Version,
+		Term: n.raft.term(), Leads: n.tenure != nil, Members: meta.Members, MembersAge: meta.Index,
+	}
+}
+
+func (d *discovery) contact(addr Addr) *contact {
+	for _, c := range d.contacts {
+		if c.addr == addr {
+			return c
+		}
+	}
+	c := &contact{addr: addr}
+	d.contacts = append(d.contacts, c)
+	return c
+}
+
+func (d *discovery) heard(id ID, addr Addr) {
+	if !addr.IsZero() {
+		d.sender = Member{Addr: addr, ID: id}
+	}
+}
+
+// addrOf returns the address of an identity.
+func (d *discovery) addrOf(id ID) (Addr, bool) {
+	if member, ok := d.n.committed.meta.member(id); ok {
+		return member.Addr, true
+	}
+	if id == d.sender.ID && id != 0 {
+		return d.sender.Addr, true
+	}
+	return Addr{}, false
+}
+
+// targets returns the addresses that need probes now.
+func (d *discovery) targets() (addrs []Addr) {
+	n := d.n
+	if n.tenure == nil && n.raft != nil && n.raft.leader != 0 {
+		return nil
+	}
+	for _, m := range n.committed.meta.Members {
+		inTouch := m.ID == n.id || n.tenure != nil && n.tenure.followers.up(m)
+		if !inTouch {
+			addrs = append(addrs, m.Addr)
+		}
+	}
+	if _, isMember := n.committed.meta.member(n.id); isMember {
+		return addrs
+	}
+	for _, addr := range n.cfg.Members {
+		if addr != n.self && !slices.Contains(addrs, addr) {
+			addrs = append(addrs, addr)
+		}
+	}
+	return addrs
+}
+
+func (d *discovery) beat() {
+	targets := d.targets()
+	for _, addr := range targets {
+		if c := d.contact(addr); d.n.now >= c.probeAt {
+			d.probe(c)
+		}
+	}
+	d.contacts = slices.DeleteFunc(d.contacts, func(c *contact) bool {
+		return !c.probing && !slices.Contains(targets, c.addr)
+	})
+	d.own.set(d.n, d.ownProblem())
+}
+
+func (d *discovery) probe(c *contact) {
+	if !c.probing {
+		c.probing = true
+		d.n.do(Probe{c.addr})
+	}
+}
+
+func (d *discovery) suspectLeader() { d.suspecting = true }
+
+func (d *discovery) advance() {
+	n := d.n
+	if !d.suspecting || n.raft == nil || n.now < d.retryAt {
+		return
+	}
+	if addr, ok := d.addrOf(n.raft.leader); ok {
+		d.retryAt = n.now + suspicionRetry
+		d.probe(d.contact(addr))
+	}
+}
+
+// Probed reports the end of a Probe. hello is nil after an error.
+func (n *Node) Probed(addr Addr, hello *Hello, err error) {
+	d := &n.discovery
+	c := d.contact(addr)
+	c.probing, c.hello = false, hello
+	if hello != nil {
+		c.seenAt = n.now
+	}
+	if errors.Is(err, ErrRefused) { // that costs next to nothing, and the server may be back at any moment
+		c.pause = 0
+	}
+	c.probeAt = n.now + c.pause
+	c.pause = min(c.pause+Beat/4, probePeriod)
+	if hello != nil && hello.ID == n.id && n.id != 0 {
+		d.foundSelf(c)
+		return
+	}
+	obstacle := d.obstacle(addr, hello, err)
+	c.problem.set(n, obstacle)
+	switch {
+	case n.tenure != nil:
+		n.tenure.changes.found(addr, candidate(addr, hello, obstacle))
+	case n.raft != nil:
+		d.checkLeader(addr, hello, err)
+	default:
+		d.foundIfFirst()
+	}
+}
+
+func (d *discovery) foundSelf(c *contact) {
+	n := d.n
+	if n.self.IsZero() {
+		n.self = c.addr
+		d.foundIfFirst()
+	} else if n.self != c.addr {
+		c.problem.set(n, fmt.Sprintf("%s and %s both lead to this server. List each member once in quorum-members.",
+			n.self, c.addr))
+		c.hello = nil
+	}
+}
+
+// candidate returns the identity that a leader may admit at an address, or 0.
+func candidate(addr Addr, hello *Hello, obstacle string) ID {
+	if hello == nil || obstacle != "" || hello.Self != addr {
+		return 0
+	}
+	return hello.ID
+}
+
+// checkLeader ends the wait for a leader whose process is gone.
+func (d *discovery) checkLeader(addr Addr, hello *Hello, err error) {
+	n := d.n
+	leader, known := d.addrOf(n.raft.leader)
+	if !d.suspecting || !known || addr != leader {
+		return
+	}
+	restarted := hello != nil && (hello.ID != n.raft.leader || !hello.Leads && hello.Term >= n.raft.hard.Term)
+	if restarted || errors.Is(err, ErrRefused) {
+		d.suspecting = false
+		n.election.expire()
+	}
+}
+
+// foundIfFirst founds a group if this server is the first of its list, and all others have never had one. A majority is
+// not enough: two members that have lost their disks would then start again from nothing.
+func (d *discovery) foundIfFirst() {
+	n := d.n
+	isFirst := n.self == n.cfg.Members[0]
+	if !isFirst || n.Hello().Belonged || n.founding != nil {
+		return
+	}
+	for _, addr := range n.cfg.Members[1:] {
+		hello := d.contact(addr).hello
+		if hello == nil || hello.Belonged || hello.Self != addr || d.obstacle(addr, hello, nil) != "" {
+			return
+		}
+	}
+	n.founding = newFounding(n, nil)
+}
+
+// invited joins the group of a leader that has admitted this server's identity.
+func (d *discovery) invited(m Message) {
+	n := d.n
+	fromLeader := m.Raft.GetType() == pb.MsgApp || m.Raft.GetType() == pb.MsgHeartbeat
+	if !fromLeader || n.founding != nil || n.data.state == standalone {
+		return
+	}
+	n.noticef("Joining the group of %s.", m.FromAddr)
+	n.group = m.Group
+	log, identity := n.log, wal.Identity{Group: m.Group, Member: uint64(n.id)}
+	n.disk.run(func() error { return log.Restart(identity, wal.State{}, nil) }, func() {
+		n.raft = newConsensus(n)
+		n.election.start()
+	})
+}
+
+// ownAddr is this member's address, as far as it knows.
+func (d *discovery) ownAddr() Addr {
+	if member, ok := d.n.committed.meta.member(d.n.id); ok {
+		return member.Addr
+	}
+	return d.n.self
+}
+
+// envelope addresses something from this member to another.
+func (d *discovery) envelope(to ID) Envelope {
+	return Envelope{Group: d.n.group, From: d.n.id, To: to, FromAddr: d.ownAddr()}
+}

@@ -1,0 +1,25 @@
+// Package quorum is one member of a quorum group, as a state machine around etcd's Raft library.
+//
+// The leader runs commands first, and replicates their effects afterwards. Replies wait until those are committed.
+// Followers apply committed effects only. docs/internals/quorum.md has the design and its reasons.
+//
+// A [Node] reads its log, but it writes no file, opens no socket, reads no clock and takes no lock. A driver reports
+// events to it, and carries out the actions that it returns. Package quorum/member does that in a server, and
+// test/sim/quorum in a simulation. A step is [Node.At], any number of events, and [Node.Actions].
+//
+// Each part of a node has its own type and file:
+//
+//	consensus   the library's RawNode, and what it has committed
+//	disk        the queue of writes to the log
+//	election    when a follower stands for election
+//	tenure      one term as the leader: proposals, the lease, the followers' progress
+//	notices     the leader's news of commits, which can wait a moment
+//	changes     the leader's changes of the metadata: members, shared settings, the format level
+//	handover    the planned end of a tenure
+//	data        which job the keyspace does next: load, apply, lead or step back
+//	snapshots   taking, sending and installing them, and dropping the log behind them
+//	discovery   probing the other addresses, and explaining what is wrong with them
+//	founding    the first snapshot of a new group
+//
+// An offset counts the bytes of effects since the group was founded. An index counts the entries of the log.
+package quorum

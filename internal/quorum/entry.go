@@ -1,0 +1,148 @@
+package quorum
+
+import (
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
+
+	"sigrun/internal/quorum/wal"
+)
+
+// The data of a normal entry is empty for the first entry of a term. Otherwise its first byte is its kind:
+//
+//	kindEffects, kindPartial  the offset of the first effect, in 8 bytes, little-endian; then bytes of the feed
+//	kindChange                a change, in JSON
+//	kindHandover              nothing more
+//
+// A change that the library has to know is in the context of a ConfChange entry instead.
+const (
+	kindEffects  byte = 1 + iota // it ends with a whole unit of the feed
+	kindPartial                  // a later entry of the same term has to complete it
+	kindChange                   // it changes the metadata
+	kindHandover                 // its leader has given up the lease, and will serve nobody in this term
+)
+
+const effectsHeaderSize = 1 + 8
+
+// effectsEntry returns the data of an entry for the concatenation of parts.
+func effectsEntry(offset uint64, parts [][]byte, whole bool) []byte {
+	size := effectsHeaderSize
+	for _, part := range parts {
+		size += len(part)
+	}
+	data := append(make([]byte, 0, size), kindPartial)
+	if whole {
+		data[0] = kindEffects
+	}
+	data = binary.LittleEndian.AppendUint64(data, offset)
+	for _, part := range parts {
+		data = append(data, part...)
+	}
+	return data
+}
+
+// mustJSON encodes one of this package's types, all of which can be encoded.
+func mustJSON(v any) []byte {
+	text, err := json.Marshal(v)
+	if err != nil {
+		panic("BUG: quorum: " + err.Error())
+	}
+	return text
+}
+
+// position is a place in the log, with what the entries up to there add up to.
+type position struct {
+	index, term uint64
+	end         uint64 // the offset after the last whole unit
+	partial     uint64 // bytes after end that a later entry has to complete
+	handedOver  bool   // no lease is left: the last entry is of kindHandover, or there is none
+	meta        *Metadata
+}
+
+// content is what an entry means besides its effect on a position.
+type content struct {
+	effects    []byte         // they begin where the position ended before, with its partial bytes
+	confChange *pb.ConfChange // nil for most entries
+}
+
+var errEntryKind = errors.New("its kind is unknown; a newer release of Sigrun may have written it")
+
+// advance moves p over the next entry.
+func (p *position) advance(e *pb.Entry) (c content, err error) {
+	if e.GetTerm() != p.term {
+		p.partial = 0 // its leader did not live to complete the unit
+	}
+	p.index, p.term, p.handedOver = e.GetIndex(), e.GetTerm(), false
+	switch data := e.GetData(); {
+	case e.GetType() == pb.EntryConfChange:
+		c.confChange = new(pb.ConfChange)
+		if err = proto.Unmarshal(data, c.confChange); err == nil {
+			err = p.change(c.confChange.GetContext())
+		}
+	case len(data) == 0:
+	case (data[0] == kindEffects || data[0] == kindPartial) && len(data) >= effectsHeaderSize:
+		c.effects = data[effectsHeaderSize:]
+		err = p.extend(binary.LittleEndian.Uint64(data[1:]), len(c.effects), data[0] == kindEffects)
+	case data[0] == kindChange:
+		err = p.change(data[1:])
+	case data[0] == kindHandover:
+		p.handedOver = true
+	default:
+		err = errEntryKind
+	}
+	if err != nil {
+		return content{}, fmt.Errorf("entry %d of the group's log: %w", p.index, err)
+	}
+	return c, nil
+}
+
+func (p *position) extend(offset uint64, size int, whole bool) error {
+	if want := p.end + p.partial; offset != want {
+		return fmt.Errorf("it begins at offset %d instead of %d", offset, want)
+	}
+	p.partial += uint64(size)
+	if whole {
+		p.end += p.partial
+		p.partial = 0
+	}
+	return nil
+}
+
+func (p *position) change(text []byte) error {
+	var c change
+	if err := json.Unmarshal(text, &c); err != nil {
+		return err
+	}
+	p.meta = p.meta.with(c, p.index)
+	return nil
+}
+
+// snapshotMeta is the content of wal.Snapshot.Meta, in JSON.
+type snapshotMeta struct {
+	*Metadata
+	// End is the offset after the snapshot's entry. The cut may lie further on. End is nil in the first snapshot of a
+	// group, whose log begins at the cut.
+	End *uint64 `json:",omitempty"`
+}
+
+// positionOf returns the place after which the log continues a snapshot.
+func positionOf(s wal.Snapshot) (position, error) {
+	meta := snapshotMeta{Metadata: new(Metadata)}
+	if s.Index == 0 {
+		return position{meta: meta.Metadata}, nil
+	}
+	if err := json.Unmarshal(s.Meta, &meta); err != nil {
+		return position{}, fmt.Errorf("the metadata of the group's snapshot: %w", err)
+	}
+	p := position{index: s.Index, term: s.Term, end: s.Offset, meta: meta.Metadata}
+	if meta.End != nil {
+		p.end = *meta.End
+	} else {
+		p.handedOver = true // a new group has had no lease
+	}
+	return p, nil
+}

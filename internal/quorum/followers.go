@@ -1,0 +1,225 @@
+package quorum
+
+import (
+	"slices"
+	"time"
+
+	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
+)
+
+// maxClockSkew is the difference of the wall clocks, in milliseconds, that is worth a warning.
+const maxClockSkew = 1000
+
+// followers is what a leader knows about the other members.
+type followers struct {
+	t   *tenure
+	all []*follower
+	// recent is the commit indexes of the last beats, oldest first. A follower that has the oldest has caught up.
+	recent [3]uint64
+}
+
+type follower struct {
+	id       ID
+	heardAt  time.Duration // or when the leader first knew of it
+	heard    bool
+	broken   bool          // its link has broken since it was last heard
+	match    uint64        // it has synced the log up to this index
+	movedAt  time.Duration // when match last grew
+	report   Report        // its last one
+	silent   bool          // for a whole timeout
+	skewed   int           // for how many reports in a row its clock has differed
+	sending  bool          // a snapshot is on its way to it
+	sentAt   time.Duration // when the last one ended
+	sentFrom uint64        // the index of the last one
+	resendAt time.Duration // the next one waits until then, because the last one has failed
+	deferred bool          // one is waiting
+}
+
+// of returns the follower with an identity, or nil if that is no other member's.
+func (fs *followers) of(id ID) *follower {
+	n := fs.t.n
+	for _, f := range fs.all {
+		if f.id == id {
+			return f
+		}
+	}
+	if _, ok := n.committed.meta.member(id); !ok || id == n.id {
+		return nil
+	}
+	f := &follower{id: id, heardAt: n.now, movedAt: n.now}
+	fs.all = append(fs.all, f)
+	return f
+}
+
+func (fs *followers) received(m *pb.Message) {
+	f, now := fs.of(ID(m.GetFrom())), fs.t.n.now
+	if f == nil {
+		return
+	}
+	f.heardAt, f.heard, f.broken = now, true, false
+	if m.GetType() == pb.MsgAppResp && !m.GetReject() && m.GetIndex() > f.match {
+		f.match, f.movedAt = m.GetIndex(), now
+	}
+}
+
+// unreachable counts a member as down until it is heard again, so that its address is probed at once.
+func (fs *followers) unreachable(id ID) {
+	if f := fs.of(id); f != nil {
+		f.broken = true
+	}
+}
+
+func (fs *followers) reported(from ID, r *Report) {
+	if f := fs.of(from); f != nil {
+		f.report = *r
+		fs.checkClock(f)
+	}
+}
+
+// checkClock warns of a lasting difference. A single report may just have been slow.
+func (fs *followers) checkClock(f *follower) {
+	const reports = 50
+	n := fs.t.n
+	skew := f.report.Wall - n.cfg.Facts().Wall
+	if max(skew, -skew) < maxClockSkew {
+		f.skewed = 0
+		return
+	}
+	f.skewed++
+	if f.skewed == reports {
+		addr, _ := n.discovery.addrOf(f.id)
+		n.warnf("The clock of %s differs from this member's by %d ms. After a change of the leader, keys will expire "+
+			"that much sooner or later. Synchronize the clocks.", addr, skew)
+	}
+}
+
+func (fs *followers) beat() {
+	n := fs.t.n
+	copy(fs.recent[:], fs.recent[1:])
+	fs.recent[len(fs.recent)-1] = fs.t.commit
+	fs.all = slices.DeleteFunc(fs.all, func(f *follower) bool {
+		_, stays := n.committed.meta.member(f.id)
+		if !stays {
+			n.do(ClosePipes{f.id})
+		}
+		return !stays
+	})
+	for _, m := range n.committed.meta.Members {
+		if f := fs.of(m.ID); f != nil {
+			fs.checkSilence(m.Addr, f)
+			if f.deferred && !f.silent {
+				n.snapshots.send(f.id)
+			}
+		}
+	}
+	fs.report()
+}
+
+func (fs *followers) checkSilence(addr Addr, f *follower) {
+	n := fs.t.n
+	silent := n.now-f.heardAt >= n.cfg.Timeout
+	switch {
+	case silent && !f.silent:
+		n.warnf("The member %s does not answer.", addr)
+		n.do(ClosePipes{f.id})
+	case !silent && f.silent:
+		n.noticef("The member %s answers again.", addr)
+	}
+	f.silent = silent
+}
+
+// snapshotSent lets the library go on with a follower.
+func (fs *followers) snapshotSent(to ID, err error) {
+	n, f := fs.t.n, fs.of(to)
+	if f == nil {
+		return
+	}
+	f.sending, f.sentAt = false, n.now
+	status := raft.SnapshotFinish
+	if err != nil {
+		addr, _ := n.discovery.addrOf(to)
+		n.warnf("The snapshot did not reach %s: %v", addr, err)
+		status = raft.SnapshotFailure
+		f.sentFrom, f.resendAt = 0, n.now+snapshotRetry*n.cfg.Timeout
+	}
+	n.raft.node.ReportSnapshot(uint64(to), status)
+}
+
+// report sends the leader's report to all.
+func (fs *followers) report() {
+	n := fs.t.n
+	r := n.report()
+	r.Serving, r.Members = fs.t.serving, fs.statuses()
+	for _, m := range n.committed.meta.Members {
+		if m.ID != 0 && m.ID != n.id {
+			n.send(m.ID, Message{Report: r})
+		}
+	}
+}
+
+// up reports whether a member, which may be the leader, has been heard lately.
+func (fs *followers) up(m Member) bool {
+	n := fs.t.n
+	f := fs.of(m.ID)
+	return m.ID == n.id || f != nil && f.heard && !f.broken && n.now-f.heardAt < n.cfg.Timeout
+}
+
+// caughtUp reports whether a member is up and loaded, and has the recent entries.
+func (fs *followers) caughtUp(m Member) bool {
+	n := fs.t.n
+	if m.ID == n.id {
+		return n.data.loaded()
+	}
+	f := fs.of(m.ID)
+	return fs.up(m) && f.report.Loaded && f.match >= max(fs.recent[0], n.committed.meta.Index, 1)
+}
+
+// settled is caughtUp for a member that also knows the present members, and will after a restart. Until then, the loss
+// of another disk could leave it waiting for a voter that is gone.
+func (fs *followers) settled(m Member) bool {
+	n := fs.t.n
+	commit := n.log.State().Commit
+	if f := fs.of(m.ID); f != nil {
+		commit = f.report.Commit
+	}
+	return fs.caughtUp(m) && commit >= n.committed.meta.Index
+}
+
+// hasRoom reports whether a member's disk is not known to be full.
+func (fs *followers) hasRoom(m Member) bool {
+	if m.ID == fs.t.n.id {
+		return !fs.t.n.log.LowOnSpace()
+	}
+	f := fs.of(m.ID)
+	return f == nil || !f.report.DiskFull
+}
+
+// disksFull reports whether full disks leave no majority that can take writes.
+func (fs *followers) disksFull() bool {
+	meta := fs.t.n.committed.meta
+	withRoom, all := meta.voters(fs.hasRoom)
+	return withRoom < all && !meta.majority(func(m Member) bool { return fs.up(m) && fs.hasRoom(m) })
+}
+
+// allBehind reports whether some follower is applying, and none keeps up. A failover would then take long.
+func (fs *followers) allBehind() (behind bool) {
+	for _, f := range fs.all {
+		if f.silent || !f.report.Loaded {
+			continue
+		}
+		if f.report.Backlog < fs.t.n.cfg.MaxBehind {
+			return false
+		}
+		behind = true
+	}
+	return behind
+}
+
+// offset is how far a follower has synced the effects.
+func (fs *followers) offset(f *follower) uint64 {
+	if offset, ok := fs.t.effects.offsetAt(f.match); ok {
+		return offset
+	}
+	return f.report.Applied + f.report.Backlog
+}

@@ -1,0 +1,152 @@
+package quorum
+
+import (
+	"fmt"
+
+	"sigrun/internal/quorum/wal"
+)
+
+// founding makes this server the only voter of a new group. Its data become the first snapshot: those of its files,
+// those that it is serving, or in a recovery all that its log has. The others then join as empty servers do.
+//
+// Its methods work on nil.
+type founding struct {
+	n        *Node
+	done     func(error) // nil unless it is a recovery
+	prepared bool        // in a recovery: the whole log counts as committed
+	identity wal.Identity
+	writing  bool
+}
+
+func newFounding(n *Node, done func(error)) *founding {
+	r := n.cfg.Random
+	group := fmt.Sprintf("%016x%016x%08x", r.Uint64(), r.Uint64(), r.Uint64()>>32)
+	f := &founding{n: n, done: done, identity: wal.Identity{Group: group, Member: uint64(n.id)}}
+	if f.recovers() {
+		f.identity.Member = uint64(n.cfg.newID())
+	}
+	n.noticef("Founding the group %.8s.", group)
+	return f
+}
+
+// Recover founds a new group with all that this member has, committed or not. Empty servers at the members' addresses
+// join it. Members of the old group do not.
+func (n *Node) Recover(done func(error)) {
+	n.raft.drain()
+	var err error
+	switch {
+	case n.founding != nil:
+		err = ErrFounding
+	case n.raft == nil || n.committed.index == 0 || n.discovery.ownAddr().IsZero():
+		err = ErrNoData
+	case n.raft.leader != 0 || n.discovery.any(func(h *Hello) bool { return h.Leads && h.Group == n.group }):
+		err = ErrHasLeader
+	case n.data.needsCut != 0:
+		err = ErrDiverged
+	}
+	if err != nil {
+		n.do(Answer{done, err})
+		return
+	}
+	n.self = n.discovery.ownAddr()
+	n.leave()
+	n.snapshots.spoil()
+	n.founding = newFounding(n, done)
+}
+
+func (f *founding) recovers() bool { return f.done != nil }
+
+// loadsFiles reports whether the data have to come from the server's own files.
+func (f *founding) loadsFiles() bool { return f != nil && !f.recovers() }
+
+func (f *founding) cancel() {
+	if f != nil {
+		f.end(ErrNoData)
+	}
+}
+
+func (f *founding) end(err error) {
+	f.n.founding = nil
+	if f.recovers() {
+		f.n.do(Answer{f.done, err})
+	}
+}
+
+func (f *founding) advance() {
+	if f == nil || f.writing {
+		return
+	}
+	n := f.n
+	switch {
+	case f.recovers() && !f.prepared:
+		f.takeWholeLog()
+	case n.data.needsCut != 0:
+		f.end(ErrDiverged)
+		n.fail(ErrDiverged) // the library cannot resume with entries that were only taken for committed
+	case !f.hasData():
+	case n.snapshots.own != nil:
+		f.write()
+	case !n.snapshots.busy():
+		meta := snapshotMeta{Metadata: f.metadata()}
+		n.snapshots.take(wal.Snapshot{Index: n.committed.index + 1, Term: n.log.State().Term + 1, Meta: mustJSON(meta)})
+	}
+}
+
+// takeWholeLog counts every entry as committed, because the old group may have answered it.
+func (f *founding) takeWholeLog() {
+	n := f.n
+	if !n.disk.idle() {
+		return
+	}
+	f.prepared = true
+	last, _ := n.log.LastIndex() // it cannot fail
+	if err := n.committed.replay(n.log, last); err != nil {
+		n.readFailed(err)
+	}
+}
+
+// hasData reports whether the keyspace holds all that the new group begins with.
+func (f *founding) hasData() bool {
+	d := &f.n.data
+	if f.recovers() {
+		return d.job == nil && d.state == following && d.read.index >= f.n.committed.index
+	}
+	return d.state == clean || d.state == standalone
+}
+
+func (f *founding) metadata() *Metadata {
+	n := f.n
+	meta := &Metadata{Layout: n.cfg.Layout, Level: 1, Serves: n.data.state == standalone, Index: n.committed.index + 1}
+	if f.recovers() {
+		old := n.committed.meta
+		meta.Level, meta.Shared = old.Level, old.Shared
+		for _, m := range old.Members {
+			meta.put(Member{Addr: m.Addr})
+		}
+	} else {
+		for _, addr := range n.cfg.Members {
+			meta.put(Member{Addr: addr})
+		}
+	}
+	meta.put(Member{Addr: n.self, ID: ID(f.identity.Member), Voter: true})
+	return meta
+}
+
+// write replaces the log by the first snapshot, in one atomic step.
+func (f *founding) write() {
+	n, staged, log := f.n, f.n.snapshots.own, f.n.log
+	n.snapshots.own, f.writing = nil, true
+	state := wal.State{Term: staged.Term, Commit: staged.Index}
+	n.disk.run(func() error { return log.Restart(f.identity, state, staged) }, func() {
+		if err := n.resume(); err != nil {
+			n.readFailed(err)
+			return
+		}
+		n.snapshots.reset()
+		n.data.restartAt(n.committed.position, staged.Offset)
+		if n.data.state == following {
+			n.data.state = clean // it has to follow the new group
+		}
+		f.end(nil)
+	})
+}

@@ -1,0 +1,137 @@
+package quorum
+
+import "time"
+
+// handover is the planned end of a tenure. Every command that ran gets its reply, and the successor needs no wait:
+//
+//  1. The data stop running commands, and the rest of their effects commit.
+//  2. The leader drops its lease, and commits an entry that says so.
+//  3. The library makes the successor stand for election at once.
+//
+// Its methods advance and finish work on nil.
+type handover struct {
+	t         *tenure
+	successor ID
+	deadline  time.Duration
+	index     uint64 // of the entry of step 2; 0 before
+	asked     bool   // step 3 has begun
+	waiting   []func(error)
+}
+
+// HandOver makes another member the leader: the one at an address, or the best one for the zero Addr. started gets
+// nil if the handover begins, or is under way already. ended, which may be nil, then follows the end of the tenure.
+func (n *Node) HandOver(to Addr, started, ended func(error)) {
+	err := ErrNotLeader
+	if n.tenure != nil {
+		err = n.tenure.handOver(to, "it was asked to")
+	}
+	n.do(Answer{started, err})
+	if err == nil && ended != nil {
+		n.tenure.handover.waiting = append(n.tenure.handover.waiting, ended)
+	}
+}
+
+func (t *tenure) handOver(to Addr, reason string) error {
+	if t.handover != nil {
+		return nil
+	}
+	successor, err := t.chooseSuccessor(to)
+	if err != nil {
+		return err
+	}
+	t.n.noticef("This member hands the lead over to %s, because %s.", successor.Addr, reason)
+	t.handover = &handover{t: t, successor: successor.ID, deadline: t.n.now + t.n.cfg.Timeout}
+	return nil
+}
+
+// chooseSuccessor returns the fit member whose data are furthest. If to is not zero, only that one counts.
+func (t *tenure) chooseSuccessor(to Addr) (best Member, err error) {
+	meta, fs := t.n.committed.meta, &t.followers
+	candidates := meta.Members
+	if !to.IsZero() {
+		named, ok := meta.memberAt(to)
+		if !ok {
+			return Member{}, ErrNotMember
+		}
+		candidates = []Member{named}
+	}
+	for _, m := range candidates {
+		f := fs.of(m.ID)
+		fit := f != nil && m.Voter && fs.caughtUp(m) && fs.hasRoom(m) && t.n.now-f.heardAt <= recentlyHeard
+		if fit && (best.ID == 0 || f.isAheadOf(fs.of(best.ID))) {
+			best = m
+		}
+	}
+	if best.ID == 0 {
+		return Member{}, ErrNoSuccessor
+	}
+	return best, nil
+}
+
+// recentlyHeard is how long a successor may have been silent.
+const recentlyHeard = 3 * Beat
+
+func (f *follower) isAheadOf(other *follower) bool {
+	if f.match != other.match {
+		return f.match > other.match
+	}
+	return f.report.Applied > other.report.Applied
+}
+
+// handOverIfUnfit hands over if another member would serve better. Without such a member, nothing changes.
+func (t *tenure) handOverIfUnfit() {
+	n := t.n
+	leftBehind := t.commit > n.committed.index // the others' disks work
+	switch {
+	case n.log.LowOnSpace():
+		_ = t.handOver(Addr{}, "its disk is full")
+	case n.disk.stalledFor() >= n.cfg.Timeout && leftBehind:
+		_ = t.handOver(Addr{}, "its disk does not answer")
+	case !n.data.loaded() && n.now >= t.waitUntil:
+		_ = t.handOver(Addr{}, "it has not loaded its data yet")
+	}
+}
+
+// wantsResignation reports whether the data should stop running commands now.
+func (h *handover) wantsResignation() bool { return h != nil && h.t.changes.idle() }
+
+func (h *handover) advance() {
+	if h == nil {
+		return
+	}
+	t, n := h.t, h.t.n
+	if _, resigning := n.data.job.(Resign); resigning {
+		h.deadline = n.now + n.cfg.Timeout // a slow command may finish
+	}
+	switch {
+	case n.now >= h.deadline:
+		n.warnf("Nobody has taken over in time. This member steps down.")
+		n.raft.stepDown()
+	case h.index == 0:
+		h.announce()
+	case !h.asked && t.commit >= h.index:
+		h.asked = true
+		n.raft.node.TransferLeader(uint64(h.successor))
+	}
+}
+
+// announce makes step 2, when its time has come. The entry vouches for the leases of all earlier leaders too.
+func (h *handover) announce() {
+	t, n := h.t, h.t.n
+	if !t.established || n.now < t.waitUntil || !t.changes.idle() || n.data.tenure == t {
+		return
+	}
+	t.lease.drop()
+	if t.propose([]byte{kindHandover}) {
+		h.index, h.deadline = t.lastIndex, n.now+n.cfg.Timeout
+	}
+}
+
+func (h *handover) finish() {
+	if h == nil {
+		return
+	}
+	for _, ended := range h.waiting {
+		h.t.n.do(Answer{ended, nil})
+	}
+}

@@ -1,0 +1,46 @@
+package quorum
+
+import (
+	"encoding/binary"
+	"time"
+)
+
+// A leader may answer reads on its own for leaseTime after it has asked a majority to confirm it. A new leader waits
+// for leaseWait after its election. One of its voters is in that majority, and confirmed before it voted, so the old
+// lease has run out by then. The difference allows for clocks that run up to 9 % fast or slow.
+//
+// Both are constants of the protocol: all members must agree on them.
+const (
+	leaseTime = 250 * time.Millisecond
+	leaseWait = 300 * time.Millisecond
+)
+
+// lease is the right of one tenure to answer reads.
+type lease struct {
+	n       *Node
+	until   time.Duration
+	dropped bool // for the rest of the term
+}
+
+// renew asks the followers to confirm the leader. The request carries the time at which the lease would end.
+func (l *lease) renew() {
+	if !l.dropped {
+		l.n.raft.node.ReadIndex(binary.LittleEndian.AppendUint64(nil, uint64(l.n.now+leaseTime)))
+	}
+}
+
+// confirmed takes a request of renew that a majority has confirmed.
+func (l *lease) confirmed(request []byte) {
+	until := time.Duration(binary.LittleEndian.Uint64(request))
+	if !l.dropped && until > l.until {
+		l.until = until
+		l.n.do(SetLease{until})
+	}
+}
+
+func (l *lease) drop() {
+	if !l.dropped {
+		l.dropped = true
+		l.n.do(SetLease{0})
+	}
+}

@@ -1,0 +1,67 @@
+package quorum
+
+import pb "go.etcd.io/raft/v3/raftpb"
+
+// Envelope names the two ends of a message. A node ignores what is meant for another group or identity.
+type Envelope struct {
+	Group    string
+	From, To ID
+	FromAddr Addr
+}
+
+// Message goes from one member to another. It may be lost, delayed or overtaken. Nobody changes it once it is sent.
+// Exactly one of Raft and Report is set.
+type Message struct {
+	Envelope
+	Raft   *pb.Message
+	Report *Report
+}
+
+// Bulk reports whether m may be large. Other messages should not have to queue behind such ones.
+func (m Message) Bulk() bool { return m.Raft.GetType() == pb.MsgApp }
+
+// Facts is what a member tells about its server.
+type Facts struct {
+	Version     string
+	Wall        int64 // the wall clock, in Unix milliseconds
+	LocalPort   int   `json:",omitempty"`
+	HasReplicas bool  `json:",omitempty"` // ordinary replicas follow it
+}
+
+// Report is a member's condition. The leader sends its own with each heartbeat, and each follower answers with its own.
+type Report struct {
+	Facts
+	Term     uint64
+	Level    int    // the highest format level that it can read
+	Commit   uint64 // the commit index that its disk has
+	Applied  uint64 // the offset that its data has reached
+	Backlog  uint64 `json:",omitempty"` // committed bytes that it has and has yet to apply
+	Loaded   bool   `json:",omitempty"` // its data has caught up since it was last loaded
+	DiskFull bool   `json:",omitempty"`
+	// NeedsCut, unless 0, asks for a snapshot with at least this offset, because an effect before it has failed.
+	NeedsCut uint64 `json:",omitempty"`
+
+	// Only the leader sets these.
+	Serving bool           `json:",omitempty"`
+	Members []MemberStatus `json:",omitempty"`
+}
+
+// Hello is a server's answer to a probe.
+type Hello struct {
+	ID       ID     // 0 while it sets damaged files aside
+	Group    string // "" if it belongs to none
+	Belonged bool   // it belongs to a group, or has in the past
+	HasFiles bool   // it has data from before the group
+	Serving  bool   // it serves clients on its own, and wants to found a group
+	Self     Addr   // zero until it has found itself in its list
+	List     []Addr // its setting quorum-members
+	Layout   string
+	Level    int
+	Version  string
+
+	// These are zero unless it belongs to a group.
+	Term       uint64
+	Leads      bool
+	Members    []Member
+	MembersAge uint64 // Metadata.Index
+}

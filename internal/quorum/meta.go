@@ -1,0 +1,165 @@
+package quorum
+
+import (
+	"maps"
+	"slices"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+)
+
+// Level is the format level of this release. A release raises it when it adds a kind of entry, an effect or a part of
+// a snapshot that the release before cannot read. A group runs at the lowest level of its members.
+const Level = 1
+
+// ID is the identity of a member. It is random, and lives and dies with the member's directory. 0 is nobody.
+type ID uint64
+
+// Member is a place in a group.
+type Member struct {
+	Addr  Addr
+	ID    ID   // 0 while no server has joined at this address
+	Voter bool // or else it is a learner, which gets the log but has no vote
+}
+
+// Metadata is all that a group replicates besides the data. A value never changes: a change makes a copy.
+type Metadata struct {
+	Members []Member
+	Formed  bool   // all founding members have had a vote
+	Serves  bool   // the group has formed, or its founder was serving clients already
+	Level   int    // the format level
+	Layout  string // the settings that shape the keyspace, which all members must share
+	Shared  *Shared
+	Index   uint64 // of the entry that last changed Members
+}
+
+// Shared is the settings and users that were changed in the running group. They override each member's files.
+// The values are bytes because they need not be UTF-8, which JSON requires of a string.
+type Shared struct {
+	Settings map[string][]byte `json:",omitempty"` // values by name
+	Users    map[string][]byte `json:",omitempty"` // whole rules by the name in hexadecimal; nil for a deleted user
+}
+
+// merged returns s overridden by more.
+func (s *Shared) merged(more *Shared) *Shared {
+	all := &Shared{Settings: map[string][]byte{}, Users: map[string][]byte{}}
+	for _, part := range []*Shared{s, more} {
+		if part != nil {
+			maps.Copy(all.Settings, part.Settings)
+			maps.Copy(all.Users, part.Users)
+		}
+	}
+	return all
+}
+
+// change is one step from one Metadata to the next. The zero fields change nothing.
+type change struct {
+	Put    *Member `json:",omitempty"` // replaces the member with its address, or is added
+	Remove *Addr   `json:",omitempty"`
+	Formed bool    `json:",omitempty"`
+	Level  int     `json:",omitempty"`
+	Shared *Shared `json:",omitempty"`
+}
+
+// with returns the metadata after c, which is the entry at index.
+func (m *Metadata) with(c change, index uint64) *Metadata {
+	next := *m
+	next.Members = slices.Clone(m.Members)
+	if c.Put != nil {
+		next.put(*c.Put)
+		next.Index = index
+	}
+	if c.Remove != nil {
+		next.Members = slices.DeleteFunc(next.Members, func(o Member) bool { return o.Addr == *c.Remove })
+		next.Index = index
+	}
+	if c.Formed {
+		next.Formed, next.Serves = true, true
+	}
+	if c.Shared != nil {
+		next.Shared = m.Shared.merged(c.Shared)
+	}
+	next.Level = max(m.Level, c.Level)
+	return &next
+}
+
+func (m *Metadata) put(member Member) {
+	for i := range m.Members {
+		if m.Members[i].Addr == member.Addr {
+			m.Members[i] = member
+			return
+		}
+	}
+	m.Members = append(m.Members, member)
+}
+
+// member returns the member with an identity.
+func (m *Metadata) member(id ID) (Member, bool) {
+	return m.find(func(o Member) bool { return id != 0 && o.ID == id })
+}
+
+// memberAt returns the member with the host and the client port of a.
+func (m *Metadata) memberAt(a Addr) (Member, bool) {
+	return m.find(func(o Member) bool { return o.Addr.Host == a.Host && o.Addr.Port == a.Port })
+}
+
+func (m *Metadata) find(matches func(Member) bool) (Member, bool) {
+	if i := slices.IndexFunc(m.Members, matches); i >= 0 {
+		return m.Members[i], true
+	}
+	return Member{}, false
+}
+
+// voters counts the voters for which a condition holds, and all of them.
+func (m *Metadata) voters(holds func(Member) bool) (some, all int) {
+	for _, member := range m.Members {
+		if !member.Voter {
+			continue
+		}
+		all++
+		if holds(member) {
+			some++
+		}
+	}
+	return some, all
+}
+
+// majority reports whether a condition holds for more than half of the voters.
+func (m *Metadata) majority(holds func(Member) bool) bool {
+	some, all := m.voters(holds)
+	return 2*some > all
+}
+
+// confState is the members as the library knows them.
+func (m *Metadata) confState() *pb.ConfState {
+	state := &pb.ConfState{AutoLeave: new(false)}
+	for _, member := range m.Members {
+		switch {
+		case member.Voter:
+			state.Voters = append(state.Voters, uint64(member.ID))
+		case member.ID != 0:
+			state.Learners = append(state.Learners, uint64(member.ID))
+		}
+	}
+	return state
+}
+
+// confChange returns what c means to the library, or nil if it leaves the identities and votes as they are.
+func (m *Metadata) confChange(c change) *pb.ConfChange {
+	var before, after Member
+	switch {
+	case c.Put != nil:
+		before, _ = m.memberAt(c.Put.Addr)
+		after = *c.Put
+	case c.Remove != nil:
+		before, _ = m.memberAt(*c.Remove)
+	}
+	switch {
+	case after.Voter:
+		return &pb.ConfChange{Type: pb.ConfChangeAddNode.Enum(), NodeId: new(uint64(after.ID))}
+	case after.ID != 0:
+		return &pb.ConfChange{Type: pb.ConfChangeAddLearnerNode.Enum(), NodeId: new(uint64(after.ID))}
+	case before.ID != 0:
+		return &pb.ConfChange{Type: pb.ConfChangeRemoveNode.Enum(), NodeId: new(uint64(before.ID))}
+	}
+	return nil
+}

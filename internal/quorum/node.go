@@ -1,0 +1,285 @@
+package quorum
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"sigrun/internal/base/rng"
+	"sigrun/internal/quorum/wal"
+	"sigrun/internal/sys/logs"
+)
+
+// Beat is the time between two heartbeats. All periodic work has this pace.
+const Beat = 100 * time.Millisecond
+
+// Defaults of Config, in bytes.
+const (
+	DefaultEntrySize = 1 << 20
+	DefaultMaxBehind = 64 << 20
+)
+
+// Config is what a node needs to know. It does not change.
+type Config struct {
+	Members  []Addr        // the setting quorum-members
+	Timeout  time.Duration // of silence, after which the leader is replaced; at least 3 Beat
+	Layout   string        // see Metadata.Layout; it appears in messages
+	HasFiles bool          // the server has data from before the group
+	Serving  bool          // the server is serving such data now; it may found a group, but never joins one
+
+	Random *rng.Source // for identities and delays
+	Facts  func() Facts
+	// SnapshotDue reports whether a log that has grown by so many bytes since its snapshot needs a new one.
+	SnapshotDue func(growth, snapshotSize int64) bool
+
+	// These are for tests. 0 means the default.
+	Level     int
+	EntrySize int    // the most effects in one entry, in bytes
+	MaxBehind uint64 // bytes by which the commit, or the best follower's data, may lag before writes wait
+}
+
+// checkFit returns why this server cannot be a member of a group, or nil.
+func (c *Config) checkFit(meta *Metadata) error {
+	switch {
+	case meta.Level > c.Level:
+		return fmt.Errorf("the group has the format level %d, but this release of Sigrun reads only %d: upgrade it",
+			meta.Level, c.Level)
+	case len(meta.Members) > 0 && meta.Layout != c.Layout:
+		return fmt.Errorf("the group has the settings %q, but this server has %q: change them back",
+			meta.Layout, c.Layout)
+	}
+	return nil
+}
+
+// newID returns an identity that is neither 0 nor one of the two highest, which the library keeps for itself.
+func (c *Config) newID() ID { return ID(c.Random.Uint64()>>1 + 1) }
+
+// Node is one member. It is not safe for concurrent use.
+type Node struct {
+	cfg      Config
+	log      *wal.Log
+	now      time.Duration
+	nextBeat time.Duration
+	actions  []Action
+	failed   bool
+
+	id    ID
+	group string // "" while it belongs to none
+	self  Addr   // zero while unknown
+
+	committed cursor     // as far as this member's disk has the entries
+	raft      *consensus // nil while there is no log, or during a recovery
+	tenure    *tenure    // nil unless it is the leader
+	founding  *founding  // nil unless it founds a group
+	disk      disk
+	election  election
+	data      data
+	snapshots snapshots
+	discovery discovery
+}
+
+// New returns the node for a log that wal.Open has returned, with its *wal.DamageError if there was one. now is on a
+// monotonic clock that counts the time of a suspension. An error says why the server must not start.
+func New(cfg Config, log *wal.Log, damage error, now time.Duration) (*Node, error) {
+	cfg.Level = cmp.Or(cfg.Level, Level)
+	cfg.EntrySize = cmp.Or(cfg.EntrySize, DefaultEntrySize)
+	cfg.MaxBehind = cmp.Or(cfg.MaxBehind, DefaultMaxBehind)
+	n := &Node{cfg: cfg, log: log, now: now, nextBeat: now, committed: newCursor(position{meta: new(Metadata)})}
+	n.disk.n, n.election.n, n.data.n, n.snapshots.n, n.discovery.n = n, n, n, n, n
+	if cfg.Serving {
+		n.data.state = standalone
+	}
+	err := damage
+	switch {
+	case err != nil:
+	case log.Identity().Member == 0:
+		n.id = n.cfg.newID()
+	default:
+		err = n.resume()
+	}
+	if isDamage(err) {
+		n.repair(err)
+		return n, nil
+	}
+	return n, err
+}
+
+// resume takes up the identity and the state that the log has.
+func (n *Node) resume() error {
+	start, err := positionOf(n.log.Snapshot())
+	if err != nil {
+		return err
+	}
+	n.committed = newCursor(start)
+	if err := n.committed.replay(n.log, n.log.State().Commit); err != nil {
+		return err
+	}
+	if err := n.cfg.checkFit(n.committed.meta); err != nil {
+		return err
+	}
+	identity := n.log.Identity()
+	if self, ok := n.committed.meta.member(ID(identity.Member)); ok && !slices.Contains(n.cfg.Members, self.Addr) {
+		return fmt.Errorf("the folder quorum belongs to the member %s of the group %.8s, which quorum-members does "+
+			"not list: list it as before, or move the folder away to join as a new member", self.Addr, identity.Group)
+	}
+	n.id, n.group = ID(identity.Member), identity.Group
+	n.raft = newConsensus(n)
+	n.election.start()
+	return nil
+}
+
+// At begins a step. now never goes back.
+func (n *Node) At(now time.Duration) { n.now = now }
+
+// Actions ends a step, and returns what the driver has to do. The slice is valid until the next step.
+func (n *Node) Actions() []Action {
+	if !n.failed {
+		n.advance()
+	}
+	actions := n.actions
+	n.actions = n.actions[:0]
+	return actions
+}
+
+// Deadline is when the driver has to make the next step at the latest, even without an event.
+func (n *Node) Deadline() time.Duration {
+	deadline := n.nextBeat
+	others := [...]time.Duration{n.election.deadline, n.discovery.retryAt, n.tenure.deadline()}
+	for _, at := range others {
+		if at > n.now {
+			deadline = min(deadline, at)
+		}
+	}
+	return deadline
+}
+
+// advance lets each part react to the step's events and to the time.
+func (n *Node) advance() {
+	n.raft.drain() // so that no part acts on a role that the events have ended
+	if n.now >= n.nextBeat {
+		n.nextBeat = n.now + n.election.beatPeriod()
+		n.tenure.beat()
+		n.snapshots.beat()
+		n.discovery.beat()
+	}
+	n.discovery.advance()
+	n.election.advance()
+	n.tenure.advance()
+	n.raft.drain()
+	n.founding.advance()
+	n.snapshots.advance()
+	n.data.advance()
+	n.disk.advance()
+}
+
+// Receive reports a message from another member.
+func (n *Node) Receive(m Message) {
+	if m.To != n.id || n.id == 0 {
+		return
+	}
+	if n.group == "" {
+		n.discovery.invited(m)
+		return
+	}
+	if m.Group != n.group || n.raft == nil {
+		return
+	}
+	n.discovery.heard(m.From, m.FromAddr)
+	switch {
+	case m.Report != nil && n.tenure != nil:
+		n.tenure.reported(m.From, m.Report)
+	case m.Report != nil:
+		n.election.reported(m.From, m.Report)
+	case m.Raft != nil && ID(m.Raft.GetFrom()) == m.From && ID(m.Raft.GetTo()) == n.id:
+		n.raft.receive(m.Raft)
+	}
+}
+
+// Unreachable reports that the link to an address has broken, or has dropped messages.
+func (n *Node) Unreachable(a Addr) {
+	member, ok := n.committed.meta.memberAt(a)
+	switch {
+	case !ok || n.raft == nil || member.ID == 0:
+	case n.tenure != nil:
+		n.raft.node.ReportUnreachable(uint64(member.ID))
+		n.tenure.followers.unreachable(member.ID)
+	case member.ID == n.raft.leader:
+		n.discovery.suspectLeader()
+	}
+}
+
+// send sends m, whose Raft or Report is set, to an identity.
+func (n *Node) send(to ID, m Message) {
+	if addr, ok := n.discovery.addrOf(to); ok {
+		m.Envelope = n.discovery.envelope(to)
+		n.do(Send{To: addr, Message: m})
+	}
+}
+
+// report returns the present condition, without the fields of a leader.
+func (n *Node) report() *Report {
+	return &Report{
+		Facts:    n.cfg.Facts(),
+		Term:     n.raft.hard.Term,
+		Level:    n.cfg.Level,
+		Commit:   n.log.State().Commit,
+		Applied:  n.data.offset,
+		Backlog:  n.data.backlog(),
+		Loaded:   n.data.loaded(),
+		DiskFull: n.log.LowOnSpace(),
+		NeedsCut: n.data.needsCut,
+	}
+}
+
+// leave stops taking part in the consensus.
+func (n *Node) leave() {
+	n.tenure.end()
+	n.raft = nil
+	n.election.stop()
+}
+
+// repair gives up a log that is damaged. The member then joins again, as a new one.
+func (n *Node) repair(damage error) {
+	n.warnf("This member's files are damaged: %v. It moves them aside, and joins the group again as a new member.",
+		damage)
+	n.self = n.discovery.ownAddr()
+	n.leave()
+	n.id, n.group = 0, ""
+	n.committed = newCursor(position{meta: new(Metadata)})
+	n.founding.cancel()
+	n.data.discard()
+	n.snapshots.reset()
+	n.disk.cancel()
+	n.disk.run(n.log.SetAside, func() { n.id = n.cfg.newID() })
+}
+
+// readFailed handles an error from reading the log or a snapshot.
+func (n *Node) readFailed(err error) {
+	switch {
+	case !isDamage(err):
+		n.fail(err)
+	case n.id != 0: // or else the repair is under way
+		n.repair(err)
+	}
+}
+
+func isDamage(err error) bool { return errors.As(err, new(*wal.DamageError)) }
+
+// fail ends the node for good.
+func (n *Node) fail(err error) {
+	n.leave()
+	n.failed = true
+	n.do(Fail{err})
+}
+
+func (n *Node) do(a Action) { n.actions = append(n.actions, a) }
+
+func (n *Node) noticef(format string, args ...any) {
+	n.do(Log{logs.Notice, fmt.Sprintf(format, args...)})
+}
+
+func (n *Node) warnf(format string, args ...any) {
+	n.do(Log{logs.Warning, fmt.Sprintf(format, args...)})
+}

@@ -1,0 +1,110 @@
+package quorum
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+)
+
+// This file explains to an operator why a server does not become a member.
+
+// obstacle returns why the server that was probed at addr cannot be in one group with this one, or "".
+func (d *discovery) obstacle(addr Addr, hello *Hello, err error) string {
+	n := d.n
+	switch {
+	case errors.Is(err, ErrWrongSecret):
+		return fmt.Sprintf("The link to %s is refused: %v. Give all members the same quorum-secret, or with "+
+			"tls-cluster, certificates of the same authority.", addr, err)
+	case hello == nil:
+		return fmt.Sprintf("Cannot reach %s at its quorum port %s: %v", addr.Client(), addr.Link(), err)
+	case hello.Group != "" && n.group != "" && hello.Group != n.group:
+		return fmt.Sprintf("The directory of %s belongs to another group (%.8s) than this member's (%.8s). Stop the "+
+			"server whose data you do not want, move its folder quorum away, and start it again.",
+			addr, hello.Group, n.group)
+	case hello.Group != "" && !hello.Self.IsZero() && hello.Self != addr:
+		return fmt.Sprintf("The server at %s has the directory of %s. Stop it, move its folder quorum away, and start "+
+			"it again.", addr, hello.Self)
+	case hello.Layout != n.cfg.Layout:
+		return fmt.Sprintf("%s has the settings %q, but this server has %q. Make them the same.",
+			addr, hello.Layout, n.cfg.Layout)
+	case hello.Level < n.committed.meta.Level:
+		return fmt.Sprintf("%s runs Sigrun %s, which is too old for this group. Upgrade it.", addr, hello.Version)
+	case hello.Serving && (n.group != "" || n.self == n.cfg.Members[0]):
+		return fmt.Sprintf("%s is serving data of its own, so it cannot join. Start it empty.", addr)
+	case hello.Group == "" && n.group == "":
+		return d.obstacleToFounding(addr, hello)
+	}
+	return ""
+}
+
+func (d *discovery) obstacleToFounding(addr Addr, hello *Hello) string {
+	n := d.n
+	first := n.cfg.Members[0]
+	switch {
+	case !slices.Equal(hello.List, n.cfg.Members):
+		return fmt.Sprintf("%s has quorum-members %s, but this server has %s. A new group needs the same list, in "+
+			"the same order, on all members.", addr, joinAddrs(hello.List), joinAddrs(n.cfg.Members))
+	case n.self == first && hello.HasFiles && !n.cfg.HasFiles:
+		return fmt.Sprintf("%s has data files, but this server, which founds the group, has none. To keep that data, "+
+			"put %s first in quorum-members on all members. To start empty, move its files away.", addr, addr)
+	}
+	return ""
+}
+
+// ownProblem returns what keeps this server itself out of a group, or "".
+func (d *discovery) ownProblem() string {
+	n := d.n
+	other, self := d.bestInformed(), d.ownAddr()
+	_, isMember := n.committed.meta.member(n.id)
+	switch {
+	case n.tenure != nil || n.founding != nil || n.raft != nil && n.raft.leader != 0:
+	case isMember && (other == nil || other.Group != n.group || other.MembersAge <= n.committed.meta.Index):
+	case self.IsZero():
+		return "This server has not found itself at any address of quorum-members. Add its address, and check " +
+			"bind, quorum-port and the firewall."
+	case other != nil && n.data.state == standalone:
+		return "The servers of quorum-members have a group already. This server has data of its own, so it does " +
+			"not join."
+	case other != nil && !slices.ContainsFunc(other.Members, func(m Member) bool { return m.Addr == self }):
+		return fmt.Sprintf("%s is not a member of the group. To make it one, run QUORUM ADD %[1]s there.", self)
+	case n.group == "" && (other != nil || d.anyBelonged()) && !d.anyLeads():
+		return "This server is empty and waits for the group's leader. If a majority of the members have lost their " +
+			"data, run QUORUM RECOVER ACCEPT-DATA-LOSS on one that has not."
+	case n.data.state == standalone && n.self != n.cfg.Members[0]:
+		return "This server has data, so it has to be the first of quorum-members."
+	}
+	return ""
+}
+
+// bestInformed returns the answer with the newest list of members, or nil.
+func (d *discovery) bestInformed() (best *Hello) {
+	for _, c := range d.contacts {
+		if h := c.hello; h != nil && len(h.Members) > 0 && (best == nil || h.MembersAge > best.MembersAge) {
+			best = h
+		}
+	}
+	return best
+}
+
+func (d *discovery) anyBelonged() bool {
+	return d.n.log.Belonged() || d.any(func(h *Hello) bool { return h.Belonged })
+}
+
+func (d *discovery) anyLeads() bool { return d.any(func(h *Hello) bool { return h.Leads }) }
+
+func (d *discovery) any(holds func(*Hello) bool) bool {
+	return slices.ContainsFunc(d.contacts, func(c *contact) bool { return c.hello != nil && holds(c.hello) })
+}
+
+// firstProblem returns a problem that has lasted, or "".
+func (d *discovery) firstProblem() string {
+	if d.own.logged {
+		return d.own.text
+	}
+	for _, c := range d.contacts {
+		if c.problem.logged {
+			return c.problem.text
+		}
+	}
+	return ""
+}

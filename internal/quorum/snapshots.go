@@ -1,0 +1,271 @@
+package quorum
+
+import (
+	"time"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"sigrun/internal/quorum/wal"
+)
+
+// These times are in timeouts.
+const (
+	snapshotRetry = 1 // after a snapshot or its transfer has failed
+	// compactDelay keeps the log behind a new snapshot for a while, in case a new leader needs it for a follower.
+	compactDelay = 2
+	// retainFor is how long the leader keeps the log for a follower that makes no progress.
+	retainFor = 30
+)
+
+// snapshots takes the member's own snapshots, exchanges them with the others, and drops the log behind them.
+type snapshots struct {
+	n       *Node
+	taking  bool
+	spoiled bool // the one that is being taken may hold what will never be committed
+	asked   bool // an operator wants one
+	retryAt time.Duration
+	lastErr string
+
+	own      *wal.Staged // it becomes the log's snapshot once its cut is committed
+	foreign  *wal.Staged // from the leader; it does once this log has its entry
+	incoming *wal.Staged // from the leader, while the library decides whether it replaces the log
+	adopting bool
+
+	compactAt time.Duration
+	compacted uint64
+}
+
+// Snapshot asks for a snapshot soon, whatever the size of the log.
+func (n *Node) Snapshot() { n.snapshots.asked = true }
+
+func (s *snapshots) beat() {
+	n := s.n
+	if n.raft == nil {
+		return
+	}
+	s.serveRequests()
+	if s.mayTake() && s.due() {
+		s.asked = false
+		from := n.data.applied
+		s.take(wal.Snapshot{Index: from.index, Term: from.term, Meta: mustJSON(snapshotMeta{from.meta, &from.end})})
+	}
+	s.compact()
+}
+
+func (s *snapshots) busy() bool {
+	return s.taking || s.own != nil || s.adopting || s.n.now < s.retryAt
+}
+
+func (s *snapshots) mayTake() bool {
+	d := &s.n.data
+	sound := d.state == following && d.tenure == nil || d.state == leading && !d.tenure.ended
+	return !s.busy() && sound && d.loaded() && d.applied.index > s.n.log.Snapshot().Index
+}
+
+func (s *snapshots) due() bool {
+	return s.asked || s.n.cfg.SnapshotDue(s.n.log.Growth(), s.n.log.Snapshot().Size)
+}
+
+func (s *snapshots) take(snapshot wal.Snapshot) {
+	s.taking, s.spoiled = true, false
+	s.n.do(TakeSnapshot{snapshot})
+}
+
+// SnapshotTaken reports the end of TakeSnapshot. The node owns staged, which is nil after an error.
+func (n *Node) SnapshotTaken(staged *wal.Staged, err error) {
+	s := &n.snapshots
+	s.taking = false
+	switch {
+	case s.spoiled:
+		s.discard(&staged)
+	case err != nil:
+		s.asked, s.retryAt = true, n.now+snapshotRetry*n.cfg.Timeout
+		if err.Error() != s.lastErr {
+			n.warnf("The group's snapshot has failed, and will be tried again: %v", err)
+		}
+		s.lastErr = err.Error()
+	default:
+		s.own, s.lastErr = staged, ""
+	}
+}
+
+// spoil voids the snapshot that is being taken, because the data may hold what is not committed.
+func (s *snapshots) spoil() {
+	s.spoiled = true
+	s.discard(&s.own)
+}
+
+// reset forgets all that belongs to the present log.
+func (s *snapshots) reset() {
+	s.spoil()
+	s.discard(&s.foreign)
+	s.adopting, s.compacted = false, 0
+}
+
+// discard removes a file that may be nil, and forgets it.
+func (s *snapshots) discard(staged **wal.Staged) {
+	if *staged != nil {
+		s.n.do(Discard{*staged})
+		*staged = nil
+	}
+}
+
+func (s *snapshots) advance() {
+	n := s.n
+	switch {
+	case s.adopting || n.raft == nil:
+	case s.own != nil && n.data.committedOffset() >= s.own.Offset && n.committed.index >= s.own.Index:
+		s.adopt(&s.own)
+	case s.foreign != nil && n.committed.index >= s.foreign.Index:
+		s.adopt(&s.foreign)
+	}
+}
+
+// adopt makes a file the log's snapshot, unless a newer one has been installed meanwhile.
+func (s *snapshots) adopt(from **wal.Staged) {
+	staged, log := *from, s.n.log
+	*from, s.adopting = nil, true
+	s.n.disk.run(func() error {
+		if present := log.Snapshot(); staged.Index < present.Index || staged.Offset < present.Offset {
+			staged.Discard()
+			return nil
+		}
+		return log.Adopt(staged)
+	}, func() {
+		s.adopting, s.compactAt = false, s.n.now+compactDelay*s.n.cfg.Timeout
+	})
+}
+
+// compact drops the part of the log that neither the snapshot nor a follower needs.
+func (s *snapshots) compact() {
+	n := s.n
+	index := n.log.Snapshot().Index
+	if t := n.tenure; t != nil {
+		for _, f := range t.followers.all {
+			if f.sending || n.now-max(f.movedAt, f.sentAt) < retainFor*n.cfg.Timeout || f.match >= t.commit {
+				index = min(index, max(f.match, f.sentFrom))
+			}
+		}
+	}
+	if index > s.compacted && n.now >= s.compactAt && !s.adopting {
+		log := n.log
+		s.compacted = index
+		n.disk.run(func() error { return log.Compact(index) }, nil)
+	}
+}
+
+// serveRequests sends a snapshot to the followers whose data have failed, and takes one first if need be.
+func (s *snapshots) serveRequests() {
+	n := s.n
+	if n.tenure == nil {
+		return
+	}
+	for _, f := range n.tenure.followers.all {
+		switch cut := f.report.NeedsCut; {
+		case cut == 0 || f.silent:
+		case !s.reaches(cut):
+			s.asked = s.asked || !s.busy()
+		case n.now-f.sentAt >= retainFor*n.cfg.Timeout || f.sentFrom < n.log.Snapshot().Index:
+			s.send(f.id)
+		}
+	}
+}
+
+// reaches reports whether the entry of the log's snapshot lies at an offset or beyond. A late cut is not enough: the
+// follower's own snapshot may have a later entry, and then it could not adopt this one.
+func (s *snapshots) reaches(offset uint64) bool {
+	start, _ := positionOf(s.n.log.Snapshot()) // it was checked when it became the log's
+	return start.end >= offset
+}
+
+// send sends the log's snapshot to a follower.
+func (s *snapshots) send(to ID) {
+	n := s.n
+	if n.tenure == nil {
+		return
+	}
+	f := n.tenure.followers.of(to)
+	addr, _ := n.discovery.addrOf(to)
+	switch {
+	case f == nil || f.sending:
+	case n.now < f.resendAt:
+		f.deferred = true
+	default:
+		f.sending, f.deferred, f.sentFrom = true, false, n.log.Snapshot().Index
+		n.noticef("Sending a snapshot to %s.", addr)
+		n.do(SendSnapshot{To: addr, Transfer: Transfer{n.discovery.envelope(to), n.tenure.term}})
+	}
+}
+
+// SnapshotSent reports the end of SendSnapshot.
+func (n *Node) SnapshotSent(transfer Transfer, err error) {
+	if transfer.From != n.id {
+		return
+	}
+	if isDamage(err) {
+		n.readFailed(err)
+		return
+	}
+	if t := n.tenure; t != nil && t.term == transfer.Term {
+		t.followers.snapshotSent(transfer.To, err)
+	}
+}
+
+// WantsSnapshot reports whether a transfer is meant for this member, and comes from a leader that is not outdated.
+func (n *Node) WantsSnapshot(t Transfer) bool {
+	return n.raft != nil && t.Group == n.group && t.To == n.id && t.Term >= n.raft.hard.Term
+}
+
+// SnapshotReceived reports a snapshot that wal.Log.Receive has stored and checked. The node owns staged.
+func (n *Node) SnapshotReceived(t Transfer, staged *wal.Staged) {
+	s := &n.snapshots
+	n.raft.drain()
+	start, err := positionOf(staged.Snapshot)
+	if err != nil || !n.WantsSnapshot(t) {
+		s.discard(&staged)
+		return
+	}
+	if err := n.cfg.checkFit(start.meta); err != nil {
+		n.fail(err)
+		return
+	}
+	n.discovery.heard(t.From, t.FromAddr)
+	n.election.restart()
+	s.incoming = staged
+	n.raft.step(snapshotMessage(t, start))
+	n.raft.drain()
+	if s.incoming != nil && n.data.needsCut != 0 { // the log has its entry, so only the data need it
+		s.discard(&s.foreign)
+		s.foreign, s.incoming = s.incoming, nil
+	}
+	s.discard(&s.incoming)
+}
+
+// snapshotMessage is the message with which the leader's library would have sent the snapshot.
+func snapshotMessage(t Transfer, start position) *pb.Message {
+	members := start.meta.confState()
+	if _, known := start.meta.member(t.To); !known {
+		// It is older than this member, and the library would refuse it. The entry that adds the learner follows.
+		members.Learners = append(members.Learners, uint64(t.To))
+	}
+	metadata := &pb.SnapshotMetadata{Index: &start.index, Term: &start.term, ConfState: members}
+	return &pb.Message{
+		Type: pb.MsgSnap.Enum(), From: new(uint64(t.From)), To: new(uint64(t.To)), Term: &t.Term,
+		Snapshot: &pb.Snapshot{Metadata: metadata},
+	}
+}
+
+// install replaces the log by the incoming snapshot, as the library has decided.
+func (s *snapshots) install(state wal.State) {
+	n, staged := s.n, s.incoming
+	s.incoming = nil
+	log, identity := n.log, wal.Identity{Group: n.group, Member: uint64(n.id)}
+	start, _ := positionOf(staged.Snapshot) // SnapshotReceived has checked it
+	state.Commit = staged.Index
+	n.disk.queued = state
+	n.disk.run(func() error { return log.Restart(identity, state, staged) }, func() {
+		n.noticef("Installed the leader's snapshot.")
+		n.committed = newCursor(start)
+		s.compacted = start.index
+	})
+}

@@ -1,0 +1,216 @@
+package quorum
+
+import "time"
+
+// Conditions is what a node's state means for clients. The driver applies it after each step.
+type Conditions struct {
+	Group   string // "" while it belongs to none
+	Self    ID
+	Serving bool // this member runs the clients' commands
+	// Leader is the member that serves, as far as this one knows. It is zero if there is none.
+	Leader Member
+	// Elected says that there is a leader, even if it does not serve yet.
+	Elected bool
+	Loaded  bool // the data have caught up since they were last loaded
+	Level   int  // the group's format level
+
+	// These are false unless it is the leader.
+	FollowersBehind bool // writes should wait for the followers to apply earlier ones
+	DisksFull       bool // writes must be refused
+}
+
+// Conditions returns the present conditions.
+func (n *Node) Conditions() Conditions {
+	c := Conditions{Group: n.group, Self: n.id, Loaded: n.data.loaded(), Level: n.committed.meta.Level}
+	c.Elected = n.raft != nil && n.raft.leader != 0
+	if t := n.tenure; t != nil {
+		c.Serving, c.FollowersBehind, c.DisksFull = t.serving, t.followers.allBehind(), t.followers.disksFull()
+	}
+	if r := n.election.report; c.Serving || c.Elected && r != nil && r.Serving {
+		addr, _ := n.discovery.addrOf(n.raft.leader)
+		c.Leader = Member{Addr: addr, ID: n.raft.leader, Voter: true}
+	}
+	return c
+}
+
+// Synced appends to dst the offset up to which each follower has synced the effects. Only a leader has followers.
+func (n *Node) Synced(dst []uint64) []uint64 {
+	if t := n.tenure; t != nil {
+		for _, f := range t.followers.all {
+			if f.heard && !f.silent {
+				dst = append(dst, t.followers.offset(f))
+			}
+		}
+	}
+	return dst
+}
+
+// State is the health of a group, as INFO names it.
+type State string
+
+// The states of a group.
+const (
+	StateOK       State = "ok"
+	StateForming  State = "forming"
+	StateDegraded State = "degraded" // a voter is missing or behind
+	StateNoLeader State = "no-leader"
+)
+
+// Role is what a member does, as INFO names it.
+type Role string
+
+// The roles of a member.
+const (
+	RoleLeader   Role = "leader"
+	RoleFollower Role = "follower"
+	RoleJoining  Role = "joining"
+	RoleLoading  Role = "loading"
+	RoleDown     Role = "down"
+)
+
+// MemberStatus describes one member.
+type MemberStatus struct {
+	Member
+	Facts
+	Role     Role
+	Up       bool          // it is reachable in its present identity, loaded and caught up
+	Offset   uint64        // up to which it has synced the effects
+	Lag      uint64        // committed bytes that it has not applied
+	LastSeen time.Duration // how long ago; negative if never
+}
+
+// Status is what INFO shows. A follower repeats what its leader has told it.
+type Status struct {
+	State        State
+	Group        string
+	Self         Member
+	Leader       Addr // zero without one
+	Term         uint64
+	Level        int
+	Voters       int
+	VotersUp     int
+	CommitOffset uint64
+	Members      []MemberStatus // nobody may change them
+	Problem      string         // what an operator has to repair, or ""
+
+	LogSize, SnapshotSize int64 // in bytes; the log's is that since the snapshot
+	Snapshotting          bool
+	Standalone            bool // the server serves on its own, and has not begun to found the group
+}
+
+// Status describes the group.
+func (n *Node) Status() Status {
+	meta := n.committed.meta
+	s := Status{
+		Group: n.group, Term: n.raft.term(), Level: meta.Level, CommitOffset: n.committed.end,
+		Problem: n.discovery.firstProblem(), Snapshotting: n.snapshots.taking,
+		Standalone: n.cfg.Serving && n.group == "" && n.founding == nil && !n.Hello().Belonged,
+	}
+	if n.raft != nil {
+		s.LogSize, s.SnapshotSize = n.log.Growth(), n.log.Snapshot().Size
+	}
+	s.Self, _ = meta.member(n.id)
+	s.Self.Addr, s.Self.ID = n.discovery.ownAddr(), n.id
+	switch {
+	case n.tenure != nil:
+		s.Leader, s.Members = s.Self.Addr, n.tenure.followers.statuses()
+		s.CommitOffset = max(s.CommitOffset, n.tenure.effects.released)
+	case n.election.report != nil:
+		s.Leader, _ = n.discovery.addrOf(n.raft.leader)
+		s.Members = n.election.report.Members
+	default:
+		s.Members = n.discovery.statuses()
+	}
+	for _, m := range s.Members {
+		if m.Voter {
+			s.Voters++
+		}
+		if m.Voter && m.Up {
+			s.VotersUp++
+		}
+	}
+	s.State = n.state(&s)
+	return s
+}
+
+func (n *Node) state(s *Status) State {
+	meta := n.committed.meta
+	mayBeNew := len(meta.Members) > 0 || n.group != "" || !n.discovery.anyBelonged() || n.discovery.anyLeads()
+	switch {
+	case !meta.Formed && mayBeNew:
+		return StateForming
+	case n.Conditions().Leader.ID == 0:
+		return StateNoLeader
+	case s.VotersUp < len(s.Members):
+		return StateDegraded
+	}
+	return StateOK
+}
+
+// statuses is the leader's view of the members.
+func (fs *followers) statuses() (all []MemberStatus) {
+	n, released := fs.t.n, fs.t.effects.released
+	for _, m := range n.committed.meta.Members {
+		s := MemberStatus{Member: m, Role: RoleDown, Up: fs.settled(m), Lag: released, LastSeen: -1}
+		switch f := fs.of(m.ID); {
+		case m.ID == n.id:
+			s.Facts, s.Role, s.Offset, s.Lag, s.LastSeen = n.cfg.Facts(), RoleLeader, released, n.data.backlog(), 0
+		case f != nil && f.heard:
+			s.Facts, s.Offset, s.LastSeen = f.report.Facts, fs.offset(f), n.now-f.heardAt
+			s.Lag = released - min(s.Offset, released) + f.report.Backlog
+			if fs.up(m) {
+				s.Role = followerRole(m, f.report.Loaded)
+			}
+		}
+		all = append(all, s)
+	}
+	return all
+}
+
+func followerRole(m Member, loaded bool) Role {
+	switch {
+	case !m.Voter:
+		return RoleJoining
+	case !loaded:
+		return RoleLoading
+	}
+	return RoleFollower
+}
+
+// statuses is the view of a server that has only its probes.
+func (d *discovery) statuses() (all []MemberStatus) {
+	n := d.n
+	members := n.committed.meta.Members
+	if len(members) == 0 {
+		for _, addr := range n.cfg.Members {
+			members = append(members, Member{Addr: addr})
+		}
+	}
+	for _, m := range members {
+		s := MemberStatus{Member: m, Role: RoleDown, LastSeen: -1}
+		if m.Addr == d.ownAddr() {
+			s.Facts, s.Role, s.LastSeen = n.cfg.Facts(), followerRole(m, n.data.loaded()), 0
+		}
+		for _, c := range d.contacts {
+			if c.addr == m.Addr && c.addr != d.ownAddr() {
+				c.describe(&s, n.now)
+			}
+		}
+		s.Up = s.Role == RoleFollower
+		all = append(all, s)
+	}
+	return all
+}
+
+func (c *contact) describe(s *MemberStatus, now time.Duration) {
+	if c.seenAt != 0 {
+		s.LastSeen = now - c.seenAt
+	}
+	if c.hello == nil {
+		return
+	}
+	s.Version, s.Role = c.hello.Version, RoleJoining
+	if c.hello.ID == s.ID && s.Voter {
+		s.Role = RoleFollower
+	}
+}

@@ -1,0 +1,226 @@
+package quorum
+
+import (
+	"slices"
+	"sort"
+	"time"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+)
+
+// tenure is one term as the leader. The methods that Node and consensus call work on nil.
+type tenure struct {
+	n    *Node
+	term uint64
+
+	established bool          // its first entry is committed, and so are all earlier ones
+	waitUntil   time.Duration // the lease of an earlier leader may last until then
+	serving     bool          // clients' commands run
+	ended       bool
+
+	lastIndex uint64 // of its last entry; 0 while it is not established
+	commit    uint64
+	effects   proposals
+	lease     lease
+	followers followers
+	changes   changes
+	notices   notices
+	handover  *handover // nil unless one is under way
+}
+
+func newTenure(n *Node) *tenure {
+	t := &tenure{n: n, term: n.raft.hard.Term, waitUntil: n.now + leaseWait, lease: lease{n: n}}
+	t.followers.t, t.changes.t, t.notices.t = t, t, t
+	return t
+}
+
+// deadline is when the tenure needs a step besides its beats. It needs none if that has passed.
+func (t *tenure) deadline() time.Duration {
+	switch {
+	case t == nil:
+		return 0
+	case t.serving:
+		return t.notices.sendAt
+	}
+	return t.waitUntil
+}
+
+// mayServe reports whether the tenure only waits for its data.
+func (t *tenure) mayServe() bool {
+	return t != nil && t.established && t.n.now >= t.waitUntil && t.n.committed.meta.Serves && t.handover == nil
+}
+
+// applied follows each entry that reaches Node.committed.
+func (t *tenure) applied(afterHandover bool) {
+	if t == nil || t.established || t.n.committed.term != t.term {
+		return
+	}
+	t.established, t.lastIndex = true, t.n.committed.index
+	t.effects.begin(t.n.committed.end)
+	if afterHandover {
+		t.waitUntil = t.n.now
+	}
+	t.lease.renew()
+}
+
+// committed follows the library's commit index.
+func (t *tenure) committed(index uint64) {
+	t.commit = index
+	if t.effects.commit(index) {
+		t.n.do(Release{t.effects.released})
+	}
+}
+
+// setServing tells the followers at once, because their clients are waiting.
+func (t *tenure) setServing(serving bool) {
+	t.serving = serving
+	if !t.ended {
+		t.followers.report()
+	}
+}
+
+// propose appends an entry, and reports whether the library has taken it. If not, the tenure is about to end.
+func (t *tenure) propose(data []byte) bool { return t.proposed(t.n.raft.node.Propose(data)) }
+
+func (t *tenure) proposed(err error) bool {
+	if err == nil {
+		t.lastIndex++
+	}
+	return err == nil
+}
+
+// Room returns how many bytes Replicate takes in its next call for the tenure of a term. It is 0 if the disks have to
+// catch up first, or if that tenure is over.
+func (n *Node) Room(term uint64) int {
+	t := n.tenure
+	if t == nil || t.term != term || !t.established {
+		return 0
+	}
+	if t.effects.end-t.effects.committed >= n.cfg.MaxBehind || t.changes.holdsEffects() {
+		return 0
+	}
+	return n.cfg.EntrySize
+}
+
+// Replicate proposes the next effects of a tenure that has Room for them. whole says that they end with a unit of the
+// feed. It copies them.
+func (n *Node) Replicate(effects [][]byte, whole bool) {
+	t := n.tenure
+	data := effectsEntry(t.effects.end, effects, whole)
+	if t.propose(data) {
+		t.effects.add(t.lastIndex, len(data)-effectsHeaderSize, whole)
+		return
+	}
+	t.end() // no later effect may take the place of these
+	n.raft.stepDown()
+}
+
+// received sees each message before the library does.
+func (t *tenure) received(m *pb.Message) {
+	if t != nil && m.GetTerm() == t.term {
+		t.followers.received(m)
+	}
+}
+
+func (t *tenure) reported(from ID, r *Report) {
+	if r.Term == t.term {
+		t.followers.reported(from, r)
+	}
+}
+
+func (t *tenure) beat() {
+	if t == nil {
+		return
+	}
+	t.n.raft.node.Tick()
+	if t.established {
+		t.lease.renew()
+	}
+	t.n.raft.drain() // so that the heartbeats leave before the reports
+	if t.ended {
+		return
+	}
+	t.followers.beat()
+	t.changes.plan()
+	t.handOverIfUnfit()
+}
+
+func (t *tenure) advance() {
+	if t != nil {
+		t.notices.advance()
+		t.changes.advance()
+		t.handover.advance()
+	}
+}
+
+// end stops releasing. The data may be ahead of what will ever be committed; see data.go.
+func (t *tenure) end() {
+	if t == nil || t.ended {
+		return
+	}
+	t.ended, t.serving = true, false
+	t.n.tenure = nil
+	t.lease.drop()
+	t.changes.abandon()
+	t.handover.finish()
+	t.n.data.tenureEnded(t)
+	t.n.election.restart()
+}
+
+// recentProposals is how many committed proposals are kept to tell the offsets of followers that lag.
+const recentProposals = 1024
+
+// proposals is the entries with effects of one tenure.
+type proposals struct {
+	list      []proposal // oldest first
+	done      int        // how many of them are committed
+	end       uint64     // the offset after the last one
+	committed uint64     // the offset after the last committed one
+	released  uint64     // the offset after the last committed unit
+}
+
+type proposal struct {
+	index uint64
+	end   uint64
+	whole bool
+}
+
+func (p *proposals) begin(offset uint64) { p.end, p.committed, p.released = offset, offset, offset }
+
+func (p *proposals) add(index uint64, size int, whole bool) {
+	p.end += uint64(size)
+	p.list = append(p.list, proposal{index, p.end, whole})
+}
+
+// commit takes a new commit index, and reports whether released has grown.
+func (p *proposals) commit(index uint64) bool {
+	before := p.released
+	for ; p.done < len(p.list) && p.list[p.done].index <= index; p.done++ {
+		p.committed = p.list[p.done].end
+		if p.list[p.done].whole {
+			p.released = p.committed
+		}
+	}
+	if old := p.done - recentProposals; old >= recentProposals {
+		p.list = slices.Delete(p.list, 0, old)
+		p.done -= old
+	}
+	return p.released > before
+}
+
+// offsetAt returns the offset after the entry at an index, or false if that is too old to tell.
+func (p *proposals) offsetAt(index uint64) (uint64, bool) {
+	after := sort.Search(len(p.list), func(i int) bool { return p.list[i].index > index })
+	if after == 0 {
+		return 0, false
+	}
+	return p.list[after-1].end, true
+}
+
+// last returns the newest proposal, or the zero value.
+func (p *proposals) last() proposal {
+	if len(p.list) == 0 {
+		return proposal{}
+	}
+	return p.list[len(p.list)-1]
+}

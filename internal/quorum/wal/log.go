@@ -1,0 +1,203 @@
+package wal
+
+import (
+	"errors"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"sigrun/internal/sys/vfs"
+)
+
+const (
+	defaultSegmentSize = 8 << 20
+	defaultCacheSize   = 8 << 20
+)
+
+// Options says where a log is, and how much room it takes.
+type Options struct {
+	FS          vfs.FS
+	Dir         string
+	SegmentSize int64 // in bytes; 0 means 8 MB. A segment grows if a single Append needs more.
+	CacheSize   int   // bytes of recent entries in memory; 0 means 8 MB
+}
+
+// Identity says whose log it is. The zero value means that there is no log.
+type Identity struct {
+	Group  string // 40 hex digits
+	Member uint64
+}
+
+// State is Raft's hard state.
+type State struct{ Term, Vote, Commit uint64 }
+
+// Batch is what Raft wants stored in one step.
+type Batch struct {
+	State   State       // complete, even if it has not changed
+	Entries []*pb.Entry // with consecutive indexes
+}
+
+// Snapshot describes a snapshot. An Index of 0 means that there is none.
+type Snapshot struct {
+	Index, Term uint64 // of the entry after which the log continues
+	Offset      uint64 // of the cut in the feed
+	Meta        []byte // opaque; nobody may change it
+	Size        int64  // of the payload, in bytes
+}
+
+// Log is a member's durable state.
+//
+// Append, Restart, Adopt, Compact, SetAside and Close belong to the writer, which is one goroutine at a time. Each
+// returns when its result is durable and visible. One other goroutine may call Upkeep. All other methods are for any
+// goroutine, and never wait for the writer's I/O.
+type Log struct {
+	dir   directory
+	mark  mark
+	spare spare
+
+	// These belong to the writer.
+	unlock  func()
+	tail    tail
+	buf     []byte // for the records of one write
+	damaged bool   // only SetAside and Close may be called
+
+	lastDraft, lastSnapshot atomic.Uint64 // the highest numbers that such files have had
+	full                    atomic.Bool   // the writer's last operation found the disk full
+
+	// mu is never held during I/O. Only the writer changes what it guards, and so reads it without mu. The cache is
+	// the exception.
+	mu       sync.Mutex
+	contents *contents // a new log gets a new pointer
+	snapshot Snapshot
+	cache    cache
+	setAside bool // at any time in the past
+}
+
+// Exists reports whether the directory holds a log or part of one, or the trace of one that was set aside. A
+// directory that cannot be read counts as one that does.
+func Exists(o Options) bool {
+	names, err := directory{o.FS, o.Dir}.names()
+	if err != nil {
+		return !errors.Is(err, vfs.ErrNotExist)
+	}
+	return slices.ContainsFunc(names, isLogFile) || slices.ContainsFunc(names, isTrace)
+}
+
+// Close syncs the mark, closes the files and releases the lock. It may be called again.
+func (l *Log) Close() error {
+	if l.unlock == nil {
+		return nil
+	}
+	err := ignoreNoSpace(l.mark.sync())
+	err = errors.Join(err, l.closeFiles())
+	l.unlock()
+	l.unlock = nil
+	return err
+}
+
+func (l *Log) closeFiles() error {
+	l.spare.stop()
+	return errors.Join(l.mark.close(), l.tail.close())
+}
+
+// install shows readers another log.
+func (l *Log) install(c *contents, s Snapshot) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.contents, l.snapshot = c, s
+	l.cache = cache{limit: l.cache.limit, applied: c.state.Commit}
+}
+
+// Identity returns whose log it is.
+func (l *Log) Identity() Identity {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.contents.id
+}
+
+// Belonged reports whether the log has an identity, or has ever set one aside.
+func (l *Log) Belonged() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.setAside || l.contents.id != Identity{}
+}
+
+// State returns the stored state. Its Commit is at least the snapshot's index, and at most the last index.
+func (l *Log) State() State {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.contents.state
+}
+
+// Snapshot describes the present snapshot.
+func (l *Log) Snapshot() Snapshot {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.snapshot
+}
+
+// FirstIndex is as in raft.Storage. It never fails.
+func (l *Log) FirstIndex() (uint64, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.contents.index.base + 1, nil
+}
+
+// LastIndex is as in raft.Storage. It never fails.
+func (l *Log) LastIndex() (uint64, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.contents.index.last, nil
+}
+
+// Term is as in raft.Storage. It never reads the disk.
+func (l *Log) Term(i uint64) (uint64, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	x := &l.contents.index
+	switch {
+	case i < x.base:
+		return 0, raft.ErrCompacted
+	case i > x.last:
+		return 0, raft.ErrUnavailable
+	}
+	return x.term(i), nil
+}
+
+// Applied lets the cache drop the entries up to index. It keeps later ones, whatever its size. Open and Restart act
+// as if the commit index had been applied.
+func (l *Log) Applied(index uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.cache.applied = index
+	l.cache.evict()
+}
+
+// Growth estimates how many bytes of records lie after the snapshot's index.
+func (l *Log) Growth() int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.contents.index.bytesAfter(l.contents.snapshot.index)
+}
+
+// LowOnSpace reports whether the last attempt to write the log, or to make a spare segment, found the disk full.
+func (l *Log) LowOnSpace() bool { return l.full.Load() || l.spare.full.Load() || l.mark.stuck() }
+
+// NeedsUpkeep reports whether Upkeep has work to do. It is cheap, and false in an idle log.
+func (l *Log) NeedsUpkeep() bool { return l.mark.dirty.Load() || l.spare.missing() }
+
+// NeedsSpare reports whether Upkeep should run soon, because the spare segment was used up. It is cheap. Once Upkeep
+// has found the disk full it is false, so that only the calls for NeedsUpkeep try again.
+func (l *Log) NeedsSpare() bool { return l.spare.missing() && !l.spare.full.Load() }
+
+// Upkeep syncs the mark and makes a spare segment, as far as needed. Call it at least once a second while NeedsUpkeep
+// is true. A full disk is no error here; it shows in LowOnSpace.
+func (l *Log) Upkeep() error {
+	if err := ignoreNoSpace(l.mark.sync()); err != nil {
+		return err
+	}
+	return ignoreNoSpace(l.spare.replenish())
+}

@@ -1,0 +1,120 @@
+package wal
+
+import (
+	"errors"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"sigrun/internal/sys/vfs"
+)
+
+// damagedPrefix goes before the names of the files that are set aside, if the disk has no room for a directory.
+const damagedPrefix = damagedName + "-"
+
+// SetAside moves the log's files to the subdirectory "damaged", in place of an earlier copy. It leaves an empty Log
+// for which Belonged is true. A crash leaves the log as it was, or else the next Open finishes the work.
+//
+// It needs no new blocks, so a full disk seldom stops it. After ErrNoSpace, only SetAside and Close may be called.
+func (l *Log) SetAside() error {
+	l.damaged = true
+	l.mu.Lock()
+	l.setAside = true
+	l.mu.Unlock()
+	l.install(emptyContents(), Snapshot{})
+	// A crash may yet leave the old log, and its damage must not pass for a torn write then. Errors are no reason to
+	// keep these files.
+	_ = l.mark.sync()
+	_ = l.closeFiles()
+	if err := l.noteSpace(l.dir.setAside()); err != nil {
+		return err
+	}
+	l.damaged = false
+	return nil
+}
+
+func (d directory) setAside() error {
+	names, err := d.names()
+	if err != nil {
+		return err
+	}
+	if !slices.Contains(names, settingAsideName) {
+		if err := d.removeEarlierCopy(names); err != nil {
+			return err
+		}
+		if err := d.beginSettingAside(names); err != nil {
+			return err
+		}
+	}
+	return d.finishSettingAside()
+}
+
+func (d directory) removeEarlierCopy(names []string) error {
+	if err := d.removeAll(names, func(name string) bool { return strings.HasPrefix(name, damagedPrefix) }); err != nil {
+		return err
+	}
+	if !slices.Contains(names, damagedName) {
+		return nil
+	}
+	damaged := directory{d.fs, d.path(damagedName)}
+	earlier, err := damaged.names()
+	if err != nil {
+		return err
+	}
+	if err := damaged.removeAll(earlier, isLogFile); err != nil {
+		return err
+	}
+	return damaged.sync()
+}
+
+// beginSettingAside ends the log in one step: once the file "setting-aside" is there, Open ignores the others.
+func (d directory) beginSettingAside(names []string) error {
+	f, err := d.fs.OpenFile(d.path(settingAsideName), vfs.Write|vfs.MakeNew, fileMode)
+	if err == nil {
+		return errors.Join(f.Close(), d.sync())
+	}
+	// Without room for a new file, an old one has to do. The mark is the first by name, and the least loss.
+	if n := slices.IndexFunc(names, isLogFile); n >= 0 && vfs.IsNoSpace(err) {
+		return d.publish(names[n], settingAsideName)
+	}
+	return retryable(err)
+}
+
+func (d directory) finishSettingAside() error {
+	names, err := d.names()
+	if err != nil {
+		return err
+	}
+	logFiles := slices.DeleteFunc(names, func(name string) bool { return !isLogFile(name) })
+	err = d.moveToDamaged(logFiles)
+	if errors.Is(err, ErrNoSpace) {
+		err = d.renameAll(logFiles, damagedPrefix)
+	}
+	if err != nil {
+		return err
+	}
+	if err := d.sync(); err != nil {
+		return err
+	}
+	return d.publish(settingAsideName, belongedName)
+}
+
+func (d directory) moveToDamaged(names []string) error {
+	if err := d.fs.MkdirAll(d.path(damagedName), dirMode); err != nil {
+		return retryable(err)
+	}
+	if err := d.renameAll(names, damagedName+string(filepath.Separator)); err != nil {
+		return err
+	}
+	return d.fs.SyncDir(d.path(damagedName))
+}
+
+// renameAll puts prefix before the names of those files that are still there.
+func (d directory) renameAll(names []string, prefix string) error {
+	for _, name := range names {
+		if err := d.fs.Rename(d.path(name), d.path(prefix+name)); err != nil && !errors.Is(err, vfs.ErrNotExist) {
+			return retryable(err)
+		}
+	}
+	return nil
+}
