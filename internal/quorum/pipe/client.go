@@ -1,0 +1,204 @@
+package pipe
+
+import (
+	"context"
+	"crypto/tls"
+	"io"
+	"net"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/net/netio"
+	"sigrun/internal/sys/logs"
+	"sigrun/internal/sys/sockets"
+)
+
+const (
+	// retryPause follows a failed attempt to open a pipe.
+	retryPause = 50 * time.Millisecond
+	// checkPeriod is how often a waiting connection is checked for a client that has hung up.
+	checkPeriod = 250 * time.Millisecond
+)
+
+// The replies that the router gives itself.
+const (
+	replyTooMany  = "-ERR max number of clients reached\r\n"
+	replyNoLeader = "-CLUSTERDOWN The group has no leader\r\n"
+)
+
+// outcome is how the wait of a client ends.
+type outcome int
+
+const (
+	undecided outcome = iota
+	dropped           // the client has gone, or the router closes
+	adopted           // this member answers
+	refused           // the client has waited for too long
+	relayed           // the leader has given its go-ahead
+)
+
+// client is a diverted connection, until it is adopted or becomes a pipe.
+type client struct {
+	r        *Router
+	listener *netio.Listener
+	socket   net.Conn
+	conn     net.Conn // socket, or TLS over it
+	deadline int64    // when it has waited long enough, on the monotonic clock
+
+	// These are set with the outcome relayed.
+	leader *tls.Conn
+	tenure *tenure
+}
+
+// divert takes care of a connection that this member could not serve when it arrived.
+func (r *Router) divert(nc net.Conn, ln *netio.Listener) {
+	if !r.enter() {
+		closeSocket(nc)
+		return
+	}
+	defer r.tasks.Done()
+	defer context.AfterFunc(r.ctx, func() { closeSocket(nc) })()
+	c := &client{r: r, listener: ln, socket: nc, conn: nc, deadline: r.waitEnd()}
+	if !r.admit() {
+		c.refuse(replyTooMany)
+		return
+	}
+
+	result := c.wait()
+	if result == relayed {
+		r.count(-1, +1)
+		r.startRelay(c.conn, c.leader, c.tenure)
+		return
+	}
+	r.count(-1, 0)
+	switch result {
+	case adopted:
+		if err := r.opts.Net.Adopt(c.conn, netio.AdoptOptions{Listener: ln}); err != nil {
+			c.logFailure(err)
+		}
+	case refused:
+		c.refuse(replyNoLeader)
+	default:
+		closeSocket(nc)
+	}
+}
+
+// wait returns once it is clear where the client goes.
+func (c *client) wait() outcome {
+	timer := clock.NewTimer(checkPeriod)
+	defer timer.Stop()
+	for {
+		v := c.r.view.Load()
+		if result := c.try(v); result != undecided {
+			return result
+		}
+		pause := checkPeriod
+		if v.relays() {
+			pause = retryPause
+		}
+		timer.Reset(min(pause, timeUntil(c.deadline), timeUntil(v.giveUpAt)))
+		select {
+		case <-v.outdated:
+		case <-timer.C:
+		}
+	}
+}
+
+// try does what v allows.
+func (c *client) try(v *view) outcome {
+	overdue := timeUntil(c.deadline) <= 0 // read first, so that a client is not refused just as the router gives up
+	switch {
+	case v.closed || sockets.AtEnd(c.socket):
+		return dropped
+	case v.Serving || v.gaveUp():
+		return adopted
+	case overdue:
+		return refused
+	case !v.relays():
+		return undecided
+	}
+
+	// The handshake is put off until now, because the server serves a connection best if it has made that itself.
+	if err := c.secure(); err != nil {
+		c.logFailure(err)
+		return dropped
+	}
+	leader, err := c.open(v)
+	if err != nil {
+		c.r.opts.Logf(logs.Verbose, "Cannot relay a client to the leader %s: %v", v.Leader.Addr, err)
+		return undecided
+	}
+	c.leader, c.tenure = leader, v.tenure
+	return relayed
+}
+
+// secure makes the TLS handshake, if the listener asks for one and it is still to do. That does not count as waiting.
+func (c *client) secure() error {
+	if c.conn != c.socket {
+		return nil
+	}
+	config := c.listener.TLS()
+	if config == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), c.r.handshakeTime)
+	defer cancel()
+	began := clock.Real.Mono()
+	conn := tls.Server(c.socket, config)
+	err := conn.HandshakeContext(ctx)
+	c.conn = conn
+	c.deadline += clock.Real.Mono() - began
+	return err
+}
+
+// open returns a connection on which the leader of v has given its go-ahead for this client.
+func (c *client) open(v *view) (*tls.Conn, error) {
+	// An attempt that begins at the last moment still gets a fair chance.
+	ctx, cancel := context.WithTimeout(v.tenure.ctx, max(timeUntil(c.deadline), c.r.opts.Timeout/2))
+	defer cancel()
+	select {
+	case c.r.dials <- struct{}{}:
+		defer func() { <-c.r.dials }()
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	leader, err := c.r.opts.Dial(ctx, v.Leader.Addr)
+	if err != nil {
+		return nil, err
+	}
+	stop := context.AfterFunc(ctx, func() { closeSocket(leader) })
+	err = newPreamble(v.Route, c.conn).exchange(leader)
+	if !stop() {
+		err = ctx.Err()
+	}
+	if err == nil && v.tenure.over.Load() {
+		err = errNotServing
+	}
+	if err != nil {
+		closeSocket(leader)
+		return nil, err
+	}
+	return leader, nil
+}
+
+// refuse sends reply, and closes the connection gracefully.
+func (c *client) refuse(reply string) {
+	defer closeSocket(c.socket)
+	defer c.r.refusals.Add(c.socket)()
+	if err := c.secure(); err != nil {
+		c.logFailure(err)
+		return
+	}
+	if _, err := io.WriteString(c.conn, reply); err == nil {
+		closeWrite(c.conn)
+		discardInput(c.socket, func() bool { return true })
+	}
+}
+
+func (c *client) logFailure(err error) {
+	c.r.opts.Logf(logs.Verbose, "Error accepting a client connection: %v (addr=%s laddr=%s)",
+		err, c.socket.RemoteAddr(), c.socket.LocalAddr())
+}
+
+// timeUntil is how far ahead a time on the monotonic clock lies.
+func timeUntil(mono int64) time.Duration { return time.Duration(mono - clock.Real.Mono()) }

@@ -1,0 +1,152 @@
+package pipe
+
+import (
+	"context"
+	"crypto/tls"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/netip"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/net/netio"
+	"sigrun/internal/quorum"
+	"sigrun/internal/sys/logs"
+)
+
+const (
+	// maxPreamble is in bytes. It has room for the largest certificate that package tls accepts.
+	maxPreamble = 512 << 10
+	// goAhead is the leader's answer to a preamble. It refuses by closing the connection.
+	goAhead = '+'
+)
+
+var (
+	errNotServing = errors.New("that member does not serve")
+	errMisrouted  = errors.New("the pipe is meant for another group or identity")
+)
+
+// preamble introduces a client to the leader. It is sent as JSON, after its size as four bytes in big-endian order.
+type preamble struct {
+	Group       string
+	Via, Leader quorum.ID
+	Remote      netip.AddrPort
+	Local       string
+	Certificate []byte `json:",omitempty"` // in DER, and only if it was verified
+}
+
+func newPreamble(route Route, client net.Conn) *preamble {
+	p := &preamble{Group: route.Group, Via: route.Self, Leader: route.Leader.ID, Local: client.LocalAddr().String()}
+	if remote, ok := client.RemoteAddr().(*net.TCPAddr); ok {
+		p.Remote = netip.AddrPortFrom(remote.AddrPort().Addr().Unmap(), remote.AddrPort().Port())
+	}
+	if secure, ok := client.(*tls.Conn); ok {
+		if chains := secure.ConnectionState().VerifiedChains; len(chains) > 0 {
+			p.Certificate = chains[0][0].Raw
+		}
+	}
+	return p
+}
+
+// exchange sends p, and waits for the go-ahead.
+func (p *preamble) exchange(leader io.ReadWriter) error {
+	body, err := json.Marshal(p)
+	if err != nil {
+		return err
+	}
+	header := binary.BigEndian.AppendUint32(nil, uint32(len(body)))
+	if _, err := leader.Write(append(header, body...)); err != nil {
+		return err
+	}
+	var answer [1]byte
+	_, err = io.ReadFull(leader, answer[:])
+	if err == io.EOF || err == nil && answer[0] != goAhead {
+		return errNotServing
+	}
+	return err
+}
+
+// readPreamble reads exactly one preamble.
+func readPreamble(r io.Reader) (*preamble, error) {
+	var header [4]byte
+	if _, err := io.ReadFull(r, header[:]); err != nil {
+		return nil, err
+	}
+	size := binary.BigEndian.Uint32(header[:])
+	if size > maxPreamble {
+		return nil, fmt.Errorf("a preamble of %d bytes is too large", size)
+	}
+	body := make([]byte, size)
+	if _, err := io.ReadFull(r, body); err != nil {
+		return nil, err
+	}
+	p := new(preamble)
+	return p, json.Unmarshal(body, p)
+}
+
+// Accept is the leader's end of a pipe. It makes the server's handshake with config, and has Options.Net adopt the
+// connection if that is meant for this member, and this member serves. It owns nc, and blocks for a few timeouts at
+// most.
+func (r *Router) Accept(nc net.Conn, config *tls.Config) {
+	if !r.enter() {
+		closeSocket(nc)
+		return
+	}
+	defer r.tasks.Done()
+	defer context.AfterFunc(r.ctx, func() { closeSocket(nc) })()
+	authenticated := r.strangers.Add(nc)
+	defer authenticated()
+
+	err := r.opts.Net.Adopt(nc, netio.AdoptOptions{
+		TLS:          config,
+		PreambleTime: waitTimeouts * r.opts.Timeout,
+		Preamble: func(follower io.ReadWriter) (*netio.Origin, error) {
+			authenticated()
+			return r.answer(follower)
+		},
+	})
+	if err != nil {
+		r.opts.Logf(logs.Verbose, "Refused a client that %s relays: %v", nc.RemoteAddr(), err)
+	}
+}
+
+// answer reads a preamble, and gives the go-ahead if it can.
+func (r *Router) answer(follower io.ReadWriter) (*netio.Origin, error) {
+	p, err := readPreamble(follower)
+	if err != nil {
+		return nil, err
+	}
+	if err := r.awaitServing(p); err != nil {
+		return nil, err
+	}
+	if _, err := follower.Write([]byte{goAhead}); err != nil {
+		return nil, err
+	}
+	return &netio.Origin{Remote: p.Remote, Local: p.Local, Certificate: p.Certificate, Via: uint64(p.Via)}, nil
+}
+
+// awaitServing returns nil if this member is the leader that p names, and serves. It waits a little for that, because a
+// follower may hear the news before this router does.
+func (r *Router) awaitServing(p *preamble) error {
+	timer := clock.NewTimer(r.opts.Timeout / 4)
+	defer timer.Stop()
+	for {
+		v := r.view.Load()
+		switch {
+		case v.closed:
+			return errNotServing
+		case v.Group != p.Group || v.Self != p.Leader:
+			return errMisrouted
+		case v.Serving:
+			return nil
+		}
+		select {
+		case <-v.outdated:
+		case <-timer.C:
+			return errNotServing
+		}
+	}
+}

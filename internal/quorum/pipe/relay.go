@@ -1,0 +1,153 @@
+package pipe
+
+import (
+	"context"
+	"crypto/tls"
+	"io"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"sigrun/internal/base/clock"
+)
+
+const (
+	// silenceTime is how long a draining pipe waits for further replies.
+	silenceTime = 200 * time.Millisecond
+	// drainTime bounds all of draining, for a client that does not read or a leader that does not fall silent.
+	drainTime = 10 * time.Second
+)
+
+// relay is an open pipe, with a goroutine for each direction.
+//
+// It ends by draining: it discards further requests, delivers the remaining replies, and then closes gracefully. Only a
+// broken client makes it close at once.
+type relay struct {
+	client  net.Conn
+	leader  *tls.Conn
+	tenure  *tenure
+	running atomic.Int32 // goroutines
+
+	drainOnce sync.Once
+	stopTimer func() // of drainTime; set by drainOnce
+	drains    atomic.Bool
+	delivered atomic.Bool // the client gets no more replies
+}
+
+// startRelay takes over both connections. The caller is one of r.tasks, and has counted the client as relayed.
+//
+// Both directions get a new goroutine, because handshakes have made the caller's stack large.
+func (r *Router) startRelay(client net.Conn, leader *tls.Conn, t *tenure) {
+	p := &relay{client: client, leader: leader, tenure: t}
+	forgetTenure := context.AfterFunc(t.ctx, p.drain)
+	forgetRouter := context.AfterFunc(r.ctx, p.abort)
+	finish := func() {
+		if p.running.Add(-1) > 0 {
+			return
+		}
+		forgetTenure()
+		forgetRouter()
+		p.stopTimer()
+		p.abort()
+		r.count(0, -1)
+	}
+	directions := []func(){p.passRequests, p.passReplies}
+	p.running.Store(int32(len(directions)))
+	for _, pass := range directions {
+		r.tasks.Go(func() {
+			pass()
+			finish()
+		})
+	}
+}
+
+// draining reports whether requests must no longer be passed on.
+func (p *relay) draining() bool { return p.drains.Load() || p.tenure.over.Load() }
+
+// drain begins to drain, and interrupts both goroutines so that they notice. Once it has returned, it leaves the
+// deadlines to them.
+func (p *relay) drain() {
+	p.drainOnce.Do(func() {
+		p.drains.Store(true)
+		p.stopTimer = clock.AfterFunc(clock.Real, drainTime, p.abort)
+		past := clock.Deadline(-time.Second)
+		_ = p.client.SetReadDeadline(past) // a closed connection needs no interruption
+		_ = p.leader.SetDeadline(past)
+	})
+}
+
+// abort closes both connections.
+func (p *relay) abort() {
+	closeSocket(p.client)
+	closeSocket(p.leader)
+}
+
+// passRequests copies from the client to the leader.
+func (p *relay) passRequests() {
+	in := newSource(p.client)
+	for {
+		requests, err := in.read()
+		if p.draining() || !write(p.leader, requests) {
+			break
+		}
+		if err == nil {
+			continue
+		}
+		in.release()
+		if err == io.EOF {
+			closeWrite(p.leader)
+		} else {
+			p.abort()
+		}
+		return
+	}
+	in.release()
+	p.drain()
+	// This begins before the last reply, because a client may not read until it has sent everything.
+	discardInput(beneath(p.client), p.delivered.Load)
+}
+
+// passReplies copies from the leader to the client.
+func (p *relay) passReplies() {
+	clientAlive := p.copyReplies()
+	p.drain()
+	closeSocket(p.leader)
+	if clientAlive {
+		closeWrite(p.client)
+	} else {
+		p.abort()
+	}
+	p.delivered.Store(true)
+}
+
+// copyReplies returns when the leader has no more to say, or false when the client cannot take it.
+func (p *relay) copyReplies() bool {
+	in := newSource(p.leader)
+	defer in.release()
+	for {
+		var replies []byte
+		var err error
+		if p.draining() {
+			p.drain()
+			replies, err = in.readWithin(max(silenceTime, time.Duration(p.tenure.patience.Load())))
+		} else {
+			replies, err = in.read()
+		}
+		if !write(p.client, replies) {
+			return false
+		}
+		if err != nil {
+			return true
+		}
+	}
+}
+
+// write writes b, which may be empty, and reports whether that has worked.
+func write(conn net.Conn, b []byte) bool {
+	if len(b) == 0 {
+		return true
+	}
+	_, err := conn.Write(b)
+	return err == nil
+}

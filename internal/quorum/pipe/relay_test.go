@@ -1,0 +1,211 @@
+package pipe
+
+import (
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"strings"
+	"sync"
+	"testing"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/quorum"
+	"sigrun/internal/quorum/transport"
+	"sigrun/internal/testkit"
+)
+
+// follower returns a member that relays to the member 1.
+func follower(t testing.TB) *member {
+	g := newGroup(t, long)
+	return g.start(2).follow(g.start(1).lead().self)
+}
+
+func TestEachReplyCarriesItsRequestsNumber(t *testing.T) {
+	bothListeners(t, func(t *testing.T, dial func(*member) *conn) {
+		m := follower(t)
+		var clients sync.WaitGroup
+		for client := range maxDials + 10 {
+			var requests, replies strings.Builder
+			for i := range 200 {
+				line := fmt.Sprintf("%d/%d %s\n", client, i, strings.Repeat("x", i*client%1500))
+				requests.WriteString(line)
+				replies.WriteString("1 " + line)
+			}
+			c := dial(m)
+			clients.Go(func() {
+				for line := range strings.Lines(requests.String()) {
+					_, _ = io.WriteString(c, line) // the reader sees what is missing
+				}
+			})
+			clients.Go(func() {
+				got := make([]byte, replies.Len())
+				_, err := io.ReadFull(c, got)
+				if string(got) != replies.String() {
+					t.Errorf("client %d has got other replies: %v", client, err)
+				}
+				c.Close()
+			})
+		}
+		clients.Wait()
+		m.awaitCount(0, 0)
+	})
+}
+
+func TestLeaderLearnsTheOrigin(t *testing.T) {
+	m := follower(t)
+	for name, c := range map[string]*conn{"nobody": m.dialPlain(), "alice": m.dialSecure()} {
+		c.send("who\n")
+		c.expect(fmt.Sprintf("1 %s %s via 2 as %s\n", c.LocalAddr(), c.RemoteAddr(), name))
+	}
+}
+
+func TestUnverifiedCertificateIsNotPassedOn(t *testing.T) {
+	g := newGroup(t, long)
+	g.config.ClientAuth = tls.RequestClientCert
+	c := g.start(2).follow(g.start(1).lead().self).dialSecure()
+	c.send("who\n")
+	c.expect(fmt.Sprintf("1 %s %s via 2 as nobody\n", c.LocalAddr(), c.RemoteAddr()))
+}
+
+func TestHalfClose(t *testing.T) {
+	bothListeners(t, func(t *testing.T, dial func(*member) *conn) {
+		m, client, leader := newGroup(t, long).scripted(dial)
+		client.send("last\n")
+		closeWrite(client.Conn)
+		leader.expectRest("last\n")
+		clock.Sleep(2 * silenceTime) // silence does not end such a pipe
+		leader.send("reply\n")
+		leader.Close()
+		client.expectRest("reply\n")
+		m.awaitCount(0, 0)
+
+		client = dial(follower(t))
+		client.send("last\n")
+		closeWrite(client.Conn)
+		client.expectRest("1 last\n")
+	})
+}
+
+func TestLeaderChangeDeliversRepliesToPipeliningClient(t *testing.T) {
+	replies := strings.Repeat("reply\n", 100_000)
+	bothListeners(t, func(t *testing.T, dial func(*member) *conn) {
+		testkit.Retry(t, 5, func() error { // a busy machine may make the leader seem silent
+			m, client, leader := newGroup(t, long).scripted(dial)
+			client.send("early\n")
+			leader.expect("early\n")
+			m.follow(quorum.Member{})
+			go write(leader, []byte(replies))
+			client.send(strings.Repeat("late\n", 2<<20)) // more than the sockets hold
+			go client.flood()
+			err := errors.Join(client.rest(replies), leader.rest(""))
+			client.Close()
+			m.awaitCount(0, 0)
+			return err
+		})
+	})
+}
+
+func TestRequestsStopBeforeThePipeIsInterrupted(t *testing.T) {
+	m, client, leader := newGroup(t, long).scripted((*member).dialPlain)
+	m.view.Load().tenure.over.Store(true) // all that SetRoute has done for certain when it returns
+	client.send("late\n")
+	leader.expectRest("")
+	client.Close()
+}
+
+func TestLeadersLastWordsReachFloodingClient(t *testing.T) {
+	replies := strings.Repeat("reply\n", 100_000)
+	bothListeners(t, func(t *testing.T, dial func(*member) *conn) {
+		testkit.Retry(t, 5, func() error { // a busy machine may make the client seem silent
+			_, client, leader := newGroup(t, long).scripted(dial)
+			go client.flood()
+			leader.send(replies)
+			closeWrite(leader.Conn)
+			clock.Sleep(silenceTime) // a reset would arrive meanwhile
+			return client.rest(replies)
+		})
+	})
+}
+
+func TestPipeOutlivesOtherChangesAndItsLargeBuffers(t *testing.T) {
+	t.Parallel()
+	m := follower(t)
+	c := m.dialPlain()
+	line := strings.Repeat("x", 3*smallBuffer) + "\n"
+	c.send(line)
+	c.expect("1 " + line)
+	route := m.view.Load().Route
+	route.Elected = false
+	m.SetRoute(route)
+	clock.Sleep(loanTime + silenceTime)
+	c.send(line)
+	c.expect("1 " + line)
+}
+
+func TestIdleSourceReturnsItsLargeBuffer(t *testing.T) {
+	t.Parallel()
+	near, far := net.Pipe()
+	defer near.Close()
+	go write(far, make([]byte, smallBuffer))
+	in := newSource(near)
+	for _, borrowed := range []bool{true, false} {
+		if _, err := in.read(); err != nil || borrowed != (in.large != nil) {
+			t.Fatalf("%v; borrowed should be %v", err, borrowed)
+		}
+	}
+}
+
+func TestDeadEndFreesThePipe(t *testing.T) {
+	bothListeners(t, func(t *testing.T, dial func(*member) *conn) {
+		m, client, leader := newGroup(t, long).scripted(dial)
+		client.reset()
+		leader.expectRest("")
+		leader.Close()
+		m.awaitCount(0, 0)
+
+		m, client, leader = newGroup(t, long).scripted(dial)
+		leader.reset()
+		client.expectRest("")
+		m.awaitCount(0, 0)
+	})
+}
+
+// pipesOnly is a transport.Handler for a transport that carries nothing else.
+type pipesOnly struct {
+	transport.Handler
+	router *Router
+}
+
+func (h pipesOnly) Pipe(nc net.Conn, config *tls.Config) { h.router.Accept(nc, config) }
+
+func TestOverTransport(t *testing.T) {
+	g := newGroup(t, long)
+	a, b := g.start(1).lead(), g.start(2)
+	transport := transport.New(transport.Options{
+		Handler: pipesOnly{router: a.Router}, Timeout: long, Logf: a.opts.Logf,
+		Credentials: func() transport.Credentials { return transport.Credentials{Secrets: []string{"secret"}} },
+	})
+	defer transport.Close()
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	testkit.NoError(t, err)
+	transport.Serve(ln)
+	b.opts.Dial = transport.DialPipe
+	b.follow(memberAt(1, ln))
+	c := b.dialPlain()
+	c.send("hello\n")
+	c.expect("1 hello\n")
+}
+
+// BenchmarkRequest measures one request and its reply, with the client and the leader.
+func BenchmarkRequest(b *testing.B) {
+	c := follower(b).dialPlain()
+	request, reply := []byte("GET key\n"), make([]byte, 10)
+	b.ReportAllocs()
+	for b.Loop() {
+		write(c, request)
+		_, err := io.ReadFull(c, reply)
+		testkit.NoError(b, err)
+	}
+}

@@ -1,0 +1,233 @@
+// Package pipe leads the clients of any member of a quorum group to its leader. It makes no decisions about the group.
+//
+// A member that does not serve diverts new connections to its [Router]. Each waits there until a leader is known. The
+// router then opens a connection of its own to the leader, names the client in a preamble, and waits for the go-ahead.
+// Up to that point no byte of the client has been passed on, so a failed attempt can be repeated. From then on the
+// router copies bytes both ways, and parses nothing.
+//
+// When the leader changes, a pipe stops passing on requests, delivers the remaining replies, and closes.
+package pipe
+
+import (
+	"context"
+	"crypto/tls"
+	"math"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/net/netio"
+	"sigrun/internal/net/peer"
+	"sigrun/internal/quorum"
+	"sigrun/internal/sys/logs"
+)
+
+const (
+	// waitTimeouts is the number of timeouts for which clients wait for a leader.
+	waitTimeouts = 2
+	// maxDials bounds the pipes that are being opened. Without a bound, a crowd of clients would slow each other's
+	// handshakes down until all of them time out.
+	maxDials = 64
+	// maxStrangers bounds the pipes that have yet to authenticate. It has room for the dials of all followers.
+	maxStrangers = (quorum.MaxMembers + 1) * maxDials
+	// maxRefusals bounds the clients that are being turned away.
+	maxRefusals = 256
+	// handshakeTime is how long the TLS handshake of a client may take.
+	handshakeTime = 10 * time.Second
+	// closeTime is how long Close lets pipes deliver replies.
+	closeTime = silenceTime + 100*time.Millisecond
+	// never is a time on the monotonic clock that does not come.
+	never = math.MaxInt64
+)
+
+// Route says where clients go.
+type Route struct {
+	Serving bool          // this member serves
+	Leader  quorum.Member // the member that serves; zero if there is none
+	Elected bool          // there is a leader, which may serve soon
+	Self    quorum.ID
+	Group   string
+}
+
+// relays reports whether another member serves.
+func (r Route) relays() bool { return !r.Serving && r.Leader.ID != 0 && r.Leader.ID != r.Self }
+
+// Options configure New. All are required.
+type Options struct {
+	// Net adopts the connections that this member serves itself.
+	Net *netio.Server
+	// Dial opens a connection whose other end goes to Router.Accept.
+	Dial func(ctx context.Context, to quorum.Addr) (*tls.Conn, error)
+	// Timeout is the setting quorum-timeout.
+	Timeout time.Duration
+	// MaxClients bounds the connections that wait or are relayed. It is called for each new one.
+	MaxClients func() int
+	// Logf must limit its rate, because clients can cause lines.
+	Logf func(level logs.Level, format string, args ...any)
+}
+
+// Router owns the connections that wait for a leader or are relayed to one. It is safe for concurrent use.
+type Router struct {
+	opts          Options
+	handshakeTime time.Duration
+	take          func(net.Conn, *netio.Listener) // r.divert, bound only once
+	dials         chan struct{}                   // a semaphore
+	strangers     peer.Pending
+	refusals      peer.Pending
+
+	view atomic.Pointer[view]
+
+	ctx    context.Context // ends when Close stops waiting, which closes all sockets
+	cancel context.CancelFunc
+	tasks  sync.WaitGroup
+
+	mu               sync.Mutex // guards what follows, and changes of view
+	waiting, relayed int
+}
+
+// view is the router's knowledge at one time. It never changes.
+type view struct {
+	Route
+	closed   bool
+	giveUpAt int64 // on the monotonic clock; never while a member serves
+	tenure   *tenure
+	outdated chan struct{} // closed when another view has replaced this one
+}
+
+// tenure is the time for which Route.Leader stays the same.
+type tenure struct {
+	over atomic.Bool
+	// patience is how long its pipes wait for further replies once it is over, in nanoseconds; 0 means silenceTime.
+	patience atomic.Int64
+	ctx      context.Context // ends soon after over is set
+	cancel   context.CancelFunc
+}
+
+func newTenure() *tenure {
+	t := new(tenure)
+	t.ctx, t.cancel = context.WithCancel(context.Background())
+	return t
+}
+
+// New returns a Router that knows no leader. The caller must close it.
+func New(o Options) *Router {
+	r := &Router{
+		opts:          o,
+		handshakeTime: handshakeTime,
+		dials:         make(chan struct{}, maxDials),
+		strangers:     peer.Pending{Limit: maxStrangers, Timeout: waitTimeouts * o.Timeout},
+		refusals:      peer.Pending{Limit: maxRefusals, Timeout: drainTime},
+	}
+	r.take = r.divert
+	r.ctx, r.cancel = context.WithCancel(context.Background())
+	r.view.Store(&view{giveUpAt: r.waitEnd(), tenure: newTenure(), outdated: make(chan struct{})})
+	return r
+}
+
+// SetRoute changes where clients go. If the leader is another one, no pipe to the old one passes on a request that
+// arrives after the call. It never blocks, and costs one comparison if nothing has changed.
+func (r *Router) SetRoute(route Route) {
+	if r.view.Load().Route == route {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	old := r.view.Load()
+	if old.closed {
+		return
+	}
+	next := &view{Route: route, giveUpAt: old.giveUpAt}
+	switch {
+	case route.Serving || route.relays():
+		next.giveUpAt = never
+	case old.giveUpAt == never, route.Elected && !old.Elected:
+		next.giveUpAt = r.waitEnd()
+	}
+	r.replace(old, next)
+}
+
+// replace puts next into effect. The caller holds mu.
+func (r *Router) replace(old, next *view) {
+	next.tenure, next.outdated = old.tenure, make(chan struct{})
+	if next.Leader != old.Leader || next.Group != old.Group || next.closed {
+		next.tenure = newTenure()
+		if handsOver := next.Elected && next.Leader.ID == 0; handsOver { // the last replies wait for a commit
+			old.tenure.patience.Store(int64(r.opts.Timeout))
+		}
+		old.tenure.over.Store(true)
+		r.tasks.Go(old.tenure.cancel) // with thousands of pipes, that takes too long for the caller
+	}
+	r.view.Store(next)
+	close(old.outdated)
+}
+
+// waitEnd is when a wait for a leader ends that begins now, on the monotonic clock.
+func (r *Router) waitEnd() int64 { return clock.Real.Mono() + int64(waitTimeouts*r.opts.Timeout) }
+
+// Divert is for netio.ListenOptions.Divert. It returns nil while this member serves.
+func (r *Router) Divert() func(net.Conn, *netio.Listener) {
+	if r.view.Load().Serving {
+		return nil
+	}
+	return r.take
+}
+
+// GaveUp reports whether no member has served for two timeouts. They count from the start, from the loss of the leader,
+// or from the last time that Route.Elected became true.
+func (r *Router) GaveUp() bool { return r.view.Load().gaveUp() }
+
+func (v *view) gaveUp() bool { return clock.Real.Mono() >= v.giveUpAt }
+
+// Count returns the number of connections that wait for a leader, and of those that are relayed to one.
+func (r *Router) Count() (waiting, relayed int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.waiting, r.relayed
+}
+
+// count changes the results of Count.
+func (r *Router) count(waiting, relayed int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.waiting += waiting
+	r.relayed += relayed
+}
+
+// admit counts one more waiting connection, unless there are too many.
+func (r *Router) admit() bool {
+	limit := r.opts.MaxClients()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.waiting+r.relayed >= limit {
+		return false
+	}
+	r.waiting++
+	return true
+}
+
+// enter adds a task for which Close waits, unless that has begun.
+func (r *Router) enter() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.view.Load().closed {
+		return false
+	}
+	r.tasks.Add(1)
+	return true
+}
+
+// Close closes all connections that the router owns, and waits for its goroutines. Pipes get a moment to deliver the
+// replies that are on their way. Later connections are closed at once.
+func (r *Router) Close() {
+	r.mu.Lock()
+	if old := r.view.Load(); !old.closed {
+		r.replace(old, &view{closed: true, giveUpAt: old.giveUpAt})
+	}
+	r.mu.Unlock()
+	stopTimer := clock.AfterFunc(clock.Real, closeTime, r.cancel)
+	r.tasks.Wait()
+	stopTimer()
+	r.cancel()
+}

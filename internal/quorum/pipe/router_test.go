@@ -1,0 +1,204 @@
+package pipe
+
+import (
+	"errors"
+	"net"
+	"testing"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/quorum"
+	"sigrun/internal/testkit"
+)
+
+func TestServingMemberDivertsNothing(t *testing.T) {
+	m := newGroup(t, long).start(1)
+	if m.Divert() == nil || m.lead().Divert() != nil {
+		t.Error("Divert does not follow Serving")
+	}
+}
+
+func TestClientWaitsForLeader(t *testing.T) {
+	bothListeners(t, func(t *testing.T, dial func(*member) *conn) {
+		g := newGroup(t, long)
+		a, b := g.start(1), g.start(2)
+		direct, piped := dial(a), dial(b)
+		a.awaitCount(1, 0)
+		b.awaitCount(1, 0)
+		b.follow(a.lead().self)
+		for _, c := range []*conn{direct, piped} {
+			c.send("hello\n")
+			c.expect("1 hello\n")
+		}
+		a.awaitCount(0, 0)
+		b.awaitCount(0, 1)
+	})
+}
+
+func TestFailedAttemptsLoseNoRequest(t *testing.T) {
+	bothListeners(t, func(t *testing.T, dial func(*member) *conn) {
+		for _, winner := range []string{"1", "2"} {
+			g := newGroup(t, long)
+			a, b := g.start(1), g.start(2).lead()
+			a.follow(g.listen(3, closeSocket))
+			c := dial(a)
+			c.send("early\n")
+			testkit.Eventually(t, "it tries again", func() bool { return a.dialed.Load() > 1 })
+			if winner == "1" {
+				a.lead()
+			} else {
+				a.follow(b.self)
+			}
+			c.expect(winner + " early\n")
+		}
+	})
+}
+
+func TestNewLeaderEndsHangingAttempt(t *testing.T) {
+	g := newGroup(t, long)
+	silent := make(chan net.Conn, 1)
+	a := g.start(1).follow(g.listen(3, func(nc net.Conn) { silent <- nc }))
+	c := a.dialPlain()
+	defer closeSocket(<-silent)
+	a.follow(g.start(2).lead().self)
+	c.send("hello\n")
+	c.expect("2 hello\n")
+}
+
+func TestWaitingClientThatHangsUpIsDropped(t *testing.T) {
+	m := newGroup(t, long).start(1)
+	gone, halfClosed := m.dialPlain(), m.dialPlain()
+	halfClosed.send("last\n")
+	closeWrite(halfClosed.Conn)
+	m.awaitCount(2, 0)
+	gone.Close()
+	m.awaitCount(1, 0)
+	m.lead()
+	halfClosed.expectRest("1 last\n")
+}
+
+func TestGivingUp(t *testing.T) {
+	bothListeners(t, func(t *testing.T, dial func(*member) *conn) {
+		began := clock.Real.Mono()
+		m := newGroup(t, short).start(1)
+		c := dial(m)
+		c.send("hello\n")
+		c.expect("1 hello\n")
+		if waited := -timeUntil(began); waited < waitTimeouts*short || !m.GaveUp() {
+			t.Errorf("answered after %v; GaveUp is %v", waited, m.GaveUp())
+		}
+	})
+}
+
+func TestWhatRestartsTheWait(t *testing.T) {
+	leader := quorum.Member{ID: 2}
+	m := newGroup(t, long).start(1)
+	for i, step := range []struct {
+		route  Route
+		gaveUp bool
+	}{
+		{Route{Group: "other"}, true},
+		{Route{Elected: true}, false},
+		{Route{Elected: true, Self: 1}, true},
+		{Route{}, true},
+		{Route{Elected: true, Leader: leader}, false},
+		{Route{}, false},
+		{Route{Serving: true}, false},
+	} {
+		if v := *m.view.Load(); v.giveUpAt != never {
+			v.giveUpAt = clock.Real.Mono() // the wait is over
+			m.view.Store(&v)
+		}
+		m.SetRoute(step.route)
+		if m.GaveUp() != step.gaveUp {
+			t.Errorf("step %d: GaveUp is %v", i, m.GaveUp())
+		}
+		if serves := step.route.Serving || step.route.Leader == leader; serves != (m.view.Load().giveUpAt == never) {
+			t.Errorf("step %d: the wait has the wrong end", i)
+		}
+	}
+}
+
+func TestLeaderThatCannotBeUsed(t *testing.T) {
+	leaders := map[string]func(g *group) quorum.Member{
+		"hangs up": func(g *group) quorum.Member { return g.listen(2, closeSocket) },
+		"is silent": func(g *group) quorum.Member {
+			return g.listen(2, func(nc net.Conn) {
+				discardInput(nc, func() bool { return false })
+				nc.Close()
+			})
+		},
+		"does not serve": func(g *group) quorum.Member { return g.start(2).self },
+		"has another identity": func(g *group) quorum.Member {
+			return quorum.Member{ID: 3, Addr: g.start(2).lead().self.Addr}
+		},
+		"is of another group": func(g *group) quorum.Member {
+			m := g.start(2)
+			m.SetRoute(Route{Serving: true, Self: 2, Group: "other"})
+			return m.self
+		},
+	}
+	for name, leader := range leaders {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			bothListeners(t, func(t *testing.T, dial func(*member) *conn) {
+				g := newGroup(t, short)
+				m := g.start(1).follow(leader(g))
+				c := dial(m)
+				c.send("hello\n")
+				c.expectRest(replyNoLeader)
+				m.awaitCount(0, 0)
+			})
+		})
+	}
+}
+
+func TestMaxClients(t *testing.T) {
+	bothListeners(t, func(t *testing.T, dial func(*member) *conn) {
+		g := newGroup(t, long)
+		m := g.start(1)
+		m.maxClients.Store(1)
+		first := dial(m)
+		m.awaitCount(1, 0)
+		dial(m).expectRest(replyTooMany)
+		m.follow(g.start(2).lead().self)
+		m.awaitCount(0, 1)
+		dial(m).expectRest(replyTooMany)
+		first.Close()
+		m.awaitCount(0, 0)
+		c := dial(m)
+		c.send("hello\n")
+		c.expect("2 hello\n")
+	})
+}
+
+func TestSilentHandshakesEnd(t *testing.T) {
+	g := newGroup(t, short)
+	a, b := g.start(1).lead(), g.start(2)
+	b.handshakeTime = short
+	b.follow(a.self)
+	dialTCP(t, b.secure).expectRest("")
+	if b.dialed.Load() != 0 {
+		t.Error("the leader was bothered")
+	}
+	testkit.Retry(t, 3, func() error {
+		began := clock.Real.Mono()
+		err := dialTCP(t, a.self.Addr.Link()).rest("")
+		return errors.Join(err, testkit.AtMost("closing a stranger", -timeUntil(began), 20*short))
+	})
+}
+
+func TestClose(t *testing.T) {
+	g := newGroup(t, long)
+	relaying, piped, _ := g.scripted((*member).dialPlain)
+	leaderless := g.start(3)
+	waiting := leaderless.dialPlain()
+	leaderless.awaitCount(1, 0)
+	for m, c := range map[*member]*conn{relaying: piped, leaderless: waiting} {
+		m.Close()
+		if w, r := m.Count(); w+r != 0 {
+			t.Errorf("%d wait and %d are relayed", w, r)
+		}
+		c.expectRest("")
+		m.lead().dialPlain().expectRest("")
+	}
+}

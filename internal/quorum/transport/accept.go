@@ -1,0 +1,96 @@
+package transport
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"net"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/sys/logs"
+)
+
+const (
+	// maxStrangers bounds the accepted connections that have yet to authenticate.
+	maxStrangers = 512
+	// acceptPause follows a failed accept, whose usual cause is a lack of descriptors.
+	acceptPause = 50 * time.Millisecond
+)
+
+// Serve accepts connections from ln in the background. It owns ln.
+func (t *Transport) Serve(ln net.Listener) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.closed {
+		_ = ln.Close() // nobody is left to tell
+		return
+	}
+	t.listeners = append(t.listeners, ln)
+	t.others.Go(func() { t.acceptAll(ln) })
+}
+
+func (t *Transport) acceptAll(ln net.Listener) {
+	for t.ctx.Err() == nil {
+		nc, err := ln.Accept()
+		switch {
+		case err == nil:
+			admit := t.strangers.Add(nc)
+			t.others.Go(func() { t.serve(nc, admit) })
+		case errors.Is(err, net.ErrClosed):
+			return
+		default:
+			t.opts.Logf(logs.Warning, "Error accepting a connection on the quorum port: %v", err)
+			clock.Sleep(acceptPause)
+		}
+	}
+}
+
+// serve takes care of an accepted connection. admit takes it out of t.strangers.
+func (t *Transport) serve(nc net.Conn, admit func() bool) {
+	detach := context.AfterFunc(t.ctx, func() { _ = nc.Close() })
+	k, err := readPrefix(nc)
+	var config *tls.Config
+	if err == nil {
+		config, err = t.serverConfig(k)
+	}
+	if err == nil && k == kindPipe && admit() && detach() {
+		t.opts.Handler.Pipe(nc, config)
+		return
+	}
+	if err == nil && k != kindPipe {
+		err = t.serveMember(nc, k, config, admit)
+	}
+	admit()
+	detach()
+	_ = nc.Close() // an error changes nothing now
+
+	level := logs.Verbose
+	if errors.Is(err, errMalformed) { // only a member gets that far
+		level = logs.Warning
+	}
+	if err != nil {
+		t.opts.Logf(level, "Closed the connection from %s to the quorum port: %v", nc.RemoteAddr(), err)
+	}
+}
+
+// serveMember makes the handshake, and serves the connection until it ends.
+func (t *Transport) serveMember(nc net.Conn, k kind, config *tls.Config, admit func() bool) error {
+	socket := &hookedConn{Conn: nc}
+	conn := tls.Server(socket, config)
+	if err := conn.Handshake(); err != nil {
+		return err
+	}
+	if !admit() {
+		return net.ErrClosed
+	}
+	switch k {
+	case kindMessages:
+		return t.receiveMessages(conn, socket)
+	case kindSnapshot:
+		return t.receiveSnapshot(conn, nc)
+	}
+	hello := t.opts.Handler.Hello()
+	_ = conn.SetDeadline(clock.Deadline(t.opts.Timeout)) // the write reports a broken connection
+	return writeJSON(conn, frameHello, hello)
+}

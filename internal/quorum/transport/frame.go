@@ -1,0 +1,197 @@
+package transport
+
+import (
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
+
+	"sigrun/internal/quorum"
+)
+
+// A frame is its type, the size of its body as four bytes in big-endian order, and the body.
+const frameHeaderSize = 5
+
+type frameType byte
+
+const (
+	frameEnvelope  frameType = 'E' // a quorum.Envelope in JSON, which holds for the messages that follow
+	frameRaft      frameType = 'M' // a message of the Raft library, as a protocol buffer
+	frameReport    frameType = 'R' // a quorum.Report in JSON
+	frameHello     frameType = 'H' // a quorum.Hello in JSON
+	frameOffer     frameType = 'O' // an offer in JSON
+	frameKeepAlive frameType = 'K' // empty: the receiver of a snapshot is at work
+	frameProceed   frameType = 'P' // empty: it asks for the file
+	frameDone      frameType = 'D' // empty: it has succeeded
+	frameFailed    frameType = 'F' // the text of its error
+)
+
+// Sizes in bytes.
+const (
+	maxMessageFrame = 64 << 20 // of a body on a connection for messages
+	maxSmallFrame   = 1 << 20  // of any other body
+	maxKeptBuffer   = 4 << 20  // a buffer that has grown beyond this is not reused
+	readStep        = 1 << 20  // how far a buffer grows ahead of the bytes that have arrived
+)
+
+var errMalformed = errors.New("malformed frame")
+
+// appendFrame appends a frame to dst, and has appendBody add the body.
+func appendFrame(dst []byte, t frameType, appendBody func([]byte) ([]byte, error)) ([]byte, error) {
+	start := len(dst)
+	frame, err := appendBody(append(dst, byte(t), 0, 0, 0, 0))
+	if err != nil {
+		return dst, fmt.Errorf("%w: %w", errMalformed, err)
+	}
+	size := len(frame) - start - frameHeaderSize
+	if size > maxMessageFrame {
+		return dst, fmt.Errorf("%w: %d bytes are too many", errMalformed, size)
+	}
+	binary.BigEndian.PutUint32(frame[start+1:], uint32(size))
+	return frame, nil
+}
+
+func appendJSON(dst []byte, t frameType, v any) ([]byte, error) {
+	return appendFrame(dst, t, func(b []byte) ([]byte, error) {
+		body, err := json.Marshal(v)
+		return append(b, body...), err
+	})
+}
+
+func writeJSON(w io.Writer, t frameType, v any) error {
+	frame, err := appendJSON(nil, t, v)
+	if err == nil {
+		_, err = w.Write(frame)
+	}
+	return err
+}
+
+// writeText writes a frame with a single call of w.Write.
+func writeText(w io.Writer, t frameType, text string) error {
+	frame, err := appendFrame(nil, t, func(b []byte) ([]byte, error) { return append(b, text...), nil })
+	if err == nil {
+		_, err = w.Write(frame)
+	}
+	return err
+}
+
+// emptied returns b without its content, or nil if it is too large to keep.
+func emptied(b []byte) []byte {
+	if cap(b) > maxKeptBuffer {
+		return nil
+	}
+	return b[:0]
+}
+
+// encoder turns the messages of one connection into frames.
+type encoder struct {
+	frames   []byte
+	envelope quorum.Envelope // of the last message
+}
+
+// add appends m to e.frames. After an error, the connection must end.
+func (e *encoder) add(m quorum.Message) (err error) {
+	if m.Envelope != e.envelope {
+		e.envelope = m.Envelope
+		if e.frames, err = appendJSON(e.frames, frameEnvelope, e.envelope); err != nil {
+			return err
+		}
+	}
+	if m.Raft == nil {
+		e.frames, err = appendJSON(e.frames, frameReport, m.Report)
+		return err
+	}
+	e.frames, err = appendFrame(e.frames, frameRaft, func(b []byte) ([]byte, error) {
+		return proto.MarshalOptions{}.MarshalAppend(b, m.Raft)
+	})
+	return err
+}
+
+// frameReader reads frames, and never beyond the end of one.
+type frameReader struct {
+	r        io.Reader
+	limit    uint32 // of a body, in bytes
+	header   [frameHeaderSize]byte
+	body     []byte
+	envelope quorum.Envelope
+}
+
+func newFrameReader(r io.Reader, limit uint32) *frameReader { return &frameReader{r: r, limit: limit} }
+
+// read returns the next frame. Its body is valid until the next call. The error is io.EOF only between frames.
+func (f *frameReader) read() (frameType, []byte, error) {
+	f.body = emptied(f.body)
+	if _, err := io.ReadFull(f.r, f.header[:]); err != nil {
+		return 0, nil, err
+	}
+	size := binary.BigEndian.Uint32(f.header[1:])
+	if size > f.limit {
+		return 0, nil, fmt.Errorf("%w: %d bytes are too many", errMalformed, size)
+	}
+	for have := 0; have < int(size); have = len(f.body) {
+		step := min(int(size)-have, readStep)
+		f.body = slices.Grow(f.body, step)[:have+step]
+		if _, err := io.ReadFull(f.r, f.body[have:]); err != nil {
+			return 0, nil, unexpectedEOF(err)
+		}
+	}
+	return frameType(f.header[0]), f.body, nil
+}
+
+// readJSON reads a frame of the given type into v.
+func (f *frameReader) readJSON(want frameType, v any) error {
+	t, body, err := f.read()
+	if err != nil {
+		return err
+	}
+	if t != want {
+		return unexpectedFrame(t)
+	}
+	if err := json.Unmarshal(body, v); err != nil {
+		return fmt.Errorf("%w: %w", errMalformed, err)
+	}
+	return nil
+}
+
+// readMessage returns the next message, which shares no memory with f.
+func (f *frameReader) readMessage() (m quorum.Message, err error) {
+	for m.Raft == nil && m.Report == nil {
+		t, body, err := f.read()
+		if err != nil {
+			return quorum.Message{}, err
+		}
+		switch t {
+		case frameEnvelope:
+			f.envelope = quorum.Envelope{}
+			err = json.Unmarshal(body, &f.envelope)
+		case frameRaft:
+			m.Raft = new(pb.Message)
+			err = proto.Unmarshal(body, m.Raft)
+		case frameReport:
+			m.Report = new(quorum.Report)
+			err = json.Unmarshal(body, m.Report)
+		default:
+			return quorum.Message{}, unexpectedFrame(t)
+		}
+		if err != nil {
+			return quorum.Message{}, fmt.Errorf("%w: %w", errMalformed, err)
+		}
+	}
+	m.Envelope = f.envelope
+	return m, nil
+}
+
+func unexpectedFrame(t frameType) error { return fmt.Errorf("%w: unexpected type %q", errMalformed, t) }
+
+// unexpectedEOF turns io.EOF into io.ErrUnexpectedEOF, and leaves other errors alone.
+func unexpectedEOF(err error) error {
+	if err == io.EOF {
+		return io.ErrUnexpectedEOF
+	}
+	return err
+}

@@ -1,0 +1,191 @@
+package transport
+
+import (
+	"crypto/tls"
+	"io"
+	"net"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+	"go.uber.org/goleak"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/quorum"
+	"sigrun/internal/sys/logs"
+	"sigrun/internal/testkit"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+const (
+	long  = time.Hour              // a timeout that no test reaches
+	short = 200 * time.Millisecond // one that tests wait for
+)
+
+// member is a Transport with a Handler that records.
+type member struct {
+	*Transport
+	addr        quorum.Addr
+	credentials atomic.Pointer[Credentials]
+	losses      atomic.Int64
+	stall       sync.RWMutex // locking it blocks Receive
+	onSnapshot  func(t quorum.Transfer, size int64, open func() io.Reader) error
+
+	mu           sync.Mutex
+	messages     []quorum.Message
+	largestBatch int
+}
+
+func newMember(t testing.TB, timeout time.Duration) *member {
+	m := new(member)
+	m.setSecrets("secret")
+	m.Transport = New(Options{
+		Handler: m, Timeout: timeout,
+		Credentials: func() Credentials { return *m.credentials.Load() },
+		Logf:        func(logs.Level, string, ...any) {},
+	})
+	t.Cleanup(m.Close)
+	return m
+}
+
+// start returns a member that listens.
+func start(t testing.TB, timeout time.Duration) *member { return newMember(t, timeout).listen(t) }
+
+func (m *member) listen(t testing.TB) *member {
+	var ln net.Listener
+	ln, m.addr = listen(t)
+	m.Serve(ln)
+	return m
+}
+
+func listen(t testing.TB) (net.Listener, quorum.Addr) {
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	testkit.NoError(t, err)
+	t.Cleanup(func() { ln.Close() })
+	return ln, quorum.Addr{Host: "127.0.0.1", Port: 1, LinkPort: ln.Addr().(*net.TCPAddr).Port}
+}
+
+// nobody is an address at which nothing listens. No test is given so low a port.
+var nobody = quorum.Addr{Host: "127.0.0.1", Port: 2, LinkPort: 1}
+
+func (m *member) setSecrets(secrets ...string) { m.credentials.Store(&Credentials{Secrets: secrets}) }
+
+func (m *member) Receive(batch []quorum.Message) {
+	m.stall.RLock()
+	defer m.stall.RUnlock()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.messages = append(m.messages, batch...)
+	m.largestBatch = max(m.largestBatch, len(batch))
+}
+
+func (m *member) Unreachable(quorum.Addr) { m.losses.Add(1) }
+
+func (m *member) Hello() quorum.Hello { return quorum.Hello{ID: 7, Group: "g"} }
+
+func (m *member) ReceiveSnapshot(t quorum.Transfer, size int64, open func() io.Reader) error {
+	return m.onSnapshot(t, size, open)
+}
+
+// Pipe echoes.
+func (m *member) Pipe(nc net.Conn, config *tls.Config) {
+	conn := tls.Server(nc.(*net.TCPConn), config)
+	defer conn.Close()
+	_, _ = io.Copy(conn, conn)
+}
+
+func (m *member) post(to quorum.Addr, messages ...quorum.Message) {
+	for _, message := range messages {
+		m.Send(to, message)
+	}
+	m.Flush()
+}
+
+func (m *member) received() []quorum.Message {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return slices.Clone(m.messages)
+}
+
+func (m *member) await(t testing.TB, count int) []quorum.Message {
+	t.Helper()
+	testkit.Eventually(t, "the messages arrive", func() bool { return len(m.received()) >= count })
+	return m.received()
+}
+
+func (m *member) awaitLoss(t testing.TB) {
+	t.Helper()
+	testkit.Eventually(t, "Unreachable is called", func() bool { return m.losses.Load() > 0 })
+}
+
+func heartbeat(index int) quorum.Message {
+	return quorum.Message{Raft: &pb.Message{Type: pb.MsgHeartbeat.Enum(), Index: new(uint64(index))}}
+}
+
+func entry(index int, data []byte) quorum.Message {
+	entries := []*pb.Entry{{Data: data}}
+	return quorum.Message{Raft: &pb.Message{Type: pb.MsgApp.Enum(), Index: new(uint64(index)), Entries: entries}}
+}
+
+// proxy stands for the network in front of a member.
+type proxy struct {
+	addr     quorum.Addr
+	pause    time.Duration // after each 16 KB
+	accepted atomic.Int64
+	// The connections with a number up to these carry nothing any more, not even their end.
+	lostForth, lostBack atomic.Int64
+	hungUp              atomic.Int64 // connections that the member has closed
+}
+
+func newProxy(t testing.TB, to quorum.Addr, pause time.Duration) *proxy {
+	ln, addr := listen(t)
+	p := &proxy{addr: addr, pause: pause}
+	go func() {
+		for {
+			front, err := ln.Accept()
+			if err != nil {
+				return
+			}
+			defer front.Close()
+			back, err := net.Dial("tcp", to.Link())
+			if err != nil {
+				return
+			}
+			defer back.Close()
+			number := p.accepted.Add(1)
+			go p.pass(back, front, number, &p.lostForth)
+			go func() {
+				p.pass(front, back, number, &p.lostBack)
+				p.hungUp.Add(1)
+			}()
+		}
+	}()
+	return p
+}
+
+func (p *proxy) pass(to, from net.Conn, number int64, lostUpTo *atomic.Int64) {
+	buffer := make([]byte, 16<<10)
+	for {
+		n, err := from.Read(buffer)
+		if number > lostUpTo.Load() {
+			_, _ = to.Write(buffer[:n])
+			if err != nil {
+				closeWrite(to)
+			}
+		}
+		if err != nil {
+			return
+		}
+		clock.Sleep(p.pause * time.Duration(n) / time.Duration(len(buffer)))
+	}
+}
+
+// cut turns the present connections into black holes.
+func (p *proxy) cut() {
+	p.lostForth.Store(p.accepted.Load())
+	p.lostBack.Store(p.accepted.Load())
+}

@@ -1,0 +1,129 @@
+package transport
+
+import (
+	"crypto/tls"
+	"encoding/binary"
+	"io"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/quorum"
+)
+
+const (
+	// acksPerTimeout is how often a receiver at work gives a sign of life.
+	acksPerTimeout = 4
+	// staleTimeouts is the number of silent timeouts after which a receiver hangs up. A sender that is still there has
+	// done so before.
+	staleTimeouts = idleTimeouts + 10
+)
+
+// hookedConn lies beneath TLS, and tells when that has used up all that has arrived.
+type hookedConn struct {
+	net.Conn
+	beforeRead func() // may be nil
+}
+
+// Read implements net.Conn.
+func (c *hookedConn) Read(b []byte) (int, error) {
+	if c.beforeRead != nil {
+		c.beforeRead()
+	}
+	return c.Conn.Read(b)
+}
+
+// receiver is the accepting end of a connection for messages. One goroutine reads. Another acknowledges, so that a slow
+// handler does not look like a broken network.
+type receiver struct {
+	conn    *tls.Conn
+	handler Handler
+	timeout time.Duration
+	batch   []quorum.Message
+
+	received   atomic.Uint64 // bytes after decryption
+	delivering atomic.Bool
+	ackDue     atomic.Bool // ackTimer runs
+	ackTimer   *time.Timer
+}
+
+// receiveMessages serves conn, which runs over socket, until it ends.
+func (t *Transport) receiveMessages(conn *tls.Conn, socket *hookedConn) error {
+	r := &receiver{conn: conn, handler: t.opts.Handler, timeout: t.opts.Timeout}
+	r.ackDue.Store(true)
+	r.ackTimer = clock.NewTimer(r.timeout / acksPerTimeout)
+	defer r.ackTimer.Stop()
+	socket.beforeRead = r.deliver
+
+	var acknowledger sync.WaitGroup
+	ended := make(chan struct{})
+	acknowledger.Go(func() { r.acknowledgeUntil(ended) })
+	err := r.readAll()
+	close(ended)
+	_ = socket.Close() // that interrupts a write
+	acknowledger.Wait()
+	if err == io.EOF {
+		return nil
+	}
+	return err
+}
+
+func (r *receiver) readAll() error {
+	defer r.deliver()
+	frames := newFrameReader(r, maxMessageFrame)
+	for {
+		m, err := frames.readMessage()
+		if err != nil {
+			return err
+		}
+		r.batch = append(r.batch, m)
+	}
+}
+
+// Read reads decrypted bytes, and has them acknowledged.
+func (r *receiver) Read(b []byte) (int, error) {
+	n, err := r.conn.Read(b)
+	r.received.Add(uint64(n))
+	r.scheduleAck()
+	return n, err
+}
+
+// deliver passes the batch on.
+func (r *receiver) deliver() {
+	if len(r.batch) == 0 {
+		return
+	}
+	r.delivering.Store(true)
+	r.scheduleAck()
+	r.handler.Receive(r.batch)
+	r.delivering.Store(false)
+	clear(r.batch)
+	r.batch = r.batch[:0]
+}
+
+func (r *receiver) scheduleAck() {
+	if r.ackDue.CompareAndSwap(false, true) {
+		r.ackTimer.Reset(r.timeout / acksPerTimeout)
+	}
+}
+
+// acknowledgeUntil sends the acknowledgements. Each also puts off the time at which the connection counts as stale.
+func (r *receiver) acknowledgeUntil(ended <-chan struct{}) {
+	var ack [ackSize]byte
+	for {
+		select {
+		case <-ended:
+			return
+		case <-r.ackTimer.C:
+		}
+		r.ackDue.Store(false) // before the loads, so that whatever they miss schedules the next one
+		if r.delivering.Load() {
+			r.scheduleAck()
+		}
+		binary.BigEndian.PutUint64(ack[:], r.received.Load())
+		_ = r.conn.SetDeadline(clock.Deadline(staleTimeouts * r.timeout)) // the reader reports a broken connection
+		_, _ = r.conn.Write(ack[:])                                       // likewise
+	}
+}

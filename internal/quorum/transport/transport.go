@@ -1,0 +1,205 @@
+package transport
+
+import (
+	"context"
+	"crypto/tls"
+	"io"
+	"net"
+	"sync"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/net/peer"
+	"sigrun/internal/quorum"
+	"sigrun/internal/sys/logs"
+)
+
+// closeTime is how long Close tries to deliver what is queued.
+const closeTime = 250 * time.Millisecond
+
+// Handler gets what arrives. Its methods are called concurrently. They may block, but Transport.Close waits for them.
+type Handler interface {
+	// Receive gets all messages that have arrived on one connection, on the goroutine that reads it. The slice is
+	// valid only during the call. The messages belong to the callee.
+	Receive(batch []quorum.Message)
+	// Unreachable reports that messages to an address may be lost: the connection broke or could not be made, or the
+	// queue overflowed. It runs on a goroutine of its own, and one call may stand for several losses.
+	Unreachable(to quorum.Addr)
+	// Hello returns the answer to a probe.
+	Hello() quorum.Hello
+	// ReceiveSnapshot takes a file of size bytes. It may refuse without calling open, and then none of them is sent.
+	// The reader is valid only during the call, and fails if the file ends early. The sender gets the error's text.
+	ReceiveSnapshot(t quorum.Transfer, size int64, open func() io.Reader) error
+	// Pipe takes over a connection from DialPipe, of which exactly the prefix has been read. The peer is a stranger
+	// until the callee has made the server's handshake with config, so the callee must bound that.
+	Pipe(nc net.Conn, config *tls.Config)
+}
+
+// Options configure New. All but Dialer are required.
+type Options struct {
+	Handler Handler
+	// Credentials is called for each new connection. Open connections outlive a change.
+	Credentials func() Credentials
+	// Dialer makes the TCP connections. Its TLS and ResetOnClose are ignored.
+	Dialer peer.Dialer
+	// Timeout is the setting quorum-timeout.
+	Timeout time.Duration
+	// Logf must limit its rate, because strangers can cause lines.
+	Logf func(level logs.Level, format string, args ...any)
+}
+
+// Transport is one member's end of all links. It is safe for concurrent use.
+type Transport struct {
+	opts      Options
+	keys      keyring
+	strangers peer.Pending // accepted connections that have yet to authenticate
+
+	closing chan struct{}   // closed when Close begins
+	ctx     context.Context // ends when Close stops trying to deliver, which closes all sockets
+	cancel  context.CancelFunc
+	writers sync.WaitGroup // the goroutines of the outboxes
+	others  sync.WaitGroup
+
+	mu        sync.Mutex // comes before the lock of an outbox
+	closed    bool
+	listeners []net.Listener
+	outboxes  map[destination]*outbox
+	unflushed []*outbox
+	losses    map[quorum.Addr]bool // what Handler.Unreachable has yet to hear
+	lossNoted peer.Signal
+}
+
+// New returns a Transport without connections. The caller must close it.
+func New(o Options) *Transport {
+	t := &Transport{
+		opts:      o,
+		strangers: peer.Pending{Limit: maxStrangers, Timeout: 2 * o.Timeout},
+		closing:   make(chan struct{}),
+		outboxes:  map[destination]*outbox{},
+		losses:    map[quorum.Addr]bool{},
+		lossNoted: peer.NewSignal(),
+	}
+	t.ctx, t.cancel = context.WithCancel(context.Background())
+	t.others.Go(t.reportLosses)
+	return t
+}
+
+// Send queues m, which nobody may change afterwards. It never blocks. A call of Flush must follow.
+func (t *Transport) Send(to quorum.Addr, m quorum.Message) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.closed {
+		return
+	}
+	o := t.outboxFor(destination{to, m.Bulk()})
+	if !o.add(m) {
+		t.noteLoss(to)
+	}
+	if !o.unflushed {
+		o.unflushed = true
+		t.unflushed = append(t.unflushed, o)
+	}
+}
+
+// Flush sends what Send has queued. It never blocks. It writes small batches itself, which saves waking a goroutine.
+func (t *Transport) Flush() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, o := range t.unflushed {
+		o.unflushed = false
+		o.flush()
+	}
+	clear(t.unflushed)
+	t.unflushed = t.unflushed[:0]
+}
+
+// Close stops listening, tries briefly to deliver what is queued, and closes all connections but pipes. It waits for
+// its goroutines, and so for running calls of the Handler.
+func (t *Transport) Close() {
+	t.beginClosing()
+	stopTimer := clock.AfterFunc(clock.Real, closeTime, t.cancel)
+	t.writers.Wait()
+	stopTimer()
+	t.cancel()
+	t.others.Wait()
+}
+
+func (t *Transport) beginClosing() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.closed {
+		return
+	}
+	t.closed = true
+	close(t.closing)
+	for _, ln := range t.listeners {
+		_ = ln.Close() // an error changes nothing now
+	}
+}
+
+// outboxFor returns the outbox of d, which it starts if there is none. The caller holds mu.
+func (t *Transport) outboxFor(d destination) *outbox {
+	o := t.outboxes[d]
+	if o == nil {
+		o = &outbox{t: t, destination: d, wake: peer.NewSignal()}
+		t.outboxes[d] = o
+		t.writers.Go(o.run)
+	}
+	return o
+}
+
+// retire forgets o if it is empty, and reports whether it was.
+func (t *Transport) retire(o *outbox) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if !o.empty() {
+		return false
+	}
+	delete(t.outboxes, o.destination)
+	return true
+}
+
+// lose drops the messages of o, and has the handler told.
+func (t *Transport) lose(o *outbox) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	o.take(nil)
+	t.noteLoss(o.addr)
+}
+
+// noteLoss has the handler told that messages to an address may be lost. The caller holds mu.
+func (t *Transport) noteLoss(to quorum.Addr) {
+	if !t.closed {
+		t.losses[to] = true
+		t.lossNoted.Raise()
+	}
+}
+
+func (t *Transport) reportLosses() {
+	for t.lossNoted.Wait(t.ctx) {
+		t.mu.Lock()
+		losses := t.losses
+		t.losses = map[quorum.Addr]bool{}
+		t.mu.Unlock()
+		for to := range losses {
+			t.opts.Handler.Unreachable(to)
+		}
+	}
+}
+
+// closeWith closes nc when ctx ends, or when the result is called.
+func closeWith(ctx context.Context, nc net.Conn) (closeNow func()) {
+	closeSocket := func() { _ = nc.Close() } // an error changes nothing now
+	stop := context.AfterFunc(ctx, closeSocket)
+	return func() {
+		stop()
+		closeSocket()
+	}
+}
+
+// closeWrite ends the sending side of a TCP connection.
+func closeWrite(nc net.Conn) {
+	if tcp, ok := nc.(*net.TCPConn); ok {
+		_ = tcp.CloseWrite() // the next read reports a broken connection
+	}
+}
