@@ -128,6 +128,12 @@ type Edit struct {
 	p    profile
 }
 
+// Describe is User.Describe for the user that e would make.
+func (e *Edit) Describe() string {
+	e.p.settle()
+	return (&User{name: e.name, profile: e.p}).Describe()
+}
+
 // Commit applies e and returns the user. The caller has locked all shards.
 func (us *Users) Commit(e *Edit) *User {
 	e.p.settle()

@@ -77,6 +77,7 @@ type Settings struct {
 	EndSlice func(c *Ctx) error
 
 	Replaying bool // all commands come from an AOF or a primary
+	InGroup   bool // a quorum group needs an effect even for a change that Valkey keeps from its replicas
 }
 
 // Origin says what a command is a part of. It is 0 for a plain request of a client.

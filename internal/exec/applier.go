@@ -163,11 +163,13 @@ func (s *Stream) turn(b batch.Batch, input []byte) (relayed int, err error) {
 func (s *Stream) admit() error {
 	e := s.applier.engine
 	until, _ := e.State.PausedUntil()
+	// A member of a quorum group may be elected at any time, and could not serve while it is behind.
+	paused := until != 0 && clock.Millis(e.Clock) < until && !e.Durability.Grouped()
 	switch {
 	case s.applier.current != s:
 		return ErrStopped
 	case e.State.Any(state.Stopping | state.Loading | state.WritesHeld),
-		until != 0 && clock.Millis(e.Clock) < until,
+		paused,
 		s.applier.HeldByDisk():
 		return errHeld
 	}

@@ -36,9 +36,13 @@ func (w *Worker) execute() error {
 	if s.Is(session.Parked | session.RequestKept) {
 		w.loop.prepareRetry(c, s)
 	}
+	if w.effects.InGroup() {
+		w.Messages.BeforeEffects(c.Spec)
+	}
 	w.runner.Run(&w.frame)
 	c.Resumed = nil
 	w.effects.Commit(c, s)
+	w.Messages.AfterEffects(&w.engine.Local)
 	if c.Outcome.Block != nil {
 		w.Blocking.Block(&w.frame, w.Stats.Since(began))
 		began = 0 // its time counts when the wait ends

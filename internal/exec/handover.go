@@ -83,7 +83,7 @@ func (w *Worker) detach(global bool) {
 	w.Turn.EndTick()
 	w.Messages.Flush()
 	w.Messages.EndTurn()
-	w.output.AwaitDurability()
+	w.output.AwaitTick()
 	w.publish()
 	w.Turn.Detached = true
 
@@ -116,6 +116,7 @@ func (w *Worker) rejoin() {
 
 	w.prepareTurn(w.Turn.Loop)
 	w.Turn.Attach()
+	w.output.Attach()
 	s.Attach()
 	s.Active = w.engine.Clock.Wall() / 1000
 	s.Set(session.Yielded, true)

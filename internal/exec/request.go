@@ -121,6 +121,7 @@ func (w *Worker) complete(s *session.Session, size int) {
 		w.Stats.Audit(c, s, w.output.Written(), false)
 	}
 	w.output.EndReply(s)
+	w.output.WaitForKeys(c)
 	w.Stats.Received(c, s, size)
 	w.Stats.Replied(c, s, w.output.Size())
 	w.Stats.ChargeRequest(c, w.Admission.Slot, size, w.output.Size())

@@ -111,7 +111,7 @@ func (w *Worker) makeDurable(requests int) {
 	executed := w.engine.Clock.Mono()
 	done := executed
 	if w.engine.Durability.Enabled() {
-		w.output.AwaitDurability()
+		w.output.AwaitTick()
 		done = w.engine.Clock.Mono()
 	}
 	w.Stats.Ticked(requests, done-w.Turn.Clock.LastRead, done-executed)

@@ -51,6 +51,7 @@ func newWorker(e *Engine, index int, gate *keyspace.Gate) *Worker {
 		Output: &w.output, Panics: e.Panics}
 	w.effects = effects.Writer{
 		Turn: t, Feed: e.Feed, Config: e.Config, State: e.State, Local: &e.Local, Dirty: &e.Dirty,
+		Durability: &e.Durability,
 	}
 	w.output = reply.Output{Turn: t, Guard: &w.guard, Durability: &e.Durability}
 	w.output.W.Large = w.output.SendLarge
@@ -68,7 +69,7 @@ func newWorker(e *Engine, index int, gate *keyspace.Gate) *Worker {
 	}
 	w.frame.Turn, w.multi.Frame.Turn, w.Scripts.Frame.Turn = t, t, t
 	w.Blocking = blocking.Clients{Turn: t, Runner: &w.runner, Frame: w.initFrame(new(call.Frame), new(resp.Writer), 0),
-		Output: &w.output, Access: &w.Access, Tracker: &w.Messages.Tracker, State: e.State,
+		Output: &w.output, Access: &w.Access, Messages: &w.Messages, State: e.State,
 		Counts: &e.Sessions.Counts}
 	return w
 }

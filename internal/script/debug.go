@@ -32,6 +32,8 @@ func scriptDebug(c *command.Ctx) error {
 		return command.ReplyError("ERR No scripting engine found with name '" + string(c.Arg(3)) + "' to enable debug")
 	case !command.Is(mode, "yes") && !command.Is(mode, "sync") && !command.Is(mode, "no"):
 		return command.ReplyError("ERR Use SCRIPT DEBUG YES/SYNC/NO")
+	case command.Is(mode, "sync") && exec.EngineOf(c).Config.InGroup():
+		return command.ReplyError("ERR SCRIPT DEBUG SYNC is not allowed in a quorum group; use SCRIPT DEBUG YES")
 	}
 	s.Set(session.DebugSandboxed, command.Is(mode, "yes"))
 	s.Set(session.DebugSync, command.Is(mode, "sync"))

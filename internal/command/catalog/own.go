@@ -64,4 +64,34 @@ var ownRows = rows{
 		Summary:    "Lets this connection send requests and RESTORE values of any size.",
 		Complexity: "O(1)",
 	},
+	{
+		Name: "quorum", Arity: -2, Since: "0.1.0",
+		Summary:    "Groups the subcommands that change a quorum group.",
+		Complexity: "Depends on the subcommand",
+		Sub: rows{
+			{
+				Name: "quorum|add", Arity: 3, Since: "0.1.0", Flags: admin | noScript | noMulti | loading | stale,
+				Summary:    "Lets an empty server at an address join the group.",
+				Complexity: "O(1)",
+				Syntax:     "address",
+			},
+			{
+				Name: "quorum|help", Arity: 2, Since: "0.1.0", Flags: loading | stale,
+				Summary:    "Describes the subcommands of QUORUM.",
+				Complexity: "O(1)",
+			},
+			{
+				Name: "quorum|recover", Arity: 3, Since: "0.1.0", Flags: admin | noScript | noMulti | loading | stale,
+				Summary:    "Founds a new group with the data of this member, after a majority has lost theirs.",
+				Complexity: "O(N) for N keys",
+				Syntax:     "ACCEPT-DATA-LOSS",
+			},
+			{
+				Name: "quorum|remove", Arity: 3, Since: "0.1.0", Flags: admin | noScript | noMulti | loading | stale,
+				Summary:    "Removes the member at an address from the group.",
+				Complexity: "O(1)",
+				Syntax:     "address",
+			},
+		},
+	},
 }

@@ -40,11 +40,16 @@ func checkReplayOnly(_ *Checker, r *Request) error {
 		"' is accepted only from a primary or an append-only file")
 }
 
-func checkNoMulti(_ *Checker, r *Request) error {
-	if r.Spec.Is(command.NoMulti) {
+func checkNoMulti(c *Checker, r *Request) error {
+	if r.Spec.Is(command.NoMulti) || c.Config.InGroup() && changesShared(r.Spec) {
 		return command.ReplyError("ERR Command '" + r.Spec.Name + "' not allowed inside a transaction")
 	}
 	return nil
+}
+
+// changesShared reports whether a quorum group commits a command on its own, before any member runs it.
+func changesShared(spec *command.Spec) bool {
+	return spec.Name == "config|set" || spec.Name == "acl|setuser" || spec.Name == "acl|deluser"
 }
 
 // ScriptDenial is why the user of a script may not call a command.
@@ -183,7 +188,7 @@ func checkPause(c *Checker, r *Request) error {
 	if paused && all {
 		return ErrPostponed
 	}
-	writesWait := paused || c.State.Any(state.WritesHeld)
+	writesWait := paused || c.State.Any(writesHeld)
 	if !writesWait {
 		return nil
 	}

@@ -23,6 +23,7 @@ type Step uint8
 // errors of the command line itself come before all of them.
 const (
 	Stopping    Step = iota // the server is shutting down
+	Group                   // service: a member of a quorum group does not lead
 	Protected               // enable-debug-command, enable-module-command
 	ReplayOnly              // the command is meant for replicas
 	NoMulti                 // the command is not allowed in MULTI
@@ -45,6 +46,9 @@ const (
 	steps
 )
 
+// writesHeld are the conditions under which writes wait although no client has asked for it.
+const writesHeld = state.WritesHeld | state.Throttled
+
 // row says when a check runs.
 type row struct {
 	when      trigger
@@ -55,6 +59,7 @@ type row struct {
 
 var rows = [steps]row{
 	Stopping:    {when: trigger{server: state.Stopping}, check: checkStopping, afterWait: true},
+	Group:       {afterWait: true},
 	Protected:   {when: trigger{command: command.Protected}, check: checkProtected, inScript: true},
 	ReplayOnly:  {when: trigger{command: command.ReplayOnly}, check: checkReplayOnly, inScript: true},
 	NoMulti:     {when: trigger{session: session.InMulti}, check: checkNoMulti},
@@ -73,7 +78,7 @@ var rows = [steps]row{
 	Monitor:     {when: trigger{session: session.Monitoring}, check: checkMonitor},
 	ReplicaLink: {when: trigger{session: session.Replica}, check: checkReplicaLink},
 	Debugging:   {when: trigger{server: state.Debugging}, check: checkDebugging, afterWait: true},
-	Pause:       {when: trigger{server: state.Paused | state.WritesHeld}, check: checkPause, afterWait: true},
+	Pause:       {when: trigger{server: state.Paused | writesHeld}, check: checkPause, afterWait: true},
 }
 
 // trigger is a set of conditions. A check runs if one of its conditions holds.

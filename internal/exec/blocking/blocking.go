@@ -37,14 +37,14 @@ import (
 // Clients blocks and serves clients on behalf of one worker. A func(*Clients) that is
 // posted to a loop must be called with the Clients of that loop's worker.
 type Clients struct {
-	Turn    *turn.Turn
-	Runner  *call.Runner
-	Frame   *call.Frame // for commands that run again; it has its own reply buffer
-	Output  *reply.Output
-	Access  *access.Checker
-	Tracker *messages.Tracker
-	State   *state.State
-	Counts  *session.Counts
+	Turn     *turn.Turn
+	Runner   *call.Runner
+	Frame    *call.Frame // for commands that run again; it has its own reply buffer
+	Output   *reply.Output
+	Access   *access.Checker
+	Messages *messages.Parts
+	State    *state.State
+	Counts   *session.Counts
 
 	unserved []keyspace.ReadyKey // Serve leaves these to ServeRest
 	polled   []*session.Session

@@ -26,7 +26,7 @@ func newRig(t *testing.T) rig {
 	return rig{r,
 		&blocking.Clients{
 			Turn: &r.Turn, Runner: &r.Runner, Frame: r.NewFrame(new(resp.Writer), 0), Output: &r.Output,
-			Access: &r.Access, Tracker: &r.Messages.Tracker, State: r.State, Counts: &r.Sessions.Counts,
+			Access: &r.Access, Messages: &r.Messages, State: r.State, Counts: &r.Sessions.Counts,
 		}}
 }
 

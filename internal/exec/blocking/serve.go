@@ -142,9 +142,12 @@ func (b *Clients) runAgain(w *wait) {
 	tx.NoTouch, tx.SeeExpired = w.flags&session.NoTouch != 0, false
 	c := b.load(w)
 	began := b.Turn.Clock.Source.Mono()
-	b.Tracker.Withhold()
+	if b.Runner.Effects.InGroup() {
+		b.Messages.BeforeEffects(c.Spec)
+	}
+	b.Messages.Tracker.Withhold()
 	b.Runner.Run(b.Frame)
-	withheld := b.Tracker.TakeWithheld()
+	withheld := b.Messages.Tracker.TakeWithheld()
 	if c.Outcome.Block == nil {
 		nanos := b.Turn.Clock.Source.Mono() - began
 		b.Runner.Stats.Took(c, s, nanos)
@@ -154,9 +157,10 @@ func (b *Clients) runAgain(w *wait) {
 	} else {
 		b.setRetry(w, c.Outcome.Block.Retry)
 	}
+	b.Messages.AfterEffects(b.Runner.Effects.Local)
 	c.W.Buf = nil
 	if len(withheld) > 0 {
-		b.onLoopOf(s, func(home *Clients) { home.Tracker.SendWithheld(s, withheld) })
+		b.onLoopOf(s, func(home *Clients) { home.Messages.Tracker.SendWithheld(s, withheld) })
 	}
 }
 

@@ -3,6 +3,7 @@ package effects
 import (
 	"sync/atomic"
 
+	"sigrun/internal/command"
 	"sigrun/internal/storage/feed"
 )
 
@@ -19,7 +20,43 @@ type Store interface {
 type Durability struct {
 	Feed  *feed.Feed
 	store atomic.Pointer[Store]
+	group atomic.Pointer[grouped]
 }
+
+type grouped struct {
+	Group
+	offsets KeyOffsets
+}
+
+// SetGroup makes the replies wait for g from now on. The caller has locked all shards.
+func (d *Durability) SetGroup(g Group) {
+	with := &grouped{Group: g}
+	with.offsets.noteAll(d.Feed.End())
+	d.group.Store(with)
+}
+
+// Grouped reports whether there is a Group.
+func (d *Durability) Grouped() bool { return d.group.Load() != nil }
+
+// Confirm is Group.Confirm, or 0 without a group.
+func (d *Durability) Confirm(since uint64) (barrier uint64) {
+	if g := d.group.Load(); g != nil {
+		return g.Confirm(since)
+	}
+	return 0
+}
+
+// BarrierOf returns what the reply to a command that has just run has to wait for in a group. It returns false if
+// that is the whole feed.
+func (d *Durability) BarrierOf(c *command.Ctx) (barrier uint64, ok bool) {
+	if !usesOnlyItsKeys(c) {
+		return 0, false
+	}
+	return d.group.Load().offsets.of(c.Keys), true
+}
+
+// Committed is Group.Committed. There has to be a group.
+func (d *Durability) Committed() uint64 { return d.group.Load().Committed() }
 
 // SetStore makes s responsible for the feed from now on.
 func (d *Durability) SetStore(s Store) { d.store.Store(&s) }
@@ -30,6 +67,9 @@ func (d *Durability) Enabled() bool { return d.store.Load() != nil }
 // Flush starts to make the whole feed durable. If that is not done yet, it returns false
 // and the offset to wait for.
 func (d *Durability) Flush() (end uint64, done bool) {
+	if g := d.group.Load(); g != nil {
+		g.Grown()
+	}
 	s := d.store.Load()
 	if s == nil {
 		return 0, true
@@ -40,6 +80,9 @@ func (d *Durability) Flush() (end uint64, done bool) {
 
 // Reached reports whether the whole feed is as durable as the settings promise.
 func (d *Durability) Reached() bool {
+	if g := d.group.Load(); g != nil {
+		return g.Committed() >= d.Feed.End() && g.Leased()
+	}
 	s := d.store.Load()
 	return s == nil || (*s).Safe() >= d.Feed.End()
 }

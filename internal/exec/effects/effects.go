@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"sync/atomic"
 
+	"sigrun/internal/base/invariant"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec/session"
@@ -22,16 +23,18 @@ import (
 
 // Writer appends the effects of one worker.
 type Writer struct {
-	Turn   *turn.Turn
-	Feed   *feed.Feed
-	Config *config.Store
-	State  *state.State
-	Local  *Local
-	Dirty  *atomic.Int64 // the server's changes since the last save
-	Muted  bool          // the worker replays commands, so it appends nothing
+	Turn       *turn.Turn
+	Feed       *feed.Feed
+	Config     *config.Store
+	State      *state.State
+	Local      *Local
+	Durability *Durability
+	Dirty      *atomic.Int64 // the server's changes since the last save
+	Muted      bool          // the worker replays commands, so it appends nothing
 
 	unpublished int64 // changes that Dirty does not include yet
 	unit        feed.Unit
+	changed     changedKeys      // of unit; only in a group
 	collecting  bool             // a transaction is running
 	asPrimary   bool             // it began on a primary
 	script      *command.Effects // of the running script, or nil
@@ -40,6 +43,9 @@ type Writer struct {
 
 // Enabled reports whether anybody reads the effects.
 func (w *Writer) Enabled() bool { return w.Feed.Enabled() && !w.Muted && !w.onReplica() }
+
+// InGroup reports whether the effects go to a quorum group.
+func (w *Writer) InGroup() bool { return w.Durability.Grouped() && !w.Muted }
 
 // onReplica reports whether the feed belongs to a primary's stream. A transaction that demotes
 // the server keeps the feed until it ends, so that its effects stay together.
@@ -61,10 +67,39 @@ func (w *Writer) Commit(c *command.Ctx, s *session.Session) {
 		return
 	}
 	w.unpublished += int64(c.Tx.Dirty)
+	if invariant.Enabled {
+		w.checkPropagated(c)
+	}
 	if c.Propagating() {
 		w.append(c, s)
 	} else if w.State.Any(state.Replica) {
 		w.NoteLocal(c, s)
+	}
+}
+
+// checkPropagated asserts that a change in a group reaches the other members.
+func (w *Writer) checkPropagated(c *command.Ctx) {
+	lost := !c.Propagating() || c.Outcome.Effects.None()
+	if lost && c.Tx.Dirty > 0 && w.InGroup() {
+		invariant.Failf("%s has changed data without an effect", c.Spec.Name)
+	}
+}
+
+// appended notes the keys of the unit that has just entered the feed. Their shards are still locked.
+func (w *Writer) appended(end uint64) {
+	if g := w.Durability.group.Load(); g != nil {
+		w.changed.appended(&g.offsets, end)
+	}
+}
+
+// vanished notes a key whose deletion has entered the feed at end, or for 0, will do so with the running unit.
+func (w *Writer) vanished(key []byte, end uint64) {
+	switch g := w.Durability.group.Load(); {
+	case g == nil:
+	case end == 0:
+		w.changed.add(keyspace.KeyOf(key).Hash)
+	default:
+		g.offsets.note(keyspace.KeyOf(key).Hash, end)
 	}
 }
 
@@ -79,6 +114,9 @@ func (w *Writer) append(c *command.Ctx, s *session.Session) {
 	unwrapped := e.Unwrapped
 	e.AddTo(w.unit.Extend(c.Tx.DB(), max(1, e.Count())), c.Argv)
 	e.Reset()
+	if w.InGroup() {
+		w.changed.addCommand(c)
+	}
 	switch {
 	case w.collecting:
 		return
@@ -87,6 +125,7 @@ func (w *Writer) append(c *command.Ctx, s *session.Session) {
 	default:
 		s.Wrote = w.Feed.AppendUnit(&w.unit)
 	}
+	w.appended(s.Wrote)
 	if c.Tx.Dirty > 0 && !c.Spec.Is(command.ReadOnly) {
 		w.Turn.Promise(s)
 	}
@@ -102,6 +141,7 @@ func (w *Writer) EndTransaction(s *session.Session) {
 		return
 	}
 	s.Wrote = w.Feed.AppendUnit(&w.unit)
+	w.appended(s.Wrote)
 	w.Turn.Promise(s)
 }
 
@@ -149,18 +189,20 @@ func (w *Writer) KeyVanished(db int, key []byte, why keyspace.Reason) {
 	switch {
 	case w.script != nil && w.script.Count() > 0:
 		w.selectInScript(db)
-		w.script.Add(word, key)
+		w.script.Add(word, key) // a script counts as a change of all keys
 	case w.unit.Count() > 0:
 		w.unit.Extend(db, 1).Add(nil, word, key)
+		w.vanished(key, 0)
 	default:
-		w.Feed.Append(db, resp.AppendCommand(nil, word, key))
+		w.vanished(key, w.Feed.Append(db, resp.AppendCommand(nil, word, key)))
 	}
 }
 
 // FieldsVanished appends the deletion of expired hash fields.
 func (w *Writer) FieldsVanished(db int, key []byte, fields [][]byte) {
 	if w.Enabled() {
-		w.Feed.Append(db, resp.AppendCommand(nil, append([][]byte{wordHDel, key}, fields...)...))
+		deletion := resp.AppendCommand(nil, append([][]byte{wordHDel, key}, fields...)...)
+		w.vanished(key, w.Feed.Append(db, deletion))
 	}
 }
 

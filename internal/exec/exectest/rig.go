@@ -137,8 +137,9 @@ func (r *Rig) buildParts() {
 	r.Runner = call.Runner{Effects: &r.Effects, Stats: &r.Stats, Observer: &r.Messages.Tracker}
 	r.Effects = effects.Writer{
 		Turn: t, Feed: f, Config: r.Config, State: r.State, Local: new(effects.Local), Dirty: new(atomic.Int64),
+		Durability: &effects.Durability{Feed: f},
 	}
-	r.Output = reply.Output{Turn: t, Guard: &r.Guard, Durability: &effects.Durability{Feed: f}}
+	r.Output = reply.Output{Turn: t, Guard: &r.Guard, Durability: r.Effects.Durability}
 	r.Output.W.Large = r.Output.SendLarge
 	r.Messages.Init(&r.Output, &r.Sessions)
 	r.Measured.Init(&r.Stats, t)

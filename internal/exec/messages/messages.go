@@ -13,6 +13,7 @@ package messages
 
 import (
 	"sigrun/internal/command"
+	"sigrun/internal/exec/effects"
 	"sigrun/internal/exec/reply"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/notify/pubsub"
@@ -53,6 +54,29 @@ func (p *Parts) Locked(s *session.Session) {
 	if s.Push.Listener != nil {
 		p.Mailbox.Deliver()
 	}
+}
+
+// BeforeEffects precedes a command in a quorum group. Output waits for the feed as it is when a loop sends it. So the
+// command's messages must not reach another loop before its effects are in the feed, and wait until AfterEffects.
+func (p *Parts) BeforeEffects(spec *command.Spec) {
+	if !spec.Is(command.PubSub) { // such a message tells of no change
+		p.Publisher.Postpone()
+	}
+}
+
+// AfterEffects follows the commit of a command, while its shards are still locked. It drops the messages if local
+// says that there are changes which will never be in the feed.
+func (p *Parts) AfterEffects(local *effects.Local) {
+	if p.Publisher.EndPostponing() {
+		p.sendPostponed(local)
+	}
+}
+
+func (p *Parts) sendPostponed(local *effects.Local) {
+	if !local.Changed() {
+		p.Publisher.SendPostponed()
+	}
+	p.Publisher.ForgetPostponed()
 }
 
 // AfterRequest delivers the messages that follow the reply to a request. spec may be nil.

@@ -7,6 +7,9 @@
 package reply
 
 import (
+	"math"
+
+	"sigrun/internal/command"
 	"sigrun/internal/exec/effects"
 	"sigrun/internal/exec/limits"
 	"sigrun/internal/exec/session"
@@ -32,12 +35,26 @@ type Output struct {
 	readyFirst bool // the loop knows that replies leave before messages in this tick
 	pushed     bool // there is output that no tick may make durable
 	aside      asideReply
+	group      groupWait
+}
+
+// groupWait is what the output of a tick waits for in a quorum group.
+type groupWait struct {
+	on        bool   // the server is a member
+	since     uint64 // the end of the feed when the tick began
+	committed uint64 // and how much of it was committed
+	keyed     int    // the unqueued output up to this offset in W.Buf is about known keys only,
+	barrier   uint64 // whose changes end here in the feed
 }
 
 // BeginTick borrows the loop's buffer.
 func (o *Output) BeginTick() {
 	o.W.Buf = o.Turn.Loop.Out
 	o.readyFirst = false
+	o.group = groupWait{on: o.Durability.Grouped(), since: math.MaxUint64}
+	if o.group.on {
+		o.group.committed, o.group.since = o.Durability.Committed(), o.Durability.Feed.End()
+	}
 }
 
 // StartBudget starts counting the output that ends the tick.
@@ -54,6 +71,7 @@ func (o *Output) EndTick() { o.Turn.Loop.Out, o.W.Buf = o.W.Buf, nil }
 func (o *Output) SwitchTo(s *session.Session) {
 	o.queue(len(o.W.Buf))
 	o.Turn.Session, o.unqueued = s, len(o.W.Buf)
+	o.group.keyed, o.group.barrier = 0, 0
 	if s != nil {
 		o.W.Proto3 = s.Proto3
 	}
@@ -87,6 +105,27 @@ func (o *Output) EndReply(s *session.Session) {
 	}
 }
 
+// WaitForKeys lets the reply that c has just ended wait only for the changes of its own keys. It matters in a group,
+// where other output waits for the whole feed.
+func (o *Output) WaitForKeys(c *command.Ctx) {
+	if o.group.on {
+		o.waitForKeys(c)
+	}
+}
+
+func (o *Output) waitForKeys(c *command.Ctx) {
+	g := &o.group
+	followsOtherOutput := o.replyStart > max(o.unqueued, g.keyed)
+	if followsOtherOutput {
+		return
+	}
+	if g.committed >= o.Durability.Feed.End() { // there is nothing uncommitted to see
+		g.keyed = len(o.W.Buf)
+	} else if barrier, ok := o.Durability.BarrierOf(c); ok {
+		g.keyed, g.barrier = len(o.W.Buf), max(g.barrier, barrier)
+	}
+}
+
 func (o *Output) mute(s *session.Session) {
 	if text := o.Written(); s.Is(session.SlotImport) && len(text) > 0 && text[0] == '-' {
 		s.Link.(session.Import).Failed(text)
@@ -117,6 +156,9 @@ func (o *Output) Detach() {
 	}
 }
 
+// Attach follows Detach when the command is back on its loop. The reply buffer has changed meanwhile.
+func (o *Output) Attach() { o.group.keyed = 0 }
+
 // QueueEarlier hands the replies before that of the running command to the loop.
 func (o *Output) QueueEarlier() {
 	o.queue(o.replyStart)
@@ -134,7 +176,11 @@ func (o *Output) queue(end int) {
 	}
 	s.Usage.NetOut += uint64(n)
 	o.Turn.Loop.Out = o.W.Buf
-	o.Turn.Loop.Queue(s.Conn, o.unqueued, end)
+	if end <= o.group.keyed {
+		o.Turn.Loop.QueueAfter(s.Conn, o.unqueued, end, o.group.barrier)
+	} else {
+		o.Turn.Loop.Queue(s.Conn, o.unqueued, end)
+	}
 	o.unqueued = end
 }
 
@@ -175,6 +221,13 @@ func (o *Output) AwaitDurability() {
 	if end, done := o.Durability.Flush(); !done {
 		o.Turn.Loop.SetBarrier(end)
 	}
+}
+
+// AwaitTick is AwaitDurability for the replies to requests. In a group they also wait for the proof that the server was
+// still the leader.
+func (o *Output) AwaitTick() {
+	o.Turn.Loop.SetBarrier(o.Durability.Confirm(o.group.since))
+	o.AwaitDurability()
 }
 
 // EndTurn is AwaitDurability for a turn that is no tick, if it had output.

@@ -198,9 +198,11 @@ func (sc *Script) run(spec *command.Spec, argv [][]byte) {
 // the same feed, so both get a change if one of them is in use and needs it.
 func (sc *Script) Propagate(toAOF, toReplicas bool) {
 	h := sc.host
-	if h.Runner.Effects.Feed.HasBacklog() {
+	switch effects := h.Runner.Effects; {
+	case effects.InGroup(): // a change that only the leader has would be taken back
+	case effects.Feed.HasBacklog():
 		sc.noEffects = !toReplicas && (!toAOF || !h.Config.Bool(config.AppendOnly))
-	} else {
+	default:
 		sc.noEffects = !toAOF
 	}
 }
@@ -244,6 +246,9 @@ func (sc *Script) End() {
 	sc.outer.NoEffect()
 	tx.Dirty = sc.changes
 	if h.State.ScriptsMustEnd() {
+		if sc.changes > 0 {
+			h.Runner.Effects.Local.MarkChanged()
+		}
 		tx.Dirty, sc.outer.Outcome.Published = 0, false // half a script must not reach the AOF
 	}
 	if out := h.Frame.Ctx.W; cap(out.Buf) > maxKeptReply {

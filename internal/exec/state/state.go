@@ -29,6 +29,7 @@ const (
 	// FirstLoad is a replica without keys that loads a snapshot. Unlike in Loading, it can be reconfigured meanwhile.
 	FirstLoad
 	Exclusive // a slow command has all shards, and the loops go on without them
+	Throttled // a quorum group has to catch up; writes wait, but keys still expire
 )
 
 // keepsExpired are the conditions under which nobody deletes an expired key.
@@ -45,6 +46,7 @@ type State struct {
 
 	busyReply  atomic.Pointer[command.ReplyError]
 	endScripts atomic.Bool
+	fenced     atomic.Bool
 
 	stopMu sync.Mutex
 	stops  int // calls of Stop that have had no Resume
@@ -147,5 +149,9 @@ func (s *State) BusyError() error {
 // changes out of the feed. The server calls it just before it exits.
 func (s *State) EndScripts() { s.endScripts.Store(true) }
 
-// ScriptsMustEnd reports whether EndScripts was called.
-func (s *State) ScriptsMustEnd() bool { return s.endScripts.Load() }
+// FenceScripts is EndScripts for a while: from the moment that a quorum group deposes its leader, until that is a
+// follower.
+func (s *State) FenceScripts(on bool) { s.fenced.Store(on) }
+
+// ScriptsMustEnd reports whether EndScripts was called, or FenceScripts is on.
+func (s *State) ScriptsMustEnd() bool { return s.endScripts.Load() || s.fenced.Load() }

@@ -13,9 +13,10 @@ type Publisher struct {
 	// be woken.
 	Own bool
 
-	hub   *Hub
-	line  int
-	frame []byte // the message that is being published
+	hub       *Hub
+	line      int
+	frame     []byte // the message that is being published
+	postponed postponed
 }
 
 // NewPublisher returns the publisher of a line; -1 is no line.
@@ -32,6 +33,9 @@ var words = [...]string{Channel: "message", Pattern: "pmessage", Shard: "smessag
 // (kind Channel), or of a shard channel (kind Shard). It returns the number of
 // deliveries; each matching pattern of a client counts as one.
 func (p *Publisher) Publish(k Kind, channel, message []byte) (n int) {
+	if p.postponed.on {
+		return p.publishLater(k, channel, message)
+	}
 	h := p.hub
 	patterns := k == Channel && h.dirs[Pattern].count.Load() > 0
 	if patterns || h.dirs[k].count.Load() > 0 {
@@ -112,6 +116,10 @@ func (p *Publisher) Tell(c *Client, bytes []byte, push bool) {
 
 // Send sends a message to one client on any line. No client may move meanwhile.
 func (p *Publisher) Send(c *Client, heads *Heads, body []byte) {
+	if p.postponed.on {
+		p.postponed.add(postponedMessage{to: c, heads: heads}, nil, body)
+		return
+	}
 	p.hub.boxes[c.line].put(Item{
 		To: []Listener{{Client: c}}, Heads: heads, Bytes: body, own: p.Own && c.line == p.line,
 	})
@@ -119,6 +127,10 @@ func (p *Publisher) Send(c *Client, heads *Heads, body []byte) {
 
 // Feed sends a line, encoded as a complete reply, to all MONITOR clients.
 func (p *Publisher) Feed(line []byte) {
+	if p.postponed.on {
+		p.postponed.add(postponedMessage{kind: Monitor}, nil, line)
+		return
+	}
 	s := p.hub.stripe(Monitor, nil)
 	s.mu.Lock()
 	defer s.mu.Unlock()

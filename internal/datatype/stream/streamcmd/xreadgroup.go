@@ -111,7 +111,7 @@ func (d *delivery) serve(k keyspace.Key, after streamlog.ID) {
 		d.r.begin(k.B)
 		if d.history(after) {
 			m.Amended(1)
-		} else {
+		} else if !c.Settings.InGroup {
 			c.Tx.Dirty++ // as Valkey counts it
 		}
 		d.r.endHistory()
@@ -257,6 +257,9 @@ func (d *delivery) history(after streamlog.ID) (again bool) {
 		if d.r.accept() && there {
 			n := pending.Nack()
 			n.Set(d.c.Now(), oneMore(n.Count()))
+			if d.c.Settings.InGroup && d.c.Propagating() {
+				propagateClaim(d.c, d.key, d.g, pending.ID(), nil, n)
+			}
 			again = true
 		}
 	}

@@ -1,0 +1,90 @@
+package pubsub
+
+import "sigrun/internal/base/glob"
+
+// postponed is the messages that a publisher keeps during Postpone.
+type postponed struct {
+	on    bool
+	list  []postponedMessage
+	bytes []byte // the channels and bodies, one after the other
+}
+
+// postponedMessage is a call of Publish, Send or Feed.
+type postponedMessage struct {
+	kind          Kind    // Monitor for Feed
+	to            *Client // nil unless it is Send
+	heads         *Heads
+	channel, body int // their sizes in bytes
+}
+
+func (q *postponed) add(m postponedMessage, channel, body []byte) {
+	m.channel, m.body = len(channel), len(body)
+	q.list = append(q.list, m)
+	q.bytes = append(append(q.bytes, channel...), body...)
+}
+
+// Postpone keeps all messages of Publish, Send and Feed in the publisher until EndPostponing. Another line could
+// otherwise deliver one while the change that it tells of is still under way.
+func (p *Publisher) Postpone() { p.postponed.on = true }
+
+// EndPostponing reports whether any messages were kept. If so, the caller has to call ForgetPostponed.
+func (p *Publisher) EndPostponing() (any bool) {
+	p.postponed.on = false
+	return len(p.postponed.list) > 0
+}
+
+// SendPostponed sends those messages in their order, to those who listen by now. No client may have moved.
+func (p *Publisher) SendPostponed() {
+	q := &p.postponed
+	rest := q.bytes
+	for _, m := range q.list {
+		channel, body := rest[:m.channel], rest[m.channel:m.channel+m.body]
+		rest = rest[m.channel+m.body:]
+		switch {
+		case m.to != nil:
+			p.Send(m.to, m.heads, body)
+		case m.kind == Monitor:
+			p.Feed(body)
+		default:
+			p.Publish(m.kind, channel, body)
+		}
+	}
+}
+
+// ForgetPostponed drops those messages.
+func (p *Publisher) ForgetPostponed() {
+	q := &p.postponed
+	clear(q.list)
+	q.list, q.bytes = q.list[:0], q.bytes[:0]
+	if cap(q.bytes) > keptFrame {
+		q.list, q.bytes = nil, nil
+	}
+}
+
+// publishLater is Publish during Postpone.
+func (p *Publisher) publishLater(k Kind, channel, message []byte) (n int) {
+	s := p.hub.stripe(k, channel)
+	s.mu.Lock()
+	if t := s.topics[string(channel)]; t != nil {
+		n = t.count
+	}
+	s.mu.Unlock()
+	if k == Channel && p.hub.dirs[Pattern].count.Load() > 0 {
+		n += p.countPatternListeners(channel)
+	}
+	if n > 0 {
+		p.postponed.add(postponedMessage{kind: k}, channel, message)
+	}
+	return n
+}
+
+func (p *Publisher) countPatternListeners(channel []byte) (n int) {
+	for _, t := range *p.hub.patterns.all.Load() {
+		if glob.Match(t.name, channel) {
+			t.stripe.mu.Lock()
+			n += t.count
+			t.stripe.mu.Unlock()
+		}
+	}
+	return n
+}
