@@ -1,6 +1,7 @@
 package persist
 
 import (
+	"bytes"
 	"errors"
 	"io"
 	"path/filepath"
@@ -129,4 +130,11 @@ func identify(cfg aof.Config) string {
 		return unknownAOF
 	}
 	return strconv.FormatInt(info.ModTime().UnixNano(), 10)
+}
+
+// peekHead is parseHead for a stream. whole yields all of src, from its first byte.
+func peekHead(src io.Reader, rules rdb.LoadOptions) (h head, whole io.Reader) {
+	var seen bytes.Buffer
+	h = parseHead(io.TeeReader(src, &seen), rules)
+	return h, io.MultiReader(&seen, src)
 }

@@ -13,6 +13,7 @@
 //	Rewriter   rewrites of the AOF, and switching it on and off
 //	Export     a snapshot for replicas
 //	importer   loads the snapshot of a primary; Replication offers both
+//	Group      the snapshots of a quorum group
 //	Rehearsal  loads an AOF for check-aof
 //	Manager    has all of these; what needs several: start, reload, cron, stop
 package persist

@@ -115,6 +115,9 @@ func (s *Saver) begin(t *keyspace.Txn, kind saveKind) (image, error) {
 		s.history.saves++
 	}
 	img := s.source.capture(t, snapshotFile)
+	if s.source.committed != nil {
+		img.awaitCommit = s.source.committed()
+	}
 	if !kind.background {
 		img.cut.Pacer.Hurry()
 	}
@@ -133,6 +136,10 @@ func (s *Saver) write(img image) error {
 			}
 			err := s.source.write(img, w)
 			if s.jobs.cancelled() { // an aborted cut may end inside of a value, which is no failure
+				return errCancelled
+			}
+			if err == nil && img.awaitCommit != nil && !img.awaitCommit(s.jobs.cancelled) {
+				s.Logf(logs.Notice, "The snapshot is dropped, because the group has not committed all of its data")
 				return errCancelled
 			}
 			return err

@@ -23,6 +23,7 @@ type source struct {
 	jobs      *jobs
 	libraries *Libraries
 	history   *history
+	committed Committed // nil without NewGroup
 }
 
 // form is the kind of file that an image becomes.
@@ -47,6 +48,8 @@ type image struct {
 	form    form
 	cut     *keyspace.Cut
 	options snapshot.Options
+	// awaitCommit is the result of source.committed, or nil.
+	awaitCommit func(cancelled func() bool) bool
 }
 
 // capture makes the cut of the running job. t has locked all shards.

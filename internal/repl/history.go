@@ -40,6 +40,7 @@ type core struct {
 	at       Moment
 	settings Settings
 	history  History
+	group    group
 	newID    func() string
 	ownID    string // the last ID that this node has made; "" once it follows a primary
 	actions  []Action

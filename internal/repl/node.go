@@ -6,6 +6,7 @@ import "sigrun/internal/base/rng"
 type Node struct {
 	Primary Primary
 	Replica Replica
+	Group   Membership
 
 	core       core
 	failover   failover
@@ -23,6 +24,7 @@ func New(newID func() string, random *rng.Source) *Node {
 	n.core.history.ID = n.core.newOwnID()
 	n.Primary = Primary{core: &n.core, refusals: refusals{}, attempts: attempts{}, askedAt: -1}
 	n.Replica = Replica{core: &n.core, downstream: &n.Primary, backoff: backoff{random: random}}
+	n.Group = Membership{core: &n.core, downstream: &n.Primary}
 	return n
 }
 
@@ -132,6 +134,9 @@ func (n *Node) Sync(req Request) (accepted bool, err error) {
 	if n.failover.state != NoFailover || n.restraints.RefuseSync {
 		return false, Error("NOMASTERLINK Can't SYNC while failing over")
 	}
+	if err := n.core.group.refuseSync(req); err != nil {
+		return false, err
+	}
 	if n.IsReplica() && n.Replica.state != Connected && !req.Failover {
 		return false, Error("NOMASTERLINK Can't SYNC while not connected with my master")
 	}
@@ -161,7 +166,7 @@ func (n *Node) holdsWrites() bool {
 }
 
 // mayAppend reports whether the node may add commands of its own to the stream.
-func (n *Node) mayAppend() bool { return !n.IsReplica() && !n.holdsWrites() }
+func (n *Node) mayAppend() bool { return !n.IsReplica() && !n.Group.Follows() && !n.holdsWrites() }
 
 // Tick lets time pass. The driver calls it about ten times a second unless the node is
 // Idle, and right after a step if it WantsFastTick.
@@ -190,6 +195,9 @@ func (n *Node) KeepAlive() {
 
 // Idle reports whether Tick has nothing to do, however much time passes.
 func (n *Node) Idle() bool {
+	if g := &n.core.group; g.role != noGroup {
+		return len(n.Primary.peers) == 0 && !g.OthersHaveReplicas
+	}
 	return !n.IsReplica() && !n.core.history.Shared && len(n.Primary.peers) == 0 && n.failover.state == NoFailover
 }
 

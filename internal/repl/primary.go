@@ -201,7 +201,8 @@ func (p *Primary) keepWaitersAlive() {
 // pingIfDue appends a PING to the stream if it is time for one.
 func (p *Primary) pingIfDue() {
 	c := p.core
-	pingDue := len(p.peers) > 0 && c.since(p.lastPing) >= c.settings.Primary.PingPeriod
+	hasListeners := len(p.peers) > 0 || c.group.OthersHaveReplicas
+	pingDue := hasListeners && c.since(p.lastPing) >= c.settings.Primary.PingPeriod
 	// To a cluster, offset 0 means that a replica has never synced.
 	emptyStream := c.at.End == 0 && slices.ContainsFunc(p.peers, (*peer).acknowledges)
 	if pingDue || emptyStream {
@@ -215,7 +216,7 @@ func (p *Primary) tickAsWriter() {
 	c, s := p.core, &p.core.settings.Primary
 	p.pingIfDue()
 	backlogExpired := len(p.peers) == 0 && s.BacklogTTL > 0 && c.since(p.lastPeer) > s.BacklogTTL
-	if backlogExpired && c.history.Shared {
+	if backlogExpired && c.history.Shared && c.group.role == noGroup {
 		c.forgetHistory()
 		c.noticef("Replication backlog freed after %d seconds without connected replicas.", s.BacklogTTL/time.Second)
 	}
@@ -223,6 +224,7 @@ func (p *Primary) tickAsWriter() {
 
 // goodReplicas counts the replicas that min-replicas-to-write counts.
 func (p *Primary) goodReplicas() (n int) {
+	n = p.core.group.Followers
 	for _, r := range p.peers {
 		lag := p.core.since(r.lastAlive).Truncate(time.Second) // Valkey counts whole seconds
 		if r.state == Online && lag <= p.core.settings.Primary.MaxLag {

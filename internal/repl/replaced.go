@@ -34,6 +34,9 @@ type sentinelView struct {
 // SentinelHello reports a Sentinel's hello, with its primary and config epoch. Writes may go on.
 func (n *Node) SentinelHello(primary Addr, epoch int64) {
 	c, v := &n.core, &n.sentinels
+	if c.group.role != noGroup { // no Sentinel can replace a member
+		return
+	}
 	if v.history != c.history.ID || n.IsReplica() {
 		v.history = c.history.ID
 		v.knownReplicas = nil

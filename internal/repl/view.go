@@ -16,7 +16,10 @@ type Conditions struct {
 
 // Conditions returns the present conditions.
 func (n *Node) Conditions() Conditions {
-	s := &n.core.settings.Primary
+	s, g := &n.core.settings.Primary, &n.core.group
+	if g.follows() {
+		return Conditions{Replica: true, Primary: g.Leader, LinkDown: !g.LinkUp}
+	}
 	return Conditions{
 		Replica:        n.IsReplica(),
 		Primary:        n.Replica.primary,
@@ -82,6 +85,10 @@ func (n *Node) View() View {
 	}
 	if r.everUp {
 		link.DownFor = c.since(r.changed)
+	}
+
+	if c.group.follows() {
+		link = c.group.link()
 	}
 
 	v := View{

@@ -84,7 +84,7 @@ func (s *Stepper) run(m repl.Moment, event func(n *repl.Node)) {
 // reselect runs wherever a reader may join the stream without knowing which database is selected. A replica cannot add
 // SELECT, because it passes its primary's stream on unchanged.
 func (s *Stepper) reselect() (done bool) {
-	if s.node.IsReplica() {
+	if s.node.IsReplica() || s.node.Group.Follows() {
 		return false
 	}
 	s.host.Reselect()

@@ -179,6 +179,9 @@ func (d *driver) apply(w *exec.Worker, before, now repl.Conditions) {
 		words = []string{now.Primary.Host, strconv.Itoa(now.Primary.Port)}
 	}
 	d.role.Set(w, c)
+	if d.Engine.Config.InGroup() {
+		return
+	}
 
 	if now.Primary != before.Primary {
 		if err := d.Engine.Config.Assign(config.ReplicaOf, words...); err != nil {

@@ -54,6 +54,9 @@ func (s *Service) Info(w *exec.Worker) Info {
 	if len(i.Peers) > 0 {
 		i.ReplicaMemory = i.Memory - i.BacklogMemory
 	}
+	if g := s.group.Load(); g != nil {
+		i.Peers = append((*g).Followers(), i.Peers...)
+	}
 	// A replica must not pass for a primary while it loads its files.
 	if primary := configuredPrimary(s.d.Engine.Config); primary != nil && !s.restored.Load() {
 		i.Link.State = repl.Retrying

@@ -47,7 +47,8 @@ type Options struct {
 type Service struct {
 	d         *driver
 	restored  atomic.Bool
-	drainEnds atomic.Int64 // monotonic nanoseconds; 0 outside of Drain
+	group     atomic.Pointer[Group] // nil outside of a quorum group
+	drainEnds atomic.Int64          // monotonic nanoseconds; 0 outside of Drain
 }
 
 // New returns the replication of a server that serves no clients yet.
@@ -254,6 +255,10 @@ func (s *Service) Acknowledge() {
 // Acked is repl.Primary.Acked for an offset of the feed.
 func (s *Service) Acked(wrote uint64) (applied, durable int) {
 	s.d.concurrentStep(func(n *repl.Node) { applied, durable = n.Primary.Acked(s.d.offset(wrote)) })
+	if g := s.group.Load(); g != nil {
+		followers := (*g).Synced(uint64(s.d.offset(wrote)))
+		applied, durable = applied+followers, durable+followers
+	}
 	return applied, durable
 }
 

@@ -28,11 +28,17 @@ type Server interface {
 	CheckNodeID(id string) error
 }
 
-type handlers struct{ Server }
+// HandOver makes another member the leader of a quorum group, and replies to c. to may be nil.
+type HandOver func(c *command.Ctx, to *repl.Addr) error
+
+type handlers struct {
+	Server
+	handOverTo HandOver
+}
 
 // Handlers returns the commands of this package.
-func Handlers(s Server) map[string]command.Handler {
-	h := handlers{s}
+func Handlers(s Server, handOver HandOver) map[string]command.Handler {
+	h := handlers{s, handOver}
 	return map[string]command.Handler{
 		"replicaof": h.replicaOf,
 		"slaveof":   h.replicaOf,
@@ -134,6 +140,9 @@ func writeReplicaRole(w *resp.Writer, l repl.LinkView, offset int64) {
 // FAILOVER [TO host port [FORCE]] [ABORT] [TIMEOUT milliseconds]
 
 func (h handlers) failover(c *command.Ctx) (err error) {
+	if exec.EngineOf(c).Config.InGroup() {
+		return h.handOver(c)
+	}
 	if clustered(c) {
 		return command.ReplyError("ERR FAILOVER not allowed in cluster mode. Use CLUSTER FAILOVER command instead.")
 	}
@@ -150,6 +159,19 @@ func (h handlers) failover(c *command.Ctx) (err error) {
 		c.W.OK()
 	}
 	return err
+}
+
+// handOver is FAILOVER in a quorum group. That never loses a write and has its own timeout, so FORCE and TIMEOUT change
+// nothing.
+func (h handlers) handOver(c *command.Ctx) error {
+	if len(c.Argv) == 2 && command.Is(c.Arg(1), "abort") {
+		return command.ReplyError("ERR The handover of a quorum group cannot be aborted.")
+	}
+	req, err := parseFailover(c.Argv[1:])
+	if err != nil {
+		return err
+	}
+	return h.handOverTo(c, req.Target)
 }
 
 func parseFailover(args [][]byte) (req repl.FailoverRequest, err error) {

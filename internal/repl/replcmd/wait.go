@@ -66,7 +66,7 @@ func (h handlers) waitAOF(c *command.Ctx) error {
 	}
 	until, err := c.TimeoutMillis(c.Arg(3))
 	e := exec.EngineOf(c)
-	impossible := func() bool { return local > 0 && !e.Config.Bool(config.AppendOnly) }
+	impossible := func() bool { return local > 0 && !e.Config.Bool(config.AppendOnly) && !e.Durability.Grouped() }
 	switch {
 	case err != nil:
 		return err
@@ -84,7 +84,8 @@ func (h handlers) waitAOF(c *command.Ctx) error {
 			return true
 		}
 		here := int64(0)
-		if file.State() == aof.On && file.Durable() >= wrote {
+		// In a group, the reply itself waits until a majority of the disks has the writes.
+		if e.Durability.Grouped() || file.State() == aof.On && file.Durable() >= wrote {
 			here = 1
 		}
 		_, there := h.Replication().Acked(wrote)

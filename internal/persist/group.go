@@ -1,0 +1,118 @@
+package persist
+
+import (
+	"io"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/config"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/rdb"
+)
+
+// Group is the storage side of a quorum group. The group keeps its own log and snapshots, so there is no AOF, and the
+// RDB file is only a backup. It is safe for concurrent use.
+type Group struct{ m *Manager }
+
+// Committed is called at the cut of a save. The save calls wait before its file gets its name. That returns false if
+// the data at the cut may never be committed.
+type Committed func() (wait func(cancelled func() bool) bool)
+
+// NewGroup makes all saves of m wait for committed. No client is served yet.
+func NewGroup(m *Manager, committed Committed) Group {
+	m.Saver.source.committed = committed
+	return Group{m}
+}
+
+// Open takes the place of Manager.Open, and loads nothing. It reports whether the RDB file or the AOF has data. It logs
+// its error, after which the server must exit.
+func (g Group) Open() (hasFiles bool, err error) {
+	g.SetHidden(true)
+	found, err := g.m.prepare()
+	if err != nil {
+		return false, err
+	}
+	return len(found.aofFiles) > 0 || found.snapshot.hasData, nil
+}
+
+// LoadFiles loads the AOF or the RDB file, as Manager.Open would, but starts no AOF. It takes an AOF that the settings
+// pass over if there is nothing else. Options.Replay is set. It logs its error.
+func (g Group) LoadFiles() error {
+	m := g.m
+	m.jobs.beginLoad()
+	defer m.jobs.end()
+	found, err := m.prepare()
+	switch {
+	case err != nil:
+	case m.Config.Bool(config.AppendOnly) || !found.snapshot.hasData:
+		_, err = m.loadForAOF(found)
+	default:
+		err = m.loader.loadRDB()
+	}
+	return err
+}
+
+// StopAOF switches the AOF off, whatever the settings say. The caller has locked all shards.
+func (g Group) StopAOF() { _ = g.m.Rewriter.setAppendOnly(false) } // only switching on can fail
+
+// SetHidden says whether the data may be other than the group's. Meanwhile only an explicit command starts a save.
+func (g Group) SetHidden(hidden bool) { g.m.Replication.importer.emptied.Store(hidden) }
+
+// Cut begins a snapshot for the group. t has locked all shards. The caller must call write once, without a gate; until
+// then the snapshot counts as a background save. An error is ErrSaving or the like: try again later.
+func (g Group) Cut(t *keyspace.Txn) (write func(w io.Writer) error, err error) {
+	s := g.m.Saver
+	img, err := s.beginStream(t, true)
+	if err != nil {
+		return nil, err
+	}
+	img.options.Header.Version = rdb.Version // whatever rdb-version says, it has to hold everything
+	return func(w io.Writer) error {
+		defer s.endStream()
+		err := s.source.write(img, untilCancelled{w, s.jobs})
+		if s.jobs.cancelled() {
+			return ErrSaving
+		}
+		return err
+	}, nil
+}
+
+// Load replaces the data by a snapshot of size bytes, and returns the database that the stream has selected there. It
+// frees the old data first, and keeps expired keys. exclusively runs its argument with all shards locked. The caller
+// holds no gate. After an error the server is empty.
+func (g Group) Load(src io.Reader, size int64, exclusively func(func(t *keyspace.Txn))) (db int, err error) {
+	m := g.m
+	m.loader.replacing.Lock()
+	defer m.loader.replacing.Unlock()
+	m.jobs.cancel(backgroundSaving)
+	m.jobs.beginLoad()
+	defer m.jobs.end()
+	exclusively(func(t *keyspace.Txn) { g.install(t, m.Keyspace.NewStaging(), m.Modules.BeginLoad(), &Libraries{}) })
+	for m.Keyspace.PendingFrees() > 0 {
+		clock.Sleep(pollInterval)
+	}
+
+	keys, modules, libraries := m.Keyspace.NewStaging(), m.Modules.BeginLoad(), &Libraries{}
+	defer keys.Discard()
+	defer modules.Discard()
+	head, src := peekHead(src, m.rdbRules())
+	m.loader.progress.begin(m.now(), size)
+	_, err = m.loader.readInto(src, target{
+		size: size, keepExpired: true, staging: keys, libraries: libraries, imports: new([]rdb.SlotImport),
+		modules: modules,
+	})
+	if err != nil {
+		return 0, err
+	}
+	modules.Stage(keys)
+	exclusively(func(t *keyspace.Txn) { g.install(t, keys, modules, libraries) })
+	return max(head.position.DB, 0), nil
+}
+
+func (g Group) install(t *keyspace.Txn, keys *keyspace.Staging, modules ModuleLoad, libraries *Libraries) {
+	t.Global().Replace(keys)
+	modules.Install(t.Global(), true)
+	g.m.Libraries.FlushLibraries()
+	for _, code := range libraries.Sources() {
+		g.m.Libraries.KeepLibrary(code)
+	}
+}

@@ -1,0 +1,85 @@
+package repl
+
+import "time"
+
+// A member of a quorum group serves ordinary replicas like any other node, but the group owns its history and its role.
+// The history has one ID for the group's whole life. It never branches, because replicas get only what is committed.
+
+type groupRole uint8
+
+const (
+	noGroup        groupRole = iota
+	memberHidden             // its data may hold what is not committed
+	memberFollower           // the leader appends to the stream, and this node relays it
+	memberLeader
+)
+
+// GroupView is what a member knows about the rest of its group.
+type GroupView struct {
+	Leader             Addr // where a follower sends its clients
+	LinkUp             bool // the follower has a leader, and has caught up with it
+	Followers          int  // of the leader; they count as good replicas
+	OthersHaveReplicas bool // those need the leader's pings
+}
+
+type group struct {
+	role groupRole
+	GroupView
+}
+
+func (g *group) follows() bool { return g.role == memberHidden || g.role == memberFollower }
+
+func (g *group) refuseSync(req Request) error {
+	switch {
+	case g.role != noGroup && req.Failover:
+		return Error("ERR PSYNC FAILOVER is not allowed in a quorum group")
+	case g.role == memberHidden || g.role == memberFollower && !g.LinkUp:
+		return Error("NOMASTERLINK Can't SYNC while not connected with my master")
+	}
+	return nil
+}
+
+func (g *group) link() LinkView {
+	if g.LinkUp {
+		return LinkView{State: Connected, Primary: g.Leader}
+	}
+	return LinkView{State: Retrying, Primary: g.Leader, DownFor: -time.Second}
+}
+
+// Membership is the side of a node that its quorum group controls.
+type Membership struct {
+	core       *core
+	downstream *Primary
+}
+
+// Follows reports whether the node is a member, and another one appends to its stream.
+func (m Membership) Follows() bool { return m.core.group.follows() }
+
+// SetView reports a change in the group. Writes may go on.
+func (m Membership) SetView(v GroupView) { m.core.group.GroupView = v }
+
+// Lead makes the node the leader of a group, whose history its data have reached at p.
+func (m Membership) Lead(p Position) { m.join(memberLeader, p) }
+
+// Follow is Lead for a follower.
+func (m Membership) Follow(p Position) { m.join(memberFollower, p) }
+
+func (m Membership) join(role groupRole, p Position) {
+	c := m.core
+	c.group.role = role
+	if c.history.ID == p.ID && c.at.End == p.Offset {
+		return
+	}
+	m.DropHistory()
+	c.ownID = p.ID
+	c.adoptHistory(p.ID, p.Offset, p.DB)
+}
+
+// Suspend makes the node a member that neither appends nor takes new replicas, until Lead or Follow.
+func (m Membership) Suspend() { m.core.group.role = memberHidden }
+
+// DropHistory precedes the replacement of a member's data.
+func (m Membership) DropHistory() {
+	m.downstream.dropAll()
+	m.core.forgetHistory()
+}

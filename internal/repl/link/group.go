@@ -1,0 +1,40 @@
+package link
+
+import (
+	"sigrun/internal/exec"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/repl"
+)
+
+// Group is the quorum group of a server. Its followers count as replicas that have synced.
+type Group interface {
+	// Followers describes them. The caller owns the slice.
+	Followers() []repl.PeerView
+	// Synced counts those that have the stream up to an offset on disk.
+	Synced(offset uint64) int
+}
+
+// Membership is how a quorum group sets the role of a server. It is safe for concurrent use.
+type Membership struct{ d *driver }
+
+// Join puts g in charge of the server's role from the first Step on.
+func (s *Service) Join(g Group) Membership {
+	s.group.Store(&g)
+	return Membership{s.d}
+}
+
+// Exclusively calls f with a worker that has locked all shards. The caller holds no gate.
+func (m Membership) Exclusively(f func(w *exec.Worker)) { m.d.exclusively(f) }
+
+// Step reports a change of the role. w has locked all shards. Replication appends nothing to the feed during event.
+func (m Membership) Step(w *exec.Worker, event func(repl.Membership)) {
+	m.d.step(w, func(n *repl.Node) { event(n.Group) })
+}
+
+// SetView is repl.Membership.SetView. It needs no gate.
+func (m Membership) SetView(v repl.GroupView) {
+	m.d.concurrentStep(func(n *repl.Node) { n.Group.SetView(v) })
+}
+
+// Attach is exec.Applier.Attach. A member follows no other primary, so the applier is free.
+func (m Membership) Attach(p session.Peer, db int) *exec.Stream { return m.d.up.applier.Attach(p, db) }
