@@ -9,9 +9,10 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
-	"sigrun/internal/module/builtin"
+	"sigrun/internal/exec/session"
 	"sigrun/internal/net/netio"
 	"sigrun/internal/persist"
+	"sigrun/internal/quorum/member"
 	"sigrun/internal/repl/link"
 	"sigrun/internal/script"
 	"sigrun/internal/server/compress"
@@ -86,8 +87,9 @@ func (b *builder) commands() (err error) {
 	s := b.s
 	s.modules = startModules(moduleEnv(s.core, s.evictor, b.pool, b.panics))
 	b.scripts = script.New(func() script.Libraries { return s.persist.Libraries })
-	s.acls = aclcmd.NewStore(builtin.Commands(), s.opt.Config, s.opt.FS, s.opt.Logf)
-	s.table, err = command.NewTable(builtin.Commands(), b.handlers())
+	rows := b.commandRows()
+	s.acls = aclcmd.NewStore(rows, s.opt.Config, s.opt.FS, s.opt.Logf)
+	s.table, err = command.NewTable(rows, b.handlers())
 	if err != nil {
 		return err
 	}
@@ -125,12 +127,15 @@ func (b *builder) engine() {
 func (b *builder) engineHooks() exec.Hooks {
 	s := b.s
 	return exec.Hooks{
-		DiskError:      s.diskError,
-		Evict:          s.evictor.evict,
-		EvictFirst:     s.evictor.evictFirst,
-		ScriptAccess:   b.scripts.ScriptAccess,
-		Active:         s.housekeeper.endRest,
-		Opened:         b.creds.logInByCertificate,
+		DiskError:    s.diskError,
+		Evict:        s.evictor.evict,
+		EvictFirst:   s.evictor.evictFirst,
+		ScriptAccess: b.scripts.ScriptAccess,
+		Active:       s.housekeeper.endRest,
+		Opened: func(w *exec.Worker, x *session.Session) {
+			b.creds.logInByCertificate(w, x)
+			s.group.Opened(x)
+		},
 		Reconcile:      s.modules.reconcile,
 		DropsEmptyJSON: func() bool { return s.persist.Replication.DropsEmptyJSON() },
 		AOFBroken:      func() bool { return s.persist.AOF.Err() != nil },
@@ -176,7 +181,7 @@ func (b *builder) netOptions() netio.Options {
 	}
 }
 
-// services makes persistence, replication, defragmentation and compression.
+// services makes persistence, replication, the member of a group, defragmentation and compression.
 func (b *builder) services() {
 	s := b.s
 	s.persist = persist.New(b.persistOptions())
@@ -189,6 +194,8 @@ func (b *builder) services() {
 		Dialer:  b.creds.replicationDialer(),
 		Exit:    s.opt.Exit,
 	})
+	s.group = member.New(b.groupOptions())
+	s.listeners.divert = s.group.Divert
 	s.housekeeper.reclaimer = defrag.Start(s.ks, s.opt.Config, &s.host.Cycle.Reclaim)
 	s.evictor.compressor.Start(s.housekeeper.reclaimer)
 }
@@ -207,7 +214,7 @@ func (b *builder) persistOptions() persist.Options {
 		Logf:       s.opt.Logf,
 		Modules:    s.modules.state,
 		Commands:   s.table,
-		Safe:       s.net.Release,
+		Safe:       b.aofSafe,
 		Durable:    s.engine.PollBlocked,
 		Fatal:      func() { s.opt.Exit(1) },
 		Trouble:    s.diskFailed,

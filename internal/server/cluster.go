@@ -16,6 +16,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
+	"sigrun/internal/quorum/quorumcmd"
 )
 
 var errBusPort = errors.New("Valkey port number too high. Cluster communication port is 10,000 port numbers higher " +
@@ -24,7 +25,10 @@ var errBusPort = errors.New("Valkey port number too high. Cluster communication 
 
 // openCluster reads nodes.conf and listens on the bus, if cluster-enabled is set.
 func (s *Server) openCluster() (err error) {
-	if !s.opt.Config.Bool(config.ClusterEnabled) {
+	if s.opt.looksLikeCluster() {
+		quorumcmd.RouteAsCluster(s.engine)
+	}
+	if !s.opt.inCluster() {
 		return nil
 	}
 	port, creds := bus.Port(s.opt.Config), s.listeners.credentials
@@ -58,7 +62,7 @@ func (s *Server) openCluster() (err error) {
 
 // spread wraps the handlers of commands that span the cluster, so that they ask the other nodes too.
 func spread(s *core, handlers map[string]command.Handler) {
-	if !s.opt.Config.Bool(config.ClusterEnabled) {
+	if !s.opt.inCluster() {
 		return
 	}
 	for name, rule := range s.modules.gather {
@@ -88,7 +92,8 @@ func (s *Server) migrateOptions() migratecmd.Options {
 		return s.listeners.credentials.dialer(config.TLSCluster).TLS()
 	}
 	o := migratecmd.Options{Pool: &s.migrations, Wake: func() { s.engine.PollBlocked() }, Logf: s.opt.Logf}
-	if s.opt.Config.Bool(config.ClusterEnabled) {
+	o.Committed = func() func(func() bool) bool { return s.group.Committed() }
+	if s.opt.inCluster() {
 		o.HoldWrites = func(slot int) func() { return s.slots.Router.HoldWrites(slot) }
 	}
 	return o

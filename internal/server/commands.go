@@ -29,6 +29,7 @@ import (
 	"sigrun/internal/exec"
 	"sigrun/internal/module/builtin"
 	"sigrun/internal/notify/pubsubcmd"
+	"sigrun/internal/quorum/quorumcmd"
 	"sigrun/internal/repl"
 	"sigrun/internal/repl/replcmd"
 	"sigrun/internal/telemetry/hotkeys"
@@ -62,7 +63,7 @@ func (b *builder) handlers() map[string]command.Handler {
 		servercmd.DatabaseHandlers(func(waits bool) func() { return s.persist.Saver.Emptying(waits) }),
 		debugcmd.Handlers(debugcmd.Options{
 			Logf: s.opt.Logf, Crash: s.opt.crashOnRequest, Reload: s.loader.reload, LoadAOF: s.loader.reloadAOF,
-			Cluster: s.Cluster, FlushSleep: s.flushSleep,
+			Cluster: s.Cluster, FlushSleep: func(d time.Duration) { s.persist.AOF.SetNap(d) },
 			Replication: func(c *command.Ctx, event func(*repl.Node)) { s.repl.Step(exec.WorkerOf(c), event) },
 		}),
 		infocmd.Handlers(s),
@@ -70,7 +71,8 @@ func (b *builder) handlers() map[string]command.Handler {
 		statscmd.MemoryHandlers(func(done func()) { s.housekeeper.reclaimer.Purge(done) }, s),
 		migratecmd.Handlers(s.migrateOptions()),
 		servercmd.Handlers(),
-		replcmd.Handlers(s),
+		quorumcmd.Handlers(s),
+		replcmd.Handlers(s, func(c *command.Ctx, to *repl.Addr) error { return s.group.Failover(c, to) }),
 		servercmd.SaveHandlers(s),
 		statscmd.KeyHandlers(s, func() *hotkeys.Largest { return s.housekeeper.largest }),
 		b.scripts.Handlers(),
@@ -82,6 +84,7 @@ func (b *builder) handlers() map[string]command.Handler {
 	}
 	s.modules.addHandlers(all)
 	spread(s.core, all)
+	b.addGroupHandlers(all)
 	all["publish"] = replcmd.WrapPublish(s, all["publish"])
 	return all
 }
@@ -98,9 +101,6 @@ func (s *Server) resetCounts() {
 		s.slots.ResetStats()
 	}
 }
-
-// flushSleep is DEBUG AOF-FLUSH-SLEEP.
-func (s *Server) flushSleep(d time.Duration) { s.persist.AOF.SetNap(d) }
 
 // renameCommands applies the rename-command directives. It ignores a command that is in the catalog
 // but has no handler in this server.

@@ -13,6 +13,7 @@ import (
 	"sigrun/internal/exec"
 	"sigrun/internal/net/netio"
 	"sigrun/internal/persist"
+	"sigrun/internal/quorum/member"
 	"sigrun/internal/repl/link"
 	"sigrun/internal/storage/feed"
 	"sigrun/internal/storage/keyspace"
@@ -83,7 +84,8 @@ type core struct {
 	net     *netio.Server
 	persist *persist.Manager
 	repl    *link.Service
-	cluster *bus.Service // nil without cluster-enabled
+	group   *member.Member
+	cluster *bus.Service // nil without cluster-enabled, and in a quorum group
 	slots   shard        // empty without it
 	host    *stats.Host
 }

@@ -19,15 +19,27 @@ func misconfAOF(err error) error {
 // the failed write.
 func (s *Server) diskFailed(upTo uint64) {
 	s.engine.State.Set(state.DiskError, true)
-	s.net.ReleaseReads(upTo)
+	if !s.group.Governs() {
+		s.net.ReleaseReads(upTo)
+	}
+}
+
+// aofSafe releases the replies that wait for the AOF. In a group, only a commit may release any.
+func (b *builder) aofSafe(upTo uint64) {
+	if !b.s.engine.Durability.Grouped() {
+		b.s.net.Release(upTo)
+	}
 }
 
 // diskError is the reply to writes while the disk can't be written.
 func (c *core) diskError() error {
+	if err := c.group.DiskError(); err != nil {
+		return err
+	}
 	if err := c.persist.AOF.Err(); err != nil {
 		return misconfAOF(err)
 	}
-	if c.persist.Saver.Broken() {
+	if c.persist.Saver.Broken() && !c.group.Governs() { // a group's data do not depend on that file
 		return errMisconfRDB
 	}
 	return nil

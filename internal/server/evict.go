@@ -114,7 +114,8 @@ const keepsKeys = state.Paused | state.WritesHeld | state.Importing | state.Load
 
 // ignored reports whether the server leaves eviction to its primary.
 func (v *evictor) ignored() bool {
-	return v.s.engine.State.Any(state.Replica) && v.s.opt.Config.Bool(config.ReplicaIgnoreMaxMemory)
+	cfg := v.s.opt.Config
+	return v.s.engine.State.Any(state.Replica) && (cfg.Bool(config.ReplicaIgnoreMaxMemory) || cfg.InGroup())
 }
 
 // roleChanged makes a promoted replica obey the limit that it may have ignored. The caller has

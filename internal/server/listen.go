@@ -14,6 +14,7 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
 	"sigrun/internal/net/netio"
+	"sigrun/internal/quorum/member"
 	"sigrun/internal/sys/logs"
 	"sigrun/internal/sys/vfs"
 )
@@ -24,8 +25,9 @@ type listeners struct {
 	net         *netio.Server
 	credentials *credentials
 	tcp, tls    []*netio.Listener
-	unix        *netio.Listener // nil without unixsocket
-	extraPort   atomic.Int64    // of the last Server.ListenAt
+	unix        *netio.Listener                        // nil without unixsocket
+	divert      func() func(net.Conn, *netio.Listener) // for the public ports
+	extraPort   atomic.Int64                           // of the last Server.ListenAt
 }
 
 // open opens all listeners that the settings ask for.
@@ -37,7 +39,11 @@ func (l *listeners) open() error {
 		name   string
 		port   config.ID
 		listen func() error
-	}{{"tcp", config.Port, l.listenTCP}, {"tls", config.TLSPort, l.listenTLS}} {
+	}{
+		{"tcp", config.Port, l.listenTCP},
+		{"tls", config.TLSPort, l.listenTLS},
+		{"quorum-local-port", config.QuorumLocalPort, l.listenLocal},
+	} {
 		if err := kind.listen(); err != nil {
 			l.Logf(logs.Warning, "Failed listening on port %d (%s), aborting.", l.Config.Int(kind.port), kind.name)
 			return err
@@ -142,13 +148,30 @@ func (l *listeners) listenOptions() netio.ListenOptions {
 	}
 }
 
+// publicOptions are for the ports that lead to the leader, if the server is in a group.
+func (l *listeners) publicOptions() netio.ListenOptions {
+	o := l.listenOptions()
+	o.Tag, o.Divert = member.PublicTag, l.divert
+	return o
+}
+
+// listenLocal opens quorum-local-port. It needs TLS if the server has no plain port.
+func (l *listeners) listenLocal() error {
+	o := l.listenOptions()
+	if l.Config.Int(config.Port) == 0 && l.Config.Int(config.TLSPort) != 0 {
+		o.TLS = l.credentials.handshake
+	}
+	_, err := l.listenOn(l.Config.Int(config.QuorumLocalPort), o)
+	return err
+}
+
 func (l *listeners) listenTCP() (err error) {
-	l.tcp, err = l.listenOn(l.Config.Int(config.Port), l.listenOptions())
+	l.tcp, err = l.listenOn(l.Config.Int(config.Port), l.publicOptions())
 	return err
 }
 
 func (l *listeners) listenTLS() (err error) {
-	o := l.listenOptions()
+	o := l.publicOptions()
 	o.TLS = l.credentials.handshake
 	l.tls, err = l.listenOn(l.Config.Int(config.TLSPort), o)
 	return err
@@ -169,7 +192,7 @@ func listenOnAll[L io.Closer](
 	if port == 0 {
 		return nil, nil
 	}
-	for _, addr := range o.Config.Addresses(config.Bind) {
+	for _, addr := range o.Config.Words(config.Bind) {
 		name, optional := strings.CutPrefix(addr, "-")
 		network, host := networkOf(name)
 		ln, err := listen(network, net.JoinHostPort(host, strconv.FormatInt(port, 10)))

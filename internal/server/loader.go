@@ -8,6 +8,7 @@ import (
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/state"
 	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/sys/logs"
 )
 
 // loader fills the keyspace from disk and keeps clients away meanwhile.
@@ -51,6 +52,10 @@ func (l *loader) reloadAOF(t *keyspace.Txn) error {
 
 // load loads the data from disk.
 func (l *loader) load() error {
+	if err := l.group.CheckUnused(); err != nil {
+		l.opt.Logf(logs.Warning, "%v.", err)
+		return err
+	}
 	r := l.engine.NewReplayer(l.persist.CPUs)
 	defer r.Close()
 	if err := l.replaying(r, l.persist.Open); err != nil {
@@ -63,9 +68,16 @@ func (l *loader) load() error {
 	return nil
 }
 
+// whileServing is replaying for the founder of a group, whose loops are running. The caller holds no gate.
+func (l *loader) whileServing(load func() error) error {
+	r := l.engine.NewReplayer(l.persist.CPUs)
+	defer r.Close()
+	return l.replaying(r, load)
+}
+
 // awaitReload waits for the end of DEBUG RELOAD: only complete data may be saved.
 func (l *loader) awaitReload() {
-	for l.loaded.Load() && l.engine.State.Any(state.Loading) && !l.repl.LoadingInPlace() {
+	for l.loaded.Load() && l.engine.State.Any(state.Loading) && !l.repl.LoadingInPlace() && !l.group.Governs() {
 		clock.Sleep(reloadPoll)
 	}
 }

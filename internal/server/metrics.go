@@ -9,6 +9,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
+	"sigrun/internal/quorum/member"
 	"sigrun/internal/sys/logs"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/telemetry/metrics"
@@ -36,7 +37,7 @@ func (m *metricsSource) listen() error {
 		return nil
 	}
 	port := strconv.FormatInt(m.s.opt.Config.Int(config.MetricsPort), 10)
-	for _, addr := range m.s.opt.Config.Addresses(config.MetricsBind) {
+	for _, addr := range m.s.opt.Config.Words(config.MetricsBind) {
 		name, optional := strings.CutPrefix(addr, "-")
 		network, host := networkOf(name)
 		ln, err := net.Listen(network, net.JoinHostPort(host, port))
@@ -74,6 +75,10 @@ func (m *metricsSource) Report() *metrics.Report {
 		m.worker.Tx.Unlock()
 		r.Info = text()
 	})
+	if status, inGroup := m.s.group.Status(); inGroup {
+		t := status.CommitTimes
+		r.Commits = metrics.Commits{Bounds: member.CommitBounds[:], Buckets: t.Buckets[:], Count: t.Count, Sum: t.Sum}
+	}
 	h := m.s.host
 	for _, event := range h.Delays.Events() {
 		if d, ok := h.Delays.Get(event); ok {

@@ -35,7 +35,7 @@ func checkReadiness(s *core) error {
 			return errors.New(row.reason)
 		}
 	}
-	return nil
+	return s.group.Ready()
 }
 
 func inState(bits state.Bits) func(s *core) bool {

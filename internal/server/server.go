@@ -47,7 +47,6 @@ type Server struct {
 	evictor     *evictor
 	stopper     *stopper
 	supervisor  *supervisor
-	watchdog    *watchdog
 	oom         *oomScore
 	audit       *auditFile
 	metrics     *metricsSource                // nil without metrics-port
@@ -63,7 +62,6 @@ func newServer(o *Options) *Server {
 		s.listeners.credentials.reloadIfDue()
 	})
 	s.oom = &oomScore{Options: s.opt}
-	s.watchdog = &watchdog{core: c, quit: s.housekeeper.quit}
 	s.stopper = &stopper{core: c, loader: s.loader, supervisor: s.supervisor,
 		wakeHousekeeper: s.housekeeper.wake, closeParts: s.closeParts, stopped: make(chan struct{}),
 		removeSocketFile: func() { s.listeners.removeSocketFile() }}
@@ -112,12 +110,15 @@ func Start(o Options) (*Server, error) {
 		s.release()
 		return nil, err
 	}
-	s.engine.State.Set(state.Loading, false)
+	if !s.group.Governs() { // a member loads its data later
+		s.engine.State.Set(state.Loading, false)
+	}
 	if s.cluster != nil {
 		s.cluster.Start()
 	}
 	s.net.Start()
 	s.repl.Start()
+	s.group.Start()
 	go s.housekeeper.run()
 	s.listeners.logReady()
 	s.supervisor.notify("READY=1\n" + statusReady)
@@ -129,9 +130,13 @@ func (s *Server) load() error {
 	if s.opt.Config.Sentinel() {
 		return s.startSentinel(s.replicationPort())
 	}
-	defer clock.AfterFunc(s.opt.Clock, loadsUnnoticed, s.net.Start)()
+	load := s.loader.openGroup
+	if !s.opt.Config.InGroup() {
+		load = s.loader.load
+		defer clock.AfterFunc(s.opt.Clock, loadsUnnoticed, s.net.Start)()
+	}
 	defer s.supervisor.working("Loading the data")()
-	if err := s.loader.load(); err != nil {
+	if err := load(); err != nil {
 		return err
 	}
 	return s.hookPersistence()
@@ -142,6 +147,7 @@ func (s *Server) Wait() { <-s.stopper.stopped }
 
 // release ends what build made, for a server that did not start.
 func (s *Server) release() {
+	_ = s.group.Close()
 	s.closeLinks()
 	s.migrations.Close()
 	s.evictor.compressor.Close()
@@ -184,8 +190,9 @@ func (s *Server) closeParts() error {
 	s.evictor.compressor.Close()
 	s.housekeeper.reclaimer.Close()
 	s.persist.StopJobs() // a loop may be waiting for one (DEBUG RELOAD)
+	err := s.group.Close()
 	s.closeLinks()
-	err := errors.Join(s.metrics.close(), s.net.Close(), s.audit.close(), s.persist.Close())
+	err = errors.Join(err, s.metrics.close(), s.net.Close(), s.audit.close(), s.persist.Close())
 	s.engine.ClientLog.Flush()
 	s.modules.close()
 	return errors.Join(err, s.ks.Close())

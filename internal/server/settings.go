@@ -51,8 +51,9 @@ func (s *Server) hookSettings() {
 		_ = s.oom.apply() // it logs the reason, and the server can do without
 		s.opt.Config.OnApply(s.oom.apply, config.OOMScoreAdj, config.OOMScoreAdjValues)
 	}
-	_ = s.watchdog.apply()
-	s.opt.Config.OnApply(s.watchdog.apply, config.WatchdogPeriod)
+	watchdog := &watchdog{core: s.core, quit: s.housekeeper.quit}
+	_ = watchdog.apply()
+	s.opt.Config.OnApply(watchdog.apply, config.WatchdogPeriod)
 	s.listeners.followSettings()
 	s.opt.Config.OnApply(title{s.opt}.show, config.ProcTitleTemplate, config.Port, config.TLSPort, config.Bind)
 }
@@ -93,11 +94,20 @@ func (s *Server) configureLog() {
 // hookPersistence registers the hooks for the settings of persistence, and applies any change made
 // during the load.
 func (s *Server) hookPersistence() error {
-	s.opt.Config.OnApply(s.persist.Rewriter.Configure,
+	configureAOF := func() error {
+		if s.group.Governs() { // its log has taken the place of the AOF
+			return nil
+		}
+		return s.persist.Rewriter.Configure()
+	}
+	s.opt.Config.OnApply(configureAOF,
 		config.AppendOnly, config.AppendFsync, config.AOFTimestampEnabled, config.AOFChecksum,
 		config.NoAppendFsyncOnRewrite,
 		config.AOFDisableAutoGC, config.AOFRewriteIncrementalFsync)
 	s.opt.Config.OnApply(s.persist.Rewriter.CheckDir, config.Dir)
 	s.opt.Config.OnApply(s.persist.Saver.CheckDir, config.Dir, config.Save)
-	return s.persist.Rewriter.Configure()
+	s.opt.Config.OnApply(s.opt.keepGroupDir(), config.Dir)
+	s.opt.Config.OnApply(s.group.Configure, config.QuorumMembers)
+	s.opt.Config.OnApply(s.opt.Config.CheckGroup, config.QuorumSecret, config.TLSCluster)
+	return configureAOF()
 }

@@ -46,6 +46,10 @@ func (s *stopper) schedule(name string, o servercmd.ShutdownOptions) {
 		return
 	}
 	s.opt.Logf(logs.Warning, "Received %s scheduling shutdown...", name)
+	if s.group.Governs() { // the housekeeper may be waiting for a script
+		s.runScheduled()
+		return
+	}
 	s.wakeHousekeeper()
 }
 
@@ -95,6 +99,9 @@ func (s *stopper) attempt(o servercmd.ShutdownOptions) error {
 		by = " (user request from '" + o.By + "')"
 	}
 	s.opt.Logf(logs.Notice, "User requested shutdown...%s", by)
+	if s.group.Governs() {
+		return s.leaveGroup(o)
+	}
 	s.loader.awaitReload()
 	if s.engine.State.Any(state.Loading) {
 		// What is loaded so far must not replace what is on disk.
@@ -119,6 +126,18 @@ func (s *stopper) attempt(o servercmd.ShutdownOptions) error {
 		s.opt.Logf(logs.Warning, "Errors trying to shut down the server. Check the logs for more information.")
 		return err
 	}
+	return s.end(s.announceExit)
+}
+
+// leaveGroup is the shutdown of a member. Its log has everything, so no failed save keeps it from stopping.
+func (s *stopper) leaveGroup(o servercmd.ShutdownOptions) error {
+	if s.engine.State.Any(state.Busy) { // a handover would wait for the script
+		return s.end(s.announceExit)
+	}
+	s.group.HandOver()
+	o.Force = true
+	o.Save = o.Save && !s.engine.State.Any(state.Loading)
+	_ = s.persistBeforeExit(o) // with Force it only logs
 	return s.end(s.announceExit)
 }
 
@@ -284,7 +303,7 @@ func (s *stopper) close(save bool) error {
 			return err
 		case <-poll.C:
 			if s.engine.State.Any(state.Busy) {
-				s.engine.State.EndScripts() // a save may be waiting for one that never ends
+				s.endScripts() // a save may be waiting for one that never ends
 			}
 		}
 	}
@@ -297,6 +316,9 @@ func (s *stopper) closeInTurn(save bool) (err error) {
 		clock.Sleep(reloadPoll)
 	}
 	defer s.attempts.end()
+	if !s.hasStopped() {
+		s.group.HandOver()
+	}
 	if save && !s.hasStopped() {
 		s.loader.awaitReload()
 		if err = s.saveLast(true); err == nil && s.engine.State.ScriptsMustEnd() {
@@ -309,10 +331,16 @@ func (s *stopper) closeInTurn(save bool) (err error) {
 // end stops everything, calls last and lets Wait return.
 func (s *stopper) end(last func()) (err error) {
 	s.stopping.Do(func() {
-		s.engine.State.EndScripts()
+		s.endScripts()
 		err = s.closeParts()
 		last()
 		close(s.stopped)
 	})
 	return err
+}
+
+// endScripts leaves the data with half of a script's changes, so a group must see nothing that follows.
+func (s *stopper) endScripts() {
+	s.group.Halt()
+	s.engine.State.EndScripts()
 }

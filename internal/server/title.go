@@ -29,7 +29,7 @@ func (t title) text() string {
 	address := cfg.String(config.UnixSocket)
 	if cfg.Int(config.Port) != 0 {
 		address = "*"
-		if list := cfg.Addresses(config.Bind); len(list) > 0 {
+		if list := cfg.Words(config.Bind); len(list) > 0 {
 			address = list[0]
 		}
 		address += ":" + port

@@ -1,9 +1,13 @@
 package server
 
 import (
+	"crypto/tls"
+	"crypto/x509"
+
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/session"
+	"sigrun/internal/net/netio"
 	"sigrun/internal/net/tlsconfig"
 	"sigrun/internal/sys/logs"
 )
@@ -16,7 +20,7 @@ func (c *credentials) logInByCertificate(w *exec.Worker, x *session.Session) {
 	if field == config.TLSUserOff {
 		return
 	}
-	state := x.Conn.TLS()
+	state := clientTLS(x.Conn)
 	if state == nil {
 		return
 	}
@@ -31,4 +35,19 @@ func (c *credentials) logInByCertificate(w *exec.Worker, x *session.Session) {
 	case ok:
 		c.Logf(logs.Verbose, "TLS: Auto-authenticated client as %s", name)
 	}
+}
+
+// clientTLS returns the TLS state of a client, or nil. For one that another member of a group relays, it has only the
+// certificate that this member has verified.
+func clientTLS(c *netio.Conn) *tls.ConnectionState {
+	origin := c.Socket().Origin()
+	if origin == nil {
+		return c.TLS()
+	}
+	leaf, err := x509.ParseCertificate(origin.Certificate)
+	if err != nil { // it has none
+		return nil
+	}
+	chain := []*x509.Certificate{leaf}
+	return &tls.ConnectionState{PeerCertificates: chain, VerifiedChains: [][]*x509.Certificate{chain}}
 }

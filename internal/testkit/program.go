@@ -14,8 +14,11 @@ type Program struct {
 	Name    string   // for messages
 	Command []string // the binary, and the words that come before the config file and the options
 	Host    string   // where it listens; the default is loopback
+	Port    int      // one from FreePort; the default is any of those
 	Dir     string   // its working directory; the default is a new one
 	Env     []string // added to the environment
+	// MayLoad lets a start end while the server is still loading its data.
+	MayLoad bool
 	// Launch takes the place of Cmd.Start, for example to pin the process to some cores.
 	Launch func(*exec.Cmd) error
 }
@@ -35,12 +38,14 @@ func (p Program) TryStart(t testing.TB, args ...string) (*Server, error) {
 
 func (p Program) server() *Server {
 	return &Server{
-		name:   p.Name,
-		binary: p.Command[0],
-		word:   p.Command[1:],
-		Host:   p.Host,
-		Dir:    p.Dir,
-		env:    p.Env,
-		launch: p.Launch,
+		name:    p.Name,
+		binary:  p.Command[0],
+		word:    p.Command[1:],
+		Host:    p.Host,
+		Port:    p.Port,
+		mayLoad: p.MayLoad,
+		Dir:     p.Dir,
+		env:     p.Env,
+		launch:  p.Launch,
 	}
 }

@@ -52,6 +52,7 @@ type Server struct {
 	cmd     *exec.Cmd
 	exited  chan struct{} // closed when cmd has been waited for
 
+	mayLoad        bool
 	panicsExpected bool
 	paused         atomic.Bool
 }
@@ -128,8 +129,11 @@ func (s *Server) tryStart(t testing.TB, args []string) (err error) {
 			t.Logf("end of the log of %s, port %d:\n%s", s.name, s.Port, s.LogTail())
 		}
 	})
+	fixedPort := s.Port
 	for range 5 {
-		s.Port = FreePort(t)
+		if fixedPort == 0 {
+			s.Port = FreePort(t)
+		}
 		s.Addr = net.JoinHostPort(s.Host, strconv.Itoa(s.Port))
 		err = s.run()
 		if err == nil || !strings.Contains(s.LogTail(), "Failed listening on port "+strconv.Itoa(s.Port)) {
@@ -219,8 +223,10 @@ func (s *Server) serves(started int) bool {
 	var buf [64]byte
 	n, err := conn.Read(buf[:])
 	switch reply := buf[:n]; {
-	case err != nil || bytes.HasPrefix(reply, []byte("-LOADING")):
+	case err != nil:
 		return false
+	case bytes.HasPrefix(reply, []byte("-LOADING")):
+		return s.mayLoad
 	case bytes.HasPrefix(reply, []byte("-NOAUTH")):
 		return strings.Contains(s.Log()[started:], "Ready to accept connections")
 	}

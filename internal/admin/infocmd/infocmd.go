@@ -17,6 +17,7 @@ import (
 	"sigrun/internal/net/netio"
 	"sigrun/internal/net/tlsconfig"
 	"sigrun/internal/persist"
+	"sigrun/internal/quorum/member"
 	"sigrun/internal/repl/link"
 	"sigrun/internal/sentinel/daemon"
 )
@@ -28,6 +29,7 @@ type Server interface {
 	Cluster() *bus.Service    // nil without cluster-enabled
 	Sentinel() *daemon.Daemon // nil in a server with data
 	Slots() *slots.Service    // likewise
+	Group() *member.Member
 	Network() *netio.Server
 	MigrateSockets() int // connections that MIGRATE keeps open
 	Certificates() (server, client, ca tlsconfig.Info)
@@ -124,6 +126,9 @@ func (r *report) tell() {
 
 // existsIn reports whether this kind of server has the section.
 func (s *section) existsIn(server Server) bool {
+	if s.name == "quorum" {
+		return server.Group().Exists()
+	}
 	if server.Sentinel() == nil {
 		return s.name != "sentinel"
 	}
@@ -179,6 +184,7 @@ var sections = []section{
 	{name: "persistence", title: "Persistence", rows: persistenceRows},
 	{name: "stats", title: "Stats", rows: statsRows},
 	{name: "replication", title: "Replication", rows: replicationRows, lines: replicaLines},
+	{name: "quorum", title: "Quorum", rows: quorumRows, lines: memberLines},
 	{name: "cpu", title: "CPU", rows: cpuRows, lines: loopTimes},
 	{name: "modules", alias: "module_list", title: "Modules", lines: moduleLines},
 	{name: "commandstats", title: "Commandstats", scope: inAll, lines: commandStats},

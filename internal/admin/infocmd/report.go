@@ -13,6 +13,7 @@ import (
 	"sigrun/internal/net/tlsconfig"
 	"sigrun/internal/notify/pubsub"
 	"sigrun/internal/persist"
+	"sigrun/internal/quorum/member"
 	"sigrun/internal/repl/link"
 	"sigrun/internal/sentinel/daemon"
 	"sigrun/internal/storage/aof"
@@ -39,6 +40,7 @@ type report struct {
 	repl           link.Info
 	cluster        *bus.Service // may be nil
 	slots          slots.Info
+	group          member.Status // zero unless that section is chosen
 	cpu            stats.Usages
 	certs          certInfos
 	migrateSockets int
@@ -98,6 +100,9 @@ func gather(w *exec.Worker, s Server, words [][]byte) *report {
 	e.Host.Census.Update(w.Tx, r.chosen.has("keyspace"))
 	r.data.databases, r.clients.watchedKeys = e.Host.Census.Totals()
 	r.data.leftOut = s.Persist().Modules.LeftOut()
+	if r.chosen.has("quorum") {
+		r.group, _ = s.Group().Status()
+	}
 	if r.chosen.has("latencystats") {
 		for id := range r.totals.Commands {
 			h, _ := e.Stats.Latency(id)

@@ -63,7 +63,7 @@ func listeners(r *report) {
 		r.line("listener"+strconv.Itoa(n), []byte("name="+name+rest))
 		n++
 	}
-	at := ",bind=" + strings.Join(r.cfg.Addresses(config.Bind), ",bind=") + ",port="
+	at := ",bind=" + strings.Join(r.cfg.Words(config.Bind), ",bind=") + ",port="
 	if port := r.cfg.Int(config.Port); port != 0 {
 		add("tcp", at+strconv.FormatInt(port, 10))
 	}

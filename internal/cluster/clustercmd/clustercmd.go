@@ -7,6 +7,7 @@
 //	keys.go          the keys in a slot; scan.go and slotstats.go belong to it
 //	migrateslots.go  starting and listing atomic migrations
 //	syncslots.go     the messages between their source and their target
+//	oneshard.go      the same answers for a quorum group, which has no bus
 package clustercmd
 
 import (
@@ -16,6 +17,7 @@ import (
 	"sigrun/internal/cluster"
 	"sigrun/internal/cluster/bus"
 	"sigrun/internal/cluster/slots"
+	"sigrun/internal/cluster/topology"
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
 	"sigrun/internal/repl/link"
@@ -50,20 +52,28 @@ func Handlers(s Server) map[string]command.Handler {
 		}
 	}
 	for name, run := range slotCommands {
-		all[name] = func(c *command.Ctx) error {
-			if service := s.Slots(); service != nil {
-				return run(service, c)
-			}
-			return errDisabled
-		}
+		all[name] = h.withSlots(run)
+	}
+	for name, run := range keyCommands {
+		all[name] = h.withSlots(func(s *slots.Service, c *command.Ctx) error { return run(s, c) })
 	}
 	return all
+}
+
+func (h handlers) withSlots(run func(*slots.Service, *command.Ctx) error) command.Handler {
+	return func(c *command.Ctx) error {
+		if service := h.Slots(); service != nil {
+			return run(service, c)
+		}
+		return errDisabled
+	}
 }
 
 // handlers has the commands that read or change the table of nodes.
 type handlers struct{ Server }
 
 func (h handlers) nodeCommands() map[string]command.Handler {
+	table := nodeTable(h.members)
 	return map[string]command.Handler{
 		"cluster|addslots":              h.changeSlots(slotList{add: true}),
 		"cluster|addslotsrange":         h.changeSlots(slotList{add: true, ranges: true}),
@@ -80,31 +90,41 @@ func (h handlers) nodeCommands() map[string]command.Handler {
 		"cluster|meet":                  h.meet,
 		"cluster|myid":                  h.myID,
 		"cluster|myshardid":             h.myShardID,
-		"cluster|nodes":                 h.nodes,
-		"cluster|replicas":              h.replicas,
+		"cluster|nodes":                 table.nodes,
+		"cluster|replicas":              table.replicas,
 		"cluster|replicate":             h.replicate,
 		"cluster|reset":                 h.reset,
 		"cluster|saveconfig":            h.saveConfig,
 		"cluster|set-config-epoch":      h.setConfigEpoch,
 		"cluster|setslot":               h.setSlot,
-		"cluster|shards":                h.shards,
-		"cluster|slaves":                h.replicas,
-		"cluster|slots":                 h.slotRanges,
+		"cluster|shards":                table.shards,
+		"cluster|slaves":                table.replicas,
+		"cluster|slots":                 table.slotRanges,
 	}
 }
 
-// slotCommands are the commands about the keys in slots.
+// slotCommands are the commands that move or delete the keys in slots.
 var slotCommands = map[string]func(*slots.Service, *command.Ctx) error{
-	"asking":                       asking,
 	"cluster|cancelslotmigrations": cancelMigrations,
-	"cluster|countkeysinslot":      countKeys,
 	"cluster|flushslot":            flushSlot,
-	"cluster|getkeysinslot":        getKeys,
 	"cluster|getslotmigrations":    listMigrations,
 	"cluster|migrateslots":         migrateSlots,
-	"cluster|slot-stats":           slotStats,
 	"cluster|syncslots":            syncSlots,
-	"clusterscan":                  clusterScan,
+}
+
+// slotKeeper is the part of slots.Service that keyCommands need.
+type slotKeeper interface {
+	View() *topology.View
+	Deleted(slot int) bool
+}
+
+// keyCommands are the commands that only look at the keys in slots.
+var keyCommands = map[string]func(slotKeeper, *command.Ctx) error{
+	"asking":                  asking,
+	"cluster|countkeysinslot": countKeys,
+	"cluster|getkeysinslot":   getKeys,
+	"cluster|slot-stats":      slotStats,
+	"clusterscan":             clusterScan,
 }
 
 // errorf returns an error reply with the code ERR.

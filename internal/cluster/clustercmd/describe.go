@@ -14,7 +14,10 @@ import (
 	"sigrun/internal/net/resp"
 )
 
-func (h handlers) members() (all []cluster.Member) {
+// nodeTable describes all nodes to the client of c, starting with this one. The caller owns the slice.
+type nodeTable func(c *command.Ctx) []cluster.Member
+
+func (h handlers) members(*command.Ctx) (all []cluster.Member) {
 	h.Cluster().Step(func(m *cluster.Machine) { all = m.Members() })
 	return all
 }
@@ -84,10 +87,10 @@ func (h handlers) countFailureReports(c *command.Ctx) error {
 }
 
 // nodes is CLUSTER NODES.
-func (h handlers) nodes(c *command.Ctx) error {
+func (table nodeTable) nodes(c *command.Ctx) error {
 	var text []byte
 	client := clientOf(c)
-	for _, n := range h.members() {
+	for _, n := range table(c) {
 		text = n.AppendFor(text, client)
 		text = append(text, '\n')
 	}
@@ -96,15 +99,17 @@ func (h handlers) nodes(c *command.Ctx) error {
 }
 
 // replicas is CLUSTER REPLICAS node-id.
-func (h handlers) replicas(c *command.Ctx) error {
-	primary, err := h.named(c)
-	if err != nil {
-		return err
+func (table nodeTable) replicas(c *command.Ctx) error {
+	members := table(c)
+	i := slices.IndexFunc(members, func(n cluster.Member) bool { return n.ID == string(c.Arg(2)) })
+	if i < 0 {
+		return cluster.UnknownNode(command.Text(c.Arg(2)))
 	}
+	primary := members[i]
 	if primary.Flags.Any(wire.Replica) {
 		return command.ReplyError("ERR The specified node is not a master")
 	}
-	replicas := slices.DeleteFunc(h.members(), func(n cluster.Member) bool { return n.Primary != primary.ID })
+	replicas := slices.DeleteFunc(members, func(n cluster.Member) bool { return n.Primary != primary.ID })
 	c.W.Array(len(replicas))
 	for _, n := range replicas {
 		c.W.Bulk(n.AppendFor(nil, clientOf(c)))
@@ -115,14 +120,14 @@ func (h handlers) replicas(c *command.Ctx) error {
 func byID(a, b cluster.Member) int { return cmp.Compare(a.ID, b.ID) }
 
 // slotRanges is CLUSTER SLOTS. Each range of slots has its primary, and the replicas that can serve reads.
-func (h handlers) slotRanges(c *command.Ctx) error {
+func (table nodeTable) slotRanges(c *command.Ctx) error {
 	type run struct {
 		first, last int
 		owner       *cluster.Member
 	}
 	var runs []run
 	readable := map[string][]*cluster.Member{} // replicas, by the ID of their primary
-	members := h.members()
+	members := table(c)
 	slices.SortFunc(members, byID)
 	for i := range members {
 		n := &members[i]
@@ -184,8 +189,8 @@ func writeEndpoint(w *resp.Writer, n *cluster.Member, client topology.Client) {
 }
 
 // shards is CLUSTER SHARDS.
-func (h handlers) shards(c *command.Ctx) error {
-	members := slices.DeleteFunc(h.members(), func(n cluster.Member) bool { return n.Flags.Any(wire.Handshake) })
+func (table nodeTable) shards(c *command.Ctx) error {
+	members := slices.DeleteFunc(table(c), func(n cluster.Member) bool { return n.Flags.Any(wire.Handshake) })
 	slices.SortFunc(members, byClusterShard)
 
 	mark := c.W.Mark()

@@ -12,7 +12,7 @@ import (
 )
 
 // asking is ASKING.
-func asking(_ *slots.Service, c *command.Ctx) error {
+func asking(_ slotKeeper, c *command.Ctx) error {
 	exec.SessionOf(c).Set(session.Asking, true)
 	c.W.OK()
 	return nil
@@ -25,7 +25,7 @@ func keySlot(c *command.Ctx) error {
 }
 
 // keysIn returns the number of keys that a slot has in the selected database.
-func keysIn(s *slots.Service, c *command.Ctx, slot int) int {
+func keysIn(s slotKeeper, c *command.Ctx, slot int) int {
 	if s.Deleted(slot) {
 		return 0
 	}
@@ -33,7 +33,7 @@ func keysIn(s *slots.Service, c *command.Ctx, slot int) int {
 }
 
 // countKeys is CLUSTER COUNTKEYSINSLOT slot.
-func countKeys(s *slots.Service, c *command.Ctx) error {
+func countKeys(s slotKeeper, c *command.Ctx) error {
 	a := c.Args(2)
 	slot := a.Int()
 	if slot < 0 || slot >= hashslot.Slots {
@@ -46,7 +46,7 @@ func countKeys(s *slots.Service, c *command.Ctx) error {
 }
 
 // getKeys is CLUSTER GETKEYSINSLOT slot count.
-func getKeys(s *slots.Service, c *command.Ctx) error {
+func getKeys(s slotKeeper, c *command.Ctx) error {
 	a := c.Args(2)
 	slot := a.Int()
 	count := a.Int()
@@ -70,6 +70,13 @@ func getKeys(s *slots.Service, c *command.Ctx) error {
 
 // flushSlot is CLUSTER FLUSHSLOT slot [ASYNC | SYNC]. Large values are always freed in the background.
 func flushSlot(s *slots.Service, c *command.Ctx) error {
+	return flush(c, func(flushed *hashslot.SlotSet) {
+		s.Step(exec.WorkerOf(c), func(m *migration.Machine) { m.Flushed(flushed) })
+	})
+}
+
+// flush calls before when the arguments are known to be right.
+func flush(c *command.Ctx, before func(flushed *hashslot.SlotSet)) error {
 	if len(c.Argv) > 4 {
 		return c.ErrUsage()
 	}
@@ -84,7 +91,7 @@ func flushSlot(s *slots.Service, c *command.Ctx) error {
 
 	var flushed hashslot.SlotSet
 	flushed.Add(slot)
-	s.Step(exec.WorkerOf(c), func(m *migration.Machine) { m.Flushed(&flushed) })
+	before(&flushed)
 	eraseSlot(c, slot, func(int, [][]byte) {})
 	c.W.OK()
 	return nil

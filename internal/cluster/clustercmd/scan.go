@@ -7,7 +7,6 @@ import (
 	"sync"
 
 	"sigrun/internal/base/hashslot"
-	"sigrun/internal/cluster/slots"
 	"sigrun/internal/cluster/topology"
 	"sigrun/internal/command"
 	"sigrun/internal/ds/dict"
@@ -131,7 +130,7 @@ func (r *scanRequest) parseCursor(cursor string) error {
 }
 
 // clusterScan is CLUSTERSCAN cursor [MATCH pattern] [COUNT n] [TYPE name] [SLOT slot].
-func clusterScan(s *slots.Service, c *command.Ctx) error {
+func clusterScan(s slotKeeper, c *command.Ctx) error {
 	r, err := parseScan(c)
 	if err != nil {
 		return err

@@ -7,8 +7,8 @@ import (
 
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/base/num"
-	"sigrun/internal/cluster/slots"
 	"sigrun/internal/command"
+	"sigrun/internal/exec"
 )
 
 // metric is a figure about a slot.
@@ -18,9 +18,9 @@ type metric struct {
 }
 
 // metricsOf returns the metrics that the server has. All but the first need cluster-slot-stats-enabled.
-func metricsOf(s *slots.Service, c *command.Ctx) []metric {
+func metricsOf(c *command.Ctx) []metric {
 	all := []metric{{"key-count", func(slot int) int64 { return int64(c.Tx.HashSlots().Total(slot)) }}}
-	use := s.Engine.Stats.Slots()
+	use := exec.EngineOf(c).Stats.Slots()
 	if use == nil {
 		return all
 	}
@@ -32,8 +32,8 @@ func metricsOf(s *slots.Service, c *command.Ctx) []metric {
 }
 
 // slotStats is CLUSTER SLOT-STATS SLOTSRANGE first last | ORDERBY metric [LIMIT n] [ASC | DESC].
-func slotStats(s *slots.Service, c *command.Ctx) error {
-	metrics := metricsOf(s, c)
+func slotStats(s slotKeeper, c *command.Ctx) error {
+	metrics := metricsOf(c)
 	own := s.View().ShardSlots()
 	a := c.Args(2)
 	var chosen []int

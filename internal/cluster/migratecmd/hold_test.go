@@ -34,6 +34,7 @@ func TestSlotIsHeldUntilIndexesHaveDroppedTheKey(t *testing.T) {
 			r, pool, sent := exectest.New(t), new(migratecmd.Pool), make(chan struct{}, 1)
 			defer pool.Close()
 			r.Handlers["migrate"] = migratecmd.Handlers(migratecmd.Options{
+				Committed: func() func(func() bool) bool { return func(func() bool) bool { return true } },
 				Pool: pool,
 				Wake: func() { sent <- struct{}{} },
 				HoldWrites: func(int) func() {

@@ -58,6 +58,8 @@ type Options struct {
 	Pool *Pool
 	Wake func() // makes the loops look at their blocked clients
 	Logf func(level logs.Level, format string, args ...any)
+	// Committed is a persist.Committed. Nothing is sent that a quorum group could take back.
+	Committed func() (wait func(cancelled func() bool) bool)
 	// HoldWrites is route.Router.HoldWrites, or nil outside of a cluster.
 	HoldWrites func(slot int) (release func())
 }
@@ -125,7 +127,7 @@ func (o Options) migrate(c *command.Ctx) error {
 		return j.sendInBackground(c)
 	}
 	defer j.close()
-	j.send(c.Now())
+	j.send(c.Now(), j.options.Committed())
 	return j.finish(c)
 }
 
@@ -220,9 +222,9 @@ func dump(c *command.Ctx, k keyspace.Key) (v dumped, ok bool) {
 // sendInBackground sends the pending values, and blocks the client meanwhile.
 func (j *job) sendInBackground(c *command.Ctx) error {
 	j.done.Store(false)
-	now := c.Now()
+	now, committed := c.Now(), j.options.Committed()
 	go func() {
-		j.send(now)
+		j.send(now, committed)
 		j.done.Store(true)
 		j.options.Wake()
 	}()
@@ -235,7 +237,11 @@ func (j *job) sendInBackground(c *command.Ctx) error {
 }
 
 // send sends the pending values, and notes which the target has stored. now is in Unix milliseconds.
-func (j *job) send(now int64) {
+func (j *job) send(now int64, committed func(cancelled func() bool) bool) {
+	if !committed(func() bool { return j.ctx.Err() != nil }) {
+		j.err = cmp.Or[error](j.err, errTimeout) // the client has left, or goes with its deposed leader
+		return
+	}
 	r := &j.request
 	r.replace = j.replace || j.rounds > 0 // a later round overwrites our own copies
 	r.items = r.items[:0]
@@ -266,7 +272,7 @@ func (j *job) resume(c *command.Ctx) error {
 	case j.rounds < maxRounds:
 		return j.sendInBackground(c)
 	default:
-		j.send(c.Now()) // with the shards locked, so that nothing can change again
+		j.send(c.Now(), j.options.Committed()) // with the shards locked, so that nothing can change again
 	}
 	return j.finish(c)
 }

@@ -33,6 +33,7 @@ var sections = map[string]func(p *page, name, value string){
 	"Errorstats":        (*page).errors,
 	"Keyspace":          (*page).database,
 	"Latencystats":      (*page).percentiles,
+	"Quorum":            (*page).quorum,
 	"Replication":       (*page).replication,
 	"Scripting Engines": (*page).engine,
 	"Sentinel":          (*page).sentinel,

@@ -15,6 +15,7 @@ type Report struct {
 	Logs      map[string]int             // entries of COMMANDLOG, by metric name
 	Slow      struct{ ID, Micros int64 } // the newest entry of the slow log
 	Watched   []Watched                  // by a Sentinel
+	Commits   Commits                    // of a quorum group
 }
 
 // Latency is how long the calls of a command took.
@@ -48,6 +49,7 @@ func Append(dst []byte, r *Report) []byte {
 	}
 	p.settings(r.Setting)
 	p.latencies(r.Latencies)
+	p.group(r.Commits)
 	for _, d := range r.Delays {
 		p.add("redis_latency_spike_last", gauge, labels("event_name", d.Event), float64(d.Time))
 		p.add("redis_latency_spike_duration_seconds", gauge, labels("event_name", d.Event), float64(d.Millis)/1e3)

@@ -1,0 +1,224 @@
+package member
+
+import (
+	"math"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/config"
+	"sigrun/internal/exec"
+	"sigrun/internal/net/netio"
+	"sigrun/internal/net/peer"
+	"sigrun/internal/sys/proc"
+)
+
+// never is a barrier that nothing releases.
+const never = math.MaxUint64
+
+// ping is an effect that changes nothing. Its commit proves that the server was the leader when it was appended.
+var ping = []byte("*1\r\n$4\r\nPING\r\n")
+
+// The modes of a barrier.
+const (
+	following int32 = iota // the feed holds only what is committed
+	leading
+	resigned // the feed stands still, and its end is being committed
+)
+
+// barrier decides when output may leave. It implements effects.Group, and is safe for concurrent use. Its offsets are
+// those of the feed.
+type barrier struct {
+	engine  *exec.Engine
+	net     *netio.Server
+	grown   peer.Signal // wakes the goroutine that proposes
+	tryStep func()      // makes that step at once, if nobody else is making one
+
+	mu   sync.Mutex   // keeps a ping out of the feed once the mode is no longer leading
+	mode atomic.Int32 // changes with all shards locked
+
+	shift       atomic.Uint64 // the group's offset minus the feed's, modulo 2^64
+	proposed    atomic.Uint64 // the node has the feed up to here
+	gatherUntil atomic.Int64  // by the clock's Mono; 0 if all proposals are committed
+	lease       atomic.Int64  // its end, by proc.Uptime
+	fenced      atomic.Bool   // the tenure is over, and its connections are still there
+	hidden      atomic.Bool   // the data may hold what is not committed, although the mode is following
+	doubts      atomic.Uint64 // counts the times at which that has begun
+}
+
+// install puts b in charge of all output. The caller has locked all shards.
+func (b *barrier) install() {
+	b.net.SetGuard(b.guard)
+	b.engine.Durability.SetGroup(b)
+}
+
+// guard returns the barrier for output that may show anything.
+func (b *barrier) guard() uint64 {
+	switch {
+	case b.fenced.Load():
+		return never
+	case b.mode.Load() == following:
+		return 0
+	}
+	b.Grown()
+	return b.engine.Feed.End()
+}
+
+// Grown implements effects.Group.
+func (b *barrier) Grown() {
+	if b.proposalDue() {
+		b.grown.Raise()
+	}
+}
+
+func (b *barrier) proposalDue() bool {
+	return b.mode.Load() != following && !b.gathers(b.engine.Feed.End()-b.proposed.Load())
+}
+
+// A proposal costs every member a message and a sync, whatever its size. So while one is on its way, effects gather for
+// the next: until its commit, or until they are many, or until a step finds that gatherTime has passed.
+const (
+	gatherTime = time.Millisecond
+	gatherSize = 256 << 10 // bytes
+)
+
+// gathers reports whether so many bytes of effects should not be proposed yet.
+func (b *barrier) gathers(size uint64) bool {
+	until := b.gatherUntil.Load()
+	return size == 0 || until != 0 && size < gatherSize && clock.Real.Mono() < until
+}
+
+// Committed implements effects.Group.
+func (b *barrier) Committed() uint64 {
+	if b.mode.Load() == following {
+		return b.engine.Feed.End()
+	}
+	return b.net.Released()
+}
+
+func (b *barrier) uncommitted() uint64 {
+	committed := b.Committed() // first, or it could be ahead
+	return b.engine.Feed.End() - committed
+}
+
+// Leased implements effects.Group. A follower needs no lease, because its reads may be old.
+func (b *barrier) Leased() bool {
+	switch {
+	case b.fenced.Load():
+		return false
+	case b.mode.Load() == following:
+		return true
+	}
+	return b.engine.Config.Bool(config.QuorumLease) && int64(proc.Uptime()) < b.lease.Load()
+}
+
+func (b *barrier) dropLease() { b.lease.Store(0) }
+
+// Confirm implements effects.Group. Any effect that is younger than the requests will do, and so does the ping with
+// which a leader resigns.
+func (b *barrier) Confirm(since uint64) uint64 {
+	defer b.proposeNow()
+	if b.Leased() {
+		return 0
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.fenced.Load() {
+		return never
+	}
+	if b.mode.Load() == leading && b.engine.Feed.End() <= since {
+		b.engine.Feed.AppendControl(ping)
+	}
+	if b.mode.Load() == following {
+		return 0
+	}
+	return b.engine.Feed.End()
+}
+
+// maxInline is how many bytes of effects a loop proposes itself. That saves waking a goroutine.
+const maxInline = 32 << 10
+
+func (b *barrier) proposeNow() {
+	if b.proposalDue() && b.engine.Feed.End()-b.proposed.Load() <= maxInline {
+		b.tryStep()
+	}
+}
+
+// fence holds back all further output, and ends scripts. A tick asks for its barrier after it has left its gate, so
+// this lasts until the connections are revoked.
+func (b *barrier) fence() {
+	b.fenced.Store(true)
+	b.doubts.Add(1)
+	b.engine.State.FenceScripts(true)
+}
+
+// lead makes output wait for commits. The caller has locked all shards.
+func (b *barrier) lead() {
+	b.net.Release(b.engine.Feed.End())
+	b.setMode(leading)
+}
+
+// resign ends the feed of a tenure. The caller has locked all shards.
+func (b *barrier) resign() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.engine.Feed.AppendControl(ping)
+	b.mode.Store(resigned)
+}
+
+// depose drops all connections with their held output, and only then lets output go again. Barriers are plain offsets,
+// so a later release would send it. The caller has locked all shards.
+func (b *barrier) depose() {
+	b.setMode(following)
+	b.net.Revoke()
+	b.net.Release(b.engine.Feed.End()) // some keys still name these offsets
+	b.fenced.Store(false)
+	b.engine.State.FenceScripts(false)
+}
+
+func (b *barrier) setMode(mode int32) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.mode.Store(mode)
+}
+
+// setHidden says whether the data may hold what is not committed.
+func (b *barrier) setHidden(hidden bool) {
+	b.hidden.Store(hidden)
+	if hidden {
+		b.doubts.Add(1)
+	}
+}
+
+// end is the group's offset of the end of the feed.
+func (b *barrier) end() uint64 { return b.engine.Feed.End() + b.shift.Load() }
+
+// setEnd says what the group's offset of the end of the feed is. Nothing may be appended meanwhile.
+func (b *barrier) setEnd(offset uint64) { b.shift.Store(offset - b.engine.Feed.End()) }
+
+// commitPoll is how often a save or MIGRATE looks whether its data are committed.
+const commitPoll = 500 * time.Microsecond
+
+// awaitCommit returns a function that waits until the data as they are now are committed. That returns false if they
+// may never be.
+func (b *barrier) awaitCommit() (wait func(cancelled func() bool) bool) {
+	doubts, end := b.doubts.Load(), b.engine.Feed.End()
+	sound := !b.fenced.Load() && !b.hidden.Load() && !b.engine.Local.Changed()
+	return func(cancelled func() bool) bool {
+		b.Grown()
+		for sound {
+			committed := b.Committed() >= end // first, so that no later tenure counts
+			switch {
+			case b.doubts.Load() != doubts:
+				return false
+			case committed:
+				return true
+			case cancelled():
+				return false
+			}
+			clock.Sleep(commitPoll)
+		}
+		return false
+	}
+}

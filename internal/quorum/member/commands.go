@@ -1,0 +1,80 @@
+package member
+
+import (
+	"slices"
+	"strings"
+
+	"sigrun/internal/command"
+	"sigrun/internal/exec"
+	"sigrun/internal/quorum"
+)
+
+// wrapper takes the place of a handler while the group is in charge. plain is that handler.
+type wrapper func(d *driver, c *command.Ctx, plain command.Handler) error
+
+// wrappers are the commands that act otherwise in a group.
+var wrappers = map[string]wrapper{
+	"acl|deluser":    (*driver).deleteUsers,
+	"acl|load":       (*driver).loadUsers,
+	"acl|save":       (*driver).onThisMachine,
+	"acl|setuser":    (*driver).setUser,
+	"bgrewriteaof":   (*driver).rewrite,
+	"bgsave":         (*driver).onThisMachine,
+	"config|rewrite": (*driver).onThisMachine,
+	"config|set":     (*driver).setConfig,
+	"debug":          (*driver).debug,
+	"save":           (*driver).onThisMachine,
+	"shutdown":       (*driver).onThisMachine,
+}
+
+const errReplicaOf = command.ReplyError("ERR REPLICAOF is not allowed in a quorum group, which elects its own leader")
+
+// Wrap replaces those of a server's handlers that act otherwise in a group. member is called only once clients are
+// served.
+func Wrap(handlers map[string]command.Handler, member func() *Member) {
+	for name, wrap := range wrappers {
+		plain := handlers[name]
+		handlers[name] = func(c *command.Ctx) error {
+			if d := member().governing(); d != nil && exec.SessionOf(c).Conn != nil {
+				return wrap(d, c, plain)
+			}
+			return plain(c)
+		}
+	}
+	for _, name := range []string{"replicaof", "slaveof"} {
+		plain := handlers[name]
+		handlers[name] = func(c *command.Ctx) error {
+			if exec.EngineOf(c).Config.InGroup() {
+				return errReplicaOf
+			}
+			return plain(c)
+		}
+	}
+}
+
+// onThisMachine refuses a command that came through a pipe. Its sender may well mean the machine at the other end.
+func (d *driver) onThisMachine(c *command.Ctx, plain command.Handler) error {
+	if !isPiped(exec.SessionOf(c).Conn) {
+		return plain(c)
+	}
+	name := strings.ToUpper(strings.ReplaceAll(c.Spec.Name, "|", " "))
+	return command.ReplyError("ERR This " + name + " concerns one machine, but the connection leads on to the leader " +
+		d.conditions().Leader.Addr.Client() + ". Connect to that, or to a member's quorum-local-port or Unix socket.")
+}
+
+// unreplicated are the subcommands of DEBUG that change the data or their history without an effect.
+var unreplicated = []string{"change-repl-id", "loadaof", "populate", "reload", "replicate"}
+
+func (d *driver) debug(c *command.Ctx, plain command.Handler) error {
+	if name := strings.ToLower(string(c.Arg(1))); slices.Contains(unreplicated, name) {
+		return command.ReplyError("ERR DEBUG " + strings.ToUpper(name) + " is not allowed in a quorum group")
+	}
+	return d.onThisMachine(c, plain)
+}
+
+// rewrite takes BGREWRITEAOF for a request to shorten the log.
+func (d *driver) rewrite(c *command.Ctx, _ command.Handler) error {
+	d.step((*quorum.Node).Snapshot)
+	c.W.SimpleString("Background append only file rewriting scheduled")
+	return nil
+}

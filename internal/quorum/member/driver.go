@@ -1,0 +1,310 @@
+package member
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"io"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/net/peer"
+	"sigrun/internal/quorum"
+	"sigrun/internal/quorum/pipe"
+	"sigrun/internal/quorum/transport"
+	"sigrun/internal/quorum/wal"
+	"sigrun/internal/sys/logs"
+	"sigrun/internal/sys/proc"
+)
+
+// driver makes the steps of the node, and carries out its actions.
+type driver struct {
+	*Options
+	log   *wal.Log
+	tasks tasks
+
+	links    *transport.Transport
+	router   *pipe.Router
+	barrier  *barrier
+	jobs     *jobs
+	clients  *clients
+	sharing  *sharing
+	proposer *proposer // guarded by mu
+
+	mu     sync.Mutex // guards what follows
+	node   *quorum.Node
+	closed bool
+	seen   observed
+}
+
+// tasks is the goroutines of a driver, and what they wait for.
+type tasks struct {
+	ctx       context.Context // ends when the driver closes
+	cancel    context.CancelFunc
+	running   sync.WaitGroup
+	writes    chan quorum.Write
+	reports   chan func()   // calls that may block, in their order
+	wakeup    peer.Signal   // the timer has to be set again
+	upkeep    peer.Signal   // the log needs it
+	upkeepDue atomic.Bool   // that signal has been raised for the latest writes
+	keptWrite *func() error // takes the write of the present step, unless nil; guarded by driver.mu
+
+	timeout  time.Duration  // quorum-timeout
+	deadline time.Duration  // for which the timer is set; guarded by driver.mu
+	sockets  []net.Listener // until start
+}
+
+// maxReports is how many lines wait while the server's log hangs. Further ones are dropped.
+const maxReports = 1024
+
+// step reports an event to the node, and carries out the actions. event may be nil. After close it does nothing.
+func (d *driver) step(event func(n *quorum.Node)) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.stepLocked(event)
+}
+
+// tryStep is a step without an event, unless another one is under way.
+func (d *driver) tryStep() {
+	if d.mu.TryLock() {
+		defer d.mu.Unlock()
+		d.stepLocked(nil)
+	}
+}
+
+// stepAndWrite is step for a goroutine that may wait for the disk. It makes the resulting writes itself, which saves
+// waking another.
+func (d *driver) stepAndWrite(event func(n *quorum.Node)) {
+	for {
+		run := d.stepKeepingWrite(event)
+		if run == nil {
+			break
+		}
+		err := run()
+		event = func(n *quorum.Node) { n.Written(err) }
+		d.requestUpkeep()
+	}
+}
+
+// stepKeepingWrite is step, but returns a quorum.Write instead of passing it on.
+func (d *driver) stepKeepingWrite(event func(n *quorum.Node)) (run func() error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.tasks.keptWrite = &run
+	d.stepLocked(event)
+	d.tasks.keptWrite = nil
+	return run
+}
+
+// stepLocked is step. REQUIRES: d.mu.
+func (d *driver) stepLocked(event func(n *quorum.Node)) {
+	if d.closed {
+		return
+	}
+	d.node.At(proc.Uptime())
+	if event != nil {
+		event(d.node)
+	}
+	d.proposer.propose(d.node)
+	for more := true; more; more = d.proposer.propose(d.node) { // a commit may have made room
+		for _, a := range d.node.Actions() {
+			d.perform(a)
+		}
+	}
+	d.links.Flush()
+	d.observe()
+	if d.node.Deadline() < d.tasks.deadline {
+		d.tasks.deadline = 0
+		d.tasks.wakeup.Raise()
+	}
+}
+
+// perform carries out an action without waiting. REQUIRES: d.mu.
+func (d *driver) perform(action quorum.Action) {
+	switch a := action.(type) {
+	case quorum.Send:
+		d.links.Send(a.To, a.Message)
+	case quorum.Write:
+		d.startWrite(a)
+	case quorum.Release:
+		d.proposer.released(a.Offset)
+	case quorum.SetLease:
+		d.barrier.lease.Store(int64(a.Until))
+	case quorum.Job:
+		d.jobs.start(a)
+	case quorum.Fence:
+		d.barrier.fence()
+	case quorum.Answer:
+		a.Done(a.Err)
+	case quorum.ClosePipes:
+		d.clients.closePipes(a.Via)
+	case quorum.Probe:
+		d.tasks.running.Go(func() { d.probe(a.To) })
+	case quorum.TakeSnapshot:
+		d.tasks.running.Go(func() { snapshots{d}.take(a) })
+	case quorum.SendSnapshot:
+		d.tasks.running.Go(func() { snapshots{d}.send(a) })
+	case quorum.Discard:
+		d.tasks.running.Go(a.Staged.Discard)
+	case quorum.Log:
+		d.later(func() { d.Engine.Logf(a.Level, "%s", a.Text) })
+	case quorum.Fail:
+		go d.fail(a.Err)
+	default:
+		panic(fmt.Sprintf("BUG: nobody performs a %T", a))
+	}
+}
+
+// startWrite passes a write on to the goroutine that makes it. REQUIRES: d.mu.
+func (d *driver) startWrite(w quorum.Write) {
+	if d.tasks.keptWrite != nil {
+		*d.tasks.keptWrite = w.Run
+	} else {
+		d.tasks.writes <- w
+	}
+}
+
+// fail ends the server. Exit may close the driver, so no goroutine that close waits for may call it.
+func (d *driver) fail(err error) {
+	d.Engine.Logf(logs.Warning, "This member cannot keep its promises, and exits: %v", err)
+	d.Exit(1)
+}
+
+// later calls f outside of the step, after all that were passed before.
+func (d *driver) later(f func()) {
+	select {
+	case d.tasks.reports <- f:
+	default:
+	}
+}
+
+func (d *driver) report() {
+	for d.tasks.ctx.Err() == nil || len(d.tasks.reports) > 0 {
+		select {
+		case f := <-d.tasks.reports:
+			f()
+		case <-d.tasks.ctx.Done():
+		}
+	}
+}
+
+// keepTime makes a step at each of the node's deadlines.
+func (d *driver) keepTime() {
+	timer := clock.NewTimer(0)
+	defer timer.Stop()
+	for {
+		select {
+		case <-d.tasks.ctx.Done():
+			return
+		case <-d.tasks.wakeup:
+		case <-timer.C:
+			d.step(nil)
+		}
+		d.mu.Lock()
+		d.observeMembers()
+		d.tasks.deadline = d.node.Deadline()
+		timer.Reset(d.tasks.deadline - proc.Uptime())
+		d.mu.Unlock()
+	}
+}
+
+// propose makes a step whenever the feed has grown.
+func (d *driver) propose() {
+	for d.barrier.grown.Wait(d.tasks.ctx) {
+		d.step(nil)
+	}
+}
+
+// write makes the node's writes to the log.
+func (d *driver) write() {
+	for {
+		select {
+		case <-d.tasks.ctx.Done():
+			return
+		case w := <-d.tasks.writes:
+			err := w.Run()
+			d.requestUpkeep()
+			d.stepAndWrite(func(n *quorum.Node) { n.Written(err) })
+		}
+	}
+}
+
+// requestUpkeep follows each write to the log.
+func (d *driver) requestUpkeep() {
+	if !d.tasks.upkeepDue.Swap(true) || d.log.NeedsSpare() {
+		d.tasks.upkeep.Raise()
+	}
+}
+
+// upkeepPeriod is how long the mark of the log may stay unsynced.
+const upkeepPeriod = 500 * time.Millisecond
+
+// keepLog does the log's upkeep: soon after a write, and at once if the spare segment is used up.
+func (d *driver) keepLog() {
+	timer := clock.NewTimer(0)
+	defer timer.Stop()
+	for armed := true; ; {
+		select {
+		case <-d.tasks.ctx.Done():
+			return
+		case <-timer.C:
+			armed = false
+			d.tasks.upkeepDue.Store(false)
+		case <-d.tasks.upkeep:
+			if !armed {
+				armed = true
+				timer.Reset(upkeepPeriod)
+			}
+			if !d.log.NeedsSpare() {
+				continue
+			}
+		}
+		if err := d.log.Upkeep(); err != nil {
+			go d.fail(fmt.Errorf("writing the group's log: %w", err))
+			return
+		}
+		if d.log.NeedsUpkeep() { // the disk is full, or writes go on
+			d.requestUpkeep()
+		}
+	}
+}
+
+func (d *driver) probe(addr quorum.Addr) {
+	hello, err := d.links.Probe(d.tasks.ctx, addr)
+	d.step(func(n *quorum.Node) { n.Probed(addr, hello, err) })
+}
+
+// linkHandler implements transport.Handler.
+type linkHandler struct{ d *driver }
+
+func (h linkHandler) Receive(batch []quorum.Message) {
+	step := h.d.step
+	if batch[0].Bulk() { // heartbeats and votes come on a connection of their own, which never waits for the disk
+		step = h.d.stepAndWrite
+	}
+	step(func(n *quorum.Node) {
+		for _, m := range batch {
+			n.Receive(m)
+		}
+	})
+	h.d.Engine.PollBlocked() // for WAIT
+}
+
+func (h linkHandler) Unreachable(to quorum.Addr) {
+	h.d.step(func(n *quorum.Node) { n.Unreachable(to) })
+}
+
+func (h linkHandler) Hello() quorum.Hello {
+	h.d.mu.Lock()
+	defer h.d.mu.Unlock()
+	return h.d.node.Hello()
+}
+
+func (h linkHandler) ReceiveSnapshot(t quorum.Transfer, size int64, open func() io.Reader) error {
+	return snapshots{h.d}.receive(t, size, open)
+}
+
+func (h linkHandler) Pipe(nc net.Conn, config *tls.Config) { h.d.router.Accept(nc, config) }

@@ -1,0 +1,296 @@
+package member
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"sigrun/internal/exec"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/exec/state"
+	"sigrun/internal/persist"
+	"sigrun/internal/quorum"
+	"sigrun/internal/repl"
+	"sigrun/internal/repl/link"
+	"sigrun/internal/storage/feed"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/sys/logs"
+)
+
+// jobs runs the node's jobs on the keyspace, one at a time, on a goroutine of its own.
+type jobs struct {
+	d           *driver
+	replication link.Membership
+	files       persist.Group
+	queue       chan quorum.Job
+	buffer      []byte // joins the effects of several entries
+
+	// These change with all shards locked.
+	stream *exec.Stream // applies committed effects; nil unless the member follows
+	tail   *feed.Reader // of the next tenure; a server that is serving gets it with its first snapshot
+}
+
+// start queues a job. REQUIRES: driver.mu.
+func (j *jobs) start(job quorum.Job) {
+	switch job.(type) {
+	case quorum.Follow, quorum.Depose:
+		j.d.proposer.stop()
+	}
+	j.queue <- job
+}
+
+func (j *jobs) run() {
+	d := j.d
+	for {
+		select {
+		case <-d.tasks.ctx.Done():
+			return
+		case job := <-j.queue:
+			j.perform(job)
+		}
+	}
+}
+
+func (j *jobs) perform(job quorum.Job) {
+	var result quorum.Result
+	switch job := job.(type) {
+	case quorum.Apply:
+		result.Err = j.apply(job.Effects)
+	case quorum.LoadFiles:
+		result.Err = j.loadFiles()
+	case quorum.Load:
+		result = j.load()
+	case quorum.Follow:
+		j.exclusively(func(w *exec.Worker) { j.follow(w, job) })
+	case quorum.Configure:
+		j.exclusively(func(w *exec.Worker) { j.d.sharing.apply(w, job.Shared) })
+	case quorum.Lead:
+		j.leadAndPropose(job)
+		return
+	case quorum.Resign:
+		j.exclusively(func(w *exec.Worker) { result = j.resign(w) })
+	case quorum.Depose:
+		j.exclusively(func(w *exec.Worker) { result = j.depose(w) })
+	default:
+		panic(fmt.Sprintf("BUG: nobody performs a %T", job))
+	}
+	j.d.step(func(n *quorum.Node) { n.Done(result) })
+}
+
+func (j *jobs) exclusively(f func(w *exec.Worker)) { j.replication.Exclusively(f) }
+
+// begin makes the server a member without data. No client is served yet.
+func (j *jobs) begin() {
+	j.exclusively(func(w *exec.Worker) {
+		j.d.barrier.install()
+		j.stopServing(w)
+		j.setHidden(true)
+	})
+}
+
+// interrupt ends an Apply that has to wait.
+func (j *jobs) interrupt() { j.exclusively(func(*exec.Worker) { j.detach() }) }
+
+// setHidden keeps clients and saves away from the data, or lets them at it again.
+func (j *jobs) setHidden(hidden bool) {
+	j.d.barrier.setHidden(hidden)
+	j.files.SetHidden(hidden)
+	j.d.Engine.State.Set(state.Loading, hidden)
+}
+
+// stopServing makes the engine a replica. w has locked all shards.
+func (j *jobs) stopServing(w *exec.Worker) {
+	j.d.clients.setServing(false)
+	j.replication.Step(w, repl.Membership.Suspend)
+}
+
+// detach stops applying. The caller has locked all shards.
+func (j *jobs) detach() {
+	if j.stream != nil {
+		j.stream.Stop()
+	}
+}
+
+// loadFiles keeps the server a replica, so that no key expires outside of the feed.
+func (j *jobs) loadFiles() error {
+	err := j.d.Replaying(j.files.LoadFiles)
+	j.exclusively(func(*exec.Worker) { j.loaded(0, 0) })
+	return err
+}
+
+func (j *jobs) load() (result quorum.Result) {
+	d := j.d
+	j.exclusively(j.dropData)
+	file, err := d.log.OpenSnapshot()
+	if err != nil {
+		return quorum.Result{Err: err}
+	}
+	defer file.Close()
+	payload := &payloadReader{d: d, from: file.Payload()}
+	db, err := j.files.Load(payload, file.Size, func(f func(t *keyspace.Txn)) {
+		j.exclusively(func(w *exec.Worker) { f(w.Tx) })
+	})
+	// The checksum comes last. It tells damage from a file that this release cannot load.
+	if _, unread := io.Copy(io.Discard, payload); unread != nil {
+		err = unread
+	}
+	if err == nil {
+		j.exclusively(func(*exec.Worker) { j.loaded(file.Offset, db) })
+		d.Engine.Logf(logs.Notice, "Loaded the group's snapshot at offset %d.", file.Offset)
+	}
+	return quorum.Result{Snapshot: file.Snapshot, Err: err}
+}
+
+// dropData gives up all that depends on the present data. w has locked all shards.
+func (j *jobs) dropData(w *exec.Worker) {
+	j.detach()
+	j.setHidden(true)
+	j.replication.Step(w, func(m repl.Membership) {
+		m.Suspend()
+		m.DropHistory()
+	})
+}
+
+// loaded says where new data stand in the group's history. The caller has locked all shards.
+func (j *jobs) loaded(offset uint64, db int) {
+	e := j.d.Engine
+	e.Local.TakeChanged()
+	e.Feed.Relay(db, nil)
+	j.d.barrier.setEnd(offset)
+}
+
+// payloadReader ends a load when the driver closes, and repeats its first error.
+type payloadReader struct {
+	d    *driver
+	from io.Reader
+	err  error
+}
+
+func (r *payloadReader) Read(b []byte) (n int, _ error) {
+	if r.err == nil {
+		r.err = r.d.tasks.ctx.Err()
+	}
+	if r.err == nil {
+		n, r.err = r.from.Read(b)
+	}
+	return n, r.err
+}
+
+// position is that of the data in a group's history. Nothing may be appended meanwhile.
+func (j *jobs) position(group string) repl.Position {
+	return repl.Position{ID: group, Offset: int64(j.d.barrier.end()), DB: max(j.d.Engine.Feed.Cut(nil).DB, 0)}
+}
+
+func (j *jobs) follow(w *exec.Worker, job quorum.Follow) {
+	d := j.d
+	if d.tasks.ctx.Err() != nil { // interrupt may have come already
+		return
+	}
+	d.barrier.setMode(following)
+	if end := d.barrier.end(); end != job.Offset {
+		panic(fmt.Sprintf("BUG: the feed ends at offset %d of the group, and the data at %d", end, job.Offset))
+	}
+	at := j.position(job.Group)
+	j.replication.Step(w, func(m repl.Membership) { m.Follow(at) })
+	j.stream = j.replication.Attach(session.Peer{Addr: "quorum:0", LocalAddr: "quorum:0", Kill: func() {}}, at.DB)
+	j.setHidden(false)
+}
+
+// maxKeptBuffer is the largest buffer for effects that is kept between two jobs, in bytes.
+const maxKeptBuffer = 256 << 10
+
+var errUnfinishedUnit = errors.New("an entry ends within a command")
+
+func (j *jobs) apply(parts [][]byte) error {
+	effects := parts[0]
+	if len(parts) > 1 {
+		effects = j.join(parts)
+	}
+	consumed, _, err := j.stream.Apply(effects)
+	if err == nil && consumed < len(effects) {
+		err = errUnfinishedUnit
+	}
+	if err != nil && !errors.Is(err, exec.ErrStopped) {
+		j.exclusively(j.dropData)
+	}
+	return err
+}
+
+func (j *jobs) join(parts [][]byte) []byte {
+	size := 0
+	for _, part := range parts {
+		size += len(part)
+	}
+	if size > maxKeptBuffer {
+		return slices.Concat(parts...)
+	}
+	j.buffer = j.buffer[:0]
+	for _, part := range parts {
+		j.buffer = append(j.buffer, part...)
+	}
+	return j.buffer
+}
+
+func (j *jobs) leadAndPropose(job quorum.Lead) {
+	var tail *feed.Reader
+	j.exclusively(func(w *exec.Worker) {
+		j.lead(w, job)
+		tail, j.tail = j.tail, nil
+	})
+	j.d.step(func(n *quorum.Node) {
+		j.d.proposer.begin(tail, job.Term)
+		n.Done(quorum.Result{})
+	})
+}
+
+func (j *jobs) lead(w *exec.Worker, job quorum.Lead) {
+	d := j.d
+	if d.Engine.Durability.Grouped() {
+		j.detach()
+		j.openTail()
+		d.Engine.Unpause() // a pause from before was not meant for this tenure
+		d.barrier.lead()
+	} else { // the server has been serving on its own
+		j.files.StopAOF()
+		d.barrier.lead()
+		d.barrier.install()
+	}
+	j.replication.Step(w, func(m repl.Membership) { m.Lead(j.position(job.Group)) })
+	d.clients.setServing(true)
+}
+
+// openTail starts to keep the feed for the next tenure. The caller has locked all shards.
+func (j *jobs) openTail() {
+	if j.tail != nil {
+		j.tail.Close()
+	}
+	j.d.Engine.Feed.Reselect() // a follower may have begun with a snapshot that names no database
+	j.tail, _ = j.d.Engine.Feed.Tail()
+}
+
+var errHalfScript = errors.New("a script was ended halfway")
+
+// ranUpTo is the result of Resign and Depose. The caller has locked all shards.
+func (j *jobs) ranUpTo() quorum.Result {
+	result := quorum.Result{Offset: j.d.barrier.end()}
+	if j.d.Engine.Local.Changed() {
+		result.Err = errHalfScript
+	}
+	return result
+}
+
+func (j *jobs) resign(w *exec.Worker) quorum.Result {
+	j.stopServing(w)
+	j.d.barrier.resign()
+	j.d.clients.dismiss()
+	return j.ranUpTo()
+}
+
+func (j *jobs) depose(w *exec.Worker) quorum.Result {
+	j.setHidden(true)
+	j.d.clients.killAll()
+	j.stopServing(w)
+	j.d.barrier.depose()
+	return j.ranUpTo()
+}

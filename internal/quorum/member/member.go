@@ -1,0 +1,207 @@
+// Package member runs the state machine of package quorum in a server. It connects the node to the log, to the links
+// and pipes, and to the engine. It makes no decisions about the group.
+//
+// Any goroutine with an event makes a step of the node, under driver.mu. A step never takes a gate and never writes a
+// file, so neither a slow command nor a slow sync causes an election. It does read the log for a member that lags.
+// What may take long has a goroutine of its own: writes to the log, the jobs of the keyspace, snapshots, probes, and
+// the server's log.
+//
+//	driver    steps, and the actions that need no keyspace
+//	barrier   when output may leave
+//	proposer  the reader that takes the feed to the node
+//	jobs      what the keyspace does: load, apply, lead, step back
+//	clients   which connections may run commands
+//	sharing   settings and users that all members have in common
+//
+// A group's offsets count its whole life, and those of the feed count the life of the process. The difference is the
+// shift, which each load sets.
+//
+// Locks are taken in this order: the keyspace's gates, driver.mu, barrier.mu, the feed's lock.
+package member
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net"
+	"path/filepath"
+	"sync/atomic"
+
+	"sigrun/internal/config"
+	"sigrun/internal/exec"
+	"sigrun/internal/net/netio"
+	"sigrun/internal/net/peer"
+	"sigrun/internal/persist"
+	"sigrun/internal/quorum"
+	"sigrun/internal/quorum/transport"
+	"sigrun/internal/quorum/wal"
+	"sigrun/internal/repl/link"
+	"sigrun/internal/sys/vfs"
+)
+
+// DirName is the folder in dir that holds a member's files.
+const DirName = "quorum"
+
+// PublicTag marks the listeners of port and tls-port, whose connections always lead to the leader.
+const PublicTag = 1
+
+// Options are what a Member needs.
+type Options struct {
+	Engine      *exec.Engine
+	Net         *netio.Server
+	Persist     *persist.Manager
+	Replication *link.Service
+	FS          vfs.FS
+	Dialer      peer.Dialer // for plain TCP
+	Credentials func() transport.Credentials
+	// Listen opens the sockets for the other members. It logs its error.
+	Listen func(port int) ([]net.Listener, error)
+	// Replaying calls load, which may replay an AOF. The caller holds no gate.
+	Replaying func(load func() error) error
+	// Configured follows a change of the settings. w has locked all shards.
+	Configured func(w *exec.Worker)
+	// LeaderChanged follows each change of the serving leader to another. It holds no gate, and may block briefly.
+	LeaderChanged func(before, now quorum.Addr)
+	// Exit ends the server.
+	Exit func(code int)
+}
+
+// Member is a server's part in a quorum group. Every server has one, which does nothing until quorum-members is set.
+// It is safe for concurrent use.
+type Member struct {
+	options Options
+	files   persist.Group
+	driver  atomic.Pointer[driver] // nil without a group
+}
+
+// New returns the member of a server that serves no clients yet.
+func New(o Options) *Member {
+	m := &Member{options: o}
+	m.files = persist.NewGroup(o.Persist, m.Committed)
+	return m
+}
+
+func (o *Options) logOptions() wal.Options {
+	return wal.Options{FS: o.FS, Dir: filepath.Join(o.Engine.Config.String(config.Dir), DirName)}
+}
+
+// CheckUnused returns an error if a server without quorum-members finds a member's files. Its RDB file or AOF would be
+// older than those.
+func (m *Member) CheckUnused() error {
+	if o := m.options.logOptions(); wal.Exists(o) {
+		return fmt.Errorf("%s holds the data of a quorum group, but quorum-members is not set. Set it, with "+
+			"quorum-secret, to be a member again. To start without the group's data, move that folder away", o.Dir)
+	}
+	return nil
+}
+
+// Open prepares a server that starts as a member. It takes the place of loading the data, and no client is served yet.
+// Start or Close follows.
+func (m *Member) Open() error {
+	hasFiles, err := m.files.Open()
+	if err != nil {
+		return err
+	}
+	d, err := newDriver(&m.options, m.files, origin{hasFiles: hasFiles})
+	if err != nil {
+		return err
+	}
+	m.driver.Store(d)
+	d.jobs.begin()
+	return nil
+}
+
+// Start lets the member that Open has prepared take part. Without a group it does nothing.
+func (m *Member) Start() {
+	if d := m.driver.Load(); d != nil {
+		d.start()
+	}
+}
+
+var (
+	errLeaving = errors.New("a member cannot leave its group this way; see QUORUM REMOVE and sigrun migrate")
+	errCluster = errors.New("a node of a cluster cannot found a quorum group")
+	errOldLog  = errors.New("the folder " + DirName + " holds the files of an earlier group; move it away")
+)
+
+// Configure follows a change of quorum-members in a running server. One without a group then founds it, with the data
+// that it has. The caller has locked all shards.
+func (m *Member) Configure() error {
+	cfg := m.options.Engine.Config
+	_, err := quorum.ParseMembers(cfg.Words(config.QuorumMembers))
+	if err = cmp.Or(err, cfg.CheckGroup()); err != nil {
+		return err
+	}
+	switch d := m.driver.Load(); {
+	case d == nil:
+	case d.abandon():
+		m.driver.Store(nil)
+	case !cfg.InGroup():
+		return errLeaving
+	default:
+		return nil // the list only serves to find the group at the next start
+	}
+	switch {
+	case !cfg.InGroup():
+		return nil
+	case cfg.Bool(config.ClusterEnabled):
+		return errCluster
+	case wal.Exists(m.options.logOptions()):
+		return errOldLog
+	}
+	d, err := newDriver(&m.options, m.files, origin{hasFiles: true, serving: true})
+	if err != nil {
+		return err
+	}
+	m.driver.Store(d)
+	d.start()
+	return nil
+}
+
+// governing returns the driver if the group is in charge of the server, or else nil. It is not while a running server
+// is only about to found one.
+func (m *Member) governing() *driver {
+	if m.options.Engine.Durability.Grouped() {
+		return m.driver.Load()
+	}
+	return nil
+}
+
+// Exists reports whether the server is a member of a group, or about to become one.
+func (m *Member) Exists() bool { return m.driver.Load() != nil }
+
+// Governs reports whether the group is in charge of the server's data and replies.
+func (m *Member) Governs() bool { return m.governing() != nil }
+
+// Divert is netio.ListenOptions.Divert for the listeners with PublicTag.
+func (m *Member) Divert() func(net.Conn, *netio.Listener) {
+	if d := m.governing(); d != nil {
+		return d.router.Divert()
+	}
+	return nil
+}
+
+// Committed is a persist.Committed. The caller holds a gate, or has locked the keys that matter.
+func (m *Member) Committed() (wait func(cancelled func() bool) bool) {
+	if d := m.governing(); d != nil {
+		return d.barrier.awaitCommit()
+	}
+	return func(func() bool) bool { return true }
+}
+
+// Halt ends the member's part in the group as a crash would: nothing more is proposed, and no further reply leaves.
+// Close follows. It never waits for a gate.
+func (m *Member) Halt() {
+	if d := m.governing(); d != nil {
+		d.halt()
+		d.barrier.fence()
+	}
+}
+
+// Close stops taking part, and waits for all goroutines. The caller holds no gate.
+func (m *Member) Close() error {
+	if d := m.driver.Load(); d != nil {
+		return d.close()
+	}
+	return nil
+}

@@ -1,0 +1,82 @@
+package member
+
+import (
+	"sigrun/internal/exec/state"
+	"sigrun/internal/quorum"
+	"sigrun/internal/quorum/pipe"
+	"sigrun/internal/repl"
+)
+
+// observed is what the rest of the server was last told about the node.
+type observed struct {
+	conditions quorum.Conditions
+	throttled  bool
+	leader     quorum.Addr // the last one that has served
+	view       repl.GroupView
+}
+
+// observe passes on what a step has changed. REQUIRES: d.mu.
+func (d *driver) observe() {
+	now, before := d.node.Conditions(), d.seen.conditions
+	d.throttle(now.Serving && (now.FollowersBehind || d.barrier.uncommitted() >= quorum.DefaultMaxBehind))
+	if now == before {
+		return
+	}
+	d.seen.conditions = now
+	d.clients.loaded.Store(now.Loaded)
+	d.clients.disksFull.Store(now.DisksFull)
+	if now.DisksFull { // the housekeeper clears it
+		d.Engine.State.Set(state.DiskError, true)
+	}
+	d.router.SetRoute(pipe.Route{
+		Serving: now.Serving, Leader: now.Leader, Elected: now.Elected, Self: now.Self, Group: now.Group,
+	})
+	if now.Leader != before.Leader && now.Leader.ID != 0 {
+		d.leaderFound(now)
+	}
+	d.observeMembers()
+}
+
+func (d *driver) leaderFound(c quorum.Conditions) {
+	if !c.Serving {
+		d.clients.closeStranded()
+	}
+	before, now := d.seen.leader, c.Leader.Addr
+	d.seen.leader = now
+	if before != now && !before.IsZero() {
+		d.later(func() { d.LeaderChanged(before, now) })
+	}
+}
+
+// throttle makes writes wait, or lets them go on. REQUIRES: d.mu.
+func (d *driver) throttle(on bool) {
+	if on == d.seen.throttled {
+		return
+	}
+	d.seen.throttled = on
+	d.Engine.State.Set(state.Throttled, on)
+	if !on {
+		d.Engine.WakePostponed()
+	}
+}
+
+// observeMembers tells replication about the other members. REQUIRES: d.mu.
+func (d *driver) observeMembers() {
+	status, c := d.node.Status(), d.seen.conditions
+	leader := c.Leader.Addr
+	if leader.IsZero() {
+		leader = status.Self.Addr // that leads to whoever is next
+	}
+	view := repl.GroupView{Leader: repl.Addr{Host: leader.Host, Port: leader.Port}}
+	view.LinkUp = c.Loaded && c.Leader.ID != 0
+	for _, m := range status.Members {
+		if m.ID != status.Self.ID && m.Role != quorum.RoleDown {
+			view.Followers++
+			view.OthersHaveReplicas = view.OthersHaveReplicas || c.Serving && m.HasReplicas
+		}
+	}
+	if view != d.seen.view && d.Engine.Durability.Grouped() {
+		d.seen.view = view
+		d.later(func() { d.jobs.replication.SetView(view) })
+	}
+}

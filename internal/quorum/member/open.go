@@ -1,0 +1,187 @@
+package member
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/base/rng"
+	"sigrun/internal/base/version"
+	"sigrun/internal/config"
+	"sigrun/internal/net/peer"
+	"sigrun/internal/persist"
+	"sigrun/internal/quorum"
+	"sigrun/internal/quorum/pipe"
+	"sigrun/internal/quorum/transport"
+	"sigrun/internal/quorum/wal"
+	"sigrun/internal/sys/proc"
+)
+
+// origin is what a server has when it becomes a member.
+type origin struct{ hasFiles, serving bool }
+
+// newDriver opens the log and the quorum port. Nothing runs until start.
+func newDriver(o *Options, files persist.Group, from origin) (*driver, error) {
+	cfg := o.Engine.Config
+	members, err := quorum.ParseMembers(cfg.Words(config.QuorumMembers))
+	if err != nil {
+		return nil, fmt.Errorf("quorum-members: %w", err)
+	}
+	d := &driver{Options: o}
+	d.tasks.timeout = time.Duration(cfg.Int(config.QuorumTimeout)) * time.Millisecond
+	var damage error
+	d.log, damage = wal.Open(o.logOptions())
+	if d.log == nil {
+		return nil, fmt.Errorf("Can't open the group's files: %w", damage)
+	}
+	d.node, err = quorum.New(d.nodeConfig(members, from), d.log, damage, proc.Uptime())
+	if err == nil {
+		d.tasks.sockets, err = o.Listen(linkPort(cfg, members))
+	}
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("Can't take part in the quorum group: %w", err), d.log.Close())
+	}
+	d.connectParts(files)
+	return d, nil
+}
+
+func (d *driver) nodeConfig(members []quorum.Addr, from origin) quorum.Config {
+	cfg := d.Engine.Config
+	return quorum.Config{
+		Members:  members,
+		Timeout:  d.tasks.timeout,
+		Layout:   layout(cfg),
+		HasFiles: from.hasFiles,
+		Serving:  from.serving,
+		Random:   rng.NewRandom(),
+		Facts: func() quorum.Facts {
+			return quorum.Facts{
+				Version:     version.Sigrun,
+				Wall:        clock.Millis(d.Engine.Clock),
+				LocalPort:   int(cfg.Int(config.QuorumLocalPort)),
+				HasReplicas: d.Engine.Sessions.Counts.Replicas.Load() > 0,
+			}
+		},
+		SnapshotDue: func(growth, snapshotSize int64) bool { return snapshotDue(cfg, growth, snapshotSize) },
+	}
+}
+
+func (d *driver) connectParts(files persist.Group) {
+	cfg := d.Engine.Config
+	d.tasks.ctx, d.tasks.cancel = context.WithCancel(context.Background())
+	d.tasks.writes, d.tasks.reports = make(chan quorum.Write, 1), make(chan func(), maxReports)
+	d.tasks.wakeup, d.tasks.upkeep = peer.NewSignal(), peer.NewSignal()
+	d.barrier = &barrier{engine: d.Engine, net: d.Net, grown: peer.NewSignal(), tryStep: d.tryStep}
+	d.proposer = &proposer{barrier: d.barrier}
+	d.clients = &clients{d: d}
+	d.sharing = &sharing{d: d}
+	d.jobs = &jobs{d: d, files: files, queue: make(chan quorum.Job, 1), replication: d.Replication.Join(d)}
+	d.links = transport.New(transport.Options{
+		Handler: linkHandler{d}, Credentials: d.Credentials, Dialer: d.Dialer, Timeout: d.tasks.timeout,
+		Logf: d.Engine.ClientLog.Logf,
+	})
+	d.router = pipe.New(pipe.Options{
+		Net: d.Net, Dial: d.links.DialPipe, Timeout: d.tasks.timeout, Logf: d.Engine.ClientLog.Logf,
+		MaxClients: func() int { return int(cfg.Int(config.MaxClients)) },
+	})
+}
+
+// layout is quorum.Config.Layout.
+func layout(cfg *config.Store) string {
+	if cfg.Bool(config.ClusterEnabled) {
+		return fmt.Sprintf("cluster-enabled yes, cluster-databases %d", cfg.DatabaseCount())
+	}
+	return fmt.Sprintf("cluster-enabled no, databases %d", cfg.DatabaseCount())
+}
+
+// ClientPort is the port at which the other members send clients to this server: port, or without one tls-port.
+func ClientPort(cfg *config.Store) int {
+	if port := cfg.Int(config.Port); port != 0 {
+		return int(port)
+	}
+	return int(cfg.Int(config.TLSPort))
+}
+
+// linkPort is the setting quorum-port. By default it is what the list says about this server's client port.
+func linkPort(cfg *config.Store, members []quorum.Addr) int {
+	if port := cfg.Int(config.QuorumPort); port != 0 {
+		return int(port)
+	}
+	for _, port := range []int{ClientPort(cfg), int(cfg.Int(config.TLSPort))} {
+		for _, addr := range members {
+			if addr.Port == port {
+				return addr.LinkPort
+			}
+		}
+	}
+	return ClientPort(cfg) + quorum.LinkPortOffset
+}
+
+// snapshotDue applies the rule for rewrites of the AOF to the log. A percentage of 0 does not turn snapshots off,
+// because tools set that to hold an AOF still, and the log would fill the disk.
+func snapshotDue(cfg *config.Store, growth, snapshotSize int64) bool {
+	const usualPercentage = 100
+	percentage := cfg.Int(config.AutoAOFRewritePercentage)
+	if percentage == 0 {
+		percentage = usualPercentage
+	}
+	return growth > cfg.Int(config.AutoAOFRewriteMinSize) && growth*100/max(snapshotSize, 1) >= percentage
+}
+
+// start runs the goroutines. The server's loops are running.
+func (d *driver) start() {
+	for _, socket := range d.tasks.sockets {
+		d.links.Serve(socket)
+	}
+	d.tasks.sockets = nil
+	for _, loop := range []func(){d.keepTime, d.propose, d.write, d.keepLog, d.report, d.jobs.run} {
+		d.tasks.running.Go(loop)
+	}
+}
+
+// abandon ends a driver whose server is still on its own, and has not begun to found the group. It reports whether it
+// has. The caller may hold gates.
+func (d *driver) abandon() bool {
+	d.mu.Lock()
+	unused := d.node.Status().Standalone
+	d.closed = d.closed || unused
+	d.mu.Unlock()
+	if unused {
+		_ = d.release() // nothing was written
+	}
+	return unused
+}
+
+// halt makes no further steps.
+func (d *driver) halt() {
+	d.mu.Lock()
+	d.closed = true
+	d.proposer.stop()
+	d.mu.Unlock()
+	d.barrier.dropLease()
+}
+
+func (d *driver) close() error {
+	d.halt()
+	d.tasks.cancel()
+	d.jobs.interrupt()
+	return d.release()
+}
+
+func (d *driver) release() error {
+	d.tasks.cancel()
+	closeAll(d.tasks.sockets)
+	d.router.Close()
+	d.links.Close()
+	d.tasks.running.Wait()
+	return d.log.Close()
+}
+
+func closeAll(sockets []net.Listener) {
+	for _, socket := range sockets {
+		_ = socket.Close() // nobody has connected yet
+	}
+}

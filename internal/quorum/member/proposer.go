@@ -1,0 +1,108 @@
+package member
+
+import (
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/quorum"
+	"sigrun/internal/storage/feed"
+	"sigrun/internal/sys/proc"
+)
+
+// proposer takes the feed of a tenure to the node, and times the commits. driver.mu guards it.
+type proposer struct {
+	barrier *barrier
+	reader  *feed.Reader // nil outside of a tenure
+	term    uint64
+	unitEnd uint64 // the next offset of the feed that is known to lie between two units
+	views   [][]byte
+
+	waiting []timedProposal // oldest first
+	times   CommitTimes
+}
+
+type timedProposal struct {
+	end uint64 // in the feed
+	at  time.Duration
+}
+
+// begin takes over a reader that stands where the tenure of a term begins.
+func (p *proposer) begin(reader *feed.Reader, term uint64) {
+	p.reader, p.term, p.unitEnd = reader, term, reader.Offset()
+	p.barrier.proposed.Store(reader.Offset())
+}
+
+func (p *proposer) stop() {
+	if p.reader != nil {
+		p.reader.Close()
+	}
+	p.reader, p.waiting = nil, nil
+}
+
+// propose passes on as much as the node takes, and reports whether that was anything.
+func (p *proposer) propose(n *quorum.Node) (any bool) {
+	for p.reader != nil && p.due() {
+		room := uint64(n.Room(p.term))
+		if room == 0 {
+			break
+		}
+		from := p.reader.Offset()
+		if from == p.unitEnd {
+			p.unitEnd = from + p.reader.Lag()
+			p.waiting = append(p.waiting, timedProposal{p.unitEnd, proc.Uptime()})
+		}
+		to := min(p.unitEnd, from+room)
+		p.views = p.reader.Views(p.views[:0], to)
+		n.Replicate(p.views, to == p.unitEnd)
+		clear(p.views)
+		p.reader.Advance(int(to - from))
+		p.barrier.gatherUntil.Store(clock.Real.Mono() + int64(gatherTime))
+		p.barrier.proposed.Store(to)
+		any = true
+	}
+	return any
+}
+
+func (p *proposer) due() bool {
+	withinUnit := p.reader.Offset() != p.unitEnd
+	return withinUnit || !p.barrier.gathers(p.reader.Lag())
+}
+
+// released carries out quorum.Release.
+func (p *proposer) released(offset uint64) {
+	inFeed := offset - p.barrier.shift.Load()
+	p.barrier.net.Release(inFeed)
+	now, done := proc.Uptime(), 0
+	for ; done < len(p.waiting) && p.waiting[done].end <= inFeed; done++ {
+		p.times.add(now - p.waiting[done].at)
+	}
+	p.waiting = p.waiting[:copy(p.waiting, p.waiting[done:])]
+	if len(p.waiting) == 0 {
+		p.barrier.gatherUntil.Store(0)
+	}
+}
+
+// CommitBounds are the upper bounds of the buckets of CommitTimes.
+var CommitBounds = [...]time.Duration{
+	250 * time.Microsecond, 500 * time.Microsecond, time.Millisecond, 2500 * time.Microsecond, 5 * time.Millisecond,
+	10 * time.Millisecond, 25 * time.Millisecond, 50 * time.Millisecond, 100 * time.Millisecond,
+	250 * time.Millisecond, time.Second,
+}
+
+// CommitTimes is a histogram of the times from a proposal to its commit, since the server started.
+type CommitTimes struct {
+	Buckets [len(CommitBounds)]uint64 // how many took at most that bound, and longer than the one before
+	Count   uint64                    // also of those that took longer than the last bound
+	Sum     time.Duration
+}
+
+func (t *CommitTimes) add(took time.Duration) {
+	t.Count++
+	t.Sum += took
+	for i, bound := range CommitBounds {
+		if took <= bound {
+			t.Buckets[i]++
+			return
+		}
+	}
+}

@@ -1,0 +1,113 @@
+package member
+
+import (
+	"errors"
+	"strings"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/command"
+	"sigrun/internal/exec"
+	"sigrun/internal/quorum"
+	"sigrun/internal/repl"
+	"sigrun/internal/sys/logs"
+)
+
+// ErrNoGroup is the error of a request to a server without quorum-members.
+var ErrNoGroup = errors.New("this server is not a member of a quorum group")
+
+// Request calls one of the requests of quorum.Node for the client of c, who waits for the outcome. The reply is OK or
+// an error. If the outcome is unknown, the connection closes without a reply.
+func (m *Member) Request(c *command.Ctx, request func(n *quorum.Node, done func(error))) error {
+	d := m.driver.Load()
+	if d == nil {
+		return command.ReplyError("ERR " + ErrNoGroup.Error())
+	}
+	answer := d.suspend(c)
+	d.step(func(n *quorum.Node) { request(n, func(err error) { answer("+OK\r\n", err) }) })
+	return nil
+}
+
+// Failover is Request for a handover: to the member with that port or local port, or for nil to the best one. The
+// reply says that it has begun.
+func (m *Member) Failover(c *command.Ctx, to *repl.Addr) error {
+	if c.Nested() {
+		return command.ReplyError("ERR A quorum group cannot hand over inside a transaction")
+	}
+	return m.Request(c, func(n *quorum.Node, done func(error)) { n.HandOver(memberAt(n, to), done, nil) })
+}
+
+// memberAt returns the address of the member that a client means, or the zero Addr for nil.
+func memberAt(n *quorum.Node, at *repl.Addr) quorum.Addr {
+	if at == nil {
+		return quorum.Addr{}
+	}
+	named := repl.Addr{Host: strings.ToLower(at.Host), Port: at.Port}
+	for _, member := range n.Status().Members {
+		if ReplicaAddr(member) == named {
+			return member.Addr
+		}
+	}
+	return quorum.Addr{Host: named.Host, Port: named.Port, LinkPort: named.Port + quorum.LinkPortOffset}
+}
+
+// suspend is exec.Suspend for a request to the node. The client gets reply if err is nil. answer never blocks.
+func (d *driver) suspend(c *command.Ctx) (answer func(reply string, err error)) {
+	s, send := exec.SessionOf(c), exec.Suspend(c)
+	return func(reply string, err error) {
+		var refusal command.ReplyError
+		switch {
+		case err == nil:
+			send(reply)
+		case errors.Is(err, quorum.ErrUnknown):
+			s.Conn.Post(func() { s.Abort(err) })
+		case errors.As(err, &refusal):
+			send("-" + string(refusal) + "\r\n")
+		case errors.Is(err, quorum.ErrHandingOver), errors.Is(err, quorum.ErrNotLeader) && isPublic(s.Conn):
+			send("-" + string(ErrNoLeader) + "\r\n")
+		default:
+			send("-ERR " + err.Error() + "\r\n")
+		}
+	}
+}
+
+// HandOver precedes a shutdown. A leader makes another member its successor, and waits for that for a few timeouts at
+// most. The caller holds no gate.
+func (m *Member) HandOver() {
+	const timeouts = 3
+	d := m.governing()
+	if d == nil {
+		return
+	}
+	outcome := make(chan error, 2)
+	refused := func(err error) {
+		if err != nil {
+			outcome <- err
+		}
+	}
+	d.step(func(n *quorum.Node) { n.HandOver(quorum.Addr{}, refused, func(error) { outcome <- nil }) })
+	timer := clock.NewTimer(timeouts * d.tasks.timeout)
+	defer timer.Stop()
+	select {
+	case err := <-outcome:
+		d.handedOver(err)
+	case <-timer.C:
+	case <-d.tasks.ctx.Done():
+	}
+}
+
+// successorPoll is how often a member that has handed over looks whether its successor serves.
+const successorPoll = time.Millisecond
+
+// handedOver stays until the successor serves, because that may need this member's vote and its disk.
+func (d *driver) handedOver(err error) {
+	if errors.Is(err, quorum.ErrNoSuccessor) {
+		d.Engine.Logf(logs.Warning, "The leader stops without a successor: %v.", err)
+	}
+	for waited := time.Duration(0); err == nil && waited < d.tasks.timeout; waited += successorPoll {
+		if d.conditions().Leader.ID != 0 {
+			return
+		}
+		clock.Sleep(successorPoll)
+	}
+}

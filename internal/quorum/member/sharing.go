@@ -1,0 +1,293 @@
+package member
+
+import (
+	"bytes"
+	"encoding/hex"
+	"errors"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"sigrun/internal/acl"
+	"sigrun/internal/command"
+	"sigrun/internal/config"
+	"sigrun/internal/exec"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/quorum"
+	"sigrun/internal/sys/logs"
+)
+
+// sharing changes settings and users on all members. The leader works out what a command would make of them, commits
+// those whole values, and only then does any member put them into effect. So the members agree even if their files
+// do not.
+type sharing struct {
+	d *driver
+	// turn is held from the preview of a change until it is in effect, because the next may build upon it.
+	turn      sync.Mutex
+	requester atomic.Pointer[session.Session] // whose turn it is
+	applied   quorum.Shared                   // changes with all shards locked
+}
+
+// preview returns what a command would change, and its reply. The caller has locked all shards.
+type preview func() (change *quorum.Shared, reply string, err error)
+
+// share runs a command that changes what is shared.
+func (sh *sharing) share(c *command.Ctx, preview preview) error {
+	d, s := sh.d, exec.SessionOf(c)
+	if _, _, err := preview(); err != nil {
+		return err
+	}
+	if d.clients.refusing {
+		return command.ReplyError("READONLY The group shares this. Change it through the port of any member, " +
+			"and not through a follower's quorum-local-port or Unix socket.")
+	}
+	answer := d.suspend(c)
+	d.step(func(*quorum.Node) { // no goroutine may start once the driver has closed
+		d.tasks.running.Go(func() { sh.commit(s, preview, answer) })
+	})
+	return nil
+}
+
+// commit returns when the change is in effect, or has failed.
+func (sh *sharing) commit(s *session.Session, preview preview, answer func(reply string, err error)) {
+	d := sh.d
+	sh.turn.Lock()
+	defer sh.turn.Unlock()
+	sh.requester.Store(s)
+	defer sh.requester.Store(nil)
+	var change *quorum.Shared
+	var reply string
+	var err error
+	d.jobs.exclusively(func(*exec.Worker) { change, reply, err = preview() })
+	if err != nil || change == nil {
+		answer(reply, err)
+		return
+	}
+	ended := make(chan struct{})
+	d.step(func(n *quorum.Node) {
+		n.Share(change, func(err error) {
+			answer(reply, err)
+			s.Conn.Post(func() { quitIfDeleted(d.Engine, s) })
+			close(ended)
+		})
+	})
+	select {
+	case <-ended:
+	case <-d.tasks.ctx.Done():
+	}
+}
+
+// quitIfDeleted closes the session of a client that has deleted its own user. It runs on the loop of s.
+func quitIfDeleted(e *exec.Engine, s *session.Session) {
+	if e.ACL.Get(s.User().Name()) != s.User() {
+		s.Quit()
+	}
+}
+
+// CONFIG SET name value [name value ...]
+
+func (d *driver) setConfig(c *command.Ctx, plain command.Handler) error {
+	var pairs []config.Pair
+	local := 0
+	for i := 2; i+1 < len(c.Argv); i += 2 {
+		pairs = append(pairs, config.Pair{Name: string(c.Argv[i]), Value: string(c.Argv[i+1])})
+		id, known := config.Lookup(string(c.Argv[i]))
+		if known && id.Flags()&config.Sensitive != 0 {
+			c.Hide(i + 1)
+		}
+		if known && id.Flags()&config.Local != 0 {
+			local++
+		}
+	}
+	switch {
+	case len(c.Argv)%2 != 0:
+		return plain(c) // for its error
+	case local == len(pairs):
+		return d.onThisMachine(c, plain)
+	case local > 0:
+		return command.ReplyError("ERR CONFIG SET cannot mix settings of one machine with those that the group shares")
+	}
+	caller := config.Caller{Local: exec.SessionOf(c).Local()}
+	return d.sharing.share(c, func() (*quorum.Shared, string, error) {
+		return d.sharing.previewSettings(pairs, caller)
+	})
+}
+
+func (sh *sharing) previewSettings(pairs []config.Pair, caller config.Caller) (*quorum.Shared, string, error) {
+	results, err := sh.d.Engine.Config.Preview(pairs, caller)
+	if err != nil {
+		return nil, "", command.ReplyError("ERR " + err.Error())
+	}
+	change := &quorum.Shared{Settings: map[string][]byte{}}
+	for _, p := range results {
+		change.Settings[p.Name] = []byte(p.Value)
+	}
+	// requirepass changes the default user, which would otherwise keep its shared password.
+	if password, ok := change.Settings["requirepass"]; ok && sh.applied.Users[userKey(acl.DefaultName)] != nil {
+		rules := []string{"resetpass", ">" + string(password)}
+		if len(password) == 0 {
+			rules = []string{"nopass"}
+		}
+		user, _, err := sh.previewUser(acl.DefaultName, rules)
+		if err != nil {
+			return nil, "", err
+		}
+		change.Users = user.Users
+	}
+	return change, "+OK\r\n", nil
+}
+
+// ACL SETUSER username [rule ...]
+
+func (d *driver) setUser(c *command.Ctx, plain command.Handler) error {
+	if !acl.ValidName(c.Argv[2]) {
+		return plain(c) // for its error
+	}
+	c.HideFrom(2)
+	name, rules := string(c.Argv[2]), texts(c.Argv[3:])
+	return d.sharing.share(c, func() (*quorum.Shared, string, error) { return d.sharing.previewUser(name, rules) })
+}
+
+func (sh *sharing) previewUser(name string, rules []string) (*quorum.Shared, string, error) {
+	edit, err := sh.d.Engine.ACL.Edit(name, rules)
+	if err != nil {
+		return nil, "", command.ReplyError("ERR " + err.Error())
+	}
+	return &quorum.Shared{Users: map[string][]byte{userKey(name): []byte(edit.Describe())}}, "+OK\r\n", nil
+}
+
+// ACL DELUSER username [username ...]
+
+func (d *driver) deleteUsers(c *command.Ctx, plain command.Handler) error {
+	isDefault := func(name []byte) bool { return command.Text(name) == acl.DefaultName }
+	if slices.ContainsFunc(c.Argv[2:], isDefault) {
+		return plain(c) // for its error
+	}
+	c.HideFrom(2)
+	names := texts(c.Argv[2:])
+	return d.sharing.share(c, func() (*quorum.Shared, string, error) {
+		gone := map[string][]byte{}
+		for _, name := range names {
+			if d.Engine.ACL.Get(name) != nil {
+				gone[userKey(name)] = nil
+			}
+		}
+		if len(gone) == 0 {
+			return nil, ":0\r\n", nil
+		}
+		return &quorum.Shared{Users: gone}, ":" + strconv.Itoa(len(gone)) + "\r\n", nil
+	})
+}
+
+// loadUsers is ACL LOAD. The shared users override the file, as they do at a start.
+func (d *driver) loadUsers(c *command.Ctx, plain command.Handler) error {
+	err := d.onThisMachine(c, plain)
+	if err == nil {
+		d.sharing.applyUsers(exec.WorkerOf(c), d.sharing.applied.Users, nil)
+	}
+	return err
+}
+
+// userKey is the key of a user in quorum.Shared.Users.
+func userKey(name string) string { return hex.EncodeToString([]byte(name)) }
+
+func texts(args [][]byte) []string {
+	all := make([]string, len(args))
+	for i, arg := range args {
+		all[i] = string(arg)
+	}
+	return all
+}
+
+// apply carries out quorum.Configure. w has locked all shards.
+func (sh *sharing) apply(w *exec.Worker, shared *quorum.Shared) {
+	before := sh.applied
+	sh.applied = *shared
+	for _, name := range slices.Sorted(maps.Keys(shared.Settings)) {
+		if value := shared.Settings[name]; differs(before.Settings, name, value) {
+			sh.applySetting(name, string(value))
+		}
+	}
+	sh.d.Configured(w)
+	sh.applyUsers(w, shared.Users, before.Users)
+}
+
+func differs(before map[string][]byte, key string, value []byte) bool {
+	old, had := before[key]
+	return !had || !bytes.Equal(old, value)
+}
+
+func (sh *sharing) applySetting(name, value string) {
+	e := sh.d.Engine
+	id, known := config.Lookup(name)
+	if !known {
+		e.Logf(logs.Warning, "The group shares the setting %s, which this release does not have.", name)
+		return
+	}
+	old := e.Config.Text(id)
+	switch err := e.Config.Set([]config.Pair{{Name: name, Value: value}}, config.Caller{Local: true}); {
+	case err != nil:
+		e.Logf(logs.Warning, "This member cannot take the group's value of %s: %v", name, err)
+	case old == value:
+	case id.Flags()&config.Sensitive != 0:
+		e.Logf(logs.Notice, "The group's value of %s replaces this member's.", name)
+	default:
+		e.Logf(logs.Notice, "The group's value of %s, %q, replaces this member's %q.", name, value, old)
+	}
+}
+
+// applyUsers puts those users into effect that differ from before. w has locked all shards.
+func (sh *sharing) applyUsers(w *exec.Worker, users, before map[string][]byte) {
+	e := sh.d.Engine
+	for _, key := range slices.Sorted(maps.Keys(users)) {
+		if !differs(before, key, users[key]) {
+			continue
+		}
+		name, err := hex.DecodeString(key)
+		if err == nil {
+			err = sh.applyUser(string(name), users[key])
+		}
+		if err != nil {
+			e.Logf(logs.Warning, "This member cannot take the group's rules for the user %q: %v", name, err)
+		}
+	}
+	w.Access.RulesChanged(&e.Sessions)
+}
+
+var errDisabled = errors.New("it is switched off on this member")
+
+// applyUser gives a user its rules, or deletes it if they are nil.
+func (sh *sharing) applyUser(name string, rules []byte) error {
+	e := sh.d.Engine
+	if rules == nil {
+		sh.deleteUser(name)
+		return nil
+	}
+	if old := e.ACL.Get(name); old != nil && old.Describe() != string(rules) {
+		e.Logf(logs.Notice, "The group's rules for the user %q replace this member's.", name)
+	}
+	edit, err := e.ACL.Edit(name, append([]string{"reset"}, strings.Split(string(rules), " ")...))
+	if err != nil { // the old rules may allow more than the new ones
+		edit, _ = e.ACL.Edit(name, []string{"reset"})
+		err = errors.Join(err, errDisabled)
+	}
+	e.ACL.Commit(edit)
+	return err
+}
+
+func (sh *sharing) deleteUser(name string) {
+	e := sh.d.Engine
+	user := e.ACL.Delete(name)
+	if user == nil {
+		return
+	}
+	e.Logf(logs.Notice, "The group has deleted the user %q.", name)
+	e.Sessions.Each(func(s *session.Session) {
+		if s.User() == user && s != sh.requester.Load() { // that one gets its reply first
+			s.Kill(nil)
+		}
+	})
+}

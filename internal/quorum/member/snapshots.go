@@ -1,0 +1,103 @@
+package member
+
+import (
+	"errors"
+	"io"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/exec"
+	"sigrun/internal/persist"
+	"sigrun/internal/quorum"
+	"sigrun/internal/quorum/wal"
+	"sigrun/internal/sys/logs"
+)
+
+// busyRetry is how long a snapshot waits for another one, such as that of BGSAVE, before it tries again.
+const busyRetry = 100 * time.Millisecond
+
+var (
+	errUnsound  = errors.New("the data hold changes that the log lacks")
+	errUnwanted = errors.New("this server does not expect a snapshot from that leader")
+)
+
+// snapshots writes, sends and receives the files that replace the beginning of the log. Each call may take long.
+type snapshots struct{ d *driver }
+
+func (s snapshots) take(a quorum.TakeSnapshot) {
+	d := s.d
+	staged, err := s.write(a.Snapshot)
+	for (err == persist.ErrSaving || err == persist.ErrBusy) && d.tasks.ctx.Err() == nil {
+		clock.Sleep(busyRetry)
+		staged, err = s.write(a.Snapshot)
+	}
+	if err == nil {
+		d.Engine.Logf(logs.Notice, "Wrote the group's snapshot: %d bytes, at offset %d.", staged.Size, staged.Offset)
+		d.Persist.Modules.SaveCache(func() bool { return d.tasks.ctx.Err() != nil })
+	}
+	d.step(func(n *quorum.Node) { n.SnapshotTaken(staged, err) })
+}
+
+func (s snapshots) write(snapshot wal.Snapshot) (*wal.Staged, error) {
+	d := s.d
+	draft, err := d.log.NewDraft()
+	if err != nil {
+		return nil, err
+	}
+	var write func(io.Writer) error
+	d.jobs.exclusively(func(w *exec.Worker) { write, snapshot.Offset, err = s.cut(w) })
+	if err == nil {
+		err = write(draft)
+	}
+	if err != nil {
+		draft.Discard()
+		return nil, err
+	}
+	return draft.Finish(snapshot)
+}
+
+// cut begins a snapshot, and returns its offset. w has locked all shards.
+func (s snapshots) cut(w *exec.Worker) (write func(io.Writer) error, offset uint64, err error) {
+	d := s.d
+	serving := !d.Engine.Durability.Grouped()
+	if !serving && d.Engine.Local.Changed() {
+		return nil, 0, errUnsound
+	}
+	write, err = d.jobs.files.Cut(w.Tx)
+	switch {
+	case err != nil:
+		return nil, 0, err
+	case serving: // the group's log begins here
+		d.Engine.Local.TakeChanged()
+		d.jobs.openTail()
+		return write, d.jobs.tail.Offset(), nil
+	}
+	return write, d.barrier.end(), nil
+}
+
+func (s snapshots) send(a quorum.SendSnapshot) {
+	d := s.d
+	file, err := d.log.OpenSnapshot()
+	if err == nil {
+		whole, size := file.Whole()
+		err = d.links.SendSnapshot(d.tasks.ctx, a.To, a.Transfer, whole, size)
+		_ = file.Close() // it was only read
+	}
+	d.step(func(n *quorum.Node) { n.SnapshotSent(a.Transfer, err) })
+}
+
+func (s snapshots) receive(t quorum.Transfer, size int64, open func() io.Reader) error {
+	d := s.d
+	wanted := false
+	d.step(func(n *quorum.Node) { wanted = n.WantsSnapshot(t) })
+	if !wanted {
+		return errUnwanted
+	}
+	staged, err := d.log.Receive(open(), size)
+	if err != nil {
+		d.Engine.ClientLog.Logf(logs.Warning, "Can't store the snapshot from %s: %v", t.FromAddr, err)
+		return err
+	}
+	d.step(func(n *quorum.Node) { n.SnapshotReceived(t, staged) })
+	return nil
+}

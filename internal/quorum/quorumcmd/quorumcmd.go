@@ -1,0 +1,69 @@
+// Package quorumcmd implements QUORUM, and what a quorum group makes of FAILOVER, SENTINEL and CLUSTER. The handlers
+// parse and reply; package quorum decides.
+package quorumcmd
+
+import (
+	"sigrun/internal/command"
+	"sigrun/internal/exec"
+	"sigrun/internal/quorum"
+	"sigrun/internal/quorum/member"
+	"sigrun/internal/sys/logs"
+)
+
+// Server is what the commands need. They call it only once the server runs.
+type Server interface {
+	Group() *member.Member
+}
+
+type handlers struct{ Server }
+
+// Handlers returns the subcommands of QUORUM by full name.
+func Handlers(s Server) map[string]command.Handler {
+	h := handlers{s}
+	return map[string]command.Handler{
+		"quorum|add":     func(c *command.Ctx) error { return h.change(c, (*quorum.Node).Add) },
+		"quorum|help":    help,
+		"quorum|recover": h.recover,
+		"quorum|remove":  func(c *command.Ctx) error { return h.change(c, (*quorum.Node).Remove) },
+	}
+}
+
+// QUORUM ADD host:port, QUORUM REMOVE host:port
+
+func (h handlers) change(c *command.Ctx, request func(*quorum.Node, quorum.Addr, func(error))) error {
+	addr, err := quorum.ParseAddr(string(c.Arg(2)))
+	if err != nil {
+		return command.ReplyError("ERR " + err.Error())
+	}
+	logRequest(c, addr.String())
+	return h.Group().Request(c, func(n *quorum.Node, done func(error)) { request(n, addr, done) })
+}
+
+// QUORUM RECOVER ACCEPT-DATA-LOSS
+
+func (h handlers) recover(c *command.Ctx) error {
+	if !command.Is(c.Arg(2), "accept-data-loss") {
+		return command.ReplyError("ERR QUORUM RECOVER founds a new group with this member's data, which may lack " +
+			"the last writes. Confirm that with the word ACCEPT-DATA-LOSS.")
+	}
+	logRequest(c, "ACCEPT-DATA-LOSS")
+	return h.Group().Request(c, (*quorum.Node).Recover)
+}
+
+func logRequest(c *command.Ctx, argument string) {
+	exec.EngineOf(c).Logf(logs.Notice, "QUORUM %s %s requested by '%s'", c.Arg(1), argument, exec.SessionOf(c).Brief())
+}
+
+// QUORUM HELP
+
+func help(c *command.Ctx) error {
+	c.Help(
+		"ADD <host>:<port>[@<quorum-port>]",
+		"    Let an empty server at this address join the group.",
+		"REMOVE <host>:<port>",
+		"    Remove the member at this address.",
+		"RECOVER ACCEPT-DATA-LOSS",
+		"    Found a new group with this member's data, after a majority has lost theirs.",
+	)
+	return nil
+}

@@ -1,0 +1,125 @@
+package server
+
+import (
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"net"
+
+	"sigrun/internal/command"
+	"sigrun/internal/config"
+	"sigrun/internal/module/builtin"
+	"sigrun/internal/net/peer"
+	"sigrun/internal/quorum/member"
+	"sigrun/internal/quorum/quorumcmd"
+	"sigrun/internal/quorum/transport"
+	"sigrun/internal/sys/logs"
+)
+
+// Group returns the server's part in a quorum group. It does nothing without quorum-members.
+func (s *Server) Group() *member.Member { return s.group }
+
+func (b *builder) groupOptions() member.Options {
+	s := b.s
+	return member.Options{
+		Engine:        s.engine,
+		Net:           s.net,
+		Persist:       s.persist,
+		Replication:   s.repl,
+		FS:            s.opt.FS,
+		Dialer:        peer.Dialer{Source: func() string { return s.opt.Config.String(config.BindSourceAddr) }},
+		Credentials:   b.creds.forMembers,
+		Listen:        s.opt.listenForMembers,
+		Replaying:     s.loader.whileServing,
+		Configured:    s.configureLinks,
+		LeaderChanged: quorumcmd.AnnounceLeader(s.engine),
+		Exit:          s.opt.Exit,
+	}
+}
+
+// commandRows returns the rows of the command table. That never changes, so only a server that starts as a member
+// answers SENTINEL.
+func (b *builder) commandRows() []*command.Spec {
+	if cfg := b.s.opt.Config; cfg.InGroup() && !cfg.Sentinel() {
+		return quorumcmd.WithSentinelRows(builtin.Commands())
+	}
+	return builtin.Commands()
+}
+
+// addGroupHandlers changes the handlers of a server that is no Sentinel.
+func (b *builder) addGroupHandlers(all map[string]command.Handler) {
+	s := b.s
+	member.Wrap(all, s.Group)
+	if s.opt.Config.InGroup() {
+		maps.Copy(all, quorumcmd.SentinelHandlers(s))
+	}
+	if s.opt.looksLikeCluster() {
+		quorumcmd.InstallCluster(s, all)
+	}
+}
+
+// forMembers returns how the members of a group know each other.
+func (c *credentials) forMembers() transport.Credentials {
+	if !c.Config.Bool(config.TLSCluster) {
+		return transport.Credentials{Secrets: c.Config.Words(config.QuorumSecret)}
+	}
+	return transport.Credentials{
+		Client: c.dialer(config.TLSCluster).TLS,
+		Server: func() *tls.Config {
+			accepting, _ := c.acceptingNodes() // tls-cluster cannot be on without certificates
+			return accepting
+		},
+	}
+}
+
+func (o *Options) listenForMembers(port int) ([]net.Listener, error) {
+	if port > math.MaxUint16 {
+		return nil, fmt.Errorf("the quorum port would be %d: set quorum-port, and name it in quorum-members", port)
+	}
+	sockets, err := listenOnAll(o, int64(port), net.Listen)
+	if err != nil {
+		return nil, fmt.Errorf("failed listening on port %d (quorum)", port)
+	}
+	return sockets, nil
+}
+
+// openGroup takes the place of load in a member. The group loads the data later.
+func (l *loader) openGroup() error {
+	if l.opt.Config.Bool(config.AppendOnly) {
+		l.opt.Logf(logs.Notice, "The settings of the AOF are ignored, because a quorum group keeps its own log.")
+	}
+	l.repl.Restore()
+	if err := l.group.Open(); err != nil {
+		l.opt.Logf(logs.Warning, "%v", err)
+		return err
+	}
+	l.loaded.Store(true)
+	return nil
+}
+
+// inCluster reports whether the server is a node of a cluster. A quorum group only looks like one.
+func (o *Options) inCluster() bool {
+	return o.Config.Bool(config.ClusterEnabled) && !o.Config.InGroup()
+}
+
+// looksLikeCluster reports whether the server is a member of a quorum group that answers cluster clients.
+func (o *Options) looksLikeCluster() bool {
+	return o.Config.Bool(config.ClusterEnabled) && o.Config.InGroup()
+}
+
+var errGroupDir = errors.New("The files of the quorum group would stay behind. Stop the server to move them.")
+
+// keepGroupDir returns the hook that refuses another dir in a group.
+func (o *Options) keepGroupDir() func() error {
+	dir := o.Config.String(config.Dir)
+	return func() error {
+		now := o.Config.String(config.Dir)
+		if now != dir && o.Config.InGroup() {
+			return errGroupDir
+		}
+		dir = now
+		return nil
+	}
+}

@@ -1,0 +1,63 @@
+package metrics
+
+import (
+	"strings"
+	"time"
+)
+
+// Commits is a histogram of the times that a quorum group has taken to commit.
+type Commits struct {
+	Bounds  []time.Duration // ascending; nil without a group
+	Buckets []uint64        // how many took at most that bound, and longer than the one before
+	Count   uint64          // also of those that took longer than the last bound
+	Sum     time.Duration
+}
+
+var quorumStates = []string{"ok", "forming", "degraded", "no-leader"}
+
+// quorum is a field of INFO quorum.
+func (p *page) quorum(name, value string) {
+	switch v, isNumber := valueOf(value); {
+	case name == "quorum_state":
+		p.quorumState(value)
+	case name == "quorum_leader":
+		p.one("sigrun_quorum_has_leader", gauge, oneIf(value != ""))
+	case strings.HasPrefix(name, "member"):
+		p.quorumMember(value)
+	case isNumber:
+		p.described("sigrun_"+name, "From the field "+name+" of INFO quorum.", gauge, v)
+	}
+}
+
+// quorumState has a sample for each state, so that an alert needs no test for absence.
+func (p *page) quorumState(now string) {
+	for _, state := range quorumStates {
+		p.add("sigrun_quorum_state", gauge, labels("state", state), oneIf(state == now))
+	}
+}
+
+func (p *page) quorumMember(line string) {
+	addr := part(line, "addr")
+	facts := labels("addr", addr, "role", part(line, "role"), "version", part(line, "version"))
+	p.add("sigrun_quorum_member_info", gauge, facts, 1)
+	p.add("sigrun_quorum_member_lag_bytes", gauge, labels("addr", addr), number(part(line, "lag_bytes")))
+	if millis := number(part(line, "last_seen_ms")); millis >= 0 {
+		p.add("sigrun_quorum_member_last_seen_seconds", gauge, labels("addr", addr), millis/1e3)
+	}
+}
+
+// group adds what is no field of INFO quorum, or only sometimes.
+func (p *page) group(c Commits) {
+	if c.Bounds == nil {
+		return
+	}
+	p.one("sigrun_quorum_problem", gauge, oneIf(p.fields["quorum_problem"] != ""))
+
+	f, count := p.family("sigrun_quorum_commit_duration_seconds", histogram), uint64(0)
+	for i, bound := range c.Bounds {
+		count += c.Buckets[i]
+		f.sample("_bucket", labels("le", formatFloat(bound.Seconds())), float64(count))
+	}
+	f.sample("_bucket", labels("le", "+Inf"), float64(c.Count))
+	f.totals(nil, c.Sum.Seconds(), float64(c.Count))
+}
