@@ -12,7 +12,7 @@ export CGO_ENABLED = 0
 .PHONY: build help run packages clean \
 	check fmt vet staticcheck lint cross workflows vuln \
 	test cover test-all needs peers test-unit test-invariants test-portable race test-removal test-packages \
-	compat faults fleets sentinels clusters sim fuzz repeat clients readme bench bench-inputs profile
+	compat faults fleets sentinels clusters quorum sim fuzz repeat clients readme bench bench-inputs profile
 
 # -w leaves out what only a debugger needs, a fifth of the file. Stack traces and profiles still work.
 build: ## build bin/sigrun
@@ -144,7 +144,7 @@ cover: ## report what `make test` covers; PKGS selects tests, and COVER the fold
 # --- the whole suite --------------------------------------------------------------
 
 # These targets also run the tests that need real servers or much time.
-test-unit test-invariants test-portable race compat faults fleets sentinels clusters sim clients readme: \
+test-unit test-invariants test-portable race compat faults fleets sentinels clusters quorum sim clients readme: \
 	export SIGRUN_TESTS = all
 
 test-all: needs ## run every test that a change has to pass; `make needs` says what that takes
@@ -188,7 +188,7 @@ RACE_PKGS := . $(addprefix ./test/e2e/,clients replication sentinel) $(addprefix
 	storage/keyspace storage/feed storage/rdb storage/aof config acl notify/pubsub notify/tracking \
 	telemetry/stats telemetry/audit telemetry/metrics persist persist/snapshot \
 	exec exec/state exec/blocking exec/messages exec/reply exec/scripting sentinel/notifier \
-	module/search/knn server tools/loadgen tools/benchmark testkit)
+	quorum/transport quorum/pipe module/search/knn server tools/loadgen tools/benchmark testkit)
 # Long tests of file contents and of recall, in which the detector has nothing to find.
 RACE_SKIP := GoBothWays|Flips|TestRecall
 # Clusters of Sigrun alone, which cover the bus, failover, migration and searches.
@@ -214,7 +214,7 @@ test-packages: ## install and run the packages, the image and the Helm chart; ne
 
 # --- long runs, by hand or nightly ------------------------------------------------
 
-faults fleets sentinels clusters: export SIGRUN_FAULTS = all
+faults fleets sentinels clusters quorum: export SIGRUN_FAULTS = all
 
 compat: peers ## compare against Valkey, with new commands in every run; RAPID='-rapid.checks=5000' runs longer
 	SIGRUN_EXPLORE=1 $(GO_TEST) -timeout 60m -v ./test/compat $(RAPID)
@@ -234,8 +234,13 @@ clusters: peers ## run all mixed clusters, and send 10 million hostile bus packe
 	@$(call listing_skipped,$(GO_TEST) -timeout 60m -v ./test/e2e/cluster)
 	$(GO_TEST) -timeout 60m -v ./internal/cluster -packets 10000000
 
+# Needs root and iproute2, for network namespaces and loop devices.
+DURATION ?= 1h
+quorum: ## break quorum groups of real processes at random for DURATION (1h), after ten minutes of full load
+	@$(call listing_skipped,$(GO_TEST) -timeout 0 -v ./test/robustness/quorum -duration $(DURATION))
+
 sim: ## simulate fleets with SEEDS (10000) seeds; SEED=n prints the trace of one
-	$(GO_TEST) -timeout 120m -v -run '^Test(Fleets|Migrations)$$' ./test/sim/*/ \
+	$(GO_TEST) -timeout 120m -v -run '^Test(Fleets|Groups|Migrations)$$' ./test/sim/*/ \
 		-seeds $(SEEDS) $(if $(SEED),-seed $(SEED))
 
 # By default Go spends up to a minute minimizing each interesting input, hence -fuzzminimizetime.

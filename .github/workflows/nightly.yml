@@ -16,7 +16,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [sim, fuzz, repeat, faults, fleets, clusters, sentinels, compat, test-invariants RAPID_SEED=0]
+        target: [sim, fuzz, repeat, faults, fleets, clusters, sentinels, quorum, compat, test-invariants RAPID_SEED=0]
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6

@@ -15,7 +15,8 @@
 //     extremes, whether or not a grammar has it (extremes_test.go);
 //   - scripts in testdata, for what the grammar cannot express;
 //   - streams after which Sigrun, and then Valkey, load Sigrun's AOF
-//     (replay_test.go).
+//     (replay_test.go);
+//   - streams that reach a quorum group through a follower (group_test.go).
 //
 // The comparison needs the peer, and so SIGRUN_TESTS=all. By default the tests compare
 // Sigrun with what the peer once replied: to the scripts in testdata, and to a sample of

@@ -2,8 +2,8 @@
 //
 //   - A [Kind] is a program with its settings, such as Sigrun.With("appendonly yes").
 //   - A [Node] is one running server of any kind.
-//   - A [Fleet] is a primary with its replicas, a [Cluster] is a cluster, and a [SentinelGroup] is servers under
-//     Sentinels. Each is ready for use when its constructor returns.
+//   - A [Fleet] is a primary with its replicas, a [Cluster] is a cluster, a [SentinelGroup] is servers under
+//     Sentinels, and a [Group] is a quorum group. Each is ready for use when its constructor returns.
 //   - A [Proxy] stands in front of a server, and holds back, changes or cuts its traffic.
 //
 // [Node.Info] reads INFO into a [testkit.Info]. Package workload writes random data of all types, and compares it.

@@ -99,7 +99,7 @@ func (k Kind) withDefaults(settings ...string) Kind {
 // Start starts a server on a free port and in a new folder. It has no save points, and allows DEBUG.
 func (k Kind) Start(t testing.TB, settings ...string) *Node {
 	t.Helper()
-	return k.start(t, "", settings)
+	return k.start(t, testkit.Program{}, "", settings)
 }
 
 // StartWithFile is Start with a config file that holds text. Settings override the file.
@@ -107,10 +107,11 @@ func (k Kind) StartWithFile(t testing.TB, text string, settings ...string) *Node
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "test.conf")
 	testkit.NoError(t, os.WriteFile(path, []byte(text+"\n"), 0o600))
-	return k.start(t, path, settings)
+	return k.start(t, testkit.Program{}, path, settings)
 }
 
-func (k Kind) start(t testing.TB, configFile string, settings []string) *Node {
+// start completes program with what k says.
+func (k Kind) start(t testing.TB, program testkit.Program, configFile string, settings []string) *Node {
 	t.Helper()
 	if k.IsSigrun() {
 		// A test's light load would never wake a second event loop.
@@ -121,7 +122,8 @@ func (k Kind) start(t testing.TB, configFile string, settings []string) *Node {
 		args = slices.Insert(args, 0, configFile)
 	}
 
-	program := testkit.Program{Name: k.Name, Command: k.Command(t), Host: k.Host, Env: k.Env, Launch: k.Launch}
+	program.Name, program.Command, program.Host = k.Name, k.Command(t), k.Host
+	program.Env, program.Launch = k.Env, k.Launch
 	process := program.Start(t, args...)
 	t.Cleanup(func() { // a killed server has no exit code that would tell
 		if _, report, found := strings.Cut(process.Log(), "WARNING: DATA RACE"); found {

@@ -14,13 +14,20 @@ const (
 )
 
 var (
-	seeds    = flag.Uint64("seeds", 0, "play the seeds from 1 to this")
+	seeds    = flag.Uint64("seeds", 0, "play the seeds up to this")
+	fromSeed = flag.Uint64("from", 1, "begin with this seed")
 	onlySeed = flag.Uint64("seed", 0, "play only this seed, and print its trace")
 )
 
-// Explore plays scenario with the seeds that the flags -seeds and -seed select, and returns
+// Explore plays scenario with the seeds that the flags -from, -seeds and -seed select, and returns
 // how many those were. It ends the test at the first violation.
 func Explore(t *testing.T, scenario func(w *World)) uint64 {
+	t.Helper()
+	return ExploreUpTo(t, DefaultSeeds, scenario)
+}
+
+// ExploreUpTo is Explore with another number in place of DefaultSeeds.
+func ExploreUpTo(t *testing.T, defaultSeeds uint64, scenario func(w *World)) uint64 {
 	t.Helper()
 	if *onlySeed != 0 {
 		if v := Run(*onlySeed, t.Output(), scenario); v != nil {
@@ -28,21 +35,22 @@ func Explore(t *testing.T, scenario func(w *World)) uint64 {
 		}
 		return 1
 	}
-	count := seedCount()
-	for seed := uint64(1); seed <= count; seed++ {
+	var count uint64
+	for seed, last := *fromSeed, lastSeed(defaultSeeds); seed <= last; seed++ {
 		if v := Run(seed, nil, scenario); v != nil {
 			t.Fatalf("%v\nFor the trace: make sim SEED=%d", v, seed)
 		}
+		count++
 	}
 	return count
 }
 
-func seedCount() uint64 {
+func lastSeed(defaultSeeds uint64) uint64 {
 	switch {
 	case *seeds != 0:
 		return *seeds
 	case testkit.All():
-		return DefaultSeeds
+		return defaultSeeds
 	}
 	return QuickSeeds
 }

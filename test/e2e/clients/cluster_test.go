@@ -21,14 +21,16 @@ var clusterStages = []string{"start", "half-moved", "resharded", "planned", "kil
 
 const clusterKeys = 100
 
+var clusterFollowers = map[string]follower{
+	"go-redis": followClusterWithGoRedis,
+	"redis-py": python("follow_cluster.py").run,
+	"ioredis":  javaScript("follow_cluster.js").run,
+	"Jedis":    java("JedisInCluster.java").run,
+	"Lettuce":  java("LettuceInCluster.java").run,
+}
+
 func TestCluster(t *testing.T) {
-	for library, follow := range map[string]follower{
-		"go-redis": followClusterWithGoRedis,
-		"redis-py": python("follow_cluster.py").run,
-		"ioredis":  javaScript("follow_cluster.js").run,
-		"Jedis":    java("JedisInCluster.java").run,
-		"Lettuce":  java("LettuceInCluster.java").run,
-	} {
+	for library, follow := range clusterFollowers {
 		t.Run(library, func(t *testing.T) {
 			c := startCluster(t)
 			args := append([]string{c.Nodes[0].Port}, clusterStages...)

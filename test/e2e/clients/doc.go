@@ -46,6 +46,8 @@
 // TestSentinel has five libraries find their primary through Sentinels. Each program takes the
 // Sentinels' ports, and goes on writing after the faults "planned" and "killed".
 //
+// TestSentinelOfAGroup and TestClusterOfAGroup run the programs for Sentinels and for clusters against a quorum group.
+//
 // TestExporter runs redis_exporter against both servers. Sigrun must yield every metric
 // that Valkey does, and must also serve them under /metrics.
 package clients

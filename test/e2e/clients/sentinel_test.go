@@ -19,14 +19,16 @@ var failoverStages = []string{"start", "planned", "killed"}
 
 type follower func(t *testing.T, answer func(fault string), ports ...string) (said map[string]string)
 
+var sentinelFollowers = map[string]follower{
+	"go-redis": followWithGoRedis,
+	"redis-py": python("follow_sentinel.py").run,
+	"ioredis":  javaScript("follow_sentinel.js").run,
+	"Jedis":    java("JedisSentinel.java").run,
+	"Lettuce":  java("LettuceSentinel.java").run,
+}
+
 func TestSentinel(t *testing.T) {
-	for library, follow := range map[string]follower{
-		"go-redis": followWithGoRedis,
-		"redis-py": python("follow_sentinel.py").run,
-		"ioredis":  javaScript("follow_sentinel.js").run,
-		"Jedis":    java("JedisSentinel.java").run,
-		"Lettuce":  java("LettuceSentinel.java").run,
-	} {
+	for library, follow := range sentinelFollowers {
 		t.Run(library, func(t *testing.T) {
 			three := slices.Repeat([]harness.Kind{harness.Sigrun}, 3)
 			g := harness.StartSentinelGroup(t, three, three)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sigrun/test/harness"
+	"sigrun/test/robustness/disks"
 )
 
 // longComment makes the file of settings take several pages.
@@ -37,7 +38,7 @@ func TestControlConfigRewrite(t *testing.T) {
 // same number.
 func killsInRewrite(t *testing.T, kills int) error {
 	random := source(t)
-	l := &life{t: t, dir: quickDir(t, lifeBytes), args: []string{"conf"}}
+	l := &life{t: t, dir: disks.QuickDir(t, lifeBytes), args: []string{"conf"}}
 	l.file("conf", "hash-max-listpack-entries 1\n"+longComment+"set-max-intset-entries 1\n")
 	latest, rewritten := 1, 1 // the last number that was set, and that is known to be in the file
 	for kill := range kills {

@@ -4,6 +4,7 @@ import (
 	"syscall"
 	"testing"
 
+	"sigrun/test/robustness/disks"
 	"sigrun/test/robustness/variants"
 )
 
@@ -40,7 +41,7 @@ func TestControlCalls(t *testing.T) {
 func failingWrite(t *testing.T) error {
 	inject(t, fault{kind: "write", place: variants.AppendToAOF, nth: 5, errno: syscall.EIO})
 	defer noInjection()
-	l := &life{t: t, dir: quickDir(t, lifeBytes), args: mode("always"), logged: true}
+	l := &life{t: t, dir: disks.QuickDir(t, lifeBytes), args: mode("always"), logged: true}
 	if err := steps(l.starting(), l.setting(5)); err != nil {
 		return err
 	}

@@ -3,6 +3,8 @@ package faults
 import (
 	"testing"
 	"time"
+
+	"sigrun/test/robustness/ledger"
 )
 
 // controlCuts is how often a control's power may be cut before it has to have failed.
@@ -11,16 +13,17 @@ const controlCuts = 40
 // TestControlPower: a server that leaves out what makes files durable loses what
 // it may not lose.
 func TestControlPower(t *testing.T) {
+	lost := func(v *ledger.Verdict) int { return v.Lost }
 	for _, c := range []struct {
 		name   string
 		lacks  string
-		broken func(v *verdict) int
+		broken func(v *ledger.Verdict) int
 		cutter func(t *testing.T) *cutter
 	}{
-		{"always without sync", "AOF sync", func(v *verdict) int { return v.lost }, alwaysCutter},
-		{"everysec without sync", "AOF sync", func(v *verdict) int { return v.lost }, everySecondCutter},
-		{"snapshots without sync", "sync", func(v *verdict) int { return v.damaged }, snapshotCutter},
-		{"snapshots without sync of the folder", "folder sync", func(v *verdict) int { return v.lost }, snapshotCutter},
+		{"always without sync", "AOF sync", lost, alwaysCutter},
+		{"everysec without sync", "AOF sync", lost, everySecondCutter},
+		{"snapshots without sync", "sync", func(v *ledger.Verdict) int { return v.Damaged }, snapshotCutter},
+		{"snapshots without sync of the folder", "folder sync", lost, snapshotCutter},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			lack(t, c.lacks)
@@ -29,7 +32,7 @@ func TestControlPower(t *testing.T) {
 			v := cutter.cutRepeatedly(controlCuts)
 			t.Log(v)
 			if c.broken(v) == 0 {
-				t.Errorf("nothing was noticed in %d cuts", v.kills)
+				t.Errorf("nothing was noticed in %d cuts", v.Kills)
 			}
 		})
 	}

@@ -4,7 +4,6 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -13,8 +12,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"sigrun/internal/base/rng"
-	"sigrun/internal/testkit"
 	"sigrun/test/harness"
+	"sigrun/test/robustness/disks"
 )
 
 const (
@@ -37,7 +36,7 @@ type syncer struct {
 // would not have told anybody. So a reply counts as heard only if it came before the
 // cut began, which is what silence is for.
 func TestCut(t *testing.T) {
-	d := newDisk(t, diskSize)
+	d := disks.New(t, diskSize)
 	random := source(t)
 	late, vanished := 0, 0
 	for round := range harness.Repeats(20, 20, 1000) {
@@ -64,31 +63,21 @@ func TestCut(t *testing.T) {
 	t.Logf("%d syncs returned without an error though the cut had begun; what %d of them wrote is gone", late, vanished)
 }
 
-// TestNotMounted: no request reaches the machine's own disk. The one that is tried
-// here would do it no harm.
-func TestNotMounted(t *testing.T) {
-	d := newDisk(t, diskSize)
-	testkit.NoError(t, unix.Unmount(d.path, 0))
-	if err := d.request(thawRequest, 0); err == nil || !strings.Contains(err.Error(), "not mounted") {
-		t.Errorf("%v", err)
-	}
-}
-
 // syncUntilCut has all syncers work on d until its power is cut, and restores it.
-func syncUntilCut(t *testing.T, d *disk, round int, random *rng.Source) []*syncer {
+func syncUntilCut(t *testing.T, d *disks.Disk, round int, random *rng.Source) []*syncer {
 	var all []*syncer
 	var cutting atomic.Bool
 	var done sync.WaitGroup
 	for i := range syncers {
-		s := &syncer{path: filepath.Join(d.path, strconv.Itoa(round)+"-"+strconv.Itoa(i))}
+		s := &syncer{path: filepath.Join(d.Path, strconv.Itoa(round)+"-"+strconv.Itoa(i))}
 		all = append(all, s)
 		done.Go(func() { s.work(&cutting) })
 	}
 	time.Sleep(time.Duration(random.Uint64n(uint64(longestLife))))
 	cutting.Store(true)
-	d.cut()
+	d.Cut()
 	done.Wait()
-	d.restore()
+	d.Restore()
 	return all
 }
 

@@ -13,6 +13,7 @@ import (
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
 	"sigrun/test/harness"
+	"sigrun/test/robustness/disks"
 )
 
 const (
@@ -221,7 +222,7 @@ func tailCutStart(t *testing.T, random *rng.Source) error {
 	log := makeAOF(8<<10, 0)
 	off := 1 + int(random.Uint64n(uint64(len(log.text)-1)))
 	_, sets := log.at(off)
-	l := &life{t: t, dir: quickDir(t, lifeBytes), args: mode("always")}
+	l := &life{t: t, dir: disks.QuickDir(t, lifeBytes), args: mode("always")}
 	l.file(aofDir+"/"+aofName+".1.incr.aof", log.text[:off])
 	l.file(aofDir+"/"+aofName+".manifest", oneIncrement)
 	for start := range 2 {

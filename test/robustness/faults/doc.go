@@ -1,16 +1,7 @@
 // Package faults breaks a server while clients use it, restarts it, and compares the
 // surviving data with the replies that the clients received.
 //
-// Each writer has its own numbered keys and writes each one once. After the restart,
-// comparing each connection's history with the data gives five counts:
-//
-//	lost   a write that was acknowledged and is not there
-//	seen   a value that a client has read and that is not there
-//	ghost  a write that was refused and is there, or a value that nobody wrote
-//	hole   a write that is there although an earlier one of its connection is not
-//	torn   a transaction of which only a part is there
-//
-// All five must be 0. A write that got no reply may be present or absent.
+// Package ledger makes that comparison. Its five counts must all be 0.
 //
 //	P1  the process is killed, appendfsync always
 //	P2  the process is killed, appendfsync everysec

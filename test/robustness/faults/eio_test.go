@@ -14,6 +14,7 @@ import (
 
 	"sigrun/internal/testkit"
 	"sigrun/test/harness"
+	"sigrun/test/robustness/disks"
 )
 
 const (
@@ -377,7 +378,7 @@ var lives = map[string]struct {
 func live(t *testing.T, name string, faults ...fault) (*injection, error) {
 	in := inject(t, faults...)
 	defer noInjection()
-	l := &life{t: t, dir: quickDir(t, lifeBytes), args: lives[name].args}
+	l := &life{t: t, dir: disks.QuickDir(t, lifeBytes), args: lives[name].args}
 	l.file("conf", "include conf.d/*.conf\nmaxmemory 50mb\n")
 	err := lives[name].run(l)
 	if l.p != nil {

@@ -6,6 +6,8 @@ import (
 
 	"sigrun/internal/testkit"
 	"sigrun/test/harness"
+	"sigrun/test/robustness/disks"
+	"sigrun/test/robustness/ledger"
 )
 
 const (
@@ -18,22 +20,22 @@ const (
 func TestFrozenDisk(t *testing.T) {
 	for _, policy := range []string{"everysec", "always"} {
 		t.Run(policy, func(t *testing.T) {
-			d := newDisk(t, diskSize)
-			s := testkit.StartSigrun(t, append(mode(policy), "--dir", d.path)...)
-			v := &verdict{}
+			d := disks.New(t, diskSize)
+			s := testkit.StartSigrun(t, append(mode(policy), "--dir", d.Path)...)
+			v := &ledger.Verdict{}
 			for range harness.Repeats(1, 1, 10) {
 				testkit.Retry(t, 4, func() error {
 					return testkit.AtMost("going on after the thaw", frozenRound(t, d, s, v), maxThaw)
 				})
 			}
-			v.mustHold(t)
+			mustHold(t, v)
 		})
 	}
 }
 
 // frozenRound returns how long after the thaw the last client went on.
-func frozenRound(t *testing.T, d *disk, s *testkit.Server, v *verdict) time.Duration {
-	l := newLoad(s.Addr, v.kills)
+func frozenRound(t *testing.T, d *disks.Disk, s *testkit.Server, v *ledger.Verdict) time.Duration {
+	l := newLoad(s.Addr, v.Kills)
 	l.pause = fullWriters
 	ended := make(chan error, 1)
 	random := source(t)
@@ -41,10 +43,10 @@ func frozenRound(t *testing.T, d *disk, s *testkit.Server, v *verdict) time.Dura
 		ended <- l.run(random, ending{after: never, rewrite: never, kill: s.Kill9, dump: func() { dump(t, s) }})
 	}()
 	testkit.Eventually(t, "2000 writes", func() bool { return l.acked.Load() > 2000 })
-	d.freeze()
+	d.Freeze()
 	time.Sleep(frozenFor)
 	before := l.answered()
-	d.thaw()
+	d.Thaw()
 	thawed := time.Now()
 	testkit.Eventually(t, "all writers go on", func() bool {
 		for i, n := range l.answered() {
@@ -58,7 +60,7 @@ func frozenRound(t *testing.T, d *disk, s *testkit.Server, v *verdict) time.Dura
 	l.over.Store(true)
 	testkit.NoError(t, <-ended)
 	s.Restart()
-	v.kills++
+	v.Kills++
 	l.judge(t, v)
 	return took
 }

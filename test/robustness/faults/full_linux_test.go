@@ -10,6 +10,8 @@ import (
 
 	"sigrun/internal/testkit"
 	"sigrun/test/harness"
+	"sigrun/test/robustness/disks"
+	"sigrun/test/robustness/ledger"
 )
 
 const (
@@ -22,9 +24,9 @@ const (
 // fullDisk is a server on a small disk, under load.
 type fullDisk struct {
 	t    *testing.T
-	disk *disk
+	disk *disks.Disk
 	s    *testkit.Server
-	v    *verdict
+	v    *ledger.Verdict
 	conf string
 	dies bool // the server ends when the disk is full
 
@@ -35,7 +37,7 @@ func (f *fullDisk) complain(format string, args ...any) {
 	f.complaints = append(f.complaints, fmt.Sprintf(format, args...))
 }
 
-func (f *fullDisk) broken() bool { return len(f.complaints) > 0 || f.v.broken() > 0 }
+func (f *fullDisk) broken() bool { return len(f.complaints) > 0 || f.v.Broken() > 0 }
 
 // mustHold fails the test if anything was wrong.
 func (f *fullDisk) mustHold() {
@@ -43,14 +45,14 @@ func (f *fullDisk) mustHold() {
 	for _, complaint := range f.complaints {
 		f.t.Error(complaint)
 	}
-	f.v.mustHold(f.t)
+	mustHold(f.t, f.v)
 }
 
 func newFullDisk(t *testing.T, args ...string) *fullDisk {
-	f := &fullDisk{t: t, disk: newDisk(t, smallDisk), v: &verdict{}}
-	f.conf = filepath.Join(f.disk.path, "valkey.conf")
+	f := &fullDisk{t: t, disk: disks.New(t, smallDisk), v: &ledger.Verdict{}}
+	f.conf = filepath.Join(f.disk.Path, "valkey.conf")
 	testkit.NoError(t, os.WriteFile(f.conf, []byte(settings+strings.Repeat("#", 8<<10)+"\n"), 0o644))
-	f.s = testkit.StartSigrun(t, append([]string{f.conf, "--dir", f.disk.path}, args...)...)
+	f.s = testkit.StartSigrun(t, append([]string{f.conf, "--dir", f.disk.Path}, args...)...)
 	return f
 }
 
@@ -58,7 +60,7 @@ func newFullDisk(t *testing.T, args ...string) *fullDisk {
 // new start finds when there is room again.
 func (f *fullDisk) load(work func(l *load)) {
 	f.t.Helper()
-	l := newLoad(f.s.Addr, f.v.kills)
+	l := newLoad(f.s.Addr, f.v.Kills)
 	l.pause = fullWriters
 	ended := make(chan error, 1)
 	end := ending{after: never, rewrite: never, kill: f.s.Kill9, dump: func() { dump(f.t, f.s) }, dies: f.dies}
@@ -69,7 +71,7 @@ func (f *fullDisk) load(work func(l *load)) {
 	l.over.Store(true)
 	testkit.NoError(f.t, <-ended)
 	f.s.Restart()
-	f.v.kills++
+	f.v.Kills++
 	l.judge(f.t, f.v)
 }
 
@@ -96,7 +98,7 @@ func (f *fullDisk) unchanged(work func()) {
 // the others the names.
 func (f *fullDisk) files() map[string]string {
 	all := map[string]string{}
-	testkit.NoError(f.t, filepath.WalkDir(f.disk.path, func(path string, entry os.DirEntry, err error) error {
+	testkit.NoError(f.t, filepath.WalkDir(f.disk.Path, func(path string, entry os.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return nil // lost+found, or a file that has just gone
 		}
@@ -128,7 +130,7 @@ func (f *fullDisk) job(command, running, status, want string) {
 func TestFullEverySecond(t *testing.T) {
 	f := newFullDisk(t, mode("everysec")...)
 	f.everySecond(harness.Repeats(2, 2, 100))
-	if f.v.refusedReplies == 0 {
+	if f.v.RefusedReplies == 0 {
 		t.Error("no write was refused")
 	}
 	f.mustHold()
@@ -138,7 +140,7 @@ func TestFullEverySecond(t *testing.T) {
 // wrong.
 func (f *fullDisk) everySecond(n int) {
 	f.job("BGSAVE", "rdb_bgsave_in_progress", "rdb_last_bgsave_status", "ok")
-	for f.v.kills < n && !f.broken() {
+	for f.v.Kills < n && !f.broken() {
 		testkit.Retry(f.t, 3, func() error {
 			var resumed time.Duration
 			f.load(func(*load) { resumed = f.fullAndFree() })
@@ -153,8 +155,8 @@ func (f *fullDisk) everySecond(n int) {
 func (f *fullDisk) fullAndFree() time.Duration {
 	t, c := f.t, f.s.Dial(f.t)
 	defer c.Close()
-	f.disk.fill()
-	testkit.Eventually(t, "writes are refused", func() bool { return f.probe() == refused })
+	f.disk.Fill()
+	testkit.Eventually(t, "writes are refused", func() bool { return f.probe() == ledger.Refused })
 	if answer := c.Do("GET", "nothing"); !answer.Nil {
 		f.complain("GET on a full disk: %s", answer)
 	}
@@ -163,32 +165,32 @@ func (f *fullDisk) fullAndFree() time.Duration {
 		f.job("BGREWRITEAOF", "aof_rewrite_in_progress", "aof_last_bgrewrite_status", "err")
 	})
 	f.rewriteConfig(c)
-	f.disk.free()
+	f.disk.Free()
 	free := time.Now()
-	testkit.Eventually(t, "writes work again", func() bool { return f.probe() == acked })
+	testkit.Eventually(t, "writes work again", func() bool { return f.probe() == ledger.Acked })
 	return time.Since(free)
 }
 
 // probe writes a key. The commands that are the first to find no room are not
 // answered before there is some.
-func (f *fullDisk) probe() state {
+func (f *fullDisk) probe() ledger.State {
 	c, err := dial(f.s.Addr)
 	if err != nil {
-		return unknown
+		return ledger.Unknown
 	}
 	defer c.Close()
 	if err := c.SetDeadline(time.Now().Add(maxResume / 4)); err != nil {
-		return unknown
+		return ledger.Unknown
 	}
 	switch reply, err := c.do("SET", "probe", strings.Repeat("x", 4<<10)); {
 	case err != nil:
-		return unknown
+		return ledger.Unknown
 	case reply.IsOK():
-		return acked
+		return ledger.Acked
 	case !strings.HasPrefix(reply.Text, "MISCONF Errors writing to the AOF file: No space left on device"):
 		f.complain("SET on a full disk: %s", reply)
 	}
-	return refused
+	return ledger.Refused
 }
 
 // TestFullKilled kills a server whose disk is full: nothing is lost that was
@@ -196,12 +198,12 @@ func (f *fullDisk) probe() state {
 func TestFullKilled(t *testing.T) {
 	for range harness.Repeats(2, 2, 100) {
 		f := newFullDisk(t, mode("everysec")...)
-		f.dies, f.v.blind = true, true
+		f.dies, f.v.Blind = true, true
 		f.load(func(*load) {
-			f.disk.fill()
-			testkit.Eventually(t, "writes are refused", func() bool { return f.probe() == refused })
+			f.disk.Fill()
+			testkit.Eventually(t, "writes are refused", func() bool { return f.probe() == ledger.Refused })
 			f.s.Kill9()
-			f.disk.free()
+			f.disk.Free()
 		})
 		f.mustHold()
 		if t.Failed() {
@@ -216,7 +218,7 @@ func (f *fullDisk) rewriteConfig(c *testkit.Client) {
 	f.t.Helper()
 	testkit.Eventually(f.t, "CONFIG REWRITE fails on a full disk", func() bool {
 		c.MustDo("CONFIG", "SET", "maxmemory", "200mb")
-		f.disk.fill()
+		f.disk.Fill()
 		failed := false
 		f.unchanged(func() {
 			before := f.files()[f.conf]
@@ -245,13 +247,13 @@ func fullAlways(t *testing.T, patience time.Duration) *fullDisk {
 	f := newFullDisk(t, mode("always")...)
 	f.dies = true
 	f.load(func(*load) {
-		f.disk.fill()
+		f.disk.Fill()
 		if !endsWithin(f.s, patience) {
 			f.complain("the server goes on though it cannot keep its promise")
 		} else if code := f.s.WaitExit(time.Second); code != 1 {
 			f.complain("exit code %d", code)
 		}
-		f.disk.free()
+		f.disk.Free()
 	})
 	t.Log(f.v)
 	return f

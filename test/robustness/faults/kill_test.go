@@ -11,6 +11,7 @@ import (
 	"sigrun/internal/base/rng"
 	"sigrun/internal/testkit"
 	"sigrun/test/harness"
+	"sigrun/test/robustness/ledger"
 )
 
 var (
@@ -59,28 +60,28 @@ func TestPeerAlways(t *testing.T) {
 }
 
 func mustKeep(t *testing.T, s *testkit.Server, n int) {
-	v := killRepeatedly(t, s, n, (*verdict).broken)
-	if v.refusedReplies > 0 {
-		t.Errorf("%d writes were refused", v.refusedReplies)
+	v := killRepeatedly(t, s, n, (*ledger.Verdict).Broken)
+	if v.RefusedReplies > 0 {
+		t.Errorf("%d writes were refused", v.RefusedReplies)
 	}
-	v.mustHold(t)
+	mustHold(t, v)
 }
 
 // mustHold fails t if anything broke, and leaves the history of the last round.
-func (v *verdict) mustHold(t *testing.T) {
+func mustHold(t *testing.T, v *ledger.Verdict) {
 	t.Helper()
 	t.Log(v)
-	if v.broken() > 0 {
+	if v.Broken() > 0 {
 		t.Errorf("%s", v)
-		keep(t, func(w io.Writer) error { return v.report(w, v.last) })
+		keep(t, func(w io.Writer) error { return v.Report(w, v.Last) })
 	}
 }
 
 // killRepeatedly kills s n times under load, and judges after each restart what
 // is left of all rounds. It stops as soon as damage counts anything.
-func killRepeatedly(t *testing.T, s *testkit.Server, n int, damage func(*verdict) int) *verdict {
+func killRepeatedly(t *testing.T, s *testkit.Server, n int, damage func(*ledger.Verdict) int) *ledger.Verdict {
 	random := source(t)
-	v := &verdict{}
+	v := &ledger.Verdict{}
 	for round := range n {
 		l := newLoad(s.Addr, round)
 		err := l.run(random, randomEnding(random, s, func() { dump(t, s) }))
@@ -88,16 +89,16 @@ func killRepeatedly(t *testing.T, s *testkit.Server, n int, damage func(*verdict
 			t.Fatalf("round %d: %v", round, err)
 		}
 		s.Restart()
-		v.kills++
+		v.Kills++
 		l.judge(t, v)
-		if size := s.Do("DBSIZE").Int(); size != int64(v.present) {
-			t.Fatalf("round %d: %d keys, but the rounds so far left %d", round, size, v.present)
+		if size := s.Do("DBSIZE").Int(); size != int64(v.Present) {
+			t.Fatalf("round %d: %d keys, but the rounds so far left %d", round, size, v.Present)
 		}
 		if damage(v) > 0 {
 			return v
 		}
 		if round == n-1 {
-			t.Logf("the last start took %v with %d keys", s.Startup.Round(time.Millisecond), v.present)
+			t.Logf("the last start took %v with %d keys", s.Startup.Round(time.Millisecond), v.Present)
 		}
 	}
 	return v
@@ -107,14 +108,14 @@ func killRepeatedly(t *testing.T, s *testkit.Server, n int, damage func(*verdict
 func dump(t *testing.T, s *testkit.Server) { t.Log(goroutinesOf(s)) }
 
 // judge reads back all that the round may have written.
-func (l *load) judge(t *testing.T, v *verdict) {
+func (l *load) judge(t *testing.T, v *ledger.Verdict) {
 	c, err := dial(l.addr)
 	testkit.NoError(t, err)
 	defer c.Close()
 	var keys []string
 	for _, h := range l.histories {
-		for i := range h.writes {
-			keys = append(keys, h.keys(i)...)
+		for i := range h.Writes {
+			keys = append(keys, h.Keys(i)...)
 		}
 	}
 	values := map[string]string{}
@@ -124,17 +125,17 @@ func (l *load) judge(t *testing.T, v *verdict) {
 		return value, found
 	}
 	for _, h := range l.histories {
-		v.judge(h, get)
+		v.Judge(h, get)
 	}
-	if v.forgets {
-		v.judgeOrder(l.histories)
+	if v.Forgets {
+		v.JudgeOrder(l.histories)
 	}
-	if !v.forgets && !v.blind {
+	if !v.Forgets && !v.Blind {
 		for _, seen := range l.seen {
-			v.judgeSeen(seen, get)
+			v.JudgeSeen(seen, get)
 		}
 	}
-	v.last = l.histories
+	v.Last = l.histories
 }
 
 // keep writes what a failure should leave behind to a file, and says where it is.

@@ -14,6 +14,7 @@ import (
 
 	"sigrun/internal/base/rng"
 	"sigrun/internal/testkit"
+	"sigrun/test/robustness/ledger"
 )
 
 const (
@@ -30,7 +31,7 @@ type load struct {
 	addr      string
 	began     time.Time
 	pause     time.Duration // of a writer between two pipelines
-	histories []*history
+	histories []*ledger.History
 	acked     atomic.Int64
 	over      atomic.Bool       // the fault has come: the round ends
 	silent    atomic.Int64      // no reply is heard that comes later, in ns since the round began; 0 if all are
@@ -40,7 +41,7 @@ type load struct {
 func newLoad(addr string, round int) *load {
 	l := &load{addr: addr, began: time.Now()}
 	for w := range writers {
-		l.histories = append(l.histories, &history{name: fmt.Sprintf("r%d:w%d", round, w)})
+		l.histories = append(l.histories, &ledger.History{Name: fmt.Sprintf("r%d:w%d", round, w)})
 	}
 	return l
 }
@@ -146,7 +147,7 @@ func dial(addr string) (*conn, error) {
 func (l *load) answered() []int64 {
 	all := make([]int64, len(l.histories))
 	for i, h := range l.histories {
-		all[i] = h.heard.Load()
+		all[i] = h.Heard.Load()
 	}
 	return all
 }
@@ -172,28 +173,28 @@ func (c *conn) do(args ...string) (testkit.Reply, error) {
 var errSilence = errors.New("the power is cut")
 
 // write sends a pipeline of 1 to 16 writes and records their replies.
-func (l *load) write(c *conn, h *history, random *rng.Source) error {
+func (l *load) write(c *conn, h *ledger.History, random *rng.Source) error {
 	c.out = c.out[:0]
-	first := len(h.writes)
+	first := len(h.Writes)
 	time.Sleep(l.pause)
 	now := time.Since(l.began)
 	for range 1 + random.Uint64n(maxPipeline) {
-		i := h.add(write{multi: random.Uint64n(8) == 0, sent: now})
-		if h.writes[i].multi {
+		i := h.Add(ledger.Write{Multi: random.Uint64n(8) == 0, Sent: now})
+		if h.Writes[i].Multi {
 			c.out = testkit.AppendCommand(c.out, "MULTI")
 		}
-		for _, key := range h.keys(i) {
-			c.out = testkit.AppendCommand(c.out, "SET", key, valueOf(key))
+		for _, key := range h.Keys(i) {
+			c.out = testkit.AppendCommand(c.out, "SET", key, ledger.ValueOf(key))
 		}
-		if h.writes[i].multi {
+		if h.Writes[i].Multi {
 			c.out = testkit.AppendCommand(c.out, "EXEC")
 		}
 	}
 	if _, err := c.Write(c.out); err != nil {
 		return err
 	}
-	for i := first; i < len(h.writes); i++ {
-		s, err := c.outcome(h.writes[i].multi)
+	for i := first; i < len(h.Writes); i++ {
+		s, err := c.outcome(h.Writes[i].Multi)
 		if err != nil {
 			return err
 		}
@@ -201,9 +202,9 @@ func (l *load) write(c *conn, h *history, random *rng.Source) error {
 		if !l.hears(now) {
 			return errSilence
 		}
-		h.writes[i].state, h.writes[i].answered = s, now
-		h.heard.Add(1)
-		if s == acked {
+		h.Writes[i].State, h.Writes[i].Answered = s, now
+		h.Heard.Add(1)
+		if s == ledger.Acked {
 			l.acked.Add(1)
 		}
 	}
@@ -211,31 +212,31 @@ func (l *load) write(c *conn, h *history, random *rng.Source) error {
 }
 
 // outcome reads the replies to one write.
-func (c *conn) outcome(multi bool) (state, error) {
+func (c *conn) outcome(multi bool) (ledger.State, error) {
 	before := 0
 	if multi {
 		before = 3 // OK, QUEUED, QUEUED
 	}
 	for range before {
 		if _, err := testkit.ReadReply(c.in); err != nil {
-			return unknown, err
+			return ledger.Unknown, err
 		}
 	}
 	reply, err := testkit.ReadReply(c.in)
 	switch {
 	case err != nil:
-		return unknown, err
+		return ledger.Unknown, err
 	case reply.IsOK(), multi && slices.Equal(reply.Texts(), []string{"OK", "OK"}):
-		return acked, nil
+		return ledger.Acked, nil
 	}
-	return refused, nil
+	return ledger.Refused, nil
 }
 
 // read looks for the newest key of a random writer, and remembers it if it is there. It also asks about a writer that
 // has sent nothing yet, because only a request shows that the server is gone.
 func (l *load) read(c *conn, reader int, random *rng.Source) error {
 	h := l.histories[random.Uint64n(writers)]
-	key := h.key(max(0, int(h.sent.Load())-1), 0)
+	key := h.Key(max(0, int(h.Sent.Load())-1), 0)
 	reply, err := c.do("GET", key)
 	if err == nil && !reply.Nil && !reply.IsError() && l.hears(time.Since(l.began)) {
 		l.seen[reader] = append(l.seen[reader], key)

@@ -14,6 +14,8 @@ import (
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
 	"sigrun/test/harness"
+	"sigrun/test/robustness/disks"
+	"sigrun/test/robustness/ledger"
 )
 
 const (
@@ -30,10 +32,10 @@ const (
 // cutter cuts the power of a server's disk, again and again.
 type cutter struct {
 	t      *testing.T
-	disk   *disk
+	disk   *disks.Disk
 	s      *testkit.Server
 	random *rng.Source
-	v      *verdict
+	v      *ledger.Verdict
 	watch  string        // the folder of the files
 	slow   bool          // rounds last some seconds, with a steady load
 	least  time.Duration // how long such a round lasts at least
@@ -41,10 +43,10 @@ type cutter struct {
 }
 
 func newCutter(t *testing.T, args ...string) *cutter {
-	d := newDisk(t, diskSize)
+	d := disks.New(t, diskSize)
 	return &cutter{
-		t: t, disk: d, random: source(t), v: &verdict{}, watch: filepath.Join(d.path, "appendonlydir"),
-		s: testkit.StartSigrun(t, append([]string{"--dir", d.path}, args...)...),
+		t: t, disk: d, random: source(t), v: &ledger.Verdict{}, watch: filepath.Join(d.Path, "appendonlydir"),
+		s: testkit.StartSigrun(t, append([]string{"--dir", d.Path}, args...)...),
 	}
 }
 
@@ -52,13 +54,13 @@ func alwaysCutter(t *testing.T) *cutter { return newCutter(t, mode("always")...)
 
 func everySecondCutter(t *testing.T) *cutter {
 	c := newCutter(t, mode("everysec")...)
-	c.slow, c.v.forgets = true, true
+	c.slow, c.v.Forgets = true, true
 	return c
 }
 
 func snapshotCutter(t *testing.T) *cutter {
 	c := newCutter(t)
-	c.slow, c.saves, c.v.forgets, c.watch = true, true, true, c.disk.path
+	c.slow, c.saves, c.v.Forgets, c.watch = true, true, true, c.disk.Path
 	return c
 }
 
@@ -71,13 +73,13 @@ func TestPowerEverySecond(t *testing.T) { everySecondCutter(t).mustKeep(harness.
 // TestPowerSnapshots is P4 with snapshots alone.
 func TestPowerSnapshots(t *testing.T) { snapshotCutter(t).mustKeep(harness.Repeats(3, 3, 100)) }
 
-func (c *cutter) mustKeep(n int) { c.cutRepeatedly(n).mustHold(c.t) }
+func (c *cutter) mustKeep(n int) { mustHold(c.t, c.cutRepeatedly(n)) }
 
 // cutRepeatedly cuts the power n times, or until that breaks something.
-func (c *cutter) cutRepeatedly(n int) *verdict {
-	for c.v.kills < n && c.v.broken() == 0 {
+func (c *cutter) cutRepeatedly(n int) *ledger.Verdict {
+	for c.v.Kills < n && c.v.Broken() == 0 {
 		if err := c.round(); err != nil {
-			c.t.Fatalf("round %d: %v", c.v.kills, err)
+			c.t.Fatalf("round %d: %v", c.v.Kills, err)
 		}
 	}
 	return c.v
@@ -86,7 +88,7 @@ func (c *cutter) cutRepeatedly(n int) *verdict {
 // round is one cut: at any moment, or at one of the moments at which a file got,
 // changed or lost its name.
 func (c *cutter) round() error {
-	l := newLoad(c.s.Addr, c.v.kills)
+	l := newLoad(c.s.Addr, c.v.Kills)
 	end := randomEnding(c.random, c.s, func() { dump(c.t, c.s) })
 	if c.slow {
 		l.pause, end.after = slowWriter, never
@@ -98,9 +100,9 @@ func (c *cutter) round() error {
 	var once sync.Once
 	cut := func() { // silence first: see TestCut
 		once.Do(func() {
-			c.v.ended = time.Since(l.began)
-			l.silence(c.v.ended)
-			c.disk.cut()
+			c.v.Ended = time.Since(l.began)
+			l.silence(c.v.Ended)
+			c.disk.Cut()
 			l.over.Store(true)
 		})
 	}
@@ -123,27 +125,27 @@ func (c *cutter) round() error {
 	if err != nil {
 		return err
 	}
-	c.v.safe = c.v.ended - maxLoss
+	c.v.Safe = c.v.Ended - maxLoss
 	if c.saves {
-		c.v.safe = time.Duration(saved.Load())
+		c.v.Safe = time.Duration(saved.Load())
 	}
-	c.disk.restore()
-	c.v.kills++
+	c.disk.Restore()
+	c.v.Kills++
 	if c.saves && !c.loadable() {
-		c.v.blame(&c.v.damaged, "not to be loaded:", snapshotName)
+		c.v.Blame(&c.v.Damaged, "not to be loaded:", snapshotName)
 		return nil
 	}
 	c.s.Restart()
 	l.judge(c.t, c.v)
-	if size := c.s.Do("DBSIZE").Int(); size != int64(c.v.present) {
-		return fmt.Errorf("%d keys, but the rounds so far left %d", size, c.v.present)
+	if size := c.s.Do("DBSIZE").Int(); size != int64(c.v.Present) {
+		return fmt.Errorf("%d keys, but the rounds so far left %d", size, c.v.Present)
 	}
 	return c.tidy()
 }
 
 // loadable reports whether the snapshot, if there is one, is whole.
 func (c *cutter) loadable() bool {
-	path := filepath.Join(c.disk.path, snapshotName)
+	path := filepath.Join(c.disk.Path, snapshotName)
 	if _, err := os.Stat(path); os.IsNotExist(err) {
 		return true
 	}
@@ -169,11 +171,11 @@ func (c *cutter) aim(cut func()) (stop func()) {
 
 // tidy empties a disk that has got slow to load.
 func (c *cutter) tidy() error {
-	if c.v.present < maxKeys {
+	if c.v.Present < maxKeys {
 		return nil
 	}
 	c.s.Kill9()
-	files, err := filepath.Glob(filepath.Join(c.disk.path, "[ad]*")) // appendonlydir, dump.rdb
+	files, err := filepath.Glob(filepath.Join(c.disk.Path, "[ad]*")) // appendonlydir, dump.rdb
 	if err != nil {
 		return err
 	}
@@ -182,10 +184,10 @@ func (c *cutter) tidy() error {
 			return err
 		}
 	}
-	if err := vfs.OS("").SyncDir(c.disk.path); err != nil { // or the next cut brings them back
+	if err := vfs.OS("").SyncDir(c.disk.Path); err != nil { // or the next cut brings them back
 		return err
 	}
-	c.v.present = 0
+	c.v.Present = 0
 	c.s.Restart()
 	return nil
 }

@@ -10,6 +10,8 @@ import (
 
 	"sigrun/internal/testkit"
 	"sigrun/test/harness"
+	"sigrun/test/robustness/disks"
+	"sigrun/test/robustness/ledger"
 	"sigrun/test/robustness/variants"
 )
 
@@ -30,7 +32,7 @@ func TestFailingSyncAlways(t *testing.T) {
 func failingSyncAlways(t *testing.T, nth int) error {
 	inject(t, fault{kind: "fdatasync", place: variants.SyncAOF, nth: nth, errno: syscall.EIO})
 	defer noInjection()
-	l := &life{t: t, dir: quickDir(t, lifeBytes), args: mode("always")}
+	l := &life{t: t, dir: disks.QuickDir(t, lifeBytes), args: mode("always")}
 	if err := l.start(); err != nil {
 		return err
 	}
@@ -68,7 +70,7 @@ func failingSyncEverySecond(t *testing.T) error {
 	inject(t, fault{kind: "fdatasync", place: variants.SyncAOF, nth: 1, errno: syscall.EIO},
 		fault{kind: "open", place: variants.OpenRewrite, delay: rewriteWaits})
 	defer noInjection()
-	l := &life{t: t, dir: quickDir(t, lifeBytes), args: mode("everysec")}
+	l := &life{t: t, dir: disks.QuickDir(t, lifeBytes), args: mode("everysec")}
 	if err := l.start(); err != nil {
 		return err
 	}
@@ -117,13 +119,13 @@ func TestSlowSync(t *testing.T) {
 	mayFail(t)
 	testkit.Retry(t, 3, func() error {
 		longest, v := slowSyncs(t)
-		v.mustHold(t)
+		mustHold(t, v)
 		return testkit.AtMost("a reply", longest, slowSync()/2)
 	})
 }
 
 // slowSyncs makes every sync slow, and kills the server during one. It returns the longest reply time of one client.
-func slowSyncs(t *testing.T) (longest time.Duration, v *verdict) {
+func slowSyncs(t *testing.T) (longest time.Duration, v *ledger.Verdict) {
 	in := inject(t, fault{kind: "fdatasync", place: variants.SyncAOF, delay: slowSync()})
 	defer noInjection()
 	s := testkit.StartSigrun(t, mode("everysec")...)
@@ -153,7 +155,7 @@ func slowSyncs(t *testing.T) (longest time.Duration, v *verdict) {
 	testkit.NoError(t, <-ended)
 	noInjection()
 	s.Restart()
-	v = &verdict{kills: 1}
+	v = &ledger.Verdict{Kills: 1}
 	l.judge(t, v)
 	slices.Sort(waits)
 	longest = waits[len(waits)-1]

@@ -11,6 +11,7 @@ import (
 
 	"sigrun/internal/base/rng"
 	"sigrun/internal/testkit"
+	"sigrun/test/robustness/models"
 )
 
 // client is one connection with the history of its calls.
@@ -84,11 +85,11 @@ func keyName(i int) string { return fmt.Sprintf("key:%d", i) }
 // keyCalls do n random calls, each on one of few keys.
 func (c *client) keyCalls(n int) {
 	for range n {
-		in := call{op: op(c.pick(int(cas) + 1)), key: c.pick(keyCount), value: c.nextValue()}
-		if in.op == setTTL || in.op == expire {
-			in.ttl = int64(1 + c.pick(maxTTL))
+		in := models.Call{Op: models.Op(c.pick(int(models.CAS) + 1)), Key: c.pick(keyCount), Value: c.nextValue()}
+		if in.Op == models.SetTTL || in.Op == models.Expire {
+			in.TTL = int64(1 + c.pick(maxTTL))
 		}
-		if in.op == cas {
+		if in.Op == models.CAS {
 			c.conditional(in)
 			continue
 		}
@@ -97,55 +98,29 @@ func (c *client) keyCalls(n int) {
 }
 
 // keyCall does in and books what it told.
-func (c *client) keyCall(in call) reply {
-	answer, sent, answered := c.timed(in.command()...)
-	out := in.told(answer)
+func (c *client) keyCall(in models.Call) models.Reply {
+	answer, sent, answered := c.timed(in.Command(keyName(in.Key))...)
+	out := in.Told(answer)
 	c.bookKey(in, out, sent, answered)
 	return out
 }
 
-func (c *client) bookKey(in call, out reply, sent, answered int64) {
+func (c *client) bookKey(in models.Call, out models.Reply, sent, answered int64) {
 	wall := c.began.UnixMicro()
-	in.sent, in.answered = wall+sent/1000, wall+answered/1000
+	in.Sent, in.Answered = wall+sent/1000, wall+answered/1000
 	c.book(in, out, sent, answered)
 }
 
 // conditional reads the key under WATCH and, if nobody came in between, sets it.
-func (c *client) conditional(in call) {
-	key := keyName(in.key)
+func (c *client) conditional(in models.Call) {
+	key := keyName(in.Key)
 	c.timed("WATCH", key)
-	seen := c.keyCall(call{op: get, key: in.key})
+	seen := c.keyCall(models.Call{Op: models.Get, Key: in.Key})
 	c.timed("MULTI")
-	c.timed("SET", key, strconv.FormatInt(in.value, 10))
+	c.timed("SET", key, strconv.FormatInt(in.Value, 10))
 	if answer, sent, answered := c.timed("EXEC"); !answer.Nil {
 		c.bookKey(in, seen, sent, answered)
 	}
-}
-
-func (in call) command() []string {
-	key, value := keyName(in.key), strconv.FormatInt(in.value, 10)
-	ttl := strconv.FormatInt(in.ttl, 10)
-	return [...][]string{
-		set: {"SET", key, value}, setTTL: {"SET", key, value, "PX", ttl}, get: {"GET", key},
-		incr: {"INCRBY", key, value}, del: {"DEL", key}, setNX: {"SET", key, value, "NX"},
-		getDel: {"GETDEL", key}, expire: {"PEXPIRE", key, ttl},
-	}[in.op]
-}
-
-// told is what answer says of the key as it was before.
-func (in call) told(answer testkit.Reply) reply {
-	switch in.op {
-	case get, getDel:
-		return reply{told: true, there: !answer.Nil, value: answer.Int(), exact: true}
-	case incr: // values are positive, so a sum of no more than was added had nothing there
-		before := answer.Int() - in.value
-		return reply{told: true, there: before != 0, value: before, exact: true}
-	case del, expire:
-		return reply{told: true, there: answer.Int() == 1}
-	case setNX:
-		return reply{told: true, there: answer.Nil}
-	}
-	return reply{}
 }
 
 // --- calls on a group of keys ----------------------------------------------------

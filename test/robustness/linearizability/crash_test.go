@@ -14,6 +14,7 @@ import (
 
 	"sigrun/internal/base/rng"
 	"sigrun/internal/testkit"
+	"sigrun/test/robustness/models"
 	"sigrun/test/robustness/variants"
 )
 
@@ -79,27 +80,16 @@ func recordCrashes(t *testing.T, s *testkit.Server, seed uint64) []porcupine.Ope
 func (h *crashHistory) client(c *testkit.Client, id int, chance *rng.Source, unique int64, end *death) {
 	defer c.Close()
 	for range crashSteps {
-		calls := 1
-		if chance.Uint64n(4) == 0 {
-			calls = 2 + int(chance.Uint64n(2))
-		}
-		var steps []crashStep
-		for range calls {
-			kinds := len(crashKinds)
-			if calls > 1 {
-				kinds-- // the last one blocks
-			}
+		steps := models.RandomSteps(chance, func() int64 {
 			unique++
-			kind := int(chance.Uint64n(uint64(kinds)))
-			key := int(chance.Uint64n(crashKeys))
-			steps = append(steps, crashStep{kind, key, unique})
-		}
+			return unique
+		})
 		o := porcupine.Operation{ClientId: id, Input: steps, Call: h.now()}
 		output, err := callSteps(c, steps)
 		o.Output, o.Return = output, h.now()
 		if err != nil {
 			<-end.done
-			o.Output, o.Return = lostReply, end.at
+			o.Output, o.Return = models.LostReply, end.at
 			if o.Call >= o.Return {
 				return // there was nobody to do it
 			}
@@ -115,14 +105,14 @@ func (h *crashHistory) client(c *testkit.Client, id int, chance *rng.Source, uni
 
 // callSteps sends the steps, more than one as a transaction, and returns their
 // replies.
-func callSteps(c *testkit.Client, steps []crashStep) (string, error) {
+func callSteps(c *testkit.Client, steps []models.Step) (string, error) {
 	var out []byte
 	if len(steps) == 1 {
-		out = testkit.AppendCommand(nil, steps[0].command()...)
+		out = testkit.AppendCommand(nil, steps[0].Command()...)
 	} else {
 		out = testkit.AppendCommand(nil, "MULTI")
 		for _, a := range steps {
-			out = testkit.AppendCommand(out, a.command()...)
+			out = testkit.AppendCommand(out, a.Command()...)
 		}
 		out = testkit.AppendCommand(out, "EXEC")
 	}
@@ -138,28 +128,13 @@ func callSteps(c *testkit.Client, steps []crashStep) (string, error) {
 	}
 	reply, err := c.Receive()
 	if err != nil || len(steps) == 1 {
-		return plain(reply), err
+		return models.Plain(reply), err
 	}
 	var all []string
 	for _, elem := range reply.Elems {
-		all = append(all, plain(elem))
+		all = append(all, models.Plain(elem))
 	}
 	return strings.Join(all, ";"), nil
-}
-
-// plain is a reply as the model has it.
-func plain(r testkit.Reply) string {
-	if r.Nil {
-		return "-"
-	}
-	if r.Text == "" && len(r.Elems) > 0 {
-		var all []string
-		for _, elem := range r.Elems {
-			all = append(all, elem.Text)
-		}
-		return strings.Join(all, ",")
-	}
-	return r.Text
 }
 
 // TestCrashes kills the server in the middle of each history, with appendfsync always.
@@ -169,7 +144,7 @@ func TestCrashes(t *testing.T) {
 	for i := range seedCount(manyCrashes) {
 		seed := first + uint64(i)
 		history := recordCrashes(t, s, seed)
-		if result := porcupine.CheckOperationsTimeout(crashModel, history, checkLimit); result != porcupine.Ok {
+		if result := porcupine.CheckOperationsTimeout(models.CrashModel, history, checkLimit); result != porcupine.Ok {
 			t.Fatalf("seed %d: %s; the history is in %s", seed, result, keepHistory(t, history))
 		}
 	}
@@ -185,7 +160,8 @@ func keepHistory(t *testing.T, history []porcupine.Operation) string {
 	testkit.NoError(t, err)
 	for _, o := range history {
 		_, err := fmt.Fprintf(f, "%v to %v, client %d: %s\n",
-			time.Duration(o.Call), time.Duration(o.Return), o.ClientId, crashModel.DescribeOperation(o.Input, o.Output))
+			time.Duration(o.Call), time.Duration(o.Return), o.ClientId,
+			models.CrashModel.DescribeOperation(o.Input, o.Output))
 		testkit.NoError(t, err)
 	}
 	testkit.NoError(t, f.Close())
@@ -204,13 +180,13 @@ func unexplained(history []porcupine.Operation) int64 {
 		var known []porcupine.Operation
 		for _, o := range history {
 			if o.Call <= now && o.Return > now {
-				o.Output, o.Return = lostReply, now
+				o.Output, o.Return = models.LostReply, now
 			}
 			if o.Call <= now {
 				known = append(known, o)
 			}
 		}
-		if porcupine.CheckOperationsTimeout(crashModel, known, checkLimit) == porcupine.Illegal {
+		if porcupine.CheckOperationsTimeout(models.CrashModel, known, checkLimit) == porcupine.Illegal {
 			return 0
 		}
 		return -1
@@ -224,7 +200,7 @@ func TestControlCrashes(t *testing.T) {
 	first := firstSeed(t)
 	for i := range 100 {
 		history := recordCrashes(t, s, first+uint64(i))
-		if porcupine.CheckOperationsTimeout(crashModel, history, checkLimit) == porcupine.Illegal {
+		if porcupine.CheckOperationsTimeout(models.CrashModel, history, checkLimit) == porcupine.Illegal {
 			return
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"sigrun/internal/base/rng"
 	"sigrun/internal/testkit"
 	"sigrun/test/harness"
+	"sigrun/test/robustness/models"
 	"sigrun/test/robustness/variants"
 )
 
@@ -60,15 +61,17 @@ type kind struct {
 }
 
 var (
-	keys   = kind{model: keyModel, work: func(c *client) { c.keyCalls(keyOps) }, after: (*client).readAfterExpiry}
+	keys = kind{
+		model: models.KeyModel, work: func(c *client) { c.keyCalls(keyOps) }, after: (*client).readAfterExpiry,
+	}
 	groups = kind{model: groupModel, work: func(c *client) { c.groupCalls(groupOps) }, after: (*client).readAll}
 )
 
 // readAfterExpiry reads each key once every time to live has passed, also by the slack of the model.
 func (c *client) readAfterExpiry() {
-	time.Sleep(maxTTL*time.Millisecond + 2*clockSlack*time.Microsecond)
+	time.Sleep(maxTTL*time.Millisecond + 2*models.ClockSlack*time.Microsecond)
 	for key := range keyCount {
-		c.keyCall(call{op: get, key: key})
+		c.keyCall(models.Call{Op: models.Get, Key: key})
 	}
 }
 
@@ -126,44 +129,8 @@ func TestControlWatch(t *testing.T) {
 	t.Error("a server whose EXEC ignores WATCH made 100 histories that can be explained")
 }
 
-// TestControlModel: the models know right from wrong.
+// TestControlModel: the model of a group knows right from wrong.
 func TestControlModel(t *testing.T) {
-	at := func(client int, sent, answered int64, in call, out reply) porcupine.Operation {
-		in.sent, in.answered = sent, answered
-		return porcupine.Operation{ClientId: client, Input: in, Output: out, Call: sent * 1000, Return: answered * 1000}
-	}
-	gone := reply{told: true, exact: true}
-	holds := func(v int64) reply { return reply{told: true, there: true, value: v, exact: true} }
-	const late = int64(2*clockSlack) + maxTTL*1000
-	for name, c := range map[string]struct {
-		want    porcupine.CheckResult
-		history []porcupine.Operation
-	}{
-		"stale read": {porcupine.Illegal, []porcupine.Operation{
-			at(0, 0, 10, call{op: set, value: 1}, reply{}), at(0, 20, 30, call{op: set, value: 2}, reply{}),
-			at(1, 40, 50, call{op: get}, holds(1))}},
-		"read beside the write": {porcupine.Ok, []porcupine.Operation{
-			at(0, 0, 10, call{op: set, value: 1}, reply{}), at(0, 20, 50, call{op: set, value: 2}, reply{}),
-			at(1, 30, 40, call{op: get}, holds(1))}},
-		"lost increment": {porcupine.Illegal, []porcupine.Operation{
-			at(0, 0, 30, call{op: incr, value: 5}, gone), at(1, 0, 30, call{op: incr, value: 7}, gone)}},
-		"expired": {porcupine.Ok, []porcupine.Operation{
-			at(0, 0, 10, call{op: setTTL, value: 1, ttl: 5}, reply{}), at(1, 20, late, call{op: get}, gone)}},
-		"never expires": {porcupine.Illegal, []porcupine.Operation{
-			at(0, 0, 10, call{op: setTTL, value: 1, ttl: 5}, reply{}), at(1, late, late+10, call{op: get}, holds(1))}},
-		"expired and back": {porcupine.Illegal, []porcupine.Operation{
-			at(0, 0, 10, call{op: setTTL, value: 1, ttl: 1}, reply{}), at(1, 20, 3000, call{op: get}, gone),
-			at(2, 3010, 3020, call{op: get}, holds(1))}},
-		"gone without a reason": {porcupine.Illegal, []porcupine.Operation{
-			at(0, 0, 10, call{op: set, value: 1}, reply{}), at(1, 20, late, call{op: get}, gone)}},
-		"write in spite of a change": {porcupine.Illegal, []porcupine.Operation{
-			at(0, 0, 10, call{op: set, value: 1}, reply{}), at(1, 20, 30, call{op: set, value: 2}, reply{}),
-			at(0, 40, 50, call{op: cas, value: 3}, holds(1))}},
-	} {
-		if got := porcupine.CheckOperationsTimeout(keyModel, c.history, checkLimit); got != c.want {
-			t.Errorf("%s: %s, want %s", name, got, c.want)
-		}
-	}
 	setBoth := []action{{kind: actSet, value: 1}, {kind: actSet, key: 1, value: 1}}
 	getBoth := []action{{kind: actGet}, {kind: actGet, key: 1}}
 	half := []porcupine.Operation{

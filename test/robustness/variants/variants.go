@@ -79,13 +79,21 @@ func Build(t testing.TB, dir string, edits ...Edit) (binary string) {
 // fails with a message that contains want.
 func BreakTest(t testing.TB, test, want string, edits ...Edit) {
 	t.Helper()
-	testkit.Long(t, "it builds its package again")
-	file := overlay(t, t.TempDir(), edits)
-	run := exec.Command("go", "test", "-count=1", "-vet=off", "-overlay", file, "-run", "^"+test+"$")
-	out, err := run.CombinedOutput()
-	if err == nil || !strings.Contains(string(out), want) {
+	out, err := RunTest(t, test, edits...)
+	if err == nil || !strings.Contains(out, want) {
 		t.Errorf("%s should fail with %q, but ends with error %v:\n%.4000s", test, want, err, out)
 	}
+}
+
+// RunTest runs a test of the package in the current folder on the edited source. It returns the verbose output, and an
+// error if that test fails.
+func RunTest(t testing.TB, test string, edits ...Edit) (output string, err error) {
+	t.Helper()
+	testkit.Long(t, "it builds its package again")
+	file := overlay(t, t.TempDir(), edits)
+	run := exec.Command("go", "test", "-v", "-count=1", "-vet=off", "-overlay", file, "-run", "^"+test+"$")
+	out, err := run.CombinedOutput()
+	return string(out), err
 }
 
 // overlay writes the edited files into dir, and returns a file for the -overlay flag of the go command.

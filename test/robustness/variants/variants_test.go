@@ -20,6 +20,8 @@ func TestEditsFit(t *testing.T) {
 		"NoHandoverPause":         NoHandoverPause,
 		"OpenScripts":             OpenScripts,
 		"Panics":                  Panics,
+		"QuorumBugs":              QuorumBugs,
+		"QuorumServerBugs":        QuorumServerBugs,
 		"ReplicationBugs":         ReplicationBugs,
 		"SendBeforeSave":          SendBeforeSave,
 	} {
@@ -43,7 +45,7 @@ func TestMisfitsAreNoticed(t *testing.T) {
 }
 
 func TestPlacesExist(t *testing.T) {
-	for _, place := range []string{AppendToAOF, SyncAOF, OpenRewrite} {
+	for _, place := range []string{AppendToAOF, SyncAOF, OpenRewrite, AppendToGroupLog} {
 		folder, method, _ := strings.Cut(place, ".(")
 		receiver, name, _ := strings.Cut(method, ").")
 		declaration := regexp.MustCompile(`func \(\w+ ` + regexp.QuoteMeta(receiver+") "+name+"("))

@@ -1,13 +1,11 @@
-package faults
+package disks
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"golang.org/x/sys/unix"
@@ -23,23 +21,23 @@ const (
 	thawRequest   = 0xC0045878
 )
 
-// disk is an ext4 file system in a file. It can lose power, freeze, and fill up.
+// Disk is an ext4 file system in a file. It can lose power, freeze, and fill up.
 //
 // It is mounted with noauto_da_alloc. By default ext4 flushes a file that is renamed over another, which would hide a
 // missing sync that other file systems punish.
-type disk struct {
+type Disk struct {
 	t     testing.TB
 	image string
-	path  string // where it is mounted
+	Path  string // where it is mounted
 	dev   uint64 // the device that is mounted there
 }
 
-// newDisk returns an empty disk of size bytes. Where the machine has no loop
+// New returns an empty disk of size bytes. Where the machine has no loop
 // devices, or does not let us mount them, the fault is reported as not run.
-func newDisk(t testing.TB, size int64) *disk {
+func New(t testing.TB, size int64) *Disk {
 	t.Helper()
 	testkit.Long(t, "it mounts a file system")
-	d := &disk{t: t, image: filepath.Join(quickDir(t, 2*size), "disk"), path: t.TempDir()}
+	d := &Disk{t: t, image: filepath.Join(QuickDir(t, 2*size), "disk"), Path: t.TempDir()}
 	err := d.format(size)
 	if err == nil {
 		err = d.mount()
@@ -49,14 +47,14 @@ func newDisk(t testing.TB, size int64) *disk {
 	}
 	t.Cleanup(func() {
 		_ = d.request(thawRequest, 0) // it seldom is frozen
-		_ = unix.Unmount(d.path, unix.MNT_DETACH)
+		_ = unix.Unmount(d.Path, unix.MNT_DETACH)
 	})
 	return d
 }
 
-// quickDir returns a folder in memory if that has so much room, and otherwise one on the disk. On small machines a sync
+// QuickDir returns a folder in memory if that has so much room, and otherwise one on the disk. On small machines a sync
 // to the disk can take seconds.
-func quickDir(t testing.TB, room int64) string {
+func QuickDir(t testing.TB, room int64) string {
 	const memory = "/dev/shm"
 	var s unix.Statfs_t
 	if unix.Statfs(memory, &s) != nil || int64(s.Bavail)*s.Bsize < room {
@@ -70,7 +68,7 @@ func quickDir(t testing.TB, room int64) string {
 	return dir
 }
 
-func (d *disk) format(size int64) error {
+func (d *Disk) format(size int64) error {
 	f, err := os.Create(d.image)
 	if err != nil {
 		return err
@@ -90,7 +88,7 @@ func (d *disk) format(size int64) error {
 
 // attach connects a free loop device with the image, until nobody uses it, and
 // returns its path and the open device.
-func (d *disk) attach() (string, *os.File, error) {
+func (d *Disk) attach() (string, *os.File, error) {
 	control, err := os.OpenFile("/dev/loop-control", os.O_RDWR, 0)
 	if err != nil {
 		return "", nil, err
@@ -122,7 +120,7 @@ func (d *disk) attach() (string, *os.File, error) {
 	}
 }
 
-func (d *disk) mount() error {
+func (d *Disk) mount() error {
 	name, device, err := d.attach()
 	if err != nil {
 		return err
@@ -132,7 +130,7 @@ func (d *disk) mount() error {
 	if err := unix.Fstat(int(device.Fd()), &s); err != nil {
 		return err
 	}
-	if err := unix.Mount(name, d.path, "ext4", unix.MS_NOATIME, "noauto_da_alloc"); err != nil {
+	if err := unix.Mount(name, d.Path, "ext4", unix.MS_NOATIME, "noauto_da_alloc"); err != nil {
 		return fmt.Errorf("mount: %w", err)
 	}
 	d.dev = s.Rdev
@@ -141,8 +139,8 @@ func (d *disk) mount() error {
 
 // request sends a request to the file system. When the disk is not mounted its path
 // is a folder of the machine's own disk, which must never get one.
-func (d *disk) request(request uint, value int) error {
-	f, err := os.Open(d.path)
+func (d *Disk) request(request uint, value int) error {
+	f, err := os.Open(d.Path)
 	if err != nil {
 		return err
 	}
@@ -152,36 +150,42 @@ func (d *disk) request(request uint, value int) error {
 		return err
 	}
 	if s.Dev != d.dev {
-		return fmt.Errorf("%s: the disk is not mounted", d.path)
+		return fmt.Errorf("%s: the disk is not mounted", d.Path)
 	}
 	return unix.IoctlSetPointerInt(int(f.Fd()), request, value)
 }
 
-// cut cuts the power: from now on everything fails, and of what is not on the
-// disk nothing is left after restore.
-func (d *disk) cut() {
+// Cut cuts the power: from now on everything fails, and of what is not on the
+// disk nothing is left after Restore.
+func (d *Disk) Cut() {
 	d.t.Helper()
 	testkit.NoError(d.t, d.request(extShutdown, noLogFlush))
 }
 
-// restore makes the disk work again after its power was cut, with what is on it.
+// Restore makes the disk work again after its power was cut, with what is on it.
 // Nobody may have a file open.
-func (d *disk) restore() {
+func (d *Disk) Restore() {
 	d.t.Helper()
-	testkit.NoError(d.t, unix.Unmount(d.path, 0))
+	var err error
+	testkit.Eventually(d.t, "an idle disk", func() bool { // a child of the test has its files from fork to exec
+		err = unix.Unmount(d.Path, 0)
+		return !errors.Is(err, unix.EBUSY)
+	})
+	testkit.NoError(d.t, err)
 	testkit.NoError(d.t, d.mount())
 }
 
-// freeze blocks all writers until thaw.
-func (d *disk) freeze() { testkit.NoError(d.t, d.request(freezeRequest, 0)) }
+// Freeze blocks all writers until Thaw.
+func (d *Disk) Freeze() { testkit.NoError(d.t, d.request(freezeRequest, 0)) }
 
-func (d *disk) thaw() { testkit.NoError(d.t, d.request(thawRequest, 0)) }
+// Thaw ends Freeze.
+func (d *Disk) Thaw() { testkit.NoError(d.t, d.request(thawRequest, 0)) }
 
-// fill leaves no room on the disk, until free. It may be called again when
+// Fill leaves no room on the disk, until Free. It may be called again when
 // somebody else has made some.
-func (d *disk) fill() {
+func (d *Disk) Fill() {
 	d.t.Helper()
-	f, err := os.OpenFile(filepath.Join(d.path, "filler"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
+	f, err := os.OpenFile(filepath.Join(d.Path, "filler"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	testkit.NoError(d.t, err)
 	defer f.Close()
 	for block := make([]byte, 1<<20); len(block) >= 512; {
@@ -195,42 +199,14 @@ func (d *disk) fill() {
 	testkit.NoError(d.t, f.Sync())
 }
 
-// free makes room again.
-func (d *disk) free() { testkit.NoError(d.t, os.Remove(filepath.Join(d.path, "filler"))) }
+// Free makes room again.
+func (d *Disk) Free() { testkit.NoError(d.t, os.Remove(filepath.Join(d.Path, "filler"))) }
 
-// watch calls hit, once, as soon as the name of a file in dir is made, changed or
-// removed and wanted says that it is the one. It returns a function that ends the
-// watch.
-func watch(t testing.TB, dir string, wanted func(name string, mask uint32) bool, hit func()) (stop func()) {
-	t.Helper()
-	fd, err := unix.InotifyInit1(unix.IN_CLOEXEC | unix.IN_NONBLOCK)
-	testkit.NoError(t, err)
-	_, err = unix.InotifyAddWatch(fd, dir, unix.IN_CREATE|unix.IN_MOVED_TO|unix.IN_DELETE)
-	testkit.NoError(t, err)
-	events := os.NewFile(uintptr(fd), "inotify")
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		buf := make([]byte, 64<<10)
-		for {
-			n, err := events.Read(buf)
-			if err != nil {
-				return // stop has closed it
-			}
-			for rest := buf[:n]; len(rest) >= unix.SizeofInotifyEvent; {
-				mask, length := binary.NativeEndian.Uint32(rest[4:]), binary.NativeEndian.Uint32(rest[12:])
-				end := unix.SizeofInotifyEvent + int(length)
-				name := strings.TrimRight(string(rest[unix.SizeofInotifyEvent:end]), "\x00")
-				if wanted(name, mask) {
-					hit()
-					return
-				}
-				rest = rest[end:]
-			}
-		}
-	}()
-	return func() {
-		_ = events.Close()
-		<-done
-	}
+// Sync makes all that was written durable.
+func (d *Disk) Sync() {
+	d.t.Helper()
+	f, err := os.Open(d.Path)
+	testkit.NoError(d.t, err)
+	defer f.Close()
+	testkit.NoError(d.t, unix.Syncfs(int(f.Fd())))
 }

@@ -1,4 +1,4 @@
-package linearizability
+package models
 
 import (
 	"fmt"
@@ -6,6 +6,9 @@ import (
 	"strings"
 
 	"github.com/anishathalye/porcupine"
+
+	"sigrun/internal/base/rng"
+	"sigrun/internal/testkit"
 )
 
 // crashKeys is how many strings, lists and fields of a hash there are.
@@ -18,8 +21,8 @@ type crashState struct {
 	field  [crashKeys]int64
 }
 
-// crashStep is one command on one key.
-type crashStep struct {
+// Step is one command on one key.
+type Step struct {
 	kind  int // index of crashKinds
 	key   int
 	value int64
@@ -80,7 +83,41 @@ func (s *crashState) pop(key int) string {
 	return first
 }
 
-func (a crashStep) command() []string {
+// RandomSteps returns the steps of one call: mostly one, and otherwise those of a transaction. next returns a positive
+// value that no other step has.
+func RandomSteps(chance *rng.Source, next func() int64) []Step {
+	count, kinds := 1, len(crashKinds)
+	if chance.Uint64n(4) == 0 {
+		count = 2 + int(chance.Uint64n(2))
+		kinds-- // the last one blocks
+	}
+	steps := make([]Step, count)
+	for i := range steps {
+		steps[i] = Step{int(chance.Uint64n(uint64(kinds))), int(chance.Uint64n(crashKeys)), next()}
+	}
+	return steps
+}
+
+// ReadAll returns steps that show the whole state.
+func ReadAll() (steps []Step) {
+	for kind := range crashKinds {
+		for key := range crashKeys {
+			if a := (Step{kind: kind, key: key}); a.Reads() {
+				steps = append(steps, a)
+			}
+		}
+	}
+	return steps
+}
+
+// Reads reports whether the step never changes anything.
+func (a Step) Reads() bool {
+	name, _, _ := strings.Cut(crashKinds[a.kind].words, " ")
+	return name == "GET" || name == "LRANGE" || name == "HGET"
+}
+
+// Command returns the words of the step. The second one is its key.
+func (a Step) Command() []string {
 	replace := strings.NewReplacer("K", strconv.Itoa(a.key), "V", strconv.FormatInt(a.value, 10))
 	words := strings.Fields(crashKinds[a.kind].words)
 	for i := range words[1:] {
@@ -90,26 +127,26 @@ func (a crashStep) command() []string {
 }
 
 // run does a to s and returns the reply.
-func (a crashStep) run(s *crashState) string {
+func (a Step) run(s *crashState) string {
 	return crashKinds[a.kind].run(s, a.key, strconv.FormatInt(a.value, 10), a.value)
 }
 
-// lostReply is the output of a call whose reply the crash took away: it was done
+// LostReply is the output of a call whose reply the crash took away: it was done
 // before the crash, or never.
-const lostReply = "?"
+const LostReply = "?"
 
-// crashModel explains calls that are lists of steps, done as one. The output is
+// CrashModel explains calls that are lists of steps, done as one. The output is
 // their replies, joined.
-var crashModel = (&porcupine.NondeterministicModel{
+var CrashModel = (&porcupine.NondeterministicModel{
 	Init: func() []any { return []any{crashState{}} },
 	Step: func(state, input, output any) []any {
 		s := state.(crashState)
 		var replies []string
-		for _, a := range input.([]crashStep) {
+		for _, a := range input.([]Step) {
 			replies = append(replies, a.run(&s))
 		}
 		switch {
-		case output == lostReply:
+		case output == LostReply:
 			return []any{state, s}
 		case output == strings.Join(replies, ";"):
 			return []any{s}
@@ -118,9 +155,24 @@ var crashModel = (&porcupine.NondeterministicModel{
 	},
 	DescribeOperation: func(input, output any) string {
 		var all []string
-		for _, a := range input.([]crashStep) {
-			all = append(all, strings.Join(a.command(), " "))
+		for _, a := range input.([]Step) {
+			all = append(all, strings.Join(a.Command(), " "))
 		}
 		return fmt.Sprintf("%s → %v", strings.Join(all, "; "), output)
 	},
 }).ToModel()
+
+// Plain is a reply as the model has it.
+func Plain(r testkit.Reply) string {
+	if r.Nil {
+		return "-"
+	}
+	if r.Text == "" && len(r.Elems) > 0 {
+		var all []string
+		for _, elem := range r.Elems {
+			all = append(all, elem.Text)
+		}
+		return strings.Join(all, ",")
+	}
+	return r.Text
+}

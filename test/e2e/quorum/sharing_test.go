@@ -1,0 +1,133 @@
+package quorum
+
+import (
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+
+	"sigrun/internal/testkit"
+	"sigrun/test/harness"
+)
+
+func TestSettingsAreShared(t *testing.T) {
+	g := startThree(t, "timeout 7000")
+	through := g.Followers()[0].Public
+	through.Do("CONFIG", "SET", "timeout", "5000", "client-output-buffer-limit", "pubsub 1mb 0 0")
+	through.Expect("*2\r\n$7\r\ntimeout\r\n$4\r\n5000", "CONFIG", "GET", "timeout")
+	takeSnapshot(g.Members[0])
+	through.Do("CONFIG", "SET", "client-output-buffer-limit", "normal 2mb 0 0")
+	restartAll(g)
+	for _, m := range g.Members {
+		m.AwaitReply("CONFIG GET timeout", "5000")
+		m.AwaitReply("CONFIG GET client-output-buffer-limit", "normal 2097152 0 0")
+		m.AwaitReply("CONFIG GET client-output-buffer-limit", "pubsub 1048576 0 0")
+		m.Process.WaitLog(`The group's value of timeout, "5000", replaces this member's "7000".`)
+	}
+}
+
+func TestRefusedChangesChangeNothing(t *testing.T) {
+	g := startThree(t)
+	leader, follower := g.Leader(), g.Followers()[0]
+	follower.Public.Expect("-ERR CONFIG SET failed", "CONFIG", "SET", "timeout", "5", "maxmemory", "much")
+	follower.Public.Expect("-ERR Error in ACL SETUSER", "ACL", "SETUSER", "u", "on", "nonsense")
+	leader.Expect("-ERR CONFIG SET cannot mix", "CONFIG", "SET", "timeout", "5", "loglevel", "debug")
+	leader.Expect("-ERR CONFIG SET failed", "CONFIG", "SET", "quorum-members", "")
+	follower.Expect("-READONLY", "CONFIG", "SET", "timeout", "5")
+	follower.Expect("-READONLY", "ACL", "SETUSER", "u", "on")
+	for _, line := range []string{"CONFIG SET timeout 5", "ACL SETUSER u on", "ACL DELUSER u"} {
+		leader.Do("MULTI")
+		if !leader.Shows(line, "not allowed inside a transaction") {
+			t.Errorf("%s was queued", line)
+		}
+		leader.Expect("-EXECABORT", "EXEC")
+	}
+	for _, m := range g.Members {
+		m.Expect("*2\r\n$7\r\ntimeout\r\n$1\r\n0", "CONFIG", "GET", "timeout")
+		m.Expect("*1\r\n$7\r\ndefault", "ACL", "USERS")
+	}
+}
+
+func TestCommandsAboutAMachineAreRefusedThroughAPipe(t *testing.T) {
+	g := startThree(t)
+	leader, follower := g.Leader(), g.Followers()[0]
+	for _, line := range []string{
+		"SHUTDOWN", "SAVE", "BGSAVE", "DEBUG SLEEP 0", "CONFIG REWRITE", "ACL SAVE", "ACL LOAD",
+		"CONFIG SET loglevel debug",
+	} {
+		if !follower.Public.Shows(line, "leads on to the leader "+leader.Public.Addr) {
+			t.Errorf("%s: %v", line, follower.Public.Ask(line))
+		}
+	}
+	follower.Do("CONFIG", "SET", "loglevel", "verbose")
+	leader.Expect("*2\r\n$8\r\nloglevel\r\n$6\r\nnotice", "CONFIG", "GET", "loglevel")
+}
+
+func TestUsersAreShared(t *testing.T) {
+	g := startThree(t)
+	through := g.Followers()[0].Public
+	var all sync.WaitGroup
+	for i := range 10 { // each builds upon the others
+		c := through.Dial()
+		all.Go(func() { _, _ = c.TryDo("ACL", "SETUSER", "app", "~"+strconv.Itoa(i)+":*") })
+	}
+	all.Wait()
+	through.Do("ACL", "SETUSER", "app", "on", ">secret", "+get", "+acl", "(~other +set)")
+	want := through.Do("ACL", "LIST").Texts()[0]
+	if got := strings.Count(want, ":*"); got != 10 {
+		t.Errorf("the user has %d of 10 patterns: %s", got, want)
+	}
+	replaceLeader(g)
+	for _, m := range g.Members {
+		m.AwaitReply("ACL LIST", want)
+	}
+
+	self, other := g.Leader().Public.Dial(), g.Followers()[0].Dial()
+	self.MustDo("AUTH", "app", "secret")
+	other.MustDo("AUTH", "app", "secret")
+	if n := self.MustDo("ACL", "DELUSER", "app", "nobody", "app").Int(); n != 1 {
+		t.Errorf("ACL DELUSER has deleted %d users", n)
+	}
+	expectClosed(t, self)
+	expectClosed(t, other)
+}
+
+func TestRequirePassReachesASharedDefaultUser(t *testing.T) {
+	g := startThree(t)
+	c := g.Leader().Public.Dial()
+	c.MustDo("ACL", "SETUSER", "default", ">first")
+	c.MustDo("CONFIG", "SET", "requirepass", "second \xff")
+	restarted := g.Members[2]
+	restarted.Kill()
+	restarted.Restart()
+	login := restarted.Dial()
+	restarted.Await("the new password", func() bool {
+		return login.Do("AUTH", "default", "first").IsError() && login.Do("AUTH", "default", "second \xff").IsOK()
+	})
+}
+
+func TestSharedUsersOverrideTheFile(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "users.acl")
+	testkit.NoError(t, os.WriteFile(path, []byte("user gone on nopass +@all\n"), 0o600))
+	leader := harness.StartGroup(t, harness.Sigrun.With("aclfile "+path)).Leader()
+	leader.Do("ACL", "DELUSER", "gone")
+	leader.Do("ACL", "SETUSER", "added", "on")
+	leader.Do("ACL", "LOAD")
+	leader.Expect("*2\r\n$5\r\nadded\r\n$7\r\ndefault", "ACL", "USERS")
+}
+
+func TestSecretRotation(t *testing.T) {
+	g := startThree(t)
+	old, next := harness.GroupSecret, "the-next-"+harness.GroupSecret
+	for _, secrets := range []string{old + " " + next, next + " " + old, next} {
+		for _, m := range g.Members {
+			m.Do("CONFIG", "SET", "quorum-secret", secrets)
+			for _, through := range g.Followers() { // each new pipe makes a handshake
+				through.Public.Dial().MustDo("INCR", "n")
+			}
+		}
+	}
+}

@@ -1,0 +1,11 @@
+// Package quorum breaks quorum groups of real processes while clients use them, and compares what the clients were told
+// with the data that remain. A call without a reply may take effect at any later time, and a refused one never.
+//
+//	random     rounds of random faults under all workloads; -duration says for how long
+//	scenarios  one order of events each, for the real server and for controls with a bug
+//	disks      frozen and full disks, and a sync that fails
+//	cases      mistakes that other replicated stores have made
+//
+// Each member has its own network namespace and file system, which needs Linux and root. The test binary runs itself
+// again in a new namespace, so it never changes the machine's network. SIGRUN_FAULTS=all runs the long forms.
+package quorum

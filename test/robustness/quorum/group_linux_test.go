@@ -1,0 +1,311 @@
+package quorum
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"sigrun/internal/testkit"
+	"sigrun/test/harness"
+	"sigrun/test/robustness/disks"
+)
+
+const (
+	groupSize = 3
+	diskSize  = 256 << 20
+	// patience bounds each wait for progress. Only a failing test waits so long.
+	patience = time.Minute
+)
+
+// With steady, a stall causes no election, and a leader that is cut off believes for a minute that it leads.
+// With hasty, a stalled machine may cause one at any time.
+const (
+	steady = "quorum-timeout 60000"
+	hasty  = "quorum-timeout 1000"
+)
+
+// group is three members, each with its own network namespace and disk.
+type group struct {
+	t       *testing.T
+	members []*member
+}
+
+// member is one of them. Its Addr is that of the local port.
+type member struct {
+	*harness.Member
+	machine machine
+	disk    *disks.Disk
+	frozen  bool
+	paused  bool
+}
+
+// startGroup starts three servers of a kind, and returns when the group is ok.
+func startGroup(t *testing.T, kind harness.Kind, settings ...string) *group {
+	t.Helper()
+	return startMixedGroup(t, [groupSize]harness.Kind{kind, kind, kind}, settings...)
+}
+
+func startMixedGroup(t *testing.T, kinds [groupSize]harness.Kind, settings ...string) *group {
+	t.Helper()
+	g, plan := &group{t: t}, harness.PlanGroup(t)
+	for i, on := range newMachines(t, groupSize) {
+		kind := kinds[i]
+		m := &member{machine: on, disk: disks.New(t, diskSize)}
+		k := kind.With("io-threads 4", "protected-mode no", "dir "+m.disk.Path)
+		k.Host = on.host
+		k.Command = func(t testing.TB) []string { return slices.Concat(on.enter, kind.Command(t)) }
+		m.Member = plan.Plan(k)
+		g.members = append(g.members, m)
+	}
+	for _, m := range g.members {
+		m.Start(settings...)
+	}
+	t.Cleanup(g.thawAll) // first, because a process cannot die while it waits for its disk
+	g.awaitOK()
+	return g
+}
+
+// others returns the members without one.
+func (g *group) others(m *member) []*member {
+	return slices.DeleteFunc(slices.Clone(g.members), func(other *member) bool { return other == m })
+}
+
+// info returns INFO of a server, or nothing if it does not answer soon.
+func info(addr string) testkit.Info {
+	reply, _ := ask(addr, time.Second, "INFO", "quorum", "replication", "persistence")
+	return testkit.ParseInfo(reply.Text)
+}
+
+// await waits until cond holds. It fails at once if a server has crashed.
+func (g *group) await(what string, cond func() bool) {
+	g.t.Helper()
+	for began := time.Now(); !cond(); time.Sleep(10 * time.Millisecond) {
+		g.checkCrashes()
+		if time.Since(began) > patience {
+			g.t.Fatalf("not within %v: %s\n%s", patience, what, g.describe())
+		}
+	}
+}
+
+// checkCrashes fails if the Go runtime has ended a server.
+func (g *group) checkCrashes() {
+	g.t.Helper()
+	for _, m := range g.members {
+		if !m.Runs() && m.Process.State().ExitCode() > 1 {
+			g.t.Fatalf("%s has crashed", m.Listed)
+		}
+	}
+}
+
+func (g *group) describe() string {
+	var text strings.Builder
+	for _, m := range g.members {
+		reply, _ := ask(m.Addr, time.Second, "INFO", "quorum")
+		fmt.Fprintf(&text, "%s, running %v: %v\n", m.Listed, m.Runs(), strings.Fields(reply.Text))
+	}
+	return text.String()
+}
+
+// awaitOK waits until all members have loaded their data, vote and follow the same leader, and returns that.
+func (g *group) awaitOK() (leader *member) {
+	g.t.Helper()
+	g.await("the state ok on all members", func() bool {
+		leader = nil
+		terms := map[string]bool{}
+		for _, m := range g.members {
+			fields := info(m.Addr)
+			whole := fields["quorum_state"] == "ok" && fields["quorum_voters"] == fmt.Sprint(groupSize)
+			if !whole || fields["master_link_status"] == "down" {
+				return false
+			}
+			if fields["role"] == "master" {
+				leader = m
+			}
+			terms[fields["quorum_term"]] = true
+		}
+		return leader != nil && len(terms) == 1
+	})
+	return leader
+}
+
+// awaitLeader waits until one of some members serves, and returns it.
+func (g *group) awaitLeader(among ...*member) *member {
+	g.t.Helper()
+	found := -1
+	g.await("a leader", func() bool {
+		found = slices.IndexFunc(among, func(m *member) bool { return info(m.Addr)["role"] == "master" })
+		return found >= 0
+	})
+	return among[found]
+}
+
+// must repeats commands until the group has answered them all without an error, and returns the replies.
+func (g *group) must(commands ...[]string) (replies []testkit.Reply) {
+	g.t.Helper()
+	turn := 0
+	g.await(fmt.Sprintf("a reply to %.100q", commands[0]), func() bool {
+		turn++
+		c, err := dial(g.members[turn%groupSize].Public.Addr, patience/4)
+		if err != nil {
+			return false
+		}
+		defer c.Close()
+		replies, err = c.pipeline(commands...)
+		return err == nil && !slices.ContainsFunc(replies, testkit.Reply.IsError)
+	})
+	return replies
+}
+
+// do is must for one command.
+func (g *group) do(args ...string) testkit.Reply {
+	g.t.Helper()
+	return g.must(args)[0]
+}
+
+// compareDigests waits until the members and some other servers stand at the same offset, and compares their data.
+func (g *group) compareDigests(addrs ...string) {
+	g.t.Helper()
+	for _, m := range g.members {
+		addrs = append(addrs, m.Addr)
+	}
+	var digests []string
+	g.await("the same offset on all servers", func() bool {
+		before := commonPosition(addrs)
+		digests = nil
+		for _, addr := range addrs {
+			if reply, err := ask(addr, patience, "DEBUG", "DIGEST"); err == nil && !reply.IsError() {
+				digests = append(digests, reply.Text)
+			}
+		}
+		return before != "" && len(digests) == len(addrs) && commonPosition(addrs) == before
+	})
+	if len(slices.Compact(slices.Clone(digests))) != 1 {
+		g.t.Fatalf("%v have the digests %v", addrs, digests)
+	}
+}
+
+// commonPosition returns the replication ID and offset that all servers have, or "" if they differ.
+func commonPosition(addrs []string) (common string) {
+	for _, addr := range addrs {
+		fields := info(addr)
+		position := fields["master_replid"] + ":" + fields["master_repl_offset"]
+		current := fields["loading"] == "0" && fields["master_link_status"] != "down"
+		if !current || common != "" && position != common {
+			return ""
+		}
+		common = position
+	}
+	return common
+}
+
+// sever drops the packets between m and some others, in both directions.
+func (g *group) sever(m *member, others ...*member) {
+	for _, other := range others {
+		m.machine.drop(g.t, other.machine)
+		other.machine.drop(g.t, m.machine)
+	}
+}
+
+func (g *group) isolate(m *member) { g.sever(m, g.others(m)...) }
+
+// reconnect ends all partitions.
+func (g *group) reconnect() {
+	for _, m := range g.members {
+		for _, other := range g.others(m) {
+			m.machine.deliver(g.t, other.machine)
+		}
+	}
+}
+
+// pause returns when no thread of the members runs any more.
+func (g *group) pause(members ...*member) {
+	for _, m := range members {
+		m.Process.Pause()
+		m.paused = true
+	}
+	for _, m := range members {
+		g.await("the stop of "+m.Listed, m.stopped)
+	}
+}
+
+func (m *member) stopped() bool {
+	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/stat", m.Process.Pid))
+	return !slices.ContainsFunc(threads, func(path string) bool {
+		stat, err := os.ReadFile(path)
+		return err == nil && !strings.Contains(string(stat), ") T ")
+	})
+}
+
+func (g *group) killAll() {
+	for _, m := range g.members {
+		m.Kill()
+	}
+}
+
+// restart kills the members, and starts them again.
+func restart(members ...*member) {
+	for _, m := range members {
+		m.Kill()
+	}
+	for _, m := range members {
+		m.Restart()
+	}
+}
+
+func (m *member) resume() {
+	if m.paused && m.Runs() {
+		m.Process.Resume()
+	}
+	m.paused = false
+}
+
+// cutPower ends the members, and their disks lose what was not synced. It stops the processes first, because a sync
+// that meets the cut may report a success that nobody would hear of on a real machine.
+func (g *group) cutPower(members ...*member) {
+	g.pause(members...)
+	for _, m := range members {
+		m.disk.Cut()
+		m.Kill()
+		m.disk.Restore()
+		m.paused = false
+	}
+}
+
+func (m *member) freeze() {
+	m.disk.Freeze()
+	m.frozen = true
+}
+
+func (g *group) thawAll() {
+	for _, m := range g.members {
+		if m.frozen {
+			m.disk.Thaw()
+			m.frozen = false
+		}
+	}
+}
+
+// folder holds the member's log and snapshots.
+func (m *member) folder() string { return filepath.Join(m.disk.Path, "quorum") }
+
+// terminate sends SIGTERM, and waits for an orderly exit.
+func (g *group) terminate(m *member) {
+	g.t.Helper()
+	testkit.NoError(g.t, syscall.Kill(m.Process.Pid, syscall.SIGTERM))
+	if code := m.Process.WaitExit(patience); code != 0 {
+		g.t.Fatalf("%s has ended with exit code %d", m.Listed, code)
+	}
+}
+
+// logged counts how often a text stands in the members' logs.
+func (g *group) logged(text string) (count int) {
+	for _, m := range g.members {
+		count += strings.Count(m.Process.Log(), text)
+	}
+	return count
+}

@@ -1,0 +1,128 @@
+package quorum
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+
+	"sigrun/internal/testkit"
+)
+
+// insideMark is set for a test process that has a network namespace to itself.
+const insideMark = "SIGRUN_IN_NAMESPACE"
+
+// errNoNamespace says why this process has no network namespace to itself. It is nil if it has one.
+var errNoNamespace error
+
+// enterNamespace runs the test binary again in a new network namespace, and exits. It returns if this is that second
+// process, or if there can be none. All links vanish with the processes, however those end.
+func enterNamespace() error {
+	if os.Getenv(insideMark) != "" {
+		return run("ip", "link", "set", "lo", "up")
+	}
+	if err := run("unshare", "--net", "nsenter", "ip", "link", "add", "type", "veth"); err != nil {
+		return err
+	}
+	runtime.LockOSThread() // the child dies with this thread
+	again := exec.Command(os.Args[0], os.Args[1:]...)
+	again.Env = append(os.Environ(), insideMark+"=1")
+	again.Stdout, again.Stderr = os.Stdout, os.Stderr
+	again.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET, Pdeathsig: syscall.SIGKILL}
+	err := again.Run()
+	if _, ran := errors.AsType[*exec.ExitError](err); err == nil || ran {
+		os.Exit(again.ProcessState.ExitCode())
+	}
+	return err
+}
+
+func needNamespaces(t testing.TB) {
+	t.Helper()
+	testkit.Long(t, "it needs network namespaces")
+	if errNoNamespace != nil {
+		testkit.NotRun(t, fmt.Errorf("no network namespaces: %w", errNoNamespace))
+	}
+}
+
+func run(words ...string) error {
+	if out, err := exec.Command(words[0], words[1:]...).CombinedOutput(); err != nil {
+		return fmt.Errorf("%s: %w: %s", words, err, out)
+	}
+	return nil
+}
+
+// machine is a network namespace. The zero value is the test's own.
+type machine struct {
+	host  string
+	mac   string
+	enter []string // a command that runs another one there
+}
+
+// ip runs the lines of text as commands of ip.
+func (m machine) ip(t testing.TB, format string, args ...any) {
+	t.Helper()
+	words, text := slices.Concat(m.enter, []string{"ip", "-batch", "-"}), fmt.Sprintf(format, args...)
+	cmd := exec.Command(words[0], words[1:]...)
+	cmd.Stdin = strings.NewReader(text + "\n")
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("ip %s: %v: %s", text, err, out)
+	}
+}
+
+// subnets counts the networks of this process, so that tests can run in parallel.
+var subnets atomic.Uint32
+
+// newMachines returns namespaces on a new bridge, to which the test has access.
+func newMachines(t testing.TB, count int) (machines []machine) {
+	t.Helper()
+	needNamespaces(t)
+	var here machine
+	n := subnets.Add(1)
+	subnet := fmt.Sprintf("10.%d.%d.", n/256, n%256)
+	// Without an address of its own, a bridge changes it with its ports.
+	here.ip(t, "link add name switch%d address 02:00:00:00:01:00 up type bridge", n)
+	here.ip(t, "address add %s100/24 dev switch%d", subnet, n)
+	for i := 1; i <= count; i++ {
+		pid := holdNamespace(t)
+		m := machine{
+			host: subnet + strconv.Itoa(i), mac: fmt.Sprintf("02:00:00:00:00:%02x", i),
+			enter: []string{"nsenter", "--net", "--target", pid},
+		}
+		here.ip(t, "link add name port%d-%d master switch%[1]d up type veth peer name eth netns %[3]s", n, i, pid)
+		m.ip(t, "address add %s/24 dev eth\nlink set eth address %s up\nlink set lo up", m.host, m.mac)
+		machines = append(machines, m)
+	}
+	return machines
+}
+
+// holdNamespace starts a process that keeps a new namespace alive until the test ends, and returns its ID.
+func holdNamespace(t testing.TB) (pid string) {
+	holder := exec.Command("cat")
+	holder.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET}
+	input, err := holder.StdinPipe()
+	testkit.NoError(t, err)
+	testkit.NoError(t, holder.Start())
+	t.Cleanup(func() {
+		_ = input.Close()
+		_ = holder.Wait() // its exit code tells nothing
+	})
+	return strconv.Itoa(holder.Process.Pid)
+}
+
+// drop makes the packets from m to another machine vanish, by sending them to a hardware address that nobody has. The
+// test still reaches both.
+func (m machine) drop(t testing.TB, to machine) {
+	m.ip(t, "neighbour replace %s dev eth lladdr 02:00:00:00:00:00", to.host)
+}
+
+// deliver ends drop.
+func (m machine) deliver(t testing.TB, to machine) {
+	m.ip(t, "neighbour replace %s dev eth lladdr %s", to.host, to.mac)
+}

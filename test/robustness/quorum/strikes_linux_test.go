@@ -1,0 +1,154 @@
+package quorum
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"sigrun/internal/base/rng"
+	"sigrun/internal/testkit"
+)
+
+// fault is something that happens to a group. striker.heal ends it.
+type fault struct {
+	name   string
+	strike func(s *striker, victim *member)
+	// destroys says that the victim loses its files. The group has to be ok before, and nothing else may fail.
+	destroys bool
+}
+
+var faults = []fault{
+	{name: "full partition", strike: func(s *striker, m *member) { s.isolate(m) }},
+	{name: "partial partition", strike: func(s *striker, m *member) { s.sever(m, oneOf(s.chance, s.others(m))) }},
+	{name: "one-way partition", strike: (*striker).dropOneWay},
+	{name: "SIGSTOP", strike: func(s *striker, m *member) { s.pause(m) }},
+	{name: "SIGKILL", strike: func(_ *striker, m *member) { m.Kill() }},
+	{name: "SIGTERM", strike: func(s *striker, m *member) { s.terminate(m) }},
+	{name: "FAILOVER", strike: func(_ *striker, m *member) { _, _ = ask(m.Public.Addr, time.Second, "FAILOVER") }},
+	{name: "power cut of one", strike: func(s *striker, m *member) { s.cutPower(m) }},
+	{name: "power cut of all", strike: func(s *striker, _ *member) { s.cutPower(s.running()...) }},
+	{name: "wipe", strike: (*striker).wipe, destroys: true},
+	{name: "damage", strike: (*striker).damage, destroys: true},
+}
+
+func oneOf[T any](chance *rng.Source, all []T) T { return all[chance.Uint64n(uint64(len(all)))] }
+
+// striker causes random faults.
+type striker struct {
+	*group
+	chance *rng.Source
+	deck   []fault // those that come next; each kind comes once before any comes again
+	counts map[string]int
+	log    []string // of the present round
+}
+
+func (s *striker) draw() fault {
+	if len(s.deck) == 0 {
+		s.deck = slices.Clone(faults)
+	}
+	i := int(s.chance.Uint64n(uint64(len(s.deck))))
+	f := s.deck[i]
+	s.deck = slices.Delete(s.deck, i, i+1)
+	return f
+}
+
+func (s *striker) note(format string, args ...any) {
+	s.log = append(s.log, time.Now().Format(time.StampMilli)+" "+fmt.Sprintf(format, args...))
+}
+
+func (s *striker) sleepUpTo(limit time.Duration) {
+	time.Sleep(time.Duration(s.chance.Uint64n(uint64(limit))))
+}
+
+func (s *striker) running() []*member {
+	return slices.DeleteFunc(slices.Clone(s.members), func(m *member) bool { return !m.Runs() || m.paused })
+}
+
+// episode strikes a group that is ok, mostly at its leader. Sometimes a second fault meets the first, or the recovery
+// from it. All faults have ended when it returns.
+func (s *striker) episode() {
+	const longest = 2500 * time.Millisecond // well beyond an election
+	leader, f := s.awaitOK(), s.draw()
+	s.apply(f, oneOf(s.chance, append(s.running(), leader, leader)))
+	s.sleepUpTo(longest)
+	if second := oneOf(s.chance, faults); !f.destroys && !second.destroys && s.chance.Uint64n(2) == 0 {
+		if len(s.running()) == 0 || s.chance.Uint64n(2) == 0 {
+			s.heal()
+			s.sleepUpTo(longest / 4)
+		}
+		s.apply(second, oneOf(s.chance, s.running()))
+		s.sleepUpTo(longest)
+	}
+	s.heal()
+}
+
+func (s *striker) apply(f fault, victim *member) {
+	s.note("%s at %s", f.name, victim.Listed)
+	s.counts[f.name]++
+	f.strike(s, victim)
+}
+
+func (s *striker) heal() {
+	s.checkCrashes()
+	s.note("the faults end")
+	s.reconnect()
+	for _, m := range s.members {
+		m.resume()
+		if !m.Runs() {
+			m.Restart()
+		}
+	}
+}
+
+// dropOneWay drops all that m sends, or all that it should receive.
+func (s *striker) dropOneWay(m *member) {
+	outgoing := s.chance.Uint64n(2) == 0
+	for _, other := range s.others(m) {
+		if outgoing {
+			m.machine.drop(s.t, other.machine)
+		} else {
+			other.machine.drop(s.t, m.machine)
+		}
+	}
+}
+
+func (s *striker) wipe(m *member) {
+	m.Kill()
+	testkit.NoError(s.t, os.RemoveAll(m.folder()))
+}
+
+// damage removes a segment or a snapshot, cuts it, or flips one of its bits.
+func (s *striker) damage(m *member) {
+	const used = 64 << 10 // beyond that, a segment may well hold only zeros
+	m.Kill()
+	files, err := filepath.Glob(filepath.Join(m.folder(), "s*-[0-9]*"))
+	testkit.NoError(s.t, err)
+	path := oneOf(s.chance, files)
+	content, err := os.ReadFile(path)
+	testkit.NoError(s.t, err)
+	at := s.chance.Uint64n(uint64(min(len(content), used)))
+	how := oneOf(s.chance, []string{"removed", "cut", "flipped"})
+	switch how {
+	case "removed":
+		err = os.Remove(path)
+	case "cut":
+		err = os.Truncate(path, int64(at))
+	case "flipped":
+		content[at] ^= 1 << s.chance.Uint64n(8)
+		err = os.WriteFile(path, content, 0o600)
+	}
+	testkit.NoError(s.t, err)
+	s.note("%s is %s at byte %d", filepath.Base(path), how, at)
+}
+
+func (s *striker) String() string {
+	var all []string
+	for _, name := range slices.Sorted(maps.Keys(s.counts)) {
+		all = append(all, fmt.Sprint(name, " ", s.counts[name]))
+	}
+	return strings.Join(all, ", ")
+}

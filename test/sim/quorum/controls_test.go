@@ -1,0 +1,59 @@
+package quorum
+
+import (
+	"os"
+	"testing"
+
+	"sigrun/test/robustness/variants"
+	"sigrun/test/sim"
+)
+
+func TestControlsOfTheDriver(t *testing.T) {
+	for name, c := range map[string]struct {
+		flaws flaws
+		want  sim.Invariant
+	}{
+		"skip the lease check": {flaws{skipsLeaseCheck: true}, readsAreFresh},
+		"keep held output":     {flaws{keepsHeldOutput: true}, losesNothing},
+	} {
+		t.Run(name, func(t *testing.T) {
+			sim.Control(t, c.want, func(w *sim.World) {
+				g := randomGroup(w)
+				g.flaws = c.flaws
+				g.play()
+			})
+		})
+	}
+}
+
+// bugs are those of variants.QuorumBugs, with the invariant that each must break.
+var bugs = map[string]sim.Invariant{
+	"release before the commit":           losesNothing,
+	"skip the wait for the lease":         oneLeader,
+	"acknowledge before the sync":         losesNothing,
+	"keep a deposed leader's data":        showsCommitted,
+	"forward proposals":                   keepsRunning, // the members find the wrong offset
+	"keep the identity of a wiped member": losesNothing,
+	"take damage for a torn end":          losesNothing,
+	"found with only a majority":          oneGroup,
+	"name a snapshot before its commit":   snapshotsCommitted,
+}
+
+// The test builds itself again from the patched source, and that copy tries each bug.
+func TestControlsOfTheNode(t *testing.T) {
+	if os.Getenv(variants.QuorumBugVariable) == "" {
+		t.Setenv(variants.QuorumBugVariable, "none")
+		output, err := variants.RunTest(t, t.Name(), variants.QuorumBugs...)
+		t.Log(output)
+		if err != nil {
+			t.Error(err)
+		}
+		return
+	}
+	for bug, want := range bugs {
+		t.Run(bug, func(t *testing.T) {
+			t.Setenv(variants.QuorumBugVariable, bug)
+			sim.Control(t, want, func(w *sim.World) { randomGroup(w).play() })
+		})
+	}
+}
