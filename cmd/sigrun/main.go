@@ -28,6 +28,7 @@ var applets = []applet{
 	{"cli", "talk to a server: sigrun cli [OPTION]... [COMMAND [ARG]...]", runCLI},
 	{"sentinel", "monitor servers and fail over: sigrun sentinel FILE", runSentinel},
 	{"cluster", "run a local cluster for development: sigrun cluster up", runCluster},
+	{"quorum", "run a local quorum group for development: sigrun quorum up", runQuorum},
 	{"benchmark", "measure a server: sigrun benchmark [OPTIONS] [COMMAND ARGS...]", runBenchmark},
 	{"check-rdb", "check an RDB file: sigrun check-rdb FILE", runCheckRDB},
 	{"check-aof", "check an append-only file: sigrun check-aof [--fix] FILE", runCheckAOF},

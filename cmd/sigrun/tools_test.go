@@ -163,6 +163,7 @@ func TestUsageAndVersions(t *testing.T) {
 		{"cli --version", 0, "valkey-cli 9.1."},
 		{"benchmark --version", 0, "valkey-benchmark 9.1."},
 		{"cluster --help", 0, "cluster up [OPTION]"},
+		{"quorum --help", 0, "quorum up [OPTION]"},
 		{"cluster down", 1, "the only subcommand"},
 		{"check-rdb -v", 0, "valkey-check-rdb v=9.1."},
 		{"check-rdb f --biggest -1", 1, "Usage:"},

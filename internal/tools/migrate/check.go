@@ -59,7 +59,7 @@ func check(ctx context.Context, j *job, src, dst *survey) (*Report, error) {
 
 	// The first two set Method and WayBack, which the others read.
 	for _, rule := range []func(){
-		c.method, c.wayBack, c.roles, c.targetData, c.addresses, c.capacity,
+		c.method, c.wayBack, c.groups, c.roles, c.targetData, c.addresses, c.capacity,
 		c.modules, c.types, c.definitions, c.users, c.settings, c.version,
 	} {
 		rule()
@@ -101,7 +101,7 @@ func (c *checker) method() {
 		return
 	}
 	c.Method = byScan
-	if obstacle != nil {
+	if obstacle != nil && !inGroup(c.dst.info) { // groups has better advice
 		c.warn("Replication is not possible (%v).", obstacle)
 	}
 	c.warn("A copy by SCAN is consistent only once writes have stopped, " +
@@ -116,6 +116,9 @@ func (c *checker) wayBack() {
 	}
 	if c.Method == byReplication && !c.options.NoWayBack {
 		obstacle := cmp.Or(c.src.noFailover, c.src.noConfig, c.dst.noPsync)
+		if inGroup(c.src.info) {
+			obstacle = errGroupLeads
+		}
 		c.WayBack = obstacle == nil
 		if !c.WayBack {
 			c.refuse("The source could not follow the target afterwards (%v). "+
@@ -149,12 +152,10 @@ func (c *checker) roles() {
 	if c.Method == byFailover { // any node may be checked against any Sigrun
 		return
 	}
-	if src.IsReplica() {
-		c.refuse("The source is a replica of %s. Migrate from the primary.", primaryOf(src))
-	}
+	c.primary("source", src, "Migrate from the primary.")
 	canResume := c.Method == byReplication && attached(c.options.Source, src, dst)
-	if dst.IsReplica() && !canResume {
-		c.refuse("The target is a replica of %s. Send it REPLICAOF NO ONE first.", primaryOf(dst))
+	if !canResume {
+		c.primary("target", dst, "Send it REPLICAOF NO ONE first.")
 	}
 	c.standalone("source", c.src, "Only --check and verify work there. "+howToReplace)
 	c.standalone("target", c.dst, "This tool fills only standalone servers.")
@@ -347,6 +348,9 @@ func (c *checker) settings() {
 		return
 	}
 	names := strings.Fields(comparedSettings)
+	if inGroup(c.dst.info) {
+		names = slices.DeleteFunc(names, func(name string) bool { return slices.Contains(groupIgnores, name) })
+	}
 	for name := range strings.FieldsSeq(moduleSettings) {
 		if !c.src.settings.Field(name).Nil && !c.dst.settings.Field(name).Nil {
 			names = append(names, name)

@@ -51,8 +51,12 @@ func newSettingChanges(conn *remote.Conn, file stateFile) *settingChanges {
 }
 
 // settingChangesOf finds the state file by the run ID, because a server forgets its settings when it restarts.
+// A quorum group keeps them under any leader, and has one replication ID for life.
 func settingChangesOf(conn *remote.Conn, info client.Info, dir stateDir) *settingChanges {
 	server := cmp.Or(info["run_id"], conn.Addr)
+	if inGroup(info) {
+		server = info["master_replid"]
+	}
 	return newSettingChanges(conn, dir.file("settings", server))
 }
 

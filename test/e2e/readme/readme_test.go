@@ -25,6 +25,8 @@ var (
 	part = regexp.MustCompile("(?ms)^```(\\w*)\n(.*?)^```$|^#+ ")
 	// fileName is the comment that a program starts with.
 	fileName = regexp.MustCompile(`^(?:#|//) (\w+\.\w+)\n`)
+	// counts is all that killLeader may print. A kill that fails would print more.
+	counts = regexp.MustCompile(`^([1-9]\d*) acknowledged, (\d+) of them stored\n$`)
 	// decoration is what a terminal does not show as text.
 	decoration = regexp.MustCompile("\r|\x1b\\[[0-9;?]*[a-zA-Z]")
 )
@@ -49,6 +51,8 @@ func TestReadme(t *testing.T) {
 		switch language, body := match[1], match[2]; {
 		case body == "":
 			r.dir = r.clone
+		case strings.Contains(body, "kill $!"):
+			r.killLeader(body)
 		case language == "sh":
 			for line := range strings.Lines(body) {
 				r.enter(strings.TrimSpace(line), "")
@@ -80,6 +84,8 @@ func (r *reader) enter(command, want string) {
 	case strings.HasPrefix(command, "make run"):
 		r.stopServer()
 		r.stopServer = r.serve(command, "bin/sigrun cli")
+	case strings.HasSuffix(command, "quorum up"):
+		r.t.Cleanup(r.serve(command, "The group is ok."))
 	case strings.HasSuffix(command, "&"):
 		r.t.Cleanup(r.serve(strings.TrimSuffix(command, "&"), "Ready to accept connections"))
 	case !strings.HasPrefix(command, "sudo "):
@@ -89,6 +95,18 @@ func (r *reader) enter(command, want string) {
 	default:
 		why := errors.New("only root can make a fresh system for: " + command)
 		r.t.Run("sudo", func(t *testing.T) { testkit.NotRun(t, why) })
+	}
+}
+
+// killLeader runs the lines that lose a group's leader under writes. They need one shell for all.
+func (r *reader) killLeader(lines string) {
+	cmd := exec.Command("sh", "-c", lines)
+	cmd.Dir = r.dir
+	out, err := cmd.CombinedOutput()
+	r.t.Logf("%s%s", lines, out)
+	found := counts.FindStringSubmatch(string(out))
+	if err != nil || found == nil || found[1] != found[2] {
+		r.t.Fatalf("error: %v, counts: %q", err, found)
 	}
 }
 

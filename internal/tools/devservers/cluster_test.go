@@ -1,4 +1,4 @@
-package devcluster
+package devservers
 
 import (
 	"context"
@@ -15,7 +15,7 @@ import (
 	"sigrun/test/harness"
 )
 
-func TestParse(t *testing.T) {
+func TestParseCluster(t *testing.T) {
 	for args, want := range map[string]string{
 		"up --shards 1":                        "[{7001 17001} {7002 17002}]",
 		"up --shards 2 --replicas 0 --port 9":  "[{9 10009} {10 10010}]",
@@ -29,8 +29,8 @@ func TestParse(t *testing.T) {
 		"down":                                 "the only subcommand",
 		"--help":                               "help requested",
 	} {
-		o, err := Parse(strings.Fields(args))
-		if got := fmt.Sprint(o.ports, err); !strings.Contains(got, want) {
+		plan, err := ParseCluster(strings.Fields(args))
+		if got := fmt.Sprint(plan, err); !strings.Contains(got, want) {
 			t.Errorf("%s: %s", args, got)
 		}
 	}
@@ -46,23 +46,27 @@ func (f onReady) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// up runs a cluster until use returns.
-func up(t *testing.T, args []string, use func()) error {
-	t.Helper()
-	patient := strings.Fields("--cluster-node-timeout 600000 --cluster-ping-interval 100")
-	o, err := Parse(append([]string{"up"}, args...))
-	testkit.NoError(t, err)
-	o.serverArgs = append(o.serverArgs, patient...)
-
+func launcher(t *testing.T) Launcher {
 	binary := testkit.SigrunBinary(t)
-	launch := func(ctx context.Context, args []string) *exec.Cmd {
+	return func(ctx context.Context, args []string) *exec.Cmd {
 		cmd := exec.CommandContext(ctx, binary, append([]string{"server"}, args...)...)
 		cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
 		return cmd
 	}
+}
+
+// up runs a cluster until use returns.
+func up(t *testing.T, args []string, use func()) error {
+	t.Helper()
+	patient := strings.Fields("--cluster-node-timeout 600000 --cluster-ping-interval 100")
+	plan, err := ParseCluster(append([]string{"up"}, args...))
+	testkit.NoError(t, err)
+	c := plan.(*cluster)
+	c.serverArgs = append(c.serverArgs, patient...)
+
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
-	return Up(ctx, o, launch, onReady(func() {
+	return Up(ctx, plan, launcher(t), onReady(func() {
 		use()
 		stop()
 	}))

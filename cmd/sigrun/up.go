@@ -11,18 +11,26 @@ import (
 	"runtime"
 	"syscall"
 
-	"sigrun/internal/tools/devcluster"
+	"sigrun/internal/tools/devservers"
 )
 
-// runCluster runs a local cluster until a signal ends it.
 func runCluster(name string, args []string) int {
-	o, err := devcluster.Parse(args)
+	return runUp(name, args, devservers.ParseCluster, devservers.ClusterUsage)
+}
+
+func runQuorum(name string, args []string) int {
+	return runUp(name, args, devservers.ParseQuorum, devservers.QuorumUsage)
+}
+
+// runUp runs local servers until a signal ends them.
+func runUp(name string, args []string, parse func([]string) (devservers.Plan, error), usage string) int {
+	plan, err := parse(args)
 	if errors.Is(err, flag.ErrHelp) {
-		fmt.Printf(devcluster.Usage, name)
+		fmt.Printf(usage, name)
 		return 0
 	}
 	if err != nil {
-		fmt.Fprintf(os.Stderr, "%s: %v\n\n"+devcluster.Usage, name, err, name)
+		fmt.Fprintf(os.Stderr, "%s: %v\n\n"+usage, name, err, name)
 		return 1
 	}
 
@@ -30,14 +38,14 @@ func runCluster(name string, args []string) int {
 	defer stop()
 	context.AfterFunc(ctx, stop) // a second signal does not wait for the nodes
 	runtime.LockOSThread()       // endWithParent watches the thread that started a process
-	if err := devcluster.Up(ctx, o, launchNode, os.Stdout); err != nil {
+	if err := devservers.Up(ctx, plan, launchNode, os.Stdout); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
 	return 0
 }
 
-// launchNode is a devcluster.Launcher that runs this program as a server.
+// launchNode is a devservers.Launcher that runs this program as a server.
 func launchNode(ctx context.Context, args []string) *exec.Cmd {
 	program, err := os.Executable()
 	c := exec.CommandContext(ctx, program, append([]string{"server"}, args...)...)

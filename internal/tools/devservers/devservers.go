@@ -1,0 +1,69 @@
+// Package devservers is "sigrun cluster up" and "sigrun quorum up": several servers on one machine, for development.
+// Each is a process of its own, so that a developer can kill one and watch the failover.
+package devservers
+
+import (
+	"context"
+	"io"
+	"os/exec"
+	"sync"
+)
+
+// Launcher prepares the process of a server. The server must shut down when ctx ends.
+type Launcher func(ctx context.Context, args []string) *exec.Cmd
+
+// Plan is a parsed command line.
+type Plan interface {
+	// run starts all processes on its own goroutine.
+	run(ctx context.Context, p *processes, out io.Writer) error
+}
+
+// Up starts the servers, and joins them unless an earlier run in the same directory has. It returns when ctx ends or no
+// server is left. Each process starts on the caller's goroutine, and none outlives the call.
+func Up(ctx context.Context, plan Plan, launch Launcher, out io.Writer) error {
+	p := &processes{launch: launch, ended: make(chan *node, maxNodes)}
+	defer p.running.Wait()
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	err := plan.run(ctx, p, out)
+	if ctx.Err() != nil {
+		return nil
+	}
+	return err
+}
+
+// processes are the servers of a run.
+type processes struct {
+	launch  Launcher
+	running sync.WaitGroup
+	ended   chan *node // each node whose process has ended
+}
+
+// startAll starts the nodes, and then calls form. It fails as soon as one of them ends.
+func (p *processes) startAll(ctx context.Context, nodes []*node, form func() error) error {
+	for _, n := range nodes {
+		if err := p.start(ctx, n); err != nil {
+			return err
+		}
+	}
+	formed := make(chan error, 1)
+	p.running.Go(func() { formed <- form() })
+	select {
+	case n := <-p.ended:
+		return n.fate()
+	case err := <-formed:
+		return err
+	}
+}
+
+// start starts a node that is not running.
+func (p *processes) start(ctx context.Context, n *node) error {
+	if err := n.start(ctx, p.launch); err != nil {
+		return err
+	}
+	p.running.Go(func() {
+		_ = n.process.Wait() // ProcessState tells the same
+		p.ended <- n
+	})
+	return nil
+}

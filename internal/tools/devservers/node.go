@@ -1,0 +1,120 @@
+package devservers
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/net/client"
+	"sigrun/internal/sys/vfs"
+)
+
+// node is one server, which may run several times.
+type node struct {
+	addr      string          // for the user's clients
+	endpoint  client.Endpoint // leads to this very server
+	questions [][]string      // commands whose replies have the form of INFO
+	dir       string
+	args, env []string
+	kill      bool // the end of the run kills it, instead of asking it to shut down
+
+	process *exec.Cmd
+	stderr  strings.Builder // why it could not start
+	info    client.Info     // its last answers
+}
+
+const (
+	host = "127.0.0.1"
+	// pollInterval is how often a starting node is asked for its state.
+	pollInterval = 50 * time.Millisecond
+)
+
+func address(port int) string { return host + ":" + strconv.Itoa(port) }
+
+// newNode returns a server with a directory that is named after its port. The user's options come after args, so that
+// they win.
+func (o *options) newNode(port int, args ...string) *node {
+	n := &node{addr: address(port), dir: filepath.Join(o.dir, strconv.Itoa(port))}
+	n.endpoint = client.Endpoint{Addr: n.addr, Password: o.password}
+	common := []string{
+		"--port", strconv.Itoa(port),
+		"--bind", host,
+		"--repl-diskless-sync-delay", "0",
+		"--shutdown-timeout", "0", // all nodes stop together, so a primary should not wait for its replicas
+		"--logfile", "server.log",
+		"--dir", n.dir,
+	}
+	n.args = slices.Concat(common, args, o.serverArgs)
+	if o.password != "" { // other users could see it among the arguments
+		n.env = []string{"SIGRUN_REQUIREPASS=" + o.password, "SIGRUN_PRIMARYAUTH=" + o.password}
+	}
+	return n
+}
+
+func (n *node) start(ctx context.Context, launch Launcher) error {
+	if err := vfs.OS("").MkdirAll(n.dir, 0o755); err != nil {
+		return err
+	}
+	n.stderr.Reset()
+	n.process = launch(ctx, n.args)
+	n.process.Env = append(n.process.Environ(), n.env...)
+	n.process.Stderr = &n.stderr
+	if n.kill {
+		n.process.Cancel = func() error { return n.process.Process.Kill() }
+	}
+	return n.process.Start()
+}
+
+func (n *node) pid() int { return n.process.Process.Pid }
+
+// fate says how the process has ended.
+func (n *node) fate() error {
+	text := fmt.Sprintf("The server at %s has ended (%s).\n%s", n.addr, n.process.ProcessState, &n.stderr)
+	return errors.New(strings.TrimSpace(text))
+}
+
+// isOurProcess is false while another server has the port. That one must never be drawn in.
+func (n *node) isOurProcess() bool { return n.info.Int("process_id") == int64(n.pid()) }
+
+// await polls the node until ready holds for its info.
+func (n *node) await(ctx context.Context, ready func() bool) error {
+	for ctx.Err() == nil {
+		err := n.refresh(ctx)
+		if reply, ok := errors.AsType[client.Error](err); ok && strings.HasPrefix(string(reply), "NOAUTH") {
+			return fmt.Errorf("The server at %s wants a password. Set it with --password.", n.endpoint)
+		}
+		if err == nil && ready() {
+			return nil
+		}
+		clock.Sleep(pollInterval)
+	}
+	return ctx.Err()
+}
+
+// refresh asks the questions again. After an error, info is empty.
+func (n *node) refresh(ctx context.Context) error {
+	n.info = nil
+	c, err := n.endpoint.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	defer context.AfterFunc(ctx, c.Close)()
+	var answers strings.Builder
+	for _, question := range n.questions {
+		reply, err := c.Do(question...)
+		if err != nil {
+			return err
+		}
+		answers.WriteString(reply.Text)
+	}
+	n.info = client.ParseInfo(answers.String())
+	return nil
+}

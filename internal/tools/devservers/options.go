@@ -1,0 +1,83 @@
+package devservers
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"math"
+	"strconv"
+	"strings"
+)
+
+// maxNodes keeps a slip of the finger from filling the machine with processes.
+const maxNodes = 100
+
+// options are those that both commands have.
+type options struct {
+	ports         []ports // one for each node
+	dir, password string
+	serverArgs    []string
+}
+
+// ports are those at which a node listens for clients, and for the other nodes.
+type ports struct{ client, peer int }
+
+// parse reads "up", the options, and those for the servers. It adds --dir and --password to flags.
+func (o *options) parse(flags *flag.FlagSet, args []string, defaultDir string) error {
+	flags.SetOutput(io.Discard)
+	flags.StringVar(&o.dir, "dir", defaultDir, "")
+	flags.StringVar(&o.password, "password", "", "")
+
+	up := len(args) > 0 && args[0] == "up"
+	if up {
+		args = args[1:]
+	}
+	if err := flags.Parse(args); err != nil {
+		return err
+	}
+	o.serverArgs = flags.Args()
+
+	switch {
+	case !up:
+		return errors.New(`the only subcommand is "up"`)
+	case flags.NArg() > 0 && !strings.HasPrefix(flags.Arg(0), "--"):
+		return fmt.Errorf("unexpected argument %q", flags.Arg(0))
+	}
+	return nil
+}
+
+// parsePorts reads an option of the form PORT[@PEER-PORT],... for count nodes. From a single entry, the others count
+// up. A peer port is by default peerOffset higher than its port.
+func parsePorts(option, text string, count, peerOffset int) (all []ports, err error) {
+	for word := range strings.SplitSeq(text, ",") {
+		var p ports
+		client, peer, hasPeer := strings.Cut(word, "@")
+		p.client, _ = strconv.Atoi(client) // nonsense fails the check of the range below
+		p.peer = p.client + peerOffset
+		if hasPeer {
+			p.peer, _ = strconv.Atoi(peer)
+		}
+		all = append(all, p)
+	}
+
+	if len(all) > 1 && len(all) != count {
+		return nil, fmt.Errorf("%s lists %d ports for %d nodes", option, len(all), count)
+	}
+	for i := len(all); i < count; i++ {
+		all = append(all, ports{all[0].client + i, all[0].peer + i})
+	}
+
+	for _, p := range all {
+		switch {
+		case !isPort(p.client):
+			return nil, fmt.Errorf("%s %s: ports must be from 1 to 65535", option, text)
+		case !isPort(p.peer):
+			return nil, fmt.Errorf("%s %s: the ports between the nodes (%d higher) must be from 1 to 65535",
+				option, text, peerOffset)
+		}
+	}
+	return all, nil
+}
+
+func isPort(n int) bool { return n >= 1 && n <= math.MaxUint16 }

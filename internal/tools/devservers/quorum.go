@@ -1,0 +1,125 @@
+package devservers
+
+import (
+	"flag"
+	"fmt"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"time"
+
+	"sigrun/internal/base/rng"
+	"sigrun/internal/sys/vfs"
+)
+
+// QuorumUsage is the help text of "sigrun quorum". It takes the name of the program.
+const QuorumUsage = `Usage: %s up [OPTION]... [-- SERVER-OPTION...]
+
+Runs a quorum group of three members on 127.0.0.1 for development, until you press Ctrl-C.
+
+  --port PORT        the first member's port, from which the others count up; 7101 by default.
+                     Or a list for all members: PORT[@QUORUM-PORT],...
+  --local-port PORT  likewise for the ports that do not lead to the leader; 7201 by default
+  --dir DIR          where the members keep their secret, data and logs; ./sigrun-quorum by default
+  --password TEXT    require this password
+  --restart 3s       how long a member that has ended stays down
+`
+
+const (
+	groupSize = 3
+	// quorumPortOffset is the distance between a member's port and its quorum port, unless --port names both.
+	quorumPortOffset = 10000
+	secretLength     = 64 // in hexadecimal digits
+)
+
+// The files in a group's directory, beside the directories of the members.
+const (
+	secretFile  = "secret"
+	membersFile = "members"
+	leaderFile  = "leader.pid"
+)
+
+// group is the Plan of "sigrun quorum up".
+type group struct {
+	options
+	localPorts []ports
+	restart    time.Duration
+}
+
+// ParseQuorum reads the words after "quorum". It returns [flag.ErrHelp] if they ask for [QuorumUsage].
+func ParseQuorum(args []string) (Plan, error) {
+	g := &group{}
+	flags := flag.NewFlagSet("", flag.ContinueOnError)
+	portList := flags.String("port", "7101", "")
+	localPortList := flags.String("local-port", "7201", "")
+	flags.DurationVar(&g.restart, "restart", 3*time.Second, "")
+	err := g.parse(flags, args, "sigrun-quorum")
+	if err != nil {
+		return nil, err
+	}
+	if g.ports, err = parsePorts("--port", *portList, groupSize, quorumPortOffset); err != nil {
+		return nil, err
+	}
+	g.localPorts, err = parsePorts("--local-port", *localPortList, groupSize, 0)
+	return g, err
+}
+
+// members returns the nodes. Its first call for a directory makes their secret.
+func (g *group) members() (nodes []*node, err error) {
+	if err := vfs.OS("").MkdirAll(g.dir, 0o755); err != nil {
+		return nil, err
+	}
+	secret, err := g.keep(secretFile, rng.Hex(secretLength))
+	if err != nil {
+		return nil, err
+	}
+	list, err := g.keep(membersFile, g.list())
+	if err != nil {
+		return nil, err
+	}
+	if list != g.list() {
+		return nil, fmt.Errorf("%s holds a group with other members: %s. "+
+			"Repeat the options that made it, remove it, or choose another --dir.", g.dir, list)
+	}
+
+	for i, p := range g.ports {
+		localPort := g.localPorts[i].client
+		n := g.newNode(p.client,
+			"--quorum-members", list,
+			"--quorum-local-port", strconv.Itoa(localPort),
+			"--save", "", // the group has files of its own
+		)
+		n.env = append(n.env, "SIGRUN_QUORUM_SECRET="+secret)
+		// A member loses nothing that way. A leader that shuts down would wait for a successor that is stopping too.
+		n.kill = true
+		n.endpoint.Addr = address(localPort)
+		n.questions = [][]string{{"INFO", "server", "replication", "quorum"}}
+		nodes = append(nodes, n)
+	}
+	return nodes, nil
+}
+
+// list is the value of quorum-members.
+func (g *group) list() string {
+	var words []string
+	for _, p := range g.ports {
+		words = append(words, address(p.client)+"@"+strconv.Itoa(p.peer))
+	}
+	return strings.Join(words, " ")
+}
+
+func (g *group) path(name string) string { return filepath.Join(g.dir, name) }
+
+// keep returns the line that an earlier run has left in a file. If there is no such file, it stores and returns line.
+func (g *group) keep(name, line string) (string, error) {
+	if !vfs.Exists(vfs.OS(""), g.path(name)) {
+		return line, g.store(name, line)
+	}
+	text, err := vfs.ReadFile(vfs.OS(""), g.path(name))
+	return strings.TrimSpace(string(text)), err
+}
+
+// store replaces a file, which only the user may read.
+func (g *group) store(name, line string) error {
+	return vfs.WriteFileAtomic(vfs.OS(""), g.path(name), []byte(line+"\n"), 0o600)
+}

@@ -1,0 +1,144 @@
+package devservers
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+
+	"sigrun/internal/testkit"
+	"sigrun/test/harness"
+)
+
+func TestParseQuorum(t *testing.T) {
+	for args, want := range map[string]string{
+		"up":                    "[{7101 17101} {7102 17102} {7103 17103}] sigrun-quorum",
+		"up --local-port 60000": "[{60000 60000} {60001 60001} {60002 60002}]",
+		"up --local-port 1,2":   "--local-port lists 2 ports for 3 nodes",
+		"up --port 55534":       "must be from 1 to 65535",
+		"up --shards 1":         "not defined",
+	} {
+		plan, err := ParseQuorum(strings.Fields(args))
+		if got := fmt.Sprint(plan, err); !strings.Contains(got, want) {
+			t.Errorf("%s: %s", args, got)
+		}
+	}
+}
+
+// terminal shows the output of Up.
+type terminal struct {
+	mu     sync.Mutex
+	unread string
+}
+
+func (term *terminal) Write(p []byte) (int, error) {
+	term.mu.Lock()
+	defer term.mu.Unlock()
+	term.unread += string(p)
+	return len(p), nil
+}
+
+// await reads up to the end of text.
+func (term *terminal) await(t *testing.T, text string) {
+	t.Helper()
+	harness.Await(t, "the output "+text, func() bool {
+		term.mu.Lock()
+		defer term.mu.Unlock()
+		_, rest, found := strings.Cut(term.unread, text)
+		if found {
+			term.unread = rest
+		}
+		return found
+	})
+}
+
+// quorumUp runs a group in the background. stop returns the result of Up.
+func quorumUp(t *testing.T, args string) (term *terminal, stop func() error) {
+	plan, err := ParseQuorum(strings.Fields("up " + args + " -- --quorum-timeout 60000"))
+	testkit.NoError(t, err)
+	ctx, cancel := context.WithCancel(t.Context())
+	term, launch := &terminal{}, launcher(t)
+	result := make(chan error, 1)
+	go func() { result <- Up(ctx, plan, launch, term) }()
+	stop = sync.OnceValue(func() error {
+		cancel()
+		return <-result
+	})
+	t.Cleanup(func() { _ = stop() })
+	return term, stop
+}
+
+func TestGroupOutlivesItsLeaderAndKeepsItsData(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("files have no modes")
+	}
+	t.Parallel()
+	var addrs, ports, localPorts []string
+	for range groupSize {
+		port := testkit.FreePort(t)
+		addrs = append(addrs, address(port))
+		ports = append(ports, fmt.Sprint(port, "@", testkit.FreePort(t)))
+		localPorts = append(localPorts, strconv.Itoa(testkit.FreePort(t)))
+	}
+	login := func(addr string) *harness.Node {
+		n := harness.Attach(t, addr)
+		n.Expect("-NOAUTH", "PING")
+		n.Do("AUTH", "secret")
+		return n
+	}
+	dir := t.TempDir()
+	common := "--password secret --restart 1s --dir " + dir + " --local-port " + strings.Join(localPorts, ",")
+	args := common + " --port " + strings.Join(ports, ",")
+
+	term, stop := quorumUp(t, args)
+	term.await(t, "The group is ok.")
+	login(addrs[1]).Do("SET", "k", "v")
+	secret, err := os.Stat(filepath.Join(dir, secretFile))
+	if err != nil || secret.Mode().Perm() != 0o600 {
+		t.Errorf("others may read the secret: %v, %v", secret, err)
+	}
+
+	for range 2 { // the second time shows that the first victim has come back
+		leader := login(addrs[1]).Info("server", "quorum")
+		killLeader(t, dir, leader["process_id"])
+		term.await(t, "The server at "+leader["quorum_self"]+" has ended")
+		term.await(t, "The new leader is ")
+		term.await(t, "The group is ok again.")
+	}
+	testkit.NoError(t, stop())
+	if _, err := os.Stat(filepath.Join(dir, leaderFile)); err == nil {
+		t.Error("the number of an ended process stays behind")
+	}
+
+	term, stop = quorumUp(t, args)
+	term.await(t, "The group is ok.")
+	login(addrs[2]).Expect("$1\r\nv", "GET", "k")
+	testkit.NoError(t, stop())
+
+	slices.Reverse(ports)
+	plan, err := ParseQuorum(strings.Fields("up " + common + " --port " + strings.Join(ports, ",")))
+	testkit.NoError(t, err)
+	if _, err := plan.(*group).members(); !strings.Contains(fmt.Sprint(err), "holds a group with other members") {
+		t.Errorf("with other ports: %v", err)
+	}
+}
+
+// killLeader kills the process that the leader's file names, which must be want.
+func killLeader(t *testing.T, dir, want string) {
+	text, err := os.ReadFile(filepath.Join(dir, leaderFile))
+	testkit.NoError(t, err)
+	if string(text) != want+"\n" {
+		t.Fatalf("the file names the process %q, but the leader is %s", text, want)
+	}
+	pid, err := strconv.Atoi(want)
+	testkit.NoError(t, err)
+	process, err := os.FindProcess(pid)
+	testkit.NoError(t, err)
+	testkit.NoError(t, process.Kill())
+}

@@ -1,0 +1,168 @@
+package devservers
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/sys/vfs"
+)
+
+const (
+	watchInterval = 200 * time.Millisecond
+	// answerTimeout keeps a member that the user has frozen from hiding what the others do.
+	answerTimeout = time.Second
+)
+
+// supervisor tells the user what happens in a group, and starts members again that have ended.
+type supervisor struct {
+	*group
+	processes *processes
+	out       io.Writer
+	nodes     []*node
+
+	down   map[*node]int64 // when each member starts again, on the monotonic clock
+	leader int             // the process that leads, or 0
+	wasOK  bool
+}
+
+func (g *group) run(ctx context.Context, p *processes, out io.Writer) error {
+	nodes, err := g.members()
+	if err != nil {
+		return err
+	}
+	s := &supervisor{group: g, processes: p, out: out, nodes: nodes, down: map[*node]int64{}, wasOK: true}
+	fmt.Fprintf(out, "Starting %d members in %s\n", len(nodes), g.dir)
+	if err := p.startAll(ctx, nodes, func() error { return s.form(ctx) }); err != nil {
+		return err
+	}
+	defer s.forgetLeader()
+	if err := s.noteLeader(s.findLeader()); err != nil {
+		return err
+	}
+	s.announce()
+	for err == nil {
+		clock.Sleep(watchInterval)
+		err = s.watch(ctx)
+	}
+	return err
+}
+
+// form returns when the group is ok. It shows what a member says is in the way.
+func (s *supervisor) form(ctx context.Context) error {
+	shown := map[string]bool{"": true}
+	for !s.isOK() {
+		for _, n := range s.nodes {
+			if err := n.await(ctx, n.isOurProcess); err != nil {
+				return err
+			}
+			if problem := n.info["quorum_problem"]; !shown[problem] {
+				shown[problem] = true
+				fmt.Fprintf(s.out, "%s reports: %s\n", n.addr, problem)
+			}
+		}
+		clock.Sleep(pollInterval)
+	}
+	return nil
+}
+
+// isOK reports whether all members have said that the group is ok, under the same leader.
+func (s *supervisor) isOK() bool {
+	leader := s.findLeader()
+	return leader != nil && !slices.ContainsFunc(s.nodes, func(n *node) bool {
+		return n.info["quorum_state"] != "ok" || n.info["quorum_leader"] != leader.addr
+	})
+}
+
+// findLeader returns the member that has said that it serves, or nil.
+func (s *supervisor) findLeader() *node {
+	for _, n := range s.nodes {
+		if n.info["role"] == "master" && n.isOurProcess() {
+			return n
+		}
+	}
+	return nil
+}
+
+func (s *supervisor) noteLeader(n *node) error {
+	s.leader = n.pid()
+	return s.store(leaderFile, strconv.Itoa(s.leader))
+}
+
+// forgetLeader removes the number of a process that has ended, because another process may get it.
+func (s *supervisor) forgetLeader() {
+	s.leader = 0
+	_ = vfs.OS("").Remove(s.path(leaderFile)) // it may be gone already
+}
+
+func (s *supervisor) announce() {
+	for i, n := range s.nodes {
+		role := "follower"
+		if n.pid() == s.leader {
+			role = "leader"
+		}
+		fmt.Fprintf(s.out, "  %s  local port %d  pid %d  %s\n", n.addr, s.localPorts[i].client, n.pid(), role)
+	}
+	fmt.Fprintf(s.out, "The group is ok. Each member's port leads to the leader. Try: sigrun cli -p %d\n"+
+		"To see a failover: kill -9 $(cat %s)\n"+
+		"Ctrl-C stops the group and keeps the data.\n", s.ports[1].client, s.path(leaderFile))
+}
+
+// watch reports and repairs what has changed since its last call. It fails when ctx has ended.
+func (s *supervisor) watch(ctx context.Context) error {
+	for _, n := range s.nodes {
+		limited, cancel := context.WithTimeout(ctx, answerTimeout)
+		_ = n.refresh(limited) // a silent member has no info, which is all that matters here
+		cancel()
+	}
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	for len(s.processes.ended) > 0 {
+		s.noteEnd(<-s.processes.ended)
+	}
+	return errors.Join(s.reportState(), s.restartDue(ctx))
+}
+
+func (s *supervisor) noteEnd(n *node) {
+	if n.pid() == s.leader {
+		s.forgetLeader()
+	}
+	n.info = nil
+	s.down[n] = clock.Real.Mono() + int64(s.restart)
+	fmt.Fprintln(s.out, n.fate())
+}
+
+func (s *supervisor) reportState() error {
+	if n := s.findLeader(); n != nil && n.pid() != s.leader {
+		if err := s.noteLeader(n); err != nil {
+			return err
+		}
+		fmt.Fprintf(s.out, "The new leader is %s, pid %d.\n", n.addr, n.pid())
+	}
+	ok := s.isOK()
+	if ok && !s.wasOK {
+		fmt.Fprintln(s.out, "The group is ok again.")
+	}
+	s.wasOK = ok
+	return nil
+}
+
+func (s *supervisor) restartDue(ctx context.Context) error {
+	for n, due := range s.down {
+		if clock.Real.Mono() < due {
+			continue
+		}
+		if err := s.processes.start(ctx, n); err != nil {
+			return err
+		}
+		delete(s.down, n)
+		fmt.Fprintf(s.out, "Started %s again, pid %d.\n", n.addr, n.pid())
+	}
+	return nil
+}
