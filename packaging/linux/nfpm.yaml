@@ -14,6 +14,7 @@ description: |
 contents:
   - {src: "${BUILD}/sigrun", dst: /usr/bin/sigrun, expand: true, file_info: &program {mode: 0755}}
   - {src: "${BUILD}/LICENSES", dst: /usr/share/doc/sigrun/copyright, expand: true, file_info: &public {mode: 0644}}
+  - {src: linux/quorum.conf, dst: /usr/share/sigrun/, file_info: *public}
   - {src: linux/sigrun-takeover, dst: /usr/sbin/sigrun-takeover, file_info: *program}
   - {src: linux/alternatives, dst: /usr/libexec/sigrun/alternatives, file_info: *program}
 
@@ -32,6 +33,7 @@ contents:
 
   # RPM removes only the folders that are listed.
   - {dst: /usr/share/doc/sigrun, type: dir, file_info: *program}
+  - {dst: /usr/share/sigrun, type: dir, file_info: *program}
   - {dst: /usr/libexec/sigrun, type: dir, file_info: *program}
   - {dst: /usr/lib/systemd/system/sigrun-server.service.d, type: dir, file_info: *program}
   - {dst: /usr/lib/systemd/system/sigrun-sentinel.service.d, type: dir, file_info: *program}

@@ -1,7 +1,6 @@
 package test
 
 import (
-	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -35,7 +34,9 @@ func TestChartIsValid(t *testing.T) {
 	t.Parallel()
 	output(t,
 		exec.Command(helm, "lint", "--strict", chart, "--set=metrics.enabled=true,metrics.serviceMonitor.enabled=true"))
-	for _, values := range []string{chart + "/values.yaml", "testdata/replicated.yaml", "testdata/existing.yaml"} {
+	for _, values := range []string{
+		chart + "/values.yaml", "testdata/replicated.yaml", "testdata/existing.yaml", quorumValues,
+	} {
 		output(t, validation(t, output(t, render("-f", values))))
 	}
 	plain := output(t, render("--show-only=templates/servers.yaml"))
@@ -49,6 +50,7 @@ func TestChartIsValid(t *testing.T) {
 }
 
 func TestChartRefusesUnsafeValues(t *testing.T) {
+	const group = "quorum.enabled=true,dataStorage.enabled=true,"
 	for values, want := range map[string]string{
 		"auth.enabled=true":             "open to all",
 		"auth.enable=true":              "'enable'",
@@ -57,6 +59,16 @@ func TestChartRefusesUnsafeValues(t *testing.T) {
 		"replica.sentinel.enabled=true": "'sentinel'",
 		"auth.enabled=true,auth.aclUsers.default.permissions=+get":                            "a password",
 		"auth.enabled=true,auth.aclUsers.default.permissions=+get,auth.usersExistingSecret=s": "+@all",
+
+		"quorum.enabled=true":                               "needs dataStorage.enabled",
+		group + "replica.enabled=true":                      "does not go with replica.enabled",
+		group + "quorum.members=4":                          "3, 5 or 7",
+		group + "quorum.members=1":                          "3, 5 or 7",
+		group + "quorum.localPort=9121":                     "must differ",
+		group + "quorum.spread=wide":                        "spread",
+		group + "dataStorage.persistentVolumeClaimName=old": "its own volume",
+		group + "podDisruptionBudget.maxUnavailable=2":      "a majority stays",
+		group + "readinessProbe.enabled=false":              "rolling update",
 	} {
 		if out, err := render("--set", values).CombinedOutput(); err == nil || !strings.Contains(string(out), want) {
 			t.Errorf("%s: want an error with %q, got:\n%s", values, want, out)
@@ -100,11 +112,34 @@ type probe struct {
 	HTTP struct{ Path string } `yaml:"httpGet"`
 }
 
-// start does the kubelet's part: it provides the volumes, starts the image and waits for the
-// probes. The pods share one network, so each listens on its own address.
+// await repeats the probe until its response contains want.
+func (p probe) await(t *testing.T, net network, ip, want string) {
+	t.Helper()
+	await(t, want, func() string {
+		out, _ := net.command("curl", "-siS", "--noproxy", "*", ip+":9121"+p.HTTP.Path).CombinedOutput()
+		return string(out)
+	})
+}
+
+// hosts stands in for the cluster's DNS.
+const hosts = `127.0.0.1 cache-sigrun-0.cache-sigrun-headless
+127.0.0.1 cache-sigrun-0.cache-sigrun-headless.default.svc
+127.0.0.2 cache-sigrun-1.cache-sigrun-headless.default.svc
+127.0.0.3 cache-sigrun-2.cache-sigrun-headless.default.svc
+`
+
+// start does the kubelet's part: it provides the volumes, starts the image and waits for the probes.
 func (p pod) start(t *testing.T, net network, ip string, sources map[string]files) *container {
+	c := p.create(t, net, ip, sources)
+	c.start(p.Containers[0].Args...)
+	p.awaitProbes(t, net, ip)
+	return c
+}
+
+// create provides the volumes and variables. The pods share one network, so each listens on its own address.
+func (p pod) create(t *testing.T, net network, ip string, sources map[string]files) *container {
 	c, spec := newContainer(t, net), p.Containers[0]
-	c.write("/etc/hosts", "127.0.0.1 cache-sigrun-0.cache-sigrun-headless\n")
+	c.write("/etc/hosts", hosts)
 	volumes := map[string]files{}
 	for _, v := range p.Volumes {
 		volumes[v.Name] = sources[v.ConfigMap.Name+v.Secret.Name]
@@ -118,20 +153,20 @@ func (p pod) start(t *testing.T, net network, ip string, sources map[string]file
 	for _, variable := range spec.Env {
 		c.Env = append(c.Env, variable.Name+"="+variable.Value)
 	}
-	c.start(spec.Args...)
-	for _, probe := range []probe{spec.Startup, spec.Liveness, spec.Readiness} {
-		await(t, "200 OK", func() string {
-			out, _ := net.command("curl", "-siS", "--noproxy", "*", ip+":9121"+probe.HTTP.Path).CombinedOutput()
-			return string(out)
-		})
-	}
 	return c
 }
 
+func (p pod) awaitProbes(t *testing.T, net network, ip string) {
+	spec := p.Containers[0]
+	for _, probe := range []probe{spec.Startup, spec.Liveness, spec.Readiness} {
+		probe.await(t, net, ip, "200 OK")
+	}
+}
+
 // podsOf returns the pods of the chart by name, and adds its ConfigMaps and Secrets to sources.
-func podsOf(t *testing.T, values string, sources map[string]files) map[string]pod {
+func podsOf(t *testing.T, sources map[string]files, helmArgs ...string) map[string]pod {
 	pods := map[string]pod{}
-	for document := range strings.SplitSeq(output(t, render("-f", values)), "\n---") {
+	for document := range strings.SplitSeq(output(t, render(helmArgs...)), "\n---") {
 		var o object
 		check(t, yaml.Unmarshal([]byte(document), &o))
 		switch o.Kind {
@@ -150,17 +185,22 @@ func podsOf(t *testing.T, values string, sources map[string]files) map[string]po
 	return pods
 }
 
-func TestChartRuns(t *testing.T) {
-	cert := shell(t, "openssl req -x509 -newkey ed25519 -nodes -subj /CN=sigrun -keyout key.pem")
-	existing := map[string]files{
-		"certificates": {"ca.crt": cert, "server.crt": cert, "server.key": shell(t, "cat key.pem")},
+// existingSecrets returns the Secrets that the values in testdata name.
+func existingSecrets(t *testing.T) map[string]files {
+	key := filepath.Join(t.TempDir(), "key.pem")
+	cert := shell(t, "openssl req -x509 -newkey ed25519 -nodes -subj /CN=sigrun -keyout "+key)
+	return map[string]files{
+		"certificates": {"ca.crt": cert, "server.crt": cert, "server.key": shell(t, "cat "+key)},
 		"passwords":    {"default": password, "users.conf": "user copier off"},
 	}
+}
+
+func TestChartRuns(t *testing.T) {
 	cliFlags := map[string][]string{"replicated": {"--tls", "--cacert", "/secrets/tls/ca.crt"}, "existing": nil}
 	for name, flags := range cliFlags {
 		t.Run(name, func(t *testing.T) {
-			net, sources := newNetwork(t), maps.Clone(existing)
-			pods := podsOf(t, "testdata/"+name+".yaml", sources)
+			net, sources := newNetwork(t), existingSecrets(t)
+			pods := podsOf(t, sources, "-f", "testdata/"+name+".yaml")
 			cli := func(args ...string) []string { return slices.Concat([]string{"sigrun", "cli"}, flags, args) }
 
 			primary := pods["cache-sigrun"].start(t, net, "127.0.0.1", sources)

@@ -72,6 +72,21 @@ replica:
     storageClass: ""
     accessModes: [ReadWriteOnce]
 
+# A quorum group in place of the primary: it fails over by itself, and loses no acknowledged write.
+# It needs dataStorage, and does not go with replica. The service leads to the leader through any pod.
+quorum:
+  enabled: false
+  members: 3 # 3, 5 or 7. A change also needs QUORUM ADD or REMOVE; see docs/operating/containers.md.
+  # A Secret with at least 32 random characters under secretKey. Without one, the chart generates it
+  # and keeps it across upgrades. That fails with "helm template", which Argo CD uses.
+  existingSecret: ""
+  secretKey: secret
+  # This port of a pod means that very member, as an exporter needs. 0 turns it off.
+  localPort: 6380
+  # "required" keeps a member pending until it has a node of its own; "preferred" does not.
+  # affinity.podAntiAffinity replaces both.
+  spread: required
+
 # Each pod serves /metrics and the probes on this port, without a password.
 # "enabled" adds a service for it.
 metrics:
@@ -90,9 +105,11 @@ readinessProbe: {enabled: true, initialDelaySeconds: 0, periodSeconds: 2, timeou
 
 # A pod that is told to stop keeps serving until the services have dropped it.
 preStopSeconds: 5
-# It then waits for its replicas and saves. Allow more time for many gigabytes.
+# It then waits for its replicas, or hands over in a group, and saves.
+# Allow more time for many gigabytes.
 terminationGracePeriodSeconds: 120
 
+# A quorum group always has one.
 podDisruptionBudget:
   enabled: false
   maxUnavailable: 1

@@ -48,3 +48,35 @@ metadata:
 {{- fail (printf "auth.aclUsers has no password for the user %s" (last .)) }}
 {{- end }}
 {{- end }}
+
+{{/* The pods' affinity as JSON. A group's members avoid each other, unless the values have their own podAntiAffinity. */}}
+{{- define "sigrun.affinity" -}}
+{{- $affinity := deepCopy .Values.affinity }}
+{{- if and .Values.quorum.enabled (not (hasKey $affinity "podAntiAffinity")) }}
+{{- $members := dict "matchLabels" (include "sigrun.selector" . | fromYaml) }}
+{{- $node := dict "labelSelector" $members "topologyKey" "kubernetes.io/hostname" }}
+{{- $zone := dict "labelSelector" $members "topologyKey" "topology.kubernetes.io/zone" }}
+{{- $preferred := list (dict "weight" 50 "podAffinityTerm" $zone) }}
+{{- $apart := dict }}
+{{- if eq .Values.quorum.spread "required" }}
+{{- $_ := set $apart "requiredDuringSchedulingIgnoredDuringExecution" (list $node) }}
+{{- else }}
+{{- $preferred = append $preferred (dict "weight" 100 "podAffinityTerm" $node) }}
+{{- end }}
+{{- $_ := set $apart "preferredDuringSchedulingIgnoredDuringExecution" $preferred }}
+{{- $_ := set $affinity "podAntiAffinity" $apart }}
+{{- end }}
+{{- toJson $affinity }}
+{{- end }}
+
+{{/* The lists of the NetworkPolicy as YAML. Each also lets the members of a group reach each other. */}}
+{{- define "sigrun.networkRules" -}}
+{{- $rules := deepCopy .Values.networkPolicy }}
+{{- $members := list (dict "podSelector" (dict "matchLabels" (include "sigrun.selector" . | fromYaml))) }}
+{{- range $direction, $peers := dict "ingress" "from" "egress" "to" }}
+{{- if and $.Values.quorum.enabled (hasKey $rules $direction) }}
+{{- $_ := set $rules $direction (append (get $rules $direction) (dict $peers $members "ports" (list (dict "port" 16379)))) }}
+{{- end }}
+{{- end }}
+{{- toYaml $rules }}
+{{- end }}

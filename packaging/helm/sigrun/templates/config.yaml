@@ -27,6 +27,11 @@ data:
     {{- .Values.valkeyConfig | nindent 4 }}
   primary.conf: |
     appendonly {{ .Values.dataStorage.enabled | ternary "yes" "no" }}
+    {{- if .Values.quorum.enabled }}
+    # A member writes no AOF. But the founder takes its data from one that an earlier primary has left.
+    include /members/members.conf
+    quorum-local-port {{ .Values.quorum.localPort }}
+    {{- end }}
     {{- if .Values.replica.enabled }}
     min-replicas-to-write {{ .Values.replica.minReplicasToWrite }}
     min-replicas-max-lag {{ .Values.replica.minReplicasMaxLag }}

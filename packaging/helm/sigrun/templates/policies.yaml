@@ -7,7 +7,7 @@ metadata:
   labels: {{- include "sigrun.labels" . | nindent 4 }}
   annotations: {{ toJson .Values.serviceAccount.annotations }}
 {{- end }}
-{{- if .Values.podDisruptionBudget.enabled }}
+{{- if or .Values.podDisruptionBudget.enabled .Values.quorum.enabled }}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -26,5 +26,5 @@ spec:
   podSelector:
     matchLabels: {{- include "sigrun.selector" $ | nindent 6 }}
   policyTypes: [{{ keys . | sortAlpha | join ", " | title }}]
-  {{- toYaml . | nindent 2 }}
+  {{- include "sigrun.networkRules" $ | nindent 2 }}
 {{- end }}

@@ -1,11 +1,12 @@
 {{- $v := .Values }}
 {{- $name := include "sigrun.fullname" . }}
-{{- $primary := dict "role" "primary" "suffix" "" "count" 1 }}
+{{- /* The members of a group keep the primary's names and labels, so that an upgrade can turn it into the founder. */}}
+{{- $primary := dict "role" "primary" "suffix" "" "count" ($v.quorum.enabled | ternary $v.quorum.members 1) }}
 {{- if $v.dataStorage.enabled }}
 {{- $primary = merge $primary (dict "claim" $v.dataStorage.persistentVolumeClaimName "size" $v.dataStorage.requestedSize
       "storageClass" $v.dataStorage.className "accessModes" $v.dataStorage.accessModes) }}
 {{- $_ := required "dataStorage needs requestedSize or persistentVolumeClaimName" (or $primary.claim $primary.size) }}
-{{- else if or $v.replica.enabled $v.dataStorage.persistentVolumeClaimName }}
+{{- else if and (not $v.quorum.enabled) (or $v.replica.enabled $v.dataStorage.persistentVolumeClaimName) }}
 {{- fail "set dataStorage.enabled, or the primary comes back empty after a restart" }}
 {{- end }}
 {{- $sets := list $primary }}
@@ -21,11 +22,17 @@
 {{- if $v.tls.enabled }}
 {{- $_ := set $secrets "tls" (required "tls needs existingSecret" $v.tls.existingSecret) }}
 {{- end }}
+{{- if $v.quorum.enabled }}
+{{- $_ := set $secrets "quorum" (tpl $v.quorum.existingSecret $ | default (print $name "-quorum")) }}
+{{- end }}
 
 {{- range $sets }}
 {{- $env := deepCopy $v.env }}
 {{- if $secrets.existing }}
 {{- $_ := set $env "SIGRUN_REQUIREPASS_FILE" (include "sigrun.passwordFile" (list $v.auth "default")) }}
+{{- end }}
+{{- if $secrets.quorum }}
+{{- $_ := set $env "SIGRUN_QUORUM_SECRET_FILE" (print "/secrets/quorum/" $v.quorum.secretKey) }}
 {{- end }}
 {{- if and $v.auth.enabled (eq .role "replica") }}
 {{- $_ := set $env "SIGRUN_PRIMARYAUTH_FILE" (include "sigrun.passwordFile" (list $v.auth $v.replica.replicationUser)) }}
@@ -55,10 +62,13 @@ spec:
       enableServiceLinks: false
       terminationGracePeriodSeconds: {{ $v.terminationGracePeriodSeconds }}
       securityContext: {{ toJson $v.podSecurityContext }}
-      {{- range $field := list "priorityClassName" "runtimeClassName" "nodeSelector" "tolerations" "affinity" "topologySpreadConstraints" }}
+      {{- range $field := list "priorityClassName" "runtimeClassName" "nodeSelector" "tolerations" "topologySpreadConstraints" }}
       {{- with get $v $field }}
       {{ $field }}: {{ toJson . }}
       {{- end }}
+      {{- end }}
+      {{- with include "sigrun.affinity" $ | fromJson }}
+      affinity: {{ toJson . }}
       {{- end }}
       {{- with $v.imagePullSecrets }}
       imagePullSecrets:
@@ -83,6 +93,12 @@ spec:
           ports:
             - {name: tcp, containerPort: 6379}
             - {name: metrics, containerPort: {{ $v.metrics.port }}}
+            {{- if $v.quorum.enabled }}
+            - {name: quorum, containerPort: 16379}
+            {{- with $v.quorum.localPort }}
+            - {name: local, containerPort: {{ . }}}
+            {{- end }}
+            {{- end }}
           {{- range $field, $path := dict "startupProbe" "/livez" "livenessProbe" "/livez" "readinessProbe" "/readyz" }}
           {{- $probe := get $v $field }}
           {{- if $probe.enabled }}
@@ -100,6 +116,9 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: config, mountPath: /config, readOnly: true}
+            {{- if $v.quorum.enabled }}
+            - {name: members, mountPath: /members, readOnly: true}
+            {{- end }}
             {{- range $volume, $_ := $secrets }}
             - {name: {{ $volume }}, mountPath: /secrets/{{ $volume }}, readOnly: true}
             {{- end }}
@@ -107,6 +126,9 @@ spec:
         {{- with $v.extraContainers }}{{ toYaml . | nindent 8 }}{{ end }}
       volumes:
         - {name: config, configMap: {name: {{ $name }}}}
+        {{- if $v.quorum.enabled }}
+        - {name: members, configMap: {name: {{ $name }}-members}}
+        {{- end }}
         {{- range $volume, $secret := $secrets }}
         - {name: {{ $volume }}, secret: {secretName: {{ $secret }}, defaultMode: 0440}}
         {{- end }}

@@ -18,10 +18,16 @@ kind: Service
 {{ include "sigrun.metadata" (list . "-headless") }}
 spec:
   clusterIP: None
-  publishNotReadyAddresses: true # replicas must find a primary that is waiting for them
+  publishNotReadyAddresses: true # replicas must find a primary that waits for them, and members each other
   selector: {{- include "sigrun.selector" . | nindent 4 }}
   ports:
     - {name: tcp, port: 6379}
+    {{- if .Values.quorum.enabled }}
+    - {name: quorum, port: 16379}
+    {{- with .Values.quorum.localPort }}
+    - {name: local, port: {{ . }}}
+    {{- end }}
+    {{- end }}
 {{- if .Values.metrics.enabled }}
 ---
 apiVersion: v1
