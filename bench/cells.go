@@ -116,6 +116,7 @@ var cells = slices.Concat(
 	jsonCells,
 	largeCells(),
 	replicationCells,
+	quorumCells,
 	sentinelCells,
 	searchCells,
 	ofModule("timeseries", seriesCells),

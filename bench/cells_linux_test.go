@@ -81,7 +81,7 @@ func TestCacheCells(t *testing.T) {
 }
 
 // waitingGroups mostly wait for the timers of their servers, so they can run beside the others.
-var waitingGroups = []string{"cluster", "sentinel", "slots"}
+var waitingGroups = []string{"cluster", "quorum", "sentinel", "slots"}
 
 // TestEveryCell runs the program: each cell has to come to figures for both servers.
 func TestEveryCell(t *testing.T) {
@@ -123,8 +123,12 @@ func runProgram(t *testing.T, names []string) []row {
 	return figures.Cells
 }
 
+var cellsWithoutPeer = []string{
+	"heap-10m", "insight-p16", "quorum-clean-read", "quorum-kill", "quorum-stop", "quorum-handover", "quorum-idle",
+}
+
 func checkRow(t *testing.T, got row) {
-	hasNoPeer := got.Cell == "heap-10m" || got.Cell == "insight-p16"
+	hasNoPeer := slices.Contains(cellsWithoutPeer, got.Cell)
 	if got.Ours != nil && (got.Peer != nil || hasNoPeer) {
 		return
 	}

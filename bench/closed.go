@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"time"
 
+	"sigrun/bench/pipelines"
 	"sigrun/internal/tools/loadgen"
 )
 
@@ -20,6 +21,7 @@ type dialer = func(addr string) (net.Conn, error)
 // its replies, and sends the next one.
 type closedLoop struct {
 	args     []string // one command; runs of '#' are numbers
+	suffix   []string // unless nil, a command that ends each pipeline and does not count
 	conns    int
 	pipeline int
 	total    int64
@@ -44,6 +46,12 @@ func (load closedLoop) run(addr string, ready func()) (int64, time.Duration, err
 		Connect: func(int) (net.Conn, error) { return dial(addr) },
 		Source:  func(conn int) loadgen.Source { return newRequest(load.args, load.pipeline, load.numbers(conn)) },
 		Check:   failAfter(loadTimeout),
+	}
+	if load.suffix != nil {
+		plan.Batch++
+		plan.Source = func(conn int) loadgen.Source {
+			return pipelines.WithSuffix(newRequest(load.args, load.pipeline, load.numbers(conn)), load.suffix)
+		}
 	}
 	if load.refusals {
 		plan.Refused = func(int, loadgen.ReplyError) error { return nil }
@@ -71,7 +79,7 @@ func (load closedLoop) run(addr string, ready func()) (int64, time.Duration, err
 	if err != nil {
 		return 0, 0, fmt.Errorf("%s: %w", load.args[0], err)
 	}
-	return got.Replies, got.Elapsed, nil
+	return got.Replies * int64(load.pipeline) / int64(plan.Batch), got.Elapsed, nil
 }
 
 // sendTo runs the load on s, and returns how many commands were answered.

@@ -1,10 +1,7 @@
 package main
 
 import (
-	"fmt"
 	"slices"
-	"strconv"
-	"strings"
 
 	"sigrun/bench/host"
 )
@@ -23,7 +20,7 @@ func placeCores(o options) (p placement, err error) {
 	}
 	p.server = allowed[:1]
 	if o.serverCores != "" {
-		if p.server, err = parseCores(o.serverCores); err != nil {
+		if p.server, err = host.ParseCores(o.serverCores); err != nil {
 			return p, err
 		}
 	}
@@ -33,7 +30,7 @@ func placeCores(o options) (p placement, err error) {
 		p.generator = allowed[min(1, len(allowed)-1):]
 	}
 	if o.clientCores != "" {
-		if p.generator, err = parseCores(o.clientCores); err != nil {
+		if p.generator, err = host.ParseCores(o.clientCores); err != nil {
 			return p, err
 		}
 	}
@@ -42,18 +39,6 @@ func placeCores(o options) (p placement, err error) {
 	slices.Sort(p.all)
 	p.all = slices.Compact(p.all)
 	return p, nil
-}
-
-func parseCores(text string) ([]int, error) {
-	var cores []int
-	for word := range strings.SplitSeq(text, ",") {
-		core, err := strconv.Atoi(word)
-		if err != nil || core < 0 {
-			return nil, fmt.Errorf("%q is not a list of cores", text)
-		}
-		cores = append(cores, core)
-	}
-	return cores, nil
 }
 
 func (p placement) runsServer(core int) bool { return slices.Contains(p.server, core) }

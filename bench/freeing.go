@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"sigrun/bench/openloop"
 )
 
 const (
@@ -18,20 +20,20 @@ const (
 func freeing(line string) runner {
 	return func(r *rig) outcome {
 		var p99, took [2]float64
-		var stopped [2]stops
+		var stopped [2]openloop.Stops
 		out := r.each(1, nil, func(who int, s *server) float64 {
 			fillWith(s, "HSET hash field:############ value:%%%%%%%%%%", r.scaled(freeFields))
 			fillKeys(s, "key:############", value64, freeOthers)
 			gets := timed("GET key:############", newUniform(seed, freeOthers))
 			load := r.cores.openLoop(s, freeRate, gets)
-			defer load.close()
+			defer load.Close()
 
 			removal := inBackground(func() { took[who] = free(s, line, r.settling(freeQuiet)).Seconds() })
 			// The machine may have left no core to time a request meanwhile.
-			must(load.run(0, func() bool { return removal.ended() && load.timed() > 0 }))
+			must(load.Run(0, func() bool { return removal.ended() && load.Timed() > 0 }))
 			removal.wait()
-			p99[who], stopped[who] = millis(gets.times.ValueAtQuantile(99)), load.stops
-			return millis(gets.times.Max())
+			p99[who], stopped[who] = millis(gets.Times.ValueAtQuantile(99)), load.Stops()
+			return millis(gets.Times.Max())
 		})
 		out.note = fmt.Sprintf("p99 %s, %s ms; fully freed after %.1f, %.1f s; %s",
 			number(p99[peer]), number(p99[ours]), took[peer], took[ours], stopsNote(stopped))

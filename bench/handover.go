@@ -5,6 +5,7 @@ import (
 	"net"
 	"time"
 
+	"sigrun/bench/openloop"
 	"sigrun/internal/testkit"
 	"sigrun/internal/tools/loadgen"
 )
@@ -44,7 +45,7 @@ func rally(s *server, n int64) (p50, p99 float64) {
 	const tick = 100 * time.Nanosecond // the unit of the histogram
 	a, b := newPlayer(s, "a", "b"), newPlayer(s, "b", "a")
 	b.send(testkit.AppendCommand(nil, "BLPOP", "b", "0"))
-	times := newTimes()
+	times := openloop.NewTimes()
 	for i := range n {
 		begin := time.Now()
 		a.send(a.pass)

@@ -1,6 +1,10 @@
 package main
 
-import "fmt"
+import (
+	"fmt"
+
+	"sigrun/bench/openloop"
+)
 
 const (
 	growKeys = 10_000_000
@@ -12,14 +16,14 @@ const (
 func longest(command string) runner {
 	return func(r *rig) outcome {
 		var p999 [2]float64
-		var stopped [2]stops
+		var stopped [2]openloop.Stops
 		out := r.each(1, nil, func(who int, s *server) float64 {
 			requests := timed(command, &counting{})
 			load := r.cores.openLoop(s, growRate, requests)
-			defer load.close()
-			must(load.run(r.scaled(growKeys), func() bool { return false }))
-			p999[who], stopped[who] = millis(requests.times.ValueAtQuantile(99.9)), load.stops
-			return millis(requests.times.Max())
+			defer load.Close()
+			must(load.Run(r.scaled(growKeys), func() bool { return false }))
+			p999[who], stopped[who] = millis(requests.Times.ValueAtQuantile(99.9)), load.Stops()
+			return millis(requests.Times.Max())
 		})
 		out.note = fmt.Sprintf("p99.9 %s, %s ms; %s", number(p999[peer]), number(p999[ours]), stopsNote(stopped))
 		out.add("p999_ms", p999)

@@ -89,9 +89,9 @@ func writeRate(r *rig, s *server, done func() bool) float64 {
 func writeLatency(r *rig, s *server, done func() bool) float64 {
 	sets := timed(setKey, newUniform(seed, r.scaled(saveKeys)))
 	load := r.cores.openLoop(s, saveRate, sets)
-	defer load.close()
-	must(load.run(0, func() bool { return load.timed() > 0 && done() }))
-	return float64(sets.times.ValueAtQuantile(99))
+	defer load.Close()
+	must(load.Run(0, func() bool { return load.Timed() > 0 && done() }))
+	return float64(sets.Times.ValueAtQuantile(99))
 }
 
 // duringSync runs the load while a sink reads a full sync at rate. The sync starts only when

@@ -26,8 +26,8 @@ func newReport(r *rig, out io.Writer) *report {
 	facts := host.SystemFacts()
 	maps.Copy(facts, r.versions)
 	facts["cores"] = strconv.Itoa(runtime.NumCPU())
-	facts["server on cores"] = coreList(r.cores.server)
-	facts["generator on cores"] = coreList(r.cores.generator)
+	facts["server on cores"] = host.FormatCores(r.cores.server)
+	facts["generator on cores"] = host.FormatCores(r.cores.generator)
 	if r.cores.sharing() {
 		facts["generator on cores"] += " (shared with the server)"
 	}
@@ -36,14 +36,6 @@ func newReport(r *rig, out io.Writer) *report {
 	facts["began"] = time.Now().UTC().Format(time.RFC3339)
 	facts["load average before"] = host.LoadAverage()
 	return &report{out: out, facts: facts}
-}
-
-func coreList(cores []int) string {
-	var words []string
-	for _, core := range cores {
-		words = append(words, strconv.Itoa(core))
-	}
-	return strings.Join(words, ",")
 }
 
 // The forms of the table's lines: the name, which is printed first because some

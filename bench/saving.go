@@ -6,9 +6,9 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
+	"sigrun/bench/openloop"
 	"sigrun/internal/testkit"
 )
 
@@ -92,22 +92,22 @@ type saver struct {
 // spell is what the load saw, in milliseconds.
 type spell struct {
 	p99, longest float64
-	stops        stops
+	stops        openloop.Stops
 }
 
 func (a spell) least(b spell) spell {
-	return spell{min(a.p99, b.p99), min(a.longest, b.longest), a.stops.and(b.stops)}
+	return spell{min(a.p99, b.p99), min(a.longest, b.longest), a.stops.And(b.stops)}
 }
 
 // under sends GETs and SETs in turns over all keys until done says so, and returns how the GETs fared.
 func (v saver) under(done func() bool) spell {
 	keys := v.r.scaled(saveKeys)
 	gets := timed("GET key:############", newUniform(seed, keys))
-	sets := openKind{args: strings.Fields(setKey), numbers: newUniform(seed+1, keys)}
+	sets := untimed(setKey, newUniform(seed+1, keys))
 	load := v.r.cores.openLoop(v.s, saveRate, gets, sets)
-	defer load.close()
-	must(load.run(0, done))
-	return spell{millis(gets.times.ValueAtQuantile(99)), millis(gets.times.Max()), load.stops}
+	defer load.Close()
+	must(load.Run(0, done))
+	return spell{millis(gets.Times.ValueAtQuantile(99)), millis(gets.Times.Max()), load.Stops()}
 }
 
 // during starts the job and runs the load until it has ended. It calls look now and then.
@@ -143,7 +143,7 @@ func (j *saveJob) compareSpells(r *rig) (before, during [2]spell, note string) {
 		before[who], during[who] = saver{r, s, j}.spells()
 		return 0
 	})
-	return before, during, stopsNote([2]stops{during[peer].stops, during[ours].stops})
+	return before, during, stopsNote([2]openloop.Stops{during[peer].stops, during[ours].stops})
 }
 
 // latency compares the p99 of GET during the job with that before.

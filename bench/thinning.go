@@ -103,17 +103,17 @@ func thinLatency(r *rig) outcome {
 func (t thinning) p99(r *rig, s *server, limit time.Duration, target float64) float64 {
 	gets := timed("GET "+thinKey+"0", newUniform(seed, r.scaled(t.keys/10)))
 	load := r.cores.openLoop(s, saveRate, gets)
-	defer load.close()
+	defer load.Close()
 	looked := time.Now()
 	end := looked.Add(time.Duration(min(1, r.scale) * float64(limit)))
-	must(load.run(0, func() bool {
+	must(load.Run(0, func() bool {
 		if time.Since(looked) < lookEvery {
 			return false
 		}
 		looked = time.Now()
 		size, err := host.Resident(s.Process.Pid) // the generator's thread cannot end the cell
 		over := err != nil || size < target || looked.After(end)
-		return over && load.timed() > 0
+		return over && load.Timed() > 0
 	}))
-	return millis(gets.times.ValueAtQuantile(99))
+	return millis(gets.Times.ValueAtQuantile(99))
 }

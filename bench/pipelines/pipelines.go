@@ -50,3 +50,13 @@ func New(args []string, n int, next func() uint64) loadgen.Source {
 	}
 	return template.Next
 }
+
+// WithSuffix ends each pipeline of next with one more command.
+func WithSuffix(next loadgen.Source, suffix []string) loadgen.Source {
+	var batch []byte
+	encoded := testkit.AppendCommand(nil, suffix...)
+	return func() []byte {
+		batch = append(append(batch[:0], next()...), encoded...)
+		return batch
+	}
+}

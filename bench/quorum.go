@@ -1,0 +1,284 @@
+package main
+
+import (
+	"math"
+	"os/exec"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"sigrun/test/harness"
+)
+
+// quorumCells measure a group of three members, which share all cores with the generator. The column of the peer has
+// the baseline that the cell names, which may be Sigrun too.
+var quorumCells = []cell{
+	quorumCell("quorum-set-p16", 0.6, 0.45, setCPU(16, durablePeer),
+		"CPU of all servers per SET in pipelines of 16 ÷ the peer with appendfsync always, 2 replicas and WAITAOF"),
+	quorumCell("quorum-vs-always", 1.3, 1, setCPU(16, replicated("always")),
+		"the same ÷ Sigrun with appendfsync always and 2 replicas"),
+	quorumCell("quorum-vs-everysec", 1.4, 1, setCPU(256, replicated("everysec")),
+		"the same in pipelines of 256 ÷ Sigrun with appendfsync everysec and 2 replicas"),
+	{"quorum-writes", "quorum", "op/s", high, times(3), times(5), quorumWrites,
+		"SET/s of 50 single clients ÷ the peer with appendfsync always, 2 replicas and WAITAOF"},
+	{"quorum-lone", "quorum", "µs", low, times(1.5), times(1), loneWrite,
+		"median SET of a lone client ÷ Sigrun with appendfsync always and 2 replicas"},
+	quorumCell("quorum-get-p1", 1.05, 1, leaderGetCPU(1), "leader's CPU per single GET ÷ a single Sigrun's"),
+	quorumCell("quorum-get-p16", 1.05, 1, leaderGetCPU(16), "the same in pipelines of 16"),
+	quorumCell("quorum-pipe", 1.5, 1, pipeCPU, "a follower's CPU per single GET through its pipes ÷ the leader's"),
+	{"quorum-clean-read", "quorum", "µs", low, flat(1000), flat(300), cleanRead,
+		"median GET of unchanged keys beside 10 writers, with syncs of 5 ms; the note has that of changing keys"},
+	{"quorum-kill", "quorum", "ms", low, flat(1000), flat(500), writeGap((*harness.Member).Kill),
+		"median time to the next write after kill -9 of the leader"},
+	{"quorum-stop", "quorum", "ms", low, flat(2500), flat(1500), writeGap(freeze),
+		"the same after SIGSTOP"},
+	{"quorum-handover", "quorum", "ms", low, flat(250), flat(50), writeGap(orderHandover), "the same after FAILOVER"},
+	{"quorum-idle", "quorum", "ms CPU/s", low, flat(5), flat(2), deployed(idleMember),
+		"CPU of the busiest idle member"},
+}
+
+func quorumCell(name string, bar, goal float64, measure func(deployer) outcome, about string) cell {
+	return cell{name, "quorum", cpuPerOpUnit, low, times(bar), times(goal), deployed(measure), about}
+}
+
+// quorumKeys are few, so that the cells measure the way to the disks and not the cache misses.
+const quorumKeys = 100_000
+
+// deployment is some servers, of which the first takes the commands.
+type deployment struct {
+	addr    string
+	servers []*server
+	suffix  []string // a command that follows each pipeline of writes
+	settle  func()   // returns when all servers have done their part
+}
+
+func (d deployment) cpuNanos() (sum int64) {
+	for _, s := range d.servers {
+		sum += cpuNanos(s)
+	}
+	return sum
+}
+
+// sets returns a load that ends after some time, however slow the deployment is.
+func (d deployment) sets(r deployer, conns, pipeline int) closedLoop {
+	load := loadSpec{command: setKey, keys: quorumKeys, pipeline: pipeline}.loop(r.options)
+	end := time.Now().Add(r.shortened(3 * time.Second))
+	load.conns, load.total, load.suffix = conns, math.MaxInt64, d.suffix
+	load.done = func() bool { return time.Now().After(end) }
+	return load
+}
+
+// deployer starts the deployments that the cells compare. All their servers run on all cores.
+type deployer struct{ *rig }
+
+// deployed turns a measure of deployments into a runner.
+func deployed(measure func(r deployer) outcome) runner {
+	return onAllCores(func(r *rig) outcome { return measure(deployer{r}) })
+}
+
+func startGroup(r deployer, k harness.Kind) *harness.Group {
+	k = pinned(k.With("quorum-secret "+harness.GroupSecret), r.cores.all)
+	return harness.StartGroup(r.newScope(), k, k, k)
+}
+
+func grouped(r deployer) deployment {
+	g := startGroup(r, r.kinds[ours])
+	leader := g.Leader()
+	d := deployment{addr: leader.Public.Addr, servers: []*server{leader.Node}}
+	for _, m := range g.Followers() {
+		d.servers = append(d.servers, m.Node)
+	}
+	d.settle = func() {
+		for _, follower := range d.servers[1:] {
+			follower.AwaitOffsetOf(leader.Node)
+		}
+	}
+	return d
+}
+
+func fleetOf(r deployer, who int, fsync string) deployment {
+	k := r.kindOnAll(who).With(replicationSettings...).With("appendonly yes", "appendfsync "+fsync)
+	f := harness.StartFleet(r.newScope(), k, k, k)
+	servers := append([]*server{f.Primary}, f.Replicas...)
+	for _, s := range servers {
+		s.AwaitSaves()
+	}
+	return deployment{addr: f.Primary.Addr, servers: servers, settle: func() { catchUp(f) }}
+}
+
+// durablePeer makes the promise that is nearest to a group's: two of three disks have each answered write.
+func durablePeer(r deployer) deployment {
+	d := fleetOf(r, peer, "always")
+	d.suffix = []string{"WAITAOF", "1", "1", "0"}
+	return d
+}
+
+func replicated(fsync string) func(r deployer) deployment {
+	return func(r deployer) deployment { return fleetOf(r, ours, fsync) }
+}
+
+// against lets a baseline and a group take turns.
+func against(r deployer, baseline func(deployer) deployment, measure func(d deployment) float64) samples {
+	both := [2]deployment{peer: baseline(r), ours: grouped(r)}
+	return sample(r.rounds, func(who int) float64 { return measure(both[who]) })
+}
+
+func setCPU(pipeline int, baseline func(deployer) deployment) func(deployer) outcome {
+	return func(r deployer) outcome {
+		return against(r, baseline, func(d deployment) float64 {
+			var before int64
+			ops, _, err := d.sets(r, speedConns, pipeline).run(d.addr, func() { before = d.cpuNanos() })
+			must(err)
+			d.settle()
+			return float64(d.cpuNanos()-before) / float64(ops) / 1000
+		}).medians()
+	}
+}
+
+var quorumWrites = deployed(func(r deployer) outcome {
+	return against(r, durablePeer, func(d deployment) float64 {
+		ops, took, err := d.sets(r, speedConns, 1).run(d.addr, func() {})
+		must(err)
+		return float64(ops) / took.Seconds()
+	}).medians()
+})
+
+var loneWrite = deployed(func(r deployer) outcome {
+	return against(r, replicated("always"), func(d deployment) float64 {
+		return medianMicros(r.scaled(2000), func() { d.servers[0].Do("SET", "key", value64) })
+	}).medians()
+})
+
+func medianMicros(count int64, call func()) float64 {
+	micros := make([]float64, count)
+	for i := range micros {
+		begin := time.Now()
+		call()
+		micros[i] = time.Since(begin).Seconds() * 1e6
+	}
+	return median(micros)
+}
+
+// getCPU sends GETs to addr, and returns the microseconds that each of the servers has spent per command.
+func getCPU(r deployer, addr string, pipeline int, servers ...*server) []float64 {
+	load := loadSpec{command: "GET key:############", keys: quorumKeys, pipeline: pipeline}.loop(r.options)
+	load.total = r.scaled(200_000 * int64(min(pipeline, 10)))
+	spent := make([]float64, len(servers))
+	ops, _, err := load.run(addr, func() {
+		for i, s := range servers {
+			spent[i] = -float64(cpuNanos(s))
+		}
+	})
+	must(err)
+	for i, s := range servers {
+		spent[i] = (spent[i] + float64(cpuNanos(s))) / float64(ops) / 1000
+	}
+	return spent
+}
+
+func leaderGetCPU(pipeline int) func(deployer) outcome {
+	return func(r deployer) outcome {
+		single := func(r deployer) deployment {
+			s := r.start(r.kindOnAll(ours))
+			return deployment{addr: s.Addr, servers: []*server{s}}
+		}
+		filled := map[string]bool{}
+		return against(r, single, func(d deployment) float64 {
+			if !filled[d.addr] {
+				fillWith(d.servers[0], setKey, quorumKeys)
+				filled[d.addr] = true
+			}
+			return getCPU(r, d.addr, pipeline, d.servers[0])[0]
+		}).least()
+	}
+}
+
+func pipeCPU(r deployer) outcome {
+	g := startGroup(r, r.kinds[ours])
+	leader, follower := g.Leader(), g.Followers()[0]
+	fillWith(leader.Node, setKey, quorumKeys)
+	var s samples
+	for range r.rounds {
+		spent := getCPU(r, follower.Public.Addr, 1, leader.Node, follower.Node)
+		s[peer], s[ours] = append(s[peer], spent[0]), append(s[ours], spent[1])
+	}
+	return s.medians()
+}
+
+var cleanRead = deployed(func(r deployer) outcome {
+	const writers = 10
+	strace, err := exec.LookPath("strace")
+	if err != nil {
+		notRun("it needs strace")
+	}
+	leader := startGroup(r, r.kinds[ours].WithSlowSyncs(strace)).Leader()
+	leader.Do("SET", "unchanged", value64)
+	var stop atomic.Bool
+	load := loadSpec{command: setKey, keys: 1, pipeline: 1}.loop(r.options)
+	load.conns, load.total, load.done = writers, math.MaxInt64, stop.Load
+	writing := inBackground(func() { load.sendTo(leader.Public) })
+	leader.AwaitReply("EXISTS key:000000000000", ":1")
+	read := func(key string, count int64) float64 {
+		return medianMicros(r.scaled(count), func() { leader.Do("GET", key) })
+	}
+	out := outcome{peer: none, ours: read("unchanged", 20_000)}
+	out.note = "a changing key: " + number(read("key:000000000000", 200)) + " µs"
+	stop.Store(true)
+	writing.wait()
+	return out
+})
+
+func freeze(leader *harness.Member) { leader.Process.Pause() }
+
+// orderHandover does not wait for the reply, because the time counts from the order.
+func orderHandover(leader *harness.Member) { leader.Dial().Send("FAILOVER") }
+
+// writeGap measures from a strike against the leader to the first write that another one answers. The client uses a
+// follower's address, and connects again whenever that closes.
+func writeGap(strike func(leader *harness.Member)) runner {
+	return deployed(func(r deployer) outcome {
+		var millis []float64
+		for range r.rounds {
+			g := startGroup(r, r.kinds[ours])
+			leader, through := g.Leader(), g.Followers()[0].Public
+			term := leader.Field("quorum_term")
+			c := through.Dial()
+			c.MustDo("SET", "key", "before")
+			begin := time.Now()
+			strike(leader)
+			pollUntil(0, time.Minute, "a write under a new leader", func() bool {
+				set, err := c.TryDo("SET", "key", "after")
+				if err != nil {
+					c = through.Dial()
+					return false
+				}
+				info, err := c.TryDo("INFO", "quorum")
+				return err == nil && set.IsOK() && !strings.Contains(info.Text, "quorum_term:"+term+"\r\n")
+			})
+			millis = append(millis, time.Since(begin).Seconds()*1000)
+			stop(leader.Node)
+		}
+		note := "rounds " + number(slices.Min(millis)) + "–" + number(slices.Max(millis))
+		return outcome{peer: none, ours: median(millis), note: note}
+	})
+}
+
+func idleMember(r deployer) outcome {
+	d := grouped(r)
+	d.servers[0].Do("SET", "key", "value")
+	time.Sleep(r.settling(5 * time.Second)) // until the loops rest
+	var before []int64
+	for _, s := range d.servers {
+		before = append(before, cpuNanos(s))
+	}
+	span := r.settling(10 * time.Second)
+	time.Sleep(span)
+	out := outcome{peer: none, note: "leader and followers:"}
+	for i, s := range d.servers {
+		millis := float64(cpuNanos(s)-before[i]) / 1e6 / span.Seconds()
+		out.ours = max(out.ours, millis)
+		out.note += " " + number(millis)
+	}
+	return out
+}
