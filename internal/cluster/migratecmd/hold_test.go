@@ -35,8 +35,8 @@ func TestSlotIsHeldUntilIndexesHaveDroppedTheKey(t *testing.T) {
 			defer pool.Close()
 			r.Handlers["migrate"] = migratecmd.Handlers(migratecmd.Options{
 				Committed: func() func(func() bool) bool { return func(func() bool) bool { return true } },
-				Pool: pool,
-				Wake: func() { sent <- struct{}{} },
+				Pool:      pool,
+				Wake:      func() { sent <- struct{}{} },
 				HoldWrites: func(int) func() {
 					steps = append(steps, "held")
 					return func() { steps = append(steps, "released") }
