@@ -23,34 +23,34 @@ var largeKinds = []struct {
 	fill func(key string, i int) []string
 	ops  []func(key string, i int) []string
 }{
-	{"set", func(key string, i int) []string { return []string{"SADD", key, member(i)} }, []func(string, int) []string{
-		func(key string, i int) []string { return []string{"SADD", key, member(i + largeMembers)} },
-		func(key string, i int) []string { return []string{"SREM", key, member(i)} },
-		func(key string, i int) []string { return []string{"SMOVE", key, key + "x", member(i)} },
+	{"set", func(key string, i int) []string { return []string{"SADD", key, item(i)} }, []func(string, int) []string{
+		func(key string, i int) []string { return []string{"SADD", key, item(i + largeMembers)} },
+		func(key string, i int) []string { return []string{"SREM", key, item(i)} },
+		func(key string, i int) []string { return []string{"SMOVE", key, key + "x", item(i)} },
 		func(key string, i int) []string { return []string{"SPOP", key, "2"} },
 	}},
-	{"hash", func(key string, i int) []string { return []string{"HSET", key, member(i), fmt.Sprint(i)} },
+	{"hash", func(key string, i int) []string { return []string{"HSET", key, item(i), fmt.Sprint(i)} },
 		[]func(string, int) []string{
-			func(key string, i int) []string { return []string{"HINCRBY", key, member(i), "1"} },
+			func(key string, i int) []string { return []string{"HINCRBY", key, item(i), "1"} },
 			func(key string, i int) []string {
-				return []string{"HSET", key, member(i), "another", member(i + 1), "1"}
+				return []string{"HSET", key, item(i), "another", item(i + 1), "1"}
 			},
-			func(key string, i int) []string { return []string{"HSET", key, member(i + largeMembers), "1"} },
-			func(key string, i int) []string { return []string{"HDEL", key, member(i)} },
-			func(key string, i int) []string { return []string{"HEXPIRE", key, "10000", "FIELDS", "1", member(i)} },
-			func(key string, i int) []string { return []string{"HPERSIST", key, "FIELDS", "1", member(i)} },
-			func(key string, i int) []string { return []string{"HGETDEL", key, "FIELDS", "1", member(i)} },
+			func(key string, i int) []string { return []string{"HSET", key, item(i + largeMembers), "1"} },
+			func(key string, i int) []string { return []string{"HDEL", key, item(i)} },
+			func(key string, i int) []string { return []string{"HEXPIRE", key, "10000", "FIELDS", "1", item(i)} },
+			func(key string, i int) []string { return []string{"HPERSIST", key, "FIELDS", "1", item(i)} },
+			func(key string, i int) []string { return []string{"HGETDEL", key, "FIELDS", "1", item(i)} },
 		}},
-	{"zset", func(key string, i int) []string { return []string{"ZADD", key, fmt.Sprint(i), member(i)} },
+	{"zset", func(key string, i int) []string { return []string{"ZADD", key, fmt.Sprint(i), item(i)} },
 		[]func(string, int) []string{
-			func(key string, i int) []string { return []string{"ZINCRBY", key, "1000000", member(i)} },
-			func(key string, i int) []string { return []string{"ZINCRBY", key, "0.5", member(i)} },
-			func(key string, i int) []string { return []string{"ZREM", key, member(i)} },
-			func(key string, i int) []string { return []string{"ZADD", key, "7", member(i + largeMembers)} },
+			func(key string, i int) []string { return []string{"ZINCRBY", key, "1000000", item(i)} },
+			func(key string, i int) []string { return []string{"ZINCRBY", key, "0.5", item(i)} },
+			func(key string, i int) []string { return []string{"ZREM", key, item(i)} },
+			func(key string, i int) []string { return []string{"ZADD", key, "7", item(i + largeMembers)} },
 			func(key string, i int) []string { return []string{"ZPOPMIN", key, "2"} },
 		}},
 	{"list", func(key string, i int) []string { return []string{"RPUSH", key, long(i)} }, []func(string, int) []string{
-		func(key string, i int) []string { return []string{"LPUSH", key, long(i), member(i)} },
+		func(key string, i int) []string { return []string{"LPUSH", key, long(i), item(i)} },
 		func(key string, i int) []string { return []string{"RPUSH", key, long(i)} },
 		func(key string, i int) []string { return []string{"LPOP", key, fmt.Sprint(1 + i%7)} },
 		func(key string, i int) []string { return []string{"RPOP", key} },
@@ -65,9 +65,9 @@ var largeKinds = []struct {
 			return []string{"LTRIM", key, fmt.Sprint(i % 200 * (1 - min(i%5, 1))), "2000"}
 		},
 	}},
-	{"stream", func(key string, i int) []string { return []string{"XADD", key, entryID(1), member(i), long(i)} },
+	{"stream", func(key string, i int) []string { return []string{"XADD", key, entryID(1), item(i), long(i)} },
 		[]func(string, int) []string{
-			func(key string, i int) []string { return []string{"XADD", key, entryID(1), member(i), long(i)} },
+			func(key string, i int) []string { return []string{"XADD", key, entryID(1), item(i), long(i)} },
 			func(key string, i int) []string { return []string{"XDEL", key, entryID(-i * 4), entryID(-i)} },
 			func(key string, i int) []string { return []string{"XTRIM", key, "MAXLEN", fmt.Sprint(500 + i*3)} },
 			func(key string, i int) []string { return []string{"XGROUP", "CREATE", key, "g", "0"} },
@@ -89,12 +89,12 @@ var largeKinds = []struct {
 		}},
 	{"array", func(key string, i int) []string { return []string{"ARSET", key, fmt.Sprint(i), long(i)} },
 		[]func(string, int) []string{
-			func(key string, i int) []string { return []string{"ARSET", key, fmt.Sprint(2 * i), member(i), long(i)} },
+			func(key string, i int) []string { return []string{"ARSET", key, fmt.Sprint(2 * i), item(i), long(i)} },
 			func(key string, i int) []string { return []string{"ARINSERT", key, long(i)} },
 			func(key string, i int) []string { return []string{"ARDELRANGE", key, fmt.Sprint(i), fmt.Sprint(i + 2)} },
 		}},
 	{"pathhash", func(key string, i int) []string { return setPath(key, i, "f") }, []func(string, int) []string{
-		func(key string, i int) []string { return setPath(key, 2*i, member(i%3)) },
+		func(key string, i int) []string { return setPath(key, 2*i, item(i%3)) },
 		func(key string, i int) []string { return []string{"PHDEL", key, fmt.Sprint(i), "f"} },
 		func(key string, i int) []string {
 			return []string{"PHPATHDEL", key, fmt.Sprint(i + 99), "WITHSUBPATHS"}
@@ -139,10 +139,10 @@ func stateOf(c *testkit.Client, key string) string {
 	return s
 }
 
-func member(i int) string { return fmt.Sprintf("member:%08d", i) }
+func item(i int) string { return fmt.Sprintf("member:%08d", i) }
 
 // long is a member of a size of its own.
-func long(i int) string { return member(i) + strings.Repeat("x", i*37%300) }
+func long(i int) string { return item(i) + strings.Repeat("x", i*37%300) }
 
 // fillLarge makes three large values of each type.
 func fillLarge(c *testkit.Client) {

@@ -16,3 +16,9 @@ func requestCounters(*os.Process) error { return errors.ErrUnsupported }
 func lockFile(f *os.File) error {
 	return windows.LockFileEx(windows.Handle(f.Fd()), windows.LOCKFILE_EXCLUSIVE_LOCK, 0, 1, 0, &windows.Overlapped{})
 }
+
+// Pause skips the test, because Windows has no signal that suspends a process.
+func (s *Server) Pause() { NotRun(s.t, errors.New("it needs SIGSTOP")) }
+
+// Resume does nothing; see Pause.
+func (s *Server) Resume() {}
