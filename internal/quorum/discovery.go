@@ -193,7 +193,8 @@ func (d *discovery) foundSelf(c *contact) {
 		n.self = c.addr
 		d.foundIfFirst()
 	} else if n.self != c.addr {
-		c.problem.set(n, fmt.Sprintf("%s and %s both lead to this server. List each member once in quorum-members.",
+		c.problem.set(n, fmt.Sprintf("%s and %s both lead to this server. List each member once in quorum-members. "+
+			"If they are two servers, one has a copy of this member's directory: start that one empty.",
 			n.self, c.addr))
 		c.hello = nil
 	}

@@ -22,8 +22,8 @@ func (d *discovery) obstacle(addr Addr, hello *Hello, err error) string {
 			"server whose data you do not want, move its folder quorum away, and start it again.",
 			addr, hello.Group, n.group)
 	case hello.Group != "" && !hello.Self.IsZero() && hello.Self != addr:
-		return fmt.Sprintf("The server at %s has the directory of %s. Stop it, move its folder quorum away, and start "+
-			"it again.", addr, hello.Self)
+		return fmt.Sprintf("The server at %s has the directory of %s. Stop it, and give each member its own directory "+
+			"back. Start a member empty only while quorum_leader names a leader.", addr, hello.Self)
 	case hello.Layout != n.cfg.Layout:
 		return fmt.Sprintf("%s has the settings %q, but this server has %q. Make them the same.",
 			addr, hello.Layout, n.cfg.Layout)

@@ -26,14 +26,13 @@ type driver struct {
 	log   *wal.Log
 	tasks tasks
 
-	links     *transport.Transport
-	router    *pipe.Router
-	barrier   *barrier
-	jobs      *jobs
-	clients   *clients
-	sharing   *sharing
-	snapshots snapshots
-	proposer  *proposer // guarded by mu
+	links    *transport.Transport
+	router   *pipe.Router
+	barrier  *barrier
+	jobs     *jobs
+	clients  *clients
+	sharing  *sharing
+	proposer *proposer // guarded by mu
 
 	mu     sync.Mutex // guards what follows
 	node   *quorum.Node
@@ -145,9 +144,9 @@ func (d *driver) perform(action quorum.Action) {
 	case quorum.Probe:
 		d.tasks.running.Go(func() { d.probe(a.To) })
 	case quorum.TakeSnapshot:
-		d.tasks.running.Go(func() { d.snapshots.take(a) })
+		d.tasks.running.Go(func() { d.snapshots().take(a) })
 	case quorum.SendSnapshot:
-		d.tasks.running.Go(func() { d.snapshots.send(a) })
+		d.tasks.running.Go(func() { d.snapshots().send(a) })
 	case quorum.Discard:
 		d.tasks.running.Go(a.Staged.Discard)
 	case quorum.Log:
@@ -305,7 +304,7 @@ func (h linkHandler) Hello() quorum.Hello {
 }
 
 func (h linkHandler) ReceiveSnapshot(t quorum.Transfer, size int64, open func() io.Reader) error {
-	return h.d.snapshots.receive(t, size, open)
+	return h.d.snapshots().receive(t, size, open)
 }
 
 func (h linkHandler) Pipe(nc net.Conn, config *tls.Config) { h.d.router.Accept(nc, config) }

@@ -78,7 +78,6 @@ func (d *driver) connectParts(files persist.Group) {
 	d.proposer = &proposer{barrier: d.barrier}
 	d.clients = &clients{d: d}
 	d.sharing = &sharing{d: d}
-	d.snapshots = snapshots{d}
 	d.jobs = &jobs{d: d, files: files, queue: make(chan quorum.Job, 1), replication: d.Replication.Join(d)}
 	d.links = transport.New(transport.Options{
 		Handler: linkHandler{d}, Credentials: d.Credentials, Dialer: d.Dialer, Timeout: d.tasks.timeout,

@@ -24,6 +24,8 @@ var (
 // snapshots writes, sends and receives the files that replace the beginning of the log. Each call may take long.
 type snapshots struct{ d *driver }
 
+func (d *driver) snapshots() snapshots { return snapshots{d} }
+
 func (s snapshots) take(a quorum.TakeSnapshot) {
 	d := s.d
 	staged, err := s.write(a.Snapshot)
