@@ -53,6 +53,7 @@ func TestOrder(t *testing.T) {
 		remove  func()
 	}{
 		{"postponed", server(state.Stopping)},
+		{"CLUSTERDOWN", service(admission.Group, "CLUSTERDOWN")},
 		{"enable-debug-command", func() { r.Set(config.EnableDebugCommand, "local") }},
 		{"only from a primary", func() { spec.Flags &^= command.ReplayOnly }},
 		{"inside a transaction", client(session.InMulti)},

@@ -150,7 +150,7 @@ func (d *driver) perform(action quorum.Action) {
 	case quorum.Discard:
 		d.tasks.running.Go(a.Staged.Discard)
 	case quorum.Log:
-		d.later(func() { d.Engine.Logf(a.Level, "%s", a.Text) })
+		d.tasks.later(func() { d.Engine.Logf(a.Level, "%s", a.Text) })
 	case quorum.Fail:
 		go d.fail(a.Err)
 	default:
@@ -174,19 +174,19 @@ func (d *driver) fail(err error) {
 }
 
 // later calls f outside of the step, after all that were passed before.
-func (d *driver) later(f func()) {
+func (t *tasks) later(f func()) {
 	select {
-	case d.tasks.reports <- f:
+	case t.reports <- f:
 	default:
 	}
 }
 
-func (d *driver) report() {
-	for d.tasks.ctx.Err() == nil || len(d.tasks.reports) > 0 {
+func (t *tasks) report() {
+	for t.ctx.Err() == nil || len(t.reports) > 0 {
 		select {
-		case f := <-d.tasks.reports:
+		case f := <-t.reports:
 			f()
-		case <-d.tasks.ctx.Done():
+		case <-t.ctx.Done():
 		}
 	}
 }

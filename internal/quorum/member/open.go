@@ -137,7 +137,7 @@ func (d *driver) start() {
 		d.links.Serve(socket)
 	}
 	d.tasks.sockets = nil
-	for _, loop := range []func(){d.keepTime, d.propose, d.write, d.keepLog, d.report, d.jobs.run} {
+	for _, loop := range []func(){d.keepTime, d.propose, d.write, d.keepLog, d.tasks.report, d.jobs.run} {
 		d.tasks.running.Go(loop)
 	}
 }

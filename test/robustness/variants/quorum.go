@@ -55,9 +55,9 @@ var QuorumBugs = []Edit{
 	},
 	{
 		File: "internal/quorum/node.go",
-		Old:  "func (n *Node) newID() ID {",
-		New: `func (n *Node) newID() ID {
-			if hasBug("keep the identity of a wiped member") { return ID(n.cfg.Facts().LocalPort) }
+		Old:  "func (c *Config) newID() ID {",
+		New: `func (c *Config) newID() ID {
+			if hasBug("keep the identity of a wiped member") { return ID(c.Facts().LocalPort) }
 		`,
 	},
 	{
