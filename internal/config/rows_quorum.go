@@ -61,7 +61,7 @@ func (secretsKind) lines(v, _ stored) []fileLine {
 }
 
 // InGroup reports whether the server is a member of a quorum group, or about to become one.
-func (s *Store) InGroup() bool { return s.String(QuorumMembers) != "" }
+func (s *Store) InGroup() bool { return s.Text(QuorumMembers) != "" }
 
 // CheckGroup returns why the other settings do not go with quorum-members, or nil.
 func (s *Store) CheckGroup() error {
@@ -71,7 +71,7 @@ func (s *Store) CheckGroup() error {
 		return errors.New("quorum-members is not allowed in a Sentinel")
 	case s.Primary() != (Primary{}):
 		return errors.New("quorum-members is not allowed in a replica: a group elects its own leader")
-	case s.String(QuorumSecret) == "" && !s.Bool(TLSCluster):
+	case s.Text(QuorumSecret) == "" && !s.Bool(TLSCluster):
 		return errors.New("quorum-members needs quorum-secret, or tls-cluster yes: " +
 			"give all members the same secret, such as 'openssl rand -hex 32' prints")
 	}
