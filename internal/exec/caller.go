@@ -37,6 +37,9 @@ func WorkerOf(c *command.Ctx) *Worker {
 // parts of it that are safe for concurrent use.
 func EngineOf(c *command.Ctx) *Engine { return c.Caller.(*caller).worker.engine }
 
+// FollowsWrite reports whether the transaction or script around a command has effects that are not in the feed yet.
+func FollowsWrite(c *command.Ctx) bool { return WorkerOf(c).effects.Pending() }
+
 // Preemptible calls f in a section (see package turn), for a handler that is otherwise not in one.
 func Preemptible(c *command.Ctx, f func()) {
 	t := &WorkerOf(c).Turn

@@ -1,6 +1,7 @@
 package persist
 
 import (
+	"context"
 	"io"
 
 	"sigrun/internal/base/clock"
@@ -78,8 +79,10 @@ func (g Group) Cut(t *keyspace.Txn) (write func(w io.Writer) error, err error) {
 
 // Load replaces the data by a snapshot of size bytes, and returns the database that the stream has selected there. It
 // frees the old data first, and keeps expired keys. exclusively runs its argument with all shards locked. The caller
-// holds no gate. After an error the server is empty.
-func (g Group) Load(src io.Reader, size int64, exclusively func(func(t *keyspace.Txn))) (db int, err error) {
+// holds no gate. After an error, which may be that of ctx, the server is empty.
+func (g Group) Load(
+	ctx context.Context, src io.Reader, size int64, exclusively func(func(t *keyspace.Txn)),
+) (db int, err error) {
 	m := g.m
 	m.loader.replacing.Lock()
 	defer m.loader.replacing.Unlock()
@@ -98,7 +101,7 @@ func (g Group) Load(src io.Reader, size int64, exclusively func(func(t *keyspace
 	m.loader.progress.begin(m.now(), size)
 	_, err = m.loader.readInto(src, target{
 		size: size, keepExpired: true, staging: keys, libraries: libraries, imports: new([]rdb.SlotImport),
-		modules: modules,
+		modules: modules, watch: ctx.Err,
 	})
 	if err != nil {
 		return 0, err

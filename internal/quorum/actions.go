@@ -79,7 +79,9 @@ func (job) isJob() {}
 
 // Result is the outcome of a Job.
 type Result struct {
-	Offset   uint64       // of Resign and Depose: after the last effect that the data hold
+	// Offset lies after the last effect that the data hold, for Resign and Depose. For an Apply that has failed, it
+	// lies between two units, and all effects before it were sound.
+	Offset   uint64
 	Snapshot wal.Snapshot // of Load: the one that was loaded
 	Err      error
 }

@@ -1,6 +1,9 @@
 package quorum
 
-import "slices"
+import (
+	"slices"
+	"time"
+)
 
 // changes makes a leader's changes of the metadata, one at a time.
 //
@@ -19,11 +22,13 @@ type request struct {
 	// prepare returns the change, once all earlier ones are committed.
 	prepare func(*Metadata) (change, error)
 	done    func(error) // nil if nobody waits
+	// rollCall, unless 0, makes it wait until each member has been heard after that time, or counts as down.
+	rollCall time.Duration
 }
 
 // Add makes room for a member. A server that is empty and has this address then joins by itself.
 func (n *Node) Add(addr Addr, done func(error)) {
-	n.request(done, func(meta *Metadata) (change, error) {
+	n.request(request{done: done, prepare: func(meta *Metadata) (change, error) {
 		switch _, taken := meta.find(func(m Member) bool { return m.Addr.overlaps(addr) }); {
 		case taken:
 			return change{}, ErrIsMember
@@ -31,12 +36,13 @@ func (n *Node) Add(addr Addr, done func(error)) {
 			return change{}, ErrTooMany
 		}
 		return change{Put: &Member{Addr: addr}}, nil
-	})
+	}})
 }
 
-// Remove removes the member with the host and the client port of addr.
+// Remove removes the member with the host and the client port of addr. A member whose machine has just died still
+// counts as up, so the leader first waits to hear from all.
 func (n *Node) Remove(addr Addr, done func(error)) {
-	n.request(done, func(meta *Metadata) (change, error) {
+	n.request(request{done: done, rollCall: n.now, prepare: func(meta *Metadata) (change, error) {
 		member, ok := meta.memberAt(addr)
 		c := change{Remove: &member.Addr}
 		switch {
@@ -48,22 +54,22 @@ func (n *Node) Remove(addr Addr, done func(error)) {
 			return change{}, ErrNoMajority
 		}
 		return c, nil
-	})
+	}})
 }
 
 // Share changes shared settings or users. It is done when this member has put them into effect.
 func (n *Node) Share(shared *Shared, done func(error)) {
-	n.request(done, func(*Metadata) (change, error) { return change{Shared: shared}, nil })
+	n.request(request{done: done, prepare: func(*Metadata) (change, error) { return change{Shared: shared}, nil }})
 }
 
-func (n *Node) request(done func(error), prepare func(*Metadata) (change, error)) {
+func (n *Node) request(r request) {
 	switch t := n.tenure; {
 	case t == nil:
-		n.do(Answer{done, ErrNotLeader})
+		n.do(Answer{r.done, ErrNotLeader})
 	case t.handover != nil:
-		n.do(Answer{done, ErrHandingOver})
+		n.do(Answer{r.done, ErrHandingOver})
 	default:
-		t.changes.queue = append(t.changes.queue, request{prepare, done})
+		t.changes.queue = append(t.changes.queue, r)
 	}
 }
 
@@ -74,7 +80,7 @@ func (c *changes) advance() {
 		c.answer(nil)
 		c.plan()
 	}
-	for c.index == 0 && !c.idle() && c.t.established {
+	for c.index == 0 && !c.idle() && c.t.established && c.t.followers.heardSince(c.queue[0].rollCall) {
 		c.propose()
 	}
 }
@@ -166,8 +172,10 @@ func (c *changes) admit(meta *Metadata) *change {
 	for _, candidate := range c.candidates {
 		present, listed := meta.memberAt(candidate.Addr)
 		_, known := meta.member(candidate.ID)
+		vacant := listed && !c.t.followers.up(present)
 		switch {
-		case !listed || known || c.t.followers.up(present):
+		case known || !vacant:
+			continue
 		case present.ID != 0:
 			n.noticef("The server at %s has a new identity. Removing its old one.", present.Addr)
 			return &change{Put: &Member{Addr: present.Addr}}

@@ -212,14 +212,13 @@ func (d *data) applyNext() {
 }
 
 // collect keeps the effects that were just read, without those that the keyspace has. It has them from a snapshot
-// whose cut lies behind its entry, or from its own time as the leader.
+// whose cut lies behind its entry, or from its own time as the leader. A recovery may also leave out the last ones.
 func (d *data) collect(effects []byte) {
 	end := d.read.end + d.read.partial
-	if len(effects) == 0 || end <= d.offset {
-		return
+	start := end - uint64(len(effects))
+	if from, to := max(start, d.offset), min(end, d.n.founding.replayLimit()); from < to {
+		d.unfinished = append(d.unfinished, effects[from-start:to-start])
 	}
-	fresh := min(end-d.offset, uint64(len(effects)))
-	d.unfinished = append(d.unfinished, effects[uint64(len(effects))-fresh:])
 }
 
 // Done reports the end of the running Job.
@@ -233,7 +232,7 @@ func (n *Node) Done(r Result) {
 	case Follow:
 		d.state = following
 	case Apply:
-		d.applyEnded(r.Err)
+		d.applyEnded(r)
 	case Configure:
 		d.configured = j.Shared
 	case Lead:
@@ -267,16 +266,19 @@ func (d *data) restartAt(start position, offset uint64) {
 	d.read, d.applied, d.offset, d.unfinished = newCursor(start), start, offset, nil
 }
 
-func (d *data) applyEnded(err error) {
+func (d *data) applyEnded(r Result) {
 	switch {
 	case d.discarded:
-	case err != nil:
+	case r.Err != nil && d.n.founding != nil:
+		d.n.founding.replayFailed(r)
+		d.unload()
+	case r.Err != nil:
 		d.n.warnf("A committed effect has failed on this member: %v. It goes on voting, and asks the leader for a "+
-			"fresh snapshot.", err)
+			"fresh snapshot.", r.Err)
 		d.unload()
 		d.needsCut = d.read.end
 	default:
-		d.offset, d.applied = d.read.end, d.read.whole
+		d.offset, d.applied = min(d.read.end, d.n.founding.replayLimit()), d.read.whole
 		d.caughtUp = d.caughtUp || d.backlog() <= uint64(d.n.cfg.EntrySize)
 	}
 }

@@ -21,9 +21,9 @@ const (
 	patience = 2 * time.Second
 )
 
-// discovery probes the addresses at which something is amiss: all of them without a leader, and on the leader those of
-// the members that are silent. From the answers a server learns its own address, a founder that it may found, a leader
-// whom to admit, and a follower that its leader is dead.
+// discovery probes the addresses at which something is amiss: all of them without a leader, on the leader those of the
+// members that are silent, and on such a member the leader's. From the answers a server learns its own address, a
+// founder that it may found, a leader whom to admit, and a follower that its leader is dead.
 type discovery struct {
 	n        *Node
 	contacts []*contact
@@ -36,13 +36,14 @@ type discovery struct {
 
 // contact is what is known about one address.
 type contact struct {
-	addr    Addr
-	probing bool
-	probeAt time.Duration // the next probe waits until then
-	pause   time.Duration
-	hello   *Hello // the answer to the last probe, or nil
-	seenAt  time.Duration
-	problem problem
+	addr      Addr
+	probing   bool
+	probeAt   time.Duration // the next probe waits until then
+	pause     time.Duration
+	hello     *Hello // the answer to the last probe, or nil
+	seenAt    time.Duration
+	problem   problem
+	distrusts bool // the last probe has ended with ErrWrongSecret
 }
 
 // problem is something that an operator has to repair. It is logged once, when it has lasted.
@@ -62,17 +63,28 @@ func (p *problem) set(n *Node, text string) {
 	}
 }
 
+// lasting returns the text once it has been logged, and "" before.
+func (p *problem) lasting() string {
+	if p.logged {
+		return p.text
+	}
+	return ""
+}
+
 // Hello returns the answer to another server's probe.
 func (n *Node) Hello() Hello {
 	meta := n.committed.meta
 	return Hello{
-		ID: n.id, Group: n.group, Belonged: n.group != "" || n.id == 0 || n.log.Belonged(),
+		ID: n.id, Group: n.group, Belonged: n.discovery.belonged(),
 		HasFiles: n.cfg.HasFiles, Serving: n.data.state == standalone,
 		Self: n.discovery.ownAddr(), List: n.cfg.Members, Layout: n.cfg.Layout,
 		Level: n.cfg.Level, Version: n.cfg.Facts().Version,
 		Term: n.raft.term(), Leads: n.tenure != nil, Members: meta.Members, MembersAge: meta.Index,
 	}
 }
+
+// belonged reports whether this server belongs to a group, or has in the past.
+func (d *discovery) belonged() bool { return d.n.group != "" || d.n.id == 0 || d.n.log.Belonged() }
 
 func (d *discovery) contact(addr Addr) *contact {
 	for _, c := range d.contacts {
@@ -106,6 +118,9 @@ func (d *discovery) addrOf(id ID) (Addr, bool) {
 func (d *discovery) targets() (addrs []Addr) {
 	n := d.n
 	if n.tenure == nil && n.raft != nil && n.raft.leader != 0 {
+		if leader, known := d.addrOf(n.raft.leader); known && n.election.isUnheard() {
+			return []Addr{leader}
+		}
 		return nil
 	}
 	for _, m := range n.committed.meta.Members {
@@ -162,7 +177,7 @@ func (d *discovery) advance() {
 func (n *Node) Probed(addr Addr, hello *Hello, err error) {
 	d := &n.discovery
 	c := d.contact(addr)
-	c.probing, c.hello = false, hello
+	c.probing, c.hello, c.distrusts = false, hello, errors.Is(err, ErrWrongSecret)
 	if hello != nil {
 		c.seenAt = n.now
 	}
@@ -227,7 +242,7 @@ func (d *discovery) checkLeader(addr Addr, hello *Hello, err error) {
 func (d *discovery) foundIfFirst() {
 	n := d.n
 	isFirst := n.self == n.cfg.Members[0]
-	if !isFirst || n.Hello().Belonged || n.founding != nil {
+	if !isFirst || d.belonged() || n.founding != nil {
 		return
 	}
 	for _, addr := range n.cfg.Members[1:] {
@@ -249,7 +264,7 @@ func (d *discovery) invited(m Message) {
 	n.noticef("Joining the group of %s.", m.FromAddr)
 	n.group = m.Group
 	log, identity := n.log, wal.Identity{Group: m.Group, Member: uint64(n.id)}
-	n.disk.run(func() error { return log.Restart(identity, wal.State{}, nil) }, func() {
+	n.disk.run(nil, func() error { return log.Restart(identity, wal.State{}, nil) }, func() {
 		n.raft = newConsensus(n)
 		n.election.start()
 	})

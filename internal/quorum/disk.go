@@ -3,6 +3,7 @@ package quorum
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"sigrun/internal/quorum/wal"
@@ -14,18 +15,25 @@ const fullDiskRetry = 5 * Beat
 // disk is the queue of writes to the log. One runs at a time, and the appends that arrive meanwhile share one sync.
 type disk struct {
 	n       *Node
-	queue   []*write // the first may be running
-	running bool
+	queue   []*write      // in their order; the first may be running
+	running *write        // nil if none is
 	queued  wal.State     // of the last append
-	since   time.Duration // when the first write of the queue was first tried; 0 if it was not
+	since   time.Duration // when the write that the queue waits for was first tried; 0 if there is none
 	retryAt time.Duration
-	full    bool // the first write has found the disk full
+	full    bool // the first write of the queue has found the disk full
+
+	// cleanups shorten the log. They concern only entries that are committed and stored, so they need not keep their
+	// place in the queue. They must not, because an append may be waiting for the room that they make.
+	cleanups       []*write
+	cleanupRetryAt time.Duration
 }
 
 // write is some appends, or one other operation.
 type write struct {
 	batches   []wal.Batch
+	size      int // of the batches' entries, in bytes
 	operation func() error
+	staged    *wal.Staged // a snapshot that the operation gives to the log, or nil
 	then      []func()
 	cancelled bool
 }
@@ -53,43 +61,54 @@ func (d *disk) syncCommit(state wal.State) {
 	}
 }
 
+// writeEntries bounds one write, in the largest entries. A disk that works through a backlog then shows progress.
+const writeEntries = 4
+
 func (d *disk) add(b wal.Batch) {
 	d.queued = b.State
-	if !d.endsWithOpenAppend() {
-		d.queue = append(d.queue, new(write))
+	limit := writeEntries * d.n.cfg.EntrySize
+	for first, rest := true, b.Entries; first || len(rest) > 0; first = false {
+		if !d.endsWithOpenAppend() || d.queue[len(d.queue)-1].size >= limit {
+			d.queue = append(d.queue, new(write))
+		}
+		w, count := d.queue[len(d.queue)-1], 0
+		for ; count < len(rest) && w.size < limit; count++ {
+			w.size += len(rest[count].GetData())
+		}
+		w.batches = append(w.batches, wal.Batch{State: b.State, Entries: rest[:count]})
+		rest = rest[count:]
 	}
-	last := d.queue[len(d.queue)-1]
-	last.batches = append(last.batches, b)
 }
 
 // endsWithOpenAppend reports whether the last write is an append that has not been tried yet.
 func (d *disk) endsWithOpenAppend() bool {
 	count := len(d.queue)
-	tried := count == 1 && (d.running || d.full)
+	tried := count == 1 && (d.running == d.queue[0] || d.full)
 	return count > 0 && !tried && d.queue[count-1].operation == nil
 }
 
-// run queues another operation of the log. then may be nil.
-func (d *disk) run(operation func() error, then func()) {
-	w := &write{operation: operation}
-	if then != nil {
-		w.then = append(w.then, then)
-	}
-	d.queue = append(d.queue, w)
+// run queues another operation of the log, which takes staged unless that is nil.
+func (d *disk) run(staged *wal.Staged, operation func() error, then func()) {
+	d.queue = append(d.queue, &write{operation: operation, staged: staged, then: []func(){then}})
+}
+
+// cleanUp is run for an operation that shortens the log. It goes ahead of the queue.
+func (d *disk) cleanUp(staged *wal.Staged, operation func() error, then func()) {
+	d.cleanups = append(d.cleanups, &write{operation: operation, staged: staged, then: []func(){then}})
 }
 
 // cancel forgets all writes. One that is running still ends before the next begins.
 func (d *disk) cancel() {
-	d.queued, d.full, d.retryAt = wal.State{}, false, 0
-	if !d.running {
-		d.queue, d.since = nil, 0
-		return
+	for _, w := range slices.Concat(d.queue, d.cleanups) {
+		w.cancelled = true
+		if w != d.running {
+			d.n.snapshots.discard(&w.staged)
+		}
 	}
-	d.queue = d.queue[:1]
-	d.queue[0].cancelled = true
+	*d = disk{n: d.n, running: d.running}
 }
 
-func (d *disk) idle() bool { return len(d.queue) == 0 }
+func (d *disk) idle() bool { return d.running == nil && len(d.queue) == 0 && len(d.cleanups) == 0 }
 
 // stalledFor is how long the oldest write has been waiting for the disk.
 func (d *disk) stalledFor() time.Duration {
@@ -100,36 +119,58 @@ func (d *disk) stalledFor() time.Duration {
 }
 
 func (d *disk) advance() {
-	if d.running || d.idle() || d.n.now < d.retryAt {
-		return
+	switch now := d.n.now; {
+	case d.running != nil:
+	case len(d.cleanups) > 0 && now >= d.cleanupRetryAt:
+		d.start(d.cleanups[0])
+	case len(d.queue) > 0 && now >= d.retryAt:
+		d.start(d.queue[0])
 	}
+}
+
+func (d *disk) start(w *write) {
 	if !d.full {
 		d.since = d.n.now
 	}
-	d.running = true
-	w, log := d.queue[0], d.n.log
+	d.running = w
 	if w.operation != nil {
 		d.n.do(Write{w.operation})
 		return
 	}
+	log := d.n.log
 	d.n.do(Write{func() error { return log.Append(w.batches) }})
 }
 
 // Written reports the end of a Write.
 func (n *Node) Written(err error) {
 	d := &n.disk
-	w := d.queue[0]
-	d.running = false
+	w, noSpace := d.running, errors.Is(err, wal.ErrNoSpace)
+	d.running = nil
 	switch {
 	case w.cancelled:
-		d.queue, d.since = d.queue[1:], 0
-	case errors.Is(err, wal.ErrNoSpace):
-		d.retryLater(err)
-	case err != nil:
+		n.snapshots.discard(&w.staged)
+	case err != nil && !noSpace:
 		n.fail(fmt.Errorf("writing the group's log: %w", err))
+	case slices.Contains(d.cleanups, w):
+		d.endCleanup(w, noSpace)
+	case noSpace:
+		d.retryLater(err)
 	default:
 		d.finish(w)
 	}
+}
+
+// endCleanup ends the first cleanup. One that has found the disk full lets the others try.
+func (d *disk) endCleanup(w *write, noSpace bool) {
+	d.cleanups = d.cleanups[1:]
+	if !d.full {
+		d.since = 0
+	}
+	if noSpace {
+		d.cleanups, d.cleanupRetryAt = append(d.cleanups, w), d.n.now+fullDiskRetry
+		return
+	}
+	w.finish()
 }
 
 func (d *disk) retryLater(err error) {
@@ -145,6 +186,10 @@ func (d *disk) finish(w *write) {
 	}
 	d.queue[0] = nil
 	d.queue, d.since, d.full = d.queue[1:], 0, false
+	w.finish()
+}
+
+func (w *write) finish() {
 	for _, then := range w.then {
 		then()
 	}

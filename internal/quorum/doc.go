@@ -17,7 +17,8 @@
 //	changes     the leader's changes of the metadata: members, shared settings, the format level
 //	handover    the planned end of a tenure
 //	data        which job the keyspace does next: load, apply, lead or step back
-//	snapshots   taking, sending and installing them, and dropping the log behind them
+//	snapshots   taking, sending and installing them
+//	compaction  dropping the log behind a snapshot
 //	discovery   probing the other addresses, and explaining what is wrong with them
 //	founding    the first snapshot of a new group
 //

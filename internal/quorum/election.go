@@ -1,6 +1,9 @@
 package quorum
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 const (
 	// rankDelay separates the first campaigns of the followers, so that they rarely split the vote.
@@ -96,6 +99,13 @@ func (e *election) beatPeriod() time.Duration {
 		return 5 * Beat
 	}
 	return Beat
+}
+
+// isUnheard reports whether the leader says that it hears nothing from this member.
+func (e *election) isUnheard() bool {
+	return e.report != nil && slices.ContainsFunc(e.report.Members, func(m MemberStatus) bool {
+		return m.ID == e.n.id && m.Role == RoleDown
+	})
 }
 
 // leaderChanged follows a change of consensus.leader.

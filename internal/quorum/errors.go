@@ -5,7 +5,7 @@ import "errors"
 // The errors of requests. With all but ErrUnknown, the request has changed nothing.
 var (
 	ErrUnknown     = errors.New("the leader was deposed before it learned the outcome")
-	ErrNotLeader   = errors.New("this member is not the leader")
+	ErrNotLeader   = errors.New("this member is not the leader; the port of any member leads there")
 	ErrHandingOver = errors.New("the leader is handing over")
 	ErrNoSuccessor = errors.New("no other member is loaded, up to date and able to take over")
 	ErrNotMember   = errors.New("no member has this address")
@@ -15,7 +15,6 @@ var (
 	ErrNoMajority  = errors.New("this would leave the group without a live majority")
 	ErrHasLeader   = errors.New("the group has a leader, so there is nothing to recover")
 	ErrNoData      = errors.New("this member has none of the group's data")
-	ErrDiverged    = errors.New("this member cannot replay its log; see the server's log")
 	ErrFounding    = errors.New("this member is founding a group already")
 )
 

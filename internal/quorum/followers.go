@@ -165,6 +165,14 @@ func (fs *followers) up(m Member) bool {
 	return m.ID == n.id || f != nil && f.heard && !f.broken && n.now-f.heardAt < n.cfg.Timeout
 }
 
+// heardSince reports whether all members that count as up have been heard after a time.
+func (fs *followers) heardSince(since time.Duration) bool {
+	return !slices.ContainsFunc(fs.t.n.committed.meta.Members, func(m Member) bool {
+		f := fs.of(m.ID)
+		return f != nil && fs.up(m) && f.heardAt <= since
+	})
+}
+
 // caughtUp reports whether a member is up and loaded, and has the recent entries.
 func (fs *followers) caughtUp(m Member) bool {
 	n := fs.t.n

@@ -2,6 +2,7 @@ package quorum
 
 import (
 	"fmt"
+	"math"
 
 	"sigrun/internal/quorum/wal"
 )
@@ -14,6 +15,7 @@ type founding struct {
 	n        *Node
 	done     func(error) // nil unless it is a recovery
 	prepared bool        // in a recovery: the whole log counts as committed
+	limit    uint64      // in a recovery: the effect at this offset has failed, so the new group ends before it
 	identity wal.Identity
 	writing  bool
 }
@@ -21,7 +23,7 @@ type founding struct {
 func newFounding(n *Node, done func(error)) *founding {
 	r := n.cfg.Random
 	group := fmt.Sprintf("%016x%016x%08x", r.Uint64(), r.Uint64(), r.Uint64()>>32)
-	f := &founding{n: n, done: done, identity: wal.Identity{Group: group, Member: uint64(n.id)}}
+	f := &founding{n: n, done: done, limit: math.MaxUint64, identity: wal.Identity{Group: group, Member: uint64(n.id)}}
 	if f.recovers() {
 		f.identity.Member = uint64(n.cfg.newID())
 	}
@@ -29,8 +31,9 @@ func newFounding(n *Node, done func(error)) *founding {
 	return f
 }
 
-// Recover founds a new group with all that this member has, committed or not. Empty servers at the members' addresses
-// join it. Members of the old group do not.
+// Recover founds a new group with all that this member has, committed or not. If it cannot replay an effect, it gives
+// up that one and all later ones. It serves at once. Empty servers at the members' addresses join it, and members of
+// the old group do not.
 func (n *Node) Recover(done func(error)) {
 	n.raft.drain()
 	var err error
@@ -41,8 +44,6 @@ func (n *Node) Recover(done func(error)) {
 		err = ErrNoData
 	case n.raft.leader != 0 || n.discovery.any(func(h *Hello) bool { return h.Leads && h.Group == n.group }):
 		err = ErrHasLeader
-	case n.data.needsCut != 0:
-		err = ErrDiverged
 	}
 	if err != nil {
 		n.do(Answer{done, err})
@@ -51,6 +52,7 @@ func (n *Node) Recover(done func(error)) {
 	n.self = n.discovery.ownAddr()
 	n.leave()
 	n.snapshots.spoil()
+	n.data.needsCut = 0 // no leader will send a snapshot
 	n.founding = newFounding(n, done)
 }
 
@@ -80,9 +82,6 @@ func (f *founding) advance() {
 	switch {
 	case f.recovers() && !f.prepared:
 		f.takeWholeLog()
-	case n.data.needsCut != 0:
-		f.end(ErrDiverged)
-		n.fail(ErrDiverged) // the library cannot resume with entries that were only taken for committed
 	case !f.hasData():
 	case n.snapshots.own != nil:
 		f.write()
@@ -105,6 +104,24 @@ func (f *founding) takeWholeLog() {
 	}
 }
 
+// replayLimit is the offset from which on effects must not be applied.
+func (f *founding) replayLimit() uint64 {
+	if f == nil {
+		return math.MaxUint64
+	}
+	return f.limit
+}
+
+// replayFailed makes the next replay end before the effect that has failed.
+func (f *founding) replayFailed(r Result) {
+	if !f.prepared { // a leader's snapshot may still be on its way to the disk, and cover that effect
+		return
+	}
+	f.limit = r.Offset
+	f.n.warnf("An effect at offset %d cannot be replayed: %v. The new group begins with the data before it, and loses "+
+		"%d bytes of writes.", r.Offset, r.Err, f.n.committed.end-r.Offset)
+}
+
 // hasData reports whether the keyspace holds all that the new group begins with.
 func (f *founding) hasData() bool {
 	d := &f.n.data
@@ -120,6 +137,7 @@ func (f *founding) metadata() *Metadata {
 	if f.recovers() {
 		old := n.committed.meta
 		meta.Level, meta.Shared = old.Level, old.Shared
+		meta.Serves = true // the other machines may be gone for long
 		for _, m := range old.Members {
 			meta.put(Member{Addr: m.Addr})
 		}
@@ -137,7 +155,7 @@ func (f *founding) write() {
 	n, staged, log := f.n, f.n.snapshots.own, f.n.log
 	n.snapshots.own, f.writing = nil, true
 	state := wal.State{Term: staged.Term, Commit: staged.Index}
-	n.disk.run(func() error { return log.Restart(f.identity, state, staged) }, func() {
+	n.disk.run(staged, func() error { return log.Restart(f.identity, state, staged) }, func() {
 		if err := n.resume(); err != nil {
 			n.readFailed(err)
 			return

@@ -16,10 +16,12 @@ type handover struct {
 	index     uint64 // of the entry of step 2; 0 before
 	asked     bool   // step 3 has begun
 	waiting   []func(error)
+	failure   error // for those who wait
 }
 
 // HandOver makes another member the leader: the one at an address, or the best one for the zero Addr. started gets
 // nil if the handover begins, or is under way already. ended, which may be nil, then follows the end of the tenure.
+// It gets ErrNoSuccessor if too few members are left to elect one.
 func (n *Node) HandOver(to Addr, started, ended func(error)) {
 	err := ErrNotLeader
 	if n.tenure != nil {
@@ -72,10 +74,10 @@ func (t *tenure) chooseSuccessor(to Addr) (best Member, err error) {
 const recentlyHeard = 3 * Beat
 
 func (f *follower) isAheadOf(other *follower) bool {
-	if f.match != other.match {
-		return f.match > other.match
+	if f.report.Applied != other.report.Applied {
+		return f.report.Applied > other.report.Applied
 	}
-	return f.report.Applied > other.report.Applied
+	return f.match > other.match
 }
 
 // handOverIfUnfit hands over if another member would serve better. Without such a member, nothing changes.
@@ -89,7 +91,19 @@ func (t *tenure) handOverIfUnfit() {
 		_ = t.handOver(Addr{}, "its disk does not answer")
 	case !n.data.loaded() && n.now >= t.waitUntil:
 		_ = t.handOver(Addr{}, "it has not loaded its data yet")
+	case t.isHeldUp():
+		_ = t.handOver(Addr{}, "its keyspace is busy")
 	}
+}
+
+// isHeldUp reports whether the tenure has waited a timeout for its keyspace, while a successor's has nothing to do. A
+// script on the local port can hold a keyspace for ever.
+func (t *tenure) isHeldUp() bool {
+	if t.serving || !t.mayServe() || t.n.now < t.waitUntil+t.n.cfg.Timeout {
+		return false
+	}
+	successor, err := t.chooseSuccessor(Addr{})
+	return err == nil && t.followers.of(successor.ID).report.Backlog == 0
 }
 
 // wantsResignation reports whether the data should stop running commands now.
@@ -103,7 +117,12 @@ func (h *handover) advance() {
 	if _, resigning := n.data.job.(Resign); resigning {
 		h.deadline = n.now + n.cfg.Timeout // a slow command may finish
 	}
+	h.replaceLostSuccessor()
 	switch {
+	case !n.committed.meta.majority(t.followers.up): // as when all members are being stopped
+		n.warnf("Too few members are left for a successor. This member steps down.")
+		h.failure = ErrNoSuccessor
+		n.raft.stepDown()
 	case n.now >= h.deadline:
 		n.warnf("Nobody has taken over in time. This member steps down.")
 		n.raft.stepDown()
@@ -112,6 +131,18 @@ func (h *handover) advance() {
 	case !h.asked && t.commit >= h.index:
 		h.asked = true
 		n.raft.node.TransferLeader(uint64(h.successor))
+	}
+}
+
+// replaceLostSuccessor turns to another member if the chosen one has gone, and there is another.
+func (h *handover) replaceLostSuccessor() {
+	t := h.t
+	if chosen, ok := t.n.committed.meta.member(h.successor); ok && t.followers.up(chosen) {
+		return
+	}
+	if next, err := t.chooseSuccessor(Addr{}); err == nil {
+		t.n.noticef("The successor has gone. This member hands the lead over to %s instead.", next.Addr)
+		h.successor, h.asked = next.ID, false
 	}
 }
 
@@ -132,6 +163,6 @@ func (h *handover) finish() {
 		return
 	}
 	for _, ended := range h.waiting {
-		h.t.n.do(Answer{ended, nil})
+		h.t.n.do(Answer{ended, h.failure})
 	}
 }

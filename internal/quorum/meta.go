@@ -25,7 +25,7 @@ type Member struct {
 type Metadata struct {
 	Members []Member
 	Formed  bool   // all founding members have had a vote
-	Serves  bool   // the group has formed, or its founder was serving clients already
+	Serves  bool   // the group has formed, or its founder was serving clients already, or has recovered it
 	Level   int    // the format level
 	Layout  string // the settings that shape the keyspace, which all members must share
 	Shared  *Shared

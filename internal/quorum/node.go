@@ -69,15 +69,16 @@ type Node struct {
 	group string // "" while it belongs to none
 	self  Addr   // zero while unknown
 
-	committed cursor     // as far as this member's disk has the entries
-	raft      *consensus // nil while there is no log, or during a recovery
-	tenure    *tenure    // nil unless it is the leader
-	founding  *founding  // nil unless it founds a group
-	disk      disk
-	election  election
-	data      data
-	snapshots snapshots
-	discovery discovery
+	committed  cursor     // as far as this member's disk has the entries
+	raft       *consensus // nil while there is no log, or during a recovery
+	tenure     *tenure    // nil unless it is the leader
+	founding   *founding  // nil unless it founds a group
+	disk       disk
+	election   election
+	data       data
+	snapshots  snapshots
+	compaction compaction
+	discovery  discovery
 }
 
 // New returns the node for a log that wal.Open has returned, with its *wal.DamageError if there was one. now is on a
@@ -87,7 +88,7 @@ func New(cfg Config, log *wal.Log, damage error, now time.Duration) (*Node, erro
 	cfg.EntrySize = cmp.Or(cfg.EntrySize, DefaultEntrySize)
 	cfg.MaxBehind = cmp.Or(cfg.MaxBehind, DefaultMaxBehind)
 	n := &Node{cfg: cfg, log: log, now: now, nextBeat: now, committed: newCursor(position{meta: new(Metadata)})}
-	n.disk.n, n.election.n, n.data.n, n.snapshots.n, n.discovery.n = n, n, n, n, n
+	n.disk.n, n.election.n, n.data.n, n.snapshots.n, n.compaction.n, n.discovery.n = n, n, n, n, n, n
 	if cfg.Serving {
 		n.data.state = standalone
 	}
@@ -125,6 +126,7 @@ func (n *Node) resume() error {
 			"not list: list it as before, or move the folder away to join as a new member", self.Addr, identity.Group)
 	}
 	n.id, n.group = ID(identity.Member), identity.Group
+	n.compaction.settled, n.compaction.recent = start.index, start.index
 	n.raft = newConsensus(n)
 	n.election.start()
 	return nil
@@ -252,7 +254,7 @@ func (n *Node) repair(damage error) {
 	n.data.discard()
 	n.snapshots.reset()
 	n.disk.cancel()
-	n.disk.run(n.log.SetAside, func() { n.id = n.cfg.newID() })
+	n.disk.run(nil, n.log.SetAside, func() { n.id = n.cfg.newID() })
 }
 
 // readFailed handles an error from reading the log or a snapshot.

@@ -1,12 +1,13 @@
 package quorum
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
 )
 
-// This file explains to an operator why a server does not become a member.
+// This file explains to an operator why a server does not become a member, or is not a sound one.
 
 // obstacle returns why the server that was probed at addr cannot be in one group with this one, or "".
 func (d *discovery) obstacle(addr Addr, hello *Hello, err error) string {
@@ -14,13 +15,17 @@ func (d *discovery) obstacle(addr Addr, hello *Hello, err error) string {
 	switch {
 	case errors.Is(err, ErrWrongSecret):
 		return fmt.Sprintf("The link to %s is refused: %v. Give all members the same quorum-secret, or with "+
-			"tls-cluster, certificates of the same authority.", addr, err)
+			"tls-cluster, certificates of the same authority that name their hosts and allow both server and client "+
+			"authentication.", addr, err)
 	case hello == nil:
 		return fmt.Sprintf("Cannot reach %s at its quorum port %s: %v", addr.Client(), addr.Link(), err)
 	case hello.Group != "" && n.group != "" && hello.Group != n.group:
 		return fmt.Sprintf("The directory of %s belongs to another group (%.8s) than this member's (%.8s). Stop the "+
 			"server whose data you do not want, move its folder quorum away, and start it again.",
 			addr, hello.Group, n.group)
+	case d.isAlias(addr, hello):
+		return fmt.Sprintf("%s leads to the member %s, or to a copy of its directory. Run QUORUM REMOVE %[1]s, "+
+			"or start the server with the copy empty.", addr, hello.Self)
 	case hello.Group != "" && !hello.Self.IsZero() && hello.Self != addr:
 		return fmt.Sprintf("The server at %s has the directory of %s. Stop it, and give each member its own directory "+
 			"back. Start a member empty only while quorum_leader names a leader.", addr, hello.Self)
@@ -37,6 +42,14 @@ func (d *discovery) obstacle(addr Addr, hello *Hello, err error) string {
 	return ""
 }
 
+// isAlias reports whether a member has answered at an address that was added for a new one.
+func (d *discovery) isAlias(addr Addr, hello *Hello) bool {
+	meta := d.n.committed.meta
+	place, listed := meta.memberAt(addr)
+	_, isMember := meta.member(hello.ID)
+	return listed && place.ID == 0 && isMember
+}
+
 func (d *discovery) obstacleToFounding(addr Addr, hello *Hello) string {
 	n := d.n
 	first := n.cfg.Members[0]
@@ -51,14 +64,35 @@ func (d *discovery) obstacleToFounding(addr Addr, hello *Hello) string {
 	return ""
 }
 
-// ownProblem returns what keeps this server itself out of a group, or "".
-func (d *discovery) ownProblem() string {
+// ownProblem returns what is wrong with this server itself, or "".
+func (d *discovery) ownProblem() string { return cmp.Or(d.storageProblem(), d.membershipProblem()) }
+
+func (d *discovery) storageProblem() string {
+	switch n := d.n; {
+	case n.log.Vanished():
+		return "The folder quorum of this member has been removed. Restart the member while the others are up. If " +
+			"their folders are gone too, first run SAVE on the leader, and restore the group from that file."
+	case n.log.LowOnSpace():
+		return "The disk of this member has no room for the group's log. Make room."
+	case n.snapshots.lastErr != "":
+		return "The group's log cannot be shortened, because its snapshot fails: " + n.snapshots.lastErr
+	case n.data.needsCut != 0 && n.Conditions().Leader.ID == 0:
+		return "This member cannot replay the log, and no leader has the data. If that holds for all members, stop " +
+			"the others, run QUORUM RECOVER ACCEPT-DATA-LOSS on this one, and start the others empty."
+	}
+	return ""
+}
+
+// membershipProblem returns what keeps this server out of a group, or "".
+func (d *discovery) membershipProblem() string {
 	n := d.n
 	other, self := d.bestInformed(), d.ownAddr()
 	_, isMember := n.committed.meta.member(n.id)
+	takesPart := n.tenure != nil || n.founding != nil || n.raft != nil && n.raft.leader != 0
+	othersKnowMore := other != nil && other.Group == n.group && other.MembersAge > n.committed.meta.Index
 	switch {
-	case n.tenure != nil || n.founding != nil || n.raft != nil && n.raft.leader != 0:
-	case isMember && (other == nil || other.Group != n.group || other.MembersAge <= n.committed.meta.Index):
+	case takesPart, isMember && !othersKnowMore:
+		return ""
 	case self.IsZero():
 		return "This server has not found itself at any address of quorum-members. Add its address, and check " +
 			"bind, quorum-port and the firewall."
@@ -96,15 +130,14 @@ func (d *discovery) any(holds func(*Hello) bool) bool {
 	return slices.ContainsFunc(d.contacts, func(c *contact) bool { return c.hello != nil && holds(c.hello) })
 }
 
-// firstProblem returns a problem that has lasted, or "".
+// firstProblem returns a problem that has lasted, or "". A refused link comes first, because it causes other problems.
 func (d *discovery) firstProblem() string {
-	if d.own.logged {
-		return d.own.text
-	}
+	var refused, other string
 	for _, c := range d.contacts {
-		if c.problem.logged {
-			return c.problem.text
+		if c.distrusts {
+			refused = cmp.Or(refused, c.problem.lasting())
 		}
+		other = cmp.Or(other, c.problem.lasting())
 	}
-	return ""
+	return cmp.Or(refused, d.own.lasting(), other)
 }

@@ -8,31 +8,27 @@ import (
 	"sigrun/internal/quorum/wal"
 )
 
-// These times are in timeouts.
+// After a snapshot or its transfer has failed, the next one waits for some timeouts. The pause before a member's own
+// doubles up to a limit, because each attempt may take the last room on its disk.
 const (
-	snapshotRetry = 1 // after a snapshot or its transfer has failed
-	// compactDelay keeps the log behind a new snapshot for a while, in case a new leader needs it for a follower.
-	compactDelay = 2
-	// retainFor is how long the leader keeps the log for a follower that makes no progress.
-	retainFor = 30
+	snapshotRetry    = 1
+	maxSnapshotRetry = 8
 )
 
-// snapshots takes the member's own snapshots, exchanges them with the others, and drops the log behind them.
+// snapshots takes the member's own snapshots, and exchanges them with the others.
 type snapshots struct {
 	n       *Node
 	taking  bool
 	spoiled bool // the one that is being taken may hold what will never be committed
 	asked   bool // an operator wants one
 	retryAt time.Duration
+	pause   time.Duration // before retryAt; 0 after a success
 	lastErr string
 
 	own      *wal.Staged // it becomes the log's snapshot once its cut is committed
 	foreign  *wal.Staged // from the leader; it does once this log has its entry
 	incoming *wal.Staged // from the leader, while the library decides whether it replaces the log
 	adopting bool
-
-	compactAt time.Duration
-	compacted uint64
 }
 
 // Snapshot asks for a snapshot soon, whatever the size of the log.
@@ -49,7 +45,7 @@ func (s *snapshots) beat() {
 		from := n.data.applied
 		s.take(wal.Snapshot{Index: from.index, Term: from.term, Meta: mustJSON(snapshotMeta{from.meta, &from.end})})
 	}
-	s.compact()
+	n.compaction.beat()
 }
 
 func (s *snapshots) busy() bool {
@@ -63,7 +59,10 @@ func (s *snapshots) mayTake() bool {
 }
 
 func (s *snapshots) due() bool {
-	return s.asked || s.n.cfg.SnapshotDue(s.n.log.Growth(), s.n.log.Snapshot().Size)
+	log := s.n.log
+	growth, size := log.Growth(), log.Snapshot().Size
+	makesRoom := log.LowOnSpace() && growth > 2*size
+	return s.asked || makesRoom || s.n.cfg.SnapshotDue(growth, size)
 }
 
 func (s *snapshots) take(snapshot wal.Snapshot) {
@@ -79,13 +78,14 @@ func (n *Node) SnapshotTaken(staged *wal.Staged, err error) {
 	case s.spoiled:
 		s.discard(&staged)
 	case err != nil:
-		s.asked, s.retryAt = true, n.now+snapshotRetry*n.cfg.Timeout
+		s.pause = min(max(2*s.pause, snapshotRetry*n.cfg.Timeout), maxSnapshotRetry*n.cfg.Timeout)
+		s.asked, s.retryAt = true, n.now+s.pause
 		if err.Error() != s.lastErr {
 			n.warnf("The group's snapshot has failed, and will be tried again: %v", err)
 		}
 		s.lastErr = err.Error()
 	default:
-		s.own, s.lastErr = staged, ""
+		s.own, s.lastErr, s.pause = staged, "", 0
 	}
 }
 
@@ -99,7 +99,7 @@ func (s *snapshots) spoil() {
 func (s *snapshots) reset() {
 	s.spoil()
 	s.discard(&s.foreign)
-	s.adopting, s.compacted = false, 0
+	s.adopting, s.n.compaction = false, compaction{n: s.n}
 }
 
 // discard removes a file that may be nil, and forgets it.
@@ -125,33 +125,13 @@ func (s *snapshots) advance() {
 func (s *snapshots) adopt(from **wal.Staged) {
 	staged, log := *from, s.n.log
 	*from, s.adopting = nil, true
-	s.n.disk.run(func() error {
+	s.n.disk.cleanUp(staged, func() error {
 		if present := log.Snapshot(); staged.Index < present.Index || staged.Offset < present.Offset {
 			staged.Discard()
 			return nil
 		}
 		return log.Adopt(staged)
-	}, func() {
-		s.adopting, s.compactAt = false, s.n.now+compactDelay*s.n.cfg.Timeout
-	})
-}
-
-// compact drops the part of the log that neither the snapshot nor a follower needs.
-func (s *snapshots) compact() {
-	n := s.n
-	index := n.log.Snapshot().Index
-	if t := n.tenure; t != nil {
-		for _, f := range t.followers.all {
-			if f.sending || n.now-max(f.movedAt, f.sentAt) < retainFor*n.cfg.Timeout || f.match >= t.commit {
-				index = min(index, max(f.match, f.sentFrom))
-			}
-		}
-	}
-	if index > s.compacted && n.now >= s.compactAt && !s.adopting {
-		log := n.log
-		s.compacted = index
-		n.disk.run(func() error { return log.Compact(index) }, nil)
-	}
+	}, func() { s.adopting = false })
 }
 
 // serveRequests sends a snapshot to the followers whose data have failed, and takes one first if need be.
@@ -263,9 +243,8 @@ func (s *snapshots) install(state wal.State) {
 	start, _ := positionOf(staged.Snapshot) // SnapshotReceived has checked it
 	state.Commit = staged.Index
 	n.disk.queued = state
-	n.disk.run(func() error { return log.Restart(identity, state, staged) }, func() {
+	n.disk.run(staged, func() error { return log.Restart(identity, state, staged) }, func() {
 		n.noticef("Installed the leader's snapshot.")
 		n.committed = newCursor(start)
-		s.compacted = start.index
 	})
 }

@@ -1,6 +1,9 @@
 package quorum
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // Conditions is what a node's state means for clients. The driver applies it after each step.
 type Conditions struct {
@@ -52,7 +55,7 @@ type State string
 const (
 	StateOK       State = "ok"
 	StateForming  State = "forming"
-	StateDegraded State = "degraded" // a voter is missing or behind
+	StateDegraded State = "degraded" // a voter is missing or behind, or its disk is full
 	StateNoLeader State = "no-leader"
 )
 
@@ -74,6 +77,7 @@ type MemberStatus struct {
 	Facts
 	Role     Role
 	Up       bool          // it is reachable in its present identity, loaded and caught up
+	DiskFull bool          `json:",omitempty"`
 	Offset   uint64        // up to which it has synced the effects
 	Lag      uint64        // committed bytes that it has not applied
 	LastSeen time.Duration // how long ago; negative if never
@@ -104,7 +108,7 @@ func (n *Node) Status() Status {
 	s := Status{
 		Group: n.group, Term: n.raft.term(), Level: meta.Level, CommitOffset: n.committed.end,
 		Problem: n.discovery.firstProblem(), Snapshotting: n.snapshots.taking,
-		Standalone: n.cfg.Serving && n.group == "" && n.founding == nil && !n.Hello().Belonged,
+		Standalone: n.cfg.Serving && n.group == "" && n.founding == nil && !n.discovery.belonged(),
 	}
 	if n.raft != nil {
 		s.LogSize, s.SnapshotSize = n.log.Growth(), n.log.Snapshot().Size
@@ -136,12 +140,13 @@ func (n *Node) Status() Status {
 func (n *Node) state(s *Status) State {
 	meta := n.committed.meta
 	mayBeNew := len(meta.Members) > 0 || n.group != "" || !n.discovery.anyBelonged() || n.discovery.anyLeads()
+	anyDiskFull := slices.ContainsFunc(s.Members, func(m MemberStatus) bool { return m.DiskFull })
 	switch {
 	case !meta.Formed && mayBeNew:
 		return StateForming
 	case n.Conditions().Leader.ID == 0:
 		return StateNoLeader
-	case s.VotersUp < len(s.Members):
+	case s.VotersUp < len(s.Members), anyDiskFull:
 		return StateDegraded
 	}
 	return StateOK
@@ -151,7 +156,8 @@ func (n *Node) state(s *Status) State {
 func (fs *followers) statuses() (all []MemberStatus) {
 	n, released := fs.t.n, fs.t.effects.released
 	for _, m := range n.committed.meta.Members {
-		s := MemberStatus{Member: m, Role: RoleDown, Up: fs.settled(m), Lag: released, LastSeen: -1}
+		s := MemberStatus{Member: m, Role: RoleDown, Lag: released, LastSeen: -1}
+		s.Up, s.DiskFull = fs.settled(m), !fs.hasRoom(m)
 		switch f := fs.of(m.ID); {
 		case m.ID == n.id:
 			s.Facts, s.Role, s.Offset, s.Lag, s.LastSeen = n.cfg.Facts(), RoleLeader, released, n.data.backlog(), 0

@@ -92,7 +92,7 @@ func (s *Server) migrateOptions() migratecmd.Options {
 		return s.listeners.credentials.dialer(config.TLSCluster).TLS()
 	}
 	o := migratecmd.Options{Pool: &s.migrations, Wake: func() { s.engine.PollBlocked() }, Logf: s.opt.Logf}
-	o.Committed = func() func(func() bool) bool { return s.group.Committed() }
+	o.Confirm = func(c *command.Ctx) (func(func() bool) bool, error) { return s.group.Confirm(c) }
 	if s.opt.inCluster() {
 		o.HoldWrites = func(slot int) func() { return s.slots.Router.HoldWrites(slot) }
 	}

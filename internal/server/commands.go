@@ -60,7 +60,9 @@ func (b *builder) handlers() map[string]command.Handler {
 		servercmd.CommandHandlers(func() *command.Table { return s.table }),
 		statscmd.CommandLogHandlers(),
 		servercmd.ConfigHandlers(s.resetCounts, s.configureLinks),
-		servercmd.DatabaseHandlers(func(waits bool) func() { return s.persist.Saver.Emptying(waits) }),
+		servercmd.DatabaseHandlers(func(waits bool) func() {
+			return s.persist.Saver.Emptying(waits && !s.group.Governs()) // a group restarts from its log
+		}),
 		debugcmd.Handlers(debugcmd.Options{
 			Logf: s.opt.Logf, Crash: s.opt.crashOnRequest, Reload: s.loader.reload, LoadAOF: s.loader.reloadAOF,
 			Cluster: s.Cluster, FlushSleep: func(d time.Duration) { s.persist.AOF.SetNap(d) },

@@ -60,10 +60,11 @@ func (b *builder) addGroupHandlers(all map[string]command.Handler) {
 	}
 }
 
-// forMembers returns how the members of a group know each other.
+// forMembers returns how the members of a group know each other. A secret comes first, because the certificates of
+// clients have the same authority as those of members.
 func (c *credentials) forMembers() transport.Credentials {
-	if !c.Config.Bool(config.TLSCluster) {
-		return transport.Credentials{Secrets: c.Config.Words(config.QuorumSecret)}
+	if secrets := c.Config.Words(config.QuorumSecret); len(secrets) > 0 {
+		return transport.Credentials{Secrets: secrets}
 	}
 	return transport.Credentials{
 		Client: c.dialer(config.TLSCluster).TLS,

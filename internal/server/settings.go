@@ -108,6 +108,10 @@ func (s *Server) hookPersistence() error {
 	s.opt.Config.OnApply(s.persist.Saver.CheckDir, config.Dir, config.Save)
 	s.opt.Config.OnApply(s.opt.keepGroupDir(), config.Dir)
 	s.opt.Config.OnApply(s.group.Configure, config.QuorumMembers)
+	s.opt.Config.OnApply(func() error {
+		s.group.SecretChanged()
+		return nil
+	}, config.QuorumSecret)
 	s.opt.Config.OnApply(s.opt.Config.CheckGroup, config.QuorumSecret, config.TLSCluster)
 	return configureAOF()
 }

@@ -3,6 +3,7 @@ package infocmd
 import (
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -23,7 +24,7 @@ var quorumRows = []row{
 	{"quorum_waiting_clients", num(func(r *report) int64 { return int64(r.group.Waiting) })},
 	{"quorum_problem", only(
 		func(r *report) bool { return r.group.Problem != "" },
-		text(func(r *report) string { return plainValue(r.group.Problem) }),
+		text(func(r *report) string { return plainValue(strings.ReplaceAll(r.group.Problem, ",", "")) }),
 	)},
 }
 

@@ -34,7 +34,9 @@ func TestSlotIsHeldUntilIndexesHaveDroppedTheKey(t *testing.T) {
 			r, pool, sent := exectest.New(t), new(migratecmd.Pool), make(chan struct{}, 1)
 			defer pool.Close()
 			r.Handlers["migrate"] = migratecmd.Handlers(migratecmd.Options{
-				Committed: func() func(func() bool) bool { return func(func() bool) bool { return true } },
+				Confirm: func(*command.Ctx) (func(func() bool) bool, error) {
+					return func(func() bool) bool { return true }, nil
+				},
 				Pool:      pool,
 				Wake:      func() { sent <- struct{}{} },
 				HoldWrites: func(int) func() {

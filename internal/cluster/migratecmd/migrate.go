@@ -58,8 +58,9 @@ type Options struct {
 	Pool *Pool
 	Wake func() // makes the loops look at their blocked clients
 	Logf func(level logs.Level, format string, args ...any)
-	// Committed is a persist.Committed. Nothing is sent that a quorum group could take back.
-	Committed func() (wait func(cancelled func() bool) bool)
+	// Confirm is called once the values are serialized, so that nothing is sent that a quorum group could take back or
+	// has since replaced. They are sent only if wait returns true. An error is the command's reply.
+	Confirm func(c *command.Ctx) (wait func(cancelled func() bool) bool, err error)
 	// HoldWrites is route.Router.HoldWrites, or nil outside of a cluster.
 	HoldWrites func(slot int) (release func())
 }
@@ -119,15 +120,19 @@ func (o Options) migrate(c *command.Ctx) error {
 		return nil
 	}
 
+	confirmed, err := o.Confirm(c)
+	if err != nil {
+		return err
+	}
 	if inCluster {
 		j.release = o.HoldWrites(c.Keys[0].Slot())
 	}
 	j.ctx, j.cancel = context.WithCancel(context.Background())
 	if c.MayBlock() {
-		return j.sendInBackground(c)
+		return j.sendInBackground(c, confirmed)
 	}
 	defer j.close()
-	j.send(c.Now(), j.options.Committed())
+	j.send(c.Now(), confirmed)
 	return j.finish(c)
 }
 
@@ -220,11 +225,11 @@ func dump(c *command.Ctx, k keyspace.Key) (v dumped, ok bool) {
 }
 
 // sendInBackground sends the pending values, and blocks the client meanwhile.
-func (j *job) sendInBackground(c *command.Ctx) error {
+func (j *job) sendInBackground(c *command.Ctx, confirmed func(cancelled func() bool) bool) error {
 	j.done.Store(false)
-	now, committed := c.Now(), j.options.Committed()
+	now := c.Now()
 	go func() {
-		j.send(now, committed)
+		j.send(now, confirmed)
 		j.done.Store(true)
 		j.options.Wake()
 	}()
@@ -237,8 +242,8 @@ func (j *job) sendInBackground(c *command.Ctx) error {
 }
 
 // send sends the pending values, and notes which the target has stored. now is in Unix milliseconds.
-func (j *job) send(now int64, committed func(cancelled func() bool) bool) {
-	if !committed(func() bool { return j.ctx.Err() != nil }) {
+func (j *job) send(now int64, confirmed func(cancelled func() bool) bool) {
+	if !confirmed(func() bool { return j.ctx.Err() != nil }) {
 		j.err = cmp.Or[error](j.err, errTimeout) // the client has left, or goes with its deposed leader
 		return
 	}
@@ -267,13 +272,17 @@ func (j *job) send(now int64, committed func(cancelled func() bool) bool) {
 func (j *job) resume(c *command.Ctx) error {
 	c.NoEffect()
 	j.findChanges(c)
-	switch {
-	case len(j.pending) == 0:
-	case j.rounds < maxRounds:
-		return j.sendInBackground(c)
-	default:
-		j.send(c.Now(), j.options.Committed()) // with the shards locked, so that nothing can change again
+	if len(j.pending) == 0 {
+		return j.finish(c)
 	}
+	confirmed, err := j.options.Confirm(c)
+	if err != nil {
+		return err
+	}
+	if j.rounds < maxRounds {
+		return j.sendInBackground(c, confirmed)
+	}
+	j.send(c.Now(), confirmed) // with the shards locked, so that nothing can change again
 	return j.finish(c)
 }
 

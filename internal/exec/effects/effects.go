@@ -131,6 +131,9 @@ func (w *Writer) append(c *command.Ctx, s *session.Session) {
 	}
 }
 
+// Pending reports whether the running transaction or script has effects that are not in the feed yet.
+func (w *Writer) Pending() bool { return w.unit.Count() > 0 || w.script != nil && w.script.Count() > 0 }
+
 // BeginTransaction collects all effects until EndTransaction.
 func (w *Writer) BeginTransaction() { w.collecting, w.asPrimary = true, !w.State.Any(state.Replica) }
 

@@ -46,7 +46,8 @@ type tasks struct {
 	cancel    context.CancelFunc
 	running   sync.WaitGroup
 	writes    chan quorum.Write
-	reports   chan func()   // calls that may block, in their order
+	lines     *callQueue    // for the server's log
+	news      *callQueue    // for replication and subscribers
 	wakeup    peer.Signal   // the timer has to be set again
 	upkeep    peer.Signal   // the log needs it
 	upkeepDue atomic.Bool   // that signal has been raised for the latest writes
@@ -56,9 +57,6 @@ type tasks struct {
 	deadline time.Duration  // for which the timer is set; guarded by driver.mu
 	sockets  []net.Listener // until start
 }
-
-// maxReports is how many lines wait while the server's log hangs. Further ones are dropped.
-const maxReports = 1024
 
 // step reports an event to the node, and carries out the actions. event may be nil. After close it does nothing.
 func (d *driver) step(event func(n *quorum.Node)) {
@@ -150,7 +148,7 @@ func (d *driver) perform(action quorum.Action) {
 	case quorum.Discard:
 		d.tasks.running.Go(a.Staged.Discard)
 	case quorum.Log:
-		d.tasks.later(func() { d.Engine.Logf(a.Level, "%s", a.Text) })
+		d.tasks.lines.add(func() { d.Engine.Logf(a.Level, "%s", a.Text) })
 	case quorum.Fail:
 		go d.fail(a.Err)
 	default:
@@ -171,24 +169,6 @@ func (d *driver) startWrite(w quorum.Write) {
 func (d *driver) fail(err error) {
 	d.Engine.Logf(logs.Warning, "This member cannot keep its promises, and exits: %v", err)
 	d.Exit(1)
-}
-
-// later calls f outside of the step, after all that were passed before.
-func (t *tasks) later(f func()) {
-	select {
-	case t.reports <- f:
-	default:
-	}
-}
-
-func (t *tasks) report() {
-	for t.ctx.Err() == nil || len(t.reports) > 0 {
-		select {
-		case f := <-t.reports:
-			f()
-		case <-t.ctx.Done():
-		}
-	}
 }
 
 // keepTime makes a step at each of the node's deadlines.

@@ -56,7 +56,7 @@ func (j *jobs) perform(job quorum.Job) {
 	var result quorum.Result
 	switch job := job.(type) {
 	case quorum.Apply:
-		result.Err = j.apply(job.Effects)
+		result = j.apply(job.Effects)
 	case quorum.LoadFiles:
 		result.Err = j.loadFiles()
 	case quorum.Load:
@@ -127,10 +127,13 @@ func (j *jobs) load() (result quorum.Result) {
 		return quorum.Result{Err: err}
 	}
 	defer file.Close()
-	payload := &payloadReader{d: d, from: file.Payload()}
-	db, err := j.files.Load(payload, file.Size, func(f func(t *keyspace.Txn)) {
+	payload := file.Payload()
+	db, err := j.files.Load(d.tasks.ctx, payload, file.Size, func(f func(t *keyspace.Txn)) {
 		j.exclusively(func(w *exec.Worker) { f(w.Tx) })
 	})
+	if closing := d.tasks.ctx.Err(); closing != nil {
+		return quorum.Result{Err: closing}
+	}
 	// The checksum comes last. It tells damage from a file that this release cannot load.
 	if _, unread := io.Copy(io.Discard, payload); unread != nil {
 		err = unread
@@ -160,23 +163,6 @@ func (j *jobs) loaded(offset uint64, db int) {
 	j.d.barrier.setEnd(offset)
 }
 
-// payloadReader ends a load when the driver closes, and repeats its first error.
-type payloadReader struct {
-	d    *driver
-	from io.Reader
-	err  error
-}
-
-func (r *payloadReader) Read(b []byte) (n int, _ error) {
-	if r.err == nil {
-		r.err = r.d.tasks.ctx.Err()
-	}
-	if r.err == nil {
-		n, r.err = r.from.Read(b)
-	}
-	return n, r.err
-}
-
 // position is that of the data in a group's history. Nothing may be appended meanwhile.
 func (j *jobs) position(group string) repl.Position {
 	return repl.Position{ID: group, Offset: int64(j.d.barrier.end()), DB: max(j.d.Engine.Feed.Cut(nil).DB, 0)}
@@ -202,7 +188,7 @@ const maxKeptBuffer = 256 << 10
 
 var errUnfinishedUnit = errors.New("an entry ends within a command")
 
-func (j *jobs) apply(parts [][]byte) error {
+func (j *jobs) apply(parts [][]byte) quorum.Result {
 	effects := parts[0]
 	if len(parts) > 1 {
 		effects = j.join(parts)
@@ -214,7 +200,7 @@ func (j *jobs) apply(parts [][]byte) error {
 	if err != nil && !errors.Is(err, exec.ErrStopped) {
 		j.exclusively(j.dropData)
 	}
-	return err
+	return quorum.Result{Offset: j.d.barrier.end(), Err: err}
 }
 
 func (j *jobs) join(parts [][]byte) []byte {

@@ -27,6 +27,7 @@ import (
 	"path/filepath"
 	"sync/atomic"
 
+	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/net/netio"
@@ -158,6 +159,13 @@ func (m *Member) Configure() error {
 	return nil
 }
 
+// SecretChanged follows a change of quorum-secret.
+func (m *Member) SecretChanged() {
+	if d := m.driver.Load(); d != nil {
+		d.links.Reconnect()
+	}
+}
+
 // governing returns the driver if the group is in charge of the server, or else nil. It is not while a running server
 // is only about to found one.
 func (m *Member) governing() *driver {
@@ -187,6 +195,21 @@ func (m *Member) Committed() (wait func(cancelled func() bool) bool) {
 		return d.barrier.awaitCommit()
 	}
 	return func(func() bool) bool { return true }
+}
+
+const errAfterWrite = command.ReplyError("ERR In a quorum group, MIGRATE cannot follow a write in the same " +
+	"transaction or script, because that write is not committed yet")
+
+// Confirm is Committed for a command that sends data to another server. The wait also proves that this member was still
+// the leader, as that of a reply does.
+func (m *Member) Confirm(c *command.Ctx) (wait func(cancelled func() bool) bool, err error) {
+	if d := m.governing(); d != nil {
+		if exec.FollowsWrite(c) {
+			return nil, errAfterWrite
+		}
+		d.barrier.Confirm(d.Engine.Feed.End())
+	}
+	return m.Committed(), nil
 }
 
 // Halt ends the member's part in the group as a crash would: nothing more is proposed, and no further reply leaves.

@@ -44,7 +44,7 @@ func (d *driver) leaderFound(c quorum.Conditions) {
 	before, now := d.seen.leader, c.Leader.Addr
 	d.seen.leader = now
 	if before != now && !before.IsZero() {
-		d.tasks.later(func() { d.LeaderChanged(before, now) })
+		d.tasks.news.add(func() { d.LeaderChanged(before, now) })
 	}
 }
 
@@ -77,6 +77,6 @@ func (d *driver) observeMembers() {
 	}
 	if view != d.seen.view && d.Engine.Durability.Grouped() {
 		d.seen.view = view
-		d.tasks.later(func() { d.jobs.replication.SetView(view) })
+		d.tasks.news.add(func() { d.jobs.replication.SetView(view) })
 	}
 }

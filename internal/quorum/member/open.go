@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"net"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"sigrun/internal/base/rng"
 	"sigrun/internal/base/version"
 	"sigrun/internal/config"
+	"sigrun/internal/net/netio"
 	"sigrun/internal/net/peer"
 	"sigrun/internal/persist"
 	"sigrun/internal/quorum"
@@ -18,7 +20,11 @@ import (
 	"sigrun/internal/quorum/transport"
 	"sigrun/internal/quorum/wal"
 	"sigrun/internal/sys/proc"
+	"sigrun/internal/sys/vfs"
 )
+
+// maxLogLines is how many lines wait while the server's log hangs. Further ones are dropped.
+const maxLogLines = 1024
 
 // origin is what a server has when it becomes a member.
 type origin struct{ hasFiles, serving bool }
@@ -32,8 +38,11 @@ func newDriver(o *Options, files persist.Group, from origin) (*driver, error) {
 	}
 	d := &driver{Options: o}
 	d.tasks.timeout = time.Duration(cfg.Int(config.QuorumTimeout)) * time.Millisecond
+	d.tasks.ctx, d.tasks.cancel = context.WithCancel(context.Background())
+	logOptions := o.logOptions()
+	logOptions.FS = vfs.Patient{FS: o.FS, Context: d.tasks.ctx}
 	var damage error
-	d.log, damage = wal.Open(o.logOptions())
+	d.log, damage = wal.Open(logOptions)
 	if d.log == nil {
 		return nil, fmt.Errorf("Can't open the group's files: %w", damage)
 	}
@@ -70,9 +79,8 @@ func (d *driver) nodeConfig(members []quorum.Addr, from origin) quorum.Config {
 }
 
 func (d *driver) connectParts(files persist.Group) {
-	cfg := d.Engine.Config
-	d.tasks.ctx, d.tasks.cancel = context.WithCancel(context.Background())
-	d.tasks.writes, d.tasks.reports = make(chan quorum.Write, 1), make(chan func(), maxReports)
+	d.tasks.writes = make(chan quorum.Write, 1)
+	d.tasks.lines, d.tasks.news = newCallQueue(maxLogLines), newCallQueue(math.MaxInt)
 	d.tasks.wakeup, d.tasks.upkeep = peer.NewSignal(), peer.NewSignal()
 	d.barrier = &barrier{engine: d.Engine, net: d.Net, grown: peer.NewSignal(), tryStep: d.tryStep}
 	d.proposer = &proposer{barrier: d.barrier}
@@ -85,8 +93,24 @@ func (d *driver) connectParts(files persist.Group) {
 	})
 	d.router = pipe.New(pipe.Options{
 		Net: d.Net, Dial: d.links.DialPipe, Timeout: d.tasks.timeout, Logf: d.Engine.ClientLog.Logf,
-		MaxClients: func() int { return int(cfg.Int(config.MaxClients)) },
+		MaxClients: d.maxRelayed,
 	})
+}
+
+// spareFiles is how many descriptors relayed clients leave for files, links, and connections that are being refused or
+// have yet to authenticate.
+const spareFiles = 1500
+
+// maxRelayed is maxclients, or less if the limit on open files is too low. That limit is meant for one descriptor per
+// client, but a relayed one takes two.
+func (o *Options) maxRelayed() int {
+	most := o.Engine.Config.Int(config.MaxClients)
+	if files, err := netio.RaiseFileLimit(0); err == nil && files > 0 {
+		limit := int64(min(files, math.MaxInt32))
+		free := limit - min(limit/2, spareFiles) - o.Engine.Sessions.Counts.Clients.Load()
+		most = min(most, free/2)
+	}
+	return int(most)
 }
 
 // layout is quorum.Config.Layout.
@@ -137,8 +161,11 @@ func (d *driver) start() {
 		d.links.Serve(socket)
 	}
 	d.tasks.sockets = nil
-	for _, loop := range []func(){d.keepTime, d.propose, d.write, d.keepLog, d.tasks.report, d.jobs.run} {
+	for _, loop := range []func(){d.keepTime, d.propose, d.write, d.keepLog, d.jobs.run} {
 		d.tasks.running.Go(loop)
+	}
+	for _, queue := range []*callQueue{d.tasks.lines, d.tasks.news} {
+		d.tasks.running.Go(func() { queue.run(d.tasks.ctx) })
 	}
 }
 

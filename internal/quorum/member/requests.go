@@ -80,12 +80,13 @@ func (m *Member) HandOver() {
 		return
 	}
 	outcome := make(chan error, 2)
+	ended := func(err error) { outcome <- err }
 	refused := func(err error) {
 		if err != nil {
 			outcome <- err
 		}
 	}
-	d.step(func(n *quorum.Node) { n.HandOver(quorum.Addr{}, refused, func(error) { outcome <- nil }) })
+	d.step(func(n *quorum.Node) { n.HandOver(quorum.Addr{}, refused, ended) })
 	timer := clock.NewTimer(timeouts * d.tasks.timeout)
 	defer timer.Stop()
 	select {

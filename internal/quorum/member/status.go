@@ -48,7 +48,11 @@ func (m *Member) Ready() error {
 		return errors.New("the member has no vote yet")
 	}
 	for _, member := range s.Members {
-		if member.ID == s.Self.ID && !member.Up && !d.clients.wasUp.Load() {
+		switch {
+		case member.ID != s.Self.ID:
+		case member.Role == quorum.RoleDown:
+			return errors.New("the member cannot reach the leader")
+		case !member.Up && !d.clients.wasUp.Load():
 			return errors.New("the member has not caught up with the leader")
 		}
 	}

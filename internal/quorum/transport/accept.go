@@ -48,7 +48,7 @@ func (t *Transport) acceptAll(ln net.Listener) {
 
 // serve takes care of an accepted connection. admit takes it out of t.strangers.
 func (t *Transport) serve(nc net.Conn, admit func() bool) {
-	detach := context.AfterFunc(t.ctx, func() { _ = nc.Close() })
+	detach := context.AfterFunc(t.presentEpoch(), func() { _ = nc.Close() })
 	k, err := readPrefix(nc)
 	var config *tls.Config
 	if err == nil {

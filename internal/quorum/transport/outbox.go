@@ -144,11 +144,12 @@ func (o *outbox) logFailure(err error) {
 
 // connect dials, and sends until the connection ends. It returns nil if that is because the transport closes.
 func (o *outbox) connect() error {
-	conn, err := o.t.dial(o.t.ctx, o.addr, kindMessages)
+	epoch := o.t.presentEpoch()
+	conn, err := o.t.dial(epoch, o.addr, kindMessages)
 	if err != nil {
 		return err
 	}
-	defer closeWith(o.t.ctx, conn.NetConn())()
+	defer closeWith(epoch, conn.NetConn())()
 	s := startSender(conn, o.t.opts.Timeout)
 
 	var batch []quorum.Message

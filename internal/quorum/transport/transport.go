@@ -38,7 +38,7 @@ type Handler interface {
 // Options configure New. All but Dialer are required.
 type Options struct {
 	Handler Handler
-	// Credentials is called for each new connection. Open connections outlive a change.
+	// Credentials is called for each new connection. Open connections outlive a change; see Transport.Reconnect.
 	Credentials func() Credentials
 	// Dialer makes the TCP connections. Its TLS and ResetOnClose are ignored.
 	Dialer peer.Dialer
@@ -62,6 +62,8 @@ type Transport struct {
 
 	mu        sync.Mutex // comes before the lock of an outbox
 	closed    bool
+	epoch     context.Context
+	endEpoch  context.CancelFunc
 	listeners []net.Listener
 	outboxes  map[destination]*outbox
 	unflushed []*outbox
@@ -80,6 +82,7 @@ func New(o Options) *Transport {
 		lossNoted: peer.NewSignal(),
 	}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
+	t.epoch, t.endEpoch = context.WithCancel(t.ctx)
 	t.others.Go(t.reportLosses)
 	return t
 }
@@ -111,6 +114,22 @@ func (t *Transport) Flush() {
 	}
 	clear(t.unflushed)
 	t.unflushed = t.unflushed[:0]
+}
+
+// Reconnect breaks the connections for messages, and all accepted ones but pipes. It follows a change of the
+// credentials: a mistake then shows at once, and whoever knows only the old ones is shut out. It never blocks.
+func (t *Transport) Reconnect() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.endEpoch()
+	t.epoch, t.endEpoch = context.WithCancel(t.ctx)
+}
+
+// presentEpoch returns a context that ends with the next Reconnect, or with t.ctx.
+func (t *Transport) presentEpoch() context.Context {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.epoch
 }
 
 // Close stops listening, tries briefly to deliver what is queued, and closes all connections but pipes. It waits for

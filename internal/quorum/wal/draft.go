@@ -63,6 +63,9 @@ func (d *Draft) Finish(s Snapshot) (*Staged, error) {
 // Receive stores size bytes from r, which are a file as SnapshotFile.Whole gave it. It syncs the file, reads it back
 // and checks it. After an error the file is gone. The error is a *DamageError only if r returned one.
 func (l *Log) Receive(r io.Reader, size int64) (*Staged, error) {
+	if l.dir.fs.Available(l.dir.root) < size { // an attempt would take the room that the log needs
+		return nil, fmt.Errorf("%w: a snapshot needs %d bytes", ErrNoSpace, size)
+	}
 	d, err := l.NewDraft()
 	if err != nil {
 		return nil, err

@@ -13,7 +13,7 @@ import (
 func (l *Log) Entries(lo, hi, maxSize uint64) ([]*pb.Entry, error) {
 	q := query{lo: lo, hi: hi, maxSize: maxSize}
 	for {
-		s, err := l.plan(&q)
+		s, err := q.plan(l)
 		if err != nil {
 			return nil, err
 		}
@@ -21,7 +21,7 @@ func (l *Log) Entries(lo, hi, maxSize uint64) ([]*pb.Entry, error) {
 			return q.entries, nil
 		}
 		if err := q.readSpan(l.dir, s); err != nil {
-			if l.dropped(q.contents, s) {
+			if q.lost(l, s) {
 				return nil, raft.ErrCompacted
 			}
 			return nil, err
@@ -54,7 +54,7 @@ func (q *query) offer(e *pb.Entry) {
 }
 
 // plan finishes q from the cache, or else returns the span that has its next entry.
-func (l *Log) plan(q *query) (span, error) {
+func (q *query) plan(l *Log) (span, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	x := &l.contents.index
@@ -79,11 +79,11 @@ func (l *Log) plan(q *query) (span, error) {
 	return x.spans[x.spanAt(q.next())], nil
 }
 
-// dropped reports whether the segment of s, which was part of c, has left the log.
-func (l *Log) dropped(c *contents, s span) bool {
+// lost reports whether the segment of s has left the log since plan returned it.
+func (q *query) lost(l *Log, s span) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return c != l.contents || s.start.segment < c.firstSegment
+	return q.contents != l.contents || s.start.segment < l.contents.firstSegment
 }
 
 // readSpan offers q the entries of s that it wants. It keeps no file open, as a log may have thousands.

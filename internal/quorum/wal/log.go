@@ -183,21 +183,39 @@ func (l *Log) Growth() int64 {
 	return l.contents.index.bytesAfter(l.contents.snapshot.index)
 }
 
+// SizeAfter estimates how many bytes of records the log has after any index.
+func (l *Log) SizeAfter(index uint64) int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	x := &l.contents.index
+	return x.bytesAfter(min(max(index, x.base), x.last))
+}
+
 // LowOnSpace reports whether the last attempt to write the log, or to make a spare segment, found the disk full.
-func (l *Log) LowOnSpace() bool { return l.full.Load() || l.spare.full.Load() || l.mark.stuck() }
+// A log that has Vanished counts too, because it cannot grow either.
+func (l *Log) LowOnSpace() bool {
+	return l.full.Load() || l.spare.full.Load() || l.mark.stuck() || l.Vanished()
+}
+
+// Vanished reports whether somebody has removed the log's files, as far as Upkeep or a new segment has found. The open
+// ones still take writes, but a restart would not find them.
+func (l *Log) Vanished() bool { return l.mark.unlinked.Load() }
 
 // NeedsUpkeep reports whether Upkeep has work to do. It is cheap, and false in an idle log.
-func (l *Log) NeedsUpkeep() bool { return l.mark.dirty.Load() || l.spare.missing() }
+func (l *Log) NeedsUpkeep() bool { return l.mark.dirty.Load() || l.spare.missing() || l.Vanished() }
 
 // NeedsSpare reports whether Upkeep should run soon, because the spare segment was used up. It is cheap. Once Upkeep
 // has found the disk full it is false, so that only the calls for NeedsUpkeep try again.
-func (l *Log) NeedsSpare() bool { return l.spare.missing() && !l.spare.full.Load() }
+func (l *Log) NeedsSpare() bool { return l.spare.missing() && !l.spare.full.Load() && !l.Vanished() }
 
 // Upkeep syncs the mark and makes a spare segment, as far as needed. Call it at least once a second while NeedsUpkeep
 // is true. A full disk is no error here; it shows in LowOnSpace.
 func (l *Log) Upkeep() error {
 	if err := ignoreNoSpace(l.mark.sync()); err != nil {
 		return err
+	}
+	if l.mark.checkLinked(l.dir) != nil {
+		return nil
 	}
 	return ignoreNoSpace(l.spare.replenish())
 }

@@ -3,6 +3,7 @@ package wal
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"io"
 	"sync"
 	"sync/atomic"
@@ -69,8 +70,9 @@ func readMark(dir directory) (latest extent, slot int64, err error) {
 // mark writes the file that tells a torn write from damage. One slot always holds a synced extent and is left alone,
 // so no power cut can spoil both.
 type mark struct {
-	dirty atomic.Bool // wanted is not synced
-	full  atomic.Bool // the last write found the disk full
+	dirty    atomic.Bool // wanted is not synced
+	full     atomic.Bool // the last write found the disk full
+	unlinked atomic.Bool // at the last checkLinked
 
 	syncMu sync.Mutex // held during a sync; taken before mu
 
@@ -121,6 +123,22 @@ func (m *mark) isOpen() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.file != nil
+}
+
+// checkLinked returns an ErrNoSpace if the file is open, but no longer in dir.
+func (m *mark) checkLinked(dir directory) error {
+	m.syncMu.Lock() // the file is closed before the log itself moves it
+	defer m.syncMu.Unlock()
+	if !m.isOpen() {
+		return nil
+	}
+	_, err := dir.fs.Stat(dir.path(markName))
+	gone := errors.Is(err, vfs.ErrNotExist)
+	m.unlinked.Store(gone)
+	if gone {
+		return fmt.Errorf("%w: %s has been removed", ErrNoSpace, dir.path(markName))
+	}
+	return nil
 }
 
 // stuck reports whether a full disk keeps the mark from moving.
@@ -191,5 +209,6 @@ func (m *mark) close() error {
 	}
 	m.file = nil
 	m.dirty.Store(false)
+	m.unlinked.Store(false)
 	return f.Close()
 }

@@ -119,6 +119,9 @@ func (l *Log) roll() error {
 
 // beginSegment durably adds a segment with the header h, and makes it the tail.
 func (l *Log) beginSegment(h *header) error {
+	if err := l.mark.checkLinked(l.dir); err != nil {
+		return err
+	}
 	head, end := h.encode(l.tail.end.segment + 1)
 	if err := l.spare.turnInto(segmentFiles.name(end.segment), head); err != nil {
 		return err

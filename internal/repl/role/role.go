@@ -101,6 +101,10 @@ func (r *Role) unblock(w *exec.Worker, s *session.Session) {
 	if !s.Blocked() || r.mayKeepWaiting(s) {
 		return
 	}
+	if s.Last.Name == "migrate" { // the target may have the keys, and only the reply of a timeout allows for that
+		w.Blocking.Unblock(s, nil)
+		return
+	}
 	if s.Is(session.Redirects) && s.Last.Any(command.Write|command.ReadOnly) {
 		w.Blocking.Unblock(s, r.redirection())
 		return

@@ -71,6 +71,15 @@ func TestAddAndRemove(t *testing.T) {
 	replaceLeader(g).Expect("$1\r\nv", "GET", "k")
 }
 
+func TestAddingAnAliasOfAMemberIsExplained(t *testing.T) {
+	g := startThree(t)
+	alias := strings.Replace(g.Members[1].Listed, harness.Host, "localhost", 1)
+	g.Leader().Do("QUORUM", "ADD", alias)
+	g.Leader().AwaitReply("INFO quorum", "Run QUORUM REMOVE "+alias)
+	g.Leader().Do("QUORUM", "REMOVE", alias)
+	g.Settle()
+}
+
 func TestRecoverAfterTwoDisksAreLost(t *testing.T) {
 	g := startThree(t)
 	survivor := g.Members[2]

@@ -69,3 +69,81 @@ func TestRepeatedDeliveriesAreCountedOnAllMembers(t *testing.T) {
 		t.Errorf("the new leader knows of %s deliveries, want 2", got)
 	}
 }
+
+func TestMigrateSendsNothingOfItsOwnTransaction(t *testing.T) {
+	leader, target := startThree(t).Leader(), harness.Sigrun.Start(t)
+	migrate := "return redis.call('MIGRATE', '" + harness.Host + "', " + target.Port + ", 'k', 0, 60000, 'COPY')"
+	const refusal = "ERR In a quorum group, MIGRATE cannot follow a write"
+	leader.Expect("-"+refusal, "EVAL", "redis.call('SET', 'k', 'v') "+migrate, "0")
+	leader.Do("MULTI")
+	leader.Do("SET", "k", "w")
+	leader.Do("MIGRATE", harness.Host, target.Port, "k", "0", "60000")
+	leader.Expect("*2\r\n+OK\r\n-"+refusal, "EXEC")
+	target.Expect(":0", "DBSIZE")
+
+	leader.Expect("+OK", "EVAL", migrate, "0")
+	target.Expect("$1\r\nw", "GET", "k")
+}
+
+// A leader that was replaced without knowing would overwrite the target's key with an old value.
+func TestMigrateNeedsTheLease(t *testing.T) {
+	g := startThree(t, "quorum-lease no")
+	leader, target := g.Leader(), harness.Sigrun.Start(t)
+	c := leader.Dial()
+	c.MustDo("SET", "k", "v")
+	resume := withoutMajority(g, leader)
+	c.Send("MIGRATE", harness.Host, target.Port, "k", "0", "60000", "COPY")
+	expectSilence(t, map[string]*testkit.Client{"MIGRATE": c})
+	target.Expect(":0", "DBSIZE")
+	resume()
+	target.AwaitReply("EXISTS k", ":1")
+}
+
+func TestHandoverDoesNotRefuseARunningMigrate(t *testing.T) {
+	leader, target := startThree(t).Leader(), harness.Sigrun.Start(t)
+	target.Do("CLIENT", "PAUSE", "600000", "WRITE")
+	c := leader.Dial()
+	c.MustDo("SET", "k", "v")
+	c.Send("MIGRATE", harness.Host, target.Port, "k", "0", "600000")
+	leader.AwaitField("blocked_clients", "1")
+	leader.Do("FAILOVER")
+	if reply, err := c.ReceiveAny(); err != nil || !strings.HasPrefix(reply.Text, "IOERR") {
+		t.Errorf("got %v, %v instead of the error that leaves the outcome open", reply, err)
+	}
+}
+
+// A reply that waited for the save could miss the end of a handover. The log has the command, so it need not wait.
+func TestFlushAllDoesNotWaitForItsBackup(t *testing.T) {
+	leader := startThree(t, "save 3600 1000000").Leader()
+	leader.Do("FLUSHALL")
+	leader.Process.WaitLog("Background saving started")
+}
+
+func TestShutdownDuringALoadReportsNoDamage(t *testing.T) {
+	g := startThree(t)
+	m := g.Followers()[0]
+	g.Leader().Do("EVAL", "for i = 1, 20000 do redis.call('SET', i, redis.sha1hex(i)) end", "0")
+	g.Converge()
+	takeSnapshot(m)
+	m.Shutdown("NOSAVE")
+	m.Restart("key-load-delay 2000", "loading-process-events-interval-bytes 1024")
+	m.Await("the load", func() bool { return m.Number("loading_loaded_bytes") > 0 })
+	m.Shutdown("NOSAVE")
+	if log := m.Process.Log(); strings.Contains(log, "Unrecoverable error") {
+		t.Errorf("the log speaks of damage:\n%s", log)
+	}
+}
+
+func TestRemovedFoldersAreNoticed(t *testing.T) {
+	g := startThree(t)
+	leader := g.Leader()
+	for _, m := range g.Members {
+		testkit.NoError(t, os.Rename(filepath.Join(m.Dir, "quorum"), filepath.Join(m.Dir, "elsewhere")))
+	}
+	harness.Await(t, "a refusal", func() bool {
+		reply, err := g.Leader().Dial().TryDo("SET", "k", "v")
+		return err == nil && strings.HasPrefix(reply.Text, "MISCONF")
+	})
+	leader.AwaitReply("INFO quorum", "has been removed")
+	leader.AwaitReply("SAVE", "+OK") // as the problem's text advises; a last handover may come between
+}

@@ -83,7 +83,7 @@ func TestEveryWayOutWaitsForTheCommit(t *testing.T) {
 	target.Expect("$3\r\nnew", "GET", "tracked")
 }
 
-// With save points FLUSHALL replies later, from another goroutine.
+// With save points, the FLUSHALL of a single server replies from another goroutine.
 func TestFlushAllWaitsForTheCommit(t *testing.T) {
 	g := startThree(t, "save 3600 1000000")
 	c := g.Leader().Dial()

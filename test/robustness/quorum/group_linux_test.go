@@ -228,17 +228,6 @@ func (g *group) pause(members ...*member) {
 		m.Process.Pause()
 		m.paused = true
 	}
-	for _, m := range members {
-		g.await("the stop of "+m.Listed, m.stopped)
-	}
-}
-
-func (m *member) stopped() bool {
-	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/stat", m.Process.Pid))
-	return !slices.ContainsFunc(threads, func(path string) bool {
-		stat, err := os.ReadFile(path)
-		return err == nil && !strings.Contains(string(stat), ") T ")
-	})
 }
 
 func (g *group) killAll() {

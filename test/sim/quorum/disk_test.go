@@ -15,11 +15,13 @@ const logDir = "/quorum"
 
 // disk is a machine's files, and what is wrong with them.
 type disk struct {
-	mem       *vfs.Mem
-	changes   int // how many operations have changed it
-	hangUntil time.Duration
-	slowUntil time.Duration
-	fullUntil time.Duration
+	mem         *vfs.Mem
+	changes     int // how many operations have changed it
+	hangUntil   time.Duration
+	slowUntil   time.Duration
+	fullUntil   time.Duration
+	timePerByte time.Duration // that a write to the log takes besides the usual
+	capacity    int64         // in bytes, unless 0; a new segment needs room within it
 	// copiesOnWrite says that even bytes that replace others need room.
 	copiesOnWrite bool
 	// damaged says that it may have damage that no process has dealt with.
@@ -50,7 +52,18 @@ func (v *diskView) Available(string) int64 {
 	if v.full() {
 		return 0
 	}
+	if d := &v.p.m.disk; d.capacity != 0 {
+		return d.capacity - d.used()
+	}
 	return vfs.Unlimited
+}
+
+// used is the size of the log's files, in bytes.
+func (d *disk) used() (sum int64) {
+	for _, file := range must(d.mem.List(logDir)) {
+		sum += file.Size()
+	}
+	return sum
 }
 
 func (v *diskView) inject(op vfs.Op) vfs.Fault {

@@ -203,7 +203,8 @@ var loggedEvents = []string{
 	"Founding the group", "Joining the group", "Removing its old one", "joins the group.", "gets a vote", "has formed",
 	"This member is the leader", "Sending a snapshot", "Installed the leader's snapshot", "loads its data again",
 	"files are damaged", "effect has failed", "cannot be written", "because it was asked to", "its disk is full",
-	"its disk does not answer", "has not loaded its data", "Nobody has taken over",
+	"its disk does not answer", "has not loaded its data", "Nobody has taken over", "its keyspace is busy",
+	"The successor has gone",
 }
 
 func (p *process) logLine(text string) {
@@ -243,6 +244,7 @@ func (p *process) write(a quorum.Write) {
 	}
 	p.writing = true
 	var err error
+	before := p.log.SizeAfter(0)
 	p.onDisk(func() {
 		err = a.Run()
 		p.g.oracle.checkLog(p)
@@ -250,10 +252,18 @@ func (p *process) write(a quorum.Write) {
 			p.m.disk.damaged = false
 		}
 	}, func() {
-		p.writing = false
-		p.node.Written(err)
-		p.planUpkeep()
+		if transfer := time.Duration(p.log.SizeAfter(0)-before) * p.m.disk.timePerByte; transfer > 0 {
+			p.after(transfer, func() { p.post(func() { p.written(err) }) })
+		} else {
+			p.written(err)
+		}
 	})
+}
+
+func (p *process) written(err error) {
+	p.writing = false
+	p.node.Written(err)
+	p.planUpkeep()
 }
 
 func (p *process) planUpkeep() {

@@ -82,6 +82,7 @@ type group struct {
 
 	calmAt  time.Duration // all random faults end by then
 	idle    bool          // the clients send nothing
+	poison  []byte        // a unit that no member can apply, or nil
 	units   int           // how many were written
 	events  int           // of all nodes
 	reached map[string]int

@@ -1,6 +1,7 @@
 package quorum
 
 import (
+	"bytes"
 	"errors"
 	"slices"
 	"time"
@@ -23,8 +24,9 @@ type keyspace struct {
 	shared *quorum.Shared
 
 	job, lastJob quorum.Job
-	visible      bool // local clients may read
-	recovering   bool // an operator has allowed it to show what may not be committed
+	heldUntil    time.Duration // a local client's script keeps jobs from ending until then, or until a fence
+	visible      bool          // local clients may read
+	recovering   bool          // an operator has allowed it to show what may not be committed
 
 	// These belong to a leader.
 	term       uint64 // 0 while the server is on its own
@@ -76,7 +78,7 @@ func (k *keyspace) begin(job quorum.Job) {
 
 func (k *keyspace) finish() {
 	p := k.p
-	if _, resigns := k.job.(quorum.Resign); resigns && k.inScript {
+	if _, resigns := k.job.(quorum.Resign); resigns && k.inScript || p.g.w.Now() < k.heldUntil {
 		p.after(10*time.Millisecond, k.finish)
 		return
 	}
@@ -102,6 +104,7 @@ func (k *keyspace) work() (r quorum.Result) {
 		k.follow(j)
 	case quorum.Apply:
 		r.Err = k.apply(slices.Concat(j.Effects...))
+		r.Offset = k.offset()
 	case quorum.Configure:
 		k.shared = j.Shared
 		k.p.g.oracle.configured(k)
@@ -150,6 +153,12 @@ func (k *keyspace) apply(units []byte) error {
 		k.dirty, k.visible = true, false
 		return errEffect
 	}
+	if g.poison != nil {
+		if before, _, found := bytes.Cut(units, g.poison); found {
+			k.bytes, k.dirty, k.visible = append(k.bytes, before...), true, false
+			return errEffect
+		}
+	}
 	k.bytes = append(k.bytes, units...)
 	g.oracle.shown(k)
 	return nil
@@ -176,7 +185,7 @@ func (k *keyspace) stop() quorum.Result {
 
 func (k *keyspace) fence() {
 	k.p.g.note(k.p.m, "fenced")
-	k.fenced, k.inScript = true, false
+	k.fenced, k.inScript, k.heldUntil = true, false, 0
 	if k.p.g.w.OneIn(4) {
 		k.p.after(0, k.serve) // commands run until Depose
 	}

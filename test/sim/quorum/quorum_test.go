@@ -124,7 +124,7 @@ func (k *keyspace) settings() []string {
 	return slices.Sorted(maps.Keys(k.shared.Settings))
 }
 
-// rest gives the last snapshot, compaction and upkeep their time, and then watches the disks.
+// rest gives the last two snapshots, their compactions and the upkeep their time, and then watches the disks.
 func (g *group) rest() {
 	changes := func() (sum int) {
 		for _, m := range g.machines {
@@ -133,7 +133,7 @@ func (g *group) rest() {
 		return sum
 	}
 	g.idle = true
-	g.w.Advance(2*g.set.timeout + 2*time.Second)
+	g.w.Advance(4*g.set.timeout + 2*time.Second)
 	before := changes()
 	g.w.Advance(1500 * time.Millisecond)
 	if after := changes(); after != before {

@@ -119,10 +119,19 @@ func TestLoadCausesNoElection(t *testing.T) {
 	})
 }
 
+func changesMembers(m quorum.Message) bool {
+	return slices.ContainsFunc(m.Raft.GetEntries(), func(e *pb.Entry) bool { return e.GetType() == pb.EntryConfChange })
+}
+
 func TestCutOffLeaderRemovesNobody(t *testing.T) {
 	playFormed(t, plainSettings(3), func(g *group) {
 		leader := g.leader()
-		g.net.isolate(leader, 4*g.set.timeout)
+		g.net.tap = func(_, _ *machine, message quorum.Message) { // at the last moment, so that it does propose
+			if changesMembers(message) {
+				g.net.tap = nil
+				g.net.isolate(leader, 4*g.set.timeout)
+			}
+		}
 		var answers []error
 		for _, m := range g.others(leader) {
 			g.operator.changeSeat(leader.proc, m, false, func(err error) { answers = append(answers, err) })
@@ -330,8 +339,7 @@ func TestCrashAfterTheRemovalOfTheOnlyFollower(t *testing.T) {
 			leader, m := g.leader(), g.follower()
 			p := leader.proc
 			g.net.tap = func(_, _ *machine, message quorum.Message) {
-				entries := message.Raft.GetEntries()
-				if len(entries) > 0 && entries[0].GetType() == pb.EntryConfChange {
+				if changesMembers(message) {
 					p.ask(p.data.write)
 				}
 			}

@@ -1,0 +1,76 @@
+package quorum
+
+import "time"
+
+// These times are in timeouts.
+const (
+	// compactDelay keeps the log behind a new snapshot for a while, in case a new leader needs it for a follower.
+	compactDelay = 2
+	// retainFor is how long the leader keeps the log for a follower that makes no progress.
+	retainFor = 30
+)
+
+// retainedSnapshots bounds the log that the leader keeps for a follower: to so many times the growth that makes a
+// snapshot due. One slow disk would otherwise fill the others.
+const retainedSnapshots = 4
+
+// compaction drops the part of the log that neither the snapshot nor a follower needs. Its numbers are indexes.
+type compaction struct {
+	n       *Node
+	settled uint64 // of a snapshot that is older than compactDelay
+	recent  uint64 // of one that will be at settleAt
+	// settleAt does not move for newer snapshots. They may follow each other faster than compactDelay.
+	settleAt time.Duration
+	done     uint64
+	running  bool
+}
+
+func (c *compaction) beat() {
+	n := c.n
+	index := n.log.Snapshot().Index
+	c.age(index)
+	if !n.log.LowOnSpace() {
+		index = min(c.settled, c.neededByFollowers(index))
+	}
+	if index > c.done && !c.running {
+		log := n.log
+		c.done, c.running = index, true
+		n.disk.cleanUp(nil, func() error { return log.Compact(index) }, func() { c.running = false })
+	}
+}
+
+// age follows the index of the log's snapshot.
+func (c *compaction) age(latest uint64) {
+	if c.n.now < c.settleAt {
+		return
+	}
+	c.settled = c.recent
+	if latest != c.recent {
+		c.recent, c.settleAt = latest, c.n.now+compactDelay*c.n.cfg.Timeout
+	}
+}
+
+// neededByFollowers lowers index to that of the entry after which a follower will continue, if it is worth waiting for.
+func (c *compaction) neededByFollowers(index uint64) uint64 {
+	n := c.n
+	if n.tenure == nil {
+		return index
+	}
+	first, _ := n.log.FirstIndex() // it cannot fail
+	for _, f := range n.tenure.followers.all {
+		has := max(f.match, f.sentFrom)
+		advances := f.sending || n.now-max(f.movedAt, f.sentAt) < retainFor*n.cfg.Timeout
+		canContinue := has+1 >= first
+		if advances && canContinue && c.affordable(has) {
+			index = min(index, has)
+		}
+	}
+	return index
+}
+
+// affordable reports whether the log after an index is short enough to keep.
+func (c *compaction) affordable(index uint64) bool {
+	n := c.n
+	size := n.log.SizeAfter(index)
+	return uint64(size) <= n.cfg.MaxBehind || !n.cfg.SnapshotDue(size/retainedSnapshots, n.log.Snapshot().Size)
+}

@@ -1,0 +1,55 @@
+package vfs
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"syscall"
+	"time"
+
+	"sigrun/internal/base/clock"
+)
+
+// descriptorPoll is how often a Patient tries again. It is short, because listeners compete for each free descriptor.
+const descriptorPoll = time.Millisecond
+
+// Patient is a file system that waits while the process or the machine is out of file descriptors. Clients can cause
+// that, and to a caller that has to end at any error it then looks like a slow disk.
+type Patient struct {
+	FS
+	Context context.Context // once it has ended, nothing waits
+}
+
+// OpenFile implements FS.
+func (p Patient) OpenFile(path string, flag Flag, perm fs.FileMode) (f File, err error) {
+	for again := true; again; again = p.waits(err) {
+		f, err = p.FS.OpenFile(path, flag, perm)
+	}
+	return f, err
+}
+
+// List implements FS.
+func (p Patient) List(dir string) (infos []FileInfo, err error) {
+	for again := true; again; again = p.waits(err) {
+		infos, err = p.FS.List(dir)
+	}
+	return infos, err
+}
+
+// SyncDir implements FS. Only opening the directory can lack a descriptor, so no failed sync is repeated.
+func (p Patient) SyncDir(dir string) (err error) {
+	for again := true; again; again = p.waits(err) {
+		err = p.FS.SyncDir(dir)
+	}
+	return err
+}
+
+// waits pauses and returns true if an operation that has ended with err should be tried again.
+func (p Patient) waits(err error) bool {
+	noDescriptor := errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE)
+	if !noDescriptor || p.Context.Err() != nil {
+		return false
+	}
+	clock.Sleep(descriptorPoll)
+	return true
+}

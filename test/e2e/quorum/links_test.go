@@ -1,0 +1,57 @@
+package quorum
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"sigrun/test/harness"
+)
+
+func TestWrongSecretAtRunTimeShowsAtOnce(t *testing.T) {
+	t.Parallel()
+	k := harness.Sigrun
+	g := harness.StartGroup(t, k, k, k.With("quorum-timeout 1000", "metrics-port "+harness.FreePort(t)))
+	leader, odd := g.Members[0], g.Members[2]
+	odd.Do("CONFIG", "SET", "quorum-secret", "another-"+harness.GroupSecret)
+	for _, m := range []*harness.Member{leader, odd} {
+		m.AwaitReply("INFO quorum", "Give all members the same quorum-secret")
+	}
+	if status, reason := fetch(odd.Node, "/readyz"); status != http.StatusServiceUnavailable {
+		t.Errorf("with the wrong secret: %d %s", status, reason)
+	}
+	odd.Do("CONFIG", "SET", "quorum-secret", harness.GroupSecret)
+	g.Settle()
+}
+
+func TestSecretIsRotatedWithoutAnElection(t *testing.T) {
+	g := startThree(t)
+	leader, term := g.Leader(), g.Leader().Field("quorum_term")
+	const old, fresh = harness.GroupSecret, "another-" + harness.GroupSecret
+	for _, secrets := range []string{old + " " + fresh, fresh + " " + old, fresh} {
+		for _, m := range g.Members {
+			m.Do("CONFIG", "SET", "quorum-secret", secrets)
+			leader.Do("INCR", "n")
+		}
+	}
+	g.Settle()
+	g.Converge()
+	leader.AwaitField("quorum_term", term)
+}
+
+// The authority of the members' certificates has signed those of the clients too.
+func TestCertificateIsNotEnoughWhereThereIsASecret(t *testing.T) {
+	t.Parallel()
+	k := harness.Sigrun.With(harness.NewTLSFiles(t).Settings()...).With("tls-cluster yes")
+	withoutSecret := k.With(`quorum-secret ""`)
+	g := harness.StartGroup(t, withoutSecret, withoutSecret)
+	g.Members[1].Public.Do("SET", "k", "v")
+
+	g = harness.PlanGroup(t, k, withoutSecret)
+	for _, m := range g.Members {
+		m.Start()
+	}
+	g.Members[0].Await("a refusal", func() bool {
+		return strings.Contains(g.Members[0].Info("quorum")["quorum_problem"], "is refused")
+	})
+}
