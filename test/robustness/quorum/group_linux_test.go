@@ -2,7 +2,6 @@ package quorum
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
