@@ -175,7 +175,7 @@ func (c *consensus) deliver(m *pb.Message) {
 	case c.n.raft != c:
 	case to == c.n.id:
 		c.step(m)
-	case m.GetType() == pb.MsgApp && c.n.tenure != nil && c.n.tenure.notices.hold(m):
+	case m.GetType() == pb.MsgApp && c.n.tenure != nil && c.n.tenure.pacing.hold(m):
 	default:
 		c.n.send(to, Message{Raft: m})
 	}

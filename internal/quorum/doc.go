@@ -13,7 +13,7 @@
 //	disk        the queue of writes to the log
 //	election    when a follower stands for election
 //	tenure      one term as the leader: proposals, the lease, the followers' progress
-//	notices     the leader's news of commits, which can wait a moment
+//	pacing      the leader's appends that can wait a moment
 //	changes     the leader's changes of the metadata: members, shared settings, the format level
 //	handover    the planned end of a tenure
 //	data        which job the keyspace does next: load, apply, lead or step back

@@ -89,6 +89,7 @@ type Status struct {
 	Group        string
 	Self         Member
 	Leader       Addr // zero without one
+	Served       bool // that leader runs commands; it may do so while the group is forming
 	Term         uint64
 	Level        int
 	Voters       int
@@ -133,6 +134,7 @@ func (n *Node) Status() Status {
 			s.VotersUp++
 		}
 	}
+	s.Served = n.Conditions().Leader.ID != 0
 	s.State = n.state(&s)
 	return s
 }
@@ -144,7 +146,7 @@ func (n *Node) state(s *Status) State {
 	switch {
 	case !meta.Formed && mayBeNew:
 		return StateForming
-	case n.Conditions().Leader.ID == 0:
+	case !s.Served:
 		return StateNoLeader
 	case s.VotersUp < len(s.Members), anyDiskFull:
 		return StateDegraded

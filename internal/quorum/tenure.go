@@ -24,13 +24,13 @@ type tenure struct {
 	lease     lease
 	followers followers
 	changes   changes
-	notices   notices
+	pacing    pacing
 	handover  *handover // nil unless one is under way
 }
 
 func newTenure(n *Node) *tenure {
 	t := &tenure{n: n, term: n.raft.hard.Term, waitUntil: n.now + leaseWait, lease: lease{n: n}}
-	t.followers.t, t.changes.t, t.notices.t = t, t, t
+	t.followers.t, t.changes.t, t.pacing.t = t, t, t
 	return t
 }
 
@@ -40,7 +40,7 @@ func (t *tenure) deadline() time.Duration {
 	case t == nil:
 		return 0
 	case t.serving:
-		return t.notices.sendAt
+		return t.pacing.sendAt
 	}
 	return t.waitUntil
 }
@@ -147,7 +147,7 @@ func (t *tenure) beat() {
 
 func (t *tenure) advance() {
 	if t != nil {
-		t.notices.advance()
+		t.pacing.advance()
 		t.changes.advance()
 		t.handover.advance()
 	}

@@ -104,7 +104,7 @@ func clusterAddress(at repl.Addr, client topology.Client) topology.Address {
 func (h handlers) clusterInfo(c *command.Ctx) error {
 	r := h.roster()
 	state, served := "fail", 0
-	if r.hasLeader() {
+	if r.Served {
 		state, served = "ok", hashslot.Slots
 	}
 	down := 0

@@ -39,8 +39,6 @@ func (r roster) primaryAddr() repl.Addr {
 	return repl.Addr{Host: r.primary.Addr.Host, Port: r.primary.Addr.Port}
 }
 
-func (r roster) hasLeader() bool { return r.State == quorum.StateOK || r.State == quorum.StateDegraded }
-
 // nodeID returns the 40 hex digits by which clients know the member at an address. A member keeps them even if it loses
 // its disk, and with that its identity in the group.
 func nodeID(addr quorum.Addr) string { return digest("member " + addr.Client()) }

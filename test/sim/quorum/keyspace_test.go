@@ -144,8 +144,11 @@ func (k *keyspace) follow(j quorum.Follow) {
 func (k *keyspace) apply(units []byte) error {
 	g := k.p.g
 	k.expect(k.visible, "it does not follow")
-	at := 0
+	at, poisonAt := 0, -1
 	for at < len(units) && units[at] > 0 {
+		if g.poison != nil && bytes.HasPrefix(units[at:], g.poison) {
+			poisonAt = at
+		}
 		at += int(units[at])
 	}
 	k.expect(at == len(units), "the effects are not whole units")
@@ -153,11 +156,9 @@ func (k *keyspace) apply(units []byte) error {
 		k.dirty, k.visible = true, false
 		return errEffect
 	}
-	if g.poison != nil {
-		if before, _, found := bytes.Cut(units, g.poison); found {
-			k.bytes, k.dirty, k.visible = append(k.bytes, before...), true, false
-			return errEffect
-		}
+	if poisonAt >= 0 {
+		k.bytes, k.dirty, k.visible = append(k.bytes, units[:poisonAt]...), true, false
+		return errEffect
 	}
 	k.bytes = append(k.bytes, units...)
 	g.oracle.shown(k)

@@ -238,3 +238,30 @@ func TestMemberThatIsNotHeardSaysWhy(t *testing.T) {
 		g.expectProblem(m, "Cannot reach "+g.leader().addr.Client())
 	})
 }
+
+// Under load, the follower that no commit waits for syncs less often. It takes over when the other one stalls.
+func TestSpareFollowerSyncsLessOften(t *testing.T) {
+	set := plainSettings(3)
+	set.syncTime, set.segmentSize, set.maxBehind = 100*time.Microsecond, 1<<20, 1<<20
+	playFormed(t, set, func(g *group) {
+		g.idle = true
+		p, followers := g.leader().proc, g.others(g.leader())
+		changes := func() int { return followers[0].disk.changes + followers[1].disk.changes - 2*p.m.disk.changes }
+		before := changes()
+		const writes = 1000
+		for range writes {
+			p.ask(p.data.write)
+			g.w.Advance(time.Millisecond)
+		}
+		saved := before - changes()
+		g.expect(saved > writes/2, "the followers have saved only %d file operations", saved)
+		for _, m := range followers {
+			g.w.Advance(quorum.Beat)
+			m.disk.hangUntil = g.w.Now() + quorum.Beat/2
+			p.ask(p.data.write)
+			g.w.Advance(12 * time.Millisecond)
+			g.expect(len(p.data.held) == 0, "a write waits for %v", m)
+		}
+		g.idle = false
+	})
+}

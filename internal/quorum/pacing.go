@@ -1,0 +1,93 @@
+package quorum
+
+import (
+	"slices"
+	"time"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+)
+
+const (
+	// pacingDelay is the longest that an append is held back.
+	pacingDelay = 5 * time.Millisecond
+	// maxPacedSize is that of the largest append that is held back, in bytes. A larger one is worth a sync of its own.
+	maxPacedSize = 64 << 10
+)
+
+// pacing holds back those of the leader's appends that no client waits for. Messages and syncs are the cost of small
+// writes, whatever they carry. To the library, such an append is merely late, or lost.
+//
+// An append without entries tells of a commit. The library sends one to each follower after every commit, although the
+// next entry brings the same news a moment later. So a later append replaces it.
+//
+// A commit needs only a majority. The followers that are furthest get each entry at once. The others get several
+// together, and sync them together. If one of the first stalls, one of the others overtakes it within pacingDelay.
+// Moraru, Andersen and Kaminsky call this thrifty, in "There Is More Consensus in Egalitarian Parliaments".
+type pacing struct {
+	t      *tenure
+	held   []*pb.Message // oldest first
+	sendAt time.Duration
+}
+
+// hold sees each append that is about to leave, and reports whether it keeps it.
+func (p *pacing) hold(m *pb.Message) bool {
+	t, to := p.t, m.GetTo()
+	p.held = slices.DeleteFunc(p.held, func(old *pb.Message) bool {
+		return old.GetTo() == to && len(old.GetEntries()) == 0
+	})
+	if p.isUrgent(m) {
+		p.send(func(old *pb.Message) bool { return old.GetTo() == to })
+		return false
+	}
+	if p.sendAt <= t.n.now { // an earlier time stays, so that the driver's timer is not set anew for each commit
+		p.advance()
+		p.sendAt = t.n.now + pacingDelay
+	}
+	p.held = append(p.held, m)
+	return true
+}
+
+func (p *pacing) isUrgent(m *pb.Message) bool {
+	t := p.t
+	if operatorWaits := !t.changes.idle() || t.handover != nil; operatorWaits || !t.serving {
+		return true
+	}
+	size := 0
+	for _, e := range m.GetEntries() {
+		size += len(e.GetData())
+	}
+	return size > maxPacedSize || size > 0 && p.completesMajority(ID(m.GetTo()))
+}
+
+// completesMajority reports whether a commit would wait for a follower, because too few voters are ahead of it.
+func (p *pacing) completesMajority(id ID) bool {
+	n, fs := p.t.n, &p.t.followers
+	f := fs.of(id)
+	return f == nil || !n.committed.meta.majority(func(m Member) bool {
+		if m.ID == n.id {
+			return n.disk.stalledFor() < pacingDelay
+		}
+		return m.ID != id && fs.up(m) && fs.of(m.ID).syncedBefore(f)
+	})
+}
+
+// syncedBefore reports whether f has synced more than another follower, or the same earlier.
+func (f *follower) syncedBefore(other *follower) bool {
+	return f.match > other.match || f.match == other.match && f.movedAt < other.movedAt
+}
+
+func (p *pacing) advance() {
+	if p.t.n.now >= p.sendAt {
+		p.send(func(*pb.Message) bool { return true })
+	}
+}
+
+// send sends some of the held appends, in their order.
+func (p *pacing) send(picks func(*pb.Message) bool) {
+	for _, m := range p.held {
+		if picks(m) {
+			p.t.n.send(ID(m.GetTo()), Message{Raft: m})
+		}
+	}
+	p.held = slices.DeleteFunc(p.held, picks)
+}
