@@ -38,6 +38,7 @@ type data struct {
 	needsCut   uint64   // see Report.NeedsCut
 	discarded  bool     // the content is void, whatever the running job returns
 
+	recovery   func(error) // waits until the new group serves; usually nil
 	configured *Shared
 	tenure     *tenure // whose commands have run, until the state is clean or unloaded again
 }
@@ -135,7 +136,17 @@ func (d *data) judge() {
 }
 
 // discard makes the data void as soon as no command runs on them.
-func (d *data) discard() { d.discarded, d.needsCut = true, 0 }
+func (d *data) discard() {
+	d.discarded, d.needsCut = true, 0
+	d.endRecovery(ErrUnknown)
+}
+
+func (d *data) endRecovery(err error) {
+	if d.recovery != nil {
+		d.n.do(Answer{d.recovery, err})
+		d.recovery = nil
+	}
+}
 
 func (d *data) unload() {
 	d.state, d.tenure, d.unfinished = unloaded, nil, nil
@@ -238,6 +249,7 @@ func (n *Node) Done(r Result) {
 	case Lead:
 		d.state = leading
 		d.tenure.setServing(!d.tenure.ended)
+		d.endRecovery(nil)
 	case Resign:
 		d.state, d.offset = resigned, r.Offset
 		d.discarded = d.discarded || r.Err != nil

@@ -32,8 +32,8 @@ func newFounding(n *Node, done func(error)) *founding {
 }
 
 // Recover founds a new group with all that this member has, committed or not. If it cannot replay an effect, it gives
-// up that one and all later ones. It serves at once. Empty servers at the members' addresses join it, and members of
-// the old group do not.
+// up that one and all later ones. It serves at once, and is done then. Empty servers at the members' addresses
+// join it, and members of the old group do not.
 func (n *Node) Recover(done func(error)) {
 	n.raft.drain()
 	var err error
@@ -62,15 +62,12 @@ func (f *founding) recovers() bool { return f.done != nil }
 func (f *founding) loadsFiles() bool { return f != nil && !f.recovers() }
 
 func (f *founding) cancel() {
-	if f != nil {
-		f.end(ErrNoData)
+	if f == nil {
+		return
 	}
-}
-
-func (f *founding) end(err error) {
 	f.n.founding = nil
 	if f.recovers() {
-		f.n.do(Answer{f.done, err})
+		f.n.do(Answer{f.done, ErrNoData})
 	}
 }
 
@@ -165,6 +162,6 @@ func (f *founding) write() {
 		if n.data.state == following {
 			n.data.state = clean // it has to follow the new group
 		}
-		f.end(nil)
+		n.founding, n.data.recovery = nil, f.done
 	})
 }

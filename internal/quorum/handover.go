@@ -57,9 +57,10 @@ func (t *tenure) chooseSuccessor(to Addr) (best Member, err error) {
 		}
 		candidates = []Member{named}
 	}
+	recently := max(3*Beat, t.n.cfg.Timeout/4) // how long a successor may have been silent
 	for _, m := range candidates {
 		f := fs.of(m.ID)
-		fit := f != nil && m.Voter && fs.caughtUp(m) && fs.hasRoom(m) && t.n.now-f.heardAt <= recentlyHeard
+		fit := f != nil && m.Voter && fs.caughtUp(m) && fs.hasRoom(m) && t.n.now-f.heardAt <= recently
 		if fit && (best.ID == 0 || f.isAheadOf(fs.of(best.ID))) {
 			best = m
 		}
@@ -69,9 +70,6 @@ func (t *tenure) chooseSuccessor(to Addr) (best Member, err error) {
 	}
 	return best, nil
 }
-
-// recentlyHeard is how long a successor may have been silent.
-const recentlyHeard = 3 * Beat
 
 func (f *follower) isAheadOf(other *follower) bool {
 	if f.report.Applied != other.report.Applied {
@@ -85,6 +83,8 @@ func (t *tenure) handOverIfUnfit() {
 	n := t.n
 	leftBehind := t.commit > n.committed.index // the others' disks work
 	switch {
+	case n.log.Vanished():
+		_ = t.handOver(Addr{}, "its folder has been removed")
 	case n.log.LowOnSpace():
 		_ = t.handOver(Addr{}, "its disk is full")
 	case n.disk.stalledFor() >= n.cfg.Timeout && leftBehind:

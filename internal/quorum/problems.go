@@ -70,8 +70,8 @@ func (d *discovery) ownProblem() string { return cmp.Or(d.storageProblem(), d.me
 func (d *discovery) storageProblem() string {
 	switch n := d.n; {
 	case n.log.Vanished():
-		return "The folder quorum of this member has been removed. Restart the member while the others are up. If " +
-			"their folders are gone too, first run SAVE on the leader, and restore the group from that file."
+		return "The folder quorum of this member has been removed. First run SAVE on the leader. Then restart this " +
+			"member. If most members have lost their folders, restore the group from the saved file."
 	case n.log.LowOnSpace():
 		return "The disk of this member has no room for the group's log. Make room."
 	case n.snapshots.lastErr != "":
@@ -100,7 +100,7 @@ func (d *discovery) membershipProblem() string {
 		return "The servers of quorum-members have a group already. This server has data of its own, so it does " +
 			"not join."
 	case other != nil && !slices.ContainsFunc(other.Members, func(m Member) bool { return m.Addr == self }):
-		return fmt.Sprintf("%s is not a member of the group. To make it one, run QUORUM ADD %[1]s there.", self)
+		return fmt.Sprintf("%s is not a member of the group. To make it one, run QUORUM ADD %[1]s on a member.", self)
 	case n.group == "" && (other != nil || d.anyBelonged()) && !d.anyLeads():
 		return "This server is empty and waits for the group's leader. If a majority of the members have lost their " +
 			"data, run QUORUM RECOVER ACCEPT-DATA-LOSS on one that has not."

@@ -34,11 +34,14 @@ func (s *storage) Term(index uint64) (uint64, error) { return s.log.Term(index) 
 // Entries implements raft.Storage. Only the entries for a follower that lags come from the disk, and can fail.
 func (s *storage) Entries(lo, hi, maxSize uint64) ([]*pb.Entry, error) {
 	entries, err := s.log.Entries(lo, hi, maxSize)
-	if err != nil && !errors.Is(err, raft.ErrCompacted) {
-		s.err = err
-		return nil, raft.ErrCompacted
+	if err == nil {
+		return entries, nil
 	}
-	return entries, err
+	// A leader whose files have vanished goes on, because it may have the last copy in its memory.
+	if !errors.Is(err, raft.ErrCompacted) && !s.log.Vanished() {
+		s.err = err
+	}
+	return nil, raft.ErrCompacted
 }
 
 // Snapshot implements raft.Storage. It only names the snapshot, because the file travels outside of the library.

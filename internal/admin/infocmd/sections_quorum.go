@@ -24,7 +24,7 @@ var quorumRows = []row{
 	{"quorum_waiting_clients", num(func(r *report) int64 { return int64(r.group.Waiting) })},
 	{"quorum_problem", only(
 		func(r *report) bool { return r.group.Problem != "" },
-		text(func(r *report) string { return plainValue(strings.ReplaceAll(r.group.Problem, ",", "")) }),
+		text(func(r *report) string { return plainValue(strings.ReplaceAll(r.group.Problem, ", ", " - ")) }),
 	)},
 }
 

@@ -14,8 +14,8 @@ import (
 // The errors with which a group refuses commands.
 const (
 	ErrNoLeader  = command.ReplyError("CLUSTERDOWN The group has no leader")
-	errDisksFull = command.ReplyError("MISCONF Errors writing to the group's log: No space left on device. " +
-		"Writes are refused until a majority of the members has room.")
+	errDisksFull = command.ReplyError("MISCONF Errors writing to the group's log: too many members have no room " +
+		"for it. See quorum_problem in INFO quorum on each member.")
 )
 
 var (

@@ -1,6 +1,8 @@
 package wal
 
 import (
+	"cmp"
+
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 
@@ -9,7 +11,7 @@ import (
 
 // Entries is as in raft.Storage. The caller owns the slice, but must not change the entries. What is not cached comes
 // from the disk and is checked, so the error may be a *DamageError. If Compact or Restart takes the entries away
-// meanwhile, it is raft.ErrCompacted.
+// meanwhile, it is raft.ErrCompacted. If the log has Vanished, it is ErrNoSpace.
 func (l *Log) Entries(lo, hi, maxSize uint64) ([]*pb.Entry, error) {
 	q := query{lo: lo, hi: hi, maxSize: maxSize}
 	for {
@@ -24,7 +26,7 @@ func (l *Log) Entries(lo, hi, maxSize uint64) ([]*pb.Entry, error) {
 			if q.lost(l, s) {
 				return nil, raft.ErrCompacted
 			}
-			return nil, err
+			return nil, cmp.Or(l.mark.checkLinked(l.dir), err)
 		}
 	}
 }

@@ -2,6 +2,7 @@ package wal
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"io"
 
@@ -35,8 +36,8 @@ type SnapshotFile struct {
 	trailer []byte
 }
 
-// OpenSnapshot opens the present snapshot. A missing or short file is a *DamageError. It is an error if the log has
-// no snapshot.
+// OpenSnapshot opens the present snapshot. A missing or short file is a *DamageError, unless the whole log has
+// Vanished: that gives ErrNoSpace. It is an error if the log has no snapshot.
 func (l *Log) OpenSnapshot() (*SnapshotFile, error) {
 	for {
 		ref, s := l.presentSnapshot()
@@ -49,7 +50,7 @@ func (l *Log) OpenSnapshot() (*SnapshotFile, error) {
 			return f, nil
 		}
 		if now, _ := l.presentSnapshot(); now == ref {
-			return nil, err
+			return nil, cmp.Or(l.mark.checkLinked(l.dir), err)
 		}
 	}
 }

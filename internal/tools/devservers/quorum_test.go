@@ -75,9 +75,6 @@ func quorumUp(t *testing.T, args string) (term *terminal, stop func() error) {
 }
 
 func TestGroupOutlivesItsLeaderAndKeepsItsData(t *testing.T) {
-	if runtime.GOOS == "windows" {
-		t.Skip("files have no modes")
-	}
 	t.Parallel()
 	var addrs, ports, localPorts []string
 	for range groupSize {
@@ -100,7 +97,7 @@ func TestGroupOutlivesItsLeaderAndKeepsItsData(t *testing.T) {
 	term.await(t, "The group is ok.")
 	login(addrs[1]).Do("SET", "k", "v")
 	secret, err := os.Stat(filepath.Join(dir, secretFile))
-	if err != nil || secret.Mode().Perm() != 0o600 {
+	if err != nil || secret.Mode().Perm() != 0o600 && runtime.GOOS != "windows" {
 		t.Errorf("others may read the secret: %v, %v", secret, err)
 	}
 

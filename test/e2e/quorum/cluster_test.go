@@ -55,7 +55,7 @@ func TestClusterTopology(t *testing.T) {
 		}
 	}
 
-	leader.Do("FAILOVER", "TO", harness.Host, one.Port)
+	leader.AwaitReply("FAILOVER TO "+one.HostPort(), "+OK")
 	awaitSlots(other.Node, one, leader, other)
 	one.Expect("$40\r\n"+id, "CLUSTER", "MYID")
 	leader.Kill()
@@ -113,7 +113,7 @@ func TestClusterFollowerRedirects(t *testing.T) {
 		t.Errorf("the subscriber got %v, %v", reply, err)
 	}
 
-	leader.Do("FAILOVER", "TO", harness.Host, follower.Port)
+	leader.AwaitReply("FAILOVER TO "+follower.HostPort(), "+OK")
 	leader.AwaitReply("GET b", "MOVED 3300 "+follower.Public.Addr)
 	follower.Expect("+OK", "SET", "b", "w")
 }

@@ -104,7 +104,7 @@ func writeAcrossLeaders(t *testing.T, g *harness.Group, clients []func(string) (
 	}
 	writeWithAll()
 	successor := g.Members[1]
-	g.Leader().Do("FAILOVER", "TO", harness.Host, successor.Port)
+	g.Leader().AwaitReply("FAILOVER TO "+successor.HostPort(), "+OK")
 	successor.AwaitField("role", "master")
 	writeWithAll()
 	successor.Kill()

@@ -31,7 +31,9 @@ func TestSecretIsRotatedWithoutAnElection(t *testing.T) {
 	for _, secrets := range []string{old + " " + fresh, fresh + " " + old, fresh} {
 		for _, m := range g.Members {
 			m.Do("CONFIG", "SET", "quorum-secret", secrets)
-			leader.Do("INCR", "n")
+			for _, through := range g.Followers() { // each new pipe makes a handshake
+				through.Public.Dial().MustDo("INCR", "n")
+			}
 		}
 	}
 	g.Settle()

@@ -100,6 +100,7 @@ func TestRecoverAfterTwoDisksAreLost(t *testing.T) {
 	survivor.Expect("-ERR QUORUM RECOVER founds", "QUORUM", "RECOVER", "now")
 	g.Members[0].Expect("-ERR this member has none", "QUORUM", "RECOVER", "ACCEPT-DATA-LOSS")
 	survivor.Do("QUORUM", "RECOVER", "ACCEPT-DATA-LOSS")
+	survivor.Expect(":1", "INCR", "n")
 	g.Settle()
 	g.Members[0].Public.Expect("$1\r\nv", "GET", "k")
 	g.Members[0].AwaitReply("CONFIG GET timeout", "1234")

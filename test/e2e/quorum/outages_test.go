@@ -135,8 +135,7 @@ func TestShutdownDuringALoadReportsNoDamage(t *testing.T) {
 }
 
 func TestRemovedFoldersAreNoticed(t *testing.T) {
-	g := startThree(t)
-	leader := g.Leader()
+	g := startThree(t, "quorum-lease no") // a member notices when it writes its log, which even a refusal now causes
 	for _, m := range g.Members {
 		testkit.NoError(t, os.Rename(filepath.Join(m.Dir, "quorum"), filepath.Join(m.Dir, "elsewhere")))
 	}
@@ -144,6 +143,15 @@ func TestRemovedFoldersAreNoticed(t *testing.T) {
 		reply, err := g.Leader().Dial().TryDo("SET", "k", "v")
 		return err == nil && strings.HasPrefix(reply.Text, "MISCONF")
 	})
-	leader.AwaitReply("INFO quorum", "has been removed")
-	leader.AwaitReply("SAVE", "+OK") // as the problem's text advises; a last handover may come between
+	for _, m := range g.Members {
+		m.AwaitReply("INFO quorum", "has been removed")
+	}
+
+	// The leader has no snapshot to send to a member that starts again, but must stay up with the last copy.
+	leader := g.Leader()
+	restarted := g.Followers()[0]
+	restarted.Kill()
+	restarted.Restart()
+	leader.Process.WaitLog("The snapshot did not reach")
+	leader.Do("SAVE")
 }

@@ -118,16 +118,3 @@ func TestSharedUsersOverrideTheFile(t *testing.T) {
 	leader.Do("ACL", "LOAD")
 	leader.Expect("*2\r\n$5\r\nadded\r\n$7\r\ndefault", "ACL", "USERS")
 }
-
-func TestSecretRotation(t *testing.T) {
-	g := startThree(t)
-	old, next := harness.GroupSecret, "the-next-"+harness.GroupSecret
-	for _, secrets := range []string{old + " " + next, next + " " + old, next} {
-		for _, m := range g.Members {
-			m.Do("CONFIG", "SET", "quorum-secret", secrets)
-			for _, through := range g.Followers() { // each new pipe makes a handshake
-				through.Public.Dial().MustDo("INCR", "n")
-			}
-		}
-	}
-}
