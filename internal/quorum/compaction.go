@@ -59,6 +59,9 @@ func (c *compaction) neededByFollowers(index uint64) uint64 {
 	first, _ := n.log.FirstIndex() // it cannot fail
 	for _, f := range n.tenure.followers.all {
 		has := max(f.match, f.sentFrom)
+		if has == 0 { // it has not answered in this term, and may need all that there is
+			has = first - 1
+		}
 		advances := f.sending || n.now-max(f.movedAt, f.sentAt) < retainFor*n.cfg.Timeout
 		canContinue := has+1 >= first
 		if advances && canContinue && c.affordable(has) {

@@ -5,6 +5,8 @@ import (
 	"fmt"
 
 	"go.etcd.io/raft/v3"
+
+	"sigrun/internal/quorum/wal"
 )
 
 // dataState says what the keyspace holds.
@@ -176,7 +178,9 @@ func (d *data) load() {
 func (d *data) follow() {
 	n := d.n
 	for d.job == nil && d.state == following && d.read.index < n.committed.index && !d.discarded && !n.failed {
-		d.applyNext()
+		if starved := d.applyNext(); starved {
+			return
+		}
 	}
 	if d.job != nil || d.state == unloaded || d.discarded || n.failed {
 		return
@@ -191,14 +195,18 @@ func (d *data) follow() {
 	}
 }
 
-// applyNext reads some committed entries, and starts a job for the units that they complete.
-func (d *data) applyNext() {
+// applyNext reads some committed entries, and starts a job for the units that they complete. If it lacks a file
+// descriptor, a later step has to try again.
+func (d *data) applyNext() (starved bool) {
 	n := d.n
 	entries, err := n.log.Entries(d.read.index+1, n.committed.index+1, readSize)
 	if errors.Is(err, raft.ErrCompacted) { // the leader's snapshot has replaced them
 		d.unload()
 		d.load()
-		return
+		return false
+	}
+	if wal.IsTransient(err) {
+		return true
 	}
 	var effects [][]byte
 	for i := 0; i < len(entries) && err == nil; i++ {
@@ -220,6 +228,7 @@ func (d *data) applyNext() {
 	default:
 		d.applied = d.read.whole
 	}
+	return false
 }
 
 // collect keeps the effects that were just read, without those that the keyspace has. It has them from a snapshot

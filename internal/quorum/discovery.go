@@ -194,6 +194,9 @@ func (n *Node) Probed(addr Addr, hello *Hello, err error) {
 	c.problem.set(n, obstacle)
 	switch {
 	case n.tenure != nil:
+		if errors.Is(err, ErrRefused) {
+			n.tenure.followers.refused(addr)
+		}
 		n.tenure.changes.found(addr, candidate(addr, hello, obstacle))
 	case n.raft != nil:
 		d.checkLeader(addr, hello, err)

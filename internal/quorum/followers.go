@@ -24,8 +24,10 @@ type follower struct {
 	heardAt  time.Duration // or when the leader first knew of it
 	heard    bool
 	broken   bool          // its link has broken since it was last heard
+	refused  bool          // likewise, a probe has found nobody at its address
 	match    uint64        // it has synced the log up to this index
 	movedAt  time.Duration // when match last grew
+	fedAt    time.Duration // when entries last left for it
 	report   Report        // its last one
 	silent   bool          // for a whole timeout
 	skewed   int           // for how many reports in a row its clock has differed
@@ -57,7 +59,7 @@ func (fs *followers) received(m *pb.Message) {
 	if f == nil {
 		return
 	}
-	f.heardAt, f.heard, f.broken = now, true, false
+	f.heardAt, f.heard, f.broken, f.refused = now, true, false, false
 	if m.GetType() == pb.MsgAppResp && !m.GetReject() && m.GetIndex() > f.match {
 		f.match, f.movedAt = m.GetIndex(), now
 	}
@@ -67,6 +69,14 @@ func (fs *followers) received(m *pb.Message) {
 func (fs *followers) unreachable(id ID) {
 	if f := fs.of(id); f != nil {
 		f.broken = true
+	}
+}
+
+// refused notes that nobody listens at an address.
+func (fs *followers) refused(addr Addr) {
+	member, _ := fs.t.n.committed.meta.memberAt(addr)
+	if f := fs.of(member.ID); f != nil {
+		f.refused = true
 	}
 }
 
@@ -163,6 +173,13 @@ func (fs *followers) up(m Member) bool {
 	n := fs.t.n
 	f := fs.of(m.ID)
 	return m.ID == n.id || f != nil && f.heard && !f.broken && n.now-f.heardAt < n.cfg.Timeout
+}
+
+// mayBeAlive is more patient than up. A link can break for a moment, so it takes a refusal or a timeout of silence.
+func (fs *followers) mayBeAlive(m Member) bool {
+	n := fs.t.n
+	f := fs.of(m.ID)
+	return m.ID == n.id || f != nil && !(f.broken && f.refused) && n.now-f.heardAt < n.cfg.Timeout
 }
 
 // heardSince reports whether all members that count as up have been heard after a time.

@@ -99,7 +99,7 @@ func (t *tenure) handOverIfUnfit() {
 // isHeldUp reports whether the tenure has waited a timeout for its keyspace, while a successor's has nothing to do. A
 // script on the local port can hold a keyspace for ever.
 func (t *tenure) isHeldUp() bool {
-	if t.serving || !t.mayServe() || t.n.now < t.waitUntil+t.n.cfg.Timeout {
+	if t.serving || !t.mayServe() || t.n.now < t.unreadyAt+t.n.cfg.Timeout {
 		return false
 	}
 	successor, err := t.chooseSuccessor(Addr{})
@@ -119,7 +119,7 @@ func (h *handover) advance() {
 	}
 	h.replaceLostSuccessor()
 	switch {
-	case !n.committed.meta.majority(t.followers.up): // as when all members are being stopped
+	case !n.committed.meta.majority(t.followers.mayBeAlive): // as when all members are being stopped
 		n.warnf("Too few members are left for a successor. This member steps down.")
 		h.failure = ErrNoSuccessor
 		n.raft.stepDown()
@@ -137,7 +137,7 @@ func (h *handover) advance() {
 // replaceLostSuccessor turns to another member if the chosen one has gone, and there is another.
 func (h *handover) replaceLostSuccessor() {
 	t := h.t
-	if chosen, ok := t.n.committed.meta.member(h.successor); ok && t.followers.up(chosen) {
+	if chosen, ok := t.n.committed.meta.member(h.successor); ok && t.followers.mayBeAlive(chosen) {
 		return
 	}
 	if next, err := t.chooseSuccessor(Addr{}); err == nil {

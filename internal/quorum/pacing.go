@@ -20,13 +20,21 @@ const (
 // An append without entries tells of a commit. The library sends one to each follower after every commit, although the
 // next entry brings the same news a moment later. So a later append replaces it.
 //
-// A commit needs only a majority. The followers that are furthest get each entry at once. The others get several
-// together, and sync them together. If one of the first stalls, one of the others overtakes it within pacingDelay.
+// A commit needs only a majority. The followers that are furthest get each entry at once. Under load the others get
+// several together, and sync them once. If one of the first stalls, one of the others overtakes it within pacingDelay.
 // Moraru, Andersen and Kaminsky call this thrifty, in "There Is More Consensus in Egalitarian Parliaments".
 type pacing struct {
-	t      *tenure
-	held   []*pb.Message // oldest first
-	sendAt time.Duration
+	t           *tenure
+	held        []*pb.Message // oldest first
+	sendAt      time.Duration
+	pausedUntil time.Duration // until then it holds nothing back
+}
+
+// Hurry says that a client waits for all followers, and not only for a majority.
+func (n *Node) Hurry() {
+	if t := n.tenure; t != nil {
+		t.pacing.pausedUntil, t.pacing.sendAt = n.now+Beat, n.now
+	}
 }
 
 // hold sees each append that is about to leave, and reports whether it keeps it.
@@ -37,6 +45,7 @@ func (p *pacing) hold(m *pb.Message) bool {
 	})
 	if p.isUrgent(m) {
 		p.send(func(old *pb.Message) bool { return old.GetTo() == to })
+		p.noteLeaving(m)
 		return false
 	}
 	if p.sendAt <= t.n.now { // an earlier time stays, so that the driver's timer is not set anew for each commit
@@ -56,18 +65,22 @@ func (p *pacing) isUrgent(m *pb.Message) bool {
 	for _, e := range m.GetEntries() {
 		size += len(e.GetData())
 	}
-	return size > maxPacedSize || size > 0 && p.completesMajority(ID(m.GetTo()))
+	if size == 0 {
+		return false
+	}
+	f, now := t.followers.of(ID(m.GetTo())), t.n.now
+	sparse := f == nil || now-f.fedAt >= pacingDelay // no other entry is likely to join it
+	return sparse || size > maxPacedSize || now < p.pausedUntil || p.completesMajority(f)
 }
 
 // completesMajority reports whether a commit would wait for a follower, because too few voters are ahead of it.
-func (p *pacing) completesMajority(id ID) bool {
+func (p *pacing) completesMajority(f *follower) bool {
 	n, fs := p.t.n, &p.t.followers
-	f := fs.of(id)
-	return f == nil || !n.committed.meta.majority(func(m Member) bool {
+	return !n.committed.meta.majority(func(m Member) bool {
 		if m.ID == n.id {
 			return n.disk.stalledFor() < pacingDelay
 		}
-		return m.ID != id && fs.up(m) && fs.of(m.ID).syncedBefore(f)
+		return fs.up(m) && fs.of(m.ID).syncedBefore(f)
 	})
 }
 
@@ -86,8 +99,15 @@ func (p *pacing) advance() {
 func (p *pacing) send(picks func(*pb.Message) bool) {
 	for _, m := range p.held {
 		if picks(m) {
+			p.noteLeaving(m)
 			p.t.n.send(ID(m.GetTo()), Message{Raft: m})
 		}
 	}
 	p.held = slices.DeleteFunc(p.held, picks)
+}
+
+func (p *pacing) noteLeaving(m *pb.Message) {
+	if f := p.t.followers.of(ID(m.GetTo())); f != nil && len(m.GetEntries()) > 0 {
+		f.fedAt = p.t.n.now
+	}
 }

@@ -135,11 +135,11 @@ func (n *Node) Status() Status {
 		}
 	}
 	s.Served = n.Conditions().Leader.ID != 0
-	s.State = n.state(&s)
+	s.State = s.state(n)
 	return s
 }
 
-func (n *Node) state(s *Status) State {
+func (s *Status) state(n *Node) State {
 	meta := n.committed.meta
 	mayBeNew := len(meta.Members) > 0 || n.group != "" || !n.discovery.anyBelonged() || n.discovery.anyLeads()
 	anyDiskFull := slices.ContainsFunc(s.Members, func(m MemberStatus) bool { return m.DiskFull })

@@ -37,8 +37,9 @@ func (s *storage) Entries(lo, hi, maxSize uint64) ([]*pb.Entry, error) {
 	if err == nil {
 		return entries, nil
 	}
-	// A leader whose files have vanished goes on, because it may have the last copy in its memory.
-	if !errors.Is(err, raft.ErrCompacted) && !s.log.Vanished() {
+	// A leader goes on while descriptors are scarce. So does one whose files have vanished, because it may have the
+	// last copy in its memory.
+	if !errors.Is(err, raft.ErrCompacted) && !wal.IsTransient(err) && !s.log.Vanished() {
 		s.err = err
 	}
 	return nil, raft.ErrCompacted

@@ -15,6 +15,7 @@ type tenure struct {
 
 	established bool          // its first entry is committed, and so are all earlier ones
 	waitUntil   time.Duration // the lease of an earlier leader may last until then
+	unreadyAt   time.Duration // when it last had more to wait for than its data
 	serving     bool          // clients' commands run
 	ended       bool
 
@@ -29,7 +30,7 @@ type tenure struct {
 }
 
 func newTenure(n *Node) *tenure {
-	t := &tenure{n: n, term: n.raft.hard.Term, waitUntil: n.now + leaseWait, lease: lease{n: n}}
+	t := &tenure{n: n, term: n.raft.hard.Term, waitUntil: n.now + leaseWait, unreadyAt: n.now, lease: lease{n: n}}
 	t.followers.t, t.changes.t, t.pacing.t = t, t, t
 	return t
 }
@@ -142,6 +143,9 @@ func (t *tenure) beat() {
 	}
 	t.followers.beat()
 	t.changes.plan()
+	if !t.mayServe() {
+		t.unreadyAt = t.n.now
+	}
 	t.handOverIfUnfit()
 }
 

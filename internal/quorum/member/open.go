@@ -41,6 +41,7 @@ func newDriver(o *Options, files persist.Group, from origin) (*driver, error) {
 	d.tasks.ctx, d.tasks.cancel = context.WithCancel(context.Background())
 	logOptions := o.logOptions()
 	logOptions.FS = vfs.Patient{FS: o.FS, Context: d.tasks.ctx}
+	logOptions.ReadFS = o.FS // steps read entries, and the loops that could free a descriptor may be waiting for a step
 	var damage error
 	d.log, damage = wal.Open(logOptions)
 	if d.log == nil {
@@ -86,7 +87,8 @@ func (d *driver) connectParts(files persist.Group) {
 	d.proposer = &proposer{barrier: d.barrier}
 	d.clients = &clients{d: d}
 	d.sharing = &sharing{d: d}
-	d.jobs = &jobs{d: d, files: files, queue: make(chan quorum.Job, 1), replication: d.Replication.Join(d)}
+	d.jobs = &jobs{d: d, files: files, queue: make(chan quorum.Job, 1)}
+	d.jobs.replication = d.Replication.Join(asReplicas{d})
 	d.links = transport.New(transport.Options{
 		Handler: linkHandler{d}, Credentials: d.Credentials, Dialer: d.Dialer, Timeout: d.tasks.timeout,
 		Logf: d.Engine.ClientLog.Logf,

@@ -66,8 +66,11 @@ func (d *driver) conditions() quorum.Conditions {
 	return d.seen.conditions
 }
 
-// Followers implements link.Group.
-func (d *driver) Followers() (all []repl.PeerView) {
+// asReplicas implements link.Group. It shows the followers to replication.
+type asReplicas struct{ d *driver }
+
+func (r asReplicas) Followers() (all []repl.PeerView) {
+	d := r.d
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if !d.seen.conditions.Serving {
@@ -92,8 +95,8 @@ func ReplicaAddr(m quorum.MemberStatus) repl.Addr {
 	return repl.Addr{Host: m.Addr.Host, Port: m.Addr.Port}
 }
 
-// Synced implements link.Group.
-func (d *driver) Synced(offset uint64) (count int) {
+func (r asReplicas) Synced(offset uint64) (count int) {
+	d := r.d
 	var room [quorum.MaxMembers]uint64
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -104,3 +107,5 @@ func (d *driver) Synced(offset uint64) (count int) {
 	}
 	return count
 }
+
+func (r asReplicas) Hurry() { r.d.step((*quorum.Node).Hurry) }

@@ -22,7 +22,7 @@ func (l *Log) Entries(lo, hi, maxSize uint64) ([]*pb.Entry, error) {
 		if q.done() {
 			return q.entries, nil
 		}
-		if err := q.readSpan(l.dir, s); err != nil {
+		if err := q.readSpan(l.readDir, s); err != nil {
 			if q.lost(l, s) {
 				return nil, raft.ErrCompacted
 			}

@@ -28,6 +28,9 @@ func isDamage(err error) bool {
 	return ok
 }
 
+// IsTransient reports whether a read has failed only for lack of a file descriptor, so that a later one may succeed.
+func IsTransient(err error) bool { return vfs.IsNoDescriptor(err) }
+
 // retryable adds ErrNoSpace to an error that says that the disk is full. The caller vouches that nothing has changed.
 func retryable(err error) error {
 	if vfs.IsNoSpace(err) && !errors.Is(err, ErrNoSpace) {

@@ -20,6 +20,7 @@ const (
 // Options says where a log is, and how much room it takes.
 type Options struct {
 	FS          vfs.FS
+	ReadFS      vfs.FS // takes the place of FS in Entries, unless it is nil
 	Dir         string
 	SegmentSize int64 // in bytes; 0 means 8 MB. A segment grows if a single Append needs more.
 	CacheSize   int   // bytes of recent entries in memory; 0 means 8 MB
@@ -54,9 +55,10 @@ type Snapshot struct {
 // returns when its result is durable and visible. One other goroutine may call Upkeep. All other methods are for any
 // goroutine, and never wait for the writer's I/O.
 type Log struct {
-	dir   directory
-	mark  mark
-	spare spare
+	dir     directory
+	readDir directory // dir, with Options.ReadFS
+	mark    mark
+	spare   spare
 
 	// These belong to the writer.
 	unlock  func()

@@ -22,7 +22,7 @@ func Open(o Options) (*Log, error) {
 		return nil, retryable(err)
 	}
 	l := &Log{
-		dir: dir, unlock: unlock, contents: emptyContents(),
+		dir: dir, readDir: directory{cmp.Or(o.ReadFS, o.FS), o.Dir}, unlock: unlock, contents: emptyContents(),
 		spare: spare{dir: dir, size: cmp.Or(o.SegmentSize, defaultSegmentSize)},
 		cache: cache{limit: cmp.Or(o.CacheSize, defaultCacheSize)},
 	}

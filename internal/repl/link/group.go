@@ -12,6 +12,8 @@ type Group interface {
 	Followers() []repl.PeerView
 	// Synced counts those that have the stream up to an offset on disk.
 	Synced(offset uint64) int
+	// Hurry says that a client waits for that count to grow.
+	Hurry()
 }
 
 // Membership is how a quorum group sets the role of a server. It is safe for concurrent use.

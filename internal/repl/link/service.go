@@ -274,6 +274,9 @@ func (s *Service) Listeners(version int) (count int) {
 // RequestAcks is repl.Node.RequestAcks for an offset of the feed. The caller runs in a tick.
 func (s *Service) RequestAcks(wrote uint64) {
 	s.d.concurrentStep(func(n *repl.Node) { n.RequestAcks(s.d.offset(wrote)) })
+	if g := s.group.Load(); g != nil {
+		(*g).Hurry()
+	}
 }
 
 // LoadingInPlace reports whether a full sync has dropped the old data and is loading the new.

@@ -46,10 +46,14 @@ func (p Patient) SyncDir(dir string) (err error) {
 
 // waits pauses and returns true if an operation that has ended with err should be tried again.
 func (p Patient) waits(err error) bool {
-	noDescriptor := errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE)
-	if !noDescriptor || p.Context.Err() != nil {
+	if !IsNoDescriptor(err) || p.Context.Err() != nil {
 		return false
 	}
 	clock.Sleep(descriptorPoll)
 	return true
+}
+
+// IsNoDescriptor reports whether err says that the process or the machine has too many open files.
+func IsNoDescriptor(err error) bool {
+	return errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE)
 }

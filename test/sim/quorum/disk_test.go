@@ -22,6 +22,8 @@ type disk struct {
 	fullUntil   time.Duration
 	timePerByte time.Duration // that a write to the log takes besides the usual
 	capacity    int64         // in bytes, unless 0; a new segment needs room within it
+	// noDescriptors says that the log cannot open files within a step.
+	noDescriptors bool
 	// copiesOnWrite says that even bytes that replace others need room.
 	copiesOnWrite bool
 	// damaged says that it may have damage that no process has dealt with.
@@ -82,6 +84,16 @@ func (v *diskView) inject(op vfs.Op) vfs.Fault {
 		return vfs.Fault{Err: syscall.ENOSPC, Short: v.p.g.w.Intn(max(op.Size, 1))}
 	}
 	return vfs.Fault{}
+}
+
+// readFS is the disk as the steps of a process read it.
+func (v *diskView) readFS() vfs.FS {
+	return vfs.NewFaulty(v, func(op vfs.Op) (f vfs.Fault) {
+		if op.Kind == vfs.OpOpen && v.p.m.disk.noDescriptors {
+			f.Err = syscall.EMFILE
+		}
+		return f
+	})
 }
 
 // damage flips a bit in one of the log's files, cuts it, or removes it. Half of the time that is the newest segment.

@@ -59,8 +59,9 @@ func (p *process) after(d time.Duration, f func()) { p.g.w.After(d, func() { p.r
 func (p *process) open() {
 	g, m := p.g, p.m
 	g.w.Logf("%v starts", m)
+	files := newDiskView(p)
 	log, err := wal.Open(wal.Options{
-		FS: newDiskView(p), Dir: logDir, SegmentSize: g.set.segmentSize, CacheSize: g.set.cacheSize,
+		FS: files, ReadFS: files.readFS(), Dir: logDir, SegmentSize: g.set.segmentSize, CacheSize: g.set.cacheSize,
 	})
 	switch {
 	case p.dead:

@@ -134,7 +134,7 @@ func TestHandoverEndsWhenAllMembersStop(t *testing.T) {
 			}
 		})
 		took := g.w.Now() - begin
-		g.expect(errors.Is(err, quorum.ErrNoSuccessor) && took < quorum.Beat, "it ends with %v after %v", err, took)
+		g.expect(errors.Is(err, quorum.ErrNoSuccessor) && took < 2*quorum.Beat, "it ends with %v after %v", err, took)
 	})
 }
 
@@ -243,25 +243,79 @@ func TestMemberThatIsNotHeardSaysWhy(t *testing.T) {
 func TestSpareFollowerSyncsLessOften(t *testing.T) {
 	set := plainSettings(3)
 	set.syncTime, set.segmentSize, set.maxBehind = 100*time.Microsecond, 1<<20, 1<<20
+	set.busyOneIn, set.entrySize = 1<<30, 1000
 	playFormed(t, set, func(g *group) {
 		g.idle = true
 		p, followers := g.leader().proc, g.others(g.leader())
 		changes := func() int { return followers[0].disk.changes + followers[1].disk.changes - 2*p.m.disk.changes }
 		before := changes()
 		const writes = 1000
-		for range writes {
-			p.ask(p.data.write)
-			g.w.Advance(time.Millisecond)
+		load := func(writes int) {
+			for range writes {
+				p.ask(p.data.write)
+				g.w.Advance(time.Millisecond)
+			}
 		}
+		load(writes)
 		saved := before - changes()
 		g.expect(saved > writes/2, "the followers have saved only %d file operations", saved)
 		for _, m := range followers {
-			g.w.Advance(quorum.Beat)
+			load(100)
 			m.disk.hangUntil = g.w.Now() + quorum.Beat/2
-			p.ask(p.data.write)
+			load(1)
 			g.w.Advance(12 * time.Millisecond)
 			g.expect(len(p.data.held) == 0, "a write waits for %v", m)
 		}
+		for range 20 {
+			g.w.Advance(quorum.Beat)
+			load(10)
+			p.ask(p.node.Hurry)
+			g.w.Advance(latency + set.syncTime + time.Millisecond)
+			for _, m := range followers {
+				g.expect(must(m.proc.log.LastIndex()) == must(p.log.LastIndex()), "%v was not hurried", m)
+			}
+		}
 		g.idle = false
+	})
+}
+
+func TestHandoverOutlivesABrokenLink(t *testing.T) {
+	playFormed(t, plainSettings(2), func(g *group) {
+		p, other := g.leader().proc, g.follower()
+		g.when("resigning", func(*machine) { p.ask(func() { p.node.Unreachable(other.addr) }) })
+		g.handOverAsPlanned()
+	})
+}
+
+func TestFormerLeaderCatchesUpFromTheLog(t *testing.T) {
+	set := plainSettings(3)
+	set.maxBehind = 1 << 20
+	playFormed(t, set, func(g *group) {
+		g.fill(200)
+		for _, m := range g.listed() {
+			g.snapshot(m)
+		}
+		g.w.Advance(4 * g.set.timeout)
+		transfers := g.reached["Sending a snapshot"]
+		g.leader().kill(10 * g.set.timeout)
+		g.awaitEvent("leading")
+		g.fill(200)
+		g.snapshot(g.leader())
+		g.w.Advance(10 * g.set.timeout)
+		g.converge()
+		g.expect(g.reached["Sending a snapshot"] == transfers, "it has needed a snapshot")
+	})
+}
+
+func TestMembersOutlastALackOfDescriptors(t *testing.T) {
+	playFormed(t, plainSettings(3), func(g *group) {
+		leader, behind := g.leader(), g.follower()
+		g.net.isolate(behind, g.set.timeout/2)
+		g.fill(200)
+		leader.disk.noDescriptors, behind.disk.noDescriptors = true, true
+		g.w.Advance(3 * g.set.timeout)
+		leader.disk.noDescriptors = false
+		g.w.Advance(3 * g.set.timeout)
+		behind.disk.noDescriptors = false
 	})
 }
