@@ -266,11 +266,11 @@ func TestSpareFollowerSyncsLessOften(t *testing.T) {
 			g.w.Advance(12 * time.Millisecond)
 			g.expect(len(p.data.held) == 0, "a write waits for %v", m)
 		}
-		for range 20 {
+		for i := range 20 {
 			g.w.Advance(quorum.Beat)
-			load(10)
+			load(10 + i)
 			p.ask(p.node.Hurry)
-			g.w.Advance(latency + set.syncTime + time.Millisecond)
+			g.w.Advance(latency + 2*set.syncTime)
 			for _, m := range followers {
 				g.expect(must(m.proc.log.LastIndex()) == must(p.log.LastIndex()), "%v was not hurried", m)
 			}

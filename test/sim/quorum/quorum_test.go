@@ -104,7 +104,8 @@ func (g *group) converge() {
 }
 
 func (g *group) agrees() bool {
-	if !g.healthy() {
+	membersMayChange := slices.ContainsFunc(g.machines, func(m *machine) bool { return m.seat.asking != nil })
+	if membersMayChange || !g.healthy() {
 		return false
 	}
 	leader := &g.leader().proc.data
