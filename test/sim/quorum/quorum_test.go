@@ -125,7 +125,7 @@ func (k *keyspace) settings() []string {
 	return slices.Sorted(maps.Keys(k.shared.Settings))
 }
 
-// rest gives the last two snapshots, their compactions and the upkeep their time, and then watches the disks.
+// rest lets the members finish what they have put off, and then watches the disks.
 func (g *group) rest() {
 	changes := func() (sum int) {
 		for _, m := range g.machines {
@@ -134,7 +134,8 @@ func (g *group) rest() {
 		return sum
 	}
 	g.idle = true
-	g.w.Advance(4*g.set.timeout + 2*time.Second)
+	const retryOfSnapshot, twoCompactions = 8, 4 // in timeouts
+	g.w.Advance((retryOfSnapshot+twoCompactions)*g.set.timeout + 2*time.Second)
 	before := changes()
 	g.w.Advance(1500 * time.Millisecond)
 	if after := changes(); after != before {
