@@ -101,7 +101,8 @@ func (r *Role) unblock(w *exec.Worker, s *session.Session) {
 	if !s.Blocked() || r.mayKeepWaiting(s) {
 		return
 	}
-	if s.Last.Name == "migrate" { // the target may have the keys, and only the reply of a timeout allows for that
+	// A group promises that a refused command has not run. The target may have the keys, and only a timeout allows for that.
+	if s.Last.Name == "migrate" && r.engine.Config.InGroup() {
 		w.Blocking.Unblock(s, nil)
 		return
 	}
