@@ -210,8 +210,8 @@ func (l *Log) NeedsUpkeep() bool { return l.mark.dirty.Load() || l.spare.missing
 // has found the disk full it is false, so that only the calls for NeedsUpkeep try again.
 func (l *Log) NeedsSpare() bool { return l.spare.missing() && !l.spare.full.Load() && !l.Vanished() }
 
-// Upkeep syncs the mark and makes a spare segment, as far as needed. Call it at least once a second while NeedsUpkeep
-// is true. A full disk is no error here; it shows in LowOnSpace.
+// Upkeep syncs the mark and makes a spare segment, as far as needed, and checks that the folder is still there.
+// Call it at least once a second while NeedsUpkeep is true. A full disk is no error here; it shows in LowOnSpace.
 func (l *Log) Upkeep() error {
 	if err := ignoreNoSpace(l.mark.sync()); err != nil {
 		return err

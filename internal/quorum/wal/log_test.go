@@ -94,8 +94,8 @@ func TestFileOperationsOfAppendAndUpkeep(t *testing.T) {
 		needsUpkeep bool
 	}{
 		{func() { must(t, l.Append(batches)) }, "write SEGMENT, fdatasync SEGMENT, write mark", true},
-		{upkeep, "fdatasync mark", false},
-		{upkeep, "", false},
+		{upkeep, "fdatasync mark, stat mark", false}, // the stat notices a removed folder
+		{upkeep, "stat mark", false},
 		{func() { must(t, l.Append(batches[1:])) }, "", false},
 	} {
 		got := strings.ReplaceAll(disk.during(c.do), segmentFiles.name(1), "SEGMENT")
