@@ -101,7 +101,7 @@ func (r *Role) unblock(w *exec.Worker, s *session.Session) {
 	if !s.Blocked() || r.mayKeepWaiting(s) {
 		return
 	}
-	// A group promises that a refused command has not run. The target may have the keys, and only a timeout allows for that.
+	// In a group, a refusal means that nothing ran. The target may have the keys, and only a timeout allows for that.
 	if s.Last.Name == "migrate" && r.engine.Config.InGroup() {
 		w.Blocking.Unblock(s, nil)
 		return
