@@ -1,7 +1,6 @@
 package migrate
 
 import (
-	"errors"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -138,15 +137,21 @@ func TestVerifyPausesAGroup(t *testing.T) {
 	t.Parallel()
 	to, g := peer(t), group(t)
 	from := g.Followers()[0].Public
-	busy := keepBusy(from)
+
+	// A target that follows could catch up between the two reads of a key, which then rightly counts as equal.
+	do(t, to, "SET hot 0")
 	m := between(t, from, to)
+	m.Source.Addr = intercept(t, from, keepBusy(from))
+	m.verifies(t, migrate.ErrBusy, "0 different, 1 too busy")
+	m.Pause = true
+	m.verifies(t, migrate.ErrDifferent, "1 different\n")
+	inCharge(t, from)
+
+	do(t, to, "FLUSHALL")
+	m = between(t, from, to)
 	m.NoWayBack, m.Confirm = true, nil
 	m.succeeds(t)
-
-	m.Source.Addr = intercept(t, from, busy)
-	if err := migrate.Verify(t.Context(), m.Options); !errors.Is(err, migrate.ErrBusy) {
-		t.Fatalf("without a pause: %v", err)
-	}
+	m.Source.Addr = intercept(t, from, keepBusy(from))
 	m.Pause = true
 	testkit.NoError(t, migrate.Verify(t.Context(), m.Options))
 	inCharge(t, from)
