@@ -118,7 +118,16 @@ func (m *Mutex) handOver() {
 	if m.passed.Load() > 0 {
 		next = granted
 	}
+	m.release(next)
+}
+
+// release makes the state free or granted, and wakes a waiter.
+func (m *Mutex) release(next uint32) {
 	before := m.state.Swap(next)
+	if next == granted && m.passed.Load() == 0 {
+		// The waiter has given up meanwhile. A newcomer that saw an earlier grant could still fall asleep on this one.
+		m.state.CompareAndSwap(granted, free)
+	}
 	m.state.wakeOne()
 	if before != stalled {
 		return

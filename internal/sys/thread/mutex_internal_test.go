@@ -37,3 +37,14 @@ func TestMutexIsGranted(t *testing.T) {
 		t.Error("somebody who has not waited took a lock that was granted")
 	}
 }
+
+// Nobody would wake a newcomer that sleeps on a grant whose waiter has left.
+func TestGrantWithoutAWaiterFreesTheMutex(t *testing.T) {
+	var m Mutex
+	m.Lock()
+	m.MarkStalled()
+	m.release(granted) // Unlock saw a waiter, which gave up right afterwards
+	if state := m.state.Load(); state != free {
+		t.Errorf("the state is %d", state)
+	}
+}
