@@ -181,7 +181,7 @@ func (b *builder) netOptions() netio.Options {
 	}
 }
 
-// services makes persistence, replication, the member of a group, defragmentation and compression.
+// services makes persistence, replication, the member of a group, defragmentation, compression and the ticker.
 func (b *builder) services() {
 	s := b.s
 	s.persist = persist.New(b.persistOptions())
@@ -198,6 +198,7 @@ func (b *builder) services() {
 	s.listeners.divert = s.group.Divert
 	s.housekeeper.reclaimer = defrag.Start(s.ks, s.opt.Config, &s.host.Cycle.Reclaim)
 	s.evictor.compressor.Start(s.housekeeper.reclaimer)
+	s.housekeeper.ticker = startTicker(restPeriod, s.housekeeper.wake)
 }
 
 func (b *builder) persistOptions() persist.Options {

@@ -25,6 +25,7 @@ type housekeeper struct {
 	largest *hotkeys.Largest
 	chores  func() // the periodic work of other parts
 
+	ticker     *ticker       // calls wake; it runs before the first round and after the last
 	resting    atomic.Bool   // rounds come once per restPeriod
 	woken      chan struct{} // asks for a round now
 	quit, done chan struct{}
@@ -85,8 +86,6 @@ func (k *housekeeper) run() {
 	defer close(k.done)
 	var hz int64
 	period := restPeriod
-	ticker := clock.NewTicker(period)
-	defer ticker.Stop()
 	for {
 		if now := k.hz(); now != hz {
 			hz = now
@@ -94,7 +93,7 @@ func (k *housekeeper) run() {
 		}
 		if now := k.period(); now != period {
 			period = now
-			ticker.Reset(period)
+			k.ticker.reset(period)
 		}
 		select {
 		case <-k.quit:
@@ -102,8 +101,6 @@ func (k *housekeeper) run() {
 		case <-k.evictor.kick:
 			k.evict()
 		case <-k.woken:
-			k.round()
-		case <-ticker.C:
 			k.round()
 		}
 	}

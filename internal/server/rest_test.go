@@ -1,9 +1,11 @@
 package server
 
 import (
+	"sync/atomic"
 	"testing"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/config"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
 )
@@ -40,4 +42,64 @@ func TestResetWhileKeysExpire(t *testing.T) {
 		c.MustDo("SET", "k", "v", "PX", "1")
 		c.MustDo("CONFIG", "RESETSTAT")
 	}
+}
+
+// TestTicksWhileTheHousekeeperWaits: a timer stays pending although the housekeeper waits for a lock. Without one, a
+// race in Go's runtime can freeze the server for minutes; see ticker.
+func TestTicksWhileTheHousekeeperWaits(t *testing.T) {
+	s := startOn(t, vfs.NewMem(), clock.Real, "hz", "100")
+	g := s.ks.NewGate()
+	defer s.ks.DropGate(g)
+	g.Lock()
+	defer g.Unlock()
+	tx := s.ks.NewTxn(g, nil)
+	tx.LockAll()
+	defer tx.Unlock()
+
+	for range 3 {
+		awaitUnusedTick(t, s)
+	}
+}
+
+// TestTicksDuringTheLoad is the same for the time before the housekeeper runs.
+func TestTicksDuringTheLoad(t *testing.T) {
+	fsys := vfs.NewMem()
+	cfg := config.New(config.Options{FS: config.Files(fsys), WorkDir: "/"})
+	testkit.NoError(t, cfg.Assign(config.Port, "0"))
+	ticked := false
+	s, err := Start(Options{Config: cfg, FS: fsys, Loading: func(s *Server) {
+		awaitUnusedTick(t, s)
+		ticked = true
+	}})
+	testkit.NoError(t, err)
+	testkit.NoError(t, s.Close())
+	if !ticked {
+		t.Error("the server did not announce its load")
+	}
+}
+
+// Otherwise the ticker would wait for the housekeeper instead of for its timer.
+func TestWakingTheHousekeeperNeverBlocks(t *testing.T) {
+	k := newHousekeeper(nil, nil)
+	var done atomic.Bool
+	go func() {
+		for range cap(k.woken) + 1 {
+			k.wake()
+		}
+		done.Store(true)
+	}()
+	testkit.Eventually(t, "the calls to return", done.Load)
+}
+
+// awaitUnusedTick waits for a tick that the housekeeper has not taken, and takes it.
+func awaitUnusedTick(t *testing.T, s *Server) {
+	t.Helper()
+	testkit.Eventually(t, "a tick that waits for the housekeeper", func() bool {
+		select {
+		case <-s.housekeeper.woken:
+			return true
+		default:
+			return false
+		}
+	})
 }

@@ -6,7 +6,7 @@
 //	core           the options and the layers below: keyspace, engine, network, files
 //	listeners      the sockets, and through credentials the certificates of TLS
 //	loader         loading at the start and for DEBUG RELOAD
-//	housekeeper    periodic work
+//	housekeeper    periodic work, paced by a ticker
 //	evictor        maxmemory
 //	stopper        SHUTDOWN, signals and Close
 //	supervisor     notifications to systemd
@@ -147,6 +147,7 @@ func (s *Server) Wait() { <-s.stopper.stopped }
 
 // release ends what build made, for a server that did not start.
 func (s *Server) release() {
+	defer s.housekeeper.ticker.stop()
 	_ = s.group.Close()
 	s.closeLinks()
 	s.migrations.Close()
@@ -184,6 +185,7 @@ func (s *Server) AbortShutdown() bool { return s.stopper.abort() }
 
 // closeParts stops the parts of a running server, each before those that it uses.
 func (s *Server) closeParts() error {
+	defer s.housekeeper.ticker.stop()
 	s.housekeeper.stop()
 	s.Sentinel().Close()
 	s.migrations.Close()
