@@ -5,6 +5,7 @@ package server
 import (
 	"strconv"
 	"testing"
+	"time"
 
 	"sigrun/internal/testkit"
 )
@@ -22,9 +23,19 @@ func TestAlwaysActiveUsesEveryLoop(t *testing.T) {
 	} {
 		c.MustDo("CONFIG", "SET", step.setting, step.value)
 		testkit.Eventually(t, step.active+" active loops after "+step.setting+" "+step.value, func() bool {
-			return c.Info("sigrun_loops_active") == step.active
+			return activeLoops(c) == step.active
 		})
 	}
+}
+
+// activeLoops asks, and then leaves the server idle for most of the time. With the race detector, constant asking is so
+// much load that the server rightly keeps a second loop.
+func activeLoops(c *testkit.Client) string {
+	const idlePerBusy = 4
+	began := time.Now()
+	active := c.ReadInfo("sigrun")["sigrun_loops_active"]
+	time.Sleep(idlePerBusy * time.Since(began))
+	return active
 }
 
 // Backup scripts skip a save if this figure is 0.
