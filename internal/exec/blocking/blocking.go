@@ -168,6 +168,12 @@ func KeysOf(s *session.Session) []keyspace.Key {
 	return nil
 }
 
+// InDoubt reports whether s waits with command.Block.InDoubt. The caller has locked all shards.
+func InDoubt(s *session.Session) bool {
+	w, ok := s.Wait.(*wait)
+	return ok && !w.Ended() && w.how.InDoubt
+}
+
 // Unblock ends the wait of s with err, or like a timeout if err is nil. It reports whether
 // s was blocked. The caller has locked all shards.
 func (b *Clients) Unblock(s *session.Session, err error) bool {

@@ -10,6 +10,7 @@ import (
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/admission"
+	"sigrun/internal/exec/blocking"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
 )
@@ -101,8 +102,7 @@ func (r *Role) unblock(w *exec.Worker, s *session.Session) {
 	if !s.Blocked() || r.mayKeepWaiting(s) {
 		return
 	}
-	// In a group, a refusal means that nothing ran. The target may have the keys, and only a timeout allows for that.
-	if s.Last.Name == "migrate" && r.engine.Config.InGroup() {
+	if blocking.InDoubt(s) && r.engine.Config.InGroup() { // there, a refusal promises that nothing has run
 		w.Blocking.Unblock(s, nil)
 		return
 	}
