@@ -42,6 +42,9 @@ func ExploreUpTo(t *testing.T, defaultSeeds uint64, scenario func(w *World)) uin
 		}
 		count++
 	}
+	if count == 0 {
+		t.Fatalf("no seed was played: -from is %d, and -seeds names the last seed, not their number", *fromSeed)
+	}
 	return count
 }
 
