@@ -103,3 +103,8 @@ func (c *contents) isObsolete(name string) bool {
 	n := snapshotFiles.number(name)
 	return n != 0 && n != c.snapshot.number
 }
+
+// extent returns what the mark has to cover if the log stops at end.
+func (c *contents) extent(end cursor) extent {
+	return extent{first: c.firstSegment, last: end.segment, offset: end.offset}
+}

@@ -199,9 +199,12 @@ func (l *Log) LowOnSpace() bool {
 	return l.full.Load() || l.spare.full.Load() || l.mark.stuck() || l.Vanished()
 }
 
-// Vanished reports whether somebody has removed the log's files, as far as Upkeep or a new segment has found. The open
-// ones still take writes, but a restart would not find them.
+// Vanished reports whether the log's files were removed or replaced, as far as the last check has found.
+// The open ones still take writes, but a restart would not find them.
 func (l *Log) Vanished() bool { return l.mark.unlinked.Load() }
+
+// CheckFolder brings Vanished up to date. It may wait for the disk.
+func (l *Log) CheckFolder() { _ = l.mark.checkLinked(l.dir) } // Vanished has the result
 
 // NeedsUpkeep reports whether Upkeep has work to do. It is cheap, and false in an idle log.
 func (l *Log) NeedsUpkeep() bool { return l.mark.dirty.Load() || l.spare.missing() || l.Vanished() }
@@ -211,7 +214,8 @@ func (l *Log) NeedsUpkeep() bool { return l.mark.dirty.Load() || l.spare.missing
 func (l *Log) NeedsSpare() bool { return l.spare.missing() && !l.spare.full.Load() && !l.Vanished() }
 
 // Upkeep syncs the mark and makes a spare segment, as far as needed, and checks that the folder is still there.
-// Call it at least once a second while NeedsUpkeep is true. A full disk is no error here; it shows in LowOnSpace.
+// Call it at least once a second while NeedsUpkeep is true, and now and then for that check. A full disk is no error
+// here; it shows in LowOnSpace.
 func (l *Log) Upkeep() error {
 	if err := ignoreNoSpace(l.mark.sync()); err != nil {
 		return err

@@ -268,8 +268,8 @@ func TestAppendDuringSyncOfMark(t *testing.T) {
 		}
 	}
 	must(t, l.Upkeep())
-	if marked, _, err := readMark(l.dir); marked != l.extent() || err != nil || !l.NeedsUpkeep() {
-		t.Errorf("the mark is at %v, the log at %v: %v", marked, l.extent(), err)
+	if marked, _, err := readMark(l.dir); marked != l.contents.extent(l.tail.end) || err != nil || !l.NeedsUpkeep() {
+		t.Errorf("the mark is at %v, the log at %v: %v", marked, l.contents.extent(l.tail.end), err)
 	}
 }
 
@@ -277,7 +277,7 @@ func TestSyncedSlotOfMarkIsLeftAlone(t *testing.T) {
 	mem := vfs.NewMem()
 	l := create(t, options(mem))
 	for i := uint64(1); i < 20; i += 2 {
-		synced := appendSlot(nil, l.extent())
+		synced := appendSlot(nil, l.contents.extent(l.tail.end))
 		appendEach(t, l, i, i+2, 10)
 		if !bytes.Contains(readFile(t, mem, markName), synced) {
 			t.Fatalf("entry %d overwrote the synced slot", i)

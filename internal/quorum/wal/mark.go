@@ -77,8 +77,9 @@ type mark struct {
 	syncMu sync.Mutex // held during a sync; taken before mu
 
 	mu                      sync.Mutex
-	file                    vfs.File // nil without a log
-	slot                    int64    // the offset of the slot that may be written
+	file                    vfs.File     // nil without a log
+	opened                  vfs.FileInfo // of file
+	slot                    int64        // the offset of the slot that may be written
 	wanted, written, synced extent
 	syncing                 bool // neither slot may be written
 	buf                     [slotSize]byte
@@ -112,31 +113,41 @@ func (m *mark) open(dir directory, e extent, slot int64) error {
 	if err := f.Sync(); err != nil { // e may be only in the page cache
 		return errors.Join(err, f.Close())
 	}
+	opened, err := dir.fs.Stat(dir.path(markName))
+	if err != nil {
+		return errors.Join(err, f.Close())
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.file, m.slot = f, slotDistance-slot
+	m.file, m.opened, m.slot = f, opened, slotDistance-slot
 	m.wanted, m.written, m.synced = e, e, e
 	return nil
 }
 
-func (m *mark) isOpen() bool {
+func (m *mark) isOpen() bool { return m.openFile() != nil }
+
+// openFile describes the file as it was when it was opened. It is nil without a log.
+func (m *mark) openFile() vfs.FileInfo {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.file != nil
+	return m.opened
 }
 
-// checkLinked returns an ErrNoSpace if the file is open, but no longer in dir.
+// checkLinked returns an ErrNoSpace if the file is open, but no longer in dir. A copy in its place does not count,
+// because the log would go on writing to the files that it has open.
 func (m *mark) checkLinked(dir directory) error {
 	m.syncMu.Lock() // the file is closed before the log itself moves it
 	defer m.syncMu.Unlock()
-	if !m.isOpen() {
+	opened := m.openFile()
+	if opened == nil {
 		return nil
 	}
-	_, err := dir.fs.Stat(dir.path(markName))
-	gone := errors.Is(err, vfs.ErrNotExist)
+	named, err := dir.fs.Stat(dir.path(markName))
+	replaced := err == nil && !vfs.SameFile(opened, named)
+	gone := replaced || errors.Is(err, vfs.ErrNotExist)
 	m.unlinked.Store(gone)
 	if gone {
-		return fmt.Errorf("%w: %s has been removed", ErrNoSpace, dir.path(markName))
+		return fmt.Errorf("%w: %s has been removed or replaced", ErrNoSpace, dir.path(markName))
 	}
 	return nil
 }
@@ -207,7 +218,7 @@ func (m *mark) close() error {
 	if f == nil {
 		return nil
 	}
-	m.file = nil
+	m.file, m.opened = nil, nil
 	m.dirty.Store(false)
 	m.unlinked.Store(false)
 	return f.Close()

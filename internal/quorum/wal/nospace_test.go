@@ -3,6 +3,7 @@ package wal
 import (
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 	"syscall"
 	"testing"
@@ -205,5 +206,50 @@ func (s *script) runUntilStopped() {
 	}()
 	for {
 		s.step()
+	}
+}
+
+// Any other error would end the process, whose memory may have the last copy of the data.
+func TestRemovedFolderCountsAsAFullDisk(t *testing.T) {
+	for name, take := range map[string]func(l *Log, s *Staged) error{
+		"adopt":   (*Log).Adopt,
+		"restart": func(l *Log, s *Staged) error { return l.Restart(l.Identity(), l.State(), s) },
+	} {
+		o := options(vfs.NewMem())
+		l := create(t, o)
+		appendEach(t, l, 1, 4, 10)
+		staged, err := stage(l, Snapshot{Index: 2, Term: 1}, nil)
+		testkit.NoError(t, err)
+		paths, err := vfs.Glob(o.FS, o.Dir+"/*")
+		testkit.NoError(t, err)
+		for _, path := range paths {
+			testkit.NoError(t, o.FS.Remove(path))
+		}
+		if err := take(l, staged); !errors.Is(err, ErrNoSpace) || !l.Vanished() {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+// The log would go on appending to files that no later start can see.
+func TestReplacedFolderCountsAsRemoved(t *testing.T) {
+	for name, fsys := range map[string]vfs.FS{"in memory": vfs.NewMem(), "on disk": vfs.OS(t.TempDir())} {
+		o := options(fsys)
+		l := create(t, o)
+		testkit.NoError(t, l.Upkeep())
+		if l.Vanished() {
+			t.Fatalf("%s: it has vanished by itself", name)
+		}
+		path := o.Dir + "/" + markName
+		content, err := vfs.ReadFile(fsys, path)
+		testkit.NoError(t, err)
+		testkit.NoError(t, fsys.Rename(path, path+".old"))
+		testkit.NoError(t, vfs.ReplaceFile(fsys, path, path+".new", 0o600, func(w io.Writer) error {
+			return writeAll(w, content)
+		}))
+		testkit.NoError(t, l.Upkeep())
+		if !l.Vanished() {
+			t.Errorf("%s: a copy passes for the file", name)
+		}
 	}
 }

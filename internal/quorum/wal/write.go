@@ -99,11 +99,7 @@ func (l *Log) store(records []byte, alongside func()) error {
 	}
 	alongside()
 	l.mu.Unlock()
-	return l.mark.move(l.extent())
-}
-
-func (l *Log) extent() extent {
-	return extent{first: l.contents.firstSegment, last: l.tail.end.segment, offset: l.tail.end.offset}
+	return l.mark.move(l.contents.extent(l.tail.end))
 }
 
 // roll continues the log in a new segment.
@@ -148,7 +144,7 @@ func (l *Log) restart(id Identity, st State, s *Staged) error {
 	if s == nil {
 		s = &Staged{}
 	} else if err := s.publish(l.lastSnapshot.Add(1)); err != nil {
-		return err
+		return cmp.Or(l.mark.checkLinked(l.dir), err)
 	}
 	st.Commit = s.ref.index
 	h := &header{lastIndex: s.ref.index, lastTerm: s.ref.term, state: st, snapshot: s.ref, id: id}
@@ -169,7 +165,7 @@ func (l *Log) restart(id Identity, st State, s *Staged) error {
 
 // syncMark durably moves the mark to the end of the log. If the disk is full, it leaves that to Upkeep.
 func (l *Log) syncMark() error {
-	if err := l.mark.move(l.extent()); err != nil {
+	if err := l.mark.move(l.contents.extent(l.tail.end)); err != nil {
 		return err
 	}
 	return ignoreNoSpace(l.mark.sync())
@@ -188,7 +184,7 @@ func (l *Log) Adopt(s *Staged) error {
 
 func (l *Log) adopt(s *Staged) error {
 	if err := s.publish(l.lastSnapshot.Add(1)); err != nil {
-		return err
+		return cmp.Or(l.mark.checkLinked(l.dir), err)
 	}
 	old := l.contents.snapshot
 	// This never rolls. A full disk has no room for a segment, and a new snapshot is the way to make room.
@@ -202,7 +198,7 @@ func (l *Log) adopt(s *Staged) error {
 // Compact deletes the segments that hold only entries up to index, and up to the snapshot's index. The last segment
 // always stays. So the log may well keep some of those entries.
 func (l *Log) Compact(index uint64) error {
-	before := l.extent()
+	before := l.contents.extent(l.tail.end)
 	after := before
 	after.first = l.contents.firstNeeded(min(index, l.contents.snapshot.index))
 	if after == before {

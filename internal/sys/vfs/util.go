@@ -149,3 +149,12 @@ func capital(s string) string {
 	}
 	return strings.ToUpper(string(r)) + s[n:]
 }
+
+// SameFile reports whether two results of FS.Stat describe one file, and not just equal ones. The earlier file must
+// have stayed open, because a new file may otherwise take its identity.
+func SameFile(a, b FileInfo) bool {
+	if node, inMemory := a.Sys().(*memNode); inMemory {
+		return node == b.Sys()
+	}
+	return os.SameFile(a, b)
+}
