@@ -45,9 +45,11 @@ func refuseInGroup(c *command.Ctx) error {
 
 // clusterNodes is clustercmd.OneShard.Members.
 func (h handlers) clusterNodes(c *command.Ctx) []cluster.Member {
-	r := h.roster()
-	client := route.ClientOf(exec.SessionOf(c), exec.EngineOf(c).Config)
+	return h.roster().clusterNodes(route.ClientOf(exec.SessionOf(c), exec.EngineOf(c).Config))
+}
 
+// clusterNodes returns all members, beginning with this one.
+func (r roster) clusterNodes(client topology.Client) []cluster.Member {
 	primary := r.clusterNode(r.primary, clusterAddress(r.primaryAddr(), client))
 	primary.Flags |= wire.Primary
 	primary.Offset = int64(r.CommitOffset)

@@ -16,11 +16,15 @@ type roster struct {
 	replicas []quorum.MemberStatus
 }
 
-// roster describes the group. Without a leader, this member stands in for the primary. A connection to its port waits
-// for the next leader, which serves a client better than an error would.
 func (h handlers) roster() roster {
-	var r roster
-	r.Status, _ = h.Group().Status()
+	status, _ := h.Group().Status() // only a member has these commands
+	return newRoster(status)
+}
+
+// newRoster describes a group. Without a leader, this member stands in for the primary. A connection to its port waits
+// for the next leader, which serves a client better than an error would.
+func newRoster(status member.Status) roster {
+	r := roster{Status: status}
 	r.primary.Addr = r.Leader
 	if r.Leader.IsZero() {
 		r.primary.Addr = r.Self.Addr
