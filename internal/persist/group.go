@@ -3,11 +3,13 @@ package persist
 import (
 	"context"
 	"io"
+	"path/filepath"
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/rdb"
+	"sigrun/internal/sys/vfs"
 )
 
 // Group is the storage side of a quorum group. The group keeps its own log and snapshots, so there is no AOF, and the
@@ -36,7 +38,7 @@ func (g Group) Open() (hasFiles bool, err error) {
 }
 
 // LoadFiles loads the AOF or the RDB file, as Manager.Open would, but starts no AOF. It takes an AOF that the settings
-// pass over if there is nothing else. Options.Replay is set. It logs its error.
+// pass over if there is nothing else, and refuses one that is older than the RDB file. Options.Replay is set.
 func (g Group) LoadFiles() error {
 	m := g.m
 	m.jobs.beginLoad()
@@ -45,7 +47,7 @@ func (g Group) LoadFiles() error {
 	switch {
 	case err != nil:
 	case m.Config.Bool(config.AppendOnly) || !found.snapshot.hasData:
-		_, err = m.loadForAOF(found)
+		_, err = m.loadForAOF(found, refuseOlderAOF)
 	default:
 		err = m.loader.loadRDB()
 	}
@@ -55,7 +57,7 @@ func (g Group) LoadFiles() error {
 // StopAOF switches the AOF off, whatever the settings say. The caller has locked all shards.
 func (g Group) StopAOF() { _ = g.m.Rewriter.setAppendOnly(false) } // only switching on can fail
 
-// SetHidden says whether the data may be other than the group's. Meanwhile only an explicit command starts a save.
+// SetHidden says whether the data may be other than the group's. Meanwhile no save starts by itself.
 func (g Group) SetHidden(hidden bool) { g.m.Replication.importer.emptied.Store(hidden) }
 
 // Cut begins a snapshot for the group. t has locked all shards. The caller must call write once, without a gate; until
@@ -75,6 +77,22 @@ func (g Group) Cut(t *keyspace.Txn) (write func(w io.Writer) error, err error) {
 		}
 		return err
 	}, nil
+}
+
+// Export writes the data to an RDB file of that name in dir, committed or not. exclusively is as for Load. It returns
+// the file's path. An error may be that of Cut.
+func (g Group) Export(name string, exclusively func(func(t *keyspace.Txn))) (path string, err error) {
+	m := g.m
+	path = filepath.Join(m.Config.String(config.Dir), name)
+	return path, vfs.ReplaceFile(m.FS, path, path+".tmp", 0o644, func(w io.Writer) error {
+		var write func(io.Writer) error
+		var err error
+		exclusively(func(t *keyspace.Txn) { write, err = g.Cut(t) })
+		if err != nil {
+			return err
+		}
+		return write(w)
+	})
 }
 
 // Load replaces the data by a snapshot of size bytes, and returns the database that the stream has selected there. It

@@ -68,7 +68,7 @@ func (m *Manager) openAOF() error {
 	if err != nil {
 		return err
 	}
-	loaded, err := m.loadForAOF(found)
+	loaded, err := m.loadForAOF(found, keepOlderAOF)
 	if err != nil {
 		return err
 	}
@@ -82,7 +82,7 @@ func (m *Manager) openAOF() error {
 }
 
 // loadForAOF loads the AOF or, if there is none yet, the snapshot.
-func (m *Manager) loadForAOF(found *survey) (aof.LoadResult, error) {
+func (m *Manager) loadForAOF(found *survey, policy olderAOF) (aof.LoadResult, error) {
 	if !found.hasAOF() && found.snapshot.hasData {
 		m.Logf(logs.Notice, "There is no AOF yet. Loading the snapshot %s, whose data become its first base.",
 			m.rdbPath())
@@ -98,8 +98,7 @@ func (m *Manager) loadForAOF(found *survey) (aof.LoadResult, error) {
 	}
 	m.Logf(logs.Notice, "DB loaded from append only file: %.3f seconds", time.Duration(m.Clock.Mono()-began).Seconds())
 	m.history.restore(loaded.Position, m.Keyspace.Databases())
-	found.checkSnapshot()
-	return loaded, nil
+	return loaded, found.checkSnapshot(policy)
 }
 
 // prepare cleans up after the last process and looks at what is on disk then.

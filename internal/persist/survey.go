@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"errors"
+	"fmt"
 	"io"
 	"path/filepath"
 	"slices"
@@ -145,27 +146,43 @@ func (s *survey) ignoredAOF() []string {
 	return s.aofFiles
 }
 
+// olderAOF says what becomes of an AOF beside a newer snapshot with other data.
+type olderAOF int
+
+const (
+	keepOlderAOF olderAOF = iota // as Valkey does
+	// refuseOlderAOF is for the founder of a quorum group. Members write no AOF, so it may date
+	// from before an earlier group, while the snapshot is the backup to restore.
+	refuseOlderAOF
+)
+
 // checkSnapshot follows the loading of the AOF. If the snapshot has other data and may be
 // the better source, it warns and keeps the snapshot, because the next save overwrites it.
-func (s *survey) checkSnapshot() {
+func (s *survey) checkSnapshot(policy olderAOF) error {
 	if !s.snapshotInDoubt() {
-		return
+		return nil
 	}
 	same, unreadable := s.snapshotIsLoaded()
 	if same {
-		return
+		return nil
+	}
+	newer := s.snapshot.hasData && unreadable == nil && s.snapshotIsNewer()
+	if newer && policy == refuseOlderAOF {
+		return fmt.Errorf("the snapshot %s is newer than the AOF, and has other data. To found the group with the "+
+			"snapshot, set appendonly no. To found it with the AOF, move the snapshot away", s.rdbPath())
 	}
 	s.Logf(logs.Warning, "WARNING: The snapshot %s (written %s) has other data than the AOF (written %s). "+
 		"To use the snapshot, put it back if need be, and start with %s moved away.",
 		s.rdbPath(), s.snapshotWritten.Format(time.DateTime), s.aofWritten.Format(time.DateTime), s.cfg.Dir)
+	if newer {
+		s.Logf(logs.Warning, "WARNING: The snapshot is newer than the AOF, so the latest writes are missing. "+
+			"The server has probably run with appendonly no.")
+	}
 	if s.snapshot.hasData {
-		if unreadable == nil && s.snapshotIsNewer() {
-			s.Logf(logs.Warning, "WARNING: The snapshot is newer than the AOF, so the latest writes are missing. "+
-				"The server has probably run with appendonly no.")
-		}
 		s.keepSnapshot()
 	}
 	s.Logf(logs.Warning, "Continuing with the data of the AOF.")
+	return nil
 }
 
 // snapshotInDoubt reports whether the snapshot may hold anything that the AOF has not seen.
