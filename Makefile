@@ -188,7 +188,7 @@ RACE_PKGS := . $(addprefix ./test/e2e/,clients replication sentinel) $(addprefix
 	storage/keyspace storage/feed storage/rdb storage/aof config acl notify/pubsub notify/tracking \
 	telemetry/stats telemetry/audit telemetry/metrics persist persist/snapshot \
 	exec exec/state exec/blocking exec/messages exec/reply exec/scripting sentinel/notifier \
-	quorum/transport quorum/pipe module/search/knn server tools/loadgen tools/benchmark testkit)
+	quorum/transport quorum/pipe quorum/member module/search/knn server tools/loadgen tools/benchmark testkit)
 # Long tests of file contents and of recall, in which the detector has nothing to find.
 RACE_SKIP := GoBothWays|Flips|TestRecall
 # Clusters of Sigrun alone, which cover the bus, failover, migration and searches.

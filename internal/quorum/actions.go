@@ -50,8 +50,9 @@ type Answer struct {
 	Err  error
 }
 
-// TakeSnapshot writes the data as they are now to a wal.Draft. The driver finishes that with Snapshot and the offset of
-// its cut, and calls Node.SnapshotTaken. Jobs go on meanwhile. It must fail if the data hold changes without an offset.
+// TakeSnapshot writes the data as they are now to a wal.Draft. The driver reports its cut to Node.SnapshotCut, finishes
+// the draft with Snapshot and the offset of that cut, and calls Node.SnapshotTaken. Jobs go on meanwhile. It must fail
+// if the data hold changes without an offset.
 type TakeSnapshot struct{ Snapshot wal.Snapshot }
 
 // Discard removes a snapshot that is of no use. That may take long.
@@ -89,7 +90,8 @@ type Result struct {
 // LoadFiles loads the data that the server had before it founded the group, if any. They have the offset 0.
 type LoadFiles struct{ job }
 
-// Load replaces the data by the log's snapshot. Clients must not see the data from now until Follow.
+// Load replaces the data by the log's snapshot. Clients must not see the data from now until Follow. If the folder is
+// gone, the error is wal.ErrNoSpace, and the old data must still be there for Rescue.
 type Load struct{ job }
 
 // Follow says that the data are the committed prefix of a group up to an offset. Clients may read them.
@@ -126,3 +128,9 @@ type Resign struct{ job }
 // Depose stops running commands, closes all connections, and drops the replies that were not released. Clients must not
 // see the data until Follow. Its error says that the data hold changes without an offset, such as half a script.
 type Depose struct{ job }
+
+// RescueFile is the name of the RDB file in dir that Rescue writes.
+const RescueFile = "rescued.rdb"
+
+// Rescue writes the data to RescueFile, although their last changes may never be committed.
+type Rescue struct{ job }

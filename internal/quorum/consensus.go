@@ -84,8 +84,22 @@ func (c *consensus) receive(m *pb.Message) {
 	if fromLeader && m.GetTerm() >= c.hard.Term {
 		c.n.election.restart()
 	}
-	c.n.tenure.received(m)
+	t := c.n.tenure
+	t.received(m)
 	c.step(m)
+	if outranked := t != nil && t.handover == nil && m.GetTerm() > t.term; outranked {
+		c.standAgain()
+	}
+}
+
+// standAgain follows a higher term that has ended a tenure. It may come from the loser of a close election, who cannot
+// win that term either. Everybody else would then wait for a whole timeout. If there is a new leader after all, its
+// followers refuse the pre-vote. So do those that still follow this member, which a group of five has to wait for.
+func (c *consensus) standAgain() {
+	c.drain()
+	if c.n.raft == c && c.leader == 0 && c.hard.Vote == 0 {
+		c.n.election.expire()
+	}
 }
 
 // checkCommit finds a log that has lost its end. A heartbeat commits only what this member has acknowledged.
@@ -177,7 +191,7 @@ func (c *consensus) deliver(m *pb.Message) {
 		c.step(m)
 	case m.GetType() == pb.MsgApp && c.n.tenure != nil && c.n.tenure.pacing.hold(m):
 	default:
-		c.n.send(to, Message{Raft: m})
+		c.n.discovery.send(to, Message{Raft: m})
 	}
 }
 

@@ -3,6 +3,7 @@ package quorum
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"go.etcd.io/raft/v3"
 
@@ -32,13 +33,16 @@ type data struct {
 	state dataState
 	job   Job // the running one, or nil
 
-	offset     uint64   // the keyspace holds the effects before it; in the state leading also later ones
+	offset     uint64   // the keyspace holds the effects before it; in the states leading and unloaded perhaps more
 	read       cursor   // the effects up to here are applied, or on their way
 	applied    position // those up to here are applied
 	unfinished [][]byte // the effects of read.partial, as far as they lie beyond offset
 	caughtUp   bool     // with Node.committed, at some time since the last load
 	needsCut   uint64   // see Report.NeedsCut
 	discarded  bool     // the content is void, whatever the running job returns
+
+	gatherUntil time.Duration // see gathers
+	rescue      rescue
 
 	recovery   func(error) // waits until the new group serves; usually nil
 	configured *Shared
@@ -70,6 +74,14 @@ func (d *data) committedOffset() uint64 {
 	return d.offset
 }
 
+// releasedOffset is like committedOffset, but the effects need not be on this member's own disk.
+func (d *data) releasedOffset() uint64 {
+	if d.tenure != nil {
+		return d.tenure.effects.released
+	}
+	return d.offset
+}
+
 func (d *data) start(j Job) {
 	d.job = j
 	d.n.do(j)
@@ -80,6 +92,7 @@ func (d *data) advance() {
 		d.read, d.applied = newCursor(d.n.committed.whole), d.n.committed.whole
 		d.offset = d.tenure.effects.released
 	}
+	d.rescue.dismiss()
 	if d.job != nil {
 		return
 	}
@@ -89,6 +102,8 @@ func (d *data) advance() {
 		d.start(Depose{})
 	case !d.isConfigured():
 		d.start(Configure{Shared: d.n.committed.meta.Shared})
+	case d.rescue.due():
+		d.start(Rescue{})
 	case d.state == unloaded:
 		d.load()
 	case d.state == clean && d.n.group != "":
@@ -150,7 +165,9 @@ func (d *data) endRecovery(err error) {
 	}
 }
 
+// unload gives the data up. They stay in memory until a Load has opened its snapshot.
 func (d *data) unload() {
+	d.offset = d.releasedOffset() // the advice for a rescued file names it
 	d.state, d.tenure, d.unfinished = unloaded, nil, nil
 	d.caughtUp, d.discarded = false, false
 	d.n.snapshots.spoil()
@@ -167,6 +184,7 @@ func (d *data) tenureEnded(t *tenure) {
 func (d *data) load() {
 	n := d.n
 	switch snapshot := n.log.Snapshot(); {
+	case n.log.Vanished(): // there is nothing to load, unless the folder comes back
 	case n.founding.loadsFiles():
 		d.start(LoadFiles{})
 	case n.group != "" && n.committed.index > 0 && snapshot.Offset >= d.needsCut:
@@ -174,11 +192,33 @@ func (d *data) load() {
 	}
 }
 
+// applyPeriod is the least time between two small Apply jobs of a follower.
+const applyPeriod = 5 * time.Millisecond
+
+// gathers reports whether committed effects should wait for more. Each job wakes a goroutine, which costs more than a
+// few small writes do, and no reply of the leader waits for it. A write that follows a pause is applied at once.
+func (d *data) gathers() bool {
+	n, size := d.n, d.backlog()
+	small := 0 < size && size < uint64(n.cfg.EntrySize/8)
+	return small && n.now < d.gatherUntil && n.tenure == nil
+}
+
+// deadline is when the data need a step, or 0.
+func (d *data) deadline() time.Duration {
+	if d.job == nil && d.gathers() {
+		return d.gatherUntil
+	}
+	return 0
+}
+
 // follow applies what is committed, and takes the lead when there is nothing left.
 func (d *data) follow() {
 	n := d.n
+	if d.gathers() {
+		return
+	}
 	for d.job == nil && d.state == following && d.read.index < n.committed.index && !d.discarded && !n.failed {
-		if starved := d.applyNext(); starved {
+		if blocked := d.applyNext(); blocked {
 			return
 		}
 	}
@@ -196,8 +236,8 @@ func (d *data) follow() {
 }
 
 // applyNext reads some committed entries, and starts a job for the units that they complete. If it lacks a file
-// descriptor, a later step has to try again.
-func (d *data) applyNext() (starved bool) {
+// descriptor, or the log's folder is gone, a later step has to try again.
+func (d *data) applyNext() (blocked bool) {
 	n := d.n
 	entries, err := n.log.Entries(d.read.index+1, n.committed.index+1, readSize)
 	if errors.Is(err, raft.ErrCompacted) { // the leader's snapshot has replaced them
@@ -205,7 +245,7 @@ func (d *data) applyNext() (starved bool) {
 		d.load()
 		return false
 	}
-	if wal.IsTransient(err) {
+	if wal.IsTransient(err) || errors.Is(err, wal.ErrNoSpace) {
 		return true
 	}
 	var effects [][]byte
@@ -224,6 +264,7 @@ func (d *data) applyNext() (starved bool) {
 	case err != nil:
 		n.readFailed(err)
 	case len(effects) > 0:
+		d.gatherUntil = n.now + applyPeriod
 		d.start(Apply{Effects: effects})
 	default:
 		d.applied = d.read.whole
@@ -251,12 +292,14 @@ func (n *Node) Done(r Result) {
 		d.loadEnded(r)
 	case Follow:
 		d.state = following
+		d.rescue.dataInUse()
 	case Apply:
 		d.applyEnded(r)
 	case Configure:
 		d.configured = j.Shared
 	case Lead:
 		d.state = leading
+		d.rescue.dataInUse()
 		d.tenure.setServing(!d.tenure.ended)
 		d.endRecovery(nil)
 	case Resign:
@@ -266,10 +309,16 @@ func (n *Node) Done(r Result) {
 	case Depose:
 		d.state, d.offset = doubtful, r.Offset
 		d.discarded = d.discarded || r.Err != nil
+	case Rescue:
+		d.rescue.ended(r.Err)
 	}
 }
 
 func (d *data) loadEnded(r Result) {
+	if errors.Is(r.Err, wal.ErrNoSpace) { // the folder is gone, and the old data are still there
+		return
+	}
+	d.rescue.dataFreed()
 	if d.discarded { // a repair may have taken the file away
 		return
 	}

@@ -32,6 +32,7 @@ type discovery struct {
 	suspecting bool          // the link to the leader has broken
 	retryAt    time.Duration // of the next probe of that leader
 	own        problem       // about this server
+	users      problem       // about members whose users differ
 }
 
 // contact is what is known about one address.
@@ -69,6 +70,22 @@ func (p *problem) lasting() string {
 		return p.text
 	}
 	return ""
+}
+
+// report returns what this member tells others about itself, without the fields of a leader.
+func (d *discovery) report() *Report {
+	n := d.n
+	return &Report{
+		Facts:    n.cfg.Facts(),
+		Term:     n.raft.hard.Term,
+		Level:    n.cfg.Level,
+		Commit:   n.log.State().Commit,
+		Applied:  n.data.offset,
+		Backlog:  n.data.backlog(),
+		Loaded:   n.data.loaded(),
+		DiskFull: n.log.LowOnSpace(),
+		NeedsCut: n.data.needsCut,
+	}
 }
 
 // Hello returns the answer to another server's probe.
@@ -151,6 +168,7 @@ func (d *discovery) beat() {
 		return !c.probing && !slices.Contains(targets, c.addr)
 	})
 	d.own.set(d.n, d.ownProblem())
+	d.users.set(d.n, d.usersProblem())
 }
 
 func (d *discovery) probe(c *contact) {
@@ -265,6 +283,10 @@ func (d *discovery) invited(m Message) {
 		return
 	}
 	n.noticef("Joining the group of %s.", m.FromAddr)
+	if n.cfg.HasFiles {
+		n.warnf("This server has data files, which the group does not load, and the next save replaces its RDB file. " +
+			"If you need them, copy them out of dir now. Only the first of quorum-members brings files into a group.")
+	}
 	n.group = m.Group
 	log, identity := n.log, wal.Identity{Group: m.Group, Member: uint64(n.id)}
 	n.disk.run(nil, func() error { return log.Restart(identity, wal.State{}, nil) }, func() {
@@ -284,4 +306,12 @@ func (d *discovery) ownAddr() Addr {
 // envelope addresses something from this member to another.
 func (d *discovery) envelope(to ID) Envelope {
 	return Envelope{Group: d.n.group, From: d.n.id, To: to, FromAddr: d.ownAddr()}
+}
+
+// send sends m, whose Raft or Report is set, to an identity. It drops m if it knows no address for that.
+func (d *discovery) send(to ID, m Message) {
+	if addr, ok := d.addrOf(to); ok {
+		m.Envelope = d.envelope(to)
+		d.n.do(Send{To: addr, Message: m})
+	}
 }

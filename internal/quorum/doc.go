@@ -17,6 +17,7 @@
 //	changes     the leader's changes of the metadata: members, shared settings, the format level
 //	handover    the planned end of a tenure
 //	data        which job the keyspace does next: load, apply, lead or step back
+//	rescue      saving the last copy of the data, after the folders were removed
 //	snapshots   taking, sending and installing them
 //	compaction  dropping the log behind a snapshot
 //	discovery   probing the other addresses, and explaining what is wrong with them

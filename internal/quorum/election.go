@@ -134,5 +134,5 @@ func (e *election) reported(from ID, r *Report) {
 	}
 	e.report = r
 	n.discovery.suspecting = false
-	n.send(from, Message{Report: n.report()})
+	n.discovery.send(from, Message{Report: n.discovery.report()})
 }

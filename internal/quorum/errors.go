@@ -15,6 +15,7 @@ var (
 	ErrNoMajority  = errors.New("this would leave the group without a live majority")
 	ErrHasLeader   = errors.New("the group has a leader, so there is nothing to recover")
 	ErrNoData      = errors.New("this member has none of the group's data")
+	ErrNoFolder    = errors.New("the folder quorum of this member has been removed; see quorum_problem in INFO quorum")
 	ErrFounding    = errors.New("this member is founding a group already")
 )
 

@@ -159,11 +159,11 @@ func (fs *followers) snapshotSent(to ID, err error) {
 // report sends the leader's report to all.
 func (fs *followers) report() {
 	n := fs.t.n
-	r := n.report()
+	r := n.discovery.report()
 	r.Serving, r.Members = fs.t.serving, fs.statuses()
 	for _, m := range n.committed.meta.Members {
 		if m.ID != 0 && m.ID != n.id {
-			n.send(m.ID, Message{Report: r})
+			n.discovery.send(m.ID, Message{Report: r})
 		}
 	}
 }
@@ -209,6 +209,13 @@ func (fs *followers) settled(m Member) bool {
 		commit = f.report.Commit
 	}
 	return fs.caughtUp(m) && commit >= n.committed.meta.Index
+}
+
+// holdsUpCommit reports whether a follower lacks an entry that has been waiting for its commit for a timeout.
+func (fs *followers) holdsUpCommit(m Member) bool {
+	t, f := fs.t, fs.of(m.ID)
+	lacksNext := f != nil && t.commit < t.lastIndex && f.match <= t.commit
+	return lacksNext && t.stuckFor() >= t.n.cfg.Timeout
 }
 
 // hasRoom reports whether a member's disk is not known to be full.

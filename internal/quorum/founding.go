@@ -44,6 +44,8 @@ func (n *Node) Recover(done func(error)) {
 		err = ErrNoData
 	case n.raft.leader != 0 || n.discovery.any(func(h *Hello) bool { return h.Leads && h.Group == n.group }):
 		err = ErrHasLeader
+	case n.log.Vanished():
+		err = ErrNoFolder
 	}
 	if err != nil {
 		n.do(Answer{done, err})

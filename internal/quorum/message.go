@@ -26,6 +26,8 @@ type Facts struct {
 	Wall        int64 // the wall clock, in Unix milliseconds
 	LocalPort   int   `json:",omitempty"`
 	HasReplicas bool  `json:",omitempty"` // ordinary replicas follow it
+	// Users is a digest of its users with their passwords and rules, or "" if they are not known yet.
+	Users string `json:",omitempty"`
 }
 
 // Report is a member's condition. The leader sends its own with each heartbeat, and each follower answers with its own.

@@ -37,7 +37,7 @@ type Config struct {
 	// These are for tests. 0 means the default.
 	Level     int
 	EntrySize int    // the most effects in one entry, in bytes
-	MaxBehind uint64 // bytes by which the commit, or the best follower's data, may lag before writes wait
+	MaxBehind uint64 // bytes by which the commit, the leader's disk or the best follower's data may lag
 }
 
 // checkFit returns why this server cannot be a member of a group, or nil.
@@ -89,6 +89,7 @@ func New(cfg Config, log *wal.Log, damage error, now time.Duration) (*Node, erro
 	cfg.MaxBehind = cmp.Or(cfg.MaxBehind, DefaultMaxBehind)
 	n := &Node{cfg: cfg, log: log, now: now, nextBeat: now, committed: newCursor(position{meta: new(Metadata)})}
 	n.disk.n, n.election.n, n.data.n, n.snapshots.n, n.compaction.n, n.discovery.n = n, n, n, n, n, n
+	n.data.rescue.d = &n.data
 	if cfg.Serving {
 		n.data.state = standalone
 	}
@@ -148,7 +149,7 @@ func (n *Node) Actions() []Action {
 // Deadline is when the driver has to make the next step at the latest, even without an event.
 func (n *Node) Deadline() time.Duration {
 	deadline := n.nextBeat
-	others := [...]time.Duration{n.election.deadline, n.discovery.retryAt, n.tenure.deadline()}
+	others := [...]time.Duration{n.election.deadline, n.discovery.retryAt, n.tenure.deadline(), n.data.deadline()}
 	for _, at := range others {
 		if at > n.now {
 			deadline = min(deadline, at)
@@ -209,29 +210,6 @@ func (n *Node) Unreachable(a Addr) {
 		n.tenure.followers.unreachable(member.ID)
 	case member.ID == n.raft.leader:
 		n.discovery.suspectLeader()
-	}
-}
-
-// send sends m, whose Raft or Report is set, to an identity.
-func (n *Node) send(to ID, m Message) {
-	if addr, ok := n.discovery.addrOf(to); ok {
-		m.Envelope = n.discovery.envelope(to)
-		n.do(Send{To: addr, Message: m})
-	}
-}
-
-// report returns the present condition, without the fields of a leader.
-func (n *Node) report() *Report {
-	return &Report{
-		Facts:    n.cfg.Facts(),
-		Term:     n.raft.hard.Term,
-		Level:    n.cfg.Level,
-		Commit:   n.log.State().Commit,
-		Applied:  n.data.offset,
-		Backlog:  n.data.backlog(),
-		Loaded:   n.data.loaded(),
-		DiskFull: n.log.LowOnSpace(),
-		NeedsCut: n.data.needsCut,
 	}
 }
 

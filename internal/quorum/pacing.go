@@ -100,7 +100,7 @@ func (p *pacing) send(picks func(*pb.Message) bool) {
 	for _, m := range p.held {
 		if picks(m) {
 			p.noteLeaving(m)
-			p.t.n.send(ID(m.GetTo()), Message{Raft: m})
+			p.t.n.discovery.send(ID(m.GetTo()), Message{Raft: m})
 		}
 	}
 	p.held = slices.DeleteFunc(p.held, picks)

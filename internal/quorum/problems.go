@@ -67,13 +67,42 @@ func (d *discovery) obstacleToFounding(addr Addr, hello *Hello) string {
 // ownProblem returns what is wrong with this server itself, or "".
 func (d *discovery) ownProblem() string { return cmp.Or(d.storageProblem(), d.membershipProblem()) }
 
+// The advice for a removed folder has no commas, because INFO would replace them.
+const (
+	folderIsRemoved = "The folder quorum of this member has been removed or replaced. Stop no member yet. "
+	howToCopy       = "Run SAVE on the leader and copy the file out of dir. (Without a leader: run SAVE on all " +
+		"members. Of those that answer OK take the file of the one with the highest master_repl_offset. If one " +
+		"answers LOADING read its quorum_problem first.) "
+	rescueIsUnderWay = "This member may have the last copy of the data. It is saving that. " +
+		"Wait until this text changes."
+	rescueHasFailed = "This member may have the last copy of the data. It keeps trying to save that to " +
+		RescueFile + " in dir. Remove the cause of this error: %v"
+	rescueIsDone = "This member has saved its data to " + RescueFile + " in dir. They are complete up to offset %d. " +
+		"Copy that file unless another member has more. (Compare with the master_repl_offset of those that answer " +
+		"SAVE with OK and with the quorum_problem of the others.) "
+	howToRestore = "If most members have lost their folders: stop all of them and move the remaining folders away. " +
+		"Then make the copy the RDB file in dir of the FIRST of quorum-members and start all. Otherwise restart " +
+		"this member without a folder quorum."
+)
+
+func (d *discovery) adviceForRemovedFolder() string {
+	switch r := &d.n.data.rescue; {
+	case !r.hiddenForGood():
+		return folderIsRemoved + howToCopy + howToRestore
+	case r.saved:
+		return folderIsRemoved + fmt.Sprintf(rescueIsDone, d.n.data.releasedOffset()) + howToRestore
+	case r.failure != nil:
+		return folderIsRemoved + fmt.Sprintf(rescueHasFailed, r.failure)
+	}
+	return folderIsRemoved + rescueIsUnderWay
+}
+
 func (d *discovery) storageProblem() string {
 	switch n := d.n; {
 	case n.log.Vanished():
-		return "The folder quorum of this member has been removed. First run SAVE on the leader. Then restart this " +
-			"member. If most members have lost their folders, restore the group from the saved file."
+		return d.adviceForRemovedFolder()
 	case n.log.LowOnSpace():
-		return "The disk of this member has no room for the group's log. Make room."
+		return "The disk of this member has no room for the group's log. Make room outside of the folder quorum."
 	case n.snapshots.lastErr != "":
 		return "The group's log cannot be shortened, because its snapshot fails: " + n.snapshots.lastErr
 	case n.data.needsCut != 0 && n.Conditions().Leader.ID == 0:
@@ -91,7 +120,12 @@ func (d *discovery) membershipProblem() string {
 	takesPart := n.tenure != nil || n.founding != nil || n.raft != nil && n.raft.leader != 0
 	othersKnowMore := other != nil && other.Group == n.group && other.MembersAge > n.committed.meta.Index
 	switch {
-	case takesPart, isMember && !othersKnowMore:
+	case takesPart:
+		return ""
+	case isMember && !othersKnowMore && d.majorityIsEmpty():
+		return "Too many members are empty to elect a leader. Check that their disks are mounted. If their data are " +
+			"lost: run QUORUM RECOVER ACCEPT-DATA-LOSS on one member that has data or restore a newer backup."
+	case isMember && !othersKnowMore:
 		return ""
 	case self.IsZero():
 		return "This server has not found itself at any address of quorum-members. Add its address, and check " +
@@ -103,11 +137,38 @@ func (d *discovery) membershipProblem() string {
 		return fmt.Sprintf("%s is not a member of the group. To make it one, run QUORUM ADD %[1]s on a member.", self)
 	case n.group == "" && (other != nil || d.anyBelonged()) && !d.anyLeads():
 		return "This server is empty and waits for the group's leader. If a majority of the members have lost their " +
-			"data, run QUORUM RECOVER ACCEPT-DATA-LOSS on one that has not."
+			"data, run QUORUM RECOVER ACCEPT-DATA-LOSS on one that has not, unless you have a newer backup to restore."
 	case n.data.state == standalone && n.self != n.cfg.Members[0]:
 		return "This server has data, so it has to be the first of quorum-members."
 	}
 	return ""
+}
+
+// usersProblem names a member whose users differ from the leader's, or returns "". Only the leader checks the clients
+// of all ports, so an election would decide who gets in.
+func (d *discovery) usersProblem() string {
+	members := d.reportedMembers()
+	leader := slices.IndexFunc(members, func(m MemberStatus) bool { return m.Role == RoleLeader })
+	if leader < 0 {
+		return ""
+	}
+	for _, m := range members {
+		// Another release may describe the same user in other words.
+		canCompare := m.Role == RoleFollower && m.Users != "" && m.Version == members[leader].Version
+		if canCompare && m.Users != members[leader].Users {
+			return fmt.Sprintf("%s has other users or passwords than the leader. The leader checks the clients "+
+				"of every member's port. Give all members the same requirepass and users.", m.Addr)
+		}
+	}
+	return ""
+}
+
+// majorityIsEmpty reports whether so many voters have come back without their folders that no election can succeed.
+func (d *discovery) majorityIsEmpty() bool {
+	isEmpty := func(m Member) bool {
+		return d.any(func(h *Hello) bool { return h.Self == m.Addr && h.Group == "" })
+	}
+	return !d.n.committed.meta.majority(func(m Member) bool { return !isEmpty(m) })
 }
 
 // bestInformed returns the answer with the newest list of members, or nil.
@@ -139,5 +200,5 @@ func (d *discovery) firstProblem() string {
 		}
 		other = cmp.Or(other, c.problem.lasting())
 	}
-	return cmp.Or(refused, d.own.lasting(), other)
+	return cmp.Or(refused, d.own.lasting(), other, d.users.lasting())
 }

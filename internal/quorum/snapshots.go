@@ -1,6 +1,7 @@
 package quorum
 
 import (
+	"math"
 	"time"
 
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -15,12 +16,16 @@ const (
 	maxSnapshotRetry = 8
 )
 
+// noCut stands for the offset of a snapshot that still waits for its turn, such as behind BGSAVE.
+const noCut = math.MaxUint64
+
 // snapshots takes the member's own snapshots, and exchanges them with the others.
 type snapshots struct {
 	n       *Node
 	taking  bool
-	spoiled bool // the one that is being taken may hold what will never be committed
-	asked   bool // an operator wants one
+	cut     uint64 // the offset of the one that is being taken, or noCut
+	spoiled bool   // the one that is being taken may hold what will never be committed
+	asked   bool   // an operator wants one
 	retryAt time.Duration
 	pause   time.Duration // before retryAt; 0 after a success
 	lastErr string
@@ -61,13 +66,21 @@ func (s *snapshots) mayTake() bool {
 func (s *snapshots) due() bool {
 	log := s.n.log
 	growth, size := log.Growth(), log.Snapshot().Size
-	makesRoom := log.LowOnSpace() && growth > 2*size
-	return s.asked || makesRoom || s.n.cfg.SnapshotDue(growth, size)
+	wouldMakeRoom := log.LowOnSpace() && growth > 2*size
+	return s.asked || wouldMakeRoom || s.n.cfg.SnapshotDue(growth, size)
 }
 
 func (s *snapshots) take(snapshot wal.Snapshot) {
-	s.taking, s.spoiled = true, false
+	s.taking, s.spoiled, s.cut = true, false, noCut
 	s.n.do(TakeSnapshot{snapshot})
+}
+
+// SnapshotCut reports the offset at which TakeSnapshot has made its cut.
+func (n *Node) SnapshotCut(offset uint64) { n.snapshots.cut = offset }
+
+// makesRoom reports whether a snapshot is under way that will shorten the log on a full disk without another commit.
+func (s *snapshots) makesRoom() bool {
+	return s.taking && s.n.log.LowOnSpace() && s.cut <= s.n.data.committedOffset()
 }
 
 // SnapshotTaken reports the end of TakeSnapshot. The node owns staged, which is nil after an error.

@@ -116,13 +116,13 @@ func (n *Node) Status() Status {
 	}
 	s.Self, _ = meta.member(n.id)
 	s.Self.Addr, s.Self.ID = n.discovery.ownAddr(), n.id
+	s.Members = n.discovery.reportedMembers()
 	switch {
 	case n.tenure != nil:
-		s.Leader, s.Members = s.Self.Addr, n.tenure.followers.statuses()
+		s.Leader = s.Self.Addr
 		s.CommitOffset = max(s.CommitOffset, n.tenure.effects.released)
 	case n.election.report != nil:
 		s.Leader, _ = n.discovery.addrOf(n.raft.leader)
-		s.Members = n.election.report.Members
 	default:
 		s.Members = n.discovery.statuses()
 	}
@@ -137,6 +137,17 @@ func (n *Node) Status() Status {
 	s.Served = n.Conditions().Leader.ID != 0
 	s.State = s.state(n)
 	return s
+}
+
+// reportedMembers is the leader's view of the members, or nil without a leader.
+func (d *discovery) reportedMembers() []MemberStatus {
+	switch n := d.n; {
+	case n.tenure != nil:
+		return n.tenure.followers.statuses()
+	case n.election.report != nil:
+		return n.election.report.Members
+	}
+	return nil
 }
 
 func (s *Status) state(n *Node) State {
@@ -159,7 +170,8 @@ func (fs *followers) statuses() (all []MemberStatus) {
 	n, released := fs.t.n, fs.t.effects.released
 	for _, m := range n.committed.meta.Members {
 		s := MemberStatus{Member: m, Role: RoleDown, Lag: released, LastSeen: -1}
-		s.Up, s.DiskFull = fs.settled(m), !fs.hasRoom(m)
+		s.Up = fs.settled(m) && !fs.holdsUpCommit(m)
+		s.DiskFull = !fs.hasRoom(m)
 		switch f := fs.of(m.ID); {
 		case m.ID == n.id:
 			s.Facts, s.Role, s.Offset, s.Lag, s.LastSeen = n.cfg.Facts(), RoleLeader, released, n.data.backlog(), 0

@@ -16,6 +16,7 @@ type tenure struct {
 	established bool          // its first entry is committed, and so are all earlier ones
 	waitUntil   time.Duration // the lease of an earlier leader may last until then
 	unreadyAt   time.Duration // when it last had more to wait for than its data
+	unstuckAt   time.Duration // when it last committed an entry, or had none that waited for the disks
 	serving     bool          // clients' commands run
 	ended       bool
 
@@ -30,7 +31,8 @@ type tenure struct {
 }
 
 func newTenure(n *Node) *tenure {
-	t := &tenure{n: n, term: n.raft.hard.Term, waitUntil: n.now + leaseWait, unreadyAt: n.now, lease: lease{n: n}}
+	t := &tenure{n: n, term: n.raft.hard.Term, waitUntil: n.now + leaseWait, lease: lease{n: n}}
+	t.unreadyAt, t.unstuckAt = n.now, n.now
 	t.followers.t, t.changes.t, t.pacing.t = t, t, t
 	return t
 }
@@ -66,7 +68,9 @@ func (t *tenure) applied(afterHandover bool) {
 
 // committed follows the library's commit index.
 func (t *tenure) committed(index uint64) {
-	t.commit = index
+	if index > t.commit {
+		t.commit, t.unstuckAt = index, t.n.now
+	}
 	if t.effects.commit(index) {
 		t.n.do(Release{t.effects.released})
 	}
@@ -97,10 +101,21 @@ func (n *Node) Room(term uint64) int {
 	if t == nil || t.term != term || !t.established {
 		return 0
 	}
-	if t.effects.end-t.effects.committed >= n.cfg.MaxBehind || t.changes.holdsEffects() {
+	if t.disksBehind() || t.changes.holdsEffects() {
 		return 0
 	}
 	return n.cfg.EntrySize
+}
+
+// disksBehind reports whether too many proposed effects wait for a disk. The followers can commit without the
+// leader's, but what that lacks stays in memory. During a handover only uncommitted effects count, because that very
+// disk may be the reason for it.
+func (t *tenure) disksBehind() bool {
+	stored := t.n.committed.end + t.n.committed.partial
+	if t.handover != nil {
+		stored = t.effects.committed
+	}
+	return t.effects.end-stored >= t.n.cfg.MaxBehind
 }
 
 // Replicate proposes the next effects of a tenure that has Room for them. whole says that they end with a unit of the
@@ -147,7 +162,36 @@ func (t *tenure) beat() {
 		t.unreadyAt = t.n.now
 	}
 	t.handOverIfUnfit()
+	t.stepDownIfStuck()
 }
+
+// For so many timeouts, the disks may hold up a commit.
+const (
+	fullDiskTimeouts = 5  // a snapshot may make room meanwhile
+	hungDiskTimeouts = 30 // most stalls end sooner, and no other leader would do better
+)
+
+// stepDownIfStuck ends a tenure whose next entry does not reach a majority of the disks. The library does not, because
+// heartbeats need no disk. Nearly all output waits behind that entry, so clients would not even hear what is wrong. A
+// member without a leader tells them.
+func (t *tenure) stepDownIfStuck() {
+	n, full := t.n, t.followers.disksFull()
+	waitsForDisks := t.serving && (t.commit < t.lastIndex || t.disksBehind())
+	mayGetRoom := full && n.snapshots.makesRoom() // stepping down would spoil that snapshot
+	switch {
+	case !waitsForDisks, mayGetRoom:
+		t.unstuckAt = n.now
+	case full && t.stuckFor() >= fullDiskTimeouts*n.cfg.Timeout:
+		n.warnf("A write cannot be committed, because too many members have no room for it. This member steps down.")
+		n.raft.stepDown()
+	case t.stuckFor() >= hungDiskTimeouts*n.cfg.Timeout:
+		n.warnf("A write cannot be committed, because too many disks do not answer. This member steps down.")
+		n.raft.stepDown()
+	}
+}
+
+// stuckFor is how long the next commit has been waiting for the disks, to within a beat.
+func (t *tenure) stuckFor() time.Duration { return t.n.now - t.unstuckAt }
 
 func (t *tenure) advance() {
 	if t != nil {

@@ -129,16 +129,40 @@ func (s *stopper) attempt(o servercmd.ShutdownOptions) error {
 	return s.end(s.announceExit)
 }
 
-// leaveGroup is the shutdown of a member. Its log has everything, so no failed save keeps it from stopping.
+// leaveGroup is the shutdown of a member. Its log has everything, so no failed save keeps it from stopping, unless that
+// log is gone.
 func (s *stopper) leaveGroup(o servercmd.ShutdownOptions) error {
+	if err := s.keepLastCopy(&o); err != nil {
+		return err
+	}
 	if s.engine.State.Any(state.Busy) { // a handover would wait for the script
 		return s.end(s.announceExit)
 	}
 	s.group.HandOver()
 	o.Force = true
-	o.Save = o.Save && !s.engine.State.Any(state.Loading)
+	if o.Save && s.engine.State.Any(state.Loading) {
+		s.opt.Logf(logs.Warning, "Not saving, because this member's data are not loaded, or not all committed.")
+		o.Save = false
+	}
 	_ = s.persistBeforeExit(o) // with Force it only logs
 	return s.end(s.announceExit)
+}
+
+// keepLastCopy saves the data of a member that has lost its folder. Like drain, it can be aborted or hurried. An error
+// cancels the shutdown.
+func (s *stopper) keepLastCopy(o *servercmd.ShutdownOptions) (err error) {
+	if !o.NoSave {
+		err = s.group.Rescue(s.attempts.drainInterrupted)
+	}
+	if !s.attempts.endDrain(o) {
+		return errAborted
+	}
+	if err == nil || o.NoSave || o.Force {
+		return nil
+	}
+	s.opt.Logf(logs.Warning, "This member may have the last copy of the data, can't exit. Remove the cause "+
+		"and try again, or give the data up with SHUTDOWN NOSAVE.")
+	return err
 }
 
 // leaveCluster does what the options FAILOVER and SAFE ask for.

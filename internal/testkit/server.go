@@ -261,13 +261,19 @@ func (s *Server) Kill9() {
 	<-s.exited
 }
 
-// Stop asks the server to shut down and returns its exit code. The test fails if the
-// shutdown times out.
-func (s *Server) Stop() int {
+// Terminate asks the server to shut down, as a service manager does, and does not wait.
+func (s *Server) Terminate() {
 	s.t.Helper()
 	if err := terminate(s.cmd.Process); err != nil && !s.Exited() {
 		s.t.Fatalf("stopping %s: %v", s.name, err)
 	}
+}
+
+// Stop asks the server to shut down and returns its exit code. The test fails if the
+// shutdown times out.
+func (s *Server) Stop() int {
+	s.t.Helper()
+	s.Terminate()
 	return s.WaitExit(stopTimeout)
 }
 

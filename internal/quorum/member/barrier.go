@@ -35,16 +35,18 @@ type barrier struct {
 	grown   peer.Signal // wakes the goroutine that proposes
 	tryStep func()      // makes that step at once, if nobody else is making one
 
+	gathering gathering
+
 	mu   sync.Mutex   // keeps a ping out of the feed once the mode is no longer leading
 	mode atomic.Int32 // changes with all shards locked
 
-	shift       atomic.Uint64 // the group's offset minus the feed's, modulo 2^64
-	proposed    atomic.Uint64 // the node has the feed up to here
-	gatherUntil atomic.Int64  // by the clock's Mono; 0 if all proposals are committed
-	lease       atomic.Int64  // its end, by proc.Uptime
-	fenced      atomic.Bool   // the tenure is over, and its connections are still there
-	hidden      atomic.Bool   // the data may hold what is not committed, although the mode is following
-	doubts      atomic.Uint64 // counts the times at which that has begun
+	shift    atomic.Uint64 // the group's offset minus the feed's, modulo 2^64
+	proposed atomic.Uint64 // the node has the feed up to here
+	lease    atomic.Int64  // its end, by proc.Uptime
+	fenced   atomic.Bool   // the tenure is over, and its connections are still there
+	hidden   atomic.Bool   // the data may hold what is not committed, although the mode is following
+	doubts   atomic.Uint64 // counts the times at which that has begun
+	stopping atomic.Bool   // the server is shutting down
 }
 
 // install puts b in charge of all output. The caller has locked all shards.
@@ -76,17 +78,9 @@ func (b *barrier) proposalDue() bool {
 	return b.mode.Load() != following && !b.gathers(b.engine.Feed.End()-b.proposed.Load())
 }
 
-// A proposal costs every member a message and a sync, whatever its size. So while one is on its way, effects gather for
-// the next: until its commit, or until they are many, or until a step finds that gatherTime has passed.
-const (
-	gatherTime = time.Millisecond
-	gatherSize = 256 << 10 // bytes
-)
-
 // gathers reports whether so many bytes of effects should not be proposed yet.
 func (b *barrier) gathers(size uint64) bool {
-	until := b.gatherUntil.Load()
-	return size == 0 || until != 0 && size < gatherSize && clock.Real.Mono() < until
+	return size == 0 || b.gathering.holds(size, clock.Real.Mono)
 }
 
 // Committed implements effects.Group.
@@ -197,8 +191,13 @@ func (b *barrier) end() uint64 { return b.engine.Feed.End() + b.shift.Load() }
 // setEnd says what the group's offset of the end of the feed is. Nothing may be appended meanwhile.
 func (b *barrier) setEnd(offset uint64) { b.shift.Store(offset - b.engine.Feed.End()) }
 
-// commitPoll is how often a save or MIGRATE looks whether its data are committed.
-const commitPoll = 500 * time.Microsecond
+const (
+	// commitPoll is how often a save or MIGRATE looks whether its data are committed.
+	commitPoll = 500 * time.Microsecond
+	// lastCommitWait is the age at which a shutdown ends such a wait. A leader whose followers have hung disks
+	// commits nothing, and yet stays the leader for many timeouts.
+	lastCommitWait = 5 * time.Second
+)
 
 // awaitCommit returns a function that waits until the data as they are now are committed. That returns false if they
 // may never be.
@@ -207,14 +206,16 @@ func (b *barrier) awaitCommit() (wait func(cancelled func() bool) bool) {
 	sound := !b.fenced.Load() && !b.hidden.Load() && !b.engine.Local.Changed()
 	return func(cancelled func() bool) bool {
 		b.Grown()
+		began := proc.Uptime()
 		for sound {
+			delaysShutdown := b.stopping.Load() && proc.Uptime()-began > lastCommitWait
 			committed := b.Committed() >= end // first, so that no later tenure counts
 			switch {
 			case b.doubts.Load() != doubts:
 				return false
 			case committed:
 				return true
-			case cancelled():
+			case cancelled(), delaysShutdown:
 				return false
 			}
 			clock.Sleep(commitPoll)

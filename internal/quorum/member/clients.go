@@ -27,6 +27,7 @@ var (
 var withoutLeader = map[string]bool{
 	"auth": true, "hello": true, "info": true, "quit": true, "shutdown": true,
 	"quorum|add": true, "quorum|help": true, "quorum|recover": true, "quorum|remove": true,
+	"save": true, // the member's memory may have the last copy of the data
 	// Client libraries send these when they connect, and some would report a failure in place of the real error.
 	"client|setinfo": true, "client|setname": true,
 }

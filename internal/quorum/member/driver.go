@@ -191,9 +191,15 @@ func (d *driver) keepTime() {
 	}
 }
 
-// propose makes a step whenever the feed has grown.
+// propose makes a step whenever the feed has grown, or a commit delay is over.
 func (d *driver) propose() {
-	for d.barrier.grown.Wait(d.tasks.ctx) {
+	for {
+		select {
+		case <-d.tasks.ctx.Done():
+			return
+		case <-d.barrier.grown:
+		case <-d.proposer.delay.C:
+		}
 		d.step(nil)
 	}
 }
@@ -219,23 +225,28 @@ func (d *driver) requestUpkeep() {
 	}
 }
 
-// upkeepPeriod is how long the mark of the log may stay unsynced.
-const upkeepPeriod = 500 * time.Millisecond
+const (
+	// upkeepPeriod is how long the mark of the log may stay unsynced.
+	upkeepPeriod = 500 * time.Millisecond
+	// idleUpkeepPeriod is how long an idle member may take to notice that its folder is gone.
+	idleUpkeepPeriod = time.Second
+)
 
-// keepLog does the log's upkeep: soon after a write, and at once if the spare segment is used up.
+// keepLog does the log's upkeep: soon after a write, at once if the spare segment is used up, and rarely otherwise.
 func (d *driver) keepLog() {
 	timer := clock.NewTimer(0)
 	defer timer.Stop()
-	for armed := true; ; {
+	for soon := true; ; {
 		select {
 		case <-d.tasks.ctx.Done():
 			return
 		case <-timer.C:
-			armed = false
+			soon = false
+			timer.Reset(idleUpkeepPeriod)
 			d.tasks.upkeepDue.Store(false)
 		case <-d.tasks.upkeep:
-			if !armed {
-				armed = true
+			if !soon {
+				soon = true
 				timer.Reset(upkeepPeriod)
 			}
 			if !d.log.NeedsSpare() {

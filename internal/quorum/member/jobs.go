@@ -72,6 +72,8 @@ func (j *jobs) perform(job quorum.Job) {
 		j.exclusively(func(w *exec.Worker) { result = j.resign(w) })
 	case quorum.Depose:
 		j.exclusively(func(w *exec.Worker) { result = j.depose(w) })
+	case quorum.Rescue:
+		result.Err = j.rescue()
 	default:
 		panic(fmt.Sprintf("BUG: nobody performs a %T", job))
 	}
@@ -79,6 +81,10 @@ func (j *jobs) perform(job quorum.Job) {
 }
 
 func (j *jobs) exclusively(f func(w *exec.Worker)) { j.replication.Exclusively(f) }
+
+func (j *jobs) withAllShards(f func(t *keyspace.Txn)) {
+	j.exclusively(func(w *exec.Worker) { f(w.Tx) })
+}
 
 // begin makes the server a member without data. No client is served yet.
 func (j *jobs) begin() {
@@ -123,14 +129,12 @@ func (j *jobs) load() (result quorum.Result) {
 	d := j.d
 	j.exclusively(j.dropData)
 	file, err := d.log.OpenSnapshot()
-	if err != nil {
+	if err != nil { // the old keys are only hidden so far, and may be the last copy
 		return quorum.Result{Err: err}
 	}
 	defer file.Close()
 	payload := file.Payload()
-	db, err := j.files.Load(d.tasks.ctx, payload, file.Size, func(f func(t *keyspace.Txn)) {
-		j.exclusively(func(w *exec.Worker) { f(w.Tx) })
-	})
+	db, err := j.files.Load(d.tasks.ctx, payload, file.Size, j.withAllShards)
 	if closing := d.tasks.ctx.Err(); closing != nil {
 		return quorum.Result{Err: closing}
 	}
@@ -180,6 +184,7 @@ func (j *jobs) follow(w *exec.Worker, job quorum.Follow) {
 	at := j.position(job.Group)
 	j.replication.Step(w, func(m repl.Membership) { m.Follow(at) })
 	j.stream = j.replication.Attach(session.Peer{Addr: "quorum:0", LocalAddr: "quorum:0", Kill: func() {}}, at.DB)
+	d.sharing.noteUsers()
 	j.setHidden(false)
 }
 
@@ -243,6 +248,7 @@ func (j *jobs) lead(w *exec.Worker, job quorum.Lead) {
 		d.barrier.install()
 	}
 	j.replication.Step(w, func(m repl.Membership) { m.Lead(j.position(job.Group)) })
+	d.sharing.noteUsers()
 	d.clients.setServing(true)
 }
 
@@ -279,4 +285,13 @@ func (j *jobs) depose(w *exec.Worker) quorum.Result {
 	j.stopServing(w)
 	j.d.barrier.depose()
 	return j.ranUpTo()
+}
+
+func (j *jobs) rescue() error {
+	path, err := j.files.Export(quorum.RescueFile, j.withAllShards)
+	if err == nil {
+		j.d.Engine.Logf(logs.Warning, "This member has lost its folder, and may have the last copy of the data. "+
+			"It has saved that to %s, perhaps with writes that were never answered, or half of a script.", path)
+	}
+	return err
 }

@@ -9,6 +9,7 @@
 //	driver    steps, and the actions that need no keyspace
 //	barrier   when output may leave
 //	proposer  the reader that takes the feed to the node
+//	gathering how long effects wait for others before that
 //	jobs      what the keyspace does: load, apply, lead, step back
 //	clients   which connections may run commands
 //	sharing   settings and users that all members have in common

@@ -55,6 +55,7 @@ func newDriver(o *Options, files persist.Group, from origin) (*driver, error) {
 		return nil, errors.Join(fmt.Errorf("Can't take part in the quorum group: %w", err), d.log.Close())
 	}
 	d.connectParts(files)
+	d.warnOfRescuedData()
 	return d, nil
 }
 
@@ -73,6 +74,7 @@ func (d *driver) nodeConfig(members []quorum.Addr, from origin) quorum.Config {
 				Wall:        clock.Millis(d.Engine.Clock),
 				LocalPort:   int(cfg.Int(config.QuorumLocalPort)),
 				HasReplicas: d.Engine.Sessions.Counts.Replicas.Load() > 0,
+				Users:       d.sharing.usersDigest(),
 			}
 		},
 		SnapshotDue: func(growth, snapshotSize int64) bool { return snapshotDue(cfg, growth, snapshotSize) },
@@ -84,7 +86,7 @@ func (d *driver) connectParts(files persist.Group) {
 	d.tasks.lines, d.tasks.news = newCallQueue(maxLogLines), newCallQueue(math.MaxInt)
 	d.tasks.wakeup, d.tasks.upkeep = peer.NewSignal(), peer.NewSignal()
 	d.barrier = &barrier{engine: d.Engine, net: d.Net, grown: peer.NewSignal(), tryStep: d.tryStep}
-	d.proposer = &proposer{barrier: d.barrier}
+	d.proposer = &proposer{barrier: d.barrier, delay: clock.NewTimer(0)}
 	d.clients = &clients{d: d}
 	d.sharing = &sharing{d: d}
 	d.jobs = &jobs{d: d, files: files, queue: make(chan quorum.Job, 1)}

@@ -16,6 +16,7 @@ type proposer struct {
 	term    uint64
 	unitEnd uint64 // the next offset of the feed that is known to lie between two units
 	views   [][]byte
+	delay   *time.Timer // ends a commit delay; see gathering
 
 	waiting []timedProposal // oldest first
 	times   CommitTimes
@@ -51,14 +52,17 @@ func (p *proposer) propose(n *quorum.Node) (any bool) {
 			p.unitEnd = from + p.reader.Lag()
 			p.waiting = append(p.waiting, timedProposal{p.unitEnd, proc.Uptime()})
 		}
+		p.barrier.gathering.proposed(p.reader.Lag(), clock.Real.Mono())
 		to := min(p.unitEnd, from+room)
 		p.views = p.reader.Views(p.views[:0], to)
 		n.Replicate(p.views, to == p.unitEnd)
 		clear(p.views)
 		p.reader.Advance(int(to - from))
-		p.barrier.gatherUntil.Store(clock.Real.Mono() + int64(gatherTime))
 		p.barrier.proposed.Store(to)
 		any = true
+	}
+	if any {
+		p.delay.Stop()
 	}
 	return any
 }
@@ -71,14 +75,23 @@ func (p *proposer) due() bool {
 // released carries out quorum.Release.
 func (p *proposer) released(offset uint64) {
 	inFeed := offset - p.barrier.shift.Load()
-	p.barrier.net.Release(inFeed)
 	now, done := proc.Uptime(), 0
 	for ; done < len(p.waiting) && p.waiting[done].end <= inFeed; done++ {
 		p.times.add(now - p.waiting[done].at)
 	}
 	p.waiting = p.waiting[:copy(p.waiting, p.waiting[done:])]
 	if len(p.waiting) == 0 {
-		p.barrier.gatherUntil.Store(0)
+		p.allCommitted(inFeed)
+	}
+	p.barrier.net.Release(inFeed)
+}
+
+// allCommitted precedes the release of the feed up to end, beyond which nothing is proposed.
+func (p *proposer) allCommitted(end uint64) {
+	b := p.barrier
+	released, waiting := end-b.net.Released(), b.engine.Feed.End()-end
+	if b.gathering.committed(released, waiting, clock.Real.Mono()) {
+		p.delay.Reset(gatherTime)
 	}
 }
 

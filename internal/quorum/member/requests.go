@@ -72,13 +72,14 @@ func (d *driver) suspend(c *command.Ctx) (answer func(reply string, err error)) 
 }
 
 // HandOver precedes a shutdown. A leader makes another member its successor, and waits for that for a few timeouts at
-// most. The caller holds no gate.
+// most. From then on, no save waits long for a commit. The caller holds no gate.
 func (m *Member) HandOver() {
 	const timeouts = 3
 	d := m.governing()
 	if d == nil {
 		return
 	}
+	d.barrier.stopping.Store(true)
 	outcome := make(chan error, 2)
 	ended := func(err error) { outcome <- err }
 	refused := func(err error) {
@@ -86,7 +87,14 @@ func (m *Member) HandOver() {
 			outcome <- err
 		}
 	}
-	d.step(func(n *quorum.Node) { n.HandOver(quorum.Addr{}, refused, ended) })
+	halted := true
+	d.step(func(n *quorum.Node) {
+		halted = false
+		n.HandOver(quorum.Addr{}, refused, ended)
+	})
+	if halted {
+		return
+	}
 	timer := clock.NewTimer(timeouts * d.tasks.timeout)
 	defer timer.Stop()
 	select {

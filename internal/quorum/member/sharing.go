@@ -2,6 +2,7 @@ package member
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"encoding/hex"
 	"errors"
 	"maps"
@@ -29,6 +30,20 @@ type sharing struct {
 	turn      sync.Mutex
 	requester atomic.Pointer[session.Session] // whose turn it is
 	applied   quorum.Shared                   // changes with all shards locked
+	users     atomic.Pointer[string]          // see noteUsers
+}
+
+// noteUsers renews quorum.Facts.Users, which steps read without a gate. The caller has locked all shards.
+func (sh *sharing) noteUsers() {
+	sum := sha256.Sum256([]byte(strings.Join(sh.d.Engine.ACL.Lines(), "\n")))
+	sh.users.Store(new(hex.EncodeToString(sum[:8])))
+}
+
+func (sh *sharing) usersDigest() string {
+	if digest := sh.users.Load(); digest != nil {
+		return *digest
+	}
+	return ""
 }
 
 // preview returns what a command would change, and its reply. The caller has locked all shards.
@@ -255,6 +270,7 @@ func (sh *sharing) applyUsers(w *exec.Worker, users, before map[string][]byte) {
 		}
 	}
 	w.Access.RulesChanged(&e.Sessions)
+	sh.noteUsers()
 }
 
 var errDisabled = errors.New("it is switched off on this member")

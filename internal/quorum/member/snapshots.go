@@ -49,6 +49,7 @@ func (s snapshots) write(snapshot wal.Snapshot) (*wal.Staged, error) {
 	var write func(io.Writer) error
 	d.jobs.exclusively(func(w *exec.Worker) { write, snapshot.Offset, err = s.cut(w) })
 	if err == nil {
+		d.step(func(n *quorum.Node) { n.SnapshotCut(snapshot.Offset) })
 		err = write(draft)
 	}
 	if err != nil {

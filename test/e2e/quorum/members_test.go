@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"sigrun/internal/testkit"
 	"sigrun/test/harness"
@@ -96,6 +97,7 @@ func TestRecoverAfterTwoDisksAreLost(t *testing.T) {
 	g.Members[1].Restart()
 	g.Members[0].Process.WaitLog("run QUORUM RECOVER ACCEPT-DATA-LOSS")
 	survivor.AwaitField("quorum_state", "no-leader")
+	survivor.AwaitReply("INFO quorum", "run QUORUM RECOVER ACCEPT-DATA-LOSS")
 
 	survivor.Expect("-ERR QUORUM RECOVER founds", "QUORUM", "RECOVER", "now")
 	g.Members[0].Expect("-ERR this member has none", "QUORUM", "RECOVER", "ACCEPT-DATA-LOSS")
@@ -224,6 +226,37 @@ func TestFounderBringsItsFiles(t *testing.T) {
 			g.Leader().ExpectNumber("aof_enabled", 0)
 		})
 	}
+}
+
+// Members write no AOF, so one in dir dates from before the group.
+func TestRestoreDoesNotPreferAnOutdatedAOF(t *testing.T) {
+	t.Parallel()
+	old := harness.Sigrun.Start(t, "appendonly yes")
+	old.Do("SET", "k", "before the group")
+	old.Shutdown("NOSAVE")
+	backup := harness.Sigrun.Start(t)
+	backup.Do("SET", "k", "backup")
+	backup.Shutdown("SAVE")
+
+	k := harness.Sigrun.With("appendonly yes")
+	g := harness.PlanGroup(t, k, k, k)
+	founder := g.Members[0]
+	testkit.NoError(t, os.CopyFS(founder.Dir, os.DirFS(old.Process.Dir)))
+	aofFiles, err := filepath.Glob(filepath.Join(founder.Dir, "appendonlydir", "*"))
+	testkit.NoError(t, err)
+	for _, path := range aofFiles {
+		testkit.NoError(t, os.Chtimes(path, time.Time{}, time.Now().Add(-time.Hour)))
+	}
+	testkit.NoError(t, os.Rename(filepath.Join(backup.Process.Dir, "dump.rdb"), filepath.Join(founder.Dir, "dump.rdb")))
+	for _, m := range g.Members { // the founder loads nothing before the last one has started
+		m.Start()
+	}
+	founder.Process.WaitLog("To found the group with the snapshot, set appendonly no")
+	harness.Await(t, "the founder's exit", founder.Process.Exited)
+
+	founder.Restart("appendonly no")
+	g.Settle()
+	g.Leader().Expect("$6\r\nbackup", "GET", "k")
 }
 
 // Both the RDB file of SAVE and a member's own snapshot are backups that any server can load.

@@ -128,30 +128,20 @@ func TestShutdownDuringALoadReportsNoDamage(t *testing.T) {
 	m.Shutdown("NOSAVE")
 	m.Restart("key-load-delay 2000", "loading-process-events-interval-bytes 1024")
 	m.Await("the load", func() bool { return m.Number("loading_loaded_bytes") > 0 })
-	m.Shutdown("NOSAVE")
+	m.Shutdown("SAVE")
+	m.Process.WaitLog("Not saving")
 	if log := m.Process.Log(); strings.Contains(log, "Unrecoverable error") {
 		t.Errorf("the log speaks of damage:\n%s", log)
 	}
 }
 
-func TestRemovedFoldersAreNoticed(t *testing.T) {
-	g := startThree(t, "quorum-lease no") // a member notices when it writes its log, which even a refusal now causes
-	for _, m := range g.Members {
-		testkit.NoError(t, os.Rename(filepath.Join(m.Dir, "quorum"), filepath.Join(m.Dir, "elsewhere")))
-	}
-	harness.Await(t, "a refusal", func() bool {
-		reply, err := g.Leader().Dial().TryDo("SET", "k", "v")
-		return err == nil && strings.HasPrefix(reply.Text, "MISCONF")
-	})
-	for _, m := range g.Members {
-		m.AwaitReply("INFO quorum", "has been removed")
-	}
-
-	// The leader has no snapshot to send to a member that starts again, but must stay up with the last copy.
-	leader := g.Leader()
-	restarted := g.Followers()[0]
-	restarted.Kill()
-	restarted.Restart()
-	leader.Process.WaitLog("The snapshot did not reach")
-	leader.Do("SAVE")
+// Its memory may have the last copy, and it need not have a local port.
+func TestMemberWithoutALeaderSaves(t *testing.T) {
+	g := startThree(t, "quorum-timeout 500")
+	survivor := g.Members[2]
+	g.Members[0].Kill()
+	g.Members[1].Kill()
+	survivor.AwaitField("quorum_state", "no-leader")
+	survivor.Public.Reconnects = true
+	survivor.Public.AwaitReply("SAVE", "+OK")
 }

@@ -118,3 +118,17 @@ func TestSharedUsersOverrideTheFile(t *testing.T) {
 	leader.Do("ACL", "LOAD")
 	leader.Expect("*2\r\n$5\r\nadded\r\n$7\r\ndefault", "ACL", "USERS")
 }
+
+func TestMembersReportUsersThatDiffer(t *testing.T) {
+	g := startThree(t)
+	odd := g.Followers()[0]
+	odd.Shutdown()
+	odd.Restart("user shop on >secret ~* +get")
+	for _, m := range g.Members {
+		m.AwaitReply("INFO quorum", odd.Listed+" has other users or passwords than the leader")
+	}
+	g.Leader().Do("ACL", "SETUSER", "shop", "off")
+	for _, m := range g.Members {
+		m.Await("the end of the problem", func() bool { return m.Info("quorum")["quorum_problem"] == "" })
+	}
+}

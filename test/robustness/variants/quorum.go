@@ -53,6 +53,13 @@ var QuorumBugs = []Edit{
 			if m.GetType() == pb.MsgProp { c.step(m) }
 		`,
 	},
+	{ // It ends a deposed tenure in the middle of the step, and so would hide the bug.
+		File: "internal/quorum/consensus.go",
+		Old:  "func (c *consensus) standAgain() {\n",
+		New: `func (c *consensus) standAgain() {
+			if hasBug("forward proposals") { return }
+		`,
+	},
 	{
 		File: "internal/quorum/node.go",
 		Old:  "func (c *Config) newID() ID {",

@@ -22,6 +22,12 @@ type disk struct {
 	fullUntil   time.Duration
 	timePerByte time.Duration // that a write to the log takes besides the usual
 	capacity    int64         // in bytes, unless 0; a new segment needs room within it
+	// snapshotTime is what a snapshot takes after its cut, besides the usual.
+	snapshotTime time.Duration
+	// savingUntil is when a backup ends, which a snapshot has to wait for.
+	savingUntil time.Duration
+	// rescued is the content of quorum.RescueFile.
+	rescued []byte
 	// noDescriptors says that the log cannot open files within a step.
 	noDescriptors bool
 	// copiesOnWrite says that even bytes that replace others need room.

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"time"
 
+	pb "go.etcd.io/raft/v3/raftpb"
+
 	"sigrun/internal/quorum"
 	"sigrun/internal/quorum/wal"
 )
@@ -125,6 +127,18 @@ func (p *process) post(event func()) {
 	default:
 		p.step()
 	}
+}
+
+// receive passes a message to the node. A server's loops run commands beside the steps, so the step that deposes a
+// leader may find effects in the feed. Random times would hardly ever hit that moment.
+func (p *process) receive(m quorum.Message) {
+	k := &p.data
+	deposes := k.leads() && m.Raft.GetTerm() > k.term && m.Raft.GetType() != pb.MsgPreVote
+	if takesWrites := !k.inScript && !p.g.idle; deposes && takesWrites && p.g.w.OneIn(2) {
+		p.g.reached["write in the step that deposes"]++
+		k.write()
+	}
+	p.node.Receive(m)
 }
 
 // ask is post for those outside of the process.
@@ -286,15 +300,26 @@ func (p *process) planUpkeep() {
 // takeSnapshot makes its cut at some later time, whatever has become of the data by then.
 func (p *process) takeSnapshot(s wal.Snapshot) {
 	p.g.note(p.m, "taking a snapshot")
-	p.after(p.g.w.UpTo(200*time.Millisecond), func() {
-		if p.data.dirty {
-			p.post(func() { p.node.SnapshotTaken(nil, errDirty) })
-			return
-		}
-		payload := p.data.bytes
-		s.Offset = p.data.offset()
-		var staged *wal.Staged
-		var err error
+	delay := max(p.g.w.UpTo(200*time.Millisecond), p.m.disk.savingUntil-p.g.w.Now())
+	p.after(delay, func() { p.cut(s) })
+}
+
+// cut needs all shards, so it waits for a running script. It fails if one was ended halfway.
+func (p *process) cut(s wal.Snapshot) {
+	if p.data.inScript {
+		p.after(10*time.Millisecond, func() { p.cut(s) })
+		return
+	}
+	if p.data.dirty {
+		p.post(func() { p.node.SnapshotTaken(nil, errDirty) })
+		return
+	}
+	payload := p.data.bytes
+	s.Offset = p.data.offset()
+	p.post(func() { p.node.SnapshotCut(s.Offset) })
+	var staged *wal.Staged
+	var err error
+	p.after(p.m.disk.snapshotTime, func() {
 		p.onDisk(func() { staged, err = p.stage(s, payload) }, func() { p.node.SnapshotTaken(staged, err) })
 	})
 }

@@ -36,6 +36,7 @@ type settings struct {
 	cacheSize     int
 	snapshotEvery int64
 	syncTime      time.Duration // the longest that a healthy disk takes
+	jobTime       time.Duration // the longest that most jobs of the keyspace take; 0 means 10 ms
 	clientPause   time.Duration // the longest between two bursts of commands
 	busyOneIn     int           // how often an event waits for a later step, which it may share with others
 }

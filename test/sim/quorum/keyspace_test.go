@@ -2,15 +2,18 @@ package quorum
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"slices"
 	"time"
 
 	"sigrun/internal/quorum"
+	"sigrun/internal/quorum/wal"
 )
 
 var (
 	errDirty  = errors.New("the data hold changes without an offset")
+	errSaving = errors.New("a background save is in progress")
 	errEffect = errors.New("out of memory")
 )
 
@@ -56,7 +59,7 @@ func (k *keyspace) begin(job quorum.Job) {
 	p, w := k.p, k.p.g.w
 	k.expect(k.job == nil, "a second job begins")
 	k.job = job
-	delay := w.UpTo(10 * time.Millisecond)
+	delay := w.UpTo(cmp.Or(p.g.set.jobTime, 10*time.Millisecond))
 	switch j := job.(type) {
 	case quorum.Load, quorum.LoadFiles:
 		k.expect(!k.running, "commands run")
@@ -98,8 +101,7 @@ func (k *keyspace) work() (r quorum.Result) {
 	case quorum.LoadFiles:
 		k.bytes, k.base, k.dirty = slices.Clone(k.p.m.files), len(k.p.m.files), false
 	case quorum.Load:
-		r.Snapshot, k.bytes, r.Err = k.p.readSnapshot()
-		k.base, k.dirty = len(k.bytes)-int(r.Snapshot.Offset), r.Err != nil
+		return k.load()
 	case quorum.Follow:
 		k.follow(j)
 	case quorum.Apply:
@@ -118,8 +120,23 @@ func (k *keyspace) work() (r quorum.Result) {
 			k.held = nil
 		}
 		return k.stop()
+	case quorum.Rescue:
+		r.Err = k.rescue()
 	}
 	return r
+}
+
+func (k *keyspace) loads() bool {
+	_, loads := k.job.(quorum.Load)
+	return loads
+}
+
+func (k *keyspace) load() quorum.Result {
+	snapshot, payload, err := k.p.readSnapshot()
+	if !errors.Is(err, wal.ErrNoSpace) { // the server opens the snapshot before it frees the old data
+		k.bytes, k.base, k.dirty = payload, len(payload)-int(snapshot.Offset), err != nil
+	}
+	return quorum.Result{Snapshot: snapshot, Err: err}
 }
 
 func (k *keyspace) follow(j quorum.Follow) {
@@ -144,6 +161,7 @@ func (k *keyspace) follow(j quorum.Follow) {
 func (k *keyspace) apply(units []byte) error {
 	g := k.p.g
 	k.expect(k.visible, "it does not follow")
+	g.reached["applying"]++
 	at, poisonAt := 0, -1
 	for at < len(units) && units[at] > 0 {
 		if g.poison != nil && bytes.HasPrefix(units[at:], g.poison) {
@@ -182,6 +200,15 @@ func (k *keyspace) stop() quorum.Result {
 		return quorum.Result{Offset: k.offset(), Err: errDirty}
 	}
 	return quorum.Result{Offset: k.offset()}
+}
+
+func (k *keyspace) rescue() error {
+	m := k.p.m
+	if k.p.g.w.Now() < m.disk.savingUntil {
+		return errSaving
+	}
+	m.disk.rescued = append([]byte{}, k.bytes...) // not nil, even if it is empty
+	return nil
 }
 
 func (k *keyspace) fence() {

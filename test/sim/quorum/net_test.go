@@ -74,7 +74,7 @@ func (n *network) send(from *process, to *machine, m quorum.Message) {
 	if n.tap != nil {
 		n.tap(from.m, to, m)
 	}
-	err := n.carry(from.m, to, func(p *process) { p.post(func() { p.node.Receive(m) }) })
+	err := n.carry(from.m, to, func(p *process) { p.post(func() { p.receive(m) }) })
 	switch {
 	case err == errTimeout:
 		n.breakLink(from, to, n.g.set.timeout)

@@ -166,6 +166,28 @@ func TestSlowVoterDoesNotStandAgainstItsCandidate(t *testing.T) {
 	})
 }
 
+// The loser of a close election may have moved on to the next term. That deposes the winner, but elects nobody.
+func TestHigherTermWithoutALeaderCostsNoTimeout(t *testing.T) {
+	set := plainSettings(3)
+	set.timeout = 4 * time.Second
+	playFormed(t, set, func(g *group) {
+		g.idle = true // a winner has run no commands yet, and so has nothing to load again
+		leader, loser := g.leader(), g.follower().proc
+		from, to := leader.id(), loser.m.id()
+		nextTerm := quorum.Message{
+			Envelope: quorum.Envelope{Group: leader.proc.data.group, From: from, To: to},
+			Raft: &pb.Message{
+				Type: pb.MsgAppResp.Enum(), From: new(uint64(from)), To: new(uint64(to)), Term: new(g.term() + 1),
+			},
+		}
+		elections := g.reached["This member is the leader"]
+		loser.ask(func() { loser.node.Receive(nextTerm) })
+		g.w.Advance(g.set.timeout / 4)
+		g.expect(g.reached["This member is the leader"] > elections, "there is still no leader")
+		g.idle = false
+	})
+}
+
 func TestSnapshotMakesRoomOnAFullDisk(t *testing.T) {
 	playFormed(t, plainSettings(3), func(g *group) {
 		m := g.follower()
@@ -310,12 +332,14 @@ func TestFormerLeaderCatchesUpFromTheLog(t *testing.T) {
 func TestMembersOutlastALackOfDescriptors(t *testing.T) {
 	playFormed(t, plainSettings(3), func(g *group) {
 		leader, behind := g.leader(), g.follower()
-		g.net.isolate(behind, g.set.timeout/2)
+		g.net.isolate(behind, 2*g.set.timeout)
 		g.fill(200)
+		transfers := g.reached["Sending a snapshot"]
 		leader.disk.noDescriptors, behind.disk.noDescriptors = true, true
 		g.w.Advance(3 * g.set.timeout)
 		leader.disk.noDescriptors = false
 		g.w.Advance(3 * g.set.timeout)
 		behind.disk.noDescriptors = false
+		g.expect(g.reached["Sending a snapshot"] == transfers, "a snapshot was sent in place of the log")
 	})
 }

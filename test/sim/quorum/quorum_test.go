@@ -209,7 +209,7 @@ var situations = []string{
 	"snapshot named", "kept writes that were committed later", "stopped with half a script", "recovered", "idle time",
 	"resigned with all answered", "skipped the wait for the lease", "entry that ends within a unit",
 	"read under the lease", "read behind a PING", "writes held for the followers", "writes refused for full disks",
-	"member added", "member removed", "setting shared",
+	"write in the step that deposes", "member added", "member removed", "setting shared",
 	"crash amid file operations", "disk wiped", "bit flipped", "file cut", "file removed",
 }
 

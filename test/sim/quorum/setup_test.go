@@ -56,6 +56,21 @@ func TestMistakesKeepAGroupFromBeingFounded(t *testing.T) {
 	}
 }
 
+func TestFilesThatTheGroupIgnoresAreNamed(t *testing.T) {
+	set := plainSettings(3)
+	set.origin = fromFiles
+	playSeeds(t, set, func(g *group) {
+		const warning = "has data files, which the group does not load"
+		g.machines[1].files = g.newUnit()
+		g.start()
+		g.awaitWrite(converges, patience)
+		for i, want := range []int{0, 1, 0} {
+			m := g.machines[i]
+			g.expect(m.timesLogged(warning) == want, "%v has logged %q", m, m.logged)
+		}
+	})
+}
+
 // foreignFiles returns the files of a member of another group with the same addresses.
 func foreignFiles(g *group, m *machine) (files *vfs.Mem) {
 	v := sim.Run(g.w.Rand.Uint64(), nil, func(w *sim.World) {

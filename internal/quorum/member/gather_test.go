@@ -1,0 +1,131 @@
+package member
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/exec"
+	"sigrun/internal/net/netio"
+	"sigrun/internal/storage/feed"
+	"sigrun/internal/testkit"
+)
+
+const (
+	writeSize  = 100
+	commitTime = 400 * time.Microsecond
+)
+
+// playWrites runs a second of a leader with one proposal under way at a time. The first writes arrive at the given
+// times. After each reply, its client takes the time next to write again.
+func playWrites(first []time.Duration, next time.Duration) (meanLatency time.Duration) {
+	const tick = 10 * time.Microsecond
+	var g gathering
+	var waiting, proposed []time.Duration // when each write arrived
+	var commitAt, latencies time.Duration
+	arrivals, writes := map[time.Duration]int{}, 0
+	for _, at := range first {
+		arrivals[at]++
+	}
+	size := func(writes []time.Duration) uint64 { return uint64(len(writes) * writeSize) }
+	for now := time.Duration(0); now < time.Second; now += tick {
+		if len(proposed) > 0 && now >= commitAt {
+			g.committed(size(proposed), size(waiting), int64(now))
+			for _, arrived := range proposed {
+				latencies += now - arrived
+				arrivals[now+next]++
+			}
+			writes, proposed = writes+len(proposed), nil
+		}
+		for range arrivals[now] {
+			waiting = append(waiting, now)
+		}
+		isDue := len(waiting) > 0 && !g.holds(size(waiting), func() int64 { return int64(now) })
+		if isDue && len(proposed) == 0 {
+			g.proposed(size(waiting), int64(now))
+			proposed, waiting, commitAt = waiting, nil, now+commitTime
+		}
+	}
+	return latencies / time.Duration(writes)
+}
+
+func every(period time.Duration, count int) (times []time.Duration) {
+	for i := range count {
+		times = append(times, time.Duration(i)*period)
+	}
+	return times
+}
+
+func TestGatheringKeepsWritesQuick(t *testing.T) {
+	const roundTrip = 100 * time.Microsecond
+	for name, c := range map[string]struct {
+		first []time.Duration
+		next  time.Duration
+		limit time.Duration // of the mean latency
+	}{
+		"a lone client never waits":     {every(0, 1), roundTrip, commitTime},
+		"busy clients share one commit": {every(20*time.Microsecond, 50), roundTrip, commitTime * 5 / 4},
+		// Without any commit delay, such a write waits for half a commit, and then for its own.
+		"a steady rate loses little": {every(50*time.Microsecond, 20_000), time.Hour, commitTime * 7 / 4},
+	} {
+		if latency := playWrites(c.first, c.next); latency > c.limit {
+			t.Errorf("%s: a write takes %v, want at most %v", name, latency, c.limit)
+		}
+	}
+}
+
+func TestGatheringEndsByTimeOrSize(t *testing.T) {
+	at := func(d time.Duration) func() int64 { return func() int64 { return int64(d) } }
+	for name, begin := range map[string]func(g *gathering){
+		"a proposal":     func(g *gathering) { g.proposed(1, 0) },
+		"a commit delay": func(g *gathering) { g.committed(2*gatherSize, 1, 0) },
+	} {
+		var g gathering
+		begin(&g)
+		if !g.holds(gatherSize-1, at(gatherTime-1)) {
+			t.Errorf("after %s, effects do not gather", name)
+		}
+		if g.holds(gatherSize, at(0)) || g.holds(1, at(gatherTime)) {
+			t.Errorf("after %s, effects gather beyond the limits", name)
+		}
+	}
+}
+
+// If no further write comes, nothing else would make the step that proposes the waiting ones.
+func TestCommitDelaySetsItsTimer(t *testing.T) {
+	b := &barrier{engine: new(exec.Engine), net: new(netio.Server)}
+	b.engine.Feed = feed.New(0)
+	p := &proposer{barrier: b, delay: clock.NewTimer(time.Hour)}
+	defer p.delay.Stop()
+	p.reader, _ = b.engine.Feed.Tail() // a feed without readers keeps nothing
+	defer p.stop()
+	b.engine.Feed.AppendControl(ping)
+	committed := b.engine.Feed.End()
+	b.engine.Feed.AppendControl(ping)
+
+	p.released(committed)
+	testkit.Eventually(t, "the end of the delay", func() bool {
+		select {
+		case <-p.delay.C:
+			return true
+		default:
+			return false
+		}
+	})
+}
+
+// The other half of that: the driver waits for the timer.
+func TestDriverWakesAfterTheCommitDelay(t *testing.T) {
+	fired := make(chan time.Time, 1)
+	d := &driver{barrier: new(barrier), proposer: &proposer{delay: &time.Timer{C: fired}}, closed: true}
+	d.tasks.ctx, d.tasks.cancel = context.WithCancel(t.Context())
+	d.tasks.running.Go(d.propose)
+	defer d.tasks.running.Wait()
+	defer d.tasks.cancel()
+
+	for range 2 {
+		fired <- time.Time{}
+		testkit.Eventually(t, "the driver to wake", func() bool { return len(fired) == 0 })
+	}
+}

@@ -1,0 +1,120 @@
+package member
+
+import (
+	"errors"
+	"path/filepath"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/config"
+	"sigrun/internal/exec/state"
+	"sigrun/internal/persist"
+	"sigrun/internal/quorum"
+	"sigrun/internal/quorum/wal"
+	"sigrun/internal/sys/logs"
+)
+
+const (
+	// folderPatience is how long a shutdown waits to hear whether the folder is there. Its disk may hang.
+	folderPatience = time.Second
+	// rescuePoll is how often a shutdown that waits for the rescue looks for a reason to stop waiting.
+	rescuePoll = 50 * time.Millisecond
+)
+
+var (
+	errScriptIsBusy = errors.New("a script is busy")
+	errInterrupted  = errors.New("the save was interrupted")
+)
+
+// Rescue precedes a shutdown. A member whose folder is gone saves its data to quorum.RescueFile. Rescue returns an
+// error only if that fails, and the member may have the last copy. It waits for another save, but not for a busy
+// script, and only until interrupted returns true. The caller holds no gate.
+func (m *Member) Rescue(interrupted func() bool) error {
+	d := m.governing()
+	if d == nil || !folderIsGone(d.log) {
+		return nil
+	}
+	err := rescuer{d, interrupted}.save()
+	if err == nil {
+		return nil
+	}
+	d.Engine.Logf(logs.Warning, "This member has lost its folder, and cannot save its data to %s: %v",
+		quorum.RescueFile, err)
+	if status, _ := m.Status(); majorityHasTheData(&status.Status) {
+		return nil
+	}
+	return err
+}
+
+// folderIsGone looks now, because whoever has removed the folder may ask for the shutdown at once.
+func folderIsGone(log *wal.Log) bool {
+	checked := make(chan struct{})
+	go func() {
+		defer close(checked)
+		log.CheckFolder()
+	}()
+	timer := clock.NewTimer(folderPatience)
+	defer timer.Stop()
+	select {
+	case <-checked:
+	case <-timer.C:
+	}
+	return log.Vanished()
+}
+
+// rescuer waits for the node's rescue on behalf of a shutdown.
+type rescuer struct {
+	d           *driver
+	interrupted func() bool
+}
+
+// save tries until no other save is in the way.
+func (r rescuer) save() error {
+	err := r.try()
+	for errors.Is(err, persist.ErrSaving) || errors.Is(err, persist.ErrBusy) {
+		clock.Sleep(busyRetry)
+		err = r.try()
+	}
+	return err
+}
+
+func (r rescuer) try() error {
+	d := r.d
+	outcome := make(chan error, 1)
+	poll := clock.NewTicker(rescuePoll)
+	defer poll.Stop()
+	d.step(func(n *quorum.Node) { n.Rescue(func(err error) { outcome <- err }) })
+	for !r.interrupted() && d.tasks.ctx.Err() == nil {
+		select {
+		case err := <-outcome:
+			return err
+		case <-poll.C:
+		}
+		if d.Engine.State.Any(state.Busy) {
+			return errScriptIsBusy
+		}
+	}
+	return errInterrupted
+}
+
+// majorityHasTheData reports whether a leader vouches for the disks of most voters. A removed folder counts as full.
+func majorityHasTheData(s *quorum.Status) bool {
+	sound := 0
+	for _, m := range s.Members {
+		if m.Voter && m.Up && !m.DiskFull {
+			sound++
+		}
+	}
+	return s.Served && sound > s.Voters/2
+}
+
+// warnOfRescuedData tells the operator about a rescued file, which may have writes that the group lacks.
+func (d *driver) warnOfRescuedData() {
+	path := filepath.Join(d.Engine.Config.String(config.Dir), quorum.RescueFile)
+	if _, err := d.FS.Stat(path); err != nil {
+		return
+	}
+	d.Engine.Logf(logs.Warning, "This member saved %s after it had lost its folder. The server does not load it. "+
+		"If the group lacks those data, stop all members, move their folders quorum away, make that file the RDB "+
+		"file of the first of quorum-members, and start all. Otherwise delete it.", path)
+}
