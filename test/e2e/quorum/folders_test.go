@@ -53,6 +53,20 @@ func TestRemovedFoldersAreNoticed(t *testing.T) {
 	leader.Do("SAVE")
 }
 
+// A removed folder counts as a full disk.
+func TestDisksThatFailBeforeExecRefuseTheWholeTransaction(t *testing.T) {
+	g := startThree(t)
+	leader := g.Leader()
+	leader.Public.Do("MULTI")
+	leader.Public.Expect("+QUEUED", "SET", "k", "v")
+	for _, m := range g.Followers() {
+		removeFolder(t, m)
+	}
+	leader.AwaitReply("PING", "-MISCONF")
+	leader.Public.Expect("-EXECABORT Transaction discarded because of: MISCONF", "EXEC")
+	leader.Expect(":0", "EXISTS", "k")
+}
+
 // No leader will ever decide on the last effects, so the data stay hidden from SAVE.
 func TestDeposedLeaderRescuesTheLastCopy(t *testing.T) {
 	g := startThree(t, "quorum-timeout 6000")

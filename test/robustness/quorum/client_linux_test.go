@@ -184,8 +184,16 @@ func (c *client) stateOf(replies []testkit.Reply) ledger.State {
 	if first < 0 {
 		return ledger.Acked
 	}
-	if code, _, _ := strings.Cut(replies[first].Text, " "); !slices.Contains(c.round.refusals, code) {
+	if !slices.Contains(c.round.refusals, causeOf(replies[first])) {
 		c.round.blame(wrong, "the replies %v", replies)
 	}
 	return ledger.Refused
+}
+
+// causeOf returns the code of the error that has refused a request. If the cause arises after a transaction's commands
+// were queued, only EXEC is refused. As in Valkey, its reply then wraps that error.
+func causeOf(refusal testkit.Reply) string {
+	cause := strings.TrimPrefix(refusal.Text, "EXECABORT Transaction discarded because of: ")
+	code, _, _ := strings.Cut(cause, " ")
+	return code
 }
