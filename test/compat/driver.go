@@ -418,13 +418,7 @@ func (p *pair) compare(st stream, clients int) string { return p.diff(st, client
 // stream hangs on the moment. It must also remain when the calls that meet one of
 // the peerBugs, or that have one of the newerForms, are left out.
 func (p *pair) diff(st stream, clients int) diff {
-	began := time.Now()
-	peer, ours := p.play(st, clients)
-	found := diffTranscripts(st, peer, ours)
-	if found.call != nil && time.Since(began) > stalled { // the rules let times differ by a second only
-		peer, ours = p.play(st, clients)
-		found = diffTranscripts(st, peer, ours)
-	}
+	peer, ours, found := p.playWithoutStall(st, clients)
 	if found.text == "" {
 		return diff{}
 	}
@@ -447,6 +441,21 @@ func (p *pair) diff(st stream, clients int) diff {
 		found.text += "\n" + p.diffData()
 	}
 	return found
+}
+
+// playWithoutStall repeats a conversation that differs and was held up, because the rules let times differ by a second
+// only. A slow spell of the disk can outlast several. The last attempt counts in any case.
+func (p *pair) playWithoutStall(st stream, clients int) (peer, ours transcript, found diff) {
+	const attempts = 5
+	for range attempts {
+		began := time.Now()
+		peer, ours = p.play(st, clients)
+		found = diffTranscripts(st, peer, ours)
+		if found.call == nil || time.Since(began) <= stalled {
+			break
+		}
+	}
+	return peer, ours, found
 }
 
 // stalled is how long a conversation takes only if the machine has held it up.

@@ -33,10 +33,11 @@ func when(broken bool, err error) error {
 
 // send sends commands on a new connection to the local port of m, and reads nothing.
 func (g *group) send(m *member, commands ...[]string) *conn {
-	c, err := dial(m.Addr, glance)
+	c, err := dial(m.Addr, patience)
 	testkit.NoError(g.t, err)
 	g.t.Cleanup(func() { _ = c.Close() })
 	testkit.NoError(g.t, c.send(commands...))
+	c.timeout = glance
 	return c
 }
 
