@@ -165,23 +165,6 @@ func (d directory) removeAll(names []string, unwanted func(name string) bool) er
 	return nil
 }
 
-func (d directory) removeSnapshot(ref snapshotRef) error {
-	if ref.index == 0 {
-		return nil
-	}
-	return d.remove(snapshotFiles.name(ref.number))
-}
-
-// removeSegments deletes the segments in [from, to).
-func (d directory) removeSegments(from, to uint64) error {
-	for segment := from; segment < to; segment++ {
-		if err := d.remove(segmentFiles.name(segment)); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 func (d directory) damage(name string, offset int64, reason string) error {
 	return &DamageError{Path: d.path(name), Offset: offset, Reason: reason}
 }

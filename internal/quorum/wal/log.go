@@ -24,6 +24,9 @@ type Options struct {
 	Dir         string
 	SegmentSize int64 // in bytes; 0 means 8 MB. A segment grows if a single Append needs more.
 	CacheSize   int   // bytes of recent entries in memory; 0 means 8 MB
+	// Background, unless nil, runs the deletion of obsolete files soon, on any goroutine. It must not block. An error
+	// of work does the log no harm. With nil, the writer deletes the files itself.
+	Background func(work func() error)
 }
 
 // Identity says whose log it is. The zero value means that there is no log.
@@ -55,10 +58,11 @@ type Snapshot struct {
 // returns when its result is durable and visible. One other goroutine may call Upkeep. All other methods are for any
 // goroutine, and never wait for the writer's I/O.
 type Log struct {
-	dir     directory
-	readDir directory // dir, with Options.ReadFS
-	mark    mark
-	spare   spare
+	dir      directory
+	readDir  directory // dir, with Options.ReadFS
+	mark     mark
+	spare    spare
+	obsolete obsolete
 
 	// These belong to the writer.
 	unlock  func()
@@ -102,7 +106,7 @@ func (l *Log) Close() error {
 
 func (l *Log) closeFiles() error {
 	l.spare.stop()
-	return errors.Join(l.mark.close(), l.tail.close())
+	return errors.Join(l.obsolete.deleteAll(), l.mark.close(), l.tail.close())
 }
 
 // install shows readers another log.

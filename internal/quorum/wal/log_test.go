@@ -193,6 +193,23 @@ func TestSetAsideKeepsOneCopy(t *testing.T) {
 	recovered(t, "without the copy", mem.Clone(), model{belonged: true})
 }
 
+// After SetAside, the numbers of the segments begin again.
+func TestLateDeletionSparesTheNextLog(t *testing.T) {
+	mem := vfs.NewMem()
+	var pending []func() error
+	o := options(mem)
+	o.Background = func(work func() error) { pending = append(pending, work) }
+	l := create(t, o)
+	must(t, l.Restart(testID, State{}, nil))
+	if len(pending) != 1 {
+		t.Fatalf("%d deletions are pending", len(pending))
+	}
+	must(t, l.SetAside())
+	must(t, l.Restart(testID, State{}, nil))
+	must(t, pending[0]())
+	readFile(t, mem, segmentFiles.name(1))
+}
+
 func TestOpenSnapshotOutlivesItsReplacement(t *testing.T) {
 	mem, _, _ := sample(t)
 	l := open(t, mem)

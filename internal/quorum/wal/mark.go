@@ -74,7 +74,8 @@ type mark struct {
 	full     atomic.Bool // the last write found the disk full
 	unlinked atomic.Bool // at the last checkLinked
 
-	syncMu sync.Mutex // held during a sync; taken before mu
+	syncMu sync.Mutex // held during a sync; taken before linkMu and mu
+	linkMu sync.Mutex // held during checkLinked, which must not wait for a sync; taken before mu
 
 	mu                      sync.Mutex
 	file                    vfs.File     // nil without a log
@@ -136,8 +137,8 @@ func (m *mark) openFile() vfs.FileInfo {
 // checkLinked returns an ErrNoSpace if the file is open, but no longer in dir. A copy in its place does not count,
 // because the log would go on writing to the files that it has open.
 func (m *mark) checkLinked(dir directory) error {
-	m.syncMu.Lock() // the file is closed before the log itself moves it
-	defer m.syncMu.Unlock()
+	m.linkMu.Lock() // the file is closed before the log itself moves it
+	defer m.linkMu.Unlock()
 	opened := m.openFile()
 	if opened == nil {
 		return nil
@@ -212,6 +213,8 @@ func (m *mark) syncUnlocked() error {
 func (m *mark) close() error {
 	m.syncMu.Lock()
 	defer m.syncMu.Unlock()
+	m.linkMu.Lock()
+	defer m.linkMu.Unlock()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	f := m.file

@@ -23,8 +23,9 @@ func Open(o Options) (*Log, error) {
 	}
 	l := &Log{
 		dir: dir, readDir: directory{cmp.Or(o.ReadFS, o.FS), o.Dir}, unlock: unlock, contents: emptyContents(),
-		spare: spare{dir: dir, size: cmp.Or(o.SegmentSize, defaultSegmentSize)},
-		cache: cache{limit: cmp.Or(o.CacheSize, defaultCacheSize)},
+		spare:    spare{dir: dir, size: cmp.Or(o.SegmentSize, defaultSegmentSize)},
+		cache:    cache{limit: cmp.Or(o.CacheSize, defaultCacheSize)},
+		obsolete: obsolete{dir: dir, background: o.Background},
 	}
 	err = l.recover()
 	if err == nil {

@@ -157,10 +157,8 @@ func (l *Log) restart(id Identity, st State, s *Staged) error {
 	if err := l.syncMark(); err != nil {
 		return err
 	}
-	if err := l.dir.removeSegments(old.firstSegment, old.firstSegment+uint64(len(old.bases))); err != nil {
-		return err
-	}
-	return l.dir.removeSnapshot(old.snapshot)
+	oldSegments := segmentNames(old.firstSegment, old.firstSegment+uint64(len(old.bases)))
+	return l.obsolete.add(append(oldSegments, snapshotNames(old.snapshot)...))
 }
 
 // syncMark durably moves the mark to the end of the log. If the disk is full, it leaves that to Upkeep.
@@ -192,7 +190,7 @@ func (l *Log) adopt(s *Staged) error {
 	if s.handOver(err) != nil {
 		return err
 	}
-	return l.dir.removeSnapshot(old)
+	return l.obsolete.add(snapshotNames(old))
 }
 
 // Compact deletes the segments that hold only entries up to index, and up to the snapshot's index. The last segment
@@ -215,7 +213,7 @@ func (l *Log) Compact(index uint64) error {
 	l.contents.dropBefore(after.first)
 	l.cache.dropThrough(l.contents.index.base)
 	l.mu.Unlock()
-	return l.dir.removeSegments(before.first, after.first)
+	return l.obsolete.add(segmentNames(before.first, after.first))
 }
 
 // noteSpace keeps the outcome of a write for LowOnSpace, and returns it.
