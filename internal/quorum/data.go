@@ -49,7 +49,10 @@ type data struct {
 	tenure     *tenure // whose commands have run, until the state is clean or unloaded again
 }
 
-// loaded reports whether the member could lead soon.
+// canServe reports whether the member could lead soon.
+func (d *data) canServe() bool { return d.loaded() && !d.n.cfg.Facts().Stopping }
+
+// loaded reports whether the data have caught up since they were last loaded.
 func (d *data) loaded() bool { return d.caughtUp && !d.discarded }
 
 // isConfigured reports whether the committed settings and users, if there are any, are in effect.

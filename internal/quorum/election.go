@@ -10,7 +10,7 @@ const (
 	rankDelay = 40 * time.Millisecond
 	// firstRetry is the least time before a second campaign. It doubles up to the timeout, for slow disks.
 	firstRetry = 100 * time.Millisecond
-	// loadingDelay is how many timeouts later than the others a member without data stands for election.
+	// loadingDelay is how many timeouts later than the others a member stands for election if it cannot serve.
 	loadingDelay = 2
 )
 
@@ -84,7 +84,7 @@ func (e *election) advance() {
 		e.expire()
 		return
 	}
-	leavesItToOthers := !n.data.loaded() && n.now < e.lostAt+loadingDelay*n.cfg.Timeout && !e.alone()
+	leavesItToOthers := !n.data.canServe() && n.now < e.lostAt+loadingDelay*n.cfg.Timeout && !e.alone()
 	if leavesItToOthers {
 		return
 	}

@@ -190,14 +190,14 @@ func (fs *followers) heardSince(since time.Duration) bool {
 	})
 }
 
-// caughtUp reports whether a member is up and loaded, and has the recent entries.
+// caughtUp reports whether a member is up, could serve, and has the recent entries.
 func (fs *followers) caughtUp(m Member) bool {
 	n := fs.t.n
 	if m.ID == n.id {
-		return n.data.loaded()
+		return n.data.canServe()
 	}
 	f := fs.of(m.ID)
-	return fs.up(m) && f.report.Loaded && f.match >= max(fs.recent[0], n.committed.meta.Index, 1)
+	return fs.up(m) && f.report.canServe() && f.match >= max(fs.recent[0], n.committed.meta.Index, 1)
 }
 
 // settled is caughtUp for a member that also knows the present members, and will after a restart. Until then, the loss
@@ -216,6 +216,21 @@ func (fs *followers) holdsUpCommit(m Member) bool {
 	t, f := fs.t, fs.of(m.ID)
 	lacksNext := f != nil && t.commit < t.lastIndex && f.match <= t.commit
 	return lacksNext && t.stuckFor() >= t.n.cfg.Timeout
+}
+
+// keepsUp reports whether a member's data are so close to its log that no write would have to wait for them.
+func (fs *followers) keepsUp(m Member) bool {
+	f := fs.of(m.ID)
+	return f == nil || f.report.Backlog < fs.t.n.cfg.MaxBehind
+}
+
+// anyVoterReceives reports whether a snapshot is on its way to a voter that is up.
+func (fs *followers) anyVoterReceives() bool {
+	receiving, _ := fs.t.n.committed.meta.voters(func(m Member) bool {
+		f := fs.of(m.ID)
+		return f != nil && f.sending && fs.up(m)
+	})
+	return receiving > 0
 }
 
 // hasRoom reports whether a member's disk is not known to be full.
@@ -237,7 +252,7 @@ func (fs *followers) disksFull() bool {
 // allBehind reports whether some follower is applying, and none keeps up. A failover would then take long.
 func (fs *followers) allBehind() (behind bool) {
 	for _, f := range fs.all {
-		if f.silent || !f.report.Loaded {
+		if f.silent || !f.report.canServe() {
 			continue
 		}
 		if f.report.Backlog < fs.t.n.cfg.MaxBehind {

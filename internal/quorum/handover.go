@@ -83,6 +83,8 @@ func (t *tenure) handOverIfUnfit() {
 	n := t.n
 	leftBehind := t.commit > n.committed.index // the others' disks work
 	switch {
+	case n.cfg.Facts().Stopping:
+		_ = t.handOver(Addr{}, "it shuts down")
 	case n.log.Vanished():
 		_ = t.handOver(Addr{}, "its folder has been removed")
 	case n.log.LowOnSpace():

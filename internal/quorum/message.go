@@ -26,6 +26,8 @@ type Facts struct {
 	Wall        int64 // the wall clock, in Unix milliseconds
 	LocalPort   int   `json:",omitempty"`
 	HasReplicas bool  `json:",omitempty"` // ordinary replicas follow it
+	// Stopping says that it shuts down. It votes and stores entries during its last save, but runs no commands.
+	Stopping bool `json:",omitempty"`
 	// Users is a digest of its users with their passwords and rules, or "" if they are not known yet.
 	Users string `json:",omitempty"`
 }
@@ -47,6 +49,9 @@ type Report struct {
 	Serving bool           `json:",omitempty"`
 	Members []MemberStatus `json:",omitempty"`
 }
+
+// canServe is the member's data.canServe.
+func (r *Report) canServe() bool { return r.Loaded && !r.Stopping }
 
 // Hello is a server's answer to a probe.
 type Hello struct {

@@ -53,9 +53,10 @@ func (s *snapshots) beat() {
 	n.compaction.beat()
 }
 
-func (s *snapshots) busy() bool {
-	return s.taking || s.own != nil || s.adopting || s.n.now < s.retryAt
-}
+// inProgress reports whether a snapshot has begun, and is not the log's yet.
+func (s *snapshots) inProgress() bool { return s.taking || s.own != nil || s.adopting }
+
+func (s *snapshots) busy() bool { return s.inProgress() || s.n.now < s.retryAt }
 
 func (s *snapshots) mayTake() bool {
 	d := &s.n.data
@@ -65,7 +66,8 @@ func (s *snapshots) mayTake() bool {
 
 func (s *snapshots) due() bool {
 	log := s.n.log
-	growth, size := log.Growth(), log.Snapshot().Size
+	growth := log.Growth() - log.SizeAfter(s.n.data.applied.index) // a snapshot replaces only what is applied
+	size := log.Snapshot().Size
 	wouldMakeRoom := log.LowOnSpace() && growth > 2*size
 	return s.asked || wouldMakeRoom || s.n.cfg.SnapshotDue(growth, size)
 }

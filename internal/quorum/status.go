@@ -108,7 +108,7 @@ func (n *Node) Status() Status {
 	meta := n.committed.meta
 	s := Status{
 		Group: n.group, Term: n.raft.term(), Level: meta.Level, CommitOffset: n.committed.end,
-		Problem: n.discovery.firstProblem(), Snapshotting: n.snapshots.taking,
+		Problem: n.discovery.firstProblem(), Snapshotting: n.snapshots.inProgress(),
 		Standalone: n.cfg.Serving && n.group == "" && n.founding == nil && !n.discovery.belonged(),
 	}
 	if n.raft != nil {
@@ -170,7 +170,7 @@ func (fs *followers) statuses() (all []MemberStatus) {
 	n, released := fs.t.n, fs.t.effects.released
 	for _, m := range n.committed.meta.Members {
 		s := MemberStatus{Member: m, Role: RoleDown, Lag: released, LastSeen: -1}
-		s.Up = fs.settled(m) && !fs.holdsUpCommit(m)
+		s.Up = fs.settled(m) && fs.keepsUp(m) && !fs.holdsUpCommit(m)
 		s.DiskFull = !fs.hasRoom(m)
 		switch f := fs.of(m.ID); {
 		case m.ID == n.id:

@@ -177,9 +177,10 @@ const (
 func (t *tenure) stepDownIfStuck() {
 	n, full := t.n, t.followers.disksFull()
 	waitsForDisks := t.serving && (t.commit < t.lastIndex || t.disksBehind())
-	mayGetRoom := full && n.snapshots.makesRoom() // stepping down would spoil that snapshot
+	mayGetRoom := full && n.snapshots.makesRoom()          // stepping down would spoil that snapshot
+	mayGetVoter := !full && t.followers.anyVoterReceives() // and it would end that transfer
 	switch {
-	case !waitsForDisks, mayGetRoom:
+	case !waitsForDisks, mayGetRoom, mayGetVoter:
 		t.unstuckAt = n.now
 	case full && t.stuckFor() >= fullDiskTimeouts*n.cfg.Timeout:
 		n.warnf("A write cannot be committed, because too many members have no room for it. This member steps down.")

@@ -138,6 +138,10 @@ func (s *stopper) leaveGroup(o servercmd.ShutdownOptions) error {
 	if s.engine.State.Any(state.Busy) { // a handover would wait for the script
 		return s.end(s.announceExit)
 	}
+	return s.endingBusyScripts(func() error { return s.handOverAndEnd(o) })
+}
+
+func (s *stopper) handOverAndEnd(o servercmd.ShutdownOptions) error {
 	s.group.HandOver()
 	o.Force = true
 	if o.Save && s.engine.State.Any(state.Loading) {
@@ -317,8 +321,13 @@ func (s *stopper) saveLast(save bool) (err error) {
 var errScriptAborted = errors.New("no snapshot was saved: a script had to be aborted halfway")
 
 func (s *stopper) close(save bool) error {
+	return s.endingBusyScripts(func() error { return s.closeInTurn(save) })
+}
+
+// endingBusyScripts runs a shutdown that cannot be cancelled, and ends any script that is or becomes busy meanwhile.
+func (s *stopper) endingBusyScripts(shutDown func() error) error {
 	closed := make(chan error, 1)
-	go func() { closed <- s.closeInTurn(save) }()
+	go func() { closed <- shutDown() }()
 	poll := clock.NewTicker(reloadPoll)
 	defer poll.Stop()
 	for {
@@ -327,7 +336,7 @@ func (s *stopper) close(save bool) error {
 			return err
 		case <-poll.C:
 			if s.engine.State.Any(state.Busy) {
-				s.endScripts() // a save may be waiting for one that never ends
+				s.endScripts() // a handover or a save may be waiting for one that never ends
 			}
 		}
 	}

@@ -44,6 +44,7 @@ type driver struct {
 type tasks struct {
 	ctx       context.Context // ends when the driver closes
 	cancel    context.CancelFunc
+	halted    chan struct{} // closed by driver.halt
 	running   sync.WaitGroup
 	writes    chan quorum.Write
 	lines     *callQueue    // for the server's log
@@ -261,6 +262,15 @@ func (d *driver) keepLog() {
 			d.requestUpkeep()
 		}
 	}
+}
+
+// deleteInBackground is wal.Options.Background.
+func (d *driver) deleteInBackground(work func() error) {
+	d.tasks.running.Go(func() {
+		if err := work(); err != nil {
+			d.Engine.Logf(logs.Warning, "Can't delete files that the group's log no longer needs: %v", err)
+		}
+	})
 }
 
 func (d *driver) probe(addr quorum.Addr) {

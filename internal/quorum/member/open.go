@@ -42,6 +42,7 @@ func newDriver(o *Options, files persist.Group, from origin) (*driver, error) {
 	logOptions := o.logOptions()
 	logOptions.FS = vfs.Patient{FS: o.FS, Context: d.tasks.ctx}
 	logOptions.ReadFS = o.FS // steps read entries, and the loops that could free a descriptor may be waiting for a step
+	logOptions.Background = d.deleteInBackground
 	var damage error
 	d.log, damage = wal.Open(logOptions)
 	if d.log == nil {
@@ -74,6 +75,7 @@ func (d *driver) nodeConfig(members []quorum.Addr, from origin) quorum.Config {
 				Wall:        clock.Millis(d.Engine.Clock),
 				LocalPort:   int(cfg.Int(config.QuorumLocalPort)),
 				HasReplicas: d.Engine.Sessions.Counts.Replicas.Load() > 0,
+				Stopping:    d.barrier.stopping.Load(),
 				Users:       d.sharing.usersDigest(),
 			}
 		},
@@ -82,6 +84,7 @@ func (d *driver) nodeConfig(members []quorum.Addr, from origin) quorum.Config {
 }
 
 func (d *driver) connectParts(files persist.Group) {
+	d.tasks.halted = make(chan struct{})
 	d.tasks.writes = make(chan quorum.Write, 1)
 	d.tasks.lines, d.tasks.news = newCallQueue(maxLogLines), newCallQueue(math.MaxInt)
 	d.tasks.wakeup, d.tasks.upkeep = peer.NewSignal(), peer.NewSignal()
@@ -189,6 +192,9 @@ func (d *driver) abandon() bool {
 // halt makes no further steps.
 func (d *driver) halt() {
 	d.mu.Lock()
+	if !d.closed {
+		close(d.tasks.halted)
+	}
 	d.closed = true
 	d.proposer.stop()
 	d.mu.Unlock()

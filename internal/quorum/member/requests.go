@@ -72,14 +72,15 @@ func (d *driver) suspend(c *command.Ctx) (answer func(reply string, err error)) 
 }
 
 // HandOver precedes a shutdown. A leader makes another member its successor, and waits for that for a few timeouts at
-// most. From then on, no save waits long for a commit. The caller holds no gate.
+// most. From then on, the member avoids the lead, relays no new clients, and lets no save wait long for a commit. The
+// caller holds no gate.
 func (m *Member) HandOver() {
 	const timeouts = 3
 	d := m.governing()
 	if d == nil {
 		return
 	}
-	d.barrier.stopping.Store(true)
+	d.router.StopRelaying()
 	outcome := make(chan error, 2)
 	ended := func(err error) { outcome <- err }
 	refused := func(err error) {
@@ -87,21 +88,17 @@ func (m *Member) HandOver() {
 			outcome <- err
 		}
 	}
-	halted := true
 	d.step(func(n *quorum.Node) {
-		halted = false
+		d.barrier.stopping.Store(true) // no earlier, or the node could hand over without telling us
 		n.HandOver(quorum.Addr{}, refused, ended)
 	})
-	if halted {
-		return
-	}
 	timer := clock.NewTimer(timeouts * d.tasks.timeout)
 	defer timer.Stop()
 	select {
 	case err := <-outcome:
 		d.handedOver(err)
 	case <-timer.C:
-	case <-d.tasks.ctx.Done():
+	case <-d.tasks.halted:
 	}
 }
 

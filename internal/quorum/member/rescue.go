@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// folderPatience is how long a shutdown waits to hear whether the folder is there. Its disk may hang.
+	// folderPatience is the least time that a shutdown waits to hear whether the folder is there. Its disk may hang.
 	folderPatience = time.Second
 	// rescuePoll is how often a shutdown that waits for the rescue looks for a reason to stop waiting.
 	rescuePoll = 50 * time.Millisecond
@@ -31,7 +31,7 @@ var (
 // script, and only until interrupted returns true. The caller holds no gate.
 func (m *Member) Rescue(interrupted func() bool) error {
 	d := m.governing()
-	if d == nil || !folderIsGone(d.log) {
+	if d == nil || !folderIsGone(d.log, max(folderPatience, d.tasks.timeout)) {
 		return nil
 	}
 	err := rescuer{d, interrupted}.save()
@@ -47,13 +47,13 @@ func (m *Member) Rescue(interrupted func() bool) error {
 }
 
 // folderIsGone looks now, because whoever has removed the folder may ask for the shutdown at once.
-func folderIsGone(log *wal.Log) bool {
+func folderIsGone(log *wal.Log, patience time.Duration) bool {
 	checked := make(chan struct{})
 	go func() {
 		defer close(checked)
 		log.CheckFolder()
 	}()
-	timer := clock.NewTimer(folderPatience)
+	timer := clock.NewTimer(patience)
 	defer timer.Stop()
 	select {
 	case <-checked:

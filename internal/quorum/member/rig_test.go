@@ -1,6 +1,7 @@
 package member_test
 
 import (
+	"context"
 	"fmt"
 	"net"
 	"os"
@@ -38,6 +39,7 @@ type machine struct {
 	syncs   sync.RWMutex // each sync of a segment takes it, to read
 	exited  atomic.Bool  // the server has asked to exit
 	syncErr atomic.Pointer[error]
+	stall   atomic.Pointer[stall]
 
 	mu  sync.Mutex
 	log strings.Builder
@@ -111,6 +113,10 @@ func crash(s *server.Server) {
 }
 
 func (m *machine) inject(op vfs.Op) (fault vfs.Fault) {
+	if s := m.stall.Load(); s != nil && s.holds(op) {
+		s.begun.Store(true)
+		<-s.ended
+	}
 	if op.Kind != vfs.OpSync || !strings.HasSuffix(op.Path, ".wal") {
 		return fault
 	}
@@ -128,6 +134,28 @@ func (m *machine) hangDisk() (resume func()) {
 	resume = sync.OnceFunc(m.syncs.Unlock)
 	m.t.Cleanup(resume)
 	return resume
+}
+
+// stall holds up one kind of operation, on the files whose names have a prefix.
+type stall struct {
+	kind   vfs.OpKind
+	prefix string
+	begun  atomic.Bool // such an operation has come
+	ended  chan struct{}
+	end    func()
+}
+
+func (s *stall) holds(op vfs.Op) bool {
+	return op.Kind == s.kind && strings.HasPrefix(filepath.Base(op.Path), s.prefix)
+}
+
+// stallOn makes a stall, which ends with the test at the latest.
+func (m *machine) stallOn(kind vfs.OpKind, prefix string) *stall {
+	s := &stall{kind: kind, prefix: prefix, ended: make(chan struct{})}
+	s.end = sync.OnceFunc(func() { close(s.ended) })
+	context.AfterFunc(m.t.Context(), s.end)
+	m.stall.Store(s)
+	return s
 }
 
 func (m *machine) status() member.Status {

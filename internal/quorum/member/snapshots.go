@@ -96,11 +96,30 @@ func (s snapshots) receive(t quorum.Transfer, size int64, open func() io.Reader)
 	if !wanted {
 		return errUnwanted
 	}
-	staged, err := d.log.Receive(open(), size)
+	staged, err := d.log.Receive(download{d, t, open()}, size)
 	if err != nil {
 		d.Engine.ClientLog.Logf(logs.Warning, "Can't store the snapshot from %s: %v", t.FromAddr, err)
 		return err
 	}
 	d.step(func(n *quorum.Node) { n.SnapshotReceived(t, staged) })
 	return nil
+}
+
+// download reads a snapshot for as long as the node wants it. A new leader sends its own, which needs the link and the
+// room on the disk.
+type download struct {
+	d        *driver
+	transfer quorum.Transfer
+	from     io.Reader
+}
+
+// Read implements io.Reader.
+func (dl download) Read(b []byte) (int, error) {
+	dl.d.mu.Lock()
+	wanted := dl.d.node.WantsSnapshot(dl.transfer)
+	dl.d.mu.Unlock()
+	if !wanted {
+		return 0, errUnwanted
+	}
+	return dl.from.Read(b)
 }

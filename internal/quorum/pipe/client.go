@@ -116,6 +116,8 @@ func (c *client) try(v *view) outcome {
 		return refused
 	case !v.relays():
 		return undecided
+	case c.r.stopping.Load():
+		return dropped
 	}
 
 	// The handshake is put off until now, because the server serves a connection best if it has made that itself.

@@ -77,7 +77,8 @@ type Router struct {
 	strangers     peer.Pending
 	refusals      peer.Pending
 
-	view atomic.Pointer[view]
+	view     atomic.Pointer[view]
+	stopping atomic.Bool // see StopRelaying
 
 	ctx    context.Context // ends when Close stops waiting, which closes all sockets
 	cancel context.CancelFunc
@@ -217,6 +218,10 @@ func (r *Router) enter() bool {
 	r.tasks.Add(1)
 	return true
 }
+
+// StopRelaying precedes Close. Open pipes go on, but a client that would need a new one is closed, and can try another
+// member. Close could otherwise cut off the replies to its first commands.
+func (r *Router) StopRelaying() { r.stopping.Store(true) }
 
 // Close closes all connections that the router owns, and waits for its goroutines. Pipes get a moment to deliver the
 // replies that are on their way. Later connections are closed at once.

@@ -35,6 +35,19 @@ func TestShutdownDuringAScriptCommitsNothingOfIt(t *testing.T) {
 	g.Leader().AwaitReply("EXISTS half seen", ":0")
 }
 
+// The signal comes before the script counts as busy, so the leader begins a handover, which waits for the script.
+func TestShutdownEndsAScriptThatBecomesBusy(t *testing.T) {
+	g := startThree(t, "busy-reply-threshold 2000")
+	leader := g.Leader()
+	const endless = "redis.call('SET', 'half', '1') redis.log(redis.LOG_WARNING, 'half written') while true do end"
+	leader.Dial().Send("EVAL", endless, "0")
+	leader.Process.WaitLog("half written")
+	if code := leader.Process.Stop(); code != 0 {
+		t.Errorf("the exit code is %d", code)
+	}
+	g.Leader().AwaitReply("EXISTS half", ":0")
+}
+
 func TestPauseDoesNotHoldAFollowerBack(t *testing.T) {
 	g := startThree(t)
 	follower := g.Followers()[0]
@@ -137,10 +150,9 @@ func TestShutdownDuringALoadReportsNoDamage(t *testing.T) {
 
 // Its memory may have the last copy, and it need not have a local port.
 func TestMemberWithoutALeaderSaves(t *testing.T) {
-	g := startThree(t, "quorum-timeout 500")
-	survivor := g.Members[2]
-	g.Members[0].Kill()
-	g.Members[1].Kill()
+	survivor := startSurvivor(t)
+	survivor.Kill()
+	survivor.Restart("quorum-timeout 500") // only now, or a stall could have made it a leader with hidden data
 	survivor.AwaitField("quorum_state", "no-leader")
 	survivor.Public.Reconnects = true
 	survivor.Public.AwaitReply("SAVE", "+OK")

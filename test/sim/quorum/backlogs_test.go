@@ -219,3 +219,55 @@ func TestFollowersApplyInBatchesUnderLoad(t *testing.T) {
 		g.idle = false
 	})
 }
+
+// A new term would begin the transfer again.
+func TestLeaderOutlastsTheTransferThatItsCommitNeeds(t *testing.T) {
+	playFormed(t, plainSettings(3), func(g *group) {
+		behind := g.leaveBehind()
+		leader, term := g.leader(), g.term()
+		g.net.transferTime = 40 * g.set.timeout
+		g.net.heal()
+		g.awaitEvent("Sending a snapshot")
+		for _, m := range g.others(leader) {
+			if m != behind {
+				m.kill(50 * g.set.timeout)
+			}
+		}
+		leader.proc.burst(1)
+		g.w.Advance(g.net.transferTime + 2*g.set.timeout)
+		g.expect(g.leader() == leader && g.term() == term, "the leader has stepped down")
+		g.awaitWrite(resumes, 5*g.set.timeout)
+		g.net.transferTime = 0
+	})
+}
+
+// Without the other follower, writes would wait for this one. So nobody must take the group for ready to spare that.
+func TestFollowerWithABacklogDegradesTheGroup(t *testing.T) {
+	playFormed(t, plainSettings(3), func(g *group) {
+		slow := g.follower().proc
+		slow.data.heldUntil = forever
+		g.fill(200)
+		g.w.Advance(3 * g.set.timeout)
+		state := g.leader().proc.node.Status().State
+		g.expect(state == quorum.StateDegraded, "the state is %s", state)
+		slow.data.heldUntil = 0
+	})
+}
+
+// Such a snapshot would shorten nothing, and slow the follower down further.
+func TestBacklogMakesNoSnapshotDue(t *testing.T) {
+	set := plainSettings(3)
+	set.snapshotEvery = 20_000
+	playFormed(t, set, func(g *group) {
+		slow := g.follower().proc
+		before := slow.log.Snapshot().Index
+		slow.data.heldUntil = forever
+		for slow.log.Growth() < set.snapshotEvery {
+			g.fill(200)
+		}
+		g.w.Advance(3 * g.set.timeout)
+		g.expect(slow.log.Snapshot().Index == before, "it has taken a snapshot")
+		slow.data.heldUntil = 0
+		g.await(asPlanned, patience, "a snapshot", func() bool { return slow.log.Snapshot().Index > before })
+	})
+}

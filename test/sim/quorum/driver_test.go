@@ -26,6 +26,7 @@ type process struct {
 	clockOrigin time.Duration
 	clockRate   time.Duration // per thousand
 	dead        bool
+	stopping    bool
 	pausedUntil time.Duration
 
 	inbox     []func()      // the events of the next step
@@ -64,6 +65,7 @@ func (p *process) open() {
 	files := newDiskView(p)
 	log, err := wal.Open(wal.Options{
 		FS: files, ReadFS: files.readFS(), Dir: logDir, SegmentSize: g.set.segmentSize, CacheSize: g.set.cacheSize,
+		Background: func(work func() error) { p.onDisk(func() { check(work()) }, func() {}) },
 	})
 	switch {
 	case p.dead:
@@ -92,7 +94,9 @@ func (p *process) config() quorum.Config {
 		Timeout: g.set.timeout, Layout: "databases 16", HasFiles: m.files != nil, Serving: m.serving,
 		Random: g.w.Rand, EntrySize: g.set.entrySize, MaxBehind: g.set.maxBehind,
 		Facts: func() quorum.Facts {
-			return quorum.Facts{Version: "1.0.0", Wall: g.w.Now().Milliseconds(), LocalPort: 7000 + m.index}
+			return quorum.Facts{
+				Version: "1.0.0", Wall: g.w.Now().Milliseconds(), LocalPort: 7000 + m.index, Stopping: p.stopping,
+			}
 		},
 		SnapshotDue: func(growth, _ int64) bool { return growth >= g.set.snapshotEvery },
 	}

@@ -21,6 +21,8 @@ var (
 type network struct {
 	g     *group
 	links [maxMachines][maxMachines]link // by sender and receiver
+	// transferTime is what a snapshot takes, besides the usual.
+	transferTime time.Duration
 	// tap, unless nil, sees each message that is sent.
 	tap func(from, to *machine, m quorum.Message)
 }
@@ -137,7 +139,7 @@ func (n *network) probe(from *process, to *machine) {
 
 func (n *network) sendSnapshot(from *process, to *machine, t quorum.Transfer) {
 	sent := func(err error) { from.node.SnapshotSent(t, err) }
-	from.after(n.g.w.UpTo(20*time.Millisecond), func() {
+	from.after(n.transferTime+n.g.w.UpTo(20*time.Millisecond), func() {
 		file, err := snapshotFile(from.log)
 		if err != nil {
 			from.post(func() { sent(err) })
