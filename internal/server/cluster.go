@@ -86,12 +86,14 @@ func (s *Server) Cluster() *bus.Service { return s.cluster }
 func (s *Server) Slots() *slots.Service { return s.slots.Service }
 
 // migrateOptions prepares the command MIGRATE. As in Valkey, it obeys tls-cluster even outside of a cluster.
-func (s *Server) migrateOptions() migratecmd.Options {
+func (s *Server) migrateOptions(outgoing *migratecmd.Outgoing) migratecmd.Options {
 	// The credentials do not exist yet, and bind-source-addr does not apply.
 	s.migrations.Dialer.TLS = func() (*tls.Config, error) {
 		return s.listeners.credentials.dialer(config.TLSCluster).TLS()
 	}
-	o := migratecmd.Options{Pool: &s.migrations, Wake: func() { s.engine.PollBlocked() }, Logf: s.opt.Logf}
+	o := migratecmd.Options{
+		Pool: &s.migrations, Outgoing: outgoing, Wake: func() { s.engine.PollBlocked() }, Logf: s.opt.Logf,
+	}
 	o.Confirm = func(c *command.Ctx) (func(func() bool) bool, error) { return s.group.Confirm(c) }
 	if s.opt.inCluster() {
 		o.HoldWrites = func(slot int) func() { return s.slots.Router.HoldWrites(slot) }

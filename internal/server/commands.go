@@ -39,6 +39,7 @@ import (
 func (b *builder) handlers() map[string]command.Handler {
 	s := b.s
 	all := map[string]command.Handler{}
+	outgoing := new(migratecmd.Outgoing)
 	for _, h := range []map[string]command.Handler{
 		exec.Handlers(),
 		clientcmd.Handlers(),
@@ -71,7 +72,7 @@ func (b *builder) handlers() map[string]command.Handler {
 		infocmd.Handlers(s),
 		statscmd.LatencyHandlers(),
 		statscmd.MemoryHandlers(func(done func()) { s.housekeeper.reclaimer.Purge(done) }, s),
-		migratecmd.Handlers(s.migrateOptions()),
+		migratecmd.Handlers(s.migrateOptions(outgoing)),
 		servercmd.Handlers(),
 		quorumcmd.Handlers(s),
 		replcmd.Handlers(s, func(c *command.Ctx, to *repl.Addr) error { return s.group.Failover(c, to) }),
@@ -85,6 +86,7 @@ func (b *builder) handlers() map[string]command.Handler {
 		return b.sentinelHandlers(all)
 	}
 	s.modules.addHandlers(all)
+	outgoing.Guard(all)
 	spread(s.core, all)
 	b.addGroupHandlers(all)
 	all["publish"] = replcmd.WrapPublish(s, all["publish"])

@@ -37,8 +37,9 @@ func TestSlotIsHeldUntilIndexesHaveDroppedTheKey(t *testing.T) {
 				Confirm: func(*command.Ctx) (func(func() bool) bool, error) {
 					return func(func() bool) bool { return true }, nil
 				},
-				Pool: pool,
-				Wake: func() { sent <- struct{}{} },
+				Pool:     pool,
+				Outgoing: new(migratecmd.Outgoing),
+				Wake:     func() { sent <- struct{}{} },
 				HoldWrites: func(int) func() {
 					steps = append(steps, "held")
 					return func() { steps = append(steps, "released") }

@@ -55,9 +55,10 @@ const (
 
 // Options are what MIGRATE needs from the server.
 type Options struct {
-	Pool *Pool
-	Wake func() // makes the loops look at their blocked clients
-	Logf func(level logs.Level, format string, args ...any)
+	Pool     *Pool
+	Outgoing *Outgoing
+	Wake     func() // makes the loops look at their blocked clients
+	Logf     func(level logs.Level, format string, args ...any)
 	// Confirm is called once the values are serialized, so that nothing is sent that a quorum group could take back or
 	// has since replaced. They are sent only if wait returns true. An error is the command's reply.
 	Confirm func(c *command.Ctx) (wait func(cancelled func() bool) bool, err error)
@@ -74,6 +75,7 @@ func Handlers(o Options) map[string]command.Handler {
 type job struct {
 	options Options
 	request request
+	db      int  // of the keys on this server
 	copy    bool // the option COPY
 	replace bool // the option REPLACE
 
@@ -104,6 +106,7 @@ func (o Options) migrate(c *command.Ctx) error {
 
 	inCluster := o.HoldWrites != nil
 	j := &job{options: o, request: request{asking: inCluster, compress: !c.Settings.Dump.Plain, logf: o.Logf}}
+	j.db = c.Tx.DB()
 	if err := j.parse(c); err != nil {
 		return err
 	}
@@ -261,6 +264,8 @@ func (j *job) send(now int64, confirmed func(cancelled func() bool) bool) {
 		r.large = r.large || mayExceedLimits(v.payload)
 	}
 
+	remove := j.options.Outgoing.add(j.db, r.items)
+	defer remove()
 	stored, err := j.options.Pool.store(j.ctx, r)
 	for n, i := range j.pending {
 		j.values[i].stored = stored[n]

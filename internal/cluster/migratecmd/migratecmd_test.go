@@ -152,6 +152,35 @@ func (f *target) migrate(c *testkit.Client, key string, timeout time.Duration) {
 	c.Send("MIGRATE", host, port, key, "0", fmt.Sprint(timeout.Milliseconds()))
 }
 
+// Valkey keeps the key too, because it cannot answer itself before the timeout.
+func TestMigrationToItselfKeepsTheKey(t *testing.T) {
+	s := testkit.StartSigrun(t)
+	c, port := s.Dial(t), strconv.Itoa(s.Port)
+	c.MustDo("SET", "k", "v")
+	if reply := c.Do("MIGRATE", "127.0.0.1", port, "k", "0", "60000", "REPLACE"); !reply.IsError() {
+		t.Errorf("the reply is %v", reply)
+	}
+	if got := c.Do("GET", "k"); got.Text != "v" {
+		t.Fatalf("the key is %v", got)
+	}
+
+	c.MustDo("RESTORE", "k", "0", c.MustDo("DUMP", "k").Text, "REPLACE")
+	c.MustDo("MIGRATE", "127.0.0.1", port, "k", "1", "60000", "REPLACE")
+	c.MustDo("SELECT", "1")
+	if got := c.Do("GET", "k"); got.Text != "v" {
+		t.Errorf("the other database has %v", got)
+	}
+}
+
+func TestOthersMayRestoreAKeyThatIsOnItsWay(t *testing.T) {
+	source := testkit.StartSigrun(t)
+	f, other := newTarget(t), source.Dial(t)
+	other.MustDo("MSET", "k", "old", "template", "new")
+	f.migrate(source.Dial(t), "k", time.Minute)
+	f.accept()
+	other.MustDo("RESTORE", "k", "0", other.MustDo("DUMP", "template").Text, "REPLACE")
+}
+
 // TestOthersGoOn checks that other clients are served while a target takes its time, and that what
 // they change is sent again.
 func TestOthersGoOn(t *testing.T) {

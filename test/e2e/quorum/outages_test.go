@@ -98,6 +98,15 @@ func TestMigrateSendsNothingOfItsOwnTransaction(t *testing.T) {
 	target.Expect("$1\r\nw", "GET", "k")
 }
 
+// A follower's port leads back to the leader.
+func TestMigrateToAnotherMemberKeepsTheKey(t *testing.T) {
+	g := startThree(t)
+	leader, port := g.Leader(), g.Followers()[0].Public.Port
+	leader.Do("SET", "k", "v")
+	leader.Expect("-ERR Target instance replied", "MIGRATE", harness.Host, port, "k", "0", "60000", "REPLACE")
+	leader.Expect("$1\r\nv", "GET", "k")
+}
+
 // A leader that was replaced without knowing would overwrite the target's key with an old value.
 func TestMigrateNeedsTheLease(t *testing.T) {
 	g := startThree(t, "quorum-lease no")
