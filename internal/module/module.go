@@ -78,6 +78,9 @@ type Env struct {
 	// The server builds these parts after its modules, so Start must not call the functions yet.
 	Engine func() *exec.Engine
 	Fanout func() *fanout.Service // nil outside of a cluster
+	// ShareSettings takes the place of Config.Set while Config.InGroup is true. It changes the settings on all members,
+	// and replies OK once that is committed. The command has locked all shards, and returns the error.
+	ShareSettings func(c *command.Ctx, pairs []config.Pair) error
 }
 
 // Memory is the state of a server's memory.

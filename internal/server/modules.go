@@ -9,6 +9,7 @@ import (
 	"sigrun/internal/cluster/fanout"
 	"sigrun/internal/command"
 	"sigrun/internal/command/gather"
+	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/state"
 	"sigrun/internal/module"
@@ -95,6 +96,8 @@ func moduleEnv(s *core, v *evictor, pool *budget.Pool, panics *contain.Panics) *
 		Account: s.host.Meter.AddModules,
 		Engine:  func() *exec.Engine { return s.engine },
 		Fanout:  func() *fanout.Service { return s.slots.fanout },
+
+		ShareSettings: func(c *command.Ctx, pairs []config.Pair) error { return s.group.ShareSettings(c, pairs) },
 	}
 }
 

@@ -23,6 +23,7 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/contain"
@@ -45,6 +46,8 @@ type Options struct {
 	// Account is told, on any goroutine, by how many resident bytes the definitions, dictionaries and cursors have
 	// grown or shrunk. It may be nil.
 	Account func(bytes int64)
+	// ShareSettings is module.Env.ShareSettings. It may be nil outside of a quorum group.
+	ShareSettings func(c *command.Ctx, pairs []config.Pair) error
 	// Slice is that of long queries. With the zero Slice, they pause whenever they look at the clock.
 	Slice Slice
 }

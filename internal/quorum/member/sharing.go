@@ -125,10 +125,29 @@ func (d *driver) setConfig(c *command.Ctx, plain command.Handler) error {
 	case local > 0:
 		return command.ReplyError("ERR CONFIG SET cannot mix settings of one machine with those that the group shares")
 	}
+	return d.sharing.shareSettings(c, pairs)
+}
+
+const errNestedChange = command.ReplyError("ERR A quorum group cannot change a setting inside a transaction or script")
+
+// ShareSettings is module.Env.ShareSettings. A server that is only about to found a group changes its own settings.
+func (m *Member) ShareSettings(c *command.Ctx, pairs []config.Pair) error {
+	if d := m.governing(); d != nil && !c.Replayed() {
+		return d.sharing.shareSettings(c, pairs)
+	}
+	if err := m.options.Engine.Config.Set(pairs, config.Caller{}); err != nil {
+		return command.ReplyError("ERR " + err.Error())
+	}
+	c.W.OK()
+	return nil
+}
+
+func (sh *sharing) shareSettings(c *command.Ctx, pairs []config.Pair) error {
+	if c.Nested() || exec.SessionOf(c).Conn == nil { // nobody could wait for the commit
+		return errNestedChange
+	}
 	caller := config.Caller{Local: exec.SessionOf(c).Local()}
-	return d.sharing.share(c, func() (*quorum.Shared, string, error) {
-		return d.sharing.previewSettings(pairs, caller)
-	})
+	return sh.share(c, func() (*quorum.Shared, string, error) { return sh.previewSettings(pairs, caller) })
 }
 
 func (sh *sharing) previewSettings(pairs []config.Pair, caller config.Caller) (*quorum.Shared, string, error) {
@@ -282,7 +301,10 @@ func (sh *sharing) applyUser(name string, rules []byte) error {
 		sh.deleteUser(name)
 		return nil
 	}
-	if old := e.ACL.Get(name); old != nil && old.Describe() != string(rules) {
+	switch old := e.ACL.Get(name); {
+	case old == nil:
+		e.Logf(logs.Notice, "The group has the user %q, which this member lacked. Only ACL DELUSER removes it.", name)
+	case old.Describe() != string(rules):
 		e.Logf(logs.Notice, "The group's rules for the user %q replace this member's.", name)
 	}
 	edit, err := e.ACL.Edit(name, append([]string{"reset"}, strings.Split(string(rules), " ")...))

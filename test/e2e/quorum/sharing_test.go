@@ -28,6 +28,20 @@ func TestSettingsAreShared(t *testing.T) {
 	}
 }
 
+func TestSettingsOfSearchAreSharedUnderTheirOtherNames(t *testing.T) {
+	g := startThree(t)
+	leader, follower := g.Leader(), g.Followers()[0]
+	follower.Public.Expect("+OK", "FT.CONFIG", "SET", "MAXSEARCHRESULTS", "4321")
+	follower.Expect("-READONLY", "FT.CONFIG", "SET", "MAXSEARCHRESULTS", "1")
+	leader.Expect("-", "FT.CONFIG", "SET", "MAXSEARCHRESULTS", "many")
+	leader.Do("MULTI")
+	leader.Do("FT.CONFIG", "SET", "MAXSEARCHRESULTS", "2")
+	leader.Expect("*1\r\n-ERR A quorum group cannot change", "EXEC")
+	for _, m := range g.Members {
+		m.AwaitReply("FT.CONFIG GET MAXSEARCHRESULTS", "4321")
+	}
+}
+
 func TestRefusedChangesChangeNothing(t *testing.T) {
 	g := startThree(t)
 	leader, follower := g.Leader(), g.Followers()[0]
@@ -117,6 +131,7 @@ func TestSharedUsersOverrideTheFile(t *testing.T) {
 	leader.Do("ACL", "SETUSER", "added", "on")
 	leader.Do("ACL", "LOAD")
 	leader.Expect("*2\r\n$5\r\nadded\r\n$7\r\ndefault", "ACL", "USERS")
+	leader.Process.WaitLog(`The group has the user "added", which this member lacked`)
 }
 
 func TestMembersReportUsersThatDiffer(t *testing.T) {

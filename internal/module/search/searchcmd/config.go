@@ -103,13 +103,23 @@ func (f indexCommands) setOption(c *command.Ctx) error {
 	case len(c.Argv) != 4:
 		return command.ErrArity(c.Spec)
 	}
-	value := moduleConfig.Value(id, string(c.Arg(3)))
-	if f.svc.Config.Set([]config.Pair{{Name: id.Name(), Value: value}}, config.Caller{}) == nil {
-		c.W.OK()
-		return nil
+	change := []config.Pair{{Name: id.Name(), Value: moduleConfig.Value(id, string(c.Arg(3)))}}
+	if f.svc.Config.InGroup() {
+		if _, err := f.svc.Config.Preview(change, config.Caller{}); err != nil {
+			return refusedValue(c.Arg(3))
+		}
+		return f.svc.ShareSettings(c, change)
 	}
-	// The store has refused the value, but FT.CONFIG has error texts of its own.
-	if _, ok := num.ParseInt(c.Arg(3)); ok {
+	if err := f.svc.Config.Set(change, config.Caller{}); err != nil {
+		return refusedValue(c.Arg(3))
+	}
+	c.W.OK()
+	return nil
+}
+
+// refusedValue returns FT.CONFIG's own error for a value that the store has refused.
+func refusedValue(value []byte) error {
+	if _, ok := num.ParseInt(value); ok {
 		return command.ReplyError(args.OutOfBounds)
 	}
 	return command.ReplyError(args.Malformed)

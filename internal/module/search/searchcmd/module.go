@@ -53,6 +53,8 @@ func start(env *module.Env) *module.Instance {
 		Memory:      func() search.Memory { return search.Memory(env.Memory()) },
 		Account:     env.Account,
 		Slice:       search.DefaultSlice,
+
+		ShareSettings: env.ShareSettings,
 	})
 	info := infocmd.Section{
 		Name:   "search",
