@@ -36,6 +36,8 @@ type follower struct {
 	sentFrom uint64        // the index of the last one
 	resendAt time.Duration // the next one waits until then, because the last one has failed
 	deferred bool          // one is waiting
+
+	downloadedAt time.Duration // when it last reported more bytes of a snapshot
 }
 
 // of returns the follower with an identity, or nil if that is no other member's.
@@ -82,6 +84,9 @@ func (fs *followers) refused(addr Addr) {
 
 func (fs *followers) reported(from ID, r *Report) {
 	if f := fs.of(from); f != nil {
+		if r.Downloaded > f.report.Downloaded {
+			f.downloadedAt = fs.t.n.now
+		}
 		f.report = *r
 		fs.checkClock(f)
 	}
@@ -224,11 +229,12 @@ func (fs *followers) keepsUp(m Member) bool {
 	return f == nil || f.report.Backlog < fs.t.n.cfg.MaxBehind
 }
 
-// anyVoterReceives reports whether a snapshot is on its way to a voter that is up.
+// anyVoterReceives reports whether a snapshot is on its way to a voter, and has made progress lately.
 func (fs *followers) anyVoterReceives() bool {
-	receiving, _ := fs.t.n.committed.meta.voters(func(m Member) bool {
+	n := fs.t.n
+	receiving, _ := n.committed.meta.voters(func(m Member) bool {
 		f := fs.of(m.ID)
-		return f != nil && f.sending && fs.up(m)
+		return f != nil && f.sending && n.now-f.downloadedAt < n.cfg.Timeout
 	})
 	return receiving > 0
 }

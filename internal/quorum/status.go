@@ -76,7 +76,7 @@ type MemberStatus struct {
 	Member
 	Facts
 	Role     Role
-	Up       bool          // it is reachable in its present identity, loaded and caught up
+	Up       bool          // it is reachable in its present identity, not stopping, and its log and data keep up
 	DiskFull bool          `json:",omitempty"`
 	Offset   uint64        // up to which it has synced the effects
 	Lag      uint64        // committed bytes that it has not applied

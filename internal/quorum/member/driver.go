@@ -44,7 +44,7 @@ type driver struct {
 type tasks struct {
 	ctx       context.Context // ends when the driver closes
 	cancel    context.CancelFunc
-	halted    chan struct{} // closed by driver.halt
+	halted    chan struct{} // closed once the driver makes no more steps
 	running   sync.WaitGroup
 	writes    chan quorum.Write
 	lines     *callQueue    // for the server's log
@@ -57,6 +57,8 @@ type tasks struct {
 	timeout  time.Duration  // quorum-timeout
 	deadline time.Duration  // for which the timer is set; guarded by driver.mu
 	sockets  []net.Listener // until start
+
+	downloaded atomic.Int64 // by those that receive snapshots; see quorum.Facts
 }
 
 // step reports an event to the node, and carries out the actions. event may be nil. After close it does nothing.
@@ -264,11 +266,11 @@ func (d *driver) keepLog() {
 	}
 }
 
-// deleteInBackground is wal.Options.Background.
-func (d *driver) deleteInBackground(work func() error) {
-	d.tasks.running.Go(func() {
+// startDeletion runs the work of wal.Options.Background.
+func (t *tasks) startDeletion(work func() error, logf func(logs.Level, string, ...any)) {
+	t.running.Go(func() {
 		if err := work(); err != nil {
-			d.Engine.Logf(logs.Warning, "Can't delete files that the group's log no longer needs: %v", err)
+			logf(logs.Warning, "Can't delete files that the group's log no longer needs: %v", err)
 		}
 	})
 }

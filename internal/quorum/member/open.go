@@ -42,7 +42,7 @@ func newDriver(o *Options, files persist.Group, from origin) (*driver, error) {
 	logOptions := o.logOptions()
 	logOptions.FS = vfs.Patient{FS: o.FS, Context: d.tasks.ctx}
 	logOptions.ReadFS = o.FS // steps read entries, and the loops that could free a descriptor may be waiting for a step
-	logOptions.Background = d.deleteInBackground
+	logOptions.Background = func(work func() error) { d.tasks.startDeletion(work, o.Engine.Logf) }
 	var damage error
 	d.log, damage = wal.Open(logOptions)
 	if d.log == nil {
@@ -76,6 +76,7 @@ func (d *driver) nodeConfig(members []quorum.Addr, from origin) quorum.Config {
 				LocalPort:   int(cfg.Int(config.QuorumLocalPort)),
 				HasReplicas: d.Engine.Sessions.Counts.Replicas.Load() > 0,
 				Stopping:    d.barrier.stopping.Load(),
+				Downloaded:  d.tasks.downloaded.Load(),
 				Users:       d.sharing.usersDigest(),
 			}
 		},
@@ -181,7 +182,9 @@ func (d *driver) start() {
 func (d *driver) abandon() bool {
 	d.mu.Lock()
 	unused := d.node.Status().Standalone
-	d.closed = d.closed || unused
+	if unused {
+		d.endSteps()
+	}
 	d.mu.Unlock()
 	if unused {
 		_ = d.release() // nothing was written
@@ -189,13 +192,18 @@ func (d *driver) abandon() bool {
 	return unused
 }
 
+// endSteps may be called again. REQUIRES: d.mu.
+func (d *driver) endSteps() {
+	if !d.closed {
+		d.closed = true
+		close(d.tasks.halted)
+	}
+}
+
 // halt makes no further steps.
 func (d *driver) halt() {
 	d.mu.Lock()
-	if !d.closed {
-		close(d.tasks.halted)
-	}
-	d.closed = true
+	d.endSteps()
 	d.proposer.stop()
 	d.mu.Unlock()
 	d.barrier.dropLease()

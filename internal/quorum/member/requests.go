@@ -114,6 +114,11 @@ func (d *driver) handedOver(err error) {
 		if d.conditions().Leader.ID != 0 {
 			return
 		}
-		clock.Sleep(successorPoll)
+		select {
+		case <-d.tasks.halted:
+			return
+		default:
+			clock.Sleep(successorPoll)
+		}
 	}
 }

@@ -121,5 +121,7 @@ func (dl download) Read(b []byte) (int, error) {
 	if !wanted {
 		return 0, errUnwanted
 	}
-	return dl.from.Read(b)
+	n, err := dl.from.Read(b)
+	dl.d.tasks.downloaded.Add(int64(n))
+	return n, err
 }

@@ -54,6 +54,11 @@ func TestTransferEndsWithItsTerm(t *testing.T) {
 	transfer := third.stallOn(vfs.OpWrite, "draft-")
 	third.start()
 	testkit.Eventually(t, "the transfer", transfer.begun.Load)
+	testkit.Eventually(t, "a report of its progress", func() bool {
+		return slices.ContainsFunc(leader.status().Members, func(m quorum.MemberStatus) bool {
+			return m.Addr.Client() == third.addr && !m.Voter && m.Downloaded > 0
+		})
+	})
 
 	admin, term := leader.dialLocal(), leader.status().Term
 	testkit.Eventually(t, "a handover", func() bool { return admin.Do("FAILOVER").IsOK() })

@@ -55,8 +55,8 @@ type Snapshot struct {
 // Log is a member's durable state.
 //
 // Append, Restart, Adopt, Compact, SetAside and Close belong to the writer, which is one goroutine at a time. Each
-// returns when its result is durable and visible. One other goroutine may call Upkeep. All other methods are for any
-// goroutine, and never wait for the writer's I/O.
+// returns when its result is durable and visible, though Options.Background may delete files later. One other goroutine
+// may call Upkeep. All other methods are for any goroutine, and never wait for the writer's I/O.
 type Log struct {
 	dir      directory
 	readDir  directory // dir, with Options.ReadFS

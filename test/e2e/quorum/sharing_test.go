@@ -131,7 +131,9 @@ func TestSharedUsersOverrideTheFile(t *testing.T) {
 	leader.Do("ACL", "SETUSER", "added", "on")
 	leader.Do("ACL", "LOAD")
 	leader.Expect("*2\r\n$5\r\nadded\r\n$7\r\ndefault", "ACL", "USERS")
-	leader.Process.WaitLog(`The group has the user "added", which this member lacked`)
+	leader.Await("a line each for ACL SETUSER and ACL LOAD", func() bool {
+		return strings.Count(leader.Process.Log(), `The group has the user "added", which this member lacked`) == 2
+	})
 }
 
 func TestMembersReportUsersThatDiffer(t *testing.T) {

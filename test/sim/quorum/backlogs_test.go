@@ -220,24 +220,41 @@ func TestFollowersApplyInBatchesUnderLoad(t *testing.T) {
 	})
 }
 
+// stickBehindTransfer makes a write wait for a follower whose snapshot takes 40 timeouts.
+func (g *group) stickBehindTransfer() (receiver *machine) {
+	receiver = g.leaveBehind()
+	leader := g.leader()
+	g.net.transferTime = 40 * g.set.timeout
+	g.net.heal()
+	g.awaitEvent("Sending a snapshot")
+	g.net.transferTime = 0
+	for _, m := range g.others(leader) {
+		if m != receiver {
+			m.kill(45 * g.set.timeout)
+		}
+	}
+	leader.proc.burst(1)
+	return receiver
+}
+
 // A new term would begin the transfer again.
 func TestLeaderOutlastsTheTransferThatItsCommitNeeds(t *testing.T) {
 	playFormed(t, plainSettings(3), func(g *group) {
-		behind := g.leaveBehind()
 		leader, term := g.leader(), g.term()
-		g.net.transferTime = 40 * g.set.timeout
-		g.net.heal()
-		g.awaitEvent("Sending a snapshot")
-		for _, m := range g.others(leader) {
-			if m != behind {
-				m.kill(50 * g.set.timeout)
-			}
-		}
-		leader.proc.burst(1)
-		g.w.Advance(g.net.transferTime + 2*g.set.timeout)
+		g.stickBehindTransfer()
+		g.w.Advance(42 * g.set.timeout)
 		g.expect(g.leader() == leader && g.term() == term, "the leader has stepped down")
-		g.awaitWrite(resumes, 5*g.set.timeout)
-		g.net.transferTime = 0
+		g.awaitWrite(resumes, 2*g.set.timeout)
+	})
+}
+
+func TestLeaderDoesNotWaitForATransferToAHungDisk(t *testing.T) {
+	playFormed(t, plainSettings(3), func(g *group) {
+		p := g.leader().proc
+		receiver := g.stickBehindTransfer()
+		receiver.disk.hangUntil = g.w.Now() + 40*g.set.timeout
+		g.w.Advance(36 * g.set.timeout)
+		g.expect(len(p.data.held) == 0, "%d replies still wait", len(p.data.held))
 	})
 }
 

@@ -27,6 +27,7 @@ type process struct {
 	clockRate   time.Duration // per thousand
 	dead        bool
 	stopping    bool
+	downloaded  int64
 	pausedUntil time.Duration
 
 	inbox     []func()      // the events of the next step
@@ -95,7 +96,8 @@ func (p *process) config() quorum.Config {
 		Random: g.w.Rand, EntrySize: g.set.entrySize, MaxBehind: g.set.maxBehind,
 		Facts: func() quorum.Facts {
 			return quorum.Facts{
-				Version: "1.0.0", Wall: g.w.Now().Milliseconds(), LocalPort: 7000 + m.index, Stopping: p.stopping,
+				Version: "1.0.0", Wall: g.w.Now().Milliseconds(), LocalPort: 7000 + m.index,
+				Stopping: p.stopping, Downloaded: p.downloaded,
 			}
 		},
 		SnapshotDue: func(growth, _ int64) bool { return growth >= g.set.snapshotEvery },

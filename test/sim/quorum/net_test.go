@@ -139,6 +139,13 @@ func (n *network) probe(from *process, to *machine) {
 
 func (n *network) sendSnapshot(from *process, to *machine, t quorum.Transfer) {
 	sent := func(err error) { from.node.SnapshotSent(t, err) }
+	for at := time.Duration(0); at < n.transferTime; at += quorum.Beat {
+		from.after(at, func() {
+			if to.proc != nil && n.g.w.Now() >= to.disk.hangUntil {
+				to.proc.downloaded++
+			}
+		})
+	}
 	from.after(n.transferTime+n.g.w.UpTo(20*time.Millisecond), func() {
 		file, err := snapshotFile(from.log)
 		if err != nil {
