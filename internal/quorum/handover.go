@@ -1,6 +1,9 @@
 package quorum
 
-import "time"
+import (
+	"errors"
+	"time"
+)
 
 // handover is the planned end of a tenure. Every command that ran gets its reply, and the successor needs no wait:
 //
@@ -19,18 +22,69 @@ type handover struct {
 	failure   error // for those who wait
 }
 
-// HandOver makes another member the leader: the one at an address, or the best one for the zero Addr. started gets
-// nil if the handover begins, or is under way already. ended, which may be nil, then follows the end of the tenure.
-// It gets ErrNoSuccessor if too few members are left to elect one.
+// successorWait is how long a request for a handover waits for a member to become fit. A healthy one looks unfit for a
+// moment after a broken link or a slow sync.
+const successorWait = 3 * Beat
+
+// handoverRequest is a call of HandOver that has no answer yet.
+type handoverRequest struct {
+	to             Addr
+	started, ended func(error)
+	deadline       time.Duration
+}
+
+// HandOver makes another member the leader: the one at an address, or the best one for the zero Addr. If none is fit,
+// the leader goes on serving, and waits a few beats for one. started gets nil if the handover begins, or is under way
+// already. ended, which may be nil, then follows the end of the tenure. It gets ErrNoSuccessor if too few members are
+// left to elect one.
 func (n *Node) HandOver(to Addr, started, ended func(error)) {
-	err := ErrNotLeader
-	if n.tenure != nil {
-		err = n.tenure.handOver(to, "it was asked to")
+	t := n.tenure
+	if t == nil {
+		n.do(Answer{started, ErrNotLeader})
+		return
 	}
-	n.do(Answer{started, err})
-	if err == nil && ended != nil {
-		n.tenure.handover.waiting = append(n.tenure.handover.waiting, ended)
+	t.tryHandover(handoverRequest{to: to, started: started, ended: ended, deadline: n.now + successorWait})
+}
+
+// tryHandover answers a request, or keeps it for the next step.
+func (t *tenure) tryHandover(r handoverRequest) {
+	err := t.handOver(r.to, "it was asked to")
+	mayWait := errors.Is(err, ErrNoSuccessor) && t.n.now < r.deadline
+	if mayWait && t.expectsSuccessor(r.to) {
+		t.handoverRequests = append(t.handoverRequests, r)
+		return
 	}
+	t.n.do(Answer{r.started, err})
+	if err == nil && r.ended != nil {
+		t.handover.waiting = append(t.handover.waiting, r.ended)
+	}
+}
+
+// expectsSuccessor reports whether a member may soon be fit to take over. If to is not zero, only that one counts.
+func (t *tenure) expectsSuccessor(to Addr) bool {
+	meta, fs := t.n.committed.meta, &t.followers
+	named, _ := meta.memberAt(to)
+	expected, _ := meta.voters(func(m Member) bool {
+		f := fs.of(m.ID)
+		isCandidate := f != nil && (to.IsZero() || m.ID == named.ID)
+		return isCandidate && fs.mayBeAlive(m) && !f.report.Stopping
+	})
+	return expected > 0
+}
+
+func (t *tenure) retryHandoverRequests() {
+	requests := t.handoverRequests
+	t.handoverRequests = nil
+	for _, r := range requests {
+		t.tryHandover(r)
+	}
+}
+
+func (t *tenure) refuseHandoverRequests() {
+	for _, r := range t.handoverRequests {
+		t.n.do(Answer{r.started, ErrNotLeader})
+	}
+	t.handoverRequests = nil
 }
 
 func (t *tenure) handOver(to Addr, reason string) error {

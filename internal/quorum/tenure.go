@@ -28,6 +28,8 @@ type tenure struct {
 	changes   changes
 	pacing    pacing
 	handover  *handover // nil unless one is under way
+
+	handoverRequests []handoverRequest // those that wait for a fit successor
 }
 
 func newTenure(n *Node) *tenure {
@@ -198,6 +200,7 @@ func (t *tenure) advance() {
 	if t != nil {
 		t.pacing.advance()
 		t.changes.advance()
+		t.retryHandoverRequests()
 		t.handover.advance()
 	}
 }
@@ -211,6 +214,7 @@ func (t *tenure) end() {
 	t.n.tenure = nil
 	t.lease.drop()
 	t.changes.abandon()
+	t.refuseHandoverRequests()
 	t.handover.finish()
 	t.n.data.tenureEnded(t)
 	t.n.election.restart()
