@@ -22,9 +22,9 @@ type handover struct {
 	failure   error // for those who wait
 }
 
-// successorWait is how long a request for a handover waits for a member to become fit. A healthy one looks unfit for a
+// SuccessorWait is how long a request for a handover waits for a member to become fit. A healthy one looks unfit for a
 // moment after a broken link or a slow sync.
-const successorWait = 3 * Beat
+const SuccessorWait = 3 * Beat
 
 // handoverRequest is a call of HandOver that has no answer yet.
 type handoverRequest struct {
@@ -35,15 +35,15 @@ type handoverRequest struct {
 
 // HandOver makes another member the leader: the one at an address, or the best one for the zero Addr. If none is fit,
 // the leader goes on serving, and waits a few beats for one. started gets nil if the handover begins, or is under way
-// already. ended, which may be nil, then follows the end of the tenure. It gets ErrNoSuccessor if too few members are
-// left to elect one.
+// to that member already. ended, which may be nil, then follows the end of the tenure. It gets ErrNoSuccessor if too
+// few members are left to elect one.
 func (n *Node) HandOver(to Addr, started, ended func(error)) {
 	t := n.tenure
 	if t == nil {
 		n.do(Answer{started, ErrNotLeader})
 		return
 	}
-	t.tryHandover(handoverRequest{to: to, started: started, ended: ended, deadline: n.now + successorWait})
+	t.tryHandover(handoverRequest{to: to, started: started, ended: ended, deadline: n.now + SuccessorWait})
 }
 
 // tryHandover answers a request, or keeps it for the next step.
@@ -89,7 +89,7 @@ func (t *tenure) refuseHandoverRequests() {
 
 func (t *tenure) handOver(to Addr, reason string) error {
 	if t.handover != nil {
-		return nil
+		return t.handover.checkSuccessor(to)
 	}
 	successor, err := t.chooseSuccessor(to)
 	if err != nil {
@@ -98,6 +98,15 @@ func (t *tenure) handOver(to Addr, reason string) error {
 	t.n.noticef("This member hands the lead over to %s, because %s.", successor.Addr, reason)
 	t.handover = &handover{t: t, successor: successor.ID, deadline: t.n.now + t.n.cfg.Timeout}
 	return nil
+}
+
+// checkSuccessor returns ErrHandingOver unless to is zero or the successor's address.
+func (h *handover) checkSuccessor(to Addr) error {
+	named, _ := h.t.n.committed.meta.memberAt(to)
+	if to.IsZero() || named.ID == h.successor {
+		return nil
+	}
+	return ErrHandingOver
 }
 
 // chooseSuccessor returns the fit member whose data are furthest. If to is not zero, only that one counts.

@@ -92,7 +92,7 @@ func (m *Member) HandOver() {
 		d.barrier.stopping.Store(true) // no earlier, or the node could hand over without telling us
 		n.HandOver(quorum.Addr{}, refused, ended)
 	})
-	timer := clock.NewTimer(timeouts * d.tasks.timeout)
+	timer := clock.NewTimer(quorum.SuccessorWait + timeouts*d.tasks.timeout)
 	defer timer.Stop()
 	select {
 	case err := <-outcome:

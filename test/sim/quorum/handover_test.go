@@ -73,3 +73,15 @@ func TestDeposedLeaderAnswersAWaitingHandover(t *testing.T) {
 		g.expect(errors.Is(err, quorum.ErrNotLeader), "the answer is %v", err)
 	})
 }
+
+func TestHandoverToAnotherMemberIsNoSuccess(t *testing.T) {
+	playFormed(t, plainSettings(3), func(g *group) {
+		p, followers := g.leader().proc, g.others(g.leader())
+		err := g.request(p, func(done func(error)) {
+			p.node.Unreachable(followers[0].addr)
+			p.node.HandOver(followers[0].addr, done, nil)
+			p.node.HandOver(followers[1].addr, check, nil)
+		})
+		g.expect(errors.Is(err, quorum.ErrHandingOver), "the answer is %v", err)
+	})
+}
