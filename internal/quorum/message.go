@@ -28,7 +28,8 @@ type Facts struct {
 	HasReplicas bool  `json:",omitempty"` // ordinary replicas follow it
 	// Stopping says that it shuts down. It votes and stores entries during its last save, but runs no commands.
 	Stopping bool `json:",omitempty"`
-	// Downloaded is how many bytes of snapshots its process has received. It shows that a transfer makes progress.
+	// Downloaded counts the bytes of snapshots as its process receives them, and again as it checks them. It shows
+	// that a transfer makes progress.
 	Downloaded int64 `json:",omitempty"`
 	// Users is a digest of its users with their passwords and rules, or "" if they are not known yet.
 	Users string `json:",omitempty"`

@@ -96,7 +96,8 @@ func (s snapshots) receive(t quorum.Transfer, size int64, open func() io.Reader)
 	if !wanted {
 		return errUnwanted
 	}
-	staged, err := d.log.Receive(download{d, t, open()}, size)
+	dl := download{d, t, open()}
+	staged, err := d.log.Receive(dl, size, dl.progress)
 	if err != nil {
 		d.Engine.ClientLog.Logf(logs.Warning, "Can't store the snapshot from %s: %v", t.FromAddr, err)
 		return err
@@ -122,6 +123,9 @@ func (dl download) Read(b []byte) (int, error) {
 		return 0, errUnwanted
 	}
 	n, err := dl.from.Read(b)
-	dl.d.tasks.downloaded.Add(int64(n))
+	dl.progress(n)
 	return n, err
 }
+
+// progress counts bytes for the leader, which waits only for a transfer that moves.
+func (dl download) progress(bytes int) { dl.d.tasks.downloaded.Add(int64(bytes)) }

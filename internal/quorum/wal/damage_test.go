@@ -167,7 +167,8 @@ func TestDamageWhileOpen(t *testing.T) {
 		if err == nil {
 			_, err = io.ReadFull(f.Payload(), make([]byte, f.Size))
 			wantDamage(t, err)
-			_, err = open(t, vfs.NewMem()).Receive(f.Whole())
+			whole, size := f.Whole()
+			_, err = open(t, vfs.NewMem()).Receive(whole, size, nil)
 		}
 		wantDamage(t, err)
 	}
@@ -207,12 +208,23 @@ func TestNewerVersionAsksForUpgrade(t *testing.T) {
 	}
 }
 
+func TestReceiveReportsTheProgressOfItsCheck(t *testing.T) {
+	whole := wholeFile(t, Snapshot{Index: 3, Term: 2}, make([]byte, 2*copyBufferSize+1))
+	var parts []int
+	checked := func(n int) { parts = append(parts, n) }
+	_, err := open(t, vfs.NewMem()).Receive(bytes.NewReader(whole), int64(len(whole)), checked)
+	must(t, err)
+	if want := []int{copyBufferSize, copyBufferSize, 1}; !slices.Equal(parts, want) {
+		t.Errorf("it reported %v, want %v", parts, want)
+	}
+}
+
 func TestReceiveRefusesBadFiles(t *testing.T) {
 	whole := wholeFile(t, Snapshot{Index: 3, Term: 2, Meta: []byte("meta")}, []byte("payload"))
 	l := open(t, vfs.NewMem())
 	refuse := func(b []byte, size int) {
 		t.Helper()
-		if _, err := l.Receive(bytes.NewReader(b), int64(size)); err == nil || isDamage(err) {
+		if _, err := l.Receive(bytes.NewReader(b), int64(size), nil); err == nil || isDamage(err) {
 			t.Fatalf("%q of %d bytes: %v", b, size, err)
 		}
 		checkNoLeftovers(t, l)

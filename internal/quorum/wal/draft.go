@@ -57,12 +57,14 @@ func (d *Draft) Finish(s Snapshot) (*Staged, error) {
 		panic("BUG: a snapshot at index 0, or of a draft that has ended")
 	}
 	s.Size = d.size
-	return d.stage(writeAll(d, encodeTrailer(s, d.crc)))
+	return d.stage(writeAll(d, encodeTrailer(s, d.crc)), nil)
 }
 
 // Receive stores size bytes from r, which are a file as SnapshotFile.Whole gave it. It syncs the file, reads it back
 // and checks it. After an error the file is gone. The error is a *DamageError only if r returned one.
-func (l *Log) Receive(r io.Reader, size int64) (*Staged, error) {
+//
+// The check of a large file takes long. So checked, unless nil, gets the size of each part that has been read back.
+func (l *Log) Receive(r io.Reader, size int64, checked func(bytes int)) (*Staged, error) {
 	if l.dir.fs.Available(l.dir.root) < size { // an attempt would take the room that the log needs
 		return nil, fmt.Errorf("%w: a snapshot needs %d bytes", ErrNoSpace, size)
 	}
@@ -74,15 +76,15 @@ func (l *Log) Receive(r io.Reader, size int64) (*Staged, error) {
 	if err == nil && n < size {
 		err = fmt.Errorf("a snapshot ended after %d of %d bytes: %w", n, size, io.ErrUnexpectedEOF)
 	}
-	return d.stage(err)
+	return d.stage(err, checked)
 }
 
 // stage ends a draft that has its trailer. err is the outcome of writing it.
-func (d *Draft) stage(err error) (*Staged, error) {
+func (d *Draft) stage(err error, checked func(bytes int)) (*Staged, error) {
 	s := &Staged{dir: d.dir, name: d.name}
 	d.name = ""
 	if err = syncAndClose(d.file.File, err); err == nil {
-		err = s.readBack()
+		err = s.readBack(checked)
 	}
 	if err != nil {
 		s.Discard()
@@ -101,12 +103,12 @@ type Staged struct {
 }
 
 // readBack checks the file, and takes the description from it.
-func (s *Staged) readBack() error {
+func (s *Staged) readBack(checked func(bytes int)) error {
 	f, err := openSnapshotFile(s.dir, s.name)
 	if err == nil {
 		defer f.Close()
 		s.Snapshot, s.ref = f.Snapshot, f.ref
-		err = f.verify()
+		err = f.verify(checked)
 	}
 	if isDamage(err) {
 		return errors.New("a new snapshot is unusable: " + err.Error())

@@ -309,7 +309,7 @@ func (s *script) stage(m *model, index, term uint64) (staged *Staged) {
 	received := s.below(2) == 0
 	s.call(func() (err error) {
 		if received {
-			staged, err = s.log.Receive(bytes.NewReader(whole), int64(len(whole)))
+			staged, err = s.log.Receive(bytes.NewReader(whole), int64(len(whole)), nil)
 		} else {
 			staged, err = stage(s.log, m.snapshot, m.payload)
 		}

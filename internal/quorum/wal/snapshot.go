@@ -71,7 +71,7 @@ func verifySnapshot(dir directory, ref snapshotRef) (Snapshot, error) {
 		return Snapshot{}, err
 	}
 	defer f.Close()
-	return f.Snapshot, f.verify()
+	return f.Snapshot, f.verify(nil)
 }
 
 // openReferenced opens the file that ref stands for.
@@ -130,13 +130,18 @@ func (f *SnapshotFile) readTrailer() error {
 	return readAt(f.file, f.Meta, f.Size)
 }
 
-func (f *SnapshotFile) verify() error {
+// verify reads the payload. checked, unless nil, gets the size of each part.
+func (f *SnapshotFile) verify(checked func(bytes int)) error {
 	payload, buf := f.Payload(), copyBuffer(f.Size)
 	for {
-		if _, err := payload.Read(buf); err == io.EOF {
+		n, err := payload.Read(buf)
+		switch {
+		case err == io.EOF:
 			return nil
-		} else if err != nil {
+		case err != nil:
 			return err
+		case checked != nil:
+			checked(n)
 		}
 	}
 }

@@ -176,7 +176,7 @@ func (p *process) receiveSnapshot(t quorum.Transfer, file []byte, answer func(er
 	p.g.note(p.m, "receiving a snapshot")
 	var staged *wal.Staged
 	var err error
-	p.onDisk(func() { staged, err = p.log.Receive(bytes.NewReader(file), int64(len(file))) }, func() {
+	p.onDisk(func() { staged, err = p.log.Receive(bytes.NewReader(file), int64(len(file)), nil) }, func() {
 		if err == nil {
 			p.node.SnapshotReceived(t, staged)
 		}

@@ -246,7 +246,7 @@ func TestLateSnapshotChangesNothing(t *testing.T) {
 			g.converge()
 			p := m.proc
 			had, index := p.data.offset(), p.log.Snapshot().Index
-			staged := must(p.log.Receive(bytes.NewReader(file), int64(len(file))))
+			staged := must(p.log.Receive(bytes.NewReader(file), int64(len(file)), nil))
 			g.idle = true
 			p.ask(func() { p.node.SnapshotReceived(transfer, staged) })
 			g.w.Advance(g.set.timeout)
