@@ -14,6 +14,12 @@ func Tool(t testing.TB, name string) string {
 	return installed(t, name, "valkey-tools/bin/"+name)
 }
 
+// SeaweedFS returns the path of its program, on the same terms as Tool.
+func SeaweedFS(t testing.TB) string {
+	t.Helper()
+	return installed(t, "SeaweedFS", "seaweedfs/bin/weed")
+}
+
 // installed returns the full path of a program below .cache.
 func installed(t testing.TB, name, path string) string {
 	t.Helper()

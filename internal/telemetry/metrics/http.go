@@ -15,8 +15,8 @@ import (
 )
 
 // The part of HTTP/1.1 that scrapers and probes speak: GET and HEAD without a body,
-// one request after the other. It is written here because net/http costs an idle
-// server 4 MB of memory, asked or not.
+// one request after the other. It is written here to keep net/http out of the server,
+// and out of the programs that embed it.
 
 // Timeouts for a client to send its request, and to read the response.
 const (
