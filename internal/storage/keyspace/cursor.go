@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/offheap"
 )
@@ -63,4 +64,47 @@ func (c *Cursor) step(t *Txn, sh *shard, buckets int, visit func(db int, o value
 		}
 	}
 	return some
+}
+
+// DatabaseCursor passes once over the keys of one database while they change, with the guarantees of Cursor. It skips
+// hidden hash slots. The zero value stands at the beginning.
+type DatabaseCursor struct {
+	shard, shards int
+	pos           uint64
+	refs          []offheap.Ref
+}
+
+// Next visits the keys of at most the given number of buckets in the database that t has selected. It reports whether
+// a slow command has kept it from doing so. The rules of Cursor.Next apply. Do not call it after Done.
+func (c *DatabaseCursor) Next(t *Txn, buckets int, visit func(o value.Object)) (stalled bool) {
+	c.shards = len(t.ks.shards)
+	sh := t.ks.shards[c.shard]
+	if t.Locks.lockShardUnlessStalled(sh).Exists() {
+		return true
+	}
+	defer t.Unlock()
+	d, visible := &sh.selected(t).d, sh.partitionsOf(t.ks, t.ks.hidden, false)
+	c.refs = c.refs[:0]
+	for range buckets {
+		c.refs, c.pos = d.ScanSome(sh.heap, c.pos, visible, c.refs)
+		if c.pos == 0 {
+			c.shard++
+			break
+		}
+	}
+	for _, r := range c.refs {
+		dict.PrefetchRef(sh.heap, r)
+	}
+	for _, r := range c.refs {
+		visit(sh.object(r))
+	}
+	return false
+}
+
+// Done reports whether the pass is complete.
+func (c *DatabaseCursor) Done() bool { return c.shards > 0 && c.shard == c.shards }
+
+// Progress returns the share of all hashes that the cursor has passed, from 0 to 1.
+func (c *DatabaseCursor) Progress() float64 {
+	return (float64(c.shard) + float64(c.pos)/(1<<64)) / float64(max(c.shards, 1))
 }

@@ -49,6 +49,20 @@ func (g *Gate) Unlock() {
 // Sibling returns a gate for another worker of the same loop. Only one of them can be locked at a time.
 func (g *Gate) Sibling() *Gate { return &Gate{mu: g.mu, gates: g.gates} }
 
+// LockUnlessWithheld is Lock for a visitor that holds nothing. It gives up where it would have to wait for the end of
+// a slow global Txn, which lends only the gates of the loops.
+func (g *Gate) LockUnlessWithheld() bool {
+	gs := g.gates
+	if !slices.Contains(gs.loops, g.mu) {
+		if gs.global.LockUnlessStalled().Exists() {
+			return false
+		}
+		defer gs.global.Unlock()
+	}
+	g.Lock()
+	return true
+}
+
 // Gates is all gates of a keyspace. Its locks are taken in this order: global, the passes, the gates of
 // the loops, the other gates, the shards.
 //

@@ -74,6 +74,8 @@ func (g Global) Swap(a, b int) {
 // Their watched keys may have changed, and their awaited keys become ready.
 func (g Global) changedAll(a, b int) {
 	first, second := g.t.ks.Number(a), g.t.ks.Number(b)
+	g.t.ks.slots.generation(first).Add(1)
+	g.t.ks.slots.generation(second).Add(1)
 	for _, sh := range g.t.ks.shards {
 		for id := range sh.waiting {
 			if id.db == first || id.db == second {

@@ -22,11 +22,14 @@ const nearDatabases = 64
 const stagedSlot = math.MaxInt
 
 // slots maps the databases from nearDatabases on to their slots, and back.
+// It also notes when a slot gets new tables.
 type slots struct {
 	mu      sync.RWMutex
 	of      map[int]int  // by number
 	numbers []int        // by slot, without the near ones
 	count   atomic.Int32 // of slots, with the near ones
+
+	generations [nearDatabases]atomic.Uint64 // see Generation
 }
 
 // slot returns the slot of database db, and assigns one if it has none.

@@ -69,6 +69,9 @@ func (g Global) Replace(s *Staging) {
 	clear(s.dbs)
 	ks.epoch.Store(0) // the bit of all staged records, however many cuts they have missed
 	ks.inverted = nil
+	for db := range nearDatabases {
+		ks.slots.generation(db).Add(1)
+	}
 	if g.t.Tracker != nil {
 		g.t.Tracker.Flushed(g.t)
 	}
