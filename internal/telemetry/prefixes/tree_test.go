@@ -1,0 +1,113 @@
+package prefixes
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"sigrun/internal/base/glob"
+	"sigrun/internal/base/rng"
+)
+
+func TestShape(t *testing.T) {
+	for key, want := range map[string]string{
+		"user:42:cart":                             "user:{n}:cart",
+		"{42}:v2:oauth2":                           "{n}:v2:oauth2",
+		"hits:2026-12-30:10.0.0.7":                 "hits:{n}:{n}",
+		"job:0b9e6f1c-2a44-4c8e-9d57-3f1b7c0a5e21": "job:{id}",
+		"sess:Zk3mQp8xTn2vLw9rYb":                  "sess:{id}",
+		"by-mail:ada@example.com":                  "by-mail:{id}",
+		"order_100234::facade":                     "order_{n}::facade",
+		"notification_preferences":                 "notification_preferences",
+	} {
+		if got := Shape(key, ":"); got != want {
+			t.Errorf("%s has the shape %s, want %s", key, got, want)
+		}
+	}
+}
+
+// The model gives each key the prefixes of its shape.
+func TestTreeCountsLikeAModel(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		separator := rapid.SampledFrom([]string{":", "/", "*", "::"}).Draw(t, "separator")
+		segments := rapid.SliceOfN(rapid.SampledFrom([]string{"", "a", `[\?`, "7", "81", "x900", "\xff"}), 1, 8)
+		names := rapid.Map(segments, func(s []string) string { return strings.Join(s, separator) })
+		keys := rapid.SliceOfDistinct(names, rapid.ID).Draw(t, "keys")
+		tree, model := NewTree(separator), map[string][]Key{}
+		for i, key := range keys {
+			tree.Add([]byte(key), int64(i), false)
+			parts := strings.SplitAfter(Shape(key, separator), separator)
+			for depth := 1; depth <= min(len(parts), MaxDepth); depth++ {
+				prefix := strings.Join(parts[:depth], "")
+				if parts[depth-1] == "" {
+					prefix += Empty
+				}
+				model[prefix] = append(model[prefix], Key{key, int64(i)})
+			}
+		}
+		rows := tree.Rows()
+		if len(rows) != len(model) {
+			t.Fatalf("%d rows, want %d", len(rows), len(model))
+		}
+		for _, row := range rows {
+			checkRow(t, row, separator, model[row.Prefix], keys)
+		}
+	})
+}
+
+// checkRow takes the keys of a row in ascending order of memory, and all keys.
+func checkRow(t *rapid.T, row Row, separator string, own []Key, all []string) {
+	var want Counts
+	for _, k := range own {
+		want.Add(Counts{Keys: 1, Memory: k.Memory, NoTTL: 1})
+	}
+	slices.Reverse(own)
+	if row.Counts != want || row.Largest != nil && !slices.Equal(row.Largest, own[:min(len(own), MaxLargest)]) {
+		t.Fatalf("got %+v for the keys %v", row, own)
+	}
+	for _, key := range all {
+		isOwn := slices.ContainsFunc(own, func(k Key) bool { return k.Name == key })
+		pattern := Glob(row.Prefix, separator)
+		matches := pattern == "*" || glob.Match([]byte(pattern), []byte(key))
+		if Covers(row.Prefix, separator, key) != isOwn || isOwn && !matches {
+			t.Fatalf("%q is misjudged for the row %q", key, row.Prefix)
+		}
+	}
+}
+
+func TestTreeIsBoundedAndLosesNoKey(t *testing.T) {
+	const keys = 60_000
+	tree, random := NewTree(":"), rng.New(1)
+	word := func() string {
+		return fmt.Sprintf("%c%c%c", 'g'+random.Uint64n(20), 'g'+random.Uint64n(20), 'g'+random.Uint64n(20))
+	}
+	for i := range keys {
+		name := word()
+		for range i % 9 {
+			name = "bushy:" + word() + ":" + strings.TrimPrefix(name, "bushy:")
+		}
+		tree.Add([]byte(name+strings.Repeat("z", i%2*400)), 1, true)
+	}
+	tree.Add([]byte("late:huge"), 1<<30, true)
+
+	rows := tree.Rows()
+	if first := rows[0]; first.Prefix != "late:" || first.Keys != 1 {
+		t.Errorf("the first row is %+v", first)
+	}
+	var inLeaves int64
+	names := 0
+	for i, row := range rows {
+		if i+1 == len(rows) || rows[i+1].Depth <= row.Depth {
+			inLeaves += row.Keys
+		}
+		for _, k := range row.Largest {
+			names += len(k.Name)
+		}
+	}
+	if inLeaves != keys+1 || len(rows) > 2*MaxDepth*maxLevel || names > maxNameBytes {
+		t.Errorf("%d keys in %d rows, with %d bytes of names", inLeaves, len(rows), names)
+	}
+}

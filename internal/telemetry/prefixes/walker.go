@@ -1,0 +1,183 @@
+package prefixes
+
+import (
+	"cmp"
+	"slices"
+	"sync"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/value"
+	"sigrun/internal/sys/thread"
+)
+
+const (
+	// MaxWalks is how many walks a Walker has, complete ones included.
+	MaxWalks = 8
+	// MaxWalksPerUser is how many of them one ACL user may have under way, so that others still find room.
+	MaxWalksPerUser = 4
+	// A walk that no client asks for is dropped after this long: soon while it costs CPU, later once it is complete.
+	keepRunning  = 3 * time.Second
+	keepComplete = time.Minute
+)
+
+// Walker runs the walks of a server in turns on one goroutine, which gives way to the event loops. So they take at
+// most one core together. That goroutine exists only while a walk is under way.
+//
+// Set the exported fields before the first use. A Walker is safe for concurrent use.
+type Walker struct {
+	Keyspace *keyspace.Keyspace
+	Clock    clock.Clock // decides which keys have expired
+	SizeOf   func(value.Object) int
+	// Loading reports whether the data is being replaced, which ends all walks. It is called with a gate held.
+	Loading func() bool
+	// Published is called when a walk has a new result or has ended. It must not block.
+	Published func()
+
+	mu      sync.Mutex
+	walks   []*Walk
+	turn    int
+	running bool
+	closed  bool
+	stopped sync.WaitGroup
+}
+
+// Join returns the walk for a query that is under way, or one that ended less than maxAge ago, or else a new one.
+// It counts only the keys that match one of the readable patterns. Join returns nil if too many others are under way.
+func (k *Walker) Join(q Query, user string, readable []string, maxAge time.Duration) *Walk {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	now := clock.Real.Mono()
+	if i := slices.IndexFunc(k.walks, func(w *Walk) bool { return w.Answers(q, readable) }); i >= 0 {
+		if r := k.walks[i].Result(); !r.Complete || now-r.Taken < int64(maxAge) {
+			return k.walks[i]
+		}
+		k.walks = slices.Delete(k.walks, i, i+1)
+	}
+	if k.closed || k.underWay(user) >= MaxWalksPerUser || !k.makeRoom() {
+		return nil
+	}
+	w := &Walk{query: q, user: user, readable: readable, scan: &scan{
+		Query: q, readable: readable, sizeOf: k.SizeOf, tree: NewTree(q.Separator), due: now + int64(firstResult),
+	}}
+	w.result.Store(&Result{Taken: now})
+	w.asked.Store(now)
+	k.walks = append(k.walks, w)
+	if !k.running {
+		k.running = true
+		k.stopped.Go(k.run)
+	}
+	return w
+}
+
+func (k *Walker) underWay(user string) (walks int) {
+	for _, w := range k.walks {
+		if w.user == user && !w.Ended() {
+			walks++
+		}
+	}
+	return walks
+}
+
+// makeRoom reports whether there is room for a walk. It drops the least wanted complete one if it has to.
+func (k *Walker) makeRoom() bool {
+	if len(k.walks) < MaxWalks {
+		return true
+	}
+	slices.SortFunc(k.walks, func(a, b *Walk) int { return cmp.Compare(a.asked.Load(), b.asked.Load()) })
+	i := slices.IndexFunc(k.walks, (*Walk).Ended)
+	if i >= 0 {
+		k.walks = slices.Delete(k.walks, i, i+1)
+	}
+	return i >= 0
+}
+
+// Expire drops the walks that no client has asked for lately. Call it about once a second, with the time in monotonic
+// nanoseconds of the real clock.
+func (k *Walker) Expire(now int64) {
+	k.drop(func(w *Walk) bool {
+		idle := time.Duration(now - w.asked.Load())
+		return idle > keepComplete || idle > keepRunning && !w.Ended()
+	})
+}
+
+func (k *Walker) drop(unwanted func(*Walk) bool) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.walks = slices.DeleteFunc(k.walks, func(w *Walk) bool {
+		if !unwanted(w) {
+			return false
+		}
+		w.ended.Store(true)
+		return true
+	})
+}
+
+// Close waits until the Walker no longer uses the keyspace. The caller holds no gate.
+func (k *Walker) Close() {
+	k.mu.Lock()
+	k.closed = true
+	k.mu.Unlock()
+	k.stopped.Wait()
+}
+
+func (k *Walker) run() {
+	gate := k.Keyspace.NewGate()
+	defer k.Keyspace.DropGate(gate)
+	t := k.Keyspace.NewTxn(gate, nil)
+	var pacer thread.Pacer
+	pacer.Run(func() bool {
+		w := k.next()
+		if w != nil {
+			k.step(w, gate, t)
+		}
+		return w != nil
+	})
+}
+
+// next returns the walk whose turn it is. After nil, the goroutine must end.
+func (k *Walker) next() *Walk {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for range k.walks {
+		k.turn = (k.turn + 1) % len(k.walks)
+		if w := k.walks[k.turn]; !w.Ended() && !k.closed {
+			return w
+		}
+	}
+	k.running = false
+	return nil
+}
+
+func (k *Walker) step(w *Walk, gate *keyspace.Gate, t *keyspace.Txn) {
+	gate.Lock()
+	if k.Loading() {
+		gate.Unlock()
+		k.drop(func(*Walk) bool { return true })
+		k.Published()
+		return
+	}
+	t.SetNow(clock.Millis(k.Clock))
+	stalled := w.scan.copyKeys(t)
+	gate.Unlock()
+
+	if w.query.Generation.Ended() {
+		k.drop(func(other *Walk) bool { return other == w })
+		k.Published()
+		return
+	}
+	if stalled {
+		clock.Sleep(thread.Patience)
+	}
+	r := w.scan.count()
+	if r == nil {
+		return
+	}
+	w.result.Store(r)
+	if r.Complete {
+		w.scan = nil
+		w.ended.Store(true)
+	}
+	k.Published()
+}

@@ -1,0 +1,107 @@
+package prefixes
+
+import (
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/testkit"
+)
+
+var allKeys = []string{"*"}
+
+// heldWalker returns a Walker whose walks make no step until release is called.
+func heldWalker(t *testing.T, loading *atomic.Bool) (k *Walker, release func()) {
+	ks, err := keyspace.New(keyspace.Options{Databases: 16, Shards: 4, Clock: clock.Real})
+	testkit.NoError(t, err)
+	released := make(chan struct{})
+	k = &Walker{Keyspace: ks, Clock: clock.Real, Published: func() {}, Loading: func() bool {
+		<-released
+		return loading.Load()
+	}}
+	release = sync.OnceFunc(func() { close(released) })
+	t.Cleanup(func() {
+		release()
+		k.Close()
+		testkit.NoError(t, ks.Close())
+	})
+	return k, release
+}
+
+func TestWalksAreSharedAndBounded(t *testing.T) {
+	k, release := heldWalker(t, new(atomic.Bool))
+	q := Query{Separator: ":"}
+	first := k.Join(q, "ada", allKeys, 0)
+	if k.Join(q, "ada", allKeys, 0) != first || k.Join(q, "ada", []string{"app:*"}, 0) == first {
+		t.Error("a walk must be shared by exactly those with the same rights")
+	}
+	for db := 2; db <= MaxWalks; db++ {
+		w := k.Join(Query{DB: db, Separator: ":"}, strconv.Itoa(db), allKeys, 0)
+		if (w == nil) != (db == MaxWalks) {
+			t.Errorf("walk %d is %v", db+1, w)
+		}
+	}
+	release()
+	testkit.Eventually(t, "the end of the walk", first.Ended)
+	if k.Join(q, "ada", allKeys, time.Hour) != first || k.Join(q, "ada", allKeys, 0) == first {
+		t.Error("a result must serve exactly those who accept its age")
+	}
+	testkit.Eventually(t, "room", func() bool { return k.Join(Query{Separator: "/"}, "ada", allKeys, 0) != nil })
+}
+
+func TestWalksEndEarly(t *testing.T) {
+	var loading atomic.Bool
+	k, release := heldWalker(t, &loading)
+	before := clock.Real.Mono()
+	w := k.Join(Query{Separator: ":"}, "ada", allKeys, 0)
+	k.Expire(before + int64(keepRunning))
+	if w.Ended() {
+		t.Error("a wanted walk has ended")
+	}
+	k.Expire(clock.Real.Mono() + int64(keepRunning) + 1)
+	if !w.Dropped() {
+		t.Error("an unwanted walk goes on")
+	}
+	w = k.Join(Query{Separator: ":"}, "ada", allKeys, 0)
+	loading.Store(true)
+	release()
+	testkit.Eventually(t, "the end of a walk during a load", w.Dropped)
+}
+
+func TestOneUserLeavesRoom(t *testing.T) {
+	k, _ := heldWalker(t, new(atomic.Bool))
+	for db := range MaxWalks {
+		k.Join(Query{DB: db, Separator: ":"}, "app", allKeys, 0)
+	}
+	if k.Join(Query{Separator: "/"}, "admin", allKeys, 0) == nil {
+		t.Error("one user has taken all walks")
+	}
+}
+
+func TestSwapEndsOnlyTheWalksOfItsDatabases(t *testing.T) {
+	k, release := heldWalker(t, new(atomic.Bool))
+	gate := k.Keyspace.NewGate()
+	tx := k.Keyspace.NewTxn(gate, nil)
+	gate.Lock()
+	queries := []Query{{DB: 1, Separator: ":"}, {DB: 2, Separator: ":"}}
+	for i := range queries {
+		tx.Select(queries[i].DB)
+		queries[i].Generation.Watch(tx)
+	}
+	tx.LockAll()
+	tx.Global().Swap(0, 1)
+	tx.Unlock()
+	gate.Unlock()
+	release()
+
+	swapped := k.Join(queries[0], "ada", allKeys, 0)
+	other := k.Join(queries[1], "ada", allKeys, 0)
+	testkit.Eventually(t, "the end of both walks", func() bool { return swapped.Ended() && other.Ended() })
+	if !swapped.Dropped() || other.Dropped() {
+		t.Errorf("dropped: %v for the swapped database, %v for another", swapped.Dropped(), other.Dropped())
+	}
+}
