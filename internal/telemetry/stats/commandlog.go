@@ -49,7 +49,7 @@ func (l *CommandLog) Add(kind LogKind, e Entry, limits LogLimits) {
 	if limits.Entries <= 0 {
 		return // what there is stays
 	}
-	e.Args = limits.cut(e.Args)
+	e.Args = limits.Cut(e.Args)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	g := &l.logs[kind]
@@ -83,8 +83,8 @@ func (l *CommandLog) Reset(kind LogKind) {
 	l.logs[kind].entries.Reset()
 }
 
-// cut copies as much of args as the limits allow, and says what it left out as Valkey does.
-func (l LogLimits) cut(args [][]byte) [][]byte {
+// Cut copies as much of args as the limits allow, and says what it left out as Valkey does.
+func (l LogLimits) Cut(args [][]byte) [][]byte {
 	n := min(len(args), l.Args)
 	out := make([][]byte, n)
 	for i := range n {
