@@ -198,6 +198,21 @@ func (us *Users) MayUseKey(u *User, r *Request, key []byte, write bool) bool {
 	return us.grantedBy(u, r, func(s *selector) bool { return s.permitsKey(key, needed) })
 }
 
+// ReadablePatterns returns the glob patterns of the keys that u may read with r, for a u that may not read all.
+func (us *Users) ReadablePatterns(u *User, r *Request) (patterns []string) {
+	for _, s := range u.selectors {
+		if !us.grantedBy(u, r, func(other *selector) bool { return other == s }) {
+			continue
+		}
+		for _, k := range s.keys {
+			if k.access&reads != 0 {
+				patterns = append(patterns, string(k.text))
+			}
+		}
+	}
+	return patterns
+}
+
 // covers reports whether k matches the prefix and ends in a star that is sure to be a wildcard.
 func (k keyPattern) covers(prefix string, write bool) bool {
 	text := string(k.text)

@@ -9,6 +9,7 @@ import (
 	"sigrun/internal/exec/session"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/notify/pubsub"
+	"sigrun/internal/telemetry/history"
 )
 
 // caller is the command.Caller of a frame. It is how a handler reaches back to its session
@@ -92,6 +93,22 @@ func MayRun(c *command.Ctx, line ...string) bool {
 	}
 	spec := command.Select(w.engine.Table.LookupReplayed(argv[0]), argv)
 	return spec != nil && w.Access.Check(s.User(), spec, argv, s.DB).Reason == acl.Granted
+}
+
+// ReadablePatterns returns glob patterns for the keys that a command may read without naming them.
+func ReadablePatterns(c *command.Ctx) []string {
+	by := c.Caller.(*caller)
+	return by.worker.Access.ReadablePatterns(by.frame.Session, c)
+}
+
+// NoteEvent tells the history what a command has done, and for which user. It passes over the replay of an AOF.
+func NoteEvent(c *command.Ctx, kind history.Kind, what string) {
+	switch s := SessionOf(c); {
+	case s.Is(session.Primary):
+		EngineOf(c).Stats.Event(kind, what+" by the primary")
+	case !s.Is(session.Internal):
+		EngineOf(c).Stats.Event(kind, what+" by "+s.User().Name())
+	}
 }
 
 // SetProto switches the session of a command to RESP 2 or 3, starting with this reply.

@@ -22,6 +22,7 @@ import (
 	"sigrun/internal/sys/budget"
 	"sigrun/internal/sys/contain"
 	"sigrun/internal/sys/logs"
+	"sigrun/internal/telemetry/history"
 	"sigrun/internal/telemetry/stats"
 )
 
@@ -164,6 +165,22 @@ func (e *Engine) Workers() (all []*Worker) {
 		all = append(all, l.worker)
 	}
 	return all
+}
+
+// DrainActivity adds what all workers have done since the last call to sum. It takes one gate at a time, so a worker
+// that is stuck delays only the caller. The caller holds no gate.
+func (e *Engine) DrainActivity(sum *history.Activity) {
+	e.Slow.mu.Lock()
+	workers := e.workers
+	e.Slow.mu.Unlock()
+	for _, w := range workers {
+		gate := w.gate.Sibling()
+		if !gate.LockUnlessWithheld() {
+			continue // its counts come with a later call
+		}
+		w.Stats.Drain(sum)
+		gate.Unlock()
+	}
 }
 
 // ConfigureValues applies the settings about the encodings of values.

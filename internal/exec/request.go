@@ -6,6 +6,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/exec/admission"
 	"sigrun/internal/exec/blocking"
+	"sigrun/internal/exec/measure"
 	"sigrun/internal/exec/multi"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/window"
@@ -75,6 +76,8 @@ func (w *Worker) processUnusual(r *window.Request) {
 		w.processImported(r)
 	case s.Is(session.Asking):
 		w.processAsking(r)
+	case measure.IsConsole(s):
+		measure.WithoutHits(w.Tx, func() { w.process(r) })
 	default:
 		w.process(r)
 	}
@@ -124,5 +127,6 @@ func (w *Worker) complete(s *session.Session, size int) {
 	w.output.WaitForKeys(c)
 	w.Stats.Received(c, s, size)
 	w.Stats.Replied(c, s, w.output.Size())
+	w.Stats.Trace(c, s, w.output.Size())
 	w.Stats.ChargeRequest(c, w.Admission.Slot, size, w.output.Size())
 }

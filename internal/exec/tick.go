@@ -54,7 +54,7 @@ func (w *Worker) beginTick(l *netio.Loop, ready []*netio.Conn) {
 }
 
 // unusual are the states in which a request needs processUnusual.
-const unusual = session.Asking | session.SlotImport | session.Parked | session.RequestKept
+const unusual = session.Asking | session.SlotImport | session.Parked | session.RequestKept | session.NoTouch
 
 func (w *Worker) runWindow() {
 	w.Stats.BeginWindow(&w.window)

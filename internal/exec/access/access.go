@@ -63,6 +63,15 @@ func (c *Checker) MayUseKey(s *session.Session, cmd *command.Ctx, key []byte, wr
 	return c.Users.MayUseKey(s.User(), &c.request, key, write)
 }
 
+// ReadablePatterns returns glob patterns for all keys that MayUseKey lets the running command of s read.
+func (c *Checker) ReadablePatterns(s *session.Session, cmd *command.Ctx) []string {
+	if c.ReadsAllKeys(s, cmd.Spec, cmd.Argv) {
+		return []string{"*"}
+	}
+	c.request.Spec, c.request.Argv, c.request.DB = cmd.Spec, cmd.Argv, cmd.Tx.DB()
+	return c.Users.ReadablePatterns(s.User(), &c.request)
+}
+
 // NoPermission returns the reply to a denied command.
 func NoPermission(why string) error { return command.ReplyError("NOPERM " + why) }
 

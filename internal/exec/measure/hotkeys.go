@@ -32,7 +32,7 @@ func (r *Recorder) sampleKey(w *window.Window) {
 	}
 	req := &w.Requests[random.Uint64n(n)]
 	keys := w.Keys(req)
-	if len(keys) == 0 || !req.Session.LoggedIn() {
+	if len(keys) == 0 || !req.Session.LoggedIn() || IsConsole(req.Session) {
 		return
 	}
 	k := keys[random.Uint64n(uint64(len(keys)))]
@@ -52,6 +52,9 @@ const maxChargedKeys = 128
 
 // chargeKeys divides the time of a long command among its keys.
 func (r *Recorder) chargeKeys(c *command.Ctx, s *session.Session, nanos int64) {
+	if IsConsole(s) {
+		return
+	}
 	for _, k := range c.Keys[:min(len(c.Keys), maxChargedKeys)] {
 		u := hotkeys.Sample{
 			DB: s.DB, Hash: k.Hash, Key: k.B, Weight: uint64(nanos) / uint64(len(c.Keys)),

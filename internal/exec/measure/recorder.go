@@ -1,5 +1,5 @@
 // Package measure records what commands do: call counts, errors, latencies, hot
-// keys, the command log, the audit file and the duration of ticks.
+// keys, the command log, traces, the history, the audit file and the duration of ticks.
 //
 // Each worker writes to its own Recorder without locks. Server adds the recorders
 // up for a reader that has locked all shards.
@@ -35,6 +35,8 @@ type Recorder struct {
 	latencies      latencies
 	hotKeys        hotKeys
 	cycles         cycles
+	activity       activity
+	tracing        tracing
 	auditor        *auditor                 // nil without an audit file
 	slots          *[hashslot.Slots]SlotUse // nil unless they are counted
 	auditKeys      command.KeyFinder
@@ -72,6 +74,8 @@ func (r *Recorder) Took(c *command.Ctx, s *session.Session, nanos int64) {
 	}
 	r.Commands[c.Spec.ID()].Nanos += uint64(nanos)
 	r.latencies.record(c.Spec.ID(), uint64(nanos))
+	r.activity.of(c.Spec.ID()).durations.Record(uint64(nanos), 1)
+	r.tracing.nanos = nanos
 	r.server.Delayed(delayEvent(c.Spec), nanos)
 	r.logIfOver(&slowLog, c, s, nanos/1000)
 }
@@ -93,6 +97,7 @@ func (r *Recorder) Configure() { r.auditor, r.slots = r.server.auditor.Load(), r
 func (m *Server) Init(r *Recorder, t *turn.Turn) {
 	r.server, r.config, r.turn = m, m.Config, t
 	r.Commands = make([]stats.Command, m.Table.Len())
+	r.activity.commands = make([]*commandActivity, m.Table.Len())
 	r.latencies = newLatencies(m.Table.Len())
 	r.latencies.setTracking(m.Config.Bool(config.LatencyTracking), r.Commands)
 }

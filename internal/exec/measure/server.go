@@ -7,8 +7,10 @@ import (
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
+	"sigrun/internal/telemetry/history"
 	"sigrun/internal/telemetry/hotkeys"
 	"sigrun/internal/telemetry/stats"
+	"sigrun/internal/telemetry/trace"
 )
 
 // Server is the measurements of all workers.
@@ -18,6 +20,8 @@ type Server struct {
 	Table      *command.Table
 	Delays     *stats.LatencyMonitor
 	CommandLog stats.CommandLog
+	History    history.History
+	Traces     trace.Set
 
 	included atomic.Pointer[[]*Recorder]
 	auditor  atomic.Pointer[auditor]

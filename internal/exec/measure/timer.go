@@ -18,7 +18,7 @@ type Timer struct {
 	began      int64 // monotonic nanoseconds; 0 unless this window is timed
 	timedNanos int64 // taken by the commands that were timed one by one
 	quick      []int // the Spec.ID of each other command, if this window is timed
-	timeAll    bool  // the slow log, the slots' statistics or HOTKEYS need the time of each command
+	timeAll    bool  // the slow log, the slots' statistics, HOTKEYS or TRACE need the time of each command
 }
 
 // sampledWindows is how many windows one timed window stands for.
@@ -43,6 +43,7 @@ func (r *Recorder) BeginWindow(w *window.Window) {
 	r.hotKeys.session = r.server.hotKeySession.Load()
 	t.timedNanos = 0
 	t.timeAll = logsQuick || r.slots != nil || r.hotKeys.session.Running()
+	r.WatchTraces()
 }
 
 // EndWindow is called when they have run.
@@ -53,6 +54,7 @@ func (r *Recorder) EndWindow() {
 		for _, id := range t.quick {
 			r.Commands[id].Nanos += sampledWindows * each
 			r.latencies.record(id, each)
+			r.activity.of(id).durations.Record(each, sampledWindows)
 		}
 	}
 	t.began, t.quick = 0, t.quick[:0]

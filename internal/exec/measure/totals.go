@@ -52,6 +52,7 @@ func (m *Server) Reset() {
 		clear(r.Commands)
 		r.latencies.reset()
 		r.cycles.reset()
+		r.activity.reset()
 		r.Errors.Reset()
 		r.turn.ResetKeyStats()
 		r.Calls = 0

@@ -102,12 +102,14 @@ func (x *Executor) runAll(s *session.Session, commands []session.Queued) {
 	c.W.Array(len(commands))
 	began := source.Mono()
 	for _, q := range commands {
+		earlierReplies := x.Output.Size()
 		if !x.run(s, q) {
 			continue
 		}
 		now := source.Mono()
 		x.Runner.Stats.Finished(c, s, now-began)
 		x.Runner.Stats.Replied(c, s, x.Output.Size()) // as in Valkey: EXEC's reply so far
+		x.Runner.Stats.Trace(c, s, x.Output.Size()-earlierReplies)
 		x.Output.CheckLimit()
 		x.Turn.GiveWay(now)
 		began = max(now, x.Turn.Since)

@@ -192,6 +192,7 @@ func (sc *Script) run(spec *command.Spec, argv [][]byte) {
 	}
 	h.Monitor.Ran(c, s)
 	recorder.Replied(c, s, len(c.W.Buf))
+	recorder.Trace(c, s, len(c.W.Buf))
 }
 
 // Propagate says who needs the script's changes from now on. The AOF and the replicas read
