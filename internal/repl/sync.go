@@ -98,20 +98,62 @@ func (p *Primary) add(r *peer, state PeerState) {
 	p.peers = append(p.peers, r)
 }
 
+// The reasons for a full sync, in words for an operator.
+const (
+	noData         = "it has no data to continue from"
+	diverged       = "it has writes of the former primary that this one lacks"
+	otherHistory   = "its data is from another primary, or from before a restart"
+	outsideBacklog = "the backlog does not cover what it missed; see repl-backlog-size"
+	onlySnapshot   = "it asked for a snapshot, as a backup does"
+)
+
+// obstacle returns the reason why a replica at this position needs a snapshot, or "".
+func (p *Primary) obstacle(id string, offset int64) string {
+	h := &p.core.history
+	switch {
+	case id == "?":
+		return noData
+	case !h.contains(id, offset) && strings.EqualFold(id, h.PreviousID):
+		return diverged
+	case !h.contains(id, offset):
+		return otherHistory
+	case !h.Shared || offset < p.backlogStart() || offset > p.core.at.End:
+		return outsideBacklog
+	}
+	return ""
+}
+
+// ExplainFullSync returns a sentence on why a request would need a snapshot. It returns "" for a partial sync, and for
+// the second connection of a dual-channel sync.
+func (p *Primary) ExplainFullSync(req Request) string {
+	reason := ""
+	switch {
+	case req.Options.SnapshotChannel:
+	case req.Legacy || req.Options.isBackup():
+		reason = onlySnapshot
+	default:
+		reason = p.obstacle(req.ID, req.Next-1)
+	}
+	if reason == "" {
+		return ""
+	}
+	return (&peer{options: req.Options}).name() + ": " + reason
+}
+
 // canContinue reports whether a replica at this position can do without a snapshot.
 func (p *Primary) canContinue(r *peer, id string, offset int64) bool {
 	c, h := p.core, &p.core.history
-	switch {
-	case id == "?":
+	switch p.obstacle(id, offset) {
+	case noData:
 		c.noticef("Full resync requested by replica %s", r.name())
-	case !h.contains(id, offset) && strings.EqualFold(id, h.PreviousID):
+	case diverged:
 		c.noticef("Partial resynchronization not accepted: "+
 			"Requested offset for second ID was %d, but I can reply up to %d", offset+1, h.BranchedAt+1)
-	case !h.contains(id, offset):
+	case otherHistory:
 		c.noticef("Partial resynchronization not accepted: Replication ID mismatch "+
 			"(Replica asked for '%s', my replication IDs are '%s' and '%s')",
 			printable(id), h.ID, cmp.Or(h.PreviousID, NoID))
-	case !h.Shared || offset < p.backlogStart() || offset > c.at.End:
+	case outsideBacklog:
 		c.noticef("Unable to partial resync with replica %s for lack of backlog (Replica request was: %d).",
 			r.name(), offset+1)
 	default:

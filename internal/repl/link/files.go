@@ -15,6 +15,7 @@ import (
 	"sigrun/internal/config"
 	"sigrun/internal/sys/logs"
 	"sigrun/internal/sys/vfs"
+	"sigrun/internal/telemetry/history"
 )
 
 // The name of a file of unreplicated writes has this prefix, the time, the owner and one of the extensions.
@@ -48,9 +49,22 @@ func (d *driver) saveFile(extension string, write func(w io.Writer) error) (path
 	stamp := time.UnixMicro(d.Engine.Clock.Wall()).UTC().Format("20060102-150405.000")
 	path = filepath.Join(dir, unreplicatedPrefix+stamp+d.owner()+extension)
 	room := d.FS.Available(dir) / 2
-	return path, vfs.ReplaceFile(d.FS, path, path+temporaryFile, 0o600, func(w io.Writer) error {
+	err = vfs.ReplaceFile(d.FS, path, path+temporaryFile, 0o600, func(w io.Writer) error {
 		return write(&limitedWriter{w, room})
 	})
+	if err == nil {
+		d.Engine.Stats.Event(history.Unreplicated, filepath.Base(path))
+	}
+	return path, err
+}
+
+// reportOldFiles tells the history of the files that earlier runs have left, because nobody may have read them yet.
+func (d *driver) reportOldFiles() {
+	for _, file := range d.ownFiles(d.Engine.Config.String(config.Dir)) {
+		if filepath.Ext(file.Name()) != temporaryFile {
+			d.Engine.Stats.Event(history.Unreplicated, file.Name())
+		}
+	}
 }
 
 var errDiskShare = errors.New("the file would take more than half of the free disk space")

@@ -26,6 +26,7 @@ import (
 	"sigrun/internal/repl"
 	"sigrun/internal/repl/drive"
 	"sigrun/internal/sys/vfs"
+	"sigrun/internal/telemetry/history"
 )
 
 // Options are what a Service needs.
@@ -87,6 +88,7 @@ func (s *Service) OnOpenSlots(f func(list string)) { s.d.up.openSlots = f }
 
 // Start lets the node connect and tick. The server has finished loading.
 func (s *Service) Start() {
+	s.d.reportOldFiles()
 	close(s.d.ready)
 	s.d.running.Go(s.run)
 }
@@ -201,7 +203,11 @@ func (s *Service) Sync(w *exec.Worker, from *session.Session, req repl.Request) 
 	s.d.step(w, func(n *repl.Node) {
 		s.d.down.peers[p.id] = p
 		s.d.down.observe(n)
+		why := n.Primary.ExplainFullSync(req)
 		accepted, err = n.Sync(req)
+		if why != "" && err == nil {
+			s.d.Engine.Stats.Event(history.FullSync, why)
+		}
 	})
 	if accepted {
 		p.becomeReplica(w)
