@@ -7,6 +7,8 @@ import (
 	"runtime"
 	"strconv"
 
+	"golang.org/x/term"
+
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/version"
 	"sigrun/internal/config"
@@ -33,13 +35,14 @@ func (p *process) openLog() error {
 		file = filepath.Join(p.cfg.String(config.Dir), file)
 	}
 	o := logs.Options{
-		PID:      os.Getpid(),
-		Clock:    clock.Real,
-		File:     file,
-		FS:       p.fs,
-		Stdout:   os.Stdout,
-		MayBlock: p.mayBlock(file),
-		Sentinel: p.cfg.Sentinel(),
+		PID:        os.Getpid(),
+		Clock:      clock.Real,
+		File:       file,
+		FS:         p.fs,
+		Stdout:     os.Stdout,
+		MayBlock:   p.mayBlock(file),
+		Sentinel:   p.cfg.Sentinel(),
+		OnTerminal: p.logsToTerminal(),
 	}
 	if file != "" && !o.MayBlock { // opening a pipe waits for a reader
 		if err := p.prepareLogFile(file); err != nil {
@@ -90,11 +93,17 @@ func (p *process) logIsHidden() bool {
 	return p.daemon || p.cfg.String(config.LogFile) != "" || logs.Level(p.cfg.Int(config.LogLevel)) == logs.Nothing
 }
 
+func (p *process) logsToTerminal() bool {
+	return !p.logIsHidden() && term.IsTerminal(int(os.Stdout.Fd()))
+}
+
 // announce writes the first lines of the log, which tools wait for.
 func (p *process) announce() {
-	p.log.Logf(logs.Notice, "oO0OoO0OoO0Oo Valkey is starting oO0OoO0OoO0Oo")
-	p.log.Logf(logs.Notice, "Valkey version=%s, bits=%d, commit=00000000, modified=0, pid=%d, just started",
-		version.Valkey, strconv.IntSize, os.Getpid())
+	p.log.Logf(logs.Notice, "oO0OoO0OoO0Oo %s is starting oO0OoO0OoO0Oo", p.log.Product())
+	if !p.logsToTerminal() {
+		p.log.Logf(logs.Notice, "Valkey version=%s, bits=%d, commit=00000000, modified=0, pid=%d, just started",
+			version.Valkey, strconv.IntSize, os.Getpid())
+	}
 	p.log.Logf(logs.Notice, "Sigrun version=%s, %s", version.Sigrun, runtime.Version())
 	if p.cfg.File() != "" || len(os.Args) > 2 {
 		p.log.Logf(logs.Notice, "Configuration loaded")

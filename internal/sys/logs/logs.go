@@ -77,6 +77,8 @@ type Options struct {
 	Syslog func(l Level, message string)
 	// Sentinel makes each line show that role.
 	Sentinel bool
+	// OnTerminal says that a person reads the log.
+	OnTerminal bool
 }
 
 // Logger writes the log. It is safe for concurrent use.
@@ -125,6 +127,14 @@ func (l *Logger) SetReplica(on bool) {
 	if l != nil {
 		l.replica.Store(on)
 	}
+}
+
+// Product is what the first and the last line call the server. Tools wait for those of Valkey. l may be nil.
+func (l *Logger) Product() string {
+	if l != nil && l.opt.OnTerminal {
+		return "Sigrun"
+	}
+	return "Valkey"
 }
 
 func (l *Logger) writes(level Level) bool { return uint32(level) >= l.level.Load() }
