@@ -1,6 +1,8 @@
 package config
 
 import (
+	"fmt"
+	"math"
 	"strconv"
 	"strings"
 )
@@ -71,4 +73,45 @@ func (k numberKind) decimal(n int64) string {
 		return strconv.FormatUint(uint64(n), 10)
 	}
 	return strconv.FormatInt(n, 10)
+}
+
+// Domain says in words what a setting takes. typ is "boolean", "choice", "choices" (several at once), "integer",
+// "octal", "size" (bytes, perhaps with a unit), "size or percentage", "string" or "words". values has the choices or
+// the range, and is empty for the last two.
+func (id ID) Domain() (typ, values string) {
+	switch k := withoutSynonyms(table[id].kind).(type) {
+	case boolKind:
+		return "boolean", "yes, no"
+	case enumKind:
+		if k.flags {
+			return "choices", strings.Join(k.names, ", ")
+		}
+		return "choice", strings.Join(k.names, ", ")
+	case numberKind:
+		return formNames[k.form], k.bounds()
+	case memoryKind:
+		return formNames[percentForm], k.bounds()
+	}
+	if table[id].has(MultiArg) {
+		return "words", ""
+	}
+	return "string", ""
+}
+
+var formNames = [...]string{
+	plainForm: "integer", sizeForm: "size", percentForm: "size or percentage", minusForm: "size", octalForm: "octal",
+}
+
+// bounds leaves out an upper bound that is only that of 64 bits.
+func (k numberKind) bounds() string {
+	if k.form == percentForm {
+		k.lo = 0 // the negative numbers stand for percentages
+	}
+	switch {
+	case k.form == octalForm:
+		return fmt.Sprintf("%o to %o", k.lo, k.hi)
+	case uint64(k.hi) >= math.MaxInt64:
+		return k.decimal(k.lo) + " or more"
+	}
+	return k.decimal(k.lo) + " to " + k.decimal(k.hi)
 }

@@ -57,7 +57,8 @@ func (l *loader) loadEnviron(environ []string) error {
 		}
 		id, fromFile, known := byVariable(name)
 		if !known {
-			l.s.log(LevelWarning, "The environment variable "+name+" is not the name of a setting, and has no effect.")
+			l.s.log(LevelWarning, "The environment variable "+name+" is not the name of a setting, and has no effect."+
+				suggestVariable(name))
 			continue
 		}
 		if fromFile {

@@ -101,10 +101,10 @@ func TestEnvironMistakes(t *testing.T) {
 	}
 }
 
-// A mistake in the options is reported at its line, whatever stands before.
-func TestEnvironKeepsLines(t *testing.T) {
+// A mistake in the options is reported as one, whatever stands before.
+func TestEnvironKeepsOptionsApart(t *testing.T) {
 	_, _, err := environ(t, "port 1\nhz 10", []string{"SIGRUN_HZ=20", "SIGRUN_PORT=3"}, "--foo", "1")
-	if want := fatal(3, `foo "1"`, badDirective); err == nil || err.Error() != want {
+	if want := badOption("--foo", `foo "1"`, badDirective); err == nil || err.Error() != want {
 		t.Errorf("%v, want %s", err, want)
 	}
 }

@@ -11,11 +11,12 @@ import (
 	"sigrun/internal/sys/vfs"
 )
 
-// A FileError is a line of a config file that makes no sense.
+// A FileError is a line of a config file, or an option of the command line, that makes no sense.
 type FileError struct {
 	Version string
 	Line    int    // from 1; 0 if it is not one line that is wrong but what all of them say
 	Text    string // the line
+	Option  string // such as "--port", if the line comes from the command line
 	Reason  string
 	More    []*FileError // further wrong lines
 }
@@ -23,8 +24,13 @@ type FileError struct {
 // Error is the whole report, of several lines and with a final newline.
 func (e *FileError) Error() string {
 	text := fmt.Sprintf("\n*** FATAL CONFIG FILE ERROR (Version %s) ***\n", e.Version)
+	if e.Option != "" {
+		text = "\n*** FATAL CONFIG ERROR ***\n"
+	}
 	for _, wrong := range append([]*FileError{e}, e.More...) {
-		if wrong.Line != 0 {
+		if wrong.Option != "" {
+			text += fmt.Sprintf("Reading the command line, at %s\n>>> '%s'\n", wrong.Option, wrong.Text)
+		} else if wrong.Line != 0 {
 			text += fmt.Sprintf("Reading the configuration file, at line %d\n>>> '%s'\n", wrong.Line, wrong.Text)
 		}
 		text += wrong.Reason + "\n"
@@ -130,6 +136,7 @@ type loader struct {
 	table     map[string]directive
 	again     [maxSettings]bool // a further line adds to what earlier ones said
 	mainLines int               // how many lines the main file has
+	inOptions bool              // it has come to the command line
 	mistakes  []*FileError
 	alien     *line // the first that looks like the setting of a module
 }
@@ -140,6 +147,8 @@ type line struct {
 	num   int      // from 1
 	text  string   // without white space around
 	depth int      // of includes
+
+	isOption bool // it comes from the command line
 }
 
 // loadAll reads the config file, the environment and the options of the command line.
@@ -150,6 +159,7 @@ func (l *loader) loadAll(config, options string) error {
 	if err := l.loadEnviron(l.s.opt.Environ); err != nil {
 		return err
 	}
+	l.inOptions = true
 	return l.load(options, 0, 2+strings.Count(config, "\n")) // as further lines of the file
 }
 
@@ -160,7 +170,8 @@ const maxMistakes = 50
 // and goes on, so that one report shows them all.
 func (l *loader) load(config string, depth, first int) error {
 	for i, text := range strings.Split(config, "\n") {
-		err := l.loadLine(&line{num: first + i, text: strings.Trim(text, " \t\r\n"), depth: depth})
+		text = strings.Trim(text, " \t\r\n")
+		err := l.loadLine(&line{num: first + i, text: text, depth: depth, isOption: l.inOptions && depth == 0})
 		if wrong, ok := errors.AsType[*FileError](err); ok && len(l.mistakes) < maxMistakes {
 			l.mistakes = append(l.mistakes, wrong)
 		} else if err != nil {
@@ -197,7 +208,19 @@ func (l *loader) originOf(ln *line) origin {
 }
 
 func (l *loader) wrong(ln *line, reason string) error {
-	return &FileError{Version: l.s.opt.Version, Line: ln.num, Text: ln.text, Reason: reason}
+	return &FileError{Version: l.s.opt.Version, Line: ln.num, Text: ln.text, Option: ln.option(), Reason: reason}
+}
+
+// option returns the argument of the command line that began the line, or "" for a line of a file.
+func (ln *line) option() string {
+	name, _, _ := strings.Cut(ln.text, " ")
+	switch {
+	case !ln.isOption:
+		return ""
+	case strings.HasPrefix(name, `"`): // it lacked the two dashes
+		return name
+	}
+	return "--" + name
 }
 
 // badDirective is the reason for a name that nobody knows.
@@ -252,7 +275,7 @@ func (l *loader) do(ln *line) error {
 		l.s.log(LevelWarning, "Skipping '"+name+"': it is a setting of "+server+" and has no effect here.")
 		return nil
 	}
-	return l.wrong(ln, cmp.Or(unsafeToSkip[name], badDirective))
+	return l.wrong(ln, cmp.Or(unsafeToSkip[name], badDirective+l.suggestLine(ln)))
 }
 
 func (l *loader) set(id ID, ln *line) error {
@@ -370,7 +393,7 @@ func (l *loader) sentinel(ln *line) error {
 
 func (l *loader) moduleSetting(ln *line) error {
 	if len(ln.words) < 2 {
-		return l.wrong(ln, "Module config specified without value")
+		return l.wrong(ln, "Module config specified without value"+l.suggestLine(ln))
 	}
 	d := &l.s.directives
 	d.Settings = append(d.Settings, ln.words)
@@ -390,8 +413,8 @@ func (l *loader) finish() error {
 		return &FileError{Version: s.opt.Version, Reason: err.Error()}
 	}
 	if l.alien != nil && len(s.directives.Modules) == 0 {
-		return l.wrong(l.alien,
-			"Module Configuration detected without loadmodule directive or no ApplyConfig call: aborting")
+		const reason = "Module Configuration detected without loadmodule directive or no ApplyConfig call: aborting"
+		return l.wrong(l.alien, reason+l.suggestLine(l.alien))
 	}
 	for _, id := range All() {
 		if s.given[id] && !s.IsDefault(id) {

@@ -35,6 +35,12 @@ func fatal(line int, text, reason string) string {
 		line, text, reason)
 }
 
+// badOption is the report of a wrong option.
+func badOption(option, text, reason string) string {
+	return fmt.Sprintf("\n*** FATAL CONFIG ERROR ***\nReading the command line, at %s\n>>> '%s'\n%s\n",
+		option, text, reason)
+}
+
 const (
 	wordCount  = "wrong number of arguments"
 	notInteger = "argument couldn't be parsed into an integer"
@@ -46,27 +52,27 @@ func TestLoadRefuses(t *testing.T) {
 		stdin string
 		want  string
 	}{
-		{"--port", "", fatal(2, "port", wordCount)},
-		{"--port x", "", fatal(2, `port "x"`, notInteger)},
-		{"--port _", "", fatal(2, `port ""`, notInteger)},
-		{"--port -1", "", fatal(2, `port "-1"`, "argument must be between 0 and 65535 inclusive")},
-		{"--foo", "", fatal(2, "foo", badDirective)},
-		{"--foo 1", "", fatal(2, `foo "1"`, badDirective)},
-		{"--port 1 foo", "", fatal(2, `port "1" "foo"`, wordCount)},
-		{"--port 1 --dir", "", fatal(3, "dir", wordCount)},
-		{"--port 1 -x", "", fatal(2, `port "1" "-x"`, wordCount)},
-		{"-x", "", fatal(2, `"-x"`, badDirective)},
-		{"-- port", "", fatal(2, `"port"`, wordCount)},
-		{"--user foo --user foo", "", fatal(3, `user "foo"`,
+		{"--port", "", badOption("--port", "port", wordCount)},
+		{"--port x", "", badOption("--port", `port "x"`, notInteger)},
+		{"--port _", "", badOption("--port", `port ""`, notInteger)},
+		{"--port -1", "", badOption("--port", `port "-1"`, "argument must be between 0 and 65535 inclusive")},
+		{"--foo", "", badOption("--foo", "foo", badDirective)},
+		{"--foo 1", "", badOption("--foo", `foo "1"`, badDirective)},
+		{"--port 1 foo", "", badOption("--port", `port "1" "foo"`, wordCount)},
+		{"--port 1 --dir", "", badOption("--dir", "dir", wordCount)},
+		{"--port 1 -x", "", badOption("--port", `port "1" "-x"`, wordCount)},
+		{"-x", "", badOption(`"-x"`, `"-x"`, badDirective)},
+		{"-- port", "", badOption(`"port"`, `"port"`, wordCount)},
+		{"--user foo --user foo", "", badOption("--user", `user "foo"`,
 			"Error in user declaration 'foo': Duplicate user found. A user can only be defined once in config files")},
-		{"--hz 5 --user a on --user b --user a off", "", fatal(5, `user "a" "off"`,
+		{"--hz 5 --user a on --user b --user a off", "", badOption("--user", `user "a" "off"`,
 			"Error in user declaration 'a': Duplicate user found. A user can only be defined once in config files")},
-		{"--sentinel-x", "", fatal(2, "sentinel-x", badDirective)},
-		{"--loadmodule", "", fatal(2, "loadmodule", badDirective)},
-		{"--foo.bar", "", fatal(2, "foo.bar", "Module config specified without value")},
+		{"--sentinel-x", "", badOption("--sentinel-x", "sentinel-x", badDirective+"\nDid you mean '--sentinel'?")},
+		{"--loadmodule", "", badOption("--loadmodule", "loadmodule", badDirective)},
+		{"--foo.bar", "", badOption("--foo.bar", "foo.bar", "Module config specified without value")},
 		{"- --port 1", "hz 20\nfoo bar\n", fatal(2, "foo bar", badDirective)},
-		{"- --hz x", "timeout 1\n\n\n", fatal(5, `hz "x"`, notInteger)},
-		{"- --hz x", "timeout 1", fatal(2, `hz "x"`, notInteger)},
+		{"- --hz x", "timeout 1\n\n\n", badOption("--hz", `hz "x"`, notInteger)},
+		{"- --hz x", "timeout 1", badOption("--hz", `hz "x"`, notInteger)},
 		{"-", "  port 1 # c  \r\n", fatal(1, "port 1 # c", wordCount)},
 		{"-", "\n# x\nport \"12\n", fatal(3, `port "12`, "Unbalanced quotes in configuration line")},
 		{"-", `"" x`, fatal(1, `"" x`, badDirective)},
@@ -316,5 +322,24 @@ func TestWordsOfNewerServers(t *testing.T) {
 		if _, _, err := environ(t, line, nil); err == nil || !strings.Contains(err.Error(), reason) {
 			t.Errorf("%s: %v", line, err)
 		}
+	}
+}
+
+func TestMisspeltNamesGetASuggestion(t *testing.T) {
+	files := Files(tree(t, map[string]string{"/a.conf": "apendonly yes", "/b.conf": "inculde x"}))
+	const meant = badDirective + "\nDid you mean "
+	for args, want := range map[string]string{
+		"--prot 1":          badOption("--prot", `prot "1"`, meant+"'--port'?"),
+		"--port=1":          badOption("--port=1", "port=1", meant+"'--port', with a space before its value?"),
+		"/a.conf":           fatal(1, "apendonly yes", meant+"'appendonly'?"),
+		"--include /b.conf": fatal(1, "inculde x", meant+"'include'?"),
+	} {
+		_, err := Load(strings.Fields(args), Options{FS: files, WorkDir: "/", Version: "9.1.2"})
+		if errText(err) != want {
+			t.Errorf("%s: got %v, want %s", args, err, want)
+		}
+	}
+	if got := suggestVariable("SIGRUN_REQUIRE_PASS_FILE"); got != " Did you mean SIGRUN_REQUIREPASS_FILE?" {
+		t.Errorf("the suggestion for a variable is %q", got)
 	}
 }

@@ -40,23 +40,6 @@ func readLines(t *testing.T, name string) []string {
 	return lines
 }
 
-// oursAlone are the settings that the server of testdata does not have, with their
-// defaults, as the manual tells them.
-func oursAlone(t *testing.T) map[string]string {
-	t.Helper()
-	data, err := os.ReadFile("../../docs/operating/settings.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	ours := map[string]string{}
-	for _, l := range strings.Split(string(data), "\n") {
-		if cells := strings.Split(l, "|"); len(cells) == 5 && strings.HasPrefix(cells[1], " `") {
-			ours[strings.Trim(cells[1], " `")] = strings.Trim(cells[2], " `")
-		}
-	}
-	return ours
-}
-
 func TestDefaults(t *testing.T) {
 	s := New(Options{WorkDir: "/data"})
 	want := map[string]string{}
@@ -67,26 +50,18 @@ func TestDefaults(t *testing.T) {
 			t.Errorf("%s: got %q, want %q", name, got, text)
 		}
 	}
-	ours := oursAlone(t)
-	for name, text := range ours {
-		// Package builtin checks the settings of modules, and that the manual has no others.
-		if id, ok := Lookup(name); ok && table[id].def != text {
-			t.Errorf("docs/operating/settings.md gives %s the default %q, not %q", name, text, table[id].def)
-		}
-	}
-	ours["sanitize-dump-payload"] = "no" // 9.1.2 takes it in a file only, and ignores it there
+	want["sanitize-dump-payload"] = "no" // 9.1.2 takes it in a file only, and ignores it there
 	for _, e := range entries {
 		name := e.name
 		if e.id.Flags()&Hidden != 0 {
 			name = e.id.Name() // the file has no older names of hidden settings
 		}
 		_, inValkey := want[name]
-		_, listedAsOurs := ours[name]
 		switch {
-		case inValkey && listedAsOurs:
-			t.Errorf("%s is a setting of Valkey: remove its row from docs/operating/settings.md", e.name)
-		case !inValkey && !listedAsOurs:
-			t.Errorf("Valkey has no setting %s: make it Hidden, and add a row to docs/operating/settings.md", e.name)
+		case inValkey && e.id.Own():
+			t.Errorf("%s is a setting of Valkey: add it to hiddenInValkey", e.name)
+		case !inValkey && !e.id.Own():
+			t.Errorf("Valkey has no setting %s: make it Hidden", e.name)
 		}
 	}
 	for _, p := range s.Get("*") {

@@ -100,3 +100,16 @@ func (id ID) OfModule() bool { return id >= numCoreIDs }
 
 // Effective reports whether the server acts on the setting.
 func (id ID) Effective() bool { return !table[id].has(NoEffect) }
+
+// Own reports whether Valkey 9.1 without modules lacks the setting.
+func (id ID) Own() bool {
+	return id.OfModule() || table[id].has(Hidden) && !slices.Contains(hiddenInValkey, id)
+}
+
+// hiddenInValkey are the Hidden settings that are not Sigrun's own.
+var hiddenInValkey = []ID{
+	AOFDisableAutoGC, ClusterMessageGossipPerc, ClusterPingInterval, DebugContext, EnableDebugAssert,
+	IOThreadsAlwaysActive, KeyLoadDelay, LoadingProcessEventsIntervalBytes, LuaEnableInsecureAPI,
+	MinIOThreadsAvoidCopyReply, MinStringSizeAvoidCopyReply, MinStringSizeAvoidCopyReplyThreaded, RDBKeySaveDelay,
+	SanitizeDumpPayload, UseExitOnPanic, WatchdogPeriod,
+}
