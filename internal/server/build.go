@@ -6,10 +6,12 @@ import (
 	"os"
 
 	"sigrun/internal/admin/aclcmd"
+	"sigrun/internal/admin/statscmd"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/session"
+	"sigrun/internal/exec/state"
 	"sigrun/internal/net/netio"
 	"sigrun/internal/persist"
 	"sigrun/internal/quorum/member"
@@ -18,9 +20,12 @@ import (
 	"sigrun/internal/server/compress"
 	"sigrun/internal/server/defrag"
 	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/budget"
 	"sigrun/internal/sys/contain"
 	"sigrun/internal/sys/logs"
+	"sigrun/internal/telemetry/history"
+	"sigrun/internal/telemetry/prefixes"
 )
 
 // leastShards is the minimum number of shards, however few loops there are. A snapshot keeps one
@@ -78,6 +83,15 @@ func (b *builder) storage() (err error) {
 		Keyspace: s.ks, Config: s.opt.Config, Clock: s.opt.Clock, Host: s.host, Panics: b.panics,
 		OwnProcess: s.opt.OwnProcess,
 	})
+	s.telemetry.walker = &prefixes.Walker{
+		Keyspace: s.ks, Clock: s.opt.Clock,
+		SizeOf: func(o value.Object) (size int) {
+			b.panics.Try("measuring a key", func() { size = statscmd.SizeOf(o) })
+			return size
+		},
+		Loading:   func() bool { return s.engine.State.Any(state.Loading | state.FirstLoad) },
+		Published: func() { s.engine.PollBlocked() },
+	}
 	b.pool = newMemoryPool(s.core, s.evictor)
 	return nil
 }
@@ -119,7 +133,7 @@ func (b *builder) engine() {
 	b.creds.clientLog = s.engine.ClientLog
 	s.evictor.configure()
 	if s.opt.Config.Int(config.MetricsPort) != 0 {
-		s.metrics = newMetricsSource(s.core, s)
+		s.telemetry.metrics = newMetricsSource(s.core, s)
 	}
 }
 
@@ -143,9 +157,12 @@ func (b *builder) engineHooks() exec.Hooks {
 			s.opt.Logger.SetReplica(replica)
 			s.evictor.roleChanged()
 			s.oom.roleChanged(replica)
+			s.engine.Stats.Event(history.Role, roleEvents[replica])
 		},
 	}
 }
+
+var roleEvents = map[bool]string{false: "became a primary", true: "became a replica"}
 
 // netLoops is the number of loops for the connections that an embedding program hands in with Attach.
 const netLoops = 1

@@ -78,6 +78,9 @@ func (b *builder) handlers() map[string]command.Handler {
 		replcmd.Handlers(s, func(c *command.Ctx, to *repl.Addr) error { return s.group.Failover(c, to) }),
 		servercmd.SaveHandlers(s),
 		statscmd.KeyHandlers(s, func() *hotkeys.Largest { return s.housekeeper.largest }),
+		statscmd.PrefixHandlers(s.telemetry.walker),
+		statscmd.HistoryHandlers(),
+		statscmd.TraceHandlers(),
 		b.scripts.Handlers(),
 	} {
 		maps.Copy(all, h)

@@ -7,6 +7,7 @@
 //	listeners      the sockets, and through credentials the certificates of TLS
 //	loader         loading at the start and for DEBUG RELOAD
 //	housekeeper    periodic work, paced by a ticker
+//	sampler        the samples of HISTORY
 //	evictor        maxmemory
 //	stopper        SHUTDOWN, signals and Close
 //	supervisor     notifications to systemd
@@ -25,6 +26,7 @@ import (
 	"sigrun/internal/admin/aclcmd"
 	"sigrun/internal/admin/servercmd"
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/version"
 	"sigrun/internal/cluster/migratecmd"
 	"sigrun/internal/config"
 	"sigrun/internal/exec/state"
@@ -33,6 +35,8 @@ import (
 	"sigrun/internal/sentinel/daemon"
 	"sigrun/internal/storage/feed"
 	"sigrun/internal/sys/logs"
+	"sigrun/internal/telemetry/history"
+	"sigrun/internal/telemetry/prefixes"
 )
 
 // Server is a running server.
@@ -48,19 +52,30 @@ type Server struct {
 	stopper     *stopper
 	supervisor  *supervisor
 	oom         *oomScore
-	audit       *auditFile
-	metrics     *metricsSource                // nil without metrics-port
+	telemetry   telemetry
 	sentinel    atomic.Pointer[daemon.Daemon] // nil in a server with data
+}
+
+// telemetry is the parts that only watch the server.
+type telemetry struct {
+	audit   *auditFile
+	metrics *metricsSource // nil without metrics-port
+	sampler *sampler
+	walker  *prefixes.Walker
 }
 
 // newServer connects the parts around an empty core.
 func newServer(o *Options) *Server {
 	c := &core{opt: o, feed: feed.New(0)}
-	s := &Server{core: c, loader: &loader{core: c}, supervisor: newSupervisor(o), audit: &auditFile{core: c}}
+	s := &Server{core: c, loader: &loader{core: c}, supervisor: newSupervisor(o)}
 	s.housekeeper = newHousekeeper(c, func() {
 		s.stopper.runScheduled()
 		s.listeners.credentials.reloadIfDue()
+		s.telemetry.walker.Expire(clock.Real.Mono())
+		s.engine.Stats.Traces.Expire(s.opt.Clock.Mono())
 	})
+	s.telemetry.audit = &auditFile{core: c}
+	s.telemetry.sampler = &sampler{s: c, quit: make(chan struct{}), done: make(chan struct{})}
 	s.oom = &oomScore{Options: s.opt}
 	s.stopper = &stopper{core: c, loader: s.loader, supervisor: s.supervisor,
 		wakeHousekeeper: s.housekeeper.wake, closeParts: s.closeParts, stopped: make(chan struct{}),
@@ -90,12 +105,12 @@ func Start(o Options) (*Server, error) {
 		s.release()
 		return nil, err
 	}
-	if err := errors.Join(s.audit.open(), s.openCluster()); err != nil {
+	if err := errors.Join(s.telemetry.audit.open(), s.openCluster()); err != nil {
 		s.opt.Logf(logs.Warning, "%v", err)
 		s.release()
 		return nil, err
 	}
-	if err := s.metrics.listen(); err != nil {
+	if err := s.telemetry.metrics.listen(); err != nil {
 		s.release()
 		return nil, err
 	}
@@ -103,6 +118,7 @@ func Start(o Options) (*Server, error) {
 	s.host.Meter.Begin()
 	s.hookSettings()
 	s.opt.Logf(logs.Notice, "Server initialized")
+	s.engine.Stats.Event(history.Start, "Sigrun "+version.Sigrun)
 	if s.opt.Loading != nil {
 		s.opt.Loading(s)
 	}
@@ -120,6 +136,7 @@ func Start(o Options) (*Server, error) {
 	s.repl.Start()
 	s.group.Start()
 	go s.housekeeper.run()
+	go s.telemetry.sampler.run()
 	s.listeners.logReady()
 	s.supervisor.notify("READY=1\n" + statusReady)
 	return s, nil
@@ -153,8 +170,8 @@ func (s *Server) release() {
 	s.migrations.Close()
 	s.evictor.compressor.Close()
 	s.housekeeper.reclaimer.Close()
-	_ = s.metrics.close()
-	_ = s.audit.close()
+	_ = s.telemetry.metrics.close()
+	_ = s.telemetry.audit.close()
 	_ = s.net.Close()
 	s.modules.close()
 	_ = s.ks.Close()
@@ -192,9 +209,11 @@ func (s *Server) closeParts() error {
 	s.evictor.compressor.Close()
 	s.housekeeper.reclaimer.Close()
 	s.persist.StopJobs() // a loop may be waiting for one (DEBUG RELOAD)
+	s.telemetry.sampler.stop()
+	s.telemetry.walker.Close()
 	err := s.group.Close()
 	s.closeLinks()
-	err = errors.Join(err, s.metrics.close(), s.net.Close(), s.audit.close(), s.persist.Close())
+	err = errors.Join(err, s.telemetry.metrics.close(), s.net.Close(), s.telemetry.audit.close(), s.persist.Close())
 	s.engine.ClientLog.Flush()
 	s.modules.close()
 	return errors.Join(err, s.ks.Close())

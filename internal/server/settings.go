@@ -37,7 +37,7 @@ func (s *Server) hookSettings() {
 		s.engine.EvictClients()
 		return nil
 	}, config.MaxMemoryClients)
-	s.opt.Config.OnApply(s.audit.open, config.AuditFile, config.AuditEvents)
+	s.opt.Config.OnApply(s.telemetry.audit.open, config.AuditFile, config.AuditEvents)
 	s.followImportMode()
 	s.opt.Config.OnApply(func() error {
 		s.followImportMode()

@@ -275,7 +275,7 @@ func (s *stopper) announceExit() {
 	s.supervisor.notify("STOPPING=1") // no earlier: systemd would kill a server whose shutdown failed
 	s.removePIDFile()
 	s.removeSocketFile()
-	s.opt.Logf(logs.Warning, "Valkey is now ready to exit, bye bye...")
+	s.opt.Logf(logs.Warning, "%s is now ready to exit, bye bye...", s.opt.Logger.Product())
 }
 
 // removePIDFile keeps a file that names another process, because a successor may have started already.

@@ -11,6 +11,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/session"
+	"sigrun/internal/telemetry/history"
 )
 
 // Handlers are the subcommands of ACL by full name.
@@ -55,6 +56,7 @@ func setUser(c *command.Ctx) error {
 	}
 	us.Commit(edit)
 	exec.WorkerOf(c).Access.RulesChanged(&exec.EngineOf(c).Sessions)
+	exec.NoteEvent(c, history.ACLChange, "users changed")
 	c.W.OK()
 	return nil
 }
@@ -76,6 +78,7 @@ func delUser(c *command.Ctx) error {
 		}
 	}
 	exec.WorkerOf(c).Access.RulesChanged(&exec.EngineOf(c).Sessions)
+	exec.NoteEvent(c, history.ACLChange, "users changed")
 	c.W.Int(int64(len(gone)))
 	endSessions(c, gone)
 	return nil

@@ -14,6 +14,7 @@ import (
 	"sigrun/internal/exec"
 	"sigrun/internal/sys/logs"
 	"sigrun/internal/sys/vfs"
+	"sigrun/internal/telemetry/history"
 )
 
 // Store keeps users: in the file that aclfile names, or as lines of the config
@@ -154,6 +155,7 @@ func (st *Store) load(c *command.Ctx) error {
 	}
 	gone := st.Users.Replace(r)
 	exec.WorkerOf(c).Access.RulesChanged(&exec.EngineOf(c).Sessions)
+	exec.NoteEvent(c, history.ACLSave, "users loaded")
 	c.W.OK()
 	endSessions(c, gone)
 	return nil
@@ -165,6 +167,15 @@ func (st *Store) load(c *command.Ctx) error {
 const filePerm fs.FileMode = 0o600
 
 func (st *Store) save(c *command.Ctx) error {
+	if err := st.writeFile(); err != nil {
+		return err
+	}
+	exec.NoteEvent(c, history.ACLSave, "users saved")
+	c.W.OK()
+	return nil
+}
+
+func (st *Store) writeFile() error {
 	if st.file() == "" {
 		return errNoFile
 	}
@@ -175,6 +186,5 @@ func (st *Store) save(c *command.Ctx) error {
 		return command.ReplyError(
 			"ERR There was an error trying to save the ACLs. Please check the server logs for more information")
 	}
-	c.W.OK()
 	return nil
 }

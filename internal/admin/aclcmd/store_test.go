@@ -9,10 +9,8 @@ import (
 	"testing"
 
 	"sigrun/internal/acl"
-	"sigrun/internal/command"
 	"sigrun/internal/command/catalog"
 	"sigrun/internal/config"
-	"sigrun/internal/net/resp"
 	"sigrun/internal/sys/logs"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
@@ -100,23 +98,22 @@ func TestSave(t *testing.T) {
 		return vfs.Fault{}
 	}))
 	testkit.NoError(t, st.Users.Define([]string{"bea", "on"}))
-	c := &command.Ctx{W: &resp.Writer{}}
 
 	fault = vfs.Fault{Err: errors.New("the disk is full"), Short: 5}
-	if st.save(c) == nil {
+	if st.writeFile() == nil {
 		t.Error("SAVE hides a failed write")
 	}
 	expectUsers(t, startStore(t, disk), "ann", "default")
 
 	fault = vfs.Fault{}
-	testkit.NoError(t, st.save(c))
+	testkit.NoError(t, st.writeFile())
 	expectUsers(t, startStore(t, disk), "ann", "bea", "default")
 	if perm := vfs.Perm(disk, usersPath); perm != 0o640 {
 		t.Errorf("SAVE changed the file's mode to %o", perm)
 	}
 
 	testkit.NoError(t, disk.Remove(usersPath))
-	testkit.NoError(t, st.save(c))
+	testkit.NoError(t, st.writeFile())
 	if perm := vfs.Perm(disk, usersPath); perm != 0o600 {
 		t.Errorf("a new file has the mode %o", perm)
 	}

@@ -130,9 +130,9 @@ func (s *section) existsIn(server Server) bool {
 		return server.Group().Exists()
 	}
 	if server.Sentinel() == nil {
-		return s.name != "sentinel"
+		return !s.ofSentinel
 	}
-	return slices.Contains([]string{"server", "clients", "stats", "cpu", "sentinel"}, s.name)
+	return s.ofSentinel || slices.Contains([]string{"server", "clients", "stats", "cpu"}, s.name)
 }
 
 func sentinelLines(r *report) {
@@ -166,6 +166,7 @@ type section struct {
 	name, alias string // as clients ask for it
 	title       string
 	scope       scope
+	ofSentinel  bool // no other server has it
 	rows        []row
 	lines       func(r *report) // what stands behind the rows, if not nil
 }
@@ -194,7 +195,8 @@ var sections = []section{
 	{name: "cluster_info", title: "Cluster Info", scope: inAll, lines: clusterInfo},
 	{name: "scriptingengines", title: "Scripting Engines", scope: inAll, rows: engineRows},
 	{name: "keyspace", title: "Keyspace", lines: databases},
-	{name: "sentinel", title: "Sentinel", lines: sentinelLines},
+	{name: "sentinel", title: "Sentinel", ofSentinel: true, lines: sentinelLines},
 	{name: "debug", title: "Debug", scope: whenNamed, rows: debugRows},
 	{name: "sigrun", title: "Sigrun", scope: inEverything, rows: sigrunRows, lines: purposes},
+	{name: "sigrun", title: "Sigrun", scope: whenNamed, ofSentinel: true, rows: []row{versionRow}},
 }

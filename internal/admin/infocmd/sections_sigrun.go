@@ -10,9 +10,11 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
+var versionRow = row{"sigrun_version", constant(version.Sigrun)}
+
 // sigrunRows are the fields that Valkey lacks. docs/operating/monitoring.md must explain each of them.
 var sigrunRows = []row{
-	{"sigrun_version", constant(version.Sigrun)},
+	versionRow,
 	{"sigrun_loops", num(func(r *report) int64 { return int64(len(r.net.Loops())) })},
 	{"sigrun_loops_active", num(func(r *report) int64 { return int64(r.net.Active()) })},
 	{"sigrun_shards", num(func(r *report) int64 { return int64(r.engine.Keyspace.Shards()) })},
@@ -21,6 +23,7 @@ var sigrunRows = []row{
 	{"sigrun_yields", num(func(r *report) int64 { return r.engine.Slow.Yields.Load() })},
 	{"sigrun_parked_clients", num(func(r *report) int64 { return r.engine.Slow.Parked.Load() })},
 	{"sigrun_parkings", num(func(r *report) int64 { return r.engine.Slow.Parkings.Load() })},
+	{"sigrun_memory_limited", flag(func(r *report) bool { return r.host.Machine.Limited })},
 	{"sigrun_go_heap_bytes", num(func(r *report) int64 { return r.mem.Heap })},
 	{"sigrun_go_live_bytes", num(func(r *report) int64 { return r.mem.Live })},
 	{"sigrun_go_mapped_bytes", num(func(r *report) int64 { return r.mem.Runtime })},

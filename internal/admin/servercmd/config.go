@@ -10,6 +10,7 @@ import (
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/state"
 	"sigrun/internal/net/resp"
+	"sigrun/internal/telemetry/history"
 )
 
 // This file implements CONFIG. It reads and changes a running server's
@@ -129,6 +130,9 @@ func set(c *command.Ctx, changed func(w *exec.Worker)) error {
 	}
 	exec.WorkerOf(c).Configure() // the next command of this very batch obeys already
 	changed(exec.WorkerOf(c))
+	for _, pair := range pairs {
+		exec.NoteEvent(c, history.ConfigSet, strings.ToLower(pair.Name))
+	}
 	c.W.OK()
 	return nil
 }
@@ -151,6 +155,7 @@ func rewrite(c *command.Ctx) error {
 	if err := exec.EngineOf(c).Config.Rewrite(); err != nil {
 		return command.ReplyError("ERR " + err.Error())
 	}
+	exec.NoteEvent(c, history.ConfigRewrite, "settings saved")
 	c.W.OK()
 	return nil
 }

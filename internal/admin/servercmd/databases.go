@@ -1,10 +1,13 @@
 package servercmd
 
 import (
+	"fmt"
+
 	"sigrun/internal/base/num"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
+	"sigrun/internal/telemetry/history"
 )
 
 // This file implements the commands on whole databases: DBSIZE, FLUSHDB, FLUSHALL
@@ -52,6 +55,7 @@ func flush(c *command.Ctx, db int, emptying func(waits bool) func()) error {
 	host := exec.EngineOf(c).Host
 	removed := 0
 	exec.Preemptible(c, func() { removed = c.Tx.Global().Flush(db, async) })
+	exec.NoteEvent(c, history.Flush, fmt.Sprintf("%s of %d keys", c.Spec.Name, removed))
 	switch {
 	case removed == 0:
 		c.Tx.Dirty++

@@ -20,7 +20,7 @@ func LatencyHandlers() map[string]command.Handler {
 		"latency|graph":     graph,
 		"latency|help":      latencyHelp,
 		"latency|histogram": histogram,
-		"latency|history":   history,
+		"latency|history":   latencyHistory,
 		"latency|latest":    latest,
 		"latency|reset":     latencyReset,
 	}
@@ -104,7 +104,7 @@ func latest(c *command.Ctx) error {
 
 // LATENCY HISTORY event
 
-func history(c *command.Ctx) error {
+func latencyHistory(c *command.Ctx) error {
 	d, _ := monitor(c).Get(string(c.Arg(2)))
 	c.W.Array(len(d.Recent))
 	for _, s := range d.Recent {

@@ -44,6 +44,7 @@ var groups = []struct {
 	{"cluster", clusterRows},
 	{"sentinel", sentinelRows},
 	{"server", ownRows},
+	{"server", insightRows},
 	{"string", newerStringRows},
 	{"list", newerListRows},
 	{"set", newerSetRows},
@@ -68,7 +69,8 @@ func Specs() []*command.Spec { return specs() }
 // Own returns the names of the commands and subcommands here that Valkey 9.1 does not have.
 func Own() []string {
 	own := slices.Concat(
-		ownRows, arrayRows, pathHashRows, newerStringRows, newerListRows, newerSetRows, newerSortedSetRows,
+		ownRows, insightRows,
+		arrayRows, pathHashRows, newerStringRows, newerListRows, newerSetRows, newerSortedSetRows,
 		newerStreamRows,
 	)
 	return append(command.Names(own), "config|info")

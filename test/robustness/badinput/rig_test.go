@@ -89,6 +89,8 @@ var leftOut = map[string]string{
 	"ft._fanout":      "needs a cluster",
 	"trimslots":       "needs a cluster",
 	"hotkeys|start":   "needs a cluster for SLOTS; the tests of statscmd try its limits",
+	"prefixes":        "does not run in a transaction; the tests of statscmd try its limits",
+	"trace|read":      "needs a trace; the tests of statscmd try its limits",
 
 	"ft.create": hasExample, "ft._createifnx": hasExample, "ft.search": hasExample, "ft.aggregate": hasExample,
 	"ft.hybrid": hasExample, "ft.explain": hasExample, "ft.explaincli": hasExample, "ft.spellcheck": hasExample,

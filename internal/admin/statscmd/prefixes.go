@@ -1,0 +1,196 @@
+package statscmd
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/command"
+	"sigrun/internal/exec"
+	"sigrun/internal/net/resp"
+	"sigrun/internal/telemetry/prefixes"
+)
+
+// PrefixHandlers returns the handler of PREFIXES.
+func PrefixHandlers(walker *prefixes.Walker) map[string]command.Handler {
+	return map[string]command.Handler{
+		"prefixes": func(c *command.Ctx) error { return countPrefixes(c, walker) },
+	}
+}
+
+const (
+	maxPattern = 512 // bytes
+
+	errPattern   = command.ReplyError("ERR a pattern must have 1 to 512 bytes")
+	errSeparator = command.ReplyError("ERR SEPARATOR must have 1 to 8 bytes, and no letter, digit or brace")
+	errManyWalks = command.ReplyError("TRYAGAIN too many different PREFIXES are running")
+)
+
+// prefixOptions is PREFIXES, parsed.
+type prefixOptions struct {
+	prefixes.Query
+	depth           int
+	count           int // rows beneath each row
+	withKeys        bool
+	maxAge, timeout time.Duration
+}
+
+func parsePrefixes(c *command.Ctx) (prefixOptions, error) {
+	o := prefixOptions{Query: prefixes.Query{DB: c.Tx.DB(), Separator: ":"}, depth: 2, count: usual}
+	o.Generation.Watch(c.Tx)
+	a := c.Args(1)
+	for a.More() {
+		switch {
+		case a.Option("match"):
+			o.Match = string(nextPattern(&a))
+		case a.Option("type"):
+			o.Type = a.TypeName()
+		case a.Flag("nottl"):
+			o.NoTTL = true
+		case a.Option("minmemory"):
+			o.MinMemory = a.IntIn(0, math.MaxInt64, "ERR MINMEMORY must be >= 0")
+		case a.Option("separator"):
+			o.Separator = string(a.Next())
+		case a.Option("depth"):
+			o.depth = int(a.IntIn(1, prefixes.MaxDepth, "ERR DEPTH must be between 1 and 6"))
+		case a.Option("count"):
+			o.count = int(a.IntIn(1, math.MaxInt32, "ERR COUNT is out of range"))
+		case a.Flag("withkeys"):
+			o.withKeys = true
+		case a.Option("maxage"):
+			o.maxAge = time.Duration(a.IntIn(0, math.MaxInt32, "ERR MAXAGE is out of range")) * time.Millisecond
+		case a.Option("timeout"):
+			o.timeout = time.Duration(a.IntIn(0, math.MaxInt32, "ERR TIMEOUT is out of range")) * time.Millisecond
+		default:
+			return o, command.ErrSyntax
+		}
+	}
+	if !prefixes.ValidSeparator(o.Separator) {
+		a.Fail(errSeparator)
+	}
+	return o, a.Err()
+}
+
+// nextPattern returns a copy of a glob pattern that will be matched against many names.
+func nextPattern(a *command.Args) []byte {
+	pattern := a.Next()
+	if len(pattern) == 0 || len(pattern) > maxPattern {
+		a.Fail(errPattern)
+		return nil
+	}
+	return slices.Clone(pattern)
+}
+
+// prefixWait is what PREFIXES waits for.
+type prefixWait struct {
+	walk     *prefixes.Walk
+	deadline int64 // in monotonic nanoseconds of the real clock
+}
+
+// satisfied also tells the walk that it is still wanted.
+func (w *prefixWait) satisfied() bool {
+	return w.walk.Result().Complete || clock.Real.Mono() >= w.deadline
+}
+
+// countPrefixes is PREFIXES. Its client waits for the walk, and the command then runs again to reply.
+func countPrefixes(c *command.Ctx, walker *prefixes.Walker) error {
+	o, err := parsePrefixes(c)
+	if err != nil {
+		return err
+	}
+	wait := &prefixWait{deadline: math.MaxInt64}
+	if c.Resumed != nil {
+		wait = c.Resumed.Job.(*prefixWait)
+	} else if o.timeout > 0 {
+		wait.deadline = clock.Real.Mono() + int64(o.timeout)
+	}
+	// The user's rights may have changed during the wait.
+	readable := exec.ReadablePatterns(c)
+	if wait.walk == nil || !wait.walk.Answers(o.Query, readable) || wait.walk.Dropped() {
+		wait.walk = walker.Join(o.Query, exec.SessionOf(c).User().Name(), readable, o.maxAge)
+	}
+	if wait.walk == nil {
+		return errManyWalks
+	}
+	if wait.satisfied() || !c.MayBlock() {
+		o.reply(c.W, wait.walk.Result())
+		return nil
+	}
+	return c.Block(command.Block{
+		Job:     wait,
+		Ready:   func() bool { return wait.satisfied() || wait.walk.Ended() },
+		Timeout: (*resp.Writer).NullArray, // after CLIENT UNBLOCK
+	})
+}
+
+func (o *prefixOptions) reply(w *resp.Writer, r *prefixes.Result) {
+	var total prefixes.Counts
+	for _, row := range r.Rows {
+		if row.Depth == 1 {
+			total.Add(row.Counts)
+		}
+	}
+	w.Map(6)
+	w.BulkString("complete")
+	w.Bool(r.Complete)
+	w.BulkString("progress")
+	w.Double(math.Floor(r.Progress*1e4) / 1e4)
+	replyCounts(w, total)
+
+	w.BulkString("prefixes")
+	mark, n := w.Mark(), 0
+	var siblings [prefixes.MaxDepth + 2]int // seen so far, by depth
+	deepest := o.depth                      // lower while the rows belong to one that was left out
+	for i := range r.Rows {
+		row := &r.Rows[i]
+		if row.Depth > deepest {
+			continue
+		}
+		siblings[row.Depth]++
+		siblings[row.Depth+1] = 0
+		if siblings[row.Depth] > o.count {
+			deepest = row.Depth
+			continue
+		}
+		deepest = o.depth
+		o.replyRow(w, row)
+		n++
+	}
+	w.PatchArray(mark, n)
+}
+
+func (o *prefixOptions) replyRow(w *resp.Writer, row *prefixes.Row) {
+	fields := 5
+	if o.withKeys {
+		fields++
+	}
+	w.Map(fields)
+	textField(w, "prefix", row.Prefix)
+	intField(w, "depth", int64(row.Depth))
+	replyCounts(w, row.Counts)
+	if !o.withKeys {
+		return
+	}
+	w.BulkString("largest")
+	w.Map(len(row.Largest))
+	for _, k := range row.Largest {
+		intField(w, k.Name, k.Memory)
+	}
+}
+
+func replyCounts(w *resp.Writer, c prefixes.Counts) {
+	intField(w, "keys", c.Keys)
+	intField(w, "memory", c.Memory)
+	intField(w, "no-ttl", c.NoTTL)
+}
+
+func intField(w *resp.Writer, name string, n int64) {
+	w.BulkString(name)
+	w.Int(n)
+}
+
+func textField(w *resp.Writer, name, text string) {
+	w.BulkString(name)
+	w.BulkString(text)
+}
