@@ -6,6 +6,7 @@
 package module
 
 import (
+	"embed"
 	"slices"
 	"strings"
 
@@ -34,6 +35,8 @@ type Module struct {
 	Errors command.ErrorPhrases
 	// Start creates the module's part of one server, before that loads its data.
 	Start func(*Env) *Instance
+	// Reference is a folder with the text about its commands and settings, in the format of package reference.
+	Reference embed.FS
 }
 
 var registered []*Module // by name

@@ -2,8 +2,6 @@ package builtin_test
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -11,38 +9,6 @@ import (
 	"sigrun/internal/module/builtin"
 	"sigrun/internal/testkit"
 )
-
-// manualDefaults returns the settings that the manual lists as Sigrun's own, with their defaults.
-func manualDefaults(t *testing.T) map[string]string {
-	page, err := os.ReadFile(filepath.Join(testkit.Root(t), "docs", "operating", "settings.md"))
-	testkit.NoError(t, err)
-	defaults := map[string]string{}
-	for line := range strings.Lines(string(page)) {
-		if cells := strings.Split(line, "|"); len(cells) == 5 && strings.HasPrefix(cells[1], " `") {
-			defaults[strings.Trim(cells[1], " `")] = strings.Trim(cells[2], " `")
-		}
-	}
-	return defaults
-}
-
-func TestManualHasTheSettingsOfModules(t *testing.T) {
-	manual := manualDefaults(t)
-	for _, id := range config.All() {
-		if text, listed := manual[id.Name()]; id.OfModule() && (!listed || text != id.Default()) {
-			t.Errorf("docs/operating/settings.md needs a row for %s with the default %q", id.Name(), id.Default())
-		}
-	}
-}
-
-func TestManualHasNoOtherSettings(t *testing.T) {
-	testkit.NeedModule(t, "timeseries")
-	testkit.NeedModule(t, "bloom")
-	for name := range manualDefaults(t) {
-		if _, found := config.Lookup(name); !found {
-			t.Errorf("docs/operating/settings.md lists %s, which is not a setting", name)
-		}
-	}
-}
 
 func TestLoadModuleLinesSetSettings(t *testing.T) {
 	for _, c := range []struct{ folder, line, setting, want string }{

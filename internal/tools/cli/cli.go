@@ -87,6 +87,7 @@ func connected(run func(*program) error) func(*program) error {
 // must be those of the process, because the line editor uses them directly.
 func Run(name string, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	s := &session.Session{Out: stdout, ErrOut: stderr}
+	s.Names.OnTerminal = isTerminal(stdout) && isTerminal(stderr)
 	defer s.Close()
 	p := &program{
 		name:    name,
@@ -116,10 +117,10 @@ func (p *program) run(args []string) (err error) {
 	}
 	switch {
 	case p.has("--help"):
-		p.session.Printf(usage, shell.Banner(), p.name)
+		p.session.Printf(usage, shell.Banner(p.session), p.name)
 		return nil
 	case p.has("--version", "-v"):
-		p.session.Printf("%s\n", shell.Banner())
+		p.session.Printf("%s\n", shell.Banner(p.session))
 		return nil
 	}
 

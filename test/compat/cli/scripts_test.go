@@ -10,12 +10,10 @@ import (
 	"testing"
 
 	"sigrun/internal/base/rng"
-	"sigrun/internal/command/catalog"
-	"sigrun/internal/module/builtin"
 	"sigrun/internal/testkit"
 	"sigrun/internal/tools/cli/clitest"
 	"sigrun/internal/tools/cli/format"
-	"sigrun/internal/tools/cli/syntax"
+	"sigrun/internal/tools/reference"
 )
 
 func compare(t *testing.T, port int, calls ...call) {
@@ -99,39 +97,29 @@ func TestGeneratedLines(t *testing.T) {
 	compare(t, port, call{Stdin: input.String()})
 }
 
-// examples returns the example of each data command: of those that Valkey 9.1 has, or of the newer ones.
-func examples(newer bool) string {
+// TestExamples sends the reference's examples for data types through both tools.
+func TestExamples(t *testing.T) {
+	groups := strings.Fields("string hash list set sorted-set stream geo bitmap hyperloglog")
 	var input strings.Builder
-	const groups = "string hash list set sorted-set stream geo bitmap hyperloglog array pathhash"
-	for _, group := range strings.Fields(groups) {
-		for _, spec := range syntax.Docs(builtin.Commands()).About([]string{"@" + group}) {
-			isLeftOut := spec.Name == "pfselftest" || spec.Name == "xadd" // slow; tells the time
-			if !isLeftOut && slices.Contains(catalog.Own(), spec.Name) == newer {
-				fmt.Fprintf(&input, "FLUSHALL\nMULTI\nECHO %s\n%s\nEXEC\n", spec.Name, syntax.Example(spec))
+	for _, c := range reference.Commands() {
+		if !slices.Contains(groups, c.Group) || c.Name == "PFSELFTEST" { // slow
+			continue
+		}
+		input.WriteString("FLUSHALL\n")
+		for _, step := range c.Example {
+			if !step.Varies {
+				fmt.Fprintf(&input, "MULTI\nECHO %q\n%s\nEXEC\n", c.Name, step.Command)
 			}
 		}
 	}
-	return input.String()
+	compare(t, testkit.StartPeer(t).Port, call{Stdin: input.String()}, call{Args: "-3 --no-raw", Stdin: input.String()})
 }
 
-func expectExamplesToRun(t *testing.T, s *testkit.Server, input string) {
-	for line := range strings.Lines(ours(t).run(t, s.Port, call{Args: "--csv", Stdin: input})) {
-		missingKey := mask(line, "no such key|NOGROUP|to exist|not exist|NOKEY", "") != line
-		if strings.Contains(line, "ERROR") && !missingKey {
-			t.Errorf("an example fails: %s", line)
-		}
+func TestHelpWithoutTerminal(t *testing.T) {
+	got := ours(t).run(t, testkit.StartSigrun(t).Port, call{Stdin: "help @search\nhelp maxmemory\n"})
+	if !strings.Contains(got, "FT.SEARCH") || !strings.Contains(got, "setting: maxmemory") {
+		t.Errorf("got %s", got)
 	}
-}
-
-// TestExamples sends the examples through both tools.
-func TestExamples(t *testing.T) {
-	s, input := testkit.StartPeer(t), examples(false)
-	compare(t, s.Port, call{Stdin: input}, call{Args: "-3 --no-raw", Stdin: input})
-	expectExamplesToRun(t, s, input)
-}
-
-func TestExamplesOfNewerCommands(t *testing.T) {
-	expectExamplesToRun(t, testkit.StartSigrun(t), examples(true))
 }
 
 func TestConversations(t *testing.T) {

@@ -1,11 +1,15 @@
 package cli_test
 
 import (
+	"bufio"
+	"io"
 	"os"
+	"os/exec"
 	"strconv"
 	"strings"
 	"testing"
 
+	"github.com/creack/pty"
 	"github.com/hinshun/vt10x"
 
 	"sigrun/internal/testkit"
@@ -19,7 +23,6 @@ const (
 
 func TestHintsAndMistakes(t *testing.T) {
 	server := startPeer(t)
-	summary, _ := server.Do("COMMAND", "DOCS", "strlen").Elems[1].Get("summary")
 	s := open(t, server.Port, call{})
 	s.press("hscan ", prompt+" hscan", "key cursor [MATCH pattern] [COUNT count] [NOVALUES]")
 	s.press("h 0 count ", prompt+" hscan h 0 count", "count [MATCH pattern] [NOVALUES]")
@@ -28,8 +31,13 @@ func TestHintsAndMistakes(t *testing.T) {
 	s.press(ctrlU+"gett", prompt+" gett", "gett: unknown command")
 	s.press(ctrlU+"2 get a b", prompt+" 2 get a b", "b: too many arguments")
 	s.press(ctrlC, prompt)
-	s.enter("help strlen", "syntax:  STRLEN key", "summary: "+summary.Text, "cost:    O(1)",
-		"example: STRLEN mykey", "since:   2.2.0", "group:   string", prompt)
+	s.enter("help echo", "syntax:  ECHO message", "summary: Returns its argument.", "reply:   The message.",
+		"example: > ECHO hello", `         "hello"`, "cost:    O(1)", "ACL:     @fast @connection", "since:   1.0.0",
+		"group:   connection", prompt)
+	s.press("help maxcl\t\r", "default: 10000", "change:  at run time", prompt)
+	s.enter("help connect", "syntax:  CONNECT host port", "summary: Goes to another server.", prompt)
+	s.enter(":set nopager", prompt)
+	s.press("help @js\t\r", "Returns the types of values.", prompt)
 	s.press(ctrlD)
 	testkit.NoError(t, s.cmd.Wait())
 }
@@ -37,12 +45,13 @@ func TestHintsAndMistakes(t *testing.T) {
 func TestCompletion(t *testing.T) {
 	server := testkit.StartSigrun(t)
 	prepare(t, server, "HSET user:1 name Ada born 1815",
-		"MSET user:2 x cart:a x cart:b x", `SET "a* b" spaced`, "SET ab x")
+		"MSET user:2 x cart:a x cart:b x", `SET "a* b" spaced`, "SET ab x", "FT.CREATE people SCHEMA name TEXT")
 	s := open(t, server.Port, call{})
 	s.press("hstr\tus\tn\t\r", prompt+" hstrlen user:1 name", "(integer) 3", prompt)
 	s.press("OBJECT ENC\tuser:2\r", prompt+" OBJECT ENCODING user:2", `"embstr"`, prompt)
 	s.press("get \"a*\t\r", prompt+` get "a* b"`, `"spaced"`, prompt)
 	s.press("set k v keep\t\r", prompt+" set k v keepttl", "OK", prompt)
+	s.press("ft.search pe\tada\r", "people ada", "id      name  born", "user:1  Ada   1815", "total: 1", prompt)
 	s.enter("multi", "OK", "HOST(TX) primary>")
 	s.press("get c\t", "HOST(TX) primary> get cart:", "cart:a  cart:b")
 	s.press("b\r", "get cart:b", "QUEUED", "HOST(TX) primary>")
@@ -189,4 +198,30 @@ func TestDebuggerOnTerminal(t *testing.T) {
 	s.press("", "lua debugger>")
 	s.enter(`e "it's"`, "<retval> it's", "lua debugger>")
 	s.enter("c", "", "(integer) 7", "", "(Lua debugging session ended -- dataset changes rolled back)", "", prompt)
+}
+
+func TestTerminalsSeeTheNameSigrun(t *testing.T) {
+	for args, want := range map[string][]string{
+		"cli --version":                       {"Sigrun cli "},
+		"cli -s missing PING":                 {"Could not connect to Sigrun"},
+		"server --port 0 --unixsocket socket": {"Sigrun is starting", "Sigrun is now ready to exit"},
+	} {
+		cmd := exec.Command(testkit.SigrunBinary(t), strings.Fields(args)...)
+		cmd.Dir = t.TempDir()
+		tty, err := pty.Start(cmd)
+		testkit.NoError(t, err)
+		var out strings.Builder
+		for lines := bufio.NewScanner(io.TeeReader(tty, &out)); lines.Scan(); {
+			if strings.Contains(lines.Text(), "Ready to accept") {
+				testkit.NoError(t, cmd.Process.Signal(os.Interrupt))
+			}
+		}
+		kill(cmd)
+		tty.Close()
+		for _, text := range want {
+			if !strings.Contains(out.String(), text) {
+				t.Errorf("%s: %q is missing from\n%s", args, text, &out)
+			}
+		}
+	}
 }

@@ -1,6 +1,7 @@
 package bloomcmd
 
 import (
+	"embed"
 	"slices"
 
 	"sigrun/internal/command"
@@ -23,7 +24,12 @@ var Module = module.Register(module.Module{
 		Data: []string{"invalid chunk", "invalid offset", "invalid position", "invalid header"},
 	},
 	Start: start,
+
+	Reference: referenceText,
 })
+
+//go:embed reference
+var referenceText embed.FS
 
 // instance is the module in one server. Its methods are the handlers that depend on settings.
 type instance struct{ config *config.Store }

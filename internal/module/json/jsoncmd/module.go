@@ -9,6 +9,7 @@
 package jsoncmd
 
 import (
+	"embed"
 	"errors"
 	"math"
 	"strings"
@@ -30,7 +31,12 @@ var Module = module.Register(module.Module{
 		Data:   []string{"must be created at the root"},
 	},
 	Start: start,
+
+	Reference: referenceText,
 })
+
+//go:embed reference
+var referenceText embed.FS
 
 // settingMaxDocumentSize is in bytes, and 0 for no limit. It has the name that Valkey's JSON module gives it.
 var settingMaxDocumentSize = config.Define(config.Row{

@@ -13,6 +13,8 @@
 package searchcmd
 
 import (
+	"embed"
+
 	"sigrun/internal/admin/infocmd"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
@@ -39,7 +41,12 @@ var Module = module.Register(module.Module{
 	Specs:  specs(),
 	Errors: command.ErrorPhrases{Data: []string{"unknown index name"}},
 	Start:  start,
+
+	Reference: referenceText,
 })
+
+//go:embed reference
+var referenceText embed.FS
 
 func start(env *module.Env) *module.Instance {
 	svc := search.New(search.Options{

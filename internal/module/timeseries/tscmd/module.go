@@ -1,6 +1,8 @@
 package tscmd
 
 import (
+	"embed"
+
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/module"
@@ -16,7 +18,12 @@ var Module = module.Register(module.Module{
 		Data:   []string{"timestamp must be equal to or higher", "source key and destination key"},
 	},
 	Start: start,
+
+	Reference: referenceText,
 })
+
+//go:embed reference
+var referenceText embed.FS
 
 // instance is the module in one server. Its methods are the handlers that depend on settings.
 type instance struct{ config *config.Store }

@@ -3,6 +3,7 @@
 package vsetcmd
 
 import (
+	"embed"
 	"sync"
 
 	"sigrun/internal/command"
@@ -14,7 +15,12 @@ var Module = module.Register(module.Module{
 	Info:  command.ModuleInfo{Name: "vectorset", Version: 1},
 	Specs: rows,
 	Start: func(*module.Env) *module.Instance { return &module.Instance{Handlers: handlers()} },
+
+	Reference: referenceText,
 })
+
+//go:embed reference
+var referenceText embed.FS
 
 func handlers() map[string]command.Handler {
 	return map[string]command.Handler{

@@ -52,7 +52,8 @@ func (c *cluster) endpoint(n *node) client.Endpoint {
 func (c *cluster) login(n *node, e client.Endpoint) (clustered bool, err error) {
 	socket, err := e.Dial(context.Background())
 	if err != nil {
-		return false, fmt.Errorf("Could not connect to Valkey at %s: %s", n, session.Reason(err))
+		product := c.session.Names.Product()
+		return false, fmt.Errorf("Could not connect to %s at %s: %s", product, n, session.Reason(err))
 	}
 	n.conn = client.NewConn(socket)
 	c.conns = append(c.conns, n.conn)

@@ -30,7 +30,8 @@ func create(c *cluster, addresses []string) error {
 	count := len(c.nodes) / (replicas + 1)
 	if count < minPrimaries {
 		c.say(step, "Requested to create a cluster with %d primaries and %d replicas per primary.", count, replicas)
-		if !approved("Valkey cluster requires at least 3 primary nodes for automatic failover. Are you sure?") {
+		const question = " cluster requires at least 3 primary nodes for automatic failover. Are you sure?"
+		if !approved(c.session.Names.Product() + question) {
 			return session.ErrReported
 		}
 	}

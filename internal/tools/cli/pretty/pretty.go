@@ -1,4 +1,4 @@
-// Package pretty formats replies for people: colours for types, tables for hashes and streams,
+// Package pretty formats replies for people: colours for types, tables for whatever has rows,
 // and indented JSON. Whatever the server sends, no control character reaches the terminal.
 package pretty
 
@@ -13,6 +13,7 @@ import (
 	"sigrun/internal/net/client"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/tools/cli/format"
+	"sigrun/internal/tools/cli/session"
 )
 
 // Colour is the parameter of an SGR escape sequence. The empty one changes nothing.
@@ -48,6 +49,9 @@ func (p Printer) Paint(c Colour, text string) string {
 func (p Printer) Reply(command []string, r client.Reply) string {
 	if text, ok := p.table(command, r); ok {
 		return text
+	}
+	if session.IsReport(command) && r.Text != "" {
+		return p.Report(r.Text)
 	}
 	if text, ok := p.json(r); ok {
 		return text + "\n"
@@ -115,12 +119,11 @@ func Escape(text, also string) string {
 
 // json indents a string that holds a JSON object or array, and colours its names.
 func (p Printer) json(r client.Reply) (string, bool) {
-	var indented bytes.Buffer
-	mayBeJSON := r.Kind == resp.Bulk && strings.IndexAny(r.Text, "{[") == 0
-	if !mayBeJSON || json.Indent(&indented, []byte(r.Text), "", "  ") != nil {
+	indented, ok := IndentJSON(r.Text)
+	if r.Kind != resp.Bulk || !ok {
 		return "", false
 	}
-	lines := strings.Split(strings.TrimSpace(indented.String()), "\n")
+	lines := strings.Split(indented, "\n")
 	for i, line := range lines {
 		lines[i] = Escape(line, "")
 		if name, err := strconv.QuotedPrefix(strings.TrimLeft(lines[i], " ")); err == nil {
@@ -128,4 +131,37 @@ func (p Printer) json(r client.Reply) (string, bool) {
 		}
 	}
 	return strings.Join(lines, "\n"), true
+}
+
+// maxJSONDepth bounds how much longer indenting makes a text.
+const maxJSONDepth = 24
+
+// IndentJSON indents a JSON object or array, and keeps its numbers and escapes as they are. ok is false for any other
+// text, and for one that is nested very deeply.
+func IndentJSON(text string) (indented string, ok bool) {
+	var b bytes.Buffer
+	mayBeJSON := strings.IndexAny(text, "{[") == 0 && jsonDepth(text) <= maxJSONDepth
+	if !mayBeJSON || json.Indent(&b, []byte(text), "", "  ") != nil {
+		return "", false
+	}
+	return strings.TrimSpace(b.String()), true
+}
+
+func jsonDepth(text string) (deepest int) {
+	depth, inString := 0, false
+	for i := 0; i < len(text); i++ {
+		switch c := text[i]; {
+		case c == '\\':
+			i++
+		case c == '"':
+			inString = !inString
+		case inString:
+		case c == '[' || c == '{':
+			depth++
+			deepest = max(deepest, depth)
+		case c == ']' || c == '}':
+			depth--
+		}
+	}
+	return deepest
 }

@@ -13,7 +13,7 @@ import (
 	"sigrun/internal/tools/cli/session"
 )
 
-// A reply becomes a table in two steps: pairGrid or entries turns it into a grid of texts, and draw aligns that. Either
+// A reply becomes a table in two steps: its layout turns it into a grid of texts, and draw aligns that. Either
 // step may give up, for a reply of an unexpected shape or a terminal that is too narrow. table then reports false.
 
 // grid is a table whose first row is its heading. It is nil if a reply has the wrong shape.
@@ -26,8 +26,16 @@ func (p Printer) table(command []string, r client.Reply) (text string, ok bool) 
 		options := command[min(3, len(command)):] // earlier words are keys and numbers
 		return slices.ContainsFunc(options, func(word string) bool { return strings.EqualFold(word, option) })
 	}
+	for _, layout := range layouts {
+		if session.Is(command, layout.commands...) {
+			text = layout.draw(p, r)
+			return text, text != ""
+		}
+	}
 	switch {
 	case len(r.Elems) == 0: // nothing to draw
+	case session.Is(command, "ft.search"):
+		text = p.documents(r, with)
 	case session.Is(command, "hgetall"), session.Is(command, "hrandfield") && with("withvalues"):
 		text = p.draw(pairGrid(r, "field", "value"))
 	case session.Is(command, "config get"):
@@ -78,7 +86,9 @@ func pairGrid(r client.Reply, heading ...string) grid {
 // cell formats a value for a table. It leaves out the quotes where the text is clear without them.
 func cell(r client.Reply) string {
 	switch text := r.Text; {
-	case r.Kind != resp.Bulk && r.Kind != resp.Double:
+	case isAggregate(r):
+		return inline(r)
+	case r.Kind != resp.Bulk && r.Kind != resp.Double && r.Kind != resp.Int:
 		return Escape(format.Leaf(r), "")
 	case text == "", text[0] == '"', text != strings.TrimSpace(text), text != Escape(text, ""):
 		return quote(text)
@@ -124,13 +134,16 @@ const gap = 2 // between columns
 // indent returns where the last column starts. Only that one may run over the edge.
 func (g grid) indent() (total int) {
 	for column := 0; len(g) > 0 && column < len(g[0])-1; column++ {
-		widest := 0
-		for _, row := range g {
-			widest = max(widest, uniseg.StringWidth(row[column]))
-		}
-		total += widest + gap
+		total += g.width(column) + gap
 	}
 	return total
+}
+
+func (g grid) width(column int) (widest int) {
+	for _, row := range g {
+		widest = max(widest, uniseg.StringWidth(row[column]))
+	}
+	return widest
 }
 
 // draw formats a table. It returns "" if there are no rows, or if the table would be unreadable.
@@ -155,7 +168,7 @@ func (p Printer) draw(g grid) string {
 	lines := strings.Split(aligned.String(), "\n")
 	out.WriteString(p.Paint(Bold, lines[0]+g[0][last]) + "\n")
 	for i, row := range g[1:] {
-		out.WriteString(p.Paint(Blue, row[0]) + strings.TrimPrefix(lines[i+1], row[0]) + row[last] + "\n")
+		out.WriteString(p.Paint(Blue, row[0]) + strings.TrimPrefix(lines[i+1]+row[last], row[0]) + "\n")
 	}
 	return out.String()
 }

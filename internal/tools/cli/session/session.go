@@ -47,6 +47,7 @@ type Session struct {
 	Format      format.Format
 	Out, ErrOut io.Writer
 	Person      Person // nil for a script
+	Names       Names
 
 	Conn  *client.Conn // nil while there is none
 	State State        // of Conn
@@ -86,7 +87,7 @@ func (s *Session) Connect(ctx context.Context) error {
 	s.Close()
 	socket, err := s.Endpoint.Dial(ctx)
 	if err != nil {
-		return fmt.Errorf("Could not connect to Valkey at %s: %s", s.address(), Reason(err))
+		return fmt.Errorf("Could not connect to %s at %s: %s", s.Names.Product(), s.address(), Reason(err))
 	}
 	s.Conn = client.NewConn(socket)
 	defer context.AfterFunc(ctx, s.Conn.Close)()

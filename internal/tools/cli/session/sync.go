@@ -1,19 +1,17 @@
 package session
 
 import (
-	"bufio"
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"time"
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/rng"
+	"sigrun/internal/net/client"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/tools/cli/format"
 )
@@ -22,14 +20,10 @@ import (
 // stream of its writes. SaveRDB keeps the file and hangs up. followPrimary discards the file and prints the stream. The
 // file is not an ordinary reply, so both read it from the connection's buffer, without the RESP parser.
 
-// markSize is the length of the mark that ends an RDB file of unknown size.
-const markSize = 40
-
 // transfer is what a primary announces in reply to SYNC or PSYNC.
 type transfer struct {
-	partial bool   // no RDB file follows
-	size    int64  // of the file, if there is no mark
-	mark    []byte // follows the file
+	partial bool // no RDB file follows
+	file    *client.Snapshot
 }
 
 // Replicate poses as a replica and prints the primary's commands, until the connection fails.
@@ -59,13 +53,16 @@ func (s *Session) SaveRDB(path string, onlyFunctions bool) error {
 	if err != nil {
 		return err
 	}
-	if t.mark != nil {
+	if t.partial {
+		return errors.New("SYNC with primary failed: it sends no snapshot")
+	}
+	if t.file.Streamed() {
 		s.Logf("SYNC sent to primary, writing bytes of bulk transfer until EOF marker to '%s'", path)
 	} else {
-		s.Logf("SYNC sent to primary, writing %d bytes to '%s'", t.size, path)
+		s.Logf("SYNC sent to primary, writing %d bytes to '%s'", t.file.Size, path)
 	}
 
-	err = s.writeFile(path, func(w io.Writer) error { return t.copy(w, s.Conn.In) })
+	err = s.writeFile(path, func(w io.Writer) error { return t.copy(w) })
 	switch {
 	case vfs.Step(err) == "open":
 		return fmt.Errorf("Error opening '%s': %s", path, vfs.Reason(err))
@@ -73,8 +70,8 @@ func (s *Session) SaveRDB(path string, onlyFunctions bool) error {
 		return errors.New("Error writing data to file: " + vfs.Reason(err))
 	case err != nil:
 		return errors.New("I/O Error reading RDB payload from socket")
-	case t.mark != nil:
-		s.Logf("Transfer finished with success after %d bytes", t.size)
+	case t.file.Streamed():
+		s.Logf("Transfer finished with success after %d bytes", t.file.Size)
 	default:
 		s.Logf("Transfer finished with success.")
 	}
@@ -117,8 +114,7 @@ func (s *Session) replconf(name, value string) bool {
 	return err == nil
 }
 
-// awaitTransfer reads the reply to SYNC or PSYNC up to the start of the RDB file. The file begins with "$SIZE", or
-// with "$EOF:MARK" if the primary streams it and does not know its size yet.
+// awaitTransfer reads the reply to SYNC or PSYNC up to the start of the RDB file.
 func (s *Session) awaitTransfer() (transfer, error) {
 	for {
 		line, err := s.Conn.In.ReadString('\n')
@@ -137,44 +133,20 @@ func (s *Session) awaitTransfer() (transfer, error) {
 			continue
 		}
 
-		if mark, ok := strings.CutPrefix(line, "$EOF:"); ok && len(mark) >= markSize {
-			return transfer{mark: []byte(mark[:markSize])}, nil
-		}
-		size, err := strconv.ParseUint(strings.Trim(line, "$\r"), 10, 63)
+		file, err := client.OpenSnapshot(line, s.Conn.In)
 		if err != nil {
 			return transfer{}, errors.New("SYNC with primary failed: " + line)
 		}
-		return transfer{size: int64(size)}, nil
+		return transfer{file: file}, nil
 	}
 }
 
-// copy moves the RDB file from in to w, without the mark, and sets its size.
-//
-// With a mark, it consumes nothing beyond that, because the stream of writes follows in the same buffer.
-func (t *transfer) copy(w io.Writer, in *bufio.Reader) error {
-	if t.mark == nil {
-		_, err := io.CopyN(w, in, t.size)
-		return err
+// copy moves the RDB file, if there is one, to w.
+func (t transfer) copy(w io.Writer) (err error) {
+	if !t.partial {
+		_, err = io.Copy(w, t.file)
 	}
-	for {
-		window, err := in.Peek(max(markSize, in.Buffered()))
-		if err != nil {
-			return err
-		}
-		n := bytes.Index(window, t.mark)
-		if n == 0 {
-			_, err = in.Discard(markSize)
-			return err
-		}
-		if n < 0 {
-			n = len(window) - (markSize - 1) // the rest may start the mark
-		}
-		if _, err := w.Write(window[:n]); err != nil {
-			return err
-		}
-		_, _ = in.Discard(n) // they are buffered
-		t.size += int64(n)
-	}
+	return err
 }
 
 // followPrimary skips the snapshot that SYNC or PSYNC has asked for, and prints what follows.
@@ -189,18 +161,19 @@ func (s *Session) followPrimary() error {
 	case t.partial:
 		s.Logf("Partial resync with primary...")
 		done = "Partial resync done"
-	case t.mark != nil:
+	case t.file.Streamed():
 		s.Logf("Full resync with primary, discarding bytes of bulk transfer until EOF marker...")
 	default:
-		s.Logf("Full resync with primary, discarding %d bytes of bulk transfer...", t.size)
+		s.Logf("Full resync with primary, discarding %d bytes of bulk transfer...", t.file.Size)
 	}
-	if t.copy(io.Discard, s.Conn.In) != nil {
+	if t.copy(io.Discard) != nil {
 		return Fatal{errors.New("Error reading RDB payload while Full resyncing")}
 	}
-	if t.mark == nil {
+	if t.partial || !t.file.Streamed() {
 		s.Logf("%s. Logging commands from primary.", done)
 	} else {
-		s.Logf("%s after %d bytes. Logging commands from primary.\nsending REPLCONF ACK 0", done, t.size+markSize)
+		s.Logf("%s after %d bytes. Logging commands from primary.\nsending REPLCONF ACK 0",
+			done, t.file.Size+client.MarkSize)
 		s.acknowledge()
 	}
 	defer func(style format.Style) { s.Format.Style = style }(s.Format.Style)

@@ -15,10 +15,16 @@ import (
 	"sigrun/internal/tools/cli/format"
 	"sigrun/internal/tools/cli/session"
 	"sigrun/internal/tools/cli/syntax"
+	"sigrun/internal/tools/reference"
 )
 
 // Banner names the cli. Scripts read the version from its second word.
-func Banner() string { return "valkey-cli " + version.Valkey + " (sigrun:" + version.Sigrun + ")" }
+func Banner(s *session.Session) string {
+	if s.Names.OnTerminal {
+		return "Sigrun cli " + version.Sigrun + " (compatible with valkey-cli " + version.Valkey + ")"
+	}
+	return "valkey-cli " + version.Valkey + " (sigrun:" + version.Sigrun + ")"
+}
 
 // Plain is the console for scripts. It behaves like valkey-cli with its input from a pipe.
 type Plain struct {
@@ -88,7 +94,7 @@ func (p *Plain) Listen() error {
 	if interrupted.Err() == nil {
 		return err
 	}
-	p.Session.Printf("Closing current connection. Ready to reconnect to Valkey server... \n")
+	p.Session.Printf("Closing current connection. Ready to reconnect to %s server... \n", p.Session.Names.Product())
 	return p.Session.Connect(context.Background())
 }
 
@@ -118,11 +124,15 @@ func (p *Plain) Help(topic []string) {
 	const field = "  \x1b[33m%s:\x1b[0m %s\r\n"
 	s := p.Session
 	if len(topic) == 0 {
-		s.Printf("%s\n%s", Banner(), Overview)
+		s.Printf("%s\n%s", Banner(s), Overview)
 		return
 	}
 
-	for _, spec := range p.Docs().About(topic) {
+	found := p.Docs().About(topic)
+	if len(found) == 0 { // valkey-cli has no answer to match
+		s.Printf("%s", reference.Terminal{}.Help(strings.Join(topic, " ")))
+	}
+	for _, spec := range found {
 		s.Printf("\r\n  \x1b[1m%s\x1b[0m \x1b[90m%s\x1b[0m\r\n", syntax.Title(spec), syntax.Synopsis(spec))
 		s.Printf(field, "summary", spec.Summary)
 		if spec.Since != "" {
@@ -137,7 +147,8 @@ func (p *Plain) Help(topic []string) {
 
 // Overview is the answer to "help".
 const Overview = `  help COMMAND         explain a command
-  help @GROUP          list a group of commands, such as @hash
+  help SETTING         explain a setting; @settings lists them
+  help @GROUP          list a group of commands, such as @hash; @ lists the groups
   N COMMAND            run a command N times
   connect HOST PORT    go to another server
   clear, quit          clear the screen; leave

@@ -20,10 +20,10 @@ type Preferences struct {
 	Production                                    []string // glob patterns for host:port
 }
 
-// Apply runs a line that starts with a colon. words must not be empty.
-func (p *Preferences) Apply(words []string) error {
+// Apply runs a line that starts with a colon. words must not be empty. An error names the program.
+func (p *Preferences) Apply(program string, words []string) error {
 	if len(words) < 2 || !session.Is(words, ":set") {
-		return fmt.Errorf("unknown valkey-cli internal command '%s'", words[0])
+		return fmt.Errorf("unknown %s internal command '%s'", program, words[0])
 	}
 	name, off := strings.CutPrefix(strings.ToLower(words[1]), "no")
 	if name == "production" {
@@ -39,7 +39,7 @@ func (p *Preferences) Apply(words []string) error {
 		"scan":    &p.NoScan,
 	}
 	if switches[name] == nil {
-		return fmt.Errorf("unknown valkey-cli preference '%s'", words[1])
+		return fmt.Errorf("unknown %s preference '%s'", program, words[1])
 	}
 	*switches[name] = off
 	return nil
@@ -70,7 +70,7 @@ func (p *Preferences) loadFile(out io.Writer, name, override string) {
 		if len(words) == 0 || strings.HasPrefix(words[0], "#") {
 			continue
 		}
-		if err := p.Apply(words); err != nil {
+		if err := p.Apply("sigrun cli", words); err != nil {
 			fmt.Fprintf(out, "%s: %v\n", name, err)
 		}
 	}

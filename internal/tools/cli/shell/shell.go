@@ -83,11 +83,11 @@ func (sh *Shell) execute(line string) error {
 		sh.Printf("Invalid argument(s)\n")
 	case len(words) == 0:
 	case times <= 0:
-		sh.Printf("Invalid valkey-cli repeat command option value.\n")
+		sh.Printf("Invalid %s repeat command option value.\n", sh.Names.Program())
 	case session.Is(words, "quit", "exit"):
 		return io.EOF
 	case strings.HasPrefix(words[0], ":"):
-		if err := sh.Preferences.Apply(words); err != nil {
+		if err := sh.Preferences.Apply(sh.Names.Program(), words); err != nil {
 			sh.Printf("%v\n", err)
 		}
 	case session.Is(words, "restart"):

@@ -52,7 +52,7 @@ func TestPreferencesFromBothFiles(t *testing.T) {
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v", got)
 	}
-	if complaints.String() != ".sigrunclirc: unknown valkey-cli preference 'colour'\n" {
+	if complaints.String() != ".sigrunclirc: unknown sigrun cli preference 'colour'\n" {
 		t.Errorf("it complains: %q", &complaints)
 	}
 }

@@ -1,5 +1,5 @@
 // Package syntax knows what may stand on a command line. It reads a server's COMMAND DOCS, and
-// derives hints, completions, mistakes and examples from them. It does no I/O.
+// derives hints, completions and mistakes from them. It does no I/O.
 package syntax
 
 import (

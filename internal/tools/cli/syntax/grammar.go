@@ -90,9 +90,10 @@ func (d derivative) accepts(word string) bool {
 	switch d.item.Type {
 	case command.ArgInteger, command.ArgUnixTime, command.ArgDouble:
 		// Any number will do, because the docs are not exact: ZINCRBY documents an integer. "(" marks an exclusive
-		// bound, and "#" an offset of BITFIELD.
+		// bound, and "#" an offset of BITFIELD. Time series also take a symbol for a time.
 		_, err := strconv.ParseFloat(strings.TrimLeft(word, "(#"), 64)
-		return err == nil
+		isSymbol := len(word) == 1 && strings.Contains("-+*$", word)
+		return err == nil || isSymbol
 	}
 	return true
 }

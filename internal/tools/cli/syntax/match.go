@@ -161,3 +161,8 @@ func (m Match) Viable(prefix string) bool {
 	}
 	return len(m.Keywords(prefix)) > 0 || slices.ContainsFunc(m.derivatives(), mayComplete)
 }
+
+// IsIndex reports whether one of the Values is the name of a search index.
+func (m Match) IsIndex(arg *command.Arg) bool {
+	return arg.Name == "index" && strings.HasPrefix(strings.ToLower(m.Command.Name), "ft.")
+}

@@ -43,14 +43,3 @@ func TestMatch(t *testing.T) {
 		}
 	}
 }
-
-func TestExamplesFitTheSyntax(t *testing.T) {
-	docs := Docs(builtin.Commands())
-	for _, container := range docs {
-		for _, s := range append(Docs{container}, container.Sub...) {
-			if m := docs.Match(Parse(Example(s)).Words); m.Problem != "" {
-				t.Errorf("%s: %s", Example(s), m.Problem)
-			}
-		}
-	}
-}

@@ -12,7 +12,7 @@ import (
 	"sigrun/internal/tools/cli/syntax"
 )
 
-// Completion has two sources. Keywords come from the syntax of the command. Keys, fields, members and settings come
+// Completion has two sources. Keywords come from the syntax of the command. Keys, indexes and other names come
 // from the server, which is asked only for the kind of name that the next argument takes. A scan may end early, and a
 // note then says that there may be more.
 
@@ -127,8 +127,8 @@ func completeWord(typed, text string) string {
 	return typed + text
 }
 
-// names returns the keys, fields, members or settings that fit the next argument. complete is false if a scan has not
-// reached its end.
+// names returns the keys, fields, members, indexes or settings that fit the next argument. complete is false if a scan
+// has not reached its end.
 func (e *editor) names(a analysis, prefix string) (names []string, complete bool) {
 	m := a.before
 	if e.prefs.NoScan || m.Command == nil {
@@ -143,6 +143,8 @@ func (e *editor) names(a analysis, prefix string) (names []string, complete bool
 	for _, arg := range m.Values() {
 		isElement := arg.Name == "field" || strings.HasPrefix(arg.Name, "member")
 		switch {
+		case m.IsIndex(arg):
+			return e.server.ask("FT._LIST").Texts(), true
 		case arg.Type == command.ArgKey && kind.keyType != "":
 			return e.server.scan([]string{"SCAN"}, prefix, 1, "TYPE", kind.keyType)
 		case arg.Type == command.ArgKey:

@@ -140,6 +140,9 @@ func (e *editor) analyse(text string) analysis {
 	}
 
 	docs := slices.Concat(ownCommands(), e.server.docs)
+	if shell.IsHelp(finished) {
+		docs = append(docs, helpTopics()...)
+	}
 	finished, partial := a.Finished()
 	a.before = docs.Match(finished)
 	a.whole = docs.Match(a.Words)

@@ -38,7 +38,7 @@ func openHistory(path string) *history {
 func (h *history) Write(text string) (int, error) {
 	for _, command := range splitCommands(text) {
 		line := syntax.Parse(command)
-		if h.off || len(line.Words) == 0 || mayHoldSecret(line.Words) {
+		if h.off || len(line.Words) == 0 || syntax.MayHoldSecret(line.Words) {
 			continue
 		}
 		h.lines = append(h.lines, command)
@@ -68,19 +68,6 @@ func oneLine(command string, line syntax.Line) string {
 	return command
 }
 
-// mayHoldSecret looks for secretWords at any position, so that it also catches a line with a count before it, with a
-// misspelt command, or with its arguments in the wrong order.
-func mayHoldSecret(words []string) bool {
-	text := strings.ToLower(strings.Join(words, " ")) // a quoted word may hold several
-	for word := range strings.FieldsSeq(text) {
-		isPasswordSetting := strings.HasSuffix(word, "-pass") || strings.HasSuffix(word, "-password")
-		if isPasswordSetting || slices.Contains(secretWords, word) {
-			return true
-		}
-	}
-	return false
-}
-
 // GetLine implements readline.History.
 func (h *history) GetLine(i int) (string, error) {
 	if i < 0 || i >= len(h.lines) {
@@ -94,9 +81,3 @@ func (h *history) Len() int { return len(h.lines) }
 
 // Dump implements readline.History.
 func (h *history) Dump() any { return h.lines }
-
-// secretWords are the commands, options and settings that passwords or user names follow.
-var secretWords = []string{
-	"auth", "auth2", "migrate", "setuser", "getuser", "deluser", "requirepass",
-	"masterauth", "masteruser", "primaryauth", "primaryuser", "auth-user", "sentinel-user",
-}

@@ -47,8 +47,6 @@ func (o *output) show(command []string, r client.Reply) {
 	switch {
 	case o.prefs.NoPretty || s.Format.Style != format.Standard:
 		text = string(s.Plain(command, r))
-	case session.IsReport(command) && r.Text != "":
-		text = printer().Report(r.Text)
 	default:
 		text = printer().Reply(command, r)
 	}
