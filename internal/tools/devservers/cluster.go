@@ -25,6 +25,8 @@ Runs a cluster on 127.0.0.1 for development, until you press Ctrl-C.
                    Or a list for all nodes: PORT[@BUS-PORT],...
   --dir DIR        where the nodes keep their data and logs; ./sigrun-cluster by default
   --password TEXT  require this password
+
+With the server option --metrics-port PORT, the nodes count up from that port.
 `
 
 // cluster is the Plan of "sigrun cluster up".
@@ -49,8 +51,10 @@ func ParseCluster(args []string) (Plan, error) {
 	if *shards < 1 || c.replicas < 0 || count > maxNodes {
 		return nil, fmt.Errorf("--shards and --replicas must give 1 to %d nodes", maxNodes)
 	}
-	c.ports, err = parsePorts("--port", *portList, count, nodesconf.BusPortOffset)
-	return c, err
+	if c.ports, err = parsePorts("--port", *portList, count, nodesconf.BusPortOffset); err != nil {
+		return nil, err
+	}
+	return c, c.spreadMetrics()
 }
 
 func (c *cluster) run(ctx context.Context, p *processes, out io.Writer) error {
@@ -70,8 +74,8 @@ func (c *cluster) run(ctx context.Context, p *processes, out io.Writer) error {
 }
 
 func (c *cluster) nodes() (nodes []*node) {
-	for _, p := range c.ports {
-		n := c.newNode(p.client,
+	for i, p := range c.ports {
+		n := c.newNode(i,
 			"--cluster-port", strconv.Itoa(p.peer),
 			"--cluster-announce-ip", host,
 			"--cluster-enabled", "yes",
@@ -141,13 +145,14 @@ func create(nodes []*node, replicas int) error {
 }
 
 func (c *cluster) announce(out io.Writer, nodes []*node) {
-	for _, n := range nodes {
+	for i, n := range nodes {
 		role := "primary"
 		if n.info.IsReplica() {
 			role = "replica of " + n.info["master_port"]
 		}
-		fmt.Fprintf(out, "  %s  pid %d  %s\n", n.endpoint, n.pid(), role)
+		fmt.Fprintf(out, "  %s%s  pid %d  %s\n", n.endpoint, c.metricsNote(i), n.pid(), role)
 	}
 	fmt.Fprintf(out, "The cluster is ready. Try: sigrun cli -c -p %d\n", c.ports[0].client)
+	fmt.Fprintf(out, "To see it in the browser: sigrun console -p %d\n", c.ports[0].client)
 	fmt.Fprintln(out, "Ctrl-C stops it and keeps the data.")
 }

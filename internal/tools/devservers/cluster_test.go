@@ -25,6 +25,7 @@ func TestParseCluster(t *testing.T) {
 		"up --port x":                          "must be from 1 to 65535",
 		"up --shards 51":                       "1 to 100 nodes",
 		"up --shards 1073741824 --replicas 15": "1 to 100 nodes",
+		"up -- --metrics-port 65535":           "must be from 1 to 65535",
 		"up now":                               "unexpected argument",
 		"down":                                 "the only subcommand",
 		"--help":                               "help requested",
@@ -32,6 +33,23 @@ func TestParseCluster(t *testing.T) {
 		plan, err := ParseCluster(strings.Fields(args))
 		if got := fmt.Sprint(plan, err); !strings.Contains(got, want) {
 			t.Errorf("%s: %s", args, got)
+		}
+	}
+}
+
+func TestEachNodeHasItsOwnMetricsPort(t *testing.T) {
+	t.Setenv("SIGRUN_METRICS_PORT", "8000")
+	c, err := ParseCluster(strings.Fields("up -- --metrics-port 9000 --hz 5"))
+	testkit.NoError(t, err)
+	g, err := ParseQuorum([]string{"up", "--dir", t.TempDir()})
+	testkit.NoError(t, err)
+	members, err := g.(*group).members()
+	testkit.NoError(t, err)
+	for first, nodes := range map[int][]*node{9000: c.(*cluster).nodes(), 8000: members} {
+		for i, n := range nodes {
+			if !strings.HasSuffix(strings.Join(n.args, " "), fmt.Sprint("--metrics-port ", first+i)) {
+				t.Errorf("node %d gets %q", i, n.args)
+			}
 		}
 	}
 }

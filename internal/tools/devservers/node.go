@@ -38,9 +38,10 @@ const (
 
 func address(port int) string { return host + ":" + strconv.Itoa(port) }
 
-// newNode returns a server with a directory that is named after its port. The user's options come after args, so that
+// newNode returns server i, with a directory that is named after its port. The user's options come after args, so that
 // they win.
-func (o *options) newNode(port int, args ...string) *node {
+func (o *options) newNode(i int, args ...string) *node {
+	port := o.ports[i].client
 	n := &node{addr: address(port), dir: filepath.Join(o.dir, strconv.Itoa(port))}
 	n.endpoint = client.Endpoint{Addr: n.addr, Password: o.password}
 	common := []string{
@@ -52,6 +53,9 @@ func (o *options) newNode(port int, args ...string) *node {
 		"--dir", n.dir,
 	}
 	n.args = slices.Concat(common, args, o.serverArgs)
+	if o.metricsPorts != nil {
+		n.args = append(n.args, metricsOption, strconv.Itoa(o.metricsPorts[i].client))
+	}
 	if o.password != "" { // other users could see it among the arguments
 		n.env = []string{"SIGRUN_REQUIREPASS=" + o.password, "SIGRUN_PRIMARYAUTH=" + o.password}
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"os"
 	"strconv"
 	"strings"
 )
@@ -16,6 +17,7 @@ const maxNodes = 100
 // options are those that both commands have.
 type options struct {
 	ports         []ports // one for each node
+	metricsPorts  []ports // likewise, or none
 	dir, password string
 	serverArgs    []string
 }
@@ -45,6 +47,31 @@ func (o *options) parse(flags *flag.FlagSet, args []string, defaultDir string) e
 		return fmt.Errorf("unexpected argument %q", flags.Arg(0))
 	}
 	return nil
+}
+
+// spreadMetrics gives each node a metrics port of its own, if the servers' options or the environment ask for one.
+// The nodes count up from that port.
+func (o *options) spreadMetrics() (err error) {
+	first := os.Getenv("SIGRUN_METRICS_PORT")
+	for i := 1; i < len(o.serverArgs); i++ {
+		if strings.EqualFold(o.serverArgs[i-1], metricsOption) {
+			first = o.serverArgs[i]
+		}
+	}
+	if port, _ := strconv.Atoi(first); port != 0 { // the servers judge any other value
+		o.metricsPorts, err = parsePorts(metricsOption, first, len(o.ports), 0)
+	}
+	return err
+}
+
+const metricsOption = "--metrics-port"
+
+// metricsNote returns what the list of nodes says about the metrics of node i.
+func (o *options) metricsNote(i int) string {
+	if o.metricsPorts == nil {
+		return ""
+	}
+	return fmt.Sprintf("  metrics port %d", o.metricsPorts[i].client)
 }
 
 // parsePorts reads an option of the form PORT[@PEER-PORT],... for count nodes. From a single entry, the others count

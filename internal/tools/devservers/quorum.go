@@ -23,6 +23,8 @@ Runs a quorum group of three members on 127.0.0.1 for development, until you pre
   --dir DIR          where the members keep their secret, data and logs; ./sigrun-quorum by default
   --password TEXT    require this password
   --restart 3s       how long a member that has ended stays down
+
+With the server option --metrics-port PORT, the members count up from that port.
 `
 
 const (
@@ -60,8 +62,10 @@ func ParseQuorum(args []string) (Plan, error) {
 	if g.ports, err = parsePorts("--port", *portList, groupSize, quorumPortOffset); err != nil {
 		return nil, err
 	}
-	g.localPorts, err = parsePorts("--local-port", *localPortList, groupSize, 0)
-	return g, err
+	if g.localPorts, err = parsePorts("--local-port", *localPortList, groupSize, 0); err != nil {
+		return nil, err
+	}
+	return g, g.spreadMetrics()
 }
 
 // members returns the nodes. Its first call for a directory makes their secret.
@@ -82,9 +86,9 @@ func (g *group) members() (nodes []*node, err error) {
 			"Repeat the options that made it, remove it, or choose another --dir.", g.dir, list)
 	}
 
-	for i, p := range g.ports {
+	for i := range g.ports {
 		localPort := g.localPorts[i].client
-		n := g.newNode(p.client,
+		n := g.newNode(i,
 			"--quorum-members", list,
 			"--quorum-local-port", strconv.Itoa(localPort),
 			"--save", "", // the group has files of its own

@@ -18,7 +18,7 @@ import (
 
 func TestParseQuorum(t *testing.T) {
 	for args, want := range map[string]string{
-		"up":                    "[{7101 17101} {7102 17102} {7103 17103}] sigrun-quorum",
+		"up":                    "[{7101 17101} {7102 17102} {7103 17103}] [] sigrun-quorum",
 		"up --local-port 60000": "[{60000 60000} {60001 60001} {60002 60002}]",
 		"up --local-port 1,2":   "--local-port lists 2 ports for 3 nodes",
 		"up --port 55534":       "must be from 1 to 65535",

@@ -106,9 +106,11 @@ func (s *supervisor) announce() {
 		if n.pid() == s.leader {
 			role = "leader"
 		}
-		fmt.Fprintf(s.out, "  %s  local port %d  pid %d  %s\n", n.addr, s.localPorts[i].client, n.pid(), role)
+		fmt.Fprintf(s.out, "  %s  local port %d%s  pid %d  %s\n",
+			n.addr, s.localPorts[i].client, s.metricsNote(i), n.pid(), role)
 	}
 	fmt.Fprintf(s.out, "The group is ok. Each member's port leads to the leader. Try: sigrun cli -p %d\n"+
+		"To see it in the browser: sigrun console -p %[1]d\n"+
 		"To see a failover: kill -9 $(cat %s)\n"+
 		"Ctrl-C stops the group and keeps the data.\n", s.ports[1].client, s.path(leaderFile))
 }
