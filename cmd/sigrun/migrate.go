@@ -167,21 +167,9 @@ func (f *migrateFlags) parse(args []string) (err error) {
 		args = args[1:]
 	}
 
-	// Package flag stops at the first URL, but options may follow it.
-	var urls []string
-	set := f.define()
-	for len(args) > 0 {
-		if err := set.Parse(args); err != nil {
-			if text := err.Error(); strings.Contains(text, "@") || strings.Contains(text, "://") {
-				return errors.New("an option before a URL lacks its value") // err would show the password
-			}
-			return err
-		}
-		args = set.Args()
-		if len(args) > 0 {
-			urls = append(urls, args[0])
-			args = args[1:]
-		}
+	urls, err := parseAnywhere(f.define(), args)
+	if err != nil {
+		return err
 	}
 	o := &f.options
 	switch {
@@ -197,6 +185,28 @@ func (f *migrateFlags) parse(args []string) (err error) {
 		return fmt.Errorf("target: %w", err)
 	}
 	return nil
+}
+
+// parseAnywhere also takes options after an operand, where package flag stops. Its errors quote no URL.
+func parseAnywhere(set *flag.FlagSet, args []string) (operands []string, err error) {
+	for len(args) > 0 {
+		if err := set.Parse(args); err != nil {
+			if mayHoldPassword(err.Error()) {
+				return nil, errors.New("an option before a URL lacks its value")
+			}
+			return nil, err
+		}
+		args = set.Args()
+		if len(args) > 0 {
+			operands = append(operands, args[0])
+			args = args[1:]
+		}
+	}
+	return operands, nil
+}
+
+func mayHoldPassword(text string) bool {
+	return strings.Contains(text, "@") || strings.Contains(text, "://")
 }
 
 func (f *migrateFlags) print(e migrate.Event) {
@@ -231,8 +241,12 @@ func (f *migrateFlags) confirm() <-chan bool {
 }
 
 func (s *sideFlags) define(set *flag.FlagSet, name string) {
-	s.name = name
 	set.StringVar(&s.address, name+"-address", "", "")
+	s.defineTLS(set, name)
+}
+
+func (s *sideFlags) defineTLS(set *flag.FlagSet, name string) {
+	s.name = name
 	set.StringVar(&s.caCert, name+"-cacert", "", "")
 	set.StringVar(&s.cert, name+"-cert", "", "")
 	set.StringVar(&s.key, name+"-key", "", "")
@@ -241,11 +255,12 @@ func (s *sideFlags) define(set *flag.FlagSet, name string) {
 // side returns the server at url, with these options and the password from the environment.
 func (s *sideFlags) side(url string) (migrate.Side, error) {
 	e, err := remote.ParseURL(url)
+	if err == nil && e.Password == "" {
+		e.Password, err = passwordOf(s.name)
+	}
 	if err != nil {
 		return migrate.Side{}, err
 	}
-	variable := "SIGRUN_" + strings.ToUpper(s.name) + "_PASSWORD"
-	e.Password = cmp.Or(e.Password, os.Getenv(variable))
 
 	switch {
 	case s.address != "" && !isHostPort(s.address):
@@ -256,6 +271,20 @@ func (s *sideFlags) side(url string) (migrate.Side, error) {
 		err = errors.New("certificates need a rediss:// URL")
 	}
 	return migrate.Side{Endpoint: e, PeerAddr: s.address}, err
+}
+
+// passwordOf returns the variable SIGRUN_ROLE_PASSWORD, or else the file that SIGRUN_ROLE_PASSWORD_FILE names.
+func passwordOf(role string) (string, error) {
+	variable := "SIGRUN_" + strings.ToUpper(role) + "_PASSWORD"
+	password, path := os.Getenv(variable), os.Getenv(variable+"_FILE")
+	if password != "" || path == "" {
+		return password, nil
+	}
+	content, err := vfs.ReadFile(vfs.OS(""), path)
+	if err != nil {
+		return "", fmt.Errorf("cannot read %s_FILE: %s", variable, vfs.Reason(err))
+	}
+	return strings.TrimRight(string(content), "\r\n"), nil
 }
 
 // isHostPort refuses a URL too, because messages show the address and a URL may hold a password.

@@ -60,6 +60,8 @@ type Progress struct {
 	Bytes       int64 `json:"bytes"`
 	Lag         int64 `json:"lag_bytes"`
 	SecondsLeft int64 `json:"seconds_left"`
+
+	WaitingFor string `json:"waiting_for,omitempty"` // what must happen before the numbers move
 }
 
 // String formats the event for people, in one or more lines without a final newline.
@@ -100,6 +102,9 @@ func (s Summary) text() string {
 }
 
 func (p *Progress) text() string {
+	if p.WaitingFor != "" {
+		return "Waiting for " + p.WaitingFor + "."
+	}
 	text := fmt.Sprintf("%d of %d keys", p.Keys, p.TotalKeys)
 	if p.Bytes > 0 {
 		text += ", " + megabytes(p.Bytes) + " received"

@@ -54,11 +54,15 @@ func (j *job) say(step Step, format string, args ...any) {
 	j.options.Report(Event{Step: step, Message: fmt.Sprintf(format, args...)})
 }
 
+// repeatAfter is how long a report of progress is held back if it says nothing new.
+const repeatAfter = 15 * time.Second
+
 // progressMeter returns a function that reports progress at most once a second. It estimates the time left from how
 // fast done approaches total, in any unit.
 func (j *job) progressMeter(step Step) func(p Progress, done, total int64) {
 	began := clock.Real.Mono()
 	lastShown := began
+	var lastText string
 	return func(p Progress, done, total int64) {
 		now := clock.Real.Mono()
 		if done <= 0 {
@@ -68,8 +72,10 @@ func (j *job) progressMeter(step Step) func(p Progress, done, total int64) {
 			p.SecondsLeft = int64(math.Ceil(elapsed * float64(total-done) / float64(done)))
 		}
 
-		if now-lastShown >= int64(time.Second) {
+		silence := time.Duration(now - lastShown)
+		if silence >= repeatAfter || silence >= time.Second && p.text() != lastText {
 			lastShown = now
+			lastText = p.text()
 			j.options.Report(Event{Step: step, Progress: &p})
 		}
 	}

@@ -273,3 +273,20 @@ func TestSyncProgress(t *testing.T) {
 		}
 	}
 }
+
+func TestSaysWhatItWaitsFor(t *testing.T) {
+	r := newRig(t)
+	send(r.from, "SET k v", "CONFIG SET repl-diskless-sync yes repl-diskless-sync-delay 3600")
+	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
+	defer stop()
+	r.Report = func(e Event) {
+		t.Log(e)
+		if strings.Contains(e.String(), "Waiting for the source to start its snapshot") {
+			stop()
+		}
+	}
+	err := Run(ctx, r.Options)
+	if !errors.Is(ctx.Err(), context.Canceled) {
+		t.Errorf("it has not named the delay, and ends with %v", err)
+	}
+}

@@ -166,7 +166,9 @@ func (r *replicator) awaitSync(ctx context.Context, srcBefore, dstBefore client.
 		case state != "" || dst["master_sync_in_progress"] == "1":
 			lastProgress = now // the servers time out a stalled transfer themselves
 		}
-		show(syncProgress(src, dst, dstBefore))
+		progress, done, total := syncProgress(src, dst, dstBefore)
+		progress.WaitingFor = waitingFor(state, src, dst, done)
+		show(progress, done, total)
 
 		if fullSyncs := src.Int("sync_full") - srcBefore.Int("sync_full"); fullSyncs > maxFullSyncs {
 			return false, fmt.Errorf("%w: the sync keeps starting over; "+
@@ -178,6 +180,27 @@ func (r *replicator) awaitSync(ctx context.Context, srcBefore, dstBefore client.
 		}
 		return false, nil
 	})
+}
+
+// waitingFor says what holds up a sync, or returns "" while data moves. state is that of the target in the source's
+// INFO, and done comes from syncProgress.
+func waitingFor(state string, src, dst client.Info, done int64) string {
+	receiving := dst.Int("master_sync_read_bytes") > 0 || dst["loading"] == "1"
+	switch {
+	case dst.Follows(src) && state != "online":
+		return "the source to list the target as online"
+	case dst.Follows(src), receiving:
+		return ""
+	case state == "":
+		return "the target to connect and log in to the source"
+	case done > 0:
+		return ""
+	case src["aof_rewrite_in_progress"] == "1":
+		return "the source to finish rewriting its AOF"
+	case state == "wait_bgsave" && src["rdb_bgsave_in_progress"] != "1":
+		return "the source to start its snapshot, which its setting repl-diskless-sync-delay postpones"
+	}
+	return "the source to send its snapshot"
 }
 
 // syncProgress measures a sync in bytes if the snapshot's size is known, and otherwise in keys.

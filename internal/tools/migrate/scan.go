@@ -7,17 +7,16 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/tools/migrate/keycopy"
 	"sigrun/internal/tools/migrate/remote"
 	"sigrun/internal/tools/migrate/verify"
 )
 
 const (
-	copyPasses = 2  // the most passes while clients write
-	maxPasses  = 4  // the most passes after writes have stopped
-	dumpBatch  = 32 // how many whole values are in memory at a time
+	copyPasses = 2 // the most passes while clients write
+	maxPasses  = 4 // the most passes after writes have stopped
 )
 
 // scanner moves data key by key. It compares the servers and copies what differs, pass after
@@ -26,9 +25,7 @@ const (
 type scanner struct {
 	*job
 	events keyEvents
-	bytes  int64 // copied so far
-
-	rules ruleCopier
+	copier *keycopy.Copier
 
 	// recopied holds the keys that were copied although only their details differed. It is nil
 	// until writes have stopped.
@@ -44,7 +41,7 @@ func newScanner(j *job) *scanner {
 	return &scanner{
 		job:    j,
 		events: keyEvents{job: j},
-		rules:  ruleCopier{Pair: j.Pair, series: map[int]map[string]bool{}},
+		copier: keycopy.New(j.Pair),
 	}
 }
 
@@ -55,8 +52,8 @@ func (s *scanner) copy(ctx context.Context) error {
 		return err
 	}
 	_, err := s.converge(ctx, Copying, copyPasses)
-	if err == nil && s.rules.lastRefusal != nil {
-		s.say(Copying, "warning: %v", s.rules.lastRefusal)
+	if err == nil && s.copier.RuleRefusal != nil {
+		s.say(Copying, "warning: %v", s.copier.RuleRefusal)
 	}
 	return err
 }
@@ -64,11 +61,11 @@ func (s *scanner) copy(ctx context.Context) error {
 // cutOver makes the last passes behind the fence. Now one of them has to find nothing to copy.
 func (s *scanner) cutOver(ctx context.Context) error {
 	s.recopied = map[dbKey]verify.Mismatch{}
-	s.rules.lastRefusal = nil
+	s.copier.RuleRefusal = nil
 	return s.fenced(ctx, func() error {
 		equal, err := s.converge(ctx, CuttingOver, maxPasses)
 		if err == nil && !equal {
-			cause := cmp.Or(s.rules.lastRefusal, errors.New("a client still writes, or the target evicts keys"))
+			cause := cmp.Or(s.copier.RuleRefusal, errors.New("a client still writes, or the target evicts keys"))
 			return fmt.Errorf("%w after %d passes: %v", ErrDifferent, maxPasses, cause)
 		}
 		return err
@@ -98,7 +95,7 @@ func (s *scanner) pass(ctx context.Context, step Step) (equal bool, err error) {
 	if equal, err = s.copyAllKeys(ctx, step, gaps); err != nil {
 		return false, err
 	}
-	if err := s.rules.copyRules(ctx); err != nil {
+	if err := s.copier.CopyRules(ctx); err != nil {
 		return false, err
 	}
 	changed, err := s.copyDefinitions(ctx, step, gaps)
@@ -141,7 +138,7 @@ func (s *scanner) copyAllKeys(ctx context.Context, step Step, gaps verify.Gaps) 
 		if err != nil {
 			return err
 		}
-		if err := s.copyKeys(ctx, db, differing); err != nil {
+		if err := s.copier.CopyKeys(ctx, db, differing); err != nil {
 			return err
 		}
 		seen += int64(len(keys))
@@ -156,7 +153,7 @@ func (s *scanner) copyAllKeys(ctx context.Context, step Step, gaps verify.Gaps) 
 			now := clock.Real.Mono()
 			eventsDue = now + (now - began) // events get at most half of the time
 		}
-		show(Progress{Keys: seen, TotalKeys: max(seen, total), Bytes: s.bytes}, seen, total)
+		show(Progress{Keys: seen, TotalKeys: max(seen, total), Bytes: s.copier.Bytes}, seen, total)
 		return nil
 	})
 	if err != nil {
@@ -222,70 +219,6 @@ func (s *scanner) loadFunctions(ctx context.Context, wanted map[string]string) e
 	return err
 }
 
-// copyKeys overwrites keys on the target, and deletes those that the source does not have.
-func (s *scanner) copyKeys(ctx context.Context, db int, keys []string) error {
-	if err := s.Select(ctx, db); err != nil {
-		return err
-	}
-	for batch := range slices.Chunk(keys, dumpBatch) {
-		known, err := s.dropUnknownTypes(ctx, db, batch)
-		if err != nil {
-			return err
-		}
-		if err := s.copyBatch(ctx, known); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// copyBatch copies keys of the selected database with DUMP and RESTORE.
-func (s *scanner) copyBatch(ctx context.Context, keys []string) error {
-	// In this order, a key that expires in between is not copied without its expiry.
-	expiries, _, err := s.Source.Expiries(ctx, keys)
-	if err != nil {
-		return err
-	}
-	payloads, err := s.Source.DoAll(ctx, remote.ForKeys("DUMP", keys)...)
-	if err != nil {
-		return err
-	}
-	if err := s.Target.LiftLimits(ctx); err != nil {
-		return err
-	}
-
-	commands := make([]remote.Command, len(keys))
-	for i, payload := range payloads {
-		if payload.Nil {
-			commands[i] = remote.Command{"UNLINK", keys[i]}
-			continue
-		}
-		expiry := strconv.FormatInt(max(expiries[i], 0), 10) // 0 means none
-		commands[i] = remote.Command{"RESTORE", keys[i], expiry, payload.Text, "REPLACE", "ABSTTL"}
-		s.bytes += int64(len(payload.Text))
-	}
-
-	_, err = s.Target.DoAll(ctx, commands...)
-	if remote.Refused(err, "payload version") {
-		return fmt.Errorf("%w (if the source is Sigrun, set its rdb-version to one that the target reads)", err)
-	}
-	return err
-}
-
-// dropUnknownTypes returns the keys without those of unknown types, and notes the series among them.
-func (s *scanner) dropUnknownTypes(ctx context.Context, db int, keys []string) (known []string, err error) {
-	kinds, err := s.Source.DoAll(ctx, remote.ForKeys("TYPE", keys)...)
-	for i, kind := range kinds {
-		if verify.Comparable(kind.Text) {
-			known = append(known, keys[i])
-		}
-		if kind.Text == verify.SeriesType {
-			s.rules.overwritten(db, keys[i])
-		}
-	}
-	return known, err
-}
-
 // followEvents copies the keys that events have named so far, and counts the clients' writes.
 func (s *scanner) followEvents(ctx context.Context) (writes int, err error) {
 	changed, writes, err := s.events.take(ctx)
@@ -294,7 +227,7 @@ func (s *scanner) followEvents(ctx context.Context) (writes int, err error) {
 	}
 	for db, keys := range changed {
 		slices.Sort(keys)
-		if err := s.copyKeys(ctx, db, slices.Compact(keys)); err != nil {
+		if err := s.copier.CopyKeys(ctx, db, slices.Compact(keys)); err != nil {
 			return 0, err
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net"
 	"slices"
 	"strconv"
 	"time"
@@ -17,6 +18,9 @@ import (
 type Conn struct {
 	client.Endpoint
 	Timeout time.Duration // how long the server may stay silent; must be positive
+	Name    string        // for CLIENT LIST; "" means sigrun-migrate
+	// Dialer, unless nil, takes the place of Endpoint.Dial.
+	Dialer func(context.Context) (net.Conn, error)
 
 	conn         *client.Conn // nil while disconnected
 	limitsLifted bool         // LIFTLIMITS was sent on conn
@@ -153,11 +157,15 @@ func (c *Conn) exchange(ctx context.Context, talk func(*client.Conn) error) erro
 // connect dials, logs in, selects the database and reads the server's clock.
 func (c *Conn) connect(ctx context.Context) error {
 	c.DialTimeout = c.Timeout
-	socket, err := c.Dial(ctx)
+	dial := c.Dial
+	if c.Dialer != nil {
+		dial = c.Dialer
+	}
+	socket, err := dial(ctx)
 	if err != nil {
 		return cmp.Or(context.Cause(ctx), fmt.Errorf("cannot connect to %s: %w", c.Addr, err))
 	}
-	c.conn = client.NewConn(idleConn{socket, c.Timeout})
+	c.conn = client.NewConn(WithIdleTimeout(socket, c.Timeout))
 
 	endpoint := c.Endpoint
 	endpoint.DB = c.db
@@ -168,7 +176,7 @@ func (c *Conn) connect(ctx context.Context) error {
 
 	// The server may refuse each of these.
 	replies, err := c.Pipeline(ctx,
-		Command{"CLIENT", "SETNAME", "sigrun-migrate"},
+		Command{"CLIENT", "SETNAME", cmp.Or(c.Name, "sigrun-migrate")},
 		Command{"CLIENT", "NO-TOUCH", "ON"}, // our reads should not change which keys get evicted
 		Command{"READONLY"},                 // or a replica in a cluster would redirect them
 		Command{"TIME"},

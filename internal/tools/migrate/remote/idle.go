@@ -8,7 +8,11 @@ import (
 	"sigrun/internal/base/clock"
 )
 
-// idleConn times out only when no bytes move, so that a large value may take its time.
+// WithIdleTimeout returns a socket that times out only when no bytes move, so that a large value may take its time.
+func WithIdleTimeout(socket net.Conn, timeout time.Duration) net.Conn {
+	return idleConn{socket, timeout}
+}
+
 type idleConn struct {
 	net.Conn
 	timeout time.Duration

@@ -1,6 +1,6 @@
-// Package remote is how "sigrun migrate" talks to servers. It wraps [client.Conn] with what a long run needs: idle
-// timeouts, cancellation, reconnecting, and errors that name the server. It never repeats a command by itself, and it
-// keeps passwords out of its errors.
+// Package remote is how "sigrun migrate" and "sigrun backup" talk to servers. It wraps [client.Conn] with what a long
+// run needs: idle timeouts, cancellation, reconnecting, and errors that name the server. It never repeats a command by
+// itself, and it keeps passwords out of its errors.
 package remote
 
 import (

@@ -1,12 +1,9 @@
 package remote
 
 import (
-	"cmp"
 	"context"
-	"io"
 	"strings"
 
-	"sigrun/internal/base/version"
 	"sigrun/internal/net/client"
 )
 
@@ -71,42 +68,4 @@ func Calls(info client.Info) map[string]int64 {
 		}
 	}
 	return calls
-}
-
-// Snapshot poses as a replica on a connection of its own. read gets the RDB file, and possibly
-// more bytes after its end.
-func (c *Conn) Snapshot(ctx context.Context, read func(file io.Reader) error) error {
-	link := &Conn{Endpoint: c.Endpoint, Timeout: c.Timeout}
-	defer link.Close()
-
-	// The server may refuse each of these.
-	_, err := link.Pipeline(ctx,
-		Command{"REPLCONF", "capa", "eof"},             // the file need not go through a disk
-		Command{"REPLCONF", "rdb-only", "1"},           // no writes follow it
-		Command{"REPLCONF", "version", version.Valkey}, // it may hold all types
-	)
-	if err != nil {
-		return err
-	}
-
-	var failure error // anything but a failure of the connection
-	err = link.exchange(ctx, func(conn *client.Conn) error {
-		if err := conn.Send(Command{"PSYNC", "?", "-1"}); err != nil {
-			return err
-		}
-		for { // skip +FULLRESYNC, and the empty lines that keep the link alive
-			line, err := conn.In.ReadString('\n')
-			switch {
-			case err != nil:
-				return err
-			case line[0] == '-':
-				failure = &Refusal{c.Addr, "PSYNC", strings.TrimSpace(line[1:])}
-				return nil
-			case line[0] == '$':
-				failure = read(conn.In)
-				return nil
-			}
-		}
-	})
-	return cmp.Or(err, failure)
 }

@@ -1,4 +1,4 @@
-package migrate
+package keycopy
 
 import (
 	"context"
@@ -13,23 +13,16 @@ import (
 	"sigrun/internal/tools/migrate/verify"
 )
 
-// ruleCopier copies the compaction rules of time series, which DUMP leaves out.
-type ruleCopier struct {
-	verify.Pair
-	series      map[int]map[string]bool // by database: those that were overwritten on the target
-	lastRefusal error
-}
-
 // overwritten notes that RESTORE replaces a series on the target, which loses its rules.
-func (c *ruleCopier) overwritten(db int, key string) {
+func (c *Copier) overwritten(db int, key string) {
 	if c.series[db] == nil {
 		c.series[db] = map[string]bool{}
 	}
 	c.series[db][key] = true
 }
 
-// copyRules restores the rules that start or end at the overwritten series.
-func (c *ruleCopier) copyRules(ctx context.Context) error {
+// CopyRules copies the compaction rules that start or end at the series copied so far. DUMP leaves them out.
+func (c *Copier) CopyRules(ctx context.Context) error {
 	defer clear(c.series)
 	for db, keys := range c.series {
 		if err := c.Select(ctx, db); err != nil {
@@ -49,7 +42,7 @@ func (c *ruleCopier) copyRules(ctx context.Context) error {
 }
 
 // ruleOrigins returns the series whose rules start or end at one of the keys.
-func (c *ruleCopier) ruleOrigins(ctx context.Context, keys []string) (origins []string, err error) {
+func (c *Copier) ruleOrigins(ctx context.Context, keys []string) (origins []string, err error) {
 	for batch := range slices.Chunk(keys, verify.BatchSize) {
 		infos, err := c.Source.Pipeline(ctx, remote.ForKeys("TS.INFO", batch)...)
 		if err != nil {
@@ -70,7 +63,7 @@ func (c *ruleCopier) ruleOrigins(ctx context.Context, keys []string) (origins []
 
 // copyRulesOf replaces the rules of a series on the target. A refusal may only mean that a client has changed the keys,
 // so the next pass decides.
-func (c *ruleCopier) copyRulesOf(ctx context.Context, key string) error {
+func (c *Copier) copyRulesOf(ctx context.Context, key string) error {
 	source, err := c.Source.Pipeline(ctx, remote.Command{"TS.INFO", key})
 	if err != nil {
 		return err
@@ -92,7 +85,7 @@ func (c *ruleCopier) copyRulesOf(ctx context.Context, key string) error {
 
 	_, err = c.Target.DoAll(ctx, append(remove, create...)...)
 	if remote.Refused(err) {
-		c.lastRefusal = fmt.Errorf("cannot copy the compaction rules of %q: %w", key, err)
+		c.RuleRefusal = fmt.Errorf("cannot copy the compaction rules of %q: %w", key, err)
 		return nil
 	}
 	return err

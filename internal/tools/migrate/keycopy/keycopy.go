@@ -1,0 +1,93 @@
+// Package keycopy copies keys from one running server to another, with DUMP and RESTORE.
+package keycopy
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"sigrun/internal/tools/migrate/remote"
+	"sigrun/internal/tools/migrate/verify"
+)
+
+// dumpBatch is how many whole values are in memory at a time.
+const dumpBatch = 32
+
+// Copier copies from the source of a pair to its target. It is not safe for concurrent use.
+type Copier struct {
+	verify.Pair
+	Bytes       int64 // of the values copied so far
+	Skipped     int64 // keys whose type package verify does not know
+	RuleRefusal error // why the target last refused a compaction rule
+
+	series map[int]map[string]bool // by database: those that were overwritten on the target
+}
+
+// New returns a copier for the two connections of p.
+func New(p verify.Pair) *Copier { return &Copier{Pair: p, series: map[int]map[string]bool{}} }
+
+// CopyKeys overwrites keys on the target, and deletes those that the source does not have.
+func (c *Copier) CopyKeys(ctx context.Context, db int, keys []string) error {
+	if err := c.Select(ctx, db); err != nil {
+		return err
+	}
+	for batch := range slices.Chunk(keys, dumpBatch) {
+		known, err := c.dropUnknownTypes(ctx, db, batch)
+		if err != nil {
+			return err
+		}
+		c.Skipped += int64(len(batch) - len(known))
+		if err := c.copyBatch(ctx, known); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// copyBatch copies keys of the selected database with DUMP and RESTORE.
+func (c *Copier) copyBatch(ctx context.Context, keys []string) error {
+	// In this order, a key that expires in between is not copied without its expiry.
+	expiries, _, err := c.Source.Expiries(ctx, keys)
+	if err != nil {
+		return err
+	}
+	payloads, err := c.Source.DoAll(ctx, remote.ForKeys("DUMP", keys)...)
+	if err != nil {
+		return err
+	}
+	if err := c.Target.LiftLimits(ctx); err != nil {
+		return err
+	}
+
+	commands := make([]remote.Command, len(keys))
+	for i, payload := range payloads {
+		if payload.Nil {
+			commands[i] = remote.Command{"UNLINK", keys[i]}
+			continue
+		}
+		expiry := strconv.FormatInt(max(expiries[i], 0), 10) // 0 means none
+		commands[i] = remote.Command{"RESTORE", keys[i], expiry, payload.Text, "REPLACE", "ABSTTL"}
+		c.Bytes += int64(len(payload.Text))
+	}
+
+	_, err = c.Target.DoAll(ctx, commands...)
+	if remote.Refused(err, "payload version") {
+		return fmt.Errorf("%w (if the source is Sigrun, set its rdb-version to one that the target reads)", err)
+	}
+	return err
+}
+
+// dropUnknownTypes returns the keys without those of unknown types, and notes the series among them.
+func (c *Copier) dropUnknownTypes(ctx context.Context, db int, keys []string) (known []string, err error) {
+	kinds, err := c.Source.DoAll(ctx, remote.ForKeys("TYPE", keys)...)
+	for i, kind := range kinds {
+		if verify.Comparable(kind.Text) {
+			known = append(known, keys[i])
+		}
+		if kind.Text == verify.SeriesType {
+			c.overwritten(db, keys[i])
+		}
+	}
+	return known, err
+}

@@ -1,0 +1,98 @@
+package remote
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"strings"
+
+	"sigrun/internal/base/version"
+	"sigrun/internal/net/client"
+)
+
+// Cut is a snapshot that a server has begun, on a connection of its own. The caller must close it.
+type Cut struct {
+	Offset int64 // the replication offset that it shows, in bytes
+	link   *Conn
+}
+
+// Snapshot hands the server's data to read, as an RDB file.
+func (c *Conn) Snapshot(ctx context.Context, read func(file io.Reader) error) error {
+	cut, err := c.Cut(ctx, true)
+	if err != nil {
+		return err
+	}
+	defer cut.Close()
+	return cut.Read(ctx, read)
+}
+
+// Cut poses as a replica, and returns once the server has fixed the instant that its snapshot shows. ctx only limits
+// that. Unless diskless is set, the server saves the snapshot as its RDB file before it sends it.
+func (c *Conn) Cut(ctx context.Context, diskless bool) (*Cut, error) {
+	cut := &Cut{link: &Conn{Endpoint: c.Endpoint, Timeout: c.Timeout, Name: c.Name, Dialer: c.Dialer}}
+	if err := cut.request(ctx, diskless); err != nil {
+		cut.Close()
+		return nil, err
+	}
+	return cut, nil
+}
+
+func (c *Cut) request(ctx context.Context, diskless bool) error {
+	options := []Command{ // the server may refuse each of these
+		{"REPLCONF", "rdb-only", "1"},           // no writes follow the file
+		{"REPLCONF", "version", version.Valkey}, // it may hold all types
+	}
+	if diskless {
+		options = append(options, Command{"REPLCONF", "capa", "eof"})
+	}
+	if _, err := c.link.Pipeline(ctx, options...); err != nil {
+		return err
+	}
+
+	var line string
+	err := c.link.exchange(ctx, func(conn *client.Conn) (err error) {
+		if err := conn.Send(Command{"PSYNC", "?", "-1"}); err != nil {
+			return err
+		}
+		line, err = nextLine(conn)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	if _, err := fmt.Sscanf(line, "+FULLRESYNC %s %d", new(string), &c.Offset); err != nil {
+		return &Refusal{c.link.Addr, "PSYNC", line[1:]}
+	}
+	return nil
+}
+
+// Read hands the RDB file to read. Call it once.
+func (c *Cut) Read(ctx context.Context, read func(file io.Reader) error) error {
+	var failure error // anything but a failure of the connection
+	err := c.link.exchange(ctx, func(conn *client.Conn) error {
+		header, err := nextLine(conn)
+		if err != nil {
+			return err
+		}
+		file, err := client.OpenSnapshot(header, conn.In)
+		if err != nil {
+			return err
+		}
+		failure = read(file)
+		return nil
+	})
+	return cmp.Or(err, failure)
+}
+
+// Close hangs up, which ends the transfer.
+func (c *Cut) Close() { c.link.Close() }
+
+// nextLine skips the empty lines that keep the link alive.
+func nextLine(conn *client.Conn) (line string, err error) {
+	for line == "" && err == nil {
+		line, err = conn.In.ReadString('\n')
+		line = strings.TrimSpace(line)
+	}
+	return line, err
+}
