@@ -91,8 +91,14 @@ func (o osFS) Lock(path string) (func(), error) { return lockFile(o.resolve(path
 
 type osFile struct{ *os.File }
 
-// Enter makes dir the folder of the process, in which relative names begin.
-func Enter(dir string) error { return os.Chdir(dir) }
+// Enter makes dir the folder of the process, in which relative names begin. Other processes can see that with Entered.
+func Enter(dir string) error {
+	if err := os.Chdir(dir); err != nil {
+		return err
+	}
+	markEntered()
+	return nil
+}
 
 // SetCrashOutput has the runtime report a failure of the process to f too. f, which is
 // one of OS's, may be closed afterwards.

@@ -92,3 +92,18 @@ func Copy(fsys FS, from string, off int64, to string) error {
 		return err
 	})
 }
+
+// MkdirDurable is FS.MkdirAll for directories that have to survive a crash.
+func MkdirDurable(fsys FS, dir string, perm fs.FileMode) error {
+	parent := filepath.Dir(filepath.Clean(dir))
+	if _, err := fsys.Stat(dir); !errors.Is(err, ErrNotExist) || parent == dir {
+		return err
+	}
+	if err := MkdirDurable(fsys, parent, perm); err != nil {
+		return err
+	}
+	if err := fsys.MkdirAll(dir, perm); err != nil {
+		return err
+	}
+	return fsys.SyncDir(parent)
+}
