@@ -1,0 +1,229 @@
+package archive
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"sigrun/internal/base/rng"
+	"sigrun/internal/sys/vfs"
+	"sigrun/internal/testkit"
+	"sigrun/internal/tools/backup/store"
+)
+
+const content = "stands for an RDB file"
+
+func folderIn(fs vfs.FS) store.Folder { return store.Folder{FS: fs, Path: "/backups"} }
+
+// write stores two shards without a manifest.
+func write(t *testing.T, b *Backup, keys int64) error {
+	b.Shards = []Shard{{Keys: keys, Databases: 1}, {Databases: 1}}
+	fill := func(w io.Writer) error {
+		_, err := io.WriteString(w, content)
+		return err
+	}
+	return errors.Join(b.WriteShard(t.Context(), 0, fill), b.WriteShard(t.Context(), 1, fill))
+}
+
+func tryTake(t *testing.T, s store.Store, name string, now time.Time, keys int64) (*Backup, error) {
+	b, err := Begin(t.Context(), s, name, now)
+	if err != nil {
+		return nil, err
+	}
+	if err = write(t, b, keys); err == nil {
+		err = b.Commit(t.Context(), io.Discard)
+	}
+	if err != nil {
+		b.Abort(t.Context())
+	}
+	return b, err
+}
+
+func take(t *testing.T, s store.Store, keys int64) *Backup {
+	t.Helper()
+	b, err := tryTake(t, s, "main", time.Now(), keys)
+	testkit.NoError(t, err)
+	return b
+}
+
+func prune(t *testing.T, b *Backup, keep int) Pruned {
+	t.Helper()
+	p, err := b.Prune(t.Context(), keep, io.Discard)
+	testkit.NoError(t, err)
+	return p
+}
+
+// good returns the backups whose data comes back.
+func good(t *testing.T, s store.Store) []*Backup {
+	t.Helper()
+	all, err := List(t.Context(), s)
+	testkit.NoError(t, err)
+	return slices.DeleteFunc(all, func(b *Backup) bool {
+		var got strings.Builder
+		for i := range b.Shards {
+			if b.Extract(t.Context(), i, &got) != nil {
+				return true
+			}
+		}
+		return got.String() != content+content
+	})
+}
+
+func ids(backups []*Backup) (ids []string) {
+	for _, b := range backups {
+		ids = append(ids, b.ID)
+	}
+	return ids
+}
+
+func want(t *testing.T, got []*Backup, backups ...*Backup) {
+	t.Helper()
+	if !slices.Equal(ids(got), ids(backups)) {
+		t.Fatalf("got %v, want %v", ids(got), ids(backups))
+	}
+}
+
+func TestFailureOrCrashAtEachStep(t *testing.T) {
+	chance := rng.New(1)
+	for step, reached := 0, true; reached; step++ {
+		disk := vfs.NewMem()
+		take(t, folderIn(disk), 1)
+		outcomes := []vfs.FS{disk}
+		left := step
+		faulty := vfs.NewFaulty(disk, func(vfs.Op) vfs.Fault {
+			left--
+			if left != -1 {
+				return vfs.Fault{}
+			}
+			for range 5 {
+				outcomes = append(outcomes, disk.CrashClone(chance))
+			}
+			return vfs.Fault{Err: syscall.ENOSPC}
+		})
+		if b, err := tryTake(t, folderIn(faulty), "main", time.Now(), 1); err == nil {
+			_, _ = b.Prune(t.Context(), 1, io.Discard)
+			if !slices.Contains(ids(good(t, folderIn(disk.CrashClone(chance)))), b.ID) {
+				t.Fatalf("step %d: a committed backup is not durable", step)
+			}
+		}
+		reached = left < 0
+
+		for _, fs := range outcomes {
+			listed, err := List(t.Context(), folderIn(fs))
+			testkit.NoError(t, err)
+			listed = slices.DeleteFunc(listed, func(b *Backup) bool { return b.Problem == ErrUnfinished })
+			want(t, good(t, folderIn(fs)), listed...)
+			if len(listed) == 0 {
+				t.Fatalf("step %d: no backup is left", step)
+			}
+		}
+	}
+}
+
+func TestDamageDisplacesNothing(t *testing.T) {
+	disk := vfs.NewMem()
+	s := folderIn(disk)
+	oldest, victim, newest := take(t, s, 1), take(t, s, 1), take(t, s, 1)
+	for _, name := range []string{victim.shardPath(1), victim.manifestPath()} {
+		path := filepath.Join(s.Path, name)
+		sound, err := vfs.ReadFile(disk, path)
+		testkit.NoError(t, err)
+		for i := range len(sound) - 1 { // a manifest can do without its last line end
+			flipped := bytes.Clone(sound)
+			flipped[i] ^= 1
+			for _, damaged := range [][]byte{flipped, sound[:i]} {
+				testkit.NoError(t, vfs.WriteFileAtomic(disk, path, damaged, 0o600))
+				want(t, prune(t, newest, 2).Removed)
+			}
+		}
+		testkit.NoError(t, vfs.WriteFileAtomic(disk, path, sound, 0o600))
+	}
+	want(t, prune(t, newest, 2).Removed, oldest)
+}
+
+func TestKeepIgnoresClocksAndOtherSources(t *testing.T) {
+	s := folderIn(vfs.NewMem())
+	other, err := tryTake(t, s, "other", time.Now(), 1)
+	testkit.NoError(t, err)
+	for _, years := range []int{0, 10, -20, 0} {
+		b, err := tryTake(t, s, "main", time.Now().AddDate(years, 0, 0), 1)
+		testkit.NoError(t, err)
+		prune(t, b, 1)
+		want(t, good(t, s), b, other)
+	}
+}
+
+func TestEmptiedSourceKeepsItsLastFullBackup(t *testing.T) {
+	s := folderIn(vfs.NewMem())
+	take(t, s, 1000)
+	full := take(t, s, 990)
+	for _, keys := range []int64{0, 0, 3, 400} {
+		b := take(t, s, keys)
+		want(t, prune(t, b, 1).Spared, full)
+		want(t, good(t, s), full, b)
+	}
+	refilled := take(t, s, 500)
+	prune(t, refilled, 1)
+	want(t, good(t, s), refilled)
+}
+
+func TestRunsAtOnceLeaveABackup(t *testing.T) {
+	for range 20 {
+		s := folderIn(vfs.NewMem())
+		var runs sync.WaitGroup
+		for range 3 {
+			b, err := Begin(t.Context(), s, "main", time.Unix(1e9, 0))
+			testkit.NoError(t, err)
+			runs.Go(func() {
+				err := errors.Join(write(t, b, 1), b.Commit(t.Context(), io.Discard))
+				if _, pruning := b.Prune(t.Context(), 1, io.Discard); err != nil || pruning != nil {
+					t.Error(err, pruning)
+				}
+			})
+		}
+		runs.Wait()
+		if left := good(t, s); len(left) != 1 {
+			t.Fatalf("left %v", ids(left))
+		}
+	}
+}
+
+func TestPruneRemovesOnlyAbandonedFiles(t *testing.T) {
+	s := store.Folder{FS: vfs.OS(""), Path: t.TempDir()}
+	now, past := time.Now(), time.Now().Add(-2*abandonedAfter)
+	dead := newID(past)
+	files := []struct {
+		name     string
+		modified time.Time
+		stays    bool
+	}{
+		{dead + "/shard-1.rdb.zst", past, false},
+		{dead + "/shard-2.rdb.zst.partial", past, false},
+		{dead + "/shard-1.rdb.zst.copy", past, true},
+		{"mine/shard-1.rdb.zst", past, true},
+		{"dump.rdb", past, true},
+		{newID(past) + "/manifest.json", past, true}, // of a later release
+		{newID(past) + "/shard-1.rdb.zst.partial", now, true},
+		{newID(now) + "/shard-1.rdb.zst.partial", past, true},
+	}
+	for _, f := range files {
+		path := filepath.Join(s.Path, f.name)
+		testkit.NoError(t, os.MkdirAll(filepath.Dir(path), 0o700))
+		testkit.NoError(t, os.WriteFile(path, []byte(`{"format":2}`), 0o600))
+		testkit.NoError(t, os.Chtimes(path, f.modified, f.modified))
+	}
+	prune(t, take(t, s, 1), 1)
+	for _, f := range files {
+		if vfs.Exists(s.FS, filepath.Join(s.Path, f.name)) != f.stays {
+			t.Errorf("%s should stay: %t", f.name, f.stays)
+		}
+	}
+}

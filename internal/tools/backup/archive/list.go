@@ -1,0 +1,115 @@
+package archive
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+	"slices"
+
+	"sigrun/internal/sys/vfs"
+	"sigrun/internal/tools/backup/store"
+)
+
+// maxManifest is more bytes than the manifest of any cluster has.
+const maxManifest = 16 << 20
+
+// Backup is one backup in a store, or what is left of one.
+type Backup struct {
+	ID string
+	// Manifest has only the Time if its file is missing or unreadable.
+	Manifest
+	// Problem is ErrUnfinished, ErrDamaged, ErrNewer or nil. It goes by the manifest and the sizes of the files.
+	Problem error
+
+	store store.Store
+	files []store.File
+}
+
+// List returns all backups in order of their names, and those of one name from the oldest to the newest.
+func List(ctx context.Context, s store.Store) (backups []*Backup, err error) {
+	files, err := s.List(ctx, IsID)
+	if err != nil {
+		return nil, err
+	}
+	byID := map[string][]store.File{}
+	for _, f := range files {
+		if isOurs(path.Base(f.Name)) {
+			id := path.Dir(f.Name)
+			byID[id] = append(byID[id], f)
+		}
+	}
+	for id, files := range byID {
+		b := &Backup{ID: id, Manifest: Manifest{Time: idTime(id)}, store: s, files: files}
+		b.Problem = b.inspect(ctx)
+		if b.Problem != nil && !IsProblem(b.Problem) {
+			return nil, b.Problem
+		}
+		backups = append(backups, b)
+	}
+	slices.SortFunc(backups, compare)
+	return backups, nil
+}
+
+// IsProblem reports whether err says that a backup does not count.
+func IsProblem(err error) bool {
+	return errors.Is(err, ErrUnfinished) || errors.Is(err, ErrDamaged) || errors.Is(err, ErrNewer)
+}
+
+// compare is a total order, so that runs which prune at the same time agree on the newest backup.
+func compare(a, b *Backup) int {
+	return cmp.Or(
+		cmp.Compare(a.Name, b.Name),
+		cmp.Compare(a.Sequence, b.Sequence),
+		a.Time.Compare(b.Time),
+		cmp.Compare(a.ID, b.ID),
+	)
+}
+
+// inspect reads the manifest, and compares it with the list of files.
+func (b *Backup) inspect(ctx context.Context) error {
+	sizes := map[string]int64{}
+	for _, f := range b.files {
+		sizes[f.Name] = f.Size
+	}
+	if _, listed := sizes[b.manifestPath()]; !listed {
+		return ErrUnfinished
+	}
+	manifest, err := b.readManifest(ctx)
+	if err != nil {
+		return err
+	}
+	b.Manifest = manifest
+	for i, shard := range b.Shards {
+		if size := sizes[b.shardPath(i)]; size != shard.Size {
+			return damaged(i, fmt.Sprintf("has %d bytes instead of %d", size, shard.Size))
+		}
+	}
+	return nil
+}
+
+func (b *Backup) readManifest(ctx context.Context) (Manifest, error) {
+	f, err := b.store.Open(ctx, b.manifestPath())
+	if errors.Is(err, vfs.ErrNotExist) { // another run is removing the backup
+		return Manifest{}, ErrUnfinished
+	}
+	if err != nil {
+		return Manifest{}, err
+	}
+	defer f.Close()
+	content, err := io.ReadAll(io.LimitReader(f, maxManifest))
+	if err != nil {
+		return Manifest{}, err
+	}
+	return decodeManifest(content)
+}
+
+func (b *Backup) manifestPath() string { return b.ID + "/" + manifestFile }
+
+func (b *Backup) shardPath(i int) string { return b.ID + "/" + fmt.Sprintf(shardFile, i+1) }
+
+func damaged(shard int, how string) error {
+	return fmt.Errorf("%w: "+shardFile+" %s", ErrDamaged, shard+1, how)
+}

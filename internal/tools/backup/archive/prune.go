@@ -1,0 +1,138 @@
+package archive
+
+import (
+	"context"
+	"io"
+	"slices"
+	"time"
+
+	"sigrun/internal/base/hashslot"
+	"sigrun/internal/tools/backup/store"
+)
+
+// abandonedAfter is how long an unfinished backup has to lie still before its run counts as dead.
+const abandonedAfter = 24 * time.Hour
+
+// Pruned says what Prune has done.
+type Pruned struct {
+	Removed []*Backup
+	Damaged []*Backup // did not count, and stay; their Problem says why
+	Spared  []*Backup // stay, because their source has Shrunk
+}
+
+// Shrunk reports whether the source has lost so many keys since b that this may have been an accident. That is so if
+// all later backups have fewer than half of b's keys, or of those in one shard whose slots have stayed the same.
+func (b *Backup) Shrunk(later ...*Backup) bool {
+	var mostKeys int64
+	mostBySlots := map[hashslot.SlotSet]int64{}
+	for _, o := range later {
+		mostKeys = max(mostKeys, o.Total().Keys)
+		for _, s := range o.Shards {
+			slots := *s.SlotSet()
+			mostBySlots[slots] = max(mostBySlots[slots], s.Keys)
+		}
+	}
+	hasShrunk := func(s Shard) bool {
+		most, exists := mostBySlots[*s.SlotSet()]
+		return exists && s.Keys > 2*most
+	}
+	return b.Total().Keys > 2*mostKeys || slices.ContainsFunc(b.Shards, hasShrunk)
+}
+
+// Prune removes the backups of b's name that are older than the newest keep good ones, and abandoned ones of any name.
+// b has just been committed, and keep is positive. The result holds even after an error.
+//
+// A backup is good if its checksums match now, so Prune reads those that it keeps. progress is as for Check.
+func (b *Backup) Prune(ctx context.Context, keep int, progress io.Writer) (p Pruned, err error) {
+	all, err := List(ctx, b.store)
+	if err != nil {
+		return p, err
+	}
+	series := slices.DeleteFunc(slices.Clone(all), func(o *Backup) bool { return o.Name != b.Name })
+	surplus, err := p.surplus(series, keep, func(o *Backup) error {
+		if o.ID == b.ID { // Commit has read it
+			return o.Problem
+		}
+		return o.Check(ctx, progress)
+	})
+	if err != nil {
+		return p, err
+	}
+	for _, o := range append(surplus, b.abandoned(all)...) {
+		if err := o.remove(ctx); err != nil {
+			return p, err
+		}
+		p.Removed = append(p.Removed, o)
+	}
+	return p, nil
+}
+
+// surplus returns the backups of a series that may go.
+func (p *Pruned) surplus(series []*Backup, keep int, check func(*Backup) error) (surplus []*Backup, err error) {
+	if len(series) <= keep {
+		return nil, nil
+	}
+	var good []*Backup
+	for _, b := range slices.Backward(series) {
+		if len(good) >= keep && !b.Shrunk(good...) {
+			if !b.isAmong(good[:keep]) {
+				surplus = append(surplus, b)
+			}
+			continue
+		}
+		switch err := check(b); {
+		case IsProblem(err):
+			b.Problem = err
+			p.Damaged = append(p.Damaged, b)
+			continue
+		case err != nil:
+			return nil, err
+		case len(good) >= keep:
+			p.Spared = append(p.Spared, b)
+		}
+		good = append(good, b)
+	}
+	return surplus, nil
+}
+
+// isAmong reports whether b's time lies between those of the others. A backup can be that young and yet early in the
+// sequence, if somebody has merged two stores.
+func (b *Backup) isAmong(others []*Backup) bool {
+	return slices.ContainsFunc(others, func(o *Backup) bool { return o.Time.Before(b.Time) }) &&
+		slices.ContainsFunc(others, func(o *Backup) bool { return o.Time.After(b.Time) })
+}
+
+// abandoned returns the unfinished backups that are much older than b, by both our clock and the store's. If both
+// mislead, a running backup loses its files and fails in Commit.
+func (b *Backup) abandoned(all []*Backup) (abandoned []*Backup) {
+	i := slices.IndexFunc(all, func(o *Backup) bool { return o.ID == b.ID })
+	if i < 0 { // a later run has removed it
+		return nil
+	}
+	for _, o := range all {
+		age := min(b.Time.Sub(o.Time), all[i].modified().Sub(o.modified()))
+		if o.Problem == ErrUnfinished && age > abandonedAfter {
+			abandoned = append(abandoned, o)
+		}
+	}
+	return abandoned
+}
+
+// modified returns the time of the latest file of a listed backup.
+func (b *Backup) modified() time.Time {
+	return slices.MaxFunc(b.files, func(x, y store.File) int { return x.Modified.Compare(y.Modified) }).Modified
+}
+
+// remove deletes the manifest first, so that an interruption leaves nothing that looks like a backup.
+func (b *Backup) remove(ctx context.Context) error {
+	isManifest := func(f store.File) bool { return f.Name == b.manifestPath() }
+	if i := slices.IndexFunc(b.files, isManifest); i > 0 {
+		b.files[0], b.files[i] = b.files[i], b.files[0]
+	}
+	for _, f := range b.files {
+		if err := b.store.Remove(ctx, f); err != nil {
+			return err
+		}
+	}
+	return nil
+}

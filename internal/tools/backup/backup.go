@@ -1,0 +1,138 @@
+// Package backup takes, lists and verifies backups of running servers. Its parts are:
+//
+//	shards    finds the servers behind an address, and cuts their snapshots at one instant
+//	archive   the files of a backup, their checksums, and which backups may go
+//	store     a folder, or a bucket of an S3-compatible service
+//	restore   loads a backup into a directory, a running server or a scratch server
+//	report    results, warnings and progress
+package backup
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/tools/backup/archive"
+	"sigrun/internal/tools/backup/report"
+	"sigrun/internal/tools/backup/shards"
+	"sigrun/internal/tools/backup/store"
+)
+
+// Job says what to back up, and where to.
+type Job struct {
+	Source   shards.Seed
+	Store    store.Store
+	Name     string        // of the source in the store; "" derives it from the address
+	Keep     int           // how many good backups of that name stay; 0 for all
+	MaxPause time.Duration // how long the writes of a cluster may wait; at least a millisecond
+	Out      report.Printer
+}
+
+// Run takes one backup, and then removes those beyond Keep.
+func (j Job) Run(ctx context.Context) error {
+	began := j.Out.Clock.Mono()
+	b, err := archive.Begin(ctx, j.Store, cmp.Or(j.Name, defaultName(j.Source)), time.UnixMicro(j.Out.Clock.Wall()))
+	if err != nil {
+		return err
+	}
+	err = j.writeShards(ctx, b)
+	total := b.Total()
+	if err == nil {
+		err = b.Commit(ctx, j.Out.Meter("Reading back", report.Bytes, total.Size))
+	}
+	if err != nil {
+		b.Abort(ctx)
+		return err
+	}
+	j.Out.Say("Backed up %s of %s to %s as %s (%s, %v).", report.Keys(total.Keys), b.Name, j.Store, b.ID,
+		report.Bytes(total.Size), time.Duration(j.Out.Clock.Mono()-began).Round(time.Millisecond))
+	if j.Keep == 0 {
+		return nil
+	}
+	return j.prune(ctx, b)
+}
+
+// Repeat runs the job now and then at each interval, until ctx ends. Only a failure of the first run ends it,
+// because that is most likely a mistake in the options.
+func (j Job) Repeat(ctx context.Context, interval time.Duration) error {
+	ticker := clock.NewTicker(interval)
+	defer ticker.Stop()
+	if err := j.Run(ctx); err != nil {
+		return err
+	}
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-ticker.C:
+		}
+		if err := j.Run(ctx); err != nil && ctx.Err() == nil {
+			j.Out.Warn("this run has failed, and the next is due within %v: %v", interval, err)
+		}
+	}
+}
+
+// defaultName is the address, with this machine's name for the loopback. Otherwise machines that each back up their
+// own server to one bucket would prune each other's backups.
+func defaultName(source shards.Seed) string {
+	host, port, _ := net.SplitHostPort(source.Addr)
+	if host == "localhost" || host == "127.0.0.1" || host == "::1" {
+		machine, _ := os.Hostname()
+		host = cmp.Or(machine, host)
+	}
+	name := net.JoinHostPort(host, port)
+	if source.Primary != "" {
+		name += "/" + source.Primary
+	}
+	return name
+}
+
+func (j Job) writeShards(ctx context.Context, b *archive.Backup) error {
+	snapshot, err := j.Source.Snapshot(ctx, j.MaxPause, j.Out)
+	if err != nil {
+		return err
+	}
+	defer snapshot.Close()
+	if snapshot.Paused > 0 {
+		j.Out.Say("Paused the writes of %d shards for %v.", len(snapshot.Shards),
+			snapshot.Paused.Round(100*time.Microsecond))
+	}
+
+	var expected int64
+	for _, s := range snapshot.Shards {
+		expected += s.Info.Keys()
+	}
+	meter := j.Out.Meter("Backing up", report.Keys, expected)
+	b.Shards = make([]archive.Shard, len(snapshot.Shards))
+	return snapshot.Shards.Each(ctx, func(ctx context.Context, i int, s *shards.Shard) error {
+		return snapshot.Cuts[i].Read(ctx, func(file io.Reader) error {
+			return b.WriteShard(ctx, i, func(w io.Writer) (err error) {
+				b.Shards[i], err = scan(io.TeeReader(file, w), s, meter)
+				return err
+			})
+		})
+	})
+}
+
+func (j Job) prune(ctx context.Context, newest *archive.Backup) error {
+	pruned, err := newest.Prune(ctx, j.Keep, j.Out.Meter("Checking the backups to keep", report.Bytes, 0))
+	for _, b := range pruned.Damaged {
+		j.Out.Warn("%s does not count, because it is %v", b.ID, b.Problem)
+	}
+	for _, b := range pruned.Spared {
+		j.Out.Warn("%s stays, because all later backups have fewer than half of its %s, or of one shard's; "+
+			"delete it yourself if that is as intended", b.ID, report.Keys(b.Total().Keys))
+	}
+	for _, b := range pruned.Removed {
+		j.Out.Say("Removed %s.", b.ID)
+	}
+	if err != nil {
+		return fmt.Errorf("the backup is complete, but removing old ones has failed: %w", err)
+	}
+	return nil
+}

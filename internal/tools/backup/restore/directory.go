@@ -1,0 +1,217 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"sigrun/internal/base/rng"
+	"sigrun/internal/cluster/nodesconf"
+	"sigrun/internal/cluster/wire"
+	"sigrun/internal/sys/vfs"
+	"sigrun/internal/tools/backup/archive"
+	"sigrun/internal/tools/backup/report"
+)
+
+const (
+	nodesFile    = "nodes.conf"
+	asideFolder  = "before-restore" // takes the data that is replaced
+	stagedSuffix = ".restoring"     // of a new file, until the old data is out of the way
+)
+
+// Directory restores into the data directory of a server that is not running. It writes an RDB file, which Sigrun loads
+// with or without appendonly, and as the founder of a quorum group. A cluster shard also gets a nodes.conf.
+type Directory struct {
+	FS       vfs.FS
+	Path     string
+	FileName string // the server's dbfilename
+	// Shard, counted from 1, is the one to restore. With 0, several shards go to the folders shard-N below Path.
+	Shard   int
+	Replace bool // move existing data aside
+	Out     report.Printer
+}
+
+// Restore fills the directory from b, and creates it if necessary. It deletes no data.
+func (d Directory) Restore(ctx context.Context, b *archive.Backup) error {
+	if b.Problem == nil && d.Shard > len(b.Shards) {
+		return fmt.Errorf("the last shard of %s is number %d", b.ID, len(b.Shards))
+	}
+	all := d.split(len(b.Shards))
+	for _, one := range all {
+		if _, err := one.admit(); err != nil {
+			return err
+		}
+	}
+	if err := check(ctx, b, d.Out); err != nil {
+		return err
+	}
+	for _, one := range all {
+		if err := one.fill(ctx, b); err != nil {
+			return err
+		}
+	}
+	if len(b.Shards) > 1 {
+		d.Out.Say("Start a server with cluster-enabled yes for each of the %d shards, and join them with CLUSTER MEET.",
+			len(b.Shards))
+	}
+	return nil
+}
+
+// split returns a Directory for each shard to restore.
+func (d Directory) split(shards int) (all []Directory) {
+	if d.Shard > 0 || shards == 1 {
+		d.Shard = max(d.Shard, 1)
+		return []Directory{d}
+	}
+	for i := range shards {
+		one := d
+		one.Shard = i + 1
+		one.Path = d.join(fmt.Sprintf("shard-%d", one.Shard))
+		all = append(all, one)
+	}
+	return all
+}
+
+func (d Directory) join(name string) string { return filepath.Join(d.Path, name) }
+
+// admit checks that the directory may be filled, and returns the names of the data in it.
+func (d Directory) admit() (old []string, err error) {
+	found, err := d.survey()
+	switch {
+	case err != nil:
+		return nil, err
+	case found.inUse:
+		return nil, fmt.Errorf("a server is running in %s; stop it, or restore into it with --target", d.Path)
+	case len(found.data) > 0 && !d.Replace:
+		return nil, fmt.Errorf("%s has data (%s); --replace moves that aside", d.Path, strings.Join(found.data, ", "))
+	}
+	return found.data, nil
+}
+
+// newFile is a file for the directory.
+type newFile struct {
+	name  string
+	write func(io.Writer) error
+}
+
+// files has nodes.conf last, so that after a crash no node claims slots whose keys it lacks.
+func (d Directory) files(ctx context.Context, b *archive.Backup) []newFile {
+	shard := b.Shards[d.Shard-1]
+	files := []newFile{{d.FileName, func(w io.Writer) error {
+		meter := d.Out.Meter("Restoring", report.Bytes, shard.RDBSize)
+		return b.Extract(ctx, d.Shard-1, io.MultiWriter(w, meter))
+	}}}
+	if shard.Slots == nil {
+		return files
+	}
+	return append(files, newFile{nodesFile, func(w io.Writer) error {
+		_, err := w.Write(loneNode(shard, uint64(d.Shard)))
+		return err
+	}})
+}
+
+// loneNode returns the nodes.conf of a new primary with a shard's slots. It knows no other node, so that a restored
+// copy never contacts the cluster that it came from.
+func loneNode(shard archive.Shard, epoch uint64) []byte {
+	const idDigits = 40
+	file := nodesconf.File{CurrentEpoch: epoch, Nodes: []nodesconf.Node{{
+		ID: rng.Hex(idDigits), ShardID: rng.Hex(idDigits), Flags: wire.Myself | wire.Primary,
+		Epoch: epoch, Connected: true, Slots: shard.SlotSet(),
+	}}}
+	return file.Format()
+}
+
+// fill writes the new files in full before it moves the old ones.
+func (d Directory) fill(ctx context.Context, b *archive.Backup) error {
+	if err := vfs.MkdirDurable(d.FS, d.Path, 0o750); err != nil {
+		return err
+	}
+	var moves []move
+	for _, f := range d.files(ctx, b) {
+		staged := d.join(f.name + stagedSuffix)
+		defer d.FS.Remove(staged) // after a failure
+		if err := vfs.ReplaceFile(d.FS, staged, staged+".tmp", 0o644, f.write); err != nil {
+			return err
+		}
+		moves = append(moves, move{staged, d.join(f.name)})
+	}
+	if err := d.install(moves); err != nil {
+		return err
+	}
+	d.Out.Say("Restored %s from %s into %s.", report.Keys(b.Shards[d.Shard-1].Keys), b.ID, d.Path)
+	if nodes := d.nodesBelow(); len(nodes) > 0 {
+		d.Out.Warn("the nodes in %s will not load this; name a node's own folder, or restore with --target",
+			strings.Join(nodes, ", "))
+	}
+	return nil
+}
+
+// install moves the old data aside, and then the staged files into place.
+func (d Directory) install(staged []move) error {
+	old, err := d.admit() // again, because the download may have taken long
+	if err != nil {
+		return err
+	}
+	if len(old) == 0 {
+		return d.moveAll(staged)
+	}
+	aside, err := vfs.FreeName(d.FS, d.join(asideFolder))
+	if err != nil {
+		return err
+	}
+	defer d.FS.Remove(aside) // if it stays empty
+	if err := vfs.MkdirDurable(d.FS, aside, 0o750); err != nil {
+		return err
+	}
+	var moves []move
+	for _, name := range old {
+		moves = append(moves, move{d.join(name), filepath.Join(aside, name)})
+	}
+	if err := d.moveAll(append(moves, staged...)); err != nil {
+		return err
+	}
+	d.Out.Say("Moved the old data to %s. Delete that folder when you no longer need it.", aside)
+	d.warnOfPitfalls(old)
+	return nil
+}
+
+// warnOfPitfalls says why the server that has written the old data may not load the new.
+func (d Directory) warnOfPitfalls(old []string) {
+	for _, name := range old {
+		switch {
+		case name == "quorum":
+			d.Out.Warn("this was a member of a quorum group; it must be the first in quorum-members, " +
+				"and all other members bring the old data back unless you move their quorum folders away")
+		case strings.HasSuffix(name, ".rdb") && !slices.Contains(old, d.FileName):
+			d.Out.Warn("if the server's dbfilename is %s, rename %s to that, or it starts empty", name, d.FileName)
+		}
+	}
+}
+
+type move struct{ from, to string }
+
+// moveAll makes the moves durable one by one. After a failure it takes them back.
+func (d Directory) moveAll(moves []move) error {
+	for i, m := range moves {
+		if err := d.FS.Rename(m.from, m.to); err != nil {
+			return errors.Join(err, d.moveBack(moves[:i]))
+		}
+		if err := d.FS.SyncDir(filepath.Dir(m.to)); err != nil {
+			return errors.Join(err, d.moveBack(moves[:i+1]))
+		}
+	}
+	return nil
+}
+
+func (d Directory) moveBack(moves []move) error {
+	for _, m := range slices.Backward(moves) {
+		if err := d.FS.Rename(m.to, m.from); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,78 @@
+package restore
+
+import (
+	"io"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/sys/vfs"
+	"sigrun/internal/testkit"
+	"sigrun/internal/tools/backup/archive"
+	"sigrun/internal/tools/backup/report"
+	"sigrun/internal/tools/backup/store"
+)
+
+var quiet = report.Printer{Out: io.Discard, Err: io.Discard, Clock: clock.Real}
+
+// backupOf returns a backup of one cluster shard, with sound checksums.
+func backupOf(t *testing.T, file string) *archive.Backup {
+	b, err := archive.Begin(t.Context(), store.Folder{FS: vfs.NewMem(), Path: "/"}, "main", time.Now())
+	testkit.NoError(t, err)
+	b.Shards = []archive.Shard{{Databases: 1, Slots: [][2]int{{0, 16383}}}}
+	testkit.NoError(t, b.WriteShard(t.Context(), 0, func(w io.Writer) error {
+		_, err := io.WriteString(w, file)
+		return err
+	}))
+	return b
+}
+
+func TestVerifyLoadsValues(t *testing.T) {
+	const head, tail = "REDIS0009\x02\x01k\x02", "\xff\x00\x00\x00\x00\x00\x00\x00\x00" // a set of two
+	testkit.NoError(t, Verify(t.Context(), backupOf(t, head+"\x01a\x01b"+tail), quiet))
+	err := Verify(t.Context(), backupOf(t, head+"\x01a\x01a"+tail), quiet)
+	if err == nil || !strings.Contains(err.Error(), "cannot load") {
+		t.Errorf("a set with one member twice: got %v", err)
+	}
+}
+
+func TestFailureLeavesDirectoryAsItWas(t *testing.T) {
+	b := backupOf(t, "new")
+	old := []string{"appendonly.aof", "dump.rdb", "nodes.conf"}
+	for step, reached := 0, true; reached; step++ {
+		disk := vfs.NewMem()
+		testkit.NoError(t, disk.MkdirAll("/restored", 0o700))
+		for _, name := range old {
+			testkit.NoError(t, vfs.WriteFileAtomic(disk, "/restored/"+name, []byte("old"), 0o600))
+		}
+		left := step
+		faulty := vfs.NewFaulty(disk, func(vfs.Op) (f vfs.Fault) {
+			if left == 0 {
+				f.Err = syscall.ENOSPC
+			}
+			left--
+			return f
+		})
+		d := Directory{FS: faulty, Path: "/restored", FileName: "dump.rdb", Replace: true, Out: quiet}
+		failure := d.Restore(t.Context(), b)
+		reached = left < 0
+
+		want, oldFolder := map[string]string{}, ""
+		if failure == nil || !reached {
+			want["dump.rdb"], oldFolder = "new", "before-restore/"
+		}
+		for _, name := range old {
+			want[oldFolder+name] = "old"
+		}
+		for name, content := range want {
+			if got, _ := vfs.ReadFile(disk, d.join(name)); string(got) != content {
+				t.Fatalf("step %d, %v: %s holds %q", step, failure, name, got)
+			}
+		}
+		if entries, _ := disk.List(d.Path); len(entries) != 3 {
+			t.Fatalf("step %d, %v: left %v", step, failure, entries)
+		}
+	}
+}

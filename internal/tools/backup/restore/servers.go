@@ -1,0 +1,149 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"sigrun/internal/tools/backup/archive"
+	"sigrun/internal/tools/backup/report"
+	"sigrun/internal/tools/backup/shards"
+)
+
+// Servers restores into a running server, quorum group or cluster, whose shards may differ from the backup's. It loads
+// each shard of the backup into a scratch server, and copies from there with ordinary writes.
+type Servers struct {
+	Target  shards.Seed
+	Replace bool // delete the data that the target has
+	Out     report.Printer
+}
+
+// Restore copies b to the target. Its error says if the target has been changed.
+func (o Servers) Restore(ctx context.Context, b *archive.Backup) error {
+	set, err := o.Target.Find(ctx)
+	if err != nil {
+		return err
+	}
+	defer set.Close()
+	r := &run{Servers: o, backup: b}
+	for _, s := range set {
+		r.targets = append(r.targets, newTarget(s))
+	}
+	if err := r.admit(ctx); err != nil {
+		return err
+	}
+	set.Close() // the servers might close idle connections meanwhile
+	if err := check(ctx, b, o.Out); err != nil {
+		return err
+	}
+
+	switch err := r.copyShards(ctx); {
+	case err != nil && r.changed:
+		return fmt.Errorf("%w\nThe target has only a part of the backup. Restore again with --replace", err)
+	case err != nil:
+		return err
+	}
+	o.Out.Say("Restored %s from %s into %s.", report.Keys(r.copied), b.ID, o.Target.Addr)
+	reportExpired(b, r.copied, o.Out)
+	return nil
+}
+
+// run is one restore into servers.
+type run struct {
+	Servers
+	backup  *archive.Backup
+	targets []*target
+	meter   *report.Meter
+
+	changed bool  // a target may have been written to
+	copied  int64 // keys
+}
+
+// admit checks that all targets can and may take the backup.
+func (r *run) admit(ctx context.Context) error {
+	for _, t := range r.targets {
+		if err := t.checkWritable(ctx, r.backup.Total().Databases); err != nil {
+			return err
+		}
+		if r.Replace {
+			continue
+		}
+		switch content, err := t.content(ctx); {
+		case err != nil:
+			return err
+		case content != "":
+			return fmt.Errorf("%s has %s; --replace deletes all its data first", t.Conn.Addr, content)
+		}
+	}
+	return nil
+}
+
+func (r *run) copyShards(ctx context.Context) (err error) {
+	r.meter = r.Out.Meter("Restoring", report.Keys, r.backup.Total().Keys)
+	for i := range r.backup.Shards {
+		if err := r.copyShard(ctx, i); err != nil {
+			return err
+		}
+	}
+	for _, t := range r.targets {
+		err = errors.Join(err, t.checkComplete(ctx))
+	}
+	return err
+}
+
+func (r *run) copyShard(ctx context.Context, i int) error {
+	source, err := load(ctx, r.backup, i, r.Out)
+	if err != nil {
+		return err
+	}
+	defer source.close()
+	isFirst := i == 0
+	if isFirst { // only now, when there has been enough memory for the load
+		if err := r.prepare(ctx, source); err != nil {
+			return err
+		}
+	}
+
+	slots := r.backup.Shards[i].SlotSet()
+	for _, t := range r.targets {
+		if err := t.copyFunctions(ctx, source); err != nil {
+			return err
+		}
+		if err := t.copySearch(ctx, source, isFirst && r.Replace); err != nil {
+			return err
+		}
+		if t.Slots != nil && !t.Slots.Overlaps(slots) {
+			continue
+		}
+		if err := t.copyKeys(ctx, source, r.count); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// prepare leaves all targets empty. It checks them again, because reading the backup may have taken long.
+func (r *run) prepare(ctx context.Context, firstShard *scratch) error {
+	if err := r.admit(ctx); err != nil {
+		return err
+	}
+	if !r.Replace {
+		r.changed = true
+		return nil
+	}
+	if err := r.preflight(ctx, firstShard); err != nil {
+		return fmt.Errorf("%w\nNothing has changed. To try anyway, empty the target and leave out --replace", err)
+	}
+	r.changed = true
+	for _, t := range r.targets {
+		if err := t.flush(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *run) count(keys int) {
+	r.copied += int64(keys)
+	r.meter.Add(keys)
+}

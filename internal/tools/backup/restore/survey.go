@@ -1,0 +1,95 @@
+package restore
+
+import (
+	"errors"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"sigrun/internal/sys/vfs"
+)
+
+// Patterns for the entries of a data directory. The names of most are settings, so these go by the usual endings.
+var (
+	dataNames = []string{"*.rdb", "*.rdb.search", "*.aof", "nodes*.conf", "appendonlydir", "quorum"}
+	aofNames  = []string{"*.manifest"}            // in the folder of an AOF
+	nodeNames = []string{"nodes*.conf", "quorum"} // in the directory of a cluster node or a member of a group
+	lockNames = []string{"lock", ".*.lock", "nodes*.conf.lock"}
+)
+
+// otherServers are the names of processes that take none of Sigrun's locks.
+var otherServers = []string{"valkey-server", "redis-server"}
+
+// survey is what a directory holds. Config files, logs and the like do not matter.
+type survey struct {
+	data  []string // the entries that a server may load
+	inUse bool
+}
+
+func (d Directory) survey() (found survey, err error) {
+	entries, err := d.FS.List(d.Path)
+	if errors.Is(err, vfs.ErrNotExist) {
+		return found, nil
+	}
+	for _, e := range entries {
+		name := e.Name()
+		holdsAOF := len(d.matching(d.join(name), aofNames)) > 0
+		if holdsAOF || name == d.FileName || matches(name, dataNames) {
+			found.data = append(found.data, name)
+		}
+	}
+	found.inUse = vfs.Entered(d.Path) || d.hasOtherServer() || d.isLocked(".") ||
+		slices.ContainsFunc(found.data, d.isLocked)
+	return found, err
+}
+
+// nodesBelow returns the folders in the directory that belong to the nodes of a cluster or a group.
+func (d Directory) nodesBelow() []string {
+	return slices.DeleteFunc(d.matching(d.Path, []string{"*"}), func(folder string) bool {
+		wasMovedAside := strings.HasPrefix(filepath.Base(folder), asideFolder)
+		return wasMovedAside || len(d.matching(folder, nodeNames)) == 0
+	})
+}
+
+// isLocked reports whether a lock file in a folder is held. That shows a server where vfs.Entered does not: one that is
+// embedded in a program, or runs on Windows.
+func (d Directory) isLocked(folder string) bool {
+	return slices.ContainsFunc(d.matching(d.join(folder), lockNames), func(path string) bool {
+		unlock, err := d.FS.Lock(path)
+		if err == nil {
+			unlock()
+		}
+		return errors.Is(err, vfs.ErrLocked)
+	})
+}
+
+// hasOtherServer reports whether Linux shows a Valkey or Redis with this working directory.
+func (d Directory) hasOtherServer() bool {
+	dir, err := d.FS.Stat(d.Path)
+	return err == nil && slices.ContainsFunc(d.matching("/proc", []string{"[0-9]*"}), func(process string) bool {
+		name, _ := vfs.ReadFile(d.FS, process+"/comm")
+		if !slices.Contains(otherServers, strings.TrimSpace(string(name))) {
+			return false
+		}
+		cwd, err := d.FS.Stat(process + "/cwd")
+		return err == nil && vfs.SameFile(dir, cwd)
+	})
+}
+
+// matching returns the paths of those entries of dir that match a pattern. It is empty unless dir can be listed.
+func (d Directory) matching(dir string, patterns []string) (paths []string) {
+	entries, _ := d.FS.List(dir)
+	for _, e := range entries {
+		if matches(e.Name(), patterns) {
+			paths = append(paths, filepath.Join(dir, e.Name()))
+		}
+	}
+	return paths
+}
+
+func matches(name string, patterns []string) bool {
+	return slices.ContainsFunc(patterns, func(pattern string) bool {
+		ok, _ := filepath.Match(pattern, name)
+		return ok
+	})
+}

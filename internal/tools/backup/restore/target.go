@@ -1,0 +1,163 @@
+package restore
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"sigrun/internal/net/client"
+	"sigrun/internal/tools/backup/report"
+	"sigrun/internal/tools/backup/shards"
+	"sigrun/internal/tools/migrate/definitions"
+	"sigrun/internal/tools/migrate/keycopy"
+	"sigrun/internal/tools/migrate/remote"
+	"sigrun/internal/tools/migrate/verify"
+)
+
+// target is one primary that takes data.
+type target struct {
+	*shards.Shard
+	search *definitions.Reader
+	// gaps says by name what could not be copied. That fails a restore only at its end, so that the rest arrives.
+	gaps map[string]string
+}
+
+func newTarget(s *shards.Shard) *target {
+	allowSnapshot := func() {} // only that shows the aliases and dictionaries of Redis
+	return &target{s, &definitions.Reader{Conn: s.Conn, BeforeSnapshot: allowSnapshot}, map[string]string{}}
+}
+
+func (t *target) checkWritable(ctx context.Context, databases int) error {
+	if t.Info.IsReplica() {
+		return fmt.Errorf("%s is a replica; restore into its primary", t.Conn.Addr)
+	}
+	if err := t.Conn.Select(ctx, max(databases-1, 0)); err != nil {
+		return fmt.Errorf("the backup needs %d databases: %w", databases, err)
+	}
+	if err := t.Conn.Select(ctx, 0); err != nil {
+		return err
+	}
+	return t.CheckSlots(ctx)
+}
+
+// content names some data that the server has, or returns "" if it is empty.
+func (t *target) content(ctx context.Context) (string, error) {
+	if info, err := t.Conn.Info(ctx, "keyspace"); err != nil || info.Keys() > 0 {
+		return report.Keys(info.Keys()), err
+	}
+	if libraries, err := t.Conn.Libraries(ctx); err != nil || len(libraries) > 0 {
+		return "functions", err
+	}
+	if set, err := t.search.Read(ctx); err != nil || len(set.Objects) > 0 {
+		return "search indexes or dictionaries", err
+	}
+	return "", nil
+}
+
+func (t *target) flush(ctx context.Context) (err error) {
+	if _, err := t.Conn.Do(ctx, "FLUSHALL", "SYNC"); err != nil { // the new data needs the memory
+		return err
+	}
+	if _, err := t.Conn.Do(ctx, "FUNCTION", "FLUSH"); err != nil && !remote.Unknown(err) {
+		return err
+	}
+	t.Info, err = t.Conn.Info(ctx, "everything") // earlier evictions were not of our keys
+	return err
+}
+
+func (t *target) copyFunctions(ctx context.Context, source *scratch) error {
+	libraries, err := source.Libraries(ctx)
+	for _, code := range libraries {
+		if _, err := t.Conn.Do(ctx, "FUNCTION", "LOAD", "REPLACE", code); err != nil {
+			return err
+		}
+	}
+	return err
+}
+
+// copySearch copies the indexes and dictionaries. With dropOthers, it drops those that only the target has.
+func (t *target) copySearch(ctx context.Context, source *scratch, dropOthers bool) error {
+	reader := &definitions.Reader{Conn: source.Conn}
+	wanted, err := reader.Read(ctx)
+	if err != nil {
+		return err
+	}
+	c, err := definitions.Compare(ctx, reader, t.search, func(name string) bool {
+		_, isWanted := wanted.Objects[name]
+		return !isWanted && !dropOthers
+	})
+	if err != nil {
+		return err
+	}
+	_, err = c.Copy(ctx, t.Conn)
+	if len(wanted.Objects)+len(wanted.Gaps) > 0 { // otherwise the user need not be allowed to search
+		maps.Copy(t.gaps, c.Gaps)
+	}
+	return err
+}
+
+// copyKeys copies the keys in the target's slots, and tells count the size of each batch.
+func (t *target) copyKeys(ctx context.Context, source *scratch, count func(int)) error {
+	if _, err := source.Do(ctx, "CONFIG", "SET", "rdb-version", dumpVersion(t.Info)); err != nil {
+		return err
+	}
+	copier := keycopy.New(verify.Pair{Source: source.Conn, Target: t.Conn})
+	err := verify.Scan(ctx, source.Conn, t.Slots, 0, func(db int, keys []string) error {
+		count(len(keys))
+		return copier.CopyKeys(ctx, db, keys)
+	})
+	if err != nil {
+		return err
+	}
+	if copier.Skipped > 0 {
+		t.gaps["types"] = "some keys have a type that only a restore with --dir can bring back"
+	}
+	err = copier.CopyRules(ctx)
+	if copier.RuleRefusal != nil {
+		t.gaps["rules"] = copier.RuleRefusal.Error()
+	}
+	return err
+}
+
+// checkComplete fails if the target lacks anything, although it has accepted all keys.
+func (t *target) checkComplete(ctx context.Context) error {
+	info, err := t.Conn.Info(ctx, "stats")
+	if evicted := info.Int("evicted_keys") - t.Info.Int("evicted_keys"); evicted > 0 {
+		err = fmt.Errorf("%s has evicted %s; raise its maxmemory", t.Conn.Addr, report.Keys(evicted))
+	}
+	for _, gap := range slices.Sorted(maps.Values(t.gaps)) {
+		err = errors.Join(err, errors.New(gap))
+	}
+	return err
+}
+
+// dumpVersions has the RDB version that servers read from a release on. The first row that applies wins.
+var dumpVersions = []struct {
+	field        string // of INFO
+	major, minor int
+	rdb          string
+}{
+	{"sigrun_version", 0, 0, "80"},
+	{"valkey_version", 9, 2, "81"},
+	{"valkey_version", 9, 0, "80"},
+	{"redis_version", 8, 8, "14"},
+	{"redis_version", 8, 6, "13"},
+	{"redis_version", 7, 4, "12"},
+	{"redis_version", 7, 2, "11"}, // also what older Valkeys say
+	{"redis_version", 7, 0, "10"},
+}
+
+// dumpVersion returns the rdb-version for payloads that a server takes.
+func dumpVersion(info client.Info) string {
+	for _, v := range dumpVersions {
+		var major, minor int
+		_, err := fmt.Sscanf(info[v.field], "%d.%d", &major, &minor)
+		if err == nil && cmp.Or(major-v.major, minor-v.minor) >= 0 {
+			return v.rdb
+		}
+	}
+	return "9"
+}

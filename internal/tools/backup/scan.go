@@ -1,0 +1,69 @@
+package backup
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"math"
+
+	"sigrun/internal/base/hashslot"
+	"sigrun/internal/storage/rdb"
+	"sigrun/internal/tools/backup/archive"
+	"sigrun/internal/tools/backup/report"
+	"sigrun/internal/tools/backup/shards"
+)
+
+// scan reads the snapshot of a shard to its end, and describes it. It checks the structure and the server's own
+// checksum, because ours would also vouch for what was damaged on its way here.
+func scan(file io.Reader, of *shards.Shard, meter *report.Meter) (archive.Shard, error) {
+	sink := &scanSink{slots: of.Slots}
+	options := rdb.LoadOptions{Databases: math.MaxInt32, SkipModules: true, Progress: func(int64) error {
+		meter.Add(sink.unreported)
+		sink.unreported = 0
+		return nil
+	}}
+	stats, err := rdb.Load(file, options, sink)
+	if err == nil {
+		_, err = io.Copy(io.Discard, file)
+	}
+	if err != nil {
+		return archive.Shard{}, fmt.Errorf("cannot use the snapshot of %s: %w", of.Conn.Addr, err)
+	}
+
+	shard := archive.Shard{Server: of.Conn.Addr, Keys: stats.Loaded + stats.ModuleKeys, Databases: sink.lastDB + 1}
+	if of.Slots != nil {
+		for first, last := range of.Slots.Ranges() {
+			shard.Slots = append(shard.Slots, [2]int{first, last})
+		}
+	}
+	return shard, nil
+}
+
+// scanSink refuses what belongs to another shard, so that no key is in a backup twice.
+type scanSink struct {
+	rdb.Discard
+	slots      *hashslot.SlotSet // nil for all
+	lastDB     int
+	unreported int // keys
+}
+
+// SelectDB implements rdb.Sink.
+func (s *scanSink) SelectDB(db int) error {
+	s.lastDB = max(s.lastDB, db)
+	return nil
+}
+
+// Key implements rdb.Sink.
+func (s *scanSink) Key(key []byte, _ rdb.Meta, typ byte, r *rdb.Reader) error {
+	if s.slots != nil && !s.slots.Has(hashslot.Slot(key)) {
+		return fmt.Errorf("it has keys in slot %d of another shard; let the resharding finish, or run "+
+			"sigrun cli --cluster fix", hashslot.Slot(key))
+	}
+	s.unreported++
+	return rdb.Skip(r, typ)
+}
+
+// SlotImport implements rdb.SlotImportSink.
+func (*scanSink) SlotImport([]byte, []rdb.SlotRange) error {
+	return errors.New("it has slots that are still arriving; let the resharding finish")
+}

@@ -1,0 +1,135 @@
+package shards
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/net/client"
+	"sigrun/internal/tools/migrate/remote"
+)
+
+// The shards of a cluster share no clock and no log. Snapshots taken one by one could hold a write and lack an earlier
+// one, and a key that moves could be in two of them or in none. So all primaries pause their writes, then all cut, and
+// then all confirm that the pause still holds and that their slots are the same. The data is sent after the pause.
+//
+// The pause has a timeout, and is never extended. So the servers end it themselves if this process dies.
+
+// pausing is one shard on its way through a pause.
+type pausing struct {
+	*Shard
+	diskless bool
+	cut      *remote.Cut
+}
+
+func (s *Snapshot) cutInPause(ctx context.Context, limit time.Duration) error {
+	all := make([]pausing, len(s.Shards))
+	for i, shard := range s.Shards {
+		all[i].Shard = shard
+	}
+	type step = func(*pausing, context.Context) error
+	onAll := func(ctx context.Context, do step) error {
+		return s.Shards.Each(ctx, func(ctx context.Context, i int, _ *Shard) error { return do(&all[i], ctx) })
+	}
+	if err := onAll(ctx, (*pausing).prepare); err != nil {
+		return err
+	}
+
+	// Our time begins before that of any server, and so ends first.
+	began := clock.Real.Mono()
+	elapsed := func() time.Duration { return time.Duration(clock.Real.Mono() - began) }
+	tooSlow := fmt.Errorf("not all shards began their snapshots within the pause of %v; see --max-pause", limit)
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, tooSlow)
+	defer cancel()
+	defer func() {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), limit)
+		defer cancel()
+		_ = onAll(ctx, (*pausing).resume)
+		s.Paused = elapsed()
+		for i := range all {
+			s.Cuts[i] = all[i].cut
+		}
+	}()
+
+	pause := func(p *pausing, ctx context.Context) error {
+		_, err := p.Conn.Do(ctx, "CLIENT", "PAUSE", strconv.FormatInt(limit.Milliseconds(), 10), "WRITE")
+		return err
+	}
+	for _, do := range []step{pause, (*pausing).takeCut, (*pausing).confirm} {
+		err := onAll(ctx, do)
+		if elapsed() >= limit { // the timer of ctx can be late, and a dial has its own words for the deadline
+			return tooSlow
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// obstacles are the fields of INFO that speak against a pause, unless they are missing or have the idle value.
+var obstacles = []struct{ field, idle, why string }{
+	{"rdb_bgsave_in_progress", "0", "is saving a snapshot"},
+	{"aof_rewrite_in_progress", "0", "is rewriting its AOF"},
+	{"paused_actions", "none", "is paused already"}, // we would end that pause with ours
+	{"sigrun_cluster_dirty_keys", "0", "still has keys of slots that have left"},
+}
+
+// prepare makes sure that the shard can cut at once.
+func (p *pausing) prepare(ctx context.Context) error {
+	if err := p.CheckSlots(ctx); err != nil {
+		return err
+	}
+	for _, o := range obstacles {
+		if value := p.Info[o.field]; value != "" && value != o.idle {
+			return p.unsettled(o.why)
+		}
+	}
+	if p.IsSigrun() {
+		p.diskless = true
+		return nil
+	}
+	// The others delay a diskless snapshot, by five seconds by default.
+	delay, err := p.Conn.Do(ctx, "CONFIG", "GET", "repl-diskless-sync-delay")
+	p.diskless = delay.At(1).Text == "0"
+	if remote.Refused(err) {
+		return nil
+	}
+	return err
+}
+
+func (p *pausing) takeCut(ctx context.Context) error {
+	paused, err := p.Conn.Info(ctx, "replication")
+	if err != nil {
+		return err
+	}
+	if p.cut, err = p.Conn.Cut(ctx, p.diskless); err != nil {
+		return err
+	}
+	if p.cut.Offset < paused.Offset() {
+		return p.unsettled("shares an earlier snapshot of a replica")
+	}
+	return nil
+}
+
+// confirm checks that nothing can have changed since the cut. Any client can end a pause, for example another backup.
+func (p *pausing) confirm(ctx context.Context) error {
+	info, err := p.Conn.Info(ctx, "everything")
+	if err != nil {
+		return err
+	}
+	if info["paused_actions"] == "none" || unpauses(info) != unpauses(p.Info) {
+		return p.unsettled("has ended the pause early")
+	}
+	return p.CheckSlots(ctx)
+}
+
+func unpauses(info client.Info) int64 { return remote.Calls(info)["client|unpause"] }
+
+// resume never fails, so that one dead shard does not keep the others paused. Its own pause runs out.
+func (p *pausing) resume(ctx context.Context) error {
+	_, _ = p.Conn.Do(ctx, "CLIENT", "UNPAUSE")
+	return nil
+}

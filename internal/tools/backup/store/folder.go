@@ -1,0 +1,74 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"io"
+	"path/filepath"
+
+	"sigrun/internal/sys/vfs"
+)
+
+// Folder is a Store in a file system. It need not exist yet. Other users than its owner and group cannot read it.
+type Folder struct {
+	FS   vfs.FS
+	Path string
+}
+
+// String implements Store.
+func (f Folder) String() string { return f.Path }
+
+// Put implements Store.
+func (f Folder) Put(_ context.Context, name string, write func(io.Writer) error) error {
+	path := filepath.Join(f.Path, name)
+	dir := filepath.Dir(path)
+	if err := vfs.MkdirDurable(f.FS, dir, 0o750); err != nil {
+		return err
+	}
+	err := vfs.ReplaceFile(f.FS, path, path+Unfinished, 0o640, write)
+	if err != nil {
+		_ = f.FS.Remove(dir) // if it is empty
+	}
+	return err
+}
+
+// Open implements Store.
+func (f Folder) Open(_ context.Context, name string) (io.ReadCloser, error) {
+	return vfs.OpenData(f.FS, filepath.Join(f.Path, name))
+}
+
+// List implements Store.
+func (f Folder) List(_ context.Context, wanted func(string) bool) (files []File, err error) {
+	folders, err := f.FS.List(f.Path)
+	if err != nil {
+		return nil, unlessMissing(err)
+	}
+	for _, folder := range folders {
+		if !folder.IsDir() || !wanted(folder.Name()) {
+			continue
+		}
+		entries, err := f.FS.List(filepath.Join(f.Path, folder.Name()))
+		if unlessMissing(err) != nil {
+			return nil, err
+		}
+		for _, e := range entries {
+			files = append(files, File{Name: folder.Name() + "/" + e.Name(), Size: e.Size(), Modified: e.ModTime()})
+		}
+	}
+	return files, nil
+}
+
+// Remove implements Store. A folder goes with its last file.
+func (f Folder) Remove(_ context.Context, file File) error {
+	path := filepath.Join(f.Path, file.Name)
+	err := f.FS.Remove(path)
+	_ = f.FS.Remove(filepath.Dir(path)) // if it is empty
+	return unlessMissing(err)
+}
+
+func unlessMissing(err error) error {
+	if errors.Is(err, vfs.ErrNotExist) {
+		return nil
+	}
+	return err
+}
