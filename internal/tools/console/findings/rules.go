@@ -1,0 +1,343 @@
+package findings
+
+import (
+	"cmp"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"sigrun/internal/config"
+)
+
+// rules are all checks. Each returns nil if it finds nothing.
+var rules = []struct {
+	name, link string
+	check      func(f *facts) *Finding
+}{
+	{"loading", "", loading},
+	{"memory-full", "keys", memoryFull},
+	{"evicting", "keys", evicting},
+	{"no-memory-limit", "reference?topic=maxmemory", noMemoryLimit},
+	{"save-failed", "reference?topic=dir", saveFailed},
+	{"save-old", "reference?topic=save", saveOld},
+	{"aof-stalls", "reference?topic=appendfsync", aofStalls},
+	{"link-down", "topology", linkDown},
+	{"replica-behind", "topology", replicaBehind},
+	{"sync-loop", "topology", syncLoop},
+	{"unreplicated-writes", "reference?topic=save-unreplicated-writes", unreplicatedWrites},
+	{"cluster", "topology", clusterDown},
+	{"quorum", "topology", groupDegraded},
+	{"sentinel", "topology", monitoredDown},
+	{"connections", "clients", connections},
+	{"no-password", "users", noPassword},
+	{"certificate", "reference?topic=tls-cert-file", certificateEnds},
+	{"keys-command", "slow", keysInUse},
+	{"busy-loop", "slow", busyLoop},
+	{"ineffective-settings", "reference", ineffectiveSettings},
+	{"unsaved-settings", "reference?topic=CONFIG REWRITE", unsavedSettings},
+	{"unsaved-users", "users", unsavedUsers},
+}
+
+func loading(f *facts) *Finding {
+	if f.info["loading"] != "1" {
+		return nil
+	}
+	return found(Warning, "The server is loading its data, and refuses commands until it is done.",
+		"It has read %s%%, and needs about %s more.",
+		f.info["loading_loaded_perc"], duration(f.info.Int("loading_eta_seconds")))
+}
+
+func memoryFull(f *facts) *Finding {
+	used, limit := f.info.Int("used_memory")-f.info.Int("mem_not_counted_for_evict"), f.info.Int("maxmemory")
+	if limit == 0 || f.canEvict() {
+		return nil
+	}
+	const evidence = "It uses %s of %s, and the policy %s evicts none of its keys. Raise maxmemory, or delete keys."
+	args := []any{size(used), size(limit), f.info["maxmemory_policy"]}
+	left, grows := f.secondsToGrow(limit - used)
+	isNear := used >= limit/100*85
+	switch {
+	case used >= limit/100*99:
+		return found(Critical, "Memory is full, so writes fail.", evidence, args...)
+	case grows && (isNear || left < 3600):
+		return found(Warning, "At this rate, memory is full in "+duration(left)+". Writes will then fail.",
+			evidence, args...)
+	case isNear:
+		return found(Warning, "Memory is nearly full. Writes will fail when it is.", evidence, args...)
+	}
+	return nil
+}
+
+func (f *facts) canEvict() bool {
+	policy := f.info["maxmemory_policy"]
+	for db := range f.info.Databases() {
+		if strings.HasPrefix(policy, "volatile") && f.info.Parts("db"+strconv.Itoa(db)).Int("expires") > 0 {
+			return true
+		}
+	}
+	return strings.HasPrefix(policy, "allkeys")
+}
+
+// secondsToGrow extrapolates the slower half of the recent samples, so that one bulk load does not count as a trend.
+func (f *facts) secondsToGrow(bytes int64) (seconds int64, grows bool) {
+	const minSamples = 60
+	memory := f.series("memory")
+	if len(memory) < minSamples {
+		return 0, false
+	}
+	half := len(memory) / 2
+	rate := min(memory[half]-memory[0], memory[len(memory)-1]-memory[half]) / float64(half)
+	return int64(float64(bytes) / max(rate, 1)), rate > 1
+}
+
+func evicting(f *facts) *Finding {
+	count, when := f.recent("evicted", "evicted_keys")
+	if count == 0 {
+		return nil
+	}
+	return found(Note, "The server evicts keys. That is normal for a cache, and a loss for anything else.",
+		"It has evicted %d %s, by the policy %s.", count, when, f.info["maxmemory_policy"])
+}
+
+func noMemoryLimit(f *facts) *Finding {
+	limit, container := f.info.Int("maxmemory"), f.info.Int("total_system_memory")
+	if f.info["sigrun_memory_limited"] != "1" || limit > 0 && limit < container {
+		return nil
+	}
+	return found(Warning, "Nothing keeps the server within the memory of its container, so the kernel may kill it.",
+		"The container has %s, and maxmemory is %s. Set it to about three quarters.", size(container), size(limit))
+}
+
+func saveFailed(f *facts) *Finding {
+	for _, failure := range [][2]string{
+		{"aof_last_write_status", "The server cannot write its AOF, and refuses writes."},
+		{"rdb_last_bgsave_status", "The last snapshot failed."},
+		{"aof_last_bgrewrite_status", "The last rewrite of the AOF failed, so the file keeps growing."},
+	} {
+		if f.info[failure[0]] == "err" {
+			return found(Critical, failure[1],
+				"%s is err. The server's log has the reason, which is usually a full disk or a missing right.",
+				failure[0])
+		}
+	}
+	return nil
+}
+
+func saveOld(f *facts) *Finding {
+	changes, age := f.info.Int("rdb_changes_since_last_save"), f.now()-f.info.Int("rdb_last_save_time")
+	if changes == 0 || f.info["aof_enabled"] == "1" || f.info["quorum_state"] != "" {
+		return nil
+	}
+	if points, known := f.settings["save"]; known && points == "" {
+		return found(Note, "The server saves nothing by itself, so a restart loses its changes.",
+			"It has no save points, and appendonly is off. That is fine for a cache.")
+	}
+	if age < 2*3600 {
+		return nil
+	}
+	return found(Warning, "The last snapshot is "+duration(age)+" old.",
+		"A crash would lose %d changes. Save more often, or turn on appendonly.", changes)
+}
+
+func aofStalls(f *facts) *Finding {
+	count := f.info.Int("aof_delayed_fsync")
+	if count == 0 {
+		return nil
+	}
+	return found(Warning, "The disk has been too slow for the AOF.",
+		"Syncs that took over two seconds since the start: %d. See what else uses that disk.", count)
+}
+
+func linkDown(f *facts) *Finding {
+	if f.info["master_link_status"] != "down" {
+		return nil
+	}
+	primary := f.info["master_host"] + ":" + f.info["master_port"]
+	if f.info["master_sync_in_progress"] == "1" {
+		return found(Warning, "This replica is in a full sync.",
+			"It has received %s from %s.", size(f.info.Int("master_sync_read_bytes")), primary)
+	}
+	return found(Critical, "This replica has lost its primary, so its data grows stale.",
+		"The link to %s is down. %s", primary, f.info["master_link_down_reason"])
+}
+
+func replicaBehind(f *facts) *Finding {
+	const maxSilence, maxLag = 10, 64 << 20 // seconds, bytes
+	for i := 0; f.info["slave"+strconv.Itoa(i)] != ""; i++ {
+		replica := f.info.Parts("slave" + strconv.Itoa(i))
+		lag := f.info.Offset() - replica.Int("offset")
+		if replica["state"] == "online" && (replica.Int("lag") > maxSilence || lag > maxLag) {
+			return found(Warning, "The replica "+replica["ip"]+":"+replica["port"]+" is behind.",
+				"It lacks %s, and last reported %s ago. A failover to it would lose that.",
+				size(lag), duration(replica.Int("lag")))
+		}
+	}
+	return nil
+}
+
+func syncLoop(f *facts) *Finding {
+	const tooMany = 3
+	counts := map[string]int{}
+	for _, detail := range f.details("full-sync", time.Hour) {
+		replica, reason, _ := strings.Cut(detail, ": ")
+		counts[replica]++
+		if counts[replica] >= tooMany && !strings.Contains(reason, "backup") {
+			return found(Warning, "The replica "+replica+" keeps starting full syncs.",
+				"It has had at least %d within an hour, because %s.", tooMany, reason)
+		}
+	}
+	return nil
+}
+
+func unreplicatedWrites(f *facts) *Finding {
+	files := f.details("unreplicated-writes", 24*time.Hour)
+	if files == nil {
+		return nil
+	}
+	return found(Warning, "A failover has dropped writes, and the server has kept them in a file.",
+		"Read %s in its directory, and apply what you need.", strings.Join(files, ", "))
+}
+
+func clusterDown(f *facts) *Finding {
+	state := f.info["cluster_state"]
+	if state == "" || state == "ok" && f.info.Int("cluster_slots_fail") == 0 {
+		return nil
+	}
+	return found(Critical, "The cluster does not serve all its keys.",
+		"Its state is %s, and %d of 16384 slots have a working primary.", state, f.info.Int("cluster_slots_ok"))
+}
+
+func groupDegraded(f *facts) *Finding {
+	state, problem := f.info["quorum_state"], f.info["quorum_problem"]
+	const evidence = "%s of %s voters are up. %s"
+	args := []any{f.info["quorum_voters_up"], f.info["quorum_voters"], problem}
+	switch {
+	case state == "no-leader":
+		return found(Critical, "The group has no leader, and serves nothing.", evidence, args...)
+	case problem != "":
+		return found(Critical, "The group needs an operator.", evidence, args...)
+	case state != "" && state != "ok":
+		return found(Warning, "The group is "+state+". It may not survive another failure.", evidence, args...)
+	}
+	return nil
+}
+
+func monitoredDown(f *facts) *Finding {
+	for i := 0; f.info["master"+strconv.Itoa(i)] != ""; i++ {
+		if m := f.info.Parts("master" + strconv.Itoa(i)); m["status"] != "ok" {
+			return found(Critical, "The primary of "+m["name"]+" is down.",
+				"This Sentinel has %s as %s.", m["address"], m["status"])
+		}
+	}
+	return nil
+}
+
+func connections(f *facts) *Finding {
+	open, limit := f.info.Int("connected_clients"), f.info.Int("maxclients")
+	if count, when := f.recent("rejected", "rejected_connections"); count > 0 {
+		return found(Warning, "The server has turned connections away.",
+			"It has refused %d %s. Of maxclients %d, it uses %d.", count, when, limit, open)
+	}
+	if limit > 0 && open*10 >= limit*9 {
+		return found(Warning, "The server is about to turn connections away.",
+			"Of maxclients %d, it uses %d.", limit, open)
+	}
+	return nil
+}
+
+func noPassword(f *facts) *Finding {
+	isOpen := slices.Contains(f.defaultUser, "on") && slices.Contains(f.defaultUser, "nopass")
+	asksForCertificates := f.settings["port"] == "0" && f.settings["tls-auth-clients"] == "yes"
+	isReachable := slices.ContainsFunc(strings.Fields(cmp.Or(f.settings["bind"], "*")), func(host string) bool {
+		addr, _ := netip.ParseAddr(strings.TrimPrefix(host, "-"))
+		return !addr.IsLoopback() && host != "localhost"
+	})
+	if !isOpen || !isReachable || asksForCertificates || f.settings["protected-mode"] != "no" {
+		return nil
+	}
+	return found(Critical, "Anybody on the network can use this server without a password.",
+		"The default user has nopass, protected-mode is off, and bind is %q.", f.settings["bind"])
+}
+
+func certificateEnds(f *facts) *Finding {
+	const soon = 14 * 86400
+	for _, kind := range []string{"server", "client", "ca"} {
+		serial, left := f.info["tls_"+kind+"_cert_serial"], f.info.Int("tls_"+kind+"_cert_expires_in_seconds")
+		const evidence = "It is the %s certificate with the serial number %s."
+		switch {
+		case serial == "" || serial == "none":
+		case left <= 0:
+			return found(Critical, "A TLS certificate has expired.", evidence, kind, serial)
+		case left < soon:
+			return found(Warning, "A TLS certificate expires in "+duration(left)+".", evidence, kind, serial)
+		}
+	}
+	return nil
+}
+
+func keysInUse(f *facts) *Finding {
+	total := f.info.Parts("cmdstat_keys")
+	calls, micros, when := total.Int("calls"), total.Int("usec"), "since the start"
+	if f.commands.Elems != nil {
+		calls, when = 0, "in the last hour"
+	}
+	for _, c := range f.commands.Elems {
+		if c.Field("command").Text == "keys" {
+			calls, micros = c.Field("calls").Int(), c.Field("usec").Int()
+		}
+	}
+	if calls == 0 {
+		return nil
+	}
+	return found(Warning, "A client uses KEYS, which keeps all others waiting while it reads every name.",
+		"Calls %s: %d, of %.1f ms each. SCAN does the same in small steps.", when, calls, float64(micros/calls)/1000)
+}
+
+func busyLoop(f *facts) *Finding {
+	const seconds, percent = 30, 90
+	busy := f.series("busiest-loop")
+	if len(busy) < seconds || slices.Min(busy[len(busy)-seconds:]) < percent {
+		return nil
+	}
+	return found(Warning, "An event loop has no time to spare, so its clients queue up.",
+		"It has used over %d%% of a core for the last %d seconds.", percent, seconds)
+}
+
+func ineffectiveSettings(f *facts) *Finding {
+	if f.info["sigrun_version"] == "" {
+		return nil
+	}
+	defaults := config.New(config.Options{})
+	var names []string
+	for _, id := range config.All() {
+		if value, known := f.settings[id.Name()]; known && !id.Effective() && value != defaults.Text(id) {
+			names = append(names, id.Name())
+		}
+	}
+	if names == nil {
+		return nil
+	}
+	return found(Note, "Some settings have no effect in Sigrun.", "You can remove %s.", strings.Join(names, ", "))
+}
+
+func unsavedSettings(f *facts) *Finding {
+	changes := f.unsaved("config-set", "config-rewrite")
+	if changes == nil {
+		return nil
+	}
+	return found(Note, "Settings have changed at run time. A restart undoes that, unless they are in the file too.",
+		"No CONFIG REWRITE has followed: %s.", strings.Join(changes, ", "))
+}
+
+func unsavedUsers(f *facts) *Finding {
+	event, command := "config-rewrite", "CONFIG REWRITE"
+	if f.settings["aclfile"] != "" {
+		event, command = "acl-save", "ACL SAVE"
+	}
+	if f.unsaved("acl-change", event) == nil {
+		return nil
+	}
+	return found(Warning, "Changes to users are not saved, so a restart undoes them.", "No %s has followed.", command)
+}

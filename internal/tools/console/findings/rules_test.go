@@ -1,0 +1,107 @@
+package findings
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"sigrun/internal/net/client"
+)
+
+func fields(text string) client.Info { return client.ParseInfo(strings.ReplaceAll(text, " ", "\r\n")) }
+
+func array(elems ...any) (r client.Reply) {
+	for _, e := range elems {
+		inner, isReply := e.(client.Reply)
+		if !isReply {
+			inner.Text = fmt.Sprint(e)
+		}
+		r.Elems = append(r.Elems, inner)
+	}
+	return r
+}
+
+func events(kindsAndDetails ...string) (r client.Reply) {
+	for pair := range slices.Chunk(kindsAndDetails, 2) {
+		r.Elems = append(r.Elems, array("time", now-60, "event", pair[0], "detail", pair[1]))
+	}
+	return r
+}
+
+func metric(name string, at func(second int) int) client.Reply {
+	var samples []any
+	for second := range 101 {
+		samples = append(samples, at(second))
+	}
+	return array(name, array(samples...))
+}
+
+const now = 100_000
+
+// Each case changes a healthy server. Those without a rule come close to one, and must find nothing.
+var cases = []struct {
+	rule, text string
+	facts
+}{
+	{"", "", facts{}},
+	{"loading", "40%", facts{info: fields("loading:1 loading_loaded_perc:40")}},
+	{"memory-full", "writes fail", facts{info: fields("used_memory:1000001")}},
+	{"memory-full", "nearly full", facts{info: fields("used_memory:900000 maxmemory_policy:volatile-lru")}},
+	{"", "", facts{info: fields("used_memory:900000 maxmemory_policy:volatile-lru db0:keys=1,expires=1")}},
+	{"memory-full", "full in 10 minutes", facts{metrics: metric("memory", func(s int) int { return 1000 * s })}},
+	{"", "", facts{metrics: metric("memory", func(s int) int { return 10_000 * min(s, 30) })}},
+	{"evicting", "202 in the last", facts{metrics: metric("evicted", func(int) int { return 2 })}},
+	{"no-memory-limit", "1 GB",
+		facts{info: fields("sigrun_memory_limited:1 maxmemory:0 total_system_memory:1073741824")}},
+	{"save-failed", "snapshot failed", facts{info: fields("rdb_last_bgsave_status:err")}},
+	{"save-old", "27 hours", facts{info: fields("rdb_changes_since_last_save:1")}},
+	{"", "", facts{info: fields("rdb_changes_since_last_save:1 aof_enabled:1")}},
+	{"aof-stalls", "3", facts{info: fields("aof_delayed_fsync:3")}},
+	{"link-down", "lost its primary", facts{info: fields("master_link_status:down")}},
+	{"replica-behind", "h:1", facts{info: fields("slave0:ip=h,port=1,state=online,lag=30")}},
+	{"sync-loop", "because why", facts{events: events(slices.Repeat([]string{"full-sync", "h:1: why"}, 3)...)}},
+	{"", "", facts{events: events(slices.Repeat([]string{"full-sync", "h: as a backup does"}, 3)...)}},
+	{"unreplicated-writes", "x.aof", facts{events: events("unreplicated-writes", "x.aof")}},
+	{"cluster", "fail", facts{info: fields("cluster_state:fail")}},
+	{"quorum", "degraded", facts{info: fields("quorum_state:degraded")}},
+	{"sentinel", "main", facts{info: fields("master0:name=main,status=odown")}},
+	{"connections", "7 since the start", facts{info: fields("rejected_connections:7")}},
+	{"no-password", "Anybody", facts{settings: fields("protected-mode:no bind:*")}},
+	{"", "", facts{settings: fields("protected-mode:no bind:-::1")}},
+	{"certificate", "3 days", facts{info: fields("tls_ca_cert_serial:1F tls_ca_cert_expires_in_seconds:260000")}},
+	{"keys-command", "2, of 1.5 ms", facts{info: fields("cmdstat_keys:calls=2,usec=3000")}},
+	{"", "", facts{info: fields("cmdstat_keys:calls=2"), commands: array(array("command", "get"))}},
+	{"busy-loop", "no time", facts{metrics: metric("busiest-loop", func(int) int { return 97 })}},
+	{"ineffective-settings", "remove activerehashing.", facts{settings: fields("activerehashing:no mptcp:no hz:50")}},
+	{"unsaved-settings", ": port.",
+		facts{events: events("config-set", "hz", "config-rewrite", "", "config-set", "port")}},
+	{"unsaved-users", "ACL SAVE",
+		facts{settings: fields("aclfile:x"), events: events("acl-change", "", "config-rewrite", "")}},
+}
+
+func TestRules(t *testing.T) {
+	tested := map[string]bool{}
+	for i, c := range cases {
+		f := c.facts
+		f.defaultUser = []string{"on", "nopass"}
+		f.info = fields(fmt.Sprint("sigrun_version:1 used_memory:400000 maxmemory:1000000 server_time_usec:",
+			now*1_000_000))
+		maps.Copy(f.info, c.info)
+		var names, texts string
+		for _, finding := range f.apply() {
+			names += finding.Rule
+			texts += finding.Text + finding.Evidence
+		}
+		if names != c.rule || !strings.Contains(texts, c.text) || strings.Contains(texts, "%!") {
+			t.Errorf("case %d finds %q: %s", i, names, texts)
+		}
+		tested[c.rule] = true
+	}
+	for _, rule := range rules {
+		if !tested[rule.name] {
+			t.Errorf("%s has no case", rule.name)
+		}
+	}
+}

@@ -1,0 +1,179 @@
+package console
+
+import (
+	"cmp"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"net"
+	"net/netip"
+	"strings"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/config"
+	"sigrun/internal/net/client"
+	"sigrun/internal/sys/vfs"
+)
+
+// Usage is the help of the console. It takes the program's name.
+const Usage = `Usage: %s [OPTION]... [URL]
+
+Serves a web console for the Sigrun, Valkey or Redis at URL, which is
+redis://[user:password@]host[:port], or rediss://... for TLS. The default is
+127.0.0.1:6379. Any node of a cluster or a group will do, and so will a Sentinel.
+
+People sign in as ACL users of that server. The link that the console prints
+signs in once, with the credentials given here or in VALKEYCLI_AUTH.
+
+  --listen HOST:PORT     where to serve (127.0.0.1:8379 or the next free port)
+  --read-only            let nobody change anything
+  --production           mark every page as production
+  --trust-nodes          sign in to replicas and Sentinels without asking first
+
+Beyond this machine:
+  --host NAME            a name that browsers use for the console; may be repeated
+  --https-cert FILE      serve HTTPS with this certificate
+  --https-key FILE       and this key
+  --proxy ADDRESS        the address or CIDR range of a proxy that ends TLS; may be repeated
+  --sso-header NAME      the header in which that proxy names who has signed in
+  --sso-users FILE       lines of IDENTITY USER PASSWORD that map them to ACL users
+
+Toward the server, as for sigrun cli:
+  -h HOST, -p PORT, -s SOCKET, --user NAME, -a PASSWORD, --tls, --sni NAME, --insecure,
+  --cacert FILE, --cacertdir DIR, --cert FILE, --key FILE, --tls-ciphers, --tls-ciphersuites
+`
+
+// Options configure a console.
+type Options struct {
+	Server     client.Endpoint // its credentials are those of the printed link
+	Listen     string          // host:port; "" for a port of loopback
+	ReadOnly   bool
+	Production bool
+	TrustNodes bool // nodes that announce themselves get passwords without a confirmation
+
+	Hosts             []string // besides the names of loopback
+	CertFile, KeyFile string
+	Proxies           []netip.Prefix
+	SSOHeader         string
+	SSOUsers          map[string]Credentials // by identity
+
+	Clock clock.Clock // ends sessions; nil means clock.Real
+}
+
+// Credentials are those of an ACL user.
+type Credentials struct{ User, Password string }
+
+// Parse reads a command line, and the files that it names. It returns flag.ErrHelp for --help.
+func Parse(args []string, getenv func(string) string) (Options, error) {
+	var o Options
+	var server client.Flags
+	if len(args) == 1 && args[0] == "-h" {
+		return o, flag.ErrHelp
+	}
+	own := o.flags()
+	for len(args) > 0 {
+		used, err := server.Parse(args)
+		switch {
+		case used > 0:
+		case strings.HasPrefix(args[0], "-"):
+			used, err = parseOne(own, args)
+		case strings.Contains(args[0], "://"):
+			used = 1
+			_, err = server.Parse([]string{"-u", args[0]})
+		default:
+			used = 1
+			_, err = server.Parse([]string{"-u", "redis://" + args[0]})
+		}
+		if err != nil {
+			return o, err
+		}
+		args = args[used:]
+	}
+	server.Password = cmp.Or(server.Password, getenv("VALKEYCLI_AUTH"), getenv("REDISCLI_AUTH"))
+	var err error
+	if o.Server, err = server.Endpoint(); err != nil {
+		return o, err
+	}
+	o.Server.User = server.User // also without a password
+	return o, o.validate()
+}
+
+func (o *Options) flags() *flag.FlagSet {
+	set := flag.NewFlagSet("", flag.ContinueOnError)
+	set.SetOutput(io.Discard)
+	set.StringVar(&o.Listen, "listen", "", "")
+	set.BoolVar(&o.ReadOnly, "read-only", false, "")
+	set.BoolVar(&o.Production, "production", false, "")
+	set.BoolVar(&o.TrustNodes, "trust-nodes", false, "")
+	set.StringVar(&o.CertFile, "https-cert", "", "")
+	set.StringVar(&o.KeyFile, "https-key", "", "")
+	set.StringVar(&o.SSOHeader, "sso-header", "", "")
+	set.Func("sso-users", "", o.readSSOUsers)
+	set.Func("proxy", "", o.addProxy)
+	set.Func("host", "", func(name string) error {
+		o.Hosts = append(o.Hosts, hostOf(name))
+		return nil
+	})
+	return set
+}
+
+// parseOne parses the option at the start of args, and returns how many words it has.
+func parseOne(set *flag.FlagSet, args []string) (used int, err error) {
+	used = 1
+	if f := set.Lookup(strings.TrimLeft(args[0], "-")); f != nil {
+		if _, isSwitch := f.Value.(interface{ IsBoolFlag() bool }); !isSwitch {
+			used = min(2, len(args))
+		}
+	}
+	return used, set.Parse(args[:used])
+}
+
+func (o *Options) addProxy(text string) error {
+	if addr, err := netip.ParseAddr(text); err == nil {
+		text = fmt.Sprintf("%s/%d", addr, addr.BitLen())
+	}
+	prefix, err := netip.ParsePrefix(text)
+	if err != nil {
+		return errors.New("expected an IP address or a CIDR range")
+	}
+	o.Proxies = append(o.Proxies, prefix)
+	return nil
+}
+
+func (o *Options) readSSOUsers(path string) error {
+	text, err := vfs.ReadFile(vfs.OS(""), path)
+	if err != nil {
+		return err
+	}
+	o.SSOUsers = map[string]Credentials{}
+	for i, line := range strings.Split(string(text), "\n") {
+		line = strings.TrimSpace(line)
+		if line == "" || line[0] == '#' {
+			continue
+		}
+		words, ok := config.SplitWords(line)
+		if !ok || len(words) != 3 || words[0] == "" || words[1] == "" {
+			return fmt.Errorf("line %d is not IDENTITY USER PASSWORD", i+1)
+		}
+		o.SSOUsers[words[0]] = Credentials{words[1], words[2]}
+	}
+	return nil
+}
+
+func (o *Options) validate() error {
+	host, _, err := net.SplitHostPort(cmp.Or(o.Listen, "localhost:0"))
+	usesSSO := o.SSOHeader != "" || o.SSOUsers != nil
+	switch {
+	case err != nil:
+		return errors.New("--listen takes HOST:PORT")
+	case (o.CertFile == "") != (o.KeyFile == ""):
+		return errors.New("--https-cert and --https-key need each other")
+	case usesSSO && (o.SSOHeader == "" || o.SSOUsers == nil || o.Proxies == nil):
+		return errors.New("single sign-on needs --sso-header, --sso-users and --proxy")
+	case !isLoopback(host) && o.CertFile == "" && o.Proxies == nil:
+		return errors.New("passwords would cross the network in plain text; " +
+			"give --https-cert and --https-key, or --proxy if a proxy in front ends TLS")
+	}
+	return nil
+}

@@ -1,0 +1,122 @@
+package topology
+
+import (
+	"cmp"
+	"iter"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+
+	"sigrun/internal/net/client"
+)
+
+// numbered yields the parts of the fields name0, name1 and so on.
+func numbered(info client.Info, name string) iter.Seq[client.Info] {
+	return func(yield func(client.Info) bool) {
+		for i := 0; info[name+strconv.Itoa(i)] != ""; i++ {
+			if !yield(info.Parts(name + strconv.Itoa(i))) {
+				return
+			}
+		}
+	}
+}
+
+// followLinks adds the primaries and replicas of all nodes, until it finds no more.
+func (s *survey) followLinks() {
+	for {
+		for _, n := range s.Nodes {
+			s.linkToPrimary(n)
+			s.linkToReplicas(n, s.proposedNode)
+		}
+		if len(s.askNew()) == 0 {
+			return
+		}
+		s.mergeAliases()
+	}
+}
+
+func (s *survey) linkToPrimary(n *Node) {
+	if !n.info.IsReplica() {
+		return
+	}
+	primary := s.node(net.JoinHostPort(n.info["master_host"], n.info["master_port"]))
+	primary.Role = cmp.Or(primary.Role, Primary)
+	n.Primary = primary.Addr
+	n.Problem = cmp.Or(linkProblem(n.info), n.Problem)
+}
+
+func linkProblem(info client.Info) string {
+	switch {
+	case info["master_sync_in_progress"] == "1":
+		return "A full sync is under way."
+	case info["master_link_status"] == "down":
+		return strings.TrimSpace("The link to its primary is down. " + info["master_link_down_reason"])
+	}
+	return ""
+}
+
+// linkToReplicas takes the lags from the primary, which knows both offsets at the same instant. find may return nil.
+func (s *survey) linkToReplicas(n *Node, find func(addr string) *Node) {
+	for line := range numbered(n.info, "slave") {
+		if line.Int("port") == 0 { // a backup
+			continue
+		}
+		replica := find(net.JoinHostPort(line["ip"], line["port"]))
+		if replica == nil {
+			continue
+		}
+		replica.Role = cmp.Or(replica.Role, Replica)
+		replica.Primary = n.Addr
+		replica.LagBytes = max(n.info.Offset()-line.Int("offset"), 0)
+		replica.LagSeconds = float64(line.Int("lag"))
+		if line["state"] != "online" {
+			replica.Problem = "A full sync is under way."
+		}
+	}
+}
+
+// mergeAliases removes the nodes that have turned out to be an earlier one under another address.
+func (s *survey) mergeAliases() {
+	byID := map[string]*Node{}
+	s.Nodes = slices.DeleteFunc(s.Nodes, func(n *Node) bool {
+		first := byID[n.info["run_id"]]
+		if first == nil || n.info["run_id"] == "" {
+			byID[n.info["run_id"]] = n
+			return false
+		}
+		s.aliases[n.Addr] = first.Addr
+		return true
+	})
+}
+
+// quorum describes a group as its leader sees it. It asks no other member, because each one's port leads to the leader.
+func (s *survey) quorum(start *Node) {
+	info := start.info
+	s.Kind, s.State, s.Problem = "quorum", info["quorum_state"], info["quorum_problem"]
+	s.Nodes = nil
+	for line := range numbered(info, "member") {
+		n := s.node(line["addr"])
+		if line["addr"] == info["quorum_self"] {
+			n.Asked, n.Keys, n.Ops, n.Memory = true, start.Keys, start.Ops, start.Memory
+		}
+		if line["version"] != "" {
+			n.Version = "Sigrun " + line["version"]
+		}
+		n.Role, n.Problem = Replica, memberProblems[line["role"]]
+		n.LagBytes = line.Int("lag_bytes")
+		n.LagSeconds = float64(max(line.Int("last_seen_ms"), 0)) / 1000
+		switch leader := info["quorum_leader"]; {
+		case line["role"] == "leader":
+			n.Role = Primary
+		case leader != "":
+			n.Primary = s.node(leader).Addr
+		}
+	}
+}
+
+var memberProblems = map[string]string{
+	"joining": "It is joining, and has no vote yet.",
+	"loading": "It is loading its data.",
+	"down":    "The group cannot reach it.",
+}

@@ -1,0 +1,251 @@
+// The tree of prefixes. It follows the treegrid pattern of WAI-ARIA: one row has the focus, and arrows move it.
+
+import { button, fill, h } from '../lib/dom.js';
+import { count, percent, plural, size } from '../lib/format.js';
+import { data, meter, note, problem } from '../lib/widgets.js';
+
+const orders = {
+  Prefix: (a, b) => (a.prefix < b.prefix ? -1 : 1),
+  Keys: (a, b) => b.keys - a.keys,
+  Memory: (a, b) => b.memory - a.memory,
+  'No TTL': (a, b) => b.noTTL / b.keys - a.noTTL / a.keys,
+};
+
+/** How many new keys one request for more looks for. */
+const batch = 50;
+
+export class Tree {
+  #status = h('header');
+  #content = h('.content', { onkeydown: (event) => this.#onKey(event) });
+  element = h('section.panel.tree', { 'aria-label': 'Prefixes' }, this.#status, this.#content);
+
+  #tree = null; // as the back end has sent it
+  #counting = null; // the view of a count that is under way
+  #error = null;
+  #order = 'Memory';
+  #expanded = new Map(); // by prefix, where the user has decided
+  #listings = new Map(); // by prefix: the keys beyond the largest ones
+  #rows = [];
+  #focused = null; // the id of a row
+  #selected = null; // the name of a key
+
+  /** open is called with the name of the key that the user has chosen. */
+  constructor(view, filter, open) {
+    Object.assign(this, { view, filter, open });
+    this.toggle = button('', () => (this.#counting ? this.#counting.end() : this.count(true)), 'quiet');
+    this.summary = h('.summary');
+    fill(this.#status, this.summary, this.toggle);
+    this.count(false);
+  }
+
+  select(name) {
+    this.#selected = name;
+    this.#draw();
+  }
+
+  /** Asks for the tree until it is complete. Without fresh, a recent one will do. */
+  async count(fresh) {
+    this.#counting?.end();
+    const counting = this.view.child();
+    this.#counting = counting;
+    this.#error = null;
+    this.#listings.clear();
+    this.#draw();
+    try {
+      this.#tree = await counting.post('tree', { ...this.filter, fresh });
+      while (!this.#tree.complete) {
+        this.#draw();
+        await counting.pause(0.2);
+        this.#tree = await counting.post('tree', this.filter);
+      }
+    } catch (error) {
+      this.#error = error;
+    }
+    if (this.#counting === counting) this.#counting = null;
+    this.#draw();
+  }
+
+  async #listMore(folder) {
+    const listing = this.#listings.get(folder.prefix) ?? { keys: new Map(), next: {}, looked: 0 };
+    this.#listings.set(folder.prefix, listing);
+    if (listing.running) return listing.running.end();
+    listing.running = this.view.child();
+    const wanted = Math.min(listing.keys.size + batch, Math.max(folder.keys, listing.keys.size + 1));
+    try {
+      while (listing.next && listing.keys.size < wanted && (await listing.running.pause(0))) {
+        this.#draw();
+        const page = await listing.running.post('list', { ...this.filter, prefix: folder.prefix, from: listing.next });
+        for (const key of page.keys) listing.keys.set(key.name, key);
+        listing.next = page.next;
+        listing.looked += page.looked;
+      }
+    } catch (error) {
+      this.#error = error;
+    }
+    listing.running = null;
+    this.#draw();
+  }
+
+  #keyRow(key, level, folder) {
+    const activate = () => this.open(key.name);
+    return {
+      id: `key ${key.name}`,
+      name: key.name,
+      label: data(key.name),
+      memory: key.memory,
+      level,
+      folder,
+      activate,
+    };
+  }
+
+  /** Yields the visible rows beneath a folder. */
+  *#rowsOf(parent, level) {
+    for (let folder of parent.children?.toSorted(orders[this.#order]) ?? []) {
+      while (folder.children?.length === 1) [folder] = folder.children; // a chain takes one row
+      if (folder.keys === 1 && folder.largest) {
+        yield this.#keyRow(folder.largest[0], level, folder);
+        continue;
+      }
+      const expanded = this.#expanded.get(folder.prefix) ?? parent.children.length === 1;
+      const activate = () => this.#expanded.set(folder.prefix, !expanded);
+      const label = data(folder.prefix);
+      yield { id: `folder ${folder.prefix}`, label, memory: folder.memory, level, folder, expanded, activate };
+      if (expanded) yield* folder.children ? this.#rowsOf(folder, level + 1) : this.#keysOf(folder, level + 1);
+    }
+  }
+
+  *#keysOf(folder, level) {
+    const listing = this.#listings.get(folder.prefix);
+    const keys = new Map([...(folder.largest ?? []).map((key) => [key.name, key]), ...(listing?.keys ?? [])]);
+    for (const key of keys.values()) yield this.#keyRow(key, level);
+    if (keys.size >= folder.keys || listing?.next === null) return;
+    const text = listing?.running
+      ? `Looked at ${count(listing.looked)} keys… Stop`
+      : `${listing ? '' : 'The largest '}${keys.size} of ${count(folder.keys)}. Show more`;
+    yield { id: `more ${folder.prefix}`, label: h('span.more', text), level, activate: () => this.#listMore(folder) };
+  }
+
+  #activate(row) {
+    this.#focused = row.id;
+    row.activate();
+    this.#draw();
+  }
+
+  #drawRow(row, isFocused) {
+    const { folder, memory } = row;
+    const about = folder && !this.#tree.complete ? '≈ ' : '';
+    const attributes = {
+      tabindex: isFocused ? 0 : -1,
+      'aria-level': row.level,
+      'aria-expanded': row.expanded?.toString(),
+      'aria-selected': row.name === this.#selected,
+      onclick: () => this.#activate(row),
+    };
+    return h(
+      'tr',
+      attributes,
+      h('td.wide', { style: { paddingLeft: `${row.level * 16 - 6}px` } }, row.label),
+      h('td.number', folder && about + count(folder.keys)),
+      h('td.number', memory !== undefined && about + size(memory)),
+      h('td', folder && meter(memory / this.#tree.root.memory)),
+      h('td.number', folder && percent((100 * folder.noTTL) / folder.keys)),
+    );
+  }
+
+  #drawTable() {
+    const heading = (name, kind) => {
+      const sort = () => {
+        this.#order = name;
+        this.#draw();
+      };
+      const direction = name === 'Prefix' ? 'ascending' : 'descending';
+      return h(`th.${kind}`, { 'aria-sort': name === this.#order && direction }, button(name, sort, 'plain'));
+    };
+    const focused = this.#focusedIndex();
+    return h(
+      'table',
+      { role: 'treegrid', 'aria-label': 'Keys by prefix' },
+      h(
+        'thead',
+        h(
+          'tr',
+          heading('Prefix', ''),
+          heading('Keys', 'number'),
+          heading('Memory', 'number'),
+          h('th'),
+          heading('No TTL', 'number'),
+        ),
+      ),
+      h(
+        'tbody',
+        this.#rows.map((row, i) => this.#drawRow(row, i === focused)),
+      ),
+    );
+  }
+
+  #drawSummary() {
+    const { root, progress = 0, complete, missing } = this.#tree ?? {};
+    if (complete && !this.#counting) {
+      return [
+        h('h2', plural(root.keys, 'key')),
+        size(root.memory),
+        missing.length > 0 ? 'not all nodes' : 'all counted',
+      ];
+    }
+    const state = this.#counting ? 'Counting' : 'Stopped';
+    return [h('h2', state), meter(progress), `${percent(100 * progress)} · the figures are estimates`];
+  }
+
+  #draw() {
+    const hadFocus = this.#content.contains(document.activeElement);
+    const { scrollTop } = this.#content;
+    this.#rows = this.#tree ? [...this.#rowsOf(this.#tree.root, 1)] : [];
+    this.element.ariaBusy = this.#counting ? 'true' : null;
+    fill(
+      this.summary,
+      this.#drawSummary().map((part) => h('', part)),
+    );
+    fill(this.toggle, this.#counting ? 'Cancel' : 'Count again');
+    const ifEmpty = this.#tree?.complete ? 'There are no such keys.' : 'No key has been found so far.';
+    fill(
+      this.#content,
+      this.#error && problem(this.#error),
+      this.#tree?.missing.map((why) => problem(new Error(`Incomplete: ${why}`))),
+      this.#rows.length ? this.#drawTable() : this.#tree && note(ifEmpty),
+    );
+    this.#content.scrollTop = scrollTop;
+    if (hadFocus) this.#content.querySelector('tr[tabindex="0"]')?.focus({ preventScroll: true });
+  }
+
+  #focusedIndex() {
+    return Math.max(
+      this.#rows.findIndex((row) => row.id === this.#focused),
+      0,
+    );
+  }
+
+  #onKey(event) {
+    if (!event.target.matches('tr')) return;
+    const at = this.#focusedIndex();
+    const row = this.#rows[at];
+    const move = (to) => {
+      this.#focused = (this.#rows[to] ?? row).id;
+      this.#draw();
+      document.activeElement.scrollIntoView({ block: 'nearest' });
+    };
+    const parent = this.#rows.findLastIndex((other, i) => i < at && other.level < row.level);
+    const action = {
+      ArrowDown: () => move(at + 1),
+      ArrowUp: () => move(at - 1),
+      ArrowRight: () => (row.expanded === false ? this.#activate(row) : move(at + 1)),
+      ArrowLeft: () => (row.expanded ? this.#activate(row) : move(parent)),
+      Home: () => move(0),
+      End: () => move(this.#rows.length - 1),
+      Enter: () => this.#activate(row),
+    }[event.key];
+    if (!action) return;
+    event.preventDefault();
+    action();
+  }
+}
