@@ -16,6 +16,8 @@ import (
 	"sigrun/internal/sys/logs"
 )
 
+const checkAOFUsage = "Usage: %s [--fix|--truncate-to-timestamp $timestamp] <file.manifest|file.aof>\n"
+
 // runCheckAOF checks an append-only file, or all files of a manifest, and truncates the last if it is told to. It
 // returns 0 if the files are valid then.
 func runCheckAOF(name string, args []string) int {
@@ -33,6 +35,9 @@ func runCheckAOF(name string, args []string) int {
 		Logf:    log.Logf,
 	}
 	switch {
+	case len(args) == 1 && isHelp(args[0]):
+		fmt.Printf(checkAOFUsage, name)
+		return 0
 	case len(args) == 1:
 	case len(args) == 2 && args[0] == "--fix":
 		o.Fix = true
@@ -44,7 +49,7 @@ func runCheckAOF(name string, args []string) int {
 		}
 		o.Until = until
 	default:
-		fmt.Printf("Usage: %s [--fix|--truncate-to-timestamp $timestamp] <file.manifest|file.aof>\n", name)
+		fmt.Printf(checkAOFUsage, name)
 		return 1
 	}
 	o.Path = args[len(args)-1]

@@ -78,6 +78,10 @@ func runCheckRDB(name string, args []string) int {
 		printVersion("valkey-check-rdb")
 		return 0
 	}
+	if len(args) > 0 && isHelp(args[0]) {
+		fmt.Printf(checkRDBUsage, name)
+		return 0
+	}
 	o, ok := parseRDBOptions(args)
 	if !ok {
 		fmt.Fprintf(os.Stderr, checkRDBUsage, name)

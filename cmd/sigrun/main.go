@@ -26,12 +26,15 @@ type applet struct {
 var applets = []applet{
 	{"server", "serve clients: sigrun server [FILE] [--name value]...", runServer},
 	{"cli", "talk to a server: sigrun cli [OPTION]... [COMMAND [ARG]...]", runCLI},
+	{"console", "look at a server in the browser: sigrun console [URL]", runConsole},
 	{"sentinel", "monitor servers and fail over: sigrun sentinel FILE", runSentinel},
 	{"cluster", "run a local cluster for development: sigrun cluster up", runCluster},
 	{"quorum", "run a local quorum group for development: sigrun quorum up", runQuorum},
 	{"benchmark", "measure a server: sigrun benchmark [OPTIONS] [COMMAND ARGS...]", runBenchmark},
 	{"check-rdb", "check an RDB file: sigrun check-rdb FILE", runCheckRDB},
 	{"check-aof", "check an append-only file: sigrun check-aof [--fix] FILE", runCheckAOF},
+	{"backup", "back up a running server: sigrun backup [list|verify] FOLDER", runBackup},
+	{"restore", "bring a backup back: sigrun restore FOLDER --dir DIR | --target URL", runRestore},
 	{"migrate", "move data from a running server: sigrun migrate [verify] SOURCE TARGET", runMigrate},
 	{"entrypoint", "start a container as Valkey's image does: sigrun entrypoint [ARGS...]", runEntrypoint},
 }
@@ -61,11 +64,10 @@ func run(argv []string) int {
 	case isVersion(word):
 		printVersion("Sigrun")
 		return 0
-	case isHelp(word):
-		usage(os.Stdout)
-		return 0
+	case isHelp(word), word == "help":
+		return runHelp(argv[0], argv[2:])
 	}
-	fmt.Fprintf(os.Stderr, "%s: unknown command %q\n", name, word)
+	fmt.Fprintf(os.Stderr, "%s: unknown command %q.%s\n", name, word, suggest(word, appletNames()))
 	usage(os.Stderr)
 	return 1
 }
@@ -93,6 +95,7 @@ func usage(w io.Writer) {
 	for _, a := range applets {
 		fmt.Fprintf(w, "  %-10s %s\n", a.name, a.summary)
 	}
+	fmt.Fprint(w, topicsUsage)
 }
 
 func isVersion(arg string) bool { return arg == "-v" || arg == "--version" }

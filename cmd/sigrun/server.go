@@ -34,8 +34,11 @@ func runServer(name string, args []string) int {
 		case isVersion(args[0]):
 			printVersion("Valkey server")
 			return 0
+		case isHelp(args[0]) && slices.Contains(args, sentinelFlag):
+			fmt.Printf(sentinelUsage, name)
+			return 0
 		case isHelp(args[0]):
-			serverUsage(os.Stdout, name)
+			fmt.Printf(serverUsage, name, manual().Flags(commonSettings))
 			return 0
 		case args[0] == "--check-system":
 			return 0 // nothing about the system would harm this server: it never forks
@@ -70,14 +73,6 @@ func copyEnviron() {
 			_ = os.Setenv(name, value) // this allocates a new string
 		}
 	}
-}
-
-func serverUsage(w *os.File, name string) {
-	fmt.Fprintf(w, "Usage: %s [FILE] [--name value]... [-]\n"+
-		"  FILE           a valkey.conf or redis.conf; - reads one from standard input\n"+
-		"  --name value   same as the line \"name value\" in the file\n"+
-		"  --sentinel     run as a Sentinel, which needs a writable FILE\n"+
-		"  -v, --version  -h, --help\n", name)
 }
 
 // process is a server as a process of its own.

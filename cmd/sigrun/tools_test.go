@@ -159,7 +159,7 @@ func TestUsageAndVersions(t *testing.T) {
 		{"--help", 0, "Usage: sigrun APPLET"},
 		{"-v", 0, "Sigrun v=9.1."},
 		{"server --version", 0, "Valkey server v=9.1."},
-		{"sentinel -h", 0, "sentinel [FILE]"},
+		{"sentinel -h", 0, "sentinel FILE [--name value]"},
 		{"cli --version", 0, "valkey-cli 9.1."},
 		{"benchmark --version", 0, "valkey-benchmark 9.1."},
 		{"cluster --help", 0, "cluster up [OPTION]"},

@@ -1,0 +1,270 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/sys/vfs"
+	"sigrun/internal/tools/backup"
+	"sigrun/internal/tools/backup/archive"
+	"sigrun/internal/tools/backup/report"
+	"sigrun/internal/tools/backup/restore"
+	"sigrun/internal/tools/backup/shards"
+	"sigrun/internal/tools/backup/store"
+)
+
+const backupUsage = `Usage: %[1]s STORE [OPTION]...          back up a running server, group or cluster
+       %[1]s list STORE [OPTION]...     show the backups
+       %[1]s verify STORE [OPTION]...   load the newest into a scratch server
+
+To back up:
+  --source URL            redis://[user:password@]host[:port], or rediss://... for TLS; localhost by default
+                          The password can also come from SIGRUN_SOURCE_PASSWORD or SIGRUN_SOURCE_PASSWORD_FILE.
+  --source-cacert FILE    authorities to trust; likewise --source-cert and --source-key
+  --sentinel NAME         the URL is a Sentinel's: back up this primary
+  --every 1h              keep running, and repeat at this interval
+  --keep N                remove what is older than the newest N good backups of this source
+  --max-pause 3s          how long the writes of a cluster may be paused at a time
+
+To verify:
+  --id ID                 this backup instead of the newest
+  --all                   all backups
+` + storeUsage
+
+const restoreUsage = `Usage: %[1]s STORE --dir DIR [OPTION]...      fill the directory of a stopped server
+       %[1]s STORE --target URL [OPTION]...   fill a running server, group or cluster
+
+  --id ID                 this backup instead of the newest
+  --replace               move the directory's data aside, or delete the target's
+
+Into a directory:
+  --dbfilename dump.rdb   the name of the RDB file
+  --shard N               only this shard of a cluster; otherwise each goes to DIR/shard-N
+
+Into a server:
+  --target URL            redis://[user:password@]host[:port], or rediss://... for TLS
+                          The password can also come from SIGRUN_TARGET_PASSWORD or SIGRUN_TARGET_PASSWORD_FILE.
+  --target-cacert FILE    authorities to trust; likewise --target-cert and --target-key
+  --sentinel NAME         the URL is a Sentinel's: restore into this primary
+` + storeUsage
+
+const storeUsage = `
+STORE is a folder or s3://bucket/prefix. S3 uses AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_REGION.
+  --name NAME             tells the sources in one store apart; a backup takes its source's address by default
+  --s3-endpoint URL       a service other than Amazon's
+  --timeout 1m            how long a server or the service may be silent
+
+Exit status: 0 success, 1 failure, 2 wrong usage.
+`
+
+// usageError is a mistake on the command line.
+type usageError struct{ error }
+
+func badUsage(text string) error { return usageError{errors.New(text)} }
+
+// storeCommand is a command that works on a store of backups, with the options that all of them have.
+type storeCommand struct {
+	flags   *flag.FlagSet
+	args    []string
+	s3      store.S3Options
+	backups backup.Selection
+}
+
+// storeAction defines its options, calls parse, and does its work.
+type storeAction func(*storeCommand, context.Context) error
+
+var backupVerbs = map[string]storeAction{"list": (*storeCommand).list, "verify": (*storeCommand).verify}
+
+func runBackup(name string, args []string) int {
+	if len(args) > 0 && backupVerbs[args[0]] != nil {
+		return runStoreCommand(name, backupUsage, args[1:], backupVerbs[args[0]])
+	}
+	return runStoreCommand(name, backupUsage, args, (*storeCommand).take)
+}
+
+func runRestore(name string, args []string) int {
+	return runStoreCommand(name, restoreUsage, args, (*storeCommand).restore)
+}
+
+func runStoreCommand(name, usage string, args []string, action storeAction) int {
+	// The first signal lets the command end a pause and clean up. The second ends the process.
+	signal.Ignore(syscall.SIGPIPE)
+	endings := []os.Signal{os.Interrupt, syscall.SIGTERM}
+	if !signal.Ignored(syscall.SIGHUP) { // as under nohup
+		endings = append(endings, syscall.SIGHUP)
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), endings...)
+	defer stop()
+	context.AfterFunc(ctx, stop)
+
+	c := &storeCommand{flags: flag.NewFlagSet("", flag.ContinueOnError), args: args}
+	c.backups.Out = report.Printer{Out: os.Stdout, Err: os.Stderr, Clock: clock.Real}
+	switch err := action(c, ctx); {
+	case err == usageError{flag.ErrHelp}:
+		fmt.Printf(usage, name)
+	case errors.As(err, new(usageError)):
+		fmt.Fprintf(os.Stderr, "%[1]s: %[2]v\nTry '%[1]s --help'.\n", name, err)
+		return 2
+	case err != nil:
+		fmt.Fprintf(os.Stderr, "%s: %v\n", name, err)
+		return 1
+	}
+	return 0
+}
+
+func (c *storeCommand) parse() error {
+	c.flags.SetOutput(io.Discard)
+	c.flags.StringVar(&c.backups.Name, "name", "", "")
+	c.flags.StringVar(&c.s3.Endpoint, "s3-endpoint", "", "")
+	c.flags.DurationVar(&c.s3.Timeout, "timeout", time.Minute, "")
+	operands, err := parseAnywhere(c.flags, c.args)
+	switch {
+	case err != nil && slices.Contains(c.args, "-p"):
+		return badUsage("a server goes after --source or --target, as HOST:PORT or a URL")
+	case err != nil:
+		return usageError{err}
+	case len(operands) != 1:
+		return badUsage("expected one folder or s3:// URL; a server goes after --source or --target")
+	case c.s3.Timeout <= 0:
+		return badUsage("--timeout must be positive")
+	case mayHoldPassword(c.backups.Name):
+		return badUsage("--name cannot be a URL")
+	}
+	if c.backups.Store, err = store.New(operands[0], c.s3); err != nil {
+		return usageError{err}
+	}
+	return checkLocation(operands[0])
+}
+
+// likelyVerbs are words that people try as commands. None of them should become a folder full of data.
+var likelyVerbs = strings.Fields("list ls show status verify check restore create now prune delete rm help")
+
+// checkLocation refuses what is most likely not meant as a store.
+func checkLocation(location string) error {
+	if id := filepath.Base(location); archive.IsID(id) {
+		return badUsage("that is a single backup; name the folder above it, and choose with --id " + id)
+	}
+	if slices.Contains(likelyVerbs, location) {
+		return badUsage(fmt.Sprintf("expected a store; for a folder named %[1]s, write ./%[1]s", location))
+	}
+	return nil
+}
+
+// setID refuses an empty ID, which would come from an unset variable and select the newest backup.
+func (c *storeCommand) setID(id string) error {
+	if id == "" {
+		return errors.New("it is empty")
+	}
+	c.backups.ID = id
+	return nil
+}
+
+func (c *storeCommand) take(ctx context.Context) (err error) {
+	var source seedFlags
+	source.define(c.flags, "source", "localhost")
+	every := c.flags.Duration("every", 0, "")
+	keep := c.flags.Int("keep", 0, "")
+	maxPause := c.flags.Duration("max-pause", 3*time.Second, "")
+	if err := c.parse(); err != nil {
+		return err
+	}
+	if *every < 0 || *keep < 0 || *maxPause < time.Millisecond {
+		return badUsage("--every, --keep and --max-pause must be positive")
+	}
+	in := c.backups
+	job := backup.Job{Store: in.Store, Name: in.Name, Keep: *keep, MaxPause: *maxPause, Out: in.Out}
+	if job.Source, err = source.seed(c.s3.Timeout); err != nil {
+		return err
+	}
+	if *every > 0 {
+		return job.Repeat(ctx, *every)
+	}
+	return job.Run(ctx)
+}
+
+func (c *storeCommand) list(ctx context.Context) error {
+	if err := c.parse(); err != nil {
+		return err
+	}
+	return c.backups.List(ctx)
+}
+
+func (c *storeCommand) verify(ctx context.Context) error {
+	c.flags.Func("id", "", c.setID)
+	all := c.flags.Bool("all", false, "")
+	if err := c.parse(); err != nil {
+		return err
+	}
+	if *all {
+		return c.backups.VerifyAll(ctx)
+	}
+	return c.backups.VerifyNewest(ctx)
+}
+
+func (c *storeCommand) restore(ctx context.Context) error {
+	var target seedFlags
+	target.define(c.flags, "target", "")
+	dir := restore.Directory{FS: vfs.OS(""), Out: c.backups.Out}
+	c.flags.Func("id", "", c.setID)
+	c.flags.StringVar(&dir.Path, "dir", "", "")
+	c.flags.StringVar(&dir.FileName, "dbfilename", "dump.rdb", "")
+	c.flags.IntVar(&dir.Shard, "shard", 0, "")
+	c.flags.BoolVar(&dir.Replace, "replace", false, "")
+	switch err := c.parse(); {
+	case err != nil:
+		return err
+	case (dir.Path == "") == (target.url == ""):
+		return badUsage("expected either --dir DIR or --target URL, such as --target localhost")
+	case dir.Shard < 0 || dir.Shard > 0 && dir.Path == "":
+		return badUsage("--shard counts from 1, and needs --dir")
+	case dir.FileName != filepath.Base(dir.FileName):
+		return badUsage("--dbfilename cannot be a path")
+	}
+
+	into := dir.Restore
+	if target.url != "" {
+		seed, err := target.seed(c.s3.Timeout)
+		if err != nil {
+			return err
+		}
+		into = restore.Servers{Target: seed, Replace: dir.Replace, Out: dir.Out}.Restore
+	}
+	c.backups.Replaces = dir.Replace
+	b, err := c.backups.Newest(ctx)
+	if err != nil {
+		return err
+	}
+	return into(ctx, b)
+}
+
+// seedFlags are the options for the source of a backup, or the target of a restore.
+type seedFlags struct {
+	sideFlags
+	url, primary string
+}
+
+func (f *seedFlags) define(set *flag.FlagSet, name, defaultURL string) {
+	f.defineTLS(set, name)
+	set.StringVar(&f.url, name, defaultURL, "")
+	set.StringVar(&f.primary, "sentinel", "", "")
+}
+
+func (f *seedFlags) seed(timeout time.Duration) (shards.Seed, error) {
+	side, err := f.side(f.url)
+	if err != nil {
+		return shards.Seed{}, usageError{fmt.Errorf("--%s: %w", f.name, err)}
+	}
+	password, err := passwordOf("sentinel")
+	return shards.Seed{Endpoint: side.Endpoint, Timeout: timeout, Primary: f.primary, SentinelPassword: password}, err
+}

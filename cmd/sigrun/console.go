@@ -1,0 +1,81 @@
+package main
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"os/signal"
+	"path/filepath"
+	"runtime"
+	"syscall"
+
+	"golang.org/x/term"
+
+	"sigrun/internal/base/rng"
+	"sigrun/internal/sys/vfs"
+	"sigrun/internal/tools/console"
+)
+
+// runConsole serves the web console until a signal ends it.
+func runConsole(name string, args []string) int {
+	options, err := console.Parse(args, os.Getenv)
+	if errors.Is(err, flag.ErrHelp) {
+		fmt.Printf(console.Usage, name)
+		return 0
+	}
+	if err != nil {
+		fmt.Fprintf(os.Stderr, "%[1]s: %[2]v\nTry '%[1]s --help'.\n", name, err)
+		return 1
+	}
+	if err := serveConsole(options); err != nil {
+		fmt.Fprintf(os.Stderr, "%s: %v\n", name, err)
+		return 1
+	}
+	return 0
+}
+
+func serveConsole(options console.Options) error {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	c, err := console.Listen(options)
+	if err != nil {
+		return err
+	}
+	c.LinkUsed = func() { fmt.Printf("The link has been used. The next one is:\n\n    %s\n\n", c.Link()) }
+	fmt.Printf("The console for %s is ready. This link signs you in once:\n\n    %s\n\n", options.Server, c.Link())
+
+	if opener := browserOpener(); opener != "" && term.IsTerminal(int(os.Stdin.Fd())) {
+		fmt.Println("Press Enter to open it in your browser, or Ctrl-C to stop.")
+		page := filepath.Join(os.TempDir(), "sigrun-console-"+rng.Hex(16)+".html")
+		defer vfs.OS("").Remove(page)
+		keepRunningInBackground()
+		go func() {
+			for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
+				if err := openLink(opener, page, c.Link()); err != nil {
+					fmt.Fprintln(os.Stderr, "Cannot open a browser:", err)
+				}
+			}
+		}()
+	}
+	return c.Serve(ctx)
+}
+
+// browserOpener returns the program that opens a file on the desktop, or "".
+func browserOpener() string {
+	openers := map[string]string{"linux": "xdg-open", "darwin": "open", "windows": "explorer"}
+	path, _ := exec.LookPath(openers[runtime.GOOS])
+	return path
+}
+
+// openLink passes the link in a private file, because other users can read the arguments of a process.
+func openLink(opener, page, link string) error {
+	redirect := fmt.Appendf(nil, `<meta http-equiv="refresh" content="0; url=%s">`, link)
+	if err := vfs.WriteFileAtomic(vfs.OS(""), page, redirect, 0o600); err != nil {
+		return err
+	}
+	return exec.Command(opener, page).Run()
+}
