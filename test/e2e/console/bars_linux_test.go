@@ -1,0 +1,134 @@
+package console
+
+import (
+	"flag"
+	"fmt"
+	"slices"
+	"strconv"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/chromedp/chromedp"
+
+	"sigrun/bench/host"
+	"sigrun/bench/openloop"
+	"sigrun/internal/base/clock"
+	"sigrun/internal/base/rng"
+	"sigrun/internal/testkit"
+	"sigrun/internal/tools/loadgen"
+	"sigrun/test/harness"
+)
+
+var barKeys = flag.Int("keys", 0, "the number of keys for the bars, and of members in the large set")
+
+var barPrefixes = []string{"user", "session", "cache:page", "cache:query:v2", "shop:7:order"}
+
+func needKeys(t *testing.T) {
+	if *barKeys == 0 {
+		t.Skip("it measures, so it needs -keys and a machine on which nothing else runs")
+	}
+}
+
+func startFilled(t *testing.T) *harness.Node {
+	n := harness.Sigrun.Start(t)
+	for _, prefix := range barPrefixes {
+		n.Run("DEBUG POPULATE %d %s 32", *barKeys/len(barPrefixes), prefix)
+	}
+	return n
+}
+
+func TestBarsOfThePage(t *testing.T) {
+	needKeys(t)
+	needBrowser(t)
+	n := startFilled(t)
+	c := start(t, n.Addr)
+	p := c.open().settled().do(chromedp.Navigate("about:blank"))
+	began := clock.Real.Mono()
+	p.do(chromedp.Navigate(c.URL() + "#keys")).awaitText("session:")
+	within(t, "first paint of the tree", began, time.Second)
+	p.awaitText("all counted")
+	within(t, "the whole tree", began, 10*time.Second)
+
+	n.Run("SETRANGE string %d x", 512<<20-1)
+	const batch = 100_000
+	for from := 0; from < *barKeys; from += batch {
+		n.Do("EVAL", "for i = 1, ARGV[2] do redis.call('SADD', 'set', 'member' .. ARGV[1] + i) end", "0",
+			strconv.Itoa(from), strconv.Itoa(batch))
+	}
+	for name, text := range map[string]string{"string": "the first 64 KB of 512 MB", "set": "member1"} {
+		began := clock.Real.Mono()
+		p.visit("keys?key=" + name).awaitText(text)
+		within(t, "the large "+name, began, time.Second)
+	}
+}
+
+// awaitText returns at the first frame with a text. Unlike sees, it does not keep the browser busy meanwhile.
+func (p *page) awaitText(text string) {
+	p.eval(`new Promise((resolve) => {
+		const look = () => document.body.textContent.includes(%s) && requestAnimationFrame(resolve);
+		new MutationObserver(look).observe(document.body, { childList: true, subtree: true });
+		look();
+	})`, text)
+}
+
+func within(t *testing.T, what string, began int64, bar time.Duration) {
+	t.Helper()
+	took := time.Duration(clock.Real.Mono() - began).Round(time.Millisecond)
+	t.Logf("%s: %v", what, took)
+	if took > bar {
+		t.Errorf("%s took more than %v", what, bar)
+	}
+}
+
+// TestBarsOfOtherClients compares the p99 of GET during a count with that before it. The clients have one core, and the
+// server has the others.
+func TestBarsOfOtherClients(t *testing.T) {
+	needKeys(t)
+	cores, err := host.AllowedCores()
+	testkit.NoError(t, err)
+	t.Cleanup(func() { testkit.NoError(t, host.PinSelf(cores)) })
+	testkit.NoError(t, host.PinSelf(cores[1:])) // for the server to inherit
+	n := startFilled(t)
+	testkit.NoError(t, host.PinSelf(cores[:1]))
+
+	const rounds = 9
+	var ratios []float64
+	for range rounds {
+		before := p99During(t, n, func() { <-time.After(5 * time.Second) })
+		began := clock.Real.Mono()
+		during := p99During(t, n, func() { n.Run("PREFIXES") })
+		within(t, "the whole tree under load", began, 10*time.Second)
+		t.Logf("p99: %d µs before, %d µs meanwhile", before, during)
+		ratios = append(ratios, float64(during)/float64(before))
+	}
+	slices.Sort(ratios)
+	median := ratios[rounds/2]
+	t.Logf("the median ratio is %.2f", median)
+	if median > 1.2 {
+		t.Error("that is more than 1.2")
+	}
+}
+
+// p99During sends 10,000 GET a second while work runs, and returns their p99 in microseconds.
+func p99During(t *testing.T, n *harness.Node, work func()) int64 {
+	users := *barKeys / len(barPrefixes)
+	random := rng.New(1)
+	gets := openloop.Kind{Times: openloop.NewTimes(), Source: func() loadgen.Source {
+		var request []byte
+		return func() []byte {
+			request = fmt.Appendf(request[:0], "GET user:%d\r\n", random.Uint64n(uint64(users)))
+			return request
+		}
+	}}
+	load, err := openloop.Connect(openloop.Options{Addr: n.Addr, Rate: 10_000, Kinds: []openloop.Kind{gets}})
+	testkit.NoError(t, err)
+	defer load.Close()
+	var done atomic.Bool
+	ended := make(chan error, 1)
+	go func() { ended <- load.Run(0, done.Load) }()
+	work()
+	done.Store(true)
+	testkit.NoError(t, <-ended)
+	return gets.Times.ValueAtQuantile(99)
+}
