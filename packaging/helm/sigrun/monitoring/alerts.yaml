@@ -1,0 +1,216 @@
+# Prometheus's alerts for Sigrun. They apply to the jobs whose names begin with "sigrun"; give each set of servers its own.
+# The Helm chart replaces that selector, so every metric needs it, spelled the same way.
+groups:
+  - name: sigrun-servers
+    rules:
+      - alert: SigrunAbsent
+        expr: absent(up{job=~"sigrun.*"})
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: Prometheus knows of no Sigrun server.
+          description: Check that the servers or pods exist, and that the name of their job fits these rules.
+      - alert: SigrunDown
+        expr: up{job=~"sigrun.*"} == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} does not answer scrapes."
+          description: Read its log and start it again. If it runs, check metrics-bind and the network.
+      - alert: SigrunRestarting
+        expr: |-
+          count without (run_id) (group by (job, namespace, instance, run_id) (
+            last_over_time(redis_instance_info{job=~"sigrun.*"}[30m]))) > 3
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has restarted at least three times in half an hour."
+          description: Read the end of its previous log. If the kernel killed it, lower maxmemory or give it more memory.
+      - alert: SigrunMemoryAlmostFull
+        expr: |-
+          (redis_memory_used_bytes{job=~"sigrun.*"} - redis_mem_not_counted_for_eviction_bytes{job=~"sigrun.*"})
+          / (redis_memory_max_bytes{job=~"sigrun.*"} > 0) > 0.9
+          and on (job, instance) redis_instance_info{job=~"sigrun.*",maxmemory_policy="noeviction"}
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of maxmemory, and may not evict."
+          description: Raise maxmemory, or delete data; BIGKEYS lists the largest keys. For a cache, set maxmemory-policy.
+      - alert: SigrunRefusingWrites
+        expr: rate(redis_errors_total{job=~"sigrun.*",err=~"OOM|MISCONF|NOREPLICAS"}[5m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} refuses writes with {{ $labels.err }}."
+          description: For OOM, raise maxmemory. For MISCONF, repair the disk. For NOREPLICAS, bring the replicas back.
+      - alert: SigrunTooManyClients
+        expr: redis_connected_clients{job=~"sigrun.*"} / redis_max_clients{job=~"sigrun.*"} > 0.9
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of maxclients."
+          description: Look in CLIENT LIST for an application that leaks connections, or raise maxclients.
+      - alert: SigrunRejectingClients
+        expr: rate(redis_rejected_connections_total{job=~"sigrun.*"}[5m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} rejects new connections."
+          description: Close idle ones with CLIENT KILL, or raise maxclients and the limit on open files.
+      - alert: SigrunSlowCommands
+        expr: rate(redis_slowlog_last_id{job=~"sigrun.*"}[5m]) > 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} runs more than one slow command a second."
+          description: SLOWLOG GET names them and their clients. If they are cheap commands, give the server more CPU.
+      - alert: SigrunSaveFailing
+        expr: redis_rdb_last_bgsave_status{job=~"sigrun.*"} == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} could not save its snapshot."
+          description: The log says why. Make room in dir or repair its permissions, and run BGSAVE.
+      - alert: SigrunAOFFailing
+        expr: redis_aof_last_write_status{job=~"sigrun.*"} == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot write its append-only file."
+          description: Make room on the disk, or repair it. Do not restart the server before that.
+      - alert: SigrunAOFRewriteFailing
+        expr: redis_aof_last_bgrewrite_status{job=~"sigrun.*"} == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} could not rewrite its append-only file, which goes on growing."
+          description: Make room for a second copy of the data, and run BGREWRITEAOF.
+      - alert: SigrunCertificateExpiring
+        expr: redis_tls_server_cert_expires_in_seconds{job=~"sigrun.*"} < 7 * 86400
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The TLS certificate of {{ $labels.instance }} has less than a week left.
+          description: Renew it. Unless tls-auto-reload-interval is set, load it with CONFIG SET tls-cert-file.
+
+  - name: sigrun-replication
+    rules:
+      - alert: SigrunReplicaLinkDown
+        expr: redis_master_link_up{job=~"sigrun.*"} == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The replica {{ $labels.instance }} gets no writes from {{ $labels.master_host }}.
+          description: Check that the primary runs. The replica's log tells of a wrong password or a sync in progress.
+      - alert: SigrunReplicaLagging
+        expr: redis_connected_slave_lag_seconds{job=~"sigrun.*",slave_state="online"} > 10
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: The replica {{ $labels.slave_ip }}:{{ $labels.slave_port }} has acknowledged nothing for {{ $value }} seconds.
+          description: Check the replica's CPU, its slow log, and its network link to {{ $labels.instance }}.
+      - alert: SigrunRepeatedFullSyncs
+        expr: |-
+          increase(redis_replica_resyncs_full{job=~"sigrun.*"}[30m])
+          > 3 * clamp_min(max_over_time(redis_connected_slaves{job=~"sigrun.*"}[30m]), 1)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} sends its replicas all data again and again."
+          description: The logs say why the links break. Raise repl-backlog-size, so that the replicas can resume.
+
+  - name: sigrun-sentinel
+    rules:
+      - alert: SigrunSentinelPrimaryDown
+        expr: min without (master_status) (redis_sentinel_master_status{job=~"sigrun.*"}) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} sees the primary {{ $labels.master_name }} down, and no replica has taken over."
+          description: Start the primary, or read in the Sentinels' logs why the failover fails.
+      - alert: SigrunSentinelNoQuorum
+        expr: min without (message) (redis_sentinel_master_ckquorum_status{job=~"sigrun.*"}) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} reaches too few Sentinels to fail over {{ $labels.master_name }}."
+          description: Start the missing Sentinels. If some are gone for good, run SENTINEL RESET on the others, one at a time.
+      - alert: SigrunSentinelNoReplica
+        expr: redis_sentinel_master_ok_slaves{job=~"sigrun.*"} == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} knows no replica that could take over {{ $labels.master_name }}."
+          description: Start the replicas that SENTINEL REPLICAS lists as down, or add one.
+      - alert: SigrunSentinelTilt
+        expr: redis_sentinel_tilt{job=~"sigrun.*"} == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} stays in TILT mode, and starts no failover."
+          description: Find out why its process stalls or its clock jumps.
+
+  - name: sigrun-cluster
+    rules:
+      - alert: SigrunClusterDown
+        expr: redis_cluster_state{job=~"sigrun.*"} == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} sees the cluster down, and refuses commands."
+          description: Start the primaries that CLUSTER NODES marks as failed. If slots have no owner, run sigrun cli --cluster fix.
+      - alert: SigrunClusterSlotsUnserved
+        expr: |-
+          16384 - redis_cluster_slots_ok{job=~"sigrun.*"} > 0
+          and redis_cluster_state{job=~"sigrun.*"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} sees {{ $value }} slots without a working primary, while the others serve."
+          description: Start their primary, or run CLUSTER FAILOVER FORCE on its replica.
+      - alert: SigrunClusterShardWithoutReplica
+        expr: |-
+          redis_connected_slaves{job=~"sigrun.*"} == 0 and redis_cluster_enabled{job=~"sigrun.*"} == 1
+          and on (job, instance) redis_instance_info{job=~"sigrun.*",role="master"}
+          and on (job) max_over_time(redis_connected_slaves{job=~"sigrun.*"}[1d]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The primary {{ $labels.instance }} has no replica, in a cluster that uses replicas.
+          description: Start its replica, or give it one with CLUSTER REPLICATE.
+
+  - name: sigrun-quorum
+    rules:
+      - alert: SigrunQuorumNoLeader
+        expr: sigrun_quorum_has_leader{job=~"sigrun.*"} == 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} knows no leader, and cannot serve its clients."
+          description: Start the members that INFO quorum lists as down, or repair their links, until a majority is back.
+      - alert: SigrunQuorumDegraded
+        expr: sigrun_quorum_state{job=~"sigrun.*",state="degraded"} == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} sees a member that is down or behind."
+          description: INFO quorum names it. Bring it back before you stop any other member.
+      - alert: SigrunQuorumProblem
+        expr: sigrun_quorum_problem{job=~"sigrun.*"} == 1
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} needs a repair."
+          description: Follow the steps in the field quorum_problem of INFO quorum. Restart nothing before you have read it.
+      - alert: SigrunQuorumSlowCommits
+        expr: |-
+          rate(sigrun_quorum_commit_duration_seconds_sum{job=~"sigrun.*"}[5m])
+          / rate(sigrun_quorum_commit_duration_seconds_count{job=~"sigrun.*"}[5m]) > 0.25
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: A commit on {{ $labels.instance }} takes {{ $value | humanizeDuration }} on average.
+          description: Check the members' disks and links. If only the leader is slow, run FAILOVER.
+      - alert: SigrunQuorumFrequentElections
+        expr: changes(sigrun_quorum_term{job=~"sigrun.*"}[30m]) > 7
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has seen more elections than a rolling update causes."
+          description: Look for stalls and lost packets. If you cannot avoid them, raise quorum-timeout.

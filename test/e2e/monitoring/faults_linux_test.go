@@ -1,0 +1,154 @@
+package monitoring
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"sigrun/internal/testkit"
+	"sigrun/test/harness"
+)
+
+// setups has the test for each group of alerts, and for the dashboard's row of the same name.
+var setups = map[string]func(*rig){
+	"servers":     testServer,
+	"replication": testReplication,
+	"sentinel":    testSentinel,
+	"cluster":     testCluster,
+	"quorum":      testQuorum,
+}
+
+func testServer(r *rig) {
+	tls := harness.NewTLSFiles(r)
+	issue := func(days time.Duration) {
+		cert, key := tls.Authority.Issue(testkit.Cert{Name: "localhost", For: days * 24 * time.Hour})
+		testkit.NoError(r, os.WriteFile(tls.Cert, cert, 0o600))
+		testkit.NoError(r, os.WriteFile(tls.Key, key, 0o600))
+	}
+	issue(8)
+	n := r.scraped().With(tls.Settings()...).Start(r, "tls-port "+harness.FreePort(r), "maxmemory 1gb")
+	cache := r.scraped().Start(r, "maxmemory 1mb", "maxmemory-policy allkeys-lru") // full, and yet healthy
+	stored := r.scraped().Start(r, "appendonly yes")
+	r.checkHealthy(n)
+
+	r.fires("SigrunCertificateExpiring", n, func() {
+		issue(6)
+		n.Do("CONFIG", "SET", "tls-cert-file", tls.Cert)
+	})
+	r.firesUnder("SigrunSlowCommands", n, func() {
+		for range 5 {
+			n.Run("DEBUG SLEEP 0.02")
+		}
+	})
+	exhaustLimits(r, n)
+	breakDisk(r, stored)
+
+	r.fires("SigrunDown", cache, cache.Kill)
+	r.firesUnder("SigrunRestarting", n, func() {
+		if r.prometheus.has(`redis_instance_info{run_id="` + n.Field("run_id") + `"}`) {
+			n.Kill()
+			n.Restart()
+		}
+	})
+	r.fires("SigrunAbsent", nil, func() { r.prometheus.scrape(nil) })
+}
+
+func exhaustLimits(r *rig, n *harness.Node) {
+	r.fires("SigrunMemoryAlmostFull", n, func() {
+		n.Run("SETRANGE large 50000000 x")
+		n.Run("CONFIG SET maxmemory %d", n.Number("used_memory")*100/97)
+	})
+	r.firesUnder("SigrunRefusingWrites", n, func() { n.Try("APPEND", "more", strings.Repeat("x", 1<<20)) })
+	r.fires("SigrunTooManyClients", n, func() { n.Run("CONFIG SET maxclients %d", n.Number("connected_clients")) })
+	r.firesUnder("SigrunRejectingClients", n, func() { n.Dial() })
+}
+
+func breakDisk(r *rig, n *harness.Node) {
+	testkit.NoError(r, unix.Prlimit(n.Process.Pid, unix.RLIMIT_FSIZE, &unix.Rlimit{}, nil))
+	r.fires("SigrunSaveFailing", n, func() { n.Ask("BGSAVE") })
+	r.fires("SigrunAOFRewriteFailing", n, func() { n.Ask("BGREWRITEAOF") })
+	r.fires("SigrunAOFFailing", n, func() { n.Dial().Send("SET", "k", "v") })
+}
+
+func testReplication(r *rig) {
+	f := harness.StartFleet(r, r.scraped(), r.scraped())
+	primary, replica := f.Primary, f.Replicas[0]
+	r.checkHealthy(primary)
+
+	r.fires("SigrunReplicaLagging", primary, replica.Process.Pause)
+	replica.Process.Resume()
+	r.firesUnder("SigrunRepeatedFullSyncs", primary, func() {
+		primary.AwaitReplicas(1)
+		primary.Run("DEBUG CHANGE-REPL-ID")
+		primary.Run("CLIENT KILL TYPE replica")
+	})
+	r.fires("SigrunReplicaLinkDown", replica, primary.Kill)
+}
+
+func testSentinel(r *rig) {
+	two := func() []harness.Kind { return []harness.Kind{r.scraped(), r.scraped()} }
+	g := harness.StartSentinelGroup(r, two(), two())
+	s := g.Sentinels[0].Node
+	r.checkHealthy(g.Servers[0])
+
+	// The other Sentinel keeps its long timeout, so a stall causes no failover.
+	s.Run("SENTINEL SET %s down-after-milliseconds 2000", harness.MonitoredName)
+	r.fires("SigrunSentinelNoReplica", s, g.Servers[1].Kill)
+	r.fires("SigrunSentinelNoQuorum", s, g.Sentinels[1].Kill)
+	r.fires("SigrunSentinelPrimaryDown", s, g.Servers[0].Kill)
+	r.fires("SigrunSentinelTilt", s, func() {
+		s.Run("SENTINEL DEBUG tilt-trigger 500 tilt-period 600000")
+		s.Await("TILT mode", func() bool {
+			s.Process.Pause()
+			time.Sleep(time.Second)
+			s.Process.Resume()
+			return s.Shows("INFO", "sentinel_tilt:1")
+		})
+	})
+}
+
+func testCluster(r *rig) {
+	c := harness.StartCluster(r, 3, r.scraped(), r.scraped(), r.scraped(), r.scraped(), r.scraped(), r.scraped())
+	n := c.Nodes[0]
+	r.checkHealthy(n)
+
+	r.fires("SigrunClusterShardWithoutReplica", c.Nodes[2], c.Replica(2).Kill)
+	n.Run("CONFIG SET cluster-require-full-coverage no cluster-node-timeout 3000")
+	r.fires("SigrunClusterSlotsUnserved", n, c.Nodes[2].Kill)
+	r.fires("SigrunClusterDown", n, c.Nodes[1].Kill)
+}
+
+func testQuorum(r *rig) {
+	g := harness.StartGroup(r, r.scraped(), r.scraped(), r.scraped())
+	r.checkHealthy(g.Leader().Node)
+
+	r.firesUnder("SigrunQuorumFrequentElections", g.Members[0].Node, func() {
+		old := g.Leader()
+		term := old.Info("quorum")["quorum_term"]
+		if r.prometheus.has("min(sigrun_quorum_term) == " + term) {
+			old.Await("a handover", func() bool {
+				old.Ask("FAILOVER")
+				return old.Info("quorum")["quorum_term"] != term
+			})
+			g.Settle()
+		}
+	})
+
+	leader, followers := g.Leader(), g.Followers()
+	survivor := followers[0]
+	r.fires("SigrunQuorumDegraded", leader.Node, followers[1].Kill)
+	r.firesUnder("SigrunQuorumSlowCommits", leader.Node, func() {
+		survivor.Process.Pause()
+		leader.Dial().Send("INCR", "n")
+		time.Sleep(time.Second)
+		survivor.Process.Resume()
+	})
+	r.fires("SigrunQuorumNoLeader", survivor.Node, leader.Kill)
+	r.fires("SigrunQuorumProblem", survivor.Node, func() {
+		folder := filepath.Join(survivor.Dir, "quorum")
+		testkit.NoError(r, os.Rename(folder, folder+".moved"))
+	})
+}
