@@ -1,5 +1,9 @@
 # The names follow those of valkey-helm. A value that this chart does not know is an error.
 
+global:
+  imageRegistry: "" # overrides image.registry
+  imagePullSecrets: []
+
 image:
   registry: ""
   repository: sigrun
@@ -23,19 +27,28 @@ valkeyLogLevel: notice
 env: {} # name: value
 
 # The service always leads to the primary.
-service:
+service: &service
   type: ClusterIP
   port: 6379
   annotations: {}
+  nodePort: 0 # any
+  clusterIP: ""
+  appProtocol: ""
+  loadBalancerClass: ""
+  loadBalancerSourceRanges: []
 
 # A volume for the primary, with the append-only file on. Without it, the data goes with the pod.
-# Uninstalling keeps the volume.
 dataStorage:
   enabled: false
   requestedSize: 8Gi
   className: ""
   accessModes: [ReadWriteOnce]
   persistentVolumeClaimName: "" # use this claim instead of a new one
+  keepPvc: true # with false, uninstalling deletes the new claims and their data
+  subPath: ""
+  # Of the new claims. Kubernetes refuses to change them in an upgrade.
+  labels: {}
+  annotations: {}
 
 # Without auth, every pod that can reach the service can read and delete all data.
 # Passwords reach the server as files, never as variables or arguments.
@@ -60,19 +73,23 @@ tls:
   requireClientCertificate: false
 
 # Read-only copies, behind the service NAME-read. They need dataStorage. There is no failover:
-# Kubernetes restarts the primary with its volume.
+# Kubernetes restarts the primary with its volume, and they serve reads meanwhile.
 replica:
   enabled: false
   replicas: 2
   replicationUser: default
   minReplicasToWrite: 0
   minReplicasMaxLag: 10
+  service:
+    <<: *service
+    enabled: true
+  persistentVolumeClaimRetentionPolicy: {} # of the replicas' StatefulSet
   persistence:
     size: "" # no volume
     storageClass: ""
     accessModes: [ReadWriteOnce]
 
-# A quorum group in place of the primary: it fails over by itself, and loses no acknowledged write.
+# High availability: a quorum group in place of the primary. It fails over, and loses no acknowledged write.
 # It needs dataStorage, and does not go with replica. The service leads to the leader through any pod.
 quorum:
   enabled: false
@@ -87,15 +104,57 @@ quorum:
   # affinity.podAntiAffinity replaces both.
   spread: required
 
+# A CronJob that runs "sigrun backup" through the service; see docs/guides/backup.md.
+backup:
+  enabled: false
+  schedule: "0 3 * * *"
+  keep: 7 # 0 keeps all
+  # The backups go either to a claim that you have made, or to S3.
+  persistentVolumeClaimName: ""
+  s3:
+    url: "" # s3://bucket/prefix
+    endpoint: "" # Amazon's
+    # A Secret with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and perhaps AWS_REGION.
+    # Without one, the service account needs a role.
+    existingSecret: ""
+  user: default # with auth; it needs +ping +info +replconf +psync
+  host: "" # the service's short name; with tls, set one that the certificate has
+  extraArgs: []
+  resources:
+    requests: {cpu: 100m, memory: 128Mi}
+
 # Each pod serves /metrics and the probes on this port, without a password.
-# "enabled" adds a service for it.
+# "enabled" is the switch for the objects below.
 metrics:
   enabled: false
   port: 9121
-  serviceMonitor:
+  service: {enabled: true, annotations: {}, extraLabels: {}}
+  # For Prometheus's operator. Choose one of the two.
+  serviceMonitor: &monitor
     enabled: false
     interval: 30s
+    scrapeTimeout: ""
     extraLabels: {}
+    additionalLabels: {} # the same as extraLabels
+    annotations: {}
+    honorLabels: false
+    relabelings: []
+    metricRelabelings: []
+    podTargetLabels: []
+  podMonitor: *monitor
+  # The alerts of monitoring/alerts.yaml, for this release.
+  prometheusRule:
+    enabled: false
+    extraLabels: {}
+    extraAnnotations: {}
+    disabled: [] # names of alerts
+    rules: [] # more rules; they are templates
+    selector: "" # such as job="cache", if you scrape the pods yourself or relabel their job
+  # A ConfigMap for Grafana's sidecar. One dashboard shows all releases, so turn it on in only one.
+  dashboard:
+    enabled: false
+    labels: {grafana_dashboard: "1"}
+    annotations: {}
 
 # A server that is loading is alive but not ready, so large data sets need no longer limits.
 # A customProbe replaces the whole probe.
@@ -113,6 +172,8 @@ terminationGracePeriodSeconds: 120
 podDisruptionBudget:
   enabled: false
   maxUnavailable: 1
+  minAvailable: null # replaces maxUnavailable
+  unhealthyPodEvictionPolicy: ""
 networkPolicy: {} # the lists "ingress" and "egress" of a NetworkPolicy
 
 serviceAccount:
@@ -131,13 +192,14 @@ securityContext:
   allowPrivilegeEscalation: false
   capabilities: {drop: [ALL]}
 
+workloadAnnotations: {}
 podAnnotations: {}
 podLabels: {}
 priorityClassName: ""
 runtimeClassName: ""
 nodeSelector: {}
 tolerations: []
-affinity: {}
+affinity: {} # without a podAntiAffinity, the pods prefer different nodes and zones
 topologySpreadConstraints: []
 extraInitContainers: []
 extraContainers: []

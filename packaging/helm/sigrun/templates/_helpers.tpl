@@ -32,6 +32,30 @@ metadata:
   labels: {{- include "sigrun.labels" $root | nindent 4 }}
 {{- end }}
 
+{{/* The fields of a map that are not empty, as YAML. Each begins a new line. */}}
+{{- define "sigrun.given" -}}
+{{- range $field, $value := . }}
+{{- if $value }}
+{{ $field }}: {{ toJson $value }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- define "sigrun.image" -}}
+{{- $image := .Values.image }}
+{{- $registry := .Values.global.imageRegistry | default $image.registry }}
+{{- list $registry $image.repository | compact | join "/" }}:{{ $image.tag | default .Chart.AppVersion }}
+{{- end }}
+
+{{/* A pod's imagePullSecrets as JSON. Parent charts give them as names or as objects. */}}
+{{- define "sigrun.pullSecrets" -}}
+{{- $secrets := list }}
+{{- range concat (.Values.global.imagePullSecrets | default list) (.Values.imagePullSecrets | default list) }}
+{{- $secrets = append $secrets (kindIs "string" . | ternary (dict "name" .) .) }}
+{{- end }}
+{{- uniq $secrets | toJson }}
+{{- end }}
+
 {{- define "sigrun.serviceAccount" -}}
 {{ .Values.serviceAccount.name | default (.Values.serviceAccount.create | ternary (include "sigrun.fullname" .) "default") }}
 {{- end }}
@@ -49,16 +73,16 @@ metadata:
 {{- end }}
 {{- end }}
 
-{{/* The pods' affinity as JSON. A group's members avoid each other, unless the values have their own podAntiAffinity. */}}
+{{/* The pods' affinity as JSON. They avoid each other, unless the values have their own podAntiAffinity. */}}
 {{- define "sigrun.affinity" -}}
 {{- $affinity := deepCopy .Values.affinity }}
-{{- if and .Values.quorum.enabled (not (hasKey $affinity "podAntiAffinity")) }}
+{{- if not (hasKey $affinity "podAntiAffinity") }}
 {{- $members := dict "matchLabels" (include "sigrun.selector" . | fromYaml) }}
 {{- $node := dict "labelSelector" $members "topologyKey" "kubernetes.io/hostname" }}
 {{- $zone := dict "labelSelector" $members "topologyKey" "topology.kubernetes.io/zone" }}
 {{- $preferred := list (dict "weight" 50 "podAffinityTerm" $zone) }}
 {{- $apart := dict }}
-{{- if eq .Values.quorum.spread "required" }}
+{{- if and .Values.quorum.enabled (eq .Values.quorum.spread "required") }}
 {{- $_ := set $apart "requiredDuringSchedulingIgnoredDuringExecution" (list $node) }}
 {{- else }}
 {{- $preferred = append $preferred (dict "weight" 100 "podAffinityTerm" $node) }}

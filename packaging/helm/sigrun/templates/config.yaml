@@ -1,3 +1,5 @@
+{{- /* Without /readyz, only refusing stale reads keeps a new replica from answering that no key exists. */ -}}
+{{- $hasReadiness := and .Values.readinessProbe.enabled (empty .Values.readinessProbe.customProbe) -}}
 apiVersion: v1
 kind: ConfigMap
 {{ include "sigrun.metadata" (list . "") }}
@@ -39,8 +41,8 @@ data:
     include /config/sigrun.conf
   replica.conf: |
     replicaof {{ include "sigrun.fullname" . }}-0.{{ include "sigrun.fullname" . }}-headless 6379
-    # Until its first sync, a replica would answer that no key exists.
-    replica-serve-stale-data no
+    # Until its first sync it is not ready, so its service sends it no reads.
+    replica-serve-stale-data {{ $hasReadiness | ternary "yes" "no" }}
     {{- if .Values.auth.enabled }}
     primaryuser {{ .Values.replica.replicationUser }}
     {{- end }}

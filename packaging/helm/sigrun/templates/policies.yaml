@@ -13,7 +13,14 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 {{ include "sigrun.metadata" (list . "") }}
 spec:
-  maxUnavailable: {{ .Values.podDisruptionBudget.maxUnavailable }}
+  {{- with .Values.podDisruptionBudget }}
+  {{- if kindIs "invalid" .minAvailable }}
+  maxUnavailable: {{ .maxUnavailable }}
+  {{- else }}
+  minAvailable: {{ .minAvailable }}
+  {{- end }}
+  {{- include "sigrun.given" (pick . "unhealthyPodEvictionPolicy") | indent 2 }}
+  {{- end }}
   selector:
     matchLabels: {{- include "sigrun.selector" . | nindent 6 }}
 {{- end }}

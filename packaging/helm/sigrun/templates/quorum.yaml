@@ -11,6 +11,8 @@
 {{- fail "quorum.enabled does not go with dataStorage.persistentVolumeClaimName: each member needs its own volume" }}
 {{- else if ne (toString $v.podDisruptionBudget.maxUnavailable) "1" }}
 {{- fail "quorum.enabled needs podDisruptionBudget.maxUnavailable 1, so that a majority stays" }}
+{{- else if not (kindIs "invalid" $v.podDisruptionBudget.minAvailable) }}
+{{- fail "quorum.enabled does not go with podDisruptionBudget.minAvailable: one member may go at a time" }}
 {{- else if not $v.readinessProbe.enabled }}
 {{- fail "quorum.enabled needs readinessProbe.enabled, or a rolling update would not wait for each member" }}
 {{- else if has (int $v.quorum.localPort) (list 6379 16379 (int $v.metrics.port)) }}

@@ -4,14 +4,17 @@
 {{- $primary := dict "role" "primary" "suffix" "" "count" ($v.quorum.enabled | ternary $v.quorum.members 1) }}
 {{- if $v.dataStorage.enabled }}
 {{- $primary = merge $primary (dict "claim" $v.dataStorage.persistentVolumeClaimName "size" $v.dataStorage.requestedSize
-      "storageClass" $v.dataStorage.className "accessModes" $v.dataStorage.accessModes) }}
+      "storageClass" $v.dataStorage.className "accessModes" $v.dataStorage.accessModes "subPath" $v.dataStorage.subPath
+      "labels" $v.dataStorage.labels "annotations" $v.dataStorage.annotations
+      "retention" (dict "whenDeleted" ($v.dataStorage.keepPvc | ternary "Retain" "Delete"))) }}
 {{- $_ := required "dataStorage needs requestedSize or persistentVolumeClaimName" (or $primary.claim $primary.size) }}
 {{- else if and (not $v.quorum.enabled) (or $v.replica.enabled $v.dataStorage.persistentVolumeClaimName) }}
 {{- fail "set dataStorage.enabled, or the primary comes back empty after a restart" }}
 {{- end }}
 {{- $sets := list $primary }}
 {{- if $v.replica.enabled }}
-{{- $sets = append $sets (merge (dict "role" "replica" "suffix" "-replica" "count" $v.replica.replicas) $v.replica.persistence) }}
+{{- $sets = append $sets (merge (dict "role" "replica" "suffix" "-replica" "count" $v.replica.replicas
+      "retention" $v.replica.persistentVolumeClaimRetentionPolicy) $v.replica.persistence) }}
 {{- end }}
 
 {{- $secrets := dict }}
@@ -41,6 +44,7 @@
 apiVersion: apps/v1
 kind: StatefulSet
 {{ include "sigrun.metadata" (list $ .suffix) }}
+  annotations: {{ toJson $v.workloadAnnotations }}
 spec:
   replicas: {{ .count }}
   serviceName: {{ $name }}-headless
@@ -67,21 +71,14 @@ spec:
       {{ $field }}: {{ toJson . }}
       {{- end }}
       {{- end }}
-      {{- with include "sigrun.affinity" $ | fromJson }}
-      affinity: {{ toJson . }}
-      {{- end }}
-      {{- with $v.imagePullSecrets }}
-      imagePullSecrets:
-        {{- range . }}
-        - name: {{ . }}
-        {{- end }}
-      {{- end }}
+      affinity: {{ include "sigrun.affinity" $ }}
+      imagePullSecrets: {{ include "sigrun.pullSecrets" $ }}
       {{- with $v.extraInitContainers }}
       initContainers: {{ toJson . }}
       {{- end }}
       containers:
         - name: sigrun
-          image: {{ list $v.image.registry $v.image.repository | compact | join "/" }}:{{ $v.image.tag | default $.Chart.AppVersion }}
+          image: {{ include "sigrun.image" $ }}
           imagePullPolicy: {{ $v.image.pullPolicy }}
           args: [/config/{{ .role }}.conf]
           {{- with $env }}
@@ -114,7 +111,7 @@ spec:
           resources: {{ toJson $v.resources }}
           securityContext: {{ toJson $v.securityContext }}
           volumeMounts:
-            - {name: data, mountPath: /data}
+            - {name: data, mountPath: /data{{ with .subPath }}, subPath: {{ quote . }}{{ end }}}
             - {name: config, mountPath: /config, readOnly: true}
             {{- if $v.quorum.enabled }}
             - {name: members, mountPath: /members, readOnly: true}
@@ -138,8 +135,13 @@ spec:
   {{- else if not .size }}
         - {name: data, emptyDir: {}}
   {{- else }}
+  {{- with .retention }}
+  persistentVolumeClaimRetentionPolicy: {{ toJson . }}
+  {{- end }}
   volumeClaimTemplates:
-    - metadata: {name: data}
+    - metadata:
+        name: data
+        {{- include "sigrun.given" (pick . "labels" "annotations") | indent 8 }}
       spec:
         accessModes: {{ toJson .accessModes }}
         resources: {requests: {storage: {{ .size }}}}

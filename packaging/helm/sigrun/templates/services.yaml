@@ -1,16 +1,24 @@
 {{- $roles := dict "primary" "" }}
-{{- if .Values.replica.enabled }}{{ $_ := set $roles "replica" "-read" }}{{ end }}
+{{- if and .Values.replica.enabled .Values.replica.service.enabled }}{{ $_ := set $roles "replica" "-read" }}{{ end }}
 {{- range $role, $suffix := $roles }}
+{{- $service := eq $role "primary" | ternary $.Values.service $.Values.replica.service }}
 apiVersion: v1
 kind: Service
 {{ include "sigrun.metadata" (list $ $suffix) }}
-  annotations: {{ toJson $.Values.service.annotations }}
+  annotations: {{ toJson $service.annotations }}
 spec:
-  type: {{ $.Values.service.type }}
+  type: {{ $service.type }}
+  {{- include "sigrun.given" (pick $service "clusterIP" "loadBalancerClass" "loadBalancerSourceRanges") | indent 2 }}
   selector: {{- include "sigrun.selector" $ | nindent 4 }}
     app.kubernetes.io/component: {{ $role }}
   ports:
-    - {name: tcp, port: {{ $.Values.service.port }}, targetPort: tcp}
+    - name: tcp
+      port: {{ $service.port }}
+      targetPort: tcp
+      {{- include "sigrun.given" (pick $service "appProtocol") | indent 6 }}
+      {{- if and $service.nodePort (ne $service.type "ClusterIP") }}
+      nodePort: {{ $service.nodePort }}
+      {{- end }}
 ---
 {{- end }}
 apiVersion: v1
@@ -28,25 +36,3 @@ spec:
     - {name: local, port: {{ . }}}
     {{- end }}
     {{- end }}
-{{- if .Values.metrics.enabled }}
----
-apiVersion: v1
-kind: Service
-{{ include "sigrun.metadata" (list . "-metrics") }}
-spec:
-  selector: {{- include "sigrun.selector" . | nindent 4 }}
-  ports:
-    - {name: metrics, port: {{ .Values.metrics.port }}}
-{{- if .Values.metrics.serviceMonitor.enabled }}
----
-apiVersion: monitoring.coreos.com/v1
-kind: ServiceMonitor
-{{ include "sigrun.metadata" (list . "") }}
-    {{- with .Values.metrics.serviceMonitor.extraLabels }}{{ toYaml . | nindent 4 }}{{ end }}
-spec:
-  selector:
-    matchLabels: {{- include "sigrun.selector" . | nindent 6 }}
-  endpoints:
-    - {port: metrics, interval: {{ .Values.metrics.serviceMonitor.interval }}}
-{{- end }}
-{{- end }}
