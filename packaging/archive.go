@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"compress/gzip"
 	"io"
+	"os"
 	"strings"
 )
 
@@ -33,6 +34,13 @@ func (b *build) programIn(dir string) []entry {
 func (b *build) writeTarball(w io.Writer) error {
 	top, zipped := b.name()+"/", gzip.NewWriter(w)
 	entries := []entry{{name: top, mode: 0o755}, {name: top + "LICENSES", mode: 0o644, content: b.licenses}}
+	for _, name := range []string{"alerts.yaml", "dashboard.json"} {
+		content, err := os.ReadFile("helm/sigrun/monitoring/" + name)
+		if err != nil {
+			return err
+		}
+		entries = append(entries, entry{name: top + name, mode: 0o644, content: content})
+	}
 	return cmp.Or(b.writeTar(zipped, append(entries, b.programIn(top+"bin/")...)), zipped.Close())
 }
 

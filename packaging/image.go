@@ -23,6 +23,15 @@ import (
 // imageUser is that of the official images, so that their volumes stay readable.
 const imageUser = 999
 
+const licensesLabel = "org.opencontainers.image.licenses"
+
+// imageSpec is what the images differ in.
+type imageSpec struct {
+	tag    string
+	config *v1.ConfigFile
+	base   [][]byte // the layers below Sigrun's, as tar files
+}
+
 func (b *build) imageConfig() *v1.ConfigFile {
 	return &v1.ConfigFile{
 		OS: b.os, Architecture: b.arch, Created: v1.Time{Time: b.date}, RootFS: v1.RootFS{Type: "layers"},
@@ -43,7 +52,7 @@ func (b *build) imageConfig() *v1.ConfigFile {
 				"org.opencontainers.image.title":       "Sigrun",
 				"org.opencontainers.image.description": summary,
 				"org.opencontainers.image.version":     b.version,
-				"org.opencontainers.image.licenses":    "BSD-3-Clause",
+				licensesLabel:                          "BSD-3-Clause",
 			},
 		},
 	}
@@ -65,36 +74,54 @@ func (b *build) imageFiles() []entry {
 	}, b.programIn("usr/local/bin/")...)
 }
 
-func (b *build) image() (v1.Image, error) {
-	var files bytes.Buffer
-	zipped := gzip.NewWriter(&files)
-	if err := cmp.Or(b.writeTar(zipped, b.imageFiles()), zipped.Close()); err != nil {
+func (b *build) image(spec imageSpec) (v1.Image, error) {
+	var own bytes.Buffer
+	if err := b.writeTar(&own, b.imageFiles()); err != nil {
 		return nil, err
 	}
-	open := func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(files.Bytes())), nil }
-	layer, err := tarball.LayerFromOpener(open, tarball.WithMediaType(types.OCILayer))
+	var layers []mutate.Addendum
+	for _, files := range append(spec.base, own.Bytes()) {
+		layer, err := layerOf(files)
+		if err != nil {
+			return nil, err
+		}
+		layers = append(layers, mutate.Addendum{Layer: layer, History: v1.History{Created: v1.Time{Time: b.date}}})
+	}
+	image := mutate.ConfigMediaType(mutate.MediaType(empty.Image, types.OCIManifestSchema1), types.OCIConfigJSON)
+	image, err := mutate.ConfigFile(image, spec.config)
 	if err != nil {
 		return nil, err
 	}
-	base := mutate.ConfigMediaType(mutate.MediaType(empty.Image, types.OCIManifestSchema1), types.OCIConfigJSON)
-	if base, err = mutate.ConfigFile(base, b.imageConfig()); err != nil {
-		return nil, err
-	}
-	return mutate.Append(base, mutate.Addendum{Layer: layer, History: v1.History{Created: v1.Time{Time: b.date}}})
+	return mutate.Append(image, layers...)
 }
 
-// writeImage writes an OCI image layout as a tar file. It adds the manifest.json that Docker's
-// classic image store looks for.
+func layerOf(tarFile []byte) (v1.Layer, error) {
+	var blob bytes.Buffer
+	zipped := gzip.NewWriter(&blob)
+	_, err := zipped.Write(tarFile)
+	if err := cmp.Or(err, zipped.Close()); err != nil {
+		return nil, err
+	}
+	open := func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(blob.Bytes())), nil }
+	return tarball.LayerFromOpener(open, tarball.WithMediaType(types.OCILayer))
+}
+
 func (b *build) writeImage(w io.Writer) error {
-	image, err := b.image()
+	return b.writeImageOf(w, imageSpec{tag: b.version, config: b.imageConfig()})
+}
+
+// writeImageOf writes an OCI image layout as a tar file. It adds the manifest.json that Docker's
+// classic image store looks for.
+func (b *build) writeImageOf(w io.Writer, spec imageSpec) error {
+	image, err := b.image(spec)
 	if err != nil {
 		return err
 	}
-	tag, dir := "sigrun:"+b.version, filepath.Join(b.dir, "image")
+	tag, dir := "sigrun:"+spec.tag, filepath.Join(b.dir, "image-"+spec.tag)
 	index := mutate.AppendManifests(empty.Index, mutate.IndexAddendum{Add: image, Descriptor: v1.Descriptor{
 		Platform: &v1.Platform{OS: b.os, Architecture: b.arch},
 		Annotations: map[string]string{
-			"org.opencontainers.image.ref.name": b.version,
+			"org.opencontainers.image.ref.name": spec.tag,
 			"io.containerd.image.name":          "docker.io/library/" + tag,
 		},
 	}})
@@ -118,9 +145,13 @@ func dockerManifest(image v1.Image, tag string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	var layers []string
+	for _, layer := range m.Layers {
+		layers = append(layers, blobs+layer.Digest.Hex)
+	}
 	return json.Marshal(tarball.Manifest{{
 		Config:   blobs + m.Config.Digest.Hex,
-		Layers:   []string{blobs + m.Layers[0].Digest.Hex},
+		Layers:   layers,
 		RepoTags: []string{tag},
 	}})
 }

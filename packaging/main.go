@@ -1,6 +1,7 @@
 // Command packaging builds what users install: archives, Debian and RPM packages, container
 // images, bills of materials and checksums. It needs neither root nor a container engine. The same
-// commit and the same Go release give the same bytes.
+// commit and the same Go release give the same bytes. The image with a shell also depends on the
+// versions of Debian's packages.
 //
 // It is a module of its own, so that programs that embed Sigrun do not inherit its dependencies.
 // Run it from its folder, or through `make packages`.
@@ -34,6 +35,7 @@ type release struct {
 	version string
 	date    time.Time // of every file
 	out     string
+	shell   bool // also build the image with a shell
 	sums    bytes.Buffer
 }
 
@@ -57,6 +59,7 @@ func main() {
 	var r release
 	flag.StringVar(&r.out, "out", "../dist", "the `folder` for the results")
 	flag.StringVar(&r.version, "version", "", "the version of the packages (default: that of the source)")
+	flag.BoolVar(&r.shell, "shell", false, "also build the image with a shell, which needs mmdebstrap")
 	flag.Parse()
 	targets := flag.Args()
 	if len(targets) == 0 {
@@ -130,7 +133,12 @@ func (b *build) artifacts() ([]artifact, error) {
 		return list, nil
 	}
 	packages, err := b.systemPackages()
-	return append(append(list, packages...), artifact{b.name() + ".oci.tar", b.writeImage}), err
+	list = append(append(list, packages...), artifact{b.name() + ".oci.tar", b.writeImage})
+	if err != nil || !b.shell {
+		return list, err
+	}
+	withShell, err := b.shellArtifacts()
+	return append(list, withShell...), err
 }
 
 func (b *build) compile() (err error) {

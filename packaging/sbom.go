@@ -14,8 +14,10 @@ import (
 )
 
 // writeSBOM writes a CycloneDX bill of materials. It lists what the linker put into the program.
-func (b *build) writeSBOM(w io.Writer) error {
-	var components []cdx.Component
+func (b *build) writeSBOM(w io.Writer) error { return b.writeSBOMWith(w, nil) }
+
+// writeSBOMWith also lists components that come with the program.
+func (b *build) writeSBOMWith(w io.Writer, components []cdx.Component) error {
 	var refs []string
 	add := func(path, version string) {
 		url := "pkg:golang/" + path + "@" + version

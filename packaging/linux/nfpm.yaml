@@ -15,6 +15,8 @@ contents:
   - {src: "${BUILD}/sigrun", dst: /usr/bin/sigrun, expand: true, file_info: &program {mode: 0755}}
   - {src: "${BUILD}/LICENSES", dst: /usr/share/doc/sigrun/copyright, expand: true, file_info: &public {mode: 0644}}
   - {src: linux/quorum.conf, dst: /usr/share/sigrun/, file_info: *public}
+  - {src: helm/sigrun/monitoring/alerts.yaml, dst: /usr/share/sigrun/, file_info: *public}
+  - {src: helm/sigrun/monitoring/dashboard.json, dst: /usr/share/sigrun/, file_info: *public}
   - {src: linux/sigrun-takeover, dst: /usr/sbin/sigrun-takeover, file_info: *program}
   - {src: linux/alternatives, dst: /usr/libexec/sigrun/alternatives, file_info: *program}
 
@@ -31,12 +33,20 @@ contents:
   - {dst: /var/lib/sigrun, type: dir, file_info: *folder}
   - {dst: /var/log/sigrun, type: dir, file_info: {owner: sigrun, group: adm, mode: 02750}}
 
+  # The options of the backups may hold credentials, and only systemd has to read them.
+  - {src: linux/backup.env, dst: /etc/default/sigrun-backup, type: config|noreplace, file_info: {mode: 0600}}
+  - {src: linux/sigrun-backup.service, dst: /usr/lib/systemd/system/, file_info: *public}
+  - {src: linux/sigrun-backup.timer, dst: /usr/lib/systemd/system/, file_info: *public}
+  - {src: linux/10-sandbox.conf, dst: /usr/lib/systemd/system/sigrun-backup.service.d/, file_info: *public}
+  - {dst: /var/backups/sigrun, type: dir, file_info: *folder}
+
   # RPM removes only the folders that are listed.
   - {dst: /usr/share/doc/sigrun, type: dir, file_info: *program}
   - {dst: /usr/share/sigrun, type: dir, file_info: *program}
   - {dst: /usr/libexec/sigrun, type: dir, file_info: *program}
   - {dst: /usr/lib/systemd/system/sigrun-server.service.d, type: dir, file_info: *program}
   - {dst: /usr/lib/systemd/system/sigrun-sentinel.service.d, type: dir, file_info: *program}
+  - {dst: /usr/lib/systemd/system/sigrun-backup.service.d, type: dir, file_info: *program}
 
 recommends: [logrotate]
 deb:

@@ -35,7 +35,7 @@ func TestChartIsValid(t *testing.T) {
 	output(t,
 		exec.Command(helm, "lint", "--strict", chart, "--set=metrics.enabled=true,metrics.serviceMonitor.enabled=true"))
 	for _, values := range []string{
-		chart + "/values.yaml", "testdata/replicated.yaml", "testdata/existing.yaml", quorumValues,
+		chart + "/values.yaml", "testdata/replicated.yaml", "testdata/existing.yaml", quorumValues, commonValues,
 	} {
 		output(t, validation(t, output(t, render("-f", values))))
 	}
@@ -51,6 +51,7 @@ func TestChartIsValid(t *testing.T) {
 
 func TestChartRefusesUnsafeValues(t *testing.T) {
 	const group = "quorum.enabled=true,dataStorage.enabled=true,"
+	const rules = "metrics.enabled=true,metrics.prometheusRule.enabled=true,"
 	for values, want := range map[string]string{
 		"auth.enabled=true":             "open to all",
 		"auth.enable=true":              "'enable'",
@@ -69,6 +70,11 @@ func TestChartRefusesUnsafeValues(t *testing.T) {
 		group + "dataStorage.persistentVolumeClaimName=old": "its own volume",
 		group + "podDisruptionBudget.maxUnavailable=2":      "a majority stays",
 		group + "readinessProbe.enabled=false":              "rolling update",
+		group + "podDisruptionBudget.minAvailable=1":        "one member may go",
+
+		rules + "metrics.podMonitor.enabled=false":                                    "to find its servers",
+		rules + "metrics.podMonitor.enabled=true,metrics.serviceMonitor.enabled=true": "count twice",
+		rules + "metrics.podMonitor.enabled=true,metrics.prometheusRule.disabled={X}": "unknown alerts: [X]",
 	} {
 		if out, err := render("--set", values).CombinedOutput(); err == nil || !strings.Contains(string(out), want) {
 			t.Errorf("%s: want an error with %q, got:\n%s", values, want, out)
@@ -82,7 +88,12 @@ type object struct {
 	Metadata   struct{ Name string }
 	Data       files
 	StringData files `yaml:"stringData"`
-	Spec       struct{ Template struct{ Spec pod } }
+	Spec       struct {
+		Template struct{ Spec pod }
+		Job      struct {
+			Spec struct{ Template struct{ Spec pod } }
+		} `yaml:"jobTemplate"`
+	}
 }
 
 type files map[string]string
@@ -175,6 +186,8 @@ func podsOf(t *testing.T, sources map[string]files, helmArgs ...string) map[stri
 			continue
 		case "ConfigMap":
 			sources[o.Metadata.Name] = o.Data
+		case "CronJob":
+			pods[o.Metadata.Name] = o.Spec.Job.Spec.Template.Spec
 		case "StatefulSet":
 			pods[o.Metadata.Name] = o.Spec.Template.Spec
 		}
@@ -188,7 +201,8 @@ func podsOf(t *testing.T, sources map[string]files, helmArgs ...string) map[stri
 // existingSecrets returns the Secrets that the values in testdata name.
 func existingSecrets(t *testing.T) map[string]files {
 	key := filepath.Join(t.TempDir(), "key.pem")
-	cert := shell(t, "openssl req -x509 -newkey ed25519 -nodes -subj /CN=sigrun -keyout "+key)
+	cert := shell(t, "openssl req -x509 -newkey ed25519 -nodes -subj /CN=sigrun -keyout "+key+
+		" -addext subjectAltName=DNS:cache-sigrun")
 	return map[string]files{
 		"certificates": {"ca.crt": cert, "server.crt": cert, "server.key": shell(t, "cat "+key)},
 		"passwords":    {"default": password, "users.conf": "user copier off"},
@@ -203,14 +217,24 @@ func TestChartRuns(t *testing.T) {
 			pods := podsOf(t, sources, "-f", "testdata/"+name+".yaml")
 			cli := func(args ...string) []string { return slices.Concat([]string{"sigrun", "cli"}, flags, args) }
 
+			copier := pods["cache-sigrun-replica"]
+			replica := copier.create(t, net, "127.0.0.2", sources)
+			replica.start(copier.Containers[0].Args...)
+			copier.Containers[0].Readiness.await(t, net, "127.0.0.2", "no copy")
+
 			primary := pods["cache-sigrun"].start(t, net, "127.0.0.1", sources)
 			primary.await("NOAUTH", cli("ping")...)
 			primary.await("OK", cli("-a", password, "set", "greeting", "hello")...)
 			primary.await("75%", cli("-a", password, "config", "get", "maxmemory")...)
 			primary.await("copier", cli("-a", password, "acl", "users")...)
 
-			replica := pods["cache-sigrun-replica"].start(t, net, "127.0.0.2", sources)
-			replica.await("hello", cli("-h", "127.0.0.2", "-a", password, "get", "greeting")...)
+			read := cli("-h", "127.0.0.2", "-a", password, "get", "greeting")
+			replica.await("hello", read...)
+
+			output(t, primary.command(cli("-a", password, "shutdown", "now")...))
+			replica.await("master_link_status:down", cli("-h", "127.0.0.2", "-a", password, "info")...)
+			copier.awaitProbes(t, net, "127.0.0.2")
+			replica.await("hello", read...)
 		})
 	}
 }

@@ -47,8 +47,10 @@ type container struct {
 	root string
 }
 
-func newContainer(t *testing.T, net network) *container {
-	image, err := tarball.ImageFromPath(shell(t, "realpath old/*.oci.tar"), nil)
+func newContainer(t *testing.T, net network) *container { return containerOf(t, net, "old/*.oci.tar") }
+
+func containerOf(t *testing.T, net network, pattern string) *container {
+	image, err := tarball.ImageFromPath(shell(t, "realpath "+pattern), nil)
 	check(t, err)
 	config, err := image.ConfigFile()
 	check(t, err)

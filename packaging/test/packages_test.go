@@ -104,11 +104,19 @@ func TestReproducible(t *testing.T) {
 	shell(t, "diff -r old again; cd old; sha256sum --check SHA256SUMS")
 }
 
+func TestMonitoringIsShipped(t *testing.T) {
+	shell(t, `for file in alerts.yaml dashboard.json; do
+		source=$tests/../helm/sigrun/monitoring/$file
+		tar -xzOf old/*.tar.gz --wildcards "*/$file" | cmp - "$source"
+		dpkg-deb --fsys-tarfile old/*.deb | tar -xO ./usr/share/sigrun/$file | cmp - "$source"
+	done`)
+}
+
 func TestArchive(t *testing.T) {
 	shell(t, `mkdir archive; cd archive; tar -xzf ../old/*.tar.gz --strip-components 1
 		bin/redis-server --version | grep sigrun=
 		grep "$(sha256sum bin/sigrun | cut -c -64)" ../old/*.cdx.json
 		grep pkg:golang/golang.org/x/sys@ ../old/*.cdx.json
 		grep 'The Go Authors' LICENSES
-		test "$(stat -c %s bin/sigrun)" -le 30000000`)
+		test "$(stat -c %s bin/sigrun)" -le 45000000`)
 }

@@ -1,0 +1,34 @@
+package test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestChartBacksUp(t *testing.T) {
+	const toVolume = "--set=backup.enabled=true,backup.persistentVolumeClaimName=backups"
+	for _, values := range []string{"testdata/replicated.yaml", "testdata/existing.yaml"} {
+		net, sources := newNetwork(t), existingSecrets(t)
+		pods := podsOf(t, sources, "-f", values, toVolume)
+		pods["cache-sigrun"].start(t, net, "127.0.0.1", sources)
+
+		job := pods["cache-sigrun-backup"]
+		c := job.create(t, net, "127.0.0.2", sources)
+		c.write("/etc/hosts", "127.0.0.1 cache-sigrun\n")
+		output(t, c.command(slices.Concat(c.Entrypoint, job.Containers[0].Args)...))
+		c.await("is good", "sigrun", "backup", "verify", "/data", "--name", "default/cache-sigrun")
+	}
+}
+
+func TestChartsBackupIsValid(t *testing.T) {
+	t.Parallel()
+	const enabled = "--set=backup.enabled=true"
+	const toS3 = "--set=backup.s3.url=s3://bucket,backup.s3.endpoint=http://s3:8333,backup.s3.existingSecret=keys"
+	const only = "--show-only=templates/backup.yaml"
+	output(t, validation(t, output(t, render(only, enabled, toS3, "-f", "testdata/replicated.yaml"))+"\n"+
+		output(t, render(only, enabled, "--set=backup.persistentVolumeClaimName=backups"))))
+	if out, _ := render(enabled).CombinedOutput(); !strings.Contains(string(out), "either s3.url or") {
+		t.Errorf("a backup without a store gives:\n%s", out)
+	}
+}

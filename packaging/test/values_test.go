@@ -1,0 +1,56 @@
+package test
+
+import (
+	"os/exec"
+	"strings"
+	"testing"
+
+	"go.yaml.in/yaml/v3"
+)
+
+const commonValues = "testdata/common.yaml"
+
+func wantCounts(t *testing.T, manifests string, counts map[string]int) {
+	t.Helper()
+	for text, want := range counts {
+		if got := strings.Count(manifests, text); got != want {
+			t.Errorf("the manifests have %q %d times, want %d", text, got, want)
+		}
+	}
+}
+
+func TestChartTakesCommonValues(t *testing.T) {
+	t.Parallel()
+	wantCounts(t, output(t, render("-f", commonValues)), map[string]int{
+		"image: mirror.example.com/sigrun:": 3, `[{"name":"one"},{"name":"two"}]`: 3, `"reload"`: 2,
+		"nodePort: 30379": 1, "appProtocol": 1, "port: 7000": 1, "10.0.0.0/8": 1,
+		`"whenDeleted":"Delete"`: 1, "subPath": 1, `"snapshots"`: 1, "minAvailable: 2": 1, "maxUnavailable": 0,
+		"kubernetes.io/hostname": 2, "requiredDuringScheduling": 0, `"uid": "sigrun"`: 1,
+	})
+	unprobed := render("--set=dataStorage.enabled=true,replica.enabled=true,readinessProbe.enabled=false")
+	wantCounts(t, output(t, unprobed), map[string]int{"serve-stale-data no": 1, `"whenDeleted":"Retain"`: 1})
+}
+
+func TestChartsAlerts(t *testing.T) {
+	t.Parallel()
+	jobs := map[string]string{"podMonitor": "default/cache-sigrun", "serviceMonitor": "cache-sigrun-metrics"}
+	for monitor, job := range jobs {
+		manifests := output(t, render("--show-only=templates/monitoring.yaml",
+			"--set=metrics.enabled=true,metrics."+monitor+".enabled=true",
+			"--set=metrics.prometheusRule.enabled=true,metrics.prometheusRule.disabled={SigrunSlowCommands}"))
+		wantCounts(t, manifests, map[string]int{
+			`expr: up{namespace="default",job="` + job + `"}`: 1, "sigrun.*": 0, "SigrunSlowCommands": 0,
+			"Monitor\n": 1, "- port: metrics": 1,
+		})
+
+		_, document, _ := strings.Cut(manifests, "kind: PrometheusRule")
+		document, _, _ = strings.Cut(document, "\n---")
+		var rule struct{ Spec any }
+		check(t, yaml.Unmarshal([]byte(document), &rule))
+		groups, err := yaml.Marshal(rule.Spec)
+		check(t, err)
+		promtool := exec.Command("promtool", "check", "rules", "/dev/stdin")
+		promtool.Stdin = strings.NewReader(string(groups))
+		output(t, promtool)
+	}
+}
