@@ -170,8 +170,10 @@ func TestFailedMigrations(t *testing.T) {
 		{"Data was flushed", func() { to.Run("FLUSHALL") }},
 		{"Ran out of memory", func() {
 			to.Run("CONFIG SET maxmemory-policy allkeys-random maxmemory 1")
-			from.Run("SET {b}:0 value:0")
-			awaitJob(to, "failed", "")
+			to.Await("a refused write", func() bool { // it takes writes while it still frees the flushed keys
+				from.Run("SET {b}:0 value:0")
+				return to.Shows("CLUSTER GETSLOTMIGRATIONS", "Ran out of memory")
+			})
 			to.Run("CONFIG SET maxmemory 0")
 		}},
 		{"Process restarted", func() { restart("") }},
