@@ -23,17 +23,21 @@ help: ## show this list
 
 # The loop copies the log, and adds a hint once the server is ready. It outlasts Ctrl-C, to show
 # how the server saves and stops.
+# The server sees a pipe here, so the loop gives its log the name that it would have on a terminal.
 run: SHELL := bash
+run: PORT_OPTION = $(if $(filter 6379,$(PORT)),, -p $(PORT))
 run: build ## build, then serve on PORT (6379) with ARGS
 	@exec bin/sigrun server --port $(PORT) $(ARGS) > >(trap '' INT; while IFS= read -r line; do \
+		[[ -t 1 && $$line == *'* Valkey version='* ]] && continue; \
+		[[ -t 1 ]] && line=$${line/ Valkey is / Sigrun is }; \
 		printf '%s\n' "$$line"; \
-		[[ $$line != *'Ready to accept connections tcp'* ]] || printf '\n%s\n\n    %s\n\n' \
+		[[ $$line != *'Ready to accept connections tcp'* ]] || printf '\n%s\n\n    %s\n    %s\n\n' \
 			'Sigrun is serving at localhost:$(PORT) until you press Ctrl-C. Talk to it from another terminal:' \
-			'bin/sigrun cli$(if $(filter 6379,$(PORT)),, -p $(PORT))'; \
+			'bin/sigrun cli$(PORT_OPTION)' 'bin/sigrun console$(PORT_OPTION)    # in the browser'; \
 	done)
 
-packages: ## build packages, images and archives into dist/; TARGETS=linux/amd64 selects some
-	$(GO) run -C packaging . $(TARGETS)
+packages: ## build packages, images and archives into dist/; TARGETS=linux/amd64 selects some, WITH_SHELL=1 adds an image
+	$(GO) run -C packaging . $(if $(WITH_SHELL),-shell) $(TARGETS)
 
 clean: ## remove builds and downloads
 	rm -rf bin dist .cache
@@ -144,14 +148,16 @@ cover: ## report what `make test` covers; PKGS selects tests, and COVER the fold
 # --- the whole suite --------------------------------------------------------------
 
 # These targets also run the tests that need real servers or much time.
-test-unit test-invariants test-portable race compat faults fleets sentinels clusters quorum sim clients readme: \
-	export SIGRUN_TESTS = all
+test-unit compat faults fleets sentinels clusters quorum sim clients readme: export SIGRUN_TESTS = all
+
+# The special builds repeat the tests of `make test`. With TESTS=all, as every night, they repeat those of test-unit.
+test-invariants test-portable race: export SIGRUN_TESTS = $(TESTS)
 
 test-all: needs ## run every test that a change has to pass; `make needs` says what that takes
 	@$(MAKE) --no-print-directory test-unit test-invariants test-portable race test-removal test-packages
 
 needs: ## name all that `make test-all` needs and this machine lacks
-	@test/needs peers race packages
+	@test/needs peers browser monitoring race packages
 
 peers: ## download the Valkey and Redis servers that tests need into .cache/
 	@test/peers/install
@@ -186,7 +192,8 @@ test-portable: peers ## run tests with the net.Conn driver
 RACE_PKGS := . $(addprefix ./test/e2e/,clients replication sentinel) $(addprefix ./internal/, \
 	base/clock sys/thread sys/vfs sys/offheap sys/bigbuf net/netio net/peer \
 	storage/keyspace storage/feed storage/rdb storage/aof config acl notify/pubsub notify/tracking \
-	telemetry/stats telemetry/audit telemetry/metrics persist persist/snapshot \
+	telemetry/stats telemetry/audit telemetry/metrics telemetry/prefixes telemetry/history admin/statscmd \
+	persist persist/snapshot \
 	exec exec/state exec/blocking exec/messages exec/reply exec/scripting sentinel/notifier \
 	quorum/transport quorum/pipe quorum/member module/search/knn server tools/loadgen tools/benchmark testkit)
 # Long tests of file contents and of recall, in which the detector has nothing to find.

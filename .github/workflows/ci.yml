@@ -40,5 +40,5 @@ jobs:
         with:
           go-version: "1.26"
           check-latest: true
-      - run: sudo apt-get update && sudo apt-get install --yes mmdebstrap bubblewrap debian-archive-keyring
-      - run: sudo env "PATH=$PATH" CI=true make test-all
+      - run: sudo apt-get update && sudo apt-get install --yes mmdebstrap bubblewrap debian-archive-keyring prometheus
+      - run: sudo env "PATH=$PATH" CI=true SIGRUN_CHROMIUM=google-chrome make test-all

@@ -16,7 +16,8 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [sim, fuzz, repeat, faults, fleets, clusters, sentinels, quorum, compat, test-invariants RAPID_SEED=0]
+        target: [sim, fuzz, repeat, faults, fleets, clusters, sentinels, quorum, compat,
+          test-invariants TESTS=all RAPID_SEED=0, test-portable TESTS=all, race TESTS=all]
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
