@@ -14,12 +14,12 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// TestReadmeExample runs the README's program with the README's commands in a separate module.
+// TestReadmeExample runs the program of the README's next steps, with their commands, in a separate module.
 func TestReadmeExample(t *testing.T) {
 	testkit.Long(t, "it builds a module of its own")
-	readme, err := os.ReadFile("README.md")
+	readme, err := os.ReadFile("docs/guides/next-steps.md")
 	testkit.NoError(t, err)
-	_, section, _ := strings.Cut(string(readme), "### Inside a Go program")
+	_, section, _ := strings.Cut(string(readme), "## Inside a Go program")
 	block := func(language string) string {
 		_, rest, _ := strings.Cut(section, "```"+language+"\n")
 		text, _, _ := strings.Cut(rest, "```")

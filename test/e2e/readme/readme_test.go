@@ -47,7 +47,9 @@ func TestReadme(t *testing.T) {
 	r.run("git ls-files -z --cached --others --exclude-standard | xargs -0 cp --parents -t "+r.clone, "")
 	text, err := os.ReadFile(filepath.Join(r.clone, "README.md"))
 	testkit.NoError(t, err)
-	for _, match := range part.FindAllStringSubmatch(string(text), -1) {
+	nextSteps, err := os.ReadFile(filepath.Join(r.clone, "docs/guides/next-steps.md"))
+	testkit.NoError(t, err)
+	for _, match := range part.FindAllStringSubmatch(string(text)+string(nextSteps), -1) {
 		switch language, body := match[1], match[2]; {
 		case body == "":
 			r.dir = r.clone
@@ -86,6 +88,8 @@ func (r *reader) enter(command, want string) {
 		r.stopServer = r.serve(command, "bin/sigrun cli")
 	case strings.HasSuffix(command, "quorum up"):
 		r.t.Cleanup(r.serve(command, "The group is ok."))
+	case strings.HasSuffix(command, "console &"):
+		r.t.Cleanup(r.serve(strings.TrimSuffix(command, "&"), "#token="))
 	case strings.HasSuffix(command, "&"):
 		r.t.Cleanup(r.serve(strings.TrimSuffix(command, "&"), "Ready to accept connections"))
 	case !strings.HasPrefix(command, "sudo "):
