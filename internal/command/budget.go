@@ -64,9 +64,10 @@ func budgeted(handler Handler) Handler {
 			return nil
 		}
 		if err != nil && err == m.budget.Err() {
-			c.W.Buf = c.W.Buf[:m.replyStart]
+			m.cutReply(c, m.replyStart)
+		} else {
+			m.cutReply(c, len(c.W.Buf)) // the handler may have taken back a part itself
 		}
-		m.discardCutReply(c)
 		m.tallyReply(c)
 		return err
 	}
@@ -110,7 +111,7 @@ func (m *meter) postponeForEviction(c *Ctx) bool {
 	if need == 0 || await == nil || c.Nested() || c.Tx.Dirty > 0 || !await(c, need) {
 		return false
 	}
-	c.W.Buf = c.W.Buf[:m.replyStart]
+	m.cutReply(c, m.replyStart)
 	c.Outcome.Postponed, c.Outcome.Stall = true, thread.Stall{}
 	return true
 }
@@ -121,8 +122,7 @@ func (m *meter) queueForMemory(c *Ctx, err error) bool {
 	if !m.budget.ShouldWait() || err != budget.ErrMemory {
 		return false
 	}
-	c.W.Buf = c.W.Buf[:m.replyStart]
-	m.discardCutReply(c)
+	m.cutReply(c, m.replyStart)
 	ticket := c.Settings.Memory.Enqueue()
 	c.Outcome.Block = &Block{
 		Ready: ticket.Ready, Job: memoryWait{ticket, c.Resumed}, Ended: ticket.Leave,
@@ -184,12 +184,14 @@ func (m *meter) freeReply(c *Ctx) int {
 	return smallReply
 }
 
-// discardCutReply frees the memory of a long reply that was taken back. The loop knows only of
-// what is left.
-func (m *meter) discardCutReply(c *Ctx) {
+// cutReply shortens the output to n bytes. If it was much longer, cutReply frees the memory behind them, because the
+// loop knows only of what is left. That is more than was charged: the refused element is there too, and the rest of
+// a huge page.
+func (m *meter) cutReply(c *Ctx, n int) {
 	buf := c.W.Buf
-	if end := min(m.charged, cap(buf)); end-len(buf) > bigbuf.Min {
-		bigbuf.Discard(buf[len(buf):end])
+	c.W.Buf = buf[:n]
+	if longest := max(m.charged, len(buf)); longest-n > bigbuf.Min {
+		bigbuf.Discard(buf[n:cap(buf)])
 	}
 }
 

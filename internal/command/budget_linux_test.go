@@ -1,0 +1,31 @@
+package command
+
+import (
+	"bytes"
+	"os"
+	"testing"
+
+	"sigrun/internal/net/resp"
+	"sigrun/internal/sys/budget"
+)
+
+// A page that has gone back to Linux reads as zeros.
+func TestRefusedReplyGivesBackAllItsPages(t *testing.T) {
+	const earlierReply, element = "+OK\r\n", 1 << 20
+	for name, charged := range map[string]int{"at the first element": 0, "at a later one": 3 * element} {
+		pages := bytes.Repeat([]byte("x"), 6*element) // a huge page reaches beyond what was written
+		c := &Ctx{W: &resp.Writer{Buf: append(pages[:0], earlierReply...)}, Spec: &Spec{}, Settings: &Settings{}}
+		err := budgeted(func(c *Ctx) error {
+			c.ChargeReply(charged)
+			c.W.Bulk(bytes.Repeat([]byte("x"), charged+element))
+			c.Budget().Deny()
+			return c.Budget().Err()
+		})(c)
+		if err != budget.ErrMemory || string(c.W.Buf) != earlierReply {
+			t.Errorf("%s: got %v after %.20q", name, err, c.W.Buf)
+		}
+		if left := bytes.Count(pages, []byte("x")); left > 2*os.Getpagesize() {
+			t.Errorf("%s: %d bytes stay resident", name, left)
+		}
+	}
+}
