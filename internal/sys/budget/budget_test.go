@@ -18,9 +18,9 @@ func TestMemory(t *testing.T) {
 		charge          func(*Budget, int) bool
 		granted, denied int
 	}{
-		{"a read in an empty server", Usage{MaxMemory: 100 * mb}, take, 78 * mb, 80 * mb},
-		{"a read in a full cache", Usage{MaxMemory: 100 * mb, Used: 100 * mb}, take, 28 * mb, 30 * mb},
-		{"a write in a full cache", Usage{MaxMemory: 100 * mb, Used: 100 * mb}, keep, 43 * mb, 44 * mb},
+		{"a read in an empty server", Usage{MaxMemory: 100 * mb}, take, 76 * mb, 78 * mb},
+		{"a read in a full cache", Usage{MaxMemory: 100 * mb, Used: 100 * mb}, take, 26 * mb, 28 * mb},
+		{"a write in a full cache", Usage{MaxMemory: 100 * mb, Used: 100 * mb}, keep, 40 * mb, 41 * mb},
 		{"a read far above the limit", Usage{MaxMemory: 100 * mb, Used: 900 * mb}, take, 7 * mb, 8 * mb},
 		{"a write far above the limit", Usage{MaxMemory: 100 * mb, Used: 900 * mb}, keep, 16 << 10, 17 << 10},
 		{
@@ -50,7 +50,7 @@ func TestMemory(t *testing.T) {
 func TestCommandsShareThePool(t *testing.T) {
 	pool := poolOf(Usage{MaxMemory: 100 * mb, Used: 100 * mb})
 	first, second, small := pool.Open(0), pool.Open(0), pool.Open(0)
-	if !first.Take(29*mb) || second.Take(20*mb) || !small.Take(100<<10) {
+	if !first.Take(27*mb) || second.Take(20*mb) || !small.Take(100<<10) {
 		t.Fatalf("got %v, %v and %v", first.Err(), second.Err(), small.Err())
 	}
 	first.Release(20 * mb)
