@@ -12,7 +12,7 @@ export CGO_ENABLED = 0
 .PHONY: build help run packages clean \
 	check fmt vet staticcheck lint cross workflows vuln \
 	test cover test-all needs peers test-unit test-invariants test-portable race test-removal test-packages \
-	compat faults fleets sentinels clusters quorum sim fuzz repeat clients readme bench bench-inputs profile
+	exhaustive compat faults fleets sentinels clusters quorum sim fuzz repeat clients readme bench bench-inputs profile
 
 # -w leaves out what only a debugger needs, a fifth of the file. Stack traces and profiles still work.
 build: ## build bin/sigrun
@@ -89,7 +89,7 @@ vet: ## run go vet, also on code behind build tags
 	$(GO) vet -tags portable $(PORTABLE_PKGS) ./internal/testkit
 
 staticcheck: ## find bugs and dead code that vet misses
-	$(GO) tool staticcheck ./...
+	GOGC=400 GOMEMLIMIT=4GiB $(GO) tool staticcheck ./...
 
 lint: ## check the project's style rules: layers, doors, sizes, comments
 	$(GO_TEST) ./internal/testkit/lint
@@ -148,7 +148,7 @@ cover: ## report what `make test` covers; PKGS selects tests, and COVER the fold
 # --- the whole suite --------------------------------------------------------------
 
 # These targets also run the tests that need real servers or much time.
-test-unit compat faults fleets sentinels clusters quorum sim clients readme: export SIGRUN_TESTS = all
+test-unit exhaustive compat faults fleets sentinels clusters quorum sim clients readme: export SIGRUN_TESTS = all
 
 # The special builds repeat the tests of `make test`. With TESTS=all, as every night, they repeat those of test-unit.
 test-invariants test-portable race: export SIGRUN_TESTS = $(TESTS)
@@ -177,8 +177,11 @@ test-unit: peers ## run all tests once, also those against real servers
 # The long runs of mixed fleets. The builds below leave them to test-unit.
 FLEET_TESTS := TestChains|TestWaitSurvivesFailover|TestKillAtAnyByteOfSync|TestFrozenReplica
 
+# These spend their time outside the data structures, so only TESTS=all repeats them with invariants.
+FEW_INVARIANTS = $(if $(TESTS),,$(addprefix sigrun/internal/,tools/% testkit% quorum/wal sentinel%))
+INVARIANT_PKGS = ./test/e2e/replication $(filter-out $(FEW_INVARIANTS),$(shell $(GO) list ./internal/...))
 test-invariants: peers ## run tests with all invariants checked
-	$(GO_TEST) -timeout 30m -tags invariants -skip '^($(FLEET_TESTS))$$' ./test/e2e/replication ./internal/...
+	@$(GO_TEST) -timeout 30m -tags invariants -skip '^($(FLEET_TESTS))$$' $(INVARIANT_PKGS)
 
 # The net.Conn driver is the only one outside Linux.
 PORTABLE_PKGS := ./test/compat ./test/e2e/replication $(addprefix ./internal/,server exec net/netio tools/loadgen)
@@ -221,7 +224,11 @@ test-packages: ## install and run the packages, the image and the Helm chart; ne
 
 # --- long runs, by hand or nightly ------------------------------------------------
 
-faults fleets sentinels clusters quorum: export SIGRUN_FAULTS = all
+exhaustive faults fleets sentinels clusters quorum: export SIGRUN_FAULTS = all
+
+exhaustive: peers ## run the long forms that have no target of their own
+	@$(call listing_skipped,$(GO_TEST) -timeout 60m . ./bench ./internal/quorum/wal)
+	$(GO_TEST) -timeout 60m -run TestPeerEqualsItself ./test/compat
 
 compat: peers ## compare against Valkey, with new commands in every run; RAPID='-rapid.checks=5000' runs longer
 	SIGRUN_EXPLORE=1 $(GO_TEST) -timeout 60m -v ./test/compat $(RAPID)

@@ -12,11 +12,12 @@ import (
 	"testing"
 
 	"sigrun/internal/testkit"
+	"sigrun/test/harness"
 )
 
 // TestReadmeExample runs the program of the README's next steps, with their commands, in a separate module.
 func TestReadmeExample(t *testing.T) {
-	testkit.Long(t, "it builds a module of its own")
+	harness.OnlyIfExhaustive(t, "it compiles the server again, as a dependency")
 	readme, err := os.ReadFile("docs/guides/next-steps.md")
 	testkit.NoError(t, err)
 	_, section, _ := strings.Cut(string(readme), "## Inside a Go program")

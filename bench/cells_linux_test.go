@@ -85,7 +85,7 @@ var waitingGroups = []string{"cluster", "quorum", "sentinel", "slots"}
 
 // TestEveryCell runs the program: each cell has to come to figures for both servers.
 func TestEveryCell(t *testing.T) {
-	testkit.Long(t, "it runs every benchmark against a real Valkey")
+	harness.OnlyIfExhaustive(t, "it runs every benchmark against a real Valkey")
 	lanes := map[bool][]string{}
 	for _, c := range cells {
 		waits := slices.Contains(waitingGroups, c.group)

@@ -20,6 +20,15 @@ func NotInSample(t testing.TB) {
 	testkit.Long(t, "it is not in the quick sample")
 }
 
+// OnlyIfExhaustive leaves a test to `make exhaustive`. It is for those that take minutes, and check something else than
+// the server.
+func OnlyIfExhaustive(t testing.TB, why string) {
+	t.Helper()
+	if !Exhaustive() {
+		t.Skip("left to `make exhaustive`: " + why)
+	}
+}
+
 // Repeats returns how much to do: quick in `make test`, sample in `make test-all`, and all if the run is Exhaustive.
 func Repeats(quick, sample, all int) int {
 	switch {

@@ -13,6 +13,7 @@ import (
 	"sigrun/internal/base/rng"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
+	"sigrun/test/harness"
 )
 
 // takesSpace reports whether a full disk may refuse op in a way that the log has to survive.
@@ -27,7 +28,7 @@ func takesSpace(op vfs.Op) bool {
 // Each call is repeated, with a disk that fills up one operation later each time, until it succeeds.
 func TestFullDiskAtEveryOperation(t *testing.T) {
 	refused := map[string]int{}
-	for seed := range uint64(testkit.Cases(40, 300)) {
+	for seed := range uint64(harness.Repeats(40, 80, 300)) {
 		mem, chance := vfs.NewMem(), rng.New(seed)
 		room := 0
 		s := newScript(t, seed, options(vfs.NewFaulty(mem, func(op vfs.Op) vfs.Fault {
@@ -166,7 +167,7 @@ func TestRefusedCompactionDoesNotHappenLater(t *testing.T) {
 
 // An error that is neither of the two named ones must reach the caller, and leave a log that opens.
 func TestIOErrorAtEveryOperation(t *testing.T) {
-	for failAt := range testkit.Cases(600, 3000) {
+	for failAt := range harness.Repeats(600, 1000, 3000) {
 		mem, ops := vfs.NewMem(), 0
 		var failed *vfs.Op
 		s := newScript(t, uint64(failAt%3), options(vfs.NewFaulty(mem, func(op vfs.Op) vfs.Fault {
