@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"sigrun/internal/testkit"
 )
@@ -12,6 +13,7 @@ import (
 func startFullCache(t *testing.T, policy string) (*testkit.Server, *testkit.Client) {
 	s := testkit.StartSigrun(t, "--maxmemory", "20mb", "--maxmemory-policy", policy, "--value-compression", "no")
 	c := s.Dial(t)
+	c.Timeout = 2 * time.Minute // for thousands of commands in one EXEC, beside the other tests
 	c.MustDo("EVAL", "for i = 1, 1200 do server.call('SETEX', 'f' .. i, 9999, ARGV[1]) end", "0", repeat("x", 12_000))
 	return s, c
 }
