@@ -313,14 +313,18 @@ func (k *housekeeper) lookForLarge() {
 func (k *housekeeper) evict() {
 	claimed := k.evictor.claims.take()
 	vanished := false
-	for more := true; more; {
-		vanished = k.do(func() { more = k.evictor.slice(k.worker) }) || vanished
+	last := outOfTime
+	for last == outOfTime {
+		vanished = k.do(func() { last = k.evictor.slice(k.worker) }) || vanished
 	}
 	if vanished {
 		k.worker.Engine().Durability.Flush()
 	}
+	if claimed && last == keysHeld {
+		clock.Sleep(thread.Patience) // the write tries again at once, and the slow command needs the CPU more
+	}
 	if claimed {
-		spare := k.evictor.spare()
+		spare := k.evictor.spare(last)
 		// The evicted keys leave gaps that are still resident, and too small for a large value.
 		k.reclaimer.Purge(func() { k.evictor.claims.end(spare) })
 	}

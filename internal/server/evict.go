@@ -13,6 +13,7 @@ import (
 	"sigrun/internal/storage/eviction"
 	"sigrun/internal/sys/bigbuf"
 	"sigrun/internal/sys/logs"
+	"sigrun/internal/sys/thread"
 )
 
 // evictor keeps memory below maxmemory. It evicts before a command runs. If the command runs out of
@@ -180,30 +181,36 @@ func (v *evictor) evictFirst(c *exec.Claim) bool {
 	return true
 }
 
-// spare is how many bytes of new data a command can get. That is not known yet while evicted values
-// are being freed in the background, or while a pause stops eviction. Then it assumes the best.
-func (v *evictor) spare() int64 {
-	if v.s.ks.PendingFrees() > 0 || v.s.engine.State.Any(state.Paused|state.WritesHeld) {
+// spare is how many bytes of new data a command can get, now that eviction has ended as last says. It assumes the
+// best unless eviction has run out of keys for good. Others may have taken the room meanwhile, but can be evicted too.
+func (v *evictor) spare(last outcome) int64 {
+	mayFreeMore := v.s.ks.PendingFrees() > 0 || v.s.engine.State.Any(state.Paused|state.WritesHeld)
+	if last != freedNothing || mayFreeMore {
 		return math.MaxInt64
 	}
 	return v.s.engine.Memory.Usage().Spare()
 }
 
-// slice evicts for as long as a command would and reports whether there is more
-// to do.
-func (v *evictor) slice(w *exec.Worker) (more bool) {
+// slice evicts for as long as a command would. After outOfTime there is more to do.
+func (v *evictor) slice(w *exec.Worker) outcome {
 	limit := v.limit.Load()
 	target := v.claims.goal(limit)
-	if limit == 0 || v.s.engine.State.Any(keepsKeys) || v.ignored() || v.s.host.Meter.Limited() <= target.bytes {
-		return false
+	switch {
+	case limit == 0 || v.s.engine.State.Any(keepsKeys) || v.ignored():
+		return freedNothing
+	case v.s.host.Meter.Limited() <= target.bytes:
+		return freedEnough
+	case v.claims.pending() && v.compressor.Shrink(w.Tx, target.bytes, sliceNanos):
+		return outOfTime
+	case !v.claims.pending() && v.compressor.Relieve(w.Tx, sliceNanos):
+		return freedEnough
 	}
-	if v.claims.pending() && v.compressor.Shrink(w.Tx, target.bytes, sliceNanos) {
-		return true
+	w.Evictor.Stall = thread.Stall{}
+	result := v.free(w, limit, sliceNanos)
+	if result == freedNothing && w.Evictor.Stall.Exists() {
+		return keysHeld
 	}
-	if !v.claims.pending() && v.compressor.Relieve(w.Tx, sliceNanos) {
-		return false
-	}
-	return v.free(w, limit, sliceNanos) == outOfTime
+	return result
 }
 
 // outcome is how an attempt to free memory ended.
@@ -213,6 +220,7 @@ const (
 	freedEnough outcome = iota
 	freedNothing
 	outOfTime
+	keysHeld // no key is left, except perhaps in the shards of a slow command
 )
 
 // keysPerClockRead is how many keys are evicted between two reads of the clock.

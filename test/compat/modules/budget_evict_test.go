@@ -11,7 +11,7 @@ import (
 )
 
 // startEvictingCache starts a server with a maxmemory of 40 MB, and nearly fills it with volatile
-// keys. It takes about 23 MB of new data without evicting first.
+// keys. It takes about 20 MB of new data without evicting first.
 func startEvictingCache(t *testing.T, policy string, args ...string) (*testkit.Server, *testkit.Client) {
 	args = append(args, "--maxmemory", "40mb", "--maxmemory-policy", policy, "--value-compression", "no")
 	s := testkit.StartSigrun(t, args...)
