@@ -39,6 +39,7 @@ type Walk struct {
 	result   atomic.Pointer[Result]
 	ended    atomic.Bool  // it is complete, or the Walker has dropped it
 	asked    atomic.Int64 // when a client last showed interest, in monotonic nanoseconds
+	served   int64        // nanoseconds of work, plus what Join has started it at; Walker.mu guards it
 	scan     *scan        // only the Walker's goroutine uses it; nil once the walk is complete
 }
 

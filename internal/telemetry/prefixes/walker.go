@@ -22,8 +22,8 @@ const (
 	keepComplete = time.Minute
 )
 
-// Walker runs the walks of a server in turns on one goroutine, which gives way to the event loops. So they take at
-// most one core together. That goroutine exists only while a walk is under way.
+// Walker runs the walks of a server on one goroutine, which gives way to the event loops. So they take at most one
+// core, in equal shares. That goroutine exists only while a walk is under way.
 //
 // Set the exported fields before the first use. A Walker is safe for concurrent use.
 type Walker struct {
@@ -37,7 +37,6 @@ type Walker struct {
 
 	mu      sync.Mutex
 	walks   []*Walk
-	turn    int
 	running bool
 	closed  bool
 	stopped sync.WaitGroup
@@ -63,6 +62,9 @@ func (k *Walker) Join(q Query, user string, readable []string, maxAge time.Durat
 	}}
 	w.result.Store(&Result{Taken: now})
 	w.asked.Store(now)
+	if least := k.leastServed(); least != nil { // so that new walks cannot starve old ones
+		w.served = least.served
+	}
 	k.walks = append(k.walks, w)
 	if !k.running {
 		k.running = true
@@ -127,27 +129,43 @@ func (k *Walker) run() {
 	defer k.Keyspace.DropGate(gate)
 	t := k.Keyspace.NewTxn(gate, nil)
 	var pacer thread.Pacer
+	w := k.next(nil, 0)
 	pacer.Run(func() bool {
-		w := k.next()
 		if w != nil {
+			began := clock.Real.Mono()
 			k.step(w, gate, t)
+			w = k.next(w, clock.Real.Mono()-began)
 		}
 		return w != nil
 	})
 }
 
-// next returns the walk whose turn it is. After nil, the goroutine must end.
-func (k *Walker) next() *Walk {
+// next charges the last walk, unless nil, for a step of so many nanoseconds. It returns the walk whose turn it is.
+// After nil, the goroutine must end.
+//
+// Turns go by time, because a costly pattern makes a step thousands of times longer.
+func (k *Walker) next(last *Walk, nanos int64) *Walk {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	for range k.walks {
-		k.turn = (k.turn + 1) % len(k.walks)
-		if w := k.walks[k.turn]; !w.Ended() && !k.closed {
-			return w
+	if last != nil {
+		last.served += nanos
+	}
+	w := k.leastServed()
+	if w == nil || k.closed {
+		k.running = false
+		return nil
+	}
+	return w
+}
+
+// leastServed returns the walk under way that has had the least time, or nil.
+func (k *Walker) leastServed() (least *Walk) {
+	for _, w := range k.walks {
+		if !w.Ended() && (least == nil || w.served < least.served) {
+			least = w
 		}
 	}
-	k.running = false
-	return nil
+	return least
 }
 
 func (k *Walker) step(w *Walk, gate *keyspace.Gate, t *keyspace.Txn) {
