@@ -227,3 +227,24 @@ func TestPruneRemovesOnlyAbandonedFiles(t *testing.T) {
 		}
 	}
 }
+
+// Root leaves such a backup in the store of a service.
+func TestBackupOfAnotherUserStopsNothing(t *testing.T) {
+	for _, denied := range []vfs.OpKind{vfs.OpList, vfs.OpOpen} {
+		disk := vfs.NewMem()
+		take(t, folderIn(disk), 1)
+		foreign := take(t, folderIn(disk), 1)
+		s := folderIn(vfs.NewFaulty(disk, func(op vfs.Op) (f vfs.Fault) {
+			if op.Kind == denied && strings.Contains(op.Path, foreign.ID) {
+				f.Err = vfs.ErrPermission
+			}
+			return f
+		}))
+		newest := take(t, s, 1)
+		prune(t, newest, 1)
+		want(t, good(t, s), newest)
+		if left := ids(good(t, folderIn(disk))); len(left) != 2 || !slices.Contains(left, foreign.ID) {
+			t.Errorf("%v: its owner is left with %v", denied, left)
+		}
+	}
+}

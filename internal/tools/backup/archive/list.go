@@ -21,7 +21,8 @@ type Backup struct {
 	ID string
 	// Manifest has only the Time if its file is missing or unreadable.
 	Manifest
-	// Problem is ErrUnfinished, ErrDamaged, ErrNewer or nil. It goes by the manifest and the sizes of the files.
+	// Problem is ErrUnfinished, ErrDamaged, ErrNewer, ErrDenied or nil. It goes by the manifest and the sizes of the
+	// files.
 	Problem error
 
 	store store.Store
@@ -36,7 +37,7 @@ func List(ctx context.Context, s store.Store) (backups []*Backup, err error) {
 	}
 	byID := map[string][]store.File{}
 	for _, f := range files {
-		if isOurs(path.Base(f.Name)) {
+		if f.Denied || isOurs(path.Base(f.Name)) {
 			id := path.Dir(f.Name)
 			byID[id] = append(byID[id], f)
 		}
@@ -55,7 +56,8 @@ func List(ctx context.Context, s store.Store) (backups []*Backup, err error) {
 
 // IsProblem reports whether err says that a backup does not count.
 func IsProblem(err error) bool {
-	return errors.Is(err, ErrUnfinished) || errors.Is(err, ErrDamaged) || errors.Is(err, ErrNewer)
+	problems := []error{ErrUnfinished, ErrDamaged, ErrNewer, ErrDenied}
+	return slices.ContainsFunc(problems, func(problem error) bool { return errors.Is(err, problem) })
 }
 
 // compare is a total order, so that runs which prune at the same time agree on the newest backup.
@@ -72,6 +74,9 @@ func compare(a, b *Backup) int {
 func (b *Backup) inspect(ctx context.Context) error {
 	sizes := map[string]int64{}
 	for _, f := range b.files {
+		if f.Denied {
+			return ErrDenied
+		}
 		sizes[f.Name] = f.Size
 	}
 	if _, listed := sizes[b.manifestPath()]; !listed {
@@ -92,10 +97,12 @@ func (b *Backup) inspect(ctx context.Context) error {
 
 func (b *Backup) readManifest(ctx context.Context) (Manifest, error) {
 	f, err := b.store.Open(ctx, b.manifestPath())
-	if errors.Is(err, vfs.ErrNotExist) { // another run is removing the backup
+	switch {
+	case errors.Is(err, vfs.ErrNotExist): // another run is removing the backup
 		return Manifest{}, ErrUnfinished
-	}
-	if err != nil {
+	case errors.Is(err, vfs.ErrPermission):
+		return Manifest{}, ErrDenied
+	case err != nil:
 		return Manifest{}, err
 	}
 	defer f.Close()

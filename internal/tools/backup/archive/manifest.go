@@ -36,6 +36,7 @@ var (
 	ErrUnfinished = errors.New("unfinished")
 	ErrDamaged    = errors.New("damaged")
 	ErrNewer      = errors.New("written by a later release")
+	ErrDenied     = errors.New("not readable for this user")
 )
 
 // Manifest describes a backup.

@@ -48,6 +48,10 @@ func (f Folder) List(_ context.Context, wanted func(string) bool) (files []File,
 			continue
 		}
 		entries, err := f.FS.List(filepath.Join(f.Path, folder.Name()))
+		if errors.Is(err, vfs.ErrPermission) {
+			files = append(files, File{Name: folder.Name() + "/", Denied: true})
+			continue
+		}
 		if unlessMissing(err) != nil {
 			return nil, err
 		}

@@ -34,6 +34,8 @@ type File struct {
 	Name     string
 	Size     int64     // in bytes
 	Modified time.Time // by the store's clock; may be zero if the file is unfinished
+	// Denied says that this stands for a whole folder, which this user may not list. Name then ends in a slash.
+	Denied bool
 
 	uploadID string // of an unfinished multipart upload
 }
