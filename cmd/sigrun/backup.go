@@ -155,10 +155,18 @@ func checkLocation(location string) error {
 	if id := filepath.Base(location); archive.IsID(id) {
 		return badUsage("that is a single backup; name the folder above it, and choose with --id " + id)
 	}
-	if slices.Contains(likelyVerbs, location) {
-		return badUsage(fmt.Sprintf("expected a store; for a folder named %[1]s, write ./%[1]s", location))
+	mistake := ""
+	switch {
+	case slices.Contains(likelyVerbs, location):
+		mistake = "expected a store"
+	case strings.HasPrefix(strings.ToLower(location), "s3:") && !strings.HasPrefix(location, "s3://"):
+		mistake = "a bucket begins with s3://"
+	case isHostPort(location) && !strings.ContainsAny(location, `/\`):
+		mistake = "a server goes after --source or --target"
+	default:
+		return nil
 	}
-	return nil
+	return badUsage(fmt.Sprintf("%s; for a folder named %[2]s, write ./%[2]s", mistake, location))
 }
 
 // setID refuses an empty ID, which would come from an unset variable and select the newest backup.

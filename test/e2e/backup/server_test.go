@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"testing"
 
+	"sigrun/internal/base/rng"
 	"sigrun/internal/testkit"
 	"sigrun/test/harness"
 )
@@ -236,12 +237,34 @@ func TestHopelessRestoreDeletesNothing(test *testing.T) {
 	t.backup(source.Addr).ends(0, "")
 	for _, obstacle := range []string{
 		"maxmemory 8mb", `rename-command RESTORE ""`, "user default on nopass ~* +@all -restore",
-		"user default on nopass ~live +@all", "user default on nopass ~* +@all -function|flush",
+		"user default on nopass ~live +@all", "user default on nopass ~live ~s* +@all",
+		"user default on nopass ~* +@all -function|flush",
 	} {
 		n := harness.Sigrun.StartWithFile(t, obstacle+"\n")
 		n.Run("SET live v")
 		t.restore("--target", n.Addr, "--replace").ends(1, "Nothing has changed")
 		n.Expect(":1", "EXISTS", "live")
+	}
+}
+
+func TestValueThatAnOlderTargetCannotTakeDeletesNothing(test *testing.T) {
+	t := newTool(test)
+	target := harness.Redis70.Start(t, "proto-max-bulk-len 1mb")
+	target.Run("SET live v")
+	noise := make([]byte, 2<<20)
+	rng.Read(noise)
+	for reason, command := range map[string][]string{
+		"fields that expire": strings.Fields("HSETEX odd EX 99999 FIELDS 1 f v"),
+		"proto-max-bulk-len": {"SET", "odd", string(noise)},
+	} {
+		source := fill(harness.Sigrun.Start(t), classicData, []string{"SELECT 1"})
+		source.Do(command...)
+		t.backup(source.Addr, "--name", "main").ends(0, "")
+		out := t.restore("--target", target.Addr, "--replace").ends(1, "Nothing has changed")
+		if !strings.Contains(out, `"odd"`) || !strings.Contains(out, reason) {
+			t.Errorf("the key or the reason %q is missing in:\n%s", reason, out)
+		}
+		target.Expect(":1", "EXISTS", "live")
 	}
 }
 
@@ -273,7 +296,12 @@ func TestSlipsOfARestore(test *testing.T) {
 
 func TestMistakenFolders(t *testing.T) {
 	t.Parallel()
-	t.Run("a verb", func(t *testing.T) { newTool(t).run("backup", "ls", "--source", "localhost:1").ends(2, "./ls") })
+	t.Run("no path", func(test *testing.T) {
+		t := newTool(test)
+		for _, word := range []string{"ls", "s3:/bucket/x", "S3:bucket", "localhost:6380", "[::1]:6380"} {
+			t.run("backup", word, "--source", "localhost:1").ends(2, "./"+word)
+		}
+	})
 	t.Run("a single backup", func(test *testing.T) {
 		t := newTool(test)
 		const id = "20260101T000000Z-0123abcd"

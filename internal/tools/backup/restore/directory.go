@@ -78,18 +78,17 @@ func (d Directory) split(shards int) (all []Directory) {
 
 func (d Directory) join(name string) string { return filepath.Join(d.Path, name) }
 
-// admit checks that the directory may be filled, and returns the names of the data in it.
-func (d Directory) admit() (old []string, err error) {
-	found, err := d.survey()
+// admit checks that the directory may be filled, and returns what it holds.
+func (d Directory) admit() (found survey, err error) {
+	found, err = d.survey()
 	switch {
 	case err != nil:
-		return nil, err
 	case found.inUse:
-		return nil, fmt.Errorf("a server is running in %s; stop it, or restore into it with --target", d.Path)
+		err = fmt.Errorf("a server is running in %s; stop it, or restore into it with --target", d.Path)
 	case len(found.data) > 0 && !d.Replace:
-		return nil, fmt.Errorf("%s has data (%s); --replace moves that aside", d.Path, strings.Join(found.data, ", "))
+		err = fmt.Errorf("%s has data (%s); --replace moves that aside", d.Path, strings.Join(found.data, ", "))
 	}
-	return found.data, nil
+	return found, err
 }
 
 // newFile is a file for the directory.
@@ -156,7 +155,7 @@ func (d Directory) install(staged []move) error {
 	if err != nil {
 		return err
 	}
-	if len(old) == 0 {
+	if len(old.data) == 0 {
 		return d.moveAll(staged)
 	}
 	aside, err := vfs.FreeName(d.FS, d.join(asideFolder))
@@ -168,7 +167,7 @@ func (d Directory) install(staged []move) error {
 		return err
 	}
 	var moves []move
-	for _, name := range old {
+	for _, name := range old.data {
 		moves = append(moves, move{d.join(name), filepath.Join(aside, name)})
 	}
 	if err := d.moveAll(append(moves, staged...)); err != nil {
@@ -180,15 +179,16 @@ func (d Directory) install(staged []move) error {
 }
 
 // warnOfPitfalls says why the server that has written the old data may not load the new.
-func (d Directory) warnOfPitfalls(old []string) {
-	for _, name := range old {
-		switch {
-		case name == "quorum":
-			d.Out.Warn("this was a member of a quorum group; it must be the first in quorum-members, " +
-				"and all other members bring the old data back unless you move their quorum folders away")
-		case strings.HasSuffix(name, ".rdb") && !slices.Contains(old, d.FileName):
-			d.Out.Warn("if the server's dbfilename is %s, rename %s to that, or it starts empty", name, d.FileName)
-		}
+func (d Directory) warnOfPitfalls(old survey) {
+	if slices.Contains(old.data, "quorum") {
+		d.Out.Warn("this was a member of a quorum group; it must be the first in quorum-members, " +
+			"and all other members bring the old data back unless you move their quorum folders away")
+	}
+	if slices.Contains(old.data, d.FileName) {
+		return
+	}
+	for _, name := range old.snapshots {
+		d.Out.Warn("if the server's dbfilename is %s, rename %s to that, or it starts empty", name, d.FileName)
 	}
 }
 

@@ -76,3 +76,23 @@ func TestFailureLeavesDirectoryAsItWas(t *testing.T) {
 		}
 	}
 }
+
+func TestSnapshotOfAnyNameIsData(t *testing.T) {
+	for _, header := range []string{"REDIS0011", "VALKEY080"} {
+		disk := vfs.NewMem()
+		testkit.NoError(t, vfs.WriteFileAtomic(disk, "/my.db", []byte(header+"old"), 0o600))
+		testkit.NoError(t, vfs.WriteFileAtomic(disk, "/redis.env", []byte("REDIS_PORT=6379"), 0o600))
+		var warnings strings.Builder
+		d := Directory{FS: disk, Path: "/", FileName: "dump.rdb", Out: quiet}
+		d.Out.Err = &warnings
+		if err := d.Restore(t.Context(), backupOf(t, header)); err == nil || !strings.Contains(err.Error(), "(my.db)") {
+			t.Fatalf("%s: got %v", header, err)
+		}
+
+		d.Replace = true
+		testkit.NoError(t, d.Restore(t.Context(), backupOf(t, header)))
+		if _, err := disk.Stat("/my.db"); err == nil || !strings.Contains(warnings.String(), "dbfilename is my.db") {
+			t.Errorf("%s: the server would start on its old snapshot, after the warnings %q", header, &warnings)
+		}
+	}
+}

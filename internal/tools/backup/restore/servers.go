@@ -36,10 +36,17 @@ func (o Servers) Restore(ctx context.Context, b *archive.Backup) error {
 	if err := check(ctx, b, o.Out); err != nil {
 		return err
 	}
+	if o.Replace {
+		if err := r.checkValues(ctx); err != nil {
+			return foreseen(err)
+		}
+		set.Close()
+	}
 
 	switch err := r.copyShards(ctx); {
 	case err != nil && r.changed:
-		return fmt.Errorf("%w\nThe target has only a part of the backup. Restore again with --replace", err)
+		const advice = "Remove the cause, and restore again with --replace"
+		return fmt.Errorf("%w\nThe target has only a part of the backup. %s", err, advice)
 	case err != nil:
 		return err
 	}
@@ -104,7 +111,6 @@ func (r *run) copyShard(ctx context.Context, i int) error {
 		}
 	}
 
-	slots := r.backup.Shards[i].SlotSet()
 	for _, t := range r.targets {
 		if err := t.copyFunctions(ctx, source); err != nil {
 			return err
@@ -112,7 +118,7 @@ func (r *run) copyShard(ctx context.Context, i int) error {
 		if err := t.copySearch(ctx, source, isFirst && r.Replace); err != nil {
 			return err
 		}
-		if t.Slots != nil && !t.Slots.Overlaps(slots) {
+		if !t.takesKeysOf(r.backup.Shards[i]) {
 			continue
 		}
 		if err := t.copyKeys(ctx, source, r.count); err != nil {
@@ -132,7 +138,7 @@ func (r *run) prepare(ctx context.Context, firstShard *scratch) error {
 		return nil
 	}
 	if err := r.preflight(ctx, firstShard); err != nil {
-		return fmt.Errorf("%w\nNothing has changed. To try anyway, empty the target and leave out --replace", err)
+		return foreseen(err)
 	}
 	r.changed = true
 	for _, t := range r.targets {

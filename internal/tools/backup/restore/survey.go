@@ -2,6 +2,7 @@ package restore
 
 import (
 	"errors"
+	"io"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -11,7 +12,7 @@ import (
 
 // Patterns for the entries of a data directory. The names of most are settings, so these go by the usual endings.
 var (
-	dataNames = []string{"*.rdb", "*.rdb.search", "*.aof", "nodes*.conf", "appendonlydir", "quorum"}
+	dataNames = []string{"*.rdb.search", "*.aof", "nodes*.conf", "appendonlydir", "quorum"}
 	aofNames  = []string{"*.manifest"}            // in the folder of an AOF
 	nodeNames = []string{"nodes*.conf", "quorum"} // in the directory of a cluster node or a member of a group
 	lockNames = []string{"lock", ".*.lock", "nodes*.conf.lock"}
@@ -22,8 +23,9 @@ var otherServers = []string{"valkey-server", "redis-server"}
 
 // survey is what a directory holds. Config files, logs and the like do not matter.
 type survey struct {
-	data  []string // the entries that a server may load
-	inUse bool
+	data      []string // the entries that a server may load
+	snapshots []string // the RDB files among them
+	inUse     bool
 }
 
 func (d Directory) survey() (found survey, err error) {
@@ -34,13 +36,37 @@ func (d Directory) survey() (found survey, err error) {
 	for _, e := range entries {
 		name := e.Name()
 		holdsAOF := len(d.matching(d.join(name), aofNames)) > 0
-		if holdsAOF || name == d.FileName || matches(name, dataNames) {
+		isSnapshot := strings.HasSuffix(name, ".rdb") || d.isRenamedSnapshot(name)
+		if isSnapshot {
+			found.snapshots = append(found.snapshots, name)
+		}
+		if holdsAOF || isSnapshot || name == d.FileName || matches(name, dataNames) {
 			found.data = append(found.data, name)
 		}
 	}
 	found.inUse = vfs.Entered(d.Path) || d.hasOtherServer() || d.isLocked(".") ||
 		slices.ContainsFunc(found.data, d.isLocked)
 	return found, err
+}
+
+// rdbMagics are how RDB files begin: with a name, and the first digit of their version.
+var rdbMagics = []string{"REDIS0", "VALKEY0"}
+
+// isRenamedSnapshot reports whether an entry is an RDB file by its content, since dbfilename may be any name. An AOF
+// can begin in the same way, and so do the files that a restore is still writing.
+func (d Directory) isRenamedSnapshot(name string) bool {
+	if strings.HasSuffix(name, ".aof") || strings.Contains(name, stagedSuffix) {
+		return false
+	}
+	f, err := vfs.OpenData(d.FS, d.join(name))
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	var header [9]byte
+	_, err = io.ReadFull(f, header[:])
+	beginsWith := func(magic string) bool { return strings.HasPrefix(string(header[:]), magic) }
+	return err == nil && slices.ContainsFunc(rdbMagics, beginsWith)
 }
 
 // nodesBelow returns the folders in the directory that belong to the nodes of a cluster or a group.

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"sigrun/internal/net/client"
+	"sigrun/internal/tools/backup/archive"
 	"sigrun/internal/tools/backup/report"
 	"sigrun/internal/tools/backup/shards"
 	"sigrun/internal/tools/migrate/definitions"
@@ -99,13 +100,22 @@ func (t *target) copySearch(ctx context.Context, source *scratch, dropOthers boo
 	return err
 }
 
-// copyKeys copies the keys in the target's slots, and tells count the size of each batch.
-func (t *target) copyKeys(ctx context.Context, source *scratch, count func(int)) error {
+func (t *target) takesKeysOf(shard archive.Shard) bool {
+	return t.Slots == nil || t.Slots.Overlaps(shard.SlotSet())
+}
+
+// scan visits the keys in the target's slots. Meanwhile DUMP on source gives payloads in the target's format.
+func (t *target) scan(ctx context.Context, source *scratch, visit verify.Visitor) error {
 	if _, err := source.Do(ctx, "CONFIG", "SET", "rdb-version", dumpVersion(t.Info)); err != nil {
 		return err
 	}
+	return verify.Scan(ctx, source.Conn, t.Slots, 0, visit)
+}
+
+// copyKeys copies the keys in the target's slots, and tells count the size of each batch.
+func (t *target) copyKeys(ctx context.Context, source *scratch, count func(int)) error {
 	copier := keycopy.New(verify.Pair{Source: source.Conn, Target: t.Conn})
-	err := verify.Scan(ctx, source.Conn, t.Slots, 0, func(db int, keys []string) error {
+	err := t.scan(ctx, source, func(db int, keys []string) error {
 		count(len(keys))
 		return copier.CopyKeys(ctx, db, keys)
 	})

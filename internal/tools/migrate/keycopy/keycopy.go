@@ -11,8 +11,8 @@ import (
 	"sigrun/internal/tools/migrate/verify"
 )
 
-// dumpBatch is how many whole values are in memory at a time.
-const dumpBatch = 32
+// DumpBatch is how many whole values are in memory at a time.
+const DumpBatch = 32
 
 // Copier copies from the source of a pair to its target. It is not safe for concurrent use.
 type Copier struct {
@@ -32,7 +32,7 @@ func (c *Copier) CopyKeys(ctx context.Context, db int, keys []string) error {
 	if err := c.Select(ctx, db); err != nil {
 		return err
 	}
-	for batch := range slices.Chunk(keys, dumpBatch) {
+	for batch := range slices.Chunk(keys, DumpBatch) {
 		known, err := c.dropUnknownTypes(ctx, db, batch)
 		if err != nil {
 			return err
