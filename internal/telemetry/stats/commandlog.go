@@ -2,6 +2,7 @@ package stats
 
 import (
 	"strconv"
+	"strings"
 	"sync"
 
 	"sigrun/internal/base/ring"
@@ -44,12 +45,19 @@ type CommandLog struct {
 	}
 }
 
+// maxClientName is how many bytes of a client's name an entry keeps. Any client can choose a name of megabytes, which
+// would make the log unreadable long after that client has gone.
+const maxClientName = 1024
+
 // Add logs a command line; what is long in it is cut.
 func (l *CommandLog) Add(kind LogKind, e Entry, limits LogLimits) {
 	if limits.Entries <= 0 {
 		return // what there is stays
 	}
 	e.Args = limits.Cut(e.Args)
+	if len(e.Name) > maxClientName {
+		e.Name = strings.Clone(e.Name[:maxClientName])
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	g := &l.logs[kind]

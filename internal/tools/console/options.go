@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"net/netip"
+	"strconv"
 	"strings"
 
 	"sigrun/internal/base/clock"
@@ -78,12 +79,8 @@ func Parse(args []string, getenv func(string) string) (Options, error) {
 		case used > 0:
 		case strings.HasPrefix(args[0], "-"):
 			used, err = parseOne(own, args)
-		case strings.Contains(args[0], "://"):
-			used = 1
-			_, err = server.Parse([]string{"-u", args[0]})
 		default:
-			used = 1
-			_, err = server.Parse([]string{"-u", "redis://" + args[0]})
+			used, err = 1, parseAddress(&server, args[0])
 		}
 		if err != nil {
 			return o, err
@@ -97,6 +94,25 @@ func Parse(args []string, getenv func(string) string) (Options, error) {
 	}
 	o.Server.User = server.User // also without a password
 	return o, o.validate()
+}
+
+// parseAddress takes a URL, or a host with an optional port. It is stricter than the cli's -u, which would take a part
+// of a password for the host.
+func parseAddress(server *client.Flags, text string) error {
+	if _, err := strconv.Atoi(text); err == nil {
+		return fmt.Errorf("expected a URL or a host; for a port, write -p %s", text)
+	}
+	if !strings.Contains(text, "://") {
+		text = "redis://" + text
+	}
+	if _, err := client.ParseURL(text); err != nil {
+		return err
+	}
+	if strings.Count(text, "@") > 1 {
+		return errors.New("an @ in a password must be percent-encoded, as %40")
+	}
+	_, err := server.Parse([]string{"-u", text})
+	return err
 }
 
 func (o *Options) flags() *flag.FlagSet {

@@ -11,6 +11,7 @@ import (
 
 	"sigrun/internal/base/version"
 	"sigrun/internal/testkit"
+	"sigrun/internal/tools/console"
 	"sigrun/test/harness"
 )
 
@@ -251,4 +252,23 @@ func TestTreeOfALargeDatabaseFollowsAFlush(t *testing.T) {
 	viewer.tree().has(ok, "flushed:")
 	n.Run("FLUSHALL")
 	viewer.tree().lacks("flushed:")
+}
+
+func TestHugeClientNameLeavesTheSlowLogReadable(t *testing.T) {
+	n := harness.Sigrun.Start(t, "slowlog-log-slower-than 0")
+	n.Dial().MustDo("CLIENT", "SETNAME", strings.Repeat("x", 17<<20))
+	start(t, n.Addr).owner().post("slowlog", object{"kind": "slow", "to": int64(1) << 40}).has(ok, "CLIENT SETNAME")
+}
+
+func TestMistakenAddressesAreRefused(t *testing.T) {
+	for address, advice := range map[string]string{
+		"redis://:p@ss/w#rd@localhost:7000": "percent-encoded",
+		"redis://:p@ss@localhost:7000":      "percent-encoded",
+		"7000":                              "-p 7000",
+	} {
+		_, err := console.Parse([]string{address}, noVariables)
+		if err == nil || !strings.Contains(err.Error(), advice) {
+			t.Errorf("%s: got %v", address, err)
+		}
+	}
 }

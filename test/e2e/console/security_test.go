@@ -84,7 +84,7 @@ func TestRule3NoFreeLogin(t *testing.T) {
 	c.stranger().post("login", object{"token": token}).has(unauthorized, "is used up")
 
 	admin := c.user("admin", "secret").unlocked().with("Sigrun-Confirm", n.Addr)
-	for _, line := range []string{"RESET", "AUTH default x", "HELLO 2 AUTH default x"} {
+	for _, line := range []string{"RESET", "AUTH default x", "HELLO 2 AUTH default x", "FT._FANOUT default"} {
 		admin.prompt(line, false).has(forbidden, "login")
 	}
 	for _, line := range []string{"DEBUG DIGEST", "CONFIG SET hz 10 DBFILENAME other.rdb"} {

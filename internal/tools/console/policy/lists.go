@@ -4,8 +4,8 @@ package policy
 
 // unsupported is what no session sends.
 var unsupported = []struct{ commands, why string }{
-	// RESET would make the connection the default user's, who may need no password.
-	{"auth hello reset quit", "would change the connection's login. Sign out instead"},
+	// RESET would make the connection the default user's, who may need no password. FT._FANOUT names a user too.
+	{"auth hello reset quit ft._fanout", "would change the connection's login. Sign out instead"},
 	{"monitor", "never ends. Use the Trace screen"},
 	{
 		"subscribe psubscribe ssubscribe unsubscribe punsubscribe sunsubscribe",
@@ -19,7 +19,7 @@ var unsupported = []struct{ commands, why string }{
 
 // stateful commands change only their own connection. The commands of a transaction are checked when they are queued.
 const stateful = `multi exec discard watch unwatch select readonly readwrite asking
-	client|setname client|setinfo client|no-touch client|capa client|tracking client|caching ft._fanout`
+	client|setname client|setinfo client|no-touch client|capa client|tracking client|caching`
 
 // looking commands change nothing, although they lack the flag readonly.
 const looking = `ping echo time info role lastsave command history trace pubsub wait waitaof
