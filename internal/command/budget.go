@@ -186,7 +186,7 @@ func (m *meter) freeReply(c *Ctx) int {
 
 // cutReply shortens the output to n bytes. If it was much longer, cutReply frees the memory behind them, because the
 // loop knows only of what is left. That is more than was charged: the refused element is there too, and the rest of
-// a huge page.
+// a huge page. So a budgeted handler must not hand a part of its reply to the loop, as Writer.View does.
 func (m *meter) cutReply(c *Ctx, n int) {
 	buf := c.W.Buf
 	c.W.Buf = buf[:n]

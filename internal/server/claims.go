@@ -61,15 +61,15 @@ func (cs *claims) take() bool {
 	return true
 }
 
-// end lets all writes try again. spare is how many bytes of new data eviction has made room for.
-func (cs *claims) end(spare int64) {
+// end lets all writes try again. short is about the active claim.
+func (cs *claims) end(short exec.Shortage) {
 	cs.mu.Lock()
 	served, others := cs.active.Swap(nil), cs.others
 	cs.taken, cs.others = false, nil
 	cs.mu.Unlock()
 
-	served.Done(served.Bytes > spare)
+	served.Done(short)
 	for _, c := range others {
-		c.Done(false)
+		c.Done(exec.Shortage{})
 	}
 }

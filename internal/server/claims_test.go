@@ -1,7 +1,6 @@
 package server
 
 import (
-	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -10,28 +9,65 @@ import (
 	"sigrun/internal/testkit"
 )
 
+// heldCache is a cache of 40 MB. A slow command holds its one key, which nearly fills it. A write of 30 MB has asked
+// for room in vain.
+type heldCache struct {
+	*slowRig
+	slow           *trap
+	holder, writer *testkit.Client
+	tries          atomic.Int64 // of the write
+}
+
+func startHeldCache(t *testing.T, policy string) *heldCache {
+	testkit.NeedModule(t, "bloom")
+	c := &heldCache{slowRig: startSlow(t, netio.DriverAuto, 1,
+		"maxmemory", "40mb", "maxmemory-policy", policy, "value-compression", "no")}
+	c.look.MustDo("SETRANGE", "held", "35000000", "x")
+	c.wrap("cms.initbydim", func(ctx *command.Ctx, run command.Handler) error {
+		defer c.tries.Add(1)
+		return run(ctx)
+	})
+	c.slow = c.trap("bitcount")
+	c.holder = c.start(c.slow, "BITCOUNT held")
+	c.await("sigrun_slow_commands", 1)
+
+	c.writer = c.dial()
+	send(t, c.writer, "CMS.INITBYDIM "+c.keyApart("sketch", "held")+" 7500000 1")
+	testkit.Eventually(t, "the end of the claim", func() bool {
+		return c.tries.Load() > 0 && !c.evictor.claims.pending()
+	})
+	return c
+}
+
+func (c *heldCache) endSlowCommand() {
+	c.slow.letGo()
+	receive(c.t, c.holder, "4")
+}
+
 // Clients that each write a large value meet this case: one of them still holds the key that has to go for the next.
 func TestLargeWriteWaitsForAHeldKeyThatCanBeEvicted(t *testing.T) {
-	testkit.NeedModule(t, "bloom")
-	r := startSlow(t, netio.DriverAuto, 1,
-		"maxmemory", "40mb", "maxmemory-policy", "allkeys-lru", "value-compression", "no")
-	r.look.MustDo("SETRANGE", "held", "35000000", "x")
-	var tries atomic.Int64
-	r.wrap("cms.initbydim", func(c *command.Ctx, run command.Handler) error {
-		tries.Add(1)
-		return run(c)
-	})
-	p := r.trap("bitcount")
-	holder := r.start(p, "BITCOUNT held")
-	r.await("sigrun_slow_commands", 1)
+	c := startHeldCache(t, "allkeys-lru")
+	for range 100 { // time for a wrong try
+		c.look.MustDo("PING")
+	}
+	if tries := c.tries.Load(); tries != 1 {
+		t.Errorf("the write has tried %d times before the slow command ended", tries)
+	}
+	c.endSlowCommand()
+	receive(t, c.writer, "OK")
+}
 
-	writer := r.dial()
-	send(t, writer, "CMS.INITBYDIM "+r.keyApart("sketch", "held")+" 7500000 1") // 30 MB
-	testkit.Eventually(t, "a try after a vain eviction", func() bool {
-		wasRefused := strings.Contains(r.look.MustDo("INFO", "errorstats").Text, "OOM")
-		return tries.Load() > 2 || wasRefused
-	})
-	p.letGo()
-	receive(t, holder, "4")
-	receive(t, writer, "OK")
+func TestHopelessWriteEvictsNothingWhileItWaits(t *testing.T) {
+	c := startHeldCache(t, "volatile-lru")
+	key := c.keyApart("volatile", "held")
+	c.look.MustDo("SET", key, "v", "EX", "9999")
+	for range 100 {
+		if c.look.MustDo("EXISTS", key).Int() != 1 {
+			t.Fatal("a key was evicted for a write that only waits")
+		}
+	}
+	c.endSlowCommand()
+	if got, err := c.writer.Receive(); err != nil || !got.IsError() {
+		t.Errorf("got %q and %v, want OOM", got.Raw, err)
+	}
 }

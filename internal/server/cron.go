@@ -320,13 +320,10 @@ func (k *housekeeper) evict() {
 	if vanished {
 		k.worker.Engine().Durability.Flush()
 	}
-	if claimed && last == keysHeld {
-		clock.Sleep(thread.Patience) // the write tries again at once, and the slow command needs the CPU more
-	}
 	if claimed {
-		spare := k.evictor.spare(last)
+		short := k.evictor.shortage(k.worker, last)
 		// The evicted keys leave gaps that are still resident, and too small for a large value.
-		k.reclaimer.Purge(func() { k.evictor.claims.end(spare) })
+		k.reclaimer.Purge(func() { k.evictor.claims.end(short) })
 	}
 }
 

@@ -181,18 +181,21 @@ func (v *evictor) evictFirst(c *exec.Claim) bool {
 	return true
 }
 
-// spare is how many bytes of new data a command can get, now that eviction has ended as last says. It assumes the
-// best unless eviction has run out of keys for good. Others may have taken the room meanwhile, but can be evicted too.
-func (v *evictor) spare(last outcome) int64 {
-	mayFreeMore := v.s.ks.PendingFrees() > 0 || v.s.engine.State.Any(state.Paused|state.WritesHeld)
-	if last != freedNothing || mayFreeMore {
-		return math.MaxInt64
+// shortage says what the active claim lacks, now that the evictions of w have ended as last says.
+func (v *evictor) shortage(w *exec.Worker, last outcome) exec.Shortage {
+	// Another write may have taken the room since, but that can be evicted too.
+	hadRoom := last == freedEnough
+	mayGetRoom := v.s.ks.PendingFrees() > 0 || v.s.engine.State.Any(state.Paused|state.WritesHeld)
+	hasRoom := v.claims.active.Load().Bytes <= v.s.engine.Memory.Usage().Spare()
+	if hadRoom || mayGetRoom || hasRoom {
+		return exec.Shortage{}
 	}
-	return v.s.engine.Memory.Usage().Spare()
+	return exec.Shortage{Final: !w.Evictor.Stall.Exists(), Stall: w.Evictor.Stall}
 }
 
 // slice evicts for as long as a command would. After outOfTime there is more to do.
 func (v *evictor) slice(w *exec.Worker) outcome {
+	w.Evictor.Stall = thread.Stall{}
 	limit := v.limit.Load()
 	target := v.claims.goal(limit)
 	switch {
@@ -205,12 +208,7 @@ func (v *evictor) slice(w *exec.Worker) outcome {
 	case !v.claims.pending() && v.compressor.Relieve(w.Tx, sliceNanos):
 		return freedEnough
 	}
-	w.Evictor.Stall = thread.Stall{}
-	result := v.free(w, limit, sliceNanos)
-	if result == freedNothing && w.Evictor.Stall.Exists() {
-		return keysHeld
-	}
-	return result
+	return v.free(w, limit, sliceNanos)
 }
 
 // outcome is how an attempt to free memory ended.
@@ -220,7 +218,6 @@ const (
 	freedEnough outcome = iota
 	freedNothing
 	outOfTime
-	keysHeld // no key is left, except perhaps in the shards of a slow command
 )
 
 // keysPerClockRead is how many keys are evicted between two reads of the clock.

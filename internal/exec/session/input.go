@@ -16,12 +16,17 @@ type Input struct {
 
 	Debugger Debugger // takes all requests, unless it is nil
 
-	// LastTry is the command, as Session.Calls counts them, for which eviction has made too little room.
-	LastTry uint64
+	Claims Claims
 	// Age is how often its parked request has met a slow command.
 	Age thread.Age
 	// SlowWrite, unless nil, is a write of this session that was slow when it last ran.
 	SlowWrite *command.Spec
+}
+
+// Claims says how often a large write may still ask a cache to make room.
+type Claims struct {
+	Call uint64 // the write, as Session.Calls counts them
+	Left int
 }
 
 // unauthenticatedInput is the input limit of a client that has not logged in, in bytes.
