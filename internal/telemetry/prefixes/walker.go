@@ -129,27 +129,27 @@ func (k *Walker) run() {
 	defer k.Keyspace.DropGate(gate)
 	t := k.Keyspace.NewTxn(gate, nil)
 	var pacer thread.Pacer
-	w := k.next(nil, 0)
 	pacer.Run(func() bool {
+		w := k.next()
 		if w != nil {
-			began := clock.Real.Mono()
 			k.step(w, gate, t)
-			w = k.next(w, clock.Real.Mono()-began)
 		}
 		return w != nil
 	})
 }
 
-// next charges the last walk, unless nil, for a step of so many nanoseconds. It returns the walk whose turn it is.
-// After nil, the goroutine must end.
-//
-// Turns go by time, because a costly pattern makes a step thousands of times longer.
-func (k *Walker) next(last *Walk, nanos int64) *Walk {
+// charge counts nanoseconds of work for w. Turns go by time, because a costly pattern makes a step thousands of times
+// longer.
+func (k *Walker) charge(w *Walk, nanos int64) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if last != nil {
-		last.served += nanos
-	}
+	w.served += nanos
+}
+
+// next returns the walk whose turn it is. After nil, the goroutine must end.
+func (k *Walker) next() *Walk {
+	k.mu.Lock()
+	defer k.mu.Unlock()
 	w := k.leastServed()
 	if w == nil || k.closed {
 		k.running = false
@@ -170,6 +170,8 @@ func (k *Walker) leastServed() (least *Walk) {
 
 func (k *Walker) step(w *Walk, gate *keyspace.Gate, t *keyspace.Txn) {
 	gate.Lock()
+	began := clock.Real.Mono() // only now, because the wait is not the walk's fault
+	defer func() { k.charge(w, clock.Real.Mono()-began) }()
 	if k.Loading() {
 		gate.Unlock()
 		k.drop(func(*Walk) bool { return true })

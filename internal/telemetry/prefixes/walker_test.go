@@ -109,14 +109,14 @@ func TestSwapEndsOnlyTheWalksOfItsDatabases(t *testing.T) {
 func TestWalksShareTimeAndNotSteps(t *testing.T) {
 	k := &Walker{running: true} // so the test takes the turns itself
 	costly := k.Join(Query{Separator: ":"}, "eve", allKeys, 0)
-	k.next(costly, int64(time.Hour)) // what it has had alone does not count against it
+	k.charge(costly, int64(time.Hour)) // what it has had alone does not count against it
 	cheap := k.Join(Query{Separator: "/"}, "ada", allKeys, 0)
 	cost := map[*Walk]int64{costly: 1000, cheap: 1}
 	steps := map[*Walk]int{}
-	w := k.next(nil, 0)
 	for range 10 * 1001 {
+		w := k.next()
 		steps[w]++
-		w = k.next(w, cost[w])
+		k.charge(w, cost[w])
 	}
 	if steps[costly] != 10 {
 		t.Errorf("the costly walk has had %d steps, and the cheap one %d", steps[costly], steps[cheap])
