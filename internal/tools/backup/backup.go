@@ -128,6 +128,9 @@ func (j Job) prune(ctx context.Context, newest *archive.Backup) error {
 		j.Out.Warn("%s stays, because all later backups have fewer than half of its %s, or of one shard's; "+
 			"delete it yourself if that is as intended", b.ID, report.Keys(b.Total().Keys))
 	}
+	for _, b := range pruned.Foreign {
+		j.Out.Warn("%s stays, because this user may not remove it", b.ID)
+	}
 	for _, b := range pruned.Removed {
 		j.Out.Say("Removed %s.", b.ID)
 	}

@@ -129,12 +129,20 @@ func (s Selection) VerifyNewest(ctx context.Context) error {
 	return restore.Verify(ctx, b, s.Out)
 }
 
-// VerifyAll loads each finished backup into a scratch server, and returns all failures.
+// VerifyAll loads each finished backup that the user may read into a scratch server, and returns all failures.
 func (s Selection) VerifyAll(ctx context.Context) error {
 	found, err := s.finished(ctx)
+	isReadable := func(b *archive.Backup) bool { return b.Problem != archive.ErrDenied }
+	if err == nil && !slices.ContainsFunc(found, isReadable) {
+		return fmt.Errorf("this user may read no backup in %s", s.Store)
+	}
 	for _, b := range found {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
+		}
+		if !isReadable(b) {
+			s.Out.Warn("%s is left out, because it is %v", b.ID, b.Problem)
+			continue
 		}
 		err = errors.Join(err, restore.Verify(ctx, b, s.Out))
 	}

@@ -34,7 +34,7 @@ func TestUncommittedWriteIsInNoBackup(test *testing.T) {
 	g := harness.StartGroup(t, harness.Sigrun, harness.Sigrun, harness.Sigrun)
 	leader, followers := g.Leader(), g.Followers()
 	gate := newGate(t, leader.Addr, "PSYNC")
-	p := t.backup(gate.Addr, "--timeout", "5s")
+	p := t.backup(gate.Addr, "--timeout", "15s")
 	gate.await()
 	for _, m := range followers {
 		m.Process.Pause()

@@ -230,7 +230,7 @@ func TestPruneRemovesOnlyAbandonedFiles(t *testing.T) {
 
 // Root leaves such a backup in the store of a service.
 func TestBackupOfAnotherUserStopsNothing(t *testing.T) {
-	for _, denied := range []vfs.OpKind{vfs.OpList, vfs.OpOpen} {
+	for _, denied := range []vfs.OpKind{vfs.OpList, vfs.OpOpen, vfs.OpRemove} {
 		disk := vfs.NewMem()
 		take(t, folderIn(disk), 1)
 		foreign := take(t, folderIn(disk), 1)
@@ -242,9 +242,9 @@ func TestBackupOfAnotherUserStopsNothing(t *testing.T) {
 		}))
 		newest := take(t, s, 1)
 		prune(t, newest, 1)
-		want(t, good(t, s), newest)
-		if left := ids(good(t, folderIn(disk))); len(left) != 2 || !slices.Contains(left, foreign.ID) {
-			t.Errorf("%v: its owner is left with %v", denied, left)
+		left := ids(good(t, folderIn(disk)))
+		if len(left) != 2 || !slices.Contains(left, foreign.ID) || !slices.Contains(left, newest.ID) {
+			t.Errorf("%v: the store is left with %v", denied, left)
 		}
 	}
 }

@@ -2,11 +2,13 @@ package archive
 
 import (
 	"context"
+	"errors"
 	"io"
 	"slices"
 	"time"
 
 	"sigrun/internal/base/hashslot"
+	"sigrun/internal/sys/vfs"
 	"sigrun/internal/tools/backup/store"
 )
 
@@ -18,6 +20,7 @@ type Pruned struct {
 	Removed []*Backup
 	Damaged []*Backup // did not count, and stay; their Problem says why
 	Spared  []*Backup // stay, because their source has Shrunk
+	Foreign []*Backup // stay, because this user may not remove them
 }
 
 // Shrunk reports whether the source has lost so many keys since b that this may have been an accident. That is so if
@@ -59,10 +62,14 @@ func (b *Backup) Prune(ctx context.Context, keep int, progress io.Writer) (p Pru
 		return p, err
 	}
 	for _, o := range append(surplus, b.abandoned(all)...) {
-		if err := o.remove(ctx); err != nil {
+		switch err := o.remove(ctx); {
+		case errors.Is(err, vfs.ErrPermission):
+			p.Foreign = append(p.Foreign, o)
+		case err != nil:
 			return p, err
+		default:
+			p.Removed = append(p.Removed, o)
 		}
-		p.Removed = append(p.Removed, o)
 	}
 	return p, nil
 }

@@ -114,7 +114,7 @@ func (t *target) checkValues(ctx context.Context, source *scratch, count func(in
 			}
 			for i, payload := range payloads {
 				if err := cmp.Or(payload.Err, checkLength(payload.Text, limit)); err != nil {
-					return fmt.Errorf("%s cannot take the key %.100q: %w", t.Conn.Addr, batch[i], err)
+					return foreseen(fmt.Errorf("%s cannot take the key %.100q: %w", t.Conn.Addr, batch[i], err))
 				}
 			}
 		}
@@ -131,6 +131,7 @@ func checkLength(payload string, limit int64) error {
 
 // longestArgument returns how many bytes the target takes in one argument. Without the right to ask, there is no limit.
 func (t *target) longestArgument(ctx context.Context) (int64, error) {
+	defer t.Conn.Close() // the server might close it before its next use
 	replies, err := t.Conn.Pipeline(ctx,
 		remote.Command{"CONFIG", "GET", "proto-max-bulk-len"},
 		remote.Command{"CONFIG", "GET", "client-query-buffer-limit"})

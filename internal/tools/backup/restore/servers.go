@@ -38,9 +38,8 @@ func (o Servers) Restore(ctx context.Context, b *archive.Backup) error {
 	}
 	if o.Replace {
 		if err := r.checkValues(ctx); err != nil {
-			return foreseen(err)
+			return err
 		}
-		set.Close()
 	}
 
 	switch err := r.copyShards(ctx); {
