@@ -3,9 +3,12 @@ package console
 import (
 	"flag"
 	"fmt"
+	"os"
+	"os/exec"
 	"slices"
 	"strconv"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -82,32 +85,48 @@ func within(t *testing.T, what string, began int64, bar time.Duration) {
 }
 
 // TestBarsOfOtherClients compares the p99 of GET during a count with that before it. The clients have one core, and the
-// server has the others.
+// server has the others. As a control, it also measures beside a process that only burns the server's idle time.
 func TestBarsOfOtherClients(t *testing.T) {
 	needKeys(t)
 	cores, err := host.AllowedCores()
 	testkit.NoError(t, err)
 	t.Cleanup(func() { testkit.NoError(t, host.PinSelf(cores)) })
-	testkit.NoError(t, host.PinSelf(cores[1:])) // for the server to inherit
-	n := startFilled(t)
+	testkit.NoError(t, host.PinSelf(cores[1:])) // for the server and the burner to inherit
+	n, burner := startFilled(t), startBurner(t)
 	testkit.NoError(t, host.PinSelf(cores[:1]))
 
 	const rounds = 9
-	var ratios []float64
+	var counting, burning []float64
+	wait := func() { <-time.After(5 * time.Second) }
 	for range rounds {
-		before := p99During(t, n, func() { <-time.After(5 * time.Second) })
+		before := p99During(t, n, wait)
 		began := clock.Real.Mono()
 		during := p99During(t, n, func() { n.Run("PREFIXES") })
 		within(t, "the whole tree under load", began, 10*time.Second)
-		t.Logf("p99: %d µs before, %d µs meanwhile", before, during)
-		ratios = append(ratios, float64(during)/float64(before))
+		testkit.NoError(t, burner.Signal(syscall.SIGCONT))
+		control := p99During(t, n, wait)
+		testkit.NoError(t, burner.Signal(syscall.SIGSTOP))
+
+		t.Logf("p99: %d µs before, %d µs meanwhile, %d µs in the control", before, during, control)
+		counting = append(counting, float64(during)/float64(before))
+		burning = append(burning, float64(control)/float64(before))
 	}
-	slices.Sort(ratios)
-	median := ratios[rounds/2]
-	t.Logf("the median ratio is %.2f", median)
-	if median > 1.2 {
+	slices.Sort(counting)
+	slices.Sort(burning)
+	t.Logf("the median ratio is %.2f, and %.2f in the control", counting[rounds/2], burning[rounds/2])
+	if counting[rounds/2] > 1.2 {
 		t.Error("that is more than 1.2")
 	}
+}
+
+// startBurner returns a stopped process, which loops at the lowest priority once it is continued.
+func startBurner(t *testing.T) *os.Process {
+	cmd := exec.CommandContext(t.Context(), "chrt", "--idle", "0", "sh", "-c", "while :; do :; done")
+	testkit.DieWithUs(cmd)
+	testkit.NoError(t, cmd.Start())
+	t.Cleanup(func() { _ = cmd.Wait() }) // the context has killed it
+	testkit.NoError(t, cmd.Process.Signal(syscall.SIGSTOP))
+	return cmd.Process
 }
 
 // p99During sends 10,000 GET a second while work runs, and returns their p99 in microseconds.
