@@ -11,7 +11,7 @@ export CGO_ENABLED = 0
 
 .PHONY: build help run packages clean \
 	check fmt vet staticcheck lint cross workflows vuln \
-	test cover test-all needs peers test-unit test-invariants test-portable race test-removal test-packages \
+	test test-clients cover test-all needs peers test-unit test-invariants test-portable race test-removal test-packages \
 	exhaustive compat faults fleets sentinels clusters quorum sim fuzz repeat clients readme bench bench-inputs profile
 
 # -w leaves out what only a debugger needs, a fifth of the file. Stack traces and profiles still work.
@@ -52,16 +52,20 @@ clean: ## remove builds and downloads
 QUICK_FLAGS := -trimpath -pgo=off -gcflags=all=-dwarf=false '-toolexec=env GOGC=400 GOMEMLIMIT=1GiB' \
 	$(foreach library,redis valkey-io,'-gcflags=github.com/$(library)/...=-dwarf=false -N -l')
 QUICK_TARGETS := vet staticcheck lint cross workflows vuln \
-	test test-unit test-invariants test-portable race test-removal test-packages repeat
+	test test-clients test-unit test-invariants test-portable race test-removal test-packages repeat
 $(QUICK_TARGETS): export GOFLAGS += $(QUICK_FLAGS)
 
 # Go's test cache cannot tell that the code of a server started by a test has changed, hence -count=1.
 # `make vet` does the vetting.
 GO_TEST = $(GO) test -count=1 -vet=off
 
+# The suites that need client libraries, a terminal emulator or a browser are a module of their own.
+CLIENTS_MODULE := test/e2e/clients
+CLIENTS_TEST    = $(GO) test -C $(CLIENTS_MODULE) -count=1 -vet=off
+
 # Whether a change passes must not depend on luck, so the model tests try the same cases in every run.
 # RAPID_SEED=0 and `make repeat` try new ones.
-test cover test-unit test-invariants test-portable race: export RAPID_SEED ?= 20261
+test test-clients cover test-unit test-invariants test-portable race: export RAPID_SEED ?= 20261
 
 # $(call with_server,FLAGS) begins a command line. It builds the server once, for all test processes.
 with_server = set -e; dir=$$(mktemp -d); trap 'rm -rf "$$dir"' EXIT; export SIGRUN_BIN=$$dir/sigrun; \
@@ -70,9 +74,14 @@ with_server = set -e; dir=$$(mktemp -d); trap 'rm -rf "$$dir"' EXIT; export SIGR
 # --- static checks --------------------------------------------------------------
 
 # test/tools is a module of its own, which pins the versions of these tools.
-TOOL       = $(GO) tool -modfile=test/tools/go.mod
-TYPECHECK := .cache/tools/typecheck
-build_typecheck = $(GO) build -C test/tools -buildvcs=false -o $(CURDIR)/$(TYPECHECK) ./typecheck
+TOOL         = $(GO) tool -modfile=test/tools/go.mod
+TYPECHECK   := $(CURDIR)/.cache/tools/typecheck
+STATICCHECK := $(CURDIR)/.cache/tools/staticcheck
+build_tool   = $(GO) build -C test/tools -buildvcs=false -o $(CURDIR)/.cache/tools/
+
+# In the workspace of the clients' module, one run of a tool covers both modules.
+IN_WORKSPACE := GOWORK=$(CURDIR)/$(CLIENTS_MODULE)/go.work
+ALL_PKGS     := ./... ./$(CLIENTS_MODULE)/...
 
 CROSS := linux/arm64 darwin/arm64 windows/amd64
 
@@ -84,12 +93,13 @@ fmt: ## check formatting with gofmt
 
 # The tags are those of the test builds, which then find their packages compiled.
 vet: ## run go vet, also on code behind build tags
-	$(GO) vet ./...
-	$(GO) vet -tags invariants,clients,coverage ./...
+	$(IN_WORKSPACE) $(GO) vet $(ALL_PKGS)
+	$(IN_WORKSPACE) $(GO) vet -tags invariants,clients,coverage $(ALL_PKGS)
 	$(GO) vet -tags portable $(PORTABLE_PKGS) ./internal/testkit
 
 staticcheck: ## find bugs and dead code that vet misses
-	GOGC=400 GOMEMLIMIT=4GiB $(GO) tool staticcheck ./...
+	@$(build_tool) honnef.co/go/tools/cmd/staticcheck
+	GOGC=400 GOMEMLIMIT=4GiB $(IN_WORKSPACE) $(STATICCHECK) $(ALL_PKGS)
 
 lint: ## check the project's style rules: layers, doors, sizes, comments
 	$(GO_TEST) ./internal/testkit/lint
@@ -97,10 +107,10 @@ lint: ## check the project's style rules: layers, doors, sizes, comments
 # go vet would compile the whole tree for each system. It is needed only to check the assembly.
 ARM64_ASSEMBLY = $(addprefix ./,$(sort $(dir $(shell find internal -name '*_arm64.s'))))
 cross: ## type-check code and tests for the other supported systems
-	@$(build_typecheck)
+	@$(build_tool) ./typecheck
 	@set -e; for target in $(CROSS); do \
 		echo "cross $$target"; \
-		GOOS=$${target%/*} GOARCH=$${target#*/} $(TYPECHECK); \
+		GOOS=$${target%/*} GOARCH=$${target#*/} $(IN_WORKSPACE) $(TYPECHECK) $(ALL_PKGS); \
 	done
 	GOOS=linux GOARCH=arm64 $(GO) vet $(ARM64_ASSEMBLY)
 
@@ -124,6 +134,9 @@ test: ## run the tests that need only Go; PKGS selects some
 	@$(with_server) $(GO_TEST) -p $(JOBS) $(or $(PKGS),$(WAITING_PKGS) ./...) $(TESTFLAGS)
 	@echo 'The tests that need real servers, a C compiler or many minutes were left to `make test-all`.'
 
+test-clients: ## test the Go client libraries, the cli in a terminal and the console's API; needs only Go
+	@$(with_server) $(CLIENTS_TEST) -p $(JOBS) ./... $(TESTFLAGS)
+
 # Counts the statements of the packages that the server or the library contains, in the tests and in the servers
 # that they start. To measure a part: make cover COVER=internal/module/json PKGS=./internal/module/json/...
 comma     := ,
@@ -131,12 +144,12 @@ COVER_DIR := $(abspath .cache/cover)
 SHIPPED    = $(shell $(GO) list -deps -f '{{if and .Module .Module.Main}}{{.ImportPath}}{{end}}' . ./cmd/sigrun)
 COUNTED    = $(if $(COVER),$(filter $(foreach f,$(COVER),sigrun/$(f) sigrun/$(f)/%),$(SHIPPED)),$(SHIPPED))
 cover: export GOFLAGS += -pgo=off
-cover: ## report what `make test` covers; PKGS selects tests, and COVER the folders that count
+cover: ## report what `make test test-clients` covers; PKGS selects tests, and COVER the folders that count
 	@rm -rf $(COVER_DIR) && mkdir -p $(COVER_DIR)/counters
 	@counted=$$(echo $(COUNTED) | tr ' ' ,); \
 	$(call with_server,-tags coverage -cover -coverpkg="$$counted"$(comma)./cmd/sigrun) \
-	SIGRUN_COVER=$(COVER_DIR)/counters $(GO_TEST) -cover -coverpkg="$$counted" $(or $(PKGS),./...) $(TESTFLAGS) \
-		-args -test.gocoverdir=$(COVER_DIR)/counters >$(COVER_DIR)/tests.txt 2>&1 || \
+	SIGRUN_COVER=$(COVER_DIR)/counters $(IN_WORKSPACE) $(GO_TEST) -cover -coverpkg="$$counted" \
+		$(or $(PKGS),$(ALL_PKGS)) $(TESTFLAGS) -args -test.gocoverdir=$(COVER_DIR)/counters >$(COVER_DIR)/tests.txt 2>&1 || \
 		{ grep -v 'coverage: ' $(COVER_DIR)/tests.txt; exit 1; }; \
 	$(GO) tool covdata textfmt -pkg="$$counted" -i $(COVER_DIR)/counters -o $(COVER_DIR)/profile.txt
 	@$(GO) run ./test/coverage -packages <$(COVER_DIR)/profile.txt >$(COVER_DIR)/packages.txt
@@ -173,6 +186,7 @@ listing_skipped = mkdir -p .cache; rm -f $(NOT_RUN); echo "$(1)"; status=0; \
 # Here the server is compiled with its profile, like the one that people run.
 test-unit: peers ## run all tests once, also those against real servers
 	@$(call with_server,-pgo=auto) $(call listing_skipped,$(GO_TEST) -timeout 30m $(WAITING_PKGS) ./...)
+	@$(call with_server,-pgo=auto) $(call listing_skipped,$(CLIENTS_TEST) -timeout 30m ./...)
 
 # The long runs of mixed fleets. The builds below leave them to test-unit.
 FLEET_TESTS := TestChains|TestWaitSurvivesFailover|TestKillAtAnyByteOfSync|TestFrozenReplica
@@ -192,7 +206,7 @@ test-portable: peers ## run tests with the net.Conn driver
 
 # The concurrent packages, and the root package, which joins them all. The servers that their tests start
 # are built with the detector too.
-RACE_PKGS := . $(addprefix ./test/e2e/,clients replication sentinel) $(addprefix ./internal/, \
+RACE_PKGS := . $(addprefix ./test/e2e/,replication sentinel) $(addprefix ./internal/, \
 	base/clock sys/thread sys/vfs sys/offheap sys/bigbuf net/netio net/peer \
 	storage/keyspace storage/feed storage/rdb storage/aof config acl notify/pubsub notify/tracking \
 	telemetry/stats telemetry/audit telemetry/metrics telemetry/prefixes telemetry/history admin/statscmd \
@@ -211,10 +225,11 @@ race: peers ## run tests under the race detector
 	$(GO_TEST) -timeout 30m -race -skip '($(RACE_SKIP)|$(FLEET_TESTS))$$' $(RACE_PKGS)
 	$(GO_TEST) -timeout 30m -race -run $(RACE_CLUSTERS) ./test/e2e/cluster
 	$(GO_TEST) -timeout 30m -race -run $(RACE_SEARCHES) ./internal/module/search/searchcmd
+	$(CLIENTS_TEST) -timeout 30m -race . ./embedded
 
 test-removal: ## type-check the tree without each removable module; THEN=test runs `make test` on it too
-	@$(build_typecheck)
-	@test/remove-modules $(CURDIR)/$(TYPECHECK) $(THEN)
+	@$(build_tool) ./typecheck
+	@test/remove-modules $(TYPECHECK) $(THEN)
 
 # It changes nothing outside temporary folders and .cache/. Without the compiler's profile, the packages
 # take minutes less to build, and have the same form.
@@ -227,7 +242,8 @@ test-packages: ## install and run the packages, the image and the Helm chart; ne
 exhaustive faults fleets sentinels clusters quorum: export SIGRUN_FAULTS = all
 
 exhaustive: peers ## run the long forms that have no target of their own
-	@$(call listing_skipped,$(GO_TEST) -timeout 60m . ./bench ./internal/quorum/wal)
+	@$(call listing_skipped,$(GO_TEST) -timeout 60m ./bench ./internal/quorum/wal)
+	$(CLIENTS_TEST) -timeout 60m ./embedded
 	$(GO_TEST) -timeout 60m -run TestPeerEqualsItself ./test/compat
 
 compat: peers ## compare against Valkey, with new commands in every run; RAPID='-rapid.checks=5000' runs longer
@@ -273,7 +289,7 @@ repeat: ## run the tests in ROUNDS (20) new processes; PKGS and TESTFLAGS select
 # Downloads the libraries into .cache/. Needs python3 with pip, node with npm, and a JDK with mvn.
 CLIENT_TESTS := 'TestClients|TestApplications|TestTimeSeries|TestSearch|TestValkeyModules|TestSentinel|TestCluster|TestExporter'
 clients: peers ## test client libraries, applications and redis_exporter; CLIENTS='-run TestClients/sigrun/Jedis' selects some
-	$(GO_TEST) -timeout 60m -v -tags clients -run $(CLIENT_TESTS) ./test/e2e/clients $(CLIENTS)
+	$(CLIENTS_TEST) -timeout 60m -v -tags clients -run $(CLIENT_TESTS) . $(CLIENTS)
 
 # Needs the languages of `make clients`, and the ports that the README uses.
 readme: ## run the README's commands as they are printed

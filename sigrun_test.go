@@ -3,7 +3,6 @@ package sigrun_test
 import (
 	"bytes"
 	"context"
-	"crypto/tls"
 	"fmt"
 	"log/slog"
 	"net"
@@ -15,8 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redis/go-redis/v9"
-	"github.com/valkey-io/valkey-go"
 	"go.uber.org/goleak"
 
 	"sigrun"
@@ -62,36 +59,6 @@ func TestWaysIn(t *testing.T) {
 	want(t, testkit.Dial(t, s.Addr()), "OK", "SET", "k", "v")
 	want(t, dial(t, s), `"v"`, "GET", "k")
 	want(t, u, `"v"`, "GET", "k")
-}
-
-func TestClients(t *testing.T) {
-	s := start(t, sigrun.Options{})
-	ctx := context.Background()
-	for _, proto := range []int{2, 3} {
-		rdb := redis.NewClient(&redis.Options{Dialer: s.Dial, Protocol: proto})
-		testkit.NoError(t, rdb.Set(ctx, "k", proto, 0).Err())
-		_, err := rdb.Pipelined(ctx, func(p redis.Pipeliner) error {
-			for range 1000 {
-				p.Incr(ctx, "k")
-			}
-			return nil
-		})
-		testkit.NoError(t, err)
-		if got, err := rdb.Get(ctx, "k").Int(); err != nil || got != proto+1000 {
-			t.Errorf("protocol %d: %d, %v", proto, got, err)
-		}
-		testkit.NoError(t, rdb.Close())
-	}
-	vk, err := valkey.NewClient(valkey.ClientOption{
-		InitAddress: []string{"memory:1"},
-		DialCtxFn: func(ctx context.Context, a string, _ *net.Dialer, _ *tls.Config) (net.Conn, error) {
-			return s.Dial(ctx, "", a)
-		},
-		DisableCache: true, // it asks for tracking
-	})
-	testkit.NoError(t, err)
-	defer vk.Close()
-	testkit.NoError(t, vk.Do(ctx, vk.B().Set().Key("k").Value("v").Build()).Error())
 }
 
 func TestClock(t *testing.T) {

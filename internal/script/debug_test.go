@@ -10,7 +10,7 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// test/compat/cli compares the debugger's output with Valkey's. These tests are about its isolation.
+// test/e2e/clients/cli compares the debugger's output with Valkey's. These tests are about its isolation.
 
 func wantReply(t *testing.T, got testkit.Reply, part string) {
 	t.Helper()

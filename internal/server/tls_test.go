@@ -1,7 +1,6 @@
 package server
 
 import (
-	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -17,8 +16,6 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
-
-	"github.com/redis/go-redis/v9"
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
@@ -378,50 +375,6 @@ func TestTLSLimits(t *testing.T) {
 	x.MustDo("PING")
 	c.MustDo("CONFIG", "SET", "timeout", "1")
 	ends("timeout", x)
-}
-
-// TestTLSClients: pipelines, subscriptions and blocking calls of go-redis.
-func TestTLSClients(t *testing.T) {
-	s := secure(t)
-	cfg := s.ca.Client(&testkit.Cert{Name: "go"})
-	cfg.ClientSessionCache = tls.NewLRUClientSessionCache(8)
-	for _, proto := range []int{2, 3} {
-		rdb := redis.NewClient(&redis.Options{Addr: s.addr, TLSConfig: cfg, Protocol: proto})
-		defer rdb.Close()
-		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
-		defer cancel()
-		testkit.NoError(t, rdb.Set(ctx, "k", strings.Repeat("v", 100_000), 0).Err())
-		sub := rdb.Subscribe(ctx, "news")
-		defer sub.Close()
-		_, err := sub.Receive(ctx)
-		testkit.NoError(t, err)
-		testkit.NoError(t, rdb.Publish(ctx, "news", "hello").Err())
-		if m := <-sub.Channel(); m == nil || m.Payload != "hello" {
-			t.Errorf("heard %v", m)
-		}
-		var wg sync.WaitGroup
-		for range 8 {
-			wg.Go(func() {
-				pipe := rdb.Pipeline()
-				for range 200 {
-					pipe.Incr(ctx, "n")
-				}
-				if _, err := pipe.Exec(ctx); err != nil {
-					t.Error(err)
-				}
-			})
-		}
-		wg.Go(func() {
-			if got, err := rdb.BLPop(ctx, 20*time.Second, "list").Result(); err != nil || got[1] != "x" {
-				t.Errorf("%v, %v", got, err)
-			}
-		})
-		testkit.NoError(t, rdb.RPush(ctx, "list", "x").Err())
-		wg.Wait()
-	}
-	if got := testkit.Dial(t, s.plain).MustDo("GET", "n").String(); !strings.Contains(got, "3200") {
-		t.Errorf("the pipelines have counted to %s", got)
-	}
 }
 
 func TestTLSWithValkeyCLI(t *testing.T) {

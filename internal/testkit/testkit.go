@@ -33,7 +33,8 @@ const (
 	patience = time.Minute
 )
 
-// Root returns the project's directory: the nearest ancestor that holds go.mod.
+// Root returns the project's directory: the nearest ancestor that holds cmd/sigrun. A go.mod would not tell, because
+// some tests have a module of their own.
 func Root(t testing.TB) string {
 	t.Helper()
 	dir, err := FindRoot()
@@ -48,12 +49,12 @@ var FindRoot = sync.OnceValues(func() (string, error) {
 		return "", err
 	}
 	for {
-		if _, err := os.Stat(filepath.Join(dir, "go.mod")); err == nil {
+		if _, err := os.Stat(filepath.Join(dir, "cmd", "sigrun", "main.go")); err == nil {
 			return dir, nil
 		}
 		parent := filepath.Dir(dir)
 		if parent == dir {
-			return "", errors.New("run it inside the project: there is no go.mod upwards from here")
+			return "", errors.New("run it inside the project: there is no cmd/sigrun upwards from here")
 		}
 		dir = parent
 	}

@@ -119,7 +119,7 @@ var scriptKinds = map[string]*kind{
 	"afresh": {plain: "REPLACE", usual: []string{"FLUSH"}, fixed: true},
 }
 
-// scriptingGroup is scripts and functions, but for SCRIPT DEBUG, which test/compat/cli compares.
+// scriptingGroup is scripts and functions, but for SCRIPT DEBUG, which test/e2e/clients/cli compares.
 var scriptingGroup = func() *group {
 	maps.Copy(kinds, scriptKinds)
 	g := &group{name: "scripting", clients: 2, opening: [][]string{{"FUNCTION", "FLUSH"}, {"SCRIPT", "FLUSH"}}}

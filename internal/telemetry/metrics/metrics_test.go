@@ -10,11 +10,10 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/prometheus/common/expfmt"
-	"github.com/prometheus/common/model"
 	"go.uber.org/goleak"
 
 	"sigrun/internal/telemetry/metrics"
+	"sigrun/internal/telemetry/metrics/metricstest"
 	"sigrun/internal/testkit"
 )
 
@@ -37,31 +36,8 @@ func (s *source) Report() *metrics.Report {
 func (s *source) Ready() error    { return s.ready }
 func (s *source) Profiling() bool { return s.profiling.Load() }
 
-func setting(name string) string {
-	return map[string]string{
-		"databases": "3", "maxclients": "7", "client-output-buffer-limit": "normal 0 0 0 replica 256 64 60",
-	}[name]
-}
-
-const info = "# Server\r\nserver_mode:standalone\r\nuptime_in_seconds:10\r\nserver_time_usec:1000000000\r\n" +
-	"os:a \"b\" \\c\r\n\r\n" +
-	"# TLS\r\ntls_server_cert_serial:0A1B\r\ntls_server_cert_expires_in_seconds:77\r\ntls_ca_cert_serial:none\r\ntls_ca_cert_expires_in_seconds:0\r\n\r\n" +
-	"# Scripting Engines\r\nengines_count:1\r\nengine_0:name=LUA,module=lua,abi_version=4,used_memory=40,memory_overhead=2\r\n\r\n" +
-	"# Replication\r\nrole:master\r\nslave0:ip=1.2.3.4,port=1,state=online,offset=9,lag=2\r\n\r\n" +
-	"# Stats\r\nlatest_fork_usec:5\r\nrdb_last_bgsave_status:ok\r\nunknown_field:3\r\nkeyspace_hits:4\r\n\r\n" +
-	"# Commandstats\r\ncmdstat_config|get:calls=2,usec=30,usec_per_call=15.00,rejected_calls=1,failed_calls=0\r\n\r\n" +
-	"# Errorstats\r\nerrorstat_ERR:count=6\r\nerrorstat_\xe4:count=1\r\n\r\n" +
-	"# Latencystats\r\nlatency_percentiles_usec_config|get:p50=1.5,p99.9=2\r\n\r\n" +
-	"# Keyspace\r\ndb1:keys=3,expires=1,avg_ttl=2500,keys_with_volatile_items=2\r\n\r\n# Sigrun\r\nsigrun_loops:2\r\nsigrun_version:1.2.3\r\n"
-
 func TestText(t *testing.T) {
-	r := metrics.Report{
-		Info: info, Setting: setting, Logs: map[string]int{"commandlog_slow_length": 5},
-		Latencies: []metrics.Latency{{Command: "config|get", Calls: 2, Steps: []metrics.Step{{1, 1}, {2, 2}}}},
-		Delays:    []metrics.Delay{{"command", 99, 1500}},
-	}
-	r.Slow.ID, r.Slow.Micros = 8, 2_000_000
-	text := string(metrics.Append(nil, &r))
+	text := string(metrics.Append(nil, metricstest.Report()))
 	for _, want := range []string{
 		"redis_up 1", "redis_uptime_in_seconds 10", "redis_start_time_seconds 990", `os="a \"b\" \\c"`,
 		`redis_connected_slave_lag_seconds{slave_ip="1.2.3.4",slave_port="1",slave_state="online"} 2`,
@@ -93,27 +69,6 @@ func TestText(t *testing.T) {
 			t.Errorf("the text has %s", never)
 		}
 	}
-	wellFormed(t, text)
-}
-
-// wellFormed has Prometheus' parser read the text, and its encoder write the same again.
-// Every metric must have help.
-func wellFormed(t *testing.T, text string) {
-	t.Helper()
-	parser := expfmt.NewTextParser(model.LegacyValidation)
-	families, err := parser.TextToMetricFamilies(strings.NewReader(text))
-	testkit.NoError(t, err)
-	for name, f := range families {
-		if f.GetHelp() == "" {
-			t.Errorf("%s has no help", name)
-		}
-		var again strings.Builder
-		_, err := expfmt.MetricFamilyToText(&again, f)
-		testkit.NoError(t, err)
-		if !strings.Contains(text, again.String()) {
-			t.Errorf("the text lacks these lines, as Prometheus writes them:\n%s", &again)
-		}
-	}
 }
 
 // serve starts a server of src and returns its address.
@@ -138,7 +93,7 @@ func get(t *testing.T, client *http.Client, url string) (status int, body string
 }
 
 func TestAnswers(t *testing.T) {
-	src := &source{report: metrics.Report{Info: info, Setting: setting}}
+	src := &source{report: *metricstest.Report()}
 	addr, _ := serve(t, src)
 	client := &http.Client{}
 	defer client.CloseIdleConnections()
@@ -172,7 +127,7 @@ func TestAnswers(t *testing.T) {
 
 // TestQuestions has what no client of good will sends.
 func TestQuestions(t *testing.T) {
-	addr, _ := serve(t, &source{report: metrics.Report{Info: info, Setting: setting}})
+	addr, _ := serve(t, &source{report: *metricstest.Report()})
 	for question, want := range map[string]string{
 		"GET /healthz HTTP/1.0\r\n\r\n":                               "HTTP/1.1 200 OK",
 		"HEAD /metrics HTTP/1.1\r\nConnection: close\r\n\r\n":         "HTTP/1.1 200 OK",
@@ -205,7 +160,7 @@ func TestQuestions(t *testing.T) {
 // TestProbeGetsThrough: whoever asks for reports that don't come, and stays, leaves room for
 // a probe.
 func TestProbeGetsThrough(t *testing.T) {
-	src := &source{report: metrics.Report{Info: info, Setting: setting}, stuck: make(chan struct{})}
+	src := &source{report: *metricstest.Report(), stuck: make(chan struct{})}
 	addr, _ := serve(t, src)
 	defer close(src.stuck)
 	for range 200 {

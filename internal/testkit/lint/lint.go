@@ -83,8 +83,8 @@ type Tree struct {
 	set   *token.FileSet
 }
 
-// ReadTree parses every Go file of fsys, whatever its build tags. Left out are other
-// modules, and folders that the go tool ignores.
+// ReadTree parses every Go file of fsys, whatever its build tags. Left out are the folders that the go tool ignores,
+// and the modules that import nothing of the project.
 func ReadTree(fsys fs.FS) (*Tree, error) {
 	tree := &Tree{set: token.NewFileSet()}
 	err := fs.WalkDir(fsys, ".", func(name string, entry fs.DirEntry, err error) error {
@@ -111,9 +111,12 @@ func ignored(folder string) bool {
 	return hidden || folder == "testdata" || folder == "node_modules"
 }
 
+// clientsModule is the folder of the suites that need client libraries, a terminal emulator or a browser.
+const clientsModule = "test/e2e/clients"
+
 func isOtherModule(fsys fs.FS, folder string) bool {
 	_, err := fs.Stat(fsys, path.Join(folder, "go.mod"))
-	return folder != "." && err == nil
+	return folder != "." && folder != clientsModule && err == nil
 }
 
 func readFile(fsys fs.FS, name string, set *token.FileSet) (*File, error) {

@@ -24,12 +24,13 @@ type worker interface {
 	checks() map[string]func(t *testing.T)
 }
 
-// workers make one for each Go library. The build tag clients adds valkey-go.
+// workers make one for each Go library.
 var workers = map[string]func(t *testing.T, addr string, protocol int) worker{
-	"go-redis": newGoRedis,
+	"go-redis":  newGoRedis,
+	"valkey-go": newValkeyGo,
 }
 
-// TestGoLibraries runs in every test run: it needs nothing but Go.
+// TestGoLibraries needs nothing but Go, so it is not behind the build tag.
 func TestGoLibraries(t *testing.T) {
 	s := testkit.StartSigrun(t)
 	for name, newWorker := range workers {

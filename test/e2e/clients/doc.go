@@ -17,7 +17,7 @@
 //	concurrent   8 workers with 100 increments each: all are counted
 //	reconnect    the library goes on after CLIENT KILL
 //
-// go-redis runs in every test run, and valkey-go in `make test-all`. With the build tag clients
+// go-redis and valkey-go need only Go, and always run. With the build tag clients
 // (make clients), TestClients also downloads libraries for other languages and runs the programs in
 // python/, javascript/ and java/. Each program takes a host, a port and a protocol, and
 // prints "ok NAME" or "failed NAME: why" for each check above. Everything runs against

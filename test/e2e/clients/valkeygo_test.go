@@ -1,5 +1,3 @@
-//go:build clients
-
 package clients
 
 import (
@@ -22,8 +20,6 @@ type valkeyGo struct {
 	protocol int
 	c        valkey.Client
 }
-
-func init() { workers["valkey-go"] = newValkeyGo }
 
 func newValkeyGo(t *testing.T, addr string, protocol int) worker {
 	g := &valkeyGo{addr: addr, protocol: protocol}

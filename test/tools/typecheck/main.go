@@ -1,7 +1,7 @@
-// Command typecheck checks the types of a module's packages and tests. It compiles nothing, so it takes seconds even
+// Command typecheck checks the types of packages and their tests. It compiles nothing, so it takes seconds even
 // for a system whose packages are not in Go's build cache. GOOS, GOARCH and GOFLAGS apply as usual.
 //
-//	typecheck [-dir folder] [-tags list]
+//	typecheck [-tags list] packages
 package main
 
 import (
@@ -14,26 +14,24 @@ import (
 )
 
 func main() {
-	dir := flag.String("dir", ".", "the module's folder")
 	tags := flag.String("tags", "", "build tags, separated by commas")
 	flag.Parse()
 
-	if err := check(*dir, *tags); err != nil {
+	if err := check(flag.Args(), *tags); err != nil {
 		fmt.Fprintln(os.Stderr, "typecheck:", err)
 		os.Exit(1)
 	}
 }
 
-func check(dir, tags string) error {
+func check(patterns []string, tags string) error {
 	config := &packages.Config{
-		Dir:        dir,
 		BuildFlags: []string{"-tags=" + tags},
 		Tests:      true,
 		// With NeedDeps the loader reads the source of every dependency, and asks the compiler for nothing.
 		Mode: packages.NeedName | packages.NeedImports | packages.NeedDeps |
 			packages.NeedSyntax | packages.NeedTypes | packages.NeedTypesSizes,
 	}
-	loaded, err := packages.Load(config, "./...")
+	loaded, err := packages.Load(config, patterns...)
 	if err != nil {
 		return err
 	}

@@ -1,4 +1,4 @@
-package sigrun_test
+package embedded
 
 import (
 	"context"
@@ -28,7 +28,7 @@ func Example() {
 }
 
 // A test can move the clock instead of waiting for a key to expire.
-func ExampleClock() {
+func Example_clock() {
 	ctx := context.Background()
 	clock := sigrun.NewClock(time.Now())
 	s, err := sigrun.Start(sigrun.Options{Clock: clock})

@@ -58,10 +58,12 @@ func checkLibrary(t *testing.T, connect library) {
 		modes    []mode
 	}{
 		"standalone": {nil, []mode{plainMode, sentinelMode}},
-		"clustered":  {[]string{clustered}, []mode{clusterMode}},
+		"clustered":  {[]string{"cluster-enabled yes"}, []mode{clusterMode}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			g := startThree(t, c.settings...)
+			t.Parallel()
+			k := harness.Sigrun.With(c.settings...)
+			g := harness.StartGroup(t, k, k, k)
 			var clients []func(string) (int64, error)
 			for _, m := range c.modes {
 				for _, addrs := range entrances(t, g, m) {
