@@ -47,11 +47,21 @@ func (us *Users) Define(words []string) error {
 	return nil
 }
 
-// Replacement is a complete set of users parsed from an ACL file.
+// Replacement is a complete set of users parsed from an ACL file. If the file lacks the default
+// user, that user has its initial state.
 type Replacement struct{ users map[string]*profile }
 
 // Has reports whether there will be a user called name.
-func (r *Replacement) Has(name string) bool { return r.users[name] != nil || name == DefaultName }
+func (r *Replacement) Has(name string) bool { return r.users[name] != nil }
+
+// Describe returns User.Describe for each user, by name.
+func (r *Replacement) Describe() map[string]string {
+	rules := make(map[string]string, len(r.users))
+	for name, p := range r.users {
+		rules[name] = (&Edit{name, *p}).Describe()
+	}
+	return rules
+}
 
 // Parse parses the content of an ACL file. One error lists all problems; it is the
 // reply to ACL LOAD without its code. file is the name that the error uses.
@@ -64,6 +74,9 @@ func (us *Users) Parse(content []byte, file string) (*Replacement, error) {
 	if f.errors.Len() > 0 {
 		return nil, errors.New(f.errors.String() +
 			"WARNING: ACL errors detected, no change to the previously active ACL rules was performed")
+	}
+	if f.to[DefaultName] == nil {
+		f.to[DefaultName] = new(us.open())
 	}
 	return &Replacement{f.to}, nil
 }
@@ -141,17 +154,13 @@ func (f *fileReader) obey(p *profile, words []string) {
 func (f *fileReader) wrong(format string, args ...any) { fmt.Fprintf(&f.errors, format, args...) }
 
 // Replace replaces all users with those of r and returns the deleted ones. A user that
-// remains keeps its *User. If r has no default user, that user returns to its initial
-// state. The caller has locked all shards.
+// remains keeps its *User. The caller has locked all shards.
 func (us *Users) Replace(r *Replacement) (gone []*User) {
 	for name, u := range us.byName {
 		if !r.Has(name) {
 			gone = append(gone, u)
 			delete(us.byName, name)
 		}
-	}
-	if r.users[DefaultName] == nil {
-		us.standard.profile = us.open()
 	}
 	for name, p := range r.users {
 		us.Commit(&Edit{name, *p})

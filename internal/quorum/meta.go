@@ -37,16 +37,23 @@ type Metadata struct {
 type Shared struct {
 	Settings map[string][]byte `json:",omitempty"` // values by name
 	Users    map[string][]byte `json:",omitempty"` // whole rules by the name in hexadecimal; nil for a deleted user
+	// AllUsers says that Users is complete, as it is after ACL LOAD. Other users in a member's files do not count.
+	AllUsers bool `json:",omitempty"`
 }
 
 // merged returns s overridden by more.
 func (s *Shared) merged(more *Shared) *Shared {
 	all := &Shared{Settings: map[string][]byte{}, Users: map[string][]byte{}}
 	for _, part := range []*Shared{s, more} {
-		if part != nil {
-			maps.Copy(all.Settings, part.Settings)
-			maps.Copy(all.Users, part.Users)
+		if part == nil {
+			continue
 		}
+		if part.AllUsers {
+			all.AllUsers = true
+			clear(all.Users)
+		}
+		maps.Copy(all.Settings, part.Settings)
+		maps.Copy(all.Users, part.Users)
 	}
 	return all
 }

@@ -51,7 +51,7 @@ func (b *builder) commandRows() []*command.Spec {
 // addGroupHandlers changes the handlers of a server that is no Sentinel.
 func (b *builder) addGroupHandlers(all map[string]command.Handler) {
 	s := b.s
-	member.Wrap(all, s.Group)
+	member.Wrap(all, s.Group, s.acls.ReadFile)
 	if s.opt.Config.InGroup() {
 		maps.Copy(all, quorumcmd.SentinelHandlers(s))
 	}

@@ -141,17 +141,26 @@ const errNoFile = command.ReplyError("ERR This instance is not configured to use
 	"You may want to specify users via the ACL SETUSER command " +
 	"and then issue a CONFIG REWRITE (assuming you have a configuration file set) in order to store users in the configuration.")
 
+// ReadFile parses the ACL file, and changes no user. The error is the reply to ACL LOAD.
+func (st *Store) ReadFile() (*acl.Replacement, error) {
+	if st.file() == "" {
+		return nil, errNoFile
+	}
+	r, err := st.read()
+	if err != nil {
+		return nil, command.ReplyError("ERR " + err.Error())
+	}
+	return r, nil
+}
+
 // ACL LOAD
 
 // load replaces all users by those in the file. It closes the connections of users that the
 // file lacks.
 func (st *Store) load(c *command.Ctx) error {
-	if st.file() == "" {
-		return errNoFile
-	}
-	r, err := st.read()
+	r, err := st.ReadFile()
 	if err != nil {
-		return command.ReplyError("ERR " + err.Error())
+		return err
 	}
 	gone := st.Users.Replace(r)
 	exec.WorkerOf(c).Access.RulesChanged(&exec.EngineOf(c).Sessions)

@@ -49,7 +49,11 @@ func checkNoMulti(c *Checker, r *Request) error {
 
 // changesShared reports whether a quorum group commits a command on its own, before any member runs it.
 func changesShared(spec *command.Spec) bool {
-	return spec.Name == "config|set" || spec.Name == "acl|setuser" || spec.Name == "acl|deluser"
+	switch spec.Name {
+	case "config|set", "acl|setuser", "acl|deluser", "acl|load":
+		return true
+	}
+	return false
 }
 
 // ScriptDenial is why the user of a script may not call a command.

@@ -1,9 +1,11 @@
 package member
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
+	"sigrun/internal/acl"
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
 	"sigrun/internal/quorum"
@@ -12,10 +14,9 @@ import (
 // wrapper takes the place of a handler while the group is in charge. plain is that handler.
 type wrapper func(d *driver, c *command.Ctx, plain command.Handler) error
 
-// wrappers are the commands that act otherwise in a group.
+// wrappers are the commands that act otherwise in a group. Wrap adds ACL LOAD.
 var wrappers = map[string]wrapper{
 	"acl|deluser":    (*driver).deleteUsers,
-	"acl|load":       (*driver).loadUsers,
 	"acl|save":       (*driver).onThisMachine,
 	"acl|setuser":    (*driver).setUser,
 	"bgrewriteaof":   (*driver).rewrite,
@@ -30,9 +31,11 @@ var wrappers = map[string]wrapper{
 const errReplicaOf = command.ReplyError("ERR REPLICAOF is not allowed in a quorum group, which elects its own leader")
 
 // Wrap replaces those of a server's handlers that act otherwise in a group. member is called only once clients are
-// served.
-func Wrap(handlers map[string]command.Handler, member func() *Member) {
-	for name, wrap := range wrappers {
+// served. readUsers parses the server's ACL file, and its error is a reply.
+func Wrap(handlers map[string]command.Handler, member func() *Member, readUsers func() (*acl.Replacement, error)) {
+	all := maps.Clone(wrappers)
+	all["acl|load"] = func(d *driver, c *command.Ctx, _ command.Handler) error { return d.loadUsers(c, readUsers) }
+	for name, wrap := range all {
 		plain := handlers[name]
 		handlers[name] = func(c *command.Ctx) error {
 			if d := member().governing(); d != nil && exec.SessionOf(c).Conn != nil {

@@ -216,13 +216,31 @@ func (d *driver) deleteUsers(c *command.Ctx, plain command.Handler) error {
 	})
 }
 
-// loadUsers is ACL LOAD. The shared users override the file, as they do at a start.
-func (d *driver) loadUsers(c *command.Ctx, plain command.Handler) error {
-	err := d.onThisMachine(c, plain)
-	if err == nil {
-		d.sharing.applyUsers(exec.WorkerOf(c), d.sharing.applied.Users, nil)
+// ACL LOAD
+
+// loadUsers replaces the users of all members with those in the leader's file. It refuses a client that has connected
+// to another member, because that client has probably edited the other member's file.
+func (d *driver) loadUsers(c *command.Ctx, readUsers func() (*acl.Replacement, error)) error {
+	if d.clients.refusing || isPiped(exec.SessionOf(c).Conn) {
+		return errLoadOnLeader(d.conditions().Leader)
 	}
-	return err
+	users, err := readUsers()
+	if err != nil {
+		return err
+	}
+	change := &quorum.Shared{Users: map[string][]byte{}, AllUsers: true}
+	for name, rules := range users.Describe() {
+		change.Users[userKey(name)] = []byte(rules)
+	}
+	return d.sharing.share(c, func() (*quorum.Shared, string, error) { return change, "+OK\r\n", nil })
+}
+
+func errLoadOnLeader(leader quorum.Member) error {
+	const rule = "ERR ACL LOAD gives all members the users in the leader's file"
+	if leader.ID == 0 {
+		return command.ReplyError(rule + ", and the group has no leader now.")
+	}
+	return command.ReplyError(rule + ". Edit that file, and connect to the leader " + leader.Addr.Client() + ".")
 }
 
 // userKey is the key of a user in quorum.Shared.Users.
@@ -246,7 +264,7 @@ func (sh *sharing) apply(w *exec.Worker, shared *quorum.Shared) {
 		}
 	}
 	sh.d.Configured(w)
-	sh.applyUsers(w, shared.Users, before.Users)
+	sh.applyUsers(w, shared)
 }
 
 func differs(before map[string][]byte, key string, value []byte) bool {
@@ -273,19 +291,21 @@ func (sh *sharing) applySetting(name, value string) {
 	}
 }
 
-// applyUsers puts those users into effect that differ from before. w has locked all shards.
-func (sh *sharing) applyUsers(w *exec.Worker, users, before map[string][]byte) {
+// applyUsers puts the shared users into effect. w has locked all shards.
+func (sh *sharing) applyUsers(w *exec.Worker, shared *quorum.Shared) {
 	e := sh.d.Engine
-	for _, key := range slices.Sorted(maps.Keys(users)) {
-		if !differs(before, key, users[key]) {
-			continue
-		}
+	for _, key := range slices.Sorted(maps.Keys(shared.Users)) {
 		name, err := hex.DecodeString(key)
 		if err == nil {
-			err = sh.applyUser(string(name), users[key])
+			err = sh.applyUser(string(name), shared.Users[key])
 		}
 		if err != nil {
 			e.Logf(logs.Warning, "This member cannot take the group's rules for the user %q: %v", name, err)
+		}
+	}
+	for _, name := range e.ACL.Names() {
+		if shared.AllUsers && shared.Users[userKey(name)] == nil {
+			sh.deleteUser(name)
 		}
 	}
 	w.Access.RulesChanged(&e.Sessions)
@@ -303,8 +323,10 @@ func (sh *sharing) applyUser(name string, rules []byte) error {
 	}
 	switch old := e.ACL.Get(name); {
 	case old == nil:
-		e.Logf(logs.Notice, "The group has the user %q, which this member lacked. Only ACL DELUSER removes it.", name)
-	case old.Describe() != string(rules):
+		e.Logf(logs.Notice, "The group has the user %q, which this member lacked.", name)
+	case old.Describe() == string(rules):
+		return nil
+	default:
 		e.Logf(logs.Notice, "The group's rules for the user %q replace this member's.", name)
 	}
 	edit, err := e.ACL.Edit(name, append([]string{"reset"}, strings.Split(string(rules), " ")...))

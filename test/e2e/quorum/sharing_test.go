@@ -3,6 +3,7 @@ package quorum
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -51,7 +52,7 @@ func TestRefusedChangesChangeNothing(t *testing.T) {
 	leader.Expect("-ERR CONFIG SET failed", "CONFIG", "SET", "quorum-members", "")
 	follower.Expect("-READONLY", "CONFIG", "SET", "timeout", "5")
 	follower.Expect("-READONLY", "ACL", "SETUSER", "u", "on")
-	for _, line := range []string{"CONFIG SET timeout 5", "ACL SETUSER u on", "ACL DELUSER u"} {
+	for _, line := range []string{"CONFIG SET timeout 5", "ACL SETUSER u on", "ACL DELUSER u", "ACL LOAD"} {
 		leader.Do("MULTI")
 		if !leader.Shows(line, "not allowed inside a transaction") {
 			t.Errorf("%s was queued", line)
@@ -68,8 +69,7 @@ func TestCommandsAboutAMachineAreRefusedThroughAPipe(t *testing.T) {
 	g := startThree(t)
 	leader, follower := g.Leader(), g.Followers()[0]
 	for _, line := range []string{
-		"SHUTDOWN", "SAVE", "BGSAVE", "DEBUG SLEEP 0", "CONFIG REWRITE", "ACL SAVE", "ACL LOAD",
-		"CONFIG SET loglevel debug",
+		"SHUTDOWN", "SAVE", "BGSAVE", "DEBUG SLEEP 0", "CONFIG REWRITE", "ACL SAVE", "CONFIG SET loglevel debug",
 	} {
 		if !follower.Public.Shows(line, "leads on to the leader "+leader.Public.Addr) {
 			t.Errorf("%s: %v", line, follower.Public.Ask(line))
@@ -122,18 +122,84 @@ func TestRequirePassReachesASharedDefaultUser(t *testing.T) {
 	})
 }
 
-func TestSharedUsersOverrideTheFile(t *testing.T) {
+// startWithACLFiles starts three members, each with a file of its own that holds the given users.
+func startWithACLFiles(t *testing.T, users string) *harness.Group {
 	t.Parallel()
-	path := filepath.Join(t.TempDir(), "users.acl")
-	testkit.NoError(t, os.WriteFile(path, []byte("user gone on nopass +@all\n"), 0o600))
-	leader := harness.StartGroup(t, harness.Sigrun.With("aclfile "+path)).Leader()
-	leader.Do("ACL", "DELUSER", "gone")
-	leader.Do("ACL", "SETUSER", "added", "on")
-	leader.Do("ACL", "LOAD")
-	leader.Expect("*2\r\n$5\r\nadded\r\n$7\r\ndefault", "ACL", "USERS")
-	leader.Await("a line each for ACL SETUSER and ACL LOAD", func() bool {
-		return strings.Count(leader.Process.Log(), `The group has the user "added", which this member lacked`) == 2
-	})
+	k := harness.Sigrun.With("aclfile users.acl")
+	g := harness.PlanGroup(t, k, k, k)
+	for _, m := range g.Members {
+		writeACLFile(t, m, users)
+		m.Start()
+	}
+	g.Settle()
+	return g
+}
+
+func writeACLFile(t *testing.T, m *harness.Member, users string) {
+	testkit.NoError(t, os.WriteFile(filepath.Join(m.Dir, "users.acl"), []byte(users), 0o600))
+}
+
+// awaitUsers waits until ACL LIST has these lines on each member.
+func awaitUsers(g *harness.Group, lines ...string) {
+	for _, m := range g.Members {
+		m.Await("the users "+strings.Join(lines, ", "), func() bool {
+			return slices.Equal(m.Do("ACL", "LIST").Texts(), lines)
+		})
+	}
+}
+
+const defaultUser = "user default on nopass ~* &* +@all"
+
+func TestSharedUsersOverrideTheFileAtAStart(t *testing.T) {
+	g := startWithACLFiles(t, "user gone on nopass +@all\n")
+	g.Leader().Do("ACL", "DELUSER", "gone")
+	g.Leader().Do("ACL", "SETUSER", "added", "on")
+	restartAll(g)
+	awaitUsers(g, "user added on resetchannels -@all", defaultUser)
+}
+
+func TestACLLoadReplacesTheUsersOfAllMembers(t *testing.T) {
+	const kept = "user kept on nopass ~app:* resetchannels -@all +get (~other resetchannels -@all +set)"
+	g := startWithACLFiles(t, "user removed on nopass +@all\nuser kept on nopass +@all\n")
+	leader, follower := g.Leader(), g.Followers()[0]
+	leader.Do("ACL", "SETUSER", "made", "on", "nopass", "+@all")
+	leader.Do("ACL", "SETUSER", "default", "-flushall")
+	leader.Do("ACL", "DELUSER", "kept")
+	relayed, local := follower.Public.Dial(), follower.Dial()
+	relayed.MustDo("AUTH", "made", "any")
+	local.MustDo("AUTH", "removed", "any")
+
+	writeACLFile(t, leader, kept+"\n")
+	leader.Expect("+OK", "ACL", "LOAD")
+	follower.Public.Expect("-WRONGPASS", "AUTH", "made", "any")
+	expectClosed(t, relayed)
+	expectClosed(t, local)
+	awaitUsers(g, defaultUser, kept)
+
+	// The followers' files still have the old users, and one gets a user that the leader has never seen.
+	writeACLFile(t, follower, "user removed on nopass +@all\nuser stray on nopass +@all\n")
+	replaceLeader(g).Do("ACL", "SETUSER", "later", "on")
+	takeSnapshot(follower)
+	restartAll(g)
+	awaitUsers(g, defaultUser, kept, "user later on resetchannels -@all")
+}
+
+func TestRefusedACLLoadChangesNothing(t *testing.T) {
+	const old = "user old on nopass resetchannels +@all"
+	g := startWithACLFiles(t, old+"\n")
+	leader, follower := g.Leader(), g.Followers()[0]
+	writeACLFile(t, leader, "user new on\n")
+	writeACLFile(t, follower, "user new on\n")
+	for _, port := range []*harness.Node{follower.Node, follower.Public} {
+		if !port.Shows("ACL LOAD", "connect to the leader "+leader.Public.Addr) {
+			t.Errorf("ACL LOAD on %s: %v", port.Addr, port.Ask("ACL LOAD"))
+		}
+	}
+	writeACLFile(t, leader, "user new on\nuser wrong nonsense\n")
+	leader.Expect("-ERR users.acl:2: Syntax error", "ACL", "LOAD")
+	testkit.NoError(t, os.Remove(filepath.Join(leader.Dir, "users.acl")))
+	leader.Expect("-ERR Error loading ACLs", "ACL", "LOAD")
+	awaitUsers(g, defaultUser, old)
 }
 
 func TestMembersReportUsersThatDiffer(t *testing.T) {
