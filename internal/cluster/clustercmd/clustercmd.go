@@ -143,13 +143,18 @@ func (h handlers) change(c *command.Ctx, event func(a *cluster.Admin) error) (er
 
 // loggedChange is change, and logs who has asked for what.
 func (h handlers) loggedChange(c *command.Ctx, what string, event func(a *cluster.Admin) error) error {
-	return h.change(c, func(a *cluster.Admin) error {
+	return h.change(c, logged(c, what, "user", event))
+}
+
+// logged returns an event that also logs its success. sender is "user" or "primary".
+func logged(c *command.Ctx, what, sender string, event func(a *cluster.Admin) error) func(a *cluster.Admin) error {
+	return func(a *cluster.Admin) error {
 		err := event(a)
 		if err == nil {
-			exec.EngineOf(c).Logf(logs.Notice, "%s (user request from '%s').", what, exec.SessionOf(c).Brief())
+			exec.EngineOf(c).Logf(logs.Notice, "%s (%s request from '%s').", what, sender, exec.SessionOf(c).Brief())
 		}
 		return err
-	})
+	}
 }
 
 // hasKeys reports whether the node has keys, apart from those of lost slots. Valkey has deleted those

@@ -135,7 +135,7 @@ func (h handlers) failover(c *command.Ctx) error {
 		return h.loggedChange(c, failoverRequests[mode], event)
 	}
 	if chosenID == h.Cluster().Myself().ID {
-		h.applyFromPrimary(c, event)
+		h.applyFromPrimary(c, logged(c, "Forced failover primary request accepted", "primary", event))
 	}
 	return nil
 }

@@ -189,6 +189,7 @@ func (c *cluster) checkShutdownFailover(shard int, k harness.Kind) {
 	if !strings.Contains(c.Replica(shard).Process.Log(), "Perform auto failover") {
 		c.t.Error("the replica was not asked to take over")
 	}
+	c.Nodes[shard].Process.WaitLog("Forced failover primary request accepted (primary request from 'id=")
 	c.Replace(shard+c.Shards, k)
 	c.Settle()
 }
