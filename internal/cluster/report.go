@@ -3,6 +3,7 @@ package cluster
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"sigrun/internal/cluster/nodesconf"
 	"sigrun/internal/cluster/topology"
@@ -142,6 +143,11 @@ func (m *Machine) Reserving(slots *topology.SlotSet) bool { return m.transfers.r
 func (m *Machine) Reachable(id string) bool {
 	n := m.c.byID[id]
 	return n != nil && !n.failing()
+}
+
+// FailoverPause reports whether this primary holds writes back for a manual failover, and for how much longer at most.
+func (m *Machine) FailoverPause() (left time.Duration, paused bool) {
+	return m.manual.deadline - m.c.now, m.c.paused
 }
 
 // Down reports whether cluster_state is fail.

@@ -37,6 +37,7 @@ type View struct {
 	Offset       int64
 	BacklogStart int64 // the backlog holds the bytes after this offset
 	Failover     FailoverState
+	Draining     bool // a shutdown holds writes back
 	Link         LinkView
 	Peers        []PeerView
 	GoodPeers    int // those that min-replicas-to-write counts
@@ -96,6 +97,7 @@ func (n *Node) View() View {
 		Offset:       c.at.End,
 		BacklogStart: n.Primary.backlogStart(),
 		Failover:     n.failover.state,
+		Draining:     n.drain.active,
 		Link:         link,
 		GoodPeers:    n.Primary.goodReplicas(),
 		Stats:        n.Primary.stats,

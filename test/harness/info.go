@@ -37,6 +37,18 @@ func (n *Node) AwaitField(name, want string) {
 	n.Await(name+":"+want, func() bool { return n.Field(name) == want })
 }
 
+// ExpectPause checks paused_reason and paused_actions, as in "client_pause write", and that the milliseconds left are
+// between least and most.
+func (n *Node) ExpectPause(want string, least, most int64) {
+	n.t.Helper()
+	info := n.Info("clients")
+	got := info["paused_reason"] + " " + info["paused_actions"]
+	millis := int64(info.Int(n.t, "paused_timeout_milliseconds"))
+	if got != want || millis < least || millis > most {
+		n.t.Errorf("%s: the pause is %q for %d ms, want %q for %d to %d ms", n.Addr, got, millis, want, least, most)
+	}
+}
+
 // AwaitSaves waits until no save or rewrite is running or scheduled.
 func (n *Node) AwaitSaves() {
 	n.t.Helper()

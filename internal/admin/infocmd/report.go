@@ -65,7 +65,7 @@ type traffic struct {
 // certInfos are the certificates in use.
 type certInfos struct{ server, client, ca tlsconfig.Info }
 
-// clientSums are sums over all clients, and maxima.
+// clientSums are sums over all clients, maxima, and the pause that holds clients back.
 type clientSums struct {
 	memory      int
 	maxIn       int
@@ -73,6 +73,7 @@ type clientSums struct {
 	watching    int
 	watchedKeys int
 	postponed   int64
+	pause       pause
 }
 
 // gather reads what the sections that the words name may tell, as far as that needs all gates. The worker w
@@ -97,6 +98,7 @@ func gather(w *exec.Worker, s Server, words [][]byte) *report {
 		r.traffic.out += out
 	}
 	r.clients = sumClients(w)
+	r.clients.pause = r.currentPause()
 	e.Host.Census.Update(w.Tx, r.chosen.has("keyspace"))
 	r.data.databases, r.clients.watchedKeys = e.Host.Census.Totals()
 	r.data.leftOut = s.Persist().Modules.LeftOut()

@@ -121,32 +121,9 @@ var clientRows = []row{
 	{"total_watched_keys", num(func(r *report) int64 { return int64(r.clients.watchedKeys) })},
 	{"total_blocking_keys", num(func(r *report) int64 { return r.engine.Keyspace.WaitedFor() })},
 	{"total_blocking_keys_on_nokey", num(func(r *report) int64 { return r.engine.Keyspace.WaitedForEnd() })},
-	{"paused_reason", text(pausedReason)},
-	{"paused_actions", text(pausedActions)},
-	{"paused_timeout_milliseconds", num(pausedFor)},
-}
-
-func pausedReason(r *report) string {
-	if pausedFor(r) > 0 {
-		return "client_pause"
-	}
-	return "none"
-}
-
-func pausedActions(r *report) string {
-	switch _, all := r.engine.State.PausedUntil(); {
-	case pausedFor(r) == 0:
-		return "none"
-	case all:
-		return "all"
-	}
-	return "write"
-}
-
-// pausedFor is how many milliseconds clients will still be paused.
-func pausedFor(r *report) int64 {
-	until, _ := r.engine.State.PausedUntil()
-	return max(until-r.wall/1000, 0)
+	{"paused_reason", text(func(r *report) string { return r.clients.pause.reason })},
+	{"paused_actions", text(func(r *report) string { return r.clients.pause.actions })},
+	{"paused_timeout_milliseconds", num(func(r *report) int64 { return r.clients.pause.millis })},
 }
 
 var cpuRows = []row{

@@ -2,6 +2,7 @@ package bus
 
 import (
 	"fmt"
+	"time"
 
 	"sigrun/internal/cluster"
 	"sigrun/internal/cluster/wire"
@@ -44,6 +45,12 @@ func (s *Service) Usage() (links, bytes int64) {
 		}
 	})
 	return links, bytes
+}
+
+// FailoverPause is cluster.Machine.FailoverPause.
+func (s *Service) FailoverPause() (left time.Duration, paused bool) {
+	s.d.step(func(m *cluster.Machine) { left, paused = m.FailoverPause() })
+	return left, paused
 }
 
 // Down reports whether cluster_state is fail. It needs no gate.

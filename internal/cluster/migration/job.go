@@ -118,6 +118,9 @@ type Job struct {
 // Link returns the connection of j, or nil if it has none.
 func (j *Job) Link() Link { return j.link }
 
+// Deadline returns when the present state of j times out, on the clock of Conditions.Now. It is 0 without a limit.
+func (j *Job) Deadline() time.Duration { return j.deadline }
+
 // Finished reports whether j is in a final state.
 func (j *Job) Finished() bool { return j.State == Success || j.State == Cancelled || j.State == Failed }
 

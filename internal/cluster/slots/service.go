@@ -130,6 +130,10 @@ type Info struct {
 	DirtyKeys                  int64 // in slots that this node has lost
 	Imported, Exported         int64 // bytes
 	ImportMemory, ExportMemory int64 // bytes that the connections hold
+
+	HandingOver  bool          // writers wait because an export is about to end
+	HandoverLeft time.Duration // until the last of those exports times out
+	Unsettled    bool          // writers wait until most primaries have confirmed who owns a slot
 }
 
 // Info returns the present figures. They are zero if s is nil. w holds all gates. Unless it has locked all
@@ -144,7 +148,12 @@ func (s *Service) Info(w *exec.Worker) (i Info) {
 	i.DirtyKeys = s.dirtyKeys
 	i.Imported = s.imported.Load()
 	i.Exported = s.exported.Load()
+	i.Unsettled = s.view != nil && !s.view.Unsettled.Intersect(&s.view.Myself.Slots).Empty()
 	for _, j := range s.stepper.Machine.Jobs() {
+		if migration.Paused(j) {
+			i.HandingOver = true
+			i.HandoverLeft = max(i.HandoverLeft, j.Deadline()-monotonic())
+		}
 		switch link := j.Link().(type) {
 		case *exporter:
 			i.ExportMemory += j.Backlog

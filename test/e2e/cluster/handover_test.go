@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"math"
 	"testing"
 
 	"sigrun/test/harness"
@@ -26,6 +27,7 @@ func TestUnheardClaimTakesNoWrites(t *testing.T) {
 	writer.Send("INCR", "b")
 	to.AwaitField("blocked_clients", "1")
 	to.Expect("$1\r\n1", "GET", "b")
+	to.ExpectPause("slot_migration_in_progress write", 1, math.MaxInt64)
 	for _, n := range []*harness.Node{from, third} {
 		n.Run("DEBUG DROP-CLUSTER-PACKET-FILTER %d", noPackets)
 		n.Run("DEBUG CLUSTERLINK KILL FROM %s", to.ID) // or the target waits long for the lost answers
