@@ -67,6 +67,7 @@ type Settings struct {
 	// a JSON key when its root is emptied.
 	DropsEmptyJSON func() bool
 	Events         Events // nil while notify-keyspace-events is off
+	RedisVersion   string // the release of Redis that the server claims to be (redis-version)
 
 	Memory   *budget.Pool // what budgets draw on; nil for no limit
 	MaxSteps int64        // the work of one command (command-work-limit); 0 for no limit

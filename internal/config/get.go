@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"sigrun/internal/base/glob"
+	"sigrun/internal/base/version"
 )
 
 // A Pair is a setting's name and its value as text.
@@ -13,7 +14,8 @@ type Pair struct{ Name, Value string }
 // Get answers CONFIG GET: the settings that match any of the patterns, each
 // once, in ascending order of the names. A pattern without wildcards names one
 // setting in any case, a hidden one too, and the answer repeats that spelling.
-// A pattern with wildcards finds older names as well.
+// A pattern with wildcards finds older names as well, and the settings of Redis 8
+// if redis-version claims such a release.
 func (s *Store) Get(patterns ...string) []Pair {
 	var found [2 * maxSettings]bool // by index in entries
 	var pairs []Pair
@@ -34,14 +36,30 @@ func (s *Store) Get(patterns ...string) []Pair {
 
 // appendMatches appends what pattern matches and is not found yet.
 func (s *Store) appendMatches(pairs []Pair, pattern string, found []bool) []Pair {
+	asRedis8 := version.AtLeast(s.String(RedisVersion), version.Redis80)
 	for i, e := range entries {
-		if found[i] || table[e.id].has(Hidden) || !glob.MatchFold([]byte(pattern), []byte(e.name)) {
+		listed := !table[e.id].has(Hidden) || asRedis8 && e.listedByRedis8()
+		if found[i] || !listed || !glob.MatchFold([]byte(pattern), []byte(e.name)) {
 			continue
 		}
 		found[i] = true
 		pairs = append(pairs, Pair{e.name, s.Text(e.id)})
 	}
 	return pairs
+}
+
+// hiddenOfRedis8 are the Hidden settings of the core that Redis 8 has, and does not hide.
+var hiddenOfRedis8 = []ID{
+	SanitizeDumpPayload, SlowLogEntryMaxArgc, SlowLogEntryMaxStringLen, StreamIDMPDuration, StreamIDMPMaxSize,
+}
+
+// listedByRedis8 reports whether a pattern finds a Hidden setting on Redis 8, which has its modules built in. The names
+// with a dot are those of Valkey's modules.
+func (e entry) listedByRedis8() bool {
+	if e.id.OfModule() {
+		return !strings.Contains(e.name, ".")
+	}
+	return slices.Contains(hiddenOfRedis8, e.id)
 }
 
 // findEntry is the index in entries of a name in lower case.

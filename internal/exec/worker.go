@@ -86,6 +86,7 @@ func (w *Worker) Configure() {
 	s.MaxBulk = e.Config.Int(config.ProtoMaxBulkLen)
 	s.Limits, s.OneSlot = e.valueLimits.Load(), e.Hooks.OneSlot
 	s.InGroup = e.Durability.Grouped()
+	s.RedisVersion = e.Config.String(config.RedisVersion)
 	s.Memory, s.MaxSteps = e.Memory, e.Config.Int(config.CommandWorkLimit)
 	s.Dump.Relaxed = e.Config.Int(config.RDBVersionCheck) == config.RDBVersionRelaxed
 	s.Dump.SkipChecksum = e.Host.Knobs.NoChecksum.Load()

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"sigrun/internal/base/version"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
@@ -118,11 +119,16 @@ func visible(c *command.Ctx, tops []hotkeys.Top, count int) []hotkeys.Top {
 	return tops[:min(len(tops), count)]
 }
 
-// getHotKeys is HOTKEYS GET. It answers as Redis does if there is a session, and otherwise as Valkey does.
+// getHotKeys is HOTKEYS GET. It answers as Redis does if there is a session, or if the server claims to be a Redis with
+// that command. Otherwise it answers as Valkey does.
 func (h keyHandlers) getHotKeys(c *command.Ctx) error {
 	e := exec.EngineOf(c)
 	if s := e.Stats.HotKeySession(); s != nil {
 		h.reportSession(c, s)
+		return nil
+	}
+	if version.AtLeast(c.Settings.RedisVersion, version.Redis86) {
+		c.W.Null()
 		return nil
 	}
 

@@ -31,3 +31,17 @@ func Number(version string) (n int, ok bool) {
 	}
 	return n, len(parts) == 3
 }
+
+// Releases of Redis that have changed a reply, in the form of Number. A server gives the changed reply if its setting
+// redis-version is at least that release.
+const (
+	Redis80 = 0x080000
+	Redis86 = 0x080600
+	Redis88 = 0x080800
+)
+
+// AtLeast reports whether a version such as 9.1.2 is valid, and not below a release in the form of Number.
+func AtLeast(version string, release int) bool {
+	n, ok := Number(version)
+	return ok && n >= release
+}

@@ -2,6 +2,7 @@ package streamcmd
 
 import (
 	"sigrun/internal/base/num"
+	"sigrun/internal/base/version"
 	"sigrun/internal/command"
 	"sigrun/internal/datatype/stream"
 	"sigrun/internal/datatype/stream/streamlog"
@@ -66,7 +67,10 @@ func runInfoStream(c *command.Ctx) error {
 	if p.full {
 		fields = 9
 	}
-	if producers.InUse { // some clients fail on a field that they do not know
+	// Some clients fail on a field that they do not know. So a newer field appears only for a stream that uses its
+	// feature, or if the server claims to be a Redis that has the field.
+	withProducers := producers.InUse || version.AtLeast(c.Settings.RedisVersion, version.Redis86)
+	if withProducers {
 		fields += producerFields
 	}
 	w.Map(fields)
@@ -77,11 +81,12 @@ func runInfoStream(c *command.Ctx) error {
 	infoID(w, "max-deleted-entry-id", s.MaxDeletedID())
 	infoInt(w, "entries-added", int64(s.Added()))
 	infoID(w, "recorded-first-entry-id", s.FirstID())
-	if producers.InUse {
+	if withProducers {
 		infoProducers(w, producers)
 	}
 	if p.full {
-		p.entries(w, s)
+		withReleased := stream.HasReleased(s) || version.AtLeast(c.Settings.RedisVersion, version.Redis88)
+		p.entries(w, s, withReleased)
 		return nil
 	}
 	infoInt(w, "groups", int64(s.Groups()))
@@ -124,12 +129,11 @@ func infoEdge(w *resp.Writer, name string, s streamlog.Stream, back bool) {
 }
 
 // entries tells the entries and the groups with all that they have.
-func (p *infoArgs) entries(w *resp.Writer, s streamlog.Stream) {
+func (p *infoArgs) entries(w *resp.Writer, s streamlog.Stream, withReleased bool) {
 	w.BulkString("entries")
 	replyRange(w, s.Range(streamlog.ID{}, streamlog.MaxID, false), p.count)
 	w.BulkString("groups")
 	w.Array(s.Groups())
-	withReleased := stream.HasReleased(s)
 	for i := range s.Groups() {
 		p.group(w, s.Group(i), withReleased)
 	}
