@@ -14,9 +14,6 @@ type Block struct {
 	Until int64
 	// Timeout writes the reply when it ends so.
 	Timeout func(w *resp.Writer)
-	// InDoubt says that the command acts on another server while it waits. A wait that is cut short
-	// may therefore have had an effect, and Timeout writes the reply that says so.
-	InDoubt bool
 
 	// Keys are what it waits for, the elements of Ctx.Keys that it reads. When
 	// one of them holds a value of the class, the command runs again.

@@ -238,7 +238,6 @@ func (j *job) sendInBackground(c *command.Ctx, confirmed func(cancelled func() b
 	}()
 	return c.Block(command.Block{
 		Timeout: func(w *resp.Writer) { w.Error(errTimeout.Error()) },
-		InDoubt: true,
 		Ready:   j.done.Load,
 		Job:     j,
 		Ended:   j.close,

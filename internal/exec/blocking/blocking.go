@@ -168,12 +168,6 @@ func KeysOf(s *session.Session) []keyspace.Key {
 	return nil
 }
 
-// InDoubt reports whether s waits with command.Block.InDoubt. The caller has locked all shards.
-func InDoubt(s *session.Session) bool {
-	w, ok := s.Wait.(*wait)
-	return ok && !w.Ended() && w.how.InDoubt
-}
-
 // Unblock ends the wait of s with err, or like a timeout if err is nil. It reports whether
 // s was blocked. The caller has locked all shards.
 func (b *Clients) Unblock(s *session.Session, err error) bool {
@@ -197,6 +191,12 @@ func (b *Clients) Dismiss(s *session.Session, err error) {
 	r := rejection(err)
 	r.uncounted, r.last = true, true
 	b.finish(s.Wait.(*wait), r)
+}
+
+// Disconnect ends the wait of s, which is blocked, without a reply. The connection closes once its earlier replies are
+// sent. The caller has locked all shards.
+func (b *Clients) Disconnect(s *session.Session) {
+	b.finish(s.Wait.(*wait), result{uncounted: true, last: true})
 }
 
 // Closed forgets a session of this worker whose connection is gone. If it returns a stall, the

@@ -5,13 +5,15 @@ import (
 	"sync/atomic"
 
 	"sigrun/internal/command"
+	"sigrun/internal/exec"
 	"sigrun/internal/exec/admission"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/net/netio"
 	"sigrun/internal/quorum"
+	"sigrun/internal/sys/logs"
 )
 
-// The errors with which a group refuses commands.
+// The errors with which a group refuses commands. ErrNoLeader answers only commands about the group itself.
 const (
 	ErrNoLeader  = command.ReplyError("CLUSTERDOWN The group has no leader")
 	errDisksFull = command.ReplyError("MISCONF Errors writing to the group's log: too many members have no room " +
@@ -23,13 +25,14 @@ var (
 	errRelaySilent = errors.New("the member that relays the connection is silent")
 )
 
-// withoutLeader are the commands that a member answers on its public ports while the group has no leader.
+// withoutLeader are the commands that a member answers on its public ports while the group has no leader. They are for
+// operators and their tools. CLIENT SETINFO is missing on purpose: client libraries send it when they connect. If their
+// handshake succeeded, they would stop backing off, and would send the commands that they hold for a working server.
 var withoutLeader = map[string]bool{
 	"auth": true, "hello": true, "info": true, "quit": true, "shutdown": true,
+	"client|no-touch": true, "client|setname": true,
 	"quorum|add": true, "quorum|help": true, "quorum|recover": true, "quorum|remove": true,
 	"save": true, // the member's memory may have the last copy of the data
-	// Client libraries send these when they connect, and some would report a failure in place of the real error.
-	"client|setinfo": true, "client|setname": true,
 }
 
 // clients decides which connections may run commands.
@@ -37,6 +40,9 @@ var withoutLeader = map[string]bool{
 // A public connection, which came to port or tls-port or through a pipe, runs commands only on the leader. A member
 // that does not serve has such connections only after package pipe has given up waiting for a leader. The others,
 // from the local port or the Unix socket, see a replica there.
+//
+// A command that needs a leader and finds none closes its connection without a reply, as a server that is down would.
+// Client libraries recover from that. They take an error reply as final, or ignore it and go on in the wrong database.
 type clients struct {
 	d         *driver
 	refusing  bool // the member does not serve; changes with all shards locked
@@ -65,25 +71,43 @@ func (cl *clients) setServing(serving bool) {
 }
 
 func (cl *clients) check(r *admission.Request) error {
-	s := r.Session
-	switch {
-	case !isPublic(s.Conn):
-		return cl.checkLocal(r)
-	case cl.stranded(s.Conn):
-		s.Quit()
-		return admission.ErrPostponed
-	case withoutLeader[r.Spec.Name]:
+	if cl.mayRun(r.Session, r.Spec) {
 		return nil
 	}
-	return ErrNoLeader
+	cl.turnAway(r.Session)
+	return admission.ErrPostponed
 }
 
-// checkLocal keeps subscribers away while the log is replayed. They would get its messages a second time.
-func (cl *clients) checkLocal(r *admission.Request) error {
-	if r.Spec.Is(command.PubSub) && !cl.loaded.Load() {
-		return command.ErrLoading
+// mayRun reports whether a member that does not serve runs a command for s.
+func (cl *clients) mayRun(s *session.Session, spec *command.Spec) bool {
+	if isPublic(s.Conn) {
+		return withoutLeader[spec.Name] && !cl.stranded(s.Conn)
 	}
-	return nil
+	// While the log is replayed, subscribers would get its messages a second time.
+	return !spec.Is(command.PubSub) || cl.loaded.Load()
+}
+
+// turnAway closes a connection after its earlier replies, and runs none of its further commands. It runs on the loop of
+// s.
+func (cl *clients) turnAway(s *session.Session) {
+	if isPublic(s.Conn) && cl.d.router.GaveUp() { // otherwise the client is about to find the next leader
+		const line = "Closing the connection of %s, because the group has no leader. See INFO quorum."
+		cl.d.Engine.ClientLog.Logf(logs.Notice, line, s.Conn.Socket().RemoteAddr())
+	}
+	s.Quit()
+}
+
+// logIn is AUTH and HELLO. A member that has not loaded the group's data may lack the group's users too, so it must not
+// tell an application that its password is wrong.
+func (d *driver) logIn(c *command.Ctx, plain command.Handler) error {
+	s, cl := exec.SessionOf(c), d.clients
+	err := plain(c)
+	mayLackUsers := cl.refusing && !cl.loaded.Load()
+	if err != nil && mayLackUsers && isPublic(s.Conn) {
+		cl.turnAway(s)
+		return nil
+	}
+	return err
 }
 
 // stranded reports whether a public connection of a member that does not serve should close, so that its client

@@ -19,11 +19,13 @@ var wrappers = map[string]wrapper{
 	"acl|deluser":    (*driver).deleteUsers,
 	"acl|save":       (*driver).onThisMachine,
 	"acl|setuser":    (*driver).setUser,
+	"auth":           (*driver).logIn,
 	"bgrewriteaof":   (*driver).rewrite,
 	"bgsave":         (*driver).onThisMachine,
 	"config|rewrite": (*driver).onThisMachine,
 	"config|set":     (*driver).setConfig,
 	"debug":          (*driver).debug,
+	"hello":          (*driver).logIn,
 	"save":           (*driver).onThisMachine,
 	"shutdown":       (*driver).onThisMachine,
 }

@@ -63,8 +63,9 @@ func (d *driver) suspend(c *command.Ctx) (answer func(reply string, err error)) 
 			s.Conn.Post(func() { s.Abort(err) })
 		case errors.As(err, &refusal):
 			send("-" + string(refusal) + "\r\n")
-		case errors.Is(err, quorum.ErrHandingOver), errors.Is(err, quorum.ErrNotLeader) && isPublic(s.Conn):
+		case errors.Is(err, quorum.ErrNotLeader) && isPublic(s.Conn):
 			send("-" + string(ErrNoLeader) + "\r\n")
+			s.Conn.Post(s.Quit)
 		default:
 			send("-ERR " + err.Error() + "\r\n")
 		}

@@ -84,9 +84,13 @@ func (sh *sharing) commit(s *session.Session, preview preview, answer func(reply
 	ended := make(chan struct{})
 	d.step(func(n *quorum.Node) {
 		n.Share(change, func(err error) {
+			defer close(ended)
+			if errors.Is(err, quorum.ErrNotLeader) || errors.Is(err, quorum.ErrHandingOver) {
+				s.Conn.Post(s.Quit) // like any other command that finds no leader
+				return
+			}
 			answer(reply, err)
 			s.Conn.Post(func() { quitIfDeleted(d.Engine, s) })
-			close(ended)
 		})
 	})
 	select {

@@ -20,11 +20,8 @@ const (
 	checkPeriod = 250 * time.Millisecond
 )
 
-// The replies that the router gives itself.
-const (
-	replyTooMany  = "-ERR max number of clients reached\r\n"
-	replyNoLeader = "-CLUSTERDOWN The group has no leader\r\n"
-)
+// replyTooMany is the only reply that the router gives itself.
+const replyTooMany = "-ERR max number of clients reached\r\n"
 
 // outcome is how the wait of a client ends.
 type outcome int
@@ -77,7 +74,7 @@ func (r *Router) divert(nc net.Conn, ln *netio.Listener) {
 			c.logFailure(err)
 		}
 	case refused:
-		c.refuse(replyNoLeader)
+		c.refuse("") // client libraries would take an error reply as final
 	default:
 		closeSocket(nc)
 	}
@@ -183,7 +180,7 @@ func (c *client) open(v *view) (*tls.Conn, error) {
 	return leader, nil
 }
 
-// refuse sends reply, and closes the connection gracefully.
+// refuse sends reply, which may be empty, and closes the connection gracefully.
 func (c *client) refuse(reply string) {
 	defer closeSocket(c.socket)
 	defer c.r.refusals.Add(c.socket)()

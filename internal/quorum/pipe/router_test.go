@@ -145,7 +145,7 @@ func TestLeaderThatCannotBeUsed(t *testing.T) {
 				m := g.start(1).follow(leader(g))
 				c := dial(m)
 				c.send("hello\n")
-				c.expectRest(replyNoLeader)
+				c.expectRest("")
 				m.awaitCount(0, 0)
 			})
 		})

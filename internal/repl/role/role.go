@@ -10,7 +10,6 @@ import (
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/admission"
-	"sigrun/internal/exec/blocking"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
 )
@@ -102,8 +101,8 @@ func (r *Role) unblock(w *exec.Worker, s *session.Session) {
 	if !s.Blocked() || r.mayKeepWaiting(s) {
 		return
 	}
-	if blocking.InDoubt(s) && r.engine.Config.InGroup() { // there, a refusal promises that nothing has run
-		w.Blocking.Unblock(s, nil)
+	if r.engine.Config.InGroup() { // to its clients, a group looks like one server that restarts
+		w.Blocking.Disconnect(s)
 		return
 	}
 	if s.Is(session.Redirects) && s.Last.Any(command.Write|command.ReadOnly) {

@@ -129,9 +129,7 @@ func TestHandoverDoesNotRefuseARunningMigrate(t *testing.T) {
 	c.Send("MIGRATE", harness.Host, target.Port, "k", "0", "600000")
 	leader.AwaitField("blocked_clients", "1")
 	leader.Do("FAILOVER")
-	if reply, err := c.ReceiveAny(); err != nil || !strings.HasPrefix(reply.Text, "IOERR") {
-		t.Errorf("got %v, %v instead of the error that leaves the outcome open", reply, err)
-	}
+	expectClosed(t, c) // which leaves the outcome open
 }
 
 // A reply that waited for the save could miss the end of a handover. The log has the command, so it need not wait.

@@ -188,22 +188,6 @@ func TestFailoverToANamedMember(t *testing.T) {
 	wanted.Await("its tenure", wanted.Leads)
 }
 
-func TestWithoutAMajorityClientsGetAClearError(t *testing.T) {
-	g := startThree(t, "quorum-timeout 500")
-	survivor := g.Members[2]
-	survivor.Public.Reconnects = true
-	survivor.Public.AwaitReply("SET k v", "+OK")
-	g.Members[0].Kill()
-	g.Members[1].Kill()
-	survivor.AwaitField("quorum_state", "no-leader")
-	survivor.Public.AwaitReply("GET k", "-CLUSTERDOWN The group has no leader")
-	survivor.Public.Expect("-CLUSTERDOWN", "SET", "k", "w")
-	survivor.Public.AwaitField("quorum_state", "no-leader")
-
-	g.Members[0].Restart()
-	survivor.Public.AwaitReply("GET k", "$1\r\nv")
-}
-
 func TestDeposedLeaderEndsItsScript(t *testing.T) {
 	g := startThree(t, "quorum-timeout 500")
 	const script = "redis.call('SET', 'half', '1') redis.log(redis.LOG_WARNING, 'half written') while true do end"

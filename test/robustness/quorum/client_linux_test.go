@@ -144,8 +144,20 @@ func (c *client) connect() bool {
 		timeout := c.round.timeout/8 + time.Duration(c.chance.Uint64n(uint64(c.round.timeout)))
 		c.conn, _ = dial(c.addrs[c.pick(len(c.addrs))], timeout)
 		c.connections++
+		c.shakeHands()
 	}
 	return c.conn != nil
+}
+
+// shakeHands gives up a new connection that nobody serves, as client libraries do. Otherwise an outage would leave so
+// many calls with an unknown outcome that they could explain a loss. A few connections go without it.
+func (c *client) shakeHands() {
+	if c.conn == nil || c.pick(20) == 0 {
+		return
+	}
+	if _, err := c.conn.pipeline([]string{"PING"}); err != nil {
+		c.disconnect()
+	}
 }
 
 func (c *client) disconnect() {

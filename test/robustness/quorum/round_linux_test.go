@@ -91,7 +91,7 @@ type round struct {
 	chance  *rng.Source
 	timeout time.Duration // about how long a client waits for a reply
 	pause   time.Duration // the mean time between two calls of a client
-	// refusals are the errors that a client may get. A handover ends a BLPOP with UNBLOCKED.
+	// refusals are the errors that a client may get. The lack of a leader causes none, but closes the connection.
 	refusals []string
 
 	public    []string // the members' public ports
@@ -108,7 +108,7 @@ func newRound(g *group, t *tally, chance *rng.Source) *round {
 	r := &round{
 		tally: t, g: g, prefix: fmt.Sprintf("%08x:", chance.Uint64n(1<<32)), chance: chance,
 		timeout: 3 * time.Second, pause: 20 * time.Millisecond, began: time.Now(),
-		refusals: []string{"CLUSTERDOWN", "LOADING", "UNBLOCKED"},
+		refusals: []string{"LOADING"},
 	}
 	r.ctx, r.cancel = context.WithCancel(g.t.Context())
 	for _, m := range g.members {

@@ -1,0 +1,123 @@
+package quorum
+
+import (
+	"strings"
+	"testing"
+
+	"sigrun/internal/testkit"
+	"sigrun/test/harness"
+)
+
+// startLeaderless starts a group with the key k, and returns it once its only running member has given up waiting for a
+// leader.
+func startLeaderless(t *testing.T) (*harness.Group, *harness.Member) {
+	g := startThree(t)
+	g.Leader().Do("SET", "k", "v")
+	g.Converge()
+	for _, m := range g.Members {
+		m.Kill()
+	}
+	survivor := g.Members[2]
+	survivor.Restart("quorum-timeout 500")
+	survivor.Public.Reconnects = true
+	survivor.Public.AwaitField("quorum_state", "no-leader")
+	return g, survivor
+}
+
+// sendLines sends inline commands in one write.
+func sendLines(t *testing.T, c *testkit.Client, lines ...string) {
+	t.Helper()
+	testkit.NoError(t, c.SendRaw([]byte(strings.Join(lines, "\r\n")+"\r\n")))
+}
+
+// expectReply checks that the wire form of the next reply starts with prefix.
+func expectReply(t *testing.T, c *testkit.Client, prefix string) {
+	t.Helper()
+	if reply, err := c.ReceiveAny(); err != nil || !strings.HasPrefix(string(reply.Raw), prefix) {
+		t.Fatalf("got %v and %v instead of %q", reply, err, prefix)
+	}
+}
+
+func TestWithoutALeaderCommandsCloseTheConnection(t *testing.T) {
+	g, survivor := startLeaderless(t)
+	for _, line := range []string{
+		"GET k", "SET k w", "SELECT 3", "SUBSCRIBE news", "PING", "MULTI", "BLPOP queue 0", "EVAL return(1) 0",
+		"CLIENT SETINFO LIB-NAME any", "CONFIG SET timeout 5", "SENTINEL MASTERS", "FAILOVER",
+	} {
+		c := survivor.Public.Dial()
+		sendLines(t, c, "HELLO 3", line, "INFO quorum")
+		expectReply(t, c, "%")
+		expectClosed(t, c)
+	}
+	survivor.Process.WaitLog("because the group has no leader")
+
+	g.Members[0].Restart("quorum-timeout 500")
+	survivor.Public.AwaitReply("GET k", "$1\r\nv")
+}
+
+func TestWithoutALeaderAChangeOfMembersSaysWhy(t *testing.T) {
+	g, survivor := startLeaderless(t)
+	c := survivor.Public.Dial()
+	c.Send("QUORUM", "REMOVE", g.Members[0].Public.Addr)
+	expectReply(t, c, "-CLUSTERDOWN The group has no leader")
+	expectClosed(t, c)
+}
+
+// An empty member knows neither the users of its group, nor which of the messages in the log are old.
+func TestMemberWithoutDataRefusesNothingThatItWillAllow(t *testing.T) {
+	t.Parallel()
+	k := harness.Sigrun.With("quorum-timeout 500")
+	m := harness.PlanGroup(t, k, k, k).Members[1]
+	m.Start()
+	m.Public.Reconnects = true
+	m.Public.AwaitField("quorum_state", "forming")
+	for line, n := range map[string]*harness.Node{
+		"AUTH shop secret": m.Public, "HELLO 3 AUTH shop secret": m.Public, "SUBSCRIBE news": m.Node,
+	} {
+		c := n.Dial()
+		sendLines(t, c, line, "INFO quorum")
+		expectClosed(t, c)
+	}
+}
+
+func TestChangeOfLeaderClosesBlockedClients(t *testing.T) {
+	changes := map[string]func(leader *harness.Member){
+		"FAILOVER": func(leader *harness.Member) { leader.Do("FAILOVER") },
+		"SIGTERM":  func(leader *harness.Member) { leader.Process.Terminate() },
+	}
+	t.Parallel()
+	for name, change := range changes {
+		t.Run(name, func(t *testing.T) {
+			g := startThree(t)
+			leader := g.Leader()
+			var blocked []*testkit.Client
+			for _, n := range []*harness.Node{leader.Node, leader.Public, g.Followers()[0].Public} {
+				for _, line := range []string{"BLPOP queue 0", "XREAD BLOCK 0 STREAMS events $", "WAIT 5 0"} {
+					for _, first := range []string{"SELECT 1", "CLIENT CAPA redirect"} {
+						c := n.Dial()
+						sendLines(t, c, first, line, "ECHO later")
+						expectReply(t, c, "+OK")
+						blocked = append(blocked, c)
+					}
+				}
+			}
+			leader.Await("the clients", func() bool { return leader.Number("blocked_clients") == len(blocked) })
+			change(leader)
+			for _, c := range blocked {
+				expectClosed(t, c)
+			}
+		})
+	}
+}
+
+func TestHandoverClosesPausedClients(t *testing.T) {
+	g := startThree(t)
+	leader := g.Leader()
+	leader.Do("CLIENT", "PAUSE", "600000", "WRITE")
+	c := leader.Public.Dial()
+	c.Send("SET", "k", "v")
+	leader.AwaitField("blocked_clients", "1")
+	leader.Do("FAILOVER")
+	expectClosed(t, c)
+	g.Leader().Expect(":0", "EXISTS", "k")
+}
