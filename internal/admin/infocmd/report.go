@@ -40,7 +40,7 @@ type report struct {
 	repl           link.Info
 	cluster        *bus.Service // may be nil
 	slots          slots.Info
-	group          member.Status // zero unless that section is chosen
+	group          member.Status // zero unless a chosen section needs it
 	cpu            stats.Usages
 	certs          certInfos
 	migrateSockets int
@@ -102,7 +102,7 @@ func gather(w *exec.Worker, s Server, words [][]byte) *report {
 	e.Host.Census.Update(w.Tx, r.chosen.has("keyspace"))
 	r.data.databases, r.clients.watchedKeys = e.Host.Census.Totals()
 	r.data.leftOut = s.Persist().Modules.LeftOut()
-	if r.chosen.has("quorum") {
+	if r.chosen.has("quorum") || r.chosen.has("persistence") {
 		r.group, _ = s.Group().Status()
 	}
 	if r.chosen.has("latencystats") {

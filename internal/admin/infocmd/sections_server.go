@@ -105,7 +105,8 @@ func expires(of func(r *report) tlsconfig.Info) func(r *report) []byte {
 
 var clientRows = []row{
 	{"connected_clients", num(func(r *report) int64 {
-		return r.engine.Sessions.Counts.Clients.Load() - int64(len(r.repl.Peers))
+		counts := &r.engine.Sessions.Counts
+		return counts.Clients.Load() - counts.Replicas.Load()
 	})},
 	{"cluster_connections", num(func(r *report) int64 { links, _ := r.cluster.Usage(); return links })},
 	{"maxclients", setting(config.MaxClients)},

@@ -223,7 +223,10 @@ func TestFounderBringsItsFiles(t *testing.T) {
 			restartAll(g)
 			g.Converge()
 			g.Leader().Expect("+"+want, "DEBUG", "DIGEST")
-			g.Leader().ExpectNumber("aof_enabled", 0)
+			g.Leader().ExpectNumber("aof_rewrites", 0)
+			if _, err := os.Stat(filepath.Join(g.Members[1].Dir, "appendonlydir")); err == nil {
+				t.Error("a member writes an AOF")
+			}
 		})
 	}
 }
