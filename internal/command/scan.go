@@ -5,6 +5,7 @@ import (
 
 	"sigrun/internal/base/glob"
 	"sigrun/internal/base/num"
+	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/value"
 )
 
@@ -67,17 +68,58 @@ func Matches(pattern, name []byte) bool {
 	return string(pattern) == "*" || glob.Match(pattern, name)
 }
 
-// ReplyCursor begins the reply of a scan: the cursor to go on with. The array of
-// what was found follows.
-func (c *Ctx) ReplyCursor(next uint64) {
+// ScanStep visits about count elements from a position on, and writes those that match. It returns the next position,
+// or 0 at the end, and the number of replies that it has written.
+type ScanStep func(position uint64, count int) (next uint64, written int)
+
+// ReplyScan writes the whole reply of a scan. spare is the bits of a cursor that most of the positions leave at 0.
+//
+// A position only has a meaning for one seed of the hash, and the members of a quorum group have different seeds. Their
+// clients cannot tell that another member has taken over. So in a group the spare bits hold a tag of the seed, and a
+// cursor with another tag starts over. A scan may return an element twice, but must not miss one.
+func (c *Ctx) ReplyScan(s *Scan, spare uint64, step ScanStep) {
+	if !c.Settings.InGroup {
+		spare = 0
+	}
+	tag := dict.SeedTag() & spare
+	position := s.Cursor &^ spare
+	if s.Cursor&spare != tag {
+		position = 0
+	}
+
+	start := c.W.Mark()
+	position, total := step(position, s.Count)
+	for position&spare != 0 { // in a very large table, not every position leaves room for the tag
+		var written int
+		position, written = step(position, 1)
+		total += written
+	}
+	c.W.PatchArray(start, total)
+	if position != 0 {
+		position |= tag
+	}
+	c.insertCursor(start, position)
+}
+
+// insertCursor puts the head of a scan's reply in front of its elements, which begin at start.
+func (c *Ctx) insertCursor(start int, cursor uint64) {
+	end := len(c.W.Buf)
+	c.replyCursor(cursor)
+	var head [64]byte
+	size := copy(head[:], c.W.Buf[end:])
+	copy(c.W.Buf[start+size:], c.W.Buf[start:end])
+	copy(c.W.Buf[start:], head[:size])
+}
+
+func (c *Ctx) replyCursor(cursor uint64) {
 	c.W.Array(2)
 	var buf [num.MaxIntLen]byte
-	c.W.Bulk(num.AppendUint(buf[:0], next))
+	c.W.Bulk(num.AppendUint(buf[:0], cursor))
 }
 
 // ReplyEmptyScan writes the whole reply of a scan of a key that does not exist.
 func (c *Ctx) ReplyEmptyScan() {
-	c.ReplyCursor(0)
+	c.replyCursor(0)
 	c.W.Array(0)
 }
 

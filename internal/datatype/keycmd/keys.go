@@ -4,7 +4,6 @@ import (
 	"bytes"
 
 	"sigrun/internal/base/glob"
-	"sigrun/internal/base/num"
 	"sigrun/internal/command"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/value"
@@ -59,41 +58,24 @@ func runScan(c *command.Ctx) error {
 		return err
 	}
 	var dead [][]byte
-	start, n := c.W.Mark(), 0
-	next := c.Tx.Database().ScanFor(s.Pattern, s.Cursor, s.Count, func(o value.Object) {
-		key := o.Rec.Key()
-		switch {
-		case !s.Matches(key):
-		case typ != "" && o.TypeName() != typ:
-		case c.Tx.Expiry().Hides(o):
-			dead = append(dead, append([]byte(nil), key...))
-		default:
-			c.W.Bulk(key)
-			n++
-		}
+	db := c.Tx.Database()
+	c.ReplyScan(&s, db.SpareCursorBits(), func(position uint64, count int) (next uint64, n int) {
+		next = db.ScanFor(s.Pattern, position, count, func(o value.Object) {
+			key := o.Rec.Key()
+			switch {
+			case !s.Matches(key):
+			case typ != "" && o.TypeName() != typ:
+			case c.Tx.Expiry().Hides(o):
+				dead = append(dead, append([]byte(nil), key...))
+			default:
+				c.W.Bulk(key)
+				n++
+			}
+		})
+		return next, n
 	})
-	c.W.PatchArray(start, n)
-	replyCursor(c, start, next)
 	for _, key := range dead {
 		c.Tx.Exists(keyspace.KeyOf(key))
 	}
 	return nil
-}
-
-// replyCursor puts the head of a scan's reply in front of its elements, which
-// begin at start.
-func replyCursor(c *command.Ctx, start int, next uint64) {
-	end := len(c.W.Buf)
-	c.W.Array(2)
-	var buf [num.MaxIntLen]byte
-	c.W.Bulk(num.AppendUint(buf[:0], next))
-	rotate(c.W.Buf[start:], end-start)
-}
-
-// rotate brings the bytes from n on to the front of b.
-func rotate(b []byte, n int) {
-	var head [64]byte
-	size := copy(head[:], b[n:])
-	copy(b[size:], b[:n])
-	copy(b, head[:size])
 }

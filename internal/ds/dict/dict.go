@@ -65,6 +65,14 @@ const (
 // position of a table whose hashes are not shifted fits in as many bits.
 const CursorBits = maxDepth + 16
 
+// TagBits is how many bits of a 53-bit cursor are spare, so that the caller can put a tag there. Clients may keep a
+// cursor in a double, which has no more bits.
+const TagBits = 21
+
+// SpareCursorBits is those bits for the cursors of ScanFrom. They are 0 in all cursors of a table with up to about ten
+// million records, and in any table at the end of each segment.
+const SpareCursorBits = (1<<53 - 1) &^ ((1<<(53-TagBits) - 1) << (CursorBits + TagBits - 53))
+
 // SpareBits is how many low bits of a hash no Dict looks at, if its shift is at most 8. The
 // caller may put something else there.
 const SpareBits = 14

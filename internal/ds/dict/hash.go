@@ -16,6 +16,9 @@ var seed = makeSeed("")
 // picks a random secret. No table may be in use, and nobody may call Hash meanwhile.
 func SetSeed(text string) { seed = makeSeed(text) }
 
+// SeedTag returns a number that stands for the secret, and so for the order of all tables.
+func SeedTag() uint64 { return Hash([]byte("the tag of the seed")) }
+
 func makeSeed(text string) (s [4]uint64) {
 	b := sha256.Sum256([]byte(text))
 	if text == "" {

@@ -4,6 +4,7 @@ import (
 	"sigrun/internal/base/num"
 	"sigrun/internal/command"
 	"sigrun/internal/datatype/hash"
+	"sigrun/internal/ds/dict"
 	"sigrun/internal/sys/offheap"
 )
 
@@ -28,24 +29,24 @@ func runHScan(c *command.Ctx) error {
 	if err := a.Err(); err != nil {
 		return err
 	}
-	var room [64]offheap.Ref
-	step := h.Scan(p.Cursor, p.Count, room[:0])
-	c.ReplyCursor(step.Next)
-	mark, n := c.W.Mark(), 0
-	step.Each(func(field, v hash.Value) bool {
-		var room [num.MaxIntLen]byte
-		name := text(field, room[:])
-		if !p.Matches(name) {
-			return true
-		}
-		c.W.Bulk(name)
-		n++
-		if !bare {
-			reply(c.W, v)
+	c.ReplyScan(&p, dict.SpareCursorBits, func(position uint64, count int) (next uint64, n int) {
+		var room [64]offheap.Ref
+		step := h.Scan(position, count, room[:0])
+		step.Each(func(field, v hash.Value) bool {
+			var room [num.MaxIntLen]byte
+			name := text(field, room[:])
+			if !p.Matches(name) {
+				return true
+			}
+			c.W.Bulk(name)
 			n++
-		}
-		return true
+			if !bare {
+				reply(c.W, v)
+				n++
+			}
+			return true
+		})
+		return step.Next, n
 	})
-	c.W.PatchArray(mark, n)
 	return nil
 }

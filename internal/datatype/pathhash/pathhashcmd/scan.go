@@ -7,6 +7,7 @@ import (
 
 	"sigrun/internal/command"
 	"sigrun/internal/datatype/pathhash"
+	"sigrun/internal/ds/dict"
 	"sigrun/internal/ds/listpack"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/sys/offheap"
@@ -52,19 +53,19 @@ func runPHScan(c *command.Ctx) error {
 		return nil
 	}
 
-	var refs [64]offheap.Ref
-	var room listpack.TextRoom
-	step := h.Scan(scan.Cursor, scan.Count, refs[:0])
-	c.ReplyCursor(step.Next)
-	mark, n := c.W.Mark(), 0
-	for field, v := range step.Each {
-		if scan.Matches(room.Text(field)) {
-			c.W.Entry(field)
-			c.W.Entry(v)
-			n += 2
+	c.ReplyScan(&scan, dict.SpareCursorBits, func(position uint64, count int) (next uint64, n int) {
+		var refs [64]offheap.Ref
+		var room listpack.TextRoom
+		step := h.Scan(position, count, refs[:0])
+		for field, v := range step.Each {
+			if scan.Matches(room.Text(field)) {
+				c.W.Entry(field)
+				c.W.Entry(v)
+				n += 2
+			}
 		}
-	}
-	c.W.PatchArray(mark, n)
+		return step.Next, n
+	})
 	return nil
 }
 

@@ -4,6 +4,7 @@ import (
 	"sigrun/internal/base/num"
 	"sigrun/internal/command"
 	"sigrun/internal/datatype/set"
+	"sigrun/internal/ds/dict"
 	"sigrun/internal/sys/offheap"
 )
 
@@ -27,22 +28,22 @@ func runSScan(c *command.Ctx) error {
 	if err := a.Err(); err != nil {
 		return err
 	}
-	var room [64]offheap.Ref
-	step := s.Scan(p.Cursor, p.Count, room[:0])
-	c.ReplyCursor(step.Next)
-	mark, n := c.W.Mark(), 0
-	step.Each(func(m set.Member) bool {
-		var room [num.MaxIntLen]byte
-		name := m.Bytes
-		if m.IsInt {
-			name = num.AppendInt(room[:0], m.Int)
-		}
-		if p.Matches(name) {
-			c.W.Bulk(name)
-			n++
-		}
-		return true
+	c.ReplyScan(&p, dict.SpareCursorBits, func(position uint64, count int) (next uint64, n int) {
+		var room [64]offheap.Ref
+		step := s.Scan(position, count, room[:0])
+		step.Each(func(m set.Member) bool {
+			var room [num.MaxIntLen]byte
+			name := m.Bytes
+			if m.IsInt {
+				name = num.AppendInt(room[:0], m.Int)
+			}
+			if p.Matches(name) {
+				c.W.Bulk(name)
+				n++
+			}
+			return true
+		})
+		return step.Next, n
 	})
-	c.W.PatchArray(mark, n)
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 
 	"sigrun/internal/base/num"
 	"sigrun/internal/command"
+	"sigrun/internal/ds/dict"
 	"sigrun/internal/sys/offheap"
 )
 
@@ -33,24 +34,25 @@ func runZScan(c *command.Ctx) error {
 	if err := a.Err(); err != nil {
 		return err
 	}
-	var room [64]offheap.Ref
-	step := s.Scan(p.Cursor, p.Count, room[:0])
-	c.ReplyCursor(step.Next)
-	mark, n, small := c.W.Mark(), 0, s.Small()
-	step.Each(func(member []byte, score float64) bool {
-		if !p.Matches(member) {
-			return true
-		}
-		c.W.Bulk(member)
-		n++
-		if !bare {
-			var text [num.MaxDoubleLen]byte
-			c.W.Bulk(appendScanned(text[:0], shown(score), small))
+	c.ReplyScan(&p, dict.SpareCursorBits, func(position uint64, count int) (next uint64, n int) {
+		var room [64]offheap.Ref
+		step := s.Scan(position, count, room[:0])
+		small := s.Small()
+		step.Each(func(member []byte, score float64) bool {
+			if !p.Matches(member) {
+				return true
+			}
+			c.W.Bulk(member)
 			n++
-		}
-		return true
+			if !bare {
+				var text [num.MaxDoubleLen]byte
+				c.W.Bulk(appendScanned(text[:0], shown(score), small))
+				n++
+			}
+			return true
+		})
+		return step.Next, n
 	})
-	c.W.PatchArray(mark, n)
 	return nil
 }
 
