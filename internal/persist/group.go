@@ -69,6 +69,7 @@ func (g Group) Cut(t *keyspace.Txn) (write func(w io.Writer) error, err error) {
 		return nil, err
 	}
 	img.options.Header.Version = rdb.Version // whatever rdb-version says, it has to hold everything
+	img.options.Header.Scripts = g.m.LoadedScripts()
 	return func(w io.Writer) error {
 		defer s.endStream()
 		err := s.source.write(img, untilCancelled{w, s.jobs})
@@ -117,15 +118,19 @@ func (g Group) Load(
 	defer modules.Discard()
 	head, src := peekHead(src, m.rdbRules())
 	m.loader.progress.begin(m.now(), size)
+	var scripts []string
 	_, err = m.loader.readInto(src, target{
 		size: size, keepExpired: true, staging: keys, libraries: libraries, imports: new([]rdb.SlotImport),
-		modules: modules, watch: ctx.Err,
+		modules: modules, scripts: &scripts, watch: ctx.Err,
 	})
 	if err != nil {
 		return 0, err
 	}
 	modules.Stage(keys)
-	exclusively(func(t *keyspace.Txn) { g.install(t, keys, modules, libraries) })
+	exclusively(func(t *keyspace.Txn) {
+		g.install(t, keys, modules, libraries)
+		m.ReplaceScripts(scripts)
+	})
 	return max(head.position.DB, 0), nil
 }
 

@@ -170,6 +170,7 @@ type target struct {
 	imports     *[]rdb.SlotImport
 	modules     ModuleLoad
 	openSlots   func(list string) // may be nil
+	scripts     *[]string         // may be nil
 	watch       func() error      // unless nil, it is called from time to time and may end the load
 }
 
@@ -183,7 +184,7 @@ func (l *loader) readInto(src io.Reader, to target) (rdb.LoadStats, error) {
 		if to.staging != nil {
 			keys.Stage(to.staging)
 		}
-		return sink{keys, l, to.libraries, to.modules, to.openSlots}
+		return sink{keys, l, to.libraries, to.modules, to.openSlots, to.scripts}
 	}
 	first := newSink()
 	defer first.Close()
@@ -220,6 +221,7 @@ type sink struct {
 	libraries *Libraries
 	modules   ModuleLoad
 	openSlots func(list string) // may be nil
+	scripts   *[]string         // may be nil
 }
 
 // Key implements rdb.Sink. It waits after each key if key-load-delay says so.
@@ -238,6 +240,9 @@ func (s sink) Aux(name, value []byte) error {
 	}
 	if string(name) == "cluster-slot-states" && s.openSlots != nil {
 		s.openSlots(string(value))
+	}
+	if string(name) == rdb.AuxScript && s.scripts != nil {
+		*s.scripts = append(*s.scripts, string(value))
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
 	"sigrun/internal/script/lua"
+	"sigrun/internal/telemetry/stats"
 )
 
 // cache holds the compiled scripts of EVAL and SCRIPT LOAD.
@@ -65,24 +66,33 @@ func (ca *cache) lookup(sha []byte) *script {
 }
 
 // add compiles a script that is not in the cache yet. eval says that it may be dropped again.
-func (ca *cache) add(c *command.Ctx, body []byte, eval bool) (*script, error) {
-	f, code, err := parseShebang(string(body))
+func (ca *cache) add(c *command.Ctx, body string, eval bool) (*script, error) {
+	if err := mayCompile(c, body); err != nil && !c.Replayed() {
+		return nil, compileError(err)
+	}
+	s, err := ca.insert(body, eval)
+	if err == nil && eval {
+		ca.recent = append(ca.recent, s)
+		ca.trim(c)
+	}
+	return s, err
+}
+
+// insert is add without any limits.
+func (ca *cache) insert(body string, eval bool) (*script, error) {
+	f, code, err := parseShebang(body)
 	if err != nil {
 		return nil, err
 	}
-	chunk, err := compile(c, code, "user_script")
+	chunk, err := lua.Compile(code, "user_script")
 	if err != nil {
 		return nil, compileError(err)
 	}
-	s := &script{sha: sha1Hex(body), body: string(body), flags: f, chunk: chunk, fn: chunk.Function(), eval: eval}
+	s := &script{sha: sha1Hex([]byte(body)), body: body, flags: f, chunk: chunk, fn: chunk.Function(), eval: eval}
 	ca.bySHA[s.sha] = s
 	ca.byBody[s.body] = s
 	ca.bytes += s.size()
 	ca.compiled += chunk.Bytes()
-	if eval {
-		ca.recent = append(ca.recent, s)
-		ca.trim(c)
-	}
 	return s, nil
 }
 
@@ -126,4 +136,24 @@ func (ca *cache) drop(c *command.Ctx, s *script) {
 	ca.bytes -= s.size()
 	ca.compiled -= s.chunk.Bytes()
 	exec.EngineOf(c).Host.Scripts.Evicted.Add(1)
+}
+
+// Loaded returns the scripts that SCRIPT LOAD has cached, in no particular order. The caller has locked all shards.
+func (e *Engine) Loaded() (bodies []string) {
+	for body, s := range e.cache.byBody {
+		if !s.eval {
+			bodies = append(bodies, body)
+		}
+	}
+	return bodies
+}
+
+// ReplaceLoaded is SCRIPT FLUSH, and then SCRIPT LOAD for each of bodies. It skips a script that does not compile, as
+// clients can cope with a missing one. The caller has locked all shards.
+func (e *Engine) ReplaceLoaded(host *stats.Host, bodies []string) {
+	e.eval, e.cache = vm{}, newCache()
+	for _, body := range bodies {
+		_, _ = e.cache.insert(body, false)
+	}
+	e.publishCounts(host)
 }

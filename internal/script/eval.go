@@ -28,7 +28,7 @@ func (e *Engine) find(c *command.Ctx, body []byte, eval bool) (*script, error) {
 		return s, nil
 	}
 	defer e.count(c)
-	return e.cache.add(c, body, eval)
+	return e.cache.add(c, string(body), eval)
 }
 
 // EVALSHA sha1 numkeys [key ...] [arg ...]
@@ -82,9 +82,14 @@ func (e *Engine) scriptLoad(c *command.Ctx) error {
 	if err != nil {
 		return err
 	}
+	shareWithGroup(c)
 	c.W.BulkString(s.sha)
 	return nil
 }
+
+// shareWithGroup makes the other members of a quorum group run the command too, so that the next leader has the same
+// loaded scripts.
+func shareWithGroup(c *command.Ctx) { c.Outcome.Published = c.Settings.InGroup && c.Propagating() }
 
 // SCRIPT EXISTS sha1 [sha1 ...]
 
@@ -109,6 +114,7 @@ func (e *Engine) scriptFlush(c *command.Ctx) error {
 	}
 	e.eval, e.cache = vm{}, newCache()
 	e.count(c)
+	shareWithGroup(c)
 	c.W.OK()
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"sigrun/internal/exec"
 	"sigrun/internal/script/lua"
 	"sigrun/internal/script/lua/stdlib"
+	"sigrun/internal/telemetry/stats"
 )
 
 // vm is the Lua state of EVAL or that of functions.
@@ -58,8 +59,9 @@ func (e *Engine) measure(c *command.Ctx, v *vm) {
 }
 
 // count publishes the figures of INFO, and the bytes that count toward maxmemory.
-func (e *Engine) count(c *command.Ctx) {
-	host := exec.EngineOf(c).Host
+func (e *Engine) count(c *command.Ctx) { e.publishCounts(exec.EngineOf(c).Host) }
+
+func (e *Engine) publishCounts(host *stats.Host) {
 	st := &host.Scripts
 	st.Cached.Store(int64(len(e.cache.bySHA)))
 	st.CachedBytes.Store(e.cache.bytes)

@@ -22,7 +22,7 @@ var auxFields = map[string]func(l *loader, value []byte) error{
 	"redis-bits":      auxSilent,
 	AuxAOFID:          auxSilent,
 	AuxDropsEmptyJSON: auxSilent,
-	"lua":             auxSilent,
+	AuxScript:         auxSilent,
 	"repl-stream-db":  auxSilent,
 	"repl-id":         auxSilent,
 	"repl-offset":     auxSilent,

@@ -24,7 +24,12 @@ type Header struct {
 	DropsEmptyJSON bool
 	// Imports are left out of the versions of Redis, which cannot hold them.
 	Imports []SlotImport
+	// Scripts are those of SCRIPT LOAD. Only the snapshots of a quorum group have any.
+	Scripts []string
 }
+
+// AuxScript is the AUX record of each of Header.Scripts. Redis wrote these before 7.0, and later servers skip them.
+const AuxScript = "lua"
 
 // AuxAOFID is the AUX record of Header.AOFID. Only Sigrun knows it.
 const AuxAOFID = "sigrun-aof-id"
@@ -67,6 +72,9 @@ func AppendHeader(dst []byte, h Header) []byte {
 		base = 1
 	}
 	dst = AppendAuxInt(dst, "aof-base", base)
+	for _, body := range h.Scripts {
+		dst = AppendAux(dst, AuxScript, body)
+	}
 	for i := 0; h.Version >= Version && i < len(h.Imports); i++ {
 		dst = appendSlotImport(dst, h.Imports[i])
 	}

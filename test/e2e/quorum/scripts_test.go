@@ -1,0 +1,48 @@
+package quorum
+
+import (
+	"strings"
+	"testing"
+
+	"sigrun/test/harness"
+)
+
+func TestLoadedScriptsOutlastTheLeader(t *testing.T) {
+	g := startThree(t)
+	flushed := g.Leader().Do("SCRIPT", "LOAD", "return 'flushed'").Text
+	g.Leader().Do("SCRIPT", "FLUSH")
+	kept := g.Leader().Do("SCRIPT", "LOAD", "return 'kept'").Text
+	expectScripts := func(m *harness.Member) {
+		t.Helper()
+		m.Expect("$4\r\nkept", "EVALSHA", kept, "0")
+		m.Expect("-NOSCRIPT", "EVALSHA", flushed, "0")
+	}
+
+	old := g.Leader()
+	old.Do("FAILOVER")
+	old.AwaitField("role", "slave")
+	expectScripts(g.Leader())
+	expectScripts(replaceLeader(g))
+
+	for _, m := range g.Members {
+		takeSnapshot(m)
+	}
+	restartAll(g)
+	expectScripts(g.Leader())
+
+	empty := g.Followers()[0]
+	empty.Kill()
+	empty.Wipe()
+	empty.Restart()
+	g.Settle()
+	g.Converge()
+	expectScripts(empty)
+}
+
+// A follower that failed to apply the command would stop following.
+func TestFollowerLoadsAScriptBeyondItsOwnLimit(t *testing.T) {
+	t.Parallel()
+	g := harness.StartGroup(t, harness.Sigrun, harness.Sigrun, harness.Sigrun.With("lua-memory-limit 1mb"))
+	sha := g.Members[0].Do("SCRIPT", "LOAD", strings.Repeat("do local n = 1 end\n", 10000)).Text
+	g.Members[2].AwaitReply("SCRIPT EXISTS "+sha, ":1")
+}
