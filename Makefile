@@ -91,11 +91,12 @@ fmt: ## check formatting with gofmt
 	@out=$$(gofmt -l *.go bench cmd internal packaging test) || exit; \
 	if [ -n "$$out" ]; then echo "not gofmt-ed:"; echo "$$out"; exit 1; fi
 
-# The tags are those of the test builds, which then find their packages compiled.
+# With invariants or portable, Go would compile the whole tree again. So these tags go only to the packages whose files
+# they select.
+TAGGED_PKGS := $(addprefix ./internal/,base/invariant net/netio tools/loadgen testkit)
 vet: ## run go vet, also on code behind build tags
-	$(IN_WORKSPACE) $(GO) vet $(ALL_PKGS)
-	$(IN_WORKSPACE) $(GO) vet -tags invariants,clients,coverage $(ALL_PKGS)
-	$(GO) vet -tags portable $(PORTABLE_PKGS) ./internal/testkit
+	$(IN_WORKSPACE) $(GO) vet -tags clients,coverage $(ALL_PKGS)
+	$(GO) vet -tags invariants,portable $(TAGGED_PKGS)
 
 staticcheck: ## find bugs and dead code that vet misses
 	@$(build_tool) honnef.co/go/tools/cmd/staticcheck
