@@ -26,8 +26,9 @@ import (
 )
 
 const (
-	// pollEvery is how often a condition is looked at while waiting for it.
-	pollEvery = time.Millisecond
+	// The pause between two looks at a condition grows within these limits, because asking a server costs CPU time.
+	shortestPause = time.Millisecond
+	longestPause  = 5 * time.Millisecond
 	// patience is how long Eventually waits: long enough for a slow machine with
 	// much else to do, for only a test that fails waits so long.
 	patience = time.Minute
@@ -95,12 +96,13 @@ func AtMost(what string, took, limit time.Duration) error {
 
 // poll looks at cond until it holds or d has passed, and reports which.
 func poll(d time.Duration, cond func() bool) bool {
-	deadline := time.Now().Add(d)
+	began := time.Now()
 	for !cond() {
-		if time.Now().After(deadline) {
+		waited := time.Since(began)
+		if waited > d {
 			return false
 		}
-		time.Sleep(pollEvery)
+		time.Sleep(min(max(waited/8, shortestPause), longestPause))
 	}
 	return true
 }
