@@ -1,5 +1,5 @@
-// Package eviction has the policies of maxmemory-policy, and the access bits of records by which they rank keys.
-// keyspace.Evictor samples the keys and deletes them.
+// Package eviction has the policies of maxmemory-policy, the access bits of records by which they rank keys, and the
+// pool of the best candidates. keyspace.Evictor samples the keys and deletes them.
 package eviction
 
 import "sync/atomic"

@@ -8,28 +8,17 @@ import (
 	"sigrun/internal/sys/thread"
 )
 
-// poolSize is how many good candidates an Evictor remembers from earlier samples.
-const poolSize = 16
-
-type candidate struct {
-	score uint64 // the higher, the sooner it goes
-	db    int
-	hash  uint64
-	key   []byte
-}
-
 // Evictor chooses keys to evict: it samples some keys of each database, keeps
 // the best candidates of all samples so far, and takes the best of them.
 type Evictor struct {
 	// Stall is the last slow command whose shard the Evictor has passed over, if any.
 	Stall thread.Stall
 
-	pool   []candidate // by ascending score
+	pool   eviction.Pool
 	random *rng.Source
 	refs   []offheap.Ref
 	nextDB int
-	quiet  []uint8  // by database: how many more samples skip it
-	spare  [][]byte // key buffers of dropped candidates, for reuse
+	quiet  []uint8 // by database: how many more samples skip it
 }
 
 // quietSamples is how many samples skip a database that had no evictable key. Most databases have
@@ -56,15 +45,12 @@ func (e *Evictor) Evict(t *Txn, except Hashes) int64 {
 				return 0
 			}
 		}
-		for n := len(e.pool); n > 0; n-- {
-			c := e.pool[n-1]
-			e.pool = e.pool[:n-1]
+		for c, ok := e.pool.Pop(); ok; c, ok = e.pool.Pop() {
 			indexed := t.ks.otherUsed.Load()
 			size := int64(0)
-			if !except[c.hash] {
+			if !except[c.Hash] {
 				size = e.take(t, p, c)
 			}
-			e.spare = append(e.spare, c.key)
 			if size > 0 {
 				return size + max(0, indexed-t.ks.otherUsed.Load())
 			}
@@ -77,13 +63,13 @@ func (e *Evictor) Evict(t *Txn, except Hashes) int64 {
 }
 
 // take evicts candidate c if it is still there.
-func (e *Evictor) take(t *Txn, p eviction.Policy, c candidate) int64 {
-	t.db = c.db
-	if _, sh := t.ks.shardOf(c.hash); t.Locks.lockShardUnlessStalled(sh).Exists() {
+func (e *Evictor) take(t *Txn, p eviction.Policy, c eviction.Candidate) int64 {
+	t.db = c.DB
+	if _, sh := t.ks.shardOf(c.Hash); t.Locks.lockShardUnlessStalled(sh).Exists() {
 		return 0
 	}
 	defer t.Unlock()
-	k := Key{c.key, c.hash}
+	k := Key{c.Key, c.Hash}
 	var l location
 	if t.Hidden(k.B) || !t.find(k, &l) || p.Volatile() && !l.object().Rec.HasExpiry() {
 		return 0
@@ -100,7 +86,7 @@ func (e *Evictor) take(t *Txn, p eviction.Policy, c candidate) int64 {
 // sample looks at some keys of each database and reports whether there were any.
 func (e *Evictor) sample(t *Txn, p eviction.Policy) (any bool) {
 	if p.Random() {
-		e.pool = e.pool[:0]
+		e.pool.Clear()
 	}
 	ks := t.ks
 	if len(e.quiet) < ks.dbs {
@@ -194,41 +180,7 @@ func (e *Evictor) shuffle() {
 // offer puts r into the pool if it is a better candidate than the worst there.
 func (e *Evictor) offer(t *Txn, p eviction.Policy, r dict.Rec) {
 	score := t.access.Score(p, r)
-	if len(e.pool) == poolSize {
-		if score <= e.pool[0].score {
-			return
-		}
-		e.spare = append(e.spare, e.pool[0].key)
-		e.pool = append(e.pool[:0], e.pool[1:]...)
+	if e.pool.Wants(score) {
+		e.pool.Add(eviction.Candidate{Score: score, DB: t.db, Hash: KeyOf(r.Key()).Hash, Key: r.Key()})
 	}
-	hash := KeyOf(r.Key()).Hash
-	for _, c := range e.pool {
-		if c.hash == hash && c.db == t.db {
-			return
-		}
-	}
-	c := candidate{score: score, db: t.db, hash: hash, key: append(e.room(), r.Key()...)}
-	i := len(e.pool)
-	e.pool = append(e.pool, c)
-	for ; i > 0 && e.pool[i-1].score > score; i-- {
-		e.pool[i] = e.pool[i-1]
-	}
-	e.pool[i] = c
 }
-
-// room returns an empty buffer for the key of a candidate.
-func (e *Evictor) room() []byte {
-	n := len(e.spare)
-	if n == 0 {
-		return nil
-	}
-	b := e.spare[n-1]
-	e.spare = e.spare[:n-1]
-	if cap(b) > maxSpare {
-		return nil
-	}
-	return b[:0]
-}
-
-// maxSpare is the largest key buffer that is reused, in bytes.
-const maxSpare = 1 << 10
