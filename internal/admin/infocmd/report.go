@@ -17,7 +17,7 @@ import (
 	"sigrun/internal/repl/link"
 	"sigrun/internal/sentinel/daemon"
 	"sigrun/internal/storage/aof"
-	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/census"
 	"sigrun/internal/telemetry/stats"
 )
 
@@ -52,7 +52,7 @@ type report struct {
 
 // dataInfo is what is known about the data.
 type dataInfo struct {
-	databases []keyspace.DatabaseCount
+	databases []census.Database
 	leftOut   int64 // definitions that a module could not take
 }
 
