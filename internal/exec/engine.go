@@ -22,6 +22,7 @@ import (
 	"sigrun/internal/sys/budget"
 	"sigrun/internal/sys/contain"
 	"sigrun/internal/sys/logs"
+	"sigrun/internal/sys/thread"
 	"sigrun/internal/telemetry/history"
 	"sigrun/internal/telemetry/stats"
 )
@@ -45,9 +46,9 @@ type Options struct {
 
 // Hooks are the calls from the engine into the rest of the server.
 type Hooks struct {
-	// Evict makes room before a command and reports whether there is enough. No shard is
-	// locked. It is needed while the state has MemoryLimit.
-	Evict func(w *Worker) bool
+	// Evict makes room before a command and reports whether there is enough. It also returns the slow command that
+	// has stopped the eviction, if any. No shard is locked. It is needed while the state has MemoryLimit.
+	Evict func(w *Worker) (enough bool, stall thread.Stall)
 	// EvictFirst, unless nil, starts to make room for a write, and reports whether it has. If so,
 	// another goroutine calls the claim's Done later.
 	EvictFirst func(*Claim) bool

@@ -100,10 +100,9 @@ func (w *Worker) initFrame(f *call.Frame, out *resp.Writer, origin command.Origi
 
 // makeRoom is admission.Checker.MakeRoom. Clients hear of evicted keys before the reply.
 func (w *Worker) makeRoom() (enough bool, stall thread.Stall) {
-	w.Evictor.Stall = thread.Stall{}
-	enough = w.engine.Hooks.Evict(w)
+	enough, stall = w.engine.Hooks.Evict(w)
 	w.Messages.Mailbox.Deliver()
-	return enough, w.Evictor.Stall
+	return enough, stall
 }
 
 // logDamagedPayload logs why RESTORE could not decode a payload, without showing data.

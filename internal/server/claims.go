@@ -61,15 +61,15 @@ func (cs *claims) take() bool {
 	return true
 }
 
-// end lets all writes try again. short is about the active claim.
-func (cs *claims) end(short exec.Shortage) {
+// end lets all writes try again. failed is about the active claim.
+func (cs *claims) end(failed bool) {
 	cs.mu.Lock()
 	served, others := cs.active.Swap(nil), cs.others
 	cs.taken, cs.others = false, nil
 	cs.mu.Unlock()
 
-	served.Done(short)
+	served.Done(failed)
 	for _, c := range others {
-		c.Done(exec.Shortage{})
+		c.Done(false)
 	}
 }

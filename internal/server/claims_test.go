@@ -10,7 +10,7 @@ import (
 )
 
 // heldCache is a cache of 40 MB. A slow command holds its one key, which nearly fills it. A write of 30 MB has asked
-// for room in vain.
+// for room.
 type heldCache struct {
 	*slowRig
 	slow           *trap
@@ -33,9 +33,7 @@ func startHeldCache(t *testing.T, policy string) *heldCache {
 
 	c.writer = c.dial()
 	send(t, c.writer, "CMS.INITBYDIM "+c.keyApart("sketch", "held")+" 7500000 1")
-	testkit.Eventually(t, "the end of the claim", func() bool {
-		return c.tries.Load() > 0 && !c.evictor.claims.pending()
-	})
+	testkit.Eventually(t, "the claim", func() bool { return c.tries.Load() > 0 && c.evictor.claims.pending() })
 	return c
 }
 

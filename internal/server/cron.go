@@ -309,21 +309,31 @@ func (k *housekeeper) lookForLarge() {
 	}
 }
 
-// evict finishes the evictions that commands had no time for, and makes room for the writes that wait.
+// evict finishes the evictions that commands had no time for, and makes room for the writes that wait. Only for
+// such a write does it wait for a slow command. Otherwise the next command or round takes the work up again.
 func (k *housekeeper) evict() {
 	claimed := k.evictor.claims.take()
 	vanished := false
 	last := outOfTime
-	for last == outOfTime {
+	aging := &k.s.ks.Gates.Aging
+	var age thread.Age
+	for last == outOfTime || last == stalled && claimed {
+		if last == stalled {
+			aging.Refused(&age) // slow commands that overlap must not starve the write
+			k.worker.Evictor.Stall.Await()
+		}
 		vanished = k.do(func() { last = k.evictor.slice(k.worker) }) || vanished
+		if last != stalled {
+			aging.Served(&age)
+		}
 	}
 	if vanished {
 		k.worker.Engine().Durability.Flush()
 	}
 	if claimed {
-		short := k.evictor.shortage(k.worker, last)
+		failed := k.evictor.claimFailed(last)
 		// The evicted keys leave gaps that are still resident, and too small for a large value.
-		k.reclaimer.Purge(func() { k.evictor.claims.end(short) })
+		k.reclaimer.Purge(func() { k.evictor.claims.end(failed) })
 	}
 }
 

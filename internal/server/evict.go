@@ -133,14 +133,14 @@ func (v *evictor) roleChanged() {
 }
 
 // evict implements exec.Hooks.Evict.
-func (v *evictor) evict(w *exec.Worker) bool {
+func (v *evictor) evict(w *exec.Worker) (enough bool, stall thread.Stall) {
 	last := &v.checks[w.Turn.Worker]
 	if last.by == w && last.turn == v.turn.Load() && w.Stats.Calls < last.next && v.s.ks.Claimed() < last.full {
-		return true
+		return true, stall
 	}
 	limit := v.limit.Load()
 	if limit == 0 || v.s.engine.State.Any(state.Paused|state.WritesHeld|state.Loading) || v.ignored() {
-		return true
+		return true, stall
 	}
 	room := v.claims.goal(limit).bytes - v.s.host.Meter.Limited()
 	if room >= 0 {
@@ -150,22 +150,33 @@ func (v *evictor) evict(w *exec.Worker) bool {
 			last.full = v.s.ks.Claimed() + room/2
 		}
 		v.within()
-		return true
+		return true, stall
 	}
 	v.beyond()
 	if v.compressor.Relieve(w.Tx, v.tenacity()) {
-		return true
+		return true, stall
 	}
 	switch v.free(w, limit, v.tenacity()) {
 	case freedEnough:
 		v.within()
 	case freedNothing:
 		// Background freeing will make room soon. A claim alone is no reason to refuse a write.
-		return v.s.ks.PendingFrees() > 0 || v.s.host.Meter.Limited() <= limit
+		return v.s.ks.PendingFrees() > 0 || v.s.host.Meter.Limited() <= limit, stall
+	case stalled:
+		return v.s.host.Meter.Limited()-limit <= v.overshoot(limit), w.Evictor.Stall
 	case outOfTime:
 		v.wake()
 	}
-	return true
+	return true, stall
+}
+
+// overshoot is by how many bytes memory may exceed limit while a slow command stops the eviction. Beyond that, writes
+// wait for the command's end. A volatile policy gets nothing, because it may have no keys to evict afterwards.
+func (v *evictor) overshoot(limit int64) int64 {
+	if v.s.ks.Policy().Volatile() {
+		return 0
+	}
+	return limit / 16
 }
 
 // evictFirst implements exec.Hooks.EvictFirst.
@@ -181,21 +192,17 @@ func (v *evictor) evictFirst(c *exec.Claim) bool {
 	return true
 }
 
-// shortage says what the active claim lacks, now that the evictions of w have ended as last says.
-func (v *evictor) shortage(w *exec.Worker, last outcome) exec.Shortage {
+// claimFailed reports whether the active claim will get no room, now that its evictions have ended as last says.
+func (v *evictor) claimFailed(last outcome) bool {
 	// Another write may have taken the room since, but that can be evicted too.
 	hadRoom := last == freedEnough
 	mayGetRoom := v.s.ks.PendingFrees() > 0 || v.s.engine.State.Any(state.Paused|state.WritesHeld)
 	hasRoom := v.claims.active.Load().Bytes <= v.s.engine.Memory.Usage().Spare()
-	if hadRoom || mayGetRoom || hasRoom {
-		return exec.Shortage{}
-	}
-	return exec.Shortage{Final: !w.Evictor.Stall.Exists(), Stall: w.Evictor.Stall}
+	return !hadRoom && !mayGetRoom && !hasRoom
 }
 
 // slice evicts for as long as a command would. After outOfTime there is more to do.
 func (v *evictor) slice(w *exec.Worker) outcome {
-	w.Evictor.Stall = thread.Stall{}
 	limit := v.limit.Load()
 	target := v.claims.goal(limit)
 	switch {
@@ -218,6 +225,7 @@ const (
 	freedEnough outcome = iota
 	freedNothing
 	outOfTime
+	stalled // by the slow command of the worker's Evictor.Stall
 )
 
 // keysPerClockRead is how many keys are evicted between two reads of the clock.
@@ -238,6 +246,9 @@ func (v *evictor) free(w *exec.Worker, limit, nanos int64) outcome {
 		if freed == 0 {
 			if v.s.host.Meter.Limited() <= target.bytes { // others have taken the last keys
 				return freedEnough
+			}
+			if w.Evictor.Stall.Exists() {
+				return stalled
 			}
 			return freedNothing
 		}

@@ -587,18 +587,6 @@ func TestOverlappingSlowCommandsStarveNobody(t *testing.T) {
 	})
 }
 
-func TestEvictionPassesOverAHeldShard(t *testing.T) {
-	r := startSlow(t, netio.DriverAuto, 1, "value-compression", "no") // or these values would make room
-	fillKeys(r.look, 20_000)
-	r.look.MustDo("CONFIG", "SET", "maxmemory", r.look.Info("used_memory"), "maxmemory-policy", "allkeys-random")
-	p := r.trap("smembers")
-	r.start(p, "SMEMBERS set")
-	for i := 0; r.look.InfoInt("evicted_keys") < 500; i++ {
-		r.look.MustDo("SET", r.keyApart(fmt.Sprint("new:", i, ":"), "set"), patterned(i, 20_000))
-	}
-	p.letGo()
-}
-
 func TestReplicationGoesOnDuringSlowCommands(t *testing.T) {
 	primary, replica := startSlow(t, netio.DriverAuto, 1), startSlow(t, netio.DriverAuto, 1)
 	startFollowing(t, replica.look, primary.look, primary.addr)

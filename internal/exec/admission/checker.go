@@ -44,7 +44,7 @@ type Checker struct {
 	Config   *config.Store
 	Access   *access.Checker
 	// MakeRoom evicts keys if necessary and reports whether there is enough memory. It
-	// also returns a slow command whose keys it could not evict.
+	// also returns the slow command that has stopped the eviction, if any.
 	MakeRoom func() (enough bool, stall thread.Stall)
 	// DiskError returns the reply to a write while the state has DiskError.
 	DiskError func() error

@@ -90,7 +90,7 @@ func checkMemory(c *Checker, r *Request) error {
 	switch {
 	case enough:
 	case stall.Exists() && r.Any(command.DenyOOM|command.MayReplicate) && !r.Spec.Is(command.PubSub):
-		return c.Park(stall) // its shards may have keys to evict
+		return c.Park(stall) // eviction goes on after the slow command
 	case r.Any(command.DenyOOM):
 		return command.ErrOOM
 	}

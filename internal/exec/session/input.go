@@ -16,17 +16,12 @@ type Input struct {
 
 	Debugger Debugger // takes all requests, unless it is nil
 
-	Claims Claims
+	// FailedClaim is the last large write for which a cache could not make room, as Session.Calls counts it.
+	FailedClaim uint64
 	// Age is how often its parked request has met a slow command.
 	Age thread.Age
 	// SlowWrite, unless nil, is a write of this session that was slow when it last ran.
 	SlowWrite *command.Spec
-}
-
-// Claims says how often a large write may still ask a cache to make room.
-type Claims struct {
-	Call uint64 // the write, as Session.Calls counts them
-	Left int
 }
 
 // unauthenticatedInput is the input limit of a client that has not logged in, in bytes.

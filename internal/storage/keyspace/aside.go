@@ -237,6 +237,19 @@ func (gs *Gates) givePasses() {
 // Slow reports whether a slow command may be keeping global Txns waiting. Any goroutine may call it.
 func (gs *Gates) Slow() bool { return gs.passCount.Load() > 0 || gs.lent.Load() }
 
+// shardStall returns the stall of a shard whose holder has stepped aside, if there is one.
+func (gs *Gates) shardStall() thread.Stall {
+	if !gs.Slow() {
+		return thread.Stall{}
+	}
+	for _, sh := range gs.ks.shards {
+		if stall := sh.mu.Stall(); stall.Exists() {
+			return stall
+		}
+	}
+	return thread.Stall{}
+}
+
 // GlobalStall returns the stall of a global Txn that has lent the gates of the loops.
 func (gs *Gates) GlobalStall() thread.Stall { return gs.global.Stall() }
 

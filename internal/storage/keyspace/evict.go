@@ -10,8 +10,11 @@ import (
 
 // Evictor chooses keys to evict: it samples some keys of each database, keeps
 // the best candidates of all samples so far, and takes the best of them.
+//
+// It evicts nothing while a slow command holds a shard. The other shards would pay for all that is written meanwhile,
+// and for the command's temporary memory, and would soon have only their hottest keys left to give.
 type Evictor struct {
-	// Stall is the last slow command whose shard the Evictor has passed over, if any.
+	// Stall is the slow command that has stopped the last call of Evict, if any.
 	Stall thread.Stall
 
 	pool   eviction.Pool
@@ -32,13 +35,16 @@ func NewEvictor() *Evictor { return &Evictor{random: rng.NewRandom()} }
 type Hashes map[uint64]bool
 
 // Evict deletes one key as the policy says. It returns the bytes freed, including those in indexes,
-// or 0 if no key may be evicted. It spares the keys in except, which may be nil. The owner of t
-// holds its gate and has no shard locked.
+// or 0 if no key may be evicted or Stall exists. It spares the keys in except, which may be nil. The
+// owner of t holds its gate and has no shard locked.
 func (e *Evictor) Evict(t *Txn, except Hashes) int64 {
 	p := t.ks.Policy()
 	here := t.db
 	defer func() { t.db = here }()
-	for range 100 {
+	if e.Stall.Ended() {
+		e.Stall = t.ks.Gates.shardStall()
+	}
+	for tries := 0; tries < 100 && !e.Stall.Exists(); tries++ {
 		if !e.sample(t, p) {
 			clear(e.quiet)
 			if !e.sample(t, p) {
@@ -54,7 +60,7 @@ func (e *Evictor) Evict(t *Txn, except Hashes) int64 {
 			if size > 0 {
 				return size + max(0, indexed-t.ks.otherUsed.Load())
 			}
-			if p.Random() {
+			if p.Random() || e.Stall.Exists() {
 				break
 			}
 		}
@@ -62,10 +68,18 @@ func (e *Evictor) Evict(t *Txn, except Hashes) int64 {
 	return 0
 }
 
+// lock locks sh and reports true, unless this or an earlier shard was stalled.
+func (e *Evictor) lock(t *Txn, sh *shard) bool {
+	if !e.Stall.Exists() {
+		e.Stall = t.Locks.lockShardUnlessStalled(sh)
+	}
+	return !e.Stall.Exists()
+}
+
 // take evicts candidate c if it is still there.
 func (e *Evictor) take(t *Txn, p eviction.Policy, c eviction.Candidate) int64 {
 	t.db = c.DB
-	if _, sh := t.ks.shardOf(c.Hash); t.Locks.lockShardUnlessStalled(sh).Exists() {
+	if _, sh := t.ks.shardOf(c.Hash); !e.lock(t, sh) {
 		return 0
 	}
 	defer t.Unlock()
@@ -83,7 +97,7 @@ func (e *Evictor) take(t *Txn, p eviction.Policy, c eviction.Candidate) int64 {
 	return before - l.sh.heap.Used() + later
 }
 
-// sample looks at some keys of each database and reports whether there were any.
+// sample looks at some keys of each database and reports whether there were any. It fails at a stall.
 func (e *Evictor) sample(t *Txn, p eviction.Policy) (any bool) {
 	if p.Random() {
 		e.pool.Clear()
@@ -107,6 +121,9 @@ func (e *Evictor) sample(t *Txn, p eviction.Policy) (any bool) {
 		got := 0
 		for i := 0; i < len(ks.shards) && got == 0; i++ {
 			got = e.sampleShard(t, p, (start+i)%len(ks.shards), want)
+		}
+		if e.Stall.Exists() {
+			return false
 		}
 		if got == 0 {
 			e.quiet[t.db] = quietSamples
@@ -138,8 +155,7 @@ func (e *Evictor) pickShard(ks *Keyspace) int {
 // sampleShard offers some keys of one shard to the pool and returns how many.
 func (e *Evictor) sampleShard(t *Txn, p eviction.Policy, shard, want int) (got int) {
 	sh := t.ks.shards[shard]
-	if stall := t.Locks.lockShardUnlessStalled(sh); stall.Exists() {
-		e.Stall = stall
+	if !e.lock(t, sh) {
 		return 0
 	}
 	defer t.Unlock()

@@ -302,6 +302,30 @@ func TestWatch(t *testing.T) {
 	}
 }
 
+// A holder that has not stepped aside shows only when the evictor meets its shard. Further calls must not try their
+// luck with the other shards.
+func TestEvictorStaysStoppedUntilTheStallEnds(t *testing.T) {
+	f := newFixture(t)
+	f.ks.SetPolicy(eviction.AllKeysLRU, 5, 10, 1)
+	f.setMany("%d", 2000, NoExpiry)
+	held := &f.ks.shards[0].mu
+	held.Lock()
+	held.MarkStalled()
+	e := NewEvictor()
+	for !e.Stall.Exists() {
+		e.Evict(f.Txn, nil)
+	}
+	for range 100 {
+		if e.Evict(f.Txn, nil) > 0 {
+			t.Fatal("a key was evicted during the stall")
+		}
+	}
+	held.Unlock()
+	if e.Evict(f.Txn, nil) == 0 || e.Stall.Exists() {
+		t.Error("the eviction does not go on after the stall")
+	}
+}
+
 func TestEvict(t *testing.T) {
 	for _, p := range []eviction.Policy{
 		eviction.VolatileLRU, eviction.VolatileLFU, eviction.VolatileRandom, eviction.VolatileTTL,
