@@ -15,7 +15,7 @@ type Block struct {
 	// Timeout writes the reply when it ends so.
 	Timeout func(w *resp.Writer)
 
-	// Keys are what it waits for, the elements of Ctx.Keys that it reads. When
+	// Keys are what it waits for: the first elements of Ctx.Keys, or all. When
 	// one of them holds a value of the class, the command runs again.
 	Keys  []keyspace.Key
 	Class string

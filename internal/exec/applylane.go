@@ -114,7 +114,7 @@ func (f *applyLane) findKeys(c *batch.Command) []keyspace.Key {
 // lock locks the shards of a unit, unless the batch has locked all.
 func (f *applyLane) lock(keys []keyspace.Key) {
 	if !f.w.Tx.Locks.All() {
-		f.w.Tx.Lock(keys)
+		f.w.Turn.LockFor(command.Write, keys) // without a loop it meets no stall
 	}
 }
 
@@ -124,7 +124,6 @@ func (f *applyLane) unlock() {
 	w.Blocking.Serve()
 	if !w.Tx.Locks.All() {
 		w.Tx.Unlock()
-		w.Blocking.ServeRest()
 	}
 }
 

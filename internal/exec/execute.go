@@ -50,7 +50,6 @@ func (w *Worker) execute() error {
 	if w.Tx.Locks.Held() {
 		w.Blocking.Serve()
 		w.Tx.Unlock()
-		w.Blocking.ServeRest()
 	}
 	if began != 0 && !c.Outcome.Postponed {
 		w.account(c, s, w.Stats.Since(began))
@@ -120,7 +119,7 @@ func (w *Worker) lockShards(c *command.Ctx, s *session.Session) error {
 	case s.Is(session.InMulti) && multi.IsExec(c.Spec):
 		stall = w.multi.Lock(c, s)
 	case len(c.Keys) > 0:
-		stall = w.Turn.Lock(c.Keys)
+		stall = w.Turn.LockFor(c.Spec.Flags, c.Keys)
 	}
 	recheck := w.Admission.Recheck || tx.Locks.All()
 	w.Admission.Recheck = false

@@ -432,10 +432,11 @@ func TestBlockedClientsBesideASlowCommand(t *testing.T) {
 		leaves.Close()
 		r.await("blocked_clients", 2)
 
-		r.look.MustDo("RPUSH", free, "1", "2", "3")
-		receive(t, one, free+" 1")
+		pusher := r.park("RPUSH " + free + " 1 2 3")
 		p.letGo()
-		receive(t, both, free+" 2")
+		receive(t, pusher, "3")
+		receive(t, both, free+" 1")
+		receive(t, one, free+" 2")
 		r.await("total_blocking_keys", 0)
 		r.await("total_watched_keys", 0)
 		if left := flat(r.look.MustDo("LPOP", free)); left != "3" {

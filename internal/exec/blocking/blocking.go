@@ -4,8 +4,8 @@
 // A client that waits for keys has a keyspace.Waiter in their shards. The worker that
 // makes such a key ready runs the client's command again (serve.go), and sends the
 // reply to the client's own loop. Only a worker that has locked the shards of all the
-// command's keys may end a wait, so exactly one does. A timer can make a key ready too
-// (retry.go).
+// command's keys may end a wait, so exactly one does. A writer locks those shards together
+// with its own (turn.Turn.LockFor). A timer can make a key ready too (retry.go).
 //
 // A client that waits for anything else is polled by its own worker (poll.go). If its
 // command is a read, that then starts again in a tick (restart.go).
@@ -46,8 +46,7 @@ type Clients struct {
 	State    *state.State
 	Counts   *session.Counts
 
-	unserved []keyspace.ReadyKey // Serve leaves these to ServeRest
-	polled   []*session.Session
+	polled []*session.Session
 }
 
 // wait is one blocked command. It implements session.Wait.
@@ -97,7 +96,7 @@ func (b *Clients) Block(f *call.Frame, nanos int64) {
 		w.memory += 2 * (len(a) + session.ArgOverhead) // the waiter copies the keys too
 	}
 	w.keys = new(command.KeyFinder).Find(w.spec, w.argv)
-	w.waiter = keyspace.Waiter{DB: s.DB, Class: w.how.Class, Gone: w.how.Gone, Owner: w}
+	w.waiter = keyspace.Waiter{All: w.keys, DB: s.DB, Class: w.how.Class, Gone: w.how.Gone, Owner: w}
 	for _, k := range w.how.Keys {
 		w.waiter.Keys = append(w.waiter.Keys, keyspace.Key{B: bytes.Clone(k.B), Hash: k.Hash})
 	}

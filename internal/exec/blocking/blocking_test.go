@@ -34,7 +34,7 @@ func newRig(t *testing.T) rig {
 func (r rig) start(line string) *session.Session {
 	s := r.Connect()
 	c := r.Load(s, line)
-	r.Tx.Lock(c.Keys)
+	r.Turn.LockFor(c.Spec.Flags, c.Keys)
 	r.Runner.Run(r.Frame)
 	r.Effects.Commit(c, s)
 	if c.Outcome.Block != nil {
@@ -42,7 +42,6 @@ func (r rig) start(line string) *session.Session {
 	}
 	r.clients.Serve()
 	r.Tx.Unlock()
-	r.clients.ServeRest()
 	for _, arg := range c.Argv {
 		clear(arg)
 	}
@@ -164,17 +163,6 @@ func TestDetachedSessionIsAnsweredByMail(t *testing.T) {
 	exectest.Equal(t, "reply", r.Received(s), "*2 $1 l $1 a")
 }
 
-// keyApart returns a key in another shard than that of other.
-func (r rig) keyApart(other string) string {
-	ks := r.Tx.Keyspace()
-	shardOf := func(key string) int { return ks.Lane(keyspace.KeyOf([]byte(key)), ks.Shards()) }
-	for i := 0; ; i++ {
-		if key := fmt.Sprint("key", i); shardOf(key) != shardOf(other) {
-			return key
-		}
-	}
-}
-
 // holdSlowly holds the shard of a key like a slow command of another loop, until end is called.
 func (r rig) holdSlowly(key string) (end func()) {
 	ks := r.Tx.Keyspace()
@@ -191,31 +179,28 @@ func (r rig) holdSlowly(key string) (end func()) {
 	}
 }
 
-// A pop is a write. If a slow command has put it off, a pause that began meanwhile puts it off further.
-func TestLeftOverKeyIsServedAfterAPause(t *testing.T) {
-	r := newRig(t)
+// A claim is a write. If a slow command has put it off, a pause that began meanwhile puts it off further.
+func TestClaimWaitsForASlowCommandAndAPause(t *testing.T) {
+	r := newClaimRig(t)
 	r.Turn.Parking = &parking.Queue{Post: r.Turn.Loop.Post}
-	free := r.keyApart("held")
-	s := r.start("blpop held " + free + " 0")
-	endSlowCommand := r.holdSlowly("held")
-	r.start("rpush " + free + " a")
-	exectest.Equal(t, "feed during the slow command", r.Fed(), "SELECT 0, rpush "+free+" a")
-
-	r.State.Set(state.Paused, true)
-	endSlowCommand()
-	r.Turn.Parking.Retry(r.Turn.Now)
+	s := r.claim("c")
+	r.Fed()
 	runMail := func() bool {
 		mail := r.NextTick(time.Second)
 		r.runPosted(mail)
 		return len(mail) > 0
 	}
+	endSlowCommand := r.holdSlowly("s")
+	testkit.Eventually(t, "a try during the slow command", runMail)
+
+	r.State.Set(state.Paused, true)
+	endSlowCommand()
+	r.Turn.Parking.Retry(r.Turn.Now)
 	for range 3 {
 		testkit.Eventually(t, "a try during the pause", runMail)
 	}
 	exectest.Equal(t, "feed during the pause", r.Fed(), "")
 
 	r.State.Set(state.Paused, false)
-	testkit.Eventually(t, "a try after the pause", runMail)
-	exectest.Equal(t, "feed after the pause", r.Fed(), "LPOP "+free)
-	exectest.Equal(t, "reply", r.Received(s), fmt.Sprintf("*2 $%d %s $1 a", len(free), free))
+	exectest.Contains(t, "reply", r.awaitReply(t, s, time.Second), " :1")
 }

@@ -49,7 +49,6 @@ func (b *Clients) resume(w *wait) {
 	if stall.Exists() {
 		b.Turn.Parking.PostAfter(stall, (*Clients).Poll)
 	}
-	b.ServeRest()
 }
 
 // ifWaitingWithAll is ifWaiting for a command that needs all shards. Others may run before it has them.

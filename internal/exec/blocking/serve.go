@@ -10,12 +10,11 @@ import (
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
 	"sigrun/internal/storage/keyspace"
-	"sigrun/internal/sys/thread"
 )
 
 // Serve runs the commands that wait for keys which the worker's open transaction has
-// changed, oldest first. They may make further keys ready. If a command needs a shard
-// that is not locked, its key is left to ServeRest.
+// changed, oldest first. They may make further keys ready. A key whose waiters need shards
+// that are not locked, as when a read has found it expired, is left to ServeVanished.
 func (b *Clients) Serve() {
 	if b.Turn.Tx.Waits().HasReady() {
 		b.serveReady()
@@ -27,69 +26,31 @@ func (b *Clients) serveReady() {
 	db, dirty := tx.DB(), tx.Dirty
 	tx.SetNow(b.Turn.Clock.Millis()) // the command that made them ready may have been slow
 	for k, ok := tx.Waits().NextReady(); ok; k, ok = tx.Waits().NextReady() {
-		tx.Select(k.DB)
-		tx.Waits().EachWaiter(k, func(waiter *keyspace.Waiter) bool {
-			w := waiter.Owner.(*wait)
-			if !tx.Locks.HoldsAll(w.keys) {
-				b.unserved = append(b.unserved, k)
-				return false
-			}
-			b.runAgain(w)
-			tx.Select(k.DB)
-			return true
-		})
+		b.serveKey(k)
 	}
 	tx.Select(db)
 	tx.Dirty = dirty
 }
 
-// ServeRest runs what Serve had to leave, each command in its own transaction. No shard
-// is locked.
-func (b *Clients) ServeRest() {
-	if len(b.unserved) > 0 {
-		b.serveUnserved()
-	}
-}
-
-func (b *Clients) serveUnserved() {
-	for len(b.unserved) > 0 {
-		k := b.unserved[0]
-		b.unserved = b.unserved[1:]
-		if stall := b.serveKey(k); stall.Exists() {
-			b.Turn.Parking.PostAfter(stall, func(b *Clients) { b.serveLater(k) })
-		}
-	}
-	b.unserved = nil
-}
-
-// serveKey runs the commands that wait for k. It passes over those that need the shards of a slow
-// command, and returns one such stall.
-func (b *Clients) serveKey(k keyspace.ReadyKey) thread.Stall {
+// serveKey runs the commands that wait for k. The shards of all their keys are locked.
+func (b *Clients) serveKey(k keyspace.ReadyKey) {
 	tx := b.Turn.Tx
-	waits, last := b.waitsFor(k)
-	for _, w := range waits {
-		stall := b.ifWaiting(w, func() {
-			tx.Select(k.DB)
-			if tx.Waits().Useful(&w.waiter, k) {
-				b.runAgain(w)
-				b.Serve()
-			}
-		})
-		if stall.Exists() {
-			last = stall
-		}
-	}
-	return last
+	tx.Select(k.DB)
+	tx.Waits().EachWaiter(k, func(waiter *keyspace.Waiter) bool {
+		b.runAgain(waiter.Owner.(*wait))
+		tx.Select(k.DB)
+		return true
+	})
 }
 
-// holdsWrites are the states in which a command that had to wait for a slow one must wait further.
+// holdsWrites are the states in which a command must not run although its timer has fired.
 const holdsWrites = state.Exclusive | state.Stopping | state.Paused | state.WritesHeld
 
 // heldRetry is how often such a command looks whether that state has ended. A loop without connections has no
 // cron that could look.
 const heldRetry = 10 * time.Millisecond
 
-// serveLater serves a key that was left over in an earlier turn.
+// serveLater serves a key that a timer has made ready. No shard is locked.
 func (b *Clients) serveLater(k keyspace.ReadyKey) {
 	if b.State.Any(holdsWrites) {
 		loop := b.Turn.Loop
@@ -98,32 +59,22 @@ func (b *Clients) serveLater(k keyspace.ReadyKey) {
 		})
 		return
 	}
-	b.unserved = append(b.unserved, k)
-	b.serveUnserved()
+	if stall := b.Turn.LockFor(command.Write, []keyspace.Key{k.Key}); stall.Exists() {
+		b.Turn.Parking.PostAfter(stall, func(b *Clients) { b.serveLater(k) })
+		return
+	}
+	defer b.Turn.Tx.Unlock()
+	b.serveKey(k)
+	b.Serve()
 }
 
 // ServeVanished serves the clients that wait for keys which expired or were evicted
-// outside of a command. No shard is locked. During a slow command it leaves them to a later call.
+// outside of a write to them. No shard is locked. During a slow command it leaves them to a later call.
 func (b *Clients) ServeVanished() {
 	if tx := b.Turn.Tx; tx.Waits().HasReady() && !tx.Locks.LockAllUnlessStalled().Exists() {
 		b.serveReady()
 		tx.Unlock()
 	}
-}
-
-// waitsFor returns the waits that could use what k holds now.
-func (b *Clients) waitsFor(k keyspace.ReadyKey) (all []*wait, stall thread.Stall) {
-	tx := b.Turn.Tx
-	if stall := b.Turn.Lock([]keyspace.Key{k.Key}); stall.Exists() {
-		return nil, stall
-	}
-	defer tx.Unlock()
-	tx.Select(k.DB)
-	tx.Waits().EachWaiter(k, func(waiter *keyspace.Waiter) bool {
-		all = append(all, waiter.Owner.(*wait))
-		return true
-	})
-	return all, stall
 }
 
 // runAgain runs a blocked command whose shards are locked. If it blocks again, the wait

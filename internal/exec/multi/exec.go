@@ -17,7 +17,7 @@ func (x *Executor) Lock(c *command.Ctx, s *session.Session) thread.Stall {
 		return thread.Stall{}
 	}
 	if !q.AllShards {
-		stall := x.Turn.Lock(append(x.allKeys(&s.Multi), c.Keys...))
+		stall := x.Turn.LockFor(q.Flags, append(x.allKeys(&s.Multi), c.Keys...))
 		if stall.Exists() || !q.LinkedKeys || !x.mayMeetLinks(q) {
 			return stall
 		}

@@ -1,6 +1,7 @@
 package turn
 
 import (
+	"sigrun/internal/command"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/thread"
 )
@@ -13,6 +14,29 @@ func (t *Turn) Lock(keys []keyspace.Key) thread.Stall {
 		return thread.Stall{}
 	}
 	return t.Tx.Locks.LockUnlessStalled(keys)
+}
+
+// LockFor is Lock for commands with these flags. A write also locks the shards that the clients need which are blocked
+// on its keys. It can then serve them before it unlocks, so no other command comes in between.
+func (t *Turn) LockFor(flags command.Flag, keys []keyspace.Key) thread.Stall {
+	stall := t.Lock(keys)
+	for !stall.Exists() && flags&command.Write != 0 && t.Tx.Keyspace().WaitedFor() > 0 {
+		missing := t.Tx.Waits().Missing(keys)
+		if len(missing) == 0 {
+			break
+		}
+		stall = t.relock(missing)
+	}
+	return stall
+}
+
+// relock is Lock for further keys. Other commands may run in between.
+func (t *Turn) relock(more []keyspace.Key) thread.Stall {
+	if t.Parking == nil {
+		t.Tx.Relock(more)
+		return thread.Stall{}
+	}
+	return t.Tx.RelockUnlessStalled(more)
 }
 
 // LockAll is Lock for all shards.

@@ -27,12 +27,14 @@ func (sh *shard) noteChange(t *Txn, k Key, gone bool) {
 	for _, o := range sh.watched[id] {
 		o.notify(gone)
 	}
-	sh.noteReady(t, id)
+	if q := t.Waits().queueOf(ReadyKey{k, id.db}); q != nil {
+		q.noteReady(t)
+	}
 }
 
-// noteReady adds a changed key to t's ready keys, if a client is blocked on it.
-func (sh *shard) noteReady(t *Txn, id watchKey) {
-	if q := sh.waiting[id]; q != nil && q.ready != t {
+// noteReady adds the key of q, which has changed, to t's ready keys.
+func (q *queue) noteReady(t *Txn) {
+	if q.ready != t {
 		q.ready = t
 		t.ready.keys = append(t.ready.keys, q.key)
 	}

@@ -77,9 +77,11 @@ func (g Global) changedAll(a, b int) {
 	g.t.ks.slots.generation(first).Add(1)
 	g.t.ks.slots.generation(second).Add(1)
 	for _, sh := range g.t.ks.shards {
-		for id := range sh.waiting {
-			if id.db == first || id.db == second {
-				sh.noteReady(g.t, id)
+		for _, queues := range sh.waiting {
+			for _, q := range queues {
+				if q.key.DB == first || q.key.DB == second {
+					q.noteReady(g.t)
+				}
 			}
 		}
 		for id, list := range sh.watched {

@@ -31,6 +31,19 @@ type shardSet struct {
 
 func (s *shardSet) add(i int) { s.set[i/64] |= 1 << (i % 64) }
 
+func (s *shardSet) addKeys(ks *Keyspace, keys []Key) {
+	for _, k := range keys {
+		i, _ := ks.shardOf(k.Hash)
+		s.add(i)
+	}
+}
+
+func (s *shardSet) addSet(other *shardSet) {
+	for w, word := range other.set {
+		s.set[w] |= word
+	}
+}
+
 // indexes yields the shards in ascending order, unless s has all.
 func (s *shardSet) indexes(yield func(int) bool) {
 	if s.one >= 0 {
@@ -89,14 +102,14 @@ func (t *Txn) Lock(keys []Key) {
 		l.LockOne(keys[0].Hash)
 		return
 	}
-	l.addKeys(keys)
+	l.addKeys(l.ks, keys)
 	l.lockSet()
 }
 
 // LockUnlessStalled locks the shards of all keys. The owner holds its gate.
 func (l *Locks) LockUnlessStalled(keys []Key) thread.Stall {
 	if len(keys) != 1 {
-		l.addKeys(keys)
+		l.addKeys(l.ks, keys)
 		return l.lockSetUnlessStalled()
 	}
 	_, sh := l.ks.shardOf(keys[0].Hash)
@@ -105,13 +118,6 @@ func (l *Locks) LockUnlessStalled(keys []Key) thread.Stall {
 	}
 	l.lockedOne(sh)
 	return thread.Stall{}
-}
-
-func (l *Locks) addKeys(keys []Key) {
-	for _, k := range keys {
-		i, _ := l.ks.shardOf(k.Hash)
-		l.add(i)
-	}
 }
 
 // lockSet locks the shards in l.set. All transactions go in ascending order, so none can deadlock.
@@ -252,6 +258,16 @@ func (l *Locks) All() bool { return l.all }
 // HoldsAll reports whether l has locked the shards of all these keys.
 func (l *Locks) HoldsAll(keys []Key) bool {
 	return !slices.ContainsFunc(keys, func(k Key) bool { return !l.holds(k.Hash) })
+}
+
+// lacks returns a key for each shard of s that l has not locked. The keys have only their hashes.
+func (l *Locks) lacks(s *shardSet) (keys []Key) {
+	for i := range s.indexes {
+		if hash := l.ShardHash(i); !l.holds(hash) {
+			keys = append(keys, Key{Hash: hash})
+		}
+	}
+	return keys
 }
 
 func (l *Locks) holds(hash uint64) bool {

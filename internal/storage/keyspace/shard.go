@@ -24,7 +24,7 @@ type shard struct {
 	tables  []*table // by slot, see slots.go
 	fresh   []*table // by slot, after those in tables
 	watched map[watchKey][]*watched
-	waiting map[watchKey]*queue
+	waiting map[uint64][]*queue        // by Key.queueHash, of all databases
 	frozen  map[unsafe.Pointer]*frozen // values that are being saved, by their tables
 	holder  atomic.Pointer[Locks]      // in builds with invariants: the holder of mu
 	index   int                        // its place among the shards; never changes

@@ -79,8 +79,10 @@ func (g Global) Replace(s *Staging) {
 
 // changedEverything marks all watched keys of sh as changed, and all awaited ones as ready.
 func (g Global) changedEverything(sh *shard) {
-	for id := range sh.waiting {
-		sh.noteReady(g.t, id)
+	for _, queues := range sh.waiting {
+		for _, q := range queues {
+			q.noteReady(g.t)
+		}
 	}
 	for _, list := range sh.watched {
 		for _, o := range list {

@@ -1,13 +1,19 @@
 package keyspace
 
-import "slices"
+import (
+	"bytes"
+	"slices"
+
+	"sigrun/internal/ds/dict"
+)
 
 // Waiter is a client that is blocked on some keys. It is queued in each key's shard,
 // where writers find it (see Waits.NextReady). Its fields don't change while it waits. To
 // serve or remove it, a transaction must lock the shards of all its keys, so only one
-// can do so.
+// can do so. A writer locks those shards before it changes anything (see Waits.Missing).
 type Waiter struct {
 	Keys  []Key  // the waiter's own
+	All   []Key  // of its command: first Keys, then those that it writes to
 	DB    int    //
 	Class string // name of the class of value that it waits for
 	Gone  bool   // it also wakes when a key is deleted
@@ -18,6 +24,9 @@ type Waiter struct {
 
 // Waiting reports whether b is queued for any key.
 func (b *Waiter) Waiting() bool { return len(b.spots) > 0 }
+
+// destinations returns the keys that serving b may make ready in turn.
+func (b *Waiter) destinations() []Key { return b.All[min(len(b.Keys), len(b.All)):] }
 
 // spot is a place in a queue.
 type spot struct {
@@ -30,8 +39,24 @@ type spot struct {
 type queue struct {
 	key         ReadyKey
 	first, last *spot
-	gone        int  // waiters with Gone
-	ready       *Txn // the last Txn that added the key to its ready keys
+	gone        int      // waiters with Gone
+	moves       int      // how many destinations the waiters have
+	needs       shardSet // the shards of all keys of the waiters, also of those who have left
+	ready       *Txn     // the last Txn that added the key to its ready keys
+}
+
+// queueHash is the index of k in shard.waiting. It leaves out the bits that depend on slottedOpen.
+func (k Key) queueHash() uint64 { return k.Hash >> dict.SpareBits }
+
+// queueOf returns the waiters of k, or nil. Its shard is locked.
+func (w Waits) queueOf(k ReadyKey) *queue {
+	_, sh := w.t.ks.shardOf(k.Hash)
+	for _, q := range sh.waiting[k.queueHash()] {
+		if q.key.DB == k.DB && bytes.Equal(q.key.B, k.B) {
+			return q
+		}
+	}
+	return nil
 }
 
 // ReadyKey is a key that has waiters and has changed.
@@ -48,6 +73,7 @@ func (q *queue) push(s *spot) {
 		q.last.next = s
 	}
 	q.last = s
+	q.moves += len(s.waiter.destinations())
 	if s.waiter.Gone {
 		q.gone++
 	}
@@ -64,6 +90,7 @@ func (q *queue) drop(s *spot) {
 	} else {
 		s.next.prev = s.prev
 	}
+	q.moves -= len(s.waiter.destinations())
 	if s.waiter.Gone {
 		q.gone--
 	}
@@ -85,21 +112,23 @@ func (t *Txn) Waits() Waits { return Waits{t} }
 // Await makes b wait; the Txn has locked the shards of its keys.
 func (w Waits) Await(b *Waiter) {
 	b.spots = make([]spot, 0, len(b.Keys))
+	var needs shardSet
+	needs.addKeys(w.t.ks, b.All)
 	for _, k := range b.Keys {
-		id := watchKey{b.DB, string(k.B)}
 		_, sh := w.t.ks.shardOf(k.Hash)
 		if sh.waiting == nil {
-			sh.waiting = map[watchKey]*queue{}
+			sh.waiting = map[uint64][]*queue{}
 		}
-		q := sh.waiting[id]
+		q := w.queueOf(ReadyKey{k, b.DB})
 		switch {
 		case q == nil:
-			q = &queue{key: ReadyKey{k, b.DB}}
-			sh.waiting[id] = q
+			q = &queue{key: ReadyKey{k, b.DB}, needs: shardSet{one: -1}}
+			sh.waiting[k.queueHash()] = append(sh.waiting[k.queueHash()], q)
 			w.t.ks.waitingKeys.Add(1)
 		case q.last.waiter == b:
 			continue // the same key twice
 		}
+		q.needs.addSet(&needs)
 		b.spots = append(b.spots, spot{waiter: b, queue: q})
 		q.push(&b.spots[len(b.spots)-1])
 		if b.Gone && q.gone == 1 {
@@ -118,12 +147,61 @@ func (w Waits) Forget(b *Waiter) {
 			w.t.ks.waitingGone.Add(-1)
 		}
 		if q.first == nil {
-			_, sh := w.t.ks.shardOf(q.key.Hash)
-			delete(sh.waiting, watchKey{q.key.DB, string(q.key.B)})
-			w.t.ks.waitingKeys.Add(-1)
+			w.remove(q)
 		}
 	}
 	b.spots = nil
+}
+
+// remove takes an empty queue out of its shard.
+func (w Waits) remove(q *queue) {
+	_, sh := w.t.ks.shardOf(q.key.Hash)
+	hash := q.key.queueHash()
+	sh.waiting[hash] = slices.DeleteFunc(sh.waiting[hash], func(other *queue) bool { return other == q })
+	if len(sh.waiting[hash]) == 0 {
+		delete(sh.waiting, hash)
+	}
+	w.t.ks.waitingKeys.Add(-1)
+}
+
+// Missing returns a key for each further shard that the Txn needs to serve the waiters of these keys, whose shards it
+// has locked. It looks only at hashes, and at all databases. With the new shards locked, it may find more: the
+// destination of one waiter can have waiters too.
+func (w Waits) Missing(keys []Key) []Key {
+	if !slices.ContainsFunc(keys, w.mayBeAwaited) {
+		return nil
+	}
+	needs := shardSet{one: -1}
+	w.addNeeds(&needs, keys, map[*queue]bool{})
+	return w.t.Locks.lacks(&needs)
+}
+
+func (w Waits) mayBeAwaited(k Key) bool { return len(w.queuesInView(k)) > 0 }
+
+// queuesInView returns the queues with the hash of k, or none if its shard is not locked.
+func (w Waits) queuesInView(k Key) []*queue {
+	if !w.t.Locks.holds(k.Hash) {
+		return nil
+	}
+	_, sh := w.t.ks.shardOf(k.Hash)
+	return sh.waiting[k.queueHash()]
+}
+
+// addNeeds adds the shards that the waiters of keys need, and follows their destinations. Those may form a cycle, so
+// followed has the queues that it has been through.
+func (w Waits) addNeeds(needs *shardSet, keys []Key, followed map[*queue]bool) {
+	for _, k := range keys {
+		for _, q := range w.queuesInView(k) {
+			needs.addSet(&q.needs)
+			if q.moves == 0 || followed[q] {
+				continue
+			}
+			followed[q] = true
+			for s := q.first; s != nil; s = s.next {
+				w.addNeeds(needs, s.waiter.destinations(), followed)
+			}
+		}
+	}
 }
 
 // HasReady reports whether any key with waiters has changed.
@@ -135,10 +213,10 @@ func (w Waits) Adopt(from *Txn) {
 	from.ready = readyKeys{}
 }
 
-// NextReady takes the first ready key among the shards that the Txn has locked. Ready keys
-// in other shards, which were evicted, are left for a transaction that locks those.
+// NextReady takes the first ready key whose waiters need no other shards than the Txn has locked. The
+// other ready keys, which expired or were evicted, are left for a transaction that locks more.
 func (w Waits) NextReady() (k ReadyKey, ok bool) {
-	i := slices.IndexFunc(w.t.ready.keys[w.t.ready.served:], func(k ReadyKey) bool { return w.t.Locks.holds(k.Hash) })
+	i := slices.IndexFunc(w.t.ready.keys[w.t.ready.served:], w.canServe)
 	if i < 0 {
 		return k, false
 	}
@@ -150,19 +228,25 @@ func (w Waits) NextReady() (k ReadyKey, ok bool) {
 	if w.t.ready.served == len(w.t.ready.keys) {
 		w.t.ready.keys, w.t.ready.served = w.t.ready.keys[:0], 0
 	}
-	_, sh := w.t.ks.shardOf(k.Hash)
-	if q := sh.waiting[watchKey{k.DB, string(k.B)}]; q != nil {
+	if q := w.queueOf(k); q != nil {
 		q.ready = nil
 	}
 	return k, true
+}
+
+func (w Waits) canServe(k ReadyKey) bool {
+	if !w.t.Locks.holds(k.Hash) {
+		return false
+	}
+	q := w.queueOf(k)
+	return q == nil || len(w.t.Locks.lacks(&q.needs)) == 0
 }
 
 // EachWaiter calls f for each waiter of k that can use its current value, oldest first,
 // until f returns false. f may remove the waiter that it is given. The Txn has locked k's
 // shard and works on k's database.
 func (w Waits) EachWaiter(k ReadyKey, f func(b *Waiter) bool) {
-	_, sh := w.t.ks.shardOf(k.Hash)
-	q := sh.waiting[watchKey{k.DB, string(k.B)}]
+	q := w.queueOf(k)
 	if q == nil {
 		return
 	}
@@ -171,16 +255,16 @@ func (w Waits) EachWaiter(k ReadyKey, f func(b *Waiter) bool) {
 		if q.gone == 0 && !w.t.Exists(k.Key) {
 			return
 		}
-		if w.Useful(b, k) && !f(b) {
+		if w.useful(b, k) && !f(b) {
 			return
 		}
 		s = next
 	}
 }
 
-// Useful reports whether b can use what its key k holds now. The Txn has locked k's
+// useful reports whether b can use what its key k holds now. The Txn has locked k's
 // shard and works on k's database.
-func (w Waits) Useful(b *Waiter, k ReadyKey) bool {
+func (w Waits) useful(b *Waiter, k ReadyKey) bool {
 	var l location
 	return b.Gone || w.t.find(k.Key, &l) && l.object().Class().Name == b.Class
 }
