@@ -87,7 +87,62 @@ var peerBugs = []peerBug{
 			local key = ARGV[option('ZRANGESTORE') and 3 or 2]
 			return tonumber(ARGV[option('LIMIT') + 1]) < 0 and redis.call('OBJECT', 'ENCODING', key) == 'skiplist'`,
 	},
+	{
+		why: "a search misses places at the ends of the map, towards the poles, and in huge shapes",
+		commands: []string{
+			"GEOSEARCH", "GEOSEARCHSTORE", "GEORADIUS", "GEORADIUS_RO", "GEORADIUSBYMEMBER", "GEORADIUSBYMEMBER_RO",
+		},
+		example: []string{
+			"GEOADD g -178.47 60.5 m", "GEOSEARCH g FROMLONLAT 179.9 61.3 BYRADIUS 600 km",
+			"GEOSEARCH g FROMLONLAT 180 61.3 BYRADIUS 600 km",
+		},
+		meets: geoSearchMisses,
+	},
 }
+
+// geoSearchMisses repeats a search without its options, and looks for a member in the shape that is not in the reply.
+const geoSearchMisses = `
+	local key, from, shape = ARGV[option('GEOSEARCHSTORE') and 3 or 2], {}, nil
+	local function words(name, n)
+		local at = option(name)
+		return at and {name, unpack(ARGV, at + 1, at + n)}
+	end
+	if ARGV[1]:upper():find('BYMEMBER') then
+		from, shape = {'FROMMEMBER', ARGV[3]}, {'BYRADIUS', ARGV[4], ARGV[5]}
+	elseif ARGV[1]:upper():find('RADIUS') then
+		from, shape = {'FROMLONLAT', ARGV[3], ARGV[4]}, {'BYRADIUS', ARGV[5], ARGV[6]}
+	else
+		from = words('FROMMEMBER', 1) or words('FROMLONLAT', 2) or {}
+		shape = words('BYRADIUS', 2) or words('BYBOX', 3) or words('BYPOLYGON', 1 + 2 * ARGV[option('BYPOLYGON') + 1])
+	end
+	local search, found = {'GEOSEARCH', key, unpack(from)}, {}
+	for _, word in ipairs(shape) do search[#search + 1] = word end
+	for _, member in ipairs(redis.call(unpack(search))) do found[member] = true end
+
+	local function position(member) return unpack(redis.call('GEOPOS', key, member)[1]) end
+	local x0, y0 = from[2], from[3]
+	if from[1] == 'FROMMEMBER' then x0, y0 = position(from[2]) end
+	local function within(length, x1, y1, x2, y2)
+		local unit = ({m = 1, km = 1000, ft = 0.3048, mi = 1609.34})[shape[#shape]:lower()]
+		local h = math.sin(math.rad(y2 - y1) / 2) ^ 2 +
+			math.cos(math.rad(y1)) * math.cos(math.rad(y2)) * math.sin(math.rad(x2 - x1) / 2) ^ 2
+		return 2 * 6372797.560856 * math.asin(math.sqrt(math.min(h, 1))) <= length * unit + 1e-6
+	end
+	local function contains(x, y)
+		if shape[1] == 'BYRADIUS' then return within(shape[2], x0, y0, x, y) end
+		if shape[1] == 'BYBOX' then return within(shape[2] / 2, x0, y, x, y) and within(shape[3] / 2, x, y0, x, y) end
+		local inside, bx, by = false, tonumber(shape[#shape - 1]), tonumber(shape[#shape])
+		for i = 3, #shape, 2 do
+			local ax, ay = tonumber(shape[i]), tonumber(shape[i + 1])
+			if (ay > y) ~= (by > y) and x < (bx - ax) * (y - ay) / (by - ay) + ax then inside = not inside end
+			bx, by = ax, ay
+		end
+		return inside
+	end
+	for _, member in ipairs(redis.call('ZRANGE', key, 0, -1)) do
+		local x, y = position(member)
+		if not found[member] and contains(tonumber(x), tonumber(y)) then return true end
+	end`
 
 // probeHelpers are what the scripts of peerBugs may use. option finds the last
 // position of a word in the call, and fields turns names and values into a table.

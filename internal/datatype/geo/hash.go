@@ -9,7 +9,8 @@
 //	bits  1  0                 its cell at step 1, one of four
 //
 // A search covers its shape with one cell and those of the eight neighbours that the
-// shape may reach. It then tests each location in these cells.
+// shape may reach, and with further cells where these do not suffice (cover.go). It then
+// tests each location in these cells.
 //
 // Distances follow great circles on a sphere. Clients see them, and the order of nearby
 // locations depends on them. To match C libraries, they use more accurate sines than

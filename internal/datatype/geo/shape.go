@@ -101,7 +101,7 @@ func (s *Shape) encloses(p Point) (inside bool) {
 	return inside
 }
 
-// bound finds the bounds of s, and of a polygon its center.
+// bound estimates the bounds of s as Valkey does, and finds the center of a polygon.
 func (s *Shape) bound() {
 	if s.Kind == Polygon {
 		s.boundPolygon()
@@ -173,18 +173,13 @@ func stepFor(radius, lat float64) uint {
 	return uint(min(max(step, 1), Steps))
 }
 
-// Range is the scores from Low up to High, which is not in it.
-type Range struct{ Low, High float64 }
-
 // around are the neighbours of a cell, east and north, in the order of a search.
 var around = [...][2]int{{0, 0}, {0, 1}, {0, -1}, {1, 0}, {-1, 0}, {1, 1}, {-1, 1}, {1, -1}, {-1, -1}}
 
-// Cover appends the ranges of scores in which all places of s are, in the order
-// in which Valkey searches them.
-func (s *Shape) Cover(dst []Range) []Range {
-	s.bound()
-	s.cosine = cos(radians(s.Center.Lat))
-	step := stepFor(s.reach(), s.Center.Lat)
+// appendNeighbours appends the ranges that Valkey searches, in its order: the cell of the center, and the neighbours
+// that its estimate of the bounds reaches. It also returns the step of these cells.
+func (s *Shape) appendNeighbours(dst []Range) (_ []Range, step uint) {
+	step = stepFor(s.reach(), s.Center.Lat)
 	c := cellAt(s.Center, step)
 	if step > 1 && s.exceeds(c) {
 		step--
@@ -206,7 +201,7 @@ func (s *Shape) Cover(dst []Range) []Range {
 			last = n
 		}
 	}
-	return dst
+	return dst, step
 }
 
 func rangeOf(c cell) Range {

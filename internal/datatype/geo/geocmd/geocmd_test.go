@@ -42,6 +42,25 @@ func TestProto3(t *testing.T) {
 	}
 }
 
+// Valkey finds nothing in these searches.
+func TestSearchAtTheEndsOfTheMap(t *testing.T) {
+	for _, c := range []struct{ place, search string }{
+		{"-178.47 60.5", "geosearch g fromlonlat 180 61.3 byradius 600 km"},
+		{"-178.47 60.5", "geosearch g fromlonlat 180 61.3 bybox 1200 1200 km count 1 any"},
+		{"-178.47 60.5", "georadius g 180 61.3 600 km count 2"},
+		{"180 0", "geosearch g fromlonlat 179.9 0 byradius 20 km"},
+		{"10 85.05112878", "georadius_ro g 10 85 20 km"},
+		{"-10 80", "geosearch g fromlonlat 10 80 byradius 1200 km"},
+		{"0 10.5", "geosearch g bypolygon 4 -179 10 179 10 179 11 -179 11"},
+	} {
+		r := newRig(t)
+		r.Line("geoadd g " + c.place + " m")
+		if got := r.Line(c.search); got != "*1\r\n$1\r\nm\r\n" {
+			t.Errorf("%s with a place at %s: %q", c.search, c.place, got)
+		}
+	}
+}
+
 func BenchmarkSearch(b *testing.B) {
 	r := newRig(b)
 	r.Ctx.Settings.Events = nil
