@@ -97,6 +97,7 @@ func (n *Node) Hello() Hello {
 		Self: n.discovery.ownAddr(), List: n.cfg.Members, Layout: n.cfg.Layout,
 		Level: n.cfg.Level, Version: n.cfg.Facts().Version,
 		Term: n.raft.term(), Leads: n.tenure != nil, Members: meta.Members, MembersAge: meta.Index,
+		Standing: n.recoverer.standing(),
 	}
 }
 
@@ -204,6 +205,10 @@ func (n *Node) Probed(addr Addr, hello *Hello, err error) {
 	}
 	c.probeAt = n.now + c.pause
 	c.pause = min(c.pause+Beat/4, probePeriod)
+	if n.recoverer.rollCall.Probed(addr) {
+		d.probe(c)
+	}
+	n.recoverer.yieldIfReplaced(hello)
 	if hello != nil && hello.ID == n.id && n.id != 0 {
 		d.foundSelf(c)
 		return

@@ -21,6 +21,7 @@
 //	snapshots   taking, sending and installing them
 //	compaction  dropping the log behind a snapshot
 //	discovery   probing the other addresses, and explaining what is wrong with them
+//	recoverer   asking all members before a recovery or after an absence, and yielding to a recovered group
 //	founding    the first snapshot of a new group
 //
 // An offset counts the bytes of effects since the group was founded. An index counts the entries of the log.

@@ -13,7 +13,6 @@ var (
 	ErrIsLeader    = errors.New("this is the leader's address; run FAILOVER first")
 	ErrTooMany     = errors.New("a group has at most 7 members")
 	ErrNoMajority  = errors.New("this would leave the group without a live majority")
-	ErrHasLeader   = errors.New("the group has a leader, so there is nothing to recover")
 	ErrNoData      = errors.New("this member has none of the group's data")
 	ErrNoFolder    = errors.New("the folder quorum of this member has been removed; see quorum_problem in INFO quorum")
 	ErrFounding    = errors.New("this member is founding a group already")

@@ -3,7 +3,9 @@ package quorum
 import (
 	"fmt"
 	"math"
+	"slices"
 
+	"sigrun/internal/quorum/recovery"
 	"sigrun/internal/quorum/wal"
 )
 
@@ -29,33 +31,6 @@ func newFounding(n *Node, done func(error)) *founding {
 	}
 	n.noticef("Founding the group %.8s.", group)
 	return f
-}
-
-// Recover founds a new group with all that this member has, committed or not. If it cannot replay an effect, it gives
-// up that one and all later ones. It serves at once, and is done then. Empty servers at the members' addresses
-// join it, and members of the old group do not.
-func (n *Node) Recover(done func(error)) {
-	n.raft.drain()
-	var err error
-	switch {
-	case n.founding != nil:
-		err = ErrFounding
-	case n.raft == nil || n.committed.index == 0 || n.discovery.ownAddr().IsZero():
-		err = ErrNoData
-	case n.raft.leader != 0 || n.discovery.any(func(h *Hello) bool { return h.Leads && h.Group == n.group }):
-		err = ErrHasLeader
-	case n.log.Vanished():
-		err = ErrNoFolder
-	}
-	if err != nil {
-		n.do(Answer{done, err})
-		return
-	}
-	n.self = n.discovery.ownAddr()
-	n.leave()
-	n.snapshots.spoil()
-	n.data.needsCut = 0 // no leader will send a snapshot
-	n.founding = newFounding(n, done)
 }
 
 func (f *founding) recovers() bool { return f.done != nil }
@@ -136,6 +111,7 @@ func (f *founding) metadata() *Metadata {
 	if f.recovers() {
 		old := n.committed.meta
 		meta.Level, meta.Shared = old.Level, old.Shared
+		meta.Replaces = append(slices.Clone(old.Replaces), recovery.Origin(n.group))
 		meta.Serves = true // the other machines may be gone for long
 		for _, m := range old.Members {
 			meta.put(Member{Addr: m.Addr})

@@ -1,6 +1,10 @@
 package quorum
 
-import pb "go.etcd.io/raft/v3/raftpb"
+import (
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"sigrun/internal/quorum/recovery"
+)
 
 // Envelope names the two ends of a message. A node ignores what is meant for another group or identity.
 type Envelope struct {
@@ -74,4 +78,5 @@ type Hello struct {
 	Leads      bool
 	Members    []Member
 	MembersAge uint64 // Metadata.Index
+	Standing   recovery.Standing
 }

@@ -30,6 +30,9 @@ type Metadata struct {
 	Layout  string // the settings that shape the keyspace, which all members must share
 	Shared  *Shared
 	Index   uint64 // of the entry that last changed Members
+
+	// Replaces has the recovery.Origin of each group that this one was recovered from, directly or not.
+	Replaces []string `json:",omitempty"`
 }
 
 // Shared is the settings and users that were changed in the running group. They override each member's files.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"sigrun/internal/base/rng"
+	"sigrun/internal/quorum/recovery"
 	"sigrun/internal/quorum/wal"
 	"sigrun/internal/sys/logs"
 )
@@ -79,6 +80,7 @@ type Node struct {
 	snapshots  snapshots
 	compaction compaction
 	discovery  discovery
+	recoverer  recoverer
 }
 
 // New returns the node for a log that wal.Open has returned, with its *wal.DamageError if there was one. now is on a
@@ -89,7 +91,7 @@ func New(cfg Config, log *wal.Log, damage error, now time.Duration) (*Node, erro
 	cfg.MaxBehind = cmp.Or(cfg.MaxBehind, DefaultMaxBehind)
 	n := &Node{cfg: cfg, log: log, now: now, nextBeat: now, committed: newCursor(position{meta: new(Metadata)})}
 	n.disk.n, n.election.n, n.data.n, n.snapshots.n, n.compaction.n, n.discovery.n = n, n, n, n, n, n
-	n.data.rescue.d = &n.data
+	n.data.rescue.d, n.recoverer.n = &n.data, n
 	if cfg.Serving {
 		n.data.state = standalone
 	}
@@ -105,6 +107,7 @@ func New(cfg Config, log *wal.Log, damage error, now time.Duration) (*Node, erro
 		n.repair(err)
 		return n, nil
 	}
+	n.recoverer.callRoll()
 	return n, err
 }
 
@@ -171,6 +174,7 @@ func (n *Node) advance() {
 	n.election.advance()
 	n.tenure.advance()
 	n.raft.drain()
+	n.recoverer.advance()
 	n.founding.advance()
 	n.snapshots.advance()
 	n.data.advance()
@@ -186,7 +190,7 @@ func (n *Node) Receive(m Message) {
 		n.discovery.invited(m)
 		return
 	}
-	if m.Group != n.group || n.raft == nil {
+	if m.Group != n.group || n.raft == nil || !n.recoverer.admitsMessage() {
 		return
 	}
 	n.discovery.heard(m.From, m.FromAddr)
@@ -224,6 +228,12 @@ func (n *Node) leave() {
 func (n *Node) repair(damage error) {
 	n.warnf("This member's files are damaged: %v. It moves them aside, and joins the group again as a new member.",
 		damage)
+	n.recoverer.startOver()
+}
+
+// startOver sets the files aside, and makes this server an empty one with a new identity.
+func (r *recoverer) startOver() {
+	n := r.n
 	n.self = n.discovery.ownAddr()
 	n.leave()
 	n.id, n.group = 0, ""

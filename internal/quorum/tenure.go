@@ -52,7 +52,8 @@ func (t *tenure) deadline() time.Duration {
 
 // mayServe reports whether the tenure only waits for its data.
 func (t *tenure) mayServe() bool {
-	return t != nil && t.established && t.n.now >= t.waitUntil && t.n.committed.meta.Serves && t.handover == nil
+	return t != nil && t.established && t.n.now >= t.waitUntil && t.n.committed.meta.Serves && t.handover == nil &&
+		!t.n.recoverer.rollCall.Running(t.n.now)
 }
 
 // applied follows each entry that reaches Node.committed.

@@ -225,7 +225,7 @@ var loggedEvents = []string{
 	"This member is the leader", "Sending a snapshot", "Installed the leader's snapshot", "loads its data again",
 	"files are damaged", "effect has failed", "cannot be written", "because it was asked to", "its disk is full",
 	"its disk does not answer", "has not loaded its data", "Nobody has taken over", "its keyspace is busy",
-	"The successor has gone",
+	"The successor has gone", "has replaced this member's",
 }
 
 func (p *process) logLine(text string) {

@@ -17,6 +17,7 @@ const (
 	showsCommitted     sim.Invariant = "a member that does not lead shows only a committed prefix"
 	oneLeader          sim.Invariant = "no two leaders serve at once"
 	oneGroup           sim.Invariant = "only a recovery founds a second group"
+	oldGroupYields     sim.Invariant = "members that reach a recovered group do not carry on the old one"
 	snapshotsCommitted sim.Invariant = "a snapshot that a log names holds only committed data"
 	refusalsAreVoid    sim.Invariant = "a refused request has changed nothing"
 	answersHold        sim.Invariant = "an answered request is in effect on every later leader"
@@ -40,6 +41,9 @@ type oracle struct {
 	lastWrite time.Duration // when the newest write arrived that has been answered
 	shares    []*share
 	elections []string // by group and term
+
+	recoveredAt time.Duration // when the latest group was recovered, or 0
+	maySplit    bool          // a majority of the old group cannot reach the new one
 }
 
 // history is what is known of one group.
@@ -118,12 +122,20 @@ func (o *oracle) released(k *keyspace, data []byte) {
 }
 
 func (o *oracle) answered(k *keyspace, r reply) {
+	o.checkGroup(k, r.askedAt)
 	o.released(k, r.saw)
 	if len(r.saw) < r.atLeast {
 		o.g.w.Failf(readsAreFresh, "%v answers from %d bytes, after %d were shown", k.p.m, len(r.saw), r.atLeast)
 	}
 	if r.wrote {
 		o.lastWrite = max(o.lastWrite, r.askedAt)
+	}
+}
+
+// checkGroup finds a leader of an old group that takes on work after a recovery.
+func (o *oracle) checkGroup(k *keyspace, at time.Duration) {
+	if k.group != o.latest().group && at > o.recoveredAt && !o.maySplit {
+		o.g.w.Failf(oldGroupYields, "%v serves in the old group", k.p.m)
 	}
 }
 
@@ -147,6 +159,7 @@ func (o *oracle) elected(p *process, term string) {
 func (o *oracle) leadBegins(k *keyspace, j quorum.Lead) {
 	p, h := k.p, o.of(j.Group)
 	k.expect(j.Offset <= k.offset() && (!k.dirty || k.running), "the data are not as the node says")
+	o.checkGroup(k, o.g.w.Now())
 	data := k.upTo(j.Offset)
 	switch {
 	case j.Term < h.term: // it was replaced before it began
@@ -209,6 +222,7 @@ func (o *oracle) founded(m *machine, group string, data []byte) {
 	case !bytes.HasPrefix(data, op.survived):
 		o.g.w.Failf(losesNothing, "%v recovers %d bytes, but had %d", m, len(data), len(op.survived))
 	default:
+		o.recoveredAt = o.g.w.Now()
 		o.g.note(m, "recovered")
 		op.forgetOldGroup()
 	}

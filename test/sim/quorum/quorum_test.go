@@ -48,7 +48,7 @@ func (g *group) play() {
 	case 1, 2:
 		g.handOverAsPlanned()
 	case 3:
-		g.loseMajority()
+		sim.Pick(w, g.loseMajority, g.recoverInAbsence)()
 	case 4, 5:
 		g.bearOneFault()
 	default:

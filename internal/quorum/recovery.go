@@ -1,0 +1,123 @@
+package quorum
+
+import (
+	"fmt"
+	"slices"
+
+	"sigrun/internal/quorum/recovery"
+)
+
+// recoverer takes account of the other members before a recovery, and follows one that has happened elsewhere.
+type recoverer struct {
+	n        *Node
+	rollCall recovery.RollCall[Addr]
+	asked    func(error) // a request that waits for the roll call; usually nil
+}
+
+// Recover founds a new group with all that this member has, committed or not. If it cannot replay an effect, it gives
+// up that one and all later ones. It serves at once, and is done then. The servers at the members' addresses join it,
+// and those of the old group set their files aside first.
+//
+// It first probes all other members, and refuses if they offer a way that loses less; see recovery.Check.
+func (n *Node) Recover(done func(error)) {
+	switch self := n.recoverer.standing(); {
+	case self.Recovering:
+		n.do(Answer{done, ErrFounding})
+	case self.HasLeader: // a roll call would only disturb the group
+		n.do(Answer{done, recovery.ErrHasLeader})
+	default:
+		n.recoverer.asked = done
+		n.recoverer.callRoll()
+	}
+}
+
+// advance begins or refuses the requested recovery, once the roll call has ended.
+func (r *recoverer) advance() {
+	n, done := r.n, r.asked
+	if done == nil || r.rollCall.Running(n.now) {
+		return
+	}
+	r.asked = nil
+	if err := r.check(); err != nil {
+		n.do(Answer{done, err})
+		return
+	}
+	n.self = n.discovery.ownAddr()
+	n.leave()
+	n.snapshots.spoil()
+	n.data.needsCut = 0 // no leader will send a snapshot
+	n.founding = newFounding(n, done)
+}
+
+// check returns why this member must not recover the group, or nil.
+func (r *recoverer) check() error {
+	n, d := r.n, &r.n.discovery
+	distrusting := slices.IndexFunc(d.contacts, func(c *contact) bool { return c.distrusts })
+	switch {
+	case n.raft == nil || n.committed.index == 0 || d.ownAddr().IsZero():
+		return ErrNoData
+	case n.log.Vanished():
+		return ErrNoFolder
+	case distrusting >= 0:
+		return fmt.Errorf("cannot ask %s what it has: %w", d.contacts[distrusting].addr, ErrWrongSecret)
+	}
+	answers := func(m Member) bool { return m.ID == n.id || d.any(func(h *Hello) bool { return h.ID == m.ID }) }
+	return recovery.Check(r.standing(), d.standings(), n.committed.meta.majority(answers))
+}
+
+func (r *recoverer) standing() recovery.Standing {
+	n := r.n
+	lastIndex, _ := n.log.LastIndex()    // it cannot fail
+	lastTerm, _ := n.log.Term(lastIndex) // it is 0 if a write has just replaced the end of the log
+	return recovery.Standing{
+		Addr: n.discovery.ownAddr().String(), Origin: recovery.Origin(n.group), Replaces: n.committed.meta.Replaces,
+		HasLeader: n.raft != nil && n.raft.leader != 0, LastTerm: lastTerm, LastIndex: lastIndex,
+		Recovering: r.asked != nil || n.founding != nil && n.founding.recovers(),
+	}
+}
+
+// standings returns those of the other servers that have answered their last probe.
+func (d *discovery) standings() (all []recovery.Standing) {
+	for _, c := range d.contacts {
+		if c.hello != nil && c.hello.ID != d.n.id {
+			all = append(all, c.hello.Standing)
+		}
+	}
+	return all
+}
+
+// callRoll probes all other members. Until that has ended, this one acts on no message and does not begin to serve.
+func (r *recoverer) callRoll() {
+	n := r.n
+	r.rollCall.Begin(n.now)
+	for _, m := range n.committed.meta.Members {
+		if m.ID != n.id {
+			c := n.discovery.contact(m.Addr)
+			r.rollCall.Await(m.Addr, c.probing)
+			n.discovery.probe(c)
+		}
+	}
+}
+
+// admitsMessage notes a message from another member, and reports whether this one may act on it.
+func (r *recoverer) admitsMessage() bool {
+	n := r.n
+	if r.rollCall.Heard(n.now, n.cfg.Timeout) {
+		r.callRoll()
+	}
+	awaitsRecovery := n.raft.leader == 0 && recovery.AnyUnderWay(n.discovery.standings())
+	return !r.rollCall.Running(n.now) && !awaitsRecovery
+}
+
+// yieldIfReplaced leaves this member's group for good, if the group of a probed server was recovered from it.
+func (r *recoverer) yieldIfReplaced(h *Hello) {
+	switch n := r.n; {
+	case h == nil || !slices.Contains(h.Standing.Replaces, recovery.Origin(n.group)):
+	case n.log.Vanished(): // only its memory has the data, and quorum_problem says how to keep them
+		n.leave()
+	default:
+		n.warnf("The group of %s has replaced this member's, by QUORUM RECOVER. This member joins it, and moves its "+
+			"files aside within the folder quorum. They may have writes that the new group lacks.", h.Self)
+		r.startOver()
+	}
+}
