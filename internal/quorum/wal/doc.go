@@ -8,6 +8,7 @@
 //	snapshot-N.rdb    the snapshot; the records say which one counts
 //	mark              which segments there are, and how far the last one is known to be synced
 //	spare.tmp         zeros that become the next segment, so that a sync changes no metadata
+//	rewrite.tmp       the segment that Offline.Rewrite is writing
 //	draft-N.tmp       a snapshot that is not part of the log yet
 //	setting-aside     SetAside has begun, and Open finishes it
 //	belonged          SetAside has finished
