@@ -11,7 +11,9 @@ import (
 	"runtime"
 	"syscall"
 
+	"sigrun/internal/sys/vfs"
 	"sigrun/internal/tools/devservers"
+	"sigrun/internal/tools/quorumtool"
 )
 
 func runCluster(name string, args []string) int {
@@ -19,7 +21,19 @@ func runCluster(name string, args []string) int {
 }
 
 func runQuorum(name string, args []string) int {
-	return runUp(name, args, devservers.ParseQuorum, devservers.QuorumUsage)
+	switch {
+	case len(args) > 0 && quorumtool.Has(args[0]):
+		return quorumtool.Run(name, args, vfs.OS(""), os.Stdout, os.Stderr)
+	case len(args) > 0 && args[0] == "up":
+		return runUp(name, args, devservers.ParseQuorum, devservers.QuorumUsage)
+	}
+	usage := fmt.Sprintf(devservers.QuorumUsage, name) + "\n" + fmt.Sprintf(quorumtool.Usage, name)
+	if len(args) > 0 && isHelp(args[0]) {
+		fmt.Print(usage)
+		return 0
+	}
+	fmt.Fprintf(os.Stderr, "%s: expected up, check, export, move or reset\n\n%s", name, usage)
+	return 1
 }
 
 // runUp runs local servers until a signal ends them.

@@ -2,12 +2,15 @@ package server
 
 import (
 	"errors"
+	"strconv"
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/version"
 	"sigrun/internal/config"
+	"sigrun/internal/exec"
 	"sigrun/internal/net/netio"
 	"sigrun/internal/persist"
+	"sigrun/internal/repl/link"
 	"sigrun/internal/sys/vfs"
 )
 
@@ -15,16 +18,39 @@ import (
 const rehearsalMemory = 1 << 30
 
 // rehearsalDatabases is more databases than a server usually has. An AOF does not say how many it needs.
-const rehearsalDatabases = "65536"
+const rehearsalDatabases = 65536
 
-// Rehearse calls f with a rehearsal on a server that has neither files nor sockets.
-func Rehearse(f func(r *persist.Rehearsal)) error {
+// buildScratch returns a server that has neither files nor sockets, and does nothing by itself. The caller releases it.
+func buildScratch(databases, maxLoops int) (*Server, error) {
 	files := vfs.NewMem()
 	cfg := config.New(config.Options{FS: config.Files(files), WorkDir: "/", Version: version.Valkey, Memory: Memory})
-	o := Options{Config: cfg, FS: files, Clock: clock.Real, Driver: netio.DriverNet, MaxLoops: 1}
+	o := Options{Config: cfg, FS: files, Clock: clock.Real, Driver: netio.DriverNet, MaxLoops: maxLoops}
 	o.setDefaults()
 	s := newServer(&o)
-	if err := errors.Join(cfg.Assign(config.Databases, rehearsalDatabases), s.build()); err != nil {
+	return s, errors.Join(cfg.Assign(config.Databases, strconv.Itoa(databases)), s.build())
+}
+
+// Scratch is the parts of a server that has neither files nor sockets, and does nothing by itself.
+type Scratch struct {
+	Engine      *exec.Engine
+	Persist     *persist.Manager
+	Replication *link.Service
+}
+
+// WithScratch calls f with a scratch server that has so many databases, and frees it afterwards.
+func WithScratch(databases int, f func(Scratch) error) error {
+	s, err := buildScratch(databases, 0)
+	if err != nil {
+		return err
+	}
+	defer s.release()
+	return f(Scratch{s.engine, s.persist, s.repl})
+}
+
+// Rehearse calls f with a rehearsal on a scratch server.
+func Rehearse(f func(r *persist.Rehearsal)) error {
+	s, err := buildScratch(rehearsalDatabases, 1)
+	if err != nil {
 		return err
 	}
 	defer s.release()

@@ -44,6 +44,7 @@ func TestOldMembersJoinTheRecoveredGroup(t *testing.T) {
 		if len(kept) != 1 {
 			t.Fatalf("%s has kept the snapshots %v", m.Listed, kept)
 		}
+		loadExport(t, filepath.Dir(kept[0]), 0, "Wrote").Expect(":1", "EXISTS", "only in the old group")
 	}
 	g.Converge()
 }

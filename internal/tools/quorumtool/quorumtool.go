@@ -1,0 +1,111 @@
+// Package quorumtool is the subcommands of "sigrun quorum" that work on the folder of a member that is not running.
+package quorumtool
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+
+	"sigrun/internal/quorum/folder"
+	"sigrun/internal/quorum/member"
+	"sigrun/internal/quorum/wal"
+	"sigrun/internal/sys/vfs"
+)
+
+// Usage is the help text. It takes the name of the program.
+const Usage = `Usage: %[1]s check  FOLDER
+       %[1]s export FOLDER FILE
+       %[1]s move   FOLDER OLD=NEW...
+       %[1]s reset  FOLDER [SETTING]... [--user NAME]... [--force]
+
+These work on the files of a member that is not running. FOLDER is its dir, its folder quorum, or files that it has set aside.
+
+  check   shows whose folder it is, how far its log goes, what is shared, and whether it is damaged
+  export  writes its data to a new RDB file
+  move    changes members' addresses, which are written as in quorum-members
+  reset   forgets shared settings and users, so that the members' files count again.
+          --force also takes names that this folder lacks, for a member that was down when they were set.
+
+Run the same move or reset on every member. Only members with the same changes work together.
+
+Exit status: 0 success, 1 the folder is damaged or the export lacks writes, 2 failure or wrong usage.
+`
+
+// The exit statuses.
+const (
+	statusOK = iota
+	statusDamaged
+	statusFailed
+)
+
+// tool is one run of a subcommand.
+type tool struct {
+	fs  vfs.FS
+	out io.Writer
+}
+
+// subcommand gets an open folder, and the arguments after it. complete is false if some of the data are damaged.
+type subcommand func(t tool, f *folder.Folder, args []string) (complete bool, err error)
+
+var subcommands = map[string]subcommand{
+	"check": tool.check, "export": tool.export, "move": tool.move, "reset": tool.reset,
+}
+
+var errUsage = errors.New("wrong arguments")
+
+// Has reports whether a word is one of the subcommands.
+func Has(word string) bool { return subcommands[word] != nil }
+
+// Run runs the subcommand args[0], for which Has is true, and returns the exit status.
+func Run(name string, args []string, fsys vfs.FS, stdout, stderr io.Writer) int {
+	if slices.Contains(args, "-h") || slices.Contains(args, "--help") {
+		fmt.Fprintf(stdout, Usage, name)
+		return statusOK
+	}
+	complete, err := tool{fsys, stdout}.run(subcommands[args[0]], args[1:])
+	switch {
+	case errors.Is(err, errUsage):
+		fmt.Fprintf(stderr, "%[1]s %[2]s: %[3]v\nTry '%[1]s %[2]s --help'.\n", name, args[0], err)
+		return statusFailed
+	case err != nil:
+		fmt.Fprintf(stderr, "%s %s: %v\n", name, args[0], err)
+		return statusFailed
+	case !complete:
+		return statusDamaged
+	}
+	return statusOK
+}
+
+func (t tool) run(do subcommand, args []string) (complete bool, err error) {
+	if len(args) == 0 {
+		return false, errUsage
+	}
+	f, err := t.open(args[0])
+	if err != nil {
+		return false, err
+	}
+	defer f.Close()
+	return do(t, f, args[1:])
+}
+
+// open takes a member's dir for the folder in it.
+func (t tool) open(path string) (*folder.Folder, error) {
+	if inner := filepath.Join(path, member.DirName); vfs.Exists(t.fs, inner) {
+		path = inner
+	}
+	if _, err := t.fs.List(path); err != nil {
+		return nil, err
+	}
+	f, err := folder.Open(t.fs, path)
+	if errors.Is(err, vfs.ErrLocked) {
+		return nil, fmt.Errorf("%s is in use; stop its member first", path)
+	}
+	if others := folder.Within(t.fs, path); errors.Is(err, wal.ErrNoLog) && len(others) > 0 {
+		return nil, fmt.Errorf("%w; try one of %q", err, others)
+	}
+	return f, err
+}
+
+func (t tool) say(format string, args ...any) { fmt.Fprintf(t.out, format+"\n", args...) }
