@@ -3,6 +3,7 @@ package quorum
 import (
 	"time"
 
+	"sigrun/internal/quorum/recovery"
 	"sigrun/internal/quorum/wal"
 	"sigrun/internal/sys/logs"
 )
@@ -130,7 +131,7 @@ type Resign struct{ job }
 type Depose struct{ job }
 
 // RescueFile is the name of the RDB file in dir that Rescue writes.
-const RescueFile = "rescued.rdb"
+const RescueFile = recovery.RescueFile
 
 // Rescue writes the data to RescueFile, although their last changes may never be committed.
 type Rescue struct{ job }

@@ -235,8 +235,8 @@ func (d *discovery) foundSelf(c *contact) {
 		d.foundIfFirst()
 	} else if n.self != c.addr {
 		c.problem.set(n, fmt.Sprintf("%s and %s both lead to this server. List each member once in quorum-members. "+
-			"If they are two servers, one has a copy of this member's directory: start that one empty.",
-			n.self, c.addr))
+			"If they are two servers, one has a copy of this member's directory: stop that one, and start it empty "+
+			"only while quorum_leader names a leader.", n.self, c.addr))
 		c.hello = nil
 	}
 }

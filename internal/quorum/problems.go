@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"sigrun/internal/quorum/recovery"
 )
 
 // This file explains to an operator why a server does not become a member, or is not a sound one.
@@ -20,9 +22,7 @@ func (d *discovery) obstacle(addr Addr, hello *Hello, err error) string {
 	case hello == nil:
 		return fmt.Sprintf("Cannot reach %s at its quorum port %s: %v", addr.Client(), addr.Link(), err)
 	case hello.Group != "" && n.group != "" && hello.Group != n.group:
-		return fmt.Sprintf("The directory of %s belongs to another group (%.8s) than this member's (%.8s). Stop the "+
-			"server whose data you do not want, move its folder quorum away, and start it again.",
-			addr, hello.Group, n.group)
+		return recovery.ExplainOtherGroup(addr.String(), hello.Group, n.group)
 	case d.isAlias(addr, hello):
 		return fmt.Sprintf("%s leads to the member %s, or to a copy of its directory. Run QUORUM REMOVE %[1]s, "+
 			"or start the server with the copy empty.", addr, hello.Self)
@@ -35,7 +35,8 @@ func (d *discovery) obstacle(addr Addr, hello *Hello, err error) string {
 	case hello.Level < n.committed.meta.Level:
 		return fmt.Sprintf("%s runs Sigrun %s, which is too old for this group. Upgrade it.", addr, hello.Version)
 	case hello.Serving && (n.group != "" || n.self == n.cfg.Members[0]):
-		return fmt.Sprintf("%s is serving data of its own, so it cannot join. Start it empty.", addr)
+		return fmt.Sprintf("%s is serving data of its own, so it cannot join. Back those up before you start it "+
+			"with an empty dir.", addr)
 	case hello.Group == "" && n.group == "":
 		return d.obstacleToFounding(addr, hello)
 	}
@@ -67,47 +68,20 @@ func (d *discovery) obstacleToFounding(addr Addr, hello *Hello) string {
 // ownProblem returns what is wrong with this server itself, or "".
 func (d *discovery) ownProblem() string { return cmp.Or(d.storageProblem(), d.membershipProblem()) }
 
-// The advice for a removed folder has no commas, because INFO would replace them.
-const (
-	folderIsRemoved = "The folder quorum of this member has been removed or replaced. Stop no member yet. "
-	howToCopy       = "Run SAVE on the leader and copy the file out of dir. (Without a leader: run SAVE on all " +
-		"members. Of those that answer OK take the file of the one with the highest master_repl_offset. If one " +
-		"answers LOADING read its quorum_problem first.) "
-	rescueIsUnderWay = "This member may have the last copy of the data. It is saving that. " +
-		"Wait until this text changes."
-	rescueHasFailed = "This member may have the last copy of the data. It keeps trying to save that to " +
-		RescueFile + " in dir. Remove the cause of this error: %v"
-	rescueIsDone = "This member has saved its data to " + RescueFile + " in dir. They are complete up to offset %d. " +
-		"Copy that file unless another member has more. (Compare with the master_repl_offset of those that answer " +
-		"SAVE with OK and with the quorum_problem of the others.) "
-	howToRestore = "If most members have lost their folders: stop all of them and move the remaining folders away. " +
-		"Then make the copy the RDB file in dir of the FIRST of quorum-members and start all. Otherwise restart " +
-		"this member without a folder quorum."
-)
-
-func (d *discovery) adviceForRemovedFolder() string {
-	switch r := &d.n.data.rescue; {
-	case !r.hiddenForGood():
-		return folderIsRemoved + howToCopy + howToRestore
-	case r.saved:
-		return folderIsRemoved + fmt.Sprintf(rescueIsDone, d.n.data.releasedOffset()) + howToRestore
-	case r.failure != nil:
-		return folderIsRemoved + fmt.Sprintf(rescueHasFailed, r.failure)
-	}
-	return folderIsRemoved + rescueIsUnderWay
-}
-
 func (d *discovery) storageProblem() string {
 	switch n := d.n; {
 	case n.log.Vanished():
-		return d.adviceForRemovedFolder()
+		r := &n.data.rescue
+		return recovery.ExplainRemovedFolder(recovery.Rescue{
+			Needed: r.hiddenForGood(), Saved: r.saved, Failure: r.failure, Offset: n.data.releasedOffset(),
+		})
 	case n.log.LowOnSpace():
 		return "The disk of this member has no room for the group's log. Make room outside of the folder quorum."
 	case n.snapshots.lastErr != "":
 		return "The group's log cannot be shortened, because its snapshot fails: " + n.snapshots.lastErr
 	case n.data.needsCut != 0 && n.Conditions().Leader.ID == 0:
 		return "This member cannot replay the log, and no leader has the data. If that holds for all members, stop " +
-			"the others, run QUORUM RECOVER ACCEPT-DATA-LOSS on this one, and start the others empty."
+			"the others, run QUORUM RECOVER ACCEPT-DATA-LOSS on this one, and start the others again."
 	}
 	return ""
 }

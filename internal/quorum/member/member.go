@@ -92,7 +92,8 @@ func (o *Options) logOptions() wal.Options {
 func (m *Member) CheckUnused() error {
 	if o := m.options.logOptions(); wal.Exists(o) {
 		return fmt.Errorf("%s holds the data of a quorum group, but quorum-members is not set. Set it, with "+
-			"quorum-secret, to be a member again. To start without the group's data, move that folder away", o.Dir)
+			"quorum-secret, to be a member again. To serve its data without the group, make the RDB file with "+
+			"sigrun quorum export before you move that folder away. The present RDB file may be much older", o.Dir)
 	}
 	return nil
 }
@@ -123,7 +124,8 @@ func (m *Member) Start() {
 var (
 	errLeaving = errors.New("a member cannot leave its group this way; see QUORUM REMOVE and sigrun migrate")
 	errCluster = errors.New("a node of a cluster cannot found a quorum group")
-	errOldLog  = errors.New("the folder " + DirName + " holds the files of an earlier group; move it away")
+	errOldLog  = errors.New("the folder " + DirName + " holds the files of an earlier group; " +
+		"keep their data with sigrun quorum export before you move it away")
 )
 
 // Configure follows a change of quorum-members in a running server. One without a group then founds it, with the data

@@ -115,6 +115,6 @@ func (d *driver) warnOfRescuedData() {
 		return
 	}
 	d.Engine.Logf(logs.Warning, "This member saved %s after it had lost its folder. The server does not load it. "+
-		"If the group lacks those data, stop all members, move their folders quorum away, make that file the RDB "+
-		"file of the first of quorum-members, and start all. Otherwise delete it.", path)
+		"To see whether the group lacks any of those data, load the file into a separate server. Keep it until then.",
+		path)
 }
