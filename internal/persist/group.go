@@ -4,11 +4,13 @@ import (
 	"context"
 	"io"
 	"path/filepath"
+	"time"
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/rdb"
+	"sigrun/internal/sys/logs"
 	"sigrun/internal/sys/vfs"
 )
 
@@ -51,7 +53,24 @@ func (g Group) LoadFiles() error {
 	default:
 		err = m.loader.loadRDB()
 	}
+	if err == nil && found.snapshot.hasData && !g.LoadsAOF() {
+		m.Logf(logs.Warning, "The new group begins with the data of %s, which was saved at %s. It has no later writes.",
+			m.rdbPath(), found.snapshot.created.Format(time.DateTime))
+	}
 	return err
+}
+
+// LoadsAOF reports whether LoadFiles would load an AOF with data.
+func (g Group) LoadsAOF() bool {
+	found, err := newSurvey(&g.m.Options)
+	return err == nil && len(found.aofFiles) > 0 && (g.m.Config.Bool(config.AppendOnly) || !found.snapshot.hasData)
+}
+
+// PositionOfFile returns the position that an RDB file claims, or false if there is no such file to read. The ID is
+// empty if it claims none.
+func PositionOfFile(fsys vfs.FS, path string) (Position, bool) {
+	h := readHead(fsys, path)
+	return h.position, h.err == nil
 }
 
 // StopAOF switches the AOF off, whatever the settings say. The caller has locked all shards.

@@ -95,7 +95,7 @@ func (n *Node) Hello() Hello {
 		ID: n.id, Group: n.group, Belonged: n.discovery.belonged(),
 		HasFiles: n.cfg.HasFiles, Serving: n.data.state == standalone,
 		Self: n.discovery.ownAddr(), List: n.cfg.Members, Layout: n.cfg.Layout,
-		Level: n.cfg.Level, Version: n.cfg.Facts().Version,
+		Level: n.cfg.Level, Version: n.cfg.Facts().Version, InSight: n.cfg.Files.InSight,
 		Term: n.raft.term(), Leads: n.tenure != nil, Members: meta.Members, MembersAge: meta.Index,
 		Standing: n.recoverer.standing(),
 	}
@@ -268,7 +268,7 @@ func (d *discovery) checkLeader(addr Addr, hello *Hello, err error) {
 func (d *discovery) foundIfFirst() {
 	n := d.n
 	isFirst := n.self == n.cfg.Members[0]
-	if !isFirst || d.belonged() || n.founding != nil {
+	if !isFirst || d.belonged() || n.founding != nil || d.overlooked(n.self, n.cfg.Files.InSight) != "" {
 		return
 	}
 	for _, addr := range n.cfg.Members[1:] {

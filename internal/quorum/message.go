@@ -72,6 +72,7 @@ type Hello struct {
 	Layout   string
 	Level    int
 	Version  string
+	InSight  []recovery.Copy // of its Config.Files
 
 	// These are zero unless it belongs to a group.
 	Term       uint64

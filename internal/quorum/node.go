@@ -30,6 +30,8 @@ type Config struct {
 	HasFiles bool          // the server has data from before the group
 	Serving  bool          // the server is serving such data now; it may found a group, but never joins one
 
+	Files recovery.Files // what an empty server has in its dir
+
 	Random *rng.Source // for identities and delays
 	Facts  func() Facts
 	// SnapshotDue reports whether a log that has grown by so many bytes since its snapshot needs a new one.

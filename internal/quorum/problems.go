@@ -62,7 +62,15 @@ func (d *discovery) obstacleToFounding(addr Addr, hello *Hello) string {
 		return fmt.Sprintf("%s has data files, but this server, which founds the group, has none. To keep that data, "+
 			"put %s first in quorum-members on all members. To start empty, move its files away.", addr, addr)
 	}
-	return ""
+	return d.overlooked(addr, hello.InSight)
+}
+
+// overlooked names data in a server's dir that keep this one from founding the group, or returns "".
+func (d *discovery) overlooked(addr Addr, inSight []recovery.Copy) string {
+	if d.n.self != d.n.cfg.Members[0] || d.anyBelonged() {
+		return ""
+	}
+	return recovery.Overlooked(d.n.cfg.Files.Source, addr.String(), inSight)
 }
 
 // ownProblem returns what is wrong with this server itself, or "".
@@ -115,7 +123,7 @@ func (d *discovery) membershipProblem() string {
 	case n.data.state == standalone && n.self != n.cfg.Members[0]:
 		return "This server has data, so it has to be the first of quorum-members."
 	}
-	return ""
+	return d.overlooked(self, n.cfg.Files.InSight)
 }
 
 // usersProblem names a member whose users differ from the leader's, or returns "". Only the leader checks the clients

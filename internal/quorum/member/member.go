@@ -105,7 +105,7 @@ func (m *Member) Open() error {
 	if err != nil {
 		return err
 	}
-	d, err := newDriver(&m.options, m.files, origin{hasFiles: hasFiles})
+	d, err := newDriver(&m.options, m.files, origin{hasFiles: hasFiles, leftovers: m.findLeftovers()})
 	if err != nil {
 		return err
 	}

@@ -17,6 +17,7 @@ import (
 	"sigrun/internal/persist"
 	"sigrun/internal/quorum"
 	"sigrun/internal/quorum/pipe"
+	"sigrun/internal/quorum/recovery"
 	"sigrun/internal/quorum/transport"
 	"sigrun/internal/quorum/wal"
 	"sigrun/internal/sys/proc"
@@ -27,7 +28,10 @@ import (
 const maxLogLines = 1024
 
 // origin is what a server has when it becomes a member.
-type origin struct{ hasFiles, serving bool }
+type origin struct {
+	hasFiles, serving bool
+	leftovers         recovery.Files
+}
 
 // newDriver opens the log and the quorum port. Nothing runs until start.
 func newDriver(o *Options, files persist.Group, from origin) (*driver, error) {
@@ -67,6 +71,7 @@ func (d *driver) nodeConfig(members []quorum.Addr, from origin) quorum.Config {
 		Timeout:  d.tasks.timeout,
 		Layout:   layout(cfg),
 		HasFiles: from.hasFiles,
+		Files:    from.leftovers,
 		Serving:  from.serving,
 		Random:   rng.NewRandom(),
 		Facts: func() quorum.Facts {

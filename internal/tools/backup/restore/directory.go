@@ -182,7 +182,8 @@ func (d Directory) install(staged []move) error {
 func (d Directory) warnOfPitfalls(old survey) {
 	if slices.Contains(old.data, "quorum") {
 		d.Out.Warn("this was a member of a quorum group; it must be the first in quorum-members, " +
-			"and all other members bring the old data back unless you move their quorum folders away")
+			"and all other members bring the old data back unless you move their quorum folders " +
+			"and RDB files out of their directories")
 	}
 	if slices.Contains(old.data, d.FileName) {
 		return

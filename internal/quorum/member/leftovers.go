@@ -1,0 +1,51 @@
+package member
+
+import (
+	"path/filepath"
+
+	"sigrun/internal/config"
+	"sigrun/internal/persist"
+	"sigrun/internal/quorum"
+	"sigrun/internal/quorum/folder"
+	"sigrun/internal/quorum/recovery"
+	"sigrun/internal/quorum/wal"
+	"sigrun/internal/sys/vfs"
+)
+
+// findLeftovers looks in dir for the data of an earlier group, which a new one must not pass over. A server that has
+// a log never takes part in a founding, so it does not look.
+func (m *Member) findLeftovers() (found recovery.Files) {
+	o := &m.options
+	if wal.Exists(o.logOptions()) {
+		return found
+	}
+	dir := o.Engine.Config.String(config.Dir)
+	for _, path := range folder.Within(o.FS, dir) {
+		f, err := folder.Open(o.FS, path)
+		if err != nil { // it is another server's, or has no log after all
+			continue
+		}
+		found.InSight = append(found.InSight, recovery.Copy{
+			Path: path, Origin: recovery.Origin(f.Identity().Group), Offset: f.Last.Offset, OfGroup: true,
+		})
+		f.Close()
+	}
+	if rescued, ok := copyIn(o.FS, filepath.Join(dir, quorum.RescueFile)); ok {
+		rescued.OfGroup = true
+		found.InSight = append(found.InSight, rescued)
+	}
+	saved, ok := copyIn(o.FS, filepath.Join(dir, o.Engine.Config.String(config.DBFilename)))
+	if ok {
+		found.InSight = append(found.InSight, saved)
+	}
+	if !m.files.LoadsAOF() {
+		found.Source = saved
+	}
+	return found
+}
+
+// copyIn describes an RDB file, or returns false if there is none.
+func copyIn(fsys vfs.FS, path string) (recovery.Copy, bool) {
+	at, ok := persist.PositionOfFile(fsys, path)
+	return recovery.Copy{Path: path, Origin: recovery.Origin(at.ID), Offset: uint64(max(at.Offset, 0))}, ok
+}

@@ -1,0 +1,43 @@
+package quorum
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"sigrun/internal/testkit"
+	"sigrun/test/harness"
+)
+
+func TestNoGroupIsFoundedFromAnOldBackupBesideNewerData(t *testing.T) {
+	g := startThree(t)
+	digest := fillAroundSnapshots(t, g)
+	killAll(g)
+	founder, other := g.Members[0], g.Members[1]
+	renamed := filepath.Join(other.Dir, "quorum.old")
+	testkit.NoError(t, os.Rename(filepath.Join(other.Dir, "quorum"), renamed))
+	for _, m := range g.Members {
+		m.Wipe()
+		m.Restart()
+	}
+	founder.AwaitReply("INFO quorum", "quorum.old on "+other.Listed+" has data that it would lack")
+
+	founder.Kill()
+	backup := filepath.Join(founder.Dir, "dump.rdb")
+	testkit.NoError(t, os.Remove(backup))
+	runTool(t, 0, "Wrote", "export", renamed, backup)
+	founder.Restart()
+	g.Settle()
+	g.Leader().Expect("+"+digest, "DEBUG", "DIGEST")
+	founder.Process.WaitLog("The new group begins with the data of")
+}
+
+func TestFounderLooksIntoItsOwnDir(t *testing.T) {
+	t.Parallel()
+	m := harness.StartGroup(t, harness.Sigrun).Leader()
+	m.Do("SET", "k", "v")
+	m.Kill()
+	removeFolder(t, m)
+	m.Restart()
+	m.AwaitReply("INFO quorum", "has data that it would lack")
+}
