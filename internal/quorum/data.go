@@ -144,15 +144,21 @@ func (d *data) judge() {
 	case n.committed.index >= last.index:
 		term, err := n.log.Term(last.index)
 		kept = err == nil && term == t.term
-	case n.committed.term <= t.term && n.founding == nil:
+	case n.committed.term <= t.term && n.founding == nil && !d.waitsInVain():
 		return // it is too early to tell
 	}
 	if kept {
 		d.state, d.tenure = clean, nil
 		return
 	}
-	n.noticef("This member has run writes that the group will never commit. It loads its data again.")
+	n.noticef("This member has run writes that the group has not committed. It loads its data again.")
 	d.unload()
+}
+
+// waitsInVain reports whether there has long been no leader to decide on doubtful data. They are hidden even from SAVE,
+// so the committed ones should take their place, if the folder still has those.
+func (d *data) waitsInVain() bool {
+	return d.n.election.expired && d.n.now-d.n.election.lostAt >= d.n.cfg.Timeout && !d.n.log.Vanished()
 }
 
 // discard makes the data void as soon as no command runs on them.

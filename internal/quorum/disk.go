@@ -22,6 +22,8 @@ type disk struct {
 	retryAt time.Duration
 	full    bool // the first write of the queue has found the disk full
 
+	startedAt time.Duration // of the last write
+
 	// cleanups shorten the log. They concern only entries that are committed and stored, so they need not keep their
 	// place in the queue. They must not, because an append may be waiting for the room that they make.
 	cleanups       []*write
@@ -40,7 +42,7 @@ type write struct {
 
 // append queues b, and calls then once b and all earlier writes are durable.
 //
-// A new commit index alone is not worth a write. The leader repeats it after a restart.
+// A new commit index alone is not worth a write before the next beat. The leader repeats it after a restart.
 func (d *disk) append(b wal.Batch, then func()) {
 	voteChanged := b.State.Term != d.queued.Term || b.State.Vote != d.queued.Vote
 	if voteChanged || len(b.Entries) > 0 {
@@ -58,6 +60,14 @@ func (d *disk) append(b wal.Batch, then func()) {
 func (d *disk) syncCommit(state wal.State) {
 	if state != d.queued {
 		d.add(wal.Batch{State: state})
+	}
+}
+
+// beat makes the commit index durable once the writes pause. A member that starts again without a leader can show and
+// save its data only up to there.
+func (d *disk) beat() {
+	if n := d.n; n.raft != nil && d.idle() && n.now-d.startedAt >= Beat {
+		d.syncCommit(n.raft.hard)
 	}
 }
 
@@ -132,7 +142,7 @@ func (d *disk) start(w *write) {
 	if !d.full {
 		d.since = d.n.now
 	}
-	d.running = w
+	d.running, d.startedAt = w, d.n.now
 	if w.operation != nil {
 		d.n.do(Write{w.operation})
 		return

@@ -172,6 +172,7 @@ func (n *Node) advance() {
 		n.tenure.beat()
 		n.snapshots.beat()
 		n.discovery.beat()
+		n.disk.beat()
 	}
 	n.discovery.advance()
 	n.election.advance()
