@@ -16,13 +16,18 @@ type contents struct {
 	firstSegment uint64 // 0 without a log
 	// bases has for each segment what index.base would be if that segment were the first.
 	bases []uint64
+	// ends has for each segment the offset after its last record, or 0 if it has only its header.
+	ends []int64
+
+	// These are the last segment and the number of the snapshot at MarkDamaged, or 0. Only Log.mu guards them.
+	damagedSegment, damagedSnapshot uint64
 }
 
 // newContents returns the contents of a log whose first segment has the header h.
 func newContents(h *header, segment uint64) *contents {
 	return &contents{
 		id: h.id, state: h.state, snapshot: h.snapshot, index: newIndex(h.lastIndex, h.lastTerm),
-		firstSegment: segment, bases: []uint64{h.lastIndex},
+		firstSegment: segment, bases: []uint64{h.lastIndex}, ends: []int64{0},
 	}
 }
 
@@ -36,10 +41,13 @@ func (c *contents) nextHeader(end cursor) *header {
 	}
 }
 
-func (c *contents) addSegment() { c.bases = append(c.bases, c.index.last) }
+func (c *contents) addSegment() { c.bases, c.ends = append(c.bases, c.index.last), append(c.ends, 0) }
+
+func (c *contents) lastSegment() uint64 { return c.firstSegment + uint64(max(len(c.bases), 1)) - 1 }
 
 // apply takes in the record r, which lies at the cursor. It reports false if r cannot follow the records before it.
 func (c *contents) apply(r record, at cursor) bool {
+	c.ends[len(c.ends)-1] = at.offset + int64(len(r))
 	body := r.body()
 	switch r.kind() {
 	case kindEntry:
@@ -91,6 +99,7 @@ func (c *contents) firstNeeded(i uint64) uint64 {
 // dropBefore forgets the segments before the given one.
 func (c *contents) dropBefore(segment uint64) {
 	c.bases = slices.Delete(c.bases, 0, int(segment-c.firstSegment))
+	c.ends = slices.Delete(c.ends, 0, int(segment-c.firstSegment))
 	c.firstSegment = segment
 	c.index.compact(c.bases[0])
 }

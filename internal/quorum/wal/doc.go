@@ -49,4 +49,6 @@
 // bad byte before the mark, and Open reports one as damage. A bad record beyond the mark is a torn write, which nobody
 // was told about, and Open cuts it off. The exception is damage to the very last writes, together with a power cut
 // before Upkeep has synced the mark: it passes for a torn write.
+//
+// Files also rot while they are open. Scrub finds that, and replace.go has the steps that then replace them.
 package wal

@@ -31,6 +31,14 @@ func (f osFile) Flush(off, n int64) error {
 	return err
 }
 
+// DropCache asks the system to forget what it has cached of n bytes of f at the offset off, so that the next read of
+// them comes from the disk. It is only a hint, and does nothing for a file that is not the system's own.
+func DropCache(f File, off, n int64) {
+	if real, ok := f.(osFile); ok {
+		_ = control(real.File, "fadvise", func(fd int) error { return unix.Fadvise(fd, off, n, unix.FADV_DONTNEED) })
+	}
+}
+
 // control calls a system call for f until no signal interrupts it.
 func control(f *os.File, name string, call func(fd int) error) error {
 	conn, err := f.SyscallConn()
