@@ -29,14 +29,30 @@ func (c *compaction) beat() {
 	n := c.n
 	index := n.log.Snapshot().Index
 	c.age(index)
-	if !n.log.LowOnSpace() {
-		index = min(c.settled, c.neededByFollowers(index))
+	switch {
+	case c.running:
+	case n.log.WantsCompaction():
+		c.start(index, func() { n.noticef("This member has replaced its bad files.") })
+	case n.log.LowOnSpace():
+		c.advanceTo(index)
+	default:
+		c.advanceTo(min(c.settled, c.neededByFollowers(index)))
 	}
-	if index > c.done && !c.running {
-		log := n.log
-		c.done, c.running = index, true
-		n.disk.cleanUp(nil, func() error { return log.Compact(index) }, func() { c.running = false })
+}
+
+func (c *compaction) advanceTo(index uint64) {
+	if index > c.done {
+		c.start(index, func() {})
 	}
+}
+
+func (c *compaction) start(index uint64, then func()) {
+	log := c.n.log
+	c.done, c.running = index, true
+	c.n.disk.cleanUp(nil, func() error { return log.Compact(index) }, func() {
+		c.running = false
+		then()
+	})
 }
 
 // age follows the index of the log's snapshot.

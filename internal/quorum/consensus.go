@@ -135,8 +135,9 @@ func (c *consensus) drain() {
 			}
 		}
 	}
-	if c != nil && c.n.raft == c && c.storage.err != nil {
-		c.n.readFailed(c.storage.err)
+	if c != nil && c.n.raft == c && c.storage.damage != nil {
+		c.n.FileDamaged(c.storage.damage)
+		c.storage.damage = nil
 	}
 }
 

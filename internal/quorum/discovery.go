@@ -84,6 +84,7 @@ func (d *discovery) report() *Report {
 		Backlog:  n.data.backlog(),
 		Loaded:   n.data.loaded(),
 		DiskFull: n.log.LowOnSpace(),
+		Damaged:  n.log.Damaged(),
 		NeedsCut: n.data.needsCut,
 	}
 }

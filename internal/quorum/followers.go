@@ -248,6 +248,14 @@ func (fs *followers) hasRoom(m Member) bool {
 	return f == nil || !f.report.DiskFull
 }
 
+// isDamaged reports whether a member is known to have a bad file.
+func (fs *followers) isDamaged(m Member) bool {
+	if f := fs.of(m.ID); f != nil {
+		return f.report.Damaged
+	}
+	return m.ID == fs.t.n.id && fs.t.n.log.Damaged()
+}
+
 // disksFull reports whether full disks leave no majority that can take writes.
 func (fs *followers) disksFull() bool {
 	meta := fs.t.n.committed.meta

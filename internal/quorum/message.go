@@ -49,6 +49,7 @@ type Report struct {
 	Backlog  uint64 `json:",omitempty"` // committed bytes that it has and has yet to apply
 	Loaded   bool   `json:",omitempty"` // its data has caught up since it was last loaded
 	DiskFull bool   `json:",omitempty"`
+	Damaged  bool   `json:",omitempty"` // it has yet to replace a bad file, so a restart would lose its log
 	// NeedsCut, unless 0, asks for a snapshot with at least this offset, because an effect before it has failed.
 	NeedsCut uint64 `json:",omitempty"`
 

@@ -249,7 +249,18 @@ func (r *recoverer) startOver() {
 	n.disk.run(nil, n.log.SetAside, func() { n.id = n.cfg.newID() })
 }
 
-// readFailed handles an error from reading the log or a snapshot.
+// FileDamaged reports a file of the log that is damaged or cannot be read, such as an error of wal.Log.Scrub. The data
+// in memory are sound, so the member goes on as it is, and replaces all its files by a new snapshot.
+func (n *Node) FileDamaged(err error) {
+	if n.raft == nil || n.log.Damaged() {
+		return
+	}
+	n.warnf("One of this member's files has gone bad: %v. It writes new files from its memory. Check the disk.", err)
+	n.log.MarkDamaged()
+	n.disk.cleanUp(nil, n.log.Roll, func() {})
+}
+
+// readFailed handles an error from reading what the data in memory still lack.
 func (n *Node) readFailed(err error) {
 	switch {
 	case !isDamage(err):

@@ -61,12 +61,18 @@ func (s *snapshots) busy() bool { return s.inProgress() || s.n.now < s.retryAt }
 func (s *snapshots) mayTake() bool {
 	d := &s.n.data
 	sound := d.state == following && d.tenure == nil || d.state == leading && !d.tenure.ended
-	return !s.busy() && sound && d.loaded() && d.applied.index > s.n.log.Snapshot().Index
+	return !s.busy() && sound && d.loaded()
 }
 
 func (s *snapshots) due() bool {
-	log := s.n.log
-	growth := log.Growth() - log.SizeAfter(s.n.data.applied.index) // a snapshot replaces only what is applied
+	log, applied := s.n.log, s.n.data.applied.index
+	if log.WantsSnapshot(applied) {
+		return true
+	}
+	if applied <= log.Snapshot().Index {
+		return false
+	}
+	growth := log.Growth() - log.SizeAfter(applied) // a snapshot replaces only what is applied
 	size := log.Snapshot().Size
 	wouldMakeRoom := log.LowOnSpace() && growth > 2*size
 	return s.asked || wouldMakeRoom || s.n.cfg.SnapshotDue(growth, size)
@@ -198,8 +204,7 @@ func (n *Node) SnapshotSent(transfer Transfer, err error) {
 		return
 	}
 	if isDamage(err) {
-		n.readFailed(err)
-		return
+		n.FileDamaged(err)
 	}
 	if t := n.tenure; t != nil && t.term == transfer.Term {
 		t.followers.snapshotSent(transfer.To, err)

@@ -76,7 +76,7 @@ type MemberStatus struct {
 	Member
 	Facts
 	Role     Role
-	Up       bool          // it is reachable in its present identity, not stopping, and its log and data keep up
+	Up       bool          // it is reachable in its present identity, not stopping, undamaged, and keeps up
 	DiskFull bool          `json:",omitempty"`
 	Offset   uint64        // up to which it has synced the effects
 	Lag      uint64        // committed bytes that it has not applied
@@ -170,7 +170,7 @@ func (fs *followers) statuses() (all []MemberStatus) {
 	n, released := fs.t.n, fs.t.effects.released
 	for _, m := range n.committed.meta.Members {
 		s := MemberStatus{Member: m, Role: RoleDown, Lag: released, LastSeen: -1}
-		s.Up = fs.settled(m) && fs.keepsUp(m) && !fs.holdsUpCommit(m)
+		s.Up = fs.settled(m) && fs.keepsUp(m) && !fs.holdsUpCommit(m) && !fs.isDamaged(m)
 		s.DiskFull = !fs.hasRoom(m)
 		switch f := fs.of(m.ID); {
 		case m.ID == n.id:

@@ -13,10 +13,10 @@ import (
 type storage struct {
 	log     *wal.Log
 	members *pb.ConfState
-	err     error // of a read; the library would panic at it
-	// starved says that the last read has lacked a file descriptor. The library may then ask for the snapshot.
-	// If it asks for another reason, it merely has to ask again.
-	starved bool
+	damage  error // that a read has found, until the node has dealt with it
+	// unreadable says that the last read has failed, although the log has the entries. The library may then ask for the
+	// snapshot. If it asks for another reason, it merely has to ask again.
+	unreadable bool
 }
 
 // InitialState implements raft.Storage.
@@ -37,22 +37,20 @@ func (s *storage) Term(index uint64) (uint64, error) { return s.log.Term(index) 
 // Entries implements raft.Storage. Only the entries for a follower that lags come from the disk, and can fail.
 func (s *storage) Entries(lo, hi, maxSize uint64) ([]*pb.Entry, error) {
 	entries, err := s.log.Entries(lo, hi, maxSize)
-	s.starved = wal.IsTransient(err)
-	if err == nil {
-		return entries, nil
+	s.unreadable = err != nil && !errors.Is(err, raft.ErrCompacted) && !s.log.Vanished()
+	if s.unreadable && !wal.IsTransient(err) {
+		s.damage = err
 	}
-	// A leader goes on while descriptors are scarce. So does one whose files have vanished, because it may have the
-	// last copy in its memory.
-	if !errors.Is(err, raft.ErrCompacted) && !s.starved && !s.log.Vanished() {
-		s.err = err
+	if err != nil {
+		return nil, raft.ErrCompacted // the library would panic at any other error
 	}
-	return nil, raft.ErrCompacted
+	return entries, nil
 }
 
 // Snapshot implements raft.Storage. It only names the snapshot, because the file travels outside of the library.
 func (s *storage) Snapshot() (*pb.Snapshot, error) {
-	if s.starved { // the follower can go on from the log, after the next heartbeat
-		s.starved = false
+	if s.unreadable { // the present snapshot would not bring the follower past those entries
+		s.unreadable = false
 		return nil, raft.ErrSnapshotTemporarilyUnavailable
 	}
 	snapshot := s.log.Snapshot()

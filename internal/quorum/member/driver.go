@@ -266,6 +266,25 @@ func (d *driver) keepLog() {
 	}
 }
 
+// scrubRate is how many bytes of its files a member checks in a second. That is little for a disk, and 84 GB a day.
+const scrubRate = 1 << 20
+
+// scrub finds files that have gone bad, while the data in memory can still replace them.
+func (d *driver) scrub() {
+	ticker := clock.NewTicker(time.Second)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-d.tasks.ctx.Done():
+			return
+		case <-ticker.C:
+		}
+		if err := d.log.Scrub(scrubRate); err != nil {
+			d.step(func(n *quorum.Node) { n.FileDamaged(err) })
+		}
+	}
+}
+
 // startDeletion runs the work of wal.Options.Background.
 func (t *tasks) startDeletion(work func() error, logf func(logs.Level, string, ...any)) {
 	t.running.Go(func() {

@@ -174,7 +174,7 @@ func (d *driver) start() {
 		d.links.Serve(socket)
 	}
 	d.tasks.sockets = nil
-	for _, loop := range []func(){d.keepTime, d.propose, d.write, d.keepLog, d.jobs.run} {
+	for _, loop := range []func(){d.keepTime, d.propose, d.write, d.keepLog, d.scrub, d.jobs.run} {
 		d.tasks.running.Go(loop)
 	}
 	for _, queue := range []*callQueue{d.tasks.lines, d.tasks.news} {

@@ -287,3 +287,32 @@ func copyOf(t *testing.T, path string) string {
 	testkit.NoError(t, os.WriteFile(path, content, 0o600))
 	return path
 }
+
+func TestRottenFilesAreReplacedFromMemory(t *testing.T) {
+	g := startThree(t)
+	g.Leader().Do("SET", "k", "v")
+	for _, m := range g.Members {
+		flipByte(t, m, "snapshot-*.rdb")
+	}
+	for _, m := range g.Members {
+		m.Process.WaitLog("has replaced its bad files")
+	}
+	restartAll(g)
+	g.Leader().Expect("$1\r\nv", "GET", "k")
+}
+
+func TestLeaderWithARottenSnapshotReplacesAFollower(t *testing.T) {
+	g := startThree(t)
+	leader, follower := g.Leader(), g.Followers()[0]
+	leader.Do("SET", "k", "v")
+	takeSnapshot(leader)
+	follower.Kill()
+	follower.Wipe()
+	term := leader.Field("quorum_term")
+	flipByte(t, leader, "snapshot-*.rdb")
+	follower.Restart()
+	follower.Process.WaitLog("Installed the leader's snapshot")
+	g.Settle()
+	g.Converge()
+	leader.AwaitField("quorum_term", term)
+}

@@ -107,11 +107,17 @@ func (d *disk) damage(w *sim.World) (what string) {
 	segments := must(vfs.Glob(d.mem, logDir+"/segment-*"))
 	all := append(must(vfs.Glob(d.mem, logDir+"/snapshot-*")), logDir+"/mark")
 	path := sim.Pick(w, segments[len(segments)-1], sim.Pick(w, append(all, segments...)...))
+	what = sim.Pick(w, "bit flipped", "bit flipped", "file cut", "file removed")
+	d.harm(w, path, what)
+	return what
+}
+
+// harm does one of the kinds of damage to a file.
+func (d *disk) harm(w *sim.World, path, what string) {
 	content := must(vfs.ReadFile(d.mem, path))
 	used := len(bytes.TrimRight(content, "\x00"))
 	at := int64(used - 1 - w.Intn(used)>>sim.Pick(w, 0, 2, 4, 6))
 	f := must(d.mem.OpenFile(path, vfs.Write, 0))
-	what = sim.Pick(w, "bit flipped", "bit flipped", "file cut", "file removed")
 	switch what {
 	case "bit flipped":
 		must(f.Seek(at, io.SeekStart))
@@ -125,7 +131,6 @@ func (d *disk) damage(w *sim.World) (what string) {
 	check(f.Sync())
 	w.Logf("=== damage to %s at %d", path, at)
 	d.damaged = true
-	return what
 }
 
 func must[T any](v T, err error) T {

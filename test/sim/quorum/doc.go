@@ -6,8 +6,8 @@
 //
 // Each seed of TestGroups founds a group, and strikes it with random faults. When those stop, writes have to resume,
 // and all members have to agree. Some seeds go on with a planned handover, an idle time, one fault that lasts, the
-// loss of a disk while the leader is down, or the loss of all disks but one and a recovery. The
-// other members may also be merely absent during the recovery, and come back with their files.
+// loss of a disk while the leader is down, files that rot on all members, or the loss of all disks but one and a
+// recovery. The other members may also be merely absent during the recovery, and come back with their files.
 //
 // A disk is destroyed only while the group can bear that. Damage strikes only what the log's synced mark covers,
 // because anything later looks like a torn write.

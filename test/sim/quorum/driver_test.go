@@ -87,6 +87,17 @@ func (p *process) open() {
 	}
 	g.oracle.checkLog(p)
 	p.step()
+	p.scrub()
+}
+
+// scrub checks some of the files, about once a second.
+func (p *process) scrub() {
+	p.after(max(time.Second, p.m.disk.hangUntil-p.g.w.Now()), func() {
+		if err := p.log.Scrub(p.g.set.scrubBudget); err != nil {
+			p.post(func() { p.node.FileDamaged(err) })
+		}
+		p.scrub()
+	})
 }
 
 func (p *process) config() quorum.Config {
@@ -225,7 +236,8 @@ var loggedEvents = []string{
 	"This member is the leader", "Sending a snapshot", "Installed the leader's snapshot", "loads its data again",
 	"files are damaged", "effect has failed", "cannot be written", "because it was asked to", "its disk is full",
 	"its disk does not answer", "has not loaded its data", "Nobody has taken over", "its keyspace is busy",
-	"The successor has gone", "has replaced this member's",
+	"has replaced this member's",
+	"The successor has gone", "has gone bad", "has replaced its bad files",
 }
 
 func (p *process) logLine(text string) {
@@ -235,7 +247,8 @@ func (p *process) logLine(text string) {
 		p.electedAt = p.now()
 		p.g.oracle.elected(p, term)
 	}
-	if strings.Contains(text, "files are damaged") && !p.m.disk.damaged {
+	claimsDamage := strings.Contains(text, "files are damaged") || strings.Contains(text, "has gone bad")
+	if claimsDamage && !p.m.disk.damaged {
 		p.g.w.Failf(keepsSoundFiles, "%v: %s", p.m, text)
 	}
 	for _, event := range loggedEvents {

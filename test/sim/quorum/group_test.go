@@ -35,6 +35,7 @@ type settings struct {
 	segmentSize   int64
 	cacheSize     int
 	snapshotEvery int64
+	scrubBudget   int64
 	syncTime      time.Duration // the longest that a healthy disk takes
 	jobTime       time.Duration // the longest that most jobs of the keyspace take; 0 means 10 ms
 	clientPause   time.Duration // the longest between two bursts of commands
@@ -45,6 +46,7 @@ func plainSettings(size int) settings {
 	return settings{
 		size: size, timeout: time.Second, entrySize: 64, maxBehind: 1024, segmentSize: 1024, cacheSize: 1024,
 		snapshotEvery: 1 << 30, syncTime: 4 * time.Millisecond, clientPause: 100 * time.Millisecond, busyOneIn: 8,
+		scrubBudget: 4000,
 	}
 }
 
@@ -59,6 +61,7 @@ func randomSettings(w *sim.World) settings {
 		segmentSize:   sim.Pick[int64](w, 400, 1000, 2000),
 		cacheSize:     sim.Pick(w, 1, 1000, 10000),
 		snapshotEvery: sim.Pick[int64](w, 200, 800, 3000),
+		scrubBudget:   sim.Pick[int64](w, 1000, 4000),
 		syncTime:      sim.Pick[time.Duration](w, 1, 10, 40) * time.Millisecond,
 		clientPause:   sim.Pick[time.Duration](w, 150, 400, 1200) * time.Millisecond,
 		busyOneIn:     sim.Pick(w, 2, 8, 50),

@@ -42,7 +42,7 @@ func (g *group) play() {
 		g.awaitWrite(resumes, 5*g.set.timeout)
 	}
 	g.converge()
-	switch w.Intn(8) {
+	switch w.Intn(9) {
 	case 0:
 		g.rest()
 	case 1, 2:
@@ -51,6 +51,8 @@ func (g *group) play() {
 		sim.Pick(w, g.loseMajority, g.recoverInAbsence)()
 	case 4, 5:
 		g.bearOneFault()
+	case 6:
+		g.rotEverywhere()
 	default:
 		g.loseOnlyCopy()
 	}
