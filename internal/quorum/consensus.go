@@ -229,7 +229,7 @@ func (c *consensus) apply(m *pb.Message) {
 			err = n.cfg.checkFit(n.committed.meta)
 		}
 		if err != nil {
-			n.fail(err)
+			n.readFailed(err)
 			return
 		}
 		if found.confChange != nil {

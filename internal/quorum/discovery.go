@@ -32,7 +32,7 @@ type discovery struct {
 	suspecting bool          // the link to the leader has broken
 	retryAt    time.Duration // of the next probe of that leader
 	own        problem       // about this server
-	users      problem       // about members whose users differ
+	group      problem       // about a group that serves, but not as it should
 }
 
 // contact is what is known about one address.
@@ -86,6 +86,7 @@ func (d *discovery) report() *Report {
 		DiskFull: n.log.LowOnSpace(),
 		Damaged:  n.log.Damaged(),
 		NeedsCut: n.data.needsCut,
+		Terms:    n.committed.history().digest(),
 	}
 }
 
@@ -170,7 +171,7 @@ func (d *discovery) beat() {
 		return !c.probing && !slices.Contains(targets, c.addr)
 	})
 	d.own.set(d.n, d.ownProblem())
-	d.users.set(d.n, d.usersProblem())
+	d.group.set(d.n, d.groupProblem())
 }
 
 func (d *discovery) probe(c *contact) {

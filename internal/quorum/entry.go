@@ -15,7 +15,7 @@ import (
 // The data of a normal entry is empty for the first entry of a term. Otherwise its first byte is its kind:
 //
 //	kindEffects, kindPartial  the offset of the first effect, in 8 bytes, little-endian; then bytes of the feed
-//	kindChange                a change, in JSON
+//	kindChange                a change, in JSON; one with a Mark changes the history instead of the metadata
 //	kindHandover              nothing more
 //
 // A change that the library has to know is in the context of a ConfChange entry instead.
@@ -61,6 +61,7 @@ type position struct {
 	partial     uint64 // bytes after end that a later entry has to complete
 	handedOver  bool   // no lease is left: the last entry is of kindHandover, or there is none
 	meta        *Metadata
+	terms       []Term // see History
 }
 
 // content is what an entry means besides its effect on a position.
@@ -73,10 +74,12 @@ var errEntryKind = errors.New("its kind is unknown; a newer release of Sigrun ma
 
 // advance moves p over the next entry.
 func (p *position) advance(e *pb.Entry) (c content, err error) {
-	if e.GetTerm() != p.term {
-		p.partial = 0 // its leader did not live to complete the unit
-	}
+	beginsTerm := e.GetTerm() != p.term
 	p.index, p.term, p.handedOver = e.GetIndex(), e.GetTerm(), false
+	if beginsTerm {
+		p.partial = 0 // the last leader did not live to complete the unit
+		p.beginTerm()
+	}
 	switch data := e.GetData(); {
 	case e.GetType() == pb.EntryConfChange:
 		c.confChange = new(pb.ConfChange)
@@ -102,7 +105,8 @@ func (p *position) advance(e *pb.Entry) (c content, err error) {
 
 func (p *position) extend(offset uint64, size int, whole bool) error {
 	if want := p.end + p.partial; offset != want {
-		return fmt.Errorf("it begins at offset %d instead of %d", offset, want)
+		reason := fmt.Sprintf("the entry begins at offset %d instead of %d", offset, want)
+		return &wal.DamageError{Path: "the log", Reason: reason} // it may belong to another history
 	}
 	p.partial += uint64(size)
 	if whole {
@@ -117,7 +121,11 @@ func (p *position) change(text []byte) error {
 	if err := json.Unmarshal(text, &c); err != nil {
 		return err
 	}
-	p.meta = p.meta.with(c, p.index)
+	if c.Mark != 0 {
+		p.markTerm(c.Mark)
+	} else {
+		p.meta = p.meta.with(c, p.index)
+	}
 	return nil
 }
 
@@ -126,7 +134,8 @@ type snapshotMeta struct {
 	*Metadata
 	// End is the offset after the snapshot's entry. The cut may lie further on. End is nil in the first snapshot of a
 	// group, whose log begins at the cut.
-	End *uint64 `json:",omitempty"`
+	End   *uint64 `json:",omitempty"`
+	Terms []Term  `json:",omitempty"`
 }
 
 // positionOf returns the place after which the log continues a snapshot.
@@ -138,7 +147,7 @@ func positionOf(s wal.Snapshot) (position, error) {
 	if err := json.Unmarshal(s.Meta, &meta); err != nil {
 		return position{}, fmt.Errorf("the metadata of the group's snapshot: %w", err)
 	}
-	p := position{index: s.Index, term: s.Term, end: s.Offset, meta: meta.Metadata}
+	p := position{index: s.Index, term: s.Term, end: s.Offset, meta: meta.Metadata, terms: meta.Terms}
 	if meta.End != nil {
 		p.end = *meta.End
 	} else {

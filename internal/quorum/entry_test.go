@@ -17,6 +17,7 @@ func effects(offset uint64, text string, whole bool) []byte {
 
 func TestPositionFollowsUnits(t *testing.T) {
 	p := position{meta: new(Metadata)}
+	terms := []Term{{Number: 1, First: 1}, {Number: 2, First: 7}, {Number: 3, First: 10}}
 	for i, step := range []struct {
 		term         uint64
 		data         []byte
@@ -37,8 +38,8 @@ func TestPositionFollowsUnits(t *testing.T) {
 	} {
 		index := uint64(i + 1)
 		found, err := p.advance(&pb.Entry{Index: &index, Term: &step.term, Data: step.data})
-		want := position{index, step.term, step.end, step.partial, step.handedOver, p.meta}
-		if err != nil || p != want || string(found.effects) != step.effects {
+		want := position{index, step.term, step.end, step.partial, step.handedOver, p.meta, terms[:step.term]}
+		if err != nil || !reflect.DeepEqual(p, want) || string(found.effects) != step.effects {
 			t.Fatalf("entry %d: got %+v, %q and %v, want %+v", index, p, found.effects, err, want)
 		}
 	}
@@ -97,7 +98,8 @@ func TestPositionOfSnapshot(t *testing.T) {
 		{new(uint64(0)), position{index: 5, term: 2, meta: meta}},
 		{new(uint64(20)), position{index: 5, term: 2, end: 20, meta: meta}},
 	} {
-		got, err := positionOf(wal.Snapshot{Index: 5, Term: 2, Offset: 30, Meta: mustJSON(snapshotMeta{meta, c.end})})
+		text := mustJSON(snapshotMeta{Metadata: meta, End: c.end})
+		got, err := positionOf(wal.Snapshot{Index: 5, Term: 2, Offset: 30, Meta: text})
 		if err != nil || !reflect.DeepEqual(got, c.want) {
 			t.Errorf("got %+v and %v, want %+v", got, err, c.want)
 		}

@@ -166,9 +166,15 @@ func (fs *followers) report() {
 	n := fs.t.n
 	r := n.discovery.report()
 	r.Serving, r.Members = fs.t.serving, fs.statuses()
+	withHistory := *r
+	withHistory.History = new(n.committed.history())
 	for _, m := range n.committed.meta.Members {
-		if m.ID != 0 && m.ID != n.id {
+		switch f := fs.of(m.ID); {
+		case f == nil:
+		case f.report.Terms == r.Terms:
 			n.discovery.send(m.ID, Message{Report: r})
+		default:
+			n.discovery.send(m.ID, Message{Report: &withHistory})
 		}
 	}
 }

@@ -52,10 +52,13 @@ type Report struct {
 	Damaged  bool   `json:",omitempty"` // it has yet to replace a bad file, so a restart would lose its log
 	// NeedsCut, unless 0, asks for a snapshot with at least this offset, because an effect before it has failed.
 	NeedsCut uint64 `json:",omitempty"`
+	// Terms is the digest of its History.
+	Terms uint32 `json:",omitempty"`
 
 	// Only the leader sets these.
 	Serving bool           `json:",omitempty"`
 	Members []MemberStatus `json:",omitempty"`
+	History *History       `json:",omitempty"` // nil for a follower that has reported the same digest
 }
 
 // canServe is the member's data.canServe.

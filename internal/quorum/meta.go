@@ -68,6 +68,8 @@ type change struct {
 	Formed bool    `json:",omitempty"`
 	Level  int     `json:",omitempty"`
 	Shared *Shared `json:",omitempty"`
+	// Mark is Term.Mark, and comes alone. It travels as a change because older releases pass over unknown fields.
+	Mark uint64 `json:",omitempty"`
 }
 
 // with returns the metadata after c, which is the entry at index.

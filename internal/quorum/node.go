@@ -83,6 +83,7 @@ type Node struct {
 	compaction compaction
 	discovery  discovery
 	recoverer  recoverer
+	forks      forks
 }
 
 // New returns the node for a log that wal.Open has returned, with its *wal.DamageError if there was one. now is on a
@@ -93,7 +94,8 @@ func New(cfg Config, log *wal.Log, damage error, now time.Duration) (*Node, erro
 	cfg.MaxBehind = cmp.Or(cfg.MaxBehind, DefaultMaxBehind)
 	n := &Node{cfg: cfg, log: log, now: now, nextBeat: now, committed: newCursor(position{meta: new(Metadata)})}
 	n.disk.n, n.election.n, n.data.n, n.snapshots.n, n.compaction.n, n.discovery.n = n, n, n, n, n, n
-	n.data.rescue.d, n.recoverer.n = &n.data, n
+	n.recoverer.n = n
+	n.forks.n, n.data.rescue.d = n, &n.data
 	if cfg.Serving {
 		n.data.state = standalone
 	}
@@ -198,7 +200,13 @@ func (n *Node) Receive(m Message) {
 		return
 	}
 	n.discovery.heard(m.From, m.FromAddr)
+	if m.Report != nil && m.Report.History != nil {
+		n.forks.compare(m.Envelope, *m.Report.History)
+	}
 	switch {
+	case m.Report != nil && n.forks.separates(m.From):
+		n.forks.yieldToMajority(m.Report)
+	case n.forks.separates(m.From):
 	case m.Report != nil && n.tenure != nil:
 		n.tenure.reported(m.From, m.Report)
 	case m.Report != nil:
@@ -232,13 +240,13 @@ func (n *Node) leave() {
 func (n *Node) repair(damage error) {
 	n.warnf("This member's files are damaged: %v. It moves them aside, and joins the group again as a new member.",
 		damage)
-	n.recoverer.startOver()
+	n.rejoin(n.log.SetAside)
 }
 
-// startOver sets the files aside, and makes this server an empty one with a new identity.
-func (r *recoverer) startOver() {
-	n := r.n
+// rejoin gives up this member's identity and its log, which setAside moves out of the way.
+func (n *Node) rejoin(setAside func() error) {
 	n.self = n.discovery.ownAddr()
+	n.forks.members = nil
 	n.leave()
 	n.id, n.group = 0, ""
 	n.committed = newCursor(position{meta: new(Metadata)})
@@ -246,7 +254,7 @@ func (r *recoverer) startOver() {
 	n.data.discard()
 	n.snapshots.reset()
 	n.disk.cancel()
-	n.disk.run(nil, n.log.SetAside, func() { n.id = n.cfg.newID() })
+	n.disk.run(nil, setAside, func() { n.id = n.cfg.newID() })
 }
 
 // FileDamaged reports a file of the log that is damaged or cannot be read, such as an error of wal.Log.Scrub. The data

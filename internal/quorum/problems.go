@@ -128,10 +128,15 @@ func (d *discovery) membershipProblem() string {
 	return d.overlooked(self, n.cfg.Files.InSight)
 }
 
+// groupProblem returns what is wrong with a group that may well be serving, or "".
+func (d *discovery) groupProblem() string {
+	members := d.reportedMembers()
+	return cmp.Or(usersProblem(members), d.n.forks.problem())
+}
+
 // usersProblem names a member whose users differ from the leader's, or returns "". Only the leader checks the clients
 // of all ports, so an election would decide who gets in.
-func (d *discovery) usersProblem() string {
-	members := d.reportedMembers()
+func usersProblem(members []MemberStatus) string {
 	leader := slices.IndexFunc(members, func(m MemberStatus) bool { return m.Role == RoleLeader })
 	if leader < 0 {
 		return ""
@@ -184,5 +189,5 @@ func (d *discovery) firstProblem() string {
 		}
 		other = cmp.Or(other, c.problem.lasting())
 	}
-	return cmp.Or(refused, d.own.lasting(), other, d.users.lasting())
+	return cmp.Or(refused, d.own.lasting(), other, d.group.lasting())
 }

@@ -116,8 +116,9 @@ func (r *recoverer) yieldIfReplaced(h *Hello) {
 	case n.log.Vanished(): // only its memory has the data, and quorum_problem says how to keep them
 		n.leave()
 	default:
+		log, name := n.log, fmt.Sprintf("replaced-%016x", uint64(n.id))
 		n.warnf("The group of %s has replaced this member's, by QUORUM RECOVER. This member joins it, and moves its "+
-			"files aside within the folder quorum. They may have writes that the new group lacks.", h.Self)
-		r.startOver()
+			"files to quorum/%s. They may have writes that the new group lacks.", h.Self, name)
+		n.rejoin(func() error { return log.SetAsideAs(name) })
 	}
 }

@@ -48,7 +48,8 @@ func (s *snapshots) beat() {
 	if s.mayTake() && s.due() {
 		s.asked = false
 		from := n.data.applied
-		s.take(wal.Snapshot{Index: from.index, Term: from.term, Meta: mustJSON(snapshotMeta{from.meta, &from.end})})
+		meta := snapshotMeta{Metadata: from.meta, End: &from.end, Terms: from.terms}
+		s.take(wal.Snapshot{Index: from.index, Term: from.term, Meta: mustJSON(meta)})
 	}
 	n.compaction.beat()
 }
@@ -213,7 +214,8 @@ func (n *Node) SnapshotSent(transfer Transfer, err error) {
 
 // WantsSnapshot reports whether a transfer is meant for this member, and comes from a leader that is not outdated.
 func (n *Node) WantsSnapshot(t Transfer) bool {
-	return n.raft != nil && t.Group == n.group && t.To == n.id && t.Term >= n.raft.hard.Term
+	isForThisMember := t.Group == n.group && t.To == n.id && !n.forks.separates(t.From)
+	return n.raft != nil && isForThisMember && t.Term >= n.raft.hard.Term
 }
 
 // SnapshotReceived reports a snapshot that wal.Log.Receive has stored and checked. The node owns staged.
@@ -221,6 +223,9 @@ func (n *Node) SnapshotReceived(t Transfer, staged *wal.Staged) {
 	s := &n.snapshots
 	n.raft.drain()
 	start, err := positionOf(staged.Snapshot)
+	if err == nil && n.WantsSnapshot(t) {
+		n.forks.compare(t.Envelope, start.history())
+	}
 	if err != nil || !n.WantsSnapshot(t) {
 		s.discard(&staged)
 		return

@@ -67,6 +67,8 @@ func (t *tenure) applied(afterHandover bool) {
 		t.waitUntil = t.n.now
 	}
 	t.lease.renew()
+	mark := change{Mark: uint64(t.n.cfg.newID())}
+	t.propose(append([]byte{kindChange}, mustJSON(mark)...))
 }
 
 // committed follows the library's commit index.

@@ -12,7 +12,7 @@
 //	draft-N.tmp       a snapshot that is not part of the log yet
 //	setting-aside     SetAside has begun, and Open finishes it
 //	belonged          SetAside has finished
-//	damaged/          the files that it moved
+//	damaged/          the files that it moved; SetAsideAs gives the directory another name
 //
 // # Formats
 //

@@ -33,6 +33,19 @@ func (l *Log) SetAside() error {
 	return nil
 }
 
+// SetAsideAs is SetAside for files that may be the only copy of some writes. They end in a subdirectory with the given
+// name, which no later call replaces. A crash, or a disk without room for a directory, leaves them where SetAside does.
+func (l *Log) SetAsideAs(name string) error {
+	if err := l.SetAside(); err != nil {
+		return err
+	}
+	err := l.dir.publish(damagedName, name)
+	if errors.Is(err, vfs.ErrNotExist) {
+		return nil
+	}
+	return ignoreNoSpace(err)
+}
+
 func (d directory) setAside() error {
 	names, err := d.names()
 	if err != nil {

@@ -316,3 +316,39 @@ func TestLeaderWithARottenSnapshotReplacesAFollower(t *testing.T) {
 	g.Converge()
 	leader.AwaitField("quorum_term", term)
 }
+
+// The third member misses a write, and the second forgets it. The first then has the only copy.
+func TestOldCopyOfAFolderLeavesNoHiddenDifference(t *testing.T) {
+	g := startThree(t)
+	keeper, restored, absent := g.Members[0], g.Members[1], g.Members[2]
+	for _, m := range []*harness.Member{absent, restored, keeper} {
+		m.Kill()
+	}
+	folder, oldCopy := filepath.Join(restored.Dir, "quorum"), filepath.Join(t.TempDir(), "quorum")
+	testkit.NoError(t, os.CopyFS(oldCopy, os.DirFS(folder)))
+	writeWith := func(other *harness.Member, value string) {
+		other.Restart()
+		restored.Restart()
+		for range 3 { // a disk learns of a commit with the next write
+			g.Leader().Do("SET", "k", value)
+		}
+		other.Kill()
+		restored.Kill()
+	}
+	writeWith(keeper, "lost")
+	restored.Wipe()
+	testkit.NoError(t, os.Rename(oldCopy, folder))
+	writeWith(absent, "kept")
+
+	for _, m := range g.Members {
+		m.Restart()
+	}
+	keeper.Process.WaitLog("keeps its old files")
+	keeper.AwaitReply("INFO quorum", "keeps its old files")
+	g.Settle()
+	g.Converge()
+	keeper.Expect("$4\r\nkept", "GET", "k")
+	if kept, _ := filepath.Glob(filepath.Join(keeper.Dir, "quorum", "forked-*", "segment-*")); len(kept) == 0 {
+		t.Error("the only copy of the lost write is gone")
+	}
+}

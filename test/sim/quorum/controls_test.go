@@ -32,7 +32,7 @@ var bugs = map[string]sim.Invariant{
 	"skip the wait for the lease":         oneLeader,
 	"acknowledge before the sync":         losesNothing,
 	"keep a deposed leader's data":        showsCommitted,
-	"forward proposals":                   keepsRunning, // the members find the wrong offset
+	"forward proposals":                   keepsSoundFiles, // the members find the wrong offset
 	"keep the identity of a wiped member": losesNothing,
 	"take damage for a torn end":          losesNothing,
 	"found with only a majority":          oneGroup,

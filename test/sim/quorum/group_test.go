@@ -216,6 +216,7 @@ type machine struct {
 
 	// These are for the scenarios.
 	secret    string
+	forked    bool // it has another history than the oracle
 	configure func(*quorum.Config)
 	mayFail   bool
 	failure   error

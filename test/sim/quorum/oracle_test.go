@@ -105,7 +105,7 @@ func (o *oracle) shown(k *keyspace) {
 	if k.dirty {
 		o.g.w.Failf(showsCommitted, "%v shows changes without an offset", k.p.m)
 	}
-	if k.recovering {
+	if k.recovering || k.p.m.forked && k.p.m.timesLogged("keeps its old files") == 0 {
 		return
 	}
 	if at := o.of(k.group).extend(k.bytes); at >= 0 {

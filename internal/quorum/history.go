@@ -1,0 +1,123 @@
+package quorum
+
+import (
+	"fmt"
+	"hash/crc32"
+	"slices"
+)
+
+// Raft assumes that no member forgets anything. One that comes back from an old copy of its folder has forgotten its
+// votes and entries, and can help to elect a leader that lacks committed writes, even for a term that was won before.
+// The members that have those writes then have another history than the rest, which the library does not notice.
+//
+// So each leader marks its term with a random number, and the members compare their lists of terms, as those of
+// PostgreSQL compare timelines. Members whose histories have forked ignore each other. The side with a majority goes
+// on. A member of the other side keeps its files for the operator, and joins again as a new member.
+
+// maxTerms is how many terms a history has. A fork that lies further back goes unnoticed.
+const maxTerms = 64
+
+// Term is one leader's part of the log.
+type Term struct {
+	Number uint64
+	First  uint64 // the index of its first entry
+	Mark   uint64 `json:",omitempty"` // 0 until the entry with the mark, which precedes all effects of the term
+}
+
+// History is the latest terms of a log, oldest first, up to a committed index. Nobody may change Terms.
+type History struct {
+	Terms []Term
+	Index uint64
+}
+
+func (p *position) history() History { return History{Terms: p.terms, Index: p.index} }
+
+// beginTerm follows the first entry of a term. Like markTerm it makes a copy, because positions share their lists.
+func (p *position) beginTerm() {
+	kept := p.terms[max(len(p.terms)+1-maxTerms, 0):]
+	p.terms = slices.Concat(kept, []Term{{Number: p.term, First: p.index}})
+}
+
+func (p *position) markTerm(mark uint64) {
+	if last := len(p.terms) - 1; last >= 0 {
+		p.terms = slices.Clone(p.terms)
+		p.terms[last].Mark = mark
+	}
+}
+
+// digest tells lists of terms apart.
+func (h History) digest() uint32 { return crc32.ChecksumIEEE(fmt.Append(nil, h.Terms)) }
+
+// forksFrom reports whether two histories differ where both know the log.
+func (h History) forksFrom(other History) bool {
+	if len(h.Terms) == 0 || len(other.Terms) == 0 {
+		return false
+	}
+	from, to := max(h.Terms[0].First, other.Terms[0].First), min(h.Index, other.Index)
+	inCommon := func(terms []Term) []Term {
+		return slices.DeleteFunc(slices.Clone(terms), func(t Term) bool { return t.First < from || t.First > to })
+	}
+	return !slices.EqualFunc(inCommon(h.Terms), inCommon(other.Terms), func(a, b Term) bool {
+		marksAgree := a.Mark == b.Mark || a.Mark == 0 || b.Mark == 0
+		return a.Number == b.Number && a.First == b.First && marksAgree
+	})
+}
+
+// forks is what a member knows about histories other than its own.
+type forks struct {
+	n       *Node
+	members []ID   // those that have one
+	keptIn  string // the folder with the files of a history that this process has given up, or ""
+}
+
+func (f *forks) separates(id ID) bool { return slices.Contains(f.members, id) }
+
+// compare takes the history of a leader.
+func (f *forks) compare(from Envelope, h History) {
+	n := f.n
+	if f.separates(from.From) || !n.committed.history().forksFrom(h) {
+		return
+	}
+	n.warnf("%s has committed other writes than this member, so some member has been started from an old copy of its "+
+		"folder. This member ignores it.", from.FromAddr)
+	f.members = append(f.members, from.From)
+	if n.raft.leader == from.From {
+		n.election.expire()
+	}
+}
+
+// yieldToMajority takes the report of a leader with another history. A member that is up there has answered that
+// leader's reports, and so shares its history.
+func (f *forks) yieldToMajority(r *Report) {
+	n := f.n
+	voters, following := 0, 0
+	for _, m := range r.Members {
+		if m.Voter {
+			voters++
+		}
+		if m.Voter && m.Up && m.ID != n.id {
+			following++
+		}
+	}
+	if !r.Serving || 2*following <= voters {
+		return
+	}
+	log, name := n.log, fmt.Sprintf("forked-%016x", uint64(n.id))
+	f.keptIn = name
+	n.warnf("%s", f.problem())
+	n.rejoin(func() error { return log.SetAsideAs(name) })
+}
+
+// problem tells the operator about a fork, or returns "".
+func (f *forks) problem() string {
+	switch {
+	case f.keptIn != "":
+		return "This member had writes that the group has lost because some member was started from an old copy of its " +
+			"folder. It has joined the group again and keeps its old files in quorum/" + f.keptIn + ". " +
+			"Run sigrun quorum export on that folder to get the data. This text stays until the next restart."
+	case len(f.members) > 0 && f.n.Conditions().Leader.ID == 0:
+		return "The members have committed different writes because one was started from an old copy of its folder. " +
+			"Start all members that are down. The majority then goes on and the others keep their old files."
+	}
+	return ""
+}
