@@ -87,6 +87,7 @@ func (d *discovery) report() *Report {
 		Damaged:  n.log.Damaged(),
 		NeedsCut: n.data.needsCut,
 		Terms:    n.committed.history().digest(),
+		Clock:    n.clockRecord,
 	}
 }
 

@@ -15,6 +15,7 @@
 //	tenure      one term as the leader: proposals, the lease, the followers' progress
 //	pacing      the leader's appends that can wait a moment
 //	changes     the leader's changes of the metadata: members, shared settings, the format level
+//	clocks      the leader's view of the wall clocks, by which keys expire
 //	handover    the planned end of a tenure
 //	data        which job the keyspace does next: load, apply, lead or step back
 //	rescue      saving the last copy of the data, after the folders were removed

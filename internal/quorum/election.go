@@ -134,5 +134,8 @@ func (e *election) reported(from ID, r *Report) {
 	}
 	e.report = r
 	n.discovery.suspecting = false
-	n.discovery.send(from, Message{Report: n.discovery.report()})
+	n.noteGroupTime(r.GroupTime)
+	answer := n.discovery.report()
+	answer.Echo = r.Wall
+	n.discovery.send(from, Message{Report: answer})
 }

@@ -7,7 +7,7 @@ var (
 	ErrUnknown     = errors.New("the leader was deposed before it learned the outcome")
 	ErrNotLeader   = errors.New("this member is not the leader; the port of any member leads there")
 	ErrHandingOver = errors.New("the leader is handing over")
-	ErrNoSuccessor = errors.New("no other member is loaded, up to date and able to take over")
+	ErrNoSuccessor = errors.New("no other member is loaded, up to date and able to take over; see INFO quorum")
 	ErrNotMember   = errors.New("no member has this address")
 	ErrIsMember    = errors.New("a member has this address already")
 	ErrIsLeader    = errors.New("this is the leader's address; run FAILOVER first")

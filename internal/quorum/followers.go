@@ -8,9 +8,6 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// maxClockSkew is the difference of the wall clocks, in milliseconds, that is worth a warning.
-const maxClockSkew = 1000
-
 // followers is what a leader knows about the other members.
 type followers struct {
 	t   *tenure
@@ -30,7 +27,7 @@ type follower struct {
 	fedAt    time.Duration // when entries last left for it
 	report   Report        // its last one
 	silent   bool          // for a whole timeout
-	skewed   int           // for how many reports in a row its clock has differed
+	skew     int64         // see skewOf
 	sending  bool          // a snapshot is on its way to it
 	sentAt   time.Duration // when the last one ended
 	sentFrom uint64        // the index of the last one
@@ -87,25 +84,8 @@ func (fs *followers) reported(from ID, r *Report) {
 		if r.Downloaded > f.report.Downloaded {
 			f.downloadedAt = fs.t.n.now
 		}
-		f.report = *r
-		fs.checkClock(f)
-	}
-}
-
-// checkClock warns of a lasting difference. A single report may just have been slow.
-func (fs *followers) checkClock(f *follower) {
-	const reports = 50
-	n := fs.t.n
-	skew := f.report.Wall - n.cfg.Facts().Wall
-	if max(skew, -skew) < maxClockSkew {
-		f.skewed = 0
-		return
-	}
-	f.skewed++
-	if f.skewed == reports {
-		addr, _ := n.discovery.addrOf(f.id)
-		n.warnf("The clock of %s differs from this member's by %d ms. After a change of the leader, keys will expire "+
-			"that much sooner or later. Synchronize the clocks.", addr, skew)
+		f.report, f.skew = *r, skewOf(r, fs.t.n.cfg.Facts().Wall)
+		fs.t.clocks.update()
 	}
 }
 
@@ -165,7 +145,8 @@ func (fs *followers) snapshotSent(to ID, err error) {
 func (fs *followers) report() {
 	n := fs.t.n
 	r := n.discovery.report()
-	r.Serving, r.Members = fs.t.serving, fs.statuses()
+	fs.t.clocks.update()
+	r.Serving, r.Members, r.GroupTime = fs.t.serving, fs.statuses(), fs.t.clocks.groupTime()
 	withHistory := *r
 	withHistory.History = new(n.committed.history())
 	for _, m := range n.committed.meta.Members {

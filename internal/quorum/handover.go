@@ -124,6 +124,7 @@ func (t *tenure) chooseSuccessor(to Addr) (best Member, err error) {
 	for _, m := range candidates {
 		f := fs.of(m.ID)
 		fit := f != nil && m.Voter && fs.caughtUp(m) && fs.hasRoom(m) && t.n.now-f.heardAt <= recently
+		fit = fit && t.clocks.errorOf(m) == 0
 		if fit && (best.ID == 0 || f.isAheadOf(fs.of(best.ID))) {
 			best = m
 		}
@@ -154,6 +155,8 @@ func (t *tenure) handOverIfUnfit() {
 		_ = t.handOver(Addr{}, "its disk is full")
 	case n.disk.stalledFor() >= n.cfg.Timeout && leftBehind:
 		_ = t.handOver(Addr{}, "its disk does not answer")
+	case t.clocks.leaderIsWrong():
+		_ = t.handOver(Addr{}, "its clock differs from the group's")
 	case !n.data.loaded() && n.now >= t.waitUntil:
 		_ = t.handOver(Addr{}, "it has not loaded its data yet")
 	case t.isHeldUp():

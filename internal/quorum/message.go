@@ -54,11 +54,16 @@ type Report struct {
 	NeedsCut uint64 `json:",omitempty"`
 	// Terms is the digest of its History.
 	Terms uint32 `json:",omitempty"`
+	// Echo is the Wall of the leader's report that this one answers.
+	Echo  int64       `json:",omitempty"`
+	Clock ClockRecord `json:",omitempty"`
 
 	// Only the leader sets these.
 	Serving bool           `json:",omitempty"`
 	Members []MemberStatus `json:",omitempty"`
 	History *History       `json:",omitempty"` // nil for a follower that has reported the same digest
+	// GroupTime is the time of a majority of the clocks, in Unix milliseconds, or 0 if they do not agree.
+	GroupTime int64 `json:",omitempty"`
 }
 
 // canServe is the member's data.canServe.

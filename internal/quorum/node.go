@@ -72,6 +72,8 @@ type Node struct {
 	group string // "" while it belongs to none
 	self  Addr   // zero while unknown
 
+	clockRecord ClockRecord
+
 	committed  cursor     // as far as this member's disk has the entries
 	raft       *consensus // nil while there is no log, or during a recovery
 	tenure     *tenure    // nil unless it is the leader

@@ -131,7 +131,7 @@ func (d *discovery) membershipProblem() string {
 // groupProblem returns what is wrong with a group that may well be serving, or "".
 func (d *discovery) groupProblem() string {
 	members := d.reportedMembers()
-	return cmp.Or(usersProblem(members), d.n.forks.problem())
+	return cmp.Or(usersProblem(members), clockProblem(members), d.n.forks.problem())
 }
 
 // usersProblem names a member whose users differ from the leader's, or returns "". Only the leader checks the clients

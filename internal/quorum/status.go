@@ -55,7 +55,7 @@ type State string
 const (
 	StateOK       State = "ok"
 	StateForming  State = "forming"
-	StateDegraded State = "degraded" // a voter is missing or behind, or its disk is full
+	StateDegraded State = "degraded" // a voter is missing or behind, its disk is full, or its clock is wrong
 	StateNoLeader State = "no-leader"
 )
 
@@ -81,6 +81,8 @@ type MemberStatus struct {
 	Offset   uint64        // up to which it has synced the effects
 	Lag      uint64        // committed bytes that it has not applied
 	LastSeen time.Duration // how long ago; negative if never
+	// ClockError is how far its clock is ahead of the group's time, or 0 if the two agree within a second.
+	ClockError time.Duration `json:",omitempty"`
 }
 
 // Status is what INFO shows. A follower repeats what its leader has told it.
@@ -153,13 +155,13 @@ func (d *discovery) reportedMembers() []MemberStatus {
 func (s *Status) state(n *Node) State {
 	meta := n.committed.meta
 	mayBeNew := len(meta.Members) > 0 || n.group != "" || !n.discovery.anyBelonged() || n.discovery.anyLeads()
-	anyDiskFull := slices.ContainsFunc(s.Members, func(m MemberStatus) bool { return m.DiskFull })
+	anyUnfit := slices.ContainsFunc(s.Members, func(m MemberStatus) bool { return m.DiskFull || m.ClockError != 0 })
 	switch {
 	case !meta.Formed && mayBeNew:
 		return StateForming
 	case !s.Served:
 		return StateNoLeader
-	case s.VotersUp < len(s.Members), anyDiskFull:
+	case s.VotersUp < len(s.Members), anyUnfit:
 		return StateDegraded
 	}
 	return StateOK
@@ -171,7 +173,7 @@ func (fs *followers) statuses() (all []MemberStatus) {
 	for _, m := range n.committed.meta.Members {
 		s := MemberStatus{Member: m, Role: RoleDown, Lag: released, LastSeen: -1}
 		s.Up = fs.settled(m) && fs.keepsUp(m) && !fs.holdsUpCommit(m) && !fs.isDamaged(m)
-		s.DiskFull = !fs.hasRoom(m)
+		s.DiskFull, s.ClockError = !fs.hasRoom(m), fs.t.clocks.errorOf(m)
 		switch f := fs.of(m.ID); {
 		case m.ID == n.id:
 			s.Facts, s.Role, s.Offset, s.Lag, s.LastSeen = n.cfg.Facts(), RoleLeader, released, n.data.backlog(), 0

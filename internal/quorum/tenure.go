@@ -27,6 +27,7 @@ type tenure struct {
 	followers followers
 	changes   changes
 	pacing    pacing
+	clocks    clocks
 	handover  *handover // nil unless one is under way
 
 	handoverRequests []handoverRequest // those that wait for a fit successor
@@ -35,7 +36,7 @@ type tenure struct {
 func newTenure(n *Node) *tenure {
 	t := &tenure{n: n, term: n.raft.hard.Term, waitUntil: n.now + leaseWait, lease: lease{n: n}}
 	t.unreadyAt, t.unstuckAt = n.now, n.now
-	t.followers.t, t.changes.t, t.pacing.t = t, t, t
+	t.followers.t, t.changes.t, t.pacing.t, t.clocks.t = t, t, t, t
 	return t
 }
 
@@ -52,8 +53,8 @@ func (t *tenure) deadline() time.Duration {
 
 // mayServe reports whether the tenure only waits for its data.
 func (t *tenure) mayServe() bool {
-	return t != nil && t.established && t.n.now >= t.waitUntil && t.n.committed.meta.Serves && t.handover == nil &&
-		!t.n.recoverer.rollCall.Running(t.n.now)
+	isReady := t != nil && t.established && t.n.now >= t.waitUntil && t.n.committed.meta.Serves
+	return isReady && t.handover == nil && !t.n.recoverer.rollCall.Running(t.n.now) && !t.clocks.awaitsSuccessor()
 }
 
 // applied follows each entry that reaches Node.committed.

@@ -15,6 +15,9 @@ import (
 // maxEvents ends a run whose messages multiply, before it takes all memory.
 const maxEvents = 300_000
 
+// epoch is the time of the wall clocks when a run begins.
+const epoch = 50 * 365 * 24 * time.Hour
+
 // process is one life of a server: a node, its log, and the model of its driver.
 type process struct {
 	g    *group
@@ -107,7 +110,7 @@ func (p *process) config() quorum.Config {
 		Random: g.w.Rand, EntrySize: g.set.entrySize, MaxBehind: g.set.maxBehind,
 		Facts: func() quorum.Facts {
 			return quorum.Facts{
-				Version: "1.0.0", Wall: g.w.Now().Milliseconds(), LocalPort: 7000 + m.index,
+				Version: "1.0.0", Wall: (epoch + g.w.Now() + m.wallOffset).Milliseconds(), LocalPort: 7000 + m.index,
 				Stopping: p.stopping, Downloaded: p.downloaded,
 			}
 		},
@@ -237,7 +240,7 @@ var loggedEvents = []string{
 	"files are damaged", "effect has failed", "cannot be written", "because it was asked to", "its disk is full",
 	"its disk does not answer", "has not loaded its data", "Nobody has taken over", "its keyspace is busy",
 	"has replaced this member's",
-	"The successor has gone", "has gone bad", "has replaced its bad files",
+	"The successor has gone", "has gone bad", "has replaced its bad files", "its clock differs",
 }
 
 func (p *process) logLine(text string) {

@@ -34,6 +34,10 @@ var singleFaults = []fault{
 	{"a route fails", 1, func(g *group, m *machine, d time.Duration) { g.net.cut(m, sim.Pick(g.w, g.listed()...), d) }},
 	{"a disk hangs", 2, func(g *group, m *machine, d time.Duration) { m.disk.hangUntil = g.w.Now() + d }},
 	{"a disk is full", 1, (*group).fillDisk},
+	{"a clock is wrong", 1, func(g *group, m *machine, d time.Duration) {
+		m.wallOffset = sim.Pick(g.w, time.Hour, -time.Hour)
+		g.w.After(d, func() { m.wallOffset = 0 })
+	}},
 	{"a local client's script runs on and on", 1, func(g *group, m *machine, d time.Duration) {
 		if p := m.proc; p != nil && p.data.visible {
 			p.data.heldUntil = g.w.Now() + d

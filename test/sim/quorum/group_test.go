@@ -215,12 +215,13 @@ type machine struct {
 	onlyReadsUntil time.Duration
 
 	// These are for the scenarios.
-	secret    string
-	forked    bool // it has another history than the oracle
-	configure func(*quorum.Config)
-	mayFail   bool
-	failure   error
-	logged    []string
+	wallOffset time.Duration // of its wall clock
+	secret     string
+	forked     bool // it has another history than the oracle
+	configure  func(*quorum.Config)
+	mayFail    bool
+	failure    error
+	logged     []string
 }
 
 func (m *machine) String() string { return m.addr.Host }

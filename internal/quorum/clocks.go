@@ -1,0 +1,144 @@
+package quorum
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// Keys expire by the leader's wall clock, so a leader whose clock is ahead deletes them early. The group's time is
+// what a majority of the clocks say. A member whose clock differs from that does not serve while another one can.
+
+// maxClockSkew is the largest difference between two wall clocks that counts as agreement, in milliseconds.
+const maxClockSkew = 1000
+
+// ClockRecord says how a member's clock compared with the group's time, when a majority last agreed on that.
+type ClockRecord int8
+
+// The records of a clock, from the best to the worst.
+const (
+	ClockWasRight ClockRecord = iota - 1
+	ClockUntested
+	ClockWasWrong
+)
+
+func clocksAgree(a, b int64) bool { return max(a-b, b-a) < maxClockSkew }
+
+// noteGroupTime compares this member's clock with Report.GroupTime.
+func (n *Node) noteGroupTime(groupTime int64) {
+	switch {
+	case groupTime == 0:
+	case clocksAgree(groupTime, n.cfg.Facts().Wall):
+		n.clockRecord = ClockWasRight
+	default:
+		n.clockRecord = ClockWasWrong
+	}
+}
+
+// skewOf returns how far the clock of a follower is ahead of the leader's, in milliseconds. The follower has read its
+// clock between r.Echo and now, by the leader's. Of the possible differences this is the smallest, so that a slow answer
+// does not look like a wrong clock.
+func skewOf(r *Report, now int64) int64 {
+	least, most := r.Wall-max(now, r.Echo), r.Wall-min(now, r.Echo)
+	return min(max(least, 0), most)
+}
+
+// clocks is a leader's view of the wall clocks.
+type clocks struct {
+	t *tenure
+	// reference is how far the group's time is ahead of the leader's clock, in milliseconds.
+	reference int64
+	agreed    bool // a majority of the voters has that time
+}
+
+// reading is one member's clock.
+type reading struct {
+	skew   int64
+	record ClockRecord
+}
+
+// read returns false for a member that is down, or has not told its time.
+func (c *clocks) read(m Member) (reading, bool) {
+	fs := &c.t.followers
+	f := fs.of(m.ID)
+	if f == nil {
+		return reading{record: c.t.n.clockRecord}, m.ID == c.t.n.id
+	}
+	return reading{f.skew, f.report.Clock}, fs.up(m) && f.report.Echo != 0
+}
+
+// update finds the group's time. Without a majority it takes the clock with the best record, and of those the earliest,
+// which deletes nothing too soon. Each member would choose the same, so the lead does not go back and forth.
+func (c *clocks) update() {
+	meta := c.t.n.committed.meta
+	readings := []reading{{record: c.t.n.clockRecord}} // the leader's own has the first try
+	for _, m := range meta.Members {
+		if r, known := c.read(m); known && m.Voter && m.ID != c.t.n.id {
+			readings = append(readings, r)
+		}
+	}
+	for _, candidate := range readings {
+		c.reference = candidate.skew
+		c.agreed = meta.majority(func(m Member) bool {
+			r, known := c.read(m)
+			return known && clocksAgree(r.skew, candidate.skew)
+		})
+		if c.agreed {
+			c.t.n.noteGroupTime(c.groupTime())
+			return
+		}
+	}
+	c.reference = slices.MinFunc(readings, func(a, b reading) int {
+		return cmp.Or(cmp.Compare(a.record, b.record), cmp.Compare(a.skew, b.skew))
+	}).skew
+}
+
+// groupTime returns Report.GroupTime.
+func (c *clocks) groupTime() int64 {
+	if !c.agreed {
+		return 0
+	}
+	return c.t.n.cfg.Facts().Wall + c.reference
+}
+
+// errorOf returns MemberStatus.ClockError.
+func (c *clocks) errorOf(m Member) time.Duration {
+	r, known := c.read(m)
+	if !known || clocksAgree(r.skew, c.reference) {
+		return 0
+	}
+	return time.Duration(r.skew-c.reference) * time.Millisecond
+}
+
+func (c *clocks) leaderIsWrong() bool { return !clocksAgree(0, c.reference) }
+
+// awaitsSuccessor reports whether the leader should not begin to serve, because its clock is wrong and a member with a
+// better one may become fit to take over.
+func (c *clocks) awaitsSuccessor() bool {
+	if !c.leaderIsWrong() {
+		return false
+	}
+	fs := &c.t.followers
+	better, _ := c.t.n.committed.meta.voters(func(m Member) bool {
+		f := fs.of(m.ID)
+		return f != nil && fs.up(m) && fs.hasRoom(m) && !f.report.Stopping && c.errorOf(m) == 0
+	})
+	return better > 0
+}
+
+// clockProblem names a member whose clock is wrong, or returns "". The text must not change with each measurement.
+func clockProblem(members []MemberStatus) string {
+	for _, m := range members {
+		direction := "ahead of"
+		if m.ClockError < 0 {
+			direction = "behind"
+		}
+		if m.ClockError != 0 {
+			return fmt.Sprintf("The clock of %s is %s the group's by more than a second. That member does not lead "+
+				"while another one can because keys expire by the leader's clock. Synchronize the clocks.",
+				m.Addr, direction)
+		}
+	}
+	return ""
+}
