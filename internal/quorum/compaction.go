@@ -10,8 +10,8 @@ const (
 	retainFor = 30
 )
 
-// retainedSnapshots bounds the log that the leader keeps for a follower: to so many times the growth that makes a
-// snapshot due. One slow disk would otherwise fill the others.
+// retainedSnapshots bounds the log that the leader keeps for a follower, and the log that a follower has yet to apply:
+// to so many times the growth that makes a snapshot due. One slow member would otherwise fill a disk.
 const retainedSnapshots = 4
 
 // compaction drops the part of the log that neither the snapshot nor a follower needs. Its numbers are indexes.
@@ -92,4 +92,10 @@ func (c *compaction) affordable(index uint64) bool {
 	n := c.n
 	size := n.log.SizeAfter(index)
 	return uint64(size) <= n.cfg.MaxBehind || !n.cfg.SnapshotDue(size/retainedSnapshots, n.log.Snapshot().Size)
+}
+
+// isOverdue reports whether the log that the data have yet to apply has reached its bound.
+func (c *compaction) isOverdue() bool {
+	n := c.n
+	return !c.affordable(max(n.data.applied.index, n.log.Snapshot().Index))
 }

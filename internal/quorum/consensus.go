@@ -186,11 +186,13 @@ func (c *consensus) route(m *pb.Message) {
 
 func (c *consensus) deliver(m *pb.Message) {
 	to := ID(m.GetTo())
+	isAppend := m.GetType() == pb.MsgApp && c.n.tenure != nil
 	switch {
 	case c.n.raft != c:
 	case to == c.n.id:
 		c.step(m)
-	case m.GetType() == pb.MsgApp && c.n.tenure != nil && c.n.tenure.pacing.hold(m):
+	case isAppend && c.n.tenure.followers.spares(to): // to the library, the message is lost
+	case isAppend && c.n.tenure.pacing.hold(m):
 	default:
 		c.n.discovery.send(to, Message{Raft: m})
 	}

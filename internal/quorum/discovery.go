@@ -84,6 +84,7 @@ func (d *discovery) report() *Report {
 		Backlog:  n.data.backlog(),
 		Loaded:   n.data.loaded(),
 		DiskFull: n.log.LowOnSpace(),
+		LogFull:  n.compaction.isOverdue(),
 		Damaged:  n.log.Damaged(),
 		NeedsCut: n.data.needsCut,
 		Terms:    n.committed.history().digest(),

@@ -216,6 +216,20 @@ func (fs *followers) keepsUp(m Member) bool {
 	return f == nil || f.report.Backlog < fs.t.n.cfg.MaxBehind
 }
 
+// spares reports whether a follower should get no entries, because it cannot apply those that it has, and the others
+// commit without it. It catches up later like a member that was down: from the leader's log, or from a snapshot.
+func (fs *followers) spares(id ID) bool {
+	t := fs.t
+	if f := fs.of(id); f == nil || !f.report.LogFull {
+		return false
+	}
+	commitsGoOn := t.serving && t.stuckFor() < t.n.cfg.Timeout
+	return commitsGoOn && t.n.committed.meta.majority(func(m Member) bool {
+		f := fs.of(m.ID)
+		return fs.up(m) && (f == nil || !f.report.LogFull)
+	})
+}
+
 // anyVoterReceives reports whether a snapshot is on its way to a voter, and has made progress lately.
 func (fs *followers) anyVoterReceives() bool {
 	n := fs.t.n

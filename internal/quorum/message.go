@@ -50,6 +50,7 @@ type Report struct {
 	Loaded   bool   `json:",omitempty"` // its data has caught up since it was last loaded
 	DiskFull bool   `json:",omitempty"`
 	Damaged  bool   `json:",omitempty"` // it has yet to replace a bad file, so a restart would lose its log
+	LogFull  bool   `json:",omitempty"` // it wants no more entries until it has applied some
 	// NeedsCut, unless 0, asks for a snapshot with at least this offset, because an effect before it has failed.
 	NeedsCut uint64 `json:",omitempty"`
 	// Terms is the digest of its History.

@@ -288,3 +288,45 @@ func TestBacklogMakesNoSnapshotDue(t *testing.T) {
 		g.await(asPlanned, patience, "a snapshot", func() bool { return slow.log.Snapshot().Index > before })
 	})
 }
+
+func TestFollowerThatCannotApplyKeepsABoundedLog(t *testing.T) {
+	set := plainSettings(3)
+	set.snapshotEvery = 4000
+	playFormed(t, set, func(g *group) {
+		stuck := g.follower().proc
+		stuck.data.heldUntil = forever
+		for range 60 {
+			g.fill(100)
+			g.w.Advance(quorum.Beat)
+			size := stuck.log.Growth()
+			g.expect(size < 8*set.snapshotEvery, "its log has %d bytes", size)
+		}
+		stuck.data.heldUntil = 0
+	})
+}
+
+// The bound must not cause an outage.
+func TestFollowerWithAFullLogStillCommitsWhenItIsNeeded(t *testing.T) {
+	set := plainSettings(3)
+	set.snapshotEvery = 4000
+	for name, fail := range map[string]func(m *machine, d time.Duration){
+		"the other is down":      (*machine).kill,
+		"the other's disk hangs": func(m *machine, d time.Duration) { m.disk.hangUntil = m.g.w.Now() + d },
+	} {
+		t.Run(name, func(t *testing.T) {
+			playFormed(t, set, func(g *group) {
+				leader := g.leader().proc
+				stuck, other := g.others(leader.m)[0].proc, g.others(leader.m)[1]
+				stuck.data.heldUntil = forever
+				for range 12 {
+					g.fill(100)
+				}
+				fail(other, 10*g.set.timeout)
+				before := leader.data.offset()
+				leader.burst(1)
+				g.await(bearsOneFault, 4*g.set.timeout, "a commit", func() bool { return leader.data.released > before })
+				stuck.data.heldUntil = 0
+			})
+		})
+	}
+}
