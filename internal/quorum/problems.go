@@ -131,7 +131,14 @@ func (d *discovery) membershipProblem() string {
 // groupProblem returns what is wrong with a group that may well be serving, or "".
 func (d *discovery) groupProblem() string {
 	members := d.reportedMembers()
-	return cmp.Or(usersProblem(members), clockProblem(members), d.n.forks.problem())
+	return cmp.Or(usersProblem(members), clockProblem(members), d.n.forks.problem(), sizeProblem(members))
+}
+
+func sizeProblem(members []MemberStatus) string {
+	if len(members) == 0 || len(members) >= MinSafeMembers {
+		return ""
+	}
+	return "The group has fewer than three members and cannot lose one. Add a member with QUORUM ADD."
 }
 
 // usersProblem names a member whose users differ from the leader's, or returns "". Only the leader checks the clients

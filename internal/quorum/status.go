@@ -53,11 +53,14 @@ type State string
 
 // The states of a group.
 const (
-	StateOK       State = "ok"
+	StateOK       State = "ok" // all members are well, and the group can lose any one of them
 	StateForming  State = "forming"
-	StateDegraded State = "degraded" // a voter is missing or behind, its disk is full, or its clock is wrong
+	StateDegraded State = "degraded" // it serves, but is not ok
 	StateNoLeader State = "no-leader"
 )
+
+// MinSafeMembers is the size of the smallest group that can lose a member.
+const MinSafeMembers = 3
 
 // Role is what a member does, as INFO names it.
 type Role string
@@ -161,7 +164,7 @@ func (s *Status) state(n *Node) State {
 		return StateForming
 	case !s.Served:
 		return StateNoLeader
-	case s.VotersUp < len(s.Members), anyUnfit:
+	case s.VotersUp < max(len(s.Members), MinSafeMembers), anyUnfit:
 		return StateDegraded
 	}
 	return StateOK

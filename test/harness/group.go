@@ -151,7 +151,7 @@ func (g *Group) Settle() {
 			}
 			info := m.Info("quorum")
 			terms[info["quorum_term"]] = true
-			if info["quorum_state"] != "ok" {
+			if !isSettled(info) {
 				return false
 			}
 		}
@@ -160,6 +160,17 @@ func (g *Group) Settle() {
 	for _, m := range g.Members {
 		m.Public.Disconnect()
 	}
+}
+
+// isSettled reports whether INFO quorum shows a group that is ok, or that lacks only a third member for that.
+func isSettled(info map[string]string) bool {
+	switch {
+	case info["member2"] != "":
+		return info["quorum_state"] == "ok"
+	case info["member1"] != "":
+		return info["quorum_state"] == "degraded" && info["quorum_voters_up"] == "2"
+	}
+	return info["quorum_state"] == "degraded" && info["quorum_voters_up"] == "1"
 }
 
 // Converge waits until the running members have applied all that the leader has, and checks that they have the same

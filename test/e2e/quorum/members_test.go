@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -70,6 +71,20 @@ func TestAddAndRemove(t *testing.T) {
 	g.Settle()
 	leader.ExpectNumber("quorum_voters", 3)
 	replaceLeader(g).Expect("$1\r\nv", "GET", "k")
+}
+
+func TestGroupThatCannotLoseAMemberIsNotOK(t *testing.T) {
+	g := startThree(t)
+	leader := g.Leader()
+	for i, leaving := range g.Followers() {
+		leader.Do("QUORUM", "REMOVE", leaving.Public.Addr)
+		leaving.Kill()
+		leader.AwaitField("quorum_voters_up", strconv.Itoa(2-i))
+		if state := leader.Field("quorum_state"); state != "degraded" {
+			t.Fatalf("the state is %s after %d removals", state, i+1)
+		}
+	}
+	leader.AwaitReply("INFO quorum", "Add a member with QUORUM ADD")
 }
 
 func TestAddingAnAliasOfAMemberIsExplained(t *testing.T) {

@@ -163,7 +163,16 @@ func (g *group) healthy() bool {
 	}
 	status := leader.proc.node.Status()
 	isGone := func(s quorum.MemberStatus) bool { return !s.Voter || g.at(s.Addr).id() != s.ID }
-	return status.State == quorum.StateOK && !slices.ContainsFunc(status.Members, isGone)
+	return isWell(status) && !slices.ContainsFunc(status.Members, isGone)
+}
+
+// isWell reports whether a group is ok, or lacks only a third member for that.
+func isWell(s quorum.Status) bool {
+	if len(s.Members) >= 3 {
+		return s.State == quorum.StateOK
+	}
+	isUnwell := func(m quorum.MemberStatus) bool { return !m.Voter || !m.Up || m.DiskFull || m.ClockError != 0 }
+	return s.State == quorum.StateDegraded && !slices.ContainsFunc(s.Members, isUnwell)
 }
 
 // members returns the machines that the leader counts as members. There must be a leader.

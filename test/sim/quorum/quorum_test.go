@@ -115,7 +115,7 @@ func (g *group) agrees() bool {
 		k := &m.proc.data
 		same := bytes.Equal(k.bytes, leader.bytes) && slices.Equal(k.settings(), leader.settings())
 		usable := !k.dirty && k.job == nil && (k == leader || k.visible)
-		return !same || !usable || m.proc.node.Status().State != quorum.StateOK
+		return !same || !usable || !isWell(m.proc.node.Status())
 	}
 	return leader.released == leader.offset() && !slices.ContainsFunc(g.members(), differs)
 }
