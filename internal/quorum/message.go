@@ -22,7 +22,9 @@ type Message struct {
 }
 
 // Bulk reports whether m may be large. Other messages should not have to queue behind such ones.
-func (m Message) Bulk() bool { return m.Raft.GetType() == pb.MsgApp }
+func (m Message) Bulk() bool {
+	return m.Raft.GetType() == pb.MsgApp || m.Report != nil && m.Report.Sample != nil
+}
 
 // Facts is what a member tells about its server.
 type Facts struct {
@@ -37,6 +39,8 @@ type Facts struct {
 	Downloaded int64 `json:",omitempty"`
 	// Users is a digest of its users with their passwords and rules, or "" if they are not known yet.
 	Users string `json:",omitempty"`
+	// Differs says that its data have lately differed from a Sample of the leader.
+	Differs bool `json:",omitempty"`
 }
 
 // Report is a member's condition. The leader sends its own with each heartbeat, and each follower answers with its own.
@@ -65,6 +69,8 @@ type Report struct {
 	History *History       `json:",omitempty"` // nil for a follower that has reported the same digest
 	// GroupTime is the time of a majority of the clocks, in Unix milliseconds, or 0 if they do not agree.
 	GroupTime int64 `json:",omitempty"`
+	// Sample, unless nil, is all that the report holds besides Term.
+	Sample *Sample `json:",omitempty"`
 }
 
 // canServe is the member's data.canServe.

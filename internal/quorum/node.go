@@ -209,6 +209,8 @@ func (n *Node) Receive(m Message) {
 	case m.Report != nil && n.forks.separates(m.From):
 		n.forks.yieldToMajority(m.Report)
 	case n.forks.separates(m.From):
+	case m.Report != nil && m.Report.Sample != nil:
+		n.do(CheckSample{m.Report.Sample, m.Report.Term})
 	case m.Report != nil && n.tenure != nil:
 		n.tenure.reported(m.From, m.Report)
 	case m.Report != nil:

@@ -131,7 +131,9 @@ func (d *discovery) membershipProblem() string {
 // groupProblem returns what is wrong with a group that may well be serving, or "".
 func (d *discovery) groupProblem() string {
 	members := d.reportedMembers()
-	return cmp.Or(usersProblem(members), clockProblem(members), d.n.forks.problem(), sizeProblem(members))
+	return cmp.Or(
+		dataProblem(members), usersProblem(members), clockProblem(members), d.n.forks.problem(), sizeProblem(members),
+	)
 }
 
 func sizeProblem(members []MemberStatus) string {

@@ -9,6 +9,7 @@ import (
 type Conditions struct {
 	Group   string // "" while it belongs to none
 	Self    ID
+	Term    uint64
 	Serving bool // this member runs the clients' commands
 	// Leader is the member that serves, as far as this one knows. It is zero if there is none.
 	Leader Member
@@ -25,6 +26,7 @@ type Conditions struct {
 // Conditions returns the present conditions.
 func (n *Node) Conditions() Conditions {
 	c := Conditions{Group: n.group, Self: n.id, Loaded: n.data.loaded(), Level: n.committed.meta.Level}
+	c.Term = n.raft.term()
 	c.Elected = n.raft != nil && n.raft.leader != 0
 	if t := n.tenure; t != nil {
 		c.Serving, c.FollowersBehind, c.DisksFull = t.serving, t.followers.allBehind(), t.followers.disksFull()
@@ -158,7 +160,9 @@ func (d *discovery) reportedMembers() []MemberStatus {
 func (s *Status) state(n *Node) State {
 	meta := n.committed.meta
 	mayBeNew := len(meta.Members) > 0 || n.group != "" || !n.discovery.anyBelonged() || n.discovery.anyLeads()
-	anyUnfit := slices.ContainsFunc(s.Members, func(m MemberStatus) bool { return m.DiskFull || m.ClockError != 0 })
+	anyUnfit := slices.ContainsFunc(s.Members, func(m MemberStatus) bool {
+		return m.DiskFull || m.ClockError != 0 || m.Differs && m.Role == RoleFollower
+	})
 	switch {
 	case !meta.Formed && mayBeNew:
 		return StateForming

@@ -180,6 +180,9 @@ func (g *Group) Converge() {
 	leader := g.Leader()
 	for _, m := range g.Followers() {
 		m.AwaitOffsetOf(leader.Node)
+		if strings.Contains(m.Process.Log(), "data differ from the leader's") {
+			g.t.Fatalf("%s has found a difference to the leader", m.Listed)
+		}
 		if got, want := m.Digest(), leader.Digest(); got != want {
 			g.t.Fatalf("the digest is %s on %s, and %s on the leader %s", got, m.Listed, want, leader.Listed)
 		}

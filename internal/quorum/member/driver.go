@@ -32,6 +32,7 @@ type driver struct {
 	jobs     *jobs
 	clients  *clients
 	sharing  *sharing
+	samples  *samples
 	proposer *proposer // guarded by mu
 
 	mu     sync.Mutex // guards what follows
@@ -148,6 +149,8 @@ func (d *driver) perform(action quorum.Action) {
 		d.tasks.running.Go(func() { d.snapshots().take(a) })
 	case quorum.SendSnapshot:
 		d.tasks.running.Go(func() { d.snapshots().send(a) })
+	case quorum.CheckSample:
+		d.samples.receive(a)
 	case quorum.Discard:
 		d.tasks.running.Go(a.Staged.Discard)
 	case quorum.Log:
@@ -271,16 +274,21 @@ const scrubRate = 1 << 20
 
 // scrub finds files that have gone bad, while the data in memory can still replace them.
 func (d *driver) scrub() {
+	if err := d.log.Scrub(scrubRate); err != nil {
+		d.step(func(n *quorum.Node) { n.FileDamaged(err) })
+	}
+}
+
+// everySecond calls f until the driver closes.
+func (t *tasks) everySecond(f func()) {
 	ticker := clock.NewTicker(time.Second)
 	defer ticker.Stop()
 	for {
 		select {
-		case <-d.tasks.ctx.Done():
+		case <-t.ctx.Done():
 			return
 		case <-ticker.C:
-		}
-		if err := d.log.Scrub(scrubRate); err != nil {
-			d.step(func(n *quorum.Node) { n.FileDamaged(err) })
+			f()
 		}
 	}
 }

@@ -48,7 +48,9 @@ func (j *jobs) run() {
 			return
 		case job := <-j.queue:
 			j.perform(job)
+		case <-d.samples.arrived:
 		}
+		d.samples.compareIfDue()
 	}
 }
 
@@ -198,7 +200,12 @@ func (j *jobs) apply(parts [][]byte) quorum.Result {
 	if len(parts) > 1 {
 		effects = j.join(parts)
 	}
-	consumed, _, err := j.stream.Apply(effects)
+	consumed, _, err := j.stream.Apply(effects[:j.d.samples.dueAfter(len(effects))])
+	if err == nil && consumed < len(effects) {
+		j.d.samples.compareIfDue()
+		effects = effects[consumed:]
+		consumed, _, err = j.stream.Apply(effects)
+	}
 	if err == nil && consumed < len(effects) {
 		err = errUnfinishedUnit
 	}

@@ -12,6 +12,7 @@
 //	gathering how long effects wait for others before that
 //	jobs      what the keyspace does: load, apply, lead, step back
 //	clients   which connections may run commands
+//	samples   the comparison of the members' data
 //	sharing   settings and users that all members have in common
 //
 // A group's offsets count its whole life, and those of the feed count the life of the process. The difference is the

@@ -37,7 +37,7 @@ func (g *group) awaitSoundFiles(rotten ...*machine) {
 	}
 }
 
-// rotEverywhere damages a file of every member. Only their memory has the data then, until they have replaced the files.
+// rotEverywhere damages a file of every member. Until they have replaced the files, only their memory has the data.
 func (g *group) rotEverywhere() {
 	g.w.Advance(2 * time.Second) // the last snapshots and compactions of the storm end
 	g.converge()

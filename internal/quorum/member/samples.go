@@ -1,0 +1,107 @@
+package member
+
+import (
+	"fmt"
+	"sync/atomic"
+
+	"sigrun/internal/config"
+	"sigrun/internal/net/peer"
+	"sigrun/internal/quorum"
+	"sigrun/internal/quorum/spotcheck"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/sys/logs"
+)
+
+// samples compares the data of the members in the background; see package spotcheck. It only reports a difference,
+// because it cannot tell which member is right.
+type samples struct {
+	d       *driver
+	sampler spotcheck.Sampler // belongs to the caller of send
+
+	latest  atomic.Pointer[quorum.CheckSample] // from the leader; nil once it is dealt with
+	arrived peer.Signal
+	differs atomic.Bool // for quorum.Facts; it lasts until a whole round of samples has been equal
+
+	roundDiffers bool // belongs to the goroutine of the jobs
+}
+
+// send sends the next sample to the followers, if this member leads.
+func (s *samples) send() {
+	d := s.d
+	before := d.conditions()
+	if !before.Serving {
+		return
+	}
+	var sample *quorum.Sample
+	s.unlessStalled(func(t *keyspace.Txn) {
+		if !d.Engine.Local.Changed() {
+			sample = new(s.sampler.Take(t))
+			sample.Offset = d.barrier.end()
+		}
+	})
+	if sample != nil {
+		d.step(func(n *quorum.Node) { n.SendSample(before.Term, sample) })
+	}
+}
+
+// unlessStalled runs f with all shards locked, unless a slow command holds some. Waiting for that command would make
+// all other clients wait too.
+func (s *samples) unlessStalled(f func(t *keyspace.Txn)) {
+	ks := s.d.Engine.Keyspace
+	gate := ks.NewGate()
+	defer ks.DropGate(gate)
+	gate.Lock()
+	defer gate.Unlock()
+	t := ks.NewTxn(gate, nil)
+	if !t.Locks.LockAllUnlessStalled().Exists() {
+		defer t.Unlock()
+		f(t)
+	}
+}
+
+// receive takes the place of a sample that is still waiting.
+func (s *samples) receive(sample quorum.CheckSample) {
+	s.latest.Store(&sample)
+	s.arrived.Raise()
+}
+
+// dueAfter returns after how many of the next size bytes of effects a sample is due, or size if none is due sooner.
+func (s *samples) dueAfter(size int) int {
+	sample, end := s.latest.Load(), s.d.barrier.end()
+	if sample == nil || sample.Offset < end {
+		return size
+	}
+	return int(min(sample.Offset-end, uint64(size)))
+}
+
+// compareIfDue compares the latest sample if the data are at its offset. Only the goroutine of the jobs calls it, so
+// the data stand still.
+func (s *samples) compareIfDue() {
+	d, sample := s.d, s.latest.Load()
+	if sample == nil || sample.Offset != d.barrier.end() {
+		return
+	}
+	s.latest.CompareAndSwap(sample, nil)
+	follows := d.barrier.mode.Load() == following && !d.barrier.hidden.Load()
+	// Under a later leader, the same offset may follow other effects.
+	if follows && d.conditions().Term == sample.Term {
+		s.unlessStalled(func(t *keyspace.Txn) { s.note(spotcheck.Compare(t, sample.Sample), sample.EndsRound) })
+	}
+}
+
+func (s *samples) note(found *spotcheck.Difference, endsRound bool) {
+	if found != nil && !s.differs.Swap(true) {
+		where := ""
+		if found.Key != nil && !s.d.Engine.Config.Bool(config.HideUserDataFromLog) {
+			where = fmt.Sprintf(" (%.200q)", found.Key)
+		}
+		s.d.tasks.lines.add(func() {
+			s.d.Engine.Logf(logs.Warning, "This member's data differ from the leader's: %s%s.", found.Text, where)
+		})
+	}
+	s.roundDiffers = s.roundDiffers || found != nil
+	if endsRound {
+		s.differs.Store(s.roundDiffers)
+		s.roundDiffers = false
+	}
+}

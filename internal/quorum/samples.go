@@ -1,0 +1,52 @@
+package quorum
+
+import "fmt"
+
+// Sample describes some of the leader's keys, as they were at an offset. Package spotcheck makes and compares samples.
+type Sample struct {
+	Offset    uint64
+	DB        int
+	Keys      []SampledKey `json:",omitempty"`
+	EndsRound bool         `json:",omitempty"` // the samples since the last such one have covered all keys
+	Total     int          `json:",omitempty"` // the number of keys in all databases, if it ends a round
+}
+
+// SampledKey is one key of a Sample.
+type SampledKey struct {
+	Name   []byte
+	Digest uint32
+	Whole  bool `json:",omitempty"` // the digest covers the content, and not only the type and the expiry
+}
+
+// CheckSample is an Action. It asks the driver to compare a sample with the data when they reach its offset, if the
+// term is still the same then. The driver may leave that undone. It reports a difference in Facts.Differs.
+type CheckSample struct {
+	*Sample
+	Term uint64
+}
+
+// SendSample sends the followers a sample, which was taken while this member served in a term.
+func (n *Node) SendSample(term uint64, sample *Sample) {
+	t := n.tenure
+	if t == nil || t.term != term || !t.serving {
+		return
+	}
+	version := n.cfg.Facts().Version
+	for _, f := range t.followers.all {
+		if !f.silent && f.report.Loaded && f.report.Version == version { // another release may have other digests
+			n.discovery.send(f.id, Message{Report: &Report{Term: term, Sample: sample}})
+		}
+	}
+}
+
+// dataProblem names a member whose data differ from the leader's, or returns "".
+func dataProblem(members []MemberStatus) string {
+	for _, m := range members {
+		if m.Differs && m.Role == RoleFollower {
+			return fmt.Sprintf("The data of %s differ from the leader's. Its log says how. Run SAVE on the local port "+
+				"of every member and keep the files. Then replace the one member that differs from the others by an "+
+				"empty server. If that is the leader run FAILOVER first.", m.Addr)
+		}
+	}
+	return ""
+}
