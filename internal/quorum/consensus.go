@@ -1,6 +1,7 @@
 package quorum
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -177,6 +178,9 @@ func (c *consensus) route(m *pb.Message) {
 		c.apply(m)
 	case pb.MsgSnap:
 		c.n.snapshots.send(ID(m.GetTo()))
+	case pb.MsgPreVote: // a member with another history must not win, for its entries would land on top of the voter's
+		c.n.discovery.send(ID(m.GetTo()), Message{Report: &Report{History: new(c.n.committed.history())}})
+		c.deliver(m)
 	case pb.MsgVote:
 		c.requests = append(c.requests, m) // the write follows in the same Ready
 	default:
@@ -230,8 +234,13 @@ func (c *consensus) apply(m *pb.Message) {
 		if err == nil && n.committed.meta != before {
 			err = n.cfg.checkFit(n.committed.meta)
 		}
-		if err != nil {
-			n.readFailed(err)
+		switch {
+		case errors.Is(err, errOtherHistory): // the entry was quicker than its leader's report
+			n.warnf("%v", err)
+			n.forks.giveUp()
+			return
+		case err != nil:
+			n.fail(err)
 			return
 		}
 		if found.confChange != nil {

@@ -70,7 +70,10 @@ type content struct {
 	confChange *pb.ConfChange // nil for most entries
 }
 
-var errEntryKind = errors.New("its kind is unknown; a newer release of Sigrun may have written it")
+var (
+	errEntryKind    = errors.New("its kind is unknown; a newer release of Sigrun may have written it")
+	errOtherHistory = errors.New("it belongs to another history")
+)
 
 // advance moves p over the next entry.
 func (p *position) advance(e *pb.Entry) (c content, err error) {
@@ -105,8 +108,7 @@ func (p *position) advance(e *pb.Entry) (c content, err error) {
 
 func (p *position) extend(offset uint64, size int, whole bool) error {
 	if want := p.end + p.partial; offset != want {
-		reason := fmt.Sprintf("the entry begins at offset %d instead of %d", offset, want)
-		return &wal.DamageError{Path: "the log", Reason: reason} // it may belong to another history
+		return fmt.Errorf("%w: it begins at offset %d instead of %d", errOtherHistory, offset, want)
 	}
 	p.partial += uint64(size)
 	if whole {

@@ -72,7 +72,7 @@ type forks struct {
 
 func (f *forks) separates(id ID) bool { return slices.Contains(f.members, id) }
 
-// compare takes the history of a leader.
+// compare takes the history of a leader or a candidate.
 func (f *forks) compare(from Envelope, h History) {
 	n := f.n
 	if f.separates(from.From) || !n.committed.history().forksFrom(h) {
@@ -99,9 +99,14 @@ func (f *forks) yieldToMajority(r *Report) {
 			following++
 		}
 	}
-	if !r.Serving || 2*following <= voters {
-		return
+	if r.Serving && 2*following > voters {
+		f.giveUp()
 	}
+}
+
+// giveUp keeps this member's files for the operator, and joins the group as a new member.
+func (f *forks) giveUp() {
+	n := f.n
 	log, name := n.log, fmt.Sprintf("forked-%016x", uint64(n.id))
 	f.keptIn = name
 	n.warnf("%s", f.problem())
@@ -112,8 +117,8 @@ func (f *forks) yieldToMajority(r *Report) {
 func (f *forks) problem() string {
 	switch {
 	case f.keptIn != "":
-		return "This member had writes that the group has lost because some member was started from an old copy of its " +
-			"folder. It has joined the group again and keeps its old files in quorum/" + f.keptIn + ". " +
+		return "This member had writes that the group has lost because some member was started from an old copy of " +
+			"its folder. It joins the group again and keeps its old files in quorum/" + f.keptIn + ". " +
 			"Run sigrun quorum export on that folder to get the data. This text stays until the next restart."
 	case len(f.members) > 0 && f.n.Conditions().Leader.ID == 0:
 		return "The members have committed different writes because one was started from an old copy of its folder. " +

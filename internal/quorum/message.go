@@ -66,7 +66,8 @@ type Report struct {
 	// Only the leader sets these.
 	Serving bool           `json:",omitempty"`
 	Members []MemberStatus `json:",omitempty"`
-	History *History       `json:",omitempty"` // nil for a follower that has reported the same digest
+	// History is nil for a follower that has reported the same digest. A candidate sends a report with nothing else.
+	History *History `json:",omitempty"`
 	// GroupTime is the time of a majority of the clocks, in Unix milliseconds, or 0 if they do not agree.
 	GroupTime int64 `json:",omitempty"`
 	// Sample, unless nil, is all that the report holds besides Term.

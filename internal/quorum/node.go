@@ -109,7 +109,7 @@ func New(cfg Config, log *wal.Log, damage error, now time.Duration) (*Node, erro
 	default:
 		err = n.resume()
 	}
-	if isDamage(err) {
+	if isDamage(err) || errors.Is(err, errOtherHistory) {
 		n.repair(err)
 		return n, nil
 	}

@@ -251,7 +251,8 @@ func (p *process) logLine(text string) {
 		p.g.oracle.elected(p, term)
 	}
 	claimsDamage := strings.Contains(text, "files are damaged") || strings.Contains(text, "has gone bad")
-	if claimsDamage && !p.m.disk.damaged {
+	claimsFork := strings.Contains(text, "another history") || strings.Contains(text, "committed other writes")
+	if claimsDamage && !p.m.disk.damaged || claimsFork && !p.g.hasForked {
 		p.g.w.Failf(keepsSoundFiles, "%v: %s", p.m, text)
 	}
 	for _, event := range loggedEvents {

@@ -39,7 +39,7 @@ func (g *group) forkHistory(sameTerm bool, lostWrites int) fork {
 	// No protocol can keep its promises now, so the oracle forgets what the two have forgotten.
 	known.data = bytes.Clone(known.data)
 	*g.oracle.latest(), g.oracle.elections = known, g.oracle.elections[:elections]
-	keeper.forked, keeper.disk.damaged = true, true
+	keeper.forked, g.hasForked = true, true
 	restored.disk.mem = oldCopy
 	restored.start()
 	absent.start()

@@ -84,13 +84,14 @@ type group struct {
 	oracle   oracle
 	operator operator
 
-	calmAt  time.Duration // all random faults end by then
-	idle    bool          // the clients send nothing
-	poison  []byte        // a unit that no member can apply, or nil
-	units   int           // how many were written
-	events  int           // of all nodes
-	reached map[string]int
-	onEvent func(m *machine, event string) // may be nil; it must not call a node
+	calmAt    time.Duration // all random faults end by then
+	idle      bool          // the clients send nothing
+	poison    []byte        // a unit that no member can apply, or nil
+	hasForked bool          // a member has been started from an old copy
+	units     int           // how many were written
+	events    int           // of all nodes
+	reached   map[string]int
+	onEvent   func(m *machine, event string) // may be nil; it must not call a node
 }
 
 // newGroup returns a group whose machines have not been started.
