@@ -33,6 +33,7 @@ var faults = []fault{
 	{name: "power cut of all", strike: func(s *striker, _ *member) { s.cutPower(s.running()...) }},
 	{name: "wipe", strike: (*striker).wipe, destroys: true},
 	{name: "damage", strike: (*striker).damage, destroys: true},
+	{name: "rot", strike: (*striker).rot, destroys: true},
 }
 
 func oneOf[T any](chance *rng.Source, all []T) T { return all[chance.Uint64n(uint64(len(all)))] }
@@ -143,6 +144,42 @@ func (s *striker) damage(m *member) {
 	}
 	testkit.NoError(s.t, err)
 	s.note("%s is %s at byte %d", filepath.Base(path), how, at)
+}
+
+// rot flips a bit near the start of a file while the member runs. The member has to replace the file, and keep its log.
+func (s *striker) rot(m *member) {
+	const gaveUp = "files are damaged"
+	before := strings.Count(m.Process.Log(), gaveUp)
+	var path string
+	s.await("a file that stays long enough", func() bool {
+		files, err := filepath.Glob(filepath.Join(m.folder(), "s*-[0-9]*"))
+		testkit.NoError(s.t, err)
+		path = oneOf(s.chance, files)
+		return flipInPlace(path, int64(s.chance.Uint64n(100))) == nil
+	})
+	s.note("%s rots", filepath.Base(path))
+	s.await("the end of "+path, func() bool {
+		_, err := os.Stat(path)
+		return err != nil
+	})
+	if strings.Count(m.Process.Log(), gaveUp) != before {
+		s.t.Fatalf("%s has given up its log", m.Listed)
+	}
+}
+
+func flipInPlace(path string, offset int64) error {
+	f, err := os.OpenFile(path, os.O_RDWR, 0)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	var b [1]byte
+	if _, err := f.ReadAt(b[:], offset); err != nil {
+		return err
+	}
+	b[0] ^= 1
+	_, err = f.WriteAt(b[:], offset)
+	return err
 }
 
 func (s *striker) String() string {
