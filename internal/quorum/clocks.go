@@ -25,20 +25,26 @@ const (
 
 func clocksAgree(a, b int64) bool { return max(a-b, b-a) < maxClockSkew }
 
-// noteGroupTime compares this member's clock with Report.GroupTime.
-func (n *Node) noteGroupTime(groupTime int64) {
+// ownClock is what a member knows about its own wall clock.
+type ownClock struct {
+	n      *Node
+	record ClockRecord
+}
+
+// compare takes Report.GroupTime.
+func (c *ownClock) compare(groupTime int64) {
 	switch {
 	case groupTime == 0:
-	case clocksAgree(groupTime, n.cfg.Facts().Wall):
-		n.clockRecord = ClockWasRight
+	case clocksAgree(groupTime, c.n.cfg.Facts().Wall):
+		c.record = ClockWasRight
 	default:
-		n.clockRecord = ClockWasWrong
+		c.record = ClockWasWrong
 	}
 }
 
 // skewOf returns how far the clock of a follower is ahead of the leader's, in milliseconds. The follower has read its
-// clock between r.Echo and now, by the leader's. Of the possible differences this is the smallest, so that a slow answer
-// does not look like a wrong clock.
+// clock between r.Echo and now, by the leader's. Of the possible differences this is the smallest, so that a slow
+// answer does not look like a wrong clock.
 func skewOf(r *Report, now int64) int64 {
 	least, most := r.Wall-max(now, r.Echo), r.Wall-min(now, r.Echo)
 	return min(max(least, 0), most)
@@ -63,7 +69,7 @@ func (c *clocks) read(m Member) (reading, bool) {
 	fs := &c.t.followers
 	f := fs.of(m.ID)
 	if f == nil {
-		return reading{record: c.t.n.clockRecord}, m.ID == c.t.n.id
+		return reading{record: c.t.n.clock.record}, m.ID == c.t.n.id
 	}
 	return reading{f.skew, f.report.Clock}, fs.up(m) && f.report.Echo != 0
 }
@@ -72,7 +78,7 @@ func (c *clocks) read(m Member) (reading, bool) {
 // which deletes nothing too soon. Each member would choose the same, so the lead does not go back and forth.
 func (c *clocks) update() {
 	meta := c.t.n.committed.meta
-	readings := []reading{{record: c.t.n.clockRecord}} // the leader's own has the first try
+	readings := []reading{{record: c.t.n.clock.record}} // the leader's own has the first try
 	for _, m := range meta.Members {
 		if r, known := c.read(m); known && m.Voter && m.ID != c.t.n.id {
 			readings = append(readings, r)
@@ -85,7 +91,7 @@ func (c *clocks) update() {
 			return known && clocksAgree(r.skew, candidate.skew)
 		})
 		if c.agreed {
-			c.t.n.noteGroupTime(c.groupTime())
+			c.t.n.clock.compare(c.groupTime())
 			return
 		}
 	}

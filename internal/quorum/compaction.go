@@ -31,7 +31,7 @@ func (c *compaction) beat() {
 	c.age(index)
 	switch {
 	case c.running:
-	case n.log.WantsCompaction():
+	case n.log.Repair.WantsCompaction():
 		c.start(index, func() { n.noticef("This member has replaced its bad files.") })
 	case n.log.LowOnSpace():
 		c.advanceTo(index)

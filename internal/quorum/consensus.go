@@ -78,7 +78,7 @@ func (c *consensus) receive(m *pb.Message) {
 		return
 	}
 	if err := c.checkCommit(m); err != nil {
-		c.n.repair(err)
+		c.n.repairs.giveUpLog(err)
 		return
 	}
 	fromLeader := m.GetType() == pb.MsgApp || m.GetType() == pb.MsgHeartbeat

@@ -271,7 +271,7 @@ func (d *data) applyNext() (blocked bool) {
 	}
 	switch {
 	case err != nil:
-		n.readFailed(err)
+		n.repairs.readFailed(err)
 	case len(effects) > 0:
 		d.gatherUntil = n.now + applyPeriod
 		d.start(Apply{Effects: effects})
@@ -333,7 +333,7 @@ func (d *data) loadEnded(r Result) {
 	}
 	start, err := positionOf(r.Snapshot)
 	if err = errors.Join(r.Err, err); err != nil {
-		d.n.readFailed(fmt.Errorf("loading the data: %w", err))
+		d.n.repairs.readFailed(fmt.Errorf("loading the data: %w", err))
 		return
 	}
 	d.restartAt(start, r.Snapshot.Offset)

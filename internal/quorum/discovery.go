@@ -85,10 +85,10 @@ func (d *discovery) report() *Report {
 		Loaded:   n.data.loaded(),
 		DiskFull: n.log.LowOnSpace(),
 		LogFull:  n.compaction.isOverdue(),
-		Damaged:  n.log.Damaged(),
+		Damaged:  n.log.Repair.InProgress(),
 		NeedsCut: n.data.needsCut,
 		Terms:    n.committed.history().digest(),
-		Clock:    n.clockRecord,
+		Clock:    n.clock.record,
 	}
 }
 
@@ -317,7 +317,7 @@ func (d *discovery) envelope(to ID) Envelope {
 	return Envelope{Group: d.n.group, From: d.n.id, To: to, FromAddr: d.ownAddr()}
 }
 
-// send sends m, whose Raft or Report is set, to an identity. It drops m if it knows no address for that.
+// send sends m, which lacks only its envelope, to an identity. It drops m if it knows no address for that.
 func (d *discovery) send(to ID, m Message) {
 	if addr, ok := d.addrOf(to); ok {
 		m.Envelope = d.envelope(to)

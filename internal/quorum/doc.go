@@ -23,6 +23,7 @@
 //	compaction  dropping the log behind a snapshot
 //	discovery   probing the other addresses, and explaining what is wrong with them
 //	recoverer   asking all members before a recovery or after an absence, and yielding to a recovered group
+//	repairs     what a member does about bad files
 //	forks       members that have committed different writes, after one has come back from an old copy
 //	founding    the first snapshot of a new group
 //

@@ -134,7 +134,7 @@ func (e *election) reported(from ID, r *Report) {
 	}
 	e.report = r
 	n.discovery.suspecting = false
-	n.noteGroupTime(r.GroupTime)
+	n.clock.compare(r.GroupTime)
 	answer := n.discovery.report()
 	answer.Echo = r.Wall
 	n.discovery.send(from, Message{Report: answer})

@@ -254,7 +254,7 @@ func (fs *followers) isDamaged(m Member) bool {
 	if f := fs.of(m.ID); f != nil {
 		return f.report.Damaged
 	}
-	return m.ID == fs.t.n.id && fs.t.n.log.Damaged()
+	return m.ID == fs.t.n.id && fs.t.n.log.Repair.InProgress()
 }
 
 // disksFull reports whether full disks leave no majority that can take writes.

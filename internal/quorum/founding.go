@@ -74,7 +74,7 @@ func (f *founding) takeWholeLog() {
 	f.prepared = true
 	last, _ := n.log.LastIndex() // it cannot fail
 	if err := n.committed.replay(n.log, last); err != nil {
-		n.readFailed(err)
+		n.repairs.readFailed(err)
 	}
 }
 
@@ -132,7 +132,7 @@ func (f *founding) write() {
 	state := wal.State{Term: staged.Term, Commit: staged.Index}
 	n.disk.run(staged, func() error { return log.Restart(f.identity, state, staged) }, func() {
 		if err := n.resume(); err != nil {
-			n.readFailed(err)
+			n.repairs.readFailed(err)
 			return
 		}
 		n.snapshots.reset()

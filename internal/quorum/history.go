@@ -110,7 +110,7 @@ func (f *forks) giveUp() {
 	log, name := n.log, fmt.Sprintf("forked-%016x", uint64(n.id))
 	f.keptIn = name
 	n.warnf("%s", f.problem())
-	n.rejoin(func() error { return log.SetAsideAs(name) })
+	n.repairs.rejoin(func() error { return log.Repair.SetAsideAs(name) })
 }
 
 // problem tells the operator about a fork, or returns "".

@@ -14,17 +14,16 @@ type Envelope struct {
 }
 
 // Message goes from one member to another. It may be lost, delayed or overtaken. Nobody changes it once it is sent.
-// Exactly one of Raft and Report is set.
+// Exactly one of Raft, Report and Sample is set.
 type Message struct {
 	Envelope
 	Raft   *pb.Message
 	Report *Report
+	Sample *Sample
 }
 
 // Bulk reports whether m may be large. Other messages should not have to queue behind such ones.
-func (m Message) Bulk() bool {
-	return m.Raft.GetType() == pb.MsgApp || m.Report != nil && m.Report.Sample != nil
-}
+func (m Message) Bulk() bool { return m.Raft.GetType() == pb.MsgApp || m.Sample != nil }
 
 // Facts is what a member tells about its server.
 type Facts struct {
@@ -70,8 +69,6 @@ type Report struct {
 	History *History `json:",omitempty"`
 	// GroupTime is the time of a majority of the clocks, in Unix milliseconds, or 0 if they do not agree.
 	GroupTime int64 `json:",omitempty"`
-	// Sample, unless nil, is all that the report holds besides Term.
-	Sample *Sample `json:",omitempty"`
 }
 
 // canServe is the member's data.canServe.

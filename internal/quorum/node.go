@@ -72,8 +72,6 @@ type Node struct {
 	group string // "" while it belongs to none
 	self  Addr   // zero while unknown
 
-	clockRecord ClockRecord
-
 	committed  cursor     // as far as this member's disk has the entries
 	raft       *consensus // nil while there is no log, or during a recovery
 	tenure     *tenure    // nil unless it is the leader
@@ -86,6 +84,8 @@ type Node struct {
 	discovery  discovery
 	recoverer  recoverer
 	forks      forks
+	repairs    repairs
+	clock      ownClock
 }
 
 // New returns the node for a log that wal.Open has returned, with its *wal.DamageError if there was one. now is on a
@@ -96,8 +96,8 @@ func New(cfg Config, log *wal.Log, damage error, now time.Duration) (*Node, erro
 	cfg.MaxBehind = cmp.Or(cfg.MaxBehind, DefaultMaxBehind)
 	n := &Node{cfg: cfg, log: log, now: now, nextBeat: now, committed: newCursor(position{meta: new(Metadata)})}
 	n.disk.n, n.election.n, n.data.n, n.snapshots.n, n.compaction.n, n.discovery.n = n, n, n, n, n, n
-	n.recoverer.n = n
-	n.forks.n, n.data.rescue.d = n, &n.data
+	n.recoverer.n, n.forks.n, n.repairs.n, n.clock.n = n, n, n, n
+	n.data.rescue.d = &n.data
 	if cfg.Serving {
 		n.data.state = standalone
 	}
@@ -110,7 +110,7 @@ func New(cfg Config, log *wal.Log, damage error, now time.Duration) (*Node, erro
 		err = n.resume()
 	}
 	if isDamage(err) || errors.Is(err, errOtherHistory) {
-		n.repair(err)
+		n.repairs.giveUpLog(err)
 		return n, nil
 	}
 	n.recoverer.callRoll()
@@ -209,8 +209,8 @@ func (n *Node) Receive(m Message) {
 	case m.Report != nil && n.forks.separates(m.From):
 		n.forks.yieldToMajority(m.Report)
 	case n.forks.separates(m.From):
-	case m.Report != nil && m.Report.Sample != nil:
-		n.do(CheckSample{m.Report.Sample, m.Report.Term})
+	case m.Sample != nil:
+		n.do(CheckSample{m.Sample})
 	case m.Report != nil && n.tenure != nil:
 		n.tenure.reported(m.From, m.Report)
 	case m.Report != nil:
@@ -239,50 +239,6 @@ func (n *Node) leave() {
 	n.raft = nil
 	n.election.stop()
 }
-
-// repair gives up a log that is damaged. The member then joins again, as a new one.
-func (n *Node) repair(damage error) {
-	n.warnf("This member's files are damaged: %v. It moves them aside, and joins the group again as a new member.",
-		damage)
-	n.rejoin(n.log.SetAside)
-}
-
-// rejoin gives up this member's identity and its log, which setAside moves out of the way.
-func (n *Node) rejoin(setAside func() error) {
-	n.self = n.discovery.ownAddr()
-	n.forks.members = nil
-	n.leave()
-	n.id, n.group = 0, ""
-	n.committed = newCursor(position{meta: new(Metadata)})
-	n.founding.cancel()
-	n.data.discard()
-	n.snapshots.reset()
-	n.disk.cancel()
-	n.disk.run(nil, setAside, func() { n.id = n.cfg.newID() })
-}
-
-// FileDamaged reports a file of the log that is damaged or cannot be read, such as an error of wal.Log.Scrub. The data
-// in memory are sound, so the member goes on as it is, and replaces all its files by a new snapshot.
-func (n *Node) FileDamaged(err error) {
-	if n.raft == nil || n.log.Damaged() {
-		return
-	}
-	n.warnf("One of this member's files has gone bad: %v. It writes new files from its memory. Check the disk.", err)
-	n.log.MarkDamaged()
-	n.disk.cleanUp(nil, n.log.Roll, func() {})
-}
-
-// readFailed handles an error from reading what the data in memory still lack.
-func (n *Node) readFailed(err error) {
-	switch {
-	case !isDamage(err):
-		n.fail(err)
-	case n.id != 0: // or else the repair is under way
-		n.repair(err)
-	}
-}
-
-func isDamage(err error) bool { return errors.As(err, new(*wal.DamageError)) }
 
 // fail ends the node for good.
 func (n *Node) fail(err error) {

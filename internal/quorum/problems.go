@@ -87,7 +87,7 @@ func (d *discovery) storageProblem() string {
 		return "The disk of this member has no room for the group's log. Make room outside of the folder quorum."
 	case n.snapshots.lastErr != "":
 		return "The group's log cannot be shortened, because its snapshot fails: " + n.snapshots.lastErr
-	case n.log.Damaged():
+	case n.log.Repair.InProgress():
 		return "One of this member's files has gone bad. It is writing new files from its memory. Do not stop it yet."
 	case n.data.needsCut != 0 && n.Conditions().Leader.ID == 0:
 		return "This member cannot replay the log, and no leader has the data. If that holds for all members, stop " +

@@ -119,6 +119,6 @@ func (r *recoverer) yieldIfReplaced(h *Hello) {
 		log, name := n.log, fmt.Sprintf("replaced-%016x", uint64(n.id))
 		n.warnf("The group of %s has replaced this member's, by QUORUM RECOVER. This member joins it, and moves its "+
 			"files to quorum/%s. They may have writes that the new group lacks.", h.Self, name)
-		n.rejoin(func() error { return log.SetAsideAs(name) })
+		n.repairs.rejoin(func() error { return log.Repair.SetAsideAs(name) })
 	}
 }

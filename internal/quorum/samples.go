@@ -4,6 +4,7 @@ import "fmt"
 
 // Sample describes some of the leader's keys, as they were at an offset. Package spotcheck makes and compares samples.
 type Sample struct {
+	Term      uint64
 	Offset    uint64
 	DB        int
 	Keys      []SampledKey `json:",omitempty"`
@@ -20,21 +21,18 @@ type SampledKey struct {
 
 // CheckSample is an Action. It asks the driver to compare a sample with the data when they reach its offset, if the
 // term is still the same then. The driver may leave that undone. It reports a difference in Facts.Differs.
-type CheckSample struct {
-	*Sample
-	Term uint64
-}
+type CheckSample struct{ Sample *Sample }
 
-// SendSample sends the followers a sample, which was taken while this member served in a term.
-func (n *Node) SendSample(term uint64, sample *Sample) {
+// SendSample sends the followers a sample, which was taken while this member served in the sample's term.
+func (n *Node) SendSample(sample *Sample) {
 	t := n.tenure
-	if t == nil || t.term != term || !t.serving {
+	if t == nil || t.term != sample.Term || !t.serving {
 		return
 	}
 	version := n.cfg.Facts().Version
 	for _, f := range t.followers.all {
-		if !f.silent && f.report.Loaded && f.report.Version == version { // another release may have other digests
-			n.discovery.send(f.id, Message{Report: &Report{Term: term, Sample: sample}})
+		if !f.silent && f.report.Loaded && f.report.Version == version { // other releases have other samples
+			n.discovery.send(f.id, Message{Sample: sample})
 		}
 	}
 }

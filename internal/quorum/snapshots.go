@@ -67,7 +67,7 @@ func (s *snapshots) mayTake() bool {
 
 func (s *snapshots) due() bool {
 	log, applied := s.n.log, s.n.data.applied.index
-	if log.WantsSnapshot(applied) {
+	if log.Repair.WantsSnapshot(applied) {
 		return true
 	}
 	if applied <= log.Snapshot().Index {

@@ -32,7 +32,6 @@ type driver struct {
 	jobs     *jobs
 	clients  *clients
 	sharing  *sharing
-	samples  *samples
 	proposer *proposer // guarded by mu
 
 	mu     sync.Mutex // guards what follows
@@ -150,7 +149,7 @@ func (d *driver) perform(action quorum.Action) {
 	case quorum.SendSnapshot:
 		d.tasks.running.Go(func() { d.snapshots().send(a) })
 	case quorum.CheckSample:
-		d.samples.receive(a)
+		d.jobs.samples.receive(a.Sample)
 	case quorum.Discard:
 		d.tasks.running.Go(a.Staged.Discard)
 	case quorum.Log:
@@ -266,16 +265,6 @@ func (d *driver) keepLog() {
 		if d.log.NeedsUpkeep() { // the disk is full, or writes go on
 			d.requestUpkeep()
 		}
-	}
-}
-
-// scrubRate is how many bytes of its files a member checks in a second. That is little for a disk, and 84 GB a day.
-const scrubRate = 1 << 20
-
-// scrub finds files that have gone bad, while the data in memory can still replace them.
-func (d *driver) scrub() {
-	if err := d.log.Scrub(scrubRate); err != nil {
-		d.step(func(n *quorum.Node) { n.FileDamaged(err) })
 	}
 }
 

@@ -24,7 +24,8 @@ type jobs struct {
 	replication link.Membership
 	files       persist.Group
 	queue       chan quorum.Job
-	buffer      []byte // joins the effects of several entries
+	samples     *samples // are compared between two effects
+	buffer      []byte   // joins the effects of several entries
 
 	// These change with all shards locked.
 	stream *exec.Stream // applies committed effects; nil unless the member follows
@@ -48,9 +49,9 @@ func (j *jobs) run() {
 			return
 		case job := <-j.queue:
 			j.perform(job)
-		case <-d.samples.arrived:
+		case <-j.samples.arrived:
 		}
-		d.samples.compareIfDue()
+		j.samples.compareIfDue()
 	}
 }
 
@@ -200,9 +201,9 @@ func (j *jobs) apply(parts [][]byte) quorum.Result {
 	if len(parts) > 1 {
 		effects = j.join(parts)
 	}
-	consumed, _, err := j.stream.Apply(effects[:j.d.samples.dueAfter(len(effects))])
+	consumed, _, err := j.stream.Apply(effects[:j.samples.dueAfter(len(effects))])
 	if err == nil && consumed < len(effects) {
-		j.d.samples.compareIfDue()
+		j.samples.compareIfDue()
 		effects = effects[consumed:]
 		consumed, _, err = j.stream.Apply(effects)
 	}

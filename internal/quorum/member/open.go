@@ -83,7 +83,7 @@ func (d *driver) nodeConfig(members []quorum.Addr, from origin) quorum.Config {
 				Stopping:    d.barrier.stopping.Load(),
 				Downloaded:  d.tasks.downloaded.Load(),
 				Users:       d.sharing.usersDigest(),
-				Differs:     d.samples.differs.Load(),
+				Differs:     d.jobs.samples.differs.Load(),
 			}
 		},
 		SnapshotDue: func(growth, snapshotSize int64) bool { return snapshotDue(cfg, growth, snapshotSize) },
@@ -99,8 +99,8 @@ func (d *driver) connectParts(files persist.Group) {
 	d.proposer = &proposer{barrier: d.barrier, delay: clock.NewTimer(0)}
 	d.clients = &clients{d: d}
 	d.sharing = &sharing{d: d}
-	d.samples = &samples{d: d, arrived: peer.NewSignal()}
 	d.jobs = &jobs{d: d, files: files, queue: make(chan quorum.Job, 1)}
+	d.jobs.samples = &samples{d: d, arrived: peer.NewSignal()}
 	d.jobs.replication = d.Replication.Join(asReplicas{d})
 	d.links = transport.New(transport.Options{
 		Handler: linkHandler{d}, Credentials: d.Credentials, Dialer: d.Dialer, Timeout: d.tasks.timeout,
@@ -179,7 +179,8 @@ func (d *driver) start() {
 	for _, loop := range []func(){d.keepTime, d.propose, d.write, d.keepLog, d.jobs.run} {
 		d.tasks.running.Go(loop)
 	}
-	for _, check := range []func(){d.scrub, d.samples.send} {
+	scrub := &scrubbing{d: d, files: wal.Scrubber{Log: d.log}}
+	for _, check := range []func(){scrub.checkSome, d.jobs.samples.send} {
 		d.tasks.running.Go(func() { d.tasks.everySecond(check) })
 	}
 	for _, queue := range []*callQueue{d.tasks.lines, d.tasks.news} {

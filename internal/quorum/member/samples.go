@@ -18,7 +18,7 @@ type samples struct {
 	d       *driver
 	sampler spotcheck.Sampler // belongs to the caller of send
 
-	latest  atomic.Pointer[quorum.CheckSample] // from the leader; nil once it is dealt with
+	latest  atomic.Pointer[quorum.Sample] // from the leader; nil once it is dealt with
 	arrived peer.Signal
 	differs atomic.Bool // for quorum.Facts; it lasts until a whole round of samples has been equal
 
@@ -36,11 +36,11 @@ func (s *samples) send() {
 	s.unlessStalled(func(t *keyspace.Txn) {
 		if !d.Engine.Local.Changed() {
 			sample = new(s.sampler.Take(t))
-			sample.Offset = d.barrier.end()
+			sample.Term, sample.Offset = before.Term, d.barrier.end()
 		}
 	})
 	if sample != nil {
-		d.step(func(n *quorum.Node) { n.SendSample(before.Term, sample) })
+		d.step(func(n *quorum.Node) { n.SendSample(sample) })
 	}
 }
 
@@ -60,8 +60,8 @@ func (s *samples) unlessStalled(f func(t *keyspace.Txn)) {
 }
 
 // receive takes the place of a sample that is still waiting.
-func (s *samples) receive(sample quorum.CheckSample) {
-	s.latest.Store(&sample)
+func (s *samples) receive(sample *quorum.Sample) {
+	s.latest.Store(sample)
 	s.arrived.Raise()
 }
 
@@ -85,7 +85,7 @@ func (s *samples) compareIfDue() {
 	follows := d.barrier.mode.Load() == following && !d.barrier.hidden.Load()
 	// Under a later leader, the same offset may follow other effects.
 	if follows && d.conditions().Term == sample.Term {
-		s.unlessStalled(func(t *keyspace.Txn) { s.note(spotcheck.Compare(t, sample.Sample), sample.EndsRound) })
+		s.unlessStalled(func(t *keyspace.Txn) { s.note(spotcheck.Compare(t, sample), sample.EndsRound) })
 	}
 }
 

@@ -23,6 +23,7 @@ const (
 	frameEnvelope  frameType = 'E' // a quorum.Envelope in JSON, which holds for the messages that follow
 	frameRaft      frameType = 'M' // a message of the Raft library, as a protocol buffer
 	frameReport    frameType = 'R' // a quorum.Report in JSON
+	frameSample    frameType = 'S' // a quorum.Sample in JSON
 	frameHello     frameType = 'H' // a quorum.Hello in JSON
 	frameOffer     frameType = 'O' // an offer in JSON
 	frameKeepAlive frameType = 'K' // empty: the receiver of a snapshot is at work
@@ -102,13 +103,16 @@ func (e *encoder) add(m quorum.Message) (err error) {
 			return err
 		}
 	}
-	if m.Raft == nil {
+	switch {
+	case m.Sample != nil:
+		e.frames, err = appendJSON(e.frames, frameSample, m.Sample)
+	case m.Raft == nil:
 		e.frames, err = appendJSON(e.frames, frameReport, m.Report)
-		return err
+	default:
+		e.frames, err = appendFrame(e.frames, frameRaft, func(b []byte) ([]byte, error) {
+			return proto.MarshalOptions{}.MarshalAppend(b, m.Raft)
+		})
 	}
-	e.frames, err = appendFrame(e.frames, frameRaft, func(b []byte) ([]byte, error) {
-		return proto.MarshalOptions{}.MarshalAppend(b, m.Raft)
-	})
 	return err
 }
 
@@ -160,7 +164,7 @@ func (f *frameReader) readJSON(want frameType, v any) error {
 
 // readMessage returns the next message, which shares no memory with f.
 func (f *frameReader) readMessage() (m quorum.Message, err error) {
-	for m.Raft == nil && m.Report == nil {
+	for m.Raft == nil && m.Report == nil && m.Sample == nil {
 		t, body, err := f.read()
 		if err != nil {
 			return quorum.Message{}, err
@@ -175,6 +179,9 @@ func (f *frameReader) readMessage() (m quorum.Message, err error) {
 		case frameReport:
 			m.Report = new(quorum.Report)
 			err = json.Unmarshal(body, m.Report)
+		case frameSample:
+			m.Sample = new(quorum.Sample)
+			err = json.Unmarshal(body, m.Sample)
 		default:
 			return quorum.Message{}, unexpectedFrame(t)
 		}

@@ -19,7 +19,7 @@ type contents struct {
 	// ends has for each segment the offset after its last record, or 0 if it has only its header.
 	ends []int64
 
-	// These are the last segment and the number of the snapshot at MarkDamaged, or 0. Only Log.mu guards them.
+	// These are the last segment and the number of the snapshot at Repair.Begin, or 0. Only Log.mu guards them.
 	damagedSegment, damagedSnapshot uint64
 }
 

@@ -50,5 +50,5 @@
 // was told about, and Open cuts it off. The exception is damage to the very last writes, together with a power cut
 // before Upkeep has synced the mark: it passes for a torn write.
 //
-// Files also rot while they are open. Scrub finds that, and replace.go has the steps that then replace them.
+// Files also rot while they are open. A [Scrubber] finds that, and a [Repair] replaces them.
 package wal

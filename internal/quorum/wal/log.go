@@ -20,7 +20,7 @@ const (
 // Options says where a log is, and how much room it takes.
 type Options struct {
 	FS          vfs.FS
-	ReadFS      vfs.FS // takes the place of FS in Entries and Scrub, unless it is nil
+	ReadFS      vfs.FS // takes the place of FS in Entries and for a Scrubber, unless it is nil
 	Dir         string
 	SegmentSize int64 // in bytes; 0 means 8 MB. A segment grows if a single Append needs more.
 	CacheSize   int   // bytes of recent entries in memory; 0 means 8 MB
@@ -54,16 +54,17 @@ type Snapshot struct {
 
 // Log is a member's durable state.
 //
-// Append, Roll, Restart, Adopt, Compact, SetAside and Close belong to the writer, which is one goroutine at a time.
-// Each returns when its result is durable and visible, though Options.Background may delete files later. One other
-// goroutine may call Upkeep, and one Scrub. All other methods are for any goroutine, and never wait for the writer.
+// Append, Restart, Adopt, Compact, SetAside and Close belong to the writer, which is one goroutine at a time. Each
+// returns when its result is durable and visible, though Options.Background may delete files later. One other goroutine
+// may call Upkeep. All other methods are for any goroutine, and never wait for the writer's I/O.
 type Log struct {
+	Repair Repair
+
 	dir      directory
 	readDir  directory // dir, with Options.ReadFS
 	mark     mark
 	spare    spare
 	obsolete obsolete
-	scrub    *scrubPass // belongs to the caller of Scrub; may be nil
 
 	// These belong to the writer.
 	unlock  func()

@@ -27,6 +27,7 @@ func Open(o Options) (*Log, error) {
 		cache:    cache{limit: cmp.Or(o.CacheSize, defaultCacheSize)},
 		obsolete: obsolete{dir: dir, background: o.Background},
 	}
+	l.Repair = Repair{l}
 	err = l.recover()
 	if err == nil {
 		return l, nil

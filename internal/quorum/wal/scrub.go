@@ -11,14 +11,20 @@ import (
 // scrubBufferSize is how many bytes Scrub reads at once.
 const scrubBufferSize = 32 << 10
 
-// Scrub checks about the next budget bytes of the log's files, bypassing the page cache. Repeated calls go through the
-// segments, the snapshot and the mark, and then begin again. An error says that a file of the log is damaged or cannot
-// be read, and the caller should then call MarkDamaged. One goroutine at a time may call Scrub.
-func (l *Log) Scrub(budget int64) error {
-	if !l.scrub.isCurrent() {
-		l.scrub = l.newScrubPass()
+// Scrubber checks the files of an open log, a little at a time. It is for one goroutine, which may be any.
+type Scrubber struct {
+	Log  *Log
+	pass *scrubPass // may be nil
+}
+
+// Scrub checks about the next budget bytes, bypassing the page cache. Repeated calls go through the segments, the
+// snapshot and the mark, and then begin again. An error says that a file of the log is damaged or cannot be read, so
+// that the log needs a Repair.
+func (s *Scrubber) Scrub(budget int64) error {
+	if !s.pass.isCurrent() {
+		s.pass = s.newPass()
 	}
-	pass := l.scrub
+	pass := s.pass
 	if pass == nil {
 		return nil
 	}
@@ -27,8 +33,8 @@ func (l *Log) Scrub(budget int64) error {
 	if err == nil {
 		return nil
 	}
-	l.scrub = nil
-	isExplained := IsTransient(err) || !pass.isCurrent() || l.mark.checkLinked(l.dir) != nil
+	s.pass = nil
+	isExplained := IsTransient(err) || !pass.isCurrent() || s.Log.mark.checkLinked(s.Log.dir) != nil
 	if isExplained {
 		return nil
 	}
@@ -51,8 +57,9 @@ type scrubPass struct {
 	snapshotCRC    uint32 // of the bytes before snapshotOffset
 }
 
-// newScrubPass returns nil if there is no log, or if its damage is known already.
-func (l *Log) newScrubPass() *scrubPass {
+// newPass returns nil if there is no log, or if its damage is known already.
+func (s *Scrubber) newPass() *scrubPass {
+	l := s.Log
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	c := l.contents

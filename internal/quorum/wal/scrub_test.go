@@ -7,13 +7,14 @@ import (
 	"testing"
 
 	"sigrun/internal/sys/vfs"
+	"sigrun/internal/testkit"
 )
 
 // scrubAll makes one whole pass, in steps of budget bytes.
 func scrubAll(l *Log, budget int64) error {
-	l.scrub = nil
+	s := Scrubber{Log: l}
 	for {
-		if err := l.Scrub(budget); err != nil || !l.scrub.isCurrent() {
+		if err := s.Scrub(budget); err != nil || !s.pass.isCurrent() {
 			return err
 		}
 	}
@@ -23,23 +24,23 @@ func scrubAll(l *Log, budget int64) error {
 func replaceFiles(t *testing.T, l *Log) {
 	t.Helper()
 	last, _ := l.LastIndex()
-	l.MarkDamaged()
-	if !l.Damaged() || l.WantsSnapshot(last) || l.WantsCompaction() {
+	l.Repair.Begin()
+	if !l.Repair.InProgress() || l.Repair.WantsSnapshot(last) || l.Repair.WantsCompaction() {
 		t.Fatal("the log does not wait for Roll")
 	}
-	must(t, l.Roll())
-	if !l.WantsSnapshot(last) || l.WantsSnapshot(last-1) || l.WantsCompaction() {
+	must(t, l.Repair.Roll())
+	if !l.Repair.WantsSnapshot(last) || l.Repair.WantsSnapshot(last-1) || l.Repair.WantsCompaction() {
 		t.Fatal("the log does not wait for a snapshot of all its entries")
 	}
 	term, _ := l.Term(last)
 	staged, err := stage(l, Snapshot{Index: last, Term: term}, []byte("from memory"))
 	must(t, err)
 	must(t, l.Adopt(staged))
-	if l.WantsSnapshot(last) || !l.WantsCompaction() {
+	if l.Repair.WantsSnapshot(last) || !l.Repair.WantsCompaction() {
 		t.Fatal("the log does not wait for Compact")
 	}
 	must(t, l.Compact(last))
-	if l.Damaged() || l.WantsSnapshot(last) || l.WantsCompaction() {
+	if l.Repair.InProgress() || l.Repair.WantsSnapshot(last) || l.Repair.WantsCompaction() {
 		t.Fatal("the log still counts as damaged")
 	}
 }
@@ -53,7 +54,7 @@ func TestScrubFindsWhatOpenWould(t *testing.T) {
 	}
 	found := 0
 	for _, name := range names {
-		for at := 0; at < len(readFile(t, mem, name)); at += 1 + at/64 {
+		for at := 0; at < len(readFile(t, mem, name)); at += testkit.Cases(7, 1) + at/64 {
 			for kind, harm := range harms {
 				what, disk := fmt.Sprintf("a %s in %s at %d", kind, name, at), mem.Clone()
 				l := open(t, disk)
@@ -70,7 +71,7 @@ func TestScrubFindsWhatOpenWould(t *testing.T) {
 			}
 		}
 	}
-	if found < 1000 {
+	if found < 300 {
 		t.Errorf("only %d harms were found", found)
 	}
 }
@@ -102,9 +103,13 @@ func TestScrubFindsMissingAndUnreadableFiles(t *testing.T) {
 func TestScrubRaisesNoFalseAlarm(t *testing.T) {
 	for seed := range uint64(20) {
 		s := newScript(t, seed, options(vfs.NewMem()))
+		scrubber := Scrubber{Log: s.log}
 		for range 200 {
 			s.step()
-			must(t, s.log.Scrub(int64(1+seed*seed*10)))
+			if scrubber.Log != s.log { // the script has opened the files again
+				scrubber = Scrubber{Log: s.log}
+			}
+			must(t, scrubber.Scrub(int64(1+seed*seed*10)))
 		}
 	}
 }

@@ -33,13 +33,14 @@ func (l *Log) SetAside() error {
 	return nil
 }
 
-// SetAsideAs is SetAside for files that may be the only copy of some writes. They end in a subdirectory with the given
-// name, which no later call replaces. A crash, or a disk without room for a directory, leaves them where SetAside does.
-func (l *Log) SetAsideAs(name string) error {
-	if err := l.SetAside(); err != nil {
+// SetAsideAs is Log.SetAside for files that may be the only copy of some writes. They end in a subdirectory with the
+// given name, which no later call replaces. After a crash, or without room for a directory, they are where SetAside
+// puts them.
+func (r Repair) SetAsideAs(name string) error {
+	if err := r.log.SetAside(); err != nil {
 		return err
 	}
-	err := l.dir.publish(damagedName, name)
+	err := r.log.dir.publish(damagedName, name)
 	if errors.Is(err, vfs.ErrNotExist) {
 		return nil
 	}

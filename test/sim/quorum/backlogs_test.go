@@ -324,7 +324,8 @@ func TestFollowerWithAFullLogStillCommitsWhenItIsNeeded(t *testing.T) {
 				fail(other, 10*g.set.timeout)
 				before := leader.data.offset()
 				leader.burst(1)
-				g.await(bearsOneFault, 4*g.set.timeout, "a commit", func() bool { return leader.data.released > before })
+				isCommitted := func() bool { return leader.data.released > before }
+				g.await(bearsOneFault, 4*g.set.timeout, "a commit", isCommitted)
 				stuck.data.heldUntil = 0
 			})
 		})

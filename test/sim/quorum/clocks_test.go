@@ -78,7 +78,8 @@ func TestLeaderWhoseClockJumpsHandsOver(t *testing.T) {
 	playFormed(t, plainSettings(3), func(g *group) {
 		leader := g.leader()
 		leader.wallOffset = -time.Hour
-		g.await(asPlanned, g.set.timeout, "a successor", func() bool { return g.leader() != nil && g.leader() != leader })
+		hasMoved := func() bool { return g.leader() != nil && g.leader() != leader }
+		g.await(asPlanned, g.set.timeout, "a successor", hasMoved)
 		leader.wallOffset = 0
 	})
 }

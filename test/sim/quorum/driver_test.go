@@ -26,6 +26,8 @@ type process struct {
 	log  *wal.Log
 	data keyspace
 
+	scrubber wal.Scrubber
+
 	clockOrigin time.Duration
 	clockRate   time.Duration // per thousand
 	dead        bool
@@ -90,13 +92,14 @@ func (p *process) open() {
 	}
 	g.oracle.checkLog(p)
 	p.step()
+	p.scrubber.Log = log
 	p.scrub()
 }
 
 // scrub checks some of the files, about once a second.
 func (p *process) scrub() {
 	p.after(max(time.Second, p.m.disk.hangUntil-p.g.w.Now()), func() {
-		if err := p.log.Scrub(p.g.set.scrubBudget); err != nil {
+		if err := p.scrubber.Scrub(p.g.set.scrubBudget); err != nil {
 			p.post(func() { p.node.FileDamaged(err) })
 		}
 		p.scrub()

@@ -1,0 +1,55 @@
+package quorum
+
+import (
+	"errors"
+
+	"sigrun/internal/quorum/wal"
+)
+
+// repairs deals with bad files. While the data in memory do not need the bad bytes, a member replaces its files from
+// there. Otherwise it gives up its log and its identity, so that it never votes with a log that it has forgotten.
+type repairs struct{ n *Node }
+
+// FileDamaged reports a file of the log that is damaged or cannot be read, such as an error of a wal.Scrubber. The
+// member goes on as it is, and replaces all its files by a new snapshot.
+func (n *Node) FileDamaged(err error) {
+	if n.raft == nil || n.log.Repair.InProgress() {
+		return
+	}
+	n.warnf("One of this member's files has gone bad: %v. It writes new files from its memory. Check the disk.", err)
+	n.log.Repair.Begin()
+	n.disk.cleanUp(nil, n.log.Repair.Roll, func() {})
+}
+
+// readFailed handles an error from reading what the data in memory still lack.
+func (r repairs) readFailed(err error) {
+	switch {
+	case !isDamage(err):
+		r.n.fail(err)
+	case r.n.id != 0: // or else it has given up its log already
+		r.giveUpLog(err)
+	}
+}
+
+func isDamage(err error) bool { return errors.As(err, new(*wal.DamageError)) }
+
+func (r repairs) giveUpLog(damage error) {
+	r.n.warnf("This member's files are damaged: %v. It moves them aside, and joins the group again as a new member.",
+		damage)
+	r.rejoin(r.n.log.SetAside)
+}
+
+// rejoin gives up this member's identity and its log, which setAside moves out of the way.
+func (r repairs) rejoin(setAside func() error) {
+	n := r.n
+	n.self = n.discovery.ownAddr()
+	n.forks.members = nil
+	n.leave()
+	n.id, n.group = 0, ""
+	n.committed = newCursor(position{meta: new(Metadata)})
+	n.founding.cancel()
+	n.data.discard()
+	n.snapshots.reset()
+	n.disk.cancel()
+	n.disk.run(nil, setAside, func() { n.id = n.cfg.newID() })
+}
