@@ -158,7 +158,9 @@ func (d *data) judge() {
 // waitsInVain reports whether there has long been no leader to decide on doubtful data. They are hidden even from SAVE,
 // so the committed ones should take their place, if the folder still has those.
 func (d *data) waitsInVain() bool {
-	return d.n.election.expired && d.n.now-d.n.election.lostAt >= d.n.cfg.Timeout && !d.n.log.Vanished()
+	n := d.n
+	canLoad := !n.log.Vanished() && !n.log.Repair.InProgress()
+	return canLoad && n.election.expired && n.now-n.election.lostAt >= n.cfg.Timeout
 }
 
 // discard makes the data void as soon as no command runs on them.
