@@ -87,6 +87,7 @@ func (g *Group) Reset() {
 	// Delay the first dial, so that the client gets to see the empty group.
 	g.primary.cmd.dialedAt = g.core.now
 	g.primary.subscription.dialedAt = g.core.now
+	g.primary.publisher.dialedAt = g.core.now
 	g.primary.warn("+reset-master")
 }
 

@@ -160,7 +160,7 @@ func (f *failover) onOwnVote(v Vote) {
 		f.enter(electing) // rivalWait counts from here
 		for _, p := range g.peers {
 			p.helloAt = never
-			p.sendHello() // so that nobody else takes this epoch
+			p.sendHello(&p.cmd.link, nil) // so that nobody else takes this epoch
 			p.answer.proposed = Vote{}
 		}
 	case v == f.candidacy():

@@ -46,18 +46,12 @@ func (f *failover) mayPause() bool {
 	return f != nil && f.stage < reconfiguring && (f.handover.wanted || f.handover.paused)
 }
 
-// prepareHandover replaces the links that wait for a reply. If somebody has paused a server's writes already, a hello
-// is stuck there, and all later commands on that link would queue up behind it.
+// prepareHandover makes the failover count on the primary, and asks that server whether it can take part.
 func (f *failover) prepareHandover() {
 	f.handover = handover{
 		wanted:     true,
 		pauseLimit: min(f.timeout(), maxHandover),
 		deadline:   f.core.now + f.core.handoverTimeout(),
-	}
-	for _, s := range f.group.servers() {
-		if len(s.cmd.pending) > 0 {
-			s.cmd.close()
-		}
 	}
 	f.group.primary.info.invalidate()
 }

@@ -20,17 +20,17 @@ import (
 // maxChannelEpoch keeps the clients of a server from using up the epochs. No real fleet counts that far.
 const maxChannelEpoch = 1 << 40
 
-// sendHello publishes a hello on the instance if one is due.
-func (i *instance) sendHello() {
+// sendHello publishes a hello over l, which is a link to the instance, if one is due.
+func (i *instance) sendHello(l *link, onReply replyHandler) {
 	c, g := i.core, i.group
-	if !i.cmd.ready() || c.since(i.helloAt) < c.periods.Hello.Duration() {
+	if !l.ready() || c.since(i.helloAt) < c.periods.Hello.Duration() {
 		return
 	}
 	i.helloAt = c.now
 
 	h := wire.Hello{
 		From: wire.Addr{
-			Host: cmp.Or(c.settings.AnnounceHost, i.cmd.localIP),
+			Host: cmp.Or(c.settings.AnnounceHost, l.localIP),
 			Port: cmp.Or(int(c.settings.AnnouncePort), c.opt.Port),
 		},
 		ID:           c.id,
@@ -38,7 +38,7 @@ func (i *instance) sendHello() {
 		Name:         g.name,
 	}
 	h.Primary, h.ConfigEpoch = g.Primary()
-	i.cmd.send(nil, "PUBLISH", wire.HelloChannel, h.String())
+	l.send(onReply, "PUBLISH", wire.HelloChannel, h.String())
 }
 
 // hello is another Sentinel's message about one of the groups.

@@ -1,6 +1,7 @@
 package sentinel
 
 import (
+	"strings"
 	"time"
 
 	"sigrun/internal/net/resp"
@@ -11,7 +12,7 @@ const (
 	// pingsPerTimeout is how many PINGs the primary gets within a timeout. Its silence counts only from the first PING
 	// that it misses, so the period between two adds to every outage.
 	pingsPerTimeout = 10
-	// maxMissedHellos is how many hello periods a subscription may stay silent.
+	// maxMissedHellos is how many hello periods a link for hellos may stay silent.
 	maxMissedHellos = 3
 	// alertInfoPeriod is how often a server gets INFO while something about it or its primary is unsettled.
 	alertInfoPeriod = time.Second
@@ -31,10 +32,10 @@ func (p *peer) monitor() {
 	if isNew {
 		p.helloAt = never
 	}
-	p.sendHello()
+	p.sendHello(&p.cmd.link, nil)
 }
 
-// monitor keeps up both links to a server, and sends the periodic commands that are due.
+// monitor keeps up the links to a server, and sends the periodic commands that are due.
 func (s *server) monitor() {
 	policy := &s.group.policy
 	downAfter := policy.DownAfter.Duration()
@@ -48,17 +49,11 @@ func (s *server) monitor() {
 
 	isNew := s.cmd.keepAlive(s.addr, period, downAfter, policy.User, policy.Password)
 	if isNew {
-		s.helloAt = never
 		s.info.invalidate()
 	}
 	s.keepSubscribed(redialPause(period, downAfter))
+	s.keepPublishing(redialPause(period, downAfter))
 	s.askInfo(s.infoPeriod())
-
-	// A paused server would hold back PUBLISH, and with it all later commands on the link.
-	mayBePaused := s.group.failover.mayPause() || s.info.FailingOver()
-	if !mayBePaused {
-		s.sendHello()
-	}
 }
 
 func (s *server) pingPeriod() time.Duration {
@@ -74,20 +69,45 @@ func (s *server) pingPeriod() time.Duration {
 	return period
 }
 
-// keepSubscribed keeps up the subscription to the server's hello channel. This Sentinel gets its own hellos there too,
-// so a long silence means that the connection is broken.
-func (s *server) keepSubscribed(redialPause time.Duration) {
-	c, l := s.core, &s.subscription
-	silent := c.since(l.heardAt) > maxMissedHellos*c.periods.Hello.Duration()
+// maintainHelloLink is link.maintain for the two links that carry hellos, and also logs in. Each hello of this Sentinel
+// brings traffic on both, so a long silence means that the connection may be broken.
+func (s *server) maintainHelloLink(l *link, purpose string, redialPause time.Duration) (isNew bool) {
+	silent := s.core.since(l.heardAt) > maxMissedHellos*s.core.periods.Hello.Duration()
 	if l.up && silent && l.oldEnoughToReplace() {
 		l.close()
 	}
-	isNew := l.maintain(s.addr, redialPause)
+	isNew = l.maintain(s.addr, redialPause)
+	if isNew {
+		l.logIn(l.policy.User, l.policy.Password, purpose)
+	}
+	return isNew
+}
+
+// keepPublishing sends this Sentinel's hellos, on a connection of their own. A server whose writes are paused holds
+// PUBLISH back, and all later commands on that connection. If PING were among them, a healthy primary would count as
+// down in the middle of a handover, and be replaced by the very replica that it is waiting for.
+func (s *server) keepPublishing(redialPause time.Duration) {
+	l := &s.publisher
+	isNew := s.maintainHelloLink(l, "hello", redialPause)
+	if isNew {
+		s.helloAt = never
+	}
+	s.sendHello(l, func(r resp.Reply) {
+		l.worked = r.Err == nil
+		if strings.HasPrefix(replyText(r), "NOAUTH") { // the password may work next time
+			l.close()
+		}
+	})
+}
+
+// keepSubscribed keeps up the subscription to the server's hello channel.
+func (s *server) keepSubscribed(redialPause time.Duration) {
+	c, l := s.core, &s.subscription
+	isNew := s.maintainHelloLink(l, "pubsub", redialPause)
 	if !isNew {
 		return
 	}
 
-	l.logIn(l.policy.User, l.policy.Password, "pubsub")
 	onSubscribed := func(r resp.Reply) {
 		l.worked = r.Err == nil
 		if !l.worked {

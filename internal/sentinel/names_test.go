@@ -25,7 +25,7 @@ func TestOldAddressOfANameIsNotDialed(t *testing.T) {
 	r.names["first"], r.hosts["::5"], r.dialed = "::5", r.a, nil
 	r.Group("m").primary.disconnect()
 	r.pass(time.Second)
-	if !slices.Equal(r.dialed, []string{"::5", "::5"}) {
+	if !slices.Equal(r.dialed, []string{"::5", "::5", "::5"}) {
 		t.Errorf("dialed %q", r.dialed)
 	}
 }

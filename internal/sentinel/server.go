@@ -14,6 +14,7 @@ type server struct {
 	instance
 	aliases      []wire.Addr // other addresses that have led to the same run ID
 	subscription link        // to the hello channel
+	publisher    link        // for this Sentinel's hellos
 	info         cachedInfo
 
 	role         wire.Role     // what it last said it is, which may differ from its kind
@@ -35,6 +36,7 @@ func newServer(g *Group, kind wire.Role, addr wire.Addr) *server {
 	return &server{
 		instance:     newInstance(g, kind, addr, cmd),
 		subscription: link{core: c, group: g, policy: &g.policy, dialedAt: never},
+		publisher:    link{core: c, group: g, policy: &g.policy, dialedAt: never},
 		info:         newCachedInfo(),
 		role:         kind,
 		roleSince:    c.now,
@@ -47,9 +49,10 @@ func newServer(g *Group, kind wire.Role, addr wire.Addr) *server {
 func (s *server) disconnect() {
 	s.cmd.close()
 	s.subscription.close()
+	s.publisher.close()
 }
 
-// connected reports whether both links to the server are open.
+// connected reports whether the links for commands and for the subscription are open.
 func (s *server) connected() bool {
 	return s.cmd.loggedIn && s.subscription.loggedIn && s.subscription.worked
 }

@@ -77,7 +77,7 @@ func TestDialWaitsForItsLookup(t *testing.T) {
 		t.Fatalf("%d lookups, and the dials %v", len(system.lookups), system.dials)
 	}
 	system.lookups[0]("10.0.0.1")
-	if len(system.dials) != 2 || system.dials[0].Addr.Host != "10.0.0.1" || system.dials[0].Name != "db" {
+	if len(system.dials) != 3 || system.dials[0].Addr.Host != "10.0.0.1" || system.dials[0].Name != "db" {
 		t.Errorf("the dials for commands and hellos are %v", system.dials)
 	}
 }

@@ -38,7 +38,7 @@ func TestLinksOverSockets(t *testing.T) {
 	d.Start(nil)
 
 	conns := map[string]net.Conn{}
-	for range 2 {
+	for range 3 {
 		conn, err := ln.Accept()
 		testkit.NoError(t, err)
 		defer conn.Close()
