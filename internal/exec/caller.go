@@ -4,6 +4,7 @@ import (
 	"sigrun/internal/acl"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
+	"sigrun/internal/exec/admission"
 	"sigrun/internal/exec/call"
 	"sigrun/internal/exec/multi"
 	"sigrun/internal/exec/session"
@@ -199,7 +200,7 @@ func (c *caller) UnsubscribeOldest(k pubsub.Kind) (name []byte) {
 func (c *caller) Publish(k pubsub.Kind, channel, message []byte) int {
 	if forward := c.worker.engine.Hooks.Published; forward != nil {
 		forward(k, channel, message)
-	} else {
+	} else if !admission.PassesPause(c.worker.engine.State, channel) {
 		c.frame.Ctx.Outcome.Published = c.frame.Ctx.Replicated()
 	}
 	return c.worker.Messages.Publisher.Publish(k, channel, message)

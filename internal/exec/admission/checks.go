@@ -181,6 +181,13 @@ func checkDebugging(_ *Checker, r *Request) error {
 	return ErrPostponed
 }
 
+// PassesPause reports whether a message to a channel is delivered although writes wait. That holds for the hellos of
+// Sentinels: their pings would be stuck behind one, and they would replace a primary that is only paused. Such a
+// message must stay out of the feed. Replicas do not miss it, because Sentinels send their hellos to every server.
+func PassesPause(s *state.State, channel []byte) bool {
+	return s.Any(state.Paused|writesHeld) && string(channel) == helloChannel
+}
+
 // checkPause postpones commands during CLIENT PAUSE, and writes while replication holds them.
 // As in Valkey, a pause of all commands includes CLIENT UNPAUSE.
 func checkPause(c *Checker, r *Request) error {
@@ -193,7 +200,7 @@ func checkPause(c *Checker, r *Request) error {
 		return ErrPostponed
 	}
 	writesWait := paused || c.State.Any(writesHeld)
-	if !writesWait {
+	if !writesWait || r.Spec.Name == "publish" && PassesPause(c.State, r.Argv[1]) {
 		return nil
 	}
 	if tx := c.Turn.Tx; !tx.Locks.All() && c.ScriptAccess != nil && r.mayRunWritingScript() {
