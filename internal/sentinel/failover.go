@@ -14,7 +14,7 @@ type Mode uint8
 // The modes. All but the first are for operators.
 const (
 	automatic   Mode = iota // the primary is objectively down
-	Planned                 // with a handover, if the primary cooperates
+	Planned                 // with a handover, unless the primary is unable to take part
 	Coordinated             // with votes and a handover, or not at all
 	Forced                  // without a handover, so recent writes may be lost
 )

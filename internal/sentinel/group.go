@@ -86,6 +86,7 @@ func (g *Group) failOverOrRepair() {
 		g.failover.advance()
 		return
 	}
+	g.abortStuckHandover()
 	for _, s := range g.replicas {
 		s.repair()
 	}

@@ -1,6 +1,7 @@
 package sentinel
 
 import (
+	"slices"
 	"time"
 
 	"sigrun/internal/net/resp"
@@ -17,13 +18,13 @@ import (
 //  4. It disconnects the clients of both servers, and only then ends the pause. So a waiting writer gets no error, and
 //     asks a Sentinel that knows the new primary.
 //
-// If a step fails, a Coordinated failover is aborted. A Planned one goes on with SLAVEOF NO ONE.
+// If a step fails, the failover is aborted and the primary stays, because it may have writes that no replica has. There
+// is one exception: a Planned failover goes on with SLAVEOF NO ONE if the primary is unable to take part at all.
 
+// The bounds of the pause of a handover.
 const (
-	// maxHandover bounds the pause of a handover. If the leader dies, nobody else ends it.
-	maxHandover = 10 * time.Second
-	// ackPeriod is how often a replica tells its primary how far it has come.
-	ackPeriod = time.Second
+	minPause = 1500 * time.Millisecond // Valkey's replicas tell only once a second how far they have come
+	maxPause = 10 * time.Second
 )
 
 // handover is the old primary's part in a failover.
@@ -33,12 +34,17 @@ type handover struct {
 	accepted bool   // it has started FAILOVER
 	refusal  string // why it has not, or ""
 
-	pauseLimit time.Duration
-	deadline   time.Duration // when a Planned failover goes on without the handover
-	offset     int64         // the chosen replica's, when the deadline was last extended
+	deadline time.Duration // when a Planned failover stops waiting for a primary that is unable to start
 }
 
-// handoverTimeout is how long a Planned failover waits for each step of the primary.
+// pauseLimit is how long a handover may hold writes back. The primary gets this limit, so it also holds if the leader
+// dies. It stays below down-after-milliseconds, because a Sentinel of Valkey or Redis takes a paused server for down.
+func (g *Group) pauseLimit() time.Duration {
+	limit := min(g.policy.DownAfter.Duration()/2, g.policy.FailoverTimeout.Duration(), maxPause)
+	return max(limit, minPause)
+}
+
+// handoverTimeout is how long a Planned failover waits for an answer of the primary.
 func (c *core) handoverTimeout() time.Duration { return c.settings.HandoverTimeout.Duration() }
 
 // mayPause reports whether the old primary holds writes back for this failover, or is about to. f may be nil.
@@ -48,11 +54,7 @@ func (f *failover) mayPause() bool {
 
 // prepareHandover makes the failover count on the primary, and asks that server whether it can take part.
 func (f *failover) prepareHandover() {
-	f.handover = handover{
-		wanted:     true,
-		pauseLimit: min(f.timeout(), maxHandover),
-		deadline:   f.core.now + f.core.handoverTimeout(),
-	}
+	f.handover = handover{wanted: true, deadline: f.core.now + f.core.handoverTimeout()}
 	f.group.primary.info.invalidate()
 }
 
@@ -68,71 +70,69 @@ func (f *failover) abandonHandover(reason string) {
 	f.group.wake()
 }
 
-// handoverObstacle returns why the primary cannot hand over now, or "". If it is permanent, waiting does not help.
-func (f *failover) handoverObstacle() (reason string, permanent bool) {
+// primaryIsSilent reports whether the old primary has not answered PING for handover-timeout, or is down.
+func (f *failover) primaryIsSilent() bool {
 	primary := f.group.primary
+	return primary.down() || primary.cmd.silentFor(f.core.handoverTimeout())
+}
+
+// obstacle is a reason why a handover cannot start now. The zero value stands for none.
+type obstacle struct {
+	reason    string
+	permanent bool // waiting does not help
+	unable    bool // the primary cannot take part in any handover, whatever its replicas do
+}
+
+func (f *failover) handoverObstacle() obstacle {
+	h, primary := &f.handover, f.group.primary
 	switch {
-	case primary.down():
-		return "it is down", true
+	case f.primaryIsSilent():
+		return obstacle{reason: "it does not answer", permanent: primary.down(), unable: true}
+	case primary.info.fresh() && primary.info.FailingOver():
+		return obstacle{reason: "it is busy with another FAILOVER"}
 	case !primary.reports(wire.Primary):
-		return "it does not answer as a primary", false
-	case primary.info.FailingOver():
-		return "it is busy with another FAILOVER", false
+		return obstacle{reason: "it does not answer as a primary", unable: true}
 	case primary.info.Loading:
-		return "it is loading", false
+		return obstacle{reason: "it is loading", unable: true}
 	case primary.info.FailoverState == "":
-		return "it has no FAILOVER command", true
-	case f.handover.refusal != "":
-		return f.handover.refusal, true
-	case f.timeout() < ackPeriod:
-		return "failover-timeout is too short", true
+		return obstacle{reason: "it has no FAILOVER command", permanent: true, unable: true}
+	case h.refusal != "": // if it has paused, it has run the transaction, and only objects to the replica
+		return obstacle{reason: h.refusal, permanent: true, unable: !h.paused}
 	}
-	return "", false
+	return obstacle{}
 }
 
 // selectForHandover returns the replica to promote, or nil if there is none yet. If a handover is not possible in time,
 // it abandons the handover or aborts the failover.
 func (f *failover) selectForHandover() *server {
-	g := f.group
+	g, h := f.group, &f.handover
 	if successor := g.bestReplica((*server).swappedRoles); successor != nil {
-		f.handover.wanted = false // another Sentinel has been quicker
+		h.wanted = false // another Sentinel has been quicker
 		return successor
 	}
 
-	reason, permanent := f.handoverObstacle()
-	overdue := f.mode == Planned && f.core.reached(f.handover.deadline)
+	o := f.handoverObstacle()
+	if !o.unable {
+		h.deadline = f.core.now + f.core.handoverTimeout()
+	}
 	switch {
-	case reason == "":
-		return f.selectOnline(overdue)
-	case f.mode == Planned && (permanent || overdue):
-		f.abandonHandover(reason)
-	case f.mode == Coordinated && (permanent || f.stageLasted(f.electionTimeout())):
-		f.core.logf(logs.Warning, "%s cannot hand its role over: %s", g.primary.addr, reason)
+	case o.reason == "":
+		return g.bestReplica((*server).canTakeOver)
+	case f.mode == Planned && o.unable:
+		if o.permanent || f.core.reached(h.deadline) {
+			f.abandonHandover(o.reason)
+		}
+	case o.permanent || f.stageLasted(f.electionTimeout()):
+		f.core.logf(logs.Warning, "%s cannot hand its role over: %s", g.primary.addr, o.reason)
 		f.abort("master-timeout")
 	}
 	return nil
 }
 
-// selectOnline returns the best replica that the primary streams to. If there is none and the handover is overdue,
-// another one will do. But a working primary is never replaced by a replica that has yet to get its data.
-func (f *failover) selectOnline(overdue bool) *server {
-	g := f.group
-	best := g.bestReplica(func(s *server) bool {
-		_, online := s.onlineAddr()
-		return online && s.info.fresh()
-	})
-	if best != nil || !overdue {
-		return best
-	}
-
-	best = g.bestReplica(func(s *server) bool {
-		lacksData := s.info.Loading || s.info.Keys == 0 && g.primary.info.Keys > 0
-		return !lacksData && s.info.fresh()
-	})
-	if best != nil {
-		f.abandonHandover("no replica is connected to it")
-	}
-	return best
+// canTakeOver reports whether the primary streams to s, which a handover needs.
+func (s *server) canTakeOver() bool {
+	_, online := s.onlineAddr()
+	return online && s.info.fresh()
 }
 
 // onlineAddr returns the address under which the primary streams to s. FAILOVER accepts no other.
@@ -154,7 +154,7 @@ func (f *failover) startHandover() {
 	f.handover.deadline = f.core.now + f.core.handoverTimeout()
 
 	to, _ := f.chosen.onlineAddr()
-	millis := itoa(f.handover.pauseLimit.Milliseconds())
+	millis := itoa(f.group.pauseLimit().Milliseconds())
 	f.group.primary.cmd.transact(f.onHandoverReply,
 		[]string{"CLIENT", "PAUSE", millis, "WRITE"},
 		[]string{"FAILOVER", "TO", to.Host, itoa(to.Port), "TIMEOUT", millis})
@@ -176,7 +176,6 @@ func (f *failover) onHandoverReply(r resp.Reply) {
 	}
 	if executed && r.Err == nil {
 		h.accepted = true
-		f.extendDeadline()
 		f.group.primary.info.invalidate()
 		return
 	}
@@ -186,41 +185,41 @@ func (f *failover) onHandoverReply(r resp.Reply) {
 	f.startSelection() // the reason may be a handover to another replica
 }
 
-// extendDeadline follows each sign that the handover makes progress.
-func (f *failover) extendDeadline() {
-	f.handover.offset = f.chosen.info.Applied
-	f.handover.deadline = f.core.now + f.core.handoverTimeout() + ackPeriod
-}
-
 // awaitHandover announces the chosen replica once it has taken over, or gives up.
 func (f *failover) awaitHandover() {
-	primary := f.group.primary
+	h, primary := &f.handover, f.group.primary
 	primaryFollows := primary.follows(f.chosen) && !primary.info.FailingOver()
+	primaryStays := primary.reports(wire.Primary) && !primary.info.FailingOver()
 	switch {
 	case f.chosen.reports(wire.Primary) && (primaryFollows || primary.down()):
 		f.announce()
-	case f.mode == Planned:
-		f.abandonIfStalled()
-	case f.handover.paused:
-		if f.stageLasted(f.handover.pauseLimit) {
+	case f.mode == Planned && f.primaryIsSilent():
+		f.abandonHandover("it does not answer")
+	case h.paused:
+		if h.accepted && primaryStays || f.stageLasted(f.group.pauseLimit()) {
 			f.resumePrimary()
 			f.enter(awaitingPromotion) // it may have succeeded at the last moment, which the next INFO shows
 		}
-	case f.stageLasted(f.timeout()), primary.reports(wire.Primary), primary.down():
+	case primaryStays, primary.down(), f.stageLasted(max(f.timeout(), stragglerWait)):
+		f.core.logf(logs.Warning, "%s has not taken over from %s, so nothing changes. "+
+			"SENTINEL FAILOVER %s FORCE promotes a replica even if it lacks writes.",
+			f.chosen.addr, primary.addr, f.group.name)
 		f.abort("slave-timeout")
 	}
 }
 
-func (f *failover) abandonIfStalled() {
-	h, primary := &f.handover, f.group.primary
-	if h.accepted && f.chosen.info.Applied > h.offset {
-		f.extendDeadline()
+// abortStuckHandover gives the primary its role back if it has stepped down, and no replica has taken over. The timeout
+// of FAILOVER does not cover that state, so only the leader would end it, and the leader may be gone.
+func (g *Group) abortStuckHandover() {
+	c, primary := g.core, g.primary
+	steppedDown := primary.reports(wire.Replica) && primary.info.FailingOver()
+	if !steppedDown || slices.ContainsFunc(g.replicas, (*server).swappedRoles) {
+		return
 	}
-	switch {
-	case h.accepted && primary.reports(wire.Primary) && !primary.info.FailingOver():
-		f.abandonHandover("its FAILOVER has failed")
-	case f.core.reached(h.deadline), f.stageLasted(h.pauseLimit):
-		f.abandonHandover("it takes too long")
+	if primary.steadyFor(primary.roleSince) > g.pauseLimit() {
+		c.logf(logs.Warning, "No replica has taken over from %s. Aborting its FAILOVER.", primary.addr)
+		primary.repairedAt = c.now
+		primary.reconfigure([]string{"FAILOVER", "ABORT"})
 	}
 }
 

@@ -112,6 +112,9 @@ func (p *fakeServer) answer(c []string) resp.Reply {
 	case "FAILOVER":
 		if c[1] == "TO" {
 			p.info += "\n" + p.onFailover
+		} else if info := wire.ParseInfo(p.info); info.FailingOver() { // ABORT
+			p.info += "\nmaster_failover_state:no-failover"
+			p.follows = ""
 		}
 	case "INFO":
 		role := "master"

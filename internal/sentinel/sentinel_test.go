@@ -131,22 +131,23 @@ func TestHandoversThatFail(t *testing.T) {
 	for name, c := range map[string]struct {
 		refusal string // to queue FAILOVER
 		exec    resp.Reply
-		paused  int // 1 if the primary has run CLIENT PAUSE
+		paused  int    // 1 if the primary has run CLIENT PAUSE
+		planned string // the primary after a Planned failover
 	}{
-		"forbidden": {"NOPERM", aborted, 0},
-		"unknown":   {"ERR unknown command", aborted, 0},
-		"busy":      {"BUSY", aborted, 0},
-		"refused":   {"", resp.Reply{Elems: []resp.Reply{{}, errorReply("ERR")}}, 1},
-		"in vain":   {"", resp.Reply{Elems: []resp.Reply{{}, {}}}, 1},
+		"forbidden": {"NOPERM", aborted, 0, "::2"},
+		"unknown":   {"ERR unknown command", aborted, 0, "::2"},
+		"busy":      {"BUSY", aborted, 0, "::2"},
+		"refused":   {"", resp.Reply{Elems: []resp.Reply{{}, errorReply("ERR")}}, 1, ""},
+		"in vain":   {"", resp.Reply{Elems: []resp.Reply{{}, {}}}, 1, ""},
 	} {
-		for mode, want := range map[Mode]string{Planned: "::2", Coordinated: ""} {
+		for mode, want := range map[Mode]string{Planned: c.planned, Coordinated: ""} {
 			t.Run(name, func(t *testing.T) {
 				r := newRig(t)
 				r.a.replies = map[string]resp.Reply{"FAILOVER": errorReply(c.refusal), "EXEC": c.exec}
 				r.failover(mode)
 				r.expectPrimary(want)
-				r.pass(maxHandover)
-				r.expectHeard(r.a, "MULTI;CLIENT PAUSE 10000 WRITE;FAILOVER TO ::2 1 TIMEOUT 10000;EXEC", 1)
+				r.pass(maxPause)
+				r.expectHeard(r.a, "MULTI;CLIENT PAUSE 1500 WRITE;FAILOVER TO ::2 1 TIMEOUT 1500;EXEC", 1)
 				r.expectHeard(r.a, "CLIENT UNPAUSE", c.paused)
 				r.kill("::1")
 				r.pass(1500 * time.Millisecond)
@@ -156,19 +157,45 @@ func TestHandoversThatFail(t *testing.T) {
 	}
 }
 
-func TestHandoverWaitsWhileTheReplicaCatchesUp(t *testing.T) {
-	r := newRig(t)
-	r.startStalled(Planned)
-	r.pass(time.Second)
-	for offset := range 5 {
-		r.b.info = "slave_repl_offset:" + itoa(offset+1)
-		r.pass(time.Second)
+func TestReplicaThatNeverCatchesUpChangesNothing(t *testing.T) {
+	for _, c := range []struct{ downAfter, failoverTimeout, pause conf.Millis }{
+		{30_000, 180_000, 10_000},
+		{5000, 30_000, 2500},
+		{30_000, 3000, 3000},
+		{200, 500, 1500},
+	} {
+		for _, mode := range []Mode{Planned, Coordinated} {
+			r := newRig(t)
+			policy := &r.Group("m").policy
+			policy.DownAfter, policy.FailoverTimeout = c.downAfter, c.failoverTimeout
+			r.startStalled(mode)
+			r.pass(c.pause.Duration())
+			r.expectHeard(r.a, "CLIENT PAUSE "+itoa(c.pause)+" WRITE", 1)
+			r.expectHeard(r.a, "UNPAUSE", 0)
+			r.pass(time.Second)
+			r.expectHeard(r.a, "FAILOVER ABORT;CLIENT UNPAUSE", 1)
+			r.expect("-failover-abort-slave-timeout")
+			r.expectHeard(r.b, "SLAVEOF", 0)
+		}
 	}
+}
+
+func TestPlannedFailoverDoesNotOverrideAnotherHandover(t *testing.T) {
+	r := newRig(t)
+	r.a.info += "master_failover_state:waiting-for-sync"
+	r.failover(Planned)
+	r.pass(10 * time.Second)
+	r.expect("-failover-abort-master-timeout")
 	r.expectPrimary("")
-	r.pass(2500 * time.Millisecond)
-	r.expectPrimary("::2")
-	r.expectHeard(r.a, "FAILOVER ABORT;SLAVEOF ::2 1;CONFIG REWRITE;CLIENT KILL", 1)
-	r.expectHeard(r.a, "CLIENT KILL TYPE pubsub;CLIENT UNPAUSE", 1)
+}
+
+func TestHandoverThatIsStuckWithoutItsLeaderIsAborted(t *testing.T) {
+	r := newRig(t)
+	r.a.follows = "::2 1"
+	r.a.info += "master_failover_state:failover-in-progress"
+	r.pass(time.Minute)
+	r.expectHeard(r.a, "MULTI;FAILOVER ABORT;EXEC", 1)
+	r.expectPrimary("")
 }
 
 func TestForceEndsAHandover(t *testing.T) {
@@ -177,6 +204,8 @@ func TestForceEndsAHandover(t *testing.T) {
 	r.pass(time.Second)
 	r.failover(Forced)
 	r.expectPrimary("::2")
+	r.expectHeard(r.a, "FAILOVER ABORT;SLAVEOF ::2 1;CONFIG REWRITE;CLIENT KILL", 1)
+	r.expectHeard(r.a, "CLIENT KILL TYPE pubsub;CLIENT UNPAUSE", 1)
 }
 
 func TestPauseEndsIfTheChosenReplicaIsGone(t *testing.T) {
@@ -192,12 +221,13 @@ func TestPauseEndsIfTheChosenReplicaIsGone(t *testing.T) {
 }
 
 func TestReplicasThatThePrimaryDoesNotList(t *testing.T) {
-	for keys, want := range map[string]string{"db0:keys=5": "::2", "": ""} {
-		r := newRig(t)
-		r.a.info, r.b.info = "db0:keys=5", keys
-		r.failover(Planned)
-		r.expectPrimary(want)
-	}
+	r := newRig(t)
+	r.a.info, r.b.info = "db0:keys=5", "db0:keys=5"
+	r.failover(Planned)
+	r.pass(10 * time.Second)
+	r.expect("-failover-abort-no-good-slave")
+	r.failover(Forced)
+	r.expectPrimary("::2")
 }
 
 func TestHandoverWithoutItsLeaderIsAnnounced(t *testing.T) {
@@ -296,7 +326,7 @@ func TestHandoverCompletesWhileTheLeaderStalls(t *testing.T) {
 	r.startStalled(Coordinated)
 	r.pass(time.Second)
 	r.a.follows, r.a.info, r.b.follows = "::2 1", "", ""
-	r.at.Now += maxHandover
+	r.at.Now += maxPause
 	r.pass(time.Second)
 	r.expectPrimary("::2")
 }

@@ -49,7 +49,7 @@ type Settings struct {
 
 	// Valkey lacks the following.
 	CoordinatedFailover  bool   // a plain SENTINEL FAILOVER tries a handover first
-	HandoverTimeout      Millis // for each step of that handover
+	HandoverTimeout      Millis // for each answer of the primary in that handover
 	DurableVotes         bool   // a vote that cannot be saved is given only as a last resort
 	IdentifyByRunID      bool   // a server has one entry, however many addresses lead to it
 	FastDemotion         bool   // a server that is proven to be an old primary is demoted at once
