@@ -5,6 +5,7 @@ package sentinel
 import (
 	"testing"
 
+	"sigrun/internal/net/client"
 	"sigrun/test/harness"
 )
 
@@ -24,10 +25,80 @@ func startPair(t *testing.T, servers harness.Kind, sentinelConfig string) pair {
 	return pair{old, next, sentinel}
 }
 
-// pauseWrites returns when the pause holds a hello back.
+// pauseWrites returns when a hello has met the pause. Other servers than Sigrun hold that hello back.
 func pauseWrites(n *harness.Node) {
 	n.Run("CLIENT PAUSE 600000 WRITE")
+	if n.Kind.IsSigrun() {
+		awaitCalls(n, "publish")
+		return
+	}
 	n.Await("a stuck hello", func() bool { return n.Number("blocked_clients") > 0 })
+}
+
+// awaitCalls waits until the server has run a command a few more times.
+func awaitCalls(n *harness.Node, command string) {
+	n.Run("CONFIG RESETSTAT")
+	n.Await("calls of "+command, func() bool {
+		stats := client.ParseInfo(n.Ask("INFO commandstats").Text)
+		return stats.Parts("cmdstat_"+command).Int("calls") >= 3
+	})
+}
+
+func TestPausedPrimaryAnswersSentinels(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct{ server, sentinel harness.Kind }{
+		"Sigrun over Valkey": {valkey, sigrun},
+		"Valkey over Sigrun": {sigrun, valkey},
+		"Sigrun over Sigrun": {sigrun, sigrun},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			primary := harness.StartMonitored(t, c.server, "repl-ping-replica-period 3600")
+			harness.StartMonitored(t, c.server, "replicaof "+primary.HostPort()).AwaitLink()
+			config := "sentinel monitor main " + primary.HostPort() + " 1\n" + harness.NeverDown
+			s := harness.StartSentinel(t, c.sentinel, config)
+			// The Sentinel must not get its pings through by replacing the connection.
+			expect(s, "SENTINEL DEBUG publish-period 50 ping-period 50 min-link-reconnect-period 600000", "OK")
+			pauseWrites(primary)
+			offset := primary.Number("master_repl_offset")
+			awaitCalls(primary, "ping")
+			if now := primary.Number("master_repl_offset"); now != offset {
+				t.Errorf("the offset has moved from %d to %d during the pause", offset, now)
+			}
+		})
+	}
+}
+
+func TestFailoverThatCannotCompleteChangesNothing(t *testing.T) {
+	t.Parallel()
+	troubles := map[string]func(p pair){
+		"lags": func(p pair) {
+			p.next.Run("ACL SETUSER default -client|unpause")
+			p.next.Run("CLIENT PAUSE 600000 WRITE")
+		},
+		"refuses": func(p pair) { p.next.Run("ACL SETUSER default -psync") },
+	}
+	for _, servers := range []harness.Kind{sigrun, valkey} {
+		for name, cause := range troubles {
+			for _, option := range []string{"", "COORDINATED"} {
+				t.Run(servers.Name+" "+name+" "+option, func(t *testing.T) {
+					t.Parallel()
+					p := startPair(t, servers, harness.PatientHandover+"\nsentinel failover-timeout main 1500")
+					cause(p)
+					p.old.Run("SET acknowledged 1")
+					p.sentinel.Await("a failover to start", func() bool {
+						return p.sentinel.Shows("SENTINEL FAILOVER main "+option, "+OK")
+					})
+					p.sentinel.Process.WaitLog("-failover-abort-")
+					p.old.AwaitReply("INCR acknowledged", ":2")
+					expect(p.next, "ROLE", "slave")
+					if named := p.sentinel.PrimaryHostPort(); named != p.old.HostPort() {
+						t.Errorf("the Sentinel names %s", named)
+					}
+				})
+			}
+		}
+	}
 }
 
 func TestPlannedFailoverOfAFrozenPrimary(t *testing.T) {

@@ -79,6 +79,8 @@ func (d *downstream) serve(p *peer, words []string) (reply string, err error) {
 		return "", nil
 	case slices.Contains(d.peers, p):
 		d.s.f.w.Failf(contracts, "a peer of %s sends %q", d.s.Name, words)
+	case d.s.Refuses != "" && slices.Contains(words, d.s.Refuses):
+		return "", repl.Error("ERR refused")
 	case words[0] == "REPLCONF":
 		return "+OK\r\n", d.replconf(p, words[1:])
 	case d.s.up.inPlace:

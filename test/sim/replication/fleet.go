@@ -39,6 +39,8 @@ type Machine struct {
 	Server    *Server // the last process; nil before Boot
 	// Sentinels is nil in a fleet without any.
 	Sentinels Sentinels
+	// Refuses, unless empty, makes the server refuse the commands of a handshake that have this word, such as FAILOVER.
+	Refuses string
 
 	fleet       *Fleet
 	loadInPlace bool // a full sync drops the old data first

@@ -7,7 +7,8 @@
 //
 // Each seed has four acts: random faults of every kind, a planned failover under writes, the loss of the primary
 // together with a minority of the Sentinels, and an operator's failover of a primary that does not cooperate. After
-// each act the fleet has to agree on one primary.
+// each act the fleet has to agree on one primary. A scenario of its own asks for planned failovers while the replicas
+// lag or refuse, with short and long timeouts.
 //
 // A Sentinel that cannot save votes as a last resort. The invariants about votes excuse a vote only if its save has
 // really failed, after the primary had been down for a second. Only an epoch with such a vote may have two primaries.

@@ -21,6 +21,7 @@ const (
 	converges     sim.Invariant = "without faults, all agree on one primary"
 	failsOver     sim.Invariant = "a majority replaces a lost primary in time"
 	losesNothing  sim.Invariant = "a planned failover loses no acknowledged write"
+	keepsPrimary  sim.Invariant = "if no replica can take over, a planned failover leaves the primary in service"
 	goesOn        sim.Invariant = "a planned failover does not wait for a primary that does not cooperate"
 	neverDelays   sim.Invariant = "an operator's failover does not delay an automatic one"
 	demotesAtOnce sim.Invariant = "an old primary that returns is demoted within two seconds"

@@ -78,12 +78,7 @@ func (f *fleet) plannedFailover() {
 		f.awaitSuccessor(old, 2*time.Second)
 		f.w.Advance(time.Second / 2)
 	}
-	primary := f.settle()
-	for _, n := range acknowledged {
-		if !primary.Server.Has(n) {
-			f.w.Failf(losesNothing, "%s lacks write %d", primary.Name, n)
-		}
-	}
+	f.expectWrites(f.settle(), acknowledged)
 }
 
 func (f *fleet) awaitSuccessor(old *server, limit time.Duration) {
@@ -162,6 +157,21 @@ func fullDisks(d defect) func(w *sim.World) {
 func TestUnsavedVotesAreTheLastResort(t *testing.T) {
 	sim.Explore(t, fullDisks(defect{}))
 	sim.Control(t, durableVote, fullDisks(defect{votesUnsavedAtOnce: true}))
+}
+
+func troubledReplicas(d defect) func(w *sim.World) {
+	return func(w *sim.World) {
+		if f := newFleet(w, d); len(f.servers) > 1 {
+			f.hopelessFailover()
+		}
+	}
+}
+
+func TestFailoverThatCannotCompleteChangesNothing(t *testing.T) {
+	sim.Explore(t, troubledReplicas(defect{}))
+	for _, broken := range []sim.Invariant{losesNothing, keepsPrimary} {
+		sim.Control(t, broken, troubledReplicas(defect{setting: "coordinated-failover"}))
+	}
 }
 
 func TestSeedRepeatsRun(t *testing.T) {
