@@ -16,7 +16,7 @@ const cacheBytes = 16 << 20
 func startHalfFullCache(t *testing.T, policy string) *slowRig {
 	r := startSlow(t, netio.DriverAuto, 2,
 		"maxmemory", strconv.Itoa(cacheBytes), "maxmemory-policy", policy, "value-compression", "no")
-	r.look.MustDo("EVAL", "for i = 1, 2000 do server.call('SETEX', i, 9999, ARGV[1]) end", "0", patterned(0, 4000))
+	r.dial().MustDo("EVAL", "for i = 1, 2000 do server.call('SETEX', i, 9999, ARGV[1]) end", "0", patterned(0, 4000))
 	return r
 }
 
@@ -30,8 +30,11 @@ func (r *slowRig) union(n int) string {
 }
 
 // exceedLimit writes the key "free", so that memory is about that many bytes above the limit.
+//
+// Such writes use new clients. One whose last command was slow would be held back if background work happens to wait
+// for all shards.
 func (r *slowRig) exceedLimit(bytes int64) {
-	r.look.MustDo("SETRANGE", "free", fmt.Sprint(cacheBytes-r.host.Meter.Limited()+bytes), "x")
+	r.dial().MustDo("SETRANGE", "free", fmt.Sprint(cacheBytes-r.host.Meter.Limited()+bytes), "x")
 }
 
 func (r *slowRig) wantNoEvictions() {
@@ -74,7 +77,7 @@ func TestWritesGoOnSlightlyAboveTheLimit(t *testing.T) {
 	r.start(p, r.union(60))
 	r.await("sigrun_slow_commands", 1)
 	r.exceedLimit(cacheBytes / 64)
-	r.look.MustDo("SETRANGE", "free", "0", "x")
+	r.dial().MustDo("SETRANGE", "free", "0", "x")
 	r.wantNoEvictions()
 	p.letGo()
 	testkit.Eventually(t, "the return to the limit", func() bool { return r.host.Meter.Limited() <= cacheBytes })
