@@ -116,6 +116,7 @@ func (s *Server) configureLinks(w *exec.Worker) {
 	s.repl.Configure(w)
 	if s.cluster != nil {
 		s.cluster.Configure(w)
+		s.slots.Configure()
 		s.slots.fanout.Configure(w)
 	}
 }

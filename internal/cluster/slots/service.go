@@ -114,6 +114,13 @@ func (s *Service) SetView(w *exec.Worker, v *topology.View) {
 	})
 }
 
+// Configure follows a change of the settings, which an idle service would not notice. The caller has locked all shards.
+func (s *Service) Configure() {
+	if s.view != nil {
+		s.wakeup.Raise()
+	}
+}
+
 // CountKeys returns the number of keys in a slot, in all databases. Hidden keys do not count.
 func (s *Service) CountKeys(w *exec.Worker, slot int) int64 {
 	if keys := w.Tx.HashSlots(); !keys.Hidden(slot) {

@@ -38,6 +38,18 @@ func TestUnheardClaimTakesNoWrites(t *testing.T) {
 	awaitJob(from, "success", "")
 }
 
+func TestShorterLogOfMigrationsTakesEffectAtOnce(t *testing.T) {
+	t.Parallel()
+	c := create(t, 2, peer, peer)
+	from, to := c.Nodes[0], c.Nodes[1]
+	holdExport(from, to)
+	from.Run("CLUSTER CANCELSLOTMIGRATIONS")
+	awaitJob(from, "cancelled", "")
+	c.Drain() // by now nothing else makes the node look at its migrations
+	from.Run("CONFIG SET cluster-slot-migration-log-max-len 0")
+	from.Await("an empty log", func() bool { return len(from.Run("CLUSTER GETSLOTMIGRATIONS").Elems) == 0 })
+}
+
 // Tools reset a node as soon as its last slot has left. Its keys may not be deleted yet.
 func TestResetWithHiddenKeys(t *testing.T) {
 	t.Parallel()
