@@ -106,7 +106,7 @@ type Caller interface {
 	Unlimited() bool
 	// Unsent is how many bytes of earlier replies the client had not taken when last measured.
 	Unsent() int
-	// Library is the name that the client has announced with CLIENT SETINFO, or "".
+	// Library is the first name of a known client library that CLIENT SETINFO has announced, or "".
 	Library() string
 	// WantsValkeyReplies reports whether the client expects Valkey's modules rather than those of Redis.
 	WantsValkeyReplies() bool

@@ -134,7 +134,7 @@ func ResetSession(c *command.Ctx) {
 
 func (c *caller) Unlimited() bool { return c.frame.Session.Is(session.Unlimited) }
 
-func (c *caller) Library() string { return c.frame.Session.LibName }
+func (c *caller) Library() string { return c.frame.Session.Library.Recognized }
 
 func (c *caller) WantsValkeyReplies() bool {
 	s := c.frame.Session
@@ -143,7 +143,7 @@ func (c *caller) WantsValkeyReplies() bool {
 	case s.Is(session.Internal | session.SlotImport): // nobody reads the replies
 		return false
 	case setting == config.RepliesByLibrary || s.Is(session.Node): // that node's setting counts, and not ours
-		return s.HasValkeyLibrary()
+		return s.Library.OfValkey
 	}
 	return setting == config.RepliesOfValkey
 }

@@ -78,20 +78,19 @@ func setName(c *command.Ctx) error {
 
 func setInfo(c *command.Ctx) error {
 	s := exec.SessionOf(c)
-	var field *string
-	switch {
-	case command.Is(c.Argv[2], "lib-name"):
-		field = &s.LibName
-	case command.Is(c.Argv[2], "lib-ver"):
-		field = &s.LibVer
-	default:
+	isName := command.Is(c.Argv[2], "lib-name")
+	if !isName && !command.Is(c.Argv[2], "lib-ver") {
 		return command.ReplyError("ERR Unrecognized option '" + string(c.Argv[2]) + "'")
 	}
 	if !printable(c.Argv[3]) {
 		return command.ReplyError("ERR " + string(c.Argv[2]) +
 			" cannot contain spaces, newlines or special characters.")
 	}
-	*field = string(c.Argv[3])
+	if isName {
+		s.Library.SetName(string(c.Argv[3]))
+	} else {
+		s.Library.Version = string(c.Argv[3])
+	}
 	c.W.OK()
 	return nil
 }

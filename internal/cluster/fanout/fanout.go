@@ -163,7 +163,7 @@ func ActFor(c *command.Ctx) error {
 		}
 	}
 	if len(c.Argv) > 2 && command.Is(c.Arg(2), valkeyLibrary) {
-		from.LibName = valkeyLibrary
+		from.Library.SetName(valkeyLibrary)
 	}
 	from.Set(session.Node, true)
 	c.W.OK()

@@ -50,7 +50,7 @@ type Description struct {
 func (v View) Describe(s *Session) Description {
 	d := Description{
 		id: s.ID, calls: s.Calls, localAddr: s.localAddr, fd: s.fd(), usage: v.Usage(s),
-		name: s.Name, user: userName(s), libName: s.LibName, libVer: s.LibVer,
+		name: s.Name, user: userName(s), libName: s.Library.Name, libVer: s.Library.Version,
 		flags: string(s.AppendFlags(make([]byte, 0, len(sessionFlags)))), capa: s.Capa(), command: lastCommand(s),
 		age: max(v.Now-s.Created, 0) / 1000, idle: max(v.Now-s.Active, 0) / 1000,
 		redirect: s.Push.RedirectsTo(), argBytes: v.argBytes(s), db: s.DB, proto: s.Proto(), watched: s.Multi.Watched(),
@@ -131,8 +131,8 @@ func (s *Session) Brief() string {
 	l.int(" fd=", s.fd())
 	l.private(" name=", s.Name, hide)
 	l.private(" user=", userName(s), hide)
-	l.text(" lib-name=", s.LibName)
-	l.text(" lib-ver=", s.LibVer)
+	l.text(" lib-name=", s.Library.Name)
+	l.text(" lib-ver=", s.Library.Version)
 	return string(l.b)
 }
 

@@ -1,17 +1,35 @@
 package session
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
-// valkeyLibraries are the beginnings of the names that Valkey's own client libraries announce, in any case. GLIDE adds
-// its language, as in GlidePy, and a framework may add its own name in parentheses.
-var valkeyLibraries = [...]string{"glide", "valkey", "iovalkey"}
+// A client library reads replies in the shapes of Valkey's modules, or in those of Redis. Frameworks decorate the
+// library's name, as in GlidePy(shop), or replace it later, often on just one connection of a pool. The library that
+// reads the replies stays the same. So the first name in which we recognize a library counts, and later ones do not.
 
-// HasValkeyLibrary reports whether the client has announced a library of the Valkey project.
-func (s *Session) HasValkeyLibrary() bool {
-	for _, prefix := range valkeyLibraries {
-		if len(s.LibName) >= len(prefix) && strings.EqualFold(s.LibName[:len(prefix)], prefix) {
-			return true
+// The words, in lower case, by which the libraries of each family are recognized.
+var (
+	valkeyWords = []string{"valkey", "glide"}
+	redisWords  = []string{"redis", "jedis", "lettuce"}
+)
+
+// Library is what a client has announced with CLIENT SETINFO.
+type Library struct {
+	Name, Version string // the latest ones
+	Recognized    string // the first name with a known word, or ""
+	OfValkey      bool   // the earliest such word in Recognized is Valkey's, unlike in redis-py(valkey-store)
+}
+
+// SetName records a name that the client has announced.
+func (l *Library) SetName(name string) {
+	l.Name = name
+	for rest := strings.ToLower(name); rest != "" && l.Recognized == ""; rest = rest[1:] {
+		comesNext := func(word string) bool { return strings.HasPrefix(rest, word) }
+		l.OfValkey = slices.ContainsFunc(valkeyWords, comesNext)
+		if l.OfValkey || slices.ContainsFunc(redisWords, comesNext) {
+			l.Recognized = name
 		}
 	}
-	return false
 }

@@ -85,8 +85,7 @@ type Session struct {
 	ID      uint64
 	Created int64 // Unix milliseconds
 	Name    string
-	LibName string
-	LibVer  string
+	Library Library
 
 	user      *acl.User
 	localAddr string

@@ -36,7 +36,8 @@ func (s *Session) Measure() {
 		// Its output is a part of the feed. To evict keys for that would only add to it.
 		own, shared = 0, own+shared
 	}
-	n := sessionBytes + own + shared + len(s.Name) + len(s.LibName) + len(s.LibVer)
+	n := sessionBytes + own + shared + len(s.Name)
+	n += len(s.Library.Name) + len(s.Library.Version) + len(s.Library.Recognized)
 	n += max(len(c.In)-c.InputBytes(), 0) // the connection keeps this when the turn ends
 	n += s.Multi.memory() + s.Push.memory()
 	if s.Wait != nil {

@@ -42,6 +42,7 @@ var valkeyPrograms = map[string]map[string]application{
 		"valkey-py":   {forValkey("use_valkey_py.py"), storeChecks + " info aggregate json"},
 		"Haystack":    {forValkey("use_haystack.py"), storeChecks},
 		"mem0 valkey": {forValkey("use_mem0.py", "valkey"), storeChecks},
+		"LangGraph":   {forValkey("use_langgraph.py"), "ingest nearest"},
 		"mem0 redis":  {forValkey("use_mem0.py", "redis"), storeChecks},
 		"Redisson":    {redisson(), "ingest delete"},
 	},

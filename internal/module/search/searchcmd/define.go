@@ -210,7 +210,8 @@ func (f indexCommands) drop(c *command.Ctx) error {
 // mayBeRedisOMForNode recognizes the library under Redis OM for Node. That drops each index before it first creates it,
 // and compares the whole text of the error. The nodes of a cluster need the usual text from each other.
 func (f indexCommands) mayBeRedisOMForNode(c *command.Ctx) bool {
-	return c.Caller != nil && c.Caller.Library() == "node-redis" && !f.svc.Config.Bool(config.ClusterEnabled)
+	isNodeRedis := c.Caller != nil && strings.HasPrefix(c.Caller.Library(), "node-redis")
+	return isNodeRedis && !f.svc.Config.Bool(config.ClusterEnabled)
 }
 
 // dropIfExists is the form of FT.DROPINDEX for replicas, to which a missing index is a success.

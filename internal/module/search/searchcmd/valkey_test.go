@@ -15,17 +15,24 @@ import (
 
 func TestValkeyScript(t *testing.T) { moduletest.Suite{}.Scripts(t, "testdata/valkey*.txt") }
 
+// TestLibrariesChooseTheirReplies has a connection for each case. A > separates the names that it announces in turn.
 func TestLibrariesChooseTheirReplies(t *testing.T) {
-	c := dialSearch(t, testkit.StartSigrun(t, searchArgs()...))
-	c.Hello(3)
-	c.run("FT.CREATE i SCHEMA n NUMERIC; HSET k n 1")
+	s := testkit.StartSigrun(t, searchArgs()...)
+	dialSearch(t, s).run("FT.CREATE i SCHEMA n NUMERIC; HSET k n 1")
 	for reply, libraries := range map[string]string{
 		// A parser of RESP3 need not know the null of RESP2.
-		"*3\r\n:1\r\n$1\r\nk\r\n_": "GlidePy GlideJava(spring) GlideJedisAdapter valkey-py valkey iovalkey",
-		"%5\r\n+attributes":        "redis-py redis-py(valkey-store) go-redis(,go1.26) jedis node-redis v",
+		"*3\r\n:1\r\n$1\r\nk\r\n_": `GlidePy GlideJava(spring) GlideJedisAdapter valkey-py valkey iovalkey
+			shop(valkey-py) shop-on-valkey valkey-py>langgraph_checkpoint_aws shop>valkey-py valkey-py>
+			valkey-py>redis-store`,
+		"%5\r\n+attributes": `redis-py redis-py(valkey-store) go-redis(,go1.26) jedis node-redis v
+			Lettuce(spring-data-valkey) redis-py>valkey-store shop>redis-py`,
 	} {
 		for library := range strings.FieldsSeq(libraries) {
-			c.MustDo("CLIENT", "SETINFO", "LIB-NAME", library)
+			c := dialSearch(t, s)
+			c.Hello(3)
+			for name := range strings.SplitSeq(library, ">") {
+				c.MustDo("CLIENT", "SETINFO", "LIB-NAME", name)
+			}
 			if got := c.run("FT.SEARCH i * NOCONTENT WITHPAYLOADS").Raw; !strings.HasPrefix(string(got), reply) {
 				t.Errorf("%s gets %q", library, got)
 			}
@@ -63,9 +70,12 @@ func TestInfoForValkey(t *testing.T) {
 }
 
 func TestRedisOMForNodeGetsItsExactError(t *testing.T) {
-	c := dialSearch(t, testkit.StartSigrun(t))
-	if got := c.run("CLIENT SETINFO LIB-NAME node-redis; FT.DROPINDEX nope").Text; got != "Unknown index name" {
-		t.Errorf("got %q", got)
+	s := testkit.StartSigrun(t)
+	for _, name := range []string{"node-redis", "node-redis(shop)", "node-redis; CLIENT SETINFO LIB-NAME shop"} {
+		got := dialSearch(t, s).run("CLIENT SETINFO LIB-NAME " + name + "; FT.DROPINDEX nope").Text
+		if got != "Unknown index name" {
+			t.Errorf("%s gets %q", name, got)
+		}
 	}
 }
 
