@@ -35,6 +35,15 @@ func (c *Column) Field() *schema.Field { return c.field }
 // Multiple reports whether c can have several values in a JSON document.
 func (c *Column) Multiple() bool { return c.path.Multiple() }
 
+// Shadowed returns the column of the hash field that an alias hides: with "a AS n", that is the hash's own field n.
+// It returns nil if c is no alias.
+func (c *Column) Shadowed() *Column {
+	if c.field == nil || c.field.Name == c.path.Text {
+		return nil
+	}
+	return &Column{path: document.FieldPath(c.field.Name)}
+}
+
 // Column resolves the name of an attribute, a hash field or a JSON path.
 func (v *View) Column(name string) Column {
 	s := v.Index().Schema()

@@ -81,7 +81,7 @@ type column struct {
 	name   string
 	unread func(doc uint64) expr.Value // set until a stage fills the column
 	copied bool                        // it shows a SORTABLE copy, which LOAD may replace
-	raw    bool                        // it stems from LOAD *, so results show a number as the key spells it
+	raw    bool                        // no step has computed or named it, so LOAD * shows the key's field of that name
 }
 
 // internal reports whether the fields of a result leave c out.
@@ -190,13 +190,13 @@ func (s *scope) appendFields(fields []Field, r *row, source Source) []Field {
 func (s *scope) appendLoaded(fields []Field, r *row, source Source) []Field {
 	source.Each(r.doc, func(f Field) {
 		i := s.find(f.Name)
-		if i < 0 {
+		hasName := func(other Field) bool { return other.Name == f.Name }
+		switch {
+		case i >= 0 && !s.columns[i].raw:
+		case i >= 0 && slices.ContainsFunc(fields, hasName):
+			fields[slices.IndexFunc(fields, hasName)] = f
+		default:
 			fields = append(fields, f)
-			return
-		}
-		at := slices.IndexFunc(fields, func(other Field) bool { return other.Name == f.Name })
-		if at >= 0 && s.columns[i].raw {
-			fields[at] = f
 		}
 	})
 	return fields
@@ -308,7 +308,7 @@ func (p *Pipeline) use(name string, implicit bool, unknown string) int {
 		}
 		i := p.slot(name)
 		read := p.source.Reader(name, s.loadAll || !sortable)
-		s.columns[i] = column{name: name, unread: read, copied: sortable, raw: s.loadAll}
+		s.columns[i] = column{name: name, unread: read, copied: sortable, raw: true}
 	}
 	i := p.slot(name)
 	p.fill(i)

@@ -149,7 +149,7 @@ func (p *Pipeline) load(a *command.Args) {
 	}
 	if i := p.scope.find(name); i < 0 || p.scope.columns[i].copied {
 		i = p.slot(name)
-		p.scope.columns[i] = column{name: name, unread: p.source.Reader(path, true)}
+		p.scope.columns[i] = column{name: name, unread: p.source.Reader(path, true), raw: path == name}
 	}
 }
 

@@ -77,7 +77,8 @@ type output struct {
 	name     []byte
 	distance int // its position in Matches.DistanceNames, or notDistance
 	column   search.Column
-	present  bool // the current document has it
+	own      *search.Column // a field of the hash with the same name, which is shown instead if it exists
+	present  bool           // the current document has it
 }
 
 const notDistance = -1
@@ -93,6 +94,11 @@ func (r *results) newOutput(path, name []byte) output {
 
 // value returns an output of the current document.
 func (r *results) value(o *output) document.Value {
+	if o.own != nil {
+		if v := r.view.Value(r.doc, o.own); v.Kind != document.Missing {
+			return v
+		}
+	}
 	if o.distance == notDistance {
 		return r.view.Value(r.doc, &o.column)
 	}
@@ -132,8 +138,11 @@ func (r *results) resolveOutputs() error {
 			r.outputs = append(r.outputs, output{name: []byte(name), distance: i})
 		}
 		if sortsByColumn {
-			untyped := r.view.Untyped(r.sortOutput.column)
-			r.outputs = append(r.outputs, output{name: r.sortBy, distance: notDistance, column: untyped})
+			sorted := output{name: r.sortBy, distance: notDistance, column: r.view.Untyped(r.sortOutput.column)}
+			if !r.schema.JSON { // the reply promises all fields of the hash
+				sorted.own = r.sortOutput.column.Shadowed()
+			}
+			r.outputs = append(r.outputs, sorted)
 		}
 	}
 	r.sortOutput.column.Original = false // the index's copy is what sorts
