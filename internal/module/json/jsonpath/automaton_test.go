@@ -29,7 +29,7 @@ func FuzzAutomatonAgreesWithRegexp(f *testing.F) {
 			return
 		}
 		for _, s := range []string{text, "x" + text, text} { // nothing may be left from the text before
-			if got := a.match([]byte(s), func(int) bool { return true }); got != re.MatchString(s) {
+			if got := a.Match([]byte(s), func(int) bool { return true }); got != re.MatchString(s) {
 				t.Fatalf("%q in %q: got %v", pattern, s, got)
 			}
 		}
@@ -43,7 +43,7 @@ func TestUsualPatternsCostAFewPasses(t *testing.T) {
 		`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`:          "id 123e4567-e89b-12d3-a456-426614174000",
 	} {
 		steps := 0
-		matched := new(Finder).compile([]byte(pattern), byOperator).match([]byte(text), func(n int) bool {
+		matched := new(Finder).compile([]byte(pattern), byOperator).Match([]byte(text), func(n int) bool {
 			steps += n
 			return true
 		})
@@ -56,7 +56,7 @@ func TestUsualPatternsCostAFewPasses(t *testing.T) {
 func TestMatchStopsWhenItIsNotPaid(t *testing.T) {
 	bills := 0
 	a := new(Finder).compile([]byte(`x{99}y`), byOperator)
-	matched := a.match([]byte(strings.Repeat("x", 10_000)+"y"), func(int) bool {
+	matched := a.Match([]byte(strings.Repeat("x", 10_000)+"y"), func(int) bool {
 		bills++
 		return false
 	})

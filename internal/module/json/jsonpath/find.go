@@ -1,6 +1,7 @@
 package jsonpath
 
 import (
+	"sigrun/internal/ds/automaton"
 	"sigrun/internal/module/json/jsondoc"
 	"sigrun/internal/sys/budget"
 )
@@ -31,8 +32,8 @@ type Finder struct {
 
 	calculator calculator
 
-	patterns     map[patternKey]*automaton // nil for an invalid pattern
-	patternBytes int                       // taken from the budget
+	patterns     map[patternKey]*automaton.NFA // nil for an invalid pattern
+	patternBytes int                           // taken from the budget
 }
 
 // visitor gets a match, and returns false to end the evaluation.

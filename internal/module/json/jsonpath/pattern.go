@@ -8,6 +8,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"sigrun/internal/ds/automaton"
 	"sigrun/internal/module/json/jsondoc"
 	"sigrun/internal/sys/budget"
 )
@@ -108,7 +109,7 @@ func (f *Finder) chargeCompiling(instructions, extraBytes int) bool {
 }
 
 // compile returns nil if the expression is invalid or too expensive. It pays for each stage before it runs it.
-func (f *Finder) compile(source []byte, use patternUse) *automaton {
+func (f *Finder) compile(source []byte, use patternUse) *automaton.NFA {
 	classes := bytes.Count(source, []byte(`\p`)) + bytes.Count(source, []byte(`\P`))
 	if !f.chargeCompiling(len(source), classes*classBytes) || !f.spend(foldSteps*foldedCharacters(source)) {
 		return nil
@@ -139,7 +140,7 @@ func (f *Finder) compile(source []byte, use patternUse) *automaton {
 	if err != nil {
 		return nil
 	}
-	return newAutomaton(program)
+	return automaton.NewNFA(program)
 }
 
 // dropPatterns forgets the compiled patterns, and gives their memory back to the budget.
@@ -160,7 +161,7 @@ func (f *Finder) matches(text, expression jsondoc.Value, use patternUse) bool {
 	if !known {
 		if f.patterns == nil || len(f.patterns) == maxPatterns {
 			f.dropPatterns()
-			f.patterns = map[patternKey]*automaton{}
+			f.patterns = map[patternKey]*automaton.NFA{}
 		}
 		pattern = f.compile(source, use)
 		f.patterns[patternKey{string(source), use}] = pattern
@@ -169,5 +170,5 @@ func (f *Finder) matches(text, expression jsondoc.Value, use patternUse) bool {
 	if !f.spend(1+len(source)/bytesPerLookup) || pattern == nil {
 		return false
 	}
-	return pattern.match(text.Bytes(), f.spend)
+	return pattern.Match(text.Bytes(), f.spend)
 }

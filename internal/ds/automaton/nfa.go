@@ -1,4 +1,6 @@
-package jsonpath
+// Package automaton matches regular expressions in linear time, and counts its work in the steps of package budget.
+// Callers parse and compile an expression with package regexp/syntax.
+package automaton
 
 import (
 	"bytes"
@@ -12,13 +14,13 @@ const (
 	instructionsPerCharge = 4096 // run between two calls of the function that pays for them
 )
 
-// automaton matches a regular expression by simulating its nondeterministic automaton (Thompson, "Regular Expression
+// NFA matches UTF-8 text by simulating the nondeterministic automaton of an expression (Thompson, "Regular Expression
 // Search Algorithm", CACM 11(6), 1968). It keeps the set of all instructions that the text so far can lead to, and
 // advances them together, one character at a time. It never backtracks, so its work is linear in the text.
 //
 // Package regexp would do the same, but it cannot count its work or stop halfway. Nor does the size
 // of a program predict the work: ^.{1,255}$ runs 3 of its 512 instructions for each character.
-type automaton struct {
+type NFA struct {
 	program  *syntax.Prog
 	prefix   []byte // with which every match begins
 	anchored bool   // every match begins at the start of the text
@@ -30,9 +32,10 @@ type automaton struct {
 	unpaid  int      // instructions that have run since the last charge
 }
 
-func newAutomaton(program *syntax.Prog) *automaton {
+// NewNFA returns the automaton of a program. It is not safe for concurrent use.
+func NewNFA(program *syntax.Prog) *NFA {
 	prefix, _ := program.Prefix()
-	return &automaton{
+	return &NFA{
 		program:  program,
 		prefix:   []byte(prefix),
 		anchored: program.StartCond()&syntax.EmptyBeginText != 0,
@@ -40,9 +43,9 @@ func newAutomaton(program *syntax.Prog) *automaton {
 	}
 }
 
-// match reports whether text contains a match. It calls spend with the steps of work that it has done,
+// Match reports whether text contains a match. It calls spend with the steps of work that it has done,
 // and returns false as soon as spend does.
-func (a *automaton) match(text []byte, spend func(steps int) bool) bool {
+func (a *NFA) Match(text []byte, spend func(steps int) bool) bool {
 	a.todo = a.todo[:0]
 	for at := 0; ; {
 		if len(a.todo) == 0 {
@@ -68,14 +71,14 @@ func (a *automaton) match(text []byte, spend func(steps int) bool) bool {
 }
 
 // charge pays for the instructions that have run, and reports whether the match may go on.
-func (a *automaton) charge(spend func(steps int) bool) bool {
+func (a *NFA) charge(spend func(steps int) bool) bool {
 	steps := a.unpaid / instructionsPerStep
 	a.unpaid %= instructionsPerStep
 	return spend(steps)
 }
 
 // nextStart returns the first offset from at on where a match can begin, or -1.
-func (a *automaton) nextStart(text []byte, at int) int {
+func (a *NFA) nextStart(text []byte, at int) int {
 	if a.anchored && at > 0 {
 		return -1
 	}
@@ -90,7 +93,7 @@ func (a *automaton) nextStart(text []byte, at int) int {
 
 // follow runs the instructions that consume no character, between the characters previous and next (the ε-closure).
 // It reports whether that completes a match.
-func (a *automaton) follow(previous, next rune) (matched bool) {
+func (a *NFA) follow(previous, next rune) (matched bool) {
 	a.round++
 	a.waiting = a.waiting[:0]
 	for len(a.todo) > 0 {
@@ -122,7 +125,7 @@ func (a *automaton) follow(previous, next rune) (matched bool) {
 }
 
 // consume advances the instructions that accept the character r.
-func (a *automaton) consume(r rune) {
+func (a *NFA) consume(r rune) {
 	a.unpaid += len(a.waiting)
 	for _, pc := range a.waiting {
 		if inst := &a.program.Inst[pc]; inst.MatchRune(r) {
