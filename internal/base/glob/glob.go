@@ -11,7 +11,10 @@
 // everything check for it first, as KEYS and SCAN do.
 package glob
 
-import "bytes"
+import (
+	"bytes"
+	"math"
+)
 
 // Match reports whether the whole of s matches pattern. It takes no memory and no
 // recursion. Its time is at most len(pattern) × len(s), and near their sum for patterns
@@ -38,22 +41,32 @@ func literalLen(p []byte) int {
 // special marks the bytes that do not stand for themselves outside a class.
 var special = [256]bool{'*': true, '?': true, '[': true, '\\': true}
 
-// match walks both strings. Every element of a pattern but the star takes exactly one byte, so after a mismatch
-// only the last star can help, by taking more: an earlier one would merely do what the last one can do, too.
 func match(p, s []byte, fold bool) bool {
+	unlimited := int64(math.MaxInt64)
+	return MatchWithin(p, s, fold, &unlimited)
+}
+
+// MatchWithin is Match, or with fold MatchFold, for a caller that limits work. It subtracts from *left each byte of
+// the pattern p, each time that it goes through that byte. It gives up, and returns false, once *left is negative.
+func MatchWithin(p, s []byte, fold bool, left *int64) bool {
+	// Every element of a pattern but the star takes exactly one byte, so after a mismatch only the last star can
+	// help, by taking more: an earlier one would merely do what the last one can do, too.
 	if len(s) == 0 {
 		return len(p) == 0
 	}
 	var last star
 	for {
 		if len(p) > 0 && p[0] == '*' {
-			p = bytes.TrimLeft(p, "*")
+			stars := len(p) - len(bytes.TrimLeft(p, "*"))
+			*left -= int64(stars)
+			p = p[stars:]
 			if len(p) == 0 {
 				return true
 			}
 			last = newStar(p, s, fold)
+			*left -= int64(len(last.text))
 			p, s = last.next()
-			if p == nil {
+			if p == nil || *left < 0 {
 				return false
 			}
 			continue
@@ -62,17 +75,21 @@ func match(p, s []byte, fold bool) bool {
 			return len(p) == 0 // if not, there is even less for what remains when the star takes more
 		}
 		if n := common(p, s); n > 0 {
+			*left -= int64(n)
 			p, s = p[n:], s[n:]
 			continue
 		}
 		if len(p) > 0 {
-			if n, ok := element(p, s[0], fold); ok {
+			n, ok := element(p, s[0], fold)
+			*left -= int64(n)
+			if ok {
 				p, s = p[n:], s[1:]
 				continue
 			}
 		}
+		*left -= int64(1 + len(last.text))
 		p, s = last.next()
-		if p == nil {
+		if p == nil || *left < 0 {
 			return false
 		}
 	}

@@ -225,6 +225,15 @@ func (b *Budget) Check() bool {
 	return true
 }
 
+// StepsLeft is how many steps Work will still grant, for code that counts its steps itself and charges them
+// afterwards. Without a limit of steps, it is more than any command takes. Eight times that does not overflow.
+func (b *Budget) StepsLeft() int64 {
+	if b == nil || b.maxSteps == 0 {
+		return huge
+	}
+	return max(b.maxSteps-b.steps, 0)
+}
+
 // Allow raises the limit by n steps, for work in proportion to stored data or to the request.
 func (b *Budget) Allow(n int) {
 	if b != nil && b.maxSteps > 0 {

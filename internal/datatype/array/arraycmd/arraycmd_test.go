@@ -1,6 +1,7 @@
 package arraycmd_test
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -38,13 +39,48 @@ func TestGrepHasABudget(t *testing.T) {
 		predicates []string
 		want       string
 	}{
-		{[]string{"RE", "b[0-9]+$", "MATCH", "c", "GLOB", "*d?"}, "*0\r\n"}, // a pass over the data is free
-		{[]string{"RE", "(a?){200}b"}, refused},
+		// A pass over the data is free.
+		{[]string{"RE", "b[0-9]+$", "MATCH", "c", "GLOB", "*d?"}, "*0\r\n"},
+		// After 200 bytes, the automaton has learned all that it needs.
+		{[]string{"RE", "(a?){200}b"}, "*0\r\n"},
+		{[]string{"RE", "(a{250}){4}b"}, refused},
+		{slices.Repeat([]string{"RE", "ab"}, 250), refused},
 		{[]string{"GLOB", "*" + strings.Repeat("?", 2000) + "b"}, refused},
-		{slices.Repeat([]string{"MATCH", "ab"}, 250), refused},
+		{slices.Repeat([]string{"GLOB", "*a[b]*"}, 250), refused},
 	} {
 		if got := r.Do(append([]string{"ARGREP", "k", "-", "+"}, c.predicates...)...); got != c.want {
 			t.Errorf("%.40q gives %.80q", c.predicates, got)
+		}
+	}
+}
+
+// TestGrepAllowsUsualSearches: their work is in proportion to the data, so even a small limit is enough.
+func TestGrepAllowsUsualSearches(t *testing.T) {
+	r := newRig(t)
+	r.Ctx.Settings.MaxSteps = 200_000
+	for i := range 3000 {
+		r.Do("ARINSERT", "log", fmt.Sprintf("INFO worker-%d served GET /api/orders/%x in %d ms", i%7, i*i, i))
+	}
+	r.Do("ARINSERT", "log", "panic in request 123e4567-e89b-12d3-a456-426614174000 of ann@example.org")
+
+	words := []string{"error", "fatal", "timeout", "refused", "denied", "corrupt", "overflow", "panic"}
+	var manyWords, manyMatches, manyGlobs []string
+	for i := range 200 {
+		word := words[i%len(words)] + strconv.Itoa(i)
+		manyWords = append(manyWords, word[i%3:])
+		manyMatches = append(manyMatches, "MATCH", word)
+		manyGlobs = append(manyGlobs, "GLOB", "*"+word+"*")
+	}
+	for _, predicates := range [][]string{
+		{"RE", strings.Join(words, "|")},
+		{"RE", `\b(` + strings.Join(manyWords, "|") + `|PANIC)\b`, "NOCASE"},
+		{"RE", "[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}"},
+		{"RE", `[a-z0-9._]{1,64}@[a-z0-9.-]{1,255}\.[a-z]{2,6}`},
+		append(manyMatches, "MATCH", "panic"),
+		append(manyGlobs, "GLOB", "*request ????????-????-????-????-????????????*", "NOCASE"),
+	} {
+		if got := r.Do(append([]string{"ARGREP", "log", "-", "+"}, predicates...)...); got != "*1\r\n:3000\r\n" {
+			t.Errorf("%.40q gives %.80q", predicates[:2], got)
 		}
 	}
 }

@@ -16,7 +16,7 @@ const (
 )
 
 // freeSteps is the work that each byte of an element may cause without counting against command-work-limit. It covers
-// a few predicates, or a regular expression of a usual size.
+// dozens of usual predicates.
 const freeSteps = 32
 
 // grep is one ARGREP.
@@ -26,6 +26,7 @@ type grep struct {
 	fold       bool // NOCASE
 	withValues bool
 	limit      int64
+	lower      []byte // room for an element in lower case
 }
 
 // runARGrep answers ARGREP key start end predicate … [option …]: the indexes of the elements that match, or pairs of
@@ -111,17 +112,30 @@ func parseGrep(args *command.Args) grep {
 
 // matches tries the predicates until one decides. It returns false if b is spent.
 func (g *grep) matches(text []byte, b *budget.Budget) bool {
-	size := len(text) + 1
-	b.Allow(budget.Product(size, freeSteps))
-	for _, p := range g.predicates {
-		if !b.Work(p.steps(size)) {
+	b.Allow(budget.Product(len(text)+1, freeSteps))
+	g.lower = g.lower[:0]
+	for i := range g.predicates {
+		p := &g.predicates[i]
+		matched := p.matches(g.textFor(p, text))
+		if b.Spent() {
 			return false
 		}
-		if matched := p.matches(text); matched != g.all {
+		if matched != g.all {
 			return matched
 		}
 	}
 	return g.all
+}
+
+// textFor returns text in the case that p wants. It converts each element only once.
+func (g *grep) textFor(p *predicate, text []byte) []byte {
+	if !p.wantsLower {
+		return text
+	}
+	if len(g.lower) == 0 {
+		g.lower = appendLower(g.lower, text)
+	}
+	return g.lower
 }
 
 func (g *grep) reply(c *command.Ctx, index uint64, v array.Value) {

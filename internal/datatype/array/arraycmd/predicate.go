@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"slices"
-	"sync"
 
 	"sigrun/internal/base/glob"
 	"sigrun/internal/command"
@@ -17,8 +16,8 @@ const (
 	errBackReference = command.ReplyError("ERR regular expression backreferences are not supported")
 )
 
-// bytesPerStep is about how many pairs of bytes can be compared in one step of work.
-const bytesPerStep = 8
+// comparisonsPerStep is about how many comparisons of a glob make one step of work.
+const comparisonsPerStep = 4
 
 // predicate is one test of ARGREP.
 type predicate struct {
@@ -26,8 +25,8 @@ type predicate struct {
 	pattern []byte
 
 	// compile sets the rest.
-	matches func(text []byte) bool
-	cost    int // the most comparisons for each byte of a text
+	matches    func(text []byte) bool
+	wantsLower bool // matches must get the text in lower case
 }
 
 var predicateKinds = []string{"exact", "match", "glob", "re"}
@@ -48,27 +47,38 @@ func nextPredicate(args *command.Args) (p predicate) {
 	return p
 }
 
-// steps is the most work for a text of size bytes.
-func (p *predicate) steps(size int) int { return 1 + budget.Product(size, p.cost)/bytesPerStep }
-
 // compile prepares p for matching. With fold, it ignores the case of ASCII letters.
+//
+// GLOB and RE charge b for the work that they do. EXACT and MATCH are free, because each takes one quick pass at most.
 func (p *predicate) compile(fold bool, b *budget.Budget) error {
-	switch p.kind {
-	case "exact":
-		p.matches, p.cost = comparing(bytes.Equal, p.pattern, fold), 1
-	case "match":
-		p.matches, p.cost = comparing(bytes.Contains, p.pattern, fold), 2
-	case "glob":
-		match := glob.Match
-		if fold {
-			match = glob.MatchFold
-		}
-		p.matches = func(text []byte) bool { return match(p.pattern, text) }
-		p.cost = len(p.pattern)
-	default:
+	if p.kind == "re" {
 		return p.compileRegex(fold, b)
 	}
+
+	// Comparing in lower case is much quicker than folding byte by byte, but it would change what a class means.
+	pattern := p.pattern
+	hasClass := p.kind == "glob" && slices.Contains(pattern, '[')
+	if fold && !hasClass {
+		pattern, p.wantsLower, fold = appendLower(nil, pattern), true, false
+	}
+	switch p.kind {
+	case "exact":
+		p.matches = func(text []byte) bool { return bytes.Equal(text, pattern) }
+	case "match":
+		p.matches = func(text []byte) bool { return bytes.Contains(text, pattern) }
+	default:
+		p.matches = func(text []byte) bool { return matchGlob(pattern, text, fold, b) }
+	}
 	return nil
+}
+
+// matchGlob stops early if b cannot pay for the match, and b is then spent.
+func matchGlob(pattern, text []byte, fold bool, b *budget.Budget) bool {
+	granted := b.StepsLeft() * comparisonsPerStep
+	left := granted
+	matched := glob.MatchWithin(pattern, text, fold, &left)
+	b.Work(int(1 + (granted-left)/comparisonsPerStep))
+	return matched
 }
 
 func (p *predicate) compileRegex(fold bool, b *budget.Budget) error {
@@ -78,7 +88,7 @@ func (p *predicate) compileRegex(fold bool, b *budget.Budget) error {
 	re, err := ere.Compile(p.pattern, fold, b)
 	switch {
 	case err == nil:
-		p.matches, p.cost = re.Match, re.Size()*bytesPerStep
+		p.matches = func(text []byte) bool { return re.Match(text, b) }
 		return nil
 	case b.Spent():
 		return b.Err()
@@ -87,23 +97,6 @@ func (p *predicate) compileRegex(fold bool, b *budget.Budget) error {
 	}
 	return command.Errorf("ERR invalid regular expression: %v", err)
 }
-
-// comparing returns a test that calls compare with a text and the pattern. With fold, it gets both in lower case.
-func comparing(compare func(text, pattern []byte) bool, pattern []byte, fold bool) func(text []byte) bool {
-	if !fold {
-		return func(text []byte) bool { return compare(text, pattern) }
-	}
-	lowerPattern := appendLower(nil, pattern)
-	return func(text []byte) bool {
-		buf := lowerTexts.Get().(*[]byte)
-		defer lowerTexts.Put(buf)
-		*buf = appendLower((*buf)[:0], text)
-		return compare(*buf, lowerPattern)
-	}
-}
-
-// lowerTexts has buffers for texts in lower case, so that many predicates need only one copy of a long text.
-var lowerTexts = sync.Pool{New: func() any { return new([]byte) }}
 
 // appendLower appends text with its ASCII letters in lower case.
 func appendLower(dst, text []byte) []byte {

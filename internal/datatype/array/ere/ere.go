@@ -1,18 +1,16 @@
 // Package ere matches byte strings against the regular expressions of ARGREP. These are POSIX extended ones, with the
 // usual escapes such as \d and \b, and with (?:…) and (?i).
 //
-// It translates a pattern for package regexp, which matches in linear time. That package reads UTF-8, whereas here
-// each byte is a character, and only ASCII letters have a case. So the bytes above 127 become runes of a private use
-// area, in both the pattern and the text.
+// It translates a pattern for package regexp/syntax, and package automaton matches in linear time. That syntax is for
+// Unicode, whereas here each byte is a character, and only ASCII letters have a case. So the bytes above 127 become
+// runes of a private use area, in both the pattern and the text.
 package ere
 
 import (
-	"io"
-	"regexp"
 	"regexp/syntax"
-	"slices"
 	"unicode/utf8"
 
+	"sigrun/internal/ds/automaton"
 	"sigrun/internal/sys/budget"
 )
 
@@ -48,15 +46,9 @@ const (
 	instructionSteps = 32
 )
 
-// Pattern is a compiled regular expression.
-type Pattern struct {
-	re   *regexp.Regexp
-	size int
-}
-
 // Compile compiles a pattern and charges b for that. With fold, it ignores the case of ASCII letters. The error is an
 // [Error], or that of b.
-func Compile(pattern []byte, fold bool, b *budget.Budget) (*Pattern, error) {
+func Compile(pattern []byte, fold bool, b *budget.Budget) (*automaton.DFA, error) {
 	text, err := translate(pattern, fold)
 	if err != nil {
 		return nil, err
@@ -69,18 +61,11 @@ func Compile(pattern []byte, fold bool, b *budget.Budget) (*Pattern, error) {
 	if !b.Work(budget.Product(size, instructionSteps)) || !b.Take(budget.Product(size, instructionBytes)) {
 		return nil, b.Err()
 	}
-	return &Pattern{regexp.MustCompile(text), size}, nil
-}
-
-// Size is about the most steps that Match takes for each byte.
-func (p *Pattern) Size() int { return p.size }
-
-// Match reports whether some part of text matches.
-func (p *Pattern) Match(text []byte) bool {
-	if slices.ContainsFunc(text, func(c byte) bool { return c >= utf8.RuneSelf }) {
-		return p.re.MatchReader(&byteRunes{text})
+	program, err := syntax.Compile(tree.Simplify())
+	if err != nil {
+		return nil, errTooComplex
 	}
-	return p.re.Match(text)
+	return automaton.NewDFA(program, runeOf), nil
 }
 
 // runeOf is the rune that stands for c.
@@ -90,16 +75,4 @@ func runeOf(c byte) rune {
 		return privateUse + rune(c)
 	}
 	return rune(c)
-}
-
-// byteRunes reads each byte as one rune.
-type byteRunes struct{ rest []byte }
-
-// ReadRune implements io.RuneReader.
-func (r *byteRunes) ReadRune() (c rune, size int, err error) {
-	if len(r.rest) == 0 {
-		return 0, 0, io.EOF
-	}
-	c, r.rest = runeOf(r.rest[0]), r.rest[1:]
-	return c, 1, nil
 }

@@ -35,13 +35,13 @@ func FuzzCompile(f *testing.F) {
 			t.Errorf("%q has a bad translation", pattern)
 		}
 		if err == nil {
-			p.Match(pattern)
+			p.Match(pattern, nil)
 		}
 		if strings.Contains(string(pattern), `\E`) {
 			return
 		}
 		p, err = Compile([]byte(`^\Q`+string(pattern)+`\E$`), false, nil)
-		if err != nil || !p.Match(pattern) || p.Match(append([]byte("x"), pattern...)) {
+		if err != nil || !p.Match(pattern, nil) || p.Match(append([]byte("x"), pattern...), nil) {
 			t.Errorf("%q does not match just itself: %v", pattern, err)
 		}
 	})
