@@ -168,9 +168,14 @@ func setVersion(api *lua.Table, name, text string) {
 	api.SetString(name+"_NUM", lua.Number(float64(number)))
 }
 
-// setRedisVersion gives the scripts of a state the value of the setting redis-version.
+// arrayMarksSince is 8.4.0, the first version of Redis whose cjson knows marked arrays.
+const arrayMarksSince = 0x08_04_00
+
+// setRedisVersion gives the scripts of a state the value of the setting redis-version, and the cjson of that version.
 func setRedisVersion(st *lua.State, text string) {
 	setVersion(st.Globals().GetString("redis").Table(), "REDIS_VERSION", text)
+	number, _ := version.Number(text)
+	stdlib.SetArrayMarks(st, number >= arrayMarksSince)
 }
 
 // raise is an error of the API: a table, as those of commands are.

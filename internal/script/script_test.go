@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"sigrun/internal/testkit"
+	"sigrun/internal/testkit/scripttest"
 )
 
 // TestSnippets runs each line of testdata/snippets.lua on a real server and on ours:
@@ -92,3 +93,5 @@ func TestNamedArguments(t *testing.T) {
 		}
 	}
 }
+
+func TestRecordedScripts(t *testing.T) { scripttest.Run(t, "testdata/*.txt") }

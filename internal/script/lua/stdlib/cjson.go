@@ -19,19 +19,22 @@ type jsonConfig struct {
 	encodeInvalidNil bool
 	decodeInvalid    bool
 	keepBuffer       bool
+	arrayMarks       bool // see SetArrayMarks
+	markDecoded      bool // decode_array_with_array_mt
 }
 
-func openCJSON(st *lua.State) {
+func openCJSON(st *lua.State, arrayMarks bool) *lua.Table {
 	tb := lua.NewTable(0, 16)
-	fillCJSON(tb)
+	fillCJSON(tb, arrayMarks)
 	st.Globals().SetString("cjson", tb.Value())
+	return tb
 }
 
 // fillCJSON puts the functions of one instance into tb; all share a configuration.
-func fillCJSON(tb *lua.Table) {
+func fillCJSON(tb *lua.Table, arrayMarks bool) {
 	c := &jsonConfig{
 		sparseRatio: 2, sparseSafe: 10, encodeDepth: 1000, decodeDepth: 1000, precision: 14, decodeInvalid: true,
-		keepBuffer: true,
+		keepBuffer: true, arrayMarks: arrayMarks,
 	}
 	register(tb, map[string]lua.Native{
 		"encode": func(t *lua.Thread, args []lua.Value) []lua.Value {
@@ -50,7 +53,7 @@ func fillCJSON(tb *lua.Table) {
 		},
 		"new": func(t *lua.Thread, _ []lua.Value) []lua.Value {
 			tb := t.NewTable(0, 16)
-			fillCJSON(tb)
+			fillCJSON(tb, arrayMarks)
 			return t.Return1(tb.Value())
 		},
 		"encode_sparse_array": c.setSparse,
@@ -71,6 +74,9 @@ func fillCJSON(tb *lua.Table) {
 		}),
 		"encode_invalid_numbers": jsonSetter(c.setInvalid),
 	})
+	if arrayMarks {
+		tb.SetString(markSetting, lua.NewNative(jsonSetter(c.setMarkDecoded)))
+	}
 	tb.SetString("null", lua.Null)
 	tb.SetString("_NAME", lua.String("cjson"))
 	tb.SetString("_VERSION", lua.String("2.1.0"))
@@ -232,9 +238,18 @@ func (e *jsonEncoder) arrayLength(v lua.Value) int {
 	return top
 }
 
+// asArray reports whether the table v becomes an array, and of which length.
+func (e *jsonEncoder) asArray(v lua.Value) (n int, ok bool) {
+	if e.c.arrayMarks && isMarkedAsArray(v.Table()) {
+		return v.Table().Len(), true
+	}
+	n = e.arrayLength(v)
+	return n, n > 0
+}
+
 func (e *jsonEncoder) table(v lua.Value, depth int) {
 	tb := v.Table()
-	if n := e.arrayLength(v); n > 0 {
+	if n, isArray := e.asArray(v); isArray {
 		e.b = append(e.b, '[')
 		for i := 1; i <= n; i++ {
 			if i > 1 {

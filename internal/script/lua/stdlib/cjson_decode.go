@@ -332,7 +332,11 @@ func (d *jsonDecoder) array() lua.Value {
 		d.build.append(&tb, d.value())
 	}
 	d.depth--
-	return d.build.array(&tb)
+	v := d.build.array(&tb)
+	if d.c.markDecoded {
+		markAsArray(d.t, v.Table())
+	}
+	return v
 }
 
 func isJSONSpace(c byte) bool { return c <= ' ' && (c == ' ' || c == '\t' || c == '\n' || c == '\r') }

@@ -24,7 +24,7 @@ func Open(st *lua.State, clock func() float64) {
 	library(g, "bit", bitFunctions)
 	library(g, "struct", structFunctions)
 	openMath(st)
-	openCJSON(st)
+	openCJSON(st, false)
 	openCmsgpack(st)
 	library(g, "os", map[string]lua.Native{
 		"clock": func(t *lua.Thread, _ []lua.Value) []lua.Value { return t.Return1(lua.Number(clock())) },
