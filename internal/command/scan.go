@@ -6,6 +6,7 @@ import (
 	"sigrun/internal/base/glob"
 	"sigrun/internal/base/num"
 	"sigrun/internal/ds/dict"
+	"sigrun/internal/net/resp"
 	"sigrun/internal/storage/value"
 )
 
@@ -98,28 +99,26 @@ func (c *Ctx) ReplyScan(s *Scan, spare uint64, step ScanStep) {
 	if position != 0 {
 		position |= tag
 	}
-	c.insertCursor(start, position)
+	insertScanHead(position, c.W, start)
 }
 
-// insertCursor puts the head of a scan's reply in front of its elements, which begin at start.
-func (c *Ctx) insertCursor(start int, cursor uint64) {
-	end := len(c.W.Buf)
-	c.replyCursor(cursor)
+// insertScanHead puts the head of a scan's reply in front of its elements, which begin at start.
+func insertScanHead(cursor uint64, w *resp.Writer, start int) {
+	end := len(w.Buf)
+	w.Array(2)
+	var digits [num.MaxIntLen]byte
+	w.Bulk(num.AppendUint(digits[:0], cursor))
+
 	var head [64]byte
-	size := copy(head[:], c.W.Buf[end:])
-	copy(c.W.Buf[start+size:], c.W.Buf[start:end])
-	copy(c.W.Buf[start:], head[:size])
-}
-
-func (c *Ctx) replyCursor(cursor uint64) {
-	c.W.Array(2)
-	var buf [num.MaxIntLen]byte
-	c.W.Bulk(num.AppendUint(buf[:0], cursor))
+	size := copy(head[:], w.Buf[end:])
+	copy(w.Buf[start+size:], w.Buf[start:end])
+	copy(w.Buf[start:], head[:size])
 }
 
 // ReplyEmptyScan writes the whole reply of a scan of a key that does not exist.
 func (c *Ctx) ReplyEmptyScan() {
-	c.replyCursor(0)
+	c.W.Array(2)
+	c.W.BulkString("0")
 	c.W.Array(0)
 }
 

@@ -16,16 +16,26 @@ import (
 
 // Group is the storage side of a quorum group. The group keeps its own log and snapshots, so there is no AOF, and the
 // RDB file is only a backup. It is safe for concurrent use.
-type Group struct{ m *Manager }
+type Group struct {
+	m       *Manager
+	scripts Scripts
+}
+
+// Scripts gets and sets the scripts of SCRIPT LOAD, which only a group's snapshots hold. Both functions are called with
+// all shards locked.
+type Scripts struct {
+	Loaded  func() (bodies []string)
+	Replace func(bodies []string)
+}
 
 // Committed is called at the cut of a save. The save calls wait before its file gets its name. That returns false if
 // the data at the cut may never be committed.
 type Committed func() (wait func(cancelled func() bool) bool)
 
 // NewGroup makes all saves of m wait for committed. No client is served yet.
-func NewGroup(m *Manager, committed Committed) Group {
+func NewGroup(m *Manager, committed Committed, scripts Scripts) Group {
 	m.Saver.source.committed = committed
-	return Group{m}
+	return Group{m, scripts}
 }
 
 // Open takes the place of Manager.Open, and loads nothing. It reports whether the RDB file or the AOF has data. It logs
@@ -88,7 +98,7 @@ func (g Group) Cut(t *keyspace.Txn) (write func(w io.Writer) error, err error) {
 		return nil, err
 	}
 	img.options.Header.Version = rdb.Version // whatever rdb-version says, it has to hold everything
-	img.options.Header.Scripts = g.m.LoadedScripts()
+	img.options.Header.Scripts = g.scripts.Loaded()
 	return func(w io.Writer) error {
 		defer s.endStream()
 		err := s.source.write(img, untilCancelled{w, s.jobs})
@@ -148,7 +158,7 @@ func (g Group) Load(
 	modules.Stage(keys)
 	exclusively(func(t *keyspace.Txn) {
 		g.install(t, keys, modules, libraries)
-		m.ReplaceScripts(scripts)
+		g.scripts.Replace(scripts)
 	})
 	return max(head.position.DB, 0), nil
 }

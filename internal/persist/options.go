@@ -37,10 +37,6 @@ type Options struct {
 	Logf     func(level logs.Level, format string, args ...any)
 	// Modules is what is saved and loaded beside the keys. It may be nil.
 	Modules ModuleState
-	// LoadedScripts and ReplaceScripts get and set the scripts of SCRIPT LOAD, for the snapshots of a quorum group.
-	// They are called with all shards locked.
-	LoadedScripts  func() []string
-	ReplaceScripts func(bodies []string)
 	// Replay runs the commands of the append-only file being loaded.
 	Replay Replayer
 	// Commands are those that Replay knows; nil: it takes any.

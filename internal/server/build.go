@@ -240,8 +240,5 @@ func (b *builder) persistOptions() persist.Options {
 		Alive:      alive,
 		FreeMemory: s.host.Machine.Free,
 		CPUs:       b.cpus,
-
-		LoadedScripts:  b.scripts.Loaded,
-		ReplaceScripts: func(bodies []string) { b.scripts.ReplaceLoaded(s.host, bodies) },
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"sigrun/internal/config"
 	"sigrun/internal/module/builtin"
 	"sigrun/internal/net/peer"
+	"sigrun/internal/persist"
 	"sigrun/internal/quorum/member"
 	"sigrun/internal/quorum/quorumcmd"
 	"sigrun/internal/quorum/transport"
@@ -23,10 +24,12 @@ func (s *Server) Group() *member.Member { return s.group }
 
 func (b *builder) groupOptions() member.Options {
 	s := b.s
+	replaceScripts := func(bodies []string) { b.scripts.ReplaceLoaded(s.host, bodies) }
 	return member.Options{
 		Engine:        s.engine,
 		Net:           s.net,
 		Persist:       s.persist,
+		Scripts:       persist.Scripts{Loaded: b.scripts.Loaded, Replace: replaceScripts},
 		Replication:   s.repl,
 		FS:            s.opt.FS,
 		Dialer:        peer.Dialer{Source: func() string { return s.opt.Config.String(config.BindSourceAddr) }},

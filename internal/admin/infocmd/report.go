@@ -105,6 +105,10 @@ func gather(w *exec.Worker, s Server, words [][]byte) *report {
 	if r.chosen.has("quorum") || r.chosen.has("persistence") {
 		r.group, _ = s.Group().Status()
 	}
+	if s.Group().Governs() { // applications read aof_enabled to learn whether their writes outlast a crash
+		r.aof.Enabled = true
+		r.aof.BaseSize, r.aof.CurrentSize = r.group.SnapshotSize, r.group.SnapshotSize+r.group.LogSize
+	}
 	if r.chosen.has("latencystats") {
 		for id := range r.totals.Commands {
 			h, _ := e.Stats.Latency(id)

@@ -45,8 +45,8 @@ var persistenceRows = []row{
 	{"module_fork_in_progress", zero},
 	{"module_fork_last_cow_size", zero},
 	{"slot_migration_fork_in_progress", zero},
-	{"aof_current_size", when(aofOn, num(aofSize))},
-	{"aof_base_size", when(aofOn, num(aofBaseSize))},
+	{"aof_current_size", when(aofOn, num(func(r *report) int64 { return r.aof.CurrentSize }))},
+	{"aof_base_size", when(aofOn, num(func(r *report) int64 { return r.aof.BaseSize }))},
 	{"aof_pending_rewrite", when(aofOn, flag(func(r *report) bool { return r.rdb.RewriteWaits }))},
 	{"aof_buffer_length", when(aofOn, num(func(r *report) int64 { return int64(r.aof.BufferLength) }))},
 	{"aof_pending_bio_fsync", when(aofOn, num(func(r *report) int64 { return int64(r.aof.PendingSyncs) }))},
@@ -63,24 +63,7 @@ var persistenceRows = []row{
 
 func loading(r *report) bool    { return r.engine.State.Any(state.Loading | state.FirstLoad) }
 func anyLoading(r *report) bool { return loading(r) || r.load.Async }
-
-// aofOn counts the log of a quorum group as an AOF. Applications read that field to learn whether their writes outlast
-// a crash.
-func aofOn(r *report) bool { return r.aof.Enabled || r.engine.Durability.Grouped() }
-
-func aofSize(r *report) int64 {
-	if r.engine.Durability.Grouped() {
-		return r.group.SnapshotSize + r.group.LogSize
-	}
-	return r.aof.CurrentSize
-}
-
-func aofBaseSize(r *report) int64 {
-	if r.engine.Durability.Grouped() {
-		return r.group.SnapshotSize
-	}
-	return r.aof.BaseSize
-}
+func aofOn(r *report) bool      { return r.aof.Enabled }
 
 var statsRows = []row{
 	{"total_connections_received", num(func(r *report) int64 { return r.engine.Sessions.Counts.Accepted.Load() })},

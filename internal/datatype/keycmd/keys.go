@@ -4,7 +4,9 @@ import (
 	"bytes"
 
 	"sigrun/internal/base/glob"
+	"sigrun/internal/base/hashslot"
 	"sigrun/internal/command"
+	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/value"
 )
@@ -59,7 +61,7 @@ func runScan(c *command.Ctx) error {
 	}
 	var dead [][]byte
 	db := c.Tx.Database()
-	c.ReplyScan(&s, db.SpareCursorBits(), func(position uint64, count int) (next uint64, n int) {
+	c.ReplyScan(&s, spareCursorBits(c), func(position uint64, count int) (next uint64, n int) {
 		next = db.ScanFor(s.Pattern, position, count, func(o value.Object) {
 			key := o.Rec.Key()
 			switch {
@@ -78,4 +80,15 @@ func runScan(c *command.Ctx) error {
 		c.Tx.Exists(keyspace.KeyOf(key))
 	}
 	return nil
+}
+
+// spareCursorBits is dict.SpareCursorBits for the cursors of keyspace.Database.Scan: the finest bits of the position,
+// and those that no position uses.
+func spareCursorBits(c *command.Ctx) uint64 {
+	const tag = 1<<dict.TagBits - 1
+	if hasSlots := c.Settings.OneSlot != nil; hasSlots { // the slot is in the low bits
+		return tag << hashslot.SlotBits
+	}
+	const unused = 3 // a position has 50 bits
+	return tag>>unused | (1<<unused-1)<<(53-unused)
 }

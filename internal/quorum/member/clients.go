@@ -99,8 +99,8 @@ func (cl *clients) turnAway(s *session.Session) {
 
 // logIn is AUTH and HELLO. A member that has not loaded the group's data may lack the group's users too, so it must not
 // tell an application that its password is wrong.
-func (d *driver) logIn(c *command.Ctx, plain command.Handler) error {
-	s, cl := exec.SessionOf(c), d.clients
+func (cl *clients) logIn(c *command.Ctx, plain command.Handler) error {
+	s := exec.SessionOf(c)
 	err := plain(c)
 	mayLackUsers := cl.refusing && !cl.loaded.Load()
 	if err != nil && mayLackUsers && isPublic(s.Conn) {

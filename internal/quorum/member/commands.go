@@ -19,13 +19,11 @@ var wrappers = map[string]wrapper{
 	"acl|deluser":    (*driver).deleteUsers,
 	"acl|save":       (*driver).onThisMachine,
 	"acl|setuser":    (*driver).setUser,
-	"auth":           (*driver).logIn,
 	"bgrewriteaof":   (*driver).rewrite,
 	"bgsave":         (*driver).onThisMachine,
 	"config|rewrite": (*driver).onThisMachine,
 	"config|set":     (*driver).setConfig,
 	"debug":          (*driver).debug,
-	"hello":          (*driver).logIn,
 	"save":           (*driver).onThisMachine,
 	"shutdown":       (*driver).onThisMachine,
 }
@@ -42,6 +40,15 @@ func Wrap(handlers map[string]command.Handler, member func() *Member, readUsers 
 		handlers[name] = func(c *command.Ctx) error {
 			if d := member().governing(); d != nil && exec.SessionOf(c).Conn != nil {
 				return wrap(d, c, plain)
+			}
+			return plain(c)
+		}
+	}
+	for _, name := range []string{"auth", "hello"} {
+		plain := handlers[name]
+		handlers[name] = func(c *command.Ctx) error {
+			if d := member().governing(); d != nil {
+				return d.clients.logIn(c, plain)
 			}
 			return plain(c)
 		}

@@ -53,6 +53,7 @@ type Options struct {
 	Engine      *exec.Engine
 	Net         *netio.Server
 	Persist     *persist.Manager
+	Scripts     persist.Scripts
 	Replication *link.Service
 	FS          vfs.FS
 	Dialer      peer.Dialer // for plain TCP
@@ -80,7 +81,7 @@ type Member struct {
 // New returns the member of a server that serves no clients yet.
 func New(o Options) *Member {
 	m := &Member{options: o}
-	m.files = persist.NewGroup(o.Persist, m.Committed)
+	m.files = persist.NewGroup(o.Persist, m.Committed, o.Scripts)
 	return m
 }
 

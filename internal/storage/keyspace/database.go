@@ -59,16 +59,6 @@ func (db Database) Scan(cursor uint64, count int, visit func(o value.Object)) ui
 	return (uint64(i)<<1<<(63-bits) | pos>>bits) >> cursorShift
 }
 
-// SpareCursorBits is dict.SpareCursorBits for the cursors of Scan. They are the last bits of the position.
-func (db Database) SpareCursorBits() uint64 {
-	const tag = 1<<dict.TagBits - 1
-	if db.t.ks.slotted {
-		return tag << hashslot.SlotBits
-	}
-	const unused = 53 - (64 - cursorShift) // at the top
-	return tag>>unused | (1<<unused-1)<<(53-unused)
-}
-
 // ScanFor is Scan for a caller that wants only the keys which match a glob pattern, or all if that
 // is nil. It skips the hash slots that cannot have any.
 func (db Database) ScanFor(pattern []byte, cursor uint64, count int, visit func(o value.Object)) uint64 {
