@@ -211,7 +211,7 @@ func (b *builder) services() {
 		Dialer:  b.creds.replicationDialer(),
 		Exit:    s.opt.Exit,
 	})
-	s.group = member.New(b.groupOptions())
+	s.group = member.New(b.groupOptions(), b.loadedScripts())
 	s.listeners.divert = s.group.Divert
 	s.housekeeper.reclaimer = defrag.Start(s.ks, s.opt.Config, &s.host.Cycle.Reclaim)
 	s.evictor.compressor.Start(s.housekeeper.reclaimer)

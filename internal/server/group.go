@@ -24,12 +24,10 @@ func (s *Server) Group() *member.Member { return s.group }
 
 func (b *builder) groupOptions() member.Options {
 	s := b.s
-	replaceScripts := func(bodies []string) { b.scripts.ReplaceLoaded(s.host, bodies) }
 	return member.Options{
 		Engine:        s.engine,
 		Net:           s.net,
 		Persist:       s.persist,
-		Scripts:       persist.Scripts{Loaded: b.scripts.Loaded, Replace: replaceScripts},
 		Replication:   s.repl,
 		FS:            s.opt.FS,
 		Dialer:        peer.Dialer{Source: func() string { return s.opt.Config.String(config.BindSourceAddr) }},
@@ -39,6 +37,13 @@ func (b *builder) groupOptions() member.Options {
 		Configured:    s.configureLinks,
 		LeaderChanged: quorumcmd.AnnounceLeader(s.engine),
 		Exit:          s.opt.Exit,
+	}
+}
+
+func (b *builder) loadedScripts() persist.Scripts {
+	return persist.Scripts{
+		Loaded:  b.scripts.Loaded,
+		Replace: func(bodies []string) { b.scripts.ReplaceLoaded(b.s.host, bodies) },
 	}
 }
 

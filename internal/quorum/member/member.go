@@ -53,7 +53,6 @@ type Options struct {
 	Engine      *exec.Engine
 	Net         *netio.Server
 	Persist     *persist.Manager
-	Scripts     persist.Scripts
 	Replication *link.Service
 	FS          vfs.FS
 	Dialer      peer.Dialer // for plain TCP
@@ -79,9 +78,9 @@ type Member struct {
 }
 
 // New returns the member of a server that serves no clients yet.
-func New(o Options) *Member {
+func New(o Options, scripts persist.Scripts) *Member {
 	m := &Member{options: o}
-	m.files = persist.NewGroup(o.Persist, m.Committed, o.Scripts)
+	m.files = persist.NewGroup(o.Persist, m.Committed, scripts)
 	return m
 }
 
