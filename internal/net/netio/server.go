@@ -170,6 +170,18 @@ func (s *Server) StopListening() {
 	}
 }
 
+// StopListeningOn is StopListening for the listeners with that tag.
+func (s *Server) StopListeningOn(tag int) {
+	s.mu.Lock()
+	listeners := slices.Clone(s.listeners)
+	s.mu.Unlock()
+	for _, ln := range listeners {
+		if ln.Tag() == tag {
+			_ = ln.Close() // it fails only if it is closed already
+		}
+	}
+}
+
 // addTasks makes Close wait for that many more calls of wg.Done. It fails unless the server runs.
 func (s *Server) addTasks(tasks int) error {
 	s.mu.Lock()

@@ -25,14 +25,14 @@ var (
 	errRelaySilent = errors.New("the member that relays the connection is silent")
 )
 
-// withoutLeader are the commands that a member answers on its public ports while the group has no leader. They are for
-// operators and their tools. CLIENT SETINFO is missing on purpose: client libraries send it when they connect. If their
-// handshake succeeded, they would stop backing off, and would send the commands that they hold for a working server.
+// withoutLeader are the commands that a member answers on its public ports while the group has no leader.
 var withoutLeader = map[string]bool{
-	"auth": true, "hello": true, "info": true, "quit": true, "shutdown": true,
-	"client|no-touch": true, "client|setname": true,
+	"info": true, "quit": true, "shutdown": true,
 	"quorum|add": true, "quorum|help": true, "quorum|recover": true, "quorum|remove": true,
 	"save": true, // the member's memory may have the last copy of the data
+	// These only set a connection up. Some libraries retry a refused connection and a command, but not a handshake.
+	"auth": true, "hello": true, "select": true, "readonly": true, "client|capa": true, "client|no-evict": true,
+	"client|no-touch": true, "client|setinfo": true, "client|setname": true,
 }
 
 // clients decides which connections may run commands.
@@ -42,7 +42,7 @@ var withoutLeader = map[string]bool{
 // from the local port or the Unix socket, see a replica there.
 //
 // A command that needs a leader and finds none closes its connection without a reply, as a server that is down would.
-// Client libraries recover from that. They take an error reply as final, or ignore it and go on in the wrong database.
+// Client libraries recover from that. They take an error reply as final, or ignore it and go on as if all were well.
 type clients struct {
 	d         *driver
 	refusing  bool // the member does not serve; changes with all shards locked

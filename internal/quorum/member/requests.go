@@ -73,7 +73,7 @@ func (d *driver) suspend(c *command.Ctx) (answer func(reply string, err error)) 
 }
 
 // HandOver precedes a shutdown. A leader makes another member its successor, and waits for that for a few timeouts at
-// most. From then on, the member avoids the lead, relays no new clients, and lets no save wait long for a commit. The
+// most. From then on, the member avoids the lead, takes no new clients, and lets no save wait long for a commit. The
 // caller holds no gate.
 func (m *Member) HandOver() {
 	const timeouts = 3
@@ -81,6 +81,7 @@ func (m *Member) HandOver() {
 	if d == nil {
 		return
 	}
+	d.Net.StopListeningOn(PublicTag) // libraries retry a refused connection more readily than one that closes at once
 	d.router.StopRelaying()
 	outcome := make(chan error, 2)
 	ended := func(err error) { outcome <- err }

@@ -1,6 +1,7 @@
 package quorum
 
 import (
+	"net"
 	"strings"
 	"testing"
 
@@ -41,8 +42,8 @@ func expectReply(t *testing.T, c *testkit.Client, prefix string) {
 func TestWithoutALeaderCommandsCloseTheConnection(t *testing.T) {
 	g, survivor := startLeaderless(t)
 	for _, line := range []string{
-		"GET k", "SET k w", "SELECT 3", "SUBSCRIBE news", "PING", "MULTI", "BLPOP queue 0", "EVAL return(1) 0",
-		"CLIENT SETINFO LIB-NAME any", "CONFIG SET timeout 5", "SENTINEL MASTERS", "FAILOVER",
+		"GET k", "SET k w", "SUBSCRIBE news", "PING", "MULTI", "BLPOP queue 0", "EVAL return(1) 0",
+		"CONFIG SET timeout 5", "SENTINEL MASTERS", "FAILOVER",
 	} {
 		c := survivor.Public.Dial()
 		sendLines(t, c, "HELLO 3", line, "INFO quorum")
@@ -53,6 +54,33 @@ func TestWithoutALeaderCommandsCloseTheConnection(t *testing.T) {
 
 	g.Members[0].Restart("quorum-timeout 500")
 	survivor.Public.AwaitReply("GET k", "$1\r\nv")
+}
+
+// A member that is elected serves the connections that it has, so it must not have refused them anything.
+func TestWithoutALeaderAHandshakeSucceeds(t *testing.T) {
+	_, survivor := startLeaderless(t)
+	c := survivor.Public.Dial()
+	c.MustDo("CLIENT", "SETINFO", "LIB-NAME", "any")
+	c.MustDo("SELECT", "3")
+	c.MustDo("QUORUM", "RECOVER", "ACCEPT-DATA-LOSS")
+	survivor.Await("its tenure", survivor.Leads)
+	if reply, err := c.TryDo("CLIENT", "INFO"); err == nil && !strings.Contains(reply.Text, " db=3 ") {
+		t.Errorf("the connection is served as %v", reply)
+	}
+}
+
+func TestMemberThatShutsDownRefusesConnections(t *testing.T) {
+	g := startThree(t, "rdb-key-save-delay 600000000")
+	m := g.Followers()[0]
+	g.Leader().Do("SET", "k", "v")
+	g.Converge()
+	m.Dial().Send("SHUTDOWN", "SAVE")
+	m.Process.WaitLog("Saving the final RDB snapshot")
+	if c, err := net.Dial("tcp", m.Public.Addr); err == nil {
+		_ = c.Close()
+		t.Error("its port is still open")
+	}
+	m.Kill()
 }
 
 func TestWithoutALeaderAChangeOfMembersSaysWhy(t *testing.T) {
