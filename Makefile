@@ -129,11 +129,13 @@ vuln: ## look for known vulnerabilities in Go and the dependencies; needs the in
 WAITING_PKGS := ./test/... ./cmd/... ./internal/server/... ./internal/tools/...
 JOBS         ?= $(shell echo $$((2 * $$(getconf _NPROCESSORS_ONLN))))
 
-# The model tests try a quarter of their usual 100 cases.
-test cover repeat: export RAPID_CHECKS ?= 25
-test: ## run the tests that need only Go; PKGS selects some
-	@$(with_server) $(GO_TEST) -p $(JOBS) $(or $(PKGS),$(WAITING_PKGS) ./...) $(TESTFLAGS)
-	@echo 'The tests that need real servers, a C compiler or many minutes were left to `make test-all`.'
+# `make check` runs the lint, and `make test-all` the tests of the benchmarks.
+TEST_PKGS = $(filter-out sigrun/internal/testkit/lint sigrun/bench%,$(shell $(GO) list $(WAITING_PKGS) ./...))
+
+# With -short, the slow tests are skipped, and the random ones try a fifth of their cases.
+test: ## run the quick tests; PKGS selects some, and TESTFLAGS=-short=false adds the slow ones
+	@$(with_server) $(GO_TEST) -short -p $(JOBS) $(or $(PKGS),$(TEST_PKGS)) $(TESTFLAGS)
+	@echo 'The tests that are slow, or need more than Go, were left to `make test-all`.'
 
 test-clients: ## test the Go client libraries, the cli in a terminal and the console's API; needs only Go
 	@$(with_server) $(CLIENTS_TEST) -p $(JOBS) ./... $(TESTFLAGS)
@@ -149,7 +151,7 @@ cover: ## report what `make test test-clients` covers; PKGS selects tests, and C
 	@rm -rf $(COVER_DIR) && mkdir -p $(COVER_DIR)/counters
 	@counted=$$(echo $(COUNTED) | tr ' ' ,); \
 	$(call with_server,-tags coverage -cover -coverpkg="$$counted"$(comma)./cmd/sigrun) \
-	SIGRUN_COVER=$(COVER_DIR)/counters $(IN_WORKSPACE) $(GO_TEST) -cover -coverpkg="$$counted" \
+	SIGRUN_COVER=$(COVER_DIR)/counters $(IN_WORKSPACE) $(GO_TEST) -short -cover -coverpkg="$$counted" \
 		$(or $(PKGS),$(ALL_PKGS)) $(TESTFLAGS) -args -test.gocoverdir=$(COVER_DIR)/counters >$(COVER_DIR)/tests.txt 2>&1 || \
 		{ grep -v 'coverage: ' $(COVER_DIR)/tests.txt; exit 1; }; \
 	$(GO) tool covdata textfmt -pkg="$$counted" -i $(COVER_DIR)/counters -o $(COVER_DIR)/profile.txt
@@ -164,7 +166,7 @@ cover: ## report what `make test test-clients` covers; PKGS selects tests, and C
 # These targets also run the tests that need real servers or much time.
 test-unit exhaustive compat faults fleets sentinels clusters quorum sim clients readme: export SIGRUN_TESTS = all
 
-# The special builds repeat the tests of `make test`. With TESTS=all, as every night, they repeat those of test-unit.
+# The special builds repeat the tests that need only Go. With TESTS=all, as every night, they repeat those of test-unit.
 test-invariants test-portable race: export SIGRUN_TESTS = $(TESTS)
 
 test-all: needs ## run every test that a change has to pass; `make needs` says what that takes
@@ -283,6 +285,8 @@ fuzz: ## run every fuzz target in turn, for FUZZTIME (20s) each
 		done; \
 	done
 
+# The model tests try a quarter of their usual 100 cases in each round.
+repeat: export RAPID_CHECKS ?= 25
 repeat: ## run the tests in ROUNDS (20) new processes; PKGS and TESTFLAGS select some
 	@$(with_server) $(GO_TEST) -p $(JOBS) -timeout 0 -exec '"$(CURDIR)/test/repeat" $(ROUNDS)' \
 		$(or $(PKGS),./...) $(TESTFLAGS)

@@ -81,6 +81,7 @@ func TestScriptsWhileAOFStarts(t *testing.T) {
 // TestScriptsWhileStopping: a script that waited when the server made its last snapshot
 // is answered only if it is in it.
 func TestScriptsWhileStopping(t *testing.T) {
+	testkit.Slow(t)
 	for range 10 {
 		fsys := vfs.NewMem()
 		s := startOn(t, fsys, clock.Real, "save", "3600 1000000")

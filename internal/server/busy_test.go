@@ -334,6 +334,7 @@ const slowPair = `
 // TestBusyAtomic has scripts that take long run again and again, beside clients on
 // all loops, that come and go: nobody sees half of what a script does.
 func TestBusyAtomic(t *testing.T) {
+	testkit.Slow(t)
 	for _, d := range busyDrivers {
 		t.Run(d.name, func(t *testing.T) {
 			r := startBusy(t, d.driver, d.threads, "busy-reply-threshold", "1")

@@ -8,11 +8,13 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/sys/vfs"
+	"sigrun/internal/testkit"
 )
 
 // TestSlowLogOfQuickCommands: what is quick for one element may take long for many. Then it
 // is logged, though most quick commands are not timed one by one.
 func TestSlowLogOfQuickCommands(t *testing.T) {
+	testkit.Slow(t)
 	clk := &steppingClock{Manual: clock.NewManual(1_700_000_000_000_000)}
 	c := client(t, startOn(t, vfs.NewMem(), clk, "slowlog-log-slower-than", "1000"))
 	clk.step.Store(int64(2 * time.Millisecond)) // whatever is timed is slow

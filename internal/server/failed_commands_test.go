@@ -66,6 +66,7 @@ var misunderstood = []struct{ before, line string }{
 }
 
 func TestMisunderstoodCommandStopsTheStart(t *testing.T) {
+	testkit.Slow(t)
 	for i, c := range misunderstood {
 		if !testkit.HasCommand(c.line) {
 			continue

@@ -46,6 +46,7 @@ func fill(c *testkit.Client, prefix string, n int, options ...string) (refused i
 }
 
 func TestEvictionKeepsTheLimit(t *testing.T) {
+	testkit.Slow(t)
 	s := testkit.StartSigrun(t)
 	c := s.Dial(t)
 	policies := []string{
@@ -151,6 +152,7 @@ func TestScriptsEvictNothing(t *testing.T) {
 
 // TestLimitHoldsForLargeValues sends many of them at once: the first fills the memory.
 func TestLimitHoldsForLargeValues(t *testing.T) {
+	testkit.Slow(t)
 	s := testkit.StartSigrun(t)
 	c := s.Dial(t)
 	limit(t, c, "noeviction", 8<<20)

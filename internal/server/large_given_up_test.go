@@ -11,6 +11,7 @@ import (
 // clients change it. What is saved then has to be the data, and nothing may be left
 // when all is deleted.
 func TestSavesOfLargeValuesGivenUp(t *testing.T) {
+	testkit.Slow(t)
 	fsys := vfs.NewMem()
 	s := startOn(t, fsys, nil)
 	c := client(t, s)

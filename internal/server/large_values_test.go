@@ -222,6 +222,7 @@ func ackDeleted(c *testkit.Client) {
 
 // TestRewritesOfLargeValues is TestRewritesUnderLoad for them.
 func TestRewritesOfLargeValues(t *testing.T) {
+	testkit.Slow(t)
 	for _, preamble := range []string{"yes", "no"} {
 		t.Run("preamble "+preamble, func(t *testing.T) {
 			fsys := vfs.NewMem()
@@ -256,6 +257,7 @@ func TestRewritesOfLargeValues(t *testing.T) {
 // TestSnapshotOfLargeValues is TestSnapshotIsThePrefixOfTheAOF for values that are
 // saved a little at a time.
 func TestSnapshotOfLargeValues(t *testing.T) {
+	testkit.Slow(t)
 	fsys := vfs.NewMem()
 	s := startOn(t, fsys, nil, "appendonly", "yes", "appendfsync", "no", "auto-aof-rewrite-percentage", "0")
 	control := client(t, s)

@@ -145,6 +145,7 @@ func TestReplicationMetrics(t *testing.T) {
 
 // The standard alerts for a cluster look at these metrics.
 func TestHealthOfAClusterNode(t *testing.T) {
+	testkit.Slow(t)
 	port := testkit.FreePort(t)
 	c := testkit.StartSigrun(t, "--metrics-port", strconv.Itoa(port),
 		"--cluster-enabled", "yes", "--cluster-port", strconv.Itoa(testkit.FreePort(t))).Dial(t)

@@ -37,6 +37,7 @@ func withLargeValues(t *testing.T, f func(t *testing.T, r *busyRig), settings ..
 
 // TestPinnedValueChangesWhileItIsSent: a slow reader gets the value as it was when it asked.
 func TestPinnedValueChangesWhileItIsSent(t *testing.T) {
+	testkit.Slow(t)
 	const size, copies = 1 << 20, 12 // more than the sockets take
 	withLargeValues(t, func(t *testing.T, r *busyRig) {
 		c := r.dial()
@@ -64,6 +65,7 @@ func TestPinnedValueChangesWhileItIsSent(t *testing.T) {
 
 // TestPinnedElementsChangeWhileTheyAreSent is the same for the elements of a list.
 func TestPinnedElementsChangeWhileTheyAreSent(t *testing.T) {
+	testkit.Slow(t)
 	const size, elements = 100_000, 120 // more than the sockets take
 	withLargeValues(t, func(t *testing.T, r *busyRig) {
 		c, slow := r.dial(), r.dial()

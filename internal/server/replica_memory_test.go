@@ -24,6 +24,7 @@ func startFollowing(t *testing.T, replica, primary *testkit.Client, addr string)
 
 // TestLargeValuesReachAChain changes values while the feeds of all three servers share them.
 func TestLargeValuesReachAChain(t *testing.T) {
+	testkit.Slow(t)
 	withLargeValues(t, func(t *testing.T, r *busyRig) {
 		middle, last := startBusy(t, netio.DriverAuto, 1, "repl-backlog-size", "16384"), startBusy(t, netio.DriverAuto,
 			1)

@@ -589,6 +589,7 @@ func TestOverlappingSlowCommandsStarveNobody(t *testing.T) {
 }
 
 func TestReplicationGoesOnDuringSlowCommands(t *testing.T) {
+	testkit.Slow(t)
 	primary, replica := startSlow(t, netio.DriverAuto, 1), startSlow(t, netio.DriverAuto, 1)
 	startFollowing(t, replica.look, primary.look, primary.addr)
 	primary.look.MustDo("CONFIG", "SET", "repl-ping-replica-period", "1")

@@ -153,6 +153,7 @@ func TestSampleForAHeldDestinationIsParked(t *testing.T) {
 }
 
 func TestAggregationsWaitForEachOthersMemory(t *testing.T) {
+	testkit.Slow(t)
 	const documents, clients = 10_000, 16
 	const query = "FT.AGGREGATE ix * TIMEOUT 0 LOAD 1 @t SORTBY 2 @t ASC MAX 100000 GROUPBY 0 REDUCE COUNT 0 AS n"
 	r := startSlow(t, netio.DriverAuto, 1, "maxmemory", "30mb")

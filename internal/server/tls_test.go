@@ -227,6 +227,7 @@ func TestTLSStart(t *testing.T) {
 // TestTLSReload: files that change are put in force while clients work and come and
 // go; nobody loses a connection, and files that are no good change nothing.
 func TestTLSReload(t *testing.T) {
+	testkit.Slow(t)
 	s := secure(t, "tls-auto-reload-interval", "1")
 	c := testkit.Dial(t, s.plain)
 	usual := s.usual()

@@ -19,6 +19,24 @@ func Cases(quick, all int) int {
 	return quick
 }
 
+// Slow skips a test under -short, which `make test` passes. It is for tests that need only Go, but take about a second
+// of CPU time or more. Plain `go test` and every build of `make test-all` run them.
+func Slow(t testing.TB) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("too slow for -short")
+	}
+}
+
+// Fewer returns a number of seeds or rounds: n, or under -short a fifth of n, rounded up. rapid cuts its cases in the
+// same way.
+func Fewer(n int) int {
+	if testing.Short() {
+		return (n + 4) / 5
+	}
+	return n
+}
+
 // Long skips a test unless [All] is true. It is for tests that need more than Go, or take many seconds.
 func Long(t testing.TB, why string) {
 	t.Helper()

@@ -79,6 +79,7 @@ func TestStreamDumps(t *testing.T) {
 // TestStreamsRestart wants streams to be as they were after they went through a
 // file.
 func TestStreamsRestart(t *testing.T) {
+	testkit.Slow(t)
 	ours := testkit.StartSigrun(t)
 	for seed := range uint64(20) {
 		someStream(ours, "k"+strconv.FormatUint(seed, 10), seed)

@@ -9,7 +9,7 @@ import (
 
 // How many seeds Explore plays unless a flag says otherwise.
 const (
-	QuickSeeds   = 25  // in the default tests
+	QuickSeeds   = 25  // in the default tests, and fewer under -short
 	DefaultSeeds = 200 // with testkit.All
 )
 
@@ -55,7 +55,7 @@ func lastSeed(defaultSeeds uint64) uint64 {
 	case testkit.All():
 		return defaultSeeds
 	}
-	return QuickSeeds
+	return uint64(testkit.Fewer(QuickSeeds))
 }
 
 // Control plays a scenario with a known fault. It fails the test unless one of the first

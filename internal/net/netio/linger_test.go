@@ -10,6 +10,7 @@ import (
 
 // The client sends more than the kernel buffers before it reads, whether or not Closed has been called.
 func TestGracefulCloseTakesALongPipeline(t *testing.T) {
+	testkit.Slow(t)
 	drivers(t, func(t *testing.T, o Options) {
 		o.Clock = clock.NewManual(0) // the client never counts as silent
 		_, _, addr := start(t, o)

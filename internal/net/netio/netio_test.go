@@ -342,6 +342,7 @@ func TestPost(t *testing.T) {
 }
 
 func TestManyConnections(t *testing.T) {
+	testkit.Slow(t)
 	n := testkit.Cases(200, 2000)
 	if raceDetector {
 		n = 500 // each handshake takes ten times as long
@@ -375,6 +376,7 @@ func TestManyConnections(t *testing.T) {
 
 // Connections come and go, in every way, while the server closes.
 func TestCloseUnderLoad(t *testing.T) {
+	testkit.Slow(t)
 	drivers(t, func(t *testing.T, o Options) {
 		for range 5 {
 			s, h, addr := start(t, o)
@@ -537,6 +539,7 @@ func TestTLS(t *testing.T) {
 
 // While one client sends and gets a lot, others are served.
 func TestFairness(t *testing.T) {
+	testkit.Slow(t)
 	drivers(t, func(t *testing.T, o Options) {
 		o.Loops = 1
 		_, _, addr := start(t, o)

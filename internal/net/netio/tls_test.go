@@ -310,6 +310,7 @@ func TestHandshakesMakeRoom(t *testing.T) {
 // there already is served as ever. What it waited is bounded generously: without
 // bounds on handshakes it would be seconds.
 func TestHandshakeStorm(t *testing.T) {
+	testkit.Slow(t)
 	secureDrivers(t, func(t *testing.T, o Options) {
 		s, h, addr := start(t, o)
 		ln, err := s.Listen("tcp4", "127.0.0.1:0", ListenOptions{})

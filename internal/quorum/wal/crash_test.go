@@ -13,6 +13,7 @@ import (
 
 	"sigrun/internal/base/rng"
 	"sigrun/internal/sys/vfs"
+	"sigrun/internal/testkit"
 	"sigrun/test/harness"
 )
 
@@ -70,7 +71,7 @@ func checkCrashes(t *testing.T, what string, mem *vfs.Mem, chance *rng.Source, p
 // disagrees with its snapshot.
 func TestCrashAtEveryOperation(t *testing.T) {
 	struck := map[string]int{}
-	for seed := range uint64(harness.Repeats(20, 40, 150)) {
+	for seed := range uint64(harness.Repeats(testkit.Fewer(20), 40, 150)) {
 		mem, chance := vfs.NewMem(), rng.New(seed)
 		var s *script
 		s = newScript(t, seed, options(beforeChanges(mem, func(op vfs.Op) {

@@ -15,6 +15,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"sigrun/internal/sys/vfs"
+	"sigrun/internal/testkit"
 )
 
 func readFile(t testing.TB, fs vfs.FS, name string) []byte {
@@ -92,6 +93,7 @@ func damagedOrWhole(t testing.TB, what string, fs vfs.FS, m model) (damaged bool
 }
 
 func TestEveryFlipAndCutIsFoundOrHarmless(t *testing.T) {
+	testkit.Slow(t)
 	mem, m, names := sample(t)
 	for _, name := range names {
 		content := readFile(t, mem, name)

@@ -402,7 +402,7 @@ func checkNoLeftovers(t testing.TB, l *Log) {
 
 func TestAgreesWithModel(t *testing.T) {
 	compacted := 0
-	for seed := range uint64(harness.Repeats(60, 300, 2000)) {
+	for seed := range uint64(harness.Repeats(testkit.Fewer(60), 300, 2000)) {
 		o := options(vfs.NewMem())
 		o.SegmentSize = []int64{1, 512, 2048, 16384}[seed%4]
 		s := newScript(t, seed, o)

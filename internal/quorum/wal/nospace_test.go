@@ -28,7 +28,7 @@ func takesSpace(op vfs.Op) bool {
 // Each call is repeated, with a disk that fills up one operation later each time, until it succeeds.
 func TestFullDiskAtEveryOperation(t *testing.T) {
 	refused := map[string]int{}
-	for seed := range uint64(harness.Repeats(40, 80, 300)) {
+	for seed := range uint64(harness.Repeats(testkit.Fewer(40), 80, 300)) {
 		mem, chance := vfs.NewMem(), rng.New(seed)
 		room := 0
 		s := newScript(t, seed, options(vfs.NewFaulty(mem, func(op vfs.Op) vfs.Fault {
@@ -167,6 +167,7 @@ func TestRefusedCompactionDoesNotHappenLater(t *testing.T) {
 
 // An error that is neither of the two named ones must reach the caller, and leave a log that opens.
 func TestIOErrorAtEveryOperation(t *testing.T) {
+	testkit.Slow(t)
 	for failAt := range harness.Repeats(600, 1000, 3000) {
 		mem, ops := vfs.NewMem(), 0
 		var failed *vfs.Op

@@ -64,6 +64,7 @@ const dataPeak = limit + 1<<20
 
 // TestCompressesBeforeItRefuses gives the background next to no time, so that the writers have to do the work.
 func TestCompressesBeforeItRefuses(t *testing.T) {
+	testkit.Slow(t)
 	for mode, fit := range map[string]bool{"auto": true, "no": false} {
 		c := start(t, append(limited, "--value-compression", mode, "--value-compression-cpu-percent", "1")...).Dial(t)
 		if refused := load(c, 0, pages, page); (refused == 0) != fit {
@@ -96,6 +97,7 @@ func TestCompressesBeforeItEvicts(t *testing.T) {
 
 // TestGapsAreClosed has a config file that turns defragmentation off, as Valkey's default does.
 func TestGapsAreClosed(t *testing.T) {
+	testkit.Slow(t)
 	c := start(t, "--activedefrag", "no", "--value-compression", "yes", "--value-compression-idle-seconds", "0").Dial(t)
 	load(c, 0, pages, func(n int) string { return page(n) + testkit.Noise(n, 1000) })
 	testkit.Eventually(t, "compression", func() bool { return c.InfoInt("sigrun_compressions") >= pages })
@@ -186,6 +188,7 @@ func bitmap(n int) string {
 func repeated(n int, line ...string) [][]string { return slices.Repeat([][]string{line}, n) }
 
 func TestReadsOfHotValuesTakeLittleMemory(t *testing.T) {
+	testkit.Slow(t)
 	const keys, reads = 20, 100
 	for _, policy := range []string{"noeviction", "allkeys-lru"} {
 		c := start(t, append(limited, "--maxmemory-policy", policy)...).Dial(t)

@@ -13,6 +13,7 @@ import (
 // TestReadAhead: what is read ahead is what a scanner finds, in small commands
 // and in ones larger than any buffer, up to the end or to damage.
 func TestReadAhead(t *testing.T) {
+	testkit.Slow(t)
 	seed := rng.NewRandom().Uint64()
 	t.Logf("seed %d", seed)
 	chance := rng.New(seed)

@@ -108,6 +108,7 @@ func life(t *testing.T, r *rig, c *crasher) {
 // operation on the disk. What a start then finds is a whole prefix of what
 // happened, that holds all that was promised, and is fit to go on with.
 func TestCrashEverywhere(t *testing.T) {
+	testkit.Slow(t)
 	for name, policy := range map[string]Policy{"everysec": EverySecond, "always": Always, "no": Never} {
 		t.Run(name, func(t *testing.T) {
 			for seed := range uint64(testkit.Cases(1, 3)) {

@@ -58,6 +58,7 @@ func pushes(from, to int) string {
 const oneBase = "file b seq 1 type b\n"
 
 func TestEveryTailCut(t *testing.T) {
+	testkit.Slow(t)
 	cases := map[string]struct {
 		manifest string
 		files    map[string]string

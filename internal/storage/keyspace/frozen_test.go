@@ -19,6 +19,7 @@ var testLimits = value.Limits{ListSize: -1, SetInts: 64, SetEntries: 64, SetValu
 // TestCutOfLargeValues is TestCut for sets and lists that are saved a little at a
 // time while they change, move from shard to shard and vanish.
 func TestCutOfLargeValues(t *testing.T) {
+	testkit.Slow(t)
 	f := newFixture(t)
 	r := rng.New(99)
 	for i := range 2000 {

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"sigrun/internal/base/rng"
+	"sigrun/internal/testkit"
 )
 
 // TestWatchers compares many watchers of a few keys with a model.
@@ -60,6 +61,7 @@ func TestWatchers(t *testing.T) {
 // TestWatchMany has one client watch more keys, and one key watched by more
 // clients, than what is quadratic would be done with within a test's time.
 func TestWatchMany(t *testing.T) {
+	testkit.Slow(t)
 	const many = 300_000
 	f := newFixture(t)
 	f.LockAll()

@@ -44,6 +44,7 @@ func TestExamples(t *testing.T) {
 			}
 			start := setups[e.setupName()]
 			if start != nil {
+				testkit.Slow(t) // together, these examples start hundreds of servers
 				t.Parallel()
 			} else {
 				start = func(*testing.T) target {

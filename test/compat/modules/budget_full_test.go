@@ -32,6 +32,7 @@ func checkCachePeak(t *testing.T, c *testkit.Client) {
 
 // TestBudgetAddsUpSmallCommands: each of them alone would pass in any server.
 func TestBudgetAddsUpSmallCommands(t *testing.T) {
+	testkit.Slow(t)
 	testkit.NeedModule(t, "bloom")
 	const create = "server.call('CMS.INITBYDIM', ARGV[1] .. '-' .. i, 3500, 1)"
 	for name, queued := range map[string]string{

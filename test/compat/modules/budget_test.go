@@ -127,6 +127,7 @@ func refuses(t *testing.T, c *testkit.Client, cases []greedy, want string) {
 }
 
 func TestBudgetOfMemory(t *testing.T) {
+	testkit.Slow(t)
 	refuses(t, testkit.StartSigrun(t, "--maxmemory", "10mb").Dial(t), greedyForMemory, "OOM ")
 }
 
@@ -168,6 +169,7 @@ func TestBudgetEndsABatch(t *testing.T) {
 // TestBudgetAllowsWhatIsInProportion: neither large data nor a long request is refused, even
 // in a full cache with the lowest limit of work.
 func TestBudgetAllowsWhatIsInProportion(t *testing.T) {
+	testkit.Slow(t)
 	testkit.NeedModule(t, "timeseries")
 	testkit.NeedModule(t, "bloom")
 	c := testkit.StartSigrun(t, "--maxmemory", "20mb", "--maxmemory-policy", "volatile-lru").Dial(t)

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"sigrun/internal/base/hashslot"
+	"sigrun/internal/testkit"
 	"sigrun/test/harness"
 )
 
@@ -127,6 +128,7 @@ func TestMovingSlot(test *testing.T) {
 }
 
 func TestClusterRoundTrip(test *testing.T) {
+	testkit.Slow(test)
 	t := newTool(test)
 	single := fill(harness.Sigrun.Start(t), classicData, sigrunData, []string{"DEBUG POPULATE 1000"})
 	t.backup(single.Addr, "--name", "main").ends(0, "")
@@ -158,6 +160,7 @@ func TestClusterRoundTrip(test *testing.T) {
 }
 
 func TestLastBackupOfAnEmptiedShardStays(test *testing.T) {
+	testkit.Slow(test)
 	t := newTool(test)
 	c := harness.StartCluster(t, 2, harness.Sigrun, harness.Sigrun)
 	first, second := c.Primaries()[0], c.Primaries()[1]

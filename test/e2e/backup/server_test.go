@@ -88,6 +88,7 @@ func TestOtherServers(t *testing.T) {
 }
 
 func TestTargetThatCannotHoldTheData(test *testing.T) {
+	testkit.Slow(test)
 	t := newTool(test)
 	source := fill(harness.Sigrun.Start(t), []string{"SELECT 1"})
 	addNoise(source, 24)
@@ -164,6 +165,7 @@ func TestBrokenTransferIsNoBackup(test *testing.T) {
 }
 
 func TestScheduleOutlivesItsSource(test *testing.T) {
+	testkit.Slow(test)
 	t := newTool(test)
 	n := fill(harness.Sigrun.Start(t), classicData)
 	p := t.backup(n.Addr, "--every", "50ms", "--keep", "2")
@@ -205,6 +207,7 @@ func TestReplicaAndSentinel(test *testing.T) {
 }
 
 func TestLoginStaysSecret(test *testing.T) {
+	testkit.Slow(test)
 	t := newTool(test)
 	files, port := harness.NewTLSFiles(t), harness.FreePort(t)
 	n := harness.Sigrun.Start(t, append(files.Settings(), "tls-port "+port)...)
@@ -231,6 +234,7 @@ func TestLoginStaysSecret(test *testing.T) {
 }
 
 func TestHopelessRestoreDeletesNothing(test *testing.T) {
+	testkit.Slow(test)
 	t := newTool(test)
 	source := harness.Sigrun.Start(t)
 	addNoise(source, 12)

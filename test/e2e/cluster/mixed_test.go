@@ -213,6 +213,7 @@ func (c *cluster) checkCrashes() {
 }
 
 func TestTLS(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	secure, authority := withTLS(t)
 	c := create(t, 1, secure(), secure())

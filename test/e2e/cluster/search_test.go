@@ -233,6 +233,7 @@ func (w twins) checkValkeyReplies() {
 }
 
 func TestSearchFollowsSlots(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	w := newTwins(t, 2, 2)
 	const slot = movedSlot

@@ -136,6 +136,7 @@ var moduleValues = map[string][]string{
 // TestFailedMigrations checks that the source keeps its keys, and that the target and its replica
 // keep none.
 func TestFailedMigrations(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	k := withDatabases(sigrun).With("appendonly yes", "replica-refuse-empty-primary no")
 	c := create(t, 2, k, k, k, k)

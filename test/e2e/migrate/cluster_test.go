@@ -27,6 +27,7 @@ func startCluster(t *testing.T) *harness.Cluster {
 }
 
 func TestClusterNodes(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	c := startCluster(t)
 	primary, replica := c.Nodes[0], c.Replica(0)
@@ -77,6 +78,7 @@ func TestClusterNodeBesideAStandaloneServer(t *testing.T) {
 }
 
 func TestChecksUnderSentinel(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	from, to := sigrun(t, "redis-version 8.12.0"), sigrun(t)
 	from.Dial().MustDo("SUBSCRIBE", "__sentinel__:hello")

@@ -57,6 +57,7 @@ func TestControlLosesWrites(t *testing.T) {
 }
 
 func TestOneWay(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	for forbidden, method := range map[string]string{"FAILOVER": "replication", "PSYNC": "scan"} {
 		t.Run(method, func(t *testing.T) {
@@ -212,6 +213,7 @@ func TestFailedCutOver(t *testing.T) {
 // Each run is stopped one request later than the one before, until one gets through. The quick tests skip
 // most requests.
 func TestStoppedAtEveryRequest(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	for _, name := range []string{"interrupted", "disconnected", "interrupted scan", "disconnected scan"} {
 		t.Run(name, func(t *testing.T) {

@@ -62,6 +62,7 @@ func TestScanIntoAGroup(t *testing.T) {
 }
 
 func TestFoundAGroupAfterMigrating(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	from, g := peer(t), harness.PlanGroup(t, harness.Sigrun, harness.Sigrun, harness.Sigrun)
 	founder := g.Members[0]
@@ -92,6 +93,7 @@ func TestFoundAGroupAfterMigrating(t *testing.T) {
 }
 
 func TestMoveOutOfAGroup(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	type way struct {
 		target         func(*testing.T, ...string) *harness.Node
@@ -134,6 +136,7 @@ func TestMoveOutOfAGroup(t *testing.T) {
 }
 
 func TestVerifyPausesAGroup(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	to, g := peer(t), group(t)
 	from := g.Followers()[0].Public
@@ -159,6 +162,7 @@ func TestVerifyPausesAGroup(t *testing.T) {
 
 // A run that is cut off cannot restore the group's settings. The next one must, although it meets another process.
 func TestSettingsAreRestoredUnderANewLeader(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	to, g := sigrun(t), group(t)
 	from := g.Followers()[0].Public

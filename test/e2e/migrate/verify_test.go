@@ -22,6 +22,7 @@ func (m *migration) verifies(t *testing.T, want error, says ...string) {
 }
 
 func TestVerifyFindsEachDifference(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	a := peer(t, "hll-sparse-max-bytes 0", "hash-max-listpack-entries 1000", "zset-max-listpack-entries 1000")
 	b := sigrun(t)

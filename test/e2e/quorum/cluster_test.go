@@ -66,6 +66,7 @@ func TestClusterTopology(t *testing.T) {
 }
 
 func TestClusterKeys(t *testing.T) {
+	testkit.Slow(t)
 	g := startThree(t, clustered, "cluster-slot-stats-enabled yes")
 	n := g.Followers()[0].Public
 	n.Run("MSET {a}1 1 {a}2 2")

@@ -42,6 +42,7 @@ func TestAllTypesSurviveLeadersAndRestarts(t *testing.T) {
 
 // The cut of a leader's snapshot lies anywhere in the log, with any database selected.
 func TestSnapshotsUnderWrites(t *testing.T) {
+	testkit.Slow(t)
 	g := startThree(t)
 	load, leader := workload.New(t), g.Leader()
 	load.During(leader.Public, func() {
@@ -57,6 +58,7 @@ func TestSnapshotsUnderWrites(t *testing.T) {
 }
 
 func TestValueOfManyEntries(t *testing.T) {
+	testkit.Slow(t)
 	g := startThree(t)
 	size := testkit.Cases(5<<20, 100<<20) // the second is more than may be uncommitted
 	through := g.Followers()[0].Public
@@ -115,6 +117,7 @@ func TestLocalPortOfAFollowerIsAReplica(t *testing.T) {
 }
 
 func TestFollowersCountAsReplicas(t *testing.T) {
+	testkit.Slow(t)
 	g := startThree(t, "min-replicas-to-write 2")
 	leader := g.Leader()
 	leader.AwaitReply("SET k v", "+OK")
@@ -147,6 +150,7 @@ func TestChangesWithoutAnEffectAreRefused(t *testing.T) {
 }
 
 func TestOnlyTheLeaderEvicts(t *testing.T) {
+	testkit.Slow(t)
 	g := startThree(t, "maxmemory-policy allkeys-lru", "replica-ignore-maxmemory no")
 	leader := g.Leader()
 	leader.Do("CONFIG", "SET", "maxmemory", strconv.Itoa(leader.Number("used_memory")+(4<<20)))
@@ -178,6 +182,7 @@ func TestOrdinaryReplicaContinuesUnderANewLeader(t *testing.T) {
 }
 
 func TestReplicaOfAFollowerGetsPings(t *testing.T) {
+	testkit.Slow(t)
 	g := startThree(t, "repl-ping-replica-period 1")
 	replica := harness.StartMember(t, harness.Sigrun)
 	g.Leader().Do("SET", "k", "v")

@@ -11,6 +11,7 @@ import (
 
 // A relayed client takes two descriptors. The log must still be able to open its next segment.
 func TestIdleClientsDoNotUseUpAFollowersDescriptors(t *testing.T) {
+	testkit.Slow(t)
 	const limit = 200
 	g := startThree(t)
 	follower := g.Followers()[0]

@@ -55,6 +55,7 @@ func TestRemovedFoldersAreNoticed(t *testing.T) {
 
 // A removed folder counts as a full disk.
 func TestDisksThatFailBeforeExecRefuseTheWholeTransaction(t *testing.T) {
+	testkit.Slow(t)
 	g := startThree(t)
 	leader := g.Leader()
 	leader.Public.Do("MULTI")
@@ -69,6 +70,7 @@ func TestDisksThatFailBeforeExecRefuseTheWholeTransaction(t *testing.T) {
 
 // No leader will ever decide on the last effects, so the data stay hidden from SAVE.
 func TestDeposedLeaderRescuesTheLastCopy(t *testing.T) {
+	testkit.Slow(t)
 	g := startThree(t, "quorum-timeout 6000")
 	leader, followers := g.Leader(), g.Followers()
 	c := leader.Dial()
@@ -85,6 +87,7 @@ func TestDeposedLeaderRescuesTheLastCopy(t *testing.T) {
 
 // Half a script makes a deposed leader load its data again, which it must not begin by freeing them.
 func TestReloadWithoutAFolderRescuesTheLastCopy(t *testing.T) {
+	testkit.Slow(t)
 	g := startThree(t, "quorum-timeout 6000")
 	leader, followers := g.Leader(), g.Followers()
 	c := leader.Dial()
@@ -101,6 +104,7 @@ func TestReloadWithoutAFolderRescuesTheLastCopy(t *testing.T) {
 
 // The second removal comes when nothing has been written for seconds.
 func TestIdleMembersNoticeRemovedFolders(t *testing.T) {
+	testkit.Slow(t)
 	g := startThree(t)
 	for _, m := range g.Followers() {
 		removeFolder(t, m)
@@ -133,6 +137,7 @@ func TestShutdownKeepsTheLastCopy(t *testing.T) {
 }
 
 func TestShutdownGoesOnIfOthersHaveTheData(t *testing.T) {
+	testkit.Slow(t)
 	g := startThree(t)
 	m := g.Followers()[0]
 	blockRescue(t, m)
@@ -154,6 +159,7 @@ func startSurvivor(t *testing.T, settings ...string) *harness.Member {
 }
 
 func TestShutdownCanGiveUpTheLastCopy(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	for _, option := range []string{"NOSAVE", "FORCE"} {
 		t.Run(option, func(t *testing.T) {
@@ -167,6 +173,7 @@ func TestShutdownCanGiveUpTheLastCopy(t *testing.T) {
 }
 
 func TestShutdownLooksForTheFolder(t *testing.T) {
+	testkit.Slow(t)
 	m := startSurvivor(t)
 	removeFolder(t, m)
 	m.Shutdown()
@@ -174,6 +181,7 @@ func TestShutdownLooksForTheFolder(t *testing.T) {
 }
 
 func TestRescueAtShutdownWaitsForABackup(t *testing.T) {
+	testkit.Slow(t)
 	m := startSurvivor(t, "rdb-key-save-delay 1000000")
 	removeFolder(t, m)
 	m.AwaitReply("INFO quorum", "has been removed")
@@ -183,6 +191,7 @@ func TestRescueAtShutdownWaitsForABackup(t *testing.T) {
 }
 
 func TestShutdownNowEndsTheRescue(t *testing.T) {
+	testkit.Slow(t)
 	m := startSurvivor(t, "rdb-key-save-delay 600000000")
 	removeFolder(t, m)
 	m.AwaitReply("INFO quorum", "has been removed")
@@ -193,6 +202,7 @@ func TestShutdownNowEndsTheRescue(t *testing.T) {
 
 // The script keeps the rescue from its data, so only the operator can decide.
 func TestBusyScriptDoesNotEndTheLastCopy(t *testing.T) {
+	testkit.Slow(t)
 	m := startSurvivor(t, "busy-reply-threshold 10")
 	m.Dial().Send("EVAL", "while true do end", "0")
 	m.Process.WaitLog("Slow script detected")

@@ -5,10 +5,12 @@ import (
 	"strings"
 	"testing"
 
+	"sigrun/internal/testkit"
 	"sigrun/test/harness"
 )
 
 func TestWrongSecretAtRunTimeShowsAtOnce(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	k := harness.Sigrun
 	g := harness.StartGroup(t, k, k, k.With("quorum-timeout 1000", "metrics-port "+harness.FreePort(t)))
@@ -25,6 +27,7 @@ func TestWrongSecretAtRunTimeShowsAtOnce(t *testing.T) {
 }
 
 func TestSecretIsRotatedWithoutAnElection(t *testing.T) {
+	testkit.Slow(t)
 	g := startThree(t)
 	leader, term := g.Leader(), g.Leader().Field("quorum_term")
 	const old, fresh = harness.GroupSecret, "another-" + harness.GroupSecret
@@ -43,6 +46,7 @@ func TestSecretIsRotatedWithoutAnElection(t *testing.T) {
 
 // The authority of the members' certificates has signed those of the clients too.
 func TestCertificateIsNotEnoughWhereThereIsASecret(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	k := harness.Sigrun.With(harness.NewTLSFiles(t).Settings()...).With("tls-cluster yes")
 	withoutSecret := k.With(`quorum-secret ""`)

@@ -49,6 +49,7 @@ func flipByte(t *testing.T, m *harness.Member, pattern string) {
 }
 
 func TestAddAndRemove(t *testing.T) {
+	testkit.Slow(t)
 	g := startThree(t)
 	leader, leaving := g.Leader(), g.Members[1]
 	through := g.Members[2].Public
@@ -189,6 +190,7 @@ func TestDirectoryOfAnotherGroupIsRefused(t *testing.T) {
 }
 
 func TestStartRefusesSettingsThatWouldHideTheGroup(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	m := harness.StartGroup(t, harness.Sigrun).Leader()
 	m.Do("SET", "k", "v")
@@ -214,6 +216,7 @@ func TestStartRefusesSettingsThatWouldHideTheGroup(t *testing.T) {
 }
 
 func TestFounderBringsItsFiles(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	for _, appendOnly := range []string{"no", "yes"} {
 		t.Run("appendonly "+appendOnly, func(t *testing.T) {
@@ -248,6 +251,7 @@ func TestFounderBringsItsFiles(t *testing.T) {
 
 // Members write no AOF, so one in dir dates from before the group.
 func TestRestoreDoesNotPreferAnOutdatedAOF(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	old := harness.Sigrun.Start(t, "appendonly yes")
 	old.Do("SET", "k", "before the group")

@@ -37,6 +37,7 @@ func TestShutdownDuringAScriptCommitsNothingOfIt(t *testing.T) {
 
 // The signal comes before the script counts as busy, so the leader begins a handover, which waits for the script.
 func TestShutdownEndsAScriptThatBecomesBusy(t *testing.T) {
+	testkit.Slow(t)
 	g := startThree(t, "busy-reply-threshold 2000")
 	leader := g.Leader()
 	const endless = "redis.call('SET', 'half', '1') redis.log(redis.LOG_WARNING, 'half written') while true do end"
@@ -49,6 +50,7 @@ func TestShutdownEndsAScriptThatBecomesBusy(t *testing.T) {
 }
 
 func TestPauseDoesNotHoldAFollowerBack(t *testing.T) {
+	testkit.Slow(t)
 	g := startThree(t)
 	follower := g.Followers()[0]
 	follower.Do("CLIENT", "PAUSE", "600000", "WRITE")
@@ -57,6 +59,7 @@ func TestPauseDoesNotHoldAFollowerBack(t *testing.T) {
 }
 
 func TestFailedBackupDoesNotStopWrites(t *testing.T) {
+	testkit.Slow(t)
 	g := startThree(t, "save 3600 1")
 	leader := g.Leader()
 	testkit.NoError(t, os.MkdirAll(filepath.Join(leader.Dir, "dump.rdb", "in the way"), 0o755))
@@ -69,6 +72,7 @@ func TestFailedBackupDoesNotStopWrites(t *testing.T) {
 }
 
 func TestRepeatedDeliveriesAreCountedOnAllMembers(t *testing.T) {
+	testkit.Slow(t)
 	g := startThree(t)
 	leader := g.Leader()
 	for _, line := range []string{
@@ -84,6 +88,7 @@ func TestRepeatedDeliveriesAreCountedOnAllMembers(t *testing.T) {
 }
 
 func TestMigrateSendsNothingOfItsOwnTransaction(t *testing.T) {
+	testkit.Slow(t)
 	leader, target := startThree(t).Leader(), harness.Sigrun.Start(t)
 	migrate := "return redis.call('MIGRATE', '" + harness.Host + "', " + target.Port + ", 'k', 0, 60000, 'COPY')"
 	const refusal = "ERR In a quorum group, MIGRATE cannot follow a write"
@@ -100,6 +105,7 @@ func TestMigrateSendsNothingOfItsOwnTransaction(t *testing.T) {
 
 // A follower's port leads back to the leader.
 func TestMigrateToAnotherMemberKeepsTheKey(t *testing.T) {
+	testkit.Slow(t)
 	g := startThree(t)
 	leader, port := g.Leader(), g.Followers()[0].Public.Port
 	leader.Do("SET", "k", "v")
@@ -122,6 +128,7 @@ func TestMigrateNeedsTheLease(t *testing.T) {
 }
 
 func TestHandoverDoesNotRefuseARunningMigrate(t *testing.T) {
+	testkit.Slow(t)
 	leader, target := startThree(t).Leader(), harness.Sigrun.Start(t)
 	target.Do("CLIENT", "PAUSE", "600000", "WRITE")
 	c := leader.Dial()
@@ -134,12 +141,14 @@ func TestHandoverDoesNotRefuseARunningMigrate(t *testing.T) {
 
 // A reply that waited for the save could miss the end of a handover. The log has the command, so it need not wait.
 func TestFlushAllDoesNotWaitForItsBackup(t *testing.T) {
+	testkit.Slow(t)
 	leader := startThree(t, "save 3600 1000000").Leader()
 	leader.Do("FLUSHALL")
 	leader.Process.WaitLog("Background saving started")
 }
 
 func TestShutdownDuringALoadReportsNoDamage(t *testing.T) {
+	testkit.Slow(t)
 	g := startThree(t)
 	m := g.Followers()[0]
 	g.Leader().Do("EVAL", "for i = 1, 20000 do redis.call('SET', i, redis.sha1hex(i)) end", "0")
@@ -157,6 +166,7 @@ func TestShutdownDuringALoadReportsNoDamage(t *testing.T) {
 
 // Its memory may have the last copy, and it need not have a local port.
 func TestMemberWithoutALeaderSaves(t *testing.T) {
+	testkit.Slow(t)
 	survivor := startSurvivor(t)
 	survivor.Kill()
 	survivor.Restart("quorum-timeout 500") // only now, or a stall could have made it a leader with hidden data

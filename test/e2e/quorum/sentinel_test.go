@@ -63,6 +63,7 @@ func TestSentinelAnswers(t *testing.T) {
 }
 
 func TestSentinelAnswersHaveTheFieldsOfASentinel(t *testing.T) {
+	testkit.Slow(t)
 	g := startThree(t)
 	two := []harness.Kind{harness.Sigrun, harness.Sigrun}
 	sentinel := harness.StartSentinelGroup(t, two, two).Sentinels[0]
@@ -118,6 +119,7 @@ func TestSwitchMaster(t *testing.T) {
 }
 
 func TestDataUsersMayAskSentinelQuestions(t *testing.T) {
+	testkit.Slow(t)
 	g := startThree(t)
 	leader := g.Leader()
 	leader.Run("ACL SETUSER safe on nopass ~* +@all -@dangerous")

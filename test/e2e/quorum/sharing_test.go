@@ -30,6 +30,7 @@ func TestSettingsAreShared(t *testing.T) {
 }
 
 func TestSettingsOfSearchAreSharedUnderTheirOtherNames(t *testing.T) {
+	testkit.Slow(t)
 	g := startThree(t)
 	leader, follower := g.Leader(), g.Followers()[0]
 	follower.Public.Expect("+OK", "FT.CONFIG", "SET", "MAXSEARCHRESULTS", "4321")
@@ -109,6 +110,7 @@ func TestUsersAreShared(t *testing.T) {
 }
 
 func TestRequirePassReachesASharedDefaultUser(t *testing.T) {
+	testkit.Slow(t)
 	g := startThree(t)
 	c := g.Leader().Public.Dial()
 	c.MustDo("ACL", "SETUSER", "default", ">first")
@@ -203,6 +205,7 @@ func TestRefusedACLLoadChangesNothing(t *testing.T) {
 }
 
 func TestMembersReportUsersThatDiffer(t *testing.T) {
+	testkit.Slow(t)
 	g := startThree(t)
 	odd := g.Followers()[0]
 	odd.Shutdown()

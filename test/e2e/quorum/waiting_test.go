@@ -85,6 +85,7 @@ func TestEveryWayOutWaitsForTheCommit(t *testing.T) {
 
 // With save points, the FLUSHALL of a single server replies from another goroutine.
 func TestFlushAllWaitsForTheCommit(t *testing.T) {
+	testkit.Slow(t)
 	g := startThree(t, "save 3600 1000000")
 	c := g.Leader().Dial()
 	c.MustDo("SET", "k", "v")
@@ -180,6 +181,7 @@ func incrementUntilClosed(c *testkit.Client) (answered int64) {
 }
 
 func TestFailoverToANamedMember(t *testing.T) {
+	testkit.Slow(t)
 	g := startThree(t)
 	leader, wanted := g.Leader(), g.Members[2]
 	leader.Expect("-ERR no member has this address", "FAILOVER", "TO", harness.Host, "1")

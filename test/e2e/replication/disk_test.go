@@ -37,6 +37,7 @@ func TestFullDiskOnPrimaryDelaysDiskBasedSync(t *testing.T) {
 
 // A failed call may cost another full sync, but it must not damage the copy.
 func TestFailingCallsOnPrimary(t *testing.T) {
+	testkit.Slow(t)
 	each(t, map[string]vfs.Op{
 		"create the spill file": {Kind: vfs.OpOpen, Path: "temp-spill"},
 		"unlink the spill file": {Kind: vfs.OpRemove, Path: "temp-spill"},
@@ -66,6 +67,7 @@ func TestFailingCallsOnPrimary(t *testing.T) {
 }
 
 func TestDisklessSyncNeedsNeitherDisk(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	p := newPair(t)
 	p.primary.diskFull.Store(true)

@@ -3,6 +3,7 @@ package replication
 import (
 	"testing"
 
+	"sigrun/internal/testkit"
 	"sigrun/test/harness"
 	"sigrun/test/harness/workload"
 )
@@ -100,6 +101,7 @@ func TestForcedFailoverDropsWhatTargetLacks(t *testing.T) {
 }
 
 func TestFailoverIsCalledOff(t *testing.T) {
+	testkit.Slow(t)
 	each(t, map[string]func(p *pair){
 		"timeout": func(p *pair) {
 			p.lag()

@@ -97,6 +97,7 @@ func awaitGrowth(t *testing.T, counter *atomic.Int64, by int64) {
 const syncBytes = 700
 
 func TestKillAtAnyByteOfSync(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	for _, k := range []harness.Kind{sigrun, sigrunAOF} {
 		for name, m := range methods {

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"sigrun/internal/testkit"
 	"sigrun/test/harness"
 )
 
@@ -48,6 +49,7 @@ func TestInfoShowsWaitingShutdown(t *testing.T) {
 }
 
 func TestReplicaWaitsAfterTheSameFailure(t *testing.T) {
+	testkit.Slow(t)
 	each(t, map[string]string{
 		"unknown command": "NEWCOMMAND k",
 		"unknown option":  "SET k v NEWOPTION",

@@ -131,6 +131,7 @@ func TestLastCopyIsSavedAfterARunningSave(t *testing.T) {
 
 // A replica cannot tell these from a loss, so it waits for the operator's word.
 func TestSmallerPrimaryNeedsConfirmation(t *testing.T) {
+	testkit.Slow(t)
 	restartWithOneKey := func(p *pair, source *instance) {
 		source.Do("FLUSHALL")
 		source.Do("SET", "k", "v")

@@ -3,6 +3,7 @@ package replication
 import (
 	"testing"
 
+	"sigrun/internal/testkit"
 	"sigrun/test/harness"
 	"sigrun/test/harness/workload"
 )
@@ -40,6 +41,7 @@ func TestSlowReplicaBesideQuickOne(t *testing.T) {
 }
 
 func TestStreamSpillsDuringFullSync(t *testing.T) {
+	testkit.Slow(t)
 	each(t, methods, func(t *testing.T, m method) {
 		p := newPair(t, m.setting, smallBacklog, tightLimit)
 		p.stallInSnapshot(1)
@@ -85,6 +87,7 @@ func TestNoRoomToSpill(t *testing.T) {
 }
 
 func TestOutputLimitDropsFrozenReplica(t *testing.T) {
+	testkit.Slow(t)
 	each(t, map[string]string{"hard": "replica 1mb 0 0", "soft": "replica 0 1mb 0"}, func(t *testing.T, limit string) {
 		p := syncedPair(t, smallBacklog)
 		quick := p.addReplica()

@@ -21,6 +21,7 @@ var methods = map[string]method{
 }
 
 func TestFullSyncUnderLoad(t *testing.T) {
+	testkit.Slow(t)
 	each(t, methods, func(t *testing.T, m method) {
 		p := newPair(t, m.setting)
 		p.replica.Do("SET", "stale", "v")
@@ -54,6 +55,7 @@ func TestBrokenFullSyncKeepsOldData(t *testing.T) {
 }
 
 func TestPromotionDuringFullSync(t *testing.T) {
+	testkit.Slow(t)
 	each(t, methods, func(t *testing.T, m method) {
 		p := newPair(t, m.setting, "repl-diskless-load swapdb")
 		p.replica.Do("SET", "old", "v")

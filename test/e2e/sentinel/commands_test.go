@@ -86,6 +86,7 @@ func TestViewOfServersMatchesValkey(t *testing.T) {
 }
 
 func TestFileKeepsItsShapeAndTheVote(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	const head = "# First.\nsentinel down-after-milliseconds main %d\n\n" +
 		"# Second.\nsentinel monitor main 127.0.0.1 1 2\n"

@@ -10,6 +10,7 @@ import (
 
 	"sigrun/internal/base/crc64"
 	"sigrun/internal/command"
+	"sigrun/internal/testkit"
 )
 
 // damaged returns copies of whole with one byte changed, in several ways at each place. In
@@ -48,6 +49,7 @@ func (r *rig) use(calls [][]string) {
 
 // The checksum of each payload is right, so only the loaders stand in the way.
 func TestDamagedPayloadsAreRefusedOrUsable(t *testing.T) {
+	testkit.Slow(t)
 	r := start(t)
 	calls := r.callsByGroup()
 	for _, value := range []struct {

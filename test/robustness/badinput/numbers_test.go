@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"sigrun/internal/command"
+	"sigrun/internal/testkit"
 )
 
 // integerEdges returns the integers around ±2^n for each n of bits.
@@ -98,6 +99,7 @@ func (r *rig) setEncodingLimits(n int) {
 var encodingLimits = []int{math.MaxInt32, 1}
 
 func TestExtremeNumbersDoNoHarm(t *testing.T) {
+	testkit.Slow(t)
 	r := start(t)
 	sent := 0
 	for _, spec := range r.commands() {
@@ -116,6 +118,7 @@ func TestExtremeNumbersDoNoHarm(t *testing.T) {
 
 // These calls name the same key again and again, and it holds each type in turn.
 func TestRepeatedArgumentsAndWrongTypesDoNoHarm(t *testing.T) {
+	testkit.Slow(t)
 	r := start(t)
 	for _, spec := range r.commands() {
 		calls := r.validCalls(spec)

@@ -7,6 +7,7 @@ import (
 
 	"sigrun/internal/cluster"
 	"sigrun/internal/cluster/wire"
+	"sigrun/internal/testkit"
 	"sigrun/test/sim"
 )
 
@@ -63,6 +64,7 @@ func explore(t *testing.T, situations []string, scenario func(w *sim.World, reac
 }
 
 func TestSeedRepeatsRun(t *testing.T) {
+	testkit.Slow(t)
 	trace := func(seed uint64) string {
 		var b strings.Builder
 		sim.Run(seed, &b, func(w *sim.World) { newFleet(w, 7).play() })
@@ -76,6 +78,7 @@ func TestSeedRepeatsRun(t *testing.T) {
 }
 
 func TestControls(t *testing.T) {
+	testkit.Slow(t)
 	deafToNewEpochs := func(to *server, p *wire.Packet) bool {
 		return to.host == to.fleet.hosts[5] && p.ConfigEpoch > 3
 	}

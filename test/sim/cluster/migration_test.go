@@ -8,6 +8,7 @@ import (
 
 	"sigrun/internal/cluster"
 	"sigrun/internal/cluster/migration"
+	"sigrun/internal/testkit"
 	"sigrun/test/sim"
 )
 
@@ -234,6 +235,7 @@ func TestMigrations(t *testing.T) {
 }
 
 func TestMigrationControls(t *testing.T) {
+	testkit.Slow(t)
 	for name, c := range map[string]struct {
 		flaws migrationFlaws
 		want  sim.Invariant

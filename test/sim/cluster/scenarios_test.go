@@ -12,7 +12,7 @@ import (
 )
 
 func TestScenarios(t *testing.T) {
-	seeds := uint64(3)
+	seeds := uint64(testkit.Fewer(3))
 	if testkit.All() {
 		seeds = 10
 	}

@@ -4,11 +4,13 @@ import (
 	"os"
 	"testing"
 
+	"sigrun/internal/testkit"
 	"sigrun/test/robustness/variants"
 	"sigrun/test/sim"
 )
 
 func TestControlsOfTheDriver(t *testing.T) {
+	testkit.Slow(t)
 	for name, c := range map[string]struct {
 		flaws flaws
 		want  sim.Invariant

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"sigrun/internal/quorum"
+	"sigrun/internal/testkit"
 	"sigrun/test/sim"
 )
 
@@ -231,6 +232,7 @@ func TestGroups(t *testing.T) {
 }
 
 func TestSeedRepeatsRun(t *testing.T) {
+	testkit.Slow(t)
 	trace := func(seed uint64) string {
 		var b strings.Builder
 		sim.Run(seed, &b, func(w *sim.World) {

@@ -9,6 +9,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"sigrun/internal/quorum"
+	"sigrun/internal/testkit"
 	"sigrun/test/sim"
 )
 
@@ -18,7 +19,7 @@ const asPlanned sim.Invariant = "the scenario goes as planned"
 // playSeeds plays a scenario with a few seeds, on a group that has not been started.
 func playSeeds(t *testing.T, set settings, scenario func(g *group)) {
 	t.Helper()
-	for seed := range uint64(5) {
+	for seed := range uint64(testkit.Fewer(5)) {
 		play := func(w *sim.World) { scenario(newGroup(w, set)) }
 		if v := sim.Run(seed, nil, play); v != nil {
 			sim.Run(seed, t.Output(), play)

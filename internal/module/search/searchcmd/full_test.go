@@ -67,6 +67,7 @@ func (c searcher) overfill() {
 }
 
 func TestSearchDefersWritesOnAFullServer(t *testing.T) {
+	testkit.Slow(t)
 	c := startSearch(t)
 	c.fillUnique(1, 300, 0)
 	c.run("FT.CREATE i SKIPINITIALSCAN SCHEMA t TEXT")

@@ -69,6 +69,7 @@ func (c searcher) leaveRoom(bytes int) string {
 }
 
 func TestSearchScanHaltsAtMaxmemory(t *testing.T) {
+	testkit.Slow(t)
 	s := testkit.StartSigrun(t, searchArgs("--maxmemory-policy", "allkeys-lru")...)
 	c := dialSearch(t, s)
 	c.fillUnique(1, 3000, 40) // the index takes 12 MB
@@ -300,6 +301,7 @@ func (c searcher) rest(reply testkit.Reply, between func(keys []string)) (all []
 }
 
 func TestCursorsAreSmallAndPause(t *testing.T) {
+	testkit.Slow(t)
 	const documents = 12_000
 	c := startSearch(t)
 	c.run("FT.CREATE i SCHEMA t TEXT n NUMERIC")
@@ -334,6 +336,7 @@ func TestCursorsAreSmallAndPause(t *testing.T) {
 
 // A cursor returns each document once that matches all the time, however the index changes.
 func TestCursorsUnderWrites(t *testing.T) {
+	testkit.Slow(t)
 	const documents = 400
 	c, r := startSearch(t), moduletest.NewRand(1)
 	for _, query := range []string{"all", "*", "'@n:[0 inf]'", "all SORTBY 1 @n MAX 999"} {

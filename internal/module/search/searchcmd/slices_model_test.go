@@ -327,6 +327,7 @@ func (w *world) verify() {
 }
 
 func TestALongQuerySeesOneInstant(t *testing.T) {
+	testkit.Slow(t)
 	for seed := range uint64(testkit.Cases(1, 6)) {
 		w := newWorld(t, seed, testkit.Cases(200, 700))
 		for round := range 3 {

@@ -11,6 +11,7 @@ import (
 
 // TestBackfill fills half an hour of a day that has a sample per second, in two series at once.
 func TestBackfill(t *testing.T) {
+	testkit.Slow(t)
 	c := testkit.StartSigrun(t).Dial(t)
 	for _, key := range []string{"a", "b"} {
 		moduletest.Converse(t, c, fmt.Sprintf(`TS.CREATE %[1]s; TS.CREATE %[1]s:day

@@ -148,6 +148,7 @@ func TestReplicas(t *testing.T) {
 }
 
 func TestRewriteUnderWrites(t *testing.T) {
+	testkit.Slow(t)
 	for _, preamble := range []string{"yes", "no"} {
 		s := testkit.StartSigrun(t, "--appendonly", "yes", "--appendfsync", "no", "--aof-use-rdb-preamble", preamble)
 		c, others := s.Dial(t), []*testkit.Client{s.Dial(t), s.Dial(t), s.Dial(t)}

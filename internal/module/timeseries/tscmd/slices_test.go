@@ -211,6 +211,7 @@ func TestUnannouncedChangesAreNoticed(t *testing.T) {
 
 // Whatever makes a query long, it pauses in proportion, and ends at the pause at which its client has gone.
 func TestLongQueriesPause(t *testing.T) {
+	testkit.Slow(t)
 	r := newRig(t)
 	prepare(t, r, moduletest.Counting("TS.ADD many%[1]d 1 1 LABELS is many host h%[1]d;", 5000)+`
 		TS.CREATE long LABELS is long; TS.ADD gap 0 1 LABELS is gap; TS.ADD gap 50000 1; TS.CREATE nan LABELS is nan`)
