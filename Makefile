@@ -11,7 +11,8 @@ export CGO_ENABLED = 0
 
 .PHONY: build help run packages clean \
 	check fmt vet staticcheck lint cross workflows vuln \
-	test test-clients cover test-all needs peers test-unit test-invariants test-portable race test-removal test-packages \
+	test test-clients cover test-sample servers \
+	test-all needs install-needs peers test-unit test-invariants test-portable race test-removal test-packages \
 	exhaustive compat faults fleets sentinels clusters quorum sim fuzz repeat clients readme bench bench-inputs profile
 
 # -w leaves out what only a debugger needs, a fifth of the file. Stack traces and profiles still work.
@@ -52,7 +53,7 @@ clean: ## remove builds and downloads
 QUICK_FLAGS := -trimpath -pgo=off -gcflags=all=-dwarf=false '-toolexec=env GOGC=400 GOMEMLIMIT=1GiB' \
 	$(foreach library,redis valkey-io,'-gcflags=github.com/$(library)/...=-dwarf=false -N -l')
 QUICK_TARGETS := vet staticcheck lint cross workflows vuln \
-	test test-clients test-unit test-invariants test-portable race test-removal test-packages repeat
+	test test-clients test-sample test-unit test-invariants test-portable race test-removal test-packages repeat
 $(QUICK_TARGETS): export GOFLAGS += $(QUICK_FLAGS)
 
 # Inlining takes about half of the compiler's time. The checks and quick tests do without it in all that is not on the path
@@ -73,7 +74,7 @@ CLIENTS_TEST    = $(GO) test -C $(CLIENTS_MODULE) -count=1 -vet=off
 
 # Whether a change passes must not depend on luck, so the model tests try the same cases in every run.
 # RAPID_SEED=0 and `make repeat` try new ones.
-test test-clients cover test-unit test-invariants test-portable race: export RAPID_SEED ?= 20261
+test test-clients test-sample cover test-unit test-invariants test-portable race: export RAPID_SEED ?= 20261
 
 # $(call with_server,FLAGS) begins a command line. It builds the server once, for all test processes.
 with_server = set -e; dir=$$(mktemp -d); trap 'rm -rf "$$dir"' EXIT; export SIGRUN_BIN=$$dir/sigrun; \
@@ -169,6 +170,24 @@ cover: ## report what `make test test-clients` covers; PKGS selects tests, and C
 	@echo 'Details are in .cache/cover: packages.txt, functions.txt and uncovered.txt.'
 	@$(GO) run ./test/coverage <$(COVER_DIR)/profile.txt
 
+# --- a sample against real servers --------------------------------------------------
+
+servers: ## download the Valkey and Redis servers that tests need into .cache/
+	@test/peers/install
+
+# One test for each way in which Sigrun meets Valkey and Redis: random commands, the recorded scripts, files, replication,
+# Sentinels and clusters.
+SAMPLE_TESTS := Streams|Arity|AgainstRedis|Scripts|SearchScript|(JSON)?FilesGoBothWays|Chains
+SAMPLE_TESTS := $(SAMPLE_TESTS)|RepliesAndEventsMatchValkey|PlannedFailoverAndCrash|MixedCluster
+SAMPLE_PKGS  := $(addprefix ./test/,e2e/replication e2e/sentinel e2e/cluster compat) \
+	$(addprefix ./internal/,server datatype/...cmd module/...cmd)
+
+# Quorum groups have no peer. They get the tests with real processes that `make test` has skipped as slow.
+test-sample: servers test-clients ## run a sample of `make test-all`: real servers, quorum groups and clients
+	@$(with_server) \
+	SIGRUN_TESTS=all $(GO_TEST) -short -p $(JOBS) -run '^Test($(SAMPLE_TESTS))$$' $(SAMPLE_PKGS); \
+	$(GO_TEST) ./test/e2e/quorum
+
 # --- the whole suite --------------------------------------------------------------
 
 # These targets also run the tests that need real servers or much time.
@@ -183,8 +202,11 @@ test-all: needs ## run every test that a change has to pass; `make needs` says w
 needs: ## name all that `make test-all` needs and this machine lacks
 	@test/needs peers browser monitoring race packages
 
-peers: ## download the Valkey and Redis servers that tests need into .cache/
-	@test/peers/install
+install-needs: ## install what `make test-all` needs with apt; needs root
+	@test/install-needs all
+
+peers: servers ## download those servers, and an S3 service for the tests of backups
+	@test/peers/install-s3
 
 # Some machines cannot inject every fault or install every peer, and `go test` is silent about
 # skipped tests. $(call listing_skipped,COMMAND) runs a command and then lists them.

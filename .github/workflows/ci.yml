@@ -30,15 +30,15 @@ jobs:
           check-latest: true
       - run: make ${{ matrix.target }}
 
-  all:
-    name: make test-all
+  sample:
+    name: make test-sample
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 30
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
         with:
           go-version: "1.26"
           check-latest: true
-      - run: sudo apt-get update && sudo apt-get install --yes mmdebstrap bubblewrap debian-archive-keyring prometheus
-      - run: sudo env "PATH=$PATH" CI=true SIGRUN_CHROMIUM=google-chrome make test-all
+      - run: sudo apt-get update # Redis 7.0 comes from the distribution
+      - run: make test-sample

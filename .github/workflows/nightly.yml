@@ -9,6 +9,19 @@ permissions:
   contents: read
 
 jobs:
+  all:
+    name: make test-all
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-go@v6
+        with:
+          go-version: "1.26"
+          check-latest: true
+      - run: sudo apt-get update && sudo apt-get install --yes mmdebstrap bubblewrap debian-archive-keyring prometheus
+      - run: sudo env "PATH=$PATH" CI=true SIGRUN_CHROMIUM=google-chrome make test-all
+
   long:
     name: make ${{ matrix.target }}
     runs-on: ubuntu-24.04
