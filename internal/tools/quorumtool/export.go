@@ -89,7 +89,10 @@ func (noFollowers) Synced(uint64) int          { return 0 }
 func (noFollowers) Hurry()                     {}
 
 func newRebuild(s server.Scratch) rebuild {
-	r := rebuild{Scratch: s, role: s.Replication.Join(noFollowers{}), files: persist.NewGroup(s.Persist, nil)}
+	// An ordinary RDB file has no loaded scripts.
+	noScripts := persist.Scripts{Loaded: func() []string { return nil }, Replace: func([]string) {}}
+	r := rebuild{Scratch: s, role: s.Replication.Join(noFollowers{})}
+	r.files = persist.NewGroup(s.Persist, nil, noScripts)
 	// On a replica, keys expire only by an effect.
 	r.role.Exclusively(func(w *exec.Worker) { r.role.Step(w, repl.Membership.Suspend) })
 	return r
