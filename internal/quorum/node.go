@@ -189,7 +189,8 @@ func (n *Node) advance() {
 	n.disk.advance()
 }
 
-// Receive reports a message from another member.
+// Receive reports a message from another member. It ignores one that is not for Conditions.Self. The driver must then
+// close the connection, so that the sender learns of the loss and looks the address up again.
 func (n *Node) Receive(m Message) {
 	if m.To != n.id || n.id == 0 {
 		return

@@ -27,8 +27,9 @@ func (d *discovery) obstacle(addr Addr, hello *Hello, err error) string {
 		return fmt.Sprintf("%s leads to the member %s, or to a copy of its directory. Run QUORUM REMOVE %[1]s, "+
 			"or start the server with the copy empty.", addr, hello.Self)
 	case hello.Group != "" && !hello.Self.IsZero() && hello.Self != addr:
-		return fmt.Sprintf("The server at %s has the directory of %s. Stop it, and give each member its own directory "+
-			"back. Start a member empty only while quorum_leader names a leader.", addr, hello.Self)
+		return fmt.Sprintf("The server at %s has the directory of %s. If addresses have just changed, wait until the "+
+			"names follow. Otherwise stop that server, and give each member its own directory back. Start a member "+
+			"empty only while quorum_leader names a leader.", addr, hello.Self)
 	case hello.Layout != n.cfg.Layout:
 		return fmt.Sprintf("%s has the settings %q, but this server has %q. Make them the same.",
 			addr, hello.Layout, n.cfg.Layout)

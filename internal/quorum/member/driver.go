@@ -299,17 +299,20 @@ func (d *driver) probe(addr quorum.Addr) {
 // linkHandler implements transport.Handler.
 type linkHandler struct{ d *driver }
 
-func (h linkHandler) Receive(batch []quorum.Message) {
+func (h linkHandler) Receive(batch []quorum.Message) (misdirected bool) {
 	step := h.d.step
 	if batch[0].Bulk() { // heartbeats and votes come on a connection of their own, which never waits for the disk
 		step = h.d.stepAndWrite
 	}
 	step(func(n *quorum.Node) {
+		self := n.Conditions().Self
 		for _, m := range batch {
+			misdirected = misdirected || m.To != self
 			n.Receive(m)
 		}
 	})
 	h.d.Engine.PollBlocked() // for WAIT
+	return misdirected
 }
 
 func (h linkHandler) Unreachable(to quorum.Addr) {

@@ -11,6 +11,9 @@
 // Messages flow one way, over two connections per address, so that heartbeats and votes never queue behind entries.
 // Each keeps its messages in order. A message is never sent twice, and Handler.Unreachable follows if it may be lost.
 //
+// An address may lead to the wrong member for a while, as when members have moved and their names lag. So whatever
+// travels names the identity that it is meant for, and any other receiver hangs up. The sender then dials again.
+//
 // TCP alone recovers slowly from a partition, because its pauses between retransmissions grow to minutes. So the
 // receiver acknowledges how many bytes it has read, and the sender replaces a connection on which data have gone
 // unacknowledged for a timeout. A receiver that is busy repeats its last count. Acknowledgements count bytes, not

@@ -29,6 +29,7 @@ const (
 // member is a Transport with a Handler that records.
 type member struct {
 	*Transport
+	id          quorum.ID // unless 0, it takes only the messages for this identity
 	addr        quorum.Addr
 	credentials atomic.Pointer[Credentials]
 	losses      atomic.Int64
@@ -74,13 +75,17 @@ var nobody = quorum.Addr{Host: "127.0.0.1", Port: 2, LinkPort: 1}
 
 func (m *member) setSecrets(secrets ...string) { m.credentials.Store(&Credentials{Secrets: secrets}) }
 
-func (m *member) Receive(batch []quorum.Message) {
+func (m *member) Receive(batch []quorum.Message) (misdirected bool) {
+	if m.id != 0 && batch[0].To != m.id {
+		return true
+	}
 	m.stall.RLock()
 	defer m.stall.RUnlock()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.messages = append(m.messages, batch...)
 	m.largestBatch = max(m.largestBatch, len(batch))
+	return false
 }
 
 func (m *member) Unreachable(quorum.Addr) { m.losses.Add(1) }
@@ -134,7 +139,8 @@ func entry(index int, data []byte) quorum.Message {
 // proxy stands for the network in front of a member.
 type proxy struct {
 	addr     quorum.Addr
-	pause    time.Duration // after each 16 KB
+	target   atomic.Pointer[quorum.Addr] // of new connections
+	pause    time.Duration               // after each 16 KB
 	accepted atomic.Int64
 	// The connections with a number up to these carry nothing any more, not even their end.
 	lostForth, lostBack atomic.Int64
@@ -144,6 +150,7 @@ type proxy struct {
 func newProxy(t testing.TB, to quorum.Addr, pause time.Duration) *proxy {
 	ln, addr := listen(t)
 	p := &proxy{addr: addr, pause: pause}
+	p.target.Store(&to)
 	go func() {
 		for {
 			front, err := ln.Accept()
@@ -151,7 +158,7 @@ func newProxy(t testing.TB, to quorum.Addr, pause time.Duration) *proxy {
 				return
 			}
 			defer front.Close()
-			back, err := net.Dial("tcp", to.Link())
+			back, err := net.Dial("tcp", p.target.Load().Link())
 			if err != nil {
 				return
 			}

@@ -183,6 +183,21 @@ func TestBrokenLinkIsNoticedWithoutSending(t *testing.T) {
 	a.awaitLoss(t)
 }
 
+func TestLinkToTheWrongMemberIsReplaced(t *testing.T) {
+	for name, m := range map[string]quorum.Message{"control": heartbeat(0), "bulk": entry(0, nil)} {
+		t.Run(name, func(t *testing.T) {
+			a, right, wrong := start(t, long), newMember(t, long), newMember(t, long)
+			right.id, wrong.id, m.To = 2, 3, 2
+			p := newProxy(t, wrong.listen(t).addr, 0)
+			a.post(p.addr, m)
+			a.awaitLoss(t)
+			p.target.Store(&right.listen(t).addr)
+			a.post(p.addr, m)
+			right.await(t, 1)
+		})
+	}
+}
+
 func TestBlackHoleIsReplaced(t *testing.T) {
 	cuts := map[string]func(*proxy){
 		"both ways": (*proxy).cut,
@@ -314,4 +329,7 @@ type receiveFunc struct {
 	f func()
 }
 
-func (r receiveFunc) Receive([]quorum.Message) { r.f() }
+func (r receiveFunc) Receive([]quorum.Message) (misdirected bool) {
+	r.f()
+	return false
+}

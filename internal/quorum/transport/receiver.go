@@ -1,8 +1,10 @@
 package transport
 
 import (
+	"cmp"
 	"crypto/tls"
 	"encoding/binary"
+	"errors"
 	"io"
 	"net"
 	"sync"
@@ -21,16 +23,20 @@ const (
 	staleTimeouts = idleTimeouts + 10
 )
 
+var errMisdirected = errors.New("its messages are meant for another member")
+
 // hookedConn lies beneath TLS, and tells when that has used up all that has arrived.
 type hookedConn struct {
 	net.Conn
-	beforeRead func() // may be nil
+	beforeRead func() error // may be nil; its error becomes that of Read
 }
 
 // Read implements net.Conn.
 func (c *hookedConn) Read(b []byte) (int, error) {
 	if c.beforeRead != nil {
-		c.beforeRead()
+		if err := c.beforeRead(); err != nil {
+			return 0, err
+		}
 	}
 	return c.Conn.Read(b)
 }
@@ -71,12 +77,11 @@ func (t *Transport) receiveMessages(conn *tls.Conn, socket *hookedConn) error {
 }
 
 func (r *receiver) readAll() error {
-	defer r.deliver()
 	frames := newFrameReader(r, maxMessageFrame)
 	for {
 		m, err := frames.readMessage()
 		if err != nil {
-			return err
+			return cmp.Or(r.deliver(), err)
 		}
 		r.batch = append(r.batch, m)
 	}
@@ -90,17 +95,21 @@ func (r *receiver) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// deliver passes the batch on.
-func (r *receiver) deliver() {
+// deliver passes the batch on. After an error, the connection must end.
+func (r *receiver) deliver() error {
 	if len(r.batch) == 0 {
-		return
+		return nil
 	}
 	r.delivering.Store(true)
 	r.scheduleAck()
-	r.handler.Receive(r.batch)
+	misdirected := r.handler.Receive(r.batch)
 	r.delivering.Store(false)
 	clear(r.batch)
 	r.batch = r.batch[:0]
+	if misdirected {
+		return errMisdirected
+	}
+	return nil
 }
 
 func (r *receiver) scheduleAck() {

@@ -20,8 +20,9 @@ const closeTime = 250 * time.Millisecond
 // Handler gets what arrives. Its methods are called concurrently. They may block, but Transport.Close waits for them.
 type Handler interface {
 	// Receive gets all messages that have arrived on one connection, on the goroutine that reads it. The slice is
-	// valid only during the call. The messages belong to the callee.
-	Receive(batch []quorum.Message)
+	// valid only during the call. The messages belong to the callee. If it reports that one of them was meant for
+	// another member, the connection closes.
+	Receive(batch []quorum.Message) (misdirected bool)
 	// Unreachable reports that messages to an address may be lost: the connection broke or could not be made, or the
 	// queue overflowed. It runs on a goroutine of its own, and one call may stand for several losses.
 	Unreachable(to quorum.Addr)
