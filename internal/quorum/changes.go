@@ -172,7 +172,7 @@ func (c *changes) admit(meta *Metadata) *change {
 	for _, candidate := range c.candidates {
 		present, listed := meta.memberAt(candidate.Addr)
 		_, known := meta.member(candidate.ID)
-		vacant := listed && !c.t.followers.up(present)
+		vacant := listed && !c.t.followers.up(present) && !n.election.isCampaigning(present.ID)
 		switch {
 		case known || !vacant:
 			continue

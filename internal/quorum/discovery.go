@@ -155,7 +155,7 @@ func (d *discovery) targets() (addrs []Addr) {
 		return addrs
 	}
 	for _, addr := range n.cfg.Members {
-		if addr != n.self && !slices.Contains(addrs, addr) {
+		if !slices.Contains(addrs, addr) { // also its own, which may have been a name that lagged
 			addrs = append(addrs, addr)
 		}
 	}
@@ -217,6 +217,9 @@ func (n *Node) Probed(addr Addr, hello *Hello, err error) {
 		d.foundSelf(c)
 		return
 	}
+	if addr == n.self && n.founding == nil {
+		n.self = Addr{}
+	}
 	obstacle := d.obstacle(addr, hello, err)
 	c.problem.set(n, obstacle)
 	switch {
@@ -234,15 +237,17 @@ func (n *Node) Probed(addr Addr, hello *Hello, err error) {
 
 func (d *discovery) foundSelf(c *contact) {
 	n := d.n
-	if n.self.IsZero() {
-		n.self = c.addr
-		d.foundIfFirst()
-	} else if n.self != c.addr {
-		c.problem.set(n, fmt.Sprintf("%s and %s both lead to this server. List each member once in quorum-members. "+
-			"If they are two servers, one has a copy of this member's directory: stop that one, and start it empty "+
-			"only while quorum_leader names a leader.", n.self, c.addr))
-		c.hello = nil
+	c.hello = nil
+	if own := d.ownAddr(); !own.IsZero() && own != c.addr {
+		c.problem.set(n, fmt.Sprintf("%s and %s both lead to this server. If addresses have just changed, wait until "+
+			"the names follow. Otherwise list each member once in quorum-members. If they are two servers, one has a "+
+			"copy of this member's directory: stop that one, and start it empty only while quorum_leader names a "+
+			"leader.", own, c.addr))
+		return
 	}
+	c.problem.set(n, "")
+	n.self = c.addr
+	d.foundIfFirst()
 }
 
 // candidate returns the identity that a leader may admit at an address, or 0.

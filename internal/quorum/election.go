@@ -3,6 +3,8 @@ package quorum
 import (
 	"slices"
 	"time"
+
+	pb "go.etcd.io/raft/v3/raftpb"
 )
 
 const (
@@ -25,11 +27,14 @@ type election struct {
 	lostAt   time.Duration // when the timer expired
 	retry    time.Duration
 	report   *Report // the last one of the present leader, or nil
+	// campaigns says when each member has asked for this one's vote, if that was its last message.
+	campaigns map[ID]time.Duration
 }
 
 // start begins without a leader, but leaves one the time to make itself known.
 func (e *election) start() {
 	e.n.disk.queued = e.n.raft.hard
+	e.campaigns = map[ID]time.Duration{}
 	e.expire()
 	if !e.alone() {
 		e.deadline += 2 * Beat
@@ -106,6 +111,22 @@ func (e *election) isUnheard() bool {
 	return e.report != nil && slices.ContainsFunc(e.report.Members, func(m MemberStatus) bool {
 		return m.ID == e.n.id && m.Role == RoleDown
 	})
+}
+
+// noteCampaign sees each message from a member.
+func (e *election) noteCampaign(m Message) {
+	if m.Raft.GetType() == pb.MsgPreVote {
+		e.campaigns[m.From] = e.n.now
+	} else {
+		delete(e.campaigns, m.From)
+	}
+}
+
+// isCampaigning reports whether a member keeps asking for votes, which it does at least once in a timeout. It is alive
+// then, even if its address does not lead to it.
+func (e *election) isCampaigning(id ID) bool {
+	at, asked := e.campaigns[id]
+	return asked && e.n.now-at < 2*e.n.cfg.Timeout
 }
 
 // leaderChanged follows a change of consensus.leader.

@@ -203,6 +203,7 @@ func (n *Node) Receive(m Message) {
 		return
 	}
 	n.discovery.heard(m.From, m.FromAddr)
+	n.election.noteCampaign(m)
 	if m.Report != nil && m.Report.History != nil {
 		n.forks.compare(m.Envelope, *m.Report.History)
 	}
