@@ -90,7 +90,16 @@ func (t *Transport) serveMember(nc net.Conn, k kind, config *tls.Config, admit f
 	case kindSnapshot:
 		return t.receiveSnapshot(conn, nc)
 	}
-	hello := t.opts.Handler.Hello()
+	return t.answerProbe(conn)
+}
+
+// answerProbe pads its answer, so that a probe fails wherever messages would.
+func (t *Transport) answerProbe(conn net.Conn) error {
+	frame, err := appendPaddedJSON(nil, frameHello, t.opts.Handler.Hello())
+	if err != nil {
+		return err
+	}
 	_ = conn.SetDeadline(clock.Deadline(t.opts.Timeout)) // the write reports a broken connection
-	return writeJSON(conn, frameHello, hello)
+	_, err = conn.Write(frame)
+	return err
 }

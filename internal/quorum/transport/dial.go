@@ -86,7 +86,8 @@ func explain(ctx context.Context, err error) error {
 	case errors.Is(err, quorum.ErrWrongSecret):
 		return err
 	case ctx.Err() != nil:
-		return fmt.Errorf("no answer: %w", ctx.Err())
+		return fmt.Errorf("it accepts connections but does not answer. It may be frozen or the network may lose "+
+			"large packets (check the MTU): %w", ctx.Err())
 	}
 	return fmt.Errorf("it hung up, and may be stopping, of another version, or no quorum port: %w", err)
 }

@@ -18,4 +18,8 @@
 // receiver acknowledges how many bytes it has read, and the sender replaces a connection on which data have gone
 // unacknowledged for a timeout. A receiver that is busy repeats its last count. Acknowledgements count bytes, not
 // messages, so that a large message on a slow network shows progress too.
+//
+// A network with a wrong MTU passes heartbeats, and loses entries and the data of clients. So a connection for messages
+// begins with a frame that fills a packet, and repeats that once in each timeout while it is in use. TCP delivers
+// nothing that follows a lost packet. Such a link therefore fails whole, which is a fault that Raft can deal with.
 package transport

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"bytes"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
@@ -38,7 +39,10 @@ const (
 	maxSmallFrame   = 1 << 20  // of any other body
 	maxKeptBuffer   = 4 << 20  // a buffer that has grown beyond this is not reused
 	readStep        = 1 << 20  // how far a buffer grows ahead of the bytes that have arrived
+	largestPacket   = 9216     // a jumbo frame of Ethernet
 )
+
+var padding = bytes.Repeat([]byte{' '}, largestPacket)
 
 var errMalformed = errors.New("malformed frame")
 
@@ -61,6 +65,14 @@ func appendJSON(dst []byte, t frameType, v any) ([]byte, error) {
 	return appendFrame(dst, t, func(b []byte) ([]byte, error) {
 		body, err := json.Marshal(v)
 		return append(b, body...), err
+	})
+}
+
+// appendPaddedJSON is appendJSON for a frame that fills at least one packet of any network. The padding is white space.
+func appendPaddedJSON(dst []byte, t frameType, v any) ([]byte, error) {
+	return appendFrame(dst, t, func(b []byte) ([]byte, error) {
+		body, err := json.Marshal(v)
+		return append(append(b, body...), padding...), err
 	})
 }
 
@@ -113,6 +125,12 @@ func (e *encoder) add(m quorum.Message) (err error) {
 			return proto.MarshalOptions{}.MarshalAppend(b, m.Raft)
 		})
 	}
+	return err
+}
+
+// pad appends a large frame that changes nothing, because it repeats the envelope.
+func (e *encoder) pad() (err error) {
+	e.frames, err = appendPaddedJSON(e.frames, frameEnvelope, e.envelope)
 	return err
 }
 

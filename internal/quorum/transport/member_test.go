@@ -145,6 +145,8 @@ type proxy struct {
 	// The connections with a number up to these carry nothing any more, not even their end.
 	lostForth, lostBack atomic.Int64
 	hungUp              atomic.Int64 // connections that the member has closed
+	// mtu, unless 0, makes a connection carry nothing more in one direction once more bytes than that come at once.
+	mtu atomic.Int64
 }
 
 func newProxy(t testing.TB, to quorum.Addr, pause time.Duration) *proxy {
@@ -176,9 +178,12 @@ func newProxy(t testing.TB, to quorum.Addr, pause time.Duration) *proxy {
 
 func (p *proxy) pass(to, from net.Conn, number int64, lostUpTo *atomic.Int64) {
 	buffer := make([]byte, 16<<10)
-	for {
+	for stalled := false; ; {
 		n, err := from.Read(buffer)
-		if number > lostUpTo.Load() {
+		if mtu := p.mtu.Load(); mtu != 0 && int64(n) > mtu {
+			stalled = true
+		}
+		if number > lostUpTo.Load() && !stalled {
 			_, _ = to.Write(buffer[:n])
 			if err != nil {
 				closeWrite(to)

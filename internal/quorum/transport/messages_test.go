@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"testing"
 	"time"
 
@@ -224,6 +225,31 @@ func TestBlackHoleIsReplaced(t *testing.T) {
 				return testkit.AtMost("replacing the connection", took, 2*short)
 			})
 		})
+	}
+}
+
+// The handshake is smaller than this, so only the padding can show the fault.
+const smallMTU = 4000
+
+func TestLinkThatLosesLargePacketsFailsWhole(t *testing.T) {
+	a, b := start(t, short), start(t, short)
+	p := newProxy(t, b.addr, 0)
+	beatUntil := func(what string, index int, done func() bool) {
+		testkit.Eventually(t, what, func() bool {
+			a.post(p.addr, heartbeat(index))
+			return done()
+		})
+	}
+	beatUntil("a heartbeat arrives", 0, func() bool { return len(b.received()) > 0 })
+	p.mtu.Store(smallMTU)
+	dials := p.accepted.Load()
+	beatUntil("the link is given up", 0, func() bool { return p.accepted.Load() > dials })
+	beatUntil("new connections fail too", 1, func() bool { return p.accepted.Load() > dials+2 })
+	if slices.ContainsFunc(b.received(), func(m quorum.Message) bool { return m.Raft.GetIndex() == 1 }) {
+		t.Error("a heartbeat has passed")
+	}
+	if _, err := a.Probe(t.Context(), p.addr); err == nil {
+		t.Error("a probe has passed")
 	}
 }
 

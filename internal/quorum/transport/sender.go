@@ -36,6 +36,7 @@ type sender struct {
 	socket  *bufferedConn
 	timeout time.Duration
 	encoder encoder
+	padAt   int64         // the first message from then on follows a large frame; on the monotonic clock
 	ended   chan struct{} // closed when the socket is closed and its reader has returned
 
 	mu          sync.Mutex // guards the read deadline too
@@ -84,7 +85,19 @@ func (s *sender) finish() {
 	<-s.ended
 }
 
-func (s *sender) encode(m quorum.Message) bool { return s.check(s.encoder.add(m)) }
+func (s *sender) encode(m quorum.Message) bool {
+	return s.check(s.padIfDue()) && s.check(s.encoder.add(m))
+}
+
+// padIfDue adds a large frame at the start of the connection, and then once in each timeout.
+func (s *sender) padIfDue() error {
+	now := clock.Real.Mono()
+	if now < s.padAt {
+		return nil
+	}
+	s.padAt = now + int64(s.timeout)
+	return s.encoder.pad()
+}
 
 func (s *sender) write() bool { return s.encrypt() && s.check(s.socket.flush()) }
 
