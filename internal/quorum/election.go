@@ -12,8 +12,9 @@ const (
 	rankDelay = 40 * time.Millisecond
 	// firstRetry is the least time before a second campaign. It doubles up to the timeout, for slow disks.
 	firstRetry = 100 * time.Millisecond
-	// loadingDelay is how many timeouts later than the others a member stands for election if it cannot serve.
-	loadingDelay = 2
+	// unfitDelay is how many timeouts later than the others a member stands for election if it cannot serve, or could
+	// not commit as the last leader.
+	unfitDelay = 2
 )
 
 // election is a follower's view of its leader, and the timer that replaces a silent one.
@@ -26,6 +27,7 @@ type election struct {
 	expired  bool
 	lostAt   time.Duration // when the timer expired
 	retry    time.Duration
+	wasStuck bool    // the last leader was this member, which stepped down because it could not commit
 	report   *Report // the last one of the present leader, or nil
 	// campaigns says when each member has asked for this one's vote, if that was its last message.
 	campaigns map[ID]time.Duration
@@ -56,6 +58,9 @@ func (e *election) expire() {
 	}
 	_ = n.raft.node.ForgetLeader() // it fails only with another kind of reads
 }
+
+// letOthersGoFirst delays this member's campaigns until there has been another election.
+func (e *election) letOthersGoFirst() { e.wasStuck = true }
 
 // rank counts the voters that stand for election before this one.
 func (e *election) rank() (rank int) {
@@ -89,7 +94,8 @@ func (e *election) advance() {
 		e.expire()
 		return
 	}
-	leavesItToOthers := !n.data.canServe() && n.now < e.lostAt+loadingDelay*n.cfg.Timeout && !e.alone()
+	unfit := e.wasStuck || !n.data.canServe()
+	leavesItToOthers := unfit && n.now < e.lostAt+unfitDelay*n.cfg.Timeout && !e.alone()
 	if leavesItToOthers {
 		return
 	}
@@ -133,6 +139,7 @@ func (e *election) isCampaigning(id ID) bool {
 func (e *election) leaderChanged() {
 	n := e.n
 	e.report = nil
+	e.wasStuck = e.wasStuck && n.raft.leader == 0
 	n.nextBeat = min(n.nextBeat, n.now+Beat)
 	n.discovery.suspecting = false
 	addr, _ := n.discovery.addrOf(n.raft.leader)

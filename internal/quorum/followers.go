@@ -230,14 +230,14 @@ func (fs *followers) spares(id ID) bool {
 	})
 }
 
-// anyVoterReceives reports whether a snapshot is on its way to a voter, and has made progress lately.
-func (fs *followers) anyVoterReceives() bool {
+// anyVoterCatchesUp reports whether a voter that lacks committed entries has lately got more of them, or of a snapshot.
+func (fs *followers) anyVoterCatchesUp() bool {
 	n := fs.t.n
-	receiving, _ := n.committed.meta.voters(func(m Member) bool {
+	catchingUp, _ := n.committed.meta.voters(func(m Member) bool {
 		f := fs.of(m.ID)
-		return f != nil && f.sending && n.now-f.downloadedAt < n.cfg.Timeout
+		return f != nil && f.match < fs.t.commit && n.now-max(f.movedAt, f.downloadedAt) < n.cfg.Timeout
 	})
-	return receiving > 0
+	return catchingUp > 0
 }
 
 // hasRoom reports whether a member's disk is not known to be full.

@@ -16,7 +16,7 @@ type tenure struct {
 	established bool          // its first entry is committed, and so are all earlier ones
 	waitUntil   time.Duration // the lease of an earlier leader may last until then
 	unreadyAt   time.Duration // when it last had more to wait for than its data
-	unstuckAt   time.Duration // when it last committed an entry, or had none that waited for the disks
+	unstuckAt   time.Duration // when it last committed an entry, came closer to that, or had none to commit
 	serving     bool          // clients' commands run
 	ended       bool
 
@@ -171,33 +171,54 @@ func (t *tenure) beat() {
 	t.stepDownIfStuck()
 }
 
-// For so many timeouts, the disks may hold up a commit.
-const (
-	fullDiskTimeouts = 5  // a snapshot may make room meanwhile
-	hungDiskTimeouts = 30 // most stalls end sooner, and no other leader would do better
-)
+// stuckTimeouts is for how many timeouts a commit may make no progress. That is far longer than a slow sync takes.
+const stuckTimeouts = 10
 
-// stepDownIfStuck ends a tenure whose next entry does not reach a majority of the disks. The library does not, because
-// heartbeats need no disk. Nearly all output waits behind that entry, so clients would not even hear what is wrong. A
-// member without a leader tells them.
+// stepDownIfStuck ends a tenure that cannot commit, whatever the reason. The library does not, because heartbeats need
+// no disk and have a connection of their own. Another leader may do better, so the others get the first try. If none
+// does, clients at least stop waiting behind that commit.
 func (t *tenure) stepDownIfStuck() {
-	n, full := t.n, t.followers.disksFull()
-	waitsForDisks := t.serving && (t.commit < t.lastIndex || t.disksBehind())
-	mayGetRoom := full && n.snapshots.makesRoom()          // stepping down would spoil that snapshot
-	mayGetVoter := !full && t.followers.anyVoterReceives() // and it would end that transfer
+	n := t.n
 	switch {
-	case !waitsForDisks, mayGetRoom, mayGetVoter:
+	case !t.awaitsCommit(), t.nearsCommit():
 		t.unstuckAt = n.now
-	case full && t.stuckFor() >= fullDiskTimeouts*n.cfg.Timeout:
-		n.warnf("A write cannot be committed, because too many members have no room for it. This member steps down.")
+	case t.stuckFor() >= stuckTimeouts*n.cfg.Timeout:
+		n.warnf("Nothing could be committed for %v, so this member steps down. It was waiting for %s: check their "+
+			"disks, and the links to them.", stuckTimeouts*n.cfg.Timeout, joinAddrs(t.laggards()))
 		n.raft.stepDown()
-	case t.stuckFor() >= hungDiskTimeouts*n.cfg.Timeout:
-		n.warnf("A write cannot be committed, because too many disks do not answer. This member steps down.")
-		n.raft.stepDown()
+		n.election.letOthersGoFirst()
 	}
 }
 
-// stuckFor is how long the next commit has been waiting for the disks, to within a beat.
+func (t *tenure) awaitsCommit() bool {
+	return !t.established || t.serving && (t.commit < t.lastIndex || t.disksBehind())
+}
+
+// nearsCommit reports whether long work is under way that the next commit needs, and that stepping down would spoil.
+func (t *tenure) nearsCommit() bool {
+	if t.followers.disksFull() {
+		return t.n.snapshots.makesRoom()
+	}
+	return t.followers.anyVoterCatchesUp()
+}
+
+// laggards returns the voters that have yet to store what the tenure is waiting for.
+func (t *tenure) laggards() (addrs []Addr) {
+	n := t.n
+	last, _ := n.log.LastIndex() // it cannot fail
+	for _, m := range n.committed.meta.Members {
+		lags := !n.disk.idle()
+		if f := t.followers.of(m.ID); f != nil {
+			lags = f.match < max(last, t.lastIndex)
+		}
+		if m.Voter && lags {
+			addrs = append(addrs, m.Addr)
+		}
+	}
+	return addrs
+}
+
+// stuckFor is how long the next commit has made no progress, to within a beat.
 func (t *tenure) stuckFor() time.Duration { return t.n.now - t.unstuckAt }
 
 func (t *tenure) advance() {

@@ -9,6 +9,9 @@ import (
 	"sigrun/internal/sys/vfs"
 )
 
+// stuckLimit is the number of timeouts within which a leader that cannot commit has stepped down, and all know it.
+const stuckLimit = 14
+
 // burst runs so many writes at once, and does not wait for them.
 func (p *process) burst(writes int) {
 	p.ask(func() {
@@ -68,11 +71,11 @@ func TestFullDisksEndATenureOnlyIfAWriteIsStuck(t *testing.T) {
 	playFormed(t, plainSettings(3), func(g *group) {
 		p := g.leader().proc
 		g.fillFollowersDisks()
-		g.w.Advance(10 * g.set.timeout)
+		g.w.Advance(stuckLimit * g.set.timeout)
 		g.expect(g.leader() == p.m, "the leader has stepped down, although it could serve reads")
 
 		p.burst(100)
-		g.w.Advance(10 * g.set.timeout)
+		g.w.Advance(stuckLimit * g.set.timeout)
 		g.expect(len(p.data.held) == 0, "%d replies still wait", len(p.data.held))
 		for _, m := range g.listed() {
 			g.expect(m.proc.node.Status().State == quorum.StateNoLeader, "%v still knows a leader", m)
@@ -91,9 +94,9 @@ func TestEffectsThatCannotBeProposedAreStuckToo(t *testing.T) {
 	playFormed(t, set, func(g *group) {
 		p := g.leader().proc
 		g.fillFollowersDisks()
-		p.m.disk.hangUntil = g.w.Now() + 10*g.set.timeout
+		p.m.disk.hangUntil = g.w.Now() + (stuckLimit+2)*g.set.timeout
 		p.burst(100)
-		g.w.Advance(8 * g.set.timeout)
+		g.w.Advance(stuckLimit * g.set.timeout)
 		g.expect(len(p.data.held) == 0, "%d replies still wait", len(p.data.held))
 		for _, m := range g.others(p.m) {
 			m.disk.capacity = 0
@@ -106,12 +109,12 @@ func TestStuckLeaderFinishesTheSnapshotThatMakesRoom(t *testing.T) {
 		p, term := g.leader().proc, g.term()
 		g.fill(800)
 		g.idle = true
-		p.m.disk.snapshotTime = 10 * g.set.timeout
+		p.m.disk.snapshotTime = stuckLimit * g.set.timeout
 		p.ask(p.node.Snapshot)
 		g.w.Advance(time.Second) // it makes its cut
 		p.m.disk.capacity = p.m.disk.used()
 		p.burst(100)
-		g.w.Advance(15 * g.set.timeout)
+		g.w.Advance((stuckLimit + 5) * g.set.timeout)
 		g.expect(p.m.timesLogged("cannot be written") > 0, "the disk was never full")
 		g.expect(g.leader() == p.m && g.term() == term && len(p.data.held) == 0, "the writes have not gone on")
 		p.m.disk.capacity, g.idle = 0, false
@@ -129,7 +132,7 @@ func TestStuckLeaderDoesNotWaitForASnapshotWithoutACut(t *testing.T) {
 		g.w.Advance(time.Second)
 		p.m.disk.capacity = p.m.disk.used()
 		p.burst(100)
-		g.w.Advance(10 * g.set.timeout)
+		g.w.Advance(stuckLimit * g.set.timeout)
 		g.expect(len(p.data.held) == 0, "%d replies still wait", len(p.data.held))
 		p.m.disk.capacity, g.idle = 0, false
 	})
@@ -140,7 +143,7 @@ func TestHungDisksOfAMajorityAreReported(t *testing.T) {
 	playFormed(t, plainSettings(3), func(g *group) {
 		p := g.leader().proc
 		for _, m := range g.others(p.m) {
-			m.disk.hangUntil = g.w.Now() + 40*g.set.timeout
+			m.disk.hangUntil = g.w.Now() + 20*g.set.timeout
 		}
 		expectState := func(want quorum.State) {
 			for _, m := range g.listed() {
@@ -149,10 +152,11 @@ func TestHungDisksOfAMajorityAreReported(t *testing.T) {
 			}
 		}
 		p.burst(1)
-		g.w.Advance(20 * g.set.timeout)
+		g.w.Advance(8 * g.set.timeout)
 		expectState(quorum.StateDegraded)
-		g.w.Advance(16 * g.set.timeout)
+		g.w.Advance((stuckLimit - 8) * g.set.timeout)
 		expectState(quorum.StateNoLeader)
+		g.expect(p.m.timesLogged("It was waiting for b:6379 c:6379:") == 1, "%v has logged %q", p.m, p.m.logged)
 	})
 }
 
@@ -248,13 +252,47 @@ func TestLeaderOutlastsTheTransferThatItsCommitNeeds(t *testing.T) {
 	})
 }
 
+func TestLeaderOutlastsTheCatchUpThatItsCommitNeeds(t *testing.T) {
+	set := plainSettings(3)
+	set.maxBehind = 1 << 20
+	playFormed(t, set, func(g *group) {
+		leader, term, followers := g.leader(), g.term(), g.others(g.leader())
+		g.net.isolate(followers[0], forever)
+		g.fill(2000)
+		followers[0].disk.timePerByte = time.Millisecond
+		g.net.heal()
+		g.w.Advance(g.set.timeout)
+		followers[1].kill(forever)
+		took := g.awaitWrite(resumes, 5*time.Minute)
+		g.expect(took > stuckLimit*g.set.timeout, "the follower has caught up within %v", took)
+		g.expect(g.leader() == leader && g.term() == term, "the leader has stepped down")
+		followers[0].disk.timePerByte = 0
+		followers[1].start()
+	})
+}
+
+func TestSlowDisksCauseNoElection(t *testing.T) {
+	playFormed(t, plainSettings(3), func(g *group) {
+		term := g.term()
+		for range 4 {
+			for _, m := range g.listed() {
+				m.disk.hangUntil = g.w.Now() + 8*g.set.timeout
+			}
+			g.w.Advance(quorum.Beat)
+			g.awaitWrite(resumes, patience)
+		}
+		g.expect(g.term() == term, "there was an election")
+	})
+}
+
 func TestLeaderDoesNotWaitForATransferToAHungDisk(t *testing.T) {
 	playFormed(t, plainSettings(3), func(g *group) {
 		p := g.leader().proc
 		receiver := g.stickBehindTransfer()
 		receiver.disk.hangUntil = g.w.Now() + 40*g.set.timeout
-		g.w.Advance(36 * g.set.timeout)
+		g.w.Advance(stuckLimit * g.set.timeout)
 		g.expect(len(p.data.held) == 0, "%d replies still wait", len(p.data.held))
+		g.w.Advance((40 - stuckLimit) * g.set.timeout)
 	})
 }
 
