@@ -55,6 +55,12 @@ func (d *Durability) BarrierOf(c *command.Ctx) (barrier uint64, ok bool) {
 	return d.group.Load().offsets.of(c.Keys), true
 }
 
+// IsExempt reports whether the reply to a command waits for nothing in a group, because it only looks at this member.
+// An operator needs such replies most when nothing commits. There has to be a group.
+func (d *Durability) IsExempt(c *command.Ctx) bool {
+	return c.Spec.Is(command.NoData) && !c.Nested() && d.group.Load().IsLocal(c)
+}
+
 // Committed is Group.Committed. There has to be a group.
 func (d *Durability) Committed() uint64 { return d.group.Load().Committed() }
 

@@ -20,6 +20,8 @@ type Group interface {
 	Leased() bool
 	// Committed is the offset before which the feed is committed.
 	Committed() uint64
+	// IsLocal reports whether the client of a command means this very member, and not whichever leads the group.
+	IsLocal(c *command.Ctx) bool
 }
 
 // keySlots is the size of the table in KeyOffsets.

@@ -19,6 +19,9 @@ func (o *Output) SendLarge(b []byte, end string) (sent int) {
 	if t.Session == nil {
 		return 0
 	}
+	if o.group.on && o.Durability.IsExempt(t.Command) { // only output in the buffer can be exempt
+		return 0
+	}
 	since, present := t.Tx.Locks.EndPreemption()
 	if present {
 		defer t.ResumeSection(since != 0)

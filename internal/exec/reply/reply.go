@@ -45,6 +45,7 @@ type groupWait struct {
 	committed uint64 // and how much of it was committed
 	keyed     int    // the unqueued output up to this offset in W.Buf is about known keys only,
 	barrier   uint64 // whose changes end here in the feed
+	exempt    int    // the unqueued output up to this offset waits for nothing; at most keyed
 }
 
 // BeginTick borrows the loop's buffer.
@@ -71,7 +72,7 @@ func (o *Output) EndTick() { o.Turn.Loop.Out, o.W.Buf = o.W.Buf, nil }
 func (o *Output) SwitchTo(s *session.Session) {
 	o.queue(len(o.W.Buf))
 	o.Turn.Session, o.unqueued = s, len(o.W.Buf)
-	o.group.keyed, o.group.barrier = 0, 0
+	o.group.keyed, o.group.barrier, o.group.exempt = 0, 0, 0
 	if s != nil {
 		o.W.Proto3 = s.Proto3
 	}
@@ -119,7 +120,9 @@ func (o *Output) waitForKeys(c *command.Ctx) {
 	if followsOtherOutput {
 		return
 	}
-	if g.committed >= o.Durability.Feed.End() { // there is nothing uncommitted to see
+	if o.replyStart <= max(o.unqueued, g.exempt) && o.Durability.IsExempt(c) {
+		g.keyed, g.exempt = len(o.W.Buf), len(o.W.Buf)
+	} else if g.committed >= o.Durability.Feed.End() { // there is nothing uncommitted to see
 		g.keyed = len(o.W.Buf)
 	} else if barrier, ok := o.Durability.BarrierOf(c); ok {
 		g.keyed, g.barrier = len(o.W.Buf), max(g.barrier, barrier)
@@ -157,7 +160,7 @@ func (o *Output) Detach() {
 }
 
 // Attach follows Detach when the command is back on its loop. The reply buffer has changed meanwhile.
-func (o *Output) Attach() { o.group.keyed = 0 }
+func (o *Output) Attach() { o.group.keyed, o.group.exempt = 0, 0 }
 
 // QueueEarlier hands the replies before that of the running command to the loop.
 func (o *Output) QueueEarlier() {
@@ -176,9 +179,12 @@ func (o *Output) queue(end int) {
 	}
 	s.Usage.NetOut += uint64(n)
 	o.Turn.Loop.Out = o.W.Buf
-	if end <= o.group.keyed {
+	switch {
+	case end <= o.group.exempt:
+		o.Turn.Loop.QueueExempt(s.Conn, o.unqueued, end)
+	case end <= o.group.keyed:
 		o.Turn.Loop.QueueAfter(s.Conn, o.unqueued, end, o.group.barrier)
-	} else {
+	default:
 		o.Turn.Loop.Queue(s.Conn, o.unqueued, end)
 	}
 	o.unqueued = end

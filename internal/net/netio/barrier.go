@@ -20,7 +20,7 @@ type barriers struct {
 
 // SetGuard makes a barrier the default for all output. A loop calls f after the handler has made
 // output and before any of it is sent, and holds it back as for SetBarrier(f()). Only Loop.QueueAfter
-// is exempt.
+// and Loop.QueueExempt avoid that.
 //
 // Loops call f concurrently, maybe several times in a turn, and from within Loop.Send. It must not
 // block or use the loop. Any goroutine may call SetGuard, but only once.

@@ -28,6 +28,7 @@ const (
 	isSuspended              // not even the end of its input is acted on
 	isDetached               // belongs to a Tick that has handed its loop over
 	isGuarded                // this turn's output needs the guard's barrier
+	isExempt                 // unless it is guarded, this turn's output needs no barrier at all
 )
 
 // Conn is a connection. Its methods and fields belong to the goroutine that runs

@@ -52,6 +52,8 @@
 //   - what the guard ([Server.SetGuard]) says after the output was made, unless all of it came
 //     through QueueAfter.
 //
+// Output that all came through [Loop.QueueExempt] waits for none of them.
+//
 // [Server.Revoke] ends all present connections, and no release lets their output go any more.
 //
 // # Diverting and adopting

@@ -20,6 +20,10 @@ func (h *holds) guard(c *Conn) {
 // answer of the guard serves a whole turn, but Drained and Closed may add output in between.
 func (h *holds) takeBarrier(l *Loop, c *Conn) uint64 {
 	barrier := h.barrier
+	if c.is(isExempt) && !c.is(isGuarded) {
+		barrier = 0
+	}
+	c.state &^= isExempt
 	if c.out != nil {
 		barrier = max(barrier, c.out.TakeRequired())
 	}

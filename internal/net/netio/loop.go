@@ -188,8 +188,18 @@ func (l *Loop) Queue(c *Conn, from, to int) {
 // gets any other output in this turn, the guard's barrier applies to all of it as well. SetBarrier
 // always applies.
 func (l *Loop) QueueAfter(c *Conn, from, to int, barrier uint64) {
+	c.state &^= isExempt
 	if l.enqueue(c, from, to) && barrier > l.srv.Released() {
 		l.queueOf(c).Require(barrier)
+	}
+}
+
+// QueueExempt is Queue for output that needs no barrier, not even that of SetBarrier. If c has any
+// other output that is not sent yet, or gets some in this turn, it is like QueueAfter with 0.
+func (l *Loop) QueueExempt(c *Conn, from, to int) {
+	first := c.first < 0 && c.out == nil
+	if l.enqueue(c, from, to) && first {
+		c.state |= isExempt
 	}
 }
 

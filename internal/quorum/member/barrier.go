@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/net/netio"
@@ -90,6 +91,9 @@ func (b *barrier) Committed() uint64 {
 	}
 	return b.net.Released()
 }
+
+// IsLocal implements effects.Group.
+func (b *barrier) IsLocal(c *command.Ctx) bool { return !Public(exec.SessionOf(c)) }
 
 func (b *barrier) uncommitted() uint64 {
 	committed := b.Committed() // first, or it could be ahead

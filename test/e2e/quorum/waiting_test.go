@@ -60,11 +60,13 @@ func TestEveryWayOutWaitsForTheCommit(t *testing.T) {
 	writer.Send("DEBUG", "LOG", "the writes have run")
 	leader.Process.WaitLog("the writes have run")
 	for _, line := range []string{
-		"GET tracked", "GET large", "LPUSH tracked wrong-type", "DBSIZE", "SCAN 0", "INFO keyspace", "SAVE", "SYNC",
+		"GET tracked", "GET large", "LPUSH tracked wrong-type", "DBSIZE", "SCAN 0", "SAVE", "SYNC",
 		"MIGRATE " + target.HostPort() + " tracked 0 60000 COPY", "SET other v",
 	} {
 		send(line)
 	}
+	clients["INFO on the public port"] = leader.Public.Dial()
+	clients["INFO on the public port"].Send("INFO", "keyspace")
 	expectSilence(t, clients)
 	replica.Expect("$3\r\nold", "GET", "tracked")
 	target.Expect(":0", "DBSIZE")
@@ -81,6 +83,31 @@ func TestEveryWayOutWaitsForTheCommit(t *testing.T) {
 	}
 	replica.AwaitReply("GET tracked", "new")
 	target.Expect("$3\r\nnew", "GET", "tracked")
+}
+
+// An operator needs these replies most when nothing commits. Without a lease, all other replies wait for a commit.
+func TestLookingAtAMemberWaitsForNoCommit(t *testing.T) {
+	g := startThree(t, "quorum-lease no")
+	leader := g.Leader()
+	leader.Do("SET", "old", "v")
+	defer withoutMajority(g, leader)()
+	writer := leader.Dial()
+	writer.Send("SET", "k", "v")
+	writer.Send("DEBUG", "LOG", "the write has run")
+	leader.Process.WaitLog("the write has run")
+
+	c := leader.Dial()
+	for _, line := range []string{"HELLO 2", "PING", "INFO everything", "ROLE", "CLIENT LIST", "CONFIG GET port"} {
+		c.MustDo(strings.Fields(line)...)
+	}
+	c.MustDo("ECHO", strings.Repeat("large", 100<<10))
+
+	clients := map[string]*testkit.Client{}
+	for _, requests := range []string{"GET old\r\nPING\r\n", "GET k\r\nPING\r\n", "PING\r\nGET old\r\n"} {
+		clients[requests] = leader.Dial()
+		testkit.NoError(t, clients[requests].SendRaw([]byte(requests)))
+	}
+	expectSilence(t, clients)
 }
 
 // With save points, the FLUSHALL of a single server replies from another goroutine.
