@@ -28,6 +28,8 @@ type Dialer struct {
 	TLS func() (*tls.Config, error)
 	// ServerName is the name that the TLS handshake asks for. The default is the host of the address.
 	ServerName string
+	// Resolver looks names up. The default is that of the system.
+	Resolver *net.Resolver
 
 	ConnectTimeout   time.Duration // for the name lookup and the TCP handshake; 0 means no limit
 	HandshakeTimeout time.Duration // for the TLS handshake; 0 means no limit
@@ -82,7 +84,7 @@ func (d Dialer) tlsConfig(addr string) (*tls.Config, error) {
 }
 
 func (d Dialer) connect(ctx context.Context, addr string) (net.Conn, error) {
-	dialer := net.Dialer{Timeout: d.ConnectTimeout}
+	dialer := net.Dialer{Timeout: d.ConnectTimeout, Resolver: d.Resolver}
 	if d.Source != nil {
 		if ip := net.ParseIP(d.Source()); ip != nil {
 			dialer.LocalAddr = &net.TCPAddr{IP: ip}

@@ -34,25 +34,23 @@ func (t *Transport) Probe(ctx context.Context, to quorum.Addr) (*quorum.Hello, e
 	return hello, nil
 }
 
-// DialPipe returns a connection whose other end goes to Handler.Pipe. It takes at most Options.Timeout. The caller owns
+// DialPipe returns a connection whose other end goes to Handler.Pipe. It takes a few timeouts at most. The caller owns
 // the result. If the other end rejects this one's key, only the first read tells.
 func (t *Transport) DialPipe(ctx context.Context, to quorum.Addr) (*tls.Conn, error) {
 	return t.dial(ctx, to, kindPipe)
 }
 
-// dial connects and makes the handshake within a timeout. For kindMessages, TLS runs over a *bufferedConn.
+// dial connects and makes the handshake, each within a timeout. For kindMessages, TLS runs over a *bufferedConn.
 func (t *Transport) dial(ctx context.Context, to quorum.Addr, k kind) (*tls.Conn, error) {
 	config, err := t.clientConfig(k, to.Host)
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, t.opts.Timeout)
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(t.ctx, cancel)()
 
-	dialer := t.opts.Dialer
-	dialer.TLS, dialer.ResetOnClose = nil, k != kindPipe
-	socket, err := dialer.Dial(ctx, to.Link())
+	socket, err := t.connect(ctx, to, k)
 	if sockets.Refused(err) {
 		return nil, fmt.Errorf("%s: %w", to.Link(), quorum.ErrRefused)
 	}
@@ -62,6 +60,8 @@ func (t *Transport) dial(ctx context.Context, to quorum.Addr, k kind) (*tls.Conn
 	if k == kindMessages {
 		socket = &bufferedConn{Conn: socket}
 	}
+	ctx, cancelHandshake := context.WithTimeout(ctx, t.opts.Timeout)
+	defer cancelHandshake()
 	conn := tls.Client(socket, config)
 	if _, err = io.WriteString(socket, k.prefix()); err == nil {
 		err = conn.HandshakeContext(ctx)

@@ -55,7 +55,8 @@ type outbox struct {
 	t *Transport
 	destination
 	wake      peer.Signal
-	unflushed bool // it is in t.unflushed; guarded by t.mu
+	unflushed bool   // it is in t.unflushed; guarded by t.mu
+	remote    string // the ip:port to which its connection leads, or ""; guarded by t.mu
 
 	mu    sync.Mutex
 	queue []quorum.Message
@@ -150,6 +151,8 @@ func (o *outbox) connect() error {
 		return err
 	}
 	defer closeWith(epoch, conn.NetConn())()
+	o.setRemote(conn.RemoteAddr().String())
+	defer o.setRemote("")
 	s := startSender(conn, o.t.opts.Timeout)
 
 	var batch []quorum.Message

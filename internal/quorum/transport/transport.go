@@ -41,7 +41,7 @@ type Options struct {
 	Handler Handler
 	// Credentials is called for each new connection. Open connections outlive a change; see Transport.Reconnect.
 	Credentials func() Credentials
-	// Dialer makes the TCP connections. Its TLS and ResetOnClose are ignored.
+	// Dialer makes the TCP connections. Its TLS, ConnectTimeout and ResetOnClose are ignored.
 	Dialer peer.Dialer
 	// Timeout is the setting quorum-timeout.
 	Timeout time.Duration
@@ -67,6 +67,7 @@ type Transport struct {
 	endEpoch  context.CancelFunc
 	listeners []net.Listener
 	outboxes  map[destination]*outbox
+	lastSeen  map[quorum.Addr]string // the ip:port to which each name has led last
 	unflushed []*outbox
 	losses    map[quorum.Addr]bool // what Handler.Unreachable has yet to hear
 	lossNoted peer.Signal
@@ -79,6 +80,7 @@ func New(o Options) *Transport {
 		strangers: peer.Pending{Limit: maxStrangers, Timeout: 2 * o.Timeout},
 		closing:   make(chan struct{}),
 		outboxes:  map[destination]*outbox{},
+		lastSeen:  map[quorum.Addr]string{},
 		losses:    map[quorum.Addr]bool{},
 		lossNoted: peer.NewSignal(),
 	}
