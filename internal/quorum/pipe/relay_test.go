@@ -1,6 +1,7 @@
 package pipe
 
 import (
+	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"sigrun/internal/base/clock"
@@ -191,11 +193,21 @@ func TestOverTransport(t *testing.T) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	testkit.NoError(t, err)
 	transport.Serve(ln)
-	b.opts.Dial = transport.DialPipe
+	var resumed atomic.Bool
+	b.opts.Dial = func(ctx context.Context, to quorum.Addr) (*tls.Conn, error) {
+		conn, err := transport.DialPipe(ctx, to)
+		resumed.Store(err == nil && conn.ConnectionState().DidResume)
+		return conn, err
+	}
 	b.follow(memberAt(1, ln))
-	c := b.dialPlain()
-	c.send("hello\n")
-	c.expect("1 hello\n")
+	for range 2 {
+		c := b.dialPlain()
+		c.send("hello\n")
+		c.expect("1 hello\n")
+	}
+	if !resumed.Load() {
+		t.Error("the second pipe has made a full handshake")
+	}
 }
 
 // BenchmarkRequest measures one request and its reply, with the client and the leader.

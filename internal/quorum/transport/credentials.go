@@ -11,6 +11,7 @@ import (
 	"math/big"
 	"slices"
 	"sync"
+	"time"
 
 	"sigrun/internal/quorum"
 )
@@ -30,6 +31,9 @@ type Credentials struct {
 // keyPurpose separates these keys from any others that are derived from the same secret. It is part of the protocol.
 const keyPurpose = "sigrun quorum link ed25519"
 
+// noExpiry is the date that RFC 5280 gives to a certificate that never expires. No session of an expired one resumes.
+var noExpiry = time.Date(9999, time.December, 31, 23, 59, 59, 0, time.UTC)
+
 var (
 	errNoCredentials = errors.New("there is neither a quorum secret nor a TLS certificate with an authority")
 	errUnknownKey    = errors.New("the peer's key does not come from an accepted secret")
@@ -37,11 +41,12 @@ var (
 
 // clientConfig returns the configuration for dialling host.
 func (t *Transport) clientConfig(k kind, host string) (*tls.Config, error) {
-	base, err := t.keys.forClient(t.opts.Credentials())
+	credentials := t.opts.Credentials()
+	base, err := t.keys.forClient(credentials)
 	if err != nil {
 		return nil, err
 	}
-	config := restrict(base, k)
+	config := credentials.restrict(base, k)
 	if config.ServerName == "" {
 		config.ServerName = host
 	}
@@ -56,11 +61,12 @@ func (t *Transport) clientConfig(k kind, host string) (*tls.Config, error) {
 
 // serverConfig returns the configuration for an accepted connection.
 func (t *Transport) serverConfig(k kind) (*tls.Config, error) {
-	base, err := t.keys.forServer(t.opts.Credentials())
+	credentials := t.opts.Credentials()
+	base, err := t.keys.forServer(credentials)
 	if err != nil {
 		return nil, err
 	}
-	config := restrict(base, k)
+	config := credentials.restrict(base, k)
 	if config.ClientCAs != nil {
 		config.ClientAuth = tls.RequireAndVerifyClientCert
 	}
@@ -68,11 +74,13 @@ func (t *Transport) serverConfig(k kind) (*tls.Config, error) {
 }
 
 // restrict returns a copy of base with the rules that hold at both ends.
-func restrict(base *tls.Config, k kind) *tls.Config {
+func (c Credentials) restrict(base *tls.Config, k kind) *tls.Config {
 	config := base.Clone()
 	config.MinVersion, config.MaxVersion = tls.VersionTLS13, tls.VersionTLS13
-	config.GetConfigForClient = nil      // its result would not have these rules
-	config.SessionTicketsDisabled = true // a ticket would outlive its secret
+	config.GetConfigForClient = nil // its result would not have these rules
+	// Each relayed client costs a handshake, so pipes resume sessions. They must not with configured certificates,
+	// whose tickets the ports for clients hand out too.
+	config.SessionTicketsDisabled = k != kindPipe || len(c.Secrets) == 0
 	config.DynamicRecordSizingDisabled = true
 	config.NextProtos = []string{k.prefix()} // so the handshake fails if the plain prefix was altered
 	return config
@@ -132,7 +140,8 @@ func (r *keyring) forSecrets(secrets []string) (*tls.Config, error) {
 }
 
 // configFromSecrets returns a configuration that looks only at the key in the peer's certificate. The handshake proves
-// that the peer has the private half.
+// that the peer has the private half. The sessions and the keys of their tickets belong to the result, so no ticket
+// outlives its secret.
 func configFromSecrets(secrets []string) (*tls.Config, error) {
 	var keys []ed25519.PrivateKey
 	for _, secret := range secrets {
@@ -142,12 +151,16 @@ func configFromSecrets(secrets []string) (*tls.Config, error) {
 		}
 		keys = append(keys, ed25519.NewKeyFromSeed(seed))
 	}
-	template := &x509.Certificate{SerialNumber: big.NewInt(1)}
+	template := &x509.Certificate{SerialNumber: big.NewInt(1), NotAfter: noExpiry}
 	der, err := x509.CreateCertificate(nil, template, template, keys[0].Public(), keys[0]) // Ed25519 needs no chance
 	if err != nil {
 		return nil, err
 	}
+	tickets := new(tls.Config) // each copy of the result would otherwise make its own keys
 	return &tls.Config{
+		WrapSession:        tickets.EncryptTicket,
+		UnwrapSession:      tickets.DecryptTicket,
+		ClientSessionCache: tls.NewLRUClientSessionCache(quorum.MaxMembers),
 		Certificates:       []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: keys[0]}},
 		ClientAuth:         tls.RequireAnyClientCert,
 		InsecureSkipVerify: true,

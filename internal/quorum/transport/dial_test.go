@@ -123,6 +123,58 @@ func TestPipe(t *testing.T) {
 	}
 }
 
+// openPipe reports whether a pipe that has carried a byte has resumed a session.
+func (m *member) openPipe(ctx context.Context, to quorum.Addr) (resumed bool, err error) {
+	conn, err := m.DialPipe(ctx, to)
+	if err != nil {
+		return false, err
+	}
+	defer conn.Close()
+	if _, err = conn.Write([]byte{0}); err == nil {
+		_, err = conn.Read([]byte{0})
+	}
+	return conn.ConnectionState().DidResume, err
+}
+
+func TestPipesResumeSessionsWhileTheSecretsStay(t *testing.T) {
+	a, b := start(t, long), start(t, long)
+	for i, c := range []struct {
+		dialer, listener string
+		resumes, fails   bool
+	}{
+		{dialer: "old", listener: "old"},
+		{dialer: "old", listener: "old", resumes: true},
+		{dialer: "old new", listener: "old"},
+		{dialer: "old new", listener: "new old"},
+		{dialer: "old new", listener: "new old", resumes: true},
+		{dialer: "old new", listener: "new", fails: true},
+	} {
+		a.setSecrets(strings.Fields(c.dialer)...)
+		b.setSecrets(strings.Fields(c.listener)...)
+		if resumed, err := a.openPipe(t.Context(), b.addr); resumed != c.resumes || (err != nil) != c.fails {
+			t.Errorf("step %d: resumed is %v, and the error %v", i, resumed, err)
+		}
+	}
+
+	authority := testkit.NewAuthority(t, testkit.Cert{Name: "a"})
+	a.useCertificates(authority, authority)
+	b.useCertificates(authority, authority)
+	for range 2 {
+		if resumed, err := a.openPipe(t.Context(), b.addr); resumed || err != nil {
+			t.Errorf("with certificates, resumed is %v, and the error %v", resumed, err)
+		}
+	}
+}
+
+// BenchmarkOpenPipe measures the work of both ends for one relayed connection.
+func BenchmarkOpenPipe(b *testing.B) {
+	follower, leader := start(b, long), start(b, long)
+	for b.Loop() {
+		_, err := follower.openPipe(b.Context(), leader.addr)
+		testkit.NoError(b, err)
+	}
+}
+
 func stranger(t *testing.T, to quorum.Addr, says string) net.Conn {
 	nc, err := net.Dial("tcp", to.Link())
 	testkit.NoError(t, err)
