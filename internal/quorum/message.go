@@ -36,6 +36,8 @@ type Facts struct {
 	// Downloaded counts the bytes of snapshots as its process receives them, and again as it checks them. It shows
 	// that a transfer makes progress.
 	Downloaded int64 `json:",omitempty"`
+	// RelayError says why it cannot relay clients to the leader, or is "".
+	RelayError string `json:",omitempty"`
 	// Users is a digest of its users with their passwords and rules, or "" if they are not known yet.
 	Users string `json:",omitempty"`
 	// Differs says that its data have lately differed from a Sample of the leader.

@@ -133,7 +133,8 @@ func (d *discovery) membershipProblem() string {
 func (d *discovery) groupProblem() string {
 	members := d.reportedMembers()
 	return cmp.Or(
-		dataProblem(members), usersProblem(members), clockProblem(members), d.n.forks.problem(), sizeProblem(members),
+		dataProblem(members), relayProblem(members), usersProblem(members), clockProblem(members),
+		d.n.forks.problem(), sizeProblem(members),
 	)
 }
 
@@ -157,6 +158,17 @@ func usersProblem(members []MemberStatus) string {
 		if canCompare && m.Users != members[leader].Users {
 			return fmt.Sprintf("%s has other users or passwords than the leader. The leader checks the clients "+
 				"of every member's port. Give all members the same requirepass and users.", m.Addr)
+		}
+	}
+	return ""
+}
+
+// relayProblem names a member that cannot lead its clients to the leader, or returns "".
+func relayProblem(members []MemberStatus) string {
+	for _, m := range members {
+		if m.RelayError != "" && m.Role != RoleDown {
+			return fmt.Sprintf("%s cannot open connections to the quorum port of the leader. So it cannot serve new "+
+				"clients: %s", m.Addr, m.RelayError)
 		}
 	}
 	return ""

@@ -82,6 +82,7 @@ func (d *driver) nodeConfig(members []quorum.Addr, from origin) quorum.Config {
 				HasReplicas: d.Engine.Sessions.Counts.Replicas.Load() > 0,
 				Stopping:    d.barrier.stopping.Load(),
 				Downloaded:  d.tasks.downloaded.Load(),
+				RelayError:  relayError(d.router),
 				Users:       d.sharing.usersDigest(),
 				Differs:     d.jobs.samples.differs.Load(),
 			}

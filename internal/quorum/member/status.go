@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"sigrun/internal/quorum"
+	"sigrun/internal/quorum/pipe"
 	"sigrun/internal/repl"
 )
 
@@ -46,6 +47,8 @@ func (m *Member) Ready() error {
 		return errors.New("the member has not caught up with its log")
 	case !s.Self.Voter:
 		return errors.New("the member has no vote yet")
+	case d.router.Failure() != nil:
+		return errors.New("the member cannot relay clients to the leader")
 	}
 	for _, member := range s.Members {
 		switch {
@@ -58,6 +61,14 @@ func (m *Member) Ready() error {
 	}
 	d.clients.wasUp.Store(true) // under load it may lag again, but its pipes work all the same
 	return nil
+}
+
+// relayError is quorum.Facts.RelayError.
+func relayError(router *pipe.Router) string {
+	if err := router.Failure(); err != nil {
+		return err.Error()
+	}
+	return ""
 }
 
 func (d *driver) conditions() quorum.Conditions {

@@ -155,18 +155,29 @@ func (c *client) open(v *view) (*tls.Conn, error) {
 	// An attempt that begins at the last moment still gets a fair chance.
 	ctx, cancel := context.WithTimeout(v.tenure.ctx, max(timeUntil(c.deadline), c.r.opts.Timeout/2))
 	defer cancel()
+	began := clock.Real.Mono()
+	leader, err := c.r.openPipe(ctx, v, c.conn)
+	c.r.noteAttempt(v, began, err)
+	return leader, err
+}
+
+// openPipe is open for any client. With nil, the pipe stands for its own client.
+func (r *Router) openPipe(ctx context.Context, v *view, client net.Conn) (*tls.Conn, error) {
 	select {
-	case c.r.dials <- struct{}{}:
-		defer func() { <-c.r.dials }()
+	case r.dials <- struct{}{}:
+		defer func() { <-r.dials }()
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	leader, err := c.r.opts.Dial(ctx, v.Leader.Addr)
+	leader, err := r.opts.Dial(ctx, v.Leader.Addr)
 	if err != nil {
 		return nil, err
 	}
+	if client == nil {
+		client = beneath(leader)
+	}
 	stop := context.AfterFunc(ctx, func() { closeSocket(leader) })
-	err = newPreamble(v.Route, c.conn).exchange(leader)
+	err = newPreamble(v.Route, client).exchange(leader)
 	if !stop() {
 		err = ctx.Err()
 	}

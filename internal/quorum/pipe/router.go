@@ -99,7 +99,8 @@ type view struct {
 
 // tenure is the time for which Route.Leader stays the same.
 type tenure struct {
-	over atomic.Bool
+	over   atomic.Bool
+	outage atomic.Pointer[outage] // nil unless the last attempt to open a pipe has failed
 	// patience is how long its pipes wait for further replies once it is over, in nanoseconds; 0 means silenceTime.
 	patience atomic.Int64
 	ctx      context.Context // ends soon after over is set

@@ -152,6 +152,28 @@ func TestLeaderThatCannotBeUsed(t *testing.T) {
 	}
 }
 
+func TestFailureToRelayShowsAndEndsWithoutAClient(t *testing.T) {
+	g := newGroup(t, short)
+	a, b := g.start(1), g.start(2)
+	a.follow(b.self) // which does not serve yet
+	c := a.dialPlain()
+	testkit.Eventually(t, "the failure", func() bool { return a.Failure() != nil })
+	c.Close()
+	a.awaitCount(0, 0)
+	b.lead()
+	testkit.Eventually(t, "its end", func() bool { return a.Failure() == nil })
+}
+
+func TestFailureToRelayEndsWithItsLeader(t *testing.T) {
+	g := newGroup(t, short)
+	m := g.start(1).follow(g.listen(2, closeSocket))
+	m.dialPlain()
+	testkit.Eventually(t, "the failure", func() bool { return m.Failure() != nil })
+	if err := m.lead().Failure(); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestMaxClients(t *testing.T) {
 	bothListeners(t, func(t *testing.T, dial func(*member) *conn) {
 		g := newGroup(t, long)

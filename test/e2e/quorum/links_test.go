@@ -26,6 +26,30 @@ func TestWrongSecretAtRunTimeShowsAtOnce(t *testing.T) {
 	g.Settle()
 }
 
+// With a source address that its machine does not have, a member keeps its links, but can open no new connection.
+func TestFollowerThatCannotRelaySaysSo(t *testing.T) {
+	t.Parallel()
+	k := harness.Sigrun.With("quorum-timeout 1000")
+	g := harness.StartGroup(t, k, k, k.With("metrics-port "+harness.FreePort(t)))
+	odd := g.Members[2]
+	isReady := func() bool {
+		status, _ := fetch(odd.Node, "/readyz")
+		return status == http.StatusOK
+	}
+	odd.Await("readiness", isReady)
+	odd.Do("CONFIG", "SET", "bind-source-addr", "192.0.2.1")
+	odd.Await("the truth", func() bool {
+		_, _ = odd.Public.Dial().TryDo("FAILOVER") // that gets through only if a stall has made it the leader
+		info := odd.Info("quorum")
+		return info["quorum_state"] != "ok" && info["quorum_problem"] != "" && !isReady()
+	})
+	t.Log(odd.Info("quorum")["quorum_problem"])
+
+	odd.Do("CONFIG", "SET", "bind-source-addr", "")
+	odd.Await("readiness", isReady)
+	g.Settle()
+}
+
 func TestSecretIsRotatedWithoutAnElection(t *testing.T) {
 	testkit.Slow(t)
 	g := startThree(t)

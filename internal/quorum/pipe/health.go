@@ -1,0 +1,61 @@
+package pipe
+
+import (
+	"context"
+
+	"sigrun/internal/base/clock"
+)
+
+// outage is a time in which no pipe to the leader could be opened. It never changes.
+type outage struct {
+	since int64 // when the first attempt began, on the monotonic clock
+	cause error // of that attempt
+}
+
+// Failure returns why no client can be relayed to the leader, once that has lasted for a timeout. Otherwise it returns
+// nil. It is cheap.
+func (r *Router) Failure() error {
+	o := r.view.Load().tenure.outage.Load()
+	if o == nil || -timeUntil(o.since) < r.opts.Timeout {
+		return nil
+	}
+	return o.cause
+}
+
+// noteAttempt follows each attempt to open a pipe to the leader of v. The caller is one of r.tasks.
+func (r *Router) noteAttempt(v *view, began int64, err error) {
+	if err == nil {
+		v.tenure.outage.Store(nil)
+		return
+	}
+	o := &outage{since: began, cause: err}
+	if v.tenure.outage.CompareAndSwap(nil, o) {
+		r.tasks.Go(func() { r.retryDuring(o, v) })
+	}
+}
+
+// retryDuring opens pipes without a client until the outage is over. A member that is not ready gets no clients, so it
+// would otherwise never find out.
+func (r *Router) retryDuring(o *outage, v *view) {
+	pause := clock.NewTimer(checkPeriod)
+	defer pause.Stop()
+	for {
+		select {
+		case <-v.tenure.ctx.Done():
+			return
+		case <-pause.C:
+		}
+		if v.tenure.outage.Load() != o {
+			return
+		}
+		ctx, cancel := context.WithTimeout(v.tenure.ctx, r.opts.Timeout)
+		leader, err := r.openPipe(ctx, v, nil)
+		cancel()
+		if err == nil {
+			closeSocket(leader)
+			v.tenure.outage.Store(nil)
+			return
+		}
+		pause.Reset(checkPeriod)
+	}
+}
