@@ -28,6 +28,27 @@ func TestControlsOfTheDriver(t *testing.T) {
 	}
 }
 
+func TestControlsOfTheLinks(t *testing.T) {
+	for name, c := range map[string]struct {
+		flaws    flaws
+		scenario func(g *group)
+		want     sim.Invariant
+	}{
+		"keep a link to the wrong member": {flaws{keepsWrongLinks: true}, swapAllAddresses, resumes},
+		"send no padding":                 {flaws{sendsNoPadding: true}, loseLeadersLargePackets, bearsOneFault},
+	} {
+		t.Run(name, func(t *testing.T) {
+			sim.Control(t, c.want, func(w *sim.World) {
+				g := newGroup(w, plainSettings(3))
+				g.flaws = c.flaws
+				g.start()
+				g.awaitHealth()
+				c.scenario(g)
+			})
+		})
+	}
+}
+
 // bugs are those of variants.QuorumBugs, with the invariant that each must break.
 var bugs = map[string]sim.Invariant{
 	"release before the commit":           losesNothing,

@@ -26,7 +26,8 @@ type process struct {
 	log  *wal.Log
 	data keyspace
 
-	scrubber wal.Scrubber
+	scrubber    wal.Scrubber
+	connections map[route]*connection
 
 	clockOrigin time.Duration
 	clockRate   time.Duration // per thousand
@@ -46,7 +47,7 @@ type process struct {
 func newProcess(m *machine) *process {
 	w := m.g.w
 	p := &process{g: m.g, m: m, clockOrigin: w.UpTo(time.Hour), clockRate: time.Duration(950 + 25*w.Intn(5))}
-	p.data.p = p
+	p.data.p, p.connections = p, map[route]*connection{}
 	return p
 }
 

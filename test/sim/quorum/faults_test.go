@@ -32,6 +32,10 @@ var singleFaults = []fault{
 		}
 	}},
 	{"a route fails", 1, func(g *group, m *machine, d time.Duration) { g.net.cut(m, sim.Pick(g.w, g.listed()...), d) }},
+	{"a machine's large packets are lost", 1, func(g *group, m *machine, d time.Duration) { g.net.narrow(m, d) }},
+	{"large packets do not reach a machine", 1, func(g *group, m *machine, d time.Duration) {
+		g.net.narrowTowards(m, d)
+	}},
 	{"a disk hangs", 2, func(g *group, m *machine, d time.Duration) { m.disk.hangUntil = g.w.Now() + d }},
 	{"a disk is full", 1, (*group).fillDisk},
 	{"a clock is wrong", 1, func(g *group, m *machine, d time.Duration) {
@@ -56,6 +60,8 @@ var faults = slices.Concat(singleFaults, []fault{
 	{"links are erratic", 3, func(g *group, _ *machine, d time.Duration) {
 		g.someLinks(1+g.w.Intn(2), func(from, to *machine) { g.net.link(from, to).erraticUntil = g.w.Now() + d })
 	}},
+	{"a machine's entries are lost", 1, func(g *group, m *machine, d time.Duration) { g.net.blockEntries(m, d) }},
+	{"addresses move, and names lag", 3, (*group).moveSomeAddresses},
 	{"disks are slow", 2, func(g *group, _ *machine, d time.Duration) {
 		for range 3 {
 			sim.Pick(g.w, g.listed()...).disk.slowUntil = g.w.Now() + d

@@ -72,6 +72,8 @@ func randomSettings(w *sim.World) settings {
 type flaws struct {
 	skipsLeaseCheck bool
 	keepsHeldOutput bool
+	keepsWrongLinks bool
+	sendsNoPadding  bool
 }
 
 // group is one run: the machines, the network between them, and those who use and watch them.

@@ -21,6 +21,7 @@ var (
 type network struct {
 	g     *group
 	links [maxMachines][maxMachines]link // by sender and receiver
+	names [maxMachines]name
 	// transferTime is what a snapshot takes, besides the usual.
 	transferTime time.Duration
 	// tap, unless nil, sees each message that is sent.
@@ -29,11 +30,13 @@ type network struct {
 
 // link is one direction between two machines.
 type link struct {
-	cutUntil     time.Duration // it is silent
-	rejectsUntil time.Duration // a firewall refuses, although a process may be there
-	erraticUntil time.Duration // it loses, delays and reorders
-	lastArrival  time.Duration
-	breaking     bool // the sender is about to learn of a loss
+	cutUntil           time.Duration // it is silent
+	rejectsUntil       time.Duration // a firewall refuses, although a process may be there
+	erraticUntil       time.Duration // it loses, delays and reorders
+	narrowUntil        time.Duration // it loses large packets
+	blocksEntriesUntil time.Duration // the connection for entries gets nothing through
+	lastArrival        time.Duration
+	breaking           bool // the sender is about to learn of a loss
 }
 
 func (n *network) link(from, to *machine) *link { return &n.links[from.index][to.index] }
@@ -72,19 +75,6 @@ func (n *network) carry(from, to *machine, arrive func(*process)) error {
 	return nil
 }
 
-func (n *network) send(from *process, to *machine, m quorum.Message) {
-	if n.tap != nil {
-		n.tap(from.m, to, m)
-	}
-	err := n.carry(from.m, to, func(p *process) { p.post(func() { p.receive(m) }) })
-	switch {
-	case err == errTimeout:
-		n.breakLink(from, to, n.g.set.timeout)
-	case err != nil:
-		n.breakLink(from, to, latency)
-	}
-}
-
 // breakLink lets a process know within some time that its link has broken.
 func (n *network) breakLink(p *process, to *machine, within time.Duration) {
 	l := n.link(p.m, to)
@@ -107,13 +97,17 @@ func (n *network) breakLinksTo(m *machine) {
 }
 
 // call makes a request over a connection of its own. Unless the caller dies, it gets one answer within a timeout.
-func (n *network) call(from *process, to *machine, serve func(p *process, answer func(error)), done func(error)) {
-	ended := false
+func (n *network) call(from *process, named *machine, serve func(p *process, answer func(error)), done func(error)) {
+	to, ended := n.lookUp(named), false
 	end := func(err error) {
 		if !ended && !from.dead {
 			ended = true
 			from.post(func() { done(err) })
 		}
+	}
+	if n.g.w.Now() < max(n.link(from.m, to).narrowUntil, n.link(to, from.m).narrowUntil) { // a handshake is large
+		from.after(n.g.set.timeout, func() { end(errTimeout) })
+		return
 	}
 	answer := func(err error) { _ = n.carry(to, from.m, func(*process) { end(err) }) }
 	if err := n.carry(from.m, to, func(p *process) { serve(p, answer) }); err != nil && err != errTimeout {

@@ -213,7 +213,7 @@ var situations = []string{
 	"resigned with all answered", "skipped the wait for the lease", "entry that ends within a unit",
 	"read under the lease", "read behind a PING", "writes held for the followers", "writes refused for full disks",
 	"write in the step that deposes", "member added", "member removed", "setting shared",
-	"crash amid file operations", "disk wiped", "bit flipped", "file cut", "file removed",
+	"crash amid file operations", "disk wiped", "bit flipped", "file cut", "file removed", "addresses moved",
 }
 
 func TestGroups(t *testing.T) {
