@@ -45,7 +45,7 @@ func TestCutOffLeaderCannotRemoveMembers(t *testing.T) {
 	g.isolate(old)
 	var requests []*conn
 	for _, m := range g.others(old) {
-		requests = append(requests, g.send(old, []string{"QUORUM", "REMOVE", m.Public.Addr}))
+		requests = append(requests, g.send(old, []string{"QUORUM", "REMOVE", m.Listed}))
 	}
 	requests = append(requests, g.execute(old, setNew)) // alone, it could commit that
 	g.replace(old)

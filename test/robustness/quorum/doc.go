@@ -4,6 +4,7 @@
 //	random     rounds of random faults under all workloads; -duration says for how long
 //	scenarios  one order of events each, for the real server and for controls with a bug
 //	disks      frozen and full disks, and a sync that fails
+//	links      addresses that move, names that lag or fail, large packets that vanish
 //	cases      mistakes that other replicated stores have made
 //
 // Each member has its own network namespace and file system, which needs Linux and root. The test binary runs itself

@@ -37,6 +37,7 @@ type group struct {
 // member is one of them. Its Addr is that of the local port.
 type member struct {
 	*harness.Member
+	name    string // by which the others know it
 	machine machine
 	disk    *disks.Disk
 	frozen  bool
@@ -54,13 +55,15 @@ func startMixedGroup(t *testing.T, kinds [groupSize]harness.Kind, settings ...st
 	g, plan := &group{t: t}, harness.PlanGroup(t)
 	for i, on := range newMachines(t, groupSize) {
 		kind := kinds[i]
-		m := &member{machine: on, disk: disks.New(t, diskSize)}
-		k := kind.With("io-threads 4", "protected-mode no", "dir "+m.disk.Path)
+		m := &member{name: fmt.Sprintf("member%d.test", i+1), machine: on, disk: disks.New(t, diskSize)}
+		k := kind.With("io-threads 4", "protected-mode no", "bind 0.0.0.0", "dir "+m.disk.Path)
 		k.Host = on.host
 		k.Command = func(t testing.TB) []string { return slices.Concat(on.enter, kind.Command(t)) }
 		m.Member = plan.Plan(k)
+		m.Listed = m.name + ":" + m.Public.Port + "@16379" // the same port, so that a link can reach the wrong member
 		g.members = append(g.members, m)
 	}
+	g.publishNames()
 	for _, m := range g.members {
 		m.Start(settings...)
 	}

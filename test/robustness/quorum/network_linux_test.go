@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"testing"
 
+	"golang.org/x/sys/unix"
+
 	"sigrun/internal/testkit"
 )
 
@@ -60,9 +62,12 @@ func run(words ...string) error {
 
 // machine is a network namespace. The zero value is the test's own.
 type machine struct {
-	host  string
-	mac   string
-	enter []string // a command that runs another one there
+	host    string // the address at which the test reaches it
+	roaming string // the address at which the other machines reach it, which may move
+	mac     string
+	port    string         // of the bridge, in the test's namespace
+	enter   []string       // a command that runs another one there
+	names   *testkit.Names // its name server
 }
 
 // ip runs the lines of text as commands of ip.
@@ -92,14 +97,35 @@ func newMachines(t testing.TB, count int) (machines []machine) {
 	for i := 1; i <= count; i++ {
 		pid := holdNamespace(t)
 		m := machine{
-			host: subnet + strconv.Itoa(i), mac: fmt.Sprintf("02:00:00:00:00:%02x", i),
+			host: subnet + strconv.Itoa(i), roaming: subnet + strconv.Itoa(10+i),
+			mac: fmt.Sprintf("02:00:00:00:00:%02x", i), port: fmt.Sprintf("port%d-%d", n, i),
 			enter: []string{"nsenter", "--net", "--target", pid},
 		}
-		here.ip(t, "link add name port%d-%d master switch%[1]d up type veth peer name eth netns %[3]s", n, i, pid)
+		here.ip(t, "link add name %s master switch%d up type veth peer name eth netns %s", m.port, n, pid)
 		m.ip(t, "address add %s/24 dev eth\nlink set eth address %s up\nlink set lo up", m.host, m.mac)
+		m.ip(t, "address add %s/32 dev eth", m.roaming)
+		// The test's packets are small enough to pass narrow, and whatever address resolv.conf names is local.
+		m.ip(t, "route add %s100 dev eth mtu 1200 advmss 1160\nroute add local default dev lo", subnet)
+		inNamespace(t, pid, func() { m.names = testkit.StartNames(t, ":53") })
 		machines = append(machines, m)
 	}
 	return machines
+}
+
+// inNamespace calls f in the network namespace of a process. The sockets that f opens stay there.
+func inNamespace(t testing.TB, pid string, f func()) {
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	home, err := os.Open("/proc/thread-self/ns/net")
+	testkit.NoError(t, err)
+	defer home.Close()
+	there, err := os.Open("/proc/" + pid + "/ns/net")
+	testkit.NoError(t, err)
+	defer there.Close()
+
+	testkit.NoError(t, unix.Setns(int(there.Fd()), unix.CLONE_NEWNET))
+	defer func() { testkit.NoError(t, unix.Setns(int(home.Fd()), unix.CLONE_NEWNET)) }()
+	f()
 }
 
 // holdNamespace starts a process that keeps a new namespace alive until the test ends, and returns its ID.
@@ -118,11 +144,39 @@ func holdNamespace(t testing.TB) (pid string) {
 
 // drop makes the packets from m to another machine vanish, by sending them to a hardware address that nobody has. The
 // test still reaches both.
-func (m machine) drop(t testing.TB, to machine) {
-	m.ip(t, "neighbour replace %s dev eth lladdr 02:00:00:00:00:00", to.host)
-}
+func (m machine) drop(t testing.TB, to machine) { m.sendTo(t, to, "02:00:00:00:00:00") }
 
 // deliver ends drop.
-func (m machine) deliver(t testing.TB, to machine) {
-	m.ip(t, "neighbour replace %s dev eth lladdr %s", to.host, to.mac)
+func (m machine) deliver(t testing.TB, to machine) { m.sendTo(t, to, to.mac) }
+
+func (m machine) sendTo(t testing.TB, to machine, mac string) {
+	const line = "neighbour replace %s dev eth lladdr %s\n"
+	m.ip(t, line+line, to.host, mac, to.roaming, mac)
+}
+
+// moveTo gives m another roaming address. The others find it after deliver.
+func (m *machine) moveTo(t testing.TB, roaming string) {
+	m.ip(t, "address delete %s/32 dev eth\naddress add %s/32 dev eth", m.roaming, roaming)
+	m.roaming = roaming
+}
+
+// narrow makes the packets above 1,400 bytes vanish that m sends, or else those that it should receive. A token bucket
+// drops whatever is larger than the bucket.
+func (m machine) narrow(t testing.TB, outgoing bool) {
+	m.setQueue(t, outgoing, "tbf rate 100mbit burst 1400 limit 10mb")
+}
+
+// widen ends narrow.
+func (m machine) widen(t testing.TB) {
+	m.setQueue(t, true, "pfifo")
+	m.setQueue(t, false, "pfifo")
+}
+
+func (m machine) setQueue(t testing.TB, outgoing bool, discipline string) {
+	enter, device := m.enter, "eth"
+	if !outgoing {
+		enter, device = nil, m.port
+	}
+	command := strings.Fields("tc qdisc replace dev " + device + " root " + discipline)
+	testkit.NoError(t, run(slices.Concat(enter, command)...))
 }

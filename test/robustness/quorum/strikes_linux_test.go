@@ -19,18 +19,24 @@ type fault struct {
 	strike func(s *striker, victim *member)
 	// destroys says that the victim loses its files. The group has to be ok before, and nothing else may fail.
 	destroys bool
+	// stopsAll says that no healthy majority is left while it lasts.
+	stopsAll bool
 }
 
 var faults = []fault{
 	{name: "full partition", strike: func(s *striker, m *member) { s.isolate(m) }},
 	{name: "partial partition", strike: func(s *striker, m *member) { s.sever(m, oneOf(s.chance, s.others(m))) }},
 	{name: "one-way partition", strike: (*striker).dropOneWay},
+	{name: "large packets lost", strike: (*striker).loseLargePackets},
+	{name: "addresses swapped", strike: (*striker).swapSomeAddresses, stopsAll: true},
+	{name: "a name lags", strike: (*striker).misleadName},
+	{name: "DNS down", strike: func(s *striker, _ *member) { s.failNames() }},
 	{name: "SIGSTOP", strike: func(s *striker, m *member) { s.pause(m) }},
 	{name: "SIGKILL", strike: func(_ *striker, m *member) { m.Kill() }},
 	{name: "SIGTERM", strike: func(s *striker, m *member) { s.terminate(m) }},
 	{name: "FAILOVER", strike: func(_ *striker, m *member) { _, _ = ask(m.Public.Addr, time.Second, "FAILOVER") }},
 	{name: "power cut of one", strike: func(s *striker, m *member) { s.cutPower(m) }},
-	{name: "power cut of all", strike: func(s *striker, _ *member) { s.cutPower(s.running()...) }},
+	{name: "power cut of all", strike: func(s *striker, _ *member) { s.cutPower(s.running()...) }, stopsAll: true},
 	{name: "wipe", strike: (*striker).wipe, destroys: true},
 	{name: "damage", strike: (*striker).damage, destroys: true},
 	{name: "rot", strike: (*striker).rot, destroys: true},
@@ -70,12 +76,15 @@ func (s *striker) running() []*member {
 }
 
 // episode strikes a group that is ok, mostly at its leader. Sometimes a second fault meets the first, or the recovery
-// from it. All faults have ended when it returns.
+// from it. Sometimes the first lasts until the majority has served. All faults have ended when it returns.
 func (s *striker) episode() {
 	const longest = 2500 * time.Millisecond // well beyond an election
 	leader, f := s.awaitOK(), s.draw()
 	s.apply(f, oneOf(s.chance, append(s.running(), leader, leader)))
 	s.sleepUpTo(longest)
+	if !f.stopsAll && s.chance.Uint64n(2) == 0 {
+		s.awaitService(s.running()...)
+	}
 	if second := oneOf(s.chance, faults); !f.destroys && !second.destroys && s.chance.Uint64n(2) == 0 {
 		if len(s.running()) == 0 || s.chance.Uint64n(2) == 0 {
 			s.heal()
@@ -97,7 +106,9 @@ func (s *striker) heal() {
 	s.checkCrashes()
 	s.note("the faults end")
 	s.reconnect()
+	s.publishNames()
 	for _, m := range s.members {
+		m.machine.widen(s.t)
 		m.resume()
 		if !m.Runs() {
 			m.Restart()
@@ -115,6 +126,25 @@ func (s *striker) dropOneWay(m *member) {
 			other.machine.drop(s.t, m.machine)
 		}
 	}
+}
+
+func (s *striker) loseLargePackets(m *member) {
+	outgoing := s.chance.Uint64n(2) == 0
+	m.machine.narrow(s.t, outgoing)
+}
+
+// swapSomeAddresses strikes m and one or both of the others.
+func (s *striker) swapSomeAddresses(m *member) {
+	s.swapAddresses(append(s.others(m)[s.chance.Uint64n(2):], m)...)
+}
+
+// misleadName restarts m, as if at a new address. Its name leads to another member meanwhile.
+func (s *striker) misleadName(m *member) {
+	wrong := oneOf(s.chance, s.others(m)).machine.roaming
+	for _, asker := range s.members {
+		asker.machine.names.Set(m.name, wrong)
+	}
+	restart(m)
 }
 
 func (s *striker) wipe(m *member) {
