@@ -137,9 +137,9 @@ func (n *Node) Replicate(effects [][]byte, whole bool) {
 	n.raft.stepDown()
 }
 
-// received sees each message before the library does.
+// received sees each message before the library does. A pre-vote may name this term, but its sender hears no leader.
 func (t *tenure) received(m *pb.Message) {
-	if t != nil && m.GetTerm() == t.term {
+	if t != nil && m.GetTerm() == t.term && m.GetType() != pb.MsgPreVote {
 		t.followers.received(m)
 	}
 }
