@@ -271,6 +271,7 @@ func sha1hex(t *lua.Thread, args []lua.Value) []lua.Value {
 		raise(t, "ERR wrong number of arguments")
 	}
 	s, _ := args[0].ToText()
+	t.State.Charge(len(s) >> 4)
 	return t.Return1(t.NewString(sha1Hex([]byte(s))))
 }
 

@@ -187,6 +187,9 @@ func (rn *runner) interrupt() error {
 	if engine.State.ScriptsMustEnd() {
 		return errServerEnds
 	}
+	if err := r.killed(); err != nil {
+		return err
+	}
 	if r.began == 0 {
 		r.began = now
 		return nil
@@ -210,10 +213,10 @@ func (rn *runner) interrupt() error {
 	return r.killed()
 }
 
-// called has others served if commands of a script take long. That it has to end it hears from interrupt.
-func (rn *runner) called() {
+// called lets others be served, and ends a killed script, even if most of the script's time goes into commands.
+func (rn *runner) called(st *lua.State) {
 	if r := &rn.run; r.calls%callsPerLook == 0 || r.yielded != 0 {
-		_ = rn.interrupt()
+		st.Poll()
 	}
 	rn.run.calls++
 }
@@ -221,7 +224,7 @@ func (rn *runner) called() {
 // send runs the command in rn.args.
 func (rn *runner) send(t *lua.Thread) (reply []byte, err error) {
 	if rn.debugger == nil {
-		rn.called()
+		rn.called(t.State)
 	}
 	rn.run.inServer = true
 	reply, err = rn.run.script.Call(rn.args.argv)
@@ -229,6 +232,8 @@ func (rn *runner) send(t *lua.Thread) (reply []byte, err error) {
 	if rn.debugger != nil {
 		rn.debugger.Called(rn.args.argv, reply, err)
 		t.State.Charge(stepsPerCall)
+	} else if err != nil {
+		t.State.Poll() // the command may have been refused because the script must end, which pcall must not catch
 	}
 	return reply, err
 }

@@ -2,6 +2,7 @@ package server
 
 import (
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -21,6 +22,9 @@ func TestKillTime(t *testing.T) {
 		"while true do end",
 		"while true do pcall(function() while true do end end) end",
 		"while true do redis.call('GET', 'k') end",
+		"while true do pcall(redis.call, 'GET', 'k') end",
+		// 190 nested pcalls, with 100 calls between each two
+		"local function f(n) while n == 0 do end if n % 100 == 0 then pcall(f, n-1) else f(n-1) end end f(19000)",
 		"local t = {} while true do t[#t % 1000 + 1] = string.rep('x', 1000) end",
 		"local t = {} for i = 1, 1000 do t[i] = i end while true do table.sort(t, function(a, b) return a > b end) end",
 	} {
@@ -37,6 +41,29 @@ func TestKillTime(t *testing.T) {
 		}
 		if best > killTime {
 			t.Errorf("%s: it takes %v at least", script, best)
+		}
+	}
+}
+
+// TestKillCannotBeCaught: a script that is killed while it calls commands ends in that loop, and never reaches line 2.
+func TestKillCannotBeCaught(t *testing.T) {
+	r := startBusy(t, netio.DriverAuto, 2)
+	runner, other := r.dial(), r.dial()
+	for _, loop := range []string{
+		"while pcall(redis.call, 'PING') do end",
+		"while redis.pcall('PING').ok do end",
+		"while xpcall(function() redis.call('PING') end, tostring) do end",
+		"while coroutine.resume(coroutine.create(function() redis.call('PING') end)) do end",
+		"while pcall(table.sort, {1, 2}, function() redis.call('PING') end) do end",
+		"while pcall(tostring, setmetatable({}, {__tostring = function() return redis.call('PING').ok end})) do end",
+	} {
+		runner.Send("EVAL", loop+"\nerror('it went on')", "0")
+		untilBusy(t, other)
+		other.MustDo("SCRIPT", "KILL")
+		reply, err := runner.Receive()
+		testkit.NoError(t, err)
+		if !strings.HasPrefix(reply.Text, "ERR Script killed by user") || strings.HasSuffix(reply.Text, ":2.") {
+			t.Errorf("%s: got %s", loop, reply)
 		}
 	}
 }

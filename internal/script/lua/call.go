@@ -230,17 +230,32 @@ func (t *Thread) callMeta(fn Value, args ...Value) []Value {
 }
 
 // PCall calls a function and catches what it raises. The results are valid until the next call.
-func (t *Thread) PCall(fn Value, args ...Value) (ret []Value, err *Error) {
-	depth, top, native, held := t.depth, t.top, t.State.native, t.held
+func (t *Thread) PCall(fn Value, args ...Value) ([]Value, *Error) {
+	before := checkpoint{t: t, depth: t.depth, top: t.top, native: t.State.native, held: t.held}
+	ret, err := before.try(fn, args)
+	calledByScript := before.native > 0 || before.depth > 0
+	if err != nil && err.fatal && calledByScript {
+		// A panic in try's deferred function would start at the top of the old stack, once for each nested pcall.
+		panic(err)
+	}
+	return ret, err
+}
+
+// checkpoint is the state of a thread to which an error returns.
+type checkpoint struct {
+	t                        *Thread
+	depth, top, native, held int
+}
+
+// try calls a function, and catches all its errors, even the fatal ones.
+func (c *checkpoint) try(fn Value, args []Value) (ret []Value, err *Error) {
+	t := c.t
 	defer func() {
 		if r := recover(); r != nil {
-			t.depth, t.top, t.State.native, t.held, t.bare = depth, top, native, held, false
+			t.depth, t.top, t.State.native, t.held, t.bare = c.depth, c.top, c.native, c.held, false
 			e, ok := r.(*Error)
 			if !ok {
 				panic(r)
-			}
-			if e.fatal && (native > 0 || depth > 0) {
-				panic(e)
 			}
 			ret, err = nil, e
 		}

@@ -17,6 +17,12 @@ func (st *State) check() {
 	if st.used-st.recycler.usedBefore > maxRecycled {
 		st.recycler.abandon()
 	}
+	st.Poll()
+}
+
+// Poll asks Interrupt at once, and ends the script if that returns an error. It is for native functions whose work
+// cannot be counted in steps.
+func (st *State) Poll() {
 	if st.Interrupt == nil {
 		return
 	}

@@ -237,6 +237,7 @@ func baseSelect(t *lua.Thread, args []lua.Value) []lua.Value {
 
 func baseToNumber(t *lua.Thread, args []lua.Value) []lua.Value {
 	base := optInt(t, args, 1, 10)
+	t.State.Charge(len(arg(args, 0).Str()) >> 4)
 	if base == 10 {
 		if n, ok := checkAny(t, args, 0).ToNumber(); ok {
 			return t.Return1(lua.Number(n))

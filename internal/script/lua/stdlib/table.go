@@ -76,6 +76,7 @@ func tableGetn(t *lua.Thread, args []lua.Value) []lua.Value {
 func tableMaxn(t *lua.Thread, args []lua.Value) []lua.Value {
 	tb, top := checkTable(t, args, 0), 0.0
 	for k := range tb.All() {
+		t.State.Tick()
 		if k.IsNumber() {
 			top = max(top, k.Num())
 		}
