@@ -59,7 +59,7 @@ func (e *Engine) runScript(c *command.Ctx, s *script, keys int) error {
 		st.BeginRecycling() // s.fn has no upvalues
 	}
 	setArguments(st, c, keys)
-	err := e.runner.execute(c, st, s.flags, c.Spec.Is(command.ReadOnly), "", s.fn)
+	err := e.runner.execute(c, st, entryPoint{flags: s.flags, fn: s.fn})
 	// Nothing that the script has made outlives it.
 	st.Globals().Set(keysName, lua.Nil)
 	st.Globals().Set(argvName, lua.Nil)

@@ -18,7 +18,7 @@ func (e *Engine) sync(c *command.Ctx) {
 	if version == e.registry.version {
 		return
 	}
-	e.functions = vm{}
+	e.functions.close()
 	e.registry = newRegistry(version)
 	for _, code := range e.libraries().Sources() {
 		l, err := e.runner.load(c, e.state(c, &e.functions), code, nil, noTimeout)
@@ -49,12 +49,13 @@ func (e *Engine) runFcall(c *command.Ctx) error {
 	}
 	defer e.settle(c, &e.functions)
 	st := e.state(c, &e.functions)
-	if e.functions.immutable && f.library.immutable {
+	keepsValues := !e.functions.immutable || !f.library.immutable
+	if !keepsValues {
 		st.BeginRecycling()
 		defer st.Recycle()
 	}
-	return e.runner.execute(c, st, f.flags, c.Spec.Is(command.ReadOnly), f.name, f.fn,
-		st.NewList(c.Argv[3:3+n]), st.NewList(c.Argv[3+n:]))
+	entry := entryPoint{name: f.name, flags: f.flags, fn: f.fn, lasting: keepsValues && f.library.coroutines}
+	return e.runner.execute(c, st, entry, st.NewList(c.Argv[3:3+n]), st.NewList(c.Argv[3+n:]))
 }
 
 // FUNCTION LOAD [REPLACE] code
@@ -128,7 +129,7 @@ func (e *Engine) functionFlush(c *command.Ctx) error {
 }
 
 func (e *Engine) clear() {
-	e.functions = vm{}
+	e.functions.close()
 	e.registry = newRegistry(e.registry.version)
 	e.libraries().FlushLibraries()
 }

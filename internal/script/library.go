@@ -13,11 +13,12 @@ import (
 
 // library is a source and the functions that it registered.
 type library struct {
-	name      string
-	code      []byte // shared with Libraries once it is kept there
-	compiled  int    // bytes of its compiled code
-	functions []*function
-	immutable bool // its functions cannot keep a value from one call to the next
+	name       string
+	code       []byte // shared with Libraries once it is kept there
+	compiled   int    // bytes of its compiled code
+	functions  []*function
+	immutable  bool // its functions cannot keep a value from one call to the next
+	coroutines bool // its source names the library coroutine
 }
 
 // entryBytes is about what the registry takes for a library or a function.
@@ -116,6 +117,7 @@ func (rn *runner) load(
 	if _, err := st.Run(chunk.Function()); err != nil {
 		return nil, command.ReplyError("ERR Error registering functions: " + errorText(err.Value))
 	}
+	l.coroutines = strings.Contains(source, "coroutine")
 	l.immutable = st.Immutable(l.callbacks()...)
 	return l, l.check()
 }

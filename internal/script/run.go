@@ -3,6 +3,7 @@ package script
 import (
 	"bytes"
 	"errors"
+	"slices"
 	"strings"
 	"sync/atomic"
 
@@ -110,17 +111,24 @@ func beginScript(c *command.Ctx, f flags, readOnly bool) *scripting.Script {
 	return sc
 }
 
+// entryPoint is the script or function that a command runs.
+type entryPoint struct {
+	name    string // of the function, "" for EVAL
+	flags   flags
+	fn      lua.Value
+	lasting bool // its coroutines may outlive the call, which makes the call slower
+}
+
 // execute runs a Lua function as the command of c, and replies.
-func (rn *runner) execute(
-	c *command.Ctx, st *lua.State, f flags, readOnly bool, name string, fn lua.Value, args ...lua.Value,
-) error {
-	if err := mayRun(c, f, readOnly); err != nil {
+func (rn *runner) execute(c *command.Ctx, st *lua.State, entry entryPoint, args ...lua.Value) error {
+	readOnly := c.Spec.Is(command.ReadOnly)
+	if err := mayRun(c, entry.flags, readOnly); err != nil {
 		return err
 	}
-	sc := beginScript(c, f, readOnly)
-	rn.run = run{c: c, script: sc, name: name}
+	sc := beginScript(c, entry.flags, readOnly)
+	rn.run = run{c: c, script: sc, name: entry.name}
 	st.Interrupt = rn.interrupter
-	ret, err, returned := rn.interpret(st, fn, args)
+	ret, err, returned := rn.interpret(st, entry, args)
 	defer clear(ret) // or a large result would stay in memory until the next script
 	sc.End()
 	rn.running.Store(nil)
@@ -139,8 +147,8 @@ func (rn *runner) execute(
 // interpret runs the script's function. A panic in the interpreter fails only the script, unless
 // that has written.
 func (rn *runner) interpret(
-	st *lua.State, fn lua.Value, args []lua.Value,
-) (_ []lua.Value, _ *lua.Error, returned bool) {
+	st *lua.State, entry entryPoint, args []lua.Value,
+) (ret []lua.Value, err *lua.Error, returned bool) {
 	r := &rn.run
 	panics := exec.EngineOf(r.c).Panics
 	defer func() {
@@ -149,7 +157,11 @@ func (rn *runner) interpret(
 		}
 	}()
 	r.script.Interpret()
-	ret, err := st.Run(fn, args...)
+	if entry.lasting {
+		ret, err = st.RunLasting(entry.fn, slices.Clone(args)...) // or args would be on the heap for all functions
+	} else {
+		ret, err = st.Run(entry.fn, args...)
+	}
 	return ret, err, true
 }
 

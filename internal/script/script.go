@@ -66,6 +66,9 @@ func New(libraries func() Libraries) *Engine {
 	return e
 }
 
+// Close ends the coroutines that functions have kept. No command may run any more.
+func (e *Engine) Close() { e.functions.close() }
+
 // Handlers are the commands by full name.
 func (e *Engine) Handlers() map[string]command.Handler {
 	return map[string]command.Handler{

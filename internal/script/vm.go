@@ -18,6 +18,14 @@ type vm struct {
 	bytes        int        // that its values took when they were last measured
 }
 
+// close drops the Lua state, and ends the coroutines that functions have kept in it.
+func (v *vm) close() {
+	if v.state != nil {
+		v.state.Close()
+	}
+	*v = vm{}
+}
+
 // state returns the Lua state of v, up to date with the settings.
 func (e *Engine) state(c *command.Ctx, v *vm) *lua.State {
 	if v.state == nil {

@@ -34,13 +34,12 @@ const leastShards = 32
 
 // builder makes the parts of a server and joins them. Its fields are what only these steps share.
 type builder struct {
-	s       *Server
-	cpus    int
-	loops   int
-	pool    *budget.Pool
-	panics  *contain.Panics
-	scripts *script.Engine
-	creds   *credentials
+	s      *Server
+	cpus   int
+	loops  int
+	pool   *budget.Pool
+	panics *contain.Panics
+	creds  *credentials
 }
 
 // build fills in the core of s, each layer after those that it uses. Nothing listens or runs yet.
@@ -100,7 +99,7 @@ func (b *builder) storage() (err error) {
 func (b *builder) commands() (err error) {
 	s := b.s
 	s.modules = startModules(moduleEnv(s.core, s.evictor, b.pool, b.panics))
-	b.scripts = script.New(func() script.Libraries { return s.persist.Libraries })
+	s.scripts = script.New(func() script.Libraries { return s.persist.Libraries })
 	rows := b.commandRows()
 	s.acls = aclcmd.NewStore(rows, s.opt.Config, s.opt.FS, s.opt.Logf)
 	s.table, err = command.NewTable(rows, b.handlers())
@@ -144,7 +143,7 @@ func (b *builder) engineHooks() exec.Hooks {
 		DiskError:    s.diskError,
 		Evict:        s.evictor.evict,
 		EvictFirst:   s.evictor.evictFirst,
-		ScriptAccess: b.scripts.ScriptAccess,
+		ScriptAccess: b.s.scripts.ScriptAccess,
 		Active:       s.housekeeper.endRest,
 		Opened: func(w *exec.Worker, x *session.Session) {
 			b.creds.logInByCertificate(w, x)

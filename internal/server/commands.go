@@ -81,7 +81,7 @@ func (b *builder) handlers() map[string]command.Handler {
 		statscmd.PrefixHandlers(s.telemetry.walker),
 		statscmd.HistoryHandlers(),
 		statscmd.TraceHandlers(),
-		b.scripts.Handlers(),
+		b.s.scripts.Handlers(),
 	} {
 		maps.Copy(all, h)
 	}

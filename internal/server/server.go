@@ -32,6 +32,7 @@ import (
 	"sigrun/internal/exec/state"
 	"sigrun/internal/net/netio"
 	"sigrun/internal/repl/link"
+	"sigrun/internal/script"
 	"sigrun/internal/sentinel/daemon"
 	"sigrun/internal/storage/feed"
 	"sigrun/internal/sys/logs"
@@ -43,6 +44,7 @@ import (
 type Server struct {
 	*core
 	acls       *aclcmd.Store
+	scripts    *script.Engine
 	migrations migratecmd.Pool
 
 	listeners   *listeners
@@ -215,6 +217,7 @@ func (s *Server) closeParts() error {
 	s.closeLinks()
 	err = errors.Join(err, s.telemetry.metrics.close(), s.net.Close(), s.telemetry.audit.close(), s.persist.Close())
 	s.engine.ClientLog.Flush()
+	s.scripts.Close()
 	s.modules.close()
 	return errors.Join(err, s.ks.Close())
 }

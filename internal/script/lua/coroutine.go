@@ -9,6 +9,7 @@ type Coroutine struct {
 	fn     Value                  // its body
 	resume func() (yielded, bool) // nil until it has begun
 	stop   func()
+	lasts  bool    // it has outlived the run that began it
 	mark   uint32  // the round of measuring that has seen it
 	in     []Value // what resume passes
 	status string
@@ -52,16 +53,15 @@ func (t *Thread) NewCoroutine(fn Value) *Coroutine {
 	return co
 }
 
-// begin has co run with the next resume. From now on it lives until it has ended or the
-// script has.
+// begin has co run with the next resume. From now on it has a goroutine, which has to be stopped.
 func (co *Coroutine) begin(t *Thread) {
-	if len(t.State.coroutines) >= maxCoroutines {
+	if len(t.State.coroutines)+len(t.State.lasting.coroutines) >= maxCoroutines {
 		t.Errorf(errMemory)
 	}
 	t.State.coroutines = append(t.State.coroutines, co)
 	co.resume, co.stop = iter.Pull(func(yield func(yielded) bool) {
 		defer func() {
-			if r := recover(); r != nil && r != errStopped {
+			if r := recover(); r != nil {
 				yield(yielded{bug: r, done: true})
 			}
 		}()
@@ -72,7 +72,7 @@ func (co *Coroutine) begin(t *Thread) {
 }
 
 // errStopped unwinds a coroutine that is no longer needed.
-var errStopped = new(int)
+var errStopped = &Error{fatal: true}
 
 // catch runs the body of a coroutine; even errors that cannot be caught end here, to be raised again by the resumer.
 func (co *Coroutine) catch() (ret []Value, err *Error) {
@@ -93,19 +93,24 @@ func (co *Coroutine) catch() (ret []Value, err *Error) {
 
 // endCoroutines stops what a script has left suspended.
 func (st *State) endCoroutines() {
-	st.running = nil
 	for _, co := range st.coroutines {
 		co.status = "dead"
 		co.stop()
 	}
 	st.coroutines = nil
-	st.native = 0
 }
 
 // Resume runs a coroutine until it yields or ends, and returns what it passed or its error.
 func (t *Thread) Resume(co *Coroutine, args []Value) ([]Value, *Error) {
 	if co.status != "suspended" {
 		return nil, &Error{Value: String("cannot resume " + co.status + " coroutine")}
+	}
+	if co.lasts && !t.State.lasting.running {
+		panic("BUG: only RunLasting may resume a lasting coroutine")
+	}
+	if !t.State.watch.resumed { // lasting coroutines can grow in many runs that are each too short for a check
+		t.State.watch.resumed = true
+		t.State.checkStacks()
 	}
 	if co.resume == nil {
 		co.begin(t)
@@ -129,7 +134,6 @@ func (t *Thread) Resume(co *Coroutine, args []Value) ([]Value, *Error) {
 	}
 	co.status = "suspended"
 	if !ok || y.done {
-		co.status = "dead"
 		co.end()
 	}
 	if y.bug != nil {
@@ -143,6 +147,8 @@ func (t *Thread) Resume(co *Coroutine, args []Value) ([]Value, *Error) {
 
 func (co *Coroutine) end() {
 	t := co.t
+	co.status = "dead"
+	delete(t.State.lasting.coroutines, co)
 	for i, c := range t.State.coroutines {
 		if c == co {
 			last := len(t.State.coroutines) - 1

@@ -23,6 +23,13 @@ const (
 	objectsMetric = "/memory/classes/heap/objects:bytes" // with those that nobody can reach
 )
 
+// stackWatch is what checkStacks knows about the present run.
+type stackWatch struct {
+	others  int  // bytes of stacks that were there when it was first looked after; -1 before
+	deep    bool // the script took much room on stacks
+	resumed bool // the script has resumed a coroutine
+}
+
 // stacks returns the bytes that the stacks of all goroutines take.
 func stacks() int { return heapBytes(stacksMetric) }
 
@@ -35,18 +42,18 @@ func heapBytes(metric string) int {
 // checkStacks raises an error if the stacks take too much.
 func (st *State) checkStacks() {
 	t := st.current()
-	if t.depth <= shallow && len(st.coroutines) == 0 {
+	if t.depth <= shallow && !st.watch.resumed {
 		return
 	}
-	if st.others < 0 {
-		st.others = min(stacks(), maxStacks/2) // never so much that a stack of half a gigabyte passes
+	if st.watch.others < 0 {
+		st.watch.others = min(stacks(), maxStacks/2) // never so much that a stack of half a gigabyte passes
 	}
 	limit := maxStacks
 	if st.MemoryLimit > 0 {
 		limit = min(max(st.MemoryLimit, minStacks), maxStacks)
 	}
-	n := stacks() - st.others
-	st.deep = st.deep || n > restful
+	n := stacks() - st.watch.others
+	st.watch.deep = st.watch.deep || n > restful
 	if n > limit {
 		st.budget = 0 // if pcall catches this, the next tick checks again
 		t.Raise(String(t.where() + "stack overflow"))
@@ -56,8 +63,8 @@ func (st *State) checkStacks() {
 // shrinkStacks gives back what a script took that nested its calls deeply. A collection
 // halves a stack that is hardly used.
 func (st *State) shrinkStacks() {
-	for i := 0; st.deep && i < 10 && stacks()-st.others > restful; i++ {
+	for i := 0; st.watch.deep && i < 10 && stacks()-st.watch.others > restful; i++ {
 		runtime.GC()
 	}
-	st.deep = false
+	st.watch.deep = false
 }

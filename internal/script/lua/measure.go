@@ -23,6 +23,9 @@ func (st *State) walk(roots []Value) *meter {
 	for _, c := range st.coroutines {
 		m.coroutine(c)
 	}
+	for c := st.running; c != nil; c = c.parent { // these may be from an earlier run
+		m.coroutine(c)
+	}
 	for {
 		switch {
 		case len(m.todo) > 0:

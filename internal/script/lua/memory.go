@@ -63,17 +63,18 @@ func (st *State) sweep(dropped int) {
 func (st *State) Used() int { return st.used }
 
 // Settle measures what is reachable and returns its bytes. roots are the values that only
-// the host holds. It is for the time between two scripts.
+// the host holds. It is for the time between two scripts, and ends the lasting coroutines that are not reachable.
 func (st *State) Settle(roots ...Value) int {
 	st.used = st.measure(roots...)
 	st.settled = st.used
+	st.lasting.end(func(co *Coroutine) bool { return co.mark != st.round })
 	return st.used
 }
 
 // Unsettled reports whether scripts have allocated so much since Settle that another one costs
-// little beside it: as much as it found, and at least a megabyte.
+// little beside it: as much as it found, and at least a megabyte. It is also true if coroutines are running short.
 func (st *State) Unsettled() bool {
-	return st.settled < 0 || st.used-st.settled > max(st.settled, 1<<20)
+	return st.settled < 0 || st.used-st.settled > max(st.settled, 1<<20) || st.lasting.crowded()
 }
 
 // Collect stops counting what the running script can no longer reach.

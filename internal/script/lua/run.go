@@ -3,7 +3,8 @@ package lua
 // Run calls a function from outside with nothing else running, and puts the state in order afterwards. The results are
 // valid until the next call. The State keeps them alive until then, unless the caller clears the slice.
 func (st *State) Run(fn Value, args ...Value) (ret []Value, err *Error) {
-	st.budget, st.others, st.heap = ticksPerCheck, -1, -1
+	st.budget, st.watch.others, st.heap = ticksPerCheck, -1, -1
+	st.native = 0 // a coroutine that is stopped leaves any value here
 	defer st.endRun()
 	ret, err = st.main.PCall(fn, args...)
 	st.rets = append(st.rets[:0], ret...)
@@ -12,8 +13,13 @@ func (st *State) Run(fn Value, args ...Value) (ret []Value, err *Error) {
 
 // endRun makes the state ready for the next Run, also after a panic.
 func (st *State) endRun() {
-	st.endCoroutines()
-	st.shrinkStacks()
+	st.running, st.watch.resumed = nil, false
+	if st.lasting.running {
+		st.keepCoroutines()
+	} else {
+		st.endCoroutines()
+		st.shrinkStacks()
+	}
 	st.env = nil
 	m := st.main
 	m.one, m.pair = [1]Value{}, [2]Value{}

@@ -41,12 +41,12 @@ type State struct {
 	dropped    int // bytes since a collection was thought of
 	settled    int // bytes that Settle found; -1 if they were measured since
 	round      uint32
-	native     int // nesting of calls from native functions
-	coroutines []*Coroutine
+	native     int          // nesting of calls from native functions
+	coroutines []*Coroutine // those that the present run has begun
+	lasting    lasting
 	rets       []Value
-	deep       bool // the script took much room on stacks
-	heap       int  // bytes of Go's heap when a collection was first thought of in this run; -1 before
-	others     int  // bytes of stacks that were there when it was first looked after; -1 before
+	watch      stackWatch
+	heap       int // bytes of Go's heap when a collection was first thought of in this run; -1 before
 }
 
 // Thread is a stack: that of a State's main program or of a coroutine.
