@@ -51,16 +51,31 @@ func (r *request) status(in statusRequest) (any, error) {
 	defer cancel()
 	commands := [][]string{{"HELLO", "2"}}
 	if !in.SkipInfo {
-		commands = append(commands, []string{"PING"}, []string{"INFO"}, []string{"INFO", "sigrun"})
+		commands = append(commands, []string{"INFO"}, []string{"INFO", "sigrun"}, []string{"INFO", "quorum"})
 	}
 	var s nodeStatus
-	var replies client.Reply
-	err := r.session.gateway.With(ctx, gateway.Target{Node: in.Node}, func(c *gateway.Conn) (err error) {
+	err := r.session.gateway.With(ctx, gateway.Target{Node: in.Node}, func(c *gateway.Conn) error {
 		s.Touches = c.Touches
-		replies.Elems, err = c.Pipeline(commands...)
-		return err
+		replies, err := c.Pipeline(commands...)
+		s.read(client.Reply{Elems: replies})
+		if err != nil || in.SkipInfo || s.Trouble != "" { // without a leader, PING would close the connection
+			return err
+		}
+		ping, err := c.Do("PING")
+		if ping.Err == nil {
+			return err
+		}
+		if !gateway.Unavailable(ping.Err) {
+			s.Trouble = ping.Err.Error()
+		}
+		return nil
 	})
-	hello, ping, info, own := replies.At(0), replies.At(1), replies.At(2), replies.At(3)
+	return s, err
+}
+
+// read takes the replies to HELLO and INFO.
+func (s *nodeStatus) read(replies client.Reply) {
+	hello, info, own, group := replies.At(0), replies.At(1), replies.At(2), replies.At(3)
 	s.Mode, s.Role = hello.Field("mode").Text, hello.Field("role").Text
 	s.Info = client.ParseInfo(info.Text + "\r\n" + own.Text)
 	if len(s.Info) > 0 {
@@ -69,10 +84,7 @@ func (r *request) status(in statusRequest) (any, error) {
 	if info.Err != nil {
 		s.NoInfo = info.Err.Error()
 	}
-	if ping.Err != nil && !gateway.Unavailable(ping.Err) {
-		s.Trouble = ping.Err.Error()
-	}
-	return s, err
+	s.Trouble = client.ParseInfo(group.Text).GroupOutage()
 }
 
 func (r *request) findings(in gateway.Target) (any, error) {

@@ -1,7 +1,9 @@
 package quorum
 
 import (
+	"fmt"
 	"net"
+	"os/exec"
 	"strings"
 	"testing"
 
@@ -148,4 +150,20 @@ func TestHandoverClosesPausedClients(t *testing.T) {
 	leader.Do("FAILOVER")
 	expectClosed(t, c)
 	g.Leader().Expect(":0", "EXISTS", "k")
+}
+
+func TestToolsSayThatTheGroupHasNoLeader(t *testing.T) {
+	_, survivor := startLeaderless(t)
+	port := survivor.Public.Port
+	for _, args := range [][]string{
+		{"cli", "-p", port, "GET", "k"},
+		{"cli", "-p", port, "-n", "3", "GET", "k"},
+		{"cli", "-p", port, "--scan"},
+		{"migrate", "verify", survivor.Public.Addr, survivor.Addr},
+	} {
+		harness.Await(t, fmt.Sprint("the reason from ", args), func() bool { // a tool waits only briefly for it
+			out, err := exec.CommandContext(t.Context(), testkit.SigrunBinary(t), args...).CombinedOutput()
+			return err != nil && strings.Contains(string(out), "The quorum group has no leader")
+		})
+	}
 }

@@ -54,7 +54,7 @@ func ask(s *session.Session, prefix string, command ...string) (client.Reply, er
 	case r.Err != nil:
 		return r, fmt.Errorf("%s: %w", prefix, r.Err)
 	case err != nil:
-		return r, errors.New("\nI/O error")
+		return r, session.WordedFailure("\nI/O error", err)
 	}
 	return r, nil
 }

@@ -65,10 +65,18 @@ func (s *Session) Printf(format string, args ...any) { fmt.Fprintf(s.Out, format
 // Logf prints a line to standard error.
 func (s *Session) Logf(format string, args ...any) { fmt.Fprintf(s.ErrOut, format+"\n", args...) }
 
-// Report prints err, unless it is nil or has been printed.
+// Report prints err, unless it is nil or has been printed. If a member of a quorum group has closed the connection for
+// want of a leader, it says so too.
 func (s *Session) Report(err error) {
-	if err != nil && !errors.Is(err, ErrReported) {
-		s.Logf("%v", err)
+	if err == nil || errors.Is(err, ErrReported) {
+		return
+	}
+	s.Logf("%v", err)
+	if !client.IsClosed(err) {
+		return
+	}
+	if outage := s.Endpoint.GroupOutage(context.Background()); outage != "" {
+		s.Logf("%s", outage)
 	}
 }
 
@@ -168,7 +176,18 @@ func hungUp(c *client.Conn) bool {
 }
 
 // Failure turns an error of a connection into a line for the user.
-func Failure(err error) error { return errors.New("Error: " + Reason(err)) }
+func Failure(err error) error { return WordedFailure("Error: "+Reason(err), err) }
+
+// WordedFailure is Failure with a line of the caller's.
+func WordedFailure(line string, err error) error { return failure{line, err} }
+
+type failure struct {
+	line  string
+	cause error
+}
+
+func (f failure) Error() string { return f.line }
+func (f failure) Unwrap() error { return f.cause }
 
 // Reason describes a network error in the words of a C program.
 func Reason(err error) string {

@@ -171,7 +171,7 @@ func (c *Conn) connect(ctx context.Context) error {
 	endpoint.DB = c.db
 	login := append(endpoint.Login(), Command{"PING"})
 	if _, err := c.DoAll(ctx, login...); err != nil {
-		return fmt.Errorf("cannot log in: %v", err) // not wrapped: it is no refusal of the caller's command
+		return c.loginFailure(ctx, err)
 	}
 
 	// The server may refuse each of these.
@@ -189,4 +189,14 @@ func (c *Conn) connect(ctx context.Context) error {
 		c.clockOffset = seconds*1000 + micros/1000 - clock.Millis(clock.Real)
 	}
 	return nil
+}
+
+// loginFailure does not wrap err, which is no refusal of the caller's command.
+func (c *Conn) loginFailure(ctx context.Context, err error) error {
+	if client.IsClosed(err) {
+		if outage := c.Endpoint.GroupOutage(ctx); outage != "" {
+			return fmt.Errorf("cannot log in to %s: %s", c.Addr, outage)
+		}
+	}
+	return fmt.Errorf("cannot log in: %v", err)
 }
