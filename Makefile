@@ -13,7 +13,7 @@ export CGO_ENABLED = 0
 	check fmt vet staticcheck lint cross workflows vuln \
 	test test-clients cover test-sample servers \
 	test-all needs install-needs peers test-unit test-invariants test-portable race test-removal test-packages \
-	exhaustive compat faults fleets sentinels clusters quorum sim fuzz repeat clients readme bench bench-inputs profile
+	exhaustive compat faults fleets sentinels clusters quorum sim fuzz repeat clients outages readme bench bench-inputs profile
 
 # -w leaves out what only a debugger needs, a fifth of the file. Stack traces and profiles still work.
 build: ## build bin/sigrun
@@ -191,7 +191,7 @@ test-sample: servers test-clients ## run a sample of `make test-all`: real serve
 # --- the whole suite --------------------------------------------------------------
 
 # These targets also run the tests that need real servers or much time.
-test-unit exhaustive compat faults fleets sentinels clusters quorum sim clients readme: export SIGRUN_TESTS = all
+test-unit exhaustive compat faults fleets sentinels clusters quorum sim clients outages readme: export SIGRUN_TESTS = all
 
 # The special builds repeat the tests that need only Go. With TESTS=all, as every night, they repeat those of test-unit.
 test-invariants test-portable race: export SIGRUN_TESTS = $(TESTS)
@@ -325,6 +325,10 @@ repeat: ## run the tests in ROUNDS (20) new processes; PKGS and TESTFLAGS select
 CLIENT_TESTS := 'TestClients|TestApplications|TestTimeSeries|TestSearch|TestValkeyModules|TestSentinel|TestCluster|TestExporter'
 clients: peers ## test client libraries, applications and redis_exporter; CLIENTS='-run TestClients/sigrun/Jedis' selects some
 	$(CLIENTS_TEST) -timeout 60m -v -tags clients -run $(CLIENT_TESTS) . $(CLIENTS)
+
+# Needs python3 with pip, and node with npm. The programs mostly wait, so several run at once.
+outages: peers ## take real programs through the faults of a quorum group, beside a Valkey that restarts
+	$(CLIENTS_TEST) -timeout 30m -v -tags clients -parallel 4 -run TestOutages . $(CLIENTS)
 
 # Needs the languages of `make clients`, and the ports that the README uses.
 readme: ## run the README's commands as they are printed

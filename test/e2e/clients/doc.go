@@ -48,6 +48,20 @@
 //
 // TestSentinelOfAGroup and TestClusterOfAGroup run the programs for Sentinels and for clusters against a quorum group.
 //
+// TestOutages (make outages) takes libraries and job queues through a kill, a SIGTERM, a FAILOVER and eight seconds
+// without a majority. It does so through a group's leader, through a follower, and on a Valkey that restarts. Whatever
+// works on Valkey must work on the group. The programs are named outage_*, and report those checks that apply to them:
+//
+//	during      a call that is made while the server is down succeeds
+//	errors      no call gets an error reply; at worst, it loses its connection
+//	after       a later call succeeds
+//	database    no client has written to another database than its own
+//	blocked     a BLPOP from before the fault gets a later element
+//	subscriber  a subscriber from before the fault gets a later message
+//	worker      a worker that was idle still runs, and does a later job
+//	script      a script that was loaded before the fault is still there
+//	scan        a scan that has begun before the fault misses nothing
+//
 // TestExporter runs redis_exporter against both servers. Sigrun must yield every metric
 // that Valkey does, and must also serve them under /metrics.
 package clients

@@ -32,7 +32,7 @@ type program struct {
 
 const (
 	fetchTimeout = 10 * time.Minute
-	runTimeout   = 3 * time.Minute
+	runTimeout   = 6 * time.Minute
 )
 
 func python(words ...string) program {

@@ -4,12 +4,12 @@ import sys
 import time
 
 
-def run(names, prepare=lambda: ()):
+def run(names, prepare=lambda: (), prefix=""):
     """Runs each check_NAME of names with what prepare returns, and prints its line."""
     for name, check in list(names.items()):
         if not name.startswith("check_"):
             continue
-        name = name.removeprefix("check_")
+        name = prefix + name.removeprefix("check_")
         try:
             check(*prepare())
             print("ok", name, flush=True)

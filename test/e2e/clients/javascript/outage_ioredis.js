@@ -1,0 +1,46 @@
+'use strict';
+
+// ioredis with its default options in TestOutages. doc.go names the checks.
+
+const Redis = require('ioredis');
+const { assert } = require('./checks.js');
+const { later, sleep, throughOutages, until, url } = require('./outages.js');
+
+throughOutages(async (strike) => {
+  const all = [];
+  function connect() {
+    const client = new Redis(url, { db: 3 }).on('error', () => {});
+    all.push(client);
+    return client;
+  }
+  const [main, subscriber, waiter] = [connect(), connect(), connect()];
+  const writers = Array.from({ length: 20 }, connect);
+  await Promise.all(writers.map((writer) => writer.ping()));
+  const heard = [];
+  await subscriber.on('message', (_, text) => heard.push(text)).subscribe('news');
+  const sha = await main.script('LOAD', 'return 1');
+  const popped = later(waiter.blpop('queue', 0));
+  await until('the blocked client', async () => (await main.info('clients')).includes('blocked_clients:1'));
+
+  const writes = [];
+  await strike(async () => {
+    await sleep(200); // the clients notice that their connections have closed
+    writers.push(connect());
+    writes.push(...writers.map((writer, i) => later(writer.set(`during:${i}`, 1))));
+  });
+
+  return {
+    during: () => Promise.all(writes),
+    after: () => Promise.all(writers.map((writer, i) => writer.set(`after:${i}`, 1))),
+    async database() {
+      assert.doesNotMatch(await main.info('keyspace'), /db0:/);
+    },
+    async blocked() {
+      await main.rpush('queue', 'job');
+      assert.deepEqual(await popped, ['queue', 'job']);
+    },
+    subscriber: () => until('a message', async () => (await main.publish('news', 'after')) && heard.length),
+    script: () => main.evalsha(sha, 0),
+    close: () => all.forEach((client) => client.disconnect()),
+  };
+});
