@@ -31,7 +31,7 @@ type ownClock struct {
 	record ClockRecord
 }
 
-// compare takes Report.GroupTime.
+// compare takes ClockReport.GroupTime.
 func (c *ownClock) compare(groupTime int64) {
 	switch {
 	case groupTime == 0:
@@ -43,10 +43,10 @@ func (c *ownClock) compare(groupTime int64) {
 }
 
 // skewOf returns how far the clock of a follower is ahead of the leader's, in milliseconds. The follower has read its
-// clock between r.Echo and now, by the leader's. Of the possible differences this is the smallest, so that a slow
+// clock between the echo and now, by the leader's. Of the possible differences this is the smallest, so that a slow
 // answer does not look like a wrong clock.
 func skewOf(r *Report, now int64) int64 {
-	least, most := r.Wall-max(now, r.Echo), r.Wall-min(now, r.Echo)
+	least, most := r.Wall-max(now, r.Clock.Echo), r.Wall-min(now, r.Clock.Echo)
 	return min(max(least, 0), most)
 }
 
@@ -71,7 +71,7 @@ func (c *clocks) read(m Member) (reading, bool) {
 	if f == nil {
 		return reading{record: c.t.n.clock.record}, m.ID == c.t.n.id
 	}
-	return reading{f.skew, f.report.Clock}, fs.up(m) && f.report.Echo != 0
+	return reading{f.skew, f.report.Clock.Record}, fs.up(m) && f.report.Clock.Echo != 0
 }
 
 // update finds the group's time. Without a majority it takes the clock with the best record, and of those the earliest,
@@ -100,7 +100,7 @@ func (c *clocks) update() {
 	}).skew
 }
 
-// groupTime returns Report.GroupTime.
+// groupTime returns ClockReport.GroupTime.
 func (c *clocks) groupTime() int64 {
 	if !c.agreed {
 		return 0

@@ -88,7 +88,7 @@ func (d *discovery) report() *Report {
 		Damaged:  n.log.Repair.InProgress(),
 		NeedsCut: n.data.needsCut,
 		Terms:    n.committed.history().digest(),
-		Clock:    n.clock.record,
+		Clock:    ClockReport{Record: n.clock.record},
 	}
 }
 

@@ -162,8 +162,8 @@ func (e *election) reported(from ID, r *Report) {
 	}
 	e.report = r
 	n.discovery.suspecting = false
-	n.clock.compare(r.GroupTime)
+	n.clock.compare(r.Clock.GroupTime)
 	answer := n.discovery.report()
-	answer.Echo = r.Wall
+	answer.Clock.Echo = r.Wall
 	n.discovery.send(from, Message{Report: answer})
 }

@@ -146,7 +146,7 @@ func (fs *followers) report() {
 	n := fs.t.n
 	r := n.discovery.report()
 	fs.t.clocks.update()
-	r.Serving, r.Members, r.GroupTime = fs.t.serving, fs.statuses(), fs.t.clocks.groupTime()
+	r.Serving, r.Members, r.Clock.GroupTime = fs.t.serving, fs.statuses(), fs.t.clocks.groupTime()
 	withHistory := *r
 	withHistory.History = new(n.committed.history())
 	for _, m := range n.committed.meta.Members {

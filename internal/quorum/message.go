@@ -59,17 +59,22 @@ type Report struct {
 	// NeedsCut, unless 0, asks for a snapshot with at least this offset, because an effect before it has failed.
 	NeedsCut uint64 `json:",omitempty"`
 	// Terms is the digest of its History.
-	Terms uint32 `json:",omitempty"`
-	// Echo is the Wall of the leader's report that this one answers.
-	Echo  int64       `json:",omitempty"`
-	Clock ClockRecord `json:",omitempty"`
+	Terms uint32      `json:",omitempty"`
+	Clock ClockReport `json:",omitzero"`
 
 	// Only the leader sets these.
 	Serving bool           `json:",omitempty"`
 	Members []MemberStatus `json:",omitempty"`
 	// History is nil for a follower that has reported the same digest. A candidate sends a report with nothing else.
 	History *History `json:",omitempty"`
-	// GroupTime is the time of a majority of the clocks, in Unix milliseconds, or 0 if they do not agree.
+}
+
+// ClockReport is what members need beside Facts.Wall to compare their clocks. Times are in Unix milliseconds.
+type ClockReport struct {
+	Record ClockRecord `json:",omitempty"`
+	// Echo is the Wall of the leader's report that a follower answers.
+	Echo int64 `json:",omitempty"`
+	// GroupTime, which the leader sets, is the time of a majority of the clocks, or 0 if they do not agree.
 	GroupTime int64 `json:",omitempty"`
 }
 
