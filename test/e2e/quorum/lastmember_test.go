@@ -4,6 +4,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"sigrun/internal/testkit"
 	"sigrun/test/harness"
 )
 
@@ -13,8 +14,9 @@ func loadSaved(t *testing.T, m *harness.Member) *harness.Node {
 }
 
 func TestLastLeaderSavesWhatIsCommitted(t *testing.T) {
+	testkit.Long(t, "it waits for several timeouts")
 	g := startThree(t, "quorum-timeout 1000")
-	g.Leader().Do("SET", "k", "v")
+	harness.Await(t, "a write", func() bool { return g.Leader().Shows("SET k v", "+OK") })
 	last := g.Leader()
 	for _, m := range g.Members {
 		if m != last {

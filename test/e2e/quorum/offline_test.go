@@ -46,7 +46,7 @@ func killAll(g *harness.Group) {
 func fillAroundSnapshots(t *testing.T, g *harness.Group) string {
 	leader := g.Leader()
 	workload.New(t).Write(leader.Public)
-	g.Converge()
+	converge(g)
 	for _, m := range g.Members {
 		m.Do("SAVE")
 		takeSnapshot(m)
@@ -68,6 +68,8 @@ func TestCheckAndExport(t *testing.T) {
 	// The replay comes after the time at which this key would have expired.
 	m.Do("EVAL", "redis.call('SET', 'kept', 'v', 'PX', 1) redis.call('PERSIST', 'kept')", "0")
 	digest := m.Digest()
+	g.Converge()
+	m = g.Followers()[0] // its disk has what it has applied, whereas the leader's may lag
 	runTool(t, 2, "is in use", "export", m.Dir, file)
 	killAll(g)
 
@@ -167,8 +169,9 @@ func TestResetOneMemberAfterTheOther(t *testing.T) {
 	}
 	first.AwaitReply("INFO quorum", "Make the same changes on every member")
 	rest[0].Public.Reconnects = true
-	rest[0].Public.AwaitReply("AUTH mistyped", "+OK")
-	rest[0].Public.AwaitReply("SET meanwhile v", "+OK")
+	harness.Await(t, "a write to the other two", func() bool {
+		return rest[0].Public.Shows("AUTH mistyped", "+OK") && rest[0].Public.Shows("SET meanwhile v", "+OK")
+	})
 
 	for _, m := range rest {
 		m.Kill()
