@@ -86,7 +86,7 @@ func (g *Group) failOverOrRepair() {
 		g.failover.advance()
 		return
 	}
-	g.abortStuckHandover()
+	g.primary.abortStuckHandover()
 	for _, s := range g.replicas {
 		s.repair()
 	}

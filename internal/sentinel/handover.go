@@ -6,6 +6,7 @@ import (
 
 	"sigrun/internal/net/resp"
 	"sigrun/internal/repl/wire"
+	"sigrun/internal/sentinel/conf"
 	"sigrun/internal/sys/logs"
 )
 
@@ -39,8 +40,8 @@ type handover struct {
 
 // pauseLimit is how long a handover may hold writes back. The primary gets this limit, so it also holds if the leader
 // dies. It stays below down-after-milliseconds, because a Sentinel of Valkey or Redis takes a paused server for down.
-func (g *Group) pauseLimit() time.Duration {
-	limit := min(g.policy.DownAfter.Duration()/2, g.policy.FailoverTimeout.Duration(), maxPause)
+func pauseLimit(p conf.Policy) time.Duration {
+	limit := min(p.DownAfter.Duration()/2, p.FailoverTimeout.Duration(), maxPause)
 	return max(limit, minPause)
 }
 
@@ -117,7 +118,10 @@ func (f *failover) selectForHandover() *server {
 	}
 	switch {
 	case o.reason == "":
-		return g.bestReplica((*server).canTakeOver)
+		return g.bestReplica(func(s *server) bool {
+			_, online := s.onlineAddr()
+			return online && s.info.fresh()
+		})
 	case f.mode == Planned && o.unable:
 		if o.permanent || f.core.reached(h.deadline) {
 			f.abandonHandover(o.reason)
@@ -127,12 +131,6 @@ func (f *failover) selectForHandover() *server {
 		f.abort("master-timeout")
 	}
 	return nil
-}
-
-// canTakeOver reports whether the primary streams to s, which a handover needs.
-func (s *server) canTakeOver() bool {
-	_, online := s.onlineAddr()
-	return online && s.info.fresh()
 }
 
 // onlineAddr returns the address under which the primary streams to s. FAILOVER accepts no other.
@@ -154,7 +152,7 @@ func (f *failover) startHandover() {
 	f.handover.deadline = f.core.now + f.core.handoverTimeout()
 
 	to, _ := f.chosen.onlineAddr()
-	millis := itoa(f.group.pauseLimit().Milliseconds())
+	millis := itoa(pauseLimit(f.group.policy).Milliseconds())
 	f.group.primary.cmd.transact(f.onHandoverReply,
 		[]string{"CLIENT", "PAUSE", millis, "WRITE"},
 		[]string{"FAILOVER", "TO", to.Host, itoa(to.Port), "TIMEOUT", millis})
@@ -196,7 +194,7 @@ func (f *failover) awaitHandover() {
 	case f.mode == Planned && f.primaryIsSilent():
 		f.abandonHandover("it does not answer")
 	case h.paused:
-		if h.accepted && primaryStays || f.stageLasted(f.group.pauseLimit()) {
+		if h.accepted && primaryStays || f.stageLasted(pauseLimit(f.group.policy)) {
 			f.resumePrimary()
 			f.enter(awaitingPromotion) // it may have succeeded at the last moment, which the next INFO shows
 		}
@@ -210,16 +208,16 @@ func (f *failover) awaitHandover() {
 
 // abortStuckHandover gives the primary its role back if it has stepped down, and no replica has taken over. The timeout
 // of FAILOVER does not cover that state, so only the leader would end it, and the leader may be gone.
-func (g *Group) abortStuckHandover() {
-	c, primary := g.core, g.primary
-	steppedDown := primary.reports(wire.Replica) && primary.info.FailingOver()
+func (s *server) abortStuckHandover() {
+	c, g := s.core, s.group
+	steppedDown := s.reports(wire.Replica) && s.info.FailingOver()
 	if !steppedDown || slices.ContainsFunc(g.replicas, (*server).swappedRoles) {
 		return
 	}
-	if primary.steadyFor(primary.roleSince) > g.pauseLimit() {
-		c.logf(logs.Warning, "No replica has taken over from %s. Aborting its FAILOVER.", primary.addr)
-		primary.repairedAt = c.now
-		primary.reconfigure([]string{"FAILOVER", "ABORT"})
+	if s.steadyFor(s.roleSince) > pauseLimit(g.policy) {
+		c.logf(logs.Warning, "No replica has taken over from %s. Aborting its FAILOVER.", s.addr)
+		s.repairedAt = c.now
+		s.reconfigure([]string{"FAILOVER", "ABORT"})
 	}
 }
 

@@ -1,10 +1,8 @@
 package sentinel
 
 import (
-	"strings"
 	"time"
 
-	"sigrun/internal/net/resp"
 	"sigrun/internal/repl/wire"
 )
 
@@ -12,8 +10,6 @@ const (
 	// pingsPerTimeout is how many PINGs the primary gets within a timeout. Its silence counts only from the first PING
 	// that it misses, so the period between two adds to every outage.
 	pingsPerTimeout = 10
-	// maxMissedHellos is how many hello periods a link for hellos may stay silent.
-	maxMissedHellos = 3
 	// alertInfoPeriod is how often a server gets INFO while something about it or its primary is unsettled.
 	alertInfoPeriod = time.Second
 )
@@ -51,8 +47,8 @@ func (s *server) monitor() {
 	if isNew {
 		s.info.invalidate()
 	}
-	s.keepSubscribed(redialPause(period, downAfter))
-	s.keepPublishing(redialPause(period, downAfter))
+	s.subscription.keepSubscribed(redialPause(period, downAfter))
+	s.publisher.keepPublishing(redialPause(period, downAfter))
 	s.askInfo(s.infoPeriod())
 }
 
@@ -67,59 +63,6 @@ func (s *server) pingPeriod() time.Duration {
 		period = min(period, s.core.handoverTimeout()/pingsPerTimeout)
 	}
 	return period
-}
-
-// maintainHelloLink is link.maintain for the two links that carry hellos, and also logs in. Each hello of this Sentinel
-// brings traffic on both, so a long silence means that the connection may be broken.
-func (s *server) maintainHelloLink(l *link, purpose string, redialPause time.Duration) (isNew bool) {
-	silent := s.core.since(l.heardAt) > maxMissedHellos*s.core.periods.Hello.Duration()
-	if l.up && silent && l.oldEnoughToReplace() {
-		l.close()
-	}
-	isNew = l.maintain(s.addr, redialPause)
-	if isNew {
-		l.logIn(l.policy.User, l.policy.Password, purpose)
-	}
-	return isNew
-}
-
-// keepPublishing sends this Sentinel's hellos, on a connection of their own. A server whose writes are paused holds
-// PUBLISH back, and all later commands on that connection. If PING were among them, a healthy primary would count as
-// down in the middle of a handover, and be replaced by the very replica that it is waiting for.
-func (s *server) keepPublishing(redialPause time.Duration) {
-	l := &s.publisher
-	isNew := s.maintainHelloLink(l, "hello", redialPause)
-	if isNew {
-		s.helloAt = never
-	}
-	s.sendHello(l, func(r resp.Reply) {
-		l.worked = r.Err == nil
-		if strings.HasPrefix(replyText(r), "NOAUTH") { // the password may work next time
-			l.close()
-		}
-	})
-}
-
-// keepSubscribed keeps up the subscription to the server's hello channel.
-func (s *server) keepSubscribed(redialPause time.Duration) {
-	c, l := s.core, &s.subscription
-	isNew := s.maintainHelloLink(l, "pubsub", redialPause)
-	if !isNew {
-		return
-	}
-
-	onSubscribed := func(r resp.Reply) {
-		l.worked = r.Err == nil
-		if !l.worked {
-			l.close()
-		}
-	}
-	l.send(onSubscribed, "SUBSCRIBE", wire.HelloChannel)
-	l.onMessage = func(r resp.Reply) {
-		if len(r.Elems) == 3 && r.Elems[0].Text == "message" { // the others are the channel and the text
-			c.onChannelHello(r.Elems[2].Text)
-		}
-	}
 }
 
 func (s *server) infoPeriod() time.Duration {

@@ -13,8 +13,8 @@ import (
 type server struct {
 	instance
 	aliases      []wire.Addr // other addresses that have led to the same run ID
-	subscription link        // to the hello channel
-	publisher    link        // for this Sentinel's hellos
+	subscription helloLink   // to the hello channel
+	publisher    helloLink   // for this Sentinel's hellos
 	info         cachedInfo
 
 	role         wire.Role     // what it last said it is, which may differ from its kind
@@ -33,10 +33,8 @@ func newServer(g *Group, kind wire.Role, addr wire.Addr) *server {
 	cmd := newCommandLink(c)
 	cmd.group = g
 	cmd.policy = &g.policy
-	return &server{
+	s := &server{
 		instance:     newInstance(g, kind, addr, cmd),
-		subscription: link{core: c, group: g, policy: &g.policy, dialedAt: never},
-		publisher:    link{core: c, group: g, policy: &g.policy, dialedAt: never},
 		info:         newCachedInfo(),
 		role:         kind,
 		roleSince:    c.now,
@@ -44,6 +42,9 @@ func newServer(g *Group, kind wire.Role, addr wire.Addr) *server {
 		upSince:      c.now,
 		repairedAt:   never,
 	}
+	s.subscription = newHelloLink(g, s)
+	s.publisher = newHelloLink(g, s)
+	return s
 }
 
 func (s *server) disconnect() {

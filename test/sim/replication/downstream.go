@@ -79,7 +79,7 @@ func (d *downstream) serve(p *peer, words []string) (reply string, err error) {
 		return "", nil
 	case slices.Contains(d.peers, p):
 		d.s.f.w.Failf(contracts, "a peer of %s sends %q", d.s.Name, words)
-	case d.s.Refuses != "" && slices.Contains(words, d.s.Refuses):
+	case d.refuses(words):
 		return "", repl.Error("ERR refused")
 	case words[0] == "REPLCONF":
 		return "+OK\r\n", d.replconf(p, words[1:])
@@ -91,6 +91,11 @@ func (d *downstream) serve(p *peer, words []string) (reply string, err error) {
 		return "", d.psync(p, repl.Request{ID: words[1], Next: atoi(words[2]), Failover: len(words) == 4})
 	}
 	return "+PONG\r\n", nil
+}
+
+func (d *downstream) refuses(words []string) bool {
+	word, found := d.s.f.Refusals[d.s.Machine]
+	return found && slices.Contains(words, word)
 }
 
 func (d *downstream) replconf(p *peer, args []string) (err error) {

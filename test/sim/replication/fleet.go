@@ -13,6 +13,8 @@ type Fleet struct {
 	oracle
 	// StaleConfigs keeps a change of role out of the config file, until Server.RewriteConfig.
 	StaleConfigs bool
+	// Refusals makes a machine refuse the commands of a handshake that have a word, such as FAILOVER.
+	Refusals map[*Machine]string
 
 	machines []*Machine
 	links    map[*sim.Conn]*link
@@ -39,8 +41,6 @@ type Machine struct {
 	Server    *Server // the last process; nil before Boot
 	// Sentinels is nil in a fleet without any.
 	Sentinels Sentinels
-	// Refuses, unless empty, makes the server refuse the commands of a handshake that have this word, such as FAILOVER.
-	Refuses string
 
 	fleet       *Fleet
 	loadInPlace bool // a full sync drops the old data first

@@ -61,6 +61,7 @@ type fleet struct {
 	machines []machine
 	hosts    map[string]*sim.Host
 	pipes    map[*sim.Conn]*pipe
+	refusals map[*replication.Machine]string // as in replication.Fleet
 
 	askedByOperator *watcher // to which defect.operatorAsksForVotes applies
 	onEvent         func(s *watcher, event string)
@@ -107,6 +108,8 @@ func (f *fleet) addServers(count int) {
 	w := f.w
 	servers := replication.NewFleet(w)
 	servers.StaleConfigs = true // Sentinels send CONFIG REWRITE
+	f.refusals = map[*replication.Machine]string{}
+	servers.Refusals = f.refusals
 	// As behind NAT, replicas may announce another port. The first primary then has two addresses.
 	announcedPort := sim.Pick(w, serverPort, serverPort, serverPort, serverPort+1)
 	for i := range count {

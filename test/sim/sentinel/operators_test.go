@@ -68,8 +68,8 @@ func (s *server) others() []*server {
 
 func (s *server) letOthersRefuse(word string, d time.Duration) {
 	for _, other := range s.others() {
-		other.Refuses = word
-		s.f.w.After(d, func() { other.Refuses = "" })
+		s.f.refusals[other.Machine] = word
+		s.f.w.After(d, func() { delete(s.f.refusals, other.Machine) })
 	}
 }
 
