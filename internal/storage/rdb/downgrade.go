@@ -36,16 +36,21 @@ func Downgrade(out *Writer, src io.Reader, version int, p *Packer) error {
 	if _, err := d.r.ReadVersion(); err != nil {
 		return err
 	}
+	return d.file()
+}
+
+// file converts all records, and finishes the output.
+func (d *downgrader) file() error {
 	for d.record() {
 		d.spill()
 	}
 	if d.err != nil {
 		return d.err
 	}
-	if err := out.WriteChunk(d.buf); err != nil {
+	if err := d.out.WriteChunk(d.buf); err != nil {
 		return err
 	}
-	return out.Finish()
+	return d.out.Finish()
 }
 
 // DowngradeDump is Downgrade for a payload that Sigrun has made for DUMP or FUNCTION DUMP.
@@ -68,11 +73,13 @@ func DowngradeDump(payload []byte, version int, p *Packer) ([]byte, error) {
 // downgrader is the state of one conversion.
 type downgrader struct {
 	copier
-	version int
-	pack    *Packer
-	key     []byte // of the present record; a payload has none
-	text    []byte // scratch: one element
-	node    []byte // scratch: one ziplist
+	version  int
+	keepsAux bool // the output has no header of its own
+	exact    bool // dropping the producers of a stream is an error
+	pack     *Packer
+	key      []byte // of the present record; a payload has none
+	text     []byte // scratch: one element
+	node     []byte // scratch: one ziplist
 }
 
 // valueForms convert the types that Sigrun writes.
@@ -113,6 +120,10 @@ func (d *downgrader) record() bool {
 	case code == OpEOF:
 		d.err = d.r.discard(checksumLen)
 		return false
+	case code == OpAux && d.keepsAux:
+		d.buf = append(d.buf, code)
+		d.string()
+		d.string()
 	case code == OpAux: // the new header has them
 		d.err = d.r.times(2, skipString)
 	case opcodeForms[code] != nil:

@@ -208,6 +208,8 @@ func (d *downgrader) producers() {
 			d.buf = append(d.buf, part...)
 		} else if d.version >= Version {
 			d.buf = AppendProducersPart(d.buf, part)
+		} else if d.exact && d.err == nil {
+			d.err = &UnfitError{Version: d.version, What: "idempotent producers of streams", Key: d.key}
 		}
 		d.spill()
 	}

@@ -45,13 +45,16 @@ type ReplPosition struct {
 	Offset int64
 }
 
+func appendVersion(dst []byte, version int) []byte {
+	if version >= Version {
+		return fmt.Appendf(dst, "%s%03d", magicValkey, version)
+	}
+	return fmt.Appendf(dst, "%s%03d", magicRedis, version)
+}
+
 // AppendHeader appends the first bytes of a file.
 func AppendHeader(dst []byte, h Header) []byte {
-	if h.Version >= Version {
-		dst = fmt.Appendf(dst, "%s%03d", magicValkey, h.Version)
-	} else {
-		dst = fmt.Appendf(dst, "%s%03d", magicRedis, h.Version)
-	}
+	dst = appendVersion(dst, h.Version)
 	dst = AppendAux(dst, "valkey-ver", h.ValkeyVer)
 	dst = AppendAuxInt(dst, "redis-bits", 64)
 	dst = AppendAuxInt(dst, "ctime", h.CTime)
