@@ -36,9 +36,19 @@ func newSet() *Set { return &Set{Objects: map[string]Object{}, Gaps: map[string]
 // size counts the objects, readable or not.
 func (set *Set) size() int { return len(set.Objects) + len(set.Gaps) }
 
+// fingerprint returns a text that is the same for equal sets.
+func (set *Set) fingerprint() string {
+	parts := map[string]map[string]string{}
+	for name, o := range set.Objects {
+		parts[name] = o.parts
+	}
+	return fmt.Sprint(parts, set.Gaps)
+}
+
 // Object is an index or a dictionary.
 type Object struct {
 	db     int
+	schema *schema.Schema // nil for a dictionary
 	create []remote.Command
 	drop   []remote.Command
 	parts  map[string]string // canonical texts by the name that the user sees; equal objects have equal parts
@@ -81,7 +91,12 @@ func (set *Set) addIndex(db int, s *schema.Schema) {
 		set.unreadable(db, s.Name, err)
 		return
 	}
+	o := index(db, s)
+	o.parts["options or fields"] = definition
+	set.Objects[indexName(db, s.Name)] = o
+}
 
+func index(db int, s *schema.Schema) Object {
 	options, fields := arguments(s)
 	create := []remote.Command{slices.Concat([]string{"FT.CREATE", s.Name}, options, fields[0])}
 	for _, field := range fields[1:] {
@@ -98,14 +113,14 @@ func (set *Set) addIndex(db int, s *schema.Schema) {
 	for _, alias := range aliases {
 		create = append(create, remote.Command{"FT.ALIASADD", alias, s.Name})
 	}
-	set.Objects[indexName(db, s.Name)] = Object{
+	return Object{
 		db:     db,
+		schema: s,
 		create: create,
 		drop:   []remote.Command{{"FT.DROPINDEX", s.Name}},
 		parts: map[string]string{
-			"options or fields": definition,
-			"synonyms":          fmt.Sprintf("%q", groups),
-			"aliases":           fmt.Sprintf("%q", aliases),
+			"synonyms": fmt.Sprintf("%q", groups),
+			"aliases":  fmt.Sprintf("%q", aliases),
 		},
 	}
 }
@@ -116,15 +131,18 @@ func (set *Set) unreadable(db int, name string, err error) {
 }
 
 func (set *Set) addDictionary(name string, words []string) {
-	const wordsPerCommand = 1000
-	if len(words) == 0 { // only some servers keep an empty one
-		return
+	if len(words) > 0 { // only some servers keep an empty one
+		set.Objects["dictionary:"+name] = dictionary(name, words)
 	}
+}
+
+func dictionary(name string, words []string) Object {
+	const wordsPerCommand = 1000
 	slices.Sort(words)
 	o := Object{parts: map[string]string{"words": fmt.Sprintf("%q", words)}}
 	for some := range slices.Chunk(words, wordsPerCommand) {
 		o.create = append(o.create, append(remote.Command{"FT.DICTADD", name}, some...))
 		o.drop = append(o.drop, append(remote.Command{"FT.DICTDEL", name}, some...))
 	}
-	set.Objects["dictionary:"+name] = o
+	return o
 }

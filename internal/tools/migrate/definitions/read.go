@@ -68,7 +68,7 @@ func (r *Reader) Read(ctx context.Context) (*Set, error) {
 		return r.withoutDetails(outline, errors.New("none was taken")), nil
 	}
 
-	if key := fmt.Sprint(calls, outline); key != r.cacheKey {
+	if key := fmt.Sprint(calls, outline.fingerprint()); key != r.cacheKey {
 		r.cached = r.snapshot(ctx, outline)
 		r.cacheKey = key
 	}

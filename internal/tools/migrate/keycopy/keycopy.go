@@ -71,9 +71,15 @@ func (c *Copier) copyBatch(ctx context.Context, keys []string) error {
 		c.Bytes += int64(len(payload.Text))
 	}
 
-	_, err = c.Target.DoAll(ctx, commands...)
-	if remote.Refused(err, "payload version") {
-		return fmt.Errorf("%w (if the source is Sigrun, set its rdb-version to one that the target reads)", err)
+	replies, err := c.Target.Pipeline(ctx, commands...)
+	for i, reply := range replies {
+		if remote.Refused(reply.Err, "payload version") {
+			const advice = "if the source is Sigrun, set its rdb-version to one that the target reads"
+			return fmt.Errorf("%w (%s)", reply.Err, advice)
+		}
+		if reply.Err != nil {
+			return fmt.Errorf("cannot copy the key %.100q: %w", keys[i], reply.Err)
+		}
 	}
 	return err
 }
