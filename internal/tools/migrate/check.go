@@ -40,6 +40,7 @@ type checker struct {
 	src, dst *survey
 	gaps     verify.Gaps
 	tookOver bool // the target has taken over from the source in an earlier run
+	replaces bool // the target has data that the copy would delete
 }
 
 // check looks for all that could prevent a migration or surprise the user. It changes nothing.
@@ -63,6 +64,11 @@ func check(ctx context.Context, j *job, src, dst *survey) (*Report, error) {
 		c.modules, c.types, c.definitions, c.users, c.settings, c.version,
 	} {
 		rule()
+	}
+	if c.replaces && len(c.Problems) == 0 {
+		if err := c.tryTarget(ctx, j); err != nil {
+			return nil, err
+		}
 	}
 	warnings, problems := j.describeGaps(c.gaps)
 	c.Warnings = append(c.Warnings, warnings...)
@@ -206,6 +212,7 @@ func (c *checker) targetData() {
 	case c.Target.Keys > 0 && c.tookOver:
 		c.refuse("The target has taken over from the source before, and may have had writes since. " + ifSure)
 	case c.options.Replace:
+		c.replaces = true
 		c.warn("The data on the target will be replaced.")
 	default:
 		c.refuse("The target is not empty. Pass --replace to overwrite all of its data.")

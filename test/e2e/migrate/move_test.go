@@ -126,6 +126,27 @@ func TestChecks(t *testing.T) {
 	m.fails(t, "wrong order")
 }
 
+func TestReplaceSparesATargetThatCannotHoldTheData(t *testing.T) {
+	t.Parallel()
+	for _, method := range []string{"replication", "scan"} {
+		t.Run(method, func(t *testing.T) {
+			t.Parallel()
+			from, to := sigrun(t), start(t, harness.Valkey)
+			do(t, from, "DEBUG POPULATE 100")
+			// Valkey cannot load an array. The command that has made it is no longer in the statistics.
+			do(t, from, "SELECT 1; ARSET sparse 5 x; CONFIG RESETSTAT")
+			do(t, to, "SET live v; SET key:1 old")
+			digest := to.Digest()
+			m := between(t, from, to)
+			m.Scan, m.Replace = method == "scan", true
+			m.fails(t, `cannot take the key "sparse"`)
+			if to.Digest() != digest {
+				t.Error("the target has changed")
+			}
+		})
+	}
+}
+
 func TestReplaceSparesWhatLooksLive(t *testing.T) {
 	t.Parallel()
 	from, to := peer(t), sigrun(t)

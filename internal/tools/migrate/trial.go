@@ -1,0 +1,62 @@
+package migrate
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"sigrun/internal/storage/rdb"
+	"sigrun/internal/tools/migrate/keycopy"
+	"sigrun/internal/tools/migrate/remote"
+	"sigrun/internal/tools/migrate/verify"
+)
+
+// tryTarget offers the source's keys and function libraries to a target whose data is about to be replaced. It stores
+// nothing there.
+func (c *checker) tryTarget(ctx context.Context, j *job) error {
+	trial := keycopy.NewTrial(j.Target, nil)
+	if c.Method == byReplication && c.src.setting("rdb-version") == "80" { // Sigrun converts snapshots for its replicas
+		version := keycopy.DumpVersion(c.dst.info)
+		trial.Convert = func(payload string) (string, error) {
+			converted, err := rdb.DowngradeDump([]byte(payload), version, nil)
+			return string(converted), err
+		}
+	}
+
+	err := verify.Scan(ctx, j.Source, nil, j.options.Sample, func(db int, keys []string) error {
+		_, err := trial.TryKeys(ctx, j.Source, db, keys)
+		return err
+	})
+	switch {
+	case err == nil:
+	case ctx.Err() != nil:
+		return err
+	case c.Method == byScan:
+		c.refuse("The copy would fail: %v.", err)
+	default: // replication needs neither DUMP nor RESTORE, and has other limits
+		c.warn("It is not certain that the target can hold the data (%v).", err)
+	}
+
+	skipsUnknownTypes := c.Method == byScan || c.dst.setting("rdb-skip-modules") == "yes"
+	for _, kind := range slices.Sorted(maps.Keys(trial.Unfit)) {
+		if verify.Comparable(kind) || !skipsUnknownTypes {
+			c.refuse("The copy would fail: %v.", trial.Unfit[kind])
+		}
+	}
+
+	return c.tryLibraries(ctx, j.Source, trial)
+}
+
+func (c *checker) tryLibraries(ctx context.Context, source *remote.Conn, trial *keycopy.Trial) error {
+	libraries, err := source.Libraries(ctx)
+	for _, code := range libraries {
+		if err == nil {
+			err = trial.TryLibrary(ctx, code)
+		}
+	}
+	if remote.Refused(err) {
+		c.gaps.AddFunctions(err)
+		return nil
+	}
+	return err
+}
