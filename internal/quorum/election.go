@@ -119,12 +119,12 @@ func (e *election) isUnheard() bool {
 	})
 }
 
-// noteCampaign sees each message from a member.
-func (e *election) noteCampaign(m Message) {
-	if m.Raft.GetType() == pb.MsgPreVote {
-		e.campaigns[m.From] = e.n.now
+// noteCampaign sees each of the library's messages from a member.
+func (e *election) noteCampaign(m *pb.Message) {
+	if from := ID(m.GetFrom()); m.GetType() == pb.MsgPreVote {
+		e.campaigns[from] = e.n.now
 	} else {
-		delete(e.campaigns, m.From)
+		delete(e.campaigns, from)
 	}
 }
 

@@ -203,7 +203,6 @@ func (n *Node) Receive(m Message) {
 		return
 	}
 	n.discovery.heard(m.From, m.FromAddr)
-	n.election.noteCampaign(m)
 	if m.Report != nil && m.Report.History != nil {
 		n.forks.compare(m.Envelope, *m.Report.History)
 	}
@@ -218,6 +217,7 @@ func (n *Node) Receive(m Message) {
 	case m.Report != nil:
 		n.election.reported(m.From, m.Report)
 	case m.Raft != nil && ID(m.Raft.GetFrom()) == m.From && ID(m.Raft.GetTo()) == n.id:
+		n.election.noteCampaign(m.Raft)
 		n.raft.receive(m.Raft)
 	}
 }
