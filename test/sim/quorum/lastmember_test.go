@@ -17,12 +17,14 @@ func (g *group) awaitAllCommitted(m *machine) {
 
 func TestLastLeaderShowsWhatIsCommitted(t *testing.T) {
 	playFormed(t, plainSettings(3), func(g *group) {
+		g.idle = true // with more writes than its log takes, the leader would load its data again anyway
 		last := g.leader()
 		p := last.proc
 		p.ask(p.data.write)
 		killed := g.killAllBut(last)
 		g.awaitAllCommitted(last)
 		startAll(killed)
+		g.idle = false
 	})
 }
 
