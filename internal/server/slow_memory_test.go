@@ -82,3 +82,18 @@ func TestWritesGoOnSlightlyAboveTheLimit(t *testing.T) {
 	p.letGo()
 	testkit.Eventually(t, "the return to the limit", func() bool { return r.host.Meter.Limited() <= cacheBytes })
 }
+
+// A client that repeats a slow ZUNIONSTORE discards a large value each time, and hardly ever leaves its shard free.
+func TestGarbageOfSlowCommandsDoesNotPileUp(t *testing.T) {
+	r := startSlow(t, netio.DriverAuto, 1)
+	r.dial().MustDo("EVAL", "for i = 1, 30000 do server.call('ZADD', 'set', i, i) end", "0")
+	p := r.trap("zunion")
+	const store = "ZUNIONSTORE sum 1 set"
+	r.start(p, "MULTI", "ZUNION 1 none", store, store, store, store, "ZUNION 1 none", "EXEC")
+	r.await("sigrun_slow_commands", 1)
+	p.letGo()
+	p.await()
+	if n := r.ks.PendingFrees(); n != 1 {
+		t.Errorf("%d values wait to be freed, want only the first", n)
+	}
+}

@@ -170,17 +170,23 @@ func lazily(o value.Object) bool {
 }
 
 // free gives back what o holds outside its record, at once or a little at a time.
+//
+// Between two slow commands on a shard, the trash gets only one slice. So a slow command frees its own garbage while
+// the trash is behind. Otherwise the garbage would pile up, and a cache would evict all its keys for it.
 func (ks *Keyspace) free(sh *shard, o value.Object) {
 	if o.Rec.Kind() < dict.KindBlob {
 		return
 	}
-	if !lazily(o) || sh.frozenAt(o) != nil {
+	if !lazily(o) || sh.frozenAt(o) != nil || ks.trash.heldUpAt(sh) {
 		sh.discard(o)
 		return
 	}
 	ks.trash.values.Add(1)
 	ks.trash.add(discarded{sh: sh, kind: o.Rec.Kind(), word: o.Rec.Word()})
 }
+
+// heldUpAt reports whether the trash has work, and a slow command keeps it out of sh.
+func (tr *trash) heldUpAt(sh *shard) bool { return sh.mu.Stall().Exists() && tr.ks.PendingFrees() > 0 }
 
 // Tidy returns to each shard's heap some of its blocks that other shards have freed, and reports
 // whether more are left. The caller holds its gate.
