@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/storage/rdb"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/tools/backup"
 	"sigrun/internal/tools/backup/archive"
@@ -47,9 +48,12 @@ const restoreUsage = `Usage: %[1]s STORE --dir DIR [OPTION]...      fill the dir
 
   --id ID                 this backup instead of the newest
   --replace               move the directory's data aside, or delete the target's
+  --skip-types A,B        leave out these types, as TYPE names them; also "functions" and "search"
 
 Into a directory:
   --dbfilename dump.rdb   the name of the RDB file
+  --rdb-version N         its format: 14 for Redis 8.8, 12 for 7.4, 10 for 7.0, 80 for Valkey 9
+                          By default it is 11, which Valkey and Redis 7.2 read, if that holds all the data.
   --shard N               only this shard of a cluster; otherwise each goes to DIR/shard-N
 
 Into a server:
@@ -229,6 +233,11 @@ func (c *storeCommand) restore(ctx context.Context) error {
 	c.flags.StringVar(&dir.FileName, "dbfilename", "dump.rdb", "")
 	c.flags.IntVar(&dir.Shard, "shard", 0, "")
 	c.flags.BoolVar(&dir.Replace, "replace", false, "")
+	c.flags.IntVar(&dir.RDBVersion, "rdb-version", 0, "")
+	c.flags.Func("skip-types", "", func(list string) error {
+		dir.SkipTypes = append(dir.SkipTypes, strings.Split(list, ",")...)
+		return nil
+	})
 	switch err := c.parse(); {
 	case err != nil:
 		return err
@@ -236,6 +245,8 @@ func (c *storeCommand) restore(ctx context.Context) error {
 		return badUsage("expected either --dir DIR or --target URL, such as --target localhost")
 	case dir.Shard < 0 || dir.Shard > 0 && dir.Path == "":
 		return badUsage("--shard counts from 1, and needs --dir")
+	case dir.RDBVersion != 0 && (dir.Path == "" || !rdb.Writable(dir.RDBVersion)):
+		return badUsage("--rdb-version takes 9 to 14, 80 or 81, and needs --dir")
 	case dir.FileName != filepath.Base(dir.FileName):
 		return badUsage("--dbfilename cannot be a path")
 	}
@@ -246,7 +257,7 @@ func (c *storeCommand) restore(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		into = restore.Servers{Target: seed, Replace: dir.Replace, Out: dir.Out}.Restore
+		into = restore.Servers{Target: seed, Replace: dir.Replace, SkipTypes: dir.SkipTypes, Out: dir.Out}.Restore
 	}
 	c.backups.Replaces = dir.Replace
 	b, err := c.backups.Newest(ctx)

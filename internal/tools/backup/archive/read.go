@@ -33,14 +33,21 @@ func (b *Backup) Check(ctx context.Context, progress io.Writer) error {
 
 // Extract writes the RDB file of shard i, counted from 0, to w. What it has written counts only if it succeeds.
 func (b *Backup) Extract(ctx context.Context, i int, w io.Writer) error {
+	return b.Decode(ctx, i, func(file io.Reader) error {
+		_, err := io.Copy(w, file)
+		return err
+	})
+}
+
+// Decode hands the RDB file of shard i, counted from 0, to use. What use has read counts only if Decode succeeds.
+func (b *Backup) Decode(ctx context.Context, i int, use func(file io.Reader) error) error {
 	return b.read(ctx, i, func(file io.Reader) error {
 		decoder, err := zstd.NewReader(file, zstd.WithDecoderConcurrency(1))
 		if err != nil {
 			return err
 		}
 		defer decoder.Close()
-		_, err = decoder.WriteTo(w)
-		return err
+		return use(decoder)
 	})
 }
 

@@ -32,7 +32,11 @@ type Directory struct {
 	// Shard, counted from 1, is the one to restore. With 0, several shards go to the folders shard-N below Path.
 	Shard   int
 	Replace bool // move existing data aside
-	Out     report.Printer
+	// RDBVersion is one that the setting rdb-version takes. 0 is the newest that both Valkey and Redis read, if the
+	// data allows that, and otherwise the backup's own.
+	RDBVersion int
+	SkipTypes  Types
+	Out        report.Printer
 }
 
 // Restore fills the directory from b, and creates it if necessary. It deletes no data.
@@ -91,28 +95,6 @@ func (d Directory) admit() (found survey, err error) {
 	return found, err
 }
 
-// newFile is a file for the directory.
-type newFile struct {
-	name  string
-	write func(io.Writer) error
-}
-
-// files has nodes.conf last, so that after a crash no node claims slots whose keys it lacks.
-func (d Directory) files(ctx context.Context, b *archive.Backup) []newFile {
-	shard := b.Shards[d.Shard-1]
-	files := []newFile{{d.FileName, func(w io.Writer) error {
-		meter := d.Out.Meter("Restoring", report.Bytes, shard.RDBSize)
-		return b.Extract(ctx, d.Shard-1, io.MultiWriter(w, meter))
-	}}}
-	if shard.Slots == nil {
-		return files
-	}
-	return append(files, newFile{nodesFile, func(w io.Writer) error {
-		_, err := w.Write(loneNode(shard, uint64(d.Shard)))
-		return err
-	}})
-}
-
 // loneNode returns the nodes.conf of a new primary with a shard's slots. It knows no other node, so that a restored
 // copy never contacts the cluster that it came from.
 func loneNode(shard archive.Shard, epoch uint64) []byte {
@@ -129,24 +111,43 @@ func (d Directory) fill(ctx context.Context, b *archive.Backup) error {
 	if err := vfs.MkdirDurable(d.FS, d.Path, 0o750); err != nil {
 		return err
 	}
-	var moves []move
-	for _, f := range d.files(ctx, b) {
-		staged := d.join(f.name + stagedSuffix)
-		defer d.FS.Remove(staged) // after a failure
-		if err := vfs.ReplaceFile(d.FS, staged, staged+".tmp", 0o644, f.write); err != nil {
+	stagedSnapshot, stagedNodes := d.join(d.FileName+stagedSuffix), d.join(nodesFile+stagedSuffix)
+	defer d.FS.Remove(stagedSnapshot) // after a failure
+	skipped, err := d.stageSnapshot(ctx, b, stagedSnapshot)
+	if err != nil {
+		return err
+	}
+	moves := []move{{stagedSnapshot, d.join(d.FileName)}}
+
+	// nodes.conf comes last, so that after a crash no node claims slots whose keys it lacks.
+	shard := b.Shards[d.Shard-1]
+	if shard.Slots != nil {
+		defer d.FS.Remove(stagedNodes)
+		err := d.stage(stagedNodes, func(w io.Writer) error {
+			_, err := w.Write(loneNode(shard, uint64(d.Shard)))
+			return err
+		})
+		if err != nil {
 			return err
 		}
-		moves = append(moves, move{staged, d.join(f.name)})
+		moves = append(moves, move{stagedNodes, d.join(nodesFile)})
 	}
+
 	if err := d.install(moves); err != nil {
 		return err
 	}
-	d.Out.Say("Restored %s from %s into %s.", report.Keys(b.Shards[d.Shard-1].Keys), b.ID, d.Path)
+	d.Out.Say("Restored %s from %s into %s.", report.Keys(shard.Keys-skipped), b.ID, d.Path)
+	reportSkipped(skipped, d.Out)
 	if nodes := d.nodesBelow(); len(nodes) > 0 {
 		d.Out.Warn("the nodes in %s will not load this; name a node's own folder, or restore with --target",
 			strings.Join(nodes, ", "))
 	}
 	return nil
+}
+
+// stage writes a file in full, or not at all.
+func (d Directory) stage(path string, write func(io.Writer) error) error {
+	return vfs.ReplaceFile(d.FS, path, path+".tmp", 0o644, write)
 }
 
 // install moves the old data aside, and then the staged files into place.

@@ -17,7 +17,7 @@ func Verify(ctx context.Context, b *archive.Backup, out report.Printer) error {
 	}
 	var loaded int64
 	for i := range b.Shards {
-		s, err := load(ctx, b, i, out)
+		s, err := load(ctx, b, i, nil, out)
 		if err != nil {
 			return err
 		}
@@ -31,6 +31,12 @@ func Verify(ctx context.Context, b *archive.Backup, out report.Printer) error {
 	out.Say("%s is good: the checksums match, and Sigrun loads %s.", b.ID, report.Keys(loaded))
 	reportExpired(b, loaded, out)
 	return nil
+}
+
+func reportSkipped(keys int64, out report.Printer) {
+	if keys > 0 {
+		out.Say("Left out %s because of --skip-types.", report.Keys(keys))
+	}
 }
 
 func reportExpired(b *archive.Backup, alive int64, out report.Printer) {

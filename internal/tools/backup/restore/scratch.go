@@ -27,14 +27,16 @@ const (
 )
 
 // scratch is a server inside this process, with the data of one shard. It has no socket, and its files are in memory.
-// Its clock stands still, so that the data does not change while it is copied.
 type scratch struct {
 	*remote.Conn
-	server *server.Server
+	server  *server.Server
+	files   vfs.FS
+	skipped int64 // keys that were left out because of their types
 }
 
-// load starts a scratch server from shard i of b. The caller must close it.
-func load(ctx context.Context, b *archive.Backup, i int, out report.Printer) (*scratch, error) {
+// load starts a scratch server from shard i of b, without the types to skip. Its clock stands still, so that the data
+// does not change while it is copied. The caller must close it.
+func load(ctx context.Context, b *archive.Backup, i int, skip Types, out report.Printer) (*scratch, error) {
 	files := vfs.NewMem()
 	f, err := vfs.Create(files, scratchFile, 0o600)
 	if err != nil {
@@ -49,14 +51,18 @@ func load(ctx context.Context, b *archive.Backup, i int, out report.Printer) (*s
 	if err := b.Extract(ctx, i, io.MultiWriter(f, meter)); err != nil {
 		return nil, err
 	}
-	s, err := startScratch(files, b.Total().Databases)
+	s, err := startScratch(files, b.Total().Databases, clock.NewManual(clock.Real.Wall()))
 	if err != nil {
 		return nil, fmt.Errorf("Sigrun cannot load shard %d of %s: %w", i+1, b.ID, err)
+	}
+	if err := s.remove(ctx, skip); err != nil {
+		s.close()
+		return nil, err
 	}
 	return s, nil
 }
 
-func startScratch(files vfs.FS, databases int) (*scratch, error) {
+func startScratch(files vfs.FS, databases int, now clock.Clock) (*scratch, error) {
 	const usualDatabases = 16
 	cfg := config.New(config.Options{
 		FS: config.Files(files), WorkDir: "/", Version: version.Valkey, Memory: server.Memory,
@@ -69,12 +75,11 @@ func startScratch(files vfs.FS, databases int) (*scratch, error) {
 	if err != nil {
 		return nil, err
 	}
-	now := clock.NewManual(clock.Real.Wall())
 	engine, err := server.Start(server.Options{Config: cfg, FS: files, Clock: now, Driver: netio.DriverNet})
 	if err != nil {
 		return nil, err
 	}
-	s := &scratch{server: engine}
+	s := &scratch{server: engine, files: files}
 	s.Conn = &remote.Conn{Endpoint: client.Endpoint{Addr: "the backup"}, Timeout: scratchTimeout, Dialer: s.dial}
 	if n := engine.Persist().Modules.LeftOut(); n > 0 {
 		s.close()

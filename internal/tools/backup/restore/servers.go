@@ -13,9 +13,10 @@ import (
 // Servers restores into a running server, quorum group or cluster, whose shards may differ from the backup's. It loads
 // each shard of the backup into a scratch server, and copies from there with ordinary writes.
 type Servers struct {
-	Target  shards.Seed
-	Replace bool // delete the data that the target has
-	Out     report.Printer
+	Target    shards.Seed
+	Replace   bool // delete the data that the target has
+	SkipTypes Types
+	Out       report.Printer
 }
 
 // Restore copies b to the target. Its error says if the target has been changed.
@@ -37,20 +38,21 @@ func (o Servers) Restore(ctx context.Context, b *archive.Backup) error {
 		return err
 	}
 	if o.Replace {
-		if err := r.checkValues(ctx); err != nil {
+		if err := r.try(ctx); err != nil {
 			return err
 		}
 	}
 
 	switch err := r.copyShards(ctx); {
 	case err != nil && r.changed:
-		const advice = "Remove the cause, and restore again with --replace"
+		const advice = "Remove the cause, or leave a type out with --skip-types, and restore again with --replace"
 		return fmt.Errorf("%w\nThe target has only a part of the backup. %s", err, advice)
 	case err != nil:
 		return err
 	}
 	o.Out.Say("Restored %s from %s into %s.", report.Keys(r.copied), b.ID, o.Target.Addr)
-	reportExpired(b, r.copied, o.Out)
+	reportSkipped(r.skipped, o.Out)
+	reportExpired(b, r.copied+r.skipped, o.Out)
 	return nil
 }
 
@@ -63,6 +65,7 @@ type run struct {
 
 	changed bool  // a target may have been written to
 	copied  int64 // keys
+	skipped int64 // keys of SkipTypes
 }
 
 // admit checks that all targets can and may take the backup.
@@ -98,14 +101,15 @@ func (r *run) copyShards(ctx context.Context) (err error) {
 }
 
 func (r *run) copyShard(ctx context.Context, i int) error {
-	source, err := load(ctx, r.backup, i, r.Out)
+	source, err := load(ctx, r.backup, i, r.SkipTypes, r.Out)
 	if err != nil {
 		return err
 	}
 	defer source.close()
+	r.skipped += source.skipped
 	isFirst := i == 0
 	if isFirst { // only now, when there has been enough memory for the load
-		if err := r.prepare(ctx, source); err != nil {
+		if err := r.prepare(ctx); err != nil {
 			return err
 		}
 	}
@@ -128,18 +132,14 @@ func (r *run) copyShard(ctx context.Context, i int) error {
 }
 
 // prepare leaves all targets empty. It checks them again, because reading the backup may have taken long.
-func (r *run) prepare(ctx context.Context, firstShard *scratch) error {
+func (r *run) prepare(ctx context.Context) error {
 	if err := r.admit(ctx); err != nil {
 		return err
 	}
+	r.changed = true
 	if !r.Replace {
-		r.changed = true
 		return nil
 	}
-	if err := r.preflight(ctx, firstShard); err != nil {
-		return foreseen(err)
-	}
-	r.changed = true
 	for _, t := range r.targets {
 		if err := t.flush(ctx); err != nil {
 			return err

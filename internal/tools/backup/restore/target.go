@@ -1,14 +1,13 @@
 package restore
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 
-	"sigrun/internal/net/client"
 	"sigrun/internal/tools/backup/archive"
 	"sigrun/internal/tools/backup/report"
 	"sigrun/internal/tools/backup/shards"
@@ -106,7 +105,8 @@ func (t *target) takesKeysOf(shard archive.Shard) bool {
 
 // scan visits the keys in the target's slots. Meanwhile DUMP on source gives payloads in the target's format.
 func (t *target) scan(ctx context.Context, source *scratch, visit verify.Visitor) error {
-	if _, err := source.Do(ctx, "CONFIG", "SET", "rdb-version", dumpVersion(t.Info)); err != nil {
+	version := strconv.Itoa(keycopy.DumpVersion(t.Info))
+	if _, err := source.Do(ctx, "CONFIG", "SET", "rdb-version", version); err != nil {
 		return err
 	}
 	return verify.Scan(ctx, source.Conn, t.Slots, 0, visit)
@@ -142,32 +142,4 @@ func (t *target) checkComplete(ctx context.Context) error {
 		err = errors.Join(err, errors.New(gap))
 	}
 	return err
-}
-
-// dumpVersions has the RDB version that servers read from a release on. The first row that applies wins.
-var dumpVersions = []struct {
-	field        string // of INFO
-	major, minor int
-	rdb          string
-}{
-	{"sigrun_version", 0, 0, "80"},
-	{"valkey_version", 9, 2, "81"},
-	{"valkey_version", 9, 0, "80"},
-	{"redis_version", 8, 8, "14"},
-	{"redis_version", 8, 6, "13"},
-	{"redis_version", 7, 4, "12"},
-	{"redis_version", 7, 2, "11"}, // also what older Valkeys say
-	{"redis_version", 7, 0, "10"},
-}
-
-// dumpVersion returns the rdb-version for payloads that a server takes.
-func dumpVersion(info client.Info) string {
-	for _, v := range dumpVersions {
-		var major, minor int
-		_, err := fmt.Sscanf(info[v.field], "%d.%d", &major, &minor)
-		if err == nil && cmp.Or(major-v.major, minor-v.minor) >= 0 {
-			return v.rdb
-		}
-	}
-	return "9"
 }

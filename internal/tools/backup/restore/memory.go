@@ -1,0 +1,101 @@
+package restore
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/sys/vfs"
+	"sigrun/internal/tools/backup/report"
+	"sigrun/internal/tools/backup/shards"
+	"sigrun/internal/tools/migrate/remote"
+)
+
+// shardSize is how large one shard of the backup is.
+type shardSize struct {
+	memory   int64             // the bytes that its data takes in a scratch server
+	payloads map[*target]int64 // the bytes of the payloads for each target, which tell how the data divides
+}
+
+// memoryFor estimates how many bytes a target needs for its part of the shards. Other servers than Sigrun usually need
+// more.
+func memoryFor(t *target, sizes []shardSize) (needed int64) {
+	for _, s := range sizes {
+		var total int64
+		for _, bytes := range s.payloads {
+			total += bytes
+		}
+		needed += int64(float64(s.memory) * float64(s.payloads[t]) / float64(max(total, 1)))
+	}
+	return needed
+}
+
+// checkMemory compares what each target would get with its maxmemory.
+func (r *run) checkMemory(ctx context.Context, sizes []shardSize) error {
+	for _, t := range r.targets {
+		needed, limit := memoryFor(t, sizes), t.Info.Int("maxmemory")
+		if limit == 0 || needed <= limit {
+			continue
+		}
+		tooLarge := fmt.Errorf("the backup needs about %s on %s, and maxmemory allows %s",
+			report.Bytes(needed), t.Conn.Addr, report.Bytes(limit))
+		if !t.compresses(ctx) {
+			return tooLarge
+		}
+		if err := r.rehearse(ctx, t, limit); remote.Refused(err, "OOM") {
+			return fmt.Errorf("%w; compression does not save enough", tooLarge)
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// compresses reports whether the target compresses values when its memory is short. That is Sigrun's default.
+func (t *target) compresses(ctx context.Context) bool {
+	defer t.Conn.Close() // the server might close it before its next use
+	setting, _ := t.Conn.Do(ctx, "CONFIG", "GET", "value-compression")
+	return t.IsSigrun() && setting.At(1).Text != "no"
+}
+
+// rehearse copies a target's part of the backup into a scratch server with the same maxmemory. Nothing else tells how
+// much compression saves, because the server trains its dictionaries on the data as it arrives.
+func (r *run) rehearse(ctx context.Context, t *target, maxMemory int64) error {
+	s, err := startScratch(vfs.NewMem(), r.backup.Total().Databases, clock.Real)
+	if err != nil {
+		return err
+	}
+	defer s.close()
+	info, err := s.Info(ctx, "memory")
+	if err != nil {
+		return err
+	}
+	// The scratch server counts a part of this tool's memory as its own.
+	surplus := info.Int("used_memory") - info.Int("mem_not_counted_for_evict") - t.Info.Int("used_memory_startup")
+	limit := strconv.FormatInt(maxMemory+max(surplus, 0), 10)
+	if _, err := s.Do(ctx, "CONFIG", "SET", "maxmemory", limit); err != nil {
+		return err
+	}
+
+	standIn := newTarget(&shards.Shard{Conn: s.Conn, Info: t.Info, Slots: t.Slots})
+	meter := r.Out.Meter("Trying compression", report.Keys, 0)
+	for i, shard := range r.backup.Shards {
+		if !t.takesKeysOf(shard) {
+			continue
+		}
+		source, err := load(ctx, r.backup, i, r.SkipTypes, r.Out)
+		if err != nil {
+			return err
+		}
+		err = standIn.copySearch(ctx, source, false)
+		if err == nil {
+			err = standIn.copyKeys(ctx, source, meter.Add)
+		}
+		source.close()
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,60 @@
+package restore
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"sigrun/internal/tools/migrate/definitions"
+	"sigrun/internal/tools/migrate/remote"
+	"sigrun/internal/tools/migrate/verify"
+)
+
+// Types names what a restore leaves out: replies of TYPE, "functions" and "search". Case does not matter.
+type Types []string
+
+// The names of what is not a key.
+const (
+	functionsType = "functions"
+	searchType    = "search" // indexes and dictionaries
+)
+
+func (types Types) has(name string) bool {
+	return slices.ContainsFunc(types, func(listed string) bool { return strings.EqualFold(listed, name) })
+}
+
+// remove deletes all data of these types from the scratch server, and counts the keys in s.skipped.
+func (s *scratch) remove(ctx context.Context, types Types) error {
+	if len(types) == 0 {
+		return nil
+	}
+	if types.has(functionsType) {
+		if _, err := s.Do(ctx, "FUNCTION", "FLUSH"); err != nil {
+			return err
+		}
+	}
+	if types.has(searchType) {
+		set, err := (&definitions.Reader{Conn: s.Conn}).Read(ctx)
+		if err != nil {
+			return err
+		}
+		if err := set.Drop(ctx, s.Conn); err != nil {
+			return err
+		}
+	}
+	return verify.Scan(ctx, s.Conn, nil, 0, func(_ int, keys []string) error {
+		kinds, err := s.DoAll(ctx, remote.ForKeys("TYPE", keys)...)
+		if err != nil {
+			return err
+		}
+		var unwanted []string
+		for i, kind := range kinds {
+			if types.has(kind.Text) {
+				unwanted = append(unwanted, keys[i])
+			}
+		}
+		s.skipped += int64(len(unwanted))
+		_, err = s.DoAll(ctx, remote.ForKeys("DEL", unwanted)...)
+		return err
+	})
+}

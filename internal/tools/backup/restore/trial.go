@@ -1,0 +1,140 @@
+package restore
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"sigrun/internal/tools/backup/report"
+	"sigrun/internal/tools/migrate/definitions"
+	"sigrun/internal/tools/migrate/keycopy"
+	"sigrun/internal/tools/migrate/remote"
+)
+
+// trial offers the whole backup to the targets before their data is deleted, in ways that store nothing.
+type trial struct {
+	*run
+	trials map[*target]*keycopy.Trial
+	unfit  map[string]error // the first refusal for each name that --skip-types takes
+	sizes  []shardSize
+}
+
+// try returns an error unless the targets can take the backup. It changes nothing.
+func (r *run) try(ctx context.Context) error {
+	t := &trial{run: r, trials: map[*target]*keycopy.Trial{}, unfit: map[string]error{}}
+	err := t.tryAll(ctx)
+	if len(t.unfit) > 0 {
+		types := slices.Sorted(maps.Keys(t.unfit))
+		for _, name := range types {
+			err = errors.Join(err, t.unfit[name])
+		}
+		const advice = "Nothing has changed. To restore all the rest, pass --skip-types"
+		return fmt.Errorf("%w\n%s %s", err, advice, strings.Join(append(types, r.SkipTypes...), ","))
+	}
+	if err != nil {
+		return fmt.Errorf("%w\nNothing has changed. To try anyway, empty the target and leave out --replace", err)
+	}
+	return nil
+}
+
+func (t *trial) tryAll(ctx context.Context) error {
+	for _, to := range t.targets {
+		t.trials[to] = keycopy.NewTrial(to.Conn, to.Slots)
+		if err := to.tryFlush(ctx); err != nil {
+			return err
+		}
+	}
+	meter := t.Out.Meter("Trying the target", report.Keys, t.backup.Total().Keys)
+	for i := range t.backup.Shards {
+		if err := t.tryShard(ctx, i, meter); err != nil {
+			return err
+		}
+	}
+	if len(t.unfit) > 0 { // the size would include what has to be left out
+		return nil
+	}
+	return t.checkMemory(ctx, t.sizes)
+}
+
+// tryFlush sends the commands of flush with an invalid argument, which a server notices after all else. In a cluster,
+// one primary must not be emptied before another refuses.
+func (t *target) tryFlush(ctx context.Context) error {
+	defer t.Conn.Close() // the server might close it before its next use
+	if _, err := t.Conn.Do(ctx, "FLUSHALL", "invalid"); !remote.Refused(err, "syntax error") {
+		return err
+	}
+	_, err := t.Conn.Do(ctx, "FUNCTION", "FLUSH", "invalid")
+	if remote.Refused(err, "only supports") || remote.Unknown(err) {
+		return nil
+	}
+	return err
+}
+
+func (t *trial) tryShard(ctx context.Context, i int, meter *report.Meter) error {
+	source, err := load(ctx, t.backup, i, t.SkipTypes, t.Out)
+	if err != nil {
+		return err
+	}
+	defer source.close()
+	info, err := source.Info(ctx, "memory")
+	if err != nil {
+		return err
+	}
+	size := shardSize{memory: info.Int("used_memory_dataset"), payloads: map[*target]int64{}}
+	t.sizes = append(t.sizes, size)
+
+	for _, to := range t.targets {
+		err := t.tryDefinitions(ctx, source, to)
+		if err == nil && to.takesKeysOf(t.backup.Shards[i]) {
+			size.payloads[to], err = t.tryKeys(ctx, source, to, meter)
+		}
+		to.Conn.Close() // the server might close it before its next use
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// tryKeys tries the keys that the target would get, and returns the size of their payloads in bytes.
+func (t *trial) tryKeys(ctx context.Context, source *scratch, to *target, meter *report.Meter) (int64, error) {
+	var total int64
+	err := to.scan(ctx, source, func(db int, keys []string) error {
+		meter.Add(len(keys))
+		bytes, err := t.trials[to].TryKeys(ctx, source.Conn, db, keys)
+		total += bytes
+		return err
+	})
+	maps.Copy(t.unfit, t.trials[to].Unfit)
+	return total, err
+}
+
+// tryDefinitions tries the function libraries, search indexes and dictionaries.
+func (t *trial) tryDefinitions(ctx context.Context, source *scratch, to *target) error {
+	libraries, err := source.Libraries(ctx)
+	if err != nil {
+		return err
+	}
+	for name, code := range libraries {
+		if err := t.trials[to].TryLibrary(ctx, code); remote.Refused(err) {
+			t.unfit[functionsType] = fmt.Errorf("the function library %q cannot be copied: %w", name, err)
+		} else if err != nil {
+			return err
+		}
+	}
+
+	set, err := (&definitions.Reader{Conn: source.Conn}).Read(ctx)
+	if err != nil {
+		return err
+	}
+	err = set.Try(ctx, to.Conn, t.trials[to].Name())
+	if remote.Refused(err) {
+		t.unfit[searchType] = cmp.Or(t.unfit[searchType], err)
+		return nil
+	}
+	return err
+}

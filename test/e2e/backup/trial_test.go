@@ -1,0 +1,104 @@
+package backup
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"sigrun/internal/testkit"
+	"sigrun/test/harness"
+)
+
+// refusedRestore checks that a restore with --replace fails, says all these things, and changes nothing.
+func (t *tool) refusedRestore(targets []*harness.Node, parts ...string) {
+	t.Helper()
+	state := func() (all string) {
+		for _, n := range targets {
+			all += n.Digest() + string(n.Ask("FUNCTION LIST").Raw) + string(n.Ask("FT._LIST").Raw)
+		}
+		return all
+	}
+	before := state()
+	out := t.restore("--target", targets[0].Addr, "--replace").ends(1, "Nothing has changed")
+	for _, part := range parts {
+		if !strings.Contains(out, part) {
+			t.Errorf("%q is missing in:\n%s", part, out)
+		}
+	}
+	if state() != before {
+		t.Error("the target has changed")
+	}
+}
+
+func needModules(t *tool) {
+	if !testkit.HasCommand("JSON.SET") || !testkit.HasCommand("FT.CREATE") {
+		t.Skip("this build lacks JSON or search")
+	}
+}
+
+func TestTargetThatLacksTypes(t *testing.T) {
+	t.Parallel()
+	for name, limit := range map[string]string{"with room": "0", "above maxmemory": "1"} {
+		t.Run(name, func(test *testing.T) {
+			t := newTool(test)
+			needModules(t)
+			target := fill(harness.Valkey.Start(t), classicData, []string{"SET {a}json old"})
+			t.backup(fill(harness.Sigrun.Start(t), classicData, []string{
+				"JSON.SET {a}json $ [1]", "FT.CREATE books TEMPORARY 99999 SCHEMA title TEXT",
+				"SELECT 3", "ARSET sparse 5 x",
+			}).Addr).ends(0, "")
+
+			const unfit = "ReJSON-RL,array,search"
+			target.Run("CONFIG SET maxmemory %s", limit)
+			t.refusedRestore([]*harness.Node{target}, `"{a}json"`, `"sparse"`, "index:books", "--skip-types "+unfit)
+			target.Run("CONFIG SET maxmemory 0")
+			t.restore("--target", target.Addr, "--replace", "--skip-types", unfit).ends(0, "Left out 2 keys because")
+			t.wantEqual(fill(harness.Sigrun.Start(t), classicData), target)
+		})
+	}
+}
+
+func TestLibraryThatTheTargetCannotRun(test *testing.T) {
+	t := newTool(test)
+	target, source := fill(harness.Redis70.Start(t), classicData), harness.Sigrun.Start(t)
+	source.Do("FUNCTION", "LOAD", "#!lua name=modern\nserver.register_function('f', function() end)")
+	source.Run("SET k v")
+	t.backup(source.Addr).ends(0, "")
+	t.refusedRestore([]*harness.Node{target}, `"modern"`, "--skip-types functions")
+	t.restore("--target", target.Addr, "--replace", "--skip-types", "functions").ends(0, "Restored 1 key")
+}
+
+func TestOnePrimaryThatRefuses(test *testing.T) {
+	t := newTool(test)
+	needModules(t)
+	source := fill(harness.Sigrun.Start(t), classicData, sigrunData, []string{"DEBUG POPULATE 100"})
+	t.backup(source.Addr).ends(0, "")
+	primaries := harness.StartCluster(t, 2, harness.Sigrun, harness.Sigrun).Primaries()
+	first, last := primaries[0], primaries[1]
+	first.Run("SET b live")
+	last.Run("SET a live")
+	for _, rule := range []string{"-flushall", "-function|load", "-ft.create", "-ft.aliasadd", "resetkeys ~key:*"} {
+		last.Run("ACL SETUSER default %s", rule)
+		t.refusedRestore([]*harness.Node{first, last}, "NOPERM")
+		last.Run("ACL SETUSER default +@all allkeys")
+	}
+	t.restore("--target", first.Addr, "--replace").ends(0, "Restored")
+}
+
+func TestBackupThatFitsOnlyCompressed(test *testing.T) {
+	t := newTool(test)
+	n := harness.Sigrun.Start(t, "maxmemory 12mb")
+	for i := range 1500 { // 24 MB
+		n.Do("SET", fmt.Sprint("page:", i), strings.Repeat(fmt.Sprintf("<p>Line %07d</p>", i), 850))
+	}
+	digest := n.Digest()
+	t.backup(n.Addr).ends(0, "")
+	t.restore("--target", n.Addr, "--replace").ends(0, "Restored 1,500 keys")
+	if n.Digest() != digest {
+		t.Error("the data differs")
+	}
+
+	plain := harness.Sigrun.Start(t, "maxmemory 12mb", "value-compression no")
+	plain.Run("SET live v")
+	t.refusedRestore([]*harness.Node{plain}, "maxmemory allows")
+}
