@@ -117,6 +117,8 @@ func (t *Trial) tryValues(ctx context.Context, values []dumped) error {
 			return t.tryValues(ctx, values[i:])
 		case remote.Refused(err, "Bad data format", "payload version", "foreign data type"):
 			t.Unfit[v.kind] = cmp.Or(t.Unfit[v.kind], t.failure(v, err))
+		case remote.Refused(err, "Protocol error"): // it closes the connection after this reply
+			return t.explainHangUp(values[i:i+1], err)
 		case t.full:
 			return fmt.Errorf("%w (it is above its maxmemory, so the trial needs a script)", t.failure(v, err))
 		default:
