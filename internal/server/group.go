@@ -42,8 +42,8 @@ func (b *builder) groupOptions() member.Options {
 
 func (b *builder) loadedScripts() persist.Scripts {
 	return persist.Scripts{
-		Loaded:  b.scripts.Loaded,
-		Replace: func(bodies []string) { b.scripts.ReplaceLoaded(b.s.host, bodies) },
+		Loaded:  b.s.scripts.Loaded,
+		Replace: func(bodies []string) { b.s.scripts.ReplaceLoaded(b.s.host, bodies) },
 	}
 }
 
