@@ -79,7 +79,7 @@ var clusterRows = rows{
 			},
 			{
 				Name: "cluster|flushslot", Arity: -3, Since: "9.0.0",
-				Flags: write | admin | noAsyncLoading | allShards, Categories: catKeyspace,
+				Flags: write | admin | noAsyncLoading | allDBs | allShards, Categories: catKeyspace,
 				Summary:    "Removes all keys of a slot.",
 				Complexity: "O(N) for N keys in the slot",
 				Syntax:     "slot:int [flush-type:(ASYNC | SYNC)]",

@@ -153,3 +153,15 @@ func TestBusClosesOnGarbage(t *testing.T) {
 	}
 	n.AwaitReply("CLUSTER INFO", "cluster_known_nodes:1\r\n")
 }
+
+// A slot has keys in every database.
+func TestFlushSlotNeedsAllDatabases(t *testing.T) {
+	t.Parallel()
+	n := harness.StartClusterNode(t, withDatabases(peer))
+	n.Run("ACL SETUSER limited on nopass +@all ~* db=0")
+	c := n.Dial()
+	c.MustDo("AUTH", "limited", "any")
+	expect(t, c.Do("CLUSTER", "FLUSHSLOT", "1"), "NOPERM")
+	n.Run("ACL SETUSER limited alldbs")
+	c.MustDo("CLUSTER", "FLUSHSLOT", "1")
+}
