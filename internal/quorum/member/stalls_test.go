@@ -1,6 +1,7 @@
 package member_test
 
 import (
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -77,8 +78,9 @@ func TestMemberInItsLastSaveTakesNoWork(t *testing.T) {
 	go func() { closed <- second.SaveAndClose() }()
 	testkit.Eventually(t, "the last save", save.begun.Load)
 
-	if reply, err := second.dial().TryDo("PING"); err == nil {
-		t.Errorf("it has relayed a new client, who got %v", reply)
+	if c, err := net.Dial("tcp", second.addr); err == nil {
+		_ = c.Close()
+		t.Error("it has accepted a new client")
 	}
 	testkit.Eventually(t, "the leader to hear of it", func() bool {
 		return slices.ContainsFunc(leader.status().Members, func(m quorum.MemberStatus) bool { return m.Stopping })
