@@ -72,7 +72,7 @@ func TestInfoForValkey(t *testing.T) {
 func TestRedisOMForNodeGetsItsExactError(t *testing.T) {
 	s := testkit.StartSigrun(t)
 	for _, name := range []string{"node-redis", "node-redis(shop)", "node-redis; CLIENT SETINFO LIB-NAME shop"} {
-		got := dialSearch(t, s).run("CLIENT SETINFO LIB-NAME " + name + "; FT.DROPINDEX nope").Text
+		got := dialSearch(t, s).run("CLIENT SETINFO LIB-NAME %s; FT.DROPINDEX nope", name).Text
 		if got != "Unknown index name" {
 			t.Errorf("%s gets %q", name, got)
 		}
