@@ -121,7 +121,8 @@ func (e *election) isUnheard() bool {
 
 // noteCampaign sees each of the library's messages from a member.
 func (e *election) noteCampaign(m *pb.Message) {
-	if from := ID(m.GetFrom()); m.GetType() == pb.MsgPreVote {
+	from := ID(m.GetFrom())
+	if m.GetType() == pb.MsgPreVote {
 		e.campaigns[from] = e.n.now
 	} else {
 		delete(e.campaigns, from)
