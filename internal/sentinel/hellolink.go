@@ -17,10 +17,6 @@ type helloLink struct {
 	server *server
 }
 
-func newHelloLink(g *Group, s *server) helloLink {
-	return helloLink{link{core: g.core, group: g, policy: &g.policy, dialedAt: never}, s}
-}
-
 // keepOpen is link.maintain, and also logs in. Each hello of this Sentinel brings traffic on both links, so a long
 // silence means that the connection may be broken.
 func (l *helloLink) keepOpen(purpose string, redialPause time.Duration) (isNew bool) {

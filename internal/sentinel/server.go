@@ -42,8 +42,8 @@ func newServer(g *Group, kind wire.Role, addr wire.Addr) *server {
 		upSince:      c.now,
 		repairedAt:   never,
 	}
-	s.subscription = newHelloLink(g, s)
-	s.publisher = newHelloLink(g, s)
+	closed := helloLink{link{core: c, group: g, policy: &g.policy, dialedAt: never}, s}
+	s.subscription, s.publisher = closed, closed
 	return s
 }
 
