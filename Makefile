@@ -58,9 +58,11 @@ $(QUICK_TARGETS): export GOFLAGS += $(QUICK_FLAGS)
 
 # Inlining takes about half of the compiler's time. The checks and quick tests do without it in all that is not on the path
 # of an ordinary command. `make test-all` compiles these packages as they are shipped.
-NOT_INLINED := $(addprefix sigrun/,cmd test $(addprefix internal/,admin cluster module persist quorum sentinel server \
-	testkit tools)) github.com/minio github.com/peterstace github.com/reeflective go.etcd.io google.golang.org \
-	pgregory.net net/http html text
+NOT_INLINED := $(addprefix sigrun/,cmd test) \
+	$(addprefix sigrun/internal/,admin cluster persist quorum sentinel server testkit tools) \
+	$(addprefix sigrun/internal/module/,bloom search timeseries) \
+	github.com/minio github.com/peterstace github.com/reeflective go.etcd.io google.golang.org pgregory.net \
+	net/http html text
 vet staticcheck lint cross workflows test test-clients test-sample: \
 	export GOFLAGS += $(foreach folder,$(NOT_INLINED),'-gcflags=$(folder)/...=-dwarf=false -l')
 
