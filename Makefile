@@ -60,7 +60,7 @@ $(QUICK_TARGETS): export GOFLAGS += $(QUICK_FLAGS)
 # of an ordinary command. `make test-all` compiles these packages as they are shipped.
 NOT_INLINED := $(addprefix sigrun/,cmd test) \
 	$(addprefix sigrun/internal/,admin cluster persist quorum sentinel server testkit tools) \
-	$(addprefix sigrun/internal/module/,bloom search timeseries) \
+	$(addprefix sigrun/internal/module/,search timeseries) \
 	github.com/minio github.com/peterstace github.com/reeflective go.etcd.io google.golang.org pgregory.net \
 	net/http html text
 vet staticcheck lint cross workflows test test-clients test-sample: \
