@@ -10,6 +10,7 @@ import (
 )
 
 func TestNoGroupIsFoundedFromAnOldBackupBesideNewerData(t *testing.T) {
+	testkit.Slow(t)
 	g := startThree(t)
 	digest := fillAroundSnapshots(t, g)
 	killAll(g)

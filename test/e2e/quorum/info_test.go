@@ -1,9 +1,14 @@
 package quorum
 
-import "testing"
+import (
+	"testing"
+
+	"sigrun/internal/testkit"
+)
 
 // Followers count as replicas, but have no connection among those of the clients.
 func TestLeaderCountsItsClients(t *testing.T) {
+	testkit.Slow(t)
 	leader := startThree(t).Leader()
 	leader.AwaitField("connected_slaves", "2")
 	leader.AwaitField("connected_clients", "1")
@@ -11,6 +16,7 @@ func TestLeaderCountsItsClients(t *testing.T) {
 
 // JuiceFS, for one, warns of lost data if aof_enabled is 0.
 func TestMembersReportThatTheyAreDurable(t *testing.T) {
+	testkit.Slow(t)
 	g := startThree(t, "appendonly no")
 	g.Leader().Do("SET", "k", "v")
 	g.Converge()

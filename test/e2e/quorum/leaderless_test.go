@@ -60,6 +60,7 @@ func TestWithoutALeaderCommandsCloseTheConnection(t *testing.T) {
 
 // A member that is elected serves the connections that it has, so it must not have refused them anything.
 func TestWithoutALeaderAHandshakeSucceeds(t *testing.T) {
+	testkit.Slow(t)
 	_, survivor := startLeaderless(t)
 	c := survivor.Public.Dial()
 	c.MustDo("CLIENT", "SETINFO", "LIB-NAME", "any")
@@ -72,6 +73,7 @@ func TestWithoutALeaderAHandshakeSucceeds(t *testing.T) {
 }
 
 func TestMemberThatShutsDownRefusesConnections(t *testing.T) {
+	testkit.Slow(t)
 	g := startThree(t, "rdb-key-save-delay 600000000")
 	m := g.Followers()[0]
 	g.Leader().Do("SET", "k", "v")
@@ -86,6 +88,7 @@ func TestMemberThatShutsDownRefusesConnections(t *testing.T) {
 }
 
 func TestWithoutALeaderAChangeOfMembersSaysWhy(t *testing.T) {
+	testkit.Slow(t)
 	g, survivor := startLeaderless(t)
 	c := survivor.Public.Dial()
 	c.Send("QUORUM", "REMOVE", g.Members[0].Public.Addr)
@@ -95,6 +98,7 @@ func TestWithoutALeaderAChangeOfMembersSaysWhy(t *testing.T) {
 
 // An empty member knows neither the users of its group, nor which of the messages in the log are old.
 func TestMemberWithoutDataRefusesNothingThatItWillAllow(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	k := harness.Sigrun.With("quorum-timeout 500")
 	m := harness.PlanGroup(t, k, k, k).Members[1]
@@ -111,6 +115,7 @@ func TestMemberWithoutDataRefusesNothingThatItWillAllow(t *testing.T) {
 }
 
 func TestChangeOfLeaderClosesBlockedClients(t *testing.T) {
+	testkit.Slow(t)
 	changes := map[string]func(leader *harness.Member){
 		"FAILOVER": func(leader *harness.Member) { leader.Do("FAILOVER") },
 		"SIGTERM":  func(leader *harness.Member) { leader.Process.Terminate() },
@@ -141,6 +146,7 @@ func TestChangeOfLeaderClosesBlockedClients(t *testing.T) {
 }
 
 func TestHandoverClosesPausedClients(t *testing.T) {
+	testkit.Slow(t)
 	g := startThree(t)
 	leader := g.Leader()
 	leader.Do("CLIENT", "PAUSE", "600000", "WRITE")
@@ -153,6 +159,7 @@ func TestHandoverClosesPausedClients(t *testing.T) {
 }
 
 func TestToolsSayThatTheGroupHasNoLeader(t *testing.T) {
+	testkit.Slow(t)
 	_, survivor := startLeaderless(t)
 	port := survivor.Public.Port
 	for _, args := range [][]string{

@@ -28,6 +28,7 @@ func TestWrongSecretAtRunTimeShowsAtOnce(t *testing.T) {
 
 // With a source address that its machine does not have, a member keeps its links, but can open no new connection.
 func TestFollowerThatCannotRelaySaysSo(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	k := harness.Sigrun.With("quorum-timeout 1000")
 	g := harness.StartGroup(t, k, k, k.With("metrics-port "+harness.FreePort(t)))

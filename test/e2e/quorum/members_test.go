@@ -75,6 +75,7 @@ func TestAddAndRemove(t *testing.T) {
 }
 
 func TestGroupThatCannotLoseAMemberIsNotOK(t *testing.T) {
+	testkit.Slow(t)
 	g := startThree(t)
 	leader := g.Leader()
 	for i, leaving := range g.Followers() {
@@ -321,6 +322,7 @@ func TestRottenFilesAreReplacedFromMemory(t *testing.T) {
 }
 
 func TestLeaderWithARottenSnapshotReplacesAFollower(t *testing.T) {
+	testkit.Slow(t)
 	g := startThree(t)
 	leader, follower := g.Leader(), g.Followers()[0]
 	leader.Do("SET", "k", "v")
@@ -338,6 +340,7 @@ func TestLeaderWithARottenSnapshotReplacesAFollower(t *testing.T) {
 
 // The third member misses a write, and the second forgets it. The first then has the only copy.
 func TestOldCopyOfAFolderLeavesNoHiddenDifference(t *testing.T) {
+	testkit.Slow(t)
 	g := startThree(t)
 	keeper, restored, absent := g.Members[0], g.Members[1], g.Members[2]
 	for _, m := range []*harness.Member{absent, restored, keeper} {

@@ -145,6 +145,7 @@ func TestAllAddressesChange(t *testing.T) {
 }
 
 func TestResetOneMemberAfterTheOther(t *testing.T) {
+	testkit.Slow(t)
 	g := startThree(t)
 	first, rest := g.Members[0], g.Members[1:]
 	first.Do("CONFIG", "SET", "timeout", "1234")

@@ -16,6 +16,7 @@ func restartAlone(m *harness.Member) {
 }
 
 func TestOldMembersJoinTheRecoveredGroup(t *testing.T) {
+	testkit.Slow(t)
 	g := startThree(t)
 	old, survivor := g.Members[:2], g.Members[2]
 	g.Leader().Do("SET", "k", "v")
@@ -50,6 +51,7 @@ func TestOldMembersJoinTheRecoveredGroup(t *testing.T) {
 }
 
 func TestRecoverNamesTheMemberWithMoreData(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	k := harness.Sigrun
 	g := harness.StartGroup(t, k, k, k, k)

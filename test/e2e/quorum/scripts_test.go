@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"sigrun/internal/testkit"
 	"sigrun/test/harness"
 )
 
@@ -41,6 +42,7 @@ func TestLoadedScriptsOutlastTheLeader(t *testing.T) {
 
 // A follower that failed to apply the command would stop following.
 func TestFollowerLoadsAScriptBeyondItsOwnLimit(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	g := harness.StartGroup(t, harness.Sigrun, harness.Sigrun, harness.Sigrun.With("lua-memory-limit 1mb"))
 	sha := g.Members[0].Do("SCRIPT", "LOAD", strings.Repeat("do local n = 1 end\n", 10000)).Text

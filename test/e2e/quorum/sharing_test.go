@@ -153,6 +153,7 @@ func awaitUsers(g *harness.Group, lines ...string) {
 const defaultUser = "user default on nopass ~* &* +@all"
 
 func TestSharedUsersOverrideTheFileAtAStart(t *testing.T) {
+	testkit.Slow(t)
 	g := startWithACLFiles(t, "user gone on nopass +@all\n")
 	g.Leader().Do("ACL", "DELUSER", "gone")
 	g.Leader().Do("ACL", "SETUSER", "added", "on")
@@ -187,6 +188,7 @@ func TestACLLoadReplacesTheUsersOfAllMembers(t *testing.T) {
 }
 
 func TestRefusedACLLoadChangesNothing(t *testing.T) {
+	testkit.Slow(t)
 	const old = "user old on nopass resetchannels +@all"
 	g := startWithACLFiles(t, old+"\n")
 	leader, follower := g.Leader(), g.Followers()[0]

@@ -87,6 +87,7 @@ func TestEveryWayOutWaitsForTheCommit(t *testing.T) {
 
 // An operator needs these replies most when nothing commits. Without a lease, all other replies wait for a commit.
 func TestLookingAtAMemberWaitsForNoCommit(t *testing.T) {
+	testkit.Slow(t)
 	g := startThree(t, "quorum-lease no")
 	leader := g.Leader()
 	leader.Do("SET", "old", "v")
