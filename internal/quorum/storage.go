@@ -14,9 +14,9 @@ type storage struct {
 	log     *wal.Log
 	members *pb.ConfState
 	damage  error // that a read has found, until the node has dealt with it
-	// unreadable says that the last read has failed, although the log has the entries. The library may then ask for the
-	// snapshot. If it asks for another reason, it merely has to ask again.
-	unreadable bool
+	// snapshotUseless says that the last read has failed, although the log has the entries, and that the snapshot is no
+	// way around that. The library may then ask for the snapshot. If it asks for another reason, it has to ask again.
+	snapshotUseless bool
 }
 
 // InitialState implements raft.Storage.
@@ -37,9 +37,11 @@ func (s *storage) Term(index uint64) (uint64, error) { return s.log.Term(index) 
 // Entries implements raft.Storage. Only the entries for a follower that lags come from the disk, and can fail.
 func (s *storage) Entries(lo, hi, maxSize uint64) ([]*pb.Entry, error) {
 	entries, err := s.log.Entries(lo, hi, maxSize)
-	s.unreadable = err != nil && !errors.Is(err, raft.ErrCompacted) && !s.log.Vanished()
-	if s.unreadable && !wal.IsTransient(err) {
+	unreadable := err != nil && !errors.Is(err, raft.ErrCompacted) && !s.log.Vanished()
+	s.snapshotUseless = unreadable
+	if unreadable && !wal.IsTransient(err) {
 		s.damage = err
+		s.snapshotUseless = s.log.Snapshot().Index < lo
 	}
 	if err != nil {
 		return nil, raft.ErrCompacted // the library would panic at any other error
@@ -49,8 +51,8 @@ func (s *storage) Entries(lo, hi, maxSize uint64) ([]*pb.Entry, error) {
 
 // Snapshot implements raft.Storage. It only names the snapshot, because the file travels outside of the library.
 func (s *storage) Snapshot() (*pb.Snapshot, error) {
-	if s.unreadable { // the present snapshot would not bring the follower past those entries
-		s.unreadable = false
+	if s.snapshotUseless {
+		s.snapshotUseless = false
 		return nil, raft.ErrSnapshotTemporarilyUnavailable
 	}
 	snapshot := s.log.Snapshot()

@@ -36,13 +36,15 @@ func (r Repair) Roll() error {
 	return l.syncMark()
 }
 
-// WantsSnapshot reports whether a new snapshot at an index is what the repair needs next.
+// WantsSnapshot reports whether a new snapshot at an index is what the repair needs next. The first one does not wait
+// until it would cover the old segments, because the commit of their last entries may need a follower that needs it.
 func (r Repair) WantsSnapshot(index uint64) bool {
 	r.log.mu.Lock()
 	defer r.log.mu.Unlock()
 	c := r.log.contents
-	replacesAll := index >= c.snapshot.index && c.firstNeeded(index) > c.damagedSegment
-	return replacesAll && c.isDamaged() && !c.awaitsCompaction()
+	replacesSegments := c.firstNeeded(index) > c.damagedSegment && c.isDamaged() && !c.awaitsCompaction()
+	hasRolled := c.lastSegment() > c.damagedSegment
+	return hasRolled && index >= c.snapshot.index && (c.hasDamagedSnapshot() || replacesSegments)
 }
 
 // WantsCompaction reports whether only Log.Compact is left to do.

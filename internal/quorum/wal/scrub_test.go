@@ -29,8 +29,8 @@ func replaceFiles(t *testing.T, l *Log) {
 		t.Fatal("the log does not wait for Roll")
 	}
 	must(t, l.Repair.Roll())
-	if !l.Repair.WantsSnapshot(last) || l.Repair.WantsSnapshot(last-1) || l.Repair.WantsCompaction() {
-		t.Fatal("the log does not wait for a snapshot of all its entries")
+	if !l.Repair.WantsSnapshot(last) || !l.Repair.WantsSnapshot(last-1) || l.Repair.WantsCompaction() {
+		t.Fatal("the log does not want a snapshot, even one without its last entry")
 	}
 	term, _ := l.Term(last)
 	staged, err := stage(l, Snapshot{Index: last, Term: term}, []byte("from memory"))

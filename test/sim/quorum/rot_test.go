@@ -118,3 +118,34 @@ func TestRotDegradesTheGroupUntilItIsMended(t *testing.T) {
 		g.expectProblem(m, "Do not stop it yet")
 	})
 }
+
+// The new leader cannot commit until the follower has caught up, so its repair must not wait for a commit.
+func TestRotDoesNotStopAMajorityWithAFollowerThatLags(t *testing.T) {
+	for name, harm := range map[string]func(g *group, m *machine, firstMissed int){
+		"snapshot": func(g *group, m *machine, _ int) {
+			g.snapshot(m)
+			g.w.Advance(time.Minute) // for the compaction
+			m.rot("snapshot-*")
+		},
+		"segment": func(g *group, m *machine, firstMissed int) {
+			segments := must(vfs.Glob(m.disk.mem, logDir+"/segment-*"))
+			m.disk.harm(g.w, segments[firstMissed], "file removed")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			playFormed(t, withoutScrubs(), func(g *group) {
+				leader, followers := g.leader(), g.others(g.leader())
+				rotten, lagging := followers[0], followers[1]
+				lagging.kill(forever)
+				segments := len(must(vfs.Glob(rotten.disk.mem, logDir+"/segment-*")))
+				g.fill(400)
+				harm(g, rotten, segments+1)
+				leader.kill(forever)
+				lagging.start()
+				g.awaitWrite(resumes, 10*g.set.timeout)
+				g.awaitSoundFiles(rotten)
+				leader.start()
+			})
+		})
+	}
+}
