@@ -125,10 +125,14 @@ func (c *clocks) awaitsSuccessor() bool {
 	if !c.leaderIsWrong() {
 		return false
 	}
-	fs := &c.t.followers
-	better, _ := c.t.n.committed.meta.voters(func(m Member) bool {
+	n, fs := c.t.n, &c.t.followers
+	better, _ := n.committed.meta.voters(func(m Member) bool {
 		f := fs.of(m.ID)
-		return f != nil && fs.up(m) && fs.hasRoom(m) && !f.report.Stopping && c.errorOf(m) == 0
+		if f == nil || !fs.up(m) || c.errorOf(m) != 0 {
+			return false
+		}
+		advances := !f.report.Loaded || n.now-max(f.movedAt, f.downloadedAt) < stuckTimeouts*n.cfg.Timeout
+		return advances && fs.hasRoom(m) && !f.report.Stopping
 	})
 	return better > 0
 }

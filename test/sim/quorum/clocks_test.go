@@ -103,3 +103,17 @@ func TestGroupServesWhenNoTwoClocksAgree(t *testing.T) {
 		}
 	})
 }
+
+// The earliest clock counts, but its member cannot catch up.
+func TestLeaderDoesNotAwaitASuccessorWhoseDiskHangs(t *testing.T) {
+	playFormed(t, plainSettings(3), func(g *group) {
+		leader, followers := g.leader(), g.others(g.leader())
+		followers[0].disk.hangUntil = g.w.Now() + 3*stuckLimit*g.set.timeout
+		g.fill(20)
+		followers[0].wallOffset, followers[1].wallOffset = -time.Hour, time.Hour
+		leader.kill(g.set.timeout)
+		g.awaitWrite(resumes, 2*stuckLimit*g.set.timeout)
+		followers[0].wallOffset, followers[1].wallOffset = 0, 0
+		g.w.Advance(followers[0].disk.hangUntil - g.w.Now())
+	})
+}
