@@ -31,7 +31,9 @@ func (n *Node) SendSample(sample *Sample) {
 	}
 	version := n.cfg.Facts().Version
 	for _, f := range t.followers.all {
-		if !f.silent && f.report.Loaded && f.report.Version == version { // other releases have other samples
+		// Other releases have other samples. Builds that echo no time have none, and would close the link.
+		readsSamples := f.report.Version == version && f.report.Clock.Echo != 0
+		if readsSamples && !f.silent && f.report.Loaded {
 			n.discovery.send(f.id, Message{Sample: sample})
 		}
 	}
