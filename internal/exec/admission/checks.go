@@ -225,6 +225,9 @@ func requestMayWrite(c *Checker, r *Request) bool {
 // mayWrite reports whether a command line may change data, as far as it declares. For a script, all
 // shards are locked.
 func mayWrite(c *Checker, spec *command.Spec, argv [][]byte) bool {
+	if spec.Name == "script|load" || spec.Name == "script|flush" {
+		return c.Config.InGroup() // whose members share the loaded scripts
+	}
 	if !mayRunWritingScript(spec) || c.ScriptAccess == nil {
 		return spec.Any(command.Write | command.MayReplicate)
 	}

@@ -48,3 +48,15 @@ func TestFollowerLoadsAScriptBeyondItsOwnLimit(t *testing.T) {
 	sha := g.Members[0].Do("SCRIPT", "LOAD", strings.Repeat("do local n = 1 end\n", 10000)).Text
 	g.Members[2].AwaitReply("SCRIPT EXISTS "+sha, ":1")
 }
+
+// In a group, these commands add to the log.
+func TestScriptCommandsWaitLikeWrites(t *testing.T) {
+	testkit.Slow(t)
+	leader := startThree(t).Leader()
+	leader.Do("CLIENT", "PAUSE", "600000", "WRITE")
+	leader.Public.Dial().Send("SCRIPT", "LOAD", "return 1")
+	leader.Public.Dial().Send("SCRIPT", "FLUSH")
+	leader.AwaitField("blocked_clients", "2")
+	leader.Do("CLIENT", "UNPAUSE")
+	leader.AwaitField("blocked_clients", "0")
+}
