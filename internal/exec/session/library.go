@@ -15,6 +15,9 @@ var (
 	redisWords  = []string{"redis", "jedis", "lettuce"}
 )
 
+// searchedBytes is how much of a name is searched for these words. A hostile client may send hundreds of megabytes.
+const searchedBytes = 256
+
 // Library is what a client has announced with CLIENT SETINFO.
 type Library struct {
 	Name, Version string // the latest ones
@@ -25,7 +28,8 @@ type Library struct {
 // SetName records a name that the client has announced.
 func (l *Library) SetName(name string) {
 	l.Name = name
-	for rest := strings.ToLower(name); rest != "" && l.Recognized == ""; rest = rest[1:] {
+	searched := strings.ToLower(name[:min(len(name), searchedBytes)])
+	for rest := searched; rest != "" && l.Recognized == ""; rest = rest[1:] {
 		comesNext := func(word string) bool { return strings.HasPrefix(rest, word) }
 		l.OfValkey = slices.ContainsFunc(valkeyWords, comesNext)
 		if l.OfValkey || slices.ContainsFunc(redisWords, comesNext) {

@@ -85,3 +85,11 @@ func TestDescription(t *testing.T) {
 		" name=ada age=3 idle=3 flags=xe capa= db=1 ")
 	exectest.Contains(t, "the log", r.Turn.View().ForLog(s), " name=*redacted* ")
 }
+
+func TestOnlyTheStartOfALibrarysNameIsSearched(t *testing.T) {
+	var l session.Library
+	l.SetName(strings.Repeat("x", 1<<20) + "valkey")
+	if l.Recognized != "" {
+		t.Error("it has searched the whole name")
+	}
+}
