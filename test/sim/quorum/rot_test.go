@@ -41,11 +41,15 @@ func (g *group) awaitSoundFiles(rotten ...*machine) {
 func (g *group) rotEverywhere() {
 	g.w.Advance(2 * time.Second) // the last snapshots and compactions of the storm end
 	g.converge()
+	// Without a cache, a member reads each new entry back from its segment, together with the records before it. It
+	// would need the bad bytes then, and rightly give up its log.
+	g.idle = g.set.cacheSize < g.set.entrySize
 	members := g.members()
 	for _, m := range members {
 		m.rot("s*-[0-9]*")
 	}
 	g.awaitSoundFiles(members...)
+	g.idle = false
 	g.awaitHealth()
 	for _, m := range members {
 		m.disk.damaged = false
