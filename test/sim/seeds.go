@@ -62,7 +62,13 @@ func lastSeed(defaultSeeds uint64) uint64 {
 // DefaultSeeds seeds ends with a violation of want.
 func Control(t *testing.T, want Invariant, scenario func(w *World)) {
 	t.Helper()
-	for seed := uint64(1); seed <= DefaultSeeds; seed++ {
+	ControlUpTo(t, DefaultSeeds, want, scenario)
+}
+
+// ControlUpTo is Control for a scenario that its test plays with ExploreUpTo.
+func ControlUpTo(t *testing.T, defaultSeeds uint64, want Invariant, scenario func(w *World)) {
+	t.Helper()
+	for seed := uint64(1); seed <= defaultSeeds; seed++ {
 		if v := Run(seed, nil, scenario); v != nil && v.Invariant == want {
 			t.Logf("seed %d: %v", seed, v)
 			return

@@ -76,7 +76,7 @@ func TestControlsOfTheNode(t *testing.T) {
 	for bug, want := range bugs {
 		t.Run(bug, func(t *testing.T) {
 			t.Setenv(variants.QuorumBugVariable, bug)
-			sim.Control(t, want, func(w *sim.World) { randomGroup(w).play() })
+			sim.ControlUpTo(t, defaultSeeds, want, func(w *sim.World) { randomGroup(w).play() })
 		})
 	}
 }
