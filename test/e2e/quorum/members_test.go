@@ -323,16 +323,20 @@ func TestRottenFilesAreReplacedFromMemory(t *testing.T) {
 
 func TestLeaderWithARottenSnapshotReplacesAFollower(t *testing.T) {
 	testkit.Slow(t)
-	g := startThree(t)
+	g := startThree(t, "quorum-timeout 15000") // a transfer that finds the damage is repeated after one timeout
 	leader, follower := g.Leader(), g.Followers()[0]
 	leader.Do("SET", "k", "v")
 	takeSnapshot(leader)
 	follower.Kill()
 	follower.Wipe()
 	term := leader.Field("quorum_term")
+	harness.Await(t, "the removal of the old snapshot", func() bool {
+		paths, _ := filepath.Glob(filepath.Join(leader.Dir, "quorum", "snapshot-*.rdb")) // the pattern is valid
+		return len(paths) == 1
+	})
 	flipByte(t, leader, "snapshot-*.rdb")
 	follower.Restart()
-	follower.Process.WaitLog("Installed the leader's snapshot")
+	leader.Process.WaitLog("has replaced its bad files")
 	g.Settle()
 	g.Converge()
 	leader.AwaitField("quorum_term", term)
