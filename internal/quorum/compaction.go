@@ -94,8 +94,9 @@ func (c *compaction) affordable(index uint64) bool {
 	return uint64(size) <= n.cfg.MaxBehind || !n.cfg.SnapshotDue(size/retainedSnapshots, n.log.Snapshot().Size)
 }
 
-// isOverdue reports whether the log that the data have yet to apply has reached its bound.
+// isOverdue reports whether the log that the data have yet to read has reached its bound. The first part of a large
+// write does not count once it is read, because the data need the rest to apply it.
 func (c *compaction) isOverdue() bool {
 	n := c.n
-	return !c.affordable(max(n.data.applied.index, n.log.Snapshot().Index))
+	return !c.affordable(max(n.data.read.index, n.log.Snapshot().Index))
 }

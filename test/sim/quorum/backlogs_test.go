@@ -1,6 +1,7 @@
 package quorum
 
 import (
+	"bytes"
 	"errors"
 	"testing"
 	"time"
@@ -368,4 +369,29 @@ func TestFollowerWithAFullLogStillCommitsWhenItIsNeeded(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A follower applies only whole writes, so the bound must not keep the rest of a write from it.
+func TestFollowerGetsAWriteThatIsLargerThanTheBoundOfItsLog(t *testing.T) {
+	set := plainSettings(3)
+	set.entrySize, set.maxBehind = 24, 30
+	playFormed(t, set, func(g *group) {
+		g.idle = true
+		leader, follower := g.leader().proc, g.follower()
+		follower.configure = func(cfg *quorum.Config) {
+			cfg.SnapshotDue = func(growth, _ int64) bool { return growth >= 20 }
+		}
+		follower.kill(0)
+		g.w.Advance(g.set.timeout)
+
+		leader.m.disk.timePerByte = 2 * time.Millisecond // so the follower reports in the middle of the write
+		leader.ask(func() {
+			leader.data.bytes = append(leader.data.bytes, bytes.Repeat([]byte{255}, 255)...)
+			leader.data.unitEnds = append(leader.data.unitEnds, leader.data.offset())
+		})
+		g.w.Advance(quorum.Beat)
+		hasWrite := func() bool { return follower.proc.data.offset() == leader.data.offset() }
+		g.await(converges, patience, "the large write", hasWrite)
+		leader.m.disk.timePerByte, g.idle = 0, false
+	})
 }
