@@ -76,7 +76,26 @@ func TestControlsOfTheNode(t *testing.T) {
 	for bug, want := range bugs {
 		t.Run(bug, func(t *testing.T) {
 			t.Setenv(variants.QuorumBugVariable, bug)
-			sim.ControlUpTo(t, defaultSeeds, want, func(w *sim.World) { randomGroup(w).play() })
+			play := func(w *sim.World) { randomGroup(w).play() }
+			if bug == "forward proposals" { // few random runs write in the very step that deposes a leader
+				play = func(w *sim.World) { deposeLeaders(newGroup(w, plainSettings(3))) }
+			}
+			sim.ControlUpTo(t, defaultSeeds, want, play)
 		})
 	}
+}
+
+// deposeLeaders lets one leader after the other learn of its successor while it still runs commands.
+func deposeLeaders(g *group) {
+	g.start()
+	for range 10 {
+		g.awaitHealth()
+		g.leader().pause(3 * g.set.timeout)
+		g.w.Advance(4 * g.set.timeout)
+	}
+	g.converge()
+}
+
+func TestDeposedLeadersProposeNothing(t *testing.T) {
+	playSeeds(t, plainSettings(3), deposeLeaders)
 }
