@@ -9,6 +9,9 @@ import (
 
 // Keys expire by the leader's wall clock, so a leader whose clock is ahead deletes them early. The group's time is
 // what a majority of the clocks say. A member whose clock differs from that does not serve while another one can.
+//
+// A clock can also jump while its member serves. Each step looks for that before it proposes anything. So whatever has
+// run by the new time stays uncommitted until the leader has compared the clocks again.
 
 // maxClockSkew is the largest difference between two wall clocks that counts as agreement, in milliseconds.
 const maxClockSkew = 1000
@@ -29,6 +32,28 @@ func clocksAgree(a, b int64) bool { return max(a-b, b-a) < maxClockSkew }
 type ownClock struct {
 	n      *Node
 	record ClockRecord
+	// These are in Unix milliseconds.
+	origin   int64 // when Node.now was 0, by the wall clock of the last step
+	jumpedTo int64 // the time after the last jump, or 0
+}
+
+// watch begins each step, and forgets what was known about a clock that has jumped.
+func (c *ownClock) watch() {
+	n := c.n
+	wall, before := n.cfg.Facts().Wall, c.origin
+	c.origin = wall - n.now.Milliseconds()
+	if before == 0 || clocksAgree(before, c.origin) {
+		return
+	}
+	c.record, c.jumpedTo = ClockUntested, wall
+	if n.tenure != nil {
+		n.tenure.clocks.unconfirmed = true
+	}
+}
+
+// isSinceJump reports whether this clock has shown a time after its last jump.
+func (c *ownClock) isSinceJump(wall int64) bool {
+	return c.jumpedTo <= wall && wall <= c.n.cfg.Facts().Wall
 }
 
 // compare takes ClockReport.GroupTime.
@@ -56,6 +81,8 @@ type clocks struct {
 	// reference is how far the group's time is ahead of the leader's clock, in milliseconds.
 	reference int64
 	agreed    bool // a majority of the voters has that time
+	// unconfirmed says that the leader's clock has jumped, and has yet to be compared. No effect is proposed meanwhile.
+	unconfirmed bool
 }
 
 // reading is one member's clock.
@@ -64,14 +91,15 @@ type reading struct {
 	record ClockRecord
 }
 
-// read returns false for a member that is down, or has not told its time.
+// read returns false for a member that is down, or has not told its time since the leader's clock has jumped.
 func (c *clocks) read(m Member) (reading, bool) {
 	fs := &c.t.followers
 	f := fs.of(m.ID)
 	if f == nil {
 		return reading{record: c.t.n.clock.record}, m.ID == c.t.n.id
 	}
-	return reading{f.skew, f.report.Clock.Record}, fs.up(m) && f.report.Clock.Echo != 0
+	echo := f.report.Clock.Echo
+	return reading{f.skew, f.report.Clock.Record}, fs.up(m) && echo != 0 && c.t.n.clock.isSinceJump(echo)
 }
 
 // update finds the group's time. Without a majority it takes the clock with the best record, and of those the earliest,
@@ -98,6 +126,30 @@ func (c *clocks) update() {
 	c.reference = slices.MinFunc(readings, func(a, b reading) int {
 		return cmp.Or(cmp.Compare(a.record, b.record), cmp.Compare(a.skew, b.skew))
 	}).skew
+}
+
+// judgeJump lets the leader go on after a jump of its clock, or ends its tenure. A handover would commit what the
+// leader has run by the wrong time.
+func (c *clocks) judgeJump() {
+	if !c.unconfirmed {
+		return
+	}
+	n := c.t.n
+	hasAnswered := func(m Member) bool {
+		_, known := c.read(m)
+		f := c.t.followers.of(m.ID)
+		return known || f != nil && c.t.followers.up(m) && f.report.Clock.Echo == 0 // an older build never tells
+	}
+	c.update()
+	switch {
+	case !n.committed.meta.majority(hasAnswered):
+	case c.awaitsSuccessor():
+		n.warnf("This member's clock has jumped away from the group's, so it steps down. Synchronize the clocks.")
+		n.raft.stepDown()
+		n.election.letOthersGoFirst()
+	default:
+		c.unconfirmed = false
+	}
 }
 
 // groupTime returns ClockReport.GroupTime.

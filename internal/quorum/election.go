@@ -12,8 +12,8 @@ const (
 	rankDelay = 40 * time.Millisecond
 	// firstRetry is the least time before a second campaign. It doubles up to the timeout, for slow disks.
 	firstRetry = 100 * time.Millisecond
-	// unfitDelay is how many timeouts later than the others a member stands for election if it cannot serve, or could
-	// not commit as the last leader.
+	// unfitDelay is how many timeouts later than the others a member stands for election if it cannot serve, or has
+	// stepped down as the last leader.
 	unfitDelay = 2
 )
 
@@ -27,7 +27,7 @@ type election struct {
 	expired  bool
 	lostAt   time.Duration // when the timer expired
 	retry    time.Duration
-	wasStuck bool    // the last leader was this member, which stepped down because it could not commit
+	wasUnfit bool    // the last leader was this member, which has stepped down of its own accord
 	report   *Report // the last one of the present leader, or nil
 	// campaigns says when each member has asked for this one's vote, if that was its last message.
 	campaigns map[ID]time.Duration
@@ -60,7 +60,7 @@ func (e *election) expire() {
 }
 
 // letOthersGoFirst delays this member's campaigns until there has been another election.
-func (e *election) letOthersGoFirst() { e.wasStuck = true }
+func (e *election) letOthersGoFirst() { e.wasUnfit = true }
 
 // rank counts the voters that stand for election before this one.
 func (e *election) rank() (rank int) {
@@ -94,7 +94,7 @@ func (e *election) advance() {
 		e.expire()
 		return
 	}
-	unfit := e.wasStuck || !n.data.canServe()
+	unfit := e.wasUnfit || !n.data.canServe()
 	leavesItToOthers := unfit && n.now < e.lostAt+unfitDelay*n.cfg.Timeout && !e.alone()
 	if leavesItToOthers {
 		return
@@ -140,7 +140,7 @@ func (e *election) isCampaigning(id ID) bool {
 func (e *election) leaderChanged() {
 	n := e.n
 	e.report = nil
-	e.wasStuck = e.wasStuck && n.raft.leader == 0
+	e.wasUnfit = e.wasUnfit && n.raft.leader == 0
 	n.nextBeat = min(n.nextBeat, n.now+Beat)
 	n.discovery.suspecting = false
 	addr, _ := n.discovery.addrOf(n.raft.leader)

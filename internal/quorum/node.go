@@ -144,7 +144,10 @@ func (n *Node) resume() error {
 }
 
 // At begins a step. now never goes back.
-func (n *Node) At(now time.Duration) { n.now = now }
+func (n *Node) At(now time.Duration) {
+	n.now = now
+	n.clock.watch()
+}
 
 // Actions ends a step, and returns what the driver has to do. The slice is valid until the next step.
 func (n *Node) Actions() []Action {

@@ -107,7 +107,7 @@ func (n *Node) Room(term uint64) int {
 	if t == nil || t.term != term || !t.established {
 		return 0
 	}
-	if t.disksBehind() || t.changes.holdsEffects() {
+	if t.disksBehind() || t.changes.holdsEffects() || t.clocks.unconfirmed {
 		return 0
 	}
 	return n.cfg.EntrySize
@@ -227,6 +227,7 @@ func (t *tenure) advance() {
 		t.changes.advance()
 		t.retryHandoverRequests()
 		t.handover.advance()
+		t.clocks.judgeJump()
 	}
 }
 

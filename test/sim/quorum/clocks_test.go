@@ -74,14 +74,56 @@ func TestWrongClockDoesNotLeadAfterAllRestart(t *testing.T) {
 	})
 }
 
-func TestLeaderWhoseClockJumpsHandsOver(t *testing.T) {
-	playFormed(t, plainSettings(3), func(g *group) {
-		leader := g.leader()
-		leader.wallOffset = -time.Hour
-		hasMoved := func() bool { return g.leader() != nil && g.leader() != leader }
-		g.await(asPlanned, g.set.timeout, "a successor", hasMoved)
-		leader.wallOffset = 0
+// What the leader runs after the jump may expire keys early, or give them wrong times.
+func TestLeaderWhoseClockJumpsCommitsNothingMore(t *testing.T) {
+	for _, jump := range []time.Duration{2 * time.Hour, -2 * time.Hour} {
+		for _, followersDown := range []int{0, 1} {
+			t.Run(fmt.Sprint(jump, ", followers down: ", followersDown), func(t *testing.T) {
+				playFormed(t, plainSettings(3), func(g *group) {
+					leader, down := g.leader(), g.others(g.leader())[:followersDown]
+					for _, m := range down {
+						m.kill(forever)
+					}
+					g.w.Advance(3 * g.set.timeout)
+					g.jumpLeadersClock(jump)
+					leader.kill(0)
+					g.w.Advance(5 * g.set.timeout)
+					g.expect(g.leader() != leader, "the wrong clock leads again after a restart")
+					g.expectProblem(g.leader(), "The clock of "+leader.addr.String())
+					leader.wallOffset = 0
+					startAll(down)
+				})
+			})
+		}
+	}
+}
+
+// jumpLeadersClock returns when another member leads.
+func (g *group) jumpLeadersClock(jump time.Duration) {
+	p := g.leader().proc
+	before := p.data.offset()
+	p.m.wallOffset = jump
+	p.burst(5)
+	g.await(asPlanned, 5*g.set.timeout, "a successor", func() bool {
+		g.expect(p.data.released <= before, "a write after the jump was answered")
+		return g.leader() != nil && g.leader() != p.m
 	})
+}
+
+func TestLeaderStaysWhenAllClocksJump(t *testing.T) {
+	for _, size := range []int{1, 3} {
+		playFormed(t, plainSettings(size), func(g *group) {
+			term := g.term()
+			for _, jump := range []time.Duration{time.Hour, 0} {
+				for _, m := range g.listed() {
+					m.wallOffset = jump
+				}
+				g.awaitWrite(resumes, g.set.timeout/2)
+				g.w.Advance(3 * g.set.timeout)
+			}
+			g.expect(g.term() == term, "there was an election")
+		})
+	}
 }
 
 // The safeguard must not cause an outage.
