@@ -136,6 +136,9 @@ func (t *tenure) chooseSuccessor(to Addr) (best Member, err error) {
 }
 
 func (f *follower) isAheadOf(other *follower) bool {
+	if f.report.Differs != other.report.Differs { // no exclusion: if all differ from the leader, it is the odd one
+		return other.report.Differs
+	}
 	if f.report.Applied != other.report.Applied {
 		return f.report.Applied > other.report.Applied
 	}

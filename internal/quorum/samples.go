@@ -6,6 +6,7 @@ import "fmt"
 type Sample struct {
 	Term      uint64
 	Offset    uint64
+	Number    int `json:",omitempty"` // within its round, from 0
 	DB        int
 	Keys      []SampledKey `json:",omitempty"`
 	EndsRound bool         `json:",omitempty"` // the samples since the last such one have covered all keys
@@ -39,13 +40,13 @@ func (n *Node) SendSample(sample *Sample) {
 	}
 }
 
-// dataProblem names a member whose data differ from the leader's, or returns "".
+// dataProblem names a member whose data have differed from a leader's, or returns "".
 func dataProblem(members []MemberStatus) string {
 	for _, m := range members {
-		if m.Differs && m.Role == RoleFollower {
-			return fmt.Sprintf("The data of %s differ from the leader's. Its log says how. Run SAVE on the local port "+
-				"of every member and keep the files. Then replace the one member that differs from the others by an "+
-				"empty server. If that is the leader run FAILOVER first.", m.Addr)
+		if m.Differs && m.Role != RoleDown {
+			return fmt.Sprintf("The data of %s have differed from a leader's. Its log says how. Run SAVE on the local "+
+				"port of every member and keep the files. Then replace the one member that differs from the others by "+
+				"an empty server. If that is the leader run FAILOVER first.", m.Addr)
 		}
 	}
 	return ""

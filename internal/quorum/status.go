@@ -161,7 +161,7 @@ func (s *Status) state(n *Node) State {
 	meta := n.committed.meta
 	mayBeNew := len(meta.Members) > 0 || n.group != "" || !n.discovery.anyBelonged() || n.discovery.anyLeads()
 	anyUnfit := slices.ContainsFunc(s.Members, func(m MemberStatus) bool {
-		return m.DiskFull || m.RelayError != "" || m.ClockError != 0 || m.Differs && m.Role == RoleFollower
+		return m.DiskFull || m.RelayError != "" || m.ClockError != 0 || m.Differs
 	})
 	switch {
 	case !meta.Formed && mayBeNew:

@@ -84,7 +84,7 @@ func (d *driver) nodeConfig(members []quorum.Addr, from origin) quorum.Config {
 				Downloaded:  d.tasks.downloaded.Load(),
 				RelayError:  relayError(d.router),
 				Users:       d.sharing.usersDigest(),
-				Differs:     d.jobs.samples.differs.Load(),
+				Differs:     d.jobs.samples.verdict.Differs(),
 			}
 		},
 		SnapshotDue: func(growth, snapshotSize int64) bool { return snapshotDue(cfg, growth, snapshotSize) },

@@ -20,9 +20,7 @@ type samples struct {
 
 	latest  atomic.Pointer[quorum.Sample] // from the leader; nil once it is dealt with
 	arrived peer.Signal
-	differs atomic.Bool // for quorum.Facts; it lasts until a whole round of samples has been equal
-
-	roundDiffers bool // belongs to the goroutine of the jobs
+	verdict spotcheck.Verdict
 }
 
 // send sends the next sample to the followers, if this member leads.
@@ -40,6 +38,7 @@ func (s *samples) send() {
 		}
 	})
 	if sample != nil {
+		s.verdict.Note(sample, true)
 		d.step(func(n *quorum.Node) { n.SendSample(sample) })
 	}
 }
@@ -85,12 +84,12 @@ func (s *samples) compareIfDue() {
 	follows := d.barrier.mode.Load() == following && !d.barrier.hidden.Load()
 	// Under a later leader, the same offset may follow other effects.
 	if follows && d.conditions().Term == sample.Term {
-		s.unlessStalled(func(t *keyspace.Txn) { s.note(spotcheck.Compare(t, sample), sample.EndsRound) })
+		s.unlessStalled(func(t *keyspace.Txn) { s.note(spotcheck.Compare(t, sample), sample) })
 	}
 }
 
-func (s *samples) note(found *spotcheck.Difference, endsRound bool) {
-	if found != nil && !s.differs.Swap(true) {
+func (s *samples) note(found *spotcheck.Difference, sample *quorum.Sample) {
+	if found != nil && !s.verdict.Differs() {
 		where := ""
 		if found.Key != nil && !s.d.Engine.Config.Bool(config.HideUserDataFromLog) {
 			where = fmt.Sprintf(" (%.200q)", found.Key)
@@ -99,9 +98,5 @@ func (s *samples) note(found *spotcheck.Difference, endsRound bool) {
 			s.d.Engine.Logf(logs.Warning, "This member's data differ from the leader's: %s%s.", found.Text, where)
 		})
 	}
-	s.roundDiffers = s.roundDiffers || found != nil
-	if endsRound {
-		s.differs.Store(s.roundDiffers)
-		s.roundDiffers = false
-	}
+	s.verdict.Note(sample, found == nil)
 }

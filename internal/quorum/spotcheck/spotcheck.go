@@ -11,6 +11,8 @@ import (
 	"fmt"
 	"hash/crc32"
 	"slices"
+	"sync"
+	"sync/atomic"
 
 	"sigrun/internal/datatype/hll"
 	"sigrun/internal/quorum"
@@ -28,6 +30,7 @@ const (
 type Sampler struct {
 	db     int
 	cursor uint64
+	number int // of the next sample
 }
 
 // Take returns the next sample, without its offset. t has locked all shards.
@@ -35,13 +38,15 @@ func (s *Sampler) Take(t *keyspace.Txn) quorum.Sample {
 	databases := t.Keyspace().InUse()
 	next := slices.IndexFunc(databases, func(db int) bool { return db >= s.db && selectDatabase(t, db).Len() > 0 })
 	if next < 0 {
+		last := quorum.Sample{Number: s.number, EndsRound: true, Total: countKeys(t)}
 		*s = Sampler{}
-		return quorum.Sample{EndsRound: true, Total: countKeys(t)}
+		return last
 	}
 	if databases[next] != s.db {
 		s.db, s.cursor = databases[next], 0
 	}
-	sample, size := quorum.Sample{DB: s.db}, 0
+	sample, size := quorum.Sample{Number: s.number, DB: s.db}, 0
+	s.number++
 	add := func(o value.Object) {
 		name, outside := o.Rec.Key(), sizeOutside(o)
 		if len(name) > sampleBytes {
@@ -114,6 +119,40 @@ func Compare(t *keyspace.Txn, s *quorum.Sample) *Difference {
 		}
 	}
 	return nil
+}
+
+// Verdict says whether a member's data differ. A difference counts until the member has taken part in a whole round
+// without one. A follower leaves samples out when it is busy, and those rounds prove nothing.
+//
+// The zero value has seen no difference. It is safe for concurrent use.
+type Verdict struct {
+	differs atomic.Bool
+
+	mu    sync.Mutex
+	term  uint64 // of the present round
+	equal int    // how many of its first samples were equal
+}
+
+// Differs returns the verdict. It is cheap.
+func (v *Verdict) Differs() bool { return v.differs.Load() }
+
+// Note takes the outcome for one sample. The leader counts its own samples as equal, because its followers would report
+// a difference within the round.
+func (v *Verdict) Note(s *quorum.Sample, isEqual bool) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if s.Number == 0 {
+		v.term, v.equal = s.Term, 0
+	}
+	switch {
+	case !isEqual:
+		v.differs.Store(true)
+	case s.Term != v.term || s.Number != v.equal:
+	case s.EndsRound:
+		v.differs.Store(false)
+	default:
+		v.equal++
+	}
 }
 
 // digest covers a value's type and expiry, and if whole is set its content. It does not depend on the encoding.

@@ -7,6 +7,7 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/datatype/hll"
+	"sigrun/internal/quorum"
 	"sigrun/internal/storage/keyspace"
 )
 
@@ -110,5 +111,33 @@ func TestDigestKnowsOrderAndBoundaries(t *testing.T) {
 	}
 	if pairs([2]string{"a", "1"}, [2]string{"b", "2"}) == pairs([2]string{"a", "2"}, [2]string{"b", "1"}) {
 		t.Error("two fields can swap their values")
+	}
+}
+
+func TestOnlyAWholeRoundClearsAVerdict(t *testing.T) {
+	type outcome struct {
+		term    uint64
+		number  int
+		isEqual bool
+	}
+	const last = 2
+	for name, c := range map[string]struct {
+		outcomes []outcome
+		differs  bool
+	}{
+		"a whole round":          {[]outcome{{1, 0, true}, {1, 1, true}, {1, last, true}}, false},
+		"a sample is left out":   {[]outcome{{1, 0, true}, {1, last, true}}, true},
+		"it differs again":       {[]outcome{{1, 0, true}, {1, 1, false}, {1, last, true}}, true},
+		"the rest of its round":  {[]outcome{{1, last, true}}, true},
+		"rounds of two leaders":  {[]outcome{{1, 0, true}, {2, 1, true}, {2, last, true}}, true},
+		"a second round is good": {[]outcome{{1, last, true}, {2, 0, true}, {2, 1, true}, {2, last, true}}, false},
+	} {
+		var v Verdict
+		for _, o := range append([]outcome{{1, 0, true}, {1, 1, false}}, c.outcomes...) {
+			v.Note(&quorum.Sample{Term: o.term, Number: o.number, EndsRound: o.number == last}, o.isEqual)
+		}
+		if v.Differs() != c.differs {
+			t.Errorf("%s: the verdict is %v", name, v.Differs())
+		}
 	}
 }

@@ -115,7 +115,7 @@ func (p *process) config() quorum.Config {
 		Facts: func() quorum.Facts {
 			return quorum.Facts{
 				Version: "1.0.0", Wall: (epoch + g.w.Now() + m.wallOffset).Milliseconds(), LocalPort: 7000 + m.index,
-				Stopping: p.stopping, Downloaded: p.downloaded,
+				Stopping: p.stopping, Downloaded: p.downloaded, Differs: m.differs,
 			}
 		},
 		SnapshotDue: func(growth, _ int64) bool { return growth >= g.set.snapshotEvery },

@@ -228,6 +228,7 @@ type machine struct {
 
 	// These are for the scenarios.
 	wallOffset time.Duration // of its wall clock
+	differs    bool          // it has found its data to differ from a leader's
 	secret     string
 	forked     bool // it has another history than the oracle
 	configure  func(*quorum.Config)

@@ -85,3 +85,25 @@ func TestHandoverToAnotherMemberIsNoSuccess(t *testing.T) {
 		g.expect(errors.Is(err, quorum.ErrHandingOver), "the answer is %v", err)
 	})
 }
+
+func TestHandoverAvoidsAMemberWithOtherData(t *testing.T) {
+	playFormed(t, plainSettings(3), func(g *group) {
+		odd := g.follower()
+		odd.differs = true
+		handOver := func(to quorum.Addr) {
+			g.w.Advance(g.set.timeout)
+			p := g.leader().proc
+			err := g.request(p, func(done func(error)) { p.node.HandOver(to, check, done) })
+			g.expect(err == nil, "the handover ends with %v", err)
+			g.awaitWrite(resumes, g.set.timeout)
+		}
+		for range 4 {
+			handOver(quorum.Addr{})
+			g.expect(g.leader() != odd, "%v leads", odd)
+		}
+		handOver(odd.addr)
+		g.w.Advance(g.set.timeout)
+		g.expect(!g.healthy(), "the state is ok")
+		odd.differs = false
+	})
+}
