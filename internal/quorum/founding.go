@@ -48,6 +48,21 @@ func (f *founding) cancel() {
 	}
 }
 
+// snapshotFailed ends a recovery, because the other members wait for it. This server is then a member of the old group
+// again. Any other founding keeps trying.
+func (f *founding) snapshotFailed(cause error) {
+	if f == nil || !f.recovers() {
+		return
+	}
+	n := f.n
+	n.founding = nil
+	n.do(Answer{f.done, fmt.Errorf("nothing has changed, because the new group's snapshot has failed: %w", cause)})
+	n.data.discard() // they may have writes that were never committed
+	if err := n.resume(); err != nil {
+		n.repairs.readFailed(err)
+	}
+}
+
 func (f *founding) advance() {
 	if f == nil || f.writing {
 		return

@@ -122,7 +122,9 @@ func (f *forks) problem() string {
 			"Run sigrun quorum export on that folder to get the data. This text stays until the next restart."
 	case len(f.members) > 0 && f.n.Conditions().Leader.ID == 0:
 		return "The members have committed different writes because one was started from an old copy of its folder. " +
-			"Start all members that are down. The majority then goes on and the others keep their old files."
+			"Start all members that are down. The majority then goes on and the others keep their old files. If " +
+			"those members are lost: stop the members whose writes you give up and run QUORUM RECOVER " +
+			"ACCEPT-DATA-LOSS on another."
 	}
 	return ""
 }

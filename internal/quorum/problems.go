@@ -104,9 +104,13 @@ func (d *discovery) membershipProblem() string {
 	_, isMember := n.committed.meta.member(n.id)
 	takesPart := n.tenure != nil || n.founding != nil || n.raft != nil && n.raft.leader != 0
 	othersKnowMore := other != nil && other.Group == n.group && other.MembersAge > n.committed.meta.Index
+	others := d.standings()
+	recovering := slices.IndexFunc(others, func(s recovery.Standing) bool { return s.Recovering })
 	switch {
 	case takesPart:
 		return ""
+	case recovering >= 0:
+		return "QUORUM RECOVER is under way on " + others[recovering].Addr + ". This server waits for it."
 	case isMember && !othersKnowMore && d.majorityIsEmpty():
 		return "Too many members are empty to elect a leader. Check that their disks are mounted. If their data are " +
 			"lost: run QUORUM RECOVER ACCEPT-DATA-LOSS on one member that has data or restore a newer backup."

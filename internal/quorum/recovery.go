@@ -61,8 +61,11 @@ func (r *recoverer) check() error {
 	case distrusting >= 0:
 		return fmt.Errorf("cannot ask %s what it has: %w", d.contacts[distrusting].addr, ErrWrongSecret)
 	}
-	answers := func(m Member) bool { return m.ID == n.id || d.any(func(h *Hello) bool { return h.ID == m.ID }) }
-	return recovery.Check(r.standing(), d.standings(), n.committed.meta.majority(answers))
+	canVote := func(m Member) bool {
+		answers := d.any(func(h *Hello) bool { return h.ID == m.ID && h.Group == n.group })
+		return m.ID == n.id || answers && !n.forks.separates(m.ID)
+	}
+	return recovery.Check(r.standing(), d.standings(), n.committed.meta.majority(canVote))
 }
 
 func (r *recoverer) standing() recovery.Standing {

@@ -106,6 +106,7 @@ func (n *Node) SnapshotTaken(staged *wal.Staged, err error) {
 			n.warnf("The group's snapshot has failed, and will be tried again: %v", err)
 		}
 		s.lastErr = err.Error()
+		n.founding.snapshotFailed(err)
 	default:
 		s.own, s.lastErr, s.pause = staged, "", 0
 	}

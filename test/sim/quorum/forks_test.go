@@ -105,3 +105,17 @@ func TestTwoHistoriesWithoutAMajorityWait(t *testing.T) {
 		g.expectKeptFiles(f)
 	})
 }
+
+func TestTwoHistoriesAreNoMajorityThatPreventsARecovery(t *testing.T) {
+	playSeeds(t, plainSettings(3), func(g *group) {
+		g.start()
+		g.awaitHealth()
+		f := g.forkHistory(true, 1)
+		g.fill(60)
+		g.w.Advance(time.Second)
+		g.others(f.keeper)[0].kill(forever)
+		f.keeper.start()
+		g.w.Advance(10 * g.set.timeout)
+		g.recoverFrom(g.others(f.keeper)[1])
+	})
+}

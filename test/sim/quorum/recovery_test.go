@@ -89,6 +89,7 @@ func TestOldMembersWaitForARecoveryUnderWay(t *testing.T) {
 		g.when("Founding the group", func(*machine) { startAll(old) })
 		g.operator.recover(survivor.proc)
 		g.awaitEvent("This member is the leader")
+		g.expect(old[0].timesLogged("is under way on "+survivor.addr.String()) > 0, "%v has not said why", old[0])
 		g.expect(len(g.oracle.histories) == 2, "the old group has elected a leader")
 	})
 }
@@ -205,5 +206,20 @@ func TestTwoRecoveriesAtOnceFoundOneGroupAtMost(t *testing.T) {
 		g.expect(slices.Contains(answers, recovery.ErrOtherRecovers), "the answers are %v", answers)
 		startAll(killed)
 		g.idle = false
+	})
+}
+
+// The old members wait for a recovery, so one that cannot finish has to end.
+func TestRecoveryWithoutRoomEnds(t *testing.T) {
+	playFormed(t, plainSettings(3), func(g *group) {
+		survivor := g.follower()
+		old := g.killAllBut(survivor)
+		survivor.disk.fullUntil = g.w.Now() + 30*g.set.timeout
+		g.operator.recover(survivor.proc)
+		g.w.Advance(5 * g.set.timeout)
+		startAll(old)
+		g.awaitWrite(resumes, 10*g.set.timeout)
+		g.expect(len(g.oracle.histories) == 1, "a group was founded")
+		g.w.Advance(survivor.disk.fullUntil - g.w.Now())
 	})
 }
