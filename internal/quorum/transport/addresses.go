@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"net"
+	"slices"
+	"strconv"
 
 	"sigrun/internal/quorum"
 )
@@ -11,41 +13,51 @@ import (
 // connect makes a TCP connection to a member, and depends on its name as little as it can:
 //
 //   - While the connection for heartbeats is open, the others go to the same IP address.
-//   - Otherwise it looks the name up. If that fails, it tries the IP address that the name had last.
+//   - Otherwise it looks the name up. If that fails, it tries the IP address from which the member has called
+//     last, and then the one that the name had last.
 //
 // The other end checks whether it is meant. A probe uses only the name, because it is to find out where that leads.
 func (t *Transport) connect(ctx context.Context, to quorum.Addr, k kind) (net.Conn, error) {
 	dialer := t.opts.Dialer
 	dialer.TLS, dialer.ResetOnClose, dialer.ConnectTimeout = nil, k != kindPipe, t.opts.Timeout
-	linked, lastSeen := t.knownAddresses(to)
+	linked, earlier := t.knownAddresses(to)
 	if k != kindProbe && linked != "" {
 		return dialer.Dial(ctx, linked)
 	}
 	socket, err := dialer.Dial(ctx, to.Link())
 	if err == nil {
-		t.noteAddress(to, socket.RemoteAddr().String())
+		t.noteAddress(t.lastSeen, to, socket.RemoteAddr())
 	}
-	if _, lookupFailed := errors.AsType[*net.DNSError](err); lookupFailed && k != kindProbe && lastSeen != "" {
-		return dialer.Dial(ctx, lastSeen)
+	if _, lookupFailed := errors.AsType[*net.DNSError](err); !lookupFailed || k == kindProbe {
+		return socket, err
+	}
+	for _, addr := range earlier {
+		socket, err = dialer.Dial(ctx, addr)
+		if err == nil {
+			break
+		}
 	}
 	return socket, err
 }
 
-// knownAddresses returns where the connection for heartbeats leads, and where the member's name has led last. Each is
-// ip:port, or "".
-func (t *Transport) knownAddresses(of quorum.Addr) (linked, lastSeen string) {
+// knownAddresses returns where the connection for heartbeats leads, or "", and where the member has been before.
+// Each is ip:port.
+func (t *Transport) knownAddresses(of quorum.Addr) (linked string, earlier []string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if o := t.outboxes[destination{addr: of}]; o != nil {
 		linked = o.remote
 	}
-	return linked, t.lastSeen[of]
+	earlier = slices.Compact([]string{t.lastCaller[of], t.lastSeen[of]})
+	return linked, slices.DeleteFunc(earlier, func(addr string) bool { return addr == "" })
 }
 
-func (t *Transport) noteAddress(of quorum.Addr, remote string) {
+// noteAddress enters the IP address of remote into lastSeen or lastCaller, with the member's quorum port.
+func (t *Transport) noteAddress(table map[quorum.Addr]string, of quorum.Addr, remote net.Addr) {
+	ip, _, _ := net.SplitHostPort(remote.String()) // it is an address of TCP
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.lastSeen[of] = remote
+	table[of] = net.JoinHostPort(ip, strconv.Itoa(of.LinkPort))
 }
 
 // setRemote says where the connection of o leads, or with "" that it has none.

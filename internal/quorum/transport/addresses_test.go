@@ -63,3 +63,16 @@ func TestLastAddressServesWhileTheNameFails(t *testing.T) {
 		t.Error("a probe hides that the name fails")
 	}
 }
+
+// Followers do not dial each other while they have a leader.
+func TestMemberIsFoundWhereItCallsFromWhileItsNameFails(t *testing.T) {
+	a, b, names := startNamed(t)
+	a.listen(t)
+	names.Set("b.test", "")
+	call := heartbeat(0)
+	call.FromAddr = b.addr
+	b.post(a.addr, call)
+	a.await(t, 1)
+
+	a.echoThroughPipe(t, b.addr)
+}

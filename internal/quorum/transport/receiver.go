@@ -66,7 +66,7 @@ func (t *Transport) receiveMessages(conn *tls.Conn, socket *hookedConn) error {
 	var acknowledger sync.WaitGroup
 	ended := make(chan struct{})
 	acknowledger.Go(func() { r.acknowledgeUntil(ended) })
-	err := r.readAll()
+	err := r.readAll(func(from quorum.Addr) { t.noteAddress(t.lastCaller, from, socket.RemoteAddr()) })
 	close(ended)
 	_ = socket.Close() // that interrupts a write
 	acknowledger.Wait()
@@ -76,12 +76,18 @@ func (t *Transport) receiveMessages(conn *tls.Conn, socket *hookedConn) error {
 	return err
 }
 
-func (r *receiver) readAll() error {
+// readAll calls noteSender once the sender has named itself.
+func (r *receiver) readAll(noteSender func(quorum.Addr)) error {
 	frames := newFrameReader(r, maxMessageFrame)
+	var sender quorum.Addr
 	for {
 		m, err := frames.readMessage()
 		if err != nil {
 			return cmp.Or(r.deliver(), err)
+		}
+		if m.FromAddr != sender {
+			sender = m.FromAddr
+			noteSender(sender)
 		}
 		r.batch = append(r.batch, m)
 	}

@@ -61,28 +61,30 @@ type Transport struct {
 	writers sync.WaitGroup // the goroutines of the outboxes
 	others  sync.WaitGroup
 
-	mu        sync.Mutex // comes before the lock of an outbox
-	closed    bool
-	epoch     context.Context
-	endEpoch  context.CancelFunc
-	listeners []net.Listener
-	outboxes  map[destination]*outbox
-	lastSeen  map[quorum.Addr]string // the ip:port to which each name has led last
-	unflushed []*outbox
-	losses    map[quorum.Addr]bool // what Handler.Unreachable has yet to hear
-	lossNoted peer.Signal
+	mu         sync.Mutex // comes before the lock of an outbox
+	closed     bool
+	epoch      context.Context
+	endEpoch   context.CancelFunc
+	listeners  []net.Listener
+	outboxes   map[destination]*outbox
+	lastSeen   map[quorum.Addr]string // the ip:port to which each name has led last
+	lastCaller map[quorum.Addr]string // likewise, with the IP address from which each member has sent messages last
+	unflushed  []*outbox
+	losses     map[quorum.Addr]bool // what Handler.Unreachable has yet to hear
+	lossNoted  peer.Signal
 }
 
 // New returns a Transport without connections. The caller must close it.
 func New(o Options) *Transport {
 	t := &Transport{
-		opts:      o,
-		strangers: peer.Pending{Limit: maxStrangers, Timeout: 2 * o.Timeout},
-		closing:   make(chan struct{}),
-		outboxes:  map[destination]*outbox{},
-		lastSeen:  map[quorum.Addr]string{},
-		losses:    map[quorum.Addr]bool{},
-		lossNoted: peer.NewSignal(),
+		opts:       o,
+		strangers:  peer.Pending{Limit: maxStrangers, Timeout: 2 * o.Timeout},
+		closing:    make(chan struct{}),
+		outboxes:   map[destination]*outbox{},
+		lastSeen:   map[quorum.Addr]string{},
+		lastCaller: map[quorum.Addr]string{},
+		losses:     map[quorum.Addr]bool{},
+		lossNoted:  peer.NewSignal(),
 	}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	t.epoch, t.endEpoch = context.WithCancel(t.ctx)
