@@ -142,7 +142,8 @@ func (f *Folder) checkEditable() error {
 	case f.Damage != nil:
 		return fmt.Errorf("a damaged folder cannot be changed: %w", f.Damage)
 	case !f.HasData():
-		return errors.New("this member had only begun to join, so its folder has no data and can be removed")
+		return errors.New("this member had only begun to join, so there is nothing to change. " +
+			"Move its folder out of dir, and keep it if it has files that were set aside")
 	}
 	return nil
 }

@@ -1,6 +1,8 @@
 package member
 
 import (
+	"errors"
+	"math"
 	"path/filepath"
 
 	"sigrun/internal/config"
@@ -20,16 +22,7 @@ func (m *Member) findLeftovers() (found recovery.Files) {
 		return found
 	}
 	dir := o.Engine.Config.String(config.Dir)
-	for _, path := range folder.Within(o.FS, dir) {
-		f, err := folder.Open(o.FS, path)
-		if err != nil { // it is another server's, or has no log after all
-			continue
-		}
-		found.InSight = append(found.InSight, recovery.Copy{
-			Path: path, Origin: recovery.Origin(f.Identity().Group), Offset: f.Last.Offset, OfGroup: true,
-		})
-		f.Close()
-	}
+	found.InSight = foldersIn(o.FS, dir)
 	if rescued, ok := copyIn(o.FS, filepath.Join(dir, quorum.RescueFile)); ok {
 		rescued.OfGroup = true
 		found.InSight = append(found.InSight, rescued)
@@ -42,6 +35,24 @@ func (m *Member) findLeftovers() (found recovery.Files) {
 		found.Source = saved
 	}
 	return found
+}
+
+// foldersIn describes the members' folders in dir, except those that another server is using.
+func foldersIn(fsys vfs.FS, dir string) (copies []recovery.Copy) {
+	for _, path := range folder.Within(fsys, dir) {
+		f, err := folder.Open(fsys, path)
+		switch {
+		case err == nil:
+			origin := recovery.Origin(f.Identity().Group)
+			copies = append(copies, recovery.Copy{Path: path, Origin: origin, Offset: f.Last.Offset, OfGroup: true})
+			f.Close()
+		case errors.Is(err, wal.ErrNoLog): // its files have been set aside
+			copies = append(copies, foldersIn(fsys, path)...)
+		case !errors.Is(err, vfs.ErrLocked): // it may have anything
+			copies = append(copies, recovery.Copy{Path: path, Offset: math.MaxUint64, OfGroup: true})
+		}
+	}
+	return copies
 }
 
 // copyIn describes an RDB file, or returns false if there is none.

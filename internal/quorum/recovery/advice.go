@@ -9,7 +9,7 @@ import "fmt"
 func ExplainOtherGroup(addr, theirs, ours string) string {
 	if Origin(theirs) == Origin(ours) {
 		return fmt.Sprintf("The folder of %s has had other changes by sigrun quorum move or reset than this member's. "+
-			"Make the same changes on every member. sigrun quorum check shows what each has.", addr)
+			"Make the same changes on every member. sigrun quorum check then shows the same group.", addr)
 	}
 	return fmt.Sprintf("The directory of %s belongs to another group (%.8s) than this member's (%.8s). Choose ONE "+
 		"group to keep. Once that has a leader: stop each server of the other and keep its data with sigrun quorum "+

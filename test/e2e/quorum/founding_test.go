@@ -33,6 +33,19 @@ func TestNoGroupIsFoundedFromAnOldBackupBesideNewerData(t *testing.T) {
 	founder.Process.WaitLog("The new group begins with the data of")
 }
 
+func TestFounderLooksIntoARenamedFolder(t *testing.T) {
+	t.Parallel()
+	m := harness.StartGroup(t, harness.Sigrun).Leader()
+	m.Do("SET", "k", "v")
+	m.Kill()
+	renamed := filepath.Join(m.Dir, "old")
+	testkit.NoError(t, os.Mkdir(renamed, 0o700))
+	testkit.NoError(t, os.WriteFile(filepath.Join(renamed, "belonged"), nil, 0o600))
+	testkit.NoError(t, os.Rename(filepath.Join(m.Dir, "quorum"), filepath.Join(renamed, "forked-1")))
+	m.Restart()
+	m.AwaitReply("INFO quorum", "forked-1 on "+m.Listed+" has data that it would lack")
+}
+
 func TestFounderLooksIntoItsOwnDir(t *testing.T) {
 	t.Parallel()
 	m := harness.StartGroup(t, harness.Sigrun).Leader()
