@@ -56,6 +56,9 @@ func Handlers(s Server) map[string]command.Handler {
 
 func info(c *command.Ctx, s Server) error {
 	r := gather(exec.WorkerOf(c), s, c.Argv[1:])
+	if s.Group().TurnsAway(exec.SessionOf(c)) {
+		r.pretendToLoad()
+	}
 	exec.StopObserving(c)
 	r.tell()
 	c.W.Verbatim("txt", r.b)

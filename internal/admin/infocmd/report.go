@@ -9,6 +9,7 @@ import (
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/measure"
 	"sigrun/internal/exec/session"
+	"sigrun/internal/exec/state"
 	"sigrun/internal/net/netio"
 	"sigrun/internal/net/tlsconfig"
 	"sigrun/internal/notify/pubsub"
@@ -35,7 +36,7 @@ type report struct {
 	latencies      []*stats.Histogram // by Spec.ID; nil unless that section is chosen
 	clients        clientSums
 	rdb            persist.Info
-	load           persist.LoadInfo
+	load           loadInfo
 	aof            aof.Info
 	repl           link.Info
 	cluster        *bus.Service // may be nil
@@ -48,6 +49,12 @@ type report struct {
 	wall           int64 // Unix microseconds
 
 	b []byte
+}
+
+// loadInfo is what is known about a load.
+type loadInfo struct {
+	persist.LoadInfo
+	blocks bool // the client cannot use the data meanwhile
 }
 
 // dataInfo is what is known about the data.
@@ -83,10 +90,11 @@ func gather(w *exec.Worker, s Server, words [][]byte) *report {
 	e.PublishChanges() // or the latest writes on other loops would seem to be saved
 	r := &report{
 		engine: e, cfg: e.Config, host: e.Host, net: s.Network(), cluster: s.Cluster(), sentinel: s.Sentinel(),
-		mem: e.Host.Meter.Read(), totals: e.Stats.Totals(), rdb: s.Persist().Info(), load: s.Persist().Loading(),
+		mem: e.Host.Meter.Read(), totals: e.Stats.Totals(), rdb: s.Persist().Info(),
 		cpu: e.Host.Machine.CPU(), wall: e.Clock.Wall(), aof: s.Persist().AOF.Info(),
 		migrateSockets: s.MigrateSockets(),
 	}
+	r.load = loadInfo{LoadInfo: s.Persist().Loading(), blocks: e.State.Any(state.Loading | state.FirstLoad)}
 	r.chosen = newChoice(s, words)
 	r.repl, r.slots = s.Replication().Info(w), s.Slots().Info(w)
 	r.traffic.replIn, r.traffic.replOut = s.Replication().Traffic()
@@ -116,6 +124,13 @@ func gather(w *exec.Worker, s Server, words [][]byte) *report {
 		}
 	}
 	return r
+}
+
+// pretendToLoad tells a client of a group without a leader that the server is not ready, in the only way that libraries
+// know. ioredis then holds its commands and subscriptions back, and asks again after a second. Otherwise it would send
+// them, lose its connection, and with some options forget them.
+func (r *report) pretendToLoad() {
+	r.load = loadInfo{LoadInfo: persist.LoadInfo{Began: r.wall / 1e6}, blocks: true}
 }
 
 func sumClients(w *exec.Worker) (sums clientSums) {

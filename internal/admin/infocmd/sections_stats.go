@@ -9,7 +9,6 @@ import (
 	"sigrun/internal/acl"
 	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
-	"sigrun/internal/exec/state"
 	"sigrun/internal/notify/pubsub"
 )
 
@@ -61,7 +60,7 @@ var persistenceRows = []row{
 	{"loading_eta_seconds", when(anyLoading, num(func(r *report) int64 { return r.load.Remaining(r.wall / 1e6) }))},
 }
 
-func loading(r *report) bool    { return r.engine.State.Any(state.Loading | state.FirstLoad) }
+func loading(r *report) bool    { return r.load.blocks }
 func anyLoading(r *report) bool { return loading(r) || r.load.Async }
 func aofOn(r *report) bool      { return r.aof.Enabled }
 

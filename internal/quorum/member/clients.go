@@ -114,10 +114,15 @@ func (cl *clients) logIn(c *command.Ctx, plain command.Handler) error {
 // connects again and reaches the leader.
 func (cl *clients) stranded(c *netio.Conn) bool { return isPiped(c) || !cl.d.router.GaveUp() }
 
+// TurnsAway reports whether the commands of s that need a leader would close its connection. The caller holds a gate.
+func (m *Member) TurnsAway(s *session.Session) bool {
+	d := m.governing()
+	return d != nil && d.clients.refusing && isPublic(s.Conn)
+}
+
 // Opened closes a connection that was accepted just before the member stopped serving. It runs on the loop of s.
 func (m *Member) Opened(s *session.Session) {
-	d := m.governing()
-	if d != nil && d.clients.refusing && isPublic(s.Conn) && d.clients.stranded(s.Conn) {
+	if m.TurnsAway(s) && m.governing().clients.stranded(s.Conn) {
 		s.Quit()
 	}
 }

@@ -58,6 +58,14 @@ func TestWithoutALeaderCommandsCloseTheConnection(t *testing.T) {
 	survivor.Public.AwaitReply("GET k", "$1\r\nv")
 }
 
+// ioredis keeps its commands and subscriptions to itself while a server is loading, and asks again after the given time.
+func TestWithoutALeaderThePortIsNotReady(t *testing.T) {
+	_, survivor := startLeaderless(t)
+	survivor.AwaitField("loading", "0")
+	survivor.Public.AwaitField("loading", "1")
+	survivor.Public.AwaitField("loading_eta_seconds", "1")
+}
+
 // A member that is elected serves the connections that it has, so it must not have refused them anything.
 func TestWithoutALeaderAHandshakeSucceeds(t *testing.T) {
 	testkit.Slow(t)
