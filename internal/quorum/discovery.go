@@ -152,7 +152,7 @@ func (d *discovery) targets() (addrs []Addr) {
 		}
 	}
 	if _, isMember := n.committed.meta.member(n.id); isMember {
-		return addrs
+		return append(addrs, n.recoverer.possibleMembers()...)
 	}
 	for _, addr := range n.cfg.Members {
 		if !slices.Contains(addrs, addr) { // also its own, which may have been a name that lagged
@@ -212,7 +212,7 @@ func (n *Node) Probed(addr Addr, hello *Hello, err error) {
 	if n.recoverer.rollCall.Probed(addr) {
 		d.probe(c)
 	}
-	n.recoverer.yieldIfReplaced(hello)
+	n.recoverer.yieldIfReplaced(addr, hello)
 	if hello != nil && hello.ID == n.id && n.id != 0 {
 		d.foundSelf(c)
 		return

@@ -66,8 +66,7 @@ func (h History) forksFrom(other History) bool {
 // forks is what a member knows about histories other than its own.
 type forks struct {
 	n       *Node
-	members []ID   // those that have one
-	keptIn  string // the folder with the files of a history that this process has given up, or ""
+	members []ID // those that have one
 }
 
 func (f *forks) separates(id ID) bool { return slices.Contains(f.members, id) }
@@ -106,21 +105,13 @@ func (f *forks) yieldToMajority(r *Report) {
 
 // giveUp keeps this member's files for the operator, and joins the group as a new member.
 func (f *forks) giveUp() {
-	n := f.n
-	log, name := n.log, fmt.Sprintf("forked-%016x", uint64(n.id))
-	f.keptIn = name
-	n.warnf("%s", f.problem())
-	n.repairs.rejoin(func() error { return log.Repair.SetAsideAs(name) })
+	f.n.repairs.keepAndRejoin("forked", "This member had writes that the group has lost because some member was "+
+		"started from an old copy of its folder.")
 }
 
 // problem tells the operator about a fork, or returns "".
 func (f *forks) problem() string {
-	switch {
-	case f.keptIn != "":
-		return "This member had writes that the group has lost because some member was started from an old copy of " +
-			"its folder. It joins the group again and keeps its old files in quorum/" + f.keptIn + ". " +
-			"Run sigrun quorum export on that folder to get the data. This text stays until the next restart."
-	case len(f.members) > 0 && f.n.Conditions().Leader.ID == 0:
+	if len(f.members) > 0 && f.n.Conditions().Leader.ID == 0 {
 		return "The members have committed different writes because one was started from an old copy of its folder. " +
 			"Start all members that are down. The majority then goes on and the others keep their old files. If " +
 			"those members are lost: stop the members whose writes you give up and run QUORUM RECOVER " +

@@ -112,8 +112,8 @@ func (d *discovery) membershipProblem() string {
 	case recovering >= 0:
 		return "QUORUM RECOVER is under way on " + others[recovering].Addr + ". This server waits for it."
 	case isMember && !othersKnowMore && d.majorityIsEmpty():
-		return "Too many members are empty to elect a leader. Check that their disks are mounted. If their data are " +
-			"lost: run QUORUM RECOVER ACCEPT-DATA-LOSS on one member that has data or restore a newer backup."
+		return "Too many members are empty to elect a leader. Check that their disks are mounted. " +
+			recovery.AfterLossOfMajority
 	case isMember && !othersKnowMore:
 		return ""
 	case self.IsZero():
@@ -125,8 +125,7 @@ func (d *discovery) membershipProblem() string {
 	case other != nil && !slices.ContainsFunc(other.Members, func(m Member) bool { return m.Addr == self }):
 		return fmt.Sprintf("%s is not a member of the group. To make it one, run QUORUM ADD %[1]s on a member.", self)
 	case n.group == "" && (other != nil || d.anyBelonged()) && !d.anyLeads():
-		return "This server is empty and waits for the group's leader. If a majority of the members have lost their " +
-			"data, run QUORUM RECOVER ACCEPT-DATA-LOSS on one that has not, unless you have a newer backup to restore."
+		return "This server is empty and waits for the group's leader. " + recovery.AfterLossOfMajority
 	case n.data.state == standalone && n.self != n.cfg.Members[0]:
 		return "This server has data, so it has to be the first of quorum-members."
 	}
@@ -138,7 +137,7 @@ func (d *discovery) groupProblem() string {
 	members := d.reportedMembers()
 	return cmp.Or(
 		dataProblem(members), relayProblem(members), usersProblem(members), clockProblem(members),
-		d.n.forks.problem(), sizeProblem(members),
+		d.n.repairs.keptFiles, d.n.forks.problem(), sizeProblem(members),
 	)
 }
 

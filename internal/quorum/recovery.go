@@ -93,13 +93,33 @@ func (d *discovery) standings() (all []recovery.Standing) {
 func (r *recoverer) callRoll() {
 	n := r.n
 	r.rollCall.Begin(n.now)
+	addrs := r.possibleMembers()
 	for _, m := range n.committed.meta.Members {
 		if m.ID != n.id {
-			c := n.discovery.contact(m.Addr)
-			r.rollCall.Await(m.Addr, c.probing)
-			n.discovery.probe(c)
+			addrs = append(addrs, m.Addr)
 		}
 	}
+	for _, addr := range addrs {
+		c := n.discovery.contact(addr)
+		r.rollCall.Await(addr, c.probing)
+		n.discovery.probe(c)
+	}
+}
+
+// possibleMembers returns the servers that a requested recovery has to ask besides the members, because they may have
+// been added while this one was down.
+func (r *recoverer) possibleMembers() (addrs []Addr) {
+	n := r.n
+	if r.asked == nil {
+		return nil
+	}
+	for _, addr := range append(slices.Clone(n.cfg.Members), n.discovery.sender.Addr) {
+		_, isMember := n.committed.meta.memberAt(addr)
+		if !isMember && !addr.IsZero() && !slices.Contains(addrs, addr) {
+			addrs = append(addrs, addr)
+		}
+	}
+	return addrs
 }
 
 // admitsMessage notes a message from another member, and reports whether this one may act on it.
@@ -113,15 +133,16 @@ func (r *recoverer) admitsMessage() bool {
 }
 
 // yieldIfReplaced leaves this member's group for good, if the group of a probed server was recovered from it.
-func (r *recoverer) yieldIfReplaced(h *Hello) {
-	switch n := r.n; {
+func (r *recoverer) yieldIfReplaced(addr Addr, h *Hello) {
+	n := r.n
+	member, isListed := n.committed.meta.memberAt(addr)
+	switch {
 	case h == nil || !slices.Contains(h.Standing.Replaces, recovery.Origin(n.group)):
+	case isListed && member.ID == 0: // QUORUM ADD must not give the group away to a member that was removed long ago
 	case n.log.Vanished(): // only its memory has the data, and quorum_problem says how to keep them
 		n.leave()
 	default:
-		log, name := n.log, fmt.Sprintf("replaced-%016x", uint64(n.id))
-		n.warnf("The group of %s has replaced this member's, by QUORUM RECOVER. This member joins it, and moves its "+
-			"files to quorum/%s. They may have writes that the new group lacks.", h.Self, name)
-		n.repairs.rejoin(func() error { return log.Repair.SetAsideAs(name) })
+		n.repairs.keepAndRejoin("replaced", fmt.Sprintf("The group of %s has replaced this member's by QUORUM "+
+			"RECOVER. It may lack writes that this member had.", h.Self))
 	}
 }

@@ -2,13 +2,17 @@ package quorum
 
 import (
 	"errors"
+	"fmt"
 
 	"sigrun/internal/quorum/wal"
 )
 
 // repairs deals with bad files. While the data in memory do not need the bad bytes, a member replaces its files from
 // there. Otherwise it gives up its log and its identity, so that it never votes with a log that it has forgotten.
-type repairs struct{ n *Node }
+type repairs struct {
+	n         *Node
+	keptFiles string // tells the operator about files that this process has kept for their writes, or is ""
+}
 
 // FileDamaged reports a file of the log that is damaged or cannot be read, such as an error of a wal.Scrubber. The
 // member goes on as it is, and replaces all its files by a new snapshot.
@@ -22,7 +26,7 @@ func (n *Node) FileDamaged(err error) {
 }
 
 // readFailed handles an error from reading what the data in memory still lack.
-func (r repairs) readFailed(err error) {
+func (r *repairs) readFailed(err error) {
 	switch {
 	case !isDamage(err):
 		r.n.fail(err)
@@ -33,14 +37,24 @@ func (r repairs) readFailed(err error) {
 
 func isDamage(err error) bool { return errors.As(err, new(*wal.DamageError)) }
 
-func (r repairs) giveUpLog(damage error) {
+func (r *repairs) giveUpLog(damage error) {
 	r.n.warnf("This member's files are damaged: %v. It moves them aside, and joins the group again as a new member.",
 		damage)
 	r.rejoin(r.n.log.SetAside)
 }
 
+// keepAndRejoin is rejoin for a sound log that may be the only copy of some writes. The name of its new folder begins
+// with kind. The reason is a sentence for the operator.
+func (r *repairs) keepAndRejoin(kind, reason string) {
+	log, name := r.n.log, fmt.Sprintf("%s-%016x", kind, uint64(r.n.id))
+	r.keptFiles = reason + " This member joins the group again and keeps its old files in quorum/" + name + ". " +
+		"Run sigrun quorum export on that folder to get the data. This text stays until the next restart."
+	r.n.warnf("%s", r.keptFiles)
+	r.rejoin(func() error { return log.Repair.SetAsideAs(name) })
+}
+
 // rejoin gives up this member's identity and its log, which setAside moves out of the way.
-func (r repairs) rejoin(setAside func() error) {
+func (r *repairs) rejoin(setAside func() error) {
 	n := r.n
 	n.self = n.discovery.ownAddr()
 	n.forks.members = nil

@@ -160,15 +160,16 @@ func (d *discovery) reportedMembers() []MemberStatus {
 func (s *Status) state(n *Node) State {
 	meta := n.committed.meta
 	mayBeNew := len(meta.Members) > 0 || n.group != "" || !n.discovery.anyBelonged() || n.discovery.anyLeads()
+	isRecovered := len(meta.Replaces) > 0 // it serves before the others have joined
 	anyUnfit := slices.ContainsFunc(s.Members, func(m MemberStatus) bool {
 		return m.DiskFull || m.RelayError != "" || m.ClockError != 0 || m.Differs
 	})
 	switch {
-	case !meta.Formed && mayBeNew:
+	case !meta.Formed && mayBeNew && !isRecovered:
 		return StateForming
 	case !s.Served:
 		return StateNoLeader
-	case s.VotersUp < max(len(s.Members), MinSafeMembers), anyUnfit:
+	case s.VotersUp < max(len(s.Members), MinSafeMembers), anyUnfit, !meta.Formed:
 		return StateDegraded
 	}
 	return StateOK

@@ -16,6 +16,12 @@ func ExplainOtherGroup(addr, theirs, ours string) string {
 		"export. Then start it without its folder quorum.", addr, theirs, ours)
 }
 
+// AfterLossOfMajority says how to go on when most members are empty. It has no commas, because INFO would replace them.
+const AfterLossOfMajority = "If most members have lost their data: run QUORUM RECOVER ACCEPT-DATA-LOSS on one that " +
+	"has not. But first look for newer data: in a backup or in a folder quorum/damaged (see sigrun quorum export). " +
+	"To start from such a file: stop all members and move their folders quorum out of dir. Then make it the RDB " +
+	"file of the first of quorum-members."
+
 // RescueFile is the name of the RDB file in dir to which a member without a folder saves its data.
 const RescueFile = "rescued.rdb"
 

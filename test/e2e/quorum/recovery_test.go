@@ -29,6 +29,9 @@ func TestOldMembersJoinTheRecoveredGroup(t *testing.T) {
 	restartAlone(survivor)
 	survivor.Do("QUORUM", "RECOVER", "ACCEPT-DATA-LOSS")
 	survivor.Do("SET", "k", "new")
+	if state := survivor.Field("quorum_state"); state != "degraded" {
+		t.Errorf("the state is %s while one member has the only copy", state)
+	}
 
 	starts := []int{len(old[0].Process.Log()), len(old[1].Process.Log())}
 	for _, m := range old {
@@ -46,6 +49,7 @@ func TestOldMembersJoinTheRecoveredGroup(t *testing.T) {
 			t.Fatalf("%s has kept the snapshots %v", m.Listed, kept)
 		}
 		loadExport(t, filepath.Dir(kept[0]), 0, "Wrote").Expect(":1", "EXISTS", "only in the old group")
+		m.AwaitReply("INFO quorum", "keeps its old files in quorum/replaced-")
 	}
 	g.Converge()
 }
@@ -67,6 +71,49 @@ func TestRecoverNamesTheMemberWithMoreData(t *testing.T) {
 		"QUORUM", "RECOVER", "ACCEPT-DATA-LOSS")
 	ahead.Do("QUORUM", "RECOVER", "ACCEPT-DATA-LOSS")
 	behind.AwaitReply("GET k", "$1\r\nv")
+}
+
+func TestRecoverAsksAMemberThatWasAddedInItsAbsence(t *testing.T) {
+	testkit.Slow(t)
+	g := startThree(t)
+	leader, behind := g.Leader(), g.Followers()[0]
+	behind.Kill()
+	added := g.Plan(harness.Sigrun)
+	added.Start()
+	leader.Do("QUORUM", "ADD", added.Listed)
+	added.AwaitField("quorum_voters", "4")
+	leader.Do("SET", "k", "v")
+	for _, m := range g.Members {
+		m.Kill()
+	}
+	restartAlone(added)
+	behind.Restart("quorum-members " + g.List())
+	behind.AwaitReply("DBSIZE", ":")
+	behind.Expect("-ERR another member has a longer log: run the command on "+added.Listed,
+		"QUORUM", "RECOVER", "ACCEPT-DATA-LOSS")
+}
+
+func TestGroupDoesNotYieldToAServerThatIsBeingAdded(t *testing.T) {
+	testkit.Slow(t)
+	g := startThree(t)
+	others, removed := g.Members[:2], g.Members[2]
+	removed.Kill()
+	g.Leader().Do("QUORUM", "REMOVE", removed.Listed)
+	g.Leader().Do("SET", "k", "v")
+	for _, m := range others {
+		m.Kill()
+	}
+	restartAlone(removed)
+	removed.Do("QUORUM", "RECOVER", "ACCEPT-DATA-LOSS")
+
+	g.Members = others
+	for _, m := range others {
+		m.Restart()
+	}
+	leader := g.Leader()
+	leader.Do("QUORUM", "ADD", removed.Listed)
+	leader.AwaitReply("INFO quorum", "Choose ONE group")
+	leader.Expect("$1\r\nv", "GET", "k")
 }
 
 func TestStartDoesNotWaitLongForAFrozenMember(t *testing.T) {
