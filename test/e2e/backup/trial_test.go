@@ -28,6 +28,9 @@ func (t *tool) refusedRestore(targets []*harness.Node, parts ...string) {
 	if state() != before {
 		t.Error("the target has changed")
 	}
+	if strings.Contains(out, "empty the target") {
+		t.Errorf("it advises to delete the data, although the restore would fail:\n%s", out)
+	}
 }
 
 func needModules(t *tool) {
@@ -83,6 +86,20 @@ func TestOnePrimaryThatRefuses(test *testing.T) {
 		last.Run("ACL SETUSER default +@all allkeys")
 	}
 	t.restore("--target", first.Addr, "--replace").ends(0, "Restored")
+}
+
+// Small values need a dictionary, and the server refuses writes while it is busy making room.
+func TestRestoreWaitsForCompression(test *testing.T) {
+	testkit.Slow(test)
+	t := newTool(test)
+	source := harness.Sigrun.Start(t)
+	source.Do("EVAL", `for i = 1, 130000 do
+		local bio = string.rep('lorem ipsum dolor sit amet ', 15)
+		redis.call('SET', 'user:' .. i, cjson.encode({id = i, name = 'user' .. i, bio = bio, r = math.random()}))
+	end`, "0")
+	t.backup(source.Addr).ends(0, "")
+	target := harness.Sigrun.Start(t, "maxmemory 16mb")
+	t.restore("--target", target.Addr, "--replace").ends(0, "Restored 130,000 keys")
 }
 
 func TestBackupThatFitsOnlyCompressed(test *testing.T) {

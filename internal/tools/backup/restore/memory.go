@@ -34,7 +34,7 @@ func memoryFor(t *target, sizes []shardSize) (needed int64) {
 // checkMemory compares what each target would get with its maxmemory.
 func (r *run) checkMemory(ctx context.Context, sizes []shardSize) error {
 	for _, t := range r.targets {
-		needed, limit := memoryFor(t, sizes), t.Info.Int("maxmemory")
+		needed, limit := t.Info.Int("used_memory_startup")+memoryFor(t, sizes), t.Info.Int("maxmemory")
 		if limit == 0 || needed <= limit {
 			continue
 		}

@@ -32,11 +32,11 @@ func (r *run) try(ctx context.Context) error {
 		for _, name := range types {
 			err = errors.Join(err, t.unfit[name])
 		}
-		const advice = "Nothing has changed. To restore all the rest, pass --skip-types"
+		const advice = "Nothing has changed. To leave out ALL data of these types, pass --skip-types"
 		return fmt.Errorf("%w\n%s %s", err, advice, strings.Join(append(types, r.SkipTypes...), ","))
 	}
 	if err != nil {
-		return fmt.Errorf("%w\nNothing has changed. To try anyway, empty the target and leave out --replace", err)
+		return fmt.Errorf("%w\nNothing has changed.", err)
 	}
 	return nil
 }

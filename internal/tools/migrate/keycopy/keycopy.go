@@ -6,7 +6,10 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"time"
 
+	"sigrun/internal/base/clock"
+	"sigrun/internal/net/client"
 	"sigrun/internal/tools/migrate/remote"
 	"sigrun/internal/tools/migrate/verify"
 )
@@ -71,7 +74,7 @@ func (c *Copier) copyBatch(ctx context.Context, keys []string) error {
 		c.Bytes += int64(len(payload.Text))
 	}
 
-	replies, err := c.Target.Pipeline(ctx, commands...)
+	replies, err := c.sendPatiently(ctx, commands)
 	for i, reply := range replies {
 		if remote.Refused(reply.Err, "payload version") {
 			const advice = "if the source is Sigrun, set its rdb-version to one that the target reads"
@@ -96,4 +99,24 @@ func (c *Copier) dropUnknownTypes(ctx context.Context, db int, keys []string) (k
 		}
 	}
 	return known, err
+}
+
+// oomPatience is how long a target may refuse all writes for lack of memory. Sigrun does so for a moment when it has to
+// compress much.
+const oomPatience = 3 * time.Second
+
+// sendPatiently is Pipeline on the target, but repeats the commands that get OOM while the target makes room.
+func (c *Copier) sendPatiently(ctx context.Context, commands []remote.Command) ([]client.Reply, error) {
+	replies := make([]client.Reply, len(commands))
+	sent, giveUpAt := 0, clock.Real.Mono()+int64(oomPatience)
+	err := remote.Poll(ctx, func() (done bool, err error) {
+		latest, err := c.Target.Pipeline(ctx, commands[sent:]...)
+		copy(replies[sent:], latest)
+		refused := slices.IndexFunc(latest, func(r client.Reply) bool { return remote.Refused(r.Err, "OOM") })
+		if refused > 0 {
+			sent, giveUpAt = sent+refused, clock.Real.Mono()+int64(oomPatience)
+		}
+		return refused < 0 || clock.Real.Mono() > giveUpAt, err
+	})
+	return replies, err
 }
