@@ -58,7 +58,7 @@ func TestWithoutALeaderCommandsCloseTheConnection(t *testing.T) {
 	survivor.Public.AwaitReply("GET k", "$1\r\nv")
 }
 
-// ioredis keeps its commands and subscriptions to itself while a server is loading, and asks again after the given time.
+// ioredis holds its commands and subscriptions back while a server is loading, and asks again after the given time.
 func TestWithoutALeaderThePortIsNotReady(t *testing.T) {
 	_, survivor := startLeaderless(t)
 	survivor.AwaitField("loading", "0")
