@@ -37,7 +37,11 @@ func enterNamespace() error {
 	again := exec.Command(os.Args[0], os.Args[1:]...)
 	again.Env = append(os.Environ(), insideMark+"=1")
 	again.Stdout, again.Stderr = os.Stdout, os.Stderr
-	again.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET, Pdeathsig: syscall.SIGKILL}
+	// The mounts are private too. A container that starts meanwhile would otherwise keep a copy of them, and its file
+	// systems would outlive a power cut and write over their successors.
+	again.SysProcAttr = &syscall.SysProcAttr{
+		Cloneflags: syscall.CLONE_NEWNET, Unshareflags: syscall.CLONE_NEWNS, Pdeathsig: syscall.SIGKILL,
+	}
 	err := again.Run()
 	if _, ran := errors.AsType[*exec.ExitError](err); err == nil || ran {
 		os.Exit(again.ProcessState.ExitCode())
