@@ -11,8 +11,9 @@ import (
 )
 
 const (
-	maxMachines = 5
-	forever     = 1000 * time.Hour
+	maxMachines  = 5
+	largestCache = 10000 // in bytes
+	forever      = 1000 * time.Hour
 )
 
 // origin is where the data of a new group come from.
@@ -59,7 +60,7 @@ func randomSettings(w *sim.World) settings {
 		entrySize:     sim.Pick(w, 24, 64, 200),
 		maxBehind:     sim.Pick[uint64](w, 100, 400, 4000),
 		segmentSize:   sim.Pick[int64](w, 400, 1000, 2000),
-		cacheSize:     sim.Pick(w, 1, 1000, 10000),
+		cacheSize:     sim.Pick(w, 1, 1000, largestCache),
 		snapshotEvery: sim.Pick[int64](w, 200, 800, 3000),
 		scrubBudget:   sim.Pick[int64](w, 1000, 4000),
 		syncTime:      sim.Pick[time.Duration](w, 1, 10, 40) * time.Millisecond,

@@ -41,9 +41,9 @@ func (g *group) awaitSoundFiles(rotten ...*machine) {
 func (g *group) rotEverywhere() {
 	g.w.Advance(2 * time.Second) // the last snapshots and compactions of the storm end
 	g.converge()
-	// Without a cache, a member reads each new entry back from its segment, together with the records before it. It
-	// would need the bad bytes then, and rightly give up its log.
-	g.idle = g.set.cacheSize < g.set.entrySize
+	// A member reads an entry that has left its cache back from the segment, together with the records before it. It
+	// would need the bad bytes then, and rightly give up its log. Only the largest cache holds any burst of writes.
+	g.idle = g.set.cacheSize < largestCache
 	members := g.members()
 	for _, m := range members {
 		m.rot("s*-[0-9]*")
