@@ -49,8 +49,9 @@ clean: ## remove builds and downloads
 # compile a package only once between them. The flags save what they can:
 #   - the compiler's profile would compile every package a second time, and nobody needs debug information;
 #   - the compiler spends a fifth of its time collecting garbage unless it may use more memory;
+#   - several compilers run at once, so the threads of each would only compete with the others;
 #   - the two client libraries are huge, and take less than half the time without optimization.
-QUICK_FLAGS := -trimpath -pgo=off -gcflags=all=-dwarf=false '-toolexec=env GOGC=400 GOMEMLIMIT=1GiB' \
+QUICK_FLAGS := -trimpath -pgo=off -gcflags=all=-dwarf=false '-toolexec=env GOGC=off GOMEMLIMIT=1GiB GOMAXPROCS=1' \
 	$(foreach library,redis valkey-io,'-gcflags=github.com/$(library)/...=-dwarf=false -N -l')
 QUICK_TARGETS := vet staticcheck lint cross workflows vuln \
 	test test-clients test-sample test-unit test-invariants test-portable race test-removal test-packages repeat
