@@ -55,6 +55,15 @@ func (d *data) canServe() bool { return d.loaded() && !d.n.cfg.Facts().Stopping 
 // loaded reports whether the data have caught up since they were last loaded.
 func (d *data) loaded() bool { return d.caughtUp && !d.discarded }
 
+// replays reports whether the data are catching up with the member's own log. Under a leader there is always more to
+// apply, so only the time after a load counts. Without the folder they never will catch up.
+func (d *data) replays() bool {
+	n := d.n
+	hasLeader := n.raft != nil && n.raft.leader != 0
+	isBehind := !d.loaded() || !hasLeader && d.backlog() > 0
+	return isBehind && !n.log.Vanished()
+}
+
 // isConfigured reports whether the committed settings and users, if there are any, are in effect.
 func (d *data) isConfigured() bool {
 	shared := d.n.committed.meta.Shared

@@ -17,6 +17,8 @@ type Conditions struct {
 	Elected bool
 	Loaded  bool // the data have caught up since they were last loaded
 	Level   int  // the group's format level
+	// Replaying says that the data lack committed writes that the member's log has, and are about to get them.
+	Replaying bool
 
 	// These are false unless it is the leader.
 	FollowersBehind bool // writes should wait for the followers to apply earlier ones
@@ -26,7 +28,7 @@ type Conditions struct {
 // Conditions returns the present conditions.
 func (n *Node) Conditions() Conditions {
 	c := Conditions{Group: n.group, Self: n.id, Loaded: n.data.loaded(), Level: n.committed.meta.Level}
-	c.Term = n.raft.term()
+	c.Term, c.Replaying = n.raft.term(), n.data.replays()
 	c.Elected = n.raft != nil && n.raft.leader != 0
 	if t := n.tenure; t != nil {
 		c.Serving, c.FollowersBehind, c.DisksFull = t.serving, t.followers.allBehind(), t.followers.disksFull()

@@ -47,6 +47,7 @@ type clients struct {
 	d         *driver
 	refusing  bool // the member does not serve; changes with all shards locked
 	loaded    atomic.Bool
+	replaying atomic.Bool
 	disksFull atomic.Bool
 	wasUp     atomic.Bool // it has been ready once
 }
@@ -71,11 +72,15 @@ func (cl *clients) setServing(serving bool) {
 }
 
 func (cl *clients) check(r *admission.Request) error {
-	if cl.mayRun(r.Session, r.Spec) {
-		return nil
+	saves := r.Spec.Name == "save" || r.Spec.Name == "bgsave"
+	switch {
+	case !cl.mayRun(r.Session, r.Spec):
+		cl.turnAway(r.Session)
+		return admission.ErrPostponed
+	case saves && cl.replaying.Load(): // an operator would take the file for all that the member has
+		return command.ErrLoading
 	}
-	cl.turnAway(r.Session)
-	return admission.ErrPostponed
+	return nil
 }
 
 // mayRun reports whether a member that does not serve runs a command for s.

@@ -2,6 +2,7 @@ package quorum
 
 import (
 	"path/filepath"
+	"strconv"
 	"testing"
 
 	"sigrun/internal/testkit"
@@ -31,6 +32,23 @@ func TestLastLeaderSavesWhatIsCommitted(t *testing.T) {
 	last.Kill()
 	restartAlone(last)
 	last.AwaitReply("EXISTS k", ":1")
-	last.Do("SAVE")
+	last.AwaitReply("SAVE", "+OK")
 	loadSaved(t, last).Expect("*1\r\n$1\r\nk", "KEYS", "*")
+}
+
+// An operator would take the file for all that the member has.
+func TestMemberSavesNothingWhileItReplaysItsLog(t *testing.T) {
+	testkit.Slow(t)
+	g := startThree(t)
+	m := g.Leader()
+	for round := range 40 {
+		m.Do("EVAL", "for i = 1, 2500 do redis.call('SET', ARGV[1] .. ':' .. i, string.rep('v', 200)) end", "0",
+			strconv.Itoa(round))
+	}
+	m.Do("SET", "0:1", "its entry has the commit index of the others")
+	g.Converge()
+	killAll(g)
+	m.Restart()
+	m.AwaitReply("SAVE", "+OK")
+	loadSaved(t, m).Expect(":100000", "DBSIZE")
 }
