@@ -49,6 +49,20 @@ func (n *network) connection(from *process, r route) *connection {
 	return c
 }
 
+// outlastStalls waits until the stalled connections are given up. They lose messages even after a fault has ended.
+func (n *network) outlastStalls() {
+	now := n.g.w.Now()
+	end := now
+	for _, m := range n.g.where(func(m *machine) bool { return m.proc != nil }) {
+		for _, c := range m.proc.connections {
+			end = max(end, c.endsAt)
+		}
+	}
+	if end > now {
+		n.g.w.Advance(end - now)
+	}
+}
+
 // largeEntries is the number of bytes from which on entries fill a packet.
 const largeEntries = 20
 

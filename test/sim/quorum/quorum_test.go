@@ -153,6 +153,7 @@ func (g *group) handOverAsPlanned() time.Duration {
 	if len(g.members()) == 1 {
 		return 0
 	}
+	g.net.outlastStalls()
 	g.awaitWrite(resumes, 5*g.set.timeout)
 	g.awaitHealth()
 	p, begin := g.leader().proc, g.w.Now()
