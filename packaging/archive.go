@@ -41,6 +41,10 @@ func (b *build) writeTarball(w io.Writer) error {
 		}
 		entries = append(entries, entry{name: top + name, mode: 0o644, content: content})
 	}
+	for _, page := range b.manual {
+		page.name = top + page.name
+		entries = append(entries, page)
+	}
 	return cmp.Or(b.writeTar(zipped, append(entries, b.programIn(top+"bin/")...)), zipped.Close())
 }
 

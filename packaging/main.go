@@ -35,7 +35,8 @@ type release struct {
 	version string
 	date    time.Time // of every file
 	out     string
-	shell   bool // also build the image with a shell
+	shell   bool    // also build the image with a shell
+	manual  []entry // the man pages
 	sums    bytes.Buffer
 }
 
@@ -43,7 +44,7 @@ type release struct {
 type build struct {
 	*release
 	os, arch string
-	dir      string // temporary; holds the files sigrun and LICENSES
+	dir      string // temporary; holds the program and the generated files of the packages
 	program  []byte
 	licenses []byte
 	info     *buildinfo.BuildInfo
@@ -78,6 +79,9 @@ func (r *release) make(targets []string) error {
 	r.version = cmp.Or(r.version, version)
 	if r.date, err = sourceDate(); err != nil {
 		return err
+	}
+	if r.manual, err = r.manPages(); err != nil {
+		return fmt.Errorf("man pages: %w", err)
 	}
 	if err := os.MkdirAll(r.out, 0o755); err != nil {
 		return err

@@ -91,9 +91,10 @@ func findApplet(name string) *applet {
 }
 
 func usage(w io.Writer) {
-	fmt.Fprintln(w, "Sigrun, a server for Valkey and Redis clients. Usage: sigrun APPLET ...")
+	fmt.Fprintln(w, "Usage: sigrun APPLET ...")
+	fmt.Fprintln(w, "\nSigrun is an in-memory database for Valkey and Redis clients.\n\nApplets:")
 	for _, a := range applets {
-		fmt.Fprintf(w, "  %-10s %s\n", a.name, a.summary)
+		fmt.Fprintf(w, "  %-10s  %s\n", a.name, a.summary)
 	}
 	fmt.Fprint(w, topicsUsage)
 }

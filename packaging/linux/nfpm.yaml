@@ -4,7 +4,7 @@ name: sigrun
 version: ${VERSION}
 arch: ${ARCH}
 section: database
-maintainer: The Sigrun authors <sigrun@localhost>
+maintainer: ${MAINTAINER}
 license: BSD-3-Clause
 description: |
   ${SUMMARY}
@@ -13,7 +13,13 @@ description: |
 
 contents:
   - {src: "${BUILD}/sigrun", dst: /usr/bin/sigrun, expand: true, file_info: &program {mode: 0755}}
-  - {src: "${BUILD}/LICENSES", dst: /usr/share/doc/sigrun/copyright, expand: true, file_info: &public {mode: 0644}}
+  - {src: "${BUILD}/LICENSES", dst: /usr/share/doc/sigrun/copyright, expand: true, packager: rpm, file_info: &public {mode: 0644}}
+  - {src: "${BUILD}/copyright", dst: /usr/share/doc/sigrun/, expand: true, packager: deb, file_info: *public}
+  - {src: "${BUILD}/changelog.gz", dst: /usr/share/doc/sigrun/, expand: true, packager: deb, file_info: *public}
+  - {src: "${BUILD}/NEWS.gz", dst: /usr/share/doc/sigrun/, expand: true, file_info: *public}
+  - {src: "${BUILD}/*.1.gz", dst: /usr/share/man/man1/, expand: true, file_info: *public}
+  - {src: "${BUILD}/*.8.gz", dst: /usr/share/man/man8/, expand: true, file_info: *public}
+  - {src: linux/deb/lintian-overrides, dst: /usr/share/lintian/overrides/sigrun, packager: deb, file_info: *public}
   - {src: linux/quorum.conf, dst: /usr/share/sigrun/, file_info: *public}
   - {src: helm/sigrun/monitoring/alerts.yaml, dst: /usr/share/sigrun/, file_info: *public}
   - {src: helm/sigrun/monitoring/dashboard.json, dst: /usr/share/sigrun/, file_info: *public}
@@ -38,7 +44,7 @@ contents:
   - {src: linux/sigrun-backup.service, dst: /usr/lib/systemd/system/, file_info: *public}
   - {src: linux/sigrun-backup.timer, dst: /usr/lib/systemd/system/, file_info: *public}
   - {src: linux/10-sandbox.conf, dst: /usr/lib/systemd/system/sigrun-backup.service.d/, file_info: *public}
-  - {dst: /var/backups/sigrun, type: dir, file_info: *folder}
+  - {dst: /var/backups/sigrun, type: dir, packager: rpm, file_info: *folder} # on Debian, postinst creates it
 
   # RPM removes only the folders that are listed.
   - {dst: /usr/share/doc/sigrun, type: dir, file_info: *program}
