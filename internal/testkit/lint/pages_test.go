@@ -114,6 +114,7 @@ func readPages(t *testing.T) (root fs.FS, pages map[string]string) {
 	pages = map[string]string{}
 	for _, pattern := range []string{
 		"README.md", "CONTRIBUTING.md", "SECURITY.md", changelog, "docs/*.md", "docs/*/*.md", "examples/*/README.md",
+		"findings/README.md",
 	} {
 		names, err := fs.Glob(root, pattern)
 		testkit.NoError(t, err)
