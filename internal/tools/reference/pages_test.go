@@ -12,6 +12,9 @@ import (
 	"sigrun/internal/testkit"
 )
 
+// supportPage is the one page in docs/reference that test/compat/surface generates.
+const supportPage = "command-support.md"
+
 // TestPages compares docs/reference with the text, or rewrites it.
 func TestPages(t *testing.T) {
 	needAllModules(t)
@@ -34,7 +37,7 @@ func TestPages(t *testing.T) {
 	present, err := os.ReadDir(dir)
 	testkit.NoError(t, err)
 	for _, f := range present {
-		if pages[f.Name()] == "" {
+		if pages[f.Name()] == "" && f.Name() != supportPage {
 			t.Errorf("docs/reference/%s belongs to no group: delete it", f.Name())
 		}
 	}

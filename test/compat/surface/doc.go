@@ -1,5 +1,5 @@
-// Package surface generates the table of commands and options in docs/using/compatibility.md, and checks that the page
-// is up to date. After a change to a row of the command table, run
+// Package surface generates the table of commands and options in docs/reference/command-support.md, and checks that the
+// page is up to date. After a change to a row of the command table, run
 //
 //	go test ./test/compat/surface -update
 //

@@ -19,7 +19,7 @@ import (
 var update = flag.Bool("update", false, "write the table into the page")
 
 const (
-	page   = "../../../docs/using/compatibility.md"
+	page   = "../../../docs/reference/command-support.md"
 	marker = "<!-- The rest of this page is generated: go test ./test/compat/surface -update -->\n"
 )
 
@@ -140,7 +140,7 @@ func table(t *testing.T, ours surface) string {
 	}
 
 	var text strings.Builder
-	text.WriteString("\n| command | Redis 8.8 | Valkey | Sigrun | options that Sigrun has | what it lacks |\n")
+	text.WriteString("\n| command | Redis 8.8 | Valkey | Sigrun | supported options | missing options, or alternative |\n")
 	text.WriteString("|---|---|---|---|---|---|\n")
 	for _, name := range slices.Sorted(maps.Keys(theirs)) {
 		shown := strings.ToUpper(strings.ReplaceAll(name, "|", " "))
