@@ -140,7 +140,7 @@ func table(t *testing.T, ours surface) string {
 	}
 
 	var text strings.Builder
-	text.WriteString("\n| command | Redis 8.8 | Valkey | Sigrun | supported options | missing options, or alternative |\n")
+	text.WriteString("\n| command | Redis 8.8 | Valkey | Sigrun | supported options | missing, or alternative |\n")
 	text.WriteString("|---|---|---|---|---|---|\n")
 	for _, name := range slices.Sorted(maps.Keys(theirs)) {
 		shown := strings.ToUpper(strings.ReplaceAll(name, "|", " "))
