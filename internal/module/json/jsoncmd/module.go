@@ -1,5 +1,5 @@
 // Package jsoncmd has the commands of JSON documents. Their replies and errors are those of RedisJSON.
-// docs/using/json.md lists the differences. Valkey's clients get some of valkey-json instead (valkey.go).
+// docs/internals/differences.md lists the differences. Valkey's clients get some of valkey-json instead (valkey.go).
 //
 // Each command takes a path. To a JSONPath it replies with an array that has an entry for each match, and null for a
 // match of the wrong kind. To a legacy path it replies with one value or an error.

@@ -1,4 +1,4 @@
-// Package tscmd has the TS.* commands, in the dialect of RedisTimeSeries. docs/using/time-series.md lists the
+// Package tscmd has the TS.* commands, in the dialect of RedisTimeSeries. docs/internals/differences.md lists the
 // differences.
 //
 // Clients rely on a liberty of that dialect: an option counts wherever its keyword first stands, even among the labels.

@@ -1,5 +1,5 @@
 // Package vsetcmd has the commands of vector sets, from VADD to VSIM. Their replies and errors are those of Redis 8.4.
-// docs/using/vector-sets.md lists the differences.
+// docs/internals/differences.md lists the differences.
 package vsetcmd
 
 import (
