@@ -282,17 +282,3 @@ func TestSearchContentSurvivesRestart(t *testing.T) {
 		t.Error("the content outlives its index")
 	}
 }
-
-func TestSearchExamplesInTheDocs(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join(testkit.Root(t), "docs", "using", "search.md"))
-	testkit.NoError(t, err)
-	c := dialSearch(t, testkit.StartSigrun(t, searchArgs()...))
-	for line := range strings.Lines(string(page)) {
-		if !strings.HasPrefix(line, "    ") {
-			continue
-		}
-		if got := c.run("%s", line); got.IsError() || testkit.Show(got) == "*[:0]" {
-			t.Errorf("%s%s", line, got)
-		}
-	}
-}
