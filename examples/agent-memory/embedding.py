@@ -7,7 +7,7 @@ import onnxruntime
 from huggingface_hub import hf_hub_download
 from tokenizers import Tokenizer
 
-MODEL = os.environ.get("EMBEDDING_MODEL", "Xenova/all-MiniLM-L6-v2")  # or a folder with its files
+MODEL = os.environ.get("EMBEDDING_MODEL", "Xenova/all-MiniLM-L6-v2")  # or a directory with its files
 DIMENSIONS = 384
 
 
@@ -23,7 +23,7 @@ def load():
 
 @functools.lru_cache
 def embed(text):
-    """Returns a float32 array of length 1: the mean of the vectors of the text's tokens."""
+    """Returns the mean of the text's token vectors, as a float32 unit vector."""
     tokenizer, model = load()
     tokens = tokenizer.encode(text)
     ids = np.array([tokens.ids[: sum(tokens.attention_mask)]], dtype=np.int64)

@@ -1,6 +1,7 @@
 """Long-term memory for an agent: it stores facts about each user, and recalls them by meaning."""
 import argparse
 import hashlib
+import os
 import sys
 
 import redis
@@ -72,7 +73,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("action", choices=["demo", "remember", "recall", "forget"])
     parser.add_argument("text", nargs="?")
-    parser.add_argument("--url", default="redis://localhost:6379")
+    parser.add_argument("--url", default=os.environ.get("REDIS_URL", "redis://localhost:6398"))
     parser.add_argument("--user", default="ada")
     parser.add_argument("--seconds", type=int, help="how long to remember")
     args = parser.parse_args()
@@ -95,4 +96,4 @@ if __name__ == "__main__":
     try:
         main()
     except redis.ConnectionError as error:
-        sys.exit(f"{error}\nIs the server running? Start it with: sigrun server --appendonly yes")
+        sys.exit(f"{error}\nIs the server running? README.md shows how to start it.")
