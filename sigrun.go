@@ -11,6 +11,12 @@
 // then connect through [Server.Dial], which works with any Go client that accepts a
 // dial function. Without [Options.Dir], the server touches no files. One process can
 // run any number of independent servers.
+//
+// For now, the library is built from source. Its module path stays "sigrun" until the
+// project has a public home, so go get cannot download it. Point a replace directive
+// at your clone instead:
+//
+//	go mod edit -require sigrun@v0.0.0 -replace sigrun=/path/to/sigrun
 package sigrun
 
 import (

@@ -113,8 +113,8 @@ func readPages(t *testing.T) (root fs.FS, pages map[string]string) {
 	root = os.DirFS(testkit.Root(t))
 	pages = map[string]string{}
 	for _, pattern := range []string{
-		"README.md", "CONTRIBUTING.md", "SECURITY.md", changelog, "docs/*.md", "docs/*/*.md", "examples/*/README.md",
-		"findings/README.md",
+		"README.md", "CONTRIBUTING.md", "SECURITY.md", changelog, "docs/*.md", "docs/*/*.md",
+		"examples/README.md", "examples/*/README.md", "findings/README.md",
 	} {
 		names, err := fs.Glob(root, pattern)
 		testkit.NoError(t, err)

@@ -1,10 +1,12 @@
-// Package guides runs the commands of the short guides.
+// Package guides checks the guides against the applications in examples/, using only Go. `make examples` runs
+// the applications.
 package guides
 
 import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -17,22 +19,50 @@ import (
 var (
 	block  = regexp.MustCompile("(?ms)^```(\\w*)\n(.*?)^```$")
 	spaces = regexp.MustCompile(` +`)
+	// quote matches a block whose first line is a comment with the path of an example's file.
+	quote = regexp.MustCompile(`(?s)^(?:#|//) (examples/\S+)\n(.+)`)
 )
 
-// TestGuides starts a server with the first block of each guide as its config file. In the other blocks, it sends each
-// line that begins with "> ", and expects the cli's prompt to show the lines that follow.
-func TestGuides(t *testing.T) {
-	for _, name := range []string{"cache", "sessions", "job-queue", "ai-search", "production"} {
+// guides are the names of both the pages and their directories in examples/.
+var guides = []string{"cache", "sessions", "job-queue", "ai-search", "production", "backup"}
+
+// TestGuidesQuoteTheirExamples requires config files to be quoted in full, and code in consecutive whole lines.
+func TestGuidesQuoteTheirExamples(t *testing.T) {
+	for _, name := range guides {
 		t.Run(name, func(t *testing.T) {
-			text, err := os.ReadFile(filepath.Join(testkit.Root(t), "docs", "guides", name+".md"))
-			testkit.NoError(t, err)
-			blocks := block.FindAllStringSubmatch(string(text), -1)
-			if len(blocks) < 2 || blocks[0][1] != "conf" {
-				t.Fatal("expected a config file, and then commands")
+			for _, body := range blocks(t, name, "conf") {
+				if quoted, file := resolve(t, body); quoted != file {
+					t.Errorf("this block differs from its file:\n%s", body)
+				}
 			}
-			c := connect(t, blocks[0][2])
-			for _, b := range blocks[1:] {
-				for exchange := range strings.SplitSeq(strings.TrimPrefix(b[2], "> "), "\n> ") {
+			code := blocks(t, name, "python", "js")
+			if len(code) == 0 {
+				t.Error("the guide quotes no code")
+			}
+			for _, body := range code {
+				if quoted, file := resolve(t, body); !strings.Contains("\n"+file, "\n"+quoted) {
+					t.Errorf("this block differs from its file:\n%s", body)
+				}
+			}
+		})
+	}
+}
+
+// Each example has its own copy, so that it still works when it is copied out of the repository.
+func TestExamplesUseTheSameEmbedding(t *testing.T) {
+	if read(t, "examples/ai-search/embedding.py") != read(t, "examples/agent-memory/embedding.py") {
+		t.Error("the two copies of embedding.py differ")
+	}
+}
+
+// TestGuides starts a server with each guide's config file. In the text blocks, it sends each line that begins
+// with "> ", and expects the cli's prompt to show the lines that follow.
+func TestGuides(t *testing.T) {
+	for _, name := range guides {
+		t.Run(name, func(t *testing.T) {
+			c := connect(t, name)
+			for _, body := range blocks(t, name, "text") {
+				for exchange := range strings.SplitSeq(strings.TrimPrefix(body, "> "), "\n> ") {
 					line, want, _ := strings.Cut(exchange, "\n")
 					if got := enter(t, c, line); !matches(got, want) {
 						t.Errorf("> %s\n%swant:\n%s", line, got, want)
@@ -43,9 +73,34 @@ func TestGuides(t *testing.T) {
 	}
 }
 
-func connect(t *testing.T, config string) *client.Conn {
-	path := filepath.Join(t.TempDir(), "guide.conf")
-	testkit.NoError(t, os.WriteFile(path, []byte(config), 0o600))
+// read returns a file, given its path from the root of the repository.
+func read(t *testing.T, path string) string {
+	text, err := os.ReadFile(filepath.Join(testkit.Root(t), path))
+	testkit.NoError(t, err)
+	return string(text)
+}
+
+// blocks returns the text of a guide's code blocks in the given languages.
+func blocks(t *testing.T, guide string, languages ...string) (bodies []string) {
+	for _, match := range block.FindAllStringSubmatch(read(t, "docs/guides/"+guide+".md"), -1) {
+		if slices.Contains(languages, match[1]) {
+			bodies = append(bodies, match[2])
+		}
+	}
+	return bodies
+}
+
+// resolve returns the lines that a block quotes, and the contents of the file that it names.
+func resolve(t *testing.T, body string) (quoted, file string) {
+	match := quote.FindStringSubmatch(body)
+	if match == nil {
+		t.Fatalf("this block does not start with a comment that names its file:\n%s", body)
+	}
+	return match[2], read(t, match[1])
+}
+
+func connect(t *testing.T, guide string) *client.Conn {
+	path := filepath.Join(testkit.Root(t), "examples", guide, "sigrun.conf")
 	server := client.Endpoint{Addr: testkit.StartSigrun(t, path).Addr}
 	c, err := server.Connect(t.Context())
 	testkit.NoError(t, err)
