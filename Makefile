@@ -13,7 +13,7 @@ export CGO_ENABLED = 0
 	check fmt vet staticcheck lint cross workflows vuln \
 	test test-clients cover test-sample servers \
 	test-all needs install-needs peers test-unit test-invariants test-portable race test-removal test-packages \
-	exhaustive compat faults fleets sentinels clusters quorum sim fuzz repeat clients outages readme bench bench-inputs profile
+	exhaustive compat faults fleets sentinels clusters quorum sim fuzz repeat clients outages readme examples bench bench-inputs profile
 
 # -w leaves out what only a debugger needs, a fifth of the file. Stack traces and profiles still work.
 build: ## build bin/sigrun
@@ -54,7 +54,7 @@ clean: ## remove builds and downloads
 QUICK_FLAGS := -trimpath -pgo=off -gcflags=all=-dwarf=false '-toolexec=env GOGC=off GOMEMLIMIT=1GiB GOMAXPROCS=1' \
 	$(foreach library,redis valkey-io,'-gcflags=github.com/$(library)/...=-dwarf=false -N -l')
 QUICK_TARGETS := vet staticcheck lint cross workflows vuln \
-	test test-clients test-sample test-unit test-invariants test-portable race test-removal test-packages repeat
+	test test-clients test-sample test-unit test-invariants test-portable race test-removal test-packages repeat examples
 $(QUICK_TARGETS): export GOFLAGS += $(QUICK_FLAGS)
 
 # Inlining takes about half of the compiler's time. The checks and quick tests do without it in all that is not on the path
@@ -335,7 +335,13 @@ outages: peers ## take real programs through the faults of a quorum group, besid
 
 # Needs the languages of `make clients`, and the ports that the README uses.
 readme: ## run the README's commands as they are printed
-	@$(call listing_skipped,$(GO_TEST) -timeout 30m -v -tags clients ./test/e2e/readme)
+	@$(call listing_skipped,$(GO_TEST) -timeout 30m -v -tags clients -run TestReadme ./test/e2e/readme)
+
+# Needs python3 with pip and venv, node with npm, curl, and the ports that the guides use. Downloads an embedding model.
+examples: ## run the guides' commands as they are printed, and test the applications in examples/
+	@$(with_server) \
+	$(GO_TEST) -timeout 30m -v -tags clients -run TestGuideCommands ./test/e2e/readme; \
+	$(CLIENTS_TEST) -timeout 30m -v -tags clients -run TestExamples . $(CLIENTS)
 
 # BENCH='-scale 0.05 -rounds 2' gives a quick first look. BENCH=-check fails if a bar is missed.
 bench: peers ## benchmark against Valkey; BENCH=-list describes the measurements

@@ -46,6 +46,18 @@ jobs:
           name: failing-inputs
           path: "**/testdata/fuzz"
 
+  examples:
+    name: make examples
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-go@v6
+        with:
+          go-version: "1.26"
+          check-latest: true
+      - run: make examples
+
   removal:
     name: make test-removal THEN=test
     runs-on: ubuntu-24.04

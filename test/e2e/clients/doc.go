@@ -40,6 +40,8 @@
 // programs in search/ download a small embedding model. They store notes, filter them, find them by
 // meaning and by words, and must get the same answers after a restart.
 //
+// TestExamples (make examples) runs the programs in examples/, which check the applications of the guides.
+//
 // TestValkeyModules runs the programs in valkey/ and redisson/, which were written for Valkey's own
 // modules or for both kinds, against one server and against a cluster.
 //

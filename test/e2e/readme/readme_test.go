@@ -1,7 +1,7 @@
 //go:build clients && linux
 
-// Package readme follows the README as a newcomer would, in a copy of the source. It downloads
-// client libraries and needs the README's ports, so only `make readme` runs it.
+// Package readme follows the README and the guides as a newcomer would, in a copy of the source. It downloads
+// client libraries and needs the pages' ports, so only `make readme` and `make examples` run it.
 package readme
 
 import (
@@ -55,17 +55,25 @@ func TestReadme(t *testing.T) {
 			r.dir = r.clone
 		case strings.Contains(body, "kill $!"):
 			r.killLeader(body)
-		case language == "sh":
-			for line := range strings.Lines(body) {
-				r.enter(strings.TrimSpace(line), "")
-			}
-		case language == "console":
-			for _, exchange := range strings.Split("\n"+body, "\n$ ")[1:] {
-				command, want, _ := strings.Cut(exchange, "\n")
-				r.enter(command, want)
-			}
+		case language == "sh", language == "console":
+			r.enterBlock(language, body)
 		default:
 			r.save(body)
+		}
+	}
+}
+
+// enterBlock enters the commands of an sh or console block. It ignores other languages.
+func (r *reader) enterBlock(language, body string) {
+	switch language {
+	case "sh":
+		for line := range strings.Lines(body) {
+			r.enter(strings.TrimSpace(line), "")
+		}
+	case "console":
+		for _, exchange := range strings.Split("\n"+body, "\n$ ")[1:] {
+			command, want, _ := strings.Cut(exchange, "\n")
+			r.enter(command, want)
 		}
 	}
 }
@@ -83,6 +91,8 @@ func (r *reader) enter(command, want string) {
 	r.t.Log("$", command)
 	command = strings.ReplaceAll(command, "/path/to/sigrun", r.clone)
 	switch {
+	case strings.HasPrefix(command, "cd "):
+		r.dir = filepath.Join(r.dir, strings.TrimPrefix(command, "cd "))
 	case strings.HasPrefix(command, "make run"):
 		r.stopServer()
 		r.stopServer = r.serve(command, "bin/sigrun cli")
@@ -90,7 +100,7 @@ func (r *reader) enter(command, want string) {
 		r.t.Cleanup(r.serve(command, "The group is ok."))
 	case strings.HasSuffix(command, "console &"):
 		r.t.Cleanup(r.serve(strings.TrimSuffix(command, "&"), "#token="))
-	case strings.HasSuffix(command, "&"):
+	case strings.HasSuffix(command, "&"), strings.HasPrefix(command, "bin/sigrun server"):
 		r.t.Cleanup(r.serve(strings.TrimSuffix(command, "&"), "Ready to accept connections"))
 	case !strings.HasPrefix(command, "sudo "):
 		r.run(command, want)
