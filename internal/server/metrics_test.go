@@ -105,11 +105,11 @@ func TestReadiness(t *testing.T) {
 }
 
 func TestInfoSigrunIsDocumented(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join(testkit.Root(t), "docs", "operating", "monitoring.md"))
+	page, err := os.ReadFile(filepath.Join(testkit.Root(t), "docs", "reference", "metrics.md"))
 	testkit.NoError(t, err)
 	for field := range testkit.StartSigrun(t).Dial(t).ReadInfo("sigrun") {
 		if !strings.Contains(string(page), "`"+field+"`") {
-			t.Errorf("docs/operating/monitoring.md does not explain %s", field)
+			t.Errorf("docs/reference/metrics.md does not explain %s", field)
 		}
 	}
 }

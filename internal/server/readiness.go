@@ -12,8 +12,8 @@ import (
 
 // notReady defines readiness. A server is ready if it answers reads, and answers them from its data
 // set. One that refuses only writes stays ready: taking it out of service would stop the reads too.
-// The first state that applies is the reason that a probe gets. docs/operating/monitoring.md has the
-// same table.
+// The first state that applies is the reason that a probe gets. docs/operating/monitoring.md lists the
+// same states.
 var notReady = []struct {
 	reason  string
 	applies func(s *core) bool

@@ -12,7 +12,7 @@ import (
 
 var versionRow = row{"sigrun_version", constant(version.Sigrun)}
 
-// sigrunRows are the fields that Valkey lacks. docs/operating/monitoring.md must explain each of them.
+// sigrunRows are the fields that Valkey lacks. docs/reference/metrics.md must explain each of them.
 var sigrunRows = []row{
 	versionRow,
 	{"sigrun_loops", num(func(r *report) int64 { return int64(len(r.net.Loops())) })},

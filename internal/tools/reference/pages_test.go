@@ -12,8 +12,8 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// supportPage is the one page in docs/reference that test/compat/surface generates.
-const supportPage = "command-support.md"
+// otherPages are the pages in docs/reference that do not come from the text. Each has a test elsewhere.
+var otherPages = map[string]bool{"command-support.md": true, "metrics.md": true}
 
 // TestPages compares docs/reference with the text, or rewrites it.
 func TestPages(t *testing.T) {
@@ -37,7 +37,7 @@ func TestPages(t *testing.T) {
 	present, err := os.ReadDir(dir)
 	testkit.NoError(t, err)
 	for _, f := range present {
-		if pages[f.Name()] == "" && f.Name() != supportPage {
+		if pages[f.Name()] == "" && !otherPages[f.Name()] {
 			t.Errorf("docs/reference/%s belongs to no group: delete it", f.Name())
 		}
 	}
