@@ -26,48 +26,48 @@ import (
 )
 
 const backupUsage = `Usage: %[1]s STORE [OPTION]...          back up a running server, group or cluster
-       %[1]s list STORE [OPTION]...     show the backups
-       %[1]s verify STORE [OPTION]...   load the newest into a scratch server
+       %[1]s list STORE [OPTION]...     list the backups
+       %[1]s verify STORE [OPTION]...   load the newest backup into a temporary server
 
 To back up:
   --source URL            redis://[user:password@]host[:port], or rediss://... for TLS; localhost by default
                           The password can also come from SIGRUN_SOURCE_PASSWORD or SIGRUN_SOURCE_PASSWORD_FILE.
-  --source-cacert FILE    authorities to trust; likewise --source-cert and --source-key
-  --sentinel NAME         the URL is a Sentinel's: back up this primary
+  --source-cacert FILE    CA certificate; for a client certificate, add --source-cert and --source-key
+  --sentinel NAME         back up the primary NAME; --source is then a Sentinel
   --every 1h              keep running, and repeat at this interval
-  --keep N                remove what is older than the newest N good backups of this source
-  --max-pause 3s          how long the writes of a cluster may be paused at a time
+  --keep N                keep the newest N intact backups of this source, and delete older ones
+  --max-pause 3s          maximum time to pause a cluster's writes
 
 To verify:
-  --id ID                 this backup instead of the newest
-  --all                   all backups
+  --id ID                 use this backup instead of the newest
+  --all                   verify all backups
 ` + storeUsage
 
-const restoreUsage = `Usage: %[1]s STORE --dir DIR [OPTION]...      fill the directory of a stopped server
-       %[1]s STORE --target URL [OPTION]...   fill a running server, group or cluster
+const restoreUsage = `Usage: %[1]s STORE --dir DIR [OPTION]...      restore into the directory of a stopped server
+       %[1]s STORE --target URL [OPTION]...   restore into a running server, group or cluster
 
-  --id ID                 this backup instead of the newest
-  --replace               move the directory's data aside, or delete the target's
-  --skip-types A,B        leave out these types, as TYPE names them; also "functions" and "search"
+  --id ID                 use this backup instead of the newest
+  --replace               with --dir, move existing data aside; with --target, delete all existing data
+  --skip-types A,B        omit these data types: names that TYPE returns, "functions" and "search"
 
 Into a directory:
   --dbfilename dump.rdb   the name of the RDB file
-  --rdb-version N         its format: 14 for Redis 8.8, 12 for 7.4, 10 for 7.0, 80 for Valkey 9
-                          By default it is 11, which Valkey and Redis 7.2 read, if that holds all the data.
-  --shard N               only this shard of a cluster; otherwise each goes to DIR/shard-N
+  --rdb-version N         the RDB version: 14 for Redis 8.8, 12 for 7.4, 10 for 7.0, 80 for Valkey 9
+                          The default is 11 (Valkey and Redis 7.2), unless the data needs a later version.
+  --shard N               restore only this shard of a cluster; by default each shard goes to DIR/shard-N
 
 Into a server:
   --target URL            redis://[user:password@]host[:port], or rediss://... for TLS
                           The password can also come from SIGRUN_TARGET_PASSWORD or SIGRUN_TARGET_PASSWORD_FILE.
-  --target-cacert FILE    authorities to trust; likewise --target-cert and --target-key
-  --sentinel NAME         the URL is a Sentinel's: restore into this primary
+  --target-cacert FILE    CA certificate; for a client certificate, add --target-cert and --target-key
+  --sentinel NAME         restore into the primary NAME; --target is then a Sentinel
 ` + storeUsage
 
 const storeUsage = `
-STORE is a folder or s3://bucket/prefix. S3 uses AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_REGION.
-  --name NAME             tells the sources in one store apart; a backup takes its source's address by default
-  --s3-endpoint URL       a service other than Amazon's
-  --timeout 1m            how long a server or the service may be silent
+STORE is a directory or s3://bucket/prefix. S3 uses AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_REGION.
+  --name NAME             identifies the source in a shared store; backups default to the source address
+  --s3-endpoint URL       the endpoint of an S3 provider other than Amazon
+  --timeout 1m            how long to wait for a response from a server or S3
 
 Exit status: 0 success, 1 failure, 2 wrong usage.
 `
@@ -135,11 +135,11 @@ func (c *storeCommand) parse() error {
 	operands, err := parseAnywhere(c.flags, c.args)
 	switch {
 	case err != nil && slices.Contains(c.args, "-p"):
-		return badUsage("a server goes after --source or --target, as HOST:PORT or a URL")
+		return badUsage("pass the server address with --source or --target, as HOST:PORT or a URL")
 	case err != nil:
 		return usageError{err}
 	case len(operands) != 1:
-		return badUsage("expected one folder or s3:// URL; a server goes after --source or --target")
+		return badUsage("expected one directory or s3:// URL; pass the server address with --source or --target")
 	case c.s3.Timeout <= 0:
 		return badUsage("--timeout must be positive")
 	case mayHoldPassword(c.backups.Name):
@@ -157,20 +157,20 @@ var likelyVerbs = strings.Fields("list ls show status verify check restore creat
 // checkLocation refuses what is most likely not meant as a store.
 func checkLocation(location string) error {
 	if id := filepath.Base(location); archive.IsID(id) {
-		return badUsage("that is a single backup; name the folder above it, and choose with --id " + id)
+		return badUsage("this path is a single backup; pass its parent directory, with --id " + id)
 	}
 	mistake := ""
 	switch {
 	case slices.Contains(likelyVerbs, location):
 		mistake = "expected a store"
 	case strings.HasPrefix(strings.ToLower(location), "s3:") && !strings.HasPrefix(location, "s3://"):
-		mistake = "a bucket begins with s3://"
+		mistake = "an S3 location must begin with s3://"
 	case isHostPort(location) && !strings.ContainsAny(location, `/\`):
-		mistake = "a server goes after --source or --target"
+		mistake = "pass the server address with --source or --target"
 	default:
 		return nil
 	}
-	return badUsage(fmt.Sprintf("%s; for a folder named %[2]s, write ./%[2]s", mistake, location))
+	return badUsage(fmt.Sprintf("%s; for a directory named %[2]s, write ./%[2]s", mistake, location))
 }
 
 // setID refuses an empty ID, which would come from an unset variable and select the newest backup.

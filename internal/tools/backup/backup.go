@@ -72,7 +72,7 @@ func (j Job) Repeat(ctx context.Context, interval time.Duration) error {
 		case <-ticker.C:
 		}
 		if err := j.Run(ctx); err != nil && ctx.Err() == nil {
-			j.Out.Warn("this run has failed, and the next is due within %v: %v", interval, err)
+			j.Out.Warn("backup failed, retrying within %v: %v", interval, err)
 		}
 	}
 }
@@ -122,14 +122,14 @@ func (j Job) writeShards(ctx context.Context, b *archive.Backup) error {
 func (j Job) prune(ctx context.Context, newest *archive.Backup) error {
 	pruned, err := newest.Prune(ctx, j.Keep, j.Out.Meter("Checking the backups to keep", report.Bytes, 0))
 	for _, b := range pruned.Damaged {
-		j.Out.Warn("%s does not count, because it is %v", b.ID, b.Problem)
+		j.Out.Warn("%s does not count toward --keep, because it is %v", b.ID, b.Problem)
 	}
 	for _, b := range pruned.Spared {
-		j.Out.Warn("%s stays, because all later backups have fewer than half of its %s, or of one shard's; "+
-			"delete it yourself if that is as intended", b.ID, report.Keys(b.Total().Keys))
+		j.Out.Warn("keeping %s (%s), because the source or one of its shards has since lost more than half "+
+			"of its keys; if that was intended, delete this backup manually", b.ID, report.Keys(b.Total().Keys))
 	}
 	for _, b := range pruned.Foreign {
-		j.Out.Warn("%s stays, because this user may not remove it", b.ID)
+		j.Out.Warn("cannot remove the old backup %s: permission denied", b.ID)
 	}
 	for _, b := range pruned.Removed {
 		j.Out.Say("Removed %s.", b.ID)

@@ -56,8 +56,8 @@ func (s *scanSink) SelectDB(db int) error {
 // Key implements rdb.Sink.
 func (s *scanSink) Key(key []byte, _ rdb.Meta, typ byte, r *rdb.Reader) error {
 	if s.slots != nil && !s.slots.Has(hashslot.Slot(key)) {
-		return fmt.Errorf("it has keys in slot %d of another shard; let the resharding finish, or run "+
-			"sigrun cli --cluster fix", hashslot.Slot(key))
+		return fmt.Errorf("it has keys in slot %d, which belongs to another shard; let the resharding finish, "+
+			"or run sigrun cli --cluster fix", hashslot.Slot(key))
 	}
 	s.unreported++
 	return rdb.Skip(r, typ)
@@ -65,5 +65,5 @@ func (s *scanSink) Key(key []byte, _ rdb.Meta, typ byte, r *rdb.Reader) error {
 
 // SlotImport implements rdb.SlotImportSink.
 func (*scanSink) SlotImport([]byte, []rdb.SlotRange) error {
-	return errors.New("it has slots that are still arriving; let the resharding finish")
+	return errors.New("it is still importing slots; let the resharding finish")
 }

@@ -78,7 +78,7 @@ func (s Selection) Newest(ctx context.Context) (*archive.Backup, error) {
 		if s.Replaces {
 			return nil, fmt.Errorf("%s; choose with --id", doubt)
 		}
-		s.Out.Warn("%s; --id chooses another", doubt)
+		s.Out.Warn("%s; select another backup with --id", doubt)
 	}
 	return newest, nil
 }
@@ -89,7 +89,7 @@ func doubtAbout(newest *archive.Backup, all []*archive.Backup) string {
 		switch {
 		case newest.Problem != nil || b.Problem != nil:
 		case b.Time.After(newest.Time): // a clock was wrong, or somebody has merged two stores
-			return fmt.Sprintf("%s is the last backup of its series, but %s has a later time", newest.ID, b.ID)
+			return fmt.Sprintf("%s has the highest sequence number, but %s has a later timestamp", newest.ID, b.ID)
 		case b.Shrunk(newest):
 			return fmt.Sprintf("the newest backup, %s, has only %s, while the earlier %s has %s",
 				newest.ID, report.Keys(newest.Total().Keys), b.ID, report.Keys(b.Total().Keys))
@@ -134,14 +134,14 @@ func (s Selection) VerifyAll(ctx context.Context) error {
 	found, err := s.finished(ctx)
 	isReadable := func(b *archive.Backup) bool { return b.Problem != archive.ErrDenied }
 	if err == nil && !slices.ContainsFunc(found, isReadable) {
-		return fmt.Errorf("this user may read no backup in %s", s.Store)
+		return fmt.Errorf("this user has no permission to read any backup in %s", s.Store)
 	}
 	for _, b := range found {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
 		if !isReadable(b) {
-			s.Out.Warn("%s is left out, because it is %v", b.ID, b.Problem)
+			s.Out.Warn("skipping %s, because it is %v", b.ID, b.Problem)
 			continue
 		}
 		err = errors.Join(err, restore.Verify(ctx, b, s.Out))

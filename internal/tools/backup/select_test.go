@@ -45,7 +45,7 @@ func TestBackupOfAnotherUser(t *testing.T) {
 	own := addEmpty(t, s.Store, now.Add(-time.Hour))
 	testkit.NoError(t, s.VerifyAll(t.Context()))
 	text := out.String()
-	if !strings.Contains(text, own+" is good") || !strings.Contains(text, foreign+" is left out") {
+	if !strings.Contains(text, own+" is good") || !strings.Contains(text, "skipping "+foreign) {
 		t.Errorf("got %s", text)
 	}
 	if err := s.VerifyNewest(t.Context()); err == nil || !strings.Contains(err.Error(), foreign+" is not readable") {

@@ -168,6 +168,6 @@ func TestLastBackupOfAnEmptiedShardStays(test *testing.T) {
 	second.Run("SET a v")
 	t.backup(first.Addr).ends(0, "3 keys")
 	second.Run("FLUSHALL")
-	t.backup(first.Addr, "--keep", "1").ends(0, "stays")
+	t.backup(first.Addr, "--keep", "1").ends(0, "more than half of its keys")
 	t.wantListed("complete", 2)
 }

@@ -26,7 +26,7 @@ func TestRoundTrip(test *testing.T) {
 		dir := n.Process.Dir
 		t.restore("--dir", dir, "--replace").ends(1, "a server is running")
 		n.Kill()
-		t.restore("--dir", dir).ends(1, "has data")
+		t.restore("--dir", dir).ends(1, "already contains data")
 		t.restore("--dir", dir, "--replace").ends(0, "before-restore")
 		n.Restart()
 		t.wantEqual(source, n)
@@ -171,9 +171,9 @@ func TestScheduleOutlivesItsSource(test *testing.T) {
 	p := t.backup(n.Addr, "--every", "50ms", "--keep", "2")
 	p.await("Removed", 1)
 	n.Kill()
-	p.await("has failed", 1)
+	p.await("backup failed", 1)
 	n.Restart()
-	p.await("fewer than half of its 6 keys", 3)
+	p.await("(6 keys), because the source", 3)
 	p.signal(syscall.SIGTERM)
 	p.ends(0, "")
 	t.restore("--dir", t.TempDir()).ends(0, "has only 0 keys")
@@ -291,7 +291,7 @@ func TestSlipsOfARestore(test *testing.T) {
 	t.backup(harness.Sigrun.Start(t).Addr).ends(0, "")
 	t.restore("--id", "", "--dir", t.TempDir()).ends(2, "it is empty")
 	t.restore("-p", "6379").ends(2, "--target")
-	for name, warning := range map[string]string{"prod.rdb": "dbfilename is prod.rdb", "quorum": "all other members"} {
+	for name, warning := range map[string]string{"prod.rdb": "dbfilename is prod.rdb", "quorum": "every other member"} {
 		dir := t.TempDir()
 		testkit.NoError(t, os.WriteFile(filepath.Join(dir, name), nil, 0o600))
 		t.restore("--dir", dir, "--replace").ends(0, warning)
@@ -315,6 +315,6 @@ func TestMistakenFolders(t *testing.T) {
 		t, parent := newTool(test), test.TempDir()
 		testkit.NoError(t, os.MkdirAll(filepath.Join(parent, "7101", "quorum"), 0o700))
 		t.backup(harness.Sigrun.Start(t).Addr).ends(0, "")
-		t.restore("--dir", parent).ends(0, "7101 will not load this")
+		t.restore("--dir", parent).ends(0, "7101 will not load the restored file")
 	})
 }

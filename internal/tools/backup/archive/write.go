@@ -58,7 +58,7 @@ func (b *Backup) WriteShard(ctx context.Context, i int, write func(rdb io.Writer
 // Commit reads the shards back, as Check does, and then writes the manifest.
 func (b *Backup) Commit(ctx context.Context, progress io.Writer) error {
 	if err := b.Check(ctx, progress); err != nil {
-		return fmt.Errorf("reading the new backup back: %w", err)
+		return fmt.Errorf("verifying the new backup: %w", err)
 	}
 	content, err := b.encode()
 	if err != nil {

@@ -42,7 +42,7 @@ type Directory struct {
 // Restore fills the directory from b, and creates it if necessary. It deletes no data.
 func (d Directory) Restore(ctx context.Context, b *archive.Backup) error {
 	if b.Problem == nil && d.Shard > len(b.Shards) {
-		return fmt.Errorf("the last shard of %s is number %d", b.ID, len(b.Shards))
+		return fmt.Errorf("--shard is out of range: the last shard of %s is number %d", b.ID, len(b.Shards))
 	}
 	all := d.split(len(b.Shards))
 	for _, one := range all {
@@ -90,7 +90,8 @@ func (d Directory) admit() (found survey, err error) {
 	case found.inUse:
 		err = fmt.Errorf("a server is running in %s; stop it, or restore into it with --target", d.Path)
 	case len(found.data) > 0 && !d.Replace:
-		err = fmt.Errorf("%s has data (%s); --replace moves that aside", d.Path, strings.Join(found.data, ", "))
+		err = fmt.Errorf("%s already contains data (%s); pass --replace to move the existing files aside",
+			d.Path, strings.Join(found.data, ", "))
 	}
 	return found, err
 }
@@ -139,7 +140,8 @@ func (d Directory) fill(ctx context.Context, b *archive.Backup) error {
 	d.Out.Say("Restored %s from %s into %s.", report.Keys(shard.Keys-skipped), b.ID, d.Path)
 	reportSkipped(skipped, d.Out)
 	if nodes := d.nodesBelow(); len(nodes) > 0 {
-		d.Out.Warn("the nodes in %s will not load this; name a node's own folder, or restore with --target",
+		d.Out.Warn("the nodes in %s will not load the restored file; pass a node's own directory to --dir, "+
+			"or restore with --target",
 			strings.Join(nodes, ", "))
 	}
 	return nil
@@ -174,7 +176,7 @@ func (d Directory) install(staged []move) error {
 	if err := d.moveAll(append(moves, staged...)); err != nil {
 		return err
 	}
-	d.Out.Say("Moved the old data to %s. Delete that folder when you no longer need it.", aside)
+	d.Out.Say("Moved the old data to %s. Delete that directory when you no longer need it.", aside)
 	d.warnOfPitfalls(old)
 	return nil
 }
@@ -182,15 +184,16 @@ func (d Directory) install(staged []move) error {
 // warnOfPitfalls says why the server that has written the old data may not load the new.
 func (d Directory) warnOfPitfalls(old survey) {
 	if slices.Contains(old.data, "quorum") {
-		d.Out.Warn("this was a member of a quorum group; it must be the first in quorum-members, " +
-			"and all other members bring the old data back unless you move their quorum folders " +
-			"and RDB files out of their directories")
+		d.Out.Warn("this directory belonged to a quorum group member, which must be the first in quorum-members; " +
+			"on every other member, move the quorum directory and all RDB files out of the data directory, " +
+			"or the old data will return")
 	}
 	if slices.Contains(old.data, d.FileName) {
 		return
 	}
 	for _, name := range old.snapshots {
-		d.Out.Warn("if the server's dbfilename is %s, rename %s to that, or it starts empty", name, d.FileName)
+		d.Out.Warn("if the server's dbfilename is %s, rename %s to %[1]s, or the server will start empty",
+			name, d.FileName)
 	}
 }
 

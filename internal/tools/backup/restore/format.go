@@ -79,9 +79,9 @@ func (d Directory) writeSnapshot(path string, read snapshot) error {
 }
 
 func describeUnfit(e *rdb.UnfitError) error {
-	const advice = "choose another version, or leave their type out with --skip-types"
+	const advice = "choose another --rdb-version, or omit this data type with --skip-types"
 	if e.Key == nil {
 		return fmt.Errorf("%w; %s", e, advice)
 	}
-	return fmt.Errorf("%w, as in the key %.100q; %s", e, e.Key, advice)
+	return fmt.Errorf("%w (key %.100q); %s", e, e.Key, advice)
 }

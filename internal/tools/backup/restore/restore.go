@@ -48,7 +48,7 @@ func reportExpired(b *archive.Backup, alive int64, out report.Printer) {
 func check(ctx context.Context, b *archive.Backup, out report.Printer) error {
 	err := b.Check(ctx, out.Meter("Checking", report.Bytes, b.Total().Size))
 	if archive.IsProblem(err) {
-		return fmt.Errorf("%s is %w; --id chooses another backup", b.ID, err)
+		return fmt.Errorf("%s is %w; select another backup with --id", b.ID, err)
 	}
 	return err
 }

@@ -83,7 +83,7 @@ func startScratch(files vfs.FS, databases int, now clock.Clock) (*scratch, error
 	s.Conn = &remote.Conn{Endpoint: client.Endpoint{Addr: "the backup"}, Timeout: scratchTimeout, Dialer: s.dial}
 	if n := engine.Persist().Modules.LeftOut(); n > 0 {
 		s.close()
-		return nil, fmt.Errorf("it would leave out %d search indexes", n)
+		return nil, fmt.Errorf("%d search indexes cannot be loaded", n)
 	}
 	return s, nil
 }

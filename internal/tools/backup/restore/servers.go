@@ -45,7 +45,7 @@ func (o Servers) Restore(ctx context.Context, b *archive.Backup) error {
 
 	switch err := r.copyShards(ctx); {
 	case err != nil && r.changed:
-		const advice = "Remove the cause, or leave a type out with --skip-types, and restore again with --replace"
+		const advice = "Fix the cause, or omit a data type with --skip-types, and restore again with --replace"
 		return fmt.Errorf("%w\nThe target has only a part of the backup. %s", err, advice)
 	case err != nil:
 		return err
@@ -81,7 +81,8 @@ func (r *run) admit(ctx context.Context) error {
 		case err != nil:
 			return err
 		case content != "":
-			return fmt.Errorf("%s has %s; --replace deletes all its data first", t.Conn.Addr, content)
+			return fmt.Errorf("%s already has %s; pass --replace to delete all its data before restoring",
+				t.Conn.Addr, content)
 		}
 	}
 	return nil

@@ -123,7 +123,7 @@ func (t *target) copyKeys(ctx context.Context, source *scratch, count func(int))
 		return err
 	}
 	if copier.Skipped > 0 {
-		t.gaps["types"] = "some keys have a type that only a restore with --dir can bring back"
+		t.gaps["types"] = "some keys have a type that can be restored only with --dir"
 	}
 	err = copier.CopyRules(ctx)
 	if copier.RuleRefusal != nil {

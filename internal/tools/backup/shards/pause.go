@@ -74,7 +74,7 @@ var obstacles = []struct{ field, idle, why string }{
 	{"rdb_bgsave_in_progress", "0", "is saving a snapshot"},
 	{"aof_rewrite_in_progress", "0", "is rewriting its AOF"},
 	{"paused_actions", "none", "is paused already"}, // we would end that pause with ours
-	{"sigrun_cluster_dirty_keys", "0", "still has keys of slots that have left"},
+	{"sigrun_cluster_dirty_keys", "0", "still has keys in slots that it no longer owns"},
 }
 
 // prepare makes sure that the shard can cut at once.
@@ -109,7 +109,7 @@ func (p *pausing) takeCut(ctx context.Context) error {
 		return err
 	}
 	if p.cut.Offset < paused.Offset() {
-		return p.unsettled("shares an earlier snapshot of a replica")
+		return p.unsettled("reused a snapshot that it had started for a replica before the pause")
 	}
 	return nil
 }

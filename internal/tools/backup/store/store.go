@@ -49,7 +49,7 @@ func New(location string, o S3Options) (Store, error) {
 	login, _, hasAt := strings.Cut(location, "@")
 	hasPassword := hasAt && strings.Contains(login, ":") && !strings.ContainsAny(login, `/\`)
 	if location == "" || hasPassword || strings.Contains(location, "://") {
-		return nil, errors.New("backups are kept in a folder or at s3://bucket/prefix")
+		return nil, errors.New("the backup location must be a directory or s3://bucket/prefix")
 	}
 	return Folder{vfs.OS(""), location}, nil
 }
