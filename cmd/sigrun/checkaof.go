@@ -74,7 +74,7 @@ func checkAndLoad(o *aofcheck.Options) (valid bool) {
 		valid = aofcheck.Check(o)
 		if r.Partial {
 			fmt.Fprintln(os.Stderr, "Note: not all keys were loaded, to save memory. "+
-				"The options of some commands can only be checked if their key exists.")
+				"Unsupported options in commands on the remaining keys may have been missed.")
 		}
 	})
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 
 const topicsUsage = `
 Help:
-  sigrun help APPLET      its options
+  sigrun help APPLET      the options of an applet, such as backup
   sigrun help COMMAND     a command, such as SET or CONFIG GET
   sigrun help @GROUP      the commands of a group, such as @json; @ lists the groups
 ` + settingTopics
@@ -49,8 +49,8 @@ fails. Run at least three, on different machines.
   -v, --version  -h, --help
 
 Common lines of FILE, of which only the first is needed:
-  sentinel monitor NAME HOST PORT QUORUM     QUORUM Sentinels must see it down
-  sentinel down-after-milliseconds NAME MS   how long a server may be silent
+  sentinel monitor NAME HOST PORT QUORUM     QUORUM Sentinels must agree on a failure
+  sentinel down-after-milliseconds NAME MS   time without a reply until a server is down
   sentinel failover-timeout NAME MS          how long a failover may take
   sentinel auth-pass NAME PASSWORD           for the primary and its replicas
 
@@ -59,8 +59,8 @@ Common lines of FILE, of which only the first is needed:
 
 const entrypointUsage = `Usage: %s entrypoint [ARGS...]
 
-The first program of the container image. Settings, a config file or no arguments
-start the server. Anything else runs as a command.
+The entrypoint of the container image. It starts the server if ARGS is empty, or
+begins with a setting or a config file. Otherwise it runs ARGS as a command.
 `
 
 // runHelp explains an applet or a topic of the reference. "cluster" is the applet, and "CLUSTER" the command.

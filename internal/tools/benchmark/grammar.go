@@ -51,7 +51,7 @@ func fetchCommands(n *node) ([]commandDoc, error) {
 		return !slices.Contains(fuzzGroups, c.group) || slices.Contains(skip, c.name)
 	})
 	if len(commands) == 0 {
-		return nil, errors.New("it documents none that work on data")
+		return nil, errors.New("COMMAND DOCS lists no data commands")
 	}
 	// The server's order changes with each start, and a seed should repeat a run.
 	slices.SortFunc(commands, func(a, b commandDoc) int { return strings.Compare(a.name, b.name) })

@@ -8,14 +8,14 @@ Without a command, it reads commands from standard input. Type "help" there.
 
 Connecting:
   -h HOST, -p PORT         the server; 127.0.0.1 and 6379 by default
-  -s PATH                  a Unix socket instead
+  -s PATH                  connect to a Unix socket
   -u URL                   valkey://[[user:]password@]host[:port][/db]; valkeys:// for TLS
-  -a, --pass PASSWORD      others can glimpse it; prefer the variable VALKEYCLI_AUTH
+  -a, --pass PASSWORD      the password; the variable VALKEYCLI_AUTH is safer
   --askpass                ask for the password
   --user NAME              the ACL user to log in as
   --no-auth-warning        do not warn about a password on the command line
   -n DB                    the database
-  -t SECONDS               how long connecting may take
+  -t SECONDS               the connection timeout
   -2, -3                   speak RESP2 or RESP3
   -4, -6                   try IPv4 or IPv6 first
   --mptcp                  use Multipath TCP
@@ -24,61 +24,61 @@ Connecting:
 
 TLS:
   --tls                    use TLS
-  --cacert FILE            the authorities to trust; the system's by default
-  --cacertdir DIR          the same from a directory
+  --cacert FILE            the CA certificates to trust; the system's by default
+  --cacertdir DIR          a directory of CA certificates
   --insecure               trust any certificate
   --cert FILE, --key FILE  the client's certificate and key
   --sni NAME               the server name to send
   --tls-ciphers LIST       the ciphers for TLS 1.2, in OpenSSL's notation
-  --tls-ciphersuites LIST  the same for TLS 1.3
+  --tls-ciphersuites LIST  the cipher suites for TLS 1.3
 
 Input:
-  -r N                     run the command N times; -1 for ever
+  -r N                     run the command N times; -1 repeats forever
   -i SECONDS               the pause between commands, scans or reports
   -x                       take the last argument from standard input
   -X TAG                   replace the argument TAG with standard input
   --quoted-input           arguments may contain quotes and escapes, such as "\x00"
   --eval FILE              run a Lua script: --eval FILE key... , arg...
-  --ldb                    debug that script and discard its changes
-  --ldb-sync-mode          debug it, block the server meanwhile, and keep its changes
+  --ldb                    debug the --eval script and discard its changes
+  --ldb-sync-mode          like --ldb, but block the server and keep the changes
   --pipe                   send standard input as it is, for bulk loading
-  --pipe-timeout SECONDS   how long to wait for its last replies; 30 by default, 0 for ever
+  --pipe-timeout SECONDS   the reply timeout of --pipe; 30 by default, 0 for none
 
 Output:
-  --raw, --no-raw          only the values, or with types; raw unless on a terminal
-  -d TEXT, -D TEXT         in raw output, what separates elements and what ends a reply
+  --raw, --no-raw          print raw or formatted replies; formatted on a terminal
+  -d TEXT, -D TEXT         the element separator and the reply terminator in raw output
   --csv                    one line of CSV for each reply
-  --json, --quoted-json    JSON, the latter in ASCII; both use RESP3 unless -2 is given
+  --json, --quoted-json    JSON, or ASCII-only JSON; both use RESP3 unless -2 is given
   --show-pushes yes|no     print RESP3 pushes; yes on a terminal
   -e                       exit with status 1 after an error reply
-  --verbose                say more, where there is more to say
+  --verbose                print more detail
 
 Keys:
-  --scan                   list them
-  --bigkeys                find those with the most elements
-  --memkeys                find those that take the most memory
-  --memkeys-samples N      the same, estimated from N elements each
-  --hotkeys                find the 16 most used; needs an LFU maxmemory-policy
-  --hotkeys-count N        find the N most used
+  --scan                   list keys
+  --bigkeys                find the keys with the most elements
+  --memkeys                find the keys that use the most memory
+  --memkeys-samples N      like --memkeys, sampling N elements per key
+  --hotkeys                find the 16 most used keys; needs an LFU maxmemory-policy
+  --hotkeys-count N        find the N most used keys
   --pattern GLOB           only the keys that match
-  --quoted-pattern GLOB    the same, with quotes and escapes
+  --quoted-pattern GLOB    like --pattern, with quotes and escapes
   --count N                keys for each SCAN; 10 by default
 
 Measuring:
   --stat                   keys, memory, clients and requests, each second
-  --latency                round trips in ms; for one second, unless on a terminal
-  --latency-history        the same, starting anew every 15 seconds
-  --latency-dist [--mono]  the same as a spectrum of colours or greys
-  --intrinsic-latency N    for N seconds, the pauses that this machine causes
+  --latency                round-trip time in ms; stops after a second unless on a terminal
+  --latency-history        like --latency, with a new line every 15 seconds
+  --latency-dist [--mono]  the latency distribution, in color or grayscale
+  --intrinsic-latency N    measure this machine's scheduling latency for N seconds
   --lru-test N             write and read N keys named lru:*, and show the hit rate
 
 Replication:
   --rdb FILE               fetch a snapshot; "-" for standard output
-  --functions-rdb FILE     the same with only the functions
+  --functions-rdb FILE     fetch a snapshot that contains only functions
   --replica                print the commands that a replica receives
 
 Cluster:
-  --cluster COMMAND ...    create, check, repair or reshape one; see --cluster help
+  --cluster COMMAND ...    create, check, repair or reshard a cluster; see --cluster help
 
   --help, --version
 `

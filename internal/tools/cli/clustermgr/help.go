@@ -14,19 +14,19 @@ const usage = `Cluster Manager Commands:
   check NODE                        look for disagreement, open slots and slots without an owner
     --cluster-search-multiple-owners
                                     also look for keys on the wrong node
-  fix NODE                          repair what check finds; takes its option too
+  fix NODE                          repair what check finds; accepts the same option as check
     --cluster-fix-with-unreachable-primaries
-                                    give away the slots of primaries that are down; loses their data
-  reshard NODE                      move slots to one primary; asks for what you leave out
+                                    reassign the slots of primaries that are down; loses their data
+  reshard NODE                      move slots to one primary; prompts for missing options
     --cluster-from ID,...|all  --cluster-to ID  --cluster-slots N
   rebalance NODE                    even out the slots
     --cluster-weight ID=WEIGHT...   1 by default; 0 empties a primary
-    --cluster-use-empty-primaries   include those without slots
+    --cluster-use-empty-primaries   include primaries without slots
     --cluster-threshold PERCENT     the imbalance to tolerate; 2 by default
     --cluster-simulate              only show the plan
   add-node NEW NODE                 add an empty node as a primary
-    --cluster-replica               or as a replica of the primary that has the fewest
-    --cluster-primary-id ID         or of this one
+    --cluster-replica               add it as a replica of the primary with the fewest replicas
+    --cluster-primary-id ID         with --cluster-replica, use this primary instead
   del-node NODE ID                  remove a node that has no slots
   call NODE COMMAND [ARG]...        run a command on every node
     --cluster-only-primaries  --cluster-only-replicas

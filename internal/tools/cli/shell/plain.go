@@ -150,16 +150,16 @@ const Overview = `  help COMMAND         explain a command
   help SETTING         explain a setting; @settings lists them
   help @GROUP          list a group of commands, such as @hash; @ lists the groups
   N COMMAND            run a command N times
-  connect HOST PORT    go to another server
-  clear, quit          clear the screen; leave
+  connect HOST PORT    connect to another server
+  clear, quit          clear the screen; exit
 
 On a terminal:
   Tab                  complete a command, option, key or field
   Ctrl-R               search the history
-  Ctrl-C               drop the line, or stop waiting for a reply
+  Ctrl-C               discard the line, or stop waiting for a reply
   COMMAND | PROGRAM    pass the reply to a shell command
   an open quote        continues on the next line
-  :set NAME, noNAME    switch hints, pretty, pager, confirm, scan or production
+  :set NAME, noNAME    turn hints, pretty, pager, confirm, scan or production on or off
 
 Put :set lines into ~/.sigrunclirc to keep them.
 `

@@ -77,7 +77,7 @@ func (e *editor) complete(line []rune, cursor int) readline.Completions {
 	completions.PREFIX = typed
 	switch {
 	case !complete:
-		e.note = "there may be more: only a part was scanned"
+		e.note = "there may be more: the scan was incomplete"
 	case len(menu) < len(found):
 		e.note = fmt.Sprintf("%d of %d: type more to narrow them", len(menu), len(found))
 	}

@@ -21,7 +21,7 @@ func ownCommands() syntax.Docs {
 		{Name: "connect", Summary: "Goes to another server.", Syntax: "host port:int"},
 		{
 			Name:    ":set",
-			Summary: "Switches hints, pretty, pager, confirm, scan or production on, or off with the prefix no.",
+			Summary: "Turns on hints, pretty, pager, confirm, scan or production. The prefix no turns one off.",
 		},
 	}
 }
