@@ -93,7 +93,7 @@ func TestInferenceAboutEmptiedJSONIsLogged(t *testing.T) {
 	s, err := Start(Options{Config: cfg, FS: fsys, Logf: log.add})
 	testkit.NoError(t, err)
 	testkit.NoError(t, s.Close())
-	if !strings.Contains(log.text(), "A replayed rpush shows") {
+	if !strings.Contains(log.text(), "A replayed rpush came from") {
 		t.Errorf("the log is silent:\n%s", log.text())
 	}
 }

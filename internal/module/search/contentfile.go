@@ -81,7 +81,7 @@ func (c *contentFile) save(cancelled func() bool) {
 	c.saved, c.path = current, path
 	if err != nil {
 		c.saved = nil
-		s.Logf(logs.Warning, "Can't update %s: %v. No data are lost, but the next start may take longer.", path, err)
+		s.Logf(logs.Warning, "Can't update %s: %v. No data is lost, but the next start may take longer.", path, err)
 	}
 }
 
@@ -155,7 +155,7 @@ func (c *contentFile) load(indexes []*Index) {
 		err = c.loadFrom(f, indexes)
 	}
 	if err != nil && !errors.Is(err, vfs.ErrNotExist) {
-		c.service.Logf(logs.Warning, "Ignoring %s: %v. The keys are indexed again.", path, err)
+		c.service.Logf(logs.Warning, "Ignoring %s: %v. Rebuilding the search indexes from the keys.", path, err)
 	}
 }
 

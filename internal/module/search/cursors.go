@@ -18,7 +18,8 @@ const (
 	maxCursorBytes = 2 << 30
 )
 
-const errCursorMemory = command.ReplyError("OOM The open cursors take too much memory")
+const errCursorMemory = command.ReplyError("OOM Open cursors use too much memory. Read them to the end, " +
+	"or close them with FT.CURSOR DEL")
 
 // Cursor is a query that waits for its client to read on.
 type Cursor struct {

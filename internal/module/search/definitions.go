@@ -40,7 +40,7 @@ type Omissions struct {
 // Add logs and counts one. what names it and gives the reason.
 func (o *Omissions) Add(what string) {
 	o.count.Add(1)
-	o.logf(logs.Warning, "Leaving out %s. No keys are lost, but the definition has to be made again.", what)
+	o.logf(logs.Warning, "Skipping %s. No keys are lost, but you must recreate the definition.", what)
 }
 
 // Count is how often Add was called.
@@ -121,7 +121,7 @@ func (d *Definitions) readIndexes(r *rdb.ModuleReader, db int) error {
 		}
 		d.add(db, def.Name, def, unsupported)
 	}
-	return d.skipIndexes(r, fmt.Sprintf("what follows the search indexes of database %d", db))
+	return d.skipIndexes(r, fmt.Sprintf("unknown data after the search indexes of database %d", db))
 }
 
 func (d *Definitions) readValkeyIndexes(r *rdb.ModuleReader) error {
@@ -133,7 +133,7 @@ func (d *Definitions) readValkeyIndexes(r *rdb.ModuleReader) error {
 		d.add(ix.DB, ix.Name, ix.Schema, ix.Err)
 	}
 	if r.Err() == nil {
-		return d.skipIndexes(r, "what follows the indexes of valkey-search")
+		return d.skipIndexes(r, "unknown data after the indexes of valkey-search")
 	}
 	d.leftOut = append(d.leftOut, fmt.Sprintf("the last indexes of valkey-search: %v", r.Err()))
 	_, err := r.Abandon()

@@ -20,7 +20,8 @@ func (l *indexLog) noteFailures(f index.Failures, now int64) {
 	if f.Count <= l.failures || now-l.failuresAt < time.Minute.Milliseconds() {
 		return
 	}
-	const line = "Search index %q has left out %d documents whose values do not fit its schema or its memory."
+	const line = "Search index %q skipped %d documents that do not match its schema or are too large for the " +
+		"available memory."
 	s, name := l.index.service, l.index.Schema().Name
 	count := f.Count - l.failures
 	if s.Config.Bool(config.HideUserDataFromLog) {
@@ -38,8 +39,8 @@ func (l *indexLog) noteBackfill(now int64) {
 	_, halted := ix.Halted()
 	switch {
 	case halted && (l.haltedAt == 0 || now-l.haltedAt > repeatAfter.Milliseconds()):
-		ix.service.Logf(logs.Warning, "Search index %q lacks documents, because maxmemory leaves no room for them. "+
-			"It goes on when there is more memory. See FT.INFO.", ix.Schema().Name)
+		ix.service.Logf(logs.Warning, "Search index %q is incomplete because maxmemory was reached. "+
+			"Indexing resumes when you free memory or raise maxmemory. See FT.INFO.", ix.Schema().Name)
 		l.haltedAt = now
 	case l.haltedAt != 0 && !halted && !ix.backfill.running():
 		ix.service.Logf(logs.Notice, "Search index %q is complete now", ix.Schema().Name)

@@ -115,7 +115,8 @@ func (r *rebuilder) byGrowth(x, y *Index) int {
 
 // giveUp empties an index, for it has gone beyond maxmemory. Its backfill then stops short of that.
 func (r *rebuilder) giveUp(ix *Index) {
-	r.service.Logf(logs.Warning, "Search index %q does not fit into maxmemory. It gets as many documents as do.",
+	r.service.Logf(logs.Warning, "Search index %q does not fit into maxmemory, "+
+		"so some documents will not be indexed. Raise maxmemory to index them.",
 		ix.Schema().Name)
 	delete(r.building, ix)
 	ix.Lock()

@@ -90,7 +90,7 @@ func TestSearchScanHaltsAtMaxmemory(t *testing.T) {
 		c.expect("DBSIZE", ":3000")
 	}
 	saysSo()
-	s.WaitLog("lacks documents")
+	s.WaitLog("is incomplete because maxmemory")
 
 	for _, withContent := range []bool{true, false} {
 		c.run("SAVE")
@@ -330,7 +330,7 @@ func TestCursorsAreSmallAndPause(t *testing.T) {
 	c.expect("SET k v", "+OK")
 	first := c.run(sorted)
 	c.expect("SET k v", "-OOM")
-	c.expect(sorted, "-OOM The open cursors")
+	c.expect(sorted, "-OOM Open cursors")
 	c.expect("FT.CURSOR DEL i "+first.Elems[1].Text+"; SET k v", "+OK")
 }
 
