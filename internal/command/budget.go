@@ -126,7 +126,9 @@ func (m *meter) queueForMemory(c *Ctx, err error) bool {
 	ticket := c.Settings.Memory.Enqueue()
 	c.Outcome.Block = &Block{
 		Ready: ticket.Ready, Job: memoryWait{ticket, c.Resumed}, Ended: ticket.Leave,
-		Timeout: func(w *resp.Writer) { w.Error("UNBLOCKED The command was waiting for the memory of others") },
+		Timeout: func(w *resp.Writer) {
+			w.Error("UNBLOCKED The command was waiting for other commands to release memory")
+		},
 	}
 	return true
 }

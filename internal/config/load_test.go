@@ -315,8 +315,8 @@ func TestWordsOfNewerServers(t *testing.T) {
 	}
 	for line, reason := range map[string]string{
 		"cluster-slot-stats-enabled cpu no": "'yes' or 'no'",
-		"preload-file rdb:/data/dump.rdb":   "without the data of that file",
-		"tls-expected-peer-name a.example":  "does not check the names",
+		"preload-file rdb:/data/dump.rdb":   "can't preload a file",
+		"tls-expected-peer-name a.example":  "does not verify the names",
 		"role readers +@read":               "no ACL roles",
 	} {
 		if _, _, err := environ(t, line, nil); err == nil || !strings.Contains(err.Error(), reason) {

@@ -64,7 +64,8 @@ func (g Group) LoadFiles() error {
 		err = m.loader.loadRDB()
 	}
 	if err == nil && found.snapshot.hasData && !g.LoadsAOF() {
-		m.Logf(logs.Warning, "The new group begins with the data of %s, which was saved at %s. It has no later writes.",
+		m.Logf(logs.Warning, "Creating the quorum group from the snapshot %s, saved at %s. "+
+			"Writes made after that time are not included.",
 			m.rdbPath(), found.snapshot.created.Format(time.DateTime))
 	}
 	return err

@@ -51,8 +51,8 @@ const (
 
 var (
 	errNoRoom = errors.New(
-		"not enough memory to load the snapshot beside the old data; the next attempt frees them first")
-	errTrailing = errors.New("the transfer goes on after the end of the snapshot")
+		"not enough memory to load the snapshot while keeping the old data; the next attempt frees the old data first")
+	errTrailing = errors.New("unexpected data after the end of the snapshot")
 )
 
 // importer loads the snapshots of a primary. The keys always go to a keyspace.Staging,

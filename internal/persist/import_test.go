@@ -119,7 +119,7 @@ func TestFailedImportCostsNothing(t *testing.T) {
 			"format version": strings.NewReader("VALKEY999"),
 			"link":           io.MultiReader(bytes.NewReader(b[:len(b)/2]), broken),
 			"lost":           io.MultiReader(bytes.NewReader(b), broken),
-			"goes on":        io.MultiReader(bytes.NewReader(b), strings.NewReader("x")),
+			"after the end":  io.MultiReader(bytes.NewReader(b), strings.NewReader("x")),
 		} {
 			if _, err := r.receive(src, errors.New("veto")); err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("got %v, want %q", err, want)

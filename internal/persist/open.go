@@ -84,7 +84,7 @@ func (m *Manager) openAOF() error {
 // loadForAOF loads the AOF or, if there is none yet, the snapshot.
 func (m *Manager) loadForAOF(found *survey, policy olderAOF) (aof.LoadResult, error) {
 	if !found.hasAOF() && found.snapshot.hasData {
-		m.Logf(logs.Notice, "There is no AOF yet. Loading the snapshot %s, whose data become its first base.",
+		m.Logf(logs.Notice, "There is no AOF yet. Loading the snapshot %s and creating the AOF from it.",
 			m.rdbPath())
 		return aof.LoadResult{Found: true}, m.loader.loadRDB()
 	}
@@ -126,13 +126,14 @@ func (m *Manager) finishStaged() error {
 	// Without a checksum, a mixture of two files may look sound.
 	if err == nil && !m.Config.Bool(config.RDBChecksum) {
 		err = fmt.Errorf(
-			"an interrupted save may have damaged %s, and rdbchecksum is off: copy %s over it, or remove that file",
+			"an interrupted save may have damaged %s, and rdbchecksum is off: replace it with the staged copy %s, "+
+				"or delete the staged copy to load the file as it is",
 			path, vfs.StagedName(path))
 		m.Logf(logs.Warning, "Fatal error: %v", err)
 		return err
 	}
 	if !errors.As(err, new(*rdb.Error)) {
-		m.Logf(logs.Warning, "An interrupted save has left %s. It is not loaded.", vfs.StagedName(path))
+		m.Logf(logs.Warning, "Ignoring %s, which was left by an interrupted save.", vfs.StagedName(path))
 		return nil
 	}
 	m.Logf(logs.Warning, "An interrupted save has damaged %s. Restoring it from %s", path, vfs.StagedName(path))

@@ -19,7 +19,7 @@ import (
 // a file that can't be loaded costs no data, and no memory for a second data set.
 
 // errDiverges refuses a reload that would change the data without the feed knowing.
-var errDiverges = errors.New("the file may hold other data than this server's replicas or primary have")
+var errDiverges = errors.New("the file's data may differ from the data on this server's replicas or primary")
 
 // Reload saves a snapshot, empties the keyspace and loads the snapshot again (DEBUG
 // RELOAD). noSave loads what is on disk; noFlush keeps the other keys. If the file is

@@ -139,7 +139,8 @@ func (s *Saver) write(img image) error {
 				return errCancelled
 			}
 			if err == nil && img.awaitCommit != nil && !img.awaitCommit(s.jobs.cancelled) {
-				s.Logf(logs.Notice, "The snapshot is dropped, because the group has not committed all of its data")
+				s.Logf(logs.Notice, "Discarding the snapshot, because it contains writes that the quorum group "+
+					"has not committed")
 				return errCancelled
 			}
 			return err
@@ -182,7 +183,8 @@ func (s *Saver) CheckDir() error {
 			"so a crash during a save can destroy it. Mount the directory instead of the file.", dir, vfs.Reason(err),
 			s.rdbPath())
 	default:
-		s.Logf(logs.Warning, "WARNING: Can't write to dir %s: %s. Every snapshot will fail, also the one at shutdown. "+
+		s.Logf(logs.Warning, "WARNING: Can't write to dir %s: %s. Every snapshot will fail, "+
+			"including the one at shutdown. "+
 			`Make the directory writable, choose another dir, or set save "".`, dir, vfs.Reason(err))
 	}
 	return nil

@@ -125,7 +125,7 @@ func (s *source) logUnfit(e *rdb.UnfitError) {
 	if e.Key != nil && !s.Config.Bool(config.HideUserDataFromLog) {
 		where = fmt.Sprintf(" (key %q)", e.Key)
 	}
-	s.Logf(logs.Warning, "Can't save: %v%s. Remove them, or raise rdb-version.", e, where)
+	s.Logf(logs.Warning, "Can't save: %v%s. Delete the affected keys, or raise rdb-version.", e, where)
 }
 
 // discard ends the cut without writing anything.

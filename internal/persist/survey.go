@@ -86,8 +86,8 @@ func (s *survey) checkUnlisted() error {
 	switch {
 	case len(own) == 1 && !s.hasAOF() && s.cfg.AdoptFirstBase(s.manifest, own[0]):
 		s.Logf(logs.Warning,
-			"The AOF has its first base, %s, but no manifest. An earlier start was probably interrupted. "+
-				"Continuing from that base.", own[0])
+			"Found the initial AOF base file %s, but no manifest. An earlier start was probably interrupted. "+
+				"Loading the base file.", own[0])
 		s.noteAOF(filepath.Join(s.cfg.Dir, own[0]))
 	case len(own) > 0:
 		s.Logf(logs.Warning, "Fatal error: %s holds data of an append-only file, but its manifest is missing. "+
@@ -107,8 +107,9 @@ func (s *survey) warnOfOtherNames(files []string) {
 	for _, file := range files {
 		if name := aof.NameOf(file); !warned[name] {
 			warned[name] = true
-			s.Logf(logs.Warning, "WARNING: %s has no AOF called %s, but one called %s, which is not loaded. If it is "+
-				"this server's, stop the server and set appendfilename to %[3]s.", s.cfg.Dir, s.cfg.Name, name)
+			s.Logf(logs.Warning, "WARNING: %s contains no AOF named %s. It contains an AOF named %s, "+
+				"which was not loaded. To load that AOF, stop the server and set appendfilename to %[3]s.",
+				s.cfg.Dir, s.cfg.Name, name)
 		}
 	}
 }
@@ -127,7 +128,7 @@ func (s *survey) warnOfNeighbours() {
 			files, _ = s.FS.List(path)
 		}
 		if slices.ContainsFunc(files, isAOF) {
-			s.Logf(logs.Warning, "WARNING: %s holds an AOF that is not loaded. If it is this server's, "+
+			s.Logf(logs.Warning, "WARNING: %s holds an AOF that is not loaded. If that AOF belongs to this server, "+
 				"stop the server and correct appenddirname and appendfilename.", path)
 		}
 	}
@@ -168,11 +169,13 @@ func (s *survey) checkSnapshot(policy olderAOF) error {
 	}
 	newer := s.snapshot.hasData && unreadable == nil && s.snapshotIsNewer()
 	if newer && policy == refuseOlderAOF {
-		return fmt.Errorf("the snapshot %s is newer than the AOF, and has other data. To found the group with the "+
-			"snapshot, set appendonly no. To found it with the AOF, move the snapshot away", s.rdbPath())
+		return fmt.Errorf("the snapshot %s is newer than the AOF, and their data differs. "+
+			"To create the group from the snapshot, set appendonly no. To create it from the AOF, "+
+			"move the snapshot away", s.rdbPath())
 	}
-	s.Logf(logs.Warning, "WARNING: The snapshot %s (written %s) has other data than the AOF (written %s). "+
-		"To use the snapshot, put it back if need be, and start with %s moved away.",
+	s.Logf(logs.Warning, "WARNING: The snapshot %s (written %s) differs from the AOF (written %s). "+
+		"To use the snapshot, stop the server, move %s away, restore the snapshot from its .kept copy, "+
+		"and start again.",
 		s.rdbPath(), s.snapshotWritten.Format(time.DateTime), s.aofWritten.Format(time.DateTime), s.cfg.Dir)
 	if newer {
 		s.Logf(logs.Warning, "WARNING: The snapshot is newer than the AOF, so the latest writes are missing. "+

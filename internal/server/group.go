@@ -85,7 +85,8 @@ func (c *credentials) forMembers() transport.Credentials {
 
 func (o *Options) listenForMembers(port int) ([]net.Listener, error) {
 	if port > math.MaxUint16 {
-		return nil, fmt.Errorf("the quorum port would be %d: set quorum-port, and name it in quorum-members", port)
+		return nil, fmt.Errorf("the default quorum port %d is out of range: set quorum-port, "+
+			"and use the same port in quorum-members", port)
 	}
 	sockets, err := listenOnAll(o, int64(port), net.Listen)
 	if err != nil {
@@ -118,7 +119,8 @@ func (o *Options) looksLikeCluster() bool {
 	return o.Config.Bool(config.ClusterEnabled) && o.Config.InGroup()
 }
 
-var errGroupDir = errors.New("The files of the quorum group would stay behind. Stop the server to move them.")
+var errGroupDir = errors.New("A quorum group member can't change dir while it is running. " +
+	"Stop the server and move its files first.")
 
 // keepGroupDir returns the hook that refuses another dir in a group.
 func (o *Options) keepGroupDir() func() error {

@@ -145,7 +145,8 @@ func (s *stopper) handOverAndEnd(o servercmd.ShutdownOptions) error {
 	s.group.HandOver()
 	o.Force = true
 	if o.Save && s.engine.State.Any(state.Loading) {
-		s.opt.Logf(logs.Warning, "Not saving, because this member's data are not loaded, or not all committed.")
+		s.opt.Logf(logs.Warning, "Not saving, because this member's data is not fully loaded or includes "+
+			"uncommitted writes.")
 		o.Save = false
 	}
 	_ = s.persistBeforeExit(o) // with Force it only logs
@@ -164,8 +165,8 @@ func (s *stopper) keepLastCopy(o *servercmd.ShutdownOptions) (err error) {
 	if err == nil || o.NoSave || o.Force {
 		return nil
 	}
-	s.opt.Logf(logs.Warning, "This member may have the last copy of the data, can't exit. Remove the cause "+
-		"and try again, or give the data up with SHUTDOWN NOSAVE.")
+	s.opt.Logf(logs.Warning, "This member may have the last copy of the data, can't exit. "+
+		"Fix the cause and try again, or discard the data with SHUTDOWN NOSAVE.")
 	return err
 }
 

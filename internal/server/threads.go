@@ -36,7 +36,8 @@ func planThreads(o *Options) (cpus, loops int) {
 	cpus, loops = runtime.GOMAXPROCS(0), wantedLoops(o) // the former minds the cgroup's CPU limit
 	if o.MaxLoops > 0 && max(cpus, loops) > o.MaxLoops {
 		cpus, loops = min(cpus, o.MaxLoops), min(loops, o.MaxLoops)
-		o.Logf(logs.Warning, "The system limits the threads of this process. Event loops: %d.", loops)
+		o.Logf(logs.Warning, "The thread limit of this process reduces the number of event loops to %d. "+
+			"To use more cores, raise 'ulimit -u', TasksMax or the container's process limit.", loops)
 	}
 	if o.OwnProcess {
 		// Loops keep their processors, and a snapshot uses one fully. The goroutines that write and

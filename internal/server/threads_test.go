@@ -22,7 +22,7 @@ func TestFewThreads(t *testing.T) {
 	s, err := Start(Options{Config: cfg, FS: vfs.NewMem(), MaxLoops: loops, Logf: log.logf})
 	testkit.NoError(t, err)
 	defer s.Close()
-	if n := len(s.net.Loops()); n > loops+1 || !log.has("Event loops: 3.") { // one more serves net.Conns
+	if n := len(s.net.Loops()); n > loops+1 || !log.has("event loops to 3.") { // one more serves net.Conns
 		t.Errorf("%d loops", n)
 	}
 }

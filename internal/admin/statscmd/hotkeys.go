@@ -163,13 +163,13 @@ func hotKeysHelp(c *command.Ctx) error {
 		"(no subcommand) [COUNT <n>] [BY CALLS | TIME]",
 		"    List the most used keys of the last two minutes. The server samples them all the time.",
 		"START METRICS <n> [CPU] [NET] [COUNT <k>] [DURATION <seconds>] [SAMPLE <ratio>] [SLOTS <n> <slot> ...]",
-		"    Start a session, which charges the time or the bytes of commands to their keys.",
+		"    Start a session that measures CPU time or network traffic per key.",
 		"STOP",
 		"    End the session, and keep its results.",
 		"GET",
 		"    Report the session. Without one, list the keys with the most calls per second.",
 		"RESET",
-		"    Forget the samples, and a session that has ended.",
+		"    Discard the samples and the results of a stopped session.",
 	)
 	return nil
 }

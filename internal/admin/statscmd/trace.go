@@ -130,7 +130,7 @@ func traceHelp(c *command.Ctx) error {
 		"      [SAMPLE <ratio>] [COUNT <n>] [DURATION <seconds>]",
 		"    Collect the commands that match, for 30 seconds or 10000 commands by default. Returns an ID.",
 		"READ <id>",
-		"    Take the commands collected since the last READ. At most 1000 wait, and the rest are dropped.",
+		"    Return the commands collected since the last READ. At most 1000 are buffered; the rest are dropped.",
 		"STOP <id>",
 		"    End the trace early.",
 	)

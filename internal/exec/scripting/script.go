@@ -66,7 +66,7 @@ const (
 	errKilled   = command.ReplyError("ERR Script killed by user.")
 	errReadOnly = command.ReplyError("ERR Write commands are not allowed from read-only scripts.")
 
-	replyTooLong = "-ERR The reply to a command of the script is longer than lua-memory-limit\r\n"
+	replyTooLong = "-ERR A command called by the script returned a reply longer than lua-memory-limit\r\n"
 )
 
 // Announce shows c, a command that is about to run a script, to MONITOR. It thus appears

@@ -19,7 +19,7 @@ import (
 
 var (
 	errNoPEM   = errors.New("no private key found")
-	errPass    = errors.New("the key is encrypted, and tls-key-file-pass is not its passphrase")
+	errPass    = errors.New("the private key is encrypted, and tls-key-file-pass is missing or wrong")
 	errMethod  = errors.New("the key's encryption is not supported: use PBES2 with PBKDF2 and AES")
 	errPadding = errors.New("wrong padding")
 )

@@ -83,6 +83,7 @@ func (c *Config) setAside(name string) error {
 		c.Logf(logs.Warning, "Can't set the append-only file %s aside: %s", name, vfs.Reason(err))
 		return err
 	}
-	c.Logf(logs.Warning, "The server has not loaded the data in %s, so it keeps that file as %s", name, kept)
+	c.Logf(logs.Warning, "The AOF file %s was never loaded, so it was renamed to %s instead of being deleted",
+		name, kept)
 	return nil
 }

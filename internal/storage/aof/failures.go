@@ -132,7 +132,8 @@ func (j *judge) skip(f Failure, name string) {
 	}
 	if len(j.Skipped) < mostReported {
 		j.Skipped = append(j.Skipped, Skip{f, 1})
-		j.logf(logs.Warning, "Skipping the command '%s' at offset %d of %s, and others of that name that fail: %v",
+		j.logf(logs.Warning, "Skipping the command '%s' at offset %d of %s: %v. "+
+			"Further failures of this command are not logged.",
 			f.Command, f.Offset, name, f.Err)
 	}
 }

@@ -188,8 +188,8 @@ func (l *loader) sizes(files []File) ([]int64, error) {
 		out[i] = info.Size()
 		if out[i] == 0 && strings.HasSuffix(f.Name, baseSuffix+rdbSuffix) {
 			l.Logf(logs.Warning,
-				"Fatal error: the RDB base file %s is empty. Even without keys it has a header, "+
-					"so its content was lost.", f.Name)
+				"Fatal error: the RDB base file %s is empty, so its content was lost. Restore the data from a backup.",
+				f.Name)
 			return nil, fmt.Errorf("%s: %w", l.path(f.Name), ErrDamaged)
 		}
 	}
@@ -407,7 +407,7 @@ func (l *loader) unfinished(s *scanner, name string, good int64, last bool, err 
 var errNoExec = errors.New("a transaction has an unknown command and no EXEC")
 
 // errHiddenExec is a transaction that seems unfinished because a wrong length covers its EXEC.
-var errHiddenExec = errors.New("the EXEC of a transaction lies inside of an argument")
+var errHiddenExec = errors.New("a transaction's EXEC appears inside an argument, whose length is probably corrupt")
 
 // diagnose takes a closer look at where the scanner stopped with err. It returns errShort
 // only for a torn end.

@@ -20,9 +20,9 @@ import (
 
 // Why the end of a file is not a torn one.
 var (
-	errMalformed = errors.New("no command begins with these bytes")
+	errMalformed = errors.New("expected the start of a command")
 	errLineEnds  = errors.New("a line ends with LF instead of CRLF: an editor or git may have converted the file")
-	errOverrun   = errors.New("a length reaches over other arguments or commands")
+	errOverrun   = errors.New("an argument length overlaps later arguments or commands")
 )
 
 // checkTorn returns nil if the bytes of f from offset off to size are a torn end. If they

@@ -60,8 +60,9 @@ func (p *Panics) Record(work string, value any) {
 	if _, known := p.logged.LoadOrStore(place, true); known {
 		return
 	}
-	p.logf(logs.Warning, "Contained a panic in %s, at %s: %v. This is a bug in Sigrun; please report it "+
-		"with the stack below. Further panics at this place are only counted.", work, place, value)
+	p.logf(logs.Warning, "Contained a panic in %s, at %s: %v. This is a bug in Sigrun; "+
+		"please report it with the stack below. Further panics at this location are counted but not logged.",
+		work, place, value)
 	for line := range strings.Lines(string(debug.Stack())) {
 		p.logf(logs.Warning, "  %s", strings.TrimSpace(line))
 	}

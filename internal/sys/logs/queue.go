@@ -62,7 +62,7 @@ func (q *queue) drain() {
 			q.deliver(l.level, l.text)
 		}
 		if dropped > 0 {
-			q.report(fmt.Sprintf("Dropped %d log lines because their reader did not keep up.", dropped))
+			q.report(fmt.Sprintf("Dropped %d log lines because the log destination was too slow.", dropped))
 		} else if len(lines) == 0 {
 			return
 		}

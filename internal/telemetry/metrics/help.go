@@ -40,11 +40,11 @@ var help = map[string]string{
 	"redis_tls_certificate_info":                   "Always 1; the labels give a certificate's serial number.",
 	"redis_up":                                     "Always 1: the server answered.",
 
-	"sigrun_quorum_commit_duration_seconds":  "Time from proposing effects to their commit, while this member led.",
+	"sigrun_quorum_commit_duration_seconds":  "Commit latency of write batches while this member was the leader.",
 	"sigrun_quorum_has_leader":               "1 while this member knows a leader.",
 	"sigrun_quorum_member_info":              "Always 1; the labels describe a member.",
 	"sigrun_quorum_member_lag_bytes":         "Committed bytes that a member has not applied.",
-	"sigrun_quorum_member_last_seen_seconds": "Time since a member was last heard.",
+	"sigrun_quorum_member_last_seen_seconds": "Time since the last message from a member.",
 	"sigrun_quorum_problem":                  "1 while an operator has to repair something; see INFO quorum.",
 	"sigrun_quorum_state":                    "1 for the state that the group is in, and 0 for the others.",
 }

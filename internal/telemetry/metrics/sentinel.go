@@ -57,7 +57,7 @@ func (p *page) watched(w Watched) {
 		value := number(fieldOf(w.Primary, f.field)) / f.divisor
 		p.ofWatched(f.metric, "From the field "+f.field+" of SENTINEL PRIMARY.", value, who)
 	}
-	p.ofWatched("ok_sentinels", "Sentinels that are not down, with this one.", 1+countUp(w.Peers), who)
+	p.ofWatched("ok_sentinels", "Sentinels that are not down, including this one.", 1+countUp(w.Peers), who)
 	p.ofWatched("ok_slaves", "Replicas that are not down.", countUp(w.Replicas), who)
 }
 

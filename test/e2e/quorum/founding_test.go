@@ -30,7 +30,7 @@ func TestNoGroupIsFoundedFromAnOldBackupBesideNewerData(t *testing.T) {
 	founder.Restart()
 	g.Settle()
 	g.Leader().Expect("+"+digest, "DEBUG", "DIGEST")
-	founder.Process.WaitLog("The new group begins with the data of")
+	founder.Process.WaitLog("Creating the quorum group from the snapshot")
 }
 
 func TestFounderLooksIntoARenamedFolder(t *testing.T) {

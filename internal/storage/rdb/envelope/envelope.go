@@ -95,7 +95,7 @@ func (f File) End(rest io.Reader) error {
 	case io.EOF:
 		return nil
 	case nil:
-		return errors.New("The compressed RDB file goes on after its end")
+		return errors.New("The compressed RDB file has unexpected trailing data")
 	default:
 		return fmt.Errorf("The compressed RDB file is damaged: %w", err)
 	}
