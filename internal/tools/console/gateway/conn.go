@@ -138,6 +138,9 @@ func (c *Conn) Until(ctx context.Context, f func() error) error {
 	return err
 }
 
+// SetAllowance sets how many more bytes of replies the present call of Until may read.
+func (c *Conn) SetAllowance(bytes int) { c.socket.allowance = bytes }
+
 // Alive reports whether an idle connection is still open, and closes it otherwise. So no command is sent to a server
 // that has restarted, only to leave in doubt whether it has run.
 func (c *Conn) Alive() bool {

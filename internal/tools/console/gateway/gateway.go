@@ -332,3 +332,8 @@ func IsReply(err error, beginnings ...string) bool {
 
 // Unavailable reports whether err says that the server lacks a command, or the user the right to it.
 func Unavailable(err error) bool { return IsReply(err, "NOPERM", "ERR unknown", "ERR Unknown") }
+
+// DeniesKey reports whether err says that the user may run the command, but not on that key.
+func DeniesKey(err error) bool {
+	return IsReply(err, "NOPERM") && strings.Contains(err.Error(), "to access")
+}

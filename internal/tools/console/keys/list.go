@@ -105,7 +105,7 @@ func (s *scanner) describe(ctx context.Context, g *gateway.Gateway, names []stri
 	for i, name := range names {
 		kind, ttl, memory := replies[3*i], replies[3*i+1], replies[3*i+2]
 		// TYPE is allowed on a key that the user may only write. PTTL is not.
-		if err := cmp.Or(kind.Err, ttl.Err); deniesKey(err) {
+		if err := cmp.Or(kind.Err, ttl.Err); gateway.DeniesKey(err) {
 			continue
 		} else if err != nil {
 			return nil, err
@@ -117,10 +117,6 @@ func (s *scanner) describe(ctx context.Context, g *gateway.Gateway, names []stri
 		}
 	}
 	return found, nil
-}
-
-func deniesKey(err error) bool {
-	return gateway.IsReply(err, "NOPERM") && strings.Contains(err.Error(), "to access")
 }
 
 // Position says where a listing goes on. The zero value is the beginning.
