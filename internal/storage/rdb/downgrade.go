@@ -67,7 +67,7 @@ func DowngradeDump(payload []byte, version int, p *Packer) ([]byte, error) {
 	if d.err != nil {
 		return nil, d.err
 	}
-	return appendDumpFooter(d.buf, 0, version), nil
+	return AppendDumpFooterFor(d.buf, 0, version), nil
 }
 
 // downgrader is the state of one conversion.

@@ -39,9 +39,10 @@ func AppendDump(dst []byte, typ byte, body []byte) []byte {
 }
 
 // AppendDumpFooter ends a payload whose type byte and body are in dst[start:].
-func AppendDumpFooter(dst []byte, start int) []byte { return appendDumpFooter(dst, start, Version) }
+func AppendDumpFooter(dst []byte, start int) []byte { return AppendDumpFooterFor(dst, start, Version) }
 
-func appendDumpFooter(dst []byte, start, version int) []byte {
+// AppendDumpFooterFor is AppendDumpFooter for a payload of another RDB version.
+func AppendDumpFooterFor(dst []byte, start, version int) []byte {
 	dst = binary.LittleEndian.AppendUint16(dst, uint16(version))
 	return binary.LittleEndian.AppendUint64(dst, crc64.Checksum(dst[start:]))
 }
