@@ -80,6 +80,7 @@ func (o *options) table() map[string]option {
 	for name := range strings.FieldsSeq(switchOptions) {
 		table[name] = option{}
 	}
+	addBulkOptions(table)
 	addClusterOptions(table, &o.cluster)
 	return table
 }

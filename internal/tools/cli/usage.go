@@ -64,6 +64,21 @@ Keys:
   --quoted-pattern GLOB    like --pattern, with quotes and escapes
   --count N                keys for each SCAN; 10 by default
 
+Bulk operations, on all primaries of a cluster:
+  --delete                 delete the selected keys
+  --expire SECONDS         set their TTL
+  --export FILE            write them to a new JSON Lines file; "-" for standard output
+  --import FILE            create the keys of an export; add --replace to overwrite keys
+  --prefix TEXT            select keys by a literal prefix; --pattern also works
+  --folder PREFIX          select a row of PREFIXES, such as user:{n}:
+  --separator TEXT         the separator for --folder; ":" by default
+  --type TYPE              select keys of one type
+  --no-ttl                 select keys without a TTL
+  --min-memory SIZE        select keys that use at least this much memory, such as 1mb
+  --all                    select the whole database
+  --dry-run                only count the keys
+  --yes                    do not ask for confirmation; required in scripts
+
 Measuring:
   --stat                   keys, memory, clients and requests, each second
   --latency                round-trip time in ms; stops after a second unless on a terminal

@@ -97,7 +97,7 @@ func LatencyHistory(s *session.Session, _ Options) error {
 // IntrinsicLatency measures how long the machine keeps a busy process from running. It needs no
 // connection.
 func IntrinsicLatency(s *session.Session, o Options) error {
-	ctx, stop := interruptible()
+	ctx, stop := Interruptible()
 	defer stop()
 	var runs, worst int64
 	var state [sha256.Size]byte

@@ -28,9 +28,9 @@ type Options struct {
 	Mono             bool
 }
 
-// interruptible returns a context that the first Ctrl-C ends, so that a mode can still print its
+// Interruptible returns a context that the first Ctrl-C ends, so that a mode can still print its
 // summary. The second ends the process.
-func interruptible() (context.Context, context.CancelFunc) {
+func Interruptible() (context.Context, context.CancelFunc) {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	context.AfterFunc(ctx, stop)
 	return ctx, stop

@@ -30,7 +30,7 @@ func Scan(s *session.Session, o Options) error {
 
 // walk visits the keys of each SCAN. It pauses after every pauseEvery calls.
 func walk(s *session.Session, o Options, pauseEvery int, visit func(keys []string) error) (complete bool, err error) {
-	ctx, stop := interruptible()
+	ctx, stop := Interruptible()
 	defer stop()
 	scan := []string{"SCAN", "0", "MATCH", o.Pattern, "COUNT", strconv.FormatInt(o.Count, 10)}
 	for calls := 1; ctx.Err() == nil; calls++ {
