@@ -68,6 +68,8 @@ func (c *Console) routes() http.Handler {
 	} {
 		mux.Handle("POST /api/"+name, c.serveAPI(signedIn(e)))
 	}
+	mux.Handle("POST /api/bulk", c.serveAPI(signedIn((*request).runBulk)))
+	mux.Handle("POST /api/bulk/status", c.serveAPI(signedIn(withJSON((*request).bulkStatus))))
 	return c.guard(mux)
 }
 

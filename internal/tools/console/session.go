@@ -45,6 +45,7 @@ type session struct {
 	gateway  *gateway.Gateway
 	trees    keys.Counter
 	prompts  prompts
+	bulkJobs bulkJobs
 	topology atomic.Pointer[topology.Topology] // the last one found
 }
 
