@@ -32,18 +32,17 @@ for (const type of ['keydown', 'pointerdown'])
     true,
   );
 
-/** Returns the response to a call. A failure throws an Error with the back end's code. */
-export async function request(name, body = {}, { signal, confirm } = {}) {
+/** Returns the response to a call. A file is sent after the body. A failure throws an Error with the back end's code. */
+export async function request(name, body = {}, { signal, confirm, file } = {}) {
   const token = localStorage.getItem(tokenName);
   const headers = { 'Content-Type': 'application/json', 'Sigrun-Session': token ?? '' };
   if (confirm) headers['Sigrun-Confirm'] = confirm;
   if (active) headers['Sigrun-Active'] = 'yes';
   active = false;
-  const response = await fetch(`api/${name}`, { method: 'POST', headers, body: JSON.stringify(body), signal }).catch(
-    (error) => {
-      throw signal?.aborted ? error : new Error('The console does not answer.');
-    },
-  );
+  const content = file ? new Blob([JSON.stringify(body), '\n', file]) : JSON.stringify(body);
+  const response = await fetch(`api/${name}`, { method: 'POST', headers, body: content, signal }).catch((error) => {
+    throw signal?.aborted ? error : new Error('The console does not answer.');
+  });
   if (response.ok) return response;
   const failure = await response.json().catch(() => ({ message: `The console has answered ${response.status}.` }));
   const isCurrent = name !== 'login' && token === localStorage.getItem(tokenName);

@@ -3,6 +3,7 @@
 import { button, fill, h } from '../lib/dom.js';
 import { count, percent, plural, size } from '../lib/format.js';
 import { data, meter, note, problem } from '../lib/widgets.js';
+import { bulkBar, folderButton } from './bulk.js';
 
 const orders = {
   Prefix: (a, b) => (a.prefix < b.prefix ? -1 : 1),
@@ -17,7 +18,7 @@ const batch = 50;
 export class Tree {
   #status = h('header');
   #content = h('.content', { onkeydown: (event) => this.#onKey(event) });
-  element = h('section.panel.tree', { 'aria-label': 'Prefixes' }, this.#status, this.#content);
+  element = h('section.panel.tree', { 'aria-label': 'Prefixes' }, this.#status, bulkBar(this), this.#content);
 
   #tree = null; // as the back end has sent it
   #counting = null; // the view of a count that is under way
@@ -150,6 +151,7 @@ export class Tree {
       h('td.number', memory !== undefined && about + size(memory)),
       h('td', folder && meter(memory / this.#tree.root.memory)),
       h('td.number', folder && percent((100 * folder.noTTL) / folder.keys)),
+      h('td', row.expanded !== undefined && folderButton(this, folder.prefix, isFocused)),
     );
   }
 
@@ -175,6 +177,7 @@ export class Tree {
           heading('Memory', 'number'),
           h('th'),
           heading('No TTL', 'number'),
+          h('th', { 'aria-label': 'Actions' }),
         ),
       ),
       h(
