@@ -36,6 +36,7 @@ type Job struct {
 type Report struct {
 	Done    Tally            `json:"done"`
 	Skipped map[Reason]Tally `json:"skipped"`
+	Shards  int              `json:"shards"` // 0 for Check
 }
 
 // Clone returns a copy that another goroutine may read while the job continues.

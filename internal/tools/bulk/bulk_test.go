@@ -146,7 +146,7 @@ func TestACL(t *testing.T) {
 			job := jobAs(t, app, everything)
 			wantError(t, job.Delete(t.Context()), "refused")
 			want(t, "report", fmt.Sprint(job.Report),
-				"{{1 [own]} map[no read permission:{2 []} no write permission:{1 [readable]}]}")
+				"{{1 [own]} map[no read permission:{2 []} no write permission:{1 [readable]}] 1}")
 			n.Expect(":3", "DBSIZE")
 		})
 	}
@@ -190,6 +190,7 @@ func TestCluster(t *testing.T) {
 	job := jobOn(t, second, everything)
 	job.Progress = func() { second.Run("CLUSTER SETSLOT 0 NODE %s", secondID) }
 	wantError(t, job.Count(t.Context()), "slots moved")
+	want(t, "shards", job.Report.Shards, 2)
 
 	first.Run("ACL SETUSER app on >pw +@all -cluster ~*")
 	app := client.Endpoint{Addr: first.Addr, User: "app", Password: "pw"}

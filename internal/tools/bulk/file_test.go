@@ -142,7 +142,7 @@ func TestImportSaysWhatItSkipped(t *testing.T) {
 	values := func() string { return strings.Join(n.Run("MGET new taken expired").Texts(), " ") }
 
 	want(t, "report", fmt.Sprint(importAll(t, n, file, false)),
-		"{{1 [new]} map[already in the database:{1 [taken]} expired since the export:{1 [expired]}]}")
+		"{{1 [new]} map[already in the database:{1 [taken]} expired since the export:{1 [expired]}] 1}")
 	want(t, "values", values(), "v old old")
 	importAll(t, n, file, true)
 	want(t, "values after replacing", values(), "v v old")

@@ -77,6 +77,7 @@ func (j *Job) withShards(ctx context.Context, work func(shards []*shard, owners 
 		defer conn.Close()
 		shards = append(shards, &shard{addr: addr, conn: conn, maxReply: cmp.Or(j.MaxValue, math.MaxInt), cursor: "0"})
 	}
+	j.Report.Shards = len(shards)
 	return work(shards, owners)
 }
 

@@ -132,7 +132,11 @@ func (b *bulkRun) run(plan bulkPlan) error {
 		return fmt.Errorf("%w; nothing was changed", err)
 	}
 	b.total = found.Done.Keys
-	fmt.Fprintf(b.out, "Found %s%s\n", report.Keys(b.total), listSample(found.Done))
+	keys := report.Keys(b.total)
+	if found.Shards > 1 {
+		keys += fmt.Sprintf(" across all %d shards", found.Shards)
+	}
+	fmt.Fprintf(b.out, "Found %s%s\n", keys, listSample(found.Done))
 	b.printSkipped("Skipping", found)
 	if b.program.has("--dry-run") {
 		return nil
@@ -141,7 +145,7 @@ func (b *bulkRun) run(plan bulkPlan) error {
 		if b.total == 0 {
 			return nil
 		}
-		if err := b.confirm(fmt.Sprintf(plan.question, report.Keys(b.total))); err != nil {
+		if err := b.confirm(fmt.Sprintf(plan.question, keys)); err != nil {
 			return err
 		}
 	}

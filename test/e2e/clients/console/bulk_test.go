@@ -94,7 +94,8 @@ func TestExportDeleteAndImportAFolder(t *testing.T) {
 		return len(files) == 1
 	})
 	p.chooseAction("Delete").fill("Name of the node", n.Addr).shoot("bulk-delete")
-	p.click("Unlock and delete").sees("Deleted 1,200 keys.").click("Close").lacks("user:{n}:")
+	p.click("Unlock and delete").sees("Deleted 1,200 keys.").click("Close")
+	p.until("!document.body.innerText.includes('user:{n}:')")
 	n.Expect(":2\r\n", "DBSIZE")
 
 	// The console rejects this file long before the browser has sent all of it.
@@ -114,7 +115,7 @@ func TestStopSettingTheTTLOfASearch(t *testing.T) {
 	n := harness.Sigrun.Start(t)
 	n.Run("DEBUG POPULATE 2000")
 	p := start(t, n.Addr).open().visit("keys?q=key:1&type=string&ttl=none")
-	p.click("Export, set TTL or delete…").sees("matching key:1*", "Found 1,111 keys").chooseAction("Set TTL")
+	p.click("Export, expire or delete all…").sees("matching key:1*", "Found 1,111 keys").chooseAction("Set TTL")
 	p.fill("TTL in seconds", "5000").fill("Name of the node", n.Addr)
 	n.Run("CLIENT PAUSE 600000 WRITE")
 	p.submit()

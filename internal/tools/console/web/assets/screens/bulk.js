@@ -177,9 +177,10 @@ class BulkDialog {
       );
       if (report.error || report.stopped) throw new Error(`Cannot continue: ${report.error || 'the count stopped'}.`);
       this.#counted = report;
+      const where = report.shards > 1 && ` across all ${report.shards} shards`;
       fill(
         this.#found,
-        withSample(['Found ', h('strong', plural(report.done.keys, 'key'))], report.done),
+        withSample(['Found ', h('strong', plural(report.done.keys, 'key')), where], report.done),
         describeSkipped('Skipping', report),
       );
     } catch (error) {
@@ -278,13 +279,13 @@ function openImport(tree) {
 export const bulkBar = (tree) =>
   h(
     '.bulk-bar',
-    button('Export, set TTL or delete…', () => openActions(tree, '')),
+    button('Export, expire or delete all…', () => openActions(tree, '')),
     button('Import…', () => openImport(tree)),
   );
 
 /** The button for one folder of a tree. Only that of the focused row is a tab stop. */
 export function folderButton(tree, prefix, isFocused) {
-  const title = `Export, set TTL or delete: ${show(prefix)}`;
+  const title = `Export, expire or delete: ${show(prefix)}`;
   const onclick = (event) => {
     event.stopPropagation(); // the row would open or close
     openActions(tree, prefix);
