@@ -190,6 +190,7 @@ func TestCheckRejectsDamage(t *testing.T) {
 }
 
 func TestMaxValueLimitsKeysAndNotTheirSum(t *testing.T) {
+	testkit.Slow(t)
 	n := harness.Sigrun.Start(t, "rdbcompression no")
 	limited := func() *Job {
 		job := jobOn(t, n, everything)

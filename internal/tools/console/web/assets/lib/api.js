@@ -32,7 +32,7 @@ for (const type of ['keydown', 'pointerdown'])
     true,
   );
 
-/** Returns the response to a call. A file is sent after the body. A failure throws an Error with the back end's code. */
+/** Returns the response to a call. A file follows the body. A failure throws an Error with the back end's code. */
 export async function request(name, body = {}, { signal, confirm, file } = {}) {
   const token = localStorage.getItem(tokenName);
   const headers = { 'Content-Type': 'application/json', 'Sigrun-Session': token ?? '' };
