@@ -41,7 +41,7 @@ func startShop(t *testing.T, customers int, settings ...string) *harness.Node {
 var screens = strings.Fields("overview keys slow trace clients topology queues search users reference")
 
 var (
-	screenshots = flag.String("screenshots", "", "the folder for the pictures of TestScreenshots")
+	screenshots = flag.String("screenshots", "", "the directory in which tests save pictures")
 	warmUp      = flag.Duration("warm-up", 2*time.Minute, "for how long the shop is under load before them")
 )
 

@@ -106,7 +106,9 @@ async function showScreen(main, screen, view) {
 function showConsole() {
   root?.end();
   root = new View('', {});
-  const links = h('.links');
+  const menu = button('', () => expandMenu(menu.ariaExpanded !== 'true'), 'menu'); // only visible on a phone
+  const expandMenu = (expanded) => menu.setAttribute('aria-expanded', expanded);
+  const links = h('.links', { onclick: () => expandMenu(false) });
   const top = h('.top');
   const main = h('main', { tabindex: -1 });
   const prompt = new Prompt(root);
@@ -134,6 +136,8 @@ function showConsole() {
         h('a', { href: view.href(name), 'aria-current': name === screen.name && 'page' }, title, h('kbd', shortcut)),
       ),
     );
+    fill(menu, screen.title);
+    expandMenu(false);
     document.title = `${screen.title} · ${view.node} · Sigrun`;
     prompt.follow(view);
     showScreen(main, screen, view).catch((error) => fill(main, problem(error)));
@@ -146,6 +150,7 @@ function showConsole() {
       h(
         'nav',
         brand(),
+        menu,
         links,
         button('Light or dark', toggleTheme, 'quiet'),
         button('Keyboard', showShortcuts, 'quiet'),

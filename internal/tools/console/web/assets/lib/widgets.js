@@ -84,11 +84,14 @@ export const actions = (cell) => column('', cell, 'actions');
 
 const maxRows = 1000;
 
+/** On a phone, a table with more columns shows each row as a block of labelled values. */
+const maxPhoneColumns = 3;
+
 export function table(rows, allColumns, ifEmpty = 'None.') {
   if (!rows.length) return note(ifEmpty);
   const columns = allColumns.filter(Boolean);
   const id = columns.map((c) => c.title).join();
-  const element = h('table');
+  const element = h(columns.length > maxPhoneColumns ? 'table.stacked' : 'table');
   const sortBy = (index) => {
     const before = orders.get(id);
     orders.set(id, { index, sign: before?.index === index ? -before.sign : -1 });
@@ -113,7 +116,7 @@ export function table(rows, allColumns, ifEmpty = 'None.') {
         sorted.slice(0, maxRows).map((row) =>
           h(
             'tr',
-            columns.map((c) => h(`td.${c.kind}`, c.cell(row))),
+            columns.map((c) => h(`td.${c.kind}`, { 'data-label': c.title || null }, c.cell(row))),
           ),
         ),
       ),

@@ -120,6 +120,7 @@ export function keys(view) {
     paneView?.end();
     paneView = view.child();
     tree.select(name);
+    pane.classList.toggle('open', name !== null);
     fill(pane, name === null ? bookmarks(view) : keyPane(paneView, name, open));
   };
   /** Shows a key, or none for null. recount says that a key has come or gone. */

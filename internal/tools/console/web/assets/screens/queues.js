@@ -157,7 +157,7 @@ function oneStream(view, { stream, group }) {
     ),
     group !== undefined &&
       h(
-        '.columns',
+        '.stack',
         panel(
           'Pending, the most delivered first',
           live(view, (refresh) => pending(view, stream, group, refresh), 3),

@@ -96,7 +96,10 @@ function find(text) {
 export function reference(view) {
   const box = input('A command, a setting, some words, or a group such as @json', view.params.q, { class: 'grow' });
   const details = h('');
+  const close = button('Close', () => open(undefined), 'quiet.close');
+  const pane = h(view.params.topic ? '.pane.open' : '.pane', panel('Reference', details, close));
   const open = (topic) => {
+    pane.classList.toggle('open', topic !== undefined);
     view.remember({ topic, q: box.value || null });
     fill(details, page(view, topic));
   };
@@ -115,6 +118,6 @@ export function reference(view) {
   box.addEventListener('input', list.refresh);
   return [
     form(() => book && open(find(box.value)[0]?.name), box),
-    h('.split', panel('Commands and settings', list), h('.pane', panel('Reference', details))),
+    h('.split', panel('Commands and settings', list), pane),
   ];
 }
