@@ -2,7 +2,6 @@ package prefixes
 
 import (
 	"bytes"
-	"cmp"
 	"strings"
 	"unicode"
 )
@@ -54,13 +53,62 @@ var byteClasses = func() (table [256]uint8) {
 	return table
 }()
 
-// appendShape appends a segment to dst, with a placeholder for what looks like an identifier.
-func appendShape(dst, segment []byte) []byte {
-	if len(segment) > maxSegment {
+// cut is bytes.Cut, except that it skips separators between a '{' and the next '}'. This keeps a hash tag such as
+// {portal:co} in one segment.
+func cut(name, separator []byte) (segment, rest []byte, found bool) {
+	for from := 0; ; {
+		before, after, ok := bytes.Cut(name[from:], separator)
+		if !ok {
+			return name, nil, false
+		}
+		isOpen := bytes.LastIndexByte(before, '{') > bytes.LastIndexByte(before, '}')
+		if !isOpen || !bytes.ContainsRune(after, '}') {
+			return name[:from+len(before)], after, true
+		}
+		from = len(name) - len(after) + bytes.IndexByte(after, '}')
+	}
+}
+
+// appendShape appends a segment to dst, with placeholders for its identifiers. A hash tag that contains the separator
+// is handled word by word, so {user:42} becomes {user:{n}}.
+func appendShape(dst, segment, separator []byte) []byte {
+	if !bytes.Contains(segment, separator) {
+		return appendWord(dst, segment)
+	}
+	start := len(dst)
+	for part := range bytes.SplitSeq(segment, separator) {
+		for i := bytes.IndexAny(part, "{}"); i >= 0; i = bytes.IndexAny(part, "{}") {
+			dst = append(appendWord(dst, part[:i]), part[i])
+			part = part[i+1:]
+		}
+		dst = append(appendWord(dst, part), separator...)
+	}
+	dst = dst[:len(dst)-len(separator)]
+	if len(dst)-start > maxSegment {
+		return append(dst[:start], ID...)
+	}
+	return dst
+}
+
+// appendLabel appends what a segment contributes to the prefix of its row.
+func appendLabel(dst, segment, separator []byte, isFolder bool) []byte {
+	dst = appendShape(dst, segment, separator)
+	switch {
+	case isFolder:
+		return append(dst, separator...)
+	case len(segment) == 0:
+		return append(dst, Empty...)
+	}
+	return dst
+}
+
+// appendWord is appendShape for text that contains no separator.
+func appendWord(dst, word []byte) []byte {
+	if len(word) > maxSegment {
 		return append(dst, ID...)
 	}
 	classes, runs, suffix := 0, 0, 0
-	for _, b := range segment {
+	for _, b := range word {
 		class := int(byteClasses[b])
 		classes |= class
 		if class != digit {
@@ -72,8 +120,8 @@ func appendShape(dst, segment []byte) []byte {
 		}
 		suffix++
 	}
-	isHex := classes&^punctuation == digit|hexLetter && len(segment) >= minHexID
-	isToken := len(segment) >= minToken && runs >= minTokenRuns
+	isHex := classes&^punctuation == digit|hexLetter && len(word) >= minHexID
+	isToken := len(word) >= minToken && runs >= minTokenRuns
 	isMail := classes&atSign != 0 && classes&punctuation != 0
 	switch {
 	case classes&^punctuation == digit:
@@ -81,18 +129,22 @@ func appendShape(dst, segment []byte) []byte {
 	case isHex, isToken, isMail:
 		return append(dst, ID...)
 	case suffix >= minSuffix:
-		return append(append(dst, segment[:len(segment)-suffix]...), Number...)
+		return append(append(dst, word[:len(word)-suffix]...), Number...)
 	}
-	return append(dst, segment...)
+	return append(dst, word...)
 }
 
 // Shape returns a key with placeholders for its identifiers, such as user:{n}:cart. separator must not be empty.
 func Shape(key, separator string) string {
-	segments := bytes.Split([]byte(key), []byte(separator))
-	for i, segment := range segments {
-		segments[i] = appendShape(nil, segment)
+	var shape []byte
+	for name := []byte(key); ; {
+		segment, rest, found := cut(name, []byte(separator))
+		shape = appendShape(shape, segment, []byte(separator))
+		if !found {
+			return string(shape)
+		}
+		shape, name = append(shape, separator...), rest
 	}
-	return string(bytes.Join(segments, []byte(separator)))
 }
 
 // Glob returns a pattern that matches all keys of a row. With placeholders it matches others too; see Covers.
@@ -107,20 +159,22 @@ func Glob(prefix, separator string) string {
 
 // Covers reports whether a key has the form of a row's prefix. Other stands for any segment here.
 func Covers(prefix, separator, key string) bool {
-	wanted := strings.Split(prefix, separator)
-	shapes := strings.Split(Shape(key, separator), separator)
-	if len(shapes) < len(wanted) {
-		return false
-	}
-	last := len(wanted) - 1
-	for i, segment := range wanted[:last] {
-		if segment != Other && segment != shapes[i] {
+	name := []byte(key[:min(len(key), MaxName)])
+	for prefix != Other {
+		segment, rest, isFolder := cut(name, []byte(separator))
+		label := string(appendLabel(nil, segment, []byte(separator), isFolder))
+		if isFolder && strings.HasPrefix(prefix, Other+separator) {
+			label = Other + separator
+		}
+		if prefix == label {
+			return true
+		}
+		if !isFolder || !strings.HasPrefix(prefix, label) {
 			return false
 		}
+		prefix, name = prefix[len(label):], rest
 	}
-	isFolder := last > 0 && wanted[last] == ""
-	isSameLeaf := len(shapes) == len(wanted) && cmp.Or(shapes[last], Empty) == wanted[last]
-	return isFolder || isSameLeaf || wanted[last] == Other
+	return true
 }
 
 // maxSeparator is the length of the longest separator in bytes.

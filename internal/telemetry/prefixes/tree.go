@@ -117,7 +117,7 @@ func (t *Tree) count(name []byte, c Counts) *node {
 			continue
 		}
 		var segment []byte
-		segment, rest, isFolder = bytes.Cut(rest, t.separator)
+		segment, rest, isFolder = cut(rest, t.separator)
 		switch child := t.find(n, segment, isFolder); {
 		case child != nil:
 			n = child
@@ -179,12 +179,7 @@ func (t *Tree) addChild(parent *node, level int, label []byte) *node {
 
 // find returns the child for a segment, or nil. It leaves the child's label in t.label.
 func (t *Tree) find(parent *node, segment []byte, isFolder bool) *node {
-	t.label = appendShape(t.label[:0], segment)
-	if isFolder {
-		t.label = append(t.label, t.separator...)
-	} else if len(segment) == 0 {
-		t.label = append(t.label, Empty...)
-	}
+	t.label = appendLabel(t.label[:0], segment, t.separator, isFolder)
 	if parent.latest == nil || parent.latest.label != string(t.label) {
 		parent.latest = parent.children[string(t.label)]
 	}

@@ -33,15 +33,17 @@ func TestShape(t *testing.T) {
 func TestTreeCountsLikeAModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		separator := rapid.SampledFrom([]string{":", "/", "*", "::"}).Draw(t, "separator")
-		segments := rapid.SliceOfN(rapid.SampledFrom([]string{"", "a", `[\?`, "7", "81", "x900", "\xff"}), 1, 8)
+		tag := "{t" + separator
+		words := []string{"", "a", `[\?`, "7", "81", "x900", "\xff", tag + "a}", tag + "7}", tag + "81}"}
+		segments := rapid.SliceOfN(rapid.SampledFrom(words), 1, 8)
 		names := rapid.Map(segments, func(s []string) string { return strings.Join(s, separator) })
 		keys := rapid.SliceOfDistinct(names, rapid.ID).Draw(t, "keys")
 		tree, model := NewTree(separator), map[string][]Key{}
 		for i, key := range keys {
 			tree.Add([]byte(key), int64(i), false)
-			parts := strings.SplitAfter(Shape(key, separator), separator)
+			parts := strings.SplitAfter(strings.ReplaceAll(Shape(key, separator), tag, "TAG"), separator)
 			for depth := 1; depth <= min(len(parts), MaxDepth); depth++ {
-				prefix := strings.Join(parts[:depth], "")
+				prefix := strings.ReplaceAll(strings.Join(parts[:depth], ""), "TAG", tag)
 				if parts[depth-1] == "" {
 					prefix += Empty
 				}
@@ -109,5 +111,43 @@ func TestTreeIsBoundedAndLosesNoKey(t *testing.T) {
 	}
 	if inLeaves != keys+1 || len(rows) > 2*MaxDepth*maxLevel || names > maxNameBytes {
 		t.Errorf("%d keys in %d rows, with %d bytes of names", inLeaves, len(rows), names)
+	}
+}
+
+func TestHashTagsAreNotSplit(t *testing.T) {
+	for key, want := range map[string][]string{
+		"{portal:co}":     {"{portal:co}"},
+		"{portal:co}:7":   {"{portal:co}:", "{portal:co}:{n}"},
+		"a:b{user:42}c:d": {"a:", "a:b{user:{n}}c:", "a:b{user:{n}}c:d"},
+		"{a}{b:}:c":       {"{a}{b:}:", "{a}{b:}:c"},
+		"{unclosed:7:a":   {"{unclosed:", "{unclosed:{n}:", "{unclosed:{n}:a"},
+		"{}:a}":           {"{}:", "{}:a}"},
+
+		"{job:" + strings.Repeat("a1", 32) + "}": {"{job:{id}}"},
+		"{" + strings.Repeat("long:", 20) + "}":  {"{id}"},
+	} {
+		tree := NewTree(":")
+		tree.Add([]byte(key), 1, false)
+		var got []string
+		for _, row := range tree.Rows() {
+			got = append(got, row.Prefix)
+			if !Covers(row.Prefix, ":", key) || !glob.Match([]byte(Glob(row.Prefix, ":")), []byte(key)) {
+				t.Errorf("the row %s does not list %s", row.Prefix, key)
+			}
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("%s has the rows %q, want %q", key, got, want)
+		}
+	}
+}
+
+func TestCovers(t *testing.T) {
+	for prefix, want := range map[string]bool{
+		"{other}": true, "{other}:": true, "{other}:c": true, "{a:b}:{other}": true,
+		"": false, "{a:": false, "{a:b}": false, "{other}:d": false, "{a:b}:c:": false, "{a:b}:{other}:": false,
+	} {
+		if got := Covers(prefix, ":", "{a:b}:c"); got != want {
+			t.Errorf("%q: got %v", prefix, got)
+		}
 	}
 }
