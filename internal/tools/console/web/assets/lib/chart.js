@@ -1,7 +1,8 @@
 // Line charts over time.
 
 import { fill, h, svg } from './dom.js';
-import { time } from './format.js';
+import { size, time } from './format.js';
+import { binaryStep, decimalStep, timeTicks, valueTicks } from './ticks.js';
 
 const width = 1000;
 const height = 100;
@@ -24,11 +25,12 @@ export class Cursor {
   }
 }
 
-function range(series, fromZero) {
+function ticksOf(series, format, fromZero) {
   const values = series.flatMap((s) => s.values).filter(Number.isFinite);
   const low = values.reduce((a, b) => Math.min(a, b), fromZero ? 0 : (values[0] ?? 0));
   const high = values.reduce((a, b) => Math.max(a, b), low);
-  return [low, high > low ? high : low + 1];
+  const hasWholeTicks = fromZero || values.every(Number.isInteger);
+  return valueTicks(low, high, format === size ? binaryStep : decimalStep, hasWholeTicks ? 1 : 0);
 }
 
 /** Returns the path of a line. A value that is not a number leaves a gap. */
@@ -44,12 +46,16 @@ function line(values, x, y) {
 /**
  * times are Unix seconds in ascending order. Each series has a name, and a value for each time. marks are events with
  * a time and a text. onpick gets the time that the user has chosen, by a click or by the arrow keys and Enter.
+ *
+ * Without fromZero, the scale spans only the values. Its labels are then exact, since format could round them alike.
  */
 export function chart({ title, times, series, format, marks = [], cursor = new Cursor(), fromZero = true, onpick }) {
   const [first, last] = [times[0], times.at(-1)];
-  const [low, high] = range(series, fromZero);
+  const levels = ticksOf(series, format, fromZero);
+  const [low, high] = [levels[0], levels.at(-1)];
+  const moments = timeTicks(first, last);
   const x = (t) => (width * (t - first)) / (last - first || 1);
-  const y = (value) => height - (height * (value - low)) / (high - low);
+  const y = (value) => height - (height * (value - low)) / (high - low || 1);
   const nearest = (t) => times.reduce((best, at, i) => (Math.abs(at - t) <= Math.abs(times[best] - t) ? i : best), 0);
   const pointed = () => (cursor.time === null ? times.length - 1 : nearest(cursor.time));
   const visibleMarks = marks.filter((mark) => mark.time >= first && mark.time <= last);
@@ -80,23 +86,31 @@ export function chart({ title, times, series, format, marks = [], cursor = new C
   };
   const leave = () => cursor.move(null);
   const listeners = { onpointermove, onkeydown, onclick: pick, onpointerleave: leave, onblur: leave };
+  const grid = [
+    ...levels.map((level) => `M0 ${y(level)}H${width}`),
+    ...moments.map((m) => `M${x(m.time)} 0V${height}`),
+  ];
+  const timeLabel = (moment) => h('span', { style: { left: `${(100 * x(moment.time)) / width}%` } }, moment.label);
   const element = h(
     'figure.chart',
     h('figcaption', h('h3', title), caption),
-    h('.scale', h('span', format(high)), h('span', format(low))),
+    h(
+      '.scale',
+      levels.toReversed().map((level) => h('span', fromZero ? format(level) : level)),
+    ),
     h(
       '.plot',
       { tabindex: 0, role: 'img', 'aria-label': title, ...listeners },
       svg(
         'svg',
         { viewBox: `0 0 ${width} ${height}`, preserveAspectRatio: 'none' },
-        svg('path', { class: 'rule', d: [0, height / 2, height].map((at) => `M0 ${at}H${width}`).join('') }),
+        svg('path', { class: 'rule', d: grid.join('') }),
         svg('path', { class: 'mark', d: visibleMarks.map((mark) => `M${x(mark.time)} 0V${height}`).join('') }),
         series.map((s, n) => svg('path', { class: `s${n % 6}`, d: line(s.values, (i) => x(times[i]), y) })).reverse(),
         needle,
       ),
     ),
-    h('.axis', h('span', time(first)), h('span', time(last))),
+    h('.axis', moments.map(timeLabel)),
     legend,
   );
   cursor.add({ element, update });
