@@ -15,10 +15,13 @@ export function toText(bytes) {
   }
 }
 
+/** Control and formatting characters, except for newline, tab, and the joiners that emoji and some scripts need. */
+const invisible = /(?![\n\t\u200c\u200d])[\p{Cc}\p{Cf}]/u;
+
 /** Returns null unless the bytes are text that a text area shows in full and hands back unchanged. */
 export function toPlainText(bytes) {
   const text = toText(bytes);
-  return text === null || /(?![\n\t\u200c\u200d])[\p{Cc}\p{Cf}]/u.test(text) ? null : text;
+  return text === null || invisible.test(text) ? null : text;
 }
 
 export const hex = (c) => c.charCodeAt(0).toString(16).padStart(2, '0');
@@ -26,9 +29,18 @@ export const hex = (c) => c.charCodeAt(0).toString(16).padStart(2, '0');
 const escapes = { '\n': '\\n', '\r': '\\r', '\t': '\\t', '\\': '\\\\', '"': '\\"' };
 const escaped = { n: '\n', r: '\r', t: '\t', '\\': '\\', '"': '"' };
 
+/** Escapes backslashes, and every byte that is not printable ASCII. */
 export const escape = (bytes) => bytes.replace(/[^ -~]|\\/g, (c) => escapes[c] ?? `\\x${hex(c)}`);
 
-/** Undoes escape. It throws at a backslash that begins no escape. */
+/** Escapes only backslashes and invisible characters if the bytes are UTF-8. Binary data is escaped in full. */
+export function escapeInvisible(bytes) {
+  const keepVisible = (c) => (c === '\\' || invisible.test(c) ? escapeCharacter(c) : c);
+  return toText(bytes)?.replace(/[^ -~]|\\/gu, keepVisible) ?? escape(bytes);
+}
+
+const escapeCharacter = (c) => escape(fromText(c));
+
+/** Undoes escape and escapeInvisible. It throws at a backslash that begins no escape. */
 export function unescape(text) {
   return fromText(text).replace(/\\(x[0-9a-fA-F]{2}|[^]|$)/g, (whole, code) => {
     if (code.length === 3) return String.fromCharCode(parseInt(code.slice(1), 16));
@@ -37,7 +49,7 @@ export function unescape(text) {
   });
 }
 
-const inQuotes = (bytes) => `"${escape(bytes).replaceAll('"', escapes['"'])}"`;
+const inQuotes = (bytes) => `"${escapeInvisible(bytes).replace(/\s/g, escapeCharacter).replaceAll('"', escapes['"'])}"`;
 
 /** Returns bytes as one line of text, in quotes with escapes if it would be unclear otherwise. */
 export function show(bytes, limit = 300) {

@@ -1,7 +1,7 @@
 // Every change goes through a dialog, which shows the commands before it sends them.
 
 import { must, post } from './api.js';
-import { commandLine, escape, fromText, parse, show, toPlainText, unescape } from './bytes.js';
+import { commandLine, escapeInvisible, fromText, parse, show, toPlainText, unescape } from './bytes.js';
 import { button, fill, h, input, select } from './dom.js';
 import { state } from './view.js';
 import { inline, note, problem } from './widgets.js';
@@ -51,7 +51,7 @@ export const ttlField = (text = '') =>
 export function valueField(label, bytes = '') {
   const text = toPlainText(bytes);
   const box = h('textarea', { 'aria-label': label, rows: bytes.length > 200 ? 14 : 5, spellcheck: 'false' });
-  box.value = text ?? escape(bytes);
+  box.value = text ?? escapeInvisible(bytes);
   const title = text === null ? `${label}, with escapes such as \\x00 and \\\\` : label;
   return { element: labelled(title, box), read: () => (text === null ? unescape : fromText)(box.value) };
 }

@@ -1,6 +1,6 @@
 // Shows bytes as text, escapes, hex or bits, or as the back end decodes them. All of these are only views.
 
-import { escape, hexDump, toPlainText, wholeCharacters } from '../lib/bytes.js';
+import { escape, escapeInvisible, hexDump, toPlainText, wholeCharacters } from '../lib/bytes.js';
 import { openDialog } from '../lib/dialog.js';
 import { button, fill, h, save, select } from '../lib/dom.js';
 import { size } from '../lib/format.js';
@@ -23,7 +23,7 @@ function bits(bytes) {
 }
 
 const plainViews = {
-  Text: (bytes) => toPlainText(wholeCharacters(bytes)) ?? escape(bytes),
+  Text: (bytes) => toPlainText(bytes) ?? escapeInvisible(bytes),
   Escapes: escape,
   Hex: hexDump,
   Bits: bits,
@@ -33,7 +33,7 @@ const plainViews = {
 export async function content(view, bytes, length, ...tools) {
   const isWhole = bytes.length === length && length <= maxWhole;
   const detected = isWhole ? await view.post('decode', { value: bytes }) : { formats: [], choices: [] };
-  const start = bytes.slice(0, excerpt);
+  const start = length > excerpt ? wholeCharacters(bytes.slice(0, excerpt)) : bytes;
   const isText = !/[\x00-\x08\x0e-\x1f]/.test(start);
   const isDecoded = detected.formats.length > 0;
   let chosen = (isDecoded && 'Decoded') || (isText ? 'Text' : 'Hex');
