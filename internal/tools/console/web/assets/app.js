@@ -127,7 +127,7 @@ function showConsole() {
       nodeView = root.child({ node: view.node, db: 0 });
       fill(
         top,
-        header(nodeView, (node) => view.go({ node })),
+        header(nodeView, (node) => view.go({ node, key: null })),
       );
     }
     fill(

@@ -49,8 +49,9 @@ function filterBar(view, open) {
   const { q = '', type = '', ttl = '', min = '', sep = ':' } = view.params;
   const box = input('Name, prefix or pattern', q, { class: 'grow' });
   const separator = input('Separator', sep, { style: { width: '40px' }, onchange: () => apply() });
+  // A key left open could be mistaken for the result of the new search, and be edited or deleted in its place.
   const apply = (changes) =>
-    view.go({ q: box.value || null, sep: separator.value === ':' ? null : separator.value, ...changes });
+    view.go({ key: null, q: box.value || null, sep: separator.value === ':' ? null : separator.value, ...changes });
   const choice = (label, name, choices, chosen) =>
     select(label, choices, chosen, (value) => apply({ [name]: value || null }));
   const sizes = [
