@@ -1,14 +1,14 @@
 // The tree of prefixes beside the value of one key.
 
-import { orElse, parts } from '../lib/api.js';
+import { parts } from '../lib/api.js';
 import { escapeGlob, fromText, parse, show } from '../lib/bytes.js';
 import { button, fill, form, h, input, select } from '../lib/dom.js';
 import { count } from '../lib/format.js';
 import { state } from '../lib/view.js';
-import { badge, column, keyLink, live, note, panel, table } from '../lib/widgets.js';
+import { column, keyLink, live, note, panel, table } from '../lib/widgets.js';
 import { pinned, recent } from '../values/bookmarks.js';
 import { createKey, keyPane } from '../values/key.js';
-import { typeChoices, typeName } from '../values/types.js';
+import { typeBadge, typeChoices, typesOf } from '../values/types.js';
 import { Tree } from './tree.js';
 
 /** Returns the typed text as the name of a key, or null if its escapes are wrong. */
@@ -85,20 +85,27 @@ function filterBar(view, open) {
 async function exactMatch(view, open) {
   const name = view.params.q ? typedName(view.params.q) : null;
   if (name === null) return null;
-  const type = orElse((await view.run([['TYPE', name]]))[0], 'none');
+  const [type] = await typesOf(view, [name]);
   if (type === 'none') return null;
   if (view.params.key === undefined) open(name);
   return h(
     '.bar',
     h('span.muted', 'Exact name'),
     button(show(name), () => open(name), 'data'),
-    badge(typeName(type)),
+    typeBadge(type),
   );
 }
 
 function bookmarks(view) {
   const list = (title, names) =>
-    names.length > 0 && table(names, [column(title, (name) => keyLink(view, name), 'wide')]);
+    names.length > 0 &&
+    live(view, async () => {
+      const types = await typesOf(view, names);
+      return table(
+        [...names.keys()],
+        [column(title, (i) => keyLink(view, names[i]), 'wide'), column('Type', (i) => typeBadge(types[i]), 'number')],
+      );
+    });
   return panel('Value', [
     note('Choose a key in the tree, or type its name.'),
     list('Pinned', pinned.list(view)),

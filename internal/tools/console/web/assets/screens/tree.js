@@ -4,6 +4,7 @@ import { button, fill, h } from '../lib/dom.js';
 import { count, percent, plural, size } from '../lib/format.js';
 import { data, meter, note, problem } from '../lib/widgets.js';
 import { bulkBar, folderButton } from './bulk.js';
+import { typeBadge, typesOf } from '../values/types.js';
 
 const orders = {
   Prefix: (a, b) => (a.prefix < b.prefix ? -1 : 1),
@@ -26,6 +27,7 @@ export class Tree {
   #order = 'Memory';
   #expanded = new Map(); // by prefix, where the user has decided
   #listings = new Map(); // by prefix: the keys beyond the largest ones
+  #types = new Map(); // by key name; undefined while the request is under way
   #rows = [];
   #focused = null; // the id of a row
   #selected = null; // the name of a key
@@ -51,6 +53,7 @@ export class Tree {
     this.#counting = counting;
     this.#error = null;
     this.#listings.clear();
+    this.#types.clear();
     this.#draw();
     try {
       this.#tree = await counting.post('tree', { ...this.filter, fresh });
@@ -84,6 +87,16 @@ export class Tree {
       this.#error = error;
     }
     listing.running = null;
+    this.#draw();
+  }
+
+  /** PREFIXES does not return types, so they are fetched for the keys that become visible. */
+  async #loadTypes() {
+    const names = this.#rows.map((row) => row.name).filter((name) => name !== undefined && !this.#types.has(name));
+    if (!names.length) return;
+    for (const name of names) this.#types.set(name, undefined);
+    const types = await typesOf(this.view, names).catch(() => []); // the rows are usable without types
+    names.forEach((name, i) => this.#types.set(name, types[i] ?? 'none'));
     this.#draw();
   }
 
@@ -147,7 +160,7 @@ export class Tree {
       'tr',
       attributes,
       h('td.wide', { style: { paddingLeft: `${row.level * 16 - 6}px` } }, row.label),
-      h('td.number', folder && about + count(folder.keys)),
+      h('td.number', 'name' in row ? typeBadge(this.#types.get(row.name)) : folder && about + count(folder.keys)),
       h('td.number', memory !== undefined && about + size(memory)),
       h('td', folder && meter(memory / this.#tree.root.memory)),
       h('td.number', folder && percent((100 * folder.noTTL) / folder.keys)),
@@ -204,7 +217,9 @@ export class Tree {
     const hadFocus = this.#content.contains(document.activeElement);
     const { scrollTop } = this.#content;
     this.#rows = this.#tree ? [...this.#rowsOf(this.#tree.root, 1)] : [];
-    this.element.ariaBusy = this.#counting ? 'true' : null;
+    this.#loadTypes();
+    const isBusy = this.#counting || [...this.#types.values()].includes(undefined);
+    this.element.ariaBusy = isBusy ? 'true' : null;
     fill(
       this.summary,
       this.#drawSummary().map((part) => h('', part)),

@@ -1,6 +1,7 @@
 // The viewer of each type. A viewer gets a Key and an object that outlasts reloads, and promises what to show.
 
-import { note } from '../lib/widgets.js';
+import { orElse } from '../lib/api.js';
+import { badge, note } from '../lib/widgets.js';
 
 /** Returns a viewer whose module loads on first use. */
 const lazy = (path, name) => async (key, kept) => (await import(path))[name](key, kept);
@@ -30,3 +31,9 @@ export const typeChoices = [...types].map(([type, [name]]) => [type, name]);
 export const typeName = (type) => types.get(type)?.[0] ?? type;
 export const viewerOf = (type) =>
   types.get(type)?.[1] ?? (async () => note('The console has no viewer for this type.'));
+
+/** Returns the reply to TYPE for each key name, or "none" where the server returns an error. */
+export const typesOf = async (view, names) =>
+  (await view.run(names.map((name) => ['TYPE', name]))).map((reply) => orElse(reply, 'none'));
+
+export const typeBadge = (type = 'none') => type !== 'none' && badge(typeName(type));
