@@ -4,6 +4,7 @@ import { escape, escapeInvisible, hexDump, toPlainText, wholeCharacters } from '
 import { openDialog } from '../lib/dialog.js';
 import { button, fill, h, save, select } from '../lib/dom.js';
 import { size } from '../lib/format.js';
+import { highlight } from '../lib/json.js';
 import { words } from '../lib/view.js';
 import { badge, data, live, note, problem } from '../lib/widgets.js';
 
@@ -12,6 +13,8 @@ export const excerpt = 64 << 10;
 
 /** The size up to which a value is loaded whole, so that it can be decoded and edited. */
 export const maxWhole = 1 << 20;
+
+export const jsonBlock = (text) => h('pre.value', text.length > 4 * excerpt ? text : highlight(text));
 
 function bits(bytes) {
   const lines = [];
@@ -45,7 +48,7 @@ export async function content(view, bytes, length, ...tools) {
     }
     const decoded = chosen === 'Decoded' ? detected : await view.post('decode', { value: bytes, format: chosen });
     if (decoded.error) throw new Error(decoded.error);
-    return h('pre.value', decoded.text);
+    return decoded.formats.includes('JSON') ? jsonBlock(decoded.text) : h('pre.value', decoded.text);
   });
   const choose = (name) => {
     chosen = name;
