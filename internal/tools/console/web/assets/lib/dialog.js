@@ -1,8 +1,9 @@
 // Every change goes through a dialog, which shows the commands before it sends them.
 
 import { must, post } from './api.js';
-import { commandLine, escapeInvisible, fromText, parse, show, toPlainText, unescape } from './bytes.js';
+import { commandLine, fromText, parse, show } from './bytes.js';
 import { button, fill, h, input, select } from './dom.js';
+import { Editor } from './editor.js';
 import { state } from './view.js';
 import { inline, note, problem } from './widgets.js';
 
@@ -47,14 +48,8 @@ export const numberField = (label, text = '') =>
 export const ttlField = (text = '') =>
   checkedField('Seconds to live', text, /^([1-9]\d*)?$/, 'a positive number, or empty for no TTL');
 
-/** A field for a value. It uses escapes if a text area would change a byte, as it does with a carriage return. */
-export function valueField(label, bytes = '') {
-  const text = toPlainText(bytes);
-  const box = h('textarea', { 'aria-label': label, rows: bytes.length > 200 ? 14 : 5, spellcheck: 'false' });
-  box.value = text ?? escapeInvisible(bytes);
-  const title = text === null ? `${label}, with escapes such as \\x00 and \\\\` : label;
-  return { element: labelled(title, box), read: () => (text === null ? unescape : fromText)(box.value) };
-}
+/** A field for a value of any bytes. options are those of Editor. */
+export const valueField = (label, bytes = '', options = {}) => new Editor(label, bytes, options);
 
 export function choiceField(label, choices) {
   const box = select(label, choices);

@@ -6,7 +6,7 @@ import { valueField } from '../lib/dialog.js';
 import { button, h } from '../lib/dom.js';
 import { plural, size } from '../lib/format.js';
 import { column, data, note } from '../lib/widgets.js';
-import { downloadValue, excerpt } from './content.js';
+import { downloadValue, excerpt, jsonBlock } from './content.js';
 import { pages } from './pages.js';
 
 /** Returns steps, which are names and indexes, as a path without the $. Such a path yields its value, and no array. */
@@ -15,22 +15,15 @@ function pathOf(steps) {
   return steps.map(step).join('') || '.';
 }
 
-const tokens = /("(?:[^"\\]|\\.)*":?)/;
-
-function highlight(text) {
-  const paint = (part, i) => (i % 2 === 0 ? part : h(part.endsWith(':') ? 'span.c34' : 'span.c32', part));
-  return text.length > 4 * excerpt ? text : text.split(tokens).map(paint);
-}
-
 async function whole(key, path) {
   const read = ['JSON.GET', key.name, 'INDENT', '  ', 'NEWLINE', '\n', 'SPACE', ' ', path];
   const text = await key.view.call(...read);
   const edit = key.button('Edit', () => ({
-    fields: [valueField('JSON', text)],
+    fields: [valueField('JSON', text, { requiresJSON: true })],
     commands: (changed) => (changed === text ? [] : [['JSON.SET', key.name, path, changed, 'XX']]),
     expect: () => [[read, text]],
   }));
-  return { tool: edit, body: h('pre.value', highlight(toText(text ?? '') ?? text)) };
+  return { tool: edit, body: jsonBlock(toText(text ?? '') ?? text) };
 }
 
 async function members(key, kept, kind, enter) {
