@@ -85,7 +85,7 @@ func TestLayout(t *testing.T) {
 		p.key(key).fits(viewer)
 	}
 	p.key("product:1007").fits("json").click("Edit").fits("json-edit")
-	p.key("orders:events").fits("stream").click("Add").fits("stream-add")
+	p.key("orders:events").fits("stream").click("Add").click("Add field").fits("stream-add")
 	p.visit("queues?stream=orders:events&group=billing").fits("group")
 	p.visit("reference?topic=SET").fits("topic")
 	p.visit("trace?command=hget").click("Start").sees("Running")

@@ -2,12 +2,13 @@
 
 import { must, orElse, revive } from '../lib/api.js';
 import { show } from '../lib/bytes.js';
-import { changeButton, choiceField, nameField, perform, ttlField, valueField } from '../lib/dialog.js';
-import { button, h } from '../lib/dom.js';
+import { changeButton, choiceField, nameField, numberField, perform, ttlField, valueField } from '../lib/dialog.js';
+import { button, fill, h } from '../lib/dom.js';
 import { duration, size } from '../lib/format.js';
 import { state, words } from '../lib/view.js';
 import { badge, data, live, note } from '../lib/widgets.js';
 import { pinned, recent } from './bookmarks.js';
+import { entryFields, pairsField } from './fields.js';
 import { typeName, viewerOf } from './types.js';
 
 /** Runs commands as a transaction if the key has the type, and each [command, value] of expected holds. */
@@ -140,33 +141,49 @@ export function keyPane(view, name, open) {
   );
 }
 
-/** The first command for a key of each type. label is a field, or a score. */
+/** For each type: the command that creates a key, its fixed arguments, and the fields for its other arguments. */
 const creators = {
-  string: (key, label, value) => ['SET', key, value],
-  hash: (key, label, value) => ['HSET', key, label, value],
-  list: (key, label, value) => ['RPUSH', key, value],
-  set: (key, label, value) => ['SADD', key, value],
-  'sorted set': (key, label, value) => ['ZADD', key, label || 0, value],
-  stream: (key, label, value) => ['XADD', key, '*', label, value],
-  JSON: (key, label, value) => ['JSON.SET', key, '$', value],
-  'time series': (key, label, value) => ['TS.ADD', key, '*', value],
+  string: ['SET', [], () => [valueField('Value')]],
+  hash: ['HSET', [], () => [pairsField()]],
+  list: ['RPUSH', [], () => [valueField('Value')]],
+  set: ['SADD', [], () => [valueField('Member')]],
+  'sorted set': ['ZADD', [], () => [numberField('Score', '0'), valueField('Member')]],
+  stream: ['XADD', [], entryFields],
+  JSON: ['JSON.SET', ['$'], () => [valueField('JSON', '{}', { requiresJSON: true })]],
+  'time series': ['TS.ADD', ['*'], () => [numberField('Value')]],
 };
+
+/** A choice of type, with the fields for that type. read returns the creating command without the key name. */
+function contentField() {
+  const type = choiceField('Type', Object.keys(creators));
+  const body = h('.stack');
+  const fields = {}; // by type, so that a change of type loses no input
+  const draw = () => {
+    const [, , makeFields] = creators[type.read()];
+    fields[type.read()] ??= makeFields();
+    fill(
+      body,
+      fields[type.read()].map((field) => field.element),
+    );
+  };
+  const read = () => {
+    const [command, fixed] = creators[type.read()];
+    return [command, ...fixed, ...fields[type.read()].flatMap((field) => field.read())];
+  };
+  type.element.addEventListener('input', draw);
+  draw();
+  return { element: h('.stack', type.element, body), read };
+}
 
 export async function createKey(view, open) {
   const name = nameField('Name');
   const created = await perform(view, {
     title: 'New key',
     verb: 'Create',
-    fields: [
-      name,
-      choiceField('Type', Object.keys(creators)),
-      nameField('Field or score, if the type has one'),
-      valueField('Value'),
-      ttlField(),
-    ],
-    commands(key, type, label, value, ttl) {
+    fields: [name, contentField(), ttlField()],
+    commands(key, [command, ...args], ttl) {
       if (!key) throw new Error('The key needs a name.');
-      return [creators[type](key, label, value), ...(ttl ? [['EXPIRE', key, ttl]] : [])];
+      return [[command, key, ...args], ...(ttl ? [['EXPIRE', key, ttl]] : [])];
     },
     send: (commands, [key]) => edit(view, key, 'none', commands),
   });

@@ -1,9 +1,9 @@
 import { chunks } from '../lib/api.js';
-import { nameField, valueField } from '../lib/dialog.js';
 import { h } from '../lib/dom.js';
 import { plural, time } from '../lib/format.js';
 import { actions, column, data } from '../lib/widgets.js';
 import { cell } from './content.js';
+import { entryFields } from './fields.js';
 import { pages } from './pages.js';
 
 /** Returns when an entry was added, in Unix seconds, if the server has chosen its ID. */
@@ -35,8 +35,8 @@ export async function stream(key, kept) {
     tools: [
       h('a', { href: view.href('queues', { stream: name }) }, 'Groups'),
       key.button('Add', () => ({
-        fields: [nameField('Field'), valueField('Value')],
-        commands: (field, value) => [['XADD', name, '*', field, value]],
+        fields: entryFields(),
+        commands: (id, pairs) => [['XADD', name, id, ...pairs]],
       })),
     ],
   });
