@@ -30,7 +30,7 @@ func TestEveryScreenAndViewer(t *testing.T) {
 		p.key(name).sees(text).withoutProblems()
 	}
 	p.key("stores").fill("Order", "places").sees("10.750001, 59.909999")
-	p.key("stats:seen").fill("Item", "ada").press("\r").sees("probably there")
+	p.key("stats:seen").fill("Item", "ada").press("\r").sees("Probably in the filter")
 	p.key("search:tastes").click("Similar").sees("1.0000")
 	p.key("queue:mail").click("Next").sees(`{"job":199}`).fill("Search inside", ":19}").press("\r").sees(`{"job":19}`)
 	if n.Digest() != before {
@@ -151,7 +151,7 @@ func TestClientsAndQueues(t *testing.T) {
 	p.visit("queues?stream=orders:events&group=billing").click("Claim").fill("Consumer", "rescuer").save()
 	n.AwaitReply("XPENDING orders:events billing", "rescuer")
 
-	p.visit("queues").fill("Channel", "news").click("Listen").sees("No message has come")
+	p.visit("queues").fill("Channel", "news").click("Listen").sees("No messages yet")
 	p.click("Publish").fill("Message", "we are open").save().sees("we are open").visit("keys")
 	n.AwaitField("pubsub_channels", "0")
 }
@@ -161,18 +161,18 @@ func TestUsers(t *testing.T) {
 	f := harness.StartFleet(t, harness.Sigrun, harness.Sigrun)
 	n := f.Primary
 	p := start(t, n.Addr).open().visit("users").click("New user").fill("Name", "shop")
-	p.fill("Prefix of its keys", "shop:").fill("Password; copy it now", "long enough secret").save()
+	p.fill("Key prefix", "shop:").fill("Password (copy it now)", "long enough secret").save()
 	p.sees("May run all commands, except dangerous", "use the keys shop:*", "are not saved", "The users differ on")
 	app := n.Dial()
 	app.MustDo("AUTH", "shop", "long enough secret")
 	app.Do("GET", "price[1]")
-	p.visit("users").fill("User", "shop").fill("A command with its arguments", "GET x").press("\r")
+	p.visit("users").fill("User", "shop").fill("Command and arguments", "GET x").press("\r")
 	p.sees("no permissions to access the 'x' key").click("Allow").save()
 	app.MustDo("GET", "price[1]")
 	p.clickIn("default", "Disable").submit().sees("could lock you out")
 
 	p.visit("users").click("New user").fill("Name", "copy").fill("Template", "Replica")
-	p.fill("Password; copy it now", "long-enough-secret").save()
+	p.fill("Password (copy it now)", "long-enough-secret").save()
 	f.AddReplica(harness.Sigrun, "primaryuser copy", "primaryauth long-enough-secret").AwaitLink()
 }
 
@@ -182,12 +182,12 @@ func TestSearch(t *testing.T) {
 	p.fill("Query", "the kettle @price:[0 20]").press("\r").sees("@price:[0 20]", "Nordic kettle")
 	for key, answer := range map[string]string{
 		"product:1007":   "does match",
-		"product:1014":   "in the index. It fails @price:[0 20]: it has 24.5.",
-		"product:1001":   "in the index. It fails kettle.",
-		"product:9999":   "Indexing it has failed",
-		"user:1:profile": "takes only JSON",
+		"product:1014":   "in the index. It does not match @price:[0 20]: the value is 24.5.",
+		"product:1001":   "in the index. It does not match kettle.",
+		"product:9999":   "Indexing failed",
+		"user:1:profile": "covers only JSON",
 	} {
-		p.fill("The name of a key", key).click("Check").sees(answer)
+		p.fill("Key name", key).click("Check").sees(answer)
 	}
 	p.fill("Show", "explain").sees("INTERSECT").fill("Show", "profile").sees("Total profile time")
 	p.visit("search").click("Similar").sees("10 matches", "distance").withoutProblems()

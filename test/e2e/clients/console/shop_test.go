@@ -113,6 +113,6 @@ func TestScreenshots(t *testing.T) {
 	p.visit("reference?topic=SET&q=set").shoot("reference")
 	p.key("user:7:profile").click("user:{n}:").shoot("hash").click("Edit").press(" King").shoot("edit")
 	p.key("metrics:checkout:latency").click("cache:").click("user:{n}:").click("metrics:checkout:").shoot("series")
-	p.click("Light or dark").key("product:1007").enter("XINFO GROUPS orders:events").sees("billing").shoot("dark-keys")
+	p.click("Switch theme").key("product:1007").enter("XINFO GROUPS orders:events").sees("billing").shoot("dark-keys")
 	p.click("Hide").visit("overview").shoot("dark-overview")
 }

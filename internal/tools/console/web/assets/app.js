@@ -39,7 +39,7 @@ function showLogin(message) {
     h(
       'main.login',
       brand(),
-      note('Sign in as an ACL user of the server, or open the link that the console has printed.'),
+      note('Sign in with an ACL user of the server, or open the link that the console printed at startup.'),
       form(submit, user, password, h('button.primary', 'Sign in')),
       outcome,
     ),
@@ -59,16 +59,16 @@ function showShortcuts() {
     ['1 … 0', 'Go to a screen'],
     ['/', 'Go to its search box'],
     [':', 'Go to the prompt'],
-    ['Esc', 'Leave a box, a dialog or the prompt'],
-    ['↑ ↓ ← → Enter', 'Move in the tree of keys, or along a chart'],
+    ['Esc', 'Leave a field, a dialog or the prompt'],
+    ['↑ ↓ ← → Enter', 'Move through the key tree or a chart'],
     ['Ctrl Enter', 'Save in a dialog'],
-    ['Tab', 'Complete at the prompt'],
-    ['Shift Enter', 'Begin a new line there'],
-    ['Ctrl C', 'Cancel its command'],
+    ['Tab', 'Complete a command or key name at the prompt'],
+    ['Shift Enter', 'Insert a line break at the prompt'],
+    ['Ctrl C', 'Cancel the running command'],
   ];
-  const columns = [column('Key', ([key]) => h('kbd', key)), column('Does', ([, text]) => text, 'wide')];
+  const columns = [column('Key', ([key]) => h('kbd', key)), column('Action', ([, text]) => text, 'wide')];
   const dialog = openDialog(
-    'Keyboard',
+    'Shortcuts',
     table(shortcuts, columns),
     h(
       'footer',
@@ -152,8 +152,8 @@ function showConsole() {
         brand(),
         menu,
         links,
-        button('Light or dark', toggleTheme, 'quiet'),
-        button('Keyboard', showShortcuts, 'quiet'),
+        button('Switch theme', toggleTheme, 'quiet'),
+        button('Shortcuts', showShortcuts, 'quiet'),
         button('Sign out', logOut, 'quiet'),
       ),
       top,

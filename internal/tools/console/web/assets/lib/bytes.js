@@ -45,7 +45,7 @@ export function unescape(text) {
   return fromText(text).replace(/\\(x[0-9a-fA-F]{2}|[^]|$)/g, (whole, code) => {
     if (code.length === 3) return String.fromCharCode(parseInt(code.slice(1), 16));
     if (code in escaped) return escaped[code];
-    throw new Error(`${whole} is no escape. Write \\\\ for a backslash, and \\xNN for any byte.`);
+    throw new Error(`${whole} is not a valid escape. Use \\\\ for a backslash, and \\xNN for any byte.`);
   });
 }
 

@@ -46,7 +46,7 @@ export const numberField = (label, text = '') =>
 
 /** A TTL of zero would delete, so the field does not take one. */
 export const ttlField = (text = '') =>
-  checkedField('Seconds to live', text, /^([1-9]\d*)?$/, 'a positive number, or empty for no TTL');
+  checkedField('TTL in seconds', text, /^([1-9]\d*)?$/, 'a positive number, or empty for no TTL');
 
 /** A field for a value of any bytes. options are those of Editor. */
 export const valueField = (label, bytes = '', options = {}) => new Editor(label, bytes, options);
@@ -134,7 +134,7 @@ export function perform(view, change) {
 }
 
 const describeConflict = ({ found }) =>
-  note('Nothing was saved. ', found != null && ['The server has: ', h('span.data', inline(found))]);
+  note('Nothing was saved. ', found != null && ['Current value: ', h('span.data', inline(found))]);
 
 /** A button that performs the change that describe returns, and then calls done. */
 export const changeButton = (view, label, describe, done, kind) =>

@@ -109,7 +109,7 @@ export function table(rows, allColumns, ifEmpty = 'None.') {
       );
     return fill(
       element,
-      rows.length > maxRows && h('caption', `The first ${maxRows} of ${rows.length} rows.`),
+      rows.length > maxRows && h('caption', `Showing the first ${maxRows} of ${rows.length} rows.`),
       h('thead', h('tr', columns.map(heading))),
       h(
         'tbody',
@@ -149,7 +149,7 @@ export function timeWindow(view) {
     [86400, '24 hours'],
   ];
   const control = [
-    select('Window', lengths, last, (value) => view.go({ last: value })),
+    select('Time range', lengths, last, (value) => view.go({ last: value })),
     until && button(`until ${time(until)} ×`, () => view.go({ until: null })),
   ];
   return { last, until, control, options: ['LAST', last, ...(until ? ['UNTIL', until] : [])] };
@@ -167,5 +167,5 @@ export const eventTable = (events) =>
       column('Event', (e) => badge(e.event)),
       column('Detail', (e) => show(e.detail), 'wide'),
     ],
-    'Nothing has happened in this time.',
+    'No events in this period.',
   );

@@ -31,11 +31,11 @@ async function showMessages(view, listener, kind, channel, body) {
           column('Message', (m) => cell(view, m.message), 'wide'),
           column('Size', (m) => size(m.size), 'number'),
         ],
-        'No message has come yet.',
+        'No messages yet.',
       ),
     );
   }
-  body.prepend(note('Listening has ended. It does after 50 seconds or 1,000 messages.'));
+  body.prepend(note('Stopped listening. A subscription ends after 50 seconds or 1,000 messages.'));
 }
 
 export function channels(view) {
@@ -73,7 +73,7 @@ export function channels(view) {
     return table(
       [...(await subscribers(view, 'channel')), ...sharded],
       [column('Channel', label, 'wide'), numbers('Subscribers', (row) => row.n, count)],
-      'Nobody has subscribed.',
+      'No channels have subscribers.',
     );
   };
   const publish = changeButton(view, 'Publish', () => ({

@@ -22,7 +22,7 @@ const flagNames = { S: 'replica', M: 'primary', O: 'monitor', x: 'in MULTI', t: 
 function killButton(view, members, refresh) {
   const describe = () => ({
     title: `Close ${plural(members.length, 'connection')}`,
-    text: members.some((c) => /[SM]/.test(c.flags)) && 'This includes a link of replication.',
+    text: members.some((c) => /[SM]/.test(c.flags)) && 'This includes a replication link.',
     verb: 'Kill',
     danger: true,
     commands: () => members.map((c) => ['CLIENT', 'KILL', 'ID', c.id]),
@@ -53,7 +53,7 @@ function groupTable(view, by, all, refresh) {
         size,
       ),
       numbers(
-        'Unsent',
+        'Output buffer',
         total((c) => c.omem),
         size,
       ),
@@ -66,7 +66,7 @@ function groupTable(view, by, all, refresh) {
       numbers('Subscriptions', total(subscriptions), count),
       actions(([, members]) => killButton(view, members, refresh)),
     ],
-    'No client matches.',
+    'No matching clients.',
   );
 }
 
@@ -94,7 +94,7 @@ const connectionTable = (view, all, refresh) =>
         killButton(view, [c], refresh),
       ]),
     ],
-    'No client matches.',
+    'No matching clients.',
   );
 
 export function clients(view) {

@@ -56,9 +56,9 @@ function filterBar(view, open) {
     select(label, choices, chosen, (value) => apply({ [name]: value || null }));
   const sizes = [
     ['', 'Any size'],
-    [1 << 10, 'From 1 KB'],
-    [100 << 10, 'From 100 KB'],
-    [1 << 20, 'From 1 MB'],
+    [1 << 10, '≥ 1 KB'],
+    [100 << 10, '≥ 100 KB'],
+    [1 << 20, '≥ 1 MB'],
   ];
   return form(
     apply,
@@ -75,7 +75,7 @@ function filterBar(view, open) {
       ttl,
     ),
     choice('Size', 'min', sizes, min),
-    h('label.muted', 'Split at ', separator),
+    h('label.muted', 'Separator ', separator),
     databaseChooser(view),
     button('New key', () => createKey(view, open)),
   );
@@ -90,7 +90,7 @@ async function exactMatch(view, open) {
   if (view.params.key === undefined) open(name);
   return h(
     '.bar',
-    h('span.muted', 'Exact name'),
+    h('span.muted', 'Exact match'),
     button(show(name), () => open(name), 'data'),
     typeBadge(type),
   );

@@ -29,23 +29,22 @@ async function valuesOf(view, index, key) {
 function flawOf(index, { type, attribute, value, dim, data_type: elementType }) {
   if (value === null) return null;
   if (type === 'NUMERIC' && !/^([-+\d.e,[\]]+|[-+]?inf|null)$/i.test(value)) {
-    return `Its field ${show(attribute)} must be a number, and is ${show(value, 60)}.`;
+    return `The field ${show(attribute)} must be a number, but is ${show(value, 60)}.`;
   }
   const length = index.key_type === 'HASH' ? (8 * value.length) / /\d+/.exec(elementType) : value.split(',').length;
   return (
-    type === 'VECTOR' && length !== Number(dim) && `Its vector ${show(attribute)} has ${length} elements, not ${dim}.`
+    type === 'VECTOR' && length !== Number(dim) && `The vector ${show(attribute)} has ${length} elements, not ${dim}.`
   );
 }
 
 function whyNotIndexed(index, key, fields) {
   const reasons = [
-    index.errors['last indexing error key'] === key &&
-      `Indexing it has failed: ${show(index.errors['last indexing error'])}.`,
+    index.errors['last indexing error key'] === key && `Indexing failed: ${show(index.errors['last indexing error'])}.`,
     ...fields.map((field) => flawOf(index, field)),
     index.percent_indexed < 1 && 'The index is still being built.',
-    index.filter && `It probably fails the filter of the index: ${show(index.filter)}.`,
+    index.filter && `The index filter probably excludes it: ${show(index.filter)}.`,
   ];
-  return reasons.find(Boolean) ?? 'The value of a field may not suit its type, or the index is in another database.';
+  return reasons.find(Boolean) ?? 'A field may have the wrong type, or the index may be in another database.';
 }
 
 /** Returns the answer in sentences. */
@@ -56,10 +55,10 @@ export async function whyNoMatch(view, index, key) {
   const type = await view.call('TYPE', key);
   if (type === 'none') return 'There is no such key.';
   if (type !== (index.key_type === 'HASH' ? 'hash' : 'ReJSON-RL')) {
-    return `The key holds a ${type}, and the index takes only ${index.key_type}.`;
+    return `The key holds a ${type}, but the index covers only ${index.key_type} keys.`;
   }
   if (!index.prefixes.some((prefix) => key.startsWith(prefix))) {
-    return `Its name does not begin with ${index.prefixes.map((prefix) => show(prefix)).join(' or ')}.`;
+    return `The key name does not start with ${index.prefixes.map((prefix) => show(prefix)).join(' or ')}.`;
   }
   const fields = await valuesOf(view, index, key);
   if (!(await matches('*'))) return `The key is not in the index. ${whyNotIndexed(index, key, fields)}`;
@@ -74,8 +73,8 @@ export async function whyNoMatch(view, index, key) {
       /^\w+$/.test(clause) && /<empty>|^$/i.test((await view.call('FT.EXPLAIN', index.name, clause)).trim());
     if (isIgnored || (await matches(clause).catch(() => true))) continue;
     const field = fields.find(({ attribute }) => clause.includes(`@${attribute}:`));
-    const has = field && (field.value === null ? ', because it lacks that field' : `: it has ${show(field.value, 80)}`);
-    sentences.push(`It fails ${show(clause)}${has ?? ''}.`);
+    const has = field && (field.value === null ? ': the field is missing' : `: the value is ${show(field.value, 80)}`);
+    sentences.push(`It does not match ${show(clause)}${has ?? ''}.`);
   }
-  return `The key is in the index. ${sentences.join(' ') || 'Only the query as a whole rules it out.'}`;
+  return `The key is in the index. ${sentences.join(' ') || 'It matches each clause, but not the whole query.'}`;
 }

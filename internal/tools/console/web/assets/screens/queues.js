@@ -27,7 +27,8 @@ async function largest(view, type) {
     .slice(0, maxQueues)
     .map((key) => key.name);
   const remarks = tree.missing.map((why) => `Incomplete: ${why}`);
-  if (tree.root.keys > names.length) remarks.push(`These are ${names.length} large ones of ${count(tree.root.keys)}.`);
+  if (tree.root.keys > names.length)
+    remarks.push(`Showing ${names.length} large keys out of ${count(tree.root.keys)}.`);
   return { names, remark: remarks.map((text) => note(text)) };
 }
 
@@ -90,7 +91,7 @@ async function pending(view, stream, group, refresh) {
       'Acknowledge',
       () => ({
         title: `Acknowledge ${id}`,
-        text: 'No consumer of the group will get this entry again.',
+        text: 'The entry will not be delivered to this group again.',
         verb: 'Acknowledge',
         commands: () => [['XACK', stream, group, id]],
       }),
@@ -101,12 +102,12 @@ async function pending(view, stream, group, refresh) {
       view,
       'Claim',
       () => ({
-        title: `Give ${id} to another consumer`,
+        title: `Assign ${id} to another consumer`,
         verb: 'Claim',
         fields: [nameField('Consumer')],
         commands: (consumer) => (consumer ? [['XCLAIM', stream, group, consumer, idle, id, 'JUSTID']] : []),
         async send([command]) {
-          if (!(await view.call(...command)).length) throw new Error('A consumer has taken or finished it meanwhile.');
+          if (!(await view.call(...command)).length) throw new Error('The entry was already claimed or acknowledged.');
         },
       }),
       refresh,
@@ -119,13 +120,13 @@ async function pending(view, stream, group, refresh) {
       [
         column('ID', ([id]) => data(id)),
         column('Consumer', ([, consumer]) => data(consumer), 'wide'),
-        numbers('Waiting for', ([, , idle]) => idle / 1000, duration),
+        numbers('Idle', ([, , idle]) => idle / 1000, duration),
         numbers('Deliveries', ([, , , deliveries]) => deliveries, count),
         actions(rowActions),
       ],
       'Nothing is pending.',
     ),
-    entries.length === maxPending && note(`Among the oldest ${count(maxPending)}.`),
+    entries.length === maxPending && note(`Only the oldest ${count(maxPending)} pending entries were checked.`),
   ];
 }
 
@@ -159,7 +160,7 @@ function oneStream(view, { stream, group }) {
       h(
         '.stack',
         panel(
-          'Pending, the most delivered first',
+          'Pending entries, by delivery count',
           live(view, (refresh) => pending(view, stream, group, refresh), 3),
         ),
         panel(
@@ -186,7 +187,7 @@ function lists(view) {
       const times = samples.map((sample) => sample.time);
       return [
         rows.length > 0 &&
-          chart({ title: 'Lengths since you opened this page', times, series, format: compact, cursor }),
+          chart({ title: 'List lengths since you opened this page', times, series, format: compact, cursor }),
         table(
           rows,
           [
@@ -214,7 +215,7 @@ export function queues(view) {
     found ??= await largest(view, 'stream');
     return [groupTable(view, await groupsOf(view, found.names)), found.remark];
   };
-  const box = input('The name of a stream', '', { class: 'grow' });
+  const box = input('Stream name', '', { class: 'grow' });
   return [
     form(() => view.go({ stream: parse(box.value) }), box, databaseChooser(view)),
     panel('Streams', live(view, streams, 5)),

@@ -30,7 +30,7 @@ function commandPage(view, c) {
     h('pre.commands', c.syntax),
     h('p', prose(c.summary), ' ', prose(c.remarks)),
     definitions([
-      ['Cost', c.cost],
+      ['Complexity', c.cost],
       ['ACL', c.categories],
       ['Since', c.since],
       ['Replaced by', c.replacedBy],
@@ -67,8 +67,8 @@ function settingPage(view, s) {
       ['Default', h('code', s.default || '""')],
       ['On this node', !isSecret && current()],
       ['Can be set', s.change],
-      ['Also called', s.alias],
-      ['Note', s.noEffect ? 'It has no effect in Sigrun.' : s.own && 'Valkey does not have it.'],
+      ['Alias', s.alias],
+      ['Note', s.noEffect ? 'Sigrun accepts this setting but ignores it.' : s.own && 'Not available in Valkey.'],
     ]),
   );
 }
@@ -79,7 +79,9 @@ function page(view, topic = '') {
     ...book.commands.filter(named).map((c) => commandPage(view, c)),
     ...book.settings.filter(named).map((s) => settingPage(view, s)),
   ];
-  return pages.length ? pages : h('article.prose', h('h1', 'Errors that any command can give'), errorList(book.errors));
+  return pages.length
+    ? pages
+    : h('article.prose', h('h1', 'Errors that any command can return'), errorList(book.errors));
 }
 
 /** Returns the entries that have all words of a text, those with it in their names first. */
@@ -94,7 +96,7 @@ function find(text) {
 }
 
 export function reference(view) {
-  const box = input('A command, a setting, some words, or a group such as @json', view.params.q, { class: 'grow' });
+  const box = input('Command, setting, keyword or group (@json)', view.params.q, { class: 'grow' });
   const details = h('');
   const close = button('Close', () => open(undefined), 'quiet.close');
   const pane = h(view.params.topic ? '.pane.open' : '.pane', panel('Reference', details, close));

@@ -33,17 +33,17 @@ const indexTable = (view, indexes) =>
       column('Covers', (index) => [badge(index.key_type), ' ', data(index.prefixes.map((p) => `${p}*`).join(' '), 60)]),
       numbers('Documents', (index) => index.num_docs, count),
       numbers('Memory', (index) => index.total_index_memory_sz_mb * 2 ** 20, size),
-      numbers('Built', (index) => 100 * index.percent_indexed, percent),
+      numbers('Indexed', (index) => 100 * index.percent_indexed, percent),
       numbers('Failures', (index) => index.hash_indexing_failures, count),
       column('Last failure', (index) => lastFailure(view, index), 'wide'),
     ],
-    'There are no indexes. FT.CREATE makes one.',
+    'There are no indexes. Create one with FT.CREATE.',
   );
 
 const schema = (index) =>
   table(index.fields, [
     column('Field', (field) => data(field.attribute, 40)),
-    column('From', (field) => data(field.identifier, 40)),
+    column('Source', (field) => data(field.identifier, 40)),
     column('Type', (field) => badge(field.type)),
     column('Options', (field) => h('span.muted', field.options.map(inline).join(' ')), 'wide.wrap'),
   ]);
@@ -54,7 +54,7 @@ const elementArrays = { FLOAT32: Float32Array, FLOAT64: Float64Array, INT8: Int8
 async function vectorOf(view, index, field, key) {
   if (index.key_type === 'HASH') return view.call('HGET', key, field.identifier);
   const Elements = elementArrays[field.data_type];
-  if (!Elements) throw new Error(`The console cannot make a vector of ${field.data_type} from JSON.`);
+  if (!Elements) throw new Error(`The console cannot convert JSON to a ${field.data_type} vector.`);
   const values = (await view.call('JSON.GET', key, field.identifier))?.match(/[^[\],]+/g)?.slice(0, field.dim);
   return (
     values && Array.from(new Uint8Array(Elements.from(values, Number).buffer), (b) => String.fromCharCode(b)).join('')
@@ -129,7 +129,7 @@ async function results(view, index) {
 
 function queryPanel(view, index) {
   const { q, mode, dialect = 2, like } = view.params;
-  const box = input('A query, such as: wireless @price:[10 50]', q, { class: 'grow', 'aria-label': 'Query' });
+  const box = input('Query, for example: wireless @price:[10 50]', q, { class: 'grow', 'aria-label': 'Query' });
   const run = (changes) => view.go({ index: index.name, q: box.value || null, from: null, ...changes });
   if (q) setTimeout(() => box.focus());
   return panel(`Query ${show(index.name, 40)}`, [
@@ -160,7 +160,7 @@ function queryPanel(view, index) {
 }
 
 function mismatchPanel(view, index) {
-  const box = input('The name of a key', '', { class: 'grow' });
+  const box = input('Key name', '', { class: 'grow' });
   const answer = live(view, async () => box.value && note(await whyNoMatch(view, index, parse(box.value))));
   return panel('Why does a key not match?', [form(answer.refresh, box, h('button', 'Check')), answer]);
 }

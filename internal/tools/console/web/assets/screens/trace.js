@@ -15,7 +15,7 @@ const filters = {
   client: 'Client name or address',
   user: 'User',
   slower: 'Slower than (µs)',
-  sample: 'One in',
+  sample: 'Sample 1 in N',
 };
 
 const lines = (view, entries) =>
@@ -32,13 +32,13 @@ const lines = (view, entries) =>
       column('User', (e) => data(e.user)),
       column('DB', (e) => e.db, 'number'),
       numbers(
-        'Took',
+        'Duration',
         (e) => e.usec,
         (usec) => (usec > 0 ? micros(usec) : '<1 µs'),
       ),
-      numbers('Reply', (e) => e['reply-bytes'], size),
+      numbers('Reply size', (e) => e['reply-bytes'], size),
     ],
-    'No command has matched.',
+    'No matching commands.',
   );
 
 /** Shows a trace until it or the view ends. */
@@ -71,7 +71,10 @@ export function trace(view) {
   const toggle = h('button.primary', 'Start');
   const sent = h('span.data.muted');
   const status = h('span');
-  const body = h('', note(`A trace ends after 30 seconds or ${count(maxLines)} commands. Each filter takes * and ?.`));
+  const body = h(
+    '',
+    note(`A trace ends after 30 seconds or ${count(maxLines)} commands. Text filters support * and ?.`),
+  );
   let running = null;
   const submit = async () => {
     if (running) return running.end();

@@ -135,7 +135,7 @@ export class Tree {
     for (const key of keys.values()) yield this.#keyRow(key, level);
     if (keys.size >= folder.keys || listing?.next === null) return;
     const text = listing?.running
-      ? `Looked at ${count(listing.looked)} keys… Stop`
+      ? `Scanned ${count(listing.looked)} keys… Stop`
       : `${listing ? '' : 'The largest '}${keys.size} of ${count(folder.keys)}. Show more`;
     yield { id: `more ${folder.prefix}`, label: h('span.more', text), level, activate: () => this.#listMore(folder) };
   }
@@ -206,11 +206,11 @@ export class Tree {
       return [
         h('h2', plural(root.keys, 'key')),
         size(root.memory),
-        missing.length > 0 ? 'not all nodes' : 'all counted',
+        missing.length > 0 ? 'some nodes are missing' : 'all counted',
       ];
     }
     const state = this.#counting ? 'Counting' : 'Stopped';
-    return [h('h2', state), meter(progress), `${percent(100 * progress)} · the figures are estimates`];
+    return [h('h2', state), meter(progress), `${percent(100 * progress)} · numbers are estimates`];
   }
 
   #draw() {
@@ -225,7 +225,7 @@ export class Tree {
       this.#drawSummary().map((part) => h('', part)),
     );
     fill(this.toggle, this.#counting ? 'Cancel' : 'Count again');
-    const ifEmpty = this.#tree?.complete ? 'There are no such keys.' : 'No key has been found so far.';
+    const ifEmpty = this.#tree?.complete ? 'No keys found.' : 'No keys found yet.';
     fill(
       this.#content,
       this.#error && problem(this.#error),

@@ -11,7 +11,7 @@ import { finding } from './overview.js';
 const connecting = '+ping +select +client|setname +client|setinfo +cluster|slots +cluster|shards +cluster|nodes';
 
 const templates = {
-  'Application with a prefix': (prefix) => `~${prefix}* &${prefix}* +@all -@dangerous -@admin +info`,
+  'Application with a key prefix': (prefix) => `~${prefix}* &${prefix}* +@all -@dangerous -@admin +info`,
   'Read-only': (prefix) => `%R~${prefix}* +@read -@dangerous ${connecting} +client|no-touch`,
   Monitoring: () =>
     `${connecting} +info +client|list +slowlog|get +slowlog|len +latency|latest +latency|histogram +cluster|info`,
@@ -52,14 +52,14 @@ function selectorInWords({ commands, keys, channels, databases = 'alldbs' }) {
   const channel = (rule) => `use ${pattern(rule.replace(/^&/, ''), 'channels')}`;
   const uses = [...rulesOf(keys).map(key), ...rulesOf(channels).map(channel)];
   const limit = databases === 'alldbs' ? '' : ` Databases: ${databases || 'none'}.`;
-  return `${commandsInWords(commands)} May ${listOf(uses) || 'use no key'}.${limit}`;
+  return `${commandsInWords(commands)} May ${listOf(uses) || 'not access any keys'}.${limit}`;
 }
 
 const randomPassword = () =>
   Array.from(crypto.getRandomValues(new Uint8Array(24)), (b) => hex(String.fromCharCode(b))).join('');
 
 const passwordField = () =>
-  checkedField('Password; copy it now', randomPassword(), /^.{12,}$/, 'at least 12 characters long');
+  checkedField('Password (copy it now)', randomPassword(), /^.{12,}$/, 'at least 12 characters long');
 
 const newUser = (view) => ({
   title: 'New user',
@@ -67,7 +67,7 @@ const newUser = (view) => ({
   fields: [
     checkedField('Name', '', /^\S+$/, 'one word'),
     choiceField('Template', Object.keys(templates)),
-    checkedField('Prefix of its keys', '', /^\S*$/, 'one word'),
+    checkedField('Key prefix', '', /^\S*$/, 'one word'),
     passwordField(),
   ],
   commands: (name, template, prefix, password) => [
@@ -82,7 +82,7 @@ const newUser = (view) => ({
     ],
   ],
   async send([command], [name]) {
-    if (await view.call('ACL', 'GETUSER', name)) throw new Error('There is a user with that name already.');
+    if (await view.call('ACL', 'GETUSER', name)) throw new Error('A user with that name already exists.');
     await view.call(...command);
   },
 });
@@ -94,19 +94,19 @@ function userActions(view, { name, flags, passwords }, refresh) {
   const isOn = flags.includes('on');
   return [
     action('Add rules', () => ({
-      fields: [checkedField('Rules', '', /\S/, 'given, such as +get ~cache:*')],
+      fields: [checkedField('Rules', '', /\S/, 'one or more ACL rules, such as +get ~cache:*')],
       commands: (rules) => set(...rulesOf(rules)),
     })),
     action('Add a password', () => ({
       text: flags.includes('nopass')
-        ? 'Every client of this user will need it from its next connection on.'
-        : 'The old one keeps working. Remove it once all clients have the new one.',
+        ? 'New connections for this user will need the password.'
+        : 'The old password keeps working. Remove it after all clients have switched to the new one.',
       fields: [passwordField()],
       commands: (password) => set(`>${password}`),
     })),
     passwords.length > 1 &&
       action('Remove a password', () => ({
-        fields: [choiceField('Its SHA-256, the oldest first', passwords)],
+        fields: [choiceField('Password hash (SHA-256, oldest first)', passwords)],
         commands: (digest) => set(`!${digest}`),
       })),
     action(isOn ? 'Disable' : 'Enable', () => ({ commands: () => set(isOn ? 'off' : 'on') })),
@@ -129,7 +129,7 @@ async function userList(view, refresh) {
   return table(all, [
     column('User', (user) => data(user.name, 40)),
     column('Login', login),
-    column('Rights', rights, 'wide.wrap'),
+    column('Permissions', rights, 'wide.wrap'),
     actions((user) => userActions(view, user, refresh)),
   ]);
 }
@@ -150,10 +150,12 @@ async function differences(view) {
     const theirs = await rulesAt(node);
     const odd = [...own, ...theirs].filter((line) => !own.includes(line) || !theirs.includes(line));
     const names = [...new Set(odd.map((line) => show(line.split(' ')[1])))];
-    const evidence = `After a failover, other rules would apply to ${listOf(names)}.`;
+    const evidence = `After a failover, different rules would apply to ${listOf(names)}.`;
     return odd.length > 0 && finding(view, { level: 1, text: `The users differ on ${node}.`, evidence, link: '' });
   };
-  return Promise.all(peers.map((node) => compare(node).catch((error) => note(`Not compared: ${error.message}`))));
+  return Promise.all(
+    peers.map((node) => compare(node).catch((error) => note(`Could not compare users: ${error.message}`))),
+  );
 }
 
 async function warnings(view, refresh) {
@@ -171,7 +173,10 @@ async function warnings(view, refresh) {
     await differences(view),
     h(
       '.bar',
-      h('span.muted', 'Outside a quorum group, a change applies to this node, and lasts only if you save it.'),
+      h(
+        'span.muted',
+        'Except in a quorum group, changes apply only to this node and must be saved to survive a restart.',
+      ),
       h('.tools', save),
     ),
   ];
@@ -179,7 +184,7 @@ async function warnings(view, refresh) {
 
 function dryRun(view) {
   const user = input('User');
-  const line = input('A command with its arguments', '', { class: 'grow' });
+  const line = input('Command and arguments', '', { class: 'grow' });
   const answer = live(view, async () => {
     const words = line.value.match(/"(?:[^"\\]|\\.)*"|\S+/g);
     if (!words) return null;
@@ -200,7 +205,7 @@ async function denials(view, refresh) {
   const remedy = (entry) => remedies[entry.reason]?.(entry.object);
   const client = (entry) => parts(entry['client-info'], ' ');
   const allow = (entry) => ({
-    title: `Allow it for ${show(entry.username)}`,
+    title: `Add a rule for ${show(entry.username)}`,
     fields: [nameField('Rule', remedy(entry))],
     commands: (rule) => [['ACL', 'SETUSER', entry.username, rule]],
   });
@@ -210,12 +215,12 @@ async function denials(view, refresh) {
       column('User', (entry) => data(entry.username, 40)),
       column('Denied', (entry) => [badge(entry.reason), ' ', data(entry.object)], 'wide'),
       column('Client', (entry) => clientLink(view, client(entry).name, client(entry).addr)),
-      numbers('Times', (entry) => entry.count, count),
-      numbers('Ago', (entry) => entry['age-seconds'], duration),
-      column('A rule that would allow it', (entry) => data(remedy(entry), 40)),
+      numbers('Count', (entry) => entry.count, count),
+      numbers('Age', (entry) => entry['age-seconds'], duration),
+      column('Suggested rule', (entry) => data(remedy(entry), 40)),
       actions((entry) => remedy(entry) && changeButton(view, 'Allow', () => allow(entry), refresh, 'quiet')),
     ],
-    'Nothing has been denied.',
+    'The ACL log is empty.',
   );
 }
 
@@ -229,9 +234,9 @@ export function users(view) {
       [list, alerts],
       changeButton(view, 'New user', () => newUser(view), refresh),
     ),
-    panel('May a user run this?', dryRun(view)),
+    panel('Test permissions', dryRun(view)),
     panel(
-      'Denials',
+      'Denied requests',
       live(view, () => denials(view, refresh), 10),
     ),
   ];

@@ -51,7 +51,7 @@ export async function list(key, kept) {
     tools: key.button('Add', () => ({
       fields: [
         valueField('Value'),
-        choiceField('Where', [
+        choiceField('Position', [
           ['RPUSH', 'At the end'],
           ['LPUSH', 'At the beginning'],
         ]),
@@ -120,7 +120,7 @@ export async function sortedSet(key, kept) {
   const orders = [
     ['lowest', 'Lowest first'],
     ['highest', 'Highest first'],
-    ['places', 'As places'],
+    ['places', 'As coordinates'],
   ];
   const reorder = (order) => {
     Object.assign(kept, { order, cursors: null });

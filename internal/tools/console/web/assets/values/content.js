@@ -43,7 +43,7 @@ export async function content(view, bytes, length, ...tools) {
 
   const body = live(view, async () => {
     if (chosen in plainViews) {
-      const rest = length > excerpt && note(`This is the first ${size(excerpt)} of ${size(length)}.`);
+      const rest = length > excerpt && note(`Showing the first ${size(excerpt)} of ${size(length)}.`);
       return [rest, h('pre.value', plainViews[chosen](start))];
     }
     const decoded = chosen === 'Decoded' ? detected : await view.post('decode', { value: bytes, format: chosen });
@@ -70,7 +70,7 @@ export async function content(view, bytes, length, ...tools) {
 export function cell(view, bytes) {
   const open = () => {
     const dialog = openDialog(
-      `A value of ${size(bytes.length)}`,
+      `Value (${size(bytes.length)})`,
       live(view, () => content(view, bytes, bytes.length)),
       h(
         'footer',

@@ -60,8 +60,8 @@ export async function json(key, kept) {
     ['JSON.DEBUG', 'MEMORY', key.name, path],
   ]);
   const memory = orElse(measured, key.memory);
-  let part = { body: note(`This value takes ${size(memory)}. Download it to read it.`) };
-  if (kind === null) part = { body: note('The document no longer has this path.') };
+  let part = { body: note(`This value is too large to display (${size(memory)}). Download it instead.`) };
+  if (kind === null) part = { body: note('This path no longer exists in the document.') };
   else if (memory <= 2 * excerpt) part = await whole(key, path);
   else if (kind === 'object' || kind === 'array') part = { body: await members(key, kept, kind, enter) };
 

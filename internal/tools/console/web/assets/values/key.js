@@ -53,7 +53,8 @@ function duplicateButton({ view, name }, label, command, open) {
   let target;
   const send = async ([line], [typed]) => {
     target = typed;
-    if ((await view.call(...line)) === '0') throw new Error('A key with that name exists, or this one is gone.');
+    if ((await view.call(...line)) === '0')
+      throw new Error('A key with that name exists, or the source key was deleted.');
   };
   const describe = () => ({
     title: `${label} · ${show(name, 60)}`,
@@ -126,7 +127,7 @@ export function keyPane(view, name, open) {
         tools(key, seconds, open),
       ),
       live(view, () => viewerOf(type)(key, kept)),
-      touches && note('The server has refused CLIENT NO-TOUCH, so looking at a key counts as using it.'),
+      touches && note('The server rejected CLIENT NO-TOUCH, so viewing a key affects LRU and LFU eviction.'),
     ];
   };
   return h(

@@ -48,7 +48,11 @@ export function pages(view, kept, { total, fetch, columns, tools, searchable = t
     ({ next } = page);
     back.disabled = kept.cursors.length <= 1;
     forward.disabled = next === null;
-    return table(page.rows, columns, next === null ? 'There is nothing more.' : 'No match so far. Next searches on.');
+    return table(
+      page.rows,
+      columns,
+      next === null ? 'No more results.' : 'No matches yet. Click Next to continue searching.',
+    );
   });
   const search = () => {
     kept.text = box.value;

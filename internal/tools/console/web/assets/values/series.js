@@ -65,11 +65,11 @@ export async function timeSeries(key, kept) {
     h(
       '.bar',
       fieldList(view, info.labels.flat()),
-      info.retentionTime > 0 && h('span.muted', `kept for ${duration(info.retentionTime / 1000)}`),
+      info.retentionTime > 0 && h('span.muted', `retention ${duration(info.retentionTime / 1000)}`),
       info.rules.map(([target, bucket, how]) =>
         h('span', `${how} per ${duration(bucket / 1000)} → `, keyLink(view, target)),
       ),
-      h('.tools', select('Span', spans, kept.span, zoom)),
+      h('.tools', select('Time range', spans, kept.span, zoom)),
     ),
     picture,
     samples,

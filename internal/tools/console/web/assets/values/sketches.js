@@ -31,7 +31,7 @@ const pairs = (rows, first, second) =>
 const filter = (prefix) =>
   sketch({
     ask: async (key, item) =>
-      note((await key.call(`${prefix}.EXISTS`, item)) === '1' ? 'It is probably there.' : 'It is not there.'),
+      note((await key.call(`${prefix}.EXISTS`, item)) === '1' ? 'Probably in the filter.' : 'Not in the filter.'),
     add: [`${prefix}.ADD`],
     details: info(prefix),
   });
@@ -40,13 +40,13 @@ export const bloom = filter('BF');
 export const cuckoo = filter('CF');
 
 export const countMin = sketch({
-  ask: async (key, item) => note(`Its count is at most ${await key.call('CMS.QUERY', item)}.`),
+  ask: async (key, item) => note(`The count is at most ${await key.call('CMS.QUERY', item)}.`),
   add: ['CMS.INCRBY', 1],
   details: info('CMS'),
 });
 
 export const topK = sketch({
-  ask: async (key, item) => note(`Its count is about ${await key.call('TOPK.COUNT', item)}.`),
+  ask: async (key, item) => note(`The count is about ${await key.call('TOPK.COUNT', item)}.`),
   add: ['TOPK.ADD'],
   details: async (key) => [
     pairs(chunks(await key.call('TOPK.LIST', 'WITHCOUNT'), 2), 'Item', 'Count'),
@@ -58,7 +58,7 @@ const quantiles = [0, 0.25, 0.5, 0.75, 0.9, 0.99, 0.999, 1];
 
 export const digest = sketch({
   item: 'Value',
-  ask: async (key, value) => note(`The share of observations up to it is ${await key.call('TDIGEST.CDF', value)}.`),
+  ask: async (key, value) => note(`Fraction of observations up to this value: ${await key.call('TDIGEST.CDF', value)}`),
   add: ['TDIGEST.ADD'],
   async details(key) {
     const values = await key.call('TDIGEST.QUANTILE', ...quantiles);
