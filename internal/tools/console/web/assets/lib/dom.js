@@ -34,8 +34,11 @@ export function fill(element, ...children) {
 
 export const button = (label, onclick, kind = '') => h(`button.${kind}`, { type: 'button', onclick }, label);
 
+/** Attributes that stop the browser and a phone's keyboard from correcting what is typed. */
+export const verbatim = { spellcheck: 'false', autocomplete: 'off', autocapitalize: 'off', autocorrect: 'off' };
+
 export const input = (label, value = '', more = {}) =>
-  h('input', { 'aria-label': label, placeholder: label, value, spellcheck: 'false', autocomplete: 'off', ...more });
+  h('input', { 'aria-label': label, placeholder: label, value, ...verbatim, ...more });
 
 /** choices has values, or pairs of a value and its text. */
 export function select(label, choices, chosen, onchange = () => {}) {

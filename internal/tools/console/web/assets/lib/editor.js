@@ -2,7 +2,7 @@
 // transparent text area. So selection, undo and input methods remain those of the browser.
 
 import { escapeInvisible, fromText, toPlainText, toText, unescape } from './bytes.js';
-import { button, fill, h } from './dom.js';
+import { button, fill, h, verbatim } from './dom.js';
 import { closes, findError, format, highlight, indentUnit, minify, opens, tokenize } from './json.js';
 
 /** The length up to which a text is highlighted, and Format can be undone. Both are slow for longer texts. */
@@ -63,8 +63,7 @@ export class Editor {
     this.#box = h('textarea', {
       'aria-label': label,
       rows,
-      spellcheck: 'false',
-      autocapitalize: 'off',
+      ...verbatim,
       oninput: (event) => (this.#isReplacing ? event.stopPropagation() : this.#update()),
       onkeydown: (event) => this.#onKey(event),
       onselectionchange: () => this.#paint(),

@@ -1,7 +1,7 @@
 // The prompt below every screen. The back end completes and formats as sigrun cli does.
 
 import { perform } from '../lib/dialog.js';
-import { button, fill, h } from '../lib/dom.js';
+import { button, fill, h, verbatim } from '../lib/dom.js';
 import { state } from '../lib/view.js';
 import { problem } from '../lib/widgets.js';
 
@@ -39,7 +39,7 @@ export class Prompt {
     'aria-label': 'Command',
     placeholder: 'Type a command, or help',
     rows: 1,
-    spellcheck: 'false',
+    ...verbatim,
     onfocus: () => this.element.classList.add('open'),
     oninput: () => this.#suggest(false),
     onkeydown: (event) => this.#onKey(event),

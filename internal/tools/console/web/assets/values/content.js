@@ -44,7 +44,8 @@ export async function content(view, bytes, length, ...tools) {
   const body = live(view, async () => {
     if (chosen in plainViews) {
       const rest = length > excerpt && note(`Showing the first ${size(excerpt)} of ${size(length)}.`);
-      return [rest, h('pre.value', plainViews[chosen](start))];
+      const hasColumns = chosen === 'Hex' || chosen === 'Bits';
+      return [rest, h(hasColumns ? 'pre.value.dump' : 'pre.value', plainViews[chosen](start))];
     }
     const decoded = chosen === 'Decoded' ? detected : await view.post('decode', { value: bytes, format: chosen });
     if (decoded.error) throw new Error(decoded.error);
