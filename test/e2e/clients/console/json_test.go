@@ -96,3 +96,14 @@ func TestLargeJSONIsStillValidatedAndFormatted(t *testing.T) {
 		t.Error("the value differs from what encoding/json makes of it")
 	}
 }
+
+func TestEditorFollowsTheCaretInALongDocument(t *testing.T) {
+	n, p := openServer(t)
+	document := reformat("[" + strings.Repeat(fragileJSON+",", 10) + "0]")[0]
+	n.Do("SET", "k", document)
+	const layers = "[...document.querySelectorAll('.editor :is(pre, textarea)')]"
+	p.key("k").click("Edit").holds(document).press(" \r\r\r\r")
+	p.until(layers + ".every((e) => e.scrollTop > 0 && e.scrollHeight - e.scrollTop - e.clientHeight < 15)")
+	p.fill("Value", "[,"+document).click("Line 1, column 2: expected a value or ']'")
+	p.until(layers + ".every((e) => e.scrollTop < 15)")
+}

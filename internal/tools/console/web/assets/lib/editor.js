@@ -5,8 +5,11 @@ import { escapeInvisible, fromText, toPlainText, toText, unescape } from './byte
 import { button, fill, h, verbatim } from './dom.js';
 import { closes, findError, format, highlight, indentUnit, minify, opens, tokenize } from './json.js';
 
-/** The length up to which a text is highlighted, and Format can be undone. Both are slow for longer texts. */
-const maxShort = 30_000;
+/** Highlighting a longer text at each keystroke would make typing lag. */
+const maxHighlighted = 30_000;
+
+/** Chromium makes an undoable insertion line by line, which freezes the page for thousands of lines. */
+const maxUndoableLines = 200;
 
 const pairs = { '{': '}', '[': ']', '"': '"' };
 
@@ -66,11 +69,12 @@ export class Editor {
       ...verbatim,
       oninput: (event) => (this.#isReplacing ? event.stopPropagation() : this.#update()),
       onkeydown: (event) => this.#onKey(event),
+      onscroll: () => this.#alignCopy(),
       onselectionchange: () => this.#paint(),
     });
     this.#box.value = text ?? escapeInvisible(bytes);
     const title = this.#usesEscapes ? `${label} (with escapes such as \\r, \\x00 and \\\\)` : label;
-    this.element = h('.field', h('span', title), h('.editor', h('', this.#copy, this.#box)), this.#toolbar);
+    this.element = h('.field', h('span', title), h('.editor', this.#copy, this.#box), this.#toolbar);
     this.#update();
   }
 
@@ -107,25 +111,30 @@ export class Editor {
 
   #errorLink({ at, message }) {
     const lines = this.#box.value.slice(0, at).split('\n');
-    const jump = () => {
-      this.#box.setSelectionRange(at, at);
-      this.#box.focus();
-      this.#copy.querySelector('.json-error')?.scrollIntoView({ block: 'nearest' });
-    };
+    const jump = () => this.#moveCaret(at);
     return button(`Line ${lines.length}, column ${[...lines.at(-1)].length + 1}: ${message}`, jump, 'plain.bad');
   }
 
   #paint() {
     const { value, selectionStart: caret } = this.#box;
-    const isPainted = this.#isJSON && value.length <= maxShort;
+    const isPainted = this.#isJSON && value.length <= maxHighlighted;
     // Unlike the text area, the copy gives an empty last line no height.
     fill(this.#copy, isPainted && [highlight(value, { caret, errorAt: this.#error?.at }), '\n']);
+    this.#alignCopy();
+  }
+
+  #alignCopy() {
+    this.#copy.scrollTop = this.#box.scrollTop;
+  }
+
+  #moveCaret(to) {
+    this.#box.setSelectionRange(to, to);
+    this.#box.blur(); // a text area scrolls to its caret when it gains the focus
+    this.#box.focus();
   }
 
   #rewrite(transform) {
     this.#replace(0, this.#box.value.length, this.#escape(transform(this.#source())), 0);
-    this.#box.scrollTop = 0;
-    this.#box.closest('.editor').scrollTop = 0;
   }
 
   #onKey(event) {
@@ -144,10 +153,11 @@ export class Editor {
     this.#box.setSelectionRange(start, end);
     // Only execCommand keeps the undo history. It may fire an input event for each line, so those are held back.
     this.#isReplacing = true;
-    const isDone = text.length <= maxShort && document.execCommand(text ? 'insertText' : 'delete', false, text);
+    const isUndoable = text.split('\n').length <= maxUndoableLines;
+    const isDone = isUndoable && document.execCommand(text ? 'insertText' : 'delete', false, text);
     if (!isDone) this.#box.setRangeText(text);
     this.#isReplacing = false;
-    this.#box.setSelectionRange(caret, caret);
+    this.#moveCaret(caret);
     this.#box.dispatchEvent(new Event('input', { bubbles: true }));
   }
 }
