@@ -148,7 +148,7 @@ func TestAcksFollowAGetAckForAWhile(t *testing.T) {
 			acks++
 		}
 	}
-	if acks != 16 { // as docs/operating/replication.md says
+	if acks != 16 { // a GETACK covers the next 16 reads, which speeds up a series of WAITs
 		t.Errorf("%d reads are acknowledged", acks)
 	}
 }
