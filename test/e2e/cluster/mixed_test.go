@@ -71,7 +71,7 @@ func (w *writer) awaitRound() {
 	harness.Await(w.t, "a round of writes", func() bool { return w.rounds.Load() > from+1 || w.t.Failed() })
 }
 
-// TestReplaceAllNodesAndBack follows the recipe of docs/operating/cluster.md under writes.
+// TestReplaceAllNodesAndBack follows the recipe of docs/operating/migration.md under writes.
 func TestReplaceAllNodesAndBack(t *testing.T) {
 	t.Parallel()
 	c := create(t, 3, slices.Repeat([]harness.Kind{valkey}, 6)...)
