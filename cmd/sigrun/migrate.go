@@ -31,22 +31,22 @@ SOURCE and TARGET are redis://[user:password@]host[:port], or rediss://... for T
 Passwords can also come from SIGRUN_SOURCE_PASSWORD and SIGRUN_TARGET_PASSWORD.
 
   --sample N              compare about N random keys instead of all
-  --accept NAME           go on although this cannot be copied or compared; may be repeated
+  --accept NAME           continue even though NAME cannot be copied or compared; may be repeated
   --json                  print one JSON object per line
   --timeout 30s           how long a server may be silent or make no progress
   --max-pause 3s          how long writes may be paused at a time
-  --source-cacert FILE    authorities to trust; likewise --target-cacert
+  --source-cacert FILE    CA certificates to trust; likewise --target-cacert
   --source-cert FILE      client certificate; likewise --target-cert
-  --source-key FILE       its key; likewise --target-key
+  --source-key FILE       client private key; likewise --target-key
 
 To move:
-  --check                 only print the report
-  --no-cut-over           copy and compare, but leave the source in charge
+  --check                 check compatibility and change nothing
+  --no-cut-over           copy and compare, but keep the source as the primary
   --yes                   cut over without asking
   --replace               overwrite a target that has data
   --scan                  copy with SCAN and DUMP even if replication is possible
   --no-way-back           do not make the source a replica of the target
-  --writers-stopped       you stop all writers yourself before the cut-over
+  --writers-stopped       promise to stop all writers yourself before the cut-over
   --source-address H:P    where the target reaches the source, if not as in the URL
   --target-address H:P    where the source reaches the target
 
@@ -192,7 +192,7 @@ func parseAnywhere(set *flag.FlagSet, args []string) (operands []string, err err
 	for len(args) > 0 {
 		if err := set.Parse(args); err != nil {
 			if mayHoldPassword(err.Error()) {
-				return nil, errors.New("an option before a URL lacks its value")
+				return nil, errors.New("an option before a URL is missing its value")
 			}
 			return nil, err
 		}

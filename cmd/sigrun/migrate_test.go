@@ -19,7 +19,7 @@ func TestMigrateStatuses(t *testing.T) {
 	sigrun.expect(t, "", "migrate verify --json "+urls, exitDifferent, `"reason":"missing on the target"`)
 	sigrun.expect(t, "", "migrate "+urls+" --scan", exitUndecided, "Cut over now?") // nobody answers
 	sigrun.expect(t, "", "migrate --scan --yes "+urls, exitTrouble, "Pass --replace")
-	sigrun.expect(t, "", "migrate --scan --yes --replace "+urls, 0, to.Addr+" is in charge")
+	sigrun.expect(t, "", "migrate --scan --yes --replace "+urls, 0, to.Addr+" is the primary")
 	sigrun.expect(t, "", "migrate verify "+urls, 0, "No differences")
 }
 
@@ -43,7 +43,7 @@ func TestMigrateCertificates(t *testing.T) {
 		"--source-cacert ca redis://a b":         "need a rediss:// URL",
 		"--source-cacert key rediss://a b":       "key holds no certificate",
 		"--target-address redis://:secret@c a b": "must be host:port",
-		"--sample redis://:secret@a b":           "lacks its value",
+		"--sample redis://:secret@a b":           "is missing its value",
 	} {
 		err := new(migrateFlags).parse(strings.Fields(args))
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secret") {

@@ -127,8 +127,8 @@ func (c *checker) wayBack() {
 		}
 		c.WayBack = obstacle == nil
 		if !c.WayBack {
-			c.refuse("The source could not follow the target afterwards (%v). "+
-				"Pass --no-way-back to move anyway.", obstacle)
+			c.refuse("The source would be unable to replicate from the target, so you could not roll back (%v). Pass "+
+				"--no-way-back to migrate anyway.", obstacle)
 		} else if c.src.beforeRedis7() {
 			c.warn("The source is too old to follow every change to consumer groups after the cut-over. " +
 				"Its log will show errors.")
@@ -163,8 +163,8 @@ func (c *checker) roles() {
 	if !canResume {
 		c.primary("target", dst, "Send it REPLICAOF NO ONE first.")
 	}
-	c.standalone("source", c.src, "Only --check and verify work there. "+howToReplace)
-	c.standalone("target", c.dst, "This tool fills only standalone servers.")
+	c.standalone("source", c.src, "Only --check and verify are supported. "+howToReplace)
+	c.standalone("target", c.dst, "The target must be a standalone server.")
 }
 
 // standalone refuses a server whose role something else controls: a cluster, Sentinel, a failover, or an earlier
@@ -200,7 +200,7 @@ func (c *checker) targetData() {
 		return
 	}
 
-	const ifSure = "If you are sure that its data may go, send it FLUSHALL first."
+	const ifSure = "If you are sure that the target's data can be deleted, send it FLUSHALL first."
 	switch {
 	case copying(c.src.info, c.dst.info): // the data is the source's own
 	case c.Source.Keys == 0 && c.Target.Keys > 0:
@@ -320,7 +320,8 @@ func (c *checker) definitionsOf(side string, s *survey) {
 	mayHideDictionaries := s.hasSearch && !s.isSigrun() && c.Method == byScan
 	canSnapshot := s.noPsync == nil && !c.options.accepts(definitions.Details)
 	if canSnapshot && (onlyOutline || mayHideDictionaries) {
-		c.warn("The %s may have to fork for a snapshot, which alone shows all about search. --accept %s avoids that.",
+		c.warn("The %s may have to fork, because full search definitions can only be read from a snapshot. --accept "+
+			"%s avoids the fork.",
 			side, definitions.Details)
 		return
 	}
@@ -338,7 +339,7 @@ func (c *checker) users() {
 		if rules, ok := dst[name]; !ok {
 			c.warn("User %q is missing on the target. Users are not copied.", name)
 		} else if rules != src[name] {
-			c.warn("User %q has other passwords or rules on the target.", name)
+			c.warn("User %q has different passwords or rules on the target.", name)
 		}
 	}
 }

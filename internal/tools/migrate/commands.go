@@ -62,7 +62,7 @@ func missingCommands(ctx context.Context, p verify.Pair, gaps verify.Gaps) (read
 		return nil, err
 	}
 	if len(dst) < len(used) {
-		gaps["commands"] = "The target does not say whether it has the commands that clients have used."
+		gaps["commands"] = "Cannot check whether the target supports the commands that clients have used."
 	}
 
 	missing := slices.DeleteFunc(used, func(name string) bool { return !dst.missing(name) })

@@ -50,7 +50,7 @@ func (e *keyEvents) close() {
 func (e *keyEvents) giveUp(ctx context.Context, reason error) error {
 	e.close()
 	if ctx.Err() == nil {
-		e.job.say(Copying, "Going on without keyspace events (%v).", reason)
+		e.job.say(Copying, "Continuing without keyspace events (%v).", reason)
 	}
 	return context.Cause(ctx)
 }

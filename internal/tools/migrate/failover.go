@@ -13,8 +13,8 @@ import (
 	"sigrun/internal/tools/migrate/remote"
 )
 
-var errInDoubt = errors.New("the outcome of the failover is unknown; " +
-	"send the source FAILOVER ABORT, and ROLE to see who is in charge")
+var errInDoubt = errors.New("the outcome of the failover is unknown; send the source FAILOVER ABORT, then ROLE to " +
+	"see which server is the primary")
 
 // roleSwap cuts over with FAILOVER. The source pauses writes, waits until the target has them all, and connects to it
 // as a replica. Only that connection promotes the target. So the roles cannot change unless the way back works, and no
@@ -69,7 +69,7 @@ func (r roleSwap) checkPromotion(ctx context.Context, swapped bool) error {
 	// The abort came too late for the target.
 	host, port := r.options.Source.hostPort()
 	if _, err := r.Target.Do(ctx, "REPLICAOF", host, port); err != nil {
-		return fmt.Errorf("the source is still in charge, but the target is a primary too: %w", err)
+		return fmt.Errorf("both the source and the target are now primaries; keep using the source: %w", err)
 	}
 	return nil
 }

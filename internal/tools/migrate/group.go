@@ -16,9 +16,9 @@ func inGroup(info client.Info) bool { return info["quorum_state"] != "" }
 // is another way with a much shorter pause.
 func (c *checker) groups() {
 	if inGroup(c.dst.info) && !c.options.Scan && c.Method != byFailover {
-		c.refuse("The target is a quorum group, which cannot be a replica. Pass --scan to copy key by key. " +
-			"For a shorter pause, migrate to one Sigrun and found the group from it. " +
-			"docs/operating/migration.md has the steps.")
+		c.refuse("The target is a quorum group, which cannot be a replica. Pass --scan to copy key by key. For a " +
+			"shorter pause, migrate to one Sigrun server and turn it into a group. docs/operating/migration.md " +
+			"has the steps.")
 	}
 	leavesGroup := inGroup(c.src.info) && !inGroup(c.dst.info)
 	if leavesGroup && c.dst.setting("appendonly") == "no" {

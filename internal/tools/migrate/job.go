@@ -112,7 +112,7 @@ func (j *job) reportResult(step Step, result verify.Result) error {
 func (j *job) describeGaps(gaps verify.Gaps) (warnings, problems []string) {
 	for _, name := range slices.Sorted(maps.Keys(gaps)) {
 		if !j.options.accepts(name) {
-			problems = append(problems, fmt.Sprintf("%s To go on regardless, pass --accept %q.", gaps[name], name))
+			problems = append(problems, fmt.Sprintf("%s To continue anyway, pass --accept %q.", gaps[name], name))
 		} else if !slices.Contains(j.accepted, name) {
 			warnings = append(warnings, gaps[name]+" You have accepted that.")
 			j.accepted = append(j.accepted, name)

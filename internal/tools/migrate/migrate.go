@@ -134,18 +134,18 @@ func conclude(j *job, report *Report) {
 	src, dst := j.Source.Addr, j.Target.Addr
 	switch {
 	case j.options.Confirm == nil && report.Method == byScan:
-		j.say(Done, "%s is still in charge, and the copy no longer follows it. "+
-			"Run again with --replace to cut over.", src)
+		j.say(Done, "%s is still the primary, and the copy no longer follows it. Run again with --replace to cut over.",
+			src)
 	case j.options.Confirm == nil:
-		j.say(Done, "%s is still in charge, and %s follows it. Run again to cut over.\n"+
+		j.say(Done, "%s is still the primary, and %s follows it. Run again to cut over.\n"+
 			"Until then %[2]s keeps the source's login in %s.", src, dst, loginNames)
 	case report.WayBack:
 		j.say(Done, "%s is the primary. Point your applications to it now.\n"+
-			"%s follows it until it restarts; CONFIG REWRITE on both makes the roles last.\n"+
-			"For that %[2]s keeps the new primary's login in %s.\n"+
-			"To go back, run this command with the two URLs swapped.", dst, src, loginNames)
+			"%s is its replica. Run CONFIG REWRITE on both to keep these roles after a restart.\n"+
+			"%[2]s keeps the new primary's login in %s.\nTo roll back, run this command with the two URLs swapped.",
+			dst, src, loginNames)
 	default:
-		j.say(Done, "%s is in charge. Point your applications to it now, and shut down %s.", dst, src)
+		j.say(Done, "%s is the primary. Point your applications to it now, and shut down %s.", dst, src)
 	}
 }
 

@@ -116,7 +116,7 @@ func TestLoginLastsUntilALaterRunCutsOver(t *testing.T) {
 
 	confirm := r.Confirm
 	r.Confirm = nil
-	r.expect(Run, nil, "is still in charge")
+	r.expect(Run, nil, "is still the primary")
 	expectSetting(r.to, "masterauth", "secret")
 
 	r.Confirm = confirm
@@ -219,13 +219,13 @@ func TestChecksChangeNothing(t *testing.T) {
 	r.CheckOnly = false
 	r.expect(Run, errAny,
 		"PROBLEM: The source uses database 4, but the target has only 4",
-		"PROBLEM: The source could not follow the target",
+		"PROBLEM: The source would be unable to replicate from the target",
 		"PROBLEM: Sentinel watches the source",
 		`pass --accept "command:MSETNX"`,
 		"warning: The target lacks commands that clients have used: STRLEN",
 		"warning: The data may not fit",
 		`warning: User "app" is missing`,
-		`warning: User "default" has other passwords or rules`,
+		`warning: User "default" has different passwords or rules`,
 		`warning: databases is "16" on the source and "4" on the target`)
 	r.Accept = []string{"other,command:MSETNX"}
 	r.expect(Run, errAny, "which the target lacks. You have accepted that.")

@@ -10,7 +10,10 @@ import (
 func loadState(j *job, src, dst *survey) {
 	var once sync.Once
 	dir := stateDir{dir: j.options.StateDir, warn: func(err error) {
-		once.Do(func() { j.say(Checking, "warning: Runs cannot pass notes to each other (%v).", err) })
+		once.Do(func() {
+			j.say(Checking, "warning: Cannot use the state file, so settings changed by an interrupted "+
+				"run may not be restored (%v).", err)
+		})
 	}}
 	j.sourceSettings = settingChangesOf(j.Source, src.info, dir)
 	j.targetSettings = settingChangesOf(j.Target, dst.info, dir)
@@ -45,5 +48,6 @@ func dropForeignLogin(ctx context.Context, j *job, target *survey) {
 		j.say(CuttingOver, "warning: The target still has the source's password: %v", err)
 		return
 	}
-	j.say(CuttingOver, "The target had the source's login in masteruser and masterauth. It now has its own there.")
+	j.say(CuttingOver, "Replaced the source's login in the target's masteruser and masterauth with the "+
+		"target's own login.")
 }

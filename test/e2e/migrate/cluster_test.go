@@ -38,10 +38,10 @@ func TestClusterNodes(t *testing.T) {
 		m.succeeds(t)
 		contains(t, m.output.String(), "method: failover", " set\n", "The checks passed")
 	}
-	between(t, primary, replica).fails(t, "Only --check and verify work")
+	between(t, primary, replica).fails(t, "Only --check and verify are supported")
 	into := between(t, sigrun(t), primary)
 	into.CheckOnly = true
-	into.fails(t, "The target is part of a cluster. This tool fills only standalone servers")
+	into.fails(t, "The target is part of a cluster. The target must be a standalone server")
 
 	write(t, primary, harness.ShardKeys[0])
 	for _, m := range []*migration{between(t, primary, replica), between(t, replica, primary)} {

@@ -40,7 +40,7 @@ func TestCommandWithPasswords(t *testing.T) {
 	runMigrate(t, 1, "", "verify", source, to.Addr)
 	runMigrate(t, 3, "", source, to.Addr)
 	runMigrate(t, 0, "", "verify", source, to.Addr)
-	contains(t, runMigrate(t, 0, "y\n", source, to.Addr, "--no-cut-over"), "still in charge")
+	contains(t, runMigrate(t, 0, "y\n", source, to.Addr, "--no-cut-over"), "still the primary")
 	contains(t, runMigrate(t, 0, "y\n", source, to.Addr), "roles were swapped")
 	var last migrate.Event
 	for line := range strings.Lines(runMigrate(t, 0, "", "--json", "--yes", "s3cret2@"+to.Addr, source)) {

@@ -139,7 +139,7 @@ func TestReplaceSparesATargetThatCannotHoldTheData(t *testing.T) {
 			digest := to.Digest()
 			m := between(t, from, to)
 			m.Scan, m.Replace = method == "scan", true
-			m.fails(t, `cannot take the key "sparse"`)
+			m.fails(t, `cannot restore the key "sparse"`)
 			if to.Digest() != digest {
 				t.Error("the target has changed")
 			}

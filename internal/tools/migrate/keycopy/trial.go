@@ -167,7 +167,7 @@ func (t *Trial) explainHangUp(values []dumped, hangUp error) error {
 }
 
 func (t *Trial) failure(v dumped, cause error) error {
-	return fmt.Errorf("%s cannot take the key %.100q, of the type %s: %w", t.target.Addr, v.key, v.kind, cause)
+	return fmt.Errorf("%s cannot restore the key %.100q, of the type %s: %w", t.target.Addr, v.key, v.kind, cause)
 }
 
 // TryLibrary returns the target's refusal of a function library, or nil.

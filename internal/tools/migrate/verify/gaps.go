@@ -32,9 +32,9 @@ func (g Gaps) AddDetails(kind string) {
 	case "stream":
 		g["stream-producers"] = "The target does not keep the producers of streams (XADD with IDMP) as the source does."
 	case SeriesType:
-		g["open-buckets"] = "Compaction rules have gathered other values for their next samples on the target."
+		g["open-buckets"] = "Compaction rules have different values in their open buckets on the target."
 	default:
-		g["type:"+kind] = "Values of the type " + kind + " agree only in their main figures."
+		g["type:"+kind] = "Values of the type " + kind + " match only in their summary statistics."
 	}
 }
 
