@@ -66,7 +66,8 @@ func restoreRoles(c *core, lines []*nodesconf.Node) {
 
 		slots := line.Slots
 		if slots.Overlaps(taken) {
-			c.warnf("The cluster config file gives slots of node %s to another node too. The higher epoch counts.", n)
+			c.warnf("The cluster config file also assigns slots of node %s to another node. Using the owner with "+
+				"the higher epoch.", n)
 			slots = slots.Without(taken)
 		}
 		c.setRole(n, wire.Primary, nil)
@@ -86,8 +87,8 @@ func restoreReplica(c *core, n *node, line *nodesconf.Node) {
 
 	hasOwnShard := line.ShardID != "" && line.ShardID != primary.shard
 	if hasOwnShard || !line.Slots.Empty() {
-		c.warnf("The cluster config file gives the replica %s slots or a shard of its own. "+
-			"Those of its primary count.", n)
+		c.warnf("The cluster config file gives the replica %s slots or a shard of its own. Using its "+
+			"primary's instead.", n)
 	}
 	c.setRole(n, wire.Replica, primary)
 }

@@ -100,7 +100,7 @@ func TestLossyVersionComesWithWarning(t *testing.T) {
 		r.startSync(1, c.errors)
 		warned := slices.ContainsFunc(r.Actions(), func(a Action) bool {
 			entry, ok := a.(Log)
-			return ok && entry.Level == logs.Warning && strings.Contains(entry.Text, "lacks")
+			return ok && entry.Level == logs.Warning && strings.Contains(entry.Text, "does not store")
 		})
 		equal(t, name, warned, c.warns)
 	}
@@ -114,7 +114,7 @@ func TestProbeIsDoubtedAfterUnfinishedSyncs(t *testing.T) {
 		equal(t, "version", r.startSync(id, redis74), want)
 		r.Primary.Closed(id)
 	}
-	r.expectLog("gets RDB version 10, which lacks")
+	r.expectLog("gets RDB version 10, which does not store")
 }
 
 func TestFinishedSyncConfirmsProbe(t *testing.T) {

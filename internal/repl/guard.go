@@ -89,8 +89,8 @@ func (g *emptyGuard) startsGivingUp(c *core, clustered bool) bool {
 		return false
 	}
 	g.givingUp = true
-	c.warnf("Nobody has replaced the primary that lost its data, and writes or failovers may depend on this replica. " +
-		"So it gives up its data and copies the primary.")
+	c.warnf("The primary that lost its data has not been replaced. This replica is discarding its data and copying " +
+		"the primary, because writes or failovers may depend on a connected replica.")
 	return true
 }
 

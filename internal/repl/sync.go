@@ -61,14 +61,14 @@ func (p *Primary) Identified(id PeerID, errors []string) {
 	reads := versionRead(errors)
 	switch {
 	case reads == 0:
-		p.core.noticef("Replica %s does not name its version, and its port does not tell. "+
-			"Redis 6.2 needs repl-rdb-version %d.", r.name(), rdbRedis5)
+		p.core.noticef("Cannot detect the version of replica %s. Redis 6.2 needs repl-rdb-version %d.",
+			r.name(), rdbRedis5)
 	case reads != rdbRedis70 && p.attempts.ignoresProbe(r.options.Addr):
-		p.core.noticef("Replica %s completes no sync. Another server may answer on its port, "+
-			"so this attempt ignores that answer.", r.name())
+		p.core.noticef("Replica %s keeps failing to sync. Ignoring its detected version for this attempt, in case "+
+			"another server is answering on its port.", r.name())
 		reads = 0
 	default:
-		p.core.noticef("Replica %s reads RDB version %d, going by the answer of its port", r.name(), reads)
+		p.core.noticef("Replica %s reads RDB version %d, as detected by probing its port", r.name(), reads)
 	}
 	p.awaitSnapshot(r, reads)
 }
@@ -258,8 +258,8 @@ func (p *Primary) SnapshotTaken(format Format, db int) {
 // warnOfLoss tells the operator if the format that was guessed for r drops anything.
 func (p *Primary) warnOfLoss(r *peer) {
 	if loss, lossy := losses[r.format.Version]; lossy {
-		p.core.warnf("Replica %s gets RDB version %d, which lacks %s. If it reads a newer version, "+
-			"set replica-announce-ip and replica-announce-port there, or repl-rdb-version here.",
+		p.core.warnf("Replica %s gets RDB version %d, which does not store %s. If it supports a newer version, set "+
+			"replica-announce-ip and replica-announce-port on the replica, or repl-rdb-version on this server.",
 			r.name(), r.format.Version, loss)
 	}
 }

@@ -62,7 +62,7 @@ func (f *failover) prepareHandover() {
 // abandonHandover lets the failover go on without the primary. A pause stays on meanwhile, so that no more writes
 // get lost.
 func (f *failover) abandonHandover(reason string) {
-	f.core.logf(logs.Warning, "Going on without a handover from %s, so this failover may lose writes: %s",
+	f.core.logf(logs.Warning, "Continuing without a handover from %s, so this failover may lose writes: %s",
 		f.group.primary.addr, reason)
 	f.handover.wanted = false
 	if f.stage == awaitingPromotion {

@@ -37,7 +37,7 @@ func lockConfigFile(o Options) (f configFile, err error) {
 			"Cluster node. Please make sure that different nodes use different cluster configuration files.", name)
 	case err != nil && vfs.Exists(fs, f.path):
 		// Valkey needs no new file to start, so a full disk must not stop us.
-		o.Engine.Logf(logs.Warning, "Going on without a lock on the cluster config file: %v", err)
+		o.Engine.Logf(logs.Warning, "Continuing without a lock on the cluster config file: %v", err)
 		f.unlock = func() {}
 	case err != nil:
 		return f, fmt.Errorf("Can't open %s in order to acquire a lock: %w", name, err)

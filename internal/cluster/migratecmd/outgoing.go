@@ -8,7 +8,8 @@ import (
 	"sigrun/internal/command"
 )
 
-const errOwnValue = command.ReplyError("ERR This server is migrating that very value away, and cannot be its target")
+const errOwnValue = command.ReplyError("ERR This server is already migrating that value, so it cannot " +
+	"also be the target")
 
 // Outgoing is the values that a server is sending with MIGRATE. If the target is that server itself, a value would
 // replace its own key, which MIGRATE would then delete. Addresses cannot tell that, because a proxy or another member

@@ -120,9 +120,9 @@ func (d *DirtySlots) retain(m *Machine, slot, n int) {
 		d.retained = map[int]time.Duration{}
 	}
 	d.retained[slot] = m.Now + time.Duration(m.DirtySlotTTL)*time.Second
-	m.Logf(logs.Warning, "Slot %d was given away while %d of its keys were still here. "+
-		"They are hidden, and will be deleted in %d seconds. "+
-		"To save them, run CLUSTER SETSLOT %[1]d IMPORTING <owner> here, and MIGRATE them in each database.",
+	m.Logf(logs.Warning, "Slot %d was reassigned while %d of its keys were still here. They are hidden, and will be "+
+		"deleted in %d seconds. To save them, run CLUSTER SETSLOT %[1]d IMPORTING <owner> here, and MIGRATE them in "+
+		"each database.",
 		slot, n, m.DirtySlotTTL)
 }
 

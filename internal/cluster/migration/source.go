@@ -165,8 +165,8 @@ func (s source) proceed() {
 	case j.State == FailoverPaused:
 		m.Fail(j, "Timed out before streaming completed")
 	default:
-		m.Logf(logs.Warning, "The target of slot migration %s has not claimed the slots in time. "+
-			"This node takes writes again once most primaries have confirmed that.", j)
+		m.Logf(logs.Warning, "The target of slot migration %s has not claimed the slots in time. Writes resume here "+
+			"once a majority of primaries confirm that there is no claim.", j)
 		m.finish(j, Failed, "Unpaused before migration completed (migration may have succeeded with lost writes)")
 	}
 }

@@ -121,9 +121,9 @@ func (t target) proceed() {
 	case j.State == OnPrimary && !m.view.Myself.Replica && !m.Loading:
 		t.abandon("Process restarted")
 	case m.overdue(j) && j.State == ReceivingSnapshot:
-		t.abandon("The target's AOF or one of its replicas has not stored the keys in time")
+		t.abandon("Timed out waiting for the target's AOF or replicas to store the keys")
 	case m.overdue(j) && j.State == WaitingForPaused:
-		t.abandon("The target's AOF, one of its replicas or most primaries have not answered in time")
+		t.abandon("Timed out waiting for the target's AOF, its replicas or a majority of primaries")
 	case m.overdue(j):
 		t.abandon("Timed out during the handover")
 	case j.State == FailoverGranted && !m.PreventFailover && !m.WritesHeld:

@@ -59,7 +59,7 @@ func (l *uplink) SaveLastCopy() {
 	if !d.savesUnreplicated() {
 		return
 	}
-	err := d.saveSnapshot("The primary has lost it. To get it back, restart the primary with this file.")
+	err := d.saveSnapshot("The primary has lost this data. To restore it, restart the primary with this file.")
 	switch {
 	case err == nil:
 		d.removeOldFiles()
@@ -82,7 +82,8 @@ func (d *driver) saveFor(successor wire.Info, h repl.History, t primaryTerm) err
 	case !h.Shared:
 		return d.saveSnapshot(writesNotListed)
 	case successor.Role == "":
-		caveat = " It may have some of them, because it did not tell where the two histories parted."
+		caveat = " The new primary may already have some of them, because it did not report where the " +
+			"histories diverged."
 	case successor.PreviousHistory == h.ID:
 		branchedInFeed := successor.BranchedAt - d.shift.Load()
 		from = uint64(max(branchedInFeed, int64(t.start)))
