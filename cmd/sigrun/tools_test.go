@@ -164,7 +164,7 @@ func TestUsageAndVersions(t *testing.T) {
 		{"benchmark --version", 0, "valkey-benchmark 9.1."},
 		{"cluster --help", 0, "cluster up [OPTION]"},
 		{"quorum --help", 0, "quorum up [OPTION]"},
-		{"quorum --help", 0, "quorum export FOLDER FILE"},
+		{"quorum --help", 0, "quorum export DIR FILE"},
 		{"quorum down", 1, "expected up, check"},
 		{"cluster down", 1, "the only subcommand"},
 		{"check-rdb -v", 0, "valkey-check-rdb v=9.1."},

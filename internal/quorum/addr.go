@@ -40,7 +40,8 @@ func ParseAddr(text string) (Addr, error) {
 	case a.Port == 0 || a.LinkPort == 0:
 		return Addr{}, fmt.Errorf("%.300q has a port that is not from 1 to 65535", text)
 	case a.LinkPort > math.MaxUint16:
-		return Addr{}, fmt.Errorf("the port of %s is too high to add %d: name the quorum port too, as in %s@16379",
+		return Addr{}, fmt.Errorf("the port of %s is too high for the default quorum port (port + %d): specify one, "+
+			"as in %s@16379",
 			client, LinkPortOffset, client)
 	case a.LinkPort == a.Port:
 		return Addr{}, fmt.Errorf("%s has the same port for clients and for members", text)

@@ -221,6 +221,6 @@ func (c *changes) raiseLevel(meta *Metadata) *change {
 	if level <= meta.Level {
 		return nil
 	}
-	c.t.n.noticef("All members read the format level %d. The group moves on to it.", level)
+	c.t.n.noticef("All members support format level %d. Upgrading the group to that level.", level)
 	return &change{Level: level}
 }

@@ -197,8 +197,8 @@ func clockProblem(members []MemberStatus) string {
 			direction = "behind"
 		}
 		if m.ClockError != 0 {
-			return fmt.Sprintf("The clock of %s is %s the group's by more than a second. That member does not lead "+
-				"while another one can because keys expire by the leader's clock. Synchronize the clocks.",
+			return fmt.Sprintf("The clock of %s is %s the group's by more than a second. Synchronize the clocks. "+
+				"Until then other members are preferred as leader because the leader's clock decides when keys expire.",
 				m.Addr, direction)
 		}
 	}

@@ -160,7 +160,7 @@ func (d *data) judge() {
 		d.state, d.tenure = clean, nil
 		return
 	}
-	n.noticef("This member has run writes that the group has not committed. It loads its data again.")
+	n.noticef("This member has run writes that the group has not committed. Reloading its data.")
 	d.unload()
 }
 
@@ -363,8 +363,8 @@ func (d *data) applyEnded(r Result) {
 		d.n.founding.replayFailed(r)
 		d.unload()
 	case r.Err != nil:
-		d.n.warnf("A committed effect has failed on this member: %v. It goes on voting, and asks the leader for a "+
-			"fresh snapshot.", r.Err)
+		d.n.warnf("Cannot apply a committed write: %v. This member keeps voting and requests a fresh snapshot "+
+			"from the leader.", r.Err)
 		d.unload()
 		d.needsCut = d.read.end
 	default:

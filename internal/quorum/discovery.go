@@ -239,10 +239,10 @@ func (d *discovery) foundSelf(c *contact) {
 	n := d.n
 	c.hello = nil
 	if own := d.ownAddr(); !own.IsZero() && own != c.addr {
-		c.problem.set(n, fmt.Sprintf("%s and %s both lead to this server. If addresses have just changed, wait until "+
-			"the names follow. Otherwise list each member once in quorum-members. If they are two servers, one has a "+
-			"copy of this member's directory: stop that one, and start it empty only while quorum_leader names a "+
-			"leader.", own, c.addr))
+		c.problem.set(n, fmt.Sprintf("%s and %s both lead to this server. If addresses have just changed then wait "+
+			"for DNS to update. Otherwise list each member once in quorum-members. If these are two servers then one "+
+			"is using a copy of this member's directory. Stop that server and start it empty only while "+
+			"quorum_leader names a leader.", own, c.addr))
 		return
 	}
 	c.problem.set(n, "")
@@ -298,8 +298,9 @@ func (d *discovery) invited(m Message) {
 	}
 	n.noticef("Joining the group of %s.", m.FromAddr)
 	if n.cfg.HasFiles {
-		n.warnf("This server has data files, which the group does not load, and the next save replaces its RDB file. " +
-			"If you need them, copy them out of dir now. Only the first of quorum-members brings files into a group.")
+		n.warnf("This server has data files, which the group does not load. The next save overwrites its RDB file, " +
+			"so copy the files out of dir now if you need them. A new group loads files only from the first server " +
+			"in quorum-members.")
 	}
 	n.group = m.Group
 	log, identity := n.log, wal.Identity{Group: m.Group, Member: uint64(n.id)}

@@ -185,7 +185,8 @@ func (d *disk) endCleanup(w *write, noSpace bool) {
 
 func (d *disk) retryLater(err error) {
 	if !d.full {
-		d.n.warnf("The group's log cannot be written: %v. This member acknowledges nothing until there is room.", err)
+		d.n.warnf("The group's log cannot be written: %v. Free some disk space. Until then, this member cannot "+
+			"acknowledge writes.", err)
 	}
 	d.full, d.retryAt = true, d.n.now+fullDiskRetry
 }

@@ -5,7 +5,7 @@ import "errors"
 // The errors of requests. With all but ErrUnknown, the request has changed nothing.
 var (
 	ErrUnknown     = errors.New("the leader was deposed before it learned the outcome")
-	ErrNotLeader   = errors.New("this member is not the leader; the port of any member leads there")
+	ErrNotLeader   = errors.New("this member is not the leader; connect to any member's main port to reach the leader")
 	ErrHandingOver = errors.New("the leader is handing over")
 	ErrNoSuccessor = errors.New("no other member is loaded, up to date and able to take over; see INFO quorum")
 	ErrNotMember   = errors.New("no member has this address")
@@ -14,8 +14,8 @@ var (
 	ErrTooMany     = errors.New("a group has at most 7 members")
 	ErrNoMajority  = errors.New("this would leave the group without a live majority")
 	ErrNoData      = errors.New("this member has none of the group's data")
-	ErrNoFolder    = errors.New("the folder quorum of this member has been removed; see quorum_problem in INFO quorum")
-	ErrFounding    = errors.New("this member is founding a group already")
+	ErrNoFolder    = errors.New("this member's quorum directory has been removed; see quorum_problem in INFO quorum")
+	ErrFounding    = errors.New("this member is already creating a group")
 )
 
 // The errors of a probe that a node tells apart. A driver may wrap them.

@@ -29,7 +29,7 @@ func newFounding(n *Node, done func(error)) *founding {
 	if f.recovers() {
 		f.identity.Member = uint64(n.cfg.newID())
 	}
-	n.noticef("Founding the group %.8s.", group)
+	n.noticef("Creating the group %.8s.", group)
 	return f
 }
 
@@ -107,8 +107,8 @@ func (f *founding) replayFailed(r Result) {
 		return
 	}
 	f.limit = r.Offset
-	f.n.warnf("An effect at offset %d cannot be replayed: %v. The new group begins with the data before it, and loses "+
-		"%d bytes of writes.", r.Offset, r.Err, f.n.committed.end-r.Offset)
+	f.n.warnf("The write at offset %d cannot be replayed: %v. The new group starts with the data before that offset, "+
+		"and loses %d bytes of writes.", r.Offset, r.Err, f.n.committed.end-r.Offset)
 }
 
 // hasData reports whether the keyspace holds all that the new group begins with.

@@ -48,7 +48,7 @@ func (n *Node) HandOver(to Addr, started, ended func(error)) {
 
 // tryHandover answers a request, or keeps it for the next step.
 func (t *tenure) tryHandover(r handoverRequest) {
-	err := t.handOver(r.to, "it was asked to")
+	err := t.handOver(r.to, "a handover was requested")
 	mayWait := errors.Is(err, ErrNoSuccessor) && t.n.now < r.deadline
 	if mayWait && t.expectsSuccessor(r.to) {
 		t.handoverRequests = append(t.handoverRequests, r)
@@ -95,7 +95,7 @@ func (t *tenure) handOver(to Addr, reason string) error {
 	if err != nil {
 		return err
 	}
-	t.n.noticef("This member hands the lead over to %s, because %s.", successor.Addr, reason)
+	t.n.noticef("Transferring leadership from this member to %s, because %s.", successor.Addr, reason)
 	t.handover = &handover{t: t, successor: successor.ID, deadline: t.n.now + t.n.cfg.Timeout}
 	return nil
 }
@@ -153,7 +153,7 @@ func (t *tenure) handOverIfUnfit() {
 	case n.cfg.Facts().Stopping:
 		_ = t.handOver(Addr{}, "it shuts down")
 	case n.log.Vanished():
-		_ = t.handOver(Addr{}, "its folder has been removed")
+		_ = t.handOver(Addr{}, "its quorum directory has been removed")
 	case n.log.LowOnSpace():
 		_ = t.handOver(Addr{}, "its disk is full")
 	case n.disk.stalledFor() >= n.cfg.Timeout && leftBehind:
@@ -212,7 +212,7 @@ func (h *handover) replaceLostSuccessor() {
 		return
 	}
 	if next, err := t.chooseSuccessor(Addr{}); err == nil {
-		t.n.noticef("The successor has gone. This member hands the lead over to %s instead.", next.Addr)
+		t.n.noticef("The chosen successor is unavailable. Transferring leadership to %s instead.", next.Addr)
 		h.successor, h.asked = next.ID, false
 	}
 }

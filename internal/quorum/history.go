@@ -77,8 +77,8 @@ func (f *forks) compare(from Envelope, h History) {
 	if f.separates(from.From) || !n.committed.history().forksFrom(h) {
 		return
 	}
-	n.warnf("%s has committed other writes than this member, so some member has been started from an old copy of its "+
-		"folder. This member ignores it.", from.FromAddr)
+	n.warnf("Ignoring %s because its committed writes differ from this member's. A member was started from an old "+
+		"copy of its quorum directory.", from.FromAddr)
 	f.members = append(f.members, from.From)
 	if n.raft.leader == from.From {
 		n.election.expire()
@@ -105,17 +105,17 @@ func (f *forks) yieldToMajority(r *Report) {
 
 // giveUp keeps this member's files for the operator, and joins the group as a new member.
 func (f *forks) giveUp() {
-	f.n.repairs.keepAndRejoin("forked", "This member had writes that the group has lost because some member was "+
-		"started from an old copy of its folder.")
+	f.n.repairs.keepAndRejoin("forked", "The group has lost writes that this member had because a member was started "+
+		"from an old copy of its quorum directory.")
 }
 
 // problem tells the operator about a fork, or returns "".
 func (f *forks) problem() string {
 	if len(f.members) > 0 && f.n.Conditions().Leader.ID == 0 {
-		return "The members have committed different writes because one was started from an old copy of its folder. " +
-			"Start all members that are down. The majority then goes on and the others keep their old files. If " +
-			"those members are lost: stop the members whose writes you give up and run QUORUM RECOVER " +
-			"ACCEPT-DATA-LOSS on another."
+		return "The members have committed different writes because one was started from an old copy of its quorum " +
+			"directory. Start all members that are down. The majority then continues and the others keep their old " +
+			"files. If the missing members are permanently lost then choose one member to keep. Stop the others and " +
+			"run QUORUM RECOVER ACCEPT-DATA-LOSS on the chosen member."
 	}
 	return ""
 }

@@ -132,9 +132,9 @@ func (n *Node) resume() error {
 	}
 	identity := n.log.Identity()
 	if self, ok := n.committed.meta.member(ID(identity.Member)); ok && !slices.Contains(n.cfg.Members, self.Addr) {
-		return fmt.Errorf("the folder quorum belongs to the member %s of the group %.8s, which quorum-members does "+
-			"not list: list it as before. If addresses have changed, keep the folder, and run sigrun quorum move on "+
-			"every member", self.Addr, identity.Group)
+		return fmt.Errorf("the quorum directory belongs to the member %s of the group %.8s, but quorum-members does "+
+			"not list that address: add it back. If addresses have changed, keep the directory and run sigrun quorum "+
+			"move on every member", self.Addr, identity.Group)
 	}
 	n.id, n.group = ID(identity.Member), identity.Group
 	n.compaction.settled, n.compaction.recent = start.index, start.index

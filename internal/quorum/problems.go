@@ -16,19 +16,20 @@ func (d *discovery) obstacle(addr Addr, hello *Hello, err error) string {
 	n := d.n
 	switch {
 	case errors.Is(err, ErrWrongSecret):
-		return fmt.Sprintf("The link to %s is refused: %v. Give all members the same quorum-secret, or with "+
-			"tls-cluster, certificates of the same authority that name their hosts and allow both server and client "+
-			"authentication.", addr, err)
+		return fmt.Sprintf("The link to %s is refused: %v. Give all members the same quorum-secret. If you use "+
+			"tls-cluster instead then each certificate must be signed by the same CA and match its host. It must "+
+			"allow both server and client authentication.", addr, err)
 	case hello == nil:
 		return fmt.Sprintf("Cannot reach %s at its quorum port %s: %v", addr.Client(), addr.Link(), err)
 	case hello.Group != "" && n.group != "" && hello.Group != n.group:
 		return recovery.ExplainOtherGroup(addr.String(), hello.Group, n.group)
 	case d.isAlias(addr, hello):
-		return fmt.Sprintf("%s leads to the member %s, or to a copy of its directory. Run QUORUM REMOVE %[1]s, "+
-			"or start the server with the copy empty.", addr, hello.Self)
+		return fmt.Sprintf("%s is another address of the member %s or is using a copy of that member's directory. "+
+			"Run QUORUM REMOVE %[1]s. If it is a separate server you can instead restart it with an empty dir.",
+			addr, hello.Self)
 	case hello.Group != "" && !hello.Self.IsZero() && hello.Self != addr:
-		return fmt.Sprintf("The server at %s has the directory of %s. If addresses have just changed, wait until the "+
-			"names follow. Otherwise stop that server, and give each member its own directory back. Start a member "+
+		return fmt.Sprintf("The server at %s has the directory of %s. If addresses have just changed then wait for "+
+			"DNS to update. Otherwise stop that server and give each member its own directory back. Start a member "+
 			"empty only while quorum_leader names a leader.", addr, hello.Self)
 	case hello.Layout != n.cfg.Layout:
 		return fmt.Sprintf("%s has the settings %q, but this server has %q. Make them the same.",
@@ -36,8 +37,8 @@ func (d *discovery) obstacle(addr Addr, hello *Hello, err error) string {
 	case hello.Level < n.committed.meta.Level:
 		return fmt.Sprintf("%s runs Sigrun %s, which is too old for this group. Upgrade it.", addr, hello.Version)
 	case hello.Serving && (n.group != "" || n.self == n.cfg.Members[0]):
-		return fmt.Sprintf("%s is serving data of its own, so it cannot join. Back those up before you start it "+
-			"with an empty dir.", addr)
+		return fmt.Sprintf("%s cannot join because it is serving data of its own. Back up that data and restart the "+
+			"server with an empty dir.", addr)
 	case hello.Group == "" && n.group == "":
 		return d.obstacleToFounding(addr, hello)
 	}
@@ -57,11 +58,11 @@ func (d *discovery) obstacleToFounding(addr Addr, hello *Hello) string {
 	first := n.cfg.Members[0]
 	switch {
 	case !slices.Equal(hello.List, n.cfg.Members):
-		return fmt.Sprintf("%s has quorum-members %s, but this server has %s. A new group needs the same list, in "+
-			"the same order, on all members.", addr, joinAddrs(hello.List), joinAddrs(n.cfg.Members))
+		return fmt.Sprintf("%s has quorum-members %s but this server has %s. A new group needs the same list in the "+
+			"same order on all members.", addr, joinAddrs(hello.List), joinAddrs(n.cfg.Members))
 	case n.self == first && hello.HasFiles && !n.cfg.HasFiles:
-		return fmt.Sprintf("%s has data files, but this server, which founds the group, has none. To keep that data, "+
-			"put %s first in quorum-members on all members. To start empty, move its files away.", addr, addr)
+		return fmt.Sprintf("%s has data files but the first server in quorum-members has none. To keep that data put "+
+			"%s first in quorum-members on all members. To start empty move its files away.", addr, addr)
 	}
 	return d.overlooked(addr, hello.InSight)
 }
@@ -85,14 +86,15 @@ func (d *discovery) storageProblem() string {
 			Needed: r.hiddenForGood(), Saved: r.saved, Failure: r.failure, Offset: n.data.releasedOffset(),
 		})
 	case n.log.LowOnSpace():
-		return "The disk of this member has no room for the group's log. Make room outside of the folder quorum."
+		return "This member's disk has no room for the group's log. Free some space without deleting anything in the " +
+			"quorum directory."
 	case n.snapshots.lastErr != "":
-		return "The group's log cannot be shortened, because its snapshot fails: " + n.snapshots.lastErr
+		return "The group's log cannot be compacted because the snapshot failed: " + n.snapshots.lastErr
 	case n.log.Repair.InProgress():
-		return "One of this member's files has gone bad. It is writing new files from its memory. Do not stop it yet."
+		return "One of this member's files is corrupt and is being rewritten from memory. Do not stop this member yet."
 	case n.data.needsCut != 0 && n.Conditions().Leader.ID == 0:
-		return "This member cannot replay the log, and no leader has the data. If that holds for all members, stop " +
-			"the others, run QUORUM RECOVER ACCEPT-DATA-LOSS on this one, and start the others again."
+		return "This member cannot replay the log and there is no leader to copy from. If all members report this " +
+			"then stop all but one. Run QUORUM RECOVER ACCEPT-DATA-LOSS on that member and restart the others."
 	}
 	return ""
 }
@@ -117,17 +119,17 @@ func (d *discovery) membershipProblem() string {
 	case isMember && !othersKnowMore:
 		return ""
 	case self.IsZero():
-		return "This server has not found itself at any address of quorum-members. Add its address, and check " +
-			"bind, quorum-port and the firewall."
+		return "No address in quorum-members reaches this server. Add its address if it is missing. Otherwise check " +
+			"the firewall and the bind and quorum-port settings."
 	case other != nil && n.data.state == standalone:
-		return "The servers of quorum-members have a group already. This server has data of its own, so it does " +
-			"not join."
+		return "The servers in quorum-members have already formed a group. This server cannot join because it has " +
+			"data of its own."
 	case other != nil && !slices.ContainsFunc(other.Members, func(m Member) bool { return m.Addr == self }):
 		return fmt.Sprintf("%s is not a member of the group. To make it one, run QUORUM ADD %[1]s on a member.", self)
 	case n.group == "" && (other != nil || d.anyBelonged()) && !d.anyLeads():
 		return "This server is empty and waits for the group's leader. " + recovery.AfterLossOfMajority
 	case n.data.state == standalone && n.self != n.cfg.Members[0]:
-		return "This server has data, so it has to be the first of quorum-members."
+		return "This server has data and must therefore be listed first in quorum-members."
 	}
 	return d.overlooked(self, n.cfg.Files.InSight)
 }
@@ -159,8 +161,8 @@ func usersProblem(members []MemberStatus) string {
 		// Another release may describe the same user in other words.
 		canCompare := m.Role == RoleFollower && m.Users != "" && m.Version == members[leader].Version
 		if canCompare && m.Users != members[leader].Users {
-			return fmt.Sprintf("%s has other users or passwords than the leader. The leader checks the clients "+
-				"of every member's port. Give all members the same requirepass and users.", m.Addr)
+			return fmt.Sprintf("%s has different users or passwords from the leader. A failover could change who can "+
+				"log in. Give all members the same requirepass and users.", m.Addr)
 		}
 	}
 	return ""

@@ -59,7 +59,7 @@ func (r *recoverer) check() error {
 	case n.log.Vanished():
 		return ErrNoFolder
 	case distrusting >= 0:
-		return fmt.Errorf("cannot ask %s what it has: %w", d.contacts[distrusting].addr, ErrWrongSecret)
+		return fmt.Errorf("cannot query the state of %s: %w", d.contacts[distrusting].addr, ErrWrongSecret)
 	}
 	canVote := func(m Member) bool {
 		answers := d.any(func(h *Hello) bool { return h.ID == m.ID && h.Group == n.group })
@@ -142,7 +142,7 @@ func (r *recoverer) yieldIfReplaced(addr Addr, h *Hello) {
 	case n.log.Vanished(): // only its memory has the data, and quorum_problem says how to keep them
 		n.leave()
 	default:
-		n.repairs.keepAndRejoin("replaced", fmt.Sprintf("The group of %s has replaced this member's by QUORUM "+
-			"RECOVER. It may lack writes that this member had.", h.Self))
+		n.repairs.keepAndRejoin("replaced", fmt.Sprintf("%s belongs to a new group created by QUORUM RECOVER. The "+
+			"new group may lack writes that this member had.", h.Self))
 	}
 }

@@ -20,7 +20,7 @@ func (n *Node) FileDamaged(err error) {
 	if n.raft == nil || n.log.Repair.InProgress() {
 		return
 	}
-	n.warnf("One of this member's files has gone bad: %v. It writes new files from its memory. Check the disk.", err)
+	n.warnf("One of this member's files is corrupt: %v. Rewriting the files from memory. Check the disk.", err)
 	n.log.Repair.Begin()
 	n.disk.cleanUp(nil, n.log.Repair.Roll, func() {})
 }
@@ -47,8 +47,8 @@ func (r *repairs) giveUpLog(damage error) {
 // with kind. The reason is a sentence for the operator.
 func (r *repairs) keepAndRejoin(kind, reason string) {
 	log, name := r.n.log, fmt.Sprintf("%s-%016x", kind, uint64(r.n.id))
-	r.keptFiles = reason + " This member joins the group again and keeps its old files in quorum/" + name + ". " +
-		"Run sigrun quorum export on that folder to get the data. This text stays until the next restart."
+	r.keptFiles = reason + " This member joins the group again and keeps its old files in quorum/" + name + ". Run " +
+		"sigrun quorum export on that directory to get the data. This message remains until the next restart."
 	r.n.warnf("%s", r.keptFiles)
 	r.rejoin(func() error { return log.Repair.SetAsideAs(name) })
 }

@@ -44,9 +44,10 @@ func (n *Node) SendSample(sample *Sample) {
 func dataProblem(members []MemberStatus) string {
 	for _, m := range members {
 		if m.Differs && m.Role != RoleDown {
-			return fmt.Sprintf("The data of %s have differed from a leader's. Its log says how. Run SAVE on the local "+
-				"port of every member and keep the files. Then replace the one member that differs from the others by "+
-				"an empty server. If that is the leader run FAILOVER first.", m.Addr)
+			return fmt.Sprintf("The data on %s did not match the leader's. See that member's server log for details. "+
+				"Run SAVE on the local port of every member and keep the files. Then replace the one member that "+
+				"differs from the others with an empty server. If that member is the leader then run FAILOVER first.",
+				m.Addr)
 		}
 	}
 	return ""

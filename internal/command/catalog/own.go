@@ -82,7 +82,7 @@ var ownRows = rows{
 			},
 			{
 				Name: "quorum|recover", Arity: 3, Since: "0.1.0", Flags: admin | noScript | noMulti | loading | stale,
-				Summary:    "Founds a new group with the data of this member, after a majority has lost theirs.",
+				Summary:    "Creates a new group from this member's data, after a majority has lost theirs.",
 				Complexity: "O(N) for N keys",
 				Syntax:     "ACCEPT-DATA-LOSS",
 			},

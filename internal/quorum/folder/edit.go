@@ -39,7 +39,7 @@ func hashOf(parts ...string) uint64 {
 }
 
 // ErrDone is the error of an edit that the folder has already.
-var ErrDone = errors.New("the folder has this change already")
+var ErrDone = errors.New("this change has already been applied")
 
 // Move gives members other addresses, and closes the folder. The keys of moves are their present addresses.
 func (f *Folder) Move(moves map[quorum.Addr]quorum.Addr) error {
@@ -91,7 +91,7 @@ func (ed *edit) closeCycles() {
 }
 
 // ErrNotShared is wrapped in the error of Reset for a name that the folder does not have.
-var ErrNotShared = errors.New("is not shared, as far as this folder knows")
+var ErrNotShared = errors.New("is not shared according to this member's files")
 
 // Reset makes the group forget shared settings and users, and closes the folder. The settings have their present names,
 // in lower case. With force it takes names that the folder does not have, for a member that has missed their entries.
@@ -140,10 +140,10 @@ func (f *Folder) SharedUsers() (names []string) {
 func (f *Folder) checkEditable() error {
 	switch {
 	case f.Damage != nil:
-		return fmt.Errorf("a damaged folder cannot be changed: %w", f.Damage)
+		return fmt.Errorf("a damaged directory cannot be changed: %w", f.Damage)
 	case !f.HasData():
-		return errors.New("this member had only begun to join, so there is nothing to change. " +
-			"Move its folder out of dir, and keep it if it has files that were set aside")
+		return errors.New("this member had only begun to join, so there is nothing to change. Move its quorum " +
+			"directory out of dir, and keep the directory if it contains files that were set aside")
 	}
 	return nil
 }

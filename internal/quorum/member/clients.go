@@ -16,8 +16,8 @@ import (
 // The errors with which a group refuses commands. ErrNoLeader answers only commands about the group itself.
 const (
 	ErrNoLeader  = command.ReplyError("CLUSTERDOWN The group has no leader")
-	errDisksFull = command.ReplyError("MISCONF Errors writing to the group's log: too many members have no room " +
-		"for it. See quorum_problem in INFO quorum on each member.")
+	errDisksFull = command.ReplyError("MISCONF Errors writing to the group's log: too many members are out of disk " +
+		"space. See quorum_problem in INFO quorum on each member.")
 )
 
 var (

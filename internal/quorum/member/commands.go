@@ -70,8 +70,10 @@ func (d *driver) onThisMachine(c *command.Ctx, plain command.Handler) error {
 		return plain(c)
 	}
 	name := strings.ToUpper(strings.ReplaceAll(c.Spec.Name, "|", " "))
-	return command.ReplyError("ERR This " + name + " concerns one machine, but the connection leads on to the leader " +
-		d.conditions().Leader.Addr.Client() + ". Connect to that, or to a member's quorum-local-port or Unix socket.")
+	return command.ReplyError("ERR This " + name + " concerns one machine, but this connection is relayed " +
+		"to the leader " +
+		d.conditions().Leader.Addr.Client() + ". Connect to the leader directly, or to a member's quorum-local-port " +
+		"or Unix socket.")
 }
 
 // unreplicated are the subcommands of DEBUG that change the data or their history without an effect.

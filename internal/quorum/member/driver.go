@@ -172,7 +172,7 @@ func (d *driver) startWrite(w quorum.Write) {
 
 // fail ends the server. Exit may close the driver, so no goroutine that close waits for may call it.
 func (d *driver) fail(err error) {
-	d.Engine.Logf(logs.Warning, "This member cannot keep its promises, and exits: %v", err)
+	d.Engine.Logf(logs.Warning, "This member cannot continue safely and is exiting: %v", err)
 	d.Exit(1)
 }
 

@@ -298,8 +298,9 @@ func (j *jobs) depose(w *exec.Worker) quorum.Result {
 func (j *jobs) rescue() error {
 	path, err := j.files.Export(quorum.RescueFile, j.withAllShards)
 	if err == nil {
-		j.d.Engine.Logf(logs.Warning, "This member has lost its folder, and may have the last copy of the data. "+
-			"It has saved that to %s, perhaps with writes that were never answered, or half of a script.", path)
+		j.d.Engine.Logf(logs.Warning, "This member has lost its quorum directory and may have the last copy of the "+
+			"data. Saved the data to %s. The file may include unacknowledged writes or a partially executed script.",
+			path)
 	}
 	return err
 }

@@ -92,9 +92,9 @@ func (o *Options) logOptions() wal.Options {
 // older than those.
 func (m *Member) CheckUnused() error {
 	if o := m.options.logOptions(); wal.Exists(o) {
-		return fmt.Errorf("%s holds the data of a quorum group, but quorum-members is not set. Set it, with "+
-			"quorum-secret, to be a member again. To serve its data without the group, make the RDB file with "+
-			"sigrun quorum export before you move that folder away. The present RDB file may be much older", o.Dir)
+		return fmt.Errorf("%s holds the data of a quorum group, but quorum-members is not set. To rejoin the group, "+
+			"set quorum-members and quorum-secret. To run standalone, create an RDB file with sigrun quorum export, "+
+			"then move the directory away. Any existing RDB file may be much older", o.Dir)
 	}
 	return nil
 }
@@ -124,7 +124,7 @@ func (m *Member) Start() {
 
 var (
 	errLeaving = errors.New("a member cannot leave its group this way; see QUORUM REMOVE and sigrun migrate")
-	errCluster = errors.New("a node of a cluster cannot found a quorum group")
+	errCluster = errors.New("a cluster node cannot create a quorum group")
 	errOldLog  = errors.New("the folder " + DirName + " holds the files of an earlier group; " +
 		"keep their data with sigrun quorum export before you move it away")
 )

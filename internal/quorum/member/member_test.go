@@ -86,7 +86,7 @@ func TestShutdownHandsOverAndSaves(t *testing.T) {
 	if !leader.hasBackup() {
 		t.Error("it has not saved")
 	}
-	if leader.timesLogged("hands the lead over") != 1 {
+	if leader.timesLogged("Transferring leadership") != 1 {
 		t.Error("it has not handed over")
 	}
 	testkit.Eventually(t, "a successor", func() bool {

@@ -38,7 +38,7 @@ func (m *Member) Rescue(interrupted func() bool) error {
 	if err == nil {
 		return nil
 	}
-	d.Engine.Logf(logs.Warning, "This member has lost its folder, and cannot save its data to %s: %v",
+	d.Engine.Logf(logs.Warning, "This member has lost its quorum directory, and cannot save its data to %s: %v",
 		quorum.RescueFile, err)
 	if status, _ := m.Status(); majorityHasTheData(&status.Status) {
 		return nil
@@ -114,7 +114,7 @@ func (d *driver) warnOfRescuedData() {
 	if _, err := d.FS.Stat(path); err != nil {
 		return
 	}
-	d.Engine.Logf(logs.Warning, "This member saved %s after it had lost its folder. The server does not load it. "+
-		"To see whether the group lacks any of those data, load the file into a separate server. Keep it until then.",
+	d.Engine.Logf(logs.Warning, "This member saved %s after losing its quorum directory. The file is not loaded "+
+		"automatically. Before deleting it, load it into a separate server and check for data that the group lacks.",
 		path)
 }

@@ -31,7 +31,7 @@ func TestMemberWithOtherDataDegradesTheGroup(t *testing.T) {
 	testkit.Eventually(t, "a report of the difference", func() bool {
 		c.MustDo("INCR", "writes") // the comparison must not need an idle moment
 		s := third.status()
-		return s.State == quorum.StateDegraded && strings.Contains(s.Problem, "The data of "+second.addr)
+		return s.State == quorum.StateDegraded && strings.Contains(s.Problem, "The data on "+second.addr)
 	})
 	testkit.Eventually(t, "a line in the log", func() bool { return second.timesLogged("a key of database 0 is") == 1 })
 	if third.timesLogged("member's data differ") > 0 {

@@ -56,8 +56,8 @@ func (sh *sharing) share(c *command.Ctx, preview preview) error {
 		return err
 	}
 	if d.clients.refusing {
-		return command.ReplyError("READONLY The group shares this. Change it through the port of any member, " +
-			"and not through a follower's quorum-local-port or Unix socket.")
+		return command.ReplyError("READONLY This change applies to the whole group. Send it to any member's main " +
+			"port, not to a follower's quorum-local-port or Unix socket.")
 	}
 	answer := d.suspend(c)
 	d.step(func(*quorum.Node) { // no goroutine may start once the driver has closed
@@ -127,7 +127,8 @@ func (d *driver) setConfig(c *command.Ctx, plain command.Handler) error {
 	case local == len(pairs):
 		return d.onThisMachine(c, plain)
 	case local > 0:
-		return command.ReplyError("ERR CONFIG SET cannot mix settings of one machine with those that the group shares")
+		return command.ReplyError("ERR CONFIG SET cannot mix per-member settings with shared settings; send " +
+			"separate commands")
 	}
 	return d.sharing.shareSettings(c, pairs)
 }
@@ -286,7 +287,7 @@ func (sh *sharing) applySetting(name, value string) {
 	old := e.Config.Text(id)
 	switch err := e.Config.Set([]config.Pair{{Name: name, Value: value}}, config.Caller{Local: true}); {
 	case err != nil:
-		e.Logf(logs.Warning, "This member cannot take the group's value of %s: %v", name, err)
+		e.Logf(logs.Warning, "This member cannot apply the group's value of %s: %v", name, err)
 	case old == value:
 	case id.Flags()&config.Sensitive != 0:
 		e.Logf(logs.Notice, "The group's value of %s replaces this member's.", name)
@@ -304,7 +305,7 @@ func (sh *sharing) applyUsers(w *exec.Worker, shared *quorum.Shared) {
 			err = sh.applyUser(string(name), shared.Users[key])
 		}
 		if err != nil {
-			e.Logf(logs.Warning, "This member cannot take the group's rules for the user %q: %v", name, err)
+			e.Logf(logs.Warning, "This member cannot apply the group's rules for the user %q: %v", name, err)
 		}
 	}
 	for _, name := range e.ACL.Names() {

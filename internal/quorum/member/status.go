@@ -42,7 +42,7 @@ func (m *Member) Ready() error {
 	s, _ := m.Status()
 	switch {
 	case c.Leader.ID == 0:
-		return errors.New("the member knows no leader that serves")
+		return errors.New("the member cannot find a working leader")
 	case !c.Loaded:
 		return errors.New("the member has not caught up with its log")
 	case !s.Self.Voter:

@@ -43,8 +43,8 @@ func (h handlers) change(c *command.Ctx, request func(*quorum.Node, quorum.Addr,
 
 func (h handlers) recover(c *command.Ctx) error {
 	if !command.Is(c.Arg(2), "accept-data-loss") {
-		return command.ReplyError("ERR QUORUM RECOVER founds a new group with this member's data, which may lack " +
-			"the last writes. Confirm that with the word ACCEPT-DATA-LOSS.")
+		return command.ReplyError("ERR QUORUM RECOVER creates a new group from this member's data, which may lack " +
+			"recent writes. To confirm, run QUORUM RECOVER ACCEPT-DATA-LOSS.")
 	}
 	logRequest(c, "ACCEPT-DATA-LOSS")
 	return h.Group().Request(c, (*quorum.Node).Recover)
@@ -63,7 +63,7 @@ func help(c *command.Ctx) error {
 		"REMOVE <host>:<port>",
 		"    Remove the member at this address.",
 		"RECOVER ACCEPT-DATA-LOSS",
-		"    Found a new group with this member's data, after a majority has lost theirs.",
+		"    Create a new group from this member's data, after a majority has lost theirs.",
 	)
 	return nil
 }

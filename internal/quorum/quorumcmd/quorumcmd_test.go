@@ -18,7 +18,7 @@ func TestMistakesChangeNothing(t *testing.T) {
 		"QUORUM ADD " + m.Listed:               "-ERR a member has this address already",
 		"QUORUM REMOVE host:6379":              "-ERR no member has this address",
 		"QUORUM REMOVE " + m.Listed:            "-ERR this is the leader's address",
-		"QUORUM RECOVER please":                "-ERR QUORUM RECOVER founds a new group",
+		"QUORUM RECOVER please":                "-ERR QUORUM RECOVER creates a new group",
 		"QUORUM RECOVER accept-data-loss":      "-ERR the group has a leader",
 		"SENTINEL FAILOVER other":              "-ERR No such master with that name",
 		"SENTINEL FAILOVER mymaster now":       "-ERR Unknown failover option specified",

@@ -8,19 +8,19 @@ import "fmt"
 // show this advice, so it must not tell either to give up its data. It has no commas, because INFO would replace them.
 func ExplainOtherGroup(addr, theirs, ours string) string {
 	if Origin(theirs) == Origin(ours) {
-		return fmt.Sprintf("The folder of %s has had other changes by sigrun quorum move or reset than this member's. "+
-			"Make the same changes on every member. sigrun quorum check then shows the same group.", addr)
+		return fmt.Sprintf("%s and this member were changed differently by sigrun quorum move or reset. Make the "+
+			"same changes on every member until sigrun quorum check shows the same group on all of them.", addr)
 	}
 	return fmt.Sprintf("The directory of %s belongs to another group (%.8s) than this member's (%.8s). Choose ONE "+
-		"group to keep. Once that has a leader: stop each server of the other and keep its data with sigrun quorum "+
-		"export. Then start it without its folder quorum.", addr, theirs, ours)
+		"group to keep and wait until it has a leader. Stop each server of the other group and save its data with "+
+		"sigrun quorum export. Then restart that server without its quorum directory.", addr, theirs, ours)
 }
 
 // AfterLossOfMajority says how to go on when most members are empty. It has no commas, because INFO would replace them.
-const AfterLossOfMajority = "If most members have lost their data: run QUORUM RECOVER ACCEPT-DATA-LOSS on one that " +
-	"has not. But first look for newer data: in a backup or in a folder quorum/damaged (see sigrun quorum export). " +
-	"To start from such a file: stop all members and move their folders quorum out of dir. Then make it the RDB " +
-	"file of the first of quorum-members."
+const AfterLossOfMajority = "If most members have lost their data then first look for newer data in backups and in " +
+	"quorum/damaged (see sigrun quorum export). If there is none then run QUORUM RECOVER ACCEPT-DATA-LOSS on a " +
+	"member that still has data. To restore a file instead: stop all members and move their quorum directories out " +
+	"of dir. Install the file as the RDB file of the first server in quorum-members and start all members."
 
 // RescueFile is the name of the RDB file in dir to which a member without a folder saves its data.
 const RescueFile = "rescued.rdb"
@@ -35,20 +35,20 @@ type Rescue struct {
 
 // The advice for a removed folder has no commas, because INFO would replace them.
 const (
-	folderIsRemoved = "The folder quorum of this member has been removed or replaced. Stop no member yet. "
+	folderIsRemoved = "This member's quorum directory has been removed or replaced. Do not stop any member yet. "
 	howToCopy       = "Run SAVE on the leader and copy the file out of dir. (Without a leader: run SAVE on all " +
-		"members. Of those that answer OK take the file of the one with the highest master_repl_offset. If one " +
-		"answers LOADING read its quorum_problem first.) "
-	rescueIsUnderWay = "This member may have the last copy of the data. It is saving that. " +
-		"Wait until this text changes."
-	rescueHasFailed = "This member may have the last copy of the data. It keeps trying to save that to " +
-		RescueFile + " in dir. Remove the cause of this error: %v"
-	rescueIsDone = "This member has saved its data to " + RescueFile + " in dir. They are complete up to offset %d. " +
-		"Copy that file unless another member has more. (Compare with the master_repl_offset of those that answer " +
-		"SAVE with OK and with the quorum_problem of the others.) "
-	howToRestore = "If most members have lost their folders: stop all of them and rename the remaining folders. " +
-		"Then make the copy the RDB file in dir of the FIRST of quorum-members and start all. Otherwise restart " +
-		"this member without a folder quorum."
+		"members. Among those that reply OK choose the one with the highest master_repl_offset. If a member replies " +
+		"LOADING then read its quorum_problem first.) "
+	rescueIsUnderWay = "This member may have the last copy of the data and is saving it now. Wait until this " +
+		"message changes."
+	rescueHasFailed = "This member may have the last copy of the data and keeps trying to save it to " +
+		RescueFile + " in dir. Fix this error: %v"
+	rescueIsDone = "This member has saved its data to " + RescueFile + " in dir. The file is complete up to offset " +
+		"%d. Copy it unless another member has a higher offset. (Check master_repl_offset on members where SAVE " +
+		"succeeds and quorum_problem on the others.) "
+	howToRestore = "If most members have lost their quorum directories: stop all members and rename the remaining " +
+		"quorum directories. Install the copy as the RDB file of the FIRST server in quorum-members and start all " +
+		"members. Otherwise restart this member without a quorum directory."
 )
 
 // ExplainRemovedFolder says how to keep the data of a member whose folder is gone.

@@ -29,6 +29,7 @@ func Overlooked(source Copy, server string, inSight []Copy) string {
 }
 
 // The advice has no commas, because INFO would replace them.
-const overlookedAdvice = "No group is founded: %s on %s has data that it would lack. To keep a folder: name it " +
-	"quorum again (see sigrun quorum move if addresses have changed). To keep a file: make it the RDB file of the " +
-	"first of quorum-members. To give those data up: move them out of dir. Then restart the servers concerned."
+const overlookedAdvice = "Cannot create the group: %s on %s has data that the group would lack. To keep a directory: " +
+	"rename it to quorum (see sigrun quorum move if addresses have changed). To keep a file: install it as the RDB " +
+	"file of the first server in quorum-members. To discard the data: move it out of dir. Then restart the " +
+	"affected servers."

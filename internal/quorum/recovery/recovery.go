@@ -18,8 +18,9 @@ func Origin(group string) string { return group[:min(len(group), OriginLength)] 
 
 // The errors with which a recovery defers to other members. They may be wrapped.
 var (
-	ErrHasLeader     = errors.New("the group has a leader, so there is nothing to recover")
-	ErrHasMajority   = errors.New("most members answer, so they can elect a leader; see quorum_problem in INFO quorum")
+	ErrHasLeader   = errors.New("the group has a leader, so there is nothing to recover")
+	ErrHasMajority = errors.New("a majority of members are reachable and can elect a leader; see quorum_problem " +
+		"in INFO quorum")
 	ErrOtherRecovers = errors.New("QUORUM RECOVER is under way on another member")
 	ErrShorterLog    = errors.New("another member has a longer log")
 )

@@ -35,7 +35,7 @@ const keyPurpose = "sigrun quorum link ed25519"
 var noExpiry = time.Date(9999, time.December, 31, 23, 59, 59, 0, time.UTC)
 
 var (
-	errNoCredentials = errors.New("there is neither a quorum secret nor a TLS certificate with an authority")
+	errNoCredentials = errors.New("set quorum-secret, or configure a TLS certificate and a CA certificate")
 	errUnknownKey    = errors.New("the peer's key does not come from an accepted secret")
 )
 

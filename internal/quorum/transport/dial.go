@@ -89,7 +89,8 @@ func explain(ctx context.Context, err error) error {
 		return fmt.Errorf("it accepts connections but does not answer. It may be frozen or the network may lose "+
 			"large packets (check the MTU): %w", ctx.Err())
 	}
-	return fmt.Errorf("it hung up, and may be stopping, of another version, or no quorum port: %w", err)
+	return fmt.Errorf("it hung up; it may be stopping or running another version, or this may not be its "+
+		"quorum port: %w", err)
 }
 
 // isCertificateAlert reports whether the peer has rejected a certificate. Package tls does not export its alerts.

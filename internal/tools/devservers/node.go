@@ -80,7 +80,7 @@ func (n *node) pid() int { return n.process.Process.Pid }
 
 // fate says how the process has ended.
 func (n *node) fate() error {
-	text := fmt.Sprintf("The server at %s has ended (%s).\n%s", n.addr, n.process.ProcessState, &n.stderr)
+	text := fmt.Sprintf("The server at %s has exited (%s).\n%s", n.addr, n.process.ProcessState, &n.stderr)
 	return errors.New(strings.TrimSpace(text))
 }
 
@@ -92,7 +92,7 @@ func (n *node) await(ctx context.Context, ready func() bool) error {
 	for ctx.Err() == nil {
 		err := n.refresh(ctx)
 		if reply, ok := errors.AsType[client.Error](err); ok && strings.HasPrefix(string(reply), "NOAUTH") {
-			return fmt.Errorf("The server at %s wants a password. Set it with --password.", n.endpoint)
+			return fmt.Errorf("The server at %s requires a password. Set it with --password.", n.endpoint)
 		}
 		if err == nil && ready() {
 			return nil

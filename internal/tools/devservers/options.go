@@ -100,7 +100,7 @@ func parsePorts(option, text string, count, peerOffset int) (all []ports, err er
 		case !isPort(p.client):
 			return nil, fmt.Errorf("%s %s: ports must be from 1 to 65535", option, text)
 		case !isPort(p.peer):
-			return nil, fmt.Errorf("%s %s: the ports between the nodes (%d higher) must be from 1 to 65535",
+			return nil, fmt.Errorf("%s %s: node-to-node ports (port + %d) must be from 1 to 65535",
 				option, text, peerOffset)
 		}
 	}

@@ -19,10 +19,10 @@ Runs a quorum group of three members on 127.0.0.1 for development, until you pre
 
   --port PORT        the first member's port, from which the others count up; 7101 by default.
                      Or a list for all members: PORT[@QUORUM-PORT],...
-  --local-port PORT  likewise for the ports that do not lead to the leader; 7201 by default
+  --local-port PORT  the first member's quorum-local-port, or a list; 7201 by default
   --dir DIR          where the members keep their secret, data and logs; ./sigrun-quorum by default
   --password TEXT    require this password
-  --restart 3s       how long a member that has ended stays down
+  --restart 3s       delay before restarting a member that has exited
 
 With the server option --metrics-port PORT, the members count up from that port.
 `

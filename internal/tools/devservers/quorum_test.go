@@ -104,7 +104,7 @@ func TestGroupOutlivesItsLeaderAndKeepsItsData(t *testing.T) {
 	for range 2 { // the second time shows that the first victim has come back
 		leader := login(addrs[1]).Info("server", "quorum")
 		killLeader(t, dir, leader["process_id"])
-		term.await(t, "The server at "+leader["quorum_self"]+" has ended")
+		term.await(t, "The server at "+leader["quorum_self"]+" has exited")
 		term.await(t, "The new leader is ")
 		term.await(t, "The group is ok again.")
 	}

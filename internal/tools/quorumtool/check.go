@@ -23,7 +23,7 @@ func (t tool) check(f *folder.Folder, args []string) (complete bool, err error) 
 		t.showLog(f)
 		t.showShared(f)
 	} else {
-		t.row("snapshot", "none, so this folder has no data to use")
+		t.row("snapshot", "none, so this directory has no usable data")
 	}
 	for _, path := range folder.Within(t.fs, f.Path) {
 		t.row("set aside", "%s", path)

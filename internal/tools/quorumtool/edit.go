@@ -102,8 +102,8 @@ func (t tool) reset(f *folder.Folder, args []string) (complete bool, err error) 
 		err = f.Reset(o.settings, o.users, o.force)
 	}
 	if errors.Is(err, folder.ErrNotShared) {
-		return false, fmt.Errorf("%w. Either it is reset already, or this member was down when it was set. "+
-			"Only in the second case, add --force", err)
+		return false, fmt.Errorf("%w. It may have been reset already. Only if this member was down when it was "+
+			"set, add --force", err)
 	}
 	if err != nil {
 		return false, err
@@ -111,7 +111,7 @@ func (t tool) reset(f *folder.Folder, args []string) (complete bool, err error) 
 	t.say("Reset in %s. Do the same on every other member, and check what their config files say.", f.Path)
 	keepsDefaultUser := slices.Contains(f.SharedUsers(), acl.DefaultName) && !slices.Contains(o.users, acl.DefaultName)
 	if keepsDefaultUser && slices.Contains(o.settings, "requirepass") {
-		t.say("The user default is shared too, with its password. To forget that, also reset --user default.")
+		t.say("The user default is shared too, including its password. To reset it, run reset with --user default.")
 	}
 	return true, nil
 }

@@ -24,7 +24,7 @@ func (t tool) export(f *folder.Folder, args []string) (complete bool, err error)
 	case vfs.Exists(t.fs, args[0]):
 		return false, fmt.Errorf("%s exists already", args[0])
 	case !f.HasData():
-		return false, errors.Join(errors.New("the folder has no sound snapshot; try another member's"), f.Damage)
+		return false, errors.Join(errors.New("the directory has no intact snapshot; try another member's"), f.Damage)
 	}
 	path, end := args[0], f.Last.Offset
 	err = t.writeRDB(f, end, path)
@@ -39,7 +39,7 @@ func (t tool) export(f *folder.Folder, args []string) (complete bool, err error)
 	}
 	t.say("Wrote %s, with the data up to offset %d.", path, end)
 	if end > f.Committed.Offset {
-		t.say("The group may or may not have answered the writes after offset %d.", f.Committed.Offset)
+		t.say("The writes after offset %d may not have been acknowledged to clients.", f.Committed.Offset)
 	}
 	if f.Damage != nil {
 		t.say("%v. Any writes after entry %d are missing.", f.Damage, f.Last.Index)

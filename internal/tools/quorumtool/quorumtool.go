@@ -15,22 +15,23 @@ import (
 )
 
 // Usage is the help text. It takes the name of the program.
-const Usage = `Usage: %[1]s check  FOLDER
-       %[1]s export FOLDER FILE
-       %[1]s move   FOLDER OLD=NEW...
-       %[1]s reset  FOLDER [SETTING]... [--user NAME]... [--force]
+const Usage = `Usage: %[1]s check  DIR
+       %[1]s export DIR FILE
+       %[1]s move   DIR OLD=NEW...
+       %[1]s reset  DIR [SETTING]... [--user NAME]... [--force]
 
-These work on the files of a member that is not running. FOLDER is its dir, its folder quorum, or files that it has set aside.
+These commands work on the files of a stopped member. DIR is the member's dir, its quorum directory,
+or a subdirectory such as quorum/damaged.
 
-  check   shows whose folder it is, how far its log goes, what is shared, and whether it is damaged
-  export  writes its data to a new RDB file
+  check   verifies the files, and shows the members, log position, and shared settings and users
+  export  writes the data to a new RDB file
   move    changes members' addresses, which are written as in quorum-members
-  reset   forgets shared settings and users, so that the members' files count again.
-          --force also takes names that this folder lacks, for a member that was down when they were set.
+  reset   discards shared settings and users, so that the config and ACL files apply again.
+          Use --force on a member that was down when they were set.
 
 Run the same move or reset on every member. Only members with the same changes work together.
 
-Exit status: 0 success, 1 the folder is damaged or the export lacks writes, 2 failure or wrong usage.
+Exit status: 0 success, 1 a file is damaged or the export lacks writes, 2 failure or wrong usage.
 `
 
 // The exit statuses.

@@ -72,7 +72,7 @@ func TestClusterUp(t *testing.T) {
 	weight := " --cluster-threshold 0.001 --cluster-weight " + id + "=0.9999"
 	o.expect(login+"--cluster rebalance 127.0.0.1 "+first+weight, 0, "Moving 1 slots")
 	o.expect(login+"GET {06S}", 0, "MOVED")
-	says(up+"/other --shards 1 --port "+ports[0], "has ended", 1)
+	says(up+"/other --shards 1 --port "+ports[0], "has exited", 1)
 	testkit.NoError(t, stop())
 	o.expect(login+"PING", 1, "Could not connect")
 

@@ -133,7 +133,7 @@ func TestShutdownKeepsTheLastCopy(t *testing.T) {
 	}
 	expectRescued(t, leader)
 	leader.Process.Restart()
-	leader.Process.WaitLog("The server does not load it")
+	leader.Process.WaitLog("The file is not loaded automatically")
 }
 
 func TestShutdownGoesOnIfOthersHaveTheData(t *testing.T) {

@@ -21,7 +21,7 @@ func TestNoGroupIsFoundedFromAnOldBackupBesideNewerData(t *testing.T) {
 		m.Wipe()
 		m.Restart()
 	}
-	founder.AwaitReply("INFO quorum", "quorum.old on "+other.Listed+" has data that it would lack")
+	founder.AwaitReply("INFO quorum", "quorum.old on "+other.Listed+" has data that the group would lack")
 
 	founder.Kill()
 	backup := filepath.Join(founder.Dir, "dump.rdb")
@@ -43,7 +43,7 @@ func TestFounderLooksIntoARenamedFolder(t *testing.T) {
 	testkit.NoError(t, os.WriteFile(filepath.Join(renamed, "belonged"), nil, 0o600))
 	testkit.NoError(t, os.Rename(filepath.Join(m.Dir, "quorum"), filepath.Join(renamed, "forked-1")))
 	m.Restart()
-	m.AwaitReply("INFO quorum", "forked-1 on "+m.Listed+" has data that it would lack")
+	m.AwaitReply("INFO quorum", "forked-1 on "+m.Listed+" has data that the group would lack")
 }
 
 func TestFounderLooksIntoItsOwnDir(t *testing.T) {
@@ -53,5 +53,5 @@ func TestFounderLooksIntoItsOwnDir(t *testing.T) {
 	m.Kill()
 	removeFolder(t, m)
 	m.Restart()
-	m.AwaitReply("INFO quorum", "has data that it would lack")
+	m.AwaitReply("INFO quorum", "has data that the group would lack")
 }

@@ -116,7 +116,7 @@ func TestRecoverAfterTwoDisksAreLost(t *testing.T) {
 	survivor.AwaitField("quorum_state", "no-leader")
 	survivor.AwaitReply("INFO quorum", "run QUORUM RECOVER ACCEPT-DATA-LOSS")
 
-	survivor.Expect("-ERR QUORUM RECOVER founds", "QUORUM", "RECOVER", "now")
+	survivor.Expect("-ERR QUORUM RECOVER creates", "QUORUM", "RECOVER", "now")
 	g.Members[0].Expect("-ERR this member has none", "QUORUM", "RECOVER", "ACCEPT-DATA-LOSS")
 	survivor.Do("QUORUM", "RECOVER", "ACCEPT-DATA-LOSS")
 	survivor.Expect(":1", "INCR", "n")
@@ -201,7 +201,7 @@ func TestStartRefusesSettingsThatWouldHideTheGroup(t *testing.T) {
 		"but quorum-members is not set":      nil,
 		"quorum-members needs quorum-secret": member[:1],
 		"at least 32 random characters":      {member[0], "quorum-secret short"},
-		"which quorum-members does not list": {"quorum-members 127.0.0.1:1", member[1]},
+		"but quorum-members does not list":   {"quorum-members 127.0.0.1:1", member[1]},
 		"is not of the form host:port":       {"quorum-members nonsense", member[1]},
 		"is not allowed in a replica":        append(slices.Clone(member), "replicaof 127.0.0.1 1"),
 		"databases 4\": change them back":    append(slices.Clone(member), "databases 4"),

@@ -103,7 +103,7 @@ func TestExportOfADamagedFolder(t *testing.T) {
 	runTool(t, 2, "cannot be changed", "move", m.Dir, m.Listed+"=elsewhere:1")
 	loadExport(t, m.Dir, 1, "are missing").Expect("*1\r\n$6\r\nbefore", "KEYS", "*")
 	flipByte(t, m, "snapshot-*.rdb")
-	runTool(t, 2, "no sound snapshot", "export", m.Dir, filepath.Join(t.TempDir(), "dump.rdb"))
+	runTool(t, 2, "no intact snapshot", "export", m.Dir, filepath.Join(t.TempDir(), "dump.rdb"))
 }
 
 // relocated returns a group with the directories of g at other addresses, and the arguments of move for that.

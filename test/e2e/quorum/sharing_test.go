@@ -72,7 +72,7 @@ func TestCommandsAboutAMachineAreRefusedThroughAPipe(t *testing.T) {
 	for _, line := range []string{
 		"SHUTDOWN", "SAVE", "BGSAVE", "DEBUG SLEEP 0", "CONFIG REWRITE", "ACL SAVE", "CONFIG SET loglevel debug",
 	} {
-		if !follower.Public.Shows(line, "leads on to the leader "+leader.Public.Addr) {
+		if !follower.Public.Shows(line, "is relayed to the leader "+leader.Public.Addr) {
 			t.Errorf("%s: %v", line, follower.Public.Ask(line))
 		}
 	}
@@ -213,7 +213,7 @@ func TestMembersReportUsersThatDiffer(t *testing.T) {
 	odd.Shutdown()
 	odd.Restart("user shop on >secret ~* +get")
 	for _, m := range g.Members {
-		m.AwaitReply("INFO quorum", odd.Listed+" has other users or passwords than the leader")
+		m.AwaitReply("INFO quorum", odd.Listed+" has different users or passwords from the leader")
 	}
 	g.Leader().Do("ACL", "SETUSER", "shop", "off")
 	for _, m := range g.Members {

@@ -184,7 +184,7 @@ func TestHandoverAnswersEveryCommandThatRan(t *testing.T) {
 		g.Leader().Do("DEL", "started")
 	}
 	for _, m := range g.Members {
-		if log := m.Process.Log(); strings.Contains(log, "loads its data again") {
+		if log := m.Process.Log(); strings.Contains(log, "Reloading its data") {
 			t.Errorf("a handover has made %s load its data", m.Listed)
 		}
 	}

@@ -123,7 +123,7 @@ func TestHandoversAnswerAllThatRan(t *testing.T) {
 		g.terminate(leader)
 		leader.Restart()
 	}
-	keys.allAnswered = g.logged("stops without a successor") == 0
+	keys.allAnswered = g.logged("stopping without a successor") == 0
 	r.judge()
 	t.Logf("%s; every SIGTERM has led to a handover: %v", r.tally, keys.allAnswered)
 	g.compareDigests()

@@ -63,7 +63,7 @@ func TestRandomFaults(t *testing.T) {
 	t.Logf("faults: %s", s)
 	t.Logf("%d elections, %d snapshots, %d transfers, %d reloads of a deposed leader",
 		g.logged("This member is the leader"), g.logged(wroteSnapshot), g.logged("Sending a snapshot"),
-		g.logged("loads its data again"))
+		g.logged("Reloading its data"))
 }
 
 func playRound(s *striker, total *tally, replica *harness.Node, length time.Duration) {

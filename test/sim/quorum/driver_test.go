@@ -239,12 +239,12 @@ func (p *process) perform(action quorum.Action) {
 
 // loggedEvents are the parts of log lines that count as events.
 var loggedEvents = []string{
-	"Founding the group", "Joining the group", "Removing its old one", "joins the group.", "gets a vote", "has formed",
-	"This member is the leader", "Sending a snapshot", "Installed the leader's snapshot", "loads its data again",
-	"files are damaged", "effect has failed", "cannot be written", "because it was asked to", "its disk is full",
+	"Creating the group", "Joining the group", "Removing its old one", "joins the group.", "gets a vote", "has formed",
+	"This member is the leader", "Sending a snapshot", "Installed the leader's snapshot", "Reloading its data",
+	"files are damaged", "Cannot apply a committed", "cannot be written", "handover was requested", "its disk is full",
 	"its disk does not answer", "has not loaded its data", "Nobody has taken over", "its keyspace is busy",
-	"has replaced this member's",
-	"The successor has gone", "has gone bad", "has replaced its bad files", "its clock differs",
+	"created by QUORUM RECOVER",
+	"successor is unavailable", "is corrupt", "has replaced its bad files", "its clock differs",
 }
 
 func (p *process) logLine(text string) {
@@ -254,8 +254,8 @@ func (p *process) logLine(text string) {
 		p.electedAt = p.now()
 		p.g.oracle.elected(p, term)
 	}
-	claimsDamage := strings.Contains(text, "files are damaged") || strings.Contains(text, "has gone bad")
-	claimsFork := strings.Contains(text, "another history") || strings.Contains(text, "committed other writes")
+	claimsDamage := strings.Contains(text, "files are damaged") || strings.Contains(text, "is corrupt")
+	claimsFork := strings.Contains(text, "another history") || strings.Contains(text, "committed writes differ")
 	if claimsDamage && !p.m.disk.damaged || claimsFork && !p.g.hasForked {
 		p.g.w.Failf(keepsSoundFiles, "%v: %s", p.m, text)
 	}

@@ -51,7 +51,7 @@ func TestRecoveryEndsBeforeAnEffectThatFailsEverywhere(t *testing.T) {
 			g.poison = k.bytes[len(sound):]
 			k.write()
 		})
-		g.when("effect has failed", func(*machine) { leader.kill(0) })
+		g.when("Cannot apply a committed", func(*machine) { leader.kill(0) })
 		g.w.Advance(10 * time.Second)
 		for _, m := range g.listed() {
 			g.expectProblem(m, "cannot replay the log")

@@ -86,7 +86,7 @@ func TestOldMembersWaitForARecoveryUnderWay(t *testing.T) {
 		survivor := g.follower()
 		old := g.killAllBut(survivor)
 		survivor.disk.savingUntil = g.w.Now() + 10*g.set.timeout
-		g.when("Founding the group", func(*machine) { startAll(old) })
+		g.when("Creating the group", func(*machine) { startAll(old) })
 		g.operator.recover(survivor.proc)
 		g.awaitEvent("This member is the leader")
 		g.expect(old[0].timesLogged("is under way on "+survivor.addr.String()) > 0, "%v has not said why", old[0])
@@ -201,7 +201,7 @@ func TestTwoRecoveriesAtOnceFoundOneGroupAtMost(t *testing.T) {
 			p := m.proc
 			p.ask(func() { p.node.Recover(func(err error) { answers = append(answers, err) }) })
 		}
-		g.when("Founding the group", func(m *machine) { g.operator.survivor = m })
+		g.when("Creating the group", func(m *machine) { g.operator.survivor = m })
 		g.await(asPlanned, patience, "the answers", func() bool { return len(answers) == 2 })
 		g.expect(slices.Contains(answers, recovery.ErrOtherRecovers), "the answers are %v", answers)
 		startAll(killed)

@@ -116,10 +116,10 @@ func TestRotDegradesTheGroupUntilItIsMended(t *testing.T) {
 		m := g.follower()
 		m.disk.snapshotTime = 10 * time.Second
 		m.rot("snapshot-*")
-		g.awaitEvent("has gone bad")
+		g.awaitEvent("is corrupt")
 		g.w.Advance(5 * time.Second)
 		g.expect(!g.healthy(), "the state is ok")
-		g.expectProblem(m, "Do not stop it yet")
+		g.expectProblem(m, "Do not stop this member yet")
 	})
 }
 

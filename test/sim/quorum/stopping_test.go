@@ -32,7 +32,7 @@ func TestStoppingLeaderHandsOverOnceItCan(t *testing.T) {
 		g.w.Advance(g.set.timeout)
 		leader.proc.stopping = true
 		g.w.Advance(g.set.timeout)
-		g.expect(leader.timesLogged("hands the lead over") == 0, "it hands over to a member that stops")
+		g.expect(leader.timesLogged("Transferring leadership") == 0, "it hands over to a member that stops")
 
 		restarted.kill(0)
 		g.await(asPlanned, patience, "the handover", func() bool { return g.leader() == restarted })
