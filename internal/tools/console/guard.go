@@ -33,7 +33,7 @@ func (o *Options) guard(next http.Handler) http.Handler {
 			return
 		}
 		if peer := peerOf(r); r.TLS == nil && !peer.IsLoopback() && !o.isProxy(peer) {
-			http.Error(w, "The console takes plain HTTP only from its own machine and from --proxy.",
+			http.Error(w, "The console accepts plain HTTP only from its own machine and from --proxy.",
 				http.StatusForbidden)
 			return
 		}

@@ -63,7 +63,7 @@ func (r *request) logIn(form loginForm) (any, error) {
 func (r *request) logInByLink(form loginForm) (*session, error) {
 	c := r.console
 	if !c.link.redeem(form.Token) {
-		return nil, loginFailed("This link is used up, or from an earlier start. The console has printed a new one.")
+		return nil, loginFailed("This link is no longer valid. Use the latest link in the console's output.")
 	}
 	c.LinkUsed()
 	s := c.newSession(Credentials{c.Server.User, c.Server.Password})
@@ -106,8 +106,8 @@ func (r *request) logInByPassword(form loginForm) (*session, error) {
 	case err != nil:
 		return nil, err
 	}
-	return nil, loginFailed("This user has no password, so anybody could claim to be it. " +
-		"Open the link that the console has printed.")
+	return nil, loginFailed("This user has no password, and cannot sign in through this form. " +
+		"Open the link in the console's output.")
 }
 
 func (r *request) logOut(struct{}) (any, error) {

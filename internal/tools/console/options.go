@@ -22,25 +22,25 @@ const Usage = `Usage: %s [OPTION]... [URL]
 
 Serves a web console for the Sigrun, Valkey or Redis at URL, which is
 redis://[user:password@]host[:port], or rediss://... for TLS. The default is
-127.0.0.1:6379. Any node of a cluster or a group will do, and so will a Sentinel.
+127.0.0.1:6379. URL can be any cluster node, quorum group member or Sentinel.
 
-People sign in as ACL users of that server. The link that the console prints
-signs in once, with the credentials given here or in VALKEYCLI_AUTH.
+Sign in as an ACL user of the server, or open the one-time link that the console
+prints. The link uses the credentials given here or in VALKEYCLI_AUTH.
 
-  --listen HOST:PORT     where to serve (127.0.0.1:8379 or the next free port)
-  --read-only            let nobody change anything
+  --listen HOST:PORT     address to listen on (127.0.0.1:8379 or the next free port)
+  --read-only            reject all changes
   --production           mark every page as production
   --trust-nodes          sign in to replicas and Sentinels without asking first
 
-Beyond this machine:
-  --host NAME            a name that browsers use for the console; may be repeated
+Remote access:
+  --host NAME            a host name that browsers use for the console; may be repeated
   --https-cert FILE      serve HTTPS with this certificate
-  --https-key FILE       and this key
-  --proxy ADDRESS        the address or CIDR range of a proxy that ends TLS; may be repeated
-  --sso-header NAME      the header in which that proxy names who has signed in
-  --sso-users FILE       lines of IDENTITY USER PASSWORD that map them to ACL users
+  --https-key FILE       the certificate's private key
+  --proxy ADDRESS        address or CIDR range of a TLS-terminating proxy; may be repeated
+  --sso-header NAME      the header in which the proxy passes the user's identity
+  --sso-users FILE       maps identities to ACL users, one IDENTITY USER PASSWORD per line
 
-Toward the server, as for sigrun cli:
+Server connection, as in sigrun cli:
   -h HOST, -p PORT, -s SOCKET, --user NAME, -a PASSWORD, --tls, --sni NAME, --insecure,
   --cacert FILE, --cacertdir DIR, --cert FILE, --key FILE, --tls-ciphers, --tls-ciphersuites
 `
@@ -182,14 +182,14 @@ func (o *Options) validate() error {
 	usesSSO := o.SSOHeader != "" || o.SSOUsers != nil
 	switch {
 	case err != nil:
-		return errors.New("--listen takes HOST:PORT")
+		return errors.New("--listen expects HOST:PORT")
 	case (o.CertFile == "") != (o.KeyFile == ""):
-		return errors.New("--https-cert and --https-key need each other")
+		return errors.New("--https-cert and --https-key must be used together")
 	case usesSSO && (o.SSOHeader == "" || o.SSOUsers == nil || o.Proxies == nil):
 		return errors.New("single sign-on needs --sso-header, --sso-users and --proxy")
 	case !isLoopback(host) && o.CertFile == "" && o.Proxies == nil:
 		return errors.New("passwords would cross the network in plain text; " +
-			"give --https-cert and --https-key, or --proxy if a proxy in front ends TLS")
+			"use --https-cert and --https-key, or --proxy if a proxy terminates TLS")
 	}
 	return nil
 }

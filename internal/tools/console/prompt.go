@@ -100,7 +100,7 @@ type promptResponse struct {
 // prompt runs a line. If the browser gives up, the connection closes, which ends a command that blocks.
 func (r *request) prompt(in promptRequest) (any, error) {
 	if len(in.Line) > maxLine {
-		return nil, &failure{http.StatusBadRequest, "request", "The prompt takes at most 512 KB."}
+		return nil, &failure{http.StatusBadRequest, "request", "The prompt accepts at most 512 KB."}
 	}
 	line, ok := syntax.Split(in.Line)
 	if !ok || len(line) == 0 {
@@ -112,7 +112,7 @@ func (r *request) prompt(in promptRequest) (any, error) {
 		return out, nil
 	}
 	if mayBeSeveralCommands(in.Line, line) {
-		return nil, &failure{http.StatusBadRequest, "lines", "Send one command at a time, and a write on one line."}
+		return nil, &failure{http.StatusBadRequest, "lines", "Send one command at a time. Keep writes on one line."}
 	}
 	var err error
 	if in.AllPrimaries && !in.Transaction {
@@ -191,7 +191,7 @@ func (r *request) openPrompt(in promptRequest) (*prompt, error) {
 	if in.Transaction {
 		return nil, &failure{
 			http.StatusConflict, "transaction",
-			"The transaction has ended with its connection. This command was not sent.",
+			"The connection closed, which discarded the transaction. This command was not sent.",
 		}
 	}
 	conn, err := r.session.gateway.Dial(r.ctx, in.Target)
@@ -203,7 +203,7 @@ func (p *prompt) run(ctx context.Context, line []string) (reply client.Reply, er
 	name := strings.ToLower(line[0])
 	if name == "exec" && p.spoiled {
 		_, err := p.run(ctx, []string{"DISCARD"})
-		return client.Reply{Kind: resp.Error, Err: errors.New("EXECABORT the console has refused a command")}, err
+		return client.Reply{Kind: resp.Error, Err: errors.New("EXECABORT the console rejected a command")}, err
 	}
 	err = p.conn.Until(ctx, func() error {
 		replies, err := p.conn.Pipeline(line)

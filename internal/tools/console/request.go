@@ -107,7 +107,7 @@ func signedIn(next endpoint) endpoint {
 		result, err := next(r)
 		if s.gateway.Revoked() {
 			s.end()
-			return result, loginFailed("The server wants a password, or no longer accepts yours.")
+			return result, loginFailed("The server requires a password, or no longer accepts yours.")
 		}
 		return result, err
 	}

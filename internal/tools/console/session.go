@@ -156,7 +156,7 @@ func (s *session) enter(ctx context.Context) error {
 	case s.running <- struct{}{}:
 		return nil
 	case <-ctx.Done():
-		return &failure{http.StatusTooManyRequests, "busy", "This session has too many requests under way."}
+		return &failure{http.StatusTooManyRequests, "busy", "This session has too many requests in progress."}
 	}
 }
 

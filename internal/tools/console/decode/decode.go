@@ -88,12 +88,12 @@ func Value(data []byte, format string) View {
 		v.Error = err.Error()
 	}
 	if len(v.Text) > MaxOutput {
-		v.Text = strings.ToValidUTF8(v.Text[:MaxOutput], "") + "\n(the rest is left out)"
+		v.Text = strings.ToValidUTF8(v.Text[:MaxOutput], "") + "\n(truncated)"
 	}
 	return v
 }
 
-var errTooLarge = errors.New("the value has more than the 1 MB that the console decodes")
+var errTooLarge = errors.New("the console cannot decode values of more than 1 MB")
 
 func (v *View) decompress(data []byte) ([]byte, error) {
 	for _, c := range compressions {
@@ -105,7 +105,7 @@ func (v *View) decompress(data []byte) ([]byte, error) {
 			data, err = io.ReadAll(io.LimitReader(plain, MaxInput+1))
 		}
 		if err != nil {
-			return nil, fmt.Errorf("it begins like %s, but: %w", c.name, err)
+			return nil, fmt.Errorf("the value looks like %s, but cannot be decompressed: %w", c.name, err)
 		}
 		v.Formats = append(v.Formats, c.name)
 		break

@@ -121,10 +121,10 @@ func (f *facts) series(name string) (values []float64) {
 	return values
 }
 
-// recent returns how far a counter has risen lately. Without a history, that is since the start.
+// recent returns how far a counter has risen lately. Without a history, that is since startup.
 func (f *facts) recent(metric, field string) (count int64, when string) {
 	if f.metrics.Elems == nil {
-		return f.info.Int(field), "since the start"
+		return f.info.Int(field), "since startup"
 	}
 	sum := 0.0
 	for _, v := range f.series(metric) {

@@ -44,8 +44,8 @@ func loading(f *facts) *Finding {
 	if f.info["loading"] != "1" {
 		return nil
 	}
-	return found(Warning, "The server is loading its data, and refuses commands until it is done.",
-		"It has read %s%%, and needs about %s more.",
+	return found(Warning, "The server is loading its data, and rejects commands until it has finished.",
+		"Loading is %s%% complete, with about %s left.",
 		f.info["loading_loaded_perc"], duration(f.info.Int("loading_eta_seconds")))
 }
 
@@ -54,7 +54,7 @@ func memoryFull(f *facts) *Finding {
 	if limit == 0 || f.canEvict() {
 		return nil
 	}
-	const evidence = "It uses %s of %s, and the policy %s evicts none of its keys. Raise maxmemory, or delete keys."
+	const evidence = "%s of %s is in use, and the %s policy cannot evict any key. Raise maxmemory or delete keys."
 	args := []any{size(used), size(limit), f.info["maxmemory_policy"]}
 	left, grows := f.secondsToGrow(limit - used)
 	isNear := used >= limit/100*85
@@ -62,10 +62,10 @@ func memoryFull(f *facts) *Finding {
 	case used >= limit/100*99:
 		return found(Critical, "Memory is full, so writes fail.", evidence, args...)
 	case grows && (isNear || left < 3600):
-		return found(Warning, "At this rate, memory is full in "+duration(left)+". Writes will then fail.",
+		return found(Warning, "At this rate, memory will be full in "+duration(left)+". Writes will then fail.",
 			evidence, args...)
 	case isNear:
-		return found(Warning, "Memory is nearly full. Writes will fail when it is.", evidence, args...)
+		return found(Warning, "Memory is nearly full. Writes will fail at the limit.", evidence, args...)
 	}
 	return nil
 }
@@ -97,8 +97,8 @@ func evicting(f *facts) *Finding {
 	if count == 0 {
 		return nil
 	}
-	return found(Note, "The server evicts keys. That is normal for a cache, and a loss for anything else.",
-		"It has evicted %d %s, by the policy %s.", count, when, f.info["maxmemory_policy"])
+	return found(Note, "The server is evicting keys. This is normal for a cache, but otherwise means data loss.",
+		"Evicted keys: %d %s. The eviction policy is %s.", count, when, f.info["maxmemory_policy"])
 }
 
 func noMemoryLimit(f *facts) *Finding {
@@ -106,19 +106,20 @@ func noMemoryLimit(f *facts) *Finding {
 	if f.info["sigrun_memory_limited"] != "1" || limit > 0 && limit < container {
 		return nil
 	}
-	return found(Warning, "Nothing keeps the server within the memory of its container, so the kernel may kill it.",
-		"The container has %s, and maxmemory is %s. Set it to about three quarters.", size(container), size(limit))
+	return found(Warning, "The server can exceed its container's memory limit and be killed.",
+		"The limit is %s, and maxmemory is %s. Set maxmemory to about 75%% of the limit.",
+		size(container), size(limit))
 }
 
 func saveFailed(f *facts) *Finding {
 	for _, failure := range [][2]string{
-		{"aof_last_write_status", "The server cannot write its AOF, and refuses writes."},
+		{"aof_last_write_status", "The server cannot write to the AOF, so it rejects writes."},
 		{"rdb_last_bgsave_status", "The last snapshot failed."},
-		{"aof_last_bgrewrite_status", "The last rewrite of the AOF failed, so the file keeps growing."},
+		{"aof_last_bgrewrite_status", "The last AOF rewrite failed, so the file keeps growing."},
 	} {
 		if f.info[failure[0]] == "err" {
 			return found(Critical, failure[1],
-				"%s is err. The server's log has the reason, which is usually a full disk or a missing right.",
+				"%s is err. Check the server log. The usual causes are a full disk and wrong file permissions.",
 				failure[0])
 		}
 	}
@@ -131,8 +132,8 @@ func saveOld(f *facts) *Finding {
 		return nil
 	}
 	if points, known := f.settings["save"]; known && points == "" {
-		return found(Note, "The server saves nothing by itself, so a restart loses its changes.",
-			"It has no save points, and appendonly is off. That is fine for a cache.")
+		return found(Note, "Persistence is off, so a restart loses all unsaved changes.",
+			"No save points are configured, and appendonly is off. This is fine for a cache.")
 	}
 	if age < 2*3600 {
 		return nil
@@ -147,7 +148,7 @@ func aofStalls(f *facts) *Finding {
 		return nil
 	}
 	return found(Warning, "The disk has been too slow for the AOF.",
-		"Syncs that took over two seconds since the start: %d. See what else uses that disk.", count)
+		"Calls to fsync that took over two seconds since startup: %d. Check what else uses the disk.", count)
 }
 
 func linkDown(f *facts) *Finding {
@@ -156,10 +157,10 @@ func linkDown(f *facts) *Finding {
 	}
 	primary := f.info["master_host"] + ":" + f.info["master_port"]
 	if f.info["master_sync_in_progress"] == "1" {
-		return found(Warning, "This replica is in a full sync.",
+		return found(Warning, "This replica is performing a full sync.",
 			"It has received %s from %s.", size(f.info.Int("master_sync_read_bytes")), primary)
 	}
-	return found(Critical, "This replica has lost its primary, so its data grows stale.",
+	return found(Critical, "This replica has lost its primary, so its data may be stale.",
 		"The link to %s is down. %s", primary, f.info["master_link_down_reason"])
 }
 
@@ -170,7 +171,7 @@ func replicaBehind(f *facts) *Finding {
 		lag := f.info.Offset() - replica.Int("offset")
 		if replica["state"] == "online" && (replica.Int("lag") > maxSilence || lag > maxLag) {
 			return found(Warning, "The replica "+replica["ip"]+":"+replica["port"]+" is behind.",
-				"It lacks %s, and last reported %s ago. A failover to it would lose that.",
+				"Its replication lag is %s, and it last reported %s ago. A failover could lose those writes.",
 				size(lag), duration(replica.Int("lag")))
 		}
 	}
@@ -185,7 +186,7 @@ func syncLoop(f *facts) *Finding {
 		counts[replica]++
 		if counts[replica] >= tooMany && !strings.Contains(reason, "backup") {
 			return found(Warning, "The replica "+replica+" keeps starting full syncs.",
-				"It has had at least %d within an hour, because %s.", tooMany, reason)
+				"There were at least %d in the last hour, because %s.", tooMany, reason)
 		}
 	}
 	return nil
@@ -196,8 +197,8 @@ func unreplicatedWrites(f *facts) *Finding {
 	if files == nil {
 		return nil
 	}
-	return found(Warning, "A failover has dropped writes, and the server has kept them in a file.",
-		"Read %s in its directory, and apply what you need.", strings.Join(files, ", "))
+	return found(Warning, "A failover discarded some writes. The server saved them to a file.",
+		"Review %s in the data directory, and replay the writes that you need.", strings.Join(files, ", "))
 }
 
 func clusterDown(f *facts) *Finding {
@@ -205,8 +206,8 @@ func clusterDown(f *facts) *Finding {
 	if state == "" || state == "ok" && f.info.Int("cluster_slots_fail") == 0 {
 		return nil
 	}
-	return found(Critical, "The cluster does not serve all its keys.",
-		"Its state is %s, and %d of 16384 slots have a working primary.", state, f.info.Int("cluster_slots_ok"))
+	return found(Critical, "Some or all of the cluster's keys are unavailable.",
+		"The state is %s, and %d of 16384 slots have a working primary.", state, f.info.Int("cluster_slots_ok"))
 }
 
 func groupDegraded(f *facts) *Finding {
@@ -215,9 +216,9 @@ func groupDegraded(f *facts) *Finding {
 	args := []any{f.info["quorum_voters_up"], f.info["quorum_voters"], problem}
 	switch {
 	case state == "no-leader":
-		return found(Critical, "The group has no leader, and serves nothing.", evidence, args...)
+		return found(Critical, "The group has no leader, so it cannot serve requests.", evidence, args...)
 	case problem != "":
-		return found(Critical, "The group needs an operator.", evidence, args...)
+		return found(Critical, "The group needs manual intervention.", evidence, args...)
 	case state != "" && state != "ok":
 		return found(Warning, "The group is "+state+". It may not survive another failure.", evidence, args...)
 	}
@@ -228,7 +229,7 @@ func monitoredDown(f *facts) *Finding {
 	for i := 0; f.info["master"+strconv.Itoa(i)] != ""; i++ {
 		if m := f.info.Parts("master" + strconv.Itoa(i)); m["status"] != "ok" {
 			return found(Critical, "The primary of "+m["name"]+" is down.",
-				"This Sentinel has %s as %s.", m["address"], m["status"])
+				"This Sentinel reports %s as %s.", m["address"], m["status"])
 		}
 	}
 	return nil
@@ -237,12 +238,12 @@ func monitoredDown(f *facts) *Finding {
 func connections(f *facts) *Finding {
 	open, limit := f.info.Int("connected_clients"), f.info.Int("maxclients")
 	if count, when := f.recent("rejected", "rejected_connections"); count > 0 {
-		return found(Warning, "The server has turned connections away.",
-			"It has refused %d %s. Of maxclients %d, it uses %d.", count, when, limit, open)
+		return found(Warning, "The server has rejected connections.",
+			"It rejected %d %s. Open connections: %d of %d (maxclients).", count, when, open, limit)
 	}
 	if limit > 0 && open*10 >= limit*9 {
-		return found(Warning, "The server is about to turn connections away.",
-			"Of maxclients %d, it uses %d.", limit, open)
+		return found(Warning, "The server is close to its connection limit.",
+			"Open connections: %d of %d (maxclients).", open, limit)
 	}
 	return nil
 }
@@ -265,7 +266,7 @@ func certificateEnds(f *facts) *Finding {
 	const soon = 14 * 86400
 	for _, kind := range []string{"server", "client", "ca"} {
 		serial, left := f.info["tls_"+kind+"_cert_serial"], f.info.Int("tls_"+kind+"_cert_expires_in_seconds")
-		const evidence = "It is the %s certificate with the serial number %s."
+		const evidence = "Renew the %s certificate (serial number %s)."
 		switch {
 		case serial == "" || serial == "none":
 		case left <= 0:
@@ -279,7 +280,7 @@ func certificateEnds(f *facts) *Finding {
 
 func keysInUse(f *facts) *Finding {
 	total := f.info.Parts("cmdstat_keys")
-	calls, micros, when := total.Int("calls"), total.Int("usec"), "since the start"
+	calls, micros, when := total.Int("calls"), total.Int("usec"), "since startup"
 	if f.commands.Elems != nil {
 		calls, when = 0, "in the last hour"
 	}
@@ -291,8 +292,8 @@ func keysInUse(f *facts) *Finding {
 	if calls == 0 {
 		return nil
 	}
-	return found(Warning, "A client uses KEYS, which keeps all others waiting while it reads every name.",
-		"Calls %s: %d, of %.1f ms each. SCAN does the same in small steps.", when, calls, float64(micros/calls)/1000)
+	return found(Warning, "A client uses KEYS, which blocks other clients while it scans all keys.",
+		"Calls %s: %d, averaging %.1f ms. Use SCAN instead.", when, calls, float64(micros/calls)/1000)
 }
 
 func busyLoop(f *facts) *Finding {
@@ -301,7 +302,7 @@ func busyLoop(f *facts) *Finding {
 	if len(busy) < seconds || slices.Min(busy[len(busy)-seconds:]) < percent {
 		return nil
 	}
-	return found(Warning, "An event loop has no time to spare, so its clients queue up.",
+	return found(Warning, "An event loop thread is saturated, which increases latency.",
 		"It has used over %d%% of a core for the last %d seconds.", percent, seconds)
 }
 
@@ -327,8 +328,8 @@ func unsavedSettings(f *facts) *Finding {
 	if changes == nil {
 		return nil
 	}
-	return found(Note, "Settings have changed at run time. A restart undoes that, unless they are in the file too.",
-		"No CONFIG REWRITE has followed: %s.", strings.Join(changes, ", "))
+	return found(Note, "Settings were changed at run time, and a restart may undo the changes.",
+		"Run CONFIG REWRITE to save: %s.", strings.Join(changes, ", "))
 }
 
 func unsavedUsers(f *facts) *Finding {
@@ -339,5 +340,5 @@ func unsavedUsers(f *facts) *Finding {
 	if f.unsaved("acl-change", event) == nil {
 		return nil
 	}
-	return found(Warning, "Changes to users are not saved, so a restart undoes them.", "No %s has followed.", command)
+	return found(Warning, "Changes to users are not saved, so a restart undoes them.", "Run %s to save them.", command)
 }

@@ -26,7 +26,7 @@ const ClientName = "sigrun-console"
 const maxReceived = 16 << 20
 
 // ErrTooLarge says that the replies to a request have exceeded their limit.
-var ErrTooLarge = errors.New("the reply is larger than the 16 MB that the console takes; use sigrun cli")
+var ErrTooLarge = errors.New("the reply is larger than the console's limit of 16 MB; use sigrun cli")
 
 // Conn is a connection that has logged in.
 type Conn struct {

@@ -28,10 +28,10 @@ type Target struct {
 var ErrRevoked = errors.New("the server does not accept this user and password")
 
 // ErrUnknownNode refuses an address that the topology does not name.
-var ErrUnknownNode = errors.New("the topology that this user can see has no such node")
+var ErrUnknownNode = errors.New("there is no such node in the topology visible to this user")
 
 // ErrUnconfirmed refuses a node that has only announced itself. It would learn the session's password.
-var ErrUnconfirmed = errors.New("it is not asked until you confirm it on the Topology screen")
+var ErrUnconfirmed = errors.New("the console will not connect until you confirm this node on the Topology screen")
 
 const (
 	// Timeout is how long a node may take to answer, except at the prompt.
@@ -261,7 +261,7 @@ func (g *Gateway) explain(p *pool, err error) error {
 		g.revoked.Store(true)
 		return ErrRevoked
 	case errors.Is(err, context.DeadlineExceeded):
-		return fmt.Errorf("%s does not answer", p.endpoint)
+		return fmt.Errorf("%s is not responding", p.endpoint)
 	}
 	return fmt.Errorf("%s: %w", p.endpoint, err)
 }

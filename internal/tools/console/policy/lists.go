@@ -6,10 +6,10 @@ package policy
 var unsupported = []struct{ commands, why string }{
 	// RESET would make the connection the default user's, who may need no password. FT._FANOUT names a user too.
 	{"auth hello reset quit ft._fanout", "would change the connection's login. Sign out instead"},
-	{"monitor", "never ends. Use the Trace screen"},
+	{"monitor", "is not supported here. Use the Trace screen"},
 	{
 		"subscribe psubscribe ssubscribe unsubscribe punsubscribe sunsubscribe",
-		"does not work here. Listen on the Queues screen",
+		"is not supported here. Subscribe on the Queues screen",
 	},
 	{
 		"sync psync replconf cluster|syncslots client|reply script|debug",

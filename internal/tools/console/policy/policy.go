@@ -60,7 +60,7 @@ func (c Caller) Check(line []string) error {
 	case is(line, stateful) && !c.OwnConn:
 		return refuse(Never, "works only at the prompt")
 	case trustsLoopback(line) && !c.Owner:
-		return refuse(Never, "is for clients on the server's machine, and the console does not lend out its place")
+		return refuse(Never, "is allowed only if you sign in with the link that the console prints")
 	case !Changes(line):
 		return nil
 	case c.ReadOnly:

@@ -58,9 +58,9 @@ func (s *survey) clusterNodes(start *Node) (map[string]*Node, error) {
 		}
 		switch {
 		case l.has("fail"):
-			n.Problem = "The cluster has marked it as failed."
+			n.Problem = "The cluster has marked this node as failed."
 		case l.has("fail?"):
-			n.Problem = start.Addr + " cannot reach it."
+			n.Problem = start.Addr + " cannot reach this node."
 		}
 	}
 	return byID, nil
@@ -113,7 +113,7 @@ func (s *survey) atomicMigrations(n *Node, name func(id string) string) (sentenc
 		state := job.Field("state").Text
 		hasEnded := slices.Contains([]string{"success", "failed", "cancelled"}, state)
 		if job.Field("operation").Text == "EXPORT" && !hasEnded {
-			sentences = append(sentences, fmt.Sprintf("Slots %s move to %s: %s, with %d bytes of changes waiting.",
+			sentences = append(sentences, fmt.Sprintf("Slots %s are moving to %s: %s, %d bytes of changes pending.",
 				job.Field("slot_ranges").Text, name(job.Field("target_node").Text), state,
 				job.Field("remaining_repl_size").Int()))
 		}
@@ -133,7 +133,7 @@ func (s *survey) keyMigrations(n *Node, name func(id string) string) (sentences 
 			if migrates && len(sentences) < maxKeyMigrations {
 				left, _ := s.do(n, "CLUSTER", "COUNTKEYSINSLOT", slot)
 				sentences = append(sentences,
-					fmt.Sprintf("Slot %s moves to %s. Keys left: %s.", slot, name(target), left.Text))
+					fmt.Sprintf("Slot %s is moving to %s. Keys left: %s.", slot, name(target), left.Text))
 			}
 		}
 	}
@@ -150,7 +150,7 @@ func Primaries(ctx context.Context, g *gateway.Gateway, node string) ([]string, 
 		return alone, nil
 	}
 	if _, err := s.clusterNodes(start); err != nil {
-		return alone, fmt.Errorf("the other nodes of the cluster are left out: %w", err)
+		return alone, fmt.Errorf("the other cluster nodes are not included: %w", err)
 	}
 	var primaries []string
 	for _, n := range s.Nodes {

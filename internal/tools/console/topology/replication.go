@@ -49,7 +49,7 @@ func (s *survey) linkToPrimary(n *Node) {
 func linkProblem(info client.Info) string {
 	switch {
 	case info["master_sync_in_progress"] == "1":
-		return "A full sync is under way."
+		return "A full sync is in progress."
 	case info["master_link_status"] == "down":
 		return strings.TrimSpace("The link to its primary is down. " + info["master_link_down_reason"])
 	}
@@ -71,7 +71,7 @@ func (s *survey) linkToReplicas(n *Node, find func(addr string) *Node) {
 		replica.LagBytes = max(n.info.Offset()-line.Int("offset"), 0)
 		replica.LagSeconds = float64(line.Int("lag"))
 		if line["state"] != "online" {
-			replica.Problem = "A full sync is under way."
+			replica.Problem = "A full sync is in progress."
 		}
 	}
 }
@@ -116,7 +116,7 @@ func (s *survey) quorum(start *Node) {
 }
 
 var memberProblems = map[string]string{
-	"joining": "It is joining, and has no vote yet.",
-	"loading": "It is loading its data.",
-	"down":    "The group cannot reach it.",
+	"joining": "This member is joining and cannot vote yet.",
+	"loading": "This member is loading its data.",
+	"down":    "The group cannot reach this member.",
 }

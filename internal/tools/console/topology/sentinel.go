@@ -33,7 +33,7 @@ func (s *survey) sentinels(start *Node) error {
 		n := s.proposedNode(addrOf(r))
 		n.Role = cmp.Or(n.Role, role)
 		if isDown(r) {
-			n.Problem = "The Sentinel " + start.Addr + " cannot reach it."
+			n.Problem = "The Sentinel " + start.Addr + " cannot reach this node."
 		}
 		return n
 	}
@@ -48,7 +48,7 @@ func (s *survey) sentinels(start *Node) error {
 			add(r, Sentinel)
 		}
 		if err := cmp.Or(badReplicas, badOthers); err != nil {
-			s.Problem = "The picture may lack nodes: " + err.Error()
+			s.Problem = "Some nodes may be missing: " + err.Error()
 		}
 	}
 	s.followLinks()

@@ -81,14 +81,14 @@ func TestRule3NoFreeLogin(t *testing.T) {
 
 	token := c.token()
 	owner := c.owner().unlocked()
-	c.stranger().post("login", object{"token": token}).has(unauthorized, "is used up")
+	c.stranger().post("login", object{"token": token}).has(unauthorized, "no longer valid")
 
 	admin := c.user("admin", "secret").unlocked().with("Sigrun-Confirm", n.Addr)
 	for _, line := range []string{"RESET", "AUTH default x", "HELLO 2 AUTH default x", "FT._FANOUT default"} {
 		admin.prompt(line, false).has(forbidden, "login")
 	}
 	for _, line := range []string{"DEBUG DIGEST", "CONFIG SET hz 10 DBFILENAME other.rdb"} {
-		admin.run(line).has(forbidden, "does not lend")
+		admin.run(line).has(forbidden, "sign in with the link")
 		owner.with("Sigrun-Confirm", n.Addr).run(line).has(ok)
 	}
 }
@@ -289,7 +289,7 @@ func TestRule9NodesOfASentinelNeedConfirmation(t *testing.T) {
 	start(t, sentinel.Addr, "--trust-nodes").user("admin", "secret").await("topology", nil, n.Addr).lacks("you confirm")
 	t.Run("browser", func(t *testing.T) {
 		p := start(t, sentinel.Addr).openAs("admin", "secret").visit("topology").shoot("unconfirmed")
-		p.click("Sign in to " + n.Addr).sees("0 keys").lacks("Not asked yet")
+		p.click("Sign in to " + n.Addr).sees("0 keys").lacks("Unconfirmed nodes")
 	})
 }
 

@@ -23,15 +23,15 @@ const plans = {
     return {
       node: primary.addr,
       command: ['FAILOVER', 'TO', ...hostAndPort(replica), 'TIMEOUT', 10_000],
-      checks: [[watchers[1] === '0', 'No Sentinel watches the primary. Otherwise, fail over through a Sentinel.']],
-      effect: 'Writes pause until the replica has caught up. You then have to point your clients to it.',
+      checks: [[watchers[1] === '0', 'No Sentinel monitors the primary. If one does, fail over through it.']],
+      effect: 'Writes pause until the replica has caught up. You must then point your clients to the new primary.',
     };
   },
   quorum: (view, topology, replica) => ({
     node: view.node,
     command: ['FAILOVER', 'TO', ...hostAndPort(replica)],
     checks: [[topology.state !== 'no-leader', 'The group has a leader.']],
-    effect: 'All connections close, and clients connect again.',
+    effect: 'All connections close, and clients must reconnect.',
   }),
   cluster: (view, topology, replica, primary) => ({
     node: replica.addr,
@@ -52,8 +52,8 @@ const plans = {
     return {
       node,
       command: ['SENTINEL', 'FAILOVER', fromText(name)],
-      checks: [[node && opinions.every((o) => !o.disagrees && !o.problem), 'The Sentinels agree, and have a quorum.']],
-      effect: 'The Sentinel chooses the best replica, which may be another one.',
+      checks: [[node && opinions.every((o) => !o.disagrees && !o.problem), 'The Sentinels agree and have a quorum.']],
+      effect: 'The Sentinel chooses the best replica, which may not be the one you selected.',
     };
   },
 };
@@ -65,10 +65,10 @@ export async function failOver(view, topology, replica) {
   const isWell = (node) => !node.error && !node.problem;
   const checks = [
     [primary.role === 'primary' && isWell(primary), 'The primary is up.'],
-    [isWell(replica), 'The replica is up, and follows it.'],
+    [isWell(replica), 'The replica is up and connected to the primary.'],
     [
       replica.lagBytes <= maxLagBytes && replica.lagSeconds <= maxLagSeconds,
-      `It is close: ${size(replica.lagBytes)} behind.`,
+      `Replication lag is low (${size(replica.lagBytes)}).`,
     ],
     ...plan.checks,
   ];
@@ -82,8 +82,7 @@ export async function failOver(view, topology, replica) {
     danger: true,
     confirm: true,
     commands() {
-      if (checks.some(([holds]) => !holds))
-        throw new Error('A check has failed. The prompt can still force a failover.');
+      if (checks.some(([holds]) => !holds)) throw new Error('A check has failed. To force a failover, use the prompt.');
       return [plan.command];
     },
   });

@@ -14,7 +14,7 @@ function role({ mode, role, info }, address) {
   if (mode === 'sentinel') return 'Sentinel';
   if (!info.quorum_state) return role === 'master' ? 'primary' : role;
   if (role !== 'master') return 'follower';
-  return info.quorum_self === address ? 'leader' : `reaches the leader ${info.quorum_self}`;
+  return info.quorum_self === address ? 'leader' : `forwards to the leader ${info.quorum_self}`;
 }
 
 function vitals(status, address) {
@@ -35,7 +35,7 @@ function vitals(status, address) {
 /** Returns what keeps the node from serving, or "". */
 function trouble({ info, trouble }) {
   if (info.loading === '1') return `The server is loading its data: ${info.loading_loaded_perc ?? 0}%.`;
-  if (trouble.startsWith('BUSY')) return `A script keeps all clients waiting. ${trouble}`;
+  if (trouble.startsWith('BUSY')) return `A script is blocking all clients. ${trouble}`;
   const isFull = info.maxmemory > 0 && Number(info.used_memory) > info.maxmemory;
   return trouble || (isFull && info.maxmemory_policy === 'noeviction' ? 'Memory is full, so writes fail.' : '');
 }
@@ -43,7 +43,7 @@ function trouble({ info, trouble }) {
 const killButton = (view, kind) =>
   changeButton(view, 'Kill the script', () => ({
     title: 'Kill the running script',
-    text: 'The server refuses if the script has written anything.',
+    text: 'A script that has already written data cannot be killed.',
     verb: 'Kill',
     danger: true,
     commands: () => [[kind, 'KILL']],
@@ -97,7 +97,7 @@ export function header(view, choose) {
       return status;
     } catch (error) {
       fill(figures, badge('unreachable', 'bad'));
-      announce(`The server cannot be reached, and the console keeps trying. ${error.message}`);
+      announce(`The server cannot be reached. The console will keep trying. ${error.message}`);
       return { info: {} };
     }
   };

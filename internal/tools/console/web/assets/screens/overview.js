@@ -29,7 +29,7 @@ async function findings(view) {
   const report = await view.post('findings');
   return [
     report.findings.map((f) => finding(view, f)),
-    !report.findings.length && h('.finding', badge('well', 'good'), h('b', 'The checks have found nothing wrong.')),
+    !report.findings.length && h('.finding', badge('healthy', 'good'), h('b', 'No problems found.')),
     report.unchecked.map((why) => note(`Not checked: ${why}`)),
   ];
 }
@@ -50,14 +50,14 @@ async function summary() {
     ['Clients', count(info.connected_clients)],
     ['Hit rate', percent((100 * info.keyspace_hits) / lookups)],
     ['Replicas', count(info.connected_slaves)],
-    ['Up for', duration(info.uptime_in_seconds)],
+    ['Uptime', duration(info.uptime_in_seconds)],
   );
 }
 
 /** Each chart has a title, a format, and the metrics of HISTORY with their names in the legend. */
 const charts = [
   ['Commands per second', compact, { all: 'all', reads: 'reads', writes: 'writes', other: 'other', errors: 'errors' }],
-  ['Time per command', micros, { 'p99-usec': 'p99', 'p50-usec': 'p50' }],
+  ['Command latency', micros, { 'p99-usec': 'p99', 'p50-usec': 'p50' }],
   [
     'Memory',
     size,
@@ -67,8 +67,8 @@ const charts = [
   ['Keys', compact, { keys: 'in all databases' }],
   ['Keys removed per second', compact, { expired: 'expired', evicted: 'evicted' }],
   ['Clients', compact, { clients: 'connected', blocked: 'blocked', connections: 'new per second' }],
-  ['Network per second', size, { 'net-out': 'out', 'net-in': 'in' }],
-  ['CPU, in shares of a core', percent, { cpu: 'process', 'busiest-loop': 'busiest loop' }],
+  ['Network traffic per second', size, { 'net-out': 'out', 'net-in': 'in' }],
+  ['CPU (100% is one core)', percent, { cpu: 'process', 'busiest-loop': 'busiest thread' }],
 ];
 
 /** Returns the metrics that can be had without HISTORY, from the samples of INFO that this page has taken. */
@@ -111,7 +111,7 @@ async function history(view, window, cursor) {
   const limit = Number((await state.status).info.maxmemory);
   const keepsNone = failed(reply) && isUnknownCommand(reply);
   const metrics = keepsNone ? fromSamples(state.samples) : fromHistory(must(reply));
-  if (metrics.time.length < 2) return note('There are no samples for this time yet.');
+  if (metrics.time.length < 2) return note('There are no samples for this period yet.');
   metrics['hit-rate'] = metrics.hits.map((hits, i) => (100 * hits) / (hits + metrics.misses[i]));
   if (limit) metrics.free = metrics.memory.map((used) => Math.max(limit - used, 0));
 

@@ -43,7 +43,7 @@ async function commands(view, window) {
     (all) => all.map(record),
     (error) => {
       if (!isUnknownCommand(error)) throw error;
-      remark = note('This server keeps no history, so these are the totals since its start.');
+      remark = note('This server keeps no history, so these are totals since startup.');
       return sinceStart(view);
     },
   );
@@ -55,7 +55,7 @@ async function commands(view, window) {
       [
         column('Command', (row) => topicLink(view, title(row.command))),
         column(
-          'Share of the time',
+          'Share of time',
           (row) => [meter(row.usec / total, 'long'), ' ', percent((100 * row.usec) / total)],
           'wide',
         ),
@@ -66,7 +66,7 @@ async function commands(view, window) {
         numbers('Errors', (row) => row.errors, count),
         column('', (row) => h('a', { href: view.href('trace', { command: row.command }) }, 'Trace')),
       ],
-      'No command has run in this time.',
+      'No commands ran in this period.',
     ),
   ];
 }
@@ -81,10 +81,10 @@ async function verdict(view, { command, cost, count: calls, total, key }) {
     '.finding',
     h(
       '',
-      h('b', `${command} has cost the most: ${micros(total)} in ${plural(calls, 'slow call')}.`),
+      h('b', `${command} took the most time: ${micros(total)} in ${plural(calls, 'slow call')}.`),
       h(
         'p',
-        cost && `Its cost is ${cost}. `,
+        cost && `Its complexity is ${cost}. `,
         length > 0 && [keyLink(view, key), ` is a ${typeName(type)} of ${plural(length, 'element')}.`],
       ),
     ),
@@ -100,7 +100,7 @@ async function log(view, window, kind, setting) {
   if (!groups.length) {
     const [, threshold] = orElse((await view.run([['CONFIG', 'GET', setting]]))[0], []);
     return note(
-      'The log has nothing for this time. ',
+      'No entries in this period. ',
       topicLink(view, setting),
       ` is ${threshold < 0 ? 'off' : format(threshold)}.`,
     );
@@ -140,7 +140,7 @@ const hotKeys = async (view) =>
       numbers('Calls/s', (row) => row['calls-per-second'] - row.error, compact),
       numbers('Writes', (row) => row['writes-percent'], percent),
     ],
-    'No key stands out in the last two minutes.',
+    'No hot keys in the last two minutes.',
   );
 
 const bigKeys = async (view) =>
@@ -151,7 +151,7 @@ const bigKeys = async (view) =>
       numbers('Length', (row) => row.elements, count),
       numbers('Memory', (row) => row.memory, size),
     ],
-    'The background scan has found none so far.',
+    'The background scan has not found any big keys yet.',
   );
 
 const latencyEvents = async (view) =>
@@ -160,10 +160,10 @@ const latencyEvents = async (view) =>
     [
       column('Event', ([name]) => name, 'wide'),
       numbers('Last', ([, at]) => at, time),
-      numbers('Took', ([, , latest]) => latest * 1000, micros),
+      numbers('Duration', ([, , latest]) => latest * 1000, micros),
       numbers('Worst', ([, , , worst]) => worst * 1000, micros),
     ],
-    ['None. The server records them only if ', topicLink(view, 'latency-monitor-threshold'), ' is set.'],
+    ['None. The server records latency events only if ', topicLink(view, 'latency-monitor-threshold'), ' is set.'],
   );
 
 export function slow(view) {
@@ -177,7 +177,7 @@ export function slow(view) {
   return [
     h('.bar', h('h1', 'Why is it slow?'), h('.tools', window.control, bundle)),
     section('Slow commands and scripts', log, window, 'slow', 'slowlog-log-slower-than'),
-    section('Where the time goes', commands, window),
+    section('Time by command', commands, window),
     h('.columns', section('Hot keys', hotKeys), section('Big keys', bigKeys)),
     section('Large replies', log, window, 'large-reply', 'commandlog-reply-larger-than'),
     section('Large requests', log, window, 'large-request', 'commandlog-request-larger-than'),

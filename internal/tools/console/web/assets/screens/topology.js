@@ -55,7 +55,7 @@ function card({ view, topology, events, refresh }, node) {
         `${plural(node.keys, 'key')} · ${compact(node.ops)} ops/s · ${size(node.memory)}`,
         slots > 0 && ` · ${plural(slots, 'slot')}`,
       ),
-    isReplica && !node.problem && h('p', `${size(node.lagBytes)} behind · heard ${duration(node.lagSeconds)} ago`),
+    isReplica && !node.problem && h('p', `${size(node.lagBytes)} behind · last seen ${duration(node.lagSeconds)} ago`),
     lastSync(node, events),
     node.migrations?.map((text) => h('p.c33', text)),
     troubles.map((text) => h('p.c31', text)),
@@ -89,7 +89,7 @@ function slotBar(nodes) {
       }),
     );
   return [
-    h('.slots', { role: 'img', 'aria-label': 'The owners of the slots' }, owners.map(ranges)),
+    h('.slots', { role: 'img', 'aria-label': 'Slot owners' }, owners.map(ranges)),
     h(
       '.legend',
       owners.map((node, i) => h('span', h(`i.s${i % 6}`), node.addr)),
@@ -107,8 +107,8 @@ function sentinelTable(sentinels) {
   };
   return table(rows, [
     column('Sentinel', (row) => data(row.node.addr)),
-    column('Watches', (row) => row.name),
-    column('Its primary', (row) => data(row.primary)),
+    column('Monitors', (row) => row.name),
+    column('Primary', (row) => data(row.primary)),
     column('Quorum', (row) => count(row.quorum), 'number'),
     column('Epoch', (row) => count(row.epoch), 'number'),
     column('View', verdict, 'wide'),
@@ -138,7 +138,7 @@ async function overheardSentinels(view) {
   }));
   return panel('Sentinels', [
     sentinelTable(sentinels),
-    note('This is what they announce. For their quorum and for a failover, start the console at one of them.'),
+    note('To see the quorum or start a failover, connect the console to one of these Sentinels.'),
   ]);
 }
 
@@ -147,8 +147,8 @@ function unconfirmed(view, nodes, refresh) {
   const confirm = ({ addr }) =>
     button(`Sign in to ${addr}`, () => view.post('confirm', { nodes: [addr] }).then(refresh, refresh));
   const buttons = nodes.filter((node) => node.unconfirmed).map(confirm);
-  const warning = 'These nodes have announced themselves. Signing in gives them your password, so check the address.';
-  return buttons.length > 0 && panel('Not asked yet', [note(warning), h('p', buttons)]);
+  const warning = 'Signing in sends your password to the node. Check that each address is one of your servers.';
+  return buttons.length > 0 && panel('Unconfirmed nodes', [note(warning), h('p', buttons)]);
 }
 
 async function picture(view, refresh) {
@@ -165,14 +165,12 @@ async function picture(view, refresh) {
       [
         topology.problem && problem(new Error(topology.problem)),
         h('.picture', kind === 'cluster' && slotBar(nodes), branches({ view, topology, events, refresh }, servers)),
-        nodes.length === 1 &&
-          kind === 'replication' &&
-          note('This server has no replica, so nothing can take over from it.'),
+        nodes.length === 1 && kind === 'replication' && note('This server has no replica, so it cannot fail over.'),
       ],
       state && badge(state, state === 'ok' ? 'good' : 'bad'),
     ),
     sentinels.length > 0 && panel('Sentinels', sentinelTable(sentinels)),
-    panel('Timeline of the Sigrun nodes', [error && problem(error), eventTable(events)]),
+    panel('Events on Sigrun nodes', [error && problem(error), eventTable(events)]),
   );
 }
 
