@@ -32,6 +32,9 @@ func (r *Recorder) log(l *commandLog, c *command.Ctx, s *session.Session, amount
 	if c.Spec.Is(command.SkipCommandLog) || s.Conn == nil && !s.Is(session.Primary) {
 		return
 	}
+	if l == &slowLog && isPoll(c, s) {
+		return
+	}
 	e := stats.Entry{
 		Time: r.turn.Now / 1000, Value: amount, Args: c.Outcome.Secrets.Redact(c.Argv), Client: s.Addr(), Name: s.Name,
 	}
