@@ -47,6 +47,7 @@ type Node struct {
 	Keys       int64   `json:"keys"`
 	Ops        int64   `json:"ops"` // per second
 	Memory     int64   `json:"memory"`
+	Clients    int64   `json:"clients"`
 	LagBytes   int64   `json:"lagBytes"`
 	LagSeconds float64 `json:"lagSeconds"` // since its primary last heard from it
 
@@ -147,6 +148,7 @@ func (s *survey) ask(n *Node) error {
 	info := client.ParseInfo(r.Text)
 	n.info, n.Asked, n.Version = info, true, Version(info)
 	n.Keys, n.Ops, n.Memory = info.Keys(), info.Int("instantaneous_ops_per_sec"), info.Int("used_memory")
+	n.Clients = info.Int("connected_clients")
 	switch {
 	case info["sentinel_masters"] != "":
 		n.Role = Sentinel

@@ -5,7 +5,7 @@ import { openDialog } from './lib/dialog.js';
 import { button, fill, form, h, input } from './lib/dom.js';
 import { state, View } from './lib/view.js';
 import { column, note, problem, table } from './lib/widgets.js';
-import { header } from './screens/header.js';
+import { header, oneNodeNotice } from './screens/header.js';
 import { Prompt } from './screens/prompt.js';
 
 // Each is the function of that name in screens/<name>.js. It loads on demand, since each file delays the first paint.
@@ -20,7 +20,9 @@ const screens = [
   ['search', 'Search'],
   ['users', 'Users'],
   ['reference', 'Reference'],
-].map(([name, title], i) => ({ name, title, shortcut: String((i + 1) % 10) }));
+].map(([name, title], i) => ({ name, title, shortcut: '1234567890'[i] }));
+
+const oneNodeScreens = ['slow', 'trace', 'clients', 'users', 'settings'];
 
 const brand = () => h('.brand', h('img', { src: 'icon.svg', alt: '' }), 'Sigrun');
 
@@ -56,7 +58,7 @@ function toggleTheme() {
 
 function showShortcuts() {
   const shortcuts = [
-    ['1 … 0', 'Go to a screen'],
+    ['0 … 9', 'Go to a screen'],
     ['/', 'Go to its search box'],
     [':', 'Go to the prompt'],
     ['Esc', 'Leave a field, a dialog or the prompt'],
@@ -98,7 +100,7 @@ async function showScreen(main, screen, view) {
   // A control that has changed the view keeps the focus. So does the prompt, where the user may be typing by now.
   const focused = main.className === screen.name && document.activeElement.getAttribute('aria-label');
   main.className = screen.name;
-  fill(main, screen.render(view));
+  fill(main, oneNodeScreens.includes(screen.name) && oneNodeNotice(view), screen.render(view));
   if (document.activeElement.closest('.prompt')) return;
   ((focused && main.querySelector(`[aria-label="${CSS.escape(focused)}"]`)) || main).focus();
 }

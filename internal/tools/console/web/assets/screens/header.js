@@ -5,10 +5,19 @@ import { changeButton, setUnlocked } from '../lib/dialog.js';
 import { button, fill, h, select } from '../lib/dom.js';
 import { compact, duration, size } from '../lib/format.js';
 import { state } from '../lib/view.js';
-import { badge, meter } from '../lib/widgets.js';
+import { badge, live, meter } from '../lib/widgets.js';
 
 const period = 2;
 const keptSamples = 600 / period;
+
+/** A quorum group can run in cluster mode too, but each of its members has all the data. */
+export const isSharded = ({ mode, info }) => mode === 'cluster' && !info.quorum_state;
+
+/** In a cluster, says that a screen covers only the chosen node. */
+export function oneNodeNotice(view) {
+  const text = `This screen shows only the node ${view.node}. Choose another cluster node at the top.`;
+  return live(view, async () => isSharded(await state.status) && h('p.muted', text));
+}
 
 function role({ mode, role, info }, address) {
   if (mode === 'sentinel') return 'Sentinel';

@@ -27,15 +27,29 @@ function pattern(text) {
   return isPattern ? fromText(text) : `${escapeGlob(typedName(text) ?? fromText(text))}*`;
 }
 
+/** How many empty databases the chooser offers at most. */
+const maxDatabases = 256;
+
+/** Returns how many databases the server has, or the usual number if it does not say. */
+async function databaseCount(view, mode) {
+  const [setting, usual] = mode === 'cluster' ? ['cluster-databases', 1] : ['databases', 16];
+  const reply = await view
+    .child({ db: 0 })
+    .call('CONFIG', 'GET', setting)
+    .catch(() => []);
+  return Number(reply[1] ?? usual);
+}
+
 export function databaseChooser(view) {
   return live(view, async () => {
-    const { info } = await state.status;
+    const { info, mode } = await state.status;
+    const offered = Math.min(await databaseCount(view, mode), maxDatabases);
     const used = Object.keys(info)
       .filter((name) => /^db\d+$/.test(name))
       .map((name) => Number(name.slice(2)));
-    const label = (db) =>
-      `db ${db}${info[`db${db}`] && db !== view.db ? ` (${count(parts(info[`db${db}`]).keys)})` : ''}`;
-    const all = [...new Set([...Array(16).keys(), ...used, view.db])];
+    const hasCount = (db) => info[`db${db}`] && db !== view.db && mode !== 'cluster'; // INFO counts only one node
+    const label = (db) => `db ${db}${hasCount(db) ? ` (${count(parts(info[`db${db}`]).keys)})` : ''}`;
+    const all = [...new Set([...Array(offered).keys(), ...used, view.db])];
     return select(
       'Database',
       all.map((db) => [db, label(db)]),

@@ -6,6 +6,8 @@ import { h } from '../lib/dom.js';
 import { compact, count, duration, micros, percent, size } from '../lib/format.js';
 import { state } from '../lib/view.js';
 import { badge, eventTable, figures, live, note, panel, timeWindow } from '../lib/widgets.js';
+import { clusterReport, clusterTotals, nodePanel } from './cluster.js';
+import { isSharded } from './header.js';
 
 const levels = [
   ['note', ''],
@@ -13,20 +15,23 @@ const levels = [
   ['critical', 'bad'],
 ];
 
-export function finding(view, { level, text, evidence, link }) {
+/** nodes names the cluster nodes that have the finding. Its link leads to the first. */
+export function finding(view, { level, text, evidence, link, nodes = [] }) {
   const [screen, query] = link.split('?');
-  const href = view.href(screen, Object.fromEntries(new URLSearchParams(query)));
+  const href = view.href(screen, {
+    node: nodes[0] ?? view.params.node,
+    ...Object.fromEntries(new URLSearchParams(query)),
+  });
   const leadsElsewhere = screen !== '' && screen !== view.screen;
   return h(
     '.finding',
     badge(...levels[level]),
-    h('', h('b', text), h('p', evidence)),
+    h('', h('b', text), h('p', evidence), nodes.length > 0 && h('p', `On ${nodes.join(', ')}`)),
     leadsElsewhere && h('a', { href }, `See ${screen === 'slow' ? 'commands' : screen}`),
   );
 }
 
-async function findings(view) {
-  const report = await view.post('findings');
+function findings(view, report) {
   return [
     report.findings.map((f) => finding(view, f)),
     !report.findings.length && h('.finding', badge('healthy', 'good'), h('b', 'No problems found.')),
@@ -134,16 +139,43 @@ async function history(view, window, cursor) {
   ];
 }
 
+async function wholeCluster(view) {
+  const topology = await view.post('topology');
+  const report = await clusterReport(view, topology.nodes);
+  return h(
+    '.stack',
+    clusterTotals(topology.nodes),
+    panel('Findings on all nodes', findings(view, report)),
+    nodePanel(view, topology),
+  );
+}
+
+async function isInCluster(view) {
+  const status = await state.status;
+  if (status.mode) return isSharded(status);
+  // The chosen node is down, but other nodes may answer.
+  const topology = await view.post('topology').catch(() => ({}));
+  return topology.kind === 'cluster';
+}
+
+/** The top of the screen: the whole cluster if there is one, and the chosen node. */
+async function health(view) {
+  const inCluster = await isInCluster(view);
+  const ofNode = live(view, summary, 2);
+  if (inCluster) {
+    const ofCluster = live(view, () => wholeCluster(view), 10);
+    return h('.stack', h('h1', 'Cluster'), ofCluster, h('h1', `Node ${view.node}`), ofNode);
+  }
+  const found = live(view, async () => findings(view, await view.post('findings')), 10);
+  return h('.stack', ofNode, panel('Findings', found));
+}
+
 export function overview(view) {
   const window = timeWindow(view);
   const cursor = new Cursor();
   const events = async () => eventTable((await view.history('EVENTS', ...window.options)).map(record));
   return [
-    live(view, summary, 2),
-    panel(
-      'Findings',
-      live(view, () => findings(view), 10),
-    ),
+    live(view, () => health(view)),
     panel(
       'History',
       live(view, () => history(view, window, cursor), window.last > 600 ? 30 : 3),

@@ -36,9 +36,9 @@ function lastSync(node, events) {
 function card({ view, topology, events, refresh }, node) {
   const inGroup = topology.kind === 'quorum';
   const role = inGroup ? { primary: 'leader', replica: 'follower' }[node.role] : node.role;
-  const isReplica = node.role === 'replica';
   const slots = sum(node.slots ?? [], ([first, last]) => last - first + 1);
   const troubles = [node.problem, !node.unconfirmed && node.error].filter(Boolean);
+  const isHealthyReplica = node.role === 'replica' && !troubles.length;
   const failOverHere = async () => (await failOver(view, topology, node)) && refresh();
   return h(
     `article.card.${troubles.length ? 'bad' : ''}`,
@@ -55,11 +55,11 @@ function card({ view, topology, events, refresh }, node) {
         `${plural(node.keys, 'key')} · ${compact(node.ops)} ops/s · ${size(node.memory)}`,
         slots > 0 && ` · ${plural(slots, 'slot')}`,
       ),
-    isReplica && !node.problem && h('p', `${size(node.lagBytes)} behind · last seen ${duration(node.lagSeconds)} ago`),
+    isHealthyReplica && h('p', `${size(node.lagBytes)} behind · last seen ${duration(node.lagSeconds)} ago`),
     lastSync(node, events),
     node.migrations?.map((text) => h('p.c33', text)),
     troubles.map((text) => h('p.c31', text)),
-    isReplica && button('Fail over…', failOverHere, 'link'),
+    isHealthyReplica && button('Fail over…', failOverHere, 'link'),
   );
 }
 

@@ -1,0 +1,57 @@
+// The part of the Overview that covers all nodes of a cluster.
+
+import { sum } from '../lib/api.js';
+import { h } from '../lib/dom.js';
+import { compact, count, size } from '../lib/format.js';
+import { badge, column, figures, note, numbers, panel, table } from '../lib/widgets.js';
+
+const [warning, critical] = [1, 2];
+
+/** Returns the reports of all nodes as one. Each finding lists the nodes that have it. */
+export async function clusterReport(view, nodes) {
+  const unchecked = [];
+  const examine = async ({ addr, asked, error, problem }) => {
+    const level = problem ? critical : warning; // without a problem, only the console may be cut off
+    if (!asked) return { level, text: `The console cannot query ${addr}.`, evidence: error, link: 'topology' };
+    const report = await view
+      .post('findings', { node: addr })
+      .catch(({ message }) => ({ findings: [], unchecked: [message] }));
+    unchecked.push(...report.unchecked);
+    return report.findings.map((f) => ({ ...f, node: addr }));
+  };
+  const all = (await Promise.all(nodes.map(examine))).flat();
+  const groups = [...Map.groupBy(all, (f) => f.text + f.evidence).values()];
+  const findings = groups.map((same) => ({ ...same[0], nodes: same.flatMap((f) => f.node ?? []) }));
+  return { findings: findings.sort((a, b) => b.level - a.level), unchecked: [...new Set(unchecked)] };
+}
+
+export function clusterTotals(nodes) {
+  const primaries = nodes.filter((node) => node.role === 'primary');
+  const missing = nodes.filter((node) => !node.asked).map((node) => node.addr);
+  const total = (field, of = nodes) => sum(of, (node) => node[field]);
+  return [
+    figures(
+      ['Keys on all primaries', count(total('keys', primaries))],
+      ['Total memory', size(total('memory'))],
+      ['Total ops/s', compact(total('ops'))],
+      ['Total clients', count(total('clients'))],
+      ['Nodes responding', `${nodes.length - missing.length} of ${nodes.length}`],
+    ),
+    missing.length > 0 && note(`These totals do not include ${missing.join(', ')}.`),
+  ];
+}
+
+export function nodePanel(view, { nodes, state }) {
+  const metric = (title, field, format) => numbers(title, (node) => (node.asked ? node[field] : null), format);
+  const status = ({ problem, error }) => (problem || error ? h('span.bad', problem || error) : badge('up', 'good'));
+  const columns = [
+    column('Node', ({ addr }) => h('a.data', { href: view.href('overview', { node: addr }) }, addr)),
+    column('Role', ({ role, primary }) => (primary ? `replica of ${primary}` : role)),
+    column('Status', status, 'wide'),
+    metric('Keys', 'keys', count),
+    metric('Memory', 'memory', size),
+    metric('Ops/s', 'ops', compact),
+    metric('Clients', 'clients', count),
+  ];
+  return panel('Nodes', table(nodes, columns), state && badge(`cluster ${state}`, state === 'ok' ? 'good' : 'bad'));
+}
