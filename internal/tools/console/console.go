@@ -65,6 +65,7 @@ func (c *Console) routes() http.Handler {
 		"prompt":    withJSON((*request).prompt),
 		"complete":  withJSON((*request).complete),
 		"reference": withJSON((*request).reference),
+		"settings":  withJSON(listSettings),
 	} {
 		mux.Handle("POST /api/"+name, c.serveAPI(signedIn(e)))
 	}

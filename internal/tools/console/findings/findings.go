@@ -151,7 +151,8 @@ func (f *facts) unsaved(change, save string) (details []string) {
 	for _, e := range f.events.Elems {
 		switch e.Field("event").Text {
 		case change:
-			details = append(details, e.Field("detail").Text)
+			what, _, _ := strings.Cut(e.Field("detail").Text, " by ") // a user's name follows
+			details = append(details, what)
 		case save:
 			details = nil
 		}

@@ -19,9 +19,9 @@ var rules = []struct {
 	{"loading", "", loading},
 	{"memory-full", "keys", memoryFull},
 	{"evicting", "keys", evicting},
-	{"no-memory-limit", "reference?topic=maxmemory", noMemoryLimit},
-	{"save-failed", "reference?topic=dir", saveFailed},
-	{"save-old", "reference?topic=save", saveOld},
+	{"no-memory-limit", "settings?q=maxmemory", noMemoryLimit},
+	{"save-failed", "settings?q=save", saveFailed},
+	{"save-old", "settings?q=save", saveOld},
 	{"aof-stalls", "reference?topic=appendfsync", aofStalls},
 	{"link-down", "topology", linkDown},
 	{"replica-behind", "topology", replicaBehind},
@@ -35,8 +35,8 @@ var rules = []struct {
 	{"certificate", "reference?topic=tls-cert-file", certificateEnds},
 	{"keys-command", "slow", keysInUse},
 	{"busy-loop", "slow", busyLoop},
-	{"ineffective-settings", "reference", ineffectiveSettings},
-	{"unsaved-settings", "reference?topic=CONFIG REWRITE", unsavedSettings},
+	{"ineffective-settings", "settings", ineffectiveSettings},
+	{"unsaved-settings", "settings", unsavedSettings},
 	{"unsaved-users", "users", unsavedUsers},
 }
 

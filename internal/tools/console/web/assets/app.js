@@ -19,8 +19,9 @@ const screens = [
   ['queues', 'Queues'],
   ['search', 'Search'],
   ['users', 'Users'],
+  ['settings', 'Settings'],
   ['reference', 'Reference'],
-].map(([name, title], i) => ({ name, title, shortcut: '1234567890'[i] }));
+].map(([name, title], i) => ({ name, title, shortcut: '123456789s0'[i] }));
 
 const oneNodeScreens = ['slow', 'trace', 'clients', 'users', 'settings'];
 
@@ -58,7 +59,7 @@ function toggleTheme() {
 
 function showShortcuts() {
   const shortcuts = [
-    ['0 … 9', 'Go to a screen'],
+    ['0 … 9, s', 'Go to a screen'],
     ['/', 'Go to its search box'],
     [':', 'Go to the prompt'],
     ['Esc', 'Leave a field, a dialog or the prompt'],

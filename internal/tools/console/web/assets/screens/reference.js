@@ -7,7 +7,7 @@ import { column, data, live, panel, table, topicLink } from '../lib/widgets.js';
 let book = null;
 
 /** Backticks enclose code. */
-const prose = (text = '') => text.split('`').map((part, i) => (i % 2 ? h('code', part) : part));
+export const prose = (text = '') => text.split('`').map((part, i) => (i % 2 ? h('code', part) : part));
 
 const section = (title, content) => Boolean(content) && [h('h3', title), content];
 
