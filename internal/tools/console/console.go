@@ -38,6 +38,8 @@ type Console struct {
 	link     link
 	logins   throttle
 	sessions sessions
+
+	backupTask backupTask
 }
 
 // routes is the API. Every call is a POST with a JSON body, so no name of a key is ever in a path or a log.
@@ -66,6 +68,11 @@ func (c *Console) routes() http.Handler {
 		"complete":  withJSON((*request).complete),
 		"reference": withJSON((*request).reference),
 		"settings":  withJSON(listSettings),
+
+		"backup-list":   forBackupUsers(withJSON(listBackups)),
+		"backup-take":   forBackupUsers(withJSON(takeBackup)),
+		"backup-verify": forBackupUsers(withJSON(verifyBackup)),
+		"backup-status": forBackupUsers(withJSON(backupStatus)),
 	} {
 		mux.Handle("POST /api/"+name, c.serveAPI(signedIn(e)))
 	}
@@ -146,6 +153,7 @@ func (c *Console) Serve(ctx context.Context) error {
 	server := &http.Server{
 		Handler: c.routes(), ReadTimeout: bodyTimeout, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 64 << 10,
 	}
+	defer c.backupTask.wait() // a cancelled backup still has to end its pause and remove its files
 	defer c.sessions.remove(func(*session) bool { return true })
 	defer context.AfterFunc(ctx, func() { server.Close() })()
 	ended := make(chan error, 1)

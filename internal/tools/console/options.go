@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"net/netip"
+	"path/filepath"
 	"strconv"
 	"strings"
 
@@ -15,6 +16,7 @@ import (
 	"sigrun/internal/config"
 	"sigrun/internal/net/client"
 	"sigrun/internal/sys/vfs"
+	"sigrun/internal/tools/backup/store"
 )
 
 // Usage is the help of the console. It takes the program's name.
@@ -31,6 +33,8 @@ prints. The link uses the credentials given here or in VALKEYCLI_AUTH.
   --read-only            reject all changes
   --production           mark every page as production
   --trust-nodes          sign in to replicas and Sentinels without asking first
+  --backups STORE        list, take and verify backups in this directory or s3://bucket/prefix
+  --backup-name NAME     the source name for new backups, like --name of sigrun backup
 
 Remote access:
   --host NAME            a host name that browsers use for the console; may be repeated
@@ -53,6 +57,9 @@ type Options struct {
 	Production bool
 	TrustNodes bool // nodes that announce themselves get passwords without a confirmation
 
+	Backups    store.Store // nil without --backups
+	BackupName string      // see backup.Job.Name
+
 	Hosts             []string // besides the names of loopback
 	CertFile, KeyFile string
 	Proxies           []netip.Prefix
@@ -72,7 +79,8 @@ func Parse(args []string, getenv func(string) string) (Options, error) {
 	if len(args) == 1 && args[0] == "-h" {
 		return o, flag.ErrHelp
 	}
-	own := o.flags()
+	var backups string
+	own := o.flags(&backups)
 	for len(args) > 0 {
 		used, err := server.Parse(args)
 		switch {
@@ -93,7 +101,23 @@ func Parse(args []string, getenv func(string) string) (Options, error) {
 		return o, err
 	}
 	o.Server.User = server.User // also without a password
+	if o.Backups, err = openBackups(backups); err != nil {
+		return o, fmt.Errorf("--backups: %w", err)
+	}
 	return o, o.validate()
+}
+
+// openBackups returns the store at a location, or nil for "".
+func openBackups(location string) (store.Store, error) {
+	if location == "" {
+		return nil, nil
+	}
+	s, err := store.New(location, store.S3Options{Timeout: backupTimeout})
+	if folder, ok := s.(store.Folder); ok {
+		folder.Path, err = filepath.Abs(folder.Path) // the commands that the page shows must work in any directory
+		return folder, err
+	}
+	return s, err
 }
 
 // parseAddress takes a URL, or a host with an optional port. It is stricter than the cli's -u, which would take a part
@@ -115,7 +139,8 @@ func parseAddress(server *client.Flags, text string) error {
 	return err
 }
 
-func (o *Options) flags() *flag.FlagSet {
+// flags leaves the location of backups as text, because the error of a flag.Func would quote a misplaced password.
+func (o *Options) flags(backups *string) *flag.FlagSet {
 	set := flag.NewFlagSet("", flag.ContinueOnError)
 	set.SetOutput(io.Discard)
 	set.StringVar(&o.Listen, "listen", "", "")
@@ -125,6 +150,8 @@ func (o *Options) flags() *flag.FlagSet {
 	set.StringVar(&o.CertFile, "https-cert", "", "")
 	set.StringVar(&o.KeyFile, "https-key", "", "")
 	set.StringVar(&o.SSOHeader, "sso-header", "", "")
+	set.StringVar(&o.BackupName, "backup-name", "", "")
+	set.StringVar(backups, "backups", "", "")
 	set.Func("sso-users", "", o.readSSOUsers)
 	set.Func("proxy", "", o.addProxy)
 	set.Func("host", "", func(name string) error {
@@ -185,6 +212,10 @@ func (o *Options) validate() error {
 		return errors.New("--listen expects HOST:PORT")
 	case (o.CertFile == "") != (o.KeyFile == ""):
 		return errors.New("--https-cert and --https-key must be used together")
+	case o.BackupName != "" && o.Backups == nil:
+		return errors.New("--backup-name requires --backups")
+	case o.Backups != nil && o.Server.Unix:
+		return errors.New("--backups requires a TCP connection to the server")
 	case usesSSO && (o.SSOHeader == "" || o.SSOUsers == nil || o.Proxies == nil):
 		return errors.New("single sign-on needs --sso-header, --sso-users and --proxy")
 	case !isLoopback(host) && o.CertFile == "" && o.Proxies == nil:

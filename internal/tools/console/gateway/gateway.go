@@ -82,6 +82,9 @@ func newPool(e client.Endpoint) *pool {
 // Seed returns the address of the seed.
 func (g *Gateway) Seed() string { return g.seed.Addr }
 
+// SeedEndpoint returns the seed with the session's credentials, for a tool that opens its own connections.
+func (g *Gateway) SeedEndpoint() client.Endpoint { return g.seed }
+
 // Revoked reports whether the seed has refused the credentials at any time.
 func (g *Gateway) Revoked() bool { return g.revoked.Load() }
 

@@ -75,6 +75,17 @@ func (c Caller) Check(line []string) error {
 	return nil
 }
 
+// CheckUnlocked returns a *Refusal unless the caller may make changes. action names one that is not a single command.
+func (c Caller) CheckUnlocked(action string) error {
+	switch {
+	case c.ReadOnly:
+		return &Refusal{Never, action + " is not allowed, because this console is read-only"}
+	case !c.Unlocked:
+		return &Refusal{Locked, action + " requires an unlocked session"}
+	}
+	return nil
+}
+
 // Changes reports whether a command line may change data, the server or other clients.
 func Changes(line []string) bool {
 	switch {
