@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"sigrun/internal/config"
+	"sigrun/internal/exec/measure"
 	"sigrun/internal/net/client"
 	"sigrun/internal/tools/cli/pretty"
 	"sigrun/internal/tools/console/findings"
@@ -24,6 +25,7 @@ func (r *request) describeSession(struct{}) (any, error) {
 	return map[string]any{
 		"user": s.User, "seed": s.gateway.Seed(), "db": c.Server.DB, "production": c.Production, "readOnly": c.ReadOnly,
 		"unlockedSeconds": max(time.Duration(s.unlockedUntil.Load()-c.Clock.Mono()), 0).Seconds(),
+		"polls":           measure.Polls,
 	}, nil
 }
 
@@ -51,12 +53,15 @@ func (r *request) status(in statusRequest) (any, error) {
 	defer cancel()
 	commands := [][]string{{"HELLO", "2"}}
 	if !in.SkipInfo {
-		commands = append(commands, []string{"INFO"}, []string{"INFO", "sigrun"}, []string{"INFO", "quorum"})
+		commands = append(commands, []string{"INFO", "default", "sigrun"})
 	}
 	var s nodeStatus
 	err := r.session.gateway.With(ctx, gateway.Target{Node: in.Node}, func(c *gateway.Conn) error {
 		s.Touches = c.Touches
 		replies, err := c.Pipeline(commands...)
+		if err == nil && gateway.IsReply(replies[len(replies)-1].Err, "ERR syntax") {
+			replies, err = c.Pipeline(commands[0], []string{"INFO"}) // before Redis 7, INFO accepts only one section
+		}
 		s.read(client.Reply{Elems: replies})
 		if err != nil || in.SkipInfo || s.Trouble != "" { // without a leader, PING would close the connection
 			return err
@@ -75,16 +80,16 @@ func (r *request) status(in statusRequest) (any, error) {
 
 // read takes the replies to HELLO and INFO.
 func (s *nodeStatus) read(replies client.Reply) {
-	hello, info, own, group := replies.At(0), replies.At(1), replies.At(2), replies.At(3)
+	hello, info := replies.At(0), replies.At(1)
 	s.Mode, s.Role = hello.Field("mode").Text, hello.Field("role").Text
-	s.Info = client.ParseInfo(info.Text + "\r\n" + own.Text)
+	s.Info = client.ParseInfo(info.Text)
 	if len(s.Info) > 0 {
 		s.Version = topology.Version(s.Info)
 	}
 	if info.Err != nil {
 		s.NoInfo = info.Err.Error()
 	}
-	s.Trouble = client.ParseInfo(group.Text).GroupOutage()
+	s.Trouble = s.Info.GroupOutage()
 }
 
 func (r *request) findings(in gateway.Target) (any, error) {

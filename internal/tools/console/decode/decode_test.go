@@ -109,7 +109,8 @@ func TestLimits(t *testing.T) {
 	if v := Value([]byte(strings.Repeat("[", 25)+strings.Repeat("]", 25)), ""); len(v.Text) != 50 {
 		t.Errorf("deep JSON is indented to %d bytes", len(v.Text))
 	}
-	if v := Value([]byte("\xdc\xff\xff"+strings.Repeat("\xc2", 0xffff)), ""); !strings.HasSuffix(v.Text, "(truncated)") {
+	longArray := "\xdc\xff\xff" + strings.Repeat("\xc2", 0xffff)
+	if v := Value([]byte(longArray), ""); !strings.HasSuffix(v.Text, "(truncated)") {
 		t.Errorf("a long list gives %d bytes", len(v.Text))
 	}
 }

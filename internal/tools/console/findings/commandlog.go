@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"sigrun/internal/exec/measure"
 	"sigrun/internal/net/client"
 	"sigrun/internal/telemetry/prefixes"
 	"sigrun/internal/tools/cli/syntax"
@@ -29,6 +30,7 @@ type LogGroup struct {
 	Count   int           `json:"count"`
 	Total   int64         `json:"total"`
 	Last    int64         `json:"last"` // Unix seconds
+	Poll    bool          `json:"poll"` // the console's own monitoring, which Valkey and Redis do log
 
 	// These describe the worst entry.
 	Worst int64           `json:"worst"`
@@ -59,7 +61,7 @@ func GroupLog(ctx context.Context, g *gateway.Gateway, q LogQuery) ([]*LogGroup,
 		}
 		one := groupOf(entry, docs)
 		i := slices.IndexFunc(groups, func(g *LogGroup) bool {
-			return g.Command == one.Command && g.Pattern == one.Pattern
+			return g.Command == one.Command && g.Pattern == one.Pattern && g.Poll == one.Poll
 		})
 		if i < 0 {
 			groups = append(groups, one)
@@ -95,6 +97,7 @@ func groupOf(entry client.Reply, docs syntax.Docs) *LogGroup {
 	match := docs.Match(line)
 	if match.Command != nil {
 		g.Command, g.Cost = syntax.Title(match.Command), match.Command.Complexity
+		g.Poll = g.Name == gateway.ClientName && slices.Contains(measure.Polls, match.Command.Name)
 	}
 	if i := slices.Index(match.Roles, syntax.Key); i >= 0 {
 		g.Key, g.Pattern = &g.Line[i], gateway.Bytes(prefixes.Shape(line[i], ":"))

@@ -12,7 +12,10 @@ export const data = (bytes, limit) => h('span.data', bytes == null ? '' : show(S
 export function problem(error) {
   if (error.name === 'AbortError') return null;
   if (error instanceof TypeError || error instanceof ReferenceError) reportError(error); // a bug of ours
-  if (isUnknownCommand(error)) return note(`This server lacks a command for this: ${error.message.split(', with')[0]}`);
+  if (isUnknownCommand(error)) {
+    const [command] = /(sub)?command ['`].*?['`]/.exec(error.message) ?? ['command'];
+    return note(`This server does not support the ${command}, which this feature needs.`);
+  }
   return h('p.problem', { role: 'alert' }, error.message);
 }
 

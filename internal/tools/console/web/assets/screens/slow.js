@@ -37,6 +37,17 @@ async function sinceStart(view) {
   return names.map(row).sort((a, b) => b.usec - a.usec);
 }
 
+/** Sums up monitoring commands, which would fill the table of a quiet server. rows has the costliest first. */
+function monitoringNote(rows, total) {
+  if (!rows.length) return null;
+  const usec = sum(rows, (row) => row.usec);
+  const [top] = rows;
+  return note(
+    `Monitoring by the console and other clients took another ${micros(usec)} (${percent((100 * usec) / total)}), `,
+    `including ${micros(top.usec)} for ${plural(top.calls, 'call')} to ${title(top.command)}.`,
+  );
+}
+
 async function commands(view, window) {
   let remark = null;
   const rows = await view.history('COMMANDS', ...window.options).then(
@@ -48,10 +59,11 @@ async function commands(view, window) {
     },
   );
   const total = sum(rows, (row) => row.usec);
+  const isPoll = (row) => state.session.polls.includes(row.command);
   return [
     remark,
     table(
-      rows.slice(0, 12),
+      rows.filter((row) => !isPoll(row)).slice(0, 12),
       [
         column('Command', (row) => topicLink(view, title(row.command))),
         column(
@@ -66,8 +78,9 @@ async function commands(view, window) {
         numbers('Errors', (row) => row.errors, count),
         column('', (row) => h('a', { href: view.href('trace', { command: row.command }) }, 'Trace')),
       ],
-      'No commands ran in this period.',
+      'No application commands ran in this period.',
     ),
+    monitoringNote(rows.filter(isPoll), total),
   ];
 }
 
@@ -91,19 +104,31 @@ async function verdict(view, { command, cost, count: calls, total, key }) {
   );
 }
 
+/** Sums up the console's own monitoring commands, which would distract from the application's. */
+function pollNote(groups, format) {
+  const describe = (group) => `${group.command} (${plural(group.count, 'call')}, up to ${format(group.worst)})`;
+  return groups.length > 0 && note(`The console's own monitoring was also logged: ${groups.map(describe).join(', ')}.`);
+}
+
 async function log(view, window, kind, setting) {
   const { info } = await state.status;
   const now = Math.floor(info.server_time_usec / 1e6 || Date.now() / 1000);
   const span = { from: (window.until ?? now) - window.last, to: window.until ?? Number.MAX_SAFE_INTEGER };
-  const groups = await view.post('slowlog', { kind, ...span });
+  const all = await view.post('slowlog', { kind, ...span });
+  const groups = all.filter((group) => !group.poll);
   const format = kind === 'slow' ? micros : size;
+  const polls = pollNote(
+    all.filter((group) => group.poll),
+    format,
+  );
   if (!groups.length) {
     const [, threshold] = orElse((await view.run([['CONFIG', 'GET', setting]]))[0], []);
-    return note(
-      'No entries in this period. ',
+    const empty = note(
+      'No application commands were logged in this period. ',
       topicLink(view, setting),
       ` is ${threshold < 0 ? 'off' : format(threshold)}.`,
     );
+    return [empty, polls];
   }
   // The log has no users, but the client may still be there.
   const clients = clientList(orElse((await view.run([['CLIENT', 'LIST']]))[0], ''));
@@ -124,6 +149,7 @@ async function log(view, window, kind, setting) {
       numbers('Total', (group) => group.total, format),
       numbers('Last', (group) => group.last, time),
     ]),
+    polls,
   ];
 }
 
@@ -131,6 +157,13 @@ const keyColumns = (view) => [
   column('Key', (row) => keyLink(view, row.key, row.db), 'wide'),
   column('Type', (row) => typeName(row.type)),
 ];
+
+/** Other servers lack these commands, or have a different command of the same name, such as HOTKEYS in Redis 8.8. */
+async function onlyOnSigrun(view, load, advice) {
+  const { version } = await state.status;
+  const isOther = version && !version.startsWith('Sigrun');
+  return isOther ? note(`This list is available only on Sigrun. On ${version}, ${advice}.`) : load(view);
+}
 
 const hotKeys = async (view) =>
   table(
@@ -178,7 +211,11 @@ export function slow(view) {
     h('.bar', h('h1', 'Why is it slow?'), h('.tools', window.control, bundle)),
     section('Slow commands and scripts', log, window, 'slow', 'slowlog-log-slower-than'),
     section('Time by command', commands, window),
-    h('.columns', section('Hot keys', hotKeys), section('Big keys', bigKeys)),
+    h(
+      '.columns',
+      section('Hot keys', onlyOnSigrun, hotKeys, 'run sigrun cli --hotkeys, which needs an LFU eviction policy'),
+      section('Big keys', onlyOnSigrun, bigKeys, 'run sigrun cli --bigkeys'),
+    ),
     section('Large replies', log, window, 'large-reply', 'commandlog-reply-larger-than'),
     section('Large requests', log, window, 'large-request', 'commandlog-request-larger-than'),
     section('Latency events', latencyEvents),
