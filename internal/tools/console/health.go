@@ -25,6 +25,7 @@ func (r *request) describeSession(struct{}) (any, error) {
 	return map[string]any{
 		"user": s.User, "seed": s.gateway.Seed(), "db": c.Server.DB, "production": c.Production, "readOnly": c.ReadOnly,
 		"unlockedSeconds": max(time.Duration(s.unlockedUntil.Load()-c.Clock.Mono()), 0).Seconds(),
+		"hasBackups":      c.Backups != nil,
 		"polls":           measure.Polls,
 	}, nil
 }

@@ -38,7 +38,7 @@ func startShop(t *testing.T, customers int, settings ...string) *harness.Node {
 }
 
 // screens are the fragments of all screens.
-var screens = strings.Fields("overview keys slow trace clients topology queues search users reference")
+var screens = strings.Fields("overview keys slow trace clients topology queues search users settings backups reference")
 
 var (
 	screenshots = flag.String("screenshots", "", "the directory in which tests save pictures")

@@ -20,8 +20,9 @@ const screens = [
   ['search', 'Search'],
   ['users', 'Users'],
   ['settings', 'Settings'],
+  ['backups', 'Backups'],
   ['reference', 'Reference'],
-].map(([name, title], i) => ({ name, title, shortcut: '123456789s0'[i] }));
+].map(([name, title], i) => ({ name, title, shortcut: '123456789sb0'[i] }));
 
 const oneNodeScreens = ['slow', 'trace', 'clients', 'users', 'settings'];
 
@@ -59,7 +60,7 @@ function toggleTheme() {
 
 function showShortcuts() {
   const shortcuts = [
-    ['0 … 9, s', 'Go to a screen'],
+    ['0 … 9, s, b', 'Go to a screen'],
     ['/', 'Go to its search box'],
     [':', 'Go to the prompt'],
     ['Esc', 'Leave a field, a dialog or the prompt'],
