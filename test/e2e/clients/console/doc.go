@@ -9,5 +9,5 @@
 // Two tests run only on request:
 //
 //	-run TestScreenshots -screenshots DIR    pictures of every screen, with the data of a shop under load
-//	-run TestBars -keys 10000000             the times and the p99 that docs/tools/console.md gives
+//	-run TestBars -keys 10000000             the times and the p99 that docs/internals/console.md gives
 package console
