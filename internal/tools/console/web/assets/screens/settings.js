@@ -46,21 +46,18 @@ const edit = (view, info, setting) => ({
 
 function row(view, info, setting, refresh) {
   const { name, value, differs, text } = setting;
-  return h(
-    'article.finding',
-    h(
-      '',
-      text ? topicLink(view, name) : h('span.data', name),
-      ' ',
-      h('code', show(value)),
-      differs && h('span.warn', ` default: ${show(setting.default)}`),
-      setting.noEffect && [' ', badge('no effect in Sigrun')],
-      h('p', prose(text)),
-    ),
-    setting.immutable
-      ? h('span.muted', 'Startup only')
-      : changeButton(view, 'Edit', () => edit(view, info, setting), refresh, 'link'),
+  const heading = h(
+    'span.grow',
+    text ? topicLink(view, name) : h('span.data', name),
+    ' ',
+    h('code', show(value)),
+    differs && h('span.warn', ` default: ${show(setting.default)}`),
+    setting.noEffect && [' ', badge('no effect in Sigrun')],
   );
+  const action = setting.immutable
+    ? h('span.muted', 'Startup only')
+    : changeButton(view, 'Edit', () => edit(view, info, setting), refresh, 'link');
+  return h('article.finding', h('', h('.tools', heading, action), h('p', prose(text))));
 }
 
 /** Returns the settings that contain all words of a query, those that match by name first. */
