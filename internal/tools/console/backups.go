@@ -27,9 +27,9 @@ const (
 
 // forBackupUsers limits an endpoint to users who could take a backup without the console. The console reaches the
 // store with its own permissions, so no ACL rule would apply otherwise.
-func forBackupUsers(next endpoint) endpoint {
+func (c *Console) forBackupUsers(next endpoint) endpoint {
 	return func(r *request) (any, error) {
-		if r.console.Backups == nil {
+		if c.Backups == nil {
 			return nil, &failure{http.StatusForbidden, "refused", "The console was started without --backups."}
 		}
 		// Only the seed is asked: a user may run a replica of their own, which would allow anything.
@@ -56,8 +56,7 @@ type backupRow struct {
 }
 
 // listBackups returns the backups, the newest first, and the arguments that sigrun restore needs.
-func listBackups(r *request, _ struct{}) (any, error) {
-	c := r.console
+func (c *Console) listBackups(r *request, _ struct{}) (any, error) {
 	all, err := archive.List(r.ctx, c.Backups)
 	if err != nil {
 		return nil, err
@@ -72,30 +71,31 @@ func listBackups(r *request, _ struct{}) (any, error) {
 		}
 		rows = append(rows, row)
 	}
-	return map[string]any{"store": c.Backups.String(), "name": c.BackupName, "url": serverURL(r), "backups": rows}, nil
+	return map[string]any{
+		"store": c.Backups.String(), "name": c.BackupName, "url": c.serverURL(r.session.User), "backups": rows,
+	}, nil
 }
 
-// serverURL returns the URL of the seed, with the session's user but without the password.
-func serverURL(r *request) string {
-	server := r.console.Server
+// serverURL returns the URL of the seed, with a user but without a password.
+func (c *Console) serverURL(user string) string {
+	server := c.Server
 	u := url.URL{Scheme: "redis", Host: server.Addr}
 	if server.TLS != nil {
 		u.Scheme = "rediss"
 	}
-	if r.session.User != "default" {
-		u.User = url.UserPassword(r.session.User, "") // without the colon, the name would be read as a password
+	if user != "default" {
+		u.User = url.UserPassword(user, "") // without the colon, the name would be read as a password
 	}
 	return u.String()
 }
 
 // takeBackup starts a backup of the seed, or of its whole cluster, with the session's credentials.
-func takeBackup(r *request, _ struct{}) (any, error) {
+func (c *Console) takeBackup(r *request, _ struct{}) (any, error) {
 	if err := r.caller("").CheckUnlocked("A backup"); err != nil {
 		return nil, err
 	}
-	c := r.console
 	source := shards.Seed{Endpoint: r.session.gateway.SeedEndpoint(), Timeout: backupTimeout}
-	return nil, startBackupTask(r, "Backup", func(ctx context.Context, out report.Printer) error {
+	return nil, c.startBackupTask(r.session, "Backup", func(ctx context.Context, out report.Printer) error {
 		job := backup.Job{Source: source, Store: c.Backups, Name: c.BackupName, MaxPause: backupMaxPause, Out: out}
 		return job.Run(ctx)
 	})
@@ -103,8 +103,8 @@ func takeBackup(r *request, _ struct{}) (any, error) {
 
 // verifyBackup starts to compare a backup's files with their checksums. Unlike sigrun backup verify, it does not load
 // the data: the console often runs beside the server, and a second copy could exhaust that machine's memory.
-func verifyBackup(r *request, in struct{ ID string }) (any, error) {
-	all, err := archive.List(r.ctx, r.console.Backups)
+func (c *Console) verifyBackup(r *request, in struct{ ID string }) (any, error) {
+	all, err := archive.List(r.ctx, c.Backups)
 	if err != nil {
 		return nil, err
 	}
@@ -113,7 +113,8 @@ func verifyBackup(r *request, in struct{ ID string }) (any, error) {
 		return nil, errors.New("there is no backup with this ID")
 	}
 	b := all[i]
-	return nil, startBackupTask(r, "Verification of "+b.ID, func(ctx context.Context, out report.Printer) error {
+	title := "Verification of " + b.ID
+	return nil, c.startBackupTask(r.session, title, func(ctx context.Context, out report.Printer) error {
 		if err := b.Check(ctx, out.Meter("Reading", report.Bytes, b.Total().Size)); err != nil {
 			return err
 		}
@@ -123,10 +124,10 @@ func verifyBackup(r *request, in struct{ ID string }) (any, error) {
 }
 
 // startBackupTask runs work in the background. It outlasts the request, but not the session.
-func startBackupTask(r *request, title string, work func(context.Context, report.Printer) error) error {
-	task := &r.console.backupTask
-	out := report.Printer{Out: task, Err: task, Clock: r.console.Clock}
-	return task.start(title, func() error { return work(r.session.ctx, out) })
+func (c *Console) startBackupTask(s *session, title string, work func(context.Context, report.Printer) error) error {
+	task := &c.backupTask
+	out := report.Printer{Out: task, Err: task, Clock: c.Clock}
+	return task.start(title, func() error { return work(s.ctx, out) })
 }
 
-func backupStatus(r *request, _ struct{}) (any, error) { return r.console.backupTask.current(), nil }
+func (c *Console) backupStatus(*request, struct{}) (any, error) { return c.backupTask.current(), nil }

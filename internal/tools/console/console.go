@@ -67,12 +67,12 @@ func (c *Console) routes() http.Handler {
 		"prompt":    withJSON((*request).prompt),
 		"complete":  withJSON((*request).complete),
 		"reference": withJSON((*request).reference),
-		"settings":  withJSON(listSettings),
+		"settings":  withJSON((*request).settings),
 
-		"backup-list":   forBackupUsers(withJSON(listBackups)),
-		"backup-take":   forBackupUsers(withJSON(takeBackup)),
-		"backup-verify": forBackupUsers(withJSON(verifyBackup)),
-		"backup-status": forBackupUsers(withJSON(backupStatus)),
+		"backup-list":   c.forBackupUsers(withJSON(c.listBackups)),
+		"backup-take":   c.forBackupUsers(withJSON(c.takeBackup)),
+		"backup-verify": c.forBackupUsers(withJSON(c.verifyBackup)),
+		"backup-status": c.forBackupUsers(withJSON(c.backupStatus)),
 	} {
 		mux.Handle("POST /api/"+name, c.serveAPI(signedIn(e)))
 	}

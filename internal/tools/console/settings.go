@@ -1,6 +1,7 @@
 package console
 
 import (
+	"context"
 	"maps"
 	"slices"
 	"strings"
@@ -31,14 +32,15 @@ func looksSecret(name string) bool {
 	return slices.ContainsFunc(words, has) || strings.HasSuffix(name, "key")
 }
 
-// listSettings returns all settings of a node, sorted by name.
-func listSettings(r *request, in gateway.Target) (any, error) {
-	values, err := readSettings(r, in.Node)
+// settings returns all settings of a node, sorted by name.
+func (r *request) settings(in gateway.Target) (any, error) {
+	g := r.session.gateway
+	values, err := readSettings(r.ctx, g, in.Node)
 	if err != nil {
 		return nil, err
 	}
 	_, isSigrun := values[config.QuorumSecret.Name()] // unlike INFO, this needs no further permission
-	defaults := config.New(config.Options{Memory: func() int64 { return totalMemory(r, in.Node) }})
+	defaults := config.New(config.Options{Memory: func() int64 { return totalMemory(r.ctx, g, in.Node) }})
 	all := []setting{}
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		s := setting{Value: gateway.Bytes(values[name]), Secret: looksSecret(name)}
@@ -58,8 +60,8 @@ func listSettings(r *request, in gateway.Target) (any, error) {
 }
 
 // totalMemory returns the bytes of memory on a node's machine, on which a default can depend, or 0 if that is unknown.
-func totalMemory(r *request, node string) int64 {
-	reply, _ := r.session.gateway.Do(r.ctx, gateway.Target{Node: node}, "INFO", "memory")
+func totalMemory(ctx context.Context, g *gateway.Gateway, node string) int64 {
+	reply, _ := g.Do(ctx, gateway.Target{Node: node}, "INFO", "memory")
 	return client.ParseInfo(reply.Text).Int("total_system_memory")
 }
 
@@ -75,14 +77,14 @@ func (s *setting) describe(id config.ID, defaultValue string, isSigrun bool) {
 }
 
 // readSettings returns the values by name, including those of hidden settings, which no wildcard matches.
-func readSettings(r *request, node string) (map[string]string, error) {
+func readSettings(ctx context.Context, g *gateway.Gateway, node string) (map[string]string, error) {
 	getHidden := []string{"CONFIG", "GET"}
 	for _, id := range config.All() {
 		if id.Flags()&config.Hidden != 0 {
 			getHidden = append(getHidden, id.Name())
 		}
 	}
-	replies, err := r.session.gateway.Run(r.ctx, gateway.Target{Node: node}, []string{"CONFIG", "GET", "*"}, getHidden)
+	replies, err := g.Run(ctx, gateway.Target{Node: node}, []string{"CONFIG", "GET", "*"}, getHidden)
 	if err != nil {
 		return nil, err
 	}
