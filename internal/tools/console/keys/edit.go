@@ -101,9 +101,9 @@ func (x Expectation) check(r client.Reply) error {
 	case x.Value == nil && r.Nil, x.Value != nil && !r.Nil && r.Text == string(*x.Value):
 		return nil
 	case x.Value == nil:
-		return &Conflict{Message: "It exists already.", Found: gateway.ForJSON(r)}
+		return &Conflict{Message: "This element already exists.", Found: gateway.ForJSON(r)}
 	}
-	return &Conflict{Message: "It has changed or gone since you opened it.", Found: gateway.ForJSON(r)}
+	return &Conflict{Message: "The value has changed or was deleted since you opened it.", Found: gateway.ForJSON(r)}
 }
 
 // commit returns the reply to EXEC, which is null if the key has changed since watch.

@@ -61,7 +61,7 @@ func TestSavingNeitherOverwritesNorRevives(t *testing.T) {
 		n.Ask(e.create)
 		p.key("k").click("Edit").fill(e.field, "777")
 		n.Ask(e.change)
-		p.submit().sees("changed or gone since you opened it", "Nothing was saved")
+		p.submit().sees("changed or was deleted since you opened it", "Nothing was saved")
 		if n.Shows(e.read, "777") {
 			t.Errorf("%s was overwritten", e.change)
 		}
