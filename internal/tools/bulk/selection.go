@@ -52,8 +52,7 @@ func (s *Selection) pattern() string {
 }
 
 func (s *Selection) selectsName(name string) bool {
-	seenByTree := name[:min(len(name), prefixes.MaxName)]
-	inFolder := s.Folder == "" || prefixes.Covers(string(s.Folder), string(s.Separator), seenByTree)
+	inFolder := s.Folder == "" || prefixes.Covers(string(s.Folder), string(s.Separator), name)
 	matches := s.Match == "" || s.Match == "*" || glob.Match([]byte(s.Match), []byte(name))
 	return inFolder && matches && strings.HasPrefix(name, string(s.Prefix))
 }
