@@ -57,6 +57,24 @@ func TestIndexListsEveryPage(t *testing.T) {
 	}
 }
 
+// The pages for users and operators must stay short enough to read. Details belong in the reference or the internals.
+func TestUsersPagesAreShort(t *testing.T) {
+	const limit = 40_000
+	forUsers := regexp.MustCompile(`^(README|SECURITY|docs/(README|guides|using|operating|tools))`)
+	root, pages := readPages(t)
+	words := 0
+	for name := range pages {
+		if forUsers.MatchString(name) {
+			withCode, err := fs.ReadFile(root, name)
+			testkit.NoError(t, err)
+			words += len(strings.Fields(string(withCode)))
+		}
+	}
+	if words >= limit {
+		t.Errorf("the users' pages have %d words, and must stay under %d", words, limit)
+	}
+}
+
 // A page gives a path from the root or from internal/. The first element tells it from other words with a slash.
 func TestPathsInPagesExist(t *testing.T) {
 	root, pages := readPages(t)

@@ -15,10 +15,10 @@ import (
 )
 
 // Usage is the help text. It takes the name of the program.
-const Usage = `Usage: %[1]s check  DIR
+const Usage = `Usage: %[1]s check DIR
        %[1]s export DIR FILE
-       %[1]s move   DIR OLD=NEW...
-       %[1]s reset  DIR [SETTING]... [--user NAME]... [--force]
+       %[1]s move DIR OLD=NEW...
+       %[1]s reset DIR [SETTING]... [--user NAME]... [--force]
 
 These commands work on the files of a stopped member. DIR is the member's dir, its quorum directory,
 or a subdirectory such as quorum/damaged.
