@@ -67,7 +67,8 @@ func checkReplies(c *conversation, e entry) {
 		var r testkit.Reply
 		harness.Await(c.t, "a fit replica", func() bool { // after a stall, a Sentinel distrusts them for a moment
 			r = c.send(x.Command)
-			return !strings.HasPrefix(r.Text, "NOGOODSLAVE")
+			isReconnecting := strings.HasPrefix(x.Command, "SENTINEL ") && strings.Contains(c.show(r), ",disconnected")
+			return !strings.HasPrefix(r.Text, "NOGOODSLAVE") && !isReconnecting
 		})
 		got := c.show(r)
 		if r.IsError() != (x.cause != "") {
