@@ -9,6 +9,7 @@ import (
 	"io"
 	"slices"
 
+	"sigrun/internal/net/client"
 	"sigrun/internal/storage/rdb"
 )
 
@@ -47,70 +48,68 @@ func keysThatFit(batch []key) (n int) {
 }
 
 func (j *Job) exportKeys(ctx context.Context, s *shard, batch []key, lines *json.Encoder) error {
-	records, err := s.dump(ctx, batch)
+	transactions := make([][][]string, len(batch))
+	for i, k := range batch {
+		transactions[i] = k.readTransaction()
+	}
+	replies, err := s.run(ctx, slices.Concat(transactions...)...)
 	if err != nil {
 		return err
 	}
-	if err := s.makeReadable(ctx, records); err != nil {
-		return err
-	}
-	for _, r := range records {
+	for i, k := range batch {
+		n := len(transactions[i])
+		r, err := k.record(replies[:n])
+		replies = replies[n:]
+		if err != nil {
+			return s.wrap(fmt.Errorf("cannot export %.100q: %w", k.name, err))
+		}
+		if r == nil {
+			continue
+		}
 		if err := lines.Encode(r); err != nil {
 			return err
 		}
-		j.Report.Done.add(r.name())
+		j.Report.Done.add(k.name)
 	}
 	return nil
 }
 
-// dump returns a record with a Dump for each key that still exists.
-func (s *shard) dump(ctx context.Context, batch []key) (records []*record, err error) {
-	const noSuchKey = -2
-	var commands [][]string
-	for _, k := range batch {
-		commands = append(commands, []string{"DUMP", k.name}, []string{"PEXPIRETIME", k.name})
+// readTransaction returns the commands that read a key. Without the transaction, a concurrent write could pair a
+// permanent value with the expiry time of an earlier one, and the imported key would then disappear.
+func (k key) readTransaction() [][]string {
+	commands := [][]string{{"MULTI"}, {"TYPE", k.name}, {"PEXPIRETIME", k.name}, {"DUMP", k.name}}
+	isSmall := 0 < k.memory && k.memory <= maxReadable
+	if read := forms[k.kind].read; read != nil && isSmall {
+		commands = append(commands, slices.Concat(read[:1], []string{k.name}, read[1:]))
 	}
-	replies, err := s.run(ctx, commands...)
-	if err != nil {
-		return nil, err
-	}
-	for i, k := range batch {
-		dump, expiry := replies[2*i], replies[2*i+1]
-		if err := cmp.Or(dump.Err, expiry.Err); err != nil {
-			return nil, s.wrap(fmt.Errorf("cannot export %.100q: %w", k.name, err))
-		}
-		if dump.Text == "" || expiry.Int() == noSuchKey {
-			continue
-		}
-		r := &record{Type: k.kind, ExpiresAt: max(expiry.Int(), 0), Dump: []byte(dump.Text)}
-		r.setName(k.name)
-		records = append(records, r)
-	}
-	return records, nil
+	return append(commands, []string{"EXEC"})
 }
 
-// makeReadable replaces each Dump by a Value where that loses nothing.
-func (s *shard) makeReadable(ctx context.Context, records []*record) error {
-	var collections []*record
-	var commands [][]string
-	for _, r := range records {
-		f, known := forms[r.Type]
-		switch {
-		case !known, r.Dump[0] >= rdb.FirstOwnType: // the newer RDB types hold more than elements, such as field TTLs
-		case len(r.Dump) > maxReadable:
-			r.makePortable()
-		case f.shape == scalar:
-			r.setValue(scalarInDump(r.Dump))
-		default:
-			collections = append(collections, r)
-			commands = append(commands, slices.Concat(f.read[:1], []string{r.name()}, f.read[1:]))
+// record converts the replies to readTransaction. It returns nil if the key no longer exists.
+func (k key) record(replies []client.Reply) (*record, error) {
+	results := replies[len(replies)-1]
+	kind, expiry, dump, elements := results.At(0), results.At(1), results.At(2), results.At(3)
+	for _, reply := range slices.Concat(replies, []client.Reply{kind, expiry, dump}) {
+		if reply.Err != nil {
+			return nil, reply.Err
 		}
 	}
-	replies, err := s.run(ctx, commands...)
-	for i, reply := range replies {
-		collections[i].setValue(reply.Texts()) // an error reply has no parts, so the Dump stays
+	if dump.Text == "" {
+		return nil, nil
 	}
-	return err
+	r := &record{Type: kind.Text, ExpiresAt: max(expiry.Int(), 0), Dump: []byte(dump.Text)}
+	r.setName(k.name)
+	f, known := forms[r.Type]
+	switch {
+	case !known, r.Dump[0] >= rdb.FirstOwnType: // the newer RDB types hold more than elements, such as field TTLs
+	case len(r.Dump) > maxReadable:
+		r.makePortable()
+	case f.shape == scalar:
+		r.setValue(scalarInDump(r.Dump))
+	default:
+		r.setValue(elements.Texts()) // there are none if the key is large, or has changed its type since the scan
+	}
+	return r, nil
 }
 
 // setValue replaces the Dump, unless the parts cannot be written as text.

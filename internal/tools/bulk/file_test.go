@@ -1,12 +1,16 @@
 package bulk
 
 import (
+	"context"
 	"encoding/base64"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 
+	"sigrun/internal/net/client"
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/testkit"
 	"sigrun/test/harness"
@@ -97,7 +101,13 @@ func TestRoundTrip(t *testing.T) {
 			n.Run("FLUSHALL")
 			importAll(t, n, file, false)
 			want(t, "state", state(), before)
-			importAll(t, harness.Sigrun.Start(t), file, false)
+			ours := harness.Sigrun.Start(t)
+			importAll(t, ours, file, false)
+			for _, line := range []string{"DBSIZE", "XRANGE stream - +", "XPENDING stream g"} {
+				want(t, line, fmt.Sprint(ours.Ask(line)), fmt.Sprint(n.Ask(line)))
+			}
+			hasFieldTTL := ours.Shows("HPEXPIRETIME timed FIELDS 1 a", "9000000000456")
+			want(t, "field TTL", hasFieldTTL, slices.Contains(c.scripts, fieldTTLs))
 		})
 	}
 }
@@ -202,4 +212,40 @@ func TestMaxValueLimitsKeysAndNotTheirSum(t *testing.T) {
 	n.Run("SETRANGE large 4000000 v")
 	wantError(t, limited().Export(t.Context(), io.Discard), "too large")
 	wantError(t, limited().Check(t.Context(), strings.NewReader(exportAll(t, n))), "too large")
+}
+
+func TestExportReadsEachKeyAtomically(t *testing.T) {
+	n := harness.Sigrun.Start(t)
+	const toggle = `if redis.call('PERSIST', 'k') == 1 then return redis.call('HSET', 'k', 'f', 'permanent') end
+		redis.call('HSET', 'k', 'f', 'temporary') return redis.call('EXPIRE', 'k', 100000)`
+	n.Do("EVAL", toggle, "0")
+	ctx, stop := context.WithCancel(t.Context())
+	var writer sync.WaitGroup
+	defer writer.Wait()
+	defer stop()
+	writer.Go(func() {
+		for ctx.Err() == nil {
+			n.Do("EVAL", toggle, "0")
+		}
+	})
+	for range 40 {
+		file := exportAll(t, n)
+		want(t, file, strings.Contains(file, "expires_at_ms"), strings.Contains(file, "temporary"))
+	}
+}
+
+func TestExportNamesAMissingPermission(t *testing.T) {
+	n := harness.Peer().Start(t)
+	n.Run("HSET k f v")
+	for _, command := range []string{"multi", "exec", "dump", "hgetall"} {
+		n.Run("ACL SETUSER app on >pw ~* +@all -%s", command)
+		app := client.Endpoint{Addr: n.Addr, User: "app", Password: "pw"}
+		wantError(t, jobAs(t, app, everything).Export(t.Context(), io.Discard), "'"+command+"'")
+	}
+}
+
+func TestDisconnectedReplicaIsNotExported(t *testing.T) {
+	n := harness.Peer().Start(t)
+	n.Run("REPLICAOF 127.0.0.1 1")
+	wantError(t, jobOn(t, n, everything).Export(t.Context(), io.Discard), "not connected to its primary")
 }

@@ -8,13 +8,14 @@ import (
 	"slices"
 
 	"sigrun/internal/base/hashslot"
+	"sigrun/internal/net/client"
 	"sigrun/internal/tools/console/gateway"
 )
 
 // SlotOwners returns the address of the primary of each hash slot. Outside a cluster, node owns all slots.
 //
 // Unlike Primaries, it is for callers that must not miss a key. It returns an error if it cannot read the topology,
-// if a slot has no owner, or if the keys of a slot are split between two nodes.
+// if node is a disconnected replica, if a slot has no owner, or if the keys of a slot are split between two nodes.
 func SlotOwners(ctx context.Context, g *gateway.Gateway, node string) ([]string, error) {
 	start := &Node{Addr: cmp.Or(node, g.Seed())}
 	hello, err := g.Do(ctx, gateway.Target{Node: start.Addr}, "HELLO", "2")
@@ -22,6 +23,11 @@ func SlotOwners(ctx context.Context, g *gateway.Gateway, node string) ([]string,
 		return nil, err
 	}
 	if hello.Field("mode").Text != "cluster" {
+		// A user without INFO cannot tell, and gets the keys that any other client of the replica would.
+		info, _ := g.Do(ctx, gateway.Target{Node: start.Addr}, "INFO", "replication")
+		if client.ParseInfo(info.Text)["master_link_status"] == "down" {
+			return nil, errors.New(start.Addr + " is not connected to its primary, so it may lack keys")
+		}
 		return slices.Repeat([]string{start.Addr}, hashslot.Slots), nil
 	}
 

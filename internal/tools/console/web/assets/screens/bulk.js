@@ -45,7 +45,7 @@ const importActions = [
   {
     ...importing,
     label: 'Keep existing keys',
-    help: 'Skips the keys that are already in the database.',
+    help: 'Skips the keys that are already in the database. A full cache still evicts keys to make room.',
     request: { action: 'import' },
   },
   {

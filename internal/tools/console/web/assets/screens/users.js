@@ -12,7 +12,7 @@ const connecting = '+ping +select +client|setname +client|setinfo +cluster|slots
 
 const templates = {
   'Application with a key prefix': (prefix) => `~${prefix}* &${prefix}* +@all -@dangerous -@admin +info`,
-  'Read-only': (prefix) => `%R~${prefix}* +@read -@dangerous ${connecting} +client|no-touch`,
+  'Read-only': (prefix) => `%R~${prefix}* +@read -@dangerous ${connecting} +client|no-touch +multi +exec`,
   Monitoring: () =>
     `${connecting} +info +client|list +slowlog|get +slowlog|len +latency|latest +latency|histogram +cluster|info`,
   Replica: () => '+psync +sync +replconf +ping',
