@@ -49,6 +49,9 @@ func (p *program) runBulk() error {
 }
 
 func (p *program) dispatchBulk() error {
+	if err := p.checkStrictly(); err != nil {
+		return err
+	}
 	action, err := p.bulkAction()
 	if err != nil {
 		return err
@@ -138,6 +141,9 @@ func (b *bulkRun) run(plan bulkPlan) error {
 	}
 	fmt.Fprintf(b.out, "Found %s%s\n", keys, listSample(found.Done))
 	b.printSkipped("Skipping", found)
+	if found.Skipped[bulk.Unreadable].Keys > 0 { // a script would mistake the result for a complete one
+		return errors.New("this user may not read some of the keys, so narrow the prefix; nothing was changed")
+	}
 	if b.program.has("--dry-run") {
 		return nil
 	}

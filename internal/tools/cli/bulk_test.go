@@ -56,22 +56,37 @@ func TestBulkMistakesChangeNothing(t *testing.T) {
 	expectBulk(t, n, "--delete --all --yes --dry-run", 0, "Found 1 key:")
 	expectBulk(t, n, "--delete --all", 1, "add --yes")
 	for args, text := range map[string]string{
-		`--delete`:                          "every key",
-		`--delete --no-ttl --prefix ""`:     "needs a value",
-		`--delete --prefix --dry-run`:       "needs a value",
-		`--delete --no-ttl --pattern ""`:    "pattern is empty",
-		`--delete --no-ttl --pattern *`:     "matches every key",
-		`--delete --no-ttl --min-memory mb`: "needs a size",
-		`--delete --prefix a --prefix k`:    "only once",
-		`--delete --all -n ""`:              "database number",
-		`--delete --pattern k more`:         "unexpected argument",
-		`--delete --export file --all`:      "exactly one",
-		`--dry-run DEL k`:                   "exactly one",
-		`--expire 0 --all`:                  "positive",
-		`--expire 1h --all`:                 "positive",
-		`--import -`:                        "regular file",
+		`--delete`:                               "every key",
+		`--delete --no-ttl --prefix ""`:          "needs a value",
+		`--delete --prefix --dry-run`:            "needs a value",
+		`--delete --no-ttl --pattern ""`:         "needs a value",
+		`--delete --no-ttl --pattern *`:          "matches every key",
+		`--delete --no-ttl --min-memory mb`:      "needs a size",
+		`--delete --prefix a --prefix k`:         "only once",
+		`--delete --all -n x3`:                   "database number",
+		`--delete --pattern k more`:              "unexpected argument",
+		`--delete --export file --all`:           "exactly one",
+		`--dry-run DEL k`:                        "exactly one",
+		`--expire 0 --all`:                       "positive",
+		`--expire 1h --all`:                      "positive",
+		`--delete --all -i --dry-run`:            "needs a value",
+		`--delete --all -a --dry-run`:            "needs a value",
+		`--delete --pattern a --pattern k`:       "only once",
+		`--delete --all --scan`:                  "cannot be combined",
+		`--delete --all -u redis://127.0.0.1/x3`: "number of a database",
+		`--import -`:                             "regular file",
 	} {
 		expectBulk(t, n, "--yes "+args, 1, text)
 	}
 	n.Expect(":-1", "TTL", "k")
+}
+
+func TestBulkExportFailsIfKeysAreUnreadable(t *testing.T) {
+	n := harness.Sigrun.Start(t)
+	n.Run("MSET own v secret v")
+	n.Run("ACL SETUSER app on >pw +@all ~own")
+	expectBulk(t, n, "--user app -a pw --export - --prefix own", 0, "Exported 1 key.")
+	expectBulk(t, n, "--user app -a pw --export - --all", 1, "may not read")
+	expectBulk(t, n, "--user app -a pw --delete --all --yes", 1, "nothing was changed")
+	n.Expect(":2", "DBSIZE")
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"sigrun/internal/config"
+	"sigrun/internal/net/client"
 	"sigrun/internal/tools/bulk"
 	"sigrun/internal/tools/console/gateway"
 )
@@ -18,6 +19,7 @@ import (
 const (
 	bulkSwitches     = "--delete --no-ttl --all --replace --dry-run --yes"
 	bulkValueOptions = "--expire --export --import --prefix --folder --separator --type --min-memory"
+	bulkOptions      = bulkSwitches + " " + bulkValueOptions
 )
 
 func addBulkOptions(table map[string]option) {
@@ -25,18 +27,32 @@ func addBulkOptions(table map[string]option) {
 		table[name] = option{}
 	}
 	for name := range strings.FieldsSeq(bulkValueOptions) {
-		seen := false
-		table[name] = option{hasValue: true, set: func(value string) error {
-			switch {
-			case seen:
-				return fmt.Errorf("Option %s can be given only once.", name)
-			case value == "", strings.HasPrefix(value, "--"): // an unset shell variable, with quotes or without
-				return fmt.Errorf("Option %s needs a value.", name)
-			}
-			seen = true
-			return nil
-		}}
+		table[name] = option{hasValue: true}
 	}
+}
+
+// checkStrictly rejects what the other modes tolerate for compatibility with valkey-cli.
+func (o *options) checkStrictly() error {
+	seen := map[string]bool{}
+	for _, option := range o.withValues {
+		name, value := option[0], option[1]
+		switch {
+		case seen[name]:
+			return fmt.Errorf("%s can be given only once", name)
+		case value == "", strings.HasPrefix(value, "--"): // an unset shell variable, with quotes or without
+			return fmt.Errorf("%s needs a value", name)
+		}
+		seen[name] = true
+	}
+	for _, m := range modeTable() {
+		if m.options != bulkOptions && o.has(strings.Fields(m.options)...) {
+			return fmt.Errorf("a bulk operation cannot be combined with %s", m.options)
+		}
+	}
+	if _, err := client.ParseURL(o.given["-u"]); o.has("-u") && err != nil {
+		return fmt.Errorf("-u: %w", err)
+	}
+	return nil
 }
 
 // bulkAction returns the option that names the operation.
@@ -48,8 +64,6 @@ func (o *options) bulkAction() (string, error) {
 		return "", errors.New("these options need exactly one of --delete, --expire, --export and --import")
 	case len(o.command) > 0:
 		return "", fmt.Errorf("unexpected argument %q; select keys with --prefix or a quoted --pattern", o.command[0])
-	case o.has("--cluster"):
-		return "", errors.New("bulk operations cover the whole cluster, and do not work with --cluster")
 	case o.has("--replace") && !o.has("--import"):
 		return "", errors.New("--replace works only with --import")
 	}

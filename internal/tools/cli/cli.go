@@ -51,7 +51,7 @@ func modeTable() []mode {
 		return connected(func(p *program) error { return p.session.SaveRDB(p.given[option], onlyFunctions) })
 	}
 	return []mode{
-		{bulkSwitches + " " + bulkValueOptions, (*program).runBulk}, // first, so that no mode ignores --dry-run
+		{bulkOptions, (*program).runBulk}, // first, so that no mode ignores --dry-run
 		{"--cluster", (*program).manageCluster},
 		{"--latency-history", simple(modes.LatencyHistory)},
 		{"--latency", simple(modes.Latency)},

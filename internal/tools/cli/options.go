@@ -17,8 +17,9 @@ import (
 
 // options is the command line.
 type options struct {
-	given   map[string]string // the options by name, with their last values
-	command []string          // what follows them
+	given      map[string]string // the options by name, with their last values
+	withValues [][2]string       // the name and value of each option that has a value, including repeats
+	command    []string          // what follows them
 
 	server            client.Flags
 	format            format.Format
@@ -208,6 +209,9 @@ func parseOptions(args []string, terminal bool, warnings io.Writer) (*options, e
 
 		name := args[0]
 		o.given[name] = args[used-1]
+		if used == 2 {
+			o.withValues = append(o.withValues, [2]string(args))
+		}
 		args = o.takeClusterWords(name, args[used:])
 		if o.has("--help", "--version", "-v") {
 			return o, nil
