@@ -1,7 +1,10 @@
+import os
+
 from checks import ask, equal, run
 from example import call, cli, output, start
 
 QUERY = "Querying the database..."
+os.environ["REDIS_URL"] += "?socket_timeout=60&socket_connect_timeout=60"  # a stall must not look like an outage
 
 
 def check_hit():
