@@ -57,7 +57,7 @@ func (s *shard) wrap(err error) error {
 	case errors.Is(err, context.DeadlineExceeded):
 		return fmt.Errorf("%s does not answer", s.addr)
 	case client.IsClosed(err):
-		return fmt.Errorf("%s closed the connection", s.addr)
+		return fmt.Errorf("%s closed the connection; repeat the operation when the server is back", s.addr)
 	}
 	return fmt.Errorf("%s: %w", s.addr, err)
 }

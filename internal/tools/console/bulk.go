@@ -68,7 +68,10 @@ func (r *request) runBulk() (any, error) {
 		return nil, &policy.Refusal{Code: policy.Unconfirmed, Message: "Type the name of the node to confirm"}
 	}
 
-	publish := r.session.bulkJobs.add(in.ID, stop)
+	publish, isNew := r.session.bulkJobs.add(in.ID, stop)
+	if !isNew { // a browser repeats a request whose connection closes during the upload
+		return nil, &failure{http.StatusConflict, "", "The connection to the console was interrupted."}
+	}
 	r.beginLongTransfer()
 	lastBeat := r.console.Clock.Mono()
 	job.Progress = func() {
@@ -145,10 +148,13 @@ type bulkJob struct {
 	status bulkStatus
 }
 
-// add registers a job, and returns the function that updates its status.
-func (all *bulkJobs) add(id string, stop func()) (publish func(bulkStatus)) {
+// add registers a job, and returns the function that updates its status. It rejects an ID that it knows.
+func (all *bulkJobs) add(id string, stop func()) (publish func(bulkStatus), isNew bool) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
+	if slices.ContainsFunc(all.jobs, func(j *bulkJob) bool { return j.id == id }) {
+		return nil, false
+	}
 	oldestEnded := slices.IndexFunc(all.jobs, func(j *bulkJob) bool { return j.status.Ended })
 	if oldestEnded >= 0 && len(all.jobs) >= maxRequests {
 		all.jobs = slices.Delete(all.jobs, oldestEnded, oldestEnded+1)
@@ -159,14 +165,14 @@ func (all *bulkJobs) add(id string, stop func()) (publish func(bulkStatus)) {
 		all.mu.Lock()
 		defer all.mu.Unlock()
 		job.status = status
-	}
+	}, true
 }
 
-// find returns a copy of the latest job with an ID.
+// find returns a copy of the job with an ID.
 func (all *bulkJobs) find(id string) (bulkJob, bool) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	for _, job := range slices.Backward(all.jobs) {
+	for _, job := range all.jobs {
 		if job.id == id {
 			return *job, true
 		}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -42,8 +43,9 @@ func TestBulkPolicy(t *testing.T) {
 		"positive":     {"action": "expire", "all": true},
 		"no such node": {"action": "count", "all": true, "node": "127.0.0.1:1"},
 	} {
+		job["id"] = text
 		owner.post("bulk", job)
-		owner.post("bulk/status", object{}).has(http.StatusOK, text)
+		owner.post("bulk/status", object{"id": text}).has(http.StatusOK, text)
 	}
 	n.Expect(":2", "DBSIZE")
 }
@@ -124,4 +126,28 @@ func TestStopSettingTheTTLOfASearch(t *testing.T) {
 	n.Run("CLIENT UNPAUSE")
 	p.sees("Stopped.")
 	p.sees(fmt.Sprintf("Set the TTL of %s keys.", n.Info("keyspace").Parts("db0")["expires"]))
+}
+
+// A browser repeats a request whose connection closes during the upload, as it does when an import stops.
+func TestBulkJobDoesNotRunTwice(t *testing.T) {
+	n := harness.Sigrun.Start(t)
+	owner := start(t, n.Addr).owner().unlocked().with("Sigrun-Confirm", n.Addr)
+	job := object{"id": "1", "action": "delete", "all": true}
+	owner.post("bulk", job).has(http.StatusOK)
+	n.Run("SET k v")
+	owner.post("bulk", job).has(http.StatusConflict)
+	n.Expect(":1", "DBSIZE")
+}
+
+func TestFailedImportReportsItsKeys(t *testing.T) {
+	n, p := openServer(t)
+	n.Run("DEBUG POPULATE 3000 key 5000")
+	file := filepath.Join(t.TempDir(), "export")
+	_, port, _ := strings.Cut(n.Addr, ":")
+	testkit.NoError(t, exec.Command(testkit.SigrunBinary(t), "cli", "-p", port, "--all", "--export", file).Run())
+	n.Run("FLUSHALL SYNC")
+	n.Run("CONFIG SET value-compression no maxmemory 4mb")
+	p.visit("keys").click("Import…").do(chromedp.SetUploadFiles("input[type=file]", []string{file}))
+	p.sees("Found 3,000 keys").submit().sees("OOM")
+	p.sees(fmt.Sprintf("Imported %d keys.", n.Run("DBSIZE").Int())).lacks("Imported 0 keys")
 }
