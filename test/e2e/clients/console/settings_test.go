@@ -85,3 +85,11 @@ func TestSettingsSayWhichNodesChange(t *testing.T) {
 		p.visit("settings?q=tls-cert-file").click("Edit").sees("affects only the member")
 	})
 }
+
+func TestSettingsGuardAgainstSlips(t *testing.T) {
+	n, p := openServer(t)
+	p.visit("settings?q=maxmemory").click("Edit").sees("evicts keys").fill("Value", "512").sees("with a unit")
+	p.until("document.querySelector('dialog footer :last-child').disabled").fill("Value", "512mb").save()
+	n.AwaitField("maxmemory", "536870912")
+	p.visit("settings?q=tls-port").click("Edit").sees("unreachable")
+}

@@ -27,10 +27,23 @@ function secretChange(view, name) {
   };
 }
 
-const plainChange = ({ name, value: before }) => ({
+const plainChange = ({ name, type, value: before }) => ({
   fields: [nameField('Value', before || undefined)],
-  commands: (value) => (value === before ? [] : [['CONFIG', 'SET', name, value]]),
+  commands(value) {
+    if (value === before) return [];
+    // The server would read a bare 512 as bytes, although the user almost always means megabytes.
+    const lacksUnit = type?.startsWith('size') && !/^(0|-1|\d+([kmg]b?|b|%))$/i.test(value);
+    if (lacksUnit) throw new Error('Enter a whole number with a unit, such as 64b, 512mb or 2gb.');
+    return [['CONFIG', 'SET', name, value]];
+  },
 });
+
+const unreachable = 'This change can make the server unreachable for clients and for the console.';
+const warnings = new Map([
+  ['maxmemory', 'If the data exceeds the new limit, the server immediately evicts keys or rejects writes.'],
+  ['requirepass', 'If you are signed in as the default user, you will be signed out.'],
+  ...['port', 'tls-port', 'bind'].map((name) => [name, unreachable]),
+]);
 
 const edit = (view, info, setting) => ({
   title: `Change ${setting.name}`,
@@ -39,7 +52,7 @@ const edit = (view, info, setting) => ({
     h('p', prose(setting.text)),
     setting.values && h('p.muted', `Values (${setting.type}): ${setting.values}`),
     h('p', h('b', scope(view, info, setting.local))),
-    setting.name === 'requirepass' && h('p', 'If you are signed in as the default user, you will be signed out.'),
+    warnings.has(setting.name) && h('p.warn', warnings.get(setting.name)),
   ],
   ...(setting.secret ? secretChange(view, setting.name) : plainChange(setting)),
 });
@@ -60,13 +73,12 @@ function row(view, info, setting, refresh) {
   return h('article.finding', h('', h('.tools', heading, action), h('p', prose(text))));
 }
 
-/** Returns the settings that contain all words of a query, those that match by name first. */
+/** Returns the settings that contain all words of a query, the exact name first, then other matching names. */
 function search(all, query) {
   const words = query.toLowerCase().split(' ');
   const matches = (...texts) => words.every((word) => texts.join(' ').toLowerCase().includes(word));
-  return all
-    .filter((s) => matches(s.name, s.alias, s.group, s.text))
-    .sort((a, b) => matches(b.name, b.alias) - matches(a.name, a.alias));
+  const rank = (s) => (s.name === query ? 2 : Number(matches(s.name, s.alias)));
+  return all.filter((s) => matches(s.name, s.alias, s.group, s.text)).sort((a, b) => rank(b) - rank(a));
 }
 
 function rewriteButton(view, info, refresh) {
