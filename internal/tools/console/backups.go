@@ -53,6 +53,8 @@ type backupRow struct {
 	Keys    int64  `json:"keys"`
 	Size    int64  `json:"size"`    // bytes, compressed
 	Problem string `json:"problem"` // why it cannot be restored, or ""
+
+	FailedVerification bool `json:"failedVerification"`
 }
 
 // listBackups returns the backups, the newest first, and the arguments that sigrun restore needs.
@@ -66,6 +68,7 @@ func (c *Console) listBackups(r *request, _ struct{}) (any, error) {
 	for _, b := range all {
 		row := backupRow{ID: b.ID, Name: b.Name, Time: b.Time.Unix(), Keys: b.Total().Keys, Size: b.Total().Size}
 		row.Age = max(c.Clock.Wall()/1e6-row.Time, 0)
+		_, row.FailedVerification = c.badBackups.Load(b.ID)
 		if b.Problem != nil {
 			row.Problem = b.Problem.Error()
 		}
@@ -116,8 +119,12 @@ func (c *Console) verifyBackup(r *request, in struct{ ID string }) (any, error) 
 	title := "Verification of " + b.ID
 	return nil, c.startBackupTask(r.session, title, func(ctx context.Context, out report.Printer) error {
 		if err := b.Check(ctx, out.Meter("Reading", report.Bytes, b.Total().Size)); err != nil {
+			if ctx.Err() == nil {
+				c.badBackups.Store(b.ID, nil)
+			}
 			return err
 		}
+		c.badBackups.Delete(b.ID)
 		out.Say("All files match their checksums.")
 		return nil
 	})

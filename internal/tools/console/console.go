@@ -21,6 +21,7 @@ import (
 	"net"
 	"net/http"
 	"strconv"
+	"sync"
 	"time"
 
 	"sigrun/internal/base/clock"
@@ -40,6 +41,7 @@ type Console struct {
 	sessions sessions
 
 	backupTask backupTask
+	badBackups sync.Map // the IDs whose latest verification failed
 }
 
 // routes is the API. Every call is a POST with a JSON body, so no name of a key is ever in a path or a log.

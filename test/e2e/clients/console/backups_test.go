@@ -104,6 +104,7 @@ func TestBackUpVerifyAndRestore(t *testing.T) {
 	content[len(content)/2] ^= 1
 	testkit.NoError(t, os.WriteFile(files[0], content, 0o600))
 	p.click("Close").click("Verify").sees("does not match its checksum")
+	p.click("Back up now").save().sees("Backed up", "failed verification")
 }
 
 func TestSaveNowWithoutAStore(t *testing.T) {

@@ -128,6 +128,7 @@ function storedBackups(view) {
   const load = async () => {
     const listing = await view.post('backup-list');
     const buttons = (b) => [
+      b.failedVerification && badge('failed verification', 'bad'),
       button('Verify', () => verify(b), 'quiet'),
       button('Restore…', () => showRestore(listing, b), 'quiet'),
     ];
