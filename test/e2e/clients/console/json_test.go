@@ -107,3 +107,9 @@ func TestEditorFollowsTheCaretInALongDocument(t *testing.T) {
 	p.fill("Value", "[,"+document).click("Line 1, column 2: expected a value or ']'")
 	p.until(layers + ".every((e) => e.scrollTop < 15)")
 }
+
+func TestTypedBracketsAreNotDoubled(t *testing.T) {
+	n, p := openServer(t)
+	n.Run("JSON.SET k $ 1")
+	p.key("k").click("Edit").fill("JSON", "").press("{\r\"a\": [\r1\r]\r}").holds("{\n  \"a\": [\n    1\n  ]\n}")
+}

@@ -61,7 +61,7 @@ function toggleTheme() {
 function showShortcuts() {
   const shortcuts = [
     ['0 … 9, s, b', 'Go to a screen'],
-    ['/', 'Go to its search box'],
+    ['/', 'Go to the search box'],
     [':', 'Go to the prompt'],
     ['Esc', 'Leave a field, a dialog or the prompt'],
     ['↑ ↓ ← → Enter', 'Move through the key tree or a chart'],

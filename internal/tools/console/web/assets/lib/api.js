@@ -41,10 +41,10 @@ export async function request(name, body = {}, { signal, confirm, file } = {}) {
   active = false;
   const content = file ? new Blob([JSON.stringify(body), '\n', file]) : JSON.stringify(body);
   const response = await fetch(`api/${name}`, { method: 'POST', headers, body: content, signal }).catch((error) => {
-    throw signal?.aborted ? error : new Error('The console does not answer.');
+    throw signal?.aborted ? error : new Error('The console is not responding.');
   });
   if (response.ok) return response;
-  const failure = await response.json().catch(() => ({ message: `The console has answered ${response.status}.` }));
+  const failure = await response.json().catch(() => ({ message: `The console returned HTTP ${response.status}.` }));
   const isCurrent = name !== 'login' && token === localStorage.getItem(tokenName);
   if (failure.code === 'login' && isCurrent) endSession(failure.message);
   throw Object.assign(new Error(), failure);

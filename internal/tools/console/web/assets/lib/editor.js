@@ -20,10 +20,11 @@ const looksLikeJSON = /^\s*(\{\s*(["}]|$)|\[\s*([-\d"{[\]]|true|false|null|$))/;
 const endsInString = (line) => tokenize(`${line} word`).at(-1).kind === 'string';
 
 /**
- * Returns what a key does, or null to leave it to the browser. before is the line up to the caret, and next is the
- * character after it. The edit replaces left and right characters around the caret with head, the caret, and tail.
+ * Returns what a key does, or null to leave it to the browser. before is the line up to the caret, and after is the
+ * text that follows. The edit replaces left and right characters around the caret with head, the caret, and tail.
  */
-function editFor(key, before, next) {
+function editFor(key, before, after) {
+  const next = after.charAt(0);
   const previous = before.slice(-1);
   const isBetweenPair = pairs[previous] === next;
   if (endsInString(before)) {
@@ -38,7 +39,11 @@ function editFor(key, before, next) {
   }
   if (key === 'Backspace' && isBetweenPair) return { left: 1, right: 1 };
   if (closes(key) && key === next) return { right: 1, head: key };
-  if (closes(key) && !before.trim()) return { left: Math.min(before.length, indentUnit.length), head: key };
+  if (closes(key) && !before.trim()) {
+    const line = before.slice(indentUnit.length) + key;
+    const isOnNextLine = after.startsWith(`\n${line}`); // where Enter has put it
+    return { left: before.length, right: isOnNextLine ? line.length + 1 : 0, head: line };
+  }
   const touchesWord = /\w/.test(previous) || /[^\s,:}\]]/.test(next);
   return key in pairs && !touchesWord ? { head: key, tail: pairs[key] } : null;
 }
@@ -141,7 +146,7 @@ export class Editor {
     const { value, selectionStart: at, selectionEnd } = this.#box;
     const isShortcut = (event.ctrlKey || event.metaKey) && !event.altKey; // AltGr may arrive as Ctrl and Alt
     if (!this.#isJSON || isShortcut || event.isComposing || at !== selectionEnd) return;
-    const edit = editFor(event.key, value.slice(0, at).split('\n').at(-1), value.charAt(at));
+    const edit = editFor(event.key, value.slice(0, at).split('\n').at(-1), value.slice(at));
     if (!edit) return;
     event.preventDefault();
     const { left = 0, right = 0, head = '', tail = '' } = edit;

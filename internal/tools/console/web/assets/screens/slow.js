@@ -97,7 +97,7 @@ async function verdict(view, { command, cost, count: calls, total, key }) {
       h('b', `${command} took the most time: ${micros(total)} in ${plural(calls, 'slow call')}.`),
       h(
         'p',
-        cost && `Its complexity is ${cost}. `,
+        cost && `Complexity: ${cost}. `,
         length > 0 && [keyLink(view, key), ` is a ${typeName(type)} of ${plural(length, 'element')}.`],
       ),
     ),
