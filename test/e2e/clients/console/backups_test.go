@@ -85,9 +85,9 @@ func TestBackUpVerifyAndRestore(t *testing.T) {
 	p := c.openAs("admin", "secret").visit("backups").sees("no backups here yet")
 	p.click("Back up now").save().sees("Backed up 1,234 keys", "Restore…")
 	c.clock.Advance(5 * time.Minute)
-	p.visit("backups").sees("5 min").click("Verify").sees("All files match").shoot("backups")
+	p.visit("backups").sees("5 min").click("Verify").sees("All files match").fits("backups")
 
-	p.click("Restore…").shoot("restore")
+	p.click("Restore…").fits("restore")
 	commands := p.eval(`[...document.querySelectorAll('dialog pre')].map((e) => e.innerText).join(' && ')`)
 	n.Run("FLUSHALL")
 	shell := exec.Command("sh", "-c", `sigrun() { "$BINARY" "$@"; }; `+commands)

@@ -95,7 +95,7 @@ func TestExportDeleteAndImportAFolder(t *testing.T) {
 		files, _ = filepath.Glob(filepath.Join(downloads, "user-*.jsonl"))
 		return len(files) == 1
 	})
-	p.chooseAction("Delete").fill("Name of the node", n.Addr).shoot("bulk-delete")
+	p.chooseAction("Delete").fill("Name of the node", n.Addr).fits("bulk-delete")
 	p.click("Unlock and delete").sees("Deleted 1,200 keys.").click("Close")
 	p.until("!document.body.innerText.includes('user:{n}:')")
 	n.Expect(":2\r\n", "DBSIZE")

@@ -15,7 +15,7 @@ func TestOverviewCoversTheCluster(t *testing.T) {
 	second.Run("KEYS *")
 	replica.AwaitReply("INFO keyspace", "keys=1")
 	p := start(t, first.Addr).open().sees("Keys on all primaries\n3\n", "3 of 3", "Node "+first.Addr)
-	p.sees("A client uses KEYS", "On "+second.Addr).shoot("cluster-overview")
+	p.sees("A client uses KEYS", "On "+second.Addr).fits("cluster-overview")
 	p.click("See commands").sees("shows only the node " + second.Addr)
 
 	second.Kill()
