@@ -133,10 +133,10 @@ func (p probe) await(t *testing.T, net network, ip, want string) {
 }
 
 // hosts stands in for the cluster's DNS.
-const hosts = `127.0.0.1 cache-sigrun-0.cache-sigrun-headless
-127.0.0.1 cache-sigrun-0.cache-sigrun-headless.default.svc
-127.0.0.2 cache-sigrun-1.cache-sigrun-headless.default.svc
-127.0.0.3 cache-sigrun-2.cache-sigrun-headless.default.svc
+const hosts = `127.0.0.1 cache-sigrun-0
+127.0.0.1 cache-sigrun-0.default.svc
+127.0.0.2 cache-sigrun-1.default.svc
+127.0.0.3 cache-sigrun-2.default.svc
 `
 
 // start does the kubelet's part: it provides the volumes, starts the image and waits for the probes.

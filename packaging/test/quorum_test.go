@@ -17,9 +17,9 @@ func TestChartOfAGroup(t *testing.T) {
 	for values, c := range map[string]struct{ has, lacks []string }{
 		"quorum.members=3": {has: []string{
 			"replicas: 3", "maxUnavailable: 1", "volumeClaimTemplates", required, "- port: 16379",
-			"cache-sigrun-2.cache-sigrun-headless.default.svc:6379\n",
+			"cache-sigrun-2.default.svc:6379\n",
 		}},
-		"quorum.members=5":           {has: []string{"replicas: 5", " cache-sigrun-4."}},
+		"quorum.members=5":           {has: []string{"replicas: 5", " cache-sigrun-4.", "pod-name: cache-sigrun-4"}},
 		"quorum.existingSecret=ours": {has: []string{"secretName: ours"}, lacks: []string{"cache-sigrun-quorum"}},
 		"quorum.spread=preferred":    {has: []string{"kubernetes.io/hostname"}, lacks: []string{required}},
 		"quorum.localPort=0":         {lacks: []string{"name: local"}},

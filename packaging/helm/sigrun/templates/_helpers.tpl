@@ -73,6 +73,27 @@ metadata:
 {{- end }}
 {{- end }}
 
+{{/*
+What follows a pod's name in its address as a quorum member. Members store their addresses on their volumes, so a group
+that was founded with names in the headless service has to keep those.
+*/}}
+{{- define "sigrun.memberDomain" -}}
+{{- $name := include "sigrun.fullname" . }}
+{{- $members := lookup "v1" "ConfigMap" .Release.Namespace (print $name "-members") | dig "data" "members.conf" "" }}
+{{- if contains (printf ".%s-headless." $name) $members }}{{ $name }}-headless.{{ end }}{{ .Release.Namespace }}.svc
+{{- end }}
+
+{{/* The ports of a service that addresses individual pods, as YAML. */}}
+{{- define "sigrun.podPorts" -}}
+- {name: tcp, port: 6379}
+{{- if .Values.quorum.enabled }}
+- {name: quorum, port: 16379}
+{{- with .Values.quorum.localPort }}
+- {name: local, port: {{ . }}}
+{{- end }}
+{{- end }}
+{{- end }}
+
 {{/* The pods' affinity as JSON. They avoid each other, unless the values have their own podAntiAffinity. */}}
 {{- define "sigrun.affinity" -}}
 {{- $affinity := deepCopy .Values.affinity }}

@@ -40,7 +40,7 @@ data:
     {{- end }}
     include /config/sigrun.conf
   replica.conf: |
-    replicaof {{ include "sigrun.fullname" . }}-0.{{ include "sigrun.fullname" . }}-headless 6379
+    replicaof {{ include "sigrun.fullname" . }}-0 6379
     # Until its first sync it is not ready, so its service sends it no reads.
     replica-serve-stale-data {{ $hasReadiness | ternary "yes" "no" }}
     {{- if .Values.auth.enabled }}

@@ -18,13 +18,14 @@
 {{- else if has (int $v.quorum.localPort) (list 6379 16379 (int $v.metrics.port)) }}
 {{- fail "quorum.localPort must differ from 6379, 16379 and metrics.port" }}
 {{- end }}
+{{- $domain := include "sigrun.memberDomain" . }}
 {{- /* The list is not in config.yaml, whose checksum restarts the pods. A running member does not need it. */}}
 apiVersion: v1
 kind: ConfigMap
 {{ include "sigrun.metadata" (list . "-members") }}
 data:
   members.conf: |
-    quorum-members {{- range until (int $v.quorum.members) }} {{ $name }}-{{ . }}.{{ $name }}-headless.{{ $.Release.Namespace }}.svc:6379{{ end }}
+    quorum-members {{- range until (int $v.quorum.members) }} {{ $name }}-{{ . }}.{{ $domain }}:6379{{ end }}
 {{- if not $v.quorum.existingSecret }}
 {{- /* Members with different secrets cannot talk, so an upgrade keeps the one that is there. */}}
 {{- $kept := lookup "v1" "Secret" .Release.Namespace (print $name "-quorum") | dig "data" $v.quorum.secretKey "" | b64dec }}

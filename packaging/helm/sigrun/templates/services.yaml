@@ -26,13 +26,24 @@ kind: Service
 {{ include "sigrun.metadata" (list . "-headless") }}
 spec:
   clusterIP: None
-  publishNotReadyAddresses: true # replicas must find a primary that waits for them, and members each other
+  publishNotReadyAddresses: true
   selector: {{- include "sigrun.selector" . | nindent 4 }}
-  ports:
-    - {name: tcp, port: 6379}
-    {{- if .Values.quorum.enabled }}
-    - {name: quorum, port: 16379}
-    {{- with .Values.quorum.localPort }}
-    - {name: local, port: {{ . }}}
-    {{- end }}
-    {{- end }}
+  ports: {{- include "sigrun.podPorts" . | nindent 4 }}
+
+{{- /*
+Each pod that other servers connect to has a service of its own, whose IP address outlives the pod. A pod's name in the
+headless service would not do: after the pod is replaced, DNS caches keep returning its old address, often for 30 seconds.
+*/}}
+{{- if or .Values.quorum.enabled .Values.replica.enabled }}
+{{- range until (.Values.quorum.enabled | ternary .Values.quorum.members 1 | int) }}
+---
+apiVersion: v1
+kind: Service
+{{ include "sigrun.metadata" (list $ (printf "-%d" .)) }}
+spec:
+  publishNotReadyAddresses: true # a pod may need these connections to become ready
+  selector:
+    statefulset.kubernetes.io/pod-name: {{ include "sigrun.fullname" $ }}-{{ . }}
+  ports: {{- include "sigrun.podPorts" $ | nindent 4 }}
+{{- end }}
+{{- end }}
