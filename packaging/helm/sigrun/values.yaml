@@ -122,6 +122,10 @@ backup:
   extraArgs: []
   resources:
     requests: {cpu: 100m, memory: 128Mi}
+  # A restore runs only when you start it: kubectl create job restore --from=cronjob/NAME-restore
+  restore:
+    user: "" # defaults to backup.user; it must be allowed to write all keys
+    extraArgs: [] # such as --id=ID or --replace
 
 # Each pod serves /metrics and the probes on this port, without a password.
 # "enabled" is the switch for the objects below.

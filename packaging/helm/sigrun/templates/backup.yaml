@@ -9,74 +9,87 @@
 {{- $labels := include "sigrun.selector" . | fromYaml }}
 {{- $_ := set $labels "app.kubernetes.io/name" (print (include "sigrun.name" . | trunc 56) "-backup") }}
 
+{{- /* The two jobs reach the same server and the same backups. The server is the source of one and the target of the other. */}}
+{{- range $job, $side := dict "backup" "source" "restore" "target" }}
+{{- $own := eq $job "backup" | ternary $b $b.restore }}
+{{- $user := $own.user | default $b.user }}
 {{- $secrets := dict }}
 {{- $login := "" }}
 {{- $passwordFile := "" }}
 {{- if $v.tls.enabled }}{{ $_ := set $secrets "tls" $v.tls.existingSecret }}{{ end }}
 {{- if $v.auth.enabled }}
-{{- $login = print (urlquery $b.user) ":@" }}
-{{- $passwordFile = include "sigrun.passwordFile" (list $v.auth $b.user) }}
+{{- $login = print (urlquery $user) ":@" }}
+{{- $passwordFile = include "sigrun.passwordFile" (list $v.auth $user) }}
 {{- if hasPrefix "/secrets/existing/" $passwordFile }}
-{{- $_ := set $secrets "existing" (tpl $v.auth.usersExistingSecret .) }}
+{{- $_ := set $secrets "existing" (tpl $v.auth.usersExistingSecret $) }}
 {{- else }}
-{{- $_ := set $secrets "backup" (print $name "-backup") }}
+{{- $_ := set $secrets "backup" (print $name "-" $job) }}
 {{- $passwordFile = "/secrets/backup/password" }}
+---
 apiVersion: v1
 kind: Secret
-{{ include "sigrun.metadata" (list . "-backup") }}
+{{ include "sigrun.metadata" (list $ (print "-" $job)) }}
 stringData:
-  password: {{ dig $b.user "password" "" $v.auth.aclUsers | quote }}
+  password: {{ dig $user "password" "" $v.auth.aclUsers | quote }}
+{{- end }}
+{{- end }}
 ---
-{{- end }}
-{{- end }}
 apiVersion: batch/v1
 kind: CronJob
-{{ include "sigrun.metadata" (list . "-backup") }}
+{{ include "sigrun.metadata" (list $ (print "-" $job)) }}
 spec:
+  {{- if eq $job "backup" }}
   schedule: {{ quote $b.schedule }}
+  {{- else }}
+  # Only a template for "kubectl create job --from". Even if somebody resumes it, February 31 never comes.
+  suspend: true
+  schedule: "0 0 31 2 *"
+  {{- end }}
   concurrencyPolicy: Forbid
   jobTemplate:
     spec:
-      backoffLimit: 2
+      backoffLimit: {{ eq $job "backup" | ternary 2 0 }}
       activeDeadlineSeconds: 43200 # a run that hangs would keep all later ones from starting
       template:
         metadata:
           labels: {{ merge dict $labels $v.commonLabels | toJson }}
         spec:
           restartPolicy: Never
-          serviceAccountName: {{ include "sigrun.serviceAccount" . }}
+          serviceAccountName: {{ include "sigrun.serviceAccount" $ }}
           automountServiceAccountToken: {{ $v.serviceAccount.automount }}
           enableServiceLinks: false
           securityContext: {{ toJson $v.podSecurityContext }}
           nodeSelector: {{ toJson $v.nodeSelector }}
           tolerations: {{ toJson $v.tolerations }}
-          imagePullSecrets: {{ include "sigrun.pullSecrets" . }}
+          imagePullSecrets: {{ include "sigrun.pullSecrets" $ }}
           containers:
-            - name: backup
-              image: {{ include "sigrun.image" . }}
+            - name: {{ $job }}
+              image: {{ include "sigrun.image" $ }}
               imagePullPolicy: {{ $v.image.pullPolicy }}
               args:
                 - sigrun
-                - backup
+                - {{ $job }}
                 - {{ $b.s3.url | default "/data" | quote }}
-                - --name={{ .Release.Namespace }}/{{ $name }}
+                - --name={{ $.Release.Namespace }}/{{ $name }}
+                {{- if eq $job "backup" }}
                 - --keep={{ $b.keep }}
-                - --source={{ $v.tls.enabled | ternary "rediss" "redis" }}://{{ $login }}{{ $b.host | default $name }}:{{ $v.service.port }}
+                {{- end }}
+                - --{{ $side }}={{ $v.tls.enabled | ternary "rediss" "redis" }}://{{ $login }}{{ $b.host | default $name }}:{{ $v.service.port }}
                 {{- with $b.s3.endpoint }}
                 - --s3-endpoint={{ . }}
                 {{- end }}
                 {{- if $v.tls.enabled }}
-                - --source-cacert=/secrets/tls/{{ $v.tls.caPublicKey }}
+                - --{{ $side }}-cacert=/secrets/tls/{{ $v.tls.caPublicKey }}
                 {{- if $v.tls.requireClientCertificate }}
-                - --source-cert=/secrets/tls/{{ $v.tls.serverPublicKey }}
-                - --source-key=/secrets/tls/{{ $v.tls.serverKey }}
+                - --{{ $side }}-cert=/secrets/tls/{{ $v.tls.serverPublicKey }}
+                - --{{ $side }}-key=/secrets/tls/{{ $v.tls.serverKey }}
                 {{- end }}
                 {{- end }}
-                {{- range $b.extraArgs }}
+                {{- range $own.extraArgs }}
                 - {{ quote . }}
                 {{- end }}
               {{- with $passwordFile }}
-              env: [{name: SIGRUN_SOURCE_PASSWORD_FILE, value: {{ quote . }}}]
+              env: [{name: SIGRUN_{{ upper $side }}_PASSWORD_FILE, value: {{ quote . }}}]
               {{- end }}
               {{- with $b.s3.existingSecret }}
               envFrom: [{secretRef: {name: {{ quote . }}}}]
@@ -97,6 +110,7 @@ spec:
             {{- range $volume, $secret := $secrets }}
             - {name: {{ $volume }}, secret: {secretName: {{ $secret }}, defaultMode: 0440}}
             {{- end }}
+{{- end }}
 {{- if hasKey $v.networkPolicy "ingress" }}
 ---
 apiVersion: networking.k8s.io/v1
