@@ -79,6 +79,10 @@ func (m *metricsSource) Report() *metrics.Report {
 		t := status.CommitTimes
 		r.Commits = metrics.Commits{Bounds: member.CommitBounds[:], Buckets: t.Buckets[:], Count: t.Count, Sum: t.Sum}
 	}
+	// This is not a field of INFO, because a network file system could block the event loop that asks.
+	if available := m.s.opt.FS.Available(m.s.opt.Config.String(config.Dir)); available != vfs.Unlimited {
+		r.DiskAvailable = &available
+	}
 	h := m.s.host
 	for _, event := range h.Delays.Events() {
 		if d, ok := h.Delays.Get(event); ok {

@@ -41,6 +41,7 @@ func TestChartsAlerts(t *testing.T) {
 		wantCounts(t, manifests, map[string]int{
 			`expr: up{namespace="default",job="` + job + `"}`: 1, "sigrun.*": 0, "SigrunSlowCommands": 0,
 			"Monitor\n": 1, "- port: metrics": 1,
+			`{namespace="default",cronjob="cache-sigrun-backup"}`: 2, "node_textfile": 0,
 		})
 
 		_, document, _ := strings.Cut(manifests, "kind: PrometheusRule")

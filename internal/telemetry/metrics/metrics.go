@@ -16,6 +16,9 @@ type Report struct {
 	Slow      struct{ ID, Micros int64 } // the newest entry of the slow log
 	Watched   []Watched                  // by a Sentinel
 	Commits   Commits                    // of a quorum group
+
+	// DiskAvailable is the free space for the data directory in bytes, or nil if that is unknown.
+	DiskAvailable *int64
 }
 
 // Latency is how long the calls of a command took.
@@ -50,6 +53,10 @@ func Append(dst []byte, r *Report) []byte {
 	p.settings(r.Setting)
 	p.latencies(r.Latencies)
 	p.group(r.Commits)
+	if r.DiskAvailable != nil {
+		const text = "Free space on the file system of the data directory."
+		p.described("sigrun_disk_available_bytes", text, gauge, float64(*r.DiskAvailable))
+	}
 	for _, d := range r.Delays {
 		p.add("redis_latency_spike_last", gauge, labels("event_name", d.Event), float64(d.Time))
 		p.add("redis_latency_spike_duration_seconds", gauge, labels("event_name", d.Event), float64(d.Millis)/1e3)

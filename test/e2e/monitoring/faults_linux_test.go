@@ -1,20 +1,27 @@
 package monitoring
 
 import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sys/unix"
 
 	"sigrun/internal/testkit"
 	"sigrun/test/harness"
+	"sigrun/test/robustness/disks"
 )
 
 // setups has the test for each group of alerts, and for the dashboard's row of the same name.
 var setups = map[string]func(*rig){
 	"servers":     testServer,
+	"disk":        testDisk,
+	"backups":     testBackups,
 	"replication": testReplication,
 	"sentinel":    testSentinel,
 	"cluster":     testCluster,
@@ -71,6 +78,48 @@ func breakDisk(r *rig, n *harness.Node) {
 	r.fires("SigrunSaveFailing", n, func() { n.Ask("BGSAVE") })
 	r.fires("SigrunAOFRewriteFailing", n, func() { n.Ask("BGREWRITEAOF") })
 	r.fires("SigrunAOFFailing", n, func() { n.Dial().Send("SET", "k", "v") })
+}
+
+func testDisk(r *rig) {
+	disk := disks.New(r, 700<<20)
+	n := r.scraped().Start(r, "dir "+disk.Path, "appendonly yes")
+	cache := r.scraped().Start(r, "dir "+disk.Path, `save ""`)
+	r.checkHealthy(n)
+
+	r.fires("SigrunDiskAlmostFull", n, func() { n.Run("SETRANGE large 200000000 x") })
+	disk.Fill()
+	full := `sigrun_disk_available_bytes{instance="` + instanceOf(cache) + `"} < 2^20`
+	silent := full + " unless (" + r.prometheus.rules()["SigrunDiskAlmostFull"].Query + ")"
+	harness.Await(r, "no alert for a cache that never saves", func() bool { return r.prometheus.has(silent) })
+	disk.Free()
+}
+
+// testBackups serves the metrics of node_exporter and kube-state-metrics itself, because it cannot wait for a day.
+func testBackups(r *rig) {
+	const (
+		touched   = `node_textfile_mtime_seconds{file="/var/lib/prometheus/node-exporter/sigrun-backup.prom"}`
+		created   = `kube_cronjob_created{namespace="shop",cronjob="cache-sigrun-backup"}`
+		succeeded = `kube_cronjob_status_last_successful_time{namespace="shop",cronjob="cache-sigrun-backup"}`
+		unrelated = `kube_cronjob_created{namespace="shop",cronjob="cache-sigrun-restore"}`
+	)
+	type hoursAgo map[string]int64
+	var ages atomic.Value
+	healthy := hoursAgo{touched: 25, created: 100, succeeded: 25, unrelated: 100}
+	ages.Store(healthy)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		for metric, hours := range ages.Load().(hoursAgo) {
+			fmt.Fprintln(w, metric, time.Now().Unix()-hours*3600)
+		}
+	}))
+	defer server.Close()
+	exporter := server.Listener.Addr().String()
+	r.targets = append(r.targets, exporter)
+	r.checkHealthy(r.scraped().Start(r))
+
+	r.firesAt("SigrunBackupOld", exporter, func() { ages.Store(hoursAgo{touched: 27}) })
+	r.firesAt("SigrunBackupCronJobOld", exporter, func() { ages.Store(hoursAgo{created: 100, succeeded: 27}) })
+	ages.Store(healthy)
+	r.firesAt("SigrunBackupCronJobOld", exporter, func() { ages.Store(hoursAgo{created: 27}) })
 }
 
 func testReplication(r *rig) {

@@ -122,15 +122,21 @@ func (r *rig) fires(alert string, at *harness.Node, fault func()) {
 // firesUnder is fires for a fault that has to be repeated.
 func (r *rig) firesUnder(alert string, at *harness.Node, fault func()) {
 	r.Helper()
-	r.repeatUntil("the silence of "+alert, func() {}, func() bool { return !r.isFiring(alert, at) })
+	r.firesAt(alert, instanceOf(at), fault)
+}
+
+// firesAt is firesUnder for any target of Prometheus.
+func (r *rig) firesAt(alert, instance string, fault func()) {
+	r.Helper()
+	r.repeatUntil("the silence of "+alert, func() {}, func() bool { return !r.isFiring(alert, instance) })
 	fault()
-	r.repeatUntil(alert, fault, func() bool { return r.isFiring(alert, at) })
+	r.repeatUntil(alert, fault, func() bool { return r.isFiring(alert, instance) })
 	r.fired[alert] = true
 }
 
-func (r *rig) isFiring(name string, at *harness.Node) bool {
+func (r *rig) isFiring(name, instance string) bool {
 	for _, alert := range r.prometheus.rules()[name].Alerts {
-		if alert.State != "firing" || alert.Labels.Instance != instanceOf(at) {
+		if alert.State != "firing" || alert.Labels.Instance != instance {
 			continue
 		}
 		r.Logf("%s: %s", name, alert.Annotations.Summary)

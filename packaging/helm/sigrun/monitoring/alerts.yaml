@@ -90,6 +90,41 @@ groups:
           summary: The TLS certificate of {{ $labels.instance }} has less than a week left.
           description: Renew it. Unless tls-auto-reload-interval is set, load it with CONFIG SET tls-cert-file.
 
+  - name: sigrun-disk
+    rules:
+      # A snapshot or an AOF rewrite needs room for another copy of the data. The extra 512 MiB leave time to react.
+      - alert: SigrunDiskAlmostFull
+        expr: |-
+          sigrun_disk_available_bytes{job=~"sigrun.*"} < redis_memory_used_bytes{job=~"sigrun.*"} + 512 * 2^20
+          and (redis_aof_enabled{job=~"sigrun.*"} == 1 or redis_rdb_saves_total{job=~"sigrun.*"} > 0)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has only {{ $value | humanize1024 }}B of disk space left for its data directory."
+          description: Free some space or enlarge the volume. A snapshot or an AOF rewrite needs room for a second copy of the data.
+
+  # A server cannot tell whether a backup was stored, so these alerts watch the backup job. Both expect a daily backup.
+  - name: sigrun-backups
+    rules:
+      # Needs node_exporter. After each successful backup, touch sigrun-backup.prom in its textfile directory.
+      - alert: SigrunBackupOld
+        expr: time() - node_textfile_mtime_seconds{file=~".*sigrun-backup.*"} > 26 * 3600
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: No backup has succeeded on {{ $labels.instance }} for {{ $value | humanizeDuration }}.
+          description: Check that backups are still scheduled, and read their log (journalctl -u sigrun-backup).
+      # Needs kube-state-metrics. A CronJob that has never succeeded counts from its creation.
+      - alert: SigrunBackupCronJobOld
+        expr: |-
+          time() - (kube_cronjob_status_last_successful_time{cronjob=~".*sigrun-backup"}
+          or kube_cronjob_created{cronjob=~".*sigrun-backup"}) > 26 * 3600
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The CronJob {{ $labels.namespace }}/{{ $labels.cronjob }} has not succeeded for {{ $value | humanizeDuration }}.
+          description: Check that the CronJob is not suspended, and read the events and the log of its latest Job.
+
   - name: sigrun-replication
     rules:
       - alert: SigrunReplicaLinkDown

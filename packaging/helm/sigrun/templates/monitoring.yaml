@@ -45,6 +45,7 @@ spec:
 {{- /* Prometheus's operator names a job after the PodMonitor, or after the service. */}}
 {{- $job := $m.podMonitor.enabled | ternary (print $.Release.Namespace "/" $name) (print $name "-metrics") }}
 {{- $selector := .selector | default (printf "namespace=%q,job=%q" $.Release.Namespace $job) }}
+{{- $cronJob := printf "namespace=%q,cronjob=%q" $.Release.Namespace (print $name "-backup") }}
 {{- $unknown := .disabled }}
 ---
 apiVersion: monitoring.coreos.com/v1
@@ -59,8 +60,9 @@ spec:
     {{- range .rules }}
     {{- if has .alert $unknown }}
     {{- $unknown = without $unknown .alert }}
-    {{- else }}
-    {{- $rules = append $rules (set . "expr" (replace `job=~"sigrun.*"` $selector .expr)) }}
+    {{- else if ne .alert "SigrunBackupOld" }}{{/* which watches backups outside Kubernetes */}}
+    {{- $expr := .expr | replace `job=~"sigrun.*"` $selector | replace `cronjob=~".*sigrun-backup"` $cronJob }}
+    {{- $rules = append $rules (set . "expr" $expr) }}
     {{- end }}
     {{- end }}
     - name: {{ .name }}
