@@ -62,7 +62,7 @@ func TestChartRefusesUnsafeValues(t *testing.T) {
 		"auth.enabled=true,auth.aclUsers.default.permissions=+get,auth.usersExistingSecret=s": "+@all",
 
 		"quorum.enabled=true":                               "needs dataStorage.enabled",
-		group + "replica.enabled=true":                      "does not go with replica.enabled",
+		group + "replica.enabled=true":                      "cannot be combined with replica.enabled",
 		group + "quorum.members=4":                          "3, 5 or 7",
 		group + "quorum.members=1":                          "3, 5 or 7",
 		group + "quorum.localPort=9121":                     "must differ",
@@ -70,7 +70,7 @@ func TestChartRefusesUnsafeValues(t *testing.T) {
 		group + "dataStorage.persistentVolumeClaimName=old": "its own volume",
 		group + "podDisruptionBudget.maxUnavailable=2":      "a majority stays",
 		group + "readinessProbe.enabled=false":              "rolling update",
-		group + "podDisruptionBudget.minAvailable=1":        "one member may go",
+		group + "podDisruptionBudget.minAvailable=1":        "only one member",
 
 		rules + "metrics.podMonitor.enabled=false":                                    "to find its servers",
 		rules + "metrics.podMonitor.enabled=true,metrics.serviceMonitor.enabled=true": "count twice",

@@ -1,4 +1,4 @@
-# The names follow those of valkey-helm. A value that this chart does not know is an error.
+# The values have the same names as in valkey-helm. The chart rejects unknown values.
 
 global:
   imageRegistry: "" # overrides image.registry
@@ -7,7 +7,7 @@ global:
 image:
   registry: ""
   repository: sigrun
-  tag: "" # the chart's appVersion
+  tag: "" # defaults to the chart's appVersion
   pullPolicy: IfNotPresent
 imagePullSecrets: [] # names of Secrets
 
@@ -21,23 +21,24 @@ resources:
 # A size, or a share of resources.limits.memory. The rest is for the program and its buffers.
 maxmemory: 75%
 
-# Further lines for the config file, such as "maxmemory-policy allkeys-lru" for a cache.
+# Additional lines for the config file, such as "maxmemory-policy allkeys-lru" for a cache.
 valkeyConfig: ""
 valkeyLogLevel: notice
 env: {} # name: value
 
-# The service always leads to the primary.
+# The service for clients. It reaches the primary, or the leader of a quorum group.
 service: &service
   type: ClusterIP
   port: 6379
   annotations: {}
-  nodePort: 0 # any
+  nodePort: 0 # 0 lets Kubernetes choose
   clusterIP: ""
   appProtocol: ""
   loadBalancerClass: ""
   loadBalancerSourceRanges: []
 
-# A volume for the primary, with the append-only file on. Without it, the data goes with the pod.
+# A volume for the primary or for each quorum member. It also enables the primary's append-only file.
+# Without a volume, the data is lost when the pod is deleted.
 dataStorage:
   enabled: false
   requestedSize: 8Gi
@@ -46,12 +47,12 @@ dataStorage:
   persistentVolumeClaimName: "" # use this claim instead of a new one
   keepPvc: true # with false, uninstalling deletes the new claims and their data
   subPath: ""
-  # Of the new claims. Kubernetes refuses to change them in an upgrade.
+  # Labels and annotations for new claims. Kubernetes does not allow changing them in an upgrade.
   labels: {}
   annotations: {}
 
 # Without auth, every pod that can reach the service can read and delete all data.
-# Passwords reach the server as files, never as variables or arguments.
+# Passwords reach the server as files, never as environment variables or arguments.
 auth:
   enabled: false
   # name: {permissions: "~* &* +@all", password: …}. It must include the user "default".
@@ -72,8 +73,8 @@ tls:
   caPublicKey: ca.crt
   requireClientCertificate: false
 
-# Read-only copies, behind the service NAME-read. They need dataStorage. There is no failover:
-# Kubernetes restarts the primary with its volume, and they serve reads meanwhile.
+# Read-only replicas, behind the service NAME-read. They need dataStorage. There is no failover:
+# Kubernetes restarts the primary with its volume, and the replicas serve reads in the meantime.
 replica:
   enabled: false
   replicas: 2
@@ -83,25 +84,25 @@ replica:
   service:
     <<: *service
     enabled: true
-  persistentVolumeClaimRetentionPolicy: {} # of the replicas' StatefulSet
+  persistentVolumeClaimRetentionPolicy: {} # for the replicas' StatefulSet
   persistence:
-    size: "" # no volume
+    size: "" # empty means no volume
     storageClass: ""
     accessModes: [ReadWriteOnce]
 
 # High availability: a quorum group in place of the primary. It fails over, and loses no acknowledged write.
-# It needs dataStorage, and does not go with replica. The service leads to the leader through any pod.
+# It requires dataStorage, and cannot be combined with replica. Every member forwards clients to the leader.
 quorum:
   enabled: false
-  members: 3 # 3, 5 or 7. A change also needs QUORUM ADD or REMOVE; see docs/operating/containers.md.
+  members: 3 # 3, 5 or 7. A change also needs QUORUM ADD or REMOVE; see docs/operating/kubernetes.md.
   # A Secret with at least 32 random characters under secretKey. Without one, the chart generates it
-  # and keeps it across upgrades. That fails with "helm template", which Argo CD uses.
+  # and keeps it across upgrades. With Argo CD or "helm template" it cannot be kept, so provide your own.
   existingSecret: ""
   secretKey: secret
-  # This port of a pod means that very member, as an exporter needs. 0 turns it off.
+  # Connections to this port are never forwarded to the leader. Use it for exporters. 0 disables it.
   localPort: 6380
-  # "required" keeps a member pending until it has a node of its own; "preferred" does not.
-  # affinity.podAntiAffinity replaces both.
+  # "required" keeps a member pending until it has a node of its own; "preferred" lets members share a node.
+  # affinity.podAntiAffinity overrides this value.
   spread: required
 
 # A CronJob that runs "sigrun backup" through the service; see docs/guides/backup.md.
@@ -109,16 +110,16 @@ backup:
   enabled: false
   schedule: "0 3 * * *"
   keep: 7 # 0 keeps all
-  # The backups go either to a claim that you have made, or to S3.
+  # Store the backups either in an existing PersistentVolumeClaim or in S3.
   persistentVolumeClaimName: ""
   s3:
     url: "" # s3://bucket/prefix
-    endpoint: "" # Amazon's
-    # A Secret with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and perhaps AWS_REGION.
-    # Without one, the service account needs a role.
+    endpoint: "" # defaults to Amazon S3
+    # A Secret with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and optionally AWS_REGION.
+    # Without one, the service account needs an IAM role.
     existingSecret: ""
-  user: default # with auth; it needs +ping +info +replconf +psync
-  host: "" # the service's short name; with tls, set one that the certificate has
+  user: default # with auth enabled, this user needs +ping +info +replconf +psync
+  host: "" # defaults to the service's name; with tls, the certificate must be valid for this name
   extraArgs: []
   resources:
     requests: {cpu: 100m, memory: 128Mi}
@@ -128,12 +129,12 @@ backup:
     extraArgs: [] # such as --id=ID or --replace
 
 # Each pod serves /metrics and the probes on this port, without a password.
-# "enabled" is the switch for the objects below.
+# "enabled" only controls whether the chart creates the objects below.
 metrics:
   enabled: false
   port: 9121
   service: {enabled: true, annotations: {}, extraLabels: {}}
-  # For Prometheus's operator. Choose one of the two.
+  # For the Prometheus Operator. Enable either serviceMonitor or podMonitor.
   serviceMonitor: &monitor
     enabled: false
     interval: 30s
@@ -152,7 +153,7 @@ metrics:
     extraLabels: {}
     extraAnnotations: {}
     disabled: [] # names of alerts
-    rules: [] # more rules; they are templates
+    rules: [] # additional rules, rendered as Helm templates
     selector: "" # such as job="cache", if you scrape the pods yourself or relabel their job
   # A ConfigMap for Grafana's sidecar. One dashboard shows all releases, so turn it on in only one.
   dashboard:
@@ -160,19 +161,19 @@ metrics:
     labels: {grafana_dashboard: "1"}
     annotations: {}
 
-# A server that is loading is alive but not ready, so large data sets need no longer limits.
+# A server passes the startup and liveness probes while it loads data, so these limits also suit large data sets.
 # A customProbe replaces the whole probe.
 startupProbe: {enabled: true, initialDelaySeconds: 0, periodSeconds: 1, timeoutSeconds: 5, failureThreshold: 60, customProbe: {}}
 livenessProbe: {enabled: true, initialDelaySeconds: 0, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6, customProbe: {}}
 readinessProbe: {enabled: true, initialDelaySeconds: 0, periodSeconds: 2, timeoutSeconds: 3, failureThreshold: 3, successThreshold: 1, customProbe: {}}
 
-# A pod that is told to stop keeps serving until the services have dropped it.
+# A terminating pod keeps serving for this long, so that services can stop routing to it.
 preStopSeconds: 5
-# It then waits for its replicas, or hands over in a group, and saves.
-# Allow more time for many gigabytes.
+# The server then waits for its replicas or transfers leadership, and saves its data.
+# Allow more time if you store many gigabytes.
 terminationGracePeriodSeconds: 120
 
-# A quorum group always has one.
+# A quorum group always gets a disruption budget.
 podDisruptionBudget:
   enabled: false
   maxUnavailable: 1

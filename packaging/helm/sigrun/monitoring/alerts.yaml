@@ -1,5 +1,5 @@
-# Prometheus's alerts for Sigrun. They apply to the jobs whose names begin with "sigrun"; give each set of servers its own.
-# The Helm chart replaces that selector, so every metric needs it, spelled the same way.
+# Prometheus alerts for Sigrun. They apply to jobs whose names begin with "sigrun". Use one job for each set of servers.
+# The Helm chart replaces the job and cronjob selectors, so spell them the same way in every rule.
 groups:
   - name: sigrun-servers
     rules:
@@ -8,15 +8,15 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: Prometheus knows of no Sigrun server.
-          description: Check that the servers or pods exist, and that the name of their job fits these rules.
+          summary: Prometheus has no Sigrun targets.
+          description: Check that the servers or pods exist, and that their job name matches these rules.
       - alert: SigrunDown
         expr: up{job=~"sigrun.*"} == 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} does not answer scrapes."
-          description: Read its log and start it again. If it runs, check metrics-bind and the network.
+          description: Read the server's log and restart it. If it is running, check metrics-bind and the network.
       - alert: SigrunRestarting
         expr: |-
           count without (run_id) (group by (job, namespace, instance, run_id) (
@@ -33,13 +33,13 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of maxmemory, and may not evict."
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of maxmemory, and eviction is disabled."
           description: Raise maxmemory, or delete data; BIGKEYS lists the largest keys. For a cache, set maxmemory-policy.
       - alert: SigrunRefusingWrites
         expr: rate(redis_errors_total{job=~"sigrun.*",err=~"OOM|MISCONF|NOREPLICAS"}[5m]) > 0
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} refuses writes with {{ $labels.err }}."
+          summary: "{{ $labels.instance }} is rejecting writes with {{ $labels.err }}."
           description: For OOM, raise maxmemory. For MISCONF, repair the disk. For NOREPLICAS, bring the replicas back.
       - alert: SigrunTooManyClients
         expr: redis_connected_clients{job=~"sigrun.*"} / redis_max_clients{job=~"sigrun.*"} > 0.9
@@ -52,42 +52,42 @@ groups:
         expr: rate(redis_rejected_connections_total{job=~"sigrun.*"}[5m]) > 0
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} rejects new connections."
-          description: Close idle ones with CLIENT KILL, or raise maxclients and the limit on open files.
+          summary: "{{ $labels.instance }} is rejecting new connections."
+          description: Close idle connections with CLIENT KILL, or raise maxclients and the limit on open files.
       - alert: SigrunSlowCommands
         expr: rate(redis_slowlog_last_id{job=~"sigrun.*"}[5m]) > 1
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} runs more than one slow command a second."
-          description: SLOWLOG GET names them and their clients. If they are cheap commands, give the server more CPU.
+          description: SLOWLOG GET lists the commands and their clients. If simple commands are slow, give the server more CPU.
       - alert: SigrunSaveFailing
         expr: redis_rdb_last_bgsave_status{job=~"sigrun.*"} == 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} could not save its snapshot."
-          description: The log says why. Make room in dir or repair its permissions, and run BGSAVE.
+          description: Check the log for the cause. Free disk space or fix the data directory's permissions, then run BGSAVE.
       - alert: SigrunAOFFailing
         expr: redis_aof_last_write_status{job=~"sigrun.*"} == 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} cannot write its append-only file."
-          description: Make room on the disk, or repair it. Do not restart the server before that.
+          description: Free disk space or repair the disk. Do not restart the server until then, or it may lose writes.
       - alert: SigrunAOFRewriteFailing
         expr: redis_aof_last_bgrewrite_status{job=~"sigrun.*"} == 0
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} could not rewrite its append-only file, which goes on growing."
-          description: Make room for a second copy of the data, and run BGREWRITEAOF.
+          summary: "{{ $labels.instance }} could not rewrite its append-only file, which keeps growing."
+          description: Free enough disk space for a second copy of the data, then run BGREWRITEAOF.
       - alert: SigrunCertificateExpiring
         expr: redis_tls_server_cert_expires_in_seconds{job=~"sigrun.*"} < 7 * 86400
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: The TLS certificate of {{ $labels.instance }} has less than a week left.
+          summary: The TLS certificate of {{ $labels.instance }} expires in less than a week.
           description: Renew it. Unless tls-auto-reload-interval is set, load it with CONFIG SET tls-cert-file.
 
   - name: sigrun-disk
@@ -132,8 +132,8 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: The replica {{ $labels.instance }} gets no writes from {{ $labels.master_host }}.
-          description: Check that the primary runs. The replica's log tells of a wrong password or a sync in progress.
+          summary: The replica {{ $labels.instance }} is not replicating from {{ $labels.master_host }}.
+          description: Check that the primary is running. Check the replica's log for a wrong password or a sync in progress.
       - alert: SigrunReplicaLagging
         expr: redis_connected_slave_lag_seconds{job=~"sigrun.*",slave_state="online"} > 10
         for: 1m
@@ -148,8 +148,8 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} sends its replicas all data again and again."
-          description: The logs say why the links break. Raise repl-backlog-size, so that the replicas can resume.
+          summary: "{{ $labels.instance }} keeps sending full syncs to its replicas."
+          description: Check the logs to see why the replicas disconnect. Raise repl-backlog-size, so that the replicas can resume.
 
   - name: sigrun-sentinel
     rules:
@@ -158,8 +158,8 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} sees the primary {{ $labels.master_name }} down, and no replica has taken over."
-          description: Start the primary, or read in the Sentinels' logs why the failover fails.
+          summary: "{{ $labels.instance }} reports that the primary {{ $labels.master_name }} is down, and no replica has taken over."
+          description: Start the primary, or check the Sentinel logs to see why the failover fails.
       - alert: SigrunSentinelNoQuorum
         expr: min without (message) (redis_sentinel_master_ckquorum_status{job=~"sigrun.*"}) == 0
         for: 1m
@@ -172,14 +172,14 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} knows no replica that could take over {{ $labels.master_name }}."
+          summary: "{{ $labels.instance }} has no replica to promote for {{ $labels.master_name }}."
           description: Start the replicas that SENTINEL REPLICAS lists as down, or add one.
       - alert: SigrunSentinelTilt
         expr: redis_sentinel_tilt{job=~"sigrun.*"} == 1
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} stays in TILT mode, and starts no failover."
+          summary: "{{ $labels.instance }} is stuck in TILT mode, and cannot start a failover."
           description: Find out why its process stalls or its clock jumps.
 
   - name: sigrun-cluster
@@ -189,7 +189,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} sees the cluster down, and refuses commands."
+          summary: "{{ $labels.instance }} reports that the cluster is down, and is rejecting commands."
           description: Start the primaries that CLUSTER NODES marks as failed. If slots have no owner, run sigrun cli --cluster fix.
       - alert: SigrunClusterSlotsUnserved
         expr: |-
@@ -198,8 +198,8 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} sees {{ $value }} slots without a working primary, while the others serve."
-          description: Start their primary, or run CLUSTER FAILOVER FORCE on its replica.
+          summary: "{{ $labels.instance }} reports {{ $value }} slots without a working primary."
+          description: Start the failed primary, or run CLUSTER FAILOVER FORCE on its replica.
       - alert: SigrunClusterShardWithoutReplica
         expr: |-
           redis_connected_slaves{job=~"sigrun.*"} == 0 and redis_cluster_enabled{job=~"sigrun.*"} == 1
@@ -218,22 +218,22 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} knows no leader, and cannot serve its clients."
+          summary: "{{ $labels.instance }} has no quorum leader, and cannot serve its clients."
           description: Start the members that INFO quorum lists as down, or repair their links, until a majority is back.
       - alert: SigrunQuorumDegraded
         expr: sigrun_quorum_state{job=~"sigrun.*",state="degraded"} == 1
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} sees a member that is down or behind."
-          description: INFO quorum names it. Bring it back before you stop any other member.
+          summary: "{{ $labels.instance }} reports a quorum member that is down or lagging."
+          description: INFO quorum shows which member. Bring it back before you stop any other member.
       - alert: SigrunQuorumProblem
         expr: sigrun_quorum_problem{job=~"sigrun.*"} == 1
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} needs a repair."
-          description: Follow the steps in the field quorum_problem of INFO quorum. Restart nothing before you have read it.
+          summary: "{{ $labels.instance }} has a quorum problem that needs an operator."
+          description: Follow the steps in the field quorum_problem of INFO quorum. Read them before you restart anything.
       - alert: SigrunQuorumSlowCommits
         expr: |-
           rate(sigrun_quorum_commit_duration_seconds_sum{job=~"sigrun.*"}[5m])
@@ -242,7 +242,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A commit on {{ $labels.instance }} takes {{ $value | humanizeDuration }} on average.
-          description: Check the members' disks and links. If only the leader is slow, run FAILOVER.
+          description: Check the members' disks and network. If only the leader is slow, run FAILOVER.
       - alert: SigrunQuorumFrequentElections
         expr: changes(sigrun_quorum_term{job=~"sigrun.*"}[30m]) > 7
         labels: {severity: warning}

@@ -3,7 +3,7 @@
 {{- $monitored := or $m.serviceMonitor.enabled $m.podMonitor.enabled }}
 {{- if $m.enabled }}
 {{- if and $m.serviceMonitor.enabled $m.podMonitor.enabled }}
-{{- fail "metrics.serviceMonitor does not go with metrics.podMonitor: each pod would count twice" }}
+{{- fail "metrics.serviceMonitor cannot be combined with metrics.podMonitor: each pod would count twice" }}
 {{- else if and $m.serviceMonitor.enabled (not $m.service.enabled) }}
 {{- fail "metrics.serviceMonitor needs metrics.service" }}
 {{- else if and $m.prometheusRule.enabled (not (or $monitored $m.prometheusRule.selector)) }}

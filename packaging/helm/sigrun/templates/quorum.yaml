@@ -2,17 +2,17 @@
 {{- if $v.quorum.enabled }}
 {{- $name := include "sigrun.fullname" . }}
 {{- if $v.replica.enabled }}
-{{- fail "quorum.enabled does not go with replica.enabled: the members are each other's replicas" }}
+{{- fail "quorum.enabled cannot be combined with replica.enabled: the members are each other's replicas" }}
 {{- else if not (has (int $v.quorum.members) (list 3 5 7)) }}
 {{- fail "quorum.members must be 3, 5 or 7: an even number survives no more failures than the odd one below it" }}
 {{- else if not $v.dataStorage.enabled }}
 {{- fail "quorum.enabled needs dataStorage.enabled: a group whose majority comes back empty has lost its data" }}
 {{- else if $v.dataStorage.persistentVolumeClaimName }}
-{{- fail "quorum.enabled does not go with dataStorage.persistentVolumeClaimName: each member needs its own volume" }}
+{{- fail "quorum.enabled cannot be combined with dataStorage.persistentVolumeClaimName: each member needs its own volume" }}
 {{- else if ne (toString $v.podDisruptionBudget.maxUnavailable) "1" }}
-{{- fail "quorum.enabled needs podDisruptionBudget.maxUnavailable 1, so that a majority stays" }}
+{{- fail "quorum.enabled needs podDisruptionBudget.maxUnavailable 1, so that a majority stays available" }}
 {{- else if not (kindIs "invalid" $v.podDisruptionBudget.minAvailable) }}
-{{- fail "quorum.enabled does not go with podDisruptionBudget.minAvailable: one member may go at a time" }}
+{{- fail "quorum.enabled cannot be combined with podDisruptionBudget.minAvailable: only one member may be evicted at a time" }}
 {{- else if not $v.readinessProbe.enabled }}
 {{- fail "quorum.enabled needs readinessProbe.enabled, or a rolling update would not wait for each member" }}
 {{- else if has (int $v.quorum.localPort) (list 6379 16379 (int $v.metrics.port)) }}
