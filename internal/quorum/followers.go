@@ -223,7 +223,8 @@ func (fs *followers) spares(id ID) bool {
 	if f := fs.of(id); f == nil || !f.report.LogFull {
 		return false
 	}
-	commitsGoOn := t.serving && t.stuckFor() < t.n.cfg.Timeout
+	// Only commits count. This follower's own progress must not cut it off again while a commit waits for it.
+	commitsGoOn := t.serving && t.n.now-t.committedAt < t.n.cfg.Timeout
 	return commitsGoOn && t.n.committed.meta.majority(func(m Member) bool {
 		f := fs.of(m.ID)
 		return fs.up(m) && (f == nil || !f.report.LogFull)

@@ -16,7 +16,8 @@ type tenure struct {
 	established bool          // its first entry is committed, and so are all earlier ones
 	waitUntil   time.Duration // the lease of an earlier leader may last until then
 	unreadyAt   time.Duration // when it last had more to wait for than its data
-	unstuckAt   time.Duration // when it last committed an entry, came closer to that, or had none to commit
+	committedAt time.Duration // when it last committed an entry, or had none to commit
+	nearedAt    time.Duration // when it last came closer to the next commit
 	serving     bool          // clients' commands run
 	ended       bool
 
@@ -35,7 +36,7 @@ type tenure struct {
 
 func newTenure(n *Node) *tenure {
 	t := &tenure{n: n, term: n.raft.hard.Term, waitUntil: n.now + leaseWait, lease: lease{n: n}}
-	t.unreadyAt, t.unstuckAt = n.now, n.now
+	t.unreadyAt, t.committedAt = n.now, n.now
 	t.followers.t, t.changes.t, t.pacing.t, t.clocks.t = t, t, t, t
 	return t
 }
@@ -75,7 +76,7 @@ func (t *tenure) applied(afterHandover bool) {
 // committed follows the library's commit index.
 func (t *tenure) committed(index uint64) {
 	if index > t.commit {
-		t.commit, t.unstuckAt = index, t.n.now
+		t.commit, t.committedAt = index, t.n.now
 	}
 	if t.effects.commit(index) {
 		t.n.do(Release{t.effects.released})
@@ -180,8 +181,10 @@ const stuckTimeouts = 10
 func (t *tenure) stepDownIfStuck() {
 	n := t.n
 	switch {
-	case !t.awaitsCommit(), t.nearsCommit():
-		t.unstuckAt = n.now
+	case !t.awaitsCommit():
+		t.committedAt = n.now
+	case t.nearsCommit():
+		t.nearedAt = n.now
 	case t.stuckFor() >= stuckTimeouts*n.cfg.Timeout:
 		n.warnf("Nothing could be committed for %v, so this member steps down. It was waiting for %s: check their "+
 			"disks, and the links to them.", stuckTimeouts*n.cfg.Timeout, joinAddrs(t.laggards()))
@@ -219,7 +222,7 @@ func (t *tenure) laggards() (addrs []Addr) {
 }
 
 // stuckFor is how long the next commit has made no progress, to within a beat.
-func (t *tenure) stuckFor() time.Duration { return t.n.now - t.unstuckAt }
+func (t *tenure) stuckFor() time.Duration { return t.n.now - max(t.committedAt, t.nearedAt) }
 
 func (t *tenure) advance() {
 	if t != nil {
