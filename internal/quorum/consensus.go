@@ -12,9 +12,10 @@ import (
 )
 
 // What the leader sends to one follower before that acknowledges it: a number of messages, and of the largest entries.
+// For a follower that lags, the leader reads that much from its disk at once, and maxmemory does not count it.
 const (
 	maxInflightMessages = 256
-	maxInflightEntries  = 32
+	maxInflightEntries  = 8
 )
 
 // consensus runs the library. Its methods drain and term work on nil.
