@@ -191,6 +191,9 @@ func (k *housekeeper) sample(now int64) {
 	if k.s.opt.OwnProcess {
 		m := h.Meter.Read()
 		k.gc.tune(m.Live)
+		if h.Machine.Limited {
+			k.gc.fit(m, h.Machine.TotalMemory)
+		}
 		k.gc.giveBack(m, now)
 		k.gc.collectIfIdle(m, calls, now)
 	}

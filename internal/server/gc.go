@@ -21,6 +21,9 @@ type gcTuner struct {
 	live   int64
 	gaveAt int64 // when memory was given back last, in nanoseconds
 	left   int64 // bytes that Go held then
+
+	limit     int64 // Go's soft memory limit in bytes, as fit has last set it; 0 before that
+	userLimit int64 // the limit before the first call of fit, from GOMEMLIMIT
 	idleGC
 }
 
@@ -32,6 +35,31 @@ func (g *gcTuner) tune(live int64) {
 	}
 	g.live = live
 	debug.SetGCPercent(int(min(max(gcPercent, gcPercent*gcBallast/live), gcMost)))
+}
+
+// fit has Go collect early when doubling the heap would exceed the process's memory limit of total bytes. Go cannot
+// work that out itself, because the data is outside its heap. Like tune, fit ignores small changes.
+func (g *gcTuner) fit(m stats.Memory, total int64) {
+	if g.limit == 0 {
+		g.userLimit = debug.SetMemoryLimit(-1)
+	}
+	limit := goMemoryLimit(m, total)
+	if tolerance := g.limit / 16; limit > g.limit-tolerance && limit < g.limit+tolerance {
+		return
+	}
+	g.limit = limit
+	debug.SetMemoryLimit(min(limit, g.userLimit))
+}
+
+// goMemoryLimit returns how many of total bytes Go may use. That is most of what the data leaves, but always more than
+// the live heap, or Go would collect without pause.
+func goMemoryLimit(m stats.Memory, total int64) int64 {
+	const (
+		programCode     = 16 << 20 // the part that is in constant use
+		runtimeOverhead = 16 << 20 // stacks and the collector's tables
+	)
+	room := total - m.Mapped - programCode
+	return max(room/8*7, m.Live/4*5+runtimeOverhead)
 }
 
 // Returning memory to the system forces a collection. So giveBack waits until Go holds giveBackFrom
