@@ -22,13 +22,25 @@ func wantCounts(t *testing.T, manifests string, counts map[string]int) {
 func TestChartTakesCommonValues(t *testing.T) {
 	t.Parallel()
 	wantCounts(t, output(t, render("-f", commonValues)), map[string]int{
-		"image: mirror.example.com/sigrun:": 3, `[{"name":"one"},{"name":"two"}]`: 3, `"reload"`: 2,
+		"image: mirror.example.com/sigrun:": 4, `[{"name":"one"},{"name":"two"}]`: 4, `"reload"`: 2,
 		"nodePort: 30379": 1, "appProtocol": 1, "port: 7000": 1, "10.0.0.0/8": 1,
 		`"whenDeleted":"Delete"`: 1, "subPath": 1, `"snapshots"`: 1, "minAvailable: 2": 1, "maxUnavailable": 0,
 		"kubernetes.io/hostname": 2, "requiredDuringScheduling": 0, `"uid": "sigrun"`: 1,
 	})
 	unprobed := render("--set=dataStorage.enabled=true,replica.enabled=true,readinessProbe.enabled=false")
 	wantCounts(t, output(t, unprobed), map[string]int{"serve-stale-data no": 1, `"whenDeleted":"Retain"`: 1})
+}
+
+func TestChartsMaxmemory(t *testing.T) {
+	t.Parallel()
+	const limit = "resources.limits.memory="
+	for values, want := range map[string]string{
+		limit + "128Mi": "25%", limit + "256Mi": "37%", limit + "0.5Gi": "56%", limit + "1G": "64%",
+		limit + "1073741824": "65%", limit + "8Gi": "73%", "resources.limits=null": "75%", "resources=null": "75%",
+		"maxmemory=100mb": "100mb",
+	} {
+		wantCounts(t, output(t, render("--set", values)), map[string]int{"maxmemory " + want + "\n": 1})
+	}
 }
 
 func TestChartsAlerts(t *testing.T) {

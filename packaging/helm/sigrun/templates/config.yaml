@@ -8,7 +8,7 @@ data:
     dir /data
     protected-mode no
     loglevel {{ .Values.valkeyLogLevel }}
-    maxmemory {{ .Values.maxmemory }}
+    maxmemory {{ .Values.maxmemory | default (include "sigrun.maxmemory" .) }}
     metrics-port {{ .Values.metrics.port }}
     metrics-bind * -::*
     {{- if .Values.auth.enabled }}
