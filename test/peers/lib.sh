@@ -6,6 +6,8 @@
 #   NAME.conda   the package from conda-forge on the first line, then "PLATFORM NAME VERSION SHA256" for it and for
 #                each of its dependencies, from `micromamba create --dry-run --json`. On a platform that has no such
 #                lines, the version alone pins the package.
+#   NAME.apt     packages of Debian 12 with their upstream versions. Security updates replace the files, so there are
+#                no hashes; apt checks the files against Debian's signed index.
 
 has_pip() { python3 -c 'import pip, sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null; }
 
@@ -55,10 +57,28 @@ conda_install() {
 	)
 }
 
+# apt_unpack PINS FOLDER unpacks Debian's packages without installing them, so no service starts.
+apt_unpack() {
+	rm -rf "$2"
+	mkdir "$2"
+	(cd "$2" && xargs apt-get -qq -o Acquire::Retries=3 download) <"$1"
+	for package in "$2"/*.deb; do
+		dpkg-deb --extract "$package" "$2"
+		rm "$package"
+	done
+}
+
 # is_installed FOLDER PINS... reports whether mark_installed has marked the folder with the same pins.
 is_installed() { [ "$(cat "$1/pins" 2>/dev/null)" = "$(shift && cat "$@" | cksum)" ]; }
 
 mark_installed() { (shift && cat "$@" | cksum) >"$1/pins"; }
+
+# provide INSTALLER PINS FOLDER
+provide() {
+	is_installed "$3" "$2" && return
+	"$@"
+	mark_installed "$3" "$2"
+}
 
 # not_installed FOLDER MESSAGE is for what only some tests need. `make test-all` lists those as not run, so this fails
 # only if CI=true.
