@@ -13,7 +13,8 @@ export CGO_ENABLED = 0
 	check fmt vet staticcheck lint cross workflows vuln \
 	test test-clients cover test-sample servers \
 	test-all needs install-needs peers test-unit test-invariants test-portable race test-removal test-packages \
-	exhaustive compat faults fleets sentinels clusters quorum sim fuzz repeat clients outages readme examples bench bench-inputs profile
+	exhaustive compat faults fleets sentinels clusters quorum kubernetes sim fuzz repeat clients outages readme examples \
+	bench bench-inputs profile
 
 # -w leaves out what only a debugger needs, a fifth of the file. Stack traces and profiles still work.
 build: ## build bin/sigrun
@@ -304,6 +305,14 @@ clusters: peers ## run all mixed clusters, and send 10 million hostile bus packe
 DURATION ?= 1h
 quorum: ## break quorum groups of real processes at random for DURATION (1h), after ten minutes of full load
 	@$(call listing_skipped,$(GO_TEST) -timeout 0 -v ./test/robustness/quorum -duration $(DURATION))
+
+# Needs root, Debian 12 and nftables. The upgrade starts from the image and the chart of the commit PREVIOUS.
+PREVIOUS ?= HEAD~
+kubernetes: ## run the Helm chart on a real Kubernetes node; TESTFLAGS='-run TestUpgrade' selects scenarios
+	@packaging/kubernetes/install-tools
+	@packaging/kubernetes/build-releases $(PREVIOUS)
+	$(GO) test -C packaging -count=1 -timeout 90m -v -parallel 3 -tags kubernetes \
+		-exec '"$(CURDIR)/packaging/kubernetes/node"' ./kubernetes $(TESTFLAGS)
 
 sim: ## simulate fleets with SEEDS (10000) seeds; SEED=n prints the trace of one
 	$(GO_TEST) -timeout 120m -v -run '^Test(Fleets|Groups|Migrations)$$' ./test/sim/*/ \
