@@ -1,0 +1,146 @@
+//go:build kubernetes
+
+package kubernetes
+
+import (
+	"crypto/rand"
+	"fmt"
+	mathrand "math/rand/v2"
+	"os"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+)
+
+// These tests use all the CPU that they can get, so they run one at a time.
+func TestFullMemory(t *testing.T) {
+	for name, setup := range map[string]struct {
+		values string
+		port   string // reaches the pod itself
+		resync func(*release)
+	}{
+		"cache":            {cache, port, nil},
+		"replicated-cache": {replicated + "," + cache, port, resyncReplicas},
+		"group-cache":      {group + "," + cache, localPort, resyncMembers},
+		"group-noeviction": {group, localPort, resyncMembers},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := install(t, currentChart, setup.values, backupToVolume)
+			r.kubectl("create", "--filename=testdata/backups.yaml")
+			r.startLoad()
+			r.awaitFull()
+			r.takeSnapshots(setup.port)
+			r.runJob("backup", "Complete")
+			r.logPeakMemory()
+			if setup.resync != nil {
+				setup.resync(r)
+				r.logPeakMemory()
+			}
+		})
+	}
+}
+
+// resyncReplicas forces a full sync of a replica whose memory is full, and then of an empty one.
+func resyncReplicas(r *release) {
+	full := r.podIP(service+"-replica-0") + port
+	r.awaitReply("OK", full, "REPLICAOF", "NO", "ONE")
+	r.awaitReply("OK", full, "REPLICAOF", pod(0), "6379")
+	r.awaitReply("master_link_status:up", full, "INFO", "replication")
+	r.kubectl("delete", "pod", service+"-replica-1")
+	r.awaitReady()
+}
+
+// resyncMembers has a member catch up with its full volume, and then another one with an empty volume.
+func resyncMembers(r *release) {
+	r.kubectl("delete", "pod", r.leader())
+	r.awaitReady()
+	r.awaitGroup(3)
+	r.loseVolume(r.leader())
+}
+
+// The control for TestFullMemory: with maxmemory above the limit, the same load must get the container killed.
+func TestMemoryLimitIsEnforced(t *testing.T) {
+	r := newRelease(t)
+	r.deploy(currentChart, "maxmemory=1gb")
+	r.awaitReady()
+	r.awaitReply(fmt.Sprintf("total_system_memory:%d\r", 256<<20), r.address(service), "INFO", "memory")
+	r.startLoad()
+	r.await("OOMKilled", r.crashes)
+}
+
+// startLoad writes as fast as the servers allow, until the test ends. The keys add up to 480 MB, so some writes add a
+// key and others overwrite one.
+func (r *release) startLoad() {
+	for _, valueSize := range []int{200, 200, 2_000, 2_000, 20_000, 20_000, 100_000, 100_000} {
+		c := r.client(r.address(service))
+		go func() {
+			defer c.close()
+			for r.Context().Err() == nil {
+				if _, err := c.do(randomMSET(valueSize)...); err != nil {
+					time.Sleep(100 * time.Millisecond) // the server is full or restarting
+				}
+			}
+		}()
+	}
+}
+
+// randomMSET returns a command that writes 100 kB of incompressible values.
+func randomMSET(valueSize int) []string {
+	const bytesPerCommand, bytesPerValueSize = 100_000, 120_000_000
+	command, value := []string{"MSET"}, make([]byte, valueSize)
+	for range bytesPerCommand / valueSize {
+		rand.Read(value)
+		key := fmt.Sprint(valueSize, ":", mathrand.N(bytesPerValueSize/valueSize))
+		command = append(command, key, string(value))
+	}
+	return command
+}
+
+// awaitFull waits until the server rejects writes, or has evicted 100,000 keys.
+func (r *release) awaitFull() {
+	addr := r.address(service)
+	r.awaitTrue("the server is full", func() bool {
+		if r.crashes() != "" {
+			r.FailNow() // install reports them
+		}
+		info := r.ask(addr, "INFO", "stats", "errorstats")
+		evicted, _ := strconv.Atoi(field(info, "evicted_keys"))
+		return evicted >= 100_000 || field(info, "errorstat_OOM") != ""
+	})
+}
+
+// takeSnapshots has every server write an RDB file, and then rewrite its AOF or compact its quorum log. It reads the
+// logs, because under this load one snapshot follows another, and INFO may never show an idle server.
+func (r *release) takeSnapshots(port string) {
+	for _, step := range []struct{ command, logged string }{
+		{"BGSAVE SCHEDULE", "(?s)Background saving started.*DB saved on disk"},
+		{"BGREWRITEAOF", "AOF rewrite finished successfully|Wrote the group's snapshot"},
+	} {
+		since := "--since-time=" + time.Now().Format(time.RFC3339)
+		waiting := r.pods()
+		r.awaitTrue(step.command+" has succeeded on all pods", func() bool {
+			waiting = slices.DeleteFunc(waiting, func(pod string) bool {
+				return regexp.MustCompile(step.logged).MatchString(r.kubectl("logs", pod, since))
+			})
+			for _, pod := range waiting {
+				r.ask(r.podIP(pod)+port, strings.Fields(step.command)...) // rejected while one is running
+			}
+			return len(waiting) == 0
+		})
+	}
+}
+
+// logPeakMemory logs each server's peak RSS. The cgroup's own peak says little, because it includes the page cache.
+func (r *release) logPeakMemory() {
+	for _, pod := range r.pods() {
+		id := strings.TrimPrefix(r.get("pod/"+pod, ".status.containerStatuses[0].containerID"), "containerd://")
+		pid, err := os.ReadFile("/run/containerd/io.containerd.runtime.v2.task/k8s.io/" + id + "/init.pid")
+		r.check(err)
+		status, err := os.ReadFile("/proc/" + string(pid) + "/status")
+		r.check(err)
+		r.Logf("%s: %s", pod, regexp.MustCompile(`VmHWM:.*`).Find(status))
+	}
+}
