@@ -19,10 +19,11 @@ func TestChartOfAGroup(t *testing.T) {
 			"replicas: 3", "maxUnavailable: 1", "volumeClaimTemplates", required, "- port: 16379",
 			"cache-sigrun-2.default.svc:6379\n",
 		}},
-		"quorum.members=5":           {has: []string{"replicas: 5", " cache-sigrun-4.", "pod-name: cache-sigrun-4"}},
-		"quorum.existingSecret=ours": {has: []string{"secretName: ours"}, lacks: []string{"cache-sigrun-quorum"}},
-		"quorum.spread=preferred":    {has: []string{"kubernetes.io/hostname"}, lacks: []string{required}},
-		"quorum.localPort=0":         {lacks: []string{"name: local"}},
+		"quorum.headlessAddresses=true": {has: []string{"cache-sigrun-2.cache-sigrun-headless.default.svc:6379"}},
+		"quorum.members=5":              {has: []string{"replicas: 5", " cache-sigrun-4.", "pod-name: cache-sigrun-4"}},
+		"quorum.existingSecret=ours":    {has: []string{"secretName: ours"}, lacks: []string{"cache-sigrun-quorum"}},
+		"quorum.spread=preferred":       {has: []string{"kubernetes.io/hostname"}, lacks: []string{required}},
+		"quorum.localPort=0":            {lacks: []string{"name: local"}},
 	} {
 		manifests := output(t, render("-f", quorumValues, "--set", values))
 		for _, text := range slices.Concat(c.has, c.lacks) {

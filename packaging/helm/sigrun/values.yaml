@@ -105,6 +105,9 @@ quorum:
   # "required" keeps a member pending until it has a node of its own; "preferred" lets members share a node.
   # affinity.podAntiAffinity overrides this value.
   spread: required
+  # Set this if INFO quorum shows member addresses that contain "-headless", as created by an earlier chart. A member
+  # cannot start under another address. "helm upgrade" detects this case, but Argo CD and a reinstallation cannot.
+  headlessAddresses: false
 
 # A CronJob that runs "sigrun backup" through the service; see docs/guides/backup.md.
 backup:

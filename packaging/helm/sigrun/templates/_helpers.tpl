@@ -80,7 +80,8 @@ that was founded with names in the headless service has to keep those.
 {{- define "sigrun.memberDomain" -}}
 {{- $name := include "sigrun.fullname" . }}
 {{- $members := lookup "v1" "ConfigMap" .Release.Namespace (print $name "-members") | dig "data" "members.conf" "" }}
-{{- if contains (printf ".%s-headless." $name) $members }}{{ $name }}-headless.{{ end }}{{ .Release.Namespace }}.svc
+{{- $isHeadless := or .Values.quorum.headlessAddresses (contains (printf ".%s-headless." $name) $members) }}
+{{- if $isHeadless }}{{ $name }}-headless.{{ end }}{{ .Release.Namespace }}.svc
 {{- end }}
 
 {{/*
