@@ -87,7 +87,7 @@ func await(t *testing.T, want string, try func() string) {
 func TestLifecycle(t *testing.T) {
 	t.Parallel()
 	output(t, release("new", "-version", "999.0.0"))
-	shell(t, `cp "$tests/../../docs/guides/production.md" .
+	shell(t, `cp "$tests/../../docs/guides/production.md" "$tests/../../docs/operating/monitoring.md" .
 		cp "$tests/../../examples/production/sigrun.conf" production.conf`)
 	const prepare = `cp "$tests/lifecycle" .; chmod -R a+rX old new; chmod a+rx .; `
 	out, err := script(prepare + `"$tests/fresh-root" ./lifecycle`).CombinedOutput()
