@@ -63,6 +63,8 @@ func TestRestoreIntoNewRelease(t *testing.T) {
 
 	r.deploy(currentChart, group, backupToVolume)
 	r.awaitReady()
+	// The new service has a new IP address, and DNS may still return the old one.
+	r.await("PONG", func() string { return r.cli("-h", service, "-t", "2", "PING") })
 	r.runJob("restore", "Complete")
 	r.awaitReply("original", r.address(service), "GET", "greeting")
 }
