@@ -52,14 +52,14 @@ func (g *gcTuner) fit(m stats.Memory, total int64) {
 }
 
 // goMemoryLimit returns how many of total bytes Go may use. That is most of what the data leaves, but always more than
-// the live heap, or Go would collect without pause.
+// the live heap and its overhead, or Go would collect without pause.
 func goMemoryLimit(m stats.Memory, total int64) int64 {
 	const (
-		programCode     = 16 << 20 // the part that is in constant use
-		runtimeOverhead = 16 << 20 // stacks and the collector's tables
+		programCode = 16 << 20 // the part that is in constant use
+		minOverhead = 16 << 20 // so that a small heap has room for garbage too
 	)
 	room := total - m.Mapped - programCode
-	return max(room/8*7, m.Live/4*5+runtimeOverhead)
+	return max(room/8*7, m.Live/4*5+max(m.Overhead, minOverhead))
 }
 
 // Returning memory to the system forces a collection. So giveBack waits until Go holds giveBackFrom

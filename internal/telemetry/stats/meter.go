@@ -23,6 +23,7 @@ type Memory struct {
 	Live     int64  // all Go objects that were in use then
 	Heap     int64  // Go objects, garbage among them
 	Runtime  int64  // what the system provides for Go, the heap and all else
+	Overhead int64  // the part of Runtime that is neither objects nor free pages: stacks, tables and fragmentation
 	Resident int64  // what of the process lies in memory
 	Peak     int64  // the largest Used
 	Startup  int64  // Used when the server was empty
@@ -60,6 +61,7 @@ const (
 	heapAt
 	totalAt
 	releasedAt
+	freeAt
 	gcAt
 	cyclesAt
 )
@@ -73,6 +75,7 @@ func NewMeter(ks *keyspace.Keyspace, clients, resident func() int64) *Meter {
 		heapAt:     {Name: "/memory/classes/heap/objects:bytes"},
 		totalAt:    {Name: "/memory/classes/total:bytes"},
 		releasedAt: {Name: "/memory/classes/heap/released:bytes"},
+		freeAt:     {Name: "/memory/classes/heap/free:bytes"},
 		gcAt:       {Name: "/cpu/classes/gc/total:cpu-seconds"},
 		cyclesAt:   {Name: "/gc/cycles/total:gc-cycles"},
 	}}
@@ -128,6 +131,7 @@ func (m *Meter) Sample() {
 		GCMicros: int64(1e6 * m.values[gcAt].Value.Float64()),
 		GCCycles: m.values[cyclesAt].Value.Uint64(),
 	}
+	m.last.Overhead = m.last.Runtime - m.last.Heap - bytes(freeAt)
 	m.other.Store(max(m.last.Live-m.own.Load()-m.clients()-m.scripts.Load()-m.modules.Load()-noise, 0))
 	m.notePeak()
 }
