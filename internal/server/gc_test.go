@@ -25,8 +25,9 @@ func TestGoHeapFitsBesideTheData(t *testing.T) {
 }
 
 func TestGoLimitLeavesRoomBesideStacks(t *testing.T) {
-	m := stats.Memory{Mapped: 150 << 20, Live: 60 << 20, Overhead: 32 << 20}
-	if room := goMemoryLimit(m, 256<<20) - m.Live - m.Overhead; room < m.Live/5 {
+	m := stats.Memory{Mapped: 150 << 20, Live: 60 << 20}
+	const overhead = 32 << 20
+	if room := goMemoryLimit(m, overhead, 256<<20) - m.Live - overhead; room < m.Live/5 {
 		t.Errorf("only %d MiB are left for garbage, so Go would collect without pause", room>>20)
 	}
 }

@@ -23,7 +23,6 @@ type Memory struct {
 	Live     int64  // all Go objects that were in use then
 	Heap     int64  // Go objects, garbage among them
 	Runtime  int64  // what the system provides for Go, the heap and all else
-	Overhead int64  // the part of Runtime that is neither objects nor free pages: stacks, tables and fragmentation
 	Resident int64  // what of the process lies in memory
 	Peak     int64  // the largest Used
 	Startup  int64  // Used when the server was empty
@@ -61,7 +60,6 @@ const (
 	heapAt
 	totalAt
 	releasedAt
-	freeAt
 	gcAt
 	cyclesAt
 )
@@ -75,7 +73,6 @@ func NewMeter(ks *keyspace.Keyspace, clients, resident func() int64) *Meter {
 		heapAt:     {Name: "/memory/classes/heap/objects:bytes"},
 		totalAt:    {Name: "/memory/classes/total:bytes"},
 		releasedAt: {Name: "/memory/classes/heap/released:bytes"},
-		freeAt:     {Name: "/memory/classes/heap/free:bytes"},
 		gcAt:       {Name: "/cpu/classes/gc/total:cpu-seconds"},
 		cyclesAt:   {Name: "/gc/cycles/total:gc-cycles"},
 	}}
@@ -131,7 +128,6 @@ func (m *Meter) Sample() {
 		GCMicros: int64(1e6 * m.values[gcAt].Value.Float64()),
 		GCCycles: m.values[cyclesAt].Value.Uint64(),
 	}
-	m.last.Overhead = m.last.Runtime - m.last.Heap - bytes(freeAt)
 	m.other.Store(max(m.last.Live-m.own.Load()-m.clients()-m.scripts.Load()-m.modules.Load()-noise, 0))
 	m.notePeak()
 }
@@ -168,4 +164,11 @@ func (m *Meter) Read() Memory {
 		r.Resident = r.Provided()
 	}
 	return r
+}
+
+// RuntimeOverhead is the part of RuntimeBytes that is neither objects nor free pages: stacks, tables and fragmentation.
+func RuntimeOverhead() int64 {
+	values := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/heap/free:bytes"}}
+	metrics.Read(values)
+	return RuntimeBytes() - int64(values[0].Value.Uint64()+values[1].Value.Uint64())
 }
