@@ -53,7 +53,7 @@ func TestUnusableDefinitionsAreLeftOut(t *testing.T) {
 			t.Errorf("%s leaves the indexes %q", name, got)
 		}
 	}
-	r.server.Process.WaitLog(`Leaving out the search index "second": "Unknown function name 'new'"`)
+	r.server.Process.WaitLog(`Skipping the search index "second": "Unknown function name 'new'"`)
 }
 
 // unusableCommands are what a server with a newer search module might propagate.
