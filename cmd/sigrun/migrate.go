@@ -46,7 +46,7 @@ To move:
   --replace               overwrite a target that has data
   --scan                  copy with SCAN and DUMP even if replication is possible
   --no-way-back           do not make the source a replica of the target
-  --writers-stopped       promise to stop all writers yourself before the cut-over
+  --writers-stopped       promise to stop all writers yourself before the cutover
   --source-address H:P    where the target reaches the source, if not as in the URL
   --target-address H:P    where the source reaches the target
 
@@ -86,7 +86,7 @@ func runMigrate(name string, args []string) int {
 		return exitTrouble
 	}
 
-	// A closed terminal or pipe must not end the process in the middle of a cut-over.
+	// A closed terminal or pipe must not end the process in the middle of a cutover.
 	signal.Ignore(syscall.SIGPIPE)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()

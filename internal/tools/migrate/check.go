@@ -130,19 +130,19 @@ func (c *checker) wayBack() {
 			c.refuse("The source would be unable to replicate from the target, so you could not roll back (%v). Pass "+
 				"--no-way-back to migrate anyway.", obstacle)
 		} else if c.src.beforeRedis7() {
-			c.warn("The source is too old to follow every change to consumer groups after the cut-over. " +
+			c.warn("The source is too old to follow every change to consumer groups after the cutover. " +
 				"Its log will show errors.")
 		}
 		return
 	}
 
-	c.warn("The source will not receive the writes that follow the cut-over.")
+	c.warn("The source will not receive the writes that follow the cutover.")
 	if c.src.canFence() || c.options.WritersStopped {
 		return
 	}
 	const cannotFence = "This tool cannot stop writes to the source. " +
-		"Pass --writers-stopped, and stop them yourself before you confirm the cut-over."
-	if c.options.Confirm == nil { // this run ends before the cut-over
+		"Pass --writers-stopped, and stop them yourself before you confirm the cutover."
+	if c.options.Confirm == nil { // this run ends before the cutover
 		c.warn(cannotFence)
 	} else {
 		c.refuse(cannotFence)
@@ -168,7 +168,7 @@ func (c *checker) roles() {
 }
 
 // standalone refuses a server whose role something else controls: a cluster, Sentinel, a failover, or an earlier
-// cut-over that has left it fenced. advice is for the first two.
+// cutover that has left it fenced. advice is for the first two.
 func (c *checker) standalone(name string, s *survey, advice string) {
 	if inCluster(s.info) {
 		c.refuse("The %s is part of a cluster. %s", name, advice)
@@ -181,7 +181,7 @@ func (c *checker) standalone(name string, s *survey, advice string) {
 	}
 	switch s.setting(fenceSetting) {
 	case fenceClosing:
-		c.refuse("The %s refuses writes because a cut-over did not finish. %s undoes that.", name, liftFence)
+		c.refuse("The %s refuses writes because a cutover did not finish. %s undoes that.", name, liftFence)
 	case fenceClosed:
 		c.refuse("The %s has already handed over to another server, so its data is stale. "+
 			"To use it again, send it %s.", name, liftFence)

@@ -10,7 +10,7 @@ import (
 
 // A source that cannot become a replica is fenced instead: it refuses writes because it wants
 // more replicas than anybody has. Unlike a pause, that cannot run out at the wrong moment. The
-// two values tell a later run whether the cut-over finished.
+// two values tell a later run whether the cutover finished.
 const (
 	fenceSetting = "min-replicas-to-write"
 	fenceClosing = "999998"
@@ -47,7 +47,7 @@ func (j *job) finishBehind(ctx context.Context, fence *settingChanges, finish fu
 	return nil
 }
 
-// raiseFence makes the source refuse writes, and marks the cut-over as unfinished.
+// raiseFence makes the source refuse writes, and marks the cutover as unfinished.
 func raiseFence(ctx context.Context, fence *settingChanges) error {
 	const lagSetting = "min-replicas-max-lag"
 	lag, err := fence.conn.Do(ctx, "CONFIG", "GET", lagSetting)
@@ -62,14 +62,14 @@ func raiseFence(ctx context.Context, fence *settingChanges) error {
 	return fence.set(ctx, setting{fenceSetting, fenceClosing})
 }
 
-// closeFence marks the cut-over as finished. It fails if the fence did not stand all the time.
+// closeFence marks the cutover as finished. It fails if the fence did not stand all the time.
 func closeFence(ctx context.Context, source *remote.Conn) error {
 	r, err := source.Do(ctx, "CONFIG", "GET", fenceSetting)
 	if err != nil {
 		return err
 	}
 	if r.At(1).Text != fenceClosing {
-		return errors.New("somebody changed " + fenceSetting + " on the source during the cut-over")
+		return errors.New("somebody changed " + fenceSetting + " on the source during the cutover")
 	}
 	_, err = source.Do(ctx, "CONFIG", "SET", fenceSetting, fenceClosed)
 	return err

@@ -44,7 +44,7 @@ func Run(ctx context.Context, o Options) error {
 
 	alreadyDone := src.info.Follows(dst.info) && !dst.info.IsReplica()
 	if alreadyDone {
-		if !o.CheckOnly { // the last run may have been killed right after the cut-over
+		if !o.CheckOnly { // the last run may have been killed right after the cutover
 			restoreSettings(ctx, j, true)
 		}
 		j.say(Done, "Nothing to do: %s is already the primary, and %s follows it.", o.Target.Addr, o.Source.Addr)

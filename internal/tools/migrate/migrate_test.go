@@ -20,7 +20,7 @@ type rig struct {
 	Options
 	t         *testing.T
 	from, to  *harness.Node
-	whenAsked func() bool // decides about the cut-over
+	whenAsked func() bool // decides about the cutover
 }
 
 func newRig(t *testing.T, targetSettings ...string) *rig {

@@ -35,7 +35,7 @@ type Options struct {
 	Replace        bool // the target's data may go
 	Scan           bool // copy key by key even if replication is possible
 	NoWayBack      bool // do not make the source a replica of the target
-	WritersStopped bool // the user vouches that nobody writes to the source at the cut-over
+	WritersStopped bool // the user vouches that nobody writes to the source at the cutover
 
 	// Accept names what may go uncopied or uncompared, as the problems name it. An element may
 	// hold several names with commas between them.
@@ -46,7 +46,7 @@ type Options struct {
 	StateDir string
 
 	// Confirm asks whether to cut over, and returns the channel for the answer. If it is nil,
-	// Run stops before the cut-over.
+	// Run stops before the cutover.
 	Confirm func() <-chan bool
 	// Report receives what happens, on the caller's goroutine.
 	Report func(Event)
@@ -65,5 +65,5 @@ var (
 	ErrBusy      = errors.New("no difference found, but some keys changed too often to compare; " +
 		"see --pause and --max-pause")
 	ErrIncomplete = errors.New("not everything can be copied or compared")
-	ErrDeclined   = errors.New("the cut-over was not confirmed")
+	ErrDeclined   = errors.New("the cutover was not confirmed")
 )

@@ -17,7 +17,7 @@ import (
 // replicator moves data by making the target a replica of the source.
 //
 // The servers do the copying, and the replicator only watches their INFO. It attaches the target, waits until that has
-// caught up, and compares the data. At the cut-over, the two swap roles (failover.go). With --no-way-back, the source
+// caught up, and compares the data. At the cutover, the two swap roles (failover.go). With --no-way-back, the source
 // is fenced and the target promoted instead.
 //
 // The target may still be attached from an earlier run, so each step looks at the roles first. REPLICAOF is sent with a

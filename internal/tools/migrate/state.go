@@ -80,7 +80,7 @@ func (f stateFile) report(err error) {
 	}
 }
 
-// cutOverRecord holds the run IDs of the last cut-over between two addresses, in either direction. After a copy by SCAN
+// cutOverRecord holds the run IDs of the last cutover between two addresses, in either direction. After a copy by SCAN
 // from a source that cannot be fenced, nothing else shows that it happened.
 type cutOverRecord struct{ stateFile }
 

@@ -286,7 +286,7 @@ func TestStoppedAtEveryRequest(t *testing.T) {
 	}
 }
 
-// The cut-over relies on this. Without it, writes would wait for the next periodic acknowledgement.
+// The cutover relies on this. Without it, writes would wait for the next periodic acknowledgement.
 func TestClientCanRequestAnAcknowledgement(t *testing.T) {
 	harness.NotInSample(t)
 	t.Parallel()

@@ -78,7 +78,7 @@ func fill(t *testing.T, s *harness.Node) {
 		SELECT 5; SET other 1`)
 }
 
-// migration is a run that confirms the cut-over and records what it is told.
+// migration is a run that confirms the cutover and records what it is told.
 type migration struct {
 	migrate.Options
 	output  strings.Builder

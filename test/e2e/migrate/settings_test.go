@@ -76,7 +76,7 @@ func TestSettingsAreRestored(t *testing.T) {
 	notes, err := os.ReadDir(m.StateDir)
 	testkit.NoError(t, err)
 	if len(notes) != 2 {
-		t.Errorf("want notes on the cut-over and on the replica, got %v", notes)
+		t.Errorf("want notes on the cutover and on the replica, got %v", notes)
 	}
 }
 
