@@ -272,6 +272,7 @@ test-removal: ## type-check the tree without each removable module; THEN=test ru
 # take minutes less to build, and have the same form.
 test-packages: ## install and run the packages, the image and the Helm chart; needs root
 	@packaging/test/install-tools
+	$(GO) vet -C packaging -tags kubernetes ./...
 	@$(call listing_skipped,$(GO) test -C packaging -count=1 -timeout 30m ./...)
 
 # --- long runs, by hand or nightly ------------------------------------------------

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"os/exec"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -65,6 +66,27 @@ func TestRestoreIntoNewRelease(t *testing.T) {
 	r.awaitReady()
 	// The new service has a new IP address, and DNS may still return the old one.
 	r.await("PONG", func() string { return r.cli("-h", service, "-t", "2", "PING") })
+	r.runJob("restore", "Complete")
+	r.awaitReply("original", r.address(service), "GET", "greeting")
+}
+
+func TestRestoreOlderBackupOfAnotherName(t *testing.T) {
+	t.Parallel()
+	const name = "--name=shop/cache-sigrun"
+	r := install(t, currentChart, single, backupToVolume, "backup.extraArgs={"+name+"}")
+	r.kubectl("create", "--filename=testdata/backups.yaml")
+	r.awaitReply("OK", r.address(service), "SET", "greeting", "original")
+	log := r.runJob("backup", "Complete")
+	id := regexp.MustCompile(`Backed up .* of shop/cache-sigrun .* as (\S+)`).FindStringSubmatch(log)
+	if id == nil {
+		t.Fatalf("the backup job does not log the backup's name and ID:\n%s", log)
+	}
+	r.awaitReply("OK", r.address(service), "SET", "greeting", "mistake")
+	r.runJob("backup", "Complete")
+
+	r.deploy(currentChart, single, backupToVolume, "backup.restore.extraArgs={--replace}")
+	r.runJob("restore", "Failed") // the release has no backup under its own name
+	r.deploy(currentChart, single, backupToVolume, "backup.restore.extraArgs={--replace,"+name+",--id="+id[1]+"}")
 	r.runJob("restore", "Complete")
 	r.awaitReply("original", r.address(service), "GET", "greeting")
 }
