@@ -72,7 +72,7 @@ Bulk operations, on all primaries of a cluster:
   --prefix TEXT            select keys by a literal prefix; --pattern also works
   --folder PREFIX          select a row of PREFIXES, such as user:{n}:
   --separator TEXT         the separator for --folder; ":" by default
-  --type TYPE              select keys of one type
+  --type TYPE              select keys of one type, such as hash or ReJSON-RL
   --no-ttl                 select keys without a TTL
   --min-memory SIZE        select keys that use at least this much memory, such as 1mb
   --all                    select the whole database

@@ -15,7 +15,7 @@ func (t tool) check(f *folder.Folder, args []string) (complete bool, err error) 
 	if len(args) > 0 {
 		return false, errUsage
 	}
-	t.row("folder", "%s", f.Path)
+	t.row("directory", "%s", f.Path)
 	t.row("group", "%s", cmp.Or(f.Identity().Group, "unknown"))
 	t.row("identity", "%016x", f.Identity().Member)
 	t.row("term", "%d", f.State().Term)

@@ -165,7 +165,7 @@ async function onlyOnSigrun(view, load, advice) {
   return isOther ? note(`This list is available only on Sigrun. On ${version}, ${advice}.`) : load(view);
 }
 
-const hotKeys = async (view) =>
+const hotKeys = async (view) => [
   table(
     (await view.call('HOTKEYS')).map(record),
     [
@@ -174,7 +174,9 @@ const hotKeys = async (view) =>
       numbers('Writes', (row) => row['writes-percent'], percent),
     ],
     'No hot keys in the last two minutes.',
-  );
+  ),
+  note('Rates are estimated from samples. When traffic is spread evenly, arbitrary keys appear with similar rates.'),
+];
 
 const bigKeys = async (view) =>
   table(
