@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 )
@@ -41,6 +43,57 @@ func TestFullMemory(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Large values cannot use the gaps that evicted small ones leave, so for a while the data takes twice its memory.
+// Many writers also fill the buffers of replication.
+func TestValuesGrowInFullCache(t *testing.T) {
+	for name, values := range map[string]string{
+		"cache":            cache,
+		"replicated-cache": replicated + "," + cache,
+		"group-cache":      group + "," + cache,
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := install(t, currentChart, values)
+			r.writeBurst(1_000, 300e6)
+			r.writeBurst(100_000, 1000e6)
+			r.awaitReady()
+			r.logPeakMemory()
+		})
+	}
+}
+
+// The primary must disconnect a frozen replica before the writes that it buffers for that replica fill the pod.
+func TestFrozenReplica(t *testing.T) {
+	r := install(t, currentChart, replicated, cache)
+	const replica = service + "-replica-0"
+	pid := r.serverPID(replica)
+	r.check(syscall.Kill(pid, syscall.SIGSTOP))
+	r.writeBurst(100_000, 400e6)
+	r.awaitReply("OK", r.address(service), "SET", "greeting", "latest")
+	r.check(syscall.Kill(pid, syscall.SIGCONT))
+	r.awaitReply("latest", r.podIP(replica)+port, "GET", "greeting")
+	r.logPeakMemory()
+}
+
+// writeBurst writes total bytes of values from 50 clients, as fast as the servers allow.
+func (r *release) writeBurst(valueSize, total int) {
+	const clients = 50
+	addr := r.address(service)
+	var finished atomic.Int64
+	for range clients {
+		c := r.client(addr)
+		go func() {
+			defer finished.Add(1)
+			defer c.close()
+			for left := total / clients; left > 0 && r.Context().Err() == nil; {
+				if c.writeRandom(valueSize) {
+					left -= bytesPerCommand
+				}
+			}
+		}()
+	}
+	r.awaitTrue("all values are written", func() bool { return finished.Load() == clients })
 }
 
 // resyncReplicas forces a full sync of a replica whose memory is full, and then of an empty one.
@@ -79,17 +132,26 @@ func (r *release) startLoad() {
 		go func() {
 			defer c.close()
 			for r.Context().Err() == nil {
-				if _, err := c.do(randomMSET(valueSize)...); err != nil {
-					time.Sleep(100 * time.Millisecond) // the server is full or restarting
-				}
+				c.writeRandom(valueSize)
 			}
 		}()
 	}
 }
 
-// randomMSET returns a command that writes 100 kB of incompressible values.
+// writeRandom sends one randomMSET, and reports whether the server accepted it.
+func (c *client) writeRandom(valueSize int) bool {
+	_, err := c.do(randomMSET(valueSize)...)
+	if err != nil {
+		time.Sleep(100 * time.Millisecond) // the server is full or restarting
+	}
+	return err == nil
+}
+
+const bytesPerCommand = 100_000
+
+// randomMSET returns a command that writes bytesPerCommand of incompressible values.
 func randomMSET(valueSize int) []string {
-	const bytesPerCommand, bytesPerValueSize = 100_000, 120_000_000
+	const bytesPerValueSize = 120_000_000
 	command, value := []string{"MSET"}, make([]byte, valueSize)
 	for range bytesPerCommand / valueSize {
 		rand.Read(value)
@@ -136,11 +198,18 @@ func (r *release) takeSnapshots(port string) {
 // logPeakMemory logs each server's peak RSS. The cgroup's own peak says little, because it includes the page cache.
 func (r *release) logPeakMemory() {
 	for _, pod := range r.pods() {
-		id := strings.TrimPrefix(r.get("pod/"+pod, ".status.containerStatuses[0].containerID"), "containerd://")
-		pid, err := os.ReadFile("/run/containerd/io.containerd.runtime.v2.task/k8s.io/" + id + "/init.pid")
-		r.check(err)
-		status, err := os.ReadFile("/proc/" + string(pid) + "/status")
+		status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", r.serverPID(pod)))
 		r.check(err)
 		r.Logf("%s: %s", pod, regexp.MustCompile(`VmHWM:.*`).Find(status))
 	}
+}
+
+// serverPID returns the process ID that a pod's server has on the node.
+func (r *release) serverPID(pod string) int {
+	id := strings.TrimPrefix(r.get("pod/"+pod, ".status.containerStatuses[0].containerID"), "containerd://")
+	text, err := os.ReadFile("/run/containerd/io.containerd.runtime.v2.task/k8s.io/" + id + "/init.pid")
+	r.check(err)
+	pid, err := strconv.Atoi(string(text))
+	r.check(err)
+	return pid
 }

@@ -225,7 +225,7 @@ func TestChartRuns(t *testing.T) {
 			primary := pods["cache-sigrun"].start(t, net, "127.0.0.1", sources)
 			primary.await("NOAUTH", cli("ping")...)
 			primary.await("OK", cli("-a", password, "set", "greeting", "hello")...)
-			primary.await("37%", cli("-a", password, "config", "get", "maxmemory")...)
+			primary.await("25%", cli("-a", password, "config", "get", "maxmemory")...)
 			primary.await("copier", cli("-a", password, "acl", "users")...)
 
 			read := cli("-h", "127.0.0.2", "-a", password, "get", "greeting")

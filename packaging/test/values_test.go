@@ -31,12 +31,24 @@ func TestChartTakesCommonValues(t *testing.T) {
 	wantCounts(t, output(t, unprobed), map[string]int{"serve-stale-data no": 1, `"whenDeleted":"Retain"`: 1})
 }
 
+func TestChartsReplicaBuffer(t *testing.T) {
+	t.Parallel()
+	const setting = "client-output-buffer-limit replica "
+	for values, want := range map[string]map[string]int{
+		"resources.limits.memory=256Mi": {setting + "32mb ": 1},
+		"resources.limits.memory=8Gi":   {setting + "256mb ": 1},
+		"resources=null":                {setting: 0},
+	} {
+		wantCounts(t, output(t, render("--set", values)), want)
+	}
+}
+
 func TestChartsMaxmemory(t *testing.T) {
 	t.Parallel()
 	const limit = "resources.limits.memory="
 	for values, want := range map[string]string{
-		limit + "128Mi": "25%", limit + "256Mi": "37%", limit + "0.5Gi": "56%", limit + "1G": "64%",
-		limit + "1073741824": "65%", limit + "8Gi": "73%", "resources.limits=null": "75%", "resources=null": "75%",
+		limit + "128Mi": "25%", limit + "256Mi": "25%", limit + "0.5Gi": "50%", limit + "1G": "61%",
+		limit + "1073741824": "62%", limit + "8Gi": "73%", "resources.limits=null": "75%", "resources=null": "75%",
 		"maxmemory=100mb": "100mb",
 	} {
 		wantCounts(t, output(t, render("--set", values)), map[string]int{"maxmemory " + want + "\n": 1})

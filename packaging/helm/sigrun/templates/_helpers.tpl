@@ -84,16 +84,21 @@ that was founded with names in the headless service has to keep those.
 {{- if $isHeadless }}{{ $name }}-headless.{{ end }}{{ .Release.Namespace }}.svc
 {{- end }}
 
-{{/*
-The default of maxmemory, as values.yaml describes it, but at least 25%. Under heavy writes, the replication and quorum
-buffers and their garbage use about 100 MiB whatever the size of the data, so no fixed percentage suits all limits.
-*/}}
-{{- define "sigrun.maxmemory" -}}
+{{/* The memory limit of a server's container in MiB, or 0 if there is none. */}}
+{{- define "sigrun.memoryLimit" -}}
 {{- $limit := (.Values.resources).limits | default dict | dig "memory" 0 | toString }}
 {{- $unit := regexFind "[A-Za-z]*$" $limit }}
 {{- $units := dict "" 1 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 0x1p10 "Mi" 0x1p20 "Gi" 0x1p30 "Ti" 0x1p40 }}
-{{- $mebibytes := div (mulf (trimSuffix $unit $limit) (get $units $unit)) $units.Mi }}
-{{- if $mebibytes }}{{ div (mul 75 (sub $mebibytes 128)) $mebibytes | max 25 }}{{ else }}75{{ end }}%
+{{- div (mulf (trimSuffix $unit $limit) (get $units $unit)) $units.Mi }}
+{{- end }}
+
+{{/*
+The default of maxmemory, as values.yaml describes it, but at least 25%. Under heavy writes, the replication and quorum
+buffers and their garbage use over 100 MiB whatever the size of the data, so no fixed percentage suits all limits.
+*/}}
+{{- define "sigrun.maxmemory" -}}
+{{- $mebibytes := include "sigrun.memoryLimit" . | int }}
+{{- if $mebibytes }}{{ div (mul 75 (sub $mebibytes 170)) $mebibytes | max 25 }}{{ else }}75{{ end }}%
 {{- end }}
 
 {{/* The ports of a service that addresses individual pods, as YAML. */}}
