@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -48,16 +49,19 @@ func TestFullMemory(t *testing.T) {
 // Large values cannot use the gaps that evicted small ones leave, so for a while the data takes twice its memory.
 // Many writers also fill the buffers of replication.
 func TestValuesGrowInFullCache(t *testing.T) {
-	for name, values := range map[string]string{
-		"cache":            cache,
-		"replicated-cache": replicated + "," + cache,
-		"group-cache":      group + "," + cache,
+	for name, setup := range map[string]struct{ values, port string }{
+		"cache":            {cache, port},
+		"replicated-cache": {replicated + "," + cache, port},
+		"group-cache":      {group + "," + cache, localPort},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := install(t, currentChart, values)
+			r := install(t, currentChart, setup.values)
 			r.writeBurst(1_000, 300e6)
+			if r.counter("evicted_keys") == 0 {
+				t.Fatal("the small values have not filled the cache")
+			}
 			r.writeBurst(100_000, 1000e6)
-			r.awaitReady()
+			r.awaitCopies(setup.port, "after")
 			r.logPeakMemory()
 		})
 	}
@@ -65,15 +69,42 @@ func TestValuesGrowInFullCache(t *testing.T) {
 
 // The primary must disconnect a frozen replica before the writes that it buffers for that replica fill the pod.
 func TestFrozenReplica(t *testing.T) {
-	r := install(t, currentChart, replicated, cache)
-	const replica = service + "-replica-0"
-	pid := r.serverPID(replica)
+	r := install(t, currentChart, replicated, cache, "livenessProbe.enabled=false")
+	primary := r.address(service)
+	// Until a replica has acknowledged its sync, the primary buffers writes for it on disk.
+	r.awaitCopies(port, "before")
+	acknowledged := regexp.MustCompile(`state=online,offset=[1-9]`)
+	r.awaitTrue("both replicas have acknowledged", func() bool {
+		return len(acknowledged.FindAllString(r.ask(primary, "INFO", "replication"), -1)) == 2
+	})
+
+	pid := r.serverPID(service + "-replica-0")
 	r.check(syscall.Kill(pid, syscall.SIGSTOP))
+	resume := sync.OnceFunc(func() { r.check(syscall.Kill(pid, syscall.SIGCONT)) })
+	defer resume()
 	r.writeBurst(100_000, 400e6)
-	r.awaitReply("OK", r.address(service), "SET", "greeting", "latest")
-	r.check(syscall.Kill(pid, syscall.SIGCONT))
-	r.awaitReply("latest", r.podIP(replica)+port, "GET", "greeting")
+	r.awaitReply("connected_slaves:1", primary, "INFO", "replication")
+	if r.counter("client_output_buffer_limit_disconnections") == 0 {
+		t.Error("no replica has reached the buffer limit")
+	}
+	resume()
+	r.awaitCopies(port, "after")
 	r.logPeakMemory()
+}
+
+// awaitCopies writes a value, and waits until every pod returns it on the given port.
+func (r *release) awaitCopies(port, value string) {
+	r.awaitReply("OK", r.address(service), "SET", "marker", value)
+	for _, pod := range r.pods() {
+		r.awaitReply(value, r.podIP(pod)+port, "GET", "marker")
+	}
+}
+
+// counter returns a field of INFO stats from the server that accepts writes.
+func (r *release) counter(name string) int {
+	n, err := strconv.Atoi(field(r.awaitReply(name, r.address(service), "INFO", "stats"), name))
+	r.check(err)
+	return n
 }
 
 // writeBurst writes total bytes of values from 50 clients, as fast as the servers allow.

@@ -88,7 +88,7 @@ that was founded with names in the headless service has to keep those.
 {{- define "sigrun.memoryLimit" -}}
 {{- $limit := (.Values.resources).limits | default dict | dig "memory" 0 | toString }}
 {{- $unit := regexFind "[A-Za-z]*$" $limit }}
-{{- $units := dict "" 1 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 0x1p10 "Mi" 0x1p20 "Gi" 0x1p30 "Ti" 0x1p40 }}
+{{- $units := dict "m" 1e-3 "" 1 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 0x1p10 "Mi" 0x1p20 "Gi" 0x1p30 "Ti" 0x1p40 }}
 {{- div (mulf (trimSuffix $unit $limit) (get $units $unit)) $units.Mi }}
 {{- end }}
 
