@@ -133,13 +133,13 @@ func resyncReplicas(r *release) {
 	r.awaitReply("OK", full, "REPLICAOF", "NO", "ONE")
 	r.awaitReply("OK", full, "REPLICAOF", pod(0), "6379")
 	r.awaitReply("master_link_status:up", full, "INFO", "replication")
-	r.kubectl("delete", "pod", service+"-replica-1")
+	r.delete("pod", service+"-replica-1")
 	r.awaitReady()
 }
 
 // resyncMembers has a member catch up with its full volume, and then another one with an empty volume.
 func resyncMembers(r *release) {
-	r.kubectl("delete", "pod", r.leader())
+	r.delete("pod", r.leader())
 	r.awaitReady()
 	r.awaitGroup(3)
 	r.loseVolume(r.leader())

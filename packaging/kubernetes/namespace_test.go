@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -102,6 +103,24 @@ func (n *namespace) tryKubectl(args ...string) string {
 func (n *namespace) get(object, path string) string {
 	n.Helper()
 	return n.kubectl("get", object, "--output=jsonpath={"+path+"}")
+}
+
+// delete deletes the objects that kubectl selects with args, and waits until their UIDs are gone. kubectl's own wait
+// can hang when a StatefulSet replaces a pod under the same name.
+func (n *namespace) delete(args ...string) {
+	n.Helper()
+	uids := func() []string {
+		get := []string{"get", "--ignore-not-found", "--no-headers", "--output=custom-columns=UID:.metadata.uid"}
+		return strings.Fields(n.kubectl(append(get, args...)...))
+	}
+	old := uids()
+	if len(old) == 0 {
+		n.Fatalf("%v selects nothing to delete", args)
+	}
+	n.kubectl(append([]string{"delete", "--wait=false"}, args...)...)
+	n.awaitTrue(fmt.Sprint(args, " is deleted"), func() bool {
+		return !slices.ContainsFunc(uids(), func(uid string) bool { return slices.Contains(old, uid) })
+	})
 }
 
 // run returns the standard output of a command that must succeed.

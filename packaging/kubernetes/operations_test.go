@@ -68,9 +68,9 @@ func TestResize(t *testing.T) {
 		r.awaitGroup(i)
 	}
 	r.deploy(currentChart, group)
-	r.kubectl("delete", "pvc", "data-"+pod(3), "data-"+pod(4))
+	r.delete("pvc", "data-"+pod(3), "data-"+pod(4))
 
-	r.kubectl("delete", "pod", r.leader())
+	r.delete("pod", r.leader())
 	r.awaitReady()
 	r.awaitGroup(3)
 	w.verify(localPort)
@@ -92,7 +92,7 @@ func TestServerIntoGroup(t *testing.T) {
 	for _, i := range []int{1, 2} {
 		r.await("Running", func() string { return r.tryKubectl("get", "pod", pod(i)) })
 	}
-	r.kubectl("delete", "pod", pod(0))
+	r.delete("pod", pod(0))
 	r.awaitReady()
 	r.awaitGroup(3)
 	w.verify(localPort)
@@ -108,7 +108,7 @@ func TestAllPodsDeleted(t *testing.T) {
 		r.awaitGroup(3)
 		r.awaitReply("OK", r.address(service), "SET", "writes", "")
 		w := r.startWrites()
-		r.kubectl("delete", "pods", servers)
+		r.delete("pods", servers)
 		r.awaitReady()
 		w.verify(localPort)
 		pauses = append(pauses, w.longestPause)

@@ -110,7 +110,7 @@ func (r *release) loseVolume(pod string) {
 	r.Helper()
 	claim := "pvc/data-" + pod
 	old := r.get(claim, ".spec.volumeName")
-	r.kubectl("delete", claim, "pod/"+pod)
+	r.delete(claim, "pod/"+pod)
 	r.awaitReady()
 	if r.get(claim, ".spec.volumeName") == old {
 		r.Fatalf("%s still has the volume %s", pod, old)
@@ -150,6 +150,6 @@ func (r *release) runJob(name, want string) string {
 	if got != want {
 		r.Fatalf("%s is %s, want %s:\n%s", job, got, want, log)
 	}
-	r.kubectl("delete", job)
+	r.delete(job)
 	return log
 }

@@ -60,7 +60,7 @@ func TestRestoreIntoNewRelease(t *testing.T) {
 		return r.get("cronjob/"+service+"-backup", ".status.lastSuccessfulTime") != ""
 	})
 	r.run(r.command("helm", "uninstall", "cache"))
-	r.kubectl("delete", "pvc", "data-"+pod(0))
+	r.delete("pvc", "data-"+pod(0))
 
 	r.deploy(currentChart, group, backupToVolume)
 	r.awaitReady()

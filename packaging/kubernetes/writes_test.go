@@ -104,7 +104,7 @@ func TestLostWritesAreDetected(t *testing.T) {
 	t.Parallel()
 	r := install(t, currentChart, cache)
 	w := r.startWrites()
-	r.kubectl("delete", "pod", pod(0))
+	r.delete("pod", pod(0))
 	if _, wrong := w.finish(); wrong == 0 {
 		t.Error("the checker found no lost write")
 	}
