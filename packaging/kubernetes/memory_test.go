@@ -118,7 +118,8 @@ func (r *release) writeBurst(valueSize, total int) {
 			defer finished.Add(1)
 			defer c.close()
 			for left := total / clients; left > 0 && r.Context().Err() == nil; {
-				if c.writeRandom(valueSize) {
+				accepted := c.writeRandom(valueSize)
+				if accepted {
 					left -= bytesPerCommand
 				}
 			}
@@ -169,11 +170,12 @@ func (r *release) startLoad() {
 	}
 }
 
-// writeRandom sends one randomMSET, and reports whether the server accepted it.
+// writeRandom sends one randomMSET, and reports whether the server accepted it. After a failure it backs off,
+// so that retries leave the CPU to a server that is full or restarting.
 func (c *client) writeRandom(valueSize int) bool {
 	_, err := c.do(randomMSET(valueSize)...)
 	if err != nil {
-		time.Sleep(100 * time.Millisecond) // the server is full or restarting
+		time.Sleep(100 * time.Millisecond)
 	}
 	return err == nil
 }
