@@ -21,16 +21,12 @@ func (w *Worker) execute() error {
 		if w.loop.holdsBack(c, s) {
 			return w.Admission.Park(thread.Stall{})
 		}
-		if err := w.tick.write.begin(w.engine, s, c); err != nil {
-			return err
-		}
 		w.output.ShowEarlier()
 	}
 	if began != 0 {
 		w.effects.Publish()
 	}
 	if err := w.lockShards(c, s); err != nil {
-		w.tick.write.release(w.engine)
 		return err
 	}
 	if s.Is(session.Parked | session.RequestKept) {
@@ -57,9 +53,6 @@ func (w *Worker) execute() error {
 		w.charge(s, w.Tx.Decoded*nanosPerDecodedByte)
 	}
 	w.Tx.Decoded = 0
-	if w.tick.write.running() {
-		w.tick.write.finish(w.engine, s, w.Turn.Detached)
-	}
 	if w.Turn.Detached {
 		w.rejoin()
 	}

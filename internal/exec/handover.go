@@ -33,14 +33,12 @@ type Slow struct {
 
 	monitor preempt.Monitor
 	places  longread.Places
-	writes  parking.Semaphore // orders slow writes; see slowwrite.go
-	mu      sync.Mutex        // for adding a worker, which any loop may do
+	mu      sync.Mutex // for adding a worker, which any loop may do
 }
 
 func (s *Slow) init(e *Engine) {
 	s.monitor.Clock, s.monitor.MayBlock = e.Clock, e.Durability.Enabled
 	s.places = make(longread.Places, max(e.SlowLimits.CPUs, 1))
-	s.writes.Wake = func() { e.postToAll(retryStalled) }
 }
 
 const (
@@ -92,7 +90,6 @@ func (w *Worker) detach(global bool) {
 	w.loop.worker = next
 	w.loop.detached++
 	w.engine.Slow.Running.Add(1)
-	w.tick.write.handOver(w.engine)
 	w.engine.Slow.HandOvers.Add(1)
 	net.HandOver(w.tick.detached)
 }

@@ -24,9 +24,7 @@ type loop struct {
 
 func newLoop(e *Engine) *loop {
 	l := new(loop)
-	l.parking = parking.Queue{
-		Aging: &e.Keyspace.Gates.Aging, Semaphore: &e.Slow.writes, Counts: &e.Slow.Counts, Post: l.post,
-	}
+	l.parking = parking.Queue{Aging: &e.Keyspace.Gates.Aging, Counts: &e.Slow.Counts, Post: l.post}
 	return l
 }
 

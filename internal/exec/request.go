@@ -48,9 +48,6 @@ func (w *Worker) process(r *window.Request) {
 	case err == admission.ErrParked:
 		w.loop.parking.Park(s, r.Start, w.Admission.Stall)
 		return
-	case err == errAwaitsSemaphore:
-		w.loop.parking.ParkForSemaphore(s, r.Start)
-		return
 	case err == errRestarts:
 		s.Rewind(r.Start)
 		s.Hold()

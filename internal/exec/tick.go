@@ -11,7 +11,6 @@ type tick struct {
 	ready    []*netio.Conn
 	unparsed []*netio.Conn   // the end of ready that may have more requests
 	detached *netio.Detached // while the running request has left its loop
-	write    write           // the running request, if it is one
 
 	session *session.Session // whose commands were timed last,
 	nanos   int64            // and how long they took together

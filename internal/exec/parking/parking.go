@@ -20,9 +20,8 @@ type Counts struct {
 
 // Queue is the parked requests and the other work of one loop. The loop's gate guards it.
 type Queue struct {
-	Aging     *thread.Aging
-	Semaphore *Semaphore
-	Counts    *Counts
+	Aging  *thread.Aging
+	Counts *Counts
 	// Post passes a message to the loop.
 	Post func(m any)
 
@@ -31,9 +30,8 @@ type Queue struct {
 }
 
 type waiting[T any] struct {
-	what         T
-	stall        thread.Stall
-	forSemaphore bool
+	what  T
+	stall thread.Stall
 }
 
 // Park holds s with the request that begins at offset start of its input, until the stall has ended.
@@ -48,23 +46,10 @@ func (q *Queue) Park(s *session.Session, start int, stall thread.Stall) {
 	q.Counts.Parkings.Add(1)
 }
 
-// ParkForSemaphore is Park for a request that the Semaphore has refused.
-func (q *Queue) ParkForSemaphore(s *session.Session, start int) {
-	q.Park(s, start, thread.Stall{})
-	q.sessions[len(q.sessions)-1].forSemaphore = true
-}
-
 // Tried follows a further try of a parked request. Unless that was parked again, it ends the request's aging.
-//
-// A request that now waits for anything else loses its place at the Semaphore. It could be waiting for a request
-// behind it.
 func (q *Queue) Tried(s *session.Session) {
 	last := len(q.sessions) - 1
 	parkedAgain := last >= 0 && q.sessions[last].what == s
-	keepsItsPlace := parkedAgain && q.sessions[last].forSemaphore
-	if !keepsItsPlace {
-		q.Semaphore.Withdraw(s)
-	}
 	if !parkedAgain {
 		s.Set(session.Parked, false)
 		q.Aging.Served(&s.Input.Age)
@@ -80,7 +65,6 @@ func (q *Queue) Forget(s *session.Session) {
 		q.sessions = slices.Delete(q.sessions, i, i+1)
 		q.Counts.Parked.Add(-1)
 	}
-	q.Semaphore.Withdraw(s)
 	q.Aging.Served(&s.Input.Age)
 }
 
@@ -111,9 +95,6 @@ func (q *Queue) release(now int64, chosen func(thread.Stall) bool) {
 	q.sessions = slices.DeleteFunc(q.sessions, func(w waiting[*session.Session]) bool {
 		if !chosen(w.stall) {
 			return false
-		}
-		if w.what.Is(session.Closing) { // it will not try again, and its last output may take for ever
-			q.Semaphore.Withdraw(w.what)
 		}
 		w.what.Release(now)
 		q.Counts.Parked.Add(-1)

@@ -3,7 +3,6 @@ package session
 import (
 	"math"
 
-	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/sys/thread"
@@ -20,8 +19,6 @@ type Input struct {
 	FailedClaim uint64
 	// Age is how often its parked request has met a slow command.
 	Age thread.Age
-	// SlowWrite, unless nil, is a write of this session that was slow when it last ran.
-	SlowWrite *command.Spec
 }
 
 // unauthenticatedInput is the input limit of a client that has not logged in, in bytes.
