@@ -1,0 +1,78 @@
+package event
+
+import (
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+)
+
+func TestSubscribersAreNotifiedOnceAndInOrder(t *testing.T) {
+	var signal Signal
+	var got []string
+	note := func(name string) func() { return func() { got = append(got, name) } }
+	first := signal.Next()
+	first.Subscribe(func() { signal.Next().Subscribe(note("next firing")) })
+	first.Subscribe(note("older"))
+	first.Subscribe(note("cancelled")).Cancel()
+	younger := first.Subscribe(note("younger"))
+	if first.Fired() || younger.Notified() {
+		t.Error("the event has fired by itself")
+	}
+
+	signal.Fire()
+	first.Subscribe(note("late")).Cancel()
+	Event{}.Subscribe(note("zero")).Cancel()
+	signal.Fire()
+	signal.Fire()
+	if want := []string{"older", "younger", "late", "zero", "next firing"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+// Goroutines pass a token around. One lost wake-up would stop them all.
+func TestNoWakeUpIsLost(t *testing.T) {
+	const players, passes = 4, 20_000
+	var signal Signal
+	var token atomic.Int64
+	var all sync.WaitGroup
+	for player := range int64(players) {
+		all.Go(func() {
+			for mine := player; mine < passes; mine += players {
+				for changed := signal.Next(); token.Load() != mine; changed = signal.Next() {
+					changed.Await()
+				}
+				token.Add(1)
+				signal.Fire()
+			}
+		})
+	}
+	all.Wait()
+}
+
+func TestAfterFires(*testing.T) { After(1).Await() }
+
+func TestLine(t *testing.T) {
+	var line Line
+	open := false
+	mayGo := func() bool { return open }
+	a, b, c := line.Join(mayGo), line.Join(mayGo), line.Join(mayGo)
+	expect := func(when string, want ...bool) {
+		t.Helper()
+		if got := []bool{a.Turn().Fired(), b.Turn().Fired(), c.Turn().Fired()}; !slices.Equal(got, want) {
+			t.Errorf("%s: the turns are %v, want %v", when, got, want)
+		}
+	}
+	expect("while nobody may go", false, false, false)
+	open = true
+	line.Advance()
+	b.Leave()
+	b.Leave()
+	expect("while the first has its turn", true, false, false)
+	a.Leave()
+	expect("after the first has left", true, false, true)
+	c.Leave()
+	if !line.Empty() || !line.Join(mayGo).Turn().Fired() {
+		t.Error("a newcomer has to wait in an empty line")
+	}
+}
