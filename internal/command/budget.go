@@ -1,10 +1,10 @@
 package command
 
 import (
+	"sigrun/internal/base/event"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/sys/bigbuf"
 	"sigrun/internal/sys/budget"
-	"sigrun/internal/sys/thread"
 )
 
 // meter charges one command to its budget. Its methods take the Ctx that it is a part of.
@@ -112,7 +112,7 @@ func (m *meter) postponeForEviction(c *Ctx) bool {
 		return false
 	}
 	m.cutReply(c, m.replyStart)
-	c.Outcome.Postponed, c.Outcome.Stall = true, thread.Stall{}
+	c.Outcome.Postponed, c.Outcome.Stall = true, event.Event{}
 	return true
 }
 

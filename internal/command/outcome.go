@@ -3,9 +3,9 @@ package command
 import (
 	"slices"
 
+	"sigrun/internal/base/event"
 	"sigrun/internal/storage/feed"
 	"sigrun/internal/sys/offheap"
-	"sigrun/internal/sys/thread"
 )
 
 // Outcome is what a handler leaves for the executor besides its reply. Handlers fill it
@@ -20,7 +20,7 @@ type Outcome struct {
 	// Postponed says that the command has done nothing. It runs again when Stall has ended, if that
 	// exists, and otherwise when keys have been evicted.
 	Postponed bool
-	Stall     thread.Stall
+	Stall     event.Event
 }
 
 // Effects is what a command puts into the feed: its own command line, unless the handler

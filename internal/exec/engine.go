@@ -5,6 +5,7 @@ import (
 
 	"sigrun/internal/acl"
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/event"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec/admission"
@@ -22,7 +23,6 @@ import (
 	"sigrun/internal/sys/budget"
 	"sigrun/internal/sys/contain"
 	"sigrun/internal/sys/logs"
-	"sigrun/internal/sys/thread"
 	"sigrun/internal/telemetry/history"
 	"sigrun/internal/telemetry/stats"
 )
@@ -48,7 +48,7 @@ type Options struct {
 type Hooks struct {
 	// Evict makes room before a command and reports whether there is enough. It also returns the slow command that
 	// has stopped the eviction, if any. No shard is locked. It is needed while the state has MemoryLimit.
-	Evict func(w *Worker) (enough bool, stall thread.Stall)
+	Evict func(w *Worker) (enough bool, stall event.Event)
 	// EvictFirst, unless nil, starts to make room for a write, and reports whether it has. If so,
 	// another goroutine calls the claim's Done later.
 	EvictFirst func(*Claim) bool

@@ -1,12 +1,12 @@
 package exec
 
 import (
+	"sigrun/internal/base/event"
 	"sigrun/internal/command"
 	"sigrun/internal/exec/admission"
 	"sigrun/internal/exec/multi"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
-	"sigrun/internal/sys/thread"
 )
 
 // execute runs the admitted command in the frame: it locks the shards, calls the handler, commits
@@ -19,7 +19,7 @@ func (w *Worker) execute() error {
 	w.Turn.Since = began
 	if w.Turn.MayPreempt() {
 		if w.loop.holdsBack(c, s) {
-			return w.Admission.Park(thread.Stall{})
+			return w.Admission.Park(event.Event{})
 		}
 		w.output.ShowEarlier()
 	}
@@ -102,7 +102,7 @@ func (w *Worker) lockShards(c *command.Ctx, s *session.Session) error {
 	tx.Select(s.DB)
 	tx.NoTouch = s.Is(session.NoTouch)
 	tx.SeeExpired = s.Is(session.Internal) || s.Is(session.ImportSource) && w.engine.State.Any(state.Importing)
-	var stall thread.Stall
+	var stall event.Event
 	switch everywhere := c.Spec.Everywhere(c.Argv); {
 	case everywhere && c.Spec.Is(command.NoData):
 		tx.Locks.Observe()

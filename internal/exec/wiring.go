@@ -1,6 +1,7 @@
 package exec
 
 import (
+	"sigrun/internal/base/event"
 	"sigrun/internal/command"
 	"sigrun/internal/exec/access"
 	"sigrun/internal/exec/admission"
@@ -20,7 +21,6 @@ import (
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/sys/logs"
-	"sigrun/internal/sys/thread"
 )
 
 // newWorker builds the parts of a worker and gives each the others that it needs.
@@ -99,7 +99,7 @@ func (w *Worker) initFrame(f *call.Frame, out *resp.Writer, origin command.Origi
 }
 
 // makeRoom is admission.Checker.MakeRoom. Clients hear of evicted keys before the reply.
-func (w *Worker) makeRoom() (enough bool, stall thread.Stall) {
+func (w *Worker) makeRoom() (enough bool, stall event.Event) {
 	enough, stall = w.engine.Hooks.Evict(w)
 	w.Messages.Mailbox.Deliver()
 	return enough, stall

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/event"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/state"
@@ -13,7 +14,6 @@ import (
 	"sigrun/internal/storage/eviction"
 	"sigrun/internal/sys/bigbuf"
 	"sigrun/internal/sys/logs"
-	"sigrun/internal/sys/thread"
 )
 
 // evictor keeps memory below maxmemory. It evicts before a command runs. If the command runs out of
@@ -133,7 +133,7 @@ func (v *evictor) roleChanged() {
 }
 
 // evict implements exec.Hooks.Evict.
-func (v *evictor) evict(w *exec.Worker) (enough bool, stall thread.Stall) {
+func (v *evictor) evict(w *exec.Worker) (enough bool, stall event.Event) {
 	last := &v.checks[w.Turn.Worker]
 	if last.by == w && last.turn == v.turn.Load() && w.Stats.Calls < last.next && v.s.ks.Claimed() < last.full {
 		return true, stall

@@ -3,6 +3,7 @@ package route
 import (
 	"bytes"
 
+	"sigrun/internal/base/event"
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/base/num"
 	"sigrun/internal/command"
@@ -11,7 +12,6 @@ import (
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
 	"sigrun/internal/storage/keyspace"
-	"sigrun/internal/sys/thread"
 )
 
 // request is a command, or an EXEC with all of its commands.
@@ -112,7 +112,7 @@ type keyFacts struct {
 	several          bool // they are not all the same
 	changesDB        bool // the other database may have its key on either node
 
-	stall thread.Stall // kept it from looking for some keys
+	stall event.Event // kept it from looking for some keys
 }
 
 // findKeys looks for the keys of all commands, each in the database that it will run in.

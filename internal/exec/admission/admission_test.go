@@ -6,13 +6,13 @@ import (
 	"testing"
 	"time"
 
+	"sigrun/internal/base/event"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec/admission"
 	"sigrun/internal/exec/exectest"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
-	"sigrun/internal/sys/thread"
 	"sigrun/internal/testkit"
 )
 
@@ -32,7 +32,7 @@ func TestOrder(t *testing.T) {
 	spec, argv := r.Parse("set k v")
 	spec.Flags |= command.Protected | command.ReplayOnly | command.NoMulti
 	s.LogIn(r.User("nobody", "on"))
-	r.Admission.MakeRoom = func() (bool, thread.Stall) { return false, thread.Stall{} }
+	r.Admission.MakeRoom = func() (bool, event.Event) { return false, event.Event{} }
 	r.Admission.DiskError = func() error { return command.ReplyError("MISCONF") }
 	r.State.SetBusy("BUSY")
 	r.State.Pause(exectest.Start+1, false)
@@ -116,9 +116,9 @@ func TestCheckInstalledDuringEvictionApplies(t *testing.T) {
 	r := exectest.New(t)
 	s := r.Connect()
 	r.State.Set(state.MemoryLimit, true)
-	r.Admission.MakeRoom = func() (bool, thread.Stall) {
+	r.Admission.MakeRoom = func() (bool, event.Event) {
 		r.Admission.Services.Set(admission.ReadOnly, refuse("READONLY"))
-		return true, thread.Stall{}
+		return true, event.Event{}
 	}
 	exectest.Contains(t, "SET", admit(r, s, "set k v"), "READONLY")
 }
@@ -127,9 +127,9 @@ func TestAfterWaitEvictsNothing(t *testing.T) {
 	r := exectest.New(t)
 	s := r.Connect()
 	spec, argv := r.Parse("flushall")
-	r.Admission.MakeRoom = func() (bool, thread.Stall) {
+	r.Admission.MakeRoom = func() (bool, event.Event) {
 		t.Error("eviction with all shards entered")
-		return true, thread.Stall{}
+		return true, event.Event{}
 	}
 	r.State.Set(state.MemoryLimit|state.WritesHeld, true)
 	exectest.Equal(t, "a client", r.Admission.AdmitAfterWait(s, spec, argv), admission.ErrPostponed)

@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"sigrun/internal/base/event"
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
@@ -8,7 +9,6 @@ import (
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
 	"sigrun/internal/exec/turn"
-	"sigrun/internal/sys/thread"
 )
 
 // Check is the admission check of a service. It returns nil, ErrPostponed, the result of
@@ -45,7 +45,7 @@ type Checker struct {
 	Access   *access.Checker
 	// MakeRoom evicts keys if necessary and reports whether there is enough memory. It
 	// also returns the slow command that has stopped the eviction, if any.
-	MakeRoom func() (enough bool, stall thread.Stall)
+	MakeRoom func() (enough bool, stall event.Event)
 	// DiskError returns the reply to a write while the state has DiskError.
 	DiskError func() error
 	// ScriptAccess, unless nil, returns what the script of a command line declares: ReadOnly,
@@ -54,7 +54,7 @@ type Checker struct {
 
 	Routing
 	// Stall is what the request waits for after ErrParked.
-	Stall thread.Stall
+	Stall event.Event
 
 	request     Request
 	script      command.Spec // stands for the script in AdmitScript
@@ -91,7 +91,7 @@ func (c *Checker) Admit(s *session.Session, spec *command.Spec, argv [][]byte, l
 }
 
 // Park returns ErrParked. The request starts again when the stall has ended, or any stall if it does not exist.
-func (c *Checker) Park(stall thread.Stall) error {
+func (c *Checker) Park(stall event.Event) error {
 	c.Stall = stall
 	return ErrParked
 }

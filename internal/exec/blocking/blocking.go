@@ -19,6 +19,7 @@ import (
 
 	"sigrun/internal/acl"
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/event"
 	"sigrun/internal/command"
 	"sigrun/internal/exec/access"
 	"sigrun/internal/exec/call"
@@ -31,7 +32,6 @@ import (
 	"sigrun/internal/net/netio"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/storage/keyspace"
-	"sigrun/internal/sys/thread"
 )
 
 // Clients blocks and serves clients on behalf of one worker. A func(*Clients) that is
@@ -145,7 +145,7 @@ func (w *wait) expire() {
 
 // ifWaiting locks the shards of w and calls f, unless the wait has ended. It returns the stall that
 // keeps it from that, if any.
-func (b *Clients) ifWaiting(w *wait, f func()) thread.Stall {
+func (b *Clients) ifWaiting(w *wait, f func()) event.Event {
 	if len(w.keys) > 0 {
 		if stall := b.Turn.Lock(w.keys); stall.Exists() {
 			return stall
@@ -155,7 +155,7 @@ func (b *Clients) ifWaiting(w *wait, f func()) thread.Stall {
 	if !w.ended {
 		f()
 	}
-	return thread.Stall{}
+	return event.Event{}
 }
 
 // KeysOf returns all keys of the command in which s waits for keys, or nil. The caller has locked
@@ -200,10 +200,10 @@ func (b *Clients) Disconnect(s *session.Session) {
 
 // Closed forgets a session of this worker whose connection is gone. If it returns a stall, the
 // caller has to call it again after that.
-func (b *Clients) Closed(s *session.Session) thread.Stall {
+func (b *Clients) Closed(s *session.Session) event.Event {
 	w, ok := s.Wait.(*wait)
 	if !ok {
-		return thread.Stall{}
+		return event.Event{}
 	}
 	w.Cancel()
 	b.stopPolling(s)

@@ -3,11 +3,11 @@ package blocking
 import (
 	"slices"
 
+	"sigrun/internal/base/event"
 	"sigrun/internal/command"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
 	"sigrun/internal/net/resp"
-	"sigrun/internal/sys/thread"
 )
 
 // Polling reports whether a session of this worker waits for something other than keys.
@@ -52,7 +52,7 @@ func (b *Clients) resume(w *wait) {
 }
 
 // ifWaitingWithAll is ifWaiting for a command that needs all shards. Others may run before it has them.
-func (b *Clients) ifWaitingWithAll(w *wait, f func()) thread.Stall {
+func (b *Clients) ifWaitingWithAll(w *wait, f func()) event.Event {
 	if stall := b.Turn.LockAll(); stall.Exists() {
 		return stall
 	}
@@ -60,7 +60,7 @@ func (b *Clients) ifWaitingWithAll(w *wait, f func()) thread.Stall {
 	if !w.ended && b.mayResume(w) {
 		f()
 	}
-	return thread.Stall{}
+	return event.Event{}
 }
 
 // mayResume leaves it to admission whether a read has to wait for the end of a pause.

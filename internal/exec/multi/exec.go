@@ -2,19 +2,19 @@ package multi
 
 import (
 	"sigrun/internal/acl"
+	"sigrun/internal/base/event"
 	"sigrun/internal/command"
 	"sigrun/internal/exec/access"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/storage/keyspace"
-	"sigrun/internal/sys/thread"
 )
 
 // Lock locks the shards that c, the EXEC of s, needs, or returns the stall that keeps it from that. It
 // locks nothing if the transaction is sure to be aborted.
-func (x *Executor) Lock(c *command.Ctx, s *session.Session) thread.Stall {
+func (x *Executor) Lock(c *command.Ctx, s *session.Session) event.Event {
 	tx, q := x.Turn.Tx, s.Multi.Queue
 	if q.Aborted || hasMalformedConditions(c) {
-		return thread.Stall{}
+		return event.Event{}
 	}
 	if !q.AllShards {
 		stall := x.Turn.LockFor(q.Flags, append(x.allKeys(&s.Multi), c.Keys...))

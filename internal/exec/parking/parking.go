@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"sigrun/internal/base/event"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/sys/thread"
 )
@@ -31,12 +32,12 @@ type Queue struct {
 
 type waiting[T any] struct {
 	what  T
-	stall thread.Stall
+	stall event.Event
 }
 
 // Park holds s with the request that begins at offset start of its input, until the stall has ended.
 // Without a stall, s tries again when any stall ends or the urgency falls, or else at the next cron.
-func (q *Queue) Park(s *session.Session, start int, stall thread.Stall) {
+func (q *Queue) Park(s *session.Session, start int, stall event.Event) {
 	s.Park(start)
 	q.sessions = append(q.sessions, waiting[*session.Session]{what: s, stall: stall})
 	if stall.Exists() {
@@ -69,7 +70,7 @@ func (q *Queue) Forget(s *session.Session) {
 }
 
 // PostAfter has m posted to the loop when the stall has ended.
-func (q *Queue) PostAfter(stall thread.Stall, m any) {
+func (q *Queue) PostAfter(stall event.Event, m any) {
 	q.messages = append(q.messages, waiting[any]{what: m, stall: stall})
 }
 
@@ -78,9 +79,9 @@ func (q *Queue) Empty() bool { return len(q.sessions)+len(q.messages) == 0 }
 
 // Retry resumes all whose stalls have ended. It runs on the loop, at the time now in Unix milliseconds.
 func (q *Queue) Retry(now int64) {
-	q.release(now, thread.Stall.Ended)
+	q.release(now, event.Event.Fired)
 	q.messages = slices.DeleteFunc(q.messages, func(w waiting[any]) bool {
-		ended := w.stall.Ended()
+		ended := w.stall.Fired()
 		if ended {
 			q.Post(w.what)
 		}
@@ -89,9 +90,9 @@ func (q *Queue) Retry(now int64) {
 }
 
 // ReleaseAll lets each parked request start again, even if its stall goes on.
-func (q *Queue) ReleaseAll(now int64) { q.release(now, func(thread.Stall) bool { return true }) }
+func (q *Queue) ReleaseAll(now int64) { q.release(now, func(event.Event) bool { return true }) }
 
-func (q *Queue) release(now int64, chosen func(thread.Stall) bool) {
+func (q *Queue) release(now int64, chosen func(event.Event) bool) {
 	q.sessions = slices.DeleteFunc(q.sessions, func(w waiting[*session.Session]) bool {
 		if !chosen(w.stall) {
 			return false

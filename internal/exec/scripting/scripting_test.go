@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"testing"
 
+	"sigrun/internal/base/event"
 	"sigrun/internal/command"
 	"sigrun/internal/exec/exectest"
 	"sigrun/internal/exec/scripting"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
 	"sigrun/internal/net/resp"
-	"sigrun/internal/sys/thread"
 	"sigrun/internal/telemetry/stats"
 	"sigrun/internal/testkit"
 )
@@ -85,7 +85,7 @@ func TestMemoryStopsOnlyTheFirstWrite(t *testing.T) {
 	r := newRig(t)
 	s := r.Connect()
 	r.State.Set(state.MemoryLimit, true)
-	r.Admission.MakeRoom = func() (bool, thread.Stall) { return false, thread.Stall{} }
+	r.Admission.MakeRoom = func() (bool, event.Event) { return false, event.Event{} }
 	spec, argv := r.Parse("eval body 0")
 	testkit.NoError(t, r.Admission.Admit(s, spec, argv, nil))
 	r.eval(s, func(sc *scripting.Script) {

@@ -1,24 +1,24 @@
 package turn
 
 import (
+	"sigrun/internal/base/event"
 	"sigrun/internal/command"
 	"sigrun/internal/storage/keyspace"
-	"sigrun/internal/sys/thread"
 )
 
 // Lock locks the shards of the keys. A worker with a loop does not wait for a slow command. It gets
 // the stall instead, and can pass that to Parking.
-func (t *Turn) Lock(keys []keyspace.Key) thread.Stall {
+func (t *Turn) Lock(keys []keyspace.Key) event.Event {
 	if t.Parking == nil {
 		t.Tx.Lock(keys)
-		return thread.Stall{}
+		return event.Event{}
 	}
 	return t.Tx.Locks.LockUnlessStalled(keys)
 }
 
 // LockFor is Lock for commands with these flags. A write also locks the shards that the clients need which are blocked
 // on its keys. It can then serve them before it unlocks, so no other command comes in between.
-func (t *Turn) LockFor(flags command.Flag, keys []keyspace.Key) thread.Stall {
+func (t *Turn) LockFor(flags command.Flag, keys []keyspace.Key) event.Event {
 	stall := t.Lock(keys)
 	for !stall.Exists() && flags&command.Write != 0 && t.Tx.Keyspace().WaitedFor() > 0 {
 		missing := t.Tx.Waits().Missing(keys)
@@ -31,19 +31,19 @@ func (t *Turn) LockFor(flags command.Flag, keys []keyspace.Key) thread.Stall {
 }
 
 // relock is Lock for further keys. Other commands may run in between.
-func (t *Turn) relock(more []keyspace.Key) thread.Stall {
+func (t *Turn) relock(more []keyspace.Key) event.Event {
 	if t.Parking == nil {
 		t.Tx.Relock(more)
-		return thread.Stall{}
+		return event.Event{}
 	}
 	return t.Tx.RelockUnlessStalled(more)
 }
 
 // LockAll is Lock for all shards.
-func (t *Turn) LockAll() thread.Stall {
+func (t *Turn) LockAll() event.Event {
 	if t.Parking == nil {
 		t.Tx.LockAll()
-		return thread.Stall{}
+		return event.Event{}
 	}
 	return t.Tx.Locks.LockAllUnlessStalled()
 }

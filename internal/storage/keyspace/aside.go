@@ -3,6 +3,7 @@ package keyspace
 import (
 	"slices"
 
+	"sigrun/internal/base/event"
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/sys/thread"
 )
@@ -200,9 +201,9 @@ func (g *Gate) returnPass() {
 }
 
 // takePasses locks the passes of all owners that are aside, or none if one of them is stalled.
-func (gs *Gates) takePasses() thread.Stall {
+func (gs *Gates) takePasses() event.Event {
 	if gs.passCount.Load() == 0 {
-		return thread.Stall{}
+		return event.Event{}
 	}
 	gs.passMu.Lock()
 	passes := slices.Clone(gs.passes)
@@ -214,7 +215,7 @@ func (gs *Gates) takePasses() thread.Stall {
 		}
 		gs.taken = append(gs.taken, pass)
 	}
-	return thread.Stall{}
+	return event.Event{}
 }
 
 // hasAllPasses reports whether nobody has stepped aside since takePasses. All gates are taken.
@@ -238,20 +239,20 @@ func (gs *Gates) givePasses() {
 func (gs *Gates) Slow() bool { return gs.passCount.Load() > 0 || gs.lent.Load() }
 
 // shardStall returns the stall of a shard whose holder has stepped aside, if there is one.
-func (gs *Gates) shardStall() thread.Stall {
+func (gs *Gates) shardStall() event.Event {
 	if !gs.Slow() {
-		return thread.Stall{}
+		return event.Event{}
 	}
 	for _, sh := range gs.ks.shards {
 		if stall := sh.mu.Stall(); stall.Exists() {
 			return stall
 		}
 	}
-	return thread.Stall{}
+	return event.Event{}
 }
 
 // GlobalStall returns the stall of a global Txn that has lent the gates of the loops.
-func (gs *Gates) GlobalStall() thread.Stall { return gs.global.Stall() }
+func (gs *Gates) GlobalStall() event.Event { return gs.global.Stall() }
 
 // lend unlocks the gates of the loops for the global Txn.
 func (gs *Gates) lend(how Manner) {

@@ -92,11 +92,11 @@ func TestPreemptedOwnerKeepsItsShards(t *testing.T) {
 	l.expectLocks(t, true, false, false)
 
 	stall := l.quick.Locks.LockUnlessStalled(l.busy)
-	if stall.Ended() || l.stallsEnded > 0 {
+	if stall.Fired() || l.stallsEnded > 0 {
 		t.Fatal("the stall has ended before the Txn")
 	}
 	l.finish()
-	if !stall.Ended() || l.stallsEnded == 0 {
+	if !stall.Fired() || l.stallsEnded == 0 {
 		t.Fatal("the stall has not ended with the Txn")
 	}
 	l.expectLocks(t, true, true, true)

@@ -1,11 +1,11 @@
 package keyspace
 
 import (
+	"sigrun/internal/base/event"
 	"sigrun/internal/base/rng"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/eviction"
 	"sigrun/internal/sys/offheap"
-	"sigrun/internal/sys/thread"
 )
 
 // Evictor chooses keys to evict: it samples some keys of each database, keeps
@@ -15,7 +15,7 @@ import (
 // and for the command's temporary memory, and would soon have only their hottest keys left to give.
 type Evictor struct {
 	// Stall is the slow command that has stopped the last call of Evict, if any.
-	Stall thread.Stall
+	Stall event.Event
 
 	pool   eviction.Pool
 	random *rng.Source
@@ -41,7 +41,7 @@ func (e *Evictor) Evict(t *Txn, except Hashes) int64 {
 	p := t.ks.Policy()
 	here := t.db
 	defer func() { t.db = here }()
-	if e.Stall.Ended() {
+	if e.Stall.Fired() {
 		e.Stall = t.ks.Gates.shardStall()
 	}
 	for tries := 0; tries < 100 && !e.Stall.Exists(); tries++ {

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"sigrun/internal/base/event"
 	"sigrun/internal/sys/thread"
 )
 
@@ -170,7 +171,7 @@ func (gs *Gates) takeAll() {
 }
 
 // tryTakeAll takes all gates, or returns what it would have to wait long for.
-func (gs *Gates) tryTakeAll() thread.Stall {
+func (gs *Gates) tryTakeAll() event.Event {
 	if stall := gs.global.LockUnlessStalled(); stall.Exists() {
 		return stall
 	}
@@ -182,7 +183,7 @@ func (gs *Gates) tryTakeAll() thread.Stall {
 		lockAll(gs.loops)
 		lockAll(*gs.others.Load())
 		if gs.hasAllPasses() {
-			return thread.Stall{}
+			return event.Event{}
 		}
 		gs.giveGates() // somebody stepped aside meanwhile
 	}

@@ -4,6 +4,7 @@ import (
 	"math/bits"
 	"slices"
 
+	"sigrun/internal/base/event"
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/sys/thread"
 )
@@ -82,7 +83,7 @@ func (l *Locks) lockShard(sh *shard) {
 }
 
 // lockShardUnlessStalled is lockShard for work that can skip a shard.
-func (l *Locks) lockShardUnlessStalled(sh *shard) thread.Stall {
+func (l *Locks) lockShardUnlessStalled(sh *shard) event.Event {
 	stall := sh.mu.LockUnlessStalled()
 	if !stall.Exists() {
 		l.lockedOne(sh)
@@ -107,7 +108,7 @@ func (t *Txn) Lock(keys []Key) {
 }
 
 // LockUnlessStalled locks the shards of all keys. The owner holds its gate.
-func (l *Locks) LockUnlessStalled(keys []Key) thread.Stall {
+func (l *Locks) LockUnlessStalled(keys []Key) event.Event {
 	if len(keys) != 1 {
 		l.addKeys(l.ks, keys)
 		return l.lockSetUnlessStalled()
@@ -117,7 +118,7 @@ func (l *Locks) LockUnlessStalled(keys []Key) thread.Stall {
 		return l.lockShardUnlessStalled(sh)
 	}
 	l.lockedOne(sh)
-	return thread.Stall{}
+	return event.Event{}
 }
 
 // lockSet locks the shards in l.set. All transactions go in ascending order, so none can deadlock.
@@ -130,7 +131,7 @@ func (l *Locks) lockSet() {
 	l.open = true
 }
 
-func (l *Locks) lockSetUnlessStalled() thread.Stall {
+func (l *Locks) lockSetUnlessStalled() event.Event {
 	for i := range l.indexes {
 		sh := l.ks.shards[i]
 		if stall := sh.mu.LockUnlessStalled(); stall.Exists() {
@@ -140,7 +141,7 @@ func (l *Locks) lockSetUnlessStalled() thread.Stall {
 		sh.hold(l)
 	}
 	l.open = true
-	return thread.Stall{}
+	return event.Event{}
 }
 
 // unlockSet unlocks the shards of l.set that come before end, and empties the set.
@@ -167,7 +168,7 @@ func (t *Txn) LockAll() {
 
 // LockAllUnlessStalled locks every shard, as Txn.LockAll does. Other Txns may run before it returns
 // a Stall, too.
-func (l *Locks) LockAllUnlessStalled() thread.Stall {
+func (l *Locks) LockAllUnlessStalled() event.Event {
 	l.leaveGate()
 	stall := l.ks.Gates.tryTakeAll()
 	if stall.Exists() {
@@ -219,7 +220,7 @@ func (t *Txn) Relock(more []Key) {
 }
 
 // RelockUnlessStalled is Relock without a wait for a slow command. If it returns a Stall, t holds no shard.
-func (t *Txn) RelockUnlessStalled(more []Key) thread.Stall {
+func (t *Txn) RelockUnlessStalled(more []Key) event.Event {
 	t.unlockFor(more)
 	return t.Locks.lockSetUnlessStalled()
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/event"
 	"sigrun/internal/base/invariant"
 )
 
@@ -26,8 +27,8 @@ type Mutex struct {
 	StallEnded func()
 
 	state  futex
-	passed atomic.Int32  // how many still wait although they were woken
-	stalls atomic.Uint32 // how many have ended
+	passed atomic.Int32 // how many still wait although they were woken
+	stalls event.Signal // fires when a stall ends
 }
 
 // States of a Mutex.
@@ -42,25 +43,6 @@ const (
 // Patience is how long LockUnlessStalled waits before it marks a stall.
 const Patience = time.Millisecond
 
-// Stall is one long critical section of a Mutex. The zero value is none.
-type Stall struct {
-	mutex  *Mutex
-	number uint32
-}
-
-// Exists reports whether s is not the zero value.
-func (s Stall) Exists() bool { return s.mutex != nil }
-
-// Ended reports whether the critical section is over. That is true for the zero value.
-func (s Stall) Ended() bool { return s.mutex == nil || s.mutex.stalls.Load() != s.number }
-
-// Await waits until the mutex was free once. s exists.
-func (s Stall) Await() {
-	s.mutex.Lock()
-	//lint:ignore SA2001 only the wait matters
-	s.mutex.Unlock()
-}
-
 // Lock locks m.
 func (m *Mutex) Lock() {
 	if !m.state.CompareAndSwap(free, held) {
@@ -71,11 +53,11 @@ func (m *Mutex) Lock() {
 // TryLock locks m if it is free, and reports whether it did.
 func (m *Mutex) TryLock() bool { return m.state.CompareAndSwap(free, held) }
 
-// LockUnlessStalled locks m and returns no Stall, unless m is marked as stalled or stays locked
-// for longer than Patience. A call of StallEnded follows each Stall that it returns.
-func (m *Mutex) LockUnlessStalled() Stall {
+// LockUnlessStalled locks m and returns the zero Event. If m is marked as stalled, or stays locked for longer than
+// Patience, it returns the end of that stall instead.
+func (m *Mutex) LockUnlessStalled() event.Event {
 	if m.state.CompareAndSwap(free, held) {
-		return Stall{}
+		return event.Event{}
 	}
 	return m.wait(true)
 }
@@ -90,13 +72,13 @@ func (m *Mutex) MarkStalled() {
 	}
 }
 
-// Stall returns the present stall of m, if it has one.
-func (m *Mutex) Stall() Stall {
-	number := m.stalls.Load() // first, or the stall could end unnoticed
+// Stall returns the end of the present stall of m, or the zero Event if m is not stalled.
+func (m *Mutex) Stall() event.Event {
+	end := m.stalls.Next()
 	if m.state.Load() != stalled {
-		return Stall{}
+		return event.Event{}
 	}
-	return Stall{m, number}
+	return end
 }
 
 // Unlock unlocks m, which any goroutine may do.
@@ -132,7 +114,7 @@ func (m *Mutex) release(next uint32) {
 	if before != stalled {
 		return
 	}
-	m.stalls.Add(1)
+	m.stalls.Fire()
 	if m.StallEnded != nil {
 		m.StallEnded()
 	}
@@ -147,10 +129,10 @@ const spins = 1000
 const maxYields = 100
 
 // wait locks m. If impatient, it returns a stall instead of waiting for its end.
-func (m *Mutex) wait(impatient bool) Stall {
+func (m *Mutex) wait(impatient bool) event.Event {
 	for range spins {
 		if m.state.Load() == free && m.TryLock() {
-			return Stall{}
+			return event.Event{}
 		}
 	}
 	w := waiter{m: m}
@@ -163,7 +145,7 @@ func (m *Mutex) wait(impatient bool) Stall {
 		}
 		w.sleep()
 	}
-	return Stall{}
+	return event.Event{}
 }
 
 // waiter is one call of Mutex.wait.
@@ -195,9 +177,9 @@ func (w *waiter) mayTake(state uint32) bool {
 }
 
 // giveUp returns the stall for which an impatient waiter leaves, if there is one.
-func (w *waiter) giveUp() Stall {
+func (w *waiter) giveUp() event.Event {
 	if w.deadline == 0 {
-		return Stall{}
+		return event.Event{}
 	}
 	if clock.Real.Mono() >= w.deadline {
 		w.m.MarkStalled()

@@ -16,14 +16,14 @@ func TestImpatientWaiterMarksAStall(t *testing.T) {
 		t.Fatal("a free mutex is stalled")
 	}
 	stall := m.LockUnlessStalled()
-	if !stall.Exists() || stall != m.Stall() || stall.Ended() || ends != 0 {
+	if !stall.Exists() || stall != m.Stall() || stall.Fired() || ends != 0 {
 		t.Fatalf("while it is held: %v, %d ends", stall, ends)
 	}
 	m.Unlock()
 	m.Lock()
 	//lint:ignore SA2001 an ordinary unlock must not count as the end of a stall
 	m.Unlock()
-	if !stall.Ended() || ends != 1 {
+	if !stall.Fired() || ends != 1 {
 		t.Errorf("afterwards: %v, %d ends", stall, ends)
 	}
 }
