@@ -28,7 +28,12 @@ type busyRig struct {
 
 func startBusy(t *testing.T, driver netio.Driver, threads int, settings ...string) *busyRig {
 	t.Helper()
-	r := &busyRig{t: t, fs: vfs.NewMem(), exit: make(chan int, 1)}
+	return startBusyOn(t, vfs.NewMem(), driver, threads, settings...)
+}
+
+func startBusyOn(t *testing.T, fsys vfs.FS, driver netio.Driver, threads int, settings ...string) *busyRig {
+	t.Helper()
+	r := &busyRig{t: t, fs: fsys, exit: make(chan int, 1)}
 	cfg := config.New(config.Options{FS: config.Files(r.fs), WorkDir: "/", Version: "9.1.2"})
 	settings = append([]string{
 		"port", "0", "save", "", "io-threads", fmt.Sprint(threads), "enable-debug-command", "yes",

@@ -70,12 +70,14 @@ type trap struct {
 	t       *testing.T
 	entered chan struct{}
 	release chan struct{}
+	open    func() // lets all calls go on, now and later
 }
 
 // trap stops all calls of a command until the test ends.
 func (r *slowRig) trap(name string) *trap {
 	p := &trap{t: r.t, entered: make(chan struct{}, 1000), release: make(chan struct{})}
-	r.t.Cleanup(func() { close(p.release) })
+	p.open = sync.OnceFunc(func() { close(p.release) })
+	r.t.Cleanup(p.open)
 	r.wrap(name, func(c *command.Ctx, run command.Handler) error {
 		p.entered <- struct{}{}
 		<-p.release
