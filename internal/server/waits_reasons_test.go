@@ -242,7 +242,11 @@ func waitForAging(r *waitRig) arrangedWait {
 func waitForLongReads(r *waitRig) arrangedWait {
 	testkit.Slow(r.t)
 	const limit = 64 // of one loop
-	r.look.MustDo("FT.CREATE", "ix", "SCHEMA", "n", "NUMERIC")
+	// A real search whose client has left fails if it happens to need a second slice.
+	r.wrap("ft.search", func(c *command.Ctx, _ command.Handler) error {
+		c.W.OK()
+		return nil
+	})
 	var readers []*testkit.Client
 	for range limit {
 		readers = append(readers, r.dialSecondLoop())
