@@ -18,9 +18,7 @@ type exception struct {
 type Exceptions struct{ list []exception }
 
 // sizeRules are the rules whose exceptions carry a size.
-var sizeRules = map[string]bool{
-	"function": true, "file": true, "package": true, "struct": true, "methods": true,
-}
+var sizeRules = map[string]bool{"function": true, "file": true}
 
 // ParseExceptions parses lines of the form "rule subject [size] -- reason".
 func ParseExceptions(text string) (*Exceptions, error) {

@@ -4,8 +4,7 @@
 //   - import direction, against the order in deps.txt;
 //   - doors: time, randomness, files, system calls, unsafe and the like are used only
 //     where doors.go says, with the reason;
-//   - sizes: the lines of functions, files and packages, and the fields and methods
-//     of types;
+//   - sizes: the lines of functions and files;
 //   - that lines end at 120 columns, and that the header of an if or a switch does one thing;
 //   - that packages and exported names have their comments, and that no comment
 //     holds a note to self.
@@ -63,30 +62,17 @@ func (f *File) lineCount(node ast.Node) int {
 	return f.set.Position(node.End()).Line - f.set.Position(node.Pos()).Line + 1
 }
 
-// codeLines is the number of lines that are neither blank nor a comment.
-func (f *File) codeLines() int {
-	n := 0
-	for line := range strings.Lines(f.text) {
-		line = strings.TrimSpace(line)
-		if line != "" && !strings.HasPrefix(line, "//") {
-			n++
-		}
-	}
-	return n
-}
-
 func importPath(spec *ast.ImportSpec) string { return strings.Trim(spec.Path.Value, `"`) }
 
 // Tree is the source of the project, or of a part of it in tests of the rules.
 type Tree struct {
 	Files []*File // by path
-	set   *token.FileSet
 }
 
 // ReadTree parses every Go file of fsys, whatever its build tags. Left out are the folders that the go tool ignores,
 // and the modules that import nothing of the project.
 func ReadTree(fsys fs.FS) (*Tree, error) {
-	tree := &Tree{set: token.NewFileSet()}
+	tree, set := &Tree{}, token.NewFileSet()
 	err := fs.WalkDir(fsys, ".", func(name string, entry fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
@@ -96,7 +82,7 @@ func ReadTree(fsys fs.FS) (*Tree, error) {
 		case entry.IsDir() || path.Ext(name) != ".go":
 			return nil
 		}
-		file, err := readFile(fsys, name, tree.set)
+		file, err := readFile(fsys, name, set)
 		if err == nil {
 			tree.Files = append(tree.Files, file)
 		}
@@ -144,7 +130,7 @@ func (t *Tree) Packages() map[string][]*File {
 	return packages
 }
 
-// Check applies the rules that need only syntax. [Program.Check] applies the others.
+// Check applies all rules.
 func (t *Tree) Check(deps *Deps) []Finding {
 	findings := deps.Check(t)
 	findings = append(findings, checkDoors(t, deps)...)

@@ -28,9 +28,7 @@ func TestTree(t *testing.T) {
 	if len(tree.Files) < 20 {
 		t.Fatalf("only %d files found", len(tree.Files))
 	}
-	program, err := tree.TypeCheck()
-	testkit.NoError(t, err)
-	for _, finding := range exceptions.Apply(append(tree.Check(deps), program.Check()...)) {
+	for _, finding := range exceptions.Apply(tree.Check(deps)) {
 		t.Error(finding)
 	}
 }

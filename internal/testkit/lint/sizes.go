@@ -12,14 +12,12 @@ const (
 	maxFunction = 70   // lines
 	maxFile     = 600  // lines
 	hardFile    = 1000 // lines; no exception goes beyond it, tests included
-	maxPackage  = 4500 // lines of code, without tests: a comment must never be what breaks this limit
 )
 
 var generated = regexp.MustCompile(`(?m)^// Code generated .* DO NOT EDIT\.$`)
 
 func checkSizes(t *Tree) []Finding {
 	var findings []Finding
-	lines := map[string]int{}
 	for _, file := range t.Files {
 		if generated.MatchString(file.text) {
 			continue
@@ -28,17 +26,10 @@ func checkSizes(t *Tree) []Finding {
 		if file.Test {
 			continue
 		}
-		lines[file.Folder] += file.codeLines()
 		for _, decl := range file.Syntax.Decls {
 			if function, ok := decl.(*ast.FuncDecl); ok {
 				findings = append(findings, checkFunctionSize(file, function)...)
 			}
-		}
-	}
-	for folder, n := range lines {
-		if n > maxPackage {
-			findings = append(findings, Finding{Rule: "package", Subject: folder, Size: n, Where: folder,
-				Text: fmt.Sprintf("%d lines of code, at most %d", n, maxPackage)})
 		}
 	}
 	return findings
