@@ -1,8 +1,10 @@
 package command
 
 import (
+	"sync/atomic"
+
 	"sigrun/internal/base/event"
-	"sigrun/internal/net/resp"
+	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/bigbuf"
 	"sigrun/internal/sys/budget"
 )
@@ -51,17 +53,19 @@ func budgeted(handler Handler) Handler {
 		if !c.Replayed() {
 			m.open(c)
 		}
-		if ticket := takeTicket(c); ticket != nil {
+		earlier := takeMemoryWait(c)
+		if earlier.place.First() {
 			m.budget.SetStanding(budget.HasWaited)
-			defer ticket.Leave() // Block.Ended is not called if the handler waits for something else
+			defer earlier.place.Leave() // the next in line need not wait until this command is back on its loop
 		}
 		defer m.budget.Close()
 		if !m.chargeScriptArguments(c) {
 			return m.budget.Err()
 		}
 		err := handler(c)
-		if m.postponeForEviction(c) || m.queueForMemory(c, err) {
-			return nil
+		if wait := m.waitForMemory(c, earlier, err); wait != nil {
+			m.cutReply(c, m.replyStart)
+			return wait
 		}
 		if err != nil && err == m.budget.Err() {
 			m.cutReply(c, m.replyStart)
@@ -82,8 +86,7 @@ func (m *meter) open(c *Ctx) {
 	if c.Spec.Is(Write) && !c.Spec.Is(DenyOOM) {
 		m.budget.SetShrinking()
 	}
-	servedByAnother := c.Resumed != nil && c.Resumed.Ready == nil
-	if c.Spec.Is(ReadOnly) && c.MayBlock() && !servedByAnother {
+	if c.Spec.Is(ReadOnly) && c.mayStartAgain() {
 		m.budget.SetStanding(budget.MayWait)
 	}
 	if c.readsForClient() && c.Caller.Unsent() > largeBacklog {
@@ -104,52 +107,68 @@ func (m *meter) chargeScriptArguments(c *Ctx) bool {
 	return m.budget.Keep(size)
 }
 
-// postponeForEviction takes back the refusal of a write for which a cache can make room, and reports
-// whether it did. Keys must not vanish in the middle of a transaction or a script.
-func (m *meter) postponeForEviction(c *Ctx) bool {
-	need, await := m.budget.Need(), c.Settings.AwaitEviction
-	if need == 0 || await == nil || c.Nested() || c.Tx.Dirty > 0 || !await(c, need) {
-		return false
-	}
-	m.cutReply(c, m.replyStart)
-	c.Outcome.Postponed, c.Outcome.Stall = true, event.Event{}
-	return true
-}
-
-// queueForMemory takes back the refusal of a read that lacks only the memory that other commands hold, and
-// reports whether it did. The read then starts again after those.
-func (m *meter) queueForMemory(c *Ctx, err error) bool {
-	if !m.budget.ShouldWait() || err != budget.ErrMemory {
-		return false
-	}
-	m.cutReply(c, m.replyStart)
-	ticket := c.Settings.Memory.Enqueue()
-	c.Outcome.Block = &Block{
-		Ready: ticket.Ready, Job: memoryWait{ticket, c.Resumed}, Ended: ticket.Leave,
-		Timeout: func(w *resp.Writer) {
-			w.Error("UNBLOCKED The command was waiting for other commands to release memory")
-		},
-	}
-	return true
-}
-
-// memoryWait is the job of a read that waits for memory.
+// memoryWait is the job of a request that waits for memory. Its handler never sees it.
 type memoryWait struct {
-	ticket  *budget.Ticket
-	resumed *Block // Ctx.Resumed of the refused run
+	place   *event.Place // of a read
+	claim   *Claim       // of a write
+	resumed *Wait        // Ctx.Resumed of the refused run
 }
 
-// takeTicket returns the ticket of a read that has waited for memory, or nil. Its handler gets what it had in the
-// refused run.
-func takeTicket(c *Ctx) *budget.Ticket {
+// takeMemoryWait returns the job of a request that has waited for memory, or the zero value. The handler gets the
+// Ctx.Resumed that it had in the refused run.
+func takeMemoryWait(c *Ctx) memoryWait {
 	if c.Resumed == nil {
+		return memoryWait{}
+	}
+	job, ok := c.Resumed.Job.(memoryWait)
+	if ok {
+		c.Resumed = job.resumed
+	}
+	return job
+}
+
+// waitForMemory turns a refusal of memory into a wait, if waiting can help. Otherwise it returns nil. A read waits for
+// the memory that other commands hold, and a write for a cache to evict keys.
+func (m *meter) waitForMemory(c *Ctx, earlier memoryWait, err error) *Wait {
+	if m.budget.ShouldWait() && err == budget.ErrMemory {
+		place := c.Settings.Memory.Enqueue()
+		return &Wait{
+			Reason: ForMemory, Until: place.Turn(), Place: place, Job: memoryWait{place: place, resumed: c.Resumed},
+			Timeout: TimeoutError(0, "UNBLOCKED The command was waiting for other commands to release memory"),
+		}
+	}
+
+	mayClaim := m.budget.Need() > 0 && c.Settings.EvictFirst != nil && c.mayStartAgain() && c.Tx.Dirty == 0
+	claimedInVain := earlier.claim != nil && earlier.claim.Failed.Load()
+	if !mayClaim || claimedInVain {
 		return nil
 	}
-	wait, ok := c.Resumed.Job.(memoryWait)
-	if ok {
-		c.Resumed = wait.resumed
+	claim := newClaim(c, m.budget.Need())
+	evicted := c.Settings.EvictFirst(claim)
+	if !evicted.Exists() {
+		return nil
 	}
-	return wait.ticket
+	return &Wait{Reason: ForEviction, Until: evicted, Job: memoryWait{claim: claim, resumed: c.Resumed}}
+}
+
+// Claim is the room that a write asks a cache to make.
+type Claim struct {
+	Bytes int64           // of new data
+	Keys  keyspace.Hashes // of the command; they must not be evicted for it
+	Own   int64           // about how many bytes their values take
+	// Failed says that there is too little room, and no key left that may go. The write then makes no further claim.
+	Failed atomic.Bool
+}
+
+func newClaim(c *Ctx, size int64) *Claim {
+	claim := &Claim{Bytes: size, Keys: keyspace.Hashes{}}
+	for _, k := range c.Keys {
+		if o, ok := c.Tx.LookupNoTouch(k); ok && !claim.Keys[k.Hash] {
+			claim.Own += int64(o.Class().Outside(o))
+		}
+		claim.Keys[k.Hash] = true
+	}
+	return claim
 }
 
 // ForbidRestart is for a read that is about to do what it cannot repeat, such as advancing a cursor. If other

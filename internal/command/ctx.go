@@ -1,6 +1,7 @@
 package command
 
 import (
+	"sigrun/internal/base/event"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/rdb"
@@ -10,8 +11,8 @@ import (
 
 // Handler runs a command inside an open transaction. It parses all of its
 // arguments before it changes anything. A ReplyError that it returns becomes the
-// reply; otherwise it has written exactly one reply to c.W (or, if it answers
-// later or not at all, none).
+// reply, and a *Wait makes the client wait. Otherwise it has written exactly one reply to c.W
+// (or none, if the command has no reply).
 type Handler func(c *Ctx) error
 
 // EventClass is the class of a keyspace event (notify-keyspace-events).
@@ -71,9 +72,9 @@ type Settings struct {
 
 	Memory   *budget.Pool // what budgets draw on; nil for no limit
 	MaxSteps int64        // the work of one command (command-work-limit); 0 for no limit
-	// AwaitEviction, unless nil, takes a request whose budget has refused it n bytes for new data. It
-	// reports whether the client now waits until a cache has evicted that much.
-	AwaitEviction func(c *Ctx, n int64) bool
+	// EvictFirst, unless nil, starts to make room for a write, and returns when the write should try again. It returns
+	// the zero Event if eviction would not help. It is safe for concurrent use.
+	EvictFirst func(*Claim) event.Event
 	// EndSlice, unless nil, does the work of Ctx.EndSlice for a client's own request.
 	EndSlice func(c *Ctx) error
 
@@ -126,7 +127,7 @@ type Ctx struct {
 	Caller   Caller // nil if the command runs without a server
 	Origin   Origin
 	Batch    *Batch // shared by the nested commands of a worker; may be nil
-	Resumed  *Block // what the command waited for, if it is running again
+	Resumed  *Wait  // what the command waited for, if it is running again
 	Outcome  Outcome
 
 	meter meter
@@ -232,5 +233,5 @@ func (c *Ctx) Begin(s *Spec, argv [][]byte) {
 	c.Spec, c.Argv = s, argv
 	o := &c.Outcome
 	o.Effects.Reset()
-	o.Block, o.Secrets, o.Published, o.Postponed = nil, 0, false, false
+	o.Wait, o.Secrets, o.Published = nil, 0, false
 }

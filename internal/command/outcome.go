@@ -3,7 +3,6 @@ package command
 import (
 	"slices"
 
-	"sigrun/internal/base/event"
 	"sigrun/internal/storage/feed"
 	"sigrun/internal/sys/offheap"
 )
@@ -12,16 +11,15 @@ import (
 // through the methods of Ctx.
 type Outcome struct {
 	Effects Effects
-	Block   *Block // nil unless the command waits
+	Wait    *Wait // the handler's error, if that is a wait
 	Secrets Secrets
 	// Published says that replicas need the effects even if no data has changed. Without effects, it
 	// makes the client's WAIT cover all that is in the feed.
 	Published bool
-	// Postponed says that the command has done nothing. It runs again when Stall has ended, if that
-	// exists, and otherwise when keys have been evicted.
-	Postponed bool
-	Stall     event.Event
 }
+
+// Unfinished reports whether the command waits, and is counted and timed only when it ends.
+func (o *Outcome) Unfinished() bool { return o.Wait != nil && !o.Wait.Reason.Accepted }
 
 // Effects is what a command puts into the feed: its own command line, unless the handler
 // replaces that.

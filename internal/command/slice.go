@@ -22,17 +22,14 @@ func (c *Ctx) EndSlice() error {
 	return c.Settings.EndSlice(c)
 }
 
-// errStalled ends a handler whose request is parked. No client receives it.
-var errStalled = Errorf("a slow command holds a key")
-
 // Relock is for a command that finds it needs the shards of more keys. To keep the order of locking, it unlocks its
 // shards and locks them again with the new ones. So the command must have changed and written nothing, and must look
 // at its keys again.
 //
-// A client's request does not wait here for a slow command. It gets an error, which the handler returns without
+// A client's request does not wait here for a slow command. It gets a Wait, which the handler returns without
 // touching a key. The request then starts again later.
 func (c *Ctx) Relock(more []keyspace.Key) error {
-	if !c.MayBlock() || c.Resumed != nil {
+	if !c.mayStartAgain() {
 		c.Tx.Relock(more)
 		return nil
 	}
@@ -40,6 +37,5 @@ func (c *Ctx) Relock(more []keyspace.Key) error {
 	if !stall.Exists() {
 		return nil
 	}
-	c.Outcome.Postponed, c.Outcome.Stall = true, stall
-	return errStalled
+	return WaitForStall(stall)
 }

@@ -20,14 +20,14 @@ import (
 // blocked waits until n clients wait.
 func (r *rig) blocked(n int64) {
 	r.t.Helper()
-	testkit.Eventually(r.t, fmt.Sprintf("%d clients that wait, not %d", n, r.Sessions.Counts.Blocked.Load()),
-		func() bool { return r.Sessions.Counts.Blocked.Load() == n })
+	testkit.Eventually(r.t, fmt.Sprintf("%d clients that wait, not %d", n, r.Sessions.Waits.Blocked.Load()),
+		func() bool { return r.Sessions.Waits.Blocked.Load() == n })
 }
 
 // waiter is a new client that waits in a command.
 func (r *rig) waiter(args ...string) *testkit.Client {
 	r.t.Helper()
-	n := r.Sessions.Counts.Blocked.Load()
+	n := r.Sessions.Waits.Blocked.Load()
 	c := r.dial()
 	c.Send(args...)
 	r.blocked(n + 1)
@@ -74,7 +74,7 @@ func (r *rig) empty() {
 		r.global(func() { none = r.Keyspace.WaitedFor() == 0 })
 		return none
 	})
-	if n := r.Sessions.Counts.Timeouts.Load(); n != 0 {
+	if n := r.Sessions.Waits.Timeouts.Load(); n != 0 {
 		r.t.Errorf("%d timers are left", n)
 	}
 }
@@ -558,10 +558,10 @@ func TestWaitingIsNotIdle(t *testing.T) {
 	}
 	look(c)
 
-	r.State.Pause(clk.Wall()/1000+60_000, true)
+	r.global(func() { r.Pause(clk.Wall()/1000+60_000, true) })
 	c.Send("SET", "k", "v")
 	testkit.Eventually(t, "the client is held", func() (held bool) {
-		r.global(func() { held = r.Sessions.Postponed() == 1 })
+		r.global(func() { held = r.Sessions.Waits.Blocked.Load() == 1 })
 		return held
 	})
 	clk.Advance(2 * time.Minute)

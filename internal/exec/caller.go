@@ -65,22 +65,6 @@ func Handlers() map[string]command.Handler {
 	})
 }
 
-// Suspend holds the session of a command that replies later. Any goroutine may call answer,
-// once, with the reply in RESP. The session then continues.
-func Suspend(c *command.Ctx) (answer func(text string)) {
-	s := SessionOf(c)
-	muted := s.Is(session.Muted)
-	s.Hold()
-	return func(text string) {
-		s.Conn.Post(func(w *Worker) {
-			if !muted {
-				s.Conn.Write([]byte(text))
-			}
-			s.Release(w.Turn.Now)
-		})
-	}
-}
-
 // MayRun reports whether the user of a command may run another command line too. The line starts
 // with the original name, even if that was renamed. It logs nothing.
 func MayRun(c *command.Ctx, line ...string) bool {

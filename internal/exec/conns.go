@@ -9,6 +9,7 @@ import (
 	"sigrun/internal/exec/blocking"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/turn"
+	"sigrun/internal/exec/waits"
 	"sigrun/internal/net/netio"
 	"sigrun/internal/sys/logs"
 )
@@ -44,7 +45,6 @@ func (e *Engine) Moved(c *netio.Conn, from *netio.Loop) {
 	old := e.loops[from.Index].worker
 	e.Sessions.Move(s, w.Turn.Worker)
 	w.Messages.Mailbox.Adopt(s, &old.Messages.Mailbox)
-	w.Blocking.Adopt(s, &old.Blocking)
 	old.publish() // a loop without connections has no cron
 	w.Tx.Unlock()
 	w.gate.Unlock()
@@ -70,7 +70,6 @@ func (e *Engine) Closed(c *netio.Conn, err error) {
 	if s.Is(session.Replica) {
 		e.Sessions.Counts.Replicas.Add(-1)
 	}
-	w.loop.parking.Forget(s)
 	s.Set(session.Closing, true)
 	w.forget(s)
 }
@@ -78,8 +77,8 @@ func (e *Engine) Closed(c *netio.Conn, err error) {
 // forget drops all that belongs to a session whose connection is gone.
 func (w *Worker) forget(s *session.Session) {
 	// This comes first, because another loop may be running the command that s is blocked in.
-	if stall := w.Blocking.Closed(s); stall.Exists() {
-		w.Turn.Parking.PostAfter(stall, func(w *Worker) { w.forget(s) })
+	if stall := w.Blocking.Forget(s); stall.Exists() {
+		w.Turn.PostAfter(stall, func(w *Worker) { w.forget(s) })
 		return
 	}
 	w.multi.Reset(s)
@@ -112,12 +111,14 @@ func (e *Engine) Drained(c *netio.Conn) {
 	}
 }
 
-// Message implements netio.Handler. m is a function, and runs in a turn of its own.
+// Message implements netio.Handler. m is a wake-up or a function, and runs in a turn of its own.
 func (e *Engine) Message(l *netio.Loop, m any) {
 	w := e.loops[l.Index].worker
 	w.beginTurn(l)
 	w.Messages.BeginTurn()
 	switch f := m.(type) {
+	case waits.Wakeup:
+		f.Deliver(&w.Blocking, w.Turn.Now)
 	case func():
 		f()
 	case func(*Worker):

@@ -84,7 +84,7 @@ func fitsAnyLane(cmd *batch.Command) bool {
 // orderVisible reports whether a client could observe the order of the commands.
 func (c *crew) orderVisible() bool {
 	e := c.lead.w.engine
-	return c.lead.w.Messages.Monitor.Active() || e.Sessions.Counts.Blocked.Load() > 0 ||
+	return c.lead.w.Messages.Monitor.Active() || e.Sessions.Waits.Blocked.Load() > 0 ||
 		e.Config.Int(config.NotifyKeyspaceEvents) != 0 && !e.Sessions.Hub.NoSubscribers()
 }
 

@@ -3,7 +3,8 @@ package exec
 import (
 	"time"
 
-	"sigrun/internal/exec/state"
+	"sigrun/internal/base/invariant"
+	"sigrun/internal/exec/session"
 	"sigrun/internal/net/netio"
 )
 
@@ -11,17 +12,12 @@ import (
 func (e *Engine) Cron(l *netio.Loop) {
 	w := e.loops[l.Index].worker
 	w.beginTurn(l)
-	if until, _ := e.State.PausedUntil(); until != 0 && w.Turn.Now >= until {
-		e.State.EndPause()
-	}
-	if !e.State.Any(state.Stopping) {
-		w.resumePostponed()
+	if invariant.Enabled {
+		w.checkWakeups()
 	}
 	w.Messages.Tracker.Cron()
 	w.guard.Patrol()
-	w.Blocking.Poll()
 	w.Blocking.ServeVanished()
-	retryStalled(&w.Turn)
 	w.Messages.Tracker.Broadcast()
 	w.Stats.CronRan(e.Clock.Mono() - w.Turn.Clock.LastRead)
 	w.idle.crons++
@@ -63,8 +59,15 @@ func (w *Worker) publish() {
 
 // mayRest reports whether everything that can happen on this loop would also wake it.
 func (w *Worker) mayRest() bool {
-	roster := w.roster()
-	anyWaits := len(roster.Postponed) > 0 || !w.loop.parking.Empty() || w.Blocking.Polling()
-	return w.idle.crons >= restAfter && len(roster.All) <= restSessions && !anyWaits &&
-		!w.engine.State.Any(state.Paused|state.Stopping|state.Loading)
+	return w.idle.crons >= restAfter && len(w.roster().All) <= restSessions
+}
+
+// checkWakeups looks for requests that still wait although their events fired before the last cron.
+func (w *Worker) checkWakeups() {
+	for _, s := range w.roster().All {
+		getsMail := w.Turn.Owns(s) && !s.Is(session.Detached) && !s.Conn.Closed()
+		if s.Wait != nil && getsMail {
+			s.Wait.CheckWoken()
+		}
+	}
 }

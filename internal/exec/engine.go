@@ -9,11 +9,11 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec/admission"
-	"sigrun/internal/exec/blocking"
 	"sigrun/internal/exec/effects"
 	"sigrun/internal/exec/measure"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
+	"sigrun/internal/exec/waits"
 	"sigrun/internal/net/netio"
 	"sigrun/internal/notify/pubsub"
 	"sigrun/internal/notify/tracking"
@@ -49,9 +49,8 @@ type Hooks struct {
 	// Evict makes room before a command and reports whether there is enough. It also returns the slow command that
 	// has stopped the eviction, if any. No shard is locked. It is needed while the state has MemoryLimit.
 	Evict func(w *Worker) (enough bool, stall event.Event)
-	// EvictFirst, unless nil, starts to make room for a write, and reports whether it has. If so,
-	// another goroutine calls the claim's Done later.
-	EvictFirst func(*Claim) bool
+	// EvictFirst is command.Settings.EvictFirst.
+	EvictFirst func(*command.Claim) event.Event
 	// DiskError returns the reply to a write. It is needed while the state has DiskError.
 	DiskError func() error
 	// AOFBroken reports whether the AOF cannot be written. A replica needs it while the state
@@ -124,14 +123,14 @@ func NewEngine(o Options) *Engine {
 		Config: o.Config, Users: o.ACL, Host: o.Host, Rosters: make([]session.Roster, o.Loops),
 		Hub:      pubsub.New(o.Loops, func(loop int) { e.loops[loop].post(deliverMessages) }),
 		Tracking: tracking.New(o.Keyspace.NewHeap, o.Keyspace.AddUsed),
+		Waits:    waits.Registry{AfterFunc: waits.TimersOf(o.Clock), Aging: &o.Keyspace.Gates.Aging},
 	}
 	e.ConfigureValues()
 	e.Slow.init(e)
 	gates := &e.Keyspace.Gates
-	gates.StallEnded = func() { e.postToAll(retryStalled) }
 	gates.Lent = e.lent
 	for i := range o.Loops {
-		e.loops = append(e.loops, newLoop(e))
+		e.loops = append(e.loops, new(loop))
 		e.loops[i].worker = e.addWorker(i, gates.NewLoopGate())
 	}
 	return e
@@ -200,41 +199,35 @@ func (e *Engine) ResetStats() {
 	e.Sessions.Counts.Reset()
 	e.Slow.HandOvers.Store(0)
 	e.Slow.Yields.Store(0)
-	e.Slow.Parkings.Store(0)
+	e.Sessions.Waits.Parkings.Store(0)
 }
 
-// Unpause ends a pause and resumes the postponed clients. The caller has locked all shards.
-func (e *Engine) Unpause() {
-	e.State.EndPause()
-	e.ResumePostponed()
+// Pause is state.State.Pause, and ends the pause when its time is over. The caller has locked all shards.
+func (e *Engine) Pause(until int64, all bool) {
+	e.State.Pause(until, all)
+	e.postToAll((*Worker).endPauseWhenDue)
 }
 
-// ResumePostponed makes the postponed clients try again, unless CLIENT PAUSE is in effect. The
-// caller has locked all shards.
-func (e *Engine) ResumePostponed() {
-	for i, l := range e.loops {
-		if len(e.Sessions.Rosters[i].Postponed) > 0 {
-			l.post((*Worker).resumePostponed)
-		}
+// endPauseWhenDue needs a gate, so that no new pause begins while it ends the old one.
+func (w *Worker) endPauseWhenDue() {
+	e, l := w.engine, w.loop
+	if l.stopPauseTimer != nil {
+		l.stopPauseTimer()
 	}
+	until, _ := e.State.PausedUntil()
+	if w.Turn.Now >= until {
+		e.State.EndPause()
+		return
+	}
+	// The timer looks again, because the pause may have been extended, or the wall clock set back.
+	l.stopPauseTimer = e.Sessions.Waits.CallAt(until, w.Turn.Now, func() { l.post((*Worker).endPauseWhenDue) })
 }
-
-// WakePostponed is ResumePostponed for any goroutine. It never blocks.
-func (e *Engine) WakePostponed() { e.postToAll((*Worker).resumePostponed) }
 
 // Track is messages.Tracker.Enable for all workers. The caller has locked all shards.
 func (e *Engine) Track(s *session.Session, mode tracking.Mode, prefixes []string, target *session.Session) {
 	e.loops[s.Worker].worker.Messages.Tracker.Enable(s, mode, prefixes, target)
 	for _, w := range e.workers {
 		w.Messages.Tracker.Attach()
-	}
-}
-
-// PollBlocked makes the loops check their clients that wait for something other than keys,
-// without waiting for the next cron. Any goroutine may call it; it never blocks.
-func (e *Engine) PollBlocked() {
-	if e.Sessions.Counts.Polled.Load() > 0 {
-		e.postToAll((*blocking.Clients).Poll)
 	}
 }
 

@@ -194,25 +194,18 @@ func TestWatchAcrossLoops(t *testing.T) {
 }
 
 // held is how many sessions wait for the end of a pause.
-func (r *rig) heldSessions() (n int) {
-	r.global(func() {
-		for _, w := range r.Workers() {
-			n += len(w.roster().Postponed)
-		}
-	})
-	return n
-}
+func (r *rig) heldSessions() int { return int(r.Sessions.Waits.Blocked.Load()) }
 
 func TestPause(t *testing.T) {
 	clk := clock.NewManual(1_700_000_000_000_000)
 	r := newRig(t, 2, clk)
 	reader, writer := r.dial(), r.dial()
 	ends := map[string]func(){
-		"by command": func() { r.global(r.Unpause) },
+		"by command": func() { r.global(r.State.EndPause) },
 		"by time":    func() { clk.Advance(10 * time.Second) },
 	}
 	for name, end := range ends {
-		r.State.Pause(clock.Millis(clk)+10_000, false)
+		r.Pause(clock.Millis(clk)+10_000, false)
 		// What comes before the write is answered, what comes after it waits too.
 		writer.Send("GET", "k")
 		writer.Send("SET", "k", name)

@@ -3,7 +3,6 @@ package exec
 import (
 	"sigrun/internal/base/event"
 	"sigrun/internal/command"
-	"sigrun/internal/exec/admission"
 	"sigrun/internal/exec/multi"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
@@ -11,15 +10,14 @@ import (
 
 // execute runs the admitted command in the frame: it locks the shards, calls the handler, commits
 // the effects, serves the clients that were blocked on the changed keys, and unlocks. An error
-// means that nothing has happened: admission changed its mind, a slow command holds the shards, or
-// the request waits for something and then starts again.
+// means that nothing has happened: admission changed its mind, or the request waits and then starts again.
 func (w *Worker) execute() error {
 	c, s := &w.frame.Ctx, w.frame.Session
 	began := w.Stats.Start(c.Spec, len(c.Argv))
 	w.Turn.Since = began
 	if w.Turn.MayPreempt() {
-		if w.loop.holdsBack(c, s) {
-			return w.Admission.Park(event.Event{})
+		if wait := w.holdBack(c, s); wait != nil {
+			return wait
 		}
 		w.output.ShowEarlier()
 	}
@@ -29,8 +27,8 @@ func (w *Worker) execute() error {
 	if err := w.lockShards(c, s); err != nil {
 		return err
 	}
-	if s.Is(session.Parked | session.RequestKept) {
-		w.loop.prepareRetry(c, s)
+	if s.Is(session.Retrying) {
+		prepareRetry(c, s.Wait)
 	}
 	if w.effects.InGroup() {
 		w.Messages.BeforeEffects(c.Spec)
@@ -39,15 +37,18 @@ func (w *Worker) execute() error {
 	c.Resumed = nil
 	w.effects.Commit(c, s)
 	w.Messages.AfterEffects(&w.engine.Local)
-	if c.Outcome.Block != nil {
-		w.Blocking.Block(&w.frame, w.Stats.Since(began))
-		began = 0 // its time counts when the wait ends
+	var restart error
+	if wait := c.Outcome.Wait; wait != nil {
+		restart = w.handlerWaits(wait, began)
+		if c.Outcome.Unfinished() {
+			began = 0 // its time counts when the wait ends
+		}
 	}
 	if w.Tx.Locks.Held() {
 		w.Blocking.Serve()
 		w.Tx.Unlock()
 	}
-	if began != 0 && !c.Outcome.Postponed {
+	if began != 0 {
 		w.account(c, s, w.Stats.Since(began))
 	} else if w.Tx.Decoded > 0 {
 		w.charge(s, w.Tx.Decoded*nanosPerDecodedByte)
@@ -57,23 +58,12 @@ func (w *Worker) execute() error {
 		w.rejoin()
 	}
 	w.output.QueueKept()
-	return unfinished(c, s, &w.Admission)
+	return restart
 }
 
 // nanosPerDecodedByte is about what the read of a compressed value takes. A command that is not timed can take long
 // in no other way.
 const nanosPerDecodedByte = 2
-
-// unfinished returns why the request has to start again after its handler has run, or nil.
-func unfinished(c *command.Ctx, s *session.Session, checker *admission.Checker) error {
-	switch o := &c.Outcome; {
-	case o.Postponed && o.Stall.Exists():
-		return checker.Park(o.Stall)
-	case o.Postponed, o.Block != nil && s.Is(session.RequestKept):
-		return errRestarts
-	}
-	return nil
-}
 
 // account records the time of a command that was timed on its own.
 func (w *Worker) account(c *command.Ctx, s *session.Session, nanos int64) {
@@ -117,7 +107,7 @@ func (w *Worker) lockShards(c *command.Ctx, s *session.Session) error {
 	recheck := w.Admission.Recheck || tx.Locks.All()
 	w.Admission.Recheck = false
 	if stall.Exists() {
-		return w.Admission.Park(stall)
+		return command.WaitForStall(stall)
 	}
 	w.Messages.Locked(s)
 	if !recheck {

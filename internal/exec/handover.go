@@ -5,7 +5,6 @@ import (
 	"sync/atomic"
 
 	"sigrun/internal/exec/longread"
-	"sigrun/internal/exec/parking"
 	"sigrun/internal/exec/preempt"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
@@ -29,7 +28,6 @@ type Slow struct {
 	Running   atomic.Int64 // detached now
 	HandOvers atomic.Int64 // how many have been detached
 	Yields    atomic.Int64 // how often a client has used up its share of a tick
-	parking.Counts
 
 	monitor preempt.Monitor
 	places  longread.Places
@@ -86,7 +84,6 @@ func (w *Worker) detach(global bool) {
 	w.Turn.Detached = true
 
 	next := w.loop.takeSpare(w)
-	next.Blocking.TakePolled(&w.Blocking)
 	w.loop.worker = next
 	w.loop.detached++
 	w.engine.Slow.Running.Add(1)
@@ -98,6 +95,8 @@ func (w *Worker) detach(global bool) {
 func (w *Worker) rejoin() {
 	s := w.Turn.Session
 	w.longRead.End()
+	w.loop.detached--
+	w.loop.rejoined.Fire() // now, so that a parked read comes before this client's next one
 	w.gate.Unlock()
 	ready := w.Turn.Loop.Rejoin(w.tick.detached)
 	w.gate.Lock()
@@ -105,10 +104,8 @@ func (w *Worker) rejoin() {
 
 	other := w.loop.worker
 	other.publish()
-	w.Blocking.TakePolled(&other.Blocking)
 	w.Tx.Waits().Adopt(other.Tx)
 	w.loop.worker, w.loop.spares = w, append(w.loop.spares, other)
-	w.loop.detached--
 	w.engine.Slow.Running.Add(-1)
 
 	w.prepareTurn(w.Turn.Loop)
@@ -117,7 +114,6 @@ func (w *Worker) rejoin() {
 	s.Attach()
 	s.Active = w.engine.Clock.Wall() / 1000
 	s.Set(session.Yielded, true)
-	retryStalled(&w.Turn)
 }
 
 // lent implements keyspace.Gates.Lent.

@@ -3,11 +3,7 @@ package exec
 import (
 	"sync/atomic"
 
-	"sigrun/internal/command"
-	"sigrun/internal/exec/blocking"
-	"sigrun/internal/exec/parking"
-	"sigrun/internal/exec/session"
-	"sigrun/internal/exec/turn"
+	"sigrun/internal/base/event"
 	"sigrun/internal/net/netio"
 )
 
@@ -16,21 +12,13 @@ type loop struct {
 	worker *Worker   // serves the loop now; the goroutine that runs the loop may read it without the gate
 	spares []*Worker // idle, for the next hand-over
 
-	detached int // workers that run a slow command beside the loop
-	parking  parking.Queue
+	detached int          // workers that run a slow command beside the loop
+	rejoined event.Signal // fires when detached falls
+
+	stopPauseTimer func() // see endPauseWhenDue; may be nil
 
 	net atomic.Pointer[netio.Loop] // nil before the first turn; for other goroutines
 }
-
-func newLoop(e *Engine) *loop {
-	l := new(loop)
-	l.parking = parking.Queue{Aging: &e.Keyspace.Gates.Aging, Counts: &e.Slow.Counts, Post: l.post}
-	return l
-}
-
-// retryStalled and releaseParked are messages for the parking.Queue of a loop.
-func retryStalled(t *turn.Turn)  { t.Parking.Retry(t.Now) }
-func releaseParked(t *turn.Turn) { t.Parking.ReleaseAll(t.Now) }
 
 // post sends m to Engine.Message on the loop. A loop that never ran has no sessions, and gets nothing.
 func (l *loop) post(m any) {
@@ -54,22 +42,4 @@ func (l *loop) takeSpare(w *Worker) *Worker {
 		return spare
 	}
 	return w.engine.addWorker(w.Turn.Worker, w.gate.Sibling())
-}
-
-// holdsBack reports whether a request has to wait because it might be one slow command too many.
-func (l *loop) holdsBack(c *command.Ctx, s *session.Session) bool {
-	if c.Spec.Brief(len(c.Argv)) || !c.Spec.UsesData() {
-		return false
-	}
-	return l.parking.HoldsBack(s) || l.detached >= maxLongReads && c.Spec.MayReadInSlices()
-}
-
-// prepareRetry precedes the handler of a request that has had to wait.
-func (l *loop) prepareRetry(c *command.Ctx, s *session.Session) {
-	if !c.Spec.Brief(len(c.Argv)) { // it may run long, and nobody has to hold back for it now
-		l.parking.Aging.Served(&s.Input.Age)
-	}
-	if s.Is(session.RequestKept) {
-		blocking.Resume(c, s)
-	}
 }

@@ -1,23 +1,17 @@
 package exec
 
 import (
-	"errors"
+	"time"
 
+	"sigrun/internal/base/event"
 	"sigrun/internal/command"
-	"sigrun/internal/exec/admission"
-	"sigrun/internal/exec/blocking"
 	"sigrun/internal/exec/measure"
 	"sigrun/internal/exec/multi"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/window"
 )
 
-// errRestarts means that a request waits in its input until something releases its session: awaitEviction, or
-// the end of a blocked read.
-var errRestarts = errors.New("the request will start again")
-
-// process takes one request through admission, and then executes, queues, postpones or
-// rejects it.
+// process takes one request through admission, and then the request is queued, is done, waits or is refused.
 func (w *Worker) process(r *window.Request) {
 	s, argv := r.Session, w.window.Argv(r)
 	w.Messages.Tracker.BeforeRequest()
@@ -42,28 +36,28 @@ func (w *Worker) process(r *window.Request) {
 		w.output.EndReply(s)
 	case err == nil:
 		w.complete(s, r.End-r.Start)
-	case err == admission.ErrPostponed:
-		w.roster().Postpone(s, r.Start)
-		return
-	case err == admission.ErrParked:
-		w.loop.parking.Park(s, r.Start, w.Admission.Stall)
-		return
-	case err == errRestarts:
-		s.Rewind(r.Start)
-		s.Hold()
-		w.Messages.Mailbox.CatchUp(s)
-		return
 	default:
-		w.reject(s, err)
+		w.waitOrRefuse(r, err)
+		return
 	}
 	w.Messages.AfterRequest(s, spec)
+}
+
+// waitOrRefuse ends a try in which the request has not run.
+func (w *Worker) waitOrRefuse(r *window.Request, err error) {
+	if wait := command.WaitOf(err); wait != nil {
+		w.awaitRestart(r, wait)
+		return
+	}
+	w.reject(r.Session, err)
+	w.Messages.AfterRequest(r.Session, w.frame.Ctx.Spec)
 }
 
 // processUnusual is process for a session in a state that needs more.
 func (w *Worker) processUnusual(r *window.Request) {
 	s := r.Session
 	switch {
-	case blocking.Answered(s):
+	case s.Is(session.Retrying) && s.Wait == nil: // CLIENT UNBLOCK or the like has answered the request
 		w.output.BeginReply()
 		w.output.EndReply(s)
 		s.Set(session.Asking, false)
@@ -78,13 +72,31 @@ func (w *Worker) processUnusual(r *window.Request) {
 	default:
 		w.process(r)
 	}
-	if s.Is(session.Parked) {
-		w.loop.parking.Tried(s)
-	}
-	if consumed := s.Input.Parsed > r.Start; consumed && s.Is(session.RequestKept) {
-		w.Blocking.Consumed(s)
+	if s.Is(session.Retrying) && !s.Is(session.Held) {
+		w.endRetry(s)
 	}
 }
+
+// processAsking is process after ASKING, which holds for one command or one transaction.
+func (w *Worker) processAsking(r *window.Request) {
+	s := r.Session
+	w.process(r)
+	startsAgain := s.Is(session.Held) && s.Is(session.Retrying)
+	if !startsAgain && !s.Is(session.InMulti) && (s.Last == nil || s.Last.Name != "asking") {
+		s.Set(session.Asking, false)
+	}
+}
+
+// processImported is process for the source of a slot migration. Like a primary, the source has
+// judged the command already, and says when keys expire.
+func (w *Worker) processImported(r *window.Request) {
+	w.frame.Ctx.Origin, w.Tx.Timeless = command.FromReplay, true
+	w.process(r)
+	w.frame.Ctx.Origin, w.Tx.Timeless = 0, false
+}
+
+// debuggerBreak is how long the other clients have the server between two slices of a script that is being debugged.
+const debuggerBreak = 80 * time.Millisecond
 
 // debug is process for a request to the Lua debugger. Each one runs as the script's EVAL, and
 // has to pass the same checks.
@@ -100,16 +112,14 @@ func (w *Worker) debug(r *window.Request) {
 	if err == nil {
 		err = w.execute()
 	}
-	switch {
-	case err == admission.ErrPostponed, err == nil && d.Unfinished():
-		w.roster().Postpone(s, r.Start)
-	case err == admission.ErrParked:
-		w.loop.parking.Park(s, r.Start, w.Admission.Stall)
-	case err == nil:
-		w.output.EndReply(s)
-	default:
-		w.reject(s, err)
+	if err == nil && d.Unfinished() {
+		err = &command.Wait{Reason: command.ForPause, Until: event.After(debuggerBreak)}
 	}
+	if err != nil {
+		w.waitOrRefuse(r, err)
+		return
+	}
+	w.output.EndReply(s)
 	w.Messages.AfterRequest(s, spec)
 }
 

@@ -53,7 +53,7 @@ func (w *Worker) beginTick(l *netio.Loop, ready []*netio.Conn) {
 }
 
 // unusual are the states in which a request needs processUnusual.
-const unusual = session.Asking | session.SlotImport | session.Parked | session.RequestKept | session.NoTouch
+const unusual = session.Asking | session.SlotImport | session.Retrying | session.NoTouch
 
 func (w *Worker) runWindow() {
 	w.Stats.BeginWindow(&w.window)
@@ -68,7 +68,7 @@ func (w *Worker) runWindow() {
 			w.output.SwitchTo(s)
 		}
 		if r.Err != nil {
-			w.loop.parking.Forget(s) // a request that was parked can fail under a new limit
+			w.endRetry(s) // a request that has waited can fail under a new limit
 			w.rejectProtocol(s, r.Err)
 			continue
 		}

@@ -34,7 +34,7 @@ func newWorker(e *Engine, index int, gate *keyspace.Gate) *Worker {
 	}
 	w.settings.Dump.Damaged = w.logDamagedPayload
 	w.settings.DropsEmptyJSON = e.Hooks.DropsEmptyJSON
-	w.settings.AwaitEviction = w.awaitEviction
+	w.settings.EvictFirst = e.Hooks.EvictFirst
 	w.Access = access.Checker{Turn: t, Users: e.ACL, Config: e.Config}
 	w.guard = limits.Guard{Turn: t, Sessions: &e.Sessions, Config: e.Config, Logf: e.ClientLog.Logf}
 
@@ -65,19 +65,19 @@ func newWorker(e *Engine, index int, gate *keyspace.Gate) *Worker {
 	w.Scripts = scripting.Host{
 		Turn: t, Runner: &w.runner, Frame: w.initFrame(new(call.Frame), new(resp.Writer), command.FromScript),
 		Admission: &w.Admission, Monitor: &w.Messages.Monitor, Table: e.Table, Config: e.Config, State: e.State,
-		Knobs: &e.Host.Knobs, OnBusy: func() { e.postToAll(releaseParked) },
+		Knobs: &e.Host.Knobs,
 	}
 	w.frame.Turn, w.multi.Frame.Turn, w.Scripts.Frame.Turn = t, t, t
 	w.Blocking = blocking.Clients{Turn: t, Runner: &w.runner, Frame: w.initFrame(new(call.Frame), new(resp.Writer), 0),
 		Output: &w.output, Access: &w.Access, Messages: &w.Messages, State: e.State,
-		Counts: &e.Sessions.Counts}
+		Waits: &e.Sessions.Waits}
 	return w
 }
 
 // joinLoop makes w a worker that can serve l, and leave it during a slow command.
 func (w *Worker) joinLoop(l *loop) {
 	slow := &w.engine.Slow
-	w.loop, w.Turn.Parking, w.Turn.Monitor = l, &l.parking, &slow.monitor
+	w.loop, w.Turn.Monitor = l, &slow.monitor
 	w.gate.Preempted = w.detach
 	w.gate.Waiting = w.longRead.End
 	slow.monitor.Watch(w.gate)

@@ -18,7 +18,6 @@ import (
 	"sigrun/internal/exec/reply"
 	"sigrun/internal/exec/scripting"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/exec/state"
 	"sigrun/internal/exec/turn"
 	"sigrun/internal/exec/window"
 	"sigrun/internal/net/netio"
@@ -74,6 +73,7 @@ func (w *Worker) prepareTurn(l *netio.Loop) {
 	if w.Turn.Loop != l {
 		w.loop.net.Store(l)
 	}
+	w.Turn.Next = w.engine.State.Next()
 	w.Turn.Begin(l)
 	w.Configure()
 	w.Messages.Tracker.Attach()
@@ -111,15 +111,6 @@ func (w *Worker) Do(f func()) {
 
 // roster returns the sessions of the worker's loop.
 func (w *Worker) roster() *session.Roster { return &w.engine.Sessions.Rosters[w.Turn.Worker] }
-
-// resumePostponed lets the postponed clients try again, but not before CLIENT PAUSE has ended.
-// Whoever paused the server may demote it first, and then disconnect the writers so that they
-// look for the new primary. An earlier try would answer them with an error instead.
-func (w *Worker) resumePostponed() {
-	if !w.engine.State.Any(state.Paused) {
-		w.roster().Resume(w.Turn.Loop, w.Turn.Now)
-	}
-}
 
 // verbose reports whether the server's log takes verbose lines.
 func (w *Worker) verbose() bool { return w.engine.Config.Int(config.LogLevel) <= config.LevelVerbose }

@@ -18,7 +18,7 @@ func InRESP2ForValkey(run command.Handler) command.Handler {
 		mark := w.Mark()
 		w.Proto3 = false
 		defer func() { w.Proto3 = true }()
-		if err := run(c); err != nil || c.Outcome.Block != nil {
+		if err := run(c); err != nil {
 			return err
 		}
 		w.UpgradeNulls(mark)

@@ -24,7 +24,6 @@ func newMemoryPool(s *core, v *evictor) *budget.Pool {
 			Cache:     s.ks.Policy() != eviction.NoEviction && !v.ignored(),
 		}
 	}}
-	pool.Advanced = func() { s.engine.PollBlocked() }
 	if s.opt.OwnProcess {
 		pool.Granted = (&collector{ks: s.ks}).makeRoom
 	}

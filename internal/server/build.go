@@ -88,8 +88,7 @@ func (b *builder) storage() (err error) {
 			b.panics.Try("measuring a key", func() { size = statscmd.SizeOf(o) })
 			return size
 		},
-		Loading:   func() bool { return s.engine.State.Any(state.Loading | state.FirstLoad) },
-		Published: func() { s.engine.PollBlocked() },
+		Loading: func() bool { return s.engine.State.Any(state.Loading | state.FirstLoad) },
 	}
 	b.pool = newMemoryPool(s.core, s.evictor)
 	return nil
@@ -232,7 +231,7 @@ func (b *builder) persistOptions() persist.Options {
 		Modules:    s.modules.state,
 		Commands:   s.table,
 		Safe:       b.aofSafe,
-		Durable:    s.engine.PollBlocked,
+		Durable:    s.engine.Durability.Progress.Fire,
 		Fatal:      func() { s.opt.Exit(1) },
 		Trouble:    s.diskFailed,
 		Took:       s.engine.Stats.Delayed,

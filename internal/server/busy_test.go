@@ -146,7 +146,7 @@ func (r *busyRig) meet(cmd []string, kill string) {
 	gone.MustDo("WATCH", "a")
 	gone.Send("BLPOP", "list", "0")
 	listening.MustDo("SUBSCRIBE", "news")
-	testkit.Eventually(t, "two wait", func() bool { return r.engine.Sessions.Counts.Blocked.Load() == 2 })
+	testkit.Eventually(t, "two wait", func() bool { return r.engine.Sessions.Waits.Blocked.Load() == 2 })
 
 	runner.Send(cmd...)
 	untilBusy(t, idle)
@@ -155,7 +155,7 @@ func (r *busyRig) meet(cmd []string, kill string) {
 		r.refused(c, kill)
 	}
 	testkit.Eventually(t, "who is gone is forgotten", func() bool {
-		return r.engine.Sessions.Counts.Blocked.Load() == 1
+		return r.engine.Sessions.Waits.Blocked.Load() == 1
 	})
 	wantText(t, open.Do("GET", "a"), "BUSY ")
 	wantText(t, open.Do("EXEC"), "EXECABORT Transaction discarded because of: BUSY ")

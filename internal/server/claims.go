@@ -1,26 +1,27 @@
 package server
 
 import (
-	"sync"
 	"sync/atomic"
 
-	"sigrun/internal/exec"
+	"sigrun/internal/base/event"
+	"sigrun/internal/command"
 	"sigrun/internal/storage/keyspace"
 )
 
-// claims are the writes that are too large for the margin above maxmemory. They wait until the cache
-// has evicted as much as they add. Valkey evicts the same keys afterwards, and holds both for a while.
+// claims makes room for the writes that are too large to fit on top of a full cache.
 //
-// Eviction serves one claim at a time. The others only wait for its end, and then try again. By then
-// they may need nothing: several clients often ask for the same filter, or its same next layer.
+// Valkey stores such a value first and evicts afterwards, so for a while it holds both the value and the keys that have
+// to go. Here the write waits until the cache has evicted as much as the write adds, and then starts again.
+//
+// Evicting for all waiting writes at once would often evict too much, because several clients tend to ask for the same
+// thing, such as the next layer of one Bloom filter. So only one claim is active. The other writes wait for its end as
+// well, and then find out whether they still need anything.
 //
 // It is safe for concurrent use.
 type claims struct {
-	active atomic.Pointer[exec.Claim] // nil for none; changes under mu
-
-	mu     sync.Mutex
-	taken  bool // the housekeeper has seen the active claim
-	others []*exec.Claim
+	active atomic.Pointer[command.Claim] // nil for none
+	unseen atomic.Bool                   // the housekeeper has yet to take the active claim
+	ended  event.Signal
 }
 
 // goal is what eviction aims at.
@@ -40,36 +41,21 @@ func (cs *claims) goal(limit int64) goal {
 // pending reports whether a write waits for eviction.
 func (cs *claims) pending() bool { return cs.active.Load() != nil }
 
-func (cs *claims) add(c *exec.Claim) {
-	cs.mu.Lock()
-	defer cs.mu.Unlock()
-	if !cs.pending() {
-		cs.active.Store(c)
-		return
+// add makes c the active claim unless there is one, and returns the end of whichever is active.
+func (cs *claims) add(c *command.Claim) event.Event {
+	ended := cs.ended.Next()
+	activated := cs.active.CompareAndSwap(nil, c)
+	if activated {
+		cs.unseen.Store(true)
 	}
-	cs.others = append(cs.others, c)
+	return ended
 }
 
 // take reports whether a claim has become active since the last call. If so, the caller has to call end.
-func (cs *claims) take() bool {
-	cs.mu.Lock()
-	defer cs.mu.Unlock()
-	if cs.taken || !cs.pending() {
-		return false
-	}
-	cs.taken = true
-	return true
-}
+func (cs *claims) take() bool { return cs.unseen.Swap(false) }
 
 // end lets all writes try again. failed is about the active claim.
 func (cs *claims) end(failed bool) {
-	cs.mu.Lock()
-	served, others := cs.active.Swap(nil), cs.others
-	cs.taken, cs.others = false, nil
-	cs.mu.Unlock()
-
-	served.Done(failed)
-	for _, c := range others {
-		c.Done(false)
-	}
+	cs.active.Swap(nil).Failed.Store(failed)
+	cs.ended.Fire()
 }

@@ -92,7 +92,7 @@ func (s *Server) migrateOptions(outgoing *migratecmd.Outgoing) migratecmd.Option
 		return s.listeners.credentials.dialer(config.TLSCluster).TLS()
 	}
 	o := migratecmd.Options{
-		Pool: &s.migrations, Outgoing: outgoing, Wake: func() { s.engine.PollBlocked() }, Logf: s.opt.Logf,
+		Pool: &s.migrations, Outgoing: outgoing, Logf: s.opt.Logf,
 	}
 	o.Confirm = func(c *command.Ctx) (func(func() bool) bool, error) { return s.group.Confirm(c) }
 	if s.opt.inCluster() {

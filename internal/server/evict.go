@@ -7,6 +7,7 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/event"
+	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/state"
@@ -180,16 +181,16 @@ func (v *evictor) overshoot(limit int64) int64 {
 }
 
 // evictFirst implements exec.Hooks.EvictFirst.
-func (v *evictor) evictFirst(c *exec.Claim) bool {
+func (v *evictor) evictFirst(c *command.Claim) event.Event {
 	usage := v.s.engine.Memory.Usage()
 	besideKeys := usage.Used - v.s.ks.Used()
 	if !usage.FitsAfterEviction(c.Bytes, besideKeys+c.Own) {
-		return false
+		return event.Event{}
 	}
-	v.claims.add(c)
+	ended := v.claims.add(c)
 	v.turn.Add(1)
 	v.wake()
-	return true
+	return ended
 }
 
 // claimFailed reports whether the active claim will get no room, now that its evictions have ended as last says.

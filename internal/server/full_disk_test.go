@@ -49,7 +49,7 @@ func TestFullDisk(t *testing.T) {
 		writer, popper, transaction := client(t, s), client(t, s), client(t, s)
 		popper.Send("BLPOP", "list", "0")
 		testkit.Eventually(t, "a client that waits", func() bool {
-			return s.engine.Sessions.Counts.Blocked.Load() == 1
+			return s.engine.Sessions.Waits.Blocked.Load() == 1
 		})
 		write := []string{"RPUSH", "list", "a"}
 		if round%2 == 0 {

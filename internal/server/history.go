@@ -85,7 +85,7 @@ func (m *sampler) readTotals() (v [history.Metrics]float64) {
 func (m *sampler) readGauges(v *[history.Metrics]float64) {
 	counts, memory := &m.s.engine.Sessions.Counts, m.s.host.Meter.Read()
 	v[history.Clients] = float64(counts.Clients.Load() - counts.Replicas.Load())
-	v[history.Blocked] = float64(counts.Blocked.Load())
+	v[history.Blocked] = float64(m.s.engine.Sessions.Waits.Blocked.Load())
 	v[history.Memory] = float64(memory.Used())
 	v[history.MemoryData] = float64(memory.Data + memory.Modules)
 	v[history.MemoryClients] = float64(memory.Clients)

@@ -98,6 +98,7 @@ func (s *Server) hookPersistence() error {
 		if s.group.Governs() { // its log has taken the place of the AOF
 			return nil
 		}
+		defer s.engine.Durability.Progress.Fire() // WAITAOF fails once the AOF is off
 		return s.persist.Rewriter.Configure()
 	}
 	s.opt.Config.OnApply(configureAOF,

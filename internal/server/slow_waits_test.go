@@ -6,16 +6,17 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"sigrun/internal/base/event"
 	"sigrun/internal/command"
 	"sigrun/internal/net/netio"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/testkit"
 )
 
-// wait makes a command block until ready is set, before its handler runs.
+// wait makes a command block until ready fires, before its handler runs.
 type wait struct {
 	rig   *slowRig
-	ready atomic.Bool
+	ready event.Signal
 	ended atomic.Int32
 }
 
@@ -25,11 +26,14 @@ func (r *slowRig) waitBefore(name string, allShards bool) *wait {
 		if c.Resumed != nil {
 			return run(c)
 		}
-		return c.Block(command.Block{
-			Ready: w.ready.Load, AllShards: allShards,
-			Ended:   func() { w.ended.Add(1) },
-			Timeout: func(out *resp.Writer) { out.SimpleString("unblocked") },
-		})
+		how := &command.Wait{
+			Reason: command.ForResult, Until: w.ready.Next(), Ended: func() { w.ended.Add(1) },
+			Timeout: command.Timeout{Reply: func(out *resp.Writer) { out.SimpleString("unblocked") }},
+		}
+		if allShards {
+			how.Reason, how.Then, how.AllShards = command.ForRemote, run, true
+		}
+		return how
 	})
 	return w
 }
@@ -43,10 +47,7 @@ func (w *wait) start(lines ...string) (c *testkit.Client, id string) {
 	return c, id
 }
 
-func (w *wait) end() {
-	w.ready.Store(true)
-	w.rig.engine.PollBlocked()
-}
+func (w *wait) end() { w.ready.Fire() }
 
 func (w *wait) awaitEnded(n int32) {
 	w.rig.t.Helper()
@@ -92,6 +93,28 @@ func TestReadThatWaitsMayNeverRun(t *testing.T) {
 		w.end()
 		receive(t, c, "NOPERM User default has no permissions to run the 'lolwut' command", "after")
 		w.awaitEnded(4)
+	})
+}
+
+// A new reason takes one row and one signal. This one makes GET wait until a disk has delivered its value.
+func TestNewReasonToWait(t *testing.T) {
+	withSlowCommands(t, func(t *testing.T, r *slowRig) {
+		forDisk := &command.Reason{Name: "Disk", Parked: true}
+		var delivered event.Signal
+		var inMemory atomic.Bool
+		r.wrap("get", func(c *command.Ctx, run command.Handler) error {
+			next := delivered.Next()
+			if !inMemory.Load() {
+				return &command.Wait{Reason: forDisk, Until: next}
+			}
+			return run(c)
+		})
+		reader := r.park("GET k", "ECHO after")
+		r.look.MustDo("SET", "k", "v") // the waiting request holds nothing
+		inMemory.Store(true)
+		delivered.Fire()
+		receive(t, reader, "v", "after")
+		wantText(t, testkit.Reply{Text: r.look.Info("cmdstat_get")}, "calls=1,")
 	})
 }
 

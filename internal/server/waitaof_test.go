@@ -22,7 +22,7 @@ func TestWaitAOFHearsOfSync(t *testing.T) {
 		c.Send("WAITAOF", "1", "0", "0")
 		waiters = append(waiters, c)
 	}
-	testkit.Eventually(t, "four clients that wait", func() bool { return s.engine.Sessions.Counts.Blocked.Load() == 4 })
+	testkit.Eventually(t, "four clients that wait", func() bool { return s.engine.Sessions.Waits.Blocked.Load() == 4 })
 	testkit.NoError(t, s.persist.AOF.WriteAll())
 	for _, c := range waiters {
 		r, err := c.Receive()
@@ -31,7 +31,7 @@ func TestWaitAOFHearsOfSync(t *testing.T) {
 			t.Errorf("WAITAOF answers %v", r)
 		}
 	}
-	if n := s.engine.Sessions.Counts.Blocked.Load(); n != 0 {
+	if n := s.engine.Sessions.Waits.Blocked.Load(); n != 0 {
 		t.Errorf("%d clients still wait", n)
 	}
 }

@@ -104,7 +104,7 @@ func pause(c *command.Ctx) error {
 	if err != nil {
 		return err
 	}
-	exec.EngineOf(c).State.Pause(until, all)
+	exec.EngineOf(c).Pause(until, all)
 	c.W.OK()
 	return nil
 }
@@ -127,7 +127,7 @@ func parseTimeout(c *command.Ctx, arg []byte) (until int64, err error) {
 // CLIENT UNPAUSE
 
 func unpause(c *command.Ctx) error {
-	exec.EngineOf(c).Unpause()
+	exec.EngineOf(c).State.EndPause()
 	c.W.OK()
 	return nil
 }

@@ -79,7 +79,6 @@ type clientSums struct {
 	maxOut      int
 	watching    int
 	watchedKeys int
-	postponed   int64
 	pause       pause
 }
 
@@ -135,7 +134,6 @@ func (r *report) pretendToLoad() {
 
 func sumClients(w *exec.Worker) (sums clientSums) {
 	all, view := &w.Engine().Sessions, w.Turn.View()
-	sums.postponed = all.Postponed()
 	all.Each(func(s *session.Session) {
 		u := view.Usage(s)
 		sums.memory += u.Memory

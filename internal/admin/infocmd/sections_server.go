@@ -112,13 +112,11 @@ var clientRows = []row{
 	{"maxclients", setting(config.MaxClients)},
 	{"client_recent_max_input_buffer", num(func(r *report) int64 { return int64(r.clients.maxIn) })},
 	{"client_recent_max_output_buffer", num(func(r *report) int64 { return int64(r.clients.maxOut) })},
-	{"blocked_clients", num(func(r *report) int64 {
-		return r.engine.Sessions.Counts.Blocked.Load() + r.clients.postponed
-	})},
+	{"blocked_clients", num(func(r *report) int64 { return r.engine.Sessions.Waits.Blocked.Load() })},
 	{"tracking_clients", num(func(r *report) int64 { return r.engine.Sessions.Tracking.Clients.Len() })},
 	{"pubsub_clients", num(func(r *report) int64 { return int64(r.hub().Clients()) })},
 	{"watching_clients", num(func(r *report) int64 { return int64(r.clients.watching) })},
-	{"clients_in_timeout_table", num(func(r *report) int64 { return r.engine.Sessions.Counts.Timeouts.Load() })},
+	{"clients_in_timeout_table", num(func(r *report) int64 { return r.engine.Sessions.Waits.Timeouts.Load() })},
 	{"total_watched_keys", num(func(r *report) int64 { return int64(r.clients.watchedKeys) })},
 	{"total_blocking_keys", num(func(r *report) int64 { return r.engine.Keyspace.WaitedFor() })},
 	{"total_blocking_keys_on_nokey", num(func(r *report) int64 { return r.engine.Keyspace.WaitedForEnd() })},

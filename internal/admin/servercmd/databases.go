@@ -66,12 +66,12 @@ func flush(c *command.Ctx, db int, emptying func(waits bool) func()) error {
 		c.W.OK()
 		return nil
 	}
-	answer := exec.Suspend(c)
+	wait, done := command.WaitForTask()
 	go func() {
 		last()
-		answer("+OK\r\n")
+		done(command.StatusOrError("OK", nil))
 	}()
-	return nil
+	return wait
 }
 
 func parseFlush(c *command.Ctx) (async bool, err error) {

@@ -48,18 +48,15 @@ func (h handlers) save(c *command.Ctx) error {
 	if h.Persist().Saver.Running() {
 		return persist.ErrSaving
 	}
-	answer := exec.Suspend(c)
+	wait, done := command.WaitForTask()
 	go func() {
-		switch err := h.Persist().Saver.SaveAside(); {
-		case err == nil:
-			answer("+OK\r\n")
-		case err == persist.ErrSaving:
-			answer("-" + err.Error() + "\r\n")
-		default:
-			answer("-ERR\r\n")
+		err := h.Persist().Saver.SaveAside()
+		if err != nil && err != persist.ErrSaving {
+			err = command.ReplyError("ERR") // as in Valkey, only the log has the cause
 		}
+		done(command.StatusOrError("OK", err))
 	}()
-	return nil
+	return wait
 }
 
 // BGSAVE [SCHEDULE | CANCEL]
@@ -127,18 +124,16 @@ func (h handlers) rewrite(c *command.Ctx) error {
 		return nil
 	}
 	// To open the files may take long on a slow disk: only this client waits.
-	answer := exec.Suspend(c)
+	wait, done := command.WaitForTask()
 	go func() {
-		switch scheduled, err := h.Persist().Rewriter.Start(); {
-		case err != nil:
-			answer("-" + err.Error() + "\r\n")
-		case scheduled:
-			answer("+" + rewriteScheduled + "\r\n")
-		default:
-			answer("+" + rewriteStarted + "\r\n")
+		status := rewriteStarted
+		scheduled, err := h.Persist().Rewriter.Start()
+		if scheduled {
+			status = rewriteScheduled
 		}
+		done(command.StatusOrError(status, err))
 	}()
-	return nil
+	return wait
 }
 
 func (h handlers) lastSave(c *command.Ctx) error {
@@ -184,14 +179,13 @@ func (h handlers) shutdown(c *command.Ctx) error {
 		return err
 	}
 	o.By = exec.SessionOf(c).Brief()
-	answer, blocked := exec.Suspend(c), &exec.EngineOf(c).Sessions.Counts.Blocked
-	blocked.Add(1)
+	wait, done := command.WaitForTask()
+	wait.Reason = command.ForShutdown
 	finish := h.BeginShutdown(o)
 	go func() {
-		if finish() != nil {
-			blocked.Add(-1)
-			answer("-ERR Errors trying to SHUTDOWN. Check logs.\r\n")
+		if err := finish(); err != nil {
+			done(func(*command.Ctx) error { return command.ReplyError("ERR Errors trying to SHUTDOWN. Check logs.") })
 		}
 	}()
-	return nil
+	return wait
 }

@@ -99,17 +99,16 @@ func mallocStats(c *command.Ctx) error {
 // it only starts the work.
 func purge(c *command.Ctx, reclaim func(done func())) error {
 	meter := exec.EngineOf(c).Host.Meter
-	answer := func(string) {}
-	if c.Nested() {
-		c.W.OK()
-	} else {
-		answer = exec.Suspend(c)
-	}
+	wait, done := command.WaitForTask()
 	reclaim(func() {
 		debug.FreeOSMemory()
 		meter.Sample()
-		answer("+OK\r\n")
+		done(command.StatusOrError("OK", nil))
 	})
+	if c.MayBlock() {
+		return wait
+	}
+	c.W.OK()
 	return nil
 }
 

@@ -105,6 +105,7 @@ func countPrefixes(c *command.Ctx, walker *prefixes.Walker) error {
 	} else if o.timeout > 0 {
 		wait.deadline = clock.Real.Mono() + int64(o.timeout)
 	}
+	published := walker.Published.Next()
 	// The user's rights may have changed during the wait.
 	readable := exec.ReadablePatterns(c)
 	if wait.walk == nil || !wait.walk.Answers(o.Query, readable) || wait.walk.Dropped() {
@@ -117,11 +118,13 @@ func countPrefixes(c *command.Ctx, walker *prefixes.Walker) error {
 		o.reply(c.W, wait.walk.Result())
 		return nil
 	}
-	return c.Block(command.Block{
-		Job:     wait,
-		Ready:   func() bool { return wait.satisfied() || wait.walk.Ended() },
-		Timeout: (*resp.Writer).NullArray, // after CLIENT UNBLOCK
-	})
+	// The command also runs again at its deadline, and often enough to keep a slow walk from being dropped.
+	timeLeft := time.Duration(wait.deadline - clock.Real.Mono())
+	stopTimer := clock.AfterFunc(clock.Real, min(timeLeft, prefixes.AskEvery), walker.Published.Fire)
+	return &command.Wait{
+		Reason: command.ForResult, Until: published, Job: wait, Ended: stopTimer,
+		Timeout: command.Timeout{Reply: (*resp.Writer).NullArray},
+	}
 }
 
 func (o *prefixOptions) reply(w *resp.Writer, r *prefixes.Result) {

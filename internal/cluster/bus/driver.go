@@ -76,7 +76,7 @@ func (d *driver) publishLease() {
 		until = now + int64(lease.Until) - clock.Real.Mono()
 	}
 	if d.Net.SetLease(lease.Term, until) {
-		d.Engine.WakePostponed()
+		d.Engine.State.Changed()
 	}
 }
 

@@ -10,7 +10,6 @@ import (
 	"sigrun/internal/cluster/topology"
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
-	"sigrun/internal/net/resp"
 	"sigrun/internal/repl"
 )
 
@@ -165,15 +164,28 @@ func (h handlers) setSlot(c *command.Ctx) error {
 
 	if c.Resumed == nil {
 		if acknowledged := h.tellReplicas(c); acknowledged != nil {
-			return c.Block(command.Block{
-				Until:     until,
-				Ready:     acknowledged,
-				AllShards: true,
-				Timeout:   func(w *resp.Writer) { w.Error("NOREPLICAS Not enough good replicas to write.") },
-			})
+			return awaitReplicas(c, acknowledged, until)
 		}
 	}
 	return h.change(c, event)
+}
+
+// awaitReplicas has the command run again once the replicas have acknowledged it, or fail at the time until in Unix
+// milliseconds. The wait has no event at first, so Then takes the first look.
+func awaitReplicas(c *command.Ctx, acknowledged func() bool, until int64) *command.Wait {
+	progress := &exec.EngineOf(c).Durability.Progress
+	wait := &command.Wait{
+		Reason: command.ForRemote, AllShards: true,
+		Timeout: command.TimeoutError(until, "NOREPLICAS Not enough good replicas to write."),
+	}
+	wait.Then = func(c *command.Ctx) error {
+		wait.Until = progress.Next()
+		if !acknowledged() {
+			return wait
+		}
+		return c.Spec.Run(c)
+	}
+	return wait
 }
 
 // maySetSlot returns why this node takes no CLUSTER SETSLOT at all right now, or nil.

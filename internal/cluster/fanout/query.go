@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/event"
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/cluster/route"
 	"sigrun/internal/cluster/topology"
@@ -60,7 +61,7 @@ func (s *Service) writePart(c *command.Ctx, part command.Handler) error {
 	}
 
 	err := part(c)
-	if err != nil || c.Outcome.Block != nil {
+	if err != nil {
 		w.Buf = w.Buf[:start]
 	}
 	return err
@@ -126,9 +127,8 @@ func (q *query) ask(c *command.Ctx) error {
 		r.cancel()
 		return q.restartWith(c, q.ask)
 	}
-	if c.Outcome.Block != nil { // the own part wants to wait
+	if own >= 0 && command.WaitOf(answers[own].reply.Err) != nil {
 		r.cancel()
-		c.Outcome.Block = nil
 		return q.retry(c, command.ReplyError("TRYAGAIN The index is still being built"))
 	}
 	return r.await(c, r.cancel, func(c *command.Ctx) error {
@@ -160,11 +160,8 @@ func (q *query) retry(c *command.Ctx, why error) error {
 		return why
 	}
 
-	// The pause is a round whose only answer comes from a timer.
-	r := &round{cancel: func() {}}
-	r.pending.Store(1)
-	stopTimer := clock.AfterFunc(clock.Real, q.pause, func() { q.arrived(r) })
-	return r.await(c, stopTimer, q.ask)
+	pause := &round{over: event.After(q.pause)}
+	return pause.await(c, nil, q.ask)
 }
 
 // conclude ends a round. It replies to the client if the answers count, and otherwise asks again.

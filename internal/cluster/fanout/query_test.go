@@ -87,7 +87,7 @@ func TestWaitForMemoryDoesNotCountAgainstTheNodes(t *testing.T) {
 	engine := &exec.Engine{Options: exec.Options{Config: config.New(config.Options{})}}
 	testkit.NoError(t, engine.Config.Assign(config.ClusterNodeTimeout, "3600000"))
 	q := (&Service{Options: Options{Engine: engine}}).newQuery(gather.Rule{})
-	c := &command.Ctx{Resumed: new(command.Block)}
+	c := &command.Ctx{Resumed: new(command.Wait)}
 	var left time.Duration
 	_ = q.restartWith(c, func(*command.Ctx) error {
 		left = q.timeLeft()

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sigrun/internal/base/event"
 	"sigrun/internal/cluster/topology"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
@@ -62,6 +63,8 @@ func (a *answer) record(c *command.Ctx, run command.Handler) {
 type round struct {
 	pending atomic.Int32    // answers that have yet to arrive
 	cancel  func()          // gives them up
+	last    event.Signal    // fires when the last one has arrived
+	over    event.Event     // that firing, or the end of a pause between two rounds
 	resume  command.Handler // runs on the client's loop when nothing is pending
 }
 
@@ -91,8 +94,9 @@ func (s *Service) addrOf(n *topology.Node) string {
 func (s *Service) send(c *command.Ctx, answers []*answer, timeout time.Duration) *round {
 	ctx, cancel := context.WithTimeout(s.ctx, timeout)
 	r := &round{cancel: cancel}
+	r.over = r.last.Next()
 	r.pending.Store(1) // so that an early answer cannot end the round while we still send
-	defer s.arrived(r)
+	defer r.arrived()
 
 	request := resp.AppendCommand(nil, c.Argv...)
 	from := exec.SessionOf(c)
@@ -107,17 +111,17 @@ func (s *Service) send(c *command.Ctx, answers []*answer, timeout time.Duration)
 		r.pending.Add(1)
 		go func() {
 			a.reply, a.err = s.links.do(ctx, to, request)
-			s.arrived(r)
+			r.arrived()
 		}()
 	}
 	return r
 }
 
 // arrived counts an answer. The last one wakes the client.
-func (s *Service) arrived(r *round) {
+func (r *round) arrived() {
 	if r.pending.Add(-1) == 0 {
 		r.cancel()
-		s.Engine.PollBlocked()
+		r.last.Fire()
 	}
 }
 
@@ -125,14 +129,12 @@ func (s *Service) arrived(r *round) {
 // if the client stops waiting.
 func (r *round) await(c *command.Ctx, gone func(), resume command.Handler) error {
 	r.resume = resume
-	b := command.Block{
-		Job:     r,
-		Ready:   func() bool { return r.pending.Load() == 0 },
-		Ended:   gone,
-		Timeout: func(w *resp.Writer) { w.Error("UNBLOCKED Not all nodes have answered") },
+	wait := &command.Wait{
+		Reason: command.ForResult, Until: r.over, Job: r, Ended: gone,
+		Timeout: command.TimeoutError(0, "UNBLOCKED Not all nodes have answered"),
 	}
-	if c.Resumed != nil { // the wait goes on, for something else
-		*c.Resumed = b
+	if !c.Spec.Is(command.ReadOnly) { // this node has made its change, so the request cannot start again
+		wait.Reason, wait.Then = command.ForRemote, resume
 	}
-	return c.Block(b)
+	return wait
 }

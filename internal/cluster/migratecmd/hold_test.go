@@ -31,7 +31,7 @@ func TestSlotIsHeldUntilIndexesHaveDroppedTheKey(t *testing.T) {
 	for name, origin := range map[string]command.Origin{"alone": 0, "in a transaction": command.FromTransaction} {
 		t.Run(name, func(t *testing.T) {
 			var steps []string
-			r, pool, sent := exectest.New(t), new(migratecmd.Pool), make(chan struct{}, 1)
+			r, pool := exectest.New(t), new(migratecmd.Pool)
 			defer pool.Close()
 			r.Handlers["migrate"] = migratecmd.Handlers(migratecmd.Options{
 				Confirm: func(*command.Ctx) (func(func() bool) bool, error) {
@@ -39,7 +39,6 @@ func TestSlotIsHeldUntilIndexesHaveDroppedTheKey(t *testing.T) {
 				},
 				Pool:     pool,
 				Outgoing: new(migratecmd.Outgoing),
-				Wake:     func() { sent <- struct{}{} },
 				HoldWrites: func(int) func() {
 					steps = append(steps, "held")
 					return func() { steps = append(steps, "released") }
@@ -56,11 +55,11 @@ func TestSlotIsHeldUntilIndexesHaveDroppedTheKey(t *testing.T) {
 			c.Origin = origin
 			r.Tx.Lock(c.Keys)
 			r.Runner.Run(r.Frame)
-			if block := c.Outcome.Block; block != nil {
-				<-sent
-				r.Load(s, line).Resumed = block
-				r.Runner.Run(r.Frame)
-				block.Ended()
+			if wait := c.Outcome.Wait; wait != nil {
+				wait.Until.Await()
+				r.Load(s, line)
+				r.Runner.RunHandler(r.Frame, wait.Then)
+				wait.Ended()
 			}
 			r.Tx.Unlock()
 			exectest.Equal(t, "the steps", strings.Join(steps, ", "), "held, indexed, released")

@@ -16,13 +16,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"sync/atomic"
 	"time"
 
+	"sigrun/internal/base/event"
 	"sigrun/internal/base/num"
 	"sigrun/internal/command"
 	"sigrun/internal/net/client"
-	"sigrun/internal/net/resp"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/sys/logs"
@@ -57,7 +56,6 @@ const (
 type Options struct {
 	Pool     *Pool
 	Outgoing *Outgoing
-	Wake     func() // makes the loops look at their blocked clients
 	Logf     func(level logs.Level, format string, args ...any)
 	// Confirm is called once the values are serialized, so that nothing is sent that a quorum group could take back or
 	// has since replaced. They are sent only if wait returns true. An error is the command's reply.
@@ -71,7 +69,7 @@ func Handlers(o Options) map[string]command.Handler {
 	return map[string]command.Handler{"migrate": o.migrate, "liftlimits": liftLimits}
 }
 
-// job is one MIGRATE under way. While it sends, its goroutine owns it until done is set.
+// job is one MIGRATE under way. While it sends, its goroutine owns it until sent fires.
 type job struct {
 	options Options
 	request request
@@ -82,8 +80,9 @@ type job struct {
 	values  []dumped
 	pending []int // the indexes of the values that the next round sends
 	rounds  int
-	err     error // the first one
-	done    atomic.Bool
+	err     error        // the first one
+	sent    event.Signal // fires at the end of each round
+	wait    command.Wait // one for all rounds
 
 	ctx     context.Context // ends when the client waits no more
 	cancel  func()
@@ -100,10 +99,6 @@ type dumped struct {
 
 // migrate is MIGRATE. It replies OK, or NOKEY if none of the keys exists.
 func (o Options) migrate(c *command.Ctx) error {
-	if c.Resumed != nil {
-		return c.Resumed.Job.(*job).resume(c)
-	}
-
 	inCluster := o.HoldWrites != nil
 	j := &job{options: o, request: request{asking: inCluster, compress: !c.Settings.Dump.Plain, logf: o.Logf}}
 	j.db = c.Tx.DB()
@@ -139,7 +134,7 @@ func (o Options) migrate(c *command.Ctx) error {
 	return j.finish(c)
 }
 
-// close gives up whatever is still under way. The shards of the keys are locked.
+// close gives up whatever is still under way.
 func (j *job) close() {
 	j.cancel()
 	if j.release != nil {
@@ -229,19 +224,16 @@ func dump(c *command.Ctx, k keyspace.Key) (v dumped, ok bool) {
 
 // sendInBackground sends the pending values, and blocks the client meanwhile.
 func (j *job) sendInBackground(c *command.Ctx, confirmed func(cancelled func() bool) bool) error {
-	j.done.Store(false)
+	j.wait = command.Wait{
+		Reason: command.ForRemote, Until: j.sent.Next(), Then: j.resume, Ended: j.close,
+		Timeout: command.TimeoutError(0, errTimeout.Error()),
+	}
 	now := c.Now()
 	go func() {
 		j.send(now, confirmed)
-		j.done.Store(true)
-		j.options.Wake()
+		j.sent.Fire()
 	}()
-	return c.Block(command.Block{
-		Timeout: func(w *resp.Writer) { w.Error(errTimeout.Error()) },
-		Ready:   j.done.Load,
-		Job:     j,
-		Ended:   j.close,
-	})
+	return &j.wait
 }
 
 // send sends the pending values, and notes which the target has stored. now is in Unix milliseconds.

@@ -78,7 +78,7 @@ func (r *Router) Set(w *exec.Worker, now State) {
 	if before != nil {
 		r.redirectWaiting(w, before)
 	}
-	r.engine.ResumePostponed()
+	r.engine.State.Changed()
 }
 
 // HoldWrites keeps writers out of a slot while MIGRATE sends some of its keys. Otherwise a key
@@ -95,7 +95,7 @@ func (r *Router) HoldWrites(slot int) (release func()) {
 	return func() {
 		r.sending[slot].Store(false)
 		r.sendingAny.Add(-1)
-		r.engine.WakePostponed()
+		r.engine.State.Changed()
 	}
 }
 
@@ -130,7 +130,7 @@ func (r *Router) check(a *admission.Request) error {
 	case a.InScript:
 		return r.inScript(q, slot, err)
 	case err == nil && r.mustWait(q, slot):
-		return admission.ErrPostponed
+		return a.Pause()
 	}
 	return err
 }
@@ -194,7 +194,7 @@ func (r *Router) inOpenSlot(q request, slot int, target *topology.Node) (decided
 	asking := q.Session.Is(session.Asking) || q.Spec.Is(command.Asking)
 	switch {
 	case keys.stall.Exists():
-		return true, q.Checker.Park(keys.stall)
+		return true, command.WaitForStall(keys.stall)
 	case keys.changesDB, migrating && keys.missing && keys.present:
 		return true, errTryAgain
 	case migrating && keys.missing:

@@ -23,7 +23,7 @@ func (r *Router) redirectWaiting(w *exec.Worker, before *topology.View) {
 		lost = lost.Without(v.ShardSlots())
 	}
 	anyLost := !lost.Empty()
-	if !anyLost && r.engine.Sessions.Counts.Blocked.Load() == 0 {
+	if !anyLost && r.engine.Sessions.Waits.Blocked.Load() == 0 {
 		return
 	}
 

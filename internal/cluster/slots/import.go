@@ -59,7 +59,7 @@ const errNotImported = command.ReplyError("ERR The command is not part of this s
 func (im *importer) Admit(r *admission.Request, slot int) error {
 	switch name := r.Spec.Name; {
 	case im.s.Engine.State.Any(state.Busy):
-		return admission.ErrPostponed
+		return r.Pause()
 	case !im.job.Running():
 	case name == "cluster|syncslots", name == "select", name == "ping":
 		return nil

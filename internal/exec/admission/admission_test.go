@@ -52,7 +52,7 @@ func TestOrder(t *testing.T) {
 		refusal string
 		remove  func()
 	}{
-		{"postponed", server(state.Stopping)},
+		{"wait: Pause", server(state.Stopping)},
 		{"CLUSTERDOWN", service(admission.Group, "CLUSTERDOWN")},
 		{"enable-debug-command", func() { r.Set(config.EnableDebugCommand, "local") }},
 		{"only from a primary", func() { spec.Flags &^= command.ReplayOnly }},
@@ -68,11 +68,11 @@ func TestOrder(t *testing.T) {
 		{"MASTERDOWN", service(admission.Stale, "MASTERDOWN")},
 		{"LOADING", server(state.Loading)},
 		{"BUSY", server(state.Busy)},
-		{"parked", server(state.Exclusive)},
+		{"wait: SlowCommand", server(state.Exclusive)},
 		{"can't interact", client(session.Monitoring)},
 		{"can't interact", client(session.Replica)},
-		{"postponed", server(state.Debugging)},
-		{"postponed", server(state.Paused)},
+		{"wait: Pause", server(state.Debugging)},
+		{"wait: Pause", server(state.Paused)},
 	}
 	exectest.Equal(t, "number of checks", len(reasons), int(admission.Pause)+1)
 	for i, reason := range reasons {
@@ -132,7 +132,7 @@ func TestAfterWaitEvictsNothing(t *testing.T) {
 		return true, event.Event{}
 	}
 	r.State.Set(state.MemoryLimit|state.WritesHeld, true)
-	exectest.Equal(t, "a client", r.Admission.AdmitAfterWait(s, spec, argv), admission.ErrPostponed)
+	exectest.Contains(t, "a client", r.Admission.AdmitAfterWait(s, spec, argv), "wait: Pause")
 	exectest.Equal(t, "a replay", r.Admission.AdmitAfterWait(r.Sessions.NewInternal(), spec, argv), nil)
 }
 
@@ -147,7 +147,7 @@ func TestPauseOfWritesLooksIntoTransactions(t *testing.T) {
 		return admit(r, s, "exec")
 	}
 	exectest.Equal(t, "a read", execWith("get k"), nil)
-	exectest.Equal(t, "a write", execWith("set k v"), admission.ErrPostponed)
+	exectest.Contains(t, "a write", execWith("set k v"), "wait: Pause")
 	r.NextTick(time.Second)
 	exectest.Equal(t, "when the time is up", admit(r, s, "exec"), nil)
 }

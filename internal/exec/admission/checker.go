@@ -11,8 +11,8 @@ import (
 	"sigrun/internal/exec/turn"
 )
 
-// Check is the admission check of a service. It returns nil, ErrPostponed, the result of
-// Checker.Park or the reply error. All loops call it concurrently, each with its gate held.
+// Check is the admission check of a service. It returns nil, a *command.Wait or the reply error.
+// All loops call it concurrently, each with its gate held.
 type Check func(r *Request) error
 
 // Services is the checks that services have installed. The zero value has none.
@@ -53,8 +53,6 @@ type Checker struct {
 	ScriptAccess func(spec *command.Spec, argv [][]byte) command.Flag
 
 	Routing
-	// Stall is what the request waits for after ErrParked.
-	Stall event.Event
 
 	request     Request
 	script      command.Spec // stands for the script in AdmitScript
@@ -65,8 +63,8 @@ type Checker struct {
 }
 
 // Admit decides about a request of a client. lineErr is the result of command.Resolve,
-// and spec may be nil only together with such an error. Admit returns nil, ErrPostponed,
-// ErrParked, command.ErrHTTP or the reply error.
+// and spec may be nil only together with such an error. Admit returns nil, a *command.Wait,
+// command.ErrHTTP or the reply error.
 func (c *Checker) Admit(s *session.Session, spec *command.Spec, argv [][]byte, lineErr error) error {
 	if !s.LoggedIn() && lineErr != command.ErrHTTP && (spec == nil || !spec.Is(command.NoAuth)) {
 		return command.ErrNoAuth // a stranger does not learn which commands exist
@@ -88,12 +86,6 @@ func (c *Checker) Admit(s *session.Session, spec *command.Spec, argv [][]byte, l
 		}
 	}
 	return nil
-}
-
-// Park returns ErrParked. The request starts again when the stall has ended, or any stall if it does not exist.
-func (c *Checker) Park(stall event.Event) error {
-	c.Stall = stall
-	return ErrParked
 }
 
 // AdmitAfterWait checks an admitted command again once it has locked all shards. Other
@@ -138,7 +130,7 @@ func (c *Checker) AdmitScript(s *session.Session, declared command.Flag) error {
 		if c.Services.checks[step] == nil {
 			continue
 		}
-		if err := c.run(step, Request{Session: s, Spec: &c.script}); err != nil && err != ErrPostponed {
+		if err := c.run(step, Request{Session: s, Spec: &c.script}); err != nil && command.WaitOf(err) == nil {
 			return err
 		}
 	}

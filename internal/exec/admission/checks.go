@@ -12,13 +12,13 @@ import (
 	"sigrun/internal/exec/state"
 )
 
-// checkStopping postpones commands during a shutdown, because their changes would not
+// checkStopping delays commands during a shutdown, because their changes would not
 // be saved.
 func checkStopping(_ *Checker, r *Request) error {
 	if r.Spec.Name == "shutdown" {
 		return nil
 	}
-	return ErrPostponed
+	return r.Pause()
 }
 
 // checkProtected guards the commands that can do anything.
@@ -90,7 +90,7 @@ func checkMemory(c *Checker, r *Request) error {
 	switch {
 	case enough:
 	case stall.Exists() && r.Any(command.DenyOOM|command.MayReplicate) && !r.Spec.Is(command.PubSub):
-		return c.Park(stall) // eviction goes on after the slow command
+		return command.WaitForStall(stall) // eviction goes on after the slow command
 	case r.Any(command.DenyOOM):
 		return command.ErrOOM
 	}
@@ -147,7 +147,7 @@ func checkExclusive(c *Checker, r *Request) error {
 	if r.Spec.Is(command.NoData) || isHello || c.State.Any(state.Busy) {
 		return nil
 	}
-	return c.Park(c.Turn.Tx.Keyspace().Gates.GlobalStall())
+	return command.WaitForStall(c.Turn.Tx.Keyspace().Gates.GlobalStall())
 }
 
 func checkMonitor(_ *Checker, r *Request) error {
@@ -167,7 +167,7 @@ func checkReplicaLink(_ *Checker, r *Request) error {
 	return command.ReplyError("ERR Replica can't interact with the keyspace")
 }
 
-// checkDebugging postpones the commands of other clients, who must not see half of a script's
+// checkDebugging delays the commands of other clients, who must not see half of a script's
 // changes. An operator can still log in and end a forgotten session.
 func checkDebugging(_ *Checker, r *Request) error {
 	s := r.Session
@@ -178,7 +178,7 @@ func checkDebugging(_ *Checker, r *Request) error {
 	case "auth", "hello", "client|list", "client|kill", "shutdown":
 		return nil
 	}
-	return ErrPostponed
+	return r.Pause()
 }
 
 // PassesPause reports whether a message to a channel is delivered although writes wait. That holds for the hellos of
@@ -188,7 +188,7 @@ func PassesPause(s *state.State, channel []byte) bool {
 	return s.Any(state.Paused|writesHeld) && string(channel) == helloChannel
 }
 
-// checkPause postpones commands during CLIENT PAUSE, and writes while replication holds them.
+// checkPause delays commands during CLIENT PAUSE, and writes while replication holds them.
 // As in Valkey, a pause of all commands includes CLIENT UNPAUSE.
 func checkPause(c *Checker, r *Request) error {
 	if r.Session.Is(session.Replica) {
@@ -197,7 +197,7 @@ func checkPause(c *Checker, r *Request) error {
 	until, all := c.State.PausedUntil()
 	paused := c.Turn.Now < until
 	if paused && all {
-		return ErrPostponed
+		return r.Pause()
 	}
 	writesWait := paused || c.State.Any(writesHeld)
 	if !writesWait || r.Spec.Name == "publish" && PassesPause(c.State, r.Argv[1]) {
@@ -205,12 +205,12 @@ func checkPause(c *Checker, r *Request) error {
 	}
 	if tx := c.Turn.Tx; !tx.Locks.All() && c.ScriptAccess != nil && r.mayRunWritingScript() {
 		if stall := tx.Locks.LockAllUnlessStalled(); stall.Exists() {
-			return c.Park(stall)
+			return command.WaitForStall(stall)
 		}
 		defer tx.Unlock()
 	}
 	if requestMayWrite(c, r) {
-		return ErrPostponed
+		return r.Pause()
 	}
 	return nil
 }

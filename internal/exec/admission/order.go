@@ -1,5 +1,5 @@
 // Package admission decides whether a command may run now. Each reason to refuse
-// or postpone a command is an admission check. Clients can see which check wins,
+// or delay a command is an admission check. Clients can see which check wins,
 // so the order is Valkey's, and it is one list: see Step.
 //
 // To add a check, give it a Step and a row in the table below, and write its

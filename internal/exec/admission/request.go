@@ -1,18 +1,11 @@
 package admission
 
 import (
-	"errors"
 	"slices"
 
 	"sigrun/internal/command"
 	"sigrun/internal/exec/session"
 )
-
-// ErrPostponed means that the command has to wait. The worker tries it again later.
-var ErrPostponed = errors.New("postponed until a pause ends")
-
-// ErrParked means that the command has to wait for a slow one; see Checker.Park.
-var ErrParked = errors.New("parked until a slow command ends")
 
 // Request is a command line that wants to run. A check must not keep it.
 type Request struct {
@@ -21,6 +14,11 @@ type Request struct {
 	Argv     [][]byte
 	InScript bool // a script calls it
 	Checker  *Checker
+}
+
+// Pause returns the verdict that r has to wait for the next state.State.Changed.
+func (r *Request) Pause() *command.Wait {
+	return &command.Wait{Reason: command.ForPause, Until: r.Checker.Turn.Next.Change}
 }
 
 // Queue returns the transaction that r runs, or nil if r is not an EXEC after MULTI.

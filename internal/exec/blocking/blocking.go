@@ -1,24 +1,18 @@
-// Package blocking holds the clients that wait in a command: BLPOP, XREAD, WAIT,
-// MIGRATE and the like.
+// Package blocking runs and answers the commands of waiting clients, outside of those clients' ticks. Package waits
+// does the bookkeeping, and decides when.
 //
-// A client that waits for keys has a keyspace.Waiter in their shards. The worker that
-// makes such a key ready runs the client's command again (serve.go), and sends the
-// reply to the client's own loop. Only a worker that has locked the shards of all the
-// command's keys may end a wait, so exactly one does. A writer locks those shards together
-// with its own (turn.Turn.LockFor). A timer can make a key ready too (retry.go).
+//	blocking.go  begin a wait; end it by a timeout, CLIENT UNBLOCK or a closed connection; send the reply
+//	continue.go  run the rest of a command whose event has fired
+//	serve.go     serve the clients that wait for keys
 //
-// A client that waits for anything else is polled by its own worker (poll.go). If its
-// command is a read, that then starts again in a tick (restart.go).
+// A request that starts again needs little of this, because it runs in an ordinary tick.
 package blocking
 
 import (
 	"bytes"
-	"math"
 	"sync/atomic"
-	"time"
 
 	"sigrun/internal/acl"
-	"sigrun/internal/base/clock"
 	"sigrun/internal/base/event"
 	"sigrun/internal/command"
 	"sigrun/internal/exec/access"
@@ -29,12 +23,13 @@ import (
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
 	"sigrun/internal/exec/turn"
+	"sigrun/internal/exec/waits"
 	"sigrun/internal/net/netio"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/storage/keyspace"
 )
 
-// Clients blocks and serves clients on behalf of one worker. A func(*Clients) that is
+// Clients blocks and serves clients on behalf of one worker. It implements waits.Executor. A func(*Clients) that is
 // posted to a loop must be called with the Clients of that loop's worker.
 type Clients struct {
 	Turn     *turn.Turn
@@ -44,19 +39,15 @@ type Clients struct {
 	Access   *access.Checker
 	Messages *messages.Parts
 	State    *state.State
-	Counts   *session.Counts
-
-	polled []*session.Session
+	Waits    *waits.Registry
 }
 
-// wait is one blocked command. It implements session.Wait.
-type wait struct {
-	how     command.Block
-	waiter  keyspace.Waiter
-	counts  *session.Counts
+// saved is a copy of a waiting command. The original is a view of the loop's input, which lasts only for the tick. And
+// a writer on another loop, which may run the command, must not read the session.
+type saved struct {
+	request *waits.Request
 	session *session.Session
 
-	// Another loop may run the command, so the wait has copies of all that it needs.
 	spec    *command.Spec
 	argv    [][]byte
 	keys    []keyspace.Key
@@ -65,13 +56,17 @@ type wait struct {
 	flags   session.Flags
 
 	memory     int   // bytes
-	firstNanos int64 // how long the command ran before it blocked
-	stopTimer  func()
-	retry      retry
-	ended      bool // guarded by the shards of keys
-	// over is set when the wait ends, or earlier if its client goes while a slow command has its shards.
-	over atomic.Bool
+	firstNanos int64 // how long the command ran before it waited
+
+	// For a wait for keys, whose shards guard these fields.
+	waiter    keyspace.Waiter
+	retryAt   atomic.Int64 // Unix milliseconds; 0 if no timer is set, or it has fired
+	stopRetry func()
 }
+
+func (w *saved) Memory() int { return w.memory }
+
+func savedOf(r *waits.Request) *saved { return r.Saved.(*saved) }
 
 // result is how a wait ended.
 type result struct {
@@ -84,87 +79,72 @@ type result struct {
 	last      bool       // the connection closes after the reply
 }
 
-// Block makes the frame's session wait as its handler asked. The command's shards are
-// still locked, so no change can slip in. nanos is how long the handler took.
-func (b *Clients) Block(f *call.Frame, nanos int64) {
+// Block makes the request in the frame wait. nanos is how long its handler took. For a wait for keys, the command's
+// shards are still locked, so that no change can slip in.
+func (b *Clients) Block(f *call.Frame, wait *command.Wait, nanos int64) {
+	s := f.Session
+	r := &waits.Request{Wait: wait, Client: s}
+	if wait.Reason.Unblockable || !wait.StartsAgain() || wait.Job != nil {
+		r.Saved = save(f, r, nanos)
+	} else if s.Wait != nil {
+		r.Saved = s.Wait.Saved // a pause between two runs must not lose the job of the first
+	}
+	b.Waits.Begin(r, s.Wait, b.Turn.Now, b.Turn.Next.Busy)
+	if wait.OnKeys() {
+		b.awaitKeys(savedOf(r))
+	}
+}
+
+func save(f *call.Frame, r *waits.Request, nanos int64) *saved {
 	c, s := &f.Ctx, f.Session
-	w := &wait{how: *c.Outcome.Block, counts: b.Counts, session: s, spec: c.Spec, secrets: c.Outcome.Secrets,
-		proto3: s.Proto3, flags: s.Flags(), firstNanos: nanos}
+	w := &saved{request: r, session: s, spec: c.Spec, secrets: c.Outcome.Secrets,
+		proto3: s.Proto3, flags: s.Flags(), firstNanos: nanos, waiter: keyspace.Waiter{DB: s.DB}}
+	if !r.Reason.Unblockable && r.StartsAgain() {
+		return w // only a tick can answer the request, and that has its arguments, which may be huge
+	}
 	w.argv = make([][]byte, len(c.Argv))
 	for i, a := range c.Argv {
 		w.argv[i] = bytes.Clone(a)
 		w.memory += 2 * (len(a) + session.ArgOverhead) // the waiter copies the keys too
 	}
 	w.keys = new(command.KeyFinder).Find(w.spec, w.argv)
-	w.waiter = keyspace.Waiter{All: w.keys, DB: s.DB, Class: w.how.Class, Gone: w.how.Gone, Owner: w}
-	for _, k := range w.how.Keys {
-		w.waiter.Keys = append(w.waiter.Keys, keyspace.Key{B: bytes.Clone(k.B), Hash: k.Hash})
+	return w
+}
+
+// Resume gives the handler of a request that starts again after r what its earlier run has left.
+func Resume(c *command.Ctx, r *waits.Request) {
+	if r.Saved == nil {
+		return
 	}
-	w.how.Keys = w.waiter.Keys // the handler's keys are views of the input
-	if w.isPolled() {
-		b.startPolling(s)
-	} else {
-		c.Tx.Waits().Await(&w.waiter)
-	}
-	s.Wait = w
-	s.Set(session.RequestKept, w.restarts())
-	s.Hold()
-	b.Counts.Blocked.Add(1)
-	b.startTimer(w)
-	b.setRetry(w, w.how.Retry)
-	if s.Is(session.Closing) { // it was killed while the handler ran beside its loop
-		w.Cancel()
+	w := savedOf(r)
+	c.Resumed = w.request.Wait
+	if w.argv != nil {
+		c.Argv = w.argv // unlike the input, these stay valid for a job that keeps views of them
 	}
 }
 
-func (b *Clients) startTimer(w *wait) {
-	w.stopTimer = b.callAt(w.how.Until, w.expire)
-	if w.stopTimer != nil {
-		b.Counts.Timeouts.Add(1)
+// Expire implements waits.Executor.
+func (b *Clients) Expire(r *waits.Request) {
+	w := savedOf(r)
+	stall := b.unlessEnded(r, func() { b.finish(w, w.timeout()) })
+	if stall.Exists() {
+		stall.Subscribe(r.PostTimeout)
 	}
 }
 
-// callAt calls f on any goroutine at a time in Unix milliseconds, unless stop is called before. stop is nil if that
-// time is 0, or centuries away.
-func (b *Clients) callAt(at int64, f func()) (stop func()) {
-	millis := at - b.Turn.Now
-	if at == 0 || millis > math.MaxInt64/int64(time.Millisecond) {
-		return nil
-	}
-	return clock.AfterFunc(b.Turn.Clock.Source, time.Duration(millis)*time.Millisecond, f)
-}
-
-// expire has the session's loop end the wait with a timeout.
-func (w *wait) expire() {
-	w.session.Conn.Post(func(home *Clients) {
-		if stall := home.ifWaiting(w, func() { home.finish(w, w.timeout()) }); stall.Exists() {
-			home.Turn.Parking.PostAfter(stall, w.expire)
-		}
-	})
-}
-
-// ifWaiting locks the shards of w and calls f, unless the wait has ended. It returns the stall that
-// keeps it from that, if any.
-func (b *Clients) ifWaiting(w *wait, f func()) event.Event {
-	if len(w.keys) > 0 {
-		if stall := b.Turn.Lock(w.keys); stall.Exists() {
+// unlessEnded calls end on the client's loop, unless r has ended. A writer on any loop may end a wait for keys, so
+// that needs their shards. If a slow command holds one, unlessEnded only returns the stall.
+func (b *Clients) unlessEnded(r *waits.Request, end func()) event.Event {
+	if r.OnKeys() {
+		if stall := b.Turn.Lock(savedOf(r).keys); stall.Exists() {
 			return stall
 		}
 		defer b.Turn.Tx.Unlock()
 	}
-	if !w.ended {
-		f()
+	if !r.HasEnded() {
+		end()
 	}
 	return event.Event{}
-}
-
-// KeysOf returns all keys of the command in which s waits for keys, or nil. The caller has locked
-// all shards.
-func KeysOf(s *session.Session) []keyspace.Key {
-	if w, ok := s.Wait.(*wait); ok && !w.Ended() && !w.isPolled() {
-		return w.keys
-	}
-	return nil
 }
 
 // Unblock ends the wait of s with err, or like a timeout if err is nil. It reports whether
@@ -173,7 +153,7 @@ func (b *Clients) Unblock(s *session.Session, err error) bool {
 	if !s.Blocked() {
 		return false
 	}
-	w := s.Wait.(*wait)
+	w := savedOf(s.Wait)
 	if err == nil {
 		b.finish(w, w.timeout())
 		return true
@@ -184,38 +164,46 @@ func (b *Clients) Unblock(s *session.Session, err error) bool {
 	return true
 }
 
-// Dismiss ends the wait of s, which is blocked, with err and then closes its connection. The
-// caller has locked all shards.
+// Dismiss ends the wait of s, which is blocked, with err, or without a reply if err is nil. The connection closes once
+// its replies are sent. The caller has locked all shards.
 func (b *Clients) Dismiss(s *session.Session, err error) {
-	r := rejection(err)
+	var r result
+	if err != nil {
+		r = rejection(err)
+	}
 	r.uncounted, r.last = true, true
-	b.finish(s.Wait.(*wait), r)
+	b.finish(savedOf(s.Wait), r)
 }
 
-// Disconnect ends the wait of s, which is blocked, without a reply. The connection closes once its earlier replies are
-// sent. The caller has locked all shards.
-func (b *Clients) Disconnect(s *session.Session) {
-	b.finish(s.Wait.(*wait), result{uncounted: true, last: true})
-}
-
-// Closed forgets a session of this worker whose connection is gone. If it returns a stall, the
-// caller has to call it again after that.
-func (b *Clients) Closed(s *session.Session) event.Event {
-	w, ok := s.Wait.(*wait)
-	if !ok {
+// Forget ends the wait of a session of this worker, if it has one, without a reply: the connection is gone, or the
+// request has had its last try. If Forget returns a stall, which only a wait for keys can, the caller has to call it
+// again afterwards.
+func (b *Clients) Forget(s *session.Session) event.Event {
+	r := s.Wait
+	if r == nil {
 		return event.Event{}
 	}
-	w.Cancel()
-	b.stopPolling(s)
-	return b.ifWaiting(w, func() {
-		w.end(b.Turn.Tx)
+	r.Stop()
+	stall := b.unlessEnded(r, func() { b.end(r) })
+	if !stall.Exists() {
 		s.Wait = nil
-	})
+	}
+	return stall
 }
 
-// finish ends a wait whose shards are locked, and sends the result to the session's loop.
-func (b *Clients) finish(w *wait, r result) {
-	w.end(b.Turn.Tx)
+// end ends a wait. If that is for keys, their shards are locked.
+func (b *Clients) end(r *waits.Request) {
+	r.End()
+	if r.OnKeys() {
+		w := savedOf(r)
+		b.setRetry(w, 0)
+		b.Turn.Tx.Waits().Forget(&w.waiter)
+	}
+}
+
+// finish ends a wait, and sends the result to the session's loop.
+func (b *Clients) finish(w *saved, r result) {
+	b.end(w.request)
 	b.onLoopOf(w.session, func(home *Clients) { home.answer(w, r) })
 }
 
@@ -228,15 +216,15 @@ func (b *Clients) onLoopOf(s *session.Session, f func(home *Clients)) {
 	s.Conn.Post(f)
 }
 
-// answer sends the result of a wait to a session of this worker, and lets it continue.
-func (b *Clients) answer(w *wait, r result) {
+// answer sends the result of a wait to a session of this worker, and lets it continue. A request that would have
+// started again is still in the input. Its session stays Retrying without a wait, which makes the tick skip it.
+func (b *Clients) answer(w *saved, r result) {
 	s, recorder := w.session, b.Runner.Stats
-	if s.Wait != w {
+	if s.Wait != w.request { // the connection has closed meanwhile
 		return
 	}
-	b.stopPolling(s)
-	s.Wait, s.Push.Caching = nil, false
 	s.Release(b.Turn.Now)
+	s.Wait, s.Push.Caching = nil, false
 	if r.uncounted {
 		recorder.Called(s, w.spec)
 		recorder.Took(b.load(w), s, w.firstNanos)
@@ -249,10 +237,14 @@ func (b *Clients) answer(w *wait, r result) {
 		b.Access.LogDenial(s, d.Reason, acl.TopLevel, d.Object(w.spec, w.argv), s.User().Name())
 	}
 	switch {
-	case s.Is(session.Closing) || w.flags&session.Muted != 0:
+	case w.flags&session.Muted != 0:
+	case w.request.Reason.Accepted:
+		// Push would wait for the feed. But SAVE and QUORUM RECOVER must answer while nothing can be committed.
+		s.Conn.Write(r.reply)
+	case s.Is(session.Closing):
 	case !r.wrote:
 		b.Output.Push(s, r.reply)
-	case r.term != s.Conn.Lease().Term():
+	case r.term != s.Conn.Lease().Term(): // the server was deposed after the write, which may therefore be lost
 		s.Abort(netio.ErrRevoked)
 	default:
 		s.Conn.Promise()
@@ -264,24 +256,24 @@ func (b *Clients) answer(w *wait, r result) {
 }
 
 // load puts the command of w into the frame.
-func (b *Clients) load(w *wait) *command.Ctx {
+func (b *Clients) load(w *saved) *command.Ctx {
 	b.Frame.Begin(w.session, w.spec, w.argv)
 	c := &b.Frame.Ctx
-	c.Keys, c.Resumed, c.Outcome.Secrets = w.keys, &w.how, w.secrets
+	c.Keys, c.Resumed, c.Outcome.Secrets = w.keys, w.request.Wait, w.secrets
 	c.W.Buf, c.W.Proto3 = nil, w.proto3
 	return c
 }
 
 // chargeSlot adds the end of the command to the use of its hash slot.
-func (w *wait) chargeSlot(r *measure.Recorder, nanos int64, reply []byte) {
+func (w *saved) chargeSlot(r *measure.Recorder, nanos int64, reply []byte) {
 	if len(w.keys) > 0 {
 		r.ChargeSlot(w.keys[0].Slot(), nanos, 0, len(reply))
 	}
 }
 
-func (w *wait) timeout() result {
+func (w *saved) timeout() result {
 	out := resp.Writer{Proto3: w.proto3}
-	w.how.Timeout(&out)
+	w.request.Timeout.Reply(&out)
 	return result{reply: out.Buf, uncounted: true}
 }
 
@@ -290,30 +282,3 @@ func rejection(err error) result {
 	out.Error(err.Error())
 	return result{reply: out.Buf, rejection: err.Error()}
 }
-
-// end ends the wait. tx has locked the shards of its keys.
-func (w *wait) end(tx *keyspace.Txn) {
-	w.ended = true
-	w.retry.cancel()
-	if w.how.Ended != nil {
-		w.how.Ended()
-	}
-	tx.Waits().Forget(&w.waiter)
-	w.Cancel()
-}
-
-func (w *wait) Cancel() {
-	if w.over.Swap(true) {
-		return
-	}
-	w.counts.Blocked.Add(-1)
-	if w.stopTimer != nil {
-		w.stopTimer()
-		w.counts.Timeouts.Add(-1)
-	}
-}
-
-func (w *wait) isPolled() bool { return len(w.how.Keys) == 0 }
-
-func (w *wait) Ended() bool { return w.over.Load() }
-func (w *wait) Memory() int { return w.memory }

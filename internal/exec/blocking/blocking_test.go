@@ -5,12 +5,13 @@ import (
 	"testing"
 	"time"
 
+	"sigrun/internal/base/event"
 	"sigrun/internal/command"
 	"sigrun/internal/exec/blocking"
 	"sigrun/internal/exec/exectest"
-	"sigrun/internal/exec/parking"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
+	"sigrun/internal/exec/waits"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/testkit"
@@ -26,7 +27,7 @@ func newRig(t *testing.T) rig {
 	return rig{r,
 		&blocking.Clients{
 			Turn: &r.Turn, Runner: &r.Runner, Frame: r.NewFrame(new(resp.Writer), 0), Output: &r.Output,
-			Access: &r.Access, Messages: &r.Messages, State: r.State, Counts: &r.Sessions.Counts,
+			Access: &r.Access, Messages: &r.Messages, State: r.State, Waits: &r.Sessions.Waits,
 		}}
 }
 
@@ -37,8 +38,8 @@ func (r rig) start(line string) *session.Session {
 	r.Turn.LockFor(c.Spec.Flags, c.Keys)
 	r.Runner.Run(r.Frame)
 	r.Effects.Commit(c, s)
-	if c.Outcome.Block != nil {
-		r.clients.Block(r.Frame, 0)
+	if c.Outcome.Wait != nil {
+		r.clients.Block(r.Frame, c.Outcome.Wait, 0)
 	}
 	r.clients.Serve()
 	r.Tx.Unlock()
@@ -50,7 +51,11 @@ func (r rig) start(line string) *session.Session {
 
 func (r rig) runPosted(posted []any) {
 	for _, f := range posted {
-		f.(func(*blocking.Clients))(r.clients)
+		if wakeup, ok := f.(waits.Wakeup); ok {
+			wakeup.Deliver(r.clients, r.Turn.Now)
+		} else {
+			f.(func(*blocking.Clients))(r.clients)
+		}
 	}
 }
 
@@ -73,7 +78,7 @@ func TestElementTravelsAcrossShards(t *testing.T) {
 	last := r.start("blpop 8 0")
 	r.start("rpush 0 a")
 	exectest.Equal(t, "end of the chain", r.Received(last), "*2 $1 8 $1 a")
-	exectest.Equal(t, "blocked", r.Sessions.Counts.Blocked.Load(), 0)
+	exectest.Equal(t, "blocked", r.Sessions.Waits.Blocked.Load(), 0)
 }
 
 func TestWaitEndsOnce(t *testing.T) {
@@ -88,7 +93,7 @@ func TestWaitEndsOnce(t *testing.T) {
 	r.runPosted(timers)
 	exectest.Equal(t, "served as its timer fired", r.Received(served), "*2 $1 l $1 a")
 	exectest.Equal(t, "timed out", r.Received(late), "*-1")
-	exectest.Equal(t, "timeouts left", r.Sessions.Counts.Timeouts.Load(), 0)
+	exectest.Equal(t, "timeouts left", r.Sessions.Waits.Timeouts.Load(), 0)
 }
 
 func TestEndedWaitTakesNoElement(t *testing.T) {
@@ -96,7 +101,7 @@ func TestEndedWaitTakesNoElement(t *testing.T) {
 		end    func(rig, *session.Session)
 		answer string
 	}{
-		"closed":  {func(r rig, s *session.Session) { r.clients.Closed(s) }, ""},
+		"closed":  {func(r rig, s *session.Session) { r.clients.Forget(s) }, ""},
 		"closing": {func(_ rig, s *session.Session) { s.Abort(nil) }, ""},
 		"denied": {
 			func(r rig, _ *session.Session) { r.User("default", "resetkeys") },
@@ -115,7 +120,7 @@ func TestEndedWaitTakesNoElement(t *testing.T) {
 			r.start("rpush l a")
 			exectest.Equal(t, "reply", r.Received(s), c.answer)
 			exectest.Equal(t, "feed", r.Fed(), "SELECT 0, rpush l a")
-			exectest.Equal(t, "blocked", r.Sessions.Counts.Blocked.Load(), 0)
+			exectest.Equal(t, "blocked", r.Sessions.Waits.Blocked.Load(), 0)
 		})
 	}
 }
@@ -124,7 +129,7 @@ func TestWaitOwnsItsKeys(t *testing.T) {
 	r := newRig(t)
 	s := r.start("blpop l 0")
 	r.Handlers["blpop"] = func(c *command.Ctx) error {
-		c.W.Bulk(c.Resumed.Keys[0].B)
+		c.W.Bulk(c.Resumed.Keys.Any[0].B)
 		return nil
 	}
 	*r.Frame = *r.NewFrame(&r.Output.W, 0) // or the next request would put the same key in that place
@@ -132,20 +137,22 @@ func TestWaitOwnsItsKeys(t *testing.T) {
 	exectest.Equal(t, "awaited key", r.Received(s), "$1 l")
 }
 
-func TestPolledWaitCountsAsACall(t *testing.T) {
+func TestContinuedWaitCountsAsACall(t *testing.T) {
 	r := newRig(t)
-	done := false
-	r.Handlers["wait"] = func(c *command.Ctx) error {
-		c.Outcome.Block = &command.Block{Done: func(w *resp.Writer) bool { w.Int(1); return done }}
-		return nil
+	var acknowledged event.Signal
+	r.Handlers["wait"] = func(*command.Ctx) error {
+		return &command.Wait{
+			Reason: command.ForReplicas, Until: acknowledged.Next(), Timeout: command.TimeoutError(0, "unused"),
+			Then: func(c *command.Ctx) error { c.W.Int(1); return nil },
+		}
 	}
 	s := r.start("wait 1 0")
-	r.clients.Poll()
+	r.runPosted(r.NextTick(0))
 	exectest.Equal(t, "too early", r.Received(s), "")
-	done = true
+	acknowledged.Fire()
 	r.runPosted(r.NextTick(0))
 	exectest.Equal(t, "reply", r.Received(s), ":1")
-	exectest.Equal(t, "still polled", r.Sessions.Counts.Polled.Load(), 0)
+	exectest.Equal(t, "still blocked", r.Sessions.Waits.Blocked.Load(), 0)
 	exectest.Equal(t, "calls", r.Counts("wait").Calls, 1)
 }
 
@@ -182,7 +189,6 @@ func (r rig) holdSlowly(key string) (end func()) {
 // A claim is a write. If a slow command has put it off, a pause that began meanwhile puts it off further.
 func TestClaimWaitsForASlowCommandAndAPause(t *testing.T) {
 	r := newClaimRig(t)
-	r.Turn.Parking = &parking.Queue{Post: r.Turn.Loop.Post}
 	s := r.claim("c")
 	r.Fed()
 	runMail := func() bool {
@@ -195,10 +201,8 @@ func TestClaimWaitsForASlowCommandAndAPause(t *testing.T) {
 
 	r.State.Set(state.Paused, true)
 	endSlowCommand()
-	r.Turn.Parking.Retry(r.Turn.Now)
-	for range 3 {
-		testkit.Eventually(t, "a try during the pause", runMail)
-	}
+	testkit.Eventually(t, "a try during the pause", runMail)
+	exectest.Equal(t, "further tries", runMail(), false)
 	exectest.Equal(t, "feed during the pause", r.Fed(), "")
 
 	r.State.Set(state.Paused, false)

@@ -1,16 +1,49 @@
 package blocking
 
 import (
-	"time"
+	"bytes"
 
 	"sigrun/internal/acl"
-	"sigrun/internal/base/clock"
 	"sigrun/internal/command"
 	"sigrun/internal/exec/access"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/exec/state"
 	"sigrun/internal/storage/keyspace"
 )
+
+// When LPUSH adds an element for which BLPOP waits, Valkey hands it over before any other command runs. If the writer
+// only woke the waiting client, a third client could take the element in between, and the oldest waiter could starve.
+//
+// So a wait for keys has no event. It has a keyspace.Waiter in the shards of its keys, and the writer itself runs the
+// waiting command before it unlocks those shards. Only the reply travels to the client's loop. The waiting command may
+// need further shards, as BLMOVE does for its destination. The writer locks those together with its own
+// (turn.Turn.LockFor).
+//
+// To serve, time out, unblock or remove a waiter, a worker must hold the shards of all its keys. So exactly one of
+// these happens, and no further lock is needed.
+
+// awaitKeys registers a wait for keys that has just begun. Their shards are locked.
+func (b *Clients) awaitKeys(w *saved) {
+	awaited := &w.request.Keys
+	w.waiter = keyspace.Waiter{All: w.keys, DB: w.waiter.DB, Class: awaited.Class, Gone: awaited.Gone, Owner: w}
+	for _, k := range awaited.Any {
+		w.waiter.Keys = append(w.waiter.Keys, keyspace.Key{B: bytes.Clone(k.B), Hash: k.Hash})
+	}
+	awaited.Any = w.waiter.Keys // the handler's keys are views of the input
+	b.Turn.Tx.Waits().Await(&w.waiter)
+	b.setRetry(w, awaited.RetryAt)
+	if w.session.Is(session.Closing) { // it was killed while the handler ran beside its loop
+		w.request.Stop()
+	}
+}
+
+// KeysOf returns all keys of the command in which s waits for keys, or nil. The caller has locked
+// all shards.
+func KeysOf(s *session.Session) []keyspace.Key {
+	if s.Blocked() && s.Wait.OnKeys() {
+		return savedOf(s.Wait).keys
+	}
+	return nil
+}
 
 // Serve runs the commands that wait for keys which the worker's open transaction has
 // changed, oldest first. They may make further keys ready. A key whose waiters need shards
@@ -37,30 +70,42 @@ func (b *Clients) serveKey(k keyspace.ReadyKey) {
 	tx := b.Turn.Tx
 	tx.Select(k.DB)
 	tx.Waits().EachWaiter(k, func(waiter *keyspace.Waiter) bool {
-		b.runAgain(waiter.Owner.(*wait))
+		w := waiter.Owner.(*saved)
+		b.runAgain(w, w.spec.Run)
 		tx.Select(k.DB)
 		return true
 	})
 }
 
-// holdsWrites are the states in which a command must not run although its timer has fired.
-const holdsWrites = state.Exclusive | state.Stopping | state.Paused | state.WritesHeld
-
-// heldRetry is how often such a command looks whether that state has ended. A loop without connections has no
-// cron that could look.
-const heldRetry = 10 * time.Millisecond
+// setRetry has the command of w run again at a time in Unix milliseconds, or with 0 at none. Its shards are locked.
+//
+// The timer serves all who wait for the first key, so that the oldest comes first. That sets their timers anew, and
+// many clients that wait for the same moment cost one pass.
+func (b *Clients) setRetry(w *saved, at int64) {
+	before := w.retryAt.Swap(at)
+	if before == at {
+		return
+	}
+	if w.stopRetry != nil {
+		w.stopRetry()
+	}
+	if at == 0 {
+		return
+	}
+	w.stopRetry = b.Waits.CallAt(at, b.Turn.Now, func() {
+		w.session.Conn.Post(func(home *Clients) {
+			stillDue := w.retryAt.CompareAndSwap(at, 0)
+			if stillDue {
+				home.serveLater(keyspace.ReadyKey{Key: w.waiter.Keys[0], DB: w.waiter.DB})
+			}
+		})
+	})
+}
 
 // serveLater serves a key that a timer has made ready. No shard is locked.
 func (b *Clients) serveLater(k keyspace.ReadyKey) {
-	if b.State.Any(holdsWrites) {
-		loop := b.Turn.Loop
-		clock.AfterFunc(b.Turn.Clock.Source, heldRetry, func() {
-			loop.Post(func(b *Clients) { b.serveLater(k) })
-		})
-		return
-	}
-	if stall := b.Turn.LockFor(command.Write, []keyspace.Key{k.Key}); stall.Exists() {
-		b.Turn.Parking.PostAfter(stall, func(b *Clients) { b.serveLater(k) })
+	if obstacle := b.lockToWrite([]keyspace.Key{k.Key}, false); obstacle.Exists() {
+		b.Turn.PostAfter(obstacle, func(b *Clients) { b.serveLater(k) })
 		return
 	}
 	defer b.Turn.Tx.Unlock()
@@ -80,10 +125,10 @@ func (b *Clients) ServeVanished() {
 // runAgain runs a blocked command whose shards are locked. If it blocks again, the wait
 // goes on. The session may belong to another loop, so this touches only the fields that
 // its own loop leaves alone while it is blocked.
-func (b *Clients) runAgain(w *wait) {
+func (b *Clients) runAgain(w *saved, handler command.Handler) {
 	s, tx := w.session, b.Turn.Tx
-	if w.Ended() || b.Turn.Owns(s) && s.Conn.Closing() { // whatever it popped would be lost
-		w.end(tx)
+	if !w.request.Waiting() || b.Turn.Owns(s) && s.Conn.Closing() { // whatever it popped would be lost
+		b.end(w.request)
 		return
 	}
 	if !b.stillPermitted(w) {
@@ -97,16 +142,19 @@ func (b *Clients) runAgain(w *wait) {
 		b.Messages.BeforeEffects(c.Spec)
 	}
 	b.Messages.Tracker.Withhold()
-	b.Runner.Run(b.Frame)
+	b.Runner.RunHandler(b.Frame, handler)
 	withheld := b.Messages.Tracker.TakeWithheld()
-	if c.Outcome.Block == nil {
+	switch next := c.Outcome.Wait; {
+	case next == nil:
 		nanos := b.Turn.Clock.Source.Mono() - began
 		b.Runner.Stats.Took(c, s, nanos)
 		w.chargeSlot(b.Runner.Stats, nanos, c.W.Buf)
 		b.Runner.Effects.Commit(c, s)
 		b.finish(w, result{reply: c.W.Buf, wrote: w.spec.Is(command.Write), term: s.Conn.Lease().Term()})
-	} else {
-		b.setRetry(w, c.Outcome.Block.Retry)
+	case next.OnKeys():
+		b.setRetry(w, next.Keys.RetryAt)
+	default:
+		w.request.WaitAgain(next)
 	}
 	b.Messages.AfterEffects(b.Runner.Effects.Local)
 	c.W.Buf = nil
@@ -116,7 +164,7 @@ func (b *Clients) runAgain(w *wait) {
 }
 
 // stillPermitted checks the ACL rules again, and ends the wait if they now deny the command.
-func (b *Clients) stillPermitted(w *wait) bool {
+func (b *Clients) stillPermitted(w *saved) bool {
 	u := w.session.User()
 	if u.Free() {
 		return true

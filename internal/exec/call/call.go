@@ -75,7 +75,10 @@ type Runner struct {
 // Run calls the handler of the frame's command, writes its error if it returns one, and
 // counts the call. A command that blocks counts when its wait ends. Afterwards
 // Ctx.Outcome and Tx.Dirty say what the command did, and the caller commits that.
-func (r *Runner) Run(f *Frame) {
+func (r *Runner) Run(f *Frame) { r.RunHandler(f, f.Ctx.Spec.Run) }
+
+// RunHandler is Run with a given handler, such as command.Wait.Then.
+func (r *Runner) RunHandler(f *Frame, handler command.Handler) {
 	c, s := &f.Ctx, f.Session
 	c.Tx.Dirty = 0
 	// Ask only now: the AOF may have been turned on while the command waited for its shards.
@@ -89,20 +92,23 @@ func (r *Runner) Run(f *Frame) {
 	}
 	var err error
 	if containable(c.Spec) {
-		err = r.read(f)
+		err = r.read(f, handler)
 	} else {
-		err = c.Spec.Run(c)
+		err = handler(c)
 	}
 	f.endSection()
 	if r.Reconcile != nil && c.Tx.Dirty == 0 && r.Reconcile(c, err) {
 		c.W.Buf = c.W.Buf[:0] // a replay keeps no earlier replies
-		err = c.Spec.Run(c)
+		err = handler(c)
 	}
 	if observed {
 		r.Observer.AfterHandler(c, s)
 	}
-	if c.Outcome.Block != nil || c.Outcome.Postponed {
-		return
+	if wait := command.WaitOf(err); wait != nil && c.MayBlock() {
+		c.Outcome.Wait, err = wait, nil
+		if c.Outcome.Unfinished() {
+			return
+		}
 	}
 	r.Stats.Called(s, c.Spec)
 	if err == nil {

@@ -28,7 +28,7 @@ func TestRunRepliesAndCounts(t *testing.T) {
 			stats.Command{Calls: 1, Failed: 1}, 0,
 		},
 		{
-			"blocked", func(c *command.Ctx) error { c.Outcome.Block = new(command.Block); return nil }, "",
+			"blocked", func(*command.Ctx) error { return &command.Wait{Reason: command.ForKeys} }, "",
 			stats.Command{}, 0,
 		},
 	} {

@@ -11,7 +11,7 @@ func containable(spec *command.Spec) bool {
 }
 
 // read calls a handler that is containable. If it panics, only its command fails.
-func (r *Runner) read(f *Frame) (err error) {
+func (r *Runner) read(f *Frame, handler command.Handler) (err error) {
 	c := &f.Ctx
 	mark, locked, returned := c.W.Mark(), c.Tx.Locks.Held(), false
 	defer func() {
@@ -25,7 +25,7 @@ func (r *Runner) read(f *Frame) (err error) {
 		}
 		err = r.abandon(f, mark)
 	}()
-	err = c.Spec.Run(c)
+	err = handler(c)
 	returned = true
 	return err
 }
@@ -33,7 +33,6 @@ func (r *Runner) read(f *Frame) (err error) {
 // abandon takes back the reply that began at mark, and returns the command's error.
 func (r *Runner) abandon(f *Frame, mark int) error {
 	c := &f.Ctx
-	c.Outcome.Block = nil
 	if c.W != &r.Output.W {
 		c.W.Buf = c.W.Buf[:mark]
 		return command.ErrPanicked

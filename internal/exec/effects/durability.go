@@ -3,6 +3,7 @@ package effects
 import (
 	"sync/atomic"
 
+	"sigrun/internal/base/event"
 	"sigrun/internal/command"
 	"sigrun/internal/storage/feed"
 )
@@ -18,6 +19,10 @@ type Store interface {
 
 // Durability ties the feed to its Store, if it has one. It is safe for concurrent use.
 type Durability struct {
+	// Progress fires when the answer to WAIT or WAITAOF may have changed, usually because more of the feed has reached
+	// a replica or the disk.
+	Progress event.Signal
+
 	Feed  *feed.Feed
 	store atomic.Pointer[Store]
 	group atomic.Pointer[grouped]

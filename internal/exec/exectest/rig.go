@@ -33,6 +33,7 @@ import (
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
 	"sigrun/internal/exec/turn"
+	"sigrun/internal/exec/waits"
 	"sigrun/internal/net/netio"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/notify/pubsub"
@@ -97,6 +98,7 @@ func New(t testing.TB, moreRows ...*command.Spec) *Rig {
 	r.Sessions = session.Registry{
 		Config: r.Config, Users: users, Host: new(stats.Host), Rosters: make([]session.Roster, 2),
 		Hub: pubsub.New(2, func(int) {}), Tracking: tracking.New(ks.NewHeap, ks.AddUsed),
+		Waits: waits.Registry{AfterFunc: waits.TimersOf(r.Clock), Aging: &ks.Gates.Aging},
 	}
 	r.Measured = measure.Server{Config: r.Config, Clock: r.Clock, Table: r.Table, Delays: &r.Sessions.Host.Delays}
 	r.buildParts()
@@ -166,6 +168,7 @@ func (caller) MayUsePrefixes([]string, bool) bool { return true }
 func (caller) Replicated() bool                   { return false }
 
 func (r *Rig) beginTick() {
+	r.Turn.Next = r.State.Next()
 	r.Turn.Begin(r.loop.server.Loops()[0])
 	r.Turn.Ticking = true
 	r.Output.BeginTick()

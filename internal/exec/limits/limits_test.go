@@ -29,7 +29,7 @@ func TestTimeoutSparesClientsThatWait(t *testing.T) {
 	r := exectest.New(t)
 	r.Set(config.Timeout, "5")
 	idle, held, subscriber := r.Connect(), r.Connect(), r.Connect()
-	held.Hold()
+	held.Set(session.Held, true)
 	subscriber.Subscribe(pubsub.Channel, []byte("c"))
 	r.NextTick(5 * time.Second)
 	r.Guard.Patrol()

@@ -38,7 +38,7 @@ func (r *Recorder) trace(c *command.Ctx, s *session.Session, replyBytes int) {
 		return
 	}
 	nanos := r.tracing.nanos
-	if c.Outcome.Block != nil { // it is timed when its wait ends
+	if c.Outcome.Unfinished() { // it is timed when its wait ends
 		nanos = 0
 	}
 	user := s.User().Name()

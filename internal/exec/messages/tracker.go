@@ -105,7 +105,7 @@ func endCaching(s *session.Session, spec *command.Spec) {
 	if spec != nil && spec.Parent() != nil && spec.Parent().Name == "client" {
 		return
 	}
-	if !s.Is(session.InMulti) && s.Wait == nil { // not Blocked: another loop may be ending the wait
+	if !s.Is(session.InMulti | session.Held) {
 		s.Push.Caching = false
 	}
 }

@@ -150,7 +150,7 @@ func (x *Executor) forgetWatched(s *session.Session) {
 // unwatch ends the watches of a Watcher that no session uses any more, now or after a slow command.
 func unwatch(t *turn.Turn, w *keyspace.Watcher) {
 	if stall := t.Lock(w.Keys(nil)); stall.Exists() {
-		t.Parking.PostAfter(stall, func(t *turn.Turn) { unwatch(t, w) })
+		t.PostAfter(stall, func(t *turn.Turn) { unwatch(t, w) })
 		return
 	}
 	w.Unwatch(t.Tx)

@@ -32,7 +32,6 @@ type Host struct {
 	Config    *config.Store
 	State     *state.State
 	Knobs     *stats.Knobs
-	OnBusy    func() // is called when a script has set the state Busy
 
 	script Script // reused
 }

@@ -19,14 +19,13 @@ import (
 type rig struct {
 	*exectest.Rig
 	host scripting.Host
-	busy int // calls of OnBusy
 }
 
 func newRig(t *testing.T) *rig {
 	r := &rig{Rig: exectest.New(t)}
 	r.host = scripting.Host{Turn: &r.Turn, Runner: &r.Runner, Frame: r.NewFrame(new(resp.Writer), command.FromScript),
 		Admission: &r.Admission, Monitor: &r.Messages.Monitor, Table: r.Table, Config: r.Config, State: r.State,
-		Knobs: new(stats.Knobs), OnBusy: func() { r.busy++ }}
+		Knobs: new(stats.Knobs)}
 	return r
 }
 
@@ -107,7 +106,7 @@ func TestSlowScriptYieldsAndCanBeKilled(t *testing.T) {
 		sc.Kill()
 		exectest.Contains(t, "after Kill", do(sc, "get a"), "killed")
 	})
-	exectest.Equal(t, "calls of OnBusy", r.busy, 1)
+	exectest.Equal(t, "parked requests are woken", r.Turn.Next.Busy.Fired(), true)
 	exectest.Equal(t, "state", r.State.Load(), 0)
 }
 

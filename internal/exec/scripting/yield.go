@@ -37,7 +37,6 @@ func (sc *Script) Refuse(refusal command.ReplyError) {
 	if !sc.busy {
 		sc.busy = true
 		h.State.SetBusy(refusal)
-		h.OnBusy()
 	}
 	t.StepAside(keyspace.Idle)
 }

@@ -34,7 +34,7 @@ func (s *Session) Attach() {
 	case s.Is(Closing):
 		s.Quit()
 	case s.Is(Held):
-		s.Hold()
+		s.pauseInput()
 	}
 }
 
@@ -45,8 +45,8 @@ func (s *Session) Kill(why error) {
 		s.registry.peer.Kill()
 		return
 	}
-	if s.Blocked() {
-		s.Wait.Cancel() // or it could pop an element that nobody receives
+	if s.Wait != nil {
+		s.Wait.Stop() // or it could pop an element that nobody receives
 	}
 	s.Drop()
 	if s.Is(Detached) {

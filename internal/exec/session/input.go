@@ -3,9 +3,10 @@ package session
 import (
 	"math"
 
+	"sigrun/internal/base/invariant"
 	"sigrun/internal/config"
+	"sigrun/internal/exec/waits"
 	"sigrun/internal/net/resp"
-	"sigrun/internal/sys/thread"
 )
 
 // Input is how far a session has read the input of its connection.
@@ -14,11 +15,6 @@ type Input struct {
 	Parsed int // bytes at the front of Conn.In that became requests in this tick
 
 	Debugger Debugger // takes all requests, unless it is nil
-
-	// FailedClaim is the last large write for which a cache could not make room, as Session.Calls counts it.
-	FailedClaim uint64
-	// Age is how often its parked request has met a slow command.
-	Age thread.Age
 }
 
 // unauthenticatedInput is the input limit of a client that has not logged in, in bytes.
@@ -63,28 +59,37 @@ func (s *Session) DiscardParsed() {
 	s.Input.Parsed = 0
 }
 
-// Hold stops running the input of s until Release. It runs on the loop of s.
-func (s *Session) Hold() {
+// Hold implements waits.Client.
+func (s *Session) Hold(r *waits.Request) {
+	invariant.Assert(!s.Is(Held), "W1: a session waits twice")
+	invariant.Assert(s.Wait == nil || s.Wait.HasEnded(), "W4: a wait is replaced before it has ended")
+	s.Wait = r
 	s.Set(Held, true)
+	s.Set(Retrying, r.StartsAgain())
 	if !s.Is(Detached) {
-		s.Conn.Pause(s.InputLimit())
+		s.pauseInput()
 	}
 }
 
-// Park holds s with the request that begins at offset start of its input. That request runs after
-// Release even if the client has left by then, as it would have without the wait.
-func (s *Session) Park(start int) {
-	s.Rewind(start)
-	s.Set(Held|Parked, true)
-	s.Conn.Suspend()
+func (s *Session) pauseInput() {
+	if s.Wait.Reason.Parked {
+		s.Conn.Suspend() // the request runs even if the client leaves meanwhile
+		return
+	}
+	s.Conn.Pause(s.InputLimit())
 }
 
-// Release lets a held session continue. now, in Unix milliseconds, becomes the time
-// of its last activity, because a client that has to wait is not idle.
-func (s *Session) Release(now int64) {
+// Release implements waits.Client.
+func (s *Session) Release(now int64) (continues bool) {
+	invariant.Assert(s.Is(Held) && !s.Wait.Waiting(), "W1: a session is released twice, or during its wait")
 	s.Set(Held, false)
-	s.Active = now
-	if !s.Is(Closing) {
-		s.Conn.Resume()
+	s.Active = now // a client that has had to wait was not idle
+	if s.Is(Closing) {
+		return false
 	}
+	s.Conn.Resume()
+	return true
 }
+
+// Post implements waits.Client.
+func (s *Session) Post(w waits.Wakeup) { s.Conn.Post(w) }

@@ -1,11 +1,11 @@
 package session
 
 import (
-	"slices"
 	"sync/atomic"
 
 	"sigrun/internal/acl"
 	"sigrun/internal/config"
+	"sigrun/internal/exec/waits"
 	"sigrun/internal/net/netio"
 	"sigrun/internal/notify/pubsub"
 	"sigrun/internal/notify/tracking"
@@ -21,6 +21,7 @@ type Registry struct {
 	Tracking *tracking.Table
 	Rosters  []Roster // by worker
 	Counts   Counts
+	Waits    waits.Registry
 	NewID    func() uint64 // returns an ID that no connection has; may be nil
 	// LastHTTPWarning is when any worker last logged an HTTP request, in Unix microseconds.
 	LastHTTPWarning atomic.Int64
@@ -37,9 +38,6 @@ type Counts struct {
 	Rejected atomic.Int64 // turned away by maxclients or protected mode
 	OutLimit atomic.Int64 // closed because of their output buffers
 	InLimit  atomic.Int64 // closed because of their query buffers
-	Blocked  atomic.Int64 // waiting in a blocking command
-	Timeouts atomic.Int64 // blocked with a timeout
-	Polled   atomic.Int64 // blocked for something other than keys
 }
 
 // Reset clears the counts that CONFIG RESETSTAT clears.
@@ -72,13 +70,9 @@ const NoWorker = -1
 
 // Move hands s to another worker. The caller has locked all shards.
 func (r *Registry) Move(s *Session, worker int) {
-	postponed := r.Rosters[s.Worker].remove(s)
+	r.Rosters[s.Worker].remove(s)
 	s.Worker = worker
-	to := &r.Rosters[worker]
-	to.add(s)
-	if postponed {
-		to.Postponed = append(to.Postponed, s)
-	}
+	r.Rosters[worker].add(s)
 }
 
 // Remove forgets a session whose connection is gone. It runs on the loop of s.
@@ -95,38 +89,9 @@ func (r *Registry) Each(f func(s *Session)) {
 	}
 }
 
-// Postponed is the number of sessions that wait for the end of a pause. The caller has
-// locked all shards.
-func (r *Registry) Postponed() (n int64) {
-	for i := range r.Rosters {
-		n += int64(len(r.Rosters[i].Postponed))
-	}
-	return n
-}
-
 // Roster is the sessions of one worker.
 type Roster struct {
-	All       []*Session // in no particular order
-	Postponed []*Session // those that wait for the end of a pause, oldest first
-}
-
-// Postpone holds s with the request that begins at offset start of its input.
-func (r *Roster) Postpone(s *Session, start int) {
-	s.Rewind(start)
-	s.Hold()
-	r.Postponed = append(r.Postponed, s)
-}
-
-// Resume lets the postponed sessions try again. It runs on loop l, at the time now in
-// Unix milliseconds.
-func (r *Roster) Resume(l *netio.Loop, now int64) {
-	r.Postponed = slices.DeleteFunc(r.Postponed, func(s *Session) bool {
-		if s.Conn.Loop() != l {
-			return false // it is moving, and its new loop will resume it
-		}
-		s.Release(now)
-		return true
-	})
+	All []*Session // in no particular order
 }
 
 func (r *Roster) add(s *Session) {
@@ -134,15 +99,10 @@ func (r *Roster) add(s *Session) {
 	r.All = append(r.All, s)
 }
 
-func (r *Roster) remove(s *Session) (postponed bool) {
+func (r *Roster) remove(s *Session) {
 	last := len(r.All) - 1
 	moved := r.All[last]
 	r.All[s.slot], moved.slot = moved, s.slot
 	r.All[last] = nil
 	r.All = r.All[:last]
-	i := slices.Index(r.Postponed, s)
-	if i >= 0 {
-		r.Postponed = slices.Delete(r.Postponed, i, i+1)
-	}
-	return i >= 0
 }

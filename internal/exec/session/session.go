@@ -13,16 +13,17 @@ import (
 	"sigrun/internal/acl"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
+	"sigrun/internal/exec/waits"
 	"sigrun/internal/net/netio"
 )
 
 // Flags is a set of states of a session.
-type Flags uint32
+type Flags uint64
 
 // The states of a session.
 const (
 	Closing        Flags = 1 << iota // no more of its input runs
-	Held                             // its input waits: it is paused, blocked or suspended
+	Held                             // its input does not run, because a request waits
 	InMulti                          // between MULTI and EXEC
 	Authenticated                    // it gave a password, or needed none when it connected
 	Restricted                       // its user may not do everything
@@ -47,12 +48,11 @@ const (
 	SlotImport                       // it is the source of a slot migration, has ReplyOff, and its Link is an Import
 	Node                             // another node of the cluster asks for this one's part of each command
 	Unlimited                        // LIFTLIMITS, or a SlotImport: no setting limits the size of its requests
-	Parked                           // its next request has had to wait for a slow command
+	Retrying                         // its next request has had to wait, and has stayed in the input to start again
 	Yielded                          // it has had its share of this tick
 	Detached                         // its request runs beside the loop; see Attach
 	Aborted                          // it was aborted while it was detached
 	WasSlow                          // its last timed command was detached
-	RequestKept                      // its next request has blocked, and has stayed in the input to start again
 
 	// Stopped are the states in which no further request runs in this tick.
 	Stopped = Closing | Held | Yielded
@@ -67,7 +67,7 @@ type Session struct {
 	Worker int         // index of the worker that owns it
 	DB     int
 	Proto3 bool          // it speaks RESP3
-	flags  atomic.Uint32 // Flags; a preemptible handler reads them without the gate
+	flags  atomic.Uint64 // Flags; a preemptible handler reads them without the gate
 	Input  Input
 
 	Active int64         // time of its last command, in Unix milliseconds
@@ -77,8 +77,8 @@ type Session struct {
 
 	Push    Push
 	Multi   Transaction
-	Wait    Wait // nil unless it is blocked, or its reply is still on the way
-	Link    Link // nil unless it has sent REPLCONF, PSYNC or SYNC
+	Wait    *waits.Request // nil unless a request waits, is trying again, or has its reply on the way
+	Link    Link           // nil unless it has sent REPLCONF, PSYNC or SYNC
 	Usage   Usage
 	Backlog Backlog
 
@@ -91,16 +91,6 @@ type Session struct {
 	localAddr string
 	slot      int // index in its Roster
 	registry  *Registry
-}
-
-// Wait is the command that a blocked session waits in. Package blocking implements it.
-type Wait interface {
-	// Ended reports whether the wait is over. The reply may not have arrived yet.
-	Ended() bool
-	// Cancel makes sure that the command does not run again. It needs no shard.
-	Cancel()
-	// Memory is what the wait takes, in bytes.
-	Memory() int
 }
 
 // Link is the replication state of a connection from a replica. Package repl/link
@@ -144,9 +134,9 @@ func (s *Session) Is(flags Flags) bool { return s.Flags()&flags != 0 }
 func (s *Session) Set(flags Flags, on bool) {
 	switch present := s.Flags() & flags; {
 	case on && present != flags:
-		s.flags.Or(uint32(flags))
+		s.flags.Or(uint64(flags))
 	case !on && present != 0:
-		s.flags.And(^uint32(flags))
+		s.flags.And(^uint64(flags))
 	}
 }
 
@@ -158,9 +148,10 @@ func (s *Session) Proto() int {
 	return 2
 }
 
-// Blocked reports whether s waits in a blocking command. Any loop may end a wait for keys, so
-// the caller has locked their shards.
-func (s *Session) Blocked() bool { return s.Wait != nil && !s.Wait.Ended() }
+// Blocked reports whether s has a wait that CLIENT UNBLOCK would end. The caller has locked all shards.
+func (s *Session) Blocked() bool {
+	return s.Wait != nil && s.Wait.Waiting() && s.Wait.Reason.Unblockable
+}
 
 // Class is the class of s in client-output-buffer-limit.
 func (s *Session) Class() config.ClientClass {

@@ -7,9 +7,10 @@ import (
 	"testing"
 	"time"
 
+	"sigrun/internal/command"
 	"sigrun/internal/exec/exectest"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/net/netio"
+	"sigrun/internal/exec/waits"
 	"sigrun/internal/notify/pubsub"
 	"sigrun/internal/sys/bigbuf"
 )
@@ -25,19 +26,20 @@ func TestRegistryListsOpenSessions(t *testing.T) {
 	exectest.Equal(t, "listed", fmt.Sprint(ids), fmt.Sprint([]uint64{moved.ID}))
 }
 
-func TestPostponedSessionSurvivesAMove(t *testing.T) {
+func TestWaitingSessionSurvivesAMove(t *testing.T) {
 	r := exectest.New(t)
 	s := r.Connect()
 	s.Input.Parsed = 30
-	r.Sessions.Rosters[0].Postpone(s, 10)
+	s.Rewind(10)
+	wait := &command.Wait{Reason: command.ForPause, Until: r.Turn.Next.Change}
+	r.Sessions.Waits.Begin(&waits.Request{Wait: wait, Client: s}, nil, r.Turn.Now, r.Turn.Next.Busy)
 	s.Rewind(20)
 	exectest.Equal(t, "parsed input", s.Input.Parsed, 10)
 	r.Sessions.Move(s, 1)
-	r.Sessions.Rosters[1].Resume(new(netio.Loop), 5)
-	exectest.Equal(t, "postponed after another loop tried", r.Sessions.Postponed(), 1)
 	exectest.Equal(t, "held", s.Is(session.Held) && s.Conn.Paused(), true)
-	r.Sessions.Rosters[1].Resume(r.Turn.Loop, 7)
-	exectest.Equal(t, "held after Resume", s.Is(session.Held) || s.Conn.Paused(), false)
+	r.State.Changed()
+	r.NextTick(0)[0].(waits.Wakeup).Deliver(nil, 7)
+	exectest.Equal(t, "held after the wake-up", s.Is(session.Held) || s.Conn.Paused(), false)
 	exectest.Equal(t, "last activity", s.Active, 7)
 }
 

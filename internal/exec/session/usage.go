@@ -40,8 +40,8 @@ func (s *Session) Measure() {
 	n += len(s.Library.Name) + len(s.Library.Version) + len(s.Library.Recognized)
 	n += max(len(c.In)-c.InputBytes(), 0) // the connection keeps this when the turn ends
 	n += s.Multi.memory() + s.Push.memory()
-	if s.Wait != nil {
-		n += s.Wait.Memory()
+	if s.Wait != nil && s.Wait.Saved != nil {
+		n += s.Wait.Saved.Memory()
 	}
 	s.setMemory(n, shared)
 }

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"sigrun/internal/base/event"
 	"sigrun/internal/command"
 )
 
@@ -41,6 +42,8 @@ type State struct {
 	keepExpired func(keep bool)
 	keepMu      sync.Mutex // or an outdated call of keepExpired could come last
 
+	changed, becameBusy event.Signal
+
 	pausedUntil atomic.Int64 // Unix milliseconds
 	pausedReads atomic.Bool
 
@@ -64,15 +67,39 @@ func (s *State) Any(bits Bits) bool { return s.Load()&bits != 0 }
 
 // Set sets or clears conditions.
 func (s *State) Set(bits Bits, on bool) {
+	var flipped Bits
 	if on {
-		s.bits.Or(uint32(bits))
+		flipped = bits &^ Bits(s.bits.Or(uint32(bits)))
 	} else {
-		s.bits.And(^uint32(bits))
+		flipped = bits & Bits(s.bits.And(^uint32(bits)))
 	}
 	if bits&keepsExpired != 0 {
 		s.keepMu.Lock()
-		defer s.keepMu.Unlock()
 		s.keepExpired(s.Any(keepsExpired))
+		s.keepMu.Unlock()
+	}
+	if flipped != 0 {
+		s.Changed()
+	}
+}
+
+// Events are the changes of a State for which requests wait.
+type Events struct {
+	Change event.Event // see State.Changed
+	Busy   event.Event // a script has become slow enough for the BUSY error
+}
+
+// Next returns the next changes. Call it before testing any condition.
+func (s *State) Next() Events { return Events{s.changed.Next(), s.becameBusy.Next()} }
+
+// Changed makes the requests that wait for the server's state try again. Set calls it, and so does a service whose
+// admission check may now decide otherwise. It never blocks.
+//
+// During CLIENT PAUSE, they are woken only by its end. Whoever paused the server may demote it first, and then
+// disconnect the writers so that they look for the new primary. An earlier try would answer them with an error instead.
+func (s *State) Changed() {
+	if !s.Any(Paused) {
+		s.changed.Fire()
 	}
 }
 
@@ -97,7 +124,7 @@ func (s *State) Stop() {
 	s.Set(Stopping, true)
 }
 
-// Resume undoes one Stop. Clients continue at the next cron of their loops.
+// Resume undoes one Stop.
 func (s *State) Resume() {
 	s.stopMu.Lock()
 	defer s.stopMu.Unlock()
@@ -116,7 +143,7 @@ func (s *State) Pause(until int64, all bool) {
 	s.Set(Paused, true)
 }
 
-// EndPause ends a pause. Clients continue at the next cron of their loops.
+// EndPause ends a pause.
 func (s *State) EndPause() {
 	s.pausedUntil.Store(0)
 	s.Set(Paused, false)
@@ -135,6 +162,7 @@ func (s *State) PausedUntil() (until int64, all bool) {
 func (s *State) SetBusy(refusal command.ReplyError) {
 	s.busyReply.Store(&refusal)
 	s.Set(Busy, true)
+	s.becameBusy.Fire()
 }
 
 // BusyError returns the error that clients get while a script is slow, or nil.

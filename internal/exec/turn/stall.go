@@ -7,9 +7,9 @@ import (
 )
 
 // Lock locks the shards of the keys. A worker with a loop does not wait for a slow command. It gets
-// the stall instead, and can pass that to Parking.
+// the end of the stall instead, and has then locked nothing.
 func (t *Turn) Lock(keys []keyspace.Key) event.Event {
-	if t.Parking == nil {
+	if t.Loop == nil {
 		t.Tx.Lock(keys)
 		return event.Event{}
 	}
@@ -32,7 +32,7 @@ func (t *Turn) LockFor(flags command.Flag, keys []keyspace.Key) event.Event {
 
 // relock is Lock for further keys. Other commands may run in between.
 func (t *Turn) relock(more []keyspace.Key) event.Event {
-	if t.Parking == nil {
+	if t.Loop == nil {
 		t.Tx.Relock(more)
 		return event.Event{}
 	}
@@ -41,9 +41,15 @@ func (t *Turn) relock(more []keyspace.Key) event.Event {
 
 // LockAll is Lock for all shards.
 func (t *Turn) LockAll() event.Event {
-	if t.Parking == nil {
+	if t.Loop == nil {
 		t.Tx.LockAll()
 		return event.Event{}
 	}
 	return t.Tx.Locks.LockAllUnlessStalled()
+}
+
+// PostAfter posts m to the worker's loop when e has fired. It is how work without a client waits.
+func (t *Turn) PostAfter(e event.Event, m any) {
+	loop := t.Loop
+	e.Subscribe(func() { loop.Post(m) })
 }

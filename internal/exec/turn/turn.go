@@ -8,8 +8,8 @@ package turn
 
 import (
 	"sigrun/internal/command"
-	"sigrun/internal/exec/parking"
 	"sigrun/internal/exec/session"
+	"sigrun/internal/exec/state"
 	"sigrun/internal/net/netio"
 	"sigrun/internal/storage/keyspace"
 )
@@ -24,8 +24,10 @@ type Turn struct {
 	Session *session.Session // whose requests the tick is running; nil between sessions
 	Command *command.Ctx     // the running request, or the running command of its transaction
 	Clock   Clock
-	Instant int64          // see Micros; a transaction or script starts by clearing it
-	Parking *parking.Queue // of the loop; nil for a worker without one
+	Instant int64 // see Micros; a transaction or script starts by clearing it
+	// Next is the changes of the server's state that follow the beginning of the turn. Taking them so early means that
+	// they precede every test of that state, at no cost to a command that does not wait.
+	Next state.Events
 	Preemption
 
 	deferred []func()

@@ -126,7 +126,7 @@ func (w *Window) parse(s *session.Session, maxBulk int) (done bool) {
 }
 
 // copyIfInline returns in, or a copy of its first line if that is an inline request.
-// The parser unquotes such a line in place, and a postponed request is parsed again.
+// The parser unquotes such a line in place, and a request that starts again is parsed again.
 func (w *Window) copyIfInline(in []byte) []byte {
 	if len(in) == 0 || in[0] == '*' {
 		return in

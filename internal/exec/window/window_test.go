@@ -36,7 +36,7 @@ func requests(w *window.Window) (text string) {
 func TestFillTakesWholeRequestsOfAllSessions(t *testing.T) {
 	r := exectest.New(t)
 	w, a, held, b := newWindow(r), r.Connect(), r.Connect(), r.Connect()
-	held.Hold()
+	held.Set(session.Held, true)
 	a.Conn.In, held.Conn.In, b.Conn.In = []byte("mget x y\n\nnope\n*1\r\n$4\r\npi"), []byte(
 		"ping\n"), []byte("*1\r\n$101\r\n")
 	exectest.Equal(t, "sessions left", fill(w, a, held, b), 0)

@@ -6,10 +6,10 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"sigrun/internal/base/event"
 	"sigrun/internal/command"
 	"sigrun/internal/module/search/query"
 	"sigrun/internal/module/search/schema"
-	"sigrun/internal/net/resp"
 )
 
 // backfillError says that a query needs what the backfill of an index has yet to deliver. Rerun waits instead.
@@ -28,7 +28,7 @@ func (s *Service) Rerun(run command.Handler) command.Handler {
 		if s.suspended { // a load began while the query waited
 			return command.ErrLoading
 		}
-		mark := c.W.Mark()
+		mark, backfillStopped := c.W.Mark(), s.backfillStopped.Next()
 		err := run(c)
 		needed, waits := err.(backfillError)
 		if !waits && err != errReplaced {
@@ -39,8 +39,7 @@ func (s *Service) Rerun(run command.Handler) command.Handler {
 		ix := needed.index
 		switch {
 		case !waits && c.MayBlock():
-			s.WakeQueries()
-			return await(c, func() bool { return true })
+			return startAgain(event.Event{})
 		case !waits:
 			return err
 		case c.Tx.Locks.All():
@@ -48,17 +47,14 @@ func (s *Service) Rerun(run command.Handler) command.Handler {
 			return run(c)
 		case c.MayBlock():
 			s.background.wake()
-			return await(c, func() bool {
-				sc := ix.backfill.scan.Load()
-				return sc == nil || sc.halted(s.Memory) != nil
-			})
+			return startAgain(backfillStopped)
 		}
 		return errBackfilling
 	}
 }
 
-func await(c *command.Ctx, ready func() bool) error {
-	return c.Block(command.Block{Ready: ready, Timeout: func(w *resp.Writer) { w.Error(timedOut) }})
+func startAgain(until event.Event) *command.Wait {
+	return &command.Wait{Reason: command.ForResult, Until: until, Timeout: command.TimeoutError(0, timedOut)}
 }
 
 // Ready must precede the use of the index for a query. If the query depends on a running backfill, it returns the

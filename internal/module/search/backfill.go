@@ -106,7 +106,7 @@ func (b *backfill) step(t *keyspace.Txn) (more bool) {
 	sc := b.scan.Load()
 	if sc != nil && ix.Health.Disabled() {
 		b.scan.Store(nil)
-		s.WakeQueries() // they get its error
+		s.backfillStopped.Fire() // they get its error
 		return false
 	}
 	if sc == nil || sc.halted(s.Memory) != nil {
@@ -123,13 +123,13 @@ func (b *backfill) step(t *keyspace.Txn) (more bool) {
 	})
 	if !fits {
 		sc.pass = before
-		s.WakeQueries()
+		s.backfillStopped.Fire()
 		return false
 	}
 
 	sc.done.Store(math.Float64bits(done))
 	if done == 1 && b.scan.CompareAndSwap(sc, nil) {
-		s.WakeQueries()
+		s.backfillStopped.Fire()
 	}
 	return done < 1
 }

@@ -52,7 +52,7 @@ func (b *background) discard(ix *Index) {
 	ix.dropped.Store(true)
 	b.service.Account(-DefinitionBytes(ix.Schema()))
 	if ix.backfill.scan.Swap(nil) != nil {
-		b.service.WakeQueries()
+		b.service.backfillStopped.Fire()
 	}
 	b.mu.Lock()
 	b.dropped = append(b.dropped, ix)

@@ -66,6 +66,7 @@ func (r *rebuilder) begin(ix *Index) {
 	ix.Unlock()
 	ix.BeginReconcile()
 	ix.backfill.scan.Store(nil)
+	ix.service.backfillStopped.Fire()
 	r.building[ix] = ix.Heap.Used()
 }
 

@@ -23,6 +23,7 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/event"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/storage/keyspace"
@@ -39,8 +40,6 @@ type Options struct {
 	Clock    clock.Clock
 	Logf     func(level logs.Level, format string, args ...any)
 	Panics   *contain.Panics // nil if every panic ends the process
-	// WakeQueries is called, on any goroutine, when the queries that wait for a backfill may go on.
-	WakeQueries func()
 	// Memory measures the server, on any goroutine. nil stands for a server without a limit.
 	Memory func() Memory
 	// Account is told, on any goroutine, by how many resident bytes the definitions, dictionaries and cursors have
@@ -67,6 +66,8 @@ type Service struct {
 	deferredBytes atomic.Int64  // of all indexes
 	loads         atomic.Uint64 // how often it has been suspended
 	valueSets     atomic.Int32  // of all indexes
+
+	backfillStopped event.Signal // fires when the backfill of any index has ended, or has halted for lack of memory
 }
 
 // New returns a service without indexes.

@@ -25,12 +25,11 @@ func newService(t *testing.T, fs vfs.FS, definitions ...string) *Service {
 	ks, err := keyspace.New(keyspace.Options{Databases: 1, Shards: 1})
 	testkit.NoError(t, err)
 	s := New(Options{
-		Keyspace:    ks,
-		Config:      config.New(config.Options{}),
-		FS:          fs,
-		Clock:       clock.NewManual(0),
-		WakeQueries: func() {},
-		Logf:        func(logs.Level, string, ...any) {},
+		Keyspace: ks,
+		Config:   config.New(config.Options{}),
+		FS:       fs,
+		Clock:    clock.NewManual(0),
+		Logf:     func(logs.Level, string, ...any) {},
 	})
 	t.Cleanup(func() {
 		s.Close()

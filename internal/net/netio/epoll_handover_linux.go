@@ -51,8 +51,8 @@ func (e *epollLoop) handOver(d *Detached) {
 
 // rejoin implements driver.
 func (e *epollLoop) rejoin(d *Detached) {
-	e.relay.waiting.Add(1)
-	e.l.postCall(func(*Loop) {}) // the loop must not sleep
+	// Asking through the inbox wakes the loop. It also lets the connections that this Tick has just woken go first.
+	e.l.postCall(func(*Loop) { e.relay.waiting.Add(1) })
 	<-e.relay.baton
 	e.relay.spareIn, e.in = e.in, d.in
 	e.inAt = arenaSize // the Tick's views may be anywhere in it

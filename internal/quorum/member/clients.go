@@ -69,6 +69,7 @@ func (cl *clients) setServing(serving bool) {
 	}
 	cl.refusing = !serving
 	cl.d.Engine.Admission.Set(admission.Group, check)
+	cl.d.Engine.State.Changed()
 }
 
 func (cl *clients) check(r *admission.Request) error {
@@ -76,7 +77,7 @@ func (cl *clients) check(r *admission.Request) error {
 	switch {
 	case !cl.mayRun(r.Session, r.Spec):
 		cl.turnAway(r.Session)
-		return admission.ErrPostponed
+		return r.Pause() // the one verdict without a reply
 	case saves && cl.replaying.Load(): // an operator would take the file for all that the member has
 		return command.ErrLoading
 	}

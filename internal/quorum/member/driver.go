@@ -311,7 +311,7 @@ func (h linkHandler) Receive(batch []quorum.Message) (misdirected bool) {
 			n.Receive(m)
 		}
 	})
-	h.d.Engine.PollBlocked() // for WAIT
+	h.d.Engine.Durability.Progress.Fire() // for WAIT
 	return misdirected
 }
 

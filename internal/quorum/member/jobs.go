@@ -248,7 +248,7 @@ func (j *jobs) lead(w *exec.Worker, job quorum.Lead) {
 	if d.Engine.Durability.Grouped() {
 		j.detach()
 		j.openTail()
-		d.Engine.Unpause() // a pause from before was not meant for this tenure
+		d.Engine.State.EndPause() // a pause from before was not meant for this tenure
 		d.barrier.lead()
 	} else { // the server has been serving on its own
 		j.files.StopAOF()

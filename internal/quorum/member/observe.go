@@ -56,9 +56,6 @@ func (d *driver) throttle(on bool) {
 	}
 	d.seen.throttled = on
 	d.Engine.State.Set(state.Throttled, on)
-	if !on {
-		d.Engine.WakePostponed()
-	}
 }
 
 // observeMembers tells replication about the other members. REQUIRES: d.mu.

@@ -8,6 +8,7 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
+	"sigrun/internal/exec/session"
 	"sigrun/internal/quorum"
 	"sigrun/internal/repl"
 	"sigrun/internal/sys/logs"
@@ -23,9 +24,9 @@ func (m *Member) Request(c *command.Ctx, request func(n *quorum.Node, done func(
 	if d == nil {
 		return command.ReplyError("ERR " + ErrNoGroup.Error())
 	}
-	answer := d.suspend(c)
+	wait, answer := awaitNode(exec.SessionOf(c))
 	d.step(func(n *quorum.Node) { request(n, func(err error) { answer("+OK\r\n", err) }) })
-	return nil
+	return wait
 }
 
 // Failover is Request for a handover: to the member with that port or local port, or for nil to the best one. The
@@ -51,24 +52,28 @@ func memberAt(n *quorum.Node, at *repl.Addr) quorum.Addr {
 	return quorum.Addr{Host: named.Host, Port: named.Port, LinkPort: named.Port + quorum.LinkPortOffset}
 }
 
-// suspend is exec.Suspend for a request to the node. The client gets reply if err is nil. answer never blocks.
-func (d *driver) suspend(c *command.Ctx) (answer func(reply string, err error)) {
-	s, send := exec.SessionOf(c), exec.Suspend(c)
-	return func(reply string, err error) {
-		var refusal command.ReplyError
-		switch {
-		case err == nil:
-			send(reply)
-		case errors.Is(err, quorum.ErrUnknown):
-			s.Conn.Post(func() { s.Abort(err) })
-		case errors.As(err, &refusal):
-			send("-" + string(refusal) + "\r\n")
-		case errors.Is(err, quorum.ErrNotLeader) && isPublic(s.Conn):
-			send("-" + string(ErrNoLeader) + "\r\n")
-			s.Conn.Post(s.Quit)
-		default:
-			send("-ERR " + err.Error() + "\r\n")
-		}
+// awaitNode is command.WaitForTask for a request of s to the node. If err is nil, the client gets reply, which is in
+// RESP.
+func awaitNode(s *session.Session) (wait *command.Wait, answer func(reply string, err error)) {
+	wait, done := command.WaitForTask()
+	return wait, func(reply string, err error) {
+		done(func(c *command.Ctx) error {
+			var refusal command.ReplyError
+			switch {
+			case err == nil:
+				c.W.Buf = append(c.W.Buf, reply...)
+				return nil
+			case errors.Is(err, quorum.ErrUnknown):
+				s.Abort(err)
+				return nil
+			case errors.As(err, &refusal):
+				return refusal
+			case errors.Is(err, quorum.ErrNotLeader) && isPublic(s.Conn):
+				s.Quit()
+				return ErrNoLeader
+			}
+			return command.ReplyError("ERR " + err.Error())
+		})
 	}
 }
 

@@ -59,11 +59,11 @@ func (sh *sharing) share(c *command.Ctx, preview preview) error {
 		return command.ReplyError("READONLY This change applies to the whole group. Send it to any member's main " +
 			"port, not to a follower's quorum-local-port or Unix socket.")
 	}
-	answer := d.suspend(c)
+	wait, answer := awaitNode(s)
 	d.step(func(*quorum.Node) { // no goroutine may start once the driver has closed
 		d.tasks.running.Go(func() { sh.commit(s, preview, answer) })
 	})
-	return nil
+	return wait
 }
 
 // commit returns when the change is in effect, or has failed.

@@ -110,10 +110,17 @@ func (d *driver) step(w *exec.Worker, event func(n *repl.Node)) {
 	if now != before {
 		d.apply(w, before, now)
 	}
+	d.Engine.Durability.Progress.Fire()
 }
 
 // concurrentStep makes a step for an event during which writes may go on. It needs no gate.
 func (d *driver) concurrentStep(event func(n *repl.Node)) {
+	d.quietStep(event)
+	d.Engine.Durability.Progress.Fire() // a replica may have acknowledged, come online or left
+}
+
+// quietStep is concurrentStep for the questions of waiting clients, which would otherwise wake each other without end.
+func (d *driver) quietStep(event func(n *repl.Node)) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.stepper.ConcurrentStep(d.moment(), event)

@@ -69,6 +69,7 @@ func (l *uplink) discard(oldKeys, newKeys int64) error {
 		return errRefused
 	}
 	l.u.copies.Add(1)
+	l.u.d.Engine.Durability.Progress.Fire()
 	return nil
 }
 

@@ -243,7 +243,6 @@ func (s *Service) Ack(from *session.Session, applied, durable int64) {
 		s.d.down.peerOf(from).markLoaded()
 	}
 	s.d.concurrentStep(func(n *repl.Node) { n.Primary.Ack(repl.PeerID(from.ID), applied, durable) })
-	s.d.Engine.PollBlocked()
 }
 
 // Acknowledge serves REPLCONF GETACK from a client.
@@ -260,7 +259,7 @@ func (s *Service) Acknowledge() {
 
 // Acked is repl.Primary.Acked for an offset of the feed.
 func (s *Service) Acked(wrote uint64) (applied, durable int) {
-	s.d.concurrentStep(func(n *repl.Node) { applied, durable = n.Primary.Acked(s.d.offset(wrote)) })
+	s.d.quietStep(func(n *repl.Node) { applied, durable = n.Primary.Acked(s.d.offset(wrote)) })
 	if g := s.group.Load(); g != nil {
 		followers := (*g).Synced(uint64(s.d.offset(wrote)))
 		applied, durable = applied+followers, durable+followers
@@ -273,13 +272,13 @@ func (s *Service) Copies() uint64 { return s.d.up.copies.Load() }
 
 // Listeners is repl.Node.Listeners.
 func (s *Service) Listeners(version int) (count int) {
-	s.d.concurrentStep(func(n *repl.Node) { count = n.Listeners(version) })
+	s.d.quietStep(func(n *repl.Node) { count = n.Listeners(version) })
 	return count
 }
 
 // RequestAcks is repl.Node.RequestAcks for an offset of the feed. The caller runs in a tick.
 func (s *Service) RequestAcks(wrote uint64) {
-	s.d.concurrentStep(func(n *repl.Node) { n.RequestAcks(s.d.offset(wrote)) })
+	s.d.quietStep(func(n *repl.Node) { n.RequestAcks(s.d.offset(wrote)) })
 	if g := s.group.Load(); g != nil {
 		(*g).Hurry()
 	}

@@ -102,6 +102,8 @@ func (h handlers) waitAOF(c *command.Ctx) error {
 // await blocks the client until try has written the reply and returned true. try must do so when last is set: at the
 // timeout, or if the client may not block.
 func (h handlers) await(c *command.Ctx, until int64, try func(w *resp.Writer, last bool) bool) error {
+	progress := &exec.EngineOf(c).Durability.Progress
+	next := progress.Next()
 	if try(c.W, !c.MayBlock()) {
 		return nil
 	}
@@ -116,9 +118,16 @@ func (h handlers) await(c *command.Ctx, until int64, try func(w *resp.Writer, la
 		}
 		return try(w, last)
 	}
-	return c.Block(command.Block{
-		Until:   until,
-		Timeout: func(w *resp.Writer) { answer(w, true) },
-		Done:    func(w *resp.Writer) bool { return answer(w, false) },
-	})
+	wait := &command.Wait{
+		Reason: command.ForReplicas, Until: next,
+		Timeout: command.Timeout{At: until, Reply: func(w *resp.Writer) { answer(w, true) }},
+	}
+	wait.Then = func(c *command.Ctx) error {
+		wait.Until = progress.Next()
+		if answered := answer(c.W, false); !answered {
+			return wait
+		}
+		return nil
+	}
+	return wait
 }

@@ -69,7 +69,7 @@ func newRig(t *testing.T, cpus int) *rig {
 		Hooks: exec.Hooks{ScriptAccess: lua.ScriptAccess, AOFBroken: func() bool { return true }}})
 	r.Feed.SetBacklog(1 << 20)
 	r.role, r.worker, r.applier = New(r.Engine), r.NewBackground(), r.NewApplier(cpus)
-	// Without crons, only the role can resume a postponed client.
+	// Without crons, only the role can resume a paused client.
 	srv, err := netio.New(netio.Options{Handler: r.Engine, Loops: 2, Fixed: true, CronEvery: time.Hour})
 	testkit.NoError(t, err)
 	ln, err := srv.Listen("tcp4", "127.0.0.1:0", netio.ListenOptions{})
@@ -105,11 +105,11 @@ func (r *rig) global(f func()) {
 
 func (r *rig) set(c Conditions) { r.global(func() { r.role.Set(r.worker, c) }) }
 
-// waiting waits until n clients are blocked or postponed.
+// waiting waits until n clients are blocked or paused.
 func (r *rig) waiting(n int64) {
 	r.t.Helper()
 	testkit.Eventually(r.t, "clients wait", func() (ok bool) {
-		r.global(func() { ok = r.Sessions.Counts.Blocked.Load()+r.Sessions.Postponed() == n })
+		r.global(func() { ok = r.Sessions.Waits.Blocked.Load() == n })
 		return ok
 	})
 }

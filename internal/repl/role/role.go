@@ -68,7 +68,7 @@ func (r *Role) Set(w *exec.Worker, c Conditions) {
 	if to := c.settledPrimary(); to != "" && to != before.settledPrimary() {
 		e.Sessions.Each(func(s *session.Session) { r.unblock(w, s) })
 	}
-	e.ResumePostponed()
+	e.State.Changed()
 }
 
 // TakeLocalWrites reports whether the data has changed without the feed since the last call,
@@ -102,7 +102,7 @@ func (r *Role) unblock(w *exec.Worker, s *session.Session) {
 		return
 	}
 	if r.engine.Config.InGroup() { // to its clients, a group looks like one server that restarts
-		w.Blocking.Disconnect(s)
+		w.Blocking.Dismiss(s, nil)
 		return
 	}
 	if s.Is(session.Redirects) && s.Last.Any(command.Write|command.ReadOnly) {
@@ -158,7 +158,7 @@ func (r *Role) checkRedirect(q *admission.Request) error {
 		return nil
 	}
 	if r.now.settledPrimary() == "" {
-		return admission.ErrPostponed // the other server could still send the client back
+		return q.Pause() // the other server could still send the client back
 	}
 	return r.redirection()
 }

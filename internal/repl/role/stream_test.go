@@ -94,7 +94,7 @@ func TestStreamWaits(t *testing.T) {
 		held(func() { r.State.Set(bit, true) }, func() { r.State.Set(bit, false) }, nil)
 	}
 	pause := func() { r.State.Pause(1<<60, false) }
-	held(pause, r.Unpause, nil)
+	held(pause, r.State.EndPause, nil)
 	held(pause, r.stream.Stop, exec.ErrStopped)
 	r.dial().do("get n", "5")
 }

@@ -41,11 +41,11 @@ func isPrimaryDown(c call) error {
 	primary := wire.Addr{Host: c.args[0], Port: int(port)}
 	proposed := sentinel.Vote{Leader: c.args[3], Epoch: epoch}
 
-	reply := c.suspend()
+	wait, reply := replyLater()
 	c.node.Ask(primary, proposed, func(down bool, v sentinel.Vote) {
 		reply(func(w *resp.Writer) { writeAnswer(w, down, v) })
 	})
-	return nil
+	return wait
 }
 
 func writeAnswer(w *resp.Writer, down bool, v sentinel.Vote) {
@@ -79,7 +79,7 @@ func monitor(c call) error {
 		return command.ReplyError("ERR " + conf.ErrPort)
 	}
 
-	reply := c.suspend()
+	wait, reply := replyLater()
 	add := func(n *sentinel.Node, resolved bool) {
 		if !resolved {
 			reply.fail(errHost)
@@ -97,7 +97,7 @@ func monitor(c call) error {
 	} else {
 		c.daemon.Resolve(addr.Host, add)
 	}
-	return nil
+	return wait
 }
 
 // SENTINEL REMOVE name
@@ -117,9 +117,9 @@ func reset(c call) error {
 			count++
 		}
 	}
-	reply := c.suspend()
+	wait, reply := replyLater()
 	c.node.WhenSaved(func(bool) { reply(func(w *resp.Writer) { w.Int(count) }) })
-	return nil
+	return wait
 }
 
 // SENTINEL FAILOVER name [COORDINATED | FORCE]

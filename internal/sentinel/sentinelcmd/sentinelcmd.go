@@ -4,7 +4,6 @@ package sentinelcmd
 
 import (
 	"sigrun/internal/command"
-	"sigrun/internal/exec"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/sentinel"
 	"sigrun/internal/sentinel/daemon"
@@ -85,16 +84,17 @@ func named(h func(c call, g *sentinel.Group) error) handler {
 	}
 }
 
-// answer sends the reply of a suspended command. It must be called once.
+// answer sends the reply of a command that waits. It must be called once.
 type answer func(write func(w *resp.Writer))
 
-// suspend lets the command reply in a later step. The loop serves other clients meanwhile.
-func (c call) suspend() answer {
-	w := resp.Writer{Proto3: c.w.Proto3}
-	send := exec.Suspend(c.ctx)
-	return func(write func(w *resp.Writer)) {
-		write(&w)
-		send(string(w.Buf))
+// replyLater lets a command reply in a later step. Its handler returns the wait.
+func replyLater() (*command.Wait, answer) {
+	wait, done := command.WaitForTask()
+	return wait, func(write func(w *resp.Writer)) {
+		done(func(c *command.Ctx) error {
+			write(c.W)
+			return nil
+		})
 	}
 }
 
@@ -111,8 +111,9 @@ func (a answer) confirm(saved bool) {
 
 // commit ends a command that has changed the configuration. The reply waits for the save.
 func (c call) commit() error {
-	c.node.WhenSaved(c.suspend().confirm)
-	return nil
+	wait, reply := replyLater()
+	c.node.WhenSaved(reply.confirm)
+	return wait
 }
 
 // SENTINEL HELP

@@ -181,7 +181,7 @@ func (g *Gate) takePass() {
 		return
 	}
 	gs := g.gates
-	pass := &thread.Mutex{StallEnded: gs.stallEnded}
+	pass := new(thread.Mutex)
 	pass.Lock()
 	g.pass = pass
 	gs.passMu.Lock()

@@ -17,7 +17,6 @@ type oneLoop struct {
 	ks          *Keyspace
 	slow, quick *Txn
 	busy, free  []Key // a key each, in different shards
-	stallsEnded int
 }
 
 // newOneLoop returns a loop whose slow worker has the gate.
@@ -29,7 +28,6 @@ func newOneLoop(t *testing.T) *oneLoop {
 	t.Cleanup(func() { _ = ks.Close() })
 	gate := ks.Gates.NewLoopGate()
 	l := &oneLoop{ks: ks, slow: ks.NewTxn(gate, nil), quick: ks.NewTxn(gate.Sibling(), nil)}
-	ks.Gates.StallEnded = func() { l.stallsEnded++ }
 
 	l.busy = []Key{KeyOf([]byte("busy"))}
 	busyShard, _ := ks.shardOf(l.busy[0].Hash)
@@ -92,11 +90,11 @@ func TestPreemptedOwnerKeepsItsShards(t *testing.T) {
 	l.expectLocks(t, true, false, false)
 
 	stall := l.quick.Locks.LockUnlessStalled(l.busy)
-	if stall.Fired() || l.stallsEnded > 0 {
+	if stall.Fired() {
 		t.Fatal("the stall has ended before the Txn")
 	}
 	l.finish()
-	if !stall.Fired() || l.stallsEnded == 0 {
+	if !stall.Fired() {
 		t.Fatal("the stall has not ended with the Txn")
 	}
 	l.expectLocks(t, true, true, true)
@@ -138,7 +136,6 @@ func TestLatePreemptionDoesNothing(t *testing.T) {
 
 func TestGlobalTxnRunsBetweenSlices(t *testing.T) {
 	l := newOneLoop(t)
-	l.ks.Gates.StallEnded = nil // two goroutines would call it
 	l.slow.Locks.StepAside(InSlices)
 	ran := make(chan struct{})
 	go func() {
@@ -161,7 +158,6 @@ func TestGlobalTxnRunsBetweenSlices(t *testing.T) {
 // A long read that waits for a slow command must not pass that wait on to others.
 func TestLongReadIsStalledWhileItWaitsForAShard(t *testing.T) {
 	l := newOneLoop(t)
-	l.ks.Gates.StallEnded = nil
 	gate := l.slow.Locks.gate
 	reader := l.ks.NewTxn(gate.Sibling(), nil)
 	var waits atomic.Bool

@@ -72,9 +72,6 @@ func (g *Gate) LockUnlessWithheld() bool {
 // stalled shard: it gives up, or unlocks its gate first. A global Txn does not lock any shard before it has
 // the pass of each such owner.
 type Gates struct {
-	// StallEnded, unless nil, is called when a Txn that had to give up may try again. It must not
-	// block. Set it before the first Txn.
-	StallEnded func()
 	// Lent, unless nil, is called with all gates taken: with true before a global Txn first lends the
 	// gates of the loops, and with false when that Txn ends. Set it before the first Txn.
 	Lent func(bool)
@@ -99,15 +96,7 @@ type Gates struct {
 
 func (gs *Gates) init(ks *Keyspace) {
 	gs.ks = ks
-	gs.global.StallEnded = gs.stallEnded
-	gs.Aging.Ended = gs.stallEnded
 	gs.others.Store(new([]*thread.Mutex))
-}
-
-func (gs *Gates) stallEnded() {
-	if gs.StallEnded != nil {
-		gs.StallEnded()
-	}
 }
 
 // NewLoopGate is NewGate for an owner that must go on while a global Txn is slow; see

@@ -113,7 +113,6 @@ func New(o Options) (*Keyspace, error) {
 	for i := range 1 << ks.shardBits {
 		sh := &shard{index: i, heap: offheap.NewHeap(space, uint16(i)), tables: make([]*table, ks.dbs)}
 		sh.heap.ShareSlabs()
-		sh.mu.StallEnded = ks.Gates.stallEnded
 		for db := range sh.tables {
 			sh.tables[db] = ks.newTable()
 		}

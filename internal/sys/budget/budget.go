@@ -111,6 +111,9 @@ func (b *Budget) Close() {
 	*b = Budget{}
 }
 
+// Closed reports whether b is the zero Budget, which holds nothing.
+func (b *Budget) Closed() bool { return b.pool == nil }
+
 // Err returns nil, or the reason for the first refusal.
 func (b *Budget) Err() error {
 	if b == nil {

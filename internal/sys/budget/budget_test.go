@@ -119,8 +119,6 @@ func TestNoLimits(t *testing.T) {
 
 func TestReadsWaitForEachOther(t *testing.T) {
 	pool := poolOf(Usage{MaxMemory: 100 * mb, Used: 78 * mb}) // room for 80 MB
-	advances := 0
-	pool.Advanced = func() { advances++ }
 	open := func(s Standing, megabytes int) (_ *Budget, granted bool) {
 		b := new(pool.Open(0))
 		b.SetStanding(s)
@@ -139,12 +137,12 @@ func TestReadsWaitForEachOther(t *testing.T) {
 	}
 
 	first, second := pool.Enqueue(), pool.Enqueue()
-	if first.Ready() {
-		t.Error("a ticket is ready while the memory is taken")
+	if first.Turn().Fired() {
+		t.Error("the first is ready while the memory is taken")
 	}
 	running.Close()
-	if !first.Ready() || second.Ready() || advances != 1 {
-		t.Errorf("ready: %v and %v, after %d advances", first.Ready(), second.Ready(), advances)
+	if !first.Turn().Fired() || second.Turn().Fired() {
+		t.Errorf("ready: %v and %v", first.Turn().Fired(), second.Turn().Fired())
 	}
 	if b, granted := open(MayWait, 30); granted || !b.ShouldWait() {
 		t.Error("a large read overtakes the queue")
@@ -158,7 +156,7 @@ func TestReadsWaitForEachOther(t *testing.T) {
 	first.Leave()
 	first.Leave()
 	small.Close()
-	if !second.Ready() || pool.Held() != 0 {
-		t.Errorf("the second is ready: %v, with %d bytes held", second.Ready(), pool.Held())
+	if !second.Turn().Fired() || pool.Held() != 0 {
+		t.Errorf("the second is ready: %v, with %d bytes held", second.Turn().Fired(), pool.Held())
 	}
 }

@@ -1,6 +1,10 @@
 package budget
 
-import "sync/atomic"
+import (
+	"sync/atomic"
+
+	"sigrun/internal/base/event"
+)
 
 // Usage is the memory of a server, in bytes.
 type Usage struct {
@@ -26,11 +30,10 @@ type Pool struct {
 	// Claimed, unless nil, reports whether a cache is making room for a write that waits. Other
 	// writes must leave that room alone, so they get only what they would in a full cache.
 	Claimed func() bool
-	// Advanced, unless nil, is called when a Ticket may have become ready. It must not block.
-	Advanced func()
 
-	held  atomic.Int64
-	queue queue
+	held      atomic.Int64
+	line      event.Line   // the reads that wait for memory; see queue.go
+	firstHeld atomic.Int64 // the part of held that the first in the line has
 }
 
 const (

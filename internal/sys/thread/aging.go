@@ -1,13 +1,17 @@
 package thread
 
-import "sync/atomic"
+import (
+	"sync/atomic"
+
+	"sigrun/internal/base/event"
+)
 
 // Aging counts the transactions that are starving. One that gives up at a stall holds no lock and
 // no place in a queue, so slow commands that follow each other could overtake it for ever. The
 // executor therefore holds back new slow commands while Urgency says so. It is safe for concurrent use.
 type Aging struct {
-	// Ended is called when the urgency falls. It must not block. Set it before the first use.
-	Ended func()
+	// Eased fires when the urgency falls.
+	Eased event.Signal
 
 	overtaken, starving atomic.Int32
 }
@@ -66,7 +70,7 @@ func (a *Aging) Served(age *Age) {
 	lastStarving := urgency == Starving && a.starving.Add(-1) == 0
 	lastOvertaken := a.overtaken.Add(-1) == 0
 	if lastStarving || lastOvertaken {
-		a.Ended()
+		a.Eased.Fire()
 	}
 }
 

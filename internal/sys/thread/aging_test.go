@@ -4,9 +4,14 @@ import "testing"
 
 func TestAging(t *testing.T) {
 	eased := 0
-	aging := Aging{Ended: func() { eased++ }}
+	var aging Aging
+	next := aging.Eased.Next()
 	expect := func(urgency Urgency, timesEased int) {
 		t.Helper()
+		if next.Fired() {
+			eased++
+			next = aging.Eased.Next()
+		}
 		if aging.Urgency() != urgency || eased != timesEased {
 			t.Fatalf("urgency %d, eased %d times; want %d and %d", aging.Urgency(), eased, urgency, timesEased)
 		}

@@ -22,10 +22,6 @@ import (
 // A critical section that turns out to be long is marked as a stall. LockUnlessStalled does not
 // wait for its end, so an event loop can do something else meanwhile.
 type Mutex struct {
-	// StallEnded, unless nil, is called by the Unlock that ends a stall. It must not block. Set it
-	// before the first use.
-	StallEnded func()
-
 	state  futex
 	passed atomic.Int32 // how many still wait although they were woken
 	stalls event.Signal // fires when a stall ends
@@ -111,12 +107,8 @@ func (m *Mutex) release(next uint32) {
 		m.state.CompareAndSwap(granted, free)
 	}
 	m.state.wakeOne()
-	if before != stalled {
-		return
-	}
-	m.stalls.Fire()
-	if m.StallEnded != nil {
-		m.StallEnded()
+	if before == stalled {
+		m.stalls.Fire()
 	}
 }
 

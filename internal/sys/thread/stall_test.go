@@ -9,22 +9,18 @@ import (
 )
 
 func TestImpatientWaiterMarksAStall(t *testing.T) {
-	ends := 0
-	m := thread.Mutex{StallEnded: func() { ends++ }}
+	var m thread.Mutex
 	m.MarkStalled()
 	if m.LockUnlessStalled().Exists() || m.Stall().Exists() {
 		t.Fatal("a free mutex is stalled")
 	}
 	stall := m.LockUnlessStalled()
-	if !stall.Exists() || stall != m.Stall() || stall.Fired() || ends != 0 {
-		t.Fatalf("while it is held: %v, %d ends", stall, ends)
+	if !stall.Exists() || stall != m.Stall() || stall.Fired() {
+		t.Fatalf("while it is held: %v", stall)
 	}
 	m.Unlock()
-	m.Lock()
-	//lint:ignore SA2001 an ordinary unlock must not count as the end of a stall
-	m.Unlock()
-	if !stall.Fired() || ends != 1 {
-		t.Errorf("afterwards: %v, %d ends", stall, ends)
+	if !stall.Fired() {
+		t.Errorf("afterwards: %v", stall)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/event"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/thread"
@@ -20,6 +21,8 @@ const (
 	// A walk that no client asks for is dropped after this long: soon while it costs CPU, later once it is complete.
 	keepRunning  = 3 * time.Second
 	keepComplete = time.Minute
+	// AskEvery is how often a waiting client should ask for the result, so that its walk is kept.
+	AskEvery = keepRunning / 3
 )
 
 // Walker runs the walks of a server on one goroutine, which gives way to the event loops. So they take at most one
@@ -32,8 +35,8 @@ type Walker struct {
 	SizeOf   func(value.Object) int
 	// Loading reports whether the data is being replaced, which ends all walks. It is called with a gate held.
 	Loading func() bool
-	// Published is called when a walk has a new result or has ended. It must not block.
-	Published func()
+	// Published fires when a walk has a new result or has ended.
+	Published event.Signal
 
 	mu      sync.Mutex
 	walks   []*Walk
@@ -175,7 +178,7 @@ func (k *Walker) step(w *Walk, gate *keyspace.Gate, t *keyspace.Txn) {
 	if k.Loading() {
 		gate.Unlock()
 		k.drop(func(*Walk) bool { return true })
-		k.Published()
+		k.Published.Fire()
 		return
 	}
 	t.SetNow(clock.Millis(k.Clock))
@@ -184,7 +187,7 @@ func (k *Walker) step(w *Walk, gate *keyspace.Gate, t *keyspace.Txn) {
 
 	if w.query.Generation.Ended() {
 		k.drop(func(other *Walk) bool { return other == w })
-		k.Published()
+		k.Published.Fire()
 		return
 	}
 	if stalled {
@@ -199,5 +202,5 @@ func (k *Walker) step(w *Walk, gate *keyspace.Gate, t *keyspace.Txn) {
 		w.scan = nil
 		w.ended.Store(true)
 	}
-	k.Published()
+	k.Published.Fire()
 }

@@ -13,7 +13,7 @@ var Panics = []Edit{
 			all[name] = func(c *command.Ctx) error {
 				err := run(c)
 				flag := map[string]command.Flag{"read": command.ReadOnly, "write": command.Write}[exec.SessionOf(c).Name]
-				if c.Spec.Any(flag) && c.Outcome.Block == nil && c.Spec.Group != "scripting" {
+				if c.Spec.Any(flag) && command.WaitOf(err) == nil && c.Spec.Group != "scripting" {
 					panic("injected")
 				}
 				return err

@@ -63,5 +63,5 @@ func wait(c *command.Ctx, until int64, keys []keyspace.Key) error {
 		noElements(c.W)
 		return nil
 	}
-	return c.Block(command.Block{Until: until, Timeout: noElements, Keys: keys, Class: "list"})
+	return command.WaitForKeys(command.KeyWait{Any: keys, Class: "list"}, until)
 }

@@ -6,7 +6,6 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/datatype/stream"
 	"sigrun/internal/datatype/stream/streamlog"
-	"sigrun/internal/net/resp"
 )
 
 const (
@@ -39,7 +38,7 @@ type readArgs struct {
 	claim           bool
 	minIdle         int64 // of CLAIM, in milliseconds
 	block           bool
-	until           int64 // as command.Block
+	until           int64 // as command.Timeout.At
 	keys            int   // the argument that is the first key
 	n               int   // how many streams
 }
@@ -235,12 +234,6 @@ func (p *readArgs) wait(c *command.Ctx, streams []source) error {
 		c.W.NullArray()
 		return nil
 	}
-	return c.Block(command.Block{
-		Until:   p.until,
-		Timeout: func(w *resp.Writer) { w.NullArray() },
-		Keys:    c.Keys,
-		Class:   stream.Name,
-		Gone:    p.grouped,
-		Retry:   p.nextClaim(streams),
-	})
+	keys := command.KeyWait{Any: c.Keys, Class: stream.Name, Gone: p.grouped, RetryAt: p.nextClaim(streams)}
+	return command.WaitForKeys(keys, p.until)
 }

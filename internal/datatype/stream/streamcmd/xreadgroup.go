@@ -67,7 +67,7 @@ func (p *readArgs) firstClaim(g streamlog.Group) int64 {
 	return never
 }
 
-// nextClaim is when a command that has found nothing can claim an entry, as command.Block.Retry has it.
+// nextClaim is when a command that has found nothing can claim an entry, for command.KeyWait.RetryAt.
 func (p *readArgs) nextClaim(streams []source) int64 {
 	if !p.claim {
 		return 0

@@ -4,7 +4,6 @@ import (
 	"sigrun/internal/base/num"
 	"sigrun/internal/command"
 	"sigrun/internal/datatype/zset"
-	"sigrun/internal/net/resp"
 	"sigrun/internal/storage/keyspace"
 )
 
@@ -125,12 +124,7 @@ func wait(c *command.Ctx, until int64, keys []keyspace.Key) error {
 		c.W.NullArray()
 		return nil
 	}
-	return c.Block(command.Block{
-		Until:   until,
-		Timeout: func(w *resp.Writer) { w.NullArray() },
-		Keys:    keys,
-		Class:   "zset",
-	})
+	return command.WaitForKeys(command.KeyWait{Any: keys, Class: "zset"}, until)
 }
 
 // manyArgs is ZMPOP parsed.

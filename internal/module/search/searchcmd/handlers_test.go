@@ -47,13 +47,12 @@ func newRigWith(t testing.TB, o keyspace.Options) *rig {
 		testkit.NoError(t, store.Assign(config.ClusterEnabled, "yes"))
 	}
 	s := search.New(search.Options{
-		Keyspace:    ks,
-		Config:      store,
-		FS:          vfs.NewMem(),
-		Clock:       now,
-		WakeQueries: func() {},
-		Logf:        func(logs.Level, string, ...any) {},
-		Slice:       search.Slice{Steps: 1},
+		Keyspace: ks,
+		Config:   store,
+		FS:       vfs.NewMem(),
+		Clock:    now,
+		Logf:     func(logs.Level, string, ...any) {},
+		Slice:    search.Slice{Steps: 1},
 	})
 	t.Cleanup(func() {
 		s.Close()

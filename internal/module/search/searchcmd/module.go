@@ -50,16 +50,15 @@ var referenceText embed.FS
 
 func start(env *module.Env) *module.Instance {
 	svc := search.New(search.Options{
-		Keyspace:    env.Keyspace,
-		Config:      env.Config,
-		FS:          env.FS,
-		Clock:       env.Clock,
-		Logf:        env.Logf,
-		Panics:      env.Panics,
-		WakeQueries: func() { env.Engine().PollBlocked() },
-		Memory:      func() search.Memory { return search.Memory(env.Memory()) },
-		Account:     env.Account,
-		Slice:       search.DefaultSlice,
+		Keyspace: env.Keyspace,
+		Config:   env.Config,
+		FS:       env.FS,
+		Clock:    env.Clock,
+		Logf:     env.Logf,
+		Panics:   env.Panics,
+		Memory:   func() search.Memory { return search.Memory(env.Memory()) },
+		Account:  env.Account,
+		Slice:    search.DefaultSlice,
 
 		ShareSettings: env.ShareSettings,
 	})

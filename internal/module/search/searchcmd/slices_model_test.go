@@ -98,7 +98,9 @@ func (c *conn) run() {
 	if part := c.part(); part != nil {
 		run = part
 	}
-	if err := run(c.Ctx); err != nil {
+	err := run(c.Ctx)
+	c.Outcome.Wait = command.WaitOf(err)
+	if err != nil && c.Outcome.Wait == nil {
 		c.W.Error(err.Error())
 	}
 }
@@ -137,11 +139,11 @@ func (c *conn) query(line string, between func() error) testkit.Reply {
 		if c.Tx.Locks.Held() || c.Tx.DB() != c.db {
 			c.t.Fatalf("%s leaves a shard locked, or database %d selected", line, c.Tx.DB())
 		}
-		if c.Outcome.Block == nil {
+		if c.Outcome.Wait == nil {
 			return c.reply()
 		}
 		c.reruns++
-		testkit.Eventually(c.t, "the query to be ready", c.Outcome.Block.Ready)
+		testkit.Eventually(c.t, "the query to be ready", c.Outcome.Wait.Until.Fired)
 	}
 }
 

@@ -112,10 +112,10 @@ func runRead(c *command.Ctx) (err error) {
 	if !c.MayBlock() {
 		return errReadNested
 	}
-	return c.Block(command.Block{
-		Keys: c.Keys, Class: timeseries.Name, Gone: true,
-		Until: r.deadline, Timeout: r.replyToTimeout, Job: r,
-	})
+	return &command.Wait{
+		Reason: command.ForKeys, Keys: command.KeyWait{Any: c.Keys, Class: timeseries.Name, Gone: true},
+		Timeout: command.Timeout{At: r.deadline, Reply: r.replyToTimeout}, Job: r,
+	}
 }
 
 // resolveStart turns + and $ into times. + starts at the newest sample, and $ after it.

@@ -1,0 +1,73 @@
+package exec
+
+import (
+	"sigrun/internal/base/invariant"
+	"sigrun/internal/command"
+	"sigrun/internal/exec/blocking"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/exec/waits"
+	"sigrun/internal/exec/window"
+	"sigrun/internal/sys/thread"
+)
+
+// This file is the worker's side of a wait. The package comment has the overview, and package waits the protocol.
+
+// handlerWaits acts on the wait that a handler has returned, while the command's shards are still locked. A command
+// that has begun waits from now on. The wait of a request that starts again is returned for awaitRestart, because the
+// worker may have to take its loop back first.
+func (w *Worker) handlerWaits(wait *command.Wait, began int64) error {
+	c := &w.frame.Ctx
+	invariant.Assert(c.Budget().Closed(), "W2: a waiting request holds a budget")
+	if wait.StartsAgain() {
+		invariant.Assert(w.Tx.Dirty == 0 && !c.Outcome.Published, "W3: a request starts again after a change")
+		return wait
+	}
+	w.Blocking.Block(&w.frame, wait, w.Stats.Since(began))
+	return nil
+}
+
+// awaitRestart puts the running request back into its client's input, until the wait is over.
+func (w *Worker) awaitRestart(r *window.Request, wait *command.Wait) {
+	invariant.Assert(!w.Tx.Locks.Held() && !w.Tx.Locks.Aside(), "W2: a waiting request holds a shard or a pass")
+	invariant.Assert(w.output.Size() == 0, "W3: a request starts again after a reply")
+	r.Session.Rewind(r.Start)
+	w.Blocking.Block(&w.frame, wait, 0)
+	w.Messages.Mailbox.CatchUp(r.Session)
+}
+
+// prepareRetry precedes the handler of a request that has waited, and now has its shards.
+func prepareRetry(c *command.Ctx, r *waits.Request) {
+	if !c.Spec.Brief(len(c.Argv)) { // it may run long, and nobody has to hold back for it meanwhile
+		r.ResetAge()
+	}
+	blocking.Resume(c, r)
+}
+
+// endRetry follows the last try of a request that has waited.
+func (w *Worker) endRetry(s *session.Session) {
+	s.Set(session.Retrying, false)
+	w.Blocking.Forget(s)
+}
+
+// holdBack returns a wait if the request might be one slow command too many, and otherwise nil.
+//
+// A parked request has no place in any queue, so slow commands that follow each other could overtake it for ever. Once
+// that has happened twice, the clients whose last command was slow have to wait for it. If that does not help, every
+// command that might be slow has to.
+func (w *Worker) holdBack(c *command.Ctx, s *session.Session) *command.Wait {
+	if c.Spec.Brief(len(c.Argv)) || !c.Spec.UsesData() {
+		return nil
+	}
+	aging := w.engine.Sessions.Waits.Aging
+	eased := aging.Eased.Next()
+	urgency := aging.Urgency()
+	isSuspect := urgency == thread.Starving || s.Is(session.WasSlow)
+	switch {
+	case urgency > s.Wait.Urgency() && isSuspect:
+		return &command.Wait{Reason: command.ForFairness, Until: eased}
+	case w.loop.detached >= maxLongReads && c.Spec.MayReadInSlices():
+		// The count changes only under the gate, so it cannot have fallen since the test.
+		return &command.Wait{Reason: command.ForFairness, Until: w.loop.rejoined.Next()}
+	}
+	return nil
+}
