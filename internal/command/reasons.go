@@ -8,8 +8,8 @@ type Reason struct {
 	// Blocked counts the client in blocked_clients.
 	Blocked bool
 	// Parked is for a delay that Valkey's clients spend in its socket buffers, while its one thread is busy. So the
-	// request runs even if its client leaves, and it gets the BUSY error when a script takes too long. The client counts
-	// in sigrun_parked_clients.
+	// request runs even if its client leaves, and it gets the BUSY error when a script takes too long. The client
+	// counts in sigrun_parked_clients.
 	Parked bool
 	// Ages counts the wait as one more time that a slow command has overtaken the request; see thread.Aging.
 	Ages bool

@@ -44,7 +44,7 @@ type Wait struct {
 
 // KeyWait is what a command such as BLPOP waits for.
 type KeyWait struct {
-	// Any is the first elements of Ctx.Keys, or all. When one of them holds a value of the class, the command runs again.
+	// Any is the first elements of Ctx.Keys, or all. The command runs again when one holds a value of the class.
 	Any   []keyspace.Key
 	Class string
 	// Gone has the command run again also when a key has vanished.

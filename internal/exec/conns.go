@@ -5,6 +5,7 @@ import (
 	"io"
 	"time"
 
+	"sigrun/internal/base/invariant"
 	"sigrun/internal/config"
 	"sigrun/internal/exec/blocking"
 	"sigrun/internal/exec/session"
@@ -42,6 +43,7 @@ func (e *Engine) Open(c *netio.Conn) {
 func (e *Engine) Moved(c *netio.Conn, from *netio.Loop) {
 	s, w := session.Of(c), e.turnFor(c)
 	w.Tx.Locks.Observe()
+	invariant.Assert(s.Worker == from.Index && !s.Is(session.Detached), "a session moves from a loop that it is not on")
 	old := e.loops[from.Index].worker
 	e.Sessions.Move(s, w.Turn.Worker)
 	w.Messages.Mailbox.Adopt(s, &old.Messages.Mailbox)
@@ -130,6 +132,7 @@ func (e *Engine) Message(l *netio.Loop, m any) {
 	default:
 		panic(fmt.Sprintf("BUG: a %T was posted to a loop", m))
 	}
+	invariant.Assert(!w.Tx.Locks.Held(), "a message ends with locked shards")
 	w.Messages.Flush()
 	w.Messages.EndTurn()
 	w.gate.Unlock()

@@ -8,8 +8,27 @@
 //	request.go  admit one request, then notify and reply
 //	execute.go  lock its shards, call its handler, commit its effects
 //
+// # Waiting
+//
+// A loop never sleeps on behalf of one client. A request that cannot go on gets a *command.Wait, which names a reason
+// and an event. Its session is held until the event fires, and the loop serves the others. A request can get a wait at
+// four points, in this order:
+//
+//	admission         Pause, for a state of the server. SlowCommand, if a slow command has all shards or keeps a full
+//	                  cache from evicting.
+//	before the locks  Fairness, if the command may be slow and an older request has to come first.
+//	the locks         SlowCommand, if a slow command holds one of its shards.
+//	its handler       Memory or Eviction, if it has a budget. Keys, Result, Remote, Replicas, Task or Shutdown, if
+//	                  waiting is a part of what the command does.
+//
+// So GET and SET can wait only for Pause and SlowCommand. Inside a transaction or a script no command waits: EXEC and
+// EVAL wait as a whole, at the first three points. docs/internals/architecture.md has the table of reasons, with their
+// commands and what wakes them. wait.go is the worker's side, and package waits the protocol.
+//
+// # Slow commands
+//
 // A command that takes long leaves its loop to another worker: see handover.go, and the
-// packages preempt, parking and longread.
+// packages preempt and longread.
 //
 // The commands of a primary take another way, without admission and replies:
 //
@@ -20,6 +39,7 @@
 // To add something:
 //
 //	a reason to refuse a command   admission/order.go
+//	a reason to wait               ../command/reasons.go
 //	a kind of message to clients   messages/messages.go
 //	a measurement                  measure/recorder.go
 //	a limit on clients             limits

@@ -2,6 +2,7 @@ package exec
 
 import (
 	"sigrun/internal/base/event"
+	"sigrun/internal/base/invariant"
 	"sigrun/internal/command"
 	"sigrun/internal/exec/multi"
 	"sigrun/internal/exec/session"
@@ -19,10 +20,10 @@ func (w *Worker) execute() error {
 		if wait := w.holdBack(c, s); wait != nil {
 			return wait
 		}
-		w.output.ShowEarlier()
+		w.output.ShowEarlier() // a hand-over sends the earlier replies while this handler is using the buffer
 	}
 	if began != 0 {
-		w.effects.Publish()
+		w.effects.Publish() // this command may take long, and the save points have to count the earlier ones
 	}
 	if err := w.lockShards(c, s); err != nil {
 		return err
@@ -35,6 +36,7 @@ func (w *Worker) execute() error {
 	}
 	w.runner.Run(&w.frame)
 	c.Resumed = nil
+	// Committing before the shards are unlocked keeps the feed in the order in which the commands ran (I1).
 	w.effects.Commit(c, s)
 	w.Messages.AfterEffects(&w.engine.Local)
 	var restart error
@@ -89,6 +91,7 @@ func (w *Worker) charge(s *session.Session, nanos int64) {
 // lockShards locks the shards that the command needs, if any.
 func (w *Worker) lockShards(c *command.Ctx, s *session.Session) error {
 	tx := w.Tx
+	invariant.Assert(!tx.Locks.Held(), "a request begins with locked shards")
 	tx.Select(s.DB)
 	tx.NoTouch = s.Is(session.NoTouch)
 	tx.SeeExpired = s.Is(session.Internal) || s.Is(session.ImportSource) && w.engine.State.Any(state.Importing)
@@ -104,6 +107,7 @@ func (w *Worker) lockShards(c *command.Ctx, s *session.Session) error {
 	case len(c.Keys) > 0:
 		stall = w.Turn.LockFor(c.Spec.Flags, c.Keys)
 	}
+	// On its way to all shards the worker gives up its gate, so the server may have changed its role or been paused.
 	recheck := w.Admission.Recheck || tx.Locks.All()
 	w.Admission.Recheck = false
 	if stall.Exists() {

@@ -4,6 +4,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"sigrun/internal/base/invariant"
 	"sigrun/internal/exec/longread"
 	"sigrun/internal/exec/preempt"
 	"sigrun/internal/exec/session"
@@ -11,11 +12,21 @@ import (
 	"sigrun/internal/net/netio"
 )
 
-// A command that takes long is detached from its loop. Its worker and its goroutine stay with it, and a
-// spare worker serves the loop's other connections. When the command has committed and unlocked its
-// shards, its worker takes the loop back and replies as usual.
+// A loop runs its clients' commands one after the other, so one SMEMBERS of a huge set would delay them all.
 //
-// So a detached command never needs its loop while it holds shards, and the loop may wait for those.
+// The obvious remedy is to send slow commands to a pool of threads. But the time of a command depends on its data, so
+// nobody knows beforehand which ones are slow. And sending all that might be costs more than most of them take.
+//
+// So every command starts on its loop, and it is the loop that leaves. When package preempt finds a command that has
+// run for too long, the command is detached: its worker and its goroutine stay with it, and a spare worker on a new
+// goroutine serves the loop's other connections. When the command has committed and unlocked its shards, its worker
+// takes the loop back and replies as usual. Go's scheduler treats a thread in a system call in the same way.
+//
+// Moving the connections to another loop instead would take two system calls for each. Handing the whole loop over
+// takes the same time for any number of them. And being preemptive, it needs no help from hundreds of handlers.
+//
+// A detached command needs only the gate to commit, and never its loop. If it had to visit the loop while it holds
+// shards, a loop that waits for one of those shards would never let it in.
 
 // SlowLimits bound what runs beside the loops.
 type SlowLimits struct {
@@ -65,6 +76,9 @@ func (w *Worker) detach(global bool) {
 		return
 	}
 	net, running := w.Turn.Loop, w.Turn.Session
+	invariant.Assert(w.loop.worker == w && !running.Is(session.Detached),
+		"a worker hands over a loop that it does not serve")
+	// The requests that were parsed but have not run go back into their inputs, where the spare worker finds them.
 	w.window.DropWaiting()
 	w.output.Detach()
 	for _, c := range w.tick.ready {
@@ -76,6 +90,7 @@ func (w *Worker) detach(global bool) {
 	w.tick.detached = net.Detach(running.Conn)
 	running.Set(session.Detached, true)
 
+	// End the tick for the commands before this one, so that their replies can leave.
 	w.Turn.EndTick()
 	w.Messages.Flush()
 	w.Messages.EndTurn()
@@ -94,10 +109,12 @@ func (w *Worker) detach(global bool) {
 // rejoin takes the loop back for the rest of the request, which ends the tick. No shard is locked.
 func (w *Worker) rejoin() {
 	s := w.Turn.Session
+	invariant.Assert(!w.Tx.Locks.Held(), "a command waits for its loop while it holds shards")
+	invariant.Assert(s.Is(session.Detached) && w.loop.detached > 0, "a command rejoins a loop that it has not left")
 	w.longRead.End()
 	w.loop.detached--
 	w.loop.rejoined.Fire() // now, so that a parked read comes before this client's next one
-	w.gate.Unlock()
+	w.gate.Unlock()        // the other worker needs it to finish its turn
 	ready := w.Turn.Loop.Rejoin(w.tick.detached)
 	w.gate.Lock()
 	w.tick = tick{ready: ready}
@@ -113,7 +130,7 @@ func (w *Worker) rejoin() {
 	w.output.Attach()
 	s.Attach()
 	s.Active = w.engine.Clock.Wall() / 1000
-	s.Set(session.Yielded, true)
+	s.Set(session.Yielded, true) // its further requests come after those of the other clients
 }
 
 // lent implements keyspace.Gates.Lent.

@@ -1,6 +1,7 @@
 package exec
 
 import (
+	"sigrun/internal/base/invariant"
 	"sigrun/internal/exec/preempt"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/net/netio"
@@ -45,6 +46,7 @@ func (e *Engine) Tick(l *netio.Loop, ready []*netio.Conn) {
 
 func (w *Worker) beginTick(l *netio.Loop, ready []*netio.Conn) {
 	w.beginTurn(l)
+	invariant.Assert(!w.Turn.Ticking && !w.Turn.Detached, "a tick begins within another")
 	w.Turn.Ticking = true
 	w.tick = tick{ready: ready, unparsed: ready}
 	w.output.BeginTick()
@@ -84,6 +86,8 @@ func (w *Worker) runWindow() {
 
 // endTick hands the output to the loop, drops the input that ran, and unlocks the gate.
 func (w *Worker) endTick() {
+	invariant.Assert(!w.Tx.Locks.Held(), "a tick ends with locked shards")
+	invariant.Assert(w.loop.worker == w && !w.Turn.Detached, "a tick ends away from its loop")
 	cutShort := w.output.Full()
 	w.output.SwitchTo(nil)
 	w.Messages.Flush()

@@ -51,9 +51,10 @@ func (w *Worker) endRetry(s *session.Session) {
 
 // holdBack returns a wait if the request might be one slow command too many, and otherwise nil.
 //
-// A parked request has no place in any queue, so slow commands that follow each other could overtake it for ever. Once
-// that has happened twice, the clients whose last command was slow have to wait for it. If that does not help, every
-// command that might be slow has to.
+// A request that meets a stalled shard is parked, and not queued on the lock. In a queue it would keep its other
+// shards, and spread the stall to their keys. The price is that slow commands which follow each other could overtake it
+// for ever. So after its second stall, the clients whose last command was slow have to wait for it. If that does not
+// help, every command that might be slow has to.
 func (w *Worker) holdBack(c *command.Ctx, s *session.Session) *command.Wait {
 	if c.Spec.Brief(len(c.Argv)) || !c.Spec.UsesData() {
 		return nil

@@ -16,7 +16,7 @@ import (
 // So a wait for keys has no event. It has a keyspace.Waiter in the shards of its keys, and the writer itself runs the
 // waiting command before it unlocks those shards. Only the reply travels to the client's loop. The waiting command may
 // need further shards, as BLMOVE does for its destination. The writer locks those together with its own
-// (turn.Turn.LockFor).
+// (turn.Turn.LockFor). So a push waits for a slow command on that destination, as it would in Valkey.
 //
 // To serve, time out, unblock or remove a waiter, a worker must hold the shards of all its keys. So exactly one of
 // these happens, and no further lock is needed.

@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 
 	"sigrun/internal/acl"
+	"sigrun/internal/base/invariant"
 	"sigrun/internal/config"
 	"sigrun/internal/exec/waits"
 	"sigrun/internal/net/netio"
@@ -100,6 +101,7 @@ func (r *Roster) add(s *Session) {
 }
 
 func (r *Roster) remove(s *Session) {
+	invariant.Assert(r.All[s.slot] == s, "a session leaves a roster that it is not on")
 	last := len(r.All) - 1
 	moved := r.All[last]
 	r.All[s.slot], moved.slot = moved, s.slot

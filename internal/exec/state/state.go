@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"sigrun/internal/base/event"
+	"sigrun/internal/base/invariant"
 	"sigrun/internal/command"
 )
 
@@ -128,6 +129,7 @@ func (s *State) Stop() {
 func (s *State) Resume() {
 	s.stopMu.Lock()
 	defer s.stopMu.Unlock()
+	invariant.Assert(s.stops > 0, "Resume without Stop")
 	s.stops--
 	if s.stops == 0 {
 		s.Set(Stopping, false)

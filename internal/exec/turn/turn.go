@@ -7,6 +7,7 @@
 package turn
 
 import (
+	"sigrun/internal/base/invariant"
 	"sigrun/internal/command"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
@@ -86,7 +87,10 @@ func (t *Turn) Attach() {
 
 // Defer calls f at the end of the tick. That is a turn sooner than posting f to the
 // worker's own loop.
-func (t *Turn) Defer(f func()) { t.deferred = append(t.deferred, f) }
+func (t *Turn) Defer(f func()) {
+	invariant.Assert(t.Ticking, "a function is deferred outside of a tick")
+	t.deferred = append(t.deferred, f)
+}
 
 // EndTick ends a tick and calls the deferred functions. Their output leaves first, as
 // in Valkey, because it goes to the clients that have waited longest.

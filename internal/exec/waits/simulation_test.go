@@ -6,13 +6,13 @@ package waits_test
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"sigrun/internal/base/event"
+	"sigrun/internal/base/rng"
 	"sigrun/internal/command"
 	"sigrun/internal/exec/waits"
 	"sigrun/internal/sys/thread"
@@ -52,7 +52,7 @@ func TestSimulationFindsPlantedBugs(t *testing.T) {
 const loops, clients, conditions, steps = 3, 8, 3, 400
 
 type world struct {
-	*rand.Rand
+	random   *rng.Source
 	bug      bug
 	registry waits.Registry
 	aging    thread.Aging
@@ -102,10 +102,10 @@ func play(seed uint64, planted bug) (failure string) {
 			failure = fmt.Sprint(p)
 		}
 	}()
-	w := &world{Rand: rand.New(rand.NewPCG(seed, 0)), bug: planted, now: 1}
+	w := &world{random: rng.New(seed), bug: planted, now: 1}
 	w.registry.AfterFunc, w.registry.Aging = w.afterFunc, &w.aging
 	for range clients {
-		w.clients = append(w.clients, &client{world: w, loop: w.IntN(loops)})
+		w.clients = append(w.clients, &client{world: w, loop: w.pick(loops)})
 	}
 	for range steps {
 		w.step()
@@ -115,6 +115,8 @@ func play(seed uint64, planted bug) (failure string) {
 	return ""
 }
 
+func (w *world) pick(n int) int { return int(w.random.Uint64n(uint64(n))) }
+
 func require(ok bool, what string) {
 	if !ok {
 		panic(what)
@@ -122,16 +124,16 @@ func require(ok bool, what string) {
 }
 
 func (w *world) step() {
-	i := w.IntN(clients)
-	switch c, dice := w.clients[i], w.IntN(100); {
+	i := w.pick(clients)
+	switch c, dice := w.clients[i], w.pick(100); {
 	case dice < 40:
-		w.turn(w.IntN(loops))
+		w.turn(w.pick(loops))
 	case dice < 65:
 		c.sendRequest()
 	case dice < 75:
 		w.meanwhile()
 	case dice < 83:
-		c.move(w.IntN(loops))
+		c.move(w.pick(loops))
 	case dice < 89:
 		w.advanceClock()
 	case dice < 91:
@@ -148,8 +150,8 @@ func (w *world) step() {
 
 // meanwhile may change a condition, as another thread would.
 func (w *world) meanwhile() {
-	if !w.settling && w.IntN(3) == 0 {
-		w.set(&w.conditions[w.IntN(conditions)], w.IntN(2) == 0)
+	if !w.settling && w.pick(3) == 0 {
+		w.set(&w.conditions[w.pick(conditions)], w.pick(2) == 0)
 	}
 }
 
@@ -228,8 +230,9 @@ func (c *client) sendRequest() {
 	if len(c.needs) > 0 {
 		return
 	}
-	for range 1 + c.IntN(3) {
-		c.needs = append(c.needs, need{command.Reasons[c.IntN(len(command.Reasons))], &c.conditions[c.IntN(conditions)]})
+	for range 1 + c.pick(3) {
+		reason := command.Reasons[c.pick(len(command.Reasons))]
+		c.needs = append(c.needs, need{reason, &c.conditions[c.pick(conditions)]})
 	}
 	c.notify()
 }
@@ -276,7 +279,7 @@ func (c *client) test(n need) *command.Wait {
 		wait.Then = command.StatusOrError("OK", nil)
 	}
 	if n.reason.Unblockable {
-		wait.Timeout = command.TimeoutError(c.Int64N(2)*(c.now+1+c.Int64N(3)), "timeout")
+		wait.Timeout = command.TimeoutError([]int64{0, c.now + 1, c.now + 3}[c.pick(3)], "timeout")
 	}
 	endings := new(int)
 	c.endings = append(c.endings, endings)
@@ -358,7 +361,7 @@ func (w *world) settle() {
 		w.set(&w.conditions[i], true)
 	}
 	for slices.ContainsFunc(w.inboxes[:], func(inbox []*client) bool { return len(inbox) > 0 }) {
-		w.turn(w.IntN(loops))
+		w.turn(w.pick(loops))
 	}
 	for _, c := range w.clients {
 		require(!c.held && (c.closing || len(c.needs) == 0), "a request waits for ever")
