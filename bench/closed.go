@@ -6,7 +6,6 @@ import (
 	"runtime"
 	"time"
 
-	"sigrun/bench/pipelines"
 	"sigrun/internal/tools/loadgen"
 )
 
@@ -50,7 +49,7 @@ func (load closedLoop) run(addr string, ready func()) (int64, time.Duration, err
 	if load.suffix != nil {
 		plan.Batch++
 		plan.Source = func(conn int) loadgen.Source {
-			return pipelines.WithSuffix(newRequest(load.args, load.pipeline, load.numbers(conn)), load.suffix)
+			return withSuffix(newRequest(load.args, load.pipeline, load.numbers(conn)), load.suffix)
 		}
 	}
 	if load.refusals {

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strings"
 
-	"sigrun/bench/pipelines"
 	"sigrun/internal/base/rng"
 )
 
@@ -107,7 +106,7 @@ func withValue(command string, size int) []string {
 
 // repeated is a load in which conns clients send commands n times in all.
 func repeated(commands string, size, conns int, n int64) closedLoop {
-	each := 1 + strings.Count(commands, pipelines.AndThen)
+	each := 1 + strings.Count(commands, andThen)
 	return closedLoop{args: withValue(commands, size), conns: conns, pipeline: each, total: n * int64(each),
 		numbers: random(largeKeys)}
 }

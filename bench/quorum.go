@@ -34,12 +34,12 @@ var quorumCells = []cell{
 	{"quorum-stop", "quorum", "ms", low, flat(2500), flat(1500), writeGap(freeze),
 		"the same after SIGSTOP"},
 	{"quorum-handover", "quorum", "ms", low, flat(250), flat(50), writeGap(orderHandover), "the same after FAILOVER"},
-	{"quorum-idle", "quorum", "ms CPU/s", low, flat(5), flat(2), deployed(idleMember),
+	{"quorum-idle", "quorum", "ms CPU/s", low, flat(5), flat(2), onAllCores(idleMember),
 		"CPU of the busiest idle member"},
 }
 
-func quorumCell(name string, bar, goal float64, measure func(deployer) outcome, about string) cell {
-	return cell{name, "quorum", cpuPerOpUnit, low, times(bar), times(goal), deployed(measure), about}
+func quorumCell(name string, bar, goal float64, measure runner, about string) cell {
+	return cell{name, "quorum", cpuPerOpUnit, low, times(bar), times(goal), onAllCores(measure), about}
 }
 
 // quorumKeys are few, so that the cells measure the way to the disks and not the cache misses.
@@ -61,7 +61,7 @@ func (d deployment) cpuNanos() (sum int64) {
 }
 
 // sets returns a load that ends after some time, however slow the deployment is.
-func (d deployment) sets(r deployer, conns, pipeline int) closedLoop {
+func (d deployment) sets(r *rig, conns, pipeline int) closedLoop {
 	load := loadSpec{command: setKey, keys: quorumKeys, pipeline: pipeline}.loop(r.options)
 	end := time.Now().Add(r.shortened(3 * time.Second))
 	load.conns, load.total, load.suffix = conns, math.MaxInt64, d.suffix
@@ -69,20 +69,12 @@ func (d deployment) sets(r deployer, conns, pipeline int) closedLoop {
 	return load
 }
 
-// deployer starts the deployments that the cells compare. All their servers run on all cores.
-type deployer struct{ *rig }
-
-// deployed turns a measure of deployments into a runner.
-func deployed(measure func(r deployer) outcome) runner {
-	return onAllCores(func(r *rig) outcome { return measure(deployer{r}) })
-}
-
-func startGroup(r deployer, k harness.Kind) *harness.Group {
+func startGroup(r *rig, k harness.Kind) *harness.Group {
 	k = pinned(k.With("quorum-secret "+harness.GroupSecret), r.cores.all)
 	return harness.StartGroup(r.newScope(), k, k, k)
 }
 
-func grouped(r deployer) deployment {
+func grouped(r *rig) deployment {
 	g := startGroup(r, r.kinds[ours])
 	leader := g.Leader()
 	d := deployment{addr: leader.Public.Addr, servers: []*server{leader.Node}}
@@ -97,7 +89,7 @@ func grouped(r deployer) deployment {
 	return d
 }
 
-func fleetOf(r deployer, who int, fsync string) deployment {
+func fleetOf(r *rig, who int, fsync string) deployment {
 	k := r.kindOnAll(who).With(replicationSettings...).With("appendonly yes", "appendfsync "+fsync)
 	f := harness.StartFleet(r.newScope(), k, k, k)
 	servers := append([]*server{f.Primary}, f.Replicas...)
@@ -108,24 +100,24 @@ func fleetOf(r deployer, who int, fsync string) deployment {
 }
 
 // durablePeer makes the promise that is nearest to a group's: two of three disks have each answered write.
-func durablePeer(r deployer) deployment {
+func durablePeer(r *rig) deployment {
 	d := fleetOf(r, peer, "always")
 	d.suffix = []string{"WAITAOF", "1", "1", "0"}
 	return d
 }
 
-func replicated(fsync string) func(r deployer) deployment {
-	return func(r deployer) deployment { return fleetOf(r, ours, fsync) }
+func replicated(fsync string) func(r *rig) deployment {
+	return func(r *rig) deployment { return fleetOf(r, ours, fsync) }
 }
 
 // against lets a baseline and a group take turns.
-func against(r deployer, baseline func(deployer) deployment, measure func(d deployment) float64) samples {
+func against(r *rig, baseline func(*rig) deployment, measure func(d deployment) float64) samples {
 	both := [2]deployment{peer: baseline(r), ours: grouped(r)}
 	return sample(r.rounds, func(who int) float64 { return measure(both[who]) })
 }
 
-func setCPU(pipeline int, baseline func(deployer) deployment) func(deployer) outcome {
-	return func(r deployer) outcome {
+func setCPU(pipeline int, baseline func(*rig) deployment) runner {
+	return func(r *rig) outcome {
 		return against(r, baseline, func(d deployment) float64 {
 			var before int64
 			ops, _, err := d.sets(r, speedConns, pipeline).run(d.addr, func() { before = d.cpuNanos() })
@@ -136,7 +128,7 @@ func setCPU(pipeline int, baseline func(deployer) deployment) func(deployer) out
 	}
 }
 
-var quorumWrites = deployed(func(r deployer) outcome {
+var quorumWrites = onAllCores(func(r *rig) outcome {
 	return against(r, durablePeer, func(d deployment) float64 {
 		ops, took, err := d.sets(r, speedConns, 1).run(d.addr, func() {})
 		must(err)
@@ -144,7 +136,7 @@ var quorumWrites = deployed(func(r deployer) outcome {
 	}).medians()
 })
 
-var loneWrite = deployed(func(r deployer) outcome {
+var loneWrite = onAllCores(func(r *rig) outcome {
 	return against(r, replicated("always"), func(d deployment) float64 {
 		return medianMicros(r.scaled(2000), func() { d.servers[0].Do("SET", "key", value64) })
 	}).medians()
@@ -161,7 +153,7 @@ func medianMicros(count int64, call func()) float64 {
 }
 
 // getCPU sends GETs to addr, and returns the microseconds that each of the servers has spent per command.
-func getCPU(r deployer, addr string, pipeline int, servers ...*server) []float64 {
+func getCPU(r *rig, addr string, pipeline int, servers ...*server) []float64 {
 	load := loadSpec{command: "GET key:############", keys: quorumKeys, pipeline: pipeline}.loop(r.options)
 	load.total = r.scaled(200_000 * int64(min(pipeline, 10)))
 	spent := make([]float64, len(servers))
@@ -177,9 +169,9 @@ func getCPU(r deployer, addr string, pipeline int, servers ...*server) []float64
 	return spent
 }
 
-func leaderGetCPU(pipeline int) func(deployer) outcome {
-	return func(r deployer) outcome {
-		single := func(r deployer) deployment {
+func leaderGetCPU(pipeline int) runner {
+	return func(r *rig) outcome {
+		single := func(r *rig) deployment {
 			s := r.start(r.kindOnAll(ours))
 			return deployment{addr: s.Addr, servers: []*server{s}}
 		}
@@ -194,7 +186,7 @@ func leaderGetCPU(pipeline int) func(deployer) outcome {
 	}
 }
 
-func pipeCPU(r deployer) outcome {
+func pipeCPU(r *rig) outcome {
 	g := startGroup(r, r.kinds[ours])
 	leader, follower := g.Leader(), g.Followers()[0]
 	fillWith(leader.Node, setKey, quorumKeys)
@@ -206,7 +198,7 @@ func pipeCPU(r deployer) outcome {
 	return s.medians()
 }
 
-var cleanRead = deployed(func(r deployer) outcome {
+var cleanRead = onAllCores(func(r *rig) outcome {
 	const writers = 10
 	strace, err := exec.LookPath("strace")
 	if err != nil {
@@ -237,7 +229,7 @@ func orderHandover(leader *harness.Member) { leader.Dial().Send("FAILOVER") }
 // writeGap measures from a strike against the leader to the first write that another one answers. The client uses a
 // follower's address, and connects again whenever that closes.
 func writeGap(strike func(leader *harness.Member)) runner {
-	return deployed(func(r deployer) outcome {
+	return onAllCores(func(r *rig) outcome {
 		var millis []float64
 		for range r.rounds {
 			g := startGroup(r, r.kinds[ours])
@@ -264,7 +256,7 @@ func writeGap(strike func(leader *harness.Member)) runner {
 	})
 }
 
-func idleMember(r deployer) outcome {
+func idleMember(r *rig) outcome {
 	d := grouped(r)
 	d.servers[0].Do("SET", "key", "value")
 	time.Sleep(r.settling(5 * time.Second)) // until the loops rest

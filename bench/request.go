@@ -2,15 +2,64 @@ package main
 
 import (
 	"math/bits"
+	"slices"
 
-	"sigrun/bench/pipelines"
 	"sigrun/internal/base/rng"
+	"sigrun/internal/testkit"
 	"sigrun/internal/tools/loadgen"
 )
 
-// newRequest returns pipelines of n commands, whose numbers come from src.
+// A digit in a request's template is written as this byte; a run of them is one
+// decimal number with leading zeros.
+const digit = '#'
+
+// A run of these is the number before it once more.
+const sameDigit = '%'
+
+// andThen stands between the commands of a template that take turns.
+const andThen = ";"
+
+// newRequest returns pipelines of n commands, whose numbers come from src. If args holds several commands,
+// they take turns.
 func newRequest(args []string, n int, src numbers) loadgen.Source {
-	return pipelines.New(args, n, func() uint64 { return src.next() })
+	var turns [][]byte
+	for len(args) > 0 {
+		end := slices.Index(args, andThen)
+		if end < 0 {
+			end = len(args)
+		}
+		turns = append(turns, testkit.AppendCommand(nil, args[:end]...))
+		args = args[min(end+1, len(args)):]
+	}
+	var batch []byte
+	for i := range n {
+		batch = append(batch, turns[i%len(turns)]...)
+	}
+	var last uint64
+	fills := map[byte]func() uint64{
+		digit:     func() uint64 { last = src.next(); return last },
+		sameDigit: func() uint64 { return last },
+	}
+	template := loadgen.NewTemplate(batch)
+	for from, to := 0, 0; from < len(batch); from = to {
+		for to < len(batch) && batch[to] == batch[from] {
+			to++
+		}
+		if fill := fills[batch[from]]; fill != nil {
+			template.Number(batch[from:to], fill)
+		}
+	}
+	return template.Next
+}
+
+// withSuffix ends each pipeline of next with one more command.
+func withSuffix(next loadgen.Source, suffix []string) loadgen.Source {
+	var batch []byte
+	encoded := testkit.AppendCommand(nil, suffix...)
+	return func() []byte {
+		batch = append(append(batch[:0], next()...), encoded...)
+		return batch
+	}
 }
 
 // numbers says which number comes next. It belongs to one connection.

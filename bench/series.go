@@ -1,17 +1,19 @@
 package main
 
 import (
+	"fmt"
+	"strconv"
 	"strings"
 
-	"sigrun/bench/waves"
+	"sigrun/internal/base/rng"
 )
 
 var seriesCells = []cell{
-	{"ts-mem-gauge", "series", "B/sample", low, times(0.6), times(0.4), bytesPerSample(waves.Gauge),
+	{"ts-mem-gauge", "series", "B/sample", low, times(0.6), times(0.4), bytesPerSample(gaugeWave),
 		"MEMORY USAGE of a gauge with one decimal"},
-	{"ts-mem-counter", "series", "B/sample", low, times(1), times(0.8), bytesPerSample(waves.Counter),
+	{"ts-mem-counter", "series", "B/sample", low, times(1), times(0.8), bytesPerSample(counterWave),
 		"the same for a counter"},
-	{"ts-mem-random", "series", "B/sample", low, times(1), times(0.9), bytesPerSample(waves.Random),
+	{"ts-mem-random", "series", "B/sample", low, times(1), times(0.9), bytesPerSample(randomWave),
 		"the same for random doubles"},
 	{"ts-add", "series", cpuPerOpUnit, low, times(0.6), times(0.4), withModules(addSamples),
 		"TS.ADD to 1,000 series, in pipelines of 200"},
@@ -24,13 +26,19 @@ const (
 	manySeries = 10_000
 )
 
-func fillLongSeries(s *server, _ options) { waves.Create(s, "k", "", longSeries, waves.Gauge) }
-func fillManySeries(s *server, o options) { waves.CreateHosts(s, o.scaled(manySeries)) }
+func fillLongSeries(s *server, _ options) { createSeries(s, "k", "", longSeries, gaugeWave) }
 
-func bytesPerSample(form waves.Form) runner {
+// fillManySeries creates gauges of 20 samples, with the labels metric, host and zone.
+func fillManySeries(s *server, o options) {
+	for i := range o.scaled(manySeries) {
+		createSeries(s, fmt.Sprint("cpu:", i), fmt.Sprint("metric cpu host h", i, " zone z", i%10), 20, gaugeWave)
+	}
+}
+
+func bytesPerSample(form waveform) runner {
 	return withModules(func(r *rig) outcome {
 		return r.each(1, nil, func(_ int, s *server) float64 {
-			waves.Create(s, "k", "", longSeries, form)
+			createSeries(s, "k", "", longSeries, form)
 			return float64(s.Run("MEMORY USAGE k").Int()) / longSeries
 		})
 	})
@@ -58,4 +66,37 @@ func addSamples(r *rig) outcome {
 		})
 		return micros
 	})
+}
+
+// waveform gives the value that follows last.
+type waveform func(chance *rng.Source, last float64) float64
+
+// gaugeWave draws from 15.0 to 34.9, with one decimal.
+func gaugeWave(chance *rng.Source, _ float64) float64 { return float64(150+chance.Uint64n(200)) / 10 }
+
+// counterWave rises by 0 to 99.
+func counterWave(chance *rng.Source, last float64) float64 {
+	return last + float64(chance.Uint64n(100))
+}
+
+// randomWave draws any double from 0 to 100.
+func randomWave(chance *rng.Source, _ float64) float64 {
+	return float64(chance.Uint64()) / (1 << 64) * 100
+}
+
+// createSeries creates a series with one sample a second.
+func createSeries(s *server, key, labels string, samples int, next waveform) {
+	const firstSecond, samplesPerCall = 1_700_000_000, 1000
+	s.Run("TS.CREATE %s LABELS %s", key, labels)
+	chance := rng.New(1)
+	args := []string{"TS.MADD"}
+	value := 0.0
+	for i := 1; i <= samples; i++ {
+		value = next(chance, value)
+		args = append(args, key, strconv.Itoa(firstSecond+i)+"000", fmt.Sprint(value))
+		if i%samplesPerCall == 0 || i == samples {
+			s.Do(args...)
+			args = args[:1]
+		}
+	}
 }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"sigrun/bench/host"
-	"sigrun/bench/pipelines"
 )
 
 const (
@@ -44,7 +43,7 @@ func (t thinning) fill(who int, s *server, o options) {
 	var args []string
 	for _, size := range t.sizes {
 		for range 10 {
-			args = append(args, "SET", thinKey+"#", strings.Repeat("v", size), pipelines.AndThen)
+			args = append(args, "SET", thinKey+"#", strings.Repeat("v", size), andThen)
 		}
 	}
 	filling(args, max(100, 10*len(t.sizes)), o.scaled(t.keys), &counting{}).sendTo(s)
