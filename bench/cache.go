@@ -11,6 +11,7 @@ import (
 
 	"sigrun/bench/host"
 	"sigrun/internal/testkit"
+	"sigrun/test/harness"
 )
 
 var cacheCells = []cell{
@@ -45,8 +46,8 @@ const (
 	compressionWait = 3 * time.Minute
 )
 
-// documents returns all JSON documents.
-func (in inputs) documents() []string {
+// readDocuments returns all JSON documents.
+func readDocuments(in inputs) []string {
 	text := checked(os.ReadFile(filepath.Join(in.folder("documents"), "packages.jsonl")))
 	return strings.Split(strings.TrimSpace(string(text)), "\n")
 }
@@ -85,7 +86,7 @@ func compressIdleValues(s *server) {
 // bytesPerValue is the resident growth per value, some time after the last was stored.
 func bytesPerValue(documentsPerValue int, prepare func(*server)) runner {
 	return onAllCores(func(r *rig) outcome {
-		values := pages(r.inputs.documents(), documentsPerValue)
+		values := pages(readDocuments(r.inputs), documentsPerValue)
 		keys := min(r.scaled(int64(len(values))), int64(len(values)))
 		servers := [2]*server{peer: r.start(r.kind(peer)), ours: r.start(r.kind(ours))}
 		prepare(servers[ours])
@@ -111,7 +112,7 @@ func bytesPerValue(documentsPerValue int, prepare func(*server)) runner {
 // note says how much of it was resident.
 func documentsHeld(policy string, write func(s *server, documents []string)) runner {
 	return onAllCores(func(r *rig) outcome {
-		documents := r.inputs.documents()
+		documents := readDocuments(r.inputs)
 		limit := max(heldLeast, r.scaled(heldLimit))
 		var peak [2]float64
 		settings := []string{fmt.Sprint("maxmemory ", limit), "maxmemory-policy " + policy}
@@ -156,7 +157,7 @@ func writeUntilHalfEvicted(s *server, documents []string) {
 
 // compressedGet reads each document only once, because one that is used often is stored plainly again.
 func compressedGet(r *rig) outcome {
-	documents := r.inputs.documents()
+	documents := readDocuments(r.inputs)
 	gets := r.scaled(getsPerRound)
 	keys := gets * int64(r.rounds)
 	servers := [2]*server{peer: r.start(r.kind(peer)), ours: r.start(r.kind(ours))}
@@ -168,7 +169,7 @@ func compressedGet(r *rig) outcome {
 	if r.meaningful() {
 		pollUntil(lookEvery, compressionWait, "the compression of the documents", compressed)
 	}
-	must(host.AwaitIdle(servers[ours].Process.Pid, r.settling(time.Second)))
+	harness.Must(host.AwaitIdle(servers[ours].Process.Pid, r.settling(time.Second)))
 
 	orders := [2]*scattered{{n: uint64(keys)}, {n: uint64(keys)}}
 	least := share()

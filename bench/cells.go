@@ -1,15 +1,16 @@
 package main
 
 import (
-	"fmt"
-	"io"
 	"slices"
-	"strings"
-	"text/tabwriter"
 	"time"
 
 	"sigrun/bench/retrieval"
+	"sigrun/internal/testkit"
+	"sigrun/test/harness"
 )
+
+// server is a running server process. Whatever goes wrong with it ends the cell that is being measured.
+type server = harness.Node
 
 // cell is one line of the table.
 type cell struct {
@@ -22,9 +23,6 @@ type cell struct {
 	run    runner
 	about  string
 }
-
-// runner measures a cell.
-type runner = func(r *rig) outcome
 
 // Which figures are better, as the tables of cells write it.
 const low, high = false, true
@@ -43,30 +41,16 @@ func moduleSpeedCell(name, group string, bar, goal float64, about string) cell {
 	return c
 }
 
-// outcome is what a cell measured. A server that has no such figure has none.
-type outcome struct {
-	peer, ours float64
-	note       string             // for the reader of the table
-	more       map[string]float64 // further figures, for the JSON file
-}
-
-// add adds a further figure of both contenders.
-func (o *outcome) add(name string, figures [2]float64) {
-	if o.more == nil {
-		o.more = map[string]float64{}
-	}
-	for who, figure := range figures {
-		o.more[contenderNames[who]+"_"+name] = figure
-	}
-}
-
-// none stands for a figure that a server does not have.
-const none = -1
-
 // result is an outcome, or why there is none.
 type result struct {
 	outcome
 	err error
+}
+
+// measure runs a cell. A cell that does not work out is a finding, not the end of the run.
+func (c *cell) measure(r *rig) (res result) {
+	res.err = r.try(func() { res.outcome = c.run(r) })
+	return res
 }
 
 // limit bounds ours, either as such or as a multiple of the peer's figure.
@@ -265,12 +249,10 @@ var basicCells = []cell{
 	{"evict-lfu", "evict", "hits", high, times(0.99), times(1.00), eviction("allkeys-lfu"), "the same with LFU"},
 }
 
-func printCells(w io.Writer) {
-	tab := tabwriter.NewWriter(w, 0, 8, 2, ' ', 0)
-	fmt.Fprintln(tab, "cell\tgroup\tunit\tbar\tgoal\twhat")
-	for _, c := range cells {
-		bar, goal := c.bar.text(c.higher), c.goal.text(c.higher)
-		fmt.Fprintln(tab, strings.Join([]string{c.name, c.group, c.unit, bar, goal, c.about}, "\t"))
+// ofModule returns the cells, or none if the module in that folder has been removed from the tree.
+func ofModule(folder string, cells []cell) []cell {
+	if !testkit.HasModule(folder) {
+		return nil
 	}
-	tab.Flush()
+	return cells
 }

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"sigrun/bench/host"
+	"sigrun/bench/witness"
 	"sigrun/internal/base/rng"
 	"sigrun/internal/testkit"
 	"sigrun/test/harness"
@@ -21,25 +21,12 @@ import (
 // tiny measures everything once, on next to nothing. The figures are worth nothing.
 var tiny = options{rounds: 1, scale: 0.001, keys: 1000}
 
-// rigWithoutPeer lets Sigrun play both parts.
-func rigWithoutPeer(t *testing.T) *rig {
-	allowed, err := host.AllowedCores()
-	testkit.NoError(t, err)
-	r := &rig{options: tiny, dir: t.TempDir(), inputs: inputs(t.TempDir()), restoreHost: func() {}}
-	r.cores = placement{server: allowed, generator: allowed, all: allowed}
-	for who, name := range contenderNames {
-		r.kinds[who] = newKind(name, harness.Sigrun.Command(t)...)
-	}
-	t.Cleanup(r.close)
-	return r
-}
-
 // expectFigures checks that the cells come to figures for both servers.
 func expectFigures(t *testing.T, r *rig, names string) {
 	chosen, err := chooseCells(names)
 	testkit.NoError(t, err)
 	for _, c := range chosen {
-		res := r.measure(c)
+		res := c.measure(r)
 		if res.err != nil || res.peer == none || res.ours == none || math.IsNaN(res.peer+res.ours) {
 			t.Errorf("%s: %+v", c.name, res)
 		}
@@ -48,13 +35,13 @@ func expectFigures(t *testing.T, r *rig, names string) {
 
 // TestSomeCells takes a cell for each way to start servers.
 func TestSomeCells(t *testing.T) {
-	r := rigWithoutPeer(t)
+	r := withoutPeer(t, tiny)
 	expectFigures(t, r, "get-p16,list-index,mem-16+16,load-rdb,evict-lru,wait-1,limiter")
 
 	broken := &cell{run: func(r *rig) outcome {
 		return r.each(1, nil, func(_ int, s *server) float64 { return float64(s.Do("NOSUCH").Int()) })
 	}}
-	if res := r.measure(broken); res.err == nil || !strings.HasPrefix(res.err.Error(), "peer: ") {
+	if res := broken.measure(r); res.err == nil || !strings.HasPrefix(res.err.Error(), "peer: ") {
 		t.Errorf("a failing command gives %+v", res)
 	}
 }
@@ -72,7 +59,7 @@ func TestCacheCells(t *testing.T) {
 		fmt.Fprintf(&documents, `{"checksums": [%s]}`+"\n", strings.Join(checksums, ", "))
 	}
 
-	r := rigWithoutPeer(t)
+	r := withoutPeer(t, tiny)
 	testkit.NoError(t, os.CopyFS(string(r.inputs), fstest.MapFS{
 		"documents/packages.jsonl": {Data: []byte(documents.String())},
 		"documents/pins":           {},
@@ -156,4 +143,16 @@ func whatThePeerLacks(t *testing.T, got row) string {
 		return "the modules, which `make peers` has not installed"
 	}
 	return ""
+}
+
+// asProgramEnv makes the test binary behave as the program.
+const asProgramEnv = "SIGRUN_BENCH_AS_PROGRAM"
+
+// TestMain is the program when a test asks for that, or when the program starts itself as a witness.
+func TestMain(m *testing.M) {
+	if os.Getenv(witness.Env) != "" || os.Getenv(asProgramEnv) != "" {
+		main()
+		return
+	}
+	os.Exit(m.Run())
 }

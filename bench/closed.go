@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sigrun/internal/tools/loadgen"
+	"sigrun/test/harness"
 )
 
 const (
@@ -82,16 +83,16 @@ func (load closedLoop) run(addr string, ready func()) (int64, time.Duration, err
 }
 
 // sendTo runs the load on s, and returns how many commands were answered.
-func (load closedLoop) sendTo(s *server) int64 {
+func (load closedLoop) sendTo(s *harness.Node) int64 {
 	replies, _, err := load.run(s.Addr, func() {})
-	must(err)
+	harness.Must(err)
 	return replies
 }
 
 // rate runs the load on s, and returns the commands per second.
-func (load closedLoop) rate(s *server) float64 {
+func (load closedLoop) rate(s *harness.Node) float64 {
 	replies, took, err := load.run(s.Addr, func() {})
-	must(err)
+	harness.Must(err)
 	return float64(replies) / took.Seconds()
 }
 

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"sigrun/bench/host"
+	"sigrun/test/harness"
 )
 
 // placement says who runs on which cores.
@@ -48,6 +49,6 @@ func (p placement) sharing() bool { return slices.ContainsFunc(p.generator, p.ru
 
 // freeGenerator lets this process use all cores, until it calls the result.
 func (p placement) freeGenerator() (confine func()) {
-	must(host.PinSelf(p.all))
-	return func() { must(host.PinSelf(p.generator)) }
+	harness.Must(host.PinSelf(p.all))
+	return func() { harness.Must(host.PinSelf(p.generator)) }
 }

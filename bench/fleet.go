@@ -20,8 +20,8 @@ const fleetRounds = 3
 // trial is a measurement on a primary and its replicas, once for each contender.
 type trial struct {
 	replicas int
-	allCores bool            // otherwise replicas share the generator's cores
-	fill     func(s *server) // may be nil
+	allCores bool                  // otherwise replicas share the generator's cores
+	fill     func(s *harness.Node) // may be nil
 	measure  func(who int, f *harness.Fleet) float64
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"sigrun/bench/openloop"
+	"sigrun/test/harness"
 )
 
 const (
@@ -30,7 +31,7 @@ func freeing(line string) runner {
 
 			removal := inBackground(func() { took[who] = free(s, line, r.settling(freeQuiet)).Seconds() })
 			// The machine may have left no core to time a request meanwhile.
-			must(load.Run(0, func() bool { return removal.ended() && load.Timed() > 0 }))
+			harness.Must(load.Run(0, func() bool { return removal.ended() && load.Timed() > 0 }))
 			removal.wait()
 			p99[who], stopped[who] = millis(gets.Times.ValueAtQuantile(99)), load.Stops()
 			return millis(gets.Times.Max())

@@ -91,29 +91,17 @@ func growthCells() (cells []cell) {
 	return cells
 }
 
-// grownPairs are servers that hold one set, a pair for each size.
-type grownPairs struct {
-	lastingServers
-	set   string
-	pairs [len(growthSizes)][2]*server
-}
-
-// hold makes sure that the pairs hold the set.
-func (g *grownPairs) hold(r *rig, set string) {
-	if g.set == set {
+// grow makes sure that the rig has a pair of servers with the set for each of growthSizes.
+func grow(r *rig, set string) {
+	if slices.Contains(r.grown.sets, set) {
 		return
 	}
-	g.drop()
+	r.grown.drop()
 	for i, size := range growthSizes {
-		g.pairs[i] = g.startPair(r)
-		forBoth(func(who int) { fillWith(g.pairs[i][who], growthSets[set], r.scaled(size)) })
+		r.grown.startPair(r)
+		forBoth(func(who int) { fillWith(r.grown.pairs[i][who], growthSets[set], r.scaled(size)) })
 	}
-	g.set = set
-}
-
-func (g *grownPairs) drop() {
-	g.stop()
-	g.set = ""
+	r.grown.sets = []string{set}
 }
 
 // growth is the CPU time that a command takes where there are most elements; the
@@ -121,7 +109,7 @@ func (g *grownPairs) drop() {
 func growth(name string) runner {
 	return func(r *rig) (out outcome) {
 		set, _, _ := strings.Cut(name, "-")
-		r.grown.hold(r, set)
+		grow(r, set)
 		var costs [2][]float64
 		for i, size := range growthSizes {
 			n := r.scaled(size)

@@ -8,6 +8,7 @@ import (
 	"sigrun/bench/openloop"
 	"sigrun/internal/testkit"
 	"sigrun/internal/tools/loadgen"
+	"sigrun/test/harness"
 )
 
 const handOvers = 40_000 // there and back
@@ -22,7 +23,7 @@ type player struct {
 
 func newPlayer(s *server, own, other string) *player {
 	conn := s.Dial().Conn()
-	must(conn.SetDeadline(time.Now().Add(loadTimeout)))
+	harness.Must(conn.SetDeadline(time.Now().Add(loadTimeout)))
 	pass := testkit.AppendCommand(nil, "LPUSH", other, "x")
 	pass = testkit.AppendCommand(pass, "BLPOP", own, "0")
 	return &player{conn: conn, pass: pass, in: make([]byte, readBuffer)}
@@ -34,7 +35,7 @@ func (p *player) send(request []byte) { checked(p.conn.Write(request)) }
 func (p *player) await(n int64) {
 	for p.replies.Replies < n {
 		read := checked(p.conn.Read(p.in))
-		must(p.replies.Add(p.in[:read]))
+		harness.Must(p.replies.Add(p.in[:read]))
 	}
 }
 
@@ -52,7 +53,7 @@ func rally(s *server, n int64) (p50, p99 float64) {
 		b.await(2*i + 1)
 		b.send(b.pass)
 		a.await(2*i + 2)
-		must(times.RecordValue(max(1, int64(time.Since(begin)/tick))))
+		harness.Must(times.RecordValue(max(1, int64(time.Since(begin)/tick))))
 	}
 	oneWay := func(quantile float64) float64 {
 		return float64(times.ValueAtQuantile(quantile)) / float64(time.Microsecond/tick) / 2

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 
 	"sigrun/internal/testkit"
+	"sigrun/test/harness"
 )
 
 // notRunError says what a cell needs and cannot have. Unlike a failure, it does not speak against either server.
@@ -14,7 +15,7 @@ type notRunError string
 func (e notRunError) Error() string { return string(e) }
 
 // notRun ends the cell.
-func notRun(why string) { must(notRunError(why)) }
+func notRun(why string) { harness.Must(notRunError(why)) }
 
 // inputs is the folder with the programs and the data that bench/inputs/install provides.
 type inputs string

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"sigrun/bench/openloop"
+	"sigrun/test/harness"
 )
 
 const (
@@ -21,7 +22,7 @@ func longest(command string) runner {
 			requests := timed(command, &counting{})
 			load := r.cores.openLoop(s, growRate, requests)
 			defer load.Close()
-			must(load.Run(r.scaled(growKeys), func() bool { return false }))
+			harness.Must(load.Run(r.scaled(growKeys), func() bool { return false }))
 			p999[who], stopped[who] = millis(requests.Times.ValueAtQuantile(99.9)), load.Stops()
 			return millis(requests.Times.Max())
 		})
@@ -30,5 +31,3 @@ func longest(command string) runner {
 		return out
 	}
 }
-
-func millis(micros int64) float64 { return float64(micros) / 1000 }

@@ -55,48 +55,24 @@ import (
 	"os"
 	"os/signal"
 	"strings"
-	"time"
 
 	"sigrun/bench/witness"
 )
 
-// options are the command line.
-type options struct {
-	cells       string
-	rounds      int
-	scale       float64
-	keys        int64
-	jsonFile    string
-	chartFile   string
-	from        string
-	profile     string
-	check       bool
-	list        bool
-	peer        string
-	ours        string
-	serverCores string
-	clientCores string
+// flags are the command line.
+type flags struct {
+	options
+	cells     string
+	jsonFile  string
+	chartFile string
+	from      string
+	profile   string
+	check     bool
+	list      bool
 }
 
-// scaled is n times -scale, at least 1.
-func (o options) scaled(n int64) int64 { return max(1, int64(float64(n)*o.scale)) }
-
-// shortened is how long a load of some seconds runs. It shrinks below -scale 0.1.
-func (o options) shortened(d time.Duration) time.Duration {
-	return time.Duration(min(1, 10*o.scale) * float64(d))
-}
-
-// settling is how long a wait for the server to come to rest takes. It shrinks only below -scale 0.01, where the
-// figures mean nothing anyway.
-func (o options) settling(d time.Duration) time.Duration {
-	return time.Duration(min(1, 100*o.scale) * float64(d))
-}
-
-// meaningful reports whether the loads are large enough for the servers to behave as they do at full scale.
-func (o options) meaningful() bool { return o.scale >= 0.1 }
-
-func parseFlags() options {
-	var o options
+func parseFlags() flags {
+	var o flags
 	flag.StringVar(&o.cells, "cells", "all",
 		"what to measure, comma-separated: cells, groups, or \"real\" for the real workloads")
 	flag.IntVar(&o.rounds, "rounds", 5, "rounds per server; the best one counts")
@@ -141,7 +117,7 @@ func main() {
 // errMissed is the outcome of a run that measured everything, with -check.
 var errMissed = errors.New("a bar is missed")
 
-func run(o options) error {
+func run(o flags) error {
 	if o.list {
 		printCells(os.Stdout)
 		return nil
@@ -159,27 +135,27 @@ func run(o options) error {
 	if err != nil {
 		return err
 	}
-	r, err := newRig(o)
+	r, err := newRig(o.options)
 	if err != nil {
 		return err
 	}
 	defer r.close()
 	go cleanUpOn(os.Interrupt, r)
 	if o.profile != "" {
-		return r.try(func() { recordProfile(r, chosen) })
+		return r.try(func() { recordProfile(r, chosen, o.profile) })
 	}
 	rep := newReport(r, os.Stdout)
 	rep.head()
 	for _, c := range chosen {
 		rep.begin(c)
-		rep.add(c, r.measure(c))
+		rep.add(c, c.measure(r))
 	}
 	rep.foot()
 	return errors.Join(rep.save(o), rep.verdict(o.check))
 }
 
 // redraw draws the chart from the figures of earlier runs.
-func redraw(o options) error {
+func redraw(o flags) error {
 	if o.chartFile == "" {
 		return errors.New("-from needs -chart")
 	}
@@ -196,8 +172,7 @@ func cleanUpOn(sig os.Signal, r *rig) {
 	interrupted := make(chan os.Signal, 1)
 	signal.Notify(interrupted, sig)
 	<-interrupted
-	r.restoreHost()
-	_ = os.RemoveAll(r.dir)
+	r.cleanUp()
 	os.Exit(1)
 }
 

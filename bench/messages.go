@@ -27,7 +27,7 @@ func subscribe(s *server, n, buffer int) {
 	for range n {
 		c := s.Dial()
 		c.MustDo("SUBSCRIBE", "news")
-		must(c.Conn().SetDeadline(time.Time{}))
+		harness.Must(c.Conn().SetDeadline(time.Time{}))
 		go func() {
 			in := make([]byte, buffer)
 			for {

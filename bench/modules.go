@@ -15,14 +15,6 @@ const (
 	modulesMissing = "`make peers` has not installed the modules"
 )
 
-// ofModule returns the cells, or none if the module in that folder has been removed from the tree.
-func ofModule(folder string, cells []cell) []cell {
-	if !testkit.HasModule(folder) {
-		return nil
-	}
-	return cells
-}
-
 // withModules runs a cell beside the peer that has the modules of Redis Stack loaded, and
 // withRedis beside Redis 8. If that is missing, Sigrun takes its turns, and it gets no figure.
 func withModules(run runner) runner { return withInstalled(peerWithModules, run) }
@@ -31,7 +23,7 @@ func withRedis(run runner) runner   { return withInstalled("redis-8.8/bin/redis-
 func withInstalled(path string, run runner) runner {
 	return func(r *rig) outcome {
 		own := *r
-		own.warm = warmPair{}
+		own.warm = lasting{}
 		defer own.warm.drop()
 
 		kind, installed := r.installedPeer(path)

@@ -2,34 +2,21 @@ package main
 
 import (
 	"fmt"
-	"strings"
 
 	"sigrun/bench/openloop"
 	"sigrun/bench/witness"
-	"sigrun/internal/tools/loadgen"
+	"sigrun/test/harness"
 )
 
-// untimed returns a kind of request for an open loop. Runs of '#' in the command are numbers.
-func untimed(command string, src numbers) openloop.Kind {
-	return openloop.Kind{Source: func() loadgen.Source { return newRequest(strings.Fields(command), 1, src) }}
-}
-
-// timed is untimed for requests whose latencies are wanted.
-func timed(command string, src numbers) openloop.Kind {
-	kind := untimed(command, src)
-	kind.Times = openloop.NewTimes()
-	return kind
-}
-
 // openLoop returns a load of that many requests a second, connected to s. The caller closes it.
-func (p placement) openLoop(s *server, rate float64, kinds ...openloop.Kind) *openloop.Load {
+func (p placement) openLoop(s *harness.Node, rate float64, kinds ...openloop.Kind) *openloop.Load {
 	o := openloop.Options{Addr: s.Addr, Rate: rate, Kinds: kinds, Sharing: p.sharing()}
 	if !o.Sharing && len(p.server) == 1 {
 		// A witness needs the right to raise its priority. Without one, the note says so.
 		o.Witness, _ = witness.Call(p.server[0])
 	}
 	load, err := openloop.Connect(o)
-	must(err)
+	harness.Must(err)
 	return load
 }
 
@@ -45,3 +32,5 @@ func stopsText(s openloop.Stops) string {
 	}
 	return fmt.Sprintf("%s + %s ms (%d requests)", number(millis(s.Generator.Microseconds())), server, s.Lost)
 }
+
+func millis(micros int64) float64 { return float64(micros) / 1000 }

@@ -121,7 +121,7 @@ func setCPU(pipeline int, baseline func(*rig) deployment) runner {
 		return against(r, baseline, func(d deployment) float64 {
 			var before int64
 			ops, _, err := d.sets(r, speedConns, pipeline).run(d.addr, func() { before = d.cpuNanos() })
-			must(err)
+			harness.Must(err)
 			d.settle()
 			return float64(d.cpuNanos()-before) / float64(ops) / 1000
 		}).medians()
@@ -131,7 +131,7 @@ func setCPU(pipeline int, baseline func(*rig) deployment) runner {
 var quorumWrites = onAllCores(func(r *rig) outcome {
 	return against(r, durablePeer, func(d deployment) float64 {
 		ops, took, err := d.sets(r, speedConns, 1).run(d.addr, func() {})
-		must(err)
+		harness.Must(err)
 		return float64(ops) / took.Seconds()
 	}).medians()
 })
@@ -162,7 +162,7 @@ func getCPU(r *rig, addr string, pipeline int, servers ...*server) []float64 {
 			spent[i] = -float64(cpuNanos(s))
 		}
 	})
-	must(err)
+	harness.Must(err)
 	for i, s := range servers {
 		spent[i] = (spent[i] + float64(cpuNanos(s))) / float64(ops) / 1000
 	}

@@ -66,7 +66,7 @@ func (c streaming) run(r *rig) outcome {
 		}
 		var before int64
 		ops, _, err := load.run(f.Primary.Addr, func() { before = cpuNanos(measured) })
-		must(err)
+		harness.Must(err)
 		catchUp(f)
 		return float64(cpuNanos(measured)-before) / float64(ops) / 1000
 	}
@@ -90,7 +90,7 @@ func writeLatency(r *rig, s *server, done func() bool) float64 {
 	sets := timed(setKey, newUniform(seed, r.scaled(saveKeys)))
 	load := r.cores.openLoop(s, saveRate, sets)
 	defer load.Close()
-	must(load.Run(0, func() bool { return load.Timed() > 0 && done() }))
+	harness.Must(load.Run(0, func() bool { return load.Timed() > 0 && done() }))
 	return float64(sets.Times.ValueAtQuantile(99))
 }
 

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"text/tabwriter"
 	"time"
 
 	"sigrun/bench/host"
@@ -120,7 +121,7 @@ func (p *report) verdict(check bool) error {
 }
 
 // save writes the files that the options ask for.
-func (p *report) save(o options) error {
+func (p *report) save(o flags) error {
 	measured := figures{p.facts, p.rows}
 	if o.jsonFile != "" {
 		if err := measured.write(o.jsonFile); err != nil {
@@ -148,13 +149,12 @@ func figureText(v *float64) string {
 	return number(*v)
 }
 
-// number writes v with three digits that count.
-func number(v float64) string {
-	switch {
-	case v >= 100:
-		return strconv.FormatFloat(v, 'f', 0, 64)
-	case v >= 10:
-		return strconv.FormatFloat(v, 'f', 1, 64)
+func printCells(w io.Writer) {
+	tab := tabwriter.NewWriter(w, 0, 8, 2, ' ', 0)
+	fmt.Fprintln(tab, "cell\tgroup\tunit\tbar\tgoal\twhat")
+	for _, c := range cells {
+		bar, goal := c.bar.text(c.higher), c.goal.text(c.higher)
+		fmt.Fprintln(tab, strings.Join([]string{c.name, c.group, c.unit, bar, goal, c.about}, "\t"))
 	}
-	return strconv.FormatFloat(v, 'f', 2, 64)
+	tab.Flush()
 }

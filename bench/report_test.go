@@ -12,7 +12,7 @@ import (
 )
 
 func TestMissingInputIsReported(t *testing.T) {
-	r := &rig{dir: t.TempDir(), inputs: inputs(t.TempDir())}
+	r := &rig{inputs: inputs(t.TempDir())}
 	runs := 0
 	shared := once(func(r *rig) string {
 		runs++
@@ -22,8 +22,8 @@ func TestMissingInputIsReported(t *testing.T) {
 
 	var table strings.Builder
 	rep := &report{out: &table}
-	rep.add(c, r.measure(c))
-	rep.add(c, r.measure(c))
+	rep.add(c, c.measure(r))
+	rep.add(c, c.measure(r))
 	const want = "NOT RUN   `make bench-inputs` has not installed wordnet"
 	if strings.Count(table.String(), want) != 2 || runs != 1 || rep.rows[1].NotRun == "" {
 		t.Errorf("after %d runs the rows are %+v, and the table is\n%s", runs, rep.rows, table.String())
@@ -38,7 +38,7 @@ func TestChartNamesRealCells(t *testing.T) {
 	testkit.NoError(t, err)
 	for _, section := range slices.Concat(costSections, waitSections) {
 		for _, row := range section.rows {
-			removed := strings.Contains(row[0], heavyRange.name) && !testkit.HasModule("timeseries")
+			removed := strings.Contains(row[0], "mrange") && !testkit.HasModule("timeseries")
 			if !removed && !slices.ContainsFunc(chosen, func(c *cell) bool { return c.name == row[0] }) {
 				t.Errorf("-cells %s does not measure %s", realWorkloads, row[0])
 			}
@@ -76,12 +76,43 @@ func TestRedrawTakesTheLastFigures(t *testing.T) {
 		testkit.NoError(t, figures{Cells: []row{measured}}.write(file))
 		return file
 	}
-	o := options{from: save("old", 1.41) + "," + save("new", 0.63), chartFile: filepath.Join(dir, "chart.svg")}
+	o := flags{from: save("old", 1.41) + "," + save("new", 0.63), chartFile: filepath.Join(dir, "chart.svg")}
 	testkit.NoError(t, redraw(o))
 
 	svg, err := os.ReadFile(o.chartFile)
 	testkit.NoError(t, err)
 	if strings.Contains(string(svg), ">1.41<") || !strings.Contains(string(svg), ">0.63<") {
 		t.Errorf("the chart is\n%s", svg)
+	}
+}
+
+func TestChooseCells(t *testing.T) {
+	for list, want := range map[string]string{
+		"get-p16":       "get-p16",
+		"evict,get-p16": "get-p16 evict-lru evict-lfu",
+		"evict, idle":   "idle evict-lru evict-lfu",
+	} {
+		chosen, err := chooseCells(list)
+		testkit.NoError(t, err)
+		var names []string
+		for _, c := range chosen {
+			names = append(names, c.name)
+		}
+		if got := strings.Join(names, " "); got != want {
+			t.Errorf("%q chose %s; want %s", list, got, want)
+		}
+	}
+	if all, err := chooseCells("all"); err != nil || len(all) != len(cells) {
+		t.Errorf("all are %d cells, %v; want %d", len(all), err, len(cells))
+	}
+	if _, err := chooseCells("get-p16,nonsense"); err == nil {
+		t.Error("an unknown name was accepted")
+	}
+	seen := map[string]bool{}
+	for _, c := range cells {
+		if seen[c.name] {
+			t.Errorf("two cells are named %s", c.name)
+		}
+		seen[c.name] = true
 	}
 }

@@ -3,7 +3,9 @@ package main
 import (
 	"math/bits"
 	"slices"
+	"strings"
 
+	"sigrun/bench/openloop"
 	"sigrun/internal/base/rng"
 	"sigrun/internal/testkit"
 	"sigrun/internal/tools/loadgen"
@@ -62,6 +64,9 @@ func withSuffix(next loadgen.Source, suffix []string) loadgen.Source {
 	}
 }
 
+// seed makes every run draw the same keys.
+const seed = 20261123
+
 // numbers says which number comes next. It belongs to one connection.
 type numbers interface{ next() uint64 }
 
@@ -89,4 +94,16 @@ type counting struct{ n uint64 }
 func (c *counting) next() uint64 {
 	c.n++
 	return c.n - 1
+}
+
+// untimed returns a kind of request for an open loop. Runs of '#' in the command are numbers.
+func untimed(command string, src numbers) openloop.Kind {
+	return openloop.Kind{Source: func() loadgen.Source { return newRequest(strings.Fields(command), 1, src) }}
+}
+
+// timed is untimed for requests whose latencies are wanted.
+func timed(command string, src numbers) openloop.Kind {
+	kind := untimed(command, src)
+	kind.Times = openloop.NewTimes()
+	return kind
 }

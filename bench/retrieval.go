@@ -1,7 +1,6 @@
 package main
 
 import (
-	"testing"
 	"time"
 
 	"sigrun/bench/retrieval"
@@ -72,20 +71,20 @@ func retrievalCells(group string, index retrieval.Index, comparisons []compariso
 }
 
 // startLibrary returns the corpus for a kind of index, and the library that has indexed it.
-func (in inputs) startLibrary(t testing.TB, index retrieval.Index, o options) (*retrieval.Corpus, *retrieval.Engine) {
+func startLibrary(r *rig, index retrieval.Index) (*retrieval.Corpus, *retrieval.Engine) {
 	python := retrieval.Python{
 		Binary:   needProgram("python3"),
 		Program:  inputProgram("libraries.py"),
-		Packages: in.folder("libraries"),
-		WordNet:  in.folder("wordnet"),
+		Packages: r.inputs.folder("libraries"),
+		WordNet:  r.inputs.folder("wordnet"),
 	}
-	documents := int(max(retrievalLeast, o.scaled(retrievalDocuments)))
-	return python.Start(t, index, documents, min(retrievalQueries, documents/10))
+	documents := int(max(retrievalLeast, r.scaled(retrievalDocuments)))
+	return python.Start(r.cell, index, documents, min(retrievalQueries, documents/10))
 }
 
 // compareEngines returns the outcomes by the names of their cells. It leaves out those whose rival is not installed.
 func compareEngines(r *rig, index retrieval.Index, comparisons []comparison) map[string]outcome {
-	corpus, inLibrary := r.inputs.startLibrary(r.cell, index, r.options)
+	corpus, inLibrary := startLibrary(r, index)
 
 	quiet := r.settling(time.Second)
 	inSigrun := retrieval.Server{Node: r.start(r.kind(ours)), Scorer: "BM25STD", Quiet: quiet}.Load(corpus, index)

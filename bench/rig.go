@@ -4,14 +4,40 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"testing"
+	"time"
 
 	"sigrun/bench/host"
 	"sigrun/internal/testkit"
 	"sigrun/test/harness"
 )
 
-// seed makes every run draw the same keys.
-const seed = 20261123
+// options say how much to measure, and with which programs and cores.
+type options struct {
+	rounds int     // per server
+	scale  float64 // multiplies the numbers of operations, and of keys in the cells of memory and latency
+	keys   int64   // in the cells of speed
+
+	peer, ours               string // the servers' programs; installed or built if empty
+	serverCores, clientCores string // lists such as "0,2"; chosen by the rig if empty
+}
+
+// scaled is n times -scale, at least 1.
+func (o options) scaled(n int64) int64 { return max(1, int64(float64(n)*o.scale)) }
+
+// shortened is how long a load of some seconds runs. It shrinks below -scale 0.1.
+func (o options) shortened(d time.Duration) time.Duration {
+	return time.Duration(min(1, 10*o.scale) * float64(d))
+}
+
+// settling is how long a wait for the server to come to rest takes. It shrinks only below -scale 0.01, where the
+// figures mean nothing anyway.
+func (o options) settling(d time.Duration) time.Duration {
+	return time.Duration(min(1, 100*o.scale) * float64(d))
+}
+
+// meaningful reports whether the loads are large enough for the servers to behave as they do at full scale.
+func (o options) meaningful() bool { return o.scale >= 0.1 }
 
 // rig is what all cells share: the options, the two kinds of server, and where they run.
 type rig struct {
@@ -24,12 +50,13 @@ type rig struct {
 
 	cell *harness.Scope // ends with the cell that is being measured
 	// These servers stay up for the cells that follow.
-	warm  warmPair
-	grown grownPairs
+	warm  lasting
+	grown lasting
 
 	restoreHost func() // brings back the kernel threads that were sent off the server's cores
 }
 
+// newRig builds or finds the servers, and pins this process to the generator's cores. The caller closes the rig.
 func newRig(o options) (r *rig, err error) {
 	r = &rig{options: o, restoreHost: func() {}}
 	root, err := testkit.FindRoot()
@@ -56,10 +83,28 @@ func newRig(o options) (r *rig, err error) {
 	return r, nil
 }
 
+// withoutPeer returns a rig for tests, in which Sigrun plays both parts and nothing is pinned. It ends with t.
+func withoutPeer(t testing.TB, o options) *rig {
+	allowed, err := host.AllowedCores()
+	testkit.NoError(t, err)
+	r := &rig{options: o, dir: t.TempDir(), inputs: inputs(t.TempDir()), restoreHost: func() {}}
+	r.cores = placement{server: allowed, generator: allowed, all: allowed}
+	for who, name := range contenderNames {
+		r.kinds[who] = newKind(name, harness.Sigrun.Command(t)...)
+	}
+	t.Cleanup(r.close)
+	return r
+}
+
 // close ends the servers and removes what they wrote.
 func (r *rig) close() {
 	r.warm.drop()
 	r.grown.drop()
+	r.cleanUp()
+}
+
+// cleanUp undoes the changes to the host, and removes the servers' files. Any goroutine may call it.
+func (r *rig) cleanUp() {
 	r.restoreHost()
 	_ = os.RemoveAll(r.dir) // a folder left in the temporary one hurts nobody
 }
@@ -75,30 +120,26 @@ func (r *rig) try(work func()) error {
 	return errors.Join(err, r.cell.Close())
 }
 
-// measure runs a cell. A cell that does not work out is a finding, not the end of the run.
-func (r *rig) measure(c *cell) (res result) {
-	res.err = r.try(func() { res.outcome = c.run(r) })
-	return res
-}
-
 // newScope returns a scope for servers that stop together, at the latest with the cell.
 func (r *rig) newScope() *harness.Scope {
 	scope := harness.NewScope(r.dir)
-	r.cell.Cleanup(func() { must(scope.Close()) })
+	r.cell.Cleanup(func() { harness.Must(scope.Close()) })
 	return scope
 }
 
-// kind returns a contender on the server's cores, and kindOnAll one that may use all cores.
-func (r *rig) kind(who int) harness.Kind      { return pinned(r.kinds[who], r.cores.server) }
+// kind returns a contender on the server's cores.
+func (r *rig) kind(who int) harness.Kind { return pinned(r.kinds[who], r.cores.server) }
+
+// kindOnAll returns a contender that may use all cores.
 func (r *rig) kindOnAll(who int) harness.Kind { return pinned(r.kinds[who], r.cores.all) }
 
 // start starts a server with an empty folder, without save points and without AOF.
-func (r *rig) start(k harness.Kind, settings ...string) *server {
+func (r *rig) start(k harness.Kind, settings ...string) *harness.Node {
 	return k.Start(r.newScope(), settings...)
 }
 
 // each lets measure have a fresh server of each kind in turn, and returns the least figure of the rounds for each.
-func (r *rig) each(rounds int, settings []string, measure func(who int, s *server) float64) outcome {
+func (r *rig) each(rounds int, settings []string, measure func(who int, s *harness.Node) float64) outcome {
 	return sample(rounds, func(who int) float64 {
 		s := r.start(r.kind(who), settings...)
 		defer stop(s)
@@ -107,9 +148,9 @@ func (r *rig) each(rounds int, settings []string, measure func(who int, s *serve
 }
 
 // onFreshServers is each for a measurement that needs no settings.
-func onFreshServers(measure func(*server, options) float64) runner {
+func onFreshServers(measure func(*harness.Node, options) float64) runner {
 	return func(r *rig) outcome {
-		return r.each(r.rounds, nil, func(_ int, s *server) float64 { return measure(s, r.options) })
+		return r.each(r.rounds, nil, func(_ int, s *harness.Node) float64 { return measure(s, r.options) })
 	}
 }
 
@@ -141,21 +182,25 @@ func once[T any](measure func(r *rig) T) func(r *rig) T {
 	}
 }
 
-// lastingServers outlive the cell that has started them.
-type lastingServers struct{ scope *harness.Scope }
+// lasting is pairs of servers that outlive the cell that has started them.
+type lasting struct {
+	scope *harness.Scope
+	pairs [][2]*harness.Node
+	sets  []string // the names of the data sets that they hold
+}
 
-func (l *lastingServers) startPair(r *rig) (pair [2]*server) {
+// startPair adds an empty server of each kind.
+func (l *lasting) startPair(r *rig) {
 	if l.scope == nil {
 		l.scope = harness.NewScope(r.dir)
 	}
-	for who := range pair {
-		pair[who] = r.kind(who).Start(l.scope)
-	}
-	return pair
+	l.pairs = append(l.pairs, [2]*harness.Node{r.kind(peer).Start(l.scope), r.kind(ours).Start(l.scope)})
 }
 
-func (l *lastingServers) stop() {
+// drop stops all the servers.
+func (l *lasting) drop() {
 	if l.scope != nil {
 		_ = l.scope.Close()
 	}
+	*l = lasting{}
 }

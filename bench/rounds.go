@@ -3,9 +3,33 @@ package main
 import (
 	"fmt"
 	"slices"
+	"strconv"
 
 	"sigrun/test/harness"
 )
+
+// runner measures a cell.
+type runner = func(r *rig) outcome
+
+// outcome is what a cell measured. A server that has no such figure has none.
+type outcome struct {
+	peer, ours float64
+	note       string             // for the reader of the table
+	more       map[string]float64 // further figures, for the JSON file
+}
+
+// add adds a further figure of both contenders.
+func (o *outcome) add(name string, figures [2]float64) {
+	if o.more == nil {
+		o.more = map[string]float64{}
+	}
+	for who, figure := range figures {
+		o.more[contenderNames[who]+"_"+name] = figure
+	}
+}
+
+// none stands for a figure that a server does not have.
+const none = -1
 
 // samples are the figures of each contender, one per round.
 type samples [2][]float64
@@ -57,4 +81,15 @@ func (s samples) medians() outcome {
 func median(figures []float64) float64 {
 	sorted := slices.Sorted(slices.Values(figures))
 	return sorted[len(sorted)/2]
+}
+
+// number writes v with three digits that count.
+func number(v float64) string {
+	switch {
+	case v >= 100:
+		return strconv.FormatFloat(v, 'f', 0, 64)
+	case v >= 10:
+		return strconv.FormatFloat(v, 'f', 1, 64)
+	}
+	return strconv.FormatFloat(v, 'f', 2, 64)
 }

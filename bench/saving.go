@@ -12,6 +12,7 @@ import (
 	"sigrun/bench/host"
 	"sigrun/bench/openloop"
 	"sigrun/internal/testkit"
+	"sigrun/test/harness"
 )
 
 const (
@@ -108,7 +109,7 @@ func (v saver) under(done func() bool) spell {
 	sets := untimed(setKey, newUniform(seed+1, keys))
 	load := v.r.cores.openLoop(v.s, saveRate, gets, sets)
 	defer load.Close()
-	must(load.Run(0, done))
+	harness.Must(load.Run(0, done))
 	return spell{millis(gets.Times.ValueAtQuantile(99)), millis(gets.Times.Max()), load.Stops()}
 }
 
@@ -268,7 +269,7 @@ func crowdedSave(r *rig) outcome {
 		for range 2 {
 			busy := exec.Command("sh", "-c", "while :; do :; done")
 			testkit.DieWithUs(busy)
-			must(host.StartPinned(busy, r.cores.server))
+			harness.Must(host.StartPinned(busy, r.cores.server))
 			defer func() {
 				_ = busy.Process.Kill()
 				_ = busy.Wait()

@@ -44,7 +44,7 @@ func limiter(r *rig) outcome {
 
 func bullMQ(r *rig) outcome {
 	jobs := r.scaled(bullMQJobs)
-	run := r.inputs.bullMQClient(jobs)
+	run := bullMQClient(r.inputs, jobs)
 	return r.each(r.rounds, nil, func(_ int, s *server) float64 {
 		before := cpuNanos(s)
 		run(s)
@@ -53,7 +53,7 @@ func bullMQ(r *rig) outcome {
 }
 
 // bullMQClient returns a function that adds so many jobs to a server, and works them off.
-func (in inputs) bullMQClient(jobs int64) func(*server) {
+func bullMQClient(in inputs, jobs int64) func(*server) {
 	modules := filepath.Join(in.folder("bullmq"), "node_modules")
 	node := needProgram("node")
 	return func(s *server) {

@@ -51,7 +51,7 @@ func (t sentinelTrial) run(r *rig) outcome {
 			}
 			fmt.Fprintf(os.Stderr, "%s: this round does not count: %v\n", contenderNames[who], err)
 		}
-		must(err)
+		harness.Must(err)
 		return took.Seconds() * 1000
 	}).medians()
 }

@@ -11,9 +11,6 @@ import (
 	"sigrun/test/harness"
 )
 
-// server is a running server process. Whatever goes wrong with it ends the cell that is being measured.
-type server = harness.Node
-
 const (
 	replyTimeout = 5 * time.Minute // FLUSHALL and DEBUG of many keys take their time
 
@@ -21,17 +18,14 @@ const (
 	infoEvery = 5 * time.Millisecond // when the server is busy with what is measured
 )
 
-// must ends the cell if err is not nil.
-var must = harness.Must
-
 // checked returns value, or ends the cell if err is not nil.
 func checked[T any](value T, err error) T {
-	must(err)
+	harness.Must(err)
 	return value
 }
 
 // failf ends the cell.
-func failf(format string, args ...any) { must(fmt.Errorf(format, args...)) }
+func failf(format string, args ...any) { harness.Must(fmt.Errorf(format, args...)) }
 
 // newKind returns a kind of server that runs with its own defaults.
 func newKind(name string, command ...string) harness.Kind {
@@ -52,18 +46,18 @@ func pinned(k harness.Kind, cores []int) harness.Kind {
 }
 
 // stop kills s, and all servers that share its scope. It may be called again.
-func stop(s *server) { _ = s.T().(*harness.Scope).Close() }
+func stop(s *harness.Node) { _ = s.T().(*harness.Scope).Close() }
 
 // The figures that the system keeps about a server. Sizes are in bytes.
-func cpuNanos(s *server) int64       { return checked(host.CPUNanos(s.Process.Pid)) }
-func resident(s *server) float64     { return checked(host.Resident(s.Process.Pid)) }
-func peakResident(s *server) float64 { return checked(host.PeakResident(s.Process.Pid)) }
-func footprint(s *server) float64    { return checked(host.Footprint(s.Process.Pid)) }
+func cpuNanos(s *harness.Node) int64       { return checked(host.CPUNanos(s.Process.Pid)) }
+func resident(s *harness.Node) float64     { return checked(host.Resident(s.Process.Pid)) }
+func peakResident(s *harness.Node) float64 { return checked(host.PeakResident(s.Process.Pid)) }
+func footprint(s *harness.Node) float64    { return checked(host.Footprint(s.Process.Pid)) }
 
-func usedMemory(s *server) float64 { return s.Info("memory").Float(s.T(), "used_memory") }
+func usedMemory(s *harness.Node) float64 { return s.Info("memory").Float(s.T(), "used_memory") }
 
 // filesOf returns the setting that lets another server start from the files of s.
-func filesOf(s *server) string { return "dir " + testkit.Quote(s.Process.Dir) }
+func filesOf(s *harness.Node) string { return "dir " + testkit.Quote(s.Process.Dir) }
 
 // pipelineOK sends commands that must all succeed, and returns their replies.
 func pipelineOK(c *testkit.Client, commands [][]string) []testkit.Reply {
@@ -115,5 +109,5 @@ func (j *job) ended() bool {
 // wait returns when the job has ended. If it has failed, so does the cell.
 func (j *job) wait() {
 	<-j.done
-	must(j.err)
+	harness.Must(j.err)
 }

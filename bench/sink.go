@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"sigrun/internal/testkit"
+	"sigrun/test/harness"
 )
 
 // sink stands for a replica on another machine. It makes a dual-channel full sync and discards
@@ -70,7 +71,7 @@ func fullSync(s *server, rate float64) {
 	reading.Go(func() { _ = k.discard(stream.in, nil) }) // it ends with the connection
 
 	mark := snapshot.expectLine("$EOF:")
-	must(k.discard(snapshot.in, []byte(mark)))
+	harness.Must(k.discard(snapshot.in, []byte(mark)))
 }
 
 // discard reads until the input ends with mark. Without a mark it reads until an error.

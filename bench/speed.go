@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"sigrun/test/harness"
 )
 
 const (
@@ -171,36 +173,25 @@ func (l loadSpec) loop(o options) closedLoop {
 	}
 }
 
-// warmPair is the servers of the cells that only measure speed. Later cells work on what earlier ones have written.
-type warmPair struct {
-	lastingServers
-	pair   [2]*server
-	loaded map[string]bool // the data sets that they hold; nil if they do not run
-}
-
-// readyFor returns the servers with the data set that l needs.
-func (w *warmPair) readyFor(r *rig, l loadSpec) [2]*server {
-	if w.loaded == nil {
-		w.pair = w.startPair(r)
-		w.loaded = map[string]bool{}
+// warmServers returns the servers of the cells that only measure speed, with the data set that l needs. Later cells
+// work on what earlier ones have written.
+func (l loadSpec) warmServers(r *rig) [2]*server {
+	if len(r.warm.pairs) == 0 {
+		r.warm.startPair(r)
 	}
-	if !w.loaded[l.needs] {
-		forBoth(func(who int) { l.prepare(w.pair[who], r.options) })
-		w.loaded[l.needs] = true
+	pair := r.warm.pairs[0]
+	if !slices.Contains(r.warm.sets, l.needs) {
+		forBoth(func(who int) { l.prepare(pair[who], r.options) })
+		r.warm.sets = append(r.warm.sets, l.needs)
 	}
-	return w.pair
-}
-
-func (w *warmPair) drop() {
-	w.stop()
-	w.loaded = nil
+	return pair
 }
 
 // speed measures the CPU time of the servers per operation.
 func speed(name string) runner {
 	return func(r *rig) outcome {
 		l := loads[name]
-		servers := r.warm.readyFor(r, l)
+		servers := l.warmServers(r)
 		var rates [2]float64
 		out := sample(r.rounds, func(who int) float64 {
 			micros, rate := cpuPerOp(servers[who], l.loop(r.options))
@@ -217,7 +208,7 @@ func speed(name string) runner {
 func cpuPerOp(s *server, load closedLoop) (micros, rate float64) {
 	var before int64
 	ops, took, err := load.run(s.Addr, func() { before = cpuNanos(s) })
-	must(err)
+	harness.Must(err)
 	return float64(cpuNanos(s)-before) / float64(ops) / 1000, float64(ops) / took.Seconds()
 }
 

@@ -12,6 +12,7 @@ import (
 	"sigrun/bench/host"
 	"sigrun/internal/base/rng"
 	"sigrun/internal/testkit"
+	"sigrun/test/harness"
 )
 
 // A stall cell shows how long one client's heavy command holds up the others, the bystanders. Each of them sends a
@@ -113,7 +114,7 @@ func (h heavyCommand) measure(r *rig) (outcomes [hsetWait + 1]outcome) {
 	var all [hsetWait + 1]samples
 	sample(r.rounds, func(who int) float64 {
 		for _, s := range servers {
-			must(host.AwaitIdle(s.Process.Pid, r.settling(stallQuiet)))
+			harness.Must(host.AwaitIdle(s.Process.Pid, r.settling(stallQuiet)))
 		}
 		for which, figure := range h.run(servers[who]) {
 			all[which][who] = append(all[which][who], figure)
@@ -148,7 +149,7 @@ func (h heavyCommand) run(s *server) stallFigures {
 		}
 	})
 	close(over)
-	must(err)
+	harness.Must(err)
 	for _, j := range jobs {
 		j.wait()
 	}

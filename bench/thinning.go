@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sigrun/bench/host"
+	"sigrun/test/harness"
 )
 
 const (
@@ -105,7 +106,7 @@ func (t thinning) p99(r *rig, s *server, limit time.Duration, target float64) fl
 	defer load.Close()
 	looked := time.Now()
 	end := looked.Add(time.Duration(min(1, r.scale) * float64(limit)))
-	must(load.Run(0, func() bool {
+	harness.Must(load.Run(0, func() bool {
 		if time.Since(looked) < lookEvery {
 			return false
 		}

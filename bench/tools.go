@@ -13,8 +13,8 @@ import (
 )
 
 // toolsOf returns the command of a tool for each contender. The peer's is nil if `make peers` could not install it.
-func toolsOf(c contenders, name string) (tools [2][]string) {
-	tools[ours] = []string{binaryOf(c.kinds[ours]), name}
+func toolsOf(r *rig, name string) (tools [2][]string) {
+	tools[ours] = []string{binaryOf(r.kinds[ours]), name}
 	if path := peerTool("valkey-" + name); path != "" {
 		tools[peer] = []string{path}
 	}
@@ -42,7 +42,7 @@ func runTool(tool []string, s *server, args ...string) *os.ProcessState {
 func generatorCPU(pipeline int, requests int64) runner {
 	return func(r *rig) outcome {
 		s := r.start(r.kind(peer))
-		tools := toolsOf(r.contenders, "benchmark")
+		tools := toolsOf(r, "benchmark")
 		n := r.scaled(requests)
 		args := strings.Fields(fmt.Sprintf("-q -t set,get -d 64 -r 100000 -P %d -n %d", pipeline, n))
 		return sample(r.rounds, func(who int) float64 {
@@ -60,7 +60,7 @@ func generatorCPU(pipeline int, requests int64) runner {
 func cliPing(r *rig) outcome {
 	runs := int(min(101, r.scaled(10_000)))
 	s := r.start(r.kind(ours))
-	tools := toolsOf(r.contenders, "cli")
+	tools := toolsOf(r, "cli")
 	took := sample(runs, func(who int) float64 {
 		if tools[who] == nil {
 			return none
