@@ -280,7 +280,7 @@ test-packages: ## install and run the packages, the image and the Helm chart; ne
 exhaustive faults fleets sentinels clusters quorum: export SIGRUN_FAULTS = all
 
 exhaustive: peers ## run the long forms that have no target of their own
-	@$(call listing_skipped,$(GO_TEST) -timeout 60m ./bench ./internal/quorum/wal)
+	@$(call listing_skipped,$(GO_TEST) -timeout 60m ./bench/... ./internal/quorum/wal)
 	$(CLIENTS_TEST) -timeout 60m ./embedded
 	$(GO_TEST) -timeout 60m -run TestPeerEqualsItself ./test/compat
 

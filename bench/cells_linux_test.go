@@ -12,6 +12,9 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"sigrun/bench/cells"
+	"sigrun/bench/rig"
+	"sigrun/bench/traffic"
 	"sigrun/bench/witness"
 	"sigrun/internal/base/rng"
 	"sigrun/internal/testkit"
@@ -19,29 +22,29 @@ import (
 )
 
 // tiny measures everything once, on next to nothing. The figures are worth nothing.
-var tiny = options{rounds: 1, scale: 0.001, keys: 1000}
+var tiny = rig.Options{Rounds: 1, Scale: 0.001, Keys: 1000}
 
 // expectFigures checks that the cells come to figures for both servers.
-func expectFigures(t *testing.T, r *rig, names string) {
+func expectFigures(t *testing.T, r *rig.Rig, names string) {
 	chosen, err := chooseCells(names)
 	testkit.NoError(t, err)
 	for _, c := range chosen {
-		res := c.measure(r)
-		if res.err != nil || res.peer == none || res.ours == none || math.IsNaN(res.peer+res.ours) {
-			t.Errorf("%s: %+v", c.name, res)
+		res := c.Measure(r)
+		if res.Err != nil || res.Peer == rig.None || res.Ours == rig.None || math.IsNaN(res.Peer+res.Ours) {
+			t.Errorf("%s: %+v", c.Name, res)
 		}
 	}
 }
 
 // TestSomeCells takes a cell for each way to start servers.
 func TestSomeCells(t *testing.T) {
-	r := withoutPeer(t, tiny)
+	r := rig.WithoutPeer(t, tiny)
 	expectFigures(t, r, "get-p16,list-index,mem-16+16,load-rdb,evict-lru,wait-1,limiter")
 
-	broken := &cell{run: func(r *rig) outcome {
-		return r.each(1, nil, func(_ int, s *server) float64 { return float64(s.Do("NOSUCH").Int()) })
+	broken := &cells.Cell{Run: func(r *rig.Rig) rig.Outcome {
+		return r.Each(1, nil, func(_ int, s *harness.Node) float64 { return float64(s.Do("NOSUCH").Int()) })
 	}}
-	if res := broken.measure(r); res.err == nil || !strings.HasPrefix(res.err.Error(), "peer: ") {
+	if res := broken.Measure(r); res.Err == nil || !strings.HasPrefix(res.Err.Error(), "peer: ") {
 		t.Errorf("a failing command gives %+v", res)
 	}
 }
@@ -50,7 +53,7 @@ func TestSomeCells(t *testing.T) {
 func TestCacheCells(t *testing.T) {
 	testkit.Long(t, "it fills four servers")
 	var documents strings.Builder
-	chance := rng.New(seed)
+	chance := rng.New(traffic.Seed)
 	for range 1000 {
 		var checksums []string
 		for range 40 {
@@ -59,8 +62,8 @@ func TestCacheCells(t *testing.T) {
 		fmt.Fprintf(&documents, `{"checksums": [%s]}`+"\n", strings.Join(checksums, ", "))
 	}
 
-	r := withoutPeer(t, tiny)
-	testkit.NoError(t, os.CopyFS(string(r.inputs), fstest.MapFS{
+	r := rig.WithoutPeer(t, tiny)
+	testkit.NoError(t, os.CopyFS(string(r.Inputs), fstest.MapFS{
 		"documents/packages.jsonl": {Data: []byte(documents.String())},
 		"documents/pins":           {},
 	}))
@@ -74,9 +77,9 @@ var waitingGroups = []string{"cluster", "quorum", "sentinel", "slots"}
 func TestEveryCell(t *testing.T) {
 	harness.OnlyIfExhaustive(t, "it runs every benchmark against a real Valkey")
 	lanes := map[bool][]string{}
-	for _, c := range cells {
-		waits := slices.Contains(waitingGroups, c.group)
-		lanes[waits] = append(lanes[waits], c.name)
+	for _, c := range cells.All {
+		waits := slices.Contains(waitingGroups, c.Group)
+		lanes[waits] = append(lanes[waits], c.Name)
 	}
 	for waits, names := range lanes {
 		t.Run(fmt.Sprint("waiting=", waits), func(t *testing.T) {
@@ -96,7 +99,7 @@ func TestEveryCell(t *testing.T) {
 func runProgram(t *testing.T, names []string) []row {
 	file := filepath.Join(t.TempDir(), "figures.json")
 	cmd := exec.CommandContext(t.Context(), os.Args[0], "-cells", strings.Join(names, ","), "-json", file,
-		"-rounds", fmt.Sprint(tiny.rounds), "-scale", fmt.Sprint(tiny.scale), "-keys", fmt.Sprint(tiny.keys),
+		"-rounds", fmt.Sprint(tiny.Rounds), "-scale", fmt.Sprint(tiny.Scale), "-keys", fmt.Sprint(tiny.Keys),
 		"-peer", testkit.PeerBinary(t), "-ours", testkit.SigrunBinary(t))
 	cmd.Env = append(os.Environ(), asProgramEnv+"=1")
 	cmd.Stdout, cmd.Stderr = t.Output(), t.Output()
@@ -135,11 +138,11 @@ func whatThePeerLacks(t *testing.T, got row) string {
 	_, noRedis := exec.LookPath("redis-server")
 	needsTools := strings.HasPrefix(got.Cell, "generator-") || got.Cell == "cli-ping"
 	switch {
-	case strings.Contains(got.Cell, "tls") && noRedis != nil && !hasTLS(testkit.PeerBinary(t)):
+	case strings.Contains(got.Cell, "tls") && noRedis != nil && !cells.HasTLS(testkit.PeerBinary(t)):
 		return "a server that was built with TLS"
-	case needsTools && peerTool("valkey-benchmark") == "":
+	case needsTools && cells.PeerTool("valkey-benchmark") == "":
 		return "Valkey's own tools"
-	case got.More[noModules] != 0 && os.Getenv("CI") != "true":
+	case got.More[rig.NoModules] != 0 && os.Getenv("CI") != "true":
 		return "the modules, which `make peers` has not installed"
 	}
 	return ""

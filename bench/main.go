@@ -35,6 +35,9 @@
 // Some of the real workloads need programs and data that bench/inputs/install provides.
 // Without them a cell says NOT RUN, and why.
 //
+// Package cells defines the measurements, rig runs the servers, and traffic and openloop
+// send the requests. This package has the command line and the report.
+//
 // The servers come from test/harness. A step that fails ends its cell, much as t.Fatal ends a
 // test, and the run goes on with the next cell.
 //
@@ -56,12 +59,14 @@ import (
 	"os/signal"
 	"strings"
 
+	"sigrun/bench/cells"
+	"sigrun/bench/rig"
 	"sigrun/bench/witness"
 )
 
 // flags are the command line.
 type flags struct {
-	options
+	rig.Options
 	cells     string
 	jsonFile  string
 	chartFile string
@@ -75,10 +80,10 @@ func parseFlags() flags {
 	var o flags
 	flag.StringVar(&o.cells, "cells", "all",
 		"what to measure, comma-separated: cells, groups, or \"real\" for the real workloads")
-	flag.IntVar(&o.rounds, "rounds", 5, "rounds per server; the best one counts")
-	flag.Float64Var(&o.scale, "scale", 1,
+	flag.IntVar(&o.Rounds, "rounds", 5, "rounds per server; the best one counts")
+	flag.Float64Var(&o.Scale, "scale", 1,
 		"scale factor for operation counts, and for key counts in memory and latency cells")
-	flag.Int64Var(&o.keys, "keys", 1_000_000,
+	flag.Int64Var(&o.Keys, "keys", 1_000_000,
 		"number of keys in the speed cells; too few fit in the CPU caches and flatter both servers")
 	flag.StringVar(&o.jsonFile, "json", "", "also write figures and environment to this `file`")
 	flag.StringVar(&o.chartFile, "chart", "", "also draw the ratios of the real workloads into this SVG `file`")
@@ -88,10 +93,10 @@ func parseFlags() flags {
 		"instead of measuring, write Sigrun's CPU profile under the chosen cells' loads to this `file`")
 	flag.BoolVar(&o.check, "check", false, "exit with status 1 if a bar is missed or a cell is not run")
 	flag.BoolVar(&o.list, "list", false, "list the cells and exit")
-	flag.StringVar(&o.peer, "peer", "", "valkey-server to compare with (default: the one that test/peers installs)")
-	flag.StringVar(&o.ours, "ours", "", "sigrun to measure (default: built from this tree)")
-	flag.StringVar(&o.serverCores, "server-cores", "", "cores for the server, such as 0,2 (default: the first)")
-	flag.StringVar(&o.clientCores, "client-cores", "", "cores for the load generator (default: all others)")
+	flag.StringVar(&o.Peer, "peer", "", "valkey-server to compare with (default: the one that test/peers installs)")
+	flag.StringVar(&o.Ours, "ours", "", "sigrun to measure (default: built from this tree)")
+	flag.StringVar(&o.ServerCores, "server-cores", "", "cores for the server, such as 0,2 (default: the first)")
+	flag.StringVar(&o.ClientCores, "client-cores", "", "cores for the load generator (default: all others)")
 	flag.Parse()
 	return o
 }
@@ -128,27 +133,27 @@ func run(o flags) error {
 	if o.from != "" {
 		return redraw(o)
 	}
-	if o.rounds < 1 || o.scale <= 0 || o.keys < 1 {
+	if o.Rounds < 1 || o.Scale <= 0 || o.Keys < 1 {
 		return errors.New("-rounds, -scale and -keys must be positive")
 	}
 	chosen, err := chooseCells(o.cells)
 	if err != nil {
 		return err
 	}
-	r, err := newRig(o.options)
+	r, err := rig.New(o.Options)
 	if err != nil {
 		return err
 	}
-	defer r.close()
+	defer r.Close()
 	go cleanUpOn(os.Interrupt, r)
 	if o.profile != "" {
-		return r.try(func() { recordProfile(r, chosen, o.profile) })
+		return r.Try(func() { recordProfile(r, chosen, o.profile) })
 	}
 	rep := newReport(r, os.Stdout)
 	rep.head()
 	for _, c := range chosen {
 		rep.begin(c)
-		rep.add(c, c.measure(r))
+		rep.add(c, c.Measure(r))
 	}
 	rep.foot()
 	return errors.Join(rep.save(o), rep.verdict(o.check))
@@ -168,26 +173,26 @@ func redraw(o flags) error {
 
 // cleanUpOn removes what the servers wrote when the run is interrupted. The
 // servers themselves go with this process.
-func cleanUpOn(sig os.Signal, r *rig) {
+func cleanUpOn(sig os.Signal, r *rig.Rig) {
 	interrupted := make(chan os.Signal, 1)
 	signal.Notify(interrupted, sig)
 	<-interrupted
-	r.cleanUp()
+	r.CleanUp()
 	os.Exit(1)
 }
 
 // chooseCells returns the cells that the comma-separated list names, in the
 // order of the table. A name stands for a cell or for a group of cells.
-func chooseCells(list string) ([]*cell, error) {
+func chooseCells(list string) ([]*cells.Cell, error) {
 	wanted := map[string]bool{} // name → found
 	for name := range strings.SplitSeq(list, ",") {
 		wanted[strings.TrimSpace(name)] = false
 	}
-	var chosen []*cell
-	for i := range cells {
-		c := &cells[i]
+	var chosen []*cells.Cell
+	for i := range cells.All {
+		c := &cells.All[i]
 		take := false
-		names := []string{"all", c.name, c.group}
+		names := []string{"all", c.Name, c.Group}
 		if isReal(c) {
 			names = append(names, realWorkloads)
 		}

@@ -6,7 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"sigrun/bench/cells"
 	"sigrun/bench/chart"
+	"sigrun/bench/rig"
 )
 
 // realWorkloads chooses the cells of these groups, and all others that the chart shows.
@@ -78,11 +80,11 @@ var waitSections = []chartSection{
 	}},
 }
 
-func isReal(c *cell) bool {
+func isReal(c *cells.Cell) bool {
 	shows := func(s chartSection) bool {
-		return slices.ContainsFunc(s.rows, func(row [2]string) bool { return row[0] == c.name })
+		return slices.ContainsFunc(s.rows, func(row [2]string) bool { return row[0] == c.Name })
 	}
-	return slices.Contains(realGroups, c.group) || slices.ContainsFunc(costSections, shows)
+	return slices.Contains(realGroups, c.Group) || slices.ContainsFunc(costSections, shows)
 }
 
 // writeChart draws Sigrun ÷ peer for the real workloads.
@@ -111,8 +113,8 @@ func (f figures) sections(plan []chartSection) (sections []chart.Section) {
 		for _, row := range planned.rows {
 			name, label := row[0], row[1]
 			// A cell is missing if its module has been removed from the tree.
-			if at := slices.IndexFunc(cells, func(c cell) bool { return c.name == name }); at >= 0 {
-				section.Rows = append(section.Rows, chartRow(label, &cells[at], f.row(name)))
+			if at := slices.IndexFunc(cells.All, func(c cells.Cell) bool { return c.Name == name }); at >= 0 {
+				section.Rows = append(section.Rows, chartRow(label, &cells.All[at], f.row(name)))
 			}
 		}
 		sections = append(sections, section)
@@ -121,23 +123,23 @@ func (f figures) sections(plan []chartSection) (sections []chart.Section) {
 }
 
 // chartRow inverts the ratio of a cell in which more is better, so that left is always better.
-func chartRow(label string, c *cell, got row) chart.Row {
+func chartRow(label string, c *cells.Cell, got row) chart.Row {
 	if got.Ratio == nil || *got.Ratio <= 0 {
 		return chart.Row{Label: label}
 	}
-	ratio, bar := *got.Ratio, c.bar.value
-	if !c.bar.ofPeer {
+	ratio, bar := *got.Ratio, c.Bar.Value
+	if !c.Bar.OfPeer {
 		bar /= *got.Peer
 	}
-	if c.higher {
+	if c.Higher {
 		ratio = 1 / ratio
-		if c.bar != noLimit {
+		if c.Bar != cells.NoLimit {
 			bar = 1 / bar
 		}
 	}
-	unit := strings.Fields(strings.ReplaceAll(c.unit, "/", " "))[0] // the label says the rest
+	unit := strings.Fields(strings.ReplaceAll(c.Unit, "/", " "))[0] // the label says the rest
 	return chart.Row{
 		Label: label, Ratio: ratio, Bar: bar,
-		Ours: number(*got.Ours) + " " + unit, Peer: number(*got.Peer) + " " + unit,
+		Ours: rig.Number(*got.Ours) + " " + unit, Peer: rig.Number(*got.Peer) + " " + unit,
 	}
 }

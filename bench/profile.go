@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"sigrun"
+	"sigrun/bench/cells"
+	"sigrun/bench/rig"
 )
 
 // The program is built with a profile of its hot path (cmd/sigrun/default.pgo),
@@ -19,11 +21,11 @@ import (
 const profiledEnv = "SIGRUN_BENCH_PROFILE"
 
 // recordProfile writes a profile of ours under the loads of the chosen cells.
-func recordProfile(r *rig, chosen []*cell, file string) {
-	self := newKind(contenderNames[ours], checked(os.Executable()))
-	self.Env = []string{profiledEnv + "=" + checked(filepath.Abs(file))} // the server works in another folder
-	s := r.start(pinned(self, r.cores.server))
-	exercise(r, s, chosen)
+func recordProfile(r *rig.Rig, chosen []*cells.Cell, file string) {
+	self := rig.NewKind(rig.ContenderNames[rig.Ours], rig.Checked(os.Executable()))
+	self.Env = []string{profiledEnv + "=" + rig.Checked(filepath.Abs(file))} // the server works in another folder
+	s := r.Start(rig.Pinned(self, r.Cores.Server))
+	cells.Exercise(r, s, chosen)
 	s.Shutdown("NOSAVE")
 }
 

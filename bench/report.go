@@ -12,7 +12,9 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"sigrun/bench/cells"
 	"sigrun/bench/host"
+	"sigrun/bench/rig"
 )
 
 // report prints the table line by line, as the figures come in.
@@ -23,17 +25,17 @@ type report struct {
 	missed, failed, notRun int
 }
 
-func newReport(r *rig, out io.Writer) *report {
+func newReport(r *rig.Rig, out io.Writer) *report {
 	facts := host.SystemFacts()
-	maps.Copy(facts, r.versions)
+	maps.Copy(facts, r.Versions)
 	facts["cores"] = strconv.Itoa(runtime.NumCPU())
-	facts["server on cores"] = host.FormatCores(r.cores.server)
-	facts["generator on cores"] = host.FormatCores(r.cores.generator)
-	if r.cores.sharing() {
+	facts["server on cores"] = host.FormatCores(r.Cores.Server)
+	facts["generator on cores"] = host.FormatCores(r.Cores.Generator)
+	if r.Cores.Sharing() {
 		facts["generator on cores"] += " (shared with the server)"
 	}
-	facts["rounds"] = strconv.Itoa(r.rounds)
-	facts["scale"] = strconv.FormatFloat(r.scale, 'g', -1, 64)
+	facts["rounds"] = strconv.Itoa(r.Rounds)
+	facts["scale"] = strconv.FormatFloat(r.Scale, 'g', -1, 64)
 	facts["began"] = time.Now().UTC().Format(time.RFC3339)
 	facts["load average before"] = host.LoadAverage()
 	return &report{out: out, facts: facts}
@@ -55,41 +57,41 @@ func (p *report) head() {
 }
 
 // begin says what is being measured.
-func (p *report) begin(c *cell) { fmt.Fprintf(p.out, name, c.name) }
+func (p *report) begin(c *cells.Cell) { fmt.Fprintf(p.out, name, c.Name) }
 
-func (p *report) add(c *cell, res result) {
-	entry := row{Cell: c.name, Unit: c.unit, Bar: c.bar.text(c.higher), Goal: c.goal.text(c.higher)}
-	verdict, note := "", res.note
-	missing, isMissing := errors.AsType[notRunError](res.err)
+func (p *report) add(c *cells.Cell, res cells.Result) {
+	entry := row{Cell: c.Name, Unit: c.Unit, Bar: c.Bar.Text(c.Higher), Goal: c.Goal.Text(c.Higher)}
+	verdict, note := "", res.Note
+	missing, isMissing := errors.AsType[rig.NotRunError](res.Err)
 	switch {
 	case isMissing:
 		p.notRun++
 		entry.NotRun = missing.Error()
 		verdict, note = "NOT RUN", entry.NotRun
-	case res.err != nil:
+	case res.Err != nil:
 		p.failed++
-		entry.Error = res.err.Error()
+		entry.Error = res.Err.Error()
 		verdict, note = "FAILED", strings.ReplaceAll(strings.TrimSpace(entry.Error), "\n", "; ")
 	default:
-		verdict = p.judge(c, res.outcome, &entry)
+		verdict = p.judge(c, res.Outcome, &entry)
 	}
-	fmt.Fprintf(p.out, line, c.unit, figureText(entry.Peer), figureText(entry.Ours), figureText(entry.Ratio),
+	fmt.Fprintf(p.out, line, c.Unit, figureText(entry.Peer), figureText(entry.Ours), figureText(entry.Ratio),
 		entry.Bar, entry.Goal, verdict, note)
 	p.rows = append(p.rows, entry)
 }
 
 // judge puts the figures into entry, and says how they compare with the cell's limits.
-func (p *report) judge(c *cell, out outcome, entry *row) (verdict string) {
-	entry.Peer, entry.Ours, entry.More = figure(out.peer), figure(out.ours), out.more
-	if out.peer > 0 {
-		entry.Ratio = figure(out.ours / out.peer)
+func (p *report) judge(c *cells.Cell, out rig.Outcome, entry *row) (verdict string) {
+	entry.Peer, entry.Ours, entry.More = figure(out.Peer), figure(out.Ours), out.More
+	if out.Peer > 0 {
+		entry.Ratio = figure(out.Ours / out.Peer)
 	}
-	if c.bar == noLimit {
+	if c.Bar == cells.NoLimit {
 		return "no bar"
 	}
-	entry.Held, entry.Met = c.bar.holds(out, c.higher), c.goal.holds(out, c.higher)
+	entry.Held, entry.Met = c.Bar.Holds(out, c.Higher), c.Goal.Holds(out, c.Higher)
 	switch {
-	case c.bar.ofPeer && out.peer == none:
+	case c.Bar.OfPeer && out.Peer == rig.None:
 		return "no peer"
 	case !entry.Held:
 		p.missed++
@@ -136,7 +138,7 @@ func (p *report) save(o flags) error {
 
 // figure is v for the JSON file, nil for none.
 func figure(v float64) *float64 {
-	if v == none {
+	if v == rig.None {
 		return nil
 	}
 	return &v
@@ -146,15 +148,15 @@ func figureText(v *float64) string {
 	if v == nil {
 		return "-"
 	}
-	return number(*v)
+	return rig.Number(*v)
 }
 
 func printCells(w io.Writer) {
 	tab := tabwriter.NewWriter(w, 0, 8, 2, ' ', 0)
 	fmt.Fprintln(tab, "cell\tgroup\tunit\tbar\tgoal\twhat")
-	for _, c := range cells {
-		bar, goal := c.bar.text(c.higher), c.goal.text(c.higher)
-		fmt.Fprintln(tab, strings.Join([]string{c.name, c.group, c.unit, bar, goal, c.about}, "\t"))
+	for _, c := range cells.All {
+		bar, goal := c.Bar.Text(c.Higher), c.Goal.Text(c.Higher)
+		fmt.Fprintln(tab, strings.Join([]string{c.Name, c.Group, c.Unit, bar, goal, c.About}, "\t"))
 	}
 	tab.Flush()
 }

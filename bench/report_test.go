@@ -7,23 +7,27 @@ import (
 	"strings"
 	"testing"
 
+	"sigrun/bench/cells"
 	"sigrun/bench/chart"
+	"sigrun/bench/rig"
 	"sigrun/internal/testkit"
 )
 
 func TestMissingInputIsReported(t *testing.T) {
-	r := &rig{inputs: inputs(t.TempDir())}
+	r := &rig.Rig{Inputs: rig.Inputs(t.TempDir())}
 	runs := 0
-	shared := once(func(r *rig) string {
+	shared := rig.Once(func(r *rig.Rig) string {
 		runs++
-		return r.inputs.folder("wordnet")
+		return r.Inputs.Folder("wordnet")
 	})
-	c := &cell{name: "needy", bar: times(1), run: func(r *rig) outcome { return outcome{note: shared(r)} }}
+	c := &cells.Cell{Name: "needy", Bar: cells.Times(1), Run: func(r *rig.Rig) rig.Outcome {
+		return rig.Outcome{Note: shared(r)}
+	}}
 
 	var table strings.Builder
 	rep := &report{out: &table}
-	rep.add(c, c.measure(r))
-	rep.add(c, c.measure(r))
+	rep.add(c, c.Measure(r))
+	rep.add(c, c.Measure(r))
 	const want = "NOT RUN   `make bench-inputs` has not installed wordnet"
 	if strings.Count(table.String(), want) != 2 || runs != 1 || rep.rows[1].NotRun == "" {
 		t.Errorf("after %d runs the rows are %+v, and the table is\n%s", runs, rep.rows, table.String())
@@ -39,7 +43,7 @@ func TestChartNamesRealCells(t *testing.T) {
 	for _, section := range slices.Concat(costSections, waitSections) {
 		for _, row := range section.rows {
 			removed := strings.Contains(row[0], "mrange") && !testkit.HasModule("timeseries")
-			if !removed && !slices.ContainsFunc(chosen, func(c *cell) bool { return c.name == row[0] }) {
+			if !removed && !slices.ContainsFunc(chosen, func(c *cells.Cell) bool { return c.Name == row[0] }) {
 				t.Errorf("-cells %s does not measure %s", realWorkloads, row[0])
 			}
 		}
@@ -48,20 +52,21 @@ func TestChartNamesRealCells(t *testing.T) {
 
 func TestChartRows(t *testing.T) {
 	for _, c := range []struct {
-		cell       cell
+		cell       cells.Cell
 		peer, ours float64
 		want       chart.Row
 	}{
-		{cell{unit: cpuPerOpUnit, bar: times(0.7)}, 200, 100,
+		{cells.Cell{Unit: cells.CPUPerOpUnit, Bar: cells.Times(0.7)}, 200, 100,
 			chart.Row{Ratio: 0.5, Bar: 0.7, Ours: "100 µs", Peer: "200 µs"}},
-		{cell{unit: "ms", bar: flat(15)}, 120, 240, chart.Row{Ratio: 2, Bar: 0.125, Ours: "240 ms", Peer: "120 ms"}},
-		{cell{unit: "keys", higher: true, bar: times(2)}, 100, 400,
+		{cells.Cell{Unit: "ms", Bar: cells.Flat(15)}, 120, 240,
+			chart.Row{Ratio: 2, Bar: 0.125, Ours: "240 ms", Peer: "120 ms"}},
+		{cells.Cell{Unit: "keys", Higher: true, Bar: cells.Times(2)}, 100, 400,
 			chart.Row{Ratio: 0.25, Bar: 0.5, Ours: "400 keys", Peer: "100 keys"}},
-		{cell{unit: "B/key", bar: noLimit}, 100, 100, chart.Row{Ratio: 1, Ours: "100 B", Peer: "100 B"}},
-		{cell{unit: "ms", bar: flat(15)}, none, 100, chart.Row{}},
+		{cells.Cell{Unit: "B/key", Bar: cells.NoLimit}, 100, 100, chart.Row{Ratio: 1, Ours: "100 B", Peer: "100 B"}},
+		{cells.Cell{Unit: "ms", Bar: cells.Flat(15)}, rig.None, 100, chart.Row{}},
 	} {
 		var measured row
-		new(report).judge(&c.cell, outcome{peer: c.peer, ours: c.ours}, &measured)
+		new(report).judge(&c.cell, rig.Outcome{Peer: c.peer, Ours: c.ours}, &measured)
 		if got := chartRow("", &c.cell, measured); got != c.want {
 			t.Errorf("%v beside %v gives %+v, want %+v", c.ours, c.peer, got, c.want)
 		}
@@ -96,23 +101,23 @@ func TestChooseCells(t *testing.T) {
 		testkit.NoError(t, err)
 		var names []string
 		for _, c := range chosen {
-			names = append(names, c.name)
+			names = append(names, c.Name)
 		}
 		if got := strings.Join(names, " "); got != want {
 			t.Errorf("%q chose %s; want %s", list, got, want)
 		}
 	}
-	if all, err := chooseCells("all"); err != nil || len(all) != len(cells) {
-		t.Errorf("all are %d cells, %v; want %d", len(all), err, len(cells))
+	if all, err := chooseCells("all"); err != nil || len(all) != len(cells.All) {
+		t.Errorf("all are %d cells, %v; want %d", len(all), err, len(cells.All))
 	}
 	if _, err := chooseCells("get-p16,nonsense"); err == nil {
 		t.Error("an unknown name was accepted")
 	}
 	seen := map[string]bool{}
-	for _, c := range cells {
-		if seen[c.name] {
-			t.Errorf("two cells are named %s", c.name)
+	for _, c := range cells.All {
+		if seen[c.Name] {
+			t.Errorf("two cells are named %s", c.Name)
 		}
-		seen[c.name] = true
+		seen[c.Name] = true
 	}
 }

@@ -1,0 +1,54 @@
+package rig
+
+import (
+	"slices"
+
+	"sigrun/bench/host"
+	"sigrun/test/harness"
+)
+
+// Placement says who runs on which cores.
+type Placement struct {
+	Server, Generator []int
+	All               []int // both
+}
+
+// placeCores gives the server the first core and the generator the others, unless the options say otherwise.
+func placeCores(o Options) (p Placement, err error) {
+	allowed, err := host.AllowedCores()
+	if err != nil {
+		return p, err
+	}
+	p.Server = allowed[:1]
+	if o.ServerCores != "" {
+		if p.Server, err = host.ParseCores(o.ServerCores); err != nil {
+			return p, err
+		}
+	}
+
+	p.Generator = slices.DeleteFunc(slices.Clone(allowed), p.runsServer)
+	if len(p.Generator) == 0 {
+		p.Generator = allowed[min(1, len(allowed)-1):]
+	}
+	if o.ClientCores != "" {
+		if p.Generator, err = host.ParseCores(o.ClientCores); err != nil {
+			return p, err
+		}
+	}
+
+	p.All = slices.Concat(p.Server, p.Generator)
+	slices.Sort(p.All)
+	p.All = slices.Compact(p.All)
+	return p, nil
+}
+
+func (p Placement) runsServer(core int) bool { return slices.Contains(p.Server, core) }
+
+// Sharing reports whether server and generator compete for a core.
+func (p Placement) Sharing() bool { return slices.ContainsFunc(p.Generator, p.runsServer) }
+
+// FreeGenerator lets this process use all cores, until it calls the result.
+func (p Placement) FreeGenerator() (confine func()) {
+	harness.Must(host.PinSelf(p.All))
+	return func() { harness.Must(host.PinSelf(p.Generator)) }
+}
