@@ -5,8 +5,8 @@ import (
 	"strconv"
 
 	"sigrun/internal/config"
-	"sigrun/internal/net/netio"
 	"sigrun/internal/sys/logs"
+	"sigrun/internal/sys/proc"
 	"sigrun/internal/sys/vfs"
 )
 
@@ -53,11 +53,11 @@ func (f fileLimit) apply() error {
 func (f fileLimit) raise() (got uint64, err error) {
 	clients := f.Config.Uint(config.MaxClients)
 	need := clients + ownFiles
-	had, err := netio.RaiseFileLimit(0)
+	had, err := proc.RaiseFileLimit(0)
 	if err != nil || had == 0 || had >= need {
 		return had, nil // an unknown limit counts as none
 	}
-	if got, err = netio.RaiseFileLimit(need); err == nil {
+	if got, err = proc.RaiseFileLimit(need); err == nil {
 		f.Logf(logs.Notice, "Increased maximum number of open files to %d (it was originally set to %d).", got, had)
 		return got, nil
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sigrun/internal/net/netio"
+	"sigrun/internal/sys/proc"
 	"sigrun/internal/testkit"
 )
 
@@ -76,7 +77,7 @@ func TestManySubscribers(t *testing.T) {
 		many /= 10
 	}
 	overTCP := many / 2
-	if _, err := netio.RaiseFileLimit(uint64(2*overTCP + 1000)); err != nil {
+	if _, err := proc.RaiseFileLimit(uint64(2*overTCP + 1000)); err != nil {
 		t.Logf("all are in memory: %v", err)
 		overTCP = 0
 	}

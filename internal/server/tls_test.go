@@ -19,8 +19,8 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
-	"sigrun/internal/net/netio"
 	"sigrun/internal/sys/logs"
+	"sigrun/internal/sys/proc"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
 )
@@ -407,7 +407,7 @@ func TestTLSStorm(t *testing.T) {
 	case testkit.Portable: // nobody keeps the number of handshakes at a time down
 		storm = 500
 	}
-	if _, err := netio.RaiseFileLimit(3 * uint64(storm)); err != nil {
+	if _, err := proc.RaiseFileLimit(3 * uint64(storm)); err != nil {
 		testkit.NotRun(t, fmt.Errorf("the system allows too few open files: %w", err))
 	}
 	testkit.Retry(t, 3, func() error { return tlsStorm(t, storm) })

@@ -183,18 +183,3 @@ func TestServe(t *testing.T) {
 		}
 	})
 }
-
-func TestRaiseFileLimit(t *testing.T) {
-	have, err := RaiseFileLimit(1)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got, err := RaiseFileLimit(have); got != have || err != nil {
-		t.Errorf("%d, %v; want %d", got, err, have)
-	}
-	if runtime.GOOS == "linux" {
-		if got, err := RaiseFileLimit(1 << 40); got < have || err == nil {
-			t.Errorf("%d, %v; want at least %d and why not more", got, err, have)
-		}
-	}
-}

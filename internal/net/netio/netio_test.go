@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/sys/proc"
 	"sigrun/internal/testkit"
 )
 
@@ -347,7 +348,7 @@ func TestManyConnections(t *testing.T) {
 	if raceDetector {
 		n = 500 // each handshake takes ten times as long
 	}
-	if got, err := RaiseFileLimit(uint64(3*n + 100)); got < uint64(2*n+100) {
+	if got, err := proc.RaiseFileLimit(uint64(3*n + 100)); got < uint64(2*n+100) {
 		testkit.NotRun(t, errors.Join(fmt.Errorf("the system allows only %d open files", got), err))
 	}
 	drivers(t, func(t *testing.T, o Options) {

@@ -12,7 +12,6 @@ import (
 	"sigrun/internal/base/rng"
 	"sigrun/internal/base/version"
 	"sigrun/internal/config"
-	"sigrun/internal/net/netio"
 	"sigrun/internal/net/peer"
 	"sigrun/internal/persist"
 	"sigrun/internal/quorum"
@@ -121,7 +120,7 @@ const spareFiles = 1500
 // client, but a relayed one takes two.
 func (o *Options) maxRelayed() int {
 	most := o.Engine.Config.Int(config.MaxClients)
-	if files, err := netio.RaiseFileLimit(0); err == nil && files > 0 {
+	if files, err := proc.RaiseFileLimit(0); err == nil && files > 0 {
 		limit := int64(min(files, math.MaxInt32))
 		free := limit - min(limit/2, spareFiles) - o.Engine.Sessions.Counts.Clients.Load()
 		most = min(most, free/2)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"maps"
 	"path/filepath"
+	"runtime"
 	"testing"
 
 	"sigrun/internal/sys/vfs"
@@ -39,6 +40,21 @@ func TestLimits(t *testing.T) {
 		}
 		if threads, bytes := Threads(fs), AddressSpace(fs); threads != c.threads || bytes != c.bytes {
 			t.Errorf("%s: %d threads and %d bytes, want %d and %d", name, threads, bytes, c.threads, c.bytes)
+		}
+	}
+}
+
+func TestRaiseFileLimit(t *testing.T) {
+	have, err := RaiseFileLimit(1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, err := RaiseFileLimit(have); got != have || err != nil {
+		t.Errorf("%d, %v; want %d", got, err, have)
+	}
+	if runtime.GOOS == "linux" {
+		if got, err := RaiseFileLimit(1 << 40); got < have || err == nil {
+			t.Errorf("%d, %v; want at least %d and why not more", got, err, have)
 		}
 	}
 }

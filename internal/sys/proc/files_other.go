@@ -1,6 +1,6 @@
 //go:build !unix
 
-package netio
+package proc
 
 // RaiseFileLimit has nothing to raise: the system sets no limit of open files.
 func RaiseFileLimit(want uint64) (got uint64, err error) { return want, nil }

@@ -1,6 +1,6 @@
 //go:build unix
 
-package netio
+package proc
 
 import (
 	"fmt"
