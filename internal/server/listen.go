@@ -14,6 +14,7 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
 	"sigrun/internal/net/netio"
+	"sigrun/internal/net/netio/sockets"
 	"sigrun/internal/quorum/member"
 	"sigrun/internal/sys/logs"
 	"sigrun/internal/sys/vfs"
@@ -142,10 +143,10 @@ func (l *listeners) logReady() {
 }
 
 func (l *listeners) listenOptions() netio.ListenOptions {
-	return netio.ListenOptions{
+	return netio.ListenOptions{Options: sockets.Options{
 		Backlog:   int(l.Config.Int(config.TCPBacklog)),
 		KeepAlive: time.Duration(l.Config.Int(config.TCPKeepAlive)) * time.Second,
-	}
+	}}
 }
 
 // publicOptions are for the ports that lead to the leader, if the server is in a group.

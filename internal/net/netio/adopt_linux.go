@@ -6,9 +6,8 @@ import (
 	"crypto/tls"
 	"io"
 	"net/netip"
-	"os"
 
-	"golang.org/x/sys/unix"
+	"sigrun/internal/net/netio/sockets"
 )
 
 // toEpollLoop serves sock, whose peer is at remote, with the epoll driver. It closes sock in every
@@ -24,7 +23,7 @@ func (a adoption) toEpollLoop(sock rawSocket, remote netip.AddrPort) error {
 		return err
 	}
 	defer s.wg.Done() // Close empties the inboxes only after this
-	fd, err := duplicate(sock)
+	fd, err := sockets.Duplicate(sock)
 	if err != nil {
 		return err
 	}
@@ -50,16 +49,4 @@ func (a adoption) negotiate(sock socket) (t *secure, origin *Origin, err error) 
 		origin, err = a.preamble(sock, stream)
 	}
 	return t, origin, err
-}
-
-// duplicate returns another descriptor for sock.
-func duplicate(sock rawSocket) (fd int, err error) {
-	raw, err := sock.SyscallConn()
-	if err != nil {
-		return -1, err
-	}
-	if ctl := raw.Control(func(old uintptr) { fd, err = unix.FcntlInt(old, unix.F_DUPFD_CLOEXEC, 0) }); ctl != nil {
-		return -1, ctl
-	}
-	return fd, os.NewSyscallError("fcntl", err)
 }

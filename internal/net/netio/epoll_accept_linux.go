@@ -9,6 +9,8 @@ import (
 	"os"
 
 	"golang.org/x/sys/unix"
+
+	"sigrun/internal/net/netio/sockets"
 )
 
 // acceptMost bounds the connections taken from one listener per turn.
@@ -46,19 +48,16 @@ func (ln *Listener) beginEpoll() {
 // stopEpoll stops ln's socket from accepting connections at once. Loop 0 closes the descriptor
 // later, when it cannot be using it.
 func (ln *Listener) stopEpoll() {
-	if ln.fd < 0 {
-		return
-	}
-	_ = unix.Shutdown(ln.fd, unix.SHUT_RDWR)
+	_ = unix.Shutdown(ln.sock.Fd, unix.SHUT_RDWR)
 	e := ln.srv.epolls[0]
 	e.l.postCall(func(*Loop) {
 		maps.DeleteFunc(e.accepts, func(_ int32, w *watched) bool { return w.Listener == ln })
-		_ = unix.Close(ln.fd)
+		_ = unix.Close(ln.sock.Fd)
 	})
 }
 
 func (e *epollLoop) watch(w *watched, op int, events uint32) {
-	if err := e.set.ctl(op, w.fd, events, w.key, 0); err != nil {
+	if err := e.set.ctl(op, w.sock.Fd, events, w.key, 0); err != nil {
 		w.srv.acceptFailed(os.NewSyscallError("epoll_ctl", err))
 	}
 }
@@ -71,10 +70,10 @@ func (e *epollLoop) accept(key int32) {
 		return
 	}
 	for range acceptMost {
-		fd, sa, err := unix.Accept4(w.fd, unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC)
+		fd, sa, err := unix.Accept4(w.sock.Fd, unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC)
 		switch {
 		case err == nil:
-			e.serve(w.Listener, fd, addrPort(sa))
+			e.serve(w.Listener, fd, sockets.AddrPort(sa))
 		case err == unix.EAGAIN || w.stopped.Load():
 			return
 		case peerGaveUp(err):
@@ -135,7 +134,7 @@ func (ln *Listener) divert(fd int, take func(nc net.Conn, ln *Listener)) {
 
 // serveTLS makes the handshake over a socket, and then gives it to a loop.
 func (ln *Listener) serveTLS(fd int, remote netip.AddrPort) {
-	local := localAddr(&Conn{fd: int32(fd)})
+	local := sockets.LocalAddr(fd)
 	a := adoption{ln.srv, AdoptOptions{Listener: ln}}
 	if err := a.toEpollLoop(os.NewFile(uintptr(fd), "tls"), remote); err != nil {
 		ln.srv.handshakeFailed(err, remote.String(), local)

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"sigrun/internal/net/netio/sockets"
 	"sigrun/internal/sys/thread"
 )
 
@@ -305,7 +306,7 @@ func (e *epollLoop) input(c *Conn, events uint32) {
 	case !c.is(isPaused | isFlushing), e.readsWhilePaused(c):
 		e.read(c)
 	case events&endEvents != 0:
-		e.l.hungUp(c, socketError(int(c.fd)))
+		e.l.hungUp(c, sockets.HangUpError(int(c.fd)))
 	case !c.is(isReadOff):
 		c.state |= isReadOff
 		e.poll(c)
@@ -326,14 +327,6 @@ func (e *epollLoop) ignoreInput(c *Conn, events uint32) {
 // readsWhilePaused reports whether c is paused, but has room to buffer more input; see Conn.Pause.
 func (e *epollLoop) readsWhilePaused(c *Conn) bool {
 	return c.is(isPaused) && !c.is(isFlushing) && c.tls == nil && c.InputBytes() < int(c.most)
-}
-
-// socketError is why a socket hung up.
-func socketError(fd int) error {
-	if code, err := unix.GetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_ERROR); err == nil && code != 0 {
-		return unix.Errno(code)
-	}
-	return io.EOF
 }
 
 // read takes what c's socket has, into the arena or into c's carry buffer.
@@ -501,7 +494,7 @@ func (e *epollLoop) hangUp(c *Conn) {
 
 // keepAlive implements driver.
 func (e *epollLoop) keepAlive(c *Conn, interval time.Duration) error {
-	return setKeepAlive(int(c.fd), interval)
+	return sockets.SetKeepAlive(int(c.fd), interval)
 }
 
 // coalesce implements driver.
@@ -545,10 +538,5 @@ func (e *epollLoop) shutdown() {
 	e.set.release()
 }
 
-// localAddr asks for c's own address.
-func localAddr(c *Conn) string {
-	if sa, err := unix.Getsockname(int(c.fd)); err == nil {
-		return addrPort(sa).String()
-	}
-	return ""
-}
+// localAddr returns the address of our end of c.
+func localAddr(c *Conn) string { return sockets.LocalAddr(int(c.fd)) }

@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/net/netio/sockets"
 )
 
 // lingerSpare is how many descriptors a loop may have beyond the most connections that it ever had.
@@ -67,7 +68,7 @@ func (g *lingering) input(fd int32, now int64) {
 // expire closes the sockets whose peer has its output and is silent, or has taken too long.
 func (g *lingering) expire(now int64) {
 	for fd, times := range g.sockets {
-		finished := now-times.heard >= int64(lingerTime) && delivered(fd)
+		finished := now-times.heard >= int64(lingerTime) && sockets.Delivered(int(fd))
 		if finished || now-times.began >= int64(closeTimeout) {
 			g.close(fd)
 		}
@@ -79,7 +80,7 @@ func (g *lingering) end() {
 	const step = 5 * time.Millisecond
 	for left := lingerTime; len(g.sockets) > 0; left -= step {
 		for fd := range g.sockets {
-			if g.discard(fd) != nil || delivered(fd) || left <= 0 {
+			if g.discard(fd) != nil || sockets.Delivered(int(fd)) || left <= 0 {
 				g.close(fd)
 			}
 		}
@@ -92,10 +93,4 @@ func (g *lingering) end() {
 func (g *lingering) close(fd int32) {
 	delete(g.sockets, fd)
 	_ = unix.Close(int(fd)) // an error changes nothing now
-}
-
-// delivered reports whether the peer has acknowledged all output of a socket. The FIN counts as a byte.
-func delivered(fd int32) bool {
-	queued, err := unix.IoctlGetUint32(int(fd), unix.SIOCOUTQ)
-	return err != nil || queued <= 1
 }

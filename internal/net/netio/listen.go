@@ -2,27 +2,17 @@ package netio
 
 import (
 	"crypto/tls"
-	"errors"
 	"fmt"
 	"net"
 	"slices"
 	"sync/atomic"
-	"time"
+
+	"sigrun/internal/net/netio/sockets"
 )
 
 // ListenOptions are the settings of one listener.
 type ListenOptions struct {
-	// Backlog is the length of the kernel's queue of connections that wait to be
-	// accepted; by default 511. The system may cut it.
-	Backlog int
-	// KeepAlive is the probing interval of accepted TCP connections, as for
-	// Conn.SetKeepAlive; 0 for none.
-	KeepAlive time.Duration
-	// Perm is the mode of a Unix socket; 0 leaves it to the umask. The socket has it
-	// before the first client can connect.
-	Perm uint32
-	// Group is the group id that a Unix socket is given; nil leaves it.
-	Group *int
+	sockets.Options
 	// TLS, unless nil, returns the configuration for each handshake. The handler sees a connection
 	// only after its handshake has succeeded.
 	TLS func() *tls.Config
@@ -38,24 +28,19 @@ type ListenOptions struct {
 // Listener is a place where connections arrive.
 type Listener struct {
 	srv     *Server
-	network string // tcp4, tcp6, unix or net
-	addr    string
+	sock    *sockets.Listener // has Fd with the epoll driver, and Net with the net driver
 	opts    ListenOptions
-	fd      int          // with the epoll driver, else -1
-	ln      net.Listener // with the net driver, else nil
-	direct  route        // of the connections that have no Origin
+	direct  route // of the connections that have no Origin
 	stopped atomic.Bool
-	// removeFile is nil if there is no file, or if closing ln removes it.
-	removeFile func()
 }
 
 // Addr is where it listens: "127.0.0.1:6379" with the port that was really chosen,
 // or a Unix socket's path.
-func (ln *Listener) Addr() string { return ln.addr }
+func (ln *Listener) Addr() string { return ln.sock.Addr }
 
 // Port is the TCP port, 0 for others.
 func (ln *Listener) Port() int {
-	if a, err := net.ResolveTCPAddr("tcp", ln.addr); ln.network != "unix" && err == nil {
+	if a, err := net.ResolveTCPAddr("tcp", ln.sock.Addr); ln.sock.Network != "unix" && err == nil {
 		return a.Port
 	}
 	return 0
@@ -96,17 +81,12 @@ func (ln *Listener) tune(nc net.Conn) {
 	}
 	_ = t.SetNoDelay(true) // the first read reports a broken connection
 	if ln != nil {
-		_ = t.SetKeepAliveConfig(keepAliveConfig(ln.opts.KeepAlive))
+		_ = t.SetKeepAliveConfig(sockets.KeepAliveConfig(ln.opts.KeepAlive))
 	}
 }
 
-// RemoveFile removes the file of a Unix socket, unless it is gone or has been replaced. Any
-// goroutine may call it.
-func (ln *Listener) RemoveFile() {
-	if ln.removeFile != nil {
-		ln.removeFile()
-	}
-}
+// RemoveFile removes the file of a Unix socket, for a process that exits without Close. Any goroutine may call it.
+func (ln *Listener) RemoveFile() { ln.sock.RemoveFile() }
 
 // Close stops listening. Connections stay. A Unix socket's file is removed.
 func (ln *Listener) Close() error {
@@ -123,19 +103,11 @@ func (ln *Listener) Close() error {
 	return nil
 }
 
-// Listen opens a listener; connections are accepted once the server runs. network is "tcp4", "tcp6"
-// (IPv6 only) or "unix". addr is "host:port", where an empty host means all addresses and port 0
-// any free one, or a path; a socket at that path is replaced, unless a process listens on it. The
+// Listen opens a listener; connections are accepted once the server runs. See sockets.Listen for network and addr. The
 // error wraps the system's.
 func (s *Server) Listen(network, addr string, o ListenOptions) (*Listener, error) {
-	if o.Backlog <= 0 {
-		o.Backlog = 511
-	}
-	ln := &Listener{srv: s, network: network, addr: addr, opts: o, fd: -1}
-	err := errors.ErrUnsupported
-	if network == "tcp4" || network == "tcp6" || network == "unix" {
-		err = ln.open(s.opts.Driver)
-	}
+	sock, err := sockets.Listen(network, addr, o.Options, s.opts.Driver == DriverEpoll)
+	ln := &Listener{srv: s, sock: sock, opts: o}
 	if err == nil {
 		err = s.addListener(ln)
 	}
@@ -166,7 +138,7 @@ func (s *Server) addListener(ln *Listener) error {
 
 // begin starts accepting. The server's mu is held.
 func (ln *Listener) begin() {
-	if ln.ln != nil {
+	if ln.sock.Net != nil {
 		ln.srv.wg.Go(ln.acceptNet)
 		return
 	}
@@ -177,8 +149,8 @@ func (ln *Listener) begin() {
 func (ln *Listener) stop() {
 	ln.stopped.Store(true)
 	ln.RemoveFile()
-	if ln.ln != nil {
-		_ = ln.ln.Close() // nothing can be done about an error
+	if ln.sock.Net != nil {
+		_ = ln.sock.Net.Close() // nothing can be done about an error
 	} else {
 		ln.stopEpoll()
 	}

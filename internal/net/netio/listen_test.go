@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"sigrun/internal/net/netio/sockets"
 	"sigrun/internal/testkit"
 )
 
@@ -93,7 +94,7 @@ func TestUnixSocket(t *testing.T) {
 		}
 		stale.SetUnlinkOnClose(false)
 		stale.Close()
-		ln, err := s.Listen("unix", path, ListenOptions{Perm: 0o640})
+		ln, err := s.Listen("unix", path, ListenOptions{Options: sockets.Options{Perm: 0o640}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -140,7 +141,7 @@ func TestListenerComesAndGoes(t *testing.T) {
 		addr := "127.0.0.1:0"
 		var kept []*client
 		for range 20 {
-			ln, err := s.Listen("tcp4", addr, ListenOptions{KeepAlive: time.Minute})
+			ln, err := s.Listen("tcp4", addr, ListenOptions{Options: sockets.Options{KeepAlive: time.Minute}})
 			if err != nil {
 				t.Fatal(err)
 			}

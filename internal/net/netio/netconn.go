@@ -12,6 +12,7 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/net/netio/outq"
+	"sigrun/internal/net/netio/sockets"
 )
 
 // Sizes of the net driver, in bytes. A reader starts with a small buffer, which most
@@ -447,12 +448,7 @@ func (n *netLoop) keepAlive(c *Conn, interval time.Duration) error {
 	if !ok {
 		return nil
 	}
-	return t.SetKeepAliveConfig(keepAliveConfig(interval))
-}
-
-func keepAliveConfig(interval time.Duration) net.KeepAliveConfig {
-	idle := max(interval, time.Second)
-	return net.KeepAliveConfig{Enable: interval > 0, Idle: idle, Interval: max(idle/3, time.Second), Count: 3}
+	return t.SetKeepAliveConfig(sockets.KeepAliveConfig(interval))
 }
 
 // coalesce implements driver.
@@ -485,7 +481,7 @@ func (ln *Listener) serveNet(nc net.Conn) {
 func (ln *Listener) acceptNet() {
 	s := ln.srv
 	for {
-		nc, err := ln.ln.Accept()
+		nc, err := ln.sock.Net.Accept()
 		if err == nil {
 			ln.serveNet(nc)
 			continue

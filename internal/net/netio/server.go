@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sigrun/internal/net/netio/sockets"
 	"sigrun/internal/sys/bigbuf"
 )
 
@@ -18,7 +19,6 @@ type Server struct {
 	opts    Options
 
 	loops    []*Loop // first the ones that serve sockets, then those of Attach and Serve
-	sockets  int     // how many serve sockets
 	epolls   []*epollLoop
 	nets     []*netLoop
 	lastID   atomic.Uint64
@@ -45,7 +45,7 @@ func New(o Options) (*Server, error) {
 	if o.Handler == nil {
 		return nil, errors.New("netio: Options.Handler is required")
 	}
-	s := &Server{handler: o.Handler, opts: o, sockets: o.Loops, done: make(chan struct{})}
+	s := &Server{handler: o.Handler, opts: o, done: make(chan struct{})}
 	s.shakes.turns = turnstile{clk: o.Clock, free: o.Handshakes}
 	s.barriers.clk = o.Clock
 	s.barriers.lease.until.Store(NoLease)
@@ -82,8 +82,8 @@ func (s *Server) Active() int { return int(s.active.Load()) }
 // SetActiveMax bounds the number of loops among which sockets are spread from now on, and
 // reports whether there are as many.
 func (s *Server) SetActiveMax(n int) bool {
-	s.maximum.Store(int32(max(1, min(n, s.sockets))))
-	return n <= s.sockets
+	s.maximum.Store(int32(max(1, min(n, s.opts.Loops))))
+	return n <= s.opts.Loops
 }
 
 // SetFixed changes Options.Fixed while the server runs. The loops come into use one by one,
@@ -233,7 +233,7 @@ func (s *Server) Attach(nc net.Conn) error {
 // Serve accepts connections from ln in the background until ln or the server is
 // closed. The server owns ln from now on.
 func (s *Server) Serve(ln net.Listener) (*Listener, error) {
-	lst := &Listener{srv: s, network: "net", addr: ln.Addr().String(), fd: -1, ln: ln}
+	lst := &Listener{srv: s, sock: &sockets.Listener{Network: "net", Addr: ln.Addr().String(), Net: ln}}
 	return lst, s.addListener(lst)
 }
 

@@ -82,7 +82,7 @@ func (s Socket) RemoteAddr() string {
 	case s.Origin() != nil:
 		return ""
 	case s.Unix():
-		return "[" + s.c.peer.ln.addr + ":0]:0"
+		return "[" + s.c.peer.ln.sock.Addr + ":0]:0"
 	case s.c.net != nil:
 		return s.c.net.nc.RemoteAddr().String()
 	}
@@ -95,7 +95,7 @@ func (s Socket) LocalAddr() string {
 	case s.Origin() != nil:
 		return s.Origin().Local
 	case s.Unix():
-		return "[" + s.c.peer.ln.addr + ":0]:0"
+		return "[" + s.c.peer.ln.sock.Addr + ":0]:0"
 	case s.c.net != nil:
 		return s.c.net.nc.LocalAddr().String()
 	}
@@ -103,7 +103,7 @@ func (s Socket) LocalAddr() string {
 }
 
 // Unix reports whether the connection came in through a Unix socket.
-func (s Socket) Unix() bool { return s.c.peer.ln != nil && s.c.peer.ln.network == "unix" }
+func (s Socket) Unix() bool { return s.c.peer.ln != nil && s.c.peer.ln.sock.Network == "unix" }
 
 // Coalesce turns TCP_NODELAY off, so the kernel sends fewer and larger packets, later. It
 // does nothing for connections that are not TCP.

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"sigrun/internal/base/invariant"
+	"sigrun/internal/net/netio/sockets"
 )
 
 // Sizes of TLS on an epoll loop, in bytes.
@@ -308,7 +309,7 @@ func (e *epollLoop) encrypt(c *Conn, limit int) (int, error) {
 		return 0, nil
 	}
 	iovs, total := e.gather(c, min(limit, largeBatch))
-	if total > smallBatch && !hasSendRoom(int(c.fd), total) {
+	if total > smallBatch && !sockets.HasSendRoom(int(c.fd), total) {
 		iovs, total = e.gather(c, smallBatch)
 	}
 	if total == 0 {
@@ -326,17 +327,6 @@ func (e *epollLoop) encrypt(c *Conn, limit int) (int, error) {
 	e.advance(c, total)
 	e.sent(total)
 	return total, err
-}
-
-// hasSendRoom reports whether a socket is likely to take n bytes at once. It leaves as much again
-// for the kernel's own overhead.
-func hasSendRoom(fd, n int) bool {
-	buffer, err := unix.GetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_SNDBUF)
-	if err != nil {
-		return false
-	}
-	queued, err := unix.IoctlGetUint32(fd, unix.SIOCOUTQ)
-	return err == nil && int(queued)+2*n <= buffer
 }
 
 // writeRecords encrypts pieces into t.out. It joins short ones in plain, an empty buffer for one record.

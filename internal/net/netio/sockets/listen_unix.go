@@ -1,6 +1,6 @@
 //go:build unix
 
-package netio
+package sockets
 
 import (
 	"errors"
@@ -10,16 +10,14 @@ import (
 	"os"
 	"strconv"
 	"sync"
-	"time"
 
 	"golang.org/x/sys/unix"
 
 	"sigrun/internal/sys/seccomp"
 )
 
-// open creates ln's socket, for the epoll driver as a descriptor, else as a
-// net.Listener.
-func (ln *Listener) open(d Driver) error {
+// open creates ln's socket.
+func (ln *Listener) open(o Options, raw bool) error {
 	sa, family, err := ln.resolve()
 	if err != nil {
 		return err
@@ -28,52 +26,52 @@ func (ln *Listener) open(d Driver) error {
 	if err != nil {
 		return err
 	}
-	if err := ln.bind(fd, family, sa); err != nil {
+	if err := ln.bind(fd, family, sa, o); err != nil {
 		_ = unix.Close(fd)
 		return err
 	}
 	if family != unix.AF_UNIX {
 		if bound, err := unix.Getsockname(fd); err == nil {
-			ln.addr = addrPort(bound).String()
+			ln.Addr = AddrPort(bound).String()
 		}
 	}
-	if d == DriverEpoll {
-		ln.fd = fd
+	if raw {
+		ln.Fd = fd
 		return nil
 	}
-	f := os.NewFile(uintptr(fd), ln.addr)
+	f := os.NewFile(uintptr(fd), ln.Addr)
 	defer f.Close()
-	ln.ln, err = net.FileListener(f)
-	if u, ok := ln.ln.(*net.UnixListener); ok {
-		u.SetUnlinkOnClose(false) // stop does it
+	ln.Net, err = net.FileListener(f)
+	if u, ok := ln.Net.(*net.UnixListener); ok {
+		u.SetUnlinkOnClose(false) // RemoveFile does it
 	}
 	return err
 }
 
-func (ln *Listener) bind(fd, family int, sa unix.Sockaddr) error {
-	if err := ln.prepare(fd, family); err != nil {
+func (ln *Listener) bind(fd, family int, sa unix.Sockaddr, o Options) error {
+	if err := prepare(fd, family, o); err != nil {
 		return err
 	}
 	if family == unix.AF_UNIX {
-		removeStaleSocket(ln.addr)
+		removeStaleSocket(ln.Addr)
 	}
 	if err := unix.Bind(fd, sa); err != nil {
 		return os.NewSyscallError("bind", err)
 	}
 	if family == unix.AF_UNIX {
-		ln.removeFile = sync.OnceFunc(socketRemover(ln.addr))
+		ln.removeFile = sync.OnceFunc(socketRemover(ln.Addr))
 		// Nobody can connect before listen(2): the mode is in force from the first
 		// client on.
-		if err := ln.guard(); err != nil {
+		if err := ln.setAccess(o); err != nil {
 			ln.removeFile()
 			return err
 		}
 	}
-	return os.NewSyscallError("listen", unix.Listen(fd, ln.opts.Backlog))
+	return os.NewSyscallError("listen", unix.Listen(fd, o.Backlog))
 }
 
 // prepare sets what accepted connections inherit, and how the address is shared.
-func (ln *Listener) prepare(fd, family int) error {
+func prepare(fd, family int, o Options) error {
 	if family == unix.AF_UNIX {
 		return nil
 	}
@@ -88,21 +86,21 @@ func (ln *Listener) prepare(fd, family int) error {
 	if err := unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_NODELAY, 1); err != nil {
 		return os.NewSyscallError("setsockopt", err)
 	}
-	if ln.opts.KeepAlive > 0 {
-		return setKeepAlive(fd, ln.opts.KeepAlive)
+	if o.KeepAlive > 0 {
+		return SetKeepAlive(fd, o.KeepAlive)
 	}
 	return nil
 }
 
-// guard gives a Unix socket its mode and group.
-func (ln *Listener) guard() error {
-	if g := ln.opts.Group; g != nil {
-		if err := setGroup(ln.addr, *g); err != nil {
+// setAccess gives a Unix socket its mode and group.
+func (ln *Listener) setAccess(o Options) error {
+	if g := o.Group; g != nil {
+		if err := setGroup(ln.Addr, *g); err != nil {
 			return os.NewSyscallError("chown", err)
 		}
 	}
-	if ln.opts.Perm != 0 {
-		return os.NewSyscallError("chmod", unix.Chmod(ln.addr, ln.opts.Perm))
+	if o.Perm != 0 {
+		return os.NewSyscallError("chmod", unix.Chmod(ln.Addr, o.Perm))
 	}
 	return nil
 }
@@ -123,15 +121,15 @@ func setGroup(path string, gid int) error {
 
 // resolve turns addr into a socket address.
 func (ln *Listener) resolve() (unix.Sockaddr, int, error) {
-	if ln.network == "unix" {
-		return &unix.SockaddrUnix{Name: ln.addr}, unix.AF_UNIX, nil
+	if ln.Network == "unix" {
+		return &unix.SockaddrUnix{Name: ln.Addr}, unix.AF_UNIX, nil
 	}
-	a, err := net.ResolveTCPAddr(ln.network, ln.addr)
+	a, err := net.ResolveTCPAddr(ln.Network, ln.Addr)
 	if err != nil {
 		return nil, 0, err
 	}
 	ip := a.AddrPort().Addr()
-	if ln.network == "tcp4" {
+	if ln.Network == "tcp4" {
 		sa := &unix.SockaddrInet4{Port: a.Port}
 		if ip.IsValid() {
 			sa.Addr = ip.Unmap().As4()
@@ -161,8 +159,8 @@ func zoneIndex(zone string) (uint32, error) {
 	return uint32(i.Index), nil
 }
 
-// addrPort is sa without zone; not valid for Unix sockets.
-func addrPort(sa unix.Sockaddr) netip.AddrPort {
+// AddrPort is sa without zone; not valid for Unix sockets.
+func AddrPort(sa unix.Sockaddr) netip.AddrPort {
 	switch a := sa.(type) {
 	case *unix.SockaddrInet4:
 		return netip.AddrPortFrom(netip.AddrFrom4(a.Addr), uint16(a.Port))
@@ -172,9 +170,36 @@ func addrPort(sa unix.Sockaddr) netip.AddrPort {
 	return netip.AddrPort{}
 }
 
-// keepAliveTimes are the probing settings for an interval: the first probe after the
-// interval, three in all, a third of the interval apart; in seconds.
-func keepAliveTimes(interval time.Duration) (idle, every, count int) {
-	idle = max(int(interval/time.Second), 1)
-	return idle, max(idle/3, 1), 3
+// removeStaleSocket makes room for a Unix socket at path. A socket on which a process listens
+// stays, and so does any other kind of file: bind then reports that the address is in use.
+func removeStaleSocket(path string) {
+	var st unix.Stat_t
+	isSocket := unix.Lstat(path, &st) == nil && st.Mode&unix.S_IFMT == unix.S_IFSOCK
+	if isSocket && !isListening(path) {
+		_ = unix.Unlink(path) // bind reports what matters
+	}
+}
+
+// isListening reports whether a process, even a frozen one, is known to listen on the socket at path.
+func isListening(path string) bool {
+	fd, err := newSocket(unix.AF_UNIX)
+	if err != nil {
+		return false
+	}
+	defer unix.Close(fd)
+	err = unix.Connect(fd, &unix.SockaddrUnix{Name: path})
+	return err == nil || errors.Is(err, unix.EAGAIN) || errors.Is(err, unix.EINPROGRESS) // or its queue is full
+}
+
+// socketRemover returns a function that removes the file which is at path now, but none that has taken
+// its place. Call that while the socket is open: afterwards another file may get its inode number.
+func socketRemover(path string) func() {
+	var own unix.Stat_t
+	found := unix.Lstat(path, &own) == nil
+	return func() {
+		var now unix.Stat_t
+		if found && unix.Lstat(path, &now) == nil && now.Dev == own.Dev && now.Ino == own.Ino {
+			_ = unix.Unlink(path) // a leftover is replaced at the next start
+		}
+	}
 }

@@ -1,6 +1,6 @@
 //go:build unix && !linux
 
-package netio
+package sockets
 
 import (
 	"os"
@@ -21,7 +21,7 @@ func newSocket(family int) (int, error) {
 	return fd, os.NewSyscallError("socket", err)
 }
 
-// setKeepAlive turns probing on; its times are set for each connection.
-func setKeepAlive(fd int, _ time.Duration) error {
+// SetKeepAlive turns probing on; its times are set for each connection.
+func SetKeepAlive(fd int, _ time.Duration) error {
 	return os.NewSyscallError("setsockopt", unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_KEEPALIVE, 1))
 }
