@@ -244,7 +244,7 @@ test-portable: peers ## run tests with the net.Conn driver
 # The concurrent packages, and the root package, which joins them all. The servers that their tests start
 # are built with the detector too.
 RACE_PKGS := . $(addprefix ./test/e2e/,replication sentinel) $(addprefix ./internal/, \
-	base/clock sys/thread sys/vfs sys/offheap sys/bigbuf net/netio net/peer \
+	base/clock sys/thread sys/vfs sys/offheap sys/bigbuf net/netio net/netio/handshake net/peer \
 	storage/keyspace storage/feed storage/rdb storage/aof config acl notify/pubsub notify/tracking \
 	telemetry/stats telemetry/audit telemetry/metrics telemetry/prefixes telemetry/history admin/statscmd \
 	persist persist/snapshot \

@@ -3,12 +3,13 @@ package netio
 import (
 	"cmp"
 	"crypto/tls"
+	"errors"
 	"io"
 	"net"
 	"syscall"
 	"time"
 
-	"sigrun/internal/base/clock"
+	"sigrun/internal/net/netio/handshake"
 )
 
 // AdoptOptions are the settings of Server.Adopt.
@@ -47,12 +48,12 @@ type adoption struct {
 
 // rawSocket is a socket of Go's poller whose descriptor can be reached.
 type rawSocket interface {
-	socket
+	handshake.Socket
 	syscall.Conn
 }
 
 // config reports whether sock needs a handshake, and returns its configuration.
-func (a adoption) config(sock socket) (config *tls.Config, needed bool) {
+func (a adoption) config(sock handshake.Socket) (config *tls.Config, needed bool) {
 	if a.TLS != nil {
 		return a.TLS, true
 	}
@@ -66,10 +67,9 @@ func (a adoption) config(sock socket) (config *tls.Config, needed bool) {
 func (a adoption) toNetLoop(nc net.Conn) (err error) {
 	stream := nc
 	if config, needed := a.config(nc); needed {
-		h := &netHandshake{Conn: nc}
-		h.socket = nc
-		tc := tls.Server(h, config)
-		stream, err = tc, a.srv.shake(&h.handshake, tc)
+		shake := &handshake.Conn{Socket: nc}
+		tc := tls.Server(&limitedConn{nc, shake}, config)
+		stream, err = tc, a.srv.shakes.Run(shake, tc, a.srv.opts.HandshakeTime)
 	}
 	var origin *Origin
 	if err == nil {
@@ -83,19 +83,40 @@ func (a adoption) toNetLoop(nc net.Conn) (err error) {
 }
 
 // preamble runs the preamble, if there is one, over stream, which sock carries.
-func (a adoption) preamble(sock socket, stream io.ReadWriter) (*Origin, error) {
+func (a adoption) preamble(sock handshake.Socket, stream io.ReadWriter) (origin *Origin, err error) {
 	if a.Preamble == nil {
 		return nil, nil
 	}
-	if err := sock.SetDeadline(clock.Deadline(cmp.Or(a.PreambleTime, a.srv.opts.HandshakeTime))); err != nil {
-		return nil, err
+	err = a.srv.shakes.Exchange(sock, cmp.Or(a.PreambleTime, a.srv.opts.HandshakeTime), func() (err error) {
+		origin, err = a.Preamble(stream)
+		return err
+	})
+	return origin, err
+}
+
+// handshakeFailed reports why a handshake failed.
+func (s *Server) handshakeFailed(err error, remote, local string) {
+	if f := s.opts.HandshakeFailed; f != nil && !errors.Is(err, ErrServerClosed) {
+		f(err, remote, local)
 	}
-	// It needs no turn, but ends like a handshake when the server closes or descriptors run out.
-	h := &handshake{socket: sock}
-	a.srv.shakes.add(h)
-	origin, err := a.Preamble(stream)
-	if err = cmp.Or(a.srv.shakes.remove(h), err); err != nil {
-		return nil, err
+}
+
+// limitedConn is a net.Conn whose reads and writes go through a handshake.Conn, for the net driver.
+type limitedConn struct {
+	net.Conn
+	shake *handshake.Conn
+}
+
+func (c *limitedConn) Read(b []byte) (int, error)  { return c.shake.Read(b) }
+func (c *limitedConn) Write(b []byte) (int, error) { return c.shake.Write(b) }
+
+// beneath returns the connection under nc's TLS layer, or nc if it has none.
+func beneath(nc net.Conn) net.Conn {
+	if t, ok := nc.(*tls.Conn); ok {
+		nc = t.NetConn()
 	}
-	return origin, sock.SetDeadline(time.Time{})
+	if h, ok := nc.(*limitedConn); ok {
+		nc = h.Conn
+	}
+	return nc
 }

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/netip"
 
+	"sigrun/internal/net/netio/handshake"
 	"sigrun/internal/net/netio/sockets"
 )
 
@@ -37,13 +38,13 @@ func (a adoption) toEpollLoop(sock rawSocket, remote netip.AddrPort) error {
 
 // negotiate runs the handshake and the preamble. t is nil without TLS. Otherwise it may hold input
 // that came with them; see firstInput.
-func (a adoption) negotiate(sock socket) (t *secure, origin *Origin, err error) {
+func (a adoption) negotiate(sock handshake.Socket) (t *secure, origin *Origin, err error) {
 	var stream io.ReadWriter = sock
 	if config, needed := a.config(sock); needed {
-		t = &secure{shake: &handshake{socket: sock}}
+		t = &secure{shake: &handshake.Conn{Socket: sock}}
 		defer func() { t.shake = nil }()
 		t.tc = tls.Server(t, config)
-		stream, err = t.tc, a.srv.shake(t.shake, t.tc)
+		stream, err = t.tc, a.srv.shakes.Run(t.shake, t.tc, a.srv.opts.HandshakeTime)
 	}
 	if err == nil {
 		origin, err = a.preamble(sock, stream)

@@ -71,7 +71,7 @@
 // # TLS
 //
 // The handshake runs on its own goroutine, with Go's network poller, before the
-// connection joins a loop. Only a few handshakes compute at once ([turnstile]), so a
+// connection joins a loop. Only a few handshakes compute at once (package handshake), so a
 // burst of new clients does not delay existing ones. Afterwards the epoll driver gives
 // the tls.Conn buffers in place of its socket (tls_linux.go). The loop still reads and
 // writes the socket itself, once per turn, decrypting into the arena and encrypting out

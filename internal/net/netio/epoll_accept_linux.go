@@ -79,7 +79,7 @@ func (e *epollLoop) accept(key int32) {
 		case peerGaveUp(err):
 		default:
 			w.halted = true
-			w.srv.shakes.makeRoom(acceptMost)
+			w.srv.shakes.MakeRoom(acceptMost)
 			e.watch(w, unix.EPOLL_CTL_MOD, 0)
 			w.srv.acceptFailed(os.NewSyscallError("accept4", err))
 			return

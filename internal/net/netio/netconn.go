@@ -489,7 +489,7 @@ func (ln *Listener) acceptNet() {
 		if ln.stopped.Load() || errors.Is(err, net.ErrClosed) {
 			return
 		}
-		s.shakes.makeRoom(1)
+		s.shakes.MakeRoom(1)
 		s.acceptFailed(err)
 		pause := time.NewTimer(100 * time.Millisecond)
 		select {

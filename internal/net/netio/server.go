@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sigrun/internal/net/netio/handshake"
 	"sigrun/internal/net/netio/sockets"
 	"sigrun/internal/sys/bigbuf"
 )
@@ -29,7 +30,7 @@ type Server struct {
 	maximum  atomic.Int32 // bound of active
 	fixed    atomic.Bool  // active follows maximum, not the load
 	cronNs   atomic.Int64
-	shakes   handshakes
+	shakes   *handshake.Limiter
 
 	mu        sync.Mutex // guards what follows
 	listeners []*Listener
@@ -46,7 +47,7 @@ func New(o Options) (*Server, error) {
 		return nil, errors.New("netio: Options.Handler is required")
 	}
 	s := &Server{handler: o.Handler, opts: o, done: make(chan struct{})}
-	s.shakes.turns = turnstile{clk: o.Clock, free: o.Handshakes}
+	s.shakes = handshake.NewLimiter(o.Clock, o.Handshakes)
 	s.barriers.clk = o.Clock
 	s.barriers.lease.until.Store(NoLease)
 	s.mover, _ = o.Handler.(Mover)
@@ -131,7 +132,7 @@ func (s *Server) Close() error {
 
 	close(s.done)
 	s.StopListening()
-	s.shakes.end()
+	s.shakes.Close(ErrServerClosed)
 	for _, l := range s.loops {
 		l.postCall(func(l *Loop) { l.stopped = true })
 	}

@@ -1,6 +1,7 @@
 package netio
 
 import (
+	"crypto/tls"
 	"net"
 	"net/netip"
 	"time"
@@ -122,4 +123,18 @@ func (s Socket) SetKeepAlive(interval time.Duration) error {
 		return nil
 	}
 	return s.c.Loop().drv.keepAlive(s.c, interval)
+}
+
+// TLS returns the negotiated TLS state, or nil if c does not use TLS. It is also nil if c has an
+// Origin, because the state is then the relay's. It builds the result on each call, so keep it off hot paths.
+func (c *Conn) TLS() *tls.ConnectionState {
+	tc := c.tls.conn()
+	if c.net != nil {
+		tc, _ = c.net.nc.(*tls.Conn)
+	}
+	if tc == nil || c.peer.origin != nil {
+		return nil
+	}
+	state := tc.ConnectionState()
+	return &state
 }

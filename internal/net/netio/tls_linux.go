@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"sigrun/internal/base/invariant"
+	"sigrun/internal/net/netio/handshake"
 	"sigrun/internal/net/netio/sockets"
 )
 
@@ -44,11 +45,11 @@ const (
 // and key updates that tls.Conn writes meanwhile.
 type secure struct {
 	tc    *tls.Conn
-	shake *handshake // nil once it is done
-	in    []byte     // read from the socket, not yet by tc
-	end   error      // what comes after in; nil if more may come
-	out   []byte     // records that the socket has not taken
-	owned bool       // out is a buffer from the pool, not tlsScratch.records
+	shake *handshake.Conn // nil once it is done
+	in    []byte          // read from the socket, not yet by tc
+	end   error           // what comes after in; nil if more may come
+	out   []byte          // records that the socket has not taken
+	owned bool            // out is a buffer from the pool, not tlsScratch.records
 }
 
 // tlsScratch is the buffers that the TLS connections of a loop share. They hold nothing between two calls.

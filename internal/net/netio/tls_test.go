@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"sigrun/internal/base/clock"
+	"sigrun/internal/net/netio/handshake"
 	"sigrun/internal/testkit"
 )
 
@@ -40,76 +40,6 @@ func (f *failures) count() int {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return len(f.errs)
-}
-
-// TestTurns: no more than may compute do, and who came first comes first, until that
-// would be too late.
-func TestTurns(t *testing.T) {
-	clk := clock.NewManual(0)
-	ts := &turnstile{clk: clk, free: 2}
-	ts.enter(nil)
-	ts.enter(nil)
-	order := make(chan int, 4)
-	var wg sync.WaitGroup
-	for i := range 4 {
-		wg.Go(func() { ts.enter(nil); order <- i })
-		testkit.Eventually(t, "a place in the queue", func() bool {
-			ts.mu.Lock()
-			defer ts.mu.Unlock()
-			return len(ts.queue) == i+1
-		})
-	}
-	ts.leave()
-	first := <-order
-	clk.Advance(2 * lateTurn)
-	ts.leave()
-	second := <-order
-	ts.leave()
-	ts.leave()
-	wg.Wait()
-	if first != 0 || second != 3 {
-		t.Errorf("%d came first, then %d; want 0, then 3", first, second)
-	}
-	given := make(chan struct{})
-	close(given)
-	if ts.enter(given) || len(ts.queue) > 0 {
-		t.Error("who has given up has got a turn, or still waits")
-	}
-	ts.leave()
-	ts.leave()
-	if ts.free != 2 {
-		t.Errorf("%d are free", ts.free)
-	}
-}
-
-// patient is a connection that notes until when it may take.
-type patient struct {
-	net.Conn
-	end time.Time
-}
-
-func (p *patient) SetDeadline(t time.Time) error {
-	p.end = t
-	return nil
-}
-
-// The time that a handshake waits for its turn does not count against the peer.
-func TestTurnsAreNotThePeers(t *testing.T) {
-	clk := clock.NewManual(0)
-	all, conn, began := &handshakes{turns: turnstile{clk: clk}}, &patient{}, time.Unix(1000, 0)
-	h := &handshake{socket: conn, all: all, end: began}
-	got := make(chan bool)
-	go func() { got <- h.enter() }()
-	testkit.Eventually(t, "a place in the queue", func() bool {
-		all.turns.mu.Lock()
-		defer all.turns.mu.Unlock()
-		return len(all.turns.queue) == 1
-	})
-	clk.Advance(3 * time.Second)
-	all.turns.leave()
-	if !<-got || !conn.end.Equal(began.Add(3*time.Second)) {
-		t.Errorf("the peer has until %v, not three seconds more than %v", conn.end, began)
-	}
 }
 
 // slowly is a connection that sends its bytes one by one, or a few at a time.
@@ -283,22 +213,17 @@ func TestHandshakesMakeRoom(t *testing.T) {
 		o.HandshakeFailed = f.hear
 		s, _, addr := start(t, o)
 		silent := func() *client { return dial(t, strings.TrimPrefix(addr, "tls!")) }
-		under := func() int {
-			s.shakes.mu.Lock()
-			defer s.shakes.mu.Unlock()
-			return s.shakes.list.Len()
-		}
 		var cs []*client
 		for i := range 5 {
 			cs = append(cs, silent())
-			testkit.Eventually(t, "a handshake", func() bool { return under() == i+1 })
+			testkit.Eventually(t, "a handshake", func() bool { return s.shakes.Len() == i+1 })
 		}
-		s.shakes.makeRoom(2)
+		s.shakes.MakeRoom(2)
 		cs[0].expectEOF()
 		cs[1].expectEOF()
 		testkit.Eventually(t, "two reports", func() bool { return f.count() == 2 })
-		if !errors.Is(f.errs[0], errCrowded) || under() != 3 {
-			t.Errorf("%v, %d are left", f.errs, under())
+		if !errors.Is(f.errs[0], handshake.ErrCrowded) || s.shakes.Len() != 3 {
+			t.Errorf("%v, %d are left", f.errs, s.shakes.Len())
 		}
 		c := dial(t, addr)
 		c.send("echo fine\n")
