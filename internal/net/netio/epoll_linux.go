@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"sigrun/internal/net/netio/intake"
 	"sigrun/internal/net/netio/sockets"
 	"sigrun/internal/sys/thread"
 )
@@ -337,7 +338,7 @@ func (e *epollLoop) read(c *Conn) {
 		e.moderator.sent()
 	}
 	switch {
-	case c.want >= intakeFrom && !l.intake.admits(l, c):
+	case c.want >= intake.Threshold && !l.mayReadLarge(c):
 		return
 	case c.tls != nil:
 		for until := c.InputBytes() + drainMost; c.InputBytes() < until && e.readTLS(c); {

@@ -1,66 +1,25 @@
 package netio
 
-import (
-	"slices"
-	"time"
-)
+// This file connects a loop to package intake, which explains the permits for large requests.
 
-const (
-	// intakeFrom is the size in bytes from which a request needs a permit. permitMin is the least
-	// that a permit counts for, because more arguments may follow the announced ones.
-	intakeFrom = 128 << 10
-	permitMin  = 512 << 10
-	// permitsMin requests are always read, whatever their size.
-	permitsMin = 2
-	// After permitTime a slow sender no longer keeps others waiting. No request waits longer than intakeWait.
-	permitTime = 200 * time.Millisecond
-	intakeWait = 2 * time.Second
-)
-
-// intake bounds the memory of the large requests that a loop reads at the same time (see
-// Options.Intake). The others wait in the order of their arrival, and TCP holds their senders
-// back. That takes no longer in all than reading a little of each in turn.
-type intake struct {
-	reading []permit
-	waiting []permit
-	bytes   int // of those in reading
-}
-
-type permit struct {
-	c     *Conn
-	bytes int
-	since int64 // by the clock's Mono
-}
-
-// intakeState is where a connection's unfinished request is in its loop's intake.
-type intakeState uint8
-
-const (
-	intakeNone intakeState = iota
-	intakeWaiting
-	intakeAdmitted
-)
-
-// admits reports whether c, whose handler wants a large request, may be read now. If not, c is
-// not polled for input until it may.
-func (q *intake) admits(l *Loop, c *Conn) bool {
+// mayReadLarge reports whether c, whose handler wants a large request, may be read now. If not, c is not polled for
+// input until it has a permit.
+func (l *Loop) mayReadLarge(c *Conn) bool {
 	in := c.largeInput()
-	if in.intake != intakeNone { // one that waits only gets here when its peer hangs up
-		return true
+	if in.inIntake {
+		return true // a connection that still waits gets an event only when its peer hangs up
 	}
 	limit := l.srv.intakeLimit()
 	if limit == 0 {
 		return true
 	}
-	t := permit{c, max(min(c.want, limit), in.usual, permitMin), l.srv.opts.Clock.Mono()}
-	if len(q.waiting) == 0 && q.fits(t, limit) {
-		q.admit(t)
-		return true
+	in.inIntake = true
+	granted := l.intake.Enter(c, max(min(c.want, limit), in.usual), limit, l.srv.opts.Clock.Mono())
+	if !granted {
+		c.state |= isReadOff
+		l.drv.poll(c)
 	}
-	q.waiting, in.intake = append(q.waiting, t), intakeWaiting
-	c.state |= isReadOff
-	l.drv.poll(c)
-	return false
+	return granted
 }
 
 // intakeLimit is each loop's share of Options.Intake.
@@ -71,59 +30,31 @@ func (s *Server) intakeLimit() int {
 	return s.opts.Intake() / int(s.active.Load())
 }
 
-func (q *intake) fits(t permit, limit int) bool {
-	return limit == 0 || len(q.reading) < permitsMin || q.bytes+t.bytes <= limit
-}
-
-func (q *intake) admit(t permit) {
-	q.reading, q.bytes = append(q.reading, t), q.bytes+t.bytes
-	t.c.large.intake = intakeAdmitted
-}
-
-// leave forgets c's permit, if it has one: its request has been consumed, or c leaves the loop.
-func (q *intake) leave(l *Loop, c *Conn) {
-	if c.large == nil || c.large.intake == intakeNone {
+// leaveIntake is called when a large request of c has been consumed, or c leaves the loop.
+func (l *Loop) leaveIntake(c *Conn) {
+	if c.large == nil || !c.large.inIntake {
 		return
 	}
-	its := func(t permit) bool { return t.c == c }
-	if c.large.intake == intakeWaiting {
-		q.waiting = slices.DeleteFunc(q.waiting, its)
-		listenAgain(l, c)
-	} else if i := slices.IndexFunc(q.reading, its); i >= 0 {
-		q.drop(i)
+	c.large.inIntake = false
+	if waited := l.intake.Leave(c); waited {
+		l.pollInput(c)
 	}
-	c.large.intake = intakeNone
-	q.advance(l)
+	l.advanceIntake()
 }
 
-func (q *intake) drop(i int) {
-	q.bytes -= q.reading[i].bytes
-	q.reading = slices.Delete(q.reading, i, i+1)
-}
-
-// advance admits the waiting requests whose turn has come.
-func (q *intake) advance(l *Loop) {
-	if len(q.waiting) == 0 {
-		return
-	}
-	now, limit := l.srv.opts.Clock.Mono(), l.srv.intakeLimit()
-	for len(q.reading) > 0 && now-q.reading[0].since >= int64(permitTime) {
-		q.drop(0)
-	}
-	for len(q.waiting) > 0 {
-		t := q.waiting[0]
-		if !q.fits(t, limit) && now-t.since < int64(intakeWait) {
-			l.rest = 0 // Cron has to look again
+// advanceIntake resumes reading from the connections whose turn has come.
+func (l *Loop) advanceIntake() {
+	for l.intake.HasWaiters() {
+		c, ok := l.intake.Next(l.srv.intakeLimit(), l.srv.opts.Clock.Mono())
+		if !ok {
+			l.rest = 0 // only Cron notices that a permit or a wait has timed out
 			return
 		}
-		q.waiting = slices.Delete(q.waiting, 0, 1)
-		t.since = now
-		q.admit(t)
-		listenAgain(l, t.c)
+		l.pollInput(c)
 	}
 }
 
-func listenAgain(l *Loop, c *Conn) {
+func (l *Loop) pollInput(c *Conn) {
 	if !c.Closing() {
 		c.state &^= isReadOff
 		l.drv.poll(c)

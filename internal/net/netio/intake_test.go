@@ -2,6 +2,7 @@ package netio
 
 import (
 	"testing"
+	"time"
 
 	"sigrun/internal/base/clock"
 )
@@ -17,11 +18,11 @@ func TestIntake(t *testing.T) {
 	conns := make([]*Conn, 14)
 	for i := range conns {
 		conns[i] = &Conn{want: 1 << 20}
-		l.intake.admits(l, conns[i])
+		l.mayReadLarge(conns[i])
 	}
 	expect := func(when string, heard int) {
 		t.Helper()
-		l.intake.advance(l)
+		l.advanceIntake()
 		for i, c := range conns {
 			if c.is(isReadOff) != (i >= heard) {
 				t.Fatalf("%s: connection %d waits: %v", when, i, c.is(isReadOff))
@@ -29,18 +30,19 @@ func TestIntake(t *testing.T) {
 		}
 	}
 	expect("at first", 3)
-	l.intake.leave(l, conns[1])
+	l.leaveIntake(conns[1])
 	expect("after a request", 4)
-	l.intake.leave(l, conns[4])
+	l.leaveIntake(conns[4])
 	expect("after one has left the queue", 5)
-	clk.Advance(permitTime)
+	clk.Advance(200 * time.Millisecond)
 	expect("behind slow senders", 8)
-	clk.Advance(intakeWait)
+	clk.Advance(2 * time.Second)
 	expect("after the longest wait", len(conns))
 	for _, c := range conns {
-		l.intake.leave(l, c)
+		l.leaveIntake(c)
 	}
-	if l.intake.bytes != 0 || len(l.intake.reading) != 0 {
-		t.Errorf("left over: %+v", l.intake)
+	for _, c := range conns {
+		l.mayReadLarge(c)
 	}
+	expect("after all permits were returned", 3)
 }

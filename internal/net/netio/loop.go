@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sigrun/internal/base/invariant"
+	"sigrun/internal/net/netio/intake"
 	"sigrun/internal/net/netio/outq"
 	"sigrun/internal/sys/bigbuf"
 )
@@ -34,7 +35,7 @@ type Loop struct {
 	gathered
 	detached int // Ticks that are away; see handover.go
 
-	intake  intake
+	intake  intake.Queue[*Conn]
 	bufs    bufPool
 	epoch   uint32 // counts load samples
 	trimAt  int64  // when idle memory is given back next, by the clock's Mono
@@ -445,7 +446,7 @@ func (l *Loop) insert(c *Conn) {
 
 // remove takes c off l.
 func (l *Loop) remove(c *Conn) {
-	l.intake.leave(l, c)
+	l.leaveIntake(c)
 	l.conns[c.slot] = nil
 	l.free = append(l.free, c.slot)
 	c.slot = -1
