@@ -151,30 +151,3 @@ func (e *epollLoop) assignToLoop(c *Conn) {
 	}
 	to.postCall(func(l *Loop) { l.drv.(*epollLoop).adopt(c, nil) })
 }
-
-// adopt takes c in, as a new connection or from another loop.
-func (e *epollLoop) adopt(c *Conn, from *Loop) {
-	l := e.l
-	l.insert(c)
-	c.seen = l.epoch
-	c.setLowWater(0) // this loop does not know of it
-	err := ErrServerClosed
-	if !l.stopped {
-		err = e.set.ctl(unix.EPOLL_CTL_ADD, int(c.fd), eventsOf(c), c.slot, int32(c.ID))
-	}
-	if from == nil {
-		c.born = l.srv.barriers.generation.Load()
-		l.srv.handler.Open(c)
-	} else {
-		l.srv.handler.Moved(c, from)
-		l.deliver(c)
-	}
-	switch {
-	case err != nil:
-		c.Close(err)
-	case l.srv.barriers.dropped(c): // it was on no loop when the loops looked
-		c.Close(ErrDropped)
-	case c.tls != nil && from == nil:
-		e.firstInput(c)
-	}
-}

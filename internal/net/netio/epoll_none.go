@@ -2,7 +2,10 @@
 
 package netio
 
-import "net/netip"
+import (
+	"crypto/tls"
+	"net/netip"
+)
 
 const defaultDriver = DriverNet
 
@@ -20,3 +23,10 @@ func (*Listener) stopEpoll()  {}
 func (adoption) toEpollLoop(rawSocket, netip.AddrPort) error { return ErrNoEpoll }
 
 func localAddr(*Conn) string { return "" }
+
+// secure does not exist in this build: the net driver's connections are tls.Conns.
+type secure struct{}
+
+func (*secure) conn() *tls.Conn { return nil }
+func (*secure) unsent() int     { return 0 }
+func (*secure) memory() int     { return 0 }

@@ -118,3 +118,55 @@ func (b *inbox) retire(yield func()) {
 		yield()
 	}
 }
+
+// Post has Handler.Message called with m on l, after all that the same goroutine
+// posted to l before. Any goroutine may call it; it never blocks. Messages that are
+// left when the server closes are dropped.
+func (l *Loop) Post(m any) {
+	n := letters.Get().(*letter)
+	n.msg = m
+	l.inbox.post(n)
+}
+
+func (l *Loop) postCall(f func(l *Loop)) {
+	n := letters.Get().(*letter)
+	n.call = f
+	l.inbox.post(n)
+}
+
+func (l *Loop) postMail(c *Conn) {
+	n := letters.Get().(*letter)
+	n.conn = c
+	l.inbox.post(n)
+}
+
+// receive handles the letters that are in the inbox now.
+func (l *Loop) receive() {
+	for n := l.inbox.take(); n != nil; n = n.recycle() {
+		switch {
+		case n.call != nil:
+			n.call(l)
+		case n.conn != nil:
+			l.deliver(n.conn)
+		default:
+			l.srv.handler.Message(l, n.msg)
+		}
+	}
+}
+
+// deliver hands c's mail to the handler. If c has moved, it notifies c's new loop instead. While c
+// is between two loops or detached, the mail waits until it is back.
+func (l *Loop) deliver(c *Conn) {
+	if home := c.Loop(); home != l {
+		home.postMail(c)
+		return
+	}
+	if c.slot < 0 || c.is(isDetached) {
+		return
+	}
+	for n := c.mail.take(); n != nil; n = n.recycle() {
+		if !c.is(isClosing) {
+			l.srv.handler.Message(l, n.msg)
+		}
+	}
+}

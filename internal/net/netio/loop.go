@@ -2,13 +2,10 @@ package netio
 
 import (
 	"io"
-	"slices"
 	"sync/atomic"
 	"time"
 
-	"sigrun/internal/base/invariant"
 	"sigrun/internal/net/netio/intake"
-	"sigrun/internal/net/netio/outq"
 	"sigrun/internal/sys/bigbuf"
 )
 
@@ -70,13 +67,6 @@ type counters struct {
 	held     atomic.Bool // some output waits for a barrier
 }
 
-// segment is a range of Out that belongs to one connection; next is the index of
-// its next one, or -1.
-type segment struct {
-	from, to int
-	next     int32
-}
-
 // driver moves the bytes of a loop's connections. Its methods are called while the
 // loop runs.
 type driver interface {
@@ -107,27 +97,6 @@ func newLoop(s *Server, index int) *Loop {
 	l := &Loop{Index: index, srv: s}
 	l.Out = l.arena.Reset(nil)
 	return l
-}
-
-// Post has Handler.Message called with m on l, after all that the same goroutine
-// posted to l before. Any goroutine may call it; it never blocks. Messages that are
-// left when the server closes are dropped.
-func (l *Loop) Post(m any) {
-	n := letters.Get().(*letter)
-	n.msg = m
-	l.inbox.post(n)
-}
-
-func (l *Loop) postCall(f func(l *Loop)) {
-	n := letters.Get().(*letter)
-	n.call = f
-	l.inbox.post(n)
-}
-
-func (l *Loop) postMail(c *Conn) {
-	n := letters.Get().(*letter)
-	n.conn = c
-	l.inbox.post(n)
 }
 
 // NumConns is the number of connections on l. Any goroutine may ask.
@@ -177,149 +146,9 @@ func (l *Loop) Conns(f func(c *Conn) bool) {
 	}
 }
 
-// Queue makes Out[from:to] the next output of c. The range must not change any more
-// and must not overlap another one.
-func (l *Loop) Queue(c *Conn, from, to int) {
-	if l.enqueue(c, from, to) {
-		l.holds.guard(c)
-	}
-}
-
-// QueueAfter is Queue for output that needs only barrier, 0 for none, in place of the guard's. If c
-// gets any other output in this turn, the guard's barrier applies to all of it as well. SetBarrier
-// always applies.
-func (l *Loop) QueueAfter(c *Conn, from, to int, barrier uint64) {
-	c.state &^= isExempt
-	if l.enqueue(c, from, to) && barrier > l.srv.Released() {
-		l.queueOf(c).Require(barrier)
-	}
-}
-
-// QueueExempt is Queue for output that needs no barrier, not even that of SetBarrier. If c has any
-// other output that is not sent yet, or gets some in this turn, it is like QueueAfter with 0.
-func (l *Loop) QueueExempt(c *Conn, from, to int) {
-	first := c.first < 0 && c.out == nil
-	if l.enqueue(c, from, to) && first {
-		c.state |= isExempt
-	}
-}
-
-// enqueue adds Out[from:to] to the output of c, and reports whether there was anything to add.
-func (l *Loop) enqueue(c *Conn, from, to int) bool {
-	if from == to || c.is(isClosing) {
-		return false
-	}
-	invariant.Assert(c.Loop() == l && 0 <= from && from < to && to <= len(l.Out),
-		"netio: queueing a range that is not there")
-	l.touch(c)
-	switch {
-	case c.first < 0:
-		c.first = l.addSegment(from, to)
-		c.last = c.first
-	case l.segs[c.last].to == from:
-		l.segs[c.last].to = to
-	default:
-		next := l.addSegment(from, to)
-		l.segs[c.last].next = next
-		c.last = next
-	}
-	return true
-}
-
-// QueueShared makes what s holds from off on the next output of c. It takes over
-// the caller's hold of s.
-func (l *Loop) QueueShared(c *Conn, s *bigbuf.Shared, off int) {
-	if c.is(isClosing) || off == len(s.Bytes()) {
-		s.Release()
-		return
-	}
-	l.touch(c)
-	l.holds.guard(c)
-	l.spill(c, 0)
-	l.queueOf(c).Share(s, off)
-}
-
-func (l *Loop) addSegment(from, to int) int32 {
-	l.segs = append(l.segs, segment{from, to, -1})
-	return int32(len(l.segs) - 1)
-}
-
-// Send queues Out[from:to] for c. Unless output has to wait, it then sends the queue at once,
-// followed by as much of b and end as the socket takes. It returns how many bytes of b and end were
-// sent, and does not keep b. It calls the guard. Only Tick and Message may call it.
-func (l *Loop) Send(c *Conn, from, to int, b []byte, end string) int {
-	l.Queue(c, from, to)
-	if c.is(isClosing|isFlushing|isWaiting) || c.out != nil {
-		return 0
-	}
-	barrier := max(l.holds.barrier, l.srv.barriers.askGuard()) // before passedFor, which sees a Revoke
-	if !l.srv.barriers.passedFor(c).Lets(barrier, true) {
-		return 0
-	}
-	return l.drv.send(c, b, end)
-}
-
-// ReadyFirst makes the loop write to this Tick's connections before any other that has no output
-// yet. Their clients can then go on while many others are being written to. Only Tick may call it.
-func (l *Loop) ReadyFirst() {
-	for _, c := range l.ready {
-		if !c.is(isClosing) {
-			l.touch(c)
-		}
-	}
-}
-
-// SendFirst calls f. Connections that get their first output of this turn from f are
-// written before all others.
-func (l *Loop) SendFirst(f func()) {
-	others := len(l.dirty)
-	f()
-	slices.Reverse(l.dirty[:others]) // three reversals swap the two parts
-	slices.Reverse(l.dirty[others:])
-	slices.Reverse(l.dirty)
-}
-
 // Rest delays the next Cron until d after this one, unless input or a message arrives first. Cron
 // calls it when all pending work would wake the loop anyway. A driver may ignore it.
 func (l *Loop) Rest(d time.Duration) { l.rest = int64(d) }
-
-// SetBarrier holds back all output queued in this turn until Release(n) or more.
-// Barriers are positions in one stream that all loops share and only grow.
-func (l *Loop) SetBarrier(n uint64) { l.holds.barrier = max(l.holds.barrier, n) }
-
-// touch notes that c needs flushing at the turn's end.
-func (l *Loop) touch(c *Conn) {
-	if c.is(isDirty) {
-		return
-	}
-	c.state |= isDirty
-	c.first = -1
-	c.outStart = 0
-	if c.out != nil {
-		c.outStart = c.out.End()
-	}
-	l.dirty = append(l.dirty, c)
-}
-
-func (l *Loop) queueOf(c *Conn) *outq.Queue {
-	if c.out == nil {
-		c.out = outq.New()
-	}
-	return c.out
-}
-
-// spill moves c's arena output, without its first skip bytes, to its queue.
-func (l *Loop) spill(c *Conn, skip int) {
-	for i := c.first; i >= 0; i = l.segs[i].next {
-		b := l.Out[l.segs[i].from:l.segs[i].to]
-		k := min(skip, len(b))
-		skip -= k
-		if k < len(b) {
-			l.queueOf(c).Take(b, k, &l.arena)
-		}
-	}
-	c.first = -1
-}
 
 // turn passes the gathered input to the handler, sends the output, and ends the closing
 // connections.
@@ -353,57 +182,6 @@ func (l *Loop) emptyArena() {
 		l.Out = l.arena.Shrink(l.arena.Shrink(l.Out))
 	}
 	l.segs = l.segs[:0]
-}
-
-// flushDirty sends for all dirty connections. The list may grow meanwhile.
-func (l *Loop) flushDirty() {
-	for i := 0; i < len(l.dirty); i++ {
-		c := l.dirty[i]
-		c.state &^= isDirty
-		if c.is(isClosing) {
-			c.first = -1
-			continue
-		}
-		l.drv.flush(c)
-		c.first = -1 // before Drained, which may queue more
-		l.flushed(c)
-	}
-	count(&l.counts.writes, len(l.dirty))
-	clear(l.dirty)
-	l.dirty = l.dirty[:0]
-}
-
-// flushed follows a flush of c: it remembers held output and tells the handler.
-func (l *Loop) flushed(c *Conn) {
-	if c.out != nil {
-		if c.out.Held() && !c.is(isHeld) {
-			l.holds.remember(l, c)
-		}
-		if c.out.Len() == 0 {
-			l.freeQueue(c)
-		}
-	}
-	pending := c.Pending()
-	tolerated := 0
-	if c.net != nil {
-		tolerated = netBacklog
-	}
-	switch {
-	case c.is(isClosing):
-	case pending == 0 && c.is(isFlushing):
-		c.Close(c.failed)
-	case pending == 0 && c.is(isBacklogged):
-		c.state &^= isBacklogged
-		l.srv.handler.Drained(c)
-	case pending > tolerated:
-		c.state |= isBacklogged
-		l.srv.handler.Backlog(c)
-	}
-}
-
-func (l *Loop) freeQueue(c *Conn) {
-	c.out.Free()
-	c.out = nil
 }
 
 // endClosing ends all connections that are closing.
@@ -452,37 +230,6 @@ func (l *Loop) remove(c *Conn) {
 	c.slot = -1
 	l.counts.conns.Add(-1)
 	l.holds.forget(c)
-}
-
-// receive handles the letters that are in the inbox now.
-func (l *Loop) receive() {
-	for n := l.inbox.take(); n != nil; n = n.recycle() {
-		switch {
-		case n.call != nil:
-			n.call(l)
-		case n.conn != nil:
-			l.deliver(n.conn)
-		default:
-			l.srv.handler.Message(l, n.msg)
-		}
-	}
-}
-
-// deliver hands c's mail to the handler. If c has moved, it notifies c's new loop instead. While c
-// is between two loops or detached, the mail waits until it is back.
-func (l *Loop) deliver(c *Conn) {
-	if home := c.Loop(); home != l {
-		home.postMail(c)
-		return
-	}
-	if c.slot < 0 || c.is(isDetached) {
-		return
-	}
-	for n := c.mail.take(); n != nil; n = n.recycle() {
-		if !c.is(isClosing) {
-			l.srv.handler.Message(l, n.msg)
-		}
-	}
 }
 
 // offerAgain has the next turn offer the carried input of c, even if no more arrives.

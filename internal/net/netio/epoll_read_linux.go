@@ -1,0 +1,178 @@
+//go:build linux && !portable
+
+package netio
+
+import (
+	"io"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+
+	"sigrun/internal/net/netio/intake"
+	"sigrun/internal/net/netio/sockets"
+)
+
+// endEvents are the events that report the end of the input.
+const endEvents = unix.EPOLLRDHUP | unix.EPOLLHUP | unix.EPOLLERR
+
+// input handles an event that reports input or the end of c.
+func (e *epollLoop) input(c *Conn, events uint32) {
+	switch {
+	case c.is(isSuspended):
+		e.ignoreInput(c, events)
+	case c.is(isClosing | isReady | isAgain): // its pending input runs first
+	case c.is(isFlushing) && !c.is(isHalf):
+		if err := e.lingering.discard(c.fd); err != nil {
+			e.l.hungUp(c, err)
+		}
+	case !c.is(isPaused | isFlushing), e.readsWhilePaused(c):
+		e.read(c)
+	case events&endEvents != 0:
+		e.l.hungUp(c, sockets.HangUpError(int(c.fd)))
+	case !c.is(isReadOff):
+		c.state |= isReadOff
+		e.poll(c)
+	}
+}
+
+// ignoreInput keeps epoll from repeating an event of a suspended connection.
+func (e *epollLoop) ignoreInput(c *Conn, events uint32) {
+	if events&endEvents != 0 {
+		c.gone.Store(true)
+	}
+	if !c.is(isReadOff) {
+		c.state |= isReadOff
+		e.poll(c)
+	}
+}
+
+// readsWhilePaused reports whether c is paused, but has room to buffer more input; see Conn.Pause.
+func (e *epollLoop) readsWhilePaused(c *Conn) bool {
+	return c.is(isPaused) && !c.is(isFlushing) && c.tls == nil && c.InputBytes() < int(c.most)
+}
+
+// read takes what c's socket has, into the arena or into c's carry buffer.
+func (e *epollLoop) read(c *Conn) {
+	l := e.l
+	if c.seen != l.epoch {
+		c.seen = l.epoch
+		e.moderator.sent()
+	}
+	switch {
+	case c.want >= intake.Threshold && !l.mayReadLarge(c):
+		return
+	case c.tls != nil:
+		for until := c.InputBytes() + drainMost; c.InputBytes() < until && e.readTLS(c); {
+		}
+	case c.want > 0 || c.InputBytes() >= carryDirect || c.is(isPaused):
+		e.readCarried(c)
+	default:
+		e.readArena(c)
+	}
+	if c.large != nil {
+		e.lowWaters.adjust(c)
+	}
+}
+
+// readSize is how many bytes a read from c asks for, unless the handler wants a large request.
+func (c *Conn) readSize() int {
+	if c.large != nil && c.large.medium && c.carry == nil {
+		return mediumMax
+	}
+	return readRoom
+}
+
+// arenaRoom is how many bytes of the input arena such a read needs.
+func (c *Conn) arenaRoom() int {
+	if c.tls != nil {
+		return c.readSize() + recordMost
+	}
+	return c.readSize()
+}
+
+// readArena reads by way of the arena.
+func (e *epollLoop) readArena(c *Conn) {
+	room := e.in[e.inAt:][:c.readSize()]
+	switch k := e.receive(c, room); {
+	case k == 0:
+	case c.carry == nil:
+		c.In = room[:k:k]
+		e.inAt += k
+		e.makeReady(c)
+	default:
+		copy(e.l.reserve(c, k), room[:k])
+		c.received(k)
+		e.offer(c)
+	}
+}
+
+// readCarried reads straight into c's carry buffer. It goes on while the socket has more of what
+// the handler wants: finishing one large request before starting the next needs the fewest
+// buffers.
+func (e *epollLoop) readCarried(c *Conn) {
+	for got := 0; got < drainMost; {
+		need, most := readRoom, readMost
+		if missing := c.want - c.InputBytes(); missing > 0 {
+			need = min(missing, readRoom)
+			if c.want < carryDirect {
+				most = readRoom
+			}
+		}
+		room := e.l.reserve(c, need)
+		room = room[:min(len(room), most)]
+		k := e.receive(c, room)
+		if k == 0 {
+			return
+		}
+		c.received(k)
+		got += k
+		if k < len(room) || c.InputBytes() >= c.want {
+			break
+		}
+	}
+	e.offer(c)
+}
+
+// receive reads from c's socket into room, and ends c if the peer has.
+func (e *epollLoop) receive(c *Conn, room []byte) int {
+	k, err := readRaw(int(c.fd), room)
+	if err != nil {
+		e.l.hungUp(c, err)
+	}
+	count(&e.l.counts.bytesIn, k)
+	return k
+}
+
+// offer makes c ready if it carries all that the handler wants.
+func (e *epollLoop) offer(c *Conn) {
+	if c.offer() {
+		e.makeReady(c)
+		e.l.carried += len(c.In)
+	}
+}
+
+func (e *epollLoop) makeReady(c *Conn) {
+	c.state |= isReady
+	e.l.ready = append(e.l.ready, c)
+}
+
+// readRaw reads without blocking. It returns 0, nil if there is nothing, and
+// 0, io.EOF or the system's error at the end.
+func readRaw(fd int, b []byte) (int, error) {
+	for {
+		// recvfrom(2) does the same as read(2), on a shorter path through the kernel.
+		n, _, errno := unix.RawSyscall6(unix.SYS_RECVFROM, uintptr(fd), uintptr(unsafe.Pointer(unsafe.SliceData(b))),
+			uintptr(len(b)), 0, 0, 0)
+		switch {
+		case errno == unix.EINTR:
+		case errno == unix.EAGAIN:
+			return 0, nil
+		case errno != 0:
+			return 0, errno
+		case n == 0:
+			return 0, io.EOF
+		default:
+			return int(n), nil
+		}
+	}
+}

@@ -1,0 +1,102 @@
+//go:build linux && !portable
+
+package netio
+
+import "golang.org/x/sys/unix"
+
+// Transfer asks epoll loop from to give half of its idle connections, and half of its active ones,
+// to loop to. Any goroutine may call it.
+func (s *Server) Transfer(from, to int) {
+	target := s.loops[to]
+	s.loops[from].postCall(func(l *Loop) {
+		l.drv.(*epollLoop).move = transfer{pending: true, to: target}
+	})
+}
+
+// transfer is a move of connections that a loop has been asked for.
+type transfer struct {
+	pending bool
+	all     bool  // every connection, to the loops in use; else half of them
+	to      *Loop // unless all
+}
+
+// carryOut moves connections at the end of a turn, when none of them is in use.
+func (e *epollLoop) carryOut() {
+	t := e.move
+	e.move = transfer{}
+	l := e.l
+	if l.srv.isClosing() || t.all && l.Index < l.srv.Active() {
+		e.leaving = false
+		return
+	}
+	turn := [2]int{} // counts idle and active connections separately
+	for _, c := range l.conns {
+		if c == nil {
+			continue
+		}
+		to := t.to
+		if t.all {
+			to = l.srv.chooseActive()
+		} else {
+			kind := 0
+			if l.epoch-c.seen <= 1 {
+				kind = 1
+			}
+			turn[kind]++
+			if turn[kind]%2 != 0 {
+				continue
+			}
+		}
+		if to != l {
+			e.give(c, to)
+		}
+	}
+	e.leaving = t.all && l.NumConns() > 0 && l.Index >= l.srv.Active()
+}
+
+// give moves c to another loop, unless its state forbids that.
+func (e *epollLoop) give(c *Conn, to *Loop) {
+	l := e.l
+	if c.is(isClosing|isFlushing|isHeld|isAgain|isDirty|isSuspended) || !l.srv.mayMove(c, to) {
+		return
+	}
+	l.remove(c)
+	if err := e.set.ctl(unix.EPOLL_CTL_DEL, int(c.fd), 0, 0, 0); err != nil {
+		l.insert(c)
+		c.Close(err)
+		return
+	}
+	c.loop.Store(to)
+	to.postCall(func(now *Loop) { now.drv.(*epollLoop).adopt(c, l) })
+}
+
+func (s *Server) mayMove(c *Conn, to *Loop) bool {
+	return s.mover == nil || s.mover.Moving(c, to)
+}
+
+// adopt takes c in, as a new connection or from another loop.
+func (e *epollLoop) adopt(c *Conn, from *Loop) {
+	l := e.l
+	l.insert(c)
+	c.seen = l.epoch
+	c.setLowWater(0) // this loop does not know of it
+	err := ErrServerClosed
+	if !l.stopped {
+		err = e.set.ctl(unix.EPOLL_CTL_ADD, int(c.fd), eventsOf(c), c.slot, int32(c.ID))
+	}
+	if from == nil {
+		c.born = l.srv.barriers.generation.Load()
+		l.srv.handler.Open(c)
+	} else {
+		l.srv.handler.Moved(c, from)
+		l.deliver(c)
+	}
+	switch {
+	case err != nil:
+		c.Close(err)
+	case l.srv.barriers.dropped(c): // it was on no loop when the loops looked
+		c.Close(ErrDropped)
+	case c.tls != nil && from == nil:
+		e.firstInput(c)
+	}
+}
