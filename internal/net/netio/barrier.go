@@ -36,7 +36,7 @@ func (s *Server) SetGuard(f func() uint64) {
 func (s *Server) Revoke() {
 	s.barriers.generation.Add(1)
 	for _, l := range s.loops {
-		l.postCall(func(l *Loop) { l.holds.closeDropped(l) })
+		l.postCall((*Loop).closeDropped)
 	}
 }
 
@@ -92,7 +92,7 @@ func raise(at *atomic.Uint64, n uint64) bool {
 func (s *Server) wakeHeld() {
 	for _, l := range s.loops {
 		if l.counts.held.Load() {
-			l.holds.postUnhold(l)
+			l.postUnhold()
 		}
 	}
 }

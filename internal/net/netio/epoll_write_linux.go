@@ -16,7 +16,7 @@ func (e *epollLoop) flush(c *Conn) {
 		e.flushTLS(c)
 		return
 	}
-	if l.holds.holdBack(l, c) || c.out != nil || c.first < 0 || l.segs[c.first].next >= 0 {
+	if l.holdBack(c) || c.out != nil || c.first < 0 || l.segs[c.first].next >= 0 {
 		e.flushQueue(c)
 		return
 	}

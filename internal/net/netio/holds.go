@@ -18,8 +18,8 @@ func (h *holds) guard(c *Conn) {
 
 // takeBarrier returns the barrier of the output that c has got since its last flush. Usually one
 // answer of the guard serves a whole turn, but Drained and Closed may add output in between.
-func (h *holds) takeBarrier(l *Loop, c *Conn) uint64 {
-	barrier := h.barrier
+func (l *Loop) takeBarrier(c *Conn) uint64 {
+	barrier := l.holds.barrier
 	if c.is(isExempt) && !c.is(isGuarded) {
 		barrier = 0
 	}
@@ -31,16 +31,16 @@ func (h *holds) takeBarrier(l *Loop, c *Conn) uint64 {
 		return barrier
 	}
 	c.state &^= isGuarded
-	if h.outdated {
-		h.guarded, h.outdated = l.srv.barriers.askGuard(), false
+	if l.holds.outdated {
+		l.holds.guarded, l.holds.outdated = l.srv.barriers.askGuard(), false
 	}
-	return max(barrier, h.guarded)
+	return max(barrier, l.holds.guarded)
 }
 
 // holdBack puts this turn's output of c behind its barrier, unless that has been released.
 // It reports whether c has held output. Every flush begins with it.
-func (h *holds) holdBack(l *Loop, c *Conn) bool {
-	barrier := h.takeBarrier(l, c) // before passedFor, which sees a Revoke
+func (l *Loop) holdBack(c *Conn) bool {
+	barrier := l.takeBarrier(c) // before passedFor, which sees a Revoke
 	if acks := c.is(isAcking); !l.srv.barriers.passedFor(c).Lets(barrier, acks) {
 		l.spill(c, 0)
 		if c.out != nil && c.out.End() > c.outStart {
@@ -50,34 +50,34 @@ func (h *holds) holdBack(l *Loop, c *Conn) bool {
 	return c.out != nil && c.out.Held()
 }
 
-// remember adds c to the connections that wait for a barrier.
-func (h *holds) remember(l *Loop, c *Conn) {
+// addHeld adds c to the connections that wait for a barrier.
+func (l *Loop) addHeld(c *Conn) {
 	c.state |= isHeld
-	h.conns = append(h.conns, c)
-	if len(h.conns) == 1 {
+	l.holds.conns = append(l.holds.conns, c)
+	if len(l.holds.conns) == 1 {
 		l.counts.held.Store(true)
 	}
 	if !c.out.Blocked(l.srv.barriers.passedFor(c)) {
-		h.postUnhold(l) // the release came before it could see the flag
+		l.postUnhold() // the release came before it could see the flag
 	}
 }
 
-// forget undoes remember for a connection that leaves the loop.
-func (h *holds) forget(c *Conn) {
+// removeHeld undoes addHeld for a connection that leaves the loop.
+func (l *Loop) removeHeld(c *Conn) {
 	if c.is(isHeld) {
 		c.state &^= isHeld
-		i := slices.Index(h.conns, c)
-		h.conns = slices.Delete(h.conns, i, i+1)
+		i := slices.Index(l.holds.conns, c)
+		l.holds.conns = slices.Delete(l.holds.conns, i, i+1)
 	}
 }
 
 // postUnhold has l call unhold. Any goroutine may call it.
-func (*holds) postUnhold(l *Loop) { l.postCall(func(l *Loop) { l.holds.unhold(l) }) }
+func (l *Loop) postUnhold() { l.postCall((*Loop).unhold) }
 
 // unhold schedules a flush of the held connections whose first barrier has been released. Those
 // that have further ones return to the list then.
-func (h *holds) unhold(l *Loop) {
-	h.conns = slices.DeleteFunc(h.conns, func(c *Conn) bool {
+func (l *Loop) unhold() {
+	l.holds.conns = slices.DeleteFunc(l.holds.conns, func(c *Conn) bool {
 		if !c.is(isClosing) {
 			if c.out != nil && c.out.Blocked(l.srv.barriers.passedFor(c)) {
 				return false
@@ -87,18 +87,18 @@ func (h *holds) unhold(l *Loop) {
 		c.state &^= isHeld
 		return true
 	})
-	if len(h.conns) == 0 {
+	if len(l.holds.conns) == 0 {
 		l.counts.held.Store(false)
 	}
 }
 
 // closeDropped closes the connections of l that Server.Revoke has ended.
-func (h *holds) closeDropped(l *Loop) {
+func (l *Loop) closeDropped() {
 	l.Conns(func(c *Conn) bool {
 		if l.srv.barriers.dropped(c) {
 			c.Close(ErrDropped)
 		}
 		return true
 	})
-	h.unhold(l) // in one pass, where forget would search the list for each
+	l.unhold() // in one pass, where removeHeld would search the list for each
 }

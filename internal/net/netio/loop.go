@@ -229,7 +229,7 @@ func (l *Loop) remove(c *Conn) {
 	l.free = append(l.free, c.slot)
 	c.slot = -1
 	l.counts.conns.Add(-1)
-	l.holds.forget(c)
+	l.removeHeld(c)
 }
 
 // offerAgain has the next turn offer the carried input of c, even if no more arrives.

@@ -396,7 +396,7 @@ func (n *netLoop) send(*Conn, []byte, string) int { return 0 }
 // flush implements driver: what may be sent goes to the writer.
 func (n *netLoop) flush(c *Conn) {
 	l, k := n.l, c.net
-	l.holds.holdBack(l, c)
+	l.holdBack(c)
 	may := 0
 	if c.out != nil {
 		may = c.out.Sendable(l.srv.barriers.passedFor(c))

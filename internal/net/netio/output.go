@@ -177,7 +177,7 @@ func (l *Loop) flushDirty() {
 func (l *Loop) flushed(c *Conn) {
 	if c.out != nil {
 		if c.out.Held() && !c.is(isHeld) {
-			l.holds.remember(l, c)
+			l.addHeld(c)
 		}
 		if c.out.Len() == 0 {
 			l.freeQueue(c)

@@ -272,7 +272,7 @@ func (e *epollLoop) endings() {
 // socket takes: what is not encrypted yet can be counted, held back and dropped.
 func (e *epollLoop) flushTLS(c *Conn) {
 	l, t := e.l, c.tls
-	l.holds.holdBack(l, c)
+	l.holdBack(c)
 	if c.is(isWaiting) && !c.is(isWritable) {
 		l.spill(c, 0)
 		return
