@@ -9,6 +9,33 @@ import (
 	"sigrun/internal/net/netio/outq"
 )
 
+// Barriers keep a reply from leaving before what it reports is safe: synced to the AOF, or committed by a quorum.
+//
+// A loop could wait for the disk or the network before it writes. But it would run no commands meanwhile, so few
+// writes would share each sync. Instead the loop goes on, and only the output waits. A barrier is a position in a
+// stream that all loops share, in practice an offset of the feed. Whoever makes the stream safe calls Server.Release.
+// A connection's output of one turn leaves when the released position has reached the highest of:
+//
+//   - the turn's Loop.SetBarrier;
+//   - the barriers that Loop.QueueAfter was given for the connection;
+//   - the answer of the guard (Server.SetGuard), unless all the output came through QueueAfter. The guard makes
+//     waiting the default, so that a new kind of output is safe even if its author forgets about barriers.
+//
+// Output that all came through Loop.QueueExempt waits for none of them.
+//
+// A release may never come, or come too late. Output that acknowledges a write is therefore marked as a promise
+// (Conn.Promise), and there are three more rules:
+//
+//   - When the disk fails, Server.ReleaseReads lets other output go, so that clients can still read.
+//   - A cluster's primary may be replaced while it is cut off or frozen. So a promise leaves only while the server
+//     holds a lease (Server.SetLease), and only in the term in which it was made.
+//   - When a quorum's leader is deposed, its uncommitted positions may be filled with other writes, and then released.
+//     Server.Revoke ends all present connections, and no later release applies to them.
+//
+// A promise that cannot be kept closes its connection, which tells the client that the outcome is unknown.
+//
+// This file has the state that all loops share. holds.go has each loop's part.
+
 // barriers is what decides, for all loops, which output may leave. Any goroutine may use it.
 type barriers struct {
 	released   atomic.Uint64 // all barriers up to here
@@ -88,7 +115,7 @@ func raise(at *atomic.Uint64, n uint64) bool {
 	return false
 }
 
-// wakeHeld has loops look for what may leave now.
+// wakeHeld makes the loops that hold output back check it again.
 func (s *Server) wakeHeld() {
 	for _, l := range s.loops {
 		if l.counts.held.Load() {

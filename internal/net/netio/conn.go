@@ -25,7 +25,7 @@ const (
 	isHalf                   // the peer has closed its sending side
 	inCarry                  // In is a view of carry, not of the arena
 	isAcking                 // this turn's output makes a promise
-	isSuspended              // not even the end of its input is acted on
+	isSuspended              // is not read, and stays open if the peer closes; see Suspend
 	isDetached               // belongs to a Tick that has handed its loop over
 	isGuarded                // this turn's output needs the guard's barrier
 	isExempt                 // unless it is guarded, this turn's output needs no barrier at all
@@ -96,7 +96,7 @@ func (c *Conn) Lease() *Lease { return &c.Loop().srv.barriers.lease }
 // owesPromise reports whether c has a promise that has yet to pass its barrier and the lease.
 func (c *Conn) owesPromise() bool { return c.is(isAcking) || c.out != nil && c.out.HoldsPromise() }
 
-// revoked reports whether that promise is from an earlier term.
+// revoked reports whether c owes a promise from an earlier term of the lease.
 func (c *Conn) revoked() bool { return c.owesPromise() && c.term != c.Lease().Term() }
 
 // Closing reports whether c is closed, or will be as soon as its output is sent.
@@ -180,8 +180,9 @@ func (c *Conn) suspend() {
 	}
 }
 
-// outlives reports whether c stays open after a write has failed with err. It does if its peer has gone and
-// has left requests that were put off. Those still run, and their output counts as sent.
+// outlives reports whether c stays open after a write has failed with err. A client may send requests and leave
+// without reading the replies. Its requests that have not run yet must still run, so c stays open and their output is
+// dropped.
 func (c *Conn) outlives(err error) bool {
 	peerHasGone := errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.ECONNRESET)
 	return peerHasGone && c.is(isAgain|isSuspended)

@@ -12,6 +12,9 @@
 //     reads and enters the loop, and one that writes. It carries whatever is a
 //     net.Conn: in-memory pipes, sockets of systems without epoll, TLS over those.
 //
+// The net driver alone would be simpler. But without pipelining, a goroutine per connection
+// takes about a fifth more CPU time for each command.
+//
 // A server with the epoll driver has loops of both kinds: first the epoll loops,
 // then Options.NetLoops of the other kind for [Server.Attach] and [Server.Serve].
 //
@@ -40,21 +43,16 @@
 // Many connections may have the same large output: their queues then hold one
 // [bigbuf.Shared] copy of it.
 //
-// A Tick that takes long can hand its loop over to another goroutine: see handover.go.
+// # Protocols
 //
-// # Barriers
+// Each of these is explained at the head of its file or package:
 //
-// A barrier is a position in a stream that all loops share. A connection's output of one turn
-// waits until [Server.Release] has reached the highest of these:
-//
-//   - the turn's [Loop.SetBarrier];
-//   - the barriers that [Loop.QueueAfter] was given for it;
-//   - what the guard ([Server.SetGuard]) says after the output was made, unless all of it came
-//     through QueueAfter.
-//
-// Output that all came through [Loop.QueueExempt] waits for none of them.
-//
-// [Server.Revoke] ends all present connections, and no release lets their output go any more.
+//	barrier.go, holds.go   output that waits until a write is safe
+//	handover.go            a slow Tick gives its loop to another goroutine
+//	inbox.go               messages from other goroutines, and waking a loop
+//	move_linux.go          connections move between loops, when package balance says so
+//	package intake         permits for large requests
+//	package handshake      limits on TLS handshakes
 //
 // # Diverting and adopting
 //

@@ -18,8 +18,8 @@ type relay struct {
 	spareIn []byte        // an input arena for the next substitute; may be nil
 }
 
-// pass gives the loop to those who wait for it. It reports whether the caller has it again, which
-// a substitute never does.
+// pass is called between turns, and gives the loop to each goroutine that waits for it. It reports whether the caller
+// still runs the loop. The original waits to get the loop back, and a substitute ends.
 func (r *relay) pass(original bool) (kept bool) {
 	for r.waiting.Load() > 0 {
 		if !original {

@@ -107,8 +107,8 @@ func (s *Server) addEpollLoops(n int) error {
 	return nil
 }
 
-// run is the loop. It owns its thread: nothing else runs there, so the thread is
-// never handed over, and its scheduling statistics are the loop's.
+// run is the loop's original goroutine. It locks its thread, which saves Go's scheduler from moving it between
+// threads, and makes the thread's scheduling statistics those of the loop.
 func (e *epollLoop) run() {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
@@ -193,7 +193,7 @@ func (e *epollLoop) untilCron(now int64) int {
 	return int(min((left+999_999)/1_000_000, 60_000))
 }
 
-// betweenTurns does what is due between turns.
+// betweenTurns moves connections if the loop was asked to, and runs the periodic work when it is due.
 func (e *epollLoop) betweenTurns() {
 	e.sleepTo = e.cronAt // whatever woke the loop has ended its rest
 	if e.move.pending {
@@ -213,7 +213,7 @@ func (e *epollLoop) betweenTurns() {
 	e.moderator.epoch()
 	retried := e.retryAccepts()
 	e.l.rest = 0
-	e.iov = [iovMax]unix.Iovec{} // it keeps alive what was sent last
+	e.iov = [iovMax]unix.Iovec{} // old entries would keep sent buffers from being collected
 	e.lowWaters.clear(e.l)
 	e.lingering.expire(now)
 	e.l.cron()

@@ -2,15 +2,22 @@ package netio
 
 import "sigrun/internal/sys/bigbuf"
 
-// A Tick that takes long can give its loop to another goroutine, much as Go's scheduler takes the
-// processor from a thread that blocks:
+// The hand-over keeps one slow command from stalling all connections of its loop.
+//
+// Running commands on a pool of goroutines would do that too, but a switch of threads costs more than most commands.
+// Nor can we send only the slow ones there, since we learn that a command is slow when it is already running, and its
+// stack cannot move. So the command stays where it is and the loop moves, much as Go's scheduler takes the processor
+// from a thread that blocks:
 //
 //	the slow Tick   ──── Detach, HandOver ·······(touches nothing of the loop)······· Rejoin ────▶
 //	a substitute                     └──── turn ──── turn ──── turn ──── turn ────────┘
 //
 // The slow Tick keeps one connection, and the arenas that its views point into. The loop goes on
 // sending that connection's earlier output, but does not read from it, deliver its mail, move it
-// or end it. Several Ticks of one loop may be away at the same time.
+// or end it. The substitute gets new arenas. Several Ticks of one loop may be away at the same time.
+//
+// A slow Tick must rejoin before it returns, because it returns into Loop.turn. Each driver has its
+// own way to pass the loop between goroutines: see relay, and netLoop.handOver.
 
 // Detached is what a slow Tick has taken from its loop.
 type Detached struct {
@@ -40,6 +47,7 @@ func (l *Loop) Detach(stay *Conn) *Detached {
 	stay.suspend()
 	l.detached++
 
+	// The output arena leaves with the slow Tick, so unsent output moves to the queues.
 	for _, c := range l.dirty {
 		l.spill(c, 0)
 	}
@@ -69,7 +77,7 @@ func (l *Loop) Rejoin(d *Detached) (ready []*Conn) {
 		return l.ready
 	}
 	c.listen()
-	l.postMail(c)
+	l.postMail(c) // deliver has skipped c while it was detached
 	return l.ready
 }
 

@@ -2,6 +2,18 @@ package netio
 
 import "slices"
 
+// A loop holds back the output whose barrier has not been released; see barrier.go.
+//
+// The output arena is reused in the next turn, so such output moves to the connection's queue, marked with its
+// barrier. Later output queues up behind it, even if it needs no barrier, because replies must keep their order.
+//
+// Releases come from other goroutines, thousands of times a second. Waking every loop each time, to look at every
+// connection, would cost too much. So a loop lists its connections with held output, and sets counters.held while
+// there are any. A release wakes only the loops with that flag.
+//
+// No wake-up is lost, because each side writes before it reads. A release stores the position and then reads the flag.
+// addHeld sets the flag and then reads the position again. At least one of them sees the other's write.
+
 // holds is a loop's part in holding output back.
 type holds struct {
 	conns    []*Conn // have output behind a barrier
@@ -40,7 +52,7 @@ func (l *Loop) takeBarrier(c *Conn) uint64 {
 // holdBack puts this turn's output of c behind its barrier, unless that has been released.
 // It reports whether c has held output. Every flush begins with it.
 func (l *Loop) holdBack(c *Conn) bool {
-	barrier := l.takeBarrier(c) // before passedFor, which sees a Revoke
+	barrier := l.takeBarrier(c) // the guard must answer before passedFor checks for a Revoke
 	if acks := c.is(isAcking); !l.srv.barriers.passedFor(c).Lets(barrier, acks) {
 		l.spill(c, 0)
 		if c.out != nil && c.out.End() > c.outStart {
@@ -58,7 +70,7 @@ func (l *Loop) addHeld(c *Conn) {
 		l.counts.held.Store(true)
 	}
 	if !c.out.Blocked(l.srv.barriers.passedFor(c)) {
-		l.postUnhold() // the release came before it could see the flag
+		l.postUnhold() // a release since holdBack may have missed the flag
 	}
 }
 

@@ -5,6 +5,16 @@ import (
 	"sync/atomic"
 )
 
+// Other goroutines never touch a loop's state. They post letters to its inbox, which the loop empties between turns.
+//
+// A channel would not do: a loop sleeps in epoll, where it cannot select, and two loops that post to each other must
+// never block. So the inbox is an unbounded lock-free list. Waking a loop takes a system call, which a poster makes
+// only if the loop sleeps. The loop announces its sleep and then checks the inbox once more, while a poster adds its
+// letter and then checks for the announcement. At least one of them sees the other.
+//
+// A message for a connection goes into that connection's own mailbox, and the loop only gets a note. If the messages
+// themselves were forwarded after a move, newer ones could overtake them.
+
 // letter is one entry of an inbox: a call for the loop itself, a note that conn
 // has mail, or else a message for the handler.
 type letter struct {

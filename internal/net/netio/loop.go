@@ -42,7 +42,7 @@ type Loop struct {
 	counts  counters
 }
 
-// gathered is what a turn has gathered so far.
+// gathered is the work lists of the current turn.
 type gathered struct {
 	ready []*Conn // have In
 	again []*Conn // have carried input that wants a Tick
@@ -61,8 +61,8 @@ type counters struct {
 	conns    atomic.Int64
 	bytesIn  atomic.Uint64
 	bytesOut atomic.Uint64
-	reads    atomic.Uint64 // that brought input
-	writes   atomic.Uint64 // of the turns' ends, by connection
+	reads    atomic.Uint64 // connections that a Tick got input from
+	writes   atomic.Uint64 // flushes of connections
 	turns    atomic.Uint64
 	held     atomic.Bool // some output waits for a barrier
 }
@@ -70,17 +70,18 @@ type counters struct {
 // driver moves the bytes of a loop's connections. Its methods are called while the
 // loop runs.
 type driver interface {
-	// flush sends what c may send, and takes care that the rest follows.
+	// flush sends the output of c that no barrier holds back, and arranges to send later what the socket does not
+	// take.
 	flush(c *Conn)
 	// send sends what c has queued, and then as much of b and end as the socket takes at once. It
 	// returns how many bytes of b and end were sent. c has no older output.
 	send(c *Conn, b []byte, end string) int
-	// poll follows a change of isReadOff or isHalf.
+	// poll is called after isReadOff or isHalf has changed, to start or stop watching for input.
 	poll(c *Conn)
 	// hangUp lets go of c's transport.
 	hangUp(c *Conn)
 	keepAlive(c *Conn, interval time.Duration) error
-	// coalesce is Conn.Coalesce.
+	// coalesce implements Socket.Coalesce.
 	coalesce(c *Conn) error
 	// cpu is how long the loop's thread ran.
 	cpu() time.Duration

@@ -37,7 +37,7 @@ type lowWaters struct {
 	some bool // a connection may have one
 }
 
-// adjust follows a read from c, which sends large requests.
+// adjust updates the mark of c after a read.
 func (w *lowWaters) adjust(c *Conn) {
 	mark := lowWaterFor(int(c.fd), c.want-c.InputBytes())
 	c.setLowWater(mark)

@@ -4,6 +4,22 @@ package netio
 
 import "golang.org/x/sys/unix"
 
+// Connections move between epoll loops, because the number of loops in use follows the load.
+//
+// Spreading connections over all loops from the start would need no moves. But on cheap commands a second loop can
+// lower the throughput: batches shrink, and wake-ups multiply. So package balance adds a loop only when that pays, and
+// since clients keep their connections for long, the existing ones have to move.
+//
+// A Conn has no lock, so its ownership is passed on in three steps:
+//
+//  1. Between two turns, the old loop removes the connection from its table and its epoll set. It skips one that is on
+//     any of its work lists, that is suspended or closing, or whose move the handler refuses.
+//  2. It stores the new loop in Conn.loop, and posts a call of adopt there. Nobody owns the connection now.
+//  3. The new loop inserts the connection and calls Handler.Moved.
+//
+// Input waits in the socket meanwhile. Messages wait in the connection's own mailbox, and so keep their order; see
+// inbox.go. A loop that has to give up all its connections tries the skipped ones again after each Cron.
+
 // Transfer asks epoll loop from to give half of its idle connections, and half of its active ones,
 // to loop to. Any goroutine may call it.
 func (s *Server) Transfer(from, to int) {
@@ -79,7 +95,7 @@ func (e *epollLoop) adopt(c *Conn, from *Loop) {
 	l := e.l
 	l.insert(c)
 	c.seen = l.epoch
-	c.setLowWater(0) // this loop does not know of it
+	c.setLowWater(0) // only the old loop knew that it had to clear the mark
 	err := ErrServerClosed
 	if !l.stopped {
 		err = e.set.ctl(unix.EPOLL_CTL_ADD, int(c.fd), eventsOf(c), c.slot, int32(c.ID))
@@ -94,7 +110,7 @@ func (e *epollLoop) adopt(c *Conn, from *Loop) {
 	switch {
 	case err != nil:
 		c.Close(err)
-	case l.srv.barriers.dropped(c): // it was on no loop when the loops looked
+	case l.srv.barriers.dropped(c): // a Revoke has missed c between two loops
 		c.Close(ErrDropped)
 	case c.tls != nil && from == nil:
 		e.firstInput(c)

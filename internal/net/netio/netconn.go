@@ -182,7 +182,7 @@ func (s *Server) attach(nc net.Conn, p peer) error {
 	n.enter()
 	l.insert(c)
 	if l.NumConns() == 1 {
-		n.ring() // it has a Cron from now on
+		n.ring() // run has to start calling Cron
 	}
 	c.born = s.barriers.generation.Load()
 	l.srv.handler.Open(c)
@@ -301,7 +301,7 @@ func (k *netLink) awaitResume(err error) {
 	}
 }
 
-// causeOf reduces the errors of readers and writers to what matters.
+// causeOf turns the errors that mean an orderly close by the peer into io.EOF.
 func causeOf(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrClosedPipe) {
 		return io.EOF
@@ -390,7 +390,7 @@ func (k *netLink) closeWrite() {
 	_ = k.nc.SetReadDeadline(clock.Deadline(lingerTime))
 }
 
-// send implements driver: a writer of its own sends for each connection.
+// send implements driver. It sends nothing, because only a connection's writer goroutine may block on it.
 func (n *netLoop) send(*Conn, []byte, string) int { return 0 }
 
 // flush implements driver: what may be sent goes to the writer.

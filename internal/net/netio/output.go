@@ -64,8 +64,7 @@ func (l *Loop) enqueue(c *Conn, from, to int) bool {
 	return true
 }
 
-// QueueShared makes what s holds from off on the next output of c. It takes over
-// the caller's hold of s.
+// QueueShared makes s.Bytes()[off:] the next output of c. It takes over the caller's reference to s.
 func (l *Loop) QueueShared(c *Conn, s *bigbuf.Shared, off int) {
 	if c.is(isClosing) || off == len(s.Bytes()) {
 		s.Release()
@@ -90,7 +89,7 @@ func (l *Loop) Send(c *Conn, from, to int, b []byte, end string) int {
 	if c.is(isClosing|isFlushing|isWaiting) || c.out != nil {
 		return 0
 	}
-	barrier := max(l.holds.barrier, l.srv.barriers.askGuard()) // before passedFor, which sees a Revoke
+	barrier := max(l.holds.barrier, l.srv.barriers.askGuard()) // before passedFor, as in holdBack
 	if !l.srv.barriers.passedFor(c).Lets(barrier, true) {
 		return 0
 	}
@@ -173,7 +172,8 @@ func (l *Loop) flushDirty() {
 	l.dirty = l.dirty[:0]
 }
 
-// flushed follows a flush of c: it remembers held output and tells the handler.
+// flushed is called after a flush of c. It lists c if output is held back, completes a CloseAfterFlush, and calls
+// Handler.Backlog or Handler.Drained.
 func (l *Loop) flushed(c *Conn) {
 	if c.out != nil {
 		if c.out.Held() && !c.is(isHeld) {

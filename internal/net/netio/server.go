@@ -154,6 +154,7 @@ func (s *Server) Close() error {
 		l.arena.Close(l.Out)
 		l.Out = nil
 	}
+	// Trim frees only the buffers that have been idle since the call before.
 	bigbuf.Trim()
 	bigbuf.Trim()
 	return nil

@@ -141,7 +141,8 @@ func (t *secure) memory() int {
 	return tlsMemory
 }
 
-// firstInput takes what came together with the last message of the handshake.
+// firstInput decrypts the requests that arrived with the end of the handshake. tls.Conn has already read them from the
+// socket, so epoll will not report them.
 func (e *epollLoop) firstInput(c *Conn) {
 	l := e.l
 	for !c.is(isClosing | isFlushing) {
@@ -224,8 +225,7 @@ func (e *epollLoop) readTLS(c *Conn) (more bool) {
 	return err == nil && k == len(raw) && c.want > c.InputBytes()
 }
 
-// decrypt reads all that there is into room. The error is nil if there may be more
-// later.
+// decrypt decrypts the complete records of t.in into room. Running out of input is no error.
 func (t *secure) decrypt(room []byte) (n int, err error) {
 	for n < len(room) {
 		k, err := t.tc.Read(room[n:])
@@ -318,7 +318,7 @@ func (e *epollLoop) encrypt(c *Conn, limit int) (int, error) {
 	}
 	t, s := c.tls, e.scratchTLS()
 	t.out, t.owned = s.records[:0], false
-	if total > smallBatch { // an idle loop is not to keep this much
+	if total > smallBatch { // the scratch buffer is never freed, so keep it small
 		t.out, t.owned = e.l.bufs.get(largeBatch+recordMost), true
 	}
 	err := t.writeRecords(e.iov[:iovs], s.plain[:0])
@@ -365,7 +365,7 @@ func (e *epollLoop) sendRecords(c *Conn) (full bool, err error) {
 	return full, err
 }
 
-// dropRecords gives c's encrypted output back.
+// dropRecords discards c's encrypted output, and returns its buffer to the pool.
 func (e *epollLoop) dropRecords(c *Conn) {
 	if t := c.tls; t.owned {
 		e.l.bufs.put(t.out)
