@@ -14,9 +14,9 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
 	"sigrun/internal/net/netio"
-	"sigrun/internal/net/netio/sockets"
 	"sigrun/internal/quorum/member"
 	"sigrun/internal/sys/logs"
+	"sigrun/internal/sys/sockets"
 	"sigrun/internal/sys/vfs"
 )
 

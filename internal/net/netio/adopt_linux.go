@@ -8,7 +8,7 @@ import (
 	"net/netip"
 
 	"sigrun/internal/net/netio/handshake"
-	"sigrun/internal/net/netio/sockets"
+	"sigrun/internal/sys/sockets"
 )
 
 // toEpollLoop serves sock, whose peer is at remote, with the epoll driver. It closes sock in every

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"sigrun/internal/net/netio/sockets"
+	"sigrun/internal/sys/sockets"
 	"sigrun/internal/sys/thread"
 )
 

@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"sigrun/internal/net/netio/intake"
-	"sigrun/internal/net/netio/sockets"
+	"sigrun/internal/sys/sockets"
 )
 
 // endEvents are the events that report the end of the input.

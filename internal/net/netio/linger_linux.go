@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"sigrun/internal/base/clock"
-	"sigrun/internal/net/netio/sockets"
+	"sigrun/internal/sys/sockets"
 )
 
 // lingerSpare is how many descriptors a loop may have beyond the most connections that it ever had.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"sigrun/internal/net/netio/sockets"
+	"sigrun/internal/sys/sockets"
 )
 
 // ListenOptions are the settings of one listener.

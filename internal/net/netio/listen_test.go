@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"sigrun/internal/net/netio/sockets"
+	"sigrun/internal/sys/sockets"
 	"sigrun/internal/testkit"
 )
 

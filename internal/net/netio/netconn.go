@@ -12,7 +12,7 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/net/netio/outq"
-	"sigrun/internal/net/netio/sockets"
+	"sigrun/internal/sys/sockets"
 )
 
 // Sizes of the net driver, in bytes. A reader starts with a small buffer, which most

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"sigrun/internal/net/netio/handshake"
-	"sigrun/internal/net/netio/sockets"
 	"sigrun/internal/sys/bigbuf"
+	"sigrun/internal/sys/sockets"
 )
 
 // Server owns loops and listeners.

@@ -13,7 +13,7 @@ import (
 
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/net/netio/handshake"
-	"sigrun/internal/net/netio/sockets"
+	"sigrun/internal/sys/sockets"
 )
 
 // Sizes of TLS on an epoll loop, in bytes.

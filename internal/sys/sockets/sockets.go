@@ -1,4 +1,5 @@
-// Package sockets has the few operations on connections that package net lacks. None of them waits.
+// Package sockets has the operations on sockets that package net lacks: ways to listen, options, and reads and
+// writes that never wait.
 package sockets
 
 import (

@@ -1,7 +1,3 @@
-// Package sockets opens listening sockets, and sets and reads the options of sockets. It knows no event loop.
-//
-// net.Listen cannot set the backlog, or give a Unix socket its mode before clients can connect. It also registers
-// the descriptor with Go's poller, where the epoll driver does not want it.
 package sockets
 
 import (
@@ -9,6 +5,9 @@ import (
 	"net"
 	"time"
 )
+
+// net.Listen cannot set the backlog, or give a Unix socket its mode before clients can connect. It also registers the
+// descriptor with Go's poller, where an epoll loop of our own does not want it.
 
 // Options are the settings of a listening socket.
 type Options struct {
