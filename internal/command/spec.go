@@ -60,8 +60,8 @@ const (
 	LinkedKeys     // uses other keys only if it meets a value whose class has LinksKeys
 )
 
-// Category is a set of ACL categories.
-type Category uint32
+// Category is a set of ACL categories. Here and in Flag, a constant beyond the 64th bit does not compile.
+type Category uint64
 
 // The categories of ACL CAT, in its order.
 const (

@@ -45,7 +45,7 @@ func writeFlags(w *resp.Writer, flags command.Flag) {
 }
 
 func writeCategories(w *resp.Writer, cats command.Category) {
-	w.Set(bits.OnesCount32(uint32(cats)))
+	w.Set(bits.OnesCount64(uint64(cats)))
 	for _, c := range command.CategoryNames {
 		if cats&c.Category != 0 {
 			w.SimpleString("@" + c.Name)
