@@ -38,7 +38,7 @@ type loader struct {
 // loadAOF loads the append-only file; mend lets it cut off a command that is
 // not complete at its end.
 func (l *loader) loadAOF(manifest *aof.Manifest, cfg aof.Config, mend bool, t aof.Tolerance) (aof.LoadResult, error) {
-	defer l.Modules.Suspend()()
+	defer l.Modules.IgnoreChanges()()
 	l.progress.begin(l.now(), 0)
 	o := l.aofOptions(cfg, t)
 	o.Truncated = mend
@@ -120,7 +120,7 @@ func isDir(fsys vfs.FS, path string) bool {
 // may still have them.
 func (l *loader) loadFile(f vfs.File, merge bool) (Position, error) {
 	path := l.rdbPath()
-	defer l.Modules.Suspend()()
+	defer l.Modules.IgnoreChanges()()
 	began := l.Clock.Mono()
 	l.progress.begin(l.now(), fileSize(f))
 	position := parseHead(io.NewSectionReader(f, 0, fileSize(f)), l.rdbRules()).position

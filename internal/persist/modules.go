@@ -15,8 +15,8 @@ type ModuleState interface {
 	// its own failures. The caller holds no gate.
 	SaveCache(cancelled func() bool)
 
-	// Suspend stops following the keys while they are loaded, and resume catches up. Neither's caller holds a gate.
-	Suspend() (resume func())
+	// IgnoreChanges stops following the keys during a load, and resume catches up. Neither's caller holds a gate.
+	IgnoreChanges() (resume func())
 	// BeginLoad returns an empty state, into which the records of one RDB file are read.
 	BeginLoad() ModuleLoad
 	// LeftOut counts the definitions that a file or a primary had, and that the module could not take.
@@ -29,7 +29,7 @@ type ModuleLoad interface {
 	Read(r *rdb.ModuleReader, when rdb.ModuleWhen, db int) error
 	// Stage prepares for keys that are not visible yet. Install or Discard follows. The caller holds no gate.
 	Stage(keys *keyspace.Staging)
-	// Install adds what has been read to the module's state, or replaces that. Either the module is suspended, or the
+	// Install adds what has been read to the module's state, or replaces that. Either IgnoreChanges applies, or the
 	// load has been staged, or it is empty.
 	Install(g keyspace.Global, replace bool)
 	// Discard frees what Stage has built, unless it is installed.
@@ -42,7 +42,7 @@ type noModuleState struct{}
 func (noModuleState) Records() []byte       { return nil }
 func (noModuleState) Commands() []byte      { return nil }
 func (noModuleState) SaveCache(func() bool) {}
-func (noModuleState) Suspend() func()       { return func() {} }
+func (noModuleState) IgnoreChanges() func() { return func() {} }
 func (noModuleState) BeginLoad() ModuleLoad { return noModuleState{} }
 func (noModuleState) LeftOut() int64        { return 0 }
 

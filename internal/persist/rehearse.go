@@ -23,7 +23,7 @@ type Rehearsal struct {
 // NewRehearsal returns a rehearsal that keeps about limit bytes of data at most. m has not been
 // opened, and is of no other use afterwards.
 func NewRehearsal(m *Manager, limit int64) *Rehearsal {
-	m.Modules.Suspend() // for good: no command needs the content of an index
+	m.Modules.IgnoreChanges() // for good: no command needs the content of an index
 	return &Rehearsal{m: m, limit: limit}
 }
 

@@ -46,11 +46,11 @@ type stepper struct {
 	sandbox *sandbox.Sandbox // nil in sync mode
 	release func()
 
-	proceed   chan struct{} // closed when the client has gone
-	handBack  chan progress
-	progress  progress
-	request   []string
-	suspended *scripting.Suspended // nil before the first step
+	proceed  chan struct{} // closed when the client has gone
+	handBack chan progress
+	progress progress
+	request  []string
+	lastStep *scripting.StepState // nil before the first step
 
 	stepBegan, sliceBegan int64 // monotonic nanoseconds
 	overdueSince          int64 // the same; 0 while the step is in time
@@ -117,8 +117,8 @@ func (p *stepper) step(c *command.Ctx) error {
 	s := exec.SessionOf(c)
 	sc := beginScript(c, p.flags, c.Spec.Is(command.ReadOnly))
 	sc.Sandbox = p.sandbox
-	if p.suspended != nil {
-		sc.Resume(p.suspended)
+	if p.lastStep != nil {
+		sc.Resume(p.lastStep)
 	}
 	p.sliceBegan = exec.EngineOf(c).Clock.Mono()
 	if p.progress == stopped {
@@ -127,7 +127,7 @@ func (p *stepper) step(c *command.Ctx) error {
 	p.run = run{c: c, script: sc}
 	p.proceed <- struct{}{}
 	p.progress = <-p.handBack
-	p.run, p.suspended = run{}, sc.Suspend()
+	p.run, p.lastStep = run{}, sc.EndStep()
 	switch p.progress {
 	case stopped:
 		writeLines(c, p.debugger.Output())

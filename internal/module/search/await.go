@@ -25,7 +25,7 @@ func (backfillError) Error() string { return errBackfilling.Error() }
 // the backfill itself. A long query whose index has been dropped or reloaded gets whatever has that name now.
 func (s *Service) Rerun(run command.Handler) command.Handler {
 	return func(c *command.Ctx) error {
-		if s.suspended { // a load began while the query waited
+		if s.loading { // a load began while the query waited
 			return command.ErrLoading
 		}
 		mark, backfillStopped := c.W.Mark(), s.backfillStopped.Next()

@@ -71,7 +71,7 @@ const maxInlineKeys = 256
 // start begins a scan for the fields behind the first completeFields. It takes the place of a running one.
 func (b *backfill) start(t *keyspace.Txn, completeFields int) {
 	ix := b.index
-	if ix.service.suspended || ix.Health.Disabled() {
+	if ix.service.loading || ix.Health.Disabled() {
 		return
 	}
 	isNew := func(f *schema.Field) bool { return f != nil && f.Number >= completeFields }

@@ -73,7 +73,7 @@ func (b *background) run() {
 		busy := b.freeSlice()
 		for i, exists := 0, true; exists; i++ {
 			gate.Lock() // the catalog may change between two indexes
-			exists = i < len(s.Catalog.indexes) && !s.suspended
+			exists = i < len(s.Catalog.indexes) && !s.loading
 			if exists && b.maintain(t, s.Catalog.indexes[i]) {
 				busy = true
 			}

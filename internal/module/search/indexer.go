@@ -52,7 +52,7 @@ const usualIndexes = 8
 
 func (x *indexer) Covers(db int, key []byte) bool {
 	var buf [usualIndexes]*Index
-	return !x.service.suspended && len(x.prefixes.appendCovering(buf[:0], db, key)) > 0
+	return !x.service.loading && len(x.prefixes.appendCovering(buf[:0], db, key)) > 0
 }
 
 func (x *indexer) Preserves(db int, key []byte) bool {

@@ -60,11 +60,11 @@ type Service struct {
 	LeftOut      Omissions
 	Queries      QueryStats
 
-	suspended     bool // data are being loaded, and the indexes ignore changes
+	loading       bool // data are being loaded, and the indexes ignore changes
 	background    background
 	content       contentFile
 	deferredBytes atomic.Int64  // of all indexes
-	loads         atomic.Uint64 // how often it has been suspended
+	loads         atomic.Uint64 // how many loads have begun
 	valueSets     atomic.Int32  // of all indexes
 
 	backfillStopped event.Signal // fires when the backfill of any index has ended, or has halted for lack of memory

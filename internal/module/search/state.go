@@ -141,15 +141,15 @@ func (l *load) Discard() {
 	}
 }
 
-// Suspend implements persist.ModuleState.
-func (st State) Suspend() (resume func()) {
+// IgnoreChanges implements persist.ModuleState.
+func (st State) IgnoreChanges() (resume func()) {
 	s := st.s
 	s.exclusively(func() {
-		s.suspended = true
+		s.loading = true
 		s.loads.Add(1)
 	})
 	return func() {
 		s.rebuild(s.Catalog.indexes, (*keyspace.Txn).Select)
-		s.exclusively(func() { s.suspended = false })
+		s.exclusively(func() { s.loading = false })
 	}
 }

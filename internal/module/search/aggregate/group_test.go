@@ -52,7 +52,7 @@ func TestGroupsAreChargedWhatTheyTake(t *testing.T) {
 			t.Fatal(err)
 		}
 		p.Next()
-		taken, charged := (source.heap-before)/manyGroups, p.Suspend()/manyGroups
+		taken, charged := (source.heap-before)/manyGroups, p.ReleaseResult()/manyGroups
 		most := taken * 2
 		if reduce == "COUNT 0" {
 			most = taken + taken/8

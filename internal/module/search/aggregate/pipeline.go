@@ -232,8 +232,8 @@ func (p *Pipeline) ResetTotal() {
 	}
 }
 
-// Suspend lets go of the last result, and returns about how much memory the pipeline still holds.
-func (p *Pipeline) Suspend() (bytes int) {
+// ReleaseResult lets go of the last result, and returns about how much memory the pipeline still holds.
+func (p *Pipeline) ReleaseResult() (bytes int) {
 	p.current, p.fields, p.key = nil, nil, nil
 	return p.bytes
 }

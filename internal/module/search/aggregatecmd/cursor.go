@@ -99,13 +99,13 @@ func (k *cursor) read(c *command.Ctx, v *search.View) (err error) {
 	c.W.Array(2)
 	k.done, err = rowWriter{c.W, v, k.format}.chunk(k.pipeline, k.count)
 	profile(k.entry.Request.Profiler, k.pipeline)
-	return cmp.Or(k.suspend(), err)
+	return cmp.Or(k.endRead(), err)
 }
 
-// suspend leaves the view, and notes the memory that k keeps. It returns what has ended the source early.
-func (k *cursor) suspend() error {
+// endRead leaves the view, and notes the memory that k keeps. It returns what has ended the source early.
+func (k *cursor) endRead() error {
 	held, err := k.source.detach()
-	k.entry.Bytes = k.fixed + held + k.pipeline.Suspend()
+	k.entry.Bytes = k.fixed + held + k.pipeline.ReleaseResult()
 	return err
 }
 

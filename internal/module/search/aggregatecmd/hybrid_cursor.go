@@ -29,7 +29,7 @@ func (h *hybrid) startCursors(c *command.Ctx, v *search.View, both rankings, sou
 		if k.pipeline, err = h.plan.Start(k.source); err != nil {
 			return err
 		}
-		if err := k.suspend(); err != nil {
+		if err := k.endRead(); err != nil {
 			return err
 		}
 		h.cursors[side] = k

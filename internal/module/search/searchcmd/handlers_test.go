@@ -194,7 +194,7 @@ func TestFormsForReplicasCanBeRepeated(t *testing.T) {
 
 func TestNoAnswerDuringALoad(t *testing.T) {
 	r := newRig(t)
-	search.NewState(r.Service).Suspend()
+	search.NewState(r.Service).IgnoreChanges()
 	do := r.loop()
 	do("FT.CREATE i SCHEMA t TEXT")
 	do("HSET k t word")

@@ -54,7 +54,7 @@ func TestEventsOfTheWholeIndexDuringAQuery(t *testing.T) {
 		"FT.DROPINDEX DD": {func(w *world) { w.writer.exec("FT.DROPINDEX i DD", createHashes) }, 1},
 		"FLUSHALL":        {flush, 1},
 		"a load": {func(w *world) {
-			resume := search.NewState(w.Service).Suspend()
+			resume := search.NewState(w.Service).IgnoreChanges()
 			w.rewriteHalf()
 			resume()
 		}, 1},
