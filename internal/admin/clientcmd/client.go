@@ -200,3 +200,11 @@ var helpLines = []string{
 	"IMPORT-SOURCE (ON|OFF)",
 	"    Mark this connection as the data source for a server in import mode.",
 }
+
+// CLIENT INFO
+
+func info(c *command.Ctx) error {
+	line := exec.WorkerOf(c).Turn.View().AppendInfo(nil, exec.SessionOf(c))
+	c.W.Verbatim("txt", append(line, '\n'))
+	return nil
+}

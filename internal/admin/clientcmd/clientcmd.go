@@ -4,7 +4,6 @@
 //	connection.go  PING, ECHO, SELECT, QUIT, RESET
 //	hello.go       HELLO and AUTH
 //	client.go      CLIENT subcommands for the caller's connection
-//	info.go        how CLIENT INFO and CLIENT LIST describe a connection
 //	filter.go      the filters of CLIENT LIST and CLIENT KILL
 //	others.go      CLIENT subcommands for other connections: LIST, KILL, PAUSE, UNBLOCK
 //	tracking.go    CLIENT TRACKING and related subcommands
