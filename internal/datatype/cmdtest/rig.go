@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/invariant"
 	"sigrun/internal/command"
 	"sigrun/internal/command/catalog"
 	"sigrun/internal/net/resp"
@@ -288,3 +289,24 @@ func (r *Rig) logged() [][]string {
 // Events returns the last command's keyspace events in the form "set:key". Events
 // outside the selected database end in "@" and the database's number.
 func (r *Rig) Events() []string { return r.events }
+
+// Allocs runs the command lines on r in order, and fails if one allocates on the Go
+// heap after its first run. Words may be quoted as in scripts. Invariant builds skip
+// the test, because their checks allocate.
+func Allocs(t *testing.T, r *Rig, lines ...string) {
+	t.Helper()
+	if invariant.Enabled {
+		t.Skip("checks of invariants allocate")
+	}
+	r.Ctx.Settings.Events = nil // the Rig's own note of them allocates
+	for _, line := range lines {
+		t.Run(line[:min(len(line), 100)], func(t *testing.T) {
+			argv, ok := resp.AppendWords(nil, []byte(line))
+			if !ok {
+				t.Fatalf("unbalanced quotes: %s", line)
+			}
+			r.Run(argv)
+			testkit.Allocs(t, 0, func() { r.Run(argv) })
+		})
+	}
+}

@@ -5,6 +5,7 @@ import (
 
 	"sigrun/internal/base/num"
 	"sigrun/internal/command"
+	"sigrun/internal/storage/keyspace"
 )
 
 const errInt32 = command.ReplyError("ERR value is out of range, value must between -2147483648 and 2147483647")
@@ -139,4 +140,42 @@ func propagateMove(c *command.Ctx, there bool) {
 		c.Effect(wordSelect, num.AppendInt(nil, int64(c.Tx.DB())))
 	}
 	c.Effect(wordMove, key, db)
+}
+
+// runRename answers RENAME key newkey: OK.
+func runRename(c *command.Ctx) error {
+	from, to := c.Keys[0], c.Keys[1]
+	if _, ok := c.Tx.LookupWrite(from); !ok {
+		return command.ErrNoKey
+	}
+	if string(from.B) != string(to.B) {
+		rename(c, from, to)
+	}
+	c.W.OK()
+	return nil
+}
+
+// runRenameNX answers RENAMENX key newkey: 1, or 0 if newkey is there.
+func runRenameNX(c *command.Ctx) error {
+	from, to := c.Keys[0], c.Keys[1]
+	if _, ok := c.Tx.LookupWrite(from); !ok {
+		return command.ErrNoKey
+	}
+	if _, there := c.Tx.LookupWrite(to); there {
+		c.W.Int(0)
+		return nil
+	}
+	rename(c, from, to)
+	c.W.Int(1)
+	return nil
+}
+
+func rename(c *command.Ctx, from, to keyspace.Key) {
+	var overwrite command.Overwrite
+	overwrite.Begin(c, to)
+	c.Tx.Rename(from, to)
+	c.Event(command.EventNew, "new", to.B)
+	c.Event(command.EventGeneric, "rename_from", from.B)
+	c.Event(command.EventGeneric, "rename_to", to.B)
+	overwrite.Notify(c, to)
 }
