@@ -13,9 +13,12 @@
 package sketch
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 
+	"sigrun/internal/base/murmur"
+	"sigrun/internal/sys/budget"
 	"sigrun/internal/sys/offheap"
 )
 
@@ -107,4 +110,53 @@ func power(x float64, n uint32) float64 {
 		x *= x
 	}
 	return result
+}
+
+// Grid is the shape of an array with one row of cells for each hash function.
+type Grid struct{ Width, Depth uint64 }
+
+// cell is the index in the whole array of item's cell in a row. The number of the row seeds the hash.
+func (g Grid) cell(item []byte, row uint64) int {
+	column := uint64(murmur.Sum32(item, uint32(row))) % g.Width
+	return int(row*g.Width + column)
+}
+
+// Steps is the work of visiting the cells of an item.
+func (g Grid) Steps(item []byte) int {
+	const hashedPerStep = 16 // bytes
+	return budget.Product(g.Depth, uint64(1+len(item)/hashedPerStep))
+}
+
+// take spends the quota for the array, and returns its size in bytes.
+func (g Grid) take(cellSize uint64, quota *Quota) (size int, err error) {
+	if min(g.Width, g.Depth) < 1 {
+		return 0, ErrInvalid
+	}
+	return quota.take(g.Width, g.Depth, cellSize)
+}
+
+// Quota is what operations may still use.
+type Quota struct {
+	Bytes uint64 // for arrays; see MaxQuota
+	// Budget, unless nil, has to grant those bytes too, and any work that depends on the shape of
+	// a sketch. If it does not, the operation returns its error.
+	Budget *budget.Budget
+}
+
+// MaxQuota is the largest value of Quota.Bytes.
+const MaxQuota = 64 << 30
+
+// take spends as many bytes as the product of factors, and returns that number.
+func (q *Quota) take(factors ...uint64) (size int, err error) {
+	size = budget.Product(factors...)
+	if uint64(size) > q.Bytes {
+		// The budget's error comes first. Keep would find it too, but would make a cache evict keys in vain.
+		q.Budget.TakeMapped(size)
+		return 0, cmp.Or(q.Budget.Err(), ErrTooLarge)
+	}
+	if !q.Budget.Keep(size) {
+		return 0, q.Budget.Err()
+	}
+	q.Bytes -= uint64(size)
+	return size, nil
 }
