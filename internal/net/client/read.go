@@ -105,3 +105,9 @@ func readString(in *bufio.Reader, kind resp.Kind, n int) (Reply, error) {
 	}
 	return Reply{Kind: kind, Text: text}, err
 }
+
+// Reply is a reply in RESP2 or RESP3. Package resp defines it, so that code without sockets can use it too.
+type Reply = resp.Reply
+
+// Error is an error reply, without the leading minus sign.
+type Error = resp.ReplyError

@@ -10,10 +10,13 @@ import (
 	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/asn1"
+	"encoding/binary"
 	"encoding/pem"
 	"errors"
 	"fmt"
 	"math/big"
+	"strings"
 	"time"
 
 	"sigrun/internal/base/clock"
@@ -247,4 +250,65 @@ func (l *loader) dhParams(path string) error {
 	}
 	l.set.Notes = append(l.set.Notes, "tls-dh-params-file has no effect: key exchange uses only elliptic curves.")
 	return nil
+}
+
+// resume lets clients resume sessions for so many seconds, or not at all. There is no
+// cache of sessions here: a session is in the ticket that its client keeps, sealed
+// with a key that the Config renews every day and forgets with itself. The ticket
+// tells when it was made; each connection gets a new one.
+func resume(c *tls.Config, clk clock.Clock, on bool, seconds int64) {
+	c.SessionTicketsDisabled = !on
+	if !on {
+		return
+	}
+	c.WrapSession = func(state tls.ConnectionState, s *tls.SessionState) ([]byte, error) {
+		s.Extra = [][]byte{binary.BigEndian.AppendUint64(nil, uint64(clk.Wall()/1e6))}
+		return c.EncryptTicket(state, s)
+	}
+	c.UnwrapSession = func(ticket []byte, state tls.ConnectionState) (*tls.SessionState, error) {
+		s, err := c.DecryptTicket(ticket, state)
+		if s == nil || err != nil || len(s.Extra) != 1 || len(s.Extra[0]) != 8 {
+			return nil, err
+		}
+		if made := int64(binary.BigEndian.Uint64(s.Extra[0])); clk.Wall()/1e6-made > seconds {
+			return nil, nil // a full handshake follows
+		}
+		return s, nil
+	}
+}
+
+var oidCommonName = asn1.ObjectIdentifier{2, 5, 4, 3}
+
+// CommonName is the first common name in the peer's verified certificate; nil without
+// such a certificate or name.
+func CommonName(s *tls.ConnectionState) []string {
+	if len(s.VerifiedChains) == 0 {
+		return nil
+	}
+	for _, n := range s.PeerCertificates[0].Subject.Names {
+		if name, ok := n.Value.(string); ok && n.Type.Equal(oidCommonName) {
+			return whole(nil, name)
+		}
+	}
+	return nil
+}
+
+// URIs are the URIs among the other names in such a certificate, in its order.
+func URIs(s *tls.ConnectionState) (names []string) {
+	if len(s.VerifiedChains) == 0 {
+		return nil
+	}
+	for _, u := range s.PeerCertificates[0].URIs {
+		names = whole(names, u.String())
+	}
+	return names
+}
+
+// whole appends name, unless it is empty, or a zero byte in it may hide from some
+// readers what follows.
+func whole(names []string, name string) []string {
+	if name == "" || strings.IndexByte(name, 0) >= 0 {
+		return names
+	}
+	return append(names, name)
 }
