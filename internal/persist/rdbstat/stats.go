@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sort"
 
+	"github.com/HdrHistogram/hdrhistogram-go"
+
 	"sigrun/internal/storage/rdb"
 )
 
@@ -130,4 +132,41 @@ func (s *Stats) rank(e entry, n int64) {
 	// Of equal values, the earlier one stays first.
 	at := sort.Search(len(s.big), func(i int) bool { return s.big[i].Bytes < e.bytes })
 	s.big = slices.Insert(s.big, at, Big{DB: e.db, Key: string(e.key), Type: e.typ, Bytes: e.bytes, Elements: n})
+}
+
+// significantDigits is the precision of the percentiles in the reports of valkey-check-rdb.
+const significantDigits = 3
+
+// histogram is an HDR histogram that grows with its largest value. A file may have thousands of groups, and the whole
+// range would take 100 KB for each.
+type histogram struct {
+	limit  int64 // larger values are not counted
+	values *hdrhistogram.Histogram
+}
+
+func (h *histogram) add(n int64) {
+	if n > h.limit {
+		return
+	}
+	if h.values == nil || n > h.values.HighestTrackableValue() {
+		h.grow(2 * max(n, 1))
+	}
+	_ = h.values.RecordValue(n) // it is within the range
+}
+
+func (h *histogram) grow(highest int64) {
+	larger := hdrhistogram.New(1, highest, significantDigits)
+	if h.values != nil {
+		larger.Merge(h.values)
+	}
+	h.values = larger
+}
+
+// percentile returns the value that p percent of all do not exceed, or 0 if there are none. From 2,048 on, that is the
+// upper end of a bucket.
+func (h *histogram) percentile(p float64) int64 {
+	if h.values == nil {
+		return 0
+	}
+	return h.values.ValueAtPercentile(p)
 }
