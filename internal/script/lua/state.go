@@ -1,6 +1,8 @@
 package lua
 
 import (
+	"cmp"
+
 	"sigrun/internal/base/num"
 	"sigrun/internal/script/lua/syntax"
 )
@@ -135,4 +137,101 @@ func (st *State) Metatable(v Value) *Table {
 		return st.StringMeta
 	}
 	return nil
+}
+
+// Run calls a function from outside with nothing else running, and puts the state in order afterwards. The results are
+// valid until the next call. The State keeps them alive until then, unless the caller clears the slice.
+func (st *State) Run(fn Value, args ...Value) (ret []Value, err *Error) {
+	st.budget, st.watch.others, st.heap = ticksPerCheck, -1, -1
+	st.native = 0 // a coroutine that is stopped leaves any value here
+	defer st.endRun()
+	ret, err = st.main.PCall(fn, args...)
+	st.rets = append(st.rets[:0], ret...)
+	return st.rets, err
+}
+
+// endRun makes the state ready for the next Run, also after a panic.
+func (st *State) endRun() {
+	st.running, st.watch.resumed = nil, false
+	if st.lasting.running {
+		st.keepCoroutines()
+	} else {
+		st.endCoroutines()
+		st.shrinkStacks()
+	}
+	st.env = nil
+	m := st.main
+	m.one, m.pair = [1]Value{}, [2]Value{}
+	clear(m.stack)
+	for _, f := range m.frames {
+		f.ret, f.varargs, f.cells, f.fn, f.one[0], f.tail = nil, nil, nil, nil, Nil, Nil
+		f.regs = nil
+	}
+	if len(m.stack) > 1<<14 {
+		m.stack = make([]Value, mainStack)
+	}
+	m.stack = m.stack[:firstStack]
+	if len(m.frames) > 256 {
+		m.frames = m.frames[:256:256]
+	}
+}
+
+// envOf returns the table in which fn looks up global names.
+func (st *State) envOf(fn *Function) *Table {
+	if fn.env != nil {
+		return fn.env
+	}
+	return st.globals
+}
+
+// Env returns the environment of a Lua function: the table of its global names. For any other
+// value it returns the default environment, which the chunks that a script loads get.
+func (st *State) Env(fn Value) *Table {
+	if fn.IsFunction() && !fn.IsNative() {
+		return st.envOf(fn.o.fn)
+	}
+	return cmp.Or(st.env, st.globals)
+}
+
+// SetEnv sets the environment of v, which must be a Lua function. nil means the globals.
+func (v Value) SetEnv(env *Table) { v.o.fn.env = env }
+
+// SetDefaultEnv sets the default environment until the script ends.
+func (st *State) SetDefaultEnv(env *Table) { st.env = env }
+
+// Tick counts a step of the script, and asks Interrupt after every so many.
+func (st *State) Tick() {
+	st.budget--
+	if st.budget < 0 {
+		st.check()
+	}
+}
+
+// Charge counts work that took as long as n steps. The next Tick acts on it.
+func (st *State) Charge(n int) { st.budget -= n }
+
+func (st *State) check() {
+	st.budget = ticksPerCheck
+	st.checkStacks()
+	if st.used-st.recycler.usedBefore > maxRecycled {
+		st.recycler.abandon()
+	}
+	st.Poll()
+}
+
+// Poll asks Interrupt at once, and ends the script if that returns an error. It is for native functions whose work
+// cannot be counted in steps.
+func (st *State) Poll() {
+	if st.Interrupt == nil {
+		return
+	}
+	if err := st.Interrupt(); err != nil {
+		panic(st.current().newError(String(err.Error()), true))
+	}
+}
+
+// checkAt is check for a Lua function that stands at s.
+func (st *State) checkAt(s *site) {
+	st.current().caller().site = s
+	st.check()
 }
