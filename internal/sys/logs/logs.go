@@ -15,6 +15,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+	"unicode/utf8"
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/sys/vfs"
@@ -234,4 +235,45 @@ func appendTime(b []byte, wall int64, s Stamp) []byte {
 		return strconv.AppendInt(b, wall/1000, 10)
 	}
 	return t.AppendFormat(b, "02 Jan 2006 15:04:05.000")
+}
+
+const hexDigits = "0123456789abcdef"
+
+// appendPlain appends s for a place between double quotes that knows no
+// escapes.
+func appendPlain(b []byte, s string) []byte {
+	for i := range len(s) {
+		switch c := s[i]; c {
+		case '"':
+			b = append(b, '\'')
+		case '\n', '\r':
+			b = append(b, ' ')
+		default:
+			b = append(b, c)
+		}
+	}
+	return b
+}
+
+// escapeLetters are the letters of JSON's short escapes, by the byte that they
+// stand for.
+var escapeLetters = [256]byte{'"': '"', '\\': '\\', '\b': 'b', '\f': 'f', '\n': 'n', '\r': 'r', '\t': 't'}
+
+// AppendJSON appends s as the content of a JSON string. JSON must be valid UTF-8, so an
+// invalid byte becomes the code point with the same number.
+func AppendJSON(b []byte, s string) []byte {
+	for i := 0; i < len(s); {
+		c := s[i]
+		r, size := utf8.DecodeRuneInString(s[i:])
+		switch letter := escapeLetters[c]; {
+		case letter != 0:
+			b = append(b, '\\', letter)
+		case c < ' ', r == utf8.RuneError && size == 1:
+			b = append(b, '\\', 'u', '0', '0', hexDigits[c>>4], hexDigits[c&15])
+		default:
+			b = append(b, s[i:i+size]...)
+		}
+		i += size
+	}
+	return b
 }
