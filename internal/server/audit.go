@@ -7,38 +7,32 @@ import (
 	"sigrun/internal/telemetry/audit"
 )
 
-// auditFile owns the file of audit events. Only the hooks of settings change it.
-type auditFile struct {
-	*core
-	current *audit.Log // nil without audit-file
-}
-
-// open applies the settings of the audit file. It always reopens the file, so that a new one
+// openAudit applies the settings of the audit file. It always reopens the file, so that a new one
 // follows a log rotation. After an error nothing has changed.
-func (a *auditFile) open() error {
+func (s *Server) openAudit() error {
 	var log *audit.Log
-	if path := a.opt.Config.String(config.AuditFile); path != "" {
+	if path := s.opt.Config.String(config.AuditFile); path != "" {
 		if !filepath.IsAbs(path) {
-			path = filepath.Join(a.opt.Config.String(config.Dir), path)
+			path = filepath.Join(s.opt.Config.String(config.Dir), path)
 		}
 		var err error
-		if log, err = audit.Open(a.opt.FS, path, int(a.opt.Config.Int(config.AuditQueueBytes))); err != nil {
+		if log, err = audit.Open(s.opt.FS, path, int(s.opt.Config.Int(config.AuditQueueBytes))); err != nil {
 			return err
 		}
 	}
-	a.engine.Stats.SetAudit(log)
-	old := a.current
-	a.current = log
+	s.engine.Stats.SetAudit(log)
+	old := s.audit
+	s.audit = log
 	if old != nil { // its last line explains why the events change or stop here
-		old.Add(&audit.Event{Time: a.opt.Clock.Wall(), Kind: "admin", Result: "ok", Cmd: "audit settings changed"})
+		old.Add(&audit.Event{Time: s.opt.Clock.Wall(), Kind: "admin", Result: "ok", Cmd: "audit settings changed"})
 		return old.Close()
 	}
 	return nil
 }
 
-func (a *auditFile) close() error {
-	if a.current == nil {
+func (s *Server) closeAudit() error {
+	if s.audit == nil {
 		return nil
 	}
-	return a.current.Close()
+	return s.audit.Close()
 }

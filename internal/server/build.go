@@ -82,7 +82,7 @@ func (b *builder) storage() (err error) {
 		Keyspace: s.ks, Config: s.opt.Config, Clock: s.opt.Clock, Host: s.host, Panics: b.panics,
 		OwnProcess: s.opt.OwnProcess,
 	})
-	s.telemetry.walker = &prefixes.Walker{
+	s.walker = &prefixes.Walker{
 		Keyspace: s.ks, Clock: s.opt.Clock,
 		SizeOf: func(o value.Object) (size int) {
 			b.panics.Try("measuring a key", func() { size = statscmd.SizeOf(o) })
@@ -131,7 +131,7 @@ func (b *builder) engine() {
 	b.creds.clientLog = s.engine.ClientLog
 	s.evictor.configure()
 	if s.opt.Config.Int(config.MetricsPort) != 0 {
-		s.telemetry.metrics = newMetricsSource(s.core, s)
+		s.metrics = newMetricsSource(s.core, s)
 	}
 }
 

@@ -65,7 +65,7 @@ func (b *builder) handlers() map[string]command.Handler {
 			return s.persist.Saver.Emptying(waits && !s.group.Governs()) // a group restarts from its log
 		}),
 		debugcmd.Handlers(debugcmd.Options{
-			Logf: s.opt.Logf, Crash: s.opt.crashOnRequest, Reload: s.loader.reload, LoadAOF: s.loader.reloadAOF,
+			Logf: s.opt.Logf, Crash: s.opt.crashOnRequest, Reload: s.reload, LoadAOF: s.reloadAOF,
 			Cluster: s.Cluster, FlushSleep: func(d time.Duration) { s.persist.AOF.SetNap(d) },
 			Replication: func(c *command.Ctx, event func(*repl.Node)) { s.repl.Step(exec.WorkerOf(c), event) },
 		}),
@@ -78,7 +78,7 @@ func (b *builder) handlers() map[string]command.Handler {
 		replcmd.Handlers(s, func(c *command.Ctx, to *repl.Addr) error { return s.group.Failover(c, to) }),
 		servercmd.SaveHandlers(s),
 		statscmd.KeyHandlers(s, func() *hotkeys.Largest { return s.housekeeper.largest }),
-		statscmd.PrefixHandlers(s.telemetry.walker),
+		statscmd.PrefixHandlers(s.walker),
 		statscmd.HistoryHandlers(),
 		statscmd.TraceHandlers(),
 		b.s.scripts.Handlers(),

@@ -33,7 +33,7 @@ func (b *builder) groupOptions() member.Options {
 		Dialer:        peer.Dialer{Source: func() string { return s.opt.Config.String(config.BindSourceAddr) }},
 		Credentials:   b.creds.forMembers,
 		Listen:        s.opt.listenForMembers,
-		Replaying:     s.loader.whileServing,
+		Replaying:     s.whileServing,
 		Configured:    s.configureLinks,
 		LeaderChanged: quorumcmd.AnnounceLeader(s.engine),
 		Exit:          s.opt.Exit,
@@ -95,17 +95,17 @@ func (o *Options) listenForMembers(port int) ([]net.Listener, error) {
 	return sockets, nil
 }
 
-// openGroup takes the place of load in a member. The group loads the data later.
-func (l *loader) openGroup() error {
-	if l.opt.Config.Bool(config.AppendOnly) {
-		l.opt.Logf(logs.Notice, "The settings of the AOF are ignored, because a quorum group keeps its own log.")
+// openGroup takes the place of loadFiles in a member. The group loads the data later.
+func (s *Server) openGroup() error {
+	if s.opt.Config.Bool(config.AppendOnly) {
+		s.opt.Logf(logs.Notice, "The settings of the AOF are ignored, because a quorum group keeps its own log.")
 	}
-	l.repl.Restore()
-	if err := l.group.Open(); err != nil {
-		l.opt.Logf(logs.Warning, "%v", err)
+	s.repl.Restore()
+	if err := s.group.Open(); err != nil {
+		s.opt.Logf(logs.Warning, "%v", err)
 		return err
 	}
-	l.loaded.Store(true)
+	s.loaded.Store(true)
 	return nil
 }
 

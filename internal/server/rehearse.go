@@ -60,7 +60,7 @@ func Rehearse(f func(r *persist.Rehearsal)) error {
 	if free := s.host.Machine.Free; free != nil {
 		limit = min(limit, free()/2)
 	}
-	return s.loader.replaying(r, func() error {
+	return s.replaying(r, func() error {
 		f(persist.NewRehearsal(s.persist, limit))
 		return nil
 	})

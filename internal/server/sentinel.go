@@ -49,7 +49,7 @@ func (s *Server) startSentinel(port int) error {
 		s.opt.Logf(logs.Warning, "%v", err)
 	}
 	s.sentinel.Store(d)
-	s.loader.loaded.Store(err == nil)
+	s.loaded.Store(err == nil)
 	return err
 }
 

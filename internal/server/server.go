@@ -1,18 +1,17 @@
 // Package server assembles a server from its parts and runs its startup, periodic work
 // and shutdown.
 //
-// [Server] only builds and connects. Each subject is a type with its own state:
+// [Server] builds the parts (build.go), loads the data (loader.go) and shuts down (shutdown.go).
+// The parts with a state of their own are:
 //
 //	core           the options and the layers below: keyspace, engine, network, files
 //	listeners      the sockets, and through credentials the certificates of TLS
-//	loader         loading at the start and for DEBUG RELOAD
 //	housekeeper    periodic work, paced by a ticker
 //	sampler        the samples of HISTORY
 //	evictor        maxmemory
-//	stopper        SHUTDOWN, signals and Close
 //	supervisor     notifications to systemd
 //	metricsSource  /metrics and /readyz
-//	auditFile, watchdog, fileLimit, oomScore, title: the settings of those names
+//	watchdog, oomScore: the settings of those names
 package server
 
 import (
@@ -20,11 +19,11 @@ import (
 	"errors"
 	"net"
 	"net/netip"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"sigrun/internal/admin/aclcmd"
-	"sigrun/internal/admin/servercmd"
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/version"
 	"sigrun/internal/cluster/migratecmd"
@@ -36,6 +35,7 @@ import (
 	"sigrun/internal/sentinel/daemon"
 	"sigrun/internal/storage/feed"
 	"sigrun/internal/sys/logs"
+	"sigrun/internal/telemetry/audit"
 	"sigrun/internal/telemetry/history"
 	"sigrun/internal/telemetry/prefixes"
 )
@@ -48,40 +48,36 @@ type Server struct {
 	migrations migratecmd.Pool
 
 	listeners   *listeners
-	loader      *loader
 	housekeeper *housekeeper
 	evictor     *evictor
-	stopper     *stopper
 	supervisor  *supervisor
 	oom         *oomScore
-	telemetry   telemetry
 	sentinel    atomic.Pointer[daemon.Daemon] // nil in a server with data
-}
 
-// telemetry is the parts that only watch the server.
-type telemetry struct {
-	audit   *auditFile
+	// These only watch the server.
+	audit   *audit.Log     // nil without audit-file; only the hooks of settings replace it
 	metrics *metricsSource // nil without metrics-port
 	sampler *sampler
 	walker  *prefixes.Walker
+
+	loaded   atomic.Bool // the load at the start has finished
+	attempts attempts    // to shut down
+	stopping sync.Once
+	stopped  chan struct{}
 }
 
 // newServer connects the parts around an empty core.
 func newServer(o *Options) *Server {
 	c := &core{opt: o, feed: feed.New(0)}
-	s := &Server{core: c, loader: &loader{core: c}, supervisor: newSupervisor(o)}
+	s := &Server{core: c, supervisor: newSupervisor(o), stopped: make(chan struct{})}
 	s.housekeeper = newHousekeeper(c, func() {
-		s.stopper.runScheduled()
+		s.shutDownIfAsked()
 		s.listeners.credentials.reloadIfDue()
-		s.telemetry.walker.Expire(clock.Real.Mono())
+		s.walker.Expire(clock.Real.Mono())
 		s.engine.Stats.Traces.Expire(s.opt.Clock.Mono())
 	})
-	s.telemetry.audit = &auditFile{core: c}
-	s.telemetry.sampler = &sampler{s: c, quit: make(chan struct{}), done: make(chan struct{})}
+	s.sampler = &sampler{s: c, quit: make(chan struct{}), done: make(chan struct{})}
 	s.oom = &oomScore{Options: s.opt}
-	s.stopper = &stopper{core: c, loader: s.loader, supervisor: s.supervisor,
-		wakeHousekeeper: s.housekeeper.wake, closeParts: s.closeParts, stopped: make(chan struct{}),
-		removeSocketFile: func() { s.listeners.removeSocketFile() }}
 	return s
 }
 
@@ -98,33 +94,7 @@ func Start(o Options) (*Server, error) {
 		s.opt.Logf(logs.Warning, "%v", err)
 		return nil, err
 	}
-	if err := (fileLimit{s.opt}).fitClients(); err != nil {
-		s.release()
-		return nil, err
-	}
-	s.engine.State.Set(state.Loading, true)
-	if err := s.listeners.open(); err != nil {
-		s.release()
-		return nil, err
-	}
-	if err := errors.Join(s.telemetry.audit.open(), s.openCluster()); err != nil {
-		s.opt.Logf(logs.Warning, "%v", err)
-		s.release()
-		return nil, err
-	}
-	if err := s.telemetry.metrics.listen(); err != nil {
-		s.release()
-		return nil, err
-	}
-	_ = title{s.opt}.show()
-	s.host.Meter.Begin()
-	s.hookSettings()
-	s.opt.Logf(logs.Notice, "Server initialized")
-	s.engine.Stats.Event(history.Start, "Sigrun "+version.Sigrun)
-	if s.opt.Loading != nil {
-		s.opt.Loading(s)
-	}
-	if err := s.load(); err != nil {
+	if err := s.open(); err != nil {
 		s.release()
 		return nil, err
 	}
@@ -138,10 +108,37 @@ func Start(o Options) (*Server, error) {
 	s.repl.Start()
 	s.group.Start()
 	go s.housekeeper.run()
-	go s.telemetry.sampler.run()
+	go s.sampler.run()
 	s.listeners.logReady()
 	s.supervisor.notify("READY=1\n" + statusReady)
 	return s, nil
+}
+
+// open opens the server's sockets and files, and loads its data. It logs any error that it returns.
+func (s *Server) open() error {
+	if err := s.fitClients(); err != nil {
+		return err
+	}
+	s.engine.State.Set(state.Loading, true)
+	if err := s.listeners.open(); err != nil {
+		return err
+	}
+	if err := errors.Join(s.openAudit(), s.openCluster()); err != nil {
+		s.opt.Logf(logs.Warning, "%v", err)
+		return err
+	}
+	if err := s.metrics.listen(); err != nil {
+		return err
+	}
+	s.showTitle()
+	s.host.Meter.Begin()
+	s.hookSettings()
+	s.opt.Logf(logs.Notice, "Server initialized")
+	s.engine.Stats.Event(history.Start, "Sigrun "+version.Sigrun)
+	if s.opt.Loading != nil {
+		s.opt.Loading(s)
+	}
+	return s.load()
 }
 
 // load loads the data, and from then on lets settings change how it is stored.
@@ -149,9 +146,9 @@ func (s *Server) load() error {
 	if s.opt.Config.Sentinel() {
 		return s.startSentinel(s.replicationPort())
 	}
-	load := s.loader.openGroup
+	load := s.openGroup
 	if !s.opt.Config.InGroup() {
-		load = s.loader.load
+		load = s.loadFiles
 		defer clock.AfterFunc(s.opt.Clock, loadsUnnoticed, s.net.Start)()
 	}
 	defer s.supervisor.working("Loading the data")()
@@ -162,7 +159,7 @@ func (s *Server) load() error {
 }
 
 // Wait waits until the server has stopped.
-func (s *Server) Wait() { <-s.stopper.stopped }
+func (s *Server) Wait() { <-s.stopped }
 
 // release ends what build made, for a server that did not start.
 func (s *Server) release() {
@@ -172,35 +169,19 @@ func (s *Server) release() {
 	s.migrations.Close()
 	s.evictor.compressor.Close()
 	s.housekeeper.reclaimer.Close()
-	_ = s.telemetry.metrics.close()
-	_ = s.telemetry.audit.close()
+	_ = s.metrics.close()
+	_ = s.closeAudit()
 	_ = s.net.Close()
 	s.modules.close()
 	_ = s.ks.Close()
 }
 
 // Close stops the server as SHUTDOWN NOSAVE does. It completes the append-only file, but saves no snapshot.
-func (s *Server) Close() error { return s.stopper.close(false) }
+func (s *Server) Close() error { return s.close(false) }
 
 // SaveAndClose is Close, but first saves a snapshot if there are save points. The server
 // stops even if that fails.
-func (s *Server) SaveAndClose() error { return s.stopper.close(len(s.opt.Config.SavePoints()) > 0) }
-
-// BeginShutdown never blocks, and the caller must call finish. That saves what o and the
-// settings ask for and stops the server. If saving fails the server goes on, unless o.Force.
-func (s *Server) BeginShutdown(o servercmd.ShutdownOptions) (finish func() error) {
-	return s.stopper.begin(o)
-}
-
-// ShutdownBySignal schedules a shutdown for the signal of that name. A second SIGINT ends
-// the process at once, without waiting for the save.
-func (s *Server) ShutdownBySignal(name string, o servercmd.ShutdownOptions) {
-	s.stopper.schedule(name, o)
-}
-
-// AbortShutdown cancels a shutdown that has not begun or still waits for replicas, and
-// reports whether there was one.
-func (s *Server) AbortShutdown() bool { return s.stopper.abort() }
+func (s *Server) SaveAndClose() error { return s.close(len(s.opt.Config.SavePoints()) > 0) }
 
 // closeParts stops the parts of a running server, each before those that it uses.
 func (s *Server) closeParts() error {
@@ -211,11 +192,11 @@ func (s *Server) closeParts() error {
 	s.evictor.compressor.Close()
 	s.housekeeper.reclaimer.Close()
 	s.persist.StopJobs() // a loop may be waiting for one (DEBUG RELOAD)
-	s.telemetry.sampler.stop()
-	s.telemetry.walker.Close()
+	s.sampler.stop()
+	s.walker.Close()
 	err := s.group.Close()
 	s.closeLinks()
-	err = errors.Join(err, s.telemetry.metrics.close(), s.net.Close(), s.telemetry.audit.close(), s.persist.Close())
+	err = errors.Join(err, s.metrics.close(), s.net.Close(), s.closeAudit(), s.persist.Close())
 	s.engine.ClientLog.Flush()
 	s.scripts.Close()
 	s.modules.close()

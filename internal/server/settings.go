@@ -10,52 +10,42 @@ import (
 
 // hookSettings registers the hooks that apply changed settings to the server.
 func (s *Server) hookSettings() {
-	s.opt.Config.OnApply(func() error {
-		s.evictor.configure()
-		return nil
-	}, config.MaxMemory, config.MaxMemoryPolicy, config.MaxMemorySamples, config.LFULogFactor, config.LFUDecayTime,
+	s.onChange(s.evictor.configure,
+		config.MaxMemory, config.MaxMemoryPolicy, config.MaxMemorySamples, config.LFULogFactor, config.LFUDecayTime,
 		config.ValueCompression)
-	s.opt.Config.OnApply(func() error {
-		s.engine.ConfigureValues()
-		return nil
-	}, config.HashMaxListpackEntries, config.HashMaxListpackValue, config.HLLSparseMaxBytes, config.ListCompressDepth,
+	s.onChange(s.engine.ConfigureValues,
+		config.HashMaxListpackEntries, config.HashMaxListpackValue, config.HLLSparseMaxBytes, config.ListCompressDepth,
 		config.ListMaxListpackSize, config.SetMaxIntsetEntries, config.SetMaxListpackEntries,
 		config.SetMaxListpackValue, config.StreamIDMPDuration, config.StreamIDMPMaxSize,
 		config.StreamNodeMaxBytes, config.StreamNodeMaxEntries, config.ZSetMaxListpackEntries,
 		config.ZSetMaxListpackValue)
-	s.opt.Config.OnApply(func() error {
-		s.engine.Stats.ConfigureLatency()
-		return nil
-	}, config.LatencyTracking)
-	s.opt.Config.OnApply(fileLimit{s.opt}.apply, config.MaxClients)
+	s.onChange(s.engine.Stats.ConfigureLatency, config.LatencyTracking)
+	s.opt.Config.OnApply(s.applyMaxClients, config.MaxClients)
 	s.opt.Config.OnApply(s.boundLoops(), config.IOThreads)
-	s.opt.Config.OnApply(func() error {
-		s.net.SetFixed(s.opt.Config.Bool(config.IOThreadsAlwaysActive))
-		return nil
-	}, config.IOThreadsAlwaysActive)
-	s.opt.Config.OnApply(func() error {
-		s.engine.EvictClients()
-		return nil
-	}, config.MaxMemoryClients)
-	s.opt.Config.OnApply(s.telemetry.audit.open, config.AuditFile, config.AuditEvents)
+	s.onChange(func() { s.net.SetFixed(s.opt.Config.Bool(config.IOThreadsAlwaysActive)) },
+		config.IOThreadsAlwaysActive)
+	s.onChange(s.engine.EvictClients, config.MaxMemoryClients)
+	s.opt.Config.OnApply(s.openAudit, config.AuditFile, config.AuditEvents)
 	s.followImportMode()
-	s.opt.Config.OnApply(func() error {
-		s.followImportMode()
-		return nil
-	}, config.ImportMode)
-	s.opt.Config.OnApply(func() error {
-		s.configureLog()
-		return nil
-	}, config.LogLevel, config.LogFormat, config.LogTimestampFormat)
+	s.onChange(s.followImportMode, config.ImportMode)
+	s.onChange(s.configureLog, config.LogLevel, config.LogFormat, config.LogTimestampFormat)
 	if s.opt.OwnProcess {
 		_ = s.oom.apply() // it logs the reason, and the server can do without
 		s.opt.Config.OnApply(s.oom.apply, config.OOMScoreAdj, config.OOMScoreAdjValues)
 	}
 	watchdog := &watchdog{core: s.core, quit: s.housekeeper.quit}
-	_ = watchdog.apply()
-	s.opt.Config.OnApply(watchdog.apply, config.WatchdogPeriod)
+	watchdog.apply()
+	s.onChange(watchdog.apply, config.WatchdogPeriod)
 	s.listeners.followSettings()
-	s.opt.Config.OnApply(title{s.opt}.show, config.ProcTitleTemplate, config.Port, config.TLSPort, config.Bind)
+	s.onChange(s.showTitle, config.ProcTitleTemplate, config.Port, config.TLSPort, config.Bind)
+}
+
+// onChange registers a hook that cannot fail.
+func (s *Server) onChange(apply func(), settings ...config.ID) {
+	s.opt.Config.OnApply(func() error {
+		apply()
+		return nil
+	}, settings...)
 }
 
 // boundLoops returns the hook for io-threads. The hook remembers the previous bound for a rollback,
@@ -109,10 +99,7 @@ func (s *Server) hookPersistence() error {
 	s.opt.Config.OnApply(s.persist.Saver.CheckDir, config.Dir, config.Save)
 	s.opt.Config.OnApply(s.opt.keepGroupDir(), config.Dir)
 	s.opt.Config.OnApply(s.group.Configure, config.QuorumMembers)
-	s.opt.Config.OnApply(func() error {
-		s.group.SecretChanged()
-		return nil
-	}, config.QuorumSecret)
+	s.onChange(s.group.SecretChanged, config.QuorumSecret)
 	s.opt.Config.OnApply(s.opt.Config.CheckGroup, config.QuorumSecret, config.TLSCluster)
 	return configureAOF()
 }

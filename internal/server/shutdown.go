@@ -5,7 +5,6 @@ import (
 	"os"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"sigrun/internal/admin/servercmd"
@@ -17,22 +16,11 @@ import (
 	"sigrun/internal/sys/vfs"
 )
 
-// stopper ends the server for SHUTDOWN, signals and Close. It secures the data first.
-type stopper struct {
-	*core
-	loader           *loader
-	supervisor       *supervisor
-	wakeHousekeeper  func() // the housekeeper calls runScheduled
-	closeParts       func() error
-	removeSocketFile func()
+// This file ends the server for SHUTDOWN, signals and Close. It secures the data first.
 
-	attempts attempts
-	stopping sync.Once
-	stopped  chan struct{}
-}
-
-// schedule handles a signal.
-func (s *stopper) schedule(name string, o servercmd.ShutdownOptions) {
+// ShutdownBySignal schedules a shutdown for the signal of that name. A second SIGINT ends
+// the process at once, without waiting for the save.
+func (s *Server) ShutdownBySignal(name string, o servercmd.ShutdownOptions) {
 	if name == "SIGINT" && s.attempts.isAsked() {
 		s.opt.Logf(logs.Warning, "You insist... exiting now.")
 		s.persist.Saver.RemoveTemp()
@@ -40,30 +28,32 @@ func (s *stopper) schedule(name string, o servercmd.ShutdownOptions) {
 		return
 	}
 	s.attempts.ask(&o)
-	if !s.loader.loaded.Load() { // there is no housekeeper yet
+	if !s.loaded.Load() { // there is no housekeeper yet
 		s.opt.Logf(logs.Warning, "Received shutdown signal during loading, scheduling shutdown.")
-		s.runScheduled()
+		s.shutDownIfAsked()
 		return
 	}
 	s.opt.Logf(logs.Warning, "Received %s scheduling shutdown...", name)
 	if s.group.Governs() { // the housekeeper may be waiting for a script
-		s.runScheduled()
+		s.shutDownIfAsked()
 		return
 	}
-	s.wakeHousekeeper()
+	s.housekeeper.wake()
 }
 
-// runScheduled shuts the server down if a signal asked for it.
-func (s *stopper) runScheduled() {
+// shutDownIfAsked shuts the server down if a signal asked for it.
+func (s *Server) shutDownIfAsked() {
 	if o := s.attempts.beginAsked(); o != nil {
 		go func() {
 			defer s.attempts.end()
-			_ = s.attempt(*o) // it logs its error
+			_ = s.attemptShutdown(*o) // it logs its error
 		}()
 	}
 }
 
-func (s *stopper) abort() bool {
+// AbortShutdown cancels a shutdown that has not begun or still waits for replicas, and
+// reports whether there was one.
+func (s *Server) AbortShutdown() bool {
 	if !s.attempts.takeBack() {
 		return false
 	}
@@ -79,18 +69,20 @@ var (
 	errFirstWrite = errors.New("the append-only file has not been written yet")
 )
 
-func (s *stopper) begin(o servercmd.ShutdownOptions) (finish func() error) {
+// BeginShutdown never blocks, and the caller must call finish. That saves what o and the
+// settings ask for and stops the server. If saving fails the server goes on, unless o.Force.
+func (s *Server) BeginShutdown(o servercmd.ShutdownOptions) (finish func() error) {
 	if !s.attempts.begin(true) {
-		return s.join(o)
+		return s.joinShutdown(o)
 	}
 	return func() error {
 		defer s.attempts.end()
-		return s.attempt(o)
+		return s.attemptShutdown(o)
 	}
 }
 
-// attempt is a shutdown whose turn has come.
-func (s *stopper) attempt(o servercmd.ShutdownOptions) error {
+// attemptShutdown is a shutdown whose turn has come.
+func (s *Server) attemptShutdown(o servercmd.ShutdownOptions) error {
 	if s.hasStopped() {
 		return errStopping
 	}
@@ -102,7 +94,7 @@ func (s *stopper) attempt(o servercmd.ShutdownOptions) error {
 	if s.group.Governs() {
 		return s.leaveGroup(o)
 	}
-	s.loader.awaitReload()
+	s.awaitReload()
 	if s.engine.State.Any(state.Loading) {
 		// What is loaded so far must not replace what is on disk.
 		s.announceExit()
@@ -131,7 +123,7 @@ func (s *stopper) attempt(o servercmd.ShutdownOptions) error {
 
 // leaveGroup is the shutdown of a member. Its log has everything, so no failed save keeps it from stopping, unless that
 // log is gone.
-func (s *stopper) leaveGroup(o servercmd.ShutdownOptions) error {
+func (s *Server) leaveGroup(o servercmd.ShutdownOptions) error {
 	if err := s.keepLastCopy(&o); err != nil {
 		return err
 	}
@@ -141,7 +133,7 @@ func (s *stopper) leaveGroup(o servercmd.ShutdownOptions) error {
 	return s.endingBusyScripts(func() error { return s.handOverAndEnd(o) })
 }
 
-func (s *stopper) handOverAndEnd(o servercmd.ShutdownOptions) error {
+func (s *Server) handOverAndEnd(o servercmd.ShutdownOptions) error {
 	s.group.HandOver()
 	o.Force = true
 	if o.Save && s.engine.State.Any(state.Loading) {
@@ -155,7 +147,7 @@ func (s *stopper) handOverAndEnd(o servercmd.ShutdownOptions) error {
 
 // keepLastCopy saves the data of a member that has lost its folder. Like drain, it can be aborted or hurried. An error
 // cancels the shutdown.
-func (s *stopper) keepLastCopy(o *servercmd.ShutdownOptions) (err error) {
+func (s *Server) keepLastCopy(o *servercmd.ShutdownOptions) (err error) {
 	if !o.NoSave {
 		err = s.group.Rescue(s.attempts.drainInterrupted)
 	}
@@ -171,7 +163,7 @@ func (s *stopper) keepLastCopy(o *servercmd.ShutdownOptions) (err error) {
 }
 
 // leaveCluster does what the options FAILOVER and SAFE ask for.
-func (s *stopper) leaveCluster(o servercmd.ShutdownOptions) error {
+func (s *Server) leaveCluster(o servercmd.ShutdownOptions) error {
 	if s.cluster == nil {
 		return nil
 	}
@@ -191,7 +183,7 @@ func (s *stopper) leaveCluster(o servercmd.ShutdownOptions) error {
 }
 
 // drain waits for the replicas to catch up, and reports whether the shutdown goes on.
-func (s *stopper) drain(o *servercmd.ShutdownOptions) bool {
+func (s *Server) drain(o *servercmd.ShutdownOptions) bool {
 	timeout := time.Duration(s.opt.Config.Int(config.ShutdownTimeout)) * time.Second
 	if o.Now {
 		timeout = 0
@@ -200,8 +192,8 @@ func (s *stopper) drain(o *servercmd.ShutdownOptions) bool {
 	return s.attempts.endDrain(o)
 }
 
-// join shares the result of a shutdown that waits for replicas. NOW ends that wait.
-func (s *stopper) join(o servercmd.ShutdownOptions) (finish func() error) {
+// joinShutdown shares the result of a shutdown that waits for replicas. NOW ends that wait.
+func (s *Server) joinShutdown(o servercmd.ShutdownOptions) (finish func() error) {
 	if _, draining := s.attempts.isRunning(); !draining {
 		return func() error { return errStopping }
 	}
@@ -211,7 +203,7 @@ func (s *stopper) join(o servercmd.ShutdownOptions) (finish func() error) {
 	return s.awaitAttempt
 }
 
-func (s *stopper) awaitAttempt() error {
+func (s *Server) awaitAttempt() error {
 	for running := true; running; running, _ = s.attempts.isRunning() {
 		clock.Sleep(reloadPoll)
 	}
@@ -221,7 +213,7 @@ func (s *stopper) awaitAttempt() error {
 	return errStopping // no client is left to get this reply
 }
 
-func (s *stopper) hasStopped() bool {
+func (s *Server) hasStopped() bool {
 	select {
 	case <-s.stopped:
 		return true
@@ -232,7 +224,7 @@ func (s *stopper) hasStopped() bool {
 
 // endAtOnce ends the server although a script runs and may never end. None of the
 // script's changes has been acknowledged or added to the feed.
-func (s *stopper) endAtOnce() {
+func (s *Server) endAtOnce() {
 	if s.persist.AOF.State() != aof.Off {
 		if err := s.persist.AOF.WriteAll(); err != nil {
 			s.opt.Logf(logs.Warning, "Fail to fsync the AOF file: %s.", vfs.Reason(err))
@@ -245,7 +237,7 @@ func (s *stopper) endAtOnce() {
 }
 
 // persistBeforeExit writes to disk what exists only in memory. An error cancels the shutdown.
-func (s *stopper) persistBeforeExit(o servercmd.ShutdownOptions) error {
+func (s *Server) persistBeforeExit(o servercmd.ShutdownOptions) error {
 	o.NoSave = o.NoSave || s.persist.Replication.Emptied()
 	save := o.Save || !o.NoSave && len(s.opt.Config.SavePoints()) > 0
 	unsaved := !save && !o.NoSave && s.persist.AOF.State() == aof.Waiting // for its first rewrite to begin
@@ -272,15 +264,15 @@ func (s *stopper) persistBeforeExit(o servercmd.ShutdownOptions) error {
 }
 
 // announceExit notifies systemd, removes the pid file and the Unix socket, and logs the last line.
-func (s *stopper) announceExit() {
+func (s *Server) announceExit() {
 	s.supervisor.notify("STOPPING=1") // no earlier: systemd would kill a server whose shutdown failed
 	s.removePIDFile()
-	s.removeSocketFile()
+	s.listeners.removeSocketFile()
 	s.opt.Logf(logs.Warning, "%s is now ready to exit, bye bye...", s.opt.Logger.Product())
 }
 
 // removePIDFile keeps a file that names another process, because a successor may have started already.
-func (s *stopper) removePIDFile() {
+func (s *Server) removePIDFile() {
 	path := s.opt.Config.String(config.PIDFile)
 	if path == "" || !s.opt.OwnProcess {
 		return
@@ -294,7 +286,7 @@ func (s *stopper) removePIDFile() {
 
 // saveLast keeps all clients waiting from now on, ends the jobs under way, syncs the
 // AOF and, if wanted, saves.
-func (s *stopper) saveLast(save bool) (err error) {
+func (s *Server) saveLast(save bool) (err error) {
 	gate := s.ks.NewGate()
 	defer s.ks.DropGate(gate)
 	gate.Lock()
@@ -321,12 +313,12 @@ func (s *stopper) saveLast(save bool) (err error) {
 
 var errScriptAborted = errors.New("no snapshot was saved: a script had to be aborted halfway")
 
-func (s *stopper) close(save bool) error {
+func (s *Server) close(save bool) error {
 	return s.endingBusyScripts(func() error { return s.closeInTurn(save) })
 }
 
 // endingBusyScripts runs a shutdown that cannot be cancelled, and ends any script that is or becomes busy meanwhile.
-func (s *stopper) endingBusyScripts(shutDown func() error) error {
+func (s *Server) endingBusyScripts(shutDown func() error) error {
 	closed := make(chan error, 1)
 	go func() { closed <- shutDown() }()
 	poll := clock.NewTicker(reloadPoll)
@@ -344,7 +336,7 @@ func (s *stopper) endingBusyScripts(shutDown func() error) error {
 }
 
 // closeInTurn waits for any shutdown under way, which may be saving the data.
-func (s *stopper) closeInTurn(save bool) (err error) {
+func (s *Server) closeInTurn(save bool) (err error) {
 	s.attempts.close()
 	for !s.attempts.begin(false) {
 		clock.Sleep(reloadPoll)
@@ -354,7 +346,7 @@ func (s *stopper) closeInTurn(save bool) (err error) {
 		s.group.HandOver()
 	}
 	if save && !s.hasStopped() {
-		s.loader.awaitReload()
+		s.awaitReload()
 		if err = s.saveLast(true); err == nil && s.engine.State.ScriptsMustEnd() {
 			err = errScriptAborted
 		}
@@ -363,7 +355,7 @@ func (s *stopper) closeInTurn(save bool) (err error) {
 }
 
 // end stops everything, calls last and lets Wait return.
-func (s *stopper) end(last func()) (err error) {
+func (s *Server) end(last func()) (err error) {
 	s.stopping.Do(func() {
 		s.endScripts()
 		err = s.closeParts()
@@ -374,7 +366,7 @@ func (s *stopper) end(last func()) (err error) {
 }
 
 // endScripts leaves the data with half of a script's changes, so a group must see nothing that follows.
-func (s *stopper) endScripts() {
+func (s *Server) endScripts() {
 	s.group.Halt()
 	s.engine.State.EndScripts()
 }

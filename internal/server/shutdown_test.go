@@ -62,7 +62,7 @@ func TestFailedShutdown(t *testing.T) {
 		c.MustDo("SET", "k", "v")
 	}
 	s.ShutdownBySignal("SIGINT", servercmd.ShutdownOptions{})
-	testkit.Eventually(t, "the attempt ends", func() bool { return !s.stopper.attempts.isAsked() })
+	testkit.Eventually(t, "the attempt ends", func() bool { return !s.attempts.isAsked() })
 	c.MustDo("PING")
 	c.Send("SHUTDOWN", "FORCE")
 	s.Wait()
@@ -116,7 +116,7 @@ func TestSignalsDuringShutdown(t *testing.T) {
 	goOn <- struct{}{}
 	<-waits // that of the second SIGTERM
 	goOn <- struct{}{}
-	testkit.Eventually(t, "all attempts are over", func() bool { return !s.stopper.attempts.isAsked() })
+	testkit.Eventually(t, "all attempts are over", func() bool { return !s.attempts.isAsked() })
 	if n := strings.Count(log.text(), "Errors trying to shut down the server."); n != 3 {
 		t.Errorf("%d attempts have failed, want 3\n%s", n, log.text())
 	}

@@ -246,7 +246,7 @@ func TestMetricsGoOnDuringSlowCommands(t *testing.T) {
 		p := r.trap(name)
 		slow := r.start(p, line)
 		r.await("sigrun_slow_commands", 1)
-		if report := r.telemetry.metrics.Report(); !strings.Contains(report.Info, "\nsigrun_slow_commands:1") {
+		if report := r.metrics.Report(); !strings.Contains(report.Info, "\nsigrun_slow_commands:1") {
 			t.Errorf("during %s, the metrics lack the slow command", name)
 		}
 		p.letGo()

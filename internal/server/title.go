@@ -8,23 +8,19 @@ import (
 	"sigrun/internal/sys/logs"
 )
 
-// title is what ps shows as the command line.
-type title struct{ *Options }
-
-// show sets the process title as the settings ask. A failure is only logged.
-func (t title) show() error {
-	if t.Title == "" || !t.Config.Bool(config.SetProcTitle) {
-		return nil
+// showTitle sets what ps shows as the command line, as the settings ask. A failure is only logged.
+func (s *Server) showTitle() {
+	if s.opt.Title == "" || !s.opt.Config.Bool(config.SetProcTitle) {
+		return
 	}
-	if err := setTitle(t.text()); err != nil {
-		t.Logf(logs.Debug, "Can't set the process title: %v", err)
+	if err := setTitle(s.title()); err != nil {
+		s.opt.Logf(logs.Debug, "Can't set the process title: %v", err)
 	}
-	return nil
 }
 
-// text is the setting proc-title-template with its variables filled in.
-func (t title) text() string {
-	cfg := t.Config
+// title is the setting proc-title-template with its variables filled in.
+func (s *Server) title() string {
+	cfg := s.opt.Config
 	port := strconv.FormatInt(cfg.Int(config.Port), 10)
 	address := cfg.String(config.UnixSocket)
 	if cfg.Int(config.Port) != 0 {
@@ -39,7 +35,7 @@ func (t title) text() string {
 		mode = "[cluster]"
 	}
 	text := strings.NewReplacer(
-		"{title}", t.Title,
+		"{title}", s.opt.Title,
 		"{listen-addr}", address,
 		"{server-mode}", mode,
 		"{port}", port,

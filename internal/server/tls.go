@@ -69,9 +69,6 @@ func (c *credentials) wanted() bool {
 
 // start reads the files if TLS is asked for.
 func (c *credentials) start() error {
-	if !c.wanted() {
-		return nil
-	}
 	err := c.apply()
 	if err != nil {
 		c.Logf(logs.Warning, "Failed to configure TLS. Check logs for more info.")

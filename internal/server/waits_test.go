@@ -182,7 +182,7 @@ func (r *waitRig) expectShutdown(event func(), needsEvent bool) {
 	if needsEvent {
 		event()
 	}
-	testkit.Eventually(r.t, "the end of the server", r.stopper.hasStopped)
+	testkit.Eventually(r.t, "the end of the server", r.hasStopped)
 	r.expect("shutdown", func() waitState {
 		replies := r.replies()
 		if needsEvent && strings.HasSuffix(replies, "EOF") {

@@ -17,8 +17,8 @@ type watchdog struct {
 	end  chan struct{}   // ends the current watch; nil if there is none
 }
 
-// apply follows watchdog-period. It never fails.
-func (d *watchdog) apply() error {
+// apply follows watchdog-period.
+func (d *watchdog) apply() {
 	if d.end != nil {
 		close(d.end)
 		d.end = nil
@@ -28,7 +28,6 @@ func (d *watchdog) apply() error {
 		least := 2 * time.Second / time.Duration(max(d.opt.Config.Int(config.Hz), 1))
 		go d.watch(max(time.Duration(period)*time.Millisecond, least), d.end)
 	}
-	return nil
 }
 
 // watch pings all loops, and logs the stacks if one has not answered for a whole period.
