@@ -21,8 +21,6 @@ import (
 	"sigrun/internal/server/defrag"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/value"
-	"sigrun/internal/sys/budget"
-	"sigrun/internal/sys/contain"
 	"sigrun/internal/sys/logs"
 	"sigrun/internal/telemetry/history"
 	"sigrun/internal/telemetry/prefixes"
@@ -32,85 +30,72 @@ import (
 // shard locked half of the time, and a command that needs that shard has to wait.
 const leastShards = 32
 
-// builder makes the parts of a server and joins them. Its fields are what only these steps share.
-type builder struct {
-	s      *Server
-	cpus   int
-	loops  int
-	pool   *budget.Pool
-	panics *contain.Panics
-	creds  *credentials
-}
-
 // build fills in the core of s, each layer after those that it uses. Nothing listens or runs yet.
 func (s *Server) build() error {
-	b := &builder{s: s, panics: s.opt.newPanics(), creds: &credentials{Options: s.opt}}
-	b.cpus, b.loops = planThreads(s.opt)
-	if err := b.storage(); err != nil {
+	s.panics = s.opt.newPanics()
+	s.cpus, s.loops = planThreads(s.opt)
+	if err := s.buildStorage(); err != nil {
 		return err
 	}
-	if err := b.commands(); err != nil {
+	if err := s.buildCommands(); err != nil {
 		s.modules.close()
 		_ = s.ks.Close()
 		return err
 	}
 	s.warnIfNoMaxMemory()
-	b.engine()
-	if err := b.network(); err != nil {
+	s.buildEngine()
+	if err := s.buildNetwork(); err != nil {
 		return err
 	}
-	b.services()
+	s.buildServices()
 	return nil
 }
 
-// storage makes the keyspace, and what measures and limits its memory.
-func (b *builder) storage() (err error) {
-	s := b.s
+// buildStorage makes the keyspace, and what measures and limits its memory.
+func (s *Server) buildStorage() (err error) {
 	s.ks, err = keyspace.New(keyspace.Options{
 		Databases: s.opt.Config.DatabaseCount(),
 		Slotted:   s.opt.Config.Bool(config.ClusterEnabled),
 		HashSeed:  s.opt.Config.String(config.HashSeed),
-		Shards:    max(leastShards, 4*b.loops),
+		Shards:    max(leastShards, 4*s.loops),
 		Clock:     s.opt.Clock,
 	})
 	if err != nil {
 		return err
 	}
 	s.host = s.newHost()
-	s.evictor = newEvictor(s.core, b.loops+netLoops)
+	s.evictor = newEvictor(s.core, s.loops+netLoops)
 	s.evictor.compressor = compress.New(compress.Options{
-		Keyspace: s.ks, Config: s.opt.Config, Clock: s.opt.Clock, Host: s.host, Panics: b.panics,
+		Keyspace: s.ks, Config: s.opt.Config, Clock: s.opt.Clock, Host: s.host, Panics: s.panics,
 		OwnProcess: s.opt.OwnProcess,
 	})
 	s.walker = &prefixes.Walker{
 		Keyspace: s.ks, Clock: s.opt.Clock,
 		SizeOf: func(o value.Object) (size int) {
-			b.panics.Try("measuring a key", func() { size = statscmd.SizeOf(o) })
+			s.panics.Try("measuring a key", func() { size = statscmd.SizeOf(o) })
 			return size
 		},
 		Loading: func() bool { return s.engine.State.Any(state.Loading | state.FirstLoad) },
 	}
-	b.pool = newMemoryPool(s.core, s.evictor)
+	s.pool = newMemoryPool(s.core, s.evictor)
 	return nil
 }
 
-// commands starts the modules, and makes the command table and the users whose rules refer to it.
-func (b *builder) commands() (err error) {
-	s := b.s
-	s.modules = startModules(moduleEnv(s.core, s.evictor, b.pool, b.panics))
+// buildCommands starts the modules, and makes the command table and the users whose rules refer to it.
+func (s *Server) buildCommands() (err error) {
+	s.modules = startModules(s.moduleEnv())
 	s.scripts = script.New(func() script.Libraries { return s.persist.Libraries })
-	rows := b.commandRows()
+	rows := s.commandRows()
 	s.acls = aclcmd.NewStore(rows, s.opt.Config, s.opt.FS, s.opt.Logf)
-	s.table, err = command.NewTable(rows, b.handlers())
+	s.table, err = command.NewTable(rows, s.handlers())
 	if err != nil {
 		return err
 	}
-	return errors.Join(b.renameCommands(), s.acls.Start())
+	return errors.Join(s.renameCommands(), s.acls.Start())
 }
 
-// engine makes the executor.
-func (b *builder) engine() {
-	s := b.s
+// buildEngine makes the executor.
+func (s *Server) buildEngine() {
 	s.engine = exec.NewEngine(exec.Options{
 		Keyspace:   s.ks,
 		Table:      s.table,
@@ -119,16 +104,16 @@ func (b *builder) engine() {
 		Feed:       s.feed,
 		Clock:      s.opt.Clock,
 		Host:       s.host,
-		Loops:      b.loops + netLoops,
-		SlowLimits: exec.SlowLimits{CPUs: b.cpus, Threads: spareThreads(s.opt, b.loops)},
+		Loops:      s.loops + netLoops,
+		SlowLimits: exec.SlowLimits{CPUs: s.cpus, Threads: spareThreads(s.opt, s.loops)},
 		Logf:       s.opt.Logf,
-		Memory:     b.pool,
-		Panics:     b.panics,
-		Hooks:      b.engineHooks(),
+		Memory:     s.pool,
+		Panics:     s.panics,
+		Hooks:      s.engineHooks(),
 	})
 	s.housekeeper.worker = s.engine.NewBackground()
 	s.housekeeper.evictor = s.evictor
-	b.creds.clientLog = s.engine.ClientLog
+	s.creds.clientLog = s.engine.ClientLog
 	s.evictor.configure()
 	if s.opt.Config.Int(config.MetricsPort) != 0 {
 		s.metrics = newMetricsSource(s.core, s)
@@ -136,16 +121,15 @@ func (b *builder) engine() {
 }
 
 // engineHooks returns the calls from the engine into the other parts. Some of those are built later.
-func (b *builder) engineHooks() exec.Hooks {
-	s := b.s
+func (s *Server) engineHooks() exec.Hooks {
 	return exec.Hooks{
 		DiskError:    s.diskError,
 		Evict:        s.evictor.evict,
 		EvictFirst:   s.evictor.evictFirst,
-		ScriptAccess: b.s.scripts.ScriptAccess,
+		ScriptAccess: s.scripts.ScriptAccess,
 		Active:       s.housekeeper.endRest,
 		Opened: func(w *exec.Worker, x *session.Session) {
-			b.creds.logInByCertificate(w, x)
+			s.creds.logInByCertificate(w, x)
 			s.group.Opened(x)
 		},
 		Reconcile:      s.modules.reconcile,
@@ -165,59 +149,55 @@ var roleEvents = map[bool]string{false: "became a primary", true: "became a repl
 // netLoops is the number of loops for the connections that an embedding program hands in with Attach.
 const netLoops = 1
 
-// network makes the event loops.
-func (b *builder) network() (err error) {
-	s := b.s
-	s.net, err = netio.New(b.netOptions())
+// buildNetwork makes the event loops.
+func (s *Server) buildNetwork() (err error) {
+	s.net, err = netio.New(s.netOptions())
 	if err != nil {
 		return fmt.Errorf("network: %w", err)
 	}
 	s.engine.Sessions.NewID = s.net.NewID
-	s.listeners = &listeners{Options: s.opt, net: s.net, credentials: b.creds}
+	s.listeners = &listeners{Options: s.opt, net: s.net, credentials: s.creds}
 	return nil
 }
 
-func (b *builder) netOptions() netio.Options {
-	s := b.s
+func (s *Server) netOptions() netio.Options {
 	return netio.Options{
 		Handler:         s.engine,
 		Driver:          s.opt.Driver,
-		Loops:           b.loops,
+		Loops:           s.loops,
 		NetLoops:        netLoops,
 		Clock:           s.opt.Clock,
 		Fixed:           s.opt.Config.Bool(config.IOThreadsAlwaysActive),
 		Space:           s.ks.Space(),
 		Intake:          func() int { return int(s.opt.Config.Uint(config.MaxMemory) / intakeShare) },
-		Handshakes:      max(1, b.cpus/2),
-		HandshakeFailed: b.creds.handshakeFailed,
+		Handshakes:      max(1, s.cpus/2),
+		HandshakeFailed: s.creds.handshakeFailed,
 		AcceptFailed: func(err error) {
 			s.engine.ClientLog.Logf(logs.Warning, "Accepting client connection: %v", err)
 		},
 	}
 }
 
-// services makes persistence, replication, the member of a group, defragmentation, compression and the ticker.
-func (b *builder) services() {
-	s := b.s
-	s.persist = persist.New(b.persistOptions())
+// buildServices makes persistence, replication, the member of a group, defragmentation, compression and the ticker.
+func (s *Server) buildServices() {
+	s.persist = persist.New(s.persistOptions())
 	s.repl = link.New(link.Options{
 		Engine:  s.engine,
 		Persist: s.persist,
 		FS:      s.opt.FS,
-		CPUs:    b.cpus,
+		CPUs:    s.cpus,
 		Port:    s.replicationPort,
-		Dialer:  b.creds.replicationDialer(),
+		Dialer:  s.creds.replicationDialer(),
 		Exit:    s.opt.Exit,
 	})
-	s.group = member.New(b.groupOptions(), b.loadedScripts())
+	s.group = member.New(s.groupOptions(), s.loadedScripts())
 	s.listeners.divert = s.group.Divert
 	s.housekeeper.reclaimer = defrag.Start(s.ks, s.opt.Config, &s.host.Cycle.Reclaim)
 	s.evictor.compressor.Start(s.housekeeper.reclaimer)
 	s.housekeeper.ticker = startTicker(restPeriod, s.housekeeper.wake)
 }
 
-func (b *builder) persistOptions() persist.Options {
-	s := b.s
+func (s *Server) persistOptions() persist.Options {
 	return persist.Options{
 		Keyspace:   s.ks,
 		Config:     s.opt.Config,
@@ -230,13 +210,13 @@ func (b *builder) persistOptions() persist.Options {
 		Logf:       s.opt.Logf,
 		Modules:    s.modules.state,
 		Commands:   s.table,
-		Safe:       b.aofSafe,
+		Safe:       s.aofSafe,
 		Durable:    s.engine.Durability.Progress.Fire,
 		Fatal:      func() { s.opt.Exit(1) },
 		Trouble:    s.diskFailed,
 		Took:       s.engine.Stats.Delayed,
 		Alive:      alive,
 		FreeMemory: s.host.Machine.Free,
-		CPUs:       b.cpus,
+		CPUs:       s.cpus,
 	}
 }

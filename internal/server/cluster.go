@@ -1,7 +1,6 @@
 package server
 
 import (
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"math"
@@ -31,21 +30,21 @@ func (s *Server) openCluster() (err error) {
 	if !s.opt.inCluster() {
 		return nil
 	}
-	port, creds := bus.Port(s.opt.Config), s.listeners.credentials
+	port := bus.Port(s.opt.Config)
 	if port > math.MaxUint16 {
 		return errBusPort
 	}
 	s.slots.Service = slots.New(slots.Options{
-		Engine: s.engine, Persist: s.persist, Replication: s.repl, Dialer: creds.replicationDialer(),
+		Engine: s.engine, Persist: s.persist, Replication: s.repl, Dialer: s.creds.replicationDialer(),
 	})
 	s.slots.fanout = fanout.New(fanout.Options{
-		Engine: s.engine, Dialer: creds.replicationDialer(), Router: s.slots.Router,
+		Engine: s.engine, Dialer: s.creds.replicationDialer(), Router: s.slots.Router,
 		Definitions: s.persist.Modules.Commands, Rules: s.modules.gather, ActForCommand: s.modules.actForCommand,
 		Reachable: func(id string) bool { return s.cluster.Reachable(id) },
 	})
 	s.cluster, err = bus.Open(bus.Options{
 		Engine: s.engine, Net: s.net, Replication: s.repl, Keys: s.slots, FS: s.opt.FS,
-		Dialer: creds.dialer(config.TLSCluster), AcceptTLS: creds.acceptingNodes, Exit: s.opt.Exit,
+		Dialer: s.creds.dialer(config.TLSCluster), AcceptTLS: s.creds.acceptingNodes, Exit: s.opt.Exit,
 	})
 	if err != nil {
 		return err
@@ -87,10 +86,7 @@ func (s *Server) Slots() *slots.Service { return s.slots.Service }
 
 // migrateOptions prepares the command MIGRATE. As in Valkey, it obeys tls-cluster even outside of a cluster.
 func (s *Server) migrateOptions(outgoing *migratecmd.Outgoing) migratecmd.Options {
-	// The credentials do not exist yet, and bind-source-addr does not apply.
-	s.migrations.Dialer.TLS = func() (*tls.Config, error) {
-		return s.listeners.credentials.dialer(config.TLSCluster).TLS()
-	}
+	s.migrations.Dialer.TLS = s.creds.dialer(config.TLSCluster).TLS // bind-source-addr does not apply
 	o := migratecmd.Options{
 		Pool: &s.migrations, Outgoing: outgoing, Logf: s.opt.Logf,
 	}

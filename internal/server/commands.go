@@ -36,8 +36,7 @@ import (
 )
 
 // handlers are the handlers of all commands that the server has.
-func (b *builder) handlers() map[string]command.Handler {
-	s := b.s
+func (s *Server) handlers() map[string]command.Handler {
 	all := map[string]command.Handler{}
 	outgoing := new(migratecmd.Outgoing)
 	for _, h := range []map[string]command.Handler{
@@ -81,17 +80,17 @@ func (b *builder) handlers() map[string]command.Handler {
 		statscmd.PrefixHandlers(s.walker),
 		statscmd.HistoryHandlers(),
 		statscmd.TraceHandlers(),
-		b.s.scripts.Handlers(),
+		s.scripts.Handlers(),
 	} {
 		maps.Copy(all, h)
 	}
 	if s.opt.Config.Sentinel() {
-		return b.sentinelHandlers(all)
+		return s.sentinelHandlers(all)
 	}
 	s.modules.addHandlers(all)
 	outgoing.Guard(all)
 	spread(s.core, all)
-	b.addGroupHandlers(all)
+	s.addGroupHandlers(all)
 	all["publish"] = replcmd.WrapPublish(s, all["publish"])
 	return all
 }
@@ -111,8 +110,7 @@ func (s *Server) resetCounts() {
 
 // renameCommands applies the rename-command directives. It ignores a command that is in the catalog
 // but has no handler in this server.
-func (b *builder) renameCommands() error {
-	s := b.s
+func (s *Server) renameCommands() error {
 	known := map[string]bool{}
 	for _, row := range builtin.Commands() {
 		known[row.Name] = true

@@ -25,9 +25,9 @@ func (s *Server) diskFailed(upTo uint64) {
 }
 
 // aofSafe releases the replies that wait for the AOF. In a group, only a commit may release any.
-func (b *builder) aofSafe(upTo uint64) {
-	if !b.s.engine.Durability.Grouped() {
-		b.s.net.Release(upTo)
+func (s *Server) aofSafe(upTo uint64) {
+	if !s.engine.Durability.Grouped() {
+		s.net.Release(upTo)
 	}
 }
 

@@ -22,8 +22,7 @@ import (
 // Group returns the server's part in a quorum group. It does nothing without quorum-members.
 func (s *Server) Group() *member.Member { return s.group }
 
-func (b *builder) groupOptions() member.Options {
-	s := b.s
+func (s *Server) groupOptions() member.Options {
 	return member.Options{
 		Engine:        s.engine,
 		Net:           s.net,
@@ -31,7 +30,7 @@ func (b *builder) groupOptions() member.Options {
 		Replication:   s.repl,
 		FS:            s.opt.FS,
 		Dialer:        peer.Dialer{Source: func() string { return s.opt.Config.String(config.BindSourceAddr) }},
-		Credentials:   b.creds.forMembers,
+		Credentials:   s.creds.forMembers,
 		Listen:        s.opt.listenForMembers,
 		Replaying:     s.whileServing,
 		Configured:    s.configureLinks,
@@ -40,25 +39,24 @@ func (b *builder) groupOptions() member.Options {
 	}
 }
 
-func (b *builder) loadedScripts() persist.Scripts {
+func (s *Server) loadedScripts() persist.Scripts {
 	return persist.Scripts{
-		Loaded:  b.s.scripts.Loaded,
-		Replace: func(bodies []string) { b.s.scripts.ReplaceLoaded(b.s.host, bodies) },
+		Loaded:  s.scripts.Loaded,
+		Replace: func(bodies []string) { s.scripts.ReplaceLoaded(s.host, bodies) },
 	}
 }
 
 // commandRows returns the rows of the command table. That never changes, so only a server that starts as a member
 // answers SENTINEL.
-func (b *builder) commandRows() []*command.Spec {
-	if cfg := b.s.opt.Config; cfg.InGroup() && !cfg.Sentinel() {
+func (s *Server) commandRows() []*command.Spec {
+	if cfg := s.opt.Config; cfg.InGroup() && !cfg.Sentinel() {
 		return quorumcmd.WithSentinelRows(builtin.Commands())
 	}
 	return builtin.Commands()
 }
 
 // addGroupHandlers changes the handlers of a server that is no Sentinel.
-func (b *builder) addGroupHandlers(all map[string]command.Handler) {
-	s := b.s
+func (s *Server) addGroupHandlers(all map[string]command.Handler) {
 	member.Wrap(all, s.Group, s.acls.ReadFile)
 	if s.opt.Config.InGroup() {
 		maps.Copy(all, quorumcmd.SentinelHandlers(s))

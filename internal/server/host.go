@@ -53,7 +53,7 @@ func (s *Server) MigrateSockets() int { return s.migrations.Idle() }
 
 // Certificates implements infocmd.Server.
 func (s *Server) Certificates() (server, client, ca tlsconfig.Info) {
-	return s.listeners.credentials.inUse()
+	return s.creds.inUse()
 }
 
 // Persist is what keeps the data on disk.

@@ -16,8 +16,6 @@ import (
 	"sigrun/internal/module/builtin"
 	"sigrun/internal/persist"
 	"sigrun/internal/storage/eviction"
-	"sigrun/internal/sys/budget"
-	"sigrun/internal/sys/contain"
 )
 
 // modules are the built-in modules of one server.
@@ -86,12 +84,12 @@ func (ms *modules) close() {
 }
 
 // moduleEnv returns what the server offers to its modules.
-func moduleEnv(s *core, v *evictor, pool *budget.Pool, panics *contain.Panics) *module.Env {
+func (s *Server) moduleEnv() *module.Env {
 	return &module.Env{
-		Config: s.opt.Config, Keyspace: s.ks, FS: s.opt.FS, Clock: s.opt.Clock, Logf: s.opt.Logf, Panics: panics,
+		Config: s.opt.Config, Keyspace: s.ks, FS: s.opt.FS, Clock: s.opt.Clock, Logf: s.opt.Logf, Panics: s.panics,
 		Memory: func() module.Memory {
 			evicts := s.ks.Policy() != eviction.NoEviction
-			return module.Memory{Usage: pool.Usage(), Ignored: v.ignored(), Evicts: evicts}
+			return module.Memory{Usage: s.pool.Usage(), Ignored: s.evictor.ignored(), Evicts: evicts}
 		},
 		Account: s.host.Meter.AddModules,
 		Engine:  func() *exec.Engine { return s.engine },

@@ -17,7 +17,7 @@ import (
 func (s *Server) Sentinel() *daemon.Daemon { return s.sentinel.Load() }
 
 // sentinelHandlers returns those of all that a Sentinel has, and its own.
-func (b *builder) sentinelHandlers(all map[string]command.Handler) map[string]command.Handler {
+func (s *Server) sentinelHandlers(all map[string]command.Handler) map[string]command.Handler {
 	kept := map[string]command.Handler{}
 	for _, top := range builtin.Commands() {
 		for _, row := range append([]*command.Spec{top}, top.Sub...) {
@@ -26,7 +26,7 @@ func (b *builder) sentinelHandlers(all map[string]command.Handler) map[string]co
 			}
 		}
 	}
-	maps.Copy(kept, sentinelcmd.Handlers(b.s.Sentinel))
+	maps.Copy(kept, sentinelcmd.Handlers(s.Sentinel))
 	return kept
 }
 
@@ -36,7 +36,7 @@ func (s *Server) startSentinel(port int) error {
 	w := s.engine.NewBackground()
 	d, err := daemon.Start(daemon.Options{
 		Config: s.opt.Config, Clock: s.opt.Clock, Events: s.engine.Sessions.Hub.NewPublisher(-1), Logf: s.opt.Logf,
-		Port: port, Dialer: s.listeners.credentials.dialer(config.TLSReplication), Exit: s.opt.Exit,
+		Port: port, Dialer: s.creds.dialer(config.TLSReplication), Exit: s.opt.Exit,
 		BeforeSave: func() {
 			w.Do(func() {
 				w.Tx.LockAll()

@@ -34,6 +34,8 @@ import (
 	"sigrun/internal/script"
 	"sigrun/internal/sentinel/daemon"
 	"sigrun/internal/storage/feed"
+	"sigrun/internal/sys/budget"
+	"sigrun/internal/sys/contain"
 	"sigrun/internal/sys/logs"
 	"sigrun/internal/telemetry/audit"
 	"sigrun/internal/telemetry/history"
@@ -43,10 +45,15 @@ import (
 // Server is a running server.
 type Server struct {
 	*core
+	cpus       int
+	loops      int // that serve sockets
+	pool       *budget.Pool
+	panics     *contain.Panics
 	acls       *aclcmd.Store
 	scripts    *script.Engine
 	migrations migratecmd.Pool
 
+	creds       *credentials
 	listeners   *listeners
 	housekeeper *housekeeper
 	evictor     *evictor
@@ -72,11 +79,12 @@ func newServer(o *Options) *Server {
 	s := &Server{core: c, supervisor: newSupervisor(o), stopped: make(chan struct{})}
 	s.housekeeper = newHousekeeper(c, func() {
 		s.shutDownIfAsked()
-		s.listeners.credentials.reloadIfDue()
+		s.creds.reloadIfDue()
 		s.walker.Expire(clock.Real.Mono())
 		s.engine.Stats.Traces.Expire(s.opt.Clock.Mono())
 	})
 	s.sampler = &sampler{s: c, quit: make(chan struct{}), done: make(chan struct{})}
+	s.creds = &credentials{Options: o}
 	s.oom = &oomScore{Options: s.opt}
 	return s
 }
