@@ -129,7 +129,7 @@ func (s *Stream) turn(b batch.Batch, input []byte) (relayed int, err error) {
 	if err := s.admit(); err != nil {
 		return 0, err
 	}
-	run := a.crew.lead.runAlone
+	run := a.crew.lead.runPreemptibly
 	tx := a.crew.lead.w.Tx
 	a.engine.Keyspace.Compression.MakeRoom(tx, keyspace.RoomForStream)
 	switch {
@@ -145,6 +145,7 @@ func (s *Stream) turn(b batch.Batch, input []byte) (relayed int, err error) {
 		return 0, err
 	}
 	done, err := run(b.Commands)
+	a.crew.publish()
 	if done > 0 {
 		last, link := &b.Commands[done-1], a.crew.lead.s
 		relayed = last.End

@@ -1,12 +1,11 @@
 package exec
 
 import (
-	"cmp"
-	"sync"
+	"fmt"
 
-	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec/batch"
+	"sigrun/internal/exec/session"
 	"sigrun/internal/storage/keyspace"
 )
 
@@ -17,11 +16,8 @@ import (
 // difference, so all loops wait meanwhile. The crew therefore helps only while clients
 // leave the server mostly idle.
 type crew struct {
-	lead   *applyLane
-	lanes  []*applyLane      // the lead is the first
-	shares [][]batch.Command // by lane
-	errs   []error           // by lane
-	busy   sync.WaitGroup
+	lead  *lane
+	lanes lanes // the lead is the first
 
 	clientCalls uint64 // commands of all loops at the last divided batch
 	cooldown    uint64 // commands that the lead runs alone before the next split
@@ -41,14 +37,37 @@ const maxLanes = 4
 
 // newCrew takes up to half of the CPUs. The caller has locked all shards.
 func newCrew(e *Engine, gate *keyspace.Gate, cpus int) *crew {
-	n := min(max(cpus/2, 1), maxLanes)
-	c := &crew{shares: make([][]batch.Command, n), errs: make([]error, n)}
-	for range n {
-		c.lanes = append(c.lanes, newApplyLane(e, gate))
+	c := new(crew)
+	for range min(max(cpus/2, 1), maxLanes) {
+		l := newLane(e.addWorker(session.NoWorker, gate), stopAtFailure)
+		l.s.Set(session.Primary, true)
+		c.lanes = append(c.lanes, l)
 	}
 	c.lead = c.lanes[0]
+	c.lead.announces = true
 	e.Slow.monitor.Watch(gate)
 	return c
+}
+
+func stopAtFailure(cmd *batch.Command, reply string) error {
+	return cmd.Failed(fmt.Errorf("the command '%s' failed: %s", cmd.Spec.Name, reply))
+}
+
+// runPreemptibly is run for a lane that holds the gate by itself, and so can step aside during a slow command.
+func (l *lane) runPreemptibly(commands []batch.Command) (done int, err error) {
+	l.w.Turn.Monitor = &l.w.engine.Slow.monitor
+	defer func() { l.w.Turn.Monitor = nil }()
+	return l.run(commands)
+}
+
+// publish updates the server's counters after a turn. The calls of all lanes count for the link to the primary.
+func (c *crew) publish() {
+	c.lead.w.publish()
+	for _, l := range c.lanes[1:] {
+		l.w.publish()
+		c.lead.s.Calls += l.s.Calls
+		l.s.Calls = 0
+	}
 }
 
 func (c *crew) batchSize() int {
@@ -88,49 +107,19 @@ func (c *crew) orderVisible() bool {
 		e.Config.Int(config.NotifyKeyspaceEvents) != 0 && !e.Sessions.Hub.NoSubscribers()
 }
 
-// onlyKey returns the index of the key in a write that looks at nothing else, or 0.
-func onlyKey(spec *command.Spec, argv [][]byte) int {
-	first, last, step, ok := spec.Simple(len(argv))
-	if !ok || !spec.Is(command.Write) {
-		return 0
-	}
-	hasSecondKey := first+step <= min(last, len(argv)-1)
-	if hasSecondKey || spec.Everywhere(argv) || spec.Any(command.UndeclaredKeys|command.LinkedKeys) {
-		return 0
-	}
-	return first
-}
-
-// run is applyLane.run for a batch that is worth splitting. The caller holds all gates.
+// run is lane.run for a batch that is worth splitting. The caller holds all gates.
 func (c *crew) run(commands []batch.Command) (done int, err error) {
 	c.countClients()
 	if c.orderVisible() {
 		return c.lead.run(commands)
 	}
 	for _, cmd := range commands {
-		i := 0
-		if cmd.Kind == batch.Change {
-			i = c.lead.w.engine.Keyspace.Lane(keyspace.KeyOf(cmd.Argv[onlyKey(cmd.Spec, cmd.Argv)]), len(c.shares))
-		}
-		c.shares[i] = append(c.shares[i], cmd)
+		c.lanes.add(cmd)
 	}
-	for i := 1; i < len(c.lanes); i++ {
-		c.busy.Go(func() { c.runShare(i) })
-	}
-	c.runShare(0)
-	c.busy.Wait()
-	for _, f := range c.lanes[1:] {
-		c.lead.s.Calls, f.s.Calls = c.lead.s.Calls+f.s.Calls, 0
-	}
-	if err := cmp.Or(c.errs...); err != nil {
+	if err := c.lanes.runShares((*lane).run); err != nil {
 		return 0, err
 	}
 	return len(commands), nil
-}
-
-func (c *crew) runShare(i int) {
-	_, c.errs[i] = c.lanes[i].run(c.shares[i])
-	c.shares[i] = c.shares[i][:0]
 }
 
 // countClients sets the cooldown: the busier the clients were, the later the next split.

@@ -33,7 +33,7 @@
 // The commands of a primary take another way, without admission and replies:
 //
 //	applier.go   apply a batch of the stream, and relay it to the feed
-//	applylane.go run its commands
+//	lane.go      run its commands, or those of an AOF (replay.go)
 //	crew.go      divide it among several CPUs
 //
 // To add something:

@@ -1,47 +1,30 @@
 package exec
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"slices"
 	"sync"
 
+	"sigrun/internal/base/invariant"
 	"sigrun/internal/command"
+	"sigrun/internal/exec/batch"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/storage/aof"
 	"sigrun/internal/storage/keyspace"
 )
 
-// Replayer runs commands that were accepted before: those of an append-only file. It skips
-// admission and drops the replies.
-//
-// A command that uses a single key and nothing else can be queued. The key's shard selects a lane.
-// Each lane runs its commands in order, in parallel with the other lanes.
+// Replayer runs the commands of an append-only file in lanes (see lane.go). Writes of a single key are queued, and
+// divided among the lanes. Any other command runs alone, after those that were queued.
 type Replayer struct {
 	engine *Engine
-	lanes  []*lane // the first also runs the commands that are not queued
-	busy   sync.WaitGroup
-}
+	lanes  lanes // each has a gate of its own
+	db     int   // the selected database
+	queued bool  // a lane has a share
 
-// lane is what one goroutine replays.
-type lane struct {
-	w        *Worker
-	s        *session.Session
-	queue    []replayed
-	failures []aof.Failure // of queued commands
+	mu       sync.Mutex // for adding a failure, which any lane may do
+	failures []aof.Failure
 }
-
-// replayed is a queued command with its only key.
-type replayed struct {
-	spec   *command.Spec
-	argv   [][]byte
-	key    [1]keyspace.Key
-	offset int64 // in its file
-}
-
-// prefetchAhead is how many commands ahead a lane prefetches.
-const prefetchAhead = 8
 
 // mostLanes is how many lanes one goroutine can keep busy.
 const mostLanes = 6
@@ -52,17 +35,9 @@ func (e *Engine) NewReplayer(n int) *Replayer {
 	r := &Replayer{engine: e}
 	for range min(max(1, n), mostLanes) {
 		w := newWorker(e, session.NoWorker, e.Keyspace.NewGate())
-		w.becomeReplayer()
-		r.lanes = append(r.lanes, &lane{w: w, s: e.Sessions.NewInternal()})
+		r.lanes = append(r.lanes, newLane(w, r.noteFailure))
 	}
 	return r
-}
-
-// becomeReplayer makes w run only commands that are in a feed already.
-func (w *Worker) becomeReplayer() {
-	w.effects.Muted, w.frame.Ctx.Origin = true, command.FromReplay
-	w.settings.Replaying = true
-	w.runner.Reconcile = w.engine.Hooks.Reconcile
 }
 
 // Close ends the use of r.
@@ -73,7 +48,7 @@ func (r *Replayer) Close() {
 }
 
 // Select makes the commands that follow apply to database db.
-func (r *Replayer) Select(db int) { r.lanes[0].s.DB = db }
+func (r *Replayer) Select(db int) { r.db = db }
 
 // frames are the commands that run although they change no data: those that structure an AOF, and
 // FUNCTION LIST, which compiles the function libraries.
@@ -83,55 +58,22 @@ var frames = map[string]bool{"select": true, "multi": true, "exec": true, "disca
 // Apply has to run it. The arguments are in use until Flush returns.
 func (r *Replayer) Queue(argv [][]byte, offset int64) bool {
 	spec, err := command.Resolve(r.engine.Table.LookupReplayed(argv[0]), argv)
-	if err != nil {
+	if err != nil || onlyKey(spec, argv) == 0 {
 		return false
 	}
-	first := onlyKey(spec, argv)
-	if first == 0 {
-		return false
-	}
-	key := keyspace.KeyOf(argv[first])
-	l := r.lanes[r.engine.Keyspace.Lane(key, len(r.lanes))]
-	l.queue = append(l.queue, replayed{spec, argv, [1]keyspace.Key{key}, offset})
+	r.lanes.add(batch.Command{Spec: spec, Argv: argv, DB: r.db, Offset: offset})
+	r.queued = true
 	return true
 }
 
-// Flush runs what was queued, in the present database, and returns the commands that have
-// failed, in the order of their offsets.
+// Flush runs what was queued, and returns the commands that have failed, in the order of their offsets.
 func (r *Replayer) Flush() (failures []aof.Failure) {
-	for _, l := range r.lanes[1:] {
-		l.s.DB = r.lanes[0].s.DB
-		if len(l.queue) > 0 {
-			r.busy.Go(l.run)
-		}
+	if r.queued {
+		_ = r.lanes.runShares((*lane).replay) // noteFailure stops no lane
 	}
-	if l := r.lanes[0]; len(l.queue) > 0 {
-		l.run()
-	}
-	r.busy.Wait()
-	for _, l := range r.lanes {
-		failures = append(failures, l.failures...)
-		l.failures = nil
-	}
+	failures, r.failures, r.queued = r.failures, nil, false
 	slices.SortFunc(failures, func(a, b aof.Failure) int { return cmp.Compare(a.Offset, b.Offset) })
 	return failures
-}
-
-// run runs the queue.
-func (l *lane) run() {
-	l.begin()
-	for i := range l.queue {
-		if next := i + prefetchAhead; next < len(l.queue) {
-			l.w.engine.Keyspace.Prefetcher().Bucket(l.s.DB, l.queue[next].key[0].Hash)
-		}
-		q := &l.queue[i]
-		if err := l.call(q.spec, q.argv, q.key[:]); err != nil {
-			l.failures = append(l.failures, aof.NewFailure(q.offset, q.argv, err))
-		}
-	}
-	l.end()
-	clear(l.queue) // the caller may reuse the arguments
-	l.queue = l.queue[:0]
 }
 
 // Apply runs a command while none is queued. Its error is as aof.LoadOptions.Apply describes it.
@@ -149,53 +91,47 @@ func (r *Replayer) Apply(argv [][]byte) error {
 	if !spec.Replayed() && !frames[spec.Name] || spec.Is(command.PubSub) {
 		return nil // it changes no data, and may want a connection
 	}
+	invariant.Assert(!r.queued, "a command of the AOF overtakes queued ones")
 	l := r.lanes[0]
-	l.begin()
-	defer l.end()
-	err = l.call(spec, argv, nil)
-	if err != nil && spec.Name == "select" {
+	l.share = append(l.share, batch.Command{Spec: spec, Argv: argv, DB: r.db})
+	_, _ = l.replay(l.share)
+	l.dropShare()
+	r.db = l.s.DB
+	failures := r.Flush()
+	if len(failures) == 0 {
+		return nil
+	}
+	if spec.Name == "select" {
 		return fmt.Errorf(
 			"there is no database %s: the file was written by a server configured to handle more than %d databases",
 			argv[1], r.engine.Keyspace.Databases())
 	}
-	return err
+	return failures[0].Err
 }
 
-// begin starts a turn of the lane's worker.
-func (l *lane) begin() {
+// replay is run for a lane of a Replayer. A command that needs all shards comes alone.
+func (l *lane) replay(commands []batch.Command) (done int, err error) {
 	w := l.w
-	w.beginTurn(nil)
-	w.trustInput()
-	w.settings.Events = w.Messages.Events.Configure(0)
+	w.gate.Lock()
+	defer w.gate.Unlock()
+	defer w.engine.Keyspace.Compression.MakeRoom(w.Tx, keyspace.RoomForLoad)
+	if first := &commands[0]; first.Spec.Everywhere(first.Argv) {
+		w.Tx.LockAll()
+		defer w.Tx.Unlock()
+	}
+	return l.run(commands)
 }
 
-// call runs a command and returns its error reply. If keys is nil, it finds them.
-func (l *lane) call(spec *command.Spec, argv [][]byte, keys []keyspace.Key) error {
-	w := l.w
-	w.output.W.Buf = w.output.W.Buf[:0]
-	w.frame.Begin(l.s, spec, argv)
-	w.frame.Ctx.Keys = keys
-	if keys == nil {
-		w.frame.FindKeys()
+// noteFailure keeps the error reply of a command for Flush. The loader decides which failures it tolerates.
+func (r *Replayer) noteFailure(cmd *batch.Command, reply string) error {
+	var err error = aof.ReplyError(reply)
+	if cmd.Spec.IsSyntaxError(reply) {
+		err = aof.SyntaxError(reply)
 	}
-	_ = w.execute() // admission never refuses an internal session
-	text, failed := bytes.CutPrefix(w.output.W.Buf, []byte("-"))
-	if !failed {
-		return nil
-	}
-	reply := string(bytes.TrimSpace(text))
-	if spec.IsSyntaxError(reply) {
-		return aof.SyntaxError(reply)
-	}
-	return aof.ReplyError(reply)
-}
-
-// end ends the turn.
-func (l *lane) end() {
-	l.w.effects.Publish()
-	l.w.Messages.Tracker.Broadcast()
-	l.w.engine.Keyspace.Compression.MakeRoom(l.w.Tx, keyspace.RoomForLoad)
-	l.w.gate.Unlock()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.failures = append(r.failures, aof.NewFailure(cmd.Offset, cmd.Argv, err))
+	return nil
 }
 
 // Run runs a command of the server's own in database db, on a worker without a loop and inside

@@ -35,6 +35,8 @@ type Command struct {
 	End  int           // the offset in the input after it
 	DB   int           // the database that is selected after it
 	Kind Kind
+
+	Offset int64 // where it begins in its file, if it comes from an AOF instead
 }
 
 // Batch is a run of whole units.

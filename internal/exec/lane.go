@@ -1,0 +1,247 @@
+package exec
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+	"sync"
+
+	"sigrun/internal/base/invariant"
+	"sigrun/internal/command"
+	"sigrun/internal/exec/batch"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/storage/keyspace"
+)
+
+// A lane runs commands that were accepted before, by a primary or by the server that wrote an AOF. It skips
+// admission, drops the replies and appends no effects.
+//
+// Those commands were executed by many loops, so one goroutine is not always enough to repeat them. A sequence of
+// commands can be divided among several lanes, as long as all commands that use a shard go to the same lane. Each key
+// then sees its commands in their original order, and the final data is the same. The states in between never existed
+// on the original server, so clients must not see them. While an AOF loads, clients get no data anyway (replay.go). A
+// replica has to keep them out (crew.go).
+type lane struct {
+	w     *Worker
+	s     *session.Session
+	share []batch.Command // its part of the commands that are being divided
+
+	// failed gets the error reply of a command. The lane stops unless the result is nil.
+	failed func(cmd *batch.Command, reply string) error
+	// announces says that subscribers to keyspace events and monitors hear of the lane's commands.
+	announces bool
+
+	finder command.KeyFinder
+	keys   []keyspace.Key // see keysOf
+}
+
+func newLane(w *Worker, failed func(*batch.Command, string) error) *lane {
+	w.effects.Muted, w.frame.Ctx.Origin = true, command.FromReplay
+	w.settings.Replaying = true
+	w.runner.Reconcile = w.engine.Hooks.Reconcile
+	w.output.W.Large = func(b []byte, end string) int { return len(b) + len(end) }
+	return &lane{w: w, s: w.engine.Sessions.NewInternal(), failed: failed}
+}
+
+// lanes is the lanes among which commands are divided.
+type lanes []*lane
+
+// add appends a command to the share of the lane that its only key belongs to. A command that changes nothing goes to
+// the first lane.
+func (all lanes) add(cmd batch.Command) {
+	l := all[0]
+	if cmd.Kind == batch.Change && len(all) > 1 {
+		key := keyspace.KeyOf(cmd.Argv[onlyKey(cmd.Spec, cmd.Argv)])
+		l = all[l.w.engine.Keyspace.Lane(key, len(all))]
+	}
+	l.share = append(l.share, cmd)
+}
+
+// runShares calls run concurrently for each lane that has a share, and empties the shares. It waits for all calls, and
+// returns the error of the first lane that has one.
+func (all lanes) runShares(run func(*lane, []batch.Command) (int, error)) error {
+	errs := make([]error, len(all))
+	var running sync.WaitGroup
+	for i, l := range slices.Backward(all) {
+		if len(l.share) == 0 {
+			continue
+		}
+		work := func() {
+			_, errs[i] = run(l, l.share)
+			l.dropShare()
+		}
+		if i > 0 {
+			running.Go(work)
+		} else {
+			work() // this saves waking a thread
+		}
+	}
+	running.Wait()
+	return cmp.Or(errs...)
+}
+
+func (l *lane) dropShare() {
+	clear(l.share) // the arguments would keep a large input alive
+	l.share = l.share[:0]
+}
+
+// onlyKey returns the index of the key in a write that looks at nothing else, or 0.
+func onlyKey(spec *command.Spec, argv [][]byte) int {
+	first, last, step, ok := spec.Simple(len(argv))
+	if !ok || !spec.Is(command.Write) {
+		return 0
+	}
+	hasSecondKey := first+step <= min(last, len(argv)-1)
+	if hasSecondKey || spec.Everywhere(argv) || spec.Any(command.UndeclaredKeys|command.LinkedKeys) {
+		return 0
+	}
+	return first
+}
+
+// run runs whole units in one turn of the lane's worker, whose gate is held. It returns the number of commands before
+// the unit at which it has stopped.
+func (l *lane) run(commands []batch.Command) (done int, err error) {
+	w := l.w
+	w.prepareTurn(nil)
+	w.trustInput()
+	if !l.announces {
+		w.settings.Events = w.Messages.Events.Configure(0)
+	}
+	for done < len(commands) && err == nil {
+		run := l.runWindow
+		if commands[done].Kind == batch.Multi {
+			run = l.runTransaction
+		}
+		var n int
+		n, err = run(commands[done:])
+		done += n
+	}
+	w.Messages.Tracker.Broadcast()
+	w.effects.Publish()
+	l.trim()
+	return done, err
+}
+
+// runWindow runs as many single commands as fit into a window.
+func (l *lane) runWindow(commands []batch.Command) (done int, err error) {
+	w := l.w
+	w.window.Clear()
+	for i := 0; i < len(commands) && commands[i].Kind != batch.Multi && !w.window.Full(); i++ {
+		w.window.Add(l.s, commands[i].Spec, commands[i].Argv)
+	}
+	l.s.DB = commands[0].DB
+	w.window.Prefetch()
+	if l.s.Is(session.Primary) { // the commands of an AOF do not count as traffic
+		w.Stats.BeginWindow(&w.window)
+		defer w.Stats.EndWindow()
+	}
+	for i := range w.window.Requests {
+		r, c := &w.window.Requests[i], &commands[i]
+		w.window.Advance(i)
+		keys := w.window.Keys(r)
+		if !r.Hashed {
+			keys = l.findKeys(c)
+		}
+		locked := l.lock(keys)
+		err := l.call(c, keys)
+		l.finish(locked)
+		if err != nil {
+			return i, err
+		}
+	}
+	return len(w.window.Requests), nil
+}
+
+// runTransaction runs the transaction that commands begins with.
+func (l *lane) runTransaction(commands []batch.Command) (done int, err error) {
+	unit := commands[:batch.UnitLen(commands)]
+	locked := l.lock(l.keysOf(unit))
+	defer l.finish(locked)
+	for i := range unit {
+		if err := l.call(&unit[i], l.findKeys(&unit[i])); err != nil {
+			return 0, err
+		}
+	}
+	return len(unit), nil
+}
+
+// keysOf returns the keys of all commands, with only their hashes, and prefetches their buckets. The keys are valid
+// until the next call.
+func (l *lane) keysOf(commands []batch.Command) []keyspace.Key {
+	l.keys = l.keys[:0]
+	for i := range commands {
+		for _, k := range l.findKeys(&commands[i]) {
+			l.w.engine.Keyspace.Prefetcher().Bucket(commands[i].DB, k.Hash)
+			l.keys = append(l.keys, keyspace.Key{Hash: k.Hash})
+		}
+	}
+	return l.keys
+}
+
+// findKeys returns the keys that c changes or reads. They are valid until the next call.
+func (l *lane) findKeys(c *batch.Command) []keyspace.Key {
+	if c.Kind != batch.Change {
+		return nil
+	}
+	return l.finder.Find(c.Spec, c.Argv)
+}
+
+// lock locks the shards of a unit. It returns false if the caller of run has locked them already.
+func (l *lane) lock(keys []keyspace.Key) (locked bool) {
+	if locks := &l.w.Tx.Locks; locks.Held() {
+		invariant.Assert(locks.HoldsAll(keys), "a lane has locked only some shards of a command")
+		return false
+	}
+	l.w.Turn.LockFor(command.Write, keys) // a worker without a loop waits as long as it takes
+	return true
+}
+
+// finish serves the clients that were blocked on a unit's keys, and undoes lock, whose result it takes.
+func (l *lane) finish(locked bool) {
+	l.w.Blocking.Serve()
+	if locked {
+		l.w.Tx.Unlock()
+	}
+}
+
+// call runs a command whose shards are locked.
+func (l *lane) call(cmd *batch.Command, keys []keyspace.Key) error {
+	if cmd.Spec == nil {
+		return nil
+	}
+	w, s, c := l.w, l.s, &l.w.frame.Ctx
+	s.DB, s.Last = cmd.DB, cmd.Spec
+	w.frame.Begin(s, cmd.Spec, cmd.Argv)
+	c.Keys, c.W.Buf = keys, c.W.Buf[:0]
+	began := w.Stats.Start(c.Spec, len(c.Argv))
+	if cmd.Kind == batch.Change {
+		w.Turn.Since = began
+		w.Tx.Select(s.DB)
+		w.Tx.NoTouch, w.Tx.SeeExpired = false, true
+		w.runner.Run(&w.frame)
+		w.effects.Commit(c, s)
+	} else {
+		w.Stats.Called(s, c.Spec)
+	}
+	if began != 0 {
+		w.Stats.Finished(c, s, w.Stats.Since(began))
+	}
+	if l.announces {
+		w.Messages.Monitor.Ran(c, s)
+	}
+	if reply := c.W.Buf; len(reply) > 0 && reply[0] == '-' {
+		return l.failed(cmd, string(bytes.TrimSpace(reply[1:])))
+	}
+	return nil
+}
+
+// trim frees the room that a huge unit needed.
+func (l *lane) trim() {
+	const maxKept = 16 << 10
+	if out := &l.w.output.W; cap(out.Buf) > maxKept || cap(l.keys) > maxKept {
+		out.Buf, l.keys = nil, nil
+	}
+	l.finder.Trim()
+	l.w.window.Trim()
+	l.w.frame.Trim()
+}
