@@ -8,15 +8,17 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
 	"sigrun/internal/exec/batch"
+	"sigrun/internal/exec/preempt"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
 	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/sys/thread"
 )
 
 // Applier runs the replication stream of a primary on a replica.
 //
-// It holds its gate from the first command of a batch until the batch's bytes are in the
-// feed. Whoever locks all shards therefore finds that the data and the feed agree.
+// It works in turns. From the first command of a turn until the turn's bytes are in the feed, it holds its gate, or
+// a pass while it has stepped aside. Whoever locks all shards therefore finds that the data and the feed agree.
 type Applier struct {
 	// Failed is called when a command has failed and the data may be ahead of the feed, before
 	// anybody can take a snapshot of it. Set it before the first Attach.
@@ -46,6 +48,10 @@ var errHeld = errors.New("the replication stream has to wait")
 
 // heldPoll is how often a stream that has to wait tries again.
 const heldPoll = 2 * time.Millisecond
+
+// clientsShare is how long a stream pauses after a slow turn that has kept clients waiting. The next turn would
+// otherwise lock their shards again before the loops have woken up.
+const clientsShare = 500 * time.Microsecond
 
 // NewApplier returns the engine's Applier for a machine with so many CPUs. No client is
 // served yet.
@@ -83,25 +89,42 @@ func (s *Stream) Stop() {
 // After an error the stream is of no more use. The feed then ends before the command or
 // transaction that failed, but the data may hold changes from beyond that point.
 func (s *Stream) Apply(input []byte) (consumed int, ackWanted bool, err error) {
-	durability := &s.applier.engine.Durability
-	defer durability.Flush()
+	defer s.applier.engine.Durability.Flush()
 	for {
 		b, err := s.decoder.Next(input[consumed:], s.applier.crew.batchSize())
 		if len(b.Commands) == 0 {
 			return consumed, ackWanted, s.unlessStopped(err)
 		}
-		n, err := s.turn(b, input[consumed:])
-		for err == errHeld {
-			durability.Flush()
-			clock.Sleep(heldPoll)
-			n, err = s.turn(b, input[consumed:])
-		}
+		n, err := s.applyBatch(b, input[consumed:])
 		consumed += n
 		if err != nil {
 			return consumed, false, err
 		}
 		ackWanted = ackWanted || b.AckWanted
 	}
+}
+
+// applyBatch applies the batch that input begins with, and returns how many bytes it relayed. A slow write or a group
+// of them gets a turn of its own, so that the replica's offset moves and others can lock all shards in between.
+func (s *Stream) applyBatch(b batch.Batch, input []byte) (relayed int, err error) {
+	e := s.applier.engine
+	for len(b.Commands) > 0 {
+		began := e.Clock.Mono()
+		done, err := s.turn(b, input, relayed)
+		if done > 0 {
+			relayed, b.Commands = b.Commands[done-1].End, b.Commands[done:]
+		}
+		switch {
+		case err == errHeld:
+			e.Durability.Flush()
+			clock.Sleep(heldPoll)
+		case err != nil:
+			return relayed, err
+		case e.Sessions.Waits.Parked.Load() > 0 && e.Clock.Mono()-began >= int64(preempt.Limit):
+			thread.Nap(clientsShare)
+		}
+	}
+	return relayed, nil
 }
 
 // Arriving is batch.Decoder.Arriving for the input that Apply has left over.
@@ -119,8 +142,8 @@ func (s *Stream) unlessStopped(err error) error {
 	return err
 }
 
-// turn applies the batch that input begins with, and returns how many bytes it relayed.
-func (s *Stream) turn(b batch.Batch, input []byte) (relayed int, err error) {
+// turn applies and relays the first commands of b, which begin at input[from:]. It returns how many.
+func (s *Stream) turn(b batch.Batch, input []byte, from int) (done int, err error) {
 	a := s.applier
 	a.owner.Lock()
 	defer a.owner.Unlock()
@@ -132,11 +155,15 @@ func (s *Stream) turn(b batch.Batch, input []byte) (relayed int, err error) {
 	run := a.crew.lead.runPreemptibly
 	tx := a.crew.lead.w.Tx
 	a.engine.Keyspace.Compression.MakeRoom(tx, keyspace.RoomForStream)
+	commands := b.Commands[:a.crew.slow.quickPrefix(b.Commands)]
 	switch {
 	case b.AllShards:
 		tx.LockAll()
 		defer tx.Unlock()
-	case a.crew.worthSplitting(b.Commands):
+		commands = b.Commands
+	case len(commands) == 0:
+		commands, run = b.Commands, a.crew.runSlow
+	case a.crew.worthSplitting(commands):
 		a.engine.Keyspace.Exclude(a.gate)
 		defer a.engine.Keyspace.Readmit(a.gate)
 		run = a.crew.run
@@ -144,20 +171,19 @@ func (s *Stream) turn(b batch.Batch, input []byte) (relayed int, err error) {
 	if err := s.admit(); err != nil { // others ran while it made room, or waited for their gates
 		return 0, err
 	}
-	done, err := run(b.Commands)
+	done, err = run(commands)
 	a.crew.publish()
 	if done > 0 {
 		last, link := &b.Commands[done-1], a.crew.lead.s
-		relayed = last.End
-		a.engine.Feed.RelayFrom(a.engine.Keyspace.Space(), last.DB, input[:relayed])
+		a.engine.Feed.RelayFrom(a.engine.Keyspace.Space(), last.DB, input[from:last.End])
 		link.DB, link.Active = last.DB, a.crew.lead.w.Turn.Now
-		link.Usage.NetIn += uint64(relayed)
+		link.Usage.NetIn += uint64(last.End - from)
 	}
 	if err != nil {
 		a.engine.Local.MarkChanged()
 		a.Failed()
 	}
-	return relayed, err
+	return done, err
 }
 
 // admit returns nil, ErrStopped or errHeld. The caller holds the gate.

@@ -9,15 +9,18 @@ import (
 	"sigrun/internal/storage/keyspace"
 )
 
-// crew is the lanes of an Applier. Usually the lead runs a batch alone.
+// crew is the lanes of an Applier. Usually the first lane, the lead, runs a batch alone.
 //
-// A replica that has fallen behind divides a batch among all lanes, by the shards of
-// its keys. That keeps the order per key, but not between keys. Clients must not see the
-// difference, so all loops wait meanwhile. The crew therefore helps only while clients
-// leave the server mostly idle.
+// A long batch of quick writes means that the replica has fallen behind, so the crew divides it among several lanes.
+// Clients must not see the writes out of order, and the cheapest way to ensure that is to stop all loops for the
+// fraction of a millisecond that the batch takes. Doing so all the time would starve the clients, so each of their
+// commands postpones the next division. Slow writes need another way: see slowgroup.go.
 type crew struct {
 	lead  *lane
-	lanes lanes // the lead is the first
+	lanes lanes // the lead is the first; their gates are siblings
+	quick lanes // those among which quick writes are divided; it never changes
+	cpus  int
+	slow  slowCommands
 
 	clientCalls uint64 // commands of all loops at the last divided batch
 	cooldown    uint64 // commands that the lead runs alone before the next split
@@ -35,18 +38,33 @@ const (
 // maxLanes is how many lanes one decoder can keep busy.
 const maxLanes = 4
 
-// newCrew takes up to half of the CPUs. The caller has locked all shards.
+// newCrew returns a crew that takes up to half of the CPUs for quick writes, and all for slow ones. The caller has
+// locked all shards.
 func newCrew(e *Engine, gate *keyspace.Gate, cpus int) *crew {
-	c := new(crew)
-	for range min(max(cpus/2, 1), maxLanes) {
-		l := newLane(e.addWorker(session.NoWorker, gate), stopAtFailure)
-		l.s.Set(session.Primary, true)
-		c.lanes = append(c.lanes, l)
-	}
-	c.lead = c.lanes[0]
+	c := &crew{cpus: cpus, slow: slowCommands{}}
+	c.lead = c.addLane(e, gate)
 	c.lead.announces = true
-	e.Slow.monitor.Watch(gate)
+	for i := range min(max(cpus/2, 1), maxLanes) {
+		c.quick = append(c.quick, c.lane(i))
+	}
 	return c
+}
+
+// lane returns lane i, and creates it if it is the next. The caller holds the gate.
+func (c *crew) lane(i int) *lane {
+	if i == len(c.lanes) {
+		return c.addLane(c.lead.w.engine, c.lead.w.gate.Sibling())
+	}
+	return c.lanes[i]
+}
+
+func (c *crew) addLane(e *Engine, gate *keyspace.Gate) *lane {
+	l := newLane(e.addWorker(session.NoWorker, gate), stopAtFailure)
+	l.s.Set(session.Primary, true)
+	l.slow = c.slow
+	e.Slow.monitor.Watch(gate)
+	c.lanes = append(c.lanes, l)
+	return l
 }
 
 func stopAtFailure(cmd *batch.Command, reply string) error {
@@ -71,7 +89,7 @@ func (c *crew) publish() {
 }
 
 func (c *crew) batchSize() int {
-	if len(c.lanes) == 1 {
+	if len(c.quick) == 1 {
 		return soloBatch
 	}
 	return crewBatch
@@ -80,7 +98,7 @@ func (c *crew) batchSize() int {
 // worthSplitting reports whether to divide a batch among the lanes. It also counts down the cooldown.
 func (c *crew) worthSplitting(commands []batch.Command) bool {
 	c.cooldown -= min(c.cooldown, uint64(len(commands)))
-	if len(c.lanes) == 1 || len(commands) < minCrewBatch || c.cooldown > 0 || c.orderVisible() {
+	if len(c.quick) == 1 || len(commands) < minCrewBatch || c.cooldown > 0 || c.orderVisible() {
 		return false
 	}
 	for i := range commands {
@@ -97,13 +115,13 @@ func fitsAnyLane(cmd *batch.Command) bool {
 	if cmd.Kind != batch.Change {
 		return cmd.Kind != batch.Multi
 	}
-	return onlyKey(cmd.Spec, cmd.Argv) != 0 && !cmd.Spec.Preemptible(len(cmd.Argv))
+	return onlyKey(cmd.Spec, cmd.Argv) != 0 && !mayBeSlow(cmd)
 }
 
 // orderVisible reports whether a client could observe the order of the commands.
 func (c *crew) orderVisible() bool {
 	e := c.lead.w.engine
-	return c.lead.w.Messages.Monitor.Active() || e.Sessions.Waits.Blocked.Load() > 0 ||
+	return c.lead.w.Messages.Monitor.Active() || e.Keyspace.WaitedFor() > 0 ||
 		e.Config.Int(config.NotifyKeyspaceEvents) != 0 && !e.Sessions.Hub.NoSubscribers()
 }
 
@@ -114,9 +132,9 @@ func (c *crew) run(commands []batch.Command) (done int, err error) {
 		return c.lead.run(commands)
 	}
 	for _, cmd := range commands {
-		c.lanes.add(cmd)
+		c.quick.add(cmd)
 	}
-	if err := c.lanes.runShares((*lane).run); err != nil {
+	if err := c.quick.runShares((*lane).run); err != nil {
 		return 0, err
 	}
 	return len(commands), nil

@@ -34,7 +34,8 @@
 //
 //	applier.go   apply a batch of the stream, and relay it to the feed
 //	lane.go      run its commands, or those of an AOF (replay.go)
-//	crew.go      divide it among several CPUs
+//	crew.go      divide quick writes among several CPUs
+//	slowgroup.go apply slow writes side by side
 //
 // To add something:
 //

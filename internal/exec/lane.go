@@ -20,7 +20,7 @@ import (
 // commands can be divided among several lanes, as long as all commands that use a shard go to the same lane. Each key
 // then sees its commands in their original order, and the final data is the same. The states in between never existed
 // on the original server, so clients must not see them. While an AOF loads, clients get no data anyway (replay.go). A
-// replica has to keep them out (crew.go).
+// replica has to keep them out (crew.go, slowgroup.go).
 type lane struct {
 	w     *Worker
 	s     *session.Session
@@ -30,6 +30,10 @@ type lane struct {
 	failed func(cmd *batch.Command, reply string) error
 	// announces says that subscribers to keyspace events and monitors hear of the lane's commands.
 	announces bool
+	// slow is shared by the lanes of a replica, and nil for an AOF.
+	slow slowCommands
+	// inGroup says that the lane is running its share of a group of slow writes.
+	inGroup bool
 
 	finder command.KeyFinder
 	keys   []keyspace.Key // see keysOf
@@ -88,14 +92,16 @@ func (l *lane) dropShare() {
 // onlyKey returns the index of the key in a write that looks at nothing else, or 0.
 func onlyKey(spec *command.Spec, argv [][]byte) int {
 	first, last, step, ok := spec.Simple(len(argv))
-	if !ok || !spec.Is(command.Write) {
-		return 0
-	}
 	hasSecondKey := first+step <= min(last, len(argv)-1)
-	if hasSecondKey || spec.Everywhere(argv) || spec.Any(command.UndeclaredKeys|command.LinkedKeys) {
+	if !ok || hasSecondKey || !writesOnlyItsKeys(spec, argv) {
 		return 0
 	}
 	return first
+}
+
+// writesOnlyItsKeys reports whether a command line is a write that uses no keys but those that it names.
+func writesOnlyItsKeys(spec *command.Spec, argv [][]byte) bool {
+	return spec.Is(command.Write) && !spec.Everywhere(argv) && !spec.Any(command.UndeclaredKeys|command.LinkedKeys)
 }
 
 // run runs whole units in one turn of the lane's worker, whose gate is held. It returns the number of commands before
@@ -139,7 +145,7 @@ func (l *lane) runWindow(commands []batch.Command) (done int, err error) {
 		r, c := &w.window.Requests[i], &commands[i]
 		w.window.Advance(i)
 		keys := w.window.Keys(r)
-		if !r.Hashed {
+		if !r.Hashed || c.Kind != batch.Change {
 			keys = l.findKeys(c)
 		}
 		locked := l.lock(keys)
@@ -218,13 +224,20 @@ func (l *lane) call(cmd *batch.Command, keys []keyspace.Key) error {
 		w.Turn.Since = began
 		w.Tx.Select(s.DB)
 		w.Tx.NoTouch, w.Tx.SeeExpired = false, true
+		if l.inGroup && l.slow.expects(cmd) {
+			// The other lanes of the group need the gate, and should not have to wait until this one is preempted.
+			w.Turn.ForbidPreemption()
+			w.Turn.StepAside(keyspace.Working)
+		}
 		w.runner.Run(&w.frame)
 		w.effects.Commit(c, s)
 	} else {
 		w.Stats.Called(s, c.Spec)
 	}
 	if began != 0 {
-		w.Stats.Finished(c, s, w.Stats.Since(began))
+		nanos := w.Stats.Since(began)
+		w.Stats.Finished(c, s, nanos)
+		l.slow.record(cmd, nanos)
 	}
 	if l.announces {
 		w.Messages.Monitor.Ran(c, s)

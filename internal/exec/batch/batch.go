@@ -1,5 +1,5 @@
-// Package batch cuts the replication stream of a primary into batches that a replica
-// applies in one turn. It parses and checks commands, but runs none.
+// Package batch cuts the replication stream of a primary into batches for a replica
+// to apply. It parses and checks commands, but runs none.
 //
 // A unit is a single command, or a transaction from MULTI to EXEC. A batch holds whole
 // units only. Either all of them need all shards, or none does.
@@ -8,6 +8,7 @@ package batch
 import (
 	"errors"
 	"fmt"
+	"iter"
 	"math"
 	"strings"
 
@@ -53,6 +54,19 @@ func UnitLen(commands []Command) int {
 		n++
 	}
 	return n
+}
+
+// Units yields the units of commands, each with the index at which it starts.
+func Units(commands []Command) iter.Seq2[int, []Command] {
+	return func(yield func(int, []Command) bool) {
+		for start := 0; start < len(commands); {
+			end := start + UnitLen(commands[start:])
+			if !yield(start, commands[start:end]) {
+				return
+			}
+			start = end
+		}
+	}
 }
 
 // Decoder cuts one stream into batches. Its work is linear in the length of the stream,

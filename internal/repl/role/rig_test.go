@@ -16,6 +16,7 @@ import (
 	"sigrun/internal/datatype/hash/hashcmd"
 	"sigrun/internal/datatype/keycmd"
 	"sigrun/internal/datatype/list/listcmd"
+	"sigrun/internal/datatype/set/setcmd"
 	"sigrun/internal/datatype/stream/streamcmd"
 	"sigrun/internal/datatype/stringcmd"
 	"sigrun/internal/exec"
@@ -55,6 +56,7 @@ func newRig(t *testing.T, cpus int) *rig {
 		exec.Handlers(), clientcmd.Handlers(), servercmd.ConfigHandlers(nil, func(*exec.Worker) {}),
 		servercmd.DatabaseHandlers(nil), lua.Handlers(), pubsubcmd.Handlers(),
 		keycmd.Handlers(), hashcmd.Handlers(), listcmd.Handlers(), streamcmd.Handlers(), stringcmd.Handlers(),
+		setcmd.Handlers(),
 	} {
 		maps.Copy(all, h)
 	}
@@ -64,7 +66,7 @@ func newRig(t *testing.T, cpus int) *rig {
 	ks, err := keyspace.New(keyspace.Options{Databases: 16})
 	testkit.NoError(t, err)
 	r.Engine = exec.NewEngine(exec.Options{Keyspace: ks, Table: table,
-		Config: config.New(config.Options{}), Feed: feed.New(0),
+		Config: config.New(config.Options{}), Feed: feed.New(0), SlowLimits: exec.SlowLimits{Threads: -1},
 		Clock: clock.Real, Loops: 3, Host: &stats.Host{Meter: new(stats.Meter)},
 		Hooks: exec.Hooks{ScriptAccess: lua.ScriptAccess, AOFBroken: func() bool { return true }}})
 	r.Feed.SetBacklog(1 << 20)

@@ -1,0 +1,222 @@
+package exec
+
+import (
+	"cmp"
+	"slices"
+
+	"sigrun/internal/base/invariant"
+	"sigrun/internal/command"
+	"sigrun/internal/exec/batch"
+	"sigrun/internal/exec/preempt"
+	"sigrun/internal/storage/keyspace"
+)
+
+// A primary runs slow writes on different shards side by side. A replica that applies them one after the other needs
+// several seconds for each second of the primary, and falls ever further behind.
+//
+// The obvious remedy is to divide the batch as crew.go does for quick writes. But that stops all loops until the last
+// lane is done, so even PING would wait for the slow writes. Nor can each lane simply lock and unlock as it goes: a
+// client would see a later write while an earlier one is still running, a state that the primary never had.
+//
+// So a replica applies a group of slow writes as one transaction. A group is a stretch of the stream that begins and
+// ends with a slow write, and includes the quick writes in between.
+//
+//  1. planGroup gives each slow write a lane. A quick write goes to the lane that has its shards.
+//  2. The lead steps aside. It keeps a pass until the group's bytes are in the feed, so nobody can lock all shards
+//     while the data is ahead of the feed.
+//  3. Each lane locks all shards of its share, and steps aside too. Taken together, the lanes do not lock in ascending
+//     order, so waiting could deadlock. If a shard is stalled, the lead applies the first write alone instead.
+//  4. The lanes run. They share one gate, as the workers of a loop do, and leave it while a slow handler runs.
+//  5. Only when all lanes are done does any of them unlock.
+//
+// A client therefore sees either none or all of a group. It waits only if it needs one of the group's shards, and for
+// about the time of the slowest write, since a lane takes only one.
+//
+// Keyspace events, MONITOR, blocked clients and search indexes show changes to clients that hold no shard. While any
+// of those is in use, no group runs. A client that subscribes after step 3 hears nothing of the group, as if the whole
+// group had run at that step.
+//
+// This raises what a replica can apply, but does not bound its lag. Each server has its own hash seed, so writes that
+// overlapped on the primary may share a shard here.
+
+// slowCommands predicts which writes will be slow, since the stream does not say. For each command that was slow
+// recently, it has the number of quick calls after which that is forgotten. The gate of the crew guards it.
+type slowCommands map[*command.Spec]int
+
+// forgetAfter is that number after a slow call. A wrong prediction costs a few microseconds for waking a lane.
+const forgetAfter = 16
+
+// record notes how many nanoseconds a command has taken. A nil map records nothing.
+func (s slowCommands) record(cmd *batch.Command, nanos int64) {
+	switch {
+	case s == nil || !mayBeSlow(cmd):
+	case nanos >= int64(preempt.Limit):
+		s[cmd.Spec] = forgetAfter
+	case s[cmd.Spec] > 1:
+		s[cmd.Spec]--
+	default:
+		delete(s, cmd.Spec)
+	}
+}
+
+func mayBeSlow(cmd *batch.Command) bool {
+	return cmd.Kind == batch.Change && cmd.Spec.Preemptible(len(cmd.Argv))
+}
+
+func (s slowCommands) expects(cmd *batch.Command) bool { return mayBeSlow(cmd) && s[cmd.Spec] > 0 }
+
+// quickPrefix returns the number of commands before the first unit that is expected to be slow.
+func (s slowCommands) quickPrefix(commands []batch.Command) int {
+	if len(s) == 0 {
+		return len(commands)
+	}
+	for start, unit := range batch.Units(commands) {
+		for i := range unit {
+			if s.expects(&unit[i]) {
+				return start
+			}
+		}
+	}
+	return len(commands)
+}
+
+// shardSets is a union-find structure of the shards that have to go to the same lane, because a unit uses them
+// together. The zero value has each shard in a set of its own.
+type shardSets [keyspace.MaxShards]shardSet
+
+type shardSet struct {
+	parent *shardSet // nil for the root, which stands for the set
+	lane   *lane     // in a root: the lane of the set's slow write, or nil
+}
+
+// join unites the sets of the keys' shards, and returns the result. It returns nil if two of those sets have a slow
+// write. Without keys it returns a new set.
+func (sets *shardSets) join(ks *keyspace.Keyspace, keys []keyspace.Key) (root *shardSet) {
+	if len(keys) == 0 {
+		return new(shardSet)
+	}
+	for _, k := range keys {
+		other := &sets[ks.Lane(k, ks.Shards())]
+		for other.parent != nil {
+			other = other.parent
+		}
+		switch {
+		case root == nil || root == other:
+			root = other
+		case other.lane == nil:
+			other.parent = root
+		case root.lane == nil:
+			root.parent, root = other, other
+		default:
+			return nil
+		}
+	}
+	return root
+}
+
+// planGroup finds the longest group that commands begins with, and fills the shares of its lanes. It returns those
+// lanes and the number of commands, or nil and 0 if it finds no two slow writes that can run side by side.
+func (c *crew) planGroup(commands []batch.Command) (group lanes, n int) {
+	ks := c.lead.w.engine.Keyspace
+	var sets shardSets
+	for start, unit := range batch.Units(commands) {
+		if len(group) == c.cpus || slices.ContainsFunc(unit, c.reachesBeyondKeys) {
+			break
+		}
+		set := sets.join(ks, c.lead.keysOf(unit))
+		isSlow := c.slow.quickPrefix(unit) == 0
+		if set == nil || isSlow && set.lane != nil {
+			break
+		}
+		if isSlow {
+			set.lane = c.lane(1 + len(group)) // the lead has to keep its pass
+			group, n = append(group, set.lane), start+len(unit)
+		}
+	}
+	if len(group) < 2 {
+		return nil, 0
+	}
+	// Only now is the lane of a quick write known: a later slow write may need its shard.
+	for _, unit := range batch.Units(commands[:n]) {
+		set := sets.join(ks, c.lead.keysOf(unit))
+		invariant.Assert(set != nil, "a unit of a group needs the shards of two lanes")
+		l := cmp.Or(set.lane, group[0])
+		l.share = append(l.share, unit...)
+	}
+	return group, n
+}
+
+// reachesBeyondKeys reports whether a command has effects that the shards of its keys do not cover, as PUBLISH has.
+func (c *crew) reachesBeyondKeys(cmd batch.Command) bool {
+	if cmd.Kind != batch.Change {
+		return false
+	}
+	return !writesOnlyItsKeys(cmd.Spec, cmd.Argv) || len(c.lead.findKeys(&cmd)) == 0
+}
+
+// runSlow is lane.run for commands whose first unit is expected to be slow. It runs only the group that they begin
+// with, or else that unit. If a command of a group fails, none counts as done.
+func (c *crew) runSlow(commands []batch.Command) (done int, err error) {
+	if c.mayGroup() {
+		group, n := c.planGroup(commands)
+		switch ran, err := c.runGroup(group); {
+		case err != nil:
+			return 0, err
+		case ran:
+			return n, nil
+		}
+	}
+	return c.lead.runPreemptibly(commands[:batch.UnitLen(commands)])
+}
+
+func (c *crew) mayGroup() bool { return !c.orderVisible() && !c.lead.w.engine.Keyspace.HasIndexer() }
+
+// runGroup is steps 2 to 5. If ran is false, nothing has changed.
+func (c *crew) runGroup(group lanes) (ran bool, err error) {
+	if len(group) == 0 {
+		return false, nil
+	}
+	invariant.Assert(!c.lead.w.Tx.Locks.Held(), "the lead holds shards that a group may need")
+	c.lead.w.Turn.StepAside(keyspace.Working)
+	defer c.lead.w.Turn.EndSection()
+	group.lockShares()
+	// Ask mayGroup again, because a client may have blocked on a key before its shard was locked.
+	ran = !slices.ContainsFunc(group, (*lane).lacksShards) && c.mayGroup()
+	if ran {
+		err = group.runShares((*lane).runInGroup)
+	}
+	group.unlockShares()
+	return ran, err
+}
+
+// runInGroup is run for a lane that has locked its shards and stepped aside. It leaves the lane in that state.
+func (l *lane) runInGroup(share []batch.Command) (done int, err error) {
+	l.w.Turn.EndSection()
+	l.inGroup = true
+	done, err = l.runPreemptibly(share)
+	l.inGroup = false
+	invariant.Assert(!l.lacksShards(), "a lane has unlocked its shards before the end of its group")
+	l.w.Turn.StepAside(keyspace.Working)
+	return done, err
+}
+
+// lockShares has each lane lock the shards of its share, unless one of them is stalled, and step aside.
+func (all lanes) lockShares() {
+	for _, l := range all {
+		l.w.gate.Lock()
+		l.w.Tx.Locks.LockUnlessStalled(l.keysOf(l.share))
+		l.w.Turn.StepAside(keyspace.Working)
+	}
+}
+
+func (l *lane) lacksShards() bool { return !l.w.Tx.Locks.Held() }
+
+// unlockShares undoes lockShares, and drops the shares that have not run.
+func (all lanes) unlockShares() {
+	for _, l := range all {
+		l.w.Turn.EndSection()
+		l.w.Tx.Unlock()
+		l.w.gate.Unlock()
+		l.dropShare()
+	}
+}
