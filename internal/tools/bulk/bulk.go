@@ -14,7 +14,7 @@ import (
 	"strconv"
 
 	"sigrun/internal/net/client"
-	"sigrun/internal/tools/console/gateway"
+	"sigrun/internal/tools/gateway"
 )
 
 // Job is one operation on the selected keys. Call only one of its operations, once.

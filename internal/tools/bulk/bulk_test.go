@@ -11,8 +11,8 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/net/client"
 	"sigrun/internal/testkit"
-	"sigrun/internal/tools/console/gateway"
 	"sigrun/internal/tools/console/keys"
+	"sigrun/internal/tools/gateway"
 	"sigrun/test/harness"
 )
 

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"sigrun/internal/net/client"
-	"sigrun/internal/tools/console/gateway"
-	"sigrun/internal/tools/console/topology"
+	"sigrun/internal/tools/gateway"
+	"sigrun/internal/tools/topology"
 )
 
 // Other clients wait while the server handles a batch, so batches are small.

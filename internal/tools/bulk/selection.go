@@ -7,8 +7,8 @@ import (
 
 	"sigrun/internal/base/glob"
 	"sigrun/internal/telemetry/prefixes"
-	"sigrun/internal/tools/console/gateway"
 	"sigrun/internal/tools/console/keys"
+	"sigrun/internal/tools/gateway"
 )
 
 // Selection selects the keys that meet all of its conditions. An empty field is no condition.

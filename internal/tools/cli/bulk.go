@@ -20,7 +20,7 @@ import (
 	"sigrun/internal/tools/cli/format"
 	"sigrun/internal/tools/cli/modes"
 	"sigrun/internal/tools/cli/session"
-	"sigrun/internal/tools/console/gateway"
+	"sigrun/internal/tools/gateway"
 )
 
 // bulkRun is one use of --delete, --expire, --export or --import.

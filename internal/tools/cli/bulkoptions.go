@@ -12,7 +12,7 @@ import (
 	"sigrun/internal/config"
 	"sigrun/internal/net/client"
 	"sigrun/internal/tools/bulk"
-	"sigrun/internal/tools/console/gateway"
+	"sigrun/internal/tools/gateway"
 )
 
 // The options of bulk operations. They are parsed strictly, unlike valkey-cli's, because a typo could delete data.

@@ -13,7 +13,7 @@ import (
 	"sigrun/internal/tools/backup/archive"
 	"sigrun/internal/tools/backup/report"
 	"sigrun/internal/tools/backup/shards"
-	"sigrun/internal/tools/console/gateway"
+	"sigrun/internal/tools/gateway"
 )
 
 // This file has the endpoints of the Backups screen. None of them accepts a location or a node, returns the data in a

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"sigrun/internal/tools/bulk"
-	"sigrun/internal/tools/console/gateway"
 	"sigrun/internal/tools/console/policy"
+	"sigrun/internal/tools/gateway"
 )
 
 // A bulk job runs inside one request, so it ends when the tab closes. That request streams the file of an import or an

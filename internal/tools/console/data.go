@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"sigrun/internal/tools/console/decode"
-	"sigrun/internal/tools/console/gateway"
 	"sigrun/internal/tools/console/keys"
+	"sigrun/internal/tools/gateway"
 )
 
 // This file has the endpoints that read and change data.

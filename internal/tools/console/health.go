@@ -14,8 +14,8 @@ import (
 	"sigrun/internal/net/client"
 	"sigrun/internal/tools/cli/pretty"
 	"sigrun/internal/tools/console/findings"
-	"sigrun/internal/tools/console/gateway"
-	"sigrun/internal/tools/console/topology"
+	"sigrun/internal/tools/gateway"
+	"sigrun/internal/tools/topology"
 )
 
 // This file has the endpoints that say how the session and its servers are.

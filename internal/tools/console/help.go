@@ -10,8 +10,8 @@ import (
 	"sigrun/internal/net/client"
 	"sigrun/internal/telemetry/prefixes"
 	"sigrun/internal/tools/cli/syntax"
-	"sigrun/internal/tools/console/gateway"
 	"sigrun/internal/tools/console/keys"
+	"sigrun/internal/tools/gateway"
 	"sigrun/internal/tools/reference"
 )
 

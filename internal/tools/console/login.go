@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"sigrun/internal/base/rng"
-	"sigrun/internal/tools/console/gateway"
+	"sigrun/internal/tools/gateway"
 )
 
 // link is the token that signs in once. It is safe for concurrent use.

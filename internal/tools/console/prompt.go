@@ -14,9 +14,9 @@ import (
 	"sigrun/internal/net/resp"
 	"sigrun/internal/tools/cli/pretty"
 	"sigrun/internal/tools/cli/syntax"
-	"sigrun/internal/tools/console/gateway"
 	"sigrun/internal/tools/console/policy"
-	"sigrun/internal/tools/console/topology"
+	"sigrun/internal/tools/gateway"
+	"sigrun/internal/tools/topology"
 )
 
 const (

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"sigrun/internal/tools/console/gateway"
 	"sigrun/internal/tools/console/keys"
 	"sigrun/internal/tools/console/policy"
+	"sigrun/internal/tools/gateway"
 )
 
 // The headers of a request. The token does not go into Authorization, which a proxy in front may need for itself.

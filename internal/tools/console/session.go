@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"sigrun/internal/base/rng"
-	"sigrun/internal/tools/console/gateway"
 	"sigrun/internal/tools/console/keys"
-	"sigrun/internal/tools/console/topology"
+	"sigrun/internal/tools/gateway"
+	"sigrun/internal/tools/topology"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 
 	"sigrun/internal/config"
 	"sigrun/internal/net/client"
-	"sigrun/internal/tools/console/gateway"
+	"sigrun/internal/tools/gateway"
 	"sigrun/internal/tools/reference"
 )
 

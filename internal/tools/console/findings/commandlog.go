@@ -11,7 +11,7 @@ import (
 	"sigrun/internal/net/client"
 	"sigrun/internal/telemetry/prefixes"
 	"sigrun/internal/tools/cli/syntax"
-	"sigrun/internal/tools/console/gateway"
+	"sigrun/internal/tools/gateway"
 )
 
 // LogQuery names a command log, and a window in Unix seconds.

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"sigrun/internal/net/client"
-	"sigrun/internal/tools/console/gateway"
+	"sigrun/internal/tools/gateway"
 )
 
 // Level is how urgent a finding is.

@@ -16,8 +16,8 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/glob"
 	"sigrun/internal/telemetry/prefixes"
-	"sigrun/internal/tools/console/gateway"
-	"sigrun/internal/tools/console/topology"
+	"sigrun/internal/tools/gateway"
+	"sigrun/internal/tools/topology"
 )
 
 // Filter selects keys, as the options of PREFIXES do.

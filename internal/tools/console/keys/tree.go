@@ -12,8 +12,8 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/net/client"
 	"sigrun/internal/telemetry/prefixes"
-	"sigrun/internal/tools/console/gateway"
-	"sigrun/internal/tools/console/topology"
+	"sigrun/internal/tools/gateway"
+	"sigrun/internal/tools/topology"
 )
 
 // Folder is a row of PREFIXES, added up over all primaries.

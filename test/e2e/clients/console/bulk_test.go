@@ -14,7 +14,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"sigrun/internal/testkit"
-	"sigrun/internal/tools/console/gateway"
+	"sigrun/internal/tools/gateway"
 	"sigrun/test/harness"
 )
 

@@ -16,7 +16,7 @@ import (
 
 	"sigrun/internal/testkit"
 	"sigrun/internal/tools/console"
-	"sigrun/internal/tools/console/gateway"
+	"sigrun/internal/tools/gateway"
 	"sigrun/test/harness"
 )
 

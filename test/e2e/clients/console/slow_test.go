@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"sigrun/internal/tools/console/gateway"
+	"sigrun/internal/tools/gateway"
 	"sigrun/test/harness"
 )
 

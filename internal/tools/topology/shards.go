@@ -9,7 +9,7 @@ import (
 
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/net/client"
-	"sigrun/internal/tools/console/gateway"
+	"sigrun/internal/tools/gateway"
 )
 
 // SlotOwners returns the address of the primary of each hash slot. Outside a cluster, node owns all slots.

@@ -1,6 +1,6 @@
-// Package gateway holds the connections of one console session.
+// Package gateway holds the connections of one session of the console, or of a bulk command of the cli.
 //
-// Each is an ordinary connection as the session's ACL user, in RESP2. A Gateway dials only the server that the console
+// Each is an ordinary connection as the session's ACL user, in RESP2. A Gateway dials only the server that the tool
 // was started for, the seed, and the nodes that the topology names.
 package gateway
 

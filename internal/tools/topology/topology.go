@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"sigrun/internal/net/client"
-	"sigrun/internal/tools/console/gateway"
+	"sigrun/internal/tools/gateway"
 )
 
 // Topology is the nodes that belong together.

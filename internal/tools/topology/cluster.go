@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"sigrun/internal/net/client"
-	"sigrun/internal/tools/console/gateway"
+	"sigrun/internal/tools/gateway"
 )
 
 // clusterLine is a line of CLUSTER NODES.
