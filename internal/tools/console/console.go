@@ -3,9 +3,7 @@
 // It is a process of its own, and speaks only RESP to servers. The page in package web calls the API in routes. This
 // package has the HTTP side: who may call (guard.go, login.go, session.go), and the endpoints. The work is done by:
 //
-//	gateway   a session's connections, as its ACL user
 //	policy    which commands a session may send
-//	topology  the nodes around the server
 //	keys      the tree of prefixes, listings, and safe edits
 //	findings  what is wrong with a server, in sentences
 //	decode    compressed and serialized values as text

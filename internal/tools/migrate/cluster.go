@@ -6,10 +6,10 @@ import (
 	"fmt"
 
 	"sigrun/internal/base/hashslot"
-	"sigrun/internal/cluster/nodesconf"
 	"sigrun/internal/net/client"
 	"sigrun/internal/tools/migrate/remote"
 	"sigrun/internal/tools/migrate/verify"
+	"sigrun/internal/tools/topology"
 )
 
 // This file lets the checks and the comparison work on cluster nodes. The tool does not move those: the cluster's own
@@ -24,13 +24,9 @@ func slotsOf(ctx context.Context, c *remote.Conn, info client.Info) (*hashslot.S
 		all.AddRange(0, hashslot.Slots-1)
 		return all, nil
 	}
-	reply, err := c.Do(ctx, "CLUSTER", "NODES")
+	table, err := topology.ClusterNodes(ctx, c.Addr, c.Do)
 	if err != nil {
 		return nil, err
-	}
-	table, err := nodesconf.Parse(reply.Text, false)
-	if err != nil {
-		return nil, fmt.Errorf("cannot read the CLUSTER NODES of %s: %w", c.Addr, err)
 	}
 
 	myself := table.Myself()

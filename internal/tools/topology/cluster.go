@@ -6,77 +6,75 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 
+	"sigrun/internal/cluster/nodesconf"
+	"sigrun/internal/cluster/wire"
 	"sigrun/internal/net/client"
 	"sigrun/internal/tools/gateway"
 )
 
-// clusterLine is a line of CLUSTER NODES.
-type clusterLine struct {
-	id, addr, primaryID string
-	flags, slots        []string
-}
-
-func parseClusterNodes(text string) (lines []clusterLine) {
-	const firstSlot = 8
-	for line := range strings.Lines(text) {
-		words := strings.Fields(line)
-		if len(words) < firstSlot {
-			continue
-		}
-		addr, _, _ := strings.Cut(words[1], "@")
-		l := clusterLine{words[0], addr, words[3], strings.Split(words[2], ","), words[firstSlot:]}
-		if !l.has("handshake") && !l.has("noaddr") { // the address of a handshake is one that somebody has typed
-			lines = append(lines, l)
-		}
-	}
-	return lines
-}
-
-func (l *clusterLine) has(flag string) bool { return slices.Contains(l.flags, flag) }
-
-// clusterNodes adds the nodes that start knows, without asking them. It returns them by ID.
-func (s *survey) clusterNodes(start *Node) (map[string]*Node, error) {
-	r, err := s.do(start, "CLUSTER", "NODES")
+// ClusterNodes reads CLUSTER NODES from the server at addr, to which do sends a command. The port in each line is the
+// one for a connection like do's, with or without TLS, and is in Address.Port.
+func ClusterNodes(ctx context.Context, addr string, do Sender) (*nodesconf.File, error) {
+	reply, err := do(ctx, "CLUSTER", "NODES")
 	if err != nil {
 		return nil, err
 	}
-	lines := parseClusterNodes(r.Text)
+	table, err := nodesconf.Parse(reply.Text, false)
+	if err != nil {
+		return nil, fmt.Errorf("cannot read the CLUSTER NODES of %s: %w", addr, err)
+	}
+	return table, nil
+}
+
+// Sender sends a command to one server. An error reply is an error.
+type Sender func(ctx context.Context, command ...string) (client.Reply, error)
+
+// dialable leaves out the nodes without an address, and those in a handshake, whose address somebody has only typed.
+func dialable(table *nodesconf.File) []nodesconf.Node {
+	return slices.DeleteFunc(slices.Clone(table.Nodes), func(n nodesconf.Node) bool {
+		return n.Flags.Any(wire.Handshake | wire.NoAddress)
+	})
+}
+
+func (s *survey) tableOf(n *Node) (*nodesconf.File, error) {
+	return ClusterNodes(s.ctx, n.Addr, func(_ context.Context, command ...string) (client.Reply, error) {
+		return s.do(n, command...)
+	})
+}
+
+// clusterNodes adds the nodes that start knows, without asking them. It returns them by ID.
+func (s *survey) clusterNodes(start *Node) (map[string]*Node, error) {
+	table, err := s.tableOf(start)
+	if err != nil {
+		return nil, err
+	}
+	lines := dialable(table)
 	byID := map[string]*Node{}
 	for _, l := range lines {
-		if l.has("myself") && start.Addr == s.gateway.Seed() {
-			s.gateway.Alias(l.addr)
+		addr := l.Address.IP + ":" + strconv.Itoa(l.Address.Port) // as in redirections, without brackets
+		if l.Flags.Any(wire.Myself) && start.Addr == s.gateway.Seed() {
+			s.gateway.Alias(addr)
 		}
-		byID[l.id] = s.node(l.addr)
+		byID[l.ID] = s.node(addr)
 	}
 	for _, l := range lines {
-		n := byID[l.id]
-		n.Role, n.Slots = Primary, slotRanges(l.slots)
-		if primary := byID[l.primaryID]; primary != nil {
+		n := byID[l.ID]
+		n.Role, n.Slots = Primary, nil
+		for first, last := range l.Slots.Ranges() {
+			n.Slots = append(n.Slots, [2]int{first, last})
+		}
+		if primary := byID[l.Primary]; primary != nil {
 			n.Role, n.Primary = Replica, primary.Addr
 		}
 		switch {
-		case l.has("fail"):
+		case l.Flags.Any(wire.Failed):
 			n.Problem = "The cluster has marked this node as failed."
-		case l.has("fail?"):
+		case l.Flags.Any(wire.Suspected):
 			n.Problem = start.Addr + " cannot reach this node."
 		}
 	}
 	return byID, nil
-}
-
-// slotRanges passes over the marks of migrations.
-func slotRanges(words []string) (ranges [][2]int) {
-	for _, word := range words {
-		from, to, _ := strings.Cut(word, "-")
-		first, badFirst := strconv.Atoi(from)
-		last, badLast := strconv.Atoi(cmp.Or(to, from))
-		if badFirst == nil && badLast == nil {
-			ranges = append(ranges, [2]int{first, last})
-		}
-	}
-	return ranges
 }
 
 func (s *survey) cluster(start *Node) error {
@@ -126,15 +124,15 @@ const maxKeyMigrations = 8
 
 // keyMigrations describes the slots that move key by key. Only a node's own line has them.
 func (s *survey) keyMigrations(n *Node, name func(id string) string) (sentences []string) {
-	r, _ := s.do(n, "CLUSTER", "NODES")
-	for _, l := range parseClusterNodes(r.Text) {
-		for _, word := range l.slots {
-			slot, target, migrates := strings.Cut(strings.Trim(word, "[]"), "->-")
-			if migrates && len(sentences) < maxKeyMigrations {
-				left, _ := s.do(n, "CLUSTER", "COUNTKEYSINSLOT", slot)
-				sentences = append(sentences,
-					fmt.Sprintf("Slot %s is moving to %s. Keys left: %s.", slot, name(target), left.Text))
-			}
+	table, err := s.tableOf(n)
+	if err != nil {
+		return nil
+	}
+	for _, open := range table.Myself().Open {
+		if !open.Importing && len(sentences) < maxKeyMigrations {
+			left, _ := s.do(n, "CLUSTER", "COUNTKEYSINSLOT", strconv.Itoa(open.Slot))
+			sentences = append(sentences,
+				fmt.Sprintf("Slot %d is moving to %s. Keys left: %s.", open.Slot, name(open.Peer), left.Text))
 		}
 	}
 	return sentences

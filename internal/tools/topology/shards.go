@@ -42,7 +42,7 @@ func SlotOwners(ctx context.Context, g *gateway.Gateway, node string) ([]string,
 			return nil, errors.New(n.Addr + " is migrating slots; try again when it has finished")
 		}
 		for _, r := range n.Slots {
-			for slot := r[0]; slot <= min(r[1], hashslot.Slots-1); slot++ {
+			for slot := r[0]; slot <= r[1]; slot++ {
 				owners[slot] = n.Addr
 			}
 		}

@@ -1,20 +1,29 @@
 package topology
 
 import (
-	"slices"
+	"context"
+	"strings"
 	"testing"
+
+	"sigrun/internal/net/client"
 )
 
 func TestClusterNodesLeavesOutTypedAddresses(t *testing.T) {
-	lines := parseClusterNodes("a 127.0.0.1:1@11,host myself,master - 0 0 1 connected 0-5 7 [6->-b]\n" +
-		"b 127.0.0.1:2@12 handshake - 0 0 0 disconnected\n" +
-		"c :0@0 master,noaddr - 0 0 2 disconnected 8\n" +
-		"cut short\n")
-	if len(lines) != 1 || lines[0].addr != "127.0.0.1:1" {
-		t.Fatalf("got %+v", lines)
+	id := func(digit string) string { return strings.Repeat(digit, 40) }
+	text := id("a") + " 127.0.0.1:1@11,host myself,master - 0 0 1 connected 0-5 7 [6->-" + id("b") + "]\n" +
+		id("b") + " 127.0.0.1:2@12 handshake - 0 0 0 disconnected\n" +
+		id("c") + " :0@0 master,noaddr - 0 0 2 disconnected 8\n"
+	do := func(context.Context, ...string) (client.Reply, error) { return client.Reply{Text: text}, nil }
+	table, err := ClusterNodes(t.Context(), "seed:1", do)
+	if err != nil {
+		t.Fatal(err)
 	}
-	if got := slotRanges(lines[0].slots); !slices.Equal(got, [][2]int{{0, 5}, {7, 7}}) {
-		t.Errorf("got the slots %v", got)
+	if lines := dialable(table); len(lines) != 1 || lines[0].Address.Port != 1 || lines[0].Slots.Len() != 7 {
+		t.Errorf("got %+v", lines)
+	}
+	text += "cut short\n"
+	if _, err := ClusterNodes(t.Context(), "seed:1", do); err == nil {
+		t.Error("a damaged line is skipped, although it may have slots")
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/tools/backup/report"
 	"sigrun/internal/tools/migrate/remote"
+	"sigrun/internal/tools/topology"
 )
 
 const (
@@ -115,7 +116,7 @@ func (s *Shard) CheckSlots(ctx context.Context) error {
 			return s.unsettled("is moving the slots " + m.Field("slot_ranges").Text)
 		}
 	}
-	table, err := clusterNodes(ctx, s.Conn)
+	table, err := topology.ClusterNodes(ctx, s.Conn.Addr, s.Conn.Do)
 	if err != nil {
 		return err
 	}

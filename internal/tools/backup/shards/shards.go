@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"sigrun/internal/base/hashslot"
-	"sigrun/internal/cluster/nodesconf"
 	"sigrun/internal/net/client"
 	"sigrun/internal/tools/migrate/remote"
+	"sigrun/internal/tools/topology"
 )
 
 // Seed is the address that the user has given, with the login for all servers behind it.
@@ -114,14 +114,14 @@ func (seed Seed) askSentinel(ctx context.Context, c *remote.Conn) (Set, error) {
 }
 
 func (seed Seed) askCluster(ctx context.Context, c *remote.Conn) (set Set, err error) {
-	table, err := clusterNodes(ctx, c)
+	table, err := topology.ClusterNodes(ctx, c.Addr, c.Do)
 	if err != nil {
 		return nil, err
 	}
 	unowned := hashslot.Slots
 	for _, n := range table.Nodes {
 		if !n.Slots.Empty() {
-			primary := seed.at(n.Address.DialAddr(seed.TLS != nil), n.Address.Hostname)
+			primary := seed.at(n.Address.DialAddr(false), n.Address.Hostname)
 			set = append(set, &Shard{Conn: seed.conn(primary), Slots: n.Slots})
 			unowned -= n.Slots.Len()
 		}
@@ -139,18 +139,6 @@ func (seed Seed) askCluster(ctx context.Context, c *remote.Conn) (set Set, err e
 
 // errUnsettled is a state of a cluster that usually passes.
 var errUnsettled = errors.New("the cluster is not ready")
-
-func clusterNodes(ctx context.Context, c *remote.Conn) (*nodesconf.File, error) {
-	reply, err := c.Do(ctx, "CLUSTER", "NODES")
-	if err != nil {
-		return nil, err
-	}
-	table, err := nodesconf.Parse(reply.Text, c.TLS != nil)
-	if err != nil {
-		return nil, fmt.Errorf("cannot read the CLUSTER NODES of %s: %w", c.Addr, err)
-	}
-	return table, nil
-}
 
 func (seed Seed) conn(e client.Endpoint) *remote.Conn {
 	return &remote.Conn{Endpoint: e, Timeout: seed.Timeout, Name: "sigrun-backup"}
