@@ -1,56 +1,26 @@
 package metrics
 
 import (
-	"bufio"
-	"container/list"
+	"cmp"
 	"errors"
-	"io"
 	"net"
+	"net/http"
+	"runtime/debug"
+	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/invariant"
 )
 
-// The part of HTTP/1.1 that scrapers and probes speak: GET and HEAD without a body,
-// one request after the other. It is written here to keep net/http out of the server,
-// and out of the programs that embed it.
-
-// Timeouts for a client to send its request, and to read the response.
+// The port needs no login, so everything that a client can take is limited.
 const (
-	questionTime = 90 * time.Second // idle connections included; scrapers come every 15 to 60 s
-	answerTime   = 30 * time.Second
-)
-
-// The most that is read of a question, and how many may come at once.
-const (
-	maxQuestion = 16 << 10 // bytes
-	maxConns    = 64
-)
-
-// question is a request.
-type question struct {
-	method, path, query string
-	close               bool // the connection ends with the answer
-}
-
-// answer is a response. A status of 0 is 200.
-type answer struct {
-	status int
-	kind   string // Content-Type; "" for plain text
-	body   []byte
-}
-
-var reasons = map[int]string{
-	200: "OK", 400: "Bad Request", 403: "Forbidden", 404: "Not Found", 405: "Method Not Allowed",
-	503: "Service Unavailable",
-}
-
-var (
-	errLong = errors.New("the request is too long")
-	errForm = errors.New("not an HTTP/1 request")
+	requestTime  = 90 * time.Second // also for an idle connection; scrapers come every 15 to 60 s
+	responseTime = 30 * time.Second
+	maxHeader    = 12 << 10 // bytes; net/http allows 4 KB more
+	maxConns     = 64
 )
 
 // Server answers HTTP requests about a Source.
@@ -60,208 +30,113 @@ type Server struct {
 	report    []byte        // the last one
 	gathered  int64         // when it was, by the clock's Mono
 	profiling sync.Mutex    // one profile at a time
-	quit      chan struct{}
-	wg        sync.WaitGroup
 
-	mu     sync.Mutex
-	closed bool
-	open   map[io.Closer]bool // listeners and connections
-	conns  int
-	slow   list.List // of net.Conn by when their question was awaited first, which may be given up for others
+	http     http.Server
+	quit     chan struct{}
+	quitOnce sync.Once
+	running  sync.WaitGroup // listeners and connections
+
+	mu    sync.Mutex
+	conns []net.Conn // in the order in which they connected or got their last response
 }
 
 // NewServer returns a server that listens nowhere yet.
 func NewServer(src Source) *Server {
-	return &Server{src: src, gathering: make(chan struct{}, 1), quit: make(chan struct{}), open: map[io.Closer]bool{}}
+	s := &Server{src: src, gathering: make(chan struct{}, 1), quit: make(chan struct{})}
+	s.http = http.Server{
+		Handler:        http.HandlerFunc(s.respond),
+		ReadTimeout:    requestTime,
+		MaxHeaderBytes: maxHeader,
+		ConnState:      s.track,
+
+		DisableGeneralOptionsHandler: true,
+	}
+	return s
 }
 
-// Serve answers the requests that arrive on ln until Close, and then closes ln.
+// Serve answers the requests that arrive on ln until Close, and then closes ln. It does not wait.
 func (s *Server) Serve(ln net.Listener) {
-	if !s.enter(ln) {
-		return
-	}
-	s.wg.Go(func() {
-		defer s.leave(ln)
-		for {
-			c, err := ln.Accept()
-			var brief net.Error
-			switch {
-			case err == nil:
-				s.welcome(c)
-			case errors.As(err, &brief) && brief.Timeout():
-			case errors.Is(err, net.ErrClosed):
-				return
-			default:
-				clock.Sleep(100 * time.Millisecond) // out of descriptors, mostly
-			}
+	s.running.Go(func() { _ = s.http.Serve(retryingListener{ln}) })
+}
+
+// retryingListener fails only once it is closed. net/http would stop listening for good after an error such as ENOBUFS.
+type retryingListener struct{ net.Listener }
+
+func (ln retryingListener) Accept() (net.Conn, error) {
+	for {
+		c, err := ln.Listener.Accept()
+		if err == nil || errors.Is(err, net.ErrClosed) {
+			return c, err
 		}
-	})
-}
-
-// enter notes what Close must close; after Close it closes it itself.
-func (s *Server) enter(c io.Closer) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.closed {
-		_ = c.Close()
-		return false
+		clock.Sleep(100 * time.Millisecond)
 	}
-	s.open[c] = true
-	return true
 }
 
-func (s *Server) leave(c io.Closer) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	delete(s.open, c)
-	_ = c.Close()
-}
-
-// Close ends all listeners and connections.
+// Close ends all listeners and connections, and waits until no request uses the Source.
 func (s *Server) Close() error {
-	s.mu.Lock()
-	if !s.closed {
-		s.closed = true
-		close(s.quit)
-	}
-	for c := range s.open {
-		_ = c.Close()
-	}
-	s.mu.Unlock()
-	s.wg.Wait()
-	return nil
+	s.quitOnce.Do(func() { close(s.quit) })
+	err := s.http.Close()
+	s.running.Wait()
+	return err
 }
 
-// welcome serves c. If there are too many connections, it closes the one that has spent longest
-// sending its request or reading its response, because a probe must always get through.
-func (s *Server) welcome(c net.Conn) {
-	s.mu.Lock()
-	for s.conns >= maxConns && s.slow.Len() == 0 { // each is about to begin an exchange, or to end
-		s.mu.Unlock()
-		clock.Sleep(time.Millisecond)
-		s.mu.Lock()
-	}
-	if s.conns >= maxConns {
-		_ = s.slow.Remove(s.slow.Front()).(net.Conn).Close() // whose goroutine ends soon
-	}
-	s.conns++
-	s.mu.Unlock()
-	gone := func() {
-		s.mu.Lock()
-		s.conns--
-		s.mu.Unlock()
-	}
-	if !s.enter(c) {
-		gone()
-		return
-	}
-	s.wg.Go(func() {
-		defer gone()
-		defer s.leave(c)
-		s.converse(c)
-	})
-}
-
-// converse answers one question after the other.
-func (s *Server) converse(c net.Conn) {
-	in := bufio.NewReader(c)
-	for s.exchange(c, in) {
-	}
-}
-
-// exchange answers a question, and reports whether there may be another.
-func (s *Server) exchange(c net.Conn, in *bufio.Reader) bool {
-	defer s.begin(c)()
-	_ = c.SetDeadline(clock.Deadline(questionTime))
-	q, err := ask(in)
-	if errors.Is(err, errForm) || errors.Is(err, errLong) {
-		_, _ = c.Write(encode(&question{close: true}, answer{status: 400, body: []byte(err.Error() + "\n")}))
-	}
-	if err != nil {
-		return false
-	}
-	a := s.answer(&q)
-	_ = c.SetDeadline(clock.Deadline(answerTime))
-	_, err = c.Write(encode(&q, a))
-	return err == nil && !q.close
-}
-
-// begin notes that c may be given up for others until end is called.
-func (s *Server) begin(c net.Conn) (end func()) {
+// track keeps the connections within maxConns. A probe must always get through, so it never refuses a new one. It
+// closes the one that has gone longest without a complete response.
+func (s *Server) track(c net.Conn, state http.ConnState) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	at := s.slow.PushBack(c)
-	return func() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.slow.Remove(at) // unless welcome has
+	isThis := func(other net.Conn) bool { return other == c }
+	switch state {
+	case http.StateNew:
+		s.running.Add(1)
+		s.conns = append(s.conns, c)
+	case http.StateIdle:
+		s.conns = append(slices.DeleteFunc(s.conns, isThis), c)
+	case http.StateClosed:
+		s.conns = slices.DeleteFunc(s.conns, isThis)
+		s.running.Done()
+	}
+	if len(s.conns) > maxConns {
+		_ = s.conns[0].Close()
+		s.conns = slices.Delete(s.conns, 0, 1)
 	}
 }
 
-// ask reads a request up to the empty line that ends it.
-func ask(in *bufio.Reader) (q question, err error) {
-	left := maxQuestion
-	first, err := line(in, &left)
-	if err != nil {
-		return q, err
-	}
-	words := strings.Split(first, " ")
-	if len(words) != 3 || !strings.HasPrefix(words[2], "HTTP/1.") {
-		return q, errForm
-	}
-	q.method = words[0]
-	q.path, q.query, _ = strings.Cut(words[1], "?")
-	q.close = words[2] == "HTTP/1.0"
-	for {
-		text, err := line(in, &left)
-		if err != nil || text == "" {
-			return q, err
-		}
-		name, value, _ := strings.Cut(text, ":")
-		value = strings.TrimSpace(value)
-		switch {
-		case strings.EqualFold(name, "connection"):
-			q.close = q.close || strings.EqualFold(value, "close")
-		case strings.EqualFold(name, "content-length") && value != "0", strings.EqualFold(name, "transfer-encoding"):
-			return q, errForm // nothing here has a body
-		}
-	}
+// answer is a response.
+type answer struct {
+	status int    // 0 for 200
+	kind   string // Content-Type; "" for plain text
+	body   []byte
 }
 
-// line reads a line of at most left bytes, and takes them off.
-func line(in *bufio.Reader, left *int) (string, error) {
-	var b []byte
-	for {
-		part, err := in.ReadSlice('\n')
-		*left -= len(part)
-		if *left <= 0 {
-			return "", errLong
-		}
-		b = append(b, part...)
-		if !errors.Is(err, bufio.ErrBufferFull) {
-			return strings.TrimRight(string(b), "\r\n"), err
-		}
+func (s *Server) respond(w http.ResponseWriter, r *http.Request) {
+	defer crashOnPanic()
+	conn, header := http.NewResponseController(w), w.Header()
+	var a answer
+	switch {
+	case r.ContentLength != 0:
+		_ = conn.SetReadDeadline(clock.Deadline(0)) // net/http would wait for the body, only to discard it
+		header.Set("Connection", "close")
+		a = say(400, "a request must not have a body")
+	case r.Method != http.MethodGet && r.Method != http.MethodHead:
+		header.Set("Connection", "close")
+		a = say(405, "only GET and HEAD are supported")
+	default:
+		a = s.answer(r.URL)
 	}
+	_ = conn.SetWriteDeadline(clock.Deadline(responseTime)) // only now, because a profile may take minutes
+	header.Set("Content-Type", cmp.Or(a.kind, "text/plain; charset=utf-8"))
+	header.Set("Content-Length", strconv.Itoa(len(a.body)))
+	header.Set("Cache-Control", "no-store")
+	header.Set("X-Content-Type-Options", "nosniff")
+	w.WriteHeader(cmp.Or(a.status, http.StatusOK))
+	_, _ = w.Write(a.body)
 }
 
-// encode is an answer as bytes; to HEAD without its body.
-func encode(q *question, a answer) []byte {
-	if a.status == 0 {
-		a.status = 200
+// crashOnPanic ends the process after a panic, which net/http would recover from. A Source that has panicked may still
+// hold the gates of all loops, and the server would hang while its probes succeed.
+func crashOnPanic() {
+	if p := recover(); p != nil {
+		go invariant.Failf("%v\n%s", p, debug.Stack())
 	}
-	if a.kind == "" {
-		a.kind = "text/plain; charset=utf-8"
-	}
-	b := append([]byte("HTTP/1.1 "), strconv.Itoa(a.status)+" "+reasons[a.status]+"\r\nContent-Type: "+a.kind...)
-	b = append(b,
-		"\r\nCache-Control: no-store\r\nX-Content-Type-Options: nosniff\r\nContent-Length: "+strconv.Itoa(len(a.body))+
-			"\r\n"...)
-	if q.close {
-		b = append(b, "Connection: close\r\n"...)
-	}
-	b = append(b, "\r\n"...)
-	if q.method != "HEAD" {
-		b = append(b, a.body...)
-	}
-	return b
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"go.uber.org/goleak"
 
@@ -128,17 +129,18 @@ func TestAnswers(t *testing.T) {
 // TestQuestions has what no client of good will sends.
 func TestQuestions(t *testing.T) {
 	addr, _ := serve(t, &source{report: *metricstest.Report()})
+	const tooLarge = "HTTP/1.1 431 Request Header Fields Too Large"
 	for question, want := range map[string]string{
-		"GET /healthz HTTP/1.0\r\n\r\n":                               "HTTP/1.1 200 OK",
-		"HEAD /metrics HTTP/1.1\r\nConnection: close\r\n\r\n":         "HTTP/1.1 200 OK",
-		"GET /healthz HTTP/1.1\nconnection: Close\n\n":                "HTTP/1.1 200 OK",
-		"POST /metrics HTTP/1.1\r\n\r\n":                              "HTTP/1.1 405 Method Not Allowed",
-		"POST /metrics HTTP/1.1\r\nContent-Length: 5\r\n\r\nhello":    "HTTP/1.1 400 Bad Request",
-		"GET /metrics HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n": "HTTP/1.1 400 Bad Request",
+		"GET /healthz HTTP/1.0\r\n\r\n":                                          "HTTP/1.0 200 OK",
+		"HEAD /metrics HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n":         "HTTP/1.1 200 OK",
+		"GET /healthz HTTP/1.1\nHost: x\nconnection: Close\n\n":                  "HTTP/1.1 200 OK",
+		"POST /metrics HTTP/1.1\r\nHost: x\r\n\r\n":                              "HTTP/1.1 405 Method Not Allowed",
+		"POST /metrics HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\n\r\nhello":    "HTTP/1.1 400 Bad Request",
+		"GET /metrics HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n": "HTTP/1.1 400 Bad Request",
 		"PING\r\n":                            "HTTP/1.1 400 Bad Request",
 		"*1\r\n$4\r\nPING\r\n":                "HTTP/1.1 400 Bad Request",
-		"GET /" + strings.Repeat("x", 20_000): "HTTP/1.1 400 Bad Request",
-		"GET / HTTP/1.1\r\n" + strings.Repeat("a: "+strings.Repeat("b", 100)+"\r\n", 200): "HTTP/1.1 400 Bad Request",
+		"GET /" + strings.Repeat("x", 20_000): tooLarge,
+		"GET / HTTP/1.1\r\nHost: x\r\n" + strings.Repeat("a: "+strings.Repeat("b", 100)+"\r\n", 200): tooLarge,
 	} {
 		c, err := net.Dial("tcp", addr)
 		testkit.NoError(t, err)
@@ -167,16 +169,31 @@ func TestProbeGetsThrough(t *testing.T) {
 		c, err := net.Dial("tcp", addr)
 		testkit.NoError(t, err)
 		defer c.Close()
-		_, err = io.WriteString(c, "GET /metrics HTTP/1.1\r\n\r\n")
+		_, err = io.WriteString(c, "GET /metrics HTTP/1.1\r\nHost: x\r\n\r\n")
 		testkit.NoError(t, err)
 	}
 	c, err := net.Dial("tcp", addr)
 	testkit.NoError(t, err)
 	defer c.Close()
-	_, err = io.WriteString(c, "GET /healthz HTTP/1.1\r\n\r\n")
+	_, err = io.WriteString(c, "GET /healthz HTTP/1.1\r\nHost: x\r\n\r\n")
 	testkit.NoError(t, err)
 	if got, err := bufio.NewReader(c).ReadString('\n'); got != "HTTP/1.1 200 OK\r\n" {
 		t.Errorf("%q, %v", got, err)
+	}
+}
+
+func TestOldestConnectionMakesRoom(t *testing.T) {
+	addr, _ := serve(t, &source{})
+	var conns []net.Conn
+	for range 65 {
+		c, err := net.Dial("tcp", addr)
+		testkit.NoError(t, err)
+		defer c.Close()
+		conns = append(conns, c)
+	}
+	testkit.NoError(t, conns[0].SetDeadline(time.Now().Add(30*time.Second)))
+	if _, err := conns[0].Read(make([]byte, 1)); err != io.EOF {
+		t.Errorf("the oldest connection got %v", err)
 	}
 }
 
@@ -191,7 +208,7 @@ func TestClose(t *testing.T) {
 	profile, err := net.Dial("tcp", addr)
 	testkit.NoError(t, err)
 	defer func() { _ = profile.Close() }()
-	_, err = io.WriteString(profile, "GET /debug/pprof/trace?seconds=200 HTTP/1.1\r\n\r\n")
+	_, err = io.WriteString(profile, "GET /debug/pprof/trace?seconds=200 HTTP/1.1\r\nHost: x\r\n\r\n")
 	testkit.NoError(t, err)
 	testkit.NoError(t, s.Close())
 	if b, err := io.ReadAll(silent); len(b) > 0 {

@@ -9,7 +9,7 @@ import (
 )
 
 // This file writes Prometheus's text format, version 0.0.4:
-// https://prometheus.io/docs/instrumenting/exposition_formats/. Prometheus's own encoder would link protobuf into
+// https://prometheus.io/docs/instrumenting/exposition_formats/. Prometheus's own encoder would add more modules to
 // the server, so it only serves the tests, as their oracle.
 
 // metricType is the type of a metric, as its TYPE line spells it.

@@ -2,6 +2,7 @@ package metrics
 
 import (
 	"bytes"
+	"net/url"
 	"runtime/pprof"
 	"runtime/trace"
 	"strconv"
@@ -23,12 +24,8 @@ type Source interface {
 }
 
 // answer finds out what is asked for.
-func (s *Server) answer(q *question) answer {
-	if q.method != "GET" && q.method != "HEAD" {
-		q.close = true
-		return say(405, "only GET and HEAD are supported")
-	}
-	switch q.path {
+func (s *Server) answer(u *url.URL) answer {
+	switch u.Path {
 	case "/metrics":
 		return s.metrics()
 	case "/healthz", "/livez":
@@ -41,20 +38,20 @@ func (s *Server) answer(q *question) answer {
 		}
 		return say(200, "ok")
 	}
-	if name, ok := strings.CutPrefix(q.path, "/debug/pprof/"); ok {
-		return s.profile(name, q.query)
+	if name, ok := strings.CutPrefix(u.Path, "/debug/pprof/"); ok {
+		return s.profile(name, u.Query())
 	}
 	return say(404, "not found: try /metrics, /healthz, /readyz or /debug/pprof/")
 }
 
 func say(status int, text string) answer { return answer{status: status, body: []byte(text + "\n")} }
 
-// reportPause is how long a report is good for further questions: commands wait for a
+// reportPause is how long a report is good for further requests: commands wait for a
 // moment while one is gathered, and anybody may ask.
 const reportPause = 100 * time.Millisecond
 
-// reportWait is how long a question waits for a report that is being gathered for another.
-// A script may keep that for ever, and questions go on coming.
+// reportWait is how long a request waits for a report that is being gathered for another.
+// A script may keep that for ever, and requests go on coming.
 const reportWait = 5 * time.Second
 
 // metrics answers one at a time.
@@ -83,7 +80,7 @@ const (
 )
 
 // profile has the paths and parameters of net/http/pprof, which tools know.
-func (s *Server) profile(name, query string) answer {
+func (s *Server) profile(name string, query url.Values) answer {
 	if !s.src.Profiling() {
 		return say(403, "profiles are off: CONFIG SET metrics-pprof yes")
 	}
@@ -113,7 +110,7 @@ func (s *Server) profile(name, query string) answer {
 		if p == nil {
 			return say(404, "there is no such profile")
 		}
-		level, _ := strconv.Atoi(parameter(query, "debug"))
+		level, _ := strconv.Atoi(query.Get("debug"))
 		err = p.WriteTo(&b, level)
 		if level > 0 && err == nil {
 			return answer{body: b.Bytes()}
@@ -136,19 +133,10 @@ func (s *Server) rest(d time.Duration) {
 }
 
 // seconds is the parameter of that name, or usual without one.
-func seconds(query string, usual time.Duration) time.Duration {
-	n, err := strconv.Atoi(parameter(query, "seconds"))
+func seconds(query url.Values, usual time.Duration) time.Duration {
+	n, err := strconv.Atoi(query.Get("seconds"))
 	if err != nil || n <= 0 {
 		return usual
 	}
 	return min(time.Duration(n)*time.Second, profileMost)
-}
-
-func parameter(query, name string) string {
-	for pair := range strings.SplitSeq(query, "&") {
-		if value, ok := strings.CutPrefix(pair, name+"="); ok {
-			return value
-		}
-	}
-	return ""
 }
