@@ -1,25 +1,15 @@
 package valkeyschema
 
 import (
-	"encoding/binary"
 	"errors"
-)
 
-// The wire types of Protocol Buffers (protobuf.dev/programming-guides/encoding). A message is a row of fields. Each
-// begins with a varint that has the field's number above its wire type.
-const (
-	wireVarint  = 0
-	wireFixed64 = 1
-	wireBytes   = 2 // a length, and then a string or another message
-	wireFixed32 = 5
-
-	wireTypeBits = 3
+	"google.golang.org/protobuf/encoding/protowire"
 )
 
 var errDamaged = errors.New("its encoding is damaged")
 
-// message is an encoded message. Its methods find fields by their numbers, and return zero for a field that is missing.
-// They skip unknown fields, as the format asks.
+// message is an encoded message of Protocol Buffers. Its methods find fields by their numbers, and return zero for a
+// field that is missing. They skip unknown fields, as the format asks.
 type message struct {
 	b   []byte
 	err *error // the damage, if any; the outermost message shares it with those inside it
@@ -36,31 +26,26 @@ type field struct {
 
 // cutField splits the first field off b. ok is false if b begins with none.
 func cutField(b []byte) (f field, rest []byte, ok bool) {
-	tag, n := binary.Uvarint(b)
-	if n <= 0 {
+	number, wireType, n := protowire.ConsumeTag(b)
+	if n < 0 {
 		return f, nil, false
 	}
-	f.number = tag >> wireTypeBits
-	b = b[n:]
-
-	switch wire := tag % (1 << wireTypeBits); {
-	case wire == wireVarint:
-		f.value, n = binary.Uvarint(b)
-		return f, b[max(n, 0):], n > 0
-	case wire == wireFixed32 && len(b) >= 4:
-		f.value = uint64(binary.LittleEndian.Uint32(b))
-		return f, b[4:], true
-	case wire == wireFixed64 && len(b) >= 8:
-		f.value = binary.LittleEndian.Uint64(b)
-		return f, b[8:], true
-	case wire == wireBytes:
-		size, n := binary.Uvarint(b)
-		if n > 0 && size <= uint64(len(b)-n) {
-			f.bytes = b[n:][:size]
-			return f, b[n:][size:], true
-		}
+	f.number, b = uint64(number), b[n:]
+	switch wireType {
+	case protowire.VarintType:
+		f.value, n = protowire.ConsumeVarint(b)
+	case protowire.Fixed32Type:
+		var bits uint32
+		bits, n = protowire.ConsumeFixed32(b)
+		f.value = uint64(bits)
+	case protowire.Fixed64Type:
+		f.value, n = protowire.ConsumeFixed64(b)
+	case protowire.BytesType:
+		f.bytes, n = protowire.ConsumeBytes(b)
+	default: // the obsolete groups, or no type at all
+		return f, nil, false
 	}
-	return f, nil, false
+	return f, b[max(n, 0):], n >= 0
 }
 
 // all yields each occurrence of a field.

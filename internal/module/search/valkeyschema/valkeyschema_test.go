@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"google.golang.org/protobuf/encoding/protowire"
+
 	"sigrun/internal/module/search/schema"
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/testkit"
@@ -14,6 +16,8 @@ import (
 )
 
 var encode = moduletest.Protobuf
+
+const wireBytes = byte(protowire.BytesType)
 
 func attribute(path, name string, typ int, options string) string {
 	return encode(1, name, 2, path, 3, encode(typ, options))

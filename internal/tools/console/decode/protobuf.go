@@ -1,47 +1,37 @@
 package decode
 
 import (
-	"encoding/binary"
 	"fmt"
 	"math"
-)
 
-// The wire types of protobuf.dev/programming-guides/encoding, without the obsolete groups.
-const (
-	wireVarint  = 0
-	wireFixed64 = 1
-	wireBytes   = 2
-	wireFixed32 = 5
-
-	maxFieldNumber = 1<<29 - 1
+	"google.golang.org/protobuf/encoding/protowire"
 )
 
 // readProtobuf shows a message by the numbers of its fields, because it has no schema.
 func readProtobuf(r *reader) *node {
 	message := object("")
 	for r.more() {
-		tag := varint(r)
-		number := tag >> 3
-		if number == 0 || number > maxFieldNumber {
+		number, wireType := protowire.DecodeTag(consume(r, protowire.ConsumeVarint))
+		if !number.IsValid() {
 			return r.fail("a bad field number")
 		}
-		message.set(scalar(number), protobufField(r, tag&7))
+		message.set(scalar(number), protobufField(r, wireType))
 	}
 	return message
 }
 
-func protobufField(r *reader, wireType uint64) *node {
+func protobufField(r *reader, wireType protowire.Type) *node {
 	switch wireType {
-	case wireVarint:
-		return scalar(int64(varint(r)))
-	case wireFixed64:
-		n := r.littleEndian(8)
+	case protowire.VarintType:
+		return scalar(int64(consume(r, protowire.ConsumeVarint)))
+	case protowire.Fixed64Type:
+		n := consume(r, protowire.ConsumeFixed64)
 		return scalar(fmt.Sprint(n, " or ", math.Float64frombits(n)))
-	case wireFixed32:
-		n := r.littleEndian(4)
-		return scalar(fmt.Sprint(n, " or ", math.Float32frombits(uint32(n))))
-	case wireBytes:
-		return messageOrString(r.take(int(varint(r))), r.depth)
+	case protowire.Fixed32Type:
+		n := consume(r, protowire.ConsumeFixed32)
+		return scalar(fmt.Sprint(n, " or ", math.Float32frombits(n)))
+	case protowire.BytesType:
+		return messageOrString(consume(r, protowire.ConsumeBytes), r.depth)
 	}
 	return r.fail("an unknown wire type")
 }
@@ -58,11 +48,9 @@ func messageOrString(b []byte, depth int) *node {
 	return quoted(b)
 }
 
-func varint(r *reader) uint64 {
-	n, size := binary.Uvarint(r.data[r.pos:])
-	if size <= 0 {
-		r.fail("a bad varint")
-	}
-	r.take(size)
-	return n
+// consume reads a value with one of protowire's Consume functions.
+func consume[T any](r *reader, parse func([]byte) (T, int)) T {
+	value, size := parse(r.data[r.pos:])
+	r.take(size) // it fails for a negative size, which is how parse reports an error
+	return value
 }
