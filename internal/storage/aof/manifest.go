@@ -320,13 +320,12 @@ func leadingInt(s string) int64 {
 // ReadManifest reads the manifest of the append-only file. A missing directory
 // or manifest gives an empty one. An error has been logged.
 func ReadManifest(c *Config) (*Manifest, error) {
-	path := c.path(c.manifestName())
 	info, err := c.FS.Stat(c.Dir)
 	if errors.Is(err, vfs.ErrNotExist) || err == nil && !info.IsDir() {
 		c.Logf(logs.Debug, "The AOF directory %s doesn't exist", c.shownDir())
 		return &Manifest{}, nil
 	}
-	m, err := LoadManifest(c.FS, path)
+	m, err := LoadManifest(c.FS, c.ManifestPath())
 	bad := (*ManifestError)(nil)
 	switch {
 	case errors.Is(err, vfs.ErrNotExist):

@@ -1,6 +1,7 @@
 package aof
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -294,10 +295,7 @@ func (r *Rewrite) settleIncr() error {
 	current := w.out.cur == r.next
 	w.mu.Unlock()
 	if !current {
-		if err := w.Err(); err != nil {
-			return err
-		}
-		return ErrAborted
+		return cmp.Or(w.Err(), ErrAborted)
 	}
 	r.keepPosition()
 	return nil

@@ -127,8 +127,7 @@ func (w *Writer) syncRound() {
 // will be brief: not while others are at it, or the files are about to change. It
 // reports whether it has done it.
 func (w *Writer) trySyncRound() bool {
-	s := w.settings.Load()
-	if s.Policy != Always || w.State() != On || w.syncless(s) || w.split.Load() != noSplit {
+	if !w.syncsAlways() || w.State() != On || w.split.Load() != noSplit {
 		return false
 	}
 	brief := w.synced.took.Load() < syncBrief && w.Feed.End()-w.durable.Load() <= syncSmall
@@ -145,8 +144,7 @@ func (w *Writer) trySyncRound() bool {
 func (w *Writer) commitLocked() {
 	began, before := w.Clock.Mono(), w.synced.upTo
 	w.mu.Lock()
-	end := w.Feed.End() // before split, see push
-	err := w.writeOut(min(end, w.split.Load()))
+	err := w.writeOut(w.writable())
 	cur, upTo := w.out.cur, w.written.Load()
 	w.mu.Unlock()
 	if err == nil && cur != nil {
@@ -199,8 +197,7 @@ func (w *Writer) switchLocked() {
 // commitRound does what loops leave to the committer.
 func (w *Writer) commitRound() {
 	w.switchFiles()
-	s := w.settings.Load()
-	if s.Policy == Always && !w.syncless(s) {
+	if w.syncsAlways() {
 		w.syncRound()
 	} else {
 		w.push()
@@ -209,7 +206,7 @@ func (w *Writer) commitRound() {
 
 // commit is Writer.commitRound as the committer does it.
 func (c *groupCommit) commit(w *Writer) {
-	if s := w.settings.Load(); s.Policy == Always && !w.syncless(s) {
+	if w.syncsAlways() {
 		w.syncMu.Lock()
 		last := w.synced.last
 		w.syncMu.Unlock()

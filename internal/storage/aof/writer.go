@@ -1,6 +1,7 @@
 package aof
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -15,6 +16,44 @@ import (
 	"sigrun/internal/sys/logs"
 	"sigrun/internal/sys/vfs"
 )
+
+// A reply must not leave before the changes that it shows are safe: written to the file, or with the policy Always,
+// synced as well. Commands on all loops append those changes to the feed, and the Writer copies the feed to the file.
+//
+// The obvious way is for each loop to lock the file, write and sync at the end of its tick. But then the loops queue up
+// behind each other's system calls, and a stalled disk stops even PING. Leaving all writes to a goroutine avoids that,
+// but adds two wake-ups of a thread to every tick, which can take longer than the write.
+//
+// So a loop does the work itself while that is quick, and otherwise holds back its replies and goes on. Three offsets
+// of the feed say how far the work has got:
+//
+//	Feed.End >= written >= durable
+//	    |         |          |
+//	    |         |          bytes before it survive a power cut
+//	    |         bytes before it survive the death of the process
+//	    appended by commands
+//
+//  1. At the end of a tick, a loop calls Flush with the offset that its replies depend on.
+//  2. If nobody is writing, the loop writes what all loops have appended. With Always it also syncs, provided that the
+//     last sync was quick. Its replies could not leave earlier anyway, and requests accumulate meanwhile.
+//  3. If somebody is writing, the loop does not wait. Its bytes are not forgotten, because the other writer looks at
+//     the feed again after it has unlocked mu (afterWrite).
+//  4. If the offset is not safe yet, Flush records it in parked and then reads Safe again. Writers move Safe first and
+//     then read parked. So either Flush sees the progress, or OnSafe is called.
+//
+// Two goroutines do what may take long (sync.go). The committer writes what the loops have left, does the slow syncs of
+// Always, and moves to the next file at the cut of a rewrite. The syncer does the syncs of EverySecond. A loop waits
+// for a slow disk on purpose only when maxBehind bytes are unwritten, since the feed would otherwise fill the memory.
+//
+// With Always, a failed write or sync is fatal. Otherwise Err makes the server refuse writes until the failure is
+// repaired. A failed write is undone and repeated, and its commands are acknowledged only then. A failed sync cannot be
+// repeated: the kernel may have dropped the pages, and would report success the next time. It takes a rewrite.
+//
+// The locks, in the order in which they are taken:
+//
+//	admin   for a change of the state, the manifest or the rewrite; held across I/O
+//	syncMu  for a sync of the current file, and for replacing that file
+//	mu      for a write; an ordinary sync does not hold it, so that writes go on meanwhile
 
 // Policy says when what was written is made durable (appendfsync).
 type Policy uint8
@@ -81,31 +120,7 @@ const (
 	On
 )
 
-// Writer appends the feed to the last increment.
-//
-// Event loops call Flush at the end of a tick, before their replies leave. The
-// first to come writes, with one write(2), for all of them; those that come
-// meanwhile do not wait but park their replies until Safe has moved. Two
-// goroutines do what may take long: the committer writes for the policy Always,
-// while a sync is slow, and where a rewrite changes files; the syncer syncs once
-// a second.
-//
-//	Feed.End >= written >= durable
-//	    |         |          |
-//	    |         |          bytes before it survive a power cut
-//	    |         bytes before it survive the death of the process
-//	    appended by commands
-//
-// Locks, in the order in which they are taken:
-//
-//	admin   one change of state, manifest or rewrite at a time; held across I/O
-//	syncMu  one sync of the current file at a time; its holder may change files
-//	mu      one writer at a time; loops only try it, unless they sync or maxBehind bytes wait
-//
-// The writer's own errors: with Always any is fatal. Otherwise a failed write is
-// undone and repeated until it succeeds, and a failed sync needs a rewrite;
-// until then Err reports it, so that write commands are refused. The commands of a
-// failed write are not acknowledged before they are written.
+// Writer appends the feed to the last increment, as the head of this file describes. It is safe for concurrent use.
 type Writer struct {
 	Options
 	settings atomic.Pointer[Settings]
@@ -114,8 +129,8 @@ type Writer struct {
 
 	state    atomic.Uint32
 	active   atomic.Bool   // there is a current file
-	written  atomic.Uint64 // see above; written under mu
-	durable  atomic.Uint64 // written under syncMu
+	written  atomic.Uint64 // changed under mu
+	durable  atomic.Uint64 // changed under syncMu
 	split    atomic.Uint64 // from this offset on bytes belong to the next file; noSplit if there is none
 	parked   atomic.Uint64 // the highest offset that a Flush has refused, 0 if none waits
 	writeErr atomic.Pointer[error]
@@ -214,6 +229,12 @@ func (w *Writer) syncless(s *Settings) bool {
 	return s.Policy == Never || s.NoSyncOnRewrite && w.saving.Load()
 }
 
+// syncsAlways reports whether the settings ask for a sync before each reply at present.
+func (w *Writer) syncsAlways() bool {
+	s := w.settings.Load()
+	return s.Policy == Always && !w.syncless(s)
+}
+
 // Safe returns the offset up to which the current policy's guarantee holds. Replies
 // that depend only on earlier bytes may leave. While the writer is not On, nothing is
 // guaranteed and Safe returns the maximum offset.
@@ -268,10 +289,7 @@ func (w *Writer) Flush(upTo uint64) bool {
 func (w *Writer) WriteAll() error {
 	w.syncRound()
 	if w.written.Load() < w.Feed.End() {
-		if err := w.Err(); err != nil {
-			return err
-		}
-		return errBehind
+		return cmp.Or(w.Err(), errBehind)
 	}
 	return nil
 }
@@ -281,20 +299,21 @@ var errBehind = errors.New("the append-only file is behind the feed")
 
 // mayBlock tells whether a write is better left to the committer.
 func (w *Writer) mayBlock() bool {
-	if w.settings.Load().Policy == Always {
-		return true
-	}
-	return w.synced.slow(w.Clock)
+	return w.settings.Load().Policy == Always || w.synced.slow(w.Clock)
 }
 
 // maxBehind is how many bytes of the feed may wait in memory for a disk that is slower
 // than the clients. Some clients keep writing without waiting for replies.
 const maxBehind = 256 << 20
 
+// writable returns the offset up to which the feed belongs in the current file. It reads the end before the split, so
+// that it cannot see bytes after a cut and miss the cut.
+func (w *Writer) writable() uint64 { return min(w.Feed.End(), w.split.Load()) }
+
 // catchUp writes what the feed holds, however long that takes.
 func (w *Writer) catchUp() {
 	w.mu.Lock()
-	_ = w.writeOut(min(w.Feed.End(), w.split.Load())) // has been dealt with
+	_ = w.writeOut(w.writable()) // Err reports a failure
 	w.mu.Unlock()
 	w.afterWrite()
 }
@@ -307,8 +326,7 @@ const pushRounds = 3
 // writes these bytes too.
 func (w *Writer) push() {
 	for range pushRounds {
-		end := w.Feed.End() // before split: whoever sees bytes after a cut must see the cut
-		limit := min(end, w.split.Load())
+		limit := w.writable()
 		if w.written.Load() >= limit && !w.out.repl.queue.due.Load() || !w.mu.TryLock() {
 			break
 		}
@@ -361,7 +379,7 @@ func (w *Writer) wake() {
 	}
 }
 
-// die ends all promises.
+// die calls Fatal, once. Nothing becomes safe afterwards.
 func (w *Writer) die() {
 	if w.dead.CompareAndSwap(false, true) && w.Fatal != nil {
 		w.Fatal()
@@ -526,9 +544,6 @@ func (w *Writer) Enable() {
 		return
 	}
 	w.abandon()
-	if w.Err() != nil {
-		w.Logf(logs.Warning, "AOF reopen, just ignore the last error.")
-	}
 	w.writeErr.Store(nil)
 	w.syncErr.Store(nil)
 	w.state.Store(uint32(Waiting))
@@ -575,9 +590,7 @@ func (w *Writer) finish() error {
 	}
 	w.active.Store(false)
 	w.split.Store(noSplit)
-	if cerr := w.out.close(); cerr != nil {
-		err = errors.Join(err, cerr)
-	}
+	err = errors.Join(err, w.out.close())
 	if err != nil {
 		return fmt.Errorf("closing the append-only file: %w", err)
 	}

@@ -160,7 +160,7 @@ func (s *scanner) number(prefix byte) (n int64, ok bool) {
 	if err != nil && digits > 1 {
 		n = -1 // too large for any string
 	}
-	s.skip(len(line))
+	s.discard(int64(len(line)))
 	return n, true
 }
 
@@ -174,12 +174,6 @@ func (s *scanner) lineEnd(b []byte) bool {
 	}
 	*s.line++
 	return true
-}
-
-func (s *scanner) skip(n int) {
-	p, _ := s.r.Peek(n) // it is there
-	s.add(p)
-	_, _ = s.r.Discard(len(p))
 }
 
 // text reads a string. The name of a command may begin or end a transaction.
@@ -208,7 +202,7 @@ func (s *scanner) text(name bool) bool {
 	if !s.lineEnd(end) {
 		return false
 	}
-	s.skip(2)
+	s.discard(2)
 	return !name || s.transaction(word)
 }
 
