@@ -125,3 +125,11 @@ func (a *annotator) appendRun(head []byte, views [][]byte, end uint64) []byte {
 	a.runEnd = end
 	return appendRun(head, uint64(size), a.crc)
 }
+
+// SetPosition records that the present end of the feed is the replication position p, and
+// that the bytes from there on belong to its history. An empty ID ends the history. The
+// caller keeps others from appending. It does not wait for the disk.
+func (w *Writer) SetPosition(p Position) {
+	w.out.repl.queue.add(anchor{w.Feed.End(), p})
+	w.kick.commit()
+}

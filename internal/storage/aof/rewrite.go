@@ -530,3 +530,18 @@ func (s *rewriteStats) end(c clock.Clock, o outcome) {
 		s.failures++
 	}
 }
+
+// Restart is for data that are replaced as a whole. Unless the writer is Off, it closes the
+// files, which keep the old data, and is Waiting for the Rewrite that the caller must start.
+func (w *Writer) Restart() {
+	w.admin.Lock()
+	defer w.admin.Unlock()
+	w.abandon()
+	_ = w.finish() // logged, and the old data are no longer wanted
+	if w.State() != Off && !w.dead.Load() {
+		w.state.Store(uint32(Waiting))
+		w.writeErr.Store(nil)
+		w.syncErr.Store(nil)
+		w.wake()
+	}
+}
