@@ -51,7 +51,7 @@ func TestSomeCells(t *testing.T) {
 
 // TestCacheCells makes up its documents, so that these cells are tested where the real ones are not installed.
 func TestCacheCells(t *testing.T) {
-	testkit.Long(t, "it fills four servers")
+	testkit.Long(t, "it fills a dozen servers")
 	var documents strings.Builder
 	chance := rng.New(traffic.Seed)
 	for range 1000 {
@@ -67,7 +67,7 @@ func TestCacheCells(t *testing.T) {
 		"documents/packages.jsonl": {Data: []byte(documents.String())},
 		"documents/pins":           {},
 	}))
-	expectFigures(t, r, "cache")
+	expectFigures(t, r, "cache,limit")
 }
 
 // waitingGroups mostly wait for the timers of their servers, so they can run beside the others.

@@ -120,6 +120,7 @@ var All = slices.Concat(
 	vectorCells,
 	scriptCells,
 	cacheCells,
+	limitCells,
 	retrievalCells("text", retrieval.Text, textComparisons),
 	retrievalCells("embeddings", retrieval.Vectors, vectorComparisons),
 	stallCells(heavyCommands...),
