@@ -4,7 +4,6 @@ import (
 	"sigrun/internal/base/event"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/storage/keyspace"
-	"sigrun/internal/storage/rdb"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/budget"
 )
@@ -47,15 +46,6 @@ type Events interface {
 	// Wants reports whether anybody hears of one of the classes, and WantsFields the same for FieldEvent.
 	Wants(classes EventClass) bool
 	WantsFields() bool
-}
-
-// DumpRules are the settings about DUMP payloads.
-type DumpRules struct {
-	rdb.DumpOptions
-	Plain   bool // strings in them are not compressed (rdbcompression no)
-	Version int  // of the format that they are written in (rdb-version); 0: rdb.Version
-	// Damaged hears why a payload can't be decoded. May be nil.
-	Damaged func(reason *rdb.Error)
 }
 
 // Settings is the configuration that handlers obey.

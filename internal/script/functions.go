@@ -238,21 +238,12 @@ func (e *Engine) functionStats(c *command.Ctx) error {
 
 func (e *Engine) functionDump(c *command.Ctx) error {
 	e.sync(c)
-	codes := e.libraries().Sources()
-	pack := &rdb.Packer{}
-	if c.Settings.Dump.Plain {
-		pack = nil
-	}
-	var b []byte
-	for _, code := range codes {
-		b = rdb.AppendFunction(b, code, pack)
-	}
-	payload, err := rdb.DowngradeDump(rdb.AppendDumpFooter(b, 0), c.Settings.Dump.Version, pack)
-	if err != nil {
-		return command.ReplyError("ERR " + err.Error())
-	}
-	c.W.Bulk(payload)
-	return nil
+	return c.ReplyDump(func(dst []byte, p *rdb.Packer) []byte {
+		for _, code := range e.libraries().Sources() {
+			dst = rdb.AppendFunction(dst, code, p)
+		}
+		return dst
+	})
 }
 
 // FUNCTION RESTORE payload [FLUSH|APPEND|REPLACE]

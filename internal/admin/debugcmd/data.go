@@ -11,6 +11,7 @@ import (
 	"sigrun/internal/exec"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/rdb"
+	"sigrun/internal/sys/bigbuf"
 )
 
 // DEBUG DIGEST
@@ -42,12 +43,13 @@ func object(_ *debugger, c *command.Ctx) error {
 	fast := len(c.Argv) > 3 && command.Is(c.Arg(3), "fast")
 	length := ""
 	if !fast {
-		var pack *rdb.Packer
-		if exec.EngineOf(c).Config.Bool(config.RDBCompression) {
-			pack = new(rdb.Packer)
-		}
-		b := o.Class().AppendRDB(nil, o, pack)
-		length = " serializedlength:" + strconv.Itoa(len(b))
+		packer := rdb.TakePacker(exec.EngineOf(c).Config.Bool(config.RDBCompression))
+		defer packer.Release()
+		bigbuf.WithArena(func(b []byte) []byte {
+			b = o.Class().AppendRDB(b, o, packer)
+			length = " serializedlength:" + strconv.Itoa(len(b))
+			return b
+		})
 	}
 	// Where it lies is nobody's business; some number has to be there.
 	c.W.SimpleString(fmt.Sprintf("Value at:%#x refcount:1 encoding:%s%s lru:%d lru_seconds_idle:%d%s",

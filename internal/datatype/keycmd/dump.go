@@ -3,7 +3,6 @@ package keycmd
 import (
 	"errors"
 	"math"
-	"sync"
 
 	"sigrun/internal/base/num"
 	"sigrun/internal/command"
@@ -14,17 +13,6 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// dumper is the scratch memory of a DUMP.
-type dumper struct {
-	pack rdb.Packer
-	buf  []byte
-}
-
-// maxKeptDump is the largest buffer, in bytes, that is kept for the next DUMP.
-const maxKeptDump = 64 << 10
-
-var dumpers = sync.Pool{New: func() any { return new(dumper) }}
-
 // runDump answers DUMP key: the value as RESTORE takes it, or nil.
 func runDump(c *command.Ctx) error {
 	o, ok := read(c, c.Keys[0])
@@ -32,29 +20,14 @@ func runDump(c *command.Ctx) error {
 		c.W.Null()
 		return nil
 	}
-	d := dumpers.Get().(*dumper)
-	pack := &d.pack
-	if c.Settings.Dump.Plain {
-		pack = nil
-	}
 	class := o.Class()
-	b := append(d.buf[:0], class.RDBType(o))
+	appendValue := class.AppendRDB
 	if class.AppendDump != nil {
-		b = class.AppendDump(b, o, pack)
-	} else {
-		b = class.AppendRDB(b, o, pack)
+		appendValue = class.AppendDump
 	}
-	b = rdb.AppendDumpFooter(b, 0)
-	payload, err := rdb.DowngradeDump(b, c.Settings.Dump.Version, pack)
-	if err != nil {
-		return command.ReplyError("ERR " + err.Error())
-	}
-	c.W.Bulk(payload)
-	if cap(b) <= maxKeptDump {
-		d.buf = b
-		dumpers.Put(d)
-	}
-	return nil
+	return c.ReplyDump(func(dst []byte, p *rdb.Packer) []byte {
+		return appendValue(append(dst, class.RDBType(o)), o, p)
+	})
 }
 
 const (
@@ -121,6 +94,7 @@ func runRestore(c *command.Ctx) error {
 		return errRestoreTTL
 	}
 	b := restored{c: c, key: k}
+	defer b.reader.Borrow(nil) // not earlier: b.text may be a view of the borrowed block
 	if err := b.decode(c); err != nil {
 		return err
 	}
@@ -176,13 +150,14 @@ func (p *restoreArgs) propagate(c *command.Ctx, at int64) {
 // restored is a value that was decoded and not stored yet: a damaged one must
 // not replace what is there. It implements value.Builder.
 type restored struct {
-	c     *command.Ctx
-	key   keyspace.Key
-	text  []byte
-	n     int64
-	isInt bool
-	kind  dict.Kind // 0 for a string
-	word  uint64
+	c      *command.Ctx
+	key    keyspace.Key
+	reader rdb.Reader
+	text   []byte
+	n      int64
+	isInt  bool
+	kind   dict.Kind // 0 for a string
+	word   uint64
 }
 
 // String implements value.Builder.
@@ -224,7 +199,9 @@ func (r *restored) decode(c *command.Ctx) error {
 	if err != nil {
 		return command.ReplyError("ERR " + err.Error())
 	}
-	ok, err := value.Load(typ, rdb.NewBytesReader(body), r)
+	r.reader.Reset(body)
+	r.reader.Borrow(r.Heap().Space())
+	ok, err := value.Load(typ, &r.reader, r)
 	var damage *rdb.Error
 	if errors.As(err, &damage) && c.Settings.Dump.Damaged != nil {
 		c.Settings.Dump.Damaged(damage)

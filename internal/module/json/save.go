@@ -4,6 +4,7 @@ import (
 	"sigrun/internal/module/json/jsondoc"
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/storage/value"
+	"sigrun/internal/sys/bigbuf"
 	"sigrun/internal/sys/offheap"
 )
 
@@ -17,6 +18,15 @@ var textID = rdb.NewModuleID(Name, encodingText)
 
 // appendRDB saves a document at once.
 func appendRDB(dst []byte, o value.Object, p *rdb.Packer) []byte {
+	if o.Class().Outside(o) > maxWholeText {
+		// A text that grew on the Go heap would leave several times its size as garbage.
+		bigbuf.WithArena(func(text []byte) []byte {
+			text = Root(o).AppendStored(text)
+			dst = appendText(dst, text, p)
+			return text
+		})
+		return dst
+	}
 	w := workspaces.Get().(*workspace)
 	defer w.release()
 	w.text = Root(o).AppendStored(w.text[:0])

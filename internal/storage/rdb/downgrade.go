@@ -59,15 +59,20 @@ func DowngradeDump(payload []byte, version int, p *Packer) ([]byte, error) {
 	if version == 0 || version == Version {
 		return payload, nil
 	}
+	return AppendDowngraded(nil, payload, version, p)
+}
+
+// AppendDowngraded appends the converted payload to dst, which may contain payload.
+func AppendDowngraded(dst, payload []byte, version int, p *Packer) ([]byte, error) {
 	body := payload[:len(payload)-dumpFooterLen]
-	d := downgrader{copier: copier{r: NewBytesReader(body)}, version: version, pack: p}
+	d := downgrader{copier: copier{r: NewBytesReader(body), buf: dst}, version: version, pack: p}
 	for d.err == nil && d.r.Offset() < int64(len(body)) {
 		d.record()
 	}
 	if d.err != nil {
 		return nil, d.err
 	}
-	return AppendDumpFooterFor(d.buf, 0, version), nil
+	return AppendDumpFooterFor(d.buf, len(dst), version), nil
 }
 
 // downgrader is the state of one conversion.

@@ -19,6 +19,8 @@ const (
 	// borrowMax is the longest length in a file that gets a block before its bytes have come.
 	// That takes addresses, and a thousandth as much memory.
 	borrowMax = 4 << 30
+	// maxExpansion is the most that LZF can expand its input: an instruction of 3 bytes yields up to 264.
+	maxExpansion = 88
 )
 
 // LongString is AppendString in small steps.
@@ -102,8 +104,11 @@ func (r *Reader) Borrow(space *offheap.Space) {
 
 // borrow returns a block for a string of n bytes, or nil if it gets none.
 func (r *Reader) borrow(n uint64) []byte {
-	if n < maxKept || n > borrowMax || r.space == nil || r.src == nil {
+	if n < maxKept || n > borrowMax || r.space == nil {
 		return nil
+	}
+	if r.src == nil && n > maxExpansion*uint64(len(r.buffered())) {
+		return nil // the payload is too short for the length that it claims
 	}
 	r.block.Release()
 	b, pin, ok := r.space.Borrow(int(n))

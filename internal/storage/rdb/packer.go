@@ -1,6 +1,8 @@
 package rdb
 
 import (
+	"sync"
+
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/base/lzf"
 )
@@ -13,6 +15,23 @@ type Packer struct {
 	later bool
 	left  []leftString
 	long  []byte // scratch of LongString
+}
+
+var packers = sync.Pool{New: func() any { return new(Packer) }}
+
+// TakePacker returns a Packer from a pool, or nil if compress is false.
+func TakePacker(compress bool) *Packer {
+	if !compress {
+		return nil
+	}
+	return packers.Get().(*Packer)
+}
+
+// Release returns p, which may be nil, to the pool. Deferred compression must be off.
+func (p *Packer) Release() {
+	if p != nil {
+		packers.Put(p)
+	}
 }
 
 // leftString is a string that was appended as it is: its length begins at head, its bytes

@@ -109,3 +109,12 @@ func (a *Arena) Close(b []byte) {
 	a.closed = true
 	a.release(len(b))
 }
+
+// WithArena lends use an empty slice that grows in place, for temporary bytes of unknown size. use returns the slice
+// as it has become, and must keep no view of it. Each call costs a system call.
+func WithArena(use func(b []byte) []byte) {
+	var a Arena
+	b := a.Reset(nil)
+	defer func() { a.Close(b) }()
+	b = use(b)
+}

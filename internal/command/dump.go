@@ -1,0 +1,34 @@
+package command
+
+import "sigrun/internal/storage/rdb"
+
+// DumpRules are the settings about DUMP payloads.
+type DumpRules struct {
+	rdb.DumpOptions
+	Plain   bool // strings in them are not compressed (rdbcompression no)
+	Version int  // of the format that they are written in (rdb-version); 0: rdb.Version
+	// Damaged hears why a payload can't be decoded. May be nil.
+	Damaged func(reason *rdb.Error)
+}
+
+// ReplyDump replies with a payload in the format of DUMP. appendBody appends everything that precedes the footer.
+//
+// The payload is encoded straight into the output. A loop's output grows in place, so the payload is in memory only
+// once, or twice while it is converted to another rdb-version.
+func (c *Ctx) ReplyDump(appendBody func(dst []byte, p *rdb.Packer) []byte) error {
+	rules, start := &c.Settings.Dump, c.W.Mark()
+	packer := rdb.TakePacker(!rules.Plain)
+	defer packer.Release()
+
+	out := rdb.AppendDumpFooter(appendBody(c.W.Buf, packer), start)
+	if rules.Version != 0 && rules.Version != rdb.Version {
+		both, err := rdb.AppendDowngraded(out, out[start:], rules.Version, packer)
+		if err != nil {
+			return ReplyError("ERR " + err.Error())
+		}
+		out = append(both[:start], both[len(out):]...)
+	}
+	c.W.Buf = out
+	c.W.PatchBulk(start)
+	return nil
+}
