@@ -15,6 +15,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"time"
 
@@ -77,24 +78,17 @@ type job struct {
 	copy    bool // the option COPY
 	replace bool // the option REPLACE
 
-	values  []dumped
-	pending []int // the indexes of the values that the next round sends
-	rounds  int
-	err     error        // the first one
-	sent    event.Signal // fires at the end of each round
-	wait    command.Wait // one for all rounds
+	values   []dumped
+	pending  []int    // the indexes of the values that the next round sends
+	payloads payloads // of the pending values; send frees them
+	rounds   int
+	err      error        // the first one
+	sent     event.Signal // fires at the end of each round
+	wait     command.Wait // one for all rounds
 
 	ctx     context.Context // ends when the client waits no more
 	cancel  func()
 	release func() // from Options.HoldWrites; nil once it is taken care of
-}
-
-// dumped is a key as it was when it was last serialized.
-type dumped struct {
-	key     []byte
-	expiry  int64 // in Unix milliseconds, or keyspace.NoExpiry
-	payload []byte
-	stored  bool // the target has it
 }
 
 // migrate is MIGRATE. It replies OK, or NOKEY if none of the keys exists.
@@ -106,7 +100,7 @@ func (o Options) migrate(c *command.Ctx) error {
 		return err
 	}
 	for _, k := range c.Keys {
-		if v, ok := dump(c, k); ok {
+		if v, ok := j.payloads.add(c, k); ok {
 			v.key = bytes.Clone(k.B)
 			j.pending = append(j.pending, len(j.values))
 			j.values = append(j.values, v)
@@ -120,6 +114,7 @@ func (o Options) migrate(c *command.Ctx) error {
 
 	confirmed, err := o.Confirm(c)
 	if err != nil {
+		j.payloads.free()
 		return err
 	}
 	if inCluster {
@@ -204,24 +199,6 @@ func hideNext(c *command.Ctx, a *command.Args, n int) {
 	}
 }
 
-// dump serializes the value of k as DUMP does, if it exists. It leaves the key to the caller.
-func dump(c *command.Ctx, k keyspace.Key) (v dumped, ok bool) {
-	o, ok := c.Tx.LookupNoTouch(k)
-	if !ok {
-		return v, false
-	}
-	v.expiry = keyspace.NoExpiry
-	if o.Rec.HasExpiry() {
-		v.expiry = o.Rec.Expiry()
-	}
-
-	class := o.Class()
-	v.payload = []byte{class.RDBType(o)}
-	v.payload = class.AppendRDB(v.payload, o, packerIf(!c.Settings.Dump.Plain))
-	v.payload = rdb.AppendDumpFooter(v.payload, 0)
-	return v, true
-}
-
 // sendInBackground sends the pending values, and blocks the client meanwhile.
 func (j *job) sendInBackground(c *command.Ctx, confirmed func(cancelled func() bool) bool) error {
 	j.wait = command.Wait{
@@ -238,6 +215,7 @@ func (j *job) sendInBackground(c *command.Ctx, confirmed func(cancelled func() b
 
 // send sends the pending values, and notes which the target has stored. now is in Unix milliseconds.
 func (j *job) send(now int64, confirmed func(cancelled func() bool) bool) {
+	defer j.payloads.freeNow()
 	if !confirmed(func() bool { return j.ctx.Err() != nil }) {
 		j.err = cmp.Or[error](j.err, errTimeout) // the client has left, or goes with its deposed leader
 		return
@@ -259,7 +237,11 @@ func (j *job) send(now int64, confirmed func(cancelled func() bool) bool) {
 	defer remove()
 	stored, err := j.options.Pool.store(j.ctx, r)
 	for n, i := range j.pending {
-		j.values[i].stored = stored[n]
+		v := &j.values[i]
+		v.stored = stored[n]
+		if v.stored && !j.copy {
+			v.digest = sha256.Sum256(v.payload)
+		}
 	}
 	j.err = cmp.Or(j.err, err)
 	j.rounds++
@@ -270,10 +252,12 @@ func (j *job) resume(c *command.Ctx) error {
 	c.NoEffect()
 	j.findChanges(c)
 	if len(j.pending) == 0 {
+		j.payloads.free()
 		return j.finish(c)
 	}
 	confirmed, err := j.options.Confirm(c)
 	if err != nil {
+		j.payloads.free()
 		return err
 	}
 	if j.rounds < maxRounds {
@@ -291,8 +275,8 @@ func (j *job) findChanges(c *command.Ctx) {
 		if !v.stored || j.copy {
 			continue
 		}
-		current, exists := dump(c, keyspace.KeyOf(v.key))
-		changed := current.expiry != v.expiry || !bytes.Equal(current.payload, v.payload)
+		current, exists := j.payloads.add(c, keyspace.KeyOf(v.key))
+		changed := current.expiry != v.expiry || sha256.Sum256(current.payload) != v.digest
 		if exists && changed {
 			v.expiry = current.expiry
 			v.payload = current.payload

@@ -34,16 +34,11 @@ func refusesVersion(refusal error) bool {
 	return strings.Contains(refusal.Error(), "DUMP payload version")
 }
 
-func (v olderVersion) convert(payload []byte, compress bool) ([]byte, error) {
-	return rdb.DowngradeDump(payload, v.version, packerIf(compress))
-}
-
-// packerIf returns the packer for a payload. nil leaves its strings as they are.
-func packerIf(compress bool) *rdb.Packer {
-	if !compress {
-		return nil
-	}
-	return new(rdb.Packer)
+// convert appends the payload in version v to dst.
+func (v olderVersion) convert(dst, payload []byte, compress bool) ([]byte, error) {
+	packer := rdb.TakePacker(compress)
+	defer packer.Release()
+	return rdb.AppendDowngraded(dst, payload, v.version, packer)
 }
 
 func (v olderVersion) logLoss(r *request) {

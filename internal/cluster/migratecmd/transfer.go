@@ -3,10 +3,12 @@ package migratecmd
 import (
 	"cmp"
 	"errors"
+	"slices"
 	"strconv"
 	"time"
 
 	"sigrun/internal/net/resp"
+	"sigrun/internal/sys/bigbuf"
 	"sigrun/internal/sys/logs"
 )
 
@@ -165,40 +167,59 @@ func (t *transfer) round(items []int) (tooNew []int, err error) {
 	return tooNew, nil
 }
 
-// send writes b and then the items. It leaves out those that the target's version cannot hold, and
+// send writes the commands in setup and then the items. It leaves out those that the target's version cannot hold, and
 // returns the others.
-func (t *transfer) send(b []byte, items []int) (sent []int, err error) {
-	r := t.request
+func (t *transfer) send(setup []byte, items []int) (sent []int, err error) {
+	r, w := t.request, &resp.Writer{Buf: setup}
+	var arena bigbuf.Arena
+	var converted []byte
+	defer func() { arena.Close(converted) }()
 	for _, i := range items {
 		it := r.items[i]
 		if t.conn.refusedVersions > 0 {
-			it.payload, err = t.olderVersion().convert(it.payload, r.compress)
+			converted = arena.Reset(converted)
+			it.payload, err = t.olderVersion().convert(converted, it.payload, r.compress)
 			if err != nil {
 				t.refusal = cmp.Or(t.refusal, err)
 				continue
 			}
+			converted = it.payload
 		}
-		b = appendRestore(b, it, r)
+		if err := t.writeRestore(w, it); err != nil {
+			return nil, err
+		}
 		sent = append(sent, i)
-
-		if len(b) >= writeSize {
-			if err := t.conn.write(b, r.timeout); err != nil {
-				return nil, err
-			}
-			b = b[:0]
-		}
 	}
-	return sent, t.conn.write(b, r.timeout)
+	return sent, t.conn.write(w.Buf, r.timeout)
 }
 
-func appendRestore(b []byte, it item, r *request) []byte {
-	name := "RESTORE"
+// writeRestore adds the command for an item to w, which buffers the connection.
+func (t *transfer) writeRestore(w *resp.Writer, it item) error {
+	r, name, words := t.request, "RESTORE", 4
 	if r.asking {
 		name = "RESTORE-ASKING"
 	}
-	ttl := strconv.AppendInt(nil, it.ttl, 10)
 	if r.replace {
-		return resp.AppendCommand(b, []byte(name), it.key, ttl, it.payload, []byte("REPLACE"))
+		words++
 	}
-	return resp.AppendCommand(b, []byte(name), it.key, ttl, it.payload)
+	w.Array(words)
+	w.BulkString(name)
+	w.Bulk(it.key)
+	w.BulkInt(it.ttl)
+	w.BulkHeader(len(it.payload))
+	for piece := range slices.Chunk(it.payload, writeSize) {
+		w.RawBytes(piece)
+		if len(w.Buf) < writeSize {
+			continue
+		}
+		if err := t.conn.write(w.Buf, r.timeout); err != nil {
+			return err
+		}
+		w.Buf = w.Buf[:0]
+	}
+	w.BulkEnd()
+	if r.replace {
+		w.BulkString("REPLACE")
+	}
+	return nil
 }
