@@ -3,6 +3,7 @@
 // but on Linux, or at a limit) the Go heap stands in.
 //
 //   - [Alloc] and [Free]: a buffer with one owner.
+//   - [Array] and [FreeArray]: the same for other elements than bytes.
 //   - [Arena]: room to append to that never has to move.
 //   - [Shared]: bytes that several owners read.
 //

@@ -141,6 +141,25 @@ func (b *Budget) Take(n int) bool { return b.charge(garbageFactor*clamp(n), fals
 // TakeMapped is Take for memory outside the Go heap, which leaves no garbage.
 func (b *Budget) TakeMapped(n int) bool { return b.charge(clamp(n), false) }
 
+// Require raises the command's share of the pool to total bytes, for a command that must not fail. It reports false
+// only if the command ShouldWait: other commands hold memory, and together they would not fit below maxmemory. Waiting
+// costs such a command only time, so it leaves the margin above maxmemory to those that would fail without it.
+func (b *Budget) Require(total int) bool {
+	missing := clamp(total) - b.held
+	if b.pool == nil || missing <= 0 {
+		return true
+	}
+	if b.standing != MayWait {
+		return b.reserve(missing, huge)
+	}
+	usage := b.pool.Usage()
+	room := usage.room(false)
+	if usage.MaxMemory > 0 {
+		room = min(room, usage.MaxMemory-usage.Used)
+	}
+	return b.reserve(missing, max(room, clamp(total)))
+}
+
 // Release takes back n bytes that Take has charged and that are garbage now.
 func (b *Budget) Release(n int) {
 	if b != nil && b.pool != nil {

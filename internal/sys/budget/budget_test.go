@@ -160,3 +160,16 @@ func TestReadsWaitForEachOther(t *testing.T) {
 		t.Errorf("the second is ready: %v, with %d bytes held", second.Turn().Fired(), pool.Held())
 	}
 }
+
+func TestRequiredMemoryIsSharedOnlyBelowMaxMemory(t *testing.T) {
+	for used, wantWait := range map[int64]bool{90 << 20: false, 100 << 20: true} {
+		pool := &Pool{Usage: func() Usage { return Usage{MaxMemory: 100 << 20, Used: used, Cache: true} }}
+		first, second := pool.Open(0), pool.Open(0)
+		first.SetStanding(MayWait)
+		second.SetStanding(MayWait)
+		alone, beside := first.Require(1<<20), second.Require(1<<20)
+		if !alone || beside == wantWait || second.ShouldWait() != wantWait {
+			t.Errorf("%d bytes used: granted alone %v, and beside another %v", used, alone, beside)
+		}
+	}
+}

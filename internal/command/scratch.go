@@ -1,0 +1,70 @@
+package command
+
+import (
+	"sigrun/internal/sys/budget"
+	"sigrun/internal/sys/offheap"
+)
+
+// Some core commands, such as SORT and ZUNION, need scratch memory in proportion to their values. Valkey runs one
+// command at a time, so it needs that memory once. Here slow commands run beside each other, and their memory adds up.
+//
+// The commands of modules charge a budget as they go, and fail when it is spent. A core command must not fail where
+// Valkey succeeds, but it can tell what it needs before it starts. So it takes that amount from the same pool in one
+// step. Reads run side by side while they fit below maxmemory, and take turns in a full cache. A read that has waited
+// gets its memory in any case. So does a write, and any part of a transaction, a script or a replay.
+
+// smallScratch is the size in bytes up to which scratch memory is not counted.
+const smallScratch = 512 << 10
+
+// WithScratch counts size bytes of scratch memory while it calls work, and returns the error of work. If the command
+// has to wait for the memory, work is not called and the error is a Wait to start again. So the handler must have
+// changed and written nothing, and must return the result at once. Its row must not have the flag Budgeted.
+//
+// The memory should not be on the Go heap, where it would outlast the command as garbage. See bigbuf.Array.
+func (c *Ctx) WithScratch(size int, work func() error) error {
+	if size <= smallScratch {
+		return work()
+	}
+	return c.withCounted(size, work)
+}
+
+// WithScratchHeap is WithScratch for a temporary value of about size bytes that may grow to maxSize. work builds the
+// value in the heap that it gets, calls CountScratch if the value can exceed size, and frees the value.
+func (c *Ctx) WithScratchHeap(size, maxSize int, work func(h *offheap.Heap)) error {
+	shard := c.Tx.Heap(c.Keys[0])
+	if maxSize <= smallScratch {
+		work(shard)
+		return nil
+	}
+	return c.withCounted(size, func() error {
+		// In the heap of a shard, the value would count against maxmemory.
+		private := offheap.NewPrivateHeap(shard.Space())
+		defer private.Trim()
+		work(private)
+		return nil
+	})
+}
+
+// CountScratch raises the counted memory to what the heap of WithScratchHeap holds now.
+func (c *Ctx) CountScratch(h *offheap.Heap) { c.meter.budget.Require(int(h.Used())) }
+
+func (c *Ctx) withCounted(size int, work func() error) error {
+	m := &c.meter
+	m.budget = c.Settings.Memory.Open(0)
+	// A request that waits for memory is dropped if its client leaves, which must not happen to a write. SORT and
+	// GEORADIUS always have the flag Write, but they write only if they have a second key.
+	hasDestination := c.Spec.Is(Write) && len(c.Keys) > 1
+	earlier := takeMemoryWait(c)
+	if earlier.place.First() {
+		m.budget.SetStanding(budget.HasWaited)
+		defer earlier.place.Leave()
+	} else if c.mayStartAgain() && !hasDestination {
+		m.budget.SetStanding(budget.MayWait)
+	}
+	defer m.budget.Close()
+	if granted := m.budget.Require(size); !granted {
+		return m.waitForMemory(c, earlier, budget.ErrMemory)
+	}
+	c.ForbidRestart()
+	return work()
+}
