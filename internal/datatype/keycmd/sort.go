@@ -5,17 +5,20 @@ import (
 
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/command"
-	"sigrun/internal/ds/listpack"
+	"sigrun/internal/ds/handle"
+	"sigrun/internal/sys/bigbuf"
+	"sigrun/internal/sys/offheap"
 )
 
 // SORT and SORT_RO work on lists, sets and sorted sets.
 //
-// A command takes four steps: parse (this file), load the elements as views
+// A command takes four steps: parse (this file), load the elements as handles
 // (sort_elements.go), sort them (sort_order.go, sort_radix.go), and reply or store, with the lookups
 // for GET (sort_output.go). sort_pattern.go resolves the patterns of BY and GET to keys and
 // fields. A pattern can name any key, so a command that has one locks all shards.
 //
-// The working memory belongs to a reusable sorter, so small sorts don't allocate.
+// The scratch memory is 24 bytes for each element, or 32 with BY and ALPHA. Large arrays lie outside the Go heap. Small
+// ones stay with a reusable sorter, so small sorts don't allocate.
 
 const (
 	errScores = command.ReplyError("ERR One or more scores can't be converted into double")
@@ -36,11 +39,11 @@ type sorter struct {
 	start  int64
 	count  int64 // below 0: all
 
-	elems   []listpack.Entry // texts are views, or in digits
-	words   [][]byte         // by which to order if alpha; nil for what is missing
+	entries handle.Table
+	elems   []handle.Handle
+	words   []handle.Handle // what ALPHA orders by; None if missing. Empty if each element is its own word.
 	keys    []sortKey
-	spare   []sortKey // scratch of sorting
-	digits  []byte    // texts; what is full is left to elems and words
+	spare   []sortKey // scratch of the radix sort
 	name    []byte    // scratch: the name of a key
 	pack    []byte    // scratch: a listpack to be stored
 	strict  bool      // no two elements have the same place
@@ -48,23 +51,15 @@ type sorter struct {
 	invalid bool      // something is no number
 }
 
-// keepCap is the most elements for which a sorter keeps room.
-const keepCap = 1 << 14
-
 var sorters = sync.Pool{New: func() any { return new(sorter) }}
 
-// give gives s back for other commands.
+// give frees the large arrays of s, and returns s to the pool.
 func (s *sorter) give() {
-	if cap(s.elems) > keepCap {
-		return
-	}
-	clear(s.elems)
-	clear(s.words)
 	clear(s.gets)
 	*s = sorter{
-		gets: s.gets[:0], elems: s.elems[:0], words: s.words[:0], keys: s.keys[:0], spare: s.spare,
-		digits: s.digits[:0], name: s.name[:0],
-		pack: s.pack,
+		gets: s.gets[:0], name: s.name[:0], pack: s.pack,
+		elems: bigbuf.FreeArray(s.elems), words: bigbuf.FreeArray(s.words),
+		keys: bigbuf.FreeArray(s.keys), spare: bigbuf.FreeArray(s.spare),
 	}
 	sorters.Put(s)
 }
@@ -126,9 +121,27 @@ func run(c *command.Ctx, readOnly bool) error {
 	if err := s.parse(c, readOnly); err != nil {
 		return err
 	}
-	if err := s.load(); err != nil {
+	src, err := s.open()
+	if err != nil {
 		return err
 	}
+	return c.WithScratch(src.n*s.bytesPerElement(), func() error { return s.answer(src) })
+}
+
+func (s *sorter) bytesPerElement() int {
+	size := offheap.SizeOf[handle.Handle]()
+	if s.asIs {
+		return size
+	}
+	if s.alpha && s.by != nil {
+		size *= 2
+	}
+	return size + offheap.SizeOf[sortKey]()
+}
+
+// answer sorts the elements of src, and replies or stores them.
+func (s *sorter) answer(src source) error {
+	s.load(src)
 	if !s.asIs {
 		s.rate()
 		s.order()

@@ -7,8 +7,10 @@ import (
 	"math"
 
 	"sigrun/internal/base/num"
+	"sigrun/internal/ds/handle"
 	"sigrun/internal/ds/listpack"
 	"sigrun/internal/ds/partsort"
+	"sigrun/internal/sys/bigbuf"
 )
 
 // sortKey stands for an element while elements are ordered. Nearly always the rank
@@ -22,14 +24,9 @@ type sortKey struct {
 // rate gives each element its key. Missing numbers count as 0, missing words come
 // before all others.
 func (s *sorter) rate() {
-	n := len(s.elems)
-	if cap(s.keys) < n {
-		s.keys = make([]sortKey, 0, n)
-	}
-	if s.alpha && cap(s.words) < n {
-		s.words = make([][]byte, 0, n)
-	}
-	for i, elem := range s.elems {
+	s.keys = bigbuf.Array(s.keys, len(s.elems))
+	for i, h := range s.elems {
+		elem := s.entries.Get(h)
 		e, ok := elem, true
 		if s.by != nil {
 			e, ok = s.find(s.by, elem)
@@ -37,38 +34,50 @@ func (s *sorter) rate() {
 		k := sortKey{i: int32(i)}
 		switch {
 		case s.alpha:
-			s.addWord(e, ok)
+			s.noteWord(i, e, ok)
 			k.rank = s.wordRank(i, 0)
 		case ok:
 			k.rank = s.numberRank(e)
 		default:
 			k.rank = s.rank(0)
 		}
-		s.keys = append(s.keys, k)
+		s.keys[i] = k
 	}
 	// Words that are equal leave elements in their order; numbers that are equal
 	// leave the elements themselves to be compared.
 	s.strict = !s.alpha || s.by == nil
 }
 
-// noText is a word that is there, but empty.
-var noText = []byte{}
-
-// addWord appends the word of an element. As C libraries compare texts, what
-// follows a NUL byte doesn't count, but when the outcome is stored, which must be
-// the same everywhere.
-func (s *sorter) addWord(e listpack.Entry, ok bool) {
-	var word []byte
-	if ok {
-		word = s.text(e)
-		if !s.store {
-			word = untilNUL(word)
-		}
-		if word == nil {
-			word = noText
-		}
+// noteWord makes e the word of element i, if it was found. As in the comparisons of C libraries, a NUL byte ends the
+// word. That does not apply to a result that is stored, which must be the same everywhere.
+func (s *sorter) noteWord(i int, e listpack.Entry, found bool) {
+	whole := len(e.Bytes)
+	if !s.store {
+		e.Bytes = untilNUL(e.Bytes)
 	}
-	s.words = append(s.words, word)
+	switch {
+	case !found:
+		s.setWord(i, handle.None)
+	case s.by != nil || len(e.Bytes) < whole:
+		s.setWord(i, s.entries.Add(e))
+	}
+}
+
+// setWord gives element i another word than itself. Only the first such word makes the array necessary.
+func (s *sorter) setWord(i int, word handle.Handle) {
+	if len(s.words) == 0 {
+		s.words = bigbuf.Array(s.words, len(s.elems))
+		copy(s.words, s.elems)
+	}
+	s.words[i] = word
+}
+
+// word returns what decides the place of element i among those of equal rank.
+func (s *sorter) word(i int) handle.Handle {
+	if len(s.words) == 0 {
+		return s.elems[i]
+	}
+	return s.words[i]
 }
 
 // pieceBytes is how much of a word makes a rank.
@@ -76,7 +85,8 @@ const pieceBytes = 8
 
 // wordRank is the rank of a piece of the word of element i.
 func (s *sorter) wordRank(i, piece int) (rank uint64) {
-	if word := s.words[i]; len(word) > piece*pieceBytes {
+	var digits [num.MaxIntLen]byte
+	if word := s.entries.Text(s.word(i), &digits); len(word) > piece*pieceBytes {
 		word = word[piece*pieceBytes:]
 		if len(word) >= pieceBytes {
 			rank = binary.BigEndian.Uint64(word)
@@ -125,32 +135,17 @@ func (s *sorter) compare(a, b sortKey) int {
 	if a.rank != b.rank {
 		return cmp.Compare(a.rank, b.rank)
 	}
-	if !s.alpha {
-		return s.turn(compareTexts(s.elems[a.i], s.elems[b.i]))
-	}
-	x, y := s.words[a.i], s.words[b.i]
+	x, y := s.word(int(a.i)), s.word(int(b.i))
 	switch {
-	case x == nil && y == nil:
+	case x == y:
 		return 0
-	case x == nil:
+	case x == handle.None:
 		return s.turn(-1)
-	case y == nil:
+	case y == handle.None:
 		return s.turn(1)
 	}
-	return s.turn(bytes.Compare(x, y))
-}
-
-// compareTexts orders two elements as texts.
-func compareTexts(a, b listpack.Entry) int {
-	var roomA, roomB [num.MaxIntLen]byte
-	x, y := a.Bytes, b.Bytes
-	if a.IsInt {
-		x = num.AppendInt(roomA[:0], a.Int)
-	}
-	if b.IsInt {
-		y = num.AppendInt(roomB[:0], b.Int)
-	}
-	return bytes.Compare(x, y)
+	var roomX, roomY [num.MaxIntLen]byte
+	return s.turn(bytes.Compare(s.entries.Text(x, &roomX), s.entries.Text(y, &roomY)))
 }
 
 // turn turns a comparison round for DESC.
@@ -161,9 +156,10 @@ func (s *sorter) turn(c int) int {
 	return c
 }
 
-// compareAll is compare, where the first of two equal ones comes first.
+// compareAll is compare, where the first of two equal ones comes first. Without s.words, equal elements are
+// identical, so their order is not worth any work.
 func (s *sorter) compareAll(a, b sortKey) int {
-	if c := s.compare(a, b); c != 0 {
+	if c := s.compare(a, b); c != 0 || len(s.words) == 0 {
 		return c
 	}
 	return cmp.Compare(a.i, b.i)

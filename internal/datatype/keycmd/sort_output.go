@@ -10,9 +10,9 @@ import (
 // element is the element at a place of the order.
 func (s *sorter) element(place int) listpack.Entry {
 	if s.asIs {
-		return s.elems[place]
+		return s.entries.Get(s.elems[place])
 	}
-	return s.elems[s.keys[place].i]
+	return s.entries.Get(s.elems[s.keys[place].i])
 }
 
 // outputs is how many values come out.

@@ -1,9 +1,17 @@
 package keycmd
 
-import "slices"
+import (
+	"slices"
+
+	"sigrun/internal/base/num"
+	"sigrun/internal/sys/bigbuf"
+)
 
 // radixFrom is how many keys pay the passes of a radix sort.
 const radixFrom = 128
+
+// radixMax is the most keys that are sorted by radix at once. That needs a second array of their size.
+const radixMax = 1 << 13
 
 // maxPieces is how many pieces of words are ranks in turn before whole words are
 // compared.
@@ -17,7 +25,7 @@ func (s *sorter) sort(keys []sortKey, piece int) {
 		slices.SortFunc(keys, s.compareAll)
 		return
 	}
-	s.radix(keys)
+	s.sortRanks(keys)
 	for i := 0; i < len(keys); {
 		j := i + 1
 		for j < len(keys) && keys[j].rank == keys[i].rank {
@@ -33,7 +41,8 @@ func (s *sorter) sort(keys []sortKey, piece int) {
 // sortEqual sorts keys of equal ranks.
 func (s *sorter) sortEqual(keys []sortKey, piece int) {
 	piece++
-	longer := func(k sortKey) bool { return len(s.words[k.i]) > piece*pieceBytes }
+	var room [num.MaxIntLen]byte
+	longer := func(k sortKey) bool { return len(s.entries.Text(s.word(int(k.i)), &room)) > piece*pieceBytes }
 	if !s.alpha || piece == maxPieces || len(keys) < radixFrom || !slices.ContainsFunc(keys, longer) {
 		slices.SortFunc(keys, s.compareAll)
 		return
@@ -44,12 +53,34 @@ func (s *sorter) sortEqual(keys []sortKey, piece int) {
 	s.sort(keys, piece)
 }
 
-// radix sorts keys by their ranks, a byte at a time from the lowest on. Keys of
-// equal ranks keep their order.
-func (s *sorter) radix(keys []sortKey) {
-	if cap(s.spare) < len(keys) {
-		s.spare = make([]sortKey, len(keys))
+// sortRanks sorts keys by their ranks alone. It divides them in place until the parts are small enough for radix. Each
+// division halves the range of the ranks, so the recursion is at most 64 deep.
+func (s *sorter) sortRanks(keys []sortKey) {
+	if len(keys) <= radixMax {
+		s.radix(keys)
+		return
 	}
+	least, most := keys[0].rank, keys[0].rank
+	for _, k := range keys {
+		least, most = min(least, k.rank), max(most, k.rank)
+	}
+	if least == most {
+		return
+	}
+	middle, low := least+(most-least)/2, 0
+	for i, k := range keys {
+		keys[i], keys[low] = keys[low], k // swapping always is faster than a branch that cannot be predicted
+		if k.rank <= middle {
+			low++
+		}
+	}
+	s.sortRanks(keys[:low])
+	s.sortRanks(keys[low:])
+}
+
+// radix sorts 1 to radixMax keys by their ranks, a byte at a time from the lowest on.
+func (s *sorter) radix(keys []sortKey) {
+	s.spare = bigbuf.Array(s.spare, min(len(s.keys), radixMax))
 	from, to := keys, s.spare[:len(keys)]
 	var counts [8][256]int32
 	for _, k := range keys {

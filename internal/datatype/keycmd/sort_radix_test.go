@@ -8,6 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"sigrun/internal/ds/handle"
 	"sigrun/internal/ds/listpack"
 )
 
@@ -30,13 +31,13 @@ func TestSort(t *testing.T) {
 			if s.alpha && v%7 == 0 {
 				text = prefix + strings.Repeat("\x00", v%5*v%5)
 			}
-			s.elems = append(s.elems, listpack.Entry{Bytes: []byte(text)})
+			s.add(listpack.Entry{Bytes: []byte(text)})
 		}
 		s.rate()
 		if s.alpha {
-			for i := range s.words {
+			for i := range s.elems {
 				if i%11 == 10 {
-					s.words[i] = nil
+					s.setWord(i, handle.None)
 					s.keys[i].rank = s.wordRank(i, 0)
 				}
 			}
@@ -45,8 +46,9 @@ func TestSort(t *testing.T) {
 		slices.SortStableFunc(want, s.compare)
 		s.sort(s.keys, 0)
 		for i, k := range s.keys {
-			if k.i != want[i].i {
-				t.Fatalf("place %d: %q, want %q", i, s.elems[k.i].Bytes, s.elems[want[i].i].Bytes)
+			got, wanted := s.entries.Get(s.elems[k.i]).Bytes, s.entries.Get(s.elems[want[i].i]).Bytes
+			if string(got) != string(wanted) {
+				t.Fatalf("place %d: %q, want %q", i, got, wanted)
 			}
 		}
 	})

@@ -1,11 +1,19 @@
 package keycmd_test
 
 import (
+	"cmp"
 	"fmt"
+	"runtime"
+	"slices"
+	"strconv"
 	text "strings"
 	"testing"
 
+	"sigrun/internal/base/invariant"
+	"sigrun/internal/base/rng"
 	"sigrun/internal/datatype/cmdtest"
+	"sigrun/internal/net/resp"
+	"sigrun/internal/sys/bigbuf"
 )
 
 // TestAllocsOfSort holds small sorts to not allocating.
@@ -55,6 +63,43 @@ func TestSortLarge(t *testing.T) {
 	}
 	if got := r.Line("lrange d 9999 9999"); got != "*1\r\n$4\r\n9999\r\n" {
 		t.Errorf("stored %q", got)
+	}
+}
+
+// TestLargeSortLeavesNoGarbage also compares the order with that of the standard library. Many elements are equal.
+func TestLargeSortLeavesNoGarbage(t *testing.T) {
+	const n = 30000
+	r, chance := newRig(t), rng.New(1)
+	var elements []string
+	for range n {
+		elements = append(elements, fmt.Sprint(int64(chance.Uint64())>>(12+chance.Uint64n(52))))
+	}
+	r.Do(append([]string{"rpush", "l"}, elements...)...)
+	number := func(s string) int64 {
+		v, _ := strconv.ParseInt(s, 10, 64)
+		return v
+	}
+	for option, compare := range map[string]func(a, b string) int{
+		"alpha": text.Compare,
+		"desc":  func(a, b string) int { return cmp.Compare(number(b), number(a)) },
+	} {
+		want := resp.AppendCommand(nil, slices.SortedFunc(slices.Values(elements), compare)...)
+		if r.Do("sort", "l", option) != string(want) {
+			t.Errorf("%s: wrong order", option)
+		}
+		var before, after runtime.MemStats
+		mapped := bigbuf.InUse()
+		runtime.ReadMemStats(&before)
+		r.Do("sort", "l", option, "limit", "0", "1")
+		runtime.ReadMemStats(&after)
+		// Other systems map nothing, and the checks of invariants allocate.
+		measurable := runtime.GOOS == "linux" && !invariant.Enabled
+		if garbage := after.TotalAlloc - before.TotalAlloc; measurable && garbage > 7*n {
+			t.Errorf("%s: %d bytes of garbage", option, garbage)
+		}
+		if bigbuf.InUse() > mapped {
+			t.Errorf("%s: an array was not freed", option)
+		}
 	}
 }
 

@@ -130,6 +130,14 @@ func (it *Iter) IsInt() bool { return it.isInt }
 // Int is the integer of a member that IsInt.
 func (it *Iter) Int() int64 { return it.number }
 
+// Entry is the member as an integer, or as a view that is valid until the set changes.
+func (it *Iter) Entry() listpack.Entry {
+	if it.isInt {
+		return listpack.Entry{Int: it.number, IsInt: true}
+	}
+	return listpack.Entry{Bytes: it.Member()}
+}
+
 // Score is the score.
 func (it *Iter) Score() float64 {
 	if it.small {

@@ -98,7 +98,7 @@ func (s *Space) Pin(b []byte) (pin Pin, ok bool) {
 // compiler leave its callers' small buffers on the stack.
 func (p Pin) View(b []byte) []byte {
 	_, offset := p.space.pinnable(b)
-	return unsafe.Slice((*byte)(unsafe.Add(p.space.base, offset)), len(b))
+	return p.space.View(offset, len(b))
 }
 
 // Pins is the number of pins that have not been released.
@@ -166,13 +166,27 @@ func (s *Space) setOwnerless(i uint32, ownerless bool) bool {
 	return true
 }
 
+// Offset returns where b begins in s, in bytes. ok is false if b lies elsewhere, or if s is nil.
+func (s *Space) Offset(b []byte) (offset uint64, ok bool) {
+	if s == nil {
+		return 0, false
+	}
+	offset = uint64(uintptr(unsafe.Pointer(unsafe.SliceData(b))) - uintptr(s.base))
+	return offset, offset < s.size
+}
+
+// View returns the n bytes at an Offset.
+func (s *Space) View(offset uint64, n int) []byte {
+	return unsafe.Slice((*byte)(unsafe.Add(s.base, offset)), n)
+}
+
 // pinnable returns the pinnable span that b lies in, or 0, and the offset of b in s.
 func (s *Space) pinnable(b []byte) (i uint32, offset uint64) {
-	if s == nil || len(b) < PinMin {
+	if len(b) < PinMin {
 		return 0, 0
 	}
-	offset = uint64(uintptr(unsafe.Pointer(&b[0])) - uintptr(s.base))
-	if offset >= s.size {
+	offset, inside := s.Offset(b)
+	if !inside {
 		return 0, 0
 	}
 	i = s.spanOf(Ref(offset >> unitShift))
