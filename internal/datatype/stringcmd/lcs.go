@@ -60,19 +60,19 @@ func runLCS(c *command.Ctx) error {
 	if lcsMemory(len(a), len(b)) > c.Settings.MaxBulk {
 		return errLCSMemory
 	}
-	s := takeScratch()
-	defer s.give()
-	if l.onlyLen {
-		c.W.Int(int64(s.length(a, b)))
+	return c.WithScratch(scratchSize(len(a), len(b), l.onlyLen), func() error {
+		s := takeScratch()
+		defer s.give()
+		switch {
+		case l.onlyLen:
+			c.W.Int(int64(s.length(a, b)))
+		case l.ranges:
+			s.replyRanges(c.W, &l, a, b, s.table(a, b))
+		default:
+			s.replyText(c.W, a, b, s.table(a, b))
+		}
 		return nil
-	}
-	n := s.table(a, b)
-	if l.ranges {
-		s.replyRanges(c.W, &l, a, b, n)
-		return nil
-	}
-	s.replyText(c.W, a, b, n)
-	return nil
+	})
 }
 
 // lcsOperand is the string that the i-th key holds, the empty one if it is

@@ -3,6 +3,8 @@ package stringcmd
 import (
 	"math/bits"
 	"sync"
+
+	"sigrun/internal/sys/bigbuf"
 )
 
 // lcsScratch computes longest common subsequences, 64 cells of the table at a
@@ -25,17 +27,23 @@ type lcsScratch struct {
 	ids   [256]uint16 // which of masks belongs to a byte
 }
 
-// maxKeptScratch is the largest scratch, in words, that is kept for the next LCS.
-const maxKeptScratch = 1 << 17
-
 var scratches = sync.Pool{New: func() any { return new(lcsScratch) }}
 
 func takeScratch() *lcsScratch { return scratches.Get().(*lcsScratch) }
 
 func (s *lcsScratch) give() {
-	if cap(s.rows)+cap(s.masks) <= maxKeptScratch {
-		scratches.Put(s)
+	s.rows, s.masks = bigbuf.FreeArray(s.rows), bigbuf.FreeArray(s.masks)
+	scratches.Put(s)
+}
+
+// scratchSize is the most bytes that table needs for strings of n and m bytes, or with onlyLen that length needs.
+func scratchSize(n, m int, onlyLen bool) int {
+	rows := n + 1
+	if onlyLen {
+		n, m, rows = min(n, m), max(n, m), 1
 	}
+	masks := min(n, 256) + 1
+	return (rows + masks) * wordsOf(m) * 8
 }
 
 // lcsMemory is the size of the table of strings of n and m bytes, in bytes.
@@ -43,19 +51,11 @@ func lcsMemory(n, m int) int64 { return (int64(n) + 1) * int64(wordsOf(m)) * 8 }
 
 func wordsOf(n int) int { return (n + 63) / 64 }
 
-// words grows b to n words whose content doesn't matter.
-func words(b []uint64, n int) []uint64 {
-	if cap(b) < n {
-		return make([]uint64, n)
-	}
-	return b[:n]
-}
-
 // prepare makes the masks of those bytes of b that a has, too, and a first row without
 // steps, with room for n rows.
 func (s *lcsScratch) prepare(a, b []byte, n int) {
 	s.words = wordsOf(len(b))
-	s.rows = words(s.rows, n*s.words)
+	s.rows = bigbuf.Array(s.rows, n*s.words)
 	for i := range s.words {
 		s.rows[i] = ^uint64(0)
 	}
@@ -67,7 +67,7 @@ func (s *lcsScratch) prepare(a, b []byte, n int) {
 			kinds++
 		}
 	}
-	s.masks = words(s.masks, kinds*s.words)
+	s.masks = bigbuf.Array(s.masks, kinds*s.words)
 	clear(s.masks)
 	for j, c := range b {
 		if id := int(s.ids[c]); id != 0 {

@@ -78,6 +78,14 @@ func defrag(m *offheap.Mover, o value.Object, cursor any) (next any) {
 	return at
 }
 
+// TextSize is at least the number of bytes of all members of a large set, and 0 for a small one.
+func (s *Set) TextSize() int {
+	if s.Small() {
+		return 0
+	}
+	return s.table().Bytes()
+}
+
 func outside(o value.Object) int {
 	s := Of(o)
 	n := o.Heap.Size(offheap.Ref(s.Word))

@@ -84,21 +84,30 @@ func runBitOp(c *command.Ctx) error {
 	if err != nil {
 		return err
 	}
-	dst, sources := c.Keys[0], c.Keys[1:]
 	size := 0
 	var buf [num.MaxIntLen]byte
-	for _, k := range sources {
+	for _, k := range c.Keys[1:] {
 		b, _, err := read(c, k, buf[:])
 		if err != nil {
 			return err
 		}
 		size = max(size, len(b))
 	}
+	scratch := 0
+	if op == opOne {
+		scratch = size
+	}
+	return c.WithScratchHeap(scratch, scratch, func(h *offheap.Heap) { op.store(c, size, h) })
+}
+
+// store stores the outcome, of size bytes, and replies.
+func (op operation) store(c *command.Ctx, size int, scratch *offheap.Heap) {
+	dst := c.Keys[0]
 	switch {
 	case size > 0:
 		var overwrite command.Overwrite
 		overwrite.Begin(c, dst)
-		added := c.Tx.Strings().SetBlock(dst, combine(c, op, dst, sources, size), size, keyspace.NoExpiry)
+		added := c.Tx.Strings().SetBlock(dst, combine(c, op, size, scratch), size, keyspace.NoExpiry)
 		if added {
 			c.Event(command.EventNew, "new", dst.B)
 		}
@@ -111,18 +120,17 @@ func runBitOp(c *command.Ctx) error {
 		op.propagate(c, size)
 	}
 	c.W.Int(int64(size))
-	return nil
 }
 
-// combine makes the outcome, of size bytes, in a block for dst. The sources have
+// combine makes the outcome, of size bytes, in a block for the destination. The sources have
 // been read already.
-func combine(c *command.Ctx, op operation, dst keyspace.Key, sources []keyspace.Key, size int) offheap.Ref {
-	h := c.Tx.Heap(dst)
+func combine(c *command.Ctx, op operation, size int, scratch *offheap.Heap) offheap.Ref {
+	h, sources := c.Tx.Heap(c.Keys[0]), c.Keys[1:]
 	r := h.AllocString(size)
 	out := h.Space().Bytes(r, size)
 	switch steps := operations[op].steps; {
 	case op == opOne:
-		exactlyOne(c, h, out, sources)
+		exactlyOne(c, scratch, out, sources)
 	case steps != nil:
 		fold(c, opOr, out, sources[1:])
 		var buf [num.MaxIntLen]byte

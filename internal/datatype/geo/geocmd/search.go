@@ -2,13 +2,18 @@ package geocmd
 
 import (
 	"cmp"
+	"math"
 	"slices"
 
+	"sigrun/internal/base/num"
 	"sigrun/internal/command"
 	"sigrun/internal/datatype/geo"
 	"sigrun/internal/datatype/zset"
+	"sigrun/internal/ds/handle"
 	"sigrun/internal/ds/partsort"
 	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/sys/bigbuf"
+	"sigrun/internal/sys/offheap"
 )
 
 // order is the order of what a search finds.
@@ -37,16 +42,17 @@ type searchArgs struct {
 	asScores  bool   // the distances become the scores there
 	storeName string // event of the store
 
-	set   zset.Set // what is searched
-	there bool     // it is there
-	found []place
+	set     zset.Set // what is searched
+	there   bool     // it is there
+	found   []place
+	members handle.Table // of found
 }
 
 // place is a member that was found.
 type place struct {
 	distance float64
 	score    float64
-	member   []byte
+	member   handle.Handle
 }
 
 // flavour is a command that searches.
@@ -87,32 +93,67 @@ func search(c *command.Ctx, f flavour) error {
 	if err := p.parse(c, f); err != nil {
 		return err
 	}
-	if p.there {
-		p.find()
-	}
-	if p.store {
-		p.keep(c)
+	var room [9]span
+	spans, most := p.candidates(room[:0])
+	return c.WithScratch(most*offheap.SizeOf[place](), func() error {
+		p.found = bigbuf.Array[place](nil, most)[:0]
+		defer bigbuf.FreeArray(p.found)
+		p.find(spans)
+		if p.store {
+			p.keep(c)
+		} else {
+			p.reply(c)
+		}
 		return nil
-	}
-	p.reply(c)
-	return nil
+	})
 }
 
-// find looks for the places and puts them in order.
-func (p *searchArgs) find() {
-	if p.count > 0 && p.order == asFound && !p.any {
-		p.order = nearestFirst
+// span is a range of scores that covers a part of the shape.
+type span struct {
+	scores  geo.Range
+	located bool
+	from, n int // the ranks of its members, once it is located
+}
+
+func (s *span) locate(set *zset.Set) {
+	if !s.located {
+		from, to := set.ByScore(&zset.Range{Min: s.scores.Low, Max: s.scores.High, MaxOpen: true})
+		s.from, s.n, s.located = from, max(to-from, 0), true
 	}
-	limit := 0
-	if p.any {
-		limit = p.count
+}
+
+// candidates appends the spans to search to dst. It also returns the most places that the search can find.
+func (p *searchArgs) candidates(dst []span) (spans []span, most int) {
+	if !p.there {
+		return dst, 0
 	}
 	var room [9]geo.Range
 	for _, r := range p.shape.Cover(room[:0]) {
-		p.findIn(r, limit)
-		if limit > 0 && len(p.found) >= limit {
-			break
+		s := span{scores: r}
+		if most < p.limit() { // with ANY, the search may end before it needs the later spans
+			s.locate(&p.set)
+			most += s.n
 		}
+		dst = append(dst, s)
+	}
+	return dst, min(most, p.limit())
+}
+
+// limit is the number of places at which the search ends.
+func (p *searchArgs) limit() int {
+	if p.any {
+		return p.count
+	}
+	return math.MaxInt
+}
+
+// find looks for the places and puts them in order.
+func (p *searchArgs) find(spans []span) {
+	if p.count > 0 && p.order == asFound && !p.any {
+		p.order = nearestFirst
+	}
+	for i := 0; i < len(spans) && len(p.found) < p.limit(); i++ {
+		p.findIn(&spans[i])
 	}
 	n := len(p.found)
 	if p.count > 0 {
@@ -122,21 +163,15 @@ func (p *searchArgs) find() {
 	p.found = p.found[:n]
 }
 
-// findIn looks through a range of scores, up to limit places in all if it is not 0.
-func (p *searchArgs) findIn(r geo.Range, limit int) {
-	from, to := p.set.ByScore(&zset.Range{Min: r.Low, Max: r.High, MaxOpen: true})
-	it := p.set.Iter(from, to-from, false)
-	for it.Next() {
+// findIn adds the members of s that lie in the shape, up to the limit.
+func (p *searchArgs) findIn(s *span) {
+	p.members.Space = p.set.Heap.Space()
+	s.locate(&p.set)
+	it := p.set.Iter(s.from, s.n, false)
+	for len(p.found) < p.limit() && it.Next() {
 		score := it.Score()
 		if d, in := p.shape.Contains(geo.PointOf(score)); in {
-			member := it.Member()
-			if p.set.Small() { // an integer's text dies with the next step
-				member = slices.Clone(member)
-			}
-			p.found = append(p.found, place{d, score, member})
-		}
-		if limit > 0 && len(p.found) >= limit {
-			return
+			p.found = append(p.found, place{d, score, p.members.Add(it.Entry())})
 		}
 	}
 }
@@ -160,6 +195,7 @@ func (p *searchArgs) sort(n int) {
 // reply answers with the places.
 func (p *searchArgs) reply(c *command.Ctx) {
 	c.W.Array(len(p.found))
+	var room [num.MaxIntLen]byte
 	parts := 1
 	for _, also := range []bool{p.distances, p.hashes, p.points} {
 		if also {
@@ -171,7 +207,7 @@ func (p *searchArgs) reply(c *command.Ctx) {
 		if parts > 1 {
 			c.W.Array(parts)
 		}
-		c.W.Bulk(at.member)
+		c.W.Bulk(p.members.Text(at.member, &room))
 		if p.distances {
 			replyDistance(c.W, at.distance/p.shape.Unit)
 		}
@@ -196,12 +232,13 @@ func (p *searchArgs) keep(c *command.Ctx) {
 	}
 	s := zset.NewLarge(c.Tx.Heap(p.to))
 	s.Reserve(n)
+	var room [num.MaxIntLen]byte
 	for i := range p.found {
 		score := p.found[i].score
 		if p.asScores {
 			score = p.found[i].distance / p.shape.Unit
 		}
-		s.Gather(p.found[i].member, score)
+		s.Gather(p.members.Text(p.found[i].member, &room), score)
 	}
 	s.Order()
 	s.Shrink(c.Settings.Limits)

@@ -64,12 +64,7 @@ func runSUnionCard(c *command.Ctx) error {
 	}
 	n := largest(sets)
 	if n < limit && len(sets) > 1 {
-		all := scratch(c, sets)
-		for i := 0; i < len(sets) && all.Len() < limit; i++ {
-			unite(c.Settings.Limits, sets[i:i+1], &all)
-		}
-		n = all.Len()
-		all.Free()
+		return withUnion(c, sets, limit, func(all set.Set) { c.W.Int(int64(min(all.Len(), limit))) })
 	}
 	c.W.Int(int64(min(n, limit)))
 	return nil
@@ -90,10 +85,7 @@ func runSDiffCard(c *command.Ctx) error {
 			return n < limit
 		})
 	case diffAll:
-		rest := scratch(c, sets[:1])
-		subtractAll(c.Settings.Limits, sets, &rest)
-		n = rest.Len()
-		rest.Free()
+		return withDifference(c, sets, func(rest set.Set) { c.W.Int(int64(min(rest.Len(), limit))) })
 	}
 	c.W.Int(int64(min(n, limit)))
 	return nil

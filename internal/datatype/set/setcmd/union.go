@@ -2,25 +2,58 @@ package setcmd
 
 import (
 	"cmp"
+	"math"
 	"slices"
 
 	"sigrun/internal/command"
 	"sigrun/internal/datatype/set"
 	"sigrun/internal/storage/value"
+	"sigrun/internal/sys/offheap"
 )
 
-// scratch is an empty set to put sets together in, in the form in which members
-// are found fastest.
-func scratch(c *command.Ctx, sets []source) set.Set {
-	kind := value.KindSetInts
+// withScratch calls build with an empty set for members of sets, and then reply with the result. The set has the form
+// in which members are found fastest. The handler must return the error at once; see Ctx.WithScratch.
+func withScratch(c *command.Ctx, sets []source, build func(s set.Set) set.Set, reply func(s set.Set)) error {
+	kind, size, maxSize := value.KindSetInts, 0, 0
 	for i := range sets {
-		if sets[i].there && sets[i].Kind != kind {
+		if !sets[i].there {
+			continue
+		}
+		if sets[i].Kind != kind {
 			kind = value.KindSet
 		}
+		bytes := sets[i].TextSize() + sets[i].Len()*memberOverhead
+		size, maxSize = max(size, bytes), maxSize+bytes
 	}
-	s := set.New(c.Tx.Heap(c.Keys[0]), kind)
-	s.Reserve(largest(sets))
-	return s
+	return c.WithScratchHeap(size, maxSize, func(h *offheap.Heap) {
+		s := set.New(h, kind)
+		s.Reserve(largest(sets))
+		s = build(s)
+		c.CountScratch(h)
+		reply(s)
+		s.Free()
+	})
+}
+
+// memberOverhead is about how many bytes a member takes in a table, beyond Set.TextSize.
+const memberOverhead = 16
+
+// withUnion calls reply with the members of all sets, or of enough sets to reach limit. See withScratch.
+func withUnion(c *command.Ctx, sets []source, limit int, reply func(all set.Set)) error {
+	return withScratch(c, sets, func(all set.Set) set.Set {
+		for i := 0; i < len(sets) && all.Len() < limit; i++ {
+			unite(c.Settings.Limits, sets[i:i+1], &all)
+		}
+		return all
+	}, reply)
+}
+
+// withDifference calls reply with the members of the first set that no other has. See withScratch.
+func withDifference(c *command.Ctx, sets []source, reply func(rest set.Set)) error {
+	return withScratch(c, sets[:1], func(rest set.Set) set.Set {
+		subtractAll(c.Settings.Limits, sets, &rest)
+		return rest
+	}, reply)
 }
 
 // largest is the size of the largest set.
@@ -31,13 +64,6 @@ func largest(sets []source) (n int) {
 	return n
 }
 
-// replyScratch answers with the members of s and frees it.
-func replyScratch(c *command.Ctx, s *set.Set) error {
-	replyAll(c, s)
-	s.Free()
-	return nil
-}
-
 // runSUnion answers SUNION key [key …]: the members that some set has.
 func runSUnion(c *command.Ctx) error {
 	var room [usual]source
@@ -45,9 +71,7 @@ func runSUnion(c *command.Ctx) error {
 	if err != nil {
 		return err
 	}
-	all := scratch(c, sets)
-	unite(c.Settings.Limits, sets, &all)
-	return replyScratch(c, &all)
+	return withUnion(c, sets, math.MaxInt, func(all set.Set) { replyAll(c, &all) })
 }
 
 // runSUnionStore answers SUNIONSTORE destination key [key …]: how many members the
@@ -93,9 +117,7 @@ func runSDiff(c *command.Ctx) error {
 		})
 		w.PatchSet(mark, n)
 	case diffAll:
-		rest := scratch(c, sets[:1])
-		subtractAll(c.Settings.Limits, sets, &rest)
-		return replyScratch(c, &rest)
+		return withDifference(c, sets, func(rest set.Set) { replyAll(c, &rest) })
 	}
 	return nil
 }

@@ -47,6 +47,18 @@ func (s *source) size() int {
 	return s.sorted.Len()
 }
 
+// bytes estimates the memory of a large sorted set with these members.
+func (s *source) bytes() int {
+	const overhead = 32 // of a member in the table and the tree
+	switch {
+	case !s.there:
+		return 0
+	case s.plain:
+		return s.set.TextSize() + s.size()*overhead
+	}
+	return s.sorted.TextSize() + s.size()*overhead
+}
+
 // each calls visit for the members until it returns false. kept says that the view
 // of a member stays good, as it does but for integers.
 func (s *source) each(visit func(member []byte, score float64, kept bool) bool) {
@@ -305,10 +317,30 @@ func combine(c *command.Ctx, op operation) error {
 	if err := p.parse(c, op, replied); err != nil {
 		return err
 	}
-	var o outcome
-	p.into(&o, c.Tx.Heap(c.Keys[0]))
-	o.reply(c, p.scores)
-	return nil
+	size, maxSize := p.scratchSize()
+	return c.WithScratchHeap(size, maxSize, func(h *offheap.Heap) {
+		var o outcome
+		p.into(&o, h)
+		c.CountScratch(h)
+		o.reply(c, p.scores)
+	})
+}
+
+// scratchSize estimates the bytes of the outcome from those of the sources.
+func (p *combineArgs) scratchSize() (size, maxSize int) {
+	first := p.sources[0].bytes()
+	smallest, largest, total := first, first, first
+	for i := range p.sources[1:] {
+		n := p.sources[1+i].bytes()
+		smallest, largest, total = min(smallest, n), max(largest, n), total+n
+	}
+	switch p.op {
+	case union:
+		return largest, total
+	case inter:
+		return smallest, smallest
+	}
+	return first, first
 }
 
 func runZUnionStore(c *command.Ctx) error { return combineStore(c, union, "zunionstore") }

@@ -1,0 +1,59 @@
+package server
+
+import (
+	"strings"
+	"testing"
+
+	"sigrun/internal/net/netio"
+)
+
+// startCrowded starts a server with values that need enough scratch memory to be counted. crowd fills its pool.
+func startCrowded(t *testing.T) (r *slowRig, crowd func() (release func())) {
+	r = startSlow(t, netio.DriverAuto, 1, "maxmemory", "40mb")
+	r.look.MustDo("EVAL", `for i = 1, 25000 do
+		server.call('SADD', 'set', 'member' .. i)
+		server.call('GEOADD', 'geo', i / 1e6, 0, i)
+	end`, "0")
+	r.look.MustDo("SETRANGE", "text", "3000", "x")
+	r.look.MustDo("SETRANGE", "bits", "999999", "x")
+	r.look.MustDo("SADD", "few", "1", "2")
+	return r, func() func() {
+		others := r.engine.Memory.Open(0)
+		others.Require(1 << 30)
+		return others.Close
+	}
+}
+
+func TestCoreReadsWaitForScratchMemory(t *testing.T) {
+	r, crowd := startCrowded(t)
+	c := r.dial()
+	for _, line := range []string{
+		"SORT set ALPHA LIMIT 5 2", "SUNIONCARD 2 set few", "SDIFFCARD 4 set few few few", "ZINTER 2 geo set",
+		"GEORADIUS geo 0 0 100 km COUNT 2", "LCS text text",
+	} {
+		want := flat(c.MustDo(strings.Fields(line)...))
+		release := crowd()
+		send(t, c, line)
+		r.await("blocked_clients", 1)
+		release()
+		receive(t, c, want)
+		if held := r.engine.Memory.Held(); held != 0 {
+			t.Fatalf("%s has left %d bytes reserved", line, held)
+		}
+	}
+}
+
+func TestCoreCommandsAreNeverRefusedScratchMemory(t *testing.T) {
+	r, crowd := startCrowded(t)
+	release := crowd()
+	c := r.dial()
+	send(t, c, "SUNIONCARD 2 few few", "SORT set ALPHA STORE list", "BITOP ONE copy bits")
+	receive(t, c, "2", "25000", "1000000")
+	c.MustDo("EVAL", "return server.call('SUNIONCARD', 2, 'set', 'few')", "0")
+
+	// This table is larger than the whole pool.
+	release()
+	c.MustDo("SETRANGE", "text", "9000", "x")
+	c.MustDo("CONFIG", "SET", "maxmemory", "1mb")
+	c.MustDo("LCS", "text", "text")
+}
