@@ -3,7 +3,7 @@
 //
 // One mechanism serves SAVE, BGSAVE, AOF rewrites, full syncs and
 // slot migrations. The caller starts a cut with an Encoder's two Savers, and walks
-// it into an rdb.Writer.
+// it into an rdb.Writer. storage/keyspace/cut.go explains how a cut shows one instant.
 package snapshot
 
 import (

@@ -12,6 +12,29 @@ import (
 	"sigrun/internal/sys/thread"
 )
 
+// A snapshot must show the keyspace at one instant, but writing it takes seconds or minutes, and commands cannot wait
+// that long.
+//
+// Valkey forks, and the kernel then copies each page that the parent changes. Go cannot run in a forked child, which
+// has none of the runtime's other threads. A fork also stops the server while the page tables are copied, and a change
+// of a few bytes costs a whole page.
+//
+// So the keyspace copies on write by itself, one record at a time. Each record carries an epoch bit:
+//
+//  1. StartCut flips the keyspace's own bit with all shards locked. It touches no record. From then on, a record whose
+//     bit differs is older than the cut and not saved yet. New records get the new bit.
+//  2. One goroutine, the walker, scans the tables in short slices (walk.go). It saves each record that has the old bit,
+//     and gives it the new one.
+//  3. A writer that is about to change or delete a record with the old bit flips the bit too, and hands a copy to the
+//     walker (handoff.go). The bit changes only under the shard's lock, so each record is saved exactly once.
+//  4. Copying a large value would hold its shard too long. Whoever reaches such a value first freezes it instead, and
+//     the walker saves it in slices (frozen.go).
+//
+// The bit costs no memory and travels with its record, so tables may grow, shrink, be swapped or be discarded
+// meanwhile. A version for each bucket would have to follow every split, and a writer would save whole buckets. The
+// price is that all bits agree again only when the walk ends. So there is one cut at a time, and even an aborted cut
+// has to finish its walk.
+
 // Saver turns records into bytes. Except for Parts, Text and Finish, its methods run with a shard
 // locked and must be quick. They may be called concurrently for different shards.
 type Saver interface {
@@ -43,15 +66,6 @@ type Saver interface {
 }
 
 // Cut is a point-in-time snapshot of the keyspace, which is read while commands go on changing it.
-//
-// Each record carries one epoch bit. A cut begins by flipping the keyspace's own bit with all
-// shards locked. From then on, a record whose bit differs is older than the cut and not saved yet.
-// The walker saves such records in the order of their hashes, and flips their bit. A writer that is
-// about to change or delete one saves it first, into a buffer of its shard that the walker
-// collects. New records get the new bit.
-//
-// All bits agree again only when the walk ends, so there is one cut at a time. The bit travels with
-// the record, so tables may grow, shrink, be swapped or be discarded meanwhile.
 type Cut struct {
 	// Pacer makes Walk yield to the event loops. A caller that waits for the walk calls its Hurry.
 	Pacer thread.Pacer
@@ -63,11 +77,6 @@ type Cut struct {
 	walker   Saver
 	writers  Saver
 	tables   [][]*table    // by database, then shard, as they were at the cut
-	handed   []handed      // by shard
-	taken    [][]byte      // the walker's: what was handed over and is to be emitted
-	copies   []handedCopy  // the walker's: the same for compressed values
-	spare    [][]byte      // the walker's: empty blocks for writers
-	slices   int           // the walker's: how many it has saved
 	refs     []offheap.Ref // the walker's: the records that it visits next
 	ends     []bucketEnd   // the walker's: of their buckets
 	chosen   []offheap.Ref // the walker's: elements that it is about to save
@@ -77,31 +86,12 @@ type Cut struct {
 	total    int64
 	gate     *Gate
 
+	encoded    handoff // records as the writers' Saver has appended them; each block begins with a Select
+	compressed handoff // for each record, its database as a uvarint and then value.Object.AppendCompressed
+
 	mu     sync.Mutex
 	frozen []*frozen // values to be saved a little at a time
 }
-
-// handed is the records that writers have saved in a shard since the walker last collected them. It
-// is a list of blocks, so it grows without copying. Each block begins with a Select.
-type handed struct {
-	full  [][]byte
-	buf   []byte
-	db    int
-	count int64
-	// copies are the compressed values. They stay compressed until the walker saves them, because they would
-	// otherwise take several times the memory that they had in the keyspace.
-	copies []handedCopy
-}
-
-type handedCopy struct {
-	value.CompressedCopy
-	db int
-}
-
-const (
-	handedBlock = 64 << 10 // bytes at which a block counts as full
-	spareBlocks = 16       // how many empty ones the walker keeps
-)
 
 // Cutting reports whether there is a cut.
 func (ks *Keyspace) Cutting() bool { return ks.cut.Load() != nil }
@@ -138,28 +128,14 @@ func (c *Cut) claim(r dict.Rec) bool {
 	return true
 }
 
-// take saves o into the shard's buffer unless the cut has it already.
+// take hands o to the walker, unless the cut has it already.
 func (c *Cut) take(sh *shard, tb *table, o value.Object) {
 	if !c.claim(o.Rec) || c.broken.Load() {
 		return
 	}
-	if c.freeze(sh, tb.home, o) {
-		return
+	if frozen := c.freeze(sh, tb.home, o); !frozen {
+		c.handOff(tb.home, o)
 	}
-	h := &c.handed[sh.index]
-	h.count++
-	if o.Compressed() {
-		h.copies = append(h.copies, handedCopy{o.CopyCompressed(), tb.home})
-		return
-	}
-	if len(h.buf) >= handedBlock {
-		h.full, h.buf, h.db = append(h.full, h.buf), nil, -1
-	}
-	if h.db != tb.home {
-		h.buf = c.writers.Select(h.buf, tb.home)
-		h.db = tb.home
-	}
-	h.buf = c.writers.Record(h.buf, o)
 }
 
 // StartCut makes a cut. There must be no other one. The caller
@@ -174,7 +150,7 @@ func (g Global) StartCut(walker, writers Saver) *Cut {
 func (g Global) startCut(only *hashslot.SlotSet, walker, writers Saver) *Cut {
 	invariant.Assert(!g.t.ks.Cutting(), "one cut at a time")
 	ks := g.t.ks
-	c := &Cut{ks: ks, walker: walker, writers: writers, handed: make([]handed, len(ks.shards))}
+	c := &Cut{ks: ks, walker: walker, writers: writers}
 	c.bit, c.inverted, c.only = uint8(ks.epoch.Load()&1), ks.inverted, only
 	for db := range ks.dbs {
 		column := make([]*table, len(ks.shards))
@@ -189,10 +165,8 @@ func (g Global) startCut(only *hashslot.SlotSet, walker, writers Saver) *Cut {
 		c.tables = append(c.tables, column)
 		c.sizes = append(c.sizes, size)
 	}
-	for i := range c.handed {
-		c.handed[i].db = -1
-		ks.shards[i].heap.Guard = c.guard(ks.shards[i])
-		ks.shards[i].heap.Saving = ks.shards[i].saving
+	for _, sh := range ks.shards {
+		sh.heap.Guard, sh.heap.Saving = c.guard(sh), sh.saving
 	}
 	// Add the walker's gate to those that t holds. Unlock releases it with them.
 	c.gate = ks.Gates.newGate()

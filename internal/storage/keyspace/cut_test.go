@@ -31,7 +31,7 @@ func TestCutIsForgotten(t *testing.T) {
 	if err != nil || c.Saved() != 1 || c.Total() != 1 {
 		t.Fatalf("saved %d of %d: %v", c.Saved(), c.Total(), err)
 	}
-	if c.tables != nil || c.handed != nil || c.frozen != nil || c.taken != nil || c.spare != nil {
+	if c.tables != nil || c.frozen != nil || c.encoded.blocks != nil || c.encoded.spare != nil {
 		t.Error("the cut keeps what it held")
 	}
 	for _, sh := range f.ks.shards {
@@ -93,6 +93,9 @@ func cutsUnder(t *testing.T, f *fixture, mutate func(tx *Txn, r *rng.Source, n i
 			got.read(p)
 			return nil
 		})
+		if n := f.ks.handedOff.Load(); n != 0 {
+			t.Fatalf("round %d: %d bytes still count as handed off", round, n)
+		}
 		walked += walker.elements.Load()
 		handed += writer.elements.Load()
 		if pieces > most {

@@ -144,7 +144,9 @@ func (c *Cut) guard(sh *shard) func(structure unsafe.Pointer, r offheap.Ref) {
 		f := sh.frozen[structure]
 		if !c.broken.Load() {
 			one[0] = r
+			before := len(f.buf)
 			f.buf = c.writers.Elements(f.buf, f.key, f.class.Elements, sh.heap, one, f.typ)
+			c.ks.handedOff.Add(int64(len(f.buf) - before))
 		}
 	}
 }

@@ -111,7 +111,7 @@ func changeLarge(tx *Txn, r *rng.Source, k Key, n int) {
 
 // TestHandOversAmongLargeValues: what writers hand over while large values are saved
 // one after the other waits for one of them at most, and if these may be interrupted
-// for some slices.
+// for one slice.
 func TestHandOversAmongLargeValues(t *testing.T) {
 	const values, strings, size = 4, 4000, 1000
 	for _, apart := range []bool{false, true} {
@@ -142,7 +142,7 @@ func TestHandOversAmongLargeValues(t *testing.T) {
 			was := got.open
 			got.read(p)
 			if apart || was == "" && got.open != "" {
-				most = max(most, c.waiting())
+				most = max(most, int(f.ks.SnapshotBytes()))
 			}
 			if got.open != "" && next < strings {
 				overwrite(f, next)
@@ -156,9 +156,9 @@ func TestHandOversAmongLargeValues(t *testing.T) {
 		}
 		limit := 0
 		if apart {
-			limit = 3 * (collectEvery + 1) * (size + 100)
+			limit = 8 * (size + 100) // a slice emits up to four pieces, and those of the last slice are being emitted
 		}
-		if next < 100 || most > limit {
+		if next < 100 || most > limit || apart && most < size {
 			t.Errorf("apart %v: %d records were handed over; of them %d bytes waited, want at most %d",
 				apart, next, most, limit)
 		}
@@ -173,17 +173,6 @@ func overwrite(f *fixture, i int) {
 	f.Strings().Set(k, []byte("new"), NoExpiry)
 	f.Unlock()
 	f.gate.Unlock()
-}
-
-// waiting is how many bytes writers have handed over that nobody has collected.
-func (c *Cut) waiting() (n int) {
-	for i := range c.handed {
-		n += len(c.handed[i].buf)
-		for _, b := range c.handed[i].full {
-			n += len(b)
-		}
-	}
-	return n
 }
 
 // TestLargeValueLeavesEarly: the walker unlocks the shard of a large value after one bucket if

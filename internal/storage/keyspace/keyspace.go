@@ -77,6 +77,7 @@ type Keyspace struct {
 	waitingGone atomic.Int64 // those of them that have a Waiter with Gone
 	otherHeaps  int          // heaps made by NewHeap
 	otherUsed   atomic.Int64 // bytes in use outside the shards' heaps
+	handedOff   atomic.Int64 // see SnapshotBytes
 
 	// Compression has the dictionaries of the compressed values.
 	Compression Compression

@@ -17,10 +17,6 @@ const (
 // together is how many records gather prefetches at a time, and the most buckets that it scans.
 const together = 16
 
-// collectEvery is how many slices the walker saves before it collects from all shards. Otherwise
-// records would pile up in the shards whose tables it has finished.
-const collectEvery = 16
-
 // walkPosition is how far the walker has come.
 type walkPosition struct {
 	db   int
@@ -75,15 +71,12 @@ func (c *Cut) step(at *walkPosition, put func(p []byte)) (more bool) {
 	t := &at.left[at.turn]
 	at.own, t.pos = c.slice(at.db, t.shard, column[t.shard], t.pos, at.own[:0])
 	put(c.walker.Finish(at.own))
-	c.emitTaken(put)
+	c.saveHandedOff(put)
 	c.saveFrozen(put)
 	if t.pos == 0 {
 		at.left = slices.Delete(at.left, at.turn, at.turn+1)
 	} else {
 		at.turn++
-	}
-	if len(at.left) < len(column) && c.due() { // it no longer visits some shards
-		c.collectAll(put)
 	}
 	if len(at.left) == 0 {
 		at.db++
@@ -91,8 +84,7 @@ func (c *Cut) step(at *walkPosition, put func(p []byte)) (more bool) {
 	return at.db < len(c.tables)
 }
 
-// slice saves some records of a table from pos on into own, and takes what writers
-// saved meanwhile in that shard.
+// slice saves some records of a table from pos on into own.
 func (c *Cut) slice(db, i int, tb *table, pos uint64, own []byte) (_ []byte, next uint64) {
 	sh := c.ks.shards[i]
 	c.gate.Lock()
@@ -109,7 +101,6 @@ func (c *Cut) slice(db, i int, tb *table, pos uint64, own []byte) (_ []byte, nex
 		own = c.save(db, sh, refs, own)
 		return len(own)
 	})
-	c.collect(i)
 	return own, next
 }
 
@@ -164,85 +155,6 @@ func (c *Cut) gather(h *offheap.Heap, scan scanner, pos uint64) {
 	}
 }
 
-// collect takes what writers handed over in shard i, and gives them an empty block
-// in exchange. The caller has locked the shard.
-func (c *Cut) collect(i int) {
-	h := &c.handed[i]
-	c.saved.Add(h.count)
-	c.copies = append(c.copies, h.copies...)
-	h.count, h.copies = 0, nil
-	if len(h.buf) == 0 {
-		return
-	}
-	c.taken = append(append(c.taken, h.full...), h.buf)
-	*h = handed{db: -1}
-	if n := len(c.spare) - 1; n >= 0 {
-		h.buf, c.spare = c.spare[n], c.spare[:n]
-	}
-}
-
-// emitTaken emits what collect has taken.
-func (c *Cut) emitTaken(put func([]byte)) {
-	for i, b := range c.taken {
-		put(b)
-		c.taken[i] = nil
-		if len(c.spare) < spareBlocks && cap(b) <= 2*handedBlock {
-			c.spare = append(c.spare, b[:0])
-		}
-	}
-	c.taken = c.taken[:0]
-	if len(c.copies) > 0 {
-		c.emitCopies(put)
-	}
-}
-
-// emitCopies saves the compressed values that collect has taken, a slice at a time.
-func (c *Cut) emitCopies(put func([]byte)) {
-	heap := offheap.NewPrivateHeap(c.ks.space)
-	defer heap.Trim()
-	var own []byte
-	c.Pacer.Run(func() bool {
-		own = c.saveCopies(heap, own[:0])
-		put(c.walker.Finish(own))
-		return len(c.copies) > 0
-	})
-}
-
-// saveCopies appends the next copies to own, which is empty, and drops them. They are all of one database.
-func (c *Cut) saveCopies(heap *offheap.Heap, own []byte) []byte {
-	db := c.copies[0].db
-	own = c.walker.Select(own, db)
-	save := func(o value.Object) {
-		if !c.broken.Load() {
-			own = c.walker.Record(own, o)
-		}
-	}
-	for len(c.copies) > 0 && c.copies[0].db == db && len(own) < walkBytes {
-		c.copies[0].Consume(heap, save)
-		c.copies[0], c.copies = handedCopy{}, c.copies[1:]
-	}
-	return own
-}
-
-// due counts slices and reports whether it is time for collectAll.
-func (c *Cut) due() bool {
-	c.slices++
-	return c.slices%collectEvery == 0
-}
-
-// collectAll emits what writers handed over in any shard. No value is half saved,
-// unless the walker's bytes need not be contiguous.
-func (c *Cut) collectAll(put func([]byte)) {
-	for i, sh := range c.ks.shards {
-		c.gate.Lock()
-		c.gate.lockShard(sh)
-		c.collect(i)
-		sh.mu.Unlock()
-		c.gate.Unlock()
-		c.emitTaken(put)
-	}
-}
-
 // finish ends the cut, for which it briefly takes all gates, and emits what writers have handed
 // over. By then no value is old enough to freeze. Afterwards the keyspace and the cut no longer
 // refer to each other's data, so the cut may be kept for its counts.
@@ -250,8 +162,7 @@ func (c *Cut) finish(put func([]byte)) {
 	c.saveFrozen(put)
 	c.ks.Gates.takeAll()
 	c.ks.cut.Store(nil)
-	for i, sh := range c.ks.shards {
-		c.collect(i)
+	for _, sh := range c.ks.shards {
 		sh.heap.Guard, sh.heap.Saving = nil, nil
 	}
 	for _, column := range c.tables {
@@ -262,8 +173,10 @@ func (c *Cut) finish(put func([]byte)) {
 	c.ks.Gates.remove(c.gate)
 	c.gate.Unlock()
 	c.ks.Gates.giveAll()
-	c.emitTaken(put)
-	c.tables, c.handed, c.frozen, c.taken, c.copies, c.spare = nil, nil, nil, nil, nil, nil
+	c.saveHandedOff(put)
+	c.encoded.recycle(nil)
+	c.compressed.recycle(nil)
+	c.tables, c.frozen = nil, nil
 }
 
 // saveFrozen saves the queued frozen values.
@@ -289,7 +202,7 @@ func (c *Cut) saveFrozen(put func(p []byte)) {
 		put(f.tail)
 		c.freeOrphaned(f)
 		c.saved.Add(1)
-		c.collectAll(put)
+		c.saveHandedOff(put)
 	}
 }
 
@@ -319,6 +232,7 @@ func (c *Cut) saveElements(f *frozen, put func(p []byte)) {
 		c.unlockHome(sh)
 		put(c.walker.Finish(own))
 		put(others)
+		c.ks.handedOff.Add(-int64(len(others)))
 		c.pause(f, put)
 		return pos != 0
 	})
@@ -353,8 +267,10 @@ func (c *Cut) saveParts(f *frozen, put func(p []byte)) {
 
 // pause runs between two slices of f. If the format allows, it emits what writers have handed over.
 func (c *Cut) pause(f *frozen, put func(p []byte)) {
-	if c.due() && !c.walker.Contiguous() {
-		c.collectAll(put)
+	if c.walker.Contiguous() {
+		return
+	}
+	if found := c.saveHandedOff(put); found {
 		put(c.walker.Select(nil, f.db))
 	}
 }

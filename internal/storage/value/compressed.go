@@ -3,7 +3,6 @@ package value
 import (
 	"encoding/binary"
 	"math"
-	"slices"
 	"sync"
 
 	"sigrun/internal/base/invariant"
@@ -164,30 +163,28 @@ func freeCompressed(o Object) {
 	o.Heap.Free(o.compressed().block(), offheap.Values)
 }
 
-// CompressedCopy is a copy on the Go heap of a record with a compressed value. It keeps the value's dictionary alive
-// until its one call of Consume.
-type CompressedCopy struct {
-	record, body []byte
-}
-
-// CopyCompressed copies the compressed value o with its record, and decodes nothing.
-func (o Object) CopyCompressed() CompressedCopy {
+// AppendCompressed appends a copy of the compressed value o with its record, and decodes nothing. The copy keeps the
+// value's dictionary alive until its one call of ConsumeCompressed.
+func (o Object) AppendCompressed(dst []byte) []byte {
 	f, record := o.Frame(), o.Rec.Bytes()
 	codecOf(o.Heap).Retain(f)
-	both := slices.Concat(record, f.Body)
-	return CompressedCopy{record: both[:len(record)], body: both[len(record):]}
+	dst = binary.AppendUvarint(dst, uint64(len(record)))
+	return append(append(dst, record...), f.Body...)
 }
 
-// Consume calls use with the record as it was, rebuilt in h for the time of the call. h belongs to the space from
-// which it was copied.
-func (c CompressedCopy) Consume(h *offheap.Heap, use func(o Object)) {
-	record := h.Alloc(len(c.record), offheap.Values)
-	copy(h.Space().Bytes(record, len(c.record)), c.record)
+// ConsumeCompressed calls use with the record whose copy begins src, rebuilt in h for the time of the call. It returns
+// the rest of src. h belongs to the space from which the record was copied.
+func ConsumeCompressed(h *offheap.Heap, src []byte, use func(o Object)) (rest []byte) {
+	size, head := binary.Uvarint(src)
+	record := h.Alloc(int(size), offheap.Values)
+	copy(h.Space().Bytes(record, int(size)), src[head:])
 	o := Object{Heap: h, Rec: dict.At(h, record)}
-	o.compressed().setBlock(h.Clone(c.body))
+	src, bodyLen := src[head+int(size):], o.compressed().field(bodyField)
+	o.compressed().setBlock(h.Clone(src[:bodyLen]))
 	use(o)
 	freeCompressed(o)
 	h.Free(record, offheap.Values)
+	return src[bodyLen:]
 }
 
 // Expand makes the compressed value o plain again. The record stays where it is, so every Object of it remains valid.
