@@ -187,20 +187,24 @@ func (d *downgrader) valid(lp []byte) bool {
 	return d.err == nil
 }
 
-// elements goes through the listpack that has just been read, as text.
-func (d *downgrader) elements(lp []byte) iter.Seq[[]byte] {
+// texts goes through the entries of a valid listpack as text. It puts each into *room.
+func texts(lp []byte, room *[]byte) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
-		if !d.valid(lp) {
-			return
-		}
 		for p := listpack.First(lp); p != listpack.End; {
 			var e listpack.Entry
 			e, p = listpack.GetNext(lp, p)
-			d.text = listpack.AppendText(d.text[:0], e)
-			if !yield(d.text) {
+			*room = listpack.AppendText((*room)[:0], e)
+			if !yield(*room) {
 				return
 			}
 		}
+	}
+}
+
+// ziplistOf converts the listpack that has just been read.
+func (d *downgrader) ziplistOf(lp []byte) {
+	if d.valid(lp) {
+		d.ziplist(texts(lp, &d.text))
 	}
 }
 
@@ -217,7 +221,7 @@ func (d *downgrader) smallSet(typ byte) {
 	d.begin(TypeSet)
 	if lp := d.readString(); d.valid(lp) {
 		d.buf = AppendLen(d.buf, uint64(listpack.Len(lp)))
-		for member := range d.elements(lp) {
+		for member := range texts(lp, &d.text) {
 			d.buf = AppendString(d.buf, member, d.pack)
 		}
 	}
@@ -231,7 +235,7 @@ func convertPairs(old byte) func(*downgrader, byte) {
 			return
 		}
 		d.begin(old)
-		d.ziplist(d.elements(d.readString()))
+		d.ziplistOf(d.readString())
 	}
 }
 
@@ -247,7 +251,7 @@ func (d *downgrader) list(typ byte) {
 		if form, node := d.readLen(), d.readString(); form == plainNode {
 			d.ziplist(slices.Values([][]byte{node}))
 		} else {
-			d.ziplist(d.elements(node))
+			d.ziplistOf(node)
 		}
 	})
 }

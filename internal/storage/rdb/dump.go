@@ -2,6 +2,7 @@ package rdb
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 
 	"sigrun/internal/base/crc64"
@@ -98,7 +99,7 @@ func parseDumpFooter(p []byte, o DumpOptions) (whole []byte, version int, err er
 		return nil, 0, ErrDumpFooter
 	}
 	version = int(binary.LittleEndian.Uint16(p[end:]))
-	if !acceptDump(version, o.Relaxed) {
+	if version < 1 || unknown(version) && !o.Relaxed {
 		return nil, 0, ErrDumpFooter
 	}
 	sum := binary.LittleEndian.Uint64(p[end+2:])
@@ -116,25 +117,11 @@ func withoutKeyMeta(p []byte, version int) (rest []byte, ok bool) {
 		return p, true
 	}
 	r := NewBytesReader(p[1:])
-	n, err := r.Len()
-	for ; n > 0 && err == nil; n-- {
-		var c KeyMetaClass
-		if c, err = r.ReadKeyMetaClass(); err == nil && !c.Optional {
-			return p, true
-		}
-		if err == nil {
-			err = SkipModuleParts(r)
-		}
+	_, err := r.SkipKeyMeta(false)
+	if e, ok := errors.AsType[*Error](err); ok && e.Kind == Refused {
+		return p, true
 	}
 	return p[1+int(r.Offset()):], err == nil
-}
-
-// acceptDump reports whether RESTORE takes a payload of this version.
-func acceptDump(version int, relaxed bool) bool {
-	if version < 1 {
-		return false
-	}
-	return relaxed || !unknown(version)
 }
 
 // foreign reports whether version is one of Redis 7.4 or later.

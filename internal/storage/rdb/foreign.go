@@ -229,11 +229,7 @@ func (r *Reader) packedFields() (f Fields, err error) {
 	if err != nil {
 		return f, err
 	}
-	var text []byte
-	for p := listpack.First(lp); p != listpack.End; {
-		var e listpack.Entry
-		e, p = listpack.GetNext(lp, p)
-		text = listpack.AppendText(text[:0], e)
+	for text := range texts(lp, new([]byte)) {
 		f.add(text)
 	}
 	return f, r.checkFields(f, nil)
@@ -271,20 +267,22 @@ func skipArrayRef(r *Reader) error {
 	return r.times(uint64(fields.Len()), skipString)
 }
 
-// KeyMetaClass is a kind of metadata that a module has put on keys.
-type KeyMetaClass struct {
-	Name     string // four characters
-	Optional bool   // the module lets others ignore it
-}
-
-// ReadKeyMetaClass reads what precedes the parts of one piece of a key's metadata.
-func (r *Reader) ReadKeyMetaClass() (KeyMetaClass, error) {
-	spec, err := r.Uint32()
-	if err != nil {
-		return KeyMetaClass{}, err
-	}
-	// 24 bits of name, 5 of version, 3 of flags, the lowest of which is this one.
-	return KeyMetaClass{moduleName(uint64(spec>>8), 4), spec&1 != 0}, nil
+// SkipKeyMeta reads over what follows OpKeyMeta: the pieces of metadata that modules have put on the next key. It
+// returns their number. Unless force is set, a piece that its module does not let others ignore is Refused.
+func (r *Reader) SkipKeyMeta(force bool) (skipped int64, err error) {
+	err = r.counted(func(r *Reader) error {
+		class, err := r.Uint32() // 24 bits of name, 5 of version and 3 of flags
+		if err != nil {
+			return err
+		}
+		if optional := class&1 != 0; !optional && !force {
+			name := moduleName(uint64(class>>8), 4)
+			return r.Refusef("RDB load key metadata failed: Class '%s' not registered or missing rdb_load().", name)
+		}
+		skipped++
+		return SkipModuleParts(r)
+	})
+	return skipped, err
 }
 
 func (l *loader) hashTemplate() error {
@@ -299,18 +297,7 @@ func (l *loader) keyMeta() error {
 	if l.file.Version < firstKeyMeta {
 		return l.refuseType(OpKeyMeta)
 	}
-	n, err := l.r.Len()
-	for ; n > 0 && err == nil; n-- {
-		var c KeyMetaClass
-		c, err = l.r.ReadKeyMetaClass()
-		switch {
-		case err != nil:
-		case !c.Optional && !l.o.SkipModules:
-			return l.r.Refusef("RDB load key metadata failed: Class '%s' not registered or missing rdb_load().", c.Name)
-		default:
-			l.stats.ModuleData++
-			err = SkipModuleParts(l.r)
-		}
-	}
+	n, err := l.r.SkipKeyMeta(l.o.SkipModules)
+	l.stats.ModuleData += n
 	return err
 }

@@ -2,7 +2,7 @@ package rdb
 
 import (
 	"bytes"
-	"math"
+	"strconv"
 
 	"sigrun/internal/storage/rdb/envelope"
 )
@@ -88,25 +88,8 @@ func unknown(version int) bool {
 // leadingInt reads the number that p begins with as C's strtoll does: spaces, a
 // sign, digits up to the first other byte; 0 if there are none.
 func leadingInt(p []byte) int64 {
-	i := 0
-	for i < len(p) && (p[i] == ' ' || p[i] >= '\t' && p[i] <= '\r') {
-		i++
-	}
-	negative := i < len(p) && p[i] == '-'
-	if negative || i < len(p) && p[i] == '+' {
-		i++
-	}
-	n := int64(0)
-	for ; i < len(p) && p[i] >= '0' && p[i] <= '9'; i++ {
-		digit := int64(p[i] - '0')
-		if n > (math.MaxInt64-digit)/10 {
-			n = math.MaxInt64
-			break
-		}
-		n = n*10 + digit
-	}
-	if negative {
-		return -n
-	}
+	p = bytes.TrimLeft(p, " \t\n\v\f\r")
+	rest := bytes.TrimLeft(bytes.TrimLeft(p, "+-"), "0123456789")
+	n, _ := strconv.ParseInt(string(p[:len(p)-len(rest)]), 10, 64) // on errors 0, or the nearest limit
 	return n
 }

@@ -2,6 +2,7 @@ package rdb
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"sync/atomic"
 
@@ -76,9 +77,6 @@ type LoadOptions struct {
 	Clock        clock.Clock // for the file's age; nil: the real one
 	Log          LogFunc     // nil: no logging
 
-	// Accepted is called when signature and version are fine and nothing has
-	// been delivered yet: a replica drops its old data there. May be nil.
-	Accepted func(version int) error
 	// Progress is called between records about every ProgressEvery bytes (0:
 	// 2 MB) with the number of bytes read. Its error ends the load. May be nil.
 	Progress      func(offset int64) error
@@ -229,9 +227,6 @@ func (l *loader) header() (err error) {
 	if !l.file.Accepted(l.o.Relaxed) {
 		return l.r.Refusef("Can't handle RDB format version %d", l.file.Version)
 	}
-	if l.o.Accepted != nil {
-		return l.o.Accepted(l.file.Version)
-	}
 	return nil
 }
 
@@ -349,14 +344,12 @@ func (l *loader) logDone() {
 			l.o.Log(logs.Warning, "%s", text)
 		}
 	}
+	empty := ""
 	if s.Empty > 0 {
-		l.o.Log(logs.Notice,
-			"Done loading RDB, keys loaded: %d, keys expired: %d, empty keys skipped: %d, all fields expired hashes: %d.",
-			s.Loaded, s.Expired, s.Empty, s.ExpiredFields)
-		return
+		empty = fmt.Sprintf(", empty keys skipped: %d", s.Empty)
 	}
-	l.o.Log(logs.Notice, "Done loading RDB, keys loaded: %d, keys expired: %d, all fields expired hashes: %d.",
-		s.Loaded, s.Expired, s.ExpiredFields)
+	l.o.Log(logs.Notice, "Done loading RDB, keys loaded: %d, keys expired: %d%s, all fields expired hashes: %d.",
+		s.Loaded, s.Expired, empty, s.ExpiredFields)
 }
 
 func (l *loader) logFailure(e *Error) {

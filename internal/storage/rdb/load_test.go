@@ -174,26 +174,20 @@ func TestWhatFollows(t *testing.T) {
 func TestProgress(t *testing.T) {
 	file := sampleFile(t, Version, 100_000, true)
 	var seen []int64
-	var accepted int
 	o := LoadOptions{
 		ProgressEvery: 50,
 		Progress:      func(n int64) error { seen = append(seen, n); return nil },
-		Accepted:      func(version int) error { accepted = version; return nil },
 	}
 	if _, err := Load(bytes.NewReader(file), o, newMemorySink()); err != nil {
 		t.Fatal(err)
 	}
-	if len(seen) < 3 || accepted != Version {
-		t.Errorf("progress %v, accepted %d", seen, accepted)
+	if len(seen) < 3 {
+		t.Errorf("progress %v", seen)
 	}
 	stop := errors.New("stop")
 	o.Progress = func(int64) error { return stop }
 	if _, err := Load(bytes.NewReader(file), o, newMemorySink()); err != stop {
 		t.Errorf("got %v", err)
-	}
-	o.Accepted = func(int) error { return stop }
-	if stats, err := Load(bytes.NewReader(file), o, newMemorySink()); err != stop || stats.Bytes != headerLen {
-		t.Errorf("got %+v, %v", stats, err)
 	}
 }
 

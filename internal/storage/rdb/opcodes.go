@@ -1,9 +1,9 @@
 package rdb
 
-import "sigrun/internal/sys/logs"
-
-// clusterSlots is the number of hash slots of a cluster.
-const clusterSlots = 16384
+import (
+	"sigrun/internal/base/hashslot"
+	"sigrun/internal/sys/logs"
+)
 
 // opcodes holds what to do at each opcode.
 var opcodes = [256]func(*loader) error{
@@ -103,7 +103,7 @@ func (l *loader) freq() error {
 }
 
 // slotInfo reads over Redis's hint about the size of a slot.
-func (l *loader) slotInfo() error { return l.r.times(3, skipLen) }
+func (l *loader) slotInfo() error { return l.r.SkipLens(3) }
 
 // hint reads over a number that is of no use here.
 func (l *loader) hint() error { return skipLen(l.r) }
@@ -174,7 +174,7 @@ func (r *Reader) ReadSlotImport() (job []byte, ranges []SlotRange, err error) {
 	}
 	job = append(job, view...)
 	n, err := r.Len()
-	if err == nil && n > clusterSlots {
+	if err == nil && n > hashslot.Slots {
 		err = r.Corruptf("Invalid number of slot import ranges in RDB: %d", n)
 	}
 	for ; err == nil && n > 0; n-- {
@@ -194,7 +194,7 @@ func (r *Reader) slotRange() (SlotRange, error) {
 	if err != nil {
 		return SlotRange{}, err
 	}
-	if first > last || last >= clusterSlots {
+	if first > last || last >= hashslot.Slots {
 		return SlotRange{}, r.Corruptf("Invalid slot import range in RDB: start=%d end=%d", first, last)
 	}
 	return SlotRange{First: int(first), Last: int(last)}, nil

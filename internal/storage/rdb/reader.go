@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"math/bits"
 	"strconv"
 
 	"sigrun/internal/base/crc64"
@@ -220,14 +221,8 @@ func extend(dst []byte, n int) []byte {
 
 // full fills p and reports whether there was enough.
 func (r *Reader) full(p []byte) bool {
-	for len(p) > 0 {
-		n, err := r.Read(p)
-		if err != nil {
-			return false
-		}
-		p = p[n:]
-	}
-	return true
+	_, err := io.ReadFull(r, p)
+	return err == nil
 }
 
 // discard drops the next n bytes.
@@ -324,17 +319,11 @@ func (r *Reader) length() (n uint64, special bool, err error) {
 		low, err := r.Byte()
 		return uint64(b&0x3f)<<8 | uint64(low), false, err
 	case b == len32:
-		p, err := r.Bytes(4)
-		if err != nil {
-			return 0, false, err
-		}
-		return uint64(binary.BigEndian.Uint32(p)), false, nil
+		v, err := r.Uint32()
+		return uint64(bits.ReverseBytes32(v)), false, err // lengths are big endian
 	case b == len64:
-		p, err := r.Bytes(8)
-		if err != nil {
-			return 0, false, err
-		}
-		return binary.BigEndian.Uint64(p), false, nil
+		v, err := r.Uint64()
+		return bits.ReverseBytes64(v), false, err
 	case b >= encInt8:
 		return uint64(b), true, nil
 	}

@@ -59,6 +59,9 @@ func skipLen(r *Reader) error {
 	return err
 }
 
+// SkipLens reads over n lengths or counts.
+func (r *Reader) SkipLens(n uint64) error { return r.times(n, skipLen) }
+
 func skipDouble(r *Reader) error {
 	_, err := r.Double()
 	return err
@@ -96,7 +99,7 @@ func skipStream(version int) func(*Reader) error {
 	ids := func(r *Reader) error { return r.counted(id) }
 	consumers := func(r *Reader) error { return r.counted(skipString, times, ids) }
 	pending := func(r *Reader) error { return r.counted(id, fixed(8), skipLen) }
-	position := func(r *Reader) error { return r.times(group, skipLen) }
+	position := func(r *Reader) error { return r.SkipLens(group) }
 	groups := []func(*Reader) error{skipString, position, pending, consumers}
 	if version >= 5 {
 		groups = append(groups, ids)
@@ -105,7 +108,7 @@ func skipStream(version int) func(*Reader) error {
 		if err := r.counted(skipStreamKey, skipString); err != nil {
 			return err
 		}
-		if err := r.times(meta, skipLen); err != nil {
+		if err := r.SkipLens(meta); err != nil {
 			return err
 		}
 		if err := r.counted(groups...); err != nil || version < 3 {

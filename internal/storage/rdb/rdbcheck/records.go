@@ -113,17 +113,7 @@ func (c *checker) selectDB() error {
 
 func (c *checker) resizeDB() error {
 	c.doing = "read-len"
-	return c.lens(2)
-}
-
-// lens reads over n numbers.
-func (c *checker) lens(n int) error {
-	for range n {
-		if _, err := c.r.Len(); err != nil {
-			return err
-		}
-	}
-	return nil
+	return c.r.SkipLens(2)
 }
 
 func (c *checker) expireSeconds() error {
@@ -139,7 +129,7 @@ func (c *checker) expireMs() (err error) {
 	return err
 }
 
-func (c *checker) idle() error { return c.lens(1) }
+func (c *checker) idle() error { return c.r.SkipLens(1) }
 
 func (c *checker) freq() error {
 	_, err := c.r.Byte()
@@ -164,7 +154,7 @@ func (c *checker) aux() error {
 	return nil
 }
 
-func (c *checker) slotInfo() error { return c.lens(3) }
+func (c *checker) slotInfo() error { return c.r.SkipLens(3) }
 
 func (c *checker) functionPreGA() error {
 	return findingf("Pre-release function format not supported %d", c.file.Version)
@@ -200,12 +190,7 @@ func (c *checker) slotImport() error {
 func (c *checker) hashTemplate() error { return plainly(c.r.ReadTemplate()) }
 
 func (c *checker) keyMeta() error {
-	n, err := c.r.Len()
-	for ; n > 0 && err == nil; n-- {
-		if _, err = c.r.ReadKeyMetaClass(); err == nil {
-			err = rdb.SkipModuleParts(c.r)
-		}
-	}
+	_, err := c.r.SkipKeyMeta(true)
 	return err
 }
 
