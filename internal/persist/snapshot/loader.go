@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"fmt"
 	"io"
 
 	"sigrun/internal/ds/dict"
@@ -244,3 +245,15 @@ func (l *Loader) Deadline() int64 {
 	}
 	return l.tx.Now()
 }
+
+// LoadError says which file could not be loaded.
+type LoadError struct {
+	Path string
+	Err  error
+}
+
+// Error implements error.
+func (e *LoadError) Error() string { return fmt.Sprintf("load %s: %v", e.Path, e.Err) }
+
+// Unwrap is the cause.
+func (e *LoadError) Unwrap() error { return e.Err }
