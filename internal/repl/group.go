@@ -75,8 +75,8 @@ func (m Membership) join(role groupRole, p Position) {
 	c.adoptHistory(p.ID, p.Offset, p.DB)
 }
 
-// Suspend makes the node a member that neither appends nor takes new replicas, until Lead or Follow.
-func (m Membership) Suspend() { m.core.group.role = memberHidden }
+// HideStream makes the node a member that neither appends nor takes new replicas, until Lead or Follow.
+func (m Membership) HideStream() { m.core.group.role = memberHidden }
 
 // DropHistory precedes the replacement of a member's data.
 func (m Membership) DropHistory() {

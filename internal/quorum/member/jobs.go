@@ -111,7 +111,7 @@ func (j *jobs) setHidden(hidden bool) {
 // stopServing makes the engine a replica. w has locked all shards.
 func (j *jobs) stopServing(w *exec.Worker) {
 	j.d.clients.setServing(false)
-	j.replication.Step(w, repl.Membership.Suspend)
+	j.replication.Step(w, repl.Membership.HideStream)
 }
 
 // detach stops applying. The caller has locked all shards.
@@ -157,7 +157,7 @@ func (j *jobs) dropData(w *exec.Worker) {
 	j.detach()
 	j.setHidden(true)
 	j.replication.Step(w, func(m repl.Membership) {
-		m.Suspend()
+		m.HideStream()
 		m.DropHistory()
 	})
 }

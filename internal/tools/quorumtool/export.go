@@ -94,7 +94,7 @@ func newRebuild(s server.Scratch) rebuild {
 	r := rebuild{Scratch: s, role: s.Replication.Join(noFollowers{})}
 	r.files = persist.NewGroup(s.Persist, nil, noScripts)
 	// On a replica, keys expire only by an effect.
-	r.role.Exclusively(func(w *exec.Worker) { r.role.Step(w, repl.Membership.Suspend) })
+	r.role.Exclusively(func(w *exec.Worker) { r.role.Step(w, repl.Membership.HideStream) })
 	return r
 }
 
