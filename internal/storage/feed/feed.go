@@ -128,6 +128,7 @@ func (f *Feed) append(db, lastDB int, multi bool, c *Commands) (end uint64) {
 
 // publish shows readers the bytes before offset at. REQUIRES: f.mu.
 func (f *Feed) publish(at uint64) {
+	invariant.Assert(f.end.Load() <= at && at <= f.tail.end(), "feed: the end moves back, or beyond the last chunk")
 	f.end.Store(at)
 	if f.head != f.tail {
 		f.settle()
@@ -187,6 +188,9 @@ func (f *Feed) Reselect() {
 
 // AppendControl is Append for commands that work in any database, such as PING.
 func (f *Feed) AppendControl(p []byte) {
+	if invariant.Enabled {
+		checkUnit(p)
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.enabled.Load() {

@@ -1,5 +1,7 @@
 package feed
 
+import "sigrun/internal/base/invariant"
+
 // Reader reads the feed from its own offset. It is not safe for concurrent use. Except
 // for Close, its methods never wait for other readers, and wait for appenders only
 // briefly when they move to the next chunk.
@@ -48,6 +50,7 @@ func (r *Reader) Views(dst [][]byte, limit uint64) [][]byte {
 	}
 	r.feed.mu.Lock()
 	defer r.feed.mu.Unlock()
+	invariant.Assert(limit <= r.feed.End(), "feed: a view of bytes that are not published")
 	for c := r.at.next; off < limit; c = c.next {
 		v = c.buf[:min(c.end(), limit)-c.start]
 		dst = append(dst, v)
@@ -59,10 +62,8 @@ func (r *Reader) Views(dst [][]byte, limit uint64) [][]byte {
 // Advance consumes the next n bytes, which View or Views must have returned. Views of
 // them become invalid.
 func (r *Reader) Advance(n int) {
+	invariant.Assert(uint64(n) <= r.Lag(), "feed: a reader went back, or past the end of the feed")
 	r.off += uint64(n)
-	if r.off > r.feed.End() {
-		panic("BUG: feed: a reader went past the end of the feed")
-	}
 	if r.off >= r.at.end() {
 		r.step()
 	}
@@ -83,6 +84,7 @@ func (r *Reader) walk() {
 	for r.off >= r.at.end() && r.at.next != nil {
 		r.at = r.at.next
 	}
+	invariant.Assert(r.at.start <= r.off && r.off <= r.at.end(), "feed: a reader's chunk was freed or reused")
 }
 
 // Close detaches the reader from the feed. The reader must not be used again.

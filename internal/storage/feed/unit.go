@@ -22,6 +22,7 @@ func (u *Unit) Count() int { return u.count }
 
 // Extend returns where the caller has to add n commands, at least one, for database db.
 func (u *Unit) Extend(db, n int) *Commands {
+	invariant.Assert(n > 0, "feed: a unit is extended by no command")
 	if u.count == 0 {
 		u.db, u.current = db, db
 	}
@@ -40,6 +41,7 @@ func (f *Feed) AppendUnit(u *Unit) (end uint64) { return f.appendUnit(u, u.count
 func (f *Feed) AppendUnwrapped(u *Unit) (end uint64) { return f.appendUnit(u, false) }
 
 func (f *Feed) appendUnit(u *Unit, multi bool) (end uint64) {
+	invariant.Assert(u.count > 0, "feed: a unit without commands")
 	if invariant.Enabled {
 		checkUnit(u.commands.AppendTo(nil))
 	}
