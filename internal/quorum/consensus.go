@@ -8,6 +8,7 @@ import (
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"sigrun/internal/base/invariant"
 	"sigrun/internal/quorum/wal"
 )
 
@@ -136,6 +137,8 @@ func (c *consensus) drain() {
 				c.route(m)
 			}
 		}
+		invariant.Assert(len(c.requests) == 0 || c.n.raft != c,
+			"quorum: requests for votes without a write to wait for")
 	}
 	if c != nil && c.n.raft == c && c.storage.damage != nil {
 		c.n.FileDamaged(c.storage.damage)
@@ -248,6 +251,9 @@ func (c *consensus) apply(m *pb.Message) {
 			c.node.ApplyConfChange(found.confChange)
 		}
 		n.tenure.applied(afterHandover)
+		if invariant.Enabled {
+			n.tenure.checkProposals()
+		}
 	}
 	n.log.Applied(n.committed.index)
 	if n.committed.meta != before {

@@ -7,6 +7,7 @@ import (
 
 	"go.etcd.io/raft/v3"
 
+	"sigrun/internal/base/invariant"
 	"sigrun/internal/quorum/wal"
 )
 
@@ -95,6 +96,7 @@ func (d *data) releasedOffset() uint64 {
 }
 
 func (d *data) start(j Job) {
+	invariant.Assert(d.job == nil, "quorum: two jobs at once")
 	d.job = j
 	d.n.do(j)
 }
@@ -305,6 +307,7 @@ func (d *data) collect(effects []byte) {
 // Done reports the end of the running Job.
 func (n *Node) Done(r Result) {
 	d := &n.data
+	invariant.Assert(d.job != nil, "quorum: Done without a job")
 	finished := d.job
 	d.job = nil
 	switch j := finished.(type) {

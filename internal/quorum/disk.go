@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"sigrun/internal/base/invariant"
 	"sigrun/internal/quorum/wal"
 )
 
@@ -75,6 +76,9 @@ func (d *disk) beat() {
 const writeEntries = 4
 
 func (d *disk) add(b wal.Batch) {
+	keepsVote := b.State.Term > d.queued.Term || d.queued.Vote == 0 || b.State.Vote == d.queued.Vote
+	invariant.Assert(b.State.Term >= d.queued.Term, "quorum: the stored term goes back")
+	invariant.Assert(keepsVote, "quorum: the stored vote changes within a term")
 	d.queued = b.State
 	limit := writeEntries * d.n.cfg.EntrySize
 	for first, rest := true, b.Entries; first || len(rest) > 0; first = false {
@@ -154,6 +158,7 @@ func (d *disk) start(w *write) {
 // Written reports the end of a Write.
 func (n *Node) Written(err error) {
 	d := &n.disk
+	invariant.Assert(d.running != nil, "quorum: Written without a write")
 	w, noSpace := d.running, errors.Is(err, wal.ErrNoSpace)
 	d.running = nil
 	switch {
@@ -172,6 +177,7 @@ func (n *Node) Written(err error) {
 
 // endCleanup ends the first cleanup. One that has found the disk full lets the others try.
 func (d *disk) endCleanup(w *write, noSpace bool) {
+	invariant.Assert(w == d.cleanups[0], "quorum: cleanups end out of order")
 	d.cleanups = d.cleanups[1:]
 	if !d.full {
 		d.since = 0
@@ -192,6 +198,7 @@ func (d *disk) retryLater(err error) {
 }
 
 func (d *disk) finish(w *write) {
+	invariant.Assert(w == d.queue[0], "quorum: writes end out of order")
 	if d.full {
 		d.n.noticef("The group's log can be written again.")
 	}

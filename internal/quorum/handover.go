@@ -3,6 +3,8 @@ package quorum
 import (
 	"errors"
 	"time"
+
+	"sigrun/internal/base/invariant"
 )
 
 // handover is the planned end of a tenure. Every command that ran gets its reply, and the successor needs no wait:
@@ -223,6 +225,7 @@ func (h *handover) announce() {
 	if !t.established || n.now < t.waitUntil || !t.changes.idle() || n.data.tenure == t {
 		return
 	}
+	invariant.Assert(!t.serving && t.effects.released == t.effects.end, "quorum: a handover with unanswered writes")
 	t.lease.drop()
 	if t.propose([]byte{kindHandover}) {
 		h.index, h.deadline = t.lastIndex, n.now+n.cfg.Timeout

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"sigrun/internal/base/invariant"
 	"sigrun/internal/base/rng"
 	"sigrun/internal/quorum/recovery"
 	"sigrun/internal/quorum/wal"
@@ -154,9 +155,25 @@ func (n *Node) Actions() []Action {
 	if !n.failed {
 		n.advance()
 	}
+	n.checkRoles()
 	actions := n.actions
 	n.actions = n.actions[:0]
 	return actions
+}
+
+// checkRoles asserts that the library, the tenure and the data agree on whether this member leads. They may differ
+// within a step, but not at its end.
+func (n *Node) checkRoles() {
+	d, t := &n.data, n.tenure
+	ranCommands := d.state == leading || d.state == resigned || d.state == doubtful
+	invariant.Assert(!ranCommands || d.tenure != nil, "quorum: the data hold the writes of an unknown tenure")
+	if t == nil {
+		return
+	}
+	elected := n.raft != nil && n.raft.leads && n.raft.hard.Term == t.term
+	invariant.Assert(elected && !t.ended, "quorum: a tenure has outlived its term")
+	ownsData := d.state == leading && d.tenure == t
+	invariant.Assert(!t.serving || ownsData, "quorum: a leader serves without its data")
 }
 
 // Deadline is when the driver has to make the next step at the latest, even without an event.

@@ -6,6 +6,7 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"sigrun/internal/base/invariant"
 	"sigrun/internal/quorum/wal"
 )
 
@@ -80,6 +81,7 @@ func (s *snapshots) due() bool {
 }
 
 func (s *snapshots) take(snapshot wal.Snapshot) {
+	invariant.Assert(!s.inProgress(), "quorum: two snapshots at once")
 	s.taking, s.spoiled, s.cut = true, false, noCut
 	s.n.do(TakeSnapshot{snapshot})
 }
@@ -95,6 +97,7 @@ func (s *snapshots) makesRoom() bool {
 // SnapshotTaken reports the end of TakeSnapshot. The node owns staged, which is nil after an error.
 func (n *Node) SnapshotTaken(staged *wal.Staged, err error) {
 	s := &n.snapshots
+	invariant.Assert(s.taking, "quorum: SnapshotTaken without TakeSnapshot")
 	s.taking = false
 	switch {
 	case s.spoiled:

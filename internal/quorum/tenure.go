@@ -6,6 +6,8 @@ import (
 	"time"
 
 	pb "go.etcd.io/raft/v3/raftpb"
+
+	"sigrun/internal/base/invariant"
 )
 
 // tenure is one term as the leader. The methods that Node and consensus call work on nil.
@@ -73,6 +75,19 @@ func (t *tenure) applied(afterHandover bool) {
 	t.propose(append([]byte{kindChange}, mustJSON(mark)...))
 }
 
+// checkProposals compares the entry that has just reached Node.committed with the tenure's own records. The library
+// does not say which index it gives a proposal, so the tenure counts them. If it miscounted, it could release replies
+// before their commit.
+func (t *tenure) checkProposals() {
+	if t == nil || !t.established {
+		return
+	}
+	at := &t.n.committed
+	offset, known := t.effects.offsetAt(at.index)
+	invariant.Assert(at.index <= t.lastIndex, "quorum: an entry that its leader has not proposed")
+	invariant.Assert(!known || offset == at.end+at.partial, "quorum: a proposal has another index than expected")
+}
+
 // committed follows the library's commit index.
 func (t *tenure) committed(index uint64) {
 	if index > t.commit {
@@ -129,7 +144,10 @@ func (t *tenure) disksBehind() bool {
 // feed. It copies them.
 func (n *Node) Replicate(effects [][]byte, whole bool) {
 	t := n.tenure
+	invariant.Assert(t != nil && t.established, "quorum: effects without an established tenure")
+	invariant.Assert(t.handover == nil || t.handover.index == 0, "quorum: effects after the entry of a handover")
 	data := effectsEntry(t.effects.end, effects, whole)
+	invariant.Assert(len(data)-effectsHeaderSize <= n.Room(t.term), "quorum: more effects than there is room for")
 	if t.propose(data) {
 		t.effects.add(t.lastIndex, len(data)-effectsHeaderSize, whole)
 		return
@@ -270,6 +288,7 @@ type proposal struct {
 func (p *proposals) begin(offset uint64) { p.end, p.committed, p.released = offset, offset, offset }
 
 func (p *proposals) add(index uint64, size int, whole bool) {
+	invariant.Assert(index > p.last().index, "quorum: proposals out of order")
 	p.end += uint64(size)
 	p.list = append(p.list, proposal{index, p.end, whole})
 }
@@ -287,6 +306,7 @@ func (p *proposals) commit(index uint64) bool {
 		p.list = slices.Delete(p.list, 0, old)
 		p.done -= old
 	}
+	invariant.Assert(before <= p.released && p.released <= p.end, "quorum: the released offset is out of range")
 	return p.released > before
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/invariant"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
@@ -159,6 +160,7 @@ func (b *barrier) lead() {
 
 // resign ends the feed of a tenure. The caller has locked all shards.
 func (b *barrier) resign() {
+	invariant.Assert(b.mode.Load() == leading, "member: a resignation without a tenure")
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.engine.Feed.AppendControl(ping)
@@ -168,6 +170,7 @@ func (b *barrier) resign() {
 // depose drops all connections with their held output, and only then lets output go again. Barriers are plain offsets,
 // so a later release would send it. The caller has locked all shards.
 func (b *barrier) depose() {
+	invariant.Assert(b.fenced.Load(), "member: a deposed leader's output was not fenced")
 	b.setMode(following)
 	b.net.Revoke()
 	b.net.Release(b.engine.Feed.End()) // some keys still name these offsets

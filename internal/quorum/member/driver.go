@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/invariant"
 	"sigrun/internal/net/peer"
 	"sigrun/internal/quorum"
 	"sigrun/internal/quorum/pipe"
@@ -163,6 +164,7 @@ func (d *driver) perform(action quorum.Action) {
 
 // startWrite passes a write on to the goroutine that makes it. REQUIRES: d.mu.
 func (d *driver) startWrite(w quorum.Write) {
+	invariant.Assert(len(d.tasks.writes) == 0, "member: a second write would block the step")
 	if d.tasks.keptWrite != nil {
 		*d.tasks.keptWrite = w.Run
 	} else {

@@ -104,6 +104,7 @@ func TestCommitDelaySetsItsTimer(t *testing.T) {
 	committed := b.engine.Feed.End()
 	b.engine.Feed.AppendControl(ping)
 
+	p.barrier.proposed.Store(committed)
 	p.released(committed)
 	testkit.Eventually(t, "the end of the delay", func() bool {
 		select {

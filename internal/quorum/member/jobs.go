@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 
+	"sigrun/internal/base/invariant"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
@@ -38,6 +39,7 @@ func (j *jobs) start(job quorum.Job) {
 	case quorum.Follow, quorum.Depose:
 		j.d.proposer.stop()
 	}
+	invariant.Assert(len(j.queue) == 0, "member: a second job would block the step")
 	j.queue <- job
 }
 
@@ -238,6 +240,10 @@ func (j *jobs) leadAndPropose(job quorum.Lead) {
 		tail, j.tail = j.tail, nil
 	})
 	j.d.step(func(n *quorum.Node) {
+		if invariant.Enabled {
+			start := tail.Offset() + j.d.barrier.shift.Load()
+			invariant.Assert(start == job.Offset, "member: a tenure's feed does not continue the log")
+		}
 		j.d.proposer.begin(tail, job.Term)
 		n.Done(quorum.Result{})
 	})

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/invariant"
 	"sigrun/internal/quorum"
 	"sigrun/internal/storage/feed"
 	"sigrun/internal/sys/proc"
@@ -29,6 +30,7 @@ type timedProposal struct {
 
 // begin takes over a reader that stands where the tenure of a term begins.
 func (p *proposer) begin(reader *feed.Reader, term uint64) {
+	invariant.Assert(p.reader == nil, "member: the last tenure's reader is still open")
 	p.reader, p.term, p.unitEnd = reader, term, reader.Offset()
 	p.barrier.proposed.Store(reader.Offset())
 }
@@ -75,6 +77,7 @@ func (p *proposer) due() bool {
 // released carries out quorum.Release.
 func (p *proposer) released(offset uint64) {
 	inFeed := offset - p.barrier.shift.Load()
+	invariant.Assert(inFeed <= p.barrier.proposed.Load(), "member: a release of effects that were never proposed")
 	now, done := proc.Uptime(), 0
 	for ; done < len(p.waiting) && p.waiting[done].end <= inFeed; done++ {
 		p.times.add(now - p.waiting[done].at)

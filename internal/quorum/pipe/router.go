@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/invariant"
 	"sigrun/internal/net/netio"
 	"sigrun/internal/net/peer"
 	"sigrun/internal/quorum"
@@ -152,6 +153,7 @@ func (r *Router) SetRoute(route Route) {
 
 // replace puts next into effect. The caller holds mu.
 func (r *Router) replace(old, next *view) {
+	invariant.Assert(old == r.view.Load() && !old.closed, "pipe: an outdated or final view is replaced")
 	next.tenure, next.outdated = old.tenure, make(chan struct{})
 	if next.Leader != old.Leader || next.Group != old.Group || next.closed {
 		next.tenure = newTenure()
@@ -195,6 +197,7 @@ func (r *Router) count(waiting, relayed int) {
 	defer r.mu.Unlock()
 	r.waiting += waiting
 	r.relayed += relayed
+	invariant.Assert(r.waiting >= 0 && r.relayed >= 0, "pipe: a negative number of connections")
 }
 
 // admit counts one more waiting connection, unless there are too many.
@@ -234,6 +237,8 @@ func (r *Router) Close() {
 	r.mu.Unlock()
 	stopTimer := clock.AfterFunc(clock.Real, closeTime, r.cancel)
 	r.tasks.Wait()
+	waiting, relayed := r.Count()
+	invariant.Assert(waiting == 0 && relayed == 0, "pipe: a connection outlives its goroutines")
 	stopTimer()
 	r.cancel()
 }

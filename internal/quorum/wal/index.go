@@ -3,6 +3,8 @@ package wal
 import (
 	"slices"
 	"sort"
+
+	"sigrun/internal/base/invariant"
 )
 
 // spanBytes is the size at which a span ends. Reading one entry from the disk reads its whole span.
@@ -30,6 +32,17 @@ type index struct {
 // newIndex returns an index without entries, which continues after the given one.
 func newIndex(base, term uint64) index {
 	return index{base: base, last: base, terms: []termRun{{base, term}}}
+}
+
+// check asserts that each entry lies in exactly one span, which the binary search of spanAt relies on.
+func (x *index) check() {
+	covered := x.base
+	for _, s := range x.spans {
+		first := max(s.first, x.base+1) // the base may lie within the first span
+		invariant.Assert(first == covered+1 && first <= s.last, "wal: spans overlap, or leave a gap")
+		covered = s.last
+	}
+	invariant.Assert(covered == x.last, "wal: the spans do not end with the last entry")
 }
 
 // termAt returns the position in terms for i, which is in [base, last].

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+
+	"sigrun/internal/base/invariant"
 )
 
 // maxKeptBuffer is the size in bytes up to which the buffer of one Append is kept for the next.
@@ -98,8 +100,22 @@ func (l *Log) store(records []byte, alongside func()) error {
 		records = records[len(r):]
 	}
 	alongside()
+	invariant.Assert(at == l.tail.end, "wal: the index and the file end at different places")
+	l.checkContents()
 	l.mu.Unlock()
 	return l.mark.move(l.contents.extent(l.tail.end))
+}
+
+// checkContents follows a write or a compaction. Open has refused files that are inconsistent, so a failure here is
+// the writer's fault. REQUIRES: l.mu.
+func (l *Log) checkContents() {
+	invariant.Assert(l.contents.consistent(), "wal: the snapshot, the commit index and the entries do not fit")
+	cached := uint64(len(l.cache.entries))
+	invariant.Assert(cached == 0 || l.cache.first()+cached-1 == l.contents.index.last,
+		"wal: the cache does not end with the last entry")
+	if invariant.Enabled {
+		l.contents.index.check()
+	}
 }
 
 // roll continues the log in a new segment.
@@ -212,6 +228,7 @@ func (l *Log) Compact(index uint64) error {
 	l.mu.Lock()
 	l.contents.dropBefore(after.first)
 	l.cache.dropThrough(l.contents.index.base)
+	l.checkContents()
 	l.mu.Unlock()
 	return l.obsolete.add(segmentNames(before.first, after.first))
 }
