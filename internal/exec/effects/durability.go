@@ -8,6 +8,21 @@ import (
 	"sigrun/internal/storage/feed"
 )
 
+// A client must not see a write that could still be lost, as far as the settings promise that. The obvious way is to
+// write and sync each effect before its command unlocks the shards. That costs a system call or two for each command,
+// and everybody who needs those shards waits for the disk.
+//
+// Instead, commands run at once and only their replies wait. At the end of a tick the loop calls Flush, so that one
+// write and one sync serve all commands of the tick, and those of other loops too (group commit). If the feed is not
+// durable when Flush returns, the loop puts the tick's output behind a barrier, which is an offset of the feed, and
+// goes on with other requests. Package netio sends that output once the Store has reached the offset.
+//
+// The barrier is the end of the whole feed, even for a tick that has only read. Changes are visible before they are
+// durable, so a GET may have seen another loop's SET. That SET entered the feed before it unlocked the key, and so lies
+// before the end.
+//
+// In a quorum group, a majority of the members takes the place of the Store; see group.go.
+
 // Store makes the feed durable. *aof.Writer is one.
 type Store interface {
 	// Flush starts to make the feed durable up to an offset, and reports whether it

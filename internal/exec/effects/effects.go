@@ -1,9 +1,17 @@
 // Package effects puts the changes of commands into the feed, and counts them for the
 // save points.
 //
-// A worker appends an effect while the command's shards are still locked. Effects
-// on one key therefore stand in the feed in the order in which they happened. The
-// effects of a transaction or script go in as one unit when it ends.
+// A replica or a restart must arrive at the same data by running the feed from one end to the other, although the
+// commands ran on several loops at once. It would be cheapest for each loop to append its effects once, at the end of
+// its tick. But two loops could then change a key in one order, and append in the other.
+//
+// So a worker appends an effect while the command's shards are still locked. Effects on one key then stand in the feed
+// in the order in which they happened, and whoever sees a change knows that the feed has it; durability.go relies on
+// that. The effects of a transaction or a script are collected, and go in as one unit when it ends.
+//
+// The worker does this, not the handler. A command's effect is its own command line, unless the handler supplies
+// another one (command.Ctx.Effect), as it must if the result depends on the time or on chance. Handlers therefore know
+// nothing of the AOF, which is just a reader of the feed.
 package effects
 
 import (
@@ -92,7 +100,8 @@ func (w *Writer) appended(end uint64) {
 	}
 }
 
-// vanished notes a key whose deletion has entered the feed at end, or for 0, will do so with the running unit.
+// vanished records in a group's KeyOffsets that a key has expired or was evicted, so that no reply shows its absence
+// before that is committed. end is the offset after the deletion, or 0 if the deletion is part of the pending unit.
 func (w *Writer) vanished(key []byte, end uint64) {
 	switch g := w.Durability.group.Load(); {
 	case g == nil:

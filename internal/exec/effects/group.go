@@ -7,6 +7,14 @@ import (
 	"sigrun/internal/storage/keyspace"
 )
 
+// In a quorum group an effect is durable when a majority has synced it, which takes a round trip. Under a steady load
+// of writes the end of the feed is never committed, so a barrier at the end would add that round trip to every read.
+//
+// Most commands use only the keys that they name, and need to wait only for the last change of those keys. An offset in
+// each record would cost memory for every key, and a deleted key has no record. So KeyOffsets keeps the offsets in a
+// table of fixed size, indexed by the key's hash. A write that may change keys it does not name raises the offset of
+// all keys, and a command that may read such keys waits for the whole feed.
+
 // Group is a quorum group, which decides in place of the Store when output may leave. By default, all output waits
 // for the end of the feed; see netio.Server.SetGuard. Its methods must not block.
 type Group interface {
@@ -51,6 +59,7 @@ func (o *KeyOffsets) note(hash, end uint64) { raise(&o.slots[hash%keySlots], end
 // noteAll records a change that may concern any key.
 func (o *KeyOffsets) noteAll(end uint64) { raise(&o.floor, end) }
 
+// raise sets at to n unless it is higher already. Writers that hold different shards may get here in any order.
 func raise(at *atomic.Uint64, n uint64) {
 	for old := at.Load(); old < n && !at.CompareAndSwap(old, n); {
 		old = at.Load()

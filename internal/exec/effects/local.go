@@ -64,7 +64,7 @@ func (l *Local) Expiring() int {
 	return len(l.expiring)
 }
 
-// ForgetExpiring forgets them all.
+// ForgetExpiring forgets all remembered keys.
 func (l *Local) ForgetExpiring() {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -14,7 +14,7 @@ type Commands struct {
 	parts []part // in order
 }
 
-// part is bytes that belong before text[at].
+// part is a large run of bytes that is kept outside of Commands.text. In the stream it comes just before text[at].
 type part struct {
 	at    int
 	bytes *bigbuf.Shared

@@ -1,22 +1,35 @@
-// Package feed is the single ordered stream of effects. It holds what write commands
-// did, as whole RESP commands, addressed by offset in bytes. Each reader
-// has its own offset. The AOF is one reader, and each replica is another.
+// Package feed is the single ordered stream of effects. It holds what write commands did, as whole RESP commands,
+// addressed by offset in bytes.
 //
-//	          start                                            End
+// All event loops produce effects at once. The AOF, each replica and a quorum group need them in one order, and each
+// takes them at its own pace. The obvious design gives each consumer a buffer. But then a write costs one copy for each
+// consumer, replicas that lag hold the same bytes several times, and a lock must span all the buffers to keep their
+// orders equal.
+//
+// So the bytes are stored once, in a list of chunks, and a consumer is only an offset into that list (a [Reader]):
+//
+//	          Start                                            End
 //	            |                                               |
 //	chunks  [#########]->[#########]->[#######################..|......]
 //	                          ^                      ^
 //	                        reader                 reader
 //
-// An appender copies its bytes into the last chunk under a short lock, and then
-// publishes the new End. Readers see only bytes below End, and read them in place
-// without the lock. A chunk is reused once all readers have passed it and the backlog
-// no longer needs it.
+// Whether a write is on disk, or has reached a replica, is then a comparison of two offsets.
 //
-// Invariants: (1) End only advances, by one whole unit at a time, so a reader never
-// sees part of a command or of a transaction appended as one unit; (2) bytes below End
-// never change; (3) all chunks but the last are full, and each starts where the
-// previous one ends.
+// An appender adds a unit: the effects of one command, transaction or script. It copies the unit behind End under a
+// short lock, and then publishes the new End with an atomic store. A reader loads End and uses the bytes before it in
+// place. It takes the lock only to get from one chunk to the next, so a slow disk or socket never holds up an appender.
+// Large values are not copied: the block that holds such a value becomes a chunk itself (see [Commands]).
+//
+// A chunk is freed when all readers have passed it and the backlog, which serves replicas that reconnect, no longer
+// reaches it. The feed sets no limit of its own. The owner of a reader that lags has to close it or slow the writers.
+//
+// Invariants:
+//
+//  1. End only advances, and never stops within a unit.
+//  2. Bytes before End never change.
+//  3. All chunks but the last are full, and each starts where the previous one ends.
+//  4. A chunk stays in the list until every reader has passed it.
 package feed
 
 import (
@@ -77,7 +90,7 @@ func New(start uint64) *Feed {
 	return f
 }
 
-// Enabled reports whether the feed has a reader. While it is false, effects need not
+// Enabled reports whether the feed has a reader or a backlog. If not, effects need not
 // even be encoded. NewReader, Tail and SetBacklog enable the feed. Call them inside a
 // cut of the keyspace, so that no command is halfway done.
 func (f *Feed) Enabled() bool { return f.enabled.Load() }
@@ -88,7 +101,7 @@ func (f *Feed) End() uint64 { return f.end.Load() }
 // Append copies p into the feed and returns the offset after it. p is one unit of whole
 // RESP commands for database db, and must leave db selected. If the previous unit left
 // another database selected, Append inserts a SELECT before p, or after its leading
-// MULTI. While the feed has no reader, the bytes are dropped and the offset stays the
+// MULTI. While the feed is not Enabled, the bytes are dropped and the offset stays the
 // same.
 //
 // Call it while the affected keys are locked, so that the effects of commands that
@@ -112,6 +125,7 @@ func (f *Feed) append(db, lastDB int, multi bool, c *Commands) (end uint64) {
 	if multi {
 		at = f.put(at, []byte(Multi))
 	}
+	// Only the holder of the lock knows which unit came last, so the caller cannot add this SELECT.
 	if db != f.db {
 		var b [48]byte
 		at = f.put(at, AppendSelect(b[:0], db))
@@ -130,6 +144,7 @@ func (f *Feed) append(db, lastDB int, multi bool, c *Commands) (end uint64) {
 func (f *Feed) publish(at uint64) {
 	invariant.Assert(f.end.Load() <= at && at <= f.tail.end(), "feed: the end moves back, or beyond the last chunk")
 	f.end.Store(at)
+	// The backlog has moved with the end, and may have left the oldest chunk. There may be no reader to notice that.
 	if f.head != f.tail {
 		f.settle()
 	}
@@ -144,6 +159,7 @@ func (f *Feed) Relay(db int, p []byte) (end uint64) { return f.RelayFrom(nil, db
 func (f *Feed) RelayFrom(space *offheap.Space, db int, p []byte) (end uint64) {
 	var large *bigbuf.Shared
 	if len(p) > partMin {
+		// Keep may have to copy p, which should not happen under the lock.
 		large = bigbuf.Keep(space, p)
 		defer large.Release()
 	}
@@ -152,6 +168,7 @@ func (f *Feed) RelayFrom(space *offheap.Space, db int, p []byte) (end uint64) {
 	f.db = db
 	at := f.end.Load()
 	if !f.enabled.Load() {
+		// Nobody needs the bytes, but the offset has to keep pace with the primary.
 		at += uint64(len(p))
 		f.end.Store(at)
 		return at
@@ -243,6 +260,7 @@ func (f *Feed) put(at uint64, p []byte) uint64 {
 // chunk itself. REQUIRES: f.mu.
 func (f *Feed) putShared(at uint64, s *bigbuf.Shared) uint64 {
 	p := s.Bytes()
+	// The last chunk is filled first. Readers use its length without the lock, so it cannot be shortened.
 	if n := copy(f.tail.buf[at-f.tail.start:], p); n < len(p) {
 		s.Hold()
 		f.link(&chunk{buf: p[n:], held: s}, at+uint64(n))
@@ -284,6 +302,7 @@ func (f *Feed) settle() {
 		f.grow(f.end.Load())
 	}
 	f.enabled.Store(on)
+	// The last chunk stays even if it has been read: the next append and new readers start there.
 	for on && f.head != f.tail && !f.needed(f.head) {
 		f.dropHead()
 	}
@@ -317,6 +336,7 @@ func (f *Feed) needed(c *chunk) bool {
 		return true
 	}
 	for r := range f.readers {
+		// A reader's offset changes without the lock, so only its chunk may be examined here.
 		if r.at == c {
 			return true
 		}

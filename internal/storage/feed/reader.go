@@ -29,6 +29,7 @@ func (r *Reader) View(limit uint64) []byte {
 		return nil
 	}
 	if r.off == r.at.end() {
+		// The next chunk did not exist yet when the reader got to the end of this one.
 		r.step()
 	}
 	limit = min(limit, r.at.end())

@@ -20,7 +20,7 @@ type Unit struct {
 // Count is the number of commands so far.
 func (u *Unit) Count() int { return u.count }
 
-// Extend returns where the caller has to add n commands, at least one, for database db.
+// Extend announces n more commands, at least one, for database db. The caller must add them to the result.
 func (u *Unit) Extend(db, n int) *Commands {
 	invariant.Assert(n > 0, "feed: a unit is extended by no command")
 	if u.count == 0 {
@@ -33,8 +33,8 @@ func (u *Unit) Extend(db, n int) *Commands {
 	return &u.commands
 }
 
-// AppendUnit is Append for the commands of u, which has some. Several go between MULTI and
-// EXEC. It empties u.
+// AppendUnit is Append for the commands of u, which must not be empty. It wraps two or more commands in MULTI and
+// EXEC, so that a replica or a restart applies all of them or none. It empties u.
 func (f *Feed) AppendUnit(u *Unit) (end uint64) { return f.appendUnit(u, u.count > 1) }
 
 // AppendUnwrapped is AppendUnit without MULTI and EXEC.
