@@ -131,11 +131,7 @@ func takeMemoryWait(c *Ctx) memoryWait {
 // the memory that other commands hold, and a write for a cache to evict keys.
 func (m *meter) waitForMemory(c *Ctx, earlier memoryWait, err error) *Wait {
 	if m.budget.ShouldWait() && err == budget.ErrMemory {
-		place := c.Settings.Memory.Enqueue()
-		return &Wait{
-			Reason: ForMemory, Until: place.Turn(), Place: place, Job: memoryWait{place: place, resumed: c.Resumed},
-			Timeout: TimeoutError(0, "UNBLOCKED The command was waiting for other commands to release memory"),
-		}
+		return joinMemoryLine(c, ForMemory)
 	}
 
 	mayClaim := m.budget.Need() > 0 && c.Settings.EvictFirst != nil && c.mayStartAgain() && c.Tx.Dirty == 0
@@ -149,6 +145,14 @@ func (m *meter) waitForMemory(c *Ctx, earlier memoryWait, err error) *Wait {
 		return nil
 	}
 	return &Wait{Reason: ForEviction, Until: evicted, Job: memoryWait{claim: claim, resumed: c.Resumed}}
+}
+
+func joinMemoryLine(c *Ctx, reason *Reason) *Wait {
+	place := c.Settings.Memory.Enqueue()
+	return &Wait{
+		Reason: reason, Until: place.Turn(), Place: place, Job: memoryWait{place: place, resumed: c.Resumed},
+		Timeout: TimeoutError(0, "UNBLOCKED The command was waiting for other commands to release memory"),
+	}
 }
 
 // Claim is the room that a write asks a cache to make.

@@ -33,7 +33,10 @@ var (
 	ForFairness = define(Reason{Name: "Fairness", Parked: true})
 	// ForEviction is a large write for which a cache makes room first.
 	ForEviction = define(Reason{Name: "Eviction"})
-	// ForMemory is a read that needs the scratch memory which other commands hold.
+	// ForScratch is a core command that needs the scratch memory which other commands hold. Valkey would run them one
+	// after the other, so the client must notice nothing but the delay.
+	ForScratch = define(Reason{Name: "Scratch", Parked: true})
+	// ForMemory is a read with a budget that needs the scratch memory which other commands hold.
 	ForMemory = define(Reason{Name: "Memory", Blocked: true, Unblockable: true})
 	// ForResult is a read that needs the result of other work: a backfill, a walk over all keys, other nodes' answers.
 	ForResult = define(Reason{Name: "Result", Blocked: true, Unblockable: true})

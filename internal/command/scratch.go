@@ -10,8 +10,8 @@ import (
 //
 // The commands of modules charge a budget as they go, and fail when it is spent. A core command must not fail where
 // Valkey succeeds, but it can tell what it needs before it starts. So it takes that amount from the same pool in one
-// step. Reads run side by side while they fit below maxmemory, and take turns in a full cache. A read that has waited
-// gets its memory in any case. So does a write, and any part of a transaction, a script or a replay.
+// step. Such commands run side by side while they fit below maxmemory, and take turns in a full cache. One that has
+// waited gets its memory in any case. So does any part of a transaction, a script or a replay.
 
 // smallScratch is the size in bytes up to which scratch memory is not counted.
 const smallScratch = 512 << 10
@@ -51,19 +51,16 @@ func (c *Ctx) CountScratch(h *offheap.Heap) { c.meter.budget.Require(int(h.Used(
 func (c *Ctx) withCounted(size int, work func() error) error {
 	m := &c.meter
 	m.budget = c.Settings.Memory.Open(0)
-	// A request that waits for memory is dropped if its client leaves, which must not happen to a write. SORT and
-	// GEORADIUS always have the flag Write, but they write only if they have a second key.
-	hasDestination := c.Spec.Is(Write) && len(c.Keys) > 1
 	earlier := takeMemoryWait(c)
 	if earlier.place.First() {
 		m.budget.SetStanding(budget.HasWaited)
 		defer earlier.place.Leave()
-	} else if c.mayStartAgain() && !hasDestination {
+	} else if c.mayStartAgain() {
 		m.budget.SetStanding(budget.MayWait)
 	}
 	defer m.budget.Close()
 	if granted := m.budget.Require(size); !granted {
-		return m.waitForMemory(c, earlier, budget.ErrMemory)
+		return joinMemoryLine(c, ForScratch)
 	}
 	c.ForbidRestart()
 	return work()

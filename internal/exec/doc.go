@@ -18,8 +18,8 @@
 //	                  cache from evicting.
 //	before the locks  Fairness, if the command may be slow and an older request has to come first.
 //	the locks         SlowCommand, if a slow command holds one of its shards.
-//	its handler       Memory or Eviction, if it has a budget. Keys, Result, Remote, Replicas, Task or Shutdown, if
-//	                  waiting is a part of what the command does.
+//	its handler       Scratch, Memory or Eviction, if it needs much memory. Keys, Result, Remote, Replicas, Task or
+//	                  Shutdown, if waiting is a part of what the command does.
 //
 // So GET and SET can wait only for Pause and SlowCommand. Inside a transaction or a script no command waits: EXEC and
 // EVAL wait as a whole, at the first three points. docs/internals/architecture.md has the table of reasons, with their

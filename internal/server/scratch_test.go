@@ -24,17 +24,19 @@ func startCrowded(t *testing.T) (r *slowRig, crowd func() (release func())) {
 	}
 }
 
-func TestCoreReadsWaitForScratchMemory(t *testing.T) {
+func TestCoreCommandsWaitForScratchMemory(t *testing.T) {
 	r, crowd := startCrowded(t)
 	c := r.dial()
+	id := c.MustDo("CLIENT", "ID").Text
 	for _, line := range []string{
 		"SORT set ALPHA LIMIT 5 2", "SUNIONCARD 2 set few", "SDIFFCARD 4 set few few few", "ZINTER 2 geo set",
-		"GEORADIUS geo 0 0 100 km COUNT 2", "LCS text text",
+		"GEORADIUS geo 0 0 100 km COUNT 2", "LCS text text", "SORT set ALPHA STORE list", "BITOP ONE copy bits",
 	} {
 		want := flat(c.MustDo(strings.Fields(line)...))
 		release := crowd()
 		send(t, c, line)
-		r.await("blocked_clients", 1)
+		r.await("sigrun_parked_clients", 1)
+		wantText(t, r.look.MustDo("CLIENT", "UNBLOCK", id), "0") // as in Valkey, these commands never block
 		release()
 		receive(t, c, want)
 		if held := r.engine.Memory.Held(); held != 0 {
@@ -47,8 +49,8 @@ func TestCoreCommandsAreNeverRefusedScratchMemory(t *testing.T) {
 	r, crowd := startCrowded(t)
 	release := crowd()
 	c := r.dial()
-	send(t, c, "SUNIONCARD 2 few few", "SORT set ALPHA STORE list", "BITOP ONE copy bits")
-	receive(t, c, "2", "25000", "1000000")
+	send(t, c, "SUNIONCARD 2 few few", "MULTI", "SORT set ALPHA STORE list", "BITOP ONE copy bits", "EXEC")
+	receive(t, c, "2", "OK", "QUEUED", "QUEUED", "25000 1000000")
 	c.MustDo("EVAL", "return server.call('SUNIONCARD', 2, 'set', 'few')", "0")
 
 	// This table is larger than the whole pool.

@@ -128,7 +128,7 @@ func (g *Registry) Begin(r, previous *Request, now int64, busy event.Event) {
 func (r *Request) succeed(previous *Request) {
 	invariant.Assert(r.Place == nil || !previous.Place.First(), "W5: a request has joined a second line")
 	// Others hold back for an old request, so it keeps its age only while slow commands are all that delays it.
-	if r.Reason.Parked {
+	if r.Reason.Ages || r.Reason == command.ForFairness {
 		r.age, previous.age = previous.age, 0
 	}
 	previous.End()
