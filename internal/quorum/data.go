@@ -11,6 +11,17 @@ import (
 	"sigrun/internal/quorum/wal"
 )
 
+// The keyspace of a follower holds a committed prefix of the log. That of a leader also holds effects that are not
+// committed yet, and if the leader is deposed, they may never be. An undo log could take them back, but every write
+// would pay for that rare event.
+//
+// Instead, a deposed leader hides its data and waits to see what the next leader commits. If that includes everything
+// it has run, the data are a committed prefix again. Otherwise it loads its snapshot and replays the log (see judge).
+// A handover avoids the question: the leader stops running commands, and stays until their effects are committed.
+//
+// Loading and applying can take long, and the member has to vote and acknowledge entries meanwhile. So the node only
+// chooses the next Job, the driver runs it beside the steps, and Done reports the result.
+
 // dataState says what the keyspace holds.
 //
 //	unloaded ─Load→ clean ─Follow→ following ─Lead→ leading ─Resign→ resigned ─all committed→ clean
@@ -103,6 +114,7 @@ func (d *data) start(j Job) {
 
 func (d *data) advance() {
 	if d.state == leading && !d.tenure.ended {
+		// A leader has run its effects already, so they count as applied as soon as they are committed.
 		d.read, d.applied = newCursor(d.n.committed.whole), d.n.committed.whole
 		d.offset = d.tenure.effects.released
 	}
@@ -112,7 +124,7 @@ func (d *data) advance() {
 	}
 	d.settle()
 	switch acting := d.state == leading || d.state == resigned; {
-	case acting && d.tenure.ended:
+	case acting && d.tenure.ended: // first, because clients may still be running commands
 		d.start(Depose{})
 	case !d.isConfigured():
 		d.start(Configure{Shared: d.n.committed.meta.Shared})
@@ -149,7 +161,7 @@ func (d *data) judge() {
 	last := t.effects.last()
 	kept := false
 	switch {
-	case d.offset != t.effects.end:
+	case d.offset != t.effects.end: // some effects were never proposed
 	case d.offset == t.effects.released:
 		kept = true
 	case n.committed.index >= last.index:
@@ -166,8 +178,8 @@ func (d *data) judge() {
 	d.unload()
 }
 
-// waitsInVain reports whether there has long been no leader to decide on doubtful data. They are hidden even from SAVE,
-// so the committed ones should take their place, if the folder still has those.
+// waitsInVain reports whether doubtful data should be reloaded because the group has long had no leader. Doubtful data
+// are hidden even from SAVE. After a reload, the last member of a group can at least show and save what is committed.
 func (d *data) waitsInVain() bool {
 	n := d.n
 	canLoad := !n.log.Vanished() && !n.log.Repair.InProgress()
@@ -195,7 +207,8 @@ func (d *data) unload() {
 	d.n.snapshots.spoil()
 }
 
-// tenureEnded hurries the end of a tenure whose commands may still be running.
+// tenureEnded holds back the output of a tenure at once. Depose comes too late for that: it has to wait for the
+// running job and for all shards.
 func (d *data) tenureEnded(t *tenure) {
 	if d.tenure == t {
 		d.n.do(Fence{})
@@ -273,6 +286,7 @@ func (d *data) applyNext() (blocked bool) {
 	var effects [][]byte
 	for i := 0; i < len(entries) && err == nil; i++ {
 		if entries[i].GetTerm() != d.read.term {
+			// A new leader never completes a unit that its predecessor has begun.
 			d.unfinished = nil
 		}
 		var found content
@@ -369,6 +383,7 @@ func (d *data) applyEnded(r Result) {
 		d.n.warnf("Cannot apply a committed write: %v. This member keeps voting and requests a fresh snapshot "+
 			"from the leader.", r.Err)
 		d.unload()
+		// A replay would run into the same effect again, so the next snapshot has to lie beyond it.
 		d.needsCut = d.read.end
 	default:
 		d.offset, d.applied = min(d.read.end, d.n.founding.replayLimit()), d.read.whole

@@ -10,6 +10,13 @@ import (
 	"sigrun/internal/quorum/wal"
 )
 
+// Raft needs a vote or an entry to be on disk before the member tells anybody of it. If a step waited for the sync, a
+// slow disk would hold up heartbeats too, and cause elections. So a step only queues the write, together with what has
+// to follow it, such as sending the acknowledgement. The driver runs one write at a time, and reports to Written.
+//
+// A write that finds the disk full has changed nothing. It stays at the head of the queue and is tried again. After any
+// other error the state of the file is unknown, and the member stops.
+
 // fullDiskRetry is how long a write waits after it has found the disk full.
 const fullDiskRetry = 5 * Beat
 
@@ -53,6 +60,7 @@ func (d *disk) append(b wal.Batch, then func()) {
 		then()
 		return
 	}
+	// Even if b needs no write, then may acknowledge entries that are still in the queue.
 	last := d.queue[len(d.queue)-1]
 	last.then = append(last.then, then)
 }

@@ -1,7 +1,13 @@
 // Package quorum is one member of a quorum group, as a state machine around etcd's Raft library.
 //
-// The leader runs commands first, and replicates their effects afterwards. Replies wait until those are committed.
-// Followers apply committed effects only. docs/internals/quorum.md has the design and its reasons.
+// A group must keep every write that it has acknowledged, as long as a majority of its members survives. The usual way
+// to use Raft is to commit each command first, and then run it on every member. That needs commands that give the same
+// result everywhere, in one order. Ours read the clock, make random choices, and run on several loops at once.
+//
+// So the leader runs commands first, as a single server does, and replicates their effects afterwards. Replies wait
+// until the effects are committed (tenure.go). Followers apply committed effects only. The price is that a leader's
+// memory is ahead of the log, and may have to be reloaded when the leader is deposed (data.go). Reads add no entry
+// while the leader has a lease (lease.go). docs/internals/quorum.md describes the design across all packages.
 //
 // A [Node] reads its log, but it writes no file, opens no socket, reads no clock and takes no lock. A driver reports
 // events to it, and carries out the actions that it returns. Package quorum/member does that in a server, and

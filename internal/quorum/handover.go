@@ -138,7 +138,9 @@ func (t *tenure) chooseSuccessor(to Addr) (best Member, err error) {
 }
 
 func (f *follower) isAheadOf(other *follower) bool {
-	if f.report.Differs != other.report.Differs { // no exclusion: if all differ from the leader, it is the odd one
+	// A follower whose data differ from the leader's comes last, but stays eligible. If all followers differ, the
+	// leader is probably the one that is wrong.
+	if f.report.Differs != other.report.Differs {
 		return other.report.Differs
 	}
 	if f.report.Applied != other.report.Applied {
@@ -219,7 +221,8 @@ func (h *handover) replaceLostSuccessor() {
 	}
 }
 
-// announce makes step 2, when its time has come. The entry vouches for the leases of all earlier leaders too.
+// announce makes step 2 once step 1 is complete. The entry tells the successor that no lease at all is left, so the
+// leases of earlier leaders must have run out too.
 func (h *handover) announce() {
 	t, n := h.t, h.t.n
 	if !t.established || n.now < t.waitUntil || !t.changes.idle() || n.data.tenure == t {

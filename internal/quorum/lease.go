@@ -5,11 +5,15 @@ import (
 	"time"
 )
 
-// A leader may answer reads on its own for leaseTime after it has asked a majority to confirm it. A new leader waits
-// for leaseWait after its election. One of its voters is in that majority, and confirmed before it voted, so the old
-// lease has run out by then. The difference allows for clocks that run up to 9 % fast or slow.
+// A leader that is cut off from the others may have a successor without knowing it, and its reads would then be stale.
+// Asking a majority after each read is safe, but costs a round trip. The library's own lease relies on followers that
+// refuse to vote for a while, and a follower that has restarted votes at once.
 //
-// Both are constants of the protocol: all members must agree on them.
+// So it is the new leader that waits. A leader may answer reads on its own for leaseTime, counted from when it asked a
+// majority to confirm it. A new leader serves nobody for leaseWait after its election. At least one of its voters is in
+// that majority, and confirmed the old leader before it voted, so the old lease has run out by then.
+
+// All members must agree on these times. Their difference allows for clocks that run up to 9 % fast or slow.
 const (
 	leaseTime = 250 * time.Millisecond
 	leaseWait = 300 * time.Millisecond

@@ -201,12 +201,13 @@ func (n *Node) advance() {
 	n.discovery.advance()
 	n.election.advance()
 	n.tenure.advance()
+	// The parts above may have campaigned or proposed, and those below act on the outcome.
 	n.raft.drain()
 	n.recoverer.advance()
 	n.founding.advance()
 	n.snapshots.advance()
 	n.data.advance()
-	n.disk.advance()
+	n.disk.advance() // last, so that the appends of this step can share one sync
 }
 
 // Receive reports a message from another member. It ignores one that is not for Conditions.Self. The driver must then

@@ -10,6 +10,14 @@ import (
 	"sigrun/internal/quorum/wal"
 )
 
+// A Raft snapshot normally shows the state after exactly one committed entry. A busy leader never has such a state: its
+// data are ahead of the commit, and it would have to stop all writes to let the commit catch up.
+//
+// So a snapshot has two positions. Its entry is the last one that was applied when the snapshot was requested, and its
+// cut is the offset that the data had when the snapshot began, which may be later. A member that loads the file replays
+// the log after the entry, and skips the effects before the cut (data.collect). The file becomes the log's snapshot
+// only once its cut is committed. If the tenure ends before that, the file is discarded.
+
 // After a snapshot or its transfer has failed, the next one waits for some timeouts. The pause before a member's own
 // doubles up to a limit, because each attempt may take the last room on its disk.
 const (

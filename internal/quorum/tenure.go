@@ -10,6 +10,21 @@ import (
 	"sigrun/internal/base/invariant"
 )
 
+// A leader runs commands before they are committed, so winning an election is not enough to begin. Its log may end with
+// entries of earlier leaders that it has not applied, and an earlier leader may still be answering reads. A tenure
+// therefore goes through these stages:
+//
+//  1. Elected. The library appends an empty entry. Its commit also commits all earlier entries of this log.
+//  2. Established. That entry is committed, so the offset at which this tenure's effects begin is known.
+//  3. Serving. The data have reached that offset, and every earlier lease is over (see mayServe).
+//
+// While it serves, the driver passes the feed to Replicate. Raft commits indexes but replies wait for offsets, so
+// proposals remembers where each entry ends. Entries have a maximum size, and a large unit of the feed takes several.
+// The next leader drops a unit whose last entry is missing, so replies are released only up to the last whole unit.
+//
+// A proposal cannot be skipped or retried later, because its effects have happened and later ones build on them. If the
+// library refuses one, the tenure ends.
+
 // tenure is one term as the leader. The methods that Node and consensus call work on nil.
 type tenure struct {
 	n    *Node
@@ -17,7 +32,7 @@ type tenure struct {
 
 	established bool          // its first entry is committed, and so are all earlier ones
 	waitUntil   time.Duration // the lease of an earlier leader may last until then
-	unreadyAt   time.Duration // when it last had more to wait for than its data
+	unreadyAt   time.Duration // the last beat at which mayServe was false
 	committedAt time.Duration // when it last committed an entry, or had none to commit
 	nearedAt    time.Duration // when it last came closer to the next commit
 	serving     bool          // clients' commands run
@@ -54,13 +69,14 @@ func (t *tenure) deadline() time.Duration {
 	return t.waitUntil
 }
 
-// mayServe reports whether the tenure only waits for its data.
+// mayServe reports whether commands may run as soon as the data have caught up with the log.
 func (t *tenure) mayServe() bool {
 	isReady := t != nil && t.established && t.n.now >= t.waitUntil && t.n.committed.meta.Serves
 	return isReady && t.handover == nil && !t.n.recoverer.rollCall.Running(t.n.now) && !t.clocks.awaitsSuccessor()
 }
 
-// applied follows each entry that reaches Node.committed.
+// applied is called for each entry that reaches Node.committed, and establishes the tenure at the first one of its
+// term. afterHandover says that the entry before was a handover, so that no earlier lease is left to wait for.
 func (t *tenure) applied(afterHandover bool) {
 	if t == nil || t.established || t.n.committed.term != t.term {
 		return
@@ -71,6 +87,7 @@ func (t *tenure) applied(afterHandover bool) {
 		t.waitUntil = t.n.now
 	}
 	t.lease.renew()
+	// A group that was restored from old copies can use a term twice. A random mark tells the two apart; see History.
 	mark := change{Mark: uint64(t.n.cfg.newID())}
 	t.propose(append([]byte{kindChange}, mustJSON(mark)...))
 }
@@ -88,7 +105,7 @@ func (t *tenure) checkProposals() {
 	invariant.Assert(!known || offset == at.end+at.partial, "quorum: a proposal has another index than expected")
 }
 
-// committed follows the library's commit index.
+// committed takes the library's commit index, and releases the replies that it covers.
 func (t *tenure) committed(index uint64) {
 	if index > t.commit {
 		t.commit, t.committedAt = index, t.n.now
@@ -302,6 +319,7 @@ func (p *proposals) commit(index uint64) bool {
 			p.released = p.committed
 		}
 	}
+	// Deleting moves the rest of the list, so it is done in batches.
 	if old := p.done - recentProposals; old >= recentProposals {
 		p.list = slices.Delete(p.list, 0, old)
 		p.done -= old

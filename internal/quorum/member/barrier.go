@@ -16,6 +16,18 @@ import (
 	"sigrun/internal/sys/proc"
 )
 
+// A leader's data are ahead of what is committed, and anything that it sends may reveal them: a reply, a published
+// message, an invalidation, the stream of an ordinary replica. A check in each of these places would be forgotten in
+// the next one. So netio asks guard for all output, and holds that output until the end of the feed is committed.
+// Output that may leave sooner has to say so; see effects.KeyOffsets.
+//
+// A reply also needs proof that this member was still the leader when the request arrived. A lease is such a proof.
+// Without one, the reply waits for the commit of an effect that is younger than the request; see Confirm.
+//
+// When a leader is deposed, the output that it holds must never leave. That takes two stages, because a step cannot
+// wait for the keyspace. In the step, fence gives all further output a barrier that is never released. Later, with all
+// shards locked, depose drops the connections and lifts the fence.
+
 // never is a barrier that nothing releases.
 const never = math.MaxUint64
 
@@ -47,7 +59,7 @@ type barrier struct {
 	lease    atomic.Int64  // its end, by proc.Uptime
 	fenced   atomic.Bool   // the tenure is over, and its connections are still there
 	hidden   atomic.Bool   // the data may hold what is not committed, although the mode is following
-	doubts   atomic.Uint64 // counts the times at which that has begun
+	doubts   atomic.Uint64 // grows when fenced or hidden is set; see awaitCommit
 	stopping atomic.Bool   // the server is shutting down
 }
 
@@ -97,7 +109,7 @@ func (b *barrier) Committed() uint64 {
 func (b *barrier) IsLocal(c *command.Ctx) bool { return !Public(exec.SessionOf(c)) }
 
 func (b *barrier) uncommitted() uint64 {
-	committed := b.Committed() // first, or it could be ahead
+	committed := b.Committed() // read first, or it could exceed the end that is read below
 	return b.engine.Feed.End() - committed
 }
 
@@ -173,7 +185,7 @@ func (b *barrier) depose() {
 	invariant.Assert(b.fenced.Load(), "member: a deposed leader's output was not fenced")
 	b.setMode(following)
 	b.net.Revoke()
-	b.net.Release(b.engine.Feed.End()) // some keys still name these offsets
+	b.net.Release(b.engine.Feed.End()) // or reads of the last keys written would wait for a commit for ever
 	b.fenced.Store(false)
 	b.engine.State.FenceScripts(false)
 }
@@ -216,7 +228,8 @@ func (b *barrier) awaitCommit() (wait func(cancelled func() bool) bool) {
 		began := proc.Uptime()
 		for sound {
 			delaysShutdown := b.stopping.Load() && proc.Uptime()-began > lastCommitWait
-			committed := b.Committed() >= end // first, so that no later tenure counts
+			// This is read before doubts, because a deposed leader reports its whole feed as committed.
+			committed := b.Committed() >= end
 			switch {
 			case b.doubts.Load() != doubts:
 				return false

@@ -51,7 +51,7 @@ type tasks struct {
 	lines     *callQueue    // for the server's log
 	news      *callQueue    // for replication and subscribers
 	wakeup    peer.Signal   // the timer has to be set again
-	upkeep    peer.Signal   // the log needs it
+	upkeep    peer.Signal   // wal.Log.Upkeep has work
 	upkeepDue atomic.Bool   // that signal has been raised for the latest writes
 	keptWrite *func() error // takes the write of the present step, unless nil; guarded by driver.mu
 
@@ -59,7 +59,7 @@ type tasks struct {
 	deadline time.Duration  // for which the timer is set; guarded by driver.mu
 	sockets  []net.Listener // until start
 
-	downloaded atomic.Int64 // by those that receive snapshots; see quorum.Facts
+	downloaded atomic.Int64 // the progress of incoming snapshots; see quorum.Facts
 }
 
 // step reports an event to the node, and carries out the actions. event may be nil. After close it does nothing.

@@ -27,11 +27,11 @@ const (
 // Sizes are in bytes, and times by the clock's Mono. Any goroutine may call holds; driver.mu guards the other methods.
 type gathering struct {
 	until  atomic.Int64  // 0 if effects wait for nothing
-	enough atomic.Uint64 // so many do not wait
+	enough atomic.Uint64 // effects of at least this size are proposed at once
 
 	delaying bool // the present wait is a commit delay
-	delayed  bool // the proposals that are on their way began with one
-	pause    int  // in commits
+	delayed  bool // the proposals that are on their way followed a commit delay
+	pause    int  // how many more commits go without a commit delay
 }
 
 // holds reports whether effects of that size should wait. It calls now only if it has to.

@@ -51,6 +51,7 @@ func (p *proposer) propose(n *quorum.Node) (any bool) {
 		}
 		from := p.reader.Offset()
 		if from == p.unitEnd {
+			// The feed does not record where units end, but its own end is always such a place.
 			p.unitEnd = from + p.reader.Lag()
 			p.waiting = append(p.waiting, timedProposal{p.unitEnd, proc.Uptime()})
 		}
@@ -58,7 +59,7 @@ func (p *proposer) propose(n *quorum.Node) (any bool) {
 		to := min(p.unitEnd, from+room)
 		p.views = p.reader.Views(p.views[:0], to)
 		n.Replicate(p.views, to == p.unitEnd)
-		clear(p.views)
+		clear(p.views) // they must not keep chunks alive that Advance frees
 		p.reader.Advance(int(to - from))
 		p.barrier.proposed.Store(to)
 		any = true

@@ -1,5 +1,9 @@
 // Package pipe leads the clients of any member of a quorum group to its leader. It makes no decisions about the group.
 //
+// Clients of a single server do not follow redirections. A follower could forward their commands one by one, but it
+// would have to mirror the state of each connection: its user, its transaction, its subscriptions. So it forwards the
+// whole connection instead, and all that state exists only on the leader.
+//
 // A member that does not serve diverts new connections to its [Router]. Each waits there until a leader is known. The
 // router then opens a connection of its own to the leader, names the client in a preamble, and waits for the go-ahead.
 // Up to that point no byte of the client has been passed on, so a failed attempt can be repeated. From then on the

@@ -45,6 +45,10 @@
 //
 // # Torn or damaged
 //
+// A crash can leave half a record at the end of the log, and the usual remedy is to cut the log at its first bad
+// record. But a record that has rotted looks the same. Cutting there would make the member forget entries that it has
+// acknowledged, and its vote could then elect a leader that lacks a committed write. The mark tells the two apart.
+//
 // A file gets its name only when its beginning is durable, and the mark moves only after a sync. So no crash leaves a
 // bad byte before the mark, and Open reports one as damage. A bad record beyond the mark is a torn write, which nobody
 // was told about, and Open cuts it off. The exception is damage to the very last writes, together with a power cut

@@ -90,6 +90,7 @@ func (l *Log) store(records []byte, alongside func()) error {
 	if err := l.tail.write(records); err != nil {
 		return err
 	}
+	// The lock is taken only after the sync, so readers neither wait for the disk nor see what is not durable.
 	l.mu.Lock()
 	for len(records) > 0 {
 		r := firstRecord(records)
@@ -170,6 +171,7 @@ func (l *Log) restart(id Identity, st State, s *Staged) error {
 	old := l.contents
 	l.install(newContents(h, l.tail.end.segment), s.Snapshot)
 	l.spare.start()
+	// As in Compact, the mark moves before the old files go.
 	if err := l.syncMark(); err != nil {
 		return err
 	}
