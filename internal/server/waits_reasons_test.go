@@ -273,11 +273,13 @@ func waitForEviction(r *waitRig) arrangedWait {
 
 func waitForMemory(r *waitRig) arrangedWait {
 	r.look.MustDo("JSON.SET", "k", "$", strconv.Quote(strings.Repeat("x", 2<<20)))
-	r.look.MustDo("CONFIG", "SET", "maxmemory", "40mb")
+	r.look.MustDo("CONFIG", "SET", "maxmemory", "80mb")
 	others := r.engine.Memory.Open(0)
 	for others.Take(64 << 10) {
 		continue
 	}
+	// A pool that is only just full would have room again when the server frees the buffers of JSON.SET.
+	r.look.MustDo("CONFIG", "SET", "maxmemory", "40mb")
 	return arrangedWait{line: "JSON.GET k", event: others.Close}
 }
 

@@ -33,7 +33,8 @@ var updateWaits = flag.Bool("update-waits", false, "record the cells of TestWait
 
 const (
 	waitsFile   = "testdata/waits.txt"
-	waitsLegend = `# What clients see of each kind of wait. To record: go test ./internal/server -run 'TestWaits$' -update-waits
+	waitsLegend = `# What clients see of each kind of wait.
+# To record: go test ./internal/server -run 'TestWaits$' -update-waits
 #
 # The client sends its command and ECHO next. A row "X" is the state after disturbance X, and "X, event" is the state
 # after the awaited event has happened too.
