@@ -4,7 +4,6 @@ package netio
 
 import (
 	"runtime"
-	"sync/atomic"
 
 	"sigrun/internal/sys/thread"
 )
@@ -13,22 +12,26 @@ import (
 // that the thread's statistics stay the loop's. A substitute ends as soon as another goroutine wants
 // the loop.
 type relay struct {
-	waiting atomic.Int32  // goroutines that receive from baton, or are about to
-	baton   chan struct{} // unbuffered; the loop belongs to whoever has received last
-	spareIn []byte        // an input arena for the next substitute; may be nil
+	// waiting has a channel for each goroutine that wants the loop, oldest first. Closing one passes the loop on. Like
+	// the rest of the loop, the list belongs to the goroutine that runs it.
+	waiting []chan struct{}
+	spareIn []byte // an input arena for the next substitute; may be nil
 }
 
 // pass is called between turns, and gives the loop to each goroutine that waits for it. It reports whether the caller
 // still runs the loop. The original waits to get the loop back, and a substitute ends.
 func (r *relay) pass(original bool) (kept bool) {
-	for r.waiting.Load() > 0 {
+	for len(r.waiting) > 0 {
+		next := r.waiting[0]
+		r.waiting = r.waiting[1:]
 		if !original {
-			r.waiting.Add(-1)
-			r.baton <- struct{}{}
+			close(next)
 			return false
 		}
-		r.baton <- struct{}{} // the original takes the receiver's place among those who wait
-		<-r.baton
+		back := make(chan struct{})
+		r.waiting = append(r.waiting, back)
+		close(next)
+		<-back
 	}
 	return true
 }
@@ -52,8 +55,9 @@ func (e *epollLoop) handOver(d *Detached) {
 // rejoin implements driver.
 func (e *epollLoop) rejoin(d *Detached) {
 	// Asking through the inbox wakes the loop. It also lets the connections that this Tick has just woken go first.
-	e.l.postCall(func(*Loop) { e.relay.waiting.Add(1) })
-	<-e.relay.baton
+	granted := make(chan struct{})
+	e.l.postCall(func(*Loop) { e.relay.waiting = append(e.relay.waiting, granted) })
+	<-granted
 	e.relay.spareIn, e.in = e.in, d.in
 	e.inAt = arenaSize // the Tick's views may be anywhere in it
 }

@@ -89,7 +89,7 @@ func (p *predictor) saw(hit bool) {
 func (s *Server) addEpollLoops(n int) error {
 	for range n {
 		l := newLoop(s, len(s.loops))
-		e := &epollLoop{l: l, in: make([]byte, arenaSize), relay: relay{baton: make(chan struct{})}}
+		e := &epollLoop{l: l, in: make([]byte, arenaSize)}
 		if err := e.set.open(); err != nil {
 			for _, e := range s.epolls {
 				e.set.release()

@@ -67,6 +67,28 @@ func TestSeveralSlowTicksOfOneLoop(t *testing.T) {
 	})
 }
 
+// Whichever goroutine has the loop when the last slow Tick is back, none may be left waiting for it.
+func TestCloseWhileSlowTicksRejoin(t *testing.T) {
+	const rounds, ticks = 50, 8
+	drivers(t, func(t *testing.T, o Options) {
+		o.Loops = 1
+		for range testkit.Fewer(rounds) {
+			s, h, addr := start(t, o)
+			var last *Conn
+			for range ticks {
+				dial(t, addr).send("slow\n")
+				last = <-h.away
+			}
+			closed := make(chan error, 1)
+			go func() { closed <- s.Close() }()
+			testkit.Eventually(t, "the loop stops", last.Gone)
+			close(h.finish)
+			testkit.Eventually(t, "Close returns", func() bool { return len(closed) > 0 })
+			testkit.NoError(t, <-closed)
+		}
+	})
+}
+
 func TestConnectionOutlivesItsSlowTick(t *testing.T) {
 	onOneLoop(t, func(t *testing.T, h *lines, addr string) {
 		slow, other := dial(t, addr), dial(t, addr)
