@@ -7,7 +7,6 @@ import (
 	"sigrun/internal/cluster/bus"
 	"sigrun/internal/cluster/slots"
 	"sigrun/internal/command"
-	"sigrun/internal/ds/dict"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/repl/link"
@@ -72,11 +71,7 @@ const tableShare = 8
 // SizeOf returns the bytes that a key uses, including its value and its slot in the
 // table.
 func SizeOf(o value.Object) int {
-	s := dict.Shape{Kind: o.Rec.Kind(), Len: len(o.Rec.Value()), Expiry: keyspace.NoExpiry}
-	if o.Rec.HasExpiry() {
-		s.Expiry = o.Rec.Expiry()
-	}
-	return offheap.RoundUp(s.Size(len(o.Rec.Key()))) + o.Class().Outside(o) + tableShare
+	return offheap.RoundUp(o.Rec.Size()) + o.Class().Outside(o) + tableShare
 }
 
 // MEMORY MALLOC-STATS

@@ -11,7 +11,7 @@ import (
 // The large form.
 
 // memberKind is the kind of a member's record, whose word is the score.
-const memberKind = dict.KindOther
+const memberKind = dict.KindWord
 
 // table is the large form: a root that has the tree, too.
 type table struct{ dict.Root }

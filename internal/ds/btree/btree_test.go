@@ -17,7 +17,7 @@ import (
 )
 
 func newRecord(h *offheap.Heap, member string) offheap.Ref {
-	s := dict.Shape{Kind: dict.KindOther, Expiry: -1}
+	s := dict.Shape{Kind: dict.KindWord, Expiry: -1}
 	r := h.Alloc(s.Size(len(member)), offheap.Values)
 	s.Write(h.Ptr(r), []byte(member))
 	return r

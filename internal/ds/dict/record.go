@@ -4,12 +4,13 @@ import (
 	"encoding/binary"
 	"unsafe"
 
+	"sigrun/internal/base/invariant"
 	"sigrun/internal/sys/offheap"
 )
 
-// Kind says what the value of a record is. The kinds below KindOther are known
-// here, as their size depends on them; the others are the caller's, with a
-// payload of 8 bytes (KindKey: none).
+// Kind is the type and encoding of a record's value. This package defines the kinds below KindOther, because the layout
+// of a record depends on them. The kinds from KindOther to 255 are the caller's, and have a word of 56 bits as their
+// value.
 type Kind uint8
 
 // Kinds of values.
@@ -23,48 +24,78 @@ const (
 	KindInt40
 	KindInt48
 	KindInt64
-	KindBlob             // bytes in a block of their own: ref and length, 8 bytes each
-	KindCompressedString // 16 bytes of the caller's
-	KindCompressedOther  // the same, for a value that is no string
-	KindOther            // from here on: one word of the caller's
-	kinds                = 32
+	KindBlob // bytes in a block of their own: ref and length, 8 bytes each
+	KindWord // a word of 64 bits, such as a score
+	KindKey  // the key is all there is: a member of a set
 
-	KindKey   Kind = kinds - 1 // the key is all there is: a member of a set
-	KindTimed Kind = kinds - 2 // one word of the caller's, for a value parts of which expire
+	KindOther Kind = kindMask // the first of the caller's kinds
+	KindTimed Kind = 255      // the last of them, for a value parts of which expire
 )
 
-var payload = [kinds]uint8{
-	KindInt8: 1, KindInt16: 2, KindInt24: 3, KindInt32: 4, KindInt40: 5, KindInt48: 6, KindInt64: 8, KindBlob: 16,
-	KindCompressedString: 16, KindCompressedOther: 16,
-}
+// Place says how a value is stored, independently of its Kind. The record has room for one more place.
+type Place uint8
+
+// The places. From Compressed on, the record holds a stub in place of the value: StubSize bytes in which the caller
+// notes where the value is. Only KindBlob and the caller's kinds can have a stub.
+const (
+	Plain          Place = iota // as its Kind describes it
+	Incompressible              // the same, and known not to shrink
+	Compressed
+
+	Places   = 4
+	StubSize = 15
+)
+
+const (
+	kindMask   = 0x0f
+	flagExpiry = 0x10
+	flagEpoch  = 0x20
+	placeShift = 6
+	headerSize = 4
+	keyHeader  = 1 // of a KindKey, which needs no access bits
+	expirySize = 8
+)
+
+// layouts has, for each flags byte, the offset of klen and the size of a value that has no vlen.
+var layouts [256]struct{ klenAt, payload uint8 }
 
 func init() {
-	for k := KindOther; k < KindKey; k++ {
-		payload[k] = 8
+	payloads := [kindMask + 1]uint8{
+		KindInt8: 1, KindInt16: 2, KindInt24: 3, KindInt32: 4, KindInt40: 5, KindInt48: 6, KindInt64: 8,
+		KindBlob: 16, KindWord: 8, KindOther: 7,
+	}
+	for flags := range layouts {
+		l, kind := &layouts[flags], Kind(flags&kindMask)
+		l.klenAt, l.payload = headerSize, payloads[kind]
+		switch kind {
+		case KindKey:
+			l.klenAt = keyHeader
+		case KindOther:
+			l.klenAt++
+		}
+		if flags&flagExpiry != 0 {
+			l.klenAt += expirySize
+		}
+		if Place(flags>>placeShift) >= Compressed {
+			l.payload = max(l.payload, StubSize) // a value returns to Plain without moving its record
+		}
 	}
 }
 
-const (
-	kindMask           = 0x1f
-	flagExpiry         = 0x20
-	flagEpoch          = 0x40
-	flagIncompressible = 0x80
-	headerSize         = 4
-	keyHeader          = 1 // of a KindKey, which needs no access bits
-	expirySize         = 8
-)
-
 // Rec is a record in its block:
 //
-//	+-----------+-----------+--------------+------+--------+-----+-------+
-//	| flags u8  | access u24| [expiry u64] | klen | [vlen] | key | value |
-//	+-----------+-----------+--------------+------+--------+-----+-------+
-//	  kind 5 bits, has expiry, epoch,        varints; vlen only of raw values
-//	  incompressible
+//	+----------+------------+--------------+-----------+------+--------+-----+-------+
+//	| flags u8 | access u24 | [expiry u64] | [kind u8] | klen | [vlen] | key | value |
+//	+----------+------------+--------------+-----------+------+--------+-----+-------+
 //
-// access belongs to the eviction policy; expiry is in milliseconds since the
-// Unix epoch; the epoch bit belongs to the snapshot. A record of KindKey has
-// neither access nor expiry. A Rec is a view: it dies with its block.
+// From the lowest bit on, flags has 4 bits of kind, whether there is an expiry, the snapshot's epoch bit, and 2 bits of
+// place. If the 4 bits say KindOther, the kind has a byte of its own. That costs no memory, because the word of such a
+// record is a byte shorter: it holds a Ref, which needs only 40 bits.
+//
+// access belongs to the eviction policy, and expiry is in Unix milliseconds. A record of KindKey has neither. klen and
+// vlen are varints, and only KindRaw and KindLoose have a vlen.
+//
+// A Rec is a view, which is valid until its block is freed.
 type Rec struct{ p unsafe.Pointer }
 
 // At is the record in block r.
@@ -73,7 +104,27 @@ func At(h *offheap.Heap, r offheap.Ref) Rec { return Rec{h.Ptr(r)} }
 func (r Rec) flags() *uint8 { return (*uint8)(r.p) }
 
 // Kind is the kind of r's value.
-func (r Rec) Kind() Kind { return Kind(*r.flags() & kindMask) }
+func (r Rec) Kind() Kind {
+	if kind := Kind(*r.flags() & kindMask); kind != KindOther {
+		return kind
+	}
+	return *r.otherKind()
+}
+
+func (r Rec) otherKind() *Kind { return (*Kind)(unsafe.Add(r.p, layouts[*r.flags()].klenAt-1)) }
+
+// IsString reports whether r's kind is KindBlob or below.
+func (r Rec) IsString() bool { return Kind(*r.flags()&kindMask) <= KindBlob }
+
+// Place is the place of r's value.
+func (r Rec) Place() Place { return Place(*r.flags() >> placeShift) }
+
+// SetPlace changes the place of r's value. If r had a stub, the caller then fills Value. A record cannot get a stub in
+// this way, because its block may be too small.
+func (r Rec) SetPlace(p Place) {
+	invariant.Assert(p < Compressed || r.Place() >= Compressed, "a plain record has no room for a stub")
+	*r.flags() = *r.flags()&(1<<placeShift-1) | uint8(p)<<placeShift
+}
 
 // HasExpiry reports whether r expires.
 func (r Rec) HasExpiry() bool { return *r.flags()&flagExpiry != 0 }
@@ -89,20 +140,10 @@ func (r Rec) SetExpiry(ms int64) {
 }
 
 // Epoch is the snapshot's bit of r, 0 or 1.
-func (r Rec) Epoch() uint8 { return *r.flags() & flagEpoch >> 6 }
+func (r Rec) Epoch() uint8 { return *r.flags() & flagEpoch >> 5 }
 
 // SetEpoch sets the snapshot's bit.
-func (r Rec) SetEpoch(bit uint8) { *r.flags() = *r.flags()&^flagEpoch | bit<<6 }
-
-// Incompressible reports whether r is marked as a value that does not shrink. Shape.Write clears the mark.
-func (r Rec) Incompressible() bool { return *r.flags()&flagIncompressible != 0 }
-
-// SetIncompressible sets or clears that mark.
-func (r Rec) SetIncompressible(on bool) {
-	if on != r.Incompressible() {
-		*r.flags() ^= flagIncompressible
-	}
-}
+func (r Rec) SetEpoch(bit uint8) { *r.flags() = *r.flags()&^flagEpoch | bit<<5 }
 
 // Access is the eviction policy's 24 bits.
 func (r Rec) Access() uint32 { return *(*uint32)(r.p) >> 8 }
@@ -138,12 +179,12 @@ func (r Rec) uvarint(off int) (n, next int) {
 // layout finds the parts of r.
 func (r Rec) layout() (key, klen, vlen int) {
 	f := *r.flags()
-	off := headerOf(f) + int(f&flagExpiry>>5)*expirySize
+	off := int(layouts[f].klenAt)
 	klen, off = r.uvarint(off)
 	if f&kindMask <= uint8(KindLoose) {
 		vlen, off = r.uvarint(off)
 	} else {
-		vlen = int(payload[f&kindMask])
+		vlen = int(layouts[f].payload)
 	}
 	return off, klen, vlen
 }
@@ -165,7 +206,7 @@ func (r Rec) Key() []byte {
 
 func (r Rec) hasKey(key []byte) bool {
 	f := *r.flags()
-	off := headerOf(f) + int(f&flagExpiry>>5)*expirySize
+	off := int(layouts[f].klenAt)
 	klen := int(*(*uint8)(unsafe.Add(r.p, off)))
 	if klen < 0x80 { // the common case, without a call
 		if klen != len(key) {
@@ -195,7 +236,7 @@ func (r Rec) Value() []byte {
 }
 
 // IsInt reports whether r's value is an integer.
-func (r Rec) IsInt() bool { k := r.Kind(); return k >= KindInt8 && k <= KindInt64 }
+func (r Rec) IsInt() bool { k := Kind(*r.flags() & kindMask); return k >= KindInt8 && k <= KindInt64 }
 
 // Int is the value of a record that IsInt.
 func (r Rec) Int() int64 {
@@ -233,60 +274,71 @@ func PutInt(v []byte, n int64) {
 	copy(v, b[:])
 }
 
-// Word is the payload of a record of KindOther and above.
-func (r Rec) Word() uint64 { return binary.LittleEndian.Uint64(r.Value()) }
+// Word is the value of a plain record of KindWord or of one of the caller's kinds.
+func (r Rec) Word() uint64 {
+	off, klen, vlen := r.layout()
+	last := (*[8]byte)(unsafe.Add(r.p, off+klen+vlen-8)) // the record's last 8 bytes, of which the word has 7 or 8
+	return binary.LittleEndian.Uint64(last[:]) >> (8 * (8 - vlen) & 63)
+}
 
-// SetWord changes the payload of a record of KindOther and above, and its kind to
-// another of these.
+// SetWord changes what Word returns. It can also change one of the caller's kinds into another.
 func (r Rec) SetWord(kind Kind, word uint64) {
+	invariant.Assert(min(kind, KindOther) == Kind(*r.flags()&kindMask), "the new kind has another layout")
 	PutWord(r.Value(), word)
-	*r.flags() = *r.flags()&^kindMask | uint8(kind)
+	if kind >= KindOther {
+		*r.otherKind() = kind
+	}
 }
 
-// SetPayload changes the kind of r, and gives it the start of p as its payload. Both kinds are KindBlob or above, and
-// the new payload is no longer than the old one.
-func (r Rec) SetPayload(kind Kind, p []byte) {
-	*r.flags() = *r.flags()&^kindMask | uint8(kind)
-	copy(r.Value(), p)
+// PutWord writes what Word reads into v, the value of a record.
+func PutWord(v []byte, word uint64) {
+	upper := uint(len(v) - 4) // in a word of 7 bytes, the halves overlap
+	invariant.Assert(upper == 4 || upper == 3 && word < 1<<56, "a word does not fit its record")
+	binary.LittleEndian.PutUint32(v, uint32(word))
+	binary.LittleEndian.PutUint32(v[upper:], uint32(word>>(8*upper)))
 }
-
-// PutWord writes what Word reads.
-func PutWord(v []byte, word uint64) { binary.LittleEndian.PutUint64(v, word) }
 
 // Shape describes a record's layout, without its content.
 type Shape struct {
 	Kind   Kind
+	Place  Place
 	Len    int   // bytes of a raw value
 	Expiry int64 // Unix milliseconds; negative: none
 }
 
-// headerOf is the number of bytes before the expiry or the key of a record with
-// flags f.
-func headerOf(f uint8) int { // no branch: it is part of each search
-	return headerSize - (headerSize-keyHeader)*int((f&kindMask+1)/kinds)
+// Shape is the shape of r. Its Expiry is -1 if r has none.
+func (r Rec) Shape() Shape {
+	s := Shape{Kind: r.Kind(), Place: r.Place(), Len: len(r.Value()), Expiry: -1}
+	if r.HasExpiry() {
+		s.Expiry = r.Expiry()
+	}
+	return s
+}
+
+func (s Shape) flags() uint8 {
+	flags := uint8(min(s.Kind, KindOther)) | uint8(s.Place)<<placeShift
+	if s.Expiry >= 0 {
+		flags |= flagExpiry
+	}
+	return flags
 }
 
 // Size is the number of bytes of a record of shape s with a key of klen bytes.
 func (s Shape) Size(klen int) int {
-	n := headerOf(uint8(s.Kind)) + uvarintLen(klen) + klen
-	if s.Expiry >= 0 {
-		n += expirySize
-	}
+	l := layouts[s.flags()]
+	n := int(l.klenAt) + uvarintLen(klen) + klen
 	if s.Kind <= KindLoose {
 		return n + uvarintLen(s.Len) + s.Len
 	}
-	return n + int(payload[s.Kind])
+	return n + int(l.payload)
 }
 
 // Write makes a record of shape s in p, which has at least s.Size bytes, with
 // zero access and epoch bits, and returns its value for the caller to fill. The
 // key may overlap p.
 func (s Shape) Write(p unsafe.Pointer, key []byte) []byte {
-	off := headerOf(uint8(s.Kind))
-	if s.Expiry >= 0 {
-		off += expirySize
-	}
-	vlen := int(payload[s.Kind])
+	flags := s.flags()
+	off, vlen := int(layouts[flags].klenAt), int(layouts[flags].payload)
 	body := off + uvarintLen(len(key))
 	if s.Kind <= KindLoose {
 		vlen = s.Len
@@ -295,12 +347,14 @@ func (s Shape) Write(p unsafe.Pointer, key []byte) []byte {
 	buf := unsafe.Slice((*byte)(p), body+len(key)+vlen)
 	copy(buf[body:], key) // first: the key may lie here already
 	if s.Kind == KindKey {
-		buf[0] = uint8(KindKey)
+		buf[0] = flags
 	} else {
-		*(*uint32)(p) = uint32(s.Kind)
+		*(*uint32)(p) = uint32(flags)
+	}
+	if s.Kind >= KindOther {
+		buf[off-1] = uint8(s.Kind)
 	}
 	if s.Expiry >= 0 {
-		buf[0] |= flagExpiry
 		Rec{p}.SetExpiry(s.Expiry)
 	}
 	off += putUvarint(buf[off:], len(key))

@@ -27,8 +27,7 @@ func init() {
 		Freeze:         freeze,
 	}
 	value.RegisterStructure(class, value.KindJSON, docAt)
-	value.RegisterCompression(class, &value.Compression{
-		Kind:       value.KindJSONCompressed,
+	value.RegisterCompression(value.KindJSON, &value.Compression{
 		Length:     func(o value.Object) int { return Of(o).Size() },
 		MaxLength:  maxCompressed,
 		AppendFlat: func(dst []byte, o value.Object) ([]byte, bool) { return Root(o).AppendFlat(dst) },
@@ -38,9 +37,7 @@ func init() {
 }
 
 // Is reports whether o is a document.
-func Is(o value.Object) bool {
-	return o.Rec.Kind() == value.KindJSON || o.Rec.Kind() == value.KindJSONCompressed
-}
+func Is(o value.Object) bool { return o.Rec.Kind() == value.KindJSON }
 
 // Of returns the document that o holds, for editing. o is that of a keyspace.Mutable, or else is not compressed.
 func Of(o value.Object) jsondoc.Doc { return docAt(o.Heap, o.Root()) }
@@ -61,10 +58,9 @@ func Size(o value.Object) int {
 	return Of(o).Size()
 }
 
-func restore(h *offheap.Heap, payload, flat []byte) dict.Kind {
+func restore(h *offheap.Heap, payload, flat []byte) {
 	var e jsondoc.Editor
 	dict.PutWord(payload, uint64(e.New(h, jsondoc.FromFlat(flat)).Ref))
-	return value.KindJSON
 }
 
 func docAt(h *offheap.Heap, first offheap.Ref) jsondoc.Doc { return jsondoc.Doc{Heap: h, Ref: first} }

@@ -182,7 +182,8 @@ func (o *oldValues) copy(present value.Object) *oldValue {
 	if o.heap == nil {
 		o.heap = offheap.NewPrivateHeap(present.Heap.Space())
 	}
-	shape := dict.Shape{Kind: present.Rec.Kind(), Len: len(present.Rec.Value()), Expiry: -1}
+	shape := present.Rec.Shape()
+	shape.Expiry = -1
 	ref, word := dict.NewRecord(o.heap, offheap.Records, shape, nil)
 	present.Class().Copy(o.heap, word, present)
 	return &oldValue{ref: ref, holders: 1}

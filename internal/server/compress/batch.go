@@ -3,6 +3,7 @@ package compress
 import (
 	"bytes"
 
+	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/codec"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/value"
@@ -90,7 +91,7 @@ func (b *batch) selects(t *keyspace.Txn, s selection, o value.Object) bool {
 	switch {
 	case o.Compressed():
 		return c.Codec.Outdated(o.Frame())
-	case !s.plain, o.Rec.Incompressible() && !s.retry, !o.Compressible():
+	case !s.plain, o.Rec.Place() == dict.Incompressible && !s.retry, !o.Compressible():
 		return false
 	}
 	unused := t.Access().Unused(o.Rec, s.idleSeconds)
@@ -109,7 +110,7 @@ func (b *batch) add(table int, o value.Object) {
 	start, ok := len(b.buf), false
 	b.buf, ok = o.AppendFlat(b.buf)
 	if !ok {
-		o.Rec.SetIncompressible(true)
+		o.Rec.SetPlace(dict.Incompressible)
 		return
 	}
 	flat := b.buf[start:]
@@ -172,7 +173,7 @@ func (b *batch) store(t *keyspace.Txn, it *item, o value.Object) {
 		if o.Compressed() { // so that its old dictionary can go
 			t.Keyspace().Compression.Expansion.Expand(o)
 		}
-		o.Rec.SetIncompressible(true)
+		o.Rec.SetPlace(dict.Incompressible)
 		b.tally.rejected++
 	}
 	b.tally.saved += before - o.Heap.Used()

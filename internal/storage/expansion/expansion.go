@@ -5,6 +5,7 @@ package expansion
 import (
 	"sync/atomic"
 
+	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/value"
 )
 
@@ -92,10 +93,10 @@ func spend(allowance *atomic.Int64, o value.Object) bool {
 
 // BeforeEdit prepares any value for a change in place, after which it may compress better.
 func (p *Policy) BeforeEdit(hash uint64, o value.Object) {
-	o.Rec.SetIncompressible(false)
 	if o.Compressed() {
 		p.expandForUse(hash, o)
 	}
+	o.Rec.SetPlace(dict.Plain) // it may have been Incompressible
 }
 
 // Expand makes the compressed value o plain.

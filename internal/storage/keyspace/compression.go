@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/codec"
 	"sigrun/internal/storage/expansion"
 	"sigrun/internal/storage/value"
@@ -153,10 +152,10 @@ func (s *Sweep) Find(t *Txn, table int, k Key) (o value.Object, ok bool) {
 // Replace stores f, a frame of its flat form, in the place of the value of k that Find has just returned.
 func (s *Sweep) Replace(t *Txn, k Key, f codec.Frame) {
 	o := s.at.object()
-	access, expiry := o.Rec.Access(), expiryOf(o.Rec)
-	kind, payload := o.Compress(f)
+	access := o.Rec.Access()
+	shape, stub := o.Compress(f)
 	o.Class().Free(o)
-	copy(s.at.reshape(t, k.B, dict.Shape{Kind: kind, Expiry: expiry}), payload[:])
+	copy(s.at.reshape(t, k.B, shape), stub[:])
 	s.at.object().Rec.SetAccess(access)
 }
 

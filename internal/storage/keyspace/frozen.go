@@ -54,7 +54,7 @@ type frozen struct {
 // freeze queues o to be saved in slices if it is large enough, and reports whether it did. The
 // caller has locked sh and set o's epoch bit.
 func (c *Cut) freeze(sh *shard, db int, o value.Object) bool {
-	if o.Rec.Kind() == dict.KindBlob {
+	if o.Rec.Kind() == dict.KindBlob && !o.Compressed() {
 		return c.freezeText(db, o)
 	}
 	row, table, n := begin(o)
@@ -116,7 +116,7 @@ func begin(o value.Object) (row value.Saving, table *dict.Dict, n int) {
 // block. It is nil for a value that has neither.
 func structureOf(o value.Object) unsafe.Pointer {
 	switch {
-	case o.Rec.Kind() < dict.KindOther:
+	case o.IsString():
 		return nil
 	case o.Class().Freeze != nil:
 		return o.Heap.Ptr(offheap.Ref(o.Rec.Word()))

@@ -110,7 +110,7 @@ func (in *Instant) Lookup(key string) (o value.Object, ok bool) {
 		return o, false
 	}
 	o = sh.object(pos.Ref())
-	return o, value.HasTags(o.Rec.Kind()) && in.shows(o)
+	return o, o.HasTags() && in.shows(o)
 }
 
 func (in *Instant) shows(o value.Object) bool {
@@ -164,7 +164,7 @@ func (l *location) announceTagged(t *Txn) { announce(t.ks.instants.earlier(t), l
 // announce tells those instants that have table tb that o is about to change.
 func announce(to []*Instant, sh *shard, tb *table, o value.Object) {
 	for _, in := range to {
-		if in.tables[sh.index] == tb && value.HasTags(o.Rec.Kind()) {
+		if in.tables[sh.index] == tb && o.HasTags() {
 			in.listener.Changing(o.Rec.Key(), o, in.shows(o))
 		}
 	}

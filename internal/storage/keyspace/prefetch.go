@@ -31,7 +31,7 @@ func (f Prefetcher) Part(db int, k Key, part []byte) (p Place) {
 		return p
 	}
 	o := sh.object(pos.Ref())
-	if o.Rec.Kind() < dict.KindOther {
+	if o.IsString() || o.Compressed() {
 		return p
 	}
 	if d := o.Table(); d != nil {
@@ -149,7 +149,7 @@ func (f Prefetcher) Values(db int, keys []Key, part []byte, size int) {
 		if !sh.tables[db].d.For(k.Hash).Find(sh.heap, k.Hash, k.B, &pos) {
 			continue
 		}
-		if o := sh.object(pos.Ref()); o.Rec.Kind() >= dict.KindOther {
+		if o := sh.object(pos.Ref()); !o.IsString() && !o.Compressed() {
 			offheap.PrefetchPair(sh.heap.Ptr(offheap.Ref(o.Rec.Word())))
 			if d := o.Table(); d != nil {
 				tables = append(tables, d)

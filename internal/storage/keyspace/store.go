@@ -41,12 +41,13 @@ func (l *location) put(t *Txn, k Key, found bool, s dict.Shape) []byte {
 // filled follows put, once the record of k holds its value.
 func (l *location) filled(t *Txn, k Key, kind dict.Kind) {
 	l.tb.counts.add(kind, 1)
-	if value.HasTags(kind) {
+	class := value.ClassOf(kind)
+	if class.Tags != nil {
 		o, _ := t.LookupRaw(k)
 		l.announceNew(t, o.Rec.Key())
 		l.tb.tag(t.ks, o)
 	}
-	if value.MayBeListed(kind) {
+	if class.Listing != nil {
 		if o, _ := t.LookupRaw(k); o.Listed() {
 			l.tb.list(t.ks, k.B)
 		}
@@ -145,7 +146,8 @@ func (t *Txn) Delete(k Key) bool {
 func (l *location) rewrite(t *Txn, key []byte, ms int64) {
 	rec := dict.At(l.sh.heap, l.pos.Ref())
 	t.buf = append(t.buf[:0], rec.Value()...)
-	s := dict.Shape{Kind: rec.Kind(), Len: len(t.buf), Expiry: ms}
+	s := rec.Shape()
+	s.Expiry = ms
 	copy(l.reshape(t, key, s), t.buf)
 }
 
@@ -187,7 +189,7 @@ func (t *Txn) move(src Key, slot int, dst Key) {
 // shapeOf is the shape of a record that holds o's value under another key. As in Valkey, a string
 // with the encoding "raw" keeps it, even if it would fit "embstr" under a shorter key.
 func shapeOf(o value.Object) dict.Shape {
-	s := dict.Shape{Kind: o.Rec.Kind(), Len: len(o.Rec.Value()), Expiry: expiryOf(o.Rec)}
+	s := o.Rec.Shape()
 	if s.Kind == dict.KindRaw && o.Class().Encoding(o) == "raw" {
 		s.Kind = dict.KindLoose
 	}

@@ -18,7 +18,7 @@ func (tb *table) tag(ks *Keyspace, o value.Object) {
 
 // untag is called before o leaves tb, which has an index.
 func (tb *table) untag(ks *Keyspace, o value.Object) {
-	if value.HasTags(o.Rec.Kind()) {
+	if o.HasTags() {
 		tb.setTags(ks, o.Rec.Key(), nil)
 	}
 }

@@ -33,7 +33,7 @@ func (m *Mutable) Open(t *Txn, k Key) bool {
 	m.l.announce(t)
 	t.journal.beforeChange(t, k, &m.l)
 	t.ks.preserve(m.l.sh, m.l.tb, m.Rec) // while the value is still small
-	if m.Compressed() || m.Rec.Incompressible() {
+	if m.Rec.Place() != dict.Plain {
 		t.ks.Compression.Expansion.BeforeEdit(k.Hash, m.Object)
 	}
 	if !t.NoTouch {

@@ -11,47 +11,48 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// A compressed value is a codec.Frame of its flat form, which is one run of bytes without references.
+// A compressed value is a codec.Frame of its flat form, which is one run of bytes without references. Its record has
+// the place dict.Compressed, and a kind of its type as before, so a test of the type needs no second case.
 //
 // Handlers need not know of it. Whatever reads the content gets a decoded copy: Object.Bytes for a string, and
 // Object.Flat for the accessors of other types. Whatever changes a value in place gets it from the keyspace, which
-// expands it first. The rest goes through the Class, as for any kind.
+// expands it first. The rest goes through the Class, of which each place has its own.
 
 // Compression says how the values of a type become flat, and back.
 type Compression struct {
-	// Kind is that of the compressed values.
-	Kind dict.Kind
 	// Length estimates the bytes of the flat form of a plain value, in constant time.
 	Length func(o Object) int
 	// MaxLength is the Length above which a value stays plain.
 	MaxLength int
 	// AppendFlat appends the flat form of a plain value. It may refuse the value.
 	AppendFlat func(dst []byte, o Object) (_ []byte, ok bool)
-	// Restore builds a plain value in h. It writes the record's payload, of at most 16 bytes, and returns its kind.
-	Restore func(h *offheap.Heap, payload, flat []byte) dict.Kind
+	// Restore builds a plain value in h, and writes the record's payload.
+	Restore func(h *offheap.Heap, payload, flat []byte)
 }
 
-// RegisterCompression lets the values of a registered class be compressed. The operations of that class that read the
-// content must accept compressed values too. It is for init functions of types.
-func RegisterCompression(plain *Class, how *Compression) {
+// RegisterCompression lets the values of a registered kind be compressed. The operations of its class that read the
+// content must accept compressed values too. A class with several kinds calls it for each from dict.KindBlob on. It is
+// for init functions of types.
+func RegisterCompression(kind dict.Kind, how *Compression) {
+	plain := ClassOf(kind)
 	plain.compression = how
 	c := *plain
-	c.Effort, c.FreeSome, c.Defrag, c.Freeze = nil, nil, nil, nil
+	c.Effort, c.FreeSome, c.Defrag, c.Freeze, c.Elements = nil, nil, nil, nil, nil
 	c.Free = freeCompressed
 	c.Copy = copyCompressed
 	c.Outside = func(o Object) int { return o.Heap.Size(o.compressed().block()) }
 	if c.Len != nil {
 		c.Len = func(o Object) int { return o.compressed().field(elementsField) }
 	}
-	Register(&c, how.Kind)
+	classes[dict.Compressed][kind] = &c
 }
 
-// compressed is the payload of the record of a compressed value:
+// compressed is the stub in the record of a compressed value:
 //
-//	block:5 dictionary:1 reads:1 second:1 fields:8
+//	block:5 dictionary:1 reads:1 second:1 fields:7
 //
 // The block holds the frame's body. reads counts the reads in one second, whose lowest byte follows. The fields have 21
-// bits each.
+// bits each, which leaves 14 for the last.
 type compressed []byte
 
 const (
@@ -59,7 +60,6 @@ const (
 	atReads      = 6
 	atSecond     = 7
 	atFields     = 8
-	payloadSize  = 16
 )
 
 // The fields, from the lowest bits on.
@@ -68,6 +68,7 @@ const (
 	bodyField            // the same for the frame's body
 	elementsField        // what Class.Len answers
 	fieldBits     = 21
+	maxElements   = 1<<14 - 1
 )
 
 func (o Object) compressed() compressed { return o.Rec.Value() }
@@ -79,16 +80,14 @@ func (c compressed) block() offheap.Ref {
 func (c compressed) setBlock(r offheap.Ref) { dict.PutInt(c[:atDictionary], int64(r)) }
 
 func (c compressed) field(i int) int {
-	return int(binary.LittleEndian.Uint64(c[atFields:]) >> (i * fieldBits) & (1<<fieldBits - 1))
+	fields := binary.LittleEndian.Uint64(c[atFields-1:]) >> 8
+	return int(fields >> (i * fieldBits) & (1<<fieldBits - 1))
 }
 
 func codecOf(h *offheap.Heap) *codec.Codec { return h.Space().Codec.(*codec.Codec) }
 
 // Compressed reports whether o is stored compressed.
-func (o Object) Compressed() bool {
-	kind := o.Rec.Kind()
-	return kind == dict.KindCompressedString || kind == dict.KindCompressedOther
-}
+func (o Object) Compressed() bool { return o.Rec.Place() == dict.Compressed }
 
 // Frame is a view of the compressed value o.
 func (o Object) Frame() codec.Frame {
@@ -113,7 +112,7 @@ func (o Object) WithFlat(use func(flat []byte)) {
 // Compressible reports whether the plain value o has a type and a size that can be compressed.
 func (o Object) Compressible() bool {
 	how := o.Class().compression
-	if how == nil {
+	if how == nil || o.elements() > maxElements {
 		return false
 	}
 	n := how.Length(o)
@@ -133,19 +132,25 @@ func (o Object) AppendFlat(dst []byte) (_ []byte, ok bool) {
 	return grown, true
 }
 
-// Compress stores a copy of f, a frame of o's flat form, in o's heap. It returns the kind and the payload of a record
-// that holds it. o stays as it is.
-func (o Object) Compress(f codec.Frame) (kind dict.Kind, payload [payloadSize]byte) {
-	class, elements := o.Class(), 0
-	if class.Len != nil {
-		elements = class.Len(o)
-	}
+// Compress stores a copy of f, a frame of o's flat form, in o's heap. It returns the shape and the stub of a record
+// that holds the copy. o stays as it is.
+func (o Object) Compress(f codec.Frame) (shape dict.Shape, stub [dict.StubSize]byte) {
 	fields := f.Length<<(lengthField*fieldBits) | len(f.Body)<<(bodyField*fieldBits) |
-		elements<<(elementsField*fieldBits)
-	binary.LittleEndian.PutUint64(payload[atFields:], uint64(fields))
-	payload[atDictionary] = f.Dictionary
-	compressed(payload[:]).store(o.Heap, f)
-	return class.compression.Kind, payload
+		o.elements()<<(elementsField*fieldBits)
+	dict.PutInt(stub[atFields:], int64(fields))
+	stub[atDictionary] = f.Dictionary
+	compressed(stub[:]).store(o.Heap, f)
+	shape = o.Rec.Shape()
+	shape.Kind, shape.Place = max(shape.Kind, dict.KindBlob), dict.Compressed // an inline string becomes a blob
+	return shape, stub
+}
+
+// elements is Class.Len, or 0 if the class has none.
+func (o Object) elements() int {
+	if length := o.Class().Len; length != nil {
+		return length(o)
+	}
+	return 0
 }
 
 func (c compressed) store(h *offheap.Heap, f codec.Frame) {
@@ -190,11 +195,11 @@ func ConsumeCompressed(h *offheap.Heap, src []byte, use func(o Object)) (rest []
 // Expand makes the compressed value o plain again. The record stays where it is, so every Object of it remains valid.
 func (o Object) Expand() {
 	invariant.Assert(o.Compressed(), "expanding a plain value")
-	var payload [payloadSize]byte
-	var kind dict.Kind
-	o.WithFlat(func(flat []byte) { kind = o.Class().compression.Restore(o.Heap, payload[:], flat) })
-	freeCompressed(o)
-	o.Rec.SetPayload(kind, payload[:])
+	o.WithFlat(func(flat []byte) {
+		freeCompressed(o) // first, because the payload overwrites the stub
+		o.Rec.SetPlace(dict.Plain)
+		o.Class().compression.Restore(o.Heap, o.Rec.Value(), flat)
+	})
 }
 
 // CountReads notes n reads of the compressed value o in the given Unix second. It returns the number of reads in that

@@ -10,11 +10,11 @@ import (
 // The value may change or be replaced between two calls, but must not be frozen.
 func (o Object) Defrag(m *offheap.Mover, cursor any) (next any) {
 	switch kind := o.Rec.Kind(); {
-	case kind == dict.KindBlob:
-		moveBlob(m, o)
 	case o.Compressed():
 		c := o.compressed()
 		c.setBlock(m.Move(c.block(), offheap.Values))
+	case kind == dict.KindBlob:
+		moveBlob(m, o)
 	case kind >= dict.KindOther:
 		o.Rec.SetWord(kind, uint64(m.Move(offheap.Ref(o.Rec.Word()), offheap.Values)))
 		return o.Class().Defrag(m, o, cursor)

@@ -88,7 +88,7 @@ func TestModuleClass(t *testing.T) {
 	if !slices.Equal(names, []string{noteName, "module", "raw"}) || !slices.Contains(TypeNames(), noteName) {
 		t.Errorf("the names are %q, and those of all types %q", names, TypeNames())
 	}
-	if o.IsString() || o.Table() != nil || HasTags(noteKind) || class.RDBType(o) != rdb.TypeModule2 {
+	if o.IsString() || o.Table() != nil || o.HasTags() || class.RDBType(o) != rdb.TypeModule2 {
 		t.Error("the value passes for one of another type")
 	}
 	if got, want := int64(class.Outside(o)), o.Heap.UsedFor(offheap.Values); got != want {

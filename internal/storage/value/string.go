@@ -3,6 +3,7 @@ package value
 import (
 	"encoding/binary"
 
+	"sigrun/internal/base/invariant"
 	"sigrun/internal/base/num"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/net/resp"
@@ -29,21 +30,15 @@ func init() {
 	}
 	Register(class, dict.KindRaw, dict.KindLoose, dict.KindInt8, dict.KindInt16, dict.KindInt24, dict.KindInt32,
 		dict.KindInt40, dict.KindInt48, dict.KindInt64, dict.KindBlob)
-	// Strings of codec.MinLength bytes have the encoding "raw", whatever their kind.
-	RegisterCompression(class, &Compression{
-		Kind:       dict.KindCompressedString,
+	// A string becomes a blob when it is compressed, because it has to expand without moving its record. Clients cannot
+	// tell: from codec.MinLength bytes on, every kind has the encoding "raw".
+	RegisterCompression(dict.KindBlob, &Compression{
 		Length:     Object.StringLen,
 		MaxLength:  codec.MaxLength,
 		AppendFlat: func(dst []byte, o Object) ([]byte, bool) { return o.AppendString(dst), true },
-		Restore:    restoreString,
+		Restore:    func(h *offheap.Heap, payload, flat []byte) { PutBlob(payload, h.Clone(flat), len(flat)) },
 	})
 	RegisterLoader(rdb.TypeString, loadString)
-}
-
-// restoreString makes a blob even of a short string, because its record must not move.
-func restoreString(h *offheap.Heap, payload, flat []byte) dict.Kind {
-	PutBlob(payload, h.Clone(flat), len(flat))
-	return dict.KindBlob
 }
 
 func appendStringRDB(dst []byte, o Object, p *rdb.Packer) []byte {
@@ -81,10 +76,11 @@ func loadString(r *rdb.Reader, b Builder) error {
 }
 
 // IsString reports whether o is a string, integers included.
-func (o Object) IsString() bool { return o.Rec.Kind() <= dict.KindCompressedString }
+func (o Object) IsString() bool { return o.Rec.IsString() }
 
 // Blob is the block and the length of a string outside its record.
 func (o Object) Blob() (r offheap.Ref, n int) {
+	invariant.Assert(!o.Compressed(), "a compressed string has no blob")
 	v := o.Rec.Value()
 	return offheap.Ref(binary.LittleEndian.Uint64(v)), int(binary.LittleEndian.Uint64(v[8:]))
 }
@@ -97,14 +93,13 @@ func PutBlob(v []byte, r offheap.Ref, n int) {
 
 // Bytes is a view of a string that is not an integer. For a compressed string it is a fresh copy.
 func (o Object) Bytes() []byte {
-	switch kind := o.Rec.Kind(); {
-	case kind < dict.KindBlob:
+	switch {
+	case o.Rec.Kind() < dict.KindBlob:
 		return o.Rec.Value()
-	case kind == dict.KindBlob:
-		r, n := o.Blob()
-		return o.Heap.Space().Bytes(r, n)
+	case o.Compressed():
+		return o.Flat()
 	}
-	return o.Flat()
+	return o.Heap.Space().Bytes(o.Blob())
 }
 
 // AppendString appends the string o, integers in decimal.

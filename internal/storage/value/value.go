@@ -1,6 +1,6 @@
 // Package value is the common interface of all data types. Each type has a Class that names, frees,
 // copies, saves, loads and digests its values. The keyspace knows no type: it holds records and
-// calls the class of each record's kind.
+// calls the class of each record's kind and place.
 //
 // A short string is stored inside its record (dict.Rec). Longer strings and all other types are
 // stored in blocks that the record refers to. A new type gets a folder under datatype or module,
@@ -146,7 +146,7 @@ const FreezeFrom = 32 << 10
 
 // Table is the table of o's elements; nil if it has none.
 func (o Object) Table() *dict.Dict {
-	if o.Rec.Kind() < dict.KindOther {
+	if o.IsString() {
 		return nil
 	}
 	e := o.Class().Elements
@@ -156,10 +156,11 @@ func (o Object) Table() *dict.Dict {
 	return e.Table(o.Heap, o.Rec.Kind(), o.Rec.Word())
 }
 
-var classes [32]*Class
+// classes has the operations for each place and kind.
+var classes [dict.Places][256]*Class
 
 // Kinds of the types whose values lie outside of their records. Which structure a
-// kind stands for is its type's business. This list only keeps the numbers apart.
+// kind stands for is its type's business. This list only keeps the numbers apart, of which there are 241.
 const (
 	KindListPack dict.Kind = dict.KindOther + iota
 	KindList
@@ -181,18 +182,14 @@ const (
 	KindArray
 	KindPathHash
 
-	KindHashTimed      = dict.KindTimed // a KindHash with fields that expire
-	KindJSONCompressed = dict.KindCompressedOther
+	KindHashTimed = dict.KindTimed // a KindHash with fields that expire
 )
 
-// HasTags reports whether the class of a kind has Tags.
-func HasTags(kind dict.Kind) bool { return classes[kind] != nil && classes[kind].Tags != nil }
+// HasTags reports whether the class of o has Tags.
+func (o Object) HasTags() bool { return o.Class().Tags != nil }
 
-// MayBeListed reports whether the class of a kind has a Listing.
-func MayBeListed(kind dict.Kind) bool { return classes[kind] != nil && classes[kind].Listing != nil }
-
-// Listed reports whether o belongs into the keyspace's list.
-func (o Object) Listed() bool { return MayBeListed(o.Rec.Kind()) && o.Class().Listing.Has(o) }
+// Listed reports whether o belongs in the keyspace's list; see Listing.
+func (o Object) Listed() bool { return o.Class().Listing != nil && o.Class().Listing.Has(o) }
 
 // Register names the class of kinds; it is for init functions of types.
 func Register(c *Class, kinds ...dict.Kind) {
@@ -200,17 +197,20 @@ func Register(c *Class, kinds ...dict.Kind) {
 		c.Free = func(o Object) { Discard(o.Heap, o.Rec.Kind(), o.Rec.Word()) }
 	}
 	for _, k := range kinds {
-		classes[k] = c
+		classes[dict.Plain][k], classes[dict.Incompressible][k] = c, c
 	}
 }
 
+// ClassOf is the class of the plain values of a kind.
+func ClassOf(kind dict.Kind) *Class { return classes[dict.Plain][kind] }
+
 // Class is the class of o's value.
-func (o Object) Class() *Class { return classes[o.Rec.Kind()] }
+func (o Object) Class() *Class { return classes[o.Rec.Place()][o.Rec.Kind()] }
 
 // FreeSome frees about n blocks of a value that no record holds any more: see
 // Class.FreeSome.
 func FreeSome(h *offheap.Heap, kind dict.Kind, word uint64, n int) (rest uint64, done bool) {
-	return classes[kind].FreeSome(h, kind, word, n)
+	return ClassOf(kind).FreeSome(h, kind, word, n)
 }
 
 // Discard frees a value that no record holds.

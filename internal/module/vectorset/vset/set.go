@@ -186,7 +186,7 @@ func (s *Set) SetAttributes(id hnsw.ID, text []byte) {
 // new.
 func (s *Set) AddName(id hnsw.ID, name []byte) {
 	h := s.root.Heap
-	r, word := dict.NewRecord(h, offheap.Values, dict.Shape{Kind: dict.KindOther, Expiry: -1}, name)
+	r, word := dict.NewRecord(h, offheap.Values, dict.Shape{Kind: dict.KindWord, Expiry: -1}, name)
 	dict.PutWord(word, uint64(id))
 	s.root.Dict().Insert(h, dict.Hash(name), r)
 	s.head.order.Insert(h, 0, r)

@@ -1,0 +1,38 @@
+package dict
+
+import (
+	"testing"
+
+	"sigrun/internal/sys/offheap"
+	"sigrun/internal/testkit/heaptest"
+)
+
+func TestKindAndPlaceAreIndependent(t *testing.T) {
+	const key, word = "key", 0xf1e2d3c4b5a697
+	h := heaptest.New(t)
+	for kind := int(KindOther); kind <= int(KindTimed); kind++ {
+		// Flags, access, klen and the key take 8 bytes. The kind comes out of the 8 or 16 bytes of the value.
+		for shape, size := range map[Shape]int{
+			{Place: Plain, Len: 7, Expiry: -1}:             16,
+			{Place: Incompressible, Len: 7, Expiry: 5}:     24,
+			{Place: Compressed, Len: StubSize, Expiry: -1}: 24,
+			{Place: Places - 1, Len: StubSize, Expiry: 5}:  32,
+		} {
+			shape.Kind = Kind(kind)
+			r, _ := NewRecord(h, offheap.Records, shape, []byte(key))
+			rec := At(h, r)
+			rec.SetEpoch(1)
+			rec.SetAccess(0xffffff)
+			if rec.Shape() != shape || rec.Size() != size || shape.Size(len(key)) != size {
+				t.Fatalf("wrote %+v, and read %+v in %d bytes, want %d", shape, rec.Shape(), rec.Size(), size)
+			}
+			rec.SetPlace(Plain)
+			rec.SetWord(KindTimed, word)
+			want := Shape{Kind: KindTimed, Len: 7, Expiry: shape.Expiry}
+			if rec.Shape() != want || rec.Word() != word || !rec.hasKey([]byte(key)) || rec.Epoch() != 1 {
+				t.Fatalf("%+v became %+v with key %q and word %x", shape, rec.Shape(), rec.Key(), rec.Word())
+			}
+			h.Free(r, offheap.Records)
+		}
+	}
+}
