@@ -48,6 +48,6 @@
 //
 // A Worker executes for one loop and holds its gate of the keyspace during each turn.
 // Whoever has locked all shards holds all gates, and may therefore read or change
-// any worker and any session. So may whoever observes (keyspace.Locks.Observe), except
+// any worker and any session. So may whoever observes (shardlock.Locks.Observe), except
 // for the data, and for what a section uses (package turn).
 package exec

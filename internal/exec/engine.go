@@ -143,7 +143,7 @@ var deliverMessages = func() {}
 // Worker.Do. No client is served yet.
 func (e *Engine) NewBackground() *Worker { return e.addWorker(session.NoWorker, e.Keyspace.NewGate()) }
 
-// NewObserver is NewBackground for a worker that only looks at the server, with keyspace.Locks.Observe.
+// NewObserver is NewBackground for a worker that only looks at the server, with shardlock.Locks.Observe.
 // Like the loops, it goes on while a slow command has all shards.
 func (e *Engine) NewObserver() *Worker {
 	return e.addWorker(session.NoWorker, e.Keyspace.Gates.NewLoopGate())

@@ -69,7 +69,7 @@ func (w *Worker) mayDetach(global bool) bool {
 	return global || hasThread && w.loop.detached < maxDetached
 }
 
-// detach implements keyspace.Gate.Preempted: it hands the loop over, if it may. It can run on the
+// detach implements shardlock.Gate.Preempted: it hands the loop over, if it may. It can run on the
 // monitor's goroutine while the handler goes on, and so leaves the frames, the Txn and the reply buffer alone.
 func (w *Worker) detach(global bool) {
 	if !w.mayDetach(global) {
@@ -133,7 +133,7 @@ func (w *Worker) rejoin() {
 	s.Set(session.Yielded, true) // its further requests come after those of the other clients
 }
 
-// lent implements keyspace.Gates.Lent.
+// lent implements shardlock.Gates.Lent.
 func (e *Engine) lent(on bool) { e.State.Set(state.Exclusive, on) }
 
 // Moving implements netio.Mover. A move locks all shards, so it would wait for a slow command.

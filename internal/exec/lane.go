@@ -11,6 +11,7 @@ import (
 	"sigrun/internal/exec/batch"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/keyspace/shardlock"
 )
 
 // A lane runs commands that were accepted before, by a primary or by the server that wrote an AOF. It skips
@@ -227,7 +228,7 @@ func (l *lane) call(cmd *batch.Command, keys []keyspace.Key) error {
 		if l.inGroup && l.slow.expects(cmd) {
 			// The other lanes of the group need the gate, and should not have to wait until this one is preempted.
 			w.Turn.ForbidPreemption()
-			w.Turn.StepAside(keyspace.Working)
+			w.Turn.StepAside(shardlock.Working)
 		}
 		w.runner.Run(&w.frame)
 		w.effects.Commit(c, s)

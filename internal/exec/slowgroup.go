@@ -9,6 +9,7 @@ import (
 	"sigrun/internal/exec/batch"
 	"sigrun/internal/exec/preempt"
 	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/keyspace/shardlock"
 )
 
 // A primary runs slow writes on different shards side by side. A replica that applies them one after the other needs
@@ -177,7 +178,7 @@ func (c *crew) runGroup(group lanes) (ran bool, err error) {
 		return false, nil
 	}
 	invariant.Assert(!c.lead.w.Tx.Locks.Held(), "the lead holds shards that a group may need")
-	c.lead.w.Turn.StepAside(keyspace.Working)
+	c.lead.w.Turn.StepAside(shardlock.Working)
 	defer c.lead.w.Turn.EndSection()
 	group.lockShares()
 	// Ask mayGroup again, because a client may have blocked on a key before its shard was locked.
@@ -196,7 +197,7 @@ func (l *lane) runInGroup(share []batch.Command) (done int, err error) {
 	done, err = l.runPreemptibly(share)
 	l.inGroup = false
 	invariant.Assert(!l.lacksShards(), "a lane has unlocked its shards before the end of its group")
-	l.w.Turn.StepAside(keyspace.Working)
+	l.w.Turn.StepAside(shardlock.Working)
 	return done, err
 }
 
@@ -205,7 +206,7 @@ func (all lanes) lockShares() {
 	for _, l := range all {
 		l.w.gate.Lock()
 		l.w.Tx.Locks.LockUnlessStalled(l.keysOf(l.share))
-		l.w.Turn.StepAside(keyspace.Working)
+		l.w.Turn.StepAside(shardlock.Working)
 	}
 }
 

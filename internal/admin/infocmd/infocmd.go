@@ -80,7 +80,7 @@ const (
 var words = map[string]scope{"default": byDefault, "all": inAll, "everything": inEverything}
 
 // Gather collects what INFO would reply for these section names, and returns a function that makes the
-// text. w observes (keyspace.Locks.Observe) and runs no command. For the function it only has to hold its gate.
+// text. w observes (shardlock.Locks.Observe) and runs no command. For the function it only has to hold its gate.
 func Gather(w *exec.Worker, s Server, words ...string) (text func() string) {
 	names := make([][]byte, len(words))
 	for i, word := range words {

@@ -2,7 +2,7 @@ package scripting
 
 import (
 	"sigrun/internal/command"
-	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/keyspace/shardlock"
 )
 
 // A script's own code runs in a section (see package turn), so a slow script leaves its loop like any
@@ -38,7 +38,7 @@ func (sc *Script) Refuse(refusal command.ReplyError) {
 		sc.busy = true
 		h.State.SetBusy(refusal)
 	}
-	t.StepAside(keyspace.Idle)
+	t.StepAside(shardlock.Idle)
 }
 
 // Kill makes the script end soon: it calls no further command. Other loops may call Kill

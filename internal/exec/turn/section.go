@@ -5,6 +5,7 @@ import (
 
 	"sigrun/internal/exec/preempt"
 	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/keyspace/shardlock"
 	"sigrun/internal/sys/thread"
 )
 
@@ -66,7 +67,7 @@ func (t *Turn) ResumeSection(inSection bool) {
 }
 
 // StepAside is a preemption that the worker chooses itself, outside of a section. It lasts until EndSection.
-func (t *Turn) StepAside(how keyspace.Manner) {
+func (t *Turn) StepAside(how shardlock.Manner) {
 	t.keyStats = t.Tx.Stats
 	t.Tx.Locks.StepAside(how)
 }
@@ -92,7 +93,7 @@ func (t *Turn) GiveWay(now int64) {
 	if t.Detached && !t.Tx.Locks.Wanted() {
 		return
 	}
-	t.StepAside(keyspace.Working)
+	t.StepAside(shardlock.Working)
 	thread.Nap(othersShare)
 	t.EndSection()
 }

@@ -10,12 +10,12 @@ type Census struct{ census.Counts }
 // Update counts the shards that are free, or all if t has locked all. The owner of t holds its gate
 // or observes. Without sample, it keeps the last estimates of the times to live.
 func (c *Census) Update(t *Txn, sample bool) {
-	if t.ks.Gates.lent.Load() && !t.Locks.all {
+	if t.ks.Gates.Lending() && !t.Locks.All() {
 		return // the data is half changed
 	}
 	c.Recount(len(t.ks.shards), func(i int, s *census.Shard) {
 		switch sh := t.ks.shards[i]; {
-		case t.Locks.all:
+		case t.Locks.All():
 			sh.count(t, s, sample)
 		case sh.mu.TryLock():
 			sh.count(t, s, sample)
@@ -57,7 +57,7 @@ func (sh *shard) subtractHidden(ks *Keyspace, tb *table, d *census.Database) {
 		return
 	}
 	for slot := range ks.hidden.All() {
-		if _, home := ks.shardOf(uint64(slot)); home == sh {
+		if home := ks.shardOf(uint64(slot)); home == sh {
 			d.Subtract(tb.d.For(uint64(slot)))
 		}
 	}

@@ -49,14 +49,14 @@ type largeValue struct {
 // holds its gate and has no shard locked.
 func (c *Compaction) Step(t *Txn, budget int) (done bool) {
 	if len(c.shards) == 0 {
-		t.Locks.settleSlots()
+		t.settleSlots()
 		for _, sh := range t.ks.shards {
 			c.shards = append(c.shards, shardCompaction{sh: sh})
 		}
 	}
 	c.turn = (c.turn + 1) % len(c.shards)
 	s := &c.shards[c.turn]
-	t.Locks.lockShard(s.sh)
+	t.Locks.LockShard(s.sh.index)
 	defer t.Unlock()
 	c.Mover.Heap, c.Mover.Budget = s.sh.heap, budget
 	s.sh.heap.TakeBack(budget)

@@ -22,7 +22,7 @@ const emptyTables = 64
 // and are not deleted yet are visited too. The owner of t holds its gate and has no
 // shard locked.
 func (c *Cursor) Next(t *Txn, buckets int, visit func(db int, o value.Object)) (round bool) {
-	t.Locks.settleSlots()
+	t.settleSlots()
 	ks := t.ks
 	for range emptyTables {
 		if c.db >= ks.dbs {
@@ -39,7 +39,7 @@ func (c *Cursor) Next(t *Txn, buckets int, visit func(db int, o value.Object)) (
 // step visits the next keys of a shard, and reports whether the shard has any. At the end of its
 // table it advances to the next shard.
 func (c *Cursor) step(t *Txn, sh *shard, buckets int, visit func(db int, o value.Object)) (some bool) {
-	if t.Locks.lockShardUnlessStalled(sh).Exists() {
+	if t.Locks.LockShardUnlessStalled(sh.index).Exists() {
 		return true // a later call goes on here
 	}
 	defer t.Unlock()
@@ -79,7 +79,7 @@ type DatabaseCursor struct {
 func (c *DatabaseCursor) Next(t *Txn, buckets int, visit func(o value.Object)) (stalled bool) {
 	c.shards = len(t.ks.shards)
 	sh := t.ks.shards[c.shard]
-	if t.Locks.lockShardUnlessStalled(sh).Exists() {
+	if t.Locks.LockShardUnlessStalled(sh.index).Exists() {
 		return true
 	}
 	defer t.Unlock()

@@ -7,6 +7,7 @@ import (
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/ds/dict"
+	"sigrun/internal/storage/keyspace/shardlock"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/offheap"
 	"sigrun/internal/sys/thread"
@@ -84,7 +85,8 @@ type Cut struct {
 	saved    atomic.Int64 // records saved so far
 	sizes    [][2]int     // by database: records, and those with an expiry
 	total    int64
-	gate     *Gate
+	gate     *Gate           // the walker's
+	locks    shardlock.Locks // the walker's
 
 	encoded    handoff // records as the writers' Saver has appended them; each block begins with a Select
 	compressed handoff // for each record, its database as a uvarint and then value.Object.AppendCompressed
@@ -168,10 +170,8 @@ func (g Global) startCut(only *hashslot.SlotSet, walker, writers Saver) *Cut {
 	for _, sh := range ks.shards {
 		sh.heap.Guard, sh.heap.Saving = c.guard(sh), sh.saving
 	}
-	// Add the walker's gate to those that t holds. Unlock releases it with them.
-	c.gate = ks.Gates.newGate()
-	c.gate.Lock()
-	ks.Gates.add(c.gate)
+	c.gate = g.t.Locks.NewGate()
+	c.locks = c.gate.NewLocks()
 	ks.cut.Store(c)
 	return c
 }

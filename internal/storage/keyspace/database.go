@@ -20,7 +20,7 @@ type Database struct{ t *Txn }
 
 // Database returns t's view of the selected database, which follows Select. t has locked all shards.
 func (t *Txn) Database() Database {
-	invariant.Assert(t.Locks.all, "a whole database needs all shards")
+	invariant.Assert(t.Locks.All(), "a whole database needs all shards")
 	return Database{t}
 }
 

@@ -149,9 +149,7 @@ func TestNewDatabases(t *testing.T) {
 			}
 		})
 	}
-	tx.Locks.gate.Unlock()
-	all.Wait()
-	tx.Locks.gate.Lock()
+	tx.Locks.Outside(all.Wait)
 	tx.LockAll()
 	defer tx.Unlock()
 	keys, want := 0, map[int]bool{}

@@ -42,7 +42,7 @@ func (e *Evictor) Evict(t *Txn, except Hashes) int64 {
 	here := t.db
 	defer func() { t.db = here }()
 	if e.Stall.Fired() {
-		e.Stall = t.ks.Gates.shardStall()
+		e.Stall = t.ks.Gates.ShardStall()
 	}
 	for tries := 0; tries < 100 && !e.Stall.Exists(); tries++ {
 		if !e.sample(t, p) {
@@ -71,7 +71,7 @@ func (e *Evictor) Evict(t *Txn, except Hashes) int64 {
 // lock locks sh and reports true, unless this or an earlier shard was stalled.
 func (e *Evictor) lock(t *Txn, sh *shard) bool {
 	if !e.Stall.Exists() {
-		e.Stall = t.Locks.lockShardUnlessStalled(sh)
+		e.Stall = t.Locks.LockShardUnlessStalled(sh.index)
 	}
 	return !e.Stall.Exists()
 }
@@ -79,11 +79,11 @@ func (e *Evictor) lock(t *Txn, sh *shard) bool {
 // take evicts candidate c if it is still there.
 func (e *Evictor) take(t *Txn, p eviction.Policy, c eviction.Candidate) int64 {
 	t.db = c.DB
-	if _, sh := t.ks.shardOf(c.Hash); !e.lock(t, sh) {
+	if sh := t.ks.shardOf(c.Hash); !e.lock(t, sh) {
 		return 0
 	}
 	defer t.Unlock()
-	k := Key{c.Key, c.Hash}
+	k := Key{B: c.Key, Hash: c.Hash}
 	var l location
 	if t.Hidden(k.B) || !t.find(k, &l) || p.Volatile() && !l.object().Rec.HasExpiry() {
 		return 0

@@ -26,7 +26,7 @@ func (s *Sweeper) Volatile() bool { return s.volatile }
 // locks one shard at a time, and calls more after every segment: a few hundred keys at most, or
 // sweepParts parts. The owner of t holds its gate.
 func (s *Sweeper) Sweep(t *Txn, more func() bool) (done bool) {
-	t.Locks.settleSlots()
+	t.settleSlots()
 	if t.ks.keepDead.Load() {
 		return true
 	}
@@ -70,7 +70,7 @@ func (s *Sweeper) advance(ks *Keyspace) {
 // whether that was the last one of its table.
 func (s *Sweeper) segment(t *Txn) (last bool) {
 	sh := t.ks.shards[s.shard]
-	if t.Locks.lockShardUnlessStalled(sh).Exists() {
+	if t.Locks.LockShardUnlessStalled(sh.index).Exists() {
 		s.pos, s.volatile = 0, true // the next round looks again
 		return true
 	}

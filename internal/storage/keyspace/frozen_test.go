@@ -223,7 +223,7 @@ func TestLargeValueLeavesEarly(t *testing.T) {
 		t.Errorf("while somebody waited, the walker saved %d members up to %#x; want one bucket, %d up to %#x",
 			saved, pos, len(bucket), afterBucket)
 	}
-	c.unlockHome(sh)
+	c.unlock()
 	other.Wait()
 	testkit.NoError(t, c.Walk(func([]byte) error { return nil }))
 	f.gate.Lock()

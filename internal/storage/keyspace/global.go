@@ -13,7 +13,7 @@ type Global struct{ t *Txn }
 
 // Global returns t's view of all databases. It is valid until t unlocks.
 func (t *Txn) Global() Global {
-	invariant.Assert(t.Locks.all, "a global operation needs all shards")
+	invariant.Assert(t.Locks.All(), "a global operation needs all shards")
 	return Global{t}
 }
 

@@ -38,7 +38,7 @@ func (hs HashSlots) Lock(slot int) { hs.t.Locks.LockOne(uint64(slot)) }
 
 // Hide makes these slots the hidden ones. The Txn has locked all shards.
 func (hs HashSlots) Hide(slots hashslot.SlotSet) {
-	invariant.Assert(hs.t.Locks.all, "hiding slots needs all shards")
+	invariant.Assert(hs.t.Locks.All(), "hiding slots needs all shards")
 	ks, before := hs.t.ks, hs.t.ks.hidden
 	ks.hidden = nil
 	if !slots.Empty() {
@@ -57,7 +57,7 @@ func (hs HashSlots) HiddenSet() (slots *hashslot.SlotSet, version uint64) {
 
 // partition returns the table of a slot whose shard is locked.
 func (hs HashSlots) partition(slot int) (*shard, *dict.Dict) {
-	_, sh := hs.t.ks.shardOf(uint64(slot))
+	sh := hs.t.ks.shardOf(uint64(slot))
 	if hs.t.db < len(sh.tables) {
 		return sh, sh.tables[hs.t.db].d.For(uint64(slot))
 	}
@@ -72,7 +72,7 @@ func (hs HashSlots) Len(slot int) int {
 
 // Total is Len for all databases together. The Txn has locked all shards.
 func (hs HashSlots) Total(slot int) (n int) {
-	_, sh := hs.t.ks.shardOf(uint64(slot))
+	sh := hs.t.ks.shardOf(uint64(slot))
 	for _, tb := range sh.tables {
 		n += tb.d.For(uint64(slot)).Len()
 	}

@@ -67,8 +67,8 @@ type Pass struct {
 // the end. visit must not change keys. t has locked all shards, or none.
 func (p *Pass) Next(t *Txn, visit func(value.Object)) (done float64) {
 	sh := t.ks.shards[p.shard]
-	if !t.Locks.all {
-		t.Locks.lockShard(sh)
+	if !t.Locks.All() {
+		t.Locks.LockShard(sh.index)
 		defer t.Unlock()
 	}
 	p.refs, p.pos = sh.selected(t).d.Scan(sh.heap, p.pos, p.refs[:0])

@@ -54,7 +54,7 @@ func (all *instants) update(edit func([]*Instant) []*Instant) {
 // NewInstant returns the present instant of t's database, which the caller must end. The owner of t
 // holds its gate, and has locked all shards or none. Until End, it locks shards only through the Instant.
 func (t *Txn) NewInstant(l Listener) *Instant {
-	in := &Instant{t: t, hidden: t.ks.hidden, horizon: t.Expiry().Horizon(), listener: l, atomic: t.Locks.all}
+	in := &Instant{t: t, hidden: t.ks.hidden, horizon: t.Expiry().Horizon(), listener: l, atomic: t.Locks.All()}
 	in.tables = make([]*table, len(t.ks.shards))
 	for i, sh := range t.ks.shards {
 		if fresh := t.db >= len(sh.tables); fresh {
@@ -83,7 +83,7 @@ func (in *Instant) End() {
 func (in *Instant) lock(sh *shard) {
 	if in.locked != sh && !in.atomic {
 		in.Unlock()
-		in.t.Locks.lockShard(sh)
+		in.t.Locks.LockShard(sh.index)
 		in.locked = sh
 	}
 }
@@ -103,10 +103,10 @@ func (in *Instant) Lookup(key string) (o value.Object, ok bool) {
 	t := in.t
 	t.buf = append(t.buf[:0], key...)
 	k := KeyOf(t.buf)
-	i, sh := t.ks.shardOf(k.Hash)
+	sh := t.ks.shardOf(k.Hash)
 	in.lock(sh)
 	var pos dict.Pos
-	if !in.tables[i].d.For(k.Hash).Find(sh.heap, k.Hash, k.B, &pos) {
+	if !in.tables[sh.index].d.For(k.Hash).Find(sh.heap, k.Hash, k.B, &pos) {
 		return o, false
 	}
 	o = sh.object(pos.Ref())

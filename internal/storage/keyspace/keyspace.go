@@ -32,6 +32,7 @@ import (
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/eviction"
+	"sigrun/internal/storage/keyspace/shardlock"
 	"sigrun/internal/sys/offheap"
 )
 
@@ -49,23 +50,22 @@ type Options struct {
 
 // Keyspace is all databases. Its methods may be called from any goroutine.
 type Keyspace struct {
-	Gates Gates
+	shardlock.Gates
 
-	space      *offheap.Space
-	shards     []*shard
-	shardBits  uint
-	shardShift uint // where those bits are in a hash
-	databases  int
-	slots      slots
-	dbs        int // slots for which all shards have tables; changes with all shards locked
-	clock      clock.Clock
-	policy     eviction.Settings
-	cut        atomic.Pointer[Cut]
-	epoch      atomic.Uint32 // its lowest bit is the epoch bit of records that the current cut needs no more
-	trash      trash
-	instants   instants
-	indexer    Indexer     // changes with all shards locked
-	keepDead   atomic.Bool // expired keys are hidden, not deleted (a replica, or writes are paused)
+	space     *offheap.Space
+	shards    []*shard
+	shardBits uint
+	databases int
+	slots     slots
+	dbs       int // slots for which all shards have tables; changes with all shards locked
+	clock     clock.Clock
+	policy    eviction.Settings
+	cut       atomic.Pointer[Cut]
+	epoch     atomic.Uint32 // its lowest bit is the epoch bit of records that the current cut needs no more
+	trash     trash
+	instants  instants
+	indexer   Indexer     // changes with all shards locked
+	keepDead  atomic.Bool // expired keys are hidden, not deleted (a replica, or writes are paused)
 
 	slotted bool
 	// These sets are nil at first. They are replaced, never changed, with all shards locked.
@@ -102,18 +102,19 @@ func New(o Options) (*Keyspace, error) {
 		return nil, errors.Join(err, space.Close())
 	}
 	ks := &Keyspace{space: space, databases: o.Databases, dbs: min(o.Databases, nearDatabases), clock: o.Clock}
-	ks.Gates.init(ks)
 	ks.slots.count.Store(int32(ks.dbs))
 	ks.shardBits = uint(bits.Len(uint(min(o.Shards, MaxShards) - 1)))
 	ks.slotted = o.Slotted
+	shardShift := 64 - ks.shardBits
 	if ks.slotted {
 		slottedOpen.Add(1)
-	} else {
-		ks.shardShift = 64 - ks.shardBits
+		shardShift = 0 // the hash slot is in the low bits
 	}
+	ks.Gates.Init(1<<ks.shardBits, shardShift, ks.settle)
 	for i := range 1 << ks.shardBits {
 		sh := &shard{index: i, heap: offheap.NewHeap(space, uint16(i)), tables: make([]*table, ks.dbs)}
 		sh.heap.ShareSlabs()
+		sh.mu = ks.ShardMutex(i)
 		for db := range sh.tables {
 			sh.tables[db] = ks.newTable()
 		}

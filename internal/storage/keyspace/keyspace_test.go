@@ -308,7 +308,7 @@ func TestEvictorStaysStoppedUntilTheStallEnds(t *testing.T) {
 	f := newFixture(t)
 	f.ks.SetPolicy(eviction.AllKeysLRU, 5, 10, 1)
 	f.setMany("%d", 2000, NoExpiry)
-	held := &f.ks.shards[0].mu
+	held := f.ks.shards[0].mu
 	held.Lock()
 	held.MarkStalled()
 	e := NewEvictor()

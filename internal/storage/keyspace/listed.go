@@ -52,7 +52,7 @@ const maintainSteps = 512
 // Step works on the next listed value, and reports whether the round is complete. It passes over a stalled shard.
 // The owner of t holds its gate.
 func (m *Maintainer) Step(t *Txn) (done bool) {
-	t.Locks.settleSlots()
+	t.settleSlots()
 	for m.shard < len(t.ks.shards) && !m.stepIn(t, t.ks.shards[m.shard]) {
 		*m = Maintainer{shard: m.shard + 1}
 	}
@@ -63,7 +63,7 @@ func (m *Maintainer) Step(t *Txn) (done bool) {
 
 // stepIn is Step for one shard. It reports whether that had another key.
 func (m *Maintainer) stepIn(t *Txn, sh *shard) (found bool) {
-	if t.Locks.lockShardUnlessStalled(sh).Exists() {
+	if t.Locks.LockShardUnlessStalled(sh.index).Exists() {
 		return false
 	}
 	defer t.Unlock()

@@ -21,7 +21,7 @@ func (ks *Keyspace) Prefetcher() Prefetcher { return Prefetcher{ks} }
 // holds its gate, has no shard locked, and should have prefetched the record of k already.
 func (f Prefetcher) Part(db int, k Key, part []byte) (p Place) {
 	ks := f.ks
-	_, sh := ks.shardOf(k.Hash)
+	sh := ks.shardOf(k.Hash)
 	if !sh.mu.TryLock() {
 		return p
 	}
@@ -56,19 +56,19 @@ func (f Prefetcher) Bucket(db int, hash uint64) Place {
 	if !f.mayRead(db) {
 		return Place{}
 	}
-	_, sh := ks.shardOf(hash)
+	sh := ks.shardOf(hash)
 	b, tag := sh.tables[db].d.For(hash).Prefetch(sh.heap, hash)
 	return Place{at: b, tag: tag}
 }
 
 // mayRead reports whether a gate is enough to read the tables of database db. A global Txn that has lent the
 // gate may be replacing them.
-func (f Prefetcher) mayRead(db int) bool { return db < nearDatabases && !f.ks.Gates.lent.Load() }
+func (f Prefetcher) mayRead(db int) bool { return db < nearDatabases && !f.ks.Gates.Lending() }
 
 // Prefetch is Prefetcher.Bucket for the database of s that t has selected.
 func (s *Staging) Prefetch(t *Txn, hash uint64) {
-	i, sh := s.ks.shardOf(hash)
-	t.staged[i].d.For(hash).Prefetch(sh.heap, hash)
+	sh := s.ks.shardOf(hash)
+	t.staged[sh.index].d.For(hash).Prefetch(sh.heap, hash)
 }
 
 // Record starts loading the record at a place that Bucket found.
@@ -114,7 +114,7 @@ func (a *SlotPrefetcher) Add(db int, keys []Key) {
 
 func (a *SlotPrefetcher) add(db int, keys []Key) {
 	for i := range keys {
-		_, sh := a.ks.shardOf(keys[i].Hash)
+		sh := a.ks.shardOf(keys[i].Hash)
 		r := &a.recent[a.next%uint(len(a.recent))]
 		a.next++
 		if r.d != nil {
@@ -139,7 +139,7 @@ func (f Prefetcher) Values(db int, keys []Key, part []byte, size int) {
 	held, tables := make([]*shard, 0, 16), make([]*dict.Dict, 0, 16)
 	var pos dict.Pos
 	for _, k := range keys {
-		_, sh := ks.shardOf(k.Hash)
+		sh := ks.shardOf(k.Hash)
 		if sh.mu.TryLock() {
 			held = append(held, sh)
 		}

@@ -9,26 +9,25 @@ import (
 	"sigrun/internal/ds/keylist"
 	"sigrun/internal/ds/partition"
 	"sigrun/internal/ds/tagindex"
+	"sigrun/internal/storage/keyspace/shardlock"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/offheap"
 	"sigrun/internal/sys/thread"
 )
 
 // MaxShards is the largest number of shards.
-const MaxShards = 256
+const MaxShards = shardlock.MaxShards
 
 // shard is a part of the keyspace. Its fields belong to whoever has locked it.
 type shard struct {
-	mu      thread.Mutex
+	mu      *thread.Mutex // see shardlock.Gates.ShardMutex
 	heap    *offheap.Heap
 	tables  []*table // by slot, see slots.go
 	fresh   []*table // by slot, after those in tables
 	watched map[watchKey][]*watched
 	waiting map[uint64][]*queue        // by Key.queueHash, of all databases
 	frozen  map[unsafe.Pointer]*frozen // values that are being saved, by their tables
-	holder  atomic.Pointer[Locks]      // in builds with invariants: the holder of mu
 	index   int                        // its place among the shards; never changes
-	_       [8]byte                    // up to two cache lines
 }
 
 // table is one database's part in a shard.
@@ -44,10 +43,10 @@ type table struct {
 }
 
 // Key is a key with its hash. Its bytes belong to the caller.
-type Key struct {
-	B    []byte
-	Hash uint64
-}
+type Key = shardlock.Key
+
+// Gate is the lock that the owner of a Txn holds while it executes.
+type Gate = shardlock.Gate
 
 // slottedOpen counts the open keyspaces of this process that are Slotted. Other keyspaces
 // ignore the bits that KeyOf changes for them.
@@ -59,11 +58,8 @@ func KeyOf(b []byte) Key {
 	if slottedOpen.Load() != 0 {
 		h = h>>dict.SpareBits<<dict.SpareBits | uint64(hashslot.Slot(b))
 	}
-	return Key{b, h}
+	return Key{B: b, Hash: h}
 }
-
-// Slot returns the hash slot of a key of a Slotted keyspace.
-func (k Key) Slot() int { return int(k.Hash % hashslot.Slots) }
 
 func (ks *Keyspace) newTable() *table {
 	if ks.slotted {
@@ -72,20 +68,11 @@ func (ks *Keyspace) newTable() *table {
 	return &table{d: partition.Undivided(uint8(ks.shardBits))}
 }
 
-func (ks *Keyspace) shardOf(hash uint64) (int, *shard) {
-	i := int(hash>>(ks.shardShift&63)) & (len(ks.shards) - 1)
-	return i, ks.shards[i]
-}
-
-// ShardHash returns a hash that leads to shard i, for work that locks one shard after another.
-func (l *Locks) ShardHash(i int) uint64 { return uint64(i) << (l.ks.shardShift & 63) }
+func (ks *Keyspace) shardOf(hash uint64) *shard { return ks.shards[ks.ShardOf(hash)] }
 
 // Lane assigns k to one of n goroutines. Keys in different lanes are in different
 // shards.
-func (ks *Keyspace) Lane(k Key, n int) int {
-	i, _ := ks.shardOf(k.Hash)
-	return i % n
-}
+func (ks *Keyspace) Lane(k Key, n int) int { return ks.ShardOf(k.Hash) % n }
 
 // object is the value of record r in sh.
 func (sh *shard) object(r offheap.Ref) value.Object {

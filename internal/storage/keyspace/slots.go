@@ -123,7 +123,16 @@ func (t *Txn) Select(db int) {
 
 func (t *Txn) selectFar(db int) {
 	t.db = t.ks.slot(db)
-	if t.Locks.all {
+	if t.Locks.All() {
 		t.ks.settle()
+	}
+}
+
+// settleSlots is settle for work that visits databases one shard at a time. During a slow command
+// it leaves that to a later call. The owner of t holds its gate and has no shard locked.
+func (t *Txn) settleSlots() {
+	if int(t.ks.slots.count.Load()) != t.ks.dbs {
+		t.Locks.LockAllUnlessStalled() // calls settle
+		t.Unlock()
 	}
 }

@@ -121,7 +121,7 @@ func (l *location) reshape(t *Txn, key []byte, s dict.Shape) []byte {
 func (t *Txn) Reserve(n int) {
 	each := n / len(t.ks.shards) * 4 / 5 // aim low: a segment that is too small grows
 	for _, sh := range t.ks.shards {
-		t.Locks.lockShard(sh)
+		t.Locks.LockShard(sh.index)
 		if t.db < len(sh.tables) {
 			sh.tables[t.db].d.Reserve(sh.heap, each)
 		} else if t.db == stagedSlot {
@@ -174,7 +174,7 @@ func (t *Txn) move(src Key, slot int, dst Key) {
 	l.announce(t)
 	t.journal.beforeChange(t, src, &l)
 	t.ks.preserve(l.sh, l.tb, o.Rec)
-	_, home := t.ks.shardOf(dst.Hash)
+	home := t.ks.shardOf(dst.Hash)
 	rehome(l.sh, home, o)
 	l.detach(t, src)
 	here := t.db

@@ -8,6 +8,7 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/ds/keylist"
+	"sigrun/internal/storage/keyspace/shardlock"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/offheap"
 	"sigrun/internal/sys/thread"
@@ -66,6 +67,7 @@ type discarded struct {
 type trash struct {
 	ks    *Keyspace
 	gate  *Gate
+	locks shardlock.Locks
 	pacer thread.Pacer
 	mu    sync.Mutex
 	wake  *sync.Cond
@@ -83,6 +85,7 @@ const (
 
 func (tr *trash) init(ks *Keyspace) {
 	tr.ks, tr.gate = ks, ks.NewGate()
+	tr.locks = tr.gate.NewLocks()
 	tr.wake = sync.NewCond(&tr.mu)
 	tr.done = make(chan struct{})
 	go tr.run()
@@ -140,8 +143,8 @@ func (tr *trash) free(d discarded) {
 
 // slice frees some of d, from position pos on.
 func (tr *trash) slice(d *discarded, pos uint64) (next uint64, done bool) {
-	tr.gate.lockShard(d.sh)
-	defer d.sh.mu.Unlock()
+	tr.locks.LockShard(d.sh.index)
+	defer tr.locks.Release()
 	if d.tb == nil {
 		d.word, done = value.FreeSome(d.sh.heap, d.kind, d.word, trashSlice)
 		return 0, done

@@ -1,10 +1,12 @@
 package keyspace
 
 import (
+	"sigrun/internal/base/event"
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/base/rng"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/eviction"
+	"sigrun/internal/storage/keyspace/shardlock"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/offheap"
 )
@@ -83,7 +85,7 @@ type Txn struct {
 	Used func(db int, key []byte, changed bool)
 
 	// Locks says which shards t has locked, and has the less usual ways to lock them.
-	Locks Locks
+	Locks shardlock.Locks
 
 	ks       *Keyspace
 	observer Observer
@@ -107,8 +109,7 @@ type readyKeys struct {
 
 // NewTxn returns a Txn for the owner of gate. The observer may be nil.
 func (ks *Keyspace) NewTxn(gate *Gate, observer Observer) *Txn {
-	t := &Txn{ks: ks, Locks: Locks{ks: ks, gate: gate}, observer: observer, random: rng.NewRandom()}
-	t.Locks.one = -1
+	t := &Txn{ks: ks, Locks: gate.NewLocks(), observer: observer, random: rng.NewRandom()}
 	t.SetNow(ks.clock.Wall() / 1000)
 	return t
 }
@@ -128,6 +129,30 @@ func (t *Txn) SetNow(ms int64) {
 // Now is the frozen time in Unix milliseconds.
 func (t *Txn) Now() int64 { return t.now }
 
+// Lock locks the shards of all keys. The owner holds its gate.
+func (t *Txn) Lock(keys []Key) { t.Locks.Lock(keys) }
+
+// LockAll locks every shard. The owner holds its gate. Other Txns may run before LockAll returns,
+// so anything read earlier in the batch may be out of date.
+func (t *Txn) LockAll() { t.Locks.LockAll() }
+
+// Relock adds the shards of more keys. To keep the order of locking, it unlocks t first.
+func (t *Txn) Relock(more []Key) { t.Locks.Relock(t.Unlock, more, true) }
+
+// RelockUnlessStalled is Relock without a wait for a slow command. If it returns a stall, t holds no shard.
+func (t *Txn) RelockUnlessStalled(more []Key) event.Event {
+	return t.Locks.Relock(t.Unlock, more, false)
+}
+
+// Unlock unlocks the shards that t has locked.
+func (t *Txn) Unlock() {
+	if len(t.journal.entries) > 0 {
+		t.Journal().Flush() // the Indexer reads the changed keys, so it needs their shards
+	}
+	t.instants = nil
+	t.Locks.Release()
+}
+
 // location is where a record is.
 type location struct {
 	sh  *shard
@@ -140,9 +165,9 @@ func (l *location) object() value.Object { return l.sh.object(l.pos.Ref()) }
 
 // home is the shard and table of a key.
 func (t *Txn) home(k Key) (*shard, *table) {
-	_, sh := t.ks.shardOf(k.Hash)
+	sh := t.ks.shardOf(k.Hash)
 	if invariant.Enabled {
-		invariant.Assert(sh.holder.Load() == &t.Locks, "a key used without locking its shard")
+		t.Locks.AssertHolder(sh.index)
 		if t.Used != nil {
 			t.Used(t.DB(), k.B, false)
 		}

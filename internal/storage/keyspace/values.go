@@ -125,7 +125,7 @@ func (m *Mutable) Remove() {
 
 // Heap is where the blocks of k's value come from.
 func (t *Txn) Heap(k Key) *offheap.Heap {
-	_, sh := t.ks.shardOf(k.Hash)
+	sh := t.ks.shardOf(k.Hash)
 	return sh.heap
 }
 

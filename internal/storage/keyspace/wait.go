@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"sigrun/internal/ds/dict"
+	"sigrun/internal/storage/keyspace/shardlock"
 )
 
 // Waiter is a client that is blocked on some keys. It is queued in each key's shard,
@@ -39,19 +40,19 @@ type spot struct {
 type queue struct {
 	key         ReadyKey
 	first, last *spot
-	gone        int      // waiters with Gone
-	moves       int      // how many destinations the waiters have
-	needs       shardSet // the shards of all keys of the waiters, also of those who have left
-	ready       *Txn     // the last Txn that added the key to its ready keys
+	gone        int           // waiters with Gone
+	moves       int           // how many destinations the waiters have
+	needs       shardlock.Set // the shards of all keys of the waiters, also of those who have left
+	ready       *Txn          // the last Txn that added the key to its ready keys
 }
 
 // queueHash is the index of k in shard.waiting. It leaves out the bits that depend on slottedOpen.
-func (k Key) queueHash() uint64 { return k.Hash >> dict.SpareBits }
+func queueHash(hash uint64) uint64 { return hash >> dict.SpareBits }
 
 // queueOf returns the waiters of k, or nil. Its shard is locked.
 func (w Waits) queueOf(k ReadyKey) *queue {
-	_, sh := w.t.ks.shardOf(k.Hash)
-	for _, q := range sh.waiting[k.queueHash()] {
+	sh := w.t.ks.shardOf(k.Hash)
+	for _, q := range sh.waiting[queueHash(k.Hash)] {
 		if q.key.DB == k.DB && bytes.Equal(q.key.B, k.B) {
 			return q
 		}
@@ -112,23 +113,23 @@ func (t *Txn) Waits() Waits { return Waits{t} }
 // Await makes b wait; the Txn has locked the shards of its keys.
 func (w Waits) Await(b *Waiter) {
 	b.spots = make([]spot, 0, len(b.Keys))
-	var needs shardSet
-	needs.addKeys(w.t.ks, b.All)
+	var needs shardlock.Set
+	needs.AddKeys(&w.t.ks.Gates, b.All)
 	for _, k := range b.Keys {
-		_, sh := w.t.ks.shardOf(k.Hash)
+		sh := w.t.ks.shardOf(k.Hash)
 		if sh.waiting == nil {
 			sh.waiting = map[uint64][]*queue{}
 		}
 		q := w.queueOf(ReadyKey{k, b.DB})
 		switch {
 		case q == nil:
-			q = &queue{key: ReadyKey{k, b.DB}, needs: shardSet{one: -1}}
-			sh.waiting[k.queueHash()] = append(sh.waiting[k.queueHash()], q)
+			q = &queue{key: ReadyKey{k, b.DB}}
+			sh.waiting[queueHash(k.Hash)] = append(sh.waiting[queueHash(k.Hash)], q)
 			w.t.ks.waitingKeys.Add(1)
 		case q.last.waiter == b:
 			continue // the same key twice
 		}
-		q.needs.addSet(&needs)
+		q.needs.AddSet(needs)
 		b.spots = append(b.spots, spot{waiter: b, queue: q})
 		q.push(&b.spots[len(b.spots)-1])
 		if b.Gone && q.gone == 1 {
@@ -155,8 +156,8 @@ func (w Waits) Forget(b *Waiter) {
 
 // remove takes an empty queue out of its shard.
 func (w Waits) remove(q *queue) {
-	_, sh := w.t.ks.shardOf(q.key.Hash)
-	hash := q.key.queueHash()
+	sh := w.t.ks.shardOf(q.key.Hash)
+	hash := queueHash(q.key.Hash)
 	sh.waiting[hash] = slices.DeleteFunc(sh.waiting[hash], func(other *queue) bool { return other == q })
 	if len(sh.waiting[hash]) == 0 {
 		delete(sh.waiting, hash)
@@ -171,28 +172,38 @@ func (w Waits) Missing(keys []Key) []Key {
 	if !slices.ContainsFunc(keys, w.mayBeAwaited) {
 		return nil
 	}
-	needs := shardSet{one: -1}
+	var needs shardlock.Set
 	w.addNeeds(&needs, keys, map[*queue]bool{})
-	return w.t.Locks.lacks(&needs)
+	return w.lacks(needs)
+}
+
+// lacks returns a key for each shard of s that is not locked. The keys have only their hashes.
+func (w Waits) lacks(s shardlock.Set) (keys []Key) {
+	for i := range s.All {
+		if !w.t.Locks.Holds(i) {
+			keys = append(keys, Key{Hash: w.t.Locks.ShardHash(i)})
+		}
+	}
+	return keys
 }
 
 func (w Waits) mayBeAwaited(k Key) bool { return len(w.queuesInView(k)) > 0 }
 
 // queuesInView returns the queues with the hash of k, or none if its shard is not locked.
 func (w Waits) queuesInView(k Key) []*queue {
-	if !w.t.Locks.holds(k.Hash) {
+	if !w.t.Locks.Holds(w.t.ks.ShardOf(k.Hash)) {
 		return nil
 	}
-	_, sh := w.t.ks.shardOf(k.Hash)
-	return sh.waiting[k.queueHash()]
+	sh := w.t.ks.shardOf(k.Hash)
+	return sh.waiting[queueHash(k.Hash)]
 }
 
 // addNeeds adds the shards that the waiters of keys need, and follows their destinations. Those may form a cycle, so
 // followed has the queues that it has been through.
-func (w Waits) addNeeds(needs *shardSet, keys []Key, followed map[*queue]bool) {
+func (w Waits) addNeeds(needs *shardlock.Set, keys []Key, followed map[*queue]bool) {
 	for _, k := range keys {
 		for _, q := range w.queuesInView(k) {
-			needs.addSet(&q.needs)
+			needs.AddSet(q.needs)
 			if q.moves == 0 || followed[q] {
 				continue
 			}
@@ -235,11 +246,11 @@ func (w Waits) NextReady() (k ReadyKey, ok bool) {
 }
 
 func (w Waits) canServe(k ReadyKey) bool {
-	if !w.t.Locks.holds(k.Hash) {
+	if !w.t.Locks.Holds(w.t.ks.ShardOf(k.Hash)) {
 		return false
 	}
 	q := w.queueOf(k)
-	return q == nil || len(w.t.Locks.lacks(&q.needs)) == 0
+	return q == nil || len(w.lacks(q.needs)) == 0
 }
 
 // EachWaiter calls f for each waiter of k that can use its current value, oldest first,

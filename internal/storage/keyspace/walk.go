@@ -87,12 +87,8 @@ func (c *Cut) step(at *walkPosition, put func(p []byte)) (more bool) {
 // slice saves some records of a table from pos on into own.
 func (c *Cut) slice(db, i int, tb *table, pos uint64, own []byte) (_ []byte, next uint64) {
 	sh := c.ks.shards[i]
-	c.gate.Lock()
-	c.gate.lockShard(sh)
-	defer func() {
-		sh.mu.Unlock()
-		c.gate.Unlock()
-	}()
+	c.lock(sh)
+	defer c.unlock()
 	want := sh.partitionsOf(c.ks, c.only, true)
 	scan := func(h *offheap.Heap, pos uint64, dst []offheap.Ref) ([]offheap.Ref, uint64) {
 		return tb.d.ScanSome(h, pos, want, dst)
@@ -160,7 +156,8 @@ func (c *Cut) gather(h *offheap.Heap, scan scanner, pos uint64) {
 // refer to each other's data, so the cut may be kept for its counts.
 func (c *Cut) finish(put func([]byte)) {
 	c.saveFrozen(put)
-	c.ks.Gates.takeAll()
+	c.gate.Lock()
+	c.locks.LockAll()
 	c.ks.cut.Store(nil)
 	for _, sh := range c.ks.shards {
 		sh.heap.Guard, sh.heap.Saving = nil, nil
@@ -170,9 +167,8 @@ func (c *Cut) finish(put func([]byte)) {
 			tb.cut = nil
 		}
 	}
-	c.ks.Gates.remove(c.gate)
-	c.gate.Unlock()
-	c.ks.Gates.giveAll()
+	c.unlock()
+	c.ks.DropGate(c.gate)
 	c.saveHandedOff(put)
 	c.encoded.recycle(nil)
 	c.compressed.recycle(nil)
@@ -229,7 +225,7 @@ func (c *Cut) saveElements(f *frozen, put func(p []byte)) {
 			f.table.Thaw()
 			delete(sh.frozen, f.structure)
 		}
-		c.unlockHome(sh)
+		c.unlock()
 		put(c.walker.Finish(own))
 		put(others)
 		c.ks.handedOff.Add(-int64(len(others)))
@@ -255,7 +251,7 @@ func (c *Cut) saveParts(f *frozen, put func(p []byte)) {
 			delete(sh.frozen, f.structure)
 			f.orphaned = f.orphaned || f.row.Gone()
 		}
-		c.unlockHome(sh)
+		c.unlock()
 		if !broken {
 			own = c.walker.Parts(own[:0], f.row, f.key)
 			put(own)
@@ -284,7 +280,7 @@ func (c *Cut) freeOrphaned(f *frozen) {
 	c.Pacer.Run(func() bool {
 		sh := c.lockHome(f)
 		f.word, done = f.class.FreeSome(sh.heap, f.kind, f.word, trashSlice)
-		c.unlockHome(sh)
+		c.unlock()
 		return !done
 	})
 }
@@ -292,18 +288,23 @@ func (c *Cut) freeOrphaned(f *frozen) {
 // lockHome locks the shard in which f lives.
 func (c *Cut) lockHome(f *frozen) *shard {
 	for {
-		c.gate.Lock()
 		sh := f.home.Load()
-		c.gate.lockShard(sh)
+		c.lock(sh)
 		if f.home.Load() == sh {
 			return sh
 		}
-		c.unlockHome(sh)
+		c.unlock()
 	}
 }
 
-func (c *Cut) unlockHome(sh *shard) {
-	sh.mu.Unlock()
+// lock takes the walker's gate only together with a shard, so that no global transaction waits for the disk.
+func (c *Cut) lock(sh *shard) {
+	c.gate.Lock()
+	c.locks.LockShard(sh.index)
+}
+
+func (c *Cut) unlock() {
+	c.locks.Release()
 	c.gate.Unlock()
 }
 

@@ -59,7 +59,7 @@ func (w *Watcher) Watch(t *Txn, k Key) {
 	if w.watches(id) {
 		return
 	}
-	_, sh := t.ks.shardOf(k.Hash)
+	sh := t.ks.shardOf(k.Hash)
 	if sh.watched == nil {
 		sh.watched = map[watchKey][]*watched{}
 	}
@@ -73,7 +73,7 @@ func (w *Watcher) Watch(t *Txn, k Key) {
 // Keys appends the keys that w watches, for Txn.Lock.
 func (w *Watcher) Keys(dst []Key) []Key {
 	for i := range w.keys {
-		dst = append(dst, Key{[]byte(w.keys[i].key), w.keys[i].hash})
+		dst = append(dst, Key{B: []byte(w.keys[i].key), Hash: w.keys[i].hash})
 	}
 	return dst
 }
@@ -98,7 +98,7 @@ func (w *Watcher) Changed(t *Txn) bool {
 	defer func() { t.db = here }()
 	for _, k := range w.keys {
 		t.Select(k.db)
-		if !k.expired && t.Expiry().passed(Key{[]byte(k.key), k.hash}) {
+		if !k.expired && t.Expiry().passed(Key{B: []byte(k.key), Hash: k.hash}) {
 			return true
 		}
 	}
@@ -115,7 +115,7 @@ func (w *Watcher) KeyHasChanged() bool { return w.byKey.Load() }
 // Unwatch ends all watches of w; t has locked the shards of all of w's keys.
 func (w *Watcher) Unwatch(t *Txn) {
 	for _, k := range w.keys {
-		_, sh := t.ks.shardOf(k.hash)
+		sh := t.ks.shardOf(k.hash)
 		list := sh.watched[k.watchKey]
 		last := len(list) - 1
 		if last == 0 {

@@ -90,8 +90,8 @@ func TestWatchElsewhere(t *testing.T) {
 	gone, other := KeyOf([]byte("gone")), KeyOf([]byte("other"))
 	for i := 0; ; i++ {
 		other = KeyOf(fmt.Appendf(nil, "other %d", i))
-		a, _ := f.ks.shardOf(gone.Hash)
-		if b, _ := f.ks.shardOf(other.Hash); a != b {
+		a := f.ks.ShardOf(gone.Hash)
+		if b := f.ks.ShardOf(other.Hash); a != b {
 			break
 		}
 	}

@@ -19,7 +19,7 @@ var BlindExec = []Edit{{
 // OpenScripts lets the other clients use the data while a slow script has lent them their gates.
 var OpenScripts = []Edit{
 	{
-		File: "internal/storage/keyspace/aside.go",
+		File: "internal/storage/keyspace/shardlock/aside.go",
 		Old:  "gs.setFenced(how != Idle)",
 		New:  "",
 	},

@@ -1,4 +1,4 @@
-package keyspace
+package shardlock
 
 import (
 	"slices"
@@ -8,19 +8,12 @@ import (
 	"sigrun/internal/sys/thread"
 )
 
-// An owner that takes long steps aside: it unlocks its gate, but keeps its shards. Its loop can
-// then go on under a sibling of the gate, and those who only look can take all gates.
+// The package comment explains why an owner steps aside. These are its states:
 //
 //	        AllowPreemption               Preempt, or a long wait for a shard
 //	present ───────────────▶ preemptible ───────────────▶ aside
 //	   ▲ └───────────────────────┼────── StepAside ───────▶ │
 //	   └──────── Resume ─────────┴──────────────────────────┘
-//
-// An owner with some shards takes a pass first. That is a lock which a global Txn must take too,
-// so none can begin. The owner keeps it until it next unlocks its gate.
-//
-// A global Txn lends the gates of the loops instead, and keeps the others. It also locks each
-// shard, so that the loops find them stalled.
 //
 // An owner that is not present touches only its own state and what its shards protect.
 
@@ -34,7 +27,8 @@ const (
 // a positive time, which the gate only keeps for PreemptibleSince. The owner is present.
 func (l *Locks) AllowPreemption(since int64) {
 	g := l.gate
-	g.holds = l.shardSet
+	invariant.Assert(since > 0 && !l.Aside(), "a section begins without a time or without the gate")
+	g.holds = l.holding
 	g.state.Store(since)
 }
 
@@ -57,17 +51,19 @@ const (
 	// Working means that the owner goes on using its shards.
 	Working Manner = iota
 	// InSlices is for an owner that has no shard locked, and calls BetweenSlices from now on. A
-	// global Txn waits for the end of a slice.
+	// global transaction waits for the end of a slice.
 	InSlices
-	// Idle is for a global Txn that touches no shard until Resume. The loops may lock shards
-	// meanwhile, but must not read or change data, because the Txn is unfinished.
+	// Idle is for a global transaction that touches no shard until Resume. The loops may lock shards
+	// meanwhile, but must not read or change data, because the transaction is unfinished.
 	Idle
 )
 
 // StepAside is Preempt by the owner itself, which is present.
 func (l *Locks) StepAside(how Manner) {
 	g := l.gate
-	g.holds, g.inSlices = l.shardSet, how == InSlices
+	invariant.Assert(g.state.Load() == present, "stepping aside twice, or beside a preemption")
+	invariant.Assert(how != InSlices || !l.Held(), "shards are kept across slices")
+	g.holds, g.inSlices = l.holding, how == InSlices
 	g.state.Store(aside)
 	g.leave(how)
 }
@@ -76,18 +72,18 @@ func (l *Locks) StepAside(how Manner) {
 func (g *Gate) leave(how Manner) {
 	gs := g.gates
 	if g.Preempted != nil {
-		g.Preempted(g.holds.all)
+		g.Preempted(g.holds.mode == allShards)
 	}
-	if g.holds.all {
+	if g.holds.mode == allShards {
 		gs.lend(how)
 		return
 	}
-	g.takePass()
-	if how != InSlices {
+	g.takePass()         // before the gate is free, or a global transaction could begin
+	if how != InSlices { // a slice is short enough to wait for
 		g.pass.MarkStalled()
 	}
-	for i := range g.holds.indexes {
-		gs.ks.shards[i].mu.MarkStalled()
+	for i := range g.holds.shards().All {
+		gs.shards[i].MarkStalled()
 	}
 	g.mu.Unlock()
 }
@@ -97,11 +93,9 @@ func (l *Locks) Aside() bool { return l.gate.state.Load() == aside }
 
 // EndPreemption ends a preemptible section, and reports whether the owner is present. Unlike Resume
 // it never waits. since is what PreemptibleSince would have returned.
-func (l *Locks) EndPreemption() (since int64, isPresent bool) { return l.gate.endPreemption() }
-
-func (g *Gate) endPreemption() (since int64, isPresent bool) {
-	since = g.state.Load()
-	if since == present || since != aside && g.state.CompareAndSwap(since, present) {
+func (l *Locks) EndPreemption() (since int64, isPresent bool) {
+	since = l.gate.state.Load()
+	if since == present || since != aside && l.gate.state.CompareAndSwap(since, present) {
 		return since, true
 	}
 	return 0, false
@@ -111,10 +105,11 @@ func (g *Gate) endPreemption() (since int64, isPresent bool) {
 // lock then that another owner may wait for, other than shards.
 func (l *Locks) Resume() {
 	g := l.gate
-	if _, isPresent := g.endPreemption(); isPresent {
+	if _, isPresent := l.EndPreemption(); isPresent {
 		return
 	}
-	if l.all {
+	// If Preempt is still at work on another goroutine, this waits for it too: it unlocks the gate last.
+	if l.All() {
 		lockAll(g.gates.loops)
 		g.gates.recordHolder(l)
 	} else {
@@ -127,8 +122,8 @@ func (l *Locks) Resume() {
 // Wanted reports whether somebody waits for a gate that the owner would unlock by stepping aside.
 // The owner is present.
 func (l *Locks) Wanted() bool {
-	if l.all {
-		return slices.ContainsFunc(l.gate.gates.loops, (*thread.Mutex).Wanted)
+	if l.All() {
+		return slices.ContainsFunc(l.gates.loops, (*thread.Mutex).Wanted)
 	}
 	return l.gate.mu.Wanted()
 }
@@ -136,10 +131,10 @@ func (l *Locks) Wanted() bool {
 // InSlices reports whether the owner has stepped aside in that manner.
 func (l *Locks) InSlices() bool { return l.gate.inSlices }
 
-// BetweenSlices calls pause while global Txns may run, and tells it whether one is waiting. The
+// BetweenSlices calls pause while global transactions may run, and tells it whether one is waiting. The
 // owner is InSlices, and has no shard locked.
 func (l *Locks) BetweenSlices(pause func(wanted bool)) {
-	invariant.Assert(l.InSlices() && !l.open, "a slice ends while its owner is present or has shards")
+	invariant.Assert(l.InSlices() && !l.Held(), "a slice ends while its owner is present or has shards")
 	pass := l.gate.pass
 	wanted := pass.Wanted()
 	pass.Unlock()
@@ -147,119 +142,64 @@ func (l *Locks) BetweenSlices(pause func(wanted bool)) {
 	pass.Lock()
 }
 
-// lockShard locks sh. If that takes long, the owner steps aside meanwhile.
-func (g *Gate) lockShard(sh *shard) {
-	if !sh.mu.TryLock() {
-		g.awaitShard(sh)
-	}
-}
-
-func (g *Gate) awaitShard(sh *shard) {
-	if !sh.mu.LockUnlessStalled().Exists() {
+// lockShard locks the mutex of a shard. If that takes long, the owner does without its gate meanwhile.
+func (g *Gate) lockShard(shard *thread.Mutex) {
+	if !shard.LockUnlessStalled().Exists() {
 		return
 	}
-	g.Preempt(g.PreemptibleSince())
+	g.Preempt(g.PreemptibleSince()) // if the owner is in a section, its loop need not wait for the monitor
 	if g.inSlices && g.Waiting != nil {
 		g.Waiting()
 	}
 	if g.state.Load() == aside || g.gates.excluded {
-		sh.mu.Lock()
+		shard.Lock()
 		return
 	}
 	// The holder of the shard may need this gate to finish.
 	g.takePass()
 	g.pass.MarkStalled()
 	g.mu.Unlock()
-	sh.mu.Lock()
+	shard.Lock()
 	g.mu.Lock()
 }
 
-// takePass gives the owner a pass, unless it has one. Each is new, because a global Txn may lock an
-// old one at any time.
+// takePass gives the owner a pass, unless it has one. A pass is never reused: a global transaction that has loaded the
+// list may still lock an old one, and the owner must not wait for that while it holds its gate.
 func (g *Gate) takePass() {
 	if g.pass != nil {
 		return
 	}
-	gs := g.gates
-	pass := new(thread.Mutex)
-	pass.Lock()
-	g.pass = pass
-	gs.passMu.Lock()
-	defer gs.passMu.Unlock()
-	gs.passes = append(gs.passes, pass)
-	gs.passCount.Add(1)
+	g.pass = new(thread.Mutex)
+	g.pass.Lock()
+	g.gates.passes.Add(g.pass)
 }
 
-func (g *Gate) returnPass() {
-	gs, pass := g.gates, g.pass
-	g.pass = nil
-	gs.passMu.Lock()
-	gs.passes = slices.DeleteFunc(gs.passes, func(m *thread.Mutex) bool { return m == pass })
-	gs.passCount.Add(-1)
-	gs.passMu.Unlock()
-	pass.Unlock()
-}
+// Slow reports whether a slow command may be keeping global transactions waiting. Any goroutine may call it.
+func (gs *Gates) Slow() bool { return len(gs.passes.Load()) > 0 || gs.lent.Load() }
 
-// takePasses locks the passes of all owners that are aside, or none if one of them is stalled.
-func (gs *Gates) takePasses() event.Event {
-	if gs.passCount.Load() == 0 {
-		return event.Event{}
-	}
-	gs.passMu.Lock()
-	passes := slices.Clone(gs.passes)
-	gs.passMu.Unlock()
-	for _, pass := range passes {
-		if stall := pass.LockUnlessStalled(); stall.Exists() {
-			gs.givePasses()
-			return stall
-		}
-		gs.taken = append(gs.taken, pass)
-	}
-	return event.Event{}
-}
-
-// hasAllPasses reports whether nobody has stepped aside since takePasses. All gates are taken.
-func (gs *Gates) hasAllPasses() bool {
-	if gs.passCount.Load() == 0 {
-		return true
-	}
-	gs.passMu.Lock()
-	defer gs.passMu.Unlock()
-	return !slices.ContainsFunc(gs.passes, func(m *thread.Mutex) bool { return !slices.Contains(gs.taken, m) })
-}
-
-func (gs *Gates) givePasses() {
-	if len(gs.taken) > 0 {
-		unlockAll(gs.taken)
-		gs.taken = nil
-	}
-}
-
-// Slow reports whether a slow command may be keeping global Txns waiting. Any goroutine may call it.
-func (gs *Gates) Slow() bool { return gs.passCount.Load() > 0 || gs.lent.Load() }
-
-// shardStall returns the stall of a shard whose holder has stepped aside, if there is one.
-func (gs *Gates) shardStall() event.Event {
+// ShardStall returns the stall of a shard whose holder has stepped aside, if there is one.
+func (gs *Gates) ShardStall() event.Event {
 	if !gs.Slow() {
 		return event.Event{}
 	}
-	for _, sh := range gs.ks.shards {
-		if stall := sh.mu.Stall(); stall.Exists() {
+	for i := range gs.shards {
+		if stall := gs.shards[i].Stall(); stall.Exists() {
 			return stall
 		}
 	}
 	return event.Event{}
 }
 
-// GlobalStall returns the stall of a global Txn that has lent the gates of the loops.
+// GlobalStall returns the stall of a global transaction that has lent the gates of the loops.
 func (gs *Gates) GlobalStall() event.Event { return gs.global.Stall() }
 
-// lend unlocks the gates of the loops for the global Txn.
+// Lending reports whether an unfinished global transaction has lent the gates of the loops.
+func (gs *Gates) Lending() bool { return gs.lent.Load() }
+
+// lend unlocks the gates of the loops for the global transaction.
 func (gs *Gates) lend(how Manner) {
-	if !gs.lent.Swap(true) {
-		gs.global.MarkStalled()
-		gs.notifyLent()
-	}
+	gs.global.MarkStalled()
+	gs.setLent(true)
 	gs.setFenced(how != Idle)
 	if how == Idle {
 		gs.recordHolder(nil)
@@ -267,15 +207,13 @@ func (gs *Gates) lend(how Manner) {
 	unlockAll(gs.loops)
 }
 
-func (gs *Gates) endLending() {
-	gs.setFenced(false)
-	gs.lent.Store(false)
-	gs.notifyLent()
-}
-
-func (gs *Gates) notifyLent() {
+func (gs *Gates) setLent(on bool) {
+	if gs.lent.Load() == on {
+		return
+	}
+	gs.lent.Store(on)
 	if gs.Lent != nil {
-		gs.Lent(gs.lent.Load())
+		gs.Lent(on)
 	}
 }
 
@@ -285,12 +223,13 @@ func (gs *Gates) setFenced(on bool) {
 		return
 	}
 	gs.fenced = on
-	for _, sh := range gs.ks.shards {
+	for i := range gs.shards {
+		shard := &gs.shards[i]
 		if on {
-			sh.mu.Lock()
-			sh.mu.MarkStalled()
+			shard.Lock()
+			shard.MarkStalled()
 		} else {
-			sh.mu.Unlock()
+			shard.Unlock()
 		}
 	}
 }

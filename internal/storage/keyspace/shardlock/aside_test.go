@@ -1,65 +1,51 @@
-package keyspace
+package shardlock
 
 import (
-	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
 
-	"sigrun/internal/base/clock"
 	"sigrun/internal/testkit"
 )
 
 // oneLoop is a loop with two workers: slow steps aside, and quick goes on in its place. Both run on
 // the test's goroutine, so a wait that should not happen is a deadlock.
 type oneLoop struct {
-	ks          *Keyspace
-	slow, quick *Txn
+	gates       Gates
+	slow, quick Locks
 	busy, free  []Key // a key each, in different shards
 }
 
 // newOneLoop returns a loop whose slow worker has the gate.
-func newOneLoop(t *testing.T) *oneLoop {
-	ks, err := New(Options{Databases: 2, Shards: 8, Clock: clock.NewManual(1e15)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = ks.Close() })
-	gate := ks.Gates.NewLoopGate()
-	l := &oneLoop{ks: ks, slow: ks.NewTxn(gate, nil), quick: ks.NewTxn(gate.Sibling(), nil)}
-
-	l.busy = []Key{KeyOf([]byte("busy"))}
-	busyShard, _ := ks.shardOf(l.busy[0].Hash)
-	for i := 0; l.free == nil; i++ {
-		k := KeyOf(fmt.Append(nil, i))
-		if shard, _ := ks.shardOf(k.Hash); shard != busyShard {
-			l.free = []Key{k}
-		}
-	}
+func newOneLoop() *oneLoop {
+	l := &oneLoop{busy: []Key{{Hash: 5}}, free: []Key{{Hash: 2}}}
+	l.gates.Init(8, 0, func() {})
+	gate := l.gates.NewLoopGate()
+	l.slow, l.quick = gate.NewLocks(), gate.Sibling().NewLocks()
 	gate.Lock()
 	return l
 }
 
 // preempt makes the slow worker step aside, and gives the gate to the quick one.
 func (l *oneLoop) preempt() {
-	l.slow.Locks.AllowPreemption(1)
-	l.slow.Locks.gate.Preempt(1)
-	l.quick.Locks.gate.Lock()
+	l.slow.AllowPreemption(1)
+	l.slow.gate.Preempt(1)
+	l.quick.gate.Lock()
 }
 
-// finish ends the slow worker's Txn. The quick one has the gate before and after.
+// finish ends the slow worker's transaction. The quick one has the gate before and after.
 func (l *oneLoop) finish() {
-	l.quick.Locks.gate.Unlock()
-	l.slow.Locks.Resume()
-	l.slow.Unlock()
-	l.slow.Locks.gate.Unlock()
-	l.quick.Locks.gate.Lock()
+	l.quick.gate.Unlock()
+	l.slow.Resume()
+	l.slow.Release()
+	l.slow.gate.Unlock()
+	l.quick.gate.Lock()
 }
 
 // canLock reports whether the quick worker gets the shards of keys, or all shards if there are no keys.
 func (l *oneLoop) canLock(keys ...Key) bool {
-	locks := &l.quick.Locks
+	locks := &l.quick
 	if len(keys) == 0 {
 		locks.LockAllUnlessStalled()
 	} else {
@@ -67,7 +53,7 @@ func (l *oneLoop) canLock(keys ...Key) bool {
 	}
 	held := locks.Held()
 	if held {
-		l.quick.Unlock()
+		l.quick.Release()
 	}
 	return held
 }
@@ -81,38 +67,38 @@ func (l *oneLoop) expectLocks(t *testing.T, free, busy, all bool) {
 }
 
 func TestPreemptedOwnerKeepsItsShards(t *testing.T) {
-	l := newOneLoop(t)
+	l := newOneLoop()
 	l.slow.Lock(l.busy)
 	l.preempt()
-	if shard, _ := l.ks.shardOf(l.busy[0].Hash); !l.ks.shards[shard].mu.Stall().Exists() {
+	if !l.gates.shards[l.busy[0].Hash].Stall().Exists() {
 		t.Fatal("the shard is not marked as stalled, so the first to want it would wait")
 	}
 	l.expectLocks(t, true, false, false)
 
-	stall := l.quick.Locks.LockUnlessStalled(l.busy)
+	stall := l.quick.LockUnlessStalled(l.busy)
 	if stall.Fired() {
-		t.Fatal("the stall has ended before the Txn")
+		t.Fatal("the stall has ended before the transaction")
 	}
 	l.finish()
 	if !stall.Fired() {
-		t.Fatal("the stall has not ended with the Txn")
+		t.Fatal("the stall has not ended with the transaction")
 	}
 	l.expectLocks(t, true, true, true)
 }
 
 func TestGlobalTxnLendsOnlyTheGates(t *testing.T) {
-	l := newOneLoop(t)
+	l := newOneLoop()
 	var lent []bool
-	l.ks.Gates.Lent = func(on bool) { lent = append(lent, on) }
+	l.gates.Lent = func(on bool) { lent = append(lent, on) }
 	l.slow.LockAll()
 	l.preempt()
 	l.expectLocks(t, false, false, false)
 
-	l.quick.Locks.Observe()
-	if l.quick.Locks.All() {
-		t.Fatal("an observer has the shards of an unfinished Txn")
+	l.quick.Observe()
+	if l.quick.All() {
+		t.Fatal("an observer has the shards of an unfinished transaction")
 	}
-	l.quick.Unlock()
+	l.quick.Release()
 
 	l.finish()
 	l.expectLocks(t, true, true, true)
@@ -123,7 +109,7 @@ func TestGlobalTxnLendsOnlyTheGates(t *testing.T) {
 
 // The monitor may have seen the start of a command that has ended since.
 func TestLatePreemptionDoesNothing(t *testing.T) {
-	locks := &newOneLoop(t).slow.Locks
+	locks := &newOneLoop().slow
 	locks.AllowPreemption(1)
 	locks.EndPreemption()
 	locks.gate.Preempt(1)
@@ -135,38 +121,38 @@ func TestLatePreemptionDoesNothing(t *testing.T) {
 }
 
 func TestGlobalTxnRunsBetweenSlices(t *testing.T) {
-	l := newOneLoop(t)
-	l.slow.Locks.StepAside(InSlices)
+	l := newOneLoop()
+	l.slow.StepAside(InSlices)
 	ran := make(chan struct{})
 	go func() {
-		l.quick.Locks.gate.Lock()
+		l.quick.gate.Lock()
 		l.quick.LockAll()
 		close(ran)
-		l.quick.Unlock()
-		l.quick.Locks.gate.Unlock()
+		l.quick.Release()
+		l.quick.gate.Unlock()
 	}()
-	testkit.Eventually(t, "the global Txn waits", l.slow.Locks.gate.pass.Wanted)
+	testkit.Eventually(t, "the global transaction waits", l.slow.gate.pass.Wanted)
 	select {
 	case <-ran:
-		t.Fatal("the global Txn ran during a slice")
+		t.Fatal("the global transaction ran during a slice")
 	default:
 	}
-	l.slow.Locks.BetweenSlices(func(bool) { <-ran })
-	l.slow.Locks.Resume()
+	l.slow.BetweenSlices(func(bool) { <-ran })
+	l.slow.Resume()
 }
 
 // A long read that waits for a slow command must not pass that wait on to others.
 func TestLongReadIsStalledWhileItWaitsForAShard(t *testing.T) {
-	l := newOneLoop(t)
-	gate := l.slow.Locks.gate
-	reader := l.ks.NewTxn(gate.Sibling(), nil)
+	l := newOneLoop()
+	gate := l.slow.gate
+	reader := gate.Sibling().NewLocks()
 	var waits atomic.Bool
-	reader.Locks.gate.Waiting = func() { waits.Store(true) }
+	reader.gate.Waiting = func() { waits.Store(true) }
 
 	gate.Unlock()
-	reader.Locks.gate.Lock()
-	reader.Locks.StepAside(InSlices) // its pass is the first that a global Txn meets
-	pass := reader.Locks.gate.pass
+	reader.gate.Lock()
+	reader.StepAside(InSlices) // its pass is the first that a global transaction meets
+	pass := reader.gate.pass
 	gate.Lock()
 	l.slow.Lock(l.busy)
 	l.preempt()
@@ -174,8 +160,8 @@ func TestLongReadIsStalledWhileItWaitsForAShard(t *testing.T) {
 	var reading sync.WaitGroup
 	reading.Go(func() {
 		reader.Lock(l.busy)
-		reader.Unlock()
-		reader.Locks.BetweenSlices(func(bool) {})
+		reader.Release()
+		reader.BetweenSlices(func(bool) {})
 	})
 	testkit.Eventually(t, "the read says that it waits", waits.Load)
 	l.expectLocks(t, true, false, false)
@@ -184,32 +170,4 @@ func TestLongReadIsStalledWhileItWaitsForAShard(t *testing.T) {
 	if pass.Stall().Exists() {
 		t.Fatal("the pass is still stalled after the slice")
 	}
-}
-
-func TestCensusRemembersAHeldShard(t *testing.T) {
-	l := newOneLoop(t)
-	var census Census
-	expectKeys := func(want int) {
-		t.Helper()
-		census.Update(l.quick, true)
-		dbs, _ := census.Totals()
-		if len(dbs) != 1 || dbs[0].Keys != want {
-			t.Fatalf("counted %+v, want %d keys", dbs, want)
-		}
-	}
-	l.slow.Lock(l.busy)
-	l.slow.Strings().Set(l.busy[0], []byte("v"), NoExpiry)
-	l.slow.Unlock()
-	expectKeys(1)
-
-	l.slow.Lock(l.busy)
-	l.slow.Delete(l.busy[0])
-	l.preempt()
-	l.quick.Lock(l.free)
-	l.quick.Strings().Set(l.free[0], []byte("v"), NoExpiry)
-	l.quick.Unlock()
-	expectKeys(2)
-
-	l.finish()
-	expectKeys(1)
 }

@@ -1,0 +1,44 @@
+package keyspace
+
+import (
+	"testing"
+
+	"sigrun/internal/storage/keyspace/shardlock"
+)
+
+func TestCensusRemembersAHeldShard(t *testing.T) {
+	slow := newFixture(t)
+	gate := slow.gate.Sibling()
+	quick := slow.ks.NewTxn(gate, nil)
+	busy, free := KeyOf([]byte("busy")), KeyOf(nil)
+	for slow.ks.shardOf(free.Hash) == slow.ks.shardOf(busy.Hash) {
+		free = KeyOf(append(free.B, 'x'))
+	}
+	var census Census
+	expectKeys := func(want int) {
+		t.Helper()
+		census.Update(quick, true)
+		dbs, _ := census.Totals()
+		if len(dbs) != 1 || dbs[0].Keys != want {
+			t.Fatalf("counted %+v, want %d keys", dbs, want)
+		}
+	}
+	slow.Lock([]Key{busy})
+	slow.Strings().Set(busy, []byte("v"), NoExpiry)
+	slow.Unlock()
+	expectKeys(1)
+
+	slow.Lock([]Key{busy})
+	slow.Delete(busy)
+	slow.Locks.StepAside(shardlock.Working)
+	gate.Lock()
+	quick.Lock([]Key{free})
+	quick.Strings().Set(free, []byte("v"), NoExpiry)
+	quick.Unlock()
+	expectKeys(2)
+
+	gate.Unlock()
+	slow.Locks.Resume()
+	slow.Unlock()
+	expectKeys(1)
+}

@@ -1,0 +1,301 @@
+package shardlock
+
+import (
+	"math/bits"
+	"slices"
+
+	"sigrun/internal/base/event"
+	"sigrun/internal/base/hashslot"
+	"sigrun/internal/base/invariant"
+	"sigrun/internal/sys/thread"
+)
+
+// MaxShards is the largest number of shards.
+const MaxShards = 256
+
+// Key is a key with its hash, which selects its shard. Its bytes belong to the caller.
+type Key struct {
+	B    []byte
+	Hash uint64
+}
+
+// Slot returns the hash slot of a key of a keyspace that is Slotted.
+func (k Key) Slot() int { return int(k.Hash % hashslot.Slots) }
+
+// Set is a set of shards. The zero value is empty.
+type Set [MaxShards / 64]uint64
+
+func (s *Set) add(i int) { s[i/64] |= 1 << (i % 64) }
+
+// AddKeys adds the shards of keys.
+func (s *Set) AddKeys(gs *Gates, keys []Key) {
+	for i := range keys {
+		s.add(gs.ShardOf(keys[i].Hash))
+	}
+}
+
+// AddSet adds the shards of another set.
+func (s *Set) AddSet(other Set) {
+	for w, word := range other {
+		s[w] |= word
+	}
+}
+
+// All yields the shards in ascending order.
+func (s Set) All(yield func(int) bool) {
+	for w, word := range s {
+		for ; word != 0; word &= word - 1 {
+			if !yield(w*64 + bits.TrailingZeros64(word)) {
+				return
+			}
+		}
+	}
+}
+
+// Locks is what one transaction has locked. It is not safe for concurrent use. Each method that locks needs an owner
+// that holds its gate or has stepped aside, and that has no shard locked yet.
+//
+// The methods that end in UnlessStalled return a stall instead of waiting for a slow command, and have then locked
+// nothing. They are for loops: a request that queued for the shard would keep its other shards and a goroutine, and so
+// spread the stall to their keys. The other methods wait as long as it takes.
+type Locks struct {
+	holding
+	gates    *Gates
+	gate     *Gate           // the owner's
+	observed []*thread.Mutex // the gates that Observe has taken besides those of the loops
+}
+
+type holding struct {
+	mode mode
+	one  int // in the mode oneShard, which spares most commands the set
+	set  Set // empty except in the mode someShards
+}
+
+type mode uint8
+
+const (
+	unlocked mode = iota
+	oneShard
+	someShards
+	allShards
+	onlyGates // see Observe
+)
+
+// empty reports whether nothing is locked. That includes a transaction without keys, such as some EXECs.
+func (h *holding) empty() bool { return h.mode == unlocked || h.mode == someShards && h.set == Set{} }
+
+// shards returns the shards whose mutexes are locked.
+func (h holding) shards() Set {
+	if h.mode == oneShard {
+		h.set.add(h.one)
+	}
+	return h.set
+}
+
+// NewLocks returns the Locks for a transaction of the gate's owner.
+func (g *Gate) NewLocks() Locks { return Locks{gates: g.gates, gate: g} }
+
+// ShardHash returns a hash that selects shard i.
+func (l *Locks) ShardHash(i int) uint64 { return uint64(i) << (l.gates.shift & 63) }
+
+// LockOne locks the shard of the key with the given hash.
+func (l *Locks) LockOne(hash uint64) { l.LockShard(l.gates.ShardOf(hash)) }
+
+// TryLockOne is LockOne, but returns false if the shard is locked.
+func (l *Locks) TryLockOne(hash uint64) bool {
+	i := l.gates.ShardOf(hash)
+	locked := l.gates.shards[i].TryLock()
+	if locked {
+		l.lockedOne(i)
+	}
+	return locked
+}
+
+// LockShard locks shard i.
+func (l *Locks) LockShard(i int) {
+	l.gate.lockShard(l.gates.ShardMutex(i))
+	l.lockedOne(i)
+}
+
+// LockShardUnlessStalled locks shard i.
+func (l *Locks) LockShardUnlessStalled(i int) event.Event {
+	stall := l.gates.shards[i].LockUnlessStalled()
+	if !stall.Exists() {
+		l.lockedOne(i)
+	}
+	return stall
+}
+
+func (l *Locks) lockedOne(i int) {
+	invariant.Assert(l.empty(), "a transaction locks twice")
+	l.mode, l.one = oneShard, i
+	l.gates.changeHolder(i, nil, l)
+}
+
+// Lock locks the shards of keys.
+func (l *Locks) Lock(keys []Key) {
+	if len(keys) == 1 {
+		l.LockOne(keys[0].Hash)
+	} else {
+		l.lockSet(Set{}, keys, true)
+	}
+}
+
+// LockUnlessStalled locks the shards of keys.
+func (l *Locks) LockUnlessStalled(keys []Key) event.Event {
+	if len(keys) == 1 {
+		if i := l.gates.ShardOf(keys[0].Hash); l.gates.shards[i].TryLock() { // GET and SET make no further call
+			l.lockedOne(i)
+			return event.Event{}
+		}
+	}
+	return l.lockSet(Set{}, keys, false)
+}
+
+// Relock adds the shards of more keys to those that l has. To keep the order, it starts over after calling unlock,
+// which must call Release. Unless it is patient, it gives up as LockUnlessStalled does.
+func (l *Locks) Relock(unlock func(), more []Key, patient bool) event.Event {
+	held := l.shards()
+	unlock()
+	return l.lockSet(held, more, patient)
+}
+
+// lockSet locks the wanted shards and those of keys, in ascending order.
+func (l *Locks) lockSet(wanted Set, keys []Key, patient bool) event.Event {
+	invariant.Assert(l.empty(), "a transaction locks twice")
+	wanted.AddKeys(l.gates, keys)
+	l.mode = someShards
+	for i := range wanted.All {
+		if patient {
+			l.gate.lockShard(l.gates.ShardMutex(i))
+		} else if stall := l.gates.shards[i].LockUnlessStalled(); stall.Exists() {
+			l.Release()
+			return stall
+		}
+		l.set.add(i)
+		l.gates.changeHolder(i, nil, l)
+	}
+	return event.Event{}
+}
+
+// LockAll locks every shard. Other transactions, even global ones, may run before it returns.
+func (l *Locks) LockAll() {
+	l.leaveGate()
+	l.gates.takeAll()
+	l.lockedAll()
+}
+
+// LockAllUnlessStalled locks every shard. Other transactions may run before it returns, also with a stall.
+func (l *Locks) LockAllUnlessStalled() event.Event {
+	l.leaveGate()
+	stall := l.gates.tryTakeAll()
+	if stall.Exists() {
+		l.gate.Lock()
+	} else {
+		l.lockedAll()
+	}
+	return stall
+}
+
+// leaveGate unlocks the owner's gate and pass, so that it can take the locks that come before them in the order.
+func (l *Locks) leaveGate() {
+	invariant.Assert(l.empty(), "an owner leaves its gate with shards locked")
+	l.Resume()
+	l.gate.Unlock()
+}
+
+func (l *Locks) lockedAll() {
+	l.mode = allShards
+	l.gates.recordHolder(l)
+	l.gates.lockedAll()
+}
+
+// Observe is LockAll for a caller that needs no data and must not wait for slow commands. If there are any, it takes
+// only the gates, and All is false. No owner is present then, so the caller may use whatever gates protect.
+func (l *Locks) Observe() {
+	gs := l.gates
+	if !gs.Slow() && !l.LockAllUnlessStalled().Exists() {
+		return
+	}
+	l.leaveGate()
+	lockAll(gs.loops)
+	l.mode, l.observed = onlyGates, nil
+	if !gs.Lending() { // otherwise the lender has the other gates, and cannot end without the loops'
+		l.observed = gs.others.Load()
+		lockAll(l.observed)
+	}
+}
+
+// Outside calls f, which may take long, without the gate. Global transactions can run meanwhile, even those that f
+// itself opens. The owner has no shard locked.
+func (l *Locks) Outside(f func()) {
+	l.leaveGate()
+	defer l.gate.Lock()
+	f()
+}
+
+// Release unlocks what l has locked, if anything. The owner keeps its gate, or gets it back. For the Locks of a
+// keyspace.Txn, call Txn.Unlock instead.
+func (l *Locks) Release() {
+	gs := l.gates
+	switch l.mode {
+	case oneShard:
+		gs.changeHolder(l.one, l, nil)
+		gs.shards[l.one].Unlock()
+	case someShards:
+		for i := range l.set.All {
+			gs.changeHolder(i, l, nil)
+			gs.shards[i].Unlock()
+		}
+		l.set = Set{}
+	case allShards:
+		l.Resume()
+		gs.recordHolder(nil)
+		gs.giveAll()
+		l.gate.Lock()
+	case onlyGates:
+		unlockAll(l.observed)
+		unlockAll(gs.loops)
+		l.gate.Lock()
+	}
+	l.mode = unlocked
+}
+
+// Held reports whether l is between locking and Release.
+func (l *Locks) Held() bool { return l.mode != unlocked }
+
+// All reports whether l has locked every shard.
+func (l *Locks) All() bool { return l.mode == allShards }
+
+// Holds reports whether l has locked shard i.
+func (l *Locks) Holds(i int) bool {
+	return l.mode == oneShard && l.one == i || l.All() || l.set[i/64]>>(i%64)&1 != 0
+}
+
+// HoldsAll reports whether l has locked the shards of all these keys.
+func (l *Locks) HoldsAll(keys []Key) bool {
+	return !slices.ContainsFunc(keys, func(k Key) bool { return !l.Holds(l.gates.ShardOf(k.Hash)) })
+}
+
+// AssertHolder panics in builds with invariants unless l is the only holder of shard i. The race detector cannot see
+// memory outside the Go heap, so these builds check each access instead.
+func (l *Locks) AssertHolder(i int) {
+	invariant.Assert(!invariant.Enabled || l.gates.holders[i].Load() == l, "a key used without locking its shard")
+}
+
+func (gs *Gates) changeHolder(i int, from, to *Locks) {
+	if invariant.Enabled {
+		before := gs.holders[i].Swap(to)
+		invariant.Assert(before == from, "two transactions in one shard")
+	}
+}
+
+// recordHolder makes l, which may be nil, the holder of all shards.
+func (gs *Gates) recordHolder(l *Locks) {
+	if invariant.Enabled {
+		for i := range gs.holders {
+			before := gs.holders[i].Swap(l)
+			invariant.Assert(l == nil || before == nil || before == l, "two transactions in one shard")
+		}
+	}
+}
