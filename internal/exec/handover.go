@@ -121,7 +121,7 @@ func (w *Worker) rejoin() {
 
 	other := w.loop.worker
 	other.publish()
-	w.Tx.Waits().Adopt(other.Tx)
+	w.Tx.Waits().Adopt(other.Tx.Waits())
 	w.loop.worker, w.loop.spares = w, append(w.loop.spares, other)
 	w.engine.Slow.Running.Add(-1)
 

@@ -71,7 +71,7 @@ func (x *Executor) exec(c *command.Ctx, s *session.Session) error {
 	runs := true
 	if w := s.Multi.Watch; w != nil {
 		runs = !w.Changed(c.Tx)
-		w.Unwatch(c.Tx)
+		w.Unwatch()
 		s.Multi.Watch = nil
 	}
 	if runs && len(c.Keys) > 0 {

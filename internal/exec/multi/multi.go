@@ -128,7 +128,7 @@ func (x *Executor) watch(c *command.Ctx, s *session.Session) error {
 		s.Multi.Watch, s.Multi.Used = &keyspace.Watcher{}, true
 	}
 	for _, k := range c.Keys {
-		s.Multi.Watch.Watch(c.Tx, k)
+		c.Tx.Watch(s.Multi.Watch, k)
 	}
 	c.W.OK()
 	return nil
@@ -153,6 +153,6 @@ func unwatch(t *turn.Turn, w *keyspace.Watcher) {
 		t.PostAfter(stall, func(t *turn.Turn) { unwatch(t, w) })
 		return
 	}
-	w.Unwatch(t.Tx)
+	w.Unwatch()
 	t.Tx.Unlock()
 }

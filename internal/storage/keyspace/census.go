@@ -42,7 +42,7 @@ func (sh *shard) count(t *Txn, s *census.Shard, sample bool) {
 		}
 		dbs = append(dbs, d)
 	}
-	s.Databases, s.Watched = append(s.Databases[:0], dbs...), len(sh.watched)
+	s.Databases, s.Watched = append(s.Databases[:0], dbs...), sh.watched.Len()
 }
 
 func (sh *shard) tableAt(slot int) *table {

@@ -1,6 +1,10 @@
 package keyspace
 
-import "sigrun/internal/base/invariant"
+import (
+	"sigrun/internal/base/invariant"
+	"sigrun/internal/storage/keyspace/waitlist"
+	"sigrun/internal/storage/keyspace/watch"
+)
 
 // changed counts a change of k, and reports it to the Tracker, the Indexer, watchers and blocked clients.
 func (sh *shard) changed(t *Txn, k Key) { sh.noteChange(t, k, false) }
@@ -20,33 +24,60 @@ func (sh *shard) noteChange(t *Txn, k Key, gone bool) {
 	if t.ks.indexer != nil {
 		t.journal.note(t, k)
 	}
-	if len(sh.watched) == 0 && len(sh.waiting) == 0 {
-		return
+	if sh.watched.Len() > 0 {
+		sh.watched.Changed(t.DB(), k.B, gone)
 	}
-	id := watchKey{t.DB(), string(k.B)}
-	for _, o := range sh.watched[id] {
-		o.notify(gone)
-	}
-	if q := t.Waits().queueOf(ReadyKey{k, id.db}); q != nil {
-		q.noteReady(t)
+	if t.ks.WaitedFor() > 0 {
+		t.waits.Changed(ReadyKey{Key: k, DB: t.DB()})
 	}
 }
 
-// noteReady adds the key of q, which has changed, to t's ready keys.
-func (q *queue) noteReady(t *Txn) {
-	if q.ready != t {
-		q.ready = t
-		t.ready.keys = append(t.ready.keys, q.key)
-	}
+// Watcher is the state of one session's WATCH.
+type Watcher = watch.Watcher
+
+// Watch makes w learn of changes of k in t's database.
+func (t *Txn) Watch(w *Watcher, k Key) {
+	sh, tb := t.home(k)
+	sh.watched.Add(w, t.DB(), k, sh.state(tb, k, t.now))
 }
 
-// notify tells o's watcher that the key changed, or is gone. Deleting a key that had already
-// expired at WATCH is no change, because the watcher never saw it.
-func (o *watched) notify(gone bool) {
-	if gone && o.expired {
-		o.expired = false
-		return
+// State implements watch.Txn.
+func (t *Txn) State(db int, k Key) watch.State {
+	defer t.selectSlot(t.db)
+	t.Select(db)
+	sh, tb := t.home(k)
+	return sh.state(tb, k, t.now)
+}
+
+func (sh *shard) state(tb *table, k Key, now int64) watch.State {
+	switch o, ok := sh.lookup(tb, k); {
+	case !ok:
+		return watch.Absent
+	case o.Rec.HasExpiry() && o.Rec.Expiry() < now:
+		return watch.Expired
 	}
-	o.w.changed.Store(true)
-	o.w.byKey.Store(true)
+	return watch.Live
+}
+
+// Waiter is a client that is blocked on keys.
+type Waiter = waitlist.Waiter
+
+// ReadyKey is a key that has waiters and has changed.
+type ReadyKey = waitlist.ReadyKey
+
+// Waits returns t's view of the blocked clients.
+func (t *Txn) Waits() *waitlist.View { return &t.waits }
+
+// WaitedFor returns the number of keys that have waiters. Any goroutine may call it.
+func (ks *Keyspace) WaitedFor() int64 { return ks.waiters.Keys() }
+
+// WaitedForEnd is WaitedFor for the waiters that also wake when their key is deleted.
+func (ks *Keyspace) WaitedForEnd() int64 { return ks.waiters.KeysWithGone() }
+
+func (t *Txn) className(k Key) (name string, exists bool) {
+	var l location
+	if !t.find(k, &l) {
+		return "", false
+	}
+	return l.object().Class().Name, true
 }

@@ -112,12 +112,12 @@ func TestFarWatch(t *testing.T) {
 	for _, s := range steps {
 		var w Watcher
 		tx.Select(500)
-		w.Watch(tx, k)
+		tx.Watch(&w, k)
 		s.do()
 		if got := w.Changed(tx); got != s.want {
 			t.Errorf("%s: changed is %v", s.name, got)
 		}
-		w.Unwatch(tx)
+		w.Unwatch()
 	}
 	tx.Global().Flush(-1, false)
 }

@@ -5,7 +5,7 @@ import (
 	"math"
 
 	"sigrun/internal/base/invariant"
-	"sigrun/internal/ds/dict"
+	"sigrun/internal/storage/keyspace/watch"
 )
 
 // Global has the operations that need all shards locked.
@@ -70,64 +70,25 @@ func (g Global) Swap(a, b int) {
 	g.t.Dirty++
 }
 
-// changedAll notes that the databases in slots a and b were swapped, or emptied if a equals b.
+// changedAll notes that the databases in slots a and b are about to be swapped, or emptied if a equals b.
 // Their watched keys may have changed, and their awaited keys become ready.
 func (g Global) changedAll(a, b int) {
 	first, second := g.t.ks.Number(a), g.t.ks.Number(b)
 	g.t.ks.slots.generation(first).Add(1)
 	g.t.ks.slots.generation(second).Add(1)
+	affected := func(db int) bool { return db == first || db == second }
+	g.t.waits.Replaced(affected)
 	for _, sh := range g.t.ks.shards {
-		for _, queues := range sh.waiting {
-			for _, q := range queues {
-				if q.key.DB == first || q.key.DB == second {
-					q.noteReady(g.t)
-				}
+		sh.watched.Replaced(affected, func(db int, k Key) (before, after watch.State) {
+			inA, inB := sh.state(sh.tables[a], k, g.t.now), sh.state(sh.tables[b], k, g.t.now)
+			switch {
+			case a == b:
+				return inA, watch.Absent
+			case db == first:
+				return inA, inB
 			}
-		}
-		for id, list := range sh.watched {
-			if id.db != first && id.db != second {
-				continue
-			}
-			was, is := a, b
-			if id.db != first {
-				was, is = b, a
-			}
-			k := KeyOf([]byte(id.key))
-			before, _ := sh.holds(was, k, g.t.now)
-			after, dead := false, false
-			if a != b {
-				after, dead = sh.holds(is, k, g.t.now)
-			}
-			for _, o := range list {
-				o.replaced(before, after, dead)
-			}
-		}
-	}
-}
-
-// holds reports whether k is in the table of a slot, and whether it is past its expiry.
-func (sh *shard) holds(slot int, k Key, now int64) (ok, dead bool) {
-	var p dict.Pos
-	if !sh.tables[slot].d.For(k.Hash).Find(sh.heap, k.Hash, k.B, &p) {
-		return false, false
-	}
-	rec := dict.At(sh.heap, p.Ref())
-	return true, rec.HasExpiry() && rec.Expiry() < now
-}
-
-// replaced tells o's watcher that its database was emptied or swapped. before and after say whether
-// the key existed, and dead that it is now past its expiry. A key that was absent or expired on
-// both sides has not changed.
-func (o *watched) replaced(before, after, dead bool) {
-	switch {
-	case !before && !after:
-	case o.expired && !after:
-		o.expired = false
-	case o.expired && dead:
-	case !before && dead:
-		o.expired = true
-	default:
-		o.w.changed.Store(true)
+			return inB, inA
+		})
 	}
 }
 

@@ -8,8 +8,8 @@ type journal struct {
 	after   []func() // see Journal.AfterFlush
 
 	// The first entries as a set. It is built only when somebody asks for a key.
-	set                  map[watchKey]struct{} // by slot and name
-	setEntries, setNames int                   // how much of the lists it covers
+	set                  map[journalKey]struct{}
+	setEntries, setNames int // how much of the lists it covers
 }
 
 // journalEntry is small, because a script may change any number of keys. Its key's name follows
@@ -18,6 +18,11 @@ type journalEntry struct {
 	hash uint64
 	size int // of the name, in bytes
 	slot int
+}
+
+type journalKey struct {
+	slot int
+	name string
 }
 
 // endsWith reports whether k is the key of the last entry.
@@ -42,14 +47,14 @@ func (j *journal) note(t *Txn, k Key) {
 // has reports whether k is the key of any entry.
 func (j *journal) has(slot int, k Key) bool {
 	if j.set == nil && len(j.entries) > 0 {
-		j.set = map[watchKey]struct{}{}
+		j.set = map[journalKey]struct{}{}
 	}
 	for _, e := range j.entries[j.setEntries:] {
-		j.set[watchKey{e.slot, string(j.names[j.setNames:][:e.size])}] = struct{}{}
+		j.set[journalKey{e.slot, string(j.names[j.setNames:][:e.size])}] = struct{}{}
 		j.setEntries++
 		j.setNames += e.size
 	}
-	_, found := j.set[watchKey{slot, string(k.B)}]
+	_, found := j.set[journalKey{slot, string(k.B)}]
 	return found
 }
 

@@ -33,6 +33,7 @@ import (
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/eviction"
 	"sigrun/internal/storage/keyspace/shardlock"
+	"sigrun/internal/storage/keyspace/waitlist"
 	"sigrun/internal/sys/offheap"
 )
 
@@ -73,11 +74,10 @@ type Keyspace struct {
 	inverted *hashslot.SlotSet // hash slots whose epoch bit is the opposite of the keyspace's
 	hidings  uint64            // how often hidden has changed
 
-	waitingKeys atomic.Int64 // keys on which clients are blocked
-	waitingGone atomic.Int64 // those of them that have a Waiter with Gone
-	otherHeaps  int          // heaps made by NewHeap
-	otherUsed   atomic.Int64 // bytes in use outside the shards' heaps
-	handedOff   atomic.Int64 // see SnapshotBytes
+	waiters    *waitlist.Lists
+	otherHeaps int          // heaps made by NewHeap
+	otherUsed  atomic.Int64 // bytes in use outside the shards' heaps
+	handedOff  atomic.Int64 // see SnapshotBytes
 
 	// Compression has the dictionaries of the compressed values.
 	Compression Compression
@@ -121,6 +121,7 @@ func New(o Options) (*Keyspace, error) {
 		ks.shards = append(ks.shards, sh)
 	}
 	ks.instants.open.Store(new([]*Instant))
+	ks.waiters = waitlist.New(&ks.Gates, len(ks.shards))
 	space.Codec = &ks.Compression.Codec
 	ks.Compression.positions = make([]sweepPosition, len(ks.shards))
 	ks.policy.SetDefaults()

@@ -288,12 +288,12 @@ func TestWatch(t *testing.T) {
 	}
 	for _, s := range steps {
 		var w Watcher
-		w.Watch(f.Txn, a)
+		f.Watch(&w, a)
 		s.do()
 		if got := w.Changed(f.Txn); got != s.want {
 			t.Errorf("%s: changed is %v", s.name, got)
 		}
-		w.Unwatch(f.Txn)
+		w.Unwatch()
 	}
 	f.Unlock()
 	f.LockAll()
@@ -398,12 +398,12 @@ func TestWatchOverSwap(t *testing.T) {
 			}
 		}
 		f.Select(0)
-		w.Watch(f.Txn, k)
+		f.Watch(&w, k)
 		f.Global().Swap(0, 1)
 		if got := w.Changed(f.Txn); got != c.changed {
 			t.Errorf("%d becomes %d: changed %v, want %v", c.before, c.after, got, c.changed)
 		}
-		w.Unwatch(f.Txn)
+		w.Unwatch()
 		f.Unlock()
 	}
 }

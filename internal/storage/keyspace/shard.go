@@ -10,6 +10,7 @@ import (
 	"sigrun/internal/ds/partition"
 	"sigrun/internal/ds/tagindex"
 	"sigrun/internal/storage/keyspace/shardlock"
+	"sigrun/internal/storage/keyspace/watch"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/offheap"
 	"sigrun/internal/sys/thread"
@@ -24,8 +25,7 @@ type shard struct {
 	heap    *offheap.Heap
 	tables  []*table // by slot, see slots.go
 	fresh   []*table // by slot, after those in tables
-	watched map[watchKey][]*watched
-	waiting map[uint64][]*queue        // by Key.queueHash, of all databases
+	watched watch.Table
 	frozen  map[unsafe.Pointer]*frozen // values that are being saved, by their tables
 	index   int                        // its place among the shards; never changes
 }
@@ -77,4 +77,13 @@ func (ks *Keyspace) Lane(k Key, n int) int { return ks.ShardOf(k.Hash) % n }
 // object is the value of record r in sh.
 func (sh *shard) object(r offheap.Ref) value.Object {
 	return value.Object{Heap: sh.heap, Rec: dict.At(sh.heap, r)}
+}
+
+// lookup finds k in a table of sh, even if it has expired.
+func (sh *shard) lookup(tb *table, k Key) (o value.Object, ok bool) {
+	var pos dict.Pos
+	if !tb.d.For(k.Hash).Find(sh.heap, k.Hash, k.B, &pos) {
+		return o, false
+	}
+	return sh.object(pos.Ref()), true
 }

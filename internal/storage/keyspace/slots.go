@@ -121,6 +121,8 @@ func (t *Txn) Select(db int) {
 	t.db = db
 }
 
+func (t *Txn) selectSlot(slot int) { t.db = slot }
+
 func (t *Txn) selectFar(db int) {
 	t.db = t.ks.slot(db)
 	if t.Locks.All() {

@@ -1,6 +1,10 @@
 package keyspace
 
-import "sync"
+import (
+	"sync"
+
+	"sigrun/internal/storage/keyspace/watch"
+)
 
 // Staging is a second set of databases that is filled out of sight and then replaces the
 // visible one in a single step. It shares the shards' locks and heaps, so its memory
@@ -48,6 +52,8 @@ func (s *Staging) Discard() {
 // old keys. No Txn may use s any more.
 func (g Global) Replace(s *Staging) {
 	ks := g.t.ks
+	all := func(int) bool { return true }
+	g.t.waits.Replaced(all)
 	for _, sh := range ks.shards {
 		for slot, tb := range sh.tables {
 			if !tb.d.Unused(sh.heap) { // even without keys it may own memory
@@ -55,7 +61,7 @@ func (g Global) Replace(s *Staging) {
 			}
 			sh.tables[slot] = ks.newTable()
 		}
-		g.changedEverything(sh)
+		sh.watched.Replaced(all, func(int, Key) (before, after watch.State) { return watch.Live, watch.Live })
 	}
 	for db, column := range s.dbs {
 		ks.Compression.staged.remove(column)
@@ -74,19 +80,5 @@ func (g Global) Replace(s *Staging) {
 	}
 	if g.t.Tracker != nil {
 		g.t.Tracker.Flushed(g.t)
-	}
-}
-
-// changedEverything marks all watched keys of sh as changed, and all awaited ones as ready.
-func (g Global) changedEverything(sh *shard) {
-	for _, queues := range sh.waiting {
-		for _, q := range queues {
-			q.noteReady(g.t)
-		}
-	}
-	for _, list := range sh.watched {
-		for _, o := range list {
-			o.w.changed.Store(true)
-		}
 	}
 }

@@ -15,7 +15,7 @@ func TestStagingShowsOnlyAtReplace(t *testing.T) {
 	k := KeyOf([]byte("k"))
 	f.Strings().Set(KeyOf([]byte("old")), []byte("v"), NoExpiry)
 	var watcher Watcher
-	watcher.Watch(f.Txn, k)
+	f.Watch(&watcher, k)
 	f.Waits().Await(&Waiter{Keys: []Key{k}})
 	var flushes flushCounter
 	f.Tracker = &flushes

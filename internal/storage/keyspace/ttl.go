@@ -74,10 +74,3 @@ func (e Expiry) Horizon() int64 {
 	}
 	return t.now
 }
-
-// passed reports whether k is still stored although it has expired.
-func (e Expiry) passed(k Key) bool {
-	t := e.t
-	o, ok := t.LookupRaw(k)
-	return ok && o.Rec.HasExpiry() && o.Rec.Expiry() < t.now
-}

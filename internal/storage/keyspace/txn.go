@@ -7,6 +7,7 @@ import (
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/eviction"
 	"sigrun/internal/storage/keyspace/shardlock"
+	"sigrun/internal/storage/keyspace/waitlist"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/offheap"
 )
@@ -94,22 +95,17 @@ type Txn struct {
 	now      int64    // Unix milliseconds, frozen by the owner
 	vanishes bool     // t is deleting an expired or evicted key
 	access   eviction.Clock
-	ready    readyKeys
+	waits    waitlist.View
 	buf      []byte // scratch
 	random   *rng.Source
 	journal  journal
 	instants *[]*Instant // those that t comes after, or nil if that is still open; see instants.earlier
 }
 
-// readyKeys are the changed keys on which clients are blocked.
-type readyKeys struct {
-	keys   []ReadyKey
-	served int // how many NextReady has taken
-}
-
 // NewTxn returns a Txn for the owner of gate. The observer may be nil.
 func (ks *Keyspace) NewTxn(gate *Gate, observer Observer) *Txn {
 	t := &Txn{ks: ks, Locks: gate.NewLocks(), observer: observer, random: rng.NewRandom()}
+	t.waits = ks.waiters.NewView(&t.Locks, t.className)
 	t.SetNow(ks.clock.Wall() / 1000)
 	return t
 }

@@ -93,12 +93,7 @@ func (m *Mutable) Retag() { m.l.tb.tag(m.t.ks, m.Object) }
 func (m *Mutable) Amended(n int) {
 	m.t.Dirty += n
 	m.invalidate()
-	if len(m.l.sh.watched) == 0 {
-		return
-	}
-	for _, o := range m.l.sh.watched[watchKey{m.t.DB(), string(m.k.B)}] {
-		o.notify(false)
-	}
+	m.l.sh.watched.Changed(m.t.DB(), m.k.B, false)
 }
 
 // Refreshed notes that a read has updated a cache inside the value. The new bytes

@@ -28,7 +28,7 @@ func TestWatchers(t *testing.T) {
 		n, k := int(r.Uint64n(uint64(len(watchers)))), int(r.Uint64n(uint64(len(keys))))
 		switch r.Uint64n(20) {
 		case 0:
-			watchers[n].Unwatch(f.Txn)
+			watchers[n].Unwatch()
 			clear(model[n])
 			touched[n] = false
 		case 1:
@@ -37,7 +37,7 @@ func TestWatchers(t *testing.T) {
 				touched[i] = touched[i] || model[i][k]
 			}
 		default:
-			watchers[n].Watch(f.Txn, keys[k])
+			f.Watch(&watchers[n], keys[k])
 			model[n][k] = true
 		}
 		watched := map[int]bool{}
@@ -68,15 +68,15 @@ func TestWatchMany(t *testing.T) {
 	defer f.Unlock()
 	var w Watcher
 	for i := range many {
-		w.Watch(f.Txn, KeyOf(fmt.Appendf(nil, "%d", i)))
+		f.Watch(&w, KeyOf(fmt.Appendf(nil, "%d", i)))
 	}
-	w.Unwatch(f.Txn)
+	w.Unwatch()
 	watchers := make([]Watcher, many)
 	for i := range watchers {
-		watchers[i].Watch(f.Txn, KeyOf([]byte("k")))
+		f.Watch(&watchers[i], KeyOf([]byte("k")))
 	}
 	for i := range watchers {
-		watchers[i].Unwatch(f.Txn)
+		watchers[i].Unwatch()
 	}
 	if n := watchedKeys(f.Txn); n != 0 {
 		t.Errorf("%d keys are still watched", n)
@@ -98,7 +98,7 @@ func TestWatchElsewhere(t *testing.T) {
 	f.Locks.LockOne(gone.Hash)
 	f.Strings().Set(gone, []byte("v"), f.Now()-1)
 	var w Watcher
-	w.Watch(f.Txn, gone)
+	f.Watch(&w, gone)
 	f.Unlock()
 
 	done := make(chan struct{})
@@ -115,14 +115,14 @@ func TestWatchElsewhere(t *testing.T) {
 		}
 	}()
 	f.Locks.LockOne(other.Hash)
-	w.Watch(f.Txn, other)
+	f.Watch(&w, other)
 	f.Unlock()
 	<-done
 	f.Lock([]Key{gone, other})
 	if w.Changed(f.Txn) {
 		t.Error("a key that was dead before has changed")
 	}
-	w.Unwatch(f.Txn)
+	w.Unwatch()
 	f.Unlock()
 }
 

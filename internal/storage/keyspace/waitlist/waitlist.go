@@ -1,0 +1,345 @@
+// Package waitlist keeps the clients that are blocked on keys, such as those of BLPOP.
+//
+// A pushed element belongs to the client that has waited longest. The obvious design is to wake that client and let it
+// run its command again. But another loop could then pop the element first. So the writer serves the waiters itself,
+// before it unlocks its shards:
+//
+//  1. A command that finds nothing queues a Waiter at each of its keys (View.Await). It still holds their shards, so
+//     it cannot miss a write.
+//  2. A waiter may need shards that the writer does not, for its other keys or for a destination. Shards cannot be
+//     added in the middle of a command, so the writer locks them before it begins (View.Missing). The price is that a
+//     push waits for a slow command on the destination of a BLMOVE, as it would in Valkey.
+//  3. A change of a key with waiters makes the key ready in the writer's View (View.Changed).
+//  4. After its commit, the writer goes through the ready keys and their waiters (View.NextReady, View.EachWaiter).
+//
+// The package has no lock of its own. A queue is guarded by its key's shard, and removing a waiter takes the shards of
+// all its keys. So of a writer, a timeout and CLIENT UNBLOCK, exactly one ends the wait.
+package waitlist
+
+import (
+	"bytes"
+	"slices"
+	"sync/atomic"
+
+	"sigrun/internal/base/invariant"
+	"sigrun/internal/ds/dict"
+	"sigrun/internal/storage/keyspace/shardlock"
+)
+
+// Waiter is a client that is blocked on some keys. Its fields must not change while it waits.
+type Waiter struct {
+	Keys  []shardlock.Key // the waiter's own
+	All   []shardlock.Key // of its command: first Keys, then those that it writes to
+	DB    int
+	Class string // name of the class of value that it waits for
+	Gone  bool   // it also wakes when a key is deleted
+	Owner any    // the caller's state for this wait
+
+	spots []spot // in the queues of Keys; none when it does not wait
+}
+
+// Waiting reports whether b is queued for any key.
+func (b *Waiter) Waiting() bool { return len(b.spots) > 0 }
+
+// destinations returns the keys that serving b may make ready in turn.
+func (b *Waiter) destinations() []shardlock.Key { return b.All[min(len(b.Keys), len(b.All)):] }
+
+// spot is a place in a queue.
+type spot struct {
+	waiter     *Waiter
+	queue      *queue
+	prev, next *spot
+}
+
+// queue is the waiters of one key, oldest first.
+type queue struct {
+	key         ReadyKey
+	first, last *spot
+	gone        int           // waiters with Gone
+	moves       int           // how many destinations the waiters have
+	needs       shardlock.Set // the shards of all keys of the waiters, also of those who have left
+	ready       *View         // the last View that added the key to its ready keys
+}
+
+// queueHash leaves out the spare bits of a key's hash, which change when the process opens a slotted keyspace.
+func queueHash(hash uint64) uint64 { return hash >> dict.SpareBits }
+
+// queueOf returns the waiters of k, or nil. Its shard is locked.
+func (w *View) queueOf(k ReadyKey) *queue {
+	for _, q := range w.shardOf(k.Hash)[queueHash(k.Hash)] {
+		if q.key.DB == k.DB && bytes.Equal(q.key.B, k.B) {
+			return q
+		}
+	}
+	return nil
+}
+
+// ReadyKey is a key that has waiters and has changed.
+type ReadyKey struct {
+	shardlock.Key
+	DB int
+}
+
+func (q *queue) push(s *spot) {
+	s.prev = q.last
+	if q.last == nil {
+		q.first = s
+	} else {
+		q.last.next = s
+	}
+	q.last = s
+	q.moves += len(s.waiter.destinations())
+	if s.waiter.Gone {
+		q.gone++
+	}
+}
+
+func (q *queue) drop(s *spot) {
+	if s.prev == nil {
+		q.first = s.next
+	} else {
+		s.prev.next = s.next
+	}
+	if s.next == nil {
+		q.last = s.prev
+	} else {
+		s.next.prev = s.prev
+	}
+	q.moves -= len(s.waiter.destinations())
+	if s.waiter.Gone {
+		q.gone--
+	}
+}
+
+// Lists is the queues of one keyspace.
+type Lists struct {
+	gates                    *shardlock.Gates
+	shards                   []map[uint64][]*queue // by queueHash, of all databases
+	waitingKeys, waitingGone atomic.Int64
+}
+
+// New returns empty queues for the n shards of gates.
+func New(gates *shardlock.Gates, n int) *Lists {
+	l := &Lists{gates: gates}
+	for range n {
+		l.shards = append(l.shards, map[uint64][]*queue{})
+	}
+	return l
+}
+
+// Keys returns the number of keys that have waiters. Any goroutine may call it.
+func (l *Lists) Keys() int64 { return l.waitingKeys.Load() }
+
+// KeysWithGone is Keys for the waiters with Gone.
+func (l *Lists) KeysWithGone() int64 { return l.waitingGone.Load() }
+
+// View is one transaction's access to the queues, with the keys that it has made ready.
+type View struct {
+	lists   *Lists
+	locks   *shardlock.Locks
+	classOf func(shardlock.Key) (class string, exists bool)
+	ready   []ReadyKey
+	served  int // how many of them NextReady has taken
+}
+
+// NewView returns the View of the transaction that has locks. classOf looks a key up in its selected database.
+func (l *Lists) NewView(locks *shardlock.Locks, classOf func(shardlock.Key) (class string, exists bool)) View {
+	return View{lists: l, locks: locks, classOf: classOf}
+}
+
+// shardOf returns the queues in the shard of a hash.
+func (w *View) shardOf(hash uint64) map[uint64][]*queue {
+	return w.lists.shards[w.lists.gates.ShardOf(hash)]
+}
+
+// Await makes b wait; the transaction has locked the shards of its keys.
+func (w *View) Await(b *Waiter) {
+	invariant.Assert(!b.Waiting(), "a waiter waits twice")
+	invariant.Assert(w.locks.HoldsAll(b.Keys), "a waiter is queued without its shards")
+	b.spots = make([]spot, 0, len(b.Keys)) // the queues point into it, so it must never grow
+	var needs shardlock.Set
+	needs.AddKeys(w.lists.gates, b.All)
+	for _, k := range b.Keys {
+		shard := w.shardOf(k.Hash)
+		q := w.queueOf(ReadyKey{k, b.DB})
+		switch {
+		case q == nil:
+			q = &queue{key: ReadyKey{k, b.DB}}
+			shard[queueHash(k.Hash)] = append(shard[queueHash(k.Hash)], q)
+			w.lists.waitingKeys.Add(1)
+		case q.last.waiter == b:
+			continue // the same key twice
+		}
+		q.needs.AddSet(needs)
+		b.spots = append(b.spots, spot{waiter: b, queue: q})
+		q.push(&b.spots[len(b.spots)-1])
+		if b.Gone && q.gone == 1 {
+			w.lists.waitingGone.Add(1)
+		}
+	}
+}
+
+// Forget ends b's waiting; the transaction has locked the shards of its keys.
+func (w *View) Forget(b *Waiter) {
+	for i := range b.spots {
+		s := &b.spots[i]
+		q := s.queue
+		q.drop(s)
+		if b.Gone && q.gone == 0 {
+			w.lists.waitingGone.Add(-1)
+		}
+		if q.first == nil {
+			w.remove(q)
+		}
+	}
+	b.spots = nil
+}
+
+// remove takes an empty queue out of its shard.
+func (w *View) remove(q *queue) {
+	shard := w.shardOf(q.key.Hash)
+	invariant.Assert(q.gone == 0 && q.moves == 0, "an empty queue still counts waiters")
+	hash := queueHash(q.key.Hash)
+	shard[hash] = slices.DeleteFunc(shard[hash], func(other *queue) bool { return other == q })
+	if len(shard[hash]) == 0 {
+		delete(shard, hash)
+	}
+	w.lists.waitingKeys.Add(-1)
+}
+
+// Missing returns a key for each further shard that the transaction needs to serve the waiters of these keys, whose shards it
+// has locked. It looks only at hashes, and at all databases. With the new shards locked, it may find more: the
+// destination of one waiter can have waiters too.
+func (w *View) Missing(keys []shardlock.Key) []shardlock.Key {
+	if !slices.ContainsFunc(keys, w.mayBeAwaited) {
+		return nil
+	}
+	var needs shardlock.Set
+	w.addNeeds(&needs, keys, map[*queue]bool{})
+	return w.lacks(needs)
+}
+
+// lacks returns a key for each shard of s that is not locked. The keys have only their hashes.
+func (w *View) lacks(s shardlock.Set) (keys []shardlock.Key) {
+	for i := range s.All {
+		if !w.locks.Holds(i) {
+			keys = append(keys, shardlock.Key{Hash: w.locks.ShardHash(i)})
+		}
+	}
+	return keys
+}
+
+func (w *View) mayBeAwaited(k shardlock.Key) bool { return len(w.queuesInView(k)) > 0 }
+
+// queuesInView returns the queues with the hash of k, or none if its shard is not locked.
+func (w *View) queuesInView(k shardlock.Key) []*queue {
+	if !w.locks.Holds(w.lists.gates.ShardOf(k.Hash)) {
+		return nil
+	}
+	return w.shardOf(k.Hash)[queueHash(k.Hash)]
+}
+
+// addNeeds adds the shards that the waiters of keys need, and follows their destinations. Those may form a cycle, so
+// followed has the queues that it has been through.
+func (w *View) addNeeds(needs *shardlock.Set, keys []shardlock.Key, followed map[*queue]bool) {
+	for _, k := range keys {
+		for _, q := range w.queuesInView(k) {
+			needs.AddSet(q.needs)
+			if q.moves == 0 || followed[q] {
+				continue
+			}
+			followed[q] = true
+			for s := q.first; s != nil; s = s.next {
+				w.addNeeds(needs, s.waiter.destinations(), followed)
+			}
+		}
+	}
+}
+
+// Changed makes a key ready if it has waiters.
+func (w *View) Changed(k ReadyKey) {
+	if q := w.queueOf(k); q != nil {
+		w.noteReady(q)
+	}
+}
+
+// Replaced makes all awaited keys of the affected databases ready. The transaction has locked all shards.
+func (w *View) Replaced(affected func(db int) bool) {
+	for _, shard := range w.lists.shards {
+		for _, queues := range shard {
+			for _, q := range queues {
+				if affected(q.key.DB) {
+					w.noteReady(q)
+				}
+			}
+		}
+	}
+}
+
+func (w *View) noteReady(q *queue) {
+	if q.ready != w {
+		q.ready = w
+		w.ready = append(w.ready, q.key)
+	}
+}
+
+// HasReady reports whether any key with waiters has changed.
+func (w *View) HasReady() bool { return len(w.ready) > w.served }
+
+// Adopt takes over the ready keys of another transaction, whose owner is idle.
+func (w *View) Adopt(from *View) {
+	w.ready = append(w.ready, from.ready[from.served:]...)
+	from.ready, from.served = nil, 0
+}
+
+// NextReady takes the first ready key whose waiters need no other shards than the transaction has locked. The
+// other ready keys, which expired or were evicted, are left for a transaction that locks more.
+func (w *View) NextReady() (k ReadyKey, ok bool) {
+	i := slices.IndexFunc(w.ready[w.served:], w.canServe)
+	if i < 0 {
+		return k, false
+	}
+	i += w.served
+	k = w.ready[i]
+	// The keys that were passed over keep their order.
+	copy(w.ready[w.served+1:i+1], w.ready[w.served:i])
+	w.ready[w.served] = ReadyKey{}
+	w.served++
+	if w.served == len(w.ready) {
+		w.ready, w.served = w.ready[:0], 0
+	}
+	if q := w.queueOf(k); q != nil {
+		q.ready = nil // serving a waiter may change the key again
+	}
+	return k, true
+}
+
+func (w *View) canServe(k ReadyKey) bool {
+	if !w.locks.Holds(w.lists.gates.ShardOf(k.Hash)) {
+		return false
+	}
+	q := w.queueOf(k)
+	return q == nil || len(w.lacks(q.needs)) == 0
+}
+
+// EachWaiter calls f for each waiter of k that can use its current value, oldest first,
+// until f returns false. f may remove the waiter that it is given. The transaction has locked k's
+// shard and works on k's database.
+func (w *View) EachWaiter(k ReadyKey, f func(b *Waiter) bool) {
+	q := w.queueOf(k)
+	if q == nil {
+		return
+	}
+	for s := q.first; s != nil; {
+		b, next := s.waiter, s.next
+		class, exists := w.classOf(k.Key) // the last waiter may have taken the last element
+		if q.gone == 0 && !exists {
+			return
+		}
+		useful := b.Gone || exists && class == b.Class
+		if useful && !f(b) {
+			return
+		}
+		s = next
+	}
+}

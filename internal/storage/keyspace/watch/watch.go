@@ -1,0 +1,166 @@
+// Package watch tells the clients of WATCH whether their keys have changed.
+//
+// The obvious design is a version in each record, which EXEC compares. That would cost memory for all keys, and would
+// miss a key that is created and deleted again. Instead each shard has a Table of its watched keys, and a writer sets a
+// flag in the Watchers of the key that it changes. EXEC locks the shards of the watched keys together with those of its
+// commands, so nothing can change between its check and its end.
+//
+// A key also changes at the moment it expires, although it is deleted only later. So EXEC looks for keys that have
+// expired since WATCH. For the same reason, deleting a key that had expired before WATCH is no change.
+package watch
+
+import (
+	"slices"
+	"sync/atomic"
+
+	"sigrun/internal/base/invariant"
+	"sigrun/internal/storage/keyspace/shardlock"
+)
+
+// State is what a database holds under a key.
+type State uint8
+
+// The states of a key.
+const (
+	Absent State = iota
+	Live
+	Expired // but not deleted yet
+)
+
+// Watcher is the state of one session's WATCH. Writers set its flags, and the rest belongs to the session. The zero
+// value watches nothing.
+type Watcher struct {
+	changed atomic.Bool
+	byKey   atomic.Bool // not only because a database was emptied or replaced
+	keys    []*entry
+	bytes   int // of their names
+}
+
+// Table is the watched keys of one shard, whose lock guards it. The zero value is empty.
+type Table struct{ entries map[name][]*entry }
+
+type name struct {
+	db  int
+	key string
+}
+
+// entry links a Watcher to one of its keys. The lock of the key's shard guards at and expired.
+type entry struct {
+	name
+	hash    uint64
+	watcher *Watcher
+	table   *Table
+	at      int  // its index in the table's list for the key
+	expired bool // the key is Expired, and the watcher has only known it as absent
+}
+
+func (e *entry) hashed() shardlock.Key { return shardlock.Key{B: []byte(e.key), Hash: e.hash} }
+
+// Len is the number of watched keys.
+func (t *Table) Len() int { return len(t.entries) }
+
+// Add makes w watch key k of database db, unless it does already. now is the key's present state.
+func (t *Table) Add(w *Watcher, db int, k shardlock.Key, now State) {
+	id := name{db, string(k.B)}
+	list := t.entries[id]
+	// An earlier entry would be in both lists. Either may be huge, so search the shorter one.
+	shorter := list
+	if len(w.keys) < len(list) {
+		shorter = w.keys
+	}
+	if slices.ContainsFunc(shorter, func(e *entry) bool { return e.watcher == w && e.name == id }) {
+		return
+	}
+	if t.entries == nil {
+		t.entries = map[name][]*entry{}
+	}
+	e := &entry{name: id, hash: k.Hash, watcher: w, table: t, at: len(list), expired: now == Expired}
+	t.entries[id] = append(list, e)
+	w.keys = append(w.keys, e)
+	w.bytes += len(k.B)
+}
+
+// Changed tells the watchers of a key that it changes. gone says that it is being deleted.
+func (t *Table) Changed(db int, key []byte, gone bool) {
+	for _, e := range t.entries[name{db, string(key)}] {
+		if gone && e.expired {
+			e.expired = false
+			continue
+		}
+		e.watcher.changed.Store(true)
+		e.watcher.byKey.Store(true)
+	}
+}
+
+// Replaced tells the watchers that the affected databases are emptied or replaced as a whole. states says what that
+// does to a key. As in Valkey, a key that the watcher has only known as absent has not changed unless it is Live
+// afterwards.
+func (t *Table) Replaced(affected func(db int) bool, states func(db int, k shardlock.Key) (before, after State)) {
+	for id, list := range t.entries {
+		if !affected(id.db) {
+			continue
+		}
+		before, after := states(id.db, list[0].hashed())
+		for _, e := range list {
+			wasAbsent := before == Absent || e.expired
+			if wasAbsent && after != Live {
+				e.expired = after == Expired
+			} else {
+				e.watcher.changed.Store(true)
+			}
+		}
+	}
+}
+
+// Keys appends the keys that w watches, for locking their shards.
+func (w *Watcher) Keys(dst []shardlock.Key) []shardlock.Key {
+	for _, e := range w.keys {
+		dst = append(dst, e.hashed())
+	}
+	return dst
+}
+
+// Len is the number of keys that w watches.
+func (w *Watcher) Len() int { return len(w.keys) }
+
+// entryBytes is about what a watched key takes beside its name: an entry, and its places in a map and two lists.
+const entryBytes = 192
+
+// Memory is about how many bytes the watches of w take.
+func (w *Watcher) Memory() int { return len(w.keys)*entryBytes + w.bytes }
+
+// Txn is a transaction that has locked the shards of all keys of a Watcher.
+type Txn interface {
+	// State looks a key up without changing anything.
+	State(db int, k shardlock.Key) State
+}
+
+// Changed reports whether a watched key has changed or expired since it was watched.
+func (w *Watcher) Changed(t Txn) bool {
+	hasExpired := func(e *entry) bool { return !e.expired && t.State(e.db, e.hashed()) == Expired }
+	return w.changed.Load() || slices.ContainsFunc(w.keys, hasExpired)
+}
+
+// MayHaveChanged reports whether a change was seen so far. It needs no shard.
+func (w *Watcher) MayHaveChanged() bool { return w.changed.Load() }
+
+// KeyHasChanged is like MayHaveChanged, but ignores databases that were emptied or replaced as a whole.
+func (w *Watcher) KeyHasChanged() bool { return w.byKey.Load() }
+
+// Unwatch ends all watches of w. The caller has locked the shards of all its keys.
+func (w *Watcher) Unwatch() {
+	for _, e := range w.keys {
+		list := e.table.entries[e.name]
+		invariant.Assert(list[e.at] == e, "a watched key has lost its place")
+		last := len(list) - 1
+		if last == 0 {
+			delete(e.table.entries, e.name)
+			continue
+		}
+		list[e.at] = list[last]
+		list[e.at].at = e.at
+		list[last] = nil
+		e.table.entries[e.name] = list[:last]
+	}
+	*w = Watcher{} // no writer can reach it any more
+}
