@@ -316,7 +316,7 @@ kubernetes: ## run the Helm chart on a real Kubernetes node; TESTFLAGS='-run Tes
 		-exec '"$(CURDIR)/packaging/kubernetes/node"' ./kubernetes $(TESTFLAGS)
 
 sim: ## simulate fleets with SEEDS (10000) seeds; SEED=n prints the trace of one
-	$(GO_TEST) -timeout 120m -v -run '^Test(Fleets|Groups|Migrations)$$' ./test/sim/*/ \
+	$(GO_TEST) -timeout 120m -v -run '^Test(Fleets|Groups|Locks|Migrations)$$' ./test/sim/*/ \
 		-seeds $(SEEDS) $(if $(SEED),-seed $(SEED))
 
 # By default Go spends up to a minute minimizing each interesting input, hence -fuzzminimizetime.

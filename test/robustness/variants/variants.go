@@ -90,8 +90,15 @@ func BreakTest(t testing.TB, test, want string, edits ...Edit) {
 func RunTest(t testing.TB, test string, edits ...Edit) (output string, err error) {
 	t.Helper()
 	testkit.Long(t, "it builds its package again")
+	return Rerun(t, test, edits)
+}
+
+// Rerun is RunTest with flags for the test, and for a package that is small enough to build in any run of the tests.
+func Rerun(t testing.TB, test string, edits []Edit, flags ...string) (output string, err error) {
+	t.Helper()
 	file := overlay(t, t.TempDir(), edits)
 	run := exec.Command("go", "test", "-v", "-count=1", "-vet=off", "-overlay", file, "-run", "^"+test+"$")
+	run.Args = append(run.Args, flags...)
 	out, err := run.CombinedOutput()
 	return string(out), err
 }

@@ -16,6 +16,7 @@ func TestEditsFit(t *testing.T) {
 	for name, edits := range map[string][]Edit{
 		"BlindExec":               BlindExec,
 		"FileFaults and Defences": slices.Concat(FileFaults, Defences),
+		"Locks":                   Locks,
 		"NoFlush":                 NoFlush,
 		"NoHandoverPause":         NoHandoverPause,
 		"OpenScripts":             OpenScripts,

@@ -1,0 +1,286 @@
+package locks_test
+
+import (
+	"fmt"
+	"slices"
+
+	"sigrun/internal/base/event"
+	"sigrun/internal/storage/keyspace/shardlock"
+	"sigrun/test/sim"
+	"sigrun/test/sim/locks"
+)
+
+const (
+	shards     = 4
+	loops      = 2
+	background = 2
+	requests   = 5 // of each worker
+)
+
+// server is the locks under test, and the oracle: who uses each thing that they protect.
+type server struct {
+	*sim.World
+	gates     shardlock.Gates
+	loopGates []*shardlock.Gate
+	lent      bool  // what exec's admission knows
+	sections  int64 // how many have begun
+
+	shardUsers [shards]*worker
+	gateUsers  [loops + background]*worker
+	global     *worker // the unfinished global transaction
+}
+
+type worker struct {
+	*server
+	shardlock.Locks
+	name  string
+	gate  *shardlock.Gate
+	index int // of the gate; those of the loops come first
+}
+
+// play gives each loop two workers, which compete for its gate. That includes every order that a hand-over allows.
+func play(w *sim.World) {
+	s := &server{World: w}
+	s.gates.Init(shards, 0, func() {})
+	s.gates.Lent = func(on bool) { s.lent = on }
+	for range loops {
+		s.loopGates = append(s.loopGates, s.gates.NewLoopGate())
+	}
+	locks.Run(w, func() {
+		gates := slices.Clone(s.loopGates)
+		for range background {
+			gates = append(gates, s.gates.NewGate())
+		}
+		for i, gate := range gates {
+			s.start(fmt.Sprint("worker", i), i, gate, (*worker).serve)
+			if i < loops {
+				s.start(fmt.Sprint("spare", i), i, gate.Sibling(), (*worker).serve)
+			}
+			s.start(fmt.Sprint("visitor", i), i, gate.Sibling(), (*worker).visit)
+		}
+	})
+}
+
+func (s *server) start(name string, index int, gate *shardlock.Gate, run func(*worker)) (ended func() bool) {
+	w := &worker{server: s, Locks: gate.NewLocks(), name: name, gate: gate, index: index}
+	return locks.Go(name, func() { run(w) })
+}
+
+func (w *worker) onLoop() bool { return w.index >= 0 && w.index < loops }
+
+// A request runs under the gate. If it returns a stall, it starts again when that has ended.
+type request struct {
+	name string
+	run  func() event.Event
+}
+
+func (w *worker) serve() {
+	kinds := []request{{"command", w.command}, {"command", w.command}, {"script", w.script}, {"info", w.info}}
+	if w.onLoop() {
+		kinds = append(kinds, request{"long read", w.longRead})
+	} else {
+		kinds = append(kinds, request{"lanes", w.lanes}, request{"slow group", w.slowGroup})
+	}
+	for range requests {
+		r := sim.Pick(w.World, kinds...)
+		for again := true; again; {
+			w.gate.Lock()
+			w.Logf("%s: %s", w.name, r.name)
+			stall := r.run()
+			w.useGate()
+			w.gate.Unlock()
+			locks.Await(stall.Fired)
+			again = stall.Exists()
+		}
+	}
+}
+
+func (w *worker) visit() {
+	if w.gate.LockUnlessWithheld() {
+		w.useGate()
+		w.gate.Unlock()
+	}
+}
+
+func (w *worker) someKeys() (keys []shardlock.Key) {
+	for range 1 + w.Intn(3) {
+		keys = append(keys, shardlock.Key{Hash: uint64(w.Intn(shards))})
+	}
+	return keys
+}
+
+// command locks some shards. Under a lent gate it stands for UNWATCH and the like, which are never slow.
+func (w *worker) command() (stall event.Event) {
+	keys := w.someKeys()
+	mayWait := !w.lent || locks.Bug == "waits under lent gate"
+	patient := mayWait && w.OneIn(2)
+	if patient {
+		w.Lock(keys)
+	} else {
+		stall = w.LockUnlessStalled(keys)
+	}
+	if !stall.Exists() && w.OneIn(4) {
+		more := w.someKeys()
+		keys, stall = append(keys, more...), w.Relock(w.Release, more, patient)
+	}
+	if stall.Exists() {
+		return stall
+	}
+	w.useShards(keys, w.onLoop() && w.lent, func() {
+		if !w.lent {
+			w.section(w.takeLong)
+		}
+		w.useGate()
+	})
+	w.Release()
+	return stall
+}
+
+// section runs f beside a monitor, whose preemption may also come too late.
+func (w *worker) section(f func()) {
+	w.sections++
+	since := w.sections
+	w.AllowPreemption(since)
+	preempted := locks.Go("monitor", func() { w.gate.Preempt(since) })
+	if w.OneIn(3) {
+		locks.Await(preempted)
+	}
+	f()
+	w.Resume()
+}
+
+// takeLong may make a worker that is aside last until INFO has answered. So it is a deadlock if INFO waits for it.
+func (w *worker) takeLong() {
+	if !w.Aside() || !w.OneIn(3) {
+		return
+	}
+	w.Logf("%s: is aside until INFO answers", w.name)
+	i := w.Intn(loops)
+	locks.Await(w.start("info", i, w.loopGates[i].Sibling(), func(client *worker) {
+		client.gate.Lock()
+		client.info()
+		client.gate.Unlock()
+	}))
+}
+
+func (w *worker) info() event.Event {
+	w.Observe()
+	w.use("gate", w.gateUsers[:], locks.Yield)
+	if w.All() {
+		w.use("shard", w.shardUsers[:], w.expectNoGlobal)
+	}
+	w.Release()
+	return event.Event{}
+}
+
+func (w *worker) script() event.Event {
+	if !w.onLoop() {
+		w.LockAll()
+	} else if stall := w.LockAllUnlessStalled(); stall.Exists() {
+		return stall
+	}
+	w.expectNoGlobal()
+	w.global = w
+	for range w.Intn(4) {
+		if w.OneIn(3) {
+			w.StepAside(shardlock.Idle)
+			w.takeLong()
+			w.Resume()
+		} else {
+			w.use("shard", w.shardUsers[:], func() { w.section(w.takeLong) })
+		}
+		w.use("gate", w.gateUsers[:], locks.Yield)
+	}
+	if w.OneIn(4) {
+		w.start("walker", -1, w.NewGate(), (*worker).walk)
+	}
+	w.global = nil
+	w.Release()
+	return event.Event{}
+}
+
+// walk is the walker of a snapshot, whose gate comes and goes.
+func (w *worker) walk() {
+	w.gate.Lock()
+	w.slice()
+	w.gate.Unlock()
+	w.gates.DropGate(w.gate)
+}
+
+func (w *worker) slice() {
+	keys := w.someKeys()
+	w.Lock(keys)
+	w.useShards(keys, false, locks.Yield)
+	w.Release()
+}
+
+// longRead begins in a section, and goes on in slices.
+func (w *worker) longRead() event.Event {
+	if w.lent {
+		return w.gates.GlobalStall()
+	}
+	w.section(w.slice)
+	w.StepAside(shardlock.InSlices)
+	for range 2 {
+		w.BetweenSlices(func(bool) { w.takeLong() })
+		w.slice()
+	}
+	w.Resume()
+	return event.Event{}
+}
+
+// lanes runs two transactions at once under one gate.
+func (w *worker) lanes() event.Event {
+	w.gates.Exclude(w.gate)
+	w.use("gate", w.gateUsers[:], func() {
+		ended := w.start("lane", w.index, w.gate, (*worker).slice)
+		w.slice()
+		locks.Await(ended)
+	})
+	w.gates.Readmit(w.gate)
+	return event.Event{}
+}
+
+// slowGroup has a second transaction lock its shards under the same gate, while the first is aside.
+func (w *worker) slowGroup() event.Event {
+	w.StepAside(shardlock.Working)
+	locks.Await(w.start("lane", w.index, w.gate.Sibling(), func(lane *worker) {
+		lane.gate.Lock()
+		lane.command()
+		lane.gate.Unlock()
+	}))
+	w.Resume()
+	return event.Event{}
+}
+
+// use makes w the user of some things while f runs.
+func (w *worker) use(what string, users []*worker, f func()) {
+	for i, other := range users {
+		if other != nil && other != w {
+			w.Failf(locks.Exclusion, "%s and %s use the same %s", w.name, other.name, what)
+		}
+		users[i] = w
+	}
+	f()
+	clear(users)
+}
+
+func (w *worker) useGate() { w.use("gate", w.gateUsers[w.index:][:1], locks.Yield) }
+
+// useShards is use for the shards of keys. Only a worker that needs no data may come during a global transaction.
+func (w *worker) useShards(keys []shardlock.Key, noData bool, f func()) {
+	if len(keys) > 0 {
+		w.use("shard", w.shardUsers[keys[0].Hash:][:1], func() { w.useShards(keys[1:], noData, f) })
+		return
+	}
+	f()
+	if !noData {
+		w.expectNoGlobal()
+	}
+}
+
+func (w *worker) expectNoGlobal() {
+	if w.global != nil {
+		w.Failf(locks.Exclusion, "%s uses data during the global transaction of %s", w.name, w.global.name)
+	}
+}
