@@ -6,6 +6,19 @@ import (
 	"sigrun/internal/storage/keyspace/watch"
 )
 
+// beforeChange shows the record at l, which is about to change, to the readers that need its present value.
+func (l *location) beforeChange(t *Txn, k Key) {
+	if l.tb.tags != nil {
+		announce(t.earlierInstants(), l.sh, l.tb, l.object())
+	}
+	if t.ks.indexer != nil {
+		t.journal.offer(t, k, l)
+	}
+	if l.tb.cut != nil {
+		l.tb.cut.take(l.sh, l.tb, l.object())
+	}
+}
+
 // changed counts a change of k, and reports it to the Tracker, the Indexer, watchers and blocked clients.
 func (sh *shard) changed(t *Txn, k Key) { sh.noteChange(t, k, false) }
 

@@ -96,7 +96,7 @@ type Cut struct {
 }
 
 // Cutting reports whether there is a cut.
-func (ks *Keyspace) Cutting() bool { return ks.cut.Load() != nil }
+func (ks *Keyspace) Cutting() bool { return ks.cutting.Load() }
 
 // Total is the number of records at the cut.
 func (c *Cut) Total() int64 { return c.total }
@@ -172,13 +172,13 @@ func (g Global) startCut(only *hashslot.SlotSet, walker, writers Saver) *Cut {
 	}
 	c.gate = g.t.Locks.NewGate()
 	c.locks = c.gate.NewLocks()
-	ks.cut.Store(c)
+	ks.cutting.Store(true)
 	return c
 }
 
-// preserve saves the record before it changes, if the cut still needs it.
-func (ks *Keyspace) preserve(sh *shard, tb *table, rec dict.Rec) {
-	if c := ks.cut.Load(); c != nil && tb.cut == c {
-		c.take(sh, tb, value.Object{Heap: sh.heap, Rec: rec})
+// preserve saves o, a record of tb that is about to change, if a cut still needs it.
+func (sh *shard) preserve(tb *table, o value.Object) {
+	if tb.cut != nil {
+		tb.cut.take(sh, tb, o)
 	}
 }

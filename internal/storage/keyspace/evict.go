@@ -39,8 +39,7 @@ type Hashes map[uint64]bool
 // owner of t holds its gate and has no shard locked.
 func (e *Evictor) Evict(t *Txn, except Hashes) int64 {
 	p := t.ks.Policy()
-	here := t.db
-	defer func() { t.db = here }()
+	defer t.selectSlot(t.db)
 	if e.Stall.Fired() {
 		e.Stall = t.ks.Gates.ShardStall()
 	}

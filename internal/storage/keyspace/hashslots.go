@@ -58,10 +58,7 @@ func (hs HashSlots) HiddenSet() (slots *hashslot.SlotSet, version uint64) {
 // partition returns the table of a slot whose shard is locked.
 func (hs HashSlots) partition(slot int) (*shard, *dict.Dict) {
 	sh := hs.t.ks.shardOf(uint64(slot))
-	if hs.t.db < len(sh.tables) {
-		return sh, sh.tables[hs.t.db].d.For(uint64(slot))
-	}
-	return sh, sh.freshTable(hs.t.ks, hs.t.db).d.For(uint64(slot))
+	return sh, sh.selected(hs.t).d.For(uint64(slot))
 }
 
 // Len is the number of keys in a slot, even if it is hidden. Its shard is locked.

@@ -50,7 +50,7 @@ func (c Changes) Keys(yield func(db int, k Key) bool) {
 
 // LookupRaw is Txn.LookupRaw for one of the keys.
 func (c Changes) LookupRaw(db int, k Key) (value.Object, bool) {
-	defer func(here int) { c.t.db = here }(c.t.db)
+	defer c.t.selectSlot(c.t.db)
 	c.t.Select(db)
 	return c.t.LookupRaw(k)
 }

@@ -2,12 +2,8 @@ package keyspace
 
 import (
 	"iter"
-	"slices"
-	"sync"
-	"sync/atomic"
 
 	"sigrun/internal/base/hashslot"
-	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/value"
 )
 
@@ -38,19 +34,6 @@ type Listener interface {
 	Changing(key []byte, o value.Object, ok bool)
 }
 
-// instants are those that have not ended.
-type instants struct {
-	mu   sync.Mutex                 // held to replace the list
-	open atomic.Pointer[[]*Instant] // a list never changes
-}
-
-func (all *instants) update(edit func([]*Instant) []*Instant) {
-	all.mu.Lock()
-	defer all.mu.Unlock()
-	list := edit(slices.Clone(*all.open.Load()))
-	all.open.Store(&list)
-}
-
 // NewInstant returns the present instant of t's database, which the caller must end. The owner of t
 // holds its gate, and has locked all shards or none. Until End, it locks shards only through the Instant.
 func (t *Txn) NewInstant(l Listener) *Instant {
@@ -64,7 +47,7 @@ func (t *Txn) NewInstant(l Listener) *Instant {
 	}
 	in.Unlock()
 	if !in.atomic {
-		t.ks.instants.update(func(list []*Instant) []*Instant { return append(list, in) })
+		t.ks.instants.Add(in)
 	}
 	return in
 }
@@ -72,12 +55,7 @@ func (t *Txn) NewInstant(l Listener) *Instant {
 // End unlocks the shard and ends the announcements. It needs no gate.
 func (in *Instant) End() {
 	in.Unlock()
-	if in.atomic {
-		return
-	}
-	in.t.ks.instants.update(func(list []*Instant) []*Instant {
-		return slices.DeleteFunc(list, func(other *Instant) bool { return other == in })
-	})
+	in.t.ks.instants.Remove(in)
 }
 
 func (in *Instant) lock(sh *shard) {
@@ -105,12 +83,8 @@ func (in *Instant) Lookup(key string) (o value.Object, ok bool) {
 	k := KeyOf(t.buf)
 	sh := t.ks.shardOf(k.Hash)
 	in.lock(sh)
-	var pos dict.Pos
-	if !in.tables[sh.index].d.For(k.Hash).Find(sh.heap, k.Hash, k.B, &pos) {
-		return o, false
-	}
-	o = sh.object(pos.Ref())
-	return o, o.HasTags() && in.shows(o)
+	o, ok = sh.lookup(in.tables[sh.index], k)
+	return o, ok && o.HasTags() && in.shows(o)
 }
 
 func (in *Instant) shows(o value.Object) bool {
@@ -140,26 +114,16 @@ func (in *Instant) Candidates(clauses [][]uint64) iter.Seq[string] {
 	}
 }
 
-// earlier returns the instants that must not see the changes of t.
+// earlierInstants returns the instants that must not see the changes of t.
 //
 // The list is read once while t holds its shards, so that an instant sees all of t's changes or none.
 // One that begins later has to wait for those shards, and then finds all changes made.
-func (all *instants) earlier(t *Txn) []*Instant {
-	if t.instants == nil {
-		t.instants = all.open.Load()
+func (t *Txn) earlierInstants() []*Instant {
+	if !t.knowsInstants {
+		t.instants, t.knowsInstants = t.ks.instants.Load(), true
 	}
-	return *t.instants
+	return t.instants
 }
-
-// announce tells the instants that the record at l is about to change.
-func (l *location) announce(t *Txn) {
-	if l.tb.tags != nil {
-		l.announceTagged(t)
-	}
-}
-
-// announceTagged keeps announce small enough to be inlined.
-func (l *location) announceTagged(t *Txn) { announce(t.ks.instants.earlier(t), l.sh, l.tb, l.object()) }
 
 // announce tells those instants that have table tb that o is about to change.
 func announce(to []*Instant, sh *shard, tb *table, o value.Object) {
@@ -172,7 +136,7 @@ func announce(to []*Instant, sh *shard, tb *table, o value.Object) {
 
 // announceNew tells the instants that a key is getting a new value with tags.
 func (l *location) announceNew(t *Txn, key []byte) {
-	for _, in := range t.ks.instants.earlier(t) {
+	for _, in := range t.earlierInstants() {
 		if in.tables[l.sh.index] == l.tb {
 			in.listener.Changing(key, value.Object{}, false)
 		}

@@ -58,13 +58,7 @@ func (j *journal) has(slot int, k Key) bool {
 	return found
 }
 
-// beforeChange offers the value of k to the Indexer, before t changes or deletes it.
-func (j *journal) beforeChange(t *Txn, k Key, l *location) {
-	if t.ks.indexer != nil {
-		j.offer(t, k, l)
-	}
-}
-
+// offer shows the value of k to the Indexer, unless t has changed it already.
 func (j *journal) offer(t *Txn, k Key, l *location) {
 	f := t.ks.indexer
 	if t.db != stagedSlot && f.Preserves(t.DB(), k.B) && !j.has(t.db, k) {

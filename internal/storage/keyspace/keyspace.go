@@ -30,6 +30,7 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/hashslot"
+	"sigrun/internal/ds/cowlist"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/eviction"
 	"sigrun/internal/storage/keyspace/shardlock"
@@ -61,12 +62,12 @@ type Keyspace struct {
 	dbs       int // slots for which all shards have tables; changes with all shards locked
 	clock     clock.Clock
 	policy    eviction.Settings
-	cut       atomic.Pointer[Cut]
+	cutting   atomic.Bool
 	epoch     atomic.Uint32 // its lowest bit is the epoch bit of records that the current cut needs no more
 	trash     trash
-	instants  instants
-	indexer   Indexer     // changes with all shards locked
-	keepDead  atomic.Bool // expired keys are hidden, not deleted (a replica, or writes are paused)
+	instants  cowlist.List[*Instant] // those that have not ended
+	indexer   Indexer                // changes with all shards locked
+	keepDead  atomic.Bool            // expired keys are hidden, not deleted (a replica, or writes are paused)
 
 	slotted bool
 	// These sets are nil at first. They are replaced, never changed, with all shards locked.
@@ -120,7 +121,6 @@ func New(o Options) (*Keyspace, error) {
 		}
 		ks.shards = append(ks.shards, sh)
 	}
-	ks.instants.open.Store(new([]*Instant))
 	ks.waiters = waitlist.New(&ks.Gates, len(ks.shards))
 	space.Codec = &ks.Compression.Codec
 	ks.Compression.positions = make([]sweepPosition, len(ks.shards))

@@ -1,9 +1,6 @@
 package keyspace
 
-import (
-	"sigrun/internal/ds/dict"
-	"sigrun/internal/storage/value"
-)
+import "sigrun/internal/storage/value"
 
 // Each table lists those of its keys whose values ask for it (value.Listing). Like the index of tags, the list goes
 // with its table through flushes, swaps and full syncs. Deleting or changing a value does not touch it, so it may have
@@ -20,13 +17,8 @@ func (tb *table) list(ks *Keyspace, key []byte) {
 
 // listedValue returns the value of a key of tb, if it is a listed one. The key may have expired.
 func (sh *shard) listedValue(tb *table, key string) (o value.Object, ok bool) {
-	k := KeyOf([]byte(key))
-	var pos dict.Pos
-	if !tb.d.For(k.Hash).Find(sh.heap, k.Hash, k.B, &pos) {
-		return o, false
-	}
-	o = sh.object(pos.Ref())
-	return o, o.Listed()
+	o, ok = sh.lookup(tb, KeyOf([]byte(key)))
+	return o, ok && o.Listed()
 }
 
 // AnyListed reports whether any database has a listed value. It looks only at keys that have had one of late.

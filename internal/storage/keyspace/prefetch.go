@@ -20,26 +20,28 @@ func (ks *Keyspace) Prefetcher() Prefetcher { return Prefetcher{ks} }
 // Otherwise it is the value's first block. Part does nothing while the shard is locked. The caller
 // holds its gate, has no shard locked, and should have prefetched the record of k already.
 func (f Prefetcher) Part(db int, k Key, part []byte) (p Place) {
-	ks := f.ks
-	sh := ks.shardOf(k.Hash)
+	sh := f.ks.shardOf(k.Hash)
 	if !sh.mu.TryLock() {
 		return p
 	}
 	defer sh.mu.Unlock()
-	var pos dict.Pos
-	if db >= nearDatabases || !sh.tables[db].d.For(k.Hash).Find(sh.heap, k.Hash, k.B, &pos) {
-		return p
-	}
-	o := sh.object(pos.Ref())
-	if o.IsString() || o.Compressed() {
-		return p
-	}
-	if d := o.Table(); d != nil {
+	if d := sh.prefetchValue(db, k); d != nil {
 		p.at, p.tag = d.Prefetch(sh.heap, dict.Hash(part))
-		return p
 	}
-	offheap.PrefetchPair(sh.heap.Ptr(offheap.Ref(o.Rec.Word())))
 	return p
+}
+
+// prefetchValue starts loading the first block of k's value, and returns the value's table if it has one.
+func (sh *shard) prefetchValue(db int, k Key) *dict.Dict {
+	if db >= nearDatabases {
+		return nil
+	}
+	o, ok := sh.lookup(sh.tables[db], k)
+	if !ok || o.IsString() || o.Compressed() {
+		return nil
+	}
+	offheap.PrefetchPair(sh.heap.Ptr(o.Root()))
+	return o.Table()
 }
 
 // Place is where a key's record may be, found by Prefetcher.Bucket.
@@ -52,11 +54,10 @@ type Place struct {
 // later still, for the few records that lie in an overflow bucket. The caller holds its gate but has not locked the
 // shard, so the result may be stale and serves for nothing else.
 func (f Prefetcher) Bucket(db int, hash uint64) Place {
-	ks := f.ks
 	if !f.mayRead(db) {
 		return Place{}
 	}
-	sh := ks.shardOf(hash)
+	sh := f.ks.shardOf(hash)
 	b, tag := sh.tables[db].d.For(hash).Prefetch(sh.heap, hash)
 	return Place{at: b, tag: tag}
 }
@@ -129,7 +130,7 @@ func (a *SlotPrefetcher) add(db int, keys []Key) {
 // bytes of one part. It takes each step for all keys before the next. It skips the shards
 // that are locked, and holds the others for a microsecond or two.
 func (f Prefetcher) Values(db int, keys []Key, part []byte, size int) {
-	ks, places := f.ks, make([]Place, 0, 16)
+	places := make([]Place, 0, 16)
 	for _, k := range keys {
 		places = append(places, f.Bucket(db, k.Hash))
 	}
@@ -137,23 +138,16 @@ func (f Prefetcher) Values(db int, keys []Key, part []byte, size int) {
 		f.Record(&places[i])
 	}
 	held, tables := make([]*shard, 0, 16), make([]*dict.Dict, 0, 16)
-	var pos dict.Pos
 	for _, k := range keys {
-		sh := ks.shardOf(k.Hash)
+		sh := f.ks.shardOf(k.Hash)
 		if sh.mu.TryLock() {
 			held = append(held, sh)
 		}
-		if db >= nearDatabases || !slices.Contains(held, sh) {
+		if !slices.Contains(held, sh) {
 			continue
 		}
-		if !sh.tables[db].d.For(k.Hash).Find(sh.heap, k.Hash, k.B, &pos) {
-			continue
-		}
-		if o := sh.object(pos.Ref()); !o.IsString() && !o.Compressed() {
-			offheap.PrefetchPair(sh.heap.Ptr(offheap.Ref(o.Rec.Word())))
-			if d := o.Table(); d != nil {
-				tables = append(tables, d)
-			}
+		if d := sh.prefetchValue(db, k); d != nil {
+			tables = append(tables, d)
 		}
 	}
 	if len(tables) > 0 {

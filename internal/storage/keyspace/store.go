@@ -22,12 +22,10 @@ func (l *location) put(t *Txn, k Key, found bool, s dict.Shape) []byte {
 		}
 		return l.insert(t, k, s)
 	}
-	t.journal.beforeChange(t, k, l)
+	l.beforeChange(t, k)
 	l.sh.changed(t, k)
 	o := l.object()
-	t.ks.preserve(l.sh, l.tb, o.Rec)
 	if l.tb.tags != nil {
-		l.announce(t)
 		l.tb.untag(t.ks, o)
 	}
 	l.tb.counts.add(o.Rec.Kind(), -1)
@@ -122,11 +120,7 @@ func (t *Txn) Reserve(n int) {
 	each := n / len(t.ks.shards) * 4 / 5 // aim low: a segment that is too small grows
 	for _, sh := range t.ks.shards {
 		t.Locks.LockShard(sh.index)
-		if t.db < len(sh.tables) {
-			sh.tables[t.db].d.Reserve(sh.heap, each)
-		} else if t.db == stagedSlot {
-			t.staged[sh.index].d.Reserve(sh.heap, each)
-		}
+		sh.selected(t).d.Reserve(sh.heap, each)
 		t.Unlock()
 	}
 }
@@ -137,18 +131,9 @@ func (t *Txn) Delete(k Key) bool {
 	if !t.find(k, &l) {
 		return false
 	}
-	t.journal.beforeChange(t, k, &l)
+	l.beforeChange(t, k)
 	l.remove(t, k)
 	return true
-}
-
-// rewrite adds an expiry to the record at l, or removes it. The value stays.
-func (l *location) rewrite(t *Txn, key []byte, ms int64) {
-	rec := dict.At(l.sh.heap, l.pos.Ref())
-	t.buf = append(t.buf[:0], rec.Value()...)
-	s := rec.Shape()
-	s.Expiry = ms
-	copy(l.reshape(t, key, s), t.buf)
 }
 
 // Rename moves the value of src, which must exist, to dst, with its expiry. What dst
@@ -171,15 +156,17 @@ func (t *Txn) move(src Key, slot int, dst Key) {
 	o := l.object()
 	s := shapeOf(o)
 	t.buf = append(t.buf[:0], o.Rec.Value()...)
-	l.announce(t)
-	t.journal.beforeChange(t, src, &l)
-	t.ks.preserve(l.sh, l.tb, o.Rec)
+	l.beforeChange(t, src)
 	home := t.ks.shardOf(dst.Hash)
 	rehome(l.sh, home, o)
 	l.detach(t, src)
-	here := t.db
+	t.putBuffer(slot, dst, s)
+}
+
+// putBuffer makes dst, in the database of a slot, a record of shape s whose value is t.buf.
+func (t *Txn) putBuffer(slot int, dst Key, s dict.Shape) {
+	defer t.selectSlot(t.db)
 	t.db = slot
-	defer func() { t.db = here }()
 	var to location
 	found := t.find(dst, &to)
 	copy(to.put(t, dst, found, s), t.buf)
@@ -204,16 +191,7 @@ func (t *Txn) CopyTo(src Key, db int, dst Key) {
 		return
 	}
 	o := l.object()
-	s := shapeOf(o)
-	here := t.db
-	t.db = t.ks.slot(db)
-	defer func() { t.db = here }()
-	var to location
-	found := t.find(dst, &to)
 	t.buf = append(t.buf[:0], o.Rec.Value()...)
-	if s.Kind >= dict.KindBlob {
-		o.Class().Copy(to.sh.heap, t.buf, o)
-	}
-	copy(to.put(t, dst, found, s), t.buf)
-	to.filled(t, dst, s.Kind)
+	o.Class().Copy(t.Heap(dst), t.buf, o)
+	t.putBuffer(t.ks.slot(db), dst, shapeOf(o))
 }

@@ -61,7 +61,7 @@ func (s Strings) AddInt(k Key, o value.Object, n int64) bool {
 		return false
 	}
 	sh, tb := t.home(k)
-	t.ks.preserve(sh, tb, o.Rec)
+	sh.preserve(tb, o) // a string has no tags and is in no index, so only a cut can need it
 	dict.PutInt(o.Rec.Value(), n)
 	sh.changed(t, k)
 	return true
@@ -87,13 +87,11 @@ func (s Strings) setBytes(k Key, b []byte, kind dict.Kind, expiry int64) (added 
 func (s Strings) Edit(k Key, n int) []byte {
 	t := s.t
 	var l location
-	found := t.find(k, &l)
-	if !found {
-		l.sh.changed(t, k)
-		return l.newString(t, k, n)
+	if !t.find(k, &l) {
+		return l.fillEditable(l.put(t, k, false, editable(n, NoExpiry)), nil, n, n)
 	}
 	o := l.object()
-	t.ks.preserve(l.sh, l.tb, o.Rec) // while the value is still small
+	l.sh.preserve(l.tb, o) // before a compressed value expands, so that the cut gets the small form
 	t.ks.Compression.Expansion.BeforeEdit(k.Hash, o)
 	l.sh.changed(t, k)
 	switch {
@@ -104,30 +102,27 @@ func (s Strings) Edit(k Key, n int) []byte {
 		return o.Rec.Value()
 	}
 	t.buf = o.AppendString(t.buf[:0])
-	expiry := expiryOf(o.Rec)
-	var v []byte
-	if n > value.MaxInline {
-		// Room to grow: a string that is being appended to goes on growing.
-		r := l.sh.heap.AllocString(grownSize(n))
-		value.PutBlob(l.reshape(t, k.B, dict.Shape{Kind: dict.KindBlob, Expiry: expiry}), r, n)
-		v = l.sh.heap.Space().Bytes(r, n)
-	} else {
-		v = l.reshape(t, k.B, dict.Shape{Kind: dict.KindLoose, Len: n, Expiry: expiry})
-	}
-	clear(v[copy(v, t.buf):])
-	return v
+	// A string that is being appended to goes on growing, so it gets room for that.
+	return l.fillEditable(l.reshape(t, k.B, editable(n, expiryOf(o.Rec))), t.buf, n, grownSize(n))
 }
 
-func (l *location) newString(t *Txn, k Key, n int) []byte {
-	var v []byte
+// editable is the shape of a string of n bytes that can be changed in place.
+func editable(n int, expiry int64) dict.Shape {
 	if n > value.MaxInline {
-		r := l.sh.heap.AllocString(n)
-		value.PutBlob(l.insert(t, k, dict.Shape{Kind: dict.KindBlob, Expiry: NoExpiry}), r, n)
-		v = l.sh.heap.Space().Bytes(r, n)
-	} else {
-		v = l.insert(t, k, dict.Shape{Kind: dict.KindLoose, Len: n, Expiry: NoExpiry})
+		return dict.Shape{Kind: dict.KindBlob, Expiry: expiry}
 	}
-	clear(v)
+	return dict.Shape{Kind: dict.KindLoose, Len: n, Expiry: expiry}
+}
+
+// fillEditable completes v, the value of such a record, and returns its string: old, followed by zeros. A blob gets the
+// given capacity.
+func (l *location) fillEditable(v, old []byte, n, capacity int) []byte {
+	if n > value.MaxInline {
+		r := l.sh.heap.AllocString(capacity)
+		value.PutBlob(v, r, n)
+		v = l.sh.heap.Space().Bytes(r, n)
+	}
+	clear(v[copy(v, old):])
 	return v
 }
 
@@ -160,12 +155,12 @@ func (s Strings) SetBlock(k Key, r offheap.Ref, n int, expiry int64) (added bool
 	t := s.t
 	var l location
 	found := t.find(k, &l)
+	v := l.put(t, k, found, editable(n, expiry))
 	if n > value.MaxInline {
-		value.PutBlob(l.put(t, k, found, dict.Shape{Kind: dict.KindBlob, Expiry: expiry}), r, n)
-		return !found
+		value.PutBlob(v, r, n)
+	} else {
+		copy(v, t.ks.space.Bytes(r, n))
+		l.sh.heap.Free(r, offheap.Values)
 	}
-	h := l.sh.heap
-	copy(l.put(t, k, found, dict.Shape{Kind: dict.KindLoose, Len: n, Expiry: expiry}), h.Space().Bytes(r, n))
-	h.Free(r, offheap.Values)
 	return !found
 }

@@ -19,7 +19,6 @@ import (
 // The caller has locked sh.
 func (ks *Keyspace) drain(sh *shard, tb *table, pos uint64, n int) uint64 {
 	var room [64]offheap.Ref
-	c := ks.cut.Load()
 	inSlices := n != math.MaxInt
 	for {
 		var refs []offheap.Ref
@@ -27,11 +26,9 @@ func (ks *Keyspace) drain(sh *shard, tb *table, pos uint64, n int) uint64 {
 		for _, r := range refs {
 			o := sh.object(r)
 			if tb.tags != nil {
-				announce(*ks.instants.open.Load(), sh, tb, o)
+				announce(ks.instants.Load(), sh, tb, o)
 			}
-			if c != nil && tb.cut == c { // not if it was discarded before the cut
-				c.take(sh, tb, o)
-			}
+			sh.preserve(tb, o)
 			if inSlices && lazily(o) && sh.frozenAt(o) == nil {
 				ks.trash.add(discarded{sh: sh, kind: o.Rec.Kind(), word: o.Rec.Word()})
 			} else {

@@ -21,20 +21,18 @@ func (e Expiry) Set(k Key, ms int64) bool {
 	if !t.find(k, &l) {
 		return false
 	}
-	t.journal.beforeChange(t, k, &l)
+	l.beforeChange(t, k)
 	l.sh.changed(t, k)
-	o := l.object()
-	l.announce(t)
-	t.ks.preserve(l.sh, l.tb, o.Rec)
-	if o.Rec.HasExpiry() && ms >= 0 {
-		o.Rec.SetExpiry(ms)
+	switch rec := l.object().Rec; {
+	case rec.HasExpiry() != (ms >= 0): // the record gains or loses a field
+		shape := rec.Shape()
+		shape.Expiry = ms
+		t.buf = append(t.buf[:0], rec.Value()...)
+		copy(l.reshape(t, k.B, shape), t.buf)
+	case ms >= 0:
+		rec.SetExpiry(ms)
 		l.tb.d.SetExpiry(l.d, l.sh.heap, &l.pos, true, ms)
-		return true
 	}
-	if o.Rec.HasExpiry() == (ms >= 0) {
-		return true
-	}
-	l.rewrite(t, k.B, ms)
 	return true
 }
 

@@ -99,7 +99,9 @@ type Txn struct {
 	buf      []byte // scratch
 	random   *rng.Source
 	journal  journal
-	instants *[]*Instant // those that t comes after, or nil if that is still open; see instants.earlier
+
+	instants      []*Instant // see earlierInstants
+	knowsInstants bool
 }
 
 // NewTxn returns a Txn for the owner of gate. The observer may be nil.
@@ -145,7 +147,9 @@ func (t *Txn) Unlock() {
 	if len(t.journal.entries) > 0 {
 		t.Journal().Flush() // the Indexer reads the changed keys, so it needs their shards
 	}
-	t.instants = nil
+	if t.knowsInstants {
+		t.instants, t.knowsInstants = nil, false
+	}
 	t.Locks.Release()
 }
 
@@ -214,7 +218,7 @@ func (t *Txn) bury(l *location, k Key) {
 func (t *Txn) vanish(l *location, k Key, why Reason) {
 	dirty := t.Dirty
 	t.vanishes = true
-	t.journal.beforeChange(t, k, l)
+	l.beforeChange(t, k)
 	l.remove(t, k)
 	t.Dirty = dirty
 	if why == Expired {
@@ -266,12 +270,8 @@ func (t *Txn) LookupNoTouch(k Key) (o value.Object, ok bool) {
 // LookupRaw looks k up without noting the access and without counting. It also finds an expired key
 // that is not deleted yet.
 func (t *Txn) LookupRaw(k Key) (o value.Object, ok bool) {
-	var pos dict.Pos
 	sh, tb := t.home(k)
-	if !tb.d.For(k.Hash).Find(sh.heap, k.Hash, k.B, &pos) {
-		return o, false
-	}
-	return sh.object(pos.Ref()), true
+	return sh.lookup(tb, k)
 }
 
 // LookupWrite looks k up as a writing command does: it notes the access and counts
@@ -294,16 +294,13 @@ func (t *Txn) Exists(k Key) bool {
 	return t.find(k, &l)
 }
 
-// remove deletes the record at l.
+// remove deletes the record at l. The caller has called beforeChange.
 func (l *location) remove(t *Txn, k Key) {
-	o := l.object()
-	l.announce(t)
-	t.ks.preserve(l.sh, l.tb, o.Rec)
-	t.ks.free(l.sh, o)
+	t.ks.free(l.sh, l.object())
 	l.detach(t, k)
 }
 
-// detach deletes the record at l without freeing its value. The caller has preserved it for the cut.
+// detach is remove without freeing the value.
 func (l *location) detach(t *Txn, k Key) {
 	l.sh.noteChange(t, k, true)
 	if l.tb.tags != nil {

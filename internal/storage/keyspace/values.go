@@ -30,9 +30,7 @@ func (m *Mutable) Open(t *Txn, k Key) bool {
 		return false
 	}
 	m.Object = m.l.object()
-	m.l.announce(t)
-	t.journal.beforeChange(t, k, &m.l)
-	t.ks.preserve(m.l.sh, m.l.tb, m.Rec) // while the value is still small
+	m.l.beforeChange(t, k) // before a compressed value expands, so that the cut gets the small form
 	if m.Rec.Place() != dict.Plain {
 		t.ks.Compression.Expansion.BeforeEdit(k.Hash, m.Object)
 	}

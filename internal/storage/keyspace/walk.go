@@ -158,7 +158,7 @@ func (c *Cut) finish(put func([]byte)) {
 	c.saveFrozen(put)
 	c.gate.Lock()
 	c.locks.LockAll()
-	c.ks.cut.Store(nil)
+	c.ks.cutting.Store(false)
 	for _, sh := range c.ks.shards {
 		sh.heap.Guard, sh.heap.Saving = nil, nil
 	}
