@@ -21,7 +21,7 @@ type backfill struct {
 
 // scan is one pass of a backfill over the database.
 type scan struct {
-	pass           keyspace.Pass
+	pass           keyspace.FullCursor
 	completeFields int                      // so many of the first fields do not depend on it
 	done           atomic.Uint64            // the bits of a float: the share of the keys that it has seen
 	halt           atomic.Pointer[shortage] // nil unless the last attempt lacked memory

@@ -108,7 +108,7 @@ func (ix *Index) Unindexed(t *keyspace.Txn) (keys [][]byte) {
 	}
 
 	if ix.backfill.running() {
-		var pass keyspace.Pass
+		var pass keyspace.FullCursor
 		for done := 0.0; done < 1; {
 			done = pass.Next(t, consider)
 		}

@@ -77,7 +77,7 @@ func (r *rebuilder) putAll(db int) {
 	defer ks.DropGate(gate)
 	t := ks.NewTxn(gate, nil)
 
-	var pass keyspace.Pass
+	var pass keyspace.FullCursor
 	var covering []*Index
 	for done := 0.0; done < 1; {
 		gate.Lock()

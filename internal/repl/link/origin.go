@@ -50,7 +50,7 @@ func (l *uplink) CountExpired() (expired int64) {
 		}
 	}
 	for _, db := range ks.InUse() {
-		var pass keyspace.Pass
+		var pass keyspace.FullCursor
 		for done := 0.0; done < 1; {
 			gate.Lock()
 			t.Select(db)

@@ -29,7 +29,7 @@ func (sh *shard) count(t *Txn, s *census.Shard, sample bool) {
 	var room [4]census.Database
 	dbs := room[:0]
 	for slot := range len(sh.tables) + len(sh.fresh) {
-		tb := sh.tableAt(slot)
+		tb := t.ks.tableAt(sh, slot)
 		if tb.d.Len() == 0 {
 			continue
 		}
@@ -43,13 +43,6 @@ func (sh *shard) count(t *Txn, s *census.Shard, sample bool) {
 		dbs = append(dbs, d)
 	}
 	s.Databases, s.Watched = append(s.Databases[:0], dbs...), sh.watched.Len()
-}
-
-func (sh *shard) tableAt(slot int) *table {
-	if slot < len(sh.tables) {
-		return sh.tables[slot]
-	}
-	return sh.fresh[slot-len(sh.tables)]
 }
 
 func (sh *shard) subtractHidden(ks *Keyspace, tb *table, d *census.Database) {

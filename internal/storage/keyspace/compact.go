@@ -32,7 +32,7 @@ type Compaction struct {
 // shardCompaction is how far a pass has come in one shard.
 type shardCompaction struct {
 	sh    *shard
-	table int // for stagedTables.table
+	table int // for Keyspace.tableAt
 	pos   uint64
 	large []largeValue // to be finished before the table goes on
 }
@@ -65,7 +65,7 @@ func (c *Compaction) Step(t *Txn, budget int) (done bool) {
 			c.resumeValue(t.ks, s)
 			continue
 		}
-		tb := t.ks.Compression.staged.table(s.sh, s.table)
+		tb := t.ks.tableAt(s.sh, s.table)
 		if tb == nil {
 			c.shards = append(c.shards[:c.turn], c.shards[c.turn+1:]...)
 			return len(c.shards) == 0
@@ -100,7 +100,7 @@ func (c *Compaction) resumeValue(ks *Keyspace, s *shardCompaction) {
 	last := len(s.large) - 1
 	v := &s.large[last]
 	var p dict.Pos
-	tb := ks.Compression.staged.table(s.sh, v.table) // a Staging may have ended meanwhile
+	tb := ks.tableAt(s.sh, v.table) // a Staging may have ended meanwhile
 	if tb != nil && tb.d.For(v.key.Hash).Find(s.sh.heap, v.key.Hash, v.key.B, &p) {
 		v.cursor = c.value(s.sh, s.sh.object(p.Ref()), v.cursor)
 		if v.cursor != nil {

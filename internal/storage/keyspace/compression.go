@@ -1,8 +1,6 @@
 package keyspace
 
 import (
-	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -27,7 +25,6 @@ type Compression struct {
 
 	turn      atomic.Uint64   // how many shards the sweep has left behind
 	positions []sweepPosition // by shard, and guarded by its lock
-	staged    stagedTables
 }
 
 // The limits for MakeRoom. A load has to stay within the memory, whatever that takes. A replica must not fall far
@@ -85,7 +82,7 @@ func (s *Sweep) Next(t *Txn, visit func(table int, o value.Object) (more bool)) 
 	defer t.Unlock()
 	p := &c.positions[s.at.sh.index]
 	for more := true; more && s.Visited < sweepRecords; {
-		tb := c.staged.table(s.at.sh, p.table)
+		tb := t.ks.tableAt(s.at.sh, p.table)
 		if tb == nil {
 			*p = sweepPosition{}
 			c.turn.CompareAndSwap(turn, turn+1)
@@ -138,7 +135,7 @@ func (s *Sweep) TryLock(t *Txn) bool {
 // absent or frozen.
 func (s *Sweep) Find(t *Txn, table int, k Key) (o value.Object, ok bool) {
 	l := &s.at
-	l.tb = t.ks.Compression.staged.table(l.sh, table)
+	l.tb = t.ks.tableAt(l.sh, table)
 	if l.tb == nil {
 		return o, false
 	}
@@ -157,40 +154,4 @@ func (s *Sweep) Replace(t *Txn, k Key, f codec.Frame) {
 	o.Class().Free(o)
 	copy(s.at.reshape(t, k.B, shape), stub[:])
 	s.at.object().Rec.SetAccess(access)
-}
-
-// stagedTables are the tables of all Stagings. A replica has to compress and defragment them while it loads, because
-// its primary's data may fit in no other way.
-type stagedTables struct {
-	mu      sync.Mutex
-	columns [][]*table // each by shard
-}
-
-func (s *stagedTables) add(column []*table) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.columns = append(s.columns, column)
-}
-
-// remove has to precede whatever frees the tables.
-func (s *stagedTables) remove(column []*table) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.columns = slices.DeleteFunc(s.columns, func(c []*table) bool { return c[0] == column[0] })
-}
-
-// table returns table number i of a locked shard, or nil if it has no more. The visible tables come first.
-func (s *stagedTables) table(sh *shard, i int) *table {
-	for _, visible := range [...][]*table{sh.tables, sh.fresh} {
-		if i < len(visible) {
-			return visible[i]
-		}
-		i -= len(visible)
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if i < len(s.columns) {
-		return s.columns[i][sh.index]
-	}
-	return nil
 }

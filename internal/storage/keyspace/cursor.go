@@ -6,12 +6,42 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
+// position is how far a cursor has come in the tables of one database.
+type position struct {
+	shard int
+	pos   uint64
+	refs  []offheap.Ref
+}
+
+// scan visits the next buckets of tb, the table in the present shard, which is locked. After the last bucket it moves
+// to the next shard. want is for partition.Table.ScanSome.
+func (p *position) scan(sh *shard, tb *table, want func(int) bool, buckets int, visit func(value.Object)) {
+	p.refs = p.refs[:0]
+	for range buckets {
+		p.refs, p.pos = tb.d.ScanSome(sh.heap, p.pos, want, p.refs)
+		if p.pos == 0 {
+			p.shard++
+			break
+		}
+	}
+	sh.visitAll(p.refs, visit)
+}
+
+// visitAll prefetches the records before it visits them, so that their cache misses overlap.
+func (sh *shard) visitAll(refs []offheap.Ref, visit func(value.Object)) {
+	for _, r := range refs {
+		dict.PrefetchRef(sh.heap, r)
+	}
+	for _, r := range refs {
+		visit(sh.object(r))
+	}
+}
+
 // Cursor cycles through the keys of all databases, a few at a time, while they change. A
 // key that exists for a whole round is visited at least once in that round.
 type Cursor struct {
-	db, shard int
-	pos       uint64
-	refs      []offheap.Ref
+	position
+	db int
 }
 
 // emptyTables is the most empty tables that one call of Next skips.
@@ -26,52 +56,31 @@ func (c *Cursor) Next(t *Txn, buckets int, visit func(db int, o value.Object)) (
 	ks := t.ks
 	for range emptyTables {
 		if c.db >= ks.dbs {
-			c.db, c.shard, c.pos = 0, 0, 0
+			c.db = 0
 			return true
 		}
-		if c.step(t, ks.shards[c.shard], buckets, visit) {
+		if t.Locks.LockShardUnlessStalled(c.shard).Exists() {
+			return false // a later call goes on here
+		}
+		sh := ks.shards[c.shard]
+		hasKeys := sh.tables[c.db].d.Len() > 0
+		c.scan(sh, sh.tables[c.db], nil, buckets, func(o value.Object) { visit(ks.Number(c.db), o) })
+		t.Unlock()
+		if c.shard == len(ks.shards) {
+			c.db, c.shard = c.db+1, 0
+		}
+		if hasKeys {
 			return false
 		}
 	}
 	return false
 }
 
-// step visits the next keys of a shard, and reports whether the shard has any. At the end of its
-// table it advances to the next shard.
-func (c *Cursor) step(t *Txn, sh *shard, buckets int, visit func(db int, o value.Object)) (some bool) {
-	if t.Locks.LockShardUnlessStalled(sh.index).Exists() {
-		return true // a later call goes on here
-	}
-	defer t.Unlock()
-	if c.db < len(sh.tables) && sh.tables[c.db].d.Len() > 0 {
-		d := &sh.tables[c.db].d
-		for some = true; buckets > 0; buckets-- {
-			c.refs, c.pos = d.Scan(sh.heap, c.pos, c.refs[:0])
-			for _, r := range c.refs {
-				visit(t.ks.Number(c.db), sh.object(r))
-			}
-			if c.pos == 0 {
-				break
-			}
-		}
-	}
-	if !some || c.pos == 0 {
-		c.pos = 0
-		c.shard++
-		if c.shard == len(t.ks.shards) {
-			c.shard = 0
-			c.db++
-		}
-	}
-	return some
-}
-
 // DatabaseCursor passes once over the keys of one database while they change, with the guarantees of Cursor. It skips
 // hidden hash slots. The zero value stands at the beginning.
 type DatabaseCursor struct {
-	shard, shards int
-	pos           uint64
-	refs          []offheap.Ref
+	position
+	shards int
 }
 
 // Next visits the keys of at most the given number of buckets in the database that t has selected. It reports whether
@@ -83,21 +92,7 @@ func (c *DatabaseCursor) Next(t *Txn, buckets int, visit func(o value.Object)) (
 		return true
 	}
 	defer t.Unlock()
-	d, visible := &sh.selected(t).d, sh.partitionsOf(t.ks, t.ks.hidden, false)
-	c.refs = c.refs[:0]
-	for range buckets {
-		c.refs, c.pos = d.ScanSome(sh.heap, c.pos, visible, c.refs)
-		if c.pos == 0 {
-			c.shard++
-			break
-		}
-	}
-	for _, r := range c.refs {
-		dict.PrefetchRef(sh.heap, r)
-	}
-	for _, r := range c.refs {
-		visit(sh.object(r))
-	}
+	c.scan(sh, sh.selected(t), sh.partitionsOf(t.ks, t.ks.hidden, false), buckets, visit)
 	return false
 }
 
@@ -107,4 +102,20 @@ func (c *DatabaseCursor) Done() bool { return c.shards > 0 && c.shard == c.shard
 // Progress returns the share of all hashes that the cursor has passed, from 0 to 1.
 func (c *DatabaseCursor) Progress() float64 {
 	return (float64(c.shard) + float64(c.pos)/(1<<64)) / float64(max(c.shards, 1))
+}
+
+// FullCursor is a DatabaseCursor that includes hidden hash slots and waits for slow commands. It also works on a
+// Staging.
+type FullCursor struct{ position }
+
+// Next visits the keys of one bucket, and returns the share of the database that is done: 1 at
+// the end. visit must not change keys. t has locked all shards, or none.
+func (c *FullCursor) Next(t *Txn, visit func(value.Object)) (done float64) {
+	sh := t.ks.shards[c.shard]
+	if !t.Locks.All() {
+		t.Locks.LockShard(c.shard)
+		defer t.Unlock()
+	}
+	c.scan(sh, sh.selected(t), nil, 1, visit)
+	return float64(c.shard) / float64(len(t.ks.shards))
 }

@@ -40,9 +40,7 @@ func (db Database) Scan(cursor uint64, count int, visit func(o value.Object)) ui
 	for visited, buckets := 0, 0; i < len(db.t.ks.shards); {
 		sh := db.t.ks.shards[i]
 		refs, next := sh.tables[db.t.db].d.Scan(sh.heap, pos, room[:0])
-		for _, r := range refs {
-			visit(sh.object(r))
-		}
+		sh.visitAll(refs, visit)
 		visited += len(refs)
 		buckets++
 		pos = next
@@ -117,23 +115,12 @@ func (db Database) Len() (n int) {
 	for _, sh := range db.t.ks.shards {
 		n += sh.tables[db.t.db].d.Len()
 	}
-	return n - HashSlots(db).sumHidden((*dict.Dict).Len)
-}
-
-// Volatile is the number of keys of the database that have an expiry.
-func (db Database) Volatile() (n int) {
-	for _, sh := range db.t.ks.shards {
-		n += sh.tables[db.t.db].d.Expires()
+	if hidden := db.t.ks.hidden; hidden != nil {
+		for slot := range hidden.All() {
+			n -= HashSlots(db).Len(slot)
+		}
 	}
-	return n - HashSlots(db).sumHidden((*dict.Dict).Expires)
-}
-
-// Timed is the number of keys whose values have parts that expire, such as hash fields.
-func (db Database) Timed() (n int) {
-	for _, sh := range db.t.ks.shards {
-		n += sh.tables[db.t.db].d.Timed()
-	}
-	return n - HashSlots(db).sumHidden((*dict.Dict).Timed)
+	return n
 }
 
 // Random returns a copy of a random key that has not expired; ok is false if there is none.

@@ -88,12 +88,7 @@ func (hs HashSlots) Scan(slot int, cursor uint64, count int, visit func(o value.
 	for {
 		var refs []offheap.Ref
 		refs, pos = d.Scan(sh.heap, pos, room[:0])
-		for _, r := range refs {
-			dict.PrefetchRef(sh.heap, r)
-		}
-		for _, r := range refs {
-			visit(sh.object(r))
-		}
+		sh.visitAll(refs, visit)
 		next = pos >> (64 - slotCursorBits)
 		count -= len(refs)
 		if pos == 0 || count <= 0 && next != cursor {
@@ -133,18 +128,6 @@ func (hs HashSlots) scanBetween(first, last int, cursor uint64, count int, visit
 		return 0
 	}
 	return next*hashslot.Slots + uint64(slot)
-}
-
-// sumHidden adds up a count over the hidden slots, if there are any.
-func (hs HashSlots) sumHidden(count func(d *dict.Dict) int) (n int) {
-	if hs.t.ks.hidden == nil {
-		return 0
-	}
-	for slot := range hs.t.ks.hidden.All() {
-		_, d := hs.partition(slot)
-		n += count(d)
-	}
-	return n
 }
 
 // partitionsOf returns a filter for the partitions of the tables of sh. It accepts the slots

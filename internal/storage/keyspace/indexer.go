@@ -1,9 +1,6 @@
 package keyspace
 
-import (
-	"sigrun/internal/storage/value"
-	"sigrun/internal/sys/offheap"
-)
+import "sigrun/internal/storage/value"
 
 // Indexer keeps something, such as a search index, in step with the keys.
 type Indexer interface {
@@ -53,30 +50,4 @@ func (c Changes) LookupRaw(db int, k Key) (value.Object, bool) {
 	defer c.t.selectSlot(c.t.db)
 	c.t.Select(db)
 	return c.t.LookupRaw(k)
-}
-
-// Pass goes once through the selected database of a Txn, which may be a staged one. It visits
-// every key that is there all the time.
-type Pass struct {
-	shard int
-	pos   uint64
-	refs  []offheap.Ref
-}
-
-// Next visits the keys of one bucket, and returns the share of the database that is done: 1 at
-// the end. visit must not change keys. t has locked all shards, or none.
-func (p *Pass) Next(t *Txn, visit func(value.Object)) (done float64) {
-	sh := t.ks.shards[p.shard]
-	if !t.Locks.All() {
-		t.Locks.LockShard(sh.index)
-		defer t.Unlock()
-	}
-	p.refs, p.pos = sh.selected(t).d.Scan(sh.heap, p.pos, p.refs[:0])
-	for _, r := range p.refs {
-		visit(sh.object(r))
-	}
-	if p.pos == 0 {
-		p.shard++
-	}
-	return float64(p.shard) / float64(len(t.ks.shards))
 }

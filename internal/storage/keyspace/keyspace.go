@@ -66,6 +66,7 @@ type Keyspace struct {
 	epoch     atomic.Uint32 // its lowest bit is the epoch bit of records that the current cut needs no more
 	trash     trash
 	instants  cowlist.List[*Instant] // those that have not ended
+	staged    cowlist.List[*column]  // of all Stagings
 	indexer   Indexer                // changes with all shards locked
 	keepDead  atomic.Bool            // expired keys are hidden, not deleted (a replica, or writes are paused)
 

@@ -355,8 +355,11 @@ func TestEvict(t *testing.T) {
 			}
 		}
 		f.LockAll()
-		old, volatile := 0, f.Database().Volatile()
+		old, volatile := 0, 0
 		f.Database().Each(func(o value.Object) {
+			if o.Rec.HasExpiry() {
+				volatile++
+			}
 			if i, _ := strconv.Atoi(string(o.Rec.Key())); i < 500 {
 				old++
 			}

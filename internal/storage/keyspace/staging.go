@@ -13,11 +13,14 @@ import (
 type Staging struct {
 	ks  *Keyspace
 	mu  sync.Mutex
-	dbs map[int][]*table // by database number, then by shard
+	dbs map[int]*column // by database number
 }
 
+// column is the tables of one database, by shard.
+type column []*table
+
 // NewStaging returns an empty Staging. End it with Discard or Global.Replace.
-func (ks *Keyspace) NewStaging() *Staging { return &Staging{ks: ks, dbs: map[int][]*table{}} }
+func (ks *Keyspace) NewStaging() *Staging { return &Staging{ks: ks, dbs: map[int]*column{}} }
 
 // Select makes t work on database db of s, until t's own Select. Meanwhile t may only use
 // single keys, and its DB is -1.
@@ -25,22 +28,24 @@ func (s *Staging) Select(t *Txn, db int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.dbs[db] == nil {
+		var tables column
 		for range s.ks.shards {
 			tb := s.ks.newTable()
 			tb.staged = true
-			s.dbs[db] = append(s.dbs[db], tb)
+			tables = append(tables, tb)
 		}
-		s.ks.Compression.staged.add(s.dbs[db])
+		s.dbs[db] = &tables
+		s.ks.staged.Add(&tables)
 	}
-	t.db, t.staged = stagedSlot, s.dbs[db]
+	t.db, t.staged = stagedSlot, *s.dbs[db]
 }
 
 // Discard frees the keys of s in the background. No Txn may use s any more. After Replace
 // it does nothing.
 func (s *Staging) Discard() {
-	for _, column := range s.dbs {
-		s.ks.Compression.staged.remove(column)
-		for i, tb := range column {
+	for _, tables := range s.dbs {
+		s.ks.staged.Remove(tables) // first, so that no sweep finds a table that is being freed
+		for i, tb := range *tables {
 			s.ks.trash.add(discarded{sh: s.ks.shards[i], tb: tb})
 		}
 	}
@@ -63,11 +68,11 @@ func (g Global) Replace(s *Staging) {
 		}
 		sh.watched.Replaced(all, func(int, Key) (before, after watch.State) { return watch.Live, watch.Live })
 	}
-	for db, column := range s.dbs {
-		ks.Compression.staged.remove(column)
+	for db, tables := range s.dbs {
+		ks.staged.Remove(tables)
 		slot := ks.slot(db)
 		ks.settle()
-		for i, tb := range column {
+		for i, tb := range *tables {
 			tb.staged = false
 			ks.shards[i].tables[slot] = tb
 		}
@@ -81,4 +86,20 @@ func (g Global) Replace(s *Staging) {
 	if g.t.Tracker != nil {
 		g.t.Tracker.Flushed(g.t)
 	}
+}
+
+// tableAt returns table number i of a locked shard, or nil if it has no more. The visible tables come first, by slot.
+// Those of the Stagings follow: a replica has to compress and defragment while it loads, because its primary's data may
+// fit in no other way.
+func (ks *Keyspace) tableAt(sh *shard, i int) *table {
+	for _, visible := range [...][]*table{sh.tables, sh.fresh} {
+		if i < len(visible) {
+			return visible[i]
+		}
+		i -= len(visible)
+	}
+	if staged := ks.staged.Load(); i < len(staged) {
+		return (*staged[i])[sh.index]
+	}
+	return nil
 }

@@ -62,15 +62,14 @@ type discarded struct {
 // trash frees discarded tables and values in the background. It works in slices, each of which
 // locks a shard for as long as a few commands take.
 type trash struct {
-	ks    *Keyspace
-	gate  *Gate
-	locks shardlock.Locks
-	pacer thread.Pacer
-	mu    sync.Mutex
-	wake  *sync.Cond
-	list  []discarded
-	stop  bool
-	done  chan struct{}
+	ks     *Keyspace
+	gate   *Gate
+	locks  shardlock.Locks
+	pacer  thread.Pacer
+	worker sync.WaitGroup
+	stop   atomic.Bool
+	mu     sync.Mutex
+	list   []discarded // the worker runs while there is any, and frees the first
 
 	values atomic.Int64 // how many single values were left to it
 }
@@ -83,58 +82,42 @@ const (
 func (tr *trash) init(ks *Keyspace) {
 	tr.ks, tr.gate = ks, ks.NewGate()
 	tr.locks = tr.gate.NewLocks()
-	tr.wake = sync.NewCond(&tr.mu)
-	tr.done = make(chan struct{})
-	go tr.run()
 }
 
 func (tr *trash) add(d discarded) {
 	tr.mu.Lock()
 	defer tr.mu.Unlock()
 	tr.list = append(tr.list, d)
-	tr.wake.Signal()
+	if len(tr.list) == 1 {
+		tr.worker.Go(tr.run)
+	}
 }
 
 func (tr *trash) close() {
-	tr.mu.Lock()
-	tr.stop = true
-	tr.wake.Signal()
-	tr.mu.Unlock()
-	<-tr.done
+	tr.stop.Store(true)
+	tr.worker.Wait()
 }
 
 func (tr *trash) run() {
-	defer close(tr.done)
-	for {
-		tr.mu.Lock()
-		for len(tr.list) == 0 && !tr.stop {
-			tr.wake.Wait()
-		}
-		if tr.stop {
-			tr.mu.Unlock()
-			return
-		}
-		d := tr.list[0]
+	tr.mu.Lock()
+	defer tr.mu.Unlock()
+	for len(tr.list) > 0 {
+		d := tr.list[0] // it stays listed until it is freed, for add and PendingFrees
 		tr.mu.Unlock()
 		tr.free(d)
 		tr.mu.Lock()
 		tr.list = tr.list[1:]
-		tr.mu.Unlock()
 	}
 }
 
 func (tr *trash) free(d discarded) {
-	pos, stop := uint64(0), false
-	for done := false; !done && !stop; {
+	for pos, done := uint64(0), false; !done && !tr.stop.Load(); {
 		tr.gate.Lock()
 		for began := clock.Real.Mono(); !done && clock.Real.Mono()-began < trashTurn; {
 			pos, done = tr.slice(&d, pos)
 		}
 		tr.gate.Unlock()
 		tr.pacer.Yield()
-		tr.mu.Lock()
-		stop = tr.stop
-		tr.mu.Unlock()
 	}
 }
 

@@ -101,7 +101,7 @@ func TestSweep(t *testing.T) {
 	}
 	gate.Lock()
 	tx.LockAll()
-	timed := tx.Database().Timed()
+	timed := tx.Global().Inventory().Timed
 	tx.Unlock()
 	gate.Unlock()
 	if tx.Stats.Parts == 0 || timed == 0 {
