@@ -84,7 +84,7 @@ func (s *source) snapshotOptions(t *keyspace.Txn, base bool) snapshot.Options {
 		},
 		Compress: s.Config.Bool(config.RDBCompression),
 		Checksum: s.Config.Bool(config.RDBChecksum),
-		Access:   t.Access().Reader(),
+		Access:   *t.Access(),
 
 		Functions: s.libraries.Sources(),
 	}

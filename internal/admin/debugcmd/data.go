@@ -53,7 +53,7 @@ func object(_ *debugger, c *command.Ctx) error {
 	}
 	// Where it lies is nobody's business; some number has to be there.
 	c.W.SimpleString(fmt.Sprintf("Value at:%#x refcount:1 encoding:%s%s lru:%d lru_seconds_idle:%d%s",
-		k.Hash>>16, o.Class().Encoding(o), length, o.Rec.Access(), c.Tx.Access().IdleSeconds(o.Rec), nodesOf(o, fast)))
+		k.Hash>>16, o.Class().Encoding(o), length, o.Rec.Access(), c.Tx.Access().Idle(o.Rec), nodesOf(o, fast)))
 	return nil
 }
 

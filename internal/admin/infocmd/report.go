@@ -20,7 +20,7 @@ import (
 	"sigrun/internal/repl/link"
 	"sigrun/internal/sentinel/daemon"
 	"sigrun/internal/storage/aof"
-	"sigrun/internal/storage/census"
+	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/telemetry/stats"
 )
 
@@ -61,7 +61,7 @@ type loadInfo struct {
 
 // dataInfo is what is known about the data.
 type dataInfo struct {
-	databases []census.Database
+	databases []keyspace.KeyCounts
 	leftOut   int64 // definitions that a module could not take
 }
 

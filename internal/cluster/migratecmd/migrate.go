@@ -292,7 +292,7 @@ func (j *job) finish(c *command.Ctx) error {
 	}
 	if j.release != nil {
 		// Until the search indexes have dropped the keys, a query would find them on both nodes.
-		c.Tx.Journal().AfterFlush(j.release)
+		c.Tx.AfterIndexing(j.release)
 		j.release = nil
 	}
 	if j.err != nil {

@@ -129,10 +129,10 @@ func (p *restoreArgs) drop(c *command.Ctx, k keyspace.Key) {
 // noteAccess gives k the idle time or use counter of the options.
 func (p *restoreArgs) noteAccess(c *command.Ctx, k keyspace.Key) {
 	if p.idle >= 0 {
-		c.Tx.Access().SetIdle(k, p.idle)
+		c.Tx.SetIdle(k, p.idle)
 	}
 	if p.freq >= 0 {
-		c.Tx.Access().SetFrequency(k, uint8(p.freq))
+		c.Tx.SetFrequency(k, uint8(p.freq))
 	}
 }
 

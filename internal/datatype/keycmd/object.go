@@ -62,7 +62,7 @@ func runObjectIdleTime(c *command.Ctx) error {
 	if countsUse(c) {
 		return errLFU
 	}
-	c.W.Int(c.Tx.Access().IdleSeconds(o.Rec))
+	c.W.Int(int64(c.Tx.Access().Idle(o.Rec)))
 	return nil
 }
 

@@ -16,8 +16,8 @@ const elementDistance = 10
 
 // prefetcher remembers how far each stage of prefetching has come.
 type prefetcher struct {
-	places           []keyspace.Place // parallel to Window.keys
-	records, chained int              // indexes into places
+	places           []keyspace.Hint // parallel to Window.keys
+	records, chained int             // indexes into places
 
 	hasElements                    bool // some request looks into a value
 	elementBuckets, elementRecords int  // indexes into Window.Requests

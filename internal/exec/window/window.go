@@ -34,7 +34,7 @@ type Request struct {
 
 	firstArg, argCount int32
 	firstKey, keyCount int32
-	element            keyspace.Place
+	element            keyspace.Hint
 }
 
 // Window is the requests that a worker runs next. Their arguments are views of the

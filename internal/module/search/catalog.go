@@ -89,7 +89,7 @@ func (c *Catalog) Open(ctx *command.Ctx, name []byte) (*Index, error) {
 	}
 	ix.Usage.Uses.Add(1)
 	ix.Usage.use(ctx.Now())
-	ctx.Tx.Journal().Flush() // a query sees the earlier writes of its transaction
+	ctx.Tx.FlushJournal() // a query sees the earlier writes of its transaction
 	return ix, nil
 }
 
@@ -124,7 +124,7 @@ func (c *Catalog) Disputed() (disputed []*Index) {
 
 // Create adds an index to t's database, in which its name is free.
 func (c *Catalog) Create(t *keyspace.Txn, def *schema.Schema) {
-	t.Journal().Flush()
+	t.FlushJournal()
 	ix := c.service.newIndex(t.DB(), def)
 	ix.Usage.Uses.Store(1)
 	c.indexes = append(c.indexes, ix)
@@ -136,7 +136,7 @@ func (c *Catalog) Create(t *keyspace.Txn, def *schema.Schema) {
 
 // Redefine gives ix more fields, or other aliases. With backfill, existing keys get the new fields too.
 func (c *Catalog) Redefine(t *keyspace.Txn, ix *Index, def *schema.Schema, backfill bool) {
-	t.Journal().Flush()
+	t.FlushJournal()
 	oldFields := len(ix.Schema().Fields)
 	c.service.Account(DefinitionBytes(def) - DefinitionBytes(ix.Schema()))
 	ix.Lock()

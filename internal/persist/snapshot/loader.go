@@ -213,10 +213,10 @@ func (l *Loader) store(m rdb.Meta, typ byte, r *rdb.Reader) error {
 		return nil // looking it up again could delete it
 	}
 	if m.LRUIdle != rdb.None {
-		l.tx.Access().SetIdle(l.key, m.LRUIdle)
+		l.tx.SetIdle(l.key, m.LRUIdle)
 	}
 	if m.LFUFreq != rdb.None {
-		l.tx.Access().SetFrequency(l.key, uint8(m.LFUFreq))
+		l.tx.SetFrequency(l.key, uint8(m.LFUFreq))
 	}
 	return nil
 }

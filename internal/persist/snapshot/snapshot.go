@@ -10,6 +10,7 @@ import (
 	"io"
 	"sync"
 
+	"sigrun/internal/storage/eviction"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/storage/value"
@@ -22,7 +23,7 @@ type Options struct {
 	Compress bool // rdbcompression
 	Checksum bool // rdbchecksum
 	// Access tells what a record's access bits mean at the cut.
-	Access keyspace.AccessReader
+	Access eviction.Clock
 	// Keyspace is what is saved.
 	Keyspace *keyspace.Keyspace
 	// Functions are the sources of the libraries that are saved with it.
@@ -36,7 +37,7 @@ type Options struct {
 type Encoder struct {
 	pack     *rdb.Packer
 	spare    []byte // for Finish
-	access   keyspace.AccessReader
+	access   eviction.Clock
 	keyspace *keyspace.Keyspace
 }
 
@@ -122,11 +123,11 @@ func (e *Encoder) key(dst []byte, o value.Object) (_ []byte, typ byte) {
 	if o.Rec.HasExpiry() {
 		m.ExpireMs = o.Rec.Expiry()
 	}
-	if idle, ok := e.access.Idle(o.Rec); ok {
-		m.LRUIdle = idle
+	if e.access.Policy().ByAge() {
+		m.LRUIdle = int64(e.access.Idle(o.Rec))
 	}
-	if freq, ok := e.access.Frequency(o.Rec); ok {
-		m.LFUFreq = int(freq)
+	if e.access.Policy().LFU() {
+		m.LFUFreq = int(e.access.Frequency(o.Rec))
 	}
 	typ = o.Class().RDBType(o)
 	return rdb.AppendKey(dst, m, typ, o.Rec.Key(), e.pack), typ

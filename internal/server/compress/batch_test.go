@@ -107,7 +107,7 @@ func TestCompressionKeepsTheRecord(t *testing.T) {
 		f.expectStored("after three seconds", idleOnes, 1)
 		f.locked(func() {
 			o, _ := f.LookupNoTouch(k)
-			idle := f.Access().IdleSeconds(o.Rec)
+			idle := f.Access().Idle(o.Rec)
 			if !o.Compressed() || idle != 3 || o.Rec.Expiry() != expiry || f.Dirty != 0 {
 				t.Errorf("idle for %d s, expiry %d, %d changes", idle, o.Rec.Expiry(), f.Dirty)
 			}
@@ -216,7 +216,7 @@ func TestIdleUnderLFU(t *testing.T) {
 	f.pass(0)
 	f.setText(keyspace.KeyOf([]byte("rare")), testkit.Document(1))
 	f.setText(document, testkit.Document(2))
-	f.locked(func() { f.Access().SetFrequency(document, 100) })
+	f.locked(func() { f.SetFrequency(document, 100) })
 	f.expectStored("at first", idleOnes, 1)
 	f.pass(2 * time.Minute)
 	f.expectStored("after two minutes", idleOnes, 1)

@@ -1,11 +1,65 @@
 package keyspace
 
-import "sigrun/internal/storage/census"
+import (
+	"slices"
+	"sync"
+
+	"sigrun/internal/ds/dict"
+	"sigrun/internal/sys/offheap"
+)
 
 // Census counts the keys of all databases without waiting for a slow command. It remembers the
 // counts of each shard, and uses them while that shard is held. It is safe for concurrent use. The
 // zero value is ready.
-type Census struct{ census.Counts }
+type Census struct {
+	mu     sync.Mutex
+	shards []shardCounts
+}
+
+// shardCounts is what a shard had when it was last counted.
+type shardCounts struct {
+	dbs     []KeyCounts // the databases that have keys
+	watched int
+}
+
+// KeyCounts describes the keys of one database, without those of hidden hash slots.
+type KeyCounts struct {
+	DB       int
+	Keys     int // including those that have expired, but are not deleted yet
+	Volatile int // keys with an expiry
+	Timed    int // keys whose values have parts that expire
+
+	ttlSum, ttlSamples int64
+}
+
+// AverageTTL estimates the mean time to live of the volatile keys, in milliseconds.
+func (d KeyCounts) AverageTTL() int64 { return d.ttlSum / max(d.ttlSamples, 1) }
+
+func (d *KeyCounts) add(o KeyCounts) {
+	d.Keys += o.Keys
+	d.Volatile += o.Volatile
+	d.Timed += o.Timed
+	d.ttlSum += o.ttlSum
+	d.ttlSamples += o.ttlSamples
+}
+
+// Totals returns the databases that have keys, in ascending order, and the number of watched keys.
+func (c *Census) Totals() (dbs []KeyCounts, watched int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	byDB := func(d KeyCounts, db int) int { return d.DB - db }
+	for _, s := range c.shards {
+		watched += s.watched
+		for _, d := range s.dbs {
+			i, found := slices.BinarySearchFunc(dbs, d.DB, byDB)
+			if !found {
+				dbs = slices.Insert(dbs, i, KeyCounts{DB: d.DB})
+			}
+			dbs[i].add(d)
+		}
+	}
+	return slices.DeleteFunc(dbs, func(d KeyCounts) bool { return d.Keys == 0 }), watched
+}
 
 // Update counts the shards that are free, or all if t has locked all. The owner of t holds its gate
 // or observes. Without sample, it keeps the last estimates of the times to live.
@@ -13,45 +67,71 @@ func (c *Census) Update(t *Txn, sample bool) {
 	if t.ks.Gates.Lending() && !t.Locks.All() {
 		return // the data is half changed
 	}
-	c.Recount(len(t.ks.shards), func(i int, s *census.Shard) {
-		switch sh := t.ks.shards[i]; {
-		case t.Locks.All():
-			sh.count(t, s, sample)
-		case sh.mu.TryLock():
-			sh.count(t, s, sample)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.shards == nil {
+		c.shards = make([]shardCounts, len(t.ks.shards))
+	}
+	for i, sh := range t.ks.shards {
+		if t.Locks.All() {
+			sh.count(t, &c.shards[i], sample)
+		} else if sh.mu.TryLock() {
+			sh.count(t, &c.shards[i], sample)
 			sh.mu.Unlock()
 		}
-	})
+	}
 }
 
 // count replaces s, the last count of the shard.
-func (sh *shard) count(t *Txn, s *census.Shard, sample bool) {
-	var room [4]census.Database
+func (sh *shard) count(t *Txn, s *shardCounts, sample bool) {
+	var room [4]KeyCounts
 	dbs := room[:0]
 	for slot := range len(sh.tables) + len(sh.fresh) {
 		tb := t.ks.tableAt(sh, slot)
 		if tb.d.Len() == 0 {
 			continue
 		}
-		d := census.Database{DB: t.ks.Number(slot), Keys: tb.d.Len(), Volatile: tb.d.Expires(), Timed: tb.d.Timed()}
+		d := KeyCounts{DB: t.ks.Number(slot), Keys: tb.d.Len(), Volatile: tb.d.Expires(), Timed: tb.d.Timed()}
 		sh.subtractHidden(t.ks, tb, &d)
 		if sample {
-			d.SampleTTLs(&tb.d, sh.heap, t.random, t.now)
-		} else {
-			d.KeepTTLs(s)
+			sh.sampleTTLs(t, tb, &d)
+		} else if i := slices.IndexFunc(s.dbs, func(last KeyCounts) bool { return last.DB == d.DB }); i >= 0 {
+			d.ttlSum, d.ttlSamples = s.dbs[i].ttlSum, s.dbs[i].ttlSamples
 		}
 		dbs = append(dbs, d)
 	}
-	s.Databases, s.Watched = append(s.Databases[:0], dbs...), sh.watched.Len()
+	s.dbs, s.watched = append(s.dbs[:0], dbs...), sh.watched.Len()
 }
 
-func (sh *shard) subtractHidden(ks *Keyspace, tb *table, d *census.Database) {
+func (sh *shard) subtractHidden(ks *Keyspace, tb *table, d *KeyCounts) {
 	if ks.hidden == nil {
 		return
 	}
 	for slot := range ks.hidden.All() {
-		if home := ks.shardOf(uint64(slot)); home == sh {
-			d.Subtract(tb.d.For(uint64(slot)))
+		if ks.shardOf(uint64(slot)) == sh {
+			hidden := tb.d.For(uint64(slot))
+			d.add(KeyCounts{Keys: -hidden.Len(), Volatile: -hidden.Expires(), Timed: -hidden.Timed()})
+		}
+	}
+}
+
+// ttlBuckets is how many buckets of a table an estimate looks at.
+const ttlBuckets = 8
+
+// sampleTTLs estimates the times to live in tb, which d counts.
+func (sh *shard) sampleTTLs(t *Txn, tb *table, d *KeyCounts) {
+	if d.Volatile == 0 {
+		return
+	}
+	var room [128]offheap.Ref
+	refs, pos := room[:0], t.random.Uint64()
+	for range ttlBuckets {
+		refs, pos = tb.d.Scan(sh.heap, pos, refs)
+	}
+	for _, r := range refs {
+		if rec := dict.At(sh.heap, r); rec.HasExpiry() {
+			d.ttlSum += max(rec.Expiry()-t.now, 0)
+			d.ttlSamples++
 		}
 	}
 }

@@ -29,7 +29,7 @@ func (sh *shard) noteChange(t *Txn, k Key, gone bool) {
 		t.Used(t.DB(), k.B, true)
 	}
 	if !t.access.SeesReads() && !gone {
-		t.Access().renew(k)
+		t.renew(k)
 	}
 	if t.Tracker != nil {
 		t.Tracker.Changed(t, k, !t.vanishes)

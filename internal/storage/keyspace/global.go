@@ -58,7 +58,7 @@ func (g Global) Swap(a, b int) {
 		return
 	}
 	if f := g.t.ks.indexer; f != nil {
-		g.t.Journal().Flush()
+		g.t.FlushJournal()
 		f.Swapped(g, a, b)
 	}
 	a, b = g.t.ks.slot(a), g.t.ks.slot(b)

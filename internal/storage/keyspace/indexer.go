@@ -21,7 +21,7 @@ type Indexer interface {
 
 // SetIndexer sets the Indexer, or none. It hears of the changes from now on, except for Replace.
 func (g Global) SetIndexer(f Indexer) {
-	g.t.Journal().Flush()
+	g.t.FlushJournal()
 	g.t.ks.indexer = f
 }
 

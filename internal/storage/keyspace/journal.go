@@ -5,7 +5,7 @@ package keyspace
 type journal struct {
 	entries []journalEntry
 	names   []byte
-	after   []func() // see Journal.AfterFlush
+	after   []func() // see Txn.AfterIndexing
 
 	// The first entries as a set. It is built only when somebody asks for a key.
 	set                  map[journalKey]struct{}
@@ -66,15 +66,8 @@ func (j *journal) offer(t *Txn, k Key, l *location) {
 	}
 }
 
-// Journal is the changes of a Txn that the Indexer has yet to see.
-type Journal struct{ t *Txn }
-
-// Journal returns t's view of its unreported changes.
-func (t *Txn) Journal() Journal { return Journal{t} }
-
-// Flush tells the Indexer of the changes so far. Unlock does it too.
-func (v Journal) Flush() {
-	t := v.t
+// FlushJournal tells the Indexer of the changes so far. Unlock does it too.
+func (t *Txn) FlushJournal() {
 	j := &t.journal
 	if len(j.entries) == 0 {
 		return
@@ -94,10 +87,9 @@ func (v Journal) Flush() {
 	}
 }
 
-// AfterFlush calls f as soon as the Indexer knows of t's changes so far: at once, or before t
+// AfterIndexing calls f as soon as the Indexer knows of t's changes so far: at once, or before t
 // unlocks its shards. Queries read an index without locking a shard, so only then do they see the changes.
-func (v Journal) AfterFlush(f func()) {
-	t := v.t
+func (t *Txn) AfterIndexing(f func()) {
 	if len(t.journal.entries) == 0 {
 		f()
 		return

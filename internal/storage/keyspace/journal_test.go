@@ -98,12 +98,12 @@ func TestJournalReleasesLargeArrays(t *testing.T) {
 
 func TestAfterFlushWaitsForTheIndexer(t *testing.T) {
 	f, r := followed(t)
-	call := func(name string) { f.Txn.Journal().AfterFlush(func() { r.heard = append(r.heard, name) }) }
+	call := func(name string) { f.Txn.AfterIndexing(func() { r.heard = append(r.heard, name) }) }
 	f.LockAll()
 	call("at once")
 	f.write(0, "doc:1")
 	call("later")
-	f.Txn.Journal().Flush()
+	f.Txn.FlushJournal()
 	f.write(0, "doc:2")
 	f.Unlock()
 

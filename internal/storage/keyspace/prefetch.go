@@ -19,7 +19,7 @@ func (ks *Keyspace) Prefetcher() Prefetcher { return Prefetcher{ks} }
 // a set member. If the value is a table, that is the part's bucket, and Record should follow.
 // Otherwise it is the value's first block. Part does nothing while the shard is locked. The caller
 // holds its gate, has no shard locked, and should have prefetched the record of k already.
-func (f Prefetcher) Part(db int, k Key, part []byte) (p Place) {
+func (f Prefetcher) Part(db int, k Key, part []byte) (p Hint) {
 	sh := f.ks.shardOf(k.Hash)
 	if !sh.mu.TryLock() {
 		return p
@@ -44,8 +44,8 @@ func (sh *shard) prefetchValue(db int, k Key) *dict.Dict {
 	return o.Table()
 }
 
-// Place is where a key's record may be, found by Prefetcher.Bucket.
-type Place struct {
+// Hint is where a key's record may be, found by Prefetcher.Bucket.
+type Hint struct {
 	at  unsafe.Pointer // a bucket, then its child; nil if there is nothing to load
 	tag uint8
 }
@@ -53,13 +53,13 @@ type Place struct {
 // Bucket starts loading the bucket of a key in database db. Some time later, Record loads the record. Child follows
 // later still, for the few records that lie in an overflow bucket. The caller holds its gate but has not locked the
 // shard, so the result may be stale and serves for nothing else.
-func (f Prefetcher) Bucket(db int, hash uint64) Place {
+func (f Prefetcher) Bucket(db int, hash uint64) Hint {
 	if !f.mayRead(db) {
-		return Place{}
+		return Hint{}
 	}
 	sh := f.ks.shardOf(hash)
 	b, tag := sh.tables[db].d.For(hash).Prefetch(sh.heap, hash)
-	return Place{at: b, tag: tag}
+	return Hint{at: b, tag: tag}
 }
 
 // mayRead reports whether a gate is enough to read the tables of database db. A global Txn that has lent the
@@ -72,15 +72,15 @@ func (s *Staging) Prefetch(t *Txn, hash uint64) {
 	t.staged[sh.index].d.For(hash).Prefetch(sh.heap, hash)
 }
 
-// Record starts loading the record at a place that Bucket found.
-func (f Prefetcher) Record(p *Place) {
+// Record starts loading the record at a hint that Bucket found.
+func (f Prefetcher) Record(p *Hint) {
 	if p.at != nil {
 		p.at = dict.PrefetchRecord(f.ks.space, p.at, p.tag)
 	}
 }
 
-// Child starts loading the record at a place that Record has seen.
-func (f Prefetcher) Child(p *Place) {
+// Child starts loading the record at a hint that Record has seen.
+func (f Prefetcher) Child(p *Hint) {
 	if p.at != nil {
 		dict.PrefetchChild(f.ks.space, p.at, p.tag)
 	}
@@ -130,12 +130,12 @@ func (a *SlotPrefetcher) add(db int, keys []Key) {
 // bytes of one part. It takes each step for all keys before the next. It skips the shards
 // that are locked, and holds the others for a microsecond or two.
 func (f Prefetcher) Values(db int, keys []Key, part []byte, size int) {
-	places := make([]Place, 0, 16)
+	hints := make([]Hint, 0, 16)
 	for _, k := range keys {
-		places = append(places, f.Bucket(db, k.Hash))
+		hints = append(hints, f.Bucket(db, k.Hash))
 	}
-	for i := range places {
-		f.Record(&places[i])
+	for i := range hints {
+		f.Record(&hints[i])
 	}
 	held, tables := make([]*shard, 0, 16), make([]*dict.Dict, 0, 16)
 	for _, k := range keys {
@@ -160,16 +160,16 @@ func (f Prefetcher) Values(db int, keys []Key, part []byte, size int) {
 
 // prefetchParts only reads, so any heap of the space will do.
 func prefetchParts(h *offheap.Heap, tables []*dict.Dict, part []byte, size int) {
-	hash, places := dict.Hash(part), make([]Place, 0, 16)
+	hash, hints := dict.Hash(part), make([]Hint, 0, 16)
 	for _, d := range tables {
 		d.PrefetchDirectory(h, hash)
 	}
 	for _, d := range tables {
 		if bucket, tag := d.Prefetch(h, hash); bucket != nil && size > 0 {
-			places = append(places, Place{at: bucket, tag: tag})
+			hints = append(hints, Hint{at: bucket, tag: tag})
 		}
 	}
-	for _, p := range places {
+	for _, p := range hints {
 		dict.PrefetchRecord(h.Space(), p.at, p.tag)
 	}
 	var pos dict.Pos

@@ -55,9 +55,7 @@ type Stats struct {
 //
 //	Strings    storing and editing strings
 //	Expiry     times to live, and what counts as expired
-//	Access     what the eviction policy knows about a key
 //	Waits      the clients that are blocked on keys
-//	Journal    the changes that the Indexer has yet to see
 //	Database   the selected database as a whole
 //	HashSlots  its keys by hash slot
 //	Global     all databases
@@ -145,7 +143,7 @@ func (t *Txn) RelockUnlessStalled(more []Key) event.Event {
 // Unlock unlocks the shards that t has locked.
 func (t *Txn) Unlock() {
 	if len(t.journal.entries) > 0 {
-		t.Journal().Flush() // the Indexer reads the changed keys, so it needs their shards
+		t.FlushJournal() // the Indexer reads the changed keys, so it needs their shards
 	}
 	if t.knowsInstants {
 		t.instants, t.knowsInstants = nil, false

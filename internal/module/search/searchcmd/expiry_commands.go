@@ -57,7 +57,7 @@ func (f indexCommands) dropMarked(c *command.Ctx) error {
 	if err := mayChange(c, ix); err != nil {
 		return err
 	}
-	c.Tx.Journal().Flush() // earlier writes of a transaction are uses too
+	c.Tx.FlushJournal() // earlier writes of a transaction are uses too
 	if ix.Usage.Expiry() != search.Marked {
 		c.W.Null()
 		return nil
