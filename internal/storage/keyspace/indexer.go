@@ -51,3 +51,100 @@ func (c Changes) LookupRaw(db int, k Key) (value.Object, bool) {
 	c.t.Select(db)
 	return c.t.LookupRaw(k)
 }
+
+// journal lists the indexed keys that a Txn has changed. The Indexer gets them later,
+// because a change is noted before it is made.
+type journal struct {
+	entries []journalEntry
+	names   []byte
+	after   []func() // see Txn.AfterIndexing
+
+	// The first entries as a set. It is built only when somebody asks for a key.
+	set                  map[journalKey]struct{}
+	setEntries, setNames int // how much of the lists it covers
+}
+
+// journalEntry is small, because a script may change any number of keys. Its key's name follows
+// that of the entry before it in journal.names.
+type journalEntry struct {
+	hash uint64
+	size int // of the name, in bytes
+	slot int
+}
+
+type journalKey struct {
+	slot int
+	name string
+}
+
+// endsWith reports whether k is the key of the last entry.
+func (j *journal) endsWith(slot int, k Key) bool {
+	if len(j.entries) == 0 {
+		return false
+	}
+	last := j.entries[len(j.entries)-1]
+	return last.slot == slot && string(j.names[len(j.names)-last.size:]) == string(k.B)
+}
+
+func (j *journal) note(t *Txn, k Key) {
+	if j.endsWith(t.db, k) {
+		return
+	}
+	if t.db != stagedSlot && t.ks.indexer.Covers(t.DB(), k.B) {
+		j.names = append(j.names, k.B...)
+		j.entries = append(j.entries, journalEntry{k.Hash, len(k.B), t.db})
+	}
+}
+
+// has reports whether k is the key of any entry.
+func (j *journal) has(slot int, k Key) bool {
+	if j.set == nil && len(j.entries) > 0 {
+		j.set = map[journalKey]struct{}{}
+	}
+	for _, e := range j.entries[j.setEntries:] {
+		j.set[journalKey{e.slot, string(j.names[j.setNames:][:e.size])}] = struct{}{}
+		j.setEntries++
+		j.setNames += e.size
+	}
+	_, found := j.set[journalKey{slot, string(k.B)}]
+	return found
+}
+
+// offer shows the value of k to the Indexer, unless t has changed it already.
+func (j *journal) offer(t *Txn, k Key, l *location) {
+	f := t.ks.indexer
+	if t.db != stagedSlot && f.Preserves(t.DB(), k.B) && !j.has(t.db, k) {
+		f.Preserve(t.DB(), k.B, l.object())
+	}
+}
+
+// FlushJournal tells the Indexer of the changes so far. Unlock does it too.
+func (t *Txn) FlushJournal() {
+	j := &t.journal
+	if len(j.entries) == 0 {
+		return
+	}
+	used := t.Used // the Indexer's reads are not the command's
+	t.Used = nil
+	t.ks.indexer.Changed(Changes{t})
+	t.Used, j.entries, j.names = used, j.entries[:0], j.names[:0]
+	j.set, j.setEntries, j.setNames = nil, 0, 0
+	after := j.after
+	j.after = nil
+	if cap(j.names) > 64<<10 {
+		*j = journal{}
+	}
+	for _, f := range after {
+		f()
+	}
+}
+
+// AfterIndexing calls f as soon as the Indexer knows of t's changes so far: at once, or before t
+// unlocks its shards. Queries read an index without locking a shard, so only then do they see the changes.
+func (t *Txn) AfterIndexing(f func()) {
+	if len(t.journal.entries) == 0 {
+		f()
+		return
+	}
+	t.journal.after = append(t.journal.after, f)
+}

@@ -2,6 +2,7 @@ package keyspace
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"runtime"
 	"strconv"
@@ -10,6 +11,7 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/rng"
+	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/eviction"
 	"sigrun/internal/storage/value"
 )
@@ -408,5 +410,18 @@ func TestWatchOverSwap(t *testing.T) {
 		}
 		w.Unwatch()
 		f.Unlock()
+	}
+}
+
+func TestSeedStaysWhileAKeyspaceIsOpen(t *testing.T) {
+	ks, err := New(Options{Databases: 1})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer ks.Close()
+	before := KeyOf([]byte("k")).Hash
+	if _, err := New(Options{Databases: 1, HashSeed: "other"}); !errors.Is(err, dict.ErrSeedInUse) ||
+		KeyOf([]byte("k")).Hash != before {
+		t.Errorf("a second seed was not refused cleanly: %v", err)
 	}
 }

@@ -195,3 +195,37 @@ func (t *Txn) CopyTo(src Key, db int, dst Key) {
 	o.Class().Copy(t.Heap(dst), t.buf, o)
 	t.putBuffer(t.ks.slot(db), dst, shapeOf(o))
 }
+
+// Heap is where the blocks of k's value come from.
+func (t *Txn) Heap(k Key) *offheap.Heap {
+	sh := t.ks.shardOf(k.Hash)
+	return sh.heap
+}
+
+// Store makes k hold a value whose blocks come from Heap(k), with the given
+// expiry, and reports whether the key is new. What k held is freed.
+func (t *Txn) Store(k Key, kind dict.Kind, word uint64, expiry int64) (added bool) {
+	var l location
+	found := t.find(k, &l)
+	dict.PutWord(l.put(t, k, found, dict.Shape{Kind: kind, Expiry: expiry}), word)
+	l.filled(t, k, kind)
+	return !found
+}
+
+// remove deletes the record at l. The caller has called beforeChange.
+func (l *location) remove(t *Txn, k Key) {
+	t.ks.free(l.sh, l.object())
+	l.detach(t, k)
+}
+
+// detach is remove without freeing the value.
+func (l *location) detach(t *Txn, k Key) {
+	l.sh.noteChange(t, k, true)
+	if l.tb.tags != nil {
+		l.tb.untag(t.ks, l.object())
+	}
+	l.tb.counts.add(l.object().Rec.Kind(), -1)
+	r := l.pos.Ref()
+	l.tb.d.Delete(l.d, l.sh.heap, &l.pos)
+	l.sh.heap.Free(r, offheap.Records)
+}

@@ -9,7 +9,6 @@ import (
 	"sigrun/internal/storage/keyspace/shardlock"
 	"sigrun/internal/storage/keyspace/waitlist"
 	"sigrun/internal/storage/value"
-	"sigrun/internal/sys/offheap"
 )
 
 // Reason says why a key vanished without a command that deleted it.
@@ -290,22 +289,4 @@ func (t *Txn) LookupWrite(k Key) (o value.Object, ok bool) {
 func (t *Txn) Exists(k Key) bool {
 	var l location
 	return t.find(k, &l)
-}
-
-// remove deletes the record at l. The caller has called beforeChange.
-func (l *location) remove(t *Txn, k Key) {
-	t.ks.free(l.sh, l.object())
-	l.detach(t, k)
-}
-
-// detach is remove without freeing the value.
-func (l *location) detach(t *Txn, k Key) {
-	l.sh.noteChange(t, k, true)
-	if l.tb.tags != nil {
-		l.tb.untag(t.ks, l.object())
-	}
-	l.tb.counts.add(l.object().Rec.Kind(), -1)
-	r := l.pos.Ref()
-	l.tb.d.Delete(l.d, l.sh.heap, &l.pos)
-	l.sh.heap.Free(r, offheap.Records)
 }

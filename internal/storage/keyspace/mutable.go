@@ -3,7 +3,6 @@ package keyspace
 import (
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/value"
-	"sigrun/internal/sys/offheap"
 )
 
 // Mutable is the value of a key that lies outside its record, for a command that is
@@ -114,20 +113,4 @@ func (m *Mutable) Remove() {
 	dirty := m.t.Dirty
 	m.l.remove(m.t, m.k)
 	m.t.Dirty = dirty
-}
-
-// Heap is where the blocks of k's value come from.
-func (t *Txn) Heap(k Key) *offheap.Heap {
-	sh := t.ks.shardOf(k.Hash)
-	return sh.heap
-}
-
-// Store makes k hold a value whose blocks come from Heap(k), with the given
-// expiry, and reports whether the key is new. What k held is freed.
-func (t *Txn) Store(k Key, kind dict.Kind, word uint64, expiry int64) (added bool) {
-	var l location
-	found := t.find(k, &l)
-	dict.PutWord(l.put(t, k, found, dict.Shape{Kind: kind, Expiry: expiry}), word)
-	l.filled(t, k, kind)
-	return !found
 }
