@@ -67,7 +67,7 @@ func (c *Census) Totals() (dbs []KeyCounts, watched int) {
 // or observes. Without sample, it keeps the last estimates of the times to live.
 func (c *Census) Update(t *Txn, sample bool) {
 	if t.ks.Gates.Lending() && !t.Locks.All() {
-		return // the data is half changed
+		return // a slow global transaction is in the middle of its changes
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -6,6 +6,16 @@ import (
 	"sigrun/internal/storage/keyspace/watch"
 )
 
+// Many parts of the server follow the keys. If each handler had to tell them, one of hundreds would forget. So the
+// operations of a Txn do it, in two steps, both with the key's shard locked.
+//
+// beforeChange is for the readers that work on an earlier state of the data: a cut, an Instant, a paused search. It
+// shows them the old value while that still exists. It runs even if the command then changes nothing.
+//
+// changed is for those who only need to know the key: the Tracker, the Indexer, watchers and blocked clients. It may
+// run before the new value is in place, so the ones that read the value are only noted here, and act before the Txn
+// unlocks. It must follow beforeChange, because the Indexer is not offered a key that is already in the journal.
+
 // beforeChange shows the record at l, which is about to change, to the readers that need its present value.
 func (l *location) beforeChange(t *Txn, k Key) {
 	if l.tb.tags != nil {
@@ -40,7 +50,7 @@ func (sh *shard) noteChange(t *Txn, k Key, gone bool) {
 	if sh.watched.Len() > 0 {
 		sh.watched.Changed(t.DB(), k.B, gone)
 	}
-	if t.ks.WaitedFor() > 0 {
+	if t.ks.WaitedFor() > 0 { // a waiter for k was counted under this shard's lock, so none is missed
 		t.waits.Changed(ReadyKey{Key: k, DB: t.DB()})
 	}
 }

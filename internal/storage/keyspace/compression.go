@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sigrun/internal/base/invariant"
 	"sigrun/internal/storage/codec"
 	"sigrun/internal/storage/expansion"
 	"sigrun/internal/storage/value"
@@ -13,7 +14,7 @@ import (
 // Compression is what a keyspace knows about its compressed values. Package server/compress decides when to compress,
 // and does it through a Sweep. Lookups expand the values that are changed in place or read often.
 //
-// Neither step changes what a key holds. So they are nothing to a cut, a watcher, an index or the feed, and they keep
+// Neither step changes what a key holds. So no cut, watcher, index or feed hears of them, and they keep
 // the record's access and epoch bits.
 //
 // It is safe for concurrent use.
@@ -67,7 +68,7 @@ type sweepPosition struct {
 	record int // within the bucket, which may hold a dozen large values
 }
 
-// sweepRecords take some ten microseconds.
+// sweepRecords is the most that one call of Next visits. That takes some ten microseconds.
 const sweepRecords = 256
 
 // Next visits the next records of one shard, until visit returns false or there have been enough. table is for Find.
@@ -117,7 +118,7 @@ func (s *Sweep) bucket(tb *table, p *sweepPosition, visit func(int, value.Object
 	return true
 }
 
-// lockTries outlast a usual command.
+// lockTries is how often TryLock tries, which takes longer than a usual command holds a shard.
 const lockTries = 200
 
 // TryLock locks the shard that Next has visited, unless somebody holds it for longer. The caller unlocks t.
@@ -149,7 +150,8 @@ func (s *Sweep) Find(t *Txn, table int, k Key) (o value.Object, ok bool) {
 // Replace stores f, a frame of its flat form, in the place of the value of k that Find has just returned.
 func (s *Sweep) Replace(t *Txn, k Key, f codec.Frame) {
 	o := s.at.object()
-	access := o.Rec.Access()
+	invariant.Assert(s.at.sh.frozenAt(o) == nil, "compressing a frozen value")
+	access := o.Rec.Access() // reshape counts as a use
 	shape, stub := o.Compress(f)
 	o.Class().Free(o)
 	copy(s.at.reshape(t, k.B, shape), stub[:])

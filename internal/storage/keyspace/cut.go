@@ -117,7 +117,7 @@ func (c *Cut) Abort() {
 	c.Pacer.Hurry() // the next cut, or the exit, waits
 }
 
-// claim gives r the epoch bit of saved records, and reports whether it had the other.
+// claim marks r as saved, and reports whether it was unsaved. The caller has locked its shard.
 func (c *Cut) claim(r dict.Rec) bool {
 	bit := c.bit
 	if c.inverted != nil && c.inverted.Has(hashslot.Slot(r.Key())) {
@@ -132,7 +132,8 @@ func (c *Cut) claim(r dict.Rec) bool {
 
 // take hands o to the walker, unless the cut has it already.
 func (c *Cut) take(sh *shard, tb *table, o value.Object) {
-	if !c.claim(o.Rec) || c.broken.Load() {
+	unsaved := c.claim(o.Rec) // even after Abort, so that all bits agree in the end
+	if !unsaved || c.broken.Load() {
 		return
 	}
 	if frozen := c.freeze(sh, tb.home, o); !frozen {
@@ -159,6 +160,7 @@ func (g Global) startCut(only *hashslot.SlotSet, walker, writers Saver) *Cut {
 		var size [2]int
 		for i, sh := range ks.shards {
 			column[i] = sh.tables[db]
+			// The table remembers its database, because SWAPDB may move it before it is saved.
 			column[i].cut, column[i].home = c, db
 			size[0] += column[i].d.Len()
 			size[1] += column[i].d.Expires()

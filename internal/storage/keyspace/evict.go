@@ -8,11 +8,16 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// Evictor chooses keys to evict: it samples some keys of each database, keeps
-// the best candidates of all samples so far, and takes the best of them.
+// A full cache has to find the keys that are least worth keeping. An exact order, such as an LRU list, would cost two
+// links in each record and an update on each read. So, as in Valkey, a record has only 24 bits about its use (package
+// eviction). The Evictor samples a few keys of each database, keeps the best candidates of all samples in a pool, and
+// evicts the best of those. It locks one shard at a time, so a candidate is only a name that it has to look up again.
 //
-// It evicts nothing while a slow command holds a shard. The other shards would pay for all that is written meanwhile,
-// and for the command's temporary memory, and would soon have only their hottest keys left to give.
+// Eviction stops while a slow command holds a shard. The obvious alternative is to skip that shard. But then the other
+// shards would pay for all that is written meanwhile. A union of 60 keys leaves about five of 32 shards free, and those
+// would soon lose even their hottest keys. The caller learns of the stall, and decides whether writes wait for it.
+
+// Evictor chooses and deletes the keys to evict. It is not safe for concurrent use.
 type Evictor struct {
 	// Stall is the slow command that has stopped the last call of Evict, if any.
 	Stall event.Event
@@ -45,7 +50,7 @@ func (e *Evictor) Evict(t *Txn, except Hashes) int64 {
 	}
 	for tries := 0; tries < 100 && !e.Stall.Exists(); tries++ {
 		if !e.sample(t, p) {
-			clear(e.quiet)
+			clear(e.quiet) // a skipped database may have keys by now
 			if !e.sample(t, p) {
 				return 0
 			}
@@ -84,11 +89,12 @@ func (e *Evictor) take(t *Txn, p eviction.Policy, c eviction.Candidate) int64 {
 	defer t.Unlock()
 	k := Key{B: c.Key, Hash: c.Hash}
 	var l location
-	if t.Hidden(k.B) || !t.find(k, &l) || p.Volatile() && !l.object().Rec.HasExpiry() {
+	evictable := !t.Hidden(k.B) && t.find(k, &l) && (!p.Volatile() || l.object().Rec.HasExpiry())
+	if !evictable { // it has changed since it was sampled
 		return 0
 	}
 	before := l.sh.heap.Used()
-	later := int64(0) // bytes that are freed in the background
+	later := int64(0) // what the trash will free counts now, or the caller would evict further keys for it
 	if o := l.object(); lazily(o) {
 		later = int64(o.Class().Outside(o))
 	}
@@ -169,7 +175,7 @@ func (e *Evictor) sampleShard(t *Txn, p eviction.Policy, shard, want int) (got i
 			continue
 		}
 		e.refs, pos = d.Scan(sh.heap, pos, e.refs[:0])
-		e.shuffle()
+		e.shuffle() // or the last records of a bucket would rarely be sampled
 		for _, r := range e.refs {
 			rec := dict.At(sh.heap, r)
 			if got == want {

@@ -8,6 +8,18 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
+// A key is gone for clients from the moment it expires, but deleting it takes its shard. A timer or a heap entry for
+// each key would cost memory, and time on every write. So a key is deleted when it is found to have expired:
+//
+//   - Every lookup compares the expiry with the Txn's time (Txn.find). That time is frozen, so no key expires in the
+//     middle of a command.
+//   - The Sweeper finds the keys that nobody asks for. Sampling would leave a share of them in memory. Instead each
+//     segment of a table knows its earliest expiry, so a round can cover all keys and skip what is not due.
+//
+// Either way the Observer hears of the deletion, and puts it into the feed. A replica must wait for that deletion,
+// because its clock differs and a command that extends the key's life may be on its way. With KeepExpired it hides
+// expired keys from its clients, but not from the commands of its primary (Txn.SeeExpired).
+
 // Expiry sets and reads when keys expire, as of a Txn's frozen time.
 type Expiry struct{ t *Txn }
 
@@ -74,9 +86,8 @@ func (e Expiry) Horizon() int64 {
 	return t.now
 }
 
-// Sweeper actively deletes expired keys and expired parts of values. It cycles through
-// all tables. Each segment knows its earliest expiry, so the sweeper skips segments
-// with nothing due, and finds everything expired in one round.
+// Sweeper deletes expired keys and expired parts of values, in rounds over all tables. It skips a shard that a slow
+// command holds. The zero value is ready.
 type Sweeper struct {
 	db, shard int
 	pos       uint64
@@ -99,7 +110,7 @@ func (s *Sweeper) Sweep(t *Txn, more func() bool) (done bool) {
 		return true
 	}
 	here, noTouch := t.db, t.NoTouch
-	t.NoTouch = true
+	t.NoTouch = true // expiring a field is no use of its key
 	defer func() { t.db, t.NoTouch = here, noTouch }()
 	s.volatile = false
 	for n := t.ks.dbs * len(t.ks.shards); n > 0; {
@@ -153,12 +164,12 @@ func (s *Sweeper) segment(t *Txn) (last bool) {
 	s.refs, next = d.Expired(sh.heap, s.pos, t.now-1, due, s.refs[:0])
 	left := sweepParts
 	for _, r := range s.refs {
-		s.key = append(s.key[:0], dict.At(sh.heap, r).Key()...)
+		s.key = append(s.key[:0], dict.At(sh.heap, r).Key()...) // the Observer needs it after the record is freed
 		if t.Hidden(s.key) {
-			break // so is the whole segment
+			break // a segment belongs to one hash slot, so its other keys are hidden too
 		}
 		k := KeyOf(s.key)
-		if !t.Exists(k) { // deletes it, if it has expired itself
+		if !t.Exists(k) { // the lookup has deleted it; otherwise only parts of its value are due
 			continue
 		}
 		left -= s.parts.expire(t, k, left)
@@ -215,7 +226,7 @@ func (p *parts) expire(t *Txn, k Key, n int) int {
 	if left == 0 {
 		m.Remove()
 	}
-	t.Dirty = dirty
+	t.Dirty = dirty // no command has made this change
 	if t.observer != nil {
 		t.observer.PartsVanished(t, k.B, p.list(), left == 0)
 	}

@@ -5,16 +5,15 @@ import (
 	"sync/atomic"
 	"unsafe"
 
+	"sigrun/internal/base/invariant"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/offheap"
 )
 
-// freezeFrom is the number of elements from which a table is saved in slices instead of at once.
-// For values with ordered parts the threshold is value.FreezeFrom.
-const freezeFrom = 256
-
-// frozen is a large value that a cut saves in slices. There are three kinds.
+// Saving a value of millions of elements in one step would hold its shard for seconds, and would copy all of it because
+// one element changes. So a cut (cut.go) only freezes a large value, and the walker saves it in slices while commands
+// go on using it. There are three ways to do that.
 //
 // A table marks the elements that are still unsaved (see dict.Freeze). A writer saves such an
 // element into buf before changing it. The walker saves the others and emits both, in any order.
@@ -31,6 +30,12 @@ const freezeFrom = 256
 // its turn. This takes at most what the changed records and elements took at the cut; a tighter
 // bound would make writers wait for the disk. A value that is saved as commands need not be
 // contiguous.
+
+// freezeFrom is the number of elements from which a table is saved in slices instead of at once.
+// For values with ordered parts the threshold is value.FreezeFrom.
+const freezeFrom = 256
+
+// frozen is a large value that a cut saves in slices.
 type frozen struct {
 	class      *value.Class
 	db         int
@@ -129,6 +134,7 @@ func (sh *shard) take(f *frozen) {
 	if sh.frozen == nil {
 		sh.frozen = map[unsafe.Pointer]*frozen{}
 	}
+	invariant.Assert(sh.frozen[f.structure] == nil, "a value is frozen twice")
 	sh.frozen[f.structure] = f
 	f.home.Store(sh)
 }

@@ -36,7 +36,7 @@ func (g Global) Flush(db int, async bool) (removed int) {
 				continue
 			}
 			removed += n
-			sh.tables[i] = g.t.ks.newTable()
+			sh.tables[i] = g.t.ks.newTable() // a cut or an Instant keeps the old one
 			if async {
 				g.t.ks.trash.add(discarded{sh: sh, tb: tb})
 				continue
@@ -58,7 +58,7 @@ func (g Global) Swap(a, b int) {
 		return
 	}
 	if f := g.t.ks.indexer; f != nil {
-		g.t.FlushJournal()
+		g.t.FlushJournal() // while its keys are still in the databases that it names
 		f.Swapped(g, a, b)
 	}
 	a, b = g.t.ks.slot(a), g.t.ks.slot(b)

@@ -2,6 +2,10 @@ package keyspace
 
 import "sigrun/internal/storage/value"
 
+// A search index has to change together with its keys, although no command knows of it. Telling the Indexer of each
+// change at once would not work: a change is noted before it is made, and one command may change a key many times. So a
+// Txn lists the indexed keys in its journal, and hands the list over just before it unlocks its shards.
+
 // Indexer keeps something, such as a search index, in step with the keys.
 type Indexer interface {
 	// Covers reports whether changes of the key matter. It is called concurrently.
@@ -9,7 +13,7 @@ type Indexer interface {
 	// Preserves reports whether somebody needs the present value of a key that is about to change. It is called
 	// concurrently.
 	Preserves(db int, key []byte) bool
-	// Preserve follows if so, unless the Txn has changed the key since the last Changed. o is valid during the call.
+	// Preserve gets that value, unless the Txn has changed the key since the last Changed. o is valid during the call.
 	Preserve(db int, key []byte, o value.Object)
 	// Changed is called once for all changes of a Txn, before it unlocks its shards.
 	Changed(Changes)
@@ -52,8 +56,7 @@ func (c Changes) LookupRaw(db int, k Key) (value.Object, bool) {
 	return c.t.LookupRaw(k)
 }
 
-// journal lists the indexed keys that a Txn has changed. The Indexer gets them later,
-// because a change is noted before it is made.
+// journal lists the indexed keys that a Txn has changed.
 type journal struct {
 	entries []journalEntry
 	names   []byte

@@ -1,25 +1,34 @@
-// Package keyspace holds the data: databases of keys, divided into shards. A Txn is the
-// only way to reach them.
+// Package keyspace holds the data: databases of keys, divided into shards. A Txn is the only way to reach them.
 //
-// A key's hash selects its shard. Each shard has a lock, a heap and one table per
-// database. A Txn locks the shards of all its keys in ascending order, so
-// others see its work as one atomic step. The locks themselves are private to this
-// package.
+// A key's hash selects its shard, or in a cluster its hash slot does. Each shard has a lock, a heap and one table per
+// database. A Txn locks the shards of all its keys before it begins, so others see its work as one atomic step.
 //
-// Scripts, FLUSHALL and the cut of a snapshot lock all shards without taking any shard
-// lock. Each event loop and background worker holds its own Gate while it uses shards,
-// and a global Txn takes all gates. A loop holds its gate for a whole batch of
-// commands, so it pays for one uncontended lock per batch. A slow command keeps its shards but gives
-// up its gate: see aside.go.
+// Three subjects need no access to tables, and have packages of their own:
 //
-// Snapshots don't fork: see cut.go. Expiry and eviction: expire.go, evict.go.
-// Compressed values: compression.go.
-// In a cluster, the hash slot selects the shard: see hashslots.go.
+//	shardlock   the locks and their order: shards, gates and passes
+//	waitlist    the clients that are blocked on keys
+//	watch       the keys of WATCH
 //
-// Invariants: (1) only a Txn that has locked a record's shard reads or changes the
-// record; (2) a record older than the current cut is handed to the cut before it is
-// changed or deleted; (3) a Txn copies every key or value that it keeps, because
-// arguments are views into a read buffer.
+// The other protocols are explained in their files:
+//
+//	change.go       who hears of a change, and when
+//	cut.go          snapshots without fork; also walk.go, handoff.go and frozen.go
+//	expire.go       expiry
+//	evict.go        eviction
+//	trash.go        freeing in the background
+//	compact.go      defragmentation
+//	compression.go  finding and replacing values to compress
+//	indexer.go      keeping search indexes in step
+//	instant.go      consistent queries by tags
+//	hashslots.go    the hash slots of a cluster
+//	staging.go      loading beside the visible data
+//
+// All of them rely on these invariants:
+//
+//  1. A record is read or changed only with its shard locked.
+//  2. Nobody keeps a reference to a block after unlocking its shard, unless the value is pinned or frozen.
+//  3. A record that a cut still needs is handed to the cut before it is changed or deleted.
+//  4. A Txn copies every key or value that it keeps, because arguments are views into a read buffer.
 package keyspace
 
 import (
@@ -63,7 +72,7 @@ type Keyspace struct {
 	clock     clock.Clock
 	policy    eviction.Settings
 	cutting   atomic.Bool
-	epoch     atomic.Uint32 // its lowest bit is the epoch bit of records that the current cut needs no more
+	epoch     atomic.Uint32 // its lowest bit is the epoch bit of new records; see cut.go
 	trash     trash
 	instants  cowlist.List[*Instant] // those that have not ended
 	staged    cowlist.List[*column]  // of all Stagings

@@ -21,7 +21,7 @@ func (sh *shard) listedValue(tb *table, key string) (o value.Object, ok bool) {
 	return o, ok && o.Listed()
 }
 
-// AnyListed reports whether any database has a listed value. It looks only at keys that have had one of late.
+// AnyListed reports whether any database has a listed value. It looks only at keys in the lists.
 func (g Global) AnyListed() bool {
 	for _, sh := range g.t.ks.shards {
 		for _, tb := range sh.tables {
@@ -53,7 +53,7 @@ func (m *Maintainer) Step(t *Txn) (done bool) {
 	return done
 }
 
-// stepIn is Step for one shard. It reports whether that had another key.
+// stepIn is Step for one shard. It reports whether the shard had another key.
 func (m *Maintainer) stepIn(t *Txn, sh *shard) (found bool) {
 	if t.Locks.LockShardUnlessStalled(sh.index).Exists() {
 		return false

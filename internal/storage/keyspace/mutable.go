@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"sigrun/internal/base/invariant"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/value"
 )
@@ -62,6 +63,7 @@ func (m *Mutable) NoteDue(ms int64) { m.l.d.NoteDue(m.Heap, &m.l.pos, ms) }
 // Text returns the string of m for the caller to change in place. It may convert the record to an
 // editable kind, which does not count as a change. Earlier views of the string become invalid.
 func (m *Mutable) Text() []byte {
+	invariant.Assert(m.IsString(), "editing another type as a string")
 	switch m.Rec.Kind() {
 	case dict.KindLoose:
 	case dict.KindBlob:

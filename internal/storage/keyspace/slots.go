@@ -10,7 +10,7 @@ import (
 // nearDatabases is how many databases have tables from the start.
 //
 // There may be billions of databases, most of them never used. So a table is found by its
-// database's slot. For the first nearDatabases the slot is the database's number. Any other
+// database's slot, which has nothing to do with hash slots. For the first nearDatabases it is their number. Any other
 // database takes the next free slot when it is first selected.
 //
 // A shard makes its table for a new slot on first use, and keeps it in shard.fresh, because others

@@ -3,6 +3,7 @@ package keyspace
 import (
 	"sync"
 
+	"sigrun/internal/base/invariant"
 	"sigrun/internal/storage/keyspace/watch"
 )
 
@@ -73,12 +74,14 @@ func (g Global) Replace(s *Staging) {
 		slot := ks.slot(db)
 		ks.settle()
 		for i, tb := range *tables {
+			invariant.Assert(tb.staged && tb.cut == nil, "a staged table has been visible")
 			tb.staged = false
 			ks.shards[i].tables[slot] = tb
 		}
 	}
 	clear(s.dbs)
-	ks.epoch.Store(0) // the bit of all staged records, however many cuts they have missed
+	// No cut has flipped the staged records, so all have the epoch bit 0. A running cut has its own copy of the bit.
+	ks.epoch.Store(0)
 	ks.inverted = nil
 	for db := range nearDatabases {
 		ks.slots.generation(db).Add(1)

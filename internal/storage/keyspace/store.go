@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"sigrun/internal/base/invariant"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/offheap"
@@ -36,7 +37,7 @@ func (l *location) put(t *Txn, k Key, found bool, s dict.Shape) []byte {
 	return l.reshape(t, k.B, s)
 }
 
-// filled follows put, once the record of k holds its value.
+// filled enters the new value of k in its table's counts, tags and list. It follows put for all types but strings.
 func (l *location) filled(t *Txn, k Key, kind dict.Kind) {
 	l.tb.counts.add(kind, 1)
 	class := value.ClassOf(kind)
@@ -67,6 +68,7 @@ func (l *location) insert(t *Txn, k Key, s dict.Shape) []byte {
 	v := s.Write(h.Ptr(r), k.B)
 	rec := dict.At(h, r)
 	rec.SetAccess(t.access.Fresh())
+	// A new record counts as saved, so that a running cut leaves it out.
 	epoch := uint8(t.ks.epoch.Load() & 1)
 	if t.ks.inverted != nil && t.ks.inverted.Has(k.Slot()) {
 		epoch ^= 1
@@ -156,7 +158,7 @@ func (t *Txn) move(src Key, slot int, dst Key) {
 	o := l.object()
 	s := shapeOf(o)
 	t.buf = append(t.buf[:0], o.Rec.Value()...)
-	l.beforeChange(t, src)
+	l.beforeChange(t, src) // this may freeze the value, so it comes before rehome
 	home := t.ks.shardOf(dst.Hash)
 	rehome(l.sh, home, o)
 	l.detach(t, src)
@@ -205,6 +207,7 @@ func (t *Txn) Heap(k Key) *offheap.Heap {
 // Store makes k hold a value whose blocks come from Heap(k), with the given
 // expiry, and reports whether the key is new. What k held is freed.
 func (t *Txn) Store(k Key, kind dict.Kind, word uint64, expiry int64) (added bool) {
+	invariant.Assert(kind >= dict.KindOther, "a string is stored as a word")
 	var l location
 	found := t.find(k, &l)
 	dict.PutWord(l.put(t, k, found, dict.Shape{Kind: kind, Expiry: expiry}), word)

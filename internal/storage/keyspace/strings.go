@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"sigrun/internal/base/invariant"
 	"sigrun/internal/base/num"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/value"
@@ -91,6 +92,7 @@ func (s Strings) Edit(k Key, n int) []byte {
 		return l.fillEditable(l.put(t, k, false, editable(n, NoExpiry)), nil, n, n)
 	}
 	o := l.object()
+	invariant.Assert(o.IsString(), "editing another type as a string")
 	l.sh.preserve(l.tb, o) // before a compressed value expands, so that the cut gets the small form
 	t.ks.Compression.Expansion.BeforeEdit(k.Hash, o)
 	l.sh.changed(t, k)
@@ -139,7 +141,7 @@ func editBlob(l *location, o value.Object, n int) []byte {
 		h.Free(r, offheap.Values)
 		r = next
 	} else {
-		r = h.Writable(r, old)
+		r = h.Writable(r, old) // a copy, if a reply or a snapshot has pinned the block
 	}
 	value.PutBlob(o.Rec.Value(), r, n)
 	v := h.Space().Bytes(r, n)

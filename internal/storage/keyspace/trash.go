@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/invariant"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/ds/keylist"
 	"sigrun/internal/storage/keyspace/shardlock"
@@ -14,9 +15,16 @@ import (
 	"sigrun/internal/sys/thread"
 )
 
-// drain frees about n records of a discarded table, from position pos on. It first hands the cut
-// and the instants those that they need. It returns the next position, or 0 once the table is empty.
-// The caller has locked sh.
+// Freeing a large value or a flushed database takes time in proportion to its size, and a command should not hold its
+// shard for that long. So the command only unlinks it, and leaves it to the trash.
+//
+// The trash's goroutine cannot simply free without a lock, although no command can reach its garbage. The blocks belong
+// to a shard's heap, and a cut or an Instant that began before a flush still reads the discarded tables. So it locks
+// the shard like any other owner, for one short slice at a time, and shows each record to those readers before freeing
+// it. The memory counts as Used until then.
+
+// drain frees about n records of a discarded table, from position pos on, or all for math.MaxInt. It returns the next
+// position, or 0 once the table is empty. The caller has locked sh.
 func (ks *Keyspace) drain(sh *shard, tb *table, pos uint64, n int) uint64 {
 	var room [64]offheap.Ref
 	inSlices := n != math.MaxInt
@@ -29,7 +37,7 @@ func (ks *Keyspace) drain(sh *shard, tb *table, pos uint64, n int) uint64 {
 				announce(ks.instants.Load(), sh, tb, o)
 			}
 			sh.preserve(tb, o)
-			if inSlices && lazily(o) && sh.frozenAt(o) == nil {
+			if inSlices && lazily(o) && sh.frozenAt(o) == nil { // too large for this slice
 				ks.trash.add(discarded{sh: sh, kind: o.Rec.Kind(), word: o.Rec.Word()})
 			} else {
 				sh.discard(o)
@@ -37,6 +45,7 @@ func (ks *Keyspace) drain(sh *shard, tb *table, pos uint64, n int) uint64 {
 			sh.heap.Free(r, offheap.Records)
 		}
 		if pos == 0 {
+			invariant.Assert(tb.d.Len() == 0, "a discarded table has gained a record")
 			tb.d.Clear(sh.heap)
 			tb.dropTags(ks) // not earlier: an Instant may still look for the keys that are left
 			ks.otherUsed.Add(-int64(tb.listed.Size()))
@@ -59,8 +68,7 @@ type discarded struct {
 	word uint64
 }
 
-// trash frees discarded tables and values in the background. It works in slices, each of which
-// locks a shard for as long as a few commands take.
+// trash frees discarded tables and values in the background, oldest first.
 type trash struct {
 	ks     *Keyspace
 	gate   *Gate

@@ -217,7 +217,7 @@ func (t *Txn) vanish(l *location, k Key, why Reason) {
 	t.vanishes = true
 	l.beforeChange(t, k)
 	l.remove(t, k)
-	t.Dirty = dirty
+	t.Dirty = dirty // or a read that finds an expired key would count as a write
 	if why == Expired {
 		t.Stats.Expired++
 	} else {

@@ -3,10 +3,23 @@ package keyspace
 import (
 	"slices"
 
+	"sigrun/internal/base/invariant"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/offheap"
 )
+
+// The walker saves the records of a cut (cut.go) on a goroutine of its own. Any command may have to wait for the shard
+// that the walker holds, so the walker holds one as briefly as it can:
+//
+//   - It works in slices of some ten microseconds, and ends a slice early if somebody waits for the shard.
+//   - It prefetches the records of several buckets together, and compresses and writes only after unlocking.
+//   - It takes one slice from each shard in turn. A thread that waits for a shard needs a moment to wake up, and a
+//     walker that stayed with that shard would have locked it again by then.
+//   - It yields the processor between slices (thread.Pacer), or a loop on the same core would wait for the scheduler.
+//
+// Between slices the walker keeps only a position in hash order, which stays valid when a table grows or shrinks. A
+// record may then be visited twice, but its epoch bit keeps it from being saved twice.
 
 // The walker unlocks a shard after this many records or bytes, which take some ten microseconds.
 const (
@@ -58,8 +71,7 @@ func (c *Cut) Walk(emit func(p []byte) error) (err error) {
 	return err
 }
 
-// step saves one slice and reports whether there are more. The tables of a database take turns. If
-// the walker stayed with one shard, it would lock it again before the waiters had woken up.
+// step saves one slice from the next shard in turn, and reports whether there are more.
 func (c *Cut) step(at *walkPosition, put func(p []byte)) (more bool) {
 	column := c.tables[at.db]
 	if len(at.left) == 0 {
@@ -170,6 +182,7 @@ func (c *Cut) finish(put func([]byte)) {
 	c.unlock()
 	c.ks.DropGate(c.gate)
 	c.saveHandedOff(put)
+	invariant.Assert(c.broken.Load() || c.only != nil || c.Saved() == c.total, "a cut has lost or repeated a record")
 	c.encoded.recycle(nil)
 	c.compressed.recycle(nil)
 	c.tables, c.frozen = nil, nil
@@ -290,7 +303,7 @@ func (c *Cut) lockHome(f *frozen) *shard {
 	for {
 		sh := f.home.Load()
 		c.lock(sh)
-		if f.home.Load() == sh {
+		if f.home.Load() == sh { // RENAME may have moved it during the wait
 			return sh
 		}
 		c.unlock()

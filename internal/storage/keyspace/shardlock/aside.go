@@ -144,6 +144,7 @@ func (l *Locks) BetweenSlices(pause func(wanted bool)) {
 
 // lockShard locks the mutex of a shard. If that takes long, the owner does without its gate meanwhile.
 func (g *Gate) lockShard(shard *thread.Mutex) {
+	invariant.Assert(!invariant.Enabled || !g.gates.Lending(), "waiting for a shard under a lent gate")
 	if !shard.LockUnlessStalled().Exists() {
 		return
 	}
