@@ -207,9 +207,9 @@ func (w *View) remove(q *queue) {
 	w.lists.waitingKeys.Add(-1)
 }
 
-// Missing returns a key for each further shard that the transaction needs to serve the waiters of these keys, whose shards it
-// has locked. It looks only at hashes, and at all databases. With the new shards locked, it may find more: the
-// destination of one waiter can have waiters too.
+// Missing returns a key for each further shard that the transaction needs to serve the waiters of these keys, whose
+// shards it has locked. It looks only at hashes, and at all databases. With the new shards locked, it may find more:
+// the destination of one waiter can have waiters too.
 func (w *View) Missing(keys []shardlock.Key) []shardlock.Key {
 	if !slices.ContainsFunc(keys, w.mayBeAwaited) {
 		return nil

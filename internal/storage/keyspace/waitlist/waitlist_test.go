@@ -1,0 +1,45 @@
+package waitlist
+
+import (
+	"testing"
+
+	"sigrun/internal/storage/keyspace/shardlock"
+)
+
+// Three clients move elements in a circle, between keys in the shards 0, 1 and 2.
+func TestWriterFindsTheShardsOfAChainOfWaiters(t *testing.T) {
+	var gates shardlock.Gates
+	gates.Init(4, 0, func() {})
+	gate := gates.NewGate()
+	gate.Lock()
+	locks, lists := gate.NewLocks(), New(&gates, 4)
+	view := lists.NewView(&locks, func(shardlock.Key) (string, bool) { return "list", true })
+	keys := []shardlock.Key{{Hash: 0}, {Hash: 1}, {Hash: 2}, {Hash: 0}}
+	locks.LockAll()
+	for i := range 3 {
+		view.Await(&Waiter{Keys: keys[i : i+1], All: keys[i : i+2], Class: "list"})
+	}
+	locks.Release()
+
+	locks.Lock(keys[:1])
+	view.Changed(ReadyKey{Key: keys[0]})
+	if _, ok := view.NextReady(); ok || !view.HasReady() {
+		t.Fatal("the key must stay ready while its waiter's destination is not locked")
+	}
+	for missing := view.Missing(keys[:1]); len(missing) > 0; missing = view.Missing(keys[:1]) {
+		locks.Relock(locks.Release, missing, true)
+	}
+	if !locks.HoldsAll(keys) || locks.Holds(3) {
+		t.Fatal("the writer has not locked exactly the shards of the chain")
+	}
+	for k, ok := view.NextReady(); ok; k, ok = view.NextReady() {
+		view.EachWaiter(k, func(b *Waiter) bool {
+			view.Forget(b)
+			view.Changed(ReadyKey{Key: b.All[1]})
+			return true
+		})
+	}
+	if lists.Keys() != 0 {
+		t.Errorf("%d keys still have waiters", lists.Keys())
+	}
+}
