@@ -155,13 +155,6 @@ func (tb *table) tag(ks *Keyspace, o value.Object) {
 	tb.setTags(ks, o.Rec.Key(), o.Class().Tags(o))
 }
 
-// untag is called before o leaves tb, which has an index.
-func (tb *table) untag(ks *Keyspace, o value.Object) {
-	if o.HasTags() {
-		tb.setTags(ks, o.Rec.Key(), nil)
-	}
-}
-
 func (tb *table) setTags(ks *Keyspace, key []byte, tags []uint64) {
 	before := tb.tags.Size()
 	tb.tags.Set(key, tags)

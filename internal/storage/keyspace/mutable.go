@@ -50,6 +50,9 @@ func (m *Mutable) Word() uint64 { return m.Rec.Word() }
 // word referred to.
 func (m *Mutable) Set(kind dict.Kind, word uint64) {
 	was := m.Rec.Kind()
+	if kind == was && word == m.Word() {
+		return // most changes leave the first block where it is
+	}
 	m.Rec.SetWord(kind, word)
 	if timed := kind == dict.KindTimed; timed != (was == dict.KindTimed) {
 		m.l.tb.d.SetTimed(m.l.d, m.Heap, &m.l.pos, timed)

@@ -26,11 +26,10 @@ func (l *location) put(t *Txn, k Key, found bool, s dict.Shape) []byte {
 	l.beforeChange(t, k)
 	l.sh.changed(t, k)
 	o := l.object()
-	if l.tb.tags != nil {
-		l.tb.untag(t.ks, o)
+	if o.Rec.Kind() >= dict.KindBlob { // a shorter string has nothing outside its record
+		l.tb.forget(t.ks, o)
+		t.ks.free(l.sh, o)
 	}
-	l.tb.counts.add(o.Rec.Kind(), -1)
-	t.ks.free(l.sh, o)
 	if s.Expiry == KeepTTL {
 		s.Expiry = expiryOf(o.Rec)
 	}
@@ -50,6 +49,14 @@ func (l *location) filled(t *Txn, k Key, kind dict.Kind) {
 		if o, _ := t.LookupRaw(k); o.Listed() {
 			l.tb.list(t.ks, k.B)
 		}
+	}
+}
+
+// forget takes o, which is about to leave tb, out of the table's counts and tags.
+func (tb *table) forget(ks *Keyspace, o value.Object) {
+	tb.counts.add(o.Rec.Kind(), -1)
+	if tb.tags != nil && o.HasTags() {
+		tb.setTags(ks, o.Rec.Key(), nil)
 	}
 }
 
@@ -224,10 +231,7 @@ func (l *location) remove(t *Txn, k Key) {
 // detach is remove without freeing the value.
 func (l *location) detach(t *Txn, k Key) {
 	l.sh.noteChange(t, k, true)
-	if l.tb.tags != nil {
-		l.tb.untag(t.ks, l.object())
-	}
-	l.tb.counts.add(l.object().Rec.Kind(), -1)
+	l.tb.forget(t.ks, l.object())
 	r := l.pos.Ref()
 	l.tb.d.Delete(l.d, l.sh.heap, &l.pos)
 	l.sh.heap.Free(r, offheap.Records)
