@@ -10,16 +10,8 @@ import (
 	"sigrun/internal/storage/keyspace"
 )
 
-// When LPUSH adds an element for which BLPOP waits, Valkey hands it over before any other command runs. If the writer
-// only woke the waiting client, a third client could take the element in between, and the oldest waiter could starve.
-//
-// So a wait for keys has no event. It has a keyspace.Waiter in the shards of its keys, and the writer itself runs the
-// waiting command before it unlocks those shards. Only the reply travels to the client's loop. The waiting command may
-// need further shards, as BLMOVE does for its destination. The writer locks those together with its own
-// (turn.Turn.LockFor). So a push waits for a slow command on that destination, as it would in Valkey.
-//
-// To serve, time out, unblock or remove a waiter, a worker must hold the shards of all its keys. So exactly one of
-// these happens, and no further lock is needed.
+// A wait for keys has no event. The writer itself runs the waiting command before it unlocks its shards, and only the
+// reply travels to the client's loop. Package waitlist explains why, and has the queues.
 
 // awaitKeys registers a wait for keys that has just begun. Their shards are locked.
 func (b *Clients) awaitKeys(w *saved) {

@@ -182,7 +182,10 @@ func (c *Cut) finish(put func([]byte)) {
 	c.unlock()
 	c.ks.DropGate(c.gate)
 	c.saveHandedOff(put)
-	invariant.Assert(c.broken.Load() || c.only != nil || c.Saved() == c.total, "a cut has lost or repeated a record")
+	// A release build must not panic here, when its memory may be the only complete copy of the data.
+	if invariant.Enabled && !c.broken.Load() && c.only == nil {
+		invariant.Assert(c.Saved() == c.total, "a cut has lost or repeated a record")
+	}
 	c.encoded.recycle(nil)
 	c.compressed.recycle(nil)
 	c.tables, c.frozen = nil, nil
