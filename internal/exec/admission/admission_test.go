@@ -151,3 +151,19 @@ func TestPauseOfWritesLooksIntoTransactions(t *testing.T) {
 	r.NextTick(time.Second)
 	exectest.Equal(t, "when the time is up", admit(r, s, "exec"), nil)
 }
+
+func TestPauseOfWritesKeepsOnlyWritesWaiting(t *testing.T) {
+	r := exectest.New(t)
+	s := r.Connect()
+	r.State.Pause(exectest.Start+1000, false)
+	r.NextTick(0)
+	write := command.WaitOf(admit(r, s, "set k v"))
+	r.State.Stop()
+	r.NextTick(0)
+	read := command.WaitOf(admit(r, s, "get k"))
+	r.State.Resume()
+	exectest.Equal(t, "the read is woken", read.Until.Fired(), true)
+	exectest.Equal(t, "the write is woken during the pause", write.Until.Fired(), false)
+	r.State.EndPause()
+	exectest.Equal(t, "the write is woken after it", write.Until.Fired(), true)
+}

@@ -197,7 +197,7 @@ func checkPause(c *Checker, r *Request) error {
 	until, all := c.State.PausedUntil()
 	paused := c.Turn.Now < until
 	if paused && all {
-		return r.Pause()
+		return c.untilUnpaused()
 	}
 	writesWait := paused || c.State.Any(writesHeld)
 	if !writesWait || r.Spec.Name == "publish" && PassesPause(c.State, r.Argv[1]) {
@@ -209,10 +209,19 @@ func checkPause(c *Checker, r *Request) error {
 		}
 		defer tx.Unlock()
 	}
-	if requestMayWrite(c, r) {
-		return r.Pause()
+	switch {
+	case !requestMayWrite(c, r):
+		return nil
+	case paused:
+		return c.untilUnpaused()
 	}
-	return nil
+	return r.Pause()
+}
+
+// untilUnpaused returns a wait that only the end of CLIENT PAUSE wakes. Whoever paused the server may demote it first,
+// and then disconnect the writers so that they look for the new primary. An earlier try would give them an error.
+func (c *Checker) untilUnpaused() *command.Wait {
+	return &command.Wait{Reason: command.ForPause, Until: c.Turn.Next.Unpaused}
 }
 
 func requestMayWrite(c *Checker, r *Request) bool {

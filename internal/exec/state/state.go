@@ -43,7 +43,7 @@ type State struct {
 	keepExpired func(keep bool)
 	keepMu      sync.Mutex // or an outdated call of keepExpired could come last
 
-	changed, becameBusy event.Signal
+	changed, unpaused, becameBusy event.Signal
 
 	pausedUntil atomic.Int64 // Unix milliseconds
 	pausedReads atomic.Bool
@@ -86,23 +86,19 @@ func (s *State) Set(bits Bits, on bool) {
 
 // Events are the changes of a State for which requests wait.
 type Events struct {
-	Change event.Event // see State.Changed
-	Busy   event.Event // a script has become slow enough for the BUSY error
+	Change   event.Event // see State.Changed
+	Unpaused event.Event // CLIENT PAUSE has ended
+	Busy     event.Event // a script has become slow enough for the BUSY error
 }
 
 // Next returns the next changes. Call it before testing any condition.
-func (s *State) Next() Events { return Events{s.changed.Next(), s.becameBusy.Next()} }
+func (s *State) Next() Events {
+	return Events{s.changed.Next(), s.unpaused.Next(), s.becameBusy.Next()}
+}
 
 // Changed makes the requests that wait for the server's state try again. Set calls it, and so does a service whose
 // admission check may now decide otherwise. It never blocks.
-//
-// During CLIENT PAUSE, they are woken only by its end. Whoever paused the server may demote it first, and then
-// disconnect the writers so that they look for the new primary. An earlier try would answer them with an error instead.
-func (s *State) Changed() {
-	if !s.Any(Paused) {
-		s.changed.Fire()
-	}
-}
+func (s *State) Changed() { s.changed.Fire() }
 
 // Refresh makes a condition agree with what holds reports. Others may set the condition at any
 // time, once they have made holds true. If that happens just as Refresh clears an old condition, the
@@ -149,6 +145,7 @@ func (s *State) Pause(until int64, all bool) {
 func (s *State) EndPause() {
 	s.pausedUntil.Store(0)
 	s.Set(Paused, false)
+	s.unpaused.Fire()
 }
 
 // PausedUntil returns the end of the pause in Unix milliseconds, or 0 without one.
