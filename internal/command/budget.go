@@ -131,7 +131,7 @@ func takeMemoryWait(c *Ctx) memoryWait {
 // the memory that other commands hold, and a write for a cache to evict keys.
 func (m *meter) waitForMemory(c *Ctx, earlier memoryWait, err error) *Wait {
 	if m.budget.ShouldWait() && err == budget.ErrMemory {
-		return joinMemoryLine(c, ForMemory)
+		return earlier.joinLine(c, ForMemory)
 	}
 
 	mayClaim := m.budget.Need() > 0 && c.Settings.EvictFirst != nil && c.mayStartAgain() && c.Tx.Dirty == 0
@@ -147,7 +147,9 @@ func (m *meter) waitForMemory(c *Ctx, earlier memoryWait, err error) *Wait {
 	return &Wait{Reason: ForEviction, Until: evicted, Job: memoryWait{claim: claim, resumed: c.Resumed}}
 }
 
-func joinMemoryLine(c *Ctx, reason *Reason) *Wait {
+// joinLine returns a wait at the end of the pool's line.
+func (earlier memoryWait) joinLine(c *Ctx, reason *Reason) *Wait {
+	earlier.place.Leave() // a busy script wakes a parked request before its turn
 	place := c.Settings.Memory.Enqueue()
 	return &Wait{
 		Reason: reason, Until: place.Turn(), Place: place, Job: memoryWait{place: place, resumed: c.Resumed},

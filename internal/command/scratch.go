@@ -60,7 +60,7 @@ func (c *Ctx) withCounted(size int, work func() error) error {
 	}
 	defer m.budget.Close()
 	if granted := m.budget.Require(size); !granted {
-		return joinMemoryLine(c, ForScratch)
+		return earlier.joinLine(c, ForScratch)
 	}
 	c.ForbidRestart()
 	return work()

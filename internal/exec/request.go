@@ -5,6 +5,7 @@ import (
 
 	"sigrun/internal/base/event"
 	"sigrun/internal/command"
+	"sigrun/internal/exec/blocking"
 	"sigrun/internal/exec/measure"
 	"sigrun/internal/exec/multi"
 	"sigrun/internal/exec/session"
@@ -57,7 +58,7 @@ func (w *Worker) waitOrRefuse(r *window.Request, err error) {
 func (w *Worker) processUnusual(r *window.Request) {
 	s := r.Session
 	switch {
-	case s.Is(session.Retrying) && s.Wait == nil: // CLIENT UNBLOCK or the like has answered the request
+	case blocking.Answered(s):
 		w.output.BeginReply()
 		w.output.EndReply(s)
 		s.Set(session.Asking, false)

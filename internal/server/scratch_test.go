@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"sigrun/internal/net/netio"
+	"sigrun/internal/testkit"
 )
 
 // startCrowded starts a server with values that need enough scratch memory to be counted. crowd fills its pool.
@@ -58,4 +59,25 @@ func TestCoreCommandsAreNeverRefusedScratchMemory(t *testing.T) {
 	c.MustDo("SETRANGE", "text", "9000", "x")
 	c.MustDo("CONFIG", "SET", "maxmemory", "1mb")
 	c.MustDo("LCS", "text", "text")
+}
+
+// A command that went to the end of the line after each stall, and met a stall at each turn, would never run.
+func TestStallDoesNotCostThePlaceInTheLine(t *testing.T) {
+	r, crowd := startCrowded(t)
+	release := crowd()
+	first := r.park("SORT set ALPHA LIMIT 0 1")
+	p := r.trap("sscan")
+	r.start(p, "SSCAN set 0")
+	r.await("sigrun_slow_commands", 1)
+	second := r.engine.Memory.Enqueue()
+	defer second.Leave()
+
+	parkings := r.look.InfoInt("sigrun_parkings")
+	release()
+	testkit.Eventually(t, "the stall", func() bool { return r.look.InfoInt("sigrun_parkings") > parkings })
+	if second.First() {
+		t.Error("SORT has lost its place")
+	}
+	p.letGo()
+	receive(t, first, "member1")
 }

@@ -21,6 +21,7 @@ type Place struct {
 	element *list.Element
 	mayGo   func() bool
 	turn    Signal
+	left    atomic.Bool
 }
 
 // Join returns the last place in the line. The caller must give it up with Leave. Its turn comes when it is the first
@@ -51,11 +52,15 @@ func (p *Place) Turn() Event { return Event{signal: &p.turn} }
 // First reports whether p, which may be nil, is at the front of its line.
 func (p *Place) First() bool { return p != nil && p.line.first.Load() == p }
 
+// InLine reports whether p is neither nil nor has left.
+func (p *Place) InLine() bool { return p != nil && !p.left.Load() }
+
 // Leave gives up the place. It does nothing if p is nil or has left already.
 func (p *Place) Leave() {
-	if p == nil {
+	if !p.InLine() {
 		return
 	}
+	p.left.Store(true)
 	l := p.line
 	l.mu.Lock()
 	l.places.Remove(p.element)

@@ -216,8 +216,7 @@ func (b *Clients) onLoopOf(s *session.Session, f func(home *Clients)) {
 	s.Conn.Post(f)
 }
 
-// answer sends the result of a wait to a session of this worker, and lets it continue. A request that would have
-// started again is still in the input. Its session stays Retrying without a wait, which makes the tick skip it.
+// answer sends the result of a wait to a session of this worker, and lets it continue.
 func (b *Clients) answer(w *saved, r result) {
 	s, recorder := w.session, b.Runner.Stats
 	if s.Wait != w.request { // the connection has closed meanwhile
@@ -254,6 +253,10 @@ func (b *Clients) answer(w *saved, r result) {
 		s.Quit()
 	}
 }
+
+// Answered reports whether the next request of s has its reply already, and has to be skipped. That happens when CLIENT
+// UNBLOCK or a demotion ends the wait of a request that is still in the input.
+func Answered(s *session.Session) bool { return s.Is(session.Retrying) && s.Wait == nil }
 
 // load puts the command of w into the frame.
 func (b *Clients) load(w *saved) *command.Ctx {

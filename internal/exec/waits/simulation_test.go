@@ -76,7 +76,7 @@ type condition struct {
 	holds   bool
 	changed event.Signal
 	line    event.Line
-	joined  []*event.Place // those in the line, in the order that it has to keep
+	joined  []*event.Place // all that have joined the line, in their order
 }
 
 // need is one thing that a request has to wait for.
@@ -239,14 +239,18 @@ func (c *client) sendRequest() {
 
 // try runs the request until it has to wait.
 func (c *client) try() {
-	if c.wait != nil && c.wait.Place != nil {
-		require(c.needs[0].joined[0] == c.wait.Place, "a request has overtaken another in its line")
-		c.wait.Place.Leave()
-		c.needs = c.needs[1:]
+	// Admission and the locks come before the handler.
+	early := []*command.Reason{command.ForPause, command.ForFairness, command.ForSlowCommand}
+	if wait := c.test(need{early[c.pick(len(early))], &c.conditions[c.pick(conditions)]}); wait != nil {
+		c.begin(wait)
+		return
+	}
+	if c.wait != nil && c.wait.Place.InLine() {
+		c.leaveLine(c.wait.Place)
 	}
 	for ; len(c.needs) > 0; c.needs = c.needs[1:] {
 		if wait := c.test(c.needs[0]); wait != nil {
-			c.registry.Begin(&waits.Request{Wait: wait, Client: c}, c.wait, c.now, c.busy.Next())
+			c.begin(wait)
 			return
 		}
 	}
@@ -254,6 +258,21 @@ func (c *client) try() {
 		c.wait.End()
 		c.wait = nil
 	}
+}
+
+func (c *client) begin(wait *command.Wait) {
+	c.registry.Begin(&waits.Request{Wait: wait, Client: c}, c.wait, c.now, c.busy.Next())
+}
+
+// leaveLine meets the request's first need if its turn has come. A busy script may have woken it earlier.
+func (c *client) leaveLine(place *event.Place) {
+	if place.Turn().Fired() {
+		joined := c.needs[0].joined
+		oldest := joined[slices.IndexFunc(joined, (*event.Place).InLine)]
+		require(place == oldest, "a request has overtaken another in its line")
+		c.needs = c.needs[1:]
+	}
+	place.Leave()
 }
 
 // test returns a wait unless the need is met.
@@ -271,7 +290,7 @@ func (c *client) test(n need) *command.Wait {
 	}
 
 	switch {
-	case n.reason == command.ForMemory:
+	case n.reason == command.ForMemory || n.reason == command.ForScratch:
 		wait.Place = n.line.Join(func() bool { return n.holds })
 		wait.Until = wait.Place.Turn()
 		n.joined = append(n.joined, wait.Place)
@@ -283,10 +302,7 @@ func (c *client) test(n need) *command.Wait {
 	}
 	endings := new(int)
 	c.endings = append(c.endings, endings)
-	wait.Ended = func() {
-		*endings++
-		n.joined = slices.DeleteFunc(n.joined, func(p *event.Place) bool { return p == wait.Place })
-	}
+	wait.Ended = func() { *endings++ }
 	return wait
 }
 

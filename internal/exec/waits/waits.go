@@ -123,13 +123,16 @@ func (g *Registry) Begin(r, previous *Request, now int64, busy event.Event) {
 	}
 }
 
-// succeed ends the previous wait of the same request, which loses its place in a line with that. If it kept the place,
-// it could now be waiting for somebody behind it.
+// succeed ends the previous wait of the same request.
+//
+// Others wait for a request that is old, or has a place in a line. The request keeps both while only slow commands
+// delay it: those end without anybody's help, and it could starve if each one sent it to the back. With any other wait
+// it gives both up, because it could then be waiting for somebody behind it.
 func (r *Request) succeed(previous *Request) {
-	invariant.Assert(r.Place == nil || !previous.Place.First(), "W5: a request has joined a second line")
-	// Others hold back for an old request, so it keeps its age only while slow commands are all that delays it.
-	if r.Reason.Ages || r.Reason == command.ForFairness {
+	invariant.Assert(r.Place == nil || !previous.Place.InLine(), "W5: a request has joined a second line")
+	if r.Reason == command.ForSlowCommand || r.Reason == command.ForFairness {
 		r.age, previous.age = previous.age, 0
+		r.Place, previous.Place = previous.Place, nil
 	}
 	previous.End()
 }
