@@ -49,11 +49,7 @@ func (c *collector) makeRoom(held, room int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	left := room - held - c.collect(held, room)
-	for c.ks.Idle() > max(left, minGarbage) {
-		if c.ks.Scavenge(func() {}) == 0 {
-			return
-		}
-	}
+	c.ks.Scavenge(func(int64) bool { return c.ks.Idle() > max(left, minGarbage) })
 }
 
 // collect runs a collection if Go's garbage does not fit, and returns about how many bytes of it remain.

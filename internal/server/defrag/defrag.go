@@ -197,14 +197,12 @@ func (r *Reclaimer) step(pass *keyspace.Compaction) (done bool) {
 // scavenge returns about n bytes of idle pages to the system.
 func (r *Reclaimer) scavenge(n int64) {
 	r.resumed = clock.Real.Mono()
-	for n > 0 && !r.interrupted() {
-		given := r.ks.Scavenge(func() { r.pause() })
-		if given == 0 {
-			return
+	r.stats.Scavenged.Add(r.ks.Scavenge(func(returned int64) bool {
+		if returned > 0 {
+			r.pause()
 		}
-		r.stats.Scavenged.Add(given)
-		n -= given
-	}
+		return returned < n && !r.interrupted()
+	}))
 }
 
 // interrupted reports whether the present work has to make way for Close or a purge.

@@ -210,4 +210,4 @@ func (ks *Keyspace) Slack() int64 { return max(ks.Claimed()-ks.space.Ownerless()
 func (ks *Keyspace) Idle() int64 { return ks.space.Idle() }
 
 // Scavenge returns some of them to the system: see offheap.Space.Scavenge.
-func (ks *Keyspace) Scavenge(pause func()) int64 { return ks.space.Scavenge(pause) }
+func (ks *Keyspace) Scavenge(more func(returned int64) bool) int64 { return ks.space.Scavenge(more) }

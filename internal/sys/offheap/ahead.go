@@ -95,7 +95,7 @@ func (s *Space) Relax() {
 	a.keepSmall(s, tail.start)
 	s.advise(releasePages, tail.start, tail.pages)
 	tail.clean = true
-	s.addFree(i)
+	s.giveFree(i)
 }
 
 // keepSmall keeps Linux from making a huge page of the chunk in which the data ends. That would take back the pages

@@ -106,7 +106,7 @@ func (m *model) end() {
 		m.t.Fatalf("left over: used %d, in spans %d", h.Used(), h.space.InUse())
 	}
 	mapped := h.space.Mapped()
-	given := h.space.Scavenge(func() {}) // all free spans have joined
+	given := h.space.Scavenge(func(int64) bool { return true })
 	if left := h.space.Mapped(); left != mapped-given || left > 64<<10 {
 		m.t.Fatalf("scavenging gave %d of %d bytes, and left %d", given, mapped, left)
 	}

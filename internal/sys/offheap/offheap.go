@@ -18,7 +18,8 @@
 //
 // Invariants: (1) every page below the top belongs to exactly one span, and
 // the first and last page of each span map to it (all pages for slabs and
-// large spans); (2) no two free spans are neighbours; (3) a slab span is in its
+// large spans); (2) two free spans are neighbours only if one is clean and the
+// other dirty, so that Idle is exact; (3) a slab span is in its
 // Heap's list of its class exactly while it has a free block; (4) a Ref is
 // dead once freed: builds with -tags invariants poison the block and look for
 // writes to it when it is handed out again.

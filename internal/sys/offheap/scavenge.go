@@ -12,45 +12,60 @@ func (s *Space) Idle() int64 {
 	return int64(s.dirty)
 }
 
-// Scavenge returns the memory of one of the longest idle spans to the system and reports
-// its size in bytes, or 0 if there is none. It calls pause, without a lock, after
-// every 2 MiB at most.
-func (s *Space) Scavenge(pause func()) int64 {
-	i := s.takeIdle()
-	if i == 0 {
-		return 0
-	}
-	sp := s.span(i)
-	size := int64(sp.pages) << pageShift
-	for from, end := sp.start, sp.start+sp.pages; from < end; {
-		pages := min(end-from, chunkPages-from%chunkPages)
-		if pages < chunkPages {
-			s.advise(splitHuge, from, pages)
+// Scavenge returns idle pages to the system until none is left or more reports false. It calls more, without a lock, at
+// the start and after every 2 MiB at most. The argument of more and the result are the bytes returned so far.
+func (s *Space) Scavenge(more func(returned int64) bool) (returned int64) {
+	for more(returned) {
+		s.mu.Lock()
+		i := s.takeIdle()
+		s.mu.Unlock()
+		if i == 0 {
+			break
 		}
-		s.advise(releasePages, from, pages)
-		from += pages
-		pause()
+		returned += s.returnPages(s.span(i))
+		s.mu.Lock()
+		s.span(i).clean = true
+		s.giveFree(i)
+		s.mu.Unlock()
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	sp.clean = true
-	s.giveFree(i)
-	return size
+	return returned
 }
 
-// takeIdle takes one of the longest dirty spans off its list; 0 if there is none.
-func (s *Space) takeIdle() uint32 {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for b := freeLists - 2; b >= 0; b -= 2 {
-		if i := s.free[b].head; i != 0 {
-			s.suspendHuge()
-			s.removeFree(i)
-			s.span(i).state = spanLarge // so that no neighbour joins it meanwhile
-			return i
-		}
+// cleanAll returns all idle pages to the system. s is locked.
+func (s *Space) cleanAll() {
+	for i := s.takeIdle(); i != 0; i = s.takeIdle() {
+		s.returnPages(s.span(i))
+		s.span(i).clean = true
+		s.giveFree(i)
 	}
-	return 0
+}
+
+// takeIdle takes a dirty span that lies within one chunk off the lists; 0 if there is none. It chooses one of the
+// shortest, because those are the least likely to fit a later allocation. s is locked.
+func (s *Space) takeIdle() uint32 {
+	b := s.nextList(listOf(1, false))
+	if b == freeLists {
+		return 0
+	}
+	s.suspendHuge()
+	i := s.free[b].head
+	s.removeFree(i)
+	sp := s.span(i)
+	if inChunk := chunkPages - sp.start%chunkPages; sp.pages > inChunk {
+		s.splitTail(i, inChunk)
+		*s.page(sp.start + inChunk - 1) = i
+	}
+	sp.state = spanLarge // so that no neighbour joins it meanwhile
+	return i
+}
+
+// returnPages returns the memory of a span from takeIdle to the system, and reports its size in bytes.
+func (s *Space) returnPages(sp *span) int64 {
+	if sp.pages < chunkPages {
+		s.advise(splitHuge, sp.start, sp.pages)
+	}
+	s.advise(releasePages, sp.start, sp.pages)
+	return int64(sp.pages) << pageShift
 }
 
 // systemPage is the size of the system's pages, which may be larger than ours.

@@ -21,9 +21,10 @@ func TestScavengeHoles(t *testing.T) {
 		h.Free(r, Values)
 	}
 	s.ahead.wait()
-	for s.Scavenge(func() {}) > 0 {
+	s.Scavenge(func(int64) bool {
 		s.Relax()
-	}
+		return true
+	})
 	if s.Idle() != 0 || s.smallBelow == 0 {
 		t.Errorf("%d bytes are idle; huge pages are suspended below page %d", s.Idle(), s.smallBelow)
 	}
@@ -33,6 +34,7 @@ func TestScavengeHoles(t *testing.T) {
 		}
 		h.Free(r, Values)
 	}
+	s.Scavenge(func(int64) bool { return true }) // the holes join once all are clean
 	s.Relax()
 	if s.smallBelow != 0 {
 		t.Errorf("huge pages stay suspended with %d holes", s.holes)
@@ -51,5 +53,38 @@ func TestAdviceStaysWithinLargeSystemPages(t *testing.T) {
 		if got != want {
 			t.Errorf("first page and length %v became %v, want %v", asked, got, want)
 		}
+	}
+}
+
+func TestReturnedPagesStayOutOfIdle(t *testing.T) {
+	const large, small = 300 * pageSize, 3 * pageSize
+	h := newTestHeap(t)
+	s := h.space
+	first, second := h.Alloc(large, Values), h.Alloc(small, Values)
+	h.Free(first, Values)
+	s.Scavenge(func(int64) bool { return true })
+	h.Free(second, Values) // between returned pages and unused ones
+	if s.Idle() != small {
+		t.Errorf("%d bytes are idle, want %d", s.Idle(), small)
+	}
+	before := s.Grown()
+	h.Alloc(small, Values)
+	h.Alloc(large, Values)
+	if grown := s.Grown() - before; grown != large || s.Idle() != 0 {
+		t.Errorf("after reuse the space has grown by %d bytes, want %d; %d are idle", grown, large, s.Idle())
+	}
+}
+
+func TestCleanAndDirtyPagesJoinWhenAddressesRunOut(t *testing.T) {
+	s, err := NewSpace(Options{Reserve: 3 * chunkSize})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	h := NewHeap(s, 0)
+	h.Free(h.Alloc(3<<20, Values), Values)
+	h.Alloc(5<<20, Values)
+	if err := s.Check(); err != nil {
+		t.Error(err)
 	}
 }

@@ -53,6 +53,7 @@ type Space struct {
 	pins   pins
 
 	inUse atomic.Int64  // bytes of slab and large spans
+	grown atomic.Int64  // see Grown
 	limit atomic.Uint64 // refs below it may be read, whatever they are: see Readable
 }
 
@@ -185,6 +186,10 @@ func (s *Space) Mapped() int64 {
 	return s.inUse.Load() + int64(s.dirty)
 }
 
+// Grown is the total number of bytes that Mapped has grown by. It never falls, and it stands still while allocations
+// reuse freed memory.
+func (s *Space) Grown() int64 { return s.grown.Load() }
+
 // Readable reports whether r's page and the next one can be read. It lets prefetching
 // follow a ref that may be stale.
 func (s *Space) Readable(r Ref) bool { return uint64(r) < s.limit.Load() }
@@ -213,11 +218,14 @@ func (s *Space) occupy(i, n uint32, st state) {
 		*s.page(p) = i
 	}
 	s.inUse.Add(int64(n) << pageShift)
+	if sp.clean {
+		s.grown.Add(int64(n) << pageShift)
+	}
 }
 
-// fit takes the best of the free spans of at least n pages off its list.
-func (s *Space) fit(n uint32) uint32 {
-	for b := s.nextList(listOf(n, false)); b < freeLists; b = s.nextList(b + 1) {
+// fit takes the shortest clean or dirty span of at least n pages off its list; 0 if there is none.
+func (s *Space) fit(n uint32, clean bool) uint32 {
+	for b := s.nextList(listOf(n, clean)); b < freeLists; b = s.nextList(b + 2) {
 		best := uint32(0)
 		for i := s.free[b].head; i != 0; i = s.span(i).next {
 			if p := s.span(i).pages; p >= n && (best == 0 || p < s.span(best).pages) {
@@ -235,12 +243,14 @@ func (s *Space) fit(n uint32) uint32 {
 	return 0
 }
 
+// nextList returns the first of the lists b, b+2, b+4, ... that is not empty, or freeLists.
 func (s *Space) nextList(b int) int {
+	const everyOther = 0x5555555555555555
 	for b < freeLists {
-		if w := s.nonEmpty[b/64] >> (b % 64); w != 0 {
+		if w := s.nonEmpty[b/64] >> (b % 64) & everyOther; w != 0 {
 			return b + bits.TrailingZeros64(w)
 		}
-		b = (b/64 + 1) * 64
+		b = (b/64+1)*64 + b%2
 	}
 	return freeLists
 }
@@ -286,19 +296,27 @@ func (s *Space) removeFree(i uint32) {
 // find takes a free span of at least n pages off its list. If there is none it raises the top,
 // but not beyond limit bytes.
 func (s *Space) find(n uint32, limit uint64) (uint32, error) {
-	if i := s.fit(n); i != 0 {
+	// A dirty span costs neither memory nor page faults, so it wins even if a clean one fits better.
+	if i := s.fit(n, false); i != 0 {
 		return i, nil
 	}
-	// The new pages join the free ones below the top. Otherwise blocks of a little more than half
+	if i := s.fit(n, true); i != 0 {
+		return i, nil
+	}
+	// The new pages join the clean ones below the top. Otherwise blocks of a little more than half
 	// a chunk would take a whole one each.
 	from := s.top
 	if from > 1 {
-		if tail := s.span(*s.page(from - 1)); tail.state == spanFree {
+		if tail := s.span(*s.page(from - 1)); tail.state == spanFree && tail.clean {
 			from = tail.start
 		}
 	}
 	need := (from + n + chunkPages - 1) / chunkPages * chunkPages
 	if uint64(need)<<pageShift > limit {
+		if s.dirty > 0 {
+			s.cleanAll() // so that all free neighbours join
+			return s.find(n, limit)
+		}
 		return 0, errors.New("the reserved address range is used up; set maxmemory, or raise ulimit -v")
 	}
 	if need > s.committed {
@@ -307,7 +325,7 @@ func (s *Space) find(n uint32, limit uint64) (uint32, error) {
 		}
 	}
 	s.giveFree(s.claim())
-	return s.fit(n), nil
+	return s.fit(n, true), nil
 }
 
 // claim makes the committed pages above the top one span.
@@ -378,34 +396,31 @@ func (s *Space) giveSpan(i uint32) {
 }
 
 // giveFree puts span i among the free ones, joined with equally clean or dirty neighbours.
-// A clean and a dirty neighbour join as a dirty one.
 func (s *Space) giveFree(i uint32) {
 	sp := s.span(i)
-	if prev := *s.page(sp.start - 1); prev != 0 && s.joins(prev, sp.start-1) {
+	if prev := *s.page(sp.start - 1); prev != 0 && s.joins(prev, sp.start-1, sp.clean) {
 		s.removeFree(prev)
 		p := s.span(prev)
 		p.pages += sp.pages
-		p.clean = p.clean && sp.clean
 		s.retire(i)
 		i, sp = prev, p
 	}
 	if end := sp.start + sp.pages; end < s.top {
-		if next := *s.page(end); next != 0 && s.joins(next, end) {
+		if next := *s.page(end); next != 0 && s.joins(next, end, sp.clean) {
 			s.removeFree(next)
 			n := s.span(next)
 			sp.pages += n.pages
-			sp.clean = sp.clean && n.clean
 			s.retire(next)
 		}
 	}
 	s.addFree(i)
 }
 
-// joins reports whether span i is free and has page p as its first or last one
+// joins reports whether span i is free, equally clean, and has page p as its first or last one
 // (the page map may hold stale entries for inner pages of free spans).
-func (s *Space) joins(i, p uint32) bool {
+func (s *Space) joins(i, p uint32, clean bool) bool {
 	sp := s.span(i)
-	return sp.state == spanFree && (sp.start == p || sp.start+sp.pages-1 == p)
+	return sp.state == spanFree && sp.clean == clean && (sp.start == p || sp.start+sp.pages-1 == p)
 }
 
 func (s *Space) retire(i uint32) {
@@ -417,7 +432,7 @@ func (s *Space) retire(i uint32) {
 func (s *Space) Check() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	wasFree := false
+	var before span
 	for p := uint32(1); p < s.top; {
 		i := *s.page(p)
 		sp := s.span(i)
@@ -427,11 +442,10 @@ func (s *Space) Check() error {
 		if last := *s.page(p + sp.pages - 1); last != i {
 			return fmt.Errorf("offheap: last page of span %d maps to %d", i, last)
 		}
-		isFree := sp.state == spanFree
-		if isFree && wasFree {
+		if sp.state == spanFree && before.state == spanFree && sp.clean == before.clean {
 			return fmt.Errorf("offheap: free spans meet at page %d", p)
 		}
-		wasFree = isFree
+		before = *sp
 		p += sp.pages
 	}
 	return nil
