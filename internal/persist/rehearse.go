@@ -66,7 +66,7 @@ func (r *Rehearsal) apply(args [][]byte) error {
 	if err == nil && slices.Contains(unrehearsed, spec.Name) {
 		return nil
 	}
-	if r.m.Keyspace.Claimed() > r.limit {
+	if r.m.Keyspace.Occupied() > r.limit {
 		r.Partial = true
 		r.m.withAllShards(func(t *keyspace.Txn) { t.Global().Flush(-1, false) })
 	}

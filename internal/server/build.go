@@ -21,6 +21,7 @@ import (
 	"sigrun/internal/server/defrag"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/value"
+	"sigrun/internal/sys/ledger"
 	"sigrun/internal/sys/logs"
 	"sigrun/internal/telemetry/history"
 	"sigrun/internal/telemetry/prefixes"
@@ -169,7 +170,7 @@ func (s *Server) netOptions() netio.Options {
 		Clock:           s.opt.Clock,
 		Fixed:           s.opt.Config.Bool(config.IOThreadsAlwaysActive),
 		Space:           s.ks.Space(),
-		Intake:          func() int { return int(s.opt.Config.Uint(config.MaxMemory) / intakeShare) },
+		Intake:          func() int { return int(ledger.Intake(s.evictor.limit.Load())) },
 		Handshakes:      max(1, s.cpus/2),
 		HandshakeFailed: s.creds.handshakeFailed,
 		AcceptFailed: func(err error) {

@@ -14,6 +14,7 @@ import (
 	"sigrun/internal/server/compress"
 	"sigrun/internal/storage/eviction"
 	"sigrun/internal/sys/bigbuf"
+	"sigrun/internal/sys/ledger"
 	"sigrun/internal/sys/logs"
 )
 
@@ -36,7 +37,7 @@ type memoryCheck struct {
 	by   *exec.Worker // a hand-over replaces the worker of a loop
 	turn uint32
 	next uint64 // check again when Worker.Stats.Calls reaches this,
-	full int64  // or when Keyspace.Claimed reaches this
+	full int64  // or when Keyspace.Occupied reaches this
 	_    [32]byte
 }
 
@@ -63,7 +64,8 @@ func (v *evictor) configure() {
 	v.turn.Add(1)
 	v.s.engine.State.Set(state.MemoryLimit, limit > 0)
 	if v.s.opt.OwnProcess {
-		limitUnusedBuffers(limit, len(v.checks))
+		loops := int64(len(v.checks))
+		bigbuf.LimitUnused(ledger.IdleBuffers(limit/loops), ledger.IdleBuffers(limit))
 	}
 	if used := v.s.host.Meter.Limited(); limit > 0 && used > limit {
 		if changed {
@@ -74,19 +76,6 @@ func (v *evictor) configure() {
 		}
 		v.wake()
 	}
-}
-
-// limitUnusedBuffers keeps the pools of idle buffers small relative to maxmemory.
-func limitUnusedBuffers(maxMemory int64, loops int) {
-	const (
-		share = 16      // of maxmemory, for the loops' output and for freed buffers each
-		least = 2 << 20 // bytes; the output of a usual tick fits
-	)
-	if maxMemory == 0 {
-		bigbuf.LimitUnused(0, 0)
-		return
-	}
-	bigbuf.LimitUnused(max(maxMemory/share/int64(loops), least), max(maxMemory/share, least))
 }
 
 // policies has the keyspace's policy for each value of maxmemory-policy.
@@ -136,7 +125,7 @@ func (v *evictor) roleChanged() {
 // evict implements exec.Hooks.Evict.
 func (v *evictor) evict(w *exec.Worker) (enough bool, stall event.Event) {
 	last := &v.checks[w.Turn.Worker]
-	if last.by == w && last.turn == v.turn.Load() && w.Stats.Calls < last.next && v.s.ks.Claimed() < last.full {
+	if last.by == w && last.turn == v.turn.Load() && w.Stats.Calls < last.next && v.s.ks.Occupied() < last.full {
 		return true, stall
 	}
 	limit := v.limit.Load()
@@ -148,7 +137,7 @@ func (v *evictor) evict(w *exec.Worker) (enough bool, stall event.Event) {
 		last.by, last.turn, last.next = w, v.turn.Load(), w.Stats.Calls
 		if room > max(limit/roomPart, roomBytes) {
 			last.next += roomCalls
-			last.full = v.s.ks.Claimed() + room/2
+			last.full = v.s.ks.Occupied() + room/2
 		}
 		v.within()
 		return true, stall
@@ -177,7 +166,7 @@ func (v *evictor) overshoot(limit int64) int64 {
 	if v.s.ks.Policy().Volatile() {
 		return 0
 	}
-	return limit / 16
+	return ledger.Overshoot(limit)
 }
 
 // evictFirst implements exec.Hooks.EvictFirst.

@@ -4,6 +4,7 @@ import (
 	"runtime"
 	"runtime/debug"
 
+	"sigrun/internal/sys/ledger"
 	"sigrun/internal/telemetry/stats"
 )
 
@@ -43,23 +44,12 @@ func (g *gcTuner) fit(m stats.Memory, total int64) {
 	if g.limit == 0 {
 		g.userLimit = debug.SetMemoryLimit(-1)
 	}
-	limit := goMemoryLimit(m, stats.RuntimeOverhead(), total)
+	limit := ledger.GoLimit(total, m.Mapped, m.Live, stats.RuntimeOverhead())
 	if tolerance := g.limit / 16; limit > g.limit-tolerance && limit < g.limit+tolerance {
 		return
 	}
 	g.limit = limit
 	debug.SetMemoryLimit(min(limit, g.userLimit))
-}
-
-// goMemoryLimit returns how many of total bytes Go may use. That is most of what the data leaves, but always more than
-// the live heap and its overhead, or Go would collect without pause.
-func goMemoryLimit(m stats.Memory, overhead, total int64) int64 {
-	const (
-		programCode = 16 << 20 // the part that is in constant use
-		minOverhead = 16 << 20 // so that a small heap has room for garbage too
-	)
-	room := total - m.Mapped - programCode
-	return max(room/8*7, m.Live/4*5+max(overhead, minOverhead))
 }
 
 // Returning memory to the system forces a collection. So giveBack waits until Go holds giveBackFrom

@@ -4,6 +4,7 @@ import (
 	"runtime/debug"
 	"testing"
 
+	"sigrun/internal/sys/ledger"
 	"sigrun/internal/telemetry/stats"
 )
 
@@ -27,7 +28,7 @@ func TestGoHeapFitsBesideTheData(t *testing.T) {
 func TestGoLimitLeavesRoomBesideStacks(t *testing.T) {
 	m := stats.Memory{Mapped: 150 << 20, Live: 60 << 20}
 	const overhead = 32 << 20
-	if room := goMemoryLimit(m, overhead, 256<<20) - m.Live - overhead; room < m.Live/5 {
+	if room := ledger.GoLimit(256<<20, m.Mapped, m.Live, overhead) - m.Live - overhead; room < m.Live/5 {
 		t.Errorf("only %d MiB are left for garbage, so Go would collect without pause", room>>20)
 	}
 }

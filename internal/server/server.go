@@ -238,6 +238,3 @@ func (s *Server) replicationPort() int {
 
 // Attach serves the other end of nc as a client. The server owns nc.
 func (s *Server) Attach(nc net.Conn) error { return s.net.Attach(nc) }
-
-// intakeShare is maxmemory divided by what large requests may take while they arrive.
-const intakeShare = 16

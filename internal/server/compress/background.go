@@ -7,6 +7,7 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
 	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/sys/ledger"
 	"sigrun/internal/sys/thread"
 )
 
@@ -142,7 +143,7 @@ func (w *worker) step(t task) tally {
 // percent is the share of a core for a task.
 func (w *worker) percent(t task) int64 {
 	switch limit := w.limit(); {
-	case t == compressAll && w.used()-margin(limit) > limit:
+	case t == compressAll && w.used()-ledger.Overshoot(limit) > limit:
 		return fullPercent
 	case t == compressAll || w.payoff.good():
 		return w.opt.Config.Int(config.ValueCompressionCPU)

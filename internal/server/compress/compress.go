@@ -18,6 +18,7 @@ import (
 	"sigrun/internal/storage/eviction"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/contain"
+	"sigrun/internal/sys/ledger"
 	"sigrun/internal/telemetry/stats"
 )
 
@@ -120,7 +121,7 @@ func (c *Compressor) allowExpansion(used, limit int64) {
 	switch {
 	case !isCache:
 		hot = max(hot, min(policy.Reserve(), (limit-used)/2))
-	case used-margin(limit) <= limit:
+	case used-ledger.Overshoot(limit) <= limit:
 		hot = max(hot, policy.Reserve())
 	}
 	policy.Allow(often, hot)

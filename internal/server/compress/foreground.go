@@ -7,6 +7,7 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/storage/eviction"
 	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/sys/ledger"
 )
 
 // relief is what the writers at the limit know about each other's work. The times are monotonic nanoseconds.
@@ -78,10 +79,8 @@ func (r *relief) book(now, worked int64) {
 
 func (r *relief) overworked(now int64) bool { return r.paidUntil.Load()-now > maxDebt }
 
-// margin is by how many bytes the memory may exceed a limit while compression catches up.
-func margin(limit int64) int64 { return max(limit/16, 1<<20) }
-
-// catchUp is how long a command compresses once half of the margin is gone. That slows a writer of large values down.
+// catchUp is how long a command compresses once half of ledger.Overshoot is used up. That slows a writer of large
+// values down.
 const catchUp = int64(10 * time.Millisecond)
 
 // Relieve is for a command that finds more than maxmemory in use. It compresses for about nanos, and reports whether
@@ -108,7 +107,7 @@ func (c *Compressor) Relieve(tx *keyspace.Txn, nanos int64) bool {
 		goal = max(limit, min(goal, used-1)) // one batch has to prove that the background can do it
 	}
 	gained := c.Shrink(tx, goal, nanos)
-	c.Shrink(tx, goal+margin(limit)/2, catchUp)
+	c.Shrink(tx, goal+ledger.Overshoot(limit)/2, catchUp)
 	if isCache {
 		r.book(began, clock.Real.Mono()-began)
 	}
@@ -118,11 +117,12 @@ func (c *Compressor) Relieve(tx *keyspace.Txn, nanos int64) bool {
 		return false
 	}
 	c.signal()
-	return used <= goal+margin(limit)
+	return used <= goal+ledger.Overshoot(limit)
 }
 
-// makeRoom implements keyspace.Compression.Shrink. Once half of the margin is gone, the writer pays for all its growth.
-// But a replica must not fall behind for good, so that has the same bound as the commands of a cache.
+// makeRoom implements keyspace.Compression.Shrink. Once half of ledger.Overshoot is used up, the writer compresses
+// until it has made up for all that it added. But a replica must not fall behind for good, so this work has the same
+// share of the time as in the commands of a cache.
 //
 // It may take long, so it leaves the gate while it encodes. Otherwise INFO would wait for it, and all loops for INFO.
 func (c *Compressor) makeRoom(tx *keyspace.Txn, atMost time.Duration) {
@@ -132,7 +132,7 @@ func (c *Compressor) makeRoom(tx *keyspace.Txn, atMost time.Duration) {
 		c.reportGaps()
 	}
 	used := c.used()
-	goal := r.floor(used, limit) + margin(limit)/2
+	goal := r.floor(used, limit) + ledger.Overshoot(limit)/2
 	if used <= goal {
 		return
 	}

@@ -193,9 +193,9 @@ func (ks *Keyspace) UsedFor(p offheap.Purpose) (n int64) {
 // Mapped is the number of bytes that the system provides for data.
 func (ks *Keyspace) Mapped() int64 { return ks.space.Mapped() }
 
-// Claimed is the number of bytes in the pages that hold data. It is cheaper to read than Used. Once
+// Occupied is the number of bytes in the pages that hold data. It is cheaper to read than Used. Once
 // the free blocks of these pages are taken, it grows at least as fast as Used.
-func (ks *Keyspace) Claimed() int64 { return ks.space.InUse() }
+func (ks *Keyspace) Occupied() int64 { return ks.space.InUse() }
 
 // LazyFreed is how many values were freed in the background since the start.
 func (ks *Keyspace) LazyFreed() int64 { return ks.trash.values.Load() }
@@ -204,7 +204,7 @@ func (ks *Keyspace) LazyFreed() int64 { return ks.trash.values.Load() }
 func (ks *Keyspace) Relax() { ks.space.Relax() }
 
 // Slack is the number of free bytes in slabs that are in use.
-func (ks *Keyspace) Slack() int64 { return max(ks.Claimed()-ks.space.Ownerless()-ks.Used(), 0) }
+func (ks *Keyspace) Slack() int64 { return max(ks.Occupied()-ks.space.Ownerless()-ks.Used(), 0) }
 
 // Idle is the number of bytes in free pages that may still be resident.
 func (ks *Keyspace) Idle() int64 { return ks.space.Idle() }

@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 
 	"sigrun/internal/base/event"
+	"sigrun/internal/sys/ledger"
 )
 
 // Usage is the memory of a server, in bytes.
@@ -19,7 +20,7 @@ type Usage struct {
 // Pool is the memory that all running commands share. It is safe for concurrent use.
 //
 // Its size is not what is free below maxmemory, because a full cache has nothing free. Commands may
-// together go beyond maxmemory by half of it, 4 MB and Usage.Extra. Stored data may use only three
+// together go beyond maxmemory by ledger.Settings.Margin. Stored data may use only three
 // quarters of that margin, so that reads still work after a write has gone as far as it can.
 type Pool struct {
 	// Usage measures the server. It is called only for commands that need much memory.
@@ -37,9 +38,6 @@ type Pool struct {
 }
 
 const (
-	// baseMargin shares the 50 MB that the process may take beyond 1.5 × maxmemory
-	// with the program's code and the Go heap.
-	baseMargin = 4 << 20
 	// backlogPart is the part of maxmemory that a cache gives up for replies that nobody reads.
 	backlogPart = 4
 	// unknownMachine stands in for the memory of a machine that does not tell.
@@ -118,7 +116,7 @@ func (u Usage) room(lasting bool) int64 {
 	if u.MaxMemory == 0 || u.MaxMemory > huge {
 		return room
 	}
-	margin := u.MaxMemory/2 + baseMargin + min(u.Extra, huge)
+	margin := ledger.Settings{MaxMemory: u.MaxMemory, CommandExtra: u.Extra}.Margin()
 	free, forReads := u.MaxMemory+margin-u.Used, margin/4
 	if lasting {
 		return min(room, free-forReads)

@@ -1,0 +1,116 @@
+// Package ledger lists every use of the server's memory, with its limit.
+//
+// An operator needs to know how large the container must be. The obvious design counts everything against maxmemory.
+// That fails for memory that eviction cannot reduce: a script that holds 150 MB for a moment would empty a cache of
+// 100 MB, and evicting keys for a slow replica only gives the replica more to read. So maxmemory limits just the data
+// and the clients, as in Valkey. Every other use has an account with a limit of its own, and the container must hold
+// the sum of the limits. docs/operating/memory.md gives that sum, and the tests of this package check the page.
+//
+// The ledger holds no state. Each owner of memory asks here for its limit and enforces it, and stats.Memory.Balances
+// measures the accounts. server/pressure.go has the steps that bring the data and its gaps back within their limits.
+//
+// All sizes are in bytes. As in the settings, a limit of 0 means that there is none.
+package ledger
+
+// Account is one use of memory, and an index of Table.
+type Account int
+
+// The accounts.
+const (
+	Data        Account = iota // keys, values, indexes, cached scripts and the server's own tables
+	Clients                    // requests, unsent replies and sessions; they share maxmemory with Data
+	Gaps                       // memory that deleted data has left, and that the system does not have back
+	Commands                   // what running commands have reserved through package budget
+	Runtime                    // the rest: the program, Go's stacks and garbage, and idle buffers
+	Replication                // the part of the feed that is in memory
+	Scripts                    // the values of Lua
+	Snapshots                  // old values that a running snapshot has yet to save
+	Accounts                   // how many there are
+)
+
+// Settings are what the limits depend on.
+type Settings struct {
+	MaxMemory     int64 // maxmemory
+	Clients       int64 // maxmemory-clients
+	CommandExtra  int64 // command-extra-memory
+	ReplicaOutput int64 // the hard client-output-buffer-limit of replicas
+	Backlog       int64 // repl-backlog-size
+	Lua           int64 // lua-memory-limit
+}
+
+// Table has a row for each account.
+var Table = [Accounts]struct {
+	Name    string // in INFO
+	Limit   func(Settings) int64
+	AtLimit string // what the server does there
+}{
+	Data:        {"data", func(s Settings) int64 { return s.MaxMemory }, "Compresses, evicts, then rejects writes"},
+	Clients:     {"clients", func(s Settings) int64 { return s.Clients }, "Disconnects the largest clients"},
+	Gaps:        {"gaps", func(s Settings) int64 { return GapLimit(s.MaxMemory) }, "Returns pages, then defragments"},
+	Commands:    {"commands", Settings.Margin, "Delays or rejects the command"},
+	Runtime:     {"runtime", Settings.runtime, "Nothing: this limit is an estimate"},
+	Replication: {"replication", Settings.replication, "Disconnects the replica"},
+	Scripts:     {"scripts", func(s Settings) int64 { return s.Lua }, "Ends the script with an error"},
+	Snapshots:   {"snapshots", func(Settings) int64 { return 0 }, ""},
+}
+
+const mb = 1 << 20
+
+// Margin is by how much running commands may together exceed maxmemory. A full cache has nothing free below maxmemory,
+// and still has to run commands.
+func (s Settings) Margin() int64 {
+	if s.MaxMemory == 0 {
+		return 0
+	}
+	const maxExtra = 1 << 59 // keeps the sum from overflowing
+	return s.MaxMemory/2 + 4*mb + min(s.CommandExtra, maxExtra)
+}
+
+func (s Settings) runtime() int64 {
+	if s.MaxMemory == 0 {
+		return 0
+	}
+	const program = 46 * mb // its code, and the Go heap of a busy server
+	return program + 2*IdleBuffers(s.MaxMemory)
+}
+
+// replication applies to all replicas together, because they read the same feed.
+func (s Settings) replication() int64 {
+	if s.ReplicaOutput == 0 {
+		return 0
+	}
+	return max(s.ReplicaOutput, s.Backlog)
+}
+
+// GapLimit is the limit of Gaps in a full server. Gaps may also take whatever is free below maxmemory.
+func GapLimit(maxMemory int64) int64 { return sixteenth(maxMemory, 4*mb) }
+
+// Overshoot is by how much Data may exceed maxmemory while compression or eviction catches up. The margin for Commands
+// shrinks by as much meanwhile, so this adds nothing to the sum.
+func Overshoot(maxMemory int64) int64 { return sixteenth(maxMemory, 1*mb) }
+
+// Intake is the part of Clients that large requests may take while they arrive.
+func Intake(maxMemory int64) int64 { return sixteenth(maxMemory, 0) }
+
+// IdleBuffers is the part of Runtime that the output buffers of all loops may keep for their next use. Freed buffers
+// may keep as much again. The output of a usual tick always fits.
+func IdleBuffers(maxMemory int64) int64 { return sixteenth(maxMemory, 2*mb) }
+
+func sixteenth(maxMemory, least int64) int64 {
+	if maxMemory == 0 {
+		return 0
+	}
+	return max(maxMemory/16, least)
+}
+
+// GoLimit returns the soft memory limit for Go's runtime in a container of that size. Go cannot work this out itself,
+// because it does not see the offHeap bytes of Data and Gaps. It gets most of what they leave. But it always gets more
+// than its live heap and its overhead, or it would collect garbage without pause.
+func GoLimit(container, offHeap, live, overhead int64) int64 {
+	const (
+		programCode = 16 * mb // the part that is in constant use
+		minOverhead = 16 * mb // so that a small heap has room for garbage too
+	)
+	room := container - offHeap - programCode
+	return max(room/8*7, live/4*5+max(overhead, minOverhead))
+}
