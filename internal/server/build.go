@@ -193,7 +193,9 @@ func (s *Server) buildServices() {
 	})
 	s.group = member.New(s.groupOptions(), s.loadedScripts())
 	s.listeners.divert = s.group.Divert
-	s.housekeeper.reclaimer = defrag.Start(s.ks, s.opt.Config, &s.host.Cycle.Reclaim)
+	s.housekeeper.reclaimer = defrag.Start(s.ks, s.opt.Config, &s.host.Cycle.Reclaim, s.evictor.gapLimit)
+	s.evictor.reclaimer = s.housekeeper.reclaimer
+	s.ks.Compression.Shrink = s.evictor.relieveReplay
 	s.evictor.compressor.Start(s.housekeeper.reclaimer)
 	s.housekeeper.ticker = startTicker(restPeriod, s.housekeeper.wake)
 }

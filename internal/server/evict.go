@@ -12,23 +12,25 @@ import (
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/state"
 	"sigrun/internal/server/compress"
+	"sigrun/internal/server/defrag"
 	"sigrun/internal/storage/eviction"
 	"sigrun/internal/sys/bigbuf"
 	"sigrun/internal/sys/ledger"
 	"sigrun/internal/sys/logs"
 )
 
-// evictor keeps memory below maxmemory. It evicts before a command runs. If the command runs out of
-// time, the housekeeper finishes the job. Both try compression first.
+// evictor keeps the data and its gaps within their limits, with the steps of pressure.go.
 type evictor struct {
 	s      *core
 	limit  atomic.Int64  // maxmemory in bytes; 0 for none
 	turn   atomic.Uint32 // incremented to invalidate all checks
+	paid   atomic.Int64  // the part of Keyspace.Grown that the steps have paid for
 	checks []memoryCheck // by loop
 	kick   chan struct{} // wakes the housekeeper
 
 	claims     claims
 	compressor *compress.Compressor
+	reclaimer  *defrag.Reclaimer
 }
 
 // memoryCheck caches a worker's last check of the memory in use. Summing over all shards costs as
@@ -133,20 +135,18 @@ func (v *evictor) evict(w *exec.Worker) (enough bool, stall event.Event) {
 		return true, stall
 	}
 	room := v.claims.goal(limit).bytes - v.s.host.Meter.Limited()
+	p := pressure{tx: w.Tx, w: w, limit: limit}
 	if room >= 0 {
 		last.by, last.turn, last.next = w, v.turn.Load(), w.Stats.Calls
 		if room > max(limit/roomPart, roomBytes) {
 			last.next += roomCalls
 			last.full = v.s.ks.Occupied() + room/2
 		}
-		v.within()
-		return true, stall
+	} else {
+		v.beyond()
+		p.over[ledger.Data], p.nanos = true, v.tenacity()
 	}
-	v.beyond()
-	if v.compressor.Relieve(w.Tx, v.tenacity()) {
-		return true, stall
-	}
-	switch v.free(w, limit, v.tenacity()) {
+	switch v.relieve(p) {
 	case freedEnough:
 		v.within()
 	case freedNothing:
@@ -191,21 +191,15 @@ func (v *evictor) claimFailed(last outcome) bool {
 	return !hadRoom && !mayGetRoom && !hasRoom
 }
 
-// slice evicts for as long as a command would. After outOfTime there is more to do.
+// slice runs the steps for as long as a command would. After outOfTime there is more to do.
 func (v *evictor) slice(w *exec.Worker) outcome {
 	limit := v.limit.Load()
-	target := v.claims.goal(limit)
-	switch {
-	case limit == 0 || v.s.engine.State.Any(keepsKeys) || v.ignored():
+	if limit == 0 || v.s.engine.State.Any(keepsKeys) || v.ignored() {
 		return freedNothing
-	case v.s.host.Meter.Limited() <= target.bytes:
-		return freedEnough
-	case v.claims.pending() && v.compressor.Shrink(w.Tx, target.bytes, sliceNanos):
-		return outOfTime
-	case !v.claims.pending() && v.compressor.Relieve(w.Tx, sliceNanos):
-		return freedEnough
 	}
-	return v.free(w, limit, sliceNanos)
+	p := pressure{tx: w.Tx, w: w, limit: limit, nanos: sliceNanos, forClaim: v.claims.pending()}
+	p.over[ledger.Data] = v.s.host.Meter.Limited() > v.claims.goal(limit).bytes
+	return v.relieve(p)
 }
 
 // outcome is how an attempt to free memory ended.
@@ -215,7 +209,8 @@ const (
 	freedEnough outcome = iota
 	freedNothing
 	outOfTime
-	stalled // by the slow command of the worker's Evictor.Stall
+	compressing // memory may still be above the limit, but compression is catching up
+	stalled     // by the slow command of the worker's Evictor.Stall
 )
 
 // keysPerClockRead is how many keys are evicted between two reads of the clock.

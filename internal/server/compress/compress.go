@@ -58,7 +58,6 @@ func New(o Options) *Compressor {
 	c.state = &o.Keyspace.Compression
 	c.codec = &c.state.Codec
 	c.batches.New = func() any { return new(batch) }
-	c.state.Shrink = c.makeRoom
 	return c
 }
 

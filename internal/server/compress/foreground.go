@@ -120,12 +120,12 @@ func (c *Compressor) Relieve(tx *keyspace.Txn, nanos int64) bool {
 	return used <= goal+ledger.Overshoot(limit)
 }
 
-// makeRoom implements keyspace.Compression.Shrink. Once half of ledger.Overshoot is used up, the writer compresses
+// MakeRoom is Relieve for loaders and replicas. Once half of ledger.Overshoot is used up, the writer compresses
 // until it has made up for all that it added. But a replica must not fall behind for good, so this work has the same
 // share of the time as in the commands of a cache.
 //
 // It may take long, so it leaves the gate while it encodes. Otherwise INFO would wait for it, and all loops for INFO.
-func (c *Compressor) makeRoom(tx *keyspace.Txn, atMost time.Duration) {
+func (c *Compressor) MakeRoom(tx *keyspace.Txn, atMost time.Duration) {
 	r, limit := &c.relief, c.limit()
 	gained := c.shrink(tx, limit, int64(atMost), tx.Locks.Outside)
 	if gained {

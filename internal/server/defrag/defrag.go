@@ -1,7 +1,7 @@
 // Package defrag returns memory to the system after data has been deleted. It decides when
 // to work and how hard; packages keyspace and offheap do the work.
 //
-// Deleted data leaves two kinds of waste. Slack is the free blocks in slabs that are still in
+// Deleted data leaves two kinds of gaps. Slack is the free blocks in slabs that are still in
 // use. Defragmentation turns it into idle pages, which hold no block but are still resident.
 // Scavenging returns those to the system.
 package defrag
@@ -19,11 +19,12 @@ import (
 )
 
 // Reclaimer defragments and scavenges a keyspace on a goroutine of its own. Its methods are
-// safe for concurrent use and, except for Close, do not block.
+// safe for concurrent use and, except for Close and those of assist.go, do not block.
 type Reclaimer struct {
 	ks    *keyspace.Keyspace
 	cfg   *config.Store
 	stats *stats.Reclaim
+	limit func() int64
 
 	check, purge, quit chan struct{}
 	running            sync.WaitGroup
@@ -31,6 +32,8 @@ type Reclaimer struct {
 
 	mu     sync.Mutex
 	purges []func() // to be called after the next purge
+
+	assists assists
 
 	// The rest belongs to the goroutine.
 	gate    *keyspace.Gate
@@ -52,16 +55,16 @@ const fullSpeed = 100
 const sliceBlocks = 96
 
 // Start returns a Reclaimer that follows the settings in cfg and counts its work in counts.
-// The caller holds no gate.
-func Start(ks *keyspace.Keyspace, cfg *config.Store, counts *stats.Reclaim) *Reclaimer {
-	r := newReclaimer(ks, cfg, counts)
+// limit returns how many bytes of gaps the server tolerates at the moment. The caller holds no gate.
+func Start(ks *keyspace.Keyspace, cfg *config.Store, counts *stats.Reclaim, limit func() int64) *Reclaimer {
+	r := newReclaimer(ks, cfg, counts, limit)
 	r.running.Go(r.run)
 	return r
 }
 
-func newReclaimer(ks *keyspace.Keyspace, cfg *config.Store, counts *stats.Reclaim) *Reclaimer {
+func newReclaimer(ks *keyspace.Keyspace, cfg *config.Store, counts *stats.Reclaim, limit func() int64) *Reclaimer {
 	r := &Reclaimer{
-		ks: ks, cfg: cfg, stats: counts, gate: ks.NewGate(),
+		ks: ks, cfg: cfg, stats: counts, limit: limit, gate: ks.NewGate(),
 		check: make(chan struct{}, 1), purge: make(chan struct{}, 1), quit: make(chan struct{}),
 	}
 	r.tx = ks.NewTxn(r.gate, nil)
@@ -110,10 +113,7 @@ func (r *Reclaimer) run() {
 }
 
 func (r *Reclaimer) usage() usage {
-	return usage{
-		used: r.ks.Used(), slack: r.ks.Slack(), idle: r.ks.Idle(),
-		compressed: r.ks.Compression.Codec.Stats.PlainBytes.Load(), cutting: r.ks.Cutting(),
-	}
+	return usage{used: r.ks.Used(), slack: r.ks.Slack(), idle: r.ks.Idle(), limit: r.limit(), cutting: r.ks.Cutting()}
 }
 
 // reclaimDue does what the policies ask for.
@@ -187,11 +187,16 @@ func (r *Reclaimer) step(pass *keyspace.Compaction) (done bool) {
 	r.resumed = clock.Real.Mono() // waiting for the gate does not count as work
 	before := *pass
 	done = pass.Step(r.tx, sliceBlocks)
+	r.count(&before, pass)
+	return done
+}
+
+// count adds the work of one slice to the statistics.
+func (r *Reclaimer) count(before, pass *keyspace.Compaction) {
 	r.stats.Hits.Add(pass.Mover.Moved - before.Mover.Moved)
 	r.stats.Misses.Add(pass.Mover.Stayed - before.Mover.Stayed)
 	r.stats.KeyHits.Add(pass.KeysMoved - before.KeysMoved)
 	r.stats.KeyMisses.Add(pass.KeysStayed - before.KeysStayed)
-	return done
 }
 
 // scavenge returns about n bytes of idle pages to the system.

@@ -1,6 +1,7 @@
 package defrag
 
 import (
+	"math"
 	"strconv"
 	"testing"
 
@@ -22,7 +23,7 @@ func newFragmented(t *testing.T) *Reclaimer {
 	cfg := config.New(config.Options{})
 	testkit.NoError(t, cfg.Assign(config.ActiveDefrag, "no"))
 	testkit.NoError(t, cfg.Assign(config.ActiveDefragCycleUS, "0"))
-	r := newReclaimer(ks, cfg, new(stats.Reclaim))
+	r := newReclaimer(ks, cfg, new(stats.Reclaim), func() int64 { return math.MaxInt64 })
 
 	r.gate.Lock()
 	defer r.gate.Unlock()
@@ -63,5 +64,29 @@ func TestUrgentPassMakesWayForAPurge(t *testing.T) {
 	r.purgeNow() // the settings do not stop it, nor does the next purge, whose signal is still there
 	if n := r.keysVisited(); n < keysLeft {
 		t.Errorf("the purge has visited only %d keys", n)
+	}
+}
+
+func TestAssistsStopAtTheLimit(t *testing.T) {
+	r := newFragmented(t)
+	r.gate.Lock()
+	defer r.gate.Unlock()
+	limit := r.ks.Slack() / 2
+	r.CloseGaps(r.tx, limit, math.MaxInt64)
+	r.ReturnPages(limit, math.MaxInt64)
+	if gaps := r.ks.Slack() + r.ks.Idle(); gaps > limit || gaps < limit/4 {
+		t.Errorf("%d bytes of gaps are left under a limit of %d", gaps, limit)
+	}
+}
+
+func TestAssistsGiveUpOnSlackThatStays(t *testing.T) {
+	r := newFragmented(t)
+	r.gate.Lock()
+	defer r.gate.Unlock()
+	r.CloseGaps(r.tx, 1, math.MaxInt64)
+	before := r.keysVisited()
+	r.CloseGaps(r.tx, 1, math.MaxInt64)
+	if n := r.keysVisited() - before; n > 0 {
+		t.Errorf("%d keys were visited after a pass in vain", n)
 	}
 }

@@ -9,7 +9,7 @@ import (
 // usage is the memory of the keyspace at one moment, in bytes.
 type usage struct {
 	used, slack, idle int64
-	compressed        int64 // the plain size of the compressed values
+	limit             int64 // of slack and idle together
 	cutting           bool  // a snapshot runs
 }
 
@@ -20,7 +20,6 @@ type settings struct {
 	ignoreWhileChanging    int64 // takes the place of ignoreBytes while the data changes
 	lower, upper           int64 // slack, in percent of the bytes in use
 	minPercent, maxPercent int64 // of a core, at those two thresholds
-	maxMemory              int64 // 0 for none
 }
 
 // ignoreBytes is the waste that is not worth any work.
@@ -40,11 +39,10 @@ func settingsOf(cfg *config.Store) settings {
 		upper:       cfg.Int(config.ActiveDefragThresholdUpper),
 		minPercent:  cfg.Int(config.ActiveDefragCycleMin),
 		maxPercent:  cfg.Int(config.ActiveDefragCycleMax),
-		maxMemory:   cfg.Int(config.MaxMemory),
 	}
 	s.ignoreWhileChanging = ignoreWhileChanging
-	if s.maxMemory > 0 {
-		s.ignoreWhileChanging = min(max(s.maxMemory/ignoredPart, ignoreBytes), ignoreWhileChanging)
+	if maxMemory := cfg.Int(config.MaxMemory); maxMemory > 0 {
+		s.ignoreWhileChanging = min(max(maxMemory/ignoredPart, ignoreBytes), ignoreWhileChanging)
 	}
 	if cfg.IsGiven(config.ActiveDefragIgnoreBytes) {
 		s.ignoreBytes = cfg.Int(config.ActiveDefragIgnoreBytes)
@@ -53,24 +51,14 @@ func settingsOf(cfg *config.Store) settings {
 	return s
 }
 
-// urgentPart is the part of maxmemory that the gaps between compressed values may take.
-const urgentPart = 16
-
-// adjustedFor returns the settings that apply at u.
-//
-// Compression moves values to smaller size classes, and their eviction makes room for larger blocks again. New writes
-// cannot fill the gaps that this leaves. Nobody has planned for them either, because Valkey has none. So once they
-// take the process beyond maxmemory, they are closed at full speed, whatever the settings say. A gap does not
-// show its cause, so this goes for all of them while much data is compressed.
+// adjustedFor returns the settings that apply at u. Slack beyond the limit is closed at full speed, whatever the
+// settings say, because the container was sized by that limit.
 func (s settings) adjustedFor(u usage) settings {
-	tolerated := max(s.maxMemory/urgentPart, ignoreBytes)
-	beyondLimit := s.maxMemory > 0 && u.used+u.slack > s.maxMemory
-	mayStemFromCompression := u.slack >= tolerated && u.compressed >= tolerated
-	if !beyondLimit || !mayStemFromCompression {
+	if u.slack < u.limit {
 		return s
 	}
 	s.enabled, s.lower = true, 0
-	s.ignoreBytes, s.ignoreWhileChanging = tolerated, tolerated
+	s.ignoreBytes, s.ignoreWhileChanging = u.limit, u.limit
 	s.minPercent, s.maxPercent = fullSpeed, fullSpeed
 	return s
 }

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"sigrun/internal/config"
+	"sigrun/internal/sys/ledger"
 	"sigrun/internal/testkit"
 )
 
@@ -52,18 +53,18 @@ func TestIgnoredWhileChanging(t *testing.T) {
 	}
 }
 
-func TestGapsOfCompressionAreUrgent(t *testing.T) {
-	off := settings{ignoreBytes: 100 * mb, lower: 50, upper: 100, minPercent: 1, maxPercent: 25, maxMemory: 160 * mb}
+func TestGapsBeyondTheLimitAreUrgent(t *testing.T) {
+	off := settings{ignoreBytes: 100 * mb, lower: 50, upper: 100, minPercent: 1, maxPercent: 25}
 	for _, c := range []struct {
 		name string
 		u    usage
 		want int64
 	}{
-		{"full", usage{used: 160 * mb, slack: 10 * mb, compressed: 50 * mb}, fullSpeed},
-		{"few gaps", usage{used: 160 * mb, slack: 9 * mb, compressed: 50 * mb}, 0},
-		{"hardly compressed", usage{used: 160 * mb, slack: 60 * mb, compressed: mb}, 0},
-		{"within the limit", usage{used: 100 * mb, slack: 60 * mb, compressed: 50 * mb}, 0},
+		{"full", usage{used: 160 * mb, slack: 10 * mb}, fullSpeed},
+		{"few gaps", usage{used: 160 * mb, slack: 9 * mb}, 0},
+		{"within the limit", usage{used: 100 * mb, slack: 60 * mb}, 0},
 	} {
+		c.u.limit = ledger.GapRoom(160*mb, c.u.used)
 		var p slackPolicy
 		if got := p.effort(c.u, off.adjustedFor(c.u)); got != c.want {
 			t.Errorf("%s: the effort is %d, want %d", c.name, got, c.want)

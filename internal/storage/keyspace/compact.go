@@ -50,13 +50,34 @@ type largeValue struct {
 func (c *Compaction) Step(t *Txn, budget int) (done bool) {
 	if len(c.shards) == 0 {
 		t.settleSlots()
-		for _, sh := range t.ks.shards {
+	}
+	t.Locks.LockShard(c.nextShard(t.ks).index)
+	return c.slice(t, budget)
+}
+
+// TryStep is Step for a caller that must not wait for a slow command, or for other gates. If the shard whose turn it is
+// is stalled, TryStep only passes the turn on.
+func (c *Compaction) TryStep(t *Txn, budget int) (done, stalled bool) {
+	if t.Locks.LockShardUnlessStalled(c.nextShard(t.ks).index).Exists() {
+		return false, true
+	}
+	return c.slice(t, budget), false
+}
+
+// nextShard passes the turn on, and returns the shard that has it now.
+func (c *Compaction) nextShard(ks *Keyspace) *shard {
+	if len(c.shards) == 0 {
+		for _, sh := range ks.shards {
 			c.shards = append(c.shards, shardCompaction{sh: sh})
 		}
 	}
 	c.turn = (c.turn + 1) % len(c.shards)
+	return c.shards[c.turn].sh
+}
+
+// slice works in the shard that has the turn, which t has locked, and unlocks it.
+func (c *Compaction) slice(t *Txn, budget int) (done bool) {
 	s := &c.shards[c.turn]
-	t.Locks.LockShard(s.sh.index)
 	defer t.Unlock()
 	c.Mover.Heap, c.Mover.Budget = s.sh.heap, budget
 	s.sh.heap.TakeBack(budget)

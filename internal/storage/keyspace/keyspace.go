@@ -197,6 +197,9 @@ func (ks *Keyspace) Mapped() int64 { return ks.space.Mapped() }
 // the free blocks of these pages are taken, it grows at least as fast as Used.
 func (ks *Keyspace) Occupied() int64 { return ks.space.InUse() }
 
+// Grown is the total number of bytes that Mapped has grown by: see offheap.Space.Grown.
+func (ks *Keyspace) Grown() int64 { return ks.space.Grown() }
+
 // LazyFreed is how many values were freed in the background since the start.
 func (ks *Keyspace) LazyFreed() int64 { return ks.trash.values.Load() }
 

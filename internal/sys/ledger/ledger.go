@@ -46,7 +46,7 @@ var Table = [Accounts]struct {
 }{
 	Data:        {"data", func(s Settings) int64 { return s.MaxMemory }, "Compresses, evicts, then rejects writes"},
 	Clients:     {"clients", func(s Settings) int64 { return s.Clients }, "Disconnects the largest clients"},
-	Gaps:        {"gaps", func(s Settings) int64 { return GapLimit(s.MaxMemory) }, "Returns pages, then defragments"},
+	Gaps:        {"gaps", Settings.gaps, "Returns pages, then defragments"},
 	Commands:    {"commands", Settings.Margin, "Delays or rejects the command"},
 	Runtime:     {"runtime", Settings.runtime, "Nothing: this limit is an estimate"},
 	Replication: {"replication", Settings.replication, "Disconnects the replica"},
@@ -54,7 +54,10 @@ var Table = [Accounts]struct {
 	Snapshots:   {"snapshots", func(Settings) int64 { return 0 }, ""},
 }
 
-const mb = 1 << 20
+const (
+	mb   = 1 << 20
+	huge = 1 << 59 // more than any machine has; sums of a few such sizes do not overflow
+)
 
 // Margin is by how much running commands may together exceed maxmemory. A full cache has nothing free below maxmemory,
 // and still has to run commands.
@@ -62,8 +65,7 @@ func (s Settings) Margin() int64 {
 	if s.MaxMemory == 0 {
 		return 0
 	}
-	const maxExtra = 1 << 59 // keeps the sum from overflowing
-	return s.MaxMemory/2 + 4*mb + min(s.CommandExtra, maxExtra)
+	return s.MaxMemory/2 + 4*mb + min(s.CommandExtra, huge)
 }
 
 func (s Settings) runtime() int64 {
@@ -82,8 +84,18 @@ func (s Settings) replication() int64 {
 	return max(s.ReplicaOutput, s.Backlog)
 }
 
-// GapLimit is the limit of Gaps in a full server. Gaps may also take whatever is free below maxmemory.
-func GapLimit(maxMemory int64) int64 { return sixteenth(maxMemory, 4*mb) }
+// gaps is the limit in a full server.
+func (s Settings) gaps() int64 { return sixteenth(s.MaxMemory, 4*mb) }
+
+// GapRoom is what Gaps may take while used bytes count against maxmemory: their limit, and whatever is free. A replica
+// that ignores maxmemory may be far above it, and then gets the limit for its real size.
+func GapRoom(maxMemory, used int64) int64 {
+	if maxMemory == 0 || maxMemory > huge {
+		return huge
+	}
+	size := max(maxMemory, used)
+	return size - used + Settings{MaxMemory: size}.gaps()
+}
 
 // Overshoot is by how much Data may exceed maxmemory while compression or eviction catches up. The margin for Commands
 // shrinks by as much meanwhile, so this adds nothing to the sum.

@@ -1,0 +1,70 @@
+package defrag
+
+import (
+	"sync"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/storage/keyspace"
+)
+
+// When large values replace small ones in a full cache, eviction frees blocks that the new values cannot use. The data
+// stays at maxmemory, while the process grows to twice that. Compression has the same effect, because it moves values
+// to smaller size classes.
+//
+// Counting gaps against maxmemory would not help, since evicting scattered keys only turns data into more gaps. Nor can
+// the Reclaimer's goroutine keep up, even at full speed: it moves several bytes to free one, and all loops write.
+//
+// So once the gaps exceed their limit, the writers assist, as goroutines assist Go's garbage collector. They do so
+// whatever the settings of defragmentation say. Idle pages and slack may each keep half of the limit: pages that are
+// about to be reused would cost a fault each, and nearly full slabs are expensive to empty.
+
+// assists is the pass of defragmentation that the writers share. It is separate from the goroutine's pass, which may
+// wait for a slow command.
+type assists struct {
+	// mu comes after a gate and before a shard. Its holder never waits for a gate or for a stalled shard.
+	mu       sync.Mutex
+	pass     keyspace.Compaction
+	stubborn int64 // bytes of slack that the last pass failed to remove
+}
+
+// ReturnPages returns idle pages to the system while the gaps exceed limit bytes. It stops at the deadline, in
+// monotonic nanoseconds. It needs no gate.
+func (r *Reclaimer) ReturnPages(limit, deadline int64) {
+	excess := r.ks.Idle() - max(limit-r.ks.Slack(), limit/2)
+	r.stats.Scavenged.Add(r.ks.Scavenge(func(returned int64) bool {
+		return returned < excess && clock.Real.Mono() < deadline
+	}))
+}
+
+// CloseGaps turns slack into idle pages while the gaps exceed limit bytes. It stops at the deadline, in monotonic
+// nanoseconds. The owner of tx holds its gate and has no shard locked.
+func (r *Reclaimer) CloseGaps(tx *keyspace.Txn, limit, deadline int64) {
+	for more := true; more && clock.Real.Mono() < deadline; {
+		more = r.assist(tx, limit)
+	}
+}
+
+// assist does one slice of the shared pass, and reports whether that was both needed and possible.
+func (r *Reclaimer) assist(tx *keyspace.Txn, limit int64) bool {
+	a := &r.assists
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	slack := r.ks.Slack()
+	a.stubborn = min(a.stubborn, slack)
+	// After a pass in vain, the next one waits for a good amount of new slack.
+	tolerated := max(limit-r.ks.Idle(), limit/2, a.stubborn+limit/4)
+	if slack <= tolerated {
+		return false
+	}
+	before := a.pass
+	done, stalled := a.pass.TryStep(tx, sliceBlocks)
+	r.count(&before, &a.pass)
+	if done {
+		a.stubborn = 0
+		if a.pass.Mover.Gained <= slack/fruitfulPart {
+			a.stubborn = r.ks.Slack()
+		}
+		a.pass = keyspace.Compaction{}
+	}
+	return !stalled
+}

@@ -1,0 +1,120 @@
+package server
+
+import (
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/exec"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/sys/ledger"
+)
+
+// steps are what the server does when an account of the ledger is over its limit, from the least harmful to the most.
+// Commands run them during admission, and the housekeeper continues where commands ran out of time.
+//
+// A step returns freedNothing to pass the problem on. If the data is still over its limit after the last step, the
+// server refuses writes. The steps for gaps free no data and always pass on, so gaps cause no evictions or errors.
+var steps = [...]struct {
+	account ledger.Account
+	run     func(*evictor, pressure) outcome
+}{
+	{ledger.Gaps, (*evictor).returnPages},
+	{ledger.Gaps, (*evictor).closeGaps},
+	{ledger.Data, (*evictor).compress},
+	{ledger.Data, (*evictor).evictKeys},
+}
+
+// pressure describes one run of the steps.
+type pressure struct {
+	over [ledger.Accounts]bool // the accounts whose steps run
+	tx   *keyspace.Txn         // its owner holds its gate and has no shard locked
+
+	// For Gaps.
+	gapLimit int64 // bytes
+	deadline int64 // monotonic nanoseconds
+
+	// For Data.
+	w        *exec.Worker // the owner of tx
+	limit    int64        // maxmemory
+	nanos    int64        // how long each step may take
+	forClaim bool         // the housekeeper is making room for a write that waits
+}
+
+// The time for gaps is in proportion to the memory that the keyspace has taken from the system. So commands spend none
+// in a server that does not grow, however many gaps it has. A server whose gaps cannot be closed can still grow by
+// 25 MB per second.
+const (
+	gapNanosPerByte = 40
+	growthPerRun    = 256 << 10 // bytes, which makes 10 ms
+	// The gaps of a large write appear only with the evictions that follow it. So this many bytes of growth carry over
+	// to later runs.
+	maxUnpaidGrowth = 16 << 20
+)
+
+// relieve runs the steps. The caller has filled in p, except for what concerns Gaps.
+func (v *evictor) relieve(p pressure) outcome {
+	if v.hasGrown() {
+		p.deadline = clock.Real.Mono() + v.payForGrowth()*gapNanosPerByte
+		p.gapLimit = v.gapLimit()
+		p.over[ledger.Gaps] = v.s.ks.Slack()+v.s.ks.Idle() > p.gapLimit
+	}
+	for _, step := range &steps {
+		if !p.over[step.account] {
+			continue
+		}
+		if result := step.run(v, p); result != freedNothing {
+			return result
+		}
+	}
+	if p.over[ledger.Data] {
+		return freedNothing
+	}
+	return freedEnough
+}
+
+// hasGrown reports whether a server with maxmemory has growth that no run of the steps has paid for.
+func (v *evictor) hasGrown() bool { return v.limit.Load() > 0 && v.s.ks.Grown() > v.paid.Load() }
+
+// payForGrowth returns the bytes of growth that this run pays for. Concurrent runs may pay for the same bytes.
+func (v *evictor) payForGrowth() int64 {
+	grown := v.s.ks.Grown()
+	from := max(v.paid.Load(), grown-maxUnpaidGrowth)
+	to := min(from+growthPerRun, grown)
+	v.paid.Store(to)
+	return to - from
+}
+
+// gapLimit is how many bytes of gaps the server tolerates now. The scratch heaps of commands look like gaps to the
+// keyspace, so their reservations are added.
+func (v *evictor) gapLimit() int64 {
+	return ledger.GapRoom(v.limit.Load(), v.s.host.Meter.Limited()) + v.s.engine.Memory.Held()
+}
+
+func (v *evictor) returnPages(p pressure) outcome {
+	v.reclaimer.ReturnPages(p.gapLimit, p.deadline)
+	return freedNothing
+}
+
+func (v *evictor) closeGaps(p pressure) outcome {
+	v.reclaimer.CloseGaps(p.tx, p.gapLimit, p.deadline)
+	return freedNothing
+}
+
+func (v *evictor) compress(p pressure) outcome {
+	switch {
+	case p.forClaim && v.compressor.Shrink(p.tx, v.claims.goal(p.limit).bytes, p.nanos):
+		return outOfTime
+	case !p.forClaim && v.compressor.Relieve(p.tx, p.nanos):
+		return compressing
+	}
+	return freedNothing
+}
+
+func (v *evictor) evictKeys(p pressure) outcome { return v.free(p.w, p.limit, p.nanos) }
+
+// relieveReplay implements keyspace.Compression.Shrink. Loaders and the stream from a primary may neither evict nor
+// refuse, so they compress in a way of their own instead of running the steps for Data.
+func (v *evictor) relieveReplay(tx *keyspace.Txn, atMost time.Duration) {
+	v.relieve(pressure{tx: tx})
+	v.compressor.MakeRoom(tx, atMost)
+}
