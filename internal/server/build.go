@@ -78,7 +78,8 @@ func (s *Server) buildStorage() (err error) {
 		},
 		Loading: func() bool { return s.engine.State.Any(state.Loading | state.FirstLoad) },
 	}
-	s.pool = newMemoryPool(s.core, s.evictor)
+	s.housekeeper.gc = newCollector(s.ks)
+	s.pool = newMemoryPool(s.core, s.evictor, s.housekeeper.gc)
 	return nil
 }
 

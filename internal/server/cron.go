@@ -1,6 +1,7 @@
 package server
 
 import (
+	"runtime/debug"
 	"sync/atomic"
 	"time"
 
@@ -36,7 +37,7 @@ type housekeeper struct {
 	upkeep    upkeep
 	sampled   int64 // monotonic nanoseconds
 	pacer     thread.Pacer
-	gc        gcTuner
+	gc        *collector
 	calls     uint64 // commands executed before the last round
 	idle      int    // rounds since the last one in which there was something to do
 	untidy    bool   // tidy has left memory to take back
@@ -190,12 +191,10 @@ func (k *housekeeper) sample(now int64) {
 	calls := k.s.engine.Stats.RecentCalls()
 	if k.s.opt.OwnProcess {
 		m := h.Meter.Read()
-		k.gc.tune(m.Live)
-		if h.Machine.Limited {
-			k.gc.fit(m, h.Machine.TotalMemory)
+		k.gc.pace(m, &h.Machine)
+		if k.gc.releaseIsDue(m, calls, now) {
+			debug.FreeOSMemory()
 		}
-		k.gc.giveBack(m, now)
-		k.gc.collectIfIdle(m, calls, now)
 	}
 	h.Rates.Calls.Add(int64(calls), now)
 	h.Rates.NetIn.Add(int64(in), now)

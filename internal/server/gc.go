@@ -1,123 +1,114 @@
 package server
 
 import (
-	"runtime"
 	"runtime/debug"
+	"sync"
+	"time"
 
+	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/ledger"
 	"sigrun/internal/telemetry/stats"
 )
 
-// The Go heap holds only connections and control state. It may double between collections, and may
-// grow by at least gcBallast. Without that minimum, a server with few clients would collect its few
-// megabytes constantly.
+// collector steers Go's garbage collector. Use it only if the server has the process to itself.
+//
+// Go sees only its own heap, which holds connections and control state but no data. It collects when that heap has
+// doubled, and returns free pages slowly. So it cannot know when the container is nearly full, and it keeps the garbage
+// of a burst for minutes, because GET and SET allocate nothing that would start the next collection.
+//
+// The collector does two things about that. pace tells Go how far its heap may grow. A release forces a collection and
+// returns the free pages, either because Go has stopped collecting or because a command needs the room now.
+type collector struct {
+	ks *keyspace.Keyspace
+
+	// These belong to the housekeeper.
+	percent   int64  // as pace has last set it
+	limit     int64  // the same, in bytes
+	userLimit int64  // from GOMEMLIMIT
+	calls     uint64 // commands executed at the last check
+	cycles    uint64 // collections at the last check
+	cycledAt  int64  // when the latest collection was noticed, in monotonic nanoseconds
+	live      int64  // bytes that it found in use
+	pause     int64  // nanoseconds from cycledAt to the next release
+
+	// These belong to makeRoom.
+	mu       sync.Mutex
+	baseline int64 // bytes that Go needed at the last release, apart from the commands
+	least    int64 // the fewest bytes that Go has held since
+}
+
+func newCollector(ks *keyspace.Keyspace) *collector {
+	return &collector{ks: ks, userLimit: debug.SetMemoryLimit(-1), pause: firstPause}
+}
+
+// minGarbage is how many bytes must pile up before a collection is worth its cost.
+const minGarbage = 4 << 20
+
+// pace lets the heap double between collections. A small heap may grow by minGarbage, and a heap in a container only as
+// far as the ledger allows. Each change stops the world briefly, so pace ignores small ones.
+func (c *collector) pace(m stats.Memory, machine *stats.Machine) {
+	differs := func(a, b int64) bool { return max(a-b, b-a) > b/16 }
+	percent := max(100, 100*minGarbage/max(m.Live, 1<<20))
+	if differs(percent, c.percent) {
+		c.percent = percent
+		debug.SetGCPercent(int(percent))
+	}
+	if !machine.Limited {
+		return
+	}
+	limit := min(ledger.GoLimit(machine.TotalMemory, m.Mapped, m.Live, stats.RuntimeOverhead()), c.userLimit)
+	if differs(limit, c.limit) {
+		c.limit = limit
+		debug.SetMemoryLimit(limit)
+	}
+}
+
+// Pools and loops let go of their buffers late, so one release after a burst is not enough. But what survives many is
+// probably needed. So the pause doubles after each release, and starts again when the live heap grows.
 const (
-	gcPercent = 100
-	gcBallast = 4 << 20
-	gcMost    = 1600 // percent
+	firstPause = int64(200 * time.Millisecond)
+	busyPause  = int64(5 * time.Second) // the least, while the server is busy
+	lastPause  = int64(30 * time.Second)
+
+	busyCalls   = 100       // between two checks
+	liveGrowth  = 512 << 10 // bytes
+	largeGoSize = 32 << 20  // bytes
 )
 
-// gcTuner sets how often Go collects garbage. Use it only if the server has the process to itself.
-type gcTuner struct {
-	live   int64
-	gaveAt int64 // when memory was given back last, in nanoseconds
-	left   int64 // bytes that Go held then
-
-	limit     int64 // Go's soft memory limit in bytes, as fit has last set it; 0 before that
-	userLimit int64 // the limit before the first call of fit, from GOMEMLIMIT
-	idleGC
+// releaseIsDue should be called about ten times a second, with the commands executed so far and the monotonic time.
+func (c *collector) releaseIsDue(m stats.Memory, calls uint64, now int64) bool {
+	busy := calls-c.calls > busyCalls
+	c.calls = calls
+	if m.Live > c.live+liveGrowth {
+		c.pause = firstPause
+	}
+	if m.GCCycles != c.cycles {
+		c.cycles, c.cycledAt, c.live = m.GCCycles, now, m.Live
+	}
+	// Other shows in used_memory, where the buffers of a huge request should not linger.
+	worthwhile := m.Runtime >= largeGoSize || m.Other > 0 && !busy
+	tooSoon := now-c.cycledAt < c.pause || busy && now-c.cycledAt < busyPause
+	if !worthwhile || tooSoon {
+		return false
+	}
+	c.pause = min(2*(now-c.cycledAt), lastPause)
+	return true
 }
 
-// tune sets the GC percentage for a heap of live bytes. That stops the world briefly, so it ignores
-// small changes.
-func (g *gcTuner) tune(live int64) {
-	if live <= 0 || live > g.live*3/4 && live < g.live*5/4 {
-		return
+// makeRoom implements budget.Pool.Granted. The room that commands do not hold may be taken by Go's garbage first, and
+// then by the keyspace's idle pages.
+func (c *collector) makeRoom(held, room int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	size := stats.RuntimeBytes()
+	c.least = min(c.least, size)
+	// What is held may lie outside the Go heap, or be about to be copied to a larger slice.
+	if size-c.baseline+held > room && size >= c.least+minGarbage {
+		debug.FreeOSMemory()
+		size = stats.RuntimeBytes()
+		c.least = size
+		c.baseline = max(size-held/2, 0) // at most half of what is held is alive on the heap
 	}
-	g.live = live
-	debug.SetGCPercent(int(min(max(gcPercent, gcPercent*gcBallast/live), gcMost)))
-}
-
-// fit has Go collect early when doubling the heap would exceed the process's memory limit of total bytes. Go cannot
-// work that out itself, because the data is outside its heap. Like tune, fit ignores small changes.
-func (g *gcTuner) fit(m stats.Memory, total int64) {
-	if g.limit == 0 {
-		g.userLimit = debug.SetMemoryLimit(-1)
-	}
-	limit := ledger.GoLimit(total, m.Mapped, m.Live, stats.RuntimeOverhead())
-	if tolerance := g.limit / 16; limit > g.limit-tolerance && limit < g.limit+tolerance {
-		return
-	}
-	g.limit = limit
-	debug.SetMemoryLimit(min(limit, g.userLimit))
-}
-
-// Returning memory to the system forces a collection. So giveBack waits until Go holds giveBackFrom
-// bytes, and runs at most once in giveBackEvery nanoseconds.
-const (
-	giveBackFrom  = 32 << 20
-	giveBackEvery = 5e9
-	giveBackAgain = 30e9 // if there was little to give the last time
-)
-
-// giveBack returns to the system the memory that a burst has left, such as the buffers of huge
-// requests and replies.
-func (g *gcTuner) giveBack(m stats.Memory, now int64) {
-	wait := int64(giveBackEvery)
-	if m.Runtime < g.left+giveBackFrom/2 {
-		wait = giveBackAgain
-	}
-	if m.Runtime < giveBackFrom || now-g.gaveAt < wait {
-		return
-	}
-	debug.FreeOSMemory()
-	g.gaveAt, g.left = now, m.Runtime
-}
-
-// idleGC forces a collection when the server is nearly idle. Otherwise the buffers of a huge
-// request would count as memory in use until the next collection, which may be minutes away.
-type idleGC struct {
-	calls    uint64 // commands executed at the last check
-	cycles   uint64 // collections so far
-	cycledAt int64  // when the latest one was noticed, in nanoseconds
-	asked    bool   // a forced collection has yet to be noticed
-	tries    int    // forced collections that left more than floor
-	floor    int64  // estimate of the bytes that stay live for good
-}
-
-// idleGC forces a collection if three things hold: the live heap is idleGCBytes above the floor,
-// the last collection was idleGCAfter nanoseconds ago, and at most idleGCCalls commands ran since
-// the last check. Pools and loops release their memory late, so it tries idleGCTries times, and
-// doubles the delay each time. What survives all tries becomes the new floor.
-const (
-	idleGCBytes = 512 << 10
-	idleGCAfter = int64(200e6)
-	idleGCCalls = 100
-	idleGCTries = 4
-	idleGCEmpty = 3 << 20 // caps the first floor, which may be measured late; an empty server needs less
-)
-
-// collectIfIdle should be called about ten times a second. calls is the commands executed so far,
-// and now is in nanoseconds.
-func (g *idleGC) collectIfIdle(m stats.Memory, calls uint64, now int64) {
-	busy := calls-g.calls > idleGCCalls
-	g.calls = calls
-	if g.cycles == 0 {
-		g.floor = min(m.Live, idleGCEmpty)
-	}
-	if m.GCCycles != g.cycles {
-		g.cycles, g.cycledAt = m.GCCycles, now
-		if g.asked {
-			g.tries++
-		}
-		if m.Live < g.floor+idleGCBytes || g.tries == idleGCTries {
-			g.floor, g.tries = m.Live, 0
-		}
-		g.asked = false
-	}
-	if busy || g.asked || m.Live < g.floor+idleGCBytes || now-g.cycledAt < idleGCAfter<<g.tries {
-		return
-	}
-	g.asked = true
-	runtime.GC()
+	left := room - max(size-c.baseline, held)
+	c.ks.Scavenge(func(int64) bool { return c.ks.Idle() > max(left, minGarbage) })
 }

@@ -4,21 +4,26 @@ import (
 	"runtime/debug"
 	"testing"
 
+	"sigrun/internal/base/clock"
+	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/ledger"
+	"sigrun/internal/sys/offheap"
 	"sigrun/internal/telemetry/stats"
+	"sigrun/internal/testkit"
 )
 
 // The sizes are in GiB, so that the limit never affects the test process.
 func TestGoHeapFitsBesideTheData(t *testing.T) {
 	const total, userLimit = 256 << 30, 200 << 30
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(userLimit))
-	var tuner gcTuner
+	defer debug.SetGCPercent(debug.SetGCPercent(100))
+	gc, container := newCollector(nil), &stats.Machine{TotalMemory: total, Limited: true}
 	for _, c := range []struct{ data, live, least, most int64 }{
 		{data: 110, live: 80, least: 100, most: 146}, // no room to double
 		{data: 240, live: 40, least: 45, most: 60},   // no room at all, but the collector must still get pauses
 		{data: 0, live: 1, least: 200, most: 200},    // the user's limit is lower
 	} {
-		tuner.fit(stats.Memory{Mapped: c.data << 30, Live: c.live << 30}, total)
+		gc.pace(stats.Memory{Mapped: c.data << 30, Live: c.live << 30}, container)
 		if got := debug.SetMemoryLimit(-1) >> 30; got < c.least || got > c.most {
 			t.Errorf("%+v: the limit is %d GiB", c, got)
 		}
@@ -30,5 +35,54 @@ func TestGoLimitLeavesRoomBesideStacks(t *testing.T) {
 	const overhead = 32 << 20
 	if room := ledger.GoLimit(256<<20, m.Mapped, m.Live, overhead) - m.Live - overhead; room < m.Live/5 {
 		t.Errorf("only %d MiB are left for garbage, so Go would collect without pause", room>>20)
+	}
+}
+
+func TestCollectorReturnsIdlePagesThatDoNotFit(t *testing.T) {
+	ks, err := keyspace.New(keyspace.Options{Databases: 1, Clock: clock.Real})
+	testkit.NoError(t, err)
+	t.Cleanup(func() { testkit.NoError(t, ks.Close()) })
+	heap := ks.NewHeap()
+	heap.Free(heap.Alloc(20<<20, offheap.Transient), offheap.Transient)
+	c := collector{ks: ks}
+	c.makeRoom(1<<20, 1<<40)
+	if idle := ks.Idle(); idle < 16<<20 {
+		t.Fatalf("with much room, only %d bytes stay idle", idle)
+	}
+	c.makeRoom(50<<20, 51<<20)
+	if idle := ks.Idle(); idle > minGarbage {
+		t.Errorf("%d bytes stay idle", idle)
+	}
+}
+
+func TestReleasesBackOff(t *testing.T) {
+	gc, now, calls := newCollector(nil), int64(0), uint64(0)
+	var cycles uint64
+	for _, c := range []struct {
+		name  string
+		m     stats.Memory
+		calls uint64 // between two checks
+		want  int    // releases in a minute
+	}{
+		{"a small heap", stats.Memory{Live: 2 << 20, Runtime: 10 << 20}, 0, 0},
+		{"after a burst", stats.Memory{Live: 9 << 20, Other: 5 << 20}, 0, 8},
+		{"the memory stays in use", stats.Memory{Live: 9 << 20, Other: 5 << 20}, 0, 1},
+		{"a small burst in a busy server", stats.Memory{Live: 12 << 20, Other: 8 << 20}, 1000, 0},
+		{"a large one", stats.Memory{Live: 50 << 20, Runtime: 100 << 20}, 1000, 3},
+	} {
+		releases := 0
+		cycles++
+		for range 600 {
+			now += int64(samplePeriod)
+			calls += c.calls
+			c.m.GCCycles = cycles
+			if gc.releaseIsDue(c.m, calls, now) {
+				releases++
+				cycles++
+			}
+		}
+		if releases != c.want {
+			t.Errorf("%s: %d releases, want %d", c.name, releases, c.want)
+		}
 	}
 }
