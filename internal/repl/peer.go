@@ -99,16 +99,12 @@ func (p *peer) observe(seen Progress, now time.Duration) {
 	p.progress = seen
 }
 
-// spillAllowance is how many bytes may wait for the disk without counting against a limit.
-// It is room for the largest values, and bounds the memory if the disk hangs.
-const spillAllowance = 1 << 30
-
 // overLimit reports whether p holds more of the stream in memory than it may. The backlog
 // is kept anyway, so no limit is lower than its size.
 func (p *peer) overLimit(s *PrimarySettings, now time.Duration) bool {
 	held := p.progress.Retained
 	if p.progress.Spilling {
-		held -= spillAllowance
+		held -= s.SpillAllowance
 	}
 	over := func(limit int64) bool {
 		return limit > 0 && held > max(limit, s.BacklogSize)

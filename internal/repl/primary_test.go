@@ -57,10 +57,11 @@ func TestOutputLimits(t *testing.T) {
 		{"over the soft limit", 500, 200, 201, false, 10},
 		{"within the backlog", 10, 10, 100, false, 100},
 		{"on its way to the disk", 500, 200, 9000, true, 100},
-		{"waiting for a disk that hangs", 500, 0, spillAllowance + 501, true, 0},
+		{"waiting for a disk that hangs", 500, 0, 10_501, true, 0},
 	} {
 		r := newPrimary(t)
 		s := &r.core.settings.Primary
+		s.SpillAllowance = 10_000
 		s.HardLimit, s.SoftLimit, s.SoftLimitFor = c.hard, c.soft, 10*time.Second
 		r.attach(1)
 		got := r.survival(func(s uint64) Progress {

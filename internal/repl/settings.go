@@ -41,6 +41,8 @@ type PrimarySettings struct {
 	// client-output-buffer-limit replica. The sizes are in bytes, and 0 is no limit.
 	HardLimit, SoftLimit int64
 	SoftLimitFor         time.Duration
+	// SpillAllowance is how many bytes may wait for the disk without counting against those limits.
+	SpillAllowance int64
 
 	StopWhenReplaced bool // stop-writes-when-replaced
 }

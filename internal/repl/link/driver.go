@@ -104,7 +104,8 @@ func (d *driver) moment() repl.Moment {
 func (d *driver) step(w *exec.Worker, event func(n *repl.Node)) {
 	d.mu.Lock()
 	d.stepWorker = w
-	before, now := d.stepper.Step(d.moment(), settingsOf(d.Engine.Config, d.Port()), event)
+	settings := settingsOf(d.Engine.Config, d.Port(), d.Engine.Host.Machine.TotalMemory)
+	before, now := d.stepper.Step(d.moment(), settings, event)
 	d.stepWorker = nil
 	d.mu.Unlock()
 	if now != before {

@@ -9,10 +9,12 @@ import (
 	"sigrun/internal/base/version"
 	"sigrun/internal/config"
 	"sigrun/internal/repl"
+	"sigrun/internal/sys/ledger"
 )
 
-// settingsOf translates the configuration. port is where this server accepts replicas.
-func settingsOf(cfg *config.Store, port int) repl.Settings {
+// settingsOf translates the configuration. port is where this server accepts replicas, and memory is how many bytes
+// the process can have.
+func settingsOf(cfg *config.Store, port int, memory int64) repl.Settings {
 	limit := cfg.OutputLimit(config.ReplicaClient)
 	return repl.Settings{
 		Timeout:     seconds(cfg.Int(config.ReplTimeout)),
@@ -32,6 +34,7 @@ func settingsOf(cfg *config.Store, port int) repl.Settings {
 			SoftLimit:     int64(min(limit.Soft, math.MaxInt64)),
 			SoftLimitFor:  seconds(int64(limit.SoftSeconds)),
 
+			SpillAllowance:   ledger.Spill(memory),
 			StopWhenReplaced: cfg.Bool(config.StopWritesWhenReplaced),
 		},
 		Replica: repl.ReplicaSettings{

@@ -12,6 +12,8 @@
 // All sizes are in bytes. As in the settings, a limit of 0 means that there is none.
 package ledger
 
+import "cmp"
+
 // Account is one use of memory, and an index of Table.
 type Account int
 
@@ -114,6 +116,11 @@ func sixteenth(maxMemory, least int64) int64 {
 	}
 	return max(maxMemory/16, least)
 }
+
+// Spill is by how much Replication may exceed its limit during a full sync, while the stream waits to be written to
+// the disk. It leaves room for the largest values, and bounds the memory if the disk hangs. container is the memory
+// that the process can have, or 0 if that is unknown.
+func Spill(container int64) int64 { return min(cmp.Or(container, huge)/4, 1024*mb) }
 
 // GoLimit returns the soft memory limit for Go's runtime in a container of that size. Go cannot work this out itself,
 // because it does not see the offHeap bytes of Data and Gaps. It gets most of what they leave. But it always gets more

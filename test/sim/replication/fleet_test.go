@@ -41,6 +41,8 @@ func randomSettings(w *sim.World, addr repl.Addr) repl.Settings {
 			HardLimit:     sim.Pick[int64](w, 0, 2000),
 			SoftLimit:     sim.Pick[int64](w, 0, 600),
 			SoftLimitFor:  time.Second,
+
+			SpillAllowance: 1 << 30,
 		},
 		Replica: repl.ReplicaSettings{AnnouncePort: addr.Port, Version: "9.1.0", KeepData: true},
 	}
