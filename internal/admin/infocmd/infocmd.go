@@ -200,6 +200,6 @@ var sections = []section{
 	{name: "keyspace", title: "Keyspace", lines: databases},
 	{name: "sentinel", title: "Sentinel", ofSentinel: true, lines: sentinelLines},
 	{name: "debug", title: "Debug", scope: whenNamed, rows: debugRows},
-	{name: "sigrun", title: "Sigrun", scope: inEverything, rows: sigrunRows, lines: purposes},
+	{name: "sigrun", title: "Sigrun", scope: inEverything, rows: append(sigrunRows, ledgerRows()...), lines: purposes},
 	{name: "sigrun", title: "Sigrun", scope: whenNamed, ofSentinel: true, rows: []row{versionRow}},
 }

@@ -21,6 +21,7 @@ import (
 	"sigrun/internal/sentinel/daemon"
 	"sigrun/internal/storage/aof"
 	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/sys/ledger"
 	"sigrun/internal/telemetry/stats"
 )
 
@@ -34,6 +35,7 @@ type report struct {
 	sentinel       *daemon.Daemon
 	data           dataInfo
 	mem            stats.Memory
+	balances       [ledger.Accounts]int64
 	totals         measure.Totals
 	latencies      []*stats.Histogram // by Spec.ID; nil unless that section is chosen
 	clients        clientSums
@@ -98,6 +100,7 @@ func gather(w *exec.Worker, s Server, words [][]byte) *report {
 	r.load = loadInfo{LoadInfo: s.Persist().Loading(), blocks: e.State.Any(state.Loading | state.FirstLoad)}
 	r.chosen = newChoice(s, words)
 	r.repl, r.slots = s.Replication().Info(w), s.Slots().Info(w)
+	r.balances = balances(r)
 	r.traffic.replIn, r.traffic.replOut = s.Replication().Traffic()
 	r.traffic.in = r.traffic.replIn // no loop counts these
 	r.certs.server, r.certs.client, r.certs.ca = s.Certificates()

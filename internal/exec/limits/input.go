@@ -48,7 +48,7 @@ func (g *Guard) nextCheck(s *session.Session, unread int) int {
 	if scanned, limit := s.Input.Parser.Scanned(), s.InputLimit(); want-scanned > limit {
 		want = scanned + limit + 1
 	}
-	if g.memoryLimit() > 0 {
+	if ClientMemory(g.Config) > 0 {
 		want = min(want, unread+largeInput)
 	}
 	return want
@@ -67,7 +67,7 @@ func (g *Guard) checkLargeRequest(s *session.Session, argv [][]byte) {
 		g.closeForInput(s) // one read brought both the excess and the end of the request
 		return
 	}
-	if g.memoryLimit() > 0 {
+	if ClientMemory(g.Config) > 0 {
 		s.Measure()
 		g.EvictClients()
 	}

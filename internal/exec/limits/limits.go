@@ -73,11 +73,11 @@ func (g *Guard) inspect(s *session.Session) {
 // minMemoryLimit is the lowest effective value of maxmemory-clients, in bytes.
 const minMemoryLimit = 128 << 10
 
-// memoryLimit is the most that all clients together may take, in bytes; 0 for no limit.
-func (g *Guard) memoryLimit() int64 {
-	n := g.Config.Int(config.MaxMemoryClients)
+// ClientMemory is the most that all clients together may take, in bytes; 0 for no limit.
+func ClientMemory(cfg *config.Store) int64 {
+	n := cfg.Int(config.MaxMemoryClients)
 	if n < 0 { // a percentage
-		n = int64(float64(g.Config.Uint(config.MaxMemory)) * float64(-n) / 100)
+		n = int64(float64(cfg.Uint(config.MaxMemory)) * float64(-n) / 100)
 	}
 	if n <= 0 {
 		return 0
@@ -88,7 +88,7 @@ func (g *Guard) memoryLimit() int64 {
 // EvictClients closes the largest clients of all loops until the rest fit into
 // maxmemory-clients. The worker has no shard locked.
 func (g *Guard) EvictClients() {
-	host, limit := g.Sessions.Host, g.memoryLimit()
+	host, limit := g.Sessions.Host, ClientMemory(g.Config)
 	if limit == 0 || host.Clients.Load() <= limit {
 		return
 	}

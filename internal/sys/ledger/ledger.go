@@ -6,7 +6,7 @@
 // and the clients, as in Valkey. Every other use has an account with a limit of its own, and the container must hold
 // the sum of the limits. docs/operating/memory.md gives that sum, and the tests of this package check the page.
 //
-// The ledger holds no state. Each owner of memory asks here for its limit and enforces it, and stats.Memory.Balances
+// The ledger holds no state. Each owner of memory asks here for its limit and enforces it, and admin/infocmd/ledger.go
 // measures the accounts. server/pressure.go has the steps that bring the data and its gaps back within their limits.
 //
 // All sizes are in bytes. As in the settings, a limit of 0 means that there is none.
@@ -50,10 +50,10 @@ var Table = [Accounts]struct {
 	Clients:     {"clients", func(s Settings) int64 { return s.Clients }, "Disconnects the largest clients"},
 	Gaps:        {"gaps", Settings.gaps, "Returns pages, then defragments"},
 	Commands:    {"commands", Settings.Margin, "Delays or rejects the command"},
-	Runtime:     {"runtime", Settings.runtime, "Nothing: this limit is an estimate"},
+	Runtime:     {"runtime", Settings.runtime, "Nothing: an estimate"},
 	Replication: {"replication", Settings.replication, "Disconnects the replica"},
 	Scripts:     {"scripts", func(s Settings) int64 { return s.Lua }, "Ends the script with an error"},
-	Snapshots:   {"snapshots", func(Settings) int64 { return 0 }, ""},
+	Snapshots:   {"snapshots", func(Settings) int64 { return 0 }, "Nothing"},
 }
 
 const (

@@ -26,6 +26,11 @@ func TestConsoleNameHidesOnlyPolls(t *testing.T) {
 	}
 }
 
+func TestOverviewShowsTheAccountsOfMemory(t *testing.T) {
+	_, p := openServer(t, "maxmemory 1gb")
+	p.visit("overview").sees("Memory accounts", "snapshots", "516")
+}
+
 func TestPollsStayOutOfTheSlowLog(t *testing.T) {
 	n, p := openServer(t, "slowlog-log-slower-than 0", "slowlog-max-len 10000")
 	for _, screen := range []string{"overview", "slow", "clients"} {

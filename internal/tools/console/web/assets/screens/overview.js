@@ -5,7 +5,7 @@ import { chart, Cursor } from '../lib/chart.js';
 import { h } from '../lib/dom.js';
 import { compact, count, duration, micros, percent, size } from '../lib/format.js';
 import { state } from '../lib/view.js';
-import { badge, eventTable, figures, live, note, panel, timeWindow } from '../lib/widgets.js';
+import { badge, column, eventTable, figures, live, note, numbers, panel, table, timeWindow } from '../lib/widgets.js';
 import { clusterReport, clusterTotals, nodePanel } from './cluster.js';
 import { isSharded } from './header.js';
 
@@ -57,6 +57,19 @@ async function summary() {
     ['Replicas', count(info.connected_slaves)],
     ['Uptime', duration(info.uptime_in_seconds)],
   );
+}
+
+/** The accounts of the server's memory. Only Sigrun reports them. */
+async function memoryAccounts(view) {
+  const info = parts(await view.call('INFO', 'sigrun'), '\r\n', ':');
+  const accounts = Object.keys(info).flatMap((field) => field.match(/^sigrun_memory_(\w+)_limit_bytes$/)?.[1] ?? []);
+  const field = (suffix) => (account) => Number(info[`sigrun_memory_${account}_${suffix}`]);
+  const columns = [
+    column('Account', (account) => account),
+    numbers('In use', field('bytes'), (bytes) => size(bytes)),
+    numbers('Limit', field('limit_bytes'), (bytes) => (bytes ? size(bytes) : 'none')),
+  ];
+  return table(accounts, columns, 'This server does not report them.');
 }
 
 /** Each chart has a title, a format, and the metrics of HISTORY with their names in the legend. */
@@ -173,6 +186,7 @@ async function health(view) {
 export function overview(view) {
   const window = timeWindow(view);
   const cursor = new Cursor();
+  const accounts = () => memoryAccounts(view);
   const events = async () => eventTable((await view.history('EVENTS', ...window.options)).map(record));
   return [
     live(view, () => health(view)),
@@ -181,6 +195,7 @@ export function overview(view) {
       live(view, () => history(view, window, cursor), window.last > 600 ? 30 : 3),
       window.control,
     ),
+    panel('Memory accounts', live(view, accounts, 10)),
     panel('Events', live(view, events, 10)),
   ];
 }
