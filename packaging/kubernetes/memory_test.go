@@ -46,7 +46,7 @@ func TestFullMemory(t *testing.T) {
 	}
 }
 
-// Large values cannot use the gaps that evicted small ones leave, so for a while the data takes twice its memory.
+// Large values cannot use the gaps that evicted small ones leave, so the server has to close them as fast as they open.
 // Many writers also fill the buffers of replication.
 func TestValuesGrowInFullCache(t *testing.T) {
 	for name, setup := range map[string]struct{ values, port string }{

@@ -47,9 +47,9 @@ func TestChartsMaxmemory(t *testing.T) {
 	t.Parallel()
 	const limit = "resources.limits.memory="
 	for values, want := range map[string]string{
-		limit + "128Mi": "25%", limit + "256Mi": "25%", limit + "0.5Gi": "50%", limit + "1G": "61%",
-		limit + "1073741824": "62%", limit + "8Gi": "73%", "resources.limits=null": "75%", "resources=null": "75%",
-		limit + "1288490188800m": "64%", "maxmemory=100mb": "100mb",
+		limit + "128Mi": "25%", limit + "256Mi": "25%", limit + "0.5Gi": "38%", limit + "1G": "47%",
+		limit + "1073741824": "48%", limit + "8Gi": "56%", "resources.limits=null": "58%", "resources=null": "58%",
+		limit + "1288490188800m": "49%", "maxmemory=100mb": "100mb",
 	} {
 		wantCounts(t, output(t, render("--set", values)), map[string]int{"maxmemory " + want + "\n": 1})
 	}

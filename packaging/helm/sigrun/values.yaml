@@ -19,7 +19,7 @@ resources:
   requests: {cpu: 100m, memory: 256Mi}
   limits: {memory: 256Mi}
 # A size, or a percentage of resources.limits.memory. The default reserves 170 MiB for the program and its buffers,
-# and uses three quarters of the rest: 25% of 256Mi, 62% of 1Gi, 73% of 8Gi. The default is never below 25%.
+# and uses 58% of the rest: 25% of 256Mi, 48% of 1Gi, 56% of 8Gi. The default is never below 25%.
 maxmemory: ""
 
 # Additional lines for the config file, such as "maxmemory-policy allkeys-lru" for a cache.

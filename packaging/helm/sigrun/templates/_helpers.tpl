@@ -93,12 +93,13 @@ that was founded with names in the headless service has to keep those.
 {{- end }}
 
 {{/*
-The default of maxmemory, as values.yaml describes it, but at least 25%. Under heavy writes, the replication and quorum
-buffers and their garbage use over 100 MiB whatever the size of the data, so no fixed percentage suits all limits.
+The default of maxmemory, as values.yaml describes it. A server needs 1.7 × maxmemory + 60 MiB (docs/operating/memory.md),
+and 58% is the inverse of that factor. Under heavy writes, the replication and quorum buffers and their garbage use over
+100 MiB more whatever the size of the data, so no fixed percentage suits all limits.
 */}}
 {{- define "sigrun.maxmemory" -}}
 {{- $mebibytes := include "sigrun.memoryLimit" . | int }}
-{{- if $mebibytes }}{{ div (mul 75 (sub $mebibytes 170)) $mebibytes | max 25 }}{{ else }}75{{ end }}%
+{{- if $mebibytes }}{{ div (mul 58 (sub $mebibytes 170)) $mebibytes | max 25 }}{{ else }}58{{ end }}%
 {{- end }}
 
 {{/* The ports of a service that addresses individual pods, as YAML. */}}
