@@ -56,7 +56,7 @@ func (c *collector) pace(m stats.Memory, machine *stats.Machine) {
 	if !machine.Limited {
 		return
 	}
-	limit := min(ledger.GoLimit(machine.TotalMemory, m.Mapped, m.Live, stats.RuntimeOverhead()), c.userLimit)
+	limit := min(ledger.GoLimit(machine.TotalMemory, m.Mapped+m.Snapshot, m.Live, stats.RuntimeOverhead()), c.userLimit)
 	if differs(limit, c.limit) {
 		c.limit = limit
 		debug.SetMemoryLimit(limit)

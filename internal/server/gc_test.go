@@ -18,12 +18,13 @@ func TestGoHeapFitsBesideTheData(t *testing.T) {
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(userLimit))
 	defer debug.SetGCPercent(debug.SetGCPercent(100))
 	gc, container := newCollector(nil), &stats.Machine{TotalMemory: total, Limited: true}
-	for _, c := range []struct{ data, live, least, most int64 }{
+	for _, c := range []struct{ data, snapshot, live, least, most int64 }{
+		{data: 50, snapshot: 60, live: 80, least: 100, most: 146},
 		{data: 110, live: 80, least: 100, most: 146}, // no room to double
 		{data: 240, live: 40, least: 45, most: 60},   // no room at all, but the collector must still get pauses
 		{data: 0, live: 1, least: 200, most: 200},    // the user's limit is lower
 	} {
-		gc.pace(stats.Memory{Mapped: c.data << 30, Live: c.live << 30}, container)
+		gc.pace(stats.Memory{Mapped: c.data << 30, Snapshot: c.snapshot << 30, Live: c.live << 30}, container)
 		if got := debug.SetMemoryLimit(-1) >> 30; got < c.least || got > c.most {
 			t.Errorf("%+v: the limit is %d GiB", c, got)
 		}

@@ -31,7 +31,7 @@ func balances(r *report) [ledger.Accounts]int64 {
 		// The figure of replication includes the feed, but is 0 if only the AOF reads it.
 		ledger.Replication: max(r.repl.Memory, int64(e.Feed.End()-feedStart)),
 		ledger.Scripts:     vmBytes(r),
-		ledger.Snapshots:   e.Keyspace.SnapshotBytes(),
+		ledger.Snapshots:   m.Snapshot,
 	}
 	rest := m.Resident
 	for _, bytes := range all {

@@ -123,8 +123,8 @@ func sixteenth(maxMemory, least int64) int64 {
 func Spill(container int64) int64 { return min(cmp.Or(container, huge)/4, 1024*mb) }
 
 // GoLimit returns the soft memory limit for Go's runtime in a container of that size. Go cannot work this out itself,
-// because it does not see the offHeap bytes of Data and Gaps. It gets most of what they leave. But it always gets more
-// than its live heap and its overhead, or it would collect garbage without pause.
+// because it does not see the offHeap bytes of Data, Gaps and Snapshots. It gets most of what they leave. But it always
+// gets more than its live heap and its overhead, or it would collect garbage without pause.
 func GoLimit(container, offHeap, live, overhead int64) int64 {
 	const (
 		programCode = 16 * mb // the part that is in constant use

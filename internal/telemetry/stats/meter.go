@@ -15,6 +15,7 @@ type Memory struct {
 	Data     int64  // blocks off the Go heap: keys, values, tables
 	Tables   int64  // the part of Data that is tables
 	Mapped   int64  // what the system provides for Data
+	Snapshot int64  // old values that a snapshot has yet to save, mostly off the Go heap too
 	Clients  int64  // buffers and state of clients, as last measured
 	Modules  int64  // what modules hold on the Go heap, with the garbage that they allow
 	Scripts  int64  // cached scripts and function libraries
@@ -158,6 +159,7 @@ func (m *Meter) Read() Memory {
 	r.Data, r.Mapped = m.ks.Used(), m.ks.Mapped()
 	r.Clients, r.Own, r.Other = m.clients(), m.own.Load(), m.other.Load()
 	r.Scripts, r.Modules = m.scripts.Load(), m.modules.Load()
+	r.Snapshot = m.ks.SnapshotBytes()
 	r.Tables = m.ks.UsedFor(offheap.Tables)
 	r.Peak, r.Startup = m.peak.Load(), m.startup.Load()
 	if r.Resident == 0 {
