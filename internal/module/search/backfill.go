@@ -109,7 +109,11 @@ func (b *backfill) step(t *keyspace.Txn) (more bool) {
 		s.backfillStopped.Fire() // they get its error
 		return false
 	}
-	if sc == nil || sc.halted(s.Memory) != nil {
+	if sc == nil {
+		return false
+	}
+	if sc.halted(s.Memory) != nil {
+		s.backfillStopped.Fire() // a query may have come while there was memory for a moment
 		return false
 	}
 

@@ -3,6 +3,7 @@ package search
 import (
 	"bytes"
 	"io"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -126,5 +127,17 @@ func TestRefersTo(t *testing.T) {
 		if refersTo([]byte(arg), "n") != want {
 			t.Errorf("%q: want %t", arg, want)
 		}
+	}
+}
+
+// Whether a scan is halted depends on the free memory, so a query may begin to wait between two looks of the scan.
+func TestScanThatStaysHaltedWakesQueries(t *testing.T) {
+	s := newService(t, nil, "")
+	sc, b := new(scan), &s.Catalog.All()[0].backfill
+	sc.halt.Store(&shortage{needed: math.MaxInt64})
+	b.scan.Store(sc)
+	stopped := s.backfillStopped.Next()
+	if more := b.step(nil); more || !stopped.Fired() {
+		t.Errorf("the scan goes on: %v; queries are woken: %v", more, stopped.Fired())
 	}
 }
