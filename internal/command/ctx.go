@@ -120,7 +120,8 @@ type Ctx struct {
 	Resumed  *Wait  // what the command waited for, if it is running again
 	Outcome  Outcome
 
-	meter meter
+	meter     meter
+	resumedAt keyspace.Stats // Tx.Stats at the last Resume
 }
 
 // Nested reports whether the command is part of a transaction, a script or a replay.
@@ -142,7 +143,8 @@ func (c *Ctx) Arg(i int) []byte { return c.Argv[i] }
 
 // Event tells whoever listens that something happened to key.
 func (c *Ctx) Event(class EventClass, event string, key []byte) {
-	if c.Notifying() {
+	reported := class == EventKeyMiss && c.repeatsLookups()
+	if c.Notifying() && !reported {
 		c.Settings.Events.KeyEvent(class, event, key, c.Tx.DB())
 	}
 }

@@ -48,7 +48,14 @@ func (c *Ctx) WithScratchHeap(size, maxSize int, work func(h *offheap.Heap)) err
 // CountScratch raises the counted memory to what the heap of WithScratchHeap holds now.
 func (c *Ctx) CountScratch(h *offheap.Heap) { c.meter.budget.Require(int(h.Used())) }
 
+// repeatsLookups reports whether the handler is on its way back to the point at which it had to wait for scratch
+// memory. Its first run has counted and reported the hits and misses up to there.
+func (c *Ctx) repeatsLookups() bool { return c.Resumed != nil && c.Resumed.Reason == ForScratch }
+
 func (c *Ctx) withCounted(size int, work func() error) error {
+	if c.repeatsLookups() {
+		c.Tx.Stats.Hits, c.Tx.Stats.Misses = c.resumedAt.Hits, c.resumedAt.Misses
+	}
 	m := &c.meter
 	m.budget = c.Settings.Memory.Open(0)
 	earlier := takeMemoryWait(c)

@@ -109,6 +109,9 @@ func StatusOrError(status string, err error) Handler {
 	}
 }
 
+// Resume tells a request that starts again what its handler has waited for.
+func (c *Ctx) Resume(wait *Wait) { c.Resumed, c.resumedAt = wait, c.Tx.Stats }
+
 // MayBlock reports whether the command may wait. Only a client's own request may, and no part of a transaction, a
 // script or a replay.
 func (c *Ctx) MayBlock() bool { return c.Caller != nil && !c.Nested() }

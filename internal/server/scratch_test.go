@@ -81,3 +81,19 @@ func TestStallDoesNotCostThePlaceInTheLine(t *testing.T) {
 	p.letGo()
 	receive(t, first, "member1")
 }
+
+func TestLookupsBeforeAWaitCountOnce(t *testing.T) {
+	r, crowd := startCrowded(t)
+	r.look.MustDo("CONFIG", "SET", "notify-keyspace-events", "Em")
+	subscriber := r.dial()
+	subscriber.MustDo("SUBSCRIBE", "__keyevent@0__:keymiss")
+	release := crowd()
+	c := r.park("SUNIONCARD 3 set few missing")
+	release()
+	receive(t, c, "25002")
+	if hits, misses := r.look.InfoInt("keyspace_hits"), r.look.InfoInt("keyspace_misses"); hits != 2 || misses != 1 {
+		t.Errorf("%d hits and %d misses", hits, misses)
+	}
+	r.look.MustDo("GET", "last")
+	receive(t, subscriber, "message __keyevent@0__:keymiss missing", "message __keyevent@0__:keymiss last")
+}

@@ -117,7 +117,7 @@ func Resume(c *command.Ctx, r *waits.Request) {
 		return
 	}
 	w := savedOf(r)
-	c.Resumed = w.request.Wait
+	c.Resume(w.request.Wait)
 	if w.argv != nil {
 		c.Argv = w.argv // unlike the input, these stay valid for a job that keeps views of them
 	}
