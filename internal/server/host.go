@@ -41,7 +41,7 @@ func (s *Server) warnIfNoMaxMemory() {
 	if m := &s.host.Machine; m.Limited && s.opt.Config.Uint(config.MaxMemory) == 0 {
 		s.opt.Logf(logs.Warning,
 			"This process is limited to %d MB of memory, and maxmemory is not set. It will be killed if "+
-				"the data outgrows the limit. Set maxmemory to a share of it, such as 60%%.", m.TotalMemory>>20)
+				"the data outgrows the limit. Set maxmemory to a share of it, such as 50%%.", m.TotalMemory>>20)
 	}
 }
 

@@ -80,7 +80,7 @@ type job struct {
 
 	values   []dumped
 	pending  []int    // the indexes of the values that the next round sends
-	payloads payloads // of the pending values; send frees them
+	payloads payloads // of the present round; send frees them
 	rounds   int
 	err      error        // the first one
 	sent     event.Signal // fires at the end of each round

@@ -10,7 +10,8 @@ import (
 // operations of a Txn do it, in two steps, both with the key's shard locked.
 //
 // beforeChange is for the readers that work on an earlier state of the data: a cut, an Instant, a paused search. It
-// shows them the old value while that still exists. It runs even if the command then changes nothing.
+// shows them the old value while that still exists. It runs even if the command then changes nothing. Only a cut
+// can need a string, so edits of strings in place call shard.preserve directly.
 //
 // changed is for those who only need to know the key: the Tracker, the Indexer, watchers and blocked clients. It may
 // run before the new value is in place, so the ones that read the value are only noted here, and act before the Txn

@@ -31,7 +31,7 @@ type handoffBlock struct {
 	records int64
 }
 
-// handoffBlockSize is the capacity of a block in bytes, unless a single record needs more.
+// handoffBlockSize is the capacity of a block in bytes, unless it was made for a record that needs more.
 const handoffBlockSize = 256 << 10
 
 // push adds b, a record of database db, and returns how many bytes it has added. The first selectLen bytes of b select
