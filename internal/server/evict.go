@@ -136,6 +136,9 @@ func (v *evictor) evict(w *exec.Worker) (enough bool, stall event.Event) {
 	}
 	room := v.claims.goal(limit).bytes - v.s.host.Meter.Limited()
 	p := pressure{tx: w.Tx, w: w, limit: limit}
+	if spec := w.Turn.Command.Spec; spec.UsesData() && !spec.Is(command.ReadOnly) {
+		p.gapTime = maxGapTime // slowing readers down would not slow the growth
+	}
 	if room >= 0 {
 		last.by, last.turn, last.next = w, v.turn.Load(), w.Stats.Calls
 		if room > max(limit/roomPart, roomBytes) {
@@ -197,7 +200,7 @@ func (v *evictor) slice(w *exec.Worker) outcome {
 	if limit == 0 || v.s.engine.State.Any(keepsKeys) || v.ignored() {
 		return freedNothing
 	}
-	p := pressure{tx: w.Tx, w: w, limit: limit, nanos: sliceNanos, forClaim: v.claims.pending()}
+	p := pressure{tx: w.Tx, w: w, limit: limit, nanos: sliceNanos, gapTime: maxGapTime, forClaim: v.claims.pending()}
 	p.over[ledger.Data] = v.s.host.Meter.Limited() > v.claims.goal(limit).bytes
 	return v.relieve(p)
 }

@@ -30,8 +30,9 @@ type pressure struct {
 	tx   *keyspace.Txn         // its owner holds its gate and has no shard locked
 
 	// For Gaps.
-	gapLimit int64 // bytes
-	deadline int64 // monotonic nanoseconds
+	gapTime  time.Duration // the most that the caller spends on them
+	gapLimit int64         // bytes
+	deadline int64         // monotonic nanoseconds
 
 	// For Data.
 	w        *exec.Worker // the owner of tx
@@ -45,16 +46,16 @@ type pressure struct {
 // 25 MB per second.
 const (
 	gapNanosPerByte = 40
-	growthPerRun    = 256 << 10 // bytes, which makes 10 ms
+	maxGapTime      = 10 * time.Millisecond // of one run
 	// The gaps of a large write appear only with the evictions that follow it. So this many bytes of growth carry over
 	// to later runs.
 	maxUnpaidGrowth = 16 << 20
 )
 
-// relieve runs the steps. The caller has filled in p, except for what concerns Gaps.
+// relieve runs the steps. The caller has filled in p, except for the limit and the deadline of Gaps.
 func (v *evictor) relieve(p pressure) outcome {
-	if v.hasGrown() {
-		p.deadline = clock.Real.Mono() + v.payForGrowth()*gapNanosPerByte
+	if p.gapTime > 0 && v.hasGrown() {
+		p.deadline = clock.Real.Mono() + v.payForGrowth(p.gapTime)*gapNanosPerByte
 		p.gapLimit = v.gapLimit()
 		p.over[ledger.Gaps] = v.s.ks.Slack()+v.s.ks.Idle() > p.gapLimit
 	}
@@ -75,11 +76,11 @@ func (v *evictor) relieve(p pressure) outcome {
 // hasGrown reports whether a server with maxmemory has growth that no run of the steps has paid for.
 func (v *evictor) hasGrown() bool { return v.limit.Load() > 0 && v.s.ks.Grown() > v.paid.Load() }
 
-// payForGrowth returns the bytes of growth that this run pays for. Concurrent runs may pay for the same bytes.
-func (v *evictor) payForGrowth() int64 {
+// payForGrowth returns the bytes of growth that a run pays for in that time. Concurrent runs may pay for the same.
+func (v *evictor) payForGrowth(atMost time.Duration) int64 {
 	grown := v.s.ks.Grown()
 	from := max(v.paid.Load(), grown-maxUnpaidGrowth)
-	to := min(from+growthPerRun, grown)
+	to := min(from+int64(atMost)/gapNanosPerByte, grown)
 	v.paid.Store(to)
 	return to - from
 }
@@ -115,6 +116,6 @@ func (v *evictor) evictKeys(p pressure) outcome { return v.free(p.w, p.limit, p.
 // relieveReplay implements keyspace.Compression.Shrink. Loaders and the stream from a primary may neither evict nor
 // refuse, so they compress in a way of their own instead of running the steps for Data.
 func (v *evictor) relieveReplay(tx *keyspace.Txn, atMost time.Duration) {
-	v.relieve(pressure{tx: tx})
+	v.relieve(pressure{tx: tx, gapTime: min(atMost, maxGapTime)})
 	v.compressor.MakeRoom(tx, atMost)
 }

@@ -63,3 +63,16 @@ func TestAccountsExplainTheResidentMemory(t *testing.T) {
 		return rest > 5<<20 && rest < most && info(t, c, "used_memory_rss") > keys*1000
 	})
 }
+
+func TestReadsDoNotCloseGaps(t *testing.T) {
+	testkit.Slow(t)
+	c := startFullCache(t)
+	// The first read evicts for this value, which leaves far more gaps than their limit.
+	c.MustDo("SET", "large", testkit.Noise(0, smallCache/2))
+	for range 10 {
+		c.MustDo("GET", "small0")
+	}
+	if visited := info(t, c, "active_defrag_hits") + info(t, c, "active_defrag_misses"); visited > 0 {
+		t.Errorf("reads have visited %d blocks", visited)
+	}
+}

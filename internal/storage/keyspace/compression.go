@@ -35,9 +35,9 @@ const (
 	RoomForStream = 2 * time.Millisecond
 )
 
-// MakeRoom is for the writers that pass no admission, such as loaders. While memory is above its limit, it compresses
-// for up to about the given time, or RoomForLoad if memory is far above it. The owner of t holds its gate and has no
-// shard locked. Global transactions may run meanwhile, as in Locks.Outside.
+// MakeRoom is for the writers that pass no admission, such as loaders. While memory is above its limit, it closes gaps
+// and compresses, each for up to about the given time, or compresses for RoomForLoad if memory is far above it. The
+// owner of t holds its gate and has no shard locked. Global transactions may run meanwhile, as in Locks.Outside.
 func (c *Compression) MakeRoom(t *Txn, limit time.Duration) {
 	if c.Shrink != nil {
 		c.Shrink(t, limit)
