@@ -107,7 +107,7 @@ func noMemoryLimit(f *facts) *Finding {
 		return nil
 	}
 	return found(Warning, "The server can exceed its container's memory limit and be killed.",
-		"The limit is %s, and maxmemory is %s. Set maxmemory to about 60%% of the limit.",
+		"The limit is %s, and maxmemory is %s. Set maxmemory to about 50%% of the limit.",
 		size(container), size(limit))
 }
 
