@@ -45,6 +45,14 @@ func (c *Ctx) WithScratchHeap(size, maxSize int, work func(h *offheap.Heap)) err
 	})
 }
 
+// KeepScratch hands the memory that WithScratch has counted to work that outlasts the handler. The caller must close
+// the result. That work must end without the help of any other request, because requests may be waiting for it.
+func (c *Ctx) KeepScratch() budget.Budget {
+	kept := c.meter.budget
+	c.meter.budget = budget.Budget{}
+	return kept
+}
+
 // CountScratch raises the counted memory to what the heap of WithScratchHeap holds now.
 func (c *Ctx) CountScratch(h *offheap.Heap) { c.meter.budget.Require(int(h.Used())) }
 

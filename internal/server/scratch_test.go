@@ -97,3 +97,22 @@ func TestLookupsBeforeAWaitCountOnce(t *testing.T) {
 	r.look.MustDo("GET", "last")
 	receive(t, subscriber, "message __keyevent@0__:keymiss missing", "message __keyevent@0__:keymiss last")
 }
+
+func TestMigrateCountsItsPayloadsUntilItEnds(t *testing.T) {
+	r, crowd := startCrowded(t)
+	target := (&waitRig{slowRig: r}).listen()
+	line := "MIGRATE 127.0.0.1 " + target.port + " bits 0 3600000 COPY"
+	c := r.dial()
+	send(t, c, line)
+	r.await("blocked_clients", 1)
+	if held := r.engine.Memory.Held(); held < 1_000_000 {
+		t.Fatalf("%d bytes are counted", held)
+	}
+	c.Close()
+	testkit.Eventually(t, "the memory is released", func() bool { return r.engine.Memory.Held() == 0 })
+
+	release := crowd()
+	r.park(line)
+	release()
+	r.await("blocked_clients", 1)
+}

@@ -25,6 +25,7 @@ import (
 	"sigrun/internal/net/client"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/rdb"
+	"sigrun/internal/sys/budget"
 	"sigrun/internal/sys/logs"
 )
 
@@ -88,7 +89,8 @@ type job struct {
 
 	ctx     context.Context // ends when the client waits no more
 	cancel  func()
-	release func() // from Options.HoldWrites; nil once it is taken care of
+	memory  budget.Budget // counts the payloads
+	release func()        // from Options.HoldWrites; nil once it is taken care of
 }
 
 // migrate is MIGRATE. It replies OK, or NOKEY if none of the keys exists.
@@ -99,6 +101,21 @@ func (o Options) migrate(c *command.Ctx) error {
 	if err := j.parse(c); err != nil {
 		return err
 	}
+	return c.WithScratch(estimateSize(c), func() error { return j.begin(c) })
+}
+
+// estimateSize returns about how many bytes the payloads of the command's keys will take.
+func estimateSize(c *command.Ctx) (size int) {
+	for _, k := range c.Keys {
+		if o, ok := c.Tx.LookupNoTouch(k); ok {
+			size += o.Rec.Size() + o.Class().Outside(o)
+		}
+	}
+	return size
+}
+
+// begin serializes the values, and sends them for the first time.
+func (j *job) begin(c *command.Ctx) error {
 	for _, k := range c.Keys {
 		if v, ok := j.payloads.add(c, k); ok {
 			v.key = bytes.Clone(k.B)
@@ -112,14 +129,15 @@ func (o Options) migrate(c *command.Ctx) error {
 		return nil
 	}
 
-	confirmed, err := o.Confirm(c)
+	confirmed, err := j.options.Confirm(c)
 	if err != nil {
 		j.payloads.free()
 		return err
 	}
-	if inCluster {
-		j.release = o.HoldWrites(c.Keys[0].Slot())
+	if j.options.HoldWrites != nil {
+		j.release = j.options.HoldWrites(c.Keys[0].Slot())
 	}
+	j.memory = c.KeepScratch()
 	j.ctx, j.cancel = context.WithCancel(context.Background())
 	if c.MayBlock() {
 		return j.sendInBackground(c, confirmed)
@@ -132,6 +150,7 @@ func (o Options) migrate(c *command.Ctx) error {
 // close gives up whatever is still under way.
 func (j *job) close() {
 	j.cancel()
+	j.memory.Close()
 	if j.release != nil {
 		j.release()
 	}
