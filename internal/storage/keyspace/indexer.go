@@ -42,7 +42,7 @@ func (c Changes) Now() int64 { return c.t.now }
 func (c Changes) Keys(yield func(db int, k Key) bool) {
 	names := c.t.journal.names
 	for _, e := range c.t.journal.entries {
-		if !yield(c.t.ks.Number(e.slot), Key{names[:e.size], e.hash}) {
+		if !yield(c.t.ks.Number(e.slot), Key{B: names[:e.size], Hash: e.hash}) {
 			return
 		}
 		names = names[e.size:]
