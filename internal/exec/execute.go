@@ -14,6 +14,7 @@ import (
 // means that nothing has happened: admission changed its mind, or the request waits and then starts again.
 func (w *Worker) execute() error {
 	c, s := &w.frame.Ctx, w.frame.Session
+	// This is 0 for most commands of constant time, for which reading the clock would be a large part of the cost.
 	began := w.Stats.Start(c.Spec, len(c.Argv))
 	w.Turn.Since = began
 	if w.Turn.MayPreempt() {
@@ -47,6 +48,7 @@ func (w *Worker) execute() error {
 		}
 	}
 	if w.Tx.Locks.Held() {
+		// Once the shards are unlocked, another loop could take what a blocked client has been waiting for.
 		w.Blocking.Serve()
 		w.Tx.Unlock()
 	}
@@ -94,10 +96,12 @@ func (w *Worker) lockShards(c *command.Ctx, s *session.Session) error {
 	invariant.Assert(!tx.Locks.Held(), "a request begins with locked shards")
 	tx.Select(s.DB)
 	tx.NoTouch = s.Is(session.NoTouch)
+	// The source of replayed or imported commands decides when a key has expired, and not our clock.
 	tx.SeeExpired = s.Is(session.Internal) || s.Is(session.ImportSource) && w.engine.State.Any(state.Importing)
 	var stall event.Event
 	switch everywhere := c.Spec.Everywhere(c.Argv); {
 	case everywhere && c.Spec.Is(command.NoData):
+		// INFO and the like have to answer during a slow command, so they do without its shards.
 		tx.Locks.Observe()
 		w.Admission.Recheck = true
 	case everywhere:

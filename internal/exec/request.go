@@ -22,10 +22,12 @@ func (w *Worker) process(r *window.Request) {
 	w.frame.Begin(s, spec, argv)
 
 	w.frame.Ctx.Keys = w.window.Keys(r)
+	// The window has hashed only the keys at fixed positions. Routing in a cluster needs all, so find them now.
 	if !r.Hashed && err == nil {
 		w.frame.FindKeys()
 	}
 	err = w.Admission.Admit(s, spec, argv, err)
+	// A command inside MULTI passes admission too, because a refusal has to abort its transaction.
 	queued := err == nil && multi.Queues(s, spec)
 	if err == nil && !queued {
 		err = w.execute()

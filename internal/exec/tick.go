@@ -41,6 +41,7 @@ func (e *Engine) Tick(l *netio.Loop, ready []*netio.Conn) {
 	}
 	l.Requests += requests
 	w.endTick()
+	// This comes after the gate is unlocked, so that a command that needs all shards does not wait for the disk.
 	w.makeDurable(requests)
 }
 
@@ -62,6 +63,7 @@ func (w *Worker) runWindow() {
 	for i := 0; i < len(w.window.Requests); i++ { // a hand-over shortens the window
 		r := &w.window.Requests[i]
 		s := r.Session
+		// The window was parsed ahead. An earlier request of the same session may have begun to wait since, or quit.
 		if s.Is(session.Stopped) || w.output.Full() {
 			s.Rewind(r.Start) // it is parsed again when s continues
 			continue
@@ -93,6 +95,7 @@ func (w *Worker) endTick() {
 	w.Messages.Flush()
 	for _, c := range w.tick.ready {
 		s := session.Of(c)
+		// The socket will not report input again that has been read already, so the connection has to ask for a tick.
 		interrupted := cutShort || s.Is(session.Yielded)
 		s.Set(session.Yielded, false)
 		if interrupted && s.Input.Parsed < len(c.In) && !s.Is(session.Stopped) {

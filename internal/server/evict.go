@@ -127,10 +127,12 @@ func (v *evictor) roleChanged() {
 // evict implements exec.Hooks.Evict.
 func (v *evictor) evict(w *exec.Worker) (enough bool, stall event.Event) {
 	last := &v.checks[w.Turn.Worker]
+	// Most commands end here; see memoryCheck.
 	if last.by == w && last.turn == v.turn.Load() && w.Stats.Calls < last.next && v.s.ks.Occupied() < last.full {
 		return true, stall
 	}
 	limit := v.limit.Load()
+	// An eviction is a write. It would move the feed during a pause, or take a key that the rest of an AOF needs.
 	if limit == 0 || v.s.engine.State.Any(state.Paused|state.WritesHeld|state.Loading) || v.ignored() {
 		return true, stall
 	}
@@ -157,7 +159,7 @@ func (v *evictor) evict(w *exec.Worker) (enough bool, stall event.Event) {
 		return v.s.ks.PendingFrees() > 0 || v.s.host.Meter.Limited() <= limit, stall
 	case stalled:
 		return v.s.host.Meter.Limited()-limit <= v.overshoot(limit), w.Evictor.Stall
-	case outOfTime:
+	case outOfTime: // as in Valkey, the command runs although memory is still above the limit
 		v.wake()
 	}
 	return true, stall

@@ -9,6 +9,14 @@ import (
 	"sigrun/internal/notify/pubsub"
 )
 
+// A message often arises on another loop than its receiver's. The sender cannot write to that connection: it has no
+// lock, and a reply may be half written. Posting to each receiver would work, but a channel with 10,000 subscribers
+// would then cost 10,000 messages between threads.
+//
+// So the sender puts one item into the box of each loop that has receivers, and that loop copies it out between two
+// replies. A session that cannot take output right now, because it is moving or its command is detached, collects its
+// messages in Push.Undelivered.
+
 // Mailbox delivers messages to the sessions of one loop.
 type Mailbox struct {
 	turn  *turn.Turn
@@ -43,6 +51,7 @@ func (m *Mailbox) deliver(item *pubsub.Item) {
 	offsets := [2]int{-1, -1} // for RESP2 and RESP3
 	for _, to := range item.To {
 		s := to.Client.Owner.(*session.Session)
+		// The list of receivers dates from the sending. A session that has moved since took its messages along.
 		if s.Worker != m.turn.Worker || s.Is(session.Closing) || !item.For(to.Client) {
 			continue
 		}
@@ -60,6 +69,7 @@ func (m *Mailbox) deliver(item *pubsub.Item) {
 		n := len(head) + len(item.Bytes)
 		s.Usage.NetOut += uint64(n)
 		if large := item.Shared; large != nil && n >= reply.ShareMin {
+			// Only the first byte differs between the protocols.
 			l.Out = append(l.Out, item.Mark(item.Bytes[0], s.Proto3))
 			l.Queue(s.Conn, len(l.Out)-1, len(l.Out))
 			large.Hold()

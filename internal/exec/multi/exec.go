@@ -21,6 +21,7 @@ func (x *Executor) Lock(c *command.Ctx, s *session.Session) event.Event {
 		if stall.Exists() || !q.LinkedKeys || !x.mayMeetLinks(q) {
 			return stall
 		}
+		// Only the values tell whether further keys are involved, so that could not be known before locking.
 		tx.Unlock()
 	}
 	return x.Turn.LockAll()
@@ -31,6 +32,7 @@ func (x *Executor) Lock(c *command.Ctx, s *session.Session) event.Event {
 func (x *Executor) mayMeetLinks(q *session.Queue) bool {
 	defer x.keys.Trim()
 	for _, c := range q.Commands {
+		// The payload may be such a value, and is not decoded yet.
 		if c.Spec.Name == "restore" || c.Spec.Name == "restore-asking" {
 			return true
 		}
@@ -71,6 +73,7 @@ func (x *Executor) exec(c *command.Ctx, s *session.Session) error {
 	runs := true
 	if w := s.Multi.Watch; w != nil {
 		runs = !w.Changed(c.Tx)
+		// The watches end now, while their shards are locked anyway.
 		w.Unwatch()
 		s.Multi.Watch = nil
 	}
@@ -110,8 +113,10 @@ func (x *Executor) runAll(s *session.Session, commands []session.Queued) {
 		x.Runner.Stats.Finished(c, s, now-began)
 		x.Runner.Stats.Replied(c, s, x.Output.Size()) // as in Valkey: EXEC's reply so far
 		x.Runner.Stats.Trace(c, s, x.Output.Size()-earlierReplies)
+		// No reply leaves before the end, so the client's limit has to be checked on the way.
 		x.Output.CheckLimit()
 		x.Turn.GiveWay(now)
+		// The time during which others had the gate does not count for the next command.
 		began = max(now, x.Turn.Since)
 	}
 	x.Runner.Effects.EndTransaction(s)
@@ -123,6 +128,7 @@ func (x *Executor) runAll(s *session.Session, commands []session.Queued) {
 func (x *Executor) run(s *session.Session, q session.Queued) bool {
 	c := &x.Frame.Ctx
 	x.Frame.Begin(s, q.Spec, q.Argv)
+	// The rules may have changed since the command was queued.
 	if d, ok := x.Access.Authorize(s, q.Spec, q.Argv, s.DB, acl.InTransaction); !ok {
 		text := access.NoPermission(d.Changed()).Error()
 		x.Runner.Stats.Errors.Count(text)

@@ -1,7 +1,12 @@
 // Package multi implements transactions: MULTI, EXEC, DISCARD, WATCH and UNWATCH.
 //
-// EXEC locks the shards of all queued and watched keys, and of those in its conditions, at once. It
-// then checks the watched keys and the conditions, runs the commands, and appends their effects as one unit.
+// A transaction has to look like one step, although other loops run commands meanwhile. Locking all shards would do,
+// but many clients wrap every pipeline in MULTI, and the server would be back to one thread. Locking each command's
+// shards as it comes could deadlock, and there is no rollback to get out of that.
+//
+// But all commands are known before the first one runs. So EXEC locks the shards of all queued and watched keys, and of
+// those in its conditions, at once and in order. It then checks the watched keys and the conditions, runs the commands,
+// and appends their effects as one unit. Only a transaction that may reach keys it does not name locks all shards.
 package multi
 
 import (

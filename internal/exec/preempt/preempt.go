@@ -1,17 +1,20 @@
 // Package preempt notices commands that take long, and makes their workers step aside.
 //
-// Its Monitor is to workers what the monitor thread of Go's runtime is to threads in a system call.
-// It runs only while commands that may take long are running, so GET and SET never pay for it.
+// A handler cannot be expected to notice that it is slow: there are hundreds, and most of their time goes into loops
+// deep in the data structures. A timer for each command would notice, but costs more than most commands do.
+//
+// So a worker only stores the time at which its command began, and one Monitor looks at those times every few
+// milliseconds, as the monitor thread of Go's runtime looks at threads in system calls. The Monitor runs only while
+// commands that may take long are running, so a load of GET and SET never pays for it.
 package preempt
 
 import (
 	"runtime"
-	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/ds/cowlist"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/thread"
 )
@@ -45,26 +48,15 @@ type Monitor struct {
 	MayBlock func() bool
 
 	state atomic.Int32
-	mu    sync.Mutex // for adding a gate
-	gates atomic.Pointer[[]*keyspace.Gate]
+	gates cowlist.List[*keyspace.Gate]
 }
 
 // Watch adds a gate.
-func (m *Monitor) Watch(g *keyspace.Gate) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.gates.Store(new(append(slices.Clone(m.watched()), g)))
-}
-
-func (m *Monitor) watched() []*keyspace.Gate {
-	if gates := m.gates.Load(); gates != nil {
-		return *gates
-	}
-	return nil
-}
+func (m *Monitor) Watch(g *keyspace.Gate) { m.gates.Add(g) }
 
 // Began must follow the beginning of each section. It never blocks.
 func (m *Monitor) Began() {
+	// The load spares the loops a write to a shared cache line for each command.
 	if m.state.Load() != needed && m.state.Swap(needed) == stopped {
 		go m.run()
 	}
@@ -124,7 +116,7 @@ type sight struct {
 func (m *Monitor) look() sight {
 	seen := sight{next: Limit}
 	now := m.Clock.Mono()
-	for _, g := range m.watched() {
+	for _, g := range m.gates.Load() {
 		since := g.PreemptibleSince()
 		if since == 0 {
 			continue
@@ -134,6 +126,7 @@ func (m *Monitor) look() sight {
 		if age < Limit {
 			seen.next = min(seen.next, Limit-age)
 		} else if m.MayBlock != nil && m.MayBlock() {
+			// Passing since makes a late preemption harmless: it does nothing once that section has ended.
 			go g.Preempt(since)
 		} else {
 			g.Preempt(since)

@@ -114,6 +114,7 @@ func (g *Registry) Begin(r, previous *Request, now int64, busy event.Event) {
 		r.stopTimer = g.CallAt(r.Timeout.At, now, r.PostTimeout)
 	}
 	r.count(1)
+	// An event that has fired already notifies at once. That only posts mail, which is delivered after this turn.
 	if r.Reason.Parked {
 		g.Parkings.Add(1)
 		r.onBusy = busy.Subscribe(r.wake)
@@ -212,6 +213,7 @@ func (r *Request) Waiting() bool { return !r.stopped.Load() }
 
 // Stop makes sure that nothing wakes or serves r any more. Further calls do nothing. It needs no shard.
 func (r *Request) Stop() {
+	// A writer on another loop and a client that leaves may get here at the same time.
 	wasStopped := r.stopped.Swap(true)
 	if wasStopped {
 		return

@@ -5,6 +5,13 @@ import (
 	"sigrun/internal/storage/keyspace"
 )
 
+// Finding a key takes a chain of loads that depend on each other: the bucket, the record, perhaps an element. In a
+// large keyspace each one misses the cache. Simply loading them early would not help much, because a load has to
+// retire: with 64 of them outstanding, the core stalls all the same. A prefetch instruction does not have to wait.
+//
+// So a window is a pipeline. All buckets are prefetched first. Then, as requests run, each later stage is prefetched
+// at a distance at which the stage before it has arrived.
+
 // recordDistance is how many keys ahead a record is prefetched: about as many loads as a
 // processor keeps in flight. Records in a bucket's chain follow at half that distance.
 const recordDistance = 24
