@@ -74,11 +74,14 @@ func (r *Rewriter) open() error {
 	}
 	r.Logf(logs.Notice, "Background append only file rewriting started by pid %d", r.PID)
 	go func() {
-		defer r.jobs.end()
-		defer release()
 		if err := r.rewrite(files); errors.Is(err, aof.ErrAborted) {
 			r.Logf(logs.Notice, "Background AOF rewrite was cancelled")
 		}
+		release()
+		r.jobs.end()
+		// The first rewrite makes all earlier writes durable. WAITAOF is told last, because its
+		// clients go on to expect that no rewrite is running.
+		r.Durable()
 	}()
 	return nil
 }

@@ -139,3 +139,14 @@ func TestDisableDuringRewrite(t *testing.T) {
 		t.Errorf("given up by wish, it counts as failed: %+v", i)
 	}
 }
+
+// A client that switches the AOF on and calls WAITAOF expects INFO to show the rewrite as finished afterwards.
+func TestEndOfRewriteWakesWaiters(t *testing.T) {
+	r := newRig(t, vfs.NewMem())
+	var woken atomic.Bool
+	r.Durable = func() { woken.Store(r.AOF.State() == aof.On && r.idle()) }
+	testkit.NoError(t, r.Open())
+	r.fill(10)
+	r.do(func() { testkit.NoError(t, r.Rewriter.setAppendOnly(true)) })
+	testkit.Eventually(t, "a wake-up after the rewrite", woken.Load)
+}

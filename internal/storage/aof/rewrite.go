@@ -353,9 +353,6 @@ func (w *Writer) firstDone() {
 	}
 	w.mu.Unlock()
 	w.state.CompareAndSwap(uint32(Waiting), uint32(On))
-	if w.OnDurable != nil { // Durable counts only from now on
-		w.OnDurable()
-	}
 }
 
 // Abort ends the rewrite. failed distinguishes a failure from a cancellation. It does
