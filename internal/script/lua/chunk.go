@@ -6,7 +6,7 @@ import (
 	"sigrun/internal/script/lua/syntax"
 )
 
-// Chunk is compiled source. It may run in any State, but in one at a time.
+// Chunk is compiled source. It never changes, so any number of States may run it at once.
 type Chunk struct {
 	p     *proto
 	bytes int
@@ -36,7 +36,8 @@ func newChunk(tree *syntax.Chunk, name string, hook Hook) *Chunk {
 	return &Chunk{p, chunkBytes + tree.Tokens*tokenBytes + tree.Text}
 }
 
-// Function makes a function of the chunk.
+// Function makes a function of the chunk, for one State at a time. The function holds the inline caches, so keep it
+// for the next run.
 func (c *Chunk) Function() Value { return Value{o: &c.p.function(nil).self} }
 
 // Bytes estimates the memory that the compiled chunk takes.
@@ -80,7 +81,9 @@ func (t *Thread) Load(read func() string, name string) (Value, error) {
 		return Nil, err
 	}
 	p := compile(tree, &source{
-		strings.Clone(name[:min(len(name), maxSourceName)]), shortName(name, nameInRuntimeErrors), bytes, nil,
+		name:  strings.Clone(name[:min(len(name), maxSourceName)]),
+		short: shortName(name, nameInRuntimeErrors),
+		bytes: bytes,
 	})
 	return Value{o: &p.function(t.State.env).self}, nil
 }

@@ -52,10 +52,11 @@ type capture struct {
 
 // source is the chunk that a function comes from.
 type source struct {
-	name  string // "@user_script"
-	short string // as error messages show it: "user_script"
-	bytes int    // of its code if a script loaded it; the host accounts for its own chunks
-	hook  Hook   // nil unless it is being debugged
+	name   string // "@user_script"
+	short  string // as error messages show it: "user_script"
+	bytes  int    // of its code if a script loaded it; the host accounts for its own chunks
+	hook   Hook   // nil unless it is being debugged
+	fields int    // how many inline caches its code needs
 }
 
 // operand is an expression as the input of an operation. Most operands are registers or

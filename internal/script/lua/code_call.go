@@ -1,5 +1,7 @@
 package lua
 
+import "slices"
+
 // list is a list of expressions. The last one may give any number of values.
 type list struct {
 	fixed []operand
@@ -111,6 +113,7 @@ func (p *proto) closure(f *frame) Value {
 	r := &f.t.State.recycler
 	fn := r.functions.get(r, functionBytes)
 	fn.init(p, f.fn.env)
+	fn.caches = f.fn.caches
 	if len(p.captures) > 0 {
 		up := r.captures.get(r, len(p.captures), pointerBytes)
 		for i, c := range p.captures {
@@ -140,8 +143,9 @@ func genLocalFunction(index int, p *proto) exec {
 	}
 }
 
+// function makes a closure of a whole chunk, with new inline caches.
 func (p *proto) function(env *Table) *Function {
-	fn := &Function{}
+	fn := &Function{caches: slices.Repeat([]fieldCache{emptyCache}, p.source.fields)}
 	fn.init(p, env)
 	return fn
 }

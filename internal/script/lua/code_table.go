@@ -1,45 +1,49 @@
 package lua
 
-// field is an access with a constant name, such as t.name or a global. It remembers the
-// node in which it last found the name (an inline cache): the same code mostly meets the
-// same table, or tables that were built alike.
+// field is an access with a constant name, such as t.name or a global.
 type field struct {
-	name Value
-	at   *site
-	node int
-	key  *object // the key of that node, a string equal to name
+	name  Value
+	at    *site
+	cache int // index in Function.caches
 }
 
-func newField(name string, at *site) *field {
-	v := Constant(name)
-	return &field{name: v, at: at, key: v.o}
+// fieldCache is an inline cache: it remembers the node in which a field last found its name. The same code mostly meets
+// the same table, or tables that were built alike. The caches belong to the closures, because several States may run
+// the same code at once.
+type fieldCache struct {
+	node int
+	key  *object // the key of that node, a string equal to the name
 }
+
+// emptyCache matches no node. The zero value would match a free one.
+var emptyCache = fieldCache{node: -1}
 
 // cached returns the field's place in tb if it is where it was last time, else nil.
-func (c *field) cached(tb *Table) *Value {
-	if uint(c.node) < uint(len(tb.nodes)) && tb.nodes[c.node].key.o == c.key {
-		return &tb.nodes[c.node].val
+func (c *field) cached(f *frame, tb *Table) *Value {
+	last := &f.fn.caches[c.cache]
+	if uint(last.node) < uint(len(tb.nodes)) && tb.nodes[last.node].key.o == last.key {
+		return &tb.nodes[last.node].val
 	}
 	return nil
 }
 
 // find returns the field's place in tb, or nil.
-func (c *field) find(tb *Table) *Value {
+func (c *field) find(f *frame, tb *Table) *Value {
 	i := tb.stringNode(c.name.o)
 	if i < 0 {
 		return nil
 	}
 	if key := tb.nodes[i].key.o; !key.transient {
-		c.node, c.key = i, key
+		f.fn.caches[c.cache] = fieldCache{i, key}
 	}
 	return &tb.nodes[i].val
 }
 
 func (c *field) get(f *frame, obj Value) Value {
 	if tb := obj.Table(); tb != nil {
-		p := c.cached(tb)
+		p := c.cached(f, tb)
 		if p == nil {
-			p = c.find(tb)
+			p = c.find(f, tb)
 		}
 		if p != nil && p.o != nil {
 			return *p
@@ -53,9 +57,9 @@ func (c *field) get(f *frame, obj Value) Value {
 
 func (c *field) set(f *frame, obj, v Value) {
 	if tb := obj.Table(); tb != nil && !tb.readonly {
-		p := c.cached(tb)
+		p := c.cached(f, tb)
 		if p == nil {
-			p = c.find(tb)
+			p = c.find(f, tb)
 		}
 		if p != nil && p.o != nil {
 			*p = v
@@ -71,7 +75,7 @@ func (c *field) setGlobal(f *frame, v Value) { c.set(f, f.t.State.envOf(f.fn).Va
 func genGlobal(c *field) eval {
 	return func(f *frame) Value {
 		env := f.t.State.envOf(f.fn)
-		if p := c.cached(env); p != nil && !p.IsNil() {
+		if p := c.cached(f, env); p != nil && !p.IsNil() {
 			return *p
 		}
 		return c.get(f, env.Value())
@@ -83,7 +87,7 @@ func genField(x *operand, c *field) eval {
 	return func(f *frame) Value {
 		obj := x.get(f)
 		if tb := obj.Table(); tb != nil {
-			if p := c.cached(tb); p != nil && !p.IsNil() {
+			if p := c.cached(f, tb); p != nil && !p.IsNil() {
 				return *p
 			}
 		}

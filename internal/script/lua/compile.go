@@ -29,6 +29,11 @@ func (c compiler) at(line int) *site { return c.share(site{line: int32(line)}) }
 
 func (c compiler) named(e syntax.Expr, line int) *site { return c.share(nameOf(e, line)) }
 
+func (c compiler) field(name string, at *site) *field {
+	c.source.fields++
+	return &field{name: Constant(name), at: at, cache: c.source.fields - 1}
+}
+
 // levelsPerTick is how many levels of nesting in a function add one tick to the cost of calling it.
 // The stacks are checked at a fixed interval of ticks (see depth.go).
 const levelsPerTick = 16
@@ -136,7 +141,7 @@ func (c compiler) assign(s *syntax.AssignStmt) exec {
 	case *syntax.IndexExpr:
 		if name, ok := constantString(to.Key); ok {
 			b := c.keptPair(to.Object, val, s.Line)
-			return genSetField(b, newField(name, b.atX))
+			return genSetField(b, c.field(name, b.atX))
 		}
 		if calls(val) && (readLate(to.Object) || readLate(to.Key)) {
 			return c.assignment(s)
@@ -186,7 +191,7 @@ func (c compiler) setVariable(e syntax.Expr, line int) setter {
 		i := e.Index
 		return func(f *frame, v Value) { f.fn.up[i].v = v }
 	}
-	return newField(e.(*syntax.GlobalExpr).Name, c.at(line)).setGlobal
+	return c.field(e.(*syntax.GlobalExpr).Name, c.at(line)).setGlobal
 }
 
 // operand compiles an expression for its first value.
@@ -207,10 +212,10 @@ func (c compiler) eval(e syntax.Expr) eval {
 		i := e.Index
 		return func(f *frame) Value { return f.fn.up[i].v }
 	case *syntax.GlobalExpr:
-		return genGlobal(newField(e.Name, c.at(e.Line)))
+		return genGlobal(c.field(e.Name, c.at(e.Line)))
 	case *syntax.IndexExpr:
 		if name, ok := constantString(e.Key); ok {
-			return genField(new(c.operand(e.Object)), newField(name, c.named(e.Object, e.Line)))
+			return genField(new(c.operand(e.Object)), c.field(name, c.named(e.Object, e.Line)))
 		}
 		if i, ok := constantIndex(e.Key); ok {
 			return genElement(new(c.operand(e.Object)), i, c.named(e.Object, e.Line))
@@ -333,7 +338,7 @@ func (c compiler) multi(e syntax.Expr) multi {
 func (c compiler) call(e syntax.Expr) *call {
 	if m, ok := e.(*syntax.MethodExpr); ok {
 		return &call{
-			target: c.operand(m.Object), method: newField(m.Name, c.named(m.Object, m.Line)), args: c.list(m.Args),
+			target: c.operand(m.Object), method: c.field(m.Name, c.named(m.Object, m.Line)), args: c.list(m.Args),
 			at: &site{line: int32(m.Line), call: true, kind: "method", name: m.Name},
 		}
 	}

@@ -5,17 +5,17 @@ import (
 	"runtime/metrics"
 )
 
-// Scripts are run by Go functions that call each other, so each of their calls takes room
-// on the stack of a goroutine. Go ends the process when one takes a gigabyte, and
-// coroutines have one each. So whoever nests calls, or has coroutines, is looked after:
-// every so many ticks it is asked how much more memory all stacks of the process take
-// than at first.
+// Scripts are run by Go functions that call each other, so each Lua call takes room on a goroutine's stack. Go ends
+// the process when a stack reaches a gigabyte, and every coroutine has a stack of its own. Go reports only the size of
+// all stacks together, so checkStacks watches how much that total grows during a run. The growth may be due to a
+// script in another State. A script is therefore only checked while it nests deeply or has many coroutines.
 
 const (
-	shallow   = 8         // nested calls that nobody looks after
-	minStacks = 128 << 20 // bytes that stacks may take whatever the memory limit: 20,000 simple calls need them
-	maxStacks = 256 << 20 // the same, if there is none
-	restful   = 16 << 20  // bytes of stacks that may stay when a script has ended
+	shallow       = 256       // nested calls of simple functions that need no check
+	fewCoroutines = 8         // coroutines that need no check
+	minStacks     = 128 << 20 // bytes that stacks may take whatever the memory limit: 20,000 simple calls need them
+	maxStacks     = 256 << 20 // the same, if there is none
+	restful       = 16 << 20  // bytes of stacks that may stay when a script has ended
 )
 
 const (
@@ -25,7 +25,7 @@ const (
 
 // stackWatch is what checkStacks knows about the present run.
 type stackWatch struct {
-	others  int  // bytes of stacks that were there when it was first looked after; -1 before
+	others  int  // bytes of stacks that were there at the first check; -1 before
 	deep    bool // the script took much room on stacks
 	resumed bool // the script has resumed a coroutine
 }
@@ -39,10 +39,23 @@ func heapBytes(metric string) int {
 	return int(sample[0].Value.Uint64())
 }
 
+// nestsDeeply weighs each active call by its cost, which grows with the nesting inside the function.
+func (t *Thread) nestsDeeply() bool {
+	if t.depth > shallow {
+		return true
+	}
+	weight := 0
+	for _, f := range t.frames[1 : t.depth+1] {
+		weight += f.fn.proto.cost
+	}
+	return weight > shallow
+}
+
 // checkStacks raises an error if the stacks take too much.
 func (st *State) checkStacks() {
 	t := st.current()
-	if t.depth <= shallow && !st.watch.resumed {
+	manyStacks := st.watch.resumed && len(st.coroutines)+len(st.lasting.coroutines) > fewCoroutines
+	if !manyStacks && !t.nestsDeeply() {
 		return
 	}
 	if st.watch.others < 0 {

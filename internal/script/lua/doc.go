@@ -28,5 +28,5 @@
 // A script that can change nothing older than itself may run in the objects of the script
 // before it. recycle.go says why that is safe.
 //
-// A State belongs to one goroutine at a time.
+// A State belongs to one goroutine at a time. Several States may share a Chunk, and a memory limit (shared.go).
 package lua

@@ -16,17 +16,20 @@ func (st *State) Alloc(n int) {
 	if n >= 256 {
 		st.budget -= n >> 8
 	}
-	if st.used > st.MemoryLimit && st.MemoryLimit > 0 {
-		st.squeeze(n)
+	if st.used > st.quota.ceiling {
+		st.makeRoom(n)
 	}
 }
 
-// squeeze finds out what is still reachable. It leaves an eighth of the limit free or fails, so that it is not called
-// again at once.
-func (st *State) squeeze(n int) {
+// makeRoom is called when the last n bytes have taken st.used above the ceiling. It raises the ceiling, discounts
+// garbage, or fails. See shared.go.
+func (st *State) makeRoom(n int) {
+	if st.reserve(st.used, st.MemoryLimit/8) { // with this much room left, garbage is in nobody's way
+		return
+	}
 	st.used -= n
 	st.Collect()
-	if st.used+n > st.MemoryLimit-st.MemoryLimit/8 {
+	if !st.reserve(st.used+n, st.MemoryLimit) {
 		st.current().Raise(st.limitError())
 	}
 	st.used += n

@@ -9,7 +9,7 @@ import "strings"
 //
 //   - Tables and variables that were there before. State.Immutable shows that the run can write to none.
 //   - Stacks, frames and coroutines. Run clears or ends them.
-//   - Compiled code. Its inline caches remember no string that is marked transient.
+//   - The inline caches of functions. They remember no string that is marked transient.
 //   - Native functions. They keep no Value after the run.
 //   - The host's own: arguments and results, which it lets go before it calls Recycle.
 //

@@ -22,6 +22,9 @@ type State struct {
 	Interrupt func() error
 	// MemoryLimit is the number of bytes that the script's values may take, or 0 for no limit.
 	MemoryLimit int
+	// SharedLimit, unless nil, makes MemoryLimit apply to the runs of several States together. Neither field may change
+	// during a run.
+	SharedLimit *SharedLimit
 	// LimitName is what users call MemoryLimit. The error about memory mentions it.
 	LimitName string
 	// Random is where math.random continues. States may share one while only one of them runs.
@@ -31,8 +34,12 @@ type State struct {
 	// Pairs and Ipairs are the iterators that pairs and ipairs return. Loops recognize them, and
 	// step through the table without a call.
 	Pairs, Ipairs Value
+	// Reconfigured is set once a script has changed a setting of cjson. Later scripts may then give other results in
+	// this State than in a new one.
+	Reconfigured bool
 
 	recycler   recycler
+	quota      quota
 	scratch    []byte // see Scratch
 	globals    *Table
 	env        *Table // the default environment if a script has set one
@@ -88,7 +95,7 @@ type frame struct {
 
 // New makes a state without any globals.
 func New() *State {
-	st := &State{globals: NewTable(0, 0), budget: ticksPerCheck, Random: num.NewRandom()}
+	st := &State{globals: NewTable(0, 0), budget: ticksPerCheck, quota: unlimited, Random: num.NewRandom()}
 	st.main = newThread(st, mainStack)
 	return st
 }
@@ -144,6 +151,7 @@ func (st *State) Metatable(v Value) *Table {
 func (st *State) Run(fn Value, args ...Value) (ret []Value, err *Error) {
 	st.budget, st.watch.others, st.heap = ticksPerCheck, -1, -1
 	st.native = 0 // a coroutine that is stopped leaves any value here
+	st.quota = st.firstQuota()
 	defer st.endRun()
 	ret, err = st.main.PCall(fn, args...)
 	st.rets = append(st.rets[:0], ret...)
@@ -159,13 +167,14 @@ func (st *State) endRun() {
 		st.endCoroutines()
 		st.shrinkStacks()
 	}
+	st.releaseQuota()
 	st.env = nil
 	m := st.main
 	m.one, m.pair = [1]Value{}, [2]Value{}
 	clear(m.stack)
 	for _, f := range m.frames {
 		f.ret, f.varargs, f.cells, f.fn, f.one[0], f.tail = nil, nil, nil, nil, Nil, Nil
-		f.regs = nil
+		f.regs, f.site, f.mark = nil, nil, nil
 	}
 	if len(m.stack) > 1<<14 {
 		m.stack = make([]Value, mainStack)

@@ -224,8 +224,9 @@ type Function struct {
 	proto     *proto
 	up        []*cell
 	native    Native
-	statement Native // takes the place of native if the caller drops the results
-	env       *Table // of global names; nil for the globals of the State
+	statement Native       // takes the place of native if the caller drops the results
+	env       *Table       // of global names; nil for the globals of the State
+	caches    []fieldCache // of the whole chunk; shared with the closures that this one creates
 }
 
 // cell holds a local variable that a closure has captured.

@@ -85,14 +85,18 @@ func fillCJSON(tb *lua.Table, arrayMarks bool) {
 // jsonSetter takes at most one argument.
 func jsonSetter(set lua.Native) lua.Native {
 	return func(t *lua.Thread, args []lua.Value) []lua.Value {
-		jsonMost(t, args, 1)
+		beginSetter(t, args, 1)
 		return set(t, args)
 	}
 }
 
-func jsonMost(t *lua.Thread, args []lua.Value, n int) {
+// beginSetter checks that there are at most n arguments. Without any, a setter only returns its setting.
+func beginSetter(t *lua.Thread, args []lua.Value, n int) {
 	if len(args) > n {
 		t.ArgError(n+1, "found too many arguments")
+	}
+	if len(args) > 0 {
+		t.State.Reconfigured = true
 	}
 }
 
@@ -120,7 +124,7 @@ func setBool(t *lua.Thread, args []lua.Value, i int, p *bool) []lua.Value {
 }
 
 func (c *jsonConfig) setSparse(t *lua.Thread, args []lua.Value) []lua.Value {
-	jsonMost(t, args, 3)
+	beginSetter(t, args, 3)
 	setBool(t, args, 0, &c.sparseConvert)
 	setInt32(t, args, 1, &c.sparseRatio, 0, math.MaxInt32)
 	setInt32(t, args, 2, &c.sparseSafe, 0, math.MaxInt32)
