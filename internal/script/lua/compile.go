@@ -40,8 +40,9 @@ const levelsPerTick = 16
 
 func (c compiler) function(fn *syntax.Function) *proto {
 	return &proto{
-		source: c.source, params: fn.Params, vararg: fn.Vararg, slots: fn.Slots, cells: fn.Cells, ups: fn.Upvalues,
-		body: c.block(fn.Body), argCell: fn.ParamCells, cost: 1 + fn.Depth/levelsPerTick, captures: capturesOf(fn),
+		source: c.source, params: len(fn.Params), vararg: fn.Vararg, slots: fn.Slots, cells: fn.Cells,
+		ups: fn.Upvalues, captures: capturesOf(fn),
+		body: c.block(fn.Body), argCell: fn.ParamCells, cost: 1 + fn.Depth/levelsPerTick,
 	}
 }
 

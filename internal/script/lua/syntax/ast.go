@@ -14,7 +14,7 @@ type Chunk struct {
 // Function is a function as written.
 type Function struct {
 	Line       int // where it is defined; 0 for a chunk
-	Params     int
+	Params     []*Local
 	Vararg     bool
 	Slots      int // registers that it needs
 	Cells      int // captured locals that it declares
@@ -37,6 +37,7 @@ type Local struct {
 	Slot         int
 	Captured     bool
 	Cell         int
+	Assigned     bool // a statement other than its declaration assigns to it
 	SetByClosure bool // an inner function assigns to it
 	Used         bool // the code mentions it after its declaration
 }

@@ -374,8 +374,11 @@ func (ps *parser) exprStatement() Stmt {
 func (ps *parser) target(e Expr) Expr {
 	switch e := e.(type) {
 	case *UpvalueExpr:
-		ps.fn.p.Upvalues[e.Index].Local.SetByClosure = true
-	case *LocalExpr, *GlobalExpr, *IndexExpr:
+		l := ps.fn.p.Upvalues[e.Index].Local
+		l.Assigned, l.SetByClosure = true, true
+	case *LocalExpr:
+		e.Local.Assigned = true
+	case *GlobalExpr, *IndexExpr:
 	default:
 		ps.lex.failHere("syntax error")
 	}
@@ -406,8 +409,7 @@ func (ps *parser) functionBody(method bool, line int) *FunctionExpr {
 		}
 	}
 	ps.lex.expect(')')
-	f.p.Params = len(f.active)
-	params := append([]*Local(nil), f.active...)
+	f.p.Params = append([]*Local(nil), f.active...)
 	if f.p.Vararg {
 		f.p.Body = ps.bodyWithArg()
 	} else {
@@ -415,7 +417,7 @@ func (ps *parser) functionBody(method bool, line int) *FunctionExpr {
 	}
 	f.p.Body = appendMark(f.p.Body, ps.mark(ps.lex.line, false))
 	ps.lex.close(tokEnd, tokFunction, line)
-	for _, l := range params {
+	for _, l := range f.p.Params {
 		f.p.ParamCells = append(f.p.ParamCells, l.Cell)
 	}
 	ps.fn, ps.links = f.parent, links
