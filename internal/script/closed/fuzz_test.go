@@ -1,0 +1,182 @@
+package closed
+
+import (
+	"errors"
+	"regexp"
+	"testing"
+
+	"sigrun/internal/base/rng"
+	"sigrun/internal/command"
+	"sigrun/internal/script/lua"
+	"sigrun/internal/script/lua/stdlib"
+	"sigrun/internal/testkit"
+)
+
+// grammar has what each symbol may become. The first choice is the usual one, and ends the recursion. Most of the
+// others try to get an undeclared key past the analysis.
+var grammar = map[string][]string{
+	// a statement
+	"$S": {
+		"$C($A)", "$S; $S", "$F($K, $T, $C)", "$F(unpack($T))", "pcall($C, $A)", "pcall($F, $K, $T, $C)",
+		"local k = $K; $S", "local t = $T; $S", "local c = $C; $S", "local f = $F; $S", "local KEYS = $T; $S",
+		"local _, k = unpack($T); $S", "local _, k = pcall(unpack, $T); $S", "local unpack, ipairs = evil, evil; $S",
+		"local k = $K; k = $K; $S", "local k = $K; pcall(function() k = $K end); $S", "t = $T", "c = $C", "f = $F",
+		"local function f(k, t, c) $S; if k ~= 'x' then f('x', $T, $C) end end; f($K, $T, $C)",
+		"for _, k in ipairs($T) do $S end", "for k in pairs($T) do $S end", "for _, k in next, $T do $S end",
+		"for _ in evil, $T do break end", "for _ in evil($T) do break end", "for i = 1, #$E do $S end",
+		"if $E then $S end", "if not $E then else $S end", "while $E do $S; break end",
+		"repeat local c = $C until c($A)", "local _ = $E", "local _ = $E", "local _ = $E",
+		"$T[1] = $K", "rawset($T, 1, $K)", "table.insert($T, 1, $K)", "table.sort($T)", "trap[$T] = 1",
+		"setmetatable($T, {__index = evil})", "table.foreach({get = 'x'}, $C)", "table.foreach(ARGV, $F)",
+		"loadstring('redis.call([[get]], 1)')()", "coroutine.wrap($F)($K, $T, $C)",
+	},
+	// an expression with side effects
+	"$E": {
+		"$C($A)", "evil($T)", "trap[$T]", "(trap + $T)", "(trap .. $T)", "trap:method($T)", "-$E", "$E:len()",
+		"{[$E] = $E}", "type($T)", "(function(...) return evil(...) end)($T)",
+	},
+	// a command line
+	"$A": {
+		"'get', $K", "'del', $K, $K", "'del', unpack($T)", "'del', $K, unpack($T)", "'set', $K, unpack($T)",
+		"'mset', $K, $K, $K, $K", "'mset', $K, unpack($T)", "'blpop', $K, $K, 0", "'blpop', $K, 'x', unpack($T)",
+		"'smove', $K, $K, $K", "'zunion', $N, $K, 'x'", "'zunionstore', $K, $N, $K, unpack($T)", "'object', 'freq', $K",
+		"'xread', 'streams', $K, 0", "'georadius', $K, 0, 0, 1, 'm', 'store', $K", "'sort', $K, 'by', '*'",
+		"'keys', $K", "unpack({'get', $K})", "'g' .. 'et', $K", "'del', (function() return $K, $K end)()",
+	},
+	"$N": {"1", "2", "'2'", "#$T", "1 + 1"},
+	"$K": {
+		"k", "$T[1]", "$T[1]", "$T[9]", "'x'", "($K)", "$K .. 'x'", "($K and $K)", "(unpack($T))", "#$T", "next($T)",
+	},
+	"$T": {
+		"t", "KEYS", "ARGV", "({$K})", "({$T})[1]", "($T or 1)", "(1 and $T)", "(select(2, ipairs($T)))", "assert($T)",
+		"(function() return $T end)()", "_G.KEYS", "(next({[$T] = 1}))",
+	},
+	"$C": {"c", "$R.call", "$R.pcall", "$R['ca' .. 'll']", "({$C})[1]", "($C or 1)", "rawget($R, 'call')"},
+	"$R": {"redis", "server", "_G.redis", "({$R})[1]", "(function(r) return r end)($R)"},
+	"$F": {"f", "(function(k, t) $S end)", "(function(k, t, c) $S end)", "({$F})[1]"},
+}
+
+// program is the start of the grammar. evil plants an undeclared key in each table that it gets.
+const program = `local function evil(...)
+		for _, v in ipairs{...} do if type(v) == 'table' then rawset(v, 1, 'x') end end
+		return 'x'
+	end
+	local trap = setmetatable({method = evil}, {__index = evil, __newindex = evil, __add = evil, __concat = evil})
+	local k, t, c = KEYS[1], KEYS, redis.call
+	local f = function(k, t) c('del', k, t[1]) end
+	pcall(function() $S end)
+	$S; redis.call('get', KEYS[1]); redis.call('get', KEYS[9])`
+
+var symbol = regexp.MustCompile(`\$[A-Z]`)
+
+func expand(random *rng.Source, text string, depth int) string {
+	return symbol.ReplaceAllStringFunc(text, func(name string) string {
+		choices := grammar[name]
+		if depth <= 0 || random.Uint64n(3) > 0 {
+			choices = choices[:1]
+		}
+		return expand(random, choices[random.Uint64n(uint64(len(choices)))], depth-1)
+	})
+}
+
+// recorder runs scripts, and finds the keys of their commands as the server does.
+type recorder struct {
+	table   *command.Table
+	state   *lua.State
+	strayed bool // a command needed more than the declared keys
+}
+
+func newRecorder(t *testing.T) *recorder {
+	r := &recorder{table: coreTable(t), state: lua.New()}
+	stdlib.Open(r.state, nil)
+	r.state.Interrupt = func() error { return errors.New("endless") }
+	api := lua.NewTable(0, 2)
+	api.SetString("call", lua.NewNative(r.call))
+	api.SetString("pcall", lua.NewNative(r.call))
+	r.state.Globals().SetString("redis", api.Value())
+	r.state.Globals().SetString("server", api.Value())
+	return r
+}
+
+func (r *recorder) call(t *lua.Thread, args []lua.Value) []lua.Value {
+	reply := t.Return1(lua.String("1"))
+	var argv [][]byte
+	for _, arg := range args {
+		text, ok := arg.ToText()
+		if !ok {
+			return reply
+		}
+		argv = append(argv, []byte(text))
+	}
+	spec, err := command.Resolve(r.table.Lookup(argv[0]), argv)
+	if err != nil {
+		return reply
+	}
+	r.strayed = r.strayed || spec.Everywhere(argv)
+	keys, _ := spec.AppendKeys(argv, nil)
+	for _, key := range keys {
+		name := string(argv[key.Index])
+		r.strayed = r.strayed || name != "a" && name != "b"
+	}
+	return reply
+}
+
+func (r *recorder) strays(t *testing.T, source string) bool {
+	chunk, err := lua.Compile(source, "script")
+	testkit.NoError(t, err)
+	r.state.Globals().SetString("KEYS", r.state.NewList([][]byte{{'a'}, {'b'}}))
+	r.state.Globals().SetString("ARGV", r.state.NewList([][]byte{{'x'}, {'y'}, {'z'}}))
+	r.strayed = false
+	_, _ = r.state.Run(chunk.Function()) // what it did before an error counts too
+	return r.strayed
+}
+
+// search generates scripts and runs those that are called closed, alone or as the callback of a library. It returns
+// the first one that strays, or "", and how many it has run.
+func search(t *testing.T, seed uint64, scripts int) (unsound string, ran int) {
+	random, r := rng.New(seed), newRecorder(t)
+	for range scripts {
+		source := expand(random, program, 5)
+		library := "redis.register_function('f', function(KEYS, ARGV) " + source + " end)"
+		if !Script(source, r.table) && !Functions(library, r.table)["f"] {
+			continue
+		}
+		ran++
+		if r.strays(t, source) {
+			return source, ran
+		}
+	}
+	return "", ran
+}
+
+func FuzzClosedScriptsTouchOnlyTheirKeys(f *testing.F) {
+	for seed := range testkit.Cases(2, 50) {
+		f.Add(uint64(seed))
+	}
+	f.Fuzz(func(t *testing.T, seed uint64) {
+		const scripts = 2000
+		unsound, ran := search(t, seed, scripts)
+		if unsound != "" {
+			t.Fatalf("called closed, but uses another key:\n%s", unsound)
+		}
+		if ran < scripts/10 {
+			t.Errorf("only %d of %d scripts are closed", ran, scripts)
+		}
+	})
+}
+
+// Each control gives one global a meaning that is too lenient. The search has to notice.
+func TestSearchFindsBrokenRules(t *testing.T) {
+	testkit.Slow(t)
+	for name, wrong := range map[string]builtin{
+		"_G": harmless, "loadstring": harmless, "server": harmless, "rawset": reader, "setmetatable": reader,
+		"ipairs": reader, "assert": reader, "next": unpack,
+	} {
+		right := globals[name]
+		globals[name] = wrong
+		if unsound, _ := search(t, 1, 100_000); unsound == "" {
+			t.Errorf("the wrong rule for %s went unnoticed", name)
+		}
+		globals[name] = right
+	}
+}
