@@ -1,6 +1,7 @@
 package thread
 
 import (
+	"math"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -31,4 +32,9 @@ func (f *futex) wait(expected uint32, limit time.Duration) {
 // wakeOne wakes one sleeper, if there is any.
 func (f *futex) wakeOne() {
 	_, _, _ = syscall.RawSyscall(syscall.SYS_FUTEX, uintptr(unsafe.Pointer(f)), futexWake, 1)
+}
+
+// wakeAll wakes all sleepers.
+func (f *futex) wakeAll() {
+	_, _, _ = syscall.RawSyscall(syscall.SYS_FUTEX, uintptr(unsafe.Pointer(f)), futexWake, math.MaxInt32)
 }

@@ -14,8 +14,9 @@ import (
 // one wake-up, so that none is lost between the look at the word and the sleep.
 type futex struct {
 	atomic.Uint32
-	once    sync.Once
-	wakeups chan struct{}
+	once     sync.Once
+	wakeups  chan struct{}
+	sleepers atomic.Int32
 }
 
 func (f *futex) channel() chan struct{} {
@@ -32,6 +33,8 @@ func (f *futex) wait(expected uint32, limit time.Duration) {
 		defer timer.Stop()
 		timeout = timer.C
 	}
+	f.sleepers.Add(1)
+	defer f.sleepers.Add(-1)
 	if f.Load() != expected {
 		return
 	}
@@ -46,5 +49,12 @@ func (f *futex) wakeOne() {
 	select {
 	case f.channel() <- struct{}{}:
 	default:
+	}
+}
+
+// wakeAll wakes the sleepers. It can miss some that are just falling asleep.
+func (f *futex) wakeAll() {
+	for range f.sleepers.Load() {
+		f.wakeOne()
 	}
 }

@@ -49,6 +49,16 @@ func (m *Mutex) Lock() {
 // TryLock locks m if it is free, and reports whether it did.
 func (m *Mutex) TryLock() bool { return m.state.CompareAndSwap(free, held) }
 
+// TryLockSpinning is TryLock that keeps trying for about a microsecond.
+func (m *Mutex) TryLockSpinning() bool {
+	for range spins {
+		if m.state.Load() == free && m.TryLock() {
+			return true
+		}
+	}
+	return false
+}
+
 // LockUnlessStalled locks m and returns the zero Event. If m is marked as stalled, or stays locked for longer than
 // Patience, it returns the end of that stall instead.
 func (m *Mutex) LockUnlessStalled() event.Event {
@@ -58,13 +68,21 @@ func (m *Mutex) LockUnlessStalled() event.Event {
 	return m.wait(true)
 }
 
-// MarkStalled says that m will stay locked for long. It does nothing if m is free. Any goroutine may call it.
+// MarkStalled says that m will stay locked for long, so that the callers of LockUnlessStalled stop waiting. It does
+// nothing if m is free. Any goroutine may call it.
 func (m *Mutex) MarkStalled() {
 	for {
 		state := m.state.Load()
-		if state != held && state != wanted || m.state.CompareAndSwap(state, stalled) {
+		if state != held && state != wanted {
 			return
 		}
+		if !m.state.CompareAndSwap(state, stalled) {
+			continue
+		}
+		if state == wanted {
+			m.state.wakeAll()
+		}
+		return
 	}
 }
 
@@ -122,10 +140,8 @@ const maxYields = 100
 
 // wait locks m. If impatient, it returns a stall instead of waiting for its end.
 func (m *Mutex) wait(impatient bool) event.Event {
-	for range spins {
-		if m.state.Load() == free && m.TryLock() {
-			return event.Event{}
-		}
+	if m.TryLockSpinning() {
+		return event.Event{}
 	}
 	w := waiter{m: m}
 	if impatient {

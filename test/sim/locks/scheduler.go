@@ -121,6 +121,9 @@ func (m *Mutex) TryLock() bool {
 	return m.Mutex.TryLock()
 }
 
+// TryLockSpinning is TryLock.
+func (m *Mutex) TryLockSpinning() bool { return m.TryLock() }
+
 // LockUnlessStalled may run out of patience at any step.
 func (m *Mutex) LockUnlessStalled() event.Event {
 	for !m.TryLock() {

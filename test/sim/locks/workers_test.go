@@ -28,6 +28,7 @@ type server struct {
 	shardUsers [shards]*worker
 	gateUsers  [loops + background]*worker
 	global     *worker // the unfinished global transaction
+	globals    int     // how many have begun
 }
 
 type worker struct {
@@ -75,9 +76,9 @@ type request struct {
 }
 
 func (w *worker) serve() {
-	kinds := []request{{"command", w.command}, {"command", w.command}, {"script", w.script}, {"info", w.info}}
+	kinds := []request{{"command", w.command}, {"command", w.command}, {"global", w.lockAll}, {"info", w.info}}
 	if w.onLoop() {
-		kinds = append(kinds, request{"long read", w.longRead})
+		kinds = append(kinds, request{"long read", w.longRead}, request{"open script", w.openScript})
 	} else {
 		kinds = append(kinds, request{"lanes", w.lanes}, request{"slow group", w.slowGroup})
 	}
@@ -110,10 +111,13 @@ func (w *worker) someKeys() (keys []shardlock.Key) {
 }
 
 // command locks some shards. Under a lent gate it stands for UNWATCH and the like, which are never slow.
-func (w *worker) command() (stall event.Event) {
-	keys := w.someKeys()
+func (w *worker) command() event.Event {
 	mayWait := !w.lent || locks.Bug == "waits under lent gate"
-	patient := mayWait && w.OneIn(2)
+	return w.lockSome(mayWait && (w.lent || w.OneIn(2)))
+}
+
+func (w *worker) lockSome(patient bool) (stall event.Event) {
+	keys := w.someKeys()
 	if patient {
 		w.Lock(keys)
 	} else {
@@ -173,15 +177,43 @@ func (w *worker) info() event.Event {
 	return event.Event{}
 }
 
-func (w *worker) script() event.Event {
+// openScript adds shards as it goes, and uses each of them until its end.
+func (w *worker) openScript() event.Event {
+	keys := w.someKeys()[1:]
+	if stall := w.LockWithToken(keys); stall.Exists() {
+		return stall
+	}
+	for range 1 + w.Intn(2) {
+		more := w.someKeys()
+		w.useShards(keys, false, func() { w.Extend(more) })
+		keys = append(keys, more...)
+		w.useShards(keys, false, func() { w.section(w.takeLong) })
+		w.useGate()
+	}
+	if w.OneIn(2) {
+		w.useShards(keys, false, w.ExtendToAll)
+		w.useAll()
+	}
+	w.Release()
+	return event.Event{}
+}
+
+func (w *worker) lockAll() event.Event {
 	if !w.onLoop() {
 		w.LockAll()
 	} else if stall := w.LockAllUnlessStalled(); stall.Exists() {
 		return stall
 	}
+	w.useAll()
+	w.Release()
+	return event.Event{}
+}
+
+func (w *worker) useAll() {
 	w.expectNoGlobal()
 	w.global = w
-	for range w.Intn(4) {
+	w.globals++
+	for range w.Intn(8) {
 		if w.OneIn(3) {
 			w.StepAside(shardlock.Idle)
 			w.takeLong()
@@ -195,8 +227,6 @@ func (w *worker) script() event.Event {
 		w.start("walker", -1, w.NewGate(), (*worker).walk)
 	}
 	w.global = nil
-	w.Release()
-	return event.Event{}
 }
 
 // walk is the walker of a snapshot, whose gate comes and goes.
@@ -208,8 +238,11 @@ func (w *worker) walk() {
 }
 
 func (w *worker) slice() {
-	keys := w.someKeys()
+	keys, before := w.someKeys(), w.globals
 	w.Lock(keys)
+	if w.globals != before && !w.Overtaken() {
+		w.Failf(locks.Exclusion, "%s has missed a global transaction", w.name)
+	}
 	w.useShards(keys, false, locks.Yield)
 	w.Release()
 }
@@ -246,7 +279,7 @@ func (w *worker) slowGroup() event.Event {
 	w.StepAside(shardlock.Working)
 	locks.Await(w.start("lane", w.index, w.gate.Sibling(), func(lane *worker) {
 		lane.gate.Lock()
-		lane.command()
+		lane.lockSome(false)
 		lane.gate.Unlock()
 	}))
 	w.Resume()

@@ -54,7 +54,8 @@ const (
 	// global transaction waits for the end of a slice.
 	InSlices
 	// Idle is for a global transaction that touches no shard until Resume. The loops may lock shards
-	// meanwhile, but must not read or change data, because the transaction is unfinished.
+	// meanwhile, but must not read or change data, because the transaction is unfinished. For any other
+	// transaction it is the same as Working.
 	Idle
 )
 
@@ -81,6 +82,9 @@ func (g *Gate) leave(how Manner) {
 	g.takePass()         // before the gate is free, or a global transaction could begin
 	if how != InSlices { // a slice is short enough to wait for
 		g.pass.MarkStalled()
+	}
+	if g.holds.mode == withToken {
+		gs.global.MarkStalled()
 	}
 	for i := range g.holds.shards().All {
 		gs.shards[i].MarkStalled()
@@ -142,9 +146,11 @@ func (l *Locks) BetweenSlices(pause func(wanted bool)) {
 	pass.Lock()
 }
 
-// lockShard locks the mutex of a shard. If that takes long, the owner does without its gate meanwhile.
-func (g *Gate) lockShard(shard *thread.Mutex) {
+// lockShard locks the mutex of shard i for an owner that holds no other. If that takes long, the owner does without its
+// gate meanwhile.
+func (g *Gate) lockShard(i int) {
 	invariant.Assert(!invariant.Enabled || !g.gates.Lending(), "waiting for a shard under a lent gate")
+	shard := g.gates.ShardMutex(i)
 	if !shard.LockUnlessStalled().Exists() {
 		return
 	}
@@ -152,16 +158,17 @@ func (g *Gate) lockShard(shard *thread.Mutex) {
 	if g.inSlices && g.Waiting != nil {
 		g.Waiting()
 	}
-	if g.state.Load() == aside || g.gates.excluded {
-		shard.Lock()
-		return
+	if g.state.Load() != aside && !g.gates.excluded {
+		// The holder of the shard may need this gate to finish.
+		g.takePass()
+		g.pass.MarkStalled()
+		g.mu.Unlock()
+		defer g.mu.Lock()
 	}
-	// The holder of the shard may need this gate to finish.
-	g.takePass()
-	g.pass.MarkStalled()
-	g.mu.Unlock()
+	g.awaited.Store(int64(i) + 1)
+	g.gates.progress.Fire()
 	shard.Lock()
-	g.mu.Lock()
+	g.awaited.Store(0)
 }
 
 // takePass gives the owner a pass, unless it has one. A pass is never reused: a global transaction that has loaded the
@@ -170,7 +177,7 @@ func (g *Gate) takePass() {
 	if g.pass != nil {
 		return
 	}
-	g.pass = new(thread.Mutex)
+	g.pass = &pass{owner: g}
 	g.pass.Lock()
 	g.gates.passes.Add(g.pass)
 }
@@ -226,10 +233,12 @@ func (gs *Gates) setFenced(on bool) {
 	gs.fenced = on
 	for i := range gs.shards {
 		shard := &gs.shards[i]
-		if on {
+		switch {
+		case gs.kept.has(i): // it stays locked, or an owner that was overtaken would go on
+		case on:
 			shard.Lock()
 			shard.MarkStalled()
-		} else {
+		default:
 			shard.Unlock()
 		}
 	}
