@@ -173,6 +173,10 @@ func (s *Stream) turn(b batch.Batch, input []byte, from int) (done int, err erro
 	}
 	done, err = run(commands)
 	a.crew.publish()
+	if a.current != s { // a script has overtaken this turn, and changed the server's role
+		a.engine.Local.MarkChanged()
+		return 0, ErrStopped
+	}
 	if done > 0 {
 		last, link := &b.Commands[done-1], a.crew.lead.s
 		a.engine.Feed.RelayFrom(a.engine.Keyspace.Space(), last.DB, input[from:last.End])

@@ -37,6 +37,10 @@ func (s *sweeper) deleteSome(w *exec.Worker) bool {
 			return false
 		}
 		w.Tx.HashSlots().Lock(slot)
+		if w.Tx.Locks.Overtaken() { // by a script, which may have claimed the slot
+			w.Tx.Unlock()
+			return true
+		}
 		deleted := s.deleteBatch(w, slot)
 		w.Tx.Unlock()
 		if deleted {

@@ -111,8 +111,10 @@ func (b *background) maintain(t *keyspace.Txn, ix *Index) (more bool) {
 	t.SetNow(clock.Millis(b.service.Clock))
 	t.Select(ix.db)
 	deadline := clock.Real.Mono() + int64(maxGateTime)
-	for ix.deferred.indexOne(t) || ix.backfill.step(t) {
-		if clock.Real.Mono() > deadline {
+	for more = true; more; {
+		more = ix.deferred.indexOne(t) || !t.Locks.Overtaken() && ix.backfill.step(t)
+		// A script that has overtaken t may have dropped the index, or moved it to another database.
+		if t.Locks.Overtaken() || more && clock.Real.Mono() > deadline {
 			return true
 		}
 	}

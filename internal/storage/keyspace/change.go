@@ -19,7 +19,7 @@ import (
 
 // beforeChange shows the record at l, which is about to change, to the readers that need its present value.
 func (l *location) beforeChange(t *Txn, k Key) {
-	if l.tb.tags != nil {
+	if l.tb.tags != nil && l.object().HasTags() {
 		announce(t.earlierInstants(), l.sh, l.tb, l.object())
 	}
 	if t.ks.indexer != nil {
