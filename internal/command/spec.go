@@ -41,7 +41,7 @@ const (
 
 	// What follows is for this server alone.
 
-	AllShards      // runs in a transaction over every shard
+	AllShards      // runs in a transaction over every shard; a client's script locks less (scripting.Scope)
 	AtOnce         // runs inside MULTI instead of being queued
 	WhileListening // may be used by who listens to channels and speaks RESP2
 	OfElement      // argument 2 is a field or member of the value at argument 1
@@ -256,6 +256,17 @@ func (s *Spec) ID() int { return s.id }
 func (s *Spec) Everywhere(argv [][]byte) bool {
 	return s.Is(AllShards) || s.Wide != nil && s.Wide(argv)
 }
+
+// NeedsAllWhenNested reports whether a transaction or a script has to lock all shards for the command line argv.
+func (s *Spec) NeedsAllWhenNested(argv [][]byte) bool {
+	return s.Everywhere(argv) || s.Any(UndeclaredKeys|IndexedKeys)
+}
+
+// RunsScript reports whether s is EVAL, FCALL or one of their variants.
+func (s *Spec) RunsScript() bool { return s.Categories&CatScripting != 0 && len(s.Keys) > 0 }
+
+// Restores reports whether s makes a value of any type out of a payload.
+func (s *Spec) Restores() bool { return s.Name == "restore" || s.Name == "restore-asking" }
 
 // Replayed reports whether s has to run when it comes from a primary. Redis before 7.0 also
 // replicates its script cache, and a cluster node that shuts down may name its successor.

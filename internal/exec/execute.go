@@ -5,6 +5,7 @@ import (
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/command"
 	"sigrun/internal/exec/multi"
+	"sigrun/internal/exec/scripting"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
 )
@@ -32,6 +33,7 @@ func (w *Worker) execute() error {
 	if s.Is(session.Retrying) {
 		prepareRetry(c, s.Wait)
 	}
+	takesTurns := w.Tx.Locks.HasToken()
 	if w.effects.InGroup() {
 		w.Messages.BeforeEffects(c.Spec)
 	}
@@ -39,7 +41,7 @@ func (w *Worker) execute() error {
 	c.Resumed = nil
 	// Committing before the shards are unlocked keeps the feed in the order in which the commands ran (I1).
 	w.effects.Commit(c, s)
-	w.Messages.AfterEffects(&w.engine.Local)
+	w.Messages.AfterEffects(&w.effects)
 	var restart error
 	if wait := c.Outcome.Wait; wait != nil {
 		restart = w.handlerWaits(wait, began)
@@ -53,7 +55,7 @@ func (w *Worker) execute() error {
 		w.Tx.Unlock()
 	}
 	if began != 0 {
-		w.account(c, s, w.Stats.Since(began))
+		w.account(c, s, w.Stats.Since(began), takesTurns)
 	} else if w.Tx.Decoded > 0 {
 		w.charge(s, w.Tx.Decoded*nanosPerDecodedByte)
 	}
@@ -69,8 +71,12 @@ func (w *Worker) execute() error {
 // in no other way.
 const nanosPerDecodedByte = 2
 
-// account records the time of a command that was timed on its own.
-func (w *Worker) account(c *command.Ctx, s *session.Session, nanos int64) {
+// account records the time of a command that was timed on its own. takesTurns says that only one such command runs at a
+// time, so that more loops would not help.
+func (w *Worker) account(c *command.Ctx, s *session.Session, nanos int64, takesTurns bool) {
+	if takesTurns {
+		w.Turn.Loop.Exclusive.Add(nanos)
+	}
 	w.Stats.ChargeSlot(w.Admission.Slot, nanos, 0, 0)
 	if w.Stats.Finished(c, s, nanos) {
 		w.Turn.SetNow(w.engine.Clock.Wall() / 1000) // later commands must not count from before it
@@ -104,6 +110,8 @@ func (w *Worker) lockShards(c *command.Ctx, s *session.Session) error {
 		// INFO and the like have to answer during a slow command, so they do without its shards.
 		tx.Locks.Observe()
 		w.Admission.Recheck = true
+	case everywhere && c.Spec.RunsScript():
+		stall = w.lockForScript(c)
 	case everywhere:
 		stall = w.Turn.LockAll()
 	case s.Is(session.InMulti) && multi.IsExec(c.Spec):
@@ -111,8 +119,8 @@ func (w *Worker) lockShards(c *command.Ctx, s *session.Session) error {
 	case len(c.Keys) > 0:
 		stall = w.Turn.LockFor(c.Spec.Flags, c.Keys)
 	}
-	// On its way to all shards the worker gives up its gate, so the server may have changed its role or been paused.
-	recheck := w.Admission.Recheck || tx.Locks.All()
+	// On its way to the token the worker gives up its gate, so the server may have changed its role or been paused.
+	recheck := w.Admission.Recheck || tx.Locks.HasToken()
 	w.Admission.Recheck = false
 	if stall.Exists() {
 		return command.WaitForStall(stall)
@@ -126,4 +134,19 @@ func (w *Worker) lockShards(c *command.Ctx, s *session.Session) error {
 		tx.Unlock()
 	}
 	return err
+}
+
+// lockForScript locks what the script of c needs to start.
+func (w *Worker) lockForScript(c *command.Ctx) event.Event {
+	scope := scripting.Global
+	if scopeOf := w.engine.Hooks.ScriptScope; scopeOf != nil {
+		scope = scopeOf(c)
+	}
+	switch scope {
+	case scripting.Closed:
+		return w.Turn.LockFor(command.Write, c.Keys)
+	case scripting.Open:
+		return w.Tx.Locks.LockWithToken(c.Keys)
+	}
+	return w.Turn.LockAll()
 }

@@ -58,15 +58,15 @@ const (
 	maxLongReads = maxDetached / 2
 )
 
-// mayDetach reports whether the running request can leave its loop. A global transaction always can: there
-// is only one, and a script must not keep SCRIPT KILL out.
+// mayDetach reports whether the running request can leave its loop. A global transaction always can, because there is
+// only one. So can a script, which must not keep SCRIPT KILL out: there is at most one more than there are loops.
 func (w *Worker) mayDetach(global bool) bool {
 	if !w.Turn.Ticking {
 		return false
 	}
 	limit := w.engine.SlowLimits.Threads
 	hasThread := limit < 0 || w.engine.Slow.Running.Load() < int64(limit)
-	return global || hasThread && w.loop.detached < maxDetached
+	return global || w.Scripts.Running() || hasThread && w.loop.detached < maxDetached
 }
 
 // detach implements shardlock.Gate.Preempted: it hands the loop over, if it may. It can run on the

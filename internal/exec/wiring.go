@@ -64,7 +64,7 @@ func newWorker(e *Engine, index int, gate *keyspace.Gate) *Worker {
 	}
 	w.Scripts = scripting.Host{
 		Turn: t, Runner: &w.runner, Frame: w.initFrame(new(call.Frame), new(resp.Writer), command.FromScript),
-		Admission: &w.Admission, Monitor: &w.Messages.Monitor, Table: e.Table, Config: e.Config, State: e.State,
+		Admission: &w.Admission, Messages: &w.Messages, Table: e.Table, Config: e.Config, State: e.State,
 		Knobs: &e.Host.Knobs,
 	}
 	w.frame.Turn, w.multi.Frame.Turn, w.Scripts.Frame.Turn = t, t, t

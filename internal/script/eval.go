@@ -2,6 +2,7 @@ package script
 
 import (
 	"crypto/sha1"
+	"encoding/hex"
 
 	"sigrun/internal/command"
 	"sigrun/internal/script/lua"
@@ -21,16 +22,6 @@ func (e *Engine) runEval(c *command.Ctx) error {
 	return e.runScript(c, s, n)
 }
 
-// find returns the compiled script of a text, compiling it if need be.
-func (e *Engine) find(c *command.Ctx, body []byte, eval bool) (*script, error) {
-	if s := e.cache.byBody[string(body)]; s != nil {
-		e.cache.used(s, eval)
-		return s, nil
-	}
-	defer e.count(c)
-	return e.cache.add(c, string(body), eval)
-}
-
 // EVALSHA sha1 numkeys [key ...] [arg ...]
 
 func (e *Engine) runEvalSHA(c *command.Ctx) error {
@@ -45,7 +36,6 @@ func (e *Engine) runEvalSHA(c *command.Ctx) error {
 	if s == nil {
 		return errNoScript
 	}
-	e.cache.used(s, true)
 	return e.runScript(c, s, n)
 }
 
@@ -54,18 +44,24 @@ const errNoScript = command.ReplyError("NOSCRIPT No matching script.")
 var keysName, argvName = lua.Constant("KEYS"), lua.Constant("ARGV")
 
 func (e *Engine) runScript(c *command.Ctx, s *script, keys int) error {
-	st := e.state(c, &e.eval)
-	if e.eval.immutable {
-		st.BeginRecycling() // s.fn has no upvalues
+	e.cache.touch(s)
+	in := e.interpreterFor(c)
+	st := e.state(c, in, &in.eval)
+	if s.fns[in.index].IsNil() {
+		s.fns[in.index] = s.chunk.Function()
+	}
+	fn := s.fns[in.index]
+	if in.eval.immutable {
+		st.BeginRecycling() // fn has no upvalues
 	}
 	setArguments(st, c, keys)
-	err := e.runner.execute(c, st, entryPoint{flags: s.flags, fn: s.fn})
+	err := in.execute(c, st, entryPoint{flags: s.flags, fn: fn})
 	// Nothing that the script has made outlives it.
 	st.Globals().Set(keysName, lua.Nil)
 	st.Globals().Set(argvName, lua.Nil)
-	s.fn.SetEnv(nil)
+	fn.SetEnv(nil)
 	st.Recycle()
-	e.settle(c, &e.eval)
+	e.settle(c, in, &in.eval)
 	return err
 }
 
@@ -83,7 +79,7 @@ func (e *Engine) scriptLoad(c *command.Ctx) error {
 		return err
 	}
 	shareWithGroup(c)
-	c.W.BulkString(s.sha)
+	c.W.BulkString(hex.EncodeToString(s.sha[:]))
 	return nil
 }
 
@@ -112,7 +108,7 @@ func (e *Engine) scriptFlush(c *command.Ctx) error {
 	if len(c.Argv) > 3 || a.Left() == 1 && !a.Flag("async") && !a.Flag("sync") {
 		return command.ReplyError("ERR SCRIPT FLUSH only support SYNC|ASYNC option")
 	}
-	e.eval, e.cache = vm{}, newCache()
+	e.flushScripts()
 	e.count(c)
 	shareWithGroup(c)
 	c.W.OK()
@@ -138,21 +134,10 @@ func (e *Engine) scriptKill(c *command.Ctx) error { return e.killRunning(c, fals
 
 func (e *Engine) functionKill(c *command.Ctx) error { return e.killRunning(c, true) }
 
-// killRunning asks the script that runs to stop.
 func (e *Engine) killRunning(c *command.Ctx, function bool) error {
-	r := e.runner.running.Load()
-	switch {
-	case r == nil:
-		return command.ReplyError("NOTBUSY No scripts in execution right now.")
-	case r.script.Wrote:
-		return command.ReplyError(
-			"UNKILLABLE Sorry the script already executed write commands against the dataset. You can either wait the script termination or kill the server in a hard way using the SHUTDOWN NOSAVE command.")
-	case function && r.function == "":
-		return errBusyScript
-	case !function && r.function != "":
-		return errBusyFunction
+	if err := e.busy.kill(function); err != nil {
+		return err
 	}
-	r.script.Kill()
 	c.W.OK()
 	return nil
 }

@@ -12,16 +12,19 @@ import (
 	"sigrun/internal/sys/logs"
 )
 
-// sync compiles the libraries anew if they have changed behind the engine's back: by loading a file.
+// inSync reports whether the registry has the present libraries. Loading a file changes them behind the engine's back.
+func (e *Engine) inSync() bool { return e.libraries().Version() == e.registry.version }
+
+// sync compiles the libraries anew unless the registry is inSync. The command has the token.
 func (e *Engine) sync(c *command.Ctx) {
-	version := e.libraries().Version()
-	if version == e.registry.version {
+	if e.inSync() {
 		return
 	}
-	e.functions.close()
-	e.registry = newRegistry(version)
+	exec.WorkerOf(c).Turn.ExtendToAll()
+	e.closeFunctions()
+	e.registry = newRegistry(e.libraries().Version())
 	for _, code := range e.libraries().Sources() {
-		l, err := e.runner.load(c, e.state(c, &e.functions), code, nil, noTimeout)
+		l, err := e.load(c, code, nil, noTimeout)
 		if err == nil {
 			err = e.registry.fits(l)
 		}
@@ -31,14 +34,17 @@ func (e *Engine) sync(c *command.Ctx) {
 		}
 		e.registry.add(l)
 	}
-	e.settle(c, &e.functions)
+	e.settle(c, e.common, &e.common.functions)
 	e.count(c)
 }
 
 // FCALL function numkeys [key ...] [arg ...]
 
 func (e *Engine) runFcall(c *command.Ctx) error {
-	e.sync(c)
+	in := e.interpreterFor(c)
+	if in == e.common {
+		e.sync(c)
+	}
 	f := e.registry.find(c.Arg(1))
 	if f == nil {
 		return command.ReplyError("ERR Function not found")
@@ -47,15 +53,20 @@ func (e *Engine) runFcall(c *command.Ctx) error {
 	if err != nil {
 		return err
 	}
-	defer e.settle(c, &e.functions)
-	st := e.state(c, &e.functions)
-	keepsValues := !e.functions.immutable || !f.library.immutable
+	defer e.settle(c, in, &in.functions)
+	st := e.state(c, in, &in.functions)
+	if f.fns[in.index].IsNil() {
+		if err := in.instantiate(c, st, f.library); err != nil {
+			return err
+		}
+	}
+	keepsValues := !in.functions.immutable || !f.library.immutable
 	if !keepsValues {
 		st.BeginRecycling()
 		defer st.Recycle()
 	}
-	entry := entryPoint{name: f.name, flags: f.flags, fn: f.fn, lasting: keepsValues && f.library.coroutines}
-	return e.runner.execute(c, st, entry, st.NewList(c.Argv[3:3+n]), st.NewList(c.Argv[3+n:]))
+	entry := entryPoint{name: f.name, flags: f.flags, fn: f.fns[in.index], lasting: keepsValues && f.library.coroutines}
+	return in.execute(c, st, entry, st.NewList(c.Argv[3:3+n]), st.NewList(c.Argv[3+n:]))
 }
 
 // FUNCTION LOAD [REPLACE] code
@@ -74,7 +85,7 @@ func (e *Engine) functionLoad(c *command.Ctx) error {
 		taken = nil
 	}
 	code := c.Argv[len(c.Argv)-1]
-	l, err := e.runner.load(c, e.state(c, &e.functions), code, taken, loadTimeout)
+	l, err := e.load(c, code, taken, loadTimeout)
 	if err != nil {
 		return err
 	}
@@ -92,7 +103,7 @@ func (e *Engine) functionLoad(c *command.Ctx) error {
 func (e *Engine) changed(c *command.Ctx) {
 	e.registry.version = e.libraries().Version()
 	c.Tx.Dirty++
-	e.settle(c, &e.functions)
+	e.settle(c, e.common, &e.common.functions)
 	e.count(c)
 }
 
@@ -106,7 +117,7 @@ func (e *Engine) functionDelete(c *command.Ctx) error {
 	}
 	e.registry.remove(name)
 	e.libraries().DropLibrary(name)
-	e.measure(c, &e.functions)
+	e.measure(c, e.common, &e.common.functions)
 	e.changed(c)
 	c.W.OK()
 	return nil
@@ -129,7 +140,7 @@ func (e *Engine) functionFlush(c *command.Ctx) error {
 }
 
 func (e *Engine) clear() {
-	e.functions.close()
+	e.closeFunctions()
 	e.registry = newRegistry(e.registry.version)
 	e.libraries().FlushLibraries()
 }
@@ -203,7 +214,7 @@ func writeLibrary(c *command.Ctx, l *library, withCode bool) {
 
 func (e *Engine) functionStats(c *command.Ctx) error {
 	host := &exec.EngineOf(c).Host.Scripts
-	r := e.runner.running.Load()
+	r := e.busy.oldest()
 	if r != nil && r.function == "" {
 		return errBusyScript
 	}
@@ -299,7 +310,7 @@ func (e *Engine) functionRestore(c *command.Ctx) error {
 func (e *Engine) restored(c *command.Ctx, codes [][]byte) (list []*library, err error) {
 	among := newRegistry(0)
 	for _, code := range codes {
-		l, err := e.runner.load(c, e.state(c, &e.functions), code, among.libraries, loadTimeout)
+		l, err := e.load(c, code, among.libraries, loadTimeout)
 		if err != nil {
 			return nil, err
 		}

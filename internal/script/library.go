@@ -8,6 +8,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
+	"sigrun/internal/script/closed"
 	"sigrun/internal/script/lua"
 )
 
@@ -15,7 +16,7 @@ import (
 type library struct {
 	name       string
 	code       []byte // shared with Libraries once it is kept there
-	compiled   int    // bytes of its compiled code
+	chunk      *lua.Chunk
 	functions  []*function
 	immutable  bool // its functions cannot keep a value from one call to the next
 	coroutines bool // its source names the library coroutine
@@ -26,7 +27,7 @@ const entryBytes = 160
 
 // size is about how many bytes l takes, without the values that its functions hold.
 func (l *library) size() int64 {
-	return int64(len(l.code) + l.compiled + entryBytes*(1+len(l.functions)))
+	return int64(len(l.code) + l.chunk.Bytes() + entryBytes*(1+len(l.functions)))
 }
 
 type function struct {
@@ -35,7 +36,9 @@ type function struct {
 	described   bool
 	flags       flags
 	flagNames   []string
-	fn          lua.Value
+	closed      bool        // it provably touches only its keys, and its library is immutable
+	fn          lua.Value   // as it was registered
+	fns         []lua.Value // by interpreter; nil until that one has run the library's code
 	library     *library
 }
 
@@ -84,9 +87,7 @@ func parseLibrary(code string) (name, source string, err error) {
 
 // load runs a library's code, in which it registers its functions. That may take so many nanoseconds. It refuses a
 // library whose name is among taken.
-func (rn *runner) load(
-	c *command.Ctx, st *lua.State, code []byte, taken map[string]*library, timeout int64,
-) (*library, error) {
+func (e *Engine) load(c *command.Ctx, code []byte, taken map[string]*library, timeout int64) (*library, error) {
 	text, _, _ := strings.Cut(string(code), "\x00") // Valkey reads no further, but keeps it all
 	name, source, err := parseLibrary(text)
 	if err != nil {
@@ -99,12 +100,43 @@ func (rn *runner) load(
 	if err != nil {
 		return nil, command.ReplyError("ERR Error compiling function: " + oneLine(err.Error()))
 	}
-	l := &library{name: strings.Clone(name), code: code, compiled: chunk.Bytes()}
+	l := &library{name: strings.Clone(name), code: code, chunk: chunk, coroutines: strings.Contains(source, "coroutine")}
+	st := e.state(c, e.common, &e.common.functions)
+	if err := e.common.runLibrary(run{c: c, loading: l}, st, timeout); err != nil {
+		return nil, err
+	}
+	isClosed := closed.Functions(source, exec.EngineOf(c).Table)
+	for _, f := range l.functions {
+		f.closed = l.immutable && isClosed[f.name]
+		f.fns = make([]lua.Value, len(e.all))
+		f.fns[e.common.index] = f.fn
+	}
+	return l, l.check()
+}
+
+// instantiate gives the functions of l closures for this interpreter, by running the library's code once more. One of
+// them is closed, so that code sees no setting that could have changed.
+func (in *interpreter) instantiate(c *command.Ctx, st *lua.State, l *library) error {
+	again := &library{chunk: l.chunk}
+	if err := in.runLibrary(run{c: c, loading: again, silent: true}, st, noTimeout); err != nil {
+		return err
+	}
+	if !slices.EqualFunc(l.functions, again.functions, func(a, b *function) bool { return a.name == b.name }) {
+		return command.ReplyError("ERR Library '" + l.name + "' registers other functions than when it was loaded")
+	}
+	for i, f := range l.functions {
+		f.fns[in.index] = again.functions[i].fn
+	}
+	return nil
+}
+
+// runLibrary runs the code of r.loading, for at most timeout nanoseconds.
+func (rn *runner) runLibrary(r run, st *lua.State, timeout int64) error {
 	defer rn.narrow(st.Globals())()
 	defer func(before run) { rn.run = before }(rn.run)
-	engine := exec.EngineOf(c)
+	engine, l := exec.EngineOf(r.c), r.loading
 	began := engine.Clock.Mono()
-	rn.run = run{c: c, loading: l}
+	rn.run = r
 	st.Interrupt = func() error {
 		switch {
 		case engine.State.ScriptsMustEnd():
@@ -114,12 +146,11 @@ func (rn *runner) load(
 		}
 		return nil
 	}
-	if _, err := st.Run(chunk.Function()); err != nil {
-		return nil, command.ReplyError("ERR Error registering functions: " + errorText(err.Value))
+	if _, err := st.Run(l.chunk.Function()); err != nil {
+		return command.ReplyError("ERR Error registering functions: " + errorText(err.Value))
 	}
-	l.coroutines = strings.Contains(source, "coroutine")
 	l.immutable = st.Immutable(l.callbacks()...)
-	return l, l.check()
+	return nil
 }
 
 func (l *library) callbacks() (fns []lua.Value) {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 	"strings"
-	"sync/atomic"
 
 	"sigrun/internal/base/num"
 	"sigrun/internal/command"
@@ -23,31 +22,25 @@ const errLongReply = command.ReplyError("ERR The reply of the script is longer t
 type runner struct {
 	run         run
 	args        argBuffer
-	random      *num.Random             // of both states, and of those that come after a flush
-	interrupter func() error            // rn.interrupt, which would be allocated for each run
-	running     atomic.Pointer[running] // nil if none takes long
+	random      *num.Random  // of both states, and of those that come after a flush
+	interrupter func() error // rn.interrupt, which would be allocated for each run
+	busy        *busyList
 
 	debugger *ldb.Debugger // nil, except in a stepper
-}
-
-// running tells others about the script that runs, once it takes long.
-type running struct {
-	function string // or "" for EVAL
-	argv     [][]byte
-	began    int64 // monotonic nanoseconds
-	script   *scripting.Script
 }
 
 // run is the script that is running.
 type run struct {
 	c       *command.Ctx
 	script  *scripting.Script
-	loading *library // nil unless one is
-	name    string   // of the function, "" for EVAL
-	began   int64    // monotonic nanoseconds
-	yielded int64    // the same, when it let others be served; 0 if it never did
-	calls   int      // of commands
+	loading *library    // nil unless one is
+	name    string      // of the function, "" for EVAL
+	began   int64       // monotonic nanoseconds
+	yielded int64       // the same, when it let others be served; 0 if it never did
+	calls   int         // of commands
+	busy    *busyScript // nil unless it is in the busyList
 
+	silent   bool // its lines are in the log already
 	inServer bool // a command runs, or other clients are served
 }
 
@@ -131,7 +124,9 @@ func (rn *runner) execute(c *command.Ctx, st *lua.State, entry entryPoint, args 
 	ret, err, returned := rn.interpret(st, entry, args)
 	defer clear(ret) // or a large result would stay in memory until the next script
 	sc.End()
-	rn.running.Store(nil)
+	if b := rn.run.busy; b != nil {
+		rn.busy.remove(exec.EngineOf(c).State, b)
+	}
 	killed := rn.run.killed()
 	rn.run = run{}
 	if !returned {
@@ -152,7 +147,7 @@ func (rn *runner) interpret(
 	r := &rn.run
 	panics := exec.EngineOf(r.c).Panics
 	defer func() {
-		if !returned && panics != nil && !r.script.Wrote && !r.inServer {
+		if !returned && panics != nil && !r.script.Wrote() && !r.inServer {
 			panics.Record("a script", recover())
 		}
 	}()
@@ -211,15 +206,11 @@ func (rn *runner) interrupt() error {
 		r.script.GiveWay(now)
 		return nil
 	}
-	refusal := errBusyScript
-	if r.name != "" {
-		refusal = errBusyFunction
-	}
 	if r.yielded == 0 {
-		rn.tooLong(r, engine, now)
+		r.logTooLong(engine, now)
 	}
 	r.inServer = true
-	r.script.Refuse(refusal)
+	r.script.StandAside(rn.becomeBusy)
 	r.inServer = false
 	r.yielded = engine.Clock.Mono()
 	return r.killed()
@@ -250,12 +241,17 @@ func (rn *runner) send(t *lua.Thread) (reply []byte, err error) {
 	return reply, err
 }
 
-// tooLong tells others of the script.
-func (rn *runner) tooLong(r *run, engine *exec.Engine, now int64) {
-	t := &running{function: r.name, began: r.began, script: r.script}
+// becomeBusy tells the other clients of the script.
+func (rn *runner) becomeBusy() {
+	r := &rn.run
+	r.busy = &busyScript{function: r.name, began: r.began, script: r.script}
 	for _, a := range r.c.Argv {
-		t.argv = append(t.argv, bytes.Clone(a))
+		r.busy.argv = append(r.busy.argv, bytes.Clone(a))
 	}
+	rn.busy.add(exec.EngineOf(r.c).State, r.busy)
+}
+
+func (r *run) logTooLong(engine *exec.Engine, now int64) {
 	word, name := "FUNCTION", r.name
 	if name == "" {
 		word, name = "SCRIPT", string(r.c.Arg(1))
@@ -263,7 +259,6 @@ func (rn *runner) tooLong(r *run, engine *exec.Engine, now int64) {
 			name = sha1Hex(r.c.Arg(1))
 		}
 	}
-	rn.running.Store(t)
 	engine.Logf(logs.Warning,
 		"Slow script detected: still in execution after %d milliseconds. You can try killing the script using the %s KILL command. Script name is: %s.",
 		(now-r.began)/1e6, word, name)
@@ -299,10 +294,3 @@ func errorText(v lua.Value) string {
 	}
 	return "ERR unknown error"
 }
-
-const (
-	errBusyScript = command.ReplyError(
-		"BUSY Valkey is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.")
-	errBusyFunction = command.ReplyError(
-		"BUSY Valkey is busy running a script. You can only call FUNCTION KILL or SHUTDOWN NOSAVE.")
-)

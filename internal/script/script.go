@@ -1,8 +1,8 @@
-// Package script implements EVAL, SCRIPT, FUNCTION and FCALL on top of internal/script/lua. A
-// script runs in a transaction over all shards, so it is atomic and need not declare
-// its keys.
+// Package script implements EVAL, SCRIPT, FUNCTION and FCALL on top of internal/script/lua. A script is atomic, and need
+// not declare its keys.
 //
 //	script.go     the engine and its commands
+//	scope.go      what a script locks, and where it runs
 //	eval.go       EVAL and SCRIPT
 //	functions.go  FCALL and FUNCTION; package persist keeps the libraries' sources
 //	cache.go      the compiled scripts of EVAL
@@ -10,17 +10,19 @@
 //	library.go    loading a library
 //	source.go     the flags in the first line of a script, and compiling it
 //	run.go        one run, from its checks to the reply
-//	vm.go         the two Lua states, their settings and their memory
+//	busy.go       the scripts that take too long
+//	vm.go         the Lua states, their settings and their memory
 //	debug.go      SCRIPT DEBUG
 //	stepper.go    one run under the debugger
 //	api.go        what scripts call: the table redis, also called server
 //	convert.go    replies into values and values into replies
 //
-// EVAL scripts share one Lua state, and functions share another. Anything through which
-// scripts could affect each other is read-only. Only one script runs at a time: all
-// state here belongs to the goroutine that has locked all shards. A slow script leaves its
-// loop to others, who wait unless they need no data. After busy-reply-threshold they get a BUSY
-// reply, and can kill it.
+// A script is closed if package closed can prove that it touches only its KEYS. It then locks their shards like any
+// command, and runs in its loop's own interpreter, beside the scripts of other loops. Any other script is open. Open
+// scripts take turns with one token (package shardlock), and run in a common interpreter that belongs to the token's
+// holder. That one has all that a script can leave behind for the next, such as the position of math.random.
+//
+// The interpreters share compiled code. The libraries change only while all shards are locked.
 package script
 
 import (
@@ -29,6 +31,7 @@ import (
 	"sigrun/internal/base/num"
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
+	"sigrun/internal/script/lua"
 )
 
 // Libraries keeps the sources of function libraries with the data. Nobody may change a
@@ -46,28 +49,37 @@ type Libraries interface {
 
 // Engine holds a server's scripts and functions.
 type Engine struct {
-	runner runner
+	common *interpreter
+	loops  []*interpreter // by loop
+	all    []*interpreter // by interpreter.index
 
-	eval  vm
-	cache cache
-
-	functions vm
+	cache     cache
 	registry  registry
 	libraries func() Libraries
+
+	busy                     busyList
+	memory                   lua.SharedLimit
+	evalBytes, functionBytes atomic.Int64 // the sums of vm.bytes
 
 	sandboxes atomic.Int32 // of debugged scripts; any loop may close one
 }
 
-// New returns an Engine. It does not call libraries until a command runs.
-func New(libraries func() Libraries) *Engine {
-	e := &Engine{libraries: libraries, cache: newCache(), runner: runner{random: num.NewRandom()}}
-	e.runner.interrupter = e.runner.interrupt
+// New returns an Engine for a server with that many loops. It does not call libraries until a command runs.
+func New(loops int, libraries func() Libraries) *Engine {
+	e := &Engine{libraries: libraries}
+	for i := range 1 + loops {
+		in := &interpreter{index: i, runner: runner{random: num.NewRandom(), busy: &e.busy}}
+		in.interrupter = in.interrupt
+		in.eval.total, in.functions.total = &e.evalBytes, &e.functionBytes
+		e.all = append(e.all, in)
+	}
+	e.common, e.loops = e.all[0], e.all[1:]
 	e.registry.version = ^uint64(0)
 	return e
 }
 
 // Close ends the coroutines that functions have kept. No command may run any more.
-func (e *Engine) Close() { e.functions.close() }
+func (e *Engine) Close() { e.closeFunctions() }
 
 // Handlers are the commands by full name.
 func (e *Engine) Handlers() map[string]command.Handler {
@@ -106,7 +118,7 @@ func announced(h command.Handler) command.Handler {
 }
 
 // ScriptAccess returns what the script or function of a command line declares: ReadOnly, Write,
-// or 0 if it has no flags or there is none. The caller has locked all shards.
+// or 0 if it has no flags or there is none. The caller holds a gate.
 func (e *Engine) ScriptAccess(spec *command.Spec, argv [][]byte) command.Flag {
 	if len(argv) < 2 {
 		return 0

@@ -1,6 +1,8 @@
 package script
 
 import (
+	"sync/atomic"
+
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
@@ -9,13 +11,26 @@ import (
 	"sigrun/internal/telemetry/stats"
 )
 
+// interpreter runs one script at a time. EVAL has one Lua state in it, and functions have another. Anything through which
+// scripts could affect each other is read-only.
+type interpreter struct {
+	runner
+	index           int
+	eval, functions vm
+}
+
 // vm is the Lua state of EVAL or that of functions.
 type vm struct {
-	state        *lua.State // nil until it is needed
-	deprecated   bool       // it has the functions of lua-enable-insecure-api
-	redisVersion string     // that its scripts see
-	immutable    bool       // no script can leave a value in its globals, or in the environment of a function
-	bytes        int        // that its values took when they were last measured
+	state        *lua.State    // nil until it is needed
+	deprecated   bool          // it has the functions of lua-enable-insecure-api
+	redisVersion string        // that its scripts see
+	immutable    bool          // no script can leave a value in its globals, or in the environment of a function
+	bytes        int           // that its values took when they were last measured
+	total        *atomic.Int64 // the bytes of this vm and of its counterparts in all interpreters
+
+	// altered says that a script may have changed how later ones behave here, as with a setting of cjson. Closed scripts
+	// then have to run in the common interpreter too.
+	altered atomic.Bool
 }
 
 // close drops the Lua state, and ends the coroutines that functions have kept in it.
@@ -23,16 +38,24 @@ func (v *vm) close() {
 	if v.state != nil {
 		v.state.Close()
 	}
-	*v = vm{}
+	v.total.Add(-int64(v.bytes))
+	*v = vm{total: v.total}
+}
+
+// closeFunctions drops the Lua states of functions.
+func (e *Engine) closeFunctions() {
+	for _, in := range e.all {
+		in.functions.close()
+	}
 }
 
 // state returns the Lua state of v, up to date with the settings.
-func (e *Engine) state(c *command.Ctx, v *vm) *lua.State {
+func (e *Engine) state(c *command.Ctx, in *interpreter, v *vm) *lua.State {
 	if v.state == nil {
-		v.state = e.runner.newState(c, v == &e.eval)
-		v.state.LimitName = limitName
+		v.state = in.newState(c, v == &in.eval)
+		v.state.LimitName, v.state.SharedLimit = limitName, &e.memory
 		v.immutable = v.state.Immutable()
-		e.measure(c, v)
+		e.measure(c, in, v)
 	}
 	v.state.MemoryLimit = limit(c)
 	cfg := exec.EngineOf(c).Config
@@ -47,22 +70,30 @@ func (e *Engine) state(c *command.Ctx, v *vm) *lua.State {
 	return v.state
 }
 
-// settle measures v again if scripts have allocated enough to matter. What they have
+// settle follows a run. It measures v again if scripts have allocated enough to matter. What they have
 // allocated says little by itself, because most of it is garbage when they end.
-func (e *Engine) settle(c *command.Ctx, v *vm) {
-	if v.state != nil && v.state.Unsettled() {
-		e.measure(c, v)
+func (e *Engine) settle(c *command.Ctx, in *interpreter, v *vm) {
+	if v.state == nil {
+		return
+	}
+	if v.state.Reconfigured || !v.immutable {
+		v.altered.Store(true)
+	}
+	if v.state.Unsettled() {
+		e.measure(c, in, v)
 	}
 }
 
-func (e *Engine) measure(c *command.Ctx, v *vm) {
+func (e *Engine) measure(c *command.Ctx, in *interpreter, v *vm) {
 	var roots []lua.Value
-	if v == &e.functions {
+	if v == &in.functions {
 		for _, f := range e.registry.functions {
-			roots = append(roots, f.fn)
+			roots = append(roots, f.fns[in.index])
 		}
 	}
+	before := v.bytes
 	v.bytes = v.state.Settle(roots...)
+	v.total.Add(int64(v.bytes - before))
 	e.count(c)
 }
 
@@ -70,13 +101,15 @@ func (e *Engine) measure(c *command.Ctx, v *vm) {
 func (e *Engine) count(c *command.Ctx) { e.publishCounts(exec.EngineOf(c).Host) }
 
 func (e *Engine) publishCounts(host *stats.Host) {
+	e.cache.mu.Lock()
+	defer e.cache.mu.Unlock()
 	st := &host.Scripts
-	st.Cached.Store(int64(len(e.cache.bySHA)))
+	st.Cached.Store(e.cache.count)
 	st.CachedBytes.Store(e.cache.bytes)
-	st.EvalBytes.Store(int64(e.eval.bytes + e.cache.compiled))
+	st.EvalBytes.Store(e.evalBytes.Load() + e.cache.compiled)
 	st.Libraries.Store(int64(len(e.registry.libraries)))
 	st.LibraryBytes.Store(e.registry.bytes)
 	st.Functions.Store(int64(len(e.registry.functions)))
-	st.FunctionBytes.Store(int64(e.functions.bytes))
+	st.FunctionBytes.Store(e.functionBytes.Load())
 	host.Meter.SetScripts(e.cache.bytes + e.registry.bytes)
 }

@@ -86,7 +86,7 @@ func (s *Server) buildStorage() (err error) {
 // buildCommands starts the modules, and makes the command table and the users whose rules refer to it.
 func (s *Server) buildCommands() (err error) {
 	s.modules = startModules(s.moduleEnv())
-	s.scripts = script.New(func() script.Libraries { return s.persist.Libraries })
+	s.scripts = script.New(s.loops+netLoops, func() script.Libraries { return s.persist.Libraries })
 	rows := s.commandRows()
 	s.acls = aclcmd.NewStore(rows, s.opt.Config, s.opt.FS, s.opt.Logf)
 	s.table, err = command.NewTable(rows, s.handlers())
@@ -129,6 +129,7 @@ func (s *Server) engineHooks() exec.Hooks {
 		Evict:        s.evictor.evict,
 		EvictFirst:   s.evictor.evictFirst,
 		ScriptAccess: s.scripts.ScriptAccess,
+		ScriptScope:  s.scripts.Scope,
 		Active:       s.housekeeper.endRest,
 		Opened: func(w *exec.Worker, x *session.Session) {
 			s.creds.logInByCertificate(w, x)

@@ -42,7 +42,7 @@ func (s *Server) groupOptions() member.Options {
 func (s *Server) loadedScripts() persist.Scripts {
 	return persist.Scripts{
 		Loaded:  s.scripts.Loaded,
-		Replace: func(bodies []string) { s.scripts.ReplaceLoaded(s.host, bodies) },
+		Replace: func(bodies []string) { s.scripts.ReplaceLoaded(s.engine, bodies) },
 	}
 }
 

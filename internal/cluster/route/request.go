@@ -76,11 +76,10 @@ func routedNames(spec *command.Spec, argv [][]byte) [][]byte {
 	return argv[1:2]
 }
 
-// writes reports whether a command writes, or runs a script that declares writes. Scripts can be
-// looked up only with all shards locked, and are checked again then.
+// writes reports whether a command writes, or runs a script that declares writes.
 func (q request) writes() bool {
 	c := q.Checker
-	knowsScripts := c.Turn.Tx.Locks.All() && c.ScriptAccess != nil
+	knowsScripts := !q.queues() && c.ScriptAccess != nil
 	for spec, argv := range q.commands {
 		if spec.Is(command.Write) || knowsScripts && c.ScriptAccess(spec, argv) == command.Write {
 			return true

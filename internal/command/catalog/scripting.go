@@ -155,7 +155,7 @@ var scriptingRows = rows{
 			},
 			{
 				Name: "script|exists", Arity: -3, Since: "2.6.0",
-				Flags: noScript | stale | allShards, Categories: catScripting,
+				Flags: noScript | stale, Categories: catScripting,
 				Tips:       tips("request_policy:all_shards", "response_policy:agg_logical_and"),
 				Summary:    "Checks for each digest whether its script is cached.",
 				Complexity: "O(N) for N digests",
@@ -185,7 +185,7 @@ var scriptingRows = rows{
 			},
 			{
 				Name: "script|load", Arity: 3, Since: "2.6.0",
-				Flags: noScript | stale | allShards, Categories: catScripting,
+				Flags: noScript | stale, Categories: catScripting,
 				Tips:       tips("request_policy:all_nodes", "response_policy:all_succeeded"),
 				Summary:    "Caches a script and returns its digest.",
 				Complexity: "O(N) for N bytes in the script",
@@ -193,7 +193,7 @@ var scriptingRows = rows{
 			},
 			{
 				Name: "script|show", Arity: 3, Since: "8.0.0",
-				Flags: noScript | stale | allShards, Categories: catScripting,
+				Flags: noScript | stale, Categories: catScripting,
 				Summary:    "Prints the source of a cached script.",
 				Complexity: "O(1)",
 				Syntax:     "sha1",

@@ -49,7 +49,7 @@ type Checker struct {
 	// DiskError returns the reply to a write while the state has DiskError.
 	DiskError func() error
 	// ScriptAccess, unless nil, returns what the script of a command line declares: ReadOnly,
-	// Write or 0. It is called with all shards locked.
+	// Write or 0.
 	ScriptAccess func(spec *command.Spec, argv [][]byte) command.Flag
 
 	Routing
@@ -88,7 +88,7 @@ func (c *Checker) Admit(s *session.Session, spec *command.Spec, argv [][]byte, l
 	return nil
 }
 
-// AdmitAfterWait checks an admitted command again once it has locked all shards. Other
+// AdmitAfterWait checks an admitted command again once it has the token or all shards. Other
 // loops ran while it waited for them.
 func (c *Checker) AdmitAfterWait(s *session.Session, spec *command.Spec, argv [][]byte) error {
 	if s.Is(session.Internal) {

@@ -203,12 +203,6 @@ func checkPause(c *Checker, r *Request) error {
 	if !writesWait || r.Spec.Name == "publish" && PassesPause(c.State, r.Argv[1]) {
 		return nil
 	}
-	if tx := c.Turn.Tx; !tx.Locks.All() && c.ScriptAccess != nil && r.mayRunWritingScript() {
-		if stall := tx.Locks.LockAllUnlessStalled(); stall.Exists() {
-			return command.WaitForStall(stall)
-		}
-		defer tx.Unlock()
-	}
 	switch {
 	case !requestMayWrite(c, r):
 		return nil
@@ -231,13 +225,12 @@ func requestMayWrite(c *Checker, r *Request) bool {
 	return mayWrite(c, r.Spec, r.Argv)
 }
 
-// mayWrite reports whether a command line may change data, as far as it declares. For a script, all
-// shards are locked.
+// mayWrite reports whether a command line may change data, as far as it declares.
 func mayWrite(c *Checker, spec *command.Spec, argv [][]byte) bool {
 	if spec.Name == "script|load" || spec.Name == "script|flush" {
 		return c.Config.InGroup() // whose members share the loaded scripts
 	}
-	if !mayRunWritingScript(spec) || c.ScriptAccess == nil {
+	if !spec.RunsScript() || spec.Is(command.ReadOnly) || c.ScriptAccess == nil {
 		return spec.Any(command.Write | command.MayReplicate)
 	}
 	return c.ScriptAccess(spec, argv) != command.ReadOnly

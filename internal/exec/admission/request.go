@@ -51,16 +51,3 @@ func (r *Request) All(flags command.Flag) bool {
 	}
 	return r.Spec.Is(flags)
 }
-
-// mayRunWritingScript reports whether the command runs a script that may write. For EXEC it looks at the
-// queued commands.
-func (r *Request) mayRunWritingScript() bool {
-	if q := r.Queue(); q != nil {
-		return slices.ContainsFunc(q.Commands, func(q session.Queued) bool { return mayRunWritingScript(q.Spec) })
-	}
-	return mayRunWritingScript(r.Spec)
-}
-
-func mayRunWritingScript(spec *command.Spec) bool {
-	return spec.Is(command.MayReplicate) && spec.Categories&command.CatScripting != 0
-}

@@ -148,7 +148,7 @@ func (b *Clients) runAgain(w *saved, handler command.Handler) {
 	default:
 		w.request.WaitAgain(next)
 	}
-	b.Messages.AfterEffects(b.Runner.Effects.Local)
+	b.Messages.AfterEffects(b.Runner.Effects)
 	c.W.Buf = nil
 	if len(withheld) > 0 {
 		b.onLoopOf(s, func(home *Clients) { home.Messages.Tracker.SendWithheld(s, withheld) })

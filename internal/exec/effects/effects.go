@@ -123,7 +123,7 @@ func (w *Writer) append(c *command.Ctx, s *session.Session) {
 	unwrapped := e.Unwrapped
 	e.AddTo(w.unit.Extend(c.Tx.DB(), max(1, e.Count())), c.Argv)
 	e.Reset()
-	if w.InGroup() {
+	if w.InGroup() && !c.Spec.RunsScript() { // AddToScript has noted the keys of a script
 		w.changed.addCommand(c)
 	}
 	switch {
@@ -164,6 +164,9 @@ func (w *Writer) BeginScript(c *command.Ctx) { w.script, w.scriptDB = &c.Outcome
 func (w *Writer) AddToScript(c *command.Ctx) {
 	w.selectInScript(c.Tx.DB())
 	w.script.Merge(&c.Outcome.Effects, c.Argv)
+	if w.InGroup() {
+		w.changed.addCommand(c)
+	}
 }
 
 // EndScript ends the script's effects in database db, where they began.
@@ -201,7 +204,8 @@ func (w *Writer) KeyVanished(db int, key []byte, why keyspace.Reason) {
 	switch {
 	case w.script != nil && w.script.Count() > 0:
 		w.selectInScript(db)
-		w.script.Add(word, key) // a script counts as a change of all keys
+		w.script.Add(word, key)
+		w.vanished(key, 0)
 	case w.unit.Count() > 0:
 		w.unit.Extend(db, 1).Add(nil, word, key)
 		w.vanished(key, 0)

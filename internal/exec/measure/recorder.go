@@ -27,6 +27,7 @@ type Recorder struct {
 	Commands []stats.Command // by Spec.ID
 	Errors   stats.Errors
 	Calls    uint64
+	Scripts  ScriptRuns
 	Timer    Timer
 
 	server         *Server

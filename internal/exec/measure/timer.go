@@ -92,9 +92,6 @@ func (r *Recorder) Since(began int64) int64 {
 // so long that the frozen time is out of date.
 func (r *Recorder) Finished(c *command.Ctx, s *session.Session, nanos int64) (long bool) {
 	r.Took(c, s, nanos)
-	if c.Spec.Is(command.AllShards) && r.turn.Loop != nil {
-		r.turn.Loop.Exclusive.Add(nanos)
-	}
 	r.chargeSession(c, hotkeys.CPU, nanos)
 	if nanos >= longCall {
 		r.chargeKeys(c, s, nanos)

@@ -12,6 +12,14 @@ type Totals struct {
 	Errors   map[string]uint64
 	ErrorSum uint64
 	Calls    uint64
+	Scripts  ScriptRuns
+}
+
+// ScriptRuns counts the runs of scripts and functions by what they had locked in the end.
+type ScriptRuns struct {
+	Closed uint64 // only the shards of their declared keys
+	Open   uint64 // the token and some shards
+	Global uint64 // all shards
 }
 
 // Totals adds up the counts. The caller holds all gates.
@@ -30,6 +38,9 @@ func (m *Server) Totals() Totals {
 		r.Errors.AddTo(t.Errors)
 		t.ErrorSum += r.Errors.Total
 		t.Calls += r.Calls
+		t.Scripts.Closed += r.Scripts.Closed
+		t.Scripts.Open += r.Scripts.Open
+		t.Scripts.Global += r.Scripts.Global
 	}
 	return t
 }
@@ -55,6 +66,6 @@ func (m *Server) Reset() {
 		r.activity.reset()
 		r.Errors.Reset()
 		r.turn.ResetKeyStats()
-		r.Calls = 0
+		r.Calls, r.Scripts = 0, ScriptRuns{}
 	}
 }

@@ -64,16 +64,23 @@ func (p *Parts) BeforeEffects(spec *command.Spec) {
 	}
 }
 
-// AfterEffects follows the commit of a command, while its shards are still locked. It drops the messages if local
-// says that there are changes which will never be in the feed.
-func (p *Parts) AfterEffects(local *effects.Local) {
+// BeforeScript has the messages of a script wait until AfterEffects. Otherwise a receiver could read a key that the
+// script has yet to lock and write.
+func (p *Parts) BeforeScript() {
+	p.Tracker.Broadcast() // or a hand-over would make the invalidations of earlier commands wait too
+	p.Publisher.Postpone()
+}
+
+// AfterEffects follows the commit of a command, while its shards are still locked. In a quorum group it drops the
+// messages if there are changes which will never be in the feed.
+func (p *Parts) AfterEffects(w *effects.Writer) {
 	if p.Publisher.EndPostponing() {
-		p.sendPostponed(local)
+		p.sendPostponed(w)
 	}
 }
 
-func (p *Parts) sendPostponed(local *effects.Local) {
-	if !local.Changed() {
+func (p *Parts) sendPostponed(w *effects.Writer) {
+	if !w.InGroup() || !w.Local.Changed() {
 		p.Publisher.SendPostponed()
 	}
 	p.Publisher.ForgetPostponed()

@@ -33,7 +33,7 @@ func (x *Executor) mayMeetLinks(q *session.Queue) bool {
 	defer x.keys.Trim()
 	for _, c := range q.Commands {
 		// The payload may be such a value, and is not decoded yet.
-		if c.Spec.Name == "restore" || c.Spec.Name == "restore-asking" {
+		if c.Spec.Restores() {
 			return true
 		}
 		for _, k := range x.keys.Find(c.Spec, c.Argv) {

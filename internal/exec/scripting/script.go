@@ -1,8 +1,8 @@
 // Package scripting runs the commands that a script calls. It knows nothing of Lua: package script
 // hands it command lines and gets RESP back.
 //
-// The commands are parts of the command that runs the script, such as EVAL. That command has locked
-// all shards, and their effects become its effects.
+// The commands are parts of the command that runs the script, such as EVAL. Their effects become its
+// effects, and it keeps their shards locked until it ends. Scope says which shards it starts with.
 package scripting
 
 import (
@@ -27,7 +27,7 @@ type Host struct {
 	Runner    *call.Runner
 	Frame     *call.Frame // for the script's commands; it has its own reply buffer
 	Admission *admission.Checker
-	Monitor   *messages.Monitor
+	Messages  *messages.Parts
 	Table     *command.Table
 	Config    *config.Store
 	State     *state.State
@@ -40,9 +40,6 @@ type Host struct {
 type Script struct {
 	ReadOnly   bool // it may not write
 	OOMAllowed bool // it may use memory beyond maxmemory
-	// Wrote says that it has called a write command. Other loops may read this only while
-	// the state is Busy.
-	Wrote bool
 	// Sandbox runs its commands instead of the server, unless it is nil.
 	Sandbox *sandbox.Sandbox
 
@@ -54,8 +51,15 @@ type Script struct {
 	noEffects    bool
 	replyTooLong bool
 	busy         bool
-	killed       atomic.Bool
+	fate         atomic.Int32
 }
+
+// The fates of a script. Its first write races with SCRIPT KILL on another loop, and only one of them may succeed.
+const (
+	undecided = iota
+	wrote
+	killed
+)
 
 // The errors of commands that a script may not call.
 const (
@@ -69,10 +73,13 @@ const (
 )
 
 // Announce shows c, a command that is about to run a script, to MONITOR. It thus appears
-// before the commands of its script.
+// before the commands of its script. From here on, messages wait for the script's commit.
 func (h *Host) Announce(c *command.Ctx, s *session.Session) {
-	if h.Monitor.Active() {
-		h.Monitor.Show(c, s)
+	if !c.Tx.Locks.All() {
+		h.Messages.BeforeScript()
+	}
+	if h.Messages.Monitor.Active() {
+		h.Messages.Monitor.Show(c, s)
 	}
 }
 
@@ -91,6 +98,9 @@ func (h *Host) Begin(c *command.Ctx, s *session.Session) *Script {
 	h.Runner.Effects.BeginScript(c)
 	return &h.script
 }
+
+// Running reports whether the worker is between Begin and End.
+func (h *Host) Running() bool { return h.script.outer != nil }
 
 // SetProto3 chooses RESP3 or RESP2 for the replies of Call.
 func (sc *Script) SetProto3(on bool) { sc.host.Frame.Ctx.W.Proto3 = on }
@@ -119,18 +129,21 @@ func (sc *Script) Call(argv [][]byte) (answer []byte, err error) {
 		h.Runner.Stats.Rejected(spec, text)
 		return nil, err
 	}
-	sc.Wrote = sc.Wrote || spec.Is(command.Write)
+	if spec.Is(command.Write) && !sc.decide(wrote) {
+		return nil, errKilled
+	}
 	out := h.Frame.Ctx.W
 	out.Buf = out.Buf[:0]
 	sc.run(spec, argv)
+	sc.limitMessages()
 	if sc.replyTooLong {
 		sc.replyTooLong, out.Buf = false, append(out.Buf[:0], replyTooLong...)
 	}
 	return out.Buf, nil
 }
 
-// admit finds the command and decides whether the script may call it. It may return the
-// command together with an error.
+// admit loads the command into the frame, locks its shards and decides whether the script may call it. It may return
+// the command together with an error.
 func (sc *Script) admit(argv [][]byte) (*command.Spec, error) {
 	h := sc.host
 	named := h.Table.Lookup(argv[0])
@@ -145,12 +158,19 @@ func (sc *Script) admit(argv [][]byte) (*command.Spec, error) {
 		return spec, errArity
 	case spec.Is(command.NoScript) && !h.allowedByDebug(spec, argv):
 		return spec, errNoScript
-	case spec.Is(command.DenyOOM) && h.Admission.OutOfMemory() && !sc.Wrote && !sc.OOMAllowed:
+	case spec.Is(command.DenyOOM) && h.Admission.OutOfMemory() && !sc.Wrote() && !sc.OOMAllowed:
 		err = command.ErrOOM
 	case spec.Any(command.Write|command.MayReplicate) && sc.ReadOnly:
 		err = errReadOnly
 	}
-	return spec, h.Admission.AdmitInScript(sc.session, spec, argv, sc.Wrote, err)
+	// In a cluster, admission may look at the keys.
+	h.Frame.Begin(sc.session, spec, argv)
+	h.Frame.FindKeys()
+	h.Turn.Tx.Select(sc.session.DB)
+	if err := sc.lockFor(&h.Frame.Ctx); err != nil {
+		return spec, err
+	}
+	return spec, h.Admission.AdmitInScript(sc.session, spec, argv, sc.Wrote(), err)
 }
 
 // allowedByDebug reports whether DEBUG SET-DISABLE-DENY-SCRIPTS opens this command to
@@ -167,9 +187,6 @@ func (h *Host) allowedByDebug(spec *command.Spec, argv [][]byte) bool {
 func (sc *Script) run(spec *command.Spec, argv [][]byte) {
 	h, s := sc.host, sc.session
 	c, recorder := &h.Frame.Ctx, h.Runner.Stats
-	h.Frame.Begin(s, spec, argv)
-	h.Frame.FindKeys()
-	c.Tx.Select(s.DB)
 	if sc.Sandbox != nil {
 		sc.Sandbox.Run(c)
 		return
@@ -189,7 +206,7 @@ func (sc *Script) run(spec *command.Spec, argv [][]byte) {
 		sc.outer.Outcome.Published = sc.outer.Outcome.Published || c.Outcome.Published
 		h.Runner.Effects.AddToScript(c)
 	}
-	h.Monitor.Ran(c, s)
+	h.Messages.Monitor.Ran(c, s)
 	recorder.Replied(c, s, len(c.W.Buf))
 	recorder.Trace(c, s, len(c.W.Buf))
 }
@@ -237,9 +254,7 @@ const maxKeptReply = 1 << 20
 func (sc *Script) End() {
 	h, tx := sc.host, sc.host.Turn.Tx
 	h.Turn.EndSection()
-	if sc.busy {
-		h.State.Set(state.Busy, false)
-	}
+	h.countRun()
 	sc.session.DB = sc.outerDB
 	tx.Select(sc.outerDB)
 	h.Runner.Effects.EndScript(sc.outerDB)

@@ -24,7 +24,7 @@ type rig struct {
 func newRig(t *testing.T) *rig {
 	r := &rig{Rig: exectest.New(t)}
 	r.host = scripting.Host{Turn: &r.Turn, Runner: &r.Runner, Frame: r.NewFrame(new(resp.Writer), command.FromScript),
-		Admission: &r.Admission, Monitor: &r.Messages.Monitor, Table: r.Table, Config: r.Config, State: r.State,
+		Admission: &r.Admission, Messages: &r.Messages, Table: r.Table, Config: r.Config, State: r.State,
 		Knobs: new(stats.Knobs)}
 	return r
 }
@@ -75,7 +75,7 @@ func TestRefusals(t *testing.T) {
 		} {
 			exectest.Contains(t, line, do(sc, line), want)
 		}
-		exectest.Equal(t, "wrote", sc.Wrote, false)
+		exectest.Equal(t, "wrote", sc.Wrote(), false)
 	})
 	exectest.Equal(t, "errors", fmt.Sprint(r.Measured.Totals().Errors), "map[ERR:4 NOPERM:1]")
 }

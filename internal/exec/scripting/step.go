@@ -9,12 +9,15 @@ type StepState struct {
 // EndStep is End for a script that will go on in a later command, perhaps on another loop.
 func (sc *Script) EndStep() *StepState {
 	defer sc.End()
-	return &StepState{sc.session.DB, sc.host.Admission.Slot, sc.Wrote, sc.noEffects, sc.Proto3()}
+	return &StepState{sc.session.DB, sc.host.Admission.Slot, sc.Wrote(), sc.noEffects, sc.Proto3()}
 }
 
 // Resume makes a script that has just begun continue where EndStep left off.
 func (sc *Script) Resume(from *StepState) {
-	sc.session.DB, sc.Wrote, sc.noEffects = from.db, from.wrote, from.noEffects
+	sc.session.DB, sc.noEffects = from.db, from.noEffects
+	if from.wrote {
+		sc.decide(wrote)
+	}
 	sc.host.Admission.Slot = from.slot
 	sc.SetProto3(from.proto3)
 }

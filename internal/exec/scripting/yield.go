@@ -1,16 +1,10 @@
 package scripting
 
-import (
-	"sigrun/internal/command"
-	"sigrun/internal/storage/keyspace/shardlock"
-)
+import "sigrun/internal/storage/keyspace/shardlock"
 
 // A script's own code runs in a section (see package turn), so a slow script leaves its loop like any
-// slow command. It lends the gates of all loops, whose requests are parked unless they need no data.
-//
-// After busy-reply-threshold it sets the state Busy, and those requests get an error instead. The script
-// takes the gates back for each command that it calls. Whoever holds a gate therefore knows that
-// Busy and Wrote do not change.
+// slow command, and the requests that need its shards are parked. After busy-reply-threshold the state is Busy. Almost
+// all requests then get an error, as in Valkey, so that a script which never ends does not go unnoticed.
 
 // Interpret says that the script's own code runs from now on, until End.
 func (sc *Script) Interpret() { sc.host.Turn.BeginSection() }
@@ -25,10 +19,10 @@ func (sc *Script) GiveWay(now int64) {
 	t.GiveWay(now)
 }
 
-// Refuse has the other clients get refusal from now on, for most of their commands. The script calls it
-// again and again, outside of Call, so that they can use their shards to wait, watch and leave.
-func (sc *Script) Refuse(refusal command.ReplyError) {
-	h, t := sc.host, sc.host.Turn
+// StandAside is GiveWay for a script that is past busy-reply-threshold. The first time, it calls becomeBusy, unless
+// the script is replayed. A script with all shards lets the other clients lock them to wait, watch and leave.
+func (sc *Script) StandAside(becomeBusy func()) {
+	t := sc.host.Turn
 	inSection := t.EndSection()
 	if servesClient := t.Ticking || t.Detached; !servesClient {
 		t.ResumeSection(inSection)
@@ -36,14 +30,22 @@ func (sc *Script) Refuse(refusal command.ReplyError) {
 	}
 	if !sc.busy {
 		sc.busy = true
-		h.State.SetBusy(refusal)
+		becomeBusy()
 	}
 	t.StepAside(shardlock.Idle)
 }
 
-// Kill makes the script end soon: it calls no further command. Other loops may call Kill
-// only while the state is Busy.
-func (sc *Script) Kill() { sc.killed.Store(true) }
+// Kill makes the script end soon: it calls no further command. It returns false instead if the script has written.
+// Any goroutine may call Kill, Killed and Wrote.
+func (sc *Script) Kill() bool { return sc.decide(killed) }
 
-// Killed reports whether Kill was called.
-func (sc *Script) Killed() bool { return sc.killed.Load() }
+// Killed reports whether Kill has succeeded.
+func (sc *Script) Killed() bool { return sc.fate.Load() == killed }
+
+// Wrote reports whether the script has called a write command.
+func (sc *Script) Wrote() bool { return sc.fate.Load() == wrote }
+
+// decide gives the script a fate, unless it has another one.
+func (sc *Script) decide(fate int32) bool {
+	return sc.fate.Load() == fate || sc.fate.CompareAndSwap(undecided, fate)
+}

@@ -103,7 +103,7 @@ func (q *Queue) Add(space *offheap.Space, spec *command.Spec, argv [][]byte) {
 	q.args += len(argv)
 	q.Flags |= spec.Flags
 	q.Control = q.Control || !spec.Any(command.ReadOnly|command.Write)
-	q.AllShards = q.AllShards || spec.Everywhere(argv) || spec.Any(command.UndeclaredKeys|command.IndexedKeys)
+	q.AllShards = q.AllShards || spec.NeedsAllWhenNested(argv)
 	q.LinkedKeys = q.LinkedKeys || spec.Is(command.LinkedKeys)
 }
 

@@ -27,6 +27,12 @@ func (q *postponed) add(m postponedMessage, channel, body []byte) {
 // otherwise deliver one while the change that it tells of is still under way.
 func (p *Publisher) Postpone() { p.postponed.on = true }
 
+// Postponed returns about how many bytes the kept messages take.
+func (p *Publisher) Postponed() int {
+	const entryBytes = 40
+	return len(p.postponed.bytes) + len(p.postponed.list)*entryBytes
+}
+
 // EndPostponing reports whether any messages were kept. If so, the caller has to call ForgetPostponed.
 func (p *Publisher) EndPostponing() (any bool) {
 	p.postponed.on = false
@@ -56,7 +62,7 @@ func (p *Publisher) ForgetPostponed() {
 	q := &p.postponed
 	clear(q.list)
 	q.list, q.bytes = q.list[:0], q.bytes[:0]
-	if cap(q.bytes) > keptFrame {
+	if max(cap(q.bytes), cap(q.list)) > keptFrame {
 		q.list, q.bytes = nil, nil
 	}
 }
@@ -72,9 +78,8 @@ func (p *Publisher) publishLater(k Kind, channel, message []byte) (n int) {
 	if k == Channel && p.hub.dirs[Pattern].count.Load() > 0 {
 		n += p.countPatternListeners(channel)
 	}
-	if n > 0 {
-		p.postponed.add(postponedMessage{kind: k}, channel, message)
-	}
+	// Even without a listener: a client may subscribe, and then still read what was there before the change.
+	p.postponed.add(postponedMessage{kind: k}, channel, message)
 	return n
 }
 

@@ -46,7 +46,7 @@ type rig struct {
 
 func newRig(t *testing.T, cpus int) *rig {
 	r := &rig{t: t}
-	lua := script.New(nil)
+	lua := script.New(0, nil)
 	all := map[string]command.Handler{"replicaof": func(c *command.Ctx) error {
 		r.role.Set(exec.WorkerOf(c), replica)
 		c.W.OK()

@@ -1,0 +1,89 @@
+package script
+
+import (
+	"cmp"
+	"slices"
+	"sync"
+
+	"sigrun/internal/command"
+	"sigrun/internal/exec/scripting"
+	"sigrun/internal/exec/state"
+)
+
+const (
+	errBusyScript = command.ReplyError(
+		"BUSY Valkey is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.")
+	errBusyFunction = command.ReplyError(
+		"BUSY Valkey is busy running a script. You can only call FUNCTION KILL or SHUTDOWN NOSAVE.")
+	errNotBusy    = command.ReplyError("NOTBUSY No scripts in execution right now.")
+	errUnkillable = command.ReplyError(
+		"UNKILLABLE Sorry the script already executed write commands against the dataset. You can either wait the script termination or kill the server in a hard way using the SHUTDOWN NOSAVE command.")
+)
+
+// busyScript is a script that has run for longer than busy-reply-threshold.
+type busyScript struct {
+	function string // or "" for EVAL
+	argv     [][]byte
+	began    int64             // monotonic nanoseconds
+	script   *scripting.Script // valid while it is in the busyList
+}
+
+func (b *busyScript) refusal() command.ReplyError {
+	if b.function != "" {
+		return errBusyFunction
+	}
+	return errBusyScript
+}
+
+// busyList keeps the server's state Busy while it has any script. Clients expect only one, so they deal with the oldest.
+// It is safe for concurrent use.
+type busyList struct {
+	mu  sync.Mutex
+	all []*busyScript // the oldest first
+}
+
+func (l *busyList) add(s *state.State, b *busyScript) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.all = append(l.all, b)
+	slices.SortStableFunc(l.all, func(a, b *busyScript) int { return cmp.Compare(a.began, b.began) })
+	s.SetBusy(l.all[0].refusal())
+}
+
+func (l *busyList) remove(s *state.State, b *busyScript) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.all = slices.DeleteFunc(l.all, func(other *busyScript) bool { return other == b })
+	if len(l.all) > 0 {
+		s.SetBusy(l.all[0].refusal())
+	} else {
+		s.Set(state.Busy, false)
+	}
+}
+
+// oldest returns nil if no script is busy.
+func (l *busyList) oldest() *busyScript {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.all) == 0 {
+		return nil
+	}
+	return l.all[0]
+}
+
+// kill stops the oldest script, if that is of the given kind, or returns the error for the client.
+func (l *busyList) kill(function bool) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.all) == 0 {
+		return errNotBusy
+	}
+	b := l.all[0]
+	if otherKind := function != (b.function != ""); otherKind && !b.script.Wrote() {
+		return b.refusal()
+	}
+	if !b.script.Kill() {
+		return errUnkillable
+	}
+	return nil
+}
