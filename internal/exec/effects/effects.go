@@ -130,14 +130,20 @@ func (w *Writer) append(c *command.Ctx, s *session.Session) {
 	case w.collecting:
 		return
 	case unwrapped:
-		s.Wrote = w.Feed.AppendUnwrapped(&w.unit)
+		s.Wrote = w.Feed.AppendUnwrapped(w.ownUnit())
 	default:
-		s.Wrote = w.Feed.AppendUnit(&w.unit)
+		s.Wrote = w.Feed.AppendUnit(w.ownUnit())
 	}
 	w.appended(s.Wrote)
 	if c.Tx.Dirty > 0 && !c.Spec.Is(command.ReadOnly) {
 		w.Turn.Promise(s)
 	}
+}
+
+// ownUnit returns the unit, ready to be appended.
+func (w *Writer) ownUnit() *feed.Unit {
+	w.unit.Loop = w.Turn.Worker
+	return &w.unit
 }
 
 // Pending reports whether the running transaction or script has effects that are not in the feed yet.
@@ -152,7 +158,7 @@ func (w *Writer) EndTransaction(s *session.Session) {
 	if w.unit.Count() == 0 {
 		return
 	}
-	s.Wrote = w.Feed.AppendUnit(&w.unit)
+	s.Wrote = w.Feed.AppendUnit(w.ownUnit())
 	w.appended(s.Wrote)
 	w.Turn.Promise(s)
 }
@@ -210,7 +216,8 @@ func (w *Writer) KeyVanished(db int, key []byte, why keyspace.Reason) {
 		w.unit.Extend(db, 1).Add(nil, word, key)
 		w.vanished(key, 0)
 	default:
-		w.vanished(key, w.Feed.Append(db, resp.AppendCommand(nil, word, key)))
+		w.unit.Extend(db, 1).Add(nil, word, key)
+		w.vanished(key, w.Feed.AppendUnit(w.ownUnit()))
 	}
 }
 

@@ -16,9 +16,9 @@
 //
 // Whether a write is on disk, or has reached a replica, is then a comparison of two offsets.
 //
-// An appender adds a unit: the effects of one command, transaction or script. It copies the unit behind End under a
-// short lock, and then publishes the new End with an atomic store. A reader loads End and uses the bytes before it in
-// place. It takes the lock only to get from one chunk to the next, so a slow disk or socket never holds up an appender.
+// An appender adds a unit: the effects of one command, transaction or script. It reserves room behind End and copies
+// the unit there, beside other appenders (window.go). A reader uses the bytes before End in place. It takes the feed's
+// lock only to get from one chunk to the next, so a slow disk or socket never holds up an appender.
 // Large values are not copied: the block that holds such a value becomes a chunk itself (see [Commands]).
 //
 // A chunk is freed when all readers have passed it and the backlog, which serves replicas that reconnect, no longer
@@ -27,7 +27,7 @@
 // Invariants:
 //
 //  1. End only advances, and never stops within a unit.
-//  2. Bytes before End never change.
+//  2. Bytes that a reader has been given never change.
 //  3. All chunks but the last are full, and each starts where the previous one ends.
 //  4. A chunk stays in the list until every reader has passed it.
 package feed
@@ -60,15 +60,17 @@ type Pos struct {
 
 // Feed is the ordered stream of all effects. It is safe for concurrent use.
 type Feed struct {
-	end     atomic.Uint64 // offset after the last published byte; written under mu
-	enabled atomic.Bool   // there are readers or a backlog; written under mu
-	keeps   atomic.Bool   // backlog > 0; written under mu
+	window  atomic.Pointer[window] // nil while it is closed; written under mu
+	enabled atomic.Bool            // there are readers or a backlog; written under mu
+	keeps   atomic.Bool            // backlog > 0; written under mu
+	copies  copyLocks
 
 	mu      sync.Mutex
-	head    *chunk // oldest, nil while nobody reads
-	tail    *chunk // newest
-	db      int    // selected by the last effect, or noDB
-	backlog uint64 // bytes before end to keep though nobody reads them
+	end     atomic.Uint64 // offset after the last byte, not counting an open window
+	head    *chunk        // oldest, nil while nobody reads
+	tail    *chunk        // newest
+	db      int           // selected at that offset, or noDB
+	backlog uint64        // bytes before end to keep though nobody reads them
 	readers map[*Reader]struct{}
 	spare   []*chunk
 }
@@ -96,7 +98,12 @@ func New(start uint64) *Feed {
 func (f *Feed) Enabled() bool { return f.enabled.Load() }
 
 // End is the offset after the last byte.
-func (f *Feed) End() uint64 { return f.end.Load() }
+func (f *Feed) End() uint64 {
+	if w := f.window.Load(); w != nil {
+		return w.start + uint64(windowState(w.state.Load()).used())
+	}
+	return f.end.Load()
+}
 
 // Append copies p into the feed and returns the offset after it. p is one unit of whole
 // RESP commands for database db, and must leave db selected. If the previous unit left
@@ -111,26 +118,29 @@ func (f *Feed) Append(db int, p []byte) (end uint64) {
 		checkUnit(p)
 	}
 	p, multi := bytes.CutPrefix(p, []byte(Multi))
-	return f.append(db, db, multi, &Commands{text: p})
+	return f.append(&Unit{db: db, current: db, commands: Commands{text: p}}, multi)
 }
 
-// append adds c as one unit, after a MULTI if multi is set. It begins in db and ends in lastDB.
-func (f *Feed) append(db, lastDB int, multi bool, c *Commands) (end uint64) {
+// append adds u, after a MULTI if multi is set.
+func (f *Feed) append(u *Unit, multi bool) (end uint64) {
+	if end, ok := f.appendToWindow(u, multi); ok {
+		return end
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	// Many loops find a window full at about the same time, and only the first has to replace it.
+	if end, ok := f.appendToWindow(u, multi); ok {
+		return end
+	}
 	if !f.enabled.Load() {
 		return f.end.Load()
 	}
-	at := f.end.Load()
-	if multi {
-		at = f.put(at, []byte(Multi))
-	}
-	// Only the holder of the lock knows which unit came last, so the caller cannot add this SELECT.
-	if db != f.db {
-		var b [48]byte
-		at = f.put(at, AppendSelect(b[:0], db))
-	}
-	f.db = lastDB
+	f.closeWindow()
+	defer f.openWindow()
+	var room [maxHead]byte
+	at := f.put(f.end.Load(), appendHead(room[:0], multi, f.db, u.db))
+	f.db = u.current
+	c := &u.commands
 	done := 0
 	for _, p := range c.parts {
 		at, done = f.putShared(f.put(at, c.text[done:p.at]), p.bytes), p.at
@@ -140,7 +150,19 @@ func (f *Feed) append(db, lastDB int, multi bool, c *Commands) (end uint64) {
 	return at
 }
 
-// publish shows readers the bytes before offset at. REQUIRES: f.mu.
+func (f *Feed) appendToWindow(u *Unit, multi bool) (end uint64, ok bool) {
+	w := f.window.Load()
+	if w == nil || len(u.commands.parts) > 0 {
+		return 0, false
+	}
+	copying := f.copies.of(u.Loop)
+	copying.Lock()
+	end, ok = w.tryAppend(u.db, u.current, multi, u.commands.text)
+	copying.Unlock()
+	return end, ok
+}
+
+// publish shows readers the bytes before offset at. REQUIRES: f.mu, and the window is closed.
 func (f *Feed) publish(at uint64) {
 	invariant.Assert(f.end.Load() <= at && at <= f.tail.end(), "feed: the end moves back, or beyond the last chunk")
 	f.end.Store(at)
@@ -165,6 +187,7 @@ func (f *Feed) RelayFrom(space *offheap.Space, db int, p []byte) (end uint64) {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	f.closeWindow()
 	f.db = db
 	at := f.end.Load()
 	if !f.enabled.Load() {
@@ -188,6 +211,7 @@ func (f *Feed) RelayFrom(space *offheap.Space, db int, p []byte) (end uint64) {
 func (f *Feed) Cut(mark func(Pos)) Pos {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	f.closeWindow()
 	pos := Pos{Offset: f.end.Load(), DB: f.db}
 	if mark != nil {
 		mark(pos)
@@ -200,6 +224,7 @@ func (f *Feed) Cut(mark func(Pos)) Pos {
 func (f *Feed) Reselect() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	f.closeWindow()
 	f.db = noDB
 }
 
@@ -210,6 +235,7 @@ func (f *Feed) AppendControl(p []byte) {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	f.closeWindow()
 	if f.enabled.Load() {
 		f.publish(f.put(f.end.Load(), p))
 	}
@@ -231,6 +257,7 @@ func (f *Feed) HasBacklog() bool { return f.keeps.Load() }
 func (f *Feed) Start() uint64 {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	f.settle() // appends to a window do not
 	return f.start()
 }
 
@@ -310,6 +337,7 @@ func (f *Feed) settle() {
 
 // dropHead frees the oldest chunk. REQUIRES: f.mu.
 func (f *Feed) dropHead() {
+	f.copies.await() // a thread may have stood still while the whole backlog passed
 	c := f.head
 	f.head = c.next
 	switch {
@@ -323,6 +351,7 @@ func (f *Feed) dropHead() {
 
 // dropAll frees all chunks. REQUIRES: f.mu.
 func (f *Feed) dropAll() {
+	f.closeWindow()
 	for f.head != nil {
 		f.dropHead()
 	}
@@ -332,7 +361,7 @@ func (f *Feed) dropAll() {
 // needed tells whether a reader is in c or the backlog reaches into it; c is
 // the oldest chunk. REQUIRES: f.mu.
 func (f *Feed) needed(c *chunk) bool {
-	if c.end()+f.backlog > f.end.Load() {
+	if c.end()+f.backlog > f.End() {
 		return true
 	}
 	for r := range f.readers {
@@ -350,7 +379,7 @@ func (f *Feed) needed(c *chunk) bool {
 func (f *Feed) NewReader(from uint64) (*Reader, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if first, end := f.start(), f.end.Load(); from < first || from > end {
+	if first, end := f.start(), f.End(); from < first || from > end {
 		return nil, fmt.Errorf("feed: offset %d is outside the available range %d to %d", from, first, end)
 	}
 	return f.open(from), nil
@@ -360,6 +389,7 @@ func (f *Feed) NewReader(from uint64) (*Reader, error) {
 func (f *Feed) Tail() (*Reader, Pos) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	f.closeWindow()
 	pos := Pos{Offset: f.end.Load(), DB: f.db}
 	return f.open(pos.Offset), pos
 }

@@ -190,11 +190,14 @@ func TestManyWriters(t *testing.T) {
 		wg.Go(func() {
 			defer done.Add(1)
 			chance := rng.New(uint64(w))
-			last := uint64(0)
+			last, unit := uint64(0), Unit{Loop: w}
 			for i := range units {
 				text := fmt.Sprintf("%d:%d:%s", w, i, strings.Repeat("x", int(chance.Uint64n(200))))
-				end := f.Append(int(chance.Uint64n(3)), append(command("A", text), command("B", text)...))
-				if end <= last {
+				commands := unit.Extend(int(chance.Uint64n(3)), 2)
+				commands.Add(nil, []byte("A"), []byte(text))
+				commands.Add(nil, []byte("B"), []byte(text))
+				end := f.AppendUnwrapped(&unit)
+				if end <= last || f.End() < end {
 					t.Errorf("offset %d came after %d", end, last)
 				}
 				last = end

@@ -4,14 +4,15 @@ import "sigrun/internal/base/invariant"
 
 // Reader reads the feed from its own offset. It is not safe for concurrent use. Except
 // for Close, its methods never wait for other readers, and wait for appenders only
-// briefly when they move to the next chunk.
+// until those have copied their units.
 //
 // The feed retains every chunk that its slowest reader has not passed. To bound memory,
 // the owner must close readers that fall too far behind.
 type Reader struct {
-	feed *Feed
-	off  uint64
-	at   *chunk // the chunk that holds off; written under feed.mu
+	feed   *Feed
+	off    uint64
+	copied uint64 // the bytes before this offset are known to be in place
+	at     *chunk // the chunk that holds off; written under feed.mu
 }
 
 // Offset is the offset of the next byte to read.
@@ -27,6 +28,10 @@ func (r *Reader) View(limit uint64) []byte {
 	limit = min(limit, r.feed.End())
 	if limit <= r.off {
 		return nil
+	}
+	if limit > r.copied {
+		r.copied = r.feed.End()
+		r.feed.copies.await()
 	}
 	if r.off == r.at.end() {
 		// The next chunk did not exist yet when the reader got to the end of this one.

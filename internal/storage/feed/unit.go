@@ -11,6 +11,9 @@ import (
 // Unit collects the effects of a command or a transaction, which enter the feed together. The
 // zero value is empty.
 type Unit struct {
+	// Loop is the number of its owner's event loop. Units with different numbers can be appended at the same time.
+	Loop int
+
 	commands Commands
 	count    int // of commands
 	db       int // of the first one
@@ -48,7 +51,7 @@ func (f *Feed) appendUnit(u *Unit, multi bool) (end uint64) {
 	if multi {
 		u.commands.text = append(u.commands.text, Exec...)
 	}
-	end = f.append(u.db, u.current, multi, &u.commands)
+	end = f.append(u, multi)
 	u.commands.Reset()
 	u.count = 0
 	return end

@@ -102,6 +102,14 @@ func (m *Mutex) Unlock() {
 	}
 }
 
+// AwaitHolder returns once the present holder of m has unlocked it. If m is free, it writes nothing.
+func (m *Mutex) AwaitHolder() {
+	if m.state.Load() != free {
+		m.Lock()
+		defer m.Unlock()
+	}
+}
+
 // Wanted reports whether m, which must be locked, may have waiters.
 func (m *Mutex) Wanted() bool {
 	state := m.state.Load()
