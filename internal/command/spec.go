@@ -55,7 +55,7 @@ const (
 	// These commands may use keys that are not among their arguments. On its own, such a command locks the shards of
 	// those keys itself. A transaction has to lock them beforehand, and so needs all shards.
 
-	UndeclaredKeys // finds other keys in the keyspace, by their tags or by the links in a value
+	UndeclaredKeys // finds other keys in the keyspace: by a cursor, by their tags or by the links in a value
 	IndexedKeys    // reads the keys that an index leads it to
 	LinkedKeys     // uses other keys only if it meets a value whose class has LinksKeys
 )

@@ -1,11 +1,13 @@
 package clustercmd
 
 import (
+	"bytes"
 	"fmt"
 	"strconv"
 	"strings"
 	"sync"
 
+	"sigrun/internal/base/event"
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/cluster/topology"
 	"sigrun/internal/command"
@@ -135,7 +137,10 @@ func clusterScan(s slotKeeper, c *command.Ctx) error {
 	if err != nil {
 		return err
 	}
-	keys, cursor := r.run(c, s.View())
+	keys, cursor, stall := r.run(c, s.View())
+	if stall.Exists() {
+		return command.WaitForStall(stall)
+	}
 
 	c.W.Array(2)
 	c.W.BulkString(cursor)
@@ -146,31 +151,32 @@ func clusterScan(s slotKeeper, c *command.Ctx) error {
 	return nil
 }
 
-// run returns the next keys and the next cursor. The keys point into the keyspace.
-func (r *scanRequest) run(c *command.Ctx, v *topology.View) (keys [][]byte, cursor string) {
+// run returns the next keys and the next cursor, unless a slow command is in the way.
+func (r *scanRequest) run(c *command.Ctx, v *topology.View) (keys [][]byte, cursor string, stall event.Event) {
 	only := max(r.optionSlot, r.patternSlot) // the one slot to scan, or anySlot
 	contradicts := r.optionSlot != anySlot && r.patternSlot != anySlot && r.optionSlot != r.patternSlot
 	switch {
 	case contradicts, only != anySlot && r.cursorSlot > only:
-		return nil, formatCursor(endOfScan, 0)
+		return nil, formatCursor(endOfScan, 0), stall
 	case r.cursorSlot == anySlot, r.cursorSlot < only: // send the client to the owner of the first slot
-		return nil, formatCursor(max(only, 0), 0)
+		return nil, formatCursor(max(only, 0), 0), stall
 	}
 
 	last := r.cursorSlot
 	if only == anySlot {
 		last = endOfRange(v, r.cursorSlot)
 	}
-	next, position := c.Tx.HashSlots().ScanRange(r.cursorSlot, last, r.Cursor, r.Count, func(o value.Object) {
+	slots := c.Tx.HashSlots()
+	next, position, stall := slots.ScanRange(r.cursorSlot, last, r.Cursor, r.Count, func(o value.Object) {
 		matches := r.Matches(o.Rec.Key()) && (r.typeName == "" || r.typeName == o.TypeName())
 		if matches && !c.Tx.Expiry().Hides(o) {
-			keys = append(keys, o.Rec.Key())
+			keys = append(keys, bytes.Clone(o.Rec.Key()))
 		}
 	})
 	if only != anySlot && next > last {
 		next = endOfScan
 	}
-	return keys, formatCursor(next, position)
+	return keys, formatCursor(next, position), stall
 }
 
 // endOfRange returns the last slot up to which all from first on have the same owner.

@@ -269,7 +269,7 @@ var clusterRows = rows{
 	},
 	{
 		Name: "clusterscan", Arity: -2, Since: "9.1.0",
-		Flags: readOnly | touchesArbitraryKeys | allShards, Categories: catKeyspace,
+		Flags: readOnly | touchesArbitraryKeys | undeclaredKeys, Categories: catKeyspace,
 		Keys:       keys(at(1, notKey)),
 		Tips:       tips("nondeterministic_output", "request_policy:special", "response_policy:special"),
 		Summary:    "Iterates over the keys of a cluster, a few with each call.",

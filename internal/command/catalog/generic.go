@@ -225,7 +225,7 @@ var genericRows = rows{
 	},
 	{
 		Name: "scan", Arity: -2, Since: "2.8.0",
-		Flags: readOnly | touchesArbitraryKeys | allShards, Categories: catKeyspace,
+		Flags: readOnly | touchesArbitraryKeys | undeclaredKeys, Categories: catKeyspace,
 		Tips:       tips("nondeterministic_output", "request_policy:special", "response_policy:special"),
 		Summary:    "Iterates over the keys of the database, a few with each call.",
 		Complexity: "O(1) per call, O(N) for a full scan of N keys",

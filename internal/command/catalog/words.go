@@ -40,6 +40,7 @@ const (
 	noData               = command.NoData
 	budgeted             = command.Budgeted
 	sideEffects          = command.SideEffects
+	undeclaredKeys       = command.UndeclaredKeys
 	linkedKeys           = command.LinkedKeys
 
 	catKeyspace    = command.CatKeyspace

@@ -3,6 +3,7 @@ package keycmd
 import (
 	"bytes"
 
+	"sigrun/internal/base/event"
 	"sigrun/internal/base/glob"
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/command"
@@ -59,16 +60,17 @@ func runScan(c *command.Ctx) error {
 	if err != nil {
 		return err
 	}
-	var dead [][]byte
-	db := c.Tx.Database()
+	var dead []keyspace.Key
+	var stall event.Event
+	start := c.W.Mark()
 	c.ReplyScan(&s, spareCursorBits(c), func(position uint64, count int) (next uint64, n int) {
-		next = db.ScanFor(s.Pattern, position, count, func(o value.Object) {
+		next, stall = c.Tx.Scan(s.Pattern, position, count, func(o value.Object) {
 			key := o.Rec.Key()
 			switch {
 			case !s.Matches(key):
 			case typ != "" && o.TypeName() != typ:
 			case c.Tx.Expiry().Hides(o):
-				dead = append(dead, append([]byte(nil), key...))
+				dead = append(dead, keyspace.KeyOf(bytes.Clone(key)))
 			default:
 				c.W.Bulk(key)
 				n++
@@ -76,13 +78,15 @@ func runScan(c *command.Ctx) error {
 		})
 		return next, n
 	})
-	for _, key := range dead {
-		c.Tx.Exists(keyspace.KeyOf(key))
+	if stall.Exists() {
+		c.W.Buf = c.W.Buf[:start]
+		return command.WaitForStall(stall)
 	}
+	c.Tx.DeleteExpired(dead)
 	return nil
 }
 
-// spareCursorBits is dict.SpareCursorBits for the cursors of keyspace.Database.Scan: the finest bits of the position,
+// spareCursorBits is dict.SpareCursorBits for the cursors of keyspace.Txn.Scan: the finest bits of the position,
 // and those that no position uses.
 func spareCursorBits(c *command.Ctx) uint64 {
 	const tag = 1<<dict.TagBits - 1

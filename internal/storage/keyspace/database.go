@@ -3,17 +3,12 @@ package keyspace
 import (
 	"math"
 
-	"sigrun/internal/base/hashslot"
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/base/rng"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/offheap"
 )
-
-// A SCAN cursor is a position in hash order, with the shard in its high bits. It keeps only the
-// bits that can differ, and so fits 53 bits, for clients that store it in a double.
-const cursorShift = 64 - dict.CursorBits - 8
 
 // Database counts and iterates over the keys of a Txn's selected database. It skips hidden hash slots.
 type Database struct{ t *Txn }
@@ -24,62 +19,20 @@ func (t *Txn) Database() Database {
 	return Database{t}
 }
 
-// Scan visits the keys of the database from cursor on, at least count of them or those
-// of ten times as many buckets, and returns the next cursor; 0 after the last key. Keys
-// that exist from the first call (cursor 0) to the last are visited; some may be
-// visited twice. visit must not change anything; expired keys are visited too.
+// Scan is Txn.Scan for all keys.
 func (db Database) Scan(cursor uint64, count int, visit func(o value.Object)) uint64 {
-	if db.t.ks.slotted {
-		return HashSlots(db).scanBetween(0, hashslot.Slots-1, cursor, count, visit)
-	}
-	bits := db.t.ks.shardBits
-	line := cursor << cursorShift
-	i := int(line >> 1 >> (63 - bits))
-	pos := line << bits
-	var room [64]offheap.Ref
-	for visited, buckets := 0, 0; i < len(db.t.ks.shards); {
-		sh := db.t.ks.shards[i]
-		refs, next := sh.tables[db.t.db].d.Scan(sh.heap, pos, room[:0])
-		sh.visitAll(refs, visit)
-		visited += len(refs)
-		buckets++
-		pos = next
-		if next == 0 {
-			i++
-		}
-		if visited >= count || buckets >= 10*count && visited > 0 || buckets >= 1000*count {
-			break
-		}
-	}
-	if i == len(db.t.ks.shards) {
-		return 0
-	}
-	return (uint64(i)<<1<<(63-bits) | pos>>bits) >> cursorShift
+	next, _ := db.t.Scan(nil, cursor, count, visit)
+	return next
 }
 
-// ScanFor is Scan for a caller that wants only the keys which match a glob pattern, or all if that
-// is nil. It skips the hash slots that cannot have any.
-func (db Database) ScanFor(pattern []byte, cursor uint64, count int, visit func(o value.Object)) uint64 {
-	if slot, ok := db.slotOf(pattern); ok {
-		return HashSlots(db).scanBetween(slot, slot, cursor, count, visit)
-	}
-	return db.Scan(cursor, count, visit)
-}
-
-// EachFor is to Each what ScanFor is to Scan.
+// EachFor is Each for a caller that wants only the keys which match a glob pattern, or all if that is nil. It skips the
+// hash slots that cannot have any.
 func (db Database) EachFor(pattern []byte, visit func(o value.Object)) {
-	if slot, ok := db.slotOf(pattern); ok {
+	if slot, ok := db.t.ks.slotOf(pattern); ok {
 		HashSlots(db).ScanRange(slot, slot, 0, math.MaxInt, visit)
 	} else {
 		db.Each(visit)
 	}
-}
-
-func (db Database) slotOf(pattern []byte) (slot int, ok bool) {
-	if !db.t.ks.slotted || pattern == nil {
-		return 0, false
-	}
-	return hashslot.PatternSlot(pattern)
 }
 
 // Each visits every key of the database, also one that has expired and is not

@@ -97,39 +97,6 @@ func (hs HashSlots) Scan(slot int, cursor uint64, count int, visit func(o value.
 	}
 }
 
-// ScanRange is Scan for the visible slots from slot to last. It returns where to go on, which
-// is last+1 in the end. The Txn has locked all shards.
-func (hs HashSlots) ScanRange(
-	slot, last int, cursor uint64, count int, visit func(o value.Object),
-) (nextSlot int, next uint64) {
-	for ; slot <= last; slot, cursor = slot+1, 0 {
-		if hs.Len(slot) == 0 || hs.Hidden(slot) {
-			continue
-		}
-		if count <= 0 {
-			break
-		}
-		next = hs.Scan(slot, cursor, count, func(o value.Object) { count--; visit(o) })
-		if next != 0 {
-			break
-		}
-	}
-	return slot, next
-}
-
-// scanBetween is Database.Scan for the slots from first to last. As in Valkey, the slot is in the
-// low bits of the cursor.
-func (hs HashSlots) scanBetween(first, last int, cursor uint64, count int, visit func(o value.Object)) uint64 {
-	if int(cursor%hashslot.Slots) < first {
-		cursor = uint64(first)
-	}
-	slot, next := hs.ScanRange(int(cursor%hashslot.Slots), last, cursor/hashslot.Slots, count, visit)
-	if slot > last {
-		return 0
-	}
-	return next*hashslot.Slots + uint64(slot)
-}
-
 // partitionsOf returns a filter for the partitions of the tables of sh. It accepts the slots
 // that are in set, or with in false all others. It is nil if set is nil.
 func (sh *shard) partitionsOf(ks *Keyspace, set *hashslot.SlotSet, in bool) func(part int) bool {

@@ -1,0 +1,131 @@
+package keyspace
+
+import (
+	"sigrun/internal/base/event"
+	"sigrun/internal/base/hashslot"
+	"sigrun/internal/ds/dict"
+	"sigrun/internal/storage/value"
+	"sigrun/internal/sys/offheap"
+)
+
+// A SCAN cursor is a position in hash order, with the shard in its high bits. It keeps only the
+// bits that can differ, and so fits 53 bits, for clients that store it in a double.
+const cursorShift = 64 - dict.CursorBits - 8
+
+// Scan visits the keys of the selected database from cursor on, at least count of them or those of ten times as many
+// buckets, and returns the next cursor; 0 after the last key. Keys that exist from the first call (cursor 0) to the
+// last are visited; some may be visited twice. It skips hidden hash slots, and those in which no key can match the glob
+// pattern, which may be nil. visit must not change anything, or keep its argument; expired keys are visited too.
+//
+// That promise needs no single instant. So unless t has locked all shards, Scan locks one at a time. If a slow command
+// holds one, Scan returns that stall and the cursor 0, and the caller has to discard what was visited.
+func (t *Txn) Scan(
+	pattern []byte, cursor uint64, count int, visit func(o value.Object),
+) (next uint64, stall event.Event) {
+	if t.ks.slotted {
+		return t.scanSlots(pattern, cursor, count, visit)
+	}
+	defer t.leaveShard()
+	bits := t.ks.shardBits
+	line := cursor << cursorShift
+	i := int(line >> 1 >> (63 - bits))
+	pos := line << bits
+	var room [64]offheap.Ref
+	for visited, buckets := 0, 0; i < len(t.ks.shards); {
+		if stall := t.enterShard(i); stall.Exists() {
+			return 0, stall
+		}
+		sh := t.ks.shards[i]
+		refs, next := sh.selected(t).d.Scan(sh.heap, pos, room[:0])
+		sh.visitAll(refs, visit)
+		visited += len(refs)
+		buckets++
+		pos = next
+		if next == 0 {
+			i++
+		}
+		if visited >= count || buckets >= 10*count && visited > 0 || buckets >= 1000*count {
+			break
+		}
+	}
+	if i == len(t.ks.shards) {
+		return 0, stall
+	}
+	return (uint64(i)<<1<<(63-bits) | pos>>bits) >> cursorShift, stall
+}
+
+// enterShard locks shard i in place of any other, unless t has it already.
+func (t *Txn) enterShard(i int) (stall event.Event) {
+	if t.Locks.Holds(i) {
+		return stall
+	}
+	t.Unlock()
+	return t.Locks.LockShardUnlessStalled(i)
+}
+
+// leaveShard undoes enterShard.
+func (t *Txn) leaveShard() {
+	if !t.Locks.All() {
+		t.Unlock()
+	}
+}
+
+// DeleteExpired deletes those of the keys that have expired, unless a slow command holds their shards. t has locked all
+// shards, or none.
+func (t *Txn) DeleteExpired(keys []Key) {
+	defer t.leaveShard()
+	for _, k := range keys {
+		if stall := t.enterShard(t.ks.ShardOf(k.Hash)); !stall.Exists() {
+			t.Exists(k)
+		}
+	}
+}
+
+// slotOf returns the only hash slot whose keys can match a glob pattern, if there is such a slot.
+func (ks *Keyspace) slotOf(pattern []byte) (slot int, ok bool) {
+	if !ks.slotted || pattern == nil {
+		return 0, false
+	}
+	return hashslot.PatternSlot(pattern)
+}
+
+// scanSlots is Scan in a slotted keyspace. As in Valkey, the slot is in the low bits of the cursor.
+func (t *Txn) scanSlots(pattern []byte, cursor uint64, count int, visit func(o value.Object)) (uint64, event.Event) {
+	first, last := 0, hashslot.Slots-1
+	if slot, ok := t.ks.slotOf(pattern); ok {
+		first, last = slot, slot
+	}
+	if int(cursor%hashslot.Slots) < first {
+		cursor = uint64(first)
+	}
+	slot, next, stall := t.HashSlots().ScanRange(int(cursor%hashslot.Slots), last, cursor/hashslot.Slots, count, visit)
+	if slot > last || stall.Exists() {
+		return 0, stall
+	}
+	return next*hashslot.Slots + uint64(slot), stall
+}
+
+// ScanRange is Scan for the visible slots from slot to last. It returns where to go on, which is last+1 in the end. It
+// locks shards as Txn.Scan does.
+func (hs HashSlots) ScanRange(
+	slot, last int, cursor uint64, count int, visit func(o value.Object),
+) (nextSlot int, next uint64, stall event.Event) {
+	defer hs.t.leaveShard()
+	for ; slot <= last; slot, cursor = slot+1, 0 {
+		stall = hs.t.enterShard(hs.t.ks.ShardOf(uint64(slot)))
+		if stall.Exists() {
+			break
+		}
+		if hs.Len(slot) == 0 || hs.Hidden(slot) {
+			continue
+		}
+		if count <= 0 {
+			break
+		}
+		next = hs.Scan(slot, cursor, count, func(o value.Object) { count--; visit(o) })
+		if next != 0 {
+			break
+		}
+	}
+	return slot, next, stall
+}
