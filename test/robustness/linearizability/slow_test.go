@@ -1,6 +1,7 @@
 package linearizability
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,17 +19,8 @@ const (
 	dawdleBytes = 1800
 )
 
-// slowScript runs the commands that its arguments are, and dawdles after the first.
-const slowScript = `
-local replies = {}
-for i, line in ipairs(ARGV) do
-	local words = {}
-	for word in line:gmatch('%S+') do words[#words + 1] = word end
-	replies[i] = redis.pcall(unpack(words))
-	local began = os.clock()
-	while i == 1 and os.clock() - began < 0.003 do end
-end
-return replies`
+// dawdle is Lua code that takes ARGV[1] seconds.
+const dawdle = "local began = os.clock() while os.clock() - began < tonumber(ARGV[1]) do end "
 
 var slowGroups = kind{model: groupModel, work: (*client).slowCalls, after: (*client).readAll}
 
@@ -36,7 +28,8 @@ var slowGroups = kind{model: groupModel, work: (*client).slowCalls, after: (*cli
 func (c *client) slowCalls() {
 	c.timed("SET", c.dawdleKey(), strings.Repeat("x", dawdleBytes))
 	kinds := []func(){
-		c.slowTransaction, c.slowScript, c.pipeline, c.pipeline, c.readAll, c.setAll, c.transaction, c.transfer,
+		c.closedScript, c.openScript, c.globalScript,
+		c.slowTransaction, c.pipeline, c.pipeline, c.readAll, c.setAll, c.transaction, c.transfer,
 	}
 	for range slowOps {
 		kinds[c.pick(len(kinds))]()
@@ -55,13 +48,30 @@ func (c *client) slowTransaction() {
 	c.bookAll([]action{first, second}, slices.Delete(answer.Elems, 1, 2), sent, answered)
 }
 
-func (c *client) slowScript() {
+func (c *client) closedScript() { c.script(true, dawdle) }
+func (c *client) openScript()   { c.script(false, dawdle) }
+func (c *client) globalScript() { c.script(false, "redis.call('DBSIZE') "+dawdle) }
+
+// script runs two actions with some code between them. A script that declares its keys is still open if it renames or
+// copies one.
+func (c *client) script(declares bool, between string) {
 	all := []action{c.random(), c.random()}
-	words := []string{"EVAL", slowScript, "0"}
+	var calls, keys []string
 	for _, a := range all {
-		words = append(words, strings.Join(a.command(), " "))
+		args := a.command()
+		for i, arg := range args {
+			args[i] = strconv.Quote(arg)
+			if declares && strings.HasPrefix(arg, "group:") {
+				keys = append(keys, arg)
+				args[i] = fmt.Sprintf("KEYS[%d]", len(keys))
+			}
+		}
+		calls = append(calls, "redis.pcall("+strings.Join(args, ", ")+")")
 	}
-	answer, sent, answered := c.timed(words...)
+	text := fmt.Sprintf("local first = %s %s return {first, %s}", calls[0], between, calls[1])
+	seconds := []string{"0", "0.0001", "0.003"}[c.pick(3)]
+	line := append([]string{"EVAL", text, strconv.Itoa(len(keys))}, keys...)
+	answer, sent, answered := c.timed(append(line, seconds)...)
 	c.bookAll(all, answer.Elems, sent, answered)
 }
 
@@ -84,23 +94,28 @@ func (c *client) pipeline() {
 	}
 }
 
-// TestSlowCommands covers hand-overs and parked requests, on one loop and on several.
+// TestSlowCommands covers hand-overs, parked requests and each kind of script, on one loop and on several.
 func TestSlowCommands(t *testing.T) {
 	for _, s := range []*testkit.Server{testkit.StartSigrun(t, "--io-threads", "1"), start(t)} {
 		c := s.Dial(t)
-		for c.InfoInt("sigrun_hand_overs") < 10 || c.InfoInt("sigrun_parkings") < 10 {
-			before := c.InfoInt("sigrun_hand_overs")
-			slowGroups.mustHold(t, s, max(seedCount(manySeeds)/3, 1))
-			if c.InfoInt("sigrun_hand_overs") == before {
-				t.Fatal("no command has left its loop")
+		counts := []string{"hand_overs", "parkings", "scripts_closed", "scripts_open", "scripts_global"}
+		isRare := func(count string) bool { return c.InfoInt("sigrun_"+count) < 10 }
+		for round := 0; slices.ContainsFunc(counts, isRare); round++ {
+			if round == 100 {
+				t.Fatalf("there are hardly any %s", counts[slices.IndexFunc(counts, isRare)])
 			}
+			slowGroups.mustHold(t, s, max(seedCount(manySeeds)/3, 1))
 		}
 	}
 }
 
 // TestControlSlowScripts: if the other clients get in while a script is aside, the histories cannot be explained.
 func TestControlSlowScripts(t *testing.T) {
-	s := start(t, variants.OpenScripts...)
+	t.Run("global", func(t *testing.T) { mustBreak(t, start(t, variants.NoFence...)) })
+	t.Run("open", func(t *testing.T) { mustBreak(t, start(t, variants.EarlyUnlock...)) })
+}
+
+func mustBreak(t *testing.T, s *testkit.Server) {
 	first := firstSeed(t)
 	for i := range 100 {
 		history := slowGroups.record(t, s, first+uint64(i))
@@ -108,5 +123,5 @@ func TestControlSlowScripts(t *testing.T) {
 			return
 		}
 	}
-	t.Error("a server that parks nothing during a slow script made 100 histories that can be explained")
+	t.Error("a server whose scripts are not atomic made 100 histories that can be explained")
 }

@@ -1,0 +1,183 @@
+package server
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"sigrun/internal/net/netio"
+	"sigrun/internal/notify/pubsub"
+	"sigrun/internal/testkit"
+)
+
+// scriptKinds has, for each kind of script, an expression for its key and the arguments that precede that key.
+var scriptKinds = map[string]struct{ key, numkeys string }{"closed": {"KEYS[1]", "1"}, "open": {"ARGV[1]", "0"}}
+
+// evalLine returns the command line of a script of some kind. Its calls have no spaces, and name their key as K.
+func evalLine(kind, key string, calls ...string) string {
+	text := "redis.call(" + strings.Join(calls, ")redis.call(") + ")"
+	text = strings.ReplaceAll(text, "K", scriptKinds[kind].key)
+	return fmt.Sprint("EVAL ", text, " ", scriptKinds[kind].numkeys, " ", key)
+}
+
+func (r *slowRig) do(line string) testkit.Reply { return r.dial().MustDo(strings.Fields(line)...) }
+
+func TestSlowScriptDelaysOnlyThoseWhoNeedItsShards(t *testing.T) {
+	for kind := range scriptKinds {
+		withSlowCommands(t, func(t *testing.T, r *slowRig) {
+			other := r.keyApart("other", "set")
+			p := r.trap("smembers")
+			slow := r.start(p, evalLine(kind, "set", "'sadd',K,1", "'smembers',K", "'sadd',K,2"))
+			r.lookAround()
+			r.do("INCR " + other)
+			r.do("SCRIPT LOAD return(1)")
+			r.do(evalLine("closed", other, "'incr',K"))
+			reader, scanner := r.park("SCARD set"), r.park("SCAN 0 MATCH set")
+			if kind == "open" {
+				second := r.park(evalLine("open", other, "'incr',K"))
+				p.letGo()
+				receive(t, second, "")
+			} else {
+				r.do(evalLine("open", other, "'incr',K"))
+				p.letGo()
+			}
+			receive(t, slow, "")
+			receive(t, reader, "2")
+			receive(t, scanner, "0 set")
+		})
+	}
+}
+
+func TestScriptsAreCountedByWhatTheyLock(t *testing.T) {
+	c := startSlow(t, netio.DriverAuto, 2).look
+	c.MustDo("FUNCTION", "LOAD", "#!lua name=a\n"+
+		"redis.register_function('own', function(keys) return redis.call('INCR', keys[1]) end)\n"+
+		"redis.register_function('any', function(_, args) return redis.call('INCR', args[1]) end)")
+	c.MustDo("FUNCTION", "LOAD", "#!lua name=b\nlocal n = 0 redis.register_function('count', function() n = n + 1 end)")
+	for _, test := range []struct{ line, kind string }{
+		{evalLine("closed", "k", "'incr',K"), "closed"},
+		{evalLine("open", "k", "'incr',K"), "open"},
+		{evalLine("open", "k", "'rename',K,'l'"), "open"},
+		{evalLine("closed", "k", "'incr',K", "'dbsize'"), "global"},
+		{evalLine("open", "k", "'scan',0"), "global"},
+		{evalLine("open", "k", "'get',K", "'publish',K,('x'):rep(2e6)"), "global"},
+		{"FCALL own 1 k", "closed"},
+		{"FCALL any 0 k", "open"},
+		{"FCALL count 0", "open"},
+		{"EVAL cjson.encode_number_precision(2) 0", "open"},
+		{"EVAL assert(cjson.encode(1.234)=='1.2') 0", "open"},
+	} {
+		c.MustDo("CONFIG", "RESETSTAT")
+		c.MustDo(strings.Fields(test.line)...)
+		if c.InfoInt("sigrun_scripts_"+test.kind) != 1 {
+			t.Errorf("%s did not count as %s", test.line, test.kind)
+		}
+	}
+	c.MustDo("DEBUG", "RELOAD")
+	for _, want := range []string{"1", "2"} {
+		wantText(t, c.Do("FCALL", "own", "1", "fresh"), want)
+	}
+}
+
+// Whoever has read a key before an open script wrote it comes before that script, and so has to get its messages.
+func TestMessagesOfAScriptWaitForItsCommit(t *testing.T) {
+	withSlowCommands(t, func(t *testing.T, r *slowRig) {
+		key := r.keyApart("k", "set")
+		early, late := r.dial(), r.dial()
+		early.MustDo("SUBSCRIBE", "early")
+		toCluster := make(chan string, 2)
+		r.engine.Hooks.Published = func(_ pubsub.Kind, channel, _ []byte) { toCluster <- string(channel) }
+		p := r.trap("smembers")
+		r.start(p, evalLine("open", key, "'publish','early',1", "'publish','late',1", "'smembers','set'", "'set',K,1"))
+		late.MustDo("SUBSCRIBE", "late")
+		wantText(t, r.do("EXISTS "+key), "0")
+		send(t, early, "PING nothing")
+		receive(t, early, "pong nothing")
+		if len(toCluster) > 0 {
+			t.Error("other nodes got a message early")
+		}
+		p.letGo()
+		receive(t, early, "message early 1")
+		receive(t, late, "message late 1")
+		if len(toCluster) != 2 {
+			t.Errorf("other nodes got %d messages", len(toCluster))
+		}
+	})
+}
+
+func TestOpenScriptWaitsForASlowCommandHalfway(t *testing.T) {
+	for _, call := range []string{"'scard','set'", "'dbsize'"} {
+		withSlowCommands(t, func(t *testing.T, r *slowRig) {
+			key := r.keyApart("k", "set")
+			p := r.trap("smembers")
+			r.start(p, "SMEMBERS set")
+			send(t, r.dial(), evalLine("open", key, "'incr',K", call, "'incr',K"))
+			r.await("sigrun_slow_commands", 2)
+			testkit.Eventually(t, "the first write", func() bool { return r.look.Info("cmdstat_incr") != "" })
+			r.lookAround()
+			r.do("INCR " + r.keyApart("other", "set", key))
+			reader := r.park("GET " + key)
+			p.letGo()
+			receive(t, reader, "2")
+		})
+	}
+}
+
+// A blocked client is served before the next command, even if it needs a shard that the script does not.
+func TestScriptServesBlockedClients(t *testing.T) {
+	r := startSlow(t, netio.DriverAuto, 2)
+	for kind := range scriptKinds {
+		target := r.keyApart(kind, "jobs")
+		send(t, r.dial(), "BLMOVE jobs "+target+" LEFT LEFT 0")
+		r.await("blocked_clients", 1)
+		send(t, r.look, evalLine(kind, "jobs", "'rpush',K,1"), "LLEN "+target)
+		receive(t, r.look, "", "1")
+	}
+}
+
+func TestScriptDropsTheIndexOfASearchThatWaitsForIt(t *testing.T) {
+	withSlowCommands(t, func(t *testing.T, r *slowRig) {
+		r.do("FT.CREATE ix SCHEMA f TAG")
+		r.do("HSET doc f x")
+		p := r.trap("hvals")
+		slow := r.start(p, evalLine("open", "doc", "'hvals',K", "'ft.dropindex','ix'", "'flushall'"))
+		searcher := r.dial()
+		send(t, searcher, "FT.SEARCH ix *")
+		r.await("sigrun_slow_commands", 2)
+		p.letGo()
+		receive(t, slow, "")
+		reply, err := searcher.Receive()
+		testkit.NoError(t, err)
+		wantText(t, reply, r.look.Do("FT.SEARCH", "ix", "*").Text)
+	})
+}
+
+func TestServerIsBusyUntilItsLastSlowScriptEnds(t *testing.T) {
+	r := startSlow(t, netio.DriverAuto, 1, "busy-reply-threshold", "1")
+	other := r.keyApart("other", "k")
+	// Both scripts have to start before either is busy, and only their own code looks at the clock.
+	p, closed, open, watcher := r.trap("smembers"), r.dial(), r.dial(), r.dial()
+	closed.Send("EVAL", "redis.call('smembers', KEYS[1]) while true do end", "1", "k")
+	p.await()
+	open.Send("EVAL", "redis.call('smembers', ARGV[1]) while true do end", "0", other)
+	p.await()
+	p.open()
+	untilBusy(t, r.look)
+	send(t, watcher, "WATCH k "+other)
+	testkit.Eventually(t, "WATCH to wait", func() bool { return r.engine.Sessions.Waits.Parked.Load() == 1 })
+	for left := int64(1); left >= 0; left-- {
+		untilBusy(t, r.look)
+		r.look.MustDo("SCRIPT", "KILL")
+		testkit.Eventually(t, "a script's end", func() bool { return r.engine.Slow.Running.Load() == left })
+	}
+	receive(t, watcher, "OK")
+	wantText(t, r.look.Do("PING"), "PONG")
+}
+
+func TestScanNeedsOnlyTheShardsThatItVisits(t *testing.T) {
+	r := startSlow(t, netio.DriverAuto, 1)
+	r.do("DEBUG POPULATE 10000")
+	first := r.do("SCAN 0").Elems[1].Texts()
+	r.start(r.trap("smembers"), "SMEMBERS "+r.keyApart("set", first...))
+	wantText(t, r.do("SCAN 0").Elems[1].Elems[0], first[0])
+}
