@@ -183,7 +183,7 @@ func (c *caller) UnsubscribeOldest(k pubsub.Kind) (name []byte) {
 
 func (c *caller) Publish(k pubsub.Kind, channel, message []byte) int {
 	if forward := c.worker.engine.Hooks.Published; forward != nil {
-		forward(k, channel, message)
+		c.worker.Messages.Publisher.Forward(forward, k, channel, message)
 	} else if !admission.PassesPause(c.worker.engine.State, channel) {
 		c.frame.Ctx.Outcome.Published = c.frame.Ctx.Replicated()
 	}

@@ -35,8 +35,8 @@ func (b *busyScript) refusal() command.ReplyError {
 	return errBusyScript
 }
 
-// busyList keeps the server's state Busy while it has any script. Clients expect only one, so they deal with the oldest.
-// It is safe for concurrent use.
+// busyList keeps the server's state Busy while it has any script. Clients expect only one, so they deal with the
+// oldest. It is safe for concurrent use.
 type busyList struct {
 	mu  sync.Mutex
 	all []*busyScript // the oldest first

@@ -92,7 +92,8 @@ func (ca *cache) touch(s *script) {
 	}
 }
 
-// add caches s, unless its text is there already, and returns the cached script. eval says that it may be dropped again.
+// add caches s, unless its text is there already, and returns the cached script. eval says that it may be dropped
+// again.
 func (ca *cache) add(s *script, eval bool) *script {
 	ca.mu.Lock()
 	defer ca.mu.Unlock()

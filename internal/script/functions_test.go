@@ -9,7 +9,7 @@ func (unchanged) Version() uint64 { return 7 }
 
 // TestSyncOfUnchangedLibraries: each FCALL syncs, so that must not depend on how many libraries there are.
 func TestSyncOfUnchangedLibraries(t *testing.T) {
-	e := New(func() Libraries { return unchanged{} })
+	e := New(1, func() Libraries { return unchanged{} })
 	e.registry = newRegistry(7)
 	if n := testing.AllocsPerRun(100, func() { e.sync(nil) }); n != 0 {
 		t.Errorf("%v allocations", n)

@@ -100,7 +100,8 @@ func (e *Engine) load(c *command.Ctx, code []byte, taken map[string]*library, ti
 	if err != nil {
 		return nil, command.ReplyError("ERR Error compiling function: " + oneLine(err.Error()))
 	}
-	l := &library{name: strings.Clone(name), code: code, chunk: chunk, coroutines: strings.Contains(source, "coroutine")}
+	l := &library{name: strings.Clone(name), code: code, chunk: chunk}
+	l.coroutines = strings.Contains(source, "coroutine")
 	st := e.state(c, e.common, &e.common.functions)
 	if err := e.common.runLibrary(run{c: c, loading: l}, st, timeout); err != nil {
 		return nil, err

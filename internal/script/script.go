@@ -1,5 +1,5 @@
-// Package script implements EVAL, SCRIPT, FUNCTION and FCALL on top of internal/script/lua. A script is atomic, and need
-// not declare its keys.
+// Package script implements EVAL, SCRIPT, FUNCTION and FCALL on top of internal/script/lua. A script is atomic, and
+// need not declare its keys.
 //
 //	script.go     the engine and its commands
 //	scope.go      what a script locks, and where it runs

@@ -11,8 +11,8 @@ import (
 	"sigrun/internal/telemetry/stats"
 )
 
-// interpreter runs one script at a time. EVAL has one Lua state in it, and functions have another. Anything through which
-// scripts could affect each other is read-only.
+// interpreter runs one script at a time. EVAL has one Lua state in it, and functions have another. Anything through
+// which scripts could affect each other is read-only.
 type interpreter struct {
 	runner
 	index           int
@@ -28,8 +28,8 @@ type vm struct {
 	bytes        int           // that its values took when they were last measured
 	total        *atomic.Int64 // the bytes of this vm and of its counterparts in all interpreters
 
-	// altered says that a script may have changed how later ones behave here, as with a setting of cjson. Closed scripts
-	// then have to run in the common interpreter too.
+	// altered says that a script may have changed how later ones behave here, as with a setting of cjson. Closed
+	// scripts then have to run in the common interpreter too.
 	altered atomic.Bool
 }
 

@@ -104,7 +104,7 @@ func TestBusy(t *testing.T) {
 		{"call", "SCRIPT", "", "while true do redis.call('PING') end"},
 		{
 			"read", "SCRIPT", "",
-			"while true do for i = 1, 200 do redis.pcall('GET', 'a') redis.pcall('DBSIZE') end redis.pcall('INFO') end",
+			"while true do for i = 1, 200 do redis.pcall('DBSIZE') redis.pcall('GET', 'a') end redis.pcall('INFO') end",
 		},
 		{"function", "FUNCTION", "stay", ""},
 	}
@@ -209,13 +209,13 @@ func (r *busyRig) refused(c *testkit.Client, kill string) {
 	}
 }
 
-// TestBusyOff is the control of TestBusy: with busy-reply-threshold 0, nobody who asks for data
+// TestBusyOff is the control of TestBusy: with busy-reply-threshold 0, nobody who asks for the script's key
 // hears anything.
 func TestBusyOff(t *testing.T) {
 	r := startBusy(t, netio.DriverAuto, 2, "busy-reply-threshold", "0")
 	runner, near, far := r.dial(), r.dial(), client(t, r.Server)
 	near.MustDo("PING")
-	runner.Send("EVAL", "while true do end", "0")
+	runner.Send("EVAL", "while true do end", "1", "k")
 	testkit.Eventually(t, "no loop to answer", func() bool { return !answers(near) && !answers(far) })
 }
 

@@ -200,7 +200,7 @@ func TestSlowCommandDelaysOnlyThoseWhoNeedItsKeys(t *testing.T) {
 		}
 		waiting := []*testkit.Client{
 			r.park("ECHO first", "SISMEMBER set a", "ECHO last"), r.park("EXISTS " + other + " set"),
-			r.park("MULTI", "TYPE set", "EXEC"), r.park("DBSIZE"), r.park("EVAL return(7) 0"),
+			r.park("MULTI", "TYPE set", "EXEC"), r.park("DBSIZE"), r.park("EVAL return(7) 1 set"),
 		}
 		receive(t, waiting[0], "first")
 		r.dial().MustDo("INCR", other) // the parked ones hold nothing
@@ -217,7 +217,8 @@ func TestSlowCommandDelaysOnlyThoseWhoNeedItsKeys(t *testing.T) {
 
 // A command with all shards parks whatever could see its work half done.
 func TestLookingGoesOnDuringAnExclusiveCommand(t *testing.T) {
-	const script = "redis.call('set','k','half')redis.call('smembers','set')redis.call('set','k','whole')"
+	const script = "redis.call('set','k','half')redis.call('dbsize')" +
+		"redis.call('smembers','set')redis.call('set','k','whole')"
 	withSlowCommands(t, func(t *testing.T, r *slowRig) {
 		keys, members := r.trap("keys"), r.trap("smembers")
 		for p, lines := range map[*trap][]string{

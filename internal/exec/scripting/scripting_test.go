@@ -98,16 +98,19 @@ func TestSlowScriptYieldsAndCanBeKilled(t *testing.T) {
 	r := newRig(t)
 	s := r.Connect()
 	r.eval(s, func(sc *scripting.Script) {
-		sc.Refuse("BUSY script")
-		exectest.Contains(t, "refusal for others", r.State.BusyError(), "BUSY script")
+		announcements := 0
+		sc.StandAside(func() { announcements++ })
 		exectest.Equal(t, "has stepped aside", r.Tx.Locks.Aside(), true)
 		exectest.Equal(t, "its own command", do(sc, "get a"), "$-1")
-		sc.Refuse("BUSY script")
-		sc.Kill()
+		sc.StandAside(func() { announcements++ })
+		exectest.Equal(t, "announcements", announcements, 1)
+		exectest.Equal(t, "killed", sc.Kill(), true)
 		exectest.Contains(t, "after Kill", do(sc, "get a"), "killed")
 	})
-	exectest.Equal(t, "parked requests are woken", r.Turn.Next.Busy.Fired(), true)
-	exectest.Equal(t, "state", r.State.Load(), 0)
+	r.eval(s, func(sc *scripting.Script) {
+		do(sc, "incr a")
+		exectest.Equal(t, "killed after a write", sc.Kill() || sc.Killed(), false)
+	})
 }
 
 func TestHalfAScriptStaysOutOfTheFeed(t *testing.T) {

@@ -48,8 +48,8 @@ func (t *Turn) LockAll() event.Event {
 	return t.Tx.Locks.LockAllUnlessStalled()
 }
 
-// ExtendFor is LockFor for the holder of the token, which keeps the shards that it has. It may leave its loop to wait for
-// a slow command. Call it outside of a section.
+// ExtendFor is LockFor for the holder of the token, which keeps the shards that it has. It may leave its loop to wait
+// for a slow command. Call it outside of a section.
 func (t *Turn) ExtendFor(flags command.Flag, keys []keyspace.Key) {
 	t.keyStats = t.Tx.Stats
 	t.Tx.Locks.Extend(keys)

@@ -9,12 +9,13 @@ type postponed struct {
 	bytes []byte // the channels and bodies, one after the other
 }
 
-// postponedMessage is a call of Publish, Send or Feed.
+// postponedMessage is a call of Publish, Forward, Send or Feed.
 type postponedMessage struct {
 	kind          Kind    // Monitor for Feed
 	to            *Client // nil unless it is Send
 	heads         *Heads
-	channel, body int // their sizes in bytes
+	forward       func(k Kind, channel, message []byte) // nil unless it is Forward
+	channel, body int                                   // their sizes in bytes
 }
 
 func (q *postponed) add(m postponedMessage, channel, body []byte) {
@@ -23,13 +24,13 @@ func (q *postponed) add(m postponedMessage, channel, body []byte) {
 	q.bytes = append(append(q.bytes, channel...), body...)
 }
 
-// Postpone keeps all messages of Publish, Send and Feed in the publisher until EndPostponing. Another line could
+// Postpone keeps all messages in the publisher until EndPostponing. Another line could
 // otherwise deliver one while the change that it tells of is still under way.
 func (p *Publisher) Postpone() { p.postponed.on = true }
 
 // Postponed returns about how many bytes the kept messages take.
 func (p *Publisher) Postponed() int {
-	const entryBytes = 40
+	const entryBytes = 48
 	return len(p.postponed.bytes) + len(p.postponed.list)*entryBytes
 }
 
@@ -47,6 +48,8 @@ func (p *Publisher) SendPostponed() {
 		channel, body := rest[:m.channel], rest[m.channel:m.channel+m.body]
 		rest = rest[m.channel+m.body:]
 		switch {
+		case m.forward != nil:
+			m.forward(m.kind, channel, body)
 		case m.to != nil:
 			p.Send(m.to, m.heads, body)
 		case m.kind == Monitor:
@@ -64,6 +67,15 @@ func (p *Publisher) ForgetPostponed() {
 	q.list, q.bytes = q.list[:0], q.bytes[:0]
 	if max(cap(q.bytes), cap(q.list)) > keptFrame {
 		q.list, q.bytes = nil, nil
+	}
+}
+
+// Forward hands a message to a function that takes it to other servers, at once unless messages are postponed.
+func (p *Publisher) Forward(to func(k Kind, channel, message []byte), k Kind, channel, message []byte) {
+	if p.postponed.on {
+		p.postponed.add(postponedMessage{kind: k, forward: to}, channel, message)
+	} else {
+		to(k, channel, message)
 	}
 }
 
