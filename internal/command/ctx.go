@@ -120,8 +120,9 @@ type Ctx struct {
 	Resumed  *Wait  // what the command waited for, if it is running again
 	Outcome  Outcome
 
-	meter     meter
-	resumedAt keyspace.Stats // Tx.Stats at the last Resume
+	meter      meter
+	optimistic optimisticRead
+	resumedAt  keyspace.Stats // Tx.Stats at the last Resume
 }
 
 // Nested reports whether the command is part of a transaction, a script or a replay.

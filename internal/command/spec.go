@@ -50,6 +50,7 @@ const (
 	ConstantTime   // is as quick as a Fast command, although COMMAND INFO does not say so
 	NoData         // needs no key, and goes on during any slow command; with AllShards it only observes
 	Budgeted       // gets a budget, as the commands of modules do; see Ctx.Budget
+	Optimistic     // reads its keys with Ctx.ReadEach, and so need not hold all their shards at once
 	SideEffects    // changes something besides keys, so a script that is being debugged cannot undo it
 
 	// These commands may use keys that are not among their arguments. On its own, such a command locks the shards of

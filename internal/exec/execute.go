@@ -116,6 +116,8 @@ func (w *Worker) lockShards(c *command.Ctx, s *session.Session) error {
 		stall = w.Turn.LockAll()
 	case s.Is(session.InMulti) && multi.IsExec(c.Spec):
 		stall = w.multi.Lock(c, s)
+	case len(c.Keys) > 1 && s.Push.Listener == nil && c.ReadsOptimistically():
+		// Its handler locks. Not so for a client that gets messages, whose order depends on the shards being locked.
 	case len(c.Keys) > 0:
 		stall = w.Turn.LockFor(c.Spec.Flags, c.Keys)
 	}

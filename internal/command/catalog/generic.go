@@ -32,7 +32,7 @@ var genericRows = rows{
 	},
 	{
 		Name: "exists", Arity: -2, Since: "1.0.0",
-		Flags: readOnly | fast, Categories: catKeyspace,
+		Flags: readOnly | fast | optimistic, Categories: catKeyspace,
 		Keys:       keys(span(1, -1, ro)),
 		Tips:       tips("request_policy:multi_shard", "response_policy:agg_sum"),
 		Summary:    "Counts how many of the given keys exist.",

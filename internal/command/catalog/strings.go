@@ -111,7 +111,7 @@ var stringRows = rows{
 	},
 	{
 		Name: "mget", Arity: -2, Since: "1.0.0",
-		Flags: readOnly | fast, Categories: catString,
+		Flags: readOnly | fast | optimistic, Categories: catString,
 		Keys:       keys(span(1, -1, ro|access)),
 		Tips:       tips("request_policy:multi_shard"),
 		Summary:    "Reads the strings of several keys in one go.",

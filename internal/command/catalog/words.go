@@ -41,6 +41,7 @@ const (
 	budgeted             = command.Budgeted
 	sideEffects          = command.SideEffects
 	undeclaredKeys       = command.UndeclaredKeys
+	optimistic           = command.Optimistic
 	linkedKeys           = command.LinkedKeys
 
 	catKeyspace    = command.CatKeyspace

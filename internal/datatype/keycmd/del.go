@@ -1,6 +1,9 @@
 package keycmd
 
-import "sigrun/internal/command"
+import (
+	"sigrun/internal/command"
+	"sigrun/internal/storage/keyspace"
+)
 
 // runDel answers DEL key [key …] and UNLINK key [key …]: how many keys it
 // deleted.
@@ -16,17 +19,18 @@ func runDel(c *command.Ctx) error {
 	return nil
 }
 
-// runExists answers EXISTS key [key …]: how many of the keys are there; one
-// that is named twice counts twice.
+// runExists answers EXISTS key [key …]: how many of the keys are there. A key that is named twice counts twice.
 func runExists(c *command.Ctx) error {
-	n := 0
-	for _, k := range c.Keys {
+	var n int64
+	err := c.ReadEach(func() { n = 0 }, func(k keyspace.Key) {
 		if _, ok := peek(c, k); ok {
 			n++
 		}
+	})
+	if err == nil {
+		c.W.Int(n)
 	}
-	c.W.Int(int64(n))
-	return nil
+	return err
 }
 
 // runTouch answers TOUCH key [key …]: how many of the keys are there. It notes

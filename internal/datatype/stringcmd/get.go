@@ -19,12 +19,10 @@ func runGet(c *command.Ctx) error {
 // runMGet answers MGET key [key …]: the values, nil for what is absent or no
 // string.
 func runMGet(c *command.Ctx) error {
-	c.W.Array(len(c.Keys))
-	for _, k := range c.Keys {
+	return c.ReadEach(func() { c.W.Array(len(c.Keys)) }, func(k keyspace.Key) {
 		o, ok, err := read(c, k)
 		reply(c.W, o, ok && err == nil)
-	}
-	return nil
+	})
 }
 
 // runStrLen answers STRLEN key: the length, 0 of what is absent.

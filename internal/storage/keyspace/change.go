@@ -36,6 +36,7 @@ func (sh *shard) changed(t *Txn, k Key) { sh.noteChange(t, k, false) }
 // noteChange implements changed. gone says that k is about to be deleted.
 func (sh *shard) noteChange(t *Txn, k Key, gone bool) {
 	t.Dirty++
+	sh.versions.of(k).Add(1)
 	if invariant.Enabled && t.Used != nil && !gone {
 		t.Used(t.DB(), k.B, true)
 	}

@@ -126,6 +126,7 @@ func New(o Options) (*Keyspace, error) {
 		sh := &shard{index: i, heap: offheap.NewHeap(space, uint16(i)), tables: make([]*table, ks.dbs)}
 		sh.heap.ShareSlabs()
 		sh.mu = ks.ShardMutex(i)
+		sh.versions = new(versions)
 		for db := range sh.tables {
 			sh.tables[db] = ks.newTable()
 		}

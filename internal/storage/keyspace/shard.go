@@ -28,6 +28,8 @@ type shard struct {
 	watched watch.Table
 	frozen  map[unsafe.Pointer]*frozen // values that are being saved, by their tables
 	index   int                        // its place among the shards; never changes
+
+	versions *versions // allocated apart, because it changes often
 }
 
 // table is one database's part in a shard.
