@@ -141,7 +141,8 @@ levels: \
 	HALVEZ(Z2, Y2); \
 	SUMLEVELS
 
-// BATCH measures code R11 while it loads code R11+16 with its trailer, or 512 bytes of that.
+// BATCH measures code R11 while it loads code R11+16 with its trailer, or 512 bytes of that. It prefetches
+// into the L2 cache, which can have more misses in flight than the L1 cache.
 #define BATCH(KERNEL) \
 	MOVQ sums_base+0(FP), R8; \
 	MOVQ codes_base+32(FP), R9; \
@@ -157,11 +158,11 @@ code: \
 	MOVQ (R9)(AX*8), AX; \
 	LEAQ (AX)(R12*1), BX; \
 line: \
-	PREFETCHT0 (AX); \
+	PREFETCHT1 (AX); \
 	ADDQ $64, AX; \
 	CMPQ AX, BX; \
 	JB line; \
-	PREFETCHT0 (BX); \
+	PREFETCHT1 (BX); \
 measure: \
 	TESTQ R11, R11; \
 	JS next; \
