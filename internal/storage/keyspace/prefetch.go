@@ -137,6 +137,9 @@ func (f Prefetcher) Values(db int, keys []Key, part []byte, size int) {
 	for i := range hints {
 		f.Record(&hints[i])
 	}
+	for i := range hints {
+		f.Child(&hints[i])
+	}
 	held, tables := make([]*shard, 0, 16), make([]*dict.Dict, 0, 16)
 	for _, k := range keys {
 		sh := f.ks.shardOf(k.Hash)
