@@ -19,9 +19,9 @@ func (s *valueSets) newSet() uint64 {
 	return s.sets
 }
 
-// memberKey returns the key of a value in a set. It overwrites buf.
-func memberKey(buf []byte, set uint64, v expr.Value) hashedKey {
-	return hashed(v.AppendKey(binary.AppendUvarint(buf[:0], set)))
+// appendMemberKey appends the key of a value in a set.
+func appendMemberKey(dst []byte, set uint64, v expr.Value) []byte {
+	return v.AppendKey(binary.AppendUvarint(dst, set))
 }
 
 // toList gives the distinct values in the order of their first appearance.
@@ -32,9 +32,8 @@ func toList(c reducerArgs) newReducer {
 		set := seen.newSet()
 		add := func(r *row) {
 			for _, v := range r.items(slot) {
-				key := memberKey(p.key, set, v)
-				p.key = key.bytes
-				if _, isNew := seen.table.intern(p, key); isNew {
+				p.key = appendMemberKey(p.key[:0], set, v)
+				if _, isNew := seen.table.intern(p, hashed(p.key)); isNew {
 					p.charge(expr.Size(v))
 					list = budget.Append(p.source.Budget(), list, v.Clone())
 				}
@@ -45,34 +44,49 @@ func toList(c reducerArgs) newReducer {
 	}
 }
 
-// distinctCounter counts the values of sets. A look-up in a large table misses the cache, and nobody waits for its
-// result. So each value is prefetched, and looked up only when the next one comes.
+// A batch of a distinctCounter ends at this many values, or once their keys take this many bytes.
+const batchValues, batchBytes = 16, 1 << 10
+
+// distinctCounter counts the values of sets. A look-up in a large table misses the cache, and its result is not needed
+// before the last row. So the values are looked up in batches, whose cache misses overlap.
 type distinctCounter struct {
 	valueSets
 	p *Pipeline
 
-	pending hashedKey
-	count   *float64 // of the set of pending; nil if there is none
-	spare   []byte
+	keys    []byte // of the pending values, end to end
+	pending []pendingValue
 }
 
-// add increases count sooner or later, if v is new in the set.
+// pendingValue is a value that has not been looked up yet.
+type pendingValue struct {
+	end   int      // of its key in distinctCounter.keys
+	count *float64 // of its set
+}
+
+// add increments count if v is new in the set, at the latest in the next flush.
 func (d *distinctCounter) add(set uint64, v expr.Value, count *float64) {
-	key := memberKey(d.spare, set, v)
-	d.table.prefetch(key)
-	d.flush()
-	d.spare, d.pending, d.count = d.pending.bytes, key, count
+	d.keys = appendMemberKey(d.keys, set, v)
+	d.pending = append(d.pending, pendingValue{len(d.keys), count})
+	if len(d.pending) == batchValues || len(d.keys) >= batchBytes {
+		d.flush()
+	}
 }
 
-// flush makes all counts right.
+// flush looks up the pending values, and brings their counts up to date.
 func (d *distinctCounter) flush() {
-	if d.count == nil {
-		return
+	var keys [batchValues]hashedKey
+	start := 0
+	for i, v := range d.pending {
+		keys[i] = hashed(d.keys[start:v.end])
+		d.table.prefetch(keys[i])
+		start = v.end
 	}
-	if _, isNew := d.table.intern(d.p, d.pending); isNew {
-		*d.count++
+	for i, v := range d.pending {
+		if _, isNew := d.table.intern(d.p, keys[i]); isNew {
+			*v.count++
+		}
 	}
-	d.count = nil
+	d.keys, d.pending = d.keys[:0], d.pending[:0]
 }
 
 func countDistinct(c reducerArgs) newReducer {
