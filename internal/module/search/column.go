@@ -35,6 +35,9 @@ func (c *Column) Field() *schema.Field { return c.field }
 // Multiple reports whether c can have several values in a JSON document.
 func (c *Column) Multiple() bool { return c.path.Multiple() }
 
+// isKey reports whether c shows the name of the key.
+func (c *Column) isKey() bool { return c.field == nil && c.path.Text == schema.KeyProperty }
+
 // Shadowed returns the column of the hash field that an alias hides: with "a AS n", that is the hash's own field n.
 // It returns nil if c is no alias.
 func (c *Column) Shadowed() *Column {
@@ -87,22 +90,45 @@ func (v *View) Value(d index.Doc, c *Column) document.Value {
 		}
 	}
 	switch {
-	case c.field == nil && c.path.Text == schema.KeyProperty:
+	case c.isKey():
 		return document.TextValue(d.Key())
 	case !v.openKey(d):
 		return document.Value{}
 	}
 
-	// A copy outlasts a pause, which unlocks the key.
 	value := v.keyValue(d, c)
-	if size := len(value.Bytes); size > cap(v.value) {
-		v.value, _ = budget.Grow(v.Budget(), v.value[:0], size) // after a refusal, the reply is thrown away
-	}
-	if len(value.Bytes) > 0 {
-		value.Bytes = v.value[:copy(v.value[:cap(v.value)], value.Bytes)]
-	}
+	value.Bytes = v.copyOut(value.Bytes)
 	v.reader.doneWithKey()
 	return value
+}
+
+// IsHashText reports whether c is a field of a hash that is shown as it was written.
+func (v *View) IsHashText(c *Column) bool {
+	isNumber := c.field != nil && c.field.Type == schema.Numeric
+	return !v.Index().Schema().JSON && !isNumber && !c.isKey()
+}
+
+// HashText is a faster Value for a column that IsHashText and is not InIndex. ok is false if d lacks the field.
+func (v *View) HashText(d index.Doc, c *Column) (text []byte, ok bool) {
+	if !v.openKey(d) {
+		return nil, false
+	}
+	text, ok = v.source.HashField(c.path)
+	text = v.copyOut(text)
+	v.reader.doneWithKey()
+	return text, ok
+}
+
+// copyOut copies bytes of the open key, so that they outlast a pause, which unlocks the key. The copy is valid until
+// the next call.
+func (v *View) copyOut(b []byte) []byte {
+	if len(b) == 0 {
+		return b
+	}
+	if len(b) > cap(v.value) {
+		v.value, _ = budget.Grow(v.Budget(), v.value[:0], len(b)) // after a refusal, the reply is thrown away
+	}
+	return v.value[:copy(v.value[:cap(v.value)], b)]
 }
 
 // keyValue is Value for the open key. It returns views of that.

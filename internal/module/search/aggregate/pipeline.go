@@ -24,7 +24,8 @@ type Source interface {
 	// Properties names what the query knows about each document, such as a distance or
 	// expr.Terms.
 	Properties() []string
-	// Next moves to the next document, and stores its properties in values.
+	// Next moves to the next document, and stores its properties in values. It may overwrite the strings that were read
+	// from earlier documents, so a stage that keeps a value calls Value.Clone.
 	Next(values []expr.Value) (doc uint64, ok bool)
 	// Pin returns what Locate needs besides the number. It is "" if documents cannot move.
 	Pin(doc uint64) string

@@ -74,10 +74,10 @@ func (s *documents) Reader(path string, original bool) func(uint64) expr.Value {
 	column := first
 	column.Original = original
 	field := s.view.Index().Schema().Field(path)
-	inIndex := s.view.InIndex(&column)
+	inIndex, isHashText := s.view.InIndex(&column), s.view.IsHashText(&column)
 	return func(doc uint64) expr.Value {
 		d := s.find(doc)
-		switch { // these shortcuts take a fifth off a GROUPBY
+		switch { // the usual cases avoid a document.Value, which is too large to stay in registers
 		case !d.Exists():
 			return expr.Value{}
 		case inIndex && field.Type == schema.Numeric:
@@ -88,6 +88,11 @@ func (s *documents) Reader(path string, original bool) func(uint64) expr.Value {
 			if text := d.Text(field); text != nil {
 				return s.texts.String(text)
 			}
+		case isHashText:
+			if text, ok := s.view.HashText(d, &column); ok {
+				return s.texts.String(text)
+			}
+			return expr.Value{}
 		}
 		v := s.view.Value(d, &column)
 		if v.Kind != document.JSON {
@@ -168,6 +173,7 @@ func payloadOf(m *searcher.Matches) (v expr.Value) {
 
 // Next implements aggregate.Source.
 func (s *matchSource) Next(values []expr.Value) (doc uint64, ok bool) {
+	s.texts.Rewind()
 	if len(s.properties) == 0 {
 		return s.ahead.Next()
 	}

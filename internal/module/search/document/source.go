@@ -90,13 +90,19 @@ func (s *Source) hashText(v hash.Value) []byte {
 	return v.Bytes
 }
 
+// HashField returns a field of the open key, which must be a hash.
+func (s *Source) HashField(p *Path) (text []byte, ok bool) {
+	v, ok := s.hash.Get(p.name)
+	return s.hashText(v), ok
+}
+
 // First returns a hash field, or the first match of a JSON path. p may be nil.
 func (s *Source) First(p *Path) Value {
 	switch {
 	case p == nil:
 	case !s.isJSON:
-		if v, ok := s.hash.Get(p.name); ok {
-			return TextValue(s.hashText(v))
+		if text, ok := s.HashField(p); ok {
+			return TextValue(text)
 		}
 	case s.mayFollow(p):
 		if v, ok := s.firstMatch(p); ok {

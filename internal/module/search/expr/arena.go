@@ -1,13 +1,19 @@
 package expr
 
-import "strings"
+import (
+	"strings"
+	"unsafe"
+)
 
-// Arena makes strings with one allocation for many. Most values of an aggregation are needed only for their own row.
-// One that is kept would keep its neighbors in memory too, so its holder calls Value.Clone.
+// Arena holds the short strings of one row of an aggregation, and reuses their memory for the next row. A step that
+// keeps a value beyond its row must call Value.Clone.
+//
+// Leaving the strings to the garbage collector would make the heap grow with the rows read, and the first write to each
+// new page is a page fault, which can take 50 µs in a virtual machine.
 //
 // The zero value is ready. It must not be copied after its first use.
 type Arena struct {
-	chunk strings.Builder // it only appends, so the strings in it never change
+	chunk []byte // the latest; a full one is left to the garbage collector
 }
 
 const (
@@ -16,24 +22,26 @@ const (
 	minChunk, maxChunk = 64, 4 << 10
 )
 
-// String makes a string of a copy of b.
+// String makes a string of a copy of b. It is valid until Rewind.
 func (a *Arena) String(b []byte) Value {
-	if len(b) > maxShared {
+	if len(b) == 0 || len(b) > maxShared {
 		return String(string(b))
 	}
-	if size := a.chunk.Cap(); len(b) > size-a.chunk.Len() {
-		a.chunk.Reset()
-		a.chunk.Grow(max(len(b), minChunk, min(2*size, maxChunk)))
+	if size := cap(a.chunk); len(b) > size-len(a.chunk) {
+		a.chunk = make([]byte, 0, max(len(b), minChunk, min(2*size, maxChunk)))
 	}
-	start := a.chunk.Len()
-	a.chunk.Write(b)
-	return String(a.chunk.String()[start:])
+	start := len(a.chunk)
+	a.chunk = append(a.chunk, b...)
+	return String(unsafe.String(&a.chunk[start], len(b)))
 }
 
-// Reset lets go of the memory. The strings so far stay valid.
-func (a *Arena) Reset() { a.chunk.Reset() }
+// Rewind lets later strings overwrite the ones made so far.
+func (a *Arena) Rewind() { a.chunk = a.chunk[:0] }
 
-// Clone returns v with a text that lies in no Arena. The items of a list never do.
+// Reset lets go of the memory. The strings so far stay valid.
+func (a *Arena) Reset() { a.chunk = nil }
+
+// Clone returns v with a text that lies in no Arena. The items of a list in a row never do.
 func (v Value) Clone() Value {
 	if len(v.text) <= maxShared {
 		v.text = strings.Clone(v.text)
