@@ -1,6 +1,7 @@
 package search
 
 import (
+	"errors"
 	"time"
 
 	"sigrun/internal/base/clock"
@@ -51,6 +52,17 @@ func (l *Limits) init(s *Service, reader *reader, r *Request) {
 	})
 }
 
+// end makes the command's budget, which outlives l, stop calling l and the reader. The ceiling still applies.
+func (l *Limits) end() {
+	b := l.Budget()
+	b.SetLocks(nil)
+	if errors.Is(b.Err(), budget.ErrDeadline) {
+		return // the budget no longer checks its deadline, and setting a new one would clear the error
+	}
+	source, arrived, ceiling := l.clock, l.arrived, l.ceiling
+	b.SetDeadline(func() bool { return hasPassed(source, arrived, ceiling) })
+}
+
 // start begins an attempt.
 func (l *Limits) start() {
 	l.cannotPause = false
@@ -61,10 +73,12 @@ func (l *Limits) start() {
 	l.timer.SetDeadline(l.deadline)
 }
 
-// over reports whether a limit in milliseconds, unless it is 0, has passed since a time.
-func (l *Limits) over(since, limit int64) bool {
-	return limit > 0 && time.Duration(l.clock.Mono()-since).Milliseconds() >= limit
+// hasPassed reports whether a limit in milliseconds, unless it is 0, has passed since a monotonic time.
+func hasPassed(c clock.Clock, since, limit int64) bool {
+	return limit > 0 && time.Duration(c.Mono()-since).Milliseconds() >= limit
 }
+
+func (l *Limits) over(since, limit int64) bool { return hasPassed(l.clock, since, limit) }
 
 // expired is the deadline of the timer. A spent budget and the ceiling stop a query at any stage. Its own
 // timeout stops only the search, and not the writing of the reply. It leaves out the waits between slices.

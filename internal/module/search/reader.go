@@ -183,9 +183,8 @@ func (r *reader) close() {
 	}
 }
 
-// end follows the last close. The command's budget outlives the reader, and must end no more slices.
+// end follows the last close. It selects the command's database again.
 func (r *reader) end() {
-	r.atomic = true
 	if r.yielded {
 		r.ctx.Tx.Select(r.db)
 	}

@@ -4,6 +4,8 @@ import (
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/command"
+	"sigrun/internal/module/search/arena"
+	"sigrun/internal/module/search/collector"
 	"sigrun/internal/module/search/document"
 	"sigrun/internal/module/search/index"
 	"sigrun/internal/module/search/knn"
@@ -22,7 +24,8 @@ type View struct {
 	reader  reader
 	source  document.Source
 	arena   *searcher.Arena
-	value   []byte // a copy of the last one
+	value   []byte            // a copy of the last one
+	best    [10]collector.Hit // room for the default page of FT.SEARCH
 
 	// These belong to one attempt.
 	matches        []*searcher.Matches
@@ -34,11 +37,14 @@ type View struct {
 	opened         uint64   // the id of the document in source, unless the reader has unlocked its shard since
 }
 
+var views arena.Pool[View]
+
 // Read calls f with a view of ix. It may cut the reply back and call f again. A result that
 // is incomplete becomes an error, unless the reply can carry a warning and the settings allow it.
 //
 // The command may have left its loop when f is called, and when Read returns. So both may use the index only through
 // the view, and neither may use the catalog. f may also end in a panic, which Read recovers.
+// The view must not be used after Read has returned, because other queries reuse it.
 func (s *Service) Read(c *command.Ctx, ix *Index, r *Request, f func(*View) error) error {
 	if err := r.checkFormat(ix.Schema().JSON, c.W.Proto3); err != nil {
 		return err
@@ -48,12 +54,12 @@ func (s *Service) Read(c *command.Ctx, ix *Index, r *Request, f func(*View) erro
 	c.Tx.Used = nil // the keys are permitted by their prefixes
 	defer func() { c.Tx.Used = used }()
 
-	v := &View{service: s, index: ix, arena: searcher.NewArena()}
-	defer v.arena.Release()
+	v := views.Get()
+	v.service, v.index, v.arena = s, ix, searcher.NewArena()
 	v.reader.init(s, c, ix)
 	v.reader.merges = r.Merged
 	v.Limits.init(s, &v.reader, r)
-	defer v.reader.end()
+	defer v.release()
 	v.source.Budget = v.Budget()
 
 	precaution := askAtFirstPause
@@ -76,6 +82,15 @@ func (s *Service) Read(c *command.Ctx, ix *Index, r *Request, f func(*View) erro
 		c.W.Buf = c.W.Buf[:mark]
 	}
 	return err
+}
+
+// release detaches v from the command, and returns it to the pool.
+func (v *View) release() {
+	v.reader.end()
+	v.Limits.end()
+	v.arena.Release()
+	*v = View{}
+	views.Put(v)
 }
 
 // attempt calls f with a new snapshot.
@@ -139,7 +154,8 @@ func (v *View) Match(r *Request) (*searcher.Matches, error) {
 	if profiler != nil {
 		profiler.Parsing += profiler.lap()
 	}
-	m, err := searcher.Run(root, v.searcherOptions(r, scorer))
+	options := v.searcherOptions(r, scorer)
+	m, err := searcher.Run(root, &options)
 	v.matches = append(v.matches, m)
 	if profiler != nil {
 		v.Budget().Take(m.Nodes * ReportBytes) // a refusal ends the query
@@ -148,9 +164,9 @@ func (v *View) Match(r *Request) (*searcher.Matches, error) {
 	return m, err
 }
 
-func (v *View) searcherOptions(r *Request, scorer searcher.Scorer) *searcher.Options {
+func (v *View) searcherOptions(r *Request, scorer searcher.Scorer) searcher.Options {
 	settings := v.service.Config
-	o := &searcher.Options{
+	o := searcher.Options{
 		Index:    v.Index(),
 		Keyspace: v,
 		Arena:    v.arena,
@@ -178,6 +194,11 @@ func (v *View) searcherOptions(r *Request, scorer searcher.Scorer) *searcher.Opt
 		o.Hidden = v.Hidden
 	}
 	return o
+}
+
+// NewTopN returns a collector of the first n hits. They are valid until the next call, and only as long as the view.
+func (v *View) NewTopN(n int, order collector.Order) collector.TopN {
+	return collector.NewTopNIn(v.best[:], n, order, v.Budget())
 }
 
 // Find returns the document of a key, or the zero Doc if it has none or has expired.

@@ -72,8 +72,11 @@ const maxSorted = 32
 
 // NewTopN returns a collector that charges its memory to b. Once b is spent, it may lose hits. With an n of 0, it must
 // get none.
-func NewTopN(n int, order Order, b *budget.Budget) TopN {
-	hits := make([]Hit, 0, min(n, maxSorted))
+func NewTopN(n int, order Order, b *budget.Budget) TopN { return NewTopNIn(nil, n, order, b) }
+
+// NewTopNIn is NewTopN, but keeps the hits in room if that is large enough.
+func NewTopNIn(room []Hit, n int, order Order, b *budget.Budget) TopN {
+	hits := slices.Grow(room[:0], min(n, maxSorted))
 	return TopN{n: n, order: order, hits: hits, threshold: math.Inf(-1), thresholdID: math.MaxUint64, budget: b}
 }
 

@@ -174,7 +174,7 @@ func (r *results) sortsByScore() bool { return r.sortBy == nil && !r.matches.ByD
 // collect counts all matches and returns the page that LIMIT asks for.
 func (r *results) collect() (total int, page []collector.Hit) {
 	m := r.matches
-	top := collector.NewTopN(r.offset+r.count, r.order, r.view.Budget())
+	top := r.view.NewTopN(r.offset+r.count, r.order)
 	switch {
 	case r.count == 0:
 		total = m.Collect(nil)

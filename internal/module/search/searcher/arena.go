@@ -5,12 +5,19 @@ import (
 	"sigrun/internal/module/search/query"
 )
 
-// Arena is memory for the trees of the queries of one command.
+// Arena is memory for the trees and the matches of the queries of one command.
 type Arena struct {
 	Syntax query.Arena
 
+	runs   arena.Of[run]
 	terms  arena.Of[termNode]
 	unions arena.Of[unionNode]
+}
+
+// run is the state of one call of Run.
+type run struct {
+	options Options
+	matches Matches
 }
 
 // The usual nodes lie beside their iterators.
@@ -33,6 +40,7 @@ func NewArena() *Arena { return arenas.Get() }
 // Release ends the life of all that was parsed or run with a.
 func (a *Arena) Release() {
 	a.Syntax.Reset()
+	a.runs.Reset()
 	a.terms.Reset()
 	a.unions.Reset()
 	arenas.Put(a)

@@ -92,11 +92,15 @@ type neighbors struct {
 // K is how many neighbors a KNN query asks for.
 func (m *Matches) K() int { return m.knn.k }
 
-// Run plans a query and does its vector searches. Errors are replies.
-func Run(q *query.Node, o *Options) (*Matches, error) {
+// Run plans a query and does its vector searches. The matches live in options.Arena. Errors are replies.
+func Run(q *query.Node, options *Options) (*Matches, error) {
+	r := options.Arena.runs.New()
+	r.options = *options
+	o, m := &r.options, &r.matches
+	m.options = o
+
 	stats := statistics{o.Index, o.Corpus}
 	documents, length := stats.size()
-	m := &Matches{options: o}
 	m.scoring = scoring{
 		Options:       o,
 		stats:         stats,
