@@ -19,6 +19,7 @@ import (
 //
 // It works in turns. From the first command of a turn until the turn's bytes are in the feed, it holds its gate, or
 // a pass while it has stepped aside. Whoever locks all shards therefore finds that the data and the feed agree.
+// Only a script can overtake a turn (see package shardlock), and a script can take no snapshot.
 type Applier struct {
 	// Failed is called when a command has failed and the data may be ahead of the feed, before
 	// anybody can take a snapshot of it. Set it before the first Attach.
@@ -173,10 +174,6 @@ func (s *Stream) turn(b batch.Batch, input []byte, from int) (done int, err erro
 	}
 	done, err = run(commands)
 	a.crew.publish()
-	if a.current != s { // a script has overtaken this turn, and changed the server's role
-		a.engine.Local.MarkChanged()
-		return 0, ErrStopped
-	}
 	if done > 0 {
 		last, link := &b.Commands[done-1], a.crew.lead.s
 		a.engine.Feed.RelayFrom(a.engine.Keyspace.Space(), last.DB, input[from:last.End])

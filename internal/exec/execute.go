@@ -148,7 +148,11 @@ func (w *Worker) lockForScript(c *command.Ctx) event.Event {
 	case scripting.Closed:
 		return w.Turn.LockFor(command.Write, c.Keys)
 	case scripting.Open:
-		return w.Tx.Locks.LockWithToken(c.Keys)
+		stall := w.Tx.Locks.LockWithToken(c.Keys)
+		if stall.Exists() || !w.engine.Admission.GlobalScripts { // which may have changed during the wait for the token
+			return stall
+		}
+		w.Tx.Unlock()
 	}
 	return w.Turn.LockAll()
 }

@@ -71,19 +71,26 @@ func (l *busyList) oldest() *busyScript {
 	return l.all[0]
 }
 
-// kill stops the oldest script, if that is of the given kind, or returns the error for the client.
+// kill stops the oldest script of the given kind that it can, or returns the error for the client. It passes over those
+// that have written or were killed before, because they may be waiting for a younger one.
 func (l *busyList) kill(function bool) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if len(l.all) == 0 {
+	isMeant := func(b *busyScript) bool { return function == (b.function != "") }
+	for _, b := range l.all {
+		if isMeant(b) && !b.script.Killed() && b.script.Kill() {
+			return nil
+		}
+	}
+	i := slices.IndexFunc(l.all, func(b *busyScript) bool { return !b.script.Killed() })
+	switch {
+	case len(l.all) == 0:
 		return errNotBusy
-	}
-	b := l.all[0]
-	if otherKind := function != (b.function != ""); otherKind && !b.script.Wrote() {
-		return b.refusal()
-	}
-	if !b.script.Kill() {
+	case i < 0:
+		return nil // all are about to end
+	case l.all[i].script.Wrote():
 		return errUnkillable
+	default:
+		return l.all[i].refusal()
 	}
-	return nil
 }

@@ -248,10 +248,13 @@ func (k *housekeeper) expire() {
 
 // sweep deletes expired keys until a monotonic time, and reports whether it found them all.
 func (k *housekeeper) sweep(until int64) (done bool) {
-	if e := k.s.engine; e.State.Any(state.Replica) {
-		return e.Local.Expire(k.worker.Tx, &k.sweeper)
+	e, tx := k.s.engine, k.worker.Tx
+	defer tx.SetNow(tx.Now())
+	tx.SetNow(e.State.SweepTime(tx.Now()))
+	if e.State.Any(state.Replica) {
+		return e.Local.Expire(tx, &k.sweeper)
 	}
-	return k.sweeper.Sweep(k.worker.Tx, func() bool { return clock.Real.Mono() < until })
+	return k.sweeper.Sweep(tx, func() bool { return clock.Real.Mono() < until })
 }
 
 // upkeep is how far the periodic work on single values has come, such as forgetting the producers of streams.

@@ -2,6 +2,7 @@ package server
 
 import (
 	"fmt"
+	"math"
 	"strings"
 	"testing"
 
@@ -61,6 +62,7 @@ func TestScriptsAreCountedByWhatTheyLock(t *testing.T) {
 		{evalLine("closed", "k", "'incr',K", "'dbsize'"), "global"},
 		{evalLine("open", "k", "'scan',0"), "global"},
 		{evalLine("open", "k", "'get',K", "'publish',K,('x'):rep(2e6)"), "global"},
+		{evalLine("open", "k", "'pubsub','numsub',K"), "global"},
 		{"FCALL own 1 k", "closed"},
 		{"FCALL any 0 k", "open"},
 		{"FCALL count 0", "open"},
@@ -86,7 +88,9 @@ func TestMessagesOfAScriptWaitForItsCommit(t *testing.T) {
 		early, late := r.dial(), r.dial()
 		early.MustDo("SUBSCRIBE", "early")
 		toCluster := make(chan string, 2)
-		r.engine.Hooks.Published = func(_ pubsub.Kind, channel, _ []byte) { toCluster <- string(channel) }
+		r.withAllShards(func() {
+			r.engine.Hooks.Published = func(_ pubsub.Kind, channel, _ []byte) { toCluster <- string(channel) }
+		})
 		p := r.trap("smembers")
 		r.start(p, evalLine("open", key, "'publish','early',1", "'publish','late',1", "'smembers','set'", "'set',K,1"))
 		late.MustDo("SUBSCRIBE", "late")
@@ -180,4 +184,36 @@ func TestScanNeedsOnlyTheShardsThatItVisits(t *testing.T) {
 	first := r.do("SCAN 0").Elems[1].Texts()
 	r.start(r.trap("smembers"), "SMEMBERS "+r.keyApart("set", first...))
 	wantText(t, r.do("SCAN 0").Elems[1].Elems[0], first[0])
+}
+
+func TestKillReachesTheScriptForWhichAnOlderOneWaits(t *testing.T) {
+	r := startSlow(t, netio.DriverAuto, 1, "busy-reply-threshold", "1")
+	first, second, older, younger := r.trap("smembers"), r.trap("hvals"), r.dial(), r.dial()
+	// Its TIME stands still until the script is busy.
+	older.Send("EVAL", `redis.call('smembers', ARGV[1]) redis.call('incr', ARGV[1])
+		while redis.call('time')[2] == redis.call('time')[2] do end
+		return redis.call('incr', 'k')`, "0", r.keyApart("other", "k"))
+	first.await()
+	younger.Send("EVAL", "redis.call('hvals', KEYS[1]) while true do end", "1", "k")
+	second.await()
+	first.open()
+	untilBusy(t, r.look)
+	second.open()
+	testkit.Eventually(t, "a kill", func() bool { return r.look.Do("SCRIPT", "KILL").Text == "OK" })
+	receive(t, older, "1")
+}
+
+func TestKeysAreNotSweptFromUnderAnOpenScript(t *testing.T) {
+	r := startSlow(t, netio.DriverAuto, 1)
+	key := r.keyApart("k", "set")
+	p := r.trap("smembers")
+	r.do("SET " + key + " v EX 1000")
+	k := housekeeper{s: r.housekeeper.s, worker: r.engine.NewBackground()}
+	slow := r.start(p, "EVAL redis.call('smembers','set')return(redis.call('get',ARGV[1])) 0 "+key)
+	k.worker.Do(func() {
+		k.worker.Tx.SetNow(k.worker.Tx.Now() + 2000_000)
+		k.sweep(math.MaxInt64)
+	})
+	p.letGo()
+	receive(t, slow, "v")
 }

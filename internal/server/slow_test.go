@@ -53,6 +53,14 @@ func startSlow(t *testing.T, driver netio.Driver, threads int, settings ...strin
 
 // wrap puts a function around the handler of a command.
 func (r *slowRig) wrap(name string, around func(c *command.Ctx, run command.Handler) error) {
+	r.withAllShards(func() {
+		spec := r.table.Lookup([]byte(name))
+		run := spec.Run
+		spec.Run = func(c *command.Ctx) error { return around(c, run) }
+	})
+}
+
+func (r *slowRig) withAllShards(f func()) {
 	gate := r.ks.NewGate()
 	defer r.ks.DropGate(gate)
 	gate.Lock()
@@ -60,9 +68,7 @@ func (r *slowRig) wrap(name string, around func(c *command.Ctx, run command.Hand
 	tx := r.ks.NewTxn(gate, nil)
 	tx.LockAll()
 	defer tx.Unlock()
-	spec := r.table.Lookup([]byte(name))
-	run := spec.Run
-	spec.Run = func(c *command.Ctx) error { return around(c, run) }
+	f()
 }
 
 // trap stops calls of a command at the beginning of its handler.

@@ -122,7 +122,7 @@ func (q request) findKeys() (f keyFacts) {
 	if q.queues() {
 		db = q.Session.Multi.DB
 	}
-	// EXEC looks for the keys of a queued command. A slow script owns all data.
+	// EXEC looks for the keys of a queued command. A busy script may have left the data half changed.
 	mayLookUp := q.InScript || !q.queues() && !q.Checker.State.Any(state.Busy)
 
 	var first []byte

@@ -17,6 +17,9 @@ type Check func(r *Request) error
 
 // Services is the checks that services have installed. The zero value has none.
 type Services struct {
+	// GlobalScripts makes open scripts lock all shards before they start. It changes only while all shards are locked.
+	GlobalScripts bool
+
 	installed uint32 // bit i: checks[i] is not nil
 	checks    [steps]Check
 	changes   uint32            // calls of SetRouting

@@ -83,7 +83,7 @@ func checkPermission(c *Checker, r *Request) error {
 // checkMemory makes room, and refuses a command that needs memory if there is none.
 func checkMemory(c *Checker, r *Request) error {
 	if c.State.Any(state.Busy | state.Exclusive) {
-		return nil // no key may vanish in the middle of a script
+		return nil // a transaction with all shards may be halfway done
 	}
 	enough, stall := c.MakeRoom()
 	c.outOfMemory = !enough

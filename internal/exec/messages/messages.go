@@ -71,6 +71,13 @@ func (p *Parts) BeforeScript() {
 	p.Publisher.Postpone()
 }
 
+// SendEarly undoes BeforeScript, and sends the messages so far.
+func (p *Parts) SendEarly() {
+	p.Publisher.EndPostponing()
+	p.Publisher.SendPostponed()
+	p.Publisher.ForgetPostponed()
+}
+
 // AfterEffects follows the commit of a command, while its shards are still locked. In a quorum group it drops the
 // messages if there are changes which will never be in the feed.
 func (p *Parts) AfterEffects(w *effects.Writer) {
@@ -81,6 +88,7 @@ func (p *Parts) AfterEffects(w *effects.Writer) {
 
 func (p *Parts) sendPostponed(w *effects.Writer) {
 	if !w.InGroup() || !w.Local.Changed() {
+		w.Turn.Tx.FlushJournal() // a receiver may search for what a message announces
 		p.Publisher.SendPostponed()
 	}
 	p.Publisher.ForgetPostponed()

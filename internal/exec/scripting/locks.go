@@ -31,7 +31,7 @@ func (sc *Script) lockFor(c *command.Ctx) error {
 			invariant.Assert(!invariant.Enabled, "a closed script reaches beyond its keys")
 			return errNotClosed
 		}
-	case c.Spec.NeedsAllWhenNested(c.Argv):
+	case c.Spec.NeedsAllWhenNested(c.Argv), readsSubscriptions(c.Spec):
 		sc.host.Turn.ExtendToAll()
 	default:
 		sc.host.Turn.ExtendFor(c.Spec.Flags, c.Keys)
@@ -42,6 +42,11 @@ func (sc *Script) lockFor(c *command.Ctx) error {
 		}
 	}
 	return nil
+}
+
+// readsSubscriptions reports whether spec is PUBSUB, whose answers no shard protects.
+func readsSubscriptions(spec *command.Spec) bool {
+	return spec.Is(command.PubSub) && spec.Parent() != nil
 }
 
 // maxPostponed is how many bytes of messages wait for the end of a script.
@@ -57,7 +62,7 @@ func (sc *Script) limitMessages() {
 	if h.Turn.Tx.Locks.HasToken() {
 		h.Turn.ExtendToAll()
 	}
-	h.Messages.AfterEffects(h.Runner.Effects)
+	h.Messages.SendEarly()
 }
 
 func (h *Host) countRun() {

@@ -89,6 +89,9 @@ func (h *Host) Begin(c *command.Ctx, s *session.Session) *Script {
 		h.Frame.Ctx.Batch.Begin()
 		h.Turn.Instant = 0
 	}
+	if c.Tx.Locks.HasToken() {
+		h.State.SetScriptTime(c.Tx.Now())
+	}
 	h.script = Script{host: h, session: s, outer: c, outerDB: s.DB}
 	out := h.Frame.Ctx.W
 	out.Proto3 = false
@@ -255,6 +258,9 @@ func (sc *Script) End() {
 	h, tx := sc.host, sc.host.Turn.Tx
 	h.Turn.EndSection()
 	h.countRun()
+	if tx.Locks.HasToken() {
+		h.State.SetScriptTime(0)
+	}
 	sc.session.DB = sc.outerDB
 	tx.Select(sc.outerDB)
 	h.Runner.Effects.EndScript(sc.outerDB)
