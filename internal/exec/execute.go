@@ -25,7 +25,9 @@ func (w *Worker) execute() error {
 		w.output.ShowEarlier() // a hand-over sends the earlier replies while this handler is using the buffer
 	}
 	if began != 0 {
-		w.effects.Publish() // this command may take long, and the save points have to count the earlier ones
+		// This command may take long. The save points and maxmemory have to count the earlier ones meanwhile.
+		w.effects.Publish()
+		w.Tx.Usage.Publish()
 	}
 	if err := w.lockShards(c, s); err != nil {
 		return err

@@ -111,6 +111,7 @@ func (l *lane) run(commands []batch.Command) (done int, err error) {
 	w := l.w
 	w.prepareTurn(nil)
 	w.trustInput()
+	w.Tx.Usage.OpenBudget()
 	if !l.announces {
 		w.settings.Events = w.Messages.Events.Configure(0)
 	}
@@ -125,6 +126,7 @@ func (l *lane) run(commands []batch.Command) (done int, err error) {
 	}
 	w.Messages.Tracker.Broadcast()
 	w.effects.Publish()
+	w.Tx.Usage.CloseBudget()
 	l.trim()
 	return done, err
 }

@@ -53,6 +53,7 @@ func (w *Worker) beginTick(l *netio.Loop, ready []*netio.Conn) {
 	w.output.BeginTick()
 	w.Messages.BeginTurn()
 	w.output.StartBudget()
+	w.Tx.Usage.OpenBudget()
 }
 
 // unusual are the states in which a request needs processUnusual.
@@ -90,6 +91,7 @@ func (w *Worker) runWindow() {
 func (w *Worker) endTick() {
 	invariant.Assert(!w.Tx.Locks.Held(), "a tick ends with locked shards")
 	invariant.Assert(w.loop.worker == w && !w.Turn.Detached, "a tick ends away from its loop")
+	w.Tx.Usage.CloseBudget()
 	cutShort := w.output.Full()
 	w.output.SwitchTo(nil)
 	w.Messages.Flush()

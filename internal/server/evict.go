@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"math"
 	"sync/atomic"
 	"time"
@@ -21,38 +22,23 @@ import (
 
 // evictor keeps the data and its gaps within their limits, with the steps of pressure.go.
 type evictor struct {
-	s      *core
-	limit  atomic.Int64  // maxmemory in bytes; 0 for none
-	turn   atomic.Uint32 // incremented to invalidate all checks
-	paid   atomic.Int64  // the part of Keyspace.Grown that the steps have paid for
-	checks []memoryCheck // by loop
-	kick   chan struct{} // wakes the housekeeper
+	s     *core
+	limit atomic.Int64 // maxmemory in bytes; 0 for none
+	paid  atomic.Int64 // the part of Keyspace.Grown that the steps have paid for
+	loops int64
+	kick  chan struct{} // wakes the housekeeper
 
 	claims     claims
 	compressor *compress.Compressor
 	reclaimer  *defrag.Reclaimer
 }
 
-// memoryCheck caches a worker's last check of the memory in use. Summing over all shards costs as
-// much as a short command, so a worker rarely checks while there is much room.
-type memoryCheck struct {
-	by   *exec.Worker // a hand-over replaces the worker of a loop
-	turn uint32
-	next uint64 // check again when Worker.Stats.Calls reaches this,
-	full int64  // or when Keyspace.Occupied reaches this
-	_    [32]byte
-}
+// budgetPart limits the budgets of all loops together to maxmemory/budgetPart. That is how far a loop's view of the
+// memory in use can be off while other loops are writing: see keyspace/usage.go.
+const budgetPart = 1000
 
-// If the room exceeds both limit/roomPart and roomBytes, a worker checks again only after roomCalls
-// commands, or when half of the room may be gone.
-const (
-	roomPart  = 64
-	roomBytes = 1 << 20
-	roomCalls = 32
-)
-
-func newEvictor(s *core, workers int) *evictor {
-	return &evictor{s: s, checks: make([]memoryCheck, workers), kick: make(chan struct{}, 1)}
+func newEvictor(s *core, loops int) *evictor {
+	return &evictor{s: s, loops: int64(loops), kick: make(chan struct{}, 1)}
 }
 
 // configure applies the settings. The caller has locked all shards, or no client is served yet.
@@ -63,11 +49,10 @@ func (v *evictor) configure() {
 		int(cfg.Int(config.LFULogFactor)), int(cfg.Int(config.LFUDecayTime)))
 	v.compressor.Configure(limit)
 	changed := v.limit.Swap(limit) != limit
-	v.turn.Add(1)
+	v.s.ks.SetBudget(cmp.Or(limit, math.MaxInt64) / budgetPart / v.loops)
 	v.s.engine.State.Set(state.MemoryLimit, limit > 0)
 	if v.s.opt.OwnProcess {
-		loops := int64(len(v.checks))
-		bigbuf.LimitUnused(ledger.IdleBuffers(limit/loops), ledger.IdleBuffers(limit))
+		bigbuf.LimitUnused(ledger.IdleBuffers(limit/v.loops), ledger.IdleBuffers(limit))
 	}
 	if used := v.s.host.Meter.Limited(); limit > 0 && used > limit {
 		if changed {
@@ -114,7 +99,6 @@ func (v *evictor) ignored() bool {
 // roleChanged makes a promoted replica obey the limit that it may have ignored. The caller has
 // locked all shards.
 func (v *evictor) roleChanged() {
-	v.turn.Add(1)
 	limit, used := v.limit.Load(), v.s.host.Meter.Limited()
 	if limit == 0 || used <= limit || v.ignored() {
 		return
@@ -126,39 +110,34 @@ func (v *evictor) roleChanged() {
 
 // evict implements exec.Hooks.Evict.
 func (v *evictor) evict(w *exec.Worker) (enough bool, stall event.Event) {
-	last := &v.checks[w.Turn.Worker]
-	// Most commands end here; see memoryCheck.
-	if last.by == w && last.turn == v.turn.Load() && w.Stats.Calls < last.next && v.s.ks.Occupied() < last.full {
-		return true, stall
-	}
 	limit := v.limit.Load()
 	// An eviction is a write. It would move the feed during a pause, or take a key that the rest of an AOF needs.
 	if limit == 0 || v.s.engine.State.Any(state.Paused|state.WritesHeld|state.Loading) || v.ignored() {
 		return true, stall
 	}
-	room := v.claims.goal(limit).bytes - v.s.host.Meter.Limited()
-	p := pressure{tx: w.Tx, w: w, limit: limit}
+	meter := v.s.host.Meter
+	over := meter.LimitedFor(w.Tx) > v.claims.goal(limit).bytes
+	if !over && !v.hasGrown() {
+		v.within()
+		return true, stall
+	}
+	p := pressure{tx: w.Tx, w: w, limit: limit, nanos: v.tenacity()}
+	p.over[ledger.Data] = over
 	if spec := w.Turn.Command.Spec; spec.UsesData() && !spec.Is(command.ReadOnly) {
 		p.gapTime = maxGapTime // slowing readers down would not slow the growth
 	}
-	if room >= 0 {
-		last.by, last.turn, last.next = w, v.turn.Load(), w.Stats.Calls
-		if room > max(limit/roomPart, roomBytes) {
-			last.next += roomCalls
-			last.full = v.s.ks.Occupied() + room/2
-		}
-	} else {
-		v.beyond()
-		p.over[ledger.Data], p.nanos = true, v.tenacity()
-	}
-	switch v.relieve(p) {
-	case freedEnough:
+	result := v.relieve(p)
+	if result == freedEnough {
 		v.within()
+		return true, stall
+	}
+	v.beyond()
+	switch result {
 	case freedNothing:
 		// Background freeing will make room soon. A claim alone is no reason to refuse a write.
-		return v.s.ks.PendingFrees() > 0 || v.s.host.Meter.Limited() <= limit, stall
+		return v.s.ks.PendingFrees() > 0 || meter.LimitedFor(w.Tx) <= limit, stall
 	case stalled:
-		return v.s.host.Meter.Limited()-limit <= v.overshoot(limit), w.Evictor.Stall
+		return meter.LimitedFor(w.Tx)-limit <= v.overshoot(limit), w.Evictor.Stall
 	case outOfTime: // as in Valkey, the command runs although memory is still above the limit
 		v.wake()
 	}
@@ -182,7 +161,6 @@ func (v *evictor) evictFirst(c *command.Claim) event.Event {
 		return event.Event{}
 	}
 	ended := v.claims.add(c)
-	v.turn.Add(1)
 	v.wake()
 	return ended
 }
@@ -228,13 +206,13 @@ func (v *evictor) free(w *exec.Worker, limit, nanos int64) outcome {
 	}
 	began := clock.Real.Mono()
 	defer func() { v.s.engine.Stats.Delayed("eviction-cycle", clock.Real.Mono()-began) }()
-	used := v.s.host.Meter.Limited() // before the goal: a write whose claim has ended must not count twice
+	used := v.s.host.Meter.LimitedFor(w.Tx) // before the goal: a write whose claim has ended must not count twice
 	target := v.claims.goal(limit)
 	over := used - target.bytes
 	for n := 1; over > 0; n++ {
 		freed := w.Evictor.Evict(w.Tx, target.except)
 		if freed == 0 {
-			if v.s.host.Meter.Limited() <= target.bytes { // others have taken the last keys
+			if v.s.host.Meter.LimitedFor(w.Tx) <= target.bytes { // others have taken the last keys
 				return freedEnough
 			}
 			if w.Evictor.Stall.Exists() {
@@ -244,7 +222,7 @@ func (v *evictor) free(w *exec.Worker, limit, nanos int64) outcome {
 		}
 		over -= freed
 		if n%keysPerClockRead == 0 {
-			used = v.s.host.Meter.Limited() // others may be evicting too
+			used = v.s.host.Meter.LimitedFor(w.Tx) // others may be evicting too
 			target = v.claims.goal(limit)
 			over = used - target.bytes
 			if over > 0 && clock.Real.Mono()-began > nanos {
@@ -268,9 +246,12 @@ func (v *evictor) tenacity() int64 {
 	return math.MaxInt64
 }
 
-// beyond notes that memory is over its limit, and within that it no longer is. INFO reports the time between.
+// beyond notes that a command could not bring memory back within the limit. INFO reports the time from then until the
+// next call of within. While eviction keeps up, neither function reads the clock or writes anything.
 func (v *evictor) beyond() {
-	v.s.host.Cycle.EvictionSince.CompareAndSwap(0, v.s.opt.Clock.Mono())
+	if since := &v.s.host.Cycle.EvictionSince; since.Load() == 0 {
+		since.CompareAndSwap(0, v.s.opt.Clock.Mono())
+	}
 }
 
 func (v *evictor) within() {

@@ -1,6 +1,7 @@
 package server_test
 
 import (
+	"fmt"
 	"strconv"
 	"strings"
 	"testing"
@@ -126,5 +127,22 @@ func TestExpiredFieldsNotifyBothClasses(t *testing.T) {
 				t.Fatalf("with %s: got %s, want %s", classes, message, want)
 			}
 		}
+	}
+}
+
+// The writes of one tick have to count against the limit before their loop has published them.
+func TestPipelineIsRefusedAtTheLimit(t *testing.T) {
+	c := testkit.StartSigrun(t, "--io-threads", "1", "--value-compression", "no").Dial(t)
+	c.MustDo("SETRANGE", "large", "40000000", "x") // for a budget that is larger than all writes below
+	const room, size = 8000, 1000
+	limit := info(t, c, "used_memory") - info(t, c, "mem_not_counted_for_evict") + room
+	c.MustDo("CONFIG", "SET", "maxmemory", fmt.Sprint(limit))
+	var writes [][]string
+	for i := range 12 {
+		writes = append(writes, []string{"SET", strconv.Itoa(i), strings.Repeat("x", size)})
+	}
+	c.Pipeline(writes...)
+	if stored := c.MustDo("DBSIZE").Int() - 1; stored < 1 || stored > room/size+1 {
+		t.Errorf("%d values of %d bytes were stored in %d bytes", stored, size, room)
 	}
 }

@@ -48,6 +48,7 @@ func NewLoader(ks *keyspace.Keyspace, limits *value.Limits, keepExpired bool) *L
 	g := ks.NewGate()
 	l := &Loader{tx: ks.NewTxn(g, nil), gate: g, keep: keepExpired, limits: limits}
 	l.tx.SeeExpired = true // a key is there once, whatever its expiry
+	l.tx.Usage.OpenBudget()
 	return l
 }
 
@@ -90,7 +91,10 @@ func (l *Loader) leave() {
 }
 
 // Close ends the use of the loader.
-func (l *Loader) Close() { l.tx.Keyspace().DropGate(l.gate) }
+func (l *Loader) Close() {
+	l.tx.Usage.CloseBudget()
+	l.tx.Keyspace().DropGate(l.gate)
+}
 
 // SelectDB implements rdb.Sink.
 func (l *Loader) SelectDB(db int) error {

@@ -92,7 +92,7 @@ func (c *Compressor) Relieve(tx *keyspace.Txn, nanos int64) bool {
 	if !r.mayTry(began) {
 		return false
 	}
-	used := c.used()
+	used := c.opt.Host.Meter.LimitedFor(tx)
 	if !c.enabled() || c.hopeless(used, limit) {
 		r.promise.credit.Store(0)
 		r.pausedUntil.Store(began + maxPause)
@@ -111,7 +111,7 @@ func (c *Compressor) Relieve(tx *keyspace.Txn, nanos int64) bool {
 	if isCache {
 		r.book(began, clock.Real.Mono()-began)
 	}
-	used = c.used()
+	used = c.opt.Host.Meter.LimitedFor(tx)
 	compressionWorks := wasGaining || gained || used <= goal
 	if !compressionWorks {
 		return false
@@ -131,7 +131,7 @@ func (c *Compressor) MakeRoom(tx *keyspace.Txn, atMost time.Duration) {
 	if gained {
 		c.reportGaps()
 	}
-	used := c.used()
+	used := c.opt.Host.Meter.LimitedFor(tx)
 	goal := r.floor(used, limit) + ledger.Overshoot(limit)/2
 	if used <= goal {
 		return
@@ -169,7 +169,7 @@ func (c *Compressor) Shrink(tx *keyspace.Txn, goal, nanos int64) (gained bool) {
 
 // shrink does the work of Shrink. It passes the encoding of each batch to unlocked, which may leave the gate for it.
 func (c *Compressor) shrink(tx *keyspace.Txn, goal, nanos int64, unlocked func(func())) (gained bool) {
-	if !c.enabled() || c.used() <= goal {
+	if !c.enabled() || c.opt.Host.Meter.LimitedFor(tx) <= goal {
 		return false
 	}
 	r, began := &c.relief, clock.Real.Mono()
@@ -183,7 +183,7 @@ func (c *Compressor) shrink(tx *keyspace.Txn, goal, nanos int64, unlocked func(f
 		r.note(result, now)
 		gained = gained || result.saved > 0
 		hasTime := !gained || now-began < nanos // the credit bounds a search in vain, to some milliseconds
-		more = hasTime && r.promise.good() && c.used() > goal
+		more = hasTime && r.promise.good() && c.opt.Host.Meter.LimitedFor(tx) > goal
 	}
 	if !r.promise.good() {
 		r.pausedUntil.Store(now + min(pauseFactor*(now-began), maxPause))

@@ -14,6 +14,7 @@
 //	change.go       who hears of a change, and when
 //	cut.go          snapshots without fork; also walk.go, handoff.go and frozen.go
 //	expire.go       expiry
+//	usage.go        counting the memory in use
 //	evict.go        eviction
 //	trash.go        freeing in the background
 //	compact.go      defragmentation
@@ -86,9 +87,11 @@ type Keyspace struct {
 	hidings  uint64            // how often hidden has changed
 
 	waiters    *waitlist.Lists
-	otherHeaps int          // heaps made by NewHeap
-	otherUsed  atomic.Int64 // bytes in use outside the shards' heaps
-	handedOff  atomic.Int64 // see SnapshotBytes
+	otherHeaps int           // heaps made by NewHeap
+	otherUsed  atomic.Int64  // bytes in use outside the shards' heaps
+	handedOff  atomic.Int64  // see SnapshotBytes
+	budget     atomic.Int64  // see SetBudget
+	used       offheap.Total // of the shards' heaps
 
 	// Compression has the dictionaries of the compressed values.
 	Compression Compression
@@ -125,6 +128,7 @@ func New(o Options) (*Keyspace, error) {
 	for i := range 1 << ks.shardBits {
 		sh := &shard{index: i, heap: offheap.NewHeap(space, uint16(i)), tables: make([]*table, ks.dbs)}
 		sh.heap.ShareSlabs()
+		sh.heap.CountIn(&ks.used)
 		sh.mu = ks.ShardMutex(i)
 		sh.versions = new(versions)
 		for db := range sh.tables {
@@ -136,6 +140,7 @@ func New(o Options) (*Keyspace, error) {
 	space.Codec = &ks.Compression.Codec
 	ks.Compression.positions = make([]sweepPosition, len(ks.shards))
 	ks.policy.SetDefaults()
+	ks.SetBudget(maxBudget)
 	ks.trash.init(ks)
 	return ks, nil
 }
@@ -164,14 +169,8 @@ func (ks *Keyspace) Shards() int { return len(ks.shards) }
 func (ks *Keyspace) KeepExpired(on bool) { ks.keepDead.Store(on) }
 
 // Used is the number of bytes that data takes, overhead of tables and blocks
-// included.
-func (ks *Keyspace) Used() (n int64) {
-	n = ks.otherUsed.Load()
-	for _, sh := range ks.shards {
-		n += sh.heap.Used()
-	}
-	return n
-}
+// included. It lacks the changes that Txns have not published yet: see usage.go.
+func (ks *Keyspace) Used() int64 { return ks.used.Load() + ks.otherUsed.Load() }
 
 // NewHeap returns an extra heap for auxiliary structures. Call it before the keyspace
 // is in use.
@@ -183,7 +182,7 @@ func (ks *Keyspace) NewHeap() *offheap.Heap {
 // AddUsed adds n bytes of such heaps to Used. n may be negative.
 func (ks *Keyspace) AddUsed(n int64) { ks.otherUsed.Add(n) }
 
-// UsedFor is the part of Used that serves p.
+// UsedFor is the part of Used that serves p. It visits all shards.
 func (ks *Keyspace) UsedFor(p offheap.Purpose) (n int64) {
 	for _, sh := range ks.shards {
 		n += sh.heap.UsedFor(p)
@@ -194,8 +193,7 @@ func (ks *Keyspace) UsedFor(p offheap.Purpose) (n int64) {
 // Mapped is the number of bytes that the system provides for data.
 func (ks *Keyspace) Mapped() int64 { return ks.space.Mapped() }
 
-// Occupied is the number of bytes in the pages that hold data. It is cheaper to read than Used. Once
-// the free blocks of these pages are taken, it grows at least as fast as Used.
+// Occupied is the number of bytes in the pages that hold data.
 func (ks *Keyspace) Occupied() int64 { return ks.space.InUse() }
 
 // Grown is the total number of bytes that Mapped has grown by: see offheap.Space.Grown.

@@ -29,6 +29,7 @@ func (m *Mutable) Open(t *Txn, k Key) bool {
 		m.Object = value.Object{}
 		return false
 	}
+	t.useBudget(m.l.sh)
 	m.Object = m.l.object()
 	m.l.beforeChange(t, k) // before a compressed value expands, so that the cut gets the small form
 	if m.Rec.Place() != dict.Plain {

@@ -27,6 +27,7 @@ func (l *location) put(t *Txn, k Key, found bool, s dict.Shape) []byte {
 	l.sh.changed(t, k)
 	o := l.object()
 	if o.Rec.Kind() >= dict.KindBlob { // a shorter string has nothing outside its record
+		t.useBudget(l.sh)
 		l.tb.forget(t.ks, o)
 		t.ks.free(l.sh, o)
 	}
@@ -70,6 +71,7 @@ func expiryOf(r dict.Rec) int64 {
 // insert adds a new record for a key that find didn't find.
 func (l *location) insert(t *Txn, k Key, s dict.Shape) []byte {
 	t.bury(l, k)
+	t.useBudget(l.sh)
 	h := l.sh.heap
 	r := h.Alloc(s.Size(len(k.B)), offheap.Records)
 	v := s.Write(h.Ptr(r), k.B)
@@ -100,6 +102,7 @@ func (l *location) reshape(t *Txn, key []byte, s dict.Shape) []byte {
 	size := s.Size(len(key))
 	r := old
 	if offheap.RoundUp(size) != offheap.RoundUp(rec.Size()) {
+		t.useBudget(l.sh)
 		r = h.Alloc(size, offheap.Records)
 	}
 	v := s.Write(h.Ptr(r), key)
@@ -205,9 +208,10 @@ func (t *Txn) CopyTo(src Key, db int, dst Key) {
 	t.putBuffer(t.ks.slot(db), dst, shapeOf(o))
 }
 
-// Heap is where the blocks of k's value come from.
+// Heap is where the blocks of k's value come from. t has locked the shard of k.
 func (t *Txn) Heap(k Key) *offheap.Heap {
 	sh := t.ks.shardOf(k.Hash)
+	t.useBudget(sh)
 	return sh.heap
 }
 
@@ -224,6 +228,7 @@ func (t *Txn) Store(k Key, kind dict.Kind, word uint64, expiry int64) (added boo
 
 // remove deletes the record at l. The caller has called beforeChange.
 func (l *location) remove(t *Txn, k Key) {
+	t.useBudget(l.sh)
 	t.ks.free(l.sh, l.object())
 	l.detach(t, k)
 }

@@ -74,7 +74,7 @@ func (s Strings) setBytes(k Key, b []byte, kind dict.Kind, expiry int64) (added 
 	var l location
 	found := t.find(k, &l)
 	if len(b) > value.MaxInline {
-		r := l.sh.heap.Clone(b)
+		r := t.Heap(k).Clone(b)
 		value.PutBlob(l.put(t, k, found, dict.Shape{Kind: dict.KindBlob, Expiry: expiry}), r, len(b))
 		return !found
 	}

@@ -84,6 +84,8 @@ type Txn struct {
 
 	// Locks says which shards t has locked, and has the less usual ways to lock them.
 	Locks shardlock.Locks
+	// Usage counts the memory that t allocates and frees.
+	Usage Usage
 
 	ks       *Keyspace
 	observer Observer
@@ -104,6 +106,7 @@ type Txn struct {
 // NewTxn returns a Txn for the owner of gate. The observer may be nil.
 func (ks *Keyspace) NewTxn(gate *Gate, observer Observer) *Txn {
 	t := &Txn{ks: ks, Locks: gate.NewLocks(), observer: observer, random: rng.NewRandom()}
+	t.Usage.ks, t.Usage.batch.Total = ks, &ks.used
 	t.waits = ks.waiters.NewView(&t.Locks, t.className)
 	t.SetNow(ks.clock.Wall() / 1000)
 	return t
@@ -147,6 +150,7 @@ func (t *Txn) Unlock() {
 	if t.knowsInstants {
 		t.instants, t.knowsInstants = nil, false
 	}
+	t.Usage.releaseHeaps()
 	t.Locks.Release()
 }
 

@@ -20,6 +20,8 @@ type Heap struct {
 	lazy    bool                   // postpone is set; this shares a cache line with id
 	kept    uint32                 // the empty span that stays, or one that was
 	used    [purposes]atomic.Int64 // bytes of blocks; written by the owner only
+	Batch   *Batch                 // if set, it collects the changes to total; it is the owner's
+	total   *Total                 // see CountIn; may be nil
 	pages   int64                  // of its spans; only a private heap sees them all come and go
 	strays  strays                 // blocks that other heaps freed
 
@@ -78,6 +80,7 @@ func (h *Heap) count(p Purpose, n int64) {
 		invariant.Failf("more memory freed than allocated for %s", PurposeNames[p])
 	}
 	h.used[p].Store(v)
+	h.report(n)
 }
 
 // Alloc returns a block of at least n bytes. Its contents are undefined.

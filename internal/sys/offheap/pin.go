@@ -269,7 +269,7 @@ func (h *Heap) freePinnable(i uint32, p Purpose) {
 		h.count(p, -sp.blockSize())
 	} else {
 		// Linking it as a stray would overwrite its first word. It only counts as one, for good.
-		s.heaps[sp.heap].strays.bytes[p].Add(sp.blockSize())
+		s.heaps[sp.heap].countStray(p, sp.blockSize())
 	}
 	if !s.setOwnerless(i, true) {
 		s.givePinnable(i)

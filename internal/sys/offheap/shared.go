@@ -56,6 +56,7 @@ func (h *Heap) allocShared(ci int, p Purpose) Ref {
 func (h *Heap) freeShared(r Ref, sp *span, p Purpose) {
 	h.shared[sp.class] -= min(h.shared[sp.class], 1)
 	h.strays.bytes[p].Add(sp.blockSize()) // h may not have allocated it, so it counts as a stray, for good
+	h.report(-sp.blockSize())
 	shared := h.space.shared.lock(int(sp.class))
 	defer shared.mu.Unlock()
 	shared.heap.Free(r, p)

@@ -32,8 +32,9 @@ func (s *Space) enlist(h *Heap) {
 
 // stray puts block r of span sp, allocated for p, onto its heap's stack.
 func (s *Space) stray(r Ref, sp *span, p Purpose) {
-	stack := &s.heaps[sp.heap].strays
-	stack.bytes[p].Add(sp.blockSize())
+	owner := s.heaps[sp.heap]
+	owner.countStray(p, sp.blockSize())
+	stack := &owner.strays
 	word := (*uint64)(s.Ptr(r))
 	for {
 		head := stack.top.Load()
@@ -55,7 +56,9 @@ func (h *Heap) TakeBack(n int) {
 		r := Ref(next)
 		word := *(*uint64)(h.space.Ptr(r))
 		p := Purpose(word >> RefBits)
-		st.bytes[p].Add(-h.space.span(h.space.spanOf(r)).blockSize())
+		size := h.space.span(h.space.spanOf(r)).blockSize()
+		st.bytes[p].Add(-size)
+		h.report(size) // Free subtracts the block a second time
 		h.Free(r, p)
 		next = word & (1<<RefBits - 1)
 		if next == 0 {

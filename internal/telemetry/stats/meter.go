@@ -37,7 +37,7 @@ func (m Memory) Used() int64 { return m.Data + m.Clients + m.Modules + m.Scripts
 // Provided is what the system provides for what is in use.
 func (m Memory) Provided() int64 { return m.Mapped + m.Runtime }
 
-// Meter measures memory. The data is counted exactly at any time; the Go heap and what
+// Meter measures memory. The data is counted as it changes; the Go heap and what
 // the system says are as old as the last Sample. It is safe for concurrent use.
 type Meter struct {
 	ks       *keyspace.Keyspace
@@ -99,6 +99,9 @@ func (m *Meter) Begin() {
 func (m *Meter) Limited() int64 {
 	return m.ks.Used() + m.clients() + m.scripts.Load() + m.modules.Load() + m.own.Load()
 }
+
+// LimitedFor is Limited for the owner of tx. It includes the changes that tx has not published yet.
+func (m *Meter) LimitedFor(tx *keyspace.Txn) int64 { return m.Limited() + tx.Usage.Unpublished() }
 
 // AddModules reports by how many bytes search has grown on the Go heap, or shrunk.
 func (m *Meter) AddModules(bytes int64) { m.modules.Add(bytes) }

@@ -1,0 +1,63 @@
+package keyspace
+
+import "sigrun/internal/sys/offheap"
+
+// A server with maxmemory compares the memory in use with its limit before each write. Adding up the heaps of all
+// shards would make each write slower on a machine with more cores. So the heaps keep one common total, and
+// Keyspace.Used only loads it.
+//
+// But if every allocation updated that total, all cores would contend for its cache line. So a busy owner, such as a
+// loop during its tick, opens a budget of bytes. Its allocations and frees are then added up in its Txn, and published
+// when their balance exceeds the budget in either direction, or when the owner closes the budget. In a full cache, a
+// loop frees about as much as it allocates, and so rarely publishes before the end of its tick.
+//
+// Used is therefore off by at most the sum of the open budgets, and exact while none is open. An owner that adds its
+// own unpublished bytes misses only what other owners are doing at the same time.
+
+// maxBudget is the largest budget in bytes, and the default.
+const maxBudget = 64 << 10
+
+// SetBudget sets the size in bytes of the budgets that are opened from now on.
+func (ks *Keyspace) SetBudget(bytes int64) { ks.budget.Store(min(bytes, maxBudget)) }
+
+// Usage is the part of a Txn that counts the memory which it allocates and frees.
+type Usage struct {
+	ks    *Keyspace
+	batch offheap.Batch
+	heaps []*offheap.Heap // those that report to batch until the Txn unlocks their shards
+}
+
+// OpenBudget lets Keyspace.Used lag behind the Txn's changes until CloseBudget.
+func (u *Usage) OpenBudget() { u.batch.Limit = u.ks.budget.Load() }
+
+// CloseBudget publishes the Txn's changes. Later ones are published at once.
+func (u *Usage) CloseBudget() {
+	u.batch.Limit = 0
+	u.batch.Flush()
+}
+
+// Publish makes Keyspace.Used include all of the Txn's changes so far.
+func (u *Usage) Publish() { u.batch.Flush() }
+
+// Unpublished returns the bytes allocated minus the bytes freed that Keyspace.Used does not include yet.
+func (u *Usage) Unpublished() int64 { return u.batch.Pending() }
+
+// useBudget makes the heap of sh, which t has locked, draw on t's budget until t unlocks. This is only an optimization:
+// without it, the heap updates the total directly. A Txn that holds all shards has nobody to contend with, and may
+// report the total to a client, so it does without the budget.
+func (t *Txn) useBudget(sh *shard) {
+	u := &t.Usage
+	if sh.heap.Batch == nil && !t.Locks.All() {
+		t.Locks.AssertHolder(sh.index)
+		sh.heap.Batch = &u.batch
+		u.heaps = append(u.heaps, sh.heap)
+	}
+}
+
+// releaseHeaps undoes useBudget. The shards are still locked.
+func (u *Usage) releaseHeaps() {
+	for _, h := range u.heaps {
+		h.Batch = nil
+	}
+	u.heaps = u.heaps[:0]
+}
