@@ -54,6 +54,7 @@ func (w *Worker) beginTick(l *netio.Loop, ready []*netio.Conn) {
 	w.Messages.BeginTurn()
 	w.output.StartBudget()
 	w.Tx.Usage.OpenBudget()
+	w.Admission.BeginTick()
 }
 
 // unusual are the states in which a request needs processUnusual.

@@ -123,6 +123,29 @@ func TestCheckInstalledDuringEvictionApplies(t *testing.T) {
 	exectest.Contains(t, "SET", admit(r, s, "set k v"), "READONLY")
 }
 
+func TestConsecutiveReadsCheckMemoryOnce(t *testing.T) {
+	r := exectest.New(t)
+	s := r.Connect()
+	r.State.Set(state.MemoryLimit, true)
+	checks := 0
+	r.Admission.MakeRoom = func() (bool, event.Event) {
+		checks++
+		return true, event.Event{}
+	}
+	checksOfThree := func(line string) int {
+		checks = 0
+		for range 3 {
+			exectest.Equal(t, line, admit(r, s, line), nil)
+		}
+		return checks
+	}
+	exectest.Equal(t, "reads", checksOfThree("get k"), 1)
+	exectest.Equal(t, "writes", checksOfThree("set k v"), 3)
+	exectest.Equal(t, "reads after a write", checksOfThree("get k"), 1)
+	r.Admission.BeginTick()
+	exectest.Equal(t, "reads of the next tick", checksOfThree("get k"), 1)
+}
+
 func TestAfterWaitEvictsNothing(t *testing.T) {
 	r := exectest.New(t)
 	s := r.Connect()

@@ -60,9 +60,20 @@ type Checker struct {
 	request     Request
 	script      command.Spec // stands for the script in AdmitScript
 	outOfMemory bool
+	onlyReads   bool // this tick has checked the memory, and admitted nothing but reads since
 	// Conditions rarely change between commands, so the steps that they fire are cached.
 	conditions trigger
 	firing     []Step
+}
+
+// BeginTick makes the next command check the memory, even if it is a read. Other loops and the buffers of clients may
+// have taken memory since the last tick.
+func (c *Checker) BeginTick() { c.onlyReads = false }
+
+// addsNoData reports whether a command is a read that maxmemory never refuses. Of several such commands in a row, only
+// the first has to make room.
+func addsNoData(spec *command.Spec) bool {
+	return spec.Is(command.ReadOnly) && !spec.Any(command.DenyOOM|command.MayReplicate)
 }
 
 // Admit decides about a request of a client. lineErr is the result of command.Resolve,
@@ -77,6 +88,9 @@ func (c *Checker) Admit(s *session.Session, spec *command.Spec, argv [][]byte, l
 	}
 	for _, step := range c.stepsFor(s, spec) {
 		if step == Cluster && c.servesPlainly(s) {
+			continue
+		}
+		if step == Memory && c.onlyReads && addsNoData(spec) {
 			continue
 		}
 		changes := c.Services.changes

@@ -86,7 +86,7 @@ func checkMemory(c *Checker, r *Request) error {
 		return nil // a transaction with all shards may be halfway done
 	}
 	enough, stall := c.MakeRoom()
-	c.outOfMemory = !enough
+	c.outOfMemory, c.onlyReads = !enough, addsNoData(r.Spec)
 	switch {
 	case enough:
 	case stall.Exists() && r.Any(command.DenyOOM|command.MayReplicate) && !r.Spec.Is(command.PubSub):
