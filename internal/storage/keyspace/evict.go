@@ -1,6 +1,8 @@
 package keyspace
 
 import (
+	"slices"
+
 	"sigrun/internal/base/event"
 	"sigrun/internal/base/rng"
 	"sigrun/internal/ds/dict"
@@ -13,6 +15,10 @@ import (
 // eviction). The Evictor samples a few keys of each database, keeps the best candidates of all samples in a pool, and
 // evicts the best of those. It locks one shard at a time, so a candidate is only a name that it has to look up again.
 //
+// The cost of a sample is its cache misses: first a bucket, then each record. So the bucket is chosen and prefetched
+// one sample ahead, and all of its records are loaded at once. A bucket usually has more records than maxmemory-samples
+// asks for. The surplus counts towards the next eviction, which then may not need a sample of its own.
+//
 // Eviction stops while a slow command holds a shard. The obvious alternative is to skip that shard. But then the other
 // shards would pay for all that is written meanwhile. A union of 60 keys leaves about five of 32 shards free, and those
 // would soon lose even their hottest keys. The caller learns of the stall, and decides whether writes wait for it.
@@ -22,16 +28,14 @@ type Evictor struct {
 	// Stall is the slow command that has stopped the last call of Evict, if any.
 	Stall event.Event
 
-	pool   eviction.Pool
-	random *rng.Source
-	refs   []offheap.Ref
-	nextDB int
-	quiet  []uint8 // by database: how many more samples skip it
+	pool     eviction.Pool
+	random   *rng.Source
+	refs     []offheap.Ref
+	nextDB   int    // under a random policy, the databases take turns
+	nextHash uint64 // selects the bucket of the next sample
+	sampled  int    // keys of each database that were sampled, less maxmemory-samples for each eviction
+	sizes    shardSizes
 }
-
-// quietSamples is how many samples skip a database that had no evictable key. Most databases have
-// none, and checking one costs as much as an eviction.
-const quietSamples = 64
 
 // NewEvictor returns an evictor for one owner.
 func NewEvictor() *Evictor { return &Evictor{random: rng.NewRandom()} }
@@ -43,18 +47,19 @@ type Hashes map[uint64]bool
 // or 0 if no key may be evicted or Stall exists. It spares the keys in except, which may be nil. The
 // owner of t holds its gate and has no shard locked.
 func (e *Evictor) Evict(t *Txn, except Hashes) int64 {
-	p := t.ks.Policy()
+	p, samples := t.ks.Policy(), t.ks.policy.Samples()
 	defer t.selectSlot(t.db)
 	if e.Stall.Fired() {
 		e.Stall = t.ks.Gates.ShardStall()
 	}
 	for tries := 0; tries < 100 && !e.Stall.Exists(); tries++ {
-		if !e.sample(t, p) {
-			clear(e.quiet) // a skipped database may have keys by now
-			if !e.sample(t, p) {
-				return 0
-			}
+		if tries > 0 || p.Random() {
+			e.sampled = 0 // no candidate of the earlier samples is left
 		}
+		if e.sampled < samples && !e.sample(t, p) {
+			return 0
+		}
+		e.sampled = max(e.sampled-samples, 0)
 		for c, ok := e.pool.Pop(); ok; c, ok = e.pool.Pop() {
 			indexed := t.ks.otherUsed.Load()
 			size := int64(0)
@@ -80,7 +85,7 @@ func (e *Evictor) lock(t *Txn, sh *shard) bool {
 	return !e.Stall.Exists()
 }
 
-// take evicts candidate c if it is still there.
+// take evicts candidate c unless it has been deleted or used since it was sampled.
 func (e *Evictor) take(t *Txn, p eviction.Policy, c eviction.Candidate) int64 {
 	t.db = c.DB
 	if sh := t.ks.shardOf(c.Hash); !e.lock(t, sh) {
@@ -90,7 +95,7 @@ func (e *Evictor) take(t *Txn, p eviction.Policy, c eviction.Candidate) int64 {
 	k := Key{B: c.Key, Hash: c.Hash}
 	var l location
 	evictable := !t.Hidden(k.B) && t.find(k, &l) && (!p.Volatile() || l.object().Rec.HasExpiry())
-	if !evictable { // it has changed since it was sampled
+	if !evictable || t.access.Score(p, l.object().Rec) < c.Score {
 		return 0
 	}
 	before := l.sh.heap.Used()
@@ -102,100 +107,106 @@ func (e *Evictor) take(t *Txn, p eviction.Policy, c eviction.Candidate) int64 {
 	return before - l.sh.heap.Used() + later
 }
 
-// sample looks at some keys of each database and reports whether there were any. It fails at a stall.
-func (e *Evictor) sample(t *Txn, p eviction.Policy) (any bool) {
+// sample offers some keys of each database to the pool, or just one key under a random policy. It reports whether there
+// were any, and fails at a stall.
+func (e *Evictor) sample(t *Txn, p eviction.Policy) bool {
 	if p.Random() {
 		e.pool.Clear()
 	}
-	ks := t.ks
-	if len(e.quiet) < ks.dbs {
-		e.quiet = make([]uint8, ks.dbs)
-	}
-	want := ks.policy.Samples()
-	if p.Random() {
-		want = 1
-	}
-	for range ks.dbs {
-		t.db = e.nextDB
-		e.nextDB = (e.nextDB + 1) % ks.dbs
-		if e.quiet[t.db] > 0 {
-			e.quiet[t.db]--
-			continue
-		}
-		start := e.pickShard(ks)
-		got := 0
-		for i := 0; i < len(ks.shards) && got == 0; i++ {
-			got = e.sampleShard(t, p, (start+i)%len(ks.shards), want)
-		}
-		if e.Stall.Exists() {
+	dbs := t.ks.populated[scopeOf(p)].dbs.Load()
+	hash, fewest := e.nextHash, 0
+	e.nextHash = e.random.Uint64()
+	for range dbs {
+		e.nextDB = (e.nextDB + 1) % len(dbs)
+		got := e.sampleDatabase(t, p, dbs[e.nextDB], hash)
+		switch {
+		case e.Stall.Exists():
 			return false
-		}
-		if got == 0 {
-			e.quiet[t.db] = quietSamples
-		}
-		any = any || got > 0
-		if any && p.Random() {
-			break
+		case got > 0 && p.Random():
+			return true
+		case got > 0 && (fewest == 0 || got < fewest):
+			fewest = got
 		}
 	}
-	return any
+	e.sampled += fewest
+	return fewest > 0
 }
 
-// pickShard returns a random shard. Hash tags can fill shards unevenly, and then the keys of a
-// small one must not be sampled more often than others.
-func (e *Evictor) pickShard(ks *Keyspace) int {
-	if !ks.slotted {
-		return int(e.random.Uint64n(uint64(len(ks.shards))))
+// sampleDatabase samples the shard that a random hash selects, or else the next one that has evictable keys of db. It
+// returns the number of keys.
+func (e *Evictor) sampleDatabase(t *Txn, p eviction.Policy, db *populatedDB, hash uint64) int {
+	ks := t.ks
+	t.db = db.slot
+	first := ks.ShardOf(hash)
+	if ks.slotted {
+		first = e.sizes.pick(t, e.random)
+	} else {
+		ks.Prefetcher().Bucket(db.slot, e.nextHash)
 	}
-	n := int64(e.random.Uint64n(uint64(max(ks.UsedFor(offheap.Records), 1))))
-	for i, sh := range ks.shards {
-		n -= sh.heap.UsedFor(offheap.Records)
-		if n < 0 {
-			return i
+	for i := range db.shardsFrom(first) {
+		if got := e.sampleShard(t, p, ks.shards[i], hash<<ks.shardBits); got > 0 || e.Stall.Exists() {
+			return got
 		}
 	}
 	return 0
 }
 
-// sampleShard offers some keys of one shard to the pool and returns how many.
-func (e *Evictor) sampleShard(t *Txn, p eviction.Policy, shard, want int) (got int) {
-	sh := t.ks.shards[shard]
+// sampleShard offers the keys of whole buckets to the pool, from position pos on, and returns how many.
+func (e *Evictor) sampleShard(t *Txn, p eviction.Policy, sh *shard, pos uint64) (got int) {
 	if !e.lock(t, sh) {
 		return 0
 	}
 	defer t.Unlock()
-	d := sh.tables[t.db].d.Pick(e.random, p.Volatile(), sh.partitionsOf(t.ks, t.ks.hidden, false))
+	d := sh.selected(t).d.Pick(e.random, p.Volatile(), sh.partitionsOf(t.ks, t.ks.hidden, false))
 	if d == nil {
+		t.forgetIfEmpty(sh, scopeOf(p))
 		return 0
 	}
-	pos := e.random.Uint64()
-	for buckets := 0; got < want && buckets < 64+d.Len(); buckets++ {
+	for buckets := 0; got < t.ks.policy.Samples() && buckets < 64+d.Len(); buckets++ {
 		if p.Volatile() && !d.Volatile(sh.heap, pos) {
 			pos = e.random.Uint64()
 			continue
 		}
 		e.refs, pos = d.Scan(sh.heap, pos, e.refs[:0])
-		e.shuffle() // or the last records of a bucket would rarely be sampled
 		for _, r := range e.refs {
-			rec := dict.At(sh.heap, r)
-			if got == want {
-				break
-			}
-			if p.Volatile() && !rec.HasExpiry() {
-				continue
-			}
-			got++
-			e.offer(t, p, rec)
+			dict.PrefetchRef(sh.heap, r)
 		}
+		if p.Volatile() {
+			e.refs = slices.DeleteFunc(e.refs, func(r offheap.Ref) bool { return !dict.At(sh.heap, r).HasExpiry() })
+		}
+		if p.Random() && len(e.refs) > 0 {
+			e.offer(t, p, dict.At(sh.heap, e.refs[e.random.Uint64n(uint64(len(e.refs)))]))
+			return 1
+		}
+		for _, r := range e.refs {
+			e.offer(t, p, dict.At(sh.heap, r))
+		}
+		got += len(e.refs)
 	}
 	return got
 }
 
-func (e *Evictor) shuffle() {
-	for i := len(e.refs) - 1; i > 0; i-- {
-		j := int(e.random.Uint64n(uint64(i + 1)))
-		e.refs[i], e.refs[j] = e.refs[j], e.refs[i]
+// shardSizes picks shards in proportion to the size of their records. In a cluster, hash tags can fill the shards
+// unevenly, and the keys of a small shard must not be sampled more often than others.
+type shardSizes struct {
+	ends   []uint64 // the bytes of all shards up to and including each one
+	picks  int      // how many more picks may use ends
+	second int64    // the Unix time at which ends was measured
+}
+
+// pick returns a random shard. One measurement serves as many picks as there are shards, within one second.
+func (s *shardSizes) pick(t *Txn, random *rng.Source) int {
+	if s.picks == 0 || s.second != t.now/1000 {
+		s.ends, s.picks, s.second = s.ends[:0], len(t.ks.shards), t.now/1000
+		sum := uint64(0)
+		for _, sh := range t.ks.shards {
+			sum += uint64(max(sh.heap.UsedFor(offheap.Records), 1))
+			s.ends = append(s.ends, sum)
+		}
 	}
+	s.picks--
+	i, _ := slices.BinarySearch(s.ends, 1+random.Uint64n(s.ends[len(s.ends)-1]))
+	return i
 }
 
 // offer puts r into the pool if it is a better candidate than the worst there.

@@ -66,6 +66,8 @@ func (g Global) Swap(a, b int) {
 	g.changedAll(a, b)
 	for _, sh := range g.t.ks.shards {
 		sh.tables[a], sh.tables[b] = sh.tables[b], sh.tables[a]
+		g.t.ks.noteMoved(sh, a)
+		g.t.ks.noteMoved(sh, b)
 	}
 	g.t.Dirty++
 }
@@ -99,6 +101,9 @@ func (g Global) Check() error {
 			err := tb.d.Check(sh.heap)
 			if err == nil {
 				err = sh.checkCounts(tb)
+			}
+			if err == nil {
+				err = g.t.ks.checkPopulated(sh, db)
 			}
 			if err != nil {
 				return fmt.Errorf("shard %d, database %d: %w", i, g.t.ks.Number(db), err)

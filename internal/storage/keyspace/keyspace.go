@@ -15,7 +15,7 @@
 //	cut.go          snapshots without fork; also walk.go, handoff.go and frozen.go
 //	expire.go       expiry
 //	usage.go        counting the memory in use
-//	evict.go        eviction
+//	evict.go        eviction; also populated.go
 //	trash.go        freeing in the background
 //	compact.go      defragmentation
 //	compression.go  finding and replacing values to compress
@@ -72,6 +72,7 @@ type Keyspace struct {
 	dbs       int // slots for which all shards have tables; changes with all shards locked
 	clock     clock.Clock
 	policy    eviction.Settings
+	populated [scopes]tableSet
 	cutting   atomic.Bool
 	epoch     atomic.Uint32 // its lowest bit is the epoch bit of new records; see cut.go
 	trash     trash

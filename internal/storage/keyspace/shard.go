@@ -34,9 +34,10 @@ type shard struct {
 
 // table is one database's part in a shard.
 type table struct {
-	d    partition.Table
-	cut  *Cut // the current one, if the table is part of it
-	home int  // its database at the time of that cut
+	d     partition.Table
+	noted [scopes]bool // the table is known to be in Keyspace.populated
+	cut   *Cut         // the current one, if the table is part of it
+	home  int          // its database at the time of that cut
 
 	tags   *tagindex.Index // nil until a value has tags
 	listed keylist.List    // see listed.go

@@ -77,6 +77,7 @@ func (g Global) Replace(s *Staging) {
 			invariant.Assert(tb.staged && tb.cut == nil, "a staged table has been visible")
 			tb.staged = false
 			ks.shards[i].tables[slot] = tb
+			ks.noteMoved(ks.shards[i], slot)
 		}
 	}
 	clear(s.dbs)

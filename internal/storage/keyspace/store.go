@@ -87,6 +87,7 @@ func (l *location) insert(t *Txn, k Key, s dict.Shape) []byte {
 	}
 	rec.SetEpoch(epoch)
 	l.tb.d.Insert(l.d, h, k.Hash, r)
+	t.ks.notePopulated(l.sh, l.tb, t.db)
 	return v
 }
 
@@ -116,6 +117,7 @@ func (l *location) reshape(t *Txn, key []byte, s dict.Shape) []byte {
 	t.access.Touch(rec)
 	if had || s.Expiry >= 0 {
 		l.tb.d.SetExpiry(l.d, h, &l.pos, had, s.Expiry)
+		t.ks.notePopulated(l.sh, l.tb, t.db)
 	}
 	switch is := s.Kind == dict.KindTimed; {
 	case is != timed:

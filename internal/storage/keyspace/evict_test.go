@@ -1,0 +1,77 @@
+package keyspace
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"sigrun/internal/storage/eviction"
+)
+
+func TestShardsFrom(t *testing.T) {
+	shards := []int{0, 1, 63, 64, 100, 255}
+	var set tableSet
+	for _, i := range shards {
+		set.add(7, i)
+	}
+	for first := range MaxShards {
+		split, _ := slices.BinarySearch(shards, first)
+		got := slices.Collect(set.dbs.Load()[0].shardsFrom(first))
+		if !slices.Equal(got, slices.Concat(shards[split:], shards[:split])) {
+			t.Fatalf("from shard %d: %v", first, got)
+		}
+	}
+}
+
+// stallOthers stalls all shards but that of k until the test ends, so that any attempt to lock them shows.
+func (f *fixture) stallOthers(k Key) {
+	for _, sh := range f.ks.shards {
+		if sh != f.ks.shardOf(k.Hash) {
+			sh.mu.Lock()
+			sh.mu.MarkStalled()
+			f.t.Cleanup(sh.mu.Unlock)
+		}
+	}
+}
+
+func TestEvictorLocksOnlyShardsWithEvictableKeys(t *testing.T) {
+	f, k := newFixture(t), KeyOf([]byte("0"))
+	f.ks.SetPolicy(eviction.VolatileLRU, 5, 10, 1)
+	f.setMany("%d", 200, NoExpiry)
+	f.setMany("volatile%d", 200, f.Now()+1000)
+	e := NewEvictor()
+	for e.Evict(f.Txn, nil) > 0 {
+	}
+	f.LockAll()
+	f.Expiry().Set(k, f.Now()+1000)
+	f.Global().Swap(0, 2)
+	f.Unlock()
+	f.stallOthers(k)
+	first, second := e.Evict(f.Txn, nil), e.Evict(f.Txn, nil)
+	if first == 0 || second != 0 || e.Stall.Exists() {
+		t.Errorf("evicted %d and %d bytes; locked another shard: %v", first, second, e.Stall.Exists())
+	}
+}
+
+func TestEvictorSparesCandidatesThatWereUsedSince(t *testing.T) {
+	f := newFixture(t)
+	f.ks.SetPolicy(eviction.AllKeysLRU, 64, 10, 1)
+	f.setMany("hot%d", 100, NoExpiry)
+	f.advance(time.Hour)
+	e := NewEvictor()
+	e.Evict(f.Txn, nil) // fills the pool
+	f.setMany("cold%d", 2000, NoExpiry)
+	f.advance(time.Minute)
+	f.setMany("hot%d", 100, NoExpiry)
+	for range 20 {
+		e.Evict(f.Txn, nil)
+	}
+	f.LockAll()
+	defer f.Unlock()
+	for i := range 100 {
+		if !f.Exists(KeyOf(fmt.Appendf(nil, "hot%d", i))) {
+			t.Errorf("hot%d was evicted", i)
+		}
+	}
+}
