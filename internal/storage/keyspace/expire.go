@@ -114,10 +114,16 @@ func (s *Sweeper) Sweep(t *Txn, more func() bool) (done bool) {
 	defer func() { t.db, t.NoTouch = here, noTouch }()
 	s.volatile = false
 	for n := t.ks.dbs * len(t.ks.shards); n > 0; {
+		next := min(t.ks.populated[expiringKeys].next(s.db, s.shard), len(t.ks.shards))
+		if skipped := next - s.shard; skipped > 0 {
+			n -= skipped
+			s.advance(t.ks, skipped)
+			continue
+		}
 		t.db = s.db
 		if s.segment(t) {
 			n--
-			s.advance(t.ks)
+			s.advance(t.ks, 1)
 		}
 		if !more() {
 			return n == 0
@@ -137,8 +143,9 @@ func (s *Sweeper) Expire(t *Txn, k Key) {
 	}
 }
 
-func (s *Sweeper) advance(ks *Keyspace) {
-	s.shard++
+// advance moves on by n shards, at most to the end of the database.
+func (s *Sweeper) advance(ks *Keyspace, n int) {
+	s.shard, s.pos = s.shard+n, 0
 	if s.shard == len(ks.shards) {
 		s.shard = 0
 		s.db = (s.db + 1) % ks.dbs
@@ -150,10 +157,11 @@ func (s *Sweeper) advance(ks *Keyspace) {
 func (s *Sweeper) segment(t *Txn) (last bool) {
 	sh := t.ks.shards[s.shard]
 	if t.Locks.LockShardUnlessStalled(sh.index).Exists() {
-		s.pos, s.volatile = 0, true // the next round looks again
+		s.volatile = true // the next round looks again
 		return true
 	}
 	defer t.Unlock()
+	t.forgetIfEmpty(sh, expiringKeys)
 	d := &sh.tables[s.db].d
 	s.volatile = s.volatile || d.Expires()+d.Timed() > 0
 	due := func(rec dict.Rec) int64 {

@@ -15,7 +15,8 @@
 //	cut.go          snapshots without fork; also walk.go, handoff.go and frozen.go
 //	expire.go       expiry
 //	usage.go        counting the memory in use
-//	evict.go        eviction; also populated.go
+//	evict.go        eviction
+//	populated.go    the tables in which expiry and eviction look
 //	trash.go        freeing in the background
 //	compact.go      defragmentation
 //	compression.go  finding and replacing values to compress

@@ -270,6 +270,25 @@ func TestSweep(t *testing.T) {
 	}
 }
 
+func TestSweepVisitsOnlyTablesWithExpiries(t *testing.T) {
+	f := newFixture(t)
+	f.setMany("%d", 200, NoExpiry)
+	f.Select(2)
+	f.setMany("%d", 1, f.Now()+1)
+	f.advance(time.Second)
+	var s Sweeper
+	for round, want := range []int{1, 1, 0} { // the second round finds the table empty
+		visits := 0
+		s.Sweep(f.Txn, func() bool {
+			visits++
+			return true
+		})
+		if visits != want || f.Stats.Expired != 1 {
+			t.Errorf("round %d: %d visits, %d keys expired", round, visits, f.Stats.Expired)
+		}
+	}
+}
+
 func TestWatch(t *testing.T) {
 	f := newFixture(t)
 	a, b := KeyOf([]byte("a")), KeyOf([]byte("b"))

@@ -57,6 +57,7 @@ func (m *Mutable) Set(kind dict.Kind, word uint64) {
 	m.Rec.SetWord(kind, word)
 	if timed := kind == dict.KindTimed; timed != (was == dict.KindTimed) {
 		m.l.tb.d.SetTimed(m.l.d, m.Heap, &m.l.pos, timed)
+		m.t.ks.notePopulated(m.l.sh, m.l.tb, m.t.db)
 	}
 }
 

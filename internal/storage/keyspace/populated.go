@@ -11,20 +11,21 @@ import (
 	"sigrun/internal/storage/eviction"
 )
 
-// There is a table for each database in each shard, and most of them are empty. Eviction must not lock thousands of
-// tables to find a key, or to find that there is none. So the keyspace keeps the set of tables that have keys, and the
-// set of those that have keys with an expiry.
+// There is a table for each database in each shard, and most of them are empty. Eviction and expiry must not lock
+// thousands of tables to find a key, or to find that there is none. So for each kind of key that they look for, the
+// keyspace keeps the set of tables that have such keys.
 //
 // A table enters a set with its first such key. It does not leave with its last one, or a queue that keeps running
-// empty would update the shared set with every job. Instead, the evictor removes a table when it finds it empty. Both
-// happen with the table's shard locked, so a set never lacks a table that belongs in it.
+// empty would update the shared set with every job. Instead, the Evictor or the Sweeper removes a table in which it
+// finds nothing. Both happen with the table's shard locked, so a set never lacks a table that belongs in it.
 
 // scope says which keys count for a set of tables.
 type scope int
 
 const (
-	allKeys scope = iota
-	volatileKeys
+	allKeys      scope = iota
+	volatileKeys       // have an expiry
+	expiringKeys       // have an expiry, or parts with one
 	scopes
 )
 
@@ -36,8 +37,11 @@ func scopeOf(p eviction.Policy) scope {
 }
 
 func (tb *table) has(s scope) bool {
-	if s == volatileKeys {
+	switch s {
+	case volatileKeys:
 		return tb.d.Expires() > 0
+	case expiringKeys:
+		return tb.d.Expires()+tb.d.Timed() > 0
 	}
 	return tb.d.Len() > 0
 }
@@ -46,7 +50,7 @@ func (tb *table) has(s scope) bool {
 type tableSet struct {
 	dbs cowlist.List[*populatedDB] // those with a table in the set
 
-	mu     sync.Mutex // held for each change
+	mu     sync.Mutex // guards bySlot, and is held for each change
 	bySlot map[int]*populatedDB
 }
 
@@ -67,6 +71,20 @@ func (db *populatedDB) shardsFrom(first int) iter.Seq[int] {
 			i += min(bits.TrailingZeros64(rest&^1), 64-i%64) // to the next bit, or the next word
 		}
 	}
+}
+
+// next returns the lowest shard from first on whose table for a slot is in the set, or MaxShards if there is none.
+func (s *tableSet) next(slot, first int) int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if db := s.bySlot[slot]; db != nil {
+		for i := range db.shardsFrom(first) {
+			if i >= first {
+				return i
+			}
+		}
+	}
+	return MaxShards
 }
 
 func (s *tableSet) add(slot, shard int) {
@@ -131,7 +149,7 @@ func (ks *Keyspace) checkPopulated(sh *shard, slot int) error {
 		tb, db := sh.tables[slot], ks.populated[s].bySlot[slot]
 		inSet := db != nil && db.shards[sh.index/64].Load()>>(sh.index%64)&1 != 0
 		if !inSet && (tb.has(s) || tb.noted[s]) {
-			return errors.New("eviction does not know that it has keys")
+			return errors.New("it is missing from a set of populated tables")
 		}
 	}
 	return nil

@@ -122,6 +122,7 @@ func (l *location) reshape(t *Txn, key []byte, s dict.Shape) []byte {
 	switch is := s.Kind == dict.KindTimed; {
 	case is != timed:
 		l.tb.d.SetTimed(l.d, h, &l.pos, is)
+		t.ks.notePopulated(l.sh, l.tb, t.db)
 	case is: // the new value may have other parts that expire
 		l.d.NoteDue(h, &l.pos, 0)
 	}
