@@ -19,6 +19,7 @@ type Table struct {
 	parts []dict.Dict // the slice never changes, so For needs no lock
 	bits  uint8       // len(parts) is 1<<bits
 	sum   tally       // of all partitions
+	most  int         // no partition has ever had more records
 }
 
 // tally is the counts of some Dicts.
@@ -61,6 +62,7 @@ func (t *Table) Insert(d *dict.Dict, h *offheap.Heap, hash uint64, r offheap.Ref
 	t.sum.add(d, -1)
 	d.Insert(h, hash, r)
 	t.sum.add(d, 1)
+	t.most = max(t.most, d.Len())
 }
 
 // Delete takes the record at p out of partition d.
@@ -195,6 +197,15 @@ func (t *Table) Pick(src *rng.Source, volatile bool, want func(part int) bool) *
 	parts, total := t.all(), t.Count(volatile, want)
 	if total == 0 {
 		return nil
+	}
+	// Rejection sampling needs only a few tries if the partitions are of similar size. Otherwise it gives up after
+	// about the time that the search below takes. Both choose with the same probabilities.
+	for range len(parts) / 16 {
+		i := int(src.Uint64n(uint64(len(parts))))
+		accepted := int(src.Uint64n(uint64(t.most))) < weight(&parts[i], volatile)
+		if accepted && (want == nil || want(i)) {
+			return &parts[i]
+		}
 	}
 	for i, n := 0, int(src.Uint64n(uint64(total))); ; i++ {
 		switch w := weight(&parts[i], volatile); {

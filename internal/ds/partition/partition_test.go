@@ -269,6 +269,31 @@ func TestCountAndPick(t *testing.T) {
 	})
 }
 
+// Only a table with many partitions uses rejection sampling.
+func TestPickAmongManyPartitions(t *testing.T) {
+	m := &model{t: t, heap: heaptest.New(t), table: Divided(9), parts: 512, entries: map[int]entry{}}
+	defer m.clear()
+	src := rng.New(1)
+	for range 3000 {
+		m.change(src)
+	}
+	const picksPerKey = 50
+	visible := func(part int) bool { return part != m.parts-1 }
+	picks := map[*dict.Dict]int{}
+	for range picksPerKey * m.table.Count(false, visible) {
+		picks[m.table.Pick(src, false, visible)]++
+	}
+	for i := range m.table.parts {
+		d, want := &m.table.parts[i], 0
+		if visible(i) {
+			want = picksPerKey * d.Len()
+		}
+		if got := picks[d]; max(got-want, want-got) > want/25 {
+			t.Errorf("partition %d was picked %d times, want about %d", i, got, want)
+		}
+	}
+}
+
 func TestPickFromNothing(t *testing.T) {
 	for _, table := range []Table{Undivided(0), Divided(3)} {
 		if table.Pick(rng.New(1), false, nil) != nil {

@@ -157,12 +157,14 @@ func (e *Evictor) sampleShard(t *Txn, p eviction.Policy, sh *shard, pos uint64) 
 		return 0
 	}
 	defer t.Unlock()
-	d := sh.selected(t).d.Pick(e.random, p.Volatile(), sh.partitionsOf(t.ks, t.ks.hidden, false))
+	partitions, visible := &sh.selected(t).d, sh.partitionsOf(t.ks, t.ks.hidden, false)
+	d := partitions.Pick(e.random, p.Volatile(), visible)
 	if d == nil {
 		t.forgetIfEmpty(sh, scopeOf(p))
 		return 0
 	}
-	for buckets := 0; got < t.ks.policy.Samples() && buckets < 64+d.Len(); buckets++ {
+	want := t.ks.policy.Samples()
+	for buckets := 0; got < want && buckets < 64+d.Len(); buckets++ {
 		if p.Volatile() && !d.Volatile(sh.heap, pos) {
 			pos = e.random.Uint64()
 			continue
@@ -182,6 +184,9 @@ func (e *Evictor) sampleShard(t *Txn, p eviction.Policy, sh *shard, pos uint64) 
 			e.offer(t, p, dict.At(sh.heap, r))
 		}
 		got += len(e.refs)
+		if pos == 0 && got < want { // a hash slot may have fewer keys than one sample needs
+			d = partitions.Pick(e.random, p.Volatile(), visible)
+		}
 	}
 	return got
 }
