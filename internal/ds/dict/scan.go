@@ -23,6 +23,32 @@ func (d *Dict) Scan(h *offheap.Heap, pos uint64, dst []offheap.Ref) ([]offheap.R
 	return dst, positionAfter(start, e.depth(), b, e.buckets())
 }
 
+// Candidates appends the records whose keys may have the given hash: those of its bucket that have its tag. It does not
+// read any record.
+func (d *Dict) Candidates(h *offheap.Heap, hash uint64, dst []offheap.Ref) []offheap.Ref {
+	if d.dir.root == 0 {
+		return dst
+	}
+	x := hash << d.shift
+	b, tag := bucketIn(h, d.dir.entryAt(h, d.dir.index(x)), x), tagOf(x)
+	for s := range slots {
+		if *tagAt(b, s) == tag {
+			dst = append(dst, loadRef(refAt(b, s)))
+		}
+	}
+	if *chained(b) == 0 {
+		return dst
+	}
+	for r := loadRef(refAt(b, slots-1)); r != 0; r = loadRef(unsafe.Add(h.Ptr(r), childNext)) {
+		for s := range childSlots {
+			if c := h.Ptr(r); *childTagAt(c, s) == tag {
+				dst = append(dst, loadRef(refAt(c, s)))
+			}
+		}
+	}
+	return dst
+}
+
 // Volatile reports whether the segment at pos may hold a record with an expiry.
 func (d *Dict) Volatile(h *offheap.Heap, pos uint64) bool {
 	if d.dir.root == 0 || d.expires == 0 {
