@@ -1,22 +1,31 @@
 package eviction
 
-import "sigrun/internal/ds/dict"
+import (
+	"sigrun/internal/ds/dict"
+	"sigrun/internal/storage/eviction/adaptive"
+)
 
 const (
 	accessMask = 1<<24 - 1
 	lfuInitial = 5 // of a new key, so that it isn't evicted at once
+
+	stateShift = 24 - adaptive.StateBits
+	shortTime  = 1<<stateShift - 1 // the bits that an adaptive policy leaves for the time
 )
 
 // Clock interprets and updates the 24 access bits of records, as of one moment. Under an LRU policy the bits are the
 // time of the last access, in seconds, and under LRM that of the last change. Under LFU they are 16 bits for the minute
-// of the last decay, and 8 bits for a logarithmic (Morris) counter.
+// of the last decay, and 8 bits for a logarithmic (Morris) counter. An adaptive policy keeps an adaptive.State in the
+// top 3 bits and the time in the rest, so idle times wrap around after 24 days instead of 194.
 //
-// The methods that only read a record are safe for concurrent use.
+// The methods that only read a record are safe for concurrent use, and follow the policy at the time of Set. Those that
+// change a record follow the current policy, so that they cannot overwrite a State just after a switch.
 type Clock struct {
+	settings *Settings
 	lru      uint32
 	minutes  uint32
 	policy   Policy
-	lfu, lrm bool // of policy, since each lookup asks
+	lfu, lrm bool // of policy
 	factor   uint32
 	decay    uint32
 	random   uint64
@@ -24,13 +33,11 @@ type Clock struct {
 
 // Set takes the time in Unix milliseconds, and the present settings.
 func (c *Clock) Set(ms int64, s *Settings) {
-	c.lru = uint32(ms/1000) & accessMask
-	c.policy = s.Policy()
+	c.settings, c.policy = s, s.Policy()
 	c.lfu, c.lrm = c.policy.LFU(), c.policy.LRM()
-	if c.lfu {
-		c.minutes = uint32(ms/60000) & 0xffff
-		c.factor, c.decay = uint32(s.logFactor.Load()), uint32(s.decay.Load())
-	}
+	c.lru = uint32(ms/1000) & accessMask
+	c.minutes = uint32(ms/60000) & 0xffff
+	c.factor, c.decay = uint32(s.logFactor.Load()), uint32(s.decay.Load())
 	if c.random == 0 {
 		c.random = dict.Hash([]byte("access")) | 1
 	}
@@ -42,20 +49,57 @@ func (c *Clock) Policy() Policy { return c.policy }
 // SeesReads reports whether reads count as accesses. Under an LRM policy they do not.
 func (c *Clock) SeesReads() bool { return !c.lrm }
 
+// StateOf returns the state in the access bits of an adaptive policy.
+func StateOf(bits uint32) adaptive.State { return adaptive.State(bits >> stateShift) }
+
+// WithState replaces that state.
+func WithState(bits uint32, s adaptive.State) uint32 { return uint32(s)<<stateShift | bits&shortTime }
+
+// Use is a kind of access.
+type Use uint8
+
+// The kinds of access.
+const (
+	Read  Use = iota
+	Write     // by a command that may change the key
+)
+
 // Touch notes an access to r.
-func (c *Clock) Touch(r dict.Rec) {
-	v := c.lru
-	if c.lfu {
-		v = c.minutes<<8 | c.increment(c.decayed(r.Access()))
+func (c *Clock) Touch(r dict.Rec, u Use) {
+	bits := c.lru
+	if p := c.settings.Policy(); p != NoEviction { // saves a call in the default configuration
+		bits = c.Touched(p, r.Access(), u)
 	}
-	if r.Access() != v && !c.lrm {
-		r.SetAccess(v)
+	if r.Access() != bits {
+		r.SetAccess(bits)
 	}
 }
 
-// Fresh is the access bits of a new record.
-func (c *Clock) Fresh() uint32 {
-	if c.lfu {
+// Touched returns what an access makes of a key's bits under p. Under LRM, it is for the caller to renew a key that
+// has really changed.
+func (c *Clock) Touched(p Policy, bits uint32, u Use) uint32 {
+	switch {
+	case p.Adaptive():
+		// Storing a key often takes several commands, such as HSET and EXPIRE. They must not count as hits.
+		beingStored := u == Write && bits == WithState(c.lru, adaptive.New)
+		if beingStored {
+			return bits
+		}
+		return WithState(c.lru, StateOf(bits).Hit())
+	case p.LFU():
+		return c.minutes<<8 | c.increment(c.decayed(bits))
+	case p.LRM():
+		return bits
+	}
+	return c.lru
+}
+
+// Fresh is the access bits of a new record under p.
+func (c *Clock) Fresh(p Policy) uint32 {
+	switch {
+	case p.Adaptive():
+		return WithState(c.lru, adaptive.Old) // until its adaptive.Policy has queued it
+	case p.LFU():
 		return c.minutes<<8 | lfuInitial
 	}
 	return c.lru
@@ -87,11 +131,19 @@ func (c *Clock) increment(counter uint32) uint32 {
 }
 
 // Idle is how many seconds ago r was last accessed, unless the policy is LFU.
-func (c *Clock) Idle(r dict.Rec) uint32 { return (c.lru - r.Access()) & accessMask }
+func (c *Clock) Idle(r dict.Rec) uint32 {
+	if c.policy.Adaptive() {
+		return (c.lru - r.Access()) & shortTime
+	}
+	return (c.lru - r.Access()) & accessMask
+}
 
 // SetIdle sets the last access of r to that many seconds ago. It does nothing under an LFU policy.
 func (c *Clock) SetIdle(r dict.Rec, seconds int64) {
-	if !c.lfu {
+	switch p := c.settings.Policy(); {
+	case p.Adaptive():
+		r.SetAccess(WithState(c.lru-uint32(min(seconds, shortTime)), StateOf(r.Access())))
+	case !p.LFU():
 		r.SetAccess((c.lru - uint32(min(seconds, accessMask))) & accessMask)
 	}
 }
@@ -101,7 +153,7 @@ func (c *Clock) Frequency(r dict.Rec) uint8 { return uint8(c.decayed(r.Access())
 
 // SetFrequency sets the counter of r. It does nothing unless the policy is LFU.
 func (c *Clock) SetFrequency(r dict.Rec, counter uint8) {
-	if c.lfu {
+	if c.settings.Policy().LFU() {
 		r.SetAccess(c.minutes<<8 | uint32(counter))
 	}
 }
@@ -120,13 +172,22 @@ func (c *Clock) RarelyUsed(r dict.Rec) bool { return c.lfu && c.Frequency(r) <= 
 
 // Score ranks r for eviction under p: the higher, the sooner.
 func (c *Clock) Score(p Policy, r dict.Rec) uint64 {
+	var expiry int64
+	if p == VolatileTTL {
+		expiry = r.Expiry()
+	}
+	return c.ScoreOf(p, r.Access(), expiry)
+}
+
+// ScoreOf is Score for a key with these access bits, which expires at the given Unix milliseconds.
+func (c *Clock) ScoreOf(p Policy, bits uint32, expiry int64) uint64 {
 	switch {
 	case p.LFU():
-		return uint64(255 - c.Frequency(r))
+		return uint64(255 - c.decayed(bits))
 	case p == VolatileTTL:
-		return 1<<63 - uint64(r.Expiry())
+		return 1<<63 - uint64(expiry)
 	case p.Random():
 		return 0
 	}
-	return uint64(c.Idle(r))
+	return uint64((c.lru - bits) & accessMask)
 }

@@ -19,7 +19,12 @@ const (
 	AllKeysRandom
 	VolatileLRM // least recently modified: as LRU, but only a change renews a key
 	AllKeysLRM
+	VolatileAdaptive // see package adaptive
+	AllKeysAdaptive
 )
+
+// Adaptive reports whether package adaptive chooses the keys.
+func (p Policy) Adaptive() bool { return p == VolatileAdaptive || p == AllKeysAdaptive }
 
 // ByAge reports whether the key goes first that was used or changed longest ago.
 func (p Policy) ByAge() bool { return p == VolatileLRU || p == AllKeysLRU || p.LRM() }
@@ -34,7 +39,9 @@ func (p Policy) LFU() bool { return p == VolatileLFU || p == AllKeysLFU }
 func (p Policy) Random() bool { return p == VolatileRandom || p == AllKeysRandom }
 
 // Volatile reports whether only keys with an expiry may go.
-func (p Policy) Volatile() bool { return p >= VolatileLRU && p <= VolatileTTL || p == VolatileLRM }
+func (p Policy) Volatile() bool {
+	return p >= VolatileLRU && p <= VolatileTTL || p == VolatileLRM || p == VolatileAdaptive
+}
 
 // Settings are the settings of eviction. They may change at any time.
 type Settings struct {

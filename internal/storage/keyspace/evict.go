@@ -35,6 +35,7 @@ type Evictor struct {
 	nextHash uint64 // selects the bucket of the next sample
 	sampled  int    // keys of each database that were sampled, less maxmemory-samples for each eviction
 	sizes    shardSizes
+	rotation rotation
 }
 
 // NewEvictor returns an evictor for one owner.
@@ -110,6 +111,9 @@ func (e *Evictor) take(t *Txn, p eviction.Policy, c eviction.Candidate) int64 {
 // sample offers some keys of each database to the pool, or just one key under a random policy. It reports whether there
 // were any, and fails at a stall.
 func (e *Evictor) sample(t *Txn, p eviction.Policy) bool {
+	if p.Adaptive() {
+		return e.rotate(t, p)
+	}
 	if p.Random() {
 		e.pool.Clear()
 	}
@@ -222,9 +226,14 @@ func (e *Evictor) offer(t *Txn, p eviction.Policy, r dict.Rec) {
 	}
 }
 
-// SetPolicy changes how keys are chosen for eviction; see eviction.Settings.Set.
+// SetPolicy changes how keys are chosen for eviction; see eviction.Settings.Set. All shards are locked, or not in
+// use yet.
 func (ks *Keyspace) SetPolicy(p eviction.Policy, samples, logFactor, decay int) {
+	before := ks.Policy()
 	ks.policy.Set(p, samples, logFactor, decay)
+	if p != before {
+		ks.restartAdaptive()
+	}
 }
 
 // Policy is the current policy.
@@ -236,7 +245,7 @@ func (t *Txn) Access() *eviction.Clock { return &t.access }
 // renew notes a change of k, under an LRM policy. A key that is being created is new anyway.
 func (t *Txn) renew(k Key) {
 	if o, exists := t.LookupRaw(k); exists {
-		o.Rec.SetAccess(t.access.Fresh())
+		t.access.SetIdle(o.Rec, 0)
 	}
 }
 

@@ -102,6 +102,9 @@ func (g Global) Check() error {
 			if err == nil {
 				err = sh.checkCounts(tb)
 			}
+			if err == nil && tb.adaptive != nil {
+				err = tb.adaptive.check()
+			}
 			if err == nil {
 				err = g.t.ks.checkPopulated(sh, db)
 			}

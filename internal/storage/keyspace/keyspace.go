@@ -17,6 +17,7 @@
 //	usage.go        counting the memory in use
 //	evict.go        eviction
 //	populated.go    the tables in which expiry and eviction look
+//	adaptive.go     eviction under the adaptive policies; also rotation.go
 //	trash.go        freeing in the background
 //	compact.go      defragmentation
 //	compression.go  finding and replacing values to compress
@@ -91,6 +92,7 @@ type Keyspace struct {
 	waiters    *waitlist.Lists
 	otherHeaps int           // heaps made by NewHeap
 	otherUsed  atomic.Int64  // bytes in use outside the shards' heaps
+	policyUsed atomic.Int64  // see PolicyBytes
 	handedOff  atomic.Int64  // see SnapshotBytes
 	budget     atomic.Int64  // see SetBudget
 	used       offheap.Total // of the shards' heaps
@@ -208,7 +210,10 @@ func (ks *Keyspace) LazyFreed() int64 { return ks.trash.values.Load() }
 func (ks *Keyspace) Relax() { ks.space.Relax() }
 
 // Slack is the number of free bytes in slabs that are in use.
-func (ks *Keyspace) Slack() int64 { return max(ks.Occupied()-ks.space.Ownerless()-ks.Used(), 0) }
+func (ks *Keyspace) Slack() int64 {
+	offHeap := ks.Used() - ks.PolicyBytes()
+	return max(ks.Occupied()-ks.space.Ownerless()-offHeap, 0)
+}
 
 // Idle is the number of bytes in free pages that may still be resident.
 func (ks *Keyspace) Idle() int64 { return ks.space.Idle() }

@@ -3,6 +3,7 @@ package keyspace
 import (
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/ds/dict"
+	"sigrun/internal/storage/eviction"
 	"sigrun/internal/storage/value"
 )
 
@@ -36,7 +37,7 @@ func (m *Mutable) Open(t *Txn, k Key) bool {
 		t.ks.Compression.Expansion.BeforeEdit(k.Hash, m.Object)
 	}
 	if !t.NoTouch {
-		t.access.Touch(m.Rec)
+		t.access.Touch(m.Rec, eviction.Write)
 	}
 	return true
 }

@@ -39,6 +39,8 @@ type table struct {
 	cut   *Cut         // the current one, if the table is part of it
 	home  int          // its database at the time of that cut
 
+	adaptive *adaptiveTable // nil unless an adaptive policy needs it
+
 	tags   *tagindex.Index // nil until a value has tags
 	listed keylist.List    // see listed.go
 	counts typeCounts      // see inventory.go

@@ -3,6 +3,7 @@ package keyspace
 import (
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/ds/dict"
+	"sigrun/internal/storage/eviction"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/offheap"
 )
@@ -76,7 +77,8 @@ func (l *location) insert(t *Txn, k Key, s dict.Shape) []byte {
 	r := h.Alloc(s.Size(len(k.B)), offheap.Records)
 	v := s.Write(h.Ptr(r), k.B)
 	rec := dict.At(h, r)
-	rec.SetAccess(t.access.Fresh())
+	policy := t.ks.Policy()
+	rec.SetAccess(t.access.Fresh(policy))
 	// A new record counts as saved, so that a running cut leaves it out.
 	epoch := uint8(t.ks.epoch.Load() & 1)
 	if t.ks.inverted != nil && t.ks.inverted.Has(k.Slot()) {
@@ -87,6 +89,9 @@ func (l *location) insert(t *Txn, k Key, s dict.Shape) []byte {
 	}
 	rec.SetEpoch(epoch)
 	l.tb.d.Insert(l.d, h, k.Hash, r)
+	if policy.Adaptive() {
+		l.admit(t, r, k.Hash)
+	}
 	t.ks.notePopulated(l.sh, l.tb, t.db)
 	return v
 }
@@ -114,10 +119,13 @@ func (l *location) reshape(t *Txn, key []byte, s dict.Shape) []byte {
 		l.pos.SetRef(r)
 		h.Free(old, offheap.Records)
 	}
-	t.access.Touch(rec)
+	t.access.Touch(rec, eviction.Write)
 	if had || s.Expiry >= 0 {
 		l.tb.d.SetExpiry(l.d, h, &l.pos, had, s.Expiry)
 		t.ks.notePopulated(l.sh, l.tb, t.db)
+	}
+	if had != rec.HasExpiry() && t.ks.Policy() == eviction.VolatileAdaptive {
+		l.expiryToggled(t)
 	}
 	switch is := s.Kind == dict.KindTimed; {
 	case is != timed:
@@ -242,5 +250,8 @@ func (l *location) detach(t *Txn, k Key) {
 	l.tb.forget(t.ks, l.object())
 	r := l.pos.Ref()
 	l.tb.d.Delete(l.d, l.sh.heap, &l.pos)
+	if l.tb.adaptive != nil {
+		l.tb.adaptive.deleted(r)
+	}
 	l.sh.heap.Free(r, offheap.Records)
 }

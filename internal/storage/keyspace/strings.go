@@ -4,6 +4,7 @@ import (
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/base/num"
 	"sigrun/internal/ds/dict"
+	"sigrun/internal/storage/eviction"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/offheap"
 )
@@ -100,7 +101,7 @@ func (s Strings) Edit(k Key, n int) []byte {
 	case o.Rec.Kind() == dict.KindBlob:
 		return editBlob(&l, o, n)
 	case o.Rec.Kind() == dict.KindLoose && len(o.Rec.Value()) == n:
-		t.access.Touch(o.Rec)
+		t.access.Touch(o.Rec, eviction.Write)
 		return o.Rec.Value()
 	}
 	t.buf = o.AppendString(t.buf[:0])

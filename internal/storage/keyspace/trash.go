@@ -50,6 +50,7 @@ func (ks *Keyspace) drain(sh *shard, tb *table, pos uint64, n int) uint64 {
 			tb.dropTags(ks) // not earlier: an Instant may still look for the keys that are left
 			ks.otherUsed.Add(-int64(tb.listed.Size()))
 			tb.listed = keylist.List{}
+			tb.dropAdaptive()
 			tb.counts = typeCounts{}
 			return 0
 		}

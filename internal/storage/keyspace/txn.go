@@ -252,7 +252,7 @@ func (t *Txn) LookupRead(k Key) (o value.Object, ok bool) {
 		t.ks.Compression.Expansion.NoteRead(k.Hash, o, t.now)
 	}
 	if !t.NoTouch {
-		t.access.Touch(o.Rec)
+		t.access.Touch(o.Rec, eviction.Read)
 	}
 	return o, true
 }
@@ -284,7 +284,7 @@ func (t *Txn) LookupWrite(k Key) (o value.Object, ok bool) {
 	}
 	o = l.object()
 	if !t.NoTouch {
-		t.access.Touch(o.Rec)
+		t.access.Touch(o.Rec, eviction.Write)
 	}
 	return o, true
 }

@@ -132,7 +132,8 @@ func (m *Meter) Sample() {
 		GCMicros: int64(1e6 * m.values[gcAt].Value.Float64()),
 		GCCycles: m.values[cyclesAt].Value.Uint64(),
 	}
-	m.other.Store(max(m.last.Live-m.own.Load()-m.clients()-m.scripts.Load()-m.modules.Load()-noise, 0))
+	counted := m.own.Load() + m.clients() + m.scripts.Load() + m.modules.Load() + m.ks.PolicyBytes()
+	m.other.Store(max(m.last.Live-counted-noise, 0))
 	m.notePeak()
 }
 

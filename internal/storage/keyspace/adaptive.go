@@ -1,0 +1,247 @@
+package keyspace
+
+import (
+	"fmt"
+	"math"
+	"unsafe"
+
+	"sigrun/internal/ds/dict"
+	"sigrun/internal/storage/eviction"
+	"sigrun/internal/storage/eviction/adaptive"
+	"sigrun/internal/sys/offheap"
+)
+
+// Under an adaptive policy, each table has an adaptive.Policy of its own. So the shard's lock guards it, and it follows
+// its keys through swaps and flushes. Under volatile-adaptive it knows only the keys with an expiry: a key enters when
+// it gains one, and leaves when it loses it. rotation.go decides which table gives up a key.
+//
+// After a switch from another policy, the records still have that policy's access bits, and may look new without being
+// in the queue. Rewriting all of them at once would stop the server. So the table is converted a bucket at a time, with
+// each insertion and each step. Until that is done, all its keys count as old.
+
+// adaptiveTable presents a table to its policy. It implements adaptive.Table, with references to records as keys.
+type adaptiveTable struct {
+	policy   *adaptive.Policy
+	ks       *Keyspace
+	sh       *shard
+	tb       *table
+	volatile bool // only keys with an expiry may be evicted
+	size     int  // the bytes that count in Keyspace.Used
+
+	hand   uint64 // the scan position of the hand's bucket
+	unseen int    // how many of its records the hand has yet to pass; wholeBucket at first
+
+	converting bool
+	converted  uint64 // a scan position
+
+	// These belong to the rotation.
+	steps  float64 // how many the table is due
+	hidden int     // the keys that were in hidden hash slots at its last turn
+}
+
+const wholeBucket = math.MaxInt
+
+// adaptiveOf returns the adaptiveTable of tb, and creates it if necessary.
+func (ks *Keyspace) adaptiveOf(sh *shard, tb *table) *adaptiveTable {
+	if tb.adaptive == nil {
+		a := &adaptiveTable{ks: ks, sh: sh, tb: tb, volatile: ks.Policy().Volatile(), unseen: wholeBucket}
+		a.policy = adaptive.NewPolicy(a)
+		a.account()
+		tb.adaptive = a
+	}
+	return tb.adaptive
+}
+
+func (tb *table) dropAdaptive() {
+	if a := tb.adaptive; a != nil {
+		a.setSize(0)
+		tb.adaptive = nil
+	}
+}
+
+// account brings Keyspace.Used up to date.
+func (a *adaptiveTable) account() {
+	if size := int(unsafe.Sizeof(*a)+unsafe.Sizeof(*a.policy)) + a.policy.Size(); size != a.size {
+		a.setSize(size)
+	}
+}
+
+func (a *adaptiveTable) setSize(size int) {
+	a.ks.AddUsed(int64(size - a.size))
+	a.ks.policyUsed.Add(int64(size - a.size))
+	a.size = size
+}
+
+// PolicyBytes is the part of Used that an adaptive policy takes. It lies on the Go heap.
+func (ks *Keyspace) PolicyBytes() int64 { return ks.policyUsed.Load() }
+
+// restartAdaptive follows a change of the policy. All shards are locked.
+func (ks *Keyspace) restartAdaptive() {
+	for _, sh := range ks.shards {
+		for i := 0; ; i++ {
+			tb := ks.tableAt(sh, i)
+			if tb == nil {
+				break
+			}
+			tb.dropAdaptive()
+			if ks.Policy().Adaptive() && tb.d.Len() > 0 {
+				ks.adaptiveOf(sh, tb).converting = true
+			}
+		}
+	}
+}
+
+// convertBucket makes the keys of the next bucket old. They get one hit, so that the keys in use have a lap of the hand
+// in which to be hit again.
+func (a *adaptiveTable) convertBucket() {
+	var room [16]offheap.Ref
+	refs, next := a.tb.d.Scan(a.sh.heap, a.converted, room[:0])
+	for _, r := range refs {
+		a.SetState(adaptive.Key(r), adaptive.Old.Hit())
+	}
+	a.converted, a.converting = next, next != 0
+}
+
+// admit tells the policy about record r, which has just been inserted or has gained an expiry.
+func (l *location) admit(t *Txn, r offheap.Ref, hash uint64) {
+	a, k := t.ks.adaptiveOf(l.sh, l.tb), adaptive.Key(r)
+	// A key from a file or from a primary stays old, because its hits have happened elsewhere.
+	replayed := t.SeeExpired
+	switch {
+	case a.converting:
+		a.convertBucket()
+	case a.covers(k) && !replayed:
+		a.policy.Added(k, hash)
+		a.account()
+	}
+}
+
+// expiryToggled tells a volatile policy that the record at l has gained or lost its expiry.
+func (l *location) expiryToggled(t *Txn) {
+	a, k := t.ks.adaptiveOf(l.sh, l.tb), adaptive.Key(l.pos.Ref())
+	if a.covers(k) {
+		l.admit(t, l.pos.Ref(), a.Hash(k))
+	} else {
+		a.release(k)
+	}
+}
+
+// deleted tells the policy that record r has left the table. r has not been freed yet.
+func (a *adaptiveTable) deleted(r offheap.Ref) {
+	switch k := adaptive.Key(r); {
+	case a.tb.d.Len() == 0:
+		a.tb.dropAdaptive() // a flush skips empty tables, so they must own no memory
+	case a.covers(k):
+		a.release(k)
+	}
+}
+
+func (a *adaptiveTable) release(k adaptive.Key) {
+	last := a.State(k)
+	a.SetState(k, adaptive.Old)
+	a.policy.Removed(last)
+	a.account()
+}
+
+// step takes one step of the policy, and returns its victim, if any. See adaptive.Policy.Force for force.
+func (a *adaptiveTable) step(force bool) (victim adaptive.Key, ok bool) {
+	if a.converting {
+		a.convertBucket()
+	}
+	if force {
+		return a.policy.Force()
+	}
+	a.prefetch()
+	return a.policy.Step()
+}
+
+// prefetch starts loading what the next steps need. The keys at the front of the queue left the CPU's caches long ago,
+// and finding one takes two dependent loads: its bucket, then its record.
+func (a *adaptiveTable) prefetch() {
+	const bucketAhead, recordAhead = 4, 2
+	heap := a.sh.heap
+	if hash, ok := a.policy.Upcoming(bucketAhead); ok {
+		a.tb.d.For(hash).Prefetch(heap, hash)
+		offheap.Prefetch(unsafe.Pointer(a.policy.GhostWord(hash)))
+	}
+	if hash, ok := a.policy.Upcoming(recordAhead); ok {
+		if bucket, tag := a.tb.d.For(hash).Prefetch(heap, hash); bucket != nil {
+			dict.PrefetchRecord(heap.Space(), bucket, tag)
+		}
+	}
+}
+
+func (a *adaptiveTable) record(k adaptive.Key) dict.Rec { return dict.At(a.sh.heap, offheap.Ref(k)) }
+
+func (a *adaptiveTable) covers(k adaptive.Key) bool { return !a.volatile || a.record(k).HasExpiry() }
+
+func (a *adaptiveTable) Len() int { return max(a.tb.d.Count(a.volatile, nil)-a.hidden, 0) }
+
+func (a *adaptiveTable) Hash(k adaptive.Key) uint64 { return KeyOf(a.record(k).Key()).Hash }
+
+func (a *adaptiveTable) State(k adaptive.Key) adaptive.State {
+	s := eviction.StateOf(a.record(k).Access())
+	if a.converting {
+		return s &^ adaptive.New
+	}
+	return s
+}
+
+func (a *adaptiveTable) SetState(k adaptive.Key, s adaptive.State) {
+	rec := a.record(k)
+	rec.SetAccess(eviction.WithState(rec.Access(), s))
+}
+
+func (a *adaptiveTable) FindNew(hash uint64) (adaptive.Key, bool) {
+	var room [4]offheap.Ref
+	for _, r := range a.tb.d.For(hash).Candidates(a.sh.heap, hash, room[:0]) {
+		if k := adaptive.Key(r); a.State(k).IsNew() && hasHash(a.record(k), hash) {
+			return k, true
+		}
+	}
+	return 0, false
+}
+
+// hasHash ignores the spare bits, which change when a Slotted keyspace is opened in the same process: see KeyOf.
+func hasHash(rec dict.Rec, hash uint64) bool { return (dict.Hash(rec.Key())^hash)>>dict.SpareBits == 0 }
+
+// Next reads the hand's bucket anew each time, because the table changes between steps. It goes through the bucket
+// backwards, so that deleting a victim usually leaves the unseen records in their places. Now and then a key is passed
+// twice in a lap or not at all, which does no harm.
+func (a *adaptiveTable) Next() (k adaptive.Key, ok bool) {
+	var room [32]offheap.Ref
+	refs, next := a.tb.d.ScanSome(a.sh.heap, a.hand, a.sh.partitionsOf(a.ks, a.ks.hidden, false), room[:0])
+	if a.unseen == wholeBucket {
+		for _, r := range refs {
+			dict.PrefetchRef(a.sh.heap, r)
+		}
+	}
+	a.unseen = min(a.unseen, len(refs))
+	for a.unseen > 0 && !ok {
+		a.unseen--
+		k = adaptive.Key(refs[a.unseen])
+		ok = a.covers(k)
+	}
+	if a.unseen == 0 {
+		a.hand, a.unseen = next, wholeBucket
+	}
+	return k, ok
+}
+
+// check compares the policy's count of new keys with the records.
+func (a *adaptiveTable) check() error {
+	found := 0
+	var refs []offheap.Ref
+	for pos, more := uint64(0), true; more; more = pos != 0 {
+		refs, pos = a.tb.d.Scan(a.sh.heap, pos, refs[:0])
+		for _, r := range refs {
+			if a.State(adaptive.Key(r)).IsNew() {
+				found++
+			}
+		}
+	}
+	if found != a.policy.NewKeys() {
+		return fmt.Errorf("it counts %d new keys, and holds %d", a.policy.NewKeys(), found)
+	}
+	return nil
+}

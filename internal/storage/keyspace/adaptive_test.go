@@ -1,0 +1,156 @@
+package keyspace
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"sigrun/internal/base/hashslot"
+	"sigrun/internal/base/rng"
+	"sigrun/internal/storage/eviction"
+)
+
+// cacheFixture uses a keyspace as a cache of a fixed number of keys.
+type cacheFixture struct {
+	*fixture
+	evictor *Evictor
+	free    int // keys that still fit
+}
+
+func newCache(t testing.TB, slotted bool, p eviction.Policy, keys int) *cacheFixture {
+	c := &cacheFixture{fixture: openFixture(t, slotted), evictor: NewEvictor(), free: keys}
+	c.ks.SetPolicy(p, 5, 10, 1)
+	return c
+}
+
+// use reads the keys prefix+from to prefix+(to-1). It stores each missing one in two commands, and counts them.
+func (c *cacheFixture) use(prefix string, from, to int) (misses int) {
+	for i := from; i < to; i++ {
+		k := KeyOf(fmt.Append(nil, prefix, i))
+		c.Lock([]Key{k})
+		if _, ok := c.LookupRead(k); !ok {
+			c.Strings().Set(k, []byte("v"), NoExpiry)
+			c.Expiry().Set(k, c.Now()+1e9)
+			c.free--
+			misses++
+		}
+		c.Unlock()
+		for ; c.free < 0; c.free++ {
+			if c.evictor.Evict(c.Txn, nil) == 0 {
+				c.t.Fatal("nothing was evicted")
+			}
+		}
+	}
+	return misses
+}
+
+func TestAdaptiveResistsScans(t *testing.T) {
+	for _, p := range []eviction.Policy{eviction.AllKeysAdaptive, eviction.VolatileAdaptive} {
+		c := newCache(t, false, p, 4000)
+		c.use("hot", 0, 1000)
+		c.use("hot", 0, 1000)
+		c.use("scan", 0, 20_000)
+		if lost := c.use("hot", 0, 1000); lost > 10 {
+			t.Errorf("policy %d: a scan has evicted %d hot keys", p, lost)
+		}
+	}
+}
+
+// Memory has to go where it is used, however the keys are spread over databases and shards.
+func TestAdaptiveMovesMemoryBetweenTables(t *testing.T) {
+	c := newCache(t, true, eviction.AllKeysAdaptive, 4000)
+	c.use("abandoned", 0, 4000)
+	c.use("abandoned", 0, 4000)
+	misses := 0
+	for round := range 20 {
+		c.Select(1)
+		misses = c.use("{one shard}", 0, 2500)
+		c.Select(2)
+		c.use("scan", 500*round, 500*(round+1))
+	}
+	if misses > 25 {
+		t.Errorf("%d of the keys in use are missing", misses)
+	}
+}
+
+func TestAdaptiveEvictionIsBounded(t *testing.T) {
+	const keys = 5 * patience
+	c := newCache(t, false, eviction.AllKeysAdaptive, keys)
+	c.use("k", 0, keys)
+	c.use("k", 0, keys)
+	c.use("one more", 0, 1)
+	examined := keys
+	for _, sh := range c.ks.shards {
+		examined -= sh.tables[0].adaptive.policy.NewKeys()
+	}
+	if examined > patience+1 {
+		t.Errorf("one eviction has examined %d keys", examined)
+	}
+}
+
+func TestAdaptiveSparesHiddenAndPersistentKeys(t *testing.T) {
+	c := newCache(t, true, eviction.VolatileAdaptive, 2000)
+	c.use("{hidden}", 0, 1000)
+	c.use("{visible}", 0, 500)
+	var hidden hashslot.SlotSet
+	hidden.Add(hashslot.Slot([]byte("hidden")))
+	c.LockAll()
+	c.HashSlots().Hide(hidden)
+	for i := range 200 {
+		c.Expiry().Set(KeyOf(fmt.Append(nil, "{visible}", i)), NoExpiry)
+	}
+	c.Unlock()
+	for c.evictor.Evict(c.Txn, nil) > 0 {
+	}
+	if lost := c.use("{hidden}", 0, 1000) + c.use("{visible}", 0, 200); lost > 0 || c.Stats.Evicted != 300 {
+		t.Errorf("%d keys were evicted, %d of them wrongly", c.Stats.Evicted, lost)
+	}
+}
+
+// TestAdaptiveBookkeeping mixes all that can happen to a key. Check compares the policies with the records, and the
+// fixture checks that their memory is returned.
+func TestAdaptiveBookkeeping(t *testing.T) {
+	policies := []eviction.Policy{
+		eviction.AllKeysAdaptive, eviction.VolatileAdaptive, eviction.AllKeysAdaptive, eviction.VolatileAdaptive,
+		eviction.AllKeysLRU, eviction.AllKeysLFU, eviction.AllKeysLRM,
+	}
+	for _, slotted := range []bool{false, true} {
+		c, r := newCache(t, slotted, policies[0], 0), rng.New(5)
+		n := func(limit int) int { return int(r.Uint64n(uint64(limit))) }
+		key := func() Key { return KeyOf(fmt.Append(nil, n(600))) }
+		expiry := func() int64 { return []int64{NoExpiry, c.Now() + 1000, c.Now() + 1e12}[n(3)] }
+		set := func() { c.Strings().Set(key(), []byte(strings.Repeat("v", n(99))), expiry()) }
+		usual := []func(){
+			set, set, set, set,
+			func() { c.LookupRead(key()) },
+			func() { c.Delete(key()) },
+			func() { c.Expiry().Set(key(), expiry()) },
+			func() { c.Rename(key(), key()) },
+			func() { c.SetIdle(key(), int64(n(1<<25))) },
+			func() { c.SetFrequency(key(), 9) },
+			func() { c.Select(n(2)) },
+		}
+		switchPolicy := func() { c.ks.SetPolicy(policies[n(len(policies))], 5, 10, 1) } // the Txn's clock lags behind
+		rare := []func(){
+			switchPolicy, switchPolicy,
+			func() { c.advance(time.Duration(n(2000)) * time.Hour) },
+			func() { c.Global().Swap(0, 1) },
+			func() { c.Global().Flush(0, false) },
+		}
+		for step := range 60_000 {
+			c.LockAll()
+			usual[n(len(usual))]()
+			if step%600 == 0 {
+				if err := c.Global().Check(); err != nil {
+					t.Fatalf("step %d: %v", step, err)
+				}
+				rare[n(len(rare))]()
+			}
+			c.Unlock()
+			if step%10 == 0 {
+				c.evictor.Evict(c.Txn, nil)
+			}
+		}
+	}
+}

@@ -1,0 +1,110 @@
+package keyspace
+
+import "sigrun/internal/storage/eviction"
+
+// An adaptive policy ranks the keys within one table. Something else has to decide which table gives up a key.
+//
+// The obvious choice is the table that is being written to. But then no table ever grows at the expense of another, and
+// a database that nobody uses any more keeps its memory. Equal shares are wrong too, because databases differ in size,
+// and hash tags make shards differ. Evicting from each table in proportion to its size would take keys from a table in
+// which all are hot.
+//
+// So what is shared out in proportion to size is not the evictions but the steps, each of which examines one key. All
+// keys are then examined equally often, as by one CLOCK hand over the whole keyspace. A table whose keys have been hit
+// passes its turn without a loss. Each Evictor makes its own rounds over the populated tables, so loops share nothing
+// but the tables themselves.
+
+const (
+	// stepsPerTurn is how many steps a table of average size takes in each round.
+	stepsPerTurn = 4
+	// maxStepsPerKey limits that for very small tables, whose keys need time to be hit between two examinations.
+	maxStepsPerKey = 0.25
+	// patience is after how many steps without a victim an eviction settles for a key that has been hit.
+	patience = 1024
+)
+
+// rotation is an Evictor's place in its round over the tables. The zero value is at the end of a round.
+type rotation struct {
+	dbs       []*populatedDB // of this round
+	db, shard int            // whose turn it is; db is an index into dbs
+	begun     bool           // the table has been given its steps for this turn
+	keys      int            // evictable ones, in this round so far
+	lastKeys  int            // in the whole round before
+}
+
+// rotate puts the next victim of an adaptive policy into the pool. It fails if no key may be evicted, and at a stall.
+func (e *Evictor) rotate(t *Txn, p eviction.Policy) bool {
+	r := &e.rotation
+	e.pool.Clear()
+	steps, wholeRound := 0, false
+	for {
+		if !r.seek() {
+			if wholeRound && r.keys == 0 {
+				return false
+			}
+			*r = rotation{dbs: t.ks.populated[scopeOf(p)].dbs.Load(), lastKeys: r.keys}
+			wholeRound = true
+			continue
+		}
+		t.db = r.dbs[r.db].slot
+		sh := t.ks.shards[r.shard]
+		if !e.lock(t, sh) {
+			return false
+		}
+		found := e.turn(t, sh, p, &steps)
+		t.Unlock()
+		if found {
+			return true
+		}
+		r.shard, r.begun = r.shard+1, false
+	}
+}
+
+// seek skips the tables that are not populated, and reports whether the round has another one.
+func (r *rotation) seek() bool {
+	for ; r.db < len(r.dbs); r.db, r.shard = r.db+1, 0 {
+		for next := range r.dbs[r.db].shardsFrom(r.shard) {
+			if next < r.shard {
+				break // it has wrapped around
+			}
+			r.shard = next
+			return true
+		}
+	}
+	return false
+}
+
+// turn begins or continues the turn of the selected table of sh, until it finds a victim. It counts its steps in
+// *steps.
+func (e *Evictor) turn(t *Txn, sh *shard, p eviction.Policy, steps *int) (found bool) {
+	tb := sh.selected(t)
+	if !tb.has(scopeOf(p)) {
+		t.forgetIfEmpty(sh, scopeOf(p))
+		return false
+	}
+	a := t.ks.adaptiveOf(sh, tb)
+	if !e.rotation.begun {
+		e.rotation.begin(a)
+	}
+	for a.steps >= 1 {
+		a.steps--
+		*steps++
+		k, ok := a.step(*steps > patience)
+		if ok && !t.Hidden(a.record(k).Key()) {
+			e.pool.Add(eviction.Candidate{DB: t.db, Hash: a.Hash(k), Key: a.record(k).Key()})
+			return true
+		}
+	}
+	return false
+}
+
+// begin gives a table its share of the round's steps.
+func (r *rotation) begin(a *adaptiveTable) {
+	keys := a.tb.d.Count(a.volatile, a.sh.partitionsOf(a.ks, a.ks.hidden, false))
+	a.hidden = a.tb.d.Count(a.volatile, nil) - keys
+	r.keys += keys
+	r.begun = true
+	allKeys := max(r.lastKeys, r.keys, 1) // the last round may have been long ago, in a much smaller cache
+	allSteps := stepsPerTurn * len(a.ks.shards) * len(r.dbs)
+	a.steps += float64(keys) * min(float64(allSteps)/float64(allKeys), maxStepsPerKey)
+}
