@@ -25,6 +25,8 @@ const (
 	EvictNothing
 	EvictVolatileLRM
 	EvictAllKeysLRM
+	EvictVolatileAdaptive
+	EvictAllKeysAdaptive
 )
 
 // The numbers of ValueCompression.

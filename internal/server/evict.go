@@ -77,6 +77,9 @@ var policies = [...]eviction.Policy{
 	config.EvictAllKeysLRM:     eviction.AllKeysLRM,
 	config.EvictAllKeysLFU:     eviction.AllKeysLFU,
 	config.EvictAllKeysRandom:  eviction.AllKeysRandom,
+
+	config.EvictVolatileAdaptive: eviction.VolatileAdaptive,
+	config.EvictAllKeysAdaptive:  eviction.AllKeysAdaptive,
 }
 
 func (v *evictor) wake() {

@@ -123,7 +123,7 @@ func (e *Encoder) key(dst []byte, o value.Object) (_ []byte, typ byte) {
 	if o.Rec.HasExpiry() {
 		m.ExpireMs = o.Rec.Expiry()
 	}
-	if e.access.Policy().ByAge() {
+	if p := e.access.Policy(); p.ByAge() || p.Adaptive() {
 		m.LRUIdle = int64(e.access.Idle(o.Rec))
 	}
 	if e.access.Policy().LFU() {

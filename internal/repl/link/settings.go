@@ -52,7 +52,8 @@ func settingsOf(cfg *config.Store, port int, memory int64) repl.Settings {
 // the last copy of the old.
 func isCache(cfg *config.Store) bool {
 	switch cfg.Int(config.MaxMemoryPolicy) {
-	case config.EvictAllKeysLRU, config.EvictAllKeysLRM, config.EvictAllKeysLFU, config.EvictAllKeysRandom:
+	case config.EvictAllKeysLRU, config.EvictAllKeysLRM, config.EvictAllKeysLFU, config.EvictAllKeysRandom,
+		config.EvictAllKeysAdaptive:
 		return cfg.Uint(config.MaxMemory) > 0
 	}
 	return false
