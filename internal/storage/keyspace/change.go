@@ -43,6 +43,9 @@ func (sh *shard) noteChange(t *Txn, k Key, gone bool) {
 	if !t.access.SeesReads() && !gone {
 		t.renew(k)
 	}
+	if t.ks.Forecast.Samples(k.Hash) {
+		t.sampleChange(k, gone)
+	}
 	if t.Tracker != nil {
 		t.Tracker.Changed(t, k, !t.vanishes)
 	}

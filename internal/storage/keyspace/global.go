@@ -29,6 +29,7 @@ func (g Global) Flush(db int, async bool) (removed int) {
 			continue
 		}
 		g.changedAll(i, i)
+		g.t.ks.Forecast.Flush(i)
 		for _, sh := range g.t.ks.shards {
 			tb := sh.tables[i]
 			n := tb.d.Len()
@@ -64,6 +65,8 @@ func (g Global) Swap(a, b int) {
 	a, b = g.t.ks.slot(a), g.t.ks.slot(b)
 	g.t.ks.settle()
 	g.changedAll(a, b)
+	g.t.ks.Forecast.Flush(a) // the miniatures learn the keys again when they are used
+	g.t.ks.Forecast.Flush(b)
 	for _, sh := range g.t.ks.shards {
 		sh.tables[a], sh.tables[b] = sh.tables[b], sh.tables[a]
 		g.t.ks.noteMoved(sh, a)

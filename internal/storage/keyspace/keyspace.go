@@ -18,6 +18,7 @@
 //	evict.go        eviction
 //	populated.go    the tables in which expiry and eviction look
 //	adaptive.go     eviction under the adaptive policies; also rotation.go
+//	forecast.go     sampling keys for the predicted hit ratios
 //	trash.go        freeing in the background
 //	compact.go      defragmentation
 //	compression.go  finding and replacing values to compress
@@ -45,6 +46,7 @@ import (
 	"sigrun/internal/ds/cowlist"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/eviction"
+	"sigrun/internal/storage/eviction/forecast"
 	"sigrun/internal/storage/keyspace/shardlock"
 	"sigrun/internal/storage/keyspace/waitlist"
 	"sigrun/internal/sys/offheap"
@@ -99,6 +101,8 @@ type Keyspace struct {
 
 	// Compression has the dictionaries of the compressed values.
 	Compression Compression
+	// Forecast predicts the hit ratio with other limits.
+	Forecast forecast.Forecast
 }
 
 // New returns an empty keyspace.

@@ -152,6 +152,9 @@ func (t *Txn) Reserve(n int) {
 func (t *Txn) Delete(k Key) bool {
 	var l location
 	if !t.find(k, &l) {
+		if t.ks.Forecast.Samples(k.Hash) {
+			t.sampleChange(k, true) // a larger cache might have had the key
+		}
 		return false
 	}
 	l.beforeChange(t, k)

@@ -98,6 +98,7 @@ type Txn struct {
 	buf      []byte // scratch
 	random   *rng.Source
 	journal  journal
+	sampling sampling
 
 	instants      []*Instant // see earlierInstants
 	knowsInstants bool
@@ -146,6 +147,9 @@ func (t *Txn) RelockUnlessStalled(more []Key) event.Event {
 func (t *Txn) Unlock() {
 	if len(t.journal.entries) > 0 {
 		t.FlushJournal() // the Indexer reads the changed keys, so it needs their shards
+	}
+	if len(t.sampling.written) > 0 {
+		t.sampleWrites()
 	}
 	if t.knowsInstants {
 		t.instants, t.knowsInstants = nil, false
@@ -240,6 +244,9 @@ func (t *Txn) Changing() bool { return t.Dirty > 0 || t.vanishes }
 // LookupRead looks k up as a reading command does: it counts a hit or a miss and
 // notes the access.
 func (t *Txn) LookupRead(k Key) (o value.Object, ok bool) {
+	if t.ks.Forecast.Samples(k.Hash) {
+		t.sampleRead(k, !t.NoTouch)
+	}
 	var l location
 	if !t.find(k, &l) {
 		t.Stats.Misses++
@@ -259,6 +266,9 @@ func (t *Txn) LookupRead(k Key) (o value.Object, ok bool) {
 
 // LookupNoTouch looks k up without noting the access; it counts a hit or a miss.
 func (t *Txn) LookupNoTouch(k Key) (o value.Object, ok bool) {
+	if t.ks.Forecast.Samples(k.Hash) {
+		t.sampleRead(k, false)
+	}
 	var l location
 	if !t.find(k, &l) {
 		t.Stats.Misses++

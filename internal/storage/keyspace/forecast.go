@@ -1,0 +1,90 @@
+package keyspace
+
+import (
+	"sigrun/internal/storage/eviction/forecast"
+	"sigrun/internal/storage/value"
+	"sigrun/internal/sys/offheap"
+)
+
+// A Txn shows Keyspace.Forecast what clients do to the keys in its sample. Evictions and expiries are left out, because
+// each miniature has its own. A change is announced before the new value is in place (change.go), so the Txn only lists
+// the key then, and reports the value just before it unlocks.
+
+// sampling is a Txn's state for the Forecast.
+type sampling struct {
+	written []sampledKey
+	// The arguments of the current call lie here, so that they need no allocation.
+	access forecast.Access
+	value  sampledValue
+}
+
+type sampledKey struct {
+	hash uint64
+	slot int
+}
+
+// sampledValue implements forecast.Value.
+type sampledValue struct{ o value.Object }
+
+func (v *sampledValue) Expiry() int64 { return expiryOf(v.o.Rec) }
+
+func (v *sampledValue) Size() int {
+	record := offheap.RoundUp(v.o.Rec.Size())
+	if v.o.Compressed() {
+		return record + int(v.o.Frame().Length)
+	}
+	return record + v.o.Class().Outside(v.o)
+}
+
+// sampleRead reports a lookup of a key in the sample.
+func (t *Txn) sampleRead(k Key, touch bool) {
+	if a := t.sampledAccess(sampledKey{k.Hash, t.db}); a != nil {
+		t.ks.Forecast.Read(a, touch)
+	}
+}
+
+// sampleChange notes that a key in the sample is being changed, or deleted if gone is set.
+func (t *Txn) sampleChange(k Key, gone bool) {
+	switch {
+	case t.vanishes || t.db == stagedSlot:
+	case gone:
+		t.ks.Forecast.Delete(forecast.IDOf(k.Hash, t.db))
+	case len(t.sampling.written) < maxWritten:
+		t.sampling.written = append(t.sampling.written, sampledKey{k.Hash, t.db})
+	}
+}
+
+// maxWritten bounds the list of changed keys during a long script or transaction. The miniatures learn of further keys
+// when those are read.
+const maxWritten = 1024
+
+// sampleWrites reports the listed keys. Their shards are still locked.
+func (t *Txn) sampleWrites() {
+	for _, k := range t.sampling.written {
+		if a := t.sampledAccess(k); a != nil && a.Value != nil {
+			t.ks.Forecast.Write(a)
+		}
+	}
+	t.sampling.written = t.sampling.written[:0]
+}
+
+// sampledAccess describes a key as it is now. It returns nil for a key that the policy may not evict.
+func (t *Txn) sampledAccess(k sampledKey) *forecast.Access {
+	s, sh := &t.sampling, t.ks.shardOf(k.hash)
+	t.Locks.AssertHolder(sh.index)
+	defer t.selectSlot(t.db)
+	t.db = k.slot
+	s.access = forecast.Access{ID: forecast.IDOf(k.hash, k.slot), Now: t.now, Clock: &t.access}
+	var room [4]offheap.Ref
+	for _, r := range sh.selected(t).d.For(k.hash).Candidates(sh.heap, k.hash, room[:0]) {
+		o := sh.object(r)
+		if !hasHash(o.Rec, k.hash) || t.Expiry().Hides(o) {
+			continue
+		}
+		if t.ks.Policy().Volatile() && !o.Rec.HasExpiry() {
+			return nil
+		}
+		s.value.o, s.access.Value = o, &s.value
+	}
+	return &s.access
+}
