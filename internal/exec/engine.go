@@ -199,6 +199,7 @@ func (e *Engine) PublishChanges() {
 // ResetStats clears what CONFIG RESETSTAT clears. The caller has locked all shards.
 func (e *Engine) ResetStats() {
 	e.Stats.Reset()
+	e.Keyspace.Forecast.ResetCounts()
 	e.Sessions.Counts.Reset()
 	e.Slow.HandOvers.Store(0)
 	e.Slow.Yields.Store(0)

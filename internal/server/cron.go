@@ -206,6 +206,7 @@ func (k *housekeeper) sample(now int64) {
 	h.Rates.Busy.Add(busy, now)
 	k.evictor.compressor.Check(calls)
 	k.evictor.watch()
+	k.evictor.updateForecast()
 }
 
 // expirePercent is the share of one CPU that the search for expired keys may

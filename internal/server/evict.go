@@ -51,6 +51,7 @@ func (v *evictor) configure() {
 	changed := v.limit.Swap(limit) != limit
 	v.s.ks.SetBudget(cmp.Or(limit, math.MaxInt64) / budgetPart / v.loops)
 	v.s.engine.State.Set(state.MemoryLimit, limit > 0)
+	v.updateForecast()
 	if v.s.opt.OwnProcess {
 		bigbuf.LimitUnused(ledger.IdleBuffers(limit/v.loops), ledger.IdleBuffers(limit))
 	}

@@ -52,6 +52,7 @@ func (m *sampler) sample() {
 	now := clock.Real.Mono()
 	lasted := time.Duration(now - m.sampled)
 	m.sampled = now
+	m.s.ks.Forecast.Count(a.Values[history.Hits], a.Values[history.Misses], lasted)
 
 	totals := m.readTotals()
 	for metric, total := range totals {

@@ -7,6 +7,7 @@ import (
 	"sigrun/internal/base/version"
 	"sigrun/internal/config"
 	"sigrun/internal/storage/codec"
+	"sigrun/internal/storage/eviction/forecast"
 	"sigrun/internal/sys/offheap"
 )
 
@@ -34,6 +35,11 @@ var sigrunRows = []row{
 	{"sigrun_data_bytes", num(func(r *report) int64 { return r.mem.Data })},
 	{"sigrun_data_mapped_bytes", num(func(r *report) int64 { return r.mem.Mapped })},
 	{"sigrun_scavenged_bytes", num(func(r *report) int64 { return r.host.Cycle.Reclaim.Scavenged.Load() })},
+	{"sigrun_hit_ratio", hitRatio(forecast.Actual)},
+	{"sigrun_hit_ratio_half_memory", hitRatio(forecast.Half)},
+	{"sigrun_hit_ratio_2x_memory", hitRatio(forecast.Double)},
+	{"sigrun_hit_ratio_4x_memory", hitRatio(forecast.Quadruple)},
+	{"sigrun_hit_ratio_adaptive", hitRatio(forecast.Adaptive)},
 	{"sigrun_compressed_values", num(ofCodec(func(s *codec.Stats) int64 { return s.Frames.Load() }))},
 	{"sigrun_compressed_plain_bytes", num(ofCodec(func(s *codec.Stats) int64 { return s.PlainBytes.Load() }))},
 	{"sigrun_compressed_bytes", num(ofCodec(func(s *codec.Stats) int64 { return s.FrameBytes.Load() }))},
@@ -63,6 +69,17 @@ var sigrunRows = []row{
 	{"sigrun_repl_failed_command", only(func(r *report) bool { return failedCommand(r) != "" }, text(failedCommand))},
 	{"sigrun_repl_retry_in_seconds", num(func(r *report) int64 { return int64(r.repl.Link.RetryIn / time.Second) })},
 	{"sigrun_log_end", num(func(r *report) int64 { return int64(r.engine.Feed.End()) })},
+}
+
+// hitRatio is the value of a field that exists only while there is a forecast.
+func hitRatio(s forecast.Scenario) func(*report) []byte {
+	return func(r *report) []byte {
+		ratio, ok := r.engine.Keyspace.Forecast.HitRatio(s)
+		if !ok {
+			return nil
+		}
+		return strconv.AppendFloat(nil, ratio, 'f', 4, 64)
+	}
 }
 
 // ofCodec is the getter of a field that the codec of compressed values counts.

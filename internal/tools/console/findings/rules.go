@@ -2,6 +2,7 @@ package findings
 
 import (
 	"cmp"
+	"fmt"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -19,6 +20,8 @@ var rules = []struct {
 	{"loading", "", loading},
 	{"memory-full", "keys", memoryFull},
 	{"evicting", "keys", evicting},
+	{"more-memory", "settings?q=maxmemory", moreMemory},
+	{"better-policy", "settings?q=maxmemory-policy", betterPolicy},
 	{"no-memory-limit", "settings?q=maxmemory", noMemoryLimit},
 	{"save-failed", "backups", saveFailed},
 	{"save-old", "backups", saveOld},
@@ -99,6 +102,36 @@ func evicting(f *facts) *Finding {
 	}
 	return found(Note, "The server is evicting keys. This is normal for a cache, but otherwise means data loss.",
 		"Evicted keys: %d %s. The eviction policy is %s.", count, when, f.info["maxmemory_policy"])
+}
+
+// hitPercent is the field sigrun_hit_ratio with the given suffix, in percent. It is 0 while there is no forecast.
+func (f *facts) hitPercent(suffix string) float64 {
+	ratio, _ := strconv.ParseFloat(f.info["sigrun_hit_ratio"+suffix], 64)
+	return 100 * ratio
+}
+
+// leastGain is the smallest predicted gain worth a finding, in percentage points. Less may be an error of sampling.
+const leastGain = 1
+
+func moreMemory(f *facts) *Finding {
+	now, twice := f.hitPercent(""), f.hitPercent("_2x_memory")
+	if twice < now+leastGain {
+		return nil
+	}
+	return found(Note, fmt.Sprintf("With twice the memory you would hit %.0f%%.", twice),
+		"The hit rate is %.0f%%. It would be about %.0f%% with half of maxmemory, and %.0f%% with four times as much.",
+		now, f.hitPercent("_half_memory"), f.hitPercent("_4x_memory"))
+}
+
+func betterPolicy(f *facts) *Finding {
+	now, adaptive := f.hitPercent(""), f.hitPercent("_adaptive")
+	if adaptive < now+leastGain {
+		return nil
+	}
+	policy := f.info["maxmemory_policy"]
+	scope, _, _ := strings.Cut(policy, "-")
+	return found(Note, fmt.Sprintf("With the %s-adaptive policy you would hit %.0f%%.", scope, adaptive),
+		"The hit rate is %.0f%% with %s, in the same memory.", now, policy)
 }
 
 func noMemoryLimit(f *facts) *Finding {

@@ -1,0 +1,50 @@
+package server_test
+
+import (
+	"strconv"
+	"strings"
+	"testing"
+
+	"sigrun/internal/base/rng"
+	"sigrun/internal/testkit"
+)
+
+func TestPredictedHitRatios(t *testing.T) {
+	testkit.Slow(t)
+	port := testkit.FreePort(t)
+	c := testkit.StartSigrun(t, "--metrics-port", strconv.Itoa(port), "--value-compression", "no").Dial(t)
+	limit := c.ReadInfo("memory").Int(t, "used_memory") + 4<<20
+	c.MustDo("CONFIG", "SET", "maxmemory", strconv.Itoa(limit), "maxmemory-policy", "allkeys-adaptive")
+	r, value := rng.New(1), strings.Repeat("v", 10_000)
+	for range 6000 {
+		if key := strconv.Itoa(int(r.Uint64n(2500))); c.MustDo("GET", key).Nil {
+			c.MustDo("SET", key, value)
+		}
+	}
+	testkit.Eventually(t, "ratios that grow with the memory", func() bool {
+		info, last := c.ReadInfo("sigrun"), -1.0
+		for _, suffix := range []string{"_half_memory", "", "_2x_memory", "_4x_memory"} {
+			ratio, err := strconv.ParseFloat(info["sigrun_hit_ratio"+suffix], 64)
+			if err != nil || ratio <= last {
+				return false
+			}
+			last = ratio
+		}
+		return true
+	})
+	if _, page := scrape(t, port, "/metrics"); !strings.Contains(page, "\nsigrun_hit_ratio_2x_memory 0.") {
+		t.Error("the metrics lack the prediction")
+	}
+}
+
+func TestAdaptivePolicyKeepsIdleTimes(t *testing.T) {
+	c := testkit.StartSigrun(t, "--maxmemory-policy", "allkeys-adaptive", "--enable-debug-command", "yes").Dial(t)
+	c.MustDo("SET", "k", "v")
+	c.MustDo("RESTORE", "idle", "0", c.MustDo("DUMP", "k").Text, "IDLETIME", "5000")
+	for range 2 {
+		if idle := c.MustDo("OBJECT", "IDLETIME", "idle").Int(); idle < 5000 || idle > 6000 {
+			t.Errorf("the key has been idle for %d seconds", idle)
+		}
+		c.MustDo("DEBUG", "RELOAD")
+	}
+}
