@@ -115,6 +115,7 @@ func runProgram(t *testing.T, names []string) []row {
 
 var cellsWithoutPeer = []string{
 	"heap-10m", "insight-p16", "quorum-clean-read", "quorum-kill", "quorum-stop", "quorum-handover", "quorum-idle",
+	"hits", "hits-2x", "hits-zipf", "hits-zipf-2x",
 }
 
 func checkRow(t *testing.T, got row) {

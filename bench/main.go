@@ -85,6 +85,8 @@ func parseFlags() flags {
 		"scale factor for operation counts, and for key counts in memory and latency cells")
 	flag.Int64Var(&o.Keys, "keys", 1_000_000,
 		"number of keys in the speed cells; too few fit in the CPU caches and flatter both servers")
+	flag.StringVar(&o.Traces, "traces", "",
+		"`folder` with traces for the cells of hits: NAME.txt.xz, with one key on each line")
 	flag.StringVar(&o.jsonFile, "json", "", "also write figures and environment to this `file`")
 	flag.StringVar(&o.chartFile, "chart", "", "also draw the ratios of the real workloads into this SVG `file`")
 	flag.StringVar(&o.from, "from", "",

@@ -108,6 +108,7 @@ var All = slices.Concat(
 	growthCells(),
 	clusterCells,
 	arrayCells,
+	hitCells,
 	jsonCells,
 	largeCells(),
 	replicationCells,

@@ -21,6 +21,7 @@ type Options struct {
 	Rounds int     // per server
 	Scale  float64 // multiplies the numbers of operations, and of keys in the cells of memory and latency
 	Keys   int64   // in the cells of speed
+	Traces string  // the folder with the traces for the cells of hits; may be empty
 
 	Peer, Ours               string // the servers' programs; installed or built if empty
 	ServerCores, ClientCores string // lists such as "0,2"; chosen by the rig if empty
