@@ -22,7 +22,7 @@ resources:
 # and uses 58% of the rest: 25% of 256Mi, 48% of 1Gi, 56% of 8Gi. The default is never below 25%.
 maxmemory: ""
 
-# Additional lines for the config file, such as "maxmemory-policy allkeys-lru" for a cache.
+# Additional lines for the config file, such as "maxmemory-policy allkeys-adaptive" for a cache.
 valkeyConfig: ""
 valkeyLogLevel: notice
 env: {} # name: value
