@@ -35,6 +35,7 @@ const (
 		redis.call('zunionstore', KEYS[1], 2, KEYS[2], KEYS[3], 'weights', unpack(ARGV))
 		redis.call('sintercard', #KEYS, unpack(KEYS)) redis.call('object', 'encoding', KEYS[1])
 		local function get(k) return redis.call('get', k) end local function f(t) return get(t[1]) end f(KEYS)
+		local key = KEYS[1] if ARGV[1] then key = KEYS[2] end redis.call('get', key)
 		pcall(redis.call, 'get', KEYS[1]) pcall(function() redis.call('get', KEYS[1]) end)
 		if redis.replicate_commands then return cjson.encode(redis.REDIS_VERSION) end`
 	openScripts = `syntax error
@@ -42,6 +43,7 @@ const (
 		redis.call(ARGV[1], KEYS[1])
 		redis.call('object', ARGV[1], KEYS[1])
 		redis.call()
+		KEYS = ARGV
 		redis.call('select', 1)
 		redis.call('move', KEYS[1], 1)
 		redis.call('copy', KEYS[1], KEYS[2], 'db', 1)

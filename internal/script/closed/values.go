@@ -2,8 +2,8 @@ package closed
 
 import "sigrun/internal/script/lua/syntax"
 
-// value is what is known about the result of an expression: a constant, a builtin, a *parameter, an element or a
-// *function. It is nil if nothing is known.
+// value is what is known about the result of an expression: a constant, a builtin, a *parameter, an element, a
+// *variable or a *function. It is nil if nothing is known.
 type value any
 
 // constant is a string, or a small integer in decimal.
@@ -19,11 +19,18 @@ type parameter struct {
 // element is the result of indexing a parameter.
 type element struct{ of *parameter }
 
+// variable is a local that its own function assigns to. All its values escape, but it can still serve as a key.
+type variable struct {
+	values    []value // all that it may hold; never a *variable
+	mustBeKey bool
+}
+
 // function is the summary of a Lua function. It is complete once the body has been visited.
 type function struct {
-	tree   *syntax.Function
-	params []*parameter
-	open   bool // whatever the arguments are
+	tree      *syntax.Function
+	params    []*parameter
+	variables []*variable
+	open      bool // whatever the arguments are
 }
 
 // closedAsEntryPoint reports whether f is closed if its first argument is KEYS and the others are unknown.
@@ -95,6 +102,8 @@ func (a *analysis) read(v value) value {
 func (a *analysis) requireKey(v value) {
 	switch v := v.(type) {
 	case *parameter:
+		v.mustBeKey = true
+	case *variable:
 		v.mustBeKey = true
 	case element:
 		v.of.mustBeKeys = true

@@ -17,17 +17,40 @@ func (a *analysis) function(tree *syntax.Function) *function {
 		a.declare(local, p)
 	}
 	a.block(tree.Body)
+	for _, v := range f.variables { // only now are all their values and uses known
+		if v.mustBeKey {
+			for _, held := range v.values {
+				a.requireKey(held)
+			}
+		}
+	}
 	a.current = outer
 	return f
 }
 
 // declare gives a local its initial value.
 func (a *analysis) declare(local *syntax.Local, v value) {
-	if local.Assigned {
-		a.escape(v)
+	if !local.Assigned {
+		a.locals[local] = v
 		return
 	}
-	a.locals[local] = v
+	a.escape(v)
+	if !local.SetByClosure {
+		declared := &variable{}
+		a.locals[local] = declared
+		a.current.variables = append(a.current.variables, declared)
+		a.store(local, v)
+	}
+}
+
+// store adds v to the values of a local, if they are being collected.
+func (a *analysis) store(local *syntax.Local, v value) {
+	if _, isVariable := v.(*variable); isVariable {
+		v = nil // or the variables would have to be checked in the order of their dependencies
+	}
+	if target, ok := a.locals[local].(*variable); ok {
+		target.values = append(target.values, v)
+	}
 }
 
 func (a *analysis) block(body []syntax.Stmt) {
@@ -85,15 +108,18 @@ func (a *analysis) statement(s syntax.Stmt) {
 }
 
 func (a *analysis) assign(s *syntax.AssignStmt) {
-	for _, target := range s.Targets {
+	values := a.list(s.Values)
+	a.escapeAll(values)
+	for i, target := range s.Targets {
 		switch target := target.(type) {
+		case *syntax.LocalExpr:
+			a.store(target.Local, values.at(i))
 		case *syntax.IndexExpr:
 			a.use(target.Object, target.Key)
 		case *syntax.GlobalExpr:
 			a.giveUp()
 		}
 	}
-	a.use(s.Values...)
 }
 
 // iterate visits the expressions after "in", and returns the value of the loop's second variable. pairs and ipairs
