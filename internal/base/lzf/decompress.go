@@ -5,13 +5,17 @@ package lzf
 // nothing is allocated for a length that src can't yield. dst and src must not
 // overlap.
 func Append(dst, src []byte, n int) ([]byte, error) {
-	if got, err := Len(src); err != nil || got != n {
+	if hasRoom := uint(n) <= uint(cap(dst)-len(dst)); !hasRoom {
+		// Only an allocation is worth an extra pass to verify n.
+		if got, err := Len(src); err != nil || got != n {
+			return dst, ErrCorrupt
+		}
+	}
+	out := grow(dst, n)
+	if used, got := Continue(out[len(dst):], 0, src); used != len(src) || got != n {
 		return dst, ErrCorrupt
 	}
-	start := len(dst)
-	dst = grow(dst, n)
-	Continue(dst[start:], 0, src)
-	return dst, nil
+	return out, nil
 }
 
 // MaxInstruction is the length of the longest instruction in bytes.
@@ -19,9 +23,12 @@ const MaxInstruction = 1 + maxLiteral
 
 // Continue decompresses a stream that comes in pieces. out[:to] is the result so far, and src
 // begins with the next instruction. It returns how many bytes of src it used, and the new to. It
-// stops before an instruction that is cut off, or reaches beyond either end of out.
+// stops before an instruction that is cut off, or reaches beyond either end of out. It may overwrite out[next:].
 func Continue(out []byte, to int, src []byte) (used, next int) {
 	for used < len(src) {
+		if len(src)-used > MaxInstruction {
+			used, to = copyBlocks(out, to, src, used)
+		}
 		ctrl, at := int(src[used]), used+1
 		if ctrl < maxLiteral {
 			if ctrl >= min(len(src)-at, len(out)-to) {
@@ -46,6 +53,43 @@ func Continue(out []byte, to int, src []byte) (used, next int) {
 		used, to = at+1, repeat(out, to, distance, length)
 	}
 	return used, to
+}
+
+// block is what copyBlocks copies for each instruction.
+type block = [maxLiteral]byte
+
+// copyBlocks is the fast path of Continue, from src[at] on. It returns the new at and to. It stops near the end of
+// either buffer, always leaving a byte of src, and before a repeat that is invalid, overlaps itself or exceeds a block.
+//
+// In text, an instruction yields only a few bytes, and a copy of the exact length spends its time on mispredicted
+// branches. So this loop always copies a whole block, and the next instruction overwrites the excess.
+func copyBlocks(out []byte, to int, src []byte, at int) (used, next int) {
+	for at < len(src)-MaxInstruction && to <= len(out)-len(block{}) {
+		in := (*[MaxInstruction]byte)(src[at : at+MaxInstruction])
+		ctrl := int(in[0])
+		if ctrl < maxLiteral {
+			copyBlock(blockAt(out, to), (*block)(in[1:]))
+			at, to = at+ctrl+2, to+ctrl+1
+			continue
+		}
+		long := (ctrl>>5 + 1) >> 3 // 1 if a length byte follows, else 0
+		length := ctrl>>5 + 2 + int(in[1])*long
+		distance := (ctrl&0x1f)<<8 + int(in[1+long]) + 1
+		if distance > to || distance < length || length > len(block{}) {
+			break
+		}
+		copyBlock(blockAt(out, to), blockAt(out, to-distance))
+		at, to = at+2+long, to+length
+	}
+	return at, to
+}
+
+func blockAt(p []byte, i int) *block { return (*block)(p[i : i+len(block{}) : i+len(block{})]) }
+
+// copyBlock copies in halves, because Go calls memmove for larger arrays that may overlap.
+func copyBlock(dst, src *block) {
+	*(*[16]byte)(dst[:]) = [16]byte(src[:])
+	*(*[16]byte)(dst[16:]) = [16]byte(src[16:])
 }
 
 // repeat copies n bytes of out from distance bytes before to, and returns the

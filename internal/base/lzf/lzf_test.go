@@ -95,13 +95,51 @@ func TestDamaged(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if out, err := Append([]byte("keep"), packed, c.n); err != ErrCorrupt || string(out) != "keep" {
-			t.Errorf("%s: got %q, %v", c.name, out, err)
+		for _, dst := range [][]byte{[]byte("keep")[:4:4], append(make([]byte, 0, 64), "keep"...)} {
+			if out, err := Append(dst, packed, c.n); err != ErrCorrupt || string(out) != "keep" {
+				t.Errorf("%s: got %q, %v", c.name, out, err)
+			}
 		}
 	}
 	if out, err := Append(nil, nil, 0); err != nil || len(out) != 0 {
 		t.Errorf("nothing: got %q, %v", out, err)
 	}
+}
+
+// TestAgainstBytewiseCopies decodes instructions that no compressor would choose, whole and in two pieces.
+func TestAgainstBytewiseCopies(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		packed, want, valid := []byte{0, 'a'}, []byte{'a'}, true
+		for range rapid.IntRange(20, 100).Draw(t, "instructions") {
+			if rapid.Bool().Draw(t, "literal") {
+				text := rapid.SliceOfN(rapid.Byte(), 1, maxLiteral).Draw(t, "text")
+				packed = append(append(packed, byte(len(text)-1)), text...)
+				want = append(want, text...)
+				continue
+			}
+			n := rapid.IntRange(minRepeat, maxRepeat).Draw(t, "length")
+			distance := rapid.IntRange(1, min(len(want)+1, maxDistance)).Draw(t, "distance")
+			valid = valid && distance <= len(want)
+			packed = append(packed, byte(min(n-2, 7)<<5|(distance-1)>>8))
+			if n >= 9 {
+				packed = append(packed, byte(n-9))
+			}
+			packed = append(packed, byte(distance-1))
+			for range n {
+				want = append(want, want[max(len(want)-distance, 0)])
+			}
+		}
+		got, err := Append(make([]byte, 0, len(want)), packed, len(want))
+		if valid != (err == nil) || valid && !bytes.Equal(got, want) {
+			t.Fatalf("got %x, %v, want %x", got, err, want)
+		}
+		got = make([]byte, len(want))
+		used, to := Continue(got, 0, packed[:rapid.IntRange(0, len(packed)).Draw(t, "cut")])
+		Continue(got, to, packed[used:])
+		if valid && !bytes.Equal(got, want) {
+			t.Fatalf("in pieces: got %x, want %x", got, want)
+		}
+	})
 }
 
 func TestAllocs(t *testing.T) {
@@ -124,6 +162,9 @@ func FuzzAppend(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, packed []byte, n int) {
 		out, err := Append(nil, packed, n)
+		if inPlace, err2 := Append(make([]byte, 0, 4096), packed, n); err2 != err || !bytes.Equal(inPlace, out) {
+			t.Fatalf("with room: %x, %v; without: %x, %v", inPlace, err2, out, err)
+		}
 		if err == nil && len(out) != n {
 			t.Fatalf("got %d bytes, want %d", len(out), n)
 		}

@@ -226,6 +226,7 @@ var errStopped = errors.New("damage was found earlier in the file")
 func (c *crew) wholeKeys(l *loader, p []byte, r *run) (n int) {
 	r.records = r.records[:0]
 	c.scan.Reset(p)
+	c.scan.skimming = true // the worker that decompresses a string finds its damage
 	for {
 		code, err := c.scan.Byte()
 		if err != nil {

@@ -35,6 +35,8 @@ type Reader struct {
 	base   int64 // offset of buf[0]
 	srcErr error // why src gives no more
 
+	skimming bool // SkipString does not look into compressed strings; Reset clears it
+
 	summing bool
 	summed  int // buf[:summed] is in crc
 	crc     uint64

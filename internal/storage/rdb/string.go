@@ -117,7 +117,7 @@ func (r *Reader) appendLZF(dst []byte, size, n uint64) ([]byte, error) {
 }
 
 // SkipString reads over a string. It costs no memory except for compressed ones larger
-// than the buffer, and finds all the damage that String finds.
+// than the buffer, and finds all the damage that String finds, unless r is skimming.
 func (r *Reader) SkipString() error {
 	n, special, err := r.length()
 	switch {
@@ -134,7 +134,7 @@ func (r *Reader) SkipString() error {
 		return err
 	}
 	p, err := r.Bytes(size)
-	if err != nil {
+	if err != nil || r.skimming {
 		return err
 	}
 	if got, err := lzf.Len(p); err != nil || uint64(got) != n {
