@@ -95,6 +95,21 @@ func genField(x *operand, c *field) eval {
 	}
 }
 
+// genGlobalField makes a field of a global, such as redis.call or math.floor, with one closure instead of two.
+//
+//go:noinline
+func genGlobalField(global, c *field) eval {
+	return func(f *frame) Value {
+		env := f.t.State.envOf(f.fn)
+		if obj := global.cached(f, env); obj != nil && obj.Kind() == KindTable {
+			if p := c.cached(f, obj.o.table); p != nil && !p.IsNil() {
+				return *p
+			}
+		}
+		return c.get(f, global.get(f, env.Value()))
+	}
+}
+
 // genIndex makes x[y].
 //
 //go:noinline

@@ -216,7 +216,11 @@ func (c compiler) eval(e syntax.Expr) eval {
 		return genGlobal(c.field(e.Name, c.at(e.Line)))
 	case *syntax.IndexExpr:
 		if name, ok := constantString(e.Key); ok {
-			return genField(new(c.operand(e.Object)), c.field(name, c.named(e.Object, e.Line)))
+			member := c.field(name, c.named(e.Object, e.Line))
+			if global, ok := e.Object.(*syntax.GlobalExpr); ok {
+				return genGlobalField(c.field(global.Name, c.at(global.Line)), member)
+			}
+			return genField(new(c.operand(e.Object)), member)
 		}
 		if i, ok := constantIndex(e.Key); ok {
 			return genElement(new(c.operand(e.Object)), i, c.named(e.Object, e.Line))
