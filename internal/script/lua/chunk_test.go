@@ -37,7 +37,7 @@ func TestCodeEstimates(t *testing.T) {
 	}
 	for _, dense := range []string{
 		"x=x+1 ", "x=g+g+g+g+g+g+g+g ", "x=g.a.a.a.a.a.a.a ", "x={g,g,g,g,g,g,g} ", "x=########g ", "x=#g<#g<#g<#g ",
-		"g()()()()()",
+		"g()()()()()", "x=x+x+x+x+x+x+x+x ", "x={x+x,x+x,x+x,x+x} ",
 	} {
 		src := "local x " + strings.Repeat(dense, 2000)
 		if _, size := compiledSize(t, src); size > lua.CodeBytes(len(src)) {

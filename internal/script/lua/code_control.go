@@ -149,7 +149,7 @@ func (l *numericFor) count(f *frame, i, limit, step int64) signal {
 				st.checkAt(l.at)
 			}
 			if uint(l.slot) < uint(len(f.regs)) {
-				f.regs[l.slot] = Number(float64(i))
+				f.regs[l.slot].setNumber(float64(i))
 			}
 			if sig := l.body.run(f); sig != next {
 				return afterLoop(sig)

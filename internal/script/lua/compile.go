@@ -10,10 +10,13 @@ import (
 type compiler struct {
 	source *source
 	sites  map[site]*site // equal sites share their memory
+
+	// fallback is set in the copy that compiles the general closures behind a formula. They need no formulas.
+	fallback bool
 }
 
 func compile(tree *syntax.Chunk, s *source) *proto {
-	return compiler{s, map[site]*site{}}.function(&tree.Function)
+	return compiler{source: s, sites: map[site]*site{}}.function(&tree.Function)
 }
 
 func (c compiler) share(s site) *site {
@@ -177,11 +180,11 @@ func (c compiler) assignment(s *syntax.AssignStmt) exec {
 }
 
 func (c compiler) setRegister(slot int, val syntax.Expr) exec {
-	general := genSetRegister(slot, new(c.operand(val)))
-	if l := asLeaf(val, leafArith); l != nil {
-		return genLeafSet(l, slot, general)
+	if op := asOperation(val, maxFormulaDepth); op != nil {
+		c.fallback = true
+		return op.genSet(slot, genSetRegister(slot, new(c.operand(val))))
 	}
-	return general
+	return genSetRegister(slot, new(c.operand(val)))
 }
 
 func (c compiler) setVariable(e syntax.Expr, line int) setter {
@@ -261,12 +264,13 @@ func (c compiler) operator(e syntax.Expr) eval {
 		x, at := c.operand(e.X), c.named(e.X, e.Line)
 		return func(f *frame) Value { return f.length(x.get(f), at) }
 	case *syntax.BinaryExpr:
+		if op := asOperation(e, maxFormulaDepth); op != nil && !c.fallback {
+			c.fallback = true
+			return op.genValue(c.operator(e))
+		}
 		if gen := arithmetic[e.Op]; gen != nil {
 			b := c.pair(e.X, e.Y, e.Line)
 			b.atY = c.named(e.Y, e.Line)
-			if l := asLeaf(e, leafArith); l != nil {
-				return genLeafArith(l, gen(b))
-			}
 			return gen(b)
 		}
 	}
@@ -289,7 +293,7 @@ func (c compiler) test(e syntax.Expr) test {
 	case *syntax.BinaryExpr:
 		if gen := comparisons[e.Op]; gen != nil {
 			general := gen(c.keptPair(e.X, e.Y, e.Line))
-			if l := asLeaf(e, leafOrder); l != nil {
+			if l := asLeaf(e); l != nil {
 				return genLeafOrder(l, general)
 			}
 			return general

@@ -5,7 +5,7 @@
 // tree is compiled into Go closures (compile.go walks it, code_*.go has the closures): an expression becomes a
 // func(*frame) Value, a statement a func(*frame) signal. There is no byte code, so what an operation needs (constants,
 // slots, names for errors) is bound once. The call of a closure costs about as much as an instruction of C Lua, so
-// speed comes from making fewer calls; see operand, leaf and field. The libraries are in package stdlib.
+// speed comes from making fewer calls; see operand, formula, leaf and field. Package stdlib has the libraries.
 //
 // A Value takes two words, and numbers are never allocated. Each thread keeps the
 // registers of all its active functions in one growing slice. Arguments are evaluated

@@ -128,10 +128,10 @@ func inPlace(e syntax.Expr) (o operand, ok bool) {
 	return o, false
 }
 
-// asLeaf returns e as a leaf if it is one and its operator is among ops, else nil.
-func asLeaf(e syntax.Expr, ops string) *leaf {
+// asLeaf returns e as a leaf if it is one, else nil.
+func asLeaf(e syntax.Expr) *leaf {
 	b, ok := plain(e).(*syntax.BinaryExpr)
-	if !ok || strings.IndexByte(ops, b.Op) < 0 {
+	if !ok || strings.IndexByte("<>lg", b.Op) < 0 {
 		return nil
 	}
 	x, okX := inPlace(b.X)

@@ -109,19 +109,10 @@ func (f *frame) rawSet(tb *Table, k, v Value, s *site) {
 var arithEvents = map[byte]string{'+': "__add", '-': "__sub", '*': "__mul", '/': "__div", '%': "__mod", '^': "__pow"}
 
 func arith(op byte, a, b float64) float64 {
-	switch op {
-	case '+':
-		return a + b
-	case '-':
-		return a - b
-	case '*':
-		return a * b
-	case '/':
-		return a / b
-	case '%':
-		return modulo(a, b)
+	if op == '^' {
+		return num.Pow(a, b)
 	}
-	return num.Pow(a, b)
+	return compute(int(op), a, b)
 }
 
 // modulo is a % b. The conversion keeps Go from fusing two roundings into one.

@@ -58,6 +58,14 @@ var Nil = Value{}
 // Number makes a number.
 func Number(n float64) Value { return Value{&numberObject, n} }
 
+// setNumber is *v = Number(n), but stores no pointer if v holds a number already.
+func (v *Value) setNumber(n float64) {
+	v.n = n
+	if v.o != &numberObject {
+		v.o = &numberObject
+	}
+}
+
 // Bool makes a boolean.
 func Bool(b bool) Value {
 	if b {
