@@ -7,17 +7,16 @@ import "encoding/binary"
 // jones is the CRC-64 polynomial of David T. Jones, bits reversed.
 const jones = 0x95ac9329ac4bc9b5
 
+// timesX multiplies a bit-reversed remainder by x, modulo the polynomial.
+func timesX(r uint64) uint64 { return r>>1 ^ (r&1)*jones }
+
 // crc64Tables[k][b] is the CRC of byte b followed by k zero bytes. Sixteen of
 // them take a step of 16 bytes with independent lookups.
 var crc64Tables = func() (t [16][256]uint64) {
 	for b := range t[0] {
 		crc := uint64(b)
 		for range 8 {
-			carry := crc & 1
-			crc >>= 1
-			if carry != 0 {
-				crc ^= jones
-			}
+			crc = timesX(crc)
 		}
 		t[0][b] = crc
 	}
@@ -36,7 +35,9 @@ func Checksum(p []byte) uint64 { return Update(0, p) }
 
 // Update returns the CRC-64 of the bytes that crc stands for, followed by
 // p. It starts from 0.
-func Update(crc uint64, p []byte) uint64 {
+func Update(crc uint64, p []byte) uint64 { return updateByTables(updateFast(crc, p)) }
+
+func updateByTables(crc uint64, p []byte) uint64 {
 	t := &crc64Tables
 	for len(p) >= 16 {
 		a := crc ^ binary.LittleEndian.Uint64(p)

@@ -29,6 +29,22 @@ func TestCRC64Model(t *testing.T) {
 	})
 }
 
+// TestAllLengths covers both methods, every remainder of a block, and every alignment.
+func TestAllLengths(t *testing.T) {
+	table, data := crc64.MakeTable(jones), make([]byte, 1000)
+	for i := range data {
+		data[i] = byte(i * i / 7)
+	}
+	crc := uint64(0)
+	for i := range data {
+		want := ^crc64.Update(^crc, table, data[i:])
+		if Update(crc, data[i:]) != want || updateByTables(crc, data[i:]) != want {
+			t.Fatalf("wrong checksum of %d bytes", len(data)-i)
+		}
+		crc = want
+	}
+}
+
 func TestAllocs(t *testing.T) {
 	key := []byte("user:{1000}:profile")
 	if n := testing.AllocsPerRun(100, func() { _ = Checksum(key) }); n != 0 {
