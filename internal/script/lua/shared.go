@@ -19,7 +19,7 @@ import (
 type SharedLimit struct{ reserved atomic.Int64 }
 
 // A run may always allocate this fraction of the limit, and at least minAllowance bytes.
-const allowanceDivisor, minAllowance = 64, 1 << 20
+const allowanceDivisor, minAllowance = 1024, 1 << 20
 
 // quota bounds State.used during a run. The difference between its two fields is reserved in the SharedLimit.
 type quota struct {
