@@ -78,10 +78,7 @@ type certInfos struct{ server, client, ca tlsconfig.Info }
 
 // clientSums are sums over all clients, maxima, and the pause that holds clients back.
 type clientSums struct {
-	memory      int
-	maxIn       int
-	maxOut      int
-	watching    int
+	session.Sums
 	watchedKeys int
 	pause       pause
 }
@@ -109,7 +106,7 @@ func gather(w *exec.Worker, s Server, words [][]byte) *report {
 		r.traffic.in += in
 		r.traffic.out += out
 	}
-	r.clients = sumClients(w)
+	r.clients.Sums = e.Sessions.Sums()
 	r.clients.pause = r.currentPause()
 	e.Host.Census.Update(w.Tx, r.chosen.has("keyspace"))
 	r.data.databases, r.clients.watchedKeys = e.Host.Census.Totals()
@@ -135,20 +132,6 @@ func gather(w *exec.Worker, s Server, words [][]byte) *report {
 // them, lose its connection, and with some options forget them.
 func (r *report) pretendToLoad() {
 	r.load = loadInfo{LoadInfo: persist.LoadInfo{Began: r.wall / 1e6}, blocks: true}
-}
-
-func sumClients(w *exec.Worker) (sums clientSums) {
-	all, view := &w.Engine().Sessions, w.Turn.View()
-	all.Each(func(s *session.Session) {
-		u := view.Usage(s)
-		sums.memory += u.Memory
-		sums.maxIn = max(sums.maxIn, u.Unread)
-		sums.maxOut = max(sums.maxOut, u.Unsent)
-		if s.Multi.Watched() > 0 {
-			sums.watching++
-		}
-	})
-	return sums
 }
 
 // hub returns the server's subscriptions.

@@ -56,7 +56,7 @@ var memoryRows = []row{
 	{"mem_total_replication_buffers", num(func(r *report) int64 { return r.repl.Memory })},
 	{"mem_replicas_repl_buffer", num(func(r *report) int64 { return r.repl.Buffered })},
 	{"mem_clients_slaves", num(func(r *report) int64 { return r.repl.ReplicaMemory })},
-	{"mem_clients_normal", num(func(r *report) int64 { return int64(r.clients.memory) })},
+	{"mem_clients_normal", num(func(r *report) int64 { return r.clients.Memory })},
 	{"mem_cluster_links", num(func(r *report) int64 { _, bytes := r.cluster.Usage(); return bytes })},
 	{"mem_cluster_slot_import", num(func(r *report) int64 { return r.slots.ImportMemory })},
 	{"mem_cluster_slot_export", num(func(r *report) int64 { return r.slots.ExportMemory })},
@@ -77,7 +77,7 @@ func provided(r *report) int64 { return r.mem.Provided() }
 
 // overhead is what is used for anything but keys and values.
 func overhead(r *report) int64 {
-	return min(r.mem.Startup+r.mem.Scripts+r.mem.Tables+int64(r.clients.memory), used(r))
+	return min(r.mem.Startup+r.mem.Scripts+r.mem.Tables+r.clients.Memory, used(r))
 }
 
 func dataset(r *report) int64 { return used(r) - overhead(r) }

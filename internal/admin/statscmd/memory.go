@@ -8,7 +8,6 @@ import (
 	"sigrun/internal/cluster/slots"
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
-	"sigrun/internal/exec/session"
 	"sigrun/internal/repl/link"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/value"
@@ -154,7 +153,8 @@ func memoryDoctor(c *command.Ctx) error {
 			"The process holds "+strconv.FormatInt(waste, 10)+
 				" bytes more than it uses, an overhead of more than 40%. Free blocks are scattered among used ones. Defragmentation returns them unless activedefrag was set to no; MEMORY PURGE does it at once.")
 	}
-	if clients, memory := clientsOf(c, e); clients > 0 && memory/clients > bigClients {
+	clients, memory := e.Sessions.Counts.Clients.Load(), e.Host.Clients.Load()
+	if clients > 0 && memory/clients > bigClients {
 		advice = append(advice,
 			"Clients take more than 200 kB each on average. Some send faster than they read replies, or send large requests: see CLIENT LIST.")
 	}
@@ -167,16 +167,6 @@ func memoryDoctor(c *command.Ctx) error {
 	}
 	c.W.Verbatim("txt", []byte(text))
 	return nil
-}
-
-// clientsOf counts the clients and the bytes that they take.
-func clientsOf(c *command.Ctx, e *exec.Engine) (clients, memory int64) {
-	w := exec.WorkerOf(c)
-	e.Sessions.Each(func(s *session.Session) {
-		clients++
-		memory += int64(w.Turn.View().Usage(s).Memory)
-	})
-	return clients, memory
 }
 
 // keysIn is how many keys a database has.
@@ -202,7 +192,7 @@ type figures struct {
 func gather(c *command.Ctx) figures {
 	e := exec.EngineOf(c)
 	f := figures{Memory: e.Host.Meter.Read()}
-	_, f.clients = clientsOf(c, e)
+	f.clients = e.Host.Clients.Load()
 	s := &e.Host.Scripts
 	f.evals, f.functions = s.CachedBytes.Load(), s.LibraryBytes.Load()
 	here := c.Tx.DB()

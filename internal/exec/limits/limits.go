@@ -42,6 +42,9 @@ func (g *Guard) Patrol() {
 	g.patrolTime = g.Turn.Now
 	for range min(n, max(n*int(elapsed)/1000, 10)) {
 		g.patrolSlot = (g.patrolSlot + 1) % len(roster.All)
+		if g.patrolSlot == 0 {
+			roster.BeginRound()
+		}
 		g.inspect(roster.All[g.patrolSlot])
 	}
 	g.EvictClients()

@@ -129,11 +129,8 @@ func (x *Executor) watch(c *command.Ctx, s *session.Session) error {
 	if s.Is(session.InMulti) {
 		return command.ReplyError("ERR WATCH inside MULTI is not allowed")
 	}
-	if s.Multi.Watch == nil {
-		s.Multi.Watch, s.Multi.Used = &keyspace.Watcher{}, true
-	}
 	for _, k := range c.Keys {
-		c.Tx.Watch(s.Multi.Watch, k)
+		c.Tx.Watch(s.Watcher(), k)
 	}
 	c.W.OK()
 	return nil
@@ -147,6 +144,7 @@ func (x *Executor) unwatch(c *command.Ctx, s *session.Session) error {
 
 func (x *Executor) forgetWatched(s *session.Session) {
 	if w := s.Multi.Watch; w != nil && w.Len() > 0 {
+		w.Uncount() // now, because unwatch may have to wait for a slow command
 		unwatch(x.Turn, w)
 	}
 	s.Multi.Watch = nil

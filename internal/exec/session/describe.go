@@ -26,9 +26,7 @@ func (v View) Usage(s *Session) Usage {
 	}
 	u := s.Usage
 	u.NetIn += uint64(s.Input.Parsed + s.Input.Parser.Scanned() + u.Unread)
-	if s.Link != nil {
-		u.Unsent += s.Link.Unsent()
-	}
+	u.Unsent = s.unsent()
 	return u
 }
 

@@ -93,7 +93,13 @@ func (r *Registry) Each(f func(s *Session)) {
 // Roster is the sessions of one worker.
 type Roster struct {
 	All []*Session // in no particular order
+
+	// The roster's parts of Sums.
+	thisRound, lastRound Peaks
+	watching             atomic.Int64 // a session that moves stays in the count of the roster on which it called WATCH
 }
+
+func (s *Session) roster() *Roster { return &s.registry.Rosters[s.Worker] }
 
 func (r *Roster) add(s *Session) {
 	s.slot = len(r.All)
@@ -107,4 +113,7 @@ func (r *Roster) remove(s *Session) {
 	r.All[s.slot], moved.slot = moved, s.slot
 	r.All[last] = nil
 	r.All = r.All[:last]
+	if last == 0 { // an empty roster has no further rounds
+		r.thisRound, r.lastRound = Peaks{}, Peaks{}
+	}
 }

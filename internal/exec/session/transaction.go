@@ -15,6 +15,18 @@ type Transaction struct {
 	Used  bool              // the session has called MULTI or WATCH at least once
 }
 
+// Watcher returns s.Multi.Watch, and creates it if needed. The caller is about to watch a key.
+func (s *Session) Watcher() *keyspace.Watcher {
+	t := &s.Multi
+	if t.Watch == nil {
+		t.Watch, t.Used = new(keyspace.Watcher), true
+		if s.Conn != nil {
+			t.Watch.CountIn(&s.roster().watching)
+		}
+	}
+	return t.Watch
+}
+
 // WatchChanged reports whether a watched key may have changed.
 func (t *Transaction) WatchChanged() bool { return t.Watch != nil && t.Watch.MayHaveChanged() }
 

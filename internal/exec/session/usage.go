@@ -31,6 +31,7 @@ func (s *Session) Measure() {
 	if s.Is(Closing) {
 		return // its memory is about to be free
 	}
+	s.roster().thisRound.raise(Peaks{s.Usage.Unread, s.unsent()})
 	own, shared := c.Memory()
 	if s.Is(Replica) {
 		// Its output is a part of the feed. To evict keys for that would only add to it.
@@ -44,6 +45,14 @@ func (s *Session) Measure() {
 		n += s.Wait.Saved.Memory()
 	}
 	s.setMemory(n, shared)
+}
+
+// unsent is Usage.Unsent, plus the part of the feed that a replica has yet to get.
+func (s *Session) unsent() int {
+	if s.Link == nil {
+		return s.Usage.Unsent
+	}
+	return s.Usage.Unsent + s.Link.Unsent()
 }
 
 // setMemory updates what s takes, and the sum over all clients.

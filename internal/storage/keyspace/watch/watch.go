@@ -33,7 +33,21 @@ type Watcher struct {
 	changed atomic.Bool
 	byKey   atomic.Bool // not only because a database was emptied or replaced
 	keys    []*entry
-	bytes   int // of their names
+	bytes   int                          // of their names
+	count   atomic.Pointer[atomic.Int64] // see CountIn
+}
+
+// CountIn adds one to n, until a watched key changes or Unwatch or Uncount is called. w watches nothing yet.
+func (w *Watcher) CountIn(n *atomic.Int64) {
+	n.Add(1)
+	w.count.Store(n)
+}
+
+// Uncount undoes CountIn, at most once. It needs no shard.
+func (w *Watcher) Uncount() {
+	if n := w.count.Swap(nil); n != nil {
+		n.Add(-1)
+	}
 }
 
 // Table is the watched keys of one shard, whose lock guards it. The zero value is empty.
@@ -89,6 +103,7 @@ func (t *Table) Changed(db int, key []byte, gone bool) {
 		}
 		e.watcher.changed.Store(true)
 		e.watcher.byKey.Store(true)
+		e.watcher.Uncount()
 	}
 }
 
@@ -162,5 +177,6 @@ func (w *Watcher) Unwatch() {
 		list[last] = nil
 		e.table.entries[e.name] = list[:last]
 	}
+	w.Uncount()
 	*w = Watcher{} // no writer can reach it any more
 }

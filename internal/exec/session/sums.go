@@ -1,0 +1,32 @@
+package session
+
+// Sums are figures about all clients together. They are kept up to date as sessions change, so reading them visits no
+// session. Memory and Peaks follow Session.Measure, which each loop calls for all its sessions in rounds of a second.
+type Sums struct {
+	Peaks          // of the present round and the one before
+	Memory   int64 // the sum of Usage.Memory
+	Watching int64 // clients that watch keys, none of which has changed
+}
+
+// Peaks are the most input and output that any one client had waiting, in bytes.
+type Peaks struct{ Unread, Unsent int }
+
+func (p *Peaks) raise(to Peaks) {
+	p.Unread = max(p.Unread, to.Unread)
+	p.Unsent = max(p.Unsent, to.Unsent)
+}
+
+// Sums returns the present figures. The caller holds all gates.
+func (r *Registry) Sums() Sums {
+	sums := Sums{Memory: r.Host.Clients.Load()}
+	for i := range r.Rosters {
+		roster := &r.Rosters[i]
+		sums.raise(roster.thisRound)
+		sums.raise(roster.lastRound)
+		sums.Watching += roster.watching.Load()
+	}
+	return sums
+}
+
+// BeginRound says that all sessions of r have been measured since the last call. Older peaks are forgotten.
+func (r *Roster) BeginRound() { r.lastRound, r.thisRound = r.thisRound, Peaks{} }
