@@ -52,6 +52,7 @@ const (
 	Budgeted       // gets a budget, as the commands of modules do; see Ctx.Budget
 	Optimistic     // reads its keys with Ctx.ReadEach, and so need not hold all their shards at once
 	SideEffects    // changes something besides keys, so a script that is being debugged cannot undo it
+	VisitsLoops    // takes the gates one at a time; a transaction cannot give up its own, and so needs all shards
 
 	// These commands may use keys that are not among their arguments. On its own, such a command locks the shards of
 	// those keys itself. A transaction has to lock them beforehand, and so needs all shards.
@@ -260,7 +261,7 @@ func (s *Spec) Everywhere(argv [][]byte) bool {
 
 // NeedsAllWhenNested reports whether a transaction or a script has to lock all shards for the command line argv.
 func (s *Spec) NeedsAllWhenNested(argv [][]byte) bool {
-	return s.Everywhere(argv) || s.Any(UndeclaredKeys|IndexedKeys)
+	return s.Everywhere(argv) || s.Any(UndeclaredKeys|IndexedKeys|VisitsLoops)
 }
 
 // RunsScript reports whether s is EVAL, FCALL or one of their variants.

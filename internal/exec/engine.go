@@ -133,8 +133,8 @@ func NewEngine(o Options) *Engine {
 	gates := &e.Keyspace.Gates
 	gates.Lent = e.lent
 	for i := range o.Loops {
-		e.loops = append(e.loops, new(loop))
-		e.loops[i].worker = e.addWorker(i, gates.NewLoopGate())
+		e.loops = append(e.loops, &loop{gate: gates.NewLoopGate()})
+		e.loops[i].worker = e.addWorker(i, e.loops[i].gate.Sibling())
 	}
 	return e
 }

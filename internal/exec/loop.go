@@ -5,12 +5,14 @@ import (
 
 	"sigrun/internal/base/event"
 	"sigrun/internal/net/netio"
+	"sigrun/internal/storage/keyspace"
 )
 
 // loop is what the workers of one event loop share. Their common gate guards it.
 type loop struct {
-	worker *Worker   // serves the loop now; the goroutine that runs the loop may read it without the gate
-	spares []*Worker // idle, for the next hand-over
+	gate   *keyspace.Gate // a sibling of the workers' gates, for visitors
+	worker *Worker        // serves the loop now; the goroutine that runs the loop may read it without the gate
+	spares []*Worker      // idle, for the next hand-over
 
 	detached int          // workers that run a slow command beside the loop
 	rejoined event.Signal // fires when detached falls

@@ -5,7 +5,8 @@
 //	hello.go       HELLO and AUTH
 //	client.go      CLIENT subcommands for the caller's connection
 //	filter.go      the filters of CLIENT LIST and CLIENT KILL
-//	others.go      CLIENT subcommands for other connections: LIST, KILL, PAUSE, UNBLOCK
+//	list.go        CLIENT LIST
+//	others.go      CLIENT subcommands for other connections: KILL, PAUSE, UNBLOCK
 //	tracking.go    CLIENT TRACKING and related subcommands
 //	monitor.go     MONITOR
 package clientcmd

@@ -20,12 +20,26 @@ type test func(s *session.Session) bool
 // filter is the conditions of CLIENT LIST or CLIENT KILL. A connection has to fit
 // all of them.
 type filter struct {
-	tests  map[string]test // by option, so that the last one of a name counts
-	skipMe bool
+	tests map[string]test  // by option, so that the last one of a name counts
+	ids   []uint64         // of the option ID, ascending and distinct
+	skip  *session.Session // the caller's own with SKIPME yes, or nil
 }
 
-func (f *filter) matches(c *command.Ctx, s *session.Session) bool {
-	if f.skipMe && s == exec.SessionOf(c) {
+// candidates returns the sessions that may match, apart from the link to a primary. The caller owns the slice.
+func (f *filter) candidates(all *session.Registry) (found []*session.Session) {
+	if len(f.ids) == 0 {
+		return all.Snapshot()
+	}
+	for _, id := range f.ids {
+		if s := all.Find(id); s != nil {
+			found = append(found, s)
+		}
+	}
+	return found
+}
+
+func (f *filter) matches(s *session.Session) bool {
+	if s == f.skip {
 		return false
 	}
 	for _, fits := range f.tests {
@@ -84,7 +98,7 @@ var options = []option{
 
 // parseFilter reads the options that follow the subcommand.
 func parseFilter(c *command.Ctx, skipMe bool) (*filter, error) {
-	f := &filter{tests: map[string]test{}, skipMe: skipMe}
+	f := &filter{tests: map[string]test{}}
 	ids := map[bool][]uint64{} // by whether they are those after NOT-ID
 	argv := c.Argv[2:]
 	for len(argv) > 0 {
@@ -96,7 +110,7 @@ func parseFilter(c *command.Ctx, skipMe bool) (*filter, error) {
 		case len(argv) == 1:
 			return nil, command.ErrSyntax
 		case command.Is(word, "skipme") && !not:
-			f.skipMe, err = parseYesNo(argv[1])
+			skipMe, err = parseYesNo(argv[1])
 		default:
 			err = f.parseOption(c, word, not, argv[1])
 		}
@@ -106,7 +120,15 @@ func parseFilter(c *command.Ctx, skipMe bool) (*filter, error) {
 		argv = argv[used:]
 	}
 	for not, list := range ids {
-		f.tests[optionKey("id", not)] = func(s *session.Session) bool { return slices.Contains(list, s.ID) != not }
+		slices.Sort(list)
+		f.tests[optionKey("id", not)] = func(s *session.Session) bool {
+			_, listed := slices.BinarySearch(list, s.ID)
+			return listed != not
+		}
+	}
+	f.ids = slices.Compact(slices.Clone(ids[false]))
+	if skipMe {
+		f.skip = exec.SessionOf(c)
 	}
 	return f, nil
 }

@@ -10,40 +10,13 @@ import (
 	"sigrun/internal/exec/session"
 )
 
-// CLIENT LIST [filter value ...]
-
-func list(c *command.Ctx) error {
-	if len(c.Argv) == 3 {
-		return command.ErrSyntax // also for ID, which may stand without a number elsewhere
-	}
-	f, err := parseFilter(c, false)
-	if err != nil {
-		return err
-	}
-	found, view := f.find(c), exec.WorkerOf(c).Turn.View()
-	descriptions := make([]session.Description, len(found))
-	for i, s := range found {
-		descriptions[i] = view.Describe(s)
-	}
-	exec.StopObserving(c)
-	exec.Preemptible(c, func() {
-		var text []byte
-		for i := range descriptions {
-			text = append(descriptions[i].Append(text), '\n')
-		}
-		c.W.Verbatim("txt", text)
+// find returns the connections that match, oldest first. The command holds all gates.
+func (f *filter) find(c *command.Ctx) []*session.Session {
+	all := &exec.EngineOf(c).Sessions
+	found := slices.DeleteFunc(f.candidates(all), func(s *session.Session) bool {
+		return s.Is(session.Closing) || !f.matches(s)
 	})
-	return nil
-}
-
-// find is the connections that fit, oldest first.
-func (f *filter) find(c *command.Ctx) (found []*session.Session) {
-	exec.EngineOf(c).Sessions.Each(func(s *session.Session) {
-		if f.matches(c, s) {
-			found = append(found, s)
-		}
-	})
-	if s := exec.EngineOf(c).Sessions.Primary(); s != nil && f.matches(c, s) {
+	if s := all.Primary(); s != nil && f.matches(s) {
 		found = append(found, s)
 	}
 	slices.SortFunc(found, func(a, b *session.Session) int { return int(int64(a.ID) - int64(b.ID)) })
@@ -152,13 +125,13 @@ func unblock(c *command.Ctx) error {
 	if !ok {
 		return command.ErrNotInteger
 	}
-	done := int64(0)
-	exec.EngineOf(c).Sessions.Each(func(s *session.Session) {
-		if s.ID == uint64(id) && exec.WorkerOf(c).Blocking.Unblock(s, why) {
-			done = 1
-		}
-	})
-	c.W.Int(done)
+	s := exec.EngineOf(c).Sessions.Find(uint64(id))
+	done := s != nil && exec.WorkerOf(c).Blocking.Unblock(s, why)
+	if done {
+		c.W.Int(1)
+	} else {
+		c.W.Int(0)
+	}
 	return nil
 }
 

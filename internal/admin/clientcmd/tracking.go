@@ -85,11 +85,7 @@ func findTarget(c *command.Ctx, arg []byte) (found *session.Session, err error) 
 	if !ok {
 		return nil, command.ErrNotInteger
 	}
-	exec.EngineOf(c).Sessions.Each(func(s *session.Session) {
-		if s.ID == uint64(id) {
-			found = s
-		}
-	})
+	found = exec.EngineOf(c).Sessions.Find(uint64(id))
 	if found == nil {
 		return nil, errNoTarget
 	}

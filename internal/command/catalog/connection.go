@@ -125,7 +125,7 @@ var connectionRows = rows{
 			},
 			{
 				Name: "client|list", Arity: -2, Since: "2.4.0",
-				Flags: admin | noScript | loading | stale | sentinel | allShards | noData, Categories: catConnection,
+				Flags: admin | noScript | loading | stale | sentinel | visitsLoops | noData, Categories: catConnection,
 				Tips:       tips("nondeterministic_output"),
 				Summary:    "Describes the connections that match a filter.",
 				Complexity: "O(N) for N connections",

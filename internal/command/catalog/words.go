@@ -37,6 +37,7 @@ const (
 	ofElement            = command.OfElement
 	ofValue              = command.OfValue
 	constantTime         = command.ConstantTime
+	visitsLoops          = command.VisitsLoops
 	noData               = command.NoData
 	budgeted             = command.Budgeted
 	sideEffects          = command.SideEffects

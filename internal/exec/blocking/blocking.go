@@ -72,6 +72,7 @@ func savedOf(r *waits.Request) *saved { return r.Saved.(*saved) }
 type result struct {
 	reply     []byte
 	uncounted bool       // the handler did not finish, so the call has yet to be counted
+	served    bool       // the handler finished during the wait, so only Session.Calls lacks the call
 	rejection string     // the error reply, if the command counts as rejected
 	denial    acl.Denial // for ACL LOG
 	wrote     bool       // the reply acknowledges a write
@@ -224,6 +225,9 @@ func (b *Clients) answer(w *saved, r result) {
 	}
 	s.Release(b.Turn.Now)
 	s.Wait, s.Push.Caching = nil, false
+	if r.served {
+		s.Calls++
+	}
 	if r.uncounted {
 		recorder.Called(s, w.spec)
 		recorder.Took(b.load(w), s, w.firstNanos)

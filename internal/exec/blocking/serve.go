@@ -142,7 +142,7 @@ func (b *Clients) runAgain(w *saved, handler command.Handler) {
 		b.Runner.Stats.Took(c, s, nanos)
 		w.chargeSlot(b.Runner.Stats, nanos, c.W.Buf)
 		b.Runner.Effects.Commit(c, s)
-		b.finish(w, result{reply: c.W.Buf, wrote: w.spec.Is(command.Write), term: s.Conn.Lease().Term()})
+		b.finish(w, result{reply: c.W.Buf, served: true, wrote: w.spec.Is(command.Write), term: s.Conn.Lease().Term()})
 	case next.OnKeys():
 		b.setRetry(w, next.Keys.RetryAt)
 	default:

@@ -97,10 +97,7 @@ func (g *Guard) EvictClients() {
 	}
 	g.Turn.Tx.Locks.Observe()
 	defer g.Turn.Tx.Unlock()
-	var all []*session.Session // including those that close once their output is sent
-	for i := range g.Sessions.Rosters {
-		all = append(all, g.Sessions.Rosters[i].All...)
-	}
+	all := g.Sessions.Snapshot() // including those that close once their output is sent
 	slices.SortFunc(all, func(a, b *session.Session) int { return b.Usage.Memory - a.Usage.Memory })
 	for _, s := range all {
 		if host.Clients.Load() <= limit {

@@ -48,7 +48,9 @@ type Recorder struct {
 func (r *Recorder) Called(s *session.Session, spec *command.Spec) {
 	r.Commands[spec.ID()].Calls++
 	r.Calls++
-	s.Calls++
+	if !s.Is(session.Held) { // a blocked client may belong to another loop, which counts the call when it replies
+		s.Calls++
+	}
 }
 
 // Failed counts the error that a handler returned.

@@ -10,7 +10,7 @@ import (
 )
 
 // View is the point from which a worker looks at sessions. To look at a session of
-// another worker, it must hold all gates.
+// another worker, it must hold that worker's gate.
 type View struct {
 	Worker  int
 	Now     int64    // Unix milliseconds
@@ -67,6 +67,9 @@ func (v View) Describe(s *Session) Description {
 	}
 	return d
 }
+
+// ID is the ID of the session.
+func (d *Description) ID() uint64 { return d.id }
 
 // AppendInfo appends the line of s in CLIENT LIST, without a line end.
 func (v View) AppendInfo(dst []byte, s *Session) []byte {

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"sync"
 	"sync/atomic"
 
 	"sigrun/internal/acl"
@@ -26,6 +27,10 @@ type Registry struct {
 	NewID    func() uint64 // returns an ID that no connection has; may be nil
 	// LastHTTPWarning is when any worker last logged an HTTP request, in Unix microseconds.
 	LastHTTPWarning atomic.Int64
+
+	// mu guards byID. A change of Roster.All needs mu and the roster's gate, so a reader needs only one of them.
+	mu   sync.Mutex
+	byID map[uint64]*Session
 
 	primary *Session // see OpenPrimary
 	peer    Peer
@@ -54,7 +59,13 @@ func (r *Registry) Open(c *netio.Conn, worker int, now int64) *Session {
 	s.localAddr = c.Socket().LocalAddr()
 	c.User = s
 	s.LogOut()
-	r.Rosters[worker].add(s)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.byID == nil {
+		r.byID = map[uint64]*Session{}
+	}
+	r.byID[s.ID] = s
+	s.roster().add(s)
 	return s
 }
 
@@ -71,13 +82,44 @@ const NoWorker = -1
 
 // Move hands s to another worker. The caller has locked all shards.
 func (r *Registry) Move(s *Session, worker int) {
-	r.Rosters[s.Worker].remove(s)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	s.roster().remove(s)
 	s.Worker = worker
-	r.Rosters[worker].add(s)
+	s.roster().add(s)
 }
 
 // Remove forgets a session whose connection is gone. It runs on the loop of s.
-func (r *Registry) Remove(s *Session) { r.Rosters[s.Worker].remove(s) }
+func (r *Registry) Remove(s *Session) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	delete(r.byID, s.ID)
+	s.roster().remove(s)
+}
+
+// Find returns the session of the connection with that ID, or nil if there is none or it is closing. Any goroutine may
+// call it.
+func (r *Registry) Find(id uint64) *Session {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if s := r.byID[id]; s != nil && !s.Is(Closing) {
+		return s
+	}
+	return nil
+}
+
+// Snapshot returns the sessions of all rosters, one roster after the other. Any goroutine may call it, and owns the
+// slice.
+func (r *Registry) Snapshot() []*Session {
+	// Allocating may mean helping the garbage collector, so it comes before the lock.
+	all := make([]*Session, 0, r.Counts.Clients.Load())
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for i := range r.Rosters {
+		all = append(all, r.Rosters[i].All...)
+	}
+	return all
+}
 
 // Each calls f for each session that is not closing. The caller has locked all shards.
 func (r *Registry) Each(f func(s *Session)) {

@@ -176,7 +176,7 @@ func (s *Session) Local() bool {
 	return !a.IsValid() || a.Addr().Unmap().IsLoopback()
 }
 
-// User is the session's user. Another loop may ask only if it has locked all shards,
+// User is the session's user. Another loop may ask only under the session's gate,
 // or while the session is blocked.
 func (s *Session) User() *acl.User { return s.user }
 

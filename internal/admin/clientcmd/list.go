@@ -1,0 +1,90 @@
+package clientcmd
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+
+	"sigrun/internal/command"
+	"sigrun/internal/exec"
+	"sigrun/internal/exec/session"
+)
+
+// CLIENT LIST [filter value ...]
+
+// list shows each matching client once, if it stays connected while the command runs. Other commands go on meanwhile.
+func list(c *command.Ctx) error {
+	if len(c.Argv) == 3 {
+		return command.ErrSyntax // also for ID, which may stand without a number elsewhere
+	}
+	f, err := parseFilter(c, false)
+	if err != nil {
+		return err
+	}
+	if exec.SessionOf(c).Is(session.Internal) {
+		return nil // a replay has no loop to start from, and nobody reads its replies
+	}
+	all := &exec.EngineOf(c).Sessions
+	l := listing{filter: f, worker: exec.WorkerOf(c)}
+	if all.Primary() != nil {
+		l.describePrimary(c)
+	}
+	exec.VisitSessions(c, f.candidates(all), l.describe, func(last bool) {
+		l.format()
+		if last {
+			c.W.Verbatim("txt", l.text())
+		}
+	})
+	return nil
+}
+
+// listing builds the reply of CLIENT LIST. Formatting takes much longer than describing, so it is done without a gate.
+type listing struct {
+	filter *filter
+	worker *exec.Worker
+
+	described []session.Description // not formatted yet
+	lines     []line
+}
+
+type line struct {
+	id   uint64
+	text []byte
+}
+
+func (l *listing) describe(s *session.Session) {
+	if l.filter.matches(s) {
+		l.described = append(l.described, l.worker.Turn.View().Describe(s))
+	}
+}
+
+// describePrimary takes all gates for a moment, because the link to a primary belongs to no loop.
+func (l *listing) describePrimary(c *command.Ctx) {
+	if !c.Nested() {
+		c.Tx.Locks.Observe()
+		defer c.Tx.Unlock()
+	}
+	if s := exec.EngineOf(c).Sessions.Primary(); s != nil {
+		l.describe(s)
+	}
+}
+
+func (l *listing) format() {
+	var buf []byte
+	for i := range l.described {
+		d := &l.described[i]
+		buf = append(d.Append(buf[:0]), '\n')
+		l.lines = append(l.lines, line{d.ID(), bytes.Clone(buf)})
+	}
+	l.described = l.described[:0]
+}
+
+// text returns the lines, oldest client first.
+func (l *listing) text() []byte {
+	slices.SortFunc(l.lines, func(a, b line) int { return cmp.Compare(a.id, b.id) })
+	texts := make([][]byte, len(l.lines))
+	for i := range l.lines {
+		texts[i] = l.lines[i].text
+	}
+	return bytes.Join(texts, nil)
+}
