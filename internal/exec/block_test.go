@@ -218,7 +218,7 @@ func TestUnblock(t *testing.T) {
 	equal(t, show(w.Do("BLPOP", "l", "k", "0")), popped("k", "x"))
 	r.within(func(*keyspace.Txn) {
 		sums := r.Stats.Totals()
-		n := sums.Commands[r.Table.Find([]byte("blpop")).ID()]
+		n := r.Stats.Command(r.Table.Find([]byte("blpop")).ID())
 		if n.Calls != 3 || n.Rejected != 1 || sums.Errors["ENOUGH"] != 1 {
 			t.Errorf("counted %+v, errors %v", n, sums.Errors)
 		}

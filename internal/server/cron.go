@@ -169,7 +169,7 @@ func (k *housekeeper) round() {
 	now := clock.Real.Mono()
 	if now-k.sampled >= int64(samplePeriod)*9/10 {
 		k.sampled = now
-		k.worker.Do(func() { s.host.Census.Update(k.worker.Tx, false) })
+		k.worker.Do(func() { s.host.Census.Update(k.worker.Tx) })
 		s.ks.Relax()
 		k.reclaimer.Check()
 		k.sample(now)

@@ -72,16 +72,21 @@ func residentBytes() int64 {
 	return pages * int64(os.Getpagesize())
 }
 
-// threadUsage is how long a thread of the process has run. The system counts in
-// hundredths of a second here.
+// threadUsage is how long a thread of the process has run, in microseconds, rounded down to hundredths of a second.
 func threadUsage(id int) (system, user int64, ok bool) {
+	const tick = 10_000      // the unit of /proc, in microseconds
+	if id == unix.Gettid() { // a thread gets its own figures much more cheaply
+		var u unix.Rusage
+		err := unix.Getrusage(unix.RUSAGE_THREAD, &u)
+		return micros(u.Stime) / tick * tick, micros(u.Utime) / tick * tick, err == nil
+	}
 	b, err := vfs.ReadFile(vfs.OS(""), "/proc/self/task/"+strconv.Itoa(id)+"/stat")
 	if err != nil {
 		return 0, 0, false
 	}
 	// The second field is the thread's name in brackets, which may hold anything.
 	fields := bytes.Fields(b[bytes.LastIndexByte(b, ')')+1:])
-	const userAt, systemAt, tick = 11, 12, 10_000 // microseconds
+	const userAt, systemAt = 11, 12
 	if len(fields) <= systemAt {
 		return 0, 0, false
 	}

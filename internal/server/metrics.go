@@ -9,6 +9,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
+	"sigrun/internal/exec/measure"
 	"sigrun/internal/quorum/member"
 	"sigrun/internal/sys/logs"
 	"sigrun/internal/sys/vfs"
@@ -68,13 +69,9 @@ func (m *metricsSource) Ready() error { return checkReadiness(m.s) }
 // Report implements metrics.Source.
 func (m *metricsSource) Report() *metrics.Report {
 	r := &metrics.Report{Setting: m.setting, Logs: map[string]int{}, Watched: watchedBy(m.info.Sentinel())}
-	m.worker.Do(func() {
-		m.worker.Tx.Locks.Observe()
-		text := infocmd.Gather(m.worker, m.info, "everything")
-		r.Latencies = m.latencies()
-		m.worker.Tx.Unlock()
-		r.Info = text()
-	})
+	var commands []measure.CommandTotal
+	m.worker.Do(func() { r.Info, commands = infocmd.Everything(m.worker, m.info) })
+	r.Latencies = m.latencies(commands)
 	if status, inGroup := m.s.group.Status(); inGroup {
 		t := status.CommitTimes
 		r.Commits = metrics.Commits{Bounds: member.CommitBounds[:], Buckets: t.Buckets[:], Count: t.Count, Sum: t.Sum}
@@ -112,10 +109,10 @@ func (m *metricsSource) setting(name string) string {
 	return ""
 }
 
-// latencies are those of all commands that were called. The worker holds all gates.
-func (m *metricsSource) latencies() (all []metrics.Latency) {
+// latencies are those of all commands that were called. totals is indexed by Spec.ID.
+func (m *metricsSource) latencies(totals []measure.CommandTotal) (all []metrics.Latency) {
 	add := func(spec *command.Spec) {
-		h, calls := m.s.engine.Stats.Latency(spec.ID())
+		h, calls := totals[spec.ID()].Latency, totals[spec.ID()].Tracked
 		if h == nil {
 			return
 		}

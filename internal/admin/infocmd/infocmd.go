@@ -14,6 +14,7 @@ import (
 	"sigrun/internal/cluster/slots"
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
+	"sigrun/internal/exec/measure"
 	"sigrun/internal/net/netio"
 	"sigrun/internal/net/tlsconfig"
 	"sigrun/internal/persist"
@@ -55,13 +56,15 @@ func Handlers(s Server) map[string]command.Handler {
 // INFO [section ...]
 
 func info(c *command.Ctx, s Server) error {
-	r := gather(exec.WorkerOf(c), s, c.Argv[1:])
+	w := exec.WorkerOf(c)
+	r := observe(w, s, c.Argv[1:])
+	defer r.release()
 	if s.Group().TurnsAway(exec.SessionOf(c)) {
 		r.pretendToLoad()
 	}
 	exec.StopObserving(c)
-	r.tell()
-	c.W.Verbatim("txt", r.b)
+	r.complete(w)
+	c.W.Verbatim("txt", r.format())
 	return nil
 }
 
@@ -79,52 +82,50 @@ const (
 // scope up to its own.
 var words = map[string]scope{"default": byDefault, "all": inAll, "everything": inEverything}
 
-// Gather collects what INFO would reply for these section names, and returns a function that makes the
-// text. w observes (shardlock.Locks.Observe) and runs no command. For the function it only has to hold its gate.
-func Gather(w *exec.Worker, s Server, words ...string) (text func() string) {
-	names := make([][]byte, len(words))
-	for i, word := range words {
-		names[i] = []byte(word)
-	}
-	r := gather(w, s, names)
-	return func() string {
-		r.tell()
-		return string(r.b)
-	}
+// Everything returns the reply to INFO everything, and the counts of all commands by Spec.ID. w holds its gate, has no
+// shard locked and runs no command.
+func Everything(w *exec.Worker, s Server) (text string, commands []measure.CommandTotal) {
+	w.Tx.Locks.Observe()
+	r := observe(w, s, [][]byte{[]byte("everything")})
+	defer r.release()
+	w.Tx.Unlock()
+	r.complete(w)
+	return string(r.format()), r.commands
 }
 
 // choice is the sections of one report.
-type choice []section
+type choice []*section
 
-// newChoice finds the sections of server that the words name. It has the modules write theirs at once.
-func newChoice(server Server, words [][]byte) (chosen choice) {
-	all, modules := slices.Clone(sections), server.ModuleSections()
-	for _, m := range modules {
-		all = append(all, section{name: m.Name, alias: "modules", title: m.Title, scope: inEverything})
+// newChoice finds the sections of server that the arguments of INFO name. It has the modules write theirs at once.
+func newChoice(server Server, args [][]byte) choice {
+	asked, chosen := parseRequest(args), make(choice, 0, len(sections))
+	for i := range sections {
+		if s := &sections[i]; asked.includes(s) && s.existsIn(server) {
+			chosen = append(chosen, s)
+		}
 	}
-	for i, wanted := range choose(all, words) {
-		s := all[i]
-		if !wanted || !s.existsIn(server) {
-			continue
-		}
-		if i >= len(sections) {
-			text := modules[i-len(sections)].Append(nil)
+	for _, m := range server.ModuleSections() {
+		s := &section{name: m.Name, alias: "modules", title: m.Title, scope: inEverything}
+		if asked.includes(s) && s.existsIn(server) {
+			text := m.Append(nil)
 			s.lines = func(r *report) { r.b = append(r.b, text...) }
+			chosen = append(chosen, s)
 		}
-		chosen = append(chosen, s)
 	}
 	return chosen
 }
 
-func (c choice) has(name string) bool {
-	return slices.ContainsFunc(c, func(s section) bool { return s.name == name })
+// has reports whether any of the named sections is chosen.
+func (c choice) has(names ...string) bool {
+	return slices.ContainsFunc(c, func(s *section) bool { return slices.Contains(names, s.name) })
 }
 
-// tell appends the chosen sections.
-func (r *report) tell() {
-	for i := range r.chosen {
-		r.section(&r.chosen[i])
+// format returns the text of the chosen sections.
+func (r *report) format() []byte {
+	for _, s := range r.chosen {
+		r.section(s)
 	}
+	return r.b
 }
 
 // existsIn reports whether this kind of server has the section.
@@ -144,24 +145,29 @@ func sentinelLines(r *report) {
 	}
 }
 
-// choose tells which sections the given words name; without words the default
-// ones.
-func choose(sections []section, names [][]byte) []bool {
-	wanted := make([]bool, len(sections))
-	if len(names) == 0 {
-		names = [][]byte{[]byte("default")}
+// request is the sections that the arguments of INFO ask for.
+type request struct {
+	below scope    // all sections of a lower scope,
+	names []string // and those with these names
+}
+
+func parseRequest(args [][]byte) (r request) {
+	if len(args) == 0 {
+		r.below = byDefault + 1
 	}
-	for _, b := range names {
-		name := strings.ToLower(string(b))
-		upTo, several := words[name]
-		for i := range sections {
-			s := &sections[i]
-			if several && s.scope <= upTo || s.name == name || s.alias == name && name != "" {
-				wanted[i] = true
-			}
+	for _, arg := range args {
+		name := strings.ToLower(string(arg))
+		if upTo, several := words[name]; several {
+			r.below = max(r.below, upTo+1)
+		} else if name != "" {
+			r.names = append(r.names, name)
 		}
 	}
-	return wanted
+	return r
+}
+
+func (r request) includes(s *section) bool {
+	return s.scope < r.below || slices.Contains(r.names, s.name) || slices.Contains(r.names, s.alias)
 }
 
 // section is a part of the report.
@@ -177,7 +183,7 @@ type section struct {
 // row is a field.
 type row struct {
 	name  string
-	value func(r *report) []byte // nil: there is no such field now
+	value func(r *report) []byte // valid until the next row's; nil if there is no such field now
 }
 
 var sections = []section{

@@ -3,6 +3,7 @@ package infocmd
 import (
 	"math"
 	"strconv"
+	"sync"
 
 	"sigrun/internal/cluster/bus"
 	"sigrun/internal/cluster/slots"
@@ -37,7 +38,7 @@ type report struct {
 	mem            stats.Memory
 	balances       [ledger.Accounts]int64
 	totals         measure.Totals
-	latencies      []*stats.Histogram // by Spec.ID; nil unless that section is chosen
+	commands       []measure.CommandTotal // by Spec.ID; nil unless a chosen section needs them
 	clients        clientSums
 	rdb            persist.Info
 	load           loadInfo
@@ -52,7 +53,17 @@ type report struct {
 	traffic        traffic
 	wall           int64 // Unix microseconds
 
-	b []byte
+	b       []byte    // the text so far
+	scratch [128]byte // for the value of one field
+}
+
+// reports keeps reports for reuse. With its text, one takes several kilobytes.
+var reports = sync.Pool{New: func() any { return new(report) }}
+
+// release ends the use of r and its text.
+func (r *report) release() {
+	*r = report{b: r.b[:0]}
+	reports.Put(r)
 }
 
 // loadInfo is what is known about a load.
@@ -67,10 +78,12 @@ type dataInfo struct {
 	leftOut   int64 // definitions that a module could not take
 }
 
-// traffic is how many bytes have passed.
+// traffic is how many bytes have passed, and how much work that was for the loops.
 type traffic struct {
-	in, out         uint64 // over the network
-	replIn, replOut uint64 // from the primary, and to replicas
+	in, out              uint64  // over the network
+	replIn, replOut      uint64  // from the primary, and to replicas
+	turns, reads, writes uint64  // see netio.Loop.Work
+	busy                 []int64 // CPU time by loop, in microseconds
 }
 
 // certInfos are the certificates in use.
@@ -83,48 +96,84 @@ type clientSums struct {
 	pause       pause
 }
 
-// gather reads what the sections that the words name may tell, as far as that needs all gates. The worker w
-// observes, or has locked all shards.
-func gather(w *exec.Worker, s Server, words [][]byte) *report {
+// observe begins a report on the sections that the words name. The worker w observes, or has locked all shards. All
+// loops wait meanwhile, so anything slow belongs in complete instead. The caller releases the report.
+func observe(w *exec.Worker, s Server, words [][]byte) *report {
 	e := w.Engine()
 	e.PublishChanges() // or the latest writes on other loops would seem to be saved
-	r := &report{
+	r := reports.Get().(*report)
+	*r = report{
 		engine: e, cfg: e.Config, host: e.Host, net: s.Network(), cluster: s.Cluster(), sentinel: s.Sentinel(),
-		mem: e.Host.Meter.Read(), totals: e.Stats.Totals(), rdb: s.Persist().Info(),
-		cpu: e.Host.Machine.CPU(), wall: e.Clock.Wall(), aof: s.Persist().AOF.Info(),
-		migrateSockets: s.MigrateSockets(),
+		totals: e.Stats.Totals(), rdb: s.Persist().Info(), wall: e.Clock.Wall(), aof: s.Persist().AOF.Info(),
+		migrateSockets: s.MigrateSockets(), b: r.b,
 	}
 	r.load = loadInfo{LoadInfo: s.Persist().Loading(), blocks: e.State.Any(state.Loading | state.FirstLoad)}
 	r.chosen = newChoice(s, words)
 	r.repl, r.slots = s.Replication().Info(w), s.Slots().Info(w)
-	r.balances = balances(r)
 	r.traffic.replIn, r.traffic.replOut = s.Replication().Traffic()
-	r.traffic.in = r.traffic.replIn // no loop counts these
 	r.certs.server, r.certs.client, r.certs.ca = s.Certificates()
-	for _, l := range r.net.Loops() {
-		in, out := l.Traffic()
-		r.traffic.in += in
-		r.traffic.out += out
-	}
-	r.clients.Sums = e.Sessions.Sums()
-	r.clients.pause = r.currentPause()
-	e.Host.Census.Update(w.Tx, r.chosen.has("keyspace"))
-	r.data.databases, r.clients.watchedKeys = e.Host.Census.Totals()
+	r.clients = clientSums{Sums: e.Sessions.Sums(), pause: r.currentPause()}
 	r.data.leftOut = s.Persist().Modules.LeftOut()
-	if r.chosen.has("quorum") || r.chosen.has("persistence") {
+	if r.chosen.has("quorum", "persistence") {
 		r.group, _ = s.Group().Status()
 	}
 	if s.Group().Governs() { // applications read aof_enabled to learn whether their writes outlast a crash
 		r.aof.Enabled = true
 		r.aof.BaseSize, r.aof.CurrentSize = r.group.SnapshotSize, r.group.SnapshotSize+r.group.LogSize
 	}
-	if r.chosen.has("latencystats") {
-		for id := range r.totals.Commands {
-			h, _ := e.Stats.Latency(id)
-			r.latencies = append(r.latencies, h)
-		}
+	if r.chosen.has("commandstats", "latencystats") {
+		r.commands = make([]measure.CommandTotal, e.Table.Len())
+		e.Stats.AddCommands(r.commands, session.NoWorker)
 	}
 	return r
+}
+
+// complete reads the figures that take a system call, or a pass over the shards or the loops, if a chosen section shows
+// them. The other loops go on meanwhile. w has locked all shards or none.
+func (r *report) complete(w *exec.Worker) {
+	if r.chosen.has("keyspace", "clients") {
+		r.countKeys(w.Tx)
+	}
+	if r.chosen.has("memory", "sigrun") {
+		r.mem = r.host.Meter.Read()
+	}
+	if r.chosen.has("sigrun") {
+		r.balances = balances(r)
+	}
+	if r.chosen.has("cpu", "sigrun") {
+		r.cpu = r.host.Machine.CPU()
+	}
+	if r.chosen.has("stats", "cpu") {
+		r.traffic.addLoops(r.net.Loops())
+	}
+	if r.commands != nil {
+		w.VisitLoops(func(loop int) { r.engine.Stats.AddCommands(r.commands, loop) })
+	}
+}
+
+func (r *report) countKeys(tx *keyspace.Txn) {
+	census := &r.host.Census
+	skipped := census.Update(tx)
+	if skipped {
+		// The holder of that shard may only have lost its CPU, and the client expects to see its own writes. Under all
+		// gates, only slow commands hold shards.
+		tx.Locks.Observe()
+		census.Update(tx)
+		tx.Unlock()
+	}
+	r.data.databases, r.clients.watchedKeys = census.Totals()
+}
+
+func (t *traffic) addLoops(loops []*netio.Loop) {
+	t.in = t.replIn // no loop counts these
+	t.busy = make([]int64, len(loops))
+	for i, l := range loops {
+		in, out := l.Traffic()
+		t.in, t.out = t.in+in, t.out+out
+		turns, reads, writes := l.Work()
+		t.turns, t.reads, t.writes = t.turns+turns, t.reads+reads, t.writes+writes
+		t.busy[i] = l.BusyNanos() / 1000
+	}
 }
 
 // pretendToLoad tells a client of a group without a leader that the server is not ready, in the only way that libraries
@@ -170,11 +219,11 @@ func (r *report) uptime() int64 { return (r.wall/1000 - r.host.Started) / 1000 }
 // The kinds of fields.
 
 func num(f func(r *report) int64) func(*report) []byte {
-	return func(r *report) []byte { return strconv.AppendInt([]byte{}, f(r), 10) }
+	return func(r *report) []byte { return strconv.AppendInt(r.scratch[:0], f(r), 10) }
 }
 
 func text(f func(r *report) string) func(*report) []byte {
-	return func(r *report) []byte { return []byte(f(r)) }
+	return func(r *report) []byte { return append(r.scratch[:0], f(r)...) }
 }
 
 func flag(f func(r *report) bool) func(*report) []byte {
@@ -198,7 +247,7 @@ func status(f func(r *report) bool, bad string) func(*report) []byte {
 
 // fixed is a number with two digits behind the point.
 func fixed(f func(r *report) float64) func(*report) []byte {
-	return func(r *report) []byte { return strconv.AppendFloat([]byte{}, f(r), 'f', 2, 64) }
+	return func(r *report) []byte { return strconv.AppendFloat(r.scratch[:0], f(r), 'f', 2, 64) }
 }
 
 func percent(f func(r *report) float64) func(*report) []byte {
@@ -207,17 +256,18 @@ func percent(f func(r *report) float64) func(*report) []byte {
 
 // human is a number of bytes in the unit that suits it.
 func human(f func(r *report) int64) func(*report) []byte {
-	return func(r *report) []byte { return AppendHuman([]byte{}, f(r)) }
+	return func(r *report) []byte { return AppendHuman(r.scratch[:0], f(r)) }
 }
 
 // micros is a time in seconds with six digits behind the point.
 func micros(f func(r *report) int64) func(*report) []byte {
-	return func(r *report) []byte { return appendMicros([]byte{}, f(r)) }
+	return func(r *report) []byte { return appendMicros(r.scratch[:0], f(r)) }
 }
 
 // constant is a field that never changes.
 func constant(s string) func(*report) []byte {
-	return func(*report) []byte { return []byte(s) }
+	value := []byte(s)
+	return func(*report) []byte { return value }
 }
 
 // zero is a field about what Sigrun doesn't have, or which is always nothing.

@@ -137,16 +137,16 @@ var cpuRows = []row{
 func loopTimes(r *report) {
 	if thread := r.host.Machine.Thread; thread != nil {
 		if system, user, ok := thread(r.net.Loops()[0].Thread()); ok {
-			r.line("used_cpu_sys_main_thread", appendMicros(nil, system))
-			r.line("used_cpu_user_main_thread", appendMicros(nil, user))
+			r.line("used_cpu_sys_main_thread", appendMicros(r.scratch[:0], system))
+			r.line("used_cpu_user_main_thread", appendMicros(r.scratch[:0], user))
 		}
 	}
-	for i, l := range r.net.Loops() {
+	for i, busy := range r.traffic.busy {
 		name := "used_active_time_main_thread"
 		if i > 0 {
 			name = "used_active_time_io_thread_" + strconv.Itoa(i)
 		}
-		r.line(name, appendMicros(nil, l.BusyNanos()/1000))
+		r.line(name, appendMicros(r.scratch[:0], busy))
 	}
 }
 
@@ -171,7 +171,8 @@ var engineRows = []row{
 
 func moduleLines(r *report) {
 	for _, m := range r.engine.Table.Modules() {
-		r.line("module",
-			fmt.Appendf(nil, "name=%s,ver=%d,api=1,filters=0,usedby=[],using=[],options=[]", m.Name, m.Version))
+		b := append(append(r.scratch[:0], "name="...), m.Name...)
+		b = strconv.AppendInt(append(b, ",ver="...), int64(m.Version), 10)
+		r.line("module", append(b, ",api=1,filters=0,usedby=[],using=[],options=[]"...))
 	}
 }

@@ -122,8 +122,8 @@ var statsRows = []row{
 	{"unexpected_error_replies", num(func(r *report) int64 { return r.repl.Failures + r.rdb.FailedCommands })},
 	{"total_error_replies", num(func(r *report) int64 { return int64(r.totals.ErrorSum) })},
 	{"dump_payload_sanitizations", zero},
-	{"total_reads_processed", num(func(r *report) int64 { _, reads, _ := loopWork(r); return reads })},
-	{"total_writes_processed", num(func(r *report) int64 { _, _, writes := loopWork(r); return writes })},
+	{"total_reads_processed", num(func(r *report) int64 { return int64(r.traffic.reads) })},
+	{"total_writes_processed", num(func(r *report) int64 { return int64(r.traffic.writes) })},
 	{"io_threaded_reads_processed", zero},
 	{"io_threaded_writes_processed", zero},
 	{"io_threaded_freed_objects", zero},
@@ -139,9 +139,9 @@ var statsRows = []row{
 	})},
 	{"reply_buffer_shrinks", zero},
 	{"reply_buffer_expands", zero},
-	{"eventloop_cycles", num(func(r *report) int64 { turns, _, _ := loopWork(r); return turns })},
+	{"eventloop_cycles", num(func(r *report) int64 { return int64(r.traffic.turns) })},
 	{"eventloop_duration_sum", num(loopMicros)},
-	{"eventloop_duration_cmd_sum", num(commandMicros)},
+	{"eventloop_duration_cmd_sum", num(func(r *report) int64 { return int64(r.totals.Nanos / 1000) })},
 	{"instantaneous_eventloop_cycles_per_sec", num(func(r *report) int64 {
 		return int64(r.host.Rates.Turns.PerSecond())
 	})},
@@ -168,23 +168,14 @@ func exceeded(r *report) int64 {
 	return max(r.engine.Clock.Mono()-since, 0) / 1e6
 }
 
-// loopWork is what all event loops together have done: see netio.Loop.Work.
-func loopWork(r *report) (turns, reads, writes int64) {
-	for _, l := range r.net.Loops() {
-		t, in, out := l.Work()
-		turns, reads, writes = turns+int64(t), reads+int64(in), writes+int64(out)
-	}
-	return turns, reads, writes
-}
-
 // loopMicros is how long all event loops together were at work. What they wait for within
 // a command is no time on the CPU, and what they read and send is not within a command.
 func loopMicros(r *report) int64 { return max(busyMicros(r), r.engine.Stats.Cycles().Ticks/1000) }
 
 // busyMicros is how long all event loops together have been running on a CPU.
 func busyMicros(r *report) (n int64) {
-	for _, l := range r.net.Loops() {
-		n += l.BusyNanos() / 1000
+	for _, micros := range r.traffic.busy {
+		n += micros
 	}
 	return n
 }
@@ -198,18 +189,9 @@ func turnMicros(r *report) int64 {
 	return int64(r.host.Rates.Busy.PerSecond() / turns / 1000)
 }
 
-// commandMicros is how long all commands together took.
-func commandMicros(r *report) int64 {
-	n := uint64(0)
-	for i := range r.totals.Commands {
-		n += r.totals.Commands[i].Nanos
-	}
-	return int64(n / 1000)
-}
-
 // commandStats are the lines about commands that were called or refused.
 func commandStats(r *report) {
-	for id, n := range r.totals.Commands {
+	for id, n := range r.commands {
 		if n.Calls == 0 && n.Rejected == 0 && n.Failed == 0 {
 			continue
 		}
@@ -225,8 +207,8 @@ func latencyStats(r *report) {
 	if !r.cfg.Bool(config.LatencyTracking) {
 		return
 	}
-	for id, h := range r.latencies {
-		if h == nil {
+	for id, n := range r.commands {
+		if n.Latency == nil {
 			continue
 		}
 		var b []byte
@@ -235,7 +217,7 @@ func latencyStats(r *report) {
 				b = append(b, ',')
 			}
 			b = strconv.AppendFloat(append(b, 'p'), p, 'g', -1, 64)
-			b = strconv.AppendFloat(append(b, '='), float64(h.Percentile(p))/1000, 'f', 3, 64)
+			b = strconv.AppendFloat(append(b, '='), float64(n.Latency.Percentile(p))/1000, 'f', 3, 64)
 		}
 		r.line("latency_percentiles_usec_"+r.engine.Table.ByID(id).Name, b)
 	}

@@ -53,9 +53,9 @@ func histogram(c *command.Ctx) error {
 	}
 	mark, n := c.W.Mark(), 0
 	for _, s := range wanted {
-		if h, calls := e.Stats.Latency(s.ID()); h != nil {
+		if total := e.Stats.Command(s.ID()); total.Latency != nil {
 			c.W.BulkString(s.Name)
-			appendHistogram(c, h, calls)
+			appendHistogram(c, total.Latency, total.Tracked)
 			n++
 		}
 	}

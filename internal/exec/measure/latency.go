@@ -83,23 +83,6 @@ func (m *Server) ConfigureLatency() {
 	}
 }
 
-// Latency returns the timed calls of the command with this Spec.ID, or nil, and the number
-// of calls that they stand for. The caller has locked all shards.
-func (m *Server) Latency(id int) (h *stats.Histogram, calls uint64) {
-	for _, r := range m.recorders() {
-		part := r.latencies.histograms[id]
-		if part == nil {
-			continue
-		}
-		if h == nil {
-			h = new(stats.Histogram)
-		}
-		h.Add(part)
-		calls += r.latencies.tracked(id, r.Commands[id].Calls)
-	}
-	return h, calls
-}
-
 // Delayed gives the latency monitor an event that took nanos, if that reaches
 // latency-monitor-threshold. Any goroutine may call it.
 func (m *Server) Delayed(event string, nanos int64) {

@@ -28,13 +28,13 @@ func TestTotalsCoverAllWorkers(t *testing.T) {
 	r.Stats.Rejected(get, "NOPERM no")
 	r.Stats.Rejected(nil, "ERR unknown")
 	sum := r.Measured.Totals()
-	exectest.Equal(t, "GET", sum.Commands[get.ID()], stats.Command{Calls: 2, Failed: 1, Rejected: 1})
+	exectest.Equal(t, "GET", r.Measured.Command(get.ID()).Command, stats.Command{Calls: 2, Failed: 1, Rejected: 1})
 	exectest.Equal(t, "errors", fmt.Sprint(sum.Errors), "map[ERR:1 NOPERM:1 WRONGTYPE:1]")
 	r.Stats.Ticked(3, 50, 5)
 	other.Ticked(7, 20, 0)
 	exectest.Equal(t, "cycles", r.Measured.Cycles(), measure.Cycles{Longest: 50, Requests: 7, Ticks: 70, Durable: 5})
 	r.Measured.Reset()
-	exectest.Equal(t, "GET after Reset", r.Measured.Totals().Commands[get.ID()], stats.Command{})
+	exectest.Equal(t, "GET after Reset", r.Measured.Command(get.ID()).Command, stats.Command{})
 	exectest.Equal(t, "cycles after Reset", r.Measured.Cycles(), measure.Cycles{})
 }
 
@@ -68,7 +68,7 @@ func TestLatencyStandsForTrackedCallsOnly(t *testing.T) {
 		r.Measured.ConfigureLatency()
 		r.Stats.Called(s, c.Spec)
 	}
-	_, calls := r.Measured.Latency(c.Spec.ID())
+	calls := r.Measured.Command(c.Spec.ID()).Tracked
 	exectest.Equal(t, "calls", calls, 2)
 }
 

@@ -33,6 +33,7 @@ type Recorder struct {
 	server         *Server
 	config         *config.Store
 	turn           *turn.Turn
+	nanos          uint64 // the sum over Commands
 	latencies      latencies
 	hotKeys        hotKeys
 	cycles         cycles
@@ -76,6 +77,7 @@ func (r *Recorder) Took(c *command.Ctx, s *session.Session, nanos int64) {
 		r.Timer.timedNanos += nanos
 	}
 	r.Commands[c.Spec.ID()].Nanos += uint64(nanos)
+	r.nanos += uint64(nanos)
 	r.latencies.record(c.Spec.ID(), uint64(nanos))
 	r.activity.of(c.Spec.ID()).durations.Record(uint64(nanos), 1)
 	r.tracing.nanos = nanos

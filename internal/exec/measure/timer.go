@@ -53,6 +53,7 @@ func (r *Recorder) EndWindow() {
 		each := uint64(max(r.server.Clock.Mono()-t.began-t.timedNanos, 0)) / uint64(n)
 		for _, id := range t.quick {
 			r.Commands[id].Nanos += sampledWindows * each
+			r.nanos += sampledWindows * each
 			r.latencies.record(id, each)
 			r.activity.of(id).durations.Record(each, sampledWindows)
 		}

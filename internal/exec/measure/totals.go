@@ -8,10 +8,10 @@ import (
 // Totals is the counts of all workers together.
 type Totals struct {
 	Keys     keyspace.Stats
-	Commands []stats.Command // by Spec.ID
 	Errors   map[string]uint64
 	ErrorSum uint64
 	Calls    uint64
+	Nanos    uint64 // the time of all commands
 	Scripts  ScriptRuns
 }
 
@@ -24,7 +24,7 @@ type ScriptRuns struct {
 
 // Totals adds up the counts. The caller holds all gates.
 func (m *Server) Totals() Totals {
-	t := Totals{Commands: make([]stats.Command, m.Table.Len()), Errors: map[string]uint64{}}
+	t := Totals{Errors: map[string]uint64{}}
 	for _, r := range m.recorders() {
 		keys := r.turn.KeyStats()
 		t.Keys.Hits += keys.Hits
@@ -32,17 +32,56 @@ func (m *Server) Totals() Totals {
 		t.Keys.Expired += keys.Expired
 		t.Keys.Parts += keys.Parts
 		t.Keys.Evicted += keys.Evicted
-		for i := range r.Commands {
-			t.Commands[i].Add(r.Commands[i])
-		}
 		r.Errors.AddTo(t.Errors)
 		t.ErrorSum += r.Errors.Total
 		t.Calls += r.Calls
 		t.Scripts.Closed += r.Scripts.Closed
 		t.Scripts.Open += r.Scripts.Open
 		t.Scripts.Global += r.Scripts.Global
+		t.Nanos += r.nanos
 	}
 	return t
+}
+
+// CommandTotal is the counts of one command, over several workers.
+type CommandTotal struct {
+	stats.Command
+	Latency *stats.Histogram // of the timed calls; nil if there are none
+	Tracked uint64           // how many calls those stand for
+}
+
+func (t *CommandTotal) add(r *Recorder, id int) {
+	t.Add(r.Commands[id])
+	part := r.latencies.histograms[id]
+	if part == nil {
+		return
+	}
+	if t.Latency == nil {
+		t.Latency = new(stats.Histogram)
+	}
+	t.Latency.Add(part)
+	t.Tracked += r.latencies.tracked(id, r.Commands[id].Calls)
+}
+
+// Command returns the counts of the command with this Spec.ID. The caller holds all gates.
+func (m *Server) Command(id int) (t CommandTotal) {
+	for _, r := range m.recorders() {
+		t.add(r, id)
+	}
+	return t
+}
+
+// AddCommands adds the counts of one loop's workers to totals, which is indexed by Spec.ID. The caller holds that
+// loop's gate. session.NoWorker stands for the workers without a loop, and needs all gates.
+func (m *Server) AddCommands(totals []CommandTotal, loop int) {
+	for _, r := range m.recorders() {
+		if r.turn.Worker != loop {
+			continue
+		}
+		for id := range totals {
+			totals[id].add(r, id)
+		}
+	}
 }
 
 // RecentCalls is the number of commands that had run at the last cron of each loop. Any
@@ -66,6 +105,6 @@ func (m *Server) Reset() {
 		r.activity.reset()
 		r.Errors.Reset()
 		r.turn.ResetKeyStats()
-		r.Calls, r.Scripts = 0, ScriptRuns{}
+		r.Calls, r.nanos, r.Scripts = 0, 0, ScriptRuns{}
 	}
 }

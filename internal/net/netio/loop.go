@@ -64,7 +64,14 @@ type counters struct {
 	reads    atomic.Uint64 // connections that a Tick got input from
 	writes   atomic.Uint64 // flushes of connections
 	turns    atomic.Uint64
-	held     atomic.Bool // some output waits for a barrier
+	held     atomic.Bool                // some output waits for a barrier
+	unused   atomic.Pointer[cpuReading] // the last one taken while the loop had no connections
+}
+
+// cpuReading is a loop's CPU time after some number of turns.
+type cpuReading struct {
+	turns uint64
+	nanos int64
 }
 
 // driver moves the bytes of a loop's connections. Its methods are called while the
@@ -131,7 +138,18 @@ func count(c *atomic.Uint64, n int) {
 
 // BusyNanos is how long l has been running on a CPU, in nanoseconds; 0 where the
 // system does not tell. Any goroutine may ask.
-func (l *Loop) BusyNanos() int64 { return int64(l.drv.cpu()) }
+func (l *Loop) BusyNanos() int64 {
+	if l.NumConns() > 0 {
+		return int64(l.drv.cpu())
+	}
+	// Most loops of a large machine are unused, and asking the system takes a call for each.
+	last, turns := l.counts.unused.Load(), l.counts.turns.Load()
+	if last == nil || last.turns != turns {
+		last = &cpuReading{turns, int64(l.drv.cpu())}
+		l.counts.unused.Store(last)
+	}
+	return last.nanos
+}
 
 // Thread is the system's number of the thread that l runs on; 0 if l has none of its
 // own, or has ended. Any goroutine may ask.

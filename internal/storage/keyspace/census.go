@@ -16,11 +16,13 @@ import (
 type Census struct {
 	mu     sync.Mutex
 	shards []shardCounts
+	next   int // the shard whose times to live are sampled next
 }
 
 // shardCounts is what a shard had when it was last counted.
 type shardCounts struct {
-	dbs     []KeyCounts // the databases that have keys
+	dbs     []KeyCounts // the databases that have keys, by ascending slot
+	spare   []KeyCounts // memory for the next count
 	watched int
 }
 
@@ -31,6 +33,7 @@ type KeyCounts struct {
 	Volatile int // keys with an expiry
 	Timed    int // keys whose values have parts that expire
 
+	slot               int
 	ttlSum, ttlSamples int64
 }
 
@@ -63,31 +66,42 @@ func (c *Census) Totals() (dbs []KeyCounts, watched int) {
 	return slices.DeleteFunc(dbs, func(d KeyCounts) bool { return d.Keys == 0 }), watched
 }
 
-// Update counts the shards that are free, or all if t has locked all. The owner of t holds its gate
-// or observes. Without sample, it keeps the last estimates of the times to live.
-func (c *Census) Update(t *Txn, sample bool) {
+// Update counts the shards one at a time, and reports whether it has skipped any because they are stalled. t has
+// locked all shards or none.
+//
+// Sampling the times to live costs far more than counting. So each call does that in only one of the shards that have
+// volatile keys, and they take turns.
+func (c *Census) Update(t *Txn) (skipped bool) {
 	if t.ks.Gates.Lending() && !t.Locks.All() {
-		return // a slow global transaction is in the middle of its changes
+		return true // a slow global transaction is in the middle of its changes
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.shards == nil {
 		c.shards = make([]shardCounts, len(t.ks.shards))
 	}
-	for i, sh := range t.ks.shards {
+	first, sample := c.next, true
+	for n := range c.shards {
+		i := (first + n) % len(c.shards)
+		sh, counts := t.ks.shards[i], &c.shards[i]
 		if t.Locks.All() {
-			sh.count(t, &c.shards[i], sample)
-		} else if sh.mu.TryLock() {
-			sh.count(t, &c.shards[i], sample)
+			sh.count(t, counts, sample)
+		} else if stall := sh.mu.LockUnlessStalled(); !stall.Exists() {
+			sh.count(t, counts, sample)
 			sh.mu.Unlock()
+		} else {
+			skipped = true
+		}
+		if sample && slices.ContainsFunc(counts.dbs, func(d KeyCounts) bool { return d.Volatile > 0 }) {
+			c.next, sample = i+1, false
 		}
 	}
+	return skipped
 }
 
-// count replaces s, the last count of the shard.
+// count replaces s, the last count of the shard. Without sample, it keeps the last samples of the times to live.
 func (sh *shard) count(t *Txn, s *shardCounts, sample bool) {
-	var room [4]KeyCounts
-	dbs := room[:0]
+	last, dbs := s.dbs, s.spare[:0]
 	for slot := range len(sh.tables) + len(sh.fresh) {
 		tb := t.ks.tableAt(sh, slot)
 		if tb.d.Len() == 0 {
@@ -95,14 +109,20 @@ func (sh *shard) count(t *Txn, s *shardCounts, sample bool) {
 		}
 		d := KeyCounts{DB: t.ks.Number(slot), Keys: tb.d.Len(), Volatile: tb.d.Expires(), Timed: tb.d.Timed()}
 		sh.subtractHidden(t.ks, tb, &d)
-		if sample {
+		d.slot = slot
+		for len(last) > 0 && last[0].slot < slot {
+			last = last[1:]
+		}
+		switch {
+		case d.Volatile == 0:
+		case sample:
 			sh.sampleTTLs(t, tb, &d)
-		} else if i := slices.IndexFunc(s.dbs, func(last KeyCounts) bool { return last.DB == d.DB }); i >= 0 {
-			d.ttlSum, d.ttlSamples = s.dbs[i].ttlSum, s.dbs[i].ttlSamples
+		case len(last) > 0 && last[0].slot == slot:
+			d.ttlSum, d.ttlSamples = last[0].ttlSum, last[0].ttlSamples
 		}
 		dbs = append(dbs, d)
 	}
-	s.dbs, s.watched = append(s.dbs[:0], dbs...), sh.watched.Len()
+	s.dbs, s.spare, s.watched = dbs, s.dbs, sh.watched.Len()
 }
 
 func (sh *shard) subtractHidden(ks *Keyspace, tb *table, d *KeyCounts) {
@@ -122,9 +142,6 @@ const ttlBuckets = 8
 
 // sampleTTLs estimates the times to live in tb, which d counts.
 func (sh *shard) sampleTTLs(t *Txn, tb *table, d *KeyCounts) {
-	if d.Volatile == 0 {
-		return
-	}
 	var room [128]offheap.Ref
 	refs, pos := room[:0], t.random.Uint64()
 	for range ttlBuckets {

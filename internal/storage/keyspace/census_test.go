@@ -17,7 +17,7 @@ func TestCensusRemembersAHeldShard(t *testing.T) {
 	var census Census
 	expectKeys := func(want int) {
 		t.Helper()
-		census.Update(quick, true)
+		census.Update(quick)
 		dbs, _ := census.Totals()
 		if len(dbs) != 1 || dbs[0].Keys != want {
 			t.Fatalf("counted %+v, want %d keys", dbs, want)

@@ -128,7 +128,7 @@ func TestWatchElsewhere(t *testing.T) {
 
 func watchedKeys(t *Txn) int {
 	var c Census
-	c.Update(t, false)
+	c.Update(t)
 	_, n := c.Totals()
 	return n
 }
