@@ -38,15 +38,18 @@ func (e *Engine) Open(c *netio.Conn) {
 	s.Measure()
 }
 
-// Moved implements netio.Handler. It takes all gates, so nobody sees the session on
+// Moved implements netio.Handler. It takes all gates, so nobody sees a session on
 // both workers or on neither, and nobody publishes.
-func (e *Engine) Moved(c *netio.Conn, from *netio.Loop) {
-	s, w := session.Of(c), e.turnFor(c)
+func (e *Engine) Moved(conns []*netio.Conn, from *netio.Loop) {
+	w := e.turnFor(conns[0])
 	w.Tx.Locks.Observe()
-	invariant.Assert(s.Worker == from.Index && !s.Is(session.Detached), "a session moves from a loop that it is not on")
 	old := e.loops[from.Index].worker
-	e.Sessions.Move(s, w.Turn.Worker)
-	w.Messages.Mailbox.Adopt(s, &old.Messages.Mailbox)
+	for _, c := range conns {
+		s := session.Of(c)
+		invariant.Assert(s.Worker == from.Index && !s.Is(session.Detached), "a session leaves a loop that it is not on")
+		e.Sessions.Move(s, w.Turn.Worker)
+		w.Messages.Mailbox.Adopt(s, &old.Messages.Mailbox)
+	}
 	old.publish() // a loop without connections has no cron
 	w.Tx.Unlock()
 	w.gate.Unlock()

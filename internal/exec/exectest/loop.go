@@ -101,9 +101,9 @@ func (l *loop) Message(_ *netio.Loop, m any) {
 	l.posted = append(l.posted, m)
 }
 
-func (l *loop) Open(c *netio.Conn)             { l.opened = c }
-func (l *loop) Backlog(*netio.Conn)            {}
-func (l *loop) Drained(*netio.Conn)            {}
-func (l *loop) Moved(*netio.Conn, *netio.Loop) {}
-func (l *loop) Closed(*netio.Conn, error)      {}
-func (l *loop) Cron(*netio.Loop)               {}
+func (l *loop) Open(c *netio.Conn)               { l.opened = c }
+func (l *loop) Backlog(*netio.Conn)              {}
+func (l *loop) Drained(*netio.Conn)              {}
+func (l *loop) Moved([]*netio.Conn, *netio.Loop) {}
+func (l *loop) Closed(*netio.Conn, error)        {}
+func (l *loop) Cron(*netio.Loop)                 {}

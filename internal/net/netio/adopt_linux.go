@@ -32,7 +32,7 @@ func (a adoption) toEpollLoop(sock rawSocket, remote netip.AddrPort) error {
 	c.tls = t
 	to := s.chooseActive()
 	c.loop.Store(to)
-	to.postCall(func(l *Loop) { l.drv.(*epollLoop).adopt(c, nil) })
+	to.postCall(func(l *Loop) { l.drv.(*epollLoop).adopt(c) })
 	return nil
 }
 

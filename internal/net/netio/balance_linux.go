@@ -47,27 +47,25 @@ func (b *balancer) tick(now int64) {
 	b.at = now
 	if b.s.fixed.Load() {
 		b.policy = balance.Policy{} // what it has learnt is about another number of loops
-		b.act(balance.UseAll(b.s.Active(), int(b.s.maximum.Load())))
+		b.s.resize(int(b.s.maximum.Load()))
 		return
 	}
 	if b.last == nil && !b.open() {
 		return
 	}
 	b.samples = b.samples[:0]
-	active := int(b.s.active.Load())
-	for i, e := range b.s.epolls {
+	// The first sample of a loop that has just come into use is wrong, but the policy skips it.
+	for i, e := range b.s.epolls[:b.s.Active()] {
 		r := b.read(i, e)
 		was := b.last[i]
 		b.last[i] = r
-		if i < active {
-			b.samples = append(b.samples, balance.Sample{
-				Busy: float64(r.ran-was.ran) / float64(span),
-				Wait: float64(r.waited-was.waited) / float64(span),
-				Work: float64(max(int64(r.bytes-was.bytes), 0)) / float64(span) * 1e9, // it may have been reset
+		b.samples = append(b.samples, balance.Sample{
+			Busy: float64(r.ran-was.ran) / float64(span),
+			Wait: float64(r.waited-was.waited) / float64(span),
+			Work: float64(max(int64(r.bytes-was.bytes), 0)) / float64(span) * 1e9, // it may have been reset
 
-				Exclusive: float64(r.exclusive-was.exclusive) / float64(span),
-			})
-		}
+			Exclusive: float64(r.exclusive-was.exclusive) / float64(span),
+		})
 	}
 	idle := b.idleCPUs(span)
 	if span < 30*sampleNs { // after a longer gap the averages mean nothing
@@ -163,17 +161,10 @@ func (b *balancer) idleCPUs(span int64) float64 {
 
 // act carries out a decision.
 func (b *balancer) act(d balance.Decision) {
-	s := b.s
 	switch d.Move {
-	case balance.Grow:
-		s.active.Store(int32(d.To) + 1)
-		s.Transfer(d.From, d.To)
+	case balance.Resize:
+		b.s.resize(d.To)
 	case balance.Shift:
-		s.Transfer(d.From, d.To)
-	case balance.Shrink:
-		s.active.Store(int32(d.From))
-		s.epolls[d.From].l.postCall(func(l *Loop) {
-			l.drv.(*epollLoop).move = transfer{pending: true, all: true}
-		})
+		b.s.Transfer(d.From, d.To)
 	}
 }

@@ -9,7 +9,7 @@ func TestRevokeDuringAMove(t *testing.T) {
 	c, conn := dial(t, addr), h.only()
 	conn.Post(func(l *Loop) {
 		s.Revoke() // the other loop hears of it before it gets the connection, and this one too late
-		l.drv.(*epollLoop).give(conn, s.Loops()[1-l.Index])
+		l.drv.(*epollLoop).give([]*Conn{conn}, 1, s.epolls[1-l.Index])
 	})
 	c.expectNothing()
 	h.expectClosed(conn, ErrDropped)

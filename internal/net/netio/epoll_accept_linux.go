@@ -146,8 +146,8 @@ func (e *epollLoop) assignToLoop(c *Conn) {
 	to := e.l.srv.chooseActive()
 	c.loop.Store(to)
 	if to == e.l {
-		e.adopt(c, nil)
+		e.adopt(c)
 		return
 	}
-	to.postCall(func(l *Loop) { l.drv.(*epollLoop).adopt(c, nil) })
+	to.postCall(func(l *Loop) { l.drv.(*epollLoop).adopt(c) })
 }

@@ -52,13 +52,11 @@ type epollLoop struct {
 	moderator moderator
 	lowWaters lowWaters
 	lingering lingering
-	turns     uint32    // since the clock was read
 	cronAt    int64     // when Cron is due, by the clock's Mono,
 	sleepTo   int64     // and until when the loop may sleep, if nothing happens
 	bal       *balancer // of loop 0
 	relay     relay
-	move      transfer
-	leaving   bool        // has connections that must go to the loops in use
+	moves     []func()    // give connections away at the end of the turn, when none of them is in use
 	accepts   acceptor    // of loop 0
 	tls       *tlsScratch // nil before the first connection with TLS
 }
@@ -147,7 +145,7 @@ func (e *epollLoop) drive(original bool) {
 // nothing else to do.
 func (e *epollLoop) wait() int {
 	l := e.l
-	if len(l.again) > 0 || e.move.pending {
+	if len(l.again) > 0 || len(e.moves) > 0 {
 		return e.set.pollNow()
 	}
 	if e.guess.look() {
@@ -169,12 +167,8 @@ func (e *epollLoop) wait() int {
 	}
 	n := e.sleeper.sleep(&e.set, now, timeout)
 	l.inbox.wakeUp()
-	e.turns = clockEvery // it may have slept: look at the clock
 	return n
 }
-
-// clockEvery is how many turns without sleep pass between two reads of the clock.
-const clockEvery = 16
 
 // awake reports whether the loop has a Cron.
 func (e *epollLoop) awake() bool {
@@ -196,14 +190,13 @@ func (e *epollLoop) untilCron(now int64) int {
 // betweenTurns moves connections if the loop was asked to, and runs the periodic work when it is due.
 func (e *epollLoop) betweenTurns() {
 	e.sleepTo = e.cronAt // whatever woke the loop has ended its rest
-	if e.move.pending {
-		e.carryOut()
+	for _, move := range e.moves {
+		move()
 	}
-	e.turns++
-	if e.turns < clockEvery || !e.awake() {
+	e.moves = nil
+	if !e.awake() {
 		return
 	}
-	e.turns = 0
 	now := e.l.srv.opts.Clock.Mono()
 	if now < e.cronAt {
 		return
@@ -220,11 +213,12 @@ func (e *epollLoop) betweenTurns() {
 	if e.bal != nil {
 		e.bal.tick(now)
 	}
-	if e.leaving {
-		e.move = transfer{pending: true, all: true}
+	leaving := e.l.Index >= e.l.srv.Active() && e.l.NumConns() > 0
+	if leaving {
+		e.moves = append(e.moves, e.giveRest)
 	}
 	e.sleepTo = e.cronAt
-	if !retried && !e.leaving && len(e.lingering.sockets) == 0 {
+	if !retried && !leaving && len(e.lingering.sockets) == 0 {
 		e.sleepTo = max(e.cronAt, now+e.l.rest)
 	}
 	e.l.turn()

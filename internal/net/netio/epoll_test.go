@@ -192,12 +192,12 @@ func TestTurnsDoNotAllocate(t *testing.T) {
 // quiet answers each line with "+1\n" without allocating: odd replies by Write.
 type quiet struct{ n, messages int }
 
-func (*quiet) Open(*Conn)          {}
-func (*quiet) Backlog(*Conn)       {}
-func (*quiet) Drained(*Conn)       {}
-func (*quiet) Moved(*Conn, *Loop)  {}
-func (*quiet) Closed(*Conn, error) {}
-func (*quiet) Cron(*Loop)          {}
+func (*quiet) Open(*Conn)           {}
+func (*quiet) Backlog(*Conn)        {}
+func (*quiet) Drained(*Conn)        {}
+func (*quiet) Moved([]*Conn, *Loop) {}
+func (*quiet) Closed(*Conn, error)  {}
+func (*quiet) Cron(*Loop)           {}
 
 func (q *quiet) Message(*Loop, any) { q.messages++ }
 
@@ -358,7 +358,7 @@ func TestGiveUpLoop(t *testing.T) {
 		c.expect("+x")
 		cs = append(cs, c)
 	}
-	b.act(balance.Decision{Move: balance.Grow, From: 0, To: 1})
+	b.act(balance.Decision{Move: balance.Resize, From: 1, To: 2})
 	testkit.Eventually(t, "about half moved", func() bool { n := s.Loops()[1].NumConns(); return n == 4 || n == 5 })
 	if s.Active() != 2 {
 		t.Errorf("%d loops in use", s.Active())
@@ -366,7 +366,7 @@ func TestGiveUpLoop(t *testing.T) {
 	held := cs[9]
 	held.send("barrier 5\n")
 	testkit.Eventually(t, "held output", func() bool { return h.unsent() > 0 })
-	b.act(balance.Decision{Move: balance.Shrink, From: 1})
+	b.act(balance.Decision{Move: balance.Resize, From: 2, To: 1})
 	held.send("echo y\n")
 	testkit.Eventually(t, "others moved", func() bool { return s.Loops()[0].NumConns() >= 9 })
 	s.Release(5)
@@ -376,6 +376,52 @@ func TestGiveUpLoop(t *testing.T) {
 	for _, c := range cs {
 		c.send("echo z\n")
 		c.expect("+z")
+	}
+}
+
+// endless never consumes its input, like a handler whose clients all have long pipelines of heavy commands.
+type endless struct {
+	quiet
+	ticked sync.Map // by *Conn: the loop of its last Tick
+}
+
+func (h *endless) Tick(l *Loop, ready []*Conn) {
+	for _, c := range ready {
+		h.ticked.Store(c, l.Index)
+		c.Resume()
+	}
+	time.Sleep(time.Millisecond)
+}
+
+func TestResizeSpreadsBusyAndIdleConnections(t *testing.T) {
+	const each = 24
+	h := new(endless)
+	s, err := New(Options{Handler: h, Loops: 12, ActiveMax: 1, Fixed: true, CronEvery: 5 * time.Millisecond})
+	testkit.NoError(t, err)
+	ln, err := s.Listen("tcp4", "127.0.0.1:0", ListenOptions{})
+	testkit.NoError(t, err)
+	s.Start()
+	defer s.Close()
+	for range each {
+		dial(t, ln.Addr())
+		dial(t, ln.Addr()).send("x")
+	}
+	for _, n := range []int{1, 3, 8, 12, 2} {
+		s.SetActiveMax(n)
+		testkit.Eventually(t, fmt.Sprint("an even spread over ", n), func() bool {
+			busy := make([]int, len(s.loops))
+			for _, loop := range h.ticked.Range {
+				busy[loop.(int)]++
+			}
+			for i, e := range s.epolls[:n] {
+				idle := make(chan int)
+				e.postMove(func() { idle <- len(e.byKind()[idleConns]) })
+				if <-idle != each/n || busy[i] != each/n {
+					return false
+				}
+			}
+			return true
+		})
 	}
 }
 

@@ -23,9 +23,9 @@ type Handler interface {
 	Backlog(c *Conn)
 	// Drained follows Backlog once nothing of c's output is unsent any more.
 	Drained(c *Conn)
-	// Moved reports that c left from and lives on c.Loop() now, whose goroutine makes this
-	// call.
-	Moved(c *Conn, from *Loop)
+	// Moved reports that one or more connections have left from. They all live on the loop whose goroutine makes this
+	// call now.
+	Moved(conns []*Conn, from *Loop)
 	// Closed reports that c is gone. err is nil after Conn.CloseAfterFlush, io.EOF when
 	// the peer closed, else the cause.
 	Closed(c *Conn, err error)

@@ -240,12 +240,14 @@ func (h *lines) Drained(c *Conn) {
 	h.drained.Add(1)
 }
 
-func (h *lines) Moved(c *Conn, from *Loop) {
-	defer h.enter(c.Loop())()
-	h.session(c)
-	h.moved.Add(1)
-	if from == c.Loop() {
-		h.t.Errorf("conn %d: moved to where it was", c.ID)
+func (h *lines) Moved(conns []*Conn, from *Loop) {
+	defer h.enter(conns[0].Loop())()
+	for _, c := range conns {
+		h.session(c)
+		h.moved.Add(1)
+		if from == c.Loop() {
+			h.t.Errorf("conn %d: moved to where it was", c.ID)
+		}
 	}
 }
 

@@ -2,117 +2,187 @@
 
 package netio
 
-import "golang.org/x/sys/unix"
+import (
+	"slices"
+	"sync/atomic"
+
+	"golang.org/x/sys/unix"
+
+	"sigrun/internal/net/netio/balance"
+)
 
 // Connections move between epoll loops, because the number of loops in use follows the load.
 //
 // Spreading connections over all loops from the start would need no moves. But on cheap commands a second loop can
-// lower the throughput: batches shrink, and wake-ups multiply. So package balance adds a loop only when that pays, and
+// lower the throughput: batches shrink, and wake-ups multiply. So package balance adds loops only when that pays, and
 // since clients keep their connections for long, the existing ones have to move.
 //
 // A Conn has no lock, so its ownership is passed on in three steps:
 //
-//  1. Between two turns, the old loop removes the connection from its table and its epoll set. It skips one that is on
-//     any of its work lists, that is suspended or closing, or whose move the handler refuses.
-//  2. It stores the new loop in Conn.loop, and posts a call of adopt there. Nobody owns the connection now.
+//  1. Between two turns, the old loop removes the connection from its table and its epoll set. It skips one that has
+//     output to flush, that is suspended or closing, or whose move the handler refuses.
+//  2. It stores the new loop in Conn.loop, and posts a call of take there. Nobody owns the connection now.
 //  3. The new loop inserts the connection and calls Handler.Moved.
 //
 // Input waits in the socket meanwhile. Messages wait in the connection's own mailbox, and so keep their order; see
-// inbox.go. A loop that has to give up all its connections tries the skipped ones again after each Cron.
+// inbox.go. A loop that is out of use tries the skipped connections again after each Cron.
+//
+// Connections travel in batches, one for each pair of loops, because the handler stops all loops for a move.
 
-// Transfer asks epoll loop from to give half of its idle connections, and half of its active ones,
+// Connections are shared out by number. The two kinds are counted apart, or a loop could get only idle ones.
+const (
+	idleConns = iota
+	busyConns // have had input since the Cron before the last, or have some waiting
+	connKinds
+)
+
+// byKind returns the connections of the loop.
+func (e *epollLoop) byKind() (kinds [connKinds][]*Conn) {
+	for c := range e.l.Conns {
+		kind := idleConns
+		if e.l.epoch-c.seen <= 1 || c.is(isAgain) {
+			kind = busyConns
+		}
+		kinds[kind] = append(kinds[kind], c)
+	}
+	return kinds
+}
+
+// postMove has the loop call move at the end of a turn. Any goroutine may call it.
+func (e *epollLoop) postMove(move func()) {
+	e.l.postCall(func(*Loop) { e.moves = append(e.moves, move) })
+}
+
+// Transfer asks epoll loop from to give half of its idle connections, and half of its busy ones,
 // to loop to. Any goroutine may call it.
 func (s *Server) Transfer(from, to int) {
-	target := s.loops[to]
-	s.loops[from].postCall(func(l *Loop) {
-		l.drv.(*epollLoop).move = transfer{pending: true, to: target}
+	e := s.epolls[from]
+	e.postMove(func() {
+		for _, conns := range e.byKind() {
+			e.give(conns, len(conns)/2, s.epolls[to])
+		}
 	})
 }
 
-// transfer is a move of connections that a loop has been asked for.
-type transfer struct {
-	pending bool
-	all     bool  // every connection, to the loops in use; else half of them
-	to      *Loop // unless all
-}
-
-// carryOut moves connections at the end of a turn, when none of them is in use.
-func (e *epollLoop) carryOut() {
-	t := e.move
-	e.move = transfer{}
-	l := e.l
-	if l.srv.isClosing() || t.all && l.Index < l.srv.Active() {
-		e.leaving = false
+// resize puts the first n loops in use, and spreads the connections evenly over them. Each loop that was in use counts
+// its own connections, and the last one to do so plans the moves. Only the balancer calls resize.
+func (s *Server) resize(n int) {
+	before := s.Active()
+	if n == before {
 		return
 	}
-	turn := [2]int{} // counts idle and active connections separately
-	for _, c := range l.conns {
-		if c == nil {
+	s.active.Store(int32(n))
+	counts := [connKinds][]int{make([]int, before), make([]int, before)}
+	var counted atomic.Int32
+	for i, e := range s.epolls[:before] {
+		e.postMove(func() {
+			for kind, conns := range e.byKind() {
+				counts[kind][i] = len(conns)
+			}
+			isLast := counted.Add(1) == int32(before)
+			if isLast {
+				s.spread(counts)
+			}
+		})
+	}
+}
+
+func (s *Server) spread(counts [connKinds][]int) {
+	for kind := range counts {
+		for _, t := range balance.Spread(counts[kind], s.Active()) {
+			e := s.epolls[t.From]
+			e.postMove(func() { e.give(e.byKind()[kind], t.Conns, s.epolls[t.To]) })
+		}
+	}
+}
+
+// giveRest gives away what is left on a loop that is out of use.
+func (e *epollLoop) giveRest() {
+	s := e.l.srv
+	e.give(slices.Collect(e.l.Conns), e.l.NumConns(), s.epolls[e.l.Index%s.Active()])
+}
+
+// give moves n of conns to another loop, or as many as can move now. It overwrites conns.
+func (e *epollLoop) give(conns []*Conn, n int, to *epollLoop) {
+	l := e.l
+	if to == e || l.srv.isClosing() {
+		return
+	}
+	conns = slices.DeleteFunc(conns, func(c *Conn) bool { return !l.srv.mayMove(c, to.l) })
+	n = min(n, len(conns))
+	var batch []*Conn
+	for i := range n {
+		// Neighbours tend to come from one application and to be equally heavy, so pick at even distances.
+		c := conns[int64(i+1)*int64(len(conns))/int64(n)-1]
+		l.remove(c)
+		if err := e.set.ctl(unix.EPOLL_CTL_DEL, int(c.fd), 0, 0, 0); err != nil {
+			l.insert(c)
+			c.Close(err)
 			continue
 		}
-		to := t.to
-		if t.all {
-			to = l.srv.chooseActive()
-		} else {
-			kind := 0
-			if l.epoch-c.seen <= 1 {
-				kind = 1
-			}
-			turn[kind]++
-			if turn[kind]%2 != 0 {
-				continue
-			}
-		}
-		if to != l {
-			e.give(c, to)
-		}
+		c.seen -= l.epoch // each loop counts its own epochs, so the connection travels with its age
+		c.loop.Store(to.l)
+		batch = append(batch, c)
 	}
-	e.leaving = t.all && l.NumConns() > 0 && l.Index >= l.srv.Active()
-}
-
-// give moves c to another loop, unless its state forbids that.
-func (e *epollLoop) give(c *Conn, to *Loop) {
-	l := e.l
-	if c.is(isClosing|isFlushing|isHeld|isAgain|isDirty|isSuspended) || !l.srv.mayMove(c, to) {
-		return
+	l.again = slices.DeleteFunc(l.again, func(c *Conn) bool { return c.Loop() != l })
+	if len(batch) > 0 {
+		to.l.postCall(func(*Loop) { to.take(batch, l) })
 	}
-	l.remove(c)
-	if err := e.set.ctl(unix.EPOLL_CTL_DEL, int(c.fd), 0, 0, 0); err != nil {
-		l.insert(c)
-		c.Close(err)
-		return
-	}
-	c.loop.Store(to)
-	to.postCall(func(now *Loop) { now.drv.(*epollLoop).adopt(c, l) })
 }
 
 func (s *Server) mayMove(c *Conn, to *Loop) bool {
+	isEnding := c.is(isClosing|isFlushing) || c.tls != nil && c.tls.end != nil
+	if isEnding || c.is(isHeld|isDirty|isSuspended) {
+		return false
+	}
 	return s.mover == nil || s.mover.Moving(c, to)
 }
 
-// adopt takes c in, as a new connection or from another loop.
-func (e *epollLoop) adopt(c *Conn, from *Loop) {
+// take takes in connections from another loop.
+func (e *epollLoop) take(batch []*Conn, from *Loop) {
 	l := e.l
-	l.insert(c)
-	c.seen = l.epoch
-	c.setLowWater(0) // only the old loop knew that it had to clear the mark
-	err := ErrServerClosed
-	if !l.stopped {
-		err = e.set.ctl(unix.EPOLL_CTL_ADD, int(c.fd), eventsOf(c), c.slot, int32(c.ID))
+	errs := make([]error, len(batch))
+	for i, c := range batch {
+		errs[i] = e.register(c)
+		if c.is(isAgain) {
+			l.again = append(l.again, c)
+		}
 	}
-	if from == nil {
-		c.born = l.srv.barriers.generation.Load()
-		l.srv.handler.Open(c)
-	} else {
-		l.srv.handler.Moved(c, from)
+	l.srv.handler.Moved(batch, from)
+	for i, c := range batch {
 		l.deliver(c)
+		switch {
+		case errs[i] != nil:
+			c.Close(errs[i])
+		case l.srv.barriers.dropped(c): // a Revoke has missed c between two loops
+			c.Close(ErrDropped)
+		}
 	}
+}
+
+// adopt takes in a new connection.
+func (e *epollLoop) adopt(c *Conn) {
+	srv := e.l.srv
+	err := e.register(c)
+	c.born = srv.barriers.generation.Load()
+	srv.handler.Open(c)
 	switch {
 	case err != nil:
 		c.Close(err)
-	case l.srv.barriers.dropped(c): // a Revoke has missed c between two loops
+	case srv.barriers.dropped(c):
 		c.Close(ErrDropped)
-	case c.tls != nil && from == nil:
+	case c.tls != nil:
 		e.firstInput(c)
 	}
+}
+
+// register adds c to the loop and its epoll set. After an error, the caller tells the handler of c and then closes it.
+func (e *epollLoop) register(c *Conn) error {
+	e.l.insert(c)
+	c.seen += e.l.epoch
+	c.setLowWater(0) // only the old loop knew that it had to clear the mark
+	if e.l.stopped {
+		return ErrServerClosed
+	}
+	return e.set.ctl(unix.EPOLL_CTL_ADD, int(c.fd), eventsOf(c), c.slot, int32(c.ID))
 }

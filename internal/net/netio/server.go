@@ -87,8 +87,7 @@ func (s *Server) SetActiveMax(n int) bool {
 	return n <= s.opts.Loops
 }
 
-// SetFixed changes Options.Fixed while the server runs. The loops come into use one by one,
-// a tenth of a second apart.
+// SetFixed changes Options.Fixed while the server runs. It takes effect with the next sample of the load.
 func (s *Server) SetFixed(fixed bool) { s.fixed.Store(fixed) }
 
 // SetCronEvery changes the period of Handler.Cron.

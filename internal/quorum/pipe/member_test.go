@@ -185,13 +185,13 @@ func nameIn(der []byte) string {
 	return cert.Subject.CommonName
 }
 
-func (echo) Open(*netio.Conn)               {}
-func (echo) Backlog(*netio.Conn)            {}
-func (echo) Drained(*netio.Conn)            {}
-func (echo) Moved(*netio.Conn, *netio.Loop) {}
-func (echo) Closed(*netio.Conn, error)      {}
-func (echo) Cron(*netio.Loop)               {}
-func (echo) Message(*netio.Loop, any)       {}
+func (echo) Open(*netio.Conn)                 {}
+func (echo) Backlog(*netio.Conn)              {}
+func (echo) Drained(*netio.Conn)              {}
+func (echo) Moved([]*netio.Conn, *netio.Loop) {}
+func (echo) Closed(*netio.Conn, error)        {}
+func (echo) Cron(*netio.Loop)                 {}
+func (echo) Message(*netio.Loop, any)         {}
 
 // conn is a connection that a test drives.
 type conn struct {

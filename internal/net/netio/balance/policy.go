@@ -1,5 +1,16 @@
 // Package balance decides how many event loops serve connections, and when connections move
 // from one loop to another. It only computes: netio takes the samples and makes the moves.
+//
+// More loops help only when one is saturated and CPUs are idle. Otherwise smaller batches and more wake-ups raise the
+// cost of the same work, and threads that wait for a CPU add latency. Even then the limit may be a hot key, the network
+// or the clients. So each increase is a trial, which is undone unless throughput rises.
+//
+// Trying one loop at a time fails on a large machine: it takes a minute, and the 35th loop can add only 3 %, which is
+// lost in the noise. So a trial adds half of the present number, and is judged as a whole. After a failure the policy
+// rests, twice as long each time, and then tries a step of half the size.
+//
+// Loops are given up when their threads wait for CPUs, when they mostly take turns, and when fewer would have been
+// enough for some seconds. That delay keeps the loops for a load that comes in bursts.
 package balance
 
 import "fmt"
@@ -10,7 +21,7 @@ type Sample struct {
 	Wait float64 // share that its thread was ready to run but waited for a CPU
 	Work float64 // bytes moved per second
 
-	// Exclusive is the share that it spent on work that stops all other loops, such as scripts, or on
+	// Exclusive is the share that it spent on work that stops all other loops, such as KEYS, or on
 	// waiting for its turn to do so.
 	Exclusive float64
 }
@@ -21,13 +32,12 @@ type Move uint8
 // The moves.
 const (
 	Stay   Move = iota
-	Grow        // wake the next loop, and give it a part of the connections of loop From
-	Shift       // give a part of the connections of loop From to loop To
-	Shrink      // give all connections of the last loop to the others
+	Resize      // use To loops instead of From, and spread the connections evenly over them
+	Shift       // give half of the connections of loop From to loop To
 )
 
 // String is the name of m in lower case.
-func (m Move) String() string { return [...]string{"stay", "grow", "shift", "shrink"}[m] }
+func (m Move) String() string { return [...]string{"stay", "resize", "shift"}[m] }
 
 // Decision is a move with the loops it concerns.
 type Decision struct {
@@ -35,7 +45,7 @@ type Decision struct {
 	From, To int
 }
 
-// String describes d like "grow 0→1".
+// String describes d like "resize 2→3".
 func (d Decision) String() string { return fmt.Sprintf("%v %d→%d", d.Move, d.From, d.To) }
 
 // The policy's thresholds. A period is about 100 ms.
@@ -45,127 +55,154 @@ const (
 	crowded     = 0.25 // wait share at which a loop is one too many
 	serial      = 0.50 // exclusive share from which loops would mostly take turns
 	spareCPU    = 0.60 // idle CPUs that a further loop needs to be worth it
-	fits        = 0.60 // busy share to which loops are filled when one is given up
+	fits        = 0.60 // busy share to which loops are filled when some are given up
 	slack       = 0.60 // busy share up to which a loop takes over from a saturated one
-	gainShare   = 0.20 // part of a further loop's ideal gain that justifies it
+	gainShare   = 0.20 // part of a step's ideal gain that justifies it
 	gainMin     = 0.03 // but at least this growth of work
 	hotPeriods  = 2    // periods of saturation before a move
-	coldPeriods = 10   // periods of slack before a loop is given up
-	crowdPeriod = 3    // periods of waiting before a loop is given up
+	calmPeriods = 10   // periods without a busy loop after which failures are forgotten
+	coldPeriods = 30   // periods of slack before loops are given up
+	crowdPeriod = 3    // periods of waiting before loops are given up
 	settle      = 2    // periods after a move that are not judged
-	trial       = 5    // periods in which a further loop must prove itself
+	trial       = 5    // periods in which further loops must prove themselves
 	restMin     = 10   // periods without a further attempt after one that failed,
 	restMax     = 600  // doubled with each failure up to here
 )
 
-// Policy decides how many loops serve. More loops help only when one is saturated and CPUs are
-// idle. Otherwise smaller batches and more wake-ups raise the cost of the same work, and threads
-// that wait for a CPU add latency. So each further loop is a trial. It stays if throughput rises,
-// and failed trials back off exponentially. Work that stops all other loops gets no trial: two loops
-// would hand it back and forth through the kernel.
-//
-// The zero value is ready. It reads no clock: one call is one period.
+// A trial adds the present number of loops divided by 2, or after failures by 4 and then by smallStep. The gain of a
+// still smaller step could not be measured.
+const smallStep = 8
+
+// Policy decides how many loops serve. The zero value is ready. It reads no clock: one call is one period.
 type Policy struct {
-	hot, cold, crowd int     // periods in a row
-	calm             int     // periods in a row without a busy loop
-	resting          int     // periods left in which not to grow
-	rest             int     // length of the next rest
-	settling         int     // periods left that are not judged
-	trial            int     // periods left of an attempt
-	before, during   float64 // work before the attempt, and summed up during it
+	backoff
+	hot, cold, crowd, calm int     // periods in a row
+	settling               int     // periods left that are not judged
+	hotWork                float64 // mean work of the latest hot periods
+	coldPeak               float64 // the largest sum of busy shares in the cold periods
+	attempt                attempt
+}
+
+// backoff is what the policy remembers of failures.
+type backoff struct {
+	resting int // periods left in which not to grow
+	rest    int // length of the last rest
+	divisor int // of the next step; 0 stands for 2
+}
+
+// attempt is a running trial.
+type attempt struct {
+	from    int     // loops before it
+	periods int     // that are left; 0 if no trial runs
+	owed    float64 // work that these periods still have to show, summed up
 }
 
 // Next decides on a move. loops has a sample for each loop in use, most is the limit on their
 // number, and idle is how many CPUs are idle, or negative if that is unknown.
 func (p *Policy) Next(loops []Sample, most int, idle float64) Decision {
 	p.resting = max(p.resting-1, 0)
-	last := len(loops) - 1
-	if len(loops) > most {
-		return p.giveUp(last)
+	n := len(loops)
+	if n > most {
+		return p.resize(n, most)
 	}
 	if p.settling > 0 {
 		p.settling--
 		return Decision{}
 	}
-	hottest, coolest, busy, wait := summarize(loops)
-	if p.trial > 0 {
-		return p.judge(loops, wait)
-	}
-	takingTurns := exclusive(loops) >= serial
-	p.count(&p.crowd, last > 0 && (wait >= crowded || takingTurns))
-	p.count(&p.cold, last > 0 && busy < fits*float64(last))
-	p.count(&p.hot, loops[hottest].Busy >= saturated && loops[hottest].Wait < contended && !takingTurns)
-	p.count(&p.calm, loops[hottest].Busy < slack)
-	if p.calm >= coldPeriods {
-		p.rest, p.resting = 0, 0 // the next load may be different
-	}
+	hottest, coolest := p.observe(loops)
 	switch {
+	case p.attempt.periods > 0:
+		return p.judge(loops)
 	case p.crowd >= crowdPeriod:
-		return p.fail(last)
+		return p.fail(n, n-max(n/smallStep, 1))
 	case p.cold >= coldPeriods:
-		return p.giveUp(last)
+		return p.resize(n, int(p.coldPeak/fits)+1)
 	case p.hot < hotPeriods:
 		return Decision{}
 	case loops[coolest].Busy < slack:
 		p.settling, p.hot = settle, 0
 		return Decision{Shift, hottest, coolest}
-	case len(loops) < most && p.resting == 0 && (idle < 0 || idle >= spareCPU):
-		p.settling, p.trial, p.hot = settle, trial, 0
-		p.before, p.during = work(loops), 0
-		return Decision{Grow, hottest, len(loops)}
 	}
-	return Decision{}
+	return p.grow(n, most, idle)
 }
 
-// UseAll is the decision of a server that keeps most loops in use whatever the load. Of these,
-// active are in use now.
-func UseAll(active, most int) Decision {
-	last := active - 1
-	switch {
-	case active < most:
-		return Decision{Grow, last, active}
-	case active > most:
-		return Decision{Shrink, last, 0}
+// observe updates the counts of periods, and returns the loops with the largest and the smallest busy share.
+func (p *Policy) observe(loops []Sample) (hottest, coolest int) {
+	hottest, coolest, busy, wait := summarize(loops)
+	takingTurns := exclusive(loops) >= serial
+	count(&p.crowd, len(loops) > 1 && (wait >= crowded || takingTurns))
+	count(&p.cold, busy < fits*float64(len(loops)-1))
+	count(&p.hot, loops[hottest].Busy >= saturated && loops[hottest].Wait < contended && !takingTurns)
+	count(&p.calm, loops[hottest].Busy < slack)
+	if p.hot > 0 {
+		p.hotWork += (work(loops) - p.hotWork) / float64(min(p.hot, trial))
 	}
-	return Decision{}
+	if p.cold == 1 || busy > p.coldPeak {
+		p.coldPeak = busy
+	}
+	if p.calm >= calmPeriods {
+		p.backoff = backoff{} // the next load may be different
+	}
+	return hottest, coolest
 }
 
-func (p *Policy) count(n *int, yes bool) {
+func count(periods *int, yes bool) {
 	if yes {
-		*n++
+		*periods++
 	} else {
-		*n = 0
+		*periods = 0
 	}
 }
 
-// judge follows a trial, and undoes it if throughput did not rise.
-func (p *Policy) judge(loops []Sample, wait float64) Decision {
-	p.trial--
-	p.during += work(loops)
-	last := len(loops) - 1
-	p.count(&p.crowd, wait >= crowded)
-	switch {
-	case p.crowd >= crowdPeriod:
-		return p.fail(last)
-	case p.trial > 0:
-		return Decision{}
-	case p.during < p.before*trial*(1+max(gainShare/float64(last), gainMin)):
-		return p.fail(last)
+// grow begins a trial, unless the policy rests or there is no room for another loop.
+func (p *Policy) grow(n, most int, idle float64) Decision {
+	room := most - n
+	if idle >= 0 {
+		room = min(room, int(idle+1-spareCPU))
 	}
-	p.rest = 0
+	if room == 0 || p.resting > 0 {
+		return Decision{}
+	}
+	divisor := max(p.divisor, 2)
+	step := (n + divisor - 1) / divisor
+	if room-step <= (n+step)/smallStep { // the rest would be too small for a trial of its own
+		step = room
+	}
+	gain := max(gainShare*float64(step)/float64(n), gainMin)
+	next := attempt{from: n, periods: trial, owed: trial * p.hotWork * (1 + gain)}
+	d := p.resize(n, n+step)
+	p.attempt = next
+	return d
+}
+
+// judge follows a trial. That succeeds as soon as the loops have done the work that it asks for, and is undone if they
+// fail to do so in time.
+func (p *Policy) judge(loops []Sample) Decision {
+	a := &p.attempt
+	a.periods--
+	a.owed -= work(loops)
+	switch {
+	case p.crowd >= crowdPeriod, a.periods == 0 && a.owed > 0:
+		return p.fail(len(loops), a.from)
+	case a.owed <= 0:
+		a.periods = 0
+		p.rest, p.divisor = p.rest/2, 0
+	}
 	return Decision{}
 }
 
-// fail gives up a loop that did not help, and backs off.
-func (p *Policy) fail(last int) Decision {
+// fail gives up loops that did not help, and backs off.
+func (p *Policy) fail(from, to int) Decision {
 	p.rest = min(max(2*p.rest, restMin), restMax)
 	p.resting = p.rest
-	return p.giveUp(last)
+	p.divisor = min(2*max(p.divisor, 2), smallStep)
+	return p.resize(from, to)
 }
 
-func (p *Policy) giveUp(last int) Decision {
-	*p = Policy{resting: p.resting, rest: p.rest, settling: settle}
-	return Decision{Shrink, last, 0}
+// resize forgets what was observed with the old number of loops.
+func (p *Policy) resize(from, to int) Decision {
+	*p = Policy{backoff: p.backoff, settling: settle}
+	return Decision{Resize, from, to}
 }
 
 // summarize returns the loops with the largest and the smallest busy share, the sum
