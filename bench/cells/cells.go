@@ -120,6 +120,7 @@ var All = slices.Concat(
 	slotCells,
 	vectorCells,
 	scriptCells,
+	everydayCells,
 	cacheCells,
 	limitCells,
 	retrievalCells("text", retrieval.Text, textComparisons),
@@ -230,10 +231,12 @@ var basicCells = []Cell{
 	{"free-overwrite", "free", "ms", low, Flat(5), Flat(2), freeing("SET hash x"),
 		"the same when SET replaces the hash"},
 
-	{"load-rdb", "disk", "s", low, Times(0.60), Times(0.40), loading(false),
+	{"load-rdb", "disk", "s", low, Times(0.60), Times(0.40), loading(fillMixture, false),
 		"from the start to PONG with an RDB file of 5 M mixed keys, on all cores"},
-	{"load-aof", "disk", "s", low, Times(0.60), Times(0.40), loading(true),
+	{"load-aof", "disk", "s", low, Times(0.60), Times(0.40), loading(fillMixture, true),
 		"the same with an append-only file of 5 M commands"},
+	{"load-rdb-text", "disk", "s", low, Times(0.90), Times(0.50), loading(fillTexts, false),
+		"the same with an RDB file of 300,000 texts of 1 KB, which the peer has compressed"},
 
 	{"save-time", "disk", "s", low, Times(1.00), Times(0.70), mixedSave(false), "BGSAVE of these keys"},
 	{"save-cpu", "disk", "s CPU", low, Times(1.00), Times(0.70), mixedSave(true),

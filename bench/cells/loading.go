@@ -4,8 +4,11 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
 
 	"sigrun/bench/rig"
+	"sigrun/bench/traffic"
+	"sigrun/internal/base/rng"
 	"sigrun/internal/testkit"
 )
 
@@ -33,9 +36,31 @@ func fillMixture(s *server, o rig.Options) {
 	}
 }
 
+// fillTexts sets strings of 1 KB. Their words are made up, and have the frequencies of a natural language.
+func fillTexts(s *server, o rig.Options) {
+	const keys, size, batch = 300_000, 1000, 100
+	chance := rng.New(traffic.Seed)
+	words := make([]string, 2000)
+	for i := range words {
+		words[i] = strconv.FormatUint(chance.Uint64()>>(16+chance.Uint64n(32)), 36) + " "
+	}
+	ranks := newZipf(chance, float64(len(words)), 1)
+	for i := range o.Scaled(keys / batch) {
+		command := []string{"MSET"}
+		for j := range batch {
+			var text []byte
+			for len(text) < size {
+				text = append(text, words[ranks.next()]...)
+			}
+			command = append(command, fmt.Sprint("text:", i, ":", j), string(text))
+		}
+		s.Do(command...)
+	}
+}
+
 // loading measures how long a server takes from its start to PONG with files that
 // the peer has written: an RDB file, or an append-only file of commands.
-func loading(aof bool) rig.Runner {
+func loading(fill func(*server, rig.Options), aof bool) rig.Runner {
 	return func(r *rig.Rig) rig.Outcome {
 		dir := r.Scope.TempDir()
 		settings := []string{"dir " + testkit.Quote(dir)}
@@ -43,7 +68,7 @@ func loading(aof bool) rig.Runner {
 			settings = append(settings, withAOF("no")...)
 		}
 		writer := r.Start(r.Kind(peer), settings...)
-		fillMixture(writer, r.Options)
+		fill(writer, r.Options)
 		if !aof {
 			writer.Do("SAVE")
 		}

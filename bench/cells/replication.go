@@ -17,6 +17,8 @@ var replicationCells = []Cell{
 	streamingCell("repl-set-3", 0.65, 0.5, streaming{replicas: 3}, "the same with three"),
 	streamingCell("repl-set-2m", 1, 0.7, streaming{replicas: 1, large: true},
 		"the same with one replica and values of 2 MB"),
+	streamingCell("repl-set-single", 0.8, 0.7, streaming{replicas: 1, single: true},
+		"the same with one replica, and one client that sends one small SET at a time"),
 	streamingCell("repl-apply", 0.6, 0.4, streaming{replicas: 1, ofReplica: true}, "replica's CPU per SET"),
 	streamingCell("repl-apply-2m", 1, 0.7, streaming{replicas: 1, ofReplica: true, large: true},
 		"the same with values of 2 MB"),
@@ -34,10 +36,11 @@ var replicationCells = []Cell{
 }
 
 const (
-	streamedOps   = 1_000_000
-	streamedLarge = 2e6  // bytes of a large value
-	slowReplica   = 10e6 // bytes per second
-	waits         = 10_000
+	streamedOps    = 1_000_000
+	streamedSingly = 30_000
+	streamedLarge  = 2e6  // bytes of a large value
+	slowReplica    = 10e6 // bytes per second
+	waits          = 10_000
 )
 
 // streaming measures the CPU time per SET until all replicas have applied it.
@@ -45,6 +48,7 @@ type streaming struct {
 	replicas  int
 	ofReplica bool // or else of the primary
 	large     bool
+	single    bool // one client without pipelines
 }
 
 func streamingCell(name string, bar, goal float64, c streaming, about string) Cell {
@@ -60,6 +64,9 @@ func (c streaming) run(r *rig.Rig) rig.Outcome {
 		sets := loadSpec{command: setKey, keys: r.Scaled(r.Keys), pipeline: 16, ops: streamedOps}
 		load = sets.loop(r.Options)
 		t.Fill = func(s *server) { fillWith(s, setKey, sets.keys) }
+	}
+	if c.single {
+		load.Conns, load.Pipeline, load.Total = 1, 1, r.Scaled(streamedSingly)
 	}
 	t.Measure = func(_ int, f *harness.Fleet) float64 {
 		measured := f.Primary

@@ -89,6 +89,7 @@ var scripts = map[string]string{
 	"incr":  "return redis.call('incr', KEYS[1])",
 	"limit": "return redis.call('expire', KEYS[1], 60 + redis.call('incr', KEYS[1]))",
 	"loop":  "for i = 1, 10000 do end",
+	"sum":   "local n = 0 for i = 1, 10000 do n = n + i % 7 end return redis.call('INCRBY', KEYS[1], n)",
 
 	"window": slidingWindow,
 }

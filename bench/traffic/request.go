@@ -5,6 +5,7 @@ import (
 	"math/bits"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"sigrun/bench/openloop"
 	"sigrun/internal/base/rng"
@@ -84,6 +85,19 @@ func NewUniform(seed uint64, n int64) *Uniform { return &Uniform{chance: rng.New
 func Random(n int64) func(conn int) Numbers {
 	return func(conn int) Numbers { return NewUniform(Seed+uint64(conn), n) }
 }
+
+// Fresh is Random for a load that runs several times, and must draw other numbers each time.
+func Fresh(n int64) func(conn int) Numbers {
+	var sources atomic.Uint64
+	return func(int) Numbers { return NewUniform(Seed+sources.Add(1), n) }
+}
+
+// OwnNumber returns a source that always gives the number of its connection.
+func OwnNumber(conn int) Numbers { return constant(conn) }
+
+type constant uint64
+
+func (c constant) Next() uint64 { return uint64(c) }
 
 // Next implements Numbers.
 func (u *Uniform) Next() uint64 {
