@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"os"
 	"slices"
+
+	"sigrun/bench/rig"
 )
 
 // figures are the results of a run, as its JSON file has them.
@@ -25,6 +27,7 @@ type row struct {
 	Held   bool               `json:"bar_held"`
 	Met    bool               `json:"goal_met"`
 	More   map[string]float64 `json:"more,omitempty"`
+	Curve  []rig.Point        `json:"curve,omitempty"`
 	Error  string             `json:"error,omitempty"`
 	NotRun string             `json:"not_run,omitempty"` // the reason
 }

@@ -7,6 +7,7 @@
 //	go run ./bench -cells get-p16,mem-16+16 -json figures.json
 //	go run ./bench -cells real -json real.json -chart real.svg
 //	go run ./bench -from real.json -chart real.svg
+//	go run ./bench -cells cores -chart cores.svg
 //	go run ./bench -check                   exit status 1 when a bar is missed
 //
 // How it measures:
@@ -88,7 +89,8 @@ func parseFlags() flags {
 	flag.StringVar(&o.Traces, "traces", "",
 		"`folder` with traces for the cells of hits: NAME.txt.xz, with one key on each line")
 	flag.StringVar(&o.jsonFile, "json", "", "also write figures and environment to this `file`")
-	flag.StringVar(&o.chartFile, "chart", "", "also draw the ratios of the real workloads into this SVG `file`")
+	flag.StringVar(&o.chartFile, "chart", "",
+		"also draw the real workloads into this SVG `file`, or the curves if only the group cores is measured")
 	flag.StringVar(&o.from, "from", "",
 		"instead of measuring, draw the chart from these JSON `files`, comma-separated; a cell's last figures count")
 	flag.StringVar(&o.profile, "profile", "",

@@ -87,11 +87,16 @@ func isReal(c *cells.Cell) bool {
 	return slices.Contains(realGroups, c.Group) || slices.ContainsFunc(costSections, shows)
 }
 
-// writeChart draws Sigrun ÷ peer for the real workloads.
+// writeChart draws Sigrun ÷ peer for the real workloads, or throughput against cores if nothing else was measured.
 func writeChart(file string, f figures) error {
 	env := f.Environment
 	peerVersion, _, _ := strings.Cut(env["peer"], " sha=")
 	day, _, _ := strings.Cut(env["began"], "T")
+	origin := fmt.Sprintf("%s; %s cores of %s; scale %s; %s", peerVersion, env["cores"], env["cpu"], env["scale"], day)
+	if plots := f.plots(); len(plots) > 0 {
+		picture := chart.Curves("Million operations per second, by the server's cores", plots, origin)
+		return os.WriteFile(file, picture, 0o644)
+	}
 	picture := chart.Chart{
 		Title: "Sigrun beside its peers on real workloads",
 		Panels: []chart.Panel{
@@ -101,10 +106,29 @@ func writeChart(file string, f figures) error {
 		Notes: []string{
 			"The wait of GET is the one that 24 of 32 clients stay under. A key may share its lock with the command.",
 			"The peer of the heavy commands and the waits is Valkey with the modules of Redis Stack.",
-			fmt.Sprintf("%s; %s cores of %s; scale %s; %s", peerVersion, env["cores"], env["cpu"], env["scale"], day),
+			origin,
 		},
 	}
 	return os.WriteFile(file, picture.SVG(), 0o644)
+}
+
+// plots returns the curves of the cells, or nil if a cell was measured that has none.
+func (f figures) plots() (plots []chart.Plot) {
+	for _, c := range cells.All {
+		got, plot := f.row(c.Name), chart.Plot{Heading: c.About}
+		if got.Ours == nil {
+			continue
+		}
+		if got.Curve == nil {
+			return nil
+		}
+		for _, at := range got.Curve {
+			plot.X = append(plot.X, float64(at.Cores))
+			plot.Ours, plot.Peer = append(plot.Ours, at.Ours/1e6), append(plot.Peer, at.Peer/1e6)
+		}
+		plots = append(plots, plot)
+	}
+	return plots
 }
 
 func (f figures) sections(plan []chartSection) (sections []chart.Section) {

@@ -77,12 +77,17 @@ func (p *report) add(c *cells.Cell, res cells.Result) {
 	}
 	fmt.Fprintf(p.out, line, c.Unit, figureText(entry.Peer), figureText(entry.Ours), figureText(entry.Ratio),
 		entry.Bar, entry.Goal, verdict, note)
+	for _, at := range entry.Curve {
+		fmt.Fprintf(p.out, name+line, fmt.Sprint("  cores: ", at.Cores), "", rig.Number(at.Peer), rig.Number(at.Ours),
+			rig.Number(at.Ours/at.Peer), "", "", "", "ours ÷ one core: "+rig.Number(at.Ours/entry.Curve[0].Ours))
+	}
 	p.rows = append(p.rows, entry)
 }
 
 // judge puts the figures into entry, and says how they compare with the cell's limits.
 func (p *report) judge(c *cells.Cell, out rig.Outcome, entry *row) (verdict string) {
 	entry.Peer, entry.Ours, entry.More = figure(out.Peer), figure(out.Ours), out.More
+	entry.Curve = out.Curve
 	if out.Peer > 0 {
 		entry.Ratio = figure(out.Ours / out.Peer)
 	}

@@ -121,6 +121,7 @@ var All = slices.Concat(
 	vectorCells,
 	scriptCells,
 	everydayCells,
+	coreCells(),
 	cacheCells,
 	limitCells,
 	retrievalCells("text", retrieval.Text, textComparisons),

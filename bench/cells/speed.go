@@ -111,6 +111,7 @@ const zsetMix = "ZADD zmix ############ element:%%%%%%%%%%%% ; ZREM zmix element
 // dataSets load what cells read.
 var dataSets = map[string]func(s *server, o rig.Options){
 	"strings":    func(s *server, o rig.Options) { fillKeys(s, "key:############", value64, o.Keys) },
+	"full":       fillSmallCache,
 	"big":        fillBig,
 	"zmix":       func(s *server, o rig.Options) { fillWith(s, "ZADD zmix ############ element:%%%%%%%%%%%%", o.Keys) },
 	"lcs":        fillLCS,

@@ -1,5 +1,6 @@
 // Package chart draws ratios as SVG. Each row has a stem from the peer's line at 1 to a dot at Sigrun's ratio, and a
 // tick at its bar. The axis is logarithmic, so that half and double are equally far from the peer.
+// [Curves] draws line plots in the same style.
 //
 // The picture follows the reader's colour scheme. It has its own background, because a page may use another scheme
 // than the browser.
@@ -91,10 +92,15 @@ func (c Chart) SVG() []byte {
 	for _, p := range c.Panels {
 		page.panel(p)
 	}
-	page.y += gap
-	for _, note := range c.Notes {
-		page.y += rowHeight
-		page.text(margin, "quiet", note)
+	return page.finish(c.Title, c.Notes)
+}
+
+// finish adds the notes at the bottom, and returns the picture.
+func (c *canvas) finish(title string, notes []string) []byte {
+	c.y += gap
+	for _, note := range notes {
+		c.y += rowHeight
+		c.text(margin, "quiet", note)
 	}
 
 	return fmt.Appendf(nil, `<svg xmlns="http://www.w3.org/2000/svg" width="%[1]d" height="%.0[2]f" `+
@@ -105,7 +111,7 @@ func (c Chart) SVG() []byte {
 </style>
 <rect class="paper" width="100%%" height="100%%" rx="6"/>
 %[5]s%[6]s</svg>
-`, width, page.y+margin, html.EscapeString(c.Title), style, &page.back, &page.front)
+`, width, c.y+margin, html.EscapeString(title), style, &c.back, &c.front)
 }
 
 // canvas is drawn from top to bottom.

@@ -2,7 +2,10 @@ package chart
 
 import (
 	"encoding/xml"
+	"fmt"
+	"math"
 	"slices"
+	"strings"
 	"testing"
 
 	"sigrun/internal/testkit"
@@ -52,5 +55,20 @@ func TestRatioText(t *testing.T) {
 		if got := ratioText(ratio); got != want {
 			t.Errorf("%v is written as %s, want %s", ratio, got, want)
 		}
+	}
+}
+
+func TestPerfectScalingIsAStraightLine(t *testing.T) {
+	plot := Plot{X: []float64{1, 2, 8}, Ours: []float64{1, 2, 8}, Peer: []float64{1, 1, 1}}
+	var x, y []float64
+	for line := range strings.Lines(string(Curves("", []Plot{plot}))) {
+		var cx, cy float64
+		if _, err := fmt.Sscanf(line, `<circle class="held" cx="%f" cy="%f"`, &cx, &cy); err == nil {
+			x, y = append(x, cx), append(y, cy)
+		}
+	}
+	slope := func(i int) float64 { return (y[0] - y[i]) / (x[i] - x[0]) }
+	if len(x) != 3 || slope(1) <= 0 || math.Abs(slope(1)-slope(2)) > 0.01 {
+		t.Errorf("dots at %v, %v", x, y)
 	}
 }

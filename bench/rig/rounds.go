@@ -16,6 +16,14 @@ type Outcome struct {
 	Peer, Ours float64
 	Note       string             // for the reader of the table
 	More       map[string]float64 // further figures, for the JSON file
+	Curve      []Point            // by ascending cores, if the cell varies them
+}
+
+// Point is the figures of both contenders on some number of cores.
+type Point struct {
+	Cores int     `json:"cores"`
+	Peer  float64 `json:"peer"`
+	Ours  float64 `json:"ours"`
 }
 
 // Add adds a further figure of both contenders.
