@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"fmt"
 	"testing"
 
 	"sigrun/internal/storage/keyspace/shardlock"
@@ -41,4 +42,26 @@ func TestCensusRemembersAHeldShard(t *testing.T) {
 	slow.Locks.Resume()
 	slow.Unlock()
 	expectKeys(1)
+}
+
+func TestCensusSamplesEachShardInTurn(t *testing.T) {
+	f := newFixture(t)
+	f.LockAll()
+	defer f.Unlock()
+	var census Census
+	for _, ttl := range []int64{5000, 9000, 0} {
+		for i := range 2000 {
+			expiry := int64(NoExpiry)
+			if ttl > 0 {
+				expiry = f.now + ttl
+			}
+			f.Strings().Set(KeyOf(fmt.Append(nil, i)), []byte("v"), expiry)
+		}
+		for range f.ks.Shards() {
+			census.Update(f.Txn)
+		}
+		if dbs, _ := census.Totals(); dbs[0].AverageTTL() != ttl {
+			t.Errorf("the mean time to live is %d, want %d", dbs[0].AverageTTL(), ttl)
+		}
+	}
 }
