@@ -94,35 +94,56 @@ func Everything(w *exec.Worker, s Server) (text string, commands []measure.Comma
 }
 
 // choice is the sections of one report.
-type choice []*section
+type choice struct {
+	sections []*section
+	needs    figures
+}
+
+func (c *choice) add(s *section) {
+	c.sections = append(c.sections, s)
+	c.needs |= s.needs
+}
+
+func (c *choice) need(f figures) bool { return c.needs&f != 0 }
+
+// figures is a set of the parts of a report that are read only if a section needs them.
+type figures uint8
+
+const (
+	groupStatus   figures = 1 << iota // report.group
+	commandCounts                     // report.commands
+	keyCounts                         // report.data.databases and report.clients.watchedKeys
+	memoryUse                         // report.mem
+	accounts                          // report.balances; needs memoryUse
+	cpuTimes                          // report.cpu
+	loopCounts                        // report.traffic
+)
 
 // newChoice finds the sections of server that the arguments of INFO name. It has the modules write theirs at once.
 func newChoice(server Server, args [][]byte) choice {
-	asked, chosen := parseRequest(args), make(choice, 0, len(sections))
+	asked, chosen := parseRequest(args), choice{sections: make([]*section, 0, len(sections))}
 	for i := range sections {
 		if s := &sections[i]; asked.includes(s) && s.existsIn(server) {
-			chosen = append(chosen, s)
+			chosen.add(s)
 		}
+	}
+	if len(args) == 0 {
+		return chosen // no module has a default section
 	}
 	for _, m := range server.ModuleSections() {
 		s := &section{name: m.Name, alias: "modules", title: m.Title, scope: inEverything}
 		if asked.includes(s) && s.existsIn(server) {
 			text := m.Append(nil)
 			s.lines = func(r *report) { r.b = append(r.b, text...) }
-			chosen = append(chosen, s)
+			chosen.add(s)
 		}
 	}
 	return chosen
 }
 
-// has reports whether any of the named sections is chosen.
-func (c choice) has(names ...string) bool {
-	return slices.ContainsFunc(c, func(s *section) bool { return slices.Contains(names, s.name) })
-}
-
 // format returns the text of the chosen sections.
 func (r *report) format() []byte {
-	for _, s := range r.chosen {
+	for _, s := range r.chosen.sections {
 		r.section(s)
 	}
 	return r.b
@@ -176,6 +197,7 @@ type section struct {
 	title       string
 	scope       scope
 	ofSentinel  bool // no other server has it
+	needs       figures
 	rows        []row
 	lines       func(r *report) // what stands behind the rows, if not nil
 }
@@ -183,29 +205,52 @@ type section struct {
 // row is a field.
 type row struct {
 	name  string
-	value func(r *report) []byte // valid until the next row's; nil if there is no such field now
+	value value
 }
 
 var sections = []section{
 	{name: "server", title: "Server", rows: serverRows, lines: listeners},
 	{name: "tls", title: "TLS", scope: inAll, rows: tlsRows},
-	{name: "clients", title: "Clients", rows: clientRows},
-	{name: "memory", title: "Memory", rows: memoryRows},
-	{name: "persistence", title: "Persistence", rows: persistenceRows},
-	{name: "stats", title: "Stats", rows: statsRows},
+	{name: "clients", title: "Clients", needs: keyCounts, rows: clientRows},
+	{name: "memory", title: "Memory", needs: memoryUse, rows: memoryRows},
+	{name: "persistence", title: "Persistence", needs: groupStatus, rows: persistenceRows},
+	{name: "stats", title: "Stats", needs: loopCounts, rows: statsRows},
 	{name: "replication", title: "Replication", rows: replicationRows, lines: replicaLines},
-	{name: "quorum", title: "Quorum", rows: quorumRows, lines: memberLines},
-	{name: "cpu", title: "CPU", rows: cpuRows, lines: loopTimes},
+	{name: "quorum", title: "Quorum", needs: groupStatus, rows: quorumRows, lines: memberLines},
+	{name: "cpu", title: "CPU", needs: cpuTimes | loopCounts, rows: cpuRows, lines: loopTimes},
 	{name: "modules", alias: "module_list", title: "Modules", lines: moduleLines},
-	{name: "commandstats", title: "Commandstats", scope: inAll, lines: commandStats},
+	{name: "commandstats", title: "Commandstats", scope: inAll, needs: commandCounts, lines: commandStats},
 	{name: "errorstats", title: "Errorstats", lines: errorStats},
-	{name: "latencystats", title: "Latencystats", scope: inAll, lines: latencyStats},
+	{name: "latencystats", title: "Latencystats", scope: inAll, needs: commandCounts, lines: latencyStats},
 	{name: "cluster", title: "Cluster", rows: clusterRows},
 	{name: "cluster_info", title: "Cluster Info", scope: inAll, lines: clusterInfo},
 	{name: "scriptingengines", title: "Scripting Engines", scope: inAll, rows: engineRows},
-	{name: "keyspace", title: "Keyspace", lines: databases},
+	{name: "keyspace", title: "Keyspace", needs: keyCounts, lines: databases},
 	{name: "sentinel", title: "Sentinel", ofSentinel: true, lines: sentinelLines},
 	{name: "debug", title: "Debug", scope: whenNamed, rows: debugRows},
-	{name: "sigrun", title: "Sigrun", scope: inEverything, rows: append(sigrunRows, ledgerRows()...), lines: purposes},
+	{name: "sigrun", title: "Sigrun", scope: inEverything, needs: memoryUse | accounts | cpuTimes,
+		rows: append(sigrunRows, ledgerRows()...), lines: purposes},
 	{name: "sigrun", title: "Sigrun", scope: whenNamed, ofSentinel: true, rows: []row{versionRow}},
+}
+
+func init() {
+	for i := range sections {
+		sections[i].rows = foldConstants(sections[i].rows)
+	}
+}
+
+// foldConstants returns fewer rows that give the same text. The line of a constant becomes a prefix of the next row's
+// name, unless that row may be absent.
+func foldConstants(rows []row) (folded []row) {
+	for _, next := range rows {
+		_, mayBeAbsent := next.value.(formatted)
+		if last := len(folded) - 1; last >= 0 && !mayBeAbsent {
+			if c, isConstant := folded[last].value.(constant); isConstant {
+				next.name = folded[last].name + ":" + string(c) + crlf + next.name
+				folded = folded[:last]
+			}
+		}
+		folded = append(folded, next)
+	}
+	return folded
 }

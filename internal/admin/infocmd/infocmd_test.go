@@ -260,3 +260,19 @@ func TestCycles(t *testing.T) {
 		return read()["eventloop_duration_max"] < least
 	})
 }
+
+// A section reads only the figures that it declares, so one that forgets some would show zeros when it is alone.
+func TestSectionAloneHasAllItsFigures(t *testing.T) {
+	c := testkit.StartSigrun(t).Dial(t)
+	c.MustDo("SET", "k", "v")
+	c.MustDo("WATCH", "k")
+	for _, section := range strings.Fields("clients memory stats cpu commandstats latencystats keyspace sigrun") {
+		testkit.Eventually(t, "the figures of "+section, func() bool {
+			all, alone := report(c, "everything"), report(c, section)
+			all = all[slices.Index(all, alone[0]):]
+			all = all[:slices.Index(append(all, line{}), line{})]
+			isZero := func(l line) bool { return strings.Trim(l.value, "0.") == "" }
+			return slices.EqualFunc(all, alone, func(a, b line) bool { return isZero(a) == isZero(b) })
+		})
+	}
+}

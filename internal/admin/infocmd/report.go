@@ -114,14 +114,14 @@ func observe(w *exec.Worker, s Server, words [][]byte) *report {
 	r.certs.server, r.certs.client, r.certs.ca = s.Certificates()
 	r.clients = clientSums{Sums: e.Sessions.Sums(), pause: r.currentPause()}
 	r.data.leftOut = s.Persist().Modules.LeftOut()
-	if r.chosen.has("quorum", "persistence") {
+	if r.chosen.need(groupStatus) {
 		r.group, _ = s.Group().Status()
 	}
 	if s.Group().Governs() { // applications read aof_enabled to learn whether their writes outlast a crash
 		r.aof.Enabled = true
 		r.aof.BaseSize, r.aof.CurrentSize = r.group.SnapshotSize, r.group.SnapshotSize+r.group.LogSize
 	}
-	if r.chosen.has("commandstats", "latencystats") {
+	if r.chosen.need(commandCounts) {
 		r.commands = make([]measure.CommandTotal, e.Table.Len())
 		e.Stats.AddCommands(r.commands, session.NoWorker)
 	}
@@ -131,19 +131,19 @@ func observe(w *exec.Worker, s Server, words [][]byte) *report {
 // complete reads the figures that take a system call, or a pass over the shards or the loops, if a chosen section shows
 // them. The other loops go on meanwhile. w has locked all shards or none.
 func (r *report) complete(w *exec.Worker) {
-	if r.chosen.has("keyspace", "clients") {
+	if r.chosen.need(keyCounts) {
 		r.countKeys(w.Tx)
 	}
-	if r.chosen.has("memory", "sigrun") {
+	if r.chosen.need(memoryUse) {
 		r.mem = r.host.Meter.Read()
 	}
-	if r.chosen.has("sigrun") {
+	if r.chosen.need(accounts) {
 		r.balances = balances(r)
 	}
-	if r.chosen.has("cpu", "sigrun") {
+	if r.chosen.need(cpuTimes) {
 		r.cpu = r.host.Machine.CPU()
 	}
-	if r.chosen.has("stats", "cpu") {
+	if r.chosen.need(loopCounts) {
 		r.traffic.addLoops(r.net.Loops())
 	}
 	if r.commands != nil {
@@ -197,36 +197,65 @@ func (r *report) section(s *section) {
 		r.b = append(r.b, crlf...)
 	}
 	r.b = append(append(append(r.b, "# "...), s.title...), crlf...)
-	for _, row := range s.rows {
-		if v := row.value(r); v != nil {
-			r.line(row.name, v)
-		}
-	}
+	r.rows(s.rows)
 	if s.lines != nil {
 		s.lines(r)
 	}
 }
 
+func (r *report) rows(rows []row) {
+	b := r.b
+	for _, row := range rows {
+		if get, isNumber := row.value.(num); isNumber { // most are, and need no copy
+			b = append(append(b, row.name...), ':')
+			b = append(appendInt(b, get(r)), crlf...)
+		} else if v := row.value.bytes(r); v != nil {
+			b = appendLine(b, row.name, v)
+		}
+	}
+	r.b = b
+}
+
+func appendInt(b []byte, n int64) []byte {
+	if 0 <= n && n <= 9 {
+		return append(b, '0'+byte(n))
+	}
+	return strconv.AppendInt(b, n, 10)
+}
+
 const crlf = "\r\n"
 
-func (r *report) line(name string, value []byte) {
-	r.b = append(append(append(append(r.b, name...), ':'), value...), crlf...)
+func (r *report) line(name string, value []byte) { r.b = appendLine(r.b, name, value) }
+
+func appendLine(b []byte, name string, value []byte) []byte {
+	return append(append(append(append(b, name...), ':'), value...), crlf...)
 }
 
 // uptime is how many seconds the server has been running.
 func (r *report) uptime() int64 { return (r.wall/1000 - r.host.Started) / 1000 }
 
-// The kinds of fields.
-
-func num(f func(r *report) int64) func(*report) []byte {
-	return func(r *report) []byte { return strconv.AppendInt(r.scratch[:0], f(r), 10) }
+// value is the value of a field.
+type value interface {
+	// bytes returns the text, or nil if there is no such field now. It may use r.scratch for the result.
+	bytes(r *report) []byte
 }
 
-func text(f func(r *report) string) func(*report) []byte {
+// The kinds of values.
+type (
+	constant  string
+	num       func(r *report) int64
+	formatted func(r *report) []byte
+)
+
+func (c constant) bytes(r *report) []byte  { return append(r.scratch[:0], c...) }
+func (f num) bytes(r *report) []byte       { return appendInt(r.scratch[:0], f(r)) }
+func (f formatted) bytes(r *report) []byte { return f(r) }
+
+func text(f func(r *report) string) formatted {
 	return func(r *report) []byte { return append(r.scratch[:0], f(r)...) }
 }
 
-func flag(f func(r *report) bool) func(*report) []byte {
+func flag(f func(r *report) bool) num {
 	return num(func(r *report) int64 {
 		if f(r) {
 			return 1
@@ -236,7 +265,7 @@ func flag(f func(r *report) bool) func(*report) []byte {
 }
 
 // status is "ok" or another word.
-func status(f func(r *report) bool, bad string) func(*report) []byte {
+func status(f func(r *report) bool, bad string) formatted {
 	return text(func(r *report) string {
 		if f(r) {
 			return "ok"
@@ -246,45 +275,39 @@ func status(f func(r *report) bool, bad string) func(*report) []byte {
 }
 
 // fixed is a number with two digits behind the point.
-func fixed(f func(r *report) float64) func(*report) []byte {
+func fixed(f func(r *report) float64) formatted {
 	return func(r *report) []byte { return strconv.AppendFloat(r.scratch[:0], f(r), 'f', 2, 64) }
 }
 
-func percent(f func(r *report) float64) func(*report) []byte {
+func percent(f func(r *report) float64) formatted {
 	return func(r *report) []byte { return append(fixed(f)(r), '%') }
 }
 
 // human is a number of bytes in the unit that suits it.
-func human(f func(r *report) int64) func(*report) []byte {
+func human(f func(r *report) int64) formatted {
 	return func(r *report) []byte { return AppendHuman(r.scratch[:0], f(r)) }
 }
 
 // micros is a time in seconds with six digits behind the point.
-func micros(f func(r *report) int64) func(*report) []byte {
+func micros(f func(r *report) int64) formatted {
 	return func(r *report) []byte { return appendMicros(r.scratch[:0], f(r)) }
 }
 
-// constant is a field that never changes.
-func constant(s string) func(*report) []byte {
-	value := []byte(s)
-	return func(*report) []byte { return value }
-}
-
 // zero is a field about what Sigrun doesn't have, or which is always nothing.
-var zero = constant("0")
+const zero = constant("0")
 
 // setting is the text of a setting.
-func setting(id config.ID) func(*report) []byte {
+func setting(id config.ID) formatted {
 	return text(func(r *report) string { return r.cfg.Text(id) })
 }
 
 // when is a field that is there only while cond holds.
-func when(cond func(r *report) bool, value func(*report) []byte) func(*report) []byte {
+func when(cond func(r *report) bool, v value) formatted {
 	return func(r *report) []byte {
 		if !cond(r) {
 			return nil
 		}
-		return value(r)
+		return v.bytes(r)
 	}
 }
 
@@ -304,8 +327,13 @@ func AppendHuman(b []byte, n int64) []byte {
 
 const units = "KMGTP"
 
+// appendMicros appends n, which is not negative, as seconds with six decimals.
 func appendMicros(b []byte, n int64) []byte {
-	return strconv.AppendFloat(b, float64(n)/1e6, 'f', 6, 64)
+	b = appendInt(b, n/1e6)
+	point := len(b)
+	b = appendInt(b, 1e6+n%1e6) // the leading 1 keeps the zeros, and becomes the point
+	b[point] = '.'
+	return b
 }
 
 // ratio is a part of b, 0 if there is no b.

@@ -11,16 +11,6 @@ import (
 	"sigrun/internal/repl"
 )
 
-// only shows a field under a condition.
-func only(when func(r *report) bool, value func(*report) []byte) func(*report) []byte {
-	return func(r *report) []byte {
-		if !when(r) {
-			return nil
-		}
-		return value(r)
-	}
-}
-
 func isReplica(r *report) bool { return r.repl.Link.State != repl.NoPrimary }
 func linkUp(r *report) bool    { return r.repl.Link.State == repl.Connected }
 func linkDown(r *report) bool  { return isReplica(r) && !linkUp(r) }
@@ -41,40 +31,40 @@ func backlogLength(r *report) int64 {
 
 var replicationRows = []row{
 	{"role", text(func(r *report) string { return either(isReplica(r), "slave", "master") })},
-	{"master_host", only(isReplica, text(func(r *report) string { return r.repl.Link.Primary.Host }))},
-	{"master_port", only(isReplica, num(func(r *report) int64 { return int64(r.repl.Link.Primary.Port) }))},
-	{"master_link_status", only(isReplica, text(func(r *report) string { return either(linkUp(r), "up", "down") }))},
-	{"master_last_io_seconds_ago", only(isReplica, num(func(r *report) int64 {
+	{"master_host", when(isReplica, text(func(r *report) string { return r.repl.Link.Primary.Host }))},
+	{"master_port", when(isReplica, num(func(r *report) int64 { return int64(r.repl.Link.Primary.Port) }))},
+	{"master_link_status", when(isReplica, text(func(r *report) string { return either(linkUp(r), "up", "down") }))},
+	{"master_last_io_seconds_ago", when(isReplica, num(func(r *report) int64 {
 		return either(linkUp(r), silentSeconds(r), -1)
 	}))},
-	{"master_sync_in_progress", only(isReplica, flag(syncing))},
-	{"slave_read_repl_offset", only(isReplica, num(func(r *report) int64 {
+	{"master_sync_in_progress", when(isReplica, flag(syncing))},
+	{"slave_read_repl_offset", when(isReplica, num(func(r *report) int64 {
 		return replicaOffset(r) + r.repl.Unapplied
 	}))},
-	{"slave_repl_offset", only(isReplica, num(replicaOffset))},
-	{"replicas_repl_buffer_size", only(isReplica, num(func(r *report) int64 { return r.repl.Buffered }))},
-	{"replicas_repl_buffer_peak", only(isReplica, num(func(r *report) int64 { return r.repl.BufferedPeak }))},
-	{"master_sync_total_bytes", only(syncing, num(func(r *report) int64 { return r.repl.SyncSize }))},
-	{"master_sync_read_bytes", only(syncing, num(func(r *report) int64 { return r.repl.SyncReceived }))},
-	{"master_sync_left_bytes", only(syncing, num(func(r *report) int64 {
+	{"slave_repl_offset", when(isReplica, num(replicaOffset))},
+	{"replicas_repl_buffer_size", when(isReplica, num(func(r *report) int64 { return r.repl.Buffered }))},
+	{"replicas_repl_buffer_peak", when(isReplica, num(func(r *report) int64 { return r.repl.BufferedPeak }))},
+	{"master_sync_total_bytes", when(syncing, num(func(r *report) int64 { return r.repl.SyncSize }))},
+	{"master_sync_read_bytes", when(syncing, num(func(r *report) int64 { return r.repl.SyncReceived }))},
+	{"master_sync_left_bytes", when(syncing, num(func(r *report) int64 {
 		return r.repl.SyncSize - r.repl.SyncReceived
 	}))},
-	{"master_sync_perc", only(syncing, text(func(r *report) string {
+	{"master_sync_perc", when(syncing, text(func(r *report) string {
 		return fmt.Sprintf("%.2f", 100*ratio(r.repl.SyncReceived, r.repl.SyncSize))
 	}))},
-	{"master_sync_last_io_seconds_ago", only(syncing, num(silentSeconds))},
-	{"master_link_down_since_seconds", only(linkDown, num(func(r *report) int64 {
+	{"master_sync_last_io_seconds_ago", when(syncing, num(silentSeconds))},
+	{"master_link_down_since_seconds", when(linkDown, num(func(r *report) int64 {
 		return int64(r.repl.Link.DownFor / time.Second)
 	}))},
 	{
 		"master_link_down_reason",
-		only(func(r *report) bool { return r.repl.Link.LastError != "" }, text(linkDownReason)),
+		when(func(r *report) bool { return r.repl.Link.LastError != "" }, text(linkDownReason)),
 	},
-	{"slave_priority", only(isReplica, setting(config.ReplicaPriority))},
-	{"slave_read_only", only(isReplica, flag(func(r *report) bool { return r.cfg.Bool(config.ReplicaReadOnly) }))},
-	{"replica_announced", only(isReplica, flag(func(r *report) bool { return r.cfg.Bool(config.ReplicaAnnounced) }))},
+	{"slave_priority", when(isReplica, setting(config.ReplicaPriority))},
+	{"slave_read_only", when(isReplica, flag(func(r *report) bool { return r.cfg.Bool(config.ReplicaReadOnly) }))},
+	{"replica_announced", when(isReplica, flag(func(r *report) bool { return r.cfg.Bool(config.ReplicaAnnounced) }))},
 	{"connected_slaves", num(func(r *report) int64 { return int64(len(r.repl.Peers)) })},
-	{"min_slaves_good_slaves", only(needsReplicas, num(func(r *report) int64 { return int64(r.repl.GoodPeers) }))},
+	{"min_slaves_good_slaves", when(needsReplicas, num(func(r *report) int64 { return int64(r.repl.GoodPeers) }))},
 }
 
 // replicaOffset is what Sentinel compares to choose a replica. Data that belongs to no
@@ -100,9 +90,7 @@ func replicaLines(r *report) {
 		r.line("slave"+strconv.Itoa(i), fmt.Appendf(nil, "ip=%s,port=%d,state=%s,offset=%d,lag=%d,type=%s",
 			p.Addr.Host, p.Addr.Port, p.State, p.Acked, p.Lag/time.Second, p.Kind))
 	}
-	for _, row := range historyRows {
-		r.line(row.name, row.value(r))
-	}
+	r.rows(historyRows)
 }
 
 var historyRows = []row{

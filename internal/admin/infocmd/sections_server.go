@@ -84,7 +84,7 @@ var tlsRows = []row{
 	{"tls_ca_cert_expires_in_seconds", expires(func(r *report) tlsconfig.Info { return r.certs.ca })},
 }
 
-func serial(of func(r *report) tlsconfig.Info) func(r *report) []byte {
+func serial(of func(r *report) tlsconfig.Info) formatted {
 	return text(func(r *report) string {
 		if c := of(r); c.Serial != "" {
 			return c.Serial
@@ -94,7 +94,7 @@ func serial(of func(r *report) tlsconfig.Info) func(r *report) []byte {
 }
 
 // expires is the time that is left, below zero afterwards, and 0 without certificate.
-func expires(of func(r *report) tlsconfig.Info) func(r *report) []byte {
+func expires(of func(r *report) tlsconfig.Info) num {
 	return num(func(r *report) int64 {
 		if c := of(r); c.Serial != "" {
 			return c.Expires - r.wall/1e6

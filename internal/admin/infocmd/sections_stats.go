@@ -155,7 +155,7 @@ var statsRows = []row{
 }
 
 // denied is a field about what users were denied for a reason.
-func denied(why acl.Reason) func(*report) []byte {
+func denied(why acl.Reason) num {
 	return num(func(r *report) int64 { return r.engine.ACL.Log.Denied(why) })
 }
 
