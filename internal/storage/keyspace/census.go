@@ -16,7 +16,8 @@ import (
 type Census struct {
 	mu     sync.Mutex
 	shards []shardCounts
-	next   int // the shard whose times to live are sampled next
+	next   int   // the shard whose times to live are sampled next
+	slots  []int // of the databases that may have keys, ascending
 }
 
 // shardCounts is what a shard had when it was last counted.
@@ -80,14 +81,19 @@ func (c *Census) Update(t *Txn) (skipped bool) {
 	if c.shards == nil {
 		c.shards = make([]shardCounts, len(t.ks.shards))
 	}
+	c.slots = c.slots[:0]
+	for _, db := range t.ks.populated[allKeys].dbs.Load() {
+		c.slots = append(c.slots, db.slot)
+	}
+	slices.Sort(c.slots)
 	first, sample := c.next, true
 	for n := range c.shards {
-		i := (first + n) % len(c.shards)
+		i := (first + n) & (len(c.shards) - 1) // a power of two
 		sh, counts := t.ks.shards[i], &c.shards[i]
 		if t.Locks.All() {
-			sh.count(t, counts, sample)
+			sh.count(t, c.slots, counts, sample)
 		} else if stall := sh.mu.LockUnlessStalled(); !stall.Exists() {
-			sh.count(t, counts, sample)
+			sh.count(t, c.slots, counts, sample)
 			sh.mu.Unlock()
 		} else {
 			skipped = true
@@ -100,9 +106,12 @@ func (c *Census) Update(t *Txn) (skipped bool) {
 }
 
 // count replaces s, the last count of the shard. Without sample, it keeps the last samples of the times to live.
-func (sh *shard) count(t *Txn, s *shardCounts, sample bool) {
+func (sh *shard) count(t *Txn, slots []int, s *shardCounts, sample bool) {
 	last, dbs := s.dbs, s.spare[:0]
-	for slot := range len(sh.tables) + len(sh.fresh) {
+	for _, slot := range slots {
+		if slot >= len(sh.tables)+len(sh.fresh) {
+			break
+		}
 		tb := t.ks.tableAt(sh, slot)
 		if tb.d.Len() == 0 {
 			continue
