@@ -32,3 +32,6 @@ func lowerPriority(int) {}
 
 // cpuTime stands in for the thread's CPU time with the time that passes.
 func cpuTime() int64 { return clock.Real.Mono() }
+
+// NewTimer returns a stopped Timer.
+func NewTimer() Timer { return newGoTimer() }
