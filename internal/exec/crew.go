@@ -61,7 +61,7 @@ func (c *crew) lane(i int) *lane {
 func (c *crew) addLane(e *Engine, gate *keyspace.Gate) *lane {
 	l := newLane(e.addWorker(session.NoWorker, gate), stopAtFailure)
 	l.s.Set(session.Primary, true)
-	l.slow = c.slow
+	l.slow, l.w.Turn.Gate = c.slow, gate
 	e.Slow.monitor.Watch(gate)
 	c.lanes = append(c.lanes, l)
 	return l
@@ -75,6 +75,7 @@ func stopAtFailure(cmd *batch.Command, reply string) error {
 func (l *lane) runPreemptibly(commands []batch.Command) (done int, err error) {
 	l.w.Turn.Monitor = &l.w.engine.Slow.monitor
 	defer func() { l.w.Turn.Monitor = nil }()
+	defer l.w.Turn.Monitor.Idle(l.w.gate)
 	return l.run(commands)
 }
 

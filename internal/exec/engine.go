@@ -103,7 +103,7 @@ var (
 	_ netio.Mover   = (*Engine)(nil)
 )
 
-// NewEngine returns an engine without connections.
+// NewEngine returns an engine without connections. The caller must close it.
 func NewEngine(o Options) *Engine {
 	if o.Logf == nil {
 		o.Logf = func(logs.Level, string, ...any) {}
@@ -138,6 +138,9 @@ func NewEngine(o Options) *Engine {
 	}
 	return e
 }
+
+// Close ends the monitor of slow commands. Call it once, after the last command.
+func (e *Engine) Close() { e.Slow.monitor.Close() }
 
 // deliverMessages has nothing to do, because every turn delivers messages first.
 var deliverMessages = func() {}

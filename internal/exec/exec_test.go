@@ -73,6 +73,7 @@ func newRig(t *testing.T, loops int, clk clock.Clock) *rig {
 	srv.Start()
 	t.Cleanup(func() {
 		testkit.NoError(t, srv.Close())
+		e.Close()
 		testkit.NoError(t, ks.Close())
 	})
 	return &rig{Engine: e, t: t, net: srv, addr: ln.Addr(), opened: opened}

@@ -10,6 +10,7 @@ import (
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
 	"sigrun/internal/net/netio"
+	"sigrun/internal/sys/thread"
 )
 
 // A loop runs its clients' commands one after the other, so one SMEMBERS of a huge set would delay them all.
@@ -47,6 +48,7 @@ type Slow struct {
 
 func (s *Slow) init(e *Engine) {
 	s.monitor.Clock, s.monitor.MayBlock = e.Clock, e.Durability.Enabled
+	s.monitor.Start(thread.NewTimer())
 	s.places = make(longread.Places, max(e.SlowLimits.CPUs, 1))
 }
 

@@ -41,6 +41,7 @@ func (e *Engine) Tick(l *netio.Loop, ready []*netio.Conn) {
 	}
 	l.Requests += requests
 	w.endTick()
+	e.Slow.monitor.Idle(w.gate)
 	// This comes after the gate is unlocked, so that a command that needs all shards does not wait for the disk.
 	w.makeDurable(requests)
 }

@@ -77,7 +77,7 @@ func newWorker(e *Engine, index int, gate *keyspace.Gate) *Worker {
 // joinLoop makes w a worker that can serve l, and leave it during a slow command.
 func (w *Worker) joinLoop(l *loop) {
 	slow := &w.engine.Slow
-	w.loop, w.Turn.Monitor = l, &slow.monitor
+	w.loop, w.Turn.Monitor, w.Turn.Gate = l, &slow.monitor, w.gate
 	w.gate.Preempted = w.detach
 	w.gate.Waiting = w.longRead.End
 	slow.monitor.Watch(w.gate)

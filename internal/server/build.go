@@ -46,6 +46,7 @@ func (s *Server) build() error {
 	s.warnIfNoMaxMemory()
 	s.buildEngine()
 	if err := s.buildNetwork(); err != nil {
+		s.engine.Close()
 		return err
 	}
 	s.buildServices()

@@ -181,6 +181,7 @@ func (s *Server) release() {
 	_ = s.closeAudit()
 	_ = s.net.Close()
 	s.modules.close()
+	s.engine.Close()
 	_ = s.ks.Close()
 }
 
@@ -208,6 +209,7 @@ func (s *Server) closeParts() error {
 	s.engine.ClientLog.Flush()
 	s.scripts.Close()
 	s.modules.close()
+	s.engine.Close()
 	return errors.Join(err, s.ks.Close())
 }
 

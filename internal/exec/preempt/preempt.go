@@ -1,15 +1,23 @@
 // Package preempt notices commands that take long, and makes their workers step aside.
 //
 // A handler cannot be expected to notice that it is slow: there are hundreds, and most of their time goes into loops
-// deep in the data structures. A timer for each command would notice, but costs more than most commands do.
+// deep in the data structures. So a worker stores the time at which its command began, and a Monitor checks those times
+// from another thread.
 //
-// So a worker only stores the time at which its command began, and one Monitor looks at those times every few
-// milliseconds, as the monitor thread of Go's runtime looks at threads in system calls. The Monitor runs only while
-// commands that may take long are running, so a load of GET and SET never pays for it.
+// The obvious monitor polls every few milliseconds. But nearly all commands that might be slow are quick, and on a
+// lightly loaded server the polling costs more than they do. So the Monitor sleeps on a watchdog timer. A worker that
+// begins a section makes sure that the timer expires 2 to 3 ms after its command began. The worker postpones the timer
+// as further commands begin. It stops the timer when its tick ends, unless ticks follow each other closely. Quick
+// commands thus wake no thread.
+//
+// One timer can watch only one worker, because postponing it would hide the slow command of another. So the Monitor
+// does poll for a while when the sections of two workers overlap. It also polls after a slow command, so that it
+// preempts the next ones right at Limit. Workers leave the timer alone meanwhile, and write to no shared memory.
 package preempt
 
 import (
 	"runtime"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -22,22 +30,20 @@ import (
 // Limit is how long a command may run before it is preempted. A hand-over costs about a twentieth of it.
 const Limit = 2 * time.Millisecond
 
-// quietLooks is how often the monitor looks in vain before it ends.
-const quietLooks = 2
-
-// Each look costs the loops a switch of threads. So after calmLooks in a row at nothing but quick commands, the
-// monitor looks only once in calmPeriod, until it finds one that has run for half of Limit.
 const (
-	calmLooks  = 50
+	// latest is the age of a command at which the timer expires, at most.
+	latest = 3 * time.Millisecond
+	// calmPeriod is the time between two looks while the monitor has seen only quick commands.
 	calmPeriod = 2 * Limit
+	// calmLooks is how many looks in a row must find no slow command before the monitor stops polling.
+	calmLooks = 50
+	// steadyTicks is how many ticks must set the timer in quick succession before it is left running between ticks.
+	// Stopping it that often costs about as much as one needless expiry.
+	steadyTicks = 256
 )
 
-// States of a Monitor.
-const (
-	stopped = iota
-	quiet   // no section has begun since its last look
-	needed
-)
+// everyGate is the value of Monitor.watched while the monitor polls, or will once the timer has expired.
+var everyGate = new(keyspace.Gate)
 
 // Monitor watches the preemptible sections of some gates. It is safe for concurrent use.
 type Monitor struct {
@@ -47,22 +53,86 @@ type Monitor struct {
 	// that to another goroutine, and goes on watching.
 	MayBlock func() bool
 
-	state atomic.Int32
-	gates cowlist.List[*keyspace.Gate]
+	gates   cowlist.List[*keyspace.Gate]
+	running sync.WaitGroup
+
+	mu      thread.Mutex // for setting the timer and changing the fields below
+	timer   thread.Timer
+	watched atomic.Pointer[keyspace.Gate] // for which the timer is set; nil if it is stopped
+	since   atomic.Int64                  // when the command began for which the timer was last set
+	streak  atomic.Int32                  // counts up to steadyTicks
+	closed  atomic.Bool
+}
+
+// Start starts the monitor's goroutine, and takes over a stopped timer.
+func (m *Monitor) Start(timer thread.Timer) {
+	m.timer = timer
+	m.running.Go(m.run)
+}
+
+// Close ends the goroutine and frees the timer. Later sections are not preempted. Call it once.
+func (m *Monitor) Close() {
+	m.mu.Lock()
+	m.closed.Store(true)
+	m.watched.Store(everyGate) // keeps the workers away from the timer
+	m.timer.Set(0)
+	m.mu.Unlock()
+	m.running.Wait()
+	m.timer.Close()
 }
 
 // Watch adds a gate.
 func (m *Monitor) Watch(g *keyspace.Gate) { m.gates.Add(g) }
 
-// Began must follow the beginning of each section. It never blocks.
-func (m *Monitor) Began() {
-	// The load spares the loops a write to a shared cache line for each command.
-	if m.state.Load() != needed && m.state.Swap(needed) == stopped {
-		go m.run()
+// Began must follow the beginning of each section of g. since is the argument of AllowPreemption.
+func (m *Monitor) Began(g *keyspace.Gate, since int64) {
+	watched := m.watched.Load()
+	covered := watched == everyGate || watched == g && since-m.since.Load() <= int64(latest-Limit)
+	if !covered {
+		m.setTimer(g, since)
 	}
 }
 
-// run looks at the gates until no section has been open for a while.
+func (m *Monitor) setTimer(g *keyspace.Gate, since int64) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	previous := m.watched.Load()
+	if previous == everyGate {
+		return
+	}
+	// The store precedes the test, so the previous worker either shows its section here or sees the change in Began.
+	m.watched.Store(g)
+	overlaps := previous != nil && previous != g && previous.PreemptibleSince() != 0
+	if overlaps {
+		m.watched.Store(everyGate)
+		m.timer.Set(0)
+		return
+	}
+	afterPause := previous == nil && since-m.since.Load() > int64(latest-Limit)
+	if afterPause {
+		m.streak.Store(0)
+	}
+	m.since.Store(since)
+	m.timer.Set(latest - time.Duration(m.Clock.Mono()-since))
+}
+
+// Idle says that the owner of g has left its last section for now. Omitting the call only costs a wake-up.
+func (m *Monitor) Idle(g *keyspace.Gate) {
+	if m.watched.Load() == g && m.streak.Load() < steadyTicks {
+		m.stopTimer(g)
+	}
+}
+
+func (m *Monitor) stopTimer(g *keyspace.Gate) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.watched.Load() == g {
+		m.watched.Store(nil)
+		m.streak.Add(1)
+		m.timer.Stop()
+	}
+}
+
 func (m *Monitor) run() {
 	sleep := clock.Sleep
 	if thread.Spare.Load() {
@@ -72,43 +142,56 @@ func (m *Monitor) run() {
 		thread.Hurry()
 		sleep = thread.Doze
 	}
-	var pace backOff
-	for idle := 0; ; idle++ {
-		// A section that begins after this Swap sets the state again, and look sees any earlier one.
-		began := m.state.Swap(quiet) == needed
+	for !m.closed.Load() {
+		m.timer.Wait()
+		if m.watched.Load() == everyGate {
+			m.poll(sleep)
+		}
+		for !m.prepareToWait() {
+			m.poll(sleep)
+		}
+	}
+}
+
+// prepareToWait leaves it to the next section to set the timer. It fails if a section is open, and the monitor then
+// has to poll.
+func (m *Monitor) prepareToWait() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.closed.Load() {
+		return true
+	}
+	m.timer.Stop()
+	m.watched.Store(nil) // before the test, as in setTimer
+	for _, g := range m.gates.Load() {
+		if g.PreemptibleSince() != 0 {
+			m.watched.Store(everyGate)
+			return false
+		}
+	}
+	return true
+}
+
+// poll looks at the gates until they have had only quick commands for a while. Each look can cost a loop a switch of
+// threads, so the looks are as rare as possible until one finds a command that is at least nearly slow.
+func (m *Monitor) poll(sleep func(time.Duration)) {
+	sawSlow := false
+	for calm := 0; calm < calmLooks && !m.closed.Load(); calm++ {
 		seen := m.look()
-		if began || seen.open {
-			idle = 0
+		if seen.oldest > Limit/2 {
+			calm, sawSlow = 0, true
 		}
-		if idle >= quietLooks && m.state.CompareAndSwap(quiet, stopped) {
-			return
+		if sawSlow {
+			sleep(seen.next)
+		} else {
+			sleep(calmPeriod)
 		}
-		sleep(pace.pause(seen))
 	}
-}
-
-// backOff stretches the pauses of a monitor that sees nothing but quick commands.
-type backOff struct {
-	calm int // looks since the last one that found a command past half of Limit
-}
-
-// pause returns how long to sleep after a look.
-func (b *backOff) pause(seen sight) time.Duration {
-	if seen.oldest > Limit/2 {
-		b.calm = 0
-		return seen.next
-	}
-	b.calm++
-	if b.calm > calmLooks {
-		return calmPeriod
-	}
-	return seen.next
 }
 
 // sight is what one look has found.
 type sight struct {
-	open   bool          // there was a section
-	oldest time.Duration // the age of the oldest
+	oldest time.Duration // the age of the oldest section
 	next   time.Duration // how soon the next one can be overdue
 }
 
@@ -122,7 +205,7 @@ func (m *Monitor) look() sight {
 			continue
 		}
 		age := time.Duration(now - since)
-		seen.open, seen.oldest = true, max(seen.oldest, age)
+		seen.oldest = max(seen.oldest, age)
 		if age < Limit {
 			seen.next = min(seen.next, Limit-age)
 		} else if m.MayBlock != nil && m.MayBlock() {

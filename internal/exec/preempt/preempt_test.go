@@ -6,51 +6,133 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/keyspace/shardlock"
+	"sigrun/internal/sys/thread"
 	"sigrun/internal/testkit"
 )
 
-func TestOnlyOverdueSectionsArePreempted(t *testing.T) {
-	ks, err := keyspace.New(keyspace.Options{Databases: 1})
-	testkit.NoError(t, err)
-	defer func() { testkit.NoError(t, ks.Close()) }()
-	gate := ks.NewGate()
-	locks := &ks.NewTxn(gate, nil).Locks
-	gate.Lock()
-	defer gate.Unlock()
-	manual := clock.NewManual(1)
-	manual.Advance(time.Second)
-	m := Monitor{Clock: manual}
-	m.Watch(gate)
-
-	locks.AllowPreemption(manual.Mono())
-	manual.Advance(Limit - time.Microsecond)
-	want := sight{open: true, oldest: Limit - time.Microsecond, next: time.Microsecond}
-	if seen := m.look(); seen != want || locks.Aside() {
-		t.Errorf("just before the limit: it sees %+v, aside %v", seen, locks.Aside())
-	}
-	m.Began()
-	manual.Advance(time.Microsecond)
-	testkit.Eventually(t, "the preemption", locks.Aside)
-	locks.Resume()
-	testkit.Eventually(t, "the monitor's end", func() bool { return m.state.Load() == stopped })
+// fakeTimer records what it is told, and never expires.
+type fakeTimer struct {
+	thread.Timer
+	clock    clock.Clock
+	deadline int64 // 0 if stopped
+	calls    int
 }
 
-func TestMonitorBacksOffOnlyWhileCommandsAreQuick(t *testing.T) {
-	var pace backOff
-	want := func(seen sight, pause time.Duration) {
-		t.Helper()
-		if got := pace.pause(seen); got != pause {
-			t.Fatalf("after %+v it sleeps for %v, want %v", seen, got, pause)
-		}
+func (f *fakeTimer) Set(d time.Duration) { f.deadline, f.calls = f.clock.Mono()+int64(d), f.calls+1 }
+func (f *fakeTimer) Stop()               { f.deadline, f.calls = 0, f.calls+1 }
+
+// rig is a monitor that has not been started, and two workers that hold their gates.
+type rig struct {
+	Monitor
+	manual *clock.Manual
+	fake   fakeTimer
+	a, b   worker
+}
+
+type worker struct {
+	*shardlock.Locks
+	gate *keyspace.Gate
+}
+
+func newRig(t *testing.T) *rig {
+	ks, err := keyspace.New(keyspace.Options{Databases: 1})
+	testkit.NoError(t, err)
+	t.Cleanup(func() { testkit.NoError(t, ks.Close()) })
+	r := &rig{manual: clock.NewManual(1)}
+	r.manual.Advance(time.Second)
+	r.Clock, r.fake.clock, r.timer = r.manual, r.manual, &r.fake
+	r.a.gate, r.b.gate = ks.NewGate(), ks.NewGate()
+	for _, w := range []*worker{&r.a, &r.b} {
+		w.Locks = &ks.NewTxn(w.gate, nil).Locks
+		w.gate.Lock()
+		t.Cleanup(w.gate.Unlock)
+		t.Cleanup(w.Resume)
+		r.Watch(w.gate)
 	}
-	quick := sight{open: true, oldest: Limit / 4, next: Limit * 3 / 4}
-	nearlyDue := sight{open: true, oldest: Limit * 3 / 4, next: Limit / 4}
-	preempted := sight{open: true, oldest: 2 * Limit, next: Limit}
-	for _, slow := range []sight{nearlyDue, preempted, nearlyDue} { // each starts the count again
-		for range calmLooks {
-			want(quick, quick.next)
+	return r
+}
+
+func (r *rig) begin(w worker) {
+	w.AllowPreemption(r.manual.Mono())
+	r.Began(w.gate, r.manual.Mono())
+}
+
+// quickTicks runs n ticks of one quick command each, and checks that the timer would catch a slow one in time.
+func (r *rig) quickTicks(t *testing.T, w worker, n int, pause time.Duration) {
+	t.Helper()
+	for range n {
+		r.manual.Advance(pause)
+		r.begin(w)
+		if left := time.Duration(r.fake.deadline - r.manual.Mono()); left < Limit || left > latest {
+			t.Fatalf("the timer expires %v after a command has begun", left)
 		}
-		want(quick, calmPeriod)
-		want(slow, slow.next)
+		w.Resume()
+		r.Idle(w.gate)
+	}
+}
+
+func TestOnlyOverdueSectionsArePreempted(t *testing.T) {
+	r := newRig(t)
+	r.Start(thread.NewTimer())
+	defer r.Close()
+	for range 2 { // the second time after the monitor has gone back to its timer
+		r.begin(r.a)
+		r.manual.Advance(Limit - time.Microsecond)
+		want := sight{oldest: Limit - time.Microsecond, next: time.Microsecond}
+		if seen := r.look(); seen != want || r.a.Aside() {
+			t.Errorf("just before the limit: it sees %+v, aside %v", seen, r.a.Aside())
+		}
+		r.manual.Advance(time.Microsecond)
+		testkit.Eventually(t, "the preemption", r.a.Aside)
+		r.a.Resume()
+		testkit.Eventually(t, "the end of the polling", func() bool { return r.watched.Load() == nil })
+	}
+}
+
+func TestTimerRunsBetweenTicksOnlyUnderSteadyLoad(t *testing.T) {
+	r := newRig(t)
+	r.quickTicks(t, r.a, 2*steadyTicks, 10*Limit)
+	if r.fake.deadline != 0 {
+		t.Error("the timer would expire between occasional commands")
+	}
+	r.quickTicks(t, r.a, steadyTicks, Limit/100)
+	r.fake.calls = 0
+	r.quickTicks(t, r.a, 1000, Limit/100)
+	if r.fake.calls > 20 {
+		t.Errorf("%d calls of the timer in 20 ms", r.fake.calls)
+	}
+	r.quickTicks(t, r.b, 1, Limit) // another worker takes the running timer over
+}
+
+func TestQuickCommandsDoNotHideAnotherWorkersSlowOne(t *testing.T) {
+	r := newRig(t)
+	r.begin(r.a)
+	due := r.fake.deadline
+	r.manual.Advance(Limit)
+	r.begin(r.b)
+	r.b.Resume()
+	r.Idle(r.b.gate)
+	if r.fake.deadline == 0 || r.fake.deadline > due {
+		t.Errorf("the deadline has moved from %d to %d", due, r.fake.deadline)
+	}
+	if r.prepareToWait() {
+		t.Error("the monitor stops polling during a section")
+	}
+}
+
+func TestMonitorPollsRarelyUntilACommandIsNearlySlow(t *testing.T) {
+	r := newRig(t)
+	var pauses []time.Duration
+	r.poll(func(d time.Duration) {
+		pauses = append(pauses, d)
+		r.a.Resume()
+		if len(pauses) == 1 {
+			r.begin(r.a)
+			r.manual.Advance(Limit * 3 / 4)
+		}
+	})
+	if len(pauses) != 1+calmLooks || [3]time.Duration(pauses) != [...]time.Duration{calmPeriod, Limit / 4, Limit} {
+		t.Errorf("the pauses are %v", pauses)
 	}
 }

@@ -18,6 +18,8 @@ import (
 type Preemption struct {
 	// Monitor is nil while the worker runs nothing that may be preempted.
 	Monitor *preempt.Monitor
+	// Gate is the worker's gate, which the Monitor watches.
+	Gate *keyspace.Gate
 	// Since is when the command began, or last got its gate back, in monotonic nanoseconds. It is 0
 	// for a command that is too quick to be timed, and such a one is never preempted.
 	Since int64
@@ -44,7 +46,7 @@ func (t *Turn) BeginSection() {
 	}
 	t.keyStats = t.Tx.Stats
 	t.Tx.Locks.AllowPreemption(t.Since)
-	t.Monitor.Began()
+	t.Monitor.Began(t.Gate, t.Since)
 }
 
 // EndSection ends the section, and reports whether there was one. If the worker has been preempted,

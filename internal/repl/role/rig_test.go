@@ -69,6 +69,7 @@ func newRig(t *testing.T, cpus int) *rig {
 		Config: config.New(config.Options{}), Feed: feed.New(0), SlowLimits: exec.SlowLimits{Threads: -1},
 		Clock: clock.Real, Loops: 3, Host: &stats.Host{Meter: new(stats.Meter)},
 		Hooks: exec.Hooks{ScriptAccess: lua.ScriptAccess, AOFBroken: func() bool { return true }}})
+	t.Cleanup(r.Engine.Close)
 	r.Feed.SetBacklog(1 << 20)
 	r.role, r.worker, r.applier = New(r.Engine), r.NewBackground(), r.NewApplier(cpus)
 	// Without crons, only the role can resume a paused client.
