@@ -457,7 +457,7 @@ func TestBlockedClientsBesideASlowCommand(t *testing.T) {
 func TestDetachedCommandBlocksAndServes(t *testing.T) {
 	withSlowCommands(t, func(t *testing.T, r *slowRig) {
 		pops, moves := r.trap("blpop"), r.trap("lmove")
-		blocked := r.start(pops, "BLPOP to 0", "ECHO after")
+		blocked := r.start(pops, longPop("to"), "ECHO after")
 		r.await("sigrun_slow_commands", 1)
 		pops.letGo()
 		r.await("blocked_clients", 1)
@@ -628,3 +628,6 @@ func TestReplicationGoesOnDuringSlowCommands(t *testing.T) {
 	stores.letGo()
 	receive(t, reader, "1")
 }
+
+// longPop returns a BLPOP of one key that has enough words to be preemptible.
+func longPop(key string) string { return "BLPOP " + strings.Repeat(key+" ", 16) + "0" }

@@ -138,7 +138,7 @@ func TestKilledClientDoesNotBeginToWait(t *testing.T) {
 	withSlowCommands(t, func(t *testing.T, r *slowRig) {
 		p := r.trap("blpop")
 		for i := range 20 { // the push has to come before the connection's end
-			r.start(p, "BLPOP list 0")
+			r.start(p, longPop("list"))
 			r.await("sigrun_slow_commands", 1)
 			r.look.MustDo("CLIENT", "KILL", "TYPE", "normal")
 			pusher := r.park("RPUSH list x")

@@ -20,7 +20,7 @@ var listRows = rows{
 	},
 	{
 		Name: "blpop", Arity: -3, Since: "2.0.0",
-		Flags: write | blocking, Categories: catList,
+		Flags: write | blocking | constantTime, Categories: catList,
 		Keys:       keys(span(1, -2, rw|access|remove)),
 		Summary:    "Pops the head of the first non-empty list, blocking if all are empty.",
 		Complexity: "O(N) for N keys",
@@ -29,7 +29,7 @@ var listRows = rows{
 	},
 	{
 		Name: "brpop", Arity: -3, Since: "2.0.0",
-		Flags: write | blocking, Categories: catList,
+		Flags: write | blocking | constantTime, Categories: catList,
 		Keys:       keys(span(1, -2, rw|access|remove)),
 		Summary:    "Pops the tail of the first non-empty list, blocking if all are empty.",
 		Complexity: "O(N) for N keys",

@@ -147,7 +147,7 @@ var stringRows = rows{
 	},
 	{
 		Name: "psetex", Arity: 4, Since: "2.6.0",
-		Flags: write | denyOOM, Categories: catString,
+		Flags: write | denyOOM | constantTime, Categories: catString,
 		Keys:       keys(at(1, ow|update)),
 		Summary:    "Stores a string with a time to live in milliseconds.",
 		Complexity: "O(1)",
@@ -178,7 +178,7 @@ var stringRows = rows{
 	},
 	{
 		Name: "setex", Arity: 4, Since: "2.0.0",
-		Flags: write | denyOOM, Categories: catString,
+		Flags: write | denyOOM | constantTime, Categories: catString,
 		Keys:       keys(at(1, ow|update)),
 		Summary:    "Stores a string with a time to live in seconds.",
 		Complexity: "O(1)",
