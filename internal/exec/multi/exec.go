@@ -17,7 +17,8 @@ func (x *Executor) Lock(c *command.Ctx, s *session.Session) event.Event {
 		return event.Event{}
 	}
 	if !q.AllShards {
-		stall := x.Turn.LockFor(q.Flags, append(x.allKeys(&s.Multi), c.Keys...))
+		var few [8]keyspace.Key
+		stall := x.Turn.LockFor(q.Flags, append(x.appendKeys(few[:0], &s.Multi), c.Keys...))
 		if stall.Exists() || !q.LinkedKeys || !x.mayMeetLinks(q) {
 			return stall
 		}
@@ -45,8 +46,8 @@ func (x *Executor) mayMeetLinks(q *session.Queue) bool {
 	return q.Control // SELECT leads to other keys
 }
 
-// allKeys returns the queued and the watched keys.
-func (x *Executor) allKeys(t *session.Transaction) (keys []keyspace.Key) {
+// appendKeys appends the queued and the watched keys.
+func (x *Executor) appendKeys(keys []keyspace.Key, t *session.Transaction) []keyspace.Key {
 	for _, q := range t.Queue.Commands {
 		keys = x.keys.Append(keys, q.Spec, q.Argv)
 	}
@@ -92,7 +93,7 @@ func (x *Executor) exec(c *command.Ctx, s *session.Session) error {
 	} else {
 		c.W.NullArray()
 	}
-	leaveMulti(s)
+	x.leaveMulti(s)
 	c.Tx.Dirty = 0 // runAll has committed the changes
 	return nil
 }

@@ -32,7 +32,8 @@ type Executor struct {
 	Access  *access.Checker
 	Monitor *messages.Monitor
 
-	keys command.KeyFinder
+	keys  command.KeyFinder
+	spare *session.Queue // from the last transaction, for the next one; may be nil
 }
 
 // Handlers returns the handlers of the five commands. of finds the executor and the
@@ -57,7 +58,11 @@ func (x *Executor) multi(c *command.Ctx, s *session.Session) error {
 	if s.Is(session.InMulti) {
 		return command.ReplyError("ERR MULTI calls can not be nested")
 	}
-	s.Multi.Queue, s.Multi.DB, s.Multi.Used = &session.Queue{}, s.DB, true
+	if x.spare == nil {
+		x.spare = new(session.Queue)
+	}
+	s.Multi.Queue, x.spare = x.spare, nil
+	s.Multi.DB, s.Multi.Used = s.DB, true
 	s.Set(session.InMulti, true)
 	c.W.OK()
 	return nil
@@ -113,13 +118,14 @@ func (x *Executor) discard(c *command.Ctx, s *session.Session) error {
 
 // Reset drops the transaction and the watched keys of s. No shard is locked.
 func (x *Executor) Reset(s *session.Session) {
-	leaveMulti(s)
+	x.leaveMulti(s)
 	x.forgetWatched(s)
 }
 
-func leaveMulti(s *session.Session) {
+func (x *Executor) leaveMulti(s *session.Session) {
 	if q := s.Multi.Queue; q != nil {
-		q.Abort()
+		q.Recycle()
+		x.spare = q
 	}
 	s.Multi.Queue = nil
 	s.Set(session.InMulti, false)

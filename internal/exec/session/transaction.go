@@ -79,6 +79,32 @@ type Queue struct {
 
 	bytes, args int
 	held        []*bigbuf.Shared // large arguments
+	text        arena[byte]      // the other arguments
+	words       arena[[]byte]    // each Queued.Argv
+}
+
+// arena hands out the parts of one buffer. When that is used up, it allocates each slice separately.
+type arena[T any] struct {
+	buf   []T
+	taken int // elements since the last reset; may exceed the buffer
+}
+
+func (a *arena[T]) take(n int) []T {
+	from := a.taken
+	a.taken += n
+	if a.taken > len(a.buf) {
+		return make([]T, n)
+	}
+	return a.buf[from:a.taken:a.taken]
+}
+
+// reset returns an empty arena with room for all that was taken from a. It may reuse a's buffer.
+func (a *arena[T]) reset() arena[T] {
+	if a.taken > len(a.buf) {
+		return arena[T]{buf: make([]T, a.taken)}
+	}
+	clear(a.buf[:a.taken])
+	return arena[T]{buf: a.buf}
 }
 
 // Queued is a command in a Queue.
@@ -99,8 +125,7 @@ func (q *Queue) Add(space *offheap.Space, spec *command.Spec, argv [][]byte) {
 			size += len(a)
 		}
 	}
-	buf := make([]byte, 0, size)
-	args := make([][]byte, len(argv))
+	buf, args := q.text.take(size)[:0], q.words.take(len(argv))
 	for i, a := range argv {
 		if len(a) >= largeArg {
 			s := bigbuf.Keep(space, a)
@@ -119,10 +144,27 @@ func (q *Queue) Add(space *offheap.Space, spec *command.Spec, argv [][]byte) {
 	q.LinkedKeys = q.LinkedKeys || spec.Is(command.LinkedKeys)
 }
 
-// Abort drops the commands and makes EXEC fail. Every queue ends with it.
+// Abort drops the commands and makes EXEC fail. Every queue ends with it, or with Recycle.
 func (q *Queue) Abort() {
 	for _, s := range q.held {
 		s.Release()
 	}
 	*q = Queue{Aborted: true}
+}
+
+// The largest transaction whose memory is reused: the bytes and the number of its arguments.
+const (
+	recycledBytes = 4 << 10
+	recycledArgs  = 128
+)
+
+// Recycle empties q for another transaction, of any session. The queued commands become invalid.
+func (q *Queue) Recycle() {
+	var next Queue
+	if q.bytes <= recycledBytes && q.args <= recycledArgs {
+		clear(q.Commands)
+		next = Queue{Commands: q.Commands[:0], text: q.text.reset(), words: q.words.reset()}
+	}
+	q.Abort()
+	*q = next
 }
