@@ -9,7 +9,7 @@
 package blocking
 
 import (
-	"bytes"
+	"slices"
 	"sync/atomic"
 
 	"sigrun/internal/acl"
@@ -40,7 +40,18 @@ type Clients struct {
 	Messages *messages.Parts
 	State    *state.State
 	Waits    *waits.Registry
+
+	finder command.KeyFinder
+	// The worker of a job queue blocks again as soon as it is served, so the next wait reuses the memory of the last.
+	spare      *saved // may be nil
+	spareReply []byte // empty; may be nil
 }
+
+// The largest command and reply whose memory is reused, in bytes.
+const (
+	maxSpare      = 2 << 10
+	maxSpareReply = 16 << 10
+)
 
 // saved is a copy of a waiting command. The original is a view of the loop's input, which lasts only for the tick. And
 // a writer on another loop, which may run the command, must not read the session.
@@ -49,14 +60,16 @@ type saved struct {
 	session *session.Session
 
 	spec    *command.Spec
-	argv    [][]byte
+	argv    [][]byte // views of text; empty if the command was not copied
+	text    []byte
 	keys    []keyspace.Key
 	secrets command.Secrets
 	proto3  bool
 	flags   session.Flags
 
-	memory     int   // bytes
-	firstNanos int64 // how long the command ran before it waited
+	memory     int    // bytes
+	firstNanos int64  // how long the command ran before it waited
+	result     result // set by finish
 
 	// For a wait for keys, whose shards guard these fields.
 	waiter    keyspace.Waiter
@@ -86,7 +99,7 @@ func (b *Clients) Block(f *call.Frame, wait *command.Wait, nanos int64) {
 	s := f.Session
 	r := &waits.Request{Wait: wait, Client: s}
 	if wait.Reason.Unblockable || !wait.StartsAgain() || wait.Job != nil {
-		r.Saved = save(f, r, nanos)
+		r.Saved = b.save(f, r, nanos)
 	} else if s.Wait != nil {
 		r.Saved = s.Wait.Saved // a pause between two runs must not lose the job of the first
 	}
@@ -96,20 +109,53 @@ func (b *Clients) Block(f *call.Frame, wait *command.Wait, nanos int64) {
 	}
 }
 
-func save(f *call.Frame, r *waits.Request, nanos int64) *saved {
+func (b *Clients) save(f *call.Frame, r *waits.Request, nanos int64) *saved {
 	c, s := &f.Ctx, f.Session
-	w := &saved{request: r, session: s, spec: c.Spec, secrets: c.Outcome.Secrets,
-		proto3: s.Proto3, flags: s.Flags(), firstNanos: nanos, waiter: keyspace.Waiter{DB: s.DB}}
+	w := b.newSaved()
+	w.request, w.session, w.spec, w.secrets = r, s, c.Spec, c.Outcome.Secrets
+	w.proto3, w.flags, w.firstNanos, w.waiter.DB = s.Proto3, s.Flags(), nanos, s.DB
 	if !r.Reason.Unblockable && r.StartsAgain() {
 		return w // only a tick can answer the request, and that has its arguments, which may be huge
 	}
-	w.argv = make([][]byte, len(c.Argv))
-	for i, a := range c.Argv {
-		w.argv[i] = bytes.Clone(a)
-		w.memory += 2 * (len(a) + session.ArgOverhead) // the waiter copies the keys too
+	size := 0
+	for _, a := range c.Argv {
+		size += len(a)
 	}
-	w.keys = new(command.KeyFinder).Find(w.spec, w.argv)
+	w.text, w.argv = slices.Grow(w.text, size), slices.Grow(w.argv, len(c.Argv))
+	for _, a := range c.Argv {
+		from := len(w.text)
+		w.text = append(w.text, a...)
+		w.argv = append(w.argv, slices.Clip(w.text[from:]))
+	}
+	w.memory = 2 * (size + len(c.Argv)*session.ArgOverhead) // the queues of the keys have copies too
+	w.keys = b.finder.Append(w.keys, w.spec, w.argv)
+	b.finder.Trim()
 	return w
+}
+
+// newSaved returns an empty saved, whose slices may have capacity.
+func (b *Clients) newSaved() *saved {
+	w := b.spare
+	if w == nil {
+		return new(saved)
+	}
+	b.spare = nil
+	return w
+}
+
+// recycle keeps the memory of an answered wait. A late timeout is harmless, because it stops at the waits.Request,
+// which is never reused.
+func (b *Clients) recycle(w *saved) {
+	if reply := w.result.reply; cap(reply) <= maxSpareReply {
+		b.spareReply = reply[:0]
+	}
+	mayBeInUse := !w.request.OnKeys() || w.stopRetry != nil // by a job, or by the timer of setRetry
+	if mayBeInUse || w.memory > maxSpare {
+		return
+	}
+	w.request.Saved = nil
+	*w = saved{argv: w.argv[:0], text: w.text[:0], keys: w.keys[:0], waiter: w.waiter}
+	b.spare = w
 }
 
 // Resume gives the handler of a request that starts again after r what its earlier run has left.
@@ -119,7 +165,7 @@ func Resume(c *command.Ctx, r *waits.Request) {
 	}
 	w := savedOf(r)
 	c.Resume(w.request.Wait)
-	if w.argv != nil {
+	if len(w.argv) > 0 {
 		c.Argv = w.argv // unlike the input, these stay valid for a job that keeps views of them
 	}
 }
@@ -205,7 +251,13 @@ func (b *Clients) end(r *waits.Request) {
 // finish ends a wait, and sends the result to the session's loop.
 func (b *Clients) finish(w *saved, r result) {
 	b.end(w.request)
-	b.onLoopOf(w.session, func(home *Clients) { home.answer(w, r) })
+	w.result = r
+	b.onLoopOf(w.session, func(home *Clients) {
+		home.answer(w, w.result)
+		if home == b { // a writer on another loop could still be using w
+			b.recycle(w)
+		}
+	})
 }
 
 // onLoopOf calls f later, on the loop of s. Calls keep their order.

@@ -208,3 +208,18 @@ func TestClaimWaitsForASlowCommandAndAPause(t *testing.T) {
 	r.State.Set(state.Paused, false)
 	exectest.Contains(t, "reply", r.awaitReply(t, s, time.Second), " :1")
 }
+
+func TestWaitsReuseMemoryWithoutSharingIt(t *testing.T) {
+	r := newRig(t)
+	served := r.start("BLPOP a b 0").Wait.Saved
+	staying := r.start("BLPOP b 0") // in a queue that the first wait has created
+	r.start("RPUSH a 1")
+	r.NextTick(0)
+
+	next := r.start("BLPOP c d 0")
+	exectest.Equal(t, "the memory is reused", next.Wait.Saved == served, true)
+	r.start("RPUSH b 2")
+	r.start("RPUSH d 3")
+	exectest.Equal(t, "the older wait", r.Received(staying), "*2 $1 b $1 2")
+	exectest.Equal(t, "the newer wait", r.Received(next), "*2 $1 d $1 3")
+}

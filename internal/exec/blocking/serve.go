@@ -1,8 +1,6 @@
 package blocking
 
 import (
-	"bytes"
-
 	"sigrun/internal/acl"
 	"sigrun/internal/command"
 	"sigrun/internal/exec/access"
@@ -16,10 +14,8 @@ import (
 // awaitKeys registers a wait for keys that has just begun. Their shards are locked.
 func (b *Clients) awaitKeys(w *saved) {
 	awaited := &w.request.Keys
-	w.waiter = keyspace.Waiter{All: w.keys, DB: w.waiter.DB, Class: awaited.Class, Gone: awaited.Gone, Owner: w}
-	for _, k := range awaited.Any {
-		w.waiter.Keys = append(w.waiter.Keys, keyspace.Key{B: bytes.Clone(k.B), Hash: k.Hash})
-	}
+	w.waiter.Keys, w.waiter.All = w.keys[:len(awaited.Any)], w.keys
+	w.waiter.Class, w.waiter.Gone, w.waiter.Owner = awaited.Class, awaited.Gone, w
 	awaited.Any = w.waiter.Keys // the handler's keys are views of the input
 	b.Turn.Tx.Waits().Await(&w.waiter)
 	b.setRetry(w, awaited.RetryAt)
@@ -129,6 +125,7 @@ func (b *Clients) runAgain(w *saved, handler command.Handler) {
 	tx.Select(w.waiter.DB)
 	tx.NoTouch, tx.SeeExpired = w.flags&session.NoTouch != 0, false
 	c := b.load(w)
+	c.W.Buf = b.spareReply
 	began := b.Turn.Clock.Source.Mono()
 	if b.Runner.Effects.InGroup() {
 		b.Messages.BeforeEffects(c.Spec)
@@ -142,6 +139,7 @@ func (b *Clients) runAgain(w *saved, handler command.Handler) {
 		b.Runner.Stats.Took(c, s, nanos)
 		w.chargeSlot(b.Runner.Stats, nanos, c.W.Buf)
 		b.Runner.Effects.Commit(c, s)
+		b.spareReply = nil // the result owns the buffer now
 		b.finish(w, result{reply: c.W.Buf, served: true, wrote: w.spec.Is(command.Write), term: s.Conn.Lease().Term()})
 	case next.OnKeys():
 		b.setRetry(w, next.Keys.RetryAt)

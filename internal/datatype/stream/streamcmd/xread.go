@@ -234,6 +234,11 @@ func (p *readArgs) wait(c *command.Ctx, streams []source) error {
 		c.W.NullArray()
 		return nil
 	}
+	if wait := c.Resumed; wait != nil && wait.OnKeys() {
+		// Each new entry runs the commands of all idle consumers, so those who go on waiting should not allocate.
+		wait.Keys.RetryAt = p.nextClaim(streams)
+		return wait
+	}
 	keys := command.KeyWait{Any: c.Keys, Class: stream.Name, Gone: p.grouped, RetryAt: p.nextClaim(streams)}
 	return command.WaitForKeys(keys, p.until)
 }

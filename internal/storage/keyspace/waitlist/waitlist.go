@@ -139,7 +139,8 @@ type View struct {
 	locks   *shardlock.Locks
 	classOf func(shardlock.Key) (class string, exists bool)
 	ready   []ReadyKey
-	served  int // how many of them NextReady has taken
+	lacking []shardlock.Key // the last result of lacks
+	served  int             // how many of them NextReady has taken
 }
 
 // NewView returns the View of the transaction that has locks. classOf looks a key up in its selected database.
@@ -156,7 +157,7 @@ func (w *View) shardOf(hash uint64) map[uint64][]*queue {
 func (w *View) Await(b *Waiter) {
 	invariant.Assert(!b.Waiting(), "a waiter waits twice")
 	invariant.Assert(w.locks.HoldsAll(b.Keys), "a waiter is queued without its shards")
-	b.spots = make([]spot, 0, len(b.Keys)) // the queues point into it, so it must never grow
+	b.spots = slices.Grow(b.spots, len(b.Keys)) // the queues point into it, so it must not move later
 	var needs shardlock.Set
 	needs.AddKeys(w.lists.gates, b.All)
 	for _, k := range b.Keys {
@@ -164,6 +165,7 @@ func (w *View) Await(b *Waiter) {
 		q := w.queueOf(ReadyKey{k, b.DB})
 		switch {
 		case q == nil:
+			k.B = bytes.Clone(k.B) // the queue may outlive b, and must not keep a large command in memory
 			q = &queue{key: ReadyKey{k, b.DB}}
 			shard[queueHash(k.Hash)] = append(shard[queueHash(k.Hash)], q)
 			w.lists.waitingKeys.Add(1)
@@ -192,7 +194,8 @@ func (w *View) Forget(b *Waiter) {
 			w.remove(q)
 		}
 	}
-	b.spots = nil
+	clear(b.spots)
+	b.spots = b.spots[:0]
 }
 
 // remove takes an empty queue out of its shard.
@@ -209,7 +212,7 @@ func (w *View) remove(q *queue) {
 
 // Missing returns a key for each further shard that the transaction needs to serve the waiters of these keys, whose
 // shards it has locked. It looks only at hashes, and at all databases. With the new shards locked, it may find more:
-// the destination of one waiter can have waiters too.
+// the destination of one waiter can have waiters too. The result is valid until the next call of a method of w.
 func (w *View) Missing(keys []shardlock.Key) []shardlock.Key {
 	if !slices.ContainsFunc(keys, w.mayBeAwaited) {
 		return nil
@@ -220,13 +223,14 @@ func (w *View) Missing(keys []shardlock.Key) []shardlock.Key {
 }
 
 // lacks returns a key for each shard of s that is not locked. The keys have only their hashes.
-func (w *View) lacks(s shardlock.Set) (keys []shardlock.Key) {
+func (w *View) lacks(s shardlock.Set) []shardlock.Key {
+	w.lacking = w.lacking[:0]
 	for i := range s.All {
 		if !w.locks.Holds(i) {
-			keys = append(keys, shardlock.Key{Hash: w.locks.ShardHash(i)})
+			w.lacking = append(w.lacking, shardlock.Key{Hash: w.locks.ShardHash(i)})
 		}
 	}
-	return keys
+	return w.lacking
 }
 
 func (w *View) mayBeAwaited(k shardlock.Key) bool { return len(w.queuesInView(k)) > 0 }
