@@ -2,6 +2,7 @@ package offheap
 
 import (
 	"math"
+	"slices"
 	"sync/atomic"
 	"unsafe"
 
@@ -18,7 +19,7 @@ type Heap struct {
 	shares  bool               // see ShareSlabs
 	id      uint16
 	lazy    bool                   // postpone is set; this shares a cache line with id
-	kept    uint32                 // the empty span that stays, or one that was
+	kept    [keptSlabs]uint32      // the spans that became empty last, newest first; 0 for none
 	used    [purposes]atomic.Int64 // bytes of blocks; written by the owner only
 	Batch   *Batch                 // if set, it collects the changes to total; it is the owner's
 	total   *Total                 // see CountIn; may be nil
@@ -200,9 +201,8 @@ func (h *Heap) Free(r Ref, p Purpose) {
 	if sp.used > 0 {
 		return
 	}
-	// The last one that became empty stays, for blocks of its class may come and go,
-	// unless it is of those that tables outgrow one after the other. More of them
-	// would cost more memory than time: values that grow pass through all classes.
+	// The only slab of a fine class stays for a while, because its blocks may come and go. Keeping one of every class
+	// would cost more memory than it saves time: tables and values that grow pass through all classes.
 	if sp.prev != 0 || sp.next != 0 || c.size > fineMax {
 		h.give(i)
 	} else {
@@ -219,19 +219,31 @@ func (h *Heap) freeForeign(r Ref, sp *span, p Purpose) {
 	}
 }
 
-// keep makes span i the empty one that stays, in the place of the one before. i may be 0, for none.
+// keptSlabs is how many empty slabs a heap keeps. A key that comes and goes, such as a job queue, may be the only user
+// of that many classes: for its record, its value, and the segment and the directory of its table.
+const keptSlabs = 4
+
+// keep lets the empty span i stay, in place of the one that has been kept longest.
 func (h *Heap) keep(i uint32) {
-	old := h.kept
-	h.kept = i
-	if old != 0 && old != i && h.space.span(old).used == 0 {
-		h.give(old)
+	if slices.Contains(h.kept[:], i) {
+		return
+	}
+	h.giveIfEmpty(h.kept[keptSlabs-1])
+	copy(h.kept[1:], h.kept[:])
+	h.kept[0] = i
+}
+
+// giveIfEmpty returns a kept span to the space, unless it is in use again. i may be 0.
+func (h *Heap) giveIfEmpty(i uint32) {
+	if i != 0 && h.space.span(i).used == 0 {
+		h.give(i)
 	}
 }
 
 // give returns span i, which is empty, to the space.
 func (h *Heap) give(i uint32) {
-	if h.kept == i {
-		h.kept = 0
+	if at := slices.Index(h.kept[:], i); at >= 0 {
+		h.kept[at] = 0
 	}
 	ci := h.space.span(i).class
 	h.space.unlink(&h.partial[ci], i)

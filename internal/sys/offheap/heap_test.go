@@ -164,3 +164,13 @@ func BenchmarkAllocFree(b *testing.B) {
 		h.Free(h.Alloc(40, Records), Records)
 	}
 }
+
+func TestHeapKeepsAFewEmptySlabs(t *testing.T) {
+	h := newTestHeap(t)
+	for class := range fineClasses {
+		h.Free(h.Alloc(classSize(class), Values), Values)
+		if want := int64(min(class+1, 4)); h.pages != want {
+			t.Fatalf("%d pages after blocks of %d classes have come and gone, want %d", h.pages, class+1, want)
+		}
+	}
+}

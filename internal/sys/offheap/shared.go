@@ -73,7 +73,9 @@ func (all *sharedHeaps) drains(i uint32, sp *span) bool {
 func (all *sharedHeaps) trim() {
 	for ci := range sharedStripes {
 		shared := all.lock(ci)
-		shared.heap.keep(0)
+		for _, kept := range shared.heap.kept {
+			shared.heap.giveIfEmpty(kept)
+		}
 		shared.mu.Unlock()
 	}
 }
