@@ -44,6 +44,10 @@ func (r *Request) runsScript() bool {
 // Prefetch starts loading the bucket of every key. The loop is short, so the
 // processor works on many directories at once.
 func (w *Window) Prefetch() {
+	if len(w.keys) <= 1 { // there are no other cache misses to overlap with
+		w.prefetch.hasElements = false
+		return
+	}
 	for i := range w.Requests {
 		r := &w.Requests[i]
 		for _, k := range w.Keys(r) {
