@@ -29,6 +29,7 @@ const (
 	isDetached               // belongs to a Tick that has handed its loop over
 	isGuarded                // this turn's output needs the guard's barrier
 	isExempt                 // unless it is guarded, this turn's output needs no barrier at all
+	isInheriting             // its socket still has the keep-alive options that it inherited from the listener
 )
 
 // Conn is a connection. Its methods and fields belong to the goroutine that runs
@@ -202,7 +203,10 @@ func (c *Conn) Resume() {
 		return
 	}
 	c.state &^= isPaused
-	c.Loop().offerAgain(c)
+	mayHaveInput := c.is(isSuspended) || len(c.In) > 0 || c.carry != nil
+	if mayHaveInput {
+		c.Loop().offerAgain(c)
+	}
 	c.listen()
 }
 

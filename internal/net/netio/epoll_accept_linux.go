@@ -9,8 +9,6 @@ import (
 	"os"
 
 	"golang.org/x/sys/unix"
-
-	"sigrun/internal/sys/sockets"
 )
 
 // acceptMost bounds the connections taken from one listener per turn.
@@ -70,10 +68,10 @@ func (e *epollLoop) accept(key int32) {
 		return
 	}
 	for range acceptMost {
-		fd, sa, err := unix.Accept4(w.sock.Fd, unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC)
+		fd, remote, err := acceptRaw(w.sock.Fd)
 		switch {
 		case err == nil:
-			e.serve(w.Listener, fd, sockets.AddrPort(sa))
+			e.serve(w.Listener, fd, remote)
 		case err == unix.EAGAIN || w.stopped.Load():
 			return
 		case peerGaveUp(err):
@@ -116,7 +114,9 @@ func (e *epollLoop) serve(ln *Listener, fd int, remote netip.AddrPort) {
 	case ln.usesTLS():
 		ln.srv.wg.Go(func() { ln.serveTLS(fd, remote) })
 	default:
-		e.assignToLoop(ln.srv.newConn(peerOf(ln, remote, nil), fd))
+		c := ln.srv.newConn(peerOf(ln, remote, nil), fd)
+		c.state |= isInheriting
+		e.assignToLoop(c)
 	}
 }
 
@@ -134,7 +134,7 @@ func (ln *Listener) divert(fd int, take func(nc net.Conn, ln *Listener)) {
 
 // serveTLS makes the handshake over a socket, and then gives it to a loop.
 func (ln *Listener) serveTLS(fd int, remote netip.AddrPort) {
-	local := sockets.LocalAddr(fd)
+	local := localAddr(fd)
 	a := adoption{ln.srv, AdoptOptions{Listener: ln}}
 	if err := a.toEpollLoop(os.NewFile(uintptr(fd), "tls"), remote); err != nil {
 		ln.srv.handshakeFailed(err, remote.String(), local)

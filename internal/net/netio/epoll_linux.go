@@ -120,12 +120,18 @@ func (e *epollLoop) run() {
 // drive makes turns until the loop ends, or a substitute is no longer needed.
 func (e *epollLoop) drive(original bool) {
 	l := e.l
+	n := 0 // events of the last turn
 	for e.relay.pass(original) {
 		if l.stopped && l.closeAll() {
 			e.shutdown()
 			return
 		}
-		n := e.wait()
+		if n > 0 && !l.inbox.empty() {
+			// Requests often post to their own loop, as a write does for a replica. That needs no new poll.
+			n = 0
+		} else {
+			n = e.wait()
+		}
 		l.receive()
 		e.collect(n)
 		if ready := len(l.ready); ready > 0 {
@@ -317,11 +323,17 @@ func (e *epollLoop) hangUp(c *Conn) {
 		e.lingering.add(e, c.fd)
 		return
 	}
-	_ = unix.Close(int(c.fd)) // an error changes nothing now
+	// Without SO_LINGER this does not block, so Go's scheduler need not know. An error changes nothing now.
+	_, _, _ = unix.RawSyscall(unix.SYS_CLOSE, uintptr(c.fd), 0, 0)
 }
 
 // keepAlive implements driver.
 func (e *epollLoop) keepAlive(c *Conn, interval time.Duration) error {
+	inherited := c.is(isInheriting) && interval == c.peer.ln.opts.KeepAlive
+	if inherited {
+		return nil
+	}
+	c.state &^= isInheriting
 	return sockets.SetKeepAlive(int(c.fd), interval)
 }
 
@@ -365,6 +377,3 @@ func (e *epollLoop) shutdown() {
 	e.l.inbox.retire(runtime.Gosched)
 	e.set.release()
 }
-
-// localAddr returns the address of our end of c.
-func localAddr(c *Conn) string { return sockets.LocalAddr(int(c.fd)) }

@@ -22,7 +22,7 @@ func (*Listener) stopEpoll()  {}
 
 func (adoption) toEpollLoop(rawSocket, netip.AddrPort) error { return ErrNoEpoll }
 
-func localAddr(*Conn) string { return "" }
+func localAddr(int) string { return "" }
 
 // secure does not exist in this build: the net driver's connections are tls.Conns.
 type secure struct{}

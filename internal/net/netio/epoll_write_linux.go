@@ -195,8 +195,12 @@ func writeRaw(fd int, b []byte) (done int, full bool, err error) {
 
 // writev writes the first iovs entries of e.iov without blocking.
 func (e *epollLoop) writev(c *Conn, iovs int) (n int, full bool, err error) {
+	// sendmsg(2) does the same as writev(2), on a shorter path through the kernel.
+	msg := unix.Msghdr{Iov: &e.iov[0]}
+	msg.SetIovlen(iovs)
 	for {
-		k, _, errno := unix.RawSyscall(unix.SYS_WRITEV, uintptr(c.fd), uintptr(unsafe.Pointer(&e.iov)), uintptr(iovs))
+		k, _, errno := unix.RawSyscall(unix.SYS_SENDMSG, uintptr(c.fd), uintptr(unsafe.Pointer(&msg)),
+			unix.MSG_NOSIGNAL)
 		switch {
 		case errno == unix.EINTR:
 		case errno == unix.EAGAIN:

@@ -48,6 +48,8 @@ func (s *stack) push(n *letter) (taken, first bool) {
 	}
 }
 
+func (s *stack) empty() bool { return s.head.Load() == nil }
+
 // take empties the stack and returns its letters, oldest first.
 func (s *stack) take() *letter {
 	if head := s.head.Load(); head == nil || head == closedBox {
@@ -112,7 +114,7 @@ func (b *inbox) post(n *letter) {
 // If it is not, the loop must not sleep.
 func (b *inbox) prepareToSleep() bool {
 	b.state.Store(bellAsleep)
-	if b.head.Load() == nil {
+	if b.empty() {
 		return true
 	}
 	b.state.Store(bellAwake)

@@ -100,7 +100,7 @@ func (s Socket) LocalAddr() string {
 	case s.c.net != nil:
 		return s.c.net.nc.LocalAddr().String()
 	}
-	return localAddr(s.c)
+	return localAddr(int(s.c.fd))
 }
 
 // Unix reports whether the connection came in through a Unix socket.

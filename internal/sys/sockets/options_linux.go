@@ -61,14 +61,6 @@ func HangUpError(fd int) error {
 	return io.EOF
 }
 
-// LocalAddr returns the address of our end of a TCP connection, or "" after an error.
-func LocalAddr(fd int) string {
-	if sa, err := unix.Getsockname(fd); err == nil {
-		return AddrPort(sa).String()
-	}
-	return ""
-}
-
 // Duplicate returns another descriptor for sock. The caller closes it.
 func Duplicate(sock syscall.Conn) (fd int, err error) {
 	raw, err := sock.SyscallConn()
