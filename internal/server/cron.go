@@ -42,6 +42,7 @@ type housekeeper struct {
 	idle      int    // rounds since the last one in which there was something to do
 	untidy    bool   // tidy has left memory to take back
 
+	lookAt    int64  // when the next search for large keys may begin, in monotonic nanoseconds
 	looked    uint64 // commands executed when the last search for large keys ended
 	unchanged bool   // no command ran between the ends of the last two searches
 }
@@ -287,19 +288,21 @@ func (k *housekeeper) maintain() {
 }
 
 // The search for large keys takes about lookNanos of each round. Each step covers lookBuckets
-// buckets, of about ten keys each.
+// buckets, of about ten keys each. lookPause lies between two passes, so that a small keyspace is
+// not searched in every round. It is below restPeriod, like upkeepPause.
 const (
 	lookNanos   = int64(250 * time.Microsecond)
 	lookBuckets = 8
+	lookPause   = int64(restPeriod / 2)
 )
 
 // lookForLarge continues the search for large keys. It stops after a whole pass during which no command ran.
 func (k *housekeeper) lookForLarge() {
 	s := k.s
-	if s.engine.State.Any(state.Loading) {
+	began := clock.Real.Mono()
+	if began < k.lookAt || s.engine.State.Any(state.Loading) {
 		return
 	}
-	began := clock.Real.Mono()
 	for clock.Real.Mono()-began < lookNanos {
 		before, _ := k.largest.Rounds()
 		calls := s.engine.Stats.RecentCalls()
@@ -309,7 +312,7 @@ func (k *housekeeper) lookForLarge() {
 		k.worker.Do(func() { k.largest.Step(k.worker.Tx, lookBuckets) })
 		if after, _ := k.largest.Rounds(); after != before {
 			k.unchanged = k.looked == calls
-			k.looked = calls
+			k.looked, k.lookAt = calls, began+lookPause
 			return
 		}
 	}

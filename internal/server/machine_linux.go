@@ -5,6 +5,7 @@ import (
 	"math"
 	"os"
 	"strconv"
+	"sync"
 
 	"golang.org/x/sys/unix"
 
@@ -58,13 +59,24 @@ func text(b []byte) string {
 	return string(s)
 }
 
-// residentBytes is the resident set size of the process.
+// statm is a descriptor of the process's memory statistics. It stays open for the life of the process, because the
+// housekeeper reads it ten times a second, and opening it costs several times as much as reading it.
+var statm = sync.OnceValues(func() (int, error) {
+	return unix.Open("/proc/self/statm", unix.O_RDONLY|unix.O_CLOEXEC, 0)
+})
+
+// residentBytes is the resident set size of the process, or 0 if the system does not say.
 func residentBytes() int64 {
-	b, err := vfs.ReadFile(vfs.OS(""), "/proc/self/statm")
+	fd, err := statm()
 	if err != nil {
 		return 0
 	}
-	words := bytes.Fields(b)
+	var line [128]byte
+	n, err := unix.Pread(fd, line[:], 0)
+	if err != nil {
+		return 0
+	}
+	words := bytes.Fields(line[:n])
 	if len(words) < 2 {
 		return 0
 	}
