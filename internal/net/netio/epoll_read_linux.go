@@ -126,7 +126,10 @@ func (e *epollLoop) readCarried(c *Conn) {
 		}
 		c.received(k)
 		got += k
-		if k < len(room) || c.InputBytes() >= c.want {
+		// The handler asks for one argument at a time. If the buffer has room for those that follow, reading them now
+		// lets the request run while it is still in the cache.
+		mayWantMore := c.InputBytes() < c.want || k == readMost && len(c.carry) < cap(c.carry)
+		if k < len(room) || !mayWantMore {
 			break
 		}
 	}

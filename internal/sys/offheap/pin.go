@@ -236,8 +236,18 @@ func (h *Heap) Clone(b []byte) Ref {
 		}
 	}
 	r := h.AllocString(len(b))
-	copy(s.Bytes(r, len(b)), b)
+	copyUnaligned(s.Bytes(r, len(b)), b)
 	return r
+}
+
+// copyUnaligned is copy from an arbitrary address to an aligned one. On recent Intel processors, Go fills a large
+// aligned destination with REP MOVSQ, which takes a third longer than its AVX loop unless the source is aligned too.
+// Copying the first byte separately selects that loop.
+func copyUnaligned(dst, src []byte) {
+	if len(src) > 0 {
+		dst[0] = src[0]
+		copy(dst[1:], src[1:])
+	}
 }
 
 // Writable returns a block that the caller may change, as large as block r and with the same
