@@ -186,7 +186,7 @@ func waitForSlot(r *waitRig) arrangedWait {
 	return arrangedWait{"APPEND {k}stays b", migrate.event, r.returns("GET {k}stays", "ab")}
 }
 
-// endlessScript returns an EVAL that runs until end is called.
+// endlessScript returns an EVAL on the key k, which runs until end is called.
 func (r *waitRig) endlessScript() (line string, end func()) {
 	var ended atomic.Int64
 	r.wrap("time", func(c *command.Ctx, _ command.Handler) error {
@@ -195,7 +195,7 @@ func (r *waitRig) endlessScript() (line string, end func()) {
 	})
 	end = func() { ended.Store(1) }
 	r.t.Cleanup(end)
-	return "EVAL repeat(tostring)(0)until(redis.call('time')==1)return(7) 0", end
+	return "EVAL repeat(tostring)(0)until(redis.call('time')==1)return(7) 1 k", end
 }
 
 func waitInDebugger(r *waitRig) arrangedWait {
