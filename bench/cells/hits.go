@@ -20,13 +20,13 @@ import (
 // These cells have no peer. Valkey's LRU clock ticks in seconds, so at the speed of a replay it evicts almost at
 // random. Given time, it misses as often as exact LRU, which is computed here instead.
 var hitCells = []Cell{
-	{"hits", "evict", "× LRU", low, Flat(0.97), Flat(0.93), onTraces(userTraces, missesToLRU, geometricMean),
+	{"hits", "misses", "× LRU", low, Flat(0.97), Flat(0.93), onTraces(userTraces, missesToLRU, geometricMean),
 		"misses of allkeys-adaptive ÷ exact LRU with as many keys, on the traces of -traces; geometric mean"},
-	{"hits-2x", "evict", "points", low, Flat(3), Flat(1), onTraces(userTraces, forecastError, slices.Max),
+	{"hits-2x", "misses", "points", low, Flat(3), Flat(1), onTraces(userTraces, forecastError, slices.Max),
 		"the worst error of the predicted hit ratio at twice the memory, on the same traces"},
-	{"hits-zipf", "evict", "× LRU", low, Flat(1.06), Flat(1.00), onTraces(zipfTrace, missesToLRU, slices.Max),
+	{"hits-zipf", "misses", "× LRU", low, Flat(1.06), Flat(1.00), onTraces(zipfTrace, missesToLRU, slices.Max),
 		"hits on a synthetic trace with drifting popularity and scans; the worse of two sizes"},
-	{"hits-zipf-2x", "evict", "points", low, Flat(3), Flat(1), onTraces(zipfTrace, forecastError, slices.Max),
+	{"hits-zipf-2x", "misses", "points", low, Flat(3), Flat(1), onTraces(zipfTrace, forecastError, slices.Max),
 		"hits-2x on that trace"},
 }
 
