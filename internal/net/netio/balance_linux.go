@@ -47,7 +47,7 @@ func (b *balancer) tick(now int64) {
 	b.at = now
 	if b.s.fixed.Load() {
 		b.policy = balance.Policy{} // what it has learnt is about another number of loops
-		b.s.resize(int(b.s.maximum.Load()))
+		b.act(balance.Decision{Move: balance.Resize, To: int(b.s.maximum.Load())})
 		return
 	}
 	if b.last == nil && !b.open() {
@@ -159,12 +159,14 @@ func (b *balancer) idleCPUs(span int64) float64 {
 	return b.spare
 }
 
-// act carries out a decision.
+// act carries out a decision. If that changes nothing, it makes up for the moves that the handler has refused.
 func (b *balancer) act(d balance.Decision) {
-	switch d.Move {
-	case balance.Resize:
+	switch {
+	case d.Move == balance.Resize && d.To != b.s.Active():
 		b.s.resize(d.To)
-	case balance.Shift:
+	case d.Move == balance.Shift:
 		b.s.Transfer(d.From, d.To)
+	case b.s.moveRefused.Swap(false):
+		b.s.resize(b.s.Active())
 	}
 }

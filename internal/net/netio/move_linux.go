@@ -25,7 +25,8 @@ import (
 //  3. The new loop inserts the connection and calls Handler.Moved.
 //
 // Input waits in the socket meanwhile. Messages wait in the connection's own mailbox, and so keep their order; see
-// inbox.go. A loop that is out of use tries the skipped connections again after each Cron.
+// inbox.go. A loop that is out of use tries the skipped connections again after each Cron. If the handler has refused
+// a move, the balancer spreads the connections anew in its next period.
 //
 // Connections travel in batches, one for each pair of loops, because the handler stops all loops for a move.
 
@@ -68,9 +69,6 @@ func (s *Server) Transfer(from, to int) {
 // its own connections, and the last one to do so plans the moves. Only the balancer calls resize.
 func (s *Server) resize(n int) {
 	before := s.Active()
-	if n == before {
-		return
-	}
 	s.active.Store(int32(n))
 	counts := [connKinds][]int{make([]int, before), make([]int, before)}
 	var counted atomic.Int32
@@ -135,7 +133,11 @@ func (s *Server) mayMove(c *Conn, to *Loop) bool {
 	if isEnding || c.is(isHeld|isDirty|isSuspended) {
 		return false
 	}
-	return s.mover == nil || s.mover.Moving(c, to)
+	if s.mover != nil && !s.mover.Moving(c, to) {
+		s.moveRefused.Store(true)
+		return false
+	}
+	return true
 }
 
 // take takes in connections from another loop.

@@ -19,6 +19,8 @@ type Server struct {
 	mover   Mover // nil if the handler has no say in moves
 	opts    Options
 
+	moveRefused atomic.Bool // by the mover, since the balancer last looked
+
 	loops    []*Loop // first the ones that serve sockets, then those of Attach and Serve
 	epolls   []*epollLoop
 	nets     []*netLoop
