@@ -21,14 +21,20 @@ func (v *evictor) updateForecast() {
 		keys += int64(db.Keys)
 		volatile += int64(db.Volatile)
 	}
-	c.Keys = keys
-	if c.Policy.Volatile() {
+	stored := ks.UsedFor(offheap.Records) + ks.UsedFor(offheap.Values)
+	c.Keys, c.Used, c.Sizes = keys, ks.Used(), stored+ks.Compression.Codec.Stats.Saved()
+	if c.Policy.Volatile() && volatile < keys {
+		// Memory is not counted by expiry, but the forecast's sample shows how large the keys with an expiry are.
+		shareOfKeys := float64(volatile) / float64(keys)
+		shareOfData := shareOfKeys
+		if mean, ok := ks.Forecast.MeanSize(); ok {
+			shareOfData = min(mean*float64(volatile)/float64(c.Sizes+1), 1)
+		}
+		tables := c.Used - stored
 		c.Keys = volatile
+		c.Used = int64(shareOfData*float64(stored) + shareOfKeys*float64(tables))
+		c.Sizes = int64(shareOfData * float64(c.Sizes))
 	}
-	// Memory is not counted by expiry, so this assumes that keys with and without one have the same mean size.
-	share := float64(c.Keys) / float64(max(keys, 1))
-	sizes := ks.UsedFor(offheap.Records) + ks.UsedFor(offheap.Values) + ks.Compression.Codec.Stats.Saved()
-	c.Used, c.Sizes = int64(share*float64(ks.Used())), int64(share*float64(sizes))
 	c.Fixed = v.s.host.Meter.Limited() - c.Used
 	ks.Forecast.Follow(c)
 }

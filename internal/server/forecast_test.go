@@ -1,6 +1,7 @@
 package server_test
 
 import (
+	"math"
 	"strconv"
 	"strings"
 	"testing"
@@ -35,6 +36,27 @@ func TestPredictedHitRatios(t *testing.T) {
 	if _, page := scrape(t, port, "/metrics"); !strings.Contains(page, "\nsigrun_hit_ratio_2x_memory 0.") {
 		t.Error("the metrics lack the prediction")
 	}
+}
+
+// Under uniform reads all policies hit equally often, so the prediction for another one has to match the real ratio.
+func TestPredictionBesideManySmallPersistentKeys(t *testing.T) {
+	testkit.Slow(t)
+	c := testkit.StartSigrun(t, "--value-compression", "no", "--enable-debug-command", "yes").Dial(t)
+	c.MustDo("DEBUG", "POPULATE", "100000")
+	limit := c.ReadInfo("memory").Int(t, "used_memory") + 4<<20
+	c.MustDo("CONFIG", "SET", "maxmemory", strconv.Itoa(limit), "maxmemory-policy", "volatile-lru")
+	r, value := rng.New(1), strings.Repeat("v", 5000)
+	testkit.Eventually(t, "a prediction near the real ratio", func() bool {
+		for range 2000 {
+			if key := strconv.Itoa(int(r.Uint64n(2000))); c.MustDo("GET", key).Nil {
+				c.MustDo("SET", key, value, "EX", "10000")
+			}
+		}
+		info := c.ReadInfo("sigrun")
+		actual, _ := strconv.ParseFloat(info["sigrun_hit_ratio"], 64)
+		predicted, _ := strconv.ParseFloat(info["sigrun_hit_ratio_adaptive"], 64)
+		return actual > 0.2 && math.Abs(predicted-actual) < 0.1
+	})
 }
 
 func TestAdaptivePolicyKeepsIdleTimes(t *testing.T) {

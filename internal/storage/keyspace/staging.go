@@ -60,6 +60,7 @@ func (g Global) Replace(s *Staging) {
 	ks := g.t.ks
 	all := func(int) bool { return true }
 	g.t.waits.Replaced(all)
+	ks.Forecast.FlushAll()
 	for _, sh := range ks.shards {
 		for slot, tb := range sh.tables {
 			if !tb.d.Unused(sh.heap) { // even without keys it may own memory

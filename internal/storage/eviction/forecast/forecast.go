@@ -127,10 +127,26 @@ func (f *Forecast) eachStripe(do func(*stripe)) {
 	}
 }
 
+// MeanSize returns the mean Value.Size of the sampled keys in the cache. It fails if there are none.
+func (f *Forecast) MeanSize() (bytes float64, ok bool) {
+	var sum, keys int64
+	f.eachStripe(func(s *stripe) {
+		if s.miniatures != nil {
+			m := s.miniatures[Double]
+			sum += m.used
+			keys += int64(m.Len())
+		}
+	})
+	return float64(sum) / float64(max(keys, 1)), keys > 0
+}
+
 // Flush deletes the keys of a database from the miniatures.
 func (f *Forecast) Flush(db int) {
 	f.forget(func(id ID) bool { return id == IDOf(uint64(id), db) })
 }
+
+// FlushAll deletes all keys from the miniatures.
+func (f *Forecast) FlushAll() { f.forget(func(ID) bool { return true }) }
 
 func (f *Forecast) forget(matches func(ID) bool) {
 	f.eachStripe(func(s *stripe) {
