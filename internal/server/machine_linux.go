@@ -61,13 +61,26 @@ func text(b []byte) string {
 
 // statm is a descriptor of the process's memory statistics. It stays open for the life of the process, because the
 // housekeeper reads it ten times a second, and opening it costs several times as much as reading it.
-var statm = sync.OnceValues(func() (int, error) {
-	return unix.Open("/proc/self/statm", unix.O_RDONLY|unix.O_CLOEXEC, 0)
-})
+var statm struct {
+	sync.Mutex
+	fd     int
+	isOpen bool
+}
+
+// openStatm tries again after a failure, which may have been a passing lack of descriptors.
+func openStatm() (fd int, err error) {
+	statm.Lock()
+	defer statm.Unlock()
+	if !statm.isOpen {
+		statm.fd, err = unix.Open("/proc/self/statm", unix.O_RDONLY|unix.O_CLOEXEC, 0)
+		statm.isOpen = err == nil
+	}
+	return statm.fd, err
+}
 
 // residentBytes is the resident set size of the process, or 0 if the system does not say.
 func residentBytes() int64 {
-	fd, err := statm()
+	fd, err := openStatm()
 	if err != nil {
 		return 0
 	}
