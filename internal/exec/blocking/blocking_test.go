@@ -92,6 +92,9 @@ func TestWaitEndsOnce(t *testing.T) {
 	r.start("rpush l a")
 	r.runPosted(timers)
 	exectest.Equal(t, "served as its timer fired", r.Received(served), "*2 $1 l $1 a")
+	next := r.start("blpop other 0") // reuses the memory of an ended wait
+	r.runPosted(timers)
+	exectest.Equal(t, "untouched by the old timers", r.Received(next), "")
 	exectest.Equal(t, "timed out", r.Received(late), "*-1")
 	exectest.Equal(t, "timeouts left", r.Sessions.Waits.Timeouts.Load(), 0)
 }
