@@ -112,6 +112,8 @@ func (w *Worker) lockShards(c *command.Ctx, s *session.Session) error {
 		// INFO and the like have to answer during a slow command, so they do without its shards.
 		tx.Locks.Observe()
 		w.Admission.Recheck = true
+	case everywhere && c.Spec.Is(command.AllowBusy) && w.engine.State.Any(state.Busy):
+		// SCRIPT KILL and the like ask for all shards only to wait until the running scripts end or become busy.
 	case everywhere && c.Spec.RunsScript():
 		stall = w.lockForScript(c)
 	case everywhere:

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"sigrun/internal/admin/servercmd"
 	"sigrun/internal/net/netio"
 	"sigrun/internal/notify/pubsub"
 	"sigrun/internal/testkit"
@@ -216,4 +217,51 @@ func TestKeysAreNotSweptFromUnderAnOpenScript(t *testing.T) {
 	})
 	p.letGo()
 	receive(t, slow, "v")
+}
+
+// A watchdog sends one kill when its own timeout passes, which may be before busy-reply-threshold.
+func TestEarlyKillWaitsUntilTheScriptIsBusy(t *testing.T) {
+	for _, key := range []string{"KEYS[1]", "'k'"} {
+		r := startSlow(t, netio.DriverAuto, 1, "busy-reply-threshold", "1")
+		p := r.trap("smembers")
+		r.dial().Send("EVAL", "redis.call('smembers', "+key+") while true do end", "1", "k")
+		p.await()
+		killer := r.park("SCRIPT KILL")
+		p.open()
+		receive(t, killer, "OK")
+	}
+}
+
+func TestShutdownNoSaveEndsAScriptThatBecomesBusyLater(t *testing.T) {
+	for _, requests := range [][]servercmd.ShutdownOptions{{{NoSave: true}}, {{}, {NoSave: true}}} {
+		r := startSlow(t, netio.DriverAuto, 1, "busy-reply-threshold", "1")
+		p := r.trap("sadd")
+		r.dial().Send("EVAL", "redis.call('sadd', KEYS[1], 1) while true do end", "1", "k")
+		p.await()
+		for _, o := range requests {
+			finish := r.BeginShutdown(o)
+			go func() { _ = finish() }()
+			testkit.Eventually(t, "the shutdown to need the script's shard", func() bool {
+				running, draining := r.attempts.isRunning()
+				return running && !draining
+			})
+		}
+		p.open()
+		testkit.Eventually(t, "the exit", func() bool { return len(r.exit) > 0 })
+	}
+}
+
+func TestKilledClientsScriptDoesNotOverwriteItsSuccessor(t *testing.T) {
+	r := startSlow(t, netio.DriverAuto, 1)
+	key, p, victim := r.keyApart("owner", "set"), r.trap("smembers"), r.dial()
+	id := victim.MustDo("CLIENT", "ID").Text
+	send(t, victim, evalLine("open", key, "'smembers','set'", "'set',K,'killed'"))
+	p.await()
+	r.await("sigrun_slow_commands", 1)
+	successor := r.park("CLIENT KILL ID " + id)
+	send(t, successor, "SET "+key+" successor")
+	p.letGo()
+	receive(t, successor, "1")
+	receive(t, successor, "OK")
+	wantText(t, r.do("GET "+key), "successor")
 }

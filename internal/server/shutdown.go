@@ -101,10 +101,22 @@ func (s *Server) attemptShutdown(o servercmd.ShutdownOptions) error {
 		s.opt.Exit(0)
 		return nil
 	}
-	if o.NoSave && s.engine.State.Any(state.Busy) {
+	if o.NoSave {
+		return s.exitingIfBusy(func() error { return s.drainAndEnd(o) })
+	}
+	return s.drainAndEnd(o)
+}
+
+// exitingIfBusy runs shutDown, but exits without waiting for it if a script is or becomes busy.
+func (s *Server) exitingIfBusy(shutDown func() error) error {
+	if s.engine.State.Any(state.Busy) {
 		s.endAtOnce()
 		return nil
 	}
+	return s.watchingScripts(shutDown, s.endAtOnce)
+}
+
+func (s *Server) drainAndEnd(o servercmd.ShutdownOptions) error {
 	if !s.drain(&o) {
 		s.repl.EndDrain()
 		return errAborted
@@ -130,7 +142,7 @@ func (s *Server) leaveGroup(o servercmd.ShutdownOptions) error {
 	if s.engine.State.Any(state.Busy) { // a handover would wait for the script
 		return s.end(s.announceExit)
 	}
-	return s.endingBusyScripts(func() error { return s.handOverAndEnd(o) })
+	return s.watchingScripts(func() error { return s.handOverAndEnd(o) }, s.endScripts)
 }
 
 func (s *Server) handOverAndEnd(o servercmd.ShutdownOptions) error {
@@ -192,15 +204,20 @@ func (s *Server) drain(o *servercmd.ShutdownOptions) bool {
 	return s.attempts.endDrain(o)
 }
 
-// joinShutdown shares the result of a shutdown that waits for replicas. NOW ends that wait.
+// joinShutdown shares the result of a shutdown under way. NOW ends that shutdown's wait for replicas, and NOSAVE its
+// wait for a busy script.
 func (s *Server) joinShutdown(o servercmd.ShutdownOptions) (finish func() error) {
-	if _, draining := s.attempts.isRunning(); !draining {
-		return func() error { return errStopping }
-	}
-	if o.Now {
+	_, draining := s.attempts.isRunning()
+	if draining && o.Now {
 		s.attempts.hurry(o)
 	}
-	return s.awaitAttempt
+	switch {
+	case o.NoSave && !s.group.Governs(): // a member ends busy scripts in any shutdown
+		return func() error { return s.exitingIfBusy(s.awaitAttempt) }
+	case draining:
+		return s.awaitAttempt
+	}
+	return func() error { return errStopping }
 }
 
 func (s *Server) awaitAttempt() error {
@@ -314,11 +331,12 @@ func (s *Server) saveLast(save bool) (err error) {
 var errScriptAborted = errors.New("no snapshot was saved: a script had to be aborted halfway")
 
 func (s *Server) close(save bool) error {
-	return s.endingBusyScripts(func() error { return s.closeInTurn(save) })
+	return s.watchingScripts(func() error { return s.closeInTurn(save) }, s.endScripts)
 }
 
-// endingBusyScripts runs a shutdown that cannot be cancelled, and ends any script that is or becomes busy meanwhile.
-func (s *Server) endingBusyScripts(shutDown func() error) error {
+// watchingScripts runs shutDown, which may be waiting for a script that never ends. It calls onBusy once if a script is
+// or becomes busy meanwhile.
+func (s *Server) watchingScripts(shutDown func() error, onBusy func()) error {
 	closed := make(chan error, 1)
 	go func() { closed <- shutDown() }()
 	poll := clock.NewTicker(reloadPoll)
@@ -329,7 +347,8 @@ func (s *Server) endingBusyScripts(shutDown func() error) error {
 			return err
 		case <-poll.C:
 			if s.engine.State.Any(state.Busy) {
-				s.endScripts() // a handover or a save may be waiting for one that never ends
+				onBusy()
+				return <-closed
 			}
 		}
 	}

@@ -103,7 +103,7 @@ var scriptingRows = rows{
 			},
 			{
 				Name: "function|kill", Arity: 2, Since: "7.0.0",
-				Flags: noScript | allowBusy, Categories: catScripting,
+				Flags: noScript | allowBusy | allShards, Categories: catScripting,
 				Tips:       tips("request_policy:all_shards", "response_policy:one_succeeded"),
 				Summary:    "Stops the running function.",
 				Complexity: "O(1)",
@@ -134,7 +134,7 @@ var scriptingRows = rows{
 			},
 			{
 				Name: "function|stats", Arity: 2, Since: "7.0.0",
-				Flags: noScript | allowBusy, Categories: catScripting,
+				Flags: noScript | allowBusy | allShards, Categories: catScripting,
 				Tips:       tips("nondeterministic_output", "request_policy:all_shards", "response_policy:special"),
 				Summary:    "Reports the running function and the number of functions.",
 				Complexity: "O(1)",
@@ -178,7 +178,7 @@ var scriptingRows = rows{
 			},
 			{
 				Name: "script|kill", Arity: 2, Since: "2.6.0",
-				Flags: noScript | allowBusy, Categories: catScripting,
+				Flags: noScript | allowBusy | allShards, Categories: catScripting,
 				Tips:       tips("request_policy:all_shards", "response_policy:one_succeeded"),
 				Summary:    "Stops the running script.",
 				Complexity: "O(1)",

@@ -47,6 +47,15 @@ func (l *Locks) LockWithToken(keys []Key) event.Event {
 // HasToken reports whether l has the token, as a transaction with all shards does too.
 func (l *Locks) HasToken() bool { return l.mode == withToken || l.mode == allShards }
 
+// TokenStall returns the stall of a slow transaction that has the token, but not all shards, or else the zero Event.
+// The caller holds a loop's gate.
+func (gs *Gates) TokenStall() event.Event {
+	if gs.Lending() {
+		return event.Event{}
+	}
+	return gs.global.Stall()
+}
+
 // Extend adds the shards of keys to those of l, which has the token. The owner is present, and steps aside while it
 // waits for a slow command.
 func (l *Locks) Extend(keys []Key) {
