@@ -57,7 +57,7 @@ func Handlers(s Server) map[string]command.Handler {
 
 func info(c *command.Ctx, s Server) error {
 	w := exec.WorkerOf(c)
-	r := observe(w, s, c.Argv[1:])
+	r := observe(w, s, newChoice(s, c.Argv[1:]))
 	defer r.release()
 	if s.Group().TurnsAway(exec.SessionOf(c)) {
 		r.pretendToLoad()
@@ -86,7 +86,9 @@ var words = map[string]scope{"default": byDefault, "all": inAll, "everything": i
 // shard locked and runs no command.
 func Everything(w *exec.Worker, s Server) (text string, commands []measure.CommandTotal) {
 	w.Tx.Locks.Observe()
-	r := observe(w, s, [][]byte{[]byte("everything")})
+	chosen := newChoice(s, [][]byte{[]byte("everything")})
+	chosen.needs |= commandCounts // a Sentinel has no section for them
+	r := observe(w, s, chosen)
 	defer r.release()
 	w.Tx.Unlock()
 	r.complete(w)

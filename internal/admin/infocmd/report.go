@@ -98,7 +98,7 @@ type clientSums struct {
 
 // observe begins a report on the sections that the words name. The worker w observes, or has locked all shards. All
 // loops wait meanwhile, so anything slow belongs in complete instead. The caller releases the report.
-func observe(w *exec.Worker, s Server, words [][]byte) *report {
+func observe(w *exec.Worker, s Server, chosen choice) *report {
 	e := w.Engine()
 	e.PublishChanges() // or the latest writes on other loops would seem to be saved
 	r := reports.Get().(*report)
@@ -108,7 +108,7 @@ func observe(w *exec.Worker, s Server, words [][]byte) *report {
 		migrateSockets: s.MigrateSockets(), b: r.b,
 	}
 	r.load = loadInfo{LoadInfo: s.Persist().Loading(), blocks: e.State.Any(state.Loading | state.FirstLoad)}
-	r.chosen = newChoice(s, words)
+	r.chosen = chosen
 	r.repl, r.slots = s.Replication().Info(w), s.Slots().Info(w)
 	r.traffic.replIn, r.traffic.replOut = s.Replication().Traffic()
 	r.certs.server, r.certs.client, r.certs.ca = s.Certificates()
