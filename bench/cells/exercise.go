@@ -14,6 +14,18 @@ const profileScale = 0.5
 var profiledWork = map[string]func(r *rig.Rig, s *server){
 	"bullmq":       func(r *rig.Rig, s *server) { bullMQClient(r.Inputs, 3*r.Scaled(bullMQJobs))(s) },
 	"word-tantivy": profileTextQueries,
+	"sidekiq":      sidekiq.profile,
+	"celery":       celery.profile,
+}
+
+// profile runs jobs until they weigh about as much as another load. It leaves no worker blocked.
+func (q queue) profile(r *rig.Rig, s *server) {
+	const rounds = 25
+	round := q.prepare(s, r.Options)
+	for range rounds {
+		round()
+	}
+	s.Run("CLIENT KILL TYPE normal")
 }
 
 // profileTextQueries repeats the queries until they weigh about as much as another load.
