@@ -120,8 +120,7 @@ func (w *Worker) lockShards(c *command.Ctx, s *session.Session) error {
 		stall = w.Turn.LockAll()
 	case s.Is(session.InMulti) && multi.IsExec(c.Spec):
 		stall = w.multi.Lock(c, s)
-	case len(c.Keys) > 1 && s.Push.Listener == nil && c.ReadsOptimistically():
-		// Its handler locks. Not so for a client that gets messages, whose order depends on the shards being locked.
+	case len(c.Keys) > 1 && w.readsOptimistically(c, s): // the handler locks
 	case len(c.Keys) > 0:
 		stall = w.Turn.LockFor(c.Spec.Flags, c.Keys)
 	}
@@ -140,6 +139,12 @@ func (w *Worker) lockShards(c *command.Ctx, s *session.Session) error {
 		tx.Unlock()
 	}
 	return err
+}
+
+// readsOptimistically reports whether c starts without its shards. Locking once for each key costs up to a tenth more,
+// which pays only beside other loops. And the order of a client's messages depends on the shards being locked.
+func (w *Worker) readsOptimistically(c *command.Ctx, s *session.Session) bool {
+	return c.ReadsOptimistically() && s.Push.Listener == nil && w.Turn.Ticking && !w.Turn.Loop.Alone()
 }
 
 // lockForScript locks what the script of c needs to start.

@@ -10,7 +10,7 @@ import (
 )
 
 func TestReadOfManyKeysSeesOneInstant(t *testing.T) {
-	r := startSlow(t, netio.DriverAuto, 1)
+	r := startSlow(t, netio.DriverAuto, 2)
 	b := r.keyApart("b", "a")
 	r.do("MSET a old " + b + " old")
 	reached, changed := make(chan struct{}, 2), make(chan struct{})
@@ -37,7 +37,7 @@ func TestReadOfManyKeysSeesOneInstant(t *testing.T) {
 }
 
 func TestReadOfManyKeysSendsNothingBeforeItWaits(t *testing.T) {
-	r := startSlow(t, netio.DriverAuto, 1)
+	r := startSlow(t, netio.DriverAuto, 2)
 	key, large := r.keyApart("k", "set"), strings.Repeat("x", 1<<20)
 	r.look.MustDo("SET", key, large)
 	p := r.trap("smembers")

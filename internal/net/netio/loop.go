@@ -107,6 +107,9 @@ func newLoop(s *Server, index int) *Loop {
 	return l
 }
 
+// Alone reports whether the server has at most one loop for sockets in use. Any goroutine may call it.
+func (l *Loop) Alone() bool { return l.srv.Active() <= 1 }
+
 // NumConns is the number of connections on l. Any goroutine may ask.
 func (l *Loop) NumConns() int { return int(l.counts.conns.Load()) }
 
