@@ -7,6 +7,9 @@ import (
 	"testing"
 
 	"sigrun/internal/admin/servercmd"
+	"sigrun/internal/base/clock"
+	"sigrun/internal/command"
+	"sigrun/internal/exec"
 	"sigrun/internal/net/netio"
 	"sigrun/internal/notify/pubsub"
 	"sigrun/internal/testkit"
@@ -264,4 +267,20 @@ func TestKilledClientsScriptDoesNotOverwriteItsSuccessor(t *testing.T) {
 	receive(t, successor, "1")
 	receive(t, successor, "OK")
 	wantText(t, r.do("GET "+key), "successor")
+}
+
+func TestDetachedScriptHasItsGateOnlyDuringItsCommands(t *testing.T) {
+	r := startSlow(t, netio.DriverAuto, 1)
+	// The time changes when a worker takes its gate back.
+	r.wrap("time", func(c *command.Ctx, _ command.Handler) error {
+		c.W.BulkString(fmt.Sprint(exec.WorkerOf(c).Turn.Since))
+		for began := clock.Real.Mono(); clock.Real.Mono() == began; { // some systems have a coarse clock
+		}
+		return nil
+	})
+	p := r.trap("smembers")
+	slow := r.start(p, "EVAL redis.call('smembers',KEYS[1])return(redis.call('time')~=redis.call('time')) 1 k")
+	r.await("sigrun_slow_commands", 1)
+	p.letGo()
+	receive(t, slow, "1")
 }

@@ -116,7 +116,7 @@ func (sc *Script) Proto3() bool { return sc.host.Frame.Ctx.W.Proto3 }
 // itself is in the reply.
 func (sc *Script) Call(argv [][]byte) (answer []byte, err error) {
 	h := sc.host
-	defer h.Turn.ResumeSection(h.Turn.EndSection())
+	defer sc.resume(h.Turn.EndSection())
 	if sc.busy {
 		h.Turn.Instant = 0 // a slow script may be waiting for the clock
 	}

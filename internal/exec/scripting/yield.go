@@ -9,13 +9,25 @@ import "sigrun/internal/storage/keyspace/shardlock"
 // Interpret says that the script's own code runs from now on, until End.
 func (sc *Script) Interpret() { sc.host.Turn.BeginSection() }
 
+// resume undoes turn.Turn.EndSection, whose result it takes. A script that has left its loop steps aside again at once,
+// because that loop needs the gate for each turn. Not so with all shards: lending all gates for each command would cost
+// much, and the loops could run no data command anyway.
+func (sc *Script) resume(inSection bool) {
+	t := sc.host.Turn
+	if inSection && t.Detached && !t.Tx.Locks.All() {
+		t.StepAside(shardlock.Working)
+	} else {
+		t.ResumeSection(inSection)
+	}
+}
+
 // GiveWay is turn.Turn.GiveWay for the script's own code. now is in monotonic nanoseconds.
 func (sc *Script) GiveWay(now int64) {
 	t := sc.host.Turn
 	if t.Tx.Locks.Aside() {
 		return
 	}
-	defer t.ResumeSection(t.EndSection())
+	defer sc.resume(t.EndSection())
 	t.GiveWay(now)
 }
 
