@@ -94,7 +94,7 @@ func (w *Worker) detach(global bool) {
 
 	// End the tick for the commands before this one, so that their replies can leave.
 	w.Turn.EndTick()
-	w.Messages.Flush()
+	w.Messages.FlushForHandOver()
 	w.Messages.EndTurn()
 	w.output.AwaitTick()
 	w.publish()

@@ -284,3 +284,17 @@ func TestDetachedScriptHasItsGateOnlyDuringItsCommands(t *testing.T) {
 	p.letGo()
 	receive(t, slow, "1")
 }
+
+func TestSlowScriptHoldsBackOnlyItsOwnBroadcastInvalidations(t *testing.T) {
+	r := startSlow(t, netio.DriverAuto, 1)
+	tracker, writer, p := r.dial(), r.dial(), r.trap("smembers")
+	tracker.MustDo("HELLO", "3")
+	tracker.MustDo("CLIENT", "TRACKING", "on", "BCAST")
+	send(t, writer, "SET earlier v", evalLine("open", "own", "'sadd',K,1", "'smembers',K"))
+	p.await()
+	receive(t, tracker, "invalidate earlier")
+	send(t, tracker, "PING")
+	receive(t, tracker, "PONG")
+	p.letGo()
+	receive(t, tracker, "invalidate own")
+}

@@ -67,7 +67,7 @@ func (p *Parts) BeforeEffects(spec *command.Spec) {
 // BeforeScript has the messages of a script wait until AfterEffects. Otherwise a receiver could read a key that the
 // script has yet to lock and write.
 func (p *Parts) BeforeScript() {
-	p.Tracker.Broadcast() // or a hand-over would make the invalidations of earlier commands wait too
+	p.Tracker.committed.Absorb(&p.Tracker.changes)
 	p.Publisher.Postpone()
 }
 
@@ -107,6 +107,13 @@ func (p *Parts) AfterRequest(s *session.Session, spec *command.Spec) {
 func (p *Parts) Flush() {
 	p.Tracker.Broadcast()
 	p.Mailbox.Deliver()
+}
+
+// FlushForHandOver is Flush in the middle of a command. The invalidations of the commands before a script do not wait
+// for that script.
+func (p *Parts) FlushForHandOver() {
+	p.Publisher.WithoutPostponing(p.Tracker.broadcastCommitted)
+	p.Flush()
 }
 
 // EndTurn ends what BeginTurn began.

@@ -29,9 +29,10 @@ type Tracker struct {
 	publisher *pubsub.Publisher
 	mailbox   *Mailbox
 
-	withholding bool     // the actor was blocked, and its reply has yet to reach its loop
-	withheld    [][]byte // the invalidations that follow that reply
-	changes     tracking.Changes
+	withholding bool             // the actor was blocked, and its reply has yet to reach its loop
+	withheld    [][]byte         // the invalidations that follow that reply
+	committed   tracking.Changes // of this turn, before its latest script began
+	changes     tracking.Changes // since then
 	ids         []uint64
 	message     resp.Writer
 	evictedKey  []byte
@@ -188,8 +189,13 @@ func (t *Tracker) Flushed(*keyspace.Txn) {
 
 // Broadcast sends the changes of this turn to the clients in broadcasting mode.
 func (t *Tracker) Broadcast() {
-	if !t.changes.Empty() {
-		t.changes.Tell(t.table, t.send)
+	t.committed.Absorb(&t.changes)
+	t.broadcastCommitted()
+}
+
+func (t *Tracker) broadcastCommitted() {
+	if !t.committed.Empty() {
+		t.committed.Tell(t.table, t.send)
 	}
 }
 

@@ -28,6 +28,14 @@ func (q *postponed) add(m postponedMessage, channel, body []byte) {
 // otherwise deliver one while the change that it tells of is still under way.
 func (p *Publisher) Postpone() { p.postponed.on = true }
 
+// WithoutPostponing calls send, whose messages leave at once and overtake any that are kept.
+func (p *Publisher) WithoutPostponing(send func()) {
+	was := p.postponed.on
+	p.postponed.on = false
+	send()
+	p.postponed.on = was
+}
+
 // Postponed returns about how many bytes the kept messages take.
 func (p *Publisher) Postponed() int {
 	const entryBytes = 48
