@@ -173,7 +173,7 @@ func (w *twins) run(template, key string, n int) {
 		w.model.t.Fatalf("%s with %s and %d: got %q, want %q", template, key, n, got, want)
 	}
 	// Blocks between those of the value, so that its slabs become sparse later.
-	h := w.moving.tx.Heap(keyspace.KeyOf([]byte(key)))
+	h := w.moving.heapOf(key)
 	for range 8 {
 		r := h.Alloc(1+w.intn(32<<w.intn(8)), offheap.Transient)
 		w.ballast = append(w.ballast, func() { h.Free(r, offheap.Transient) })
@@ -246,6 +246,11 @@ func TestDefragAgainstModel(t *testing.T) {
 	if moved := w.pass.Mover.Moved; moved < modelElements || !w.pass.Skipped {
 		t.Errorf("the test proves little: %d blocks moved, frozen values met: %v", moved, w.pass.Skipped)
 	}
+}
+
+func (r *rig) heapOf(key string) (h *offheap.Heap) {
+	r.withAll(func() { h = r.tx.Heap(keyspace.KeyOf([]byte(key))) })
+	return h
 }
 
 // neighbours returns n keys of one shard.
@@ -324,7 +329,7 @@ func TestDefragFollowsRenamedValues(t *testing.T) {
 	r := newRig(t)
 	for _, key := range r.thin(dataTypes[4], 4, 5000) {
 		to := "x"
-		for r.tx.Heap(keyspace.KeyOf([]byte(to))) == r.tx.Heap(keyspace.KeyOf([]byte(key))) {
+		for r.heapOf(to) == r.heapOf(key) {
 			to += "x"
 		}
 		r.Do("RENAME", key, to)
