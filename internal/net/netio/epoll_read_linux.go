@@ -120,15 +120,22 @@ func (e *epollLoop) readCarried(c *Conn) {
 		}
 		room := e.l.reserve(c, need)
 		room = room[:min(len(room), most)]
-		k := e.receive(c, room)
+		k, err := readRaw(int(c.fd), room)
+		if k == 0 && got > 0 {
+			break // the request may be complete, and the next poll reports any hang-up again
+		}
+		if err != nil {
+			e.l.hungUp(c, err)
+		}
 		if k == 0 {
 			return
 		}
+		count(&e.l.counts.bytesIn, k)
 		c.received(k)
 		got += k
 		// The handler asks for one argument at a time. If the buffer has room for those that follow, reading them now
 		// lets the request run while it is still in the cache.
-		mayWantMore := c.InputBytes() < c.want || k == readMost && len(c.carry) < cap(c.carry)
+		mayWantMore := c.InputBytes() < c.want || k == readMost && cap(c.carry)-len(c.carry) >= readRoom
 		if k < len(room) || !mayWantMore {
 			break
 		}

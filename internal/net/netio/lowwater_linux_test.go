@@ -72,3 +72,19 @@ func TestLowWaterHidesNoSlowSender(t *testing.T) {
 		}
 	})
 }
+
+// After a full read the loop tries another one, which here finds nothing.
+func TestRequestThatEndsWithAFullRead(t *testing.T) {
+	_, h, addr := start(t, Options{CronEvery: 5 * time.Millisecond})
+	c := dial(t, addr)
+	conn := h.only()
+	for i := range 8 {
+		b := make([]byte, 2_200_000+100_000*i)
+		head := len(b) - readMost
+		c.send("bulk %d\n%s", len(b), b[:head])
+		testkit.Eventually(t, "all but one read", func() bool { return carried(conn) == head })
+		conn.Loop().postCall(func(*Loop) { time.Sleep(10 * time.Millisecond) }) // lets the rest arrive in one piece
+		c.send("%s", b[head:])
+		c.expect(fmt.Sprintf("%08x", crc32.ChecksumIEEE(b)))
+	}
+}
