@@ -34,7 +34,7 @@ func (e *Engine) Open(c *netio.Conn) {
 		e.Hooks.Opened(w, s)
 	}
 	// If this fails the connection is gone, and the next read says so.
-	_ = c.Socket().SetKeepAlive(time.Duration(e.Config.Int(config.TCPKeepAlive)) * time.Second)
+	_ = c.Socket().InitKeepAlive(time.Duration(e.Config.Int(config.TCPKeepAlive)) * time.Second)
 	s.Measure()
 }
 

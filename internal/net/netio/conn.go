@@ -29,7 +29,7 @@ const (
 	isDetached               // belongs to a Tick that has handed its loop over
 	isGuarded                // this turn's output needs the guard's barrier
 	isExempt                 // unless it is guarded, this turn's output needs no barrier at all
-	isInheriting             // its socket still has the keep-alive options that it inherited from the listener
+	isInheriting             // its socket has inherited the keep-alive options of the listener
 )
 
 // Conn is a connection. Its methods and fields belong to the goroutine that runs

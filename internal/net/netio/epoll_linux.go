@@ -220,8 +220,8 @@ func (e *epollLoop) betweenTurns() {
 		e.bal.tick(now)
 	}
 	leaving := e.l.Index >= e.l.srv.Active() && e.l.NumConns() > 0
-	if leaving {
-		e.moves = append(e.moves, e.giveRest)
+	if leaving && e.l.srv.planning.Load() == 0 {
+		e.postMove(e.giveRest) // behind the planned moves, which rely on the counts of connections
 	}
 	e.sleepTo = e.cronAt
 	if !retried && !leaving && len(e.lingering.sockets) == 0 {
@@ -329,11 +329,6 @@ func (e *epollLoop) hangUp(c *Conn) {
 
 // keepAlive implements driver.
 func (e *epollLoop) keepAlive(c *Conn, interval time.Duration) error {
-	inherited := c.is(isInheriting) && interval == c.peer.ln.opts.KeepAlive
-	if inherited {
-		return nil
-	}
-	c.state &^= isInheriting
 	return sockets.SetKeepAlive(int(c.fd), interval)
 }
 

@@ -69,6 +69,7 @@ func (s *Server) Transfer(from, to int) {
 // its own connections, and the last one to do so plans the moves. Only the balancer calls resize.
 func (s *Server) resize(n int) {
 	before := s.Active()
+	s.planning.Add(1)
 	s.active.Store(int32(n))
 	counts := [connKinds][]int{make([]int, before), make([]int, before)}
 	var counted atomic.Int32
@@ -80,6 +81,7 @@ func (s *Server) resize(n int) {
 			isLast := counted.Add(1) == int32(before)
 			if isLast {
 				s.spread(counts)
+				s.planning.Add(-1)
 			}
 		})
 	}

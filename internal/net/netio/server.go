@@ -19,7 +19,8 @@ type Server struct {
 	mover   Mover // nil if the handler has no say in moves
 	opts    Options
 
-	moveRefused atomic.Bool // by the mover, since the balancer last looked
+	moveRefused atomic.Bool  // by the mover, since the balancer last looked
+	planning    atomic.Int32 // calls of resize that have not posted their moves yet
 
 	loops    []*Loop // first the ones that serve sockets, then those of Attach and Serve
 	epolls   []*epollLoop

@@ -115,6 +115,14 @@ func (s Socket) Coalesce() error {
 	return s.c.Loop().drv.coalesce(s.c)
 }
 
+// InitKeepAlive is SetKeepAlive for Handler.Open. It saves the system calls if the socket has inherited that interval.
+func (s Socket) InitKeepAlive(interval time.Duration) error {
+	if s.c.is(isInheriting) && interval == s.c.peer.ln.opts.KeepAlive {
+		return nil
+	}
+	return s.SetKeepAlive(interval)
+}
+
 // SetKeepAlive has the kernel probe a silent peer after interval (whole seconds)
 // and give it up after about twice that; 0 turns probing off. It does nothing for
 // connections that are not TCP.
