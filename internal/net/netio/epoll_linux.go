@@ -47,7 +47,6 @@ type epollLoop struct {
 	in        []byte // input arena
 	inAt      int    // used bytes of in
 	iov       [iovMax]unix.Iovec
-	guess     predictor
 	sleeper   sleeper
 	moderator moderator
 	lowWaters lowWaters
@@ -59,29 +58,6 @@ type epollLoop struct {
 	moves     []func()    // give connections away at the end of the turn, when none of them is in use
 	accepts   acceptor    // of loop 0
 	tls       *tlsScratch // nil before the first connection with TLS
-}
-
-// predictor guesses from recent polls whether events are already pending. If they are, a raw
-// non-blocking system call is the cheapest way to get them. If not, that call is wasted.
-type predictor struct {
-	score int8
-	since uint8 // waits without a poll
-}
-
-func (p *predictor) look() bool {
-	if p.score >= 0 {
-		return true
-	}
-	p.since++
-	return p.since%32 == 0
-}
-
-func (p *predictor) saw(hit bool) {
-	if hit {
-		p.score = min(p.score+2, 8)
-	} else {
-		p.score = max(p.score-1, -4)
-	}
 }
 
 func (s *Server) addEpollLoops(n int) error {
@@ -154,24 +130,19 @@ func (e *epollLoop) wait() int {
 	if len(l.again) > 0 || len(e.moves) > 0 {
 		return e.set.pollNow()
 	}
-	if e.guess.look() {
-		n := e.set.pollNow()
-		e.guess.saw(n > 0)
-		if n > 0 {
+	if e.moderator.watches() {
+		if n := e.pollOrPause(); n > 0 {
 			return n
 		}
 	}
-	if e.moderator.pause() {
-		if n := e.pauseAndPoll(); n > 0 {
-			return n
-		}
+	now, until := l.srv.opts.Clock.Mono(), int64(never)
+	if e.awake() {
+		until = e.sleepTo
 	}
-	now := l.srv.opts.Clock.Mono()
-	timeout := e.untilCron(now)
-	if timeout == 0 || !l.inbox.prepareToSleep() {
+	if until <= now || !l.inbox.prepareToSleep() {
 		return e.set.pollNow()
 	}
-	n := e.sleeper.sleep(&e.set, now, timeout)
+	n := e.sleeper.sleep(&e.set, now, until)
 	l.inbox.wakeUp()
 	return n
 }
@@ -179,18 +150,6 @@ func (e *epollLoop) wait() int {
 // awake reports whether the loop has a Cron.
 func (e *epollLoop) awake() bool {
 	return e.l.Index == 0 || e.l.counts.conns.Load() > 0 || len(e.lingering.sockets) > 0
-}
-
-// untilCron is the time that the loop may sleep in milliseconds, -1 for ever.
-func (e *epollLoop) untilCron(now int64) int {
-	if !e.awake() {
-		return -1
-	}
-	left := e.sleepTo - now
-	if left <= 0 {
-		return 0
-	}
-	return int(min((left+999_999)/1_000_000, 60_000))
 }
 
 // betweenTurns moves connections if the loop was asked to, and runs the periodic work when it is due.

@@ -9,6 +9,9 @@ import (
 
 const defaultDriver = DriverNet
 
+// FilesPerLoop is how many descriptors a loop keeps open for itself.
+const FilesPerLoop = 0
+
 // epollLoop does not exist in this build.
 type epollLoop struct{}
 

@@ -4,42 +4,66 @@ package netio
 
 import (
 	"fmt"
+	"math"
+	"slices"
 	"unsafe"
 
-	"sigrun/internal/sys/thread"
-
 	"golang.org/x/sys/unix"
+
+	"sigrun/internal/sys/thread"
 )
 
 // eventsMax is the most events that one wait returns.
 const eventsMax = 128
 
-// wakeKey names the eventfd among the events, and lingerKey all lingering sockets. Listeners have
+// FilesPerLoop is how many descriptors an epoll loop keeps open for itself.
+const FilesPerLoop = 3
+
+// timerKey names the timerfd among the events, wakeKey the eventfd, and lingerKey all lingering sockets. Listeners have
 // keys below these, and connections their slot.
 const (
-	wakeKey   = -1
-	lingerKey = -2
+	timerKey  = -1
+	wakeKey   = -2
+	lingerKey = -3
 )
 
+// never is the deadline of a wait that only an event ends.
+const never = math.MaxInt64
+
 // epollSet is an epoll instance that other threads can wake.
+//
+// Its waits have no timeout of their own. For each wait with a timeout, the kernel starts and cancels a timer, which
+// took 3 % of the CPU time of a lightly loaded server. Most waits share their deadline, so one timer serves them all.
 type epollSet struct {
-	epfd   int
-	wakefd int
-	events [eventsMax]unix.EpollEvent // of the last wait
+	epfd     int
+	wakefd   int
+	timerfd  int
+	deadline int64                      // for which the timer is set, by the clock's Mono; never once it has expired
+	events   [eventsMax]unix.EpollEvent // of the last wait
 }
 
 func (s *epollSet) open() (err error) {
+	s.wakefd, s.timerfd, s.deadline = -1, -1, never
 	if s.epfd, err = unix.EpollCreate1(unix.EPOLL_CLOEXEC); err != nil {
 		return fmt.Errorf("creating an epoll instance: %w", err)
 	}
+	defer func() {
+		if err != nil {
+			s.release()
+		}
+	}()
 	if s.wakefd, err = unix.Eventfd(0, unix.EFD_CLOEXEC|unix.EFD_NONBLOCK); err != nil {
-		_ = unix.Close(s.epfd)
 		return fmt.Errorf("creating an eventfd: %w", err)
 	}
-	// Edge-triggered: it need not be read to be armed again.
+	if s.timerfd, err = unix.TimerfdCreate(unix.CLOCK_MONOTONIC, unix.TFD_CLOEXEC); err != nil {
+		return fmt.Errorf("creating a timerfd: %w", err)
+	}
+	// Edge-triggered: they need not be read to be armed again.
 	if err = s.ctl(unix.EPOLL_CTL_ADD, s.wakefd, unix.EPOLLIN|unix.EPOLLET, wakeKey, 0); err != nil {
-		s.release()
 		return fmt.Errorf("watching an eventfd: %w", err)
+	}
+	if err = s.ctl(unix.EPOLL_CTL_ADD, s.timerfd, unix.EPOLLIN|unix.EPOLLET, timerKey, 0); err != nil {
+		return fmt.Errorf("watching a timerfd: %w", err)
 	}
 	return nil
 }
@@ -47,6 +71,7 @@ func (s *epollSet) open() (err error) {
 func (s *epollSet) release() {
 	_ = unix.Close(s.epfd)
 	_ = unix.Close(s.wakefd)
+	_ = unix.Close(s.timerfd)
 }
 
 // ctl changes what is watched. key and tag come back with each event.
@@ -61,27 +86,55 @@ func (s *epollSet) wake() {
 	_, _, _ = unix.RawSyscall(unix.SYS_WRITE, uintptr(s.wakefd), uintptr(unsafe.Pointer(&one)), 8)
 }
 
-func (s *epollSet) pollNow() int { return s.pollFor(0) }
+// wakeBy makes sure that a wait ends by the deadline, which lies after now. It leaves an earlier deadline alone.
+func (s *epollSet) wakeBy(deadline, now int64) {
+	if deadline < s.deadline {
+		s.deadline = deadline
+		spec := unix.ItimerSpec{Value: unix.NsecToTimespec(deadline - now)}
+		_ = unix.TimerfdSettime(s.timerfd, 0, &spec, nil) // it fails only for invalid arguments
+	}
+}
 
-// pollFor waits for events for up to timeout milliseconds. The thread keeps its Go processor
-// meanwhile. When the garbage collector stops the world, its signal ends the wait.
-func (s *epollSet) pollFor(timeout uintptr) int {
+// The timeouts of epoll_pwait(2).
+const (
+	noWait    = 0
+	noTimeout = math.MaxUint32 // -1 in a C int
+)
+
+// pollNow returns how many events there are, without waiting for any.
+func (s *epollSet) pollNow() int { return s.poll(noWait) }
+
+// poll returns how many events there are. The thread keeps its Go processor while it waits for them. When the garbage
+// collector stops the world, its signal ends the wait.
+func (s *epollSet) poll(timeout uintptr) int {
 	n, _, errno := unix.RawSyscall6(unix.SYS_EPOLL_PWAIT, uintptr(s.epfd),
 		uintptr(unsafe.Pointer(&s.events)), eventsMax, timeout, 0, 0)
 	if errno != 0 {
 		return 0
 	}
-	return int(n)
+	return s.dropExpiry(int(n))
 }
 
-// sleep is pollFor for a thread that gives up its Go processor. A timeout of -1 is none.
-func (s *epollSet) sleep(timeout int) int {
+// sleep is poll(noTimeout) for a thread that gives up its Go processor.
+func (s *epollSet) sleep() int {
 	n, _, errno := unix.Syscall6(unix.SYS_EPOLL_PWAIT, uintptr(s.epfd),
-		uintptr(unsafe.Pointer(&s.events)), eventsMax, uintptr(timeout), 0, 0)
+		uintptr(unsafe.Pointer(&s.events)), eventsMax, noTimeout, 0, 0)
 	if errno != 0 {
 		return 0
 	}
-	return int(n)
+	return s.dropExpiry(int(n))
+}
+
+// dropExpiry removes the timer's event from the first n, and returns how many are left. The timer reports its expiry
+// only once, so noting that cannot wait for the loop: a hand-over drops the events that it has not yet looked at.
+func (s *epollSet) dropExpiry(n int) int {
+	for i := range s.events[:n] {
+		if s.events[i].Fd == timerKey {
+			s.deadline = never
+			return len(slices.Delete(s.events[:n], i, i+1))
+		}
+	}
+	return n
 }
 
 // sleeper chooses how a loop sleeps. After recent events it keeps its Go processor. Each time that the
@@ -92,26 +145,21 @@ type sleeper struct {
 	keepUntil int64 // by the clock's Mono
 }
 
-const (
-	// keepFor is how long after an event a loop keeps its processor, in nanoseconds. Go interrupts it
-	// every 10 to 20 ms meanwhile, so beyond that an ordinary sleep costs less.
-	keepFor = 100e6
-	// longestKeep bounds one such sleep, in milliseconds, in case Go's signals are turned off.
-	longestKeep = 25
-)
+// keepFor is how long after an event a loop keeps its processor, in nanoseconds. Go interrupts it
+// every 10 to 20 ms meanwhile, so beyond that an ordinary sleep costs less.
+const keepFor = 100e6
 
-// sleep waits for events, for up to timeout milliseconds unless that is -1. It may return early.
-func (s *sleeper) sleep(set *epollSet, now int64, timeout int) (events int) {
+// sleep waits for events, at most until a time after now, which may be never. It may return early.
+func (s *sleeper) sleep(set *epollSet, now, until int64) (events int) {
 	if s.hadEvents && thread.Spare.Load() {
 		s.keepUntil = now + keepFor
 	}
-	switch {
-	case now >= s.keepUntil:
-		events = set.sleep(timeout)
-	case timeout < 0:
-		events = set.pollFor(longestKeep)
-	default:
-		events = set.pollFor(uintptr(min(timeout, longestKeep)))
+	if now < s.keepUntil {
+		set.wakeBy(min(until, s.keepUntil), now) // Go's signals may be turned off
+		events = set.poll(noTimeout)
+	} else {
+		set.wakeBy(until, now)
+		events = set.sleep()
 	}
 	s.hadEvents = events > 0
 	return events

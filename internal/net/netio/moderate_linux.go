@@ -21,7 +21,7 @@ import (
 // A pause is wasted if few clients became ready, or if most did and so had to wait for it. The
 // moderator then skips the next pauses, with exponential backoff.
 type moderator struct {
-	turns   int // with input since the loop last slept or paused
+	turns   int // with input since the loop last found none
 	ready   int // connections that had input in the last one
 	bulk    int // requests that they brought
 	active  int // connections that sent something in the last epoch,
@@ -51,11 +51,16 @@ func (m *moderator) turn(ready, requests int) {
 	m.ready, m.bulk = ready, requests
 }
 
+// watches reports whether many clients send pipelines. Only then does it matter how often the loop runs out of input.
+func (m *moderator) watches() bool {
+	return m.active >= pauseActive && m.bulk >= pauseBulk*m.ready
+}
+
 // pause reports whether to let input gather, now that there is none.
 func (m *moderator) pause() bool {
 	busy := m.turns >= pauseTurns
 	m.turns = 0
-	if !busy || m.active < pauseActive || m.ready > pauseReady || m.bulk < pauseBulk*m.ready {
+	if !busy || m.ready > pauseReady {
 		return false
 	}
 	if m.skip > 0 {
@@ -75,8 +80,11 @@ func (m *moderator) gathered(n int) {
 	m.skip = m.penalty
 }
 
-// pauseAndPoll pauses and returns how many events there are then.
-func (e *epollLoop) pauseAndPoll() int {
+// pollOrPause returns how many events there are, after a pause if there are none yet and the moderator wants one.
+func (e *epollLoop) pollOrPause() int {
+	if n := e.set.pollNow(); n > 0 || !e.moderator.pause() {
+		return n
+	}
 	ts := unix.NsecToTimespec(pauseNs)
 	// Raw: short enough not to tell the scheduler. A signal may end it early.
 	_, _, _ = unix.RawSyscall(unix.SYS_NANOSLEEP, uintptr(unsafe.Pointer(&ts)), 0, 0)

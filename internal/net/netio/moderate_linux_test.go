@@ -31,7 +31,7 @@ func TestModeratorPauses(t *testing.T) {
 		for range c.turns {
 			m.turn(c.ready, c.requests)
 		}
-		if got := m.pause(); got != c.want {
+		if got := m.watches() && m.pause(); got != c.want {
 			t.Errorf("%s: %t", c.name, got)
 		}
 	}
