@@ -98,10 +98,7 @@ type Engine struct {
 	valueLimits atomic.Pointer[value.Limits]
 }
 
-var (
-	_ netio.Handler = (*Engine)(nil)
-	_ netio.Mover   = (*Engine)(nil)
-)
+var _ netio.Handler = (*Engine)(nil)
 
 // NewEngine returns an engine without connections. The caller must close it.
 func NewEngine(o Options) *Engine {

@@ -9,7 +9,6 @@ import (
 	"sigrun/internal/exec/preempt"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
-	"sigrun/internal/net/netio"
 	"sigrun/internal/sys/thread"
 )
 
@@ -137,6 +136,3 @@ func (w *Worker) rejoin() {
 
 // lent implements shardlock.Gates.Lent.
 func (e *Engine) lent(on bool) { e.State.Set(state.Exclusive, on) }
-
-// Moving implements netio.Mover. A move locks all shards, so it would wait for a slow command.
-func (e *Engine) Moving(*netio.Conn, *netio.Loop) bool { return !e.Keyspace.Gates.Slow() }

@@ -3,10 +3,12 @@
 package server
 
 import (
+	"fmt"
 	"strconv"
 	"testing"
 	"time"
 
+	"sigrun/internal/net/netio"
 	"sigrun/internal/testkit"
 )
 
@@ -47,5 +49,48 @@ func TestUnsavedChangesCountAllLoops(t *testing.T) {
 		if got := observer.Info("rdb_changes_since_last_save"); got != strconv.Itoa(writes) {
 			t.Fatalf("%s changes after %d writes", got, writes)
 		}
+	}
+}
+
+// A server that always has some slow command must still be able to spread its load.
+func TestClientsMoveDuringASlowCommand(t *testing.T) {
+	for _, name := range []string{"smembers", "keys"} {
+		t.Run(name, func(t *testing.T) {
+			r := startSlow(t, netio.DriverAuto, 2)
+			const channel = "__sentinel__:hello" // which even a command with all shards does not hold up
+			var subscribers, blocked []*testkit.Client
+			for range 8 {
+				subscribers, blocked = append(subscribers, r.dial()), append(blocked, r.dial())
+				subscribers[len(subscribers)-1].MustDo("SUBSCRIBE", channel)
+				send(t, blocked[len(blocked)-1], "BLPOP list 0")
+			}
+			r.await("blocked_clients", len(blocked))
+			p := r.trap(name)
+			slow := r.start(p, name+" set", "ECHO after")
+			parked := r.park("SCARD set", "ECHO after")
+
+			const staying = 4 // these two, and one idle and one busy client, of which no half can move
+			for step := range 4 {
+				from, to := step%2, 1-step%2
+				testkit.Eventually(t, "the moves", func() bool {
+					r.net.Transfer(from, to)
+					return r.net.Loops()[from].NumConns() <= staying
+				})
+				r.look.MustDo("PUBLISH", channel, strconv.Itoa(step))
+				for _, c := range subscribers {
+					receive(t, c, fmt.Sprint("message ", channel, " ", step))
+				}
+			}
+
+			p.letGo()
+			receive(t, slow, "", "after")
+			receive(t, parked, "0", "after")
+			for range blocked {
+				r.look.MustDo("RPUSH", "list", "job")
+			}
+			for _, c := range blocked {
+				receive(t, c, "list job")
+			}
+		})
 	}
 }

@@ -159,14 +159,12 @@ func (b *balancer) idleCPUs(span int64) float64 {
 	return b.spare
 }
 
-// act carries out a decision. If that changes nothing, it makes up for the moves that the handler has refused.
+// act carries out a decision.
 func (b *balancer) act(d balance.Decision) {
 	switch {
 	case d.Move == balance.Resize && d.To != b.s.Active():
 		b.s.resize(d.To)
 	case d.Move == balance.Shift:
 		b.s.Transfer(d.From, d.To)
-	case b.s.moveRefused.Swap(false):
-		b.s.resize(b.s.Active())
 	}
 }

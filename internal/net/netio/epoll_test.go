@@ -425,32 +425,6 @@ func TestResizeSpreadsBusyAndIdleConnections(t *testing.T) {
 	}
 }
 
-// reluctant refuses its first moves, as the engine does during a slow command.
-type reluctant struct {
-	quiet
-	opened, asked, moved atomic.Int32
-}
-
-func (h *reluctant) Open(*Conn)                   { h.opened.Add(1) }
-func (h *reluctant) Moving(*Conn, *Loop) bool     { return h.asked.Add(1) > 2*h.opened.Load() }
-func (h *reluctant) Moved(conns []*Conn, _ *Loop) { h.moved.Add(int32(len(conns))) }
-
-func TestRefusedMovesAreTriedAgain(t *testing.T) {
-	h := new(reluctant)
-	s, err := New(Options{Handler: h, Loops: 2, ActiveMax: 1, Fixed: true, CronEvery: 5 * time.Millisecond})
-	testkit.NoError(t, err)
-	ln, err := s.Listen("tcp4", "127.0.0.1:0", ListenOptions{})
-	testkit.NoError(t, err)
-	s.Start()
-	defer s.Close()
-	for range 8 {
-		dial(t, ln.Addr())
-	}
-	testkit.Eventually(t, "the connections", func() bool { return h.opened.Load() == 8 })
-	s.SetActiveMax(2)
-	testkit.Eventually(t, "a move", func() bool { return h.moved.Load() > 0 })
-}
-
 // BenchmarkPipeline measures a line's way in and its reply's way out, client
 // included, with 16 lines from each of 16 connections at a time.
 func BenchmarkPipeline(b *testing.B) {

@@ -36,13 +36,6 @@ type Handler interface {
 	Message(l *Loop, m any)
 }
 
-// Mover may be implemented by a Handler that wants a say in moves.
-type Mover interface {
-	// Moving is called on c's loop before c moves to another one, when no barrier holds back its
-	// output. If it returns false, c stays.
-	Moving(c *Conn, to *Loop) bool
-}
-
 // Driver selects how sockets are served.
 type Driver uint8
 

@@ -20,13 +20,12 @@ import (
 // A Conn has no lock, so its ownership is passed on in three steps:
 //
 //  1. Between two turns, the old loop removes the connection from its table and its epoll set. It skips one that has
-//     output to flush, that is suspended or closing, or whose move the handler refuses.
+//     output to flush, or that is suspended or closing.
 //  2. It stores the new loop in Conn.loop, and posts a call of take there. Nobody owns the connection now.
 //  3. The new loop inserts the connection and calls Handler.Moved.
 //
 // Input waits in the socket meanwhile. Messages wait in the connection's own mailbox, and so keep their order; see
-// inbox.go. A loop that is out of use tries the skipped connections again after each Cron. If the handler has refused
-// a move, the balancer spreads the connections anew in its next period.
+// inbox.go. A loop that is out of use tries the skipped connections again after each Cron.
 //
 // Connections travel in batches, one for each pair of loops, because the handler stops all loops for a move.
 
@@ -108,7 +107,7 @@ func (e *epollLoop) give(conns []*Conn, n int, to *epollLoop) {
 	if to == e || l.srv.isClosing() {
 		return
 	}
-	conns = slices.DeleteFunc(conns, func(c *Conn) bool { return !l.srv.mayMove(c, to.l) })
+	conns = slices.DeleteFunc(conns, (*Conn).mustStay)
 	n = min(n, len(conns))
 	var batch []*Conn
 	for i := range n {
@@ -130,16 +129,9 @@ func (e *epollLoop) give(conns []*Conn, n int, to *epollLoop) {
 	}
 }
 
-func (s *Server) mayMove(c *Conn, to *Loop) bool {
+func (c *Conn) mustStay() bool {
 	isEnding := c.is(isClosing|isFlushing) || c.tls != nil && c.tls.end != nil
-	if isEnding || c.is(isHeld|isDirty|isSuspended) {
-		return false
-	}
-	if s.mover != nil && !s.mover.Moving(c, to) {
-		s.moveRefused.Store(true)
-		return false
-	}
-	return true
+	return isEnding || c.is(isHeld|isDirty|isSuspended)
 }
 
 // take takes in connections from another loop.

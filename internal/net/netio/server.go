@@ -16,11 +16,9 @@ import (
 // Server owns loops and listeners.
 type Server struct {
 	handler Handler
-	mover   Mover // nil if the handler has no say in moves
 	opts    Options
 
-	moveRefused atomic.Bool  // by the mover, since the balancer last looked
-	planning    atomic.Int32 // calls of resize that have not posted their moves yet
+	planning atomic.Int32 // calls of resize that have not posted their moves yet
 
 	loops    []*Loop // first the ones that serve sockets, then those of Attach and Serve
 	epolls   []*epollLoop
@@ -53,7 +51,6 @@ func New(o Options) (*Server, error) {
 	s.shakes = handshake.NewLimiter(o.Clock, o.Handshakes)
 	s.barriers.clk = o.Clock
 	s.barriers.lease.until.Store(NoLease)
-	s.mover, _ = o.Handler.(Mover)
 	s.cronNs.Store(int64(o.CronEvery))
 	s.maximum.Store(int32(o.ActiveMax))
 	s.fixed.Store(o.Fixed)
