@@ -22,3 +22,19 @@ func TestLimitedAddressSpace(t *testing.T) {
 		t.Errorf("total_system_memory is %d", total)
 	}
 }
+
+// The descriptors of 64 loops must not be promised to clients, or the last ones would hang, and saves would fail.
+func TestLoopsCountTowardsTheLimitOnOpenFiles(t *testing.T) {
+	s := testkit.StartSigrunUnder(t, ulimit("-n 300"), "--io-threads", "64")
+	c := s.Dial(t)
+	maxClients := c.InfoInt("maxclients")
+	for c.InfoInt("connected_clients") < maxClients {
+		s.Dial(t).MustDo("PING")
+	}
+	refusal, err := s.Dial(t).ReceiveAny()
+	testkit.NoError(t, err)
+	if !strings.Contains(refusal.Text, "max number of clients") {
+		t.Errorf("one client too many got %q", refusal.Text)
+	}
+	c.MustDo("SAVE")
+}

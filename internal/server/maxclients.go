@@ -5,13 +5,14 @@ import (
 	"strconv"
 
 	"sigrun/internal/config"
+	"sigrun/internal/net/netio"
 	"sigrun/internal/sys/logs"
 	"sigrun/internal/sys/proc"
 	"sigrun/internal/sys/vfs"
 )
 
-// ownFiles is how many open files the server needs beside those of its clients.
-const ownFiles = 32
+// ownFiles is how many open files the server needs beside those of its clients. With one loop, that is Valkey's number.
+func (s *Server) ownFiles() uint64 { return uint64(32 + (s.loops-1)*netio.FilesPerLoop) }
 
 // fitClients raises the limit on open files to what maxclients needs, or else lowers maxclients to
 // what the system allows. It does nothing if the server shares its process.
@@ -23,14 +24,14 @@ func (s *Server) fitClients() error {
 	switch {
 	case err == nil:
 		return nil
-	case got <= ownFiles:
-		need := s.opt.Config.Uint(config.MaxClients) + ownFiles
+	case got <= s.ownFiles():
+		need := s.opt.Config.Uint(config.MaxClients) + s.ownFiles()
 		s.opt.Logf(logs.Warning,
 			"Your current 'ulimit -n' of %d is not enough for the server to start. "+
 				"Please increase your open file limit to at least %d. Exiting.", got, need)
 		return err
 	}
-	return s.opt.Config.Assign(config.MaxClients, strconv.FormatUint(got-ownFiles, 10))
+	return s.opt.Config.Assign(config.MaxClients, strconv.FormatUint(got-s.ownFiles(), 10))
 }
 
 // applyMaxClients follows a change of maxclients.
@@ -40,7 +41,7 @@ func (s *Server) applyMaxClients() error {
 	}
 	if got, err := s.raiseFileLimit(); err != nil {
 		return fmt.Errorf("The operating system is not able to handle the specified number of clients, try with %d",
-			max(int64(got)-ownFiles, 0))
+			got-min(got, s.ownFiles()))
 	}
 	return nil
 }
@@ -49,7 +50,7 @@ func (s *Server) applyMaxClients() error {
 // a refusal by the system.
 func (s *Server) raiseFileLimit() (got uint64, err error) {
 	clients := s.opt.Config.Uint(config.MaxClients)
-	need := clients + ownFiles
+	need := clients + s.ownFiles()
 	had, err := proc.RaiseFileLimit(0)
 	if err != nil || had == 0 || had >= need {
 		return had, nil // an unknown limit counts as none
@@ -58,7 +59,7 @@ func (s *Server) raiseFileLimit() (got uint64, err error) {
 		s.opt.Logf(logs.Notice, "Increased maximum number of open files to %d (it was originally set to %d).", got, had)
 		return got, nil
 	}
-	if got <= ownFiles {
+	if got <= s.ownFiles() {
 		return got, err // not even worth a try with fewer clients
 	}
 	s.opt.Logf(logs.Warning, "You requested maxclients of %d requiring at least %d max file descriptors.",
@@ -67,6 +68,6 @@ func (s *Server) raiseFileLimit() (got uint64, err error) {
 		need, vfs.Reason(err))
 	s.opt.Logf(logs.Warning,
 		"Current maximum open files is %d. maxclients has been reduced to %d to compensate for low ulimit. If you need higher maxclients increase 'ulimit -n'.",
-		got, max(int64(got)-ownFiles, 0))
+		got, got-min(got, s.ownFiles()))
 	return got, err
 }
