@@ -234,25 +234,3 @@ var sections = []section{
 		rows: append(sigrunRows, ledgerRows()...), lines: purposes},
 	{name: "sigrun", title: "Sigrun", scope: whenNamed, ofSentinel: true, rows: []row{versionRow}},
 }
-
-func init() {
-	for i := range sections {
-		sections[i].rows = foldConstants(sections[i].rows)
-	}
-}
-
-// foldConstants returns fewer rows that give the same text. The line of a constant becomes a prefix of the next row's
-// name, unless that row may be absent.
-func foldConstants(rows []row) (folded []row) {
-	for _, next := range rows {
-		_, mayBeAbsent := next.value.(formatted)
-		if last := len(folded) - 1; last >= 0 && !mayBeAbsent {
-			if c, isConstant := folded[last].value.(constant); isConstant {
-				next.name = folded[last].name + ":" + string(c) + crlf + next.name
-				folded = folded[:last]
-			}
-		}
-		folded = append(folded, next)
-	}
-	return folded
-}
