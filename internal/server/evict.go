@@ -208,8 +208,13 @@ func (v *evictor) free(w *exec.Worker, limit, nanos int64) outcome {
 	if v.s.ks.Policy() == eviction.NoEviction || v.s.engine.State.Any(state.Importing) {
 		return freedNothing
 	}
-	began := clock.Real.Mono()
-	defer func() { v.s.engine.Stats.Delayed("eviction-cycle", clock.Real.Mono()-began) }()
+	// Most calls evict a key or two, and reading the clock would add a twentieth to that. So unless the latency monitor
+	// wants the whole time, the first keysPerClockRead keys are not timed.
+	var began int64
+	if v.s.opt.Config.Int(config.LatencyMonitorThreshold) > 0 {
+		began = clock.Real.Mono()
+		defer func() { v.s.engine.Stats.Delayed("eviction-cycle", clock.Real.Mono()-began) }()
+	}
 	used := v.s.host.Meter.LimitedFor(w.Tx) // before the goal: a write whose claim has ended must not count twice
 	target := v.claims.goal(limit)
 	over := used - target.bytes
@@ -229,7 +234,9 @@ func (v *evictor) free(w *exec.Worker, limit, nanos int64) outcome {
 			used = v.s.host.Meter.LimitedFor(w.Tx) // others may be evicting too
 			target = v.claims.goal(limit)
 			over = used - target.bytes
-			if over > 0 && clock.Real.Mono()-began > nanos {
+			now := clock.Real.Mono()
+			began = cmp.Or(began, now)
+			if over > 0 && now-began >= nanos {
 				return outOfTime
 			}
 		}
