@@ -84,3 +84,20 @@ func TestForecast(t *testing.T) {
 		})
 	}
 }
+
+func TestForecastForgetsReplacedKeys(t *testing.T) {
+	c := newCache(t, false, eviction.AllKeysLRU, 100)
+	c.ks.Forecast.Follow(forecast.Cache{Policy: eviction.AllKeysLRU, Limit: 1 << 20, Keys: 1, Used: 1000, Sizes: 1000})
+	c.use("key", 0, 100)
+	if _, hasKeys := c.ks.Forecast.MeanSize(); !hasKeys {
+		t.Fatal("no key is in the sample")
+	}
+	c.LockAll()
+	defer c.Unlock()
+	s := c.ks.NewStaging()
+	c.Global().Replace(s)
+	s.Discard()
+	if _, hasKeys := c.ks.Forecast.MeanSize(); hasKeys {
+		t.Error("the miniatures still have the old keys")
+	}
+}
