@@ -258,6 +258,8 @@ var basicCells = []Cell{
 		"GET over TLS; uses the system's redis-server if the peer lacks TLS"},
 	{"tls-get-p16", "inside", CPUPerOpUnit, low, Times(1.20), Times(0.90), secured("get-p16"),
 		"the same in pipelines of 16"},
+	{"tls-connect", "inside", CPUPerOpUnit, low, Times(1), Times(0.85), handshakes,
+		"a full TLS handshake, PING and close, one client at a time"},
 	{"insight-p16", "inside", "× off", low, Flat(1.05), Flat(1.02), insight,
 		"GET with metrics, logs, latency tracking and ACL rules ÷ without"},
 

@@ -2,12 +2,14 @@ package cells
 
 import (
 	"crypto/tls"
+	"io"
 	"net"
 	"os/exec"
 	"strings"
 
 	"sigrun/bench/rig"
 	"sigrun/bench/traffic"
+	"sigrun/internal/testkit"
 	"sigrun/internal/tools/loadgen"
 	"sigrun/test/harness"
 )
@@ -23,6 +25,20 @@ func secured(name string) rig.Runner {
 		return micros
 	})
 }
+
+// handshakes measures the CPU time of a connection that makes a full handshake and one request. Go's client offers the
+// key exchanges that it prefers, and the certificate has a key of P-256.
+var handshakes = withTLS(func(s *server, dial traffic.Dialer, o rig.Options) float64 {
+	connect := repeat(o.Scaled(1000), func() {
+		conn := rig.Checked(dial(s.Addr))
+		defer conn.Close()
+		rig.Checked(conn.Write(testkit.AppendCommand(nil, "PING")))
+		rig.Checked(io.ReadFull(conn, make([]byte, len("+PONG\r\n"))))
+	})
+	before := rig.CPUNanos(s)
+	ops := connect()
+	return float64(rig.CPUNanos(s)-before) / float64(ops) / 1000
+})
 
 // withTLS measures fresh servers that also speak TLS, through dial. If the peer was built without TLS, the system's
 // redis-server takes its place.
