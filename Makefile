@@ -363,4 +363,4 @@ bench-inputs: ## download BullMQ, tantivy, FAISS and the data of the real worklo
 
 # The profile guides the compiler's optimizations. Record it again on an idle machine whenever the hot path changes.
 profile: peers bench-inputs ## record a new cmd/sigrun/default.pgo
-	$(GO) run ./bench -cells speed,types,scripts,sidekiq,celery,word-tantivy -profile cmd/sigrun/default.pgo
+	$(GO) run ./bench -cells speed,types,scripts,full-set,sidekiq,celery,stream,word-tantivy -profile cmd/sigrun/default.pgo

@@ -14,18 +14,36 @@ const profileScale = 0.5
 var profiledWork = map[string]func(r *rig.Rig, s *server){
 	"bullmq":       func(r *rig.Rig, s *server) { bullMQClient(r.Inputs, 3*r.Scaled(bullMQJobs))(s) },
 	"word-tantivy": profileTextQueries,
+	"full-set":     profileFullCache,
 	"sidekiq":      sidekiq.profile,
 	"celery":       celery.profile,
+	"stream":       consumerGroup.profile,
 }
 
-// profile runs jobs until they weigh about as much as another load. It leaves no worker blocked.
+// profile runs jobs until even the short calls on their long path have some samples. It leaves no worker blocked.
 func (q queue) profile(r *rig.Rig, s *server) {
-	const rounds = 25
+	const rounds = 100
 	round := q.prepare(s, r.Options)
 	for range rounds {
 		round()
 	}
 	s.Run("CLIENT KILL TYPE normal")
+}
+
+// profileFullCache writes and reads a cache that evicts, under the usual policy and the recommended one. It removes the
+// keys of the loads before it.
+func profileFullCache(r *rig.Rig, s *server) {
+	const rounds = 15
+	s.Run("FLUSHALL")
+	write, read := fullCache(setCached, 20, 16)(s, r.Options), fullCache(getCached, 20, 16)(s, r.Options)
+	for _, policy := range []string{"allkeys-lru", "allkeys-adaptive"} {
+		s.Run("CONFIG SET maxmemory-policy " + policy)
+		for range rounds {
+			write()
+			read()
+		}
+	}
+	s.Run("CONFIG SET maxmemory 0 maxmemory-policy noeviction")
 }
 
 // profileTextQueries repeats the queries until they weigh about as much as another load.
