@@ -50,7 +50,7 @@ func (e *epollLoop) send(c *Conn, b []byte, end string) (done int) {
 		e.iov[iovs].Base = unsafe.SliceData(piece)
 		e.iov[iovs].SetLen(len(piece))
 		iovs++
-		if done+len(piece) == len(b) {
+		if done+len(piece) == len(b) && end != "" {
 			e.iov[iovs].Base = unsafe.StringData(end)
 			e.iov[iovs].SetLen(len(end))
 			iovs++
@@ -193,8 +193,12 @@ func writeRaw(fd int, b []byte) (done int, full bool, err error) {
 	return done, done < len(b), nil
 }
 
-// writev writes the first iovs entries of e.iov without blocking.
+// writev writes the first iovs entries of e.iov without blocking. full reports that the socket took nothing.
 func (e *epollLoop) writev(c *Conn, iovs int) (n int, full bool, err error) {
+	if iovs == 1 { // which spares the kernel a copy of the list
+		n, full, err = writeRaw(int(c.fd), unsafe.Slice(e.iov[0].Base, e.iov[0].Len))
+		return n, full && n == 0, err
+	}
 	// sendmsg(2) does the same as writev(2), on a shorter path through the kernel.
 	msg := unix.Msghdr{Iov: &e.iov[0]}
 	msg.SetIovlen(iovs)
