@@ -42,10 +42,19 @@ func findContenders(o Options, root string) (c contenders, err error) {
 			return c, err
 		}
 	}
-	c.Kinds[Ours] = NewKind(ContenderNames[Ours], o.Ours, "server")
-	c.Kinds[Peer] = NewKind(ContenderNames[Peer], o.Peer)
+	c.Kinds[Ours] = NewKind(ContenderNames[Ours], fromAnywhere(o.Ours), "server")
+	c.Kinds[Peer] = NewKind(ContenderNames[Peer], fromAnywhere(o.Peer))
 	err = c.describePeer()
 	return c, err
+}
+
+// fromAnywhere returns a name of a program that also works in a server's own folder.
+func fromAnywhere(program string) string {
+	isInPath := filepath.Base(program) == program
+	if isInPath {
+		return program
+	}
+	return Checked(filepath.Abs(program))
 }
 
 func buildOurs(root string) (path string, err error) {
