@@ -39,7 +39,7 @@ func (e *Engine) Open(c *netio.Conn) {
 }
 
 // Moved implements netio.Handler. It takes all gates, so nobody sees a session on
-// both workers or on neither, and nobody publishes.
+// both workers or on neither, and no command publishes.
 func (e *Engine) Moved(conns []*netio.Conn, from *netio.Loop) {
 	w := e.turnFor(conns[0])
 	w.Tx.Locks.Observe()
@@ -48,7 +48,7 @@ func (e *Engine) Moved(conns []*netio.Conn, from *netio.Loop) {
 		s := session.Of(c)
 		invariant.Assert(s.Worker == from.Index && !s.Is(session.Detached), "a session leaves a loop that it is not on")
 		e.Sessions.Move(s, w.Turn.Worker)
-		w.Messages.Mailbox.Adopt(s, &old.Messages.Mailbox)
+		w.Messages.Mailbox.Adopt(s)
 	}
 	old.publish() // a loop without connections has no cron
 	w.Tx.Unlock()

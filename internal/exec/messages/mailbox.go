@@ -122,13 +122,12 @@ func (m *Mailbox) catchUp(s *session.Session) {
 
 // Adopt takes over the subscriptions of a session that comes from another loop, and
 // sends the messages that waited for it there. The caller holds all gates.
-func (m *Mailbox) Adopt(s *session.Session, from *Mailbox) {
+func (m *Mailbox) Adopt(s *session.Session) {
 	if s.Push.Listener == nil {
 		return
 	}
-	waiting := from.box.Depart(s.Push.Undelivered, s.Push.Listener, s.Proto3)
+	waiting := s.Push.Listener.Move(s.Push.Undelivered, m.turn.Worker, s.Proto3)
 	s.Push.Undelivered = nil
-	s.Push.Listener.Move(m.turn.Worker)
 	if len(waiting) > 0 {
 		m.out.Push(s, waiting)
 	}

@@ -80,7 +80,7 @@ func (r *Registry) NewInternal() *Session {
 // NoWorker is the index of every worker that has no loop.
 const NoWorker = -1
 
-// Move hands s to another worker. The caller has locked all shards.
+// Move hands s to another worker. The caller holds all gates.
 func (r *Registry) Move(s *Session, worker int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

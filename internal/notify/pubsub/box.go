@@ -174,9 +174,9 @@ func (b *Box) Extract(dst []byte, c *Client, proto3 bool) []byte {
 	return b.extract(dst, c, proto3)
 }
 
-// Depart is Extract for a client that is leaving the line. It includes the messages of
+// depart is Extract for a client that is leaving the line. It includes the messages of
 // the line's running command, which must be one that has yielded to other clients.
-func (b *Box) Depart(dst []byte, c *Client, proto3 bool) []byte {
+func (b *Box) depart(dst []byte, c *Client, proto3 bool) []byte {
 	if b.Empty() {
 		return dst
 	}

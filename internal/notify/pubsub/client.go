@@ -90,10 +90,13 @@ func (c *Client) Leave() {
 	}
 }
 
-// Move moves c to another line. Nothing may be published meanwhile. The caller must
-// first take c's messages from the old line's box with Extract.
-func (c *Client) Move(line int) {
+// Move moves c to another line, and appends to dst the messages that were waiting for c on the old one, in RESP3 if
+// proto3 is set. The caller has stopped all lines. Publishers without a line wait meanwhile.
+func (c *Client) Move(dst []byte, line int, proto3 bool) []byte {
+	c.hub.moving.Lock()
+	defer c.hub.moving.Unlock()
 	from := c.line
+	dst = c.hub.boxes[from].depart(dst, c, proto3)
 	for k := range c.subs {
 		for sub := c.subs[k].first; sub != nil; sub = sub.next {
 			t := sub.topic
@@ -106,6 +109,7 @@ func (c *Client) Move(line int) {
 	}
 	c.line = line
 	c.heard = c.hub.boxes[line].last()
+	return dst
 }
 
 // subscriptionBytes is about what a subscription takes: a place in the topic's list,

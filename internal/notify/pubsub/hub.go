@@ -26,7 +26,8 @@
 //  3. A line takes the items of its own command when that command ends. It takes other
 //     lines' items before it executes any request that was sent after the publisher got
 //     its reply.
-//  4. Nothing is published while a Client moves to another line.
+//  4. Nothing is published while a Client moves to another line. Whoever moves it stops
+//     the lines, and Hub.moving stops the publishers that have no line.
 package pubsub
 
 import (
@@ -58,6 +59,7 @@ type Hub struct {
 	boxes    []Box
 	clients  atomic.Int64
 	seed     maphash.Seed
+	moving   sync.RWMutex // see invariant 4; taken before any other lock
 }
 
 // directory is the topics of one kind.

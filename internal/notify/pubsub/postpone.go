@@ -48,7 +48,7 @@ func (p *Publisher) EndPostponing() (any bool) {
 	return len(p.postponed.list) > 0
 }
 
-// SendPostponed sends those messages in their order, to those who listen by now. No client may have moved.
+// SendPostponed sends those messages in their order, to those who listen by now. No client may move meanwhile.
 func (p *Publisher) SendPostponed() {
 	q := &p.postponed
 	rest := q.bytes

@@ -37,6 +37,10 @@ func (p *Publisher) Publish(k Kind, channel, message []byte) (n int) {
 		return p.publishLater(k, channel, message)
 	}
 	h := p.hub
+	if p.line < 0 {
+		h.moving.RLock()
+		defer h.moving.RUnlock()
+	}
 	patterns := k == Channel && h.dirs[Pattern].count.Load() > 0
 	if patterns || h.dirs[k].count.Load() > 0 {
 		s := h.stripe(k, channel)

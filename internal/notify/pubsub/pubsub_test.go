@@ -3,8 +3,9 @@ package pubsub
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
-
+	"sync/atomic"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -45,6 +46,13 @@ func (r *rig) take(line int) {
 // extract delivers what is in the box for c alone.
 func (r *rig) extract(c *Client) {
 	if b := r.hub.Box(c.line).Extract(nil, c, false); len(b) > 0 {
+		r.heard[c] = append(r.heard[c], string(b))
+	}
+}
+
+// move moves c to a line, and delivers what was waiting for it.
+func (r *rig) move(c *Client, line int) {
+	if b := c.Move(nil, line, false); len(b) > 0 {
 		r.heard[c] = append(r.heard[c], string(b))
 	}
 }
@@ -135,9 +143,7 @@ func TestModel(t *testing.T) {
 			},
 			"take": func(*rapid.T) { r.take(rapid.IntRange(0, lines-1).Draw(t, "line")) },
 			"move": func(*rapid.T) {
-				c := client()
-				r.extract(c)
-				c.Move(rapid.IntRange(0, lines-1).Draw(t, "line"))
+				r.move(client(), rapid.IntRange(0, lines-1).Draw(t, "line"))
 			},
 			"": func(*rapid.T) { checkModel(t, r, model) },
 		})
@@ -352,16 +358,47 @@ func TestDepart(t *testing.T) {
 	r.publishers[0].Own = true
 	r.publishers[0].Publish(Channel, []byte("news"), []byte("x"))
 	want := message("message", "news", "x")
-	if got := string(r.hub.Box(0).Depart(nil, c, false)); got != want {
+	if got := string(c.Move(nil, 1, false)); got != want {
 		t.Errorf("who leaves is sent %q, want %q", got, want)
 	}
-	c.Move(1)
-	c.Move(0)
+	r.move(c, 0)
 	r.take(0)
 	if got := joined(r.heard[c]); got != "" {
 		t.Errorf("who came back is sent %q again", got)
 	}
 	if got := joined(r.heard[other]); got != want {
 		t.Errorf("who stayed is sent %q, want %q", got, want)
+	}
+}
+
+// The cluster bus and Sentinel publish from goroutines of their own, which no move stops.
+func TestMovesBesideAPublisherWithoutALine(t *testing.T) {
+	const moves, channels = 200, 1000 // many channels make a move slow
+	r := newRig(2)
+	c := r.hub.NewClient(0, nil)
+	for i := range channels {
+		c.Subscribe(Channel, fmt.Append(nil, i))
+	}
+	var want strings.Builder
+	var publishing sync.WaitGroup
+	var moved atomic.Bool
+	publishing.Go(func() {
+		p := r.hub.NewPublisher(-1)
+		for i := 0; !moved.Load() && i < 100_000; i++ {
+			channel, text := fmt.Sprint(i%channels), fmt.Sprint(i)
+			p.Publish(Channel, []byte(channel), []byte(text))
+			want.WriteString(message("message", channel, text))
+		}
+	})
+	for range moves {
+		r.move(c, 1-c.line)
+		r.take(0)
+		r.take(1)
+	}
+	moved.Store(true)
+	publishing.Wait()
+	r.take(c.line)
+	if got := joined(r.heard[c]); got != want.String() {
+		t.Errorf("heard %d bytes, which are not the %d that were published", len(got), want.Len())
 	}
 }
