@@ -5,6 +5,10 @@
 package main
 
 import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -25,7 +29,8 @@ func TestLimitedAddressSpace(t *testing.T) {
 
 // The descriptors of 64 loops must not be promised to clients, or the last ones would hang, and saves would fail.
 func TestLoopsCountTowardsTheLimitOnOpenFiles(t *testing.T) {
-	s := testkit.StartSigrunUnder(t, ulimit("-n 300"), "--io-threads", "64")
+	s := testkit.StartSigrunUnder(t, ulimit("-n 400"), "--io-threads", "64", "--io-threads-always-active", "no")
+	testkit.Eventually(t, "the last file that the balancer opens", func() bool { return hasOpen(s.Pid, "/proc/stat") })
 	c := s.Dial(t)
 	maxClients := c.InfoInt("maxclients")
 	for c.InfoInt("connected_clients") < maxClients {
@@ -37,4 +42,12 @@ func TestLoopsCountTowardsTheLimitOnOpenFiles(t *testing.T) {
 		t.Errorf("one client too many got %q", refusal.Text)
 	}
 	c.MustDo("SAVE")
+}
+
+func hasOpen(pid int, path string) bool {
+	links, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid)) // the pattern is valid
+	return slices.ContainsFunc(links, func(link string) bool {
+		target, _ := os.Readlink(link) // it may have been closed since
+		return target == path
+	})
 }

@@ -16,8 +16,9 @@ import (
 // eventsMax is the most events that one wait returns.
 const eventsMax = 128
 
-// FilesPerLoop is how many descriptors an epoll loop keeps open for itself.
-const FilesPerLoop = 3
+// FilesPerLoop is how many descriptors an epoll loop keeps open for itself: those of its epollSet, and its thread's
+// statistics for the balancer.
+const FilesPerLoop = 4
 
 // timerKey names the timerfd among the events, wakeKey the eventfd, and lingerKey all lingering sockets. Listeners have
 // keys below these, and connections their slot.
