@@ -203,7 +203,7 @@ const (
 // keysPerClockRead is how many keys are evicted between two reads of the clock.
 const keysPerClockRead = 16
 
-// free evicts keys until no more than limit is in use, less what is claimed, for at most nanos.
+// free evicts keys until no more than limit is in use, less what is claimed, for about nanos.
 func (v *evictor) free(w *exec.Worker, limit, nanos int64) outcome {
 	if v.s.ks.Policy() == eviction.NoEviction || v.s.engine.State.Any(state.Importing) {
 		return freedNothing

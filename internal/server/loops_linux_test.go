@@ -69,7 +69,8 @@ func TestClientsMoveDuringASlowCommand(t *testing.T) {
 			slow := r.start(p, name+" set", "ECHO after")
 			parked := r.park("SCARD set", "ECHO after")
 
-			const staying = 4 // these two, and one idle and one busy client, of which no half can move
+			// The slow and the parked client stay. So do the last idle and the last busy one, as a transfer rounds down.
+			const staying = 4
 			for step := range 4 {
 				from, to := step%2, 1-step%2
 				testkit.Eventually(t, "the moves", func() bool {

@@ -21,7 +21,7 @@ import (
 // A pause is wasted if few clients became ready, or if most did and so had to wait for it. The
 // moderator then skips the next pauses, with exponential backoff.
 type moderator struct {
-	turns   int // with input since the loop last found none
+	turns   int // with input since the last call of pause
 	ready   int // connections that had input in the last one
 	bulk    int // requests that they brought
 	active  int // connections that sent something in the last epoch,
