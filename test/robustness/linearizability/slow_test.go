@@ -48,13 +48,23 @@ func (c *client) slowTransaction() {
 	c.bookAll([]action{first, second}, slices.Delete(answer.Elems, 1, 2), sent, answered)
 }
 
-func (c *client) closedScript() { c.script(true, dawdle) }
-func (c *client) openScript()   { c.script(false, dawdle) }
-func (c *client) globalScript() { c.script(false, "redis.call('DBSIZE') "+dawdle) }
+func (c *client) closedScript() { c.script(true, "", dawdle) }
+func (c *client) openScript()   { c.script(false, "", dawdle) }
 
-// script runs two actions with some code between them. A script that declares its keys is still open if it renames or
-// copies one.
-func (c *client) script(declares bool, between string) {
+// globalScript takes all shards either before its first action or after it. In the second case it keeps that action's
+// shards, so only the first case depends on the fence around the others.
+func (c *client) globalScript() {
+	const takeAll = "redis.call('DBSIZE') "
+	if c.pick(2) == 0 {
+		c.script(false, takeAll, dawdle)
+	} else {
+		c.script(false, "", takeAll+dawdle)
+	}
+}
+
+// script runs two actions, with some code before and between them. A script that declares its keys is still open if it
+// renames or copies one.
+func (c *client) script(declares bool, before, between string) {
 	all := []action{c.random(), c.random()}
 	var calls, keys []string
 	for _, a := range all {
@@ -68,8 +78,8 @@ func (c *client) script(declares bool, between string) {
 		}
 		calls = append(calls, "redis.pcall("+strings.Join(args, ", ")+")")
 	}
-	text := fmt.Sprintf("local first = %s %s return {first, %s}", calls[0], between, calls[1])
-	seconds := []string{"0", "0.0001", "0.003"}[c.pick(3)]
+	text := fmt.Sprintf("%s local first = %s %s return {first, %s}", before, calls[0], between, calls[1])
+	seconds := []string{"0", "0.0001", "0.005"}[c.pick(3)] // the last is well beyond the time for a preemption
 	line := append([]string{"EVAL", text, strconv.Itoa(len(keys))}, keys...)
 	answer, sent, answered := c.timed(append(line, seconds)...)
 	c.bookAll(all, answer.Elems, sent, answered)
@@ -120,6 +130,7 @@ func mustBreak(t *testing.T, s *testkit.Server) {
 	for i := range 100 {
 		history := slowGroups.record(t, s, first+uint64(i))
 		if porcupine.CheckOperationsTimeout(groupModel, history, checkLimit) == porcupine.Illegal {
+			t.Logf("history %d cannot be explained", i+1)
 			return
 		}
 	}
