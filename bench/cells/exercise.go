@@ -37,7 +37,7 @@ func profileFullCache(r *rig.Rig, s *server) {
 	s.Run("FLUSHALL")
 	write, read := fullCache(setCached, 20, 16)(s, r.Options), fullCache(getCached, 20, 16)(s, r.Options)
 	for _, policy := range []string{"allkeys-lru", "allkeys-adaptive"} {
-		s.Run("CONFIG SET maxmemory-policy " + policy)
+		s.Do("CONFIG", "SET", "maxmemory-policy", policy)
 		for range rounds {
 			write()
 			read()

@@ -208,7 +208,7 @@ func (v *evictor) free(w *exec.Worker, limit, nanos int64) outcome {
 	if v.s.ks.Policy() == eviction.NoEviction || v.s.engine.State.Any(state.Importing) {
 		return freedNothing
 	}
-	// Most calls evict a key or two, and reading the clock would add a twentieth to that. So unless the latency monitor
+	// Most calls evict a key or two, and reading the clock would add a few percent. So unless the latency monitor
 	// wants the whole time, the first keysPerClockRead keys are not timed.
 	var began int64
 	if v.s.opt.Config.Int(config.LatencyMonitorThreshold) > 0 {
