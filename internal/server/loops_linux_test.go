@@ -69,7 +69,7 @@ func TestClientsMoveDuringASlowCommand(t *testing.T) {
 			slow := r.start(p, name+" set", "ECHO after")
 			parked := r.park("SCARD set", "ECHO after")
 
-			// The slow and the parked client stay. So do the last idle and the last busy one, as a transfer rounds down.
+			// The slow and the parked client stay. A transfer rounds down, so an idle and a busy one stay too.
 			const staying = 4
 			for step := range 4 {
 				from, to := step%2, 1-step%2
