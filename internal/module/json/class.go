@@ -14,8 +14,8 @@ import (
 // Name is what TYPE answers.
 const Name = "ReJSON-RL"
 
-// maxCompressed is the size in bytes above which a document stays plain. Making it flat would hold its shard too long.
-const maxCompressed = 256 << 10
+// maxFlat is the size in bytes above which a document stays plain. Making it flat would hold its shard too long.
+const maxFlat = 256 << 10
 
 func init() {
 	class := &value.Class{
@@ -27,12 +27,13 @@ func init() {
 		Freeze:         freeze,
 	}
 	value.RegisterStructure(class, value.KindJSON, docAt)
-	value.RegisterCompression(value.KindJSON, &value.Compression{
-		Length:     func(o value.Object) int { return Of(o).Size() },
-		MaxLength:  maxCompressed,
-		AppendFlat: func(dst []byte, o value.Object) ([]byte, bool) { return Root(o).AppendFlat(dst) },
-		Restore:    restore,
+	value.RegisterFlatForm(value.KindJSON, &value.FlatForm{
+		Length:    func(o value.Object) int { return Of(o).Size() },
+		MaxLength: maxFlat,
+		Append:    func(dst []byte, o value.Object) ([]byte, bool) { return Root(o).AppendFlat(dst) },
+		Restore:   restore,
 	})
+	value.RegisterCompression(value.KindJSON)
 	value.RegisterModuleLoader(Name, encodingCBOR, load)
 }
 

@@ -11,40 +11,24 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// A compressed value is a codec.Frame of its flat form, which is one run of bytes without references. Its record has
-// the place dict.Compressed, and a kind of its type as before, so a test of the type needs no second case.
+// A compressed value is a codec.Frame of its flat form. Its record has the place dict.Compressed, and a kind of its
+// type as before, so a test of the type needs no second case.
 //
 // Handlers need not know of it. Whatever reads the content gets a decoded copy: Object.Bytes for a string, and
 // Object.Flat for the accessors of other types. Whatever changes a value in place gets it from the keyspace, which
 // expands it first. The rest goes through the Class, of which each place has its own.
 
-// Compression says how the values of a type become flat, and back.
-type Compression struct {
-	// Length estimates the bytes of the flat form of a plain value, in constant time.
-	Length func(o Object) int
-	// MaxLength is the Length above which a value stays plain.
-	MaxLength int
-	// AppendFlat appends the flat form of a plain value. It may refuse the value.
-	AppendFlat func(dst []byte, o Object) (_ []byte, ok bool)
-	// Restore builds a plain value in h, and writes the record's payload.
-	Restore func(h *offheap.Heap, payload, flat []byte)
-}
-
-// RegisterCompression lets the values of a registered kind be compressed. The operations of its class that read the
-// content must accept compressed values too. A class with several kinds calls it for each from dict.KindBlob on. It is
-// for init functions of types.
-func RegisterCompression(kind dict.Kind, how *Compression) {
-	plain := ClassOf(kind)
-	plain.compression = how
-	c := *plain
-	c.Effort, c.FreeSome, c.Defrag, c.Freeze, c.Elements = nil, nil, nil, nil, nil
+// RegisterCompression lets the values of a kind with a flat form be compressed. The operations of its class that read
+// the content must accept compressed values too. It is for init functions of types.
+func RegisterCompression(kind dict.Kind) {
+	c := withoutBlocks(kind)
 	c.Free = freeCompressed
 	c.Copy = copyCompressed
 	c.Outside = func(o Object) int { return o.Heap.Size(o.compressed().block()) }
 	if c.Len != nil {
 		c.Len = func(o Object) int { return o.compressed().field(elementsField) }
 	}
-	classes[dict.Compressed][kind] = &c
+	classes[dict.Compressed][kind] = c
 }
 
 // compressed is the stub in the record of a compressed value:
@@ -111,12 +95,13 @@ func (o Object) WithFlat(use func(flat []byte)) {
 
 // Compressible reports whether the plain value o has a type and a size that can be compressed.
 func (o Object) Compressible() bool {
-	how := o.Class().compression
-	if how == nil || o.elements() > maxElements {
+	kind := max(o.Rec.Kind(), dict.KindBlob)
+	if classes[dict.Compressed][kind] == nil || o.elements() > maxElements {
 		return false
 	}
-	n := how.Length(o)
-	return codec.MinLength <= n && n <= how.MaxLength
+	form := FlatFormOf(kind)
+	n := form.Length(o)
+	return codec.MinLength <= n && n <= min(form.MaxLength, codec.MaxLength)
 }
 
 // AppendFlat appends the flat form of a value that is Compressed or Compressible. ok is false if it cannot be
@@ -125,7 +110,7 @@ func (o Object) AppendFlat(dst []byte) (_ []byte, ok bool) {
 	if o.Compressed() {
 		return codecOf(o.Heap).Decode(dst, o.Frame()), true
 	}
-	grown, ok := o.Class().compression.AppendFlat(dst, o)
+	grown, ok := FlatFormOf(o.Rec.Kind()).Append(dst, o)
 	if n := len(grown) - len(dst); !ok || n < codec.MinLength || n > codec.MaxLength {
 		return dst, false
 	}
@@ -143,14 +128,6 @@ func (o Object) Compress(f codec.Frame) (shape dict.Shape, stub [dict.StubSize]b
 	shape = o.Rec.Shape()
 	shape.Kind, shape.Place = max(shape.Kind, dict.KindBlob), dict.Compressed // an inline string becomes a blob
 	return shape, stub
-}
-
-// elements is Class.Len, or 0 if the class has none.
-func (o Object) elements() int {
-	if length := o.Class().Len; length != nil {
-		return length(o)
-	}
-	return 0
 }
 
 func (c compressed) store(h *offheap.Heap, f codec.Frame) {
@@ -198,7 +175,7 @@ func (o Object) Expand() {
 	o.WithFlat(func(flat []byte) {
 		freeCompressed(o) // first, because the payload overwrites the stub
 		o.Rec.SetPlace(dict.Plain)
-		o.Class().compression.Restore(o.Heap, o.Rec.Value(), flat)
+		FlatFormOf(o.Rec.Kind()).Restore(o.Heap, o.Rec.Value(), flat)
 	})
 }
 

@@ -7,7 +7,6 @@ import (
 	"sigrun/internal/base/num"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/net/resp"
-	"sigrun/internal/storage/codec"
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/sys/offheap"
 )
@@ -15,6 +14,9 @@ import (
 // MaxInline is the largest string, in bytes, that lives in its record. Larger
 // ones have a block of their own, so that changing one doesn't move its key.
 const MaxInline = 4 << 10
+
+// maxFlatString is the default of proto-max-bulk-len.
+const maxFlatString = 512 << 20
 
 func init() {
 	class := &Class{
@@ -30,14 +32,15 @@ func init() {
 	}
 	Register(class, dict.KindRaw, dict.KindLoose, dict.KindInt8, dict.KindInt16, dict.KindInt24, dict.KindInt32,
 		dict.KindInt40, dict.KindInt48, dict.KindInt64, dict.KindBlob)
+	RegisterFlatForm(dict.KindBlob, &FlatForm{
+		Length:    Object.StringLen,
+		MaxLength: maxFlatString,
+		Append:    func(dst []byte, o Object) ([]byte, bool) { return o.AppendString(dst), true },
+		Restore:   func(h *offheap.Heap, payload, flat []byte) { PutBlob(payload, h.Clone(flat), len(flat)) },
+	})
 	// A string becomes a blob when it is compressed, because it has to expand without moving its record. Clients cannot
 	// tell: from codec.MinLength bytes on, every kind has the encoding "raw".
-	RegisterCompression(dict.KindBlob, &Compression{
-		Length:     Object.StringLen,
-		MaxLength:  codec.MaxLength,
-		AppendFlat: func(dst []byte, o Object) ([]byte, bool) { return o.AppendString(dst), true },
-		Restore:    func(h *offheap.Heap, payload, flat []byte) { PutBlob(payload, h.Clone(flat), len(flat)) },
-	})
+	RegisterCompression(dict.KindBlob)
 	RegisterLoader(rdb.TypeString, loadString)
 }
 

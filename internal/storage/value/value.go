@@ -34,7 +34,7 @@ type Class struct {
 	Name string // as TYPE answers
 	// NameOf replaces Name if several types share the class.
 	NameOf func(o Object) string
-	// Len is the number of elements of a module type's or a wrapped type's value, in constant time. It may be nil.
+	// Len is the number of elements of a value, in constant time. It may be nil.
 	Len func(o Object) int
 
 	// Encoding is the name that OBJECT ENCODING answers.
@@ -92,8 +92,7 @@ type Class struct {
 	// If no part is left, the value may only be freed.
 	Expire func(o Object, now int64, n int, gone func(part []byte)) (kind dict.Kind, left int)
 
-	module      bool         // set by RegisterModule
-	compression *Compression // set by RegisterCompression
+	module bool // set by RegisterModule
 }
 
 // Listing picks the few values of a type whose keys the keyspace keeps in a list.

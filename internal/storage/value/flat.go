@@ -1,0 +1,47 @@
+package value
+
+import (
+	"sigrun/internal/ds/dict"
+	"sigrun/internal/sys/offheap"
+)
+
+// FlatForm says how the values of one kind become a single run of bytes without references, and back. Only a value
+// with a flat form can be compressed, or stored in the tier.
+//
+// No client may be able to tell a restored value from the original. So unlike the RDB form, a flat form keeps the
+// encoding and the order of the elements, and depends on no setting.
+type FlatForm struct {
+	// Length estimates the bytes of the flat form of a plain value, in constant time.
+	Length func(o Object) int
+	// MaxLength is the Length above which a value stays plain, because Append or Restore would take too long.
+	MaxLength int
+	// Append appends the flat form of a plain value. It may refuse the value. While a value does not change, it always
+	// gets the same bytes.
+	Append func(dst []byte, o Object) (_ []byte, ok bool)
+	// Restore builds a plain value in h, and writes the record's payload. flat is a result of Append, possibly from an
+	// earlier process, and may have any alignment.
+	Restore func(h *offheap.Heap, payload, flat []byte)
+}
+
+var flatForms [256]*FlatForm
+
+// RegisterFlatForm gives a registered kind a flat form. It is for init functions of types.
+func RegisterFlatForm(kind dict.Kind, form *FlatForm) { flatForms[kind] = form }
+
+// FlatFormOf returns the flat form of a kind, or nil. All strings have that of dict.KindBlob.
+func FlatFormOf(kind dict.Kind) *FlatForm { return flatForms[max(kind, dict.KindBlob)] }
+
+// elements is Class.Len, or 0 if the class has none.
+func (o Object) elements() int {
+	if length := o.Class().Len; length != nil {
+		return length(o)
+	}
+	return 0
+}
+
+// withoutBlocks returns the class for the values of a kind that are stored in their flat form.
+func withoutBlocks(kind dict.Kind) *Class {
+	c := *ClassOf(kind)
+	c.Effort, c.FreeSome, c.Defrag, c.Freeze, c.Elements = nil, nil, nil, nil, nil
+	return &c
+}
