@@ -14,6 +14,7 @@ import (
 func init() {
 	value.Register(&value.Class{
 		Name:           "hash",
+		Len:            length,
 		Encoding:       encoding,
 		Effort:         effort,
 		FreeSome:       freeSome,
@@ -28,6 +29,11 @@ func init() {
 		Due:            due,
 		Expire:         expire,
 	}, value.KindHashPack, value.KindHash, value.KindHashTimed)
+}
+
+func length(o value.Object) int {
+	h := whole(o)
+	return h.Len()
 }
 
 func encoding(o value.Object) string {

@@ -14,6 +14,7 @@ import (
 func init() {
 	value.Register(&value.Class{
 		Name:           "list",
+		Len:            length,
 		Encoding:       encoding,
 		Effort:         effort,
 		FreeSome:       freeSome,
@@ -30,6 +31,11 @@ func init() {
 	value.RegisterLoader(rdb.TypeListZiplist, loadZiplist)
 	value.RegisterLoader(rdb.TypeListQuicklist, loadZiplists)
 	value.RegisterLoader(rdb.TypeListQuicklist2, loadNodes)
+}
+
+func length(o value.Object) int {
+	l := Of(o)
+	return l.Len()
 }
 
 func encoding(o value.Object) string {

@@ -15,6 +15,7 @@ import (
 func init() {
 	value.Register(&value.Class{
 		Name:           "zset",
+		Len:            length,
 		Encoding:       encoding,
 		Effort:         effort,
 		FreeSome:       freeSome,
@@ -27,6 +28,11 @@ func init() {
 		Digest:         digest,
 		Elements:       &value.Elements{Table: elements, AppendRDB: appendElement, AppendCommands: appendElements},
 	}, value.KindZSetPack, value.KindZSet)
+}
+
+func length(o value.Object) int {
+	s := Of(o)
+	return s.Len()
 }
 
 func encoding(o value.Object) string {

@@ -4,11 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"sigrun/internal/datatype/hash"
-	"sigrun/internal/datatype/list"
-	"sigrun/internal/datatype/set"
 	"sigrun/internal/datatype/stream"
-	"sigrun/internal/datatype/zset"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/value"
 )
@@ -88,29 +84,16 @@ func (l *Largest) note(db int, o value.Object) {
 
 // Len returns the number of o's elements, or a string's length in bytes.
 func Len(o value.Object) int {
-	switch o.CoreTypeName() {
-	case "array", "pathhash", "module":
-		if count := o.Class().Len; count != nil {
-			return count(o)
-		}
-		return 1
-	case "list":
-		l := list.Of(o)
-		return l.Len()
-	case "set":
-		s := set.Of(o)
-		return s.Len()
-	case "zset":
-		s := zset.Of(o)
-		return s.Len()
-	case "hash":
-		h := hash.Of(o, 0)
-		return h.Len()
-	case "stream":
+	switch count := o.Class().Len; {
+	case count != nil:
+		return count(o)
+	case o.IsString():
+		return o.StringLen()
+	case o.Rec.Kind() == value.KindStream:
 		s := stream.Of(o)
 		return int(s.Len())
 	}
-	return o.StringLen()
+	return 1
 }
 
 func (f Found) size() int { return f.Size }
