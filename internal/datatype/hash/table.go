@@ -72,12 +72,17 @@ func (t table) drop(rec dict.Rec) {
 	}
 }
 
-// insert adds a field that is not there. hash is its dict.Hash.
-func (t table) insert(hash uint64, field, b []byte, expiry int64) {
+// record makes a record that is not in the table yet, and counts its bytes.
+func (t table) record(field, b []byte, expiry int64) offheap.Ref {
 	r, v := dict.NewRecord(t.Heap, offheap.Values, shape(len(b), expiry), field)
 	t.fill(v, b)
-	t.Dict().Insert(t.Heap, hash, r)
 	t.AddBytes(offheap.RoundUp(dict.At(t.Heap, r).Size()))
+	return r
+}
+
+// insert adds a field that is not there. hash is its dict.Hash.
+func (t table) insert(hash uint64, field, b []byte, expiry int64) {
+	t.Dict().Insert(t.Heap, hash, t.record(field, b, expiry))
 	t.note(expiry)
 }
 

@@ -31,10 +31,13 @@ func (t table) add(b []byte) bool {
 }
 
 // insert puts b, which is not there, into the table.
-func (t table) insert(hash uint64, b []byte) {
+func (t table) insert(hash uint64, b []byte) { t.Dict().Insert(t.Heap, hash, t.record(b)) }
+
+// record makes a record that is not in the table yet, and counts its bytes.
+func (t table) record(b []byte) offheap.Ref {
 	r, _ := dict.NewRecord(t.Heap, offheap.Values, dict.Shape{Kind: dict.KindKey, Expiry: -1}, b)
-	t.Dict().Insert(t.Heap, hash, r)
 	t.AddBytes(t.Heap.Size(r))
+	return r
 }
 
 // remove takes b out and reports whether it was there.

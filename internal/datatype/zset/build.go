@@ -76,8 +76,13 @@ func (s *Set) Fill(n int, reverse bool, next func() (member []byte, score float6
 		refs[at] = t.record(member, score)
 		t.Dict().Insert(s.Heap, dict.Hash(member), refs[at])
 	}
-	t.tree().Build(s.Heap, n, func(i int) (uint64, offheap.Ref) {
-		return btree.Key(scoreAt(s.Heap, refs[i])), refs[i]
+	t.buildTree(refs)
+}
+
+// buildTree puts records, which are in order, into the empty tree.
+func (t table) buildTree(refs []offheap.Ref) {
+	t.tree().Build(t.Heap, len(refs), func(i int) (uint64, offheap.Ref) {
+		return btree.Key(scoreAt(t.Heap, refs[i])), refs[i]
 	})
 }
 

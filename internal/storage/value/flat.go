@@ -23,6 +23,23 @@ type FlatForm struct {
 	Restore func(h *offheap.Heap, payload, flat []byte)
 }
 
+// MaxFlatCollection is the MaxLength of hashes, sets, sorted sets and lists, in bytes.
+const MaxFlatCollection = 1 << 20
+
+// PackForm returns the flat form of a kind whose values are one block without references: the bytes that are in use.
+// used returns their number, given the block. See Pack.
+func PackForm(used func(block []byte) int) *FlatForm {
+	return &FlatForm{
+		Length:    func(o Object) int { return used(Pack(o.Heap, o.Rec.Word())) },
+		MaxLength: MaxFlatCollection,
+		Append: func(dst []byte, o Object) (_ []byte, ok bool) {
+			block := Pack(o.Heap, o.Rec.Word())
+			return append(dst, block[:used(block)]...), true
+		},
+		Restore: func(h *offheap.Heap, payload, flat []byte) { dict.PutWord(payload, newPack(h, flat)) },
+	}
+}
+
 var flatForms [256]*FlatForm
 
 // RegisterFlatForm gives a registered kind a flat form. It is for init functions of types.
