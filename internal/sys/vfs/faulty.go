@@ -22,12 +22,15 @@ const (
 	OpSync
 	OpTruncate
 	OpClose
+	OpAllocate
+	OpDeallocate
 )
 
 var opNames = [...]string{
 	OpOpen: "open", OpRename: "rename", OpRemove: "remove", OpMkdir: "mkdir",
 	OpStat: "stat", OpList: "list", OpSyncDir: "syncdir", OpRead: "read",
 	OpWrite: "write", OpSync: "fdatasync", OpTruncate: "truncate", OpClose: "close",
+	OpAllocate: "allocate", OpDeallocate: "deallocate",
 }
 
 // String is the name of the operation as it appears in errors.
@@ -49,7 +52,7 @@ func (o Op) Mutates() bool {
 	switch o.Kind {
 	case OpOpen:
 		return o.Flag&(MakeNew|Trunc) != 0
-	case OpRename, OpRemove, OpMkdir, OpSyncDir, OpWrite, OpSync, OpTruncate:
+	case OpRename, OpRemove, OpMkdir, OpSyncDir, OpWrite, OpSync, OpTruncate, OpAllocate, OpDeallocate:
 		return true
 	}
 	return false
@@ -59,6 +62,7 @@ func (o Op) Mutates() bool {
 type Fault struct {
 	Err   error // the operation fails with it, wrapped with name and path
 	Short int   // with Err: a write first puts that many bytes into the file
+	Lie   bool  // without Err: a BlockFile reports success, but drops the write or garbles the read
 }
 
 // Faulty wraps a file system and asks Inject before every operation.

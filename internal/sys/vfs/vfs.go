@@ -50,6 +50,8 @@ const (
 type FS interface {
 	// OpenFile opens path as flag says. perm applies to a file that is created.
 	OpenFile(path string, flag Flag, perm fs.FileMode) (File, error)
+	// OpenBlocks opens path for reading and writing. If it is missing, it is created for its owner alone.
+	OpenBlocks(path string) (BlockFile, error)
 	// Rename moves a file, which may be open, and replaces newPath atomically.
 	// It is durable only after SyncDir of the directories involved.
 	Rename(oldPath, newPath string) error

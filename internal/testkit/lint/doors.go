@@ -56,7 +56,7 @@ var doors = []door{
 	{
 		imports: "unsafe", inTests: true,
 		folders: []string{
-			"sys/offheap", "sys/bigbuf", "sys/thread", "sys/proc", "ds", "net/netio", "storage/keyspace",
+			"sys/offheap", "sys/bigbuf", "sys/thread", "sys/proc", "sys/vfs", "ds", "net/netio", "storage/keyspace",
 			"datatype/list/quicklist", "datatype/stream/streamlog", "module/bloom/sketch", "module/json/jsondoc",
 			"module/search/postings", "module/search/suggest", "module/timeseries/series", "module/vectorset/vset",
 		},

@@ -149,7 +149,7 @@ func TestRules(t *testing.T) {
 		{"chance in tests", "ds/a_test.go", `import _ "math/rand/v2"`, "door internal/ds/a_test.go math/rand/v2"},
 		{"files in tests", "ds/a_test.go", `import "os"` + "\nvar a = os.ReadFile", ""},
 		{"files", "ds/a.go", `import "os"` + "\nvar a = os.ReadFile", "door internal/ds/a.go os.ReadFile"},
-		{"unsafe", "sys/vfs/a.go", `import _ "unsafe"`, "door internal/sys/vfs/a.go unsafe"},
+		{"unsafe", "sys/logs/a.go", `import _ "unsafe"`, "door internal/sys/logs/a.go unsafe"},
 		{"unsafe's door", "ds/dict/a.go", `import _ "unsafe"`, ""},
 
 		{"function", "ds/a.go", "func (x *T[K]) f() {" + long + "}", "function internal/ds.T.f"},
