@@ -1,0 +1,294 @@
+package tier
+
+import (
+	"math/bits"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/sys/bigbuf"
+	"sigrun/internal/sys/vfs"
+)
+
+// disk is the file with a timeout on each operation. A system call on a disk that hangs cannot be cancelled. So it is
+// abandoned instead, together with its buffer.
+//
+// Timeouts are counted in ticks, and not read from a clock. Otherwise a process that was stopped for a while would
+// blame the disk.
+type disk struct {
+	file        vfs.BlockFile
+	timeout     func() time.Duration
+	queue       *vfs.ReadQueue
+	interrupted chan struct{}
+	delay       atomic.Int64 // see Store.DelayReads
+
+	submitting sync.RWMutex // held for reading by the callers of queue.Submit
+	stopped    bool         // guarded by submitting
+
+	abandoned <-chan struct{} // the end of the last call of do, if that has timed out; the writer's lock guards it
+
+	mu        sync.Mutex
+	unsent    []*request  // oldest first
+	hasUnsent atomic.Bool // lets submit return without the lock
+	sent      [vfs.QueueDepth]*request
+	freeSlots []int // of sent
+	ticks     int64
+	watching  bool // the goroutine that counts the ticks is running
+}
+
+const tick = 25 * time.Millisecond
+
+// request is one read.
+type request struct {
+	vfs.AsyncRead
+	size  int
+	owner requester
+	began int64 // in ticks
+	slot  int
+	ended bool // its owner has been told
+}
+
+// requester gets the result of a request, once. It must not block. Without an error it owns buf, and must pass it to
+// freeBuffer.
+type requester interface {
+	readEnded(buf []byte, err error)
+}
+
+func (d *disk) open(file vfs.BlockFile, timeout func() time.Duration) {
+	d.file, d.timeout, d.interrupted = file, timeout, make(chan struct{})
+	d.queue = vfs.NewReadQueue(file, d.readsEnded)
+	for slot := range d.sent {
+		d.freeSlots = append(d.freeSlots, slot)
+	}
+}
+
+// aligned returns the range that has to be read to get the bytes from start to end of a segment.
+func (d *disk) aligned(start, end int) (from, size int) {
+	alignment := d.file.Alignment()
+	from = start &^ (alignment - 1)
+	return from, roundUp(end, alignment) - from
+}
+
+// read queues a read of an aligned range. It starts with the next call of submit.
+func (d *disk) read(off int64, size int, owner requester) {
+	r := &request{size: size, owner: owner}
+	r.Off, r.Owner = off, r
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	r.began = d.ticks
+	d.unsent = append(d.unsent, r)
+	d.hasUnsent.Store(true)
+	if !d.watching {
+		d.watching = true
+		go d.watch()
+	}
+}
+
+// submit starts as many of the queued reads as the disk may have. It does not wait for the disk.
+func (d *disk) submit() {
+	if !d.hasUnsent.Load() {
+		return
+	}
+	d.mu.Lock()
+	n := min(len(d.unsent), len(d.freeSlots))
+	reads := make([]*vfs.AsyncRead, n)
+	for i, r := range d.unsent[:n] {
+		last := len(d.freeSlots) - 1
+		r.slot, d.freeSlots = d.freeSlots[last], d.freeSlots[:last]
+		r.Buf = allocBuffer(r.size)
+		d.sent[r.slot], reads[i] = r, &r.AsyncRead
+	}
+	d.dropUnsent(n)
+	d.mu.Unlock()
+	if delay := time.Duration(d.delay.Load()); delay > 0 {
+		d.sendLater(delay, reads)
+	} else {
+		d.send(reads)
+	}
+}
+
+func (d *disk) sendLater(delay time.Duration, reads []*vfs.AsyncRead) {
+	clock.AfterFunc(clock.Real, delay, func() { d.send(reads) })
+}
+
+func (d *disk) send(reads []*vfs.AsyncRead) {
+	d.submitting.RLock()
+	defer d.submitting.RUnlock()
+	if !d.stopped { // otherwise watch fails them
+		d.queue.Submit(reads)
+	}
+}
+
+// dropUnsent forgets the oldest n requests that have not been sent.
+func (d *disk) dropUnsent(n int) {
+	clear(d.unsent[:n])
+	if n == len(d.unsent) {
+		d.unsent = d.unsent[:0]
+	} else {
+		d.unsent = d.unsent[n:]
+	}
+	d.hasUnsent.Store(len(d.unsent) > 0)
+}
+
+// readsEnded is the callback of the queue.
+func (d *disk) readsEnded(reads []*vfs.AsyncRead) {
+	for _, read := range reads {
+		r := read.Owner.(*request)
+		d.mu.Lock()
+		d.sent[r.slot], d.freeSlots = nil, append(d.freeSlots, r.slot)
+		timedOut := r.ended
+		r.ended = true
+		d.mu.Unlock()
+		if timedOut || r.Err != nil {
+			freeBuffer(r.Buf)
+			r.Buf = nil
+		}
+		if !timedOut {
+			r.owner.readEnded(r.Buf, r.Err)
+		}
+	}
+	d.submit()
+}
+
+// watch fails the reads whose time is up. It returns when no read is left.
+func (d *disk) watch() {
+	ticker := clock.NewTicker(tick)
+	defer ticker.Stop()
+	for more := true; more; {
+		err := ErrTimeout
+		select {
+		case <-ticker.C:
+		case <-d.interrupted:
+			err = vfs.ErrClosed
+		}
+		var late []*request
+		late, more = d.takeLate(err == vfs.ErrClosed)
+		for _, r := range late {
+			r.owner.readEnded(nil, err)
+		}
+	}
+}
+
+// takeLate counts a tick, and ends the requests whose time is up, or all. It reports whether others are left.
+func (d *disk) takeLate(all bool) (late []*request, more bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.ticks++
+	isLate := func(r *request) bool { return all || time.Duration(d.ticks-r.began)*tick > d.timeout() }
+	for _, r := range d.unsent {
+		if !isLate(r) {
+			break
+		}
+		late = append(late, r)
+	}
+	d.dropUnsent(len(late))
+	more = len(d.unsent) > 0
+	for _, r := range d.sent {
+		switch {
+		case r == nil || r.ended:
+		case isLate(r):
+			r.ended = true
+			late = append(late, r)
+		default:
+			more = true
+		}
+	}
+	d.watching = more
+	return late, more
+}
+
+// do runs one operation of the writer. After ErrTimeout that operation may still be using its buffer, so the writer
+// has to ask ready before it goes on.
+func (d *disk) do(operation func() error) error {
+	result := within(d.timeout(), d.interrupted, operation)
+	d.abandoned = result.abandoned
+	return result.err
+}
+
+// ready fails while an abandoned operation is running. A write that arrived late could destroy newer entries.
+func (d *disk) ready() error {
+	select {
+	case <-d.interrupted:
+		return vfs.ErrClosed
+	default:
+	}
+	if d.abandoned == nil {
+		return nil
+	}
+	select {
+	case <-d.abandoned:
+		d.abandoned = nil
+		return nil
+	default:
+		return ErrTimeout
+	}
+}
+
+// outcome is the result of within.
+type outcome struct {
+	err       error
+	abandoned <-chan struct{} // nil if the operation has ended; otherwise it is closed then
+}
+
+// within runs an operation on a goroutine of its own, and waits for it until the timeout or the interrupt.
+func within(timeout time.Duration, interrupt <-chan struct{}, operation func() error) outcome {
+	var err error
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		err = operation()
+	}()
+	ticker := clock.NewTicker(tick)
+	defer ticker.Stop()
+	for waited := time.Duration(0); waited < timeout; waited += tick {
+		select {
+		case <-ended:
+			return outcome{err: err}
+		case <-interrupt:
+			return outcome{vfs.ErrClosed, ended}
+		case <-ticker.C:
+		}
+	}
+	return outcome{ErrTimeout, ended}
+}
+
+func (d *disk) interrupt() {
+	d.submitting.Lock()
+	defer d.submitting.Unlock()
+	if !d.stopped {
+		d.stopped = true
+		close(d.interrupted)
+	}
+}
+
+// close follows interrupt, and waits for the disk.
+func (d *disk) close() error {
+	d.queue.Close()
+	return d.file.Close()
+}
+
+// smallBuffers has buffers of less than bigbuf.Min bytes, by the binary logarithm of their size.
+var smallBuffers [16]sync.Pool
+
+// allocBuffer returns size bytes that are aligned for a read.
+func allocBuffer(size int) []byte {
+	class := bits.Len(uint(size - 1))
+	if class >= len(smallBuffers) {
+		return bigbuf.Alloc(size)[:size]
+	}
+	if b, ok := smallBuffers[class].Get().(*[]byte); ok {
+		return (*b)[:size]
+	}
+	return vfs.AlignedBuffer(1 << class)[:size]
+}
+
+// freeBuffer takes back a result of allocBuffer, or nil.
+func freeBuffer(b []byte) {
+	switch {
+	case cap(b) >= bigbuf.Min:
+		bigbuf.Free(b)
+	case b != nil:
+		smallBuffers[bits.Len(uint(cap(b)-1))].Put(&b)
+	}
+}

@@ -1,0 +1,314 @@
+package tier
+
+import (
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/base/event"
+	"sigrun/internal/base/invariant"
+	"sigrun/internal/sys/vfs"
+)
+
+// Batch is some values that a caller wants in memory. They stay there until Release, and all Batches that want a value
+// meanwhile share one read. So whoever holds a finished Batch has made any other Batch of those values instant.
+//
+// Only one goroutine at a time may use a Batch.
+type Batch struct {
+	store *Store
+	reads []*read
+	bytes int64
+	few   [1]*read // most have just one
+
+	// These belong to the fetcher's lock.
+	holders int
+	pending int   // reads that are not over
+	started int64 // bytes of the reads that it has started itself
+	inLine  bool
+	done    event.Signal
+}
+
+// fetcher is the state of all Batches.
+type fetcher struct {
+	mu      sync.Mutex
+	reads   map[uint32]*read // by the id of the ticket
+	started int64            // the sum of Batch.started
+	line    []*Batch         // those that wait until that sum is below its limit
+}
+
+// read brings one value into memory.
+type read struct {
+	store  *Store
+	ticket Ticket
+
+	// These belong to the fetcher's lock.
+	holders       int // Batches, and the disk while it works
+	started, over bool
+	waiting       []*Batch
+
+	// These belong to the disk until the read is over.
+	at       location // of the entry that is being read
+	piece    int
+	failures int
+	began    int64 // monotonic nanoseconds
+	ended    int64
+	buf      []byte // for freeBuffer
+	value    []byte // a view of buf
+	err      error
+}
+
+// failureLife is for how long a failed read also answers those who ask for its value anew. Those who have waited for it
+// must get to see its error, however many others keep asking.
+const failureLife = 100 * time.Millisecond
+
+// NewBatch returns an empty Batch, which the caller must release.
+func (s *Store) NewBatch() *Batch {
+	b := &Batch{store: s, holders: 1}
+	b.reads = b.few[:0]
+	return b
+}
+
+// Add adds the value of a valid ticket, and keeps that ticket valid until Release. It reads nothing yet.
+func (b *Batch) Add(t Ticket) {
+	s, f := b.store, &b.store.fetcher
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	r := f.reads[t.ID]
+	if r == nil || r.over && r.err != nil && clock.Real.Mono()-r.ended > int64(failureLife) {
+		s.Retain(t)
+		r = &read{store: s, ticket: t}
+		f.reads[t.ID] = r
+	}
+	r.holders++
+	if !r.over {
+		r.waiting = append(r.waiting, b)
+		b.pending++
+	}
+	b.reads = append(b.reads, r)
+	b.bytes += int64(t.Length)
+}
+
+// Len is the number of calls of Add.
+func (b *Batch) Len() int { return len(b.reads) }
+
+// Bytes is the length of the values together.
+func (b *Batch) Bytes() int64 { return b.bytes }
+
+// Done reports whether all reads are over, with or without success.
+func (b *Batch) Done() bool {
+	b.store.fetcher.mu.Lock()
+	defer b.store.fetcher.mu.Unlock()
+	return b.pending == 0
+}
+
+// Value returns the value of call i of Add, once Done. The view is valid until Release.
+func (b *Batch) Value(i int) ([]byte, error) { return b.reads[i].value, b.reads[i].err }
+
+// Failed reports whether any read has failed, once Done.
+func (b *Batch) Failed() bool {
+	return slices.ContainsFunc(b.reads, func(r *read) bool { return r.err != nil })
+}
+
+// Queue queues the reads behind those of other Batches, and returns the event that fires when b is Done. The caller
+// adds nothing more, and calls Store.Submit soon.
+func (b *Batch) Queue() event.Event {
+	f := &b.store.fetcher
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if b.pending == 0 {
+		return event.Event{}
+	}
+	b.inLine = true
+	f.line = append(f.line, b)
+	b.store.advanceLine()
+	return b.done.Next()
+}
+
+// Submit hands the queued reads to the disk, without waiting. One call for many reads costs less than one for each.
+func (s *Store) Submit() { s.disk.submit() }
+
+// Wait reads the values, and returns when b is Done. It passes the line, because its caller may hold what others in
+// the line are waiting for.
+func (b *Batch) Wait() {
+	f := &b.store.fetcher
+	f.mu.Lock()
+	done, pending := b.done.Next(), b.pending
+	b.start()
+	f.mu.Unlock()
+	if pending > 0 {
+		b.store.Submit()
+		done.Await()
+	}
+}
+
+// advanceLine starts Batches while there is memory for their values. The caller holds the fetcher's lock.
+func (s *Store) advanceLine() {
+	f := &s.fetcher
+	n := 0
+	for ; n < len(f.line) && (f.started == 0 || f.started < s.Limits().ReadMemory); n++ {
+		f.line[n].inLine = false
+		f.line[n].start()
+	}
+	f.line = slices.Delete(f.line, 0, n)
+}
+
+// start starts the reads that no other Batch has started. The caller holds the fetcher's lock.
+func (b *Batch) start() {
+	now, bytes := clock.Real.Mono(), int64(0)
+	for _, r := range b.reads {
+		if !r.started {
+			r.started, r.began = true, now
+			r.holders++
+			bytes += int64(r.ticket.Length)
+			r.readPiece(b.store.locate(r.ticket, 0))
+		}
+	}
+	b.started += bytes
+	b.store.addStarted(bytes)
+}
+
+func (s *Store) addStarted(bytes int64) {
+	if bytes != 0 {
+		s.fetcher.started += bytes
+		s.opt.ReadsGrew(bytes)
+	}
+}
+
+// Retain postpones the effect of Release until it has been called once more.
+func (b *Batch) Retain() {
+	b.store.fetcher.mu.Lock()
+	defer b.store.fetcher.mu.Unlock()
+	b.holders++
+}
+
+// Release gives up the values, whether they have arrived or not.
+func (b *Batch) Release() {
+	if b.release() {
+		b.store.Submit()
+	}
+}
+
+// release reports whether it may have started other Batches.
+func (b *Batch) release() (advanced bool) {
+	s, f := b.store, &b.store.fetcher
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	b.holders--
+	invariant.Assert(b.holders >= 0, "tier: a batch is released twice")
+	if b.holders > 0 {
+		return false
+	}
+	for _, r := range b.reads {
+		r.release()
+	}
+	b.reads = nil
+	if b.inLine {
+		f.line = slices.DeleteFunc(f.line, func(other *Batch) bool { return other == b })
+	}
+	s.addStarted(-b.started)
+	advanced = len(f.line) > 0
+	s.advanceLine()
+	return advanced
+}
+
+// release drops a holder. The caller holds the fetcher's lock.
+func (r *read) release() {
+	r.holders--
+	if r.holders > 0 {
+		return
+	}
+	if f := &r.store.fetcher; f.reads[r.ticket.ID] == r {
+		delete(f.reads, r.ticket.ID)
+	}
+	freeBuffer(r.buf)
+	r.buf, r.value = nil, nil
+	r.store.Release(r.ticket)
+}
+
+func (r *read) readPiece(at location) {
+	r.at = at
+	offset := at.place.offset()
+	from, size := r.store.disk.aligned(offset, offset+headerSize+int(at.piece.Length))
+	r.store.disk.read(r.store.fileOffset(at.place.segment(), from), size, r)
+}
+
+// readEnded implements requester.
+func (r *read) readEnded(buf []byte, err error) {
+	s := r.store
+	if err != nil {
+		r.retry(err)
+		return
+	}
+	data, sound := verifyEntry(buf[r.at.place.offset()%s.disk.file.Alignment():], r.at.generation, r.at.piece)
+	switch {
+	case !sound:
+		freeBuffer(buf)
+		r.retry(ErrDamaged)
+	case len(data) == int(r.ticket.Length):
+		r.buf, r.value = buf, data
+		r.finish(nil)
+	default:
+		r.addPiece(data)
+		freeBuffer(buf)
+	}
+}
+
+// addPiece takes the next piece of a long value, and goes on.
+func (r *read) addPiece(data []byte) {
+	if r.buf == nil {
+		r.buf = allocBuffer(int(r.ticket.Length))
+		r.value = r.buf[:0]
+	}
+	r.value = append(r.value, data...)
+	r.piece++
+	if r.piece == r.store.countPieces(r.ticket) {
+		r.finish(nil)
+	} else {
+		r.readPiece(r.store.locate(r.ticket, r.piece))
+	}
+}
+
+// retry follows a failed read of an entry. It reads once more, and as often as cleaning has moved the entry meanwhile.
+func (r *read) retry(err error) {
+	now := r.store.locate(r.ticket, r.piece)
+	if now == r.at {
+		r.failures++
+	}
+	if r.failures > 1 || isFinal(err) {
+		r.finish(err)
+	} else {
+		r.readPiece(now)
+	}
+}
+
+// isFinal reports whether reading again would only double the wait.
+func isFinal(err error) bool { return errors.Is(err, ErrTimeout) || errors.Is(err, vfs.ErrClosed) }
+
+func (r *read) finish(err error) {
+	s := r.store
+	r.err, r.ended = err, clock.Real.Mono()
+	if err == nil {
+		s.Stats.Reads.Add(1)
+		s.opt.ReadTook(r.ended - r.began)
+	} else {
+		r.value = nil
+		s.Stats.Errors.Add(1)
+	}
+
+	s.fetcher.mu.Lock()
+	complete := r.waiting[:0]
+	for _, b := range r.waiting {
+		b.pending--
+		if b.pending == 0 {
+			complete = append(complete, b)
+		}
+	}
+	r.over, r.waiting = true, nil
+	r.release()
+	s.fetcher.mu.Unlock()
+	for _, b := range complete {
+		b.done.Fire()
+	}
+}

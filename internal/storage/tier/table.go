@@ -1,0 +1,216 @@
+package tier
+
+import (
+	"encoding/binary"
+	"math"
+
+	"sigrun/internal/base/invariant"
+	"sigrun/internal/sys/bigbuf"
+)
+
+// place is where an entry begins: the number of its segment, and below that its offset in units of entryAlignment.
+// Places are ordered like the file.
+type place uint64
+
+const (
+	offsetBits  = 20
+	segmentBits = 21
+	placeBits   = segmentBits + offsetBits
+)
+
+func placeOf(segment, offset int) place { return place(segment<<offsetBits | offset/entryAlignment) }
+
+func (p place) segment() int { return int(p >> offsetBits) }
+func (p place) offset() int  { return int(p&(1<<offsetBits-1)) * entryAlignment }
+
+// table has a word for each id: its place, and above that its number of references. An id without references is free,
+// and its word holds the next free id instead of a place. The id 0 is never used.
+//
+// The table is as large as the keys themselves, so it lies outside the Go heap and grows without being copied.
+type table struct {
+	chunks   [][]byte
+	lastID   uint32 // the highest so far
+	nextFree uint32
+	used     int
+	grew     func(bytes int64)
+}
+
+const (
+	wordSize     = 8
+	chunkSize    = 256 << 10
+	idsPerChunk  = chunkSize / wordSize
+	oneReference = 1 << placeBits
+)
+
+func (t *table) word(id uint32) []byte { return t.chunks[id/idsPerChunk][id%idsPerChunk*wordSize:] }
+
+func (t *table) get(id uint32) uint64       { return binary.LittleEndian.Uint64(t.word(id)) }
+func (t *table) set(id uint32, word uint64) { binary.LittleEndian.PutUint64(t.word(id), word) }
+
+func (t *table) inUse(id uint32) bool { return id != 0 && id <= t.lastID && t.get(id) >= oneReference }
+
+func (t *table) place(id uint32) place { return place(t.get(id) % oneReference) }
+
+func (t *table) move(id uint32, to place) { t.set(id, t.get(id)&^(oneReference-1)|uint64(to)) }
+
+// add returns an id with one reference, or 0 if all are taken.
+func (t *table) add(p place) (id uint32) {
+	switch {
+	case t.nextFree != 0:
+		id, t.nextFree = t.nextFree, uint32(t.get(t.nextFree))
+	case t.lastID == math.MaxUint32:
+		return 0
+	default:
+		id = t.lastID + 1
+	}
+	t.put(id, p)
+	return id
+}
+
+// put gives one reference to an id that is neither in use nor on the list of free ones.
+func (t *table) put(id uint32, p place) {
+	for int(id/idsPerChunk) >= len(t.chunks) {
+		chunk := bigbuf.Alloc(chunkSize)[:chunkSize]
+		clear(chunk)
+		t.chunks = append(t.chunks, chunk)
+		t.grew(chunkSize)
+	}
+	t.lastID = max(t.lastID, id)
+	t.set(id, oneReference|uint64(p))
+	t.used++
+}
+
+func (t *table) retain(id uint32) {
+	invariant.Assert(t.inUse(id), "tier: retaining a ticket that is not valid")
+	t.set(id, t.get(id)+oneReference)
+}
+
+// release drops a reference, and reports whether it was the last. The id is then free.
+func (t *table) release(id uint32) (last bool) {
+	invariant.Assert(t.inUse(id), "tier: a ticket is released twice")
+	if word := t.get(id) - oneReference; word >= oneReference {
+		t.set(id, word)
+		return false
+	}
+	t.pushFree(id)
+	t.used--
+	if t.used == 0 {
+		t.free()
+	}
+	return true
+}
+
+func (t *table) pushFree(id uint32) {
+	t.set(id, uint64(t.nextFree))
+	t.nextFree = id
+}
+
+// free empties the table, and gives its memory back.
+func (t *table) free() {
+	for _, chunk := range t.chunks {
+		bigbuf.Free(chunk)
+	}
+	t.grew(-int64(len(t.chunks)) * chunkSize)
+	*t = table{grew: t.grew}
+}
+
+// segment is a part of the file. It is free if it is allocated, not open, and has no live bytes.
+type segment struct {
+	allocated  bool   // it takes room on the disk
+	open       bool   // an appender is using it
+	generation uint32 // see entry.go
+	end        int32  // how far it has been written, in bytes
+	live       int32  // bytes of the entries that have references
+	// notBefore is when to try again to clean it, in monotonic nanoseconds. A part of it could not be read.
+	notBefore int64
+}
+
+// index is what a Store knows about its file.
+type index struct {
+	table      table
+	pieces     map[uint32][]uint32 // for a value in several entries: the ids of all but the first, by the first
+	maxPiece   int                 // the most bytes of a value in one entry; it never changes
+	segments   []segment
+	allocated  int    // how many of them are
+	live       int64  // the sum of their live bytes
+	generation uint32 // the latest
+	closed     bool
+}
+
+// countPieces returns the number of entries of a value. It needs no lock.
+func (x *index) countPieces(t Ticket) int { return max((int(t.Length)+x.maxPiece-1)/x.maxPiece, 1) }
+
+// footprint is the size of a value's entries, in bytes. It needs no lock.
+func (x *index) footprint(t Ticket) int64 {
+	full := x.countPieces(t) - 1
+	return int64(full*entrySize(x.maxPiece) + entrySize(int(t.Length)-full*x.maxPiece))
+}
+
+// piece returns the id and the length of entry i of a value.
+func (x *index) piece(t Ticket, i int) Ticket {
+	piece := Ticket{ID: t.ID, Length: uint32(min(int(t.Length)-i*x.maxPiece, x.maxPiece))}
+	if i > 0 {
+		piece.ID = x.pieces[t.ID][i-1]
+	}
+	return piece
+}
+
+// addPiece notes that id is the next entry of the value t.
+func (x *index) addPiece(t Ticket, id uint32) {
+	if x.pieces == nil {
+		x.pieces = map[uint32][]uint32{}
+	}
+	x.pieces[t.ID] = append(x.pieces[t.ID], id)
+}
+
+// addLive counts an entry that arrives at a place with n = 1, and one that leaves it with n = -1.
+func (x *index) addLive(p place, piece Ticket, n int) {
+	size := n * entrySize(int(piece.Length))
+	x.segments[p.segment()].live += int32(size)
+	x.live += int64(size)
+}
+
+// release drops a reference to a value, and with the last one its entries.
+func (x *index) release(t Ticket) {
+	if x.closed || !x.releasePiece(x.piece(t, 0)) || int(t.Length) <= x.maxPiece {
+		return
+	}
+	for i := range x.pieces[t.ID] { // a write that has failed may have left fewer than the length says
+		x.releasePiece(x.piece(t, 1+i))
+	}
+	delete(x.pieces, t.ID)
+}
+
+func (x *index) releasePiece(piece Ticket) (last bool) {
+	p := x.table.place(piece.ID)
+	last = x.table.release(piece.ID)
+	if last {
+		x.addLive(p, piece, -1)
+	}
+	return last
+}
+
+// location is all that a reader needs to fetch and verify an entry.
+type location struct {
+	piece      Ticket
+	place      place
+	generation uint32
+}
+
+// locate returns where entry i of a retained value is now. Cleaning may move it at any time after the lock is released,
+// and the segment may be reused. The reader then finds that the entry fails its checks, and asks again.
+func (s *Store) locate(t Ticket, i int) location {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closed {
+		return location{piece: t}
+	}
+	piece := s.piece(t, i)
+	p := s.table.place(piece.ID)
+	return location{piece, p, s.segments[p.segment()].generation}
+}
+
+// fileOffset is the offset in the file of an offset in a segment.
+func (s *Store) fileOffset(segment, offset int) int64 {
+	return int64(segment)*int64(s.opt.SegmentSize) + int64(offset)
+}

@@ -1,0 +1,252 @@
+// Package tier stores byte strings in a file on a local SSD. It knows no key: Write returns a Ticket for each value,
+// and the caller is the index.
+//
+// The file is a log (Rosenblum and Ousterhout, "The Design and Implementation of a Log-Structured File System", 1992).
+// It is divided into segments. Writes append entries to an open segment, and a table in memory maps each ticket to the
+// place of its entry. Cleaning moves the live entries out of the emptiest segment, and changes only that table. So the
+// holders of tickets never notice it.
+//
+//	table.go     tickets, places and segments
+//	entry.go     the bytes of an entry
+//	write.go     appending entries
+//	clean.go     finding and making free segments, and giving them back
+//	fetch.go     reading single values, for callers that must not wait
+//	scan.go      reading many values in the order of the file
+//	disk.go      timeouts, so that a disk that hangs holds up nobody for ever
+//	resume.go    keeping the file across a planned restart
+//
+// The file is scratch space. It is never synced while it is in use, and nothing recovers it after a crash.
+package tier
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/base/rng"
+	"sigrun/internal/sys/vfs"
+)
+
+// Ticket names a stored value. Its bytes never change. The ticket is valid until Delete, and beyond that for those who
+// have retained it. The zero value names nothing.
+type Ticket struct {
+	ID     uint32
+	Length uint32 // of the value, in bytes
+}
+
+// The errors that are not the operating system's.
+var (
+	ErrFull    = errors.New("the file has reached its maximum size")
+	ErrDamaged = errors.New("the disk has returned wrong bytes")
+	ErrTimeout = errors.New("the disk does not answer")
+)
+
+// The files in the folder of a tier.
+const (
+	FileName = "sigrun.tier"
+	lockName = "sigrun.tier.lock"
+)
+
+// SegmentSize is the usual size of a segment, in bytes.
+const SegmentSize = 8 << 20
+
+// Options of a Store. The functions may be nil. Any goroutine may call them, and they must not block.
+type Options struct {
+	FS  vfs.FS
+	Dir string
+	// SegmentSize is for tests: a power of two from 64 KB to the constant of that name, which is the default.
+	SegmentSize int
+	// TableGrew and ReadsGrew report by how many bytes the memory for tickets, or for values that were read, has grown
+	// or shrunk.
+	TableGrew, ReadsGrew func(bytes int64)
+	// ReadTook reports the time of a successful read of a Batch, in nanoseconds.
+	ReadTook func(nanos int64)
+}
+
+// Limits are the settings of a Store that can change.
+type Limits struct {
+	MaxSize    int64         // of the file, in bytes
+	ReadMemory int64         // Batches wait in line while those before them have read so many bytes
+	Timeout    time.Duration // of one operation on the disk
+}
+
+// Stats may be read at any time.
+type Stats struct {
+	Values    atomic.Int64 // that are stored, and not deleted
+	LiveBytes atomic.Int64 // what they take in the file
+	FileBytes atomic.Int64 // of the allocated segments
+
+	Reads        atomic.Int64 // values that Batches have read
+	WrittenBytes atomic.Int64
+	CleanedBytes atomic.Int64 // the part of WrittenBytes that cleaning has caused
+	Errors       atomic.Int64 // values that could not be read, and failed writes
+}
+
+// Store is the file of a tier. It is safe for concurrent use.
+type Store struct {
+	Stats Stats
+
+	opt    Options
+	limits atomic.Pointer[Limits]
+	unlock func()
+	disk   disk
+	kept   bool // see Keep
+
+	mu sync.Mutex // guards index, and is never held during I/O
+	index
+
+	writer  writer
+	fetcher fetcher
+}
+
+// Open locks a folder, which it creates if necessary, and opens the file in it. The error is vfs.ErrLocked if another
+// Store has the folder. The new Store is empty, and has no room until SetLimits. The first Write or Tidy drops
+// what the file holds, unless Resume has claimed it.
+func Open(o Options) (*Store, error) {
+	if err := o.FS.MkdirAll(o.Dir, 0o700); err != nil {
+		return nil, err
+	}
+	unlock, err := lock(o.FS, filepath.Join(o.Dir, lockName))
+	if err != nil {
+		return nil, err
+	}
+	file, err := o.FS.OpenBlocks(filepath.Join(o.Dir, FileName))
+	if err != nil {
+		unlock()
+		return nil, err
+	}
+	o.SegmentSize = cmp.Or(o.SegmentSize, SegmentSize)
+	for _, report := range []*func(int64){&o.TableGrew, &o.ReadsGrew, &o.ReadTook} {
+		if *report == nil {
+			*report = func(int64) {}
+		}
+	}
+	s := &Store{opt: o, unlock: unlock}
+	s.limits.Store(&Limits{Timeout: time.Minute})
+	s.index = index{table: table{grew: o.TableGrew}, maxPiece: o.SegmentSize/entriesPerSegment - headerSize}
+	s.generation = uint32(rng.NewRandom().Uint64())
+	s.writer.stale.Store(true)
+	s.fetcher.reads = map[uint32]*read{}
+	s.disk.open(file, func() time.Duration { return s.limits.Load().Timeout })
+	return s, nil
+}
+
+// lock waits for a second, because the previous server may have closed its sockets and still be closing its files.
+func lock(fs vfs.FS, path string) (unlock func(), err error) {
+	for waited := time.Duration(0); ; waited += tick {
+		unlock, err = fs.Lock(path)
+		if !errors.Is(err, vfs.ErrLocked) || waited >= time.Second {
+			return unlock, err
+		}
+		clock.Sleep(tick)
+	}
+}
+
+// SetLimits changes the limits. A file that is too large shrinks as values are deleted.
+func (s *Store) SetLimits(l Limits) { s.limits.Store(&l) }
+
+// Limits returns the last argument of SetLimits.
+func (s *Store) Limits() Limits { return *s.limits.Load() }
+
+// Dir is the folder of the file.
+func (s *Store) Dir() string { return s.opt.Dir }
+
+// DiskUsage is about how many bytes of the disk the file takes. Unlike Stats.FileBytes it includes what an earlier
+// process has left.
+func (s *Store) DiskUsage() int64 {
+	if !s.writer.stale.Load() {
+		return s.Stats.FileBytes.Load()
+	}
+	info, err := s.opt.FS.Stat(filepath.Join(s.opt.Dir, FileName))
+	if err != nil {
+		return 0
+	}
+	return vfs.DiskUsage(info)
+}
+
+// DelayReads makes each read take so much longer, so that tests and benchmarks can play a slow disk.
+func (s *Store) DelayReads(d time.Duration) { s.disk.delay.Store(int64(d)) }
+
+// Direct reports whether the file bypasses the page cache.
+func (s *Store) Direct() bool { return s.disk.file.Alignment() > 1 }
+
+// Cleaning needs dead space to gain anything, and free segments to write into. So values may fill only this share of
+// the file, not counting spareSegments.
+const (
+	fillPercent = 75
+	// spareSegments are two open segments, and two free ones.
+	spareSegments = 4
+)
+
+// MinSize is the least Limits.MaxSize that is of use, in bytes.
+const MinSize = 2 * spareSegments * SegmentSize
+
+func (s *Store) maxSegments() int {
+	return int(min(s.Limits().MaxSize/int64(s.opt.SegmentSize), 1<<segmentBits))
+}
+
+// Capacity is the Stats.LiveBytes up to which the caller should write. Write accepts a little more, at a rising cost.
+func (s *Store) Capacity() int64 {
+	return int64(max(s.maxSegments()-spareSegments, 0)) * int64(s.opt.SegmentSize) * fillPercent / 100
+}
+
+// Room is how many bytes are left of the Capacity. It is negative after that has been lowered.
+func (s *Store) Room() int64 { return s.Capacity() - s.Stats.LiveBytes.Load() }
+
+// Retain keeps a valid ticket valid until Release, even if its value is deleted.
+func (s *Store) Retain(t Ticket) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.table.retain(t.ID)
+}
+
+// Release undoes one Retain.
+func (s *Store) Release(t Ticket) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.release(t)
+}
+
+// Delete ends the life of a value. Call it once for each ticket of Write. It does no I/O.
+func (s *Store) Delete(t Ticket) {
+	s.count(t, -1)
+	s.Release(t)
+}
+
+func (s *Store) count(t Ticket, n int64) {
+	s.Stats.Values.Add(n)
+	s.Stats.LiveBytes.Add(n * s.footprint(t))
+}
+
+// closePatience is how long Close waits for a disk that may hang.
+const closePatience = time.Second
+
+// Close fails the reads that are under way, removes the file unless Keep was called, and unlocks the folder. No
+// other call may run or follow, except for Interrupt and the Release of a Batch.
+func (s *Store) Close() error {
+	s.Interrupt()
+	err := within(closePatience, nil, func() error {
+		defer s.unlock()
+		err := s.disk.close()
+		if !s.kept {
+			err = errors.Join(err, s.opt.FS.Remove(filepath.Join(s.opt.Dir, FileName)))
+		}
+		return err
+	}).err
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.table.free()
+	s.closed = true
+	if err != nil {
+		return fmt.Errorf("closing the tier in %s: %w", s.opt.Dir, err)
+	}
+	return nil
+}
+
+// Interrupt makes all reads and writes fail from now on, also those that wait for the disk.
+func (s *Store) Interrupt() { s.disk.interrupt() }
