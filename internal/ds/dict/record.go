@@ -32,7 +32,7 @@ const (
 	KindTimed Kind = 255      // the last of them, for a value parts of which expire
 )
 
-// Place says how a value is stored, independently of its Kind. The record has room for one more place.
+// Place says how a value is stored, independently of its Kind. The record has no room for further places.
 type Place uint8
 
 // The places. From Compressed on, the record holds a stub in place of the value: StubSize bytes in which the caller
@@ -41,6 +41,7 @@ const (
 	Plain          Place = iota // as its Kind describes it
 	Incompressible              // the same, and known not to shrink
 	Compressed
+	Cold // on disk
 
 	Places   = 4
 	StubSize = 15
@@ -101,6 +102,9 @@ type Rec struct{ p unsafe.Pointer }
 // At is the record in block r.
 func At(h *offheap.Heap, r offheap.Ref) Rec { return Rec{h.Ptr(r)} }
 
+// In is the record whose Bytes have been copied to the beginning of b.
+func In(b []byte) Rec { return Rec{unsafe.Pointer(&b[0])} }
+
 func (r Rec) flags() *uint8 { return (*uint8)(r.p) }
 
 // Kind is the kind of r's value.
@@ -119,10 +123,13 @@ func (r Rec) IsString() bool { return Kind(*r.flags()&kindMask) <= KindBlob }
 // Place is the place of r's value.
 func (r Rec) Place() Place { return Place(*r.flags() >> placeShift) }
 
+// HasStub reports whether r holds a stub in place of its value.
+func (r Rec) HasStub() bool { return r.Place() >= Compressed }
+
 // SetPlace changes the place of r's value. If r had a stub, the caller then fills Value. A record cannot get a stub in
 // this way, because its block may be too small.
 func (r Rec) SetPlace(p Place) {
-	invariant.Assert(p < Compressed || r.Place() >= Compressed, "a plain record has no room for a stub")
+	invariant.Assert(p < Compressed || r.HasStub(), "a plain record has no room for a stub")
 	*r.flags() = *r.flags()&(1<<placeShift-1) | uint8(p)<<placeShift
 }
 
@@ -276,6 +283,7 @@ func PutInt(v []byte, n int64) {
 
 // Word is the value of a plain record of KindWord or of one of the caller's kinds.
 func (r Rec) Word() uint64 {
+	invariant.Assert(!invariant.Enabled || !r.HasStub(), "a compressed or cold value has no word")
 	off, klen, vlen := r.layout()
 	last := (*[8]byte)(unsafe.Add(r.p, off+klen+vlen-8)) // the record's last 8 bytes, of which the word has 7 or 8
 	return binary.LittleEndian.Uint64(last[:]) >> (8 * (8 - vlen) & 63)

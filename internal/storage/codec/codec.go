@@ -4,8 +4,8 @@
 // common with its siblings. One dictionary is current and compresses new values. The earlier ones live for as long as a
 // stored Frame needs them.
 //
-// Frames never leave the process: files and replicas get the plain values. Nothing of zstd runs before the first
-// Encoder is asked for.
+// Frames stay on this machine, in memory or in the tier: snapshots and replicas get the plain values. Nothing of zstd
+// runs before the first Encoder is asked for.
 package codec
 
 import (
@@ -71,6 +71,7 @@ type dictionary struct {
 	encoded    []byte // in zstd's format; nil if it is blank
 	decoder    *zstd.Decoder
 	plainBytes atomic.Int64 // of the retained frames
+	held       atomic.Int64 // frames outside of memory; see Hold
 	lent       int          // encoders in use
 }
 
@@ -109,10 +110,17 @@ func (c *Codec) count(f Frame, n int64) {
 	c.Stats.FrameBytes.Add(n * int64(len(f.Body)))
 }
 
+// Hold counts n more frames of a dictionary that are not in memory, and so in no Stats. They keep it alive all the
+// same. n may be negative. The caller has retained or holds a frame of that dictionary.
+func (c *Codec) Hold(dictionary uint8, n int64) {
+	left := c.slots[dictionary].Load().held.Add(n)
+	invariant.Assert(left >= 0, "codec: a frame released twice")
+}
+
 // timedDecodes is how many decodes one timed decode stands for.
 const timedDecodes = 16
 
-// Decode appends the plain value of a retained frame to dst.
+// Decode appends the plain value of a retained or held frame to dst.
 func (c *Codec) Decode(dst []byte, f Frame) []byte {
 	if c.Stats.Decodes.Add(1)%timedDecodes == 0 {
 		began := clock.Real.Mono()
@@ -226,7 +234,9 @@ func (c *Codec) Collect() {
 }
 
 // unused reports whether no frame and no encoder needs d. The caller holds Codec.mu.
-func (d *dictionary) unused() bool { return d.lent == 0 && d.plainBytes.Load() == 0 }
+func (d *dictionary) unused() bool {
+	return d.lent == 0 && d.plainBytes.Load() == 0 && d.held.Load() == 0
+}
 
 // Rest drops the idle encoders, which take a megabyte each. If no frame is left, it frees all dictionaries too, because
 // they contain pieces of values that were deleted.

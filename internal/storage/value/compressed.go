@@ -93,10 +93,11 @@ func (o Object) WithFlat(use func(flat []byte)) {
 	flatBuffers.Put(buf)
 }
 
-// Compressible reports whether the plain value o has a type and a size that can be compressed.
+// Compressible reports whether o, which is not compressed, is in memory and has a type and a size that can be
+// compressed.
 func (o Object) Compressible() bool {
 	kind := max(o.Rec.Kind(), dict.KindBlob)
-	if classes[dict.Compressed][kind] == nil || o.elements() > maxElements {
+	if o.Cold() || classes[dict.Compressed][kind] == nil || o.elements() > maxElements {
 		return false
 	}
 	form := FlatFormOf(kind)

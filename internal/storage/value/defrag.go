@@ -10,6 +10,7 @@ import (
 // The value may change or be replaced between two calls, but must not be frozen.
 func (o Object) Defrag(m *offheap.Mover, cursor any) (next any) {
 	switch kind := o.Rec.Kind(); {
+	case o.Cold():
 	case o.Compressed():
 		c := o.compressed()
 		c.setBlock(m.Move(c.block(), offheap.Values))

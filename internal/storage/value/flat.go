@@ -43,7 +43,10 @@ func PackForm(used func(block []byte) int) *FlatForm {
 var flatForms [256]*FlatForm
 
 // RegisterFlatForm gives a registered kind a flat form. It is for init functions of types.
-func RegisterFlatForm(kind dict.Kind, form *FlatForm) { flatForms[kind] = form }
+func RegisterFlatForm(kind dict.Kind, form *FlatForm) {
+	flatForms[kind] = form
+	registerCold(kind)
+}
 
 // FlatFormOf returns the flat form of a kind, or nil. All strings have that of dict.KindBlob.
 func FlatFormOf(kind dict.Kind) *FlatForm { return flatForms[max(kind, dict.KindBlob)] }

@@ -83,7 +83,7 @@ func (o Object) IsString() bool { return o.Rec.IsString() }
 
 // Blob is the block and the length of a string outside its record.
 func (o Object) Blob() (r offheap.Ref, n int) {
-	invariant.Assert(!o.Compressed(), "a compressed string has no blob")
+	invariant.Assert(!o.Rec.HasStub(), "a compressed or cold string has no blob")
 	v := o.Rec.Value()
 	return offheap.Ref(binary.LittleEndian.Uint64(v)), int(binary.LittleEndian.Uint64(v[8:]))
 }
@@ -129,6 +129,8 @@ func (o Object) StringLen() int {
 		return num.IntWidth(o.Rec.Int())
 	case o.Compressed():
 		return o.Frame().Length
+	case o.Cold():
+		return o.ColdLength()
 	}
 	return len(o.Bytes())
 }
@@ -140,13 +142,17 @@ const embedLimit = 128
 // stringEncoding tells how Valkey would hold o: by the sizes that its object
 // header, expiry, key and value would have in one block.
 func stringEncoding(o Object) string {
+	kind := o.Rec.Kind()
+	if o.Cold() {
+		kind = o.inlineKind()
+	}
 	switch {
 	case o.Rec.IsInt():
 		return "int"
-	case o.Rec.Kind() != dict.KindRaw:
+	case kind != dict.KindRaw:
 		return "raw"
 	}
-	klen, vlen := len(o.Rec.Key()), len(o.Rec.Value())
+	klen, vlen := len(o.Rec.Key()), o.StringLen()
 	size := 8 + 1 + 1 + 1 + klen + 3 + vlen + 1
 	if klen >= 32 {
 		size += 2

@@ -26,7 +26,7 @@ type Structure[Cursor any] interface {
 
 // Root is the first block of a value that is a [Structure].
 func (o Object) Root() offheap.Ref {
-	invariant.Assert(!o.Compressed(), "a compressed value has no structure")
+	invariant.Assert(!o.Rec.HasStub(), "a compressed or cold value has no structure")
 	return offheap.Ref(o.Rec.Word())
 }
 

@@ -20,6 +20,9 @@ type Object struct {
 	Rec  dict.Rec
 }
 
+// ObjectAt returns the view of a record in h.
+func ObjectAt(h *offheap.Heap, record offheap.Ref) Object { return Object{h, dict.At(h, record)} }
+
 // Digester takes the parts of a value as DEBUG DIGEST orders them.
 type Digester interface {
 	// Part mixes a part whose place among the others matters.

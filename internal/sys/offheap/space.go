@@ -31,6 +31,8 @@ type Space struct {
 
 	// Codec is what decodes the compressed values in the space. Its owner sets it before there are any.
 	Codec any
+	// Cold is the same for the values that are on disk.
+	Cold any
 
 	mu        sync.Mutex
 	size      uint64 // bytes reserved
