@@ -155,7 +155,8 @@ func (s *Stream) turn(b batch.Batch, input []byte, from int) (done int, err erro
 	}
 	run := a.crew.lead.runPreemptibly
 	tx := a.crew.lead.w.Tx
-	a.engine.Keyspace.Compression.MakeRoom(tx, keyspace.RoomForStream)
+	tx.MakeRoom(keyspace.RoomForStream)
+	defer a.crew.lead.fetchCold(b.Commands)()
 	commands := b.Commands[:a.crew.slow.quickPrefix(b.Commands)]
 	switch {
 	case b.AllShards:

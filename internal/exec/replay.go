@@ -2,8 +2,10 @@ package exec
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 
 	"sigrun/internal/base/invariant"
@@ -114,7 +116,8 @@ func (l *lane) replay(commands []batch.Command) (done int, err error) {
 	w := l.w
 	w.gate.Lock()
 	defer w.gate.Unlock()
-	defer w.engine.Keyspace.Compression.MakeRoom(w.Tx, keyspace.RoomForLoad)
+	defer w.Tx.MakeRoom(keyspace.RoomForLoad)
+	defer l.fetchCold(commands)()
 	if first := &commands[0]; first.Spec.Everywhere(first.Argv) {
 		w.Tx.LockAll()
 		defer w.Tx.Unlock()
@@ -125,8 +128,11 @@ func (l *lane) replay(commands []batch.Command) (done int, err error) {
 // noteFailure keeps the error reply of a command for Flush. The loader decides which failures it tolerates.
 func (r *Replayer) noteFailure(cmd *batch.Command, reply string) error {
 	var err error = aof.ReplyError(reply)
-	if cmd.Spec.IsSyntaxError(reply) {
+	switch {
+	case cmd.Spec.IsSyntaxError(reply):
 		err = aof.SyntaxError(reply)
+	case strings.Contains(reply, keyspace.UnreadableReply): // the file is sound, so the command must not be passed over
+		err = errors.New(reply)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"sigrun/internal/base/invariant"
+	"sigrun/internal/module/search/document"
 	"sigrun/internal/module/search/index"
 	"sigrun/internal/module/search/schema"
 	"sigrun/internal/storage/keyspace"
@@ -122,7 +123,7 @@ func (b *backfill) step(t *keyspace.Txn) (more bool) {
 	fits := true
 	done := sc.pass.Next(t, func(o value.Object) {
 		if fits && ix.Schema().Covers(o.Rec.Key()) {
-			fits = b.put(sc, o, t.Now())
+			fits = b.put(t, sc, o)
 		}
 	})
 	if !fits {
@@ -139,11 +140,17 @@ func (b *backfill) step(t *keyspace.Txn) (more bool) {
 }
 
 // put indexes o, or halts the scan. The key's shard is locked, so a later change of the key finds the halt.
-func (b *backfill) put(sc *scan, o value.Object, now int64) (fits bool) {
+func (b *backfill) put(t *keyspace.Txn, sc *scan, o value.Object) (fits bool) {
 	ix, s := b.index, b.index.service
 	memory, began := s.Memory(), s.Clock.Mono()
 	limit := sc.limit(memory)
-	grown, fits := ix.lockAndTryPut(o, now, limit, memory)
+	if int64(o.ColdLength()) <= max(limit.Kept, 0) {
+		o = ix.recall(t, o)
+	} else if document.Is(o, ix.Schema().JSON) {
+		sc.halt.Store(newShortage(o.Rec.Key(), limit))
+		return false
+	}
+	grown, fits := ix.lockAndTryPut(o, t.Now(), limit, memory)
 	ix.Usage.Nanos.Add(s.Clock.Mono() - began)
 	sc.grown.Add(grown)
 	if !fits {

@@ -102,7 +102,8 @@ func (ix *Index) Unindexed(t *keyspace.Txn) (keys [][]byte) {
 	limit := ix.service.Memory().ordinaryLimit() // a large document might never get in
 	consider := func(o value.Object) {
 		key := o.Rec.Key()
-		if ix.Schema().Covers(key) && !ix.Docs.ByKey(key).Exists() && ix.Accepts(o, t.Now(), limit) {
+		missing := isDocument(ix.Schema(), key, o) && !ix.Docs.ByKey(key).Exists()
+		if missing && (o.Cold() || ix.Accepts(o, t.Now(), limit)) {
 			keys = append(keys, bytes.Clone(key))
 		}
 	}
@@ -126,7 +127,9 @@ func (ix *Index) Unindexed(t *keyspace.Txn) (keys [][]byte) {
 // limit counts as an indexing failure. If an ordinary one does, tryPut changes nothing and reports that it is not done.
 func (ix *Index) tryPut(o value.Object, now int64, limit index.MemoryLimit, m Memory) (grown int64, done bool) {
 	before := ix.Size()
-	if !ix.Put(o, now, limit) {
+	if o.Cold() { // see cold.go
+		ix.Delete(o.Rec.Key())
+	} else if !ix.Put(o, now, limit) {
 		if ix.Fits(o, now, m.ordinaryLimit()) {
 			return 0, false
 		}

@@ -85,9 +85,15 @@ func (r *rebuilder) putAll(db int) {
 		done = pass.Next(t, func(o value.Object) {
 			covering = r.prefixes.appendCovering(covering[:0], db, o.Rec.Key())
 			for _, ix := range covering {
-				r.put(ix, o, t.Now())
+				if r.isBuilding(ix) {
+					o = ix.recall(t, o)
+					r.put(ix, o, t.Now())
+				}
 			}
 		})
+		if t.Tiered() {
+			t.MakeRoom(keyspace.RoomForLoad) // for the documents that were cold
+		}
 		gate.Unlock()
 	}
 }

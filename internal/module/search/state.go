@@ -132,7 +132,12 @@ func (l *load) Install(g keyspace.Global, replace bool) {
 }
 
 // Stage builds the indexes.
-func (l *load) Stage(keys *keyspace.Staging) { l.s.rebuild(l.indexes(l.s), keys.Select) }
+func (l *load) Stage(keys *keyspace.Staging) {
+	indexes := l.indexes(l.s)
+	prefixes := newPrefixTable(indexes)
+	keys.KeepInMemory(prefixes.needs)
+	l.s.rebuild(indexes, keys.Select)
+}
 
 // Discard implements persist.ModuleLoad.
 func (l *load) Discard() {

@@ -32,6 +32,11 @@ func Same(src io.Reader, o rdb.LoadOptions, ks *keyspace.Keyspace) (same bool, e
 		t.Locks.LockOne(k.Hash)
 		defer t.Unlock()
 		live, ok := t.LookupNoTouch(k)
+		if same && ok {
+			var unreadable error
+			live, unreadable = t.Cold().Load(live)
+			ok = unreadable == nil
+		}
 		same = same && ok && equalValues(live, saved)
 	})
 

@@ -139,15 +139,16 @@ func (l *Loader) Key(key []byte, m rdb.Meta, typ byte, r *rdb.Reader) error {
 // roomEvery is how many keys are stored between two looks at the memory in use.
 const roomEvery = 16
 
-// makeRoom compresses values if memory is short. The data may have fitted only that way when it was saved.
+// makeRoom compresses or offloads values if memory is short. The data may have fitted only that way when it was saved.
+// With a tier it looks after each key, because a few long strings may then be all of maxmemory.
 func (l *Loader) makeRoom() {
 	l.stored++
-	if l.stored%roomEvery != 0 {
+	if l.stored%roomEvery != 0 && !l.tx.Tiered() {
 		return
 	}
 	l.gate.Lock()
 	defer l.gate.Unlock()
-	l.tx.Keyspace().Compression.MakeRoom(l.tx, keyspace.RoomForLoad)
+	l.tx.MakeRoom(keyspace.RoomForLoad)
 }
 
 // TryKey implements rdb.SharedSink.

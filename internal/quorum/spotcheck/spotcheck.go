@@ -52,7 +52,7 @@ func (s *Sampler) Take(t *keyspace.Txn) quorum.Sample {
 		if len(name) > sampleBytes {
 			return
 		}
-		whole := outside <= sampleBytes && !changesWhenRead(o)
+		whole := outside <= sampleBytes && !o.Cold() && !changesWhenRead(o)
 		key := quorum.SampledKey{Name: slices.Clone(name), Digest: digest(o, whole), Whole: whole}
 		sample.Keys = append(sample.Keys, key)
 		size += len(name) + min(outside, sampleBytes)
@@ -114,6 +114,7 @@ func Compare(t *keyspace.Txn, s *quorum.Sample) *Difference {
 		switch {
 		case !found:
 			return &Difference{Key: key.Name, Text: fmt.Sprintf("a key of database %d is missing", s.DB)}
+		case key.Whole && o.Cold(): // a read would hold up the whole member
 		case digest(o, key.Whole) != key.Digest:
 			return &Difference{Key: key.Name, Text: fmt.Sprintf("a key of database %d is different", s.DB)}
 		}

@@ -183,7 +183,7 @@ func TestFailureIsReportedBeforeApplyReturns(t *testing.T) {
 func TestStreamWaitsForItsPredecessor(t *testing.T) {
 	r := newReplica(t, 1)
 	outside, comeBack := make(chan struct{}, 2), make(chan struct{})
-	r.Keyspace.Compression.Shrink = func(tx *keyspace.Txn, _ time.Duration) {
+	r.Keyspace.Relieve = func(tx *keyspace.Txn, _ time.Duration) {
 		tx.Locks.Outside(func() {
 			outside <- struct{}{}
 			<-comeBack

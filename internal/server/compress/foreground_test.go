@@ -63,7 +63,7 @@ func newLoadCompressor(f *fixture, reclaimer Reclaimer) *Compressor {
 		Host: &stats.Host{Meter: stats.NewMeter(f.ks, zero, zero)},
 	})
 	c.reclaimer = reclaimer
-	f.ks.Compression.Shrink = c.MakeRoom
+	f.ks.Relieve = c.MakeRoom
 	c.Configure(leastData)
 	return c
 }
@@ -82,7 +82,7 @@ func TestLoadsReportTheirGaps(t *testing.T) {
 	f, reclaimer := newFixture(t), new(countingReclaimer)
 	newLoadCompressor(f, reclaimer)
 	f.overfill()
-	f.ks.Compression.MakeRoom(f.Txn, keyspace.RoomForLoad)
+	f.Txn.MakeRoom(keyspace.RoomForLoad)
 	if f.frames() == 0 || reclaimer.checks != 1 {
 		t.Errorf("%d values were compressed, and the reclaimer has checked %d times", f.frames(), reclaimer.checks)
 	}
@@ -104,7 +104,7 @@ func TestMakingRoomLetsOthersLook(t *testing.T) {
 	}()
 	testkit.Eventually(t, "the look", func() bool {
 		f.overfill()
-		f.ks.Compression.MakeRoom(f.Txn, keyspace.RoomForStream)
+		f.Txn.MakeRoom(keyspace.RoomForStream)
 		return looked.Load()
 	})
 }

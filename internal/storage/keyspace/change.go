@@ -28,6 +28,9 @@ func (l *location) beforeChange(t *Txn, k Key) {
 	if l.tb.cut != nil {
 		l.tb.cut.take(l.sh, l.tb, l.object())
 	}
+	if len(t.cold.copies) > 0 {
+		l.recallIfCopied(t, k)
+	}
 }
 
 // changed counts a change of k, and reports it to the Tracker, the Indexer, watchers and blocked clients.
@@ -42,6 +45,9 @@ func (sh *shard) noteChange(t *Txn, k Key, gone bool) {
 	}
 	if !t.access.SeesReads() && !gone {
 		t.renew(k)
+	}
+	if t.Tiered() && !gone {
+		t.noteWrite(sh, k)
 	}
 	if t.ks.Forecast.Samples(k.Hash) {
 		t.sampleChange(k, gone)

@@ -2,7 +2,6 @@ package keyspace
 
 import (
 	"sync/atomic"
-	"time"
 
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/storage/codec"
@@ -21,27 +20,9 @@ import (
 type Compression struct {
 	Codec     codec.Codec
 	Expansion expansion.Policy
-	// Shrink, unless nil, does the work of MakeRoom. Set it before the keyspace is in use.
-	Shrink func(t *Txn, limit time.Duration)
 
 	turn      atomic.Uint64   // how many shards the sweep has left behind
 	positions []sweepPosition // by shard, and guarded by its lock
-}
-
-// The limits for MakeRoom. A load has to stay within the memory, whatever that takes. A replica must not fall far
-// behind its primary either.
-const (
-	RoomForLoad   = 100 * time.Millisecond
-	RoomForStream = 2 * time.Millisecond
-)
-
-// MakeRoom is for the writers that pass no admission, such as loaders. While memory is above its limit, it closes gaps
-// and compresses, each for up to about the given time, or compresses for RoomForLoad if memory is far above it. The
-// owner of t holds its gate and has no shard locked. Global transactions may run meanwhile, as in Locks.Outside.
-func (c *Compression) MakeRoom(t *Txn, limit time.Duration) {
-	if c.Shrink != nil {
-		c.Shrink(t, limit)
-	}
 }
 
 // Rounds is how often the sweep has passed all shards. It grows by a fraction with each shard.
@@ -81,16 +62,24 @@ func (s *Sweep) Next(t *Txn, visit func(table int, o value.Object) (more bool)) 
 		return
 	}
 	defer t.Unlock()
-	p := &c.positions[s.at.sh.index]
+	if ended := s.advance(t, s.at.sh, &c.positions[s.at.sh.index], visit); ended {
+		c.turn.CompareAndSwap(turn, turn+1)
+	}
+}
+
+// advance does the work of Next in a locked shard, from position p on. It reports whether it has come to the end of the
+// shard, and p is at the beginning again.
+func (s *Sweep) advance(t *Txn, sh *shard, p *sweepPosition, visit func(int, value.Object) bool) (ended bool) {
+	s.at.sh, s.Visited = sh, 0
 	for more := true; more && s.Visited < sweepRecords; {
-		tb := t.ks.tableAt(s.at.sh, p.table)
+		tb := t.ks.tableAt(sh, p.table)
 		if tb == nil {
 			*p = sweepPosition{}
-			c.turn.CompareAndSwap(turn, turn+1)
-			return
+			return true
 		}
 		more = s.bucket(tb, p, visit)
 	}
+	return false
 }
 
 // bucket visits the rest of one bucket, and advances the position.

@@ -88,8 +88,14 @@ type Cut struct {
 	gate     *Gate           // the walker's
 	locks    shardlock.Locks // the walker's
 
-	encoded    handoff // records as the writers' Saver has appended them; each block begins with a Select
-	compressed handoff // for each record, its database as a uvarint and then value.Object.AppendCompressed
+	encoded    handoff      // records as the writers' Saver has appended them; each block begins with a Select
+	compressed handoff      // for each record, its database as a uvarint and then value.Object.AppendCompressed
+	cold       handoff      // the same with the bytes of a retained record; see coldwalk.go
+	piled      atomic.Int64 // the records in cold
+
+	pass, passes int   // the walker's; see coldwalk.go
+	withoutCold  bool  // see LeaveOutCold
+	err          error // the walker's: why it has aborted the cut
 
 	mu     sync.Mutex
 	frozen []*frozen // values to be saved a little at a time
@@ -117,17 +123,28 @@ func (c *Cut) Abort() {
 	c.Pacer.Hurry() // the next cut, or the exit, waits
 }
 
-// claim marks r as saved, and reports whether it was unsaved. The caller has locked its shard.
-func (c *Cut) claim(r dict.Rec) bool {
+// needs reports whether r is unsaved. The caller has locked its shard.
+func (c *Cut) needs(r dict.Rec) bool {
 	bit := c.bit
 	if c.inverted != nil && c.inverted.Has(hashslot.Slot(r.Key())) {
 		bit ^= 1
 	}
-	if r.Epoch() == bit {
-		return false
+	return r.Epoch() != bit
+}
+
+// claim marks r as saved, and reports whether it was unsaved. The caller has locked its shard.
+func (c *Cut) claim(r dict.Rec) bool {
+	unsaved := c.needs(r)
+	if unsaved {
+		r.SetEpoch(r.Epoch() ^ 1)
 	}
-	r.SetEpoch(bit)
-	return true
+	return unsaved
+}
+
+// fail aborts the walk with an error. Only the walker calls it.
+func (c *Cut) fail(err error) {
+	c.err = err
+	c.Abort()
 }
 
 // take hands o to the walker, unless the cut has it already.
@@ -153,7 +170,7 @@ func (g Global) StartCut(walker, writers Saver) *Cut {
 func (g Global) startCut(only *hashslot.SlotSet, walker, writers Saver) *Cut {
 	invariant.Assert(!g.t.ks.Cutting(), "one cut at a time")
 	ks := g.t.ks
-	c := &Cut{ks: ks, walker: walker, writers: writers}
+	c := &Cut{ks: ks, walker: walker, writers: writers, passes: ks.Tier.passes()}
 	c.bit, c.inverted, c.only = uint8(ks.epoch.Load()&1), ks.inverted, only
 	for db := range ks.dbs {
 		column := make([]*table, len(ks.shards))

@@ -218,8 +218,11 @@ func (p *parts) list() [][]byte {
 // expire deletes about n of the parts of k's value that have expired, and returns
 // how many. The key goes with the last part.
 func (p *parts) expire(t *Txn, k Key, n int) int {
+	if o, ok := t.LookupRaw(k); !ok || o.Rec.Kind() != dict.KindTimed { // before Mutate, which would read a cold value
+		return 0
+	}
 	m, ok := t.Mutate(k)
-	if !ok || m.Kind() != dict.KindTimed {
+	if !ok {
 		return 0
 	}
 	p.bytes, p.ends = p.bytes[:0], p.ends[:0]

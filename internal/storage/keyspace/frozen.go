@@ -59,7 +59,7 @@ type frozen struct {
 // freeze queues o to be saved in slices if it is large enough, and reports whether it did. The
 // caller has locked sh and set o's epoch bit.
 func (c *Cut) freeze(sh *shard, db int, o value.Object) bool {
-	if o.Rec.Kind() == dict.KindBlob && !o.Compressed() {
+	if o.Rec.Kind() == dict.KindBlob && !o.Rec.HasStub() {
 		return c.freezeText(db, o)
 	}
 	row, table, n := begin(o)

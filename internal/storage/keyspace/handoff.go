@@ -14,7 +14,7 @@ import (
 // pile up whenever the walker falls behind. Three things keep that pile small:
 //
 //   - It lies outside the Go heap, where the garbage collector would let it take twice its size.
-//   - A compressed value stays compressed until the walker saves it.
+//   - A compressed value stays compressed until the walker saves it, and a cold one stays on the disk.
 //   - The walker empties the pile before it saves another slice of its own.
 
 // handoff is a queue of records from any number of writers to the walker.
@@ -91,10 +91,16 @@ func (c *Cut) handOff(db int, o value.Object) {
 	buf := recordBuffers.Get().(*[]byte)
 	defer recordBuffers.Put(buf)
 	var size int
-	if o.Compressed() {
+	switch {
+	case o.Cold():
+		o.RetainCold()
+		*buf = append(binary.AppendUvarint((*buf)[:0], uint64(db)), o.Rec.Bytes()...)
+		size = c.cold.push(*buf, db, 0)
+		c.piled.Add(1)
+	case o.Compressed():
 		*buf = o.AppendCompressed(binary.AppendUvarint((*buf)[:0], uint64(db)))
 		size = c.compressed.push(*buf, db, 0)
-	} else {
+	default:
 		selection := c.writers.Select((*buf)[:0], db)
 		*buf = c.writers.Record(selection, o)
 		size = c.encoded.push(*buf, db, len(selection))

@@ -10,6 +10,9 @@ import "sigrun/internal/storage/value"
 type Indexer interface {
 	// Covers reports whether changes of the key matter. It is called concurrently.
 	Covers(db int, key []byte) bool
+	// Needs reports whether o has to stay in memory while the key holds it. It must not use the content of o, which may
+	// be cold. It is called concurrently.
+	Needs(db int, key []byte, o value.Object) bool
 	// Preserves reports whether somebody needs the present value of a key that is about to change. It is called
 	// concurrently.
 	Preserves(db int, key []byte) bool
@@ -113,10 +116,10 @@ func (j *journal) has(slot int, k Key) bool {
 	return found
 }
 
-// offer shows the value of k to the Indexer, unless t has changed it already.
+// offer shows the value of k to the Indexer, unless t has changed it already. A cold value is in no index.
 func (j *journal) offer(t *Txn, k Key, l *location) {
 	f := t.ks.indexer
-	if t.db != stagedSlot && f.Preserves(t.DB(), k.B) && !j.has(t.db, k) {
+	if t.db != stagedSlot && !l.object().Cold() && f.Preserves(t.DB(), k.B) && !j.has(t.db, k) {
 		f.Preserve(t.DB(), k.B, l.object())
 	}
 }

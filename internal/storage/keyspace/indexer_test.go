@@ -112,3 +112,5 @@ func TestAfterFlushWaitsForTheIndexer(t *testing.T) {
 		t.Errorf("the order was %q, want %q", r.heard, want)
 	}
 }
+
+func (r *recorder) Needs(db int, key []byte, _ value.Object) bool { return r.Covers(db, key) }

@@ -22,6 +22,7 @@
 //	trash.go        freeing in the background
 //	compact.go      defragmentation
 //	compression.go  finding and replacing values to compress
+//	tier.go         values on disk; also offload.go, cold.go and coldwalk.go
 //	indexer.go      keeping search indexes in step
 //	instant.go      consistent queries by tags
 //	hashslots.go    the hash slots of a cluster
@@ -40,6 +41,7 @@ import (
 	"fmt"
 	"math/bits"
 	"sync/atomic"
+	"time"
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/hashslot"
@@ -49,6 +51,7 @@ import (
 	"sigrun/internal/storage/eviction/forecast"
 	"sigrun/internal/storage/keyspace/shardlock"
 	"sigrun/internal/storage/keyspace/waitlist"
+	"sigrun/internal/storage/tier"
 	"sigrun/internal/sys/offheap"
 )
 
@@ -62,6 +65,9 @@ type Options struct {
 	HashSeed string
 	// Slotted keeps the keys of each hash slot together, for a cluster: see HashSlots.
 	Slotted bool
+	// Tier, unless nil, takes the values that do not fit into memory. Call ConfigureTier before the keyspace is in use.
+	// The caller closes it, after the keyspace.
+	Tier *tier.Store
 }
 
 // Keyspace is all databases. Its methods may be called from any goroutine.
@@ -101,6 +107,10 @@ type Keyspace struct {
 
 	// Compression has the dictionaries of the compressed values.
 	Compression Compression
+	// Tier is nil without Options.Tier.
+	Tier *Tier
+	// Relieve, unless nil, does the work of MakeRoom. Set it before the keyspace is in use.
+	Relieve func(t *Txn, limit time.Duration)
 	// Forecast predicts the hit ratio with other limits.
 	Forecast forecast.Forecast
 }
@@ -147,6 +157,10 @@ func New(o Options) (*Keyspace, error) {
 	ks.waiters = waitlist.New(&ks.Gates, len(ks.shards))
 	space.Codec = &ks.Compression.Codec
 	ks.Compression.positions = make([]sweepPosition, len(ks.shards))
+	if o.Tier != nil {
+		ks.Tier = new(Tier)
+		ks.Tier.Store, space.Cold = o.Tier, &ks.Tier.ColdValues
+	}
 	ks.policy.SetDefaults()
 	ks.SetBudget(maxBudget)
 	ks.trash.init(ks)

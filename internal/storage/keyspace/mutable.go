@@ -17,7 +17,7 @@ type Mutable struct {
 }
 
 // Mutate looks k up for a command that may change its value in place, and notes the access. A
-// running cut that needs the value gets it first. The value is not compressed.
+// running cut that needs the value gets it first. The value is neither compressed nor cold.
 func (t *Txn) Mutate(k Key) (m Mutable, ok bool) {
 	ok = m.Open(t, k)
 	return m, ok
@@ -31,9 +31,11 @@ func (m *Mutable) Open(t *Txn, k Key) bool {
 		return false
 	}
 	t.useBudget(m.l.sh)
+	m.l.beforeChange(t, k) // before the value expands or is recalled, so that the cut gets the small form
 	m.Object = m.l.object()
-	m.l.beforeChange(t, k) // before a compressed value expands, so that the cut gets the small form
 	if m.Rec.Place() != dict.Plain {
+		m.l.recall(t, k)
+		m.Object = m.l.object()
 		t.ks.Compression.Expansion.BeforeEdit(k.Hash, m.Object)
 	}
 	if !t.NoTouch {

@@ -37,7 +37,7 @@ func (sh *shard) prefetchValue(db int, k Key) *dict.Dict {
 		return nil
 	}
 	o, ok := sh.lookup(sh.tables[db], k)
-	if !ok || o.IsString() || o.Compressed() {
+	if !ok || o.IsString() || o.Rec.HasStub() {
 		return nil
 	}
 	offheap.PrefetchPair(sh.heap.Ptr(o.Root()))

@@ -29,6 +29,7 @@ type shard struct {
 	frozen  map[unsafe.Pointer]*frozen // values that are being saved, by their tables
 	index   int                        // its place among the shards; never changes
 
+	recency  recency
 	versions *versions // allocated apart, because it changes often
 }
 
@@ -45,6 +46,8 @@ type table struct {
 	listed keylist.List    // see listed.go
 	counts typeCounts      // see inventory.go
 	staged bool            // it belongs to a Staging
+
+	stagedIndex atomic.Pointer[func(key []byte, o value.Object) bool] // see Staging.KeepInMemory
 }
 
 // Key is a key with its hash. Its bytes belong to the caller.

@@ -5,6 +5,7 @@ import (
 
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/storage/keyspace/watch"
+	"sigrun/internal/storage/value"
 )
 
 // Staging is a second set of databases that is filled out of sight and then replaces the
@@ -39,6 +40,19 @@ func (s *Staging) Select(t *Txn, db int) {
 		s.ks.staged.Add(&tables)
 	}
 	t.db, t.staged = stagedSlot, *s.dbs[db]
+}
+
+// KeepInMemory keeps those values of s from going cold for which needs returns true, as Indexer.Needs does for the
+// visible ones. It covers the databases that have been selected so far.
+func (s *Staging) KeepInMemory(needs func(db int, key []byte, o value.Object) bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for db, tables := range s.dbs {
+		inDB := func(key []byte, o value.Object) bool { return needs(db, key, o) }
+		for _, tb := range *tables {
+			tb.stagedIndex.Store(&inDB)
+		}
+	}
 }
 
 // Discard frees the keys of s in the background. No Txn may use s any more. After Replace
@@ -77,6 +91,7 @@ func (g Global) Replace(s *Staging) {
 		for i, tb := range *tables {
 			invariant.Assert(tb.staged && tb.cut == nil, "a staged table has been visible")
 			tb.staged = false
+			tb.stagedIndex.Store(nil)
 			ks.shards[i].tables[slot] = tb
 			ks.noteMoved(ks.shards[i], slot)
 		}

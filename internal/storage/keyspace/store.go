@@ -178,11 +178,14 @@ func (t *Txn) move(src Key, slot int, dst Key) {
 	if !t.find(src, &l) {
 		return
 	}
+	if o := l.object(); o.Cold() && t.ks.indexNeeds(l.tb, slot, dst.B, o) {
+		l.recall(t, src)
+	}
 	defer func(dirty int) { t.Dirty = dirty + 1 }(t.Dirty) // one change in all
+	l.beforeChange(t, src)                                 // this may freeze the value, so it comes before rehome
 	o := l.object()
-	s := shapeOf(o)
+	s := o.ShapeUnderAnotherKey()
 	t.buf = append(t.buf[:0], o.Rec.Value()...)
-	l.beforeChange(t, src) // this may freeze the value, so it comes before rehome
 	home := t.ks.shardOf(dst.Hash)
 	rehome(l.sh, home, o)
 	l.detach(t, src)
@@ -199,16 +202,6 @@ func (t *Txn) putBuffer(slot int, dst Key, s dict.Shape) {
 	to.filled(t, dst, s.Kind)
 }
 
-// shapeOf is the shape of a record that holds o's value under another key. As in Valkey, a string
-// with the encoding "raw" keeps it, even if it would fit "embstr" under a shorter key.
-func shapeOf(o value.Object) dict.Shape {
-	s := o.Rec.Shape()
-	if s.Kind == dict.KindRaw && o.Class().Encoding(o) == "raw" {
-		s.Kind = dict.KindLoose
-	}
-	return s
-}
-
 // CopyTo stores a copy of the value of src, which must exist, with its expiry, under
 // dst in database db. What dst held is deleted.
 func (t *Txn) CopyTo(src Key, db int, dst Key) {
@@ -216,10 +209,10 @@ func (t *Txn) CopyTo(src Key, db int, dst Key) {
 	if !t.find(src, &l) {
 		return
 	}
-	o := l.object()
+	o := l.readable(t)
 	t.buf = append(t.buf[:0], o.Rec.Value()...)
 	o.Class().Copy(t.Heap(dst), t.buf, o)
-	t.putBuffer(t.ks.slot(db), dst, shapeOf(o))
+	t.putBuffer(t.ks.slot(db), dst, o.ShapeUnderAnotherKey())
 }
 
 // Heap is where the blocks of k's value come from. t has locked the shard of k.

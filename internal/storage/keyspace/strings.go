@@ -94,7 +94,9 @@ func (s Strings) Edit(k Key, n int) []byte {
 	}
 	o := l.object()
 	invariant.Assert(o.IsString(), "editing another type as a string")
-	l.sh.preserve(l.tb, o) // before a compressed value expands, so that the cut gets the small form
+	l.sh.preserve(l.tb, o) // before the value expands or is recalled, so that the cut gets the small form
+	l.recall(t, k)
+	o = l.object()
 	t.ks.Compression.Expansion.BeforeEdit(k.Hash, o)
 	l.sh.changed(t, k)
 	switch {

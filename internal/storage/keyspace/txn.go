@@ -54,6 +54,7 @@ type Stats struct {
 //
 //	Strings    storing and editing strings
 //	Expiry     times to live, and what counts as expired
+//	Cold       the values that are on disk
 //	Waits      the clients that are blocked on keys
 //	Database   the selected database as a whole
 //	HashSlots  its keys by hash slot
@@ -99,6 +100,7 @@ type Txn struct {
 	random   *rng.Source
 	journal  journal
 	sampling sampling
+	cold     coldState
 
 	instants      []*Instant // see earlierInstants
 	knowsInstants bool
@@ -108,6 +110,7 @@ type Txn struct {
 func (ks *Keyspace) NewTxn(gate *Gate, observer Observer) *Txn {
 	t := &Txn{ks: ks, Locks: gate.NewLocks(), observer: observer, random: rng.NewRandom()}
 	t.Usage.ks, t.Usage.batch.Total = ks, &ks.used
+	t.cold.tier = ks.Tier
 	t.waits = ks.waiters.NewView(&t.Locks, t.className)
 	t.SetNow(ks.clock.Wall() / 1000)
 	return t
@@ -150,6 +153,9 @@ func (t *Txn) Unlock() {
 	}
 	if len(t.sampling.written) > 0 {
 		t.sampleWrites()
+	}
+	if t.Tiered() {
+		t.endCold()
 	}
 	if t.knowsInstants {
 		t.instants, t.knowsInstants = nil, false
@@ -258,8 +264,12 @@ func (t *Txn) LookupRead(k Key) (o value.Object, ok bool) {
 		t.Decoded += int64(o.Frame().Length)
 		t.ks.Compression.Expansion.NoteRead(k.Hash, o, t.now)
 	}
-	if !t.NoTouch {
-		t.access.Touch(o.Rec, eviction.Read)
+	if t.NoTouch {
+		return l.readable(t), true
+	}
+	t.access.Touch(o.Rec, eviction.Read)
+	if t.Tiered() {
+		o = l.readTiered(t, k)
 	}
 	return o, true
 }
@@ -275,14 +285,20 @@ func (t *Txn) LookupNoTouch(k Key) (o value.Object, ok bool) {
 		return o, false
 	}
 	t.Stats.Hits++
-	return l.object(), true
+	return l.readable(t), true
 }
 
 // LookupRaw looks k up without noting the access and without counting. It also finds an expired key
-// that is not deleted yet.
+// that is not deleted yet. It reads no cold value, but returns the copy that Cold.Prepare has made.
 func (t *Txn) LookupRaw(k Key) (o value.Object, ok bool) {
 	sh, tb := t.home(k)
-	return sh.lookup(tb, k)
+	o, ok = sh.lookup(tb, k)
+	if ok && len(t.cold.copies) > 0 && o.Cold() {
+		if c, copied := t.cold.copies[o.Ticket().ID]; copied {
+			o = c.object()
+		}
+	}
+	return o, ok
 }
 
 // LookupWrite looks k up as a writing command does: it notes the access and counts
@@ -295,6 +311,9 @@ func (t *Txn) LookupWrite(k Key) (o value.Object, ok bool) {
 	o = l.object()
 	if !t.NoTouch {
 		t.access.Touch(o.Rec, eviction.Write)
+	}
+	if o.Cold() {
+		o = l.readable(t)
 	}
 	return o, true
 }

@@ -1,6 +1,10 @@
 package keyspace
 
-import "sigrun/internal/sys/offheap"
+import (
+	"time"
+
+	"sigrun/internal/sys/offheap"
+)
 
 // A server with maxmemory compares the memory in use with its limit before each write. Adding up the heaps of all
 // shards would make each write slower on a machine with more cores. So the heaps keep one common total, and
@@ -60,4 +64,22 @@ func (u *Usage) releaseHeaps() {
 		h.Batch = nil
 	}
 	u.heaps = u.heaps[:0]
+}
+
+// The limits for MakeRoom. A load has to stay within the memory, whatever that takes. A replica must not fall far
+// behind its primary either.
+const (
+	RoomForLoad   = 100 * time.Millisecond
+	RoomForStream = 2 * time.Millisecond
+)
+
+// MakeRoom is for the writers that pass no admission, such as loaders. While memory is above its limit, it closes gaps
+// and compresses, each for up to about the given time, or compresses for RoomForLoad if memory is far above it. With a
+// tier that works, it waits for the disk instead of compressing.
+//
+// The owner of t holds its gate and has no shard locked. Global transactions may run meanwhile, as in Locks.Outside.
+func (t *Txn) MakeRoom(limit time.Duration) {
+	if t.ks.Relieve != nil {
+		t.ks.Relieve(t, limit)
+	}
 }

@@ -55,20 +55,28 @@ type bucketEnd struct {
 // Walk saves all records of the cut and ends it. emit gets the saved bytes in pieces, each of which
 // begins with a Select and is valid until emit returns. After Abort or an error of emit, the walk
 // continues without saving, because all epoch bits must agree in the end. Walk then returns that
-// error. It takes long, so run it on a goroutine of its own.
-func (c *Cut) Walk(emit func(p []byte) error) (err error) {
+// error. A cold value that cannot be read has the same effect, with an *UnreadableError.
+//
+// It takes long, so run it on a goroutine of its own.
+func (c *Cut) Walk(emit func(p []byte) error) error {
 	put := func(p []byte) {
-		if err != nil || len(p) == 0 || c.broken.Load() {
+		if len(p) == 0 || c.broken.Load() {
 			return
 		}
-		if err = emit(p); err != nil {
-			c.Abort()
+		if err := emit(p); err != nil {
+			c.fail(err)
 		}
 	}
-	var at walkPosition
-	c.Pacer.Run(func() bool { return c.step(&at, put) })
+	for ; c.pass < c.passes; c.pass++ {
+		if c.broken.Load() {
+			c.pass = c.passes - 1
+		}
+		var at walkPosition
+		c.Pacer.Run(func() bool { return c.step(&at, put) })
+		c.saveCold(put)
+	}
 	c.finish(put)
-	return err
+	return c.err
 }
 
 // step saves one slice from the next shard in turn, and reports whether there are more.
@@ -85,6 +93,9 @@ func (c *Cut) step(at *walkPosition, put func(p []byte)) (more bool) {
 	put(c.walker.Finish(at.own))
 	c.saveHandedOff(put)
 	c.saveFrozen(put)
+	if c.pileIsFull() {
+		c.saveCold(put)
+	}
 	if t.pos == 0 {
 		at.left = slices.Delete(at.left, at.turn, at.turn+1)
 	} else {
@@ -134,13 +145,19 @@ func (c *Cut) buckets(sh *shard, scan scanner, pos uint64, save func(refs []offh
 func (c *Cut) save(db int, sh *shard, refs []offheap.Ref, own []byte) []byte {
 	for _, r := range refs {
 		o := sh.object(r)
-		if !c.claim(o.Rec) || c.broken.Load() || c.freeze(sh, db, o) {
+		if c.leavesForLater(o) || !c.claim(o.Rec) || c.broken.Load() || c.freeze(sh, db, o) {
 			continue
 		}
-		if len(own) == 0 {
-			own = c.walker.Select(own, db)
+		switch {
+		case !o.Cold():
+			if len(own) == 0 {
+				own = c.walker.Select(own, db)
+			}
+			own = c.walker.Record(own, o)
+		case !c.withoutCold:
+			c.handOff(db, o)
+			continue
 		}
-		own = c.walker.Record(own, o)
 		c.saved.Add(1)
 	}
 	return own
@@ -182,12 +199,14 @@ func (c *Cut) finish(put func([]byte)) {
 	c.unlock()
 	c.ks.DropGate(c.gate)
 	c.saveHandedOff(put)
+	c.saveCold(put)
 	// A release build must not panic here, when its memory may be the only complete copy of the data.
 	if invariant.Enabled && !c.broken.Load() && c.only == nil {
 		invariant.Assert(c.Saved() == c.total, "a cut has lost or repeated a record")
 	}
 	c.encoded.recycle(nil)
 	c.compressed.recycle(nil)
+	c.cold.recycle(nil)
 	c.tables, c.frozen = nil, nil
 }
 

@@ -57,9 +57,12 @@ func (x *Index) Fits(o value.Object, now int64, limit MemoryLimit) (fits bool) {
 	return fits
 }
 
-// RejectTooLarge leaves the document of a key out, and counts that as a failure.
-func (x *Index) RejectTooLarge(key []byte) {
-	x.Stats.Failures.add(errTooLarge, key)
+// RejectTooLarge is Reject for a document that needs too much memory.
+func (x *Index) RejectTooLarge(key []byte) { x.Reject(key, errTooLarge) }
+
+// Reject leaves the document of a key out, and counts that as a failure.
+func (x *Index) Reject(key []byte, why error) {
+	x.Stats.Failures.add(why, key)
 	x.Delete(key)
 }
 

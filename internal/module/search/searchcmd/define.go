@@ -101,6 +101,9 @@ func (f indexCommands) create(c *command.Ctx) error {
 	if err := chargeDefinition(c, nil, def); err != nil {
 		return err
 	}
+	if err := f.svc.CheckColdDocuments(c.Tx, def); err != nil && !replayed(c) {
+		return err
+	}
 	f.svc.Catalog.Create(c.Tx, def)
 	return propagate(c, "FT.CREATE", c.Argv[1:]...)
 }

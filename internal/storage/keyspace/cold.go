@@ -1,0 +1,357 @@
+package keyspace
+
+import (
+	"errors"
+
+	"sigrun/internal/base/invariant"
+	"sigrun/internal/ds/dict"
+	"sigrun/internal/storage/eviction"
+	"sigrun/internal/storage/keyspace/shardlock"
+	"sigrun/internal/storage/tier"
+	"sigrun/internal/storage/value"
+	"sigrun/internal/sys/offheap"
+	"sigrun/internal/sys/vfs"
+)
+
+// No handler sees the stub of a cold value, unless its command needs no values. A lookup returns a plain copy of the
+// record instead, which lies in the shard's heap but in no table. Usually the copy is freed after the command, so
+// reading a cold value writes nothing and displaces nothing. If the command is about to change the key, or the value is
+// read often, the copy takes the place of the stub: the value is recalled.
+//
+// The bytes for a copy come from the tier. The executor has read them ahead for the keys that a request names, and
+// holds them in a tier.Batch. For any other key the Txn has to wait, with its shards locked.
+
+// Cold gives a Txn the content of cold values.
+// Its methods need a keyspace with a tier, except for Load and Recall.
+type Cold struct{ t *Txn }
+
+// Cold returns t's view of the cold values.
+func (t *Txn) Cold() Cold { return Cold{t} }
+
+// Tiered reports whether t's keyspace has a tier.
+func (t *Txn) Tiered() bool { return t.cold.tier != nil }
+
+// coldState is the part of a Txn that concerns cold values.
+type coldState struct {
+	tier    *Tier // nil without one
+	wanted  bool  // see Cold.Want
+	aside   func(wait func())
+	failure *ColdError // with which a lookup is unwinding its handler
+
+	copies      map[uint32]coldCopy // by the id of the ticket
+	copiedBytes int64
+	touched     []touchedKey // see TierSettings.Always
+}
+
+type coldCopy struct {
+	heap    *offheap.Heap
+	record  offheap.Ref
+	counted bool // as a read
+}
+
+// ColdError is the reply to a command that cannot get its cold values.
+type ColdError struct {
+	Err error // of the tier; nil if the values are too large together
+}
+
+// UnreadableReply begins the text of a ColdError that has an Err.
+const UnreadableReply = "IOERR can't read the value from the disk tier: "
+
+// Error implements error.
+func (e *ColdError) Error() string {
+	if e.Err == nil {
+		return "OOM the command needs more values from the disk tier than fit into memory"
+	}
+	return UnreadableReply + vfs.Reason(e.Err)
+}
+
+// IsColdError reports whether err is a *ColdError.
+func IsColdError(err error) bool {
+	_, is := err.(*ColdError)
+	return is
+}
+
+// Unwrap returns Err.
+func (e *ColdError) Unwrap() error { return e.Err }
+
+// SetAside says how the owner of the Txn lets others go on while it calls wait. By default it steps aside, unless it
+// has locked all shards.
+func (c Cold) SetAside(aside func(wait func())) { c.t.cold.aside = aside }
+
+// Want says whether lookups return copies of cold values from now on, and returns the former setting. It frees the
+// copies so far. LookupRaw never makes a copy, and Mutate always recalls the value.
+//
+// A lookup that cannot get its value panics with a *ColdError, before it has changed anything.
+func (c Cold) Want(values bool) (before bool) {
+	s := &c.t.cold
+	s.freeCopies()
+	before, s.wanted = s.wanted, values
+	return before
+}
+
+// Wanted returns the present setting of Want.
+func (c Cold) Wanted() bool { return c.t.cold.wanted }
+
+// TakeFailure returns the error with which a lookup has panicked since the last call, or nil. It lets a deferred
+// function recover from that panic alone.
+func (c Cold) TakeFailure() (err *ColdError) {
+	err, c.t.cold.failure = c.t.cold.failure, nil
+	return err
+}
+
+// endCold precedes the unlocking of t's shards.
+func (t *Txn) endCold() {
+	t.cold.freeCopies()
+	if len(t.cold.touched) > 0 {
+		t.offloadTouched()
+	}
+}
+
+func (s *coldState) freeCopies() {
+	if len(s.copies) == 0 {
+		s.copiedBytes = 0
+		return
+	}
+	for _, c := range s.copies {
+		value.FreeRecord(c.heap, c.record)
+	}
+	const worthKeeping = 8
+	if len(s.copies) > worthKeeping {
+		s.copies = nil
+	}
+	clear(s.copies)
+	s.copiedBytes = 0
+}
+
+// findCold is find for a key whose value is cold. It does not delete a key that has expired.
+func (t *Txn) findCold(k Key, l *location) bool {
+	l.sh, l.tb = t.home(k)
+	l.d = l.tb.d.For(k.Hash)
+	return l.d.Find(l.sh.heap, k.Hash, k.B, &l.pos) && l.object().Cold() && !t.Expiry().Hides(l.object())
+}
+
+// Collect adds the cold values of the keys to b until it has limit bytes, and returns b. If b is nil, Collect makes a
+// Batch as soon as it needs one. The shards of the keys are locked.
+func (c Cold) Collect(b *tier.Batch, keys []Key, limit int64) *tier.Batch {
+	var l location
+	for i := 0; i < len(keys) && (b == nil || b.Bytes() < limit); i++ {
+		if !c.t.findCold(keys[i], &l) {
+			continue
+		}
+		if b == nil {
+			b = c.t.cold.tier.Store.NewBatch()
+		}
+		b.Add(l.object().Ticket())
+	}
+	return b
+}
+
+// Prepare makes the copies for those of the keys that are cold, so that their lookups cannot fail. A cache evicts a key
+// whose value is lost. The error is a *ColdError.
+func (c Cold) Prepare(keys []Key) error {
+	var l location
+	for _, k := range keys {
+		if !c.t.findCold(k, &l) {
+			continue
+		}
+		_, err := c.t.copyOf(l.object())
+		if err != nil && !l.evictLost(c.t, k, err) {
+			return err
+		}
+	}
+	return nil
+}
+
+// evictLost evicts the key at l if its value is lost and the policy allows that, and reports whether it has. A disk
+// that does not answer may still have the value.
+func (l *location) evictLost(t *Txn, k Key, err *ColdError) (evicted bool) {
+	lost := err.Err != nil && !errors.Is(err, tier.ErrTimeout) && !errors.Is(err, vfs.ErrClosed)
+	policy := t.ks.Policy()
+	evictable := policy != eviction.NoEviction && (!policy.Volatile() || l.object().Rec.HasExpiry())
+	decides := !t.ks.keepDead.Load() && !t.SeeExpired && !t.Hidden(k.B) // no other server does
+	if !lost || !evictable || !decides {
+		return false
+	}
+	t.vanish(l, k, Evicted)
+	return true
+}
+
+// Load returns o, or a copy if o is cold. That is valid until Want, until the Txn unlocks, or until the key changes.
+// The error is a *ColdError.
+func (c Cold) Load(o value.Object) (value.Object, error) {
+	if !o.Cold() {
+		return o, nil
+	}
+	copied, err := c.t.copyOf(o)
+	if err != nil {
+		return o, err
+	}
+	return copied, nil
+}
+
+// Recall makes o plain if it is cold, and returns the result in its place. o is a value of the selected database. The
+// error is a *ColdError.
+func (c Cold) Recall(o value.Object) (value.Object, error) {
+	if !o.Cold() {
+		return o, nil
+	}
+	t, k := c.t, KeyOf(o.Rec.Key())
+	if _, err := t.copyOf(o); err != nil {
+		return o, err
+	}
+	var l location
+	l.sh, l.tb = t.home(k)
+	found := l.tb.d.For(k.Hash).Find(l.sh.heap, k.Hash, k.B, &l.pos)
+	invariant.Assert(found, "recalling a value of another database")
+	l.recallIfCopied(t, k)
+	return l.object(), nil
+}
+
+// Insert adds a copy of a cold record of an earlier process, and returns it. The tier has adopted its ticket. Its key
+// is absent from the selected database, and its shard is locked.
+func (c Cold) Insert(stub value.Object) value.Object {
+	t, k := c.t, KeyOf(stub.Rec.Key())
+	var l location
+	found := t.find(k, &l)
+	invariant.Assert(!found, "a cold record is inserted twice")
+	copy(l.insert(t, k, stub.Rec.Shape()), stub.Rec.Value())
+	o, _ := l.sh.lookup(l.tb, k)
+	o.SetLastRead(0)
+	o.CountCold([dict.StubSize]byte(o.Rec.Value()))
+	return o
+}
+
+// copyOf returns the copy of the cold value o, and makes it if there is none yet.
+func (t *Txn) copyOf(o value.Object) (value.Object, *ColdError) {
+	s, ticket := &t.cold, o.Ticket()
+	if c, ok := s.copies[ticket.ID]; ok {
+		return c.object(), nil
+	}
+	replayed := t.SeeExpired
+	if s.copiedBytes > s.tier.settings.Load().CommandMemory && !replayed {
+		return o, &ColdError{}
+	}
+	b := s.tier.Store.NewBatch()
+	defer b.Release()
+	b.Add(ticket)
+	if !b.Done() {
+		s.tier.SyncReads.Add(1)
+		t.waitAside(b.Wait)
+	}
+	stored, err := b.Value(0)
+	if err != nil {
+		s.tier.noteUnreadable(o, err)
+		return o, &ColdError{err}
+	}
+	c := coldCopy{heap: o.Heap, record: o.Load(stored)}
+	if s.copies == nil {
+		s.copies = map[uint32]coldCopy{}
+	}
+	s.copies[ticket.ID] = c
+	s.copiedBytes += int64(o.ColdLength())
+	return c.object(), nil
+}
+
+func (c coldCopy) object() value.Object { return value.ObjectAt(c.heap, c.record) }
+
+func (tr *Tier) noteUnreadable(o value.Object, err error) {
+	if tr.Unreadable != nil {
+		tr.Unreadable(o.Rec.Key(), err)
+	}
+}
+
+func (t *Txn) waitAside(wait func()) {
+	switch {
+	case t.cold.aside != nil:
+		t.cold.aside(wait)
+	case t.Locks.All():
+		wait()
+	default:
+		t.Locks.StepAside(shardlock.Working)
+		wait()
+		t.Locks.Resume()
+	}
+}
+
+// mustCopy is copyOf for a lookup.
+func (l *location) mustCopy(t *Txn) value.Object {
+	t.useBudget(l.sh)
+	o, err := t.copyOf(l.object())
+	if err != nil {
+		t.cold.failure = err
+		panic(err)
+	}
+	return o
+}
+
+// readable returns the value at l as a lookup shows it.
+func (l *location) readable(t *Txn) value.Object {
+	if o := l.object(); !o.Cold() || !t.cold.wanted {
+		return o
+	}
+	return l.mustCopy(t)
+}
+
+// readTiered is readable for a read that counts as a use of the value.
+func (l *location) readTiered(t *Txn, k Key) value.Object {
+	stub := l.object()
+	if !stub.Cold() {
+		l.sh.recency.noteRead(k.Hash)
+		return stub
+	}
+	if !t.cold.wanted {
+		return stub
+	}
+	o, id := l.mustCopy(t), stub.Ticket().ID
+	c := t.cold.copies[id]
+	if c.counted {
+		return o
+	}
+	c.counted = true
+	t.cold.copies[id] = c
+	if t.cold.tier.noteRead(stub) {
+		l.recallIfCopied(t, k)
+		l.sh.recency.noteRead(k.Hash)
+	}
+	return o
+}
+
+// recall makes the value at l plain, if it is cold. It panics like a lookup.
+func (l *location) recall(t *Txn, k Key) {
+	if l.object().Cold() {
+		l.mustCopy(t)
+		l.recallIfCopied(t, k)
+	}
+}
+
+// recallIfCopied puts the copy of the value at l in the place of its stub, if there is such a copy. Objects of the copy
+// stay valid. It precedes each change of a key, so that no copy is ever out of date.
+func (l *location) recallIfCopied(t *Txn, k Key) {
+	if !l.object().Cold() {
+		return
+	}
+	id := l.object().Ticket().ID
+	if c, ok := t.cold.copies[id]; ok {
+		delete(t.cold.copies, id)
+		t.noteWrite(l.sh, k) // first, because k may be a view of the stub
+		l.replaceStub(t, c.record)
+	}
+}
+
+// replaceStub puts a plain record in the place of the cold one at l.
+func (l *location) replaceStub(t *Txn, record offheap.Ref) {
+	stub, plain, old := l.object(), l.sh.object(record), l.pos.Ref()
+	plain.Rec.SetAccess(stub.Rec.Access())
+	plain.Rec.SetEpoch(stub.Rec.Epoch())
+	l.pos.SetRef(record)
+	value.FreeRecord(l.sh.heap, old)
+	t.cold.tier.Recalled.Add(1)
+}
+
+// noteWrite notes that k has been written, in a keyspace with a tier.
+func (t *Txn) noteWrite(sh *shard, k Key) {
+	sh.recency.noteWrite(k.Hash)
+	if t.cold.tier.settings.Load().Always {
+		t.cold.touched = append(t.cold.touched, touchedKey{t.db, string(k.B)})
+	}
+}

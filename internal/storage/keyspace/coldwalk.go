@@ -1,0 +1,236 @@
+package keyspace
+
+import (
+	"bytes"
+	"encoding/binary"
+	"iter"
+
+	"sigrun/internal/ds/dict"
+	"sigrun/internal/storage/tier"
+	"sigrun/internal/storage/value"
+	"sigrun/internal/sys/offheap"
+)
+
+// A cut never reads a cold value with its shard locked. The walker and the writers put a copy of the record on a pile,
+// and retain its ticket. The walker later reads all values of the pile in the order of the file, and recalls none.
+//
+// A pile of all records would take as much memory as the keys. But the values of a random few lie far apart, and each
+// needs a read of its own. So the walker goes over the keys several times, and each pass takes the cold values in one
+// part of the file. The first pass saves the values in memory too. The last takes whatever is left, such as the values
+// that cleaning has moved.
+
+const (
+	maxPasses = 16
+	// pileBytesPerValue is about what a record with a short key takes while it is on the pile and being read.
+	pileBytesPerValue = 40 + tier.ScanMemory
+)
+
+// UnreadableError says which key has kept a snapshot or a digest from being complete.
+type UnreadableError struct {
+	Key []byte // it is user data, and so not part of the text
+	ColdError
+}
+
+// pileLimit is how many bytes a pile should take.
+func (tr *Tier) pileLimit() int64 { return tr.Store.Limits().ReadMemory }
+
+// passes returns how often a cut should go over the keys. tr may be nil.
+func (tr *Tier) passes() int {
+	if tr == nil {
+		return 1
+	}
+	return int(min(1+tr.Store.Stats.Values.Load()*pileBytesPerValue/tr.pileLimit(), maxPasses))
+}
+
+// LeaveOutCold makes a cut that has just begun save only the values in memory. Nobody may change a cold value until its
+// end.
+func (c *Cut) LeaveOutCold() { c.passes, c.withoutCold = 1, true }
+
+// leavesForLater reports whether a later pass takes o.
+func (c *Cut) leavesForLater(o value.Object) bool {
+	if c.pass == c.passes-1 || !o.Cold() || !c.needs(o.Rec) {
+		return false
+	}
+	return c.ks.Tier.Store.Part(o.Ticket(), c.passes) > c.pass
+}
+
+// pileIsFull reports whether the walker should not wait for the end of its pass. That takes a writer which deletes many
+// keys, or a part of the file with many small values.
+func (c *Cut) pileIsFull() bool {
+	return c.ks.Tier != nil && c.piled.Load()*pileBytesPerValue > 2*c.ks.Tier.pileLimit()
+}
+
+// pile is blocks of Cut.cold. A record is known by a tag: the number of its block, and below that its offset.
+type pile struct {
+	heap   *offheap.Heap // for the plain copies
+	blocks []handoffBlock
+}
+
+const tagOffsetBits = 32
+
+// at returns a record with its database, and its size in the block.
+func (p *pile) at(tag uint64) (db int, o value.Object, size int) {
+	b := p.blocks[tag>>tagOffsetBits].bytes[tag%(1<<tagOffsetBits):]
+	number, head := binary.Uvarint(b)
+	o = value.Object{Heap: p.heap, Rec: dict.In(b[head:])}
+	return int(number), o, head + o.Rec.Size()
+}
+
+func (p *pile) all() iter.Seq2[uint64, value.Object] {
+	return func(yield func(uint64, value.Object) bool) {
+		for i, block := range p.blocks {
+			for offset := 0; offset < len(block.bytes); {
+				tag := uint64(i)<<tagOffsetBits | uint64(offset)
+				_, o, size := p.at(tag)
+				if !yield(tag, o) {
+					return
+				}
+				offset += size
+			}
+		}
+	}
+}
+
+// saveCold reads and emits the values on the pile. It releases their tickets even after Abort.
+func (c *Cut) saveCold(put func([]byte)) {
+	p := pile{blocks: c.cold.take()}
+	if len(p.blocks) == 0 {
+		return
+	}
+	p.heap = offheap.NewPrivateHeap(c.ks.space)
+	defer p.heap.Trim()
+	records := int64(0)
+	for _, block := range p.blocks {
+		records += block.records
+	}
+	c.piled.Add(-records)
+	if !c.broken.Load() {
+		c.scanPile(&p, int(records), put)
+	}
+	for _, o := range p.all() {
+		o.ReleaseCold()
+	}
+	for _, block := range p.blocks {
+		c.ks.handedOff.Add(-int64(len(block.bytes)))
+		c.cold.recycle(block.bytes)
+	}
+}
+
+func (c *Cut) scanPile(p *pile, records int, put func([]byte)) {
+	scan := c.ks.Tier.Store.NewScan(records)
+	defer scan.Close()
+	for tag, o := range p.all() {
+		scan.Add(o.Ticket(), tag)
+	}
+	var own []byte
+	var selected int
+	save := func(tag uint64, stored []byte, err error) bool {
+		db, stub, _ := p.at(tag)
+		if err != nil {
+			c.fail(c.ks.Tier.unreadable(stub, err))
+			return false
+		}
+		if len(own) == 0 || db != selected {
+			own, selected = c.walker.Select(own, db), db
+		}
+		withCopy(stub, stored, func(o value.Object) { own = c.walker.Record(own, o) })
+		c.saved.Add(1)
+		return true
+	}
+	c.Pacer.Run(func() bool {
+		own = own[:0]
+		more := scan.Next(save)
+		put(c.walker.Finish(own))
+		c.saveHandedOff(put)
+		return more && !c.broken.Load()
+	})
+}
+
+func (tr *Tier) unreadable(o value.Object, err error) *UnreadableError {
+	tr.noteUnreadable(o, err)
+	return &UnreadableError{bytes.Clone(o.Rec.Key()), ColdError{err}}
+}
+
+// withCopy calls use with a plain copy of the cold value o, whose ticket has these bytes.
+func withCopy(o value.Object, stored []byte, use func(value.Object)) {
+	record := o.Load(stored)
+	defer value.FreeRecord(o.Heap, record)
+	use(value.ObjectAt(o.Heap, record))
+}
+
+// EachCold visits the cold values of the database, also those in hidden hash slots. visit must not change anything.
+func (db Database) EachCold(visit func(o value.Object)) {
+	const buckets = 4
+	var pass position
+	for pass.shard < len(db.t.ks.shards) {
+		sh := db.t.ks.shards[pass.shard]
+		pass.scan(sh, sh.selected(db.t), nil, buckets, func(o value.Object) {
+			if o.Cold() {
+				visit(o)
+			}
+		})
+	}
+}
+
+// EachValue is Each for a caller that needs the content of the values. It gets a copy of each cold one, for the time of
+// the call. It waits for the disk, and stops at the first *UnreadableError.
+func (db Database) EachValue(visit func(o value.Object)) (err error) {
+	tr := db.t.ks.Tier
+	var stubs []value.Object
+	db.Each(func(o value.Object) {
+		switch {
+		case err != nil:
+		case !o.Cold():
+			visit(o)
+		case int64(len(stubs))*pileBytesPerValue < tr.pileLimit():
+			stubs = append(stubs, o)
+		default:
+			err = tr.visitCopies(append(stubs, o), visit)
+			stubs = stubs[:0]
+		}
+	})
+	if err != nil || len(stubs) == 0 {
+		return err
+	}
+	return tr.visitCopies(stubs, visit)
+}
+
+func (tr *Tier) visitCopies(stubs []value.Object, visit func(value.Object)) (failure error) {
+	scan := tr.Store.NewScan(len(stubs))
+	defer scan.Close()
+	for i, o := range stubs {
+		scan.Add(o.Ticket(), uint64(i))
+	}
+	yield := func(i uint64, stored []byte, err error) bool {
+		if err != nil {
+			failure = tr.unreadable(stubs[i], err)
+		} else {
+			withCopy(stubs[i], stored, visit)
+		}
+		return err == nil
+	}
+	for scan.Next(yield) {
+	}
+	return failure
+}
+
+// EstimateCold estimates the sum of size over the cold values of the database, from a sample of its keys.
+func (db Database) EstimateCold(size func(o value.Object) int) (bytes int64) {
+	const keysPerShard = 512
+	var refs []offheap.Ref
+	for _, sh := range db.t.ks.shards {
+		d := &sh.tables[db.t.db].d
+		refs = refs[:0]
+		for pos, more := uint64(0), true; more; more = pos != 0 && len(refs) < keysPerShard {
+			refs, pos = d.Scan(sh.heap, pos, refs) // the order of the hashes is as good as a random one
+		}
+		sum := 0
+		sh.visitAll(refs, func(o value.Object) {
+			if o.Cold() {
+				sum += size(o)
+			}
+		})
+		bytes += int64(float64(sum) * float64(d.Len()) / float64(max(len(refs), 1)))
+	}
+	return bytes
+}

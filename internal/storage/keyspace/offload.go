@@ -1,0 +1,373 @@
+package keyspace
+
+import (
+	"sync/atomic"
+
+	"sigrun/internal/base/event"
+	"sigrun/internal/storage/tier"
+	"sigrun/internal/storage/value"
+	"sigrun/internal/sys/offheap"
+)
+
+// Values go cold in three steps. A Hand copies some out of their shards. The tier writes the copies while no shard is
+// locked. Then those values that still have the same bytes are replaced by stubs. So no record is ever "being written",
+// and a write that fails loses nothing.
+
+// Transfer is some values on their way to the tier, or back. The zero value is empty.
+type Transfer struct {
+	// Bytes is the length of the values together.
+	Bytes int64
+
+	items   []transferItem
+	stored  [][]byte // for each item, on the way to the tier
+	tickets []tier.Ticket
+	buf     []byte // holds the keys and the copies; what it has outgrown stays valid
+	scratch []byte
+	pins    []offheap.Pin
+	read    *tier.Batch // on the way back
+}
+
+type transferItem struct {
+	sh    *shard
+	table int // for Keyspace.tableAt
+	key   Key
+}
+
+func (x *Transfer) keep(p []byte) []byte {
+	x.buf = append(x.buf, p...)
+	return x.buf[len(x.buf)-len(p):]
+}
+
+func (x *Transfer) addItem(sh *shard, table int, k Key, bytes int) {
+	x.items = append(x.items, transferItem{sh, table, Key{B: x.keep(k.B), Hash: k.Hash}})
+	x.Bytes += int64(bytes)
+}
+
+// addPlain adds a value that may go cold, and reports whether its type has accepted it.
+func (x *Transfer) addPlain(sh *shard, table int, k Key, o value.Object) bool {
+	stored := o.StoredView()
+	if pin, pinned := sh.heap.Space().Pin(stored); pinned { // copying a long string would hold its shard too long
+		x.pins = append(x.pins, pin)
+	} else {
+		start, ok := len(x.buf), false
+		x.buf, ok = o.AppendStored(x.buf)
+		if !ok {
+			return false
+		}
+		stored = x.buf[start:]
+	}
+	x.stored = append(x.stored, stored)
+	x.addItem(sh, table, k, len(stored))
+	return true
+}
+
+// Wait writes or reads the values. It needs no gate. After an error the caller must Reset x.
+func (x *Transfer) Wait(store *tier.Store) (err error) {
+	if x.read != nil {
+		x.read.Wait()
+		return nil
+	}
+	x.tickets, err = store.Write(x.tickets[:0], x.stored)
+	return err
+}
+
+// Commit follows Wait. It replaces the values that have not changed, unless a slow command holds their shards, and
+// empties x. The owner of t holds its gate, and has locked no shard or all that x needs.
+func (x *Transfer) Commit(t *Txn) {
+	defer x.Reset()
+	if !t.Locks.Held() {
+		defer t.Unlock()
+	}
+	for i, it := range x.items {
+		var l location
+		found := !t.enterShard(it.sh.index).Exists() && it.find(t.ks, &l)
+		switch {
+		case x.read != nil:
+			if found {
+				x.recall(t, &l, i)
+			}
+		case found && t.ks.mayOffload(l.tb, it.table, l.object()) && l.object().IsStoredAs(x.stored[i], &x.scratch):
+			l.offload(t, it.key, x.tickets[i]) // it does not matter what has happened to the key in between
+		default:
+			t.ks.Tier.Store.Delete(x.tickets[i])
+		}
+	}
+}
+
+// find looks the key up again. The key, and even the table, may be another one by now.
+func (it transferItem) find(ks *Keyspace, l *location) bool {
+	l.sh, l.tb = it.sh, ks.tableAt(it.sh, it.table)
+	if l.tb == nil {
+		return false
+	}
+	l.d = l.tb.d.For(it.key.Hash)
+	return l.d.Find(l.sh.heap, it.key.Hash, it.key.B, &l.pos) && l.sh.frozenAt(l.object()) == nil
+}
+
+// offload replaces the value at l by the stub for a ticket.
+func (l *location) offload(t *Txn, k Key, ticket tier.Ticket) {
+	o := l.object()
+	access, shape, stub := o.Rec.Access(), o.ColdShape(), o.ColdStub(ticket)
+	o.CountCold(stub) // before the frame is freed, which may be the last of its dictionary
+	t.useBudget(l.sh)
+	o.Class().Free(o)
+	copy(l.reshape(t, k.B, shape), stub[:])
+	l.object().Rec.SetAccess(access) // reshape counts as a use
+	t.ks.Tier.Offloaded.Add(1)
+}
+
+func (x *Transfer) recall(t *Txn, l *location, i int) {
+	stored, err := x.read.Value(i)
+	if o := l.object(); err == nil && o.Cold() && o.Ticket() == x.tickets[i] {
+		l.replaceStub(t, o.Load(stored))
+	}
+}
+
+// Reset empties x.
+func (x *Transfer) Reset() {
+	const maxKept = 4 << 20
+	for i := range x.pins {
+		x.pins[i].Release()
+	}
+	if x.read != nil {
+		x.read.Release()
+	}
+	clear(x.items)
+	clear(x.stored)
+	*x = Transfer{items: x.items[:0], stored: x.stored[:0], tickets: x.tickets[:0], buf: x.buf[:0], scratch: x.scratch}
+	if cap(x.buf) > maxKept {
+		x.buf = nil
+	}
+}
+
+// Hand goes round the keys of all shards, and finds the values that should go cold: see recency. Only one goroutine may
+// use it, except for Movable.
+//
+// It passes through all shards at the same pace. So each heap keeps getting free blocks for its new values, and no
+// shard's values grow older than another's.
+type Hand struct {
+	ks     *Keyspace
+	shards []handShard
+	sweep  Sweep
+	laps   float64
+	found  float64 // the laps when it has last taken a value, or has not been asked to
+}
+
+// handShard is where the hand is in one shard.
+type handShard struct {
+	sweepPosition
+	laps  float64
+	stall event.Event
+
+	// The hand measures what cannot go cold as the difference between the shard's bytes and the movable ones. Adding up
+	// the others instead would miss whatever belongs to no record, and writers would then wait for ever.
+	begun          bool
+	bytesAtStart   int64
+	movableThisLap int64
+	fixed          atomic.Int64
+}
+
+// NewHand returns the Hand of a keyspace with a tier.
+func NewHand(ks *Keyspace) *Hand { return &Hand{ks: ks, shards: make([]handShard, len(ks.shards))} }
+
+// Laps is how often the hand has gone round.
+func (h *Hand) Laps() float64 { return h.laps }
+
+// Movable estimates how many bytes of memory would be freed if all values went cold that may. The estimate is too high
+// until the hand has gone round. Any goroutine may call it.
+func (h *Hand) Movable() (bytes int64) {
+	for i, sh := range h.ks.shards {
+		used := sh.heap.Used()
+		bytes += used - min(h.shards[i].fixed.Load(), used)
+	}
+	return bytes
+}
+
+// Gather visits the next records of one shard, for some ten microseconds. It adds idle values to x while that has less
+// than want bytes. If slow commands hold all shards, it returns the stall of one. The owner of t holds its gate and has
+// no shard locked.
+func (h *Hand) Gather(t *Txn, x *Transfer, want int64) (stall event.Event) {
+	if want == 0 {
+		h.found = h.laps
+	}
+	// Values that are read all the time are spared for ever. If there are no others, they have to go all the same.
+	desperate := h.laps-h.found > lapsAfterRead+1
+	return h.step(t, func(sh *shard, table int, o value.Object) (movable, more bool) {
+		if !h.ks.mayOffload(h.ks.tableAt(sh, table), table, o) {
+			return false, true
+		}
+		if k := KeyOf(o.Rec.Key()); want > 0 && (desperate || !sh.recency.spares(k.Hash)) {
+			if !x.addPlain(sh, table, k, o) {
+				return false, true
+			}
+			h.found = h.laps
+		}
+		return true, want == 0 || x.Bytes < want
+	})
+}
+
+// GatherCold is Gather for the cold values, to recall them. It takes only those that fit into want bytes.
+func (h *Hand) GatherCold(t *Txn, x *Transfer, want int64) (stall event.Event) {
+	h.found = h.laps
+	return h.step(t, func(sh *shard, table int, o value.Object) (movable, more bool) {
+		if o.Cold() && x.Bytes+int64(o.ColdLength()) <= want {
+			if x.read == nil {
+				x.read = h.ks.Tier.Store.NewBatch()
+			}
+			x.read.Add(o.Ticket())
+			x.tickets = append(x.tickets, o.Ticket())
+			x.addItem(sh, table, KeyOf(o.Rec.Key()), o.ColdLength())
+		}
+		return h.ks.mayOffload(h.ks.tableAt(sh, table), table, o), true
+	})
+}
+
+// step visits records of the shard that is furthest behind. visit says whether a value may go cold.
+func (h *Hand) step(t *Txn, visit func(sh *shard, table int, o value.Object) (movable, more bool)) event.Event {
+	sh, at := h.next(t)
+	if sh == nil {
+		return h.shards[0].stall
+	}
+	defer t.Unlock()
+	if !at.begun {
+		at.begun, at.bytesAtStart, at.movableThisLap = true, sh.heap.Used(), 0
+	}
+	records := 0
+	ended := h.sweep.advance(t, sh, &at.sweepPosition, func(table int, o value.Object) bool {
+		records++
+		movable, more := visit(sh, table, o)
+		if movable {
+			stub := o.ColdShape().Size(len(o.Rec.Key()))
+			at.movableThisLap += int64(offheap.RoundUp(o.Rec.Size()) + o.Class().Outside(o) - offheap.RoundUp(stub))
+		}
+		return more
+	})
+	at.laps += h.lapShare(sh, records)
+	if ended {
+		sh.recency.lap++
+		at.begun = false
+		at.fixed.Store(min(at.bytesAtStart-at.movableThisLap, sh.heap.Used()))
+	}
+	return event.Event{}
+}
+
+// next locks the shard that is furthest behind, among those that no slow command holds. It returns nil if there is
+// none.
+func (h *Hand) next(t *Txn) (*shard, *handShard) {
+	for {
+		best := -1
+		for i := range h.shards {
+			if at := &h.shards[i]; at.stall.Fired() && (best < 0 || at.laps < h.shards[best].laps) {
+				best = i
+			}
+		}
+		if best < 0 {
+			return nil, nil
+		}
+		at := &h.shards[best]
+		at.stall = t.Locks.LockShardUnlessStalled(best)
+		if !at.stall.Exists() {
+			at.laps = max(at.laps, h.laps) // it need not make up for the laps of a stall
+			h.laps = at.laps
+			return h.ks.shards[best], at
+		}
+	}
+}
+
+// lapShare is the part of a lap that so many records of sh stand for.
+func (h *Hand) lapShare(sh *shard, records int) float64 {
+	keys := 0
+	for i := 0; h.ks.tableAt(sh, i) != nil; i++ {
+		keys += h.ks.tableAt(sh, i).d.Len()
+	}
+	if keys == 0 {
+		return 1
+	}
+	return float64(records) / float64(keys)
+}
+
+// transferSize is how many bytes OffloadAll writes at a time.
+const transferSize = 1 << 20
+
+// OffloadAll makes all values cold that may be, however recently they were used. It waits for the disk.
+func (g Global) OffloadAll() error {
+	var x Transfer
+	var sweep Sweep
+	for _, sh := range g.t.ks.shards {
+		var position sweepPosition
+		for ended := false; !ended; {
+			ended = sweep.advance(g.t, sh, &position, func(table int, o value.Object) bool {
+				x.addIfMovable(g.t.ks, sh, table, o)
+				return x.Bytes < transferSize
+			})
+			if x.Bytes < transferSize && !ended {
+				continue
+			}
+			if err := x.offloadNow(g.t); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// Offload makes the value of k cold, if it may be. It waits for the disk. The shard of k is locked.
+func (c Cold) Offload(k Key) error {
+	var x Transfer
+	x.addKey(c.t, k)
+	return x.offloadNow(c.t)
+}
+
+func (x *Transfer) addKey(t *Txn, k Key) {
+	sh, tb := t.home(k)
+	o, found := sh.lookup(tb, k)
+	for i := 0; found && t.ks.tableAt(sh, i) != nil; i++ {
+		if t.ks.tableAt(sh, i) == tb {
+			x.addIfMovable(t.ks, sh, i, o)
+		}
+	}
+}
+
+func (x *Transfer) addIfMovable(ks *Keyspace, sh *shard, table int, o value.Object) {
+	if sh.frozenAt(o) == nil && ks.mayOffload(ks.tableAt(sh, table), table, o) {
+		x.addPlain(sh, table, KeyOf(o.Rec.Key()), o)
+	}
+}
+
+// offloadNow does the last two steps while t keeps the shards.
+func (x *Transfer) offloadNow(t *Txn) error {
+	if len(x.items) == 0 {
+		return nil
+	}
+	err := tier.ErrFull
+	if t.ks.Tier.Store.Room() > 0 {
+		err = x.Wait(t.ks.Tier.Store)
+	}
+	if err != nil {
+		x.Reset()
+		return err
+	}
+	x.Commit(t)
+	return nil
+}
+
+// touchedKey is a key that a Txn has written, while TierSettings.Always is on.
+type touchedKey struct {
+	slot int
+	name string
+}
+
+// offloadTouched implements TierSettings.Always. A value that cannot be written stays in memory.
+func (t *Txn) offloadTouched() {
+	defer t.selectSlot(t.db)
+	var x Transfer
+	seen := map[touchedKey]bool{}
+	for _, k := range t.cold.touched {
+		if !seen[k] {
+			seen[k], t.db = true, k.slot
+			x.addKey(t, KeyOf([]byte(k.name)))
+		}
+	}
+	t.cold.touched = nil
+	_ = x.offloadNow(t)
+}

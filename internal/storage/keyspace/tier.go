@@ -1,0 +1,157 @@
+package keyspace
+
+import (
+	"math/bits"
+	"sync/atomic"
+
+	"sigrun/internal/ds/dict"
+	"sigrun/internal/storage/value"
+)
+
+// With a tier, a keyspace holds more values than fit into memory. All keys stay in memory, and only whole values go
+// cold (value/cold.go). Package server/offload decides when, and how many.
+//
+//	tier.go      which values should be in memory
+//	offload.go   finding idle values, and replacing them by their stubs
+//	cold.go      giving a command the cold values that it needs, and recalling them
+//	coldwalk.go  reading many cold values, for snapshots and digests
+//
+// Offloading and recalling change nothing that a key holds. So no cut, watcher, index or feed hears of them, and the
+// record keeps its access and epoch bits.
+
+// Tier is what a keyspace knows about its cold values. It is safe for concurrent use.
+type Tier struct {
+	value.ColdValues
+	// Unreadable, unless nil, hears of each value that a Txn could not read. It must not block or keep the key. Set it
+	// before the keyspace is in use.
+	Unreadable func(key []byte, err error)
+
+	Offloaded atomic.Int64 // values that have gone cold
+	Recalled  atomic.Int64 // values that have returned to memory
+	// SyncReads counts the values for which a Txn has waited with its shards locked, because nobody had read them
+	// ahead.
+	SyncReads atomic.Int64
+	// Waiting is the number of requests that wait for the disk. Package exec counts them.
+	Waiting atomic.Int64
+
+	settings  atomic.Pointer[TierSettings]
+	allowance atomic.Int64  // see Allow
+	period    atomic.Uint32 // see NextPeriod
+	fixed     atomic.Int64  // see Fixed
+}
+
+// TierSettings say which values may go cold. The sizes are in bytes.
+type TierSettings struct {
+	MaxMemory            int64 // 0 for none
+	Memory               int64 // what the server really has of that
+	MinLength, MaxLength int   // of a value's flat form
+	CommandMemory        int64 // the most that the cold values of one command may take
+	// Always is for tests. Each Txn offloads the values that it has changed or recalled, before it unlocks them.
+	Always bool
+}
+
+// Settings returns the last argument of Keyspace.ConfigureTier.
+func (tr *Tier) Settings() TierSettings { return *tr.settings.Load() }
+
+// InUse reports whether tr is not nil, and any value is cold.
+func (tr *Tier) InUse() bool { return tr != nil && tr.Store.Stats.Values.Load() > 0 }
+
+// Allow says by how many bytes reads may make the data grow until the next call.
+func (tr *Tier) Allow(bytes int64) { tr.allowance.Store(bytes) }
+
+// Fixed is the last argument of SetFixed.
+func (tr *Tier) Fixed() int64 { return tr.fixed.Load() }
+
+// SetFixed says how many of the bytes that count towards maxmemory cannot go cold.
+func (tr *Tier) SetFixed(bytes int64) { tr.fixed.Store(bytes) }
+
+// A cold value returns to memory when it is read twice in short succession: in one period, or in two that follow each
+// other. A single read says nothing, as of a backup tool that reads all keys.
+
+// periods is how many periods a stub can tell apart. Its 0 means that the value has not been read.
+const periods = 1<<value.LastReadBits - 1
+
+// NextPeriod begins a new period.
+func (tr *Tier) NextPeriod() { tr.period.Add(1) }
+
+// noteRead notes a read of the cold value o, and reports whether o should return to memory.
+func (tr *Tier) noteRead(o value.Object) (recall bool) {
+	now, last := int(tr.period.Load()%periods)+1, o.LastRead()
+	o.SetLastRead(now)
+	if last == 0 || (now-last+periods)%periods > 1 || tr.allowance.Load() < int64(o.ColdLength()) {
+		return false
+	}
+	tr.allowance.Add(-int64(o.ColdLength()))
+	return true
+}
+
+// Which plain values go cold is decided by a generalized CLOCK (Smith, "Sequentiality and Prefetching in Database
+// Systems", 1978). A hand goes round the keys of each shard. A value that has been written is passed over for the rest
+// of the lap, and one that has been read for several laps. So a bulk load displaces itself, and not what is being read.
+//
+// The access bits of the records would not do. They count seconds or minutes, and a fast writer replaces all values in
+// memory within a second. Under an LRM policy they do not see reads at all. A record has no further bits to spare, so
+// each shard has an array of marks, which keys share by their hashes.
+
+// recency is the marks of one shard. A mark is the first lap in which the hand may take the value.
+type recency struct {
+	marks []uint8 // nil without a tier; the length is a power of two
+	lap   uint8
+}
+
+// For how many laps a value stays, including the present one.
+const (
+	lapsAfterWrite = 1
+	lapsAfterRead  = 4
+)
+
+// bytesPerMark is the memory for which there is one mark: that of the smallest value that usually goes cold.
+const bytesPerMark = 256
+
+func (r *recency) mark(hash uint64) *uint8 {
+	return &r.marks[hash>>dict.SpareBits&uint64(len(r.marks)-1)]
+}
+
+func (r *recency) noteRead(hash uint64) { *r.mark(hash) = r.lap + lapsAfterRead }
+
+func (r *recency) noteWrite(hash uint64) {
+	if !r.spares(hash) {
+		*r.mark(hash) = r.lap + lapsAfterWrite
+	}
+}
+
+// spares reports whether the hand has to pass over a key.
+func (r *recency) spares(hash uint64) bool { return *r.mark(hash)-r.lap-1 < lapsAfterRead }
+
+// ConfigureTier applies the settings to a keyspace with a tier. It returns the bytes of the Go heap that the tier needs
+// for them. All shards are locked, or not in use yet.
+func (ks *Keyspace) ConfigureTier(s TierSettings) (memory int64) {
+	const minMarks, maxMarks = 64, 1 << 26 // of a shard
+	ks.Tier.settings.Store(&s)
+	wanted := min(max(s.Memory/bytesPerMark/int64(len(ks.shards)), minMarks), maxMarks)
+	n := 1 << (bits.Len64(uint64(wanted)) - 1)
+	for _, sh := range ks.shards {
+		if len(sh.recency.marks) != n {
+			sh.recency = recency{marks: make([]uint8, n)}
+		}
+	}
+	return int64(n * len(ks.shards))
+}
+
+// mayOffload reports whether o may go cold. It lies in tb, which is the table of a slot or is staged.
+func (ks *Keyspace) mayOffload(tb *table, slot int, o value.Object) bool {
+	if o.Cold() {
+		return false
+	}
+	s, length := ks.Tier.settings.Load(), o.FlatLength()
+	return max(s.MinLength, 1) <= length && length <= s.MaxLength && !ks.indexNeeds(tb, slot, o.Rec.Key(), o)
+}
+
+// indexNeeds reports whether a search index needs the value o in memory while key holds it.
+func (ks *Keyspace) indexNeeds(tb *table, slot int, key []byte, o value.Object) bool {
+	if tb.staged {
+		needs := tb.stagedIndex.Load()
+		return needs != nil && (*needs)(key, o)
+	}
+	return ks.indexer != nil && ks.indexer.Needs(ks.Number(slot), key, o)
+}
