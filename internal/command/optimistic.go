@@ -11,6 +11,9 @@ func (c *Ctx) ReadsOptimistically() bool {
 	if len(c.Keys) < 2 || len(c.Keys) > maxOptimisticKeys || !c.Spec.Is(Optimistic) || c.Settings.OneSlot != nil {
 		return false
 	}
+	if c.Tx.Keyspace().Tier.InUse() && c.Spec.NeedsValues(c.Argv) { // only its shards can tell what is cold
+		return false
+	}
 	return !c.Notifying() || !c.Settings.Events.Wants(EventKeyMiss)
 }
 

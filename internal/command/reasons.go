@@ -36,6 +36,9 @@ var (
 	// ForScratch is a core command that needs the scratch memory which other commands hold. Valkey would run them one
 	// after the other, so the client must notice nothing but the delay.
 	ForScratch = define(Reason{Name: "Scratch", Parked: true})
+	// ForDisk is a request whose values are in the tier, or a write for which the tier has yet to make room. Valkey
+	// would have had them in memory, so the client must notice nothing but the delay.
+	ForDisk = define(Reason{Name: "Disk", Parked: true})
 	// ForMemory is a read with a budget that needs the scratch memory which other commands hold.
 	ForMemory = define(Reason{Name: "Memory", Blocked: true, Unblockable: true})
 	// ForResult is a read that needs the result of other work: a backfill, a walk over all keys, other nodes' answers.

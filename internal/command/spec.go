@@ -49,6 +49,7 @@ const (
 	ReplayOnly     // is accepted only from a primary or an AOF
 	ConstantTime   // is as quick as a Fast command, although COMMAND INFO does not say so
 	NoData         // needs no key, and goes on during any slow command; with AllShards it only observes
+	NoValues       // uses its keys but not the content of their values, and so never reads the tier
 	Budgeted       // gets a budget, as the commands of modules do; see Ctx.Budget
 	Optimistic     // reads its keys with Ctx.ReadEach, and so need not hold all their shards at once
 	SideEffects    // changes something besides keys, so a script that is being debugged cannot undo it
@@ -244,6 +245,9 @@ type Spec struct {
 	// arguments, so that it needs every shard; nil if none does.
 	Wide func(argv [][]byte) bool
 
+	// ReadsValues reports whether a command line needs values in spite of the flag NoValues; nil if none does.
+	ReadsValues func(argv [][]byte) bool
+
 	id     int
 	brief  int // see Brief
 	simple simpleKeys
@@ -257,6 +261,11 @@ func (s *Spec) ID() int { return s.id }
 // every shard.
 func (s *Spec) Everywhere(argv [][]byte) bool {
 	return s.Is(AllShards) || s.Wide != nil && s.Wide(argv)
+}
+
+// NeedsValues reports whether the command line argv may use the content of values. The keys of pub/sub are channels.
+func (s *Spec) NeedsValues(argv [][]byte) bool {
+	return !s.Any(NoValues|PubSub) || s.ReadsValues != nil && s.ReadsValues(argv)
 }
 
 // NeedsAllWhenNested reports whether a transaction or a script has to lock all shards for the command line argv.

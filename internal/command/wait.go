@@ -7,6 +7,7 @@ import (
 	"sigrun/internal/base/num"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/tier"
 )
 
 // Wait is the error of an admission check or a handler that cannot go on yet. No client receives it, so whoever wraps a
@@ -32,7 +33,8 @@ type Wait struct {
 	// AllShards has Then run with all shards locked, not only with those of the command's keys.
 	AllShards bool
 
-	Keys KeyWait
+	Keys  KeyWait
+	Fetch Fetch
 
 	// Job is for the next run of the command, which finds this wait in Ctx.Resumed.
 	Job     any
@@ -51,6 +53,12 @@ type KeyWait struct {
 	Gone bool
 	// RetryAt, unless 0, is when the command runs again although no key has changed, in Unix milliseconds.
 	RetryAt int64
+}
+
+// Fetch is what a request with cold values waits for.
+type Fetch struct {
+	Values *tier.Batch // nil in any other wait
+	Count  int         // how many such waits the request has had in a row, including this one
 }
 
 // Timeout is how a wait ends without its event.

@@ -47,9 +47,9 @@ type Options struct {
 
 // Hooks are the calls from the engine into the rest of the server.
 type Hooks struct {
-	// Evict makes room before a command and reports whether there is enough. It also returns the slow command that
-	// has stopped the eviction, if any. No shard is locked. It is needed while the state has MemoryLimit.
-	Evict func(w *Worker) (enough bool, stall event.Event)
+	// Evict makes room before a command and reports whether there is enough. If not, it may return a wait after
+	// which there can be more. No shard is locked. It is needed while the state has MemoryLimit.
+	Evict func(w *Worker) (enough bool, wait *command.Wait)
 	// EvictFirst is command.Settings.EvictFirst.
 	EvictFirst func(*command.Claim) event.Event
 	// DiskError returns the reply to a write. It is needed while the state has DiskError.

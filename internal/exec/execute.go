@@ -32,6 +32,11 @@ func (w *Worker) execute() error {
 	if err := w.lockShards(c, s); err != nil {
 		return err
 	}
+	if w.Tx.Tiered() {
+		if err := w.fetchCold(c, s); err != nil {
+			return err
+		}
+	}
 	if s.Is(session.Retrying) {
 		prepareRetry(c, s.Wait)
 	}

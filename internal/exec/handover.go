@@ -97,6 +97,7 @@ func (w *Worker) detach(global bool) {
 	w.Messages.EndTurn()
 	w.output.AwaitTick()
 	w.publish()
+	w.engine.submitReads()
 	w.Turn.Detached = true
 
 	next := w.loop.takeSpare(w)

@@ -38,10 +38,12 @@ func (e *Engine) Tick(l *netio.Loop, ready []*netio.Conn) {
 		w.tick.unparsed = w.window.Fill(w.tick.unparsed, int(w.settings.MaxBulk))
 		requests += len(w.window.Requests)
 		w.runWindow()
+		e.submitReads()
 	}
 	l.Requests += requests
 	w.endTick()
 	e.Slow.monitor.Idle(w.gate)
+	w.releaseFetched()
 	// This comes after the gate is unlocked, so that a command that needs all shards does not wait for the disk.
 	w.makeDurable(requests)
 }

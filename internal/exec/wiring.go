@@ -1,7 +1,6 @@
 package exec
 
 import (
-	"sigrun/internal/base/event"
 	"sigrun/internal/command"
 	"sigrun/internal/exec/access"
 	"sigrun/internal/exec/admission"
@@ -28,6 +27,7 @@ func newWorker(e *Engine, index int, gate *keyspace.Gate) *Worker {
 	w := &Worker{engine: e, gate: gate, Evictor: keyspace.NewEvictor()}
 	w.Tx = e.Keyspace.NewTxn(w.gate, vanishing{&w.effects, &w.Messages.Events})
 	w.Turn = turn.Turn{Worker: index, Tx: w.Tx, Command: &w.frame.Ctx, Clock: turn.Clock{Source: e.Clock}}
+	w.Tx.Cold().SetAside(w.waitAside)
 	t := &w.Turn
 	if index != session.NoWorker {
 		w.joinLoop(e.loops[index])
@@ -99,10 +99,10 @@ func (w *Worker) initFrame(f *call.Frame, out *resp.Writer, origin command.Origi
 }
 
 // makeRoom is admission.Checker.MakeRoom. Clients hear of evicted keys before the reply.
-func (w *Worker) makeRoom() (enough bool, stall event.Event) {
-	enough, stall = w.engine.Hooks.Evict(w)
+func (w *Worker) makeRoom() (enough bool, wait *command.Wait) {
+	enough, wait = w.engine.Hooks.Evict(w)
 	w.Messages.Mailbox.Deliver()
-	return enough, stall
+	return enough, wait
 }
 
 // logDamagedPayload logs why RESTORE could not decode a payload, without showing data.

@@ -22,6 +22,7 @@ import (
 	"sigrun/internal/exec/window"
 	"sigrun/internal/net/netio"
 	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/tier"
 )
 
 // Worker executes commands for one loop, or runs one slow command beside it. It owns one of
@@ -57,6 +58,7 @@ type Worker struct {
 	tick     tick
 	idle     idleness
 	longRead longread.Reader
+	fetched  []*tier.Batch // the cold values for this tick; see cold.go
 }
 
 // Engine returns the engine that w belongs to.

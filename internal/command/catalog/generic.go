@@ -14,7 +14,7 @@ var genericRows = rows{
 	},
 	{
 		Name: "del", Arity: -2, Since: "1.0.0",
-		Flags: write, Categories: catKeyspace,
+		Flags: write | noValues, Categories: catKeyspace,
 		Keys:       keys(span(1, -1, rm|remove)),
 		Tips:       tips("request_policy:multi_shard", "response_policy:agg_sum"),
 		Summary:    "Removes keys and their values.",
@@ -32,7 +32,7 @@ var genericRows = rows{
 	},
 	{
 		Name: "exists", Arity: -2, Since: "1.0.0",
-		Flags: readOnly | fast | optimistic, Categories: catKeyspace,
+		Flags: readOnly | fast | optimistic | noValues, Categories: catKeyspace,
 		Keys:       keys(span(1, -1, ro)),
 		Tips:       tips("request_policy:multi_shard", "response_policy:agg_sum"),
 		Summary:    "Counts how many of the given keys exist.",
@@ -42,7 +42,7 @@ var genericRows = rows{
 	},
 	{
 		Name: "expire", Arity: -3, Since: "1.0.0",
-		Flags: write | fast, Categories: catKeyspace,
+		Flags: write | fast | noValues, Categories: catKeyspace,
 		Keys:       keys(at(1, rw|update)),
 		Summary:    "Sets how many seconds a key has left to live.",
 		Complexity: "O(1)",
@@ -51,7 +51,7 @@ var genericRows = rows{
 	},
 	{
 		Name: "expireat", Arity: -3, Since: "1.2.0",
-		Flags: write | fast, Categories: catKeyspace,
+		Flags: write | fast | noValues, Categories: catKeyspace,
 		Keys:       keys(at(1, rw|update)),
 		Summary:    "Sets the Unix time, in seconds, at which a key expires.",
 		Complexity: "O(1)",
@@ -60,7 +60,7 @@ var genericRows = rows{
 	},
 	{
 		Name: "expiretime", Arity: 2, Since: "7.0.0",
-		Flags: readOnly | fast, Categories: catKeyspace,
+		Flags: readOnly | fast | noValues, Categories: catKeyspace,
 		Keys:       keys(at(1, ro|access)),
 		Summary:    "Returns the Unix time, in seconds, at which a key expires.",
 		Complexity: "O(1)",
@@ -90,7 +90,7 @@ var genericRows = rows{
 	},
 	{
 		Name: "move", Arity: -3, Since: "1.0.0",
-		Flags: write | fast, Categories: catKeyspace,
+		Flags: write | fast | noValues, Categories: catKeyspace,
 		Keys:       keys(at(1, rw|access|update)),
 		Summary:    "Transfers a key to another database.",
 		Complexity: "O(1)",
@@ -103,7 +103,7 @@ var genericRows = rows{
 		Sub: rows{
 			{
 				Name: "object|encoding", Arity: 3, Since: "2.2.3",
-				Flags: readOnly, Categories: catKeyspace,
+				Flags: readOnly | noValues, Categories: catKeyspace,
 				Keys:       keys(at(2, ro)),
 				Tips:       tips("nondeterministic_output"),
 				Summary:    "Returns the name of a value's encoding.",
@@ -112,7 +112,7 @@ var genericRows = rows{
 			},
 			{
 				Name: "object|freq", Arity: 3, Since: "4.0.0",
-				Flags: readOnly, Categories: catKeyspace,
+				Flags: readOnly | noValues, Categories: catKeyspace,
 				Keys:       keys(at(2, ro)),
 				Tips:       tips("nondeterministic_output"),
 				Summary:    "Returns a key's logarithmic access counter.",
@@ -127,7 +127,7 @@ var genericRows = rows{
 			},
 			{
 				Name: "object|idletime", Arity: 3, Since: "2.2.3",
-				Flags: readOnly, Categories: catKeyspace,
+				Flags: readOnly | noValues, Categories: catKeyspace,
 				Keys:       keys(at(2, ro)),
 				Tips:       tips("nondeterministic_output"),
 				Summary:    "Returns the seconds since a key was last used.",
@@ -136,7 +136,7 @@ var genericRows = rows{
 			},
 			{
 				Name: "object|refcount", Arity: 3, Since: "2.2.3",
-				Flags: readOnly, Categories: catKeyspace,
+				Flags: readOnly | noValues, Categories: catKeyspace,
 				Keys:       keys(at(2, ro)),
 				Tips:       tips("nondeterministic_output"),
 				Summary:    "Returns a value's reference count.",
@@ -147,7 +147,7 @@ var genericRows = rows{
 	},
 	{
 		Name: "persist", Arity: 2, Since: "2.2.0",
-		Flags: write | fast, Categories: catKeyspace,
+		Flags: write | fast | noValues, Categories: catKeyspace,
 		Keys:       keys(at(1, rw|update)),
 		Summary:    "Clears a key's time to live.",
 		Complexity: "O(1)",
@@ -155,7 +155,7 @@ var genericRows = rows{
 	},
 	{
 		Name: "pexpire", Arity: -3, Since: "2.6.0",
-		Flags: write | fast, Categories: catKeyspace,
+		Flags: write | fast | noValues, Categories: catKeyspace,
 		Keys:       keys(at(1, rw|update)),
 		Summary:    "Sets how many milliseconds a key has left to live.",
 		Complexity: "O(1)",
@@ -164,7 +164,7 @@ var genericRows = rows{
 	},
 	{
 		Name: "pexpireat", Arity: -3, Since: "2.6.0",
-		Flags: write | fast, Categories: catKeyspace,
+		Flags: write | fast | noValues, Categories: catKeyspace,
 		Keys:       keys(at(1, rw|update)),
 		Summary:    "Sets the Unix time, in milliseconds, at which a key expires.",
 		Complexity: "O(1)",
@@ -173,7 +173,7 @@ var genericRows = rows{
 	},
 	{
 		Name: "pexpiretime", Arity: 2, Since: "7.0.0",
-		Flags: readOnly | fast, Categories: catKeyspace,
+		Flags: readOnly | fast | noValues, Categories: catKeyspace,
 		Keys:       keys(at(1, ro|access)),
 		Summary:    "Returns the Unix time, in milliseconds, at which a key expires.",
 		Complexity: "O(1)",
@@ -181,7 +181,7 @@ var genericRows = rows{
 	},
 	{
 		Name: "pttl", Arity: 2, Since: "2.6.0",
-		Flags: readOnly | fast, Categories: catKeyspace,
+		Flags: readOnly | fast | noValues, Categories: catKeyspace,
 		Keys:       keys(at(1, ro|access)),
 		Tips:       tips("nondeterministic_output"),
 		Summary:    "Returns how many milliseconds a key has left to live.",
@@ -198,7 +198,7 @@ var genericRows = rows{
 	},
 	{
 		Name: "rename", Arity: 3, Since: "1.0.0",
-		Flags: write | linkedKeys, Categories: catKeyspace,
+		Flags: write | linkedKeys | noValues, Categories: catKeyspace,
 		Keys:       keys(at(1, rw|access|remove), at(2, ow|update)),
 		Summary:    "Renames a key, replacing any key that has the new name.",
 		Complexity: "O(1)",
@@ -206,7 +206,7 @@ var genericRows = rows{
 	},
 	{
 		Name: "renamenx", Arity: 3, Since: "1.0.0",
-		Flags: write | fast | linkedKeys, Categories: catKeyspace,
+		Flags: write | fast | linkedKeys | noValues, Categories: catKeyspace,
 		Keys:       keys(at(1, rw|access|remove), at(2, ow|insert)),
 		Summary:    "Renames a key, unless the new name is taken.",
 		Complexity: "O(1)",
@@ -215,7 +215,7 @@ var genericRows = rows{
 	},
 	{
 		Name: "restore", Arity: -4, Since: "2.6.0",
-		Flags: write | denyOOM, Categories: catKeyspace | catDangerous,
+		Flags: write | denyOOM | noValues, Categories: catKeyspace | catDangerous,
 		Keys:       keys(at(1, ow|update)),
 		Summary:    "Creates a key from a DUMP payload.",
 		Complexity: "O(N) in the size of the value; O(N*log(N)) for a sorted set",
@@ -266,7 +266,7 @@ var genericRows = rows{
 	},
 	{
 		Name: "touch", Arity: -2, Since: "3.2.1",
-		Flags: readOnly | fast, Categories: catKeyspace,
+		Flags: readOnly | fast | noValues, Categories: catKeyspace,
 		Keys:       keys(span(1, -1, ro)),
 		Tips:       tips("request_policy:multi_shard", "response_policy:agg_sum"),
 		Summary:    "Marks keys as just used and counts those that exist.",
@@ -275,7 +275,7 @@ var genericRows = rows{
 	},
 	{
 		Name: "ttl", Arity: 2, Since: "1.0.0",
-		Flags: readOnly | fast, Categories: catKeyspace,
+		Flags: readOnly | fast | noValues, Categories: catKeyspace,
 		Keys:       keys(at(1, ro|access)),
 		Tips:       tips("nondeterministic_output"),
 		Summary:    "Returns how many seconds a key has left to live.",
@@ -285,7 +285,7 @@ var genericRows = rows{
 	},
 	{
 		Name: "type", Arity: 2, Since: "1.0.0",
-		Flags: readOnly | fast, Categories: catKeyspace,
+		Flags: readOnly | fast | noValues, Categories: catKeyspace,
 		Keys:       keys(at(1, ro)),
 		Summary:    "Returns the type of a key's value.",
 		Complexity: "O(1)",
@@ -293,7 +293,7 @@ var genericRows = rows{
 	},
 	{
 		Name: "unlink", Arity: -2, Since: "4.0.0",
-		Flags: write | fast, Categories: catKeyspace,
+		Flags: write | fast | noValues, Categories: catKeyspace,
 		Keys:       keys(span(1, -1, rm|remove)),
 		Tips:       tips("request_policy:multi_shard", "response_policy:agg_sum"),
 		Summary:    "Removes keys, and frees large values in the background.",

@@ -63,7 +63,7 @@ var dataRows = rows{
 	},
 	{
 		Name: "restore-asking", Arity: -4, Since: "3.0.0",
-		Flags: write | denyOOM | asking, Categories: catKeyspace | catDangerous,
+		Flags: write | denyOOM | asking | noValues, Categories: catKeyspace | catDangerous,
 		Keys:       keys(at(1, ow|update)),
 		DocFlags:   []string{"syscmd"},
 		Summary:    "Creates a key from a DUMP payload while its slot is being migrated.",

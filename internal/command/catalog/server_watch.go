@@ -138,7 +138,7 @@ var watchRows = rows{
 			},
 			{
 				Name: "memory|usage", Arity: -3, Since: "4.0.0",
-				Flags:      readOnly,
+				Flags:      readOnly | noValues,
 				Keys:       keys(at(2, ro)),
 				Summary:    "Reports how much memory a key uses.",
 				Complexity: "O(N) for N samples",

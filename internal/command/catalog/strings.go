@@ -1,6 +1,10 @@
 package catalog
 
-import "sigrun/internal/command/getkeys"
+import (
+	"strings"
+
+	"sigrun/internal/command/getkeys"
+)
 
 // stringRows are the rows of the group string.
 var stringRows = rows{
@@ -120,7 +124,7 @@ var stringRows = rows{
 	},
 	{
 		Name: "mset", Arity: -3, Since: "1.0.1",
-		Flags: write | denyOOM, Categories: catString,
+		Flags: write | denyOOM | noValues, Categories: catString,
 		Keys:       keys(spanEvery(1, -1, 2, ow|update)),
 		Tips:       tips("request_policy:multi_shard", "response_policy:all_succeeded"),
 		Summary:    "Writes several strings in one go.",
@@ -129,7 +133,7 @@ var stringRows = rows{
 	},
 	{
 		Name: "msetex", Arity: -4, Since: "9.1.0",
-		Flags: write | denyOOM | movableKeys, Categories: catString,
+		Flags: write | denyOOM | movableKeys | noValues, Categories: catString,
 		Keys:       keys(countedEvery(1, 2, ow|update)),
 		Tips:       tips("request_policy:multi_shard", "response_policy:all_succeeded"),
 		Summary:    "Writes several strings with one condition and one expiry for all of them.",
@@ -139,7 +143,7 @@ var stringRows = rows{
 	},
 	{
 		Name: "msetnx", Arity: -3, Since: "1.0.1",
-		Flags: write | denyOOM, Categories: catString,
+		Flags: write | denyOOM | noValues, Categories: catString,
 		Keys:       keys(spanEvery(1, -1, 2, ow|insert)),
 		Summary:    "Writes several strings, unless any of the keys exists.",
 		Complexity: "O(N) for N keys",
@@ -147,7 +151,7 @@ var stringRows = rows{
 	},
 	{
 		Name: "psetex", Arity: 4, Since: "2.6.0",
-		Flags: write | denyOOM | constantTime, Categories: catString,
+		Flags: write | denyOOM | constantTime | noValues, Categories: catString,
 		Keys:       keys(at(1, ow|update)),
 		Summary:    "Stores a string with a time to live in milliseconds.",
 		Complexity: "O(1)",
@@ -155,7 +159,7 @@ var stringRows = rows{
 	},
 	{
 		Name: "set", Arity: -3, Since: "1.0.0",
-		Flags: write | denyOOM | constantTime, Categories: catString,
+		Flags: write | denyOOM | constantTime | noValues, Categories: catString, ReadsValues: setReadsValue,
 		GetKeys:    getkeys.Set,
 		Keys:       keys(noted(at(1, rw|access|update|variable), "RW and ACCESS due to the optional `GET` argument")),
 		Summary:    "Stores a string under a key, replacing any previous value.",
@@ -178,7 +182,7 @@ var stringRows = rows{
 	},
 	{
 		Name: "setex", Arity: 4, Since: "2.0.0",
-		Flags: write | denyOOM | constantTime, Categories: catString,
+		Flags: write | denyOOM | constantTime | noValues, Categories: catString,
 		Keys:       keys(at(1, ow|update)),
 		Summary:    "Stores a string with a time to live in seconds.",
 		Complexity: "O(1)",
@@ -186,7 +190,7 @@ var stringRows = rows{
 	},
 	{
 		Name: "setnx", Arity: 3, Since: "1.0.0",
-		Flags: write | denyOOM | fast, Categories: catString,
+		Flags: write | denyOOM | fast | noValues, Categories: catString,
 		Keys:       keys(at(1, ow|insert)),
 		Summary:    "Stores a string, unless the key exists.",
 		Complexity: "O(1)",
@@ -202,7 +206,7 @@ var stringRows = rows{
 	},
 	{
 		Name: "strlen", Arity: 2, Since: "2.2.0",
-		Flags: readOnly | fast, Categories: catString,
+		Flags: readOnly | fast | noValues, Categories: catString,
 		Keys:       keys(at(1, ro)),
 		Summary:    "Returns the length of a string in bytes.",
 		Complexity: "O(1)",
@@ -216,4 +220,14 @@ var stringRows = rows{
 		Complexity: "O(N) for N bytes returned",
 		Syntax:     "key:key start:int end:int",
 	},
+}
+
+// setReadsValue reports whether a SET returns the old value, or compares it: all such options begin with G or I.
+func setReadsValue(argv [][]byte) bool {
+	for _, word := range argv[min(3, len(argv)):] {
+		if len(word) > 0 && strings.ContainsRune("GgIi", rune(word[0])) {
+			return true
+		}
+	}
+	return false
 }

@@ -34,7 +34,7 @@ var transactionRows = rows{
 	},
 	{
 		Name: "watch", Arity: -2, Since: "2.2.0",
-		Flags: noScript | loading | stale | fast | noMulti | allowBusy | atOnce, Categories: catTransaction,
+		Flags: noScript | loading | stale | fast | noMulti | allowBusy | atOnce | noValues, Categories: catTransaction,
 		Keys:       keys(span(1, -1, ro)),
 		Summary:    "Makes the next EXEC fail if any of the keys changes first.",
 		Complexity: "O(N) for N keys",

@@ -39,6 +39,7 @@ const (
 	constantTime         = command.ConstantTime
 	visitsLoops          = command.VisitsLoops
 	noData               = command.NoData
+	noValues             = command.NoValues
 	budgeted             = command.Budgeted
 	sideEffects          = command.SideEffects
 	undeclaredKeys       = command.UndeclaredKeys

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"sigrun/internal/base/event"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec/admission"
@@ -32,7 +31,7 @@ func TestOrder(t *testing.T) {
 	spec, argv := r.Parse("set k v")
 	spec.Flags |= command.Protected | command.ReplayOnly | command.NoMulti
 	s.LogIn(r.User("nobody", "on"))
-	r.Admission.MakeRoom = func() (bool, event.Event) { return false, event.Event{} }
+	r.Admission.MakeRoom = func() (bool, *command.Wait) { return false, nil }
 	r.Admission.DiskError = func() error { return command.ReplyError("MISCONF") }
 	r.State.SetBusy("BUSY")
 	r.State.Pause(exectest.Start+1, false)
@@ -116,9 +115,9 @@ func TestCheckInstalledDuringEvictionApplies(t *testing.T) {
 	r := exectest.New(t)
 	s := r.Connect()
 	r.State.Set(state.MemoryLimit, true)
-	r.Admission.MakeRoom = func() (bool, event.Event) {
+	r.Admission.MakeRoom = func() (bool, *command.Wait) {
 		r.Admission.Services.Set(admission.ReadOnly, refuse("READONLY"))
-		return true, event.Event{}
+		return true, nil
 	}
 	exectest.Contains(t, "SET", admit(r, s, "set k v"), "READONLY")
 }
@@ -128,9 +127,9 @@ func TestConsecutiveReadsCheckMemoryOnce(t *testing.T) {
 	s := r.Connect()
 	r.State.Set(state.MemoryLimit, true)
 	checks := 0
-	r.Admission.MakeRoom = func() (bool, event.Event) {
+	r.Admission.MakeRoom = func() (bool, *command.Wait) {
 		checks++
-		return true, event.Event{}
+		return true, nil
 	}
 	checksOfThree := func(line string) int {
 		checks = 0
@@ -150,9 +149,9 @@ func TestAfterWaitEvictsNothing(t *testing.T) {
 	r := exectest.New(t)
 	s := r.Connect()
 	spec, argv := r.Parse("flushall")
-	r.Admission.MakeRoom = func() (bool, event.Event) {
+	r.Admission.MakeRoom = func() (bool, *command.Wait) {
 		t.Error("eviction with all shards entered")
-		return true, event.Event{}
+		return true, nil
 	}
 	r.State.Set(state.MemoryLimit|state.WritesHeld, true)
 	exectest.Contains(t, "a client", r.Admission.AdmitAfterWait(s, spec, argv), "wait: Pause")

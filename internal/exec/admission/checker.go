@@ -1,7 +1,6 @@
 package admission
 
 import (
-	"sigrun/internal/base/event"
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
@@ -46,9 +45,9 @@ type Checker struct {
 	Services *Services
 	Config   *config.Store
 	Access   *access.Checker
-	// MakeRoom evicts keys if necessary and reports whether there is enough memory. It
-	// also returns the slow command that has stopped the eviction, if any.
-	MakeRoom func() (enough bool, stall event.Event)
+	// MakeRoom evicts keys if necessary and reports whether there is enough memory. If not, it may return a wait
+	// after which there can be more: for a slow command that has stopped the eviction, or for the tier.
+	MakeRoom func() (enough bool, wait *command.Wait)
 	// DiskError returns the reply to a write while the state has DiskError.
 	DiskError func() error
 	// ScriptAccess, unless nil, returns what the script of a command line declares: ReadOnly,

@@ -85,16 +85,30 @@ func checkMemory(c *Checker, r *Request) error {
 	if c.State.Any(state.Busy | state.Exclusive) {
 		return nil // a transaction with all shards may be halfway done
 	}
-	enough, stall := c.MakeRoom()
+	enough, wait := c.MakeRoom()
+	// A request that has waited for its values must not lose them to faster writers, again and again.
+	if wait != nil && wait.Reason == command.ForDisk && r.hasFetched() {
+		enough = true
+	}
 	c.outOfMemory, c.onlyReads = !enough, addsNoData(r.Spec)
 	switch {
 	case enough:
-	case stall.Exists() && r.Any(command.DenyOOM|command.MayReplicate) && !r.Spec.Is(command.PubSub):
-		return command.WaitForStall(stall) // eviction goes on after the slow command
+	case wait != nil && r.Any(command.DenyOOM|command.MayReplicate) && !r.Spec.Is(command.PubSub):
+		return c.counted(wait)
 	case r.Any(command.DenyOOM):
 		return command.ErrOOM
 	}
 	return nil
+}
+
+// counted has a wait for the tier count in INFO.
+func (c *Checker) counted(wait *command.Wait) *command.Wait {
+	if wait.Reason == command.ForDisk {
+		waiting := &c.Turn.Tx.Keyspace().Tier.Waiting
+		waiting.Add(1)
+		wait.Ended = func() { waiting.Add(-1) }
+	}
+	return wait
 }
 
 // checkDisk refuses writes that could not become durable. It refuses PING too, so that

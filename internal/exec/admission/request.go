@@ -32,6 +32,11 @@ func (r *Request) Queue() *session.Queue {
 // hasConditions reports whether r is an EXEC with conditions. They count as one more command, which only reads.
 func (r *Request) hasConditions() bool { return len(r.Argv) > 1 && r.Queue() != nil }
 
+// hasFetched reports whether r starts again after a wait for its cold values.
+func (r *Request) hasFetched() bool {
+	return r.Session.Is(session.Retrying) && r.Session.Wait.Fetch.Values != nil
+}
+
 // Any reports whether the command has one of the flags. For EXEC it looks at the
 // queued commands.
 func (r *Request) Any(flags command.Flag) bool {

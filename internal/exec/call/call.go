@@ -4,7 +4,8 @@
 // worker. A transaction, a script and a blocked client that runs again come back
 // through the same door, each with its own Frame.
 //
-// A panic in a read-only command fails that command alone (contain.go).
+// A panic in a read-only command fails that command alone (contain.go). So does a cold value that cannot be read
+// (cold.go).
 package call
 
 import (
@@ -16,6 +17,7 @@ import (
 	"sigrun/internal/exec/reply"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/turn"
+	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/contain"
 )
 
@@ -26,6 +28,9 @@ type Frame struct {
 	Session *session.Session
 	// Turn, unless nil, is where the handlers of data commands that may take long run in a section.
 	Turn *turn.Turn
+
+	// InMemory tells the next Run that none of the command's keys is cold, which saves it a look.
+	InMemory bool
 
 	keys command.KeyFinder
 }
@@ -90,16 +95,23 @@ func (r *Runner) RunHandler(f *Frame, handler command.Handler) {
 	if f.Turn != nil && c.Spec.Preemptible(len(c.Argv)) {
 		f.Turn.BeginSection()
 	}
+	tiered, wantedValues := c.Tx.Tiered(), false
+	if tiered {
+		wantedValues = c.Tx.Cold().Want(c.Spec.NeedsValues(c.Argv))
+	}
 	var err error
 	if containable(c.Spec) {
 		err = r.read(f, handler)
 	} else {
-		err = handler(c)
+		err = r.invoke(f, handler)
 	}
 	f.endSection()
-	if r.Reconcile != nil && c.Tx.Dirty == 0 && r.Reconcile(c, err) {
+	if r.Reconcile != nil && c.Tx.Dirty == 0 && !keyspace.IsColdError(err) && r.Reconcile(c, err) {
 		c.W.Buf = c.W.Buf[:0] // a replay keeps no earlier replies
-		err = handler(c)
+		err = r.invoke(f, handler)
+	}
+	if tiered {
+		c.Tx.Cold().Want(wantedValues)
 	}
 	if observed {
 		r.Observer.AfterHandler(c, s)

@@ -23,23 +23,23 @@ func (r *Runner) read(f *Frame, handler command.Handler) (err error) {
 		if !locked && c.Tx.Locks.Held() {
 			c.Tx.Unlock()
 		}
-		err = r.abandon(f, mark)
+		err = r.abandon(f, mark, command.ErrPanicked)
 	}()
-	err = handler(c)
+	err = r.invoke(f, handler)
 	returned = true
 	return err
 }
 
-// abandon takes back the reply that began at mark, and returns the command's error.
-func (r *Runner) abandon(f *Frame, mark int) error {
+// abandon takes back the reply that began at mark, and returns the command's error, which is usually err.
+func (r *Runner) abandon(f *Frame, mark int, err error) error {
 	c := &f.Ctx
 	if c.W != &r.Output.W {
 		c.W.Buf = c.W.Buf[:mark]
-		return command.ErrPanicked
+		return err
 	}
 	if !r.Output.TakeBack(mark) {
 		f.Session.Quit() // the client would read anything further as a part of this reply
 		return command.ErrNoReply
 	}
-	return command.ErrPanicked
+	return err
 }

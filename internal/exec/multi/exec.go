@@ -58,6 +58,26 @@ func (x *Executor) appendKeys(keys []keyspace.Key, t *session.Transaction) []key
 	return keys
 }
 
+// ValueKeys returns the keys whose values c, the EXEC of s, needs, as far as they are in the database in which it
+// begins. They are valid until the next call.
+func (x *Executor) ValueKeys(c *command.Ctx, s *session.Session) []keyspace.Key {
+	const maxKept = 1024
+	if cap(x.valueKeys) > maxKept {
+		x.valueKeys = nil
+	}
+	x.valueKeys = append(x.valueKeys[:0], c.Keys...)
+	for _, q := range s.Multi.Queue.Commands {
+		if q.Spec.Name == "select" {
+			break
+		}
+		if q.Spec.NeedsValues(q.Argv) {
+			x.valueKeys = x.keys.Append(x.valueKeys, q.Spec, q.Argv)
+		}
+	}
+	x.keys.Trim()
+	return x.valueKeys
+}
+
 // exec runs after Lock.
 func (x *Executor) exec(c *command.Ctx, s *session.Session) error {
 	if hasMalformedConditions(c) {

@@ -32,8 +32,9 @@ type Executor struct {
 	Access  *access.Checker
 	Monitor *messages.Monitor
 
-	keys  command.KeyFinder
-	spare *session.Queue // from the last transaction, for the next one; may be nil
+	keys      command.KeyFinder
+	valueKeys []keyspace.Key
+	spare     *session.Queue // from the last transaction, for the next one; may be nil
 }
 
 // Handlers returns the handlers of the five commands. of finds the executor and the

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"testing"
 
-	"sigrun/internal/base/event"
 	"sigrun/internal/command"
 	"sigrun/internal/exec/exectest"
 	"sigrun/internal/exec/scripting"
@@ -84,7 +83,7 @@ func TestMemoryStopsOnlyTheFirstWrite(t *testing.T) {
 	r := newRig(t)
 	s := r.Connect()
 	r.State.Set(state.MemoryLimit, true)
-	r.Admission.MakeRoom = func() (bool, event.Event) { return false, event.Event{} }
+	r.Admission.MakeRoom = func() (bool, *command.Wait) { return false, nil }
 	spec, argv := r.Parse("eval body 0")
 	testkit.NoError(t, r.Admission.Admit(s, spec, argv, nil))
 	r.eval(s, func(sc *scripting.Script) {

@@ -191,6 +191,9 @@ func (w *Window) lookup(name []byte) *command.Spec {
 	return spec
 }
 
+// Following returns the requests after the one that runs.
+func (w *Window) Following() []Request { return w.Requests[w.running+1:] }
+
 // DropWaiting removes the requests that have not run yet. Their sessions will parse them again.
 func (w *Window) DropWaiting() {
 	for _, r := range w.Requests[w.running+1:] {

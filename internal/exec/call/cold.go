@@ -1,0 +1,45 @@
+package call
+
+import (
+	"sigrun/internal/command"
+	"sigrun/internal/storage/keyspace"
+)
+
+// invoke calls a handler. With a tier, it first gets the cold values of the command's keys, so that a failure comes
+// before any change. A lookup of another key may still fail, and then unwinds the handler.
+func (r *Runner) invoke(f *Frame, handler command.Handler) error {
+	if !f.Ctx.Tx.Tiered() {
+		return handler(&f.Ctx)
+	}
+	return r.invokeTiered(f, handler)
+}
+
+func (r *Runner) invokeTiered(f *Frame, handler command.Handler) (err error) {
+	c := &f.Ctx
+	if f.needsCopies() {
+		if err := c.Tx.Cold().Prepare(c.Keys); err != nil {
+			return err
+		}
+	}
+	mark := c.W.Mark()
+	defer func() {
+		if failure := c.Tx.Cold().TakeFailure(); failure != nil && !c.Tx.Changing() {
+			_ = recover().(*keyspace.ColdError)
+			f.endSection()
+			err = r.abandon(f, mark, failure)
+		}
+	}()
+	return handler(c)
+}
+
+// needsCopies reports whether the handler that is about to run may look at cold values of its keys. A script leaves
+// that to the commands that it calls, and the rest of a command that has begun has seen them already.
+func (f *Frame) needsCopies() bool {
+	c, inMemory := &f.Ctx, f.InMemory
+	f.InMemory = false
+	if inMemory || !c.Tx.Cold().Wanted() || !c.Tx.Locks.Held() || !c.Tx.Keyspace().Tier.InUse() {
+		return false
+	}
+	continues := c.Resumed != nil && c.Resumed.Then != nil
+	return !continues && !c.Spec.RunsScript()
+}

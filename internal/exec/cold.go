@@ -1,0 +1,162 @@
+package exec
+
+import (
+	"sigrun/internal/base/invariant"
+	"sigrun/internal/command"
+	"sigrun/internal/exec/batch"
+	"sigrun/internal/exec/multi"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/keyspace/shardlock"
+	"sigrun/internal/storage/tier"
+)
+
+// A request that needs a cold value must not hold up its loop, nor its shards, while the disk works. So it unlocks
+// them, waits for the reason Disk, and starts again when the bytes are in memory. The worker holds those bytes until
+// the end of that tick, where the lookups of the handler find them (keyspace/cold.go).
+//
+// The client's further requests in the window are read along with it, so that a pipeline waits only once.
+//
+// A key that no request has named cannot be read ahead: the undeclared key of a script, a weight of SORT. Its command
+// steps aside like a slow one, and keeps its shards while it waits.
+
+const (
+	// maxFetches is how often a request waits for its values. Each time, others may have gone cold meanwhile.
+	maxFetches = 3
+	// Of the memory for all values that have been read, one request may take this part, and those after it that part.
+	requestPart, lookAheadPart = 2, 16
+)
+
+// fetchCold makes sure that the cold values of the request in the frame are in memory. Its shards are locked. If it
+// returns a wait or another error, it has unlocked them.
+func (w *Worker) fetchCold(c *command.Ctx, s *session.Session) error {
+	fetches, tr := 0, w.engine.Keyspace.Tier
+	if s.Is(session.Retrying) && s.Wait.Fetch.Values != nil {
+		fetches = s.Wait.Fetch.Count
+		s.Wait.Fetch.Values.Retain() // for the requests after this one
+		w.fetched = append(w.fetched, s.Wait.Fetch.Values)
+	}
+	keys := w.valueKeys(c, s)
+	if len(keys) == 0 {
+		return nil
+	}
+	var values *tier.Batch
+	if tr.InUse() {
+		values = w.Tx.Cold().Collect(nil, keys, tr.Store.Limits().ReadMemory/requestPart)
+	}
+	if values == nil {
+		w.frame.InMemory = true
+		return nil
+	}
+	done := values.Done()
+	if !done && fetches < maxFetches {
+		w.Tx.Unlock()
+		return w.waitForValues(s, command.Fetch{Values: values, Count: fetches + 1})
+	}
+	w.fetched = append(w.fetched, values)
+	if !done || !values.Failed() {
+		return nil
+	}
+	// A transaction or a script should fail now, and not halfway. This evicts the keys instead if it may.
+	err := w.Tx.Cold().Prepare(keys)
+	if err != nil {
+		w.Tx.Unlock()
+	}
+	return err
+}
+
+// valueKeys returns the keys whose values the request in the frame needs, as far as it has locked them.
+func (w *Worker) valueKeys(c *command.Ctx, s *session.Session) []keyspace.Key {
+	switch {
+	case !w.Tx.Locks.Held() || !c.Spec.NeedsValues(c.Argv):
+		return nil
+	case s.Is(session.InMulti) && multi.IsExec(c.Spec):
+		return w.multi.ValueKeys(c, s)
+	}
+	return c.Keys
+}
+
+// waitForValues starts the reads of a request, and of the requests that follow it. No shard is locked.
+func (w *Worker) waitForValues(s *session.Session, fetch command.Fetch) *command.Wait {
+	tr, values := w.engine.Keyspace.Tier, fetch.Values
+	limit := tr.Store.Limits().ReadMemory / lookAheadPart
+	following := w.window.Following()
+	for i := 0; i < len(following) && following[i].Session == s && values.Bytes() < limit; i++ {
+		r := &following[i]
+		keys := w.window.Keys(r)
+		if len(keys) == 0 || !r.Spec.NeedsValues(w.window.Argv(r)) || w.Turn.Lock(keys).Exists() {
+			continue
+		}
+		w.Tx.Cold().Collect(values, keys, limit)
+		w.Tx.Unlock()
+	}
+	tr.Waiting.Add(1)
+	return &command.Wait{Reason: command.ForDisk, Until: values.Queue(), Fetch: fetch, Ended: func() {
+		tr.Waiting.Add(-1)
+		values.Release()
+	}}
+}
+
+// submitReads hands the disk the reads that the requests so far have asked for. Any goroutine may call it.
+func (e *Engine) submitReads() {
+	if tr := e.Keyspace.Tier; tr != nil {
+		tr.Store.Submit()
+	}
+}
+
+// releaseFetched follows a tick.
+func (w *Worker) releaseFetched() {
+	for _, values := range w.fetched {
+		values.Release()
+	}
+	clear(w.fetched)
+	w.fetched = w.fetched[:0]
+}
+
+// waitAside implements keyspace.Cold.SetAside.
+func (w *Worker) waitAside(wait func()) {
+	t := &w.Turn
+	inSection := t.EndSection()
+	since := t.Since
+	// A lane that shares its gate cannot give it up. And nobody may see half of an administrative command.
+	keepsGate := t.Monitor == nil || w.Tx.Locks.All() && !t.MayPreempt()
+	if !keepsGate {
+		if t.Ticking {
+			w.output.ShowEarlier()
+		}
+		t.StepAside(shardlock.Working)
+	}
+	invariant.Assert(w.Tx.Locks.Aside() || w.loop == nil || w.Tx.Locks.All(), "a loop waits for the tier with its gate")
+	wait()
+	t.EndSection()
+	if since == 0 {
+		t.ForbidPreemption() // as before
+	}
+	t.ResumeSection(inSection)
+}
+
+// fetchCold reads the cold values that commands need, without the gate. The result holds them until release is called.
+// The lane holds its gate, and has no shard locked.
+func (l *lane) fetchCold(commands []batch.Command) (release func()) {
+	tx, tr := l.w.Tx, l.w.engine.Keyspace.Tier
+	if !tr.InUse() {
+		return func() {}
+	}
+	values, limit := tr.Store.NewBatch(), tr.Store.Limits().ReadMemory/requestPart
+	tx.SeeExpired = true
+	for i := 0; i < len(commands) && values.Bytes() < limit; i++ {
+		c := &commands[i]
+		if c.Kind != batch.Change || !c.Spec.NeedsValues(c.Argv) {
+			continue
+		}
+		if keys := l.findKeys(c); len(keys) > 0 && !tx.Locks.LockUnlessStalled(keys).Exists() {
+			tx.Select(c.DB)
+			tx.Cold().Collect(values, keys, limit)
+			tx.Unlock()
+		}
+	}
+	if !values.Done() {
+		tx.Locks.Outside(values.Wait)
+	}
+	return values.Release
+}
