@@ -2,7 +2,7 @@ package config
 
 import "math"
 
-// memoryRows are the settings of memory limits, eviction, expiry, defragmentation and compression.
+// memoryRows are the settings of memory limits, eviction, expiry, defragmentation, compression and the tier.
 var memoryRows = []row{
 	{id: ActiveDefragCycleMax, name: "active-defrag-cycle-max", kind: integer(1, 99), def: "25"},
 	{id: ActiveDefragCycleMin, name: "active-defrag-cycle-min", kind: integer(1, 99), def: "1"},
@@ -48,6 +48,17 @@ var memoryRows = []row{
 		id: ReplicaIgnoreMaxMemory, name: "replica-ignore-maxmemory", alias: "slave-ignore-maxmemory", kind: boolKind{},
 		def: "yes",
 	},
+	{id: TierDir, name: "tier-dir", kind: stringKind{}, def: "", flags: Hidden | Immutable | Local},
+	{
+		id: TierMaxSize, name: "tier-max-size", kind: sizeOrPercent(-100, math.MaxInt64), def: "80%",
+		flags: Hidden | Local,
+	},
+	{
+		id: TierMinValueSize, name: "tier-min-value-size", kind: size(1, math.MaxInt32), def: "256",
+		flags: Hidden | Local,
+	},
+	{id: TierTimeout, name: "tier-timeout", kind: integer(100, 3600_000), def: "5000", flags: Hidden | Local},
+	{id: DebugTierAlways, name: "debug-tier-always", kind: boolKind{}, def: "no", flags: Hidden | Immutable | Local},
 	{id: ValueCompression, name: "value-compression", kind: enum("no", "yes", "auto"), def: "auto", flags: Hidden},
 	{id: ValueCompressionCPU, name: "value-compression-cpu-percent", kind: integer(1, 100), def: "33", flags: Hidden},
 	{

@@ -67,7 +67,7 @@ func (l *loader) aofOptions(cfg aof.Config, t aof.Tolerance) *aof.LoadOptions {
 			l.progress.loaded.Store(done)
 		},
 		LoadRDB: func(f vfs.File, _ string) (int64, error) {
-			stats, err := l.read(f, true, false)
+			stats, err := l.read(f, fileSize(f), true, false)
 			return stats.Bytes, err
 		},
 	}
@@ -124,7 +124,7 @@ func (l *loader) loadFile(f vfs.File, merge bool) (Position, error) {
 	began := l.Clock.Mono()
 	l.progress.begin(l.now(), fileSize(f))
 	position := parseHead(io.NewSectionReader(f, 0, fileSize(f)), l.rdbRules()).position
-	stats, err := l.read(f, position.ID != "" || l.history.active(), merge)
+	stats, err := l.read(f, fileSize(f), position.ID != "" || l.history.active(), merge)
 	if err != nil {
 		l.Logf(logs.Warning, "Fatal error loading the DB, check server logs. Exiting. %s: %v", path, err)
 		return Position{}, &snapshot.LoadError{Path: path, Err: err}
@@ -145,13 +145,13 @@ func fileSize(f vfs.File) int64 {
 	return size
 }
 
-// read loads an RDB file into the keyspace.
-func (l *loader) read(f vfs.File, keepExpired, merge bool) (rdb.LoadStats, error) {
+// read loads an RDB of so many bytes into the keyspace. With a size of 0 it does not prepare the tables.
+func (l *loader) read(src io.Reader, size int64, keepExpired, merge bool) (rdb.LoadStats, error) {
 	var imports []rdb.SlotImport
 	defer func() { l.history.imports.Loaded(imports) }()
 	modules := l.Modules.BeginLoad()
-	stats, err := l.readInto(f, target{
-		imports: &imports, size: fileSize(f), keepExpired: keepExpired, merge: merge, libraries: l.libraries,
+	stats, err := l.readInto(src, target{
+		imports: &imports, size: size, keepExpired: keepExpired, merge: merge, libraries: l.libraries,
 		modules: modules,
 	})
 	if err == nil {

@@ -41,7 +41,9 @@ func (m *Manager) openSnapshot() error {
 		return err
 	}
 	m.Rewriter.unloaded = found.ignoredAOF()
-	if err := m.loader.loadRDB(); err != nil {
+	if position, resumed := m.resume(nil); resumed {
+		m.history.restore(position, m.Keyspace.Databases())
+	} else if err := m.loader.loadRDB(); err != nil {
 		return err
 	}
 	if len(found.manifest.History) == 0 {
@@ -83,6 +85,10 @@ func (m *Manager) openAOF() error {
 
 // loadForAOF loads the AOF or, if there is none yet, the snapshot.
 func (m *Manager) loadForAOF(found *survey, policy olderAOF) (aof.LoadResult, error) {
+	if loaded, resumed := m.resumeAOF(found); resumed {
+		m.history.restore(loaded.Position, m.Keyspace.Databases())
+		return loaded, found.checkSnapshot(policy)
+	}
 	if !found.hasAOF() && found.snapshot.hasData {
 		m.Logf(logs.Notice, "There is no AOF yet. Loading the snapshot %s and creating the AOF from it.",
 			m.rdbPath())

@@ -53,7 +53,8 @@ func (r *Rehearsal) loadRDB(f vfs.File, size int64) {
 		r.Partial = true
 		return
 	}
-	if _, err := r.m.loader.read(f, true, false); err != nil { // it needs other settings, such as a cluster
+	_, err := r.m.loader.read(f, fileSize(f), true, false)
+	if err != nil { // it needs other settings, such as a cluster
 		r.Partial = true
 	}
 }

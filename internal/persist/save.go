@@ -298,13 +298,21 @@ func (s *Saver) Broken() bool {
 // retryDelay is how long, in seconds, a save point waits after a failed save.
 const retryDelay = 5
 
+// coldSavePause is for how many times the duration of the last save a save point waits while values are cold. It would
+// otherwise keep reading and writing a data set that is many times the memory.
+const coldSavePause = 10
+
 // due reports whether a save point asks for a save.
 func (s *Saver) due() bool {
 	dirty := s.Dirty.Load()
 	now := s.now()
 	s.mu.Lock()
 	last, ok, try := s.history.lastSave, s.history.lastOK, s.history.lastTry
+	took := s.history.lastSeconds
 	s.mu.Unlock()
+	if s.Keyspace.Tier.InUse() && now-last < coldSavePause*took {
+		return false
+	}
 	for _, p := range s.Config.SavePoints() {
 		if dirty >= int64(p.Changes) && now-last > int64(p.Seconds) && (ok || now-try > retryDelay) {
 			s.Logf(logs.Notice, "%d changes in %d seconds. Saving...", p.Changes, p.Seconds)

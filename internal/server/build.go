@@ -40,13 +40,14 @@ func (s *Server) build() error {
 	}
 	if err := s.buildCommands(); err != nil {
 		s.modules.close()
-		_ = s.ks.Close()
+		_ = s.closeStorage()
 		return err
 	}
 	s.warnIfNoMaxMemory()
 	s.buildEngine()
 	if err := s.buildNetwork(); err != nil {
 		s.engine.Close()
+		_ = s.tier.close()
 		return err
 	}
 	s.buildServices()
@@ -55,17 +56,24 @@ func (s *Server) build() error {
 
 // buildStorage makes the keyspace, and what measures and limits its memory.
 func (s *Server) buildStorage() (err error) {
+	if err := s.tier.open(); err != nil {
+		return err
+	}
 	s.ks, err = keyspace.New(keyspace.Options{
 		Databases: s.opt.Config.DatabaseCount(),
 		Slotted:   s.opt.Config.Bool(config.ClusterEnabled),
 		HashSeed:  s.opt.Config.String(config.HashSeed),
 		Shards:    max(leastShards, 4*s.loops),
 		Clock:     s.opt.Clock,
+		Tier:      s.tier.store,
 	})
 	if err != nil {
-		return err
+		return errors.Join(err, s.tier.close())
 	}
 	s.host = s.newHost()
+	if err := s.tier.configure(); err != nil {
+		return errors.Join(err, s.closeStorage())
+	}
 	s.evictor = newEvictor(s.core, s.loops+netLoops)
 	s.evictor.compressor = compress.New(compress.Options{
 		Keyspace: s.ks, Config: s.opt.Config, Clock: s.opt.Clock, Host: s.host, Panics: s.panics,
@@ -83,6 +91,8 @@ func (s *Server) buildStorage() (err error) {
 	s.pool = newMemoryPool(s.core, s.evictor, s.housekeeper.gc)
 	return nil
 }
+
+func (s *Server) closeStorage() error { return errors.Join(s.ks.Close(), s.tier.close()) }
 
 // buildCommands starts the modules, and makes the command table and the users whose rules refer to it.
 func (s *Server) buildCommands() (err error) {
@@ -182,7 +192,7 @@ func (s *Server) netOptions() netio.Options {
 	}
 }
 
-// buildServices makes persistence, replication, the member of a group, defragmentation, compression and the ticker.
+// buildServices makes persistence, replication, the member of a group, the work that frees memory, and the ticker.
 func (s *Server) buildServices() {
 	s.persist = persist.New(s.persistOptions())
 	s.repl = link.New(link.Options{
@@ -198,8 +208,9 @@ func (s *Server) buildServices() {
 	s.listeners.divert = s.group.Divert
 	s.housekeeper.reclaimer = defrag.Start(s.ks, s.opt.Config, &s.host.Cycle.Reclaim, s.evictor.gapLimit)
 	s.evictor.reclaimer = s.housekeeper.reclaimer
-	s.ks.Compression.Shrink = s.evictor.relieveReplay
+	s.ks.Relieve = s.evictor.relieveReplay
 	s.evictor.compressor.Start(s.housekeeper.reclaimer)
+	s.evictor.offloader = s.tier.start(func() int64 { return s.evictor.claims.goal(s.evictor.limit.Load()).bytes })
 	s.housekeeper.ticker = startTicker(restPeriod, s.housekeeper.wake)
 }
 

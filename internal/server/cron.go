@@ -206,6 +206,9 @@ func (k *housekeeper) sample(now int64) {
 	h.Rates.Turns.Add(int64(turns), now)
 	h.Rates.Busy.Add(busy, now)
 	k.evictor.compressor.Check(calls)
+	if o := k.evictor.offloader; o != nil {
+		o.Check(calls)
+	}
 	k.evictor.watch()
 	k.evictor.updateForecast()
 }
@@ -319,14 +322,17 @@ func (k *housekeeper) lookForLarge() {
 }
 
 // evict finishes the evictions that commands had no time for, and makes room for the writes that wait. Only for
-// such a write does it wait for a slow command. Otherwise the next command or round takes the work up again.
+// such a write does it wait for a slow command or the tier. Otherwise the next command or round goes on with the work.
 func (k *housekeeper) evict() {
 	claimed := k.evictor.claims.take()
 	vanished := false
 	last := outOfTime
 	aging := &k.s.ks.Gates.Aging
 	var age thread.Age
-	for last == outOfTime || last == stalled && claimed {
+	for last == outOfTime || (last == stalled || last == offloading) && claimed {
+		if last == offloading {
+			k.evictor.offloader.Await()
+		}
 		if last == stalled {
 			aging.Refused(&age) // slow commands that overlap must not starve the write
 			k.worker.Evictor.Stall.Await()

@@ -14,7 +14,9 @@ import (
 	"sigrun/internal/exec/state"
 	"sigrun/internal/server/compress"
 	"sigrun/internal/server/defrag"
+	"sigrun/internal/server/offload"
 	"sigrun/internal/storage/eviction"
+	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/bigbuf"
 	"sigrun/internal/sys/ledger"
 	"sigrun/internal/sys/logs"
@@ -29,6 +31,7 @@ type evictor struct {
 	kick  chan struct{} // wakes the housekeeper
 
 	claims     claims
+	offloader  *offload.Offloader // nil without a tier
 	compressor *compress.Compressor
 	reclaimer  *defrag.Reclaimer
 }
@@ -55,7 +58,7 @@ func (v *evictor) configure() {
 	if v.s.opt.OwnProcess {
 		bigbuf.LimitUnused(ledger.IdleBuffers(limit/v.loops), ledger.IdleBuffers(limit))
 	}
-	if used := v.s.host.Meter.Limited(); limit > 0 && used > limit {
+	if used := v.s.host.Meter.Limited(); limit > 0 && used-v.tierCredit() > limit {
 		if changed {
 			v.s.opt.Logf(logs.Warning,
 				"WARNING: the new maxmemory value set via CONFIG SET (%d) is smaller than the current memory usage (%d). "+
@@ -104,7 +107,7 @@ func (v *evictor) ignored() bool {
 // locked all shards.
 func (v *evictor) roleChanged() {
 	limit, used := v.limit.Load(), v.s.host.Meter.Limited()
-	if limit == 0 || used <= limit || v.ignored() {
+	if limit == 0 || used-v.tierCredit() <= limit || v.ignored() {
 		return
 	}
 	v.s.opt.Logf(logs.Notice, "This server uses %d bytes, more than its maxmemory of %d. "+
@@ -113,17 +116,17 @@ func (v *evictor) roleChanged() {
 }
 
 // evict implements exec.Hooks.Evict.
-func (v *evictor) evict(w *exec.Worker) (enough bool, stall event.Event) {
+func (v *evictor) evict(w *exec.Worker) (enough bool, wait *command.Wait) {
 	limit := v.limit.Load()
 	// An eviction is a write. It would move the feed during a pause, or take a key that the rest of an AOF needs.
 	if limit == 0 || v.s.engine.State.Any(state.Paused|state.WritesHeld|state.Loading) || v.ignored() {
-		return true, stall
+		return true, nil
 	}
 	meter := v.s.host.Meter
 	over := meter.LimitedFor(w.Tx) > v.claims.goal(limit).bytes
 	if !over && !v.hasGrown() {
 		v.within()
-		return true, stall
+		return true, nil
 	}
 	p := pressure{tx: w.Tx, w: w, limit: limit, nanos: v.tenacity()}
 	p.over[ledger.Data] = over
@@ -133,19 +136,45 @@ func (v *evictor) evict(w *exec.Worker) (enough bool, stall event.Event) {
 	result := v.relieve(p)
 	if result == freedEnough {
 		v.within()
-		return true, stall
+		return true, nil
 	}
 	v.beyond()
 	switch result {
 	case freedNothing:
 		// Background freeing will make room soon. A claim alone is no reason to refuse a write.
-		return v.s.ks.PendingFrees() > 0 || meter.LimitedFor(w.Tx) <= limit, stall
+		return v.s.ks.PendingFrees() > 0 || meter.LimitedFor(w.Tx) <= limit, nil
 	case stalled:
-		return meter.LimitedFor(w.Tx)-limit <= v.overshoot(limit), w.Evictor.Stall
+		return meter.LimitedFor(w.Tx)-limit <= v.overshoot(limit), command.WaitForStall(w.Evictor.Stall)
+	case offloading:
+		return v.awaitOffloader(w.Tx, limit)
 	case outOfTime: // as in Valkey, the command runs although memory is still above the limit
 		v.wake()
 	}
-	return true, stall
+	return true, nil
+}
+
+// awaitOffloader is the result of evict while the tier is making room.
+func (v *evictor) awaitOffloader(tx *keyspace.Txn, limit int64) (enough bool, wait *command.Wait) {
+	progress := v.offloader.Progress()
+	defer v.offloader.Wake()
+	if v.s.host.Meter.LimitedFor(tx)-limit <= v.offloader.Slack() {
+		return true, nil
+	}
+	return false, &command.Wait{Reason: command.ForDisk, Until: progress}
+}
+
+// tierCredit is offload.Offloader.Credit, or 0 without a tier.
+func (v *evictor) tierCredit() int64 {
+	if v.offloader == nil {
+		return 0
+	}
+	return v.offloader.Credit()
+}
+
+// charged is the memory in use, less what the tier is going to take. So evicting a cold key counts with the room that
+// it frees on the disk.
+func (v *evictor) charged(tx *keyspace.Txn) int64 {
+	return v.s.host.Meter.LimitedFor(tx) - v.tierCredit()
 }
 
 // overshoot is by how many bytes memory may exceed limit while a slow command stops the eviction. Beyond that, writes
@@ -196,6 +225,7 @@ const (
 	freedEnough outcome = iota
 	freedNothing
 	outOfTime
+	offloading  // memory is still above the limit, but the tier is catching up
 	compressing // memory may still be above the limit, but compression is catching up
 	stalled     // by the slow command of the worker's Evictor.Stall
 )
@@ -215,13 +245,14 @@ func (v *evictor) free(w *exec.Worker, limit, nanos int64) outcome {
 		began = clock.Real.Mono()
 		defer func() { v.s.engine.Stats.Delayed("eviction-cycle", clock.Real.Mono()-began) }()
 	}
-	used := v.s.host.Meter.LimitedFor(w.Tx) // before the goal: a write whose claim has ended must not count twice
+	used := v.charged(w.Tx) // before the goal: a write whose claim has ended must not count twice
 	target := v.claims.goal(limit)
 	over := used - target.bytes
 	for n := 1; over > 0; n++ {
+		credit := v.tierCredit()
 		freed := w.Evictor.Evict(w.Tx, target.except)
 		if freed == 0 {
-			if v.s.host.Meter.LimitedFor(w.Tx) <= target.bytes { // others have taken the last keys
+			if v.charged(w.Tx) <= target.bytes { // others have taken the last keys
 				return freedEnough
 			}
 			if w.Evictor.Stall.Exists() {
@@ -229,9 +260,9 @@ func (v *evictor) free(w *exec.Worker, limit, nanos int64) outcome {
 			}
 			return freedNothing
 		}
-		over -= freed
+		over -= freed + max(v.tierCredit()-credit, 0)
 		if n%keysPerClockRead == 0 {
-			used = v.s.host.Meter.LimitedFor(w.Tx) // others may be evicting too
+			used = v.charged(w.Tx) // others may be evicting too
 			target = v.claims.goal(limit)
 			over = used - target.bytes
 			now := clock.Real.Mono()

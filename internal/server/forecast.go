@@ -7,11 +7,12 @@ import (
 )
 
 // updateForecast tells the forecast of hit ratios how much fits into the cache. A server that evicts nothing has no
-// forecast. That includes most replicas, to which the evictions of their primary look like deletions.
+// forecast. That includes most replicas, to which the evictions of their primary look like deletions. Nor has a
+// server with cold values, whose size maxmemory does not decide.
 func (v *evictor) updateForecast() {
 	ks := v.s.ks
 	c := forecast.Cache{Policy: ks.Policy(), Limit: v.limit.Load()}
-	if c.Limit == 0 || c.Policy == eviction.NoEviction || v.ignored() {
+	if c.Limit == 0 || c.Policy == eviction.NoEviction || v.ignored() || ks.Tier.InUse() {
 		ks.Forecast.Follow(forecast.Cache{})
 		return
 	}

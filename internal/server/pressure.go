@@ -20,6 +20,7 @@ var steps = [...]struct {
 }{
 	{ledger.Gaps, (*evictor).returnPages},
 	{ledger.Gaps, (*evictor).closeGaps},
+	{ledger.Data, (*evictor).offload},
 	{ledger.Data, (*evictor).compress},
 	{ledger.Data, (*evictor).evictKeys},
 }
@@ -101,6 +102,13 @@ func (v *evictor) closeGaps(p pressure) outcome {
 	return freedNothing
 }
 
+func (v *evictor) offload(p pressure) outcome {
+	if v.offloader == nil || v.charged(p.tx) > v.claims.goal(p.limit).bytes {
+		return freedNothing
+	}
+	return offloading
+}
+
 func (v *evictor) compress(p pressure) outcome {
 	switch {
 	case p.forClaim && v.compressor.Shrink(p.tx, v.claims.goal(p.limit).bytes, p.nanos):
@@ -113,9 +121,11 @@ func (v *evictor) compress(p pressure) outcome {
 
 func (v *evictor) evictKeys(p pressure) outcome { return v.free(p.w, p.limit, p.nanos) }
 
-// relieveReplay implements keyspace.Compression.Shrink. Loaders and the stream from a primary may neither evict nor
-// refuse, so they compress in a way of their own instead of running the steps for Data.
+// relieveReplay implements keyspace.Keyspace.Relieve. Loaders and the stream from a primary may neither evict nor
+// refuse, so they offload or compress in a way of their own instead of running the steps for Data.
 func (v *evictor) relieveReplay(tx *keyspace.Txn, atMost time.Duration) {
 	v.relieve(pressure{tx: tx, gapTime: min(atMost, maxGapTime)})
-	v.compressor.MakeRoom(tx, atMost)
+	if v.offloader == nil || !v.offloader.MakeRoom(tx) {
+		v.compressor.MakeRoom(tx, atMost)
+	}
 }

@@ -9,6 +9,7 @@
 //	housekeeper    periodic work, paced by a ticker
 //	sampler        the samples of HISTORY
 //	evictor        maxmemory
+//	diskTier       tier-dir
 //	supervisor     notifications to systemd
 //	metricsSource  /metrics and /readyz
 //	watchdog, oomScore: the settings of those names
@@ -57,6 +58,7 @@ type Server struct {
 	listeners   *listeners
 	housekeeper *housekeeper
 	evictor     *evictor
+	tier        *diskTier
 	supervisor  *supervisor
 	oom         *oomScore
 	sentinel    atomic.Pointer[daemon.Daemon] // nil in a server with data
@@ -84,6 +86,7 @@ func newServer(o *Options) *Server {
 		s.engine.Stats.Traces.Expire(s.opt.Clock.Mono())
 	})
 	s.sampler = &sampler{s: c, quit: make(chan struct{}), done: make(chan struct{})}
+	s.tier = &diskTier{s: c}
 	s.creds = &credentials{Options: o}
 	s.oom = &oomScore{Options: s.opt}
 	return s
@@ -175,6 +178,7 @@ func (s *Server) release() {
 	_ = s.group.Close()
 	s.closeLinks()
 	s.migrations.Close()
+	s.evictor.offloader.Close()
 	s.evictor.compressor.Close()
 	s.housekeeper.reclaimer.Close()
 	_ = s.metrics.close()
@@ -182,7 +186,7 @@ func (s *Server) release() {
 	_ = s.net.Close()
 	s.modules.close()
 	s.engine.Close()
-	_ = s.ks.Close()
+	_ = s.closeStorage()
 }
 
 // Close stops the server as SHUTDOWN NOSAVE does. It completes the append-only file, but saves no snapshot.
@@ -205,12 +209,15 @@ func (s *Server) closeParts() error {
 	s.walker.Close()
 	err := s.group.Close()
 	s.closeLinks()
+	restart := s.beginRestart()
+	s.evictor.offloader.Close() // only now, or a replica would fail to apply its last commands
 	err = errors.Join(err, s.metrics.close(), s.net.Close(), s.closeAudit(), s.persist.Close())
+	restart.Finish(err)
 	s.engine.ClientLog.Flush()
 	s.scripts.Close()
 	s.modules.close()
 	s.engine.Close()
-	return errors.Join(err, s.ks.Close())
+	return errors.Join(err, s.closeStorage())
 }
 
 // ListenAt adds a listener to those of the settings, and returns its address. network and addr are

@@ -268,6 +268,9 @@ func (s *Server) persistBeforeExit(o servercmd.ShutdownOptions) error {
 	err := s.saveLast(save)
 	switch {
 	case err == nil:
+		if !o.NoSave {
+			s.planRestart(save)
+		}
 		return nil
 	case o.Force:
 		s.opt.Logf(logs.Warning, "Error trying to save the DB. Exit anyway.")
@@ -368,6 +371,9 @@ func (s *Server) closeInTurn(save bool) (err error) {
 		s.awaitReload()
 		if err = s.saveLast(true); err == nil && s.engine.State.ScriptsMustEnd() {
 			err = errScriptAborted
+		}
+		if err == nil {
+			s.planRestart(true)
 		}
 	}
 	return errors.Join(err, s.end(func() {}))

@@ -17,8 +17,11 @@ import (
 // DEBUG DIGEST
 
 func digestOfAll(_ *debugger, c *command.Ctx) error {
-	c.W.SimpleString(digestAll(c.Tx).String())
-	return nil
+	d, err := digestAll(c.Tx)
+	if err == nil {
+		c.W.SimpleString(d.String())
+	}
+	return err
 }
 
 // DEBUG DIGEST-VALUE [key ...]
@@ -27,7 +30,11 @@ func digestOfKeys(_ *debugger, c *command.Ctx) error {
 	keys := c.Argv[2:]
 	c.W.Array(len(keys))
 	for _, k := range keys {
-		c.W.SimpleString(digestValue(c.Tx, keyspace.KeyOf(k)).String())
+		if d, err := digestValue(c, k); err != nil {
+			c.W.Error(err.Error())
+		} else {
+			c.W.SimpleString(d.String())
+		}
 	}
 	return nil
 }
@@ -36,9 +43,9 @@ func digestOfKeys(_ *debugger, c *command.Ctx) error {
 
 func object(_ *debugger, c *command.Ctx) error {
 	k := keyspace.KeyOf(c.Arg(2))
-	o, ok := c.Tx.LookupRaw(k)
-	if !ok {
-		return command.ErrNoKey
+	o, err := lookupValue(c, k.B)
+	if err != nil {
+		return err
 	}
 	fast := len(c.Argv) > 3 && command.Is(c.Arg(3), "fast")
 	length := ""

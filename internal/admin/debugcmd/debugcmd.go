@@ -95,6 +95,7 @@ func words() []word {
 		{"sleep", 1, 1, sleep},
 		{"slotmigration", 2, 2, holdSlotMigration},
 		{"stringmatch-test", 0, 0, matchTest},
+		{"tier", 1, 2, debugTier},
 
 		// What these switch in Valkey is not there in Sigrun, so that either
 		// position is the present state.
@@ -184,6 +185,12 @@ func help(_ *debugger, c *command.Ctx) error {
 		"    Block the whole server for this long.",
 		"STRINGMATCH-TEST",
 		"    Match random patterns against random strings.",
+		"TIER COLD [<key>]",
+		"    Send a value to the tier on disk at once, or all values that may go there.",
+		"TIER DELAY <milliseconds>",
+		"    Make each read from the tier take so much longer.",
+		"TIER ISCOLD <key>",
+		"    Tell whether a value is in the tier.",
 	)
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 
+	"sigrun/internal/command"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/value"
 )
@@ -68,31 +69,37 @@ func (d *digest) mixObject(o value.Object) {
 }
 
 // digestAll is the digest of all databases. t has locked all shards.
-func digestAll(t *keyspace.Txn) *digest {
+func digestAll(t *keyspace.Txn) (*digest, error) {
 	var all digest
-	here := t.DB()
+	defer t.Select(t.DB())
 	for _, db := range t.Keyspace().InUse() {
 		t.Select(db)
 		if t.Database().Len() == 0 {
 			continue
 		}
 		all.mixInt(uint32(db))
-		t.Database().Each(func(o value.Object) {
+		err := t.Database().EachValue(func(o value.Object) {
 			var key digest
 			key.mix(o.Rec.Key())
 			key.mixObject(o)
 			all.add(key[:])
 		})
+		if err != nil {
+			return nil, err
+		}
 	}
-	t.Select(here)
-	return &all
+	return &all, nil
 }
 
-// digestValue is the digest of the value of k alone; zeros if there is none.
-func digestValue(t *keyspace.Txn, k keyspace.Key) *digest {
+// digestValue is the digest of the value of a key alone; zeros if there is none.
+func digestValue(c *command.Ctx, key []byte) (*digest, error) {
 	var d digest
-	if o, ok := t.LookupRaw(k); ok {
+	switch o, err := lookupValue(c, key); err {
+	case nil:
 		d.mixObject(o)
+	case command.ErrNoKey:
+	default:
+		return nil, err
 	}
-	return &d
+	return &d, nil
 }

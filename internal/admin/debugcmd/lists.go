@@ -7,7 +7,6 @@ import (
 	"sigrun/internal/config"
 	"sigrun/internal/datatype/list"
 	"sigrun/internal/datatype/list/quicklist"
-	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/logs"
 )
@@ -38,10 +37,10 @@ func nodesOf(o value.Object, fast bool) string {
 // DEBUG LISTPACK key
 
 func listPack(d *debugger, c *command.Ctx) error {
-	o, ok := c.Tx.LookupRaw(keyspace.KeyOf(c.Arg(2)))
+	o, err := lookupValue(c, c.Arg(2))
 	switch {
-	case !ok:
-		return command.ErrNoKey
+	case err != nil:
+		return err
 	case o.Class().Encoding(o) != "listpack":
 		return command.ReplyError("ERR Not a listpack encoded object.")
 	}
@@ -53,12 +52,13 @@ func listPack(d *debugger, c *command.Ctx) error {
 // DEBUG QUICKLIST key [0|1]
 
 func quickList(d *debugger, c *command.Ctx) error {
-	o, ok := c.Tx.LookupRaw(keyspace.KeyOf(c.Arg(2)))
-	if !ok {
-		return command.ErrNoKey
+	o, err := lookupValue(c, c.Arg(2))
+	if err != nil {
+		return err
 	}
 	var q quicklist.List
-	if ok = list.Is(o); ok {
+	ok := list.Is(o)
+	if ok {
 		l := list.Of(o)
 		q, ok = l.Quick()
 	}

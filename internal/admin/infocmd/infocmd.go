@@ -31,6 +31,7 @@ type Server interface {
 	Sentinel() *daemon.Daemon // nil in a server with data
 	Slots() *slots.Service    // likewise
 	Group() *member.Member
+	HasTier() bool
 	Network() *netio.Server
 	MigrateSockets() int // connections that MIGRATE keeps open
 	Certificates() (server, client, ca tlsconfig.Info)
@@ -156,6 +157,9 @@ func (s *section) existsIn(server Server) bool {
 	if s.name == "quorum" {
 		return server.Group().Exists()
 	}
+	if s.name == "tier" {
+		return server.HasTier()
+	}
 	if server.Sentinel() == nil {
 		return !s.ofSentinel
 	}
@@ -215,6 +219,7 @@ var sections = []section{
 	{name: "tls", title: "TLS", scope: inAll, rows: tlsRows},
 	{name: "clients", title: "Clients", needs: keyCounts, rows: clientRows},
 	{name: "memory", title: "Memory", needs: memoryUse, rows: memoryRows},
+	{name: "tier", title: "Tier", rows: tierRows},
 	{name: "persistence", title: "Persistence", needs: groupStatus, rows: persistenceRows},
 	{name: "stats", title: "Stats", needs: loopCounts, rows: statsRows},
 	{name: "replication", title: "Replication", rows: replicationRows, lines: replicaLines},

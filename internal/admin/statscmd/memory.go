@@ -68,9 +68,9 @@ func usage(c *command.Ctx) error {
 const tableShare = 8
 
 // SizeOf returns the bytes that a key uses, including its value and its slot in the
-// table.
+// table. A cold value counts with its length, so that a large key does not seem to vanish when it goes cold.
 func SizeOf(o value.Object) int {
-	return offheap.RoundUp(o.Rec.Size()) + o.Class().Outside(o) + tableShare
+	return offheap.RoundUp(o.Rec.Size()) + o.Class().Outside(o) + o.ColdLength() + tableShare
 }
 
 // MEMORY MALLOC-STATS

@@ -46,7 +46,7 @@ var Table = [Accounts]struct {
 	Limit   func(Settings) int64
 	AtLimit string // what the server does there
 }{
-	Data:        {"data", func(s Settings) int64 { return s.MaxMemory }, "Compresses, evicts, then rejects writes"},
+	Data:        {"data", Settings.data, "Offloads, compresses, evicts, then rejects writes"},
 	Clients:     {"clients", func(s Settings) int64 { return s.Clients }, "Disconnects the largest clients"},
 	Gaps:        {"gaps", Settings.gaps, "Returns pages, then defragments"},
 	Commands:    {"commands", Settings.Margin, "Delays or rejects the command"},
@@ -69,6 +69,8 @@ func (s Settings) Margin() int64 {
 	}
 	return s.MaxMemory/2 + 4*mb + min(s.CommandExtra, huge)
 }
+
+func (s Settings) data() int64 { return s.MaxMemory }
 
 func (s Settings) runtime() int64 {
 	if s.MaxMemory == 0 {
@@ -105,6 +107,10 @@ func Overshoot(maxMemory int64) int64 { return sixteenth(maxMemory, 1*mb) }
 
 // Intake is the part of Clients that large requests may take while they arrive.
 func Intake(maxMemory int64) int64 { return sixteenth(maxMemory, 0) }
+
+// TierReads is the part of Clients that values from the tier may take until their commands have run. A longer value
+// does not go to the tier.
+func TierReads(maxMemory int64) int64 { return sixteenth(maxMemory, 1*mb) }
 
 // IdleBuffers is the part of Runtime that the output buffers of all loops may keep for their next use. Freed buffers
 // may keep as much again. The output of a usual tick always fits.

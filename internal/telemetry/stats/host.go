@@ -9,6 +9,7 @@ import (
 // Host is what is known of a server besides its data and its clients: its identity, its use of the
 // machine, and what its periodic work has done.
 type Host struct {
+	Tier       Tier
 	RunID      string // 40 hexadecimal digits
 	Executable string // absolute name
 	PID        int

@@ -1,0 +1,201 @@
+package snapshot
+
+import (
+	"bytes"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"slices"
+
+	"sigrun/internal/ds/dict"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/tier"
+	"sigrun/internal/storage/value"
+)
+
+// The records of cold values are kept across a planned restart in chunks:
+//
+//	chunk:   length:4 CRC-32:4 bytes
+//	first:   coldHeader as JSON
+//	others:  database, and then for each value: idle seconds, frequency, record, address
+//	last:    no bytes
+//
+// The numbers in a chunk are uvarints. The record is a dict.Rec and the address that of the tier, each after its
+// length.
+
+type coldHeader struct {
+	KeepsExpired bool
+	LFU          bool             // the frequencies count, and not the idle times
+	Keys         map[int]int      // by database, including those in memory
+	Dictionaries map[uint8][]byte // see codec.Codec.Export
+}
+
+const (
+	coldChunkSize = 256 << 10
+	chunkHead     = 8
+)
+
+var errColdDamaged = errors.New("the list of its keys is damaged")
+
+// WriteCold writes the records of all cold values. t has locked all shards. keepsExpired says that LoadCold must not
+// drop the keys that have expired by then, because an AOF or another server still has them.
+func WriteCold(w io.Writer, t *keyspace.Txn, keepsExpired bool) error {
+	ks := t.Keyspace()
+	header := coldHeader{keepsExpired, t.Access().Policy().LFU(), map[int]int{}, ks.Compression.Codec.Export()}
+	for _, db := range ks.InUse() {
+		t.Select(db)
+		if n := t.Database().Len(); n > 0 {
+			header.Keys[db] = n
+		}
+	}
+	text, err := json.Marshal(header)
+	write := func(chunk []byte) {
+		head := binary.LittleEndian.AppendUint32(nil, uint32(len(chunk)))
+		if err == nil {
+			_, err = w.Write(slices.Concat(binary.LittleEndian.AppendUint32(head, crc32.ChecksumIEEE(chunk)), chunk))
+		}
+	}
+	write(text)
+	var chunk, address []byte
+	for _, db := range ks.InUse() {
+		t.Select(db)
+		chunk = binary.AppendUvarint(chunk[:0], uint64(db))
+		empty := len(chunk)
+		t.Database().EachCold(func(o value.Object) {
+			address = ks.Tier.Store.AppendAddress(address[:0], o.Ticket())
+			chunk = binary.AppendUvarint(chunk, uint64(t.Access().Idle(o.Rec)))
+			chunk = binary.AppendUvarint(chunk, uint64(t.Access().Frequency(o.Rec)))
+			chunk = appendField(appendField(chunk, o.Rec.Bytes()), address)
+			if len(chunk) >= coldChunkSize {
+				write(chunk)
+				chunk = chunk[:empty]
+			}
+		})
+		if len(chunk) > empty {
+			write(chunk)
+		}
+	}
+	write(nil)
+	return err
+}
+
+func appendField(dst, b []byte) []byte {
+	return append(binary.AppendUvarint(dst, uint64(len(b))), b...)
+}
+
+// ColdStats is what LoadCold has found.
+type ColdStats struct {
+	Loaded, Expired int64 // keys
+	KeepsExpired    bool  // the argument of WriteCold
+}
+
+// LoadCold reads what WriteCold has written into an empty keyspace, whose tier has the file of that time. segments is
+// for tier.Store.Resume. t holds its gate and no shard. After an error the keyspace may have some of the keys.
+func LoadCold(src io.Reader, t *keyspace.Txn, segments []byte) (ColdStats, error) {
+	l := coldLoader{src: src, t: t}
+	if err := l.readHeader(); err != nil {
+		return l.stats, err
+	}
+	ks := t.Keyspace()
+	release, err := ks.Compression.Codec.Import(l.header.Dictionaries)
+	if err != nil {
+		return l.stats, err
+	}
+	defer release()
+	l.adoption, err = ks.Tier.Store.Resume(segments)
+	if err != nil {
+		return l.stats, err
+	}
+	defer l.adoption.End()
+	for {
+		if err := l.readChunk(); err != nil || l.chunk.Len() == 0 {
+			return l.stats, err
+		}
+		if err := l.storeChunk(); err != nil {
+			return l.stats, err
+		}
+	}
+}
+
+type coldLoader struct {
+	src      io.Reader
+	t        *keyspace.Txn
+	header   coldHeader
+	adoption tier.Adoption
+	chunk    bytes.Buffer
+	stats    ColdStats
+}
+
+// readChunk reads the next chunk. It leaves the gate meanwhile, so that INFO can report the load.
+func (l *coldLoader) readChunk() (err error) {
+	var head [chunkHead]byte
+	l.chunk.Reset()
+	l.t.Locks.Outside(func() {
+		if _, err = io.ReadFull(l.src, head[:]); err == nil {
+			_, err = io.CopyN(&l.chunk, l.src, int64(binary.LittleEndian.Uint32(head[:])))
+		}
+	})
+	if err == nil && crc32.ChecksumIEEE(l.chunk.Bytes()) != binary.LittleEndian.Uint32(head[4:]) {
+		return errColdDamaged
+	}
+	return err
+}
+
+func (l *coldLoader) readHeader() error {
+	if err := l.readChunk(); err != nil {
+		return err
+	}
+	if err := json.Unmarshal(l.chunk.Bytes(), &l.header); err != nil {
+		return err
+	}
+	l.stats.KeepsExpired = l.header.KeepsExpired
+	for db, keys := range l.header.Keys {
+		if db >= l.t.Keyspace().Databases() {
+			return fmt.Errorf("there is no database %d", db)
+		}
+		l.t.Select(db)
+		l.t.Reserve(keys)
+	}
+	return nil
+}
+
+// number and field trust the chunk, whose checksum was right.
+func (l *coldLoader) number() int {
+	n, _ := binary.ReadUvarint(&l.chunk)
+	return int(n)
+}
+
+func (l *coldLoader) field() []byte { return l.chunk.Next(l.number()) }
+
+func (l *coldLoader) storeChunk() error {
+	t := l.t
+	t.LockAll()
+	defer t.Unlock()
+	t.SeeExpired, t.Timeless = true, true // a key is there once, whatever its expiry
+	t.Select(l.number())
+	for l.chunk.Len() > 0 {
+		idle, frequency := l.number(), l.number()
+		stub, address := value.Object{Rec: dict.In(l.field())}, l.field()
+		switch {
+		case !stub.Cold() || stub.Class() == nil:
+			return errors.New("it has a value of a type that this server lacks")
+		case stub.Rec.HasExpiry() && stub.Rec.Expiry() < t.Now() && !l.header.KeepsExpired:
+			l.stats.Expired++
+			continue
+		}
+		if err := l.adoption.Adopt(stub.Ticket(), address); err != nil {
+			return err
+		}
+		o := t.Cold().Insert(stub)
+		if l.header.LFU {
+			t.Access().SetFrequency(o.Rec, uint8(frequency))
+		} else {
+			t.Access().SetIdle(o.Rec, int64(idle))
+		}
+		l.stats.Loaded++
+	}
+	return nil
+}

@@ -1,0 +1,187 @@
+package server
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math"
+	"path/filepath"
+	"time"
+
+	"sigrun/internal/config"
+	"sigrun/internal/persist"
+	"sigrun/internal/server/offload"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/tier"
+	"sigrun/internal/sys/ledger"
+	"sigrun/internal/sys/logs"
+	"sigrun/internal/sys/vfs"
+)
+
+// diskTier opens the tier of a server, and applies its settings. Without a tier it does nothing.
+type diskTier struct {
+	s     *core
+	fs    vfs.FS
+	store *tier.Store // nil without a tier
+	marks int64       // bytes of the keyspace's marks that the meter knows of
+	size  int64       // the value of tier-max-size from which the store's MaxSize stems
+
+	// The shutdown sets these once no client can change the data any more.
+	planned bool // the next start should find the tier
+	saved   bool // the snapshot is up to date
+}
+
+// open opens the store if the settings ask for one. Its error says what to do.
+func (d *diskTier) open() (err error) {
+	cfg := d.s.opt.Config
+	dir := cfg.String(config.TierDir)
+	d.fs = d.s.opt.FS
+	switch {
+	case cfg.Sentinel(), dir == "" && !cfg.Bool(config.DebugTierAlways):
+		return nil
+	case dir == "":
+		d.fs, dir = vfs.NewMem(), "/tier"
+	case !filepath.IsAbs(dir):
+		dir = filepath.Join(cfg.String(config.Dir), dir)
+	}
+	if err := d.check(); err != nil {
+		return err
+	}
+	d.store, err = tier.Open(tier.Options{
+		FS: d.fs, Dir: dir,
+		TableGrew: func(bytes int64) { d.s.host.Meter.AddOwn(bytes) },
+		ReadsGrew: func(bytes int64) { d.s.host.Clients.Add(bytes) },
+		ReadTook:  func(nanos int64) { d.s.host.Tier.ReadTook(nanos) },
+	})
+	switch {
+	case errors.Is(err, vfs.ErrLocked):
+		return fmt.Errorf("Another server is using tier-dir %s. Stop that server, or give this one its own tier-dir",
+			dir)
+	case err != nil:
+		return fmt.Errorf("Can't write to tier-dir %s: %s. Create that directory for the server's user, "+
+			"or choose another tier-dir", dir, vfs.Reason(err))
+	}
+	return nil
+}
+
+// check returns an error for settings with which a tier cannot work.
+func (d *diskTier) check() error {
+	cfg := d.s.opt.Config
+	switch size := cfg.Int(config.TierMaxSize); {
+	case cfg.Uint(config.MaxMemory) == 0 && !cfg.Bool(config.DebugTierAlways):
+		return errors.New("tier-dir needs maxmemory: set maxmemory to the memory that the keys and the values in use " +
+			"may take, such as 'maxmemory 8gb'")
+	case 0 < size && size < tier.MinSize:
+		return fmt.Errorf("tier-max-size must be 0 or at least %dmb", tier.MinSize>>20)
+	}
+	return nil
+}
+
+// start follows open, once the keyspace exists. It returns nil without a tier.
+func (d *diskTier) start(goal func() int64) *offload.Offloader {
+	if d.store == nil {
+		return nil
+	}
+	s := d.s
+	s.ks.Tier.Unreadable = d.logUnreadable
+	how := "with direct I/O"
+	if !d.store.Direct() {
+		how = "through the page cache, because its file system has no direct I/O"
+	}
+	if d.fs == s.opt.FS {
+		s.opt.Logf(logs.Notice, "The tier in %s can hold %d MB of values, %s.",
+			d.store.Dir(), d.store.Capacity()>>20, how)
+	}
+	return offload.Start(offload.Options{
+		Keyspace: s.ks, Clock: s.opt.Clock, Host: s.host, Goal: goal, Logf: s.opt.Logf,
+	})
+}
+
+func (d *diskTier) logUnreadable(key []byte, err error) {
+	const longest = 200
+	which := "a key"
+	if !d.s.opt.Config.Bool(config.HideUserDataFromLog) {
+		which = fmt.Sprintf("the key %q", key[:min(len(key), longest)])
+	}
+	d.s.engine.ClientLog.Logf(logs.Warning, "Can't read the value of %s from the tier in %s: %s. "+
+		"If the disk does not recover, delete the key or set it again.", which, d.store.Dir(), vfs.Reason(err))
+}
+
+// configure applies the settings. The caller has locked all shards, or no client is served yet.
+func (d *diskTier) configure() error {
+	if d.store == nil {
+		return nil
+	}
+	if err := d.check(); err != nil {
+		return err
+	}
+	cfg := d.s.opt.Config
+	limit := int64(min(cfg.Uint(config.MaxMemory), math.MaxInt64))
+	// An absurd maxmemory must not make the marks larger than the machine.
+	memory := min(cmp.Or(limit, unlimitedTierMemory), cmp.Or(d.s.host.Machine.TotalMemory, math.MaxInt64))
+	settings := keyspace.TierSettings{
+		MaxMemory: limit, Memory: memory,
+		MinLength: int(cfg.Int(config.TierMinValueSize)), MaxLength: int(ledger.TierReads(memory)),
+		CommandMemory: ledger.Settings{MaxMemory: memory, CommandExtra: cfg.Int(config.CommandExtraMemory)}.Margin(),
+	}
+	if cfg.Bool(config.DebugTierAlways) {
+		settings.Always, settings.MinLength, settings.CommandMemory = true, 1, math.MaxInt64
+	}
+	marks := d.s.ks.ConfigureTier(settings)
+	d.s.host.Meter.AddOwn(marks - d.marks)
+	d.marks = marks
+	d.store.SetLimits(tier.Limits{
+		MaxSize: d.maxSize(), ReadMemory: ledger.TierReads(memory),
+		Timeout: time.Duration(cfg.Int(config.TierTimeout)) * time.Millisecond,
+	})
+	return nil
+}
+
+// unlimitedTierMemory takes the place of maxmemory in a test without one.
+const unlimitedTierMemory = 256 << 20
+
+// maxSize returns tier-max-size in bytes. A percentage is of the space that is free when the setting is given, together
+// with what the file has already.
+func (d *diskTier) maxSize() int64 {
+	size, unchanged := d.s.opt.Config.Int(config.TierMaxSize), d.size
+	d.size = size
+	switch {
+	case size >= 0:
+		return size
+	case size == unchanged:
+		return d.store.Limits().MaxSize
+	}
+	const unknownSpace = 64 << 30 // for a system that does not say what is free
+	space := d.fs.Available(d.store.Dir())
+	if space == vfs.Unlimited {
+		space = unknownSpace
+	}
+	return (space + d.store.DiskUsage()) / 100 * -size
+}
+
+// beginRestart leaves the tier to the next start, if the shutdown was a clean one. The result may be nil.
+func (s *Server) beginRestart() *persist.Restart {
+	if s.tier.store == nil || !s.tier.planned {
+		return nil
+	}
+	defer s.supervisor.working("Saving the keys of the tier")()
+	s.evictor.offloader.Stop()
+	return s.persist.BeginRestart(s.tier.saved)
+}
+
+// planRestart follows a successful saveLast.
+func (s *Server) planRestart(saved bool) {
+	halfOfAScript := s.engine.State.ScriptsMustEnd()
+	s.tier.planned, s.tier.saved = !s.group.Governs() && !halfOfAScript, saved
+}
+
+// close follows the Close of the keyspace.
+func (d *diskTier) close() error {
+	if d.store == nil {
+		return nil
+	}
+	return d.store.Close()
+}
+
+// HasTier reports whether the server has a tier on disk.
+func (s *Server) HasTier() bool { return s.tier.store != nil }
