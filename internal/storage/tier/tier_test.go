@@ -1,0 +1,221 @@
+package tier
+
+import (
+	"errors"
+	"slices"
+	"syscall"
+	"testing"
+	"time"
+
+	"sigrun/internal/sys/vfs"
+	"sigrun/internal/testkit"
+)
+
+// The reader must find the value at its new place, however often that happens.
+func TestPitfallCleaningRacesWithARead(t *testing.T) {
+	r := newRig(t, 8)
+	r.fill(testSegment)
+	ticket := r.tickets[0]
+	moves := 0
+	r.fail(func(op vfs.Op) vfs.Fault {
+		if op.Kind != vfs.OpRead || op.Size > vfs.BlockSize/2 || moves == 3 {
+			return vfs.Fault{}
+		}
+		moves++ // the read is held here, while its segment is cleaned and filled with other values
+		before := r.locate(ticket, 0)
+		r.closeSegment(&r.writer.survivors)
+		if err := r.asWriter(func() error { return r.clean(before.place.segment()) }); err != nil {
+			t.Error(err)
+		}
+		r.closeSegment(&r.writer.fresh)
+		_ = r.write(slices.Repeat([]int{1000}, 20)...)
+		if r.segments[before.place.segment()].generation == before.generation {
+			t.Error("the segment has not been reused")
+		}
+		return vfs.Fault{}
+	})
+	if err := r.read(ticket); err != nil || moves != 3 {
+		t.Errorf("after %d moves: %v", moves, err)
+	}
+}
+
+func TestWriteAmplification(t *testing.T) {
+	r := newRig(t, 204)
+	r.fill(r.Capacity())
+	replace := func() (factor float64) {
+		before, n := r.Stats.WrittenBytes.Load(), len(r.tickets)
+		for range n / 8 {
+			for range 8 {
+				r.deleteAny()
+			}
+			testkit.NoError(t, r.write(slices.Repeat([]int{1000}, 8)...))
+		}
+		return float64(r.Stats.WrittenBytes.Load()-before) / float64(r.Stats.LiveBytes.Load())
+	}
+	replace()
+	if factor := replace(); factor > 2.7 {
+		t.Errorf("a full file writes %.2f bytes for each one that is replaced", factor)
+	}
+
+	r.setLimits(func(l *Limits) { l.MaxSize *= 100 })
+	replace()
+	factor, size := replace(), float64(r.Stats.FileBytes.Load())/float64(r.Stats.LiveBytes.Load())
+	if factor > 1.5 || size > 2.1 {
+		t.Errorf("with room to grow, the file writes %.2f bytes for each, and has %.2f times its values", factor, size)
+	}
+}
+
+func TestFileFollowsItsValues(t *testing.T) {
+	r := newRig(t, 100)
+	r.fill(r.Capacity())
+	for r.Stats.LiveBytes.Load() > 3*testSegment {
+		r.deleteAny()
+	}
+	r.tidy()
+	if segments := r.Stats.FileBytes.Load() / testSegment; segments > 6+spareSegments || r.scanAll() > 0 {
+		t.Errorf("%d segments are left", segments)
+	}
+	for len(r.tickets) > 0 {
+		r.deleteAny()
+	}
+	r.tidy()
+	if info, err := r.mem.Stat("/tier/" + FileName); err != nil || info.Size() != 0 || r.Stats.FileBytes.Load() != 0 {
+		t.Errorf("the file of an empty store has %d bytes: %v", info.Size(), err)
+	}
+}
+
+func TestFullDiskReusesDeadSpace(t *testing.T) {
+	r := newRig(t, 100)
+	r.fill(10 * testSegment)
+	r.failAll(vfs.OpAllocate, vfs.Fault{Err: syscall.ENOSPC})
+	var err error
+	for err == nil {
+		err = r.write(1000, 1000, 1000, 1000)
+	}
+	if !errors.Is(err, syscall.ENOSPC) {
+		t.Fatalf("got %v", err)
+	}
+	for range len(r.tickets) / 2 { // this frees no segment as a whole
+		r.deleteAny()
+	}
+	r.fill(7 * testSegment)
+	if r.scanAll() > 0 {
+		t.Error("values are lost")
+	}
+}
+
+func TestHungDisk(t *testing.T) {
+	r := newRig(t, 8)
+	r.fill(testSegment)
+	r.setLimits(func(l *Limits) { l.Timeout = 2 * tick })
+
+	_, release := r.hold(vfs.OpRead, 1000)
+	if err := r.read(r.tickets[0]); err != ErrTimeout {
+		t.Errorf("a read: %v", err)
+	}
+	if failed := r.scanAll(); failed != len(r.tickets) {
+		t.Errorf("a scan has %d errors", failed)
+	}
+	release()
+
+	held, release := r.hold(vfs.OpWrite, 1000)
+	if err := r.write(1000); err != ErrTimeout {
+		t.Errorf("a write: %v", err)
+	}
+	<-held
+	if err := r.write(1000); err != ErrTimeout || len(held) > 0 {
+		t.Errorf("a write beside the one that hangs: %v", err)
+	}
+	r.setLimits(func(l *Limits) { l.Timeout = time.Hour })
+	release()
+	testkit.Eventually(t, "writes to work", func() bool { return r.write(1000) == nil })
+	if r.scanAll() > 0 {
+		t.Error("values are lost")
+	}
+}
+
+func TestBatchesShareReads(t *testing.T) {
+	r := newRig(t, 8)
+	r.fill(testSegment)
+	first, second := r.NewBatch(), r.NewBatch()
+	first.Add(r.tickets[0])
+	second.Add(r.tickets[0])
+	second.Add(r.tickets[1])
+	first.Wait()
+	if second.Done() {
+		t.Error("a value has arrived that nobody has asked for")
+	}
+	second.Wait()
+	first.Release()
+	third := r.NewBatch()
+	third.Add(r.tickets[0])
+	if !third.Done() || r.Stats.Reads.Load() != 2 {
+		t.Errorf("%d reads", r.Stats.Reads.Load())
+	}
+	second.Release()
+	third.Release()
+}
+
+func TestBatchesWaitForMemory(t *testing.T) {
+	r := newRig(t, 8)
+	r.fill(testSegment)
+	r.setLimits(func(l *Limits) { l.ReadMemory = 1500 })
+	var batches []*Batch
+	for _, ticket := range r.tickets[:5] {
+		b := r.NewBatch()
+		b.Add(ticket)
+		b.Queue()
+		batches = append(batches, b)
+	}
+	r.Submit()
+	batches[2].Release() // its client has left
+	testkit.NoError(t, r.read(r.tickets[9]))
+	for _, b := range slices.Delete(batches, 2, 3) {
+		testkit.Eventually(t, "the next batch", b.Done)
+		if held := r.readBytes.Load(); held > 2000 {
+			t.Errorf("%d bytes are held", held)
+		}
+		b.Release()
+	}
+}
+
+func TestFolderInUse(t *testing.T) {
+	testkit.Slow(t)
+	r := newRig(t, 8)
+	if _, err := Open(Options{FS: r.mem, Dir: "/tier"}); !errors.Is(err, vfs.ErrLocked) {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestResume(t *testing.T) {
+	r := newRig(t, 12)
+	r.churn(300)
+	description, err := r.Keep()
+	testkit.NoError(t, err)
+	var addresses [][]byte
+	for _, ticket := range r.tickets {
+		addresses = append(addresses, r.AppendAddress(nil, ticket))
+	}
+	live := r.Stats.LiveBytes.Load()
+	testkit.NoError(t, r.Close())
+
+	r.open(12)
+	if _, err := r.Resume(description[:3]); err == nil {
+		t.Error("a torn description is accepted")
+	}
+	adoption, err := r.Resume(description)
+	testkit.NoError(t, err)
+	for i, ticket := range r.tickets {
+		if adoption.Adopt(ticket, addresses[i][:len(addresses[i])-1]) == nil {
+			t.Fatal("a torn address is accepted")
+		}
+		testkit.NoError(t, adoption.Adopt(ticket, addresses[i]))
+		if adoption.Adopt(ticket, addresses[i]) == nil {
+			t.Fatal("a ticket is adopted twice")
+		}
+	}
+	adoption.End()
+	if got := r.Stats.LiveBytes.Load(); got != live || r.scanAll() > 0 || r.churn(300) > 0 {
+		t.Errorf("%d of %d bytes are back, with %d errors", got, live, r.Stats.Errors.Load())
+	}
+}
