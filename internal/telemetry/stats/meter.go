@@ -88,7 +88,7 @@ const mostOwn = 4 << 20
 func (m *Meter) Begin() {
 	runtime.GC() // before the first one nobody knows what is in use
 	m.Sample()
-	m.own.Store(min(m.Read().Live, mostOwn))
+	m.own.Add(min(m.Read().Live, mostOwn))
 	m.Sample()
 	m.startup.Store(m.used())
 }
@@ -106,7 +106,8 @@ func (m *Meter) LimitedFor(tx *keyspace.Txn) int64 { return m.Limited() + tx.Usa
 // AddModules reports by how many bytes search has grown on the Go heap, or shrunk.
 func (m *Meter) AddModules(bytes int64) { m.modules.Add(bytes) }
 
-// AddOwn reports by how many bytes the server's own structures have grown on the Go heap since Begin, or shrunk.
+// AddOwn reports by how many bytes the server's own structures have grown or shrunk, apart from what Begin finds on the
+// Go heap.
 func (m *Meter) AddOwn(bytes int64) { m.own.Add(bytes) }
 
 // SetScripts reports how many bytes cached scripts and function libraries take.
