@@ -52,6 +52,7 @@ import (
 	"sigrun/internal/storage/keyspace/shardlock"
 	"sigrun/internal/storage/keyspace/waitlist"
 	"sigrun/internal/storage/tier"
+	"sigrun/internal/sys/bigbuf"
 	"sigrun/internal/sys/offheap"
 )
 
@@ -170,6 +171,9 @@ func New(o Options) (*Keyspace, error) {
 // Close gives all memory back to the system. No Txn may be open.
 func (ks *Keyspace) Close() error {
 	ks.trash.close()
+	if ks.Tier != nil {
+		bigbuf.FreeArray(ks.Tier.marks)
+	}
 	dict.ReleaseSeed()
 	if ks.slotted {
 		slottedOpen.Add(-1)

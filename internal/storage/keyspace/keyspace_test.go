@@ -14,6 +14,7 @@ import (
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/eviction"
 	"sigrun/internal/storage/value"
+	"sigrun/internal/testkit"
 )
 
 type fixture struct {
@@ -27,9 +28,14 @@ type fixture struct {
 func newFixture(t testing.TB) *fixture { return openFixture(t, false) }
 
 func openFixture(t testing.TB, slotted bool) *fixture {
+	return openFixtureWith(t, Options{Slotted: slotted})
+}
+
+func openFixtureWith(t testing.TB, o Options) *fixture {
 	t.Helper()
 	c := clock.NewManual(1_000_000_000_000_000)
-	ks, err := New(Options{Databases: 4, Shards: 8, Clock: c, Slotted: slotted})
+	o.Databases, o.Shards, o.Clock = 4, 8, c
+	ks, err := New(o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -198,7 +204,7 @@ func testModel(t *testing.T, f *fixture) {
 	for db := range 4 {
 		f.Select(db)
 		n := 0
-		f.Database().Each(func(o value.Object) {
+		err := f.Database().EachValue(func(o value.Object) {
 			if f.Expiry().Hides(o) {
 				return // expired, but nobody has looked since
 			}
@@ -208,6 +214,7 @@ func testModel(t *testing.T, f *fixture) {
 			}
 			n++
 		})
+		testkit.NoError(t, err)
 		for name, e := range want[db] {
 			if e.expiry >= 0 && e.expiry < f.Now() {
 				delete(want[db], name)

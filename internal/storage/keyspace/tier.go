@@ -6,6 +6,7 @@ import (
 
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/value"
+	"sigrun/internal/sys/bigbuf"
 )
 
 // With a tier, a keyspace holds more values than fit into memory. All keys stay in memory, and only whole values go
@@ -38,6 +39,7 @@ type Tier struct {
 	allowance atomic.Int64  // see Allow
 	period    atomic.Uint32 // see NextPeriod
 	fixed     atomic.Int64  // see Fixed
+	marks     []uint8       // of all shards; see recency
 }
 
 // TierSettings say which values may go cold. The sizes are in bytes.
@@ -55,6 +57,14 @@ func (tr *Tier) Settings() TierSettings { return *tr.settings.Load() }
 
 // InUse reports whether tr is not nil, and any value is cold.
 func (tr *Tier) InUse() bool { return tr != nil && tr.Store.Stats.Values.Load() > 0 }
+
+// ColdBytes is the length of all cold values together, before any compression. It is 0 if tr is nil.
+func (tr *Tier) ColdBytes() int64 {
+	if tr == nil {
+		return 0
+	}
+	return tr.PlainBytes.Load()
+}
 
 // Allow says by how many bytes reads may make the data grow until the next call.
 func (tr *Tier) Allow(bytes int64) { tr.allowance.Store(bytes) }
@@ -123,19 +133,22 @@ func (r *recency) noteWrite(hash uint64) {
 // spares reports whether the hand has to pass over a key.
 func (r *recency) spares(hash uint64) bool { return *r.mark(hash)-r.lap-1 < lapsAfterRead }
 
-// ConfigureTier applies the settings to a keyspace with a tier. It returns the bytes of the Go heap that the tier needs
-// for them. All shards are locked, or not in use yet.
+// ConfigureTier applies the settings to a keyspace with a tier. It returns the bytes of memory that the tier needs for
+// them. All shards are locked, or not in use yet.
 func (ks *Keyspace) ConfigureTier(s TierSettings) (memory int64) {
 	const minMarks, maxMarks = 64, 1 << 26 // of a shard
 	ks.Tier.settings.Store(&s)
 	wanted := min(max(s.Memory/bytesPerMark/int64(len(ks.shards)), minMarks), maxMarks)
 	n := 1 << (bits.Len64(uint64(wanted)) - 1)
-	for _, sh := range ks.shards {
-		if len(sh.recency.marks) != n {
-			sh.recency = recency{marks: make([]uint8, n)}
+	if tr := ks.Tier; len(tr.marks) != n*len(ks.shards) {
+		bigbuf.FreeArray(tr.marks)
+		tr.marks = bigbuf.Array[uint8](nil, n*len(ks.shards))
+		clear(tr.marks)
+		for i, sh := range ks.shards {
+			sh.recency = recency{marks: tr.marks[i*n:][:n]}
 		}
 	}
-	return int64(n * len(ks.shards))
+	return int64(len(ks.Tier.marks))
 }
 
 // mayOffload reports whether o may go cold. It lies in tb, which is the table of a slot or is staged.
