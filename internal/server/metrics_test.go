@@ -3,10 +3,12 @@ package server_test
 import (
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -110,6 +112,29 @@ func TestInfoSigrunIsDocumented(t *testing.T) {
 	for field := range testkit.StartSigrun(t).Dial(t).ReadInfo("sigrun") {
 		if !strings.Contains(string(page), "`"+field+"`") {
 			t.Errorf("docs/reference/metrics.md does not explain %s", field)
+		}
+	}
+}
+
+func TestTierIsDocumented(t *testing.T) {
+	page, err := os.ReadFile(filepath.Join(testkit.Root(t), "docs", "reference", "metrics.md"))
+	testkit.NoError(t, err)
+	port := testkit.FreePort(t)
+	s := testkit.StartSigrun(t, "--metrics-port", strconv.Itoa(port), "--maxmemory", "100mb", "--tier-dir", "tier")
+	wanted := slices.Collect(maps.Keys(s.Dial(t).ReadInfo("tier")))
+	fields := len(wanted)
+	_, text := scrape(t, port, "/metrics")
+	for name := range names(text) {
+		if strings.HasPrefix(name, "sigrun_tier_") {
+			wanted = append(wanted, name)
+		}
+	}
+	if fields == 0 || len(wanted) != 2*fields {
+		t.Errorf("each field should have one metric: %v", wanted)
+	}
+	for _, name := range wanted {
+		if !regexp.MustCompile("`" + name + "[`{]").Match(page) {
+			t.Errorf("docs/reference/metrics.md does not explain %s", name)
 		}
 	}
 }

@@ -47,4 +47,6 @@ var help = map[string]string{
 	"sigrun_quorum_member_last_seen_seconds": "Time since the last message from a member.",
 	"sigrun_quorum_problem":                  "1 while an operator has to repair something; see INFO quorum.",
 	"sigrun_quorum_state":                    "1 for the state that the group is in, and 0 for the others.",
+
+	"sigrun_tier_state": "1 for the state that the tier is in, and 0 for the others.",
 }

@@ -38,6 +38,7 @@ var sections = map[string]func(p *page, name, value string){
 	"Scripting Engines": (*page).engine,
 	"Sentinel":          (*page).sentinel,
 	"Sigrun":            (*page).own,
+	"Tier":              (*page).tier,
 	"TLS":               (*page).certificate,
 }
 

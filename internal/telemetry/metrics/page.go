@@ -77,6 +77,13 @@ func (p *page) add(name string, kind metricType, labels []string, v float64) {
 
 func (p *page) one(name string, kind metricType, v float64) { p.add(name, kind, nil, v) }
 
+// states adds a sample for each state, so that an alert needs no test for absence.
+func (p *page) states(name string, all []string, now string) {
+	for _, state := range all {
+		p.add(name, gauge, labels("state", state), oneIf(state == now))
+	}
+}
+
 // described is one for a metric whose help text is not in the table.
 func (p *page) described(name, text string, kind metricType, v float64) {
 	p.one(name, kind, v)

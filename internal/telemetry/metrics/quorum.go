@@ -19,20 +19,13 @@ var quorumStates = []string{"ok", "forming", "degraded", "no-leader"}
 func (p *page) quorum(name, value string) {
 	switch v, isNumber := valueOf(value); {
 	case name == "quorum_state":
-		p.quorumState(value)
+		p.states("sigrun_quorum_state", quorumStates, value)
 	case name == "quorum_leader":
 		p.one("sigrun_quorum_has_leader", gauge, oneIf(value != ""))
 	case strings.HasPrefix(name, "member"):
 		p.quorumMember(value)
 	case isNumber:
 		p.described("sigrun_"+name, "From the field "+name+" of INFO quorum.", gauge, v)
-	}
-}
-
-// quorumState has a sample for each state, so that an alert needs no test for absence.
-func (p *page) quorumState(now string) {
-	for _, state := range quorumStates {
-		p.add("sigrun_quorum_state", gauge, labels("state", state), oneIf(state == now))
 	}
 }
 
