@@ -21,6 +21,7 @@ import (
 var setups = map[string]func(*rig){
 	"servers":     testServer,
 	"disk":        testDisk,
+	"tier":        testTier,
 	"backups":     testBackups,
 	"replication": testReplication,
 	"sentinel":    testSentinel,
@@ -84,14 +85,56 @@ func testDisk(r *rig) {
 	disk := disks.New(r, 700<<20)
 	n := r.scraped().Start(r, "dir "+disk.Path, "appendonly yes")
 	cache := r.scraped().Start(r, "dir "+disk.Path, `save ""`)
+	tiered := r.scraped().Start(r, "dir "+disk.Path, `save ""`, "dbfilename tiered.rdb", "maxmemory 32mb",
+		"tier-dir "+r.TempDir(), "value-compression no")
+	tiered.Run("SAVE")
 	r.checkHealthy(n)
 
 	r.fires("SigrunDiskAlmostFull", n, func() { n.Run("SETRANGE large 200000000 x") })
+	r.fires("SigrunDiskAlmostFull", tiered, func() {
+		for i := range 200 {
+			tiered.Run("SETRANGE large:%d 1000000 x", i)
+		}
+	})
 	disk.Fill()
 	full := `sigrun_disk_available_bytes{instance="` + instanceOf(cache) + `"} < 2^20`
 	silent := full + " unless (" + r.prometheus.rules()["SigrunDiskAlmostFull"].Query + ")"
 	harness.Await(r, "no alert for a cache that never saves", func() bool { return r.prometheus.has(silent) })
 	disk.Free()
+}
+
+func testTier(r *rig) {
+	start := func(settings ...string) *harness.Node {
+		return r.scraped().With("maxmemory 16mb", "tier-dir tier", "value-compression no").Start(r, settings...)
+	}
+	fill := func(n *harness.Node, prefix string, megabytes int) {
+		for i := range 10 * megabytes {
+			n.Run("SETRANGE %s:%d 100000 x", prefix, i)
+		}
+	}
+	n, crowded := start("tier-max-size 1gb"), start("tier-max-size 1gb")
+	cache := start("tier-max-size 64mb", "maxmemory-policy allkeys-lru") // full, and yet healthy
+	fill(n, "old", 40)
+	fill(cache, "old", 60)
+	cache.AwaitField("tier_state", "full")
+
+	// Keys take much of this server's memory, and the values in use take it beyond 90%.
+	crowded.Run("DEBUG POPULATE 200000")
+	crowded.Run("CONFIG SET maxmemory %d", crowded.Number("used_memory")*100/87)
+	fill(crowded, "old", 10)
+	r.checkHealthy(n)
+	full := `redis_memory_used_bytes{instance="` + instanceOf(crowded) + `"} / redis_memory_max_bytes > 0.9`
+	silent := full + " unless (" + r.prometheus.rules()["SigrunMemoryAlmostFull"].Query + ")"
+	harness.Await(r, "no alert for the memory of a healthy tier", func() bool { return r.prometheus.has(silent) })
+
+	r.fires("SigrunTierKeysFillMemory", crowded, func() { crowded.Run("DEBUG POPULATE 30000 more") })
+	r.fires("SigrunTierAlmostFull", n, func() { n.Run("CONFIG SET tier-max-size 64mb") })
+	n.Run("CONFIG SET tier-max-size 1gb tier-timeout 100")
+	n.Run("DEBUG TIER COLD old:0")
+	n.Run("DEBUG TIER DELAY 1000")
+	r.firesUnder("SigrunTierErrors", n, func() { n.Try("GET", "old:0") })
+	testkit.NoError(r, unix.Prlimit(n.Process.Pid, unix.RLIMIT_FSIZE, &unix.Rlimit{}, nil))
+	r.firesUnder("SigrunTierFailing", n, func() { n.Run("CONFIG SET maxmemory 8mb") })
 }
 
 // testBackups serves the metrics of node_exporter and kube-state-metrics itself, because it cannot wait for a day.

@@ -25,11 +25,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has restarted at least three times in half an hour."
           description: Read the end of its previous log. If the kernel killed it, lower maxmemory or give it more memory.
+      # A server with a tier keeps its memory almost full. The group sigrun-tier watches it instead.
       - alert: SigrunMemoryAlmostFull
         expr: |-
           (redis_memory_used_bytes{job=~"sigrun.*"} - redis_mem_not_counted_for_eviction_bytes{job=~"sigrun.*"})
           / (redis_memory_max_bytes{job=~"sigrun.*"} > 0) > 0.9
           and on (job, instance) redis_instance_info{job=~"sigrun.*",maxmemory_policy="noeviction"}
+          unless sigrun_tier_capacity_bytes{job=~"sigrun.*"} > 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -95,13 +97,50 @@ groups:
       # A snapshot or an AOF rewrite needs room for another copy of the data. The extra 512 MiB leave time to react.
       - alert: SigrunDiskAlmostFull
         expr: |-
-          sigrun_disk_available_bytes{job=~"sigrun.*"} < redis_memory_used_bytes{job=~"sigrun.*"} + 512 * 2^20
+          sigrun_disk_available_bytes{job=~"sigrun.*"} < 512 * 2^20 + (
+            redis_memory_used_bytes{job=~"sigrun.*"} + sigrun_tier_plain_bytes{job=~"sigrun.*"}
+            or redis_memory_used_bytes{job=~"sigrun.*"})
           and (redis_aof_enabled{job=~"sigrun.*"} == 1 or redis_rdb_saves_total{job=~"sigrun.*"} > 0)
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has only {{ $value | humanize1024 }}B of disk space left for its data directory."
           description: Free some space or enlarge the volume. A snapshot or an AOF rewrite needs room for a second copy of the data.
+
+  # A cache that fills its tier or its memory just evicts keys. So those alerts apply only with noeviction.
+  - name: sigrun-tier
+    rules:
+      - alert: SigrunTierFailing
+        expr: sigrun_tier_state{job=~"sigrun.*",state="failing"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot write to its tier, so it evicts keys or rejects writes at maxmemory."
+          description: Check the log for the cause. Free space on the disk of tier-dir, or repair it. The server then recovers by itself.
+      - alert: SigrunTierErrors
+        expr: rate(sigrun_tier_errors_total{job=~"sigrun.*"}[5m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: The tier of {{ $labels.instance }} has failed reads or writes.
+          description: Check the disk and the log. If a key stays unreadable, delete it or set it again, because it makes snapshots fail.
+      - alert: SigrunTierAlmostFull
+        expr: |-
+          sigrun_tier_live_bytes{job=~"sigrun.*"} / (sigrun_tier_capacity_bytes{job=~"sigrun.*"} > 0) > 0.9
+          and on (job, instance) redis_instance_info{job=~"sigrun.*",maxmemory_policy="noeviction"}
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its tier, and eviction is disabled."
+          description: Raise tier-max-size, or delete data; PREFIXES shows what is in the tier. For a cache, set maxmemory-policy.
+      - alert: SigrunTierKeysFillMemory
+        expr: |-
+          sigrun_tier_state{job=~"sigrun.*",state="keys-fill-memory"} == 1
+          and on (job, instance) redis_instance_info{job=~"sigrun.*",maxmemory_policy="noeviction"}
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Data that cannot go to the tier almost fills the memory of {{ $labels.instance }}, and eviction is disabled.
+          description: Raise maxmemory, or delete data; PREFIXES shows what is in memory. A larger tier does not help.
 
   # A server cannot tell whether a backup was stored, so these alerts watch the backup job. Both expect a daily backup.
   - name: sigrun-backups
