@@ -33,11 +33,13 @@ type prefixOptions struct {
 	depth           int
 	count           int // rows beneath each row
 	withKeys        bool
+	withCold        bool // the server has a tier
 	maxAge, timeout time.Duration
 }
 
 func parsePrefixes(c *command.Ctx) (prefixOptions, error) {
 	o := prefixOptions{Query: prefixes.Query{DB: c.Tx.DB(), Separator: ":"}, depth: 2, count: usual}
+	o.withCold = c.Tx.Keyspace().Tier != nil
 	o.Generation.Watch(c.Tx)
 	a := c.Args(1)
 	for a.More() {
@@ -134,12 +136,12 @@ func (o *prefixOptions) reply(w *resp.Writer, r *prefixes.Result) {
 			total.Add(row.Counts)
 		}
 	}
-	w.Map(6)
+	w.Map(3 + o.countFields())
 	w.BulkString("complete")
 	w.Bool(r.Complete)
 	w.BulkString("progress")
 	w.Double(math.Floor(r.Progress*1e4) / 1e4)
-	replyCounts(w, total)
+	o.replyCounts(w, total)
 
 	w.BulkString("prefixes")
 	mark, n := w.Mark(), 0
@@ -164,14 +166,14 @@ func (o *prefixOptions) reply(w *resp.Writer, r *prefixes.Result) {
 }
 
 func (o *prefixOptions) replyRow(w *resp.Writer, row *prefixes.Row) {
-	fields := 5
+	fields := 2 + o.countFields()
 	if o.withKeys {
 		fields++
 	}
 	w.Map(fields)
 	textField(w, "prefix", row.Prefix)
 	intField(w, "depth", int64(row.Depth))
-	replyCounts(w, row.Counts)
+	o.replyCounts(w, row.Counts)
 	if !o.withKeys {
 		return
 	}
@@ -182,9 +184,20 @@ func (o *prefixOptions) replyRow(w *resp.Writer, row *prefixes.Row) {
 	}
 }
 
-func replyCounts(w *resp.Writer, c prefixes.Counts) {
+// countFields is how many fields replyCounts writes.
+func (o *prefixOptions) countFields() int {
+	if o.withCold {
+		return 4
+	}
+	return 3
+}
+
+func (o *prefixOptions) replyCounts(w *resp.Writer, c prefixes.Counts) {
 	intField(w, "keys", c.Keys)
 	intField(w, "memory", c.Memory)
+	if o.withCold {
+		intField(w, "cold", c.Cold)
+	}
 	intField(w, "no-ttl", c.NoTTL)
 }
 

@@ -46,6 +46,27 @@ func TestPrefixesAgreeWithMemoryUsage(t *testing.T) {
 	}
 }
 
+func TestPrefixesCountColdValuesApart(t *testing.T) {
+	n := harness.Sigrun.Start(t, "maxmemory 100mb", "tier-dir tier")
+	n.Do("MSET", "cold:1", strings.Repeat("v", 5000), "hot:1", strings.Repeat("v", 1000))
+	n.Run("DEBUG TIER COLD cold:1")
+	cold, hot := n.Run("MEMORY USAGE cold:1").Int(), n.Run("MEMORY USAGE hot:1").Int()
+
+	r := n.Run("PREFIXES DEPTH 1")
+	rows := part(r, "prefixes")
+	got := fmt.Sprint(column(rows, "prefix"), column(rows, "memory"), column(rows, "cold"), part(r, "cold").Int())
+	if want := fmt.Sprintf("[cold: hot:] [%d %d] [5000 0] 5000", cold-5000, hot); got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+	large := part(n.Run("PREFIXES MINMEMORY 5000 WITHKEYS"), "prefixes").Elems
+	if len(large) != 2 || part(part(large[1], "largest"), "cold:1").Int() != cold {
+		t.Errorf("MINMEMORY and WITHKEYS do not agree with MEMORY USAGE: %v", large)
+	}
+	if reads := n.Number("tier_reads") + n.Number("tier_sync_reads"); reads != 0 {
+		t.Errorf("it has read %d values", reads)
+	}
+}
+
 func TestPrefixesOptionsAndRights(t *testing.T) {
 	n := harness.Sigrun.Start(t, "databases 5000")
 	n.Run("SET elsewhere v")

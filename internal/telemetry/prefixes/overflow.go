@@ -3,12 +3,12 @@ package prefixes
 import "hash/crc32"
 
 // overflow finds the large prefixes among those that a tree has no room for. It spreads them over buckets, and holds a
-// majority vote in each, weighted by memory (Boyer and Moore, "MJRTY", 1991).
+// majority vote in each, weighted by size (Boyer and Moore, "MJRTY", 1991).
 type overflow [512]candidate
 
 type candidate struct {
 	hash uint32
-	lead int64  // a lower bound of the prefix's memory
+	lead int64  // a lower bound of the prefix's size
 	name []byte // of one of its keys
 }
 
@@ -17,19 +17,19 @@ func hashOf(parent *node, label []byte) uint32 {
 	return crc32.Update(parent.hash, crc32.IEEETable, label)
 }
 
-func (o *overflow) vote(hash uint32, name []byte, memory int64) {
+func (o *overflow) vote(hash uint32, name []byte, size int64) {
 	c := &o[hash%uint32(len(o))]
 	switch {
 	case c.hash == hash:
-		c.lead += memory
-	case c.lead >= memory:
-		c.lead -= memory
+		c.lead += size
+	case c.lead >= size:
+		c.lead -= size
 	default:
-		*c = candidate{hash, memory - c.lead, append(c.name[:0], name...)}
+		*c = candidate{hash, size - c.lead, append(c.name[:0], name...)}
 	}
 }
 
-// A prefix is large from one part in so many of all memory.
+// A prefix is large from one part in so many of all bytes.
 const largeShare = 50
 
 // ForRecount returns nil unless t has counted a large prefix as Other. It then returns an empty tree with room for all
@@ -38,7 +38,7 @@ func (t *Tree) ForRecount() *Tree {
 	if t.isRecount {
 		return nil
 	}
-	large := t.root.Memory / largeShare
+	large := t.root.Size() / largeShare
 	next := &Tree{separator: t.separator, isRecount: true}
 	next.copyLarge(&next.root, &t.root, 0, large)
 	needed := false
@@ -57,7 +57,7 @@ func (t *Tree) ForRecount() *Tree {
 // copyLarge adds empty copies of the large nodes beneath from.
 func (t *Tree) copyLarge(to, from *node, level int, large int64) {
 	for label, child := range from.children {
-		if child.Memory > large {
+		if child.Size() > large {
 			t.copyLarge(t.addChild(to, level, []byte(label)), child, level+1, large)
 		}
 	}

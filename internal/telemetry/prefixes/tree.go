@@ -29,21 +29,26 @@ const (
 // Counts describes a set of keys.
 type Counts struct {
 	Keys   int64
-	Memory int64 // bytes, as MEMORY USAGE counts them
+	Memory int64 // bytes in memory
+	Cold   int64 // bytes of the values in the tier, before compression
 	NoTTL  int64 // keys that never expire
 }
+
+// Size is the bytes that MEMORY USAGE counts. Prefixes and keys are ranked by it, so that going cold changes no rank.
+func (c *Counts) Size() int64 { return c.Memory + c.Cold }
 
 // Add adds the counts of another set.
 func (c *Counts) Add(o Counts) {
 	c.Keys += o.Keys
 	c.Memory += o.Memory
+	c.Cold += o.Cold
 	c.NoTTL += o.NoTTL
 }
 
 // Key is one of the largest keys of a row.
 type Key struct {
 	Name   string
-	Memory int64
+	Memory int64 // as MEMORY USAGE counts it
 }
 
 // Row is a node of a tree. If its prefix ends in the separator, it is a folder. Otherwise it describes whole names.
@@ -96,13 +101,13 @@ func (n *node) literalFolder(rest []byte) *node {
 // NewTree returns an empty tree. separator must not be empty.
 func NewTree(separator string) *Tree { return &Tree{separator: []byte(separator)} }
 
-// Add counts a key of so many bytes. It does not keep name.
-func (t *Tree) Add(name []byte, memory int64, expires bool) {
-	one := Counts{Keys: 1, Memory: memory}
+// Add counts a key with so many bytes in memory and in the tier. It does not keep name.
+func (t *Tree) Add(name []byte, memory, cold int64, expires bool) {
+	one := Counts{Keys: 1, Memory: memory, Cold: cold}
 	if !expires {
 		one.NoTTL = 1
 	}
-	t.rank(t.count(name[:min(len(name), MaxName)], one), name, memory)
+	t.rank(t.count(name[:min(len(name), MaxName)], one), name, one.Size())
 }
 
 // count adds to the nodes on the path of a name, and returns the last.
@@ -125,7 +130,7 @@ func (t *Tree) count(name []byte, c Counts) *node {
 			n = t.addChild(n, level, t.label)
 		default:
 			if !hasVoted {
-				t.overflow.vote(hashOf(n, t.label), name, c.Memory)
+				t.overflow.vote(hashOf(n, t.label), name, c.Size())
 				hasVoted = true
 			}
 			n, isFolder = t.other(n, level, isFolder)
@@ -207,7 +212,7 @@ func (t *Tree) rank(n *node, name []byte, memory int64) {
 	}
 }
 
-// Rows returns a copy of the tree. Each row comes before its children, and siblings are ordered by memory, the
+// Rows returns a copy of the tree. Each row comes before its children, and siblings are ordered by size, the
 // largest first.
 func (t *Tree) Rows() []Row { return t.root.appendChildren(nil, "", 1) }
 
@@ -219,7 +224,7 @@ func (n *node) appendChildren(rows []Row, prefix string, depth int) []Row {
 		}
 	}
 	slices.SortFunc(labels, func(a, b string) int {
-		return cmp.Or(cmp.Compare(n.children[b].Memory, n.children[a].Memory), cmp.Compare(a, b))
+		return cmp.Or(cmp.Compare(n.children[b].Size(), n.children[a].Size()), cmp.Compare(a, b))
 	})
 	for _, label := range labels {
 		child := n.children[label]

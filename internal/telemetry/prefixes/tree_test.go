@@ -40,7 +40,7 @@ func TestTreeCountsLikeAModel(t *testing.T) {
 		keys := rapid.SliceOfDistinct(names, rapid.ID).Draw(t, "keys")
 		tree, model := NewTree(separator), map[string][]Key{}
 		for i, key := range keys {
-			tree.Add([]byte(key), int64(i), false)
+			tree.Add([]byte(key), int64(i), 0, false)
 			parts := strings.SplitAfter(strings.ReplaceAll(Shape(key, separator), tag, "TAG"), separator)
 			for depth := 1; depth <= min(len(parts), MaxDepth); depth++ {
 				prefix := strings.ReplaceAll(strings.Join(parts[:depth], ""), "TAG", tag)
@@ -91,9 +91,9 @@ func TestTreeIsBoundedAndLosesNoKey(t *testing.T) {
 		for range i % 9 {
 			name = "bushy:" + word() + ":" + strings.TrimPrefix(name, "bushy:")
 		}
-		tree.Add([]byte(name+strings.Repeat("z", i%2*400)), 1, true)
+		tree.Add([]byte(name+strings.Repeat("z", i%2*400)), 1, 0, true)
 	}
-	tree.Add([]byte("late:huge"), 1<<30, true)
+	tree.Add([]byte("late:huge"), 1<<30, 0, true)
 
 	rows := tree.Rows()
 	if first := rows[0]; first.Prefix != "late:" || first.Keys != 1 {
@@ -127,7 +127,7 @@ func TestHashTagsAreNotSplit(t *testing.T) {
 		"{" + strings.Repeat("long:", 20) + "}":  {"{id}"},
 	} {
 		tree := NewTree(":")
-		tree.Add([]byte(key), 1, false)
+		tree.Add([]byte(key), 1, 0, false)
 		var got []string
 		for _, row := range tree.Rows() {
 			got = append(got, row.Prefix)

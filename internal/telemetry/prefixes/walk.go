@@ -20,7 +20,7 @@ type Query struct {
 	Match      string // a glob pattern; "" for all keys
 	Type       string // as TYPE names it; "" for all
 	NoTTL      bool   // only keys that never expire
-	MinMemory  int64  // bytes
+	MinMemory  int64  // bytes, as MEMORY USAGE counts them
 }
 
 // Result is what a walk has counted so far. It never changes.
@@ -76,6 +76,7 @@ type scan struct {
 type copiedKey struct {
 	nameLen int
 	memory  int64
+	cold    int64
 	expires bool
 }
 
@@ -98,14 +99,14 @@ func (s *scan) copyKeys(t *keyspace.Txn) (stalled bool) {
 		if t.Expiry().Hides(o) || !s.selects(o) {
 			return
 		}
-		memory := int64(s.sizeOf(o))
-		if memory < s.MinMemory {
+		size, cold := int64(s.sizeOf(o)), int64(o.ColdLength())
+		if size < s.MinMemory {
 			return
 		}
 		name := o.Rec.Key()
 		name = name[:min(len(name), maxMatched+1)] // enough to show that it is too long
 		s.names = append(s.names, name...)
-		s.copied = append(s.copied, copiedKey{len(name), memory, o.Rec.HasExpiry()})
+		s.copied = append(s.copied, copiedKey{len(name), size - cold, cold, o.Rec.HasExpiry()})
 	})
 }
 
@@ -140,7 +141,7 @@ func (s *scan) count() *Result {
 	names := s.names
 	for _, k := range s.copied {
 		if name := names[:k.nameLen]; s.selectsName(name) {
-			s.tree.Add(name, k.memory, k.expires)
+			s.tree.Add(name, k.memory, k.cold, k.expires)
 		}
 		names = names[k.nameLen:]
 	}

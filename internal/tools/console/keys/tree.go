@@ -21,6 +21,7 @@ type Folder struct {
 	Prefix   gateway.Bytes `json:"prefix"`
 	Keys     int64         `json:"keys"`
 	Memory   int64         `json:"memory"`
+	Cold     int64         `json:"cold"`
 	NoTTL    int64         `json:"noTTL"`
 	Largest  []Key         `json:"largest,omitempty"`
 	Children []*Folder     `json:"children,omitempty"`
@@ -164,7 +165,7 @@ func (p *part) countByScan(ctx context.Context, g *gateway.Gateway) error {
 			return err
 		}
 		for _, k := range found {
-			p.tree.Add([]byte(k.Name), k.Memory, k.expires)
+			p.tree.Add([]byte(k.Name), k.Memory, 0, k.expires)
 		}
 	}
 	if p.done() {
@@ -210,6 +211,7 @@ func parsePrefixes(r client.Reply) prefixes.Result {
 	for _, e := range r.Field("prefixes").Elems {
 		row := prefixes.Row{Prefix: e.Field("prefix").Text, Depth: int(e.Field("depth").Int())}
 		row.Keys, row.Memory, row.NoTTL = e.Field("keys").Int(), e.Field("memory").Int(), e.Field("no-ttl").Int()
+		row.Cold = e.Field("cold").Int()
 		largest := e.Field("largest")
 		for i := 0; i < len(largest.Elems); i += 2 {
 			row.Largest = append(row.Largest, prefixes.Key{Name: largest.At(i).Text, Memory: largest.At(i + 1).Int()})
@@ -262,6 +264,7 @@ func (f *Folder) add(row prefixes.Row, progress float64) {
 	}
 	f.Keys += estimate(row.Keys)
 	f.Memory += estimate(row.Memory)
+	f.Cold += estimate(row.Cold)
 	f.NoTTL += estimate(row.NoTTL)
 	for _, k := range row.Largest {
 		f.Largest = append(f.Largest, Key{Name: gateway.Bytes(k.Name), Memory: k.Memory})

@@ -11,9 +11,9 @@ import (
 func partOf(users int, progress float64) *part {
 	tree := prefixes.NewTree(":")
 	for range users {
-		tree.Add([]byte("user:1"), 10, false)
+		tree.Add([]byte("user:1"), 10, 0, false)
 	}
-	tree.Add([]byte("huge"), 1000, true)
+	tree.Add([]byte("huge"), 1000, 0, true)
 	return &part{Result: prefixes.Result{Rows: tree.Rows(), Progress: progress, Complete: progress == 1}}
 }
 
