@@ -19,6 +19,11 @@ var rules = []struct {
 }{
 	{"loading", "", loading},
 	{"memory-full", "keys", memoryFull},
+	{"tier-failing", "reference?topic=tier-dir", tierFailing},
+	{"tier-full", "settings?q=tier-max-size", tierFull},
+	{"keys-fill-memory", "keys", keysFillMemory},
+	{"tier-errors", "", tierErrors},
+	{"tier-buffered", "reference?topic=tier-dir", tierBuffered},
 	{"evicting", "keys", evicting},
 	{"more-memory", "settings?q=maxmemory", moreMemory},
 	{"better-policy", "settings?q=maxmemory-policy", betterPolicy},
@@ -53,8 +58,8 @@ func loading(f *facts) *Finding {
 }
 
 func memoryFull(f *facts) *Finding {
-	used, limit := f.info.Int("used_memory")-f.info.Int("mem_not_counted_for_evict"), f.info.Int("maxmemory")
-	if limit == 0 || f.canEvict() {
+	used, limit := f.limitedMemory(), f.info.Int("maxmemory")
+	if limit == 0 || f.canEvict() || f.hasTier() {
 		return nil
 	}
 	const evidence = "%s of %s is in use, and the %s policy cannot evict any key. Raise maxmemory or delete keys."
@@ -62,7 +67,7 @@ func memoryFull(f *facts) *Finding {
 	left, grows := f.secondsToGrow(limit - used)
 	isNear := used >= limit/100*85
 	switch {
-	case used >= limit/100*99:
+	case f.isAtMemoryLimit():
 		return found(Critical, "Memory is full, so writes fail.", evidence, args...)
 	case grows && (isNear || left < 3600):
 		return found(Warning, "At this rate, memory will be full in "+duration(left)+". Writes will then fail.",
@@ -72,6 +77,13 @@ func memoryFull(f *facts) *Finding {
 	}
 	return nil
 }
+
+// limitedMemory is the bytes that count towards maxmemory.
+func (f *facts) limitedMemory() int64 {
+	return f.info.Int("used_memory") - f.info.Int("mem_not_counted_for_evict")
+}
+
+func (f *facts) isAtMemoryLimit() bool { return f.limitedMemory() >= f.info.Int("maxmemory")/100*99 }
 
 func (f *facts) canEvict() bool {
 	policy := f.info["maxmemory_policy"]

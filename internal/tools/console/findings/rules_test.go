@@ -40,6 +40,10 @@ func metric(name string, at func(second int) int) client.Reply {
 
 const now = 100_000
 
+func tier(text string) facts {
+	return facts{info: fields("used_memory:950000 tier_state:ok tier_direct_io:1 tier_capacity_bytes:1000 " + text)}
+}
+
 // Each case changes a healthy server. Those without a rule come close to one, and must find nothing.
 var cases = []struct {
 	rule, text string
@@ -52,6 +56,18 @@ var cases = []struct {
 	{"", "", facts{info: fields("used_memory:900000 maxmemory_policy:volatile-lru db0:keys=1,expires=1")}},
 	{"memory-full", "full in 10 minutes", facts{metrics: metric("memory", func(s int) int { return 1000 * s })}},
 	{"", "", facts{metrics: metric("memory", func(s int) int { return 10_000 * min(s, 30) })}},
+	{"", "", tier("used_memory:1000001 tier_live_bytes:800")},
+	{"memory-full", "nearly full", tier("tier_state:full tier_capacity_bytes:0")},
+	{"tier-failing", "cannot write", tier("tier_state:failing maxmemory_policy:allkeys-lru")},
+	{"tier-full", "nearly full", tier("tier_live_bytes:900")},
+	{"tier-full", "Writes will fail when", tier("tier_state:full")},
+	{"tier-full", "Writes fail", tier("tier_state:full used_memory:1000001")},
+	{"", "", tier("tier_state:full tier_live_bytes:1000 maxmemory_policy:allkeys-lru")},
+	{"keys-fill-memory", "Writes will fail", tier("tier_state:keys-fill-memory")},
+	{"keys-fill-memory", "writes fail", tier("tier_state:keys-fill-memory used_memory:1000001")},
+	{"keys-fill-memory", "evicts keys", tier("tier_state:keys-fill-memory maxmemory_policy:allkeys-lru")},
+	{"tier-errors", "startup: 2.", tier("tier_errors:2")},
+	{"tier-buffered", "direct I/O", tier("tier_direct_io:0")},
 	{"evicting", "202 in the last", facts{metrics: metric("evicted", func(int) int { return 2 })}},
 	{"more-memory", "twice the memory you would hit 97%",
 		facts{info: fields("sigrun_hit_ratio:0.9100 sigrun_hit_ratio_2x_memory:0.9712")}},

@@ -97,3 +97,10 @@ export const clientList = (text) =>
     .map((line) => parts(line, ' '));
 
 export const sum = (list, of) => list.reduce((total, item) => total + Number(of(item) ?? 0), 0);
+
+/** Returns the keys in all databases, from the fields of INFO. */
+export const keyCount = (info) =>
+  sum(
+    Object.keys(info).filter((name) => /^db\d+$/.test(name)),
+    (db) => parts(info[db]).keys,
+  );

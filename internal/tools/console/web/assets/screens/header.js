@@ -31,13 +31,15 @@ function vitals(status, address) {
   const limit = Number(info.maxmemory);
   const link = info.quorum_state ?? info.master_link_status;
   const isWell = link === 'ok' || link === 'up';
+  const isTight = info.used_memory > 0.9 * limit && info.tier_state !== 'ok'; // a tier keeps memory nearly full
   return [
     badge(role(status, address), 'accent'),
     link && badge(`${info.quorum_state ? 'group' : 'link'} ${link}`, isWell ? 'good' : 'bad'),
     h('span.muted', status.version),
     info.instantaneous_ops_per_sec && h('span', h('b', compact(info.instantaneous_ops_per_sec)), ' ops/s'),
     info.used_memory && h('span', h('b', size(info.used_memory)), limit ? ` of ${size(limit)}` : ' with no limit'),
-    limit > 0 && meter(info.used_memory / limit, info.used_memory > 0.9 * limit ? 'warn' : ''),
+    limit > 0 && meter(info.used_memory / limit, isTight ? 'warn' : ''),
+    info.tier_state && h('span', h('b', size(info.tier_live_bytes)), ' on disk'),
   ];
 }
 
@@ -45,7 +47,7 @@ function vitals(status, address) {
 function trouble({ info, trouble }) {
   if (info.loading === '1') return `The server is loading its data: ${info.loading_loaded_perc ?? 0}%.`;
   if (trouble.startsWith('BUSY')) return `A script is blocking all clients. ${trouble}`;
-  const isFull = info.maxmemory > 0 && Number(info.used_memory) > info.maxmemory;
+  const isFull = info.maxmemory > 0 && Number(info.used_memory) > info.maxmemory && info.tier_state !== 'ok';
   return trouble || (isFull && info.maxmemory_policy === 'noeviction' ? 'Memory is full, so writes fail.' : '');
 }
 

@@ -1,6 +1,6 @@
 // Is the server well, and was it last night?
 
-import { failed, isUnknownCommand, must, orElse, parts, record, sum } from '../lib/api.js';
+import { failed, isUnknownCommand, keyCount, must, orElse, parts, record } from '../lib/api.js';
 import { chart, Cursor } from '../lib/chart.js';
 import { h } from '../lib/dom.js';
 import { compact, count, duration, micros, percent, size } from '../lib/format.js';
@@ -8,6 +8,7 @@ import { state } from '../lib/view.js';
 import { badge, column, eventTable, figures, live, note, numbers, panel, table, timeWindow } from '../lib/widgets.js';
 import { clusterReport, clusterTotals, nodePanel } from './cluster.js';
 import { isSharded } from './header.js';
+import { tierPanel } from './tier.js';
 
 const levels = [
   ['note', ''],
@@ -38,12 +39,6 @@ function findings(view, report) {
     report.unchecked.map((why) => note(`Not checked: ${why}`)),
   ];
 }
-
-const keyCount = (info) =>
-  sum(
-    Object.keys(info).filter((name) => /^db\d+$/.test(name)),
-    (db) => parts(info[db]).keys,
-  );
 
 async function summary() {
   const { info } = await state.status;
@@ -175,12 +170,13 @@ async function isInCluster(view) {
 async function health(view) {
   const inCluster = await isInCluster(view);
   const ofNode = live(view, summary, 2);
+  const tier = (await state.status).info.tier_state && tierPanel(view);
   if (inCluster) {
     const ofCluster = live(view, () => wholeCluster(view), 10);
-    return h('.stack', h('h1', 'Cluster'), ofCluster, h('h1', `Node ${view.node}`), ofNode);
+    return h('.stack', h('h1', 'Cluster'), ofCluster, h('h1', `Node ${view.node}`), ofNode, tier);
   }
   const found = live(view, async () => findings(view, await view.post('findings')), 10);
-  return h('.stack', ofNode, panel('Findings', found));
+  return h('.stack', ofNode, panel('Findings', found), tier);
 }
 
 export function overview(view) {

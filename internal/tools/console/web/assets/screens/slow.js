@@ -184,7 +184,7 @@ const bigKeys = async (view) =>
     [
       ...keyColumns(view),
       numbers('Length', (row) => row.elements, count),
-      numbers('Memory', (row) => row.memory, size),
+      numbers((await state.status).info.tier_state ? 'Size in memory or on disk' : 'Memory', (row) => row.memory, size),
     ],
     'The background scan has not found any big keys yet.',
   );

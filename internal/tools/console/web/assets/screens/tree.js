@@ -10,8 +10,11 @@ const orders = {
   Prefix: (a, b) => (a.prefix < b.prefix ? -1 : 1),
   Keys: (a, b) => b.keys - a.keys,
   Memory: (a, b) => b.memory - a.memory,
+  'On disk': (a, b) => b.cold - a.cold,
   'No TTL': (a, b) => b.noTTL / b.keys - a.noTTL / a.keys,
 };
+
+const sizeOf = (folder) => folder.memory + folder.cold;
 
 /** How many new keys one request for more looks for. */
 const batch = 50;
@@ -124,7 +127,7 @@ export class Tree {
       const expanded = this.#expanded.get(folder.prefix) ?? parent.children.length === 1;
       const activate = () => this.#expanded.set(folder.prefix, !expanded);
       const label = data(folder.prefix);
-      yield { id: `folder ${folder.prefix}`, label, memory: folder.memory, level, folder, expanded, activate };
+      yield { id: `folder ${folder.prefix}`, label, level, folder, expanded, activate };
       if (expanded) yield* folder.children ? this.#rowsOf(folder, level + 1) : this.#keysOf(folder, level + 1);
     }
   }
@@ -146,9 +149,23 @@ export class Tree {
     this.#draw();
   }
 
+  get #hasCold() {
+    return this.#tree.root.cold > 0;
+  }
+
+  /** The server says where the bytes of a folder are. Of a key in a folder, it gives only their sum. */
+  #drawSizes({ folder, memory }, about) {
+    if (folder) {
+      return [h('td.number', about + size(folder.memory)), this.#hasCold && h('td.number', about + size(folder.cold))];
+    }
+    if (!this.#hasCold) return h('td.number', memory !== undefined && size(memory));
+    return memory !== undefined && h('td.number', { colspan: 2 }, `${size(memory)} in total`);
+  }
+
   #drawRow(row, isFocused) {
-    const { folder, memory } = row;
+    const { folder } = row;
     const about = folder && !this.#tree.complete ? '≈ ' : '';
+    const colspan = this.#hasCold && !folder && !('name' in row) && 3; // "Show more" needs the room
     const attributes = {
       tabindex: isFocused ? 0 : -1,
       'aria-level': row.level,
@@ -159,11 +176,11 @@ export class Tree {
     return h(
       'tr',
       attributes,
-      h('td.wide', { style: { paddingLeft: `${row.level * 16 - 6}px` } }, row.label),
+      h('td.wide', { colspan, style: { paddingLeft: `${row.level * 16 - 6}px` } }, row.label),
       h('td.number', 'name' in row ? typeBadge(this.#types.get(row.name)) : folder && about + count(folder.keys)),
-      h('td.number', memory !== undefined && about + size(memory)),
-      h('td', folder && meter(memory / this.#tree.root.memory)),
-      h('td.number', folder && percent((100 * folder.noTTL) / folder.keys)),
+      this.#drawSizes(row, about),
+      h('td.share', folder && meter(sizeOf(folder) / sizeOf(this.#tree.root))),
+      h('td.number.no-ttl', folder && percent((100 * folder.noTTL) / folder.keys)),
       h('td', row.expanded !== undefined && folderButton(this, folder.prefix, isFocused)),
     );
   }
@@ -188,8 +205,9 @@ export class Tree {
           heading('Prefix', ''),
           heading('Keys', 'number'),
           heading('Memory', 'number'),
-          h('th'),
-          heading('No TTL', 'number'),
+          this.#hasCold && heading('On disk', 'number'),
+          h('th.share'),
+          heading('No TTL', 'number.no-ttl'),
           h('th', { 'aria-label': 'Actions' }),
         ),
       ),
@@ -205,7 +223,7 @@ export class Tree {
     if (complete && !this.#counting) {
       return [
         h('h2', plural(root.keys, 'key')),
-        size(root.memory),
+        this.#hasCold ? `${size(sizeOf(root))} in total` : size(root.memory),
         missing.length > 0 ? 'some nodes are missing' : 'all counted',
       ];
     }
