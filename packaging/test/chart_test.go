@@ -61,6 +61,9 @@ func TestChartRefusesUnsafeValues(t *testing.T) {
 		"auth.enabled=true,auth.aclUsers.default.permissions=+get":                            "a password",
 		"auth.enabled=true,auth.aclUsers.default.permissions=+get,auth.usersExistingSecret=s": "+@all",
 
+		"tier.enabled=true,tier.size=300Mi": "too small",
+		"tier.enabled=true,tier.size=20GB":  "size",
+
 		"quorum.enabled=true":                               "needs dataStorage.enabled",
 		group + "replica.enabled=true":                      "cannot be combined with replica.enabled",
 		group + "quorum.members=4":                          "3, 5 or 7",

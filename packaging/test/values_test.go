@@ -55,6 +55,25 @@ func TestChartsMaxmemory(t *testing.T) {
 	}
 }
 
+func TestChartsTier(t *testing.T) {
+	t.Parallel()
+	const emptyDir, request, claim = "emptyDir: {sizeLimit: 10Gi}", `"ephemeral-storage":"10Gi"`, "storage: 10Gi"
+	for mode, sets := range map[string]int{chart + "/values.yaml": 1, quorumValues: 1, "testdata/existing.yaml": 2} {
+		args := []string{"-f", mode, "--set=tier.enabled=true,tier.size=10Gi"}
+		scratch := output(t, render(args...))
+		wantCounts(t, scratch, map[string]int{
+			"tier-dir /tier\n": 1, "tier-max-size 8960mb\n": 1, "mountPath: /tier": sets,
+			emptyDir: sets, request: sets, claim: 0,
+		})
+		claimed := output(t, render(append(args, "--set=tier.persistent=true,tier.className=ssd")...))
+		wantCounts(t, claimed, map[string]int{
+			"mountPath: /tier": sets, emptyDir: 0, request: 0, claim: sets, "storageClassName: ssd": sets,
+		})
+		output(t, validation(t, scratch+"\n"+claimed))
+	}
+	wantCounts(t, output(t, render()), map[string]int{"tier": 0})
+}
+
 func TestChartsAlerts(t *testing.T) {
 	t.Parallel()
 	jobs := map[string]string{"podMonitor": "default/cache-sigrun", "serviceMonitor": "cache-sigrun-metrics"}

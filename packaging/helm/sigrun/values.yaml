@@ -52,6 +52,20 @@ dataStorage:
   labels: {}
   annotations: {}
 
+# A tier for each server: values beyond maxmemory go to a volume, which should be on a local SSD.
+# The tier is no copy of the data. Snapshots and the AOF still hold all values, so size dataStorage for them.
+tier:
+  enabled: false
+  # The size of the volume. tier-max-size is 90% of it, less resources.limits.memory for the keys that a shutdown
+  # leaves there. Values can fill three quarters of tier-max-size.
+  size: 20Gi
+  # By default the volume is an emptyDir, and the pod requests its size as ephemeral-storage.
+  # A claim outlasts the pod, so a server with its own data volume restarts faster. A quorum member does not.
+  # Kubernetes does not allow adding or changing a claim in an upgrade. Delete the StatefulSets first, with
+  # "kubectl delete --cascade=orphan".
+  persistent: false
+  className: "" # of the claim
+
 # Without auth, every pod that can reach the service can read and delete all data.
 # Passwords reach the server as files, never as environment variables or arguments.
 auth:

@@ -84,12 +84,28 @@ that was founded with names in the headless service has to keep those.
 {{- if $isHeadless }}{{ $name }}-headless.{{ end }}{{ .Release.Namespace }}.svc
 {{- end }}
 
+{{/* A quantity of Kubernetes in MiB. */}}
+{{- define "sigrun.mebibytes" -}}
+{{- $unit := regexFind "[A-Za-z]*$" . }}
+{{- $units := dict "m" 1e-3 "" 1 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 0x1p10 "Mi" 0x1p20 "Gi" 0x1p30 "Ti" 0x1p40 }}
+{{- div (mulf (trimSuffix $unit .) (get $units $unit)) $units.Mi }}
+{{- end }}
+
 {{/* The memory limit of a server's container in MiB, or 0 if there is none. */}}
 {{- define "sigrun.memoryLimit" -}}
-{{- $limit := (.Values.resources).limits | default dict | dig "memory" 0 | toString }}
-{{- $unit := regexFind "[A-Za-z]*$" $limit }}
-{{- $units := dict "m" 1e-3 "" 1 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 0x1p10 "Mi" 0x1p20 "Gi" 0x1p30 "Ti" 0x1p40 }}
-{{- div (mulf (trimSuffix $unit $limit) (get $units $unit)) $units.Mi }}
+{{- include "sigrun.mebibytes" ((.Values.resources).limits | default dict | dig "memory" 0 | toString) }}
+{{- end }}
+
+{{/*
+The value of tier-max-size. A percentage would not do, because the free space of an emptyDir is that of the node.
+A tenth of the volume is left to the file system. A shutdown also writes what is in memory there, for the next start.
+*/}}
+{{- define "sigrun.tierMaxSize" -}}
+{{- $mebibytes := sub (div (mul 9 (include "sigrun.mebibytes" .Values.tier.size)) 10) (include "sigrun.memoryLimit" .) }}
+{{- if lt $mebibytes 64 }}
+{{- fail "tier.size is too small: it should be several times resources.limits.memory" }}
+{{- end }}
+{{- $mebibytes }}mb
 {{- end }}
 
 {{/*

@@ -13,6 +13,10 @@ data:
     # With the default of 256mb, the buffer for one slow replica could fill a small pod.
     client-output-buffer-limit replica {{ div . 8 | min 256 }}mb 64mb 60
     {{- end }}
+    {{- if .Values.tier.enabled }}
+    tier-dir /tier
+    tier-max-size {{ include "sigrun.tierMaxSize" . }}
+    {{- end }}
     metrics-port {{ .Values.metrics.port }}
     metrics-bind * -::*
     {{- if .Values.auth.enabled }}

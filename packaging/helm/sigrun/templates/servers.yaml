@@ -29,7 +29,15 @@
 {{- $_ := set $secrets "quorum" (tpl $v.quorum.existingSecret $ | default (print $name "-quorum")) }}
 {{- end }}
 
+{{- $claimsTier := and $v.tier.enabled $v.tier.persistent }}
+{{- $resources := $v.resources }}
+{{- if and $v.tier.enabled (not $claimsTier) }}
+{{- /* The scheduler does not look at the sizeLimit of an emptyDir. */}}
+{{- $resources = merge (deepCopy ($resources | default dict)) (dict "requests" (dict "ephemeral-storage" $v.tier.size)) }}
+{{- end }}
+
 {{- range $sets }}
+{{- $claimsData := and .size (not .claim) }}
 {{- $env := deepCopy $v.env }}
 {{- if $secrets.existing }}
 {{- $_ := set $env "SIGRUN_REQUIREPASS_FILE" (include "sigrun.passwordFile" (list $v.auth "default")) }}
@@ -108,10 +116,13 @@ spec:
             preStop:
               sleep: {seconds: {{ . }}}
           {{- end }}
-          resources: {{ toJson $v.resources }}
+          resources: {{ toJson $resources }}
           securityContext: {{ toJson $v.securityContext }}
           volumeMounts:
             - {name: data, mountPath: /data{{ with .subPath }}, subPath: {{ quote . }}{{ end }}}
+            {{- if $v.tier.enabled }}
+            - {name: tier, mountPath: /tier}
+            {{- end }}
             - {name: config, mountPath: /config, readOnly: true}
             {{- if $v.quorum.enabled }}
             - {name: members, mountPath: /members, readOnly: true}
@@ -129,16 +140,22 @@ spec:
         {{- range $volume, $secret := $secrets }}
         - {name: {{ $volume }}, secret: {secretName: {{ $secret }}, defaultMode: 0440}}
         {{- end }}
+        {{- if and $v.tier.enabled (not $claimsTier) }}
+        - {name: tier, emptyDir: {sizeLimit: {{ $v.tier.size }}}}
+        {{- end }}
         {{- with $v.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}
   {{- if .claim }}
         - {name: data, persistentVolumeClaim: {claimName: {{ .claim }}}}
   {{- else if not .size }}
         - {name: data, emptyDir: {}}
-  {{- else }}
+  {{- end }}
+  {{- if or $claimsData $claimsTier }}
   {{- with .retention }}
   persistentVolumeClaimRetentionPolicy: {{ toJson . }}
   {{- end }}
   volumeClaimTemplates:
+  {{- end }}
+  {{- if $claimsData }}
     - metadata:
         name: data
         {{- include "sigrun.given" (pick . "labels" "annotations") | indent 8 }}
@@ -146,6 +163,16 @@ spec:
         accessModes: {{ toJson .accessModes }}
         resources: {requests: {storage: {{ .size }}}}
         {{- with .storageClass }}
+        storageClassName: {{ . }}
+        {{- end }}
+  {{- end }}
+  {{- if $claimsTier }}
+    - metadata:
+        name: tier
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources: {requests: {storage: {{ $v.tier.size }}}}
+        {{- with $v.tier.className }}
         storageClassName: {{ . }}
         {{- end }}
   {{- end }}
