@@ -41,7 +41,7 @@ To back up:
 To verify:
   --id ID                 use this backup instead of the newest
   --all                   verify all backups
-` + storeUsage
+` + tierUsage + storeUsage
 
 const restoreUsage = `Usage: %[1]s STORE --dir DIR [OPTION]...      restore into the directory of a stopped server
        %[1]s STORE --target URL [OPTION]...   restore into a running server, group or cluster
@@ -49,7 +49,7 @@ const restoreUsage = `Usage: %[1]s STORE --dir DIR [OPTION]...      restore into
   --id ID                 use this backup instead of the newest
   --replace               with --dir, move existing data aside; with --target, delete all existing data
   --skip-types A,B        omit these data types: names that TYPE returns, "functions" and "search"
-
+` + tierUsage + `
 Into a directory:
   --dbfilename dump.rdb   the name of the RDB file
   --rdb-version N         the RDB version: 14 for Redis 8.8, 12 for 7.4, 10 for 7.0, 80 for Valkey 9
@@ -62,6 +62,8 @@ Into a server:
   --target-cacert FILE    CA certificate; for a client certificate, add --target-cert and --target-key
   --sentinel NAME         restore into the primary NAME; --target is then a Sentinel
 ` + storeUsage
+
+const tierUsage = "  --tier-dir DIR          for a backup larger than memory: keep its data in DIR while working\n"
 
 const storeUsage = `
 STORE is a directory or s3://bucket/prefix. S3 uses AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_REGION.
@@ -214,6 +216,7 @@ func (c *storeCommand) list(ctx context.Context) error {
 
 func (c *storeCommand) verify(ctx context.Context) error {
 	c.flags.Func("id", "", c.setID)
+	c.flags.StringVar(&c.backups.TierDir, "tier-dir", "", "")
 	all := c.flags.Bool("all", false, "")
 	if err := c.parse(); err != nil {
 		return err
@@ -227,10 +230,11 @@ func (c *storeCommand) verify(ctx context.Context) error {
 func (c *storeCommand) restore(ctx context.Context) error {
 	var target seedFlags
 	target.define(c.flags, "target", "")
-	dir := restore.Directory{FS: vfs.OS(""), Out: c.backups.Out}
+	dir := restore.Directory{FS: vfs.OS(""), Loader: c.backups.Loader()}
 	c.flags.Func("id", "", c.setID)
 	c.flags.StringVar(&dir.Path, "dir", "", "")
 	c.flags.StringVar(&dir.FileName, "dbfilename", "dump.rdb", "")
+	c.flags.StringVar(&dir.TierDir, "tier-dir", "", "")
 	c.flags.IntVar(&dir.Shard, "shard", 0, "")
 	c.flags.BoolVar(&dir.Replace, "replace", false, "")
 	c.flags.IntVar(&dir.RDBVersion, "rdb-version", 0, "")
@@ -257,7 +261,7 @@ func (c *storeCommand) restore(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		into = restore.Servers{Target: seed, Replace: dir.Replace, SkipTypes: dir.SkipTypes, Out: dir.Out}.Restore
+		into = restore.Servers{Target: seed, Replace: dir.Replace, Loader: dir.Loader}.Restore
 	}
 	c.backups.Replaces = dir.Replace
 	b, err := c.backups.Newest(ctx)

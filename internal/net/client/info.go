@@ -54,6 +54,12 @@ func (i Info) Keys() (total int64) {
 // Offset returns the replication offset, in bytes.
 func (i Info) Offset() int64 { return i.Int("master_repl_offset") }
 
+// ColdBytes is the memory that the values in the server's tier on disk would take. It is 0 without a tier.
+func (i Info) ColdBytes() int64 { return i.Int("tier_plain_bytes") }
+
+// TierCapacity is how many bytes of values the server's tier on disk can hold. It is 0 without a tier.
+func (i Info) TierCapacity() int64 { return i.Int("tier_capacity_bytes") }
+
 // IsReplica reports whether the server has a primary.
 func (i Info) IsReplica() bool { return i["role"] == "slave" }
 

@@ -23,6 +23,7 @@ type Selection struct {
 	Out   report.Printer
 	// Replaces says that the backup will replace data. Newest then fails where it would warn.
 	Replaces bool
+	TierDir  string // see restore.Loader
 }
 
 // find returns at least one backup, in the order of archive.List. One without a readable manifest matches any name.
@@ -126,7 +127,7 @@ func (s Selection) VerifyNewest(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return restore.Verify(ctx, b, s.Out)
+	return s.Loader().Verify(ctx, b)
 }
 
 // VerifyAll loads each finished backup that the user may read into a scratch server, and returns all failures.
@@ -144,7 +145,10 @@ func (s Selection) VerifyAll(ctx context.Context) error {
 			s.Out.Warn("skipping %s, because it is %v", b.ID, b.Problem)
 			continue
 		}
-		err = errors.Join(err, restore.Verify(ctx, b, s.Out))
+		err = errors.Join(err, s.Loader().Verify(ctx, b))
 	}
 	return err
 }
+
+// Loader returns how the selected backups are loaded.
+func (s Selection) Loader() restore.Loader { return restore.Loader{TierDir: s.TierDir, Out: s.Out} }

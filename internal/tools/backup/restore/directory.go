@@ -35,8 +35,7 @@ type Directory struct {
 	// RDBVersion is one that the setting rdb-version takes. 0 is the newest that both Valkey and Redis read, if the
 	// data allows that, and otherwise the backup's own.
 	RDBVersion int
-	SkipTypes  Types
-	Out        report.Printer
+	Loader
 }
 
 // Restore fills the directory from b, and creates it if necessary. It deletes no data.

@@ -26,7 +26,7 @@ func (d Directory) stageSnapshot(ctx context.Context, b *archive.Backup, path st
 	}
 
 	// Only a server reads all versions, and knows the type of each key.
-	s, err := load(ctx, b, shard, d.SkipTypes, d.Out)
+	s, err := d.load(ctx, b, shard)
 	if err != nil {
 		return 0, err
 	}
@@ -35,7 +35,7 @@ func (d Directory) stageSnapshot(ctx context.Context, b *archive.Backup, path st
 		return 0, err
 	}
 	return s.skipped, d.writeSnapshot(path, func(use func(io.Reader) error) error {
-		file, err := vfs.Open(s.files, scratchFile)
+		file, err := vfs.Open(s.files, s.snapshotPath())
 		if err != nil {
 			return err
 		}

@@ -6,7 +6,6 @@ import (
 	"strconv"
 
 	"sigrun/internal/base/clock"
-	"sigrun/internal/sys/vfs"
 	"sigrun/internal/tools/backup/report"
 	"sigrun/internal/tools/backup/shards"
 	"sigrun/internal/tools/migrate/remote"
@@ -31,15 +30,19 @@ func memoryFor(t *target, sizes []shardSize) (needed int64) {
 	return needed
 }
 
-// checkMemory compares what each target would get with its maxmemory.
+// checkMemory compares what each target would get with its maxmemory and its tier.
 func (r *run) checkMemory(ctx context.Context, sizes []shardSize) error {
 	for _, t := range r.targets {
 		needed, limit := t.Info.Int("used_memory_startup")+memoryFor(t, sizes), t.Info.Int("maxmemory")
-		if limit == 0 || needed <= limit {
+		onDisk := t.Info.TierCapacity()
+		if limit == 0 || needed <= limit+onDisk {
 			continue
 		}
 		tooLarge := fmt.Errorf("the backup needs about %s on %s, and maxmemory allows %s",
 			report.Bytes(needed), t.Conn.Addr, report.Bytes(limit))
+		if onDisk > 0 {
+			return fmt.Errorf("%w; its tier holds another %s", tooLarge, report.Bytes(onDisk))
+		}
 		if !t.compresses(ctx) {
 			return tooLarge
 		}
@@ -62,7 +65,7 @@ func (t *target) compresses(ctx context.Context) bool {
 // rehearse copies a target's part of the backup into a scratch server with the same maxmemory. Nothing else tells how
 // much compression saves, because the server trains its dictionaries on the data as it arrives.
 func (r *run) rehearse(ctx context.Context, t *target, maxMemory int64) error {
-	s, err := startScratch(vfs.NewMem(), r.backup.Total().Databases, clock.Real)
+	s, err := startScratch(inMemory(), r.backup.Total().Databases, clock.Real)
 	if err != nil {
 		return err
 	}
@@ -84,7 +87,7 @@ func (r *run) rehearse(ctx context.Context, t *target, maxMemory int64) error {
 		if !t.takesKeysOf(shard) {
 			continue
 		}
-		source, err := load(ctx, r.backup, i, r.SkipTypes, r.Out)
+		source, err := r.load(ctx, r.backup, i)
 		if err != nil {
 			return err
 		}

@@ -11,13 +11,14 @@ import (
 )
 
 // Verify loads each shard of b into a scratch server, one after the other.
-func Verify(ctx context.Context, b *archive.Backup, out report.Printer) error {
+func (l Loader) Verify(ctx context.Context, b *archive.Backup) error {
+	out := l.Out
 	if err := check(ctx, b, out); err != nil {
 		return err
 	}
 	var loaded int64
 	for i := range b.Shards {
-		s, err := load(ctx, b, i, nil, out)
+		s, err := l.load(ctx, b, i)
 		if err != nil {
 			return err
 		}

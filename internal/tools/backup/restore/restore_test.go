@@ -15,7 +15,7 @@ import (
 	"sigrun/internal/tools/backup/store"
 )
 
-var quiet = report.Printer{Out: io.Discard, Err: io.Discard, Clock: clock.Real}
+var quiet = Loader{Out: report.Printer{Out: io.Discard, Err: io.Discard, Clock: clock.Real}}
 
 // backupOf returns a backup of one cluster shard, with sound checksums.
 func backupOf(t *testing.T, file string) *archive.Backup {
@@ -31,8 +31,8 @@ func backupOf(t *testing.T, file string) *archive.Backup {
 
 func TestVerifyLoadsValues(t *testing.T) {
 	const head, tail = "REDIS0009\x02\x01k\x02", "\xff\x00\x00\x00\x00\x00\x00\x00\x00" // a set of two
-	testkit.NoError(t, Verify(t.Context(), backupOf(t, head+"\x01a\x01b"+tail), quiet))
-	err := Verify(t.Context(), backupOf(t, head+"\x01a\x01a"+tail), quiet)
+	testkit.NoError(t, quiet.Verify(t.Context(), backupOf(t, head+"\x01a\x01b"+tail)))
+	err := quiet.Verify(t.Context(), backupOf(t, head+"\x01a\x01a"+tail))
 	if err == nil || !strings.Contains(err.Error(), "cannot load") {
 		t.Errorf("a set with one member twice: got %v", err)
 	}
@@ -55,7 +55,7 @@ func TestFailureLeavesDirectoryAsItWas(t *testing.T) {
 			left--
 			return f
 		})
-		d := Directory{FS: faulty, Path: "/restored", FileName: "dump.rdb", Replace: true, Out: quiet}
+		d := Directory{FS: faulty, Path: "/restored", FileName: "dump.rdb", Replace: true, Loader: quiet}
 		failure := d.Restore(t.Context(), b)
 		reached = left < 0
 
@@ -83,7 +83,7 @@ func TestSnapshotOfAnyNameIsData(t *testing.T) {
 		testkit.NoError(t, vfs.WriteFileAtomic(disk, "/my.db", []byte(header+"old"), 0o600))
 		testkit.NoError(t, vfs.WriteFileAtomic(disk, "/redis.env", []byte("REDIS_PORT=6379"), 0o600))
 		var warnings strings.Builder
-		d := Directory{FS: disk, Path: "/", FileName: "dump.rdb", Out: quiet}
+		d := Directory{FS: disk, Path: "/", FileName: "dump.rdb", Loader: quiet}
 		d.Out.Err = &warnings
 		if err := d.Restore(t.Context(), backupOf(t, header)); err == nil || !strings.Contains(err.Error(), "(my.db)") {
 			t.Fatalf("%s: got %v", header, err)

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
+	"path/filepath"
 	"strconv"
 	"time"
 
@@ -22,64 +24,118 @@ import (
 )
 
 const (
-	scratchFile    = "/dump.rdb"
+	scratchFile    = "dump.rdb"
 	scratchTimeout = time.Hour // no network is in between
+	// scratchMemory is the maxmemory of a scratch server with a tier. A load goes on if the keys alone take more.
+	scratchMemory = "256mb"
 )
 
-// scratch is a server inside this process, with the data of one shard. It has no socket, and its files are in memory.
+// Loader says how the shards of a backup are loaded into scratch servers.
+type Loader struct {
+	SkipTypes Types
+	// TierDir is a folder for the files of those servers, and for their tier on disk. If it is empty, they keep all
+	// that in memory.
+	TierDir string
+	Out     report.Printer
+}
+
+// scratch is a server inside this process, with the data of one shard. It has no socket.
 type scratch struct {
 	*remote.Conn
+	workspace
 	server  *server.Server
-	files   vfs.FS
 	skipped int64 // keys that were left out because of their types
+}
+
+// workspace is where a scratch server has its files.
+type workspace struct {
+	files  vfs.FS
+	dir    string
+	onDisk bool
+}
+
+func inMemory() workspace { return workspace{files: vfs.NewMem(), dir: "/"} }
+
+func (l Loader) newWorkspace() (workspace, error) {
+	if l.TierDir == "" {
+		return inMemory(), nil
+	}
+	dir, err := os.MkdirTemp(l.TierDir, "sigrun-restore-")
+	if err == nil {
+		dir, err = filepath.Abs(dir)
+	}
+	if err != nil {
+		return workspace{}, fmt.Errorf("cannot write to --tier-dir %s: %s", l.TierDir, vfs.Reason(err))
+	}
+	return workspace{files: vfs.OS(""), dir: dir, onDisk: true}, nil
+}
+
+func (w workspace) snapshotPath() string { return filepath.Join(w.dir, scratchFile) }
+
+func (w workspace) discard() {
+	if w.onDisk {
+		_ = os.RemoveAll(w.dir) // what remains does no harm, and the folder's name explains it
+	}
 }
 
 // load starts a scratch server from shard i of b, without the types to skip. Its clock stands still, so that the data
 // does not change while it is copied. The caller must close it.
-func load(ctx context.Context, b *archive.Backup, i int, skip Types, out report.Printer) (*scratch, error) {
-	files := vfs.NewMem()
-	f, err := vfs.Create(files, scratchFile, 0o600)
+func (l Loader) load(ctx context.Context, b *archive.Backup, i int) (*scratch, error) {
+	w, err := l.newWorkspace()
 	if err != nil {
 		return nil, err
 	}
-	defer f.Close()
-	size := b.Shards[i].RDBSize
-	if err := f.Truncate(size); err != nil { // growing step by step would take several times the memory
+	if err := l.extract(ctx, b, i, w); err != nil {
+		w.discard()
 		return nil, err
 	}
-	meter := out.Meter(fmt.Sprintf("Loading shard %d", i+1), report.Bytes, size)
-	if err := b.Extract(ctx, i, io.MultiWriter(f, meter)); err != nil {
-		return nil, err
-	}
-	s, err := startScratch(files, b.Total().Databases, clock.NewManual(clock.Real.Wall()))
+	s, err := startScratch(w, b.Total().Databases, clock.NewManual(clock.Real.Wall()))
 	if err != nil {
+		w.discard()
 		return nil, fmt.Errorf("Sigrun cannot load shard %d of %s: %w", i+1, b.ID, err)
 	}
-	if err := s.remove(ctx, skip); err != nil {
+	if err := s.remove(ctx, l.SkipTypes); err != nil {
 		s.close()
 		return nil, err
 	}
 	return s, nil
 }
 
-func startScratch(files vfs.FS, databases int, now clock.Clock) (*scratch, error) {
+func (l Loader) extract(ctx context.Context, b *archive.Backup, i int, w workspace) error {
+	f, err := vfs.Create(w.files, w.snapshotPath(), 0o600)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	size := b.Shards[i].RDBSize
+	if err := f.Truncate(size); err != nil { // growing step by step would take several times the memory
+		return err
+	}
+	meter := l.Out.Meter(fmt.Sprintf("Loading shard %d", i+1), report.Bytes, size)
+	return b.Extract(ctx, i, io.MultiWriter(f, meter))
+}
+
+func startScratch(w workspace, databases int, now clock.Clock) (*scratch, error) {
 	const usualDatabases = 16
 	cfg := config.New(config.Options{
-		FS: config.Files(files), WorkDir: "/", Version: version.Valkey, Memory: server.Memory,
+		FS: config.Files(w.files), WorkDir: w.dir, Version: version.Valkey, Memory: server.Memory,
 	})
 	err := errors.Join(
 		cfg.Assign(config.Port, "0"),
 		cfg.Assign(config.Save, ""),
 		cfg.Assign(config.Databases, strconv.Itoa(max(databases, usualDatabases))),
 	)
+	if w.onDisk {
+		err = errors.Join(err, cfg.Assign(config.TierDir, w.dir), cfg.Assign(config.MaxMemory, scratchMemory))
+	}
 	if err != nil {
 		return nil, err
 	}
-	engine, err := server.Start(server.Options{Config: cfg, FS: files, Clock: now, Driver: netio.DriverNet})
+	engine, err := server.Start(server.Options{Config: cfg, FS: w.files, Clock: now, Driver: netio.DriverNet})
 	if err != nil {
 		return nil, err
 	}
-	s := &scratch{server: engine, files: files}
+	s := &scratch{server: engine, workspace: w}
 	s.Conn = &remote.Conn{Endpoint: client.Endpoint{Addr: "the backup"}, Timeout: scratchTimeout, Dialer: s.dial}
 	if n := engine.Persist().Modules.LeftOut(); n > 0 {
 		s.close()
@@ -97,4 +153,5 @@ func (s *scratch) close() {
 	s.Conn.Close()
 	_ = s.server.Close() // it has nothing to save
 	s.server.Wait()
+	s.discard()
 }

@@ -13,10 +13,9 @@ import (
 // Servers restores into a running server, quorum group or cluster, whose shards may differ from the backup's. It loads
 // each shard of the backup into a scratch server, and copies from there with ordinary writes.
 type Servers struct {
-	Target    shards.Seed
-	Replace   bool // delete the data that the target has
-	SkipTypes Types
-	Out       report.Printer
+	Target  shards.Seed
+	Replace bool // delete the data that the target has
+	Loader
 }
 
 // Restore copies b to the target. Its error says if the target has been changed.
@@ -102,7 +101,7 @@ func (r *run) copyShards(ctx context.Context) (err error) {
 }
 
 func (r *run) copyShard(ctx context.Context, i int) error {
-	source, err := load(ctx, r.backup, i, r.SkipTypes, r.Out)
+	source, err := r.load(ctx, r.backup, i)
 	if err != nil {
 		return err
 	}

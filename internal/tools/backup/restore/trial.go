@@ -75,16 +75,17 @@ func (t *target) tryFlush(ctx context.Context) error {
 }
 
 func (t *trial) tryShard(ctx context.Context, i int, meter *report.Meter) error {
-	source, err := load(ctx, t.backup, i, t.SkipTypes, t.Out)
+	source, err := t.load(ctx, t.backup, i)
 	if err != nil {
 		return err
 	}
 	defer source.close()
-	info, err := source.Info(ctx, "memory")
+	info, err := source.Info(ctx, "default")
 	if err != nil {
 		return err
 	}
-	size := shardSize{memory: info.Int("used_memory_dataset"), payloads: map[*target]int64{}}
+	memory := info.Int("used_memory_dataset") + info.ColdBytes()
+	size := shardSize{memory: memory, payloads: map[*target]int64{}}
 	t.sizes = append(t.sizes, size)
 
 	for _, to := range t.targets {
