@@ -150,7 +150,13 @@ func (im *importer) room() int64 {
 }
 
 // fits reports whether the snapshot is likely to fit beside the old data.
-func (t *transfer) fits() bool { return !t.im.cramped && max(t.head.usedMem, t.Size) < t.im.room() }
+func (t *transfer) fits() bool {
+	needed := max(t.head.usedMem, t.Size)
+	if tier := t.opt.Keyspace.Tier; tier != nil {
+		needed -= max(tier.Store.Room(), 0)
+	}
+	return !t.im.cramped && needed < t.im.room()
+}
 
 // watchRoom returns a function that fails when memory runs out after all.
 func (im *importer) watchRoom() func() error {

@@ -108,7 +108,8 @@ func (r *Restart) Finish(closeErr error) {
 		return
 	}
 	m := r.m
-	r.note.Tier, r.note.Data = m.fingerprint(m.tierPath(tier.FileName)), m.fingerprint(m.tierPath(restartDataName))
+	r.note.Tier = m.fingerprint(m.tierPath(tier.FileName))
+	r.note.Data = m.fingerprint(m.tierPath(restartDataName))
 	if r.snapshot {
 		r.note.Snapshot = m.fingerprint(m.rdbPath())
 	}

@@ -66,6 +66,19 @@ func (tr *Tier) ColdBytes() int64 {
 	return tr.PlainBytes.Load()
 }
 
+// ResetCounts sets the figures that only grow to 0. tr may be nil.
+func (tr *Tier) ResetCounts() {
+	if tr == nil {
+		return
+	}
+	s := &tr.Store.Stats
+	for _, count := range []*atomic.Int64{
+		&tr.Offloaded, &tr.Recalled, &tr.SyncReads, &s.Reads, &s.WrittenBytes, &s.CleanedBytes, &s.Errors,
+	} {
+		count.Store(0)
+	}
+}
+
 // Allow says by how many bytes reads may make the data grow until the next call.
 func (tr *Tier) Allow(bytes int64) { tr.allowance.Store(bytes) }
 

@@ -240,7 +240,7 @@ func isLoopback(s Side) bool {
 
 // capacity compares the source's memory and databases with the target's limits.
 func (c *checker) capacity() {
-	limit := cmp.Or(c.dst.info.Int("maxmemory"), c.dst.info.Int("total_system_memory"))
+	limit := cmp.Or(c.dst.info.Int("maxmemory"), c.dst.info.Int("total_system_memory")) + c.dst.info.TierCapacity()
 	if limit > 0 && c.Source.Memory > limit {
 		c.warn("The data may not fit: the source uses %s and the target has %s.",
 			megabytes(c.Source.Memory), megabytes(limit))

@@ -260,14 +260,15 @@ func (r *replicator) cutOver(ctx context.Context) error {
 
 // checkTargetMemory fails if the target is over its maxmemory. A replica ignores that limit, but a primary does not.
 func (r *replicator) checkTargetMemory(ctx context.Context) error {
-	memory, err := r.Target.Info(ctx, "memory")
+	memory, err := r.Target.Info(ctx, "default")
 	if err != nil {
 		return err
 	}
 	used := memory.Int("used_memory") - memory.Int("mem_not_counted_for_evict")
 	limit := memory.Int("maxmemory")
 	slack := limit / 100 // a full cache hovers around its limit
-	if limit > 0 && used > limit+slack {
+	canOffload := memory["tier_state"] == "ok"
+	if limit > 0 && used > limit+slack && !canOffload {
 		return fmt.Errorf("the target uses %s, and would evict keys or refuse writes; raise its maxmemory",
 			megabytes(used))
 	}

@@ -116,7 +116,7 @@ func (s *survey) summary(addr string) Summary {
 	sum := Summary{
 		Address:   addr,
 		Keys:      s.info.Keys(),
-		Memory:    s.info.Int("used_memory"),
+		Memory:    s.info.Int("used_memory") + s.info.ColdBytes(),
 		Libraries: len(s.libraries.Elems),
 		Search:    len(s.search.Objects),
 	}
