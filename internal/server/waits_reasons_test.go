@@ -82,6 +82,8 @@ var waitReasons = []waitReason{
 	{name: "waitaof", about: "WAITAOF for a replica", arrange: waitForAck("WAITAOF 0 1 "), timed: true},
 	{name: "migrate", about: "MIGRATE to a slow target", arrange: waitForTarget, timed: true},
 	{name: "save", about: "SAVE to a slow disk", arrange: waitForDisk, races: []string{"shutdown"}},
+	{name: "cold", about: "APPEND to a cold value", configure: configureTier, arrange: waitForValue, timed: true},
+	{name: "offload", about: "SET above maxmemory, with a tier", configure: configureTier, arrange: waitForOffload},
 }
 
 // later returns an event that sends a command. A server that has been demoted may refuse it.
@@ -283,11 +285,36 @@ func waitForMemory(r *waitRig) arrangedWait {
 	return arrangedWait{line: "JSON.GET k", event: others.Close}
 }
 
-func waitForDisk(r *waitRig) arrangedWait {
+func (r *waitRig) holdDisk() (release func()) {
 	r.diskHold.Lock()
-	release := sync.OnceFunc(r.diskHold.Unlock)
+	release = sync.OnceFunc(r.diskHold.Unlock)
 	r.t.Cleanup(release)
-	return arrangedWait{"SAVE", release, func() bool {
+	return release
+}
+
+func configureTier(*testing.T, vfs.FS) []string {
+	return []string{"tier-dir", "/tier", "tier-timeout", "3600000", "maxmemory", "100mb", "value-compression", "no"}
+}
+
+func waitForValue(r *waitRig) arrangedWait {
+	r.look.MustDo("SETRANGE", "k", "999", "x")
+	r.look.MustDo("DEBUG", "TIER", "COLD")
+	millis, _ := strconv.Atoi(r.millis)
+	r.look.MustDo("CONFIG", "SET", "tier-timeout", strconv.Itoa(max(millis, 100))) // the least that it takes
+	return arrangedWait{"APPEND k y", r.holdDisk(), r.returns("STRLEN k", "1001")}
+}
+
+func waitForOffload(r *waitRig) arrangedWait {
+	for i := range 60 {
+		r.look.MustDo("SETRANGE", strconv.Itoa(i), "500000", "x")
+	}
+	release := r.holdDisk()
+	r.look.MustDo("CONFIG", "SET", "maxmemory", "20mb")
+	return arrangedWait{"SET k v", release, r.returns("EXISTS k", "1")}
+}
+
+func waitForDisk(r *waitRig) arrangedWait {
+	return arrangedWait{"SAVE", r.holdDisk(), func() bool {
 		_, err := r.fs.Stat("/dump.rdb")
 		return err == nil
 	}}

@@ -25,6 +25,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
 	"sigrun/internal/net/netio"
+	"sigrun/internal/storage/tier"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
 )
@@ -99,7 +100,7 @@ type waitRig struct {
 	rows   waitRows
 
 	millis   string                     // the timeout for the wait, which passes only in the cell "timeout"
-	diskHold sync.RWMutex               // while it is locked, no snapshot file opens
+	diskHold sync.RWMutex               // while it is locked, no snapshot file opens, and the tier hangs
 	pinged   atomic.Pointer[netio.Conn] // the server's end of the connection that sent the last PING
 
 	client  *testkit.Client // the one that waits
@@ -112,7 +113,8 @@ type waitRig struct {
 func startWaitRig(t *testing.T, reason waitReason, rows waitRows) *waitRig {
 	r := &waitRig{reason: reason, rows: rows, millis: "3600000", answer: func() string { return "-" }}
 	disk := vfs.NewFaulty(vfs.NewMem(), func(op vfs.Op) vfs.Fault {
-		if op.Kind == vfs.OpOpen && strings.Contains(op.Path, "temp-") {
+		opensSnapshot := op.Kind == vfs.OpOpen && strings.Contains(op.Path, "temp-")
+		if opensSnapshot || strings.HasSuffix(op.Path, tier.FileName) {
 			r.diskHold.RLock()
 			defer r.diskHold.RUnlock()
 		}
