@@ -200,6 +200,7 @@ func (e *Engine) PublishChanges() {
 func (e *Engine) ResetStats() {
 	e.Stats.Reset()
 	e.Keyspace.Forecast.ResetCounts()
+	e.Keyspace.Tier.ResetCounts()
 	e.Sessions.Counts.Reset()
 	e.Slow.HandOvers.Store(0)
 	e.Slow.Yields.Store(0)

@@ -88,7 +88,12 @@ func (d *diskTier) start(goal func() int64) *offload.Offloader {
 	if !d.store.Direct() {
 		how = "through the page cache, because its file system has no direct I/O"
 	}
-	if d.fs == s.opt.FS {
+	switch {
+	case d.fs != s.opt.FS: // only a test's
+	case d.store.Capacity() == 0 && d.size < 0:
+		s.opt.Logf(logs.Warning, "The disk of tier-dir %s is too full to hold any values. Free some space there, "+
+			"and then set tier-max-size.", d.store.Dir())
+	default:
 		s.opt.Logf(logs.Notice, "The tier in %s can hold %d MB of values, %s.",
 			d.store.Dir(), d.store.Capacity()>>20, how)
 	}
@@ -148,7 +153,7 @@ func (d *diskTier) maxSize() int64 {
 	switch {
 	case size >= 0:
 		return size
-	case size == unchanged:
+	case size == unchanged && d.store.Capacity() > 0:
 		return d.store.Limits().MaxSize
 	}
 	const unknownSpace = 64 << 30 // for a system that does not say what is free

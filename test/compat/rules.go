@@ -215,7 +215,7 @@ var (
 		`rbs|rbp|obl|oll|omem|tot-mem|events|redir|tot-net-in|tot-net-out|tot-cmds)=[^ ]*`)
 	// The portable driver has no main thread; that the other one tells its times is
 	// tested with INFO itself. Valkey has the sections of search only with that module.
-	infoOwn = regexp.MustCompile(`^(# Sigrun|sigrun_\w+|(# )?search_\w+|` +
+	infoOwn = regexp.MustCompile(`^(# Sigrun|sigrun_\w+|# Tier|tier_\w+|(# )?search_\w+|` +
 		`used_active_time_io_thread_\d+|used_cpu_(sys|user)_main_thread|module|engine_\d+)$`)
 )
 

@@ -40,7 +40,7 @@ func MemoryHandlers(reclaim func(done func()), s Server) map[string]command.Hand
 
 // MEMORY USAGE key [SAMPLES count]
 
-// usage accepts SAMPLES but ignores it, because it estimates nothing.
+// usage accepts SAMPLES but ignores it, because it estimates nothing. Like used_memory, it leaves out the tier.
 func usage(c *command.Ctx) error {
 	a := c.Args(3)
 	for a.More() {
@@ -59,7 +59,7 @@ func usage(c *command.Ctx) error {
 		c.W.Null()
 		return nil
 	}
-	c.W.Int(int64(SizeOf(o)))
+	c.W.Int(int64(SizeOf(o) - o.ColdLength()))
 	return nil
 }
 

@@ -55,11 +55,11 @@ func TestPrefixesCountColdValuesApart(t *testing.T) {
 	r := n.Run("PREFIXES DEPTH 1")
 	rows := part(r, "prefixes")
 	got := fmt.Sprint(column(rows, "prefix"), column(rows, "memory"), column(rows, "cold"), part(r, "cold").Int())
-	if want := fmt.Sprintf("[cold: hot:] [%d %d] [5000 0] 5000", cold-5000, hot); got != want {
+	if want := fmt.Sprintf("[cold: hot:] [%d %d] [5000 0] 5000", cold, hot); got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
-	large := part(n.Run("PREFIXES MINMEMORY 5000 WITHKEYS"), "prefixes").Elems
-	if len(large) != 2 || part(part(large[1], "largest"), "cold:1").Int() != cold {
+	large := part(n.Run("PREFIXES MINMEMORY 1000 WITHKEYS"), "prefixes").Elems
+	if len(large) != 2 || part(part(large[1], "largest"), "hot:1").Int() != hot {
 		t.Errorf("MINMEMORY and WITHKEYS do not agree with MEMORY USAGE: %v", large)
 	}
 	if reads := n.Number("tier_reads") + n.Number("tier_sync_reads"); reads != 0 {

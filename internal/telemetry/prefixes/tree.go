@@ -29,12 +29,12 @@ const (
 // Counts describes a set of keys.
 type Counts struct {
 	Keys   int64
-	Memory int64 // bytes in memory
+	Memory int64 // bytes, as MEMORY USAGE counts them
 	Cold   int64 // bytes of the values in the tier, before compression
 	NoTTL  int64 // keys that never expire
 }
 
-// Size is the bytes that MEMORY USAGE counts. Prefixes and keys are ranked by it, so that going cold changes no rank.
+// Size is the bytes in memory and in the tier. Prefixes are ranked by it, so that going cold changes no rank.
 func (c *Counts) Size() int64 { return c.Memory + c.Cold }
 
 // Add adds the counts of another set.
@@ -107,7 +107,7 @@ func (t *Tree) Add(name []byte, memory, cold int64, expires bool) {
 	if !expires {
 		one.NoTTL = 1
 	}
-	t.rank(t.count(name[:min(len(name), MaxName)], one), name, one.Size())
+	t.rank(t.count(name[:min(len(name), MaxName)], one), name, memory)
 }
 
 // count adds to the nodes on the path of a name, and returns the last.

@@ -99,14 +99,15 @@ func (s *scan) copyKeys(t *keyspace.Txn) (stalled bool) {
 		if t.Expiry().Hides(o) || !s.selects(o) {
 			return
 		}
-		size, cold := int64(s.sizeOf(o)), int64(o.ColdLength())
-		if size < s.MinMemory {
+		cold := int64(o.ColdLength())
+		memory := int64(s.sizeOf(o)) - cold
+		if memory < s.MinMemory {
 			return
 		}
 		name := o.Rec.Key()
 		name = name[:min(len(name), maxMatched+1)] // enough to show that it is too long
 		s.names = append(s.names, name...)
-		s.copied = append(s.copied, copiedKey{len(name), size - cold, cold, o.Rec.HasExpiry()})
+		s.copied = append(s.copied, copiedKey{len(name), memory, cold, o.Rec.HasExpiry()})
 	})
 }
 

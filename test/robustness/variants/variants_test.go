@@ -26,6 +26,9 @@ func TestEditsFit(t *testing.T) {
 		"QuorumServerBugs":        QuorumServerBugs,
 		"ReplicationBugs":         ReplicationBugs,
 		"SendBeforeSave":          SendBeforeSave,
+		"NoTierChecksum":          NoTierChecksum,
+		"NoRetainForCuts":         NoRetainForCuts,
+		"BlindOffload":            BlindOffload,
 	} {
 		if _, err := apply(testkit.Root(t), edits); err != nil {
 			t.Errorf("%s:\n%v", name, err)

@@ -54,7 +54,7 @@ func tierErrors(f *facts) *Finding {
 		return nil
 	}
 	return found(Warning, "The tier's disk has failed reads or writes.",
-		"Errors since startup: %d. Check the disk and the server log. If a key stays unreadable, "+
+		"Errors since startup or CONFIG RESETSTAT: %d. Check the disk and the server log. If a key stays unreadable, "+
 			"delete it or set it again, because it makes snapshots fail.", count)
 }
 

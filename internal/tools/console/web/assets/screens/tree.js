@@ -153,13 +153,12 @@ export class Tree {
     return this.#tree.root.cold > 0;
   }
 
-  /** The server says where the bytes of a folder are. Of a key in a folder, it gives only their sum. */
-  #drawSizes({ folder, memory }, about) {
-    if (folder) {
-      return [h('td.number', about + size(folder.memory)), this.#hasCold && h('td.number', about + size(folder.cold))];
-    }
-    if (!this.#hasCold) return h('td.number', memory !== undefined && size(memory));
-    return memory !== undefined && h('td.number', { colspan: 2 }, `${size(memory)} in total`);
+  /** The server reports the bytes on disk only for folders. */
+  #drawSizes({ folder, memory = folder?.memory }, about) {
+    return [
+      h('td.number', memory !== undefined && about + size(memory)),
+      this.#hasCold && h('td.number', folder && about + size(folder.cold)),
+    ];
   }
 
   #drawRow(row, isFocused) {
@@ -178,7 +177,7 @@ export class Tree {
       attributes,
       h('td.wide', { colspan, style: { paddingLeft: `${row.level * 16 - 6}px` } }, row.label),
       h('td.number', 'name' in row ? typeBadge(this.#types.get(row.name)) : folder && about + count(folder.keys)),
-      this.#drawSizes(row, about),
+      !colspan && this.#drawSizes(row, about),
       h('td.share', folder && meter(sizeOf(folder) / sizeOf(this.#tree.root))),
       h('td.number.no-ttl', folder && percent((100 * folder.noTTL) / folder.keys)),
       h('td', row.expanded !== undefined && folderButton(this, folder.prefix, isFocused)),
