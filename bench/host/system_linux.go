@@ -97,6 +97,11 @@ func PeakResident(pid int) (float64, error) {
 	return kilobytes(fmt.Sprintf("/proc/%d/status", pid), "VmHWM:")
 }
 
+// ResetPeakResident makes PeakResident begin again, at the present size.
+func ResetPeakResident(pid int) error {
+	return os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", pid), []byte("5"), 0) // see proc_pid_clear_refs(5)
+}
+
 // Footprint is the memory in bytes that a process and its children hold, what
 // they share counted once.
 func Footprint(pid int) (float64, error) {
@@ -122,6 +127,12 @@ func Footprint(pid int) (float64, error) {
 
 // kilobytes reads one "Name: n kB" line of a file under /proc, in bytes.
 func kilobytes(file, name string) (float64, error) {
+	n, err := numberAfter(file, name)
+	return n * 1024, err
+}
+
+// numberAfter reads the number in the line of a file that begins with name. That must not be the first line.
+func numberAfter(file, name string) (float64, error) {
 	text, err := os.ReadFile(file)
 	if err != nil {
 		return 0, err
@@ -131,8 +142,7 @@ func kilobytes(file, name string) (float64, error) {
 	if !found || len(fields) == 0 {
 		return 0, fmt.Errorf("%s has no %s", file, name)
 	}
-	n, err := strconv.ParseFloat(string(fields[0]), 64)
-	return n * 1024, err
+	return strconv.ParseFloat(string(fields[0]), 64)
 }
 
 // TryRead reads what the socket holds; 0 bytes without an error is nothing yet.

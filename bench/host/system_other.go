@@ -42,3 +42,18 @@ func SystemFacts() map[string]string { return nil }
 
 // LoadAverage needs Linux.
 func LoadAverage() string { return "unknown" }
+
+// ResetPeakResident needs Linux.
+func ResetPeakResident(int) error { return ErrNotLinux }
+
+// CachedBytes needs Linux.
+func CachedBytes(string) (float64, error) { return 0, ErrNotLinux }
+
+// DropFromCache needs Linux.
+func DropFromCache(string) error { return ErrNotLinux }
+
+// DiskReadBytes needs Linux.
+func DiskReadBytes(int) (float64, error) { return 0, ErrNotLinux }
+
+// TimeDirectReads needs Linux.
+func TimeDirectReads(string, []int64) ([]float64, error) { return nil, ErrNotLinux }
