@@ -100,7 +100,7 @@ func runProgram(t *testing.T, names []string) []row {
 	file := filepath.Join(t.TempDir(), "figures.json")
 	cmd := exec.CommandContext(t.Context(), os.Args[0], "-cells", strings.Join(names, ","), "-json", file,
 		"-rounds", fmt.Sprint(tiny.Rounds), "-scale", fmt.Sprint(tiny.Scale), "-keys", fmt.Sprint(tiny.Keys),
-		"-peer", testkit.PeerBinary(t), "-ours", testkit.SigrunBinary(t))
+		"-peer", testkit.PeerBinary(t), "-ours", testkit.SigrunBinary(t), "-previous", testkit.SigrunBinary(t))
 	cmd.Env = append(os.Environ(), asProgramEnv+"=1")
 	cmd.Stdout, cmd.Stderr = t.Output(), t.Output()
 	testkit.NoError(t, cmd.Run())
@@ -116,6 +116,8 @@ func runProgram(t *testing.T, names []string) []row {
 var cellsWithoutPeer = []string{
 	"heap-10m", "insight-p16", "quorum-clean-read", "quorum-kill", "quorum-stop", "quorum-handover", "quorum-idle",
 	"hits", "hits-2x", "hits-zipf", "hits-zipf-2x",
+	"tier-lost", "tier-peak-fill", "tier-peak-save", "tier-peak-load", "tier-peak-primary", "tier-peak-replica",
+	"tier-written-fill", "tier-written-replace", "tier-written-read", "tier-binary",
 }
 
 func checkRow(t *testing.T, got row) {

@@ -34,7 +34,8 @@
 //     all cores, so that the server runs with the threads that it would choose.
 //
 // Some of the real workloads need programs and data that bench/inputs/install provides.
-// Without them a cell says NOT RUN, and why.
+// The cells of the tier need memcached and kvrocks in the PATH, and -previous. Without
+// them a cell says NOT RUN, and why.
 //
 // Package cells defines the measurements, rig runs the servers, and traffic and openloop
 // send the requests. This package has the command line and the report.
@@ -99,6 +100,7 @@ func parseFlags() flags {
 	flag.BoolVar(&o.list, "list", false, "list the cells and exit")
 	flag.StringVar(&o.Peer, "peer", "", "valkey-server to compare with (default: the one that test/peers installs)")
 	flag.StringVar(&o.Ours, "ours", "", "sigrun to measure (default: built from this tree)")
+	flag.StringVar(&o.Previous, "previous", "", "an earlier sigrun, for the cells that compare two builds")
 	flag.StringVar(&o.ServerCores, "server-cores", "", "cores for the server, such as 0,2 (default: the first)")
 	flag.StringVar(&o.ClientCores, "client-cores", "", "cores for the load generator (default: all others)")
 	flag.Parse()

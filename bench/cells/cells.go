@@ -124,6 +124,7 @@ var All = slices.Concat(
 	coreCells(),
 	cacheCells,
 	limitCells,
+	tierCells,
 	retrievalCells("text", retrieval.Text, textComparisons),
 	retrievalCells("embeddings", retrieval.Vectors, vectorComparisons),
 	stallCells(heavyCommands...),

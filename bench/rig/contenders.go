@@ -48,6 +48,14 @@ func findContenders(o Options, root string) (c contenders, err error) {
 	return c, err
 }
 
+// PreviousBuild returns the server that -previous names. Without it the cell ends.
+func (o Options) PreviousBuild() harness.Kind {
+	if o.Previous == "" {
+		NotRun("-previous names no earlier build")
+	}
+	return NewKind("previous", fromAnywhere(o.Previous), "server")
+}
+
 // fromAnywhere returns a name of a program that also works in a server's own folder.
 func fromAnywhere(program string) string {
 	isInPath := filepath.Base(program) == program

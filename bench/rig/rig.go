@@ -24,6 +24,7 @@ type Options struct {
 	Traces string  // the folder with the traces for the cells of hits; may be empty
 
 	Peer, Ours               string // the servers' programs; installed or built if empty
+	Previous                 string // an earlier build of ours; may be empty
 	ServerCores, ClientCores string // lists such as "0,2"; chosen by the rig if empty
 }
 
