@@ -56,7 +56,7 @@ func (s *Store) makeFree(n int) error {
 		case v.free >= n:
 			return nil
 		case cannotGrow == nil && (v.surplus < 0 || v.victim < 0):
-			cannotGrow = s.grow()
+			cannotGrow = s.grow(0)
 			err = s.disk.ready()
 		case v.victim >= 0:
 			err = s.clean(v.victim)
@@ -69,14 +69,14 @@ func (s *Store) makeFree(n int) error {
 	}
 }
 
-// grow allocates the first segment that is not allocated.
-func (s *Store) grow() error {
+// grow allocates the first segment that is not allocated. The file may exceed its maximum size by excess segments.
+func (s *Store) grow(excess int) error {
 	s.mu.Lock()
 	i := slices.IndexFunc(s.segments, func(seg segment) bool { return !seg.allocated })
 	if i < 0 {
 		i = len(s.segments)
 	}
-	full := s.allocated >= s.maxSegments()
+	full := s.allocated >= min(s.maxSegments()+excess, 1<<segmentBits)
 	s.mu.Unlock()
 	if full {
 		return ErrFull

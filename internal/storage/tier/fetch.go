@@ -276,10 +276,35 @@ func (r *read) retry(err error) {
 	if now == r.at {
 		r.failures++
 	}
+	if errors.Is(err, ErrTimeout) {
+		r.store.failLine(err)
+	}
 	if r.failures > 1 || isFinal(err) {
 		r.finish(err)
 	} else {
 		r.readPiece(now)
+	}
+}
+
+// failLine fails the Batches in the line. Each would otherwise wait for the timeouts of all those before it.
+func (s *Store) failLine(err error) {
+	f := &s.fetcher
+	var failed []*read
+	f.mu.Lock()
+	for _, b := range f.line {
+		b.inLine = false
+		for _, r := range b.reads {
+			if !r.started {
+				r.started = true
+				r.holders++
+				failed = append(failed, r)
+			}
+		}
+	}
+	f.line = nil
+	f.mu.Unlock()
+	for _, r := range failed {
+		r.finish(err)
 	}
 }
 

@@ -3,6 +3,7 @@ package tier
 import (
 	"errors"
 	"slices"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -217,5 +218,63 @@ func TestResume(t *testing.T) {
 	adoption.End()
 	if got := r.Stats.LiveBytes.Load(); got != live || r.scanAll() > 0 || r.churn(300) > 0 {
 		t.Errorf("%d of %d bytes are back, with %d errors", got, live, r.Stats.Errors.Load())
+	}
+}
+
+func TestHungDiskFailsTheWholeLine(t *testing.T) {
+	r := newRig(t, 8)
+	r.fill(testSegment)
+	r.setLimits(func(l *Limits) { l.ReadMemory, l.Timeout = 500, 2*tick })
+	held, _ := r.hold(vfs.OpRead, 1000)
+	var batches []*Batch
+	for _, ticket := range r.tickets[:10] {
+		b := r.NewBatch()
+		b.Add(ticket)
+		b.Queue()
+		batches = append(batches, b)
+	}
+	r.Submit()
+	for _, b := range batches {
+		testkit.Eventually(t, "the next batch", b.Done)
+		if _, err := b.Value(0); err != ErrTimeout {
+			t.Errorf("got %v", err)
+		}
+		b.Release()
+	}
+	if len(held) > 1 {
+		t.Errorf("%d reads have waited for a timeout of their own", len(held))
+	}
+}
+
+// A failed write ends its segment early. If that is the one that cleaning had in reserve, no free one is left.
+func TestCleaningRecoversFromFailedWrites(t *testing.T) {
+	r := newRig(t, 16)
+	r.fill(r.Capacity())
+	var writes atomic.Int64
+	r.fail(func(op vfs.Op) (f vfs.Fault) {
+		if op.Kind == vfs.OpWrite && writes.Add(1) == 3 {
+			f.Err = syscall.EIO
+		}
+		return f
+	})
+	replace := func() error {
+		err := r.write(1000, 1000, 1000, 1000)
+		for r.Room() < 0 {
+			r.deleteAny()
+		}
+		return err
+	}
+	for failures := 0; failures < 3; writes.Store(0) { // only a call that cleans writes three times
+		if replace() != nil {
+			failures++
+		}
+	}
+	r.heal()
+	for range 500 {
+		testkit.NoError(t, replace())
+	}
+	r.tidy()
+	if size := r.Stats.FileBytes.Load(); size > r.Limits().MaxSize || r.scanAll() > 0 {
+		t.Errorf("the file has %d bytes, or values are lost", size)
 	}
 }

@@ -194,10 +194,11 @@ func (s *Store) closeSegment(a *appender) {
 	*a = appender{}
 }
 
-// openSegment gives a the first free segment, or a new one.
+// openSegment gives a the first free segment. There is none if a failed write or an unreadable entry has left a
+// cleaning unfinished. The file then grows even beyond its maximum, because no later cleaning could begin otherwise.
 func (s *Store) openSegment(a *appender) error {
 	if s.survey().free == 0 {
-		if err := s.grow(); err != nil {
+		if err := s.grow(spareSegments); err != nil {
 			return err
 		}
 	}

@@ -86,7 +86,7 @@ func (a *aio) submit(reads []*AsyncRead) {
 	a.mu.Unlock()
 
 	for len(slots) > 0 {
-		started, _, errno := unix.RawSyscall(unix.SYS_IO_SUBMIT, a.context, uintptr(len(slots)),
+		started, _, errno := unix.Syscall(unix.SYS_IO_SUBMIT, a.context, uintptr(len(slots)),
 			uintptr(unsafe.Pointer(&slots[0])))
 		if errno != 0 || started == 0 { // the error is that of the first read
 			a.mu.Lock()
