@@ -18,6 +18,7 @@ import (
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
+	"sigrun/test/robustness/variants"
 )
 
 // tierFixture is a fixture with a tier of small segments. Its Txn wants values.
@@ -287,4 +288,12 @@ func TestCutNamesAnUnreadableValue(t *testing.T) {
 	if saved, err := f.walk(func() {}); err != nil || len(saved) != 1000 { // all epoch bits agree again
 		t.Errorf("the next cut has %d values: %v", len(saved), err)
 	}
+}
+
+func TestControlCutWithoutRetain(t *testing.T) {
+	variants.BreakTest(t, "TestCutOfColdValues", "--- FAIL", variants.NoRetainForCuts...)
+}
+
+func TestControlOffloadWithoutComparison(t *testing.T) {
+	variants.BreakTest(t, "TestPitfallKeyGoesWhileItsValueIsWritten", "the wrong value", variants.BlindOffload...)
 }
