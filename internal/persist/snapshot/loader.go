@@ -26,6 +26,7 @@ type Loader struct {
 	staging *keyspace.Staging // nil: keys go to the visible databases
 	inside  bool              // Key holds the gate and a shard
 
+	bypass   keyspace.Bypass
 	stored   uint   // keys so far
 	believed uint64 // keys for which room is still made if the file promises them
 }
@@ -92,6 +93,7 @@ func (l *Loader) leave() {
 
 // Close ends the use of the loader.
 func (l *Loader) Close() {
+	l.bypass.Close()
 	l.tx.Usage.CloseBudget()
 	l.tx.Keyspace().DropGate(l.gate)
 }
@@ -148,6 +150,7 @@ func (l *Loader) makeRoom() {
 	}
 	l.gate.Lock()
 	defer l.gate.Unlock()
+	l.bypass.Flush(l.tx)
 	l.tx.MakeRoom(keyspace.RoomForLoad)
 }
 
@@ -223,6 +226,7 @@ func (l *Loader) store(m rdb.Meta, typ byte, r *rdb.Reader) error {
 	if m.LFUFreq != rdb.None {
 		l.tx.SetFrequency(l.key, uint8(m.LFUFreq))
 	}
+	l.bypass.Add(l.tx, l.key)
 	return nil
 }
 

@@ -198,6 +198,7 @@ func (o *Offloader) nextPeriod() {
 func (o *Offloader) measure() {
 	used := o.used()
 	o.tier.SetFixed(max(used-o.hand.Movable(), 0))
+	o.tier.SetCrowded(used > o.target()-2*o.Slack() && o.room() > 0) // the worker stops up to a batch below its target
 
 	// In a full cache nothing is free. But a recalled value frees its room in the tier, so another can take its place.
 	allowance := max(o.limit()-used, 0) / 2

@@ -78,7 +78,9 @@ func (x *Transfer) Commit(t *Txn) {
 	if !t.Locks.Held() {
 		defer t.Unlock()
 	}
+	var hints [lookAhead]Hint
 	for i, it := range x.items {
+		x.prefetch(t, i, &hints)
 		var l location
 		found := !t.enterShard(it.sh.index).Exists() && it.find(t.ks, &l)
 		switch {
@@ -90,6 +92,23 @@ func (x *Transfer) Commit(t *Txn) {
 			l.offload(t, it.key, x.tickets[i]) // it does not matter what has happened to the key in between
 		default:
 			t.ks.Tier.Store.Delete(x.tickets[i])
+		}
+	}
+}
+
+// lookAhead is by how many items the cache misses of Commit are started early.
+const lookAhead = 8
+
+// prefetch loads the buckets and the records of items after i.
+func (x *Transfer) prefetch(t *Txn, i int, hints *[lookAhead]Hint) {
+	f := t.ks.Prefetcher()
+	if half := i + lookAhead/2; half < len(x.items) {
+		f.Record(&hints[half%lookAhead])
+	}
+	if next := i + lookAhead; next < len(x.items) {
+		hints[next%lookAhead] = Hint{}
+		if it := x.items[next]; it.table < t.ks.dbs {
+			hints[next%lookAhead] = f.Bucket(it.table, it.key.Hash)
 		}
 	}
 }
@@ -284,90 +303,4 @@ func (h *Hand) lapShare(sh *shard, records int) float64 {
 		return 1
 	}
 	return float64(records) / float64(keys)
-}
-
-// transferSize is how many bytes OffloadAll writes at a time.
-const transferSize = 1 << 20
-
-// OffloadAll makes all values cold that may be, however recently they were used. It waits for the disk.
-func (g Global) OffloadAll() error {
-	var x Transfer
-	var sweep Sweep
-	for _, sh := range g.t.ks.shards {
-		var position sweepPosition
-		for ended := false; !ended; {
-			ended = sweep.advance(g.t, sh, &position, func(table int, o value.Object) bool {
-				x.addIfMovable(g.t.ks, sh, table, o)
-				return x.Bytes < transferSize
-			})
-			if x.Bytes < transferSize && !ended {
-				continue
-			}
-			if err := x.offloadNow(g.t); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-// Offload makes the value of k cold, if it may be. It waits for the disk. The shard of k is locked.
-func (c Cold) Offload(k Key) error {
-	var x Transfer
-	x.addKey(c.t, k)
-	return x.offloadNow(c.t)
-}
-
-func (x *Transfer) addKey(t *Txn, k Key) {
-	sh, tb := t.home(k)
-	o, found := sh.lookup(tb, k)
-	for i := 0; found && t.ks.tableAt(sh, i) != nil; i++ {
-		if t.ks.tableAt(sh, i) == tb {
-			x.addIfMovable(t.ks, sh, i, o)
-		}
-	}
-}
-
-func (x *Transfer) addIfMovable(ks *Keyspace, sh *shard, table int, o value.Object) {
-	if sh.frozenAt(o) == nil && ks.mayOffload(ks.tableAt(sh, table), table, o) {
-		x.addPlain(sh, table, KeyOf(o.Rec.Key()), o)
-	}
-}
-
-// offloadNow does the last two steps while t keeps the shards.
-func (x *Transfer) offloadNow(t *Txn) error {
-	if len(x.items) == 0 {
-		return nil
-	}
-	err := tier.ErrFull
-	if t.ks.Tier.Store.Room() > 0 {
-		err = x.Wait(t.ks.Tier.Store)
-	}
-	if err != nil {
-		x.Reset()
-		return err
-	}
-	x.Commit(t)
-	return nil
-}
-
-// touchedKey is a key that a Txn has written, while TierSettings.Always is on.
-type touchedKey struct {
-	slot int
-	name string
-}
-
-// offloadTouched implements TierSettings.Always. A value that cannot be written stays in memory.
-func (t *Txn) offloadTouched() {
-	defer t.selectSlot(t.db)
-	var x Transfer
-	seen := map[touchedKey]bool{}
-	for _, k := range t.cold.touched {
-		if !seen[k] {
-			seen[k], t.db = true, k.slot
-			x.addKey(t, KeyOf([]byte(k.name)))
-		}
-	}
-	t.cold.touched = nil
-	_ = x.offloadNow(t)
 }

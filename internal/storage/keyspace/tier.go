@@ -12,10 +12,11 @@ import (
 // With a tier, a keyspace holds more values than fit into memory. All keys stay in memory, and only whole values go
 // cold (value/cold.go). Package server/offload decides when, and how many.
 //
-//	tier.go      which values should be in memory
-//	offload.go   finding idle values, and replacing them by their stubs
-//	cold.go      giving a command the cold values that it needs, and recalling them
-//	coldwalk.go  reading many cold values, for snapshots and digests
+//	tier.go        which values should be in memory
+//	offload.go     finding idle values, and replacing them by their stubs
+//	offloadnow.go  offloading values that need not be found
+//	cold.go        giving a command the cold values that it needs, and recalling them
+//	coldwalk.go    reading many cold values, for snapshots and digests
 //
 // Offloading and recalling change nothing that a key holds. So no cut, watcher, index or feed hears of them, and the
 // record keeps its access and epoch bits.
@@ -29,8 +30,7 @@ type Tier struct {
 
 	Offloaded atomic.Int64 // values that have gone cold
 	Recalled  atomic.Int64 // values that have returned to memory
-	// SyncReads counts the values for which a Txn has waited with its shards locked, because nobody had read them
-	// ahead.
+	// SyncReads counts how often a Txn has waited with its shards locked, because nobody had read its values ahead.
 	SyncReads atomic.Int64
 	// Waiting is the number of requests that wait for the disk. Package exec counts them.
 	Waiting atomic.Int64
@@ -39,6 +39,7 @@ type Tier struct {
 	allowance atomic.Int64  // see Allow
 	period    atomic.Uint32 // see NextPeriod
 	fixed     atomic.Int64  // see Fixed
+	crowded   atomic.Bool   // see SetCrowded
 	marks     []uint8       // of all shards; see recency
 }
 
@@ -87,6 +88,9 @@ func (tr *Tier) Fixed() int64 { return tr.fixed.Load() }
 
 // SetFixed says how many of the bytes that count towards maxmemory cannot go cold.
 func (tr *Tier) SetFixed(bytes int64) { tr.fixed.Store(bytes) }
+
+// SetCrowded says whether memory is so full that a loader should bypass it.
+func (tr *Tier) SetCrowded(crowded bool) { tr.crowded.Store(crowded) }
 
 // A cold value returns to memory when it is read twice in short succession: in one period, or in two that follow each
 // other. A single read says nothing, as of a backup tool that reads all keys.

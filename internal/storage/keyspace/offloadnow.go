@@ -1,0 +1,127 @@
+package keyspace
+
+import (
+	"sigrun/internal/storage/tier"
+	"sigrun/internal/storage/value"
+)
+
+// This file offloads values without the Hand: for loaders, for DEBUG TIER and for tests.
+
+// Bypass lets a loader send its values straight to the tier once memory is full. They are then still in the processor's
+// cache, and the hand need not search for them among all the stubs. The zero value is ready.
+type Bypass struct{ x Transfer }
+
+// bypassSize is how many bytes a Bypass writes at a time.
+const bypassSize = 256 << 10
+
+// Add follows the storing of k, whose shard is still locked.
+func (b *Bypass) Add(t *Txn, k Key) {
+	if t.Tiered() && t.cold.tier.crowded.Load() {
+		b.x.addKey(t, k)
+	}
+}
+
+// Flush offloads the values so far, if they are enough for a write. It waits for the disk, and after a failure the
+// values stay in memory. The owner of t holds its gate, which Flush may leave, and has no shard locked.
+func (b *Bypass) Flush(t *Txn) {
+	if b.x.Bytes < bypassSize {
+		return
+	}
+	err := tier.ErrFull
+	if store := t.cold.tier.Store; store.Room() >= b.x.Bytes {
+		t.Locks.Outside(func() { err = b.x.Wait(store) })
+	}
+	if err == nil {
+		b.x.Commit(t)
+	}
+	b.x.Reset()
+}
+
+// Close leaves the last values in memory.
+func (b *Bypass) Close() { b.x.Reset() }
+
+// transferSize is how many bytes OffloadAll writes at a time.
+const transferSize = 1 << 20
+
+// OffloadAll makes all values cold that may be, however recently they were used. It waits for the disk.
+func (g Global) OffloadAll() error {
+	var x Transfer
+	var sweep Sweep
+	for _, sh := range g.t.ks.shards {
+		var position sweepPosition
+		for ended := false; !ended; {
+			ended = sweep.advance(g.t, sh, &position, func(table int, o value.Object) bool {
+				x.addIfMovable(g.t.ks, sh, table, o)
+				return x.Bytes < transferSize
+			})
+			if x.Bytes < transferSize && !ended {
+				continue
+			}
+			if err := x.offloadNow(g.t); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// Offload makes the value of k cold, if it may be. It waits for the disk. The shard of k is locked.
+func (c Cold) Offload(k Key) error {
+	var x Transfer
+	x.addKey(c.t, k)
+	return x.offloadNow(c.t)
+}
+
+func (x *Transfer) addKey(t *Txn, k Key) {
+	sh, tb := t.home(k)
+	o, found := sh.lookup(tb, k)
+	for i := 0; found && t.ks.tableAt(sh, i) != nil; i++ {
+		if t.ks.tableAt(sh, i) == tb {
+			x.addIfMovable(t.ks, sh, i, o)
+		}
+	}
+}
+
+func (x *Transfer) addIfMovable(ks *Keyspace, sh *shard, table int, o value.Object) {
+	if sh.frozenAt(o) == nil && ks.mayOffload(ks.tableAt(sh, table), table, o) {
+		x.addPlain(sh, table, KeyOf(o.Rec.Key()), o)
+	}
+}
+
+// offloadNow does the last two steps while t keeps the shards.
+func (x *Transfer) offloadNow(t *Txn) error {
+	if len(x.items) == 0 {
+		return nil
+	}
+	err := tier.ErrFull
+	if t.ks.Tier.Store.Room() > 0 {
+		err = x.Wait(t.ks.Tier.Store)
+	}
+	if err != nil {
+		x.Reset()
+		return err
+	}
+	x.Commit(t)
+	return nil
+}
+
+// touchedKey is a key that a Txn has written, while TierSettings.Always is on.
+type touchedKey struct {
+	slot int
+	name string
+}
+
+// offloadTouched implements TierSettings.Always. A value that cannot be written stays in memory.
+func (t *Txn) offloadTouched() {
+	defer t.selectSlot(t.db)
+	var x Transfer
+	seen := map[touchedKey]bool{}
+	for _, k := range t.cold.touched {
+		if !seen[k] {
+			seen[k], t.db = true, k.slot
+			x.addKey(t, KeyOf([]byte(k.name)))
+		}
+	}
+	t.cold.touched = nil
+	_ = x.offloadNow(t)
+}
