@@ -2,6 +2,7 @@ package backup
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 
@@ -118,4 +119,25 @@ func TestBackupThatFitsOnlyCompressed(test *testing.T) {
 	plain := harness.Sigrun.Start(t, "maxmemory 12mb", "value-compression no")
 	plain.Run("SET live v")
 	t.refusedRestore([]*harness.Node{plain}, "maxmemory allows")
+}
+
+func TestDataBeyondMemory(test *testing.T) {
+	t := newTool(test)
+	tiered := harness.Sigrun.With("maxmemory 12mb", "tier-dir tier", "rdbcompression no")
+	n := tiered.Start(t)
+	addNoise(n, 40)
+	digest := n.Digest()
+	t.backup(n.Addr).ends(0, "")
+
+	scratch := t.TempDir()
+	t.run("backup", "verify", t.store, "--tier-dir", scratch).ends(0, "loads 160 keys")
+	t.restore("--target", n.Addr, "--replace", "--tier-dir", scratch).ends(0, "Restored 160 keys")
+	if left, _ := os.ReadDir(scratch); n.Digest() != digest || len(left) > 0 {
+		t.Errorf("the data differs, or %v is left", left)
+	}
+	t.restore("--target", n.Addr, "--replace", "--tier-dir", t.store+"/missing").ends(1, "cannot write to --tier-dir")
+
+	small := tiered.Start(t, "tier-max-size 64mb")
+	small.Run("SET live v")
+	t.refusedRestore([]*harness.Node{small}, "its tier holds another")
 }

@@ -332,3 +332,18 @@ func TestFenceWaitsForTheLastWrite(t *testing.T) {
 	m.succeeds(t)
 	contains(t, to.Try("GET", "last").Text, "write")
 }
+
+func TestIntoATier(t *testing.T) {
+	t.Parallel()
+	from, to := peer(t, "rdbcompression no"), sigrun(t, "maxmemory 12mb", "tier-dir tier")
+	for i := range 400 {
+		from.Do("SET", fmt.Sprint(i), testkit.Noise(i, 100_000))
+	}
+	w, m := write(t, from, "n"), between(t, from, to)
+	m.succeeds(t)
+	w.requireAll(t, to)
+	sameDigest(t, from, to)
+	if strings.Contains(m.output.String(), "may not fit") || to.Number("tier_values") < 200 {
+		t.Errorf("%d values are cold after:\n%s", to.Number("tier_values"), &m.output)
+	}
+}

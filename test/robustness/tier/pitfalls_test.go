@@ -257,7 +257,7 @@ func TestPitfallFullTierEvictsNothing(t *testing.T) {
 }
 
 // The time of a GET on a busy machine says little, so this holds the disk instead: no stage of a fill may keep a hot
-// GET waiting. The cell tier-hot-beside-cold of bench has the times.
+// GET waiting. The cell tier-hot-p99 of bench has the times.
 func TestPitfallFillStallsHotReads(t *testing.T) {
 	t.Parallel()
 	for _, stage := range []vfs.OpKind{vfs.OpAllocate, vfs.OpWrite} {
