@@ -36,17 +36,22 @@ func (w *Worker) fetchCold(c *command.Ctx, s *session.Session) error {
 		s.Wait.Fetch.Values.Retain() // for the requests after this one
 		w.fetched = append(w.fetched, s.Wait.Fetch.Values)
 	}
-	keys := w.valueKeys(c, s)
-	if len(keys) == 0 {
+	if !w.Tx.Locks.Held() || !c.Spec.NeedsValues(c.Argv) {
 		return nil
 	}
 	var values *tier.Batch
 	if tr.InUse() {
-		values = w.Tx.Cold().Collect(nil, keys, tr.Store.Limits().ReadMemory/requestPart)
+		limit := tr.Store.Limits().ReadMemory / requestPart
+		w.visitValueKeys(c, s, func(keys []keyspace.Key) { values = w.Tx.Cold().Collect(values, keys, limit) })
 	}
 	if values == nil {
-		w.frame.InMemory = true
+		w.frame.InMemory = len(c.Keys) > 0
 		return nil
+	}
+	if err := w.Admission.AdmitRecall(s, c.Spec, c.Argv); err != nil {
+		values.Release()
+		w.Tx.Unlock()
+		return err
 	}
 	done := values.Done()
 	if !done && fetches < maxFetches {
@@ -54,26 +59,33 @@ func (w *Worker) fetchCold(c *command.Ctx, s *session.Session) error {
 		return w.waitForValues(s, command.Fetch{Values: values, Count: fetches + 1})
 	}
 	w.fetched = append(w.fetched, values)
-	if !done || !values.Failed() {
+	if done && !values.Failed() {
 		return nil
 	}
-	// A transaction or a script should fail now, and not halfway. This evicts the keys instead if it may.
-	err := w.Tx.Cold().Prepare(keys)
+	return w.checkValues(c, s)
+}
+
+// checkValues makes a transaction or a script fail now, and not halfway, if one of its values cannot be read. It evicts
+// the key instead if it may. After an error it has unlocked the shards.
+func (w *Worker) checkValues(c *command.Ctx, s *session.Session) (err error) {
+	w.visitValueKeys(c, s, func(keys []keyspace.Key) {
+		if err == nil {
+			err = w.Tx.Cold().Prepare(keys)
+		}
+	})
 	if err != nil {
 		w.Tx.Unlock()
 	}
 	return err
 }
 
-// valueKeys returns the keys whose values the request in the frame needs, as far as it has locked them.
-func (w *Worker) valueKeys(c *command.Ctx, s *session.Session) []keyspace.Key {
-	switch {
-	case !w.Tx.Locks.Held() || !c.Spec.NeedsValues(c.Argv):
-		return nil
-	case s.Is(session.InMulti) && multi.IsExec(c.Spec):
-		return w.multi.ValueKeys(c, s)
+// visitValueKeys shows visit the keys whose values the request in the frame needs, with their database selected.
+func (w *Worker) visitValueKeys(c *command.Ctx, s *session.Session, visit func(keys []keyspace.Key)) {
+	if s.Is(session.InMulti) && multi.IsExec(c.Spec) {
+		w.multi.VisitValueKeys(c, s, visit)
+	} else {
+		visit(c.Keys)
 	}
-	return c.Keys
 }
 
 // waitForValues starts the reads of a request, and of the requests that follow it. No shard is locked.

@@ -20,6 +20,7 @@ import (
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/sys/logs"
+	"sigrun/internal/telemetry/stats"
 )
 
 // newWorker builds the parts of a worker and gives each the others that it needs.
@@ -43,6 +44,7 @@ func newWorker(e *Engine, index int, gate *keyspace.Gate) *Worker {
 	}
 	w.Admission = admission.Checker{
 		Turn: t, State: e.State, Services: &e.Admission, Config: e.Config, Access: &w.Access, MakeRoom: w.makeRoom,
+		TierFails: func() bool { return e.Host.Tier.State() == stats.TierFailing },
 		DiskError: e.Hooks.DiskError, ScriptAccess: e.Hooks.ScriptAccess,
 	}
 	w.Admission.Slot = admission.NoSlot // replayed commands are never routed

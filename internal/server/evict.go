@@ -163,10 +163,14 @@ func (v *evictor) awaitOffloader(tx *keyspace.Txn, limit int64) (enough bool, wa
 	return false, &command.Wait{Reason: command.ForDisk, Until: progress}
 }
 
-// tierCredit is offload.Offloader.Credit, or 0 without a tier.
+// tierCredit is offload.Offloader.Credit, or 0 without a tier. The offloader leaves its last Slack unused. Other writes
+// may exceed the limit by that much, but a claim needs all its room.
 func (v *evictor) tierCredit() int64 {
-	if v.offloader == nil {
+	switch {
+	case v.offloader == nil:
 		return 0
+	case v.claims.pending():
+		return max(v.offloader.Credit()-v.offloader.Slack(), 0)
 	}
 	return v.offloader.Credit()
 }

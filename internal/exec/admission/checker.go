@@ -48,6 +48,8 @@ type Checker struct {
 	// MakeRoom evicts keys if necessary and reports whether there is enough memory. If not, it may return a wait
 	// after which there can be more: for a slow command that has stopped the eviction, or for the tier.
 	MakeRoom func() (enough bool, wait *command.Wait)
+	// TierFails reports whether the disk of the tier fails writes.
+	TierFails func() bool
 	// DiskError returns the reply to a write while the state has DiskError.
 	DiskError func() error
 	// ScriptAccess, unless nil, returns what the script of a command line declares: ReadOnly,
@@ -59,7 +61,8 @@ type Checker struct {
 	request     Request
 	script      command.Spec // stands for the script in AdmitScript
 	outOfMemory bool
-	onlyReads   bool // this tick has checked the memory, and admitted nothing but reads since
+	roomWait    *command.Wait // from MakeRoom, for the running command
+	onlyReads   bool          // this tick has checked the memory, and admitted nothing but reads since
 	// Conditions rarely change between commands, so the steps that they fire are cached.
 	conditions trigger
 	firing     []Step

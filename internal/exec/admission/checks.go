@@ -91,11 +91,28 @@ func checkMemory(c *Checker, r *Request) error {
 		enough = true
 	}
 	c.outOfMemory, c.onlyReads = !enough, addsNoData(r.Spec)
+	c.roomWait = wait
 	switch {
 	case enough:
 	case wait != nil && r.Any(command.DenyOOM|command.MayReplicate) && !r.Spec.Is(command.PubSub):
 		return c.counted(wait)
 	case r.Any(command.DenyOOM):
+		return command.ErrOOM
+	}
+	return nil
+}
+
+// AdmitRecall follows the admission of a request that turns out to need cold values. A write such as LPOP may run above
+// maxmemory, but it brings its whole value into memory. So it waits for the tier like any other write.
+//
+// It is refused only if the disk fails writes. In a tier that is merely full, the value leaves room for another.
+func (c *Checker) AdmitRecall(s *session.Session, spec *command.Spec, argv [][]byte) error {
+	r := Request{Session: s, Spec: spec, Argv: argv}
+	switch {
+	case !c.OutOfMemory() || s.Is(session.Internal) || !r.Any(command.Write):
+	case c.roomWait != nil && c.roomWait.Reason == command.ForDisk:
+		return c.counted(c.roomWait)
+	case c.TierFails():
 		return command.ErrOOM
 	}
 	return nil

@@ -29,11 +29,15 @@ func (r *Runner) invokeTiered(f *Frame, handler command.Handler) (err error) {
 			err = r.abandon(f, mark, failure)
 		}
 	}()
-	return handler(c)
+	err = handler(c)
+	if wait := command.WaitOf(err); wait != nil && wait.Then != nil {
+		c.Tx.Cold().RecallCopied(c.Keys) // the rest of a command cannot leave its loop to wait for the disk
+	}
+	return err
 }
 
 // needsCopies reports whether the handler that is about to run may look at cold values of its keys. A script leaves
-// that to the commands that it calls, and the rest of a command that has begun has seen them already.
+// that to the commands that it calls, and a command that continues has recalled them when it began.
 func (f *Frame) needsCopies() bool {
 	c, inMemory := &f.Ctx, f.InMemory
 	f.InMemory = false

@@ -3,6 +3,7 @@ package multi
 import (
 	"sigrun/internal/acl"
 	"sigrun/internal/base/event"
+	"sigrun/internal/base/num"
 	"sigrun/internal/command"
 	"sigrun/internal/exec/access"
 	"sigrun/internal/exec/session"
@@ -58,24 +59,35 @@ func (x *Executor) appendKeys(keys []keyspace.Key, t *session.Transaction) []key
 	return keys
 }
 
-// ValueKeys returns the keys whose values c, the EXEC of s, needs, as far as they are in the database in which it
-// begins. They are valid until the next call.
-func (x *Executor) ValueKeys(c *command.Ctx, s *session.Session) []keyspace.Key {
-	const maxKept = 1024
-	if cap(x.valueKeys) > maxKept {
-		x.valueKeys = nil
-	}
-	x.valueKeys = append(x.valueKeys[:0], c.Keys...)
+// VisitValueKeys shows visit the keys whose values c, the EXEC of s, needs. It calls visit for each database that the
+// transaction uses, with that database selected.
+func (x *Executor) VisitValueKeys(c *command.Ctx, s *session.Session, visit func(keys []keyspace.Key)) {
+	defer c.Tx.Select(s.DB)
+	defer x.keys.Trim()
+	keys := append(x.valueKeys[:0], c.Keys...)
 	for _, q := range s.Multi.Queue.Commands {
-		if q.Spec.Name == "select" {
-			break
-		}
-		if q.Spec.NeedsValues(q.Argv) {
-			x.valueKeys = x.keys.Append(x.valueKeys, q.Spec, q.Argv)
+		if db, selects := selectedBy(q, c.Tx.Keyspace().Databases()); selects {
+			visit(keys)
+			keys = keys[:0]
+			c.Tx.Select(db)
+		} else if q.Spec.NeedsValues(q.Argv) {
+			keys = x.keys.Append(keys, q.Spec, q.Argv)
 		}
 	}
-	x.keys.Trim()
-	return x.valueKeys
+	visit(keys)
+	const maxKept = 1024
+	if cap(keys) <= maxKept {
+		x.valueKeys = keys
+	}
+}
+
+// selectedBy returns the database that q selects, if q is a SELECT that can succeed.
+func selectedBy(q session.Queued, databases int) (db int, selects bool) {
+	if q.Spec.Name != "select" {
+		return 0, false
+	}
+	n, ok := num.ParseInt(q.Argv[1])
+	return int(n), ok && 0 <= n && n < int64(databases)
 }
 
 // exec runs after Lock.

@@ -100,9 +100,16 @@ func (b *Sandbox) reserve(bytes int) error {
 
 // copyKey goes through the RDB format, because the two keyspaces share no memory.
 func (b *Sandbox) copyKey(c *command.Ctx, k keyspace.Key) error {
+	// No runner would catch the panic of a lookup that cannot read a cold value.
+	cold := c.Tx.Cold()
+	defer cold.Want(cold.Want(false))
 	o, ok := c.Tx.LookupNoTouch(k)
 	if !ok {
 		return nil
+	}
+	o, err := cold.Load(o)
+	if err != nil {
+		return err
 	}
 	class := o.Class()
 	if err := b.reserve(class.Outside(o)); err != nil {

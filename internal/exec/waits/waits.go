@@ -127,11 +127,11 @@ func (g *Registry) Begin(r, previous *Request, now int64, busy event.Event) {
 // succeed ends the previous wait of the same request.
 //
 // Others wait for a request that is old, or has a place in a line. The request keeps both while only slow commands
-// delay it: those end without anybody's help, and it could starve if each one sent it to the back. With any other wait
-// it gives both up, because it could then be waiting for somebody behind it.
+// and reads from the tier delay it: those end without anybody's help, and it could starve if each one sent it to the
+// back. With any other wait it gives both up, because it could then be waiting for somebody behind it.
 func (r *Request) succeed(previous *Request) {
 	invariant.Assert(r.Place == nil || !previous.Place.InLine(), "W5: a request has joined a second line")
-	if r.Reason == command.ForSlowCommand || r.Reason == command.ForFairness {
+	if r.Reason == command.ForSlowCommand || r.Reason == command.ForFairness || r.Fetch.Values != nil {
 		r.age, previous.age = previous.age, 0
 		r.Place, previous.Place = previous.Place, nil
 	}

@@ -133,9 +133,15 @@ func (t *Txn) findCold(k Key, l *location) bool {
 // Collect adds the cold values of the keys to b until it has limit bytes, and returns b. If b is nil, Collect makes a
 // Batch as soon as it needs one. The shards of the keys are locked.
 func (c Cold) Collect(b *tier.Batch, keys []Key, limit int64) *tier.Batch {
+	b, _ = c.collect(b, keys, limit)
+	return b
+}
+
+// collect is Collect, and also returns how many of the keys it has looked at.
+func (c Cold) collect(b *tier.Batch, keys []Key, limit int64) (_ *tier.Batch, n int) {
 	var l location
-	for i := 0; i < len(keys) && (b == nil || b.Bytes() < limit); i++ {
-		if !c.t.findCold(keys[i], &l) {
+	for ; n < len(keys) && (b == nil || b.Bytes() < limit); n++ {
+		if !c.t.findCold(keys[n], &l) {
 			continue
 		}
 		if b == nil {
@@ -143,12 +149,38 @@ func (c Cold) Collect(b *tier.Batch, keys []Key, limit int64) *tier.Batch {
 		}
 		b.Add(l.object().Ticket())
 	}
-	return b
+	return b, n
 }
 
 // Prepare makes the copies for those of the keys that are cold, so that their lookups cannot fail. A cache evicts a key
 // whose value is lost. The error is a *ColdError.
 func (c Cold) Prepare(keys []Key) error {
+	if len(keys) == 1 {
+		return c.copyAll(keys)
+	}
+	for len(keys) > 0 {
+		n, err := c.prepareSome(keys)
+		if err != nil {
+			return err
+		}
+		keys = keys[n:]
+	}
+	return nil
+}
+
+// prepareSome is Prepare for the first n keys, whose values it reads together.
+func (c Cold) prepareSome(keys []Key) (n int, err error) {
+	tr := c.t.cold.tier
+	values, n := c.collect(nil, keys, max(tr.Store.Limits().ReadMemory, 1))
+	if values == nil {
+		return n, nil
+	}
+	defer values.Release()
+	c.t.awaitValues(values)
+	return n, c.copyAll(keys[:n])
+}
+
+func (c Cold) copyAll(keys []Key) error {
 	var l location
 	for _, k := range keys {
 		if !c.t.findCold(k, &l) {
@@ -160,6 +192,16 @@ func (c Cold) Prepare(keys []Key) error {
 		}
 	}
 	return nil
+}
+
+// RecallCopied recalls the values of those keys that have a copy. It reads nothing.
+func (c Cold) RecallCopied(keys []Key) {
+	var l location
+	for _, k := range keys {
+		if len(c.t.cold.copies) > 0 && c.t.findCold(k, &l) {
+			l.recallIfCopied(c.t, k)
+		}
+	}
 }
 
 // evictLost evicts the key at l if its value is lost and the policy allows that, and reports whether it has. A disk
@@ -234,10 +276,7 @@ func (t *Txn) copyOf(o value.Object) (value.Object, *ColdError) {
 	b := s.tier.Store.NewBatch()
 	defer b.Release()
 	b.Add(ticket)
-	if !b.Done() {
-		s.tier.SyncReads.Add(1)
-		t.waitAside(b.Wait)
-	}
+	t.awaitValues(b)
 	stored, err := b.Value(0)
 	if err != nil {
 		s.tier.noteUnreadable(o, err)
@@ -260,15 +299,20 @@ func (tr *Tier) noteUnreadable(o value.Object, err error) {
 	}
 }
 
-func (t *Txn) waitAside(wait func()) {
+// awaitValues returns when b is done. t keeps its shards meanwhile.
+func (t *Txn) awaitValues(b *tier.Batch) {
+	if b.Done() {
+		return
+	}
+	t.cold.tier.SyncReads.Add(1)
 	switch {
 	case t.cold.aside != nil:
-		t.cold.aside(wait)
+		t.cold.aside(b.Wait)
 	case t.Locks.All():
-		wait()
+		b.Wait()
 	default:
 		t.Locks.StepAside(shardlock.Working)
-		wait()
+		b.Wait()
 		t.Locks.Resume()
 	}
 }

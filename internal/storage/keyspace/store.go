@@ -184,7 +184,7 @@ func (t *Txn) move(src Key, slot int, dst Key) {
 	defer func(dirty int) { t.Dirty = dirty + 1 }(t.Dirty) // one change in all
 	l.beforeChange(t, src)                                 // this may freeze the value, so it comes before rehome
 	o := l.object()
-	s := o.ShapeUnderAnotherKey()
+	s := o.PrepareRename()
 	t.buf = append(t.buf[:0], o.Rec.Value()...)
 	home := t.ks.shardOf(dst.Hash)
 	rehome(l.sh, home, o)
@@ -212,7 +212,7 @@ func (t *Txn) CopyTo(src Key, db int, dst Key) {
 	o := l.readable(t)
 	t.buf = append(t.buf[:0], o.Rec.Value()...)
 	o.Class().Copy(t.Heap(dst), t.buf, o)
-	t.putBuffer(t.ks.slot(db), dst, o.ShapeUnderAnotherKey())
+	t.putBuffer(t.ks.slot(db), dst, o.PrepareRename())
 }
 
 // Heap is where the blocks of k's value come from. t has locked the shard of k.

@@ -43,7 +43,8 @@ type coldField struct{ shift, bits uint }
 var (
 	coldBody       = coldField{0, 20}  // the length of the frame's body; 0 without a frame
 	coldDictionary = coldField{20, 6}  // of the frame
-	coldElements   = coldField{26, 18} // what Class.Len answers; for a string, 1 if its kind was dict.KindRaw
+	coldElements   = coldField{26, 18} // what Class.Len answers
+	coldWasRaw     = coldElements      // for a string instead: 1 if its kind was dict.KindRaw
 	coldLastRead   = coldField{44, LastReadBits}
 )
 
@@ -178,7 +179,7 @@ func (o Object) ColdStub(t tier.Ticket) (stub [dict.StubSize]byte) {
 	binary.LittleEndian.PutUint32(c[4:], length)
 	c.set(coldElements, o.elements())
 	if o.Rec.Kind() == dict.KindRaw {
-		c.set(coldElements, 1)
+		c.set(coldWasRaw, 1)
 	}
 	return stub
 }
@@ -247,7 +248,7 @@ func (o Object) restore(flat []byte) (record offheap.Ref) {
 
 // inlineKind is the kind of the cold string o when it is plain, unless it is too long for its record.
 func (o Object) inlineKind() dict.Kind {
-	if o.cold().get(coldElements) == 1 {
+	if o.cold().get(coldWasRaw) == 1 {
 		return dict.KindRaw
 	}
 	return dict.KindLoose
@@ -260,15 +261,15 @@ func FreeRecord(h *offheap.Heap, record offheap.Ref) {
 	h.Free(record, offheap.Records)
 }
 
-// ShapeUnderAnotherKey is the shape of a record that holds o's value under another key. As in Valkey, a string with the
-// encoding "raw" keeps it, even if it would fit "embstr" under a shorter key. The caller copies the record's value
-// afterwards.
-func (o Object) ShapeUnderAnotherKey() dict.Shape {
+// PrepareRename returns the shape of a record that holds o's value under another key. As in Valkey, a string with the
+// encoding "raw" keeps it, even if it would fit "embstr" under a shorter key. A stub notes that in itself, so the
+// caller copies the record's value afterwards.
+func (o Object) PrepareRename() dict.Shape {
 	s := o.Rec.Shape()
 	switch {
 	case !o.IsString() || stringEncoding(o) != "raw":
 	case o.Cold():
-		o.cold().set(coldElements, 0)
+		o.cold().set(coldWasRaw, 0)
 	case s.Kind == dict.KindRaw:
 		s.Kind = dict.KindLoose
 	}

@@ -223,3 +223,64 @@ func TestKeysThatNoRequestNames(t *testing.T) {
 	}
 	n.expectInfo("tier_sync_reads", 5)
 }
+
+// Consumers must be able to drain their queues, or a full server would stay full.
+func TestPopsWorkInAFullTier(t *testing.T) {
+	t.Parallel()
+	n, lists := start(t, "tier-max-size 64mb", "value-compression no"), 0
+	for !n.Do("RPUSH", key(lists), "first", valueOf(lists)).IsError() {
+		lists++
+	}
+	for range 2 {
+		mustEach(t, n.Client, 0, lists, func(i int) []string { return []string{"LPOP", key(i)} })
+	}
+	n.expect("DBSIZE", "0")
+}
+
+func TestMigrateReadsEachValueOnce(t *testing.T) {
+	t.Parallel()
+	const keys = 50
+	source, target := start(t, "maxmemory 64mb"), start(t)
+	source.fillCold(0, keys)
+	line := "MIGRATE " + strings.Replace(target.addr, ":", " ", 1) + " - 0 600000 KEYS"
+	for i := range keys {
+		line += " " + key(i)
+	}
+	command := strings.Fields(line)
+	command[3] = ""
+	source.MustDo(command...)
+	source.expectInfo("tier_reads", keys, "tier_sync_reads", 0, "tier_values", 0)
+	target.verify(0, keys)
+}
+
+func TestLargeCommandReadsInFewRounds(t *testing.T) {
+	t.Parallel()
+	n, keys := start(t), keysFor(3*mb)
+	n.fillCold(0, keys)
+	command := []string{"MGET"}
+	for i := range keys {
+		command = append(command, key(i))
+	}
+	for i, r := range n.MustDo(command...).Elems {
+		if r.Text != valueOf(i) {
+			t.Fatalf("%s has the wrong value", key(i))
+		}
+	}
+	if waits := n.InfoInt("tier_sync_reads"); waits > 10 {
+		t.Errorf("it has waited %d times with its shards", waits)
+	}
+}
+
+// A large write has keys evicted first. The tier takes a part of what has to go, and may be left with less room than it
+// needs for one batch.
+func TestLargeWritesInAFullCache(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	testkit.NeedModule(t, "bloom")
+	n := start(t, "maxmemory 64mb", "tier-max-size 64mb", "maxmemory-policy allkeys-lru", "value-compression no")
+	for round := range 2 {
+		n.fill(round*keysFor(100*mb), (round+1)*keysFor(100*mb))
+		n.do("CMS.INITBYDIM sketch 11000000 1")
+		n.do("DEL sketch")
+	}
+}

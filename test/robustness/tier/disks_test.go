@@ -208,3 +208,54 @@ func TestLoadStopsAtAnUnreadableValue(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestTransactionFailsBeforeItsFirstCommand(t *testing.T) {
+	t.Parallel()
+	n := start(t)
+	n.do("SELECT 1")
+	n.fillCold(0, 1)
+	n.do("SELECT 0")
+	n.fail(vfs.Fault{Err: syscall.EIO}, vfs.OpRead)
+	for _, line := range []string{"MULTI", "INCR counter", "SELECT 1", "APPEND key:0 x"} {
+		n.do(line)
+	}
+	if r := n.Do("EXEC"); !r.IsError() || !strings.Contains(r.Text, "IOERR") {
+		t.Errorf("got %s", testkit.Show(r))
+	}
+	n.expect("GET counter", "")
+}
+
+func TestDebuggerMeetsAnUnreadableValue(t *testing.T) {
+	t.Parallel()
+	n := start(t)
+	n.fillCold(0, 1)
+	n.fail(vfs.Fault{Err: syscall.EIO}, vfs.OpRead)
+	debugger := n.dial()
+	debugger.MustDo("SCRIPT", "DEBUG", "YES")
+	debugger.MustDo("EVAL", "return redis.call('GET', 'key:0')", "0")
+	debugger.Send("continue")
+	if output := string(debugger.ReadAll()); !strings.Contains(output, "IOERR") {
+		t.Errorf("got %q", output)
+	}
+	n.expectInfo("sigrun_contained_panics", 0)
+}
+
+// LPOP may run above maxmemory, but it brings its whole list into memory.
+func TestPopsStayWithinMemoryWhileWritesFail(t *testing.T) {
+	t.Parallel()
+	n, lists := start(t, "value-compression no"), keysFor(4*maxMemory)
+	mustEach(t, n.Client, 0, lists, func(i int) []string { return []string{"RPUSH", key(i), "first", valueOf(i)} })
+	n.fail(vfs.Fault{Err: syscall.EIO}, vfs.OpWrite)
+	refused := 0
+	each(n.Client, 0, lists, func(i int) []string { return []string{"LPOP", key(i)} }, func(_ int, r testkit.Reply) {
+		if strings.HasPrefix(r.Text, "OOM") {
+			refused++
+		}
+	})
+	if refused < lists/2 {
+		t.Errorf("only %d of %d were refused, and %s bytes are in use", refused, lists, n.Info("used_memory"))
+	}
+	n.heal()
+	n.await("tier_state", "ok")
+	mustEach(t, n.Client, 0, lists, func(i int) []string { return []string{"LPOP", key(i)} })
+}
