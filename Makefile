@@ -12,7 +12,7 @@ export CGO_ENABLED = 0
 .PHONY: build help run packages clean \
 	check fmt vet staticcheck lint cross workflows vuln \
 	test test-clients cover test-sample servers \
-	test-all needs install-needs peers test-unit test-invariants test-portable race test-removal test-packages \
+	test-all needs install-needs peers test-unit test-invariants test-portable test-cold race test-removal test-packages \
 	exhaustive compat faults fleets sentinels clusters quorum kubernetes sim fuzz repeat clients outages readme examples \
 	bench bench-inputs profile
 
@@ -55,7 +55,7 @@ clean: ## remove builds and downloads
 QUICK_FLAGS := -trimpath -pgo=off -gcflags=all=-dwarf=false '-toolexec=env GOGC=off GOMEMLIMIT=1GiB GOMAXPROCS=1' \
 	$(foreach library,redis valkey-io,'-gcflags=github.com/$(library)/...=-dwarf=false -N -l')
 QUICK_TARGETS := vet staticcheck lint cross workflows vuln \
-	test test-clients test-sample test-unit test-invariants test-portable race test-removal test-packages repeat examples
+	test test-clients test-sample test-unit test-invariants test-portable test-cold race test-removal test-packages repeat examples
 $(QUICK_TARGETS): export GOFLAGS += $(QUICK_FLAGS)
 
 # Inlining takes about half of the compiler's time. The checks and quick tests do without it in all that is not on the path
@@ -78,7 +78,7 @@ CLIENTS_TEST    = $(GO) test -C $(CLIENTS_MODULE) -count=1 -vet=off
 
 # Whether a change passes must not depend on luck, so the model tests try the same cases in every run.
 # RAPID_SEED=0 and `make repeat` try new ones.
-test test-clients test-sample cover test-unit test-invariants test-portable race: export RAPID_SEED ?= 20261
+test test-clients test-sample cover test-unit test-invariants test-portable test-cold race: export RAPID_SEED ?= 20261
 
 # $(call with_server,FLAGS) begins a command line. It builds the server once, for all test processes.
 with_server = set -e; dir=$$(mktemp -d); trap 'rm -rf "$$dir"' EXIT; export SIGRUN_BIN=$$dir/sigrun; \
@@ -190,18 +190,19 @@ SAMPLE_PKGS  := $(addprefix ./test/,e2e/replication e2e/sentinel e2e/cluster com
 test-sample: servers test-clients ## run a sample of `make test-all`: real servers, quorum groups and clients
 	@$(with_server) \
 	SIGRUN_TESTS=all $(GO_TEST) -short -p $(JOBS) -run '^Test($(SAMPLE_TESTS))$$' $(SAMPLE_PKGS); \
+	SIGRUN_TESTS=all $(ALL_COLD) $(GO_TEST) -short -run '^TestStreams$$' ./test/compat; \
 	$(GO_TEST) ./test/e2e/quorum
 
 # --- the whole suite --------------------------------------------------------------
 
 # These targets also run the tests that need real servers or much time.
-test-unit exhaustive compat faults fleets sentinels clusters quorum sim clients outages readme: export SIGRUN_TESTS = all
+test-unit test-cold exhaustive compat faults fleets sentinels clusters quorum sim clients outages readme: export SIGRUN_TESTS = all
 
 # The special builds repeat the tests that need only Go. With TESTS=all, as every night, they repeat those of test-unit.
 test-invariants test-portable race: export SIGRUN_TESTS = $(TESTS)
 
 test-all: needs ## run every test that a change has to pass; `make needs` says what that takes
-	@$(MAKE) --no-print-directory test-unit test-invariants test-portable race test-removal test-packages
+	@$(MAKE) --no-print-directory test-unit test-invariants test-portable test-cold race test-removal test-packages
 
 needs: ## name all that `make test-all` needs and this machine lacks
 	@test/needs peers browser monitoring race packages
@@ -241,11 +242,20 @@ PORTABLE_SKIP := TestPeerEqualsItself|TestFindsSeededDifference|TestEdges|TestRe
 test-portable: peers ## run tests with the net.Conn driver
 	$(GO_TEST) -timeout 30m -tags portable -skip '^($(PORTABLE_SKIP)|$(FLEET_TESTS))$$' $(PORTABLE_PKGS)
 
+# The servers inherit this variable. It works for other targets too, such as `clients` and `faults`.
+ALL_COLD    := SIGRUN_DEBUG_TIER_ALWAYS=yes
+COLD_FAULTS := '^Test(Kill|Lives)'
+test-cold: peers ## run tests with every value sent to the tier after every command
+	@$(call with_server,-tags invariants) \
+	$(ALL_COLD) $(GO_TEST) -timeout 30m -skip '^(TestPeer|TestControl|TestFindsSeededDifference)' \
+		./test/compat ./test/robustness/linearizability; \
+	$(ALL_COLD) $(GO_TEST) -timeout 30m -run $(COLD_FAULTS) ./test/robustness/faults
+
 # The concurrent packages, and the root package, which joins them all. The servers that their tests start
 # are built with the detector too.
-RACE_PKGS := . $(addprefix ./test/e2e/,replication sentinel) $(addprefix ./internal/, \
+RACE_PKGS := . $(addprefix ./test/,e2e/replication e2e/sentinel robustness/tier) $(addprefix ./internal/, \
 	base/clock sys/thread sys/vfs sys/offheap sys/bigbuf net/netio net/netio/handshake net/peer \
-	storage/keyspace storage/feed storage/rdb storage/aof config acl notify/pubsub notify/tracking \
+	storage/keyspace storage/tier storage/feed storage/rdb storage/aof config acl notify/pubsub notify/tracking \
 	telemetry/stats telemetry/audit telemetry/metrics telemetry/prefixes telemetry/history admin/statscmd \
 	persist persist/snapshot \
 	exec exec/state exec/blocking exec/messages exec/reply exec/scripting sentinel/notifier \

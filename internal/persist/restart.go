@@ -113,7 +113,8 @@ func (r *Restart) Finish(closeErr error) {
 	if r.snapshot {
 		r.note.Snapshot = m.fingerprint(m.rdbPath())
 	}
-	if cfg := m.aofConfig(); r.aof && closeErr == nil {
+	if r.aof && closeErr == nil {
+		cfg := m.aofConfig()
 		if manifest, err := aof.ReadManifest(&cfg); err == nil {
 			r.note.AOF = m.fingerprint(aofPaths(cfg, manifest)...)
 		}

@@ -135,7 +135,7 @@ func TestDataBeyondMemory(test *testing.T) {
 	if left, _ := os.ReadDir(scratch); n.Digest() != digest || len(left) > 0 {
 		t.Errorf("the data differs, or %v is left", left)
 	}
-	t.restore("--target", n.Addr, "--replace", "--tier-dir", t.store+"/missing").ends(1, "cannot write to --tier-dir")
+	t.restore("--target", n.Addr, "--replace", "--tier-dir", os.DevNull).ends(1, "cannot write to --tier-dir")
 
 	small := tiered.Start(t, "tier-max-size 64mb")
 	small.Run("SET live v")

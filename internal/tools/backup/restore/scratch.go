@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"os"
 	"path/filepath"
 	"strconv"
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/rng"
 	"sigrun/internal/base/version"
 	"sigrun/internal/config"
 	"sigrun/internal/net/client"
@@ -60,22 +60,29 @@ func (l Loader) newWorkspace() (workspace, error) {
 	if l.TierDir == "" {
 		return inMemory(), nil
 	}
-	dir, err := os.MkdirTemp(l.TierDir, "sigrun-restore-")
+	files := vfs.OS("")
+	dir, err := filepath.Abs(filepath.Join(l.TierDir, fmt.Sprintf("sigrun-restore-%x", rng.NewRandom().Uint64())))
 	if err == nil {
-		dir, err = filepath.Abs(dir)
+		err = files.MkdirAll(dir, 0o700)
 	}
 	if err != nil {
 		return workspace{}, fmt.Errorf("cannot write to --tier-dir %s: %s", l.TierDir, vfs.Reason(err))
 	}
-	return workspace{files: vfs.OS(""), dir: dir, onDisk: true}, nil
+	return workspace{files: files, dir: dir, onDisk: true}, nil
 }
 
 func (w workspace) snapshotPath() string { return filepath.Join(w.dir, scratchFile) }
 
+// discard ignores errors. What remains does no harm, and the folder's name explains it.
 func (w workspace) discard() {
-	if w.onDisk {
-		_ = os.RemoveAll(w.dir) // what remains does no harm, and the folder's name explains it
+	if !w.onDisk {
+		return
 	}
+	entries, _ := w.files.List(w.dir)
+	for _, entry := range entries {
+		_ = w.files.Remove(filepath.Join(w.dir, entry.Name()))
+	}
+	_ = w.files.Remove(w.dir)
 }
 
 // load starts a scratch server from shard i of b, without the types to skip. Its clock stands still, so that the data
