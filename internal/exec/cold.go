@@ -48,7 +48,7 @@ func (w *Worker) fetchCold(c *command.Ctx, s *session.Session) error {
 		w.frame.InMemory = len(c.Keys) > 0
 		return nil
 	}
-	if err := w.Admission.AdmitRecall(s, c.Spec, c.Argv); err != nil {
+	if err := w.admitValues(c, s); err != nil {
 		values.Release()
 		w.Tx.Unlock()
 		return err
@@ -63,6 +63,21 @@ func (w *Worker) fetchCold(c *command.Ctx, s *session.Session) error {
 		return nil
 	}
 	return w.checkValues(c, s)
+}
+
+// admitValues refuses or delays a request whose cold values do not fit into memory. A transaction or a script must not
+// find that out halfway.
+func (w *Worker) admitValues(c *command.Ctx, s *session.Session) error {
+	length := func(seen map[uint32]bool) (bytes int64) {
+		w.visitValueKeys(c, s, func(keys []keyspace.Key) { bytes += w.Tx.Cold().Length(keys, seen) })
+		return bytes
+	}
+	limit := w.engine.Keyspace.Tier.Settings().CommandMemory
+	replayed := w.Tx.SeeExpired
+	if !replayed && length(nil) > limit && length(map[uint32]bool{}) > limit { // a key may be named many times
+		return &keyspace.ColdError{}
+	}
+	return w.Admission.AdmitRecall(s, c.Spec, c.Argv)
 }
 
 // checkValues makes a transaction or a script fail now, and not halfway, if one of its values cannot be read. It evicts

@@ -160,6 +160,7 @@ func (k *housekeeper) round() {
 	s.persist.Cron()
 	s.engine.State.Refresh(state.DiskError, func() bool { return s.diskError() != nil })
 	k.expire()
+	k.evictLost()
 	k.maintain()
 	s.modules.cron(k.worker)
 	k.tidy()
@@ -349,6 +350,21 @@ func (k *housekeeper) evict() {
 		failed := k.evictor.claimFailed(last)
 		// The evicted keys leave gaps that are still resident, and too small for a large value.
 		k.reclaimer.Purge(func() { k.evictor.claims.end(failed) })
+	}
+}
+
+// evictLost lets a cache save again after the tier has lost some of its values.
+func (k *housekeeper) evictLost() {
+	if !k.s.ks.Tier.InUse() {
+		return
+	}
+	vanished := k.do(func() {
+		if !k.s.engine.State.Any(keepsKeys) {
+			k.worker.Tx.Cold().EvictLost()
+		}
+	})
+	if vanished {
+		k.worker.Engine().Durability.Flush()
 	}
 }
 

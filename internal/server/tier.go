@@ -104,12 +104,13 @@ func (d *diskTier) start(goal func() int64) *offload.Offloader {
 
 func (d *diskTier) logUnreadable(key []byte, err error) {
 	const longest = 200
-	which := "a key"
+	which := "a key (hide-user-data-from-log hides its name)"
 	if !d.s.opt.Config.Bool(config.HideUserDataFromLog) {
 		which = fmt.Sprintf("the key %q", key[:min(len(key), longest)])
 	}
 	d.s.engine.ClientLog.Logf(logs.Warning, "Can't read the value of %s from the tier in %s: %s. "+
-		"If the disk does not recover, delete the key or set it again.", which, d.store.Dir(), vfs.Reason(err))
+		"Restart the server to load it from the AOF or the last snapshot, or delete the key.",
+		which, d.store.Dir(), vfs.Reason(err))
 }
 
 // configure applies the settings. The caller has locked all shards, or no client is served yet.

@@ -1,11 +1,8 @@
 package keyspace
 
 import (
-	"errors"
-
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/ds/dict"
-	"sigrun/internal/storage/eviction"
 	"sigrun/internal/storage/keyspace/shardlock"
 	"sigrun/internal/storage/tier"
 	"sigrun/internal/storage/value"
@@ -152,6 +149,22 @@ func (c Cold) collect(b *tier.Batch, keys []Key, limit int64) (_ *tier.Batch, n 
 	return b, n
 }
 
+// Length returns the length of the cold values of the keys. With seen, it leaves out the tickets that are in there, and
+// adds the others. The shards of the keys are locked.
+func (c Cold) Length(keys []Key, seen map[uint32]bool) (bytes int64) {
+	var l location
+	for _, k := range keys {
+		if !c.t.findCold(k, &l) || seen[l.object().Ticket().ID] {
+			continue
+		}
+		if seen != nil {
+			seen[l.object().Ticket().ID] = true
+		}
+		bytes += int64(l.object().ColdLength())
+	}
+	return bytes
+}
+
 // Prepare makes the copies for those of the keys that are cold, so that their lookups cannot fail. A cache evicts a key
 // whose value is lost. The error is a *ColdError.
 func (c Cold) Prepare(keys []Key) error {
@@ -187,7 +200,10 @@ func (c Cold) copyAll(keys []Key) error {
 			continue
 		}
 		_, err := c.t.copyOf(l.object())
-		if err != nil && !l.evictLost(c.t, k, err) {
+		if err == nil {
+			continue
+		}
+		if evicted := tier.IsLoss(err.Err) && l.evictLost(c.t, k); !evicted {
 			return err
 		}
 	}
@@ -202,20 +218,6 @@ func (c Cold) RecallCopied(keys []Key) {
 			l.recallIfCopied(c.t, k)
 		}
 	}
-}
-
-// evictLost evicts the key at l if its value is lost and the policy allows that, and reports whether it has. A disk
-// that does not answer may still have the value.
-func (l *location) evictLost(t *Txn, k Key, err *ColdError) (evicted bool) {
-	lost := err.Err != nil && !errors.Is(err, tier.ErrTimeout) && !errors.Is(err, vfs.ErrClosed)
-	policy := t.ks.Policy()
-	evictable := policy != eviction.NoEviction && (!policy.Volatile() || l.object().Rec.HasExpiry())
-	decides := !t.ks.keepDead.Load() && !t.SeeExpired && !t.Hidden(k.B) // no other server does
-	if !lost || !evictable || !decides {
-		return false
-	}
-	t.vanish(l, k, Evicted)
-	return true
 }
 
 // Load returns o, or a copy if o is cold. That is valid until Want, until the Txn unlocks, or until the key changes.

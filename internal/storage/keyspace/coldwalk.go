@@ -124,11 +124,16 @@ func (c *Cut) scanPile(p *pile, records int, put func([]byte)) {
 	}
 	var own []byte
 	var selected int
+	searching := false // the cut has failed, and only looks for further lost values
 	save := func(tag uint64, stored []byte, err error) bool {
 		db, stub, _ := p.at(tag)
 		if err != nil {
 			c.fail(c.ks.Tier.unreadable(stub, err))
-			return false
+			searching = tier.IsLoss(err) && c.ks.Tier.lost.add(db, stub)
+			return searching
+		}
+		if searching {
+			return true
 		}
 		if len(own) == 0 || db != selected {
 			own, selected = c.walker.Select(own, db), db
@@ -140,6 +145,9 @@ func (c *Cut) scanPile(p *pile, records int, put func([]byte)) {
 	c.Pacer.Run(func() bool {
 		own = own[:0]
 		more := scan.Next(save)
+		if searching {
+			return more
+		}
 		put(c.walker.Finish(own))
 		c.saveHandedOff(put)
 		return more && !c.broken.Load()

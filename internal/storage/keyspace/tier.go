@@ -17,6 +17,7 @@ import (
 //	offloadnow.go  offloading values that need not be found
 //	cold.go        giving a command the cold values that it needs, and recalling them
 //	coldwalk.go    reading many cold values, for snapshots and digests
+//	lost.go        evicting the keys whose values the disk has lost
 //
 // Offloading and recalling change nothing that a key holds. So no cut, watcher, index or feed hears of them, and the
 // record keeps its access and epoch bits.
@@ -40,7 +41,8 @@ type Tier struct {
 	period    atomic.Uint32 // see NextPeriod
 	fixed     atomic.Int64  // see Fixed
 	crowded   atomic.Bool   // see SetCrowded
-	marks     []uint8       // of all shards; see recency
+	lost      lostKeys
+	marks     []uint8 // of all shards; see recency
 }
 
 // TierSettings say which values may go cold. The sizes are in bytes.

@@ -321,6 +321,9 @@ func (r *read) finish(err error) {
 		r.value = nil
 		s.Stats.Errors.Add(1)
 	}
+	if IsLoss(err) {
+		s.lost.Store(true)
+	}
 
 	s.fetcher.mu.Lock()
 	complete := r.waiting[:0]

@@ -16,14 +16,20 @@ import (
 // errAddress is the error of Resume and Adopt.
 var errAddress = errors.New("the description of the tier's file is malformed")
 
+var errLost = errors.New("some of its values could not be read")
+
 // segmentRecord is what Keep says about a segment. End is negative if the segment is not allocated.
 type segmentRecord struct {
 	Generation uint32
 	End        int32
 }
 
-// Keep syncs the file, has Close leave it on the disk, and describes its segments. Discard takes that back.
+// Keep syncs the file, has Close leave it on the disk, and describes its segments. Discard takes that back. It refuses
+// a file that has ever lost a value, so that the next process loads that value from elsewhere.
 func (s *Store) Keep() (description []byte, err error) {
+	if s.lost.Load() {
+		return nil, errLost
+	}
 	if err := s.asWriter(func() error { return s.disk.do(s.disk.file.Sync) }); err != nil {
 		return nil, err
 	}

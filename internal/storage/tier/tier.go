@@ -95,7 +95,8 @@ type Store struct {
 	limits atomic.Pointer[Limits]
 	unlock func()
 	disk   disk
-	kept   bool // see Keep
+	kept   bool        // see Keep
+	lost   atomic.Bool // a value could not be read
 
 	mu sync.Mutex // guards index, and is never held during I/O
 	index
@@ -168,6 +169,10 @@ func (s *Store) DiskUsage() int64 {
 	}
 	return vfs.DiskUsage(info)
 }
+
+// IsLoss reports whether the error of a read means that the value is gone. A disk that does not answer may still have
+// it.
+func IsLoss(err error) bool { return err != nil && !isFinal(err) }
 
 // DelayReads makes each read take so much longer, so that tests and benchmarks can play a slow disk.
 func (s *Store) DelayReads(d time.Duration) { s.disk.delay.Store(int64(d)) }

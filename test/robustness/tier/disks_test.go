@@ -259,3 +259,26 @@ func TestPopsStayWithinMemoryWhileWritesFail(t *testing.T) {
 	n.await("tier_state", "ok")
 	mustEach(t, n.Client, 0, lists, func(i int) []string { return []string{"LPOP", key(i)} })
 }
+
+func TestSnapshotFindsAllLostValues(t *testing.T) {
+	t.Parallel()
+	n := start(t, "maxmemory-policy volatile-lru", "hide-user-data-from-log no")
+	n.fillCold(0, 10)
+	n.fill(10, 20)
+	for i := 10; i < 18; i++ {
+		n.do("EXPIRE " + key(i) + " 100000")
+	}
+	n.fail(vfs.Fault{Lie: true}, vfs.OpWrite)
+	n.do("DEBUG TIER COLD")
+	n.heal()
+	n.expect("SAVE", "ERR")
+	n.await("evicted_keys", "8")
+	for _, lost := range []string{key(18), key(19)} {
+		if !strings.Contains(n.logged(), `"`+lost+`"`) {
+			t.Errorf("the log does not name %s", lost)
+		}
+		n.do("DEL " + lost)
+	}
+	n.expect("SAVE", "OK")
+	n.verify(0, 10)
+}

@@ -10,6 +10,7 @@ import (
 
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/value"
+	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
 )
 
@@ -215,4 +216,18 @@ func TestRestartFormat(t *testing.T) {
 			t.Errorf("%s begins with %s", name, got)
 		}
 	}
+}
+
+func TestRestartRepairsADamagedTier(t *testing.T) {
+	t.Parallel()
+	n := start(t, "appendonly yes")
+	n.fill(0, 10)
+	n.fail(vfs.Fault{Lie: true}, vfs.OpWrite)
+	n.do("DEBUG TIER COLD")
+	n.heal()
+	n.expect("GET key:0", "IOERR")
+	n.do("CONFIG RESETSTAT")
+	n.expectInfo("tier_errors", 0)
+	n.restart()
+	n.verify(0, 10)
 }

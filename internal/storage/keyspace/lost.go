@@ -1,0 +1,73 @@
+package keyspace
+
+import (
+	"bytes"
+	"sync"
+
+	"sigrun/internal/storage/eviction"
+	"sigrun/internal/storage/tier"
+	"sigrun/internal/storage/value"
+)
+
+// A cold value that the disk has lost makes every snapshot fail. So a cache evicts its key: at once if a command meets
+// it, and in the background if a cut does.
+
+// lostKeys are those that cuts have found.
+type lostKeys struct {
+	mu   sync.Mutex
+	keys []lostKey
+}
+
+type lostKey struct {
+	db     int
+	name   []byte
+	ticket tier.Ticket
+}
+
+// maxLostKeys limits how long a cut searches a dead disk. The next one finds more.
+const maxLostKeys = 1000
+
+// add reports whether there is room for more.
+func (lk *lostKeys) add(db int, stub value.Object) (more bool) {
+	lk.mu.Lock()
+	defer lk.mu.Unlock()
+	lk.keys = append(lk.keys, lostKey{db, bytes.Clone(stub.Rec.Key()), stub.Ticket()})
+	return len(lk.keys) < maxLostKeys
+}
+
+func (lk *lostKeys) take() (keys []lostKey) {
+	lk.mu.Lock()
+	defer lk.mu.Unlock()
+	keys, lk.keys = lk.keys, nil
+	return keys
+}
+
+// EvictLost evicts the keys whose values a cut has found lost, as far as the policy allows and no slow command holds
+// them. The owner of the Txn holds its gate, and has no shard locked.
+func (c Cold) EvictLost() {
+	t := c.t
+	for _, lost := range t.cold.tier.lost.take() {
+		k := KeyOf(lost.name)
+		if t.Locks.LockUnlessStalled([]Key{k}).Exists() {
+			continue
+		}
+		t.Select(lost.db)
+		var l location
+		if t.findCold(k, &l) && l.object().Ticket() == lost.ticket {
+			l.evictLost(t, k)
+		}
+		t.Unlock()
+	}
+}
+
+// evictLost evicts the key at l if the policy allows that, and reports whether it has.
+func (l *location) evictLost(t *Txn, k Key) (evicted bool) {
+	policy := t.ks.Policy()
+	evictable := policy != eviction.NoEviction && (!policy.Volatile() || l.object().Rec.HasExpiry())
+	decides := !t.ks.keepDead.Load() && !t.SeeExpired && !t.Hidden(k.B) // no other server does
+	if !evictable || !decides {
+		return false
+	}
+	t.vanish(l, k, Evicted)
+	return true
+}
