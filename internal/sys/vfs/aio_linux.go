@@ -33,13 +33,13 @@ type aioSlot struct {
 // iocb and ioEvent are the structures of linux/aio_abi.h on a little-endian machine. The opcode of a read is 0.
 type (
 	iocb struct {
-		data         uint64
-		key, rwFlags uint32
-		opcode, prio uint16
-		fd           uint32
-		buf, size    uint64
-		offset       int64
-		_            [2]uint64
+		data       uint64
+		_, rwFlags uint32
+		_          uint32 // the opcode and the priority
+		fd         uint32
+		buf, size  uint64
+		offset     int64
+		_          [2]uint64
 	}
 	ioEvent struct {
 		data, iocb uint64
