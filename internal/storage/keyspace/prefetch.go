@@ -58,6 +58,9 @@ func (f Prefetcher) Bucket(db int, hash uint64) Hint {
 		return Hint{}
 	}
 	sh := f.ks.shardOf(hash)
+	if sh.recency.marks != nil {
+		offheap.Prefetch(unsafe.Pointer(sh.recency.mark(hash)))
+	}
 	b, tag := sh.tables[db].d.For(hash).Prefetch(sh.heap, hash)
 	return Hint{at: b, tag: tag}
 }
