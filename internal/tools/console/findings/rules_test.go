@@ -66,7 +66,7 @@ var cases = []struct {
 	{"keys-fill-memory", "Writes will fail", tier("tier_state:keys-fill-memory")},
 	{"keys-fill-memory", "writes fail", tier("tier_state:keys-fill-memory used_memory:1000001")},
 	{"keys-fill-memory", "evicts keys", tier("tier_state:keys-fill-memory maxmemory_policy:allkeys-lru")},
-	{"tier-errors", "startup: 2.", tier("tier_errors:2")},
+	{"tier-errors", "RESETSTAT: 2.", tier("tier_errors:2")},
 	{"tier-buffered", "direct I/O", tier("tier_direct_io:0")},
 	{"evicting", "202 in the last", facts{metrics: metric("evicted", func(int) int { return 2 })}},
 	{"more-memory", "twice the memory you would hit 97%",
