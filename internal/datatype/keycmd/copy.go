@@ -65,7 +65,7 @@ func runCopy(c *command.Ctx) error {
 		return nil
 	}
 	c.Tx.Select(p.db)
-	_, there := c.Tx.LookupWrite(to)
+	there := c.Tx.Touch(to)
 	var overwrite command.Overwrite
 	overwrite.Begin(c, to)
 	c.Tx.Select(here)
@@ -99,12 +99,12 @@ func runMove(c *command.Ctx) error {
 	case db == here:
 		return command.ErrSameObject
 	}
-	if _, ok := c.Tx.LookupWrite(k); !ok {
+	if !c.Tx.Touch(k) {
 		c.W.Int(0)
 		return nil
 	}
 	c.Tx.Select(db)
-	_, there := c.Tx.LookupWrite(k)
+	there := c.Tx.Touch(k)
 	var overwrite command.Overwrite
 	overwrite.Begin(c, k)
 	c.Tx.Select(here)
@@ -145,7 +145,7 @@ func propagateMove(c *command.Ctx, there bool) {
 // runRename answers RENAME key newkey: OK.
 func runRename(c *command.Ctx) error {
 	from, to := c.Keys[0], c.Keys[1]
-	if _, ok := c.Tx.LookupWrite(from); !ok {
+	if !c.Tx.Touch(from) {
 		return command.ErrNoKey
 	}
 	if string(from.B) != string(to.B) {
@@ -158,10 +158,10 @@ func runRename(c *command.Ctx) error {
 // runRenameNX answers RENAMENX key newkey: 1, or 0 if newkey is there.
 func runRenameNX(c *command.Ctx) error {
 	from, to := c.Keys[0], c.Keys[1]
-	if _, ok := c.Tx.LookupWrite(from); !ok {
+	if !c.Tx.Touch(from) {
 		return command.ErrNoKey
 	}
-	if _, there := c.Tx.LookupWrite(to); there {
+	if c.Tx.Touch(to) {
 		c.W.Int(0)
 		return nil
 	}

@@ -83,7 +83,7 @@ func runRestore(c *command.Ctx) error {
 		return err
 	}
 	k := c.Keys[0]
-	if _, there := c.Tx.LookupWrite(k); there && !p.replace {
+	if there := c.Tx.Touch(k); there && !p.replace {
 		return command.ErrBusyKey
 	}
 	ttl, ok := num.ParseInt(c.Arg(2))

@@ -318,6 +318,16 @@ func (t *Txn) LookupWrite(k Key) (o value.Object, ok bool) {
 	return o, true
 }
 
+// Touch is LookupWrite for a command that only has to know whether k exists.
+func (t *Txn) Touch(k Key) (exists bool) {
+	var l location
+	exists = t.find(k, &l)
+	if exists && !t.NoTouch {
+		t.access.Touch(l.object().Rec, eviction.Write)
+	}
+	return exists
+}
+
 // Exists reports whether k exists. It changes nothing, except that it may delete k if it has expired.
 func (t *Txn) Exists(k Key) bool {
 	var l location
