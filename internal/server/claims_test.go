@@ -3,9 +3,12 @@ package server
 import (
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"sigrun/internal/command"
 	"sigrun/internal/net/netio"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/sys/offheap"
 	"sigrun/internal/testkit"
 )
 
@@ -53,6 +56,28 @@ func TestLargeWriteWaitsForAHeldKeyThatCanBeEvicted(t *testing.T) {
 	}
 	c.endSlowCommand()
 	receive(t, c.writer, "OK")
+}
+
+// Until a large write ends, its memory counts, but there is no key to evict. The write need not count as slow yet.
+func TestLargeWriteWaitsForAKeyThatIsBeingCreated(t *testing.T) {
+	testkit.NeedModule(t, "bloom")
+	r := startSlow(t, netio.DriverAuto, 1,
+		"maxmemory", "40mb", "maxmemory-policy", "allkeys-lru", "value-compression", "no")
+	first, second := keyspace.KeyOf([]byte("first")), r.keyApart("second", "first")
+	gate := r.ks.NewGate()
+	defer r.ks.DropGate(gate)
+	tx := r.ks.NewTxn(gate, nil)
+
+	gate.Lock()
+	tx.Lock([]keyspace.Key{first})
+	block := tx.Heap(first).Alloc(35_000_000, offheap.Values)
+	send(t, r.look, "CMS.INITBYDIM "+second+" 7500000 1")
+	time.Sleep(50 * time.Millisecond) // time for a wrong refusal
+	tx.Heap(first).Free(block, offheap.Values)
+	tx.Unlock()
+	gate.Unlock()
+
+	receive(t, r.look, "OK")
 }
 
 func TestHopelessWriteEvictsNothingWhileItWaits(t *testing.T) {

@@ -119,7 +119,17 @@ func (v *evictor) compress(p pressure) outcome {
 	return freedNothing
 }
 
-func (v *evictor) evictKeys(p pressure) outcome { return v.free(p.w, p.limit, p.nanos) }
+func (v *evictor) evictKeys(p pressure) outcome {
+	result := v.free(p.w, p.limit, p.nanos)
+	if result != freedNothing || !p.forClaim {
+		return result
+	}
+	// The memory may belong to a running write that has yet to store its key. The claim keeps further ones out.
+	if !p.w.Evictor.AwaitCommands(p.tx) {
+		return stalled
+	}
+	return v.free(p.w, p.limit, p.nanos)
+}
 
 // relieveReplay implements keyspace.Keyspace.Relieve. Loaders and the stream from a primary may neither evict nor
 // refuse, so they offload or compress in a way of their own instead of running the steps for Data.

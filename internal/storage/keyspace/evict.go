@@ -25,7 +25,7 @@ import (
 
 // Evictor chooses and deletes the keys to evict. It is not safe for concurrent use.
 type Evictor struct {
-	// Stall is the slow command that has stopped the last call of Evict, if any.
+	// Stall is the slow command that has stopped the last call of Evict or AwaitCommands, if any.
 	Stall event.Event
 
 	pool     eviction.Pool
@@ -76,6 +76,19 @@ func (e *Evictor) Evict(t *Txn, except Hashes) int64 {
 		}
 	}
 	return 0
+}
+
+// AwaitCommands lets the commands finish that have shards locked now, and reports whether they have. Otherwise one of
+// them is slow, and Stall exists. The owner of t holds its gate and has no shard locked.
+func (e *Evictor) AwaitCommands(t *Txn) bool {
+	e.Stall = event.Event{}
+	for _, sh := range t.ks.shards {
+		if !e.lock(t, sh) {
+			return false
+		}
+		t.Unlock()
+	}
+	return true
 }
 
 // lock locks sh and reports true, unless this or an earlier shard was stalled.
