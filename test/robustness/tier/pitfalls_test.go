@@ -189,8 +189,8 @@ func TestPitfallLoadLosesKeys(t *testing.T) {
 			n.stop()
 			testkit.NoError(t, n.run())
 			n.expect("DBSIZE", strconv.Itoa(keys))
-			if n.digest() != want || n.InfoInt("used_memory_dataset") > 2*maxMemory {
-				t.Errorf("the data differs, or takes %s bytes", n.Info("used_memory_dataset"))
+			if n.digest() != want || n.InfoInt("sigrun_data_bytes") > 2*maxMemory {
+				t.Errorf("the data differs, or takes %s bytes", n.Info("sigrun_data_bytes"))
 			}
 		})
 	}
@@ -277,8 +277,8 @@ func TestPitfallFillStallsHotReads(t *testing.T) {
 		n.expect("GET hot", "1")
 		n.verify(0, 100) // these are being written
 		n.expect("DEL hot", "1")
-		if held.Load() > 1 || n.InfoInt("used_memory_dataset") > maxMemory*17/16 {
-			t.Errorf("%d operations hang, with %s bytes in use", held.Load(), n.Info("used_memory_dataset"))
+		if held.Load() > 1 || n.InfoInt("sigrun_data_bytes") > maxMemory*17/16 {
+			t.Errorf("%d operations hang, with %s bytes in use", held.Load(), n.Info("sigrun_data_bytes"))
 		}
 		release()
 		<-filled
