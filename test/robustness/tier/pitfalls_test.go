@@ -172,7 +172,7 @@ func TestPitfallLoadLosesKeys(t *testing.T) {
 	t.Parallel()
 	for name, settings := range map[string][]string{
 		"snapshot": nil,
-		"commands": {"appendonly yes", "aof-use-rdb-preamble no"},
+		"commands": {"appendonly yes", "aof-use-rdb-preamble no", "auto-aof-rewrite-percentage 0"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := start(t, append(settings, "maxmemory-policy allkeys-lru")...)
