@@ -179,10 +179,12 @@ type handShard struct {
 	stall event.Event
 
 	// The hand measures what cannot go cold as the difference between the shard's bytes and the movable ones. Adding up
-	// the others instead would miss whatever belongs to no record, and writers would then wait for ever.
+	// the records that stay would miss whatever belongs to no record, and writers would then wait for ever. That sum is
+	// only a lower bound, for the laps in which new values make the difference too small.
 	begun          bool
 	bytesAtStart   int64
 	movableThisLap int64
+	stayingThisLap int64
 	fixed          atomic.Int64
 }
 
@@ -249,25 +251,36 @@ func (h *Hand) step(t *Txn, visit func(sh *shard, table int, o value.Object) (mo
 	}
 	defer t.Unlock()
 	if !at.begun {
-		at.begun, at.bytesAtStart, at.movableThisLap = true, sh.heap.Used(), 0
+		at.begun, at.bytesAtStart = true, sh.heap.Used()
+		at.movableThisLap, at.stayingThisLap = 0, 0
 	}
 	records := 0
 	ended := h.sweep.advance(t, sh, &at.sweepPosition, func(table int, o value.Object) bool {
 		records++
 		movable, more := visit(sh, table, o)
-		if movable {
-			stub := o.ColdShape().Size(len(o.Rec.Key()))
-			at.movableThisLap += int64(offheap.RoundUp(o.Rec.Size()) + o.Class().Outside(o) - offheap.RoundUp(stub))
-		}
+		at.count(o, movable)
 		return more
 	})
 	at.laps += h.lapShare(sh, records)
 	if ended {
 		sh.recency.lap++
 		at.begun = false
-		at.fixed.Store(min(at.bytesAtStart-at.movableThisLap, sh.heap.Used()))
+		fixed := max(at.bytesAtStart-at.movableThisLap, at.stayingThisLap)
+		at.fixed.Store(min(fixed, sh.heap.Used()))
 	}
 	return event.Event{}
+}
+
+// count adds a record to the sums of this lap.
+func (at *handShard) count(o value.Object, movable bool) {
+	record := offheap.RoundUp(o.Rec.Size())
+	if !movable {
+		at.stayingThisLap += int64(record)
+		return
+	}
+	stub := offheap.RoundUp(o.ColdShape().Size(len(o.Rec.Key())))
+	at.stayingThisLap += int64(stub)
+	at.movableThisLap += int64(record + o.Class().Outside(o) - stub)
 }
 
 // next locks the shard that is furthest behind, among those that no slow command holds. It returns nil if there is

@@ -191,6 +191,21 @@ func TestHandSparesValuesThatAreRead(t *testing.T) {
 	}
 }
 
+func TestHandCountsTheKeysDuringAFill(t *testing.T) {
+	const keys, leastPerKey = 8000, 24
+	f, text := newTierFixture(t, false), strings.Repeat("x", 4000)
+	for i := range keys {
+		f.set("key:"+strconv.Itoa(i), text)
+		if i > 500 && i%10 == 0 {
+			f.offload(10 * int64(len(text)))
+		}
+	}
+	// The estimate is from the last lap, so it lacks the newest keys.
+	if fixed := f.ks.Used() - f.hand.Movable(); fixed < keys/2*leastPerKey {
+		t.Errorf("%d keys count as %d bytes", keys, fixed)
+	}
+}
+
 func TestHandTakesHotValuesIfThereAreNoOthers(t *testing.T) {
 	f := newTierFixture(t, false)
 	f.set("k", "text")
