@@ -1,0 +1,159 @@
+package shards
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"sigrun/internal/sys/logs"
+)
+
+// The pause after a failed move grows with each failure in a row.
+const (
+	retryPause    = 500 * time.Millisecond
+	maxRetryPause = 10 * time.Second
+)
+
+// changeMap replaces the map by a changed copy with the next version.
+func (m *Machine) changeMap(edit func(next *Map)) {
+	next := m.record.Map.next()
+	edit(next)
+	m.setMap(next)
+}
+
+func (m *Machine) changeShard(id ID, edit func(s *Shard)) {
+	m.changeMap(func(next *Map) { edit(next.Shard(id)) })
+}
+
+func (m *Machine) leadsCluster() bool { return m.record.Shard == Home && !m.record.awaitsMap() }
+
+func (m *Machine) homeHasWork() bool {
+	if !m.leadsCluster() {
+		return false
+	}
+	present := m.record.Map
+	isUnsettled := func(s Shard) bool { return s.State != Active || s.Recovering }
+	return present.Pending() > 0 || slices.ContainsFunc(present.Shards, isUnsettled)
+}
+
+func (m *Machine) advanceHome() {
+	if !m.leadsCluster() {
+		return
+	}
+	m.closeMove()
+	present := m.record.Map
+	for i := range present.Shards {
+		m.advanceShard(&present.Shards[i])
+	}
+	m.openMove()
+}
+
+// advanceShard makes the next change of a shard in the map, if one is due.
+func (m *Machine) advanceShard(s *Shard) {
+	status := m.StatusOf(s.ID)
+	isMoving := m.record.Map.Move.involves(s.ID)
+	switch {
+	case status != nil && !slices.Equal(status.addrs(), s.Members):
+		m.changeShard(s.ID, func(s *Shard) { s.Members = status.addrs() })
+	case s.Recovering && !isMoving:
+		m.noticef("The recovered shard %d may serve its %d slots again.", s.ID, s.Slots.Len())
+		m.changeShard(s.ID, func(s *Shard) { s.Recovering = false })
+	case s.State == Joining && m.obstacleToJoining(s) == "":
+		m.noticef("Shard %d has joined the cluster.", s.ID)
+		m.changeShard(s.ID, func(s *Shard) { s.State = Active })
+	case s.State == Draining && s.Slots.Empty() && !isMoving:
+		m.noticef("Shard %d has no slots left, and is removed from the cluster.", s.ID)
+		m.changeMap(func(next *Map) {
+			next.Shards = slices.DeleteFunc(next.Shards, func(other Shard) bool { return other.ID == s.ID })
+		})
+	}
+}
+
+// obstacleToJoining says what a new shard waits for before it may get slots, or is "".
+//
+// A recovered home learns the shards from its own disk and from the other shards. If none of these knew the new shard,
+// the home would hand out its slots a second time.
+func (m *Machine) obstacleToJoining(joiner *Shard) string {
+	for _, other := range m.record.Others() {
+		switch status := m.StatusOf(other.ID); {
+		case status == nil || status.MapVersion < joiner.Since:
+			return fmt.Sprintf("shard %d has not confirmed the new map", other.ID)
+		case other.ID == joiner.ID && status.Settings != m.at.Self.Settings:
+			return "it lacks the cluster's users and settings"
+		}
+	}
+	if !m.at.Stored {
+		return "a member of the home is down or behind"
+	}
+	return ""
+}
+
+// closeMove ends the open move once its outcome is certain.
+func (m *Machine) closeMove() {
+	present := m.record.Map
+	move := &present.Move
+	if move.Number == 0 {
+		return
+	}
+	source, target := present.Shard(move.Source), present.Shard(move.Target)
+	sourceSays, targetSays := m.StatusOf(source.ID), m.StatusOf(target.ID)
+	hasDecided := func(phase Phase) bool {
+		return sourceSays != nil && !source.Recovering && sourceSays.Step.is(phase, move)
+	}
+	// A target that knows the source's new group no longer listens to the old one, which may have released.
+	sourceIsGone := source.Recovering && targetSays != nil && targetSays.MapVersion >= source.Since
+	switch {
+	case targetSays != nil && targetSays.Step.is(Owned, move), hasDecided(Released) && target.Recovering:
+		m.completeMove(move)
+	case hasDecided(Cancelled):
+		m.abandonMove(move, sourceSays.Step.Reason)
+	case sourceIsGone:
+		m.abandonMove(move, "the source has been recovered")
+	}
+}
+
+func (m *Machine) completeMove(move *Move) {
+	m.changeMap(func(next *Map) {
+		source, target := next.Shard(move.Source), next.Shard(move.Target)
+		source.Slots, target.Slots = *source.Slots.Without(&move.Slots), *target.Slots.Union(&move.Slots)
+		next.Move, next.Failures, next.LastError = Move{}, 0, ""
+	})
+	if m.record.Map.Pending() == 0 {
+		m.noticef("All slots have reached their shards.")
+	}
+}
+
+func (m *Machine) abandonMove(move *Move, reason string) {
+	m.cfg.Logf(logs.Warning, "Move %s has failed, and will be tried again: %s.", move.describe(), reason)
+	m.changeMap(func(next *Map) {
+		next.Move, next.LastError = Move{}, reason
+		next.Failures++
+	})
+	m.retryAt = m.at.Now + min(retryPause*time.Duration(m.record.Map.Failures), maxRetryPause)
+}
+
+func (m *Machine) openMove() {
+	present := m.record.Map
+	if present.Move.Number != 0 || m.at.Now < m.retryAt || m.at.Wall < present.PausedUntil {
+		return
+	}
+	if move, ok := m.nextMove(); ok {
+		m.changeMap(func(next *Map) {
+			next.Move = move
+			next.Move.Number = next.Version
+		})
+	}
+}
+
+// Obstacle says why the home does not go on with a shard, or is "".
+func (m *Machine) Obstacle(s *Shard) string {
+	switch {
+	case !m.leadsCluster():
+		return ""
+	case s.Recovering:
+		return "it has been recovered, and waits for the other party of the open move"
+	case s.State == Joining:
+		return m.obstacleToJoining(s)
+	}
+	return ""
+}

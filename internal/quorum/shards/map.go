@@ -1,0 +1,137 @@
+package shards
+
+import (
+	"encoding/json"
+	"errors"
+	"slices"
+
+	"sigrun/internal/quorum"
+)
+
+// MaxShards is the size of the largest cluster.
+const MaxShards = 64
+
+// ID is the number of a shard. It outlasts a recovery of the shard's group. 0 is no shard.
+type ID int
+
+// Home is the shard that changes the map. It cannot be removed.
+const Home ID = 1
+
+// Map describes the whole cluster. A value never changes: a change makes a copy with the next version.
+type Map struct {
+	Cluster string // a random name
+	Version uint64
+	Shards  []Shard // in the order of their IDs, so the home is the first
+	LastID  ID
+
+	Move        Move   `json:",omitzero"`  // the open one
+	Failures    int    `json:",omitempty"` // moves that have failed since the last success
+	LastError   string `json:",omitempty"` // of the last of those
+	PausedUntil int64  `json:",omitempty"` // no move opens before this Unix time in milliseconds
+}
+
+// Move is one attempt to move some slots.
+type Move struct {
+	Number         uint64 // the version of the map that has opened it; 0 for no move
+	Source, Target ID
+	Slots          SlotSet
+}
+
+// Encode returns the form of m on a link, which is JSON.
+func (m *Move) Encode() []byte { return encode(m) }
+
+// DecodeMove is the inverse of Encode.
+func DecodeMove(text []byte) (*Move, error) {
+	m := new(Move)
+	return m, json.Unmarshal(text, m)
+}
+
+func (m *Move) involves(id ID) bool { return m.Source == id || m.Target == id }
+
+// State is what the home intends for a shard.
+type State string
+
+// The states of a shard.
+const (
+	Joining  State = "joining" // it gets no slots until all shards know it
+	Active   State = "active"
+	Draining State = "draining" // it leaves the map with its last slot
+)
+
+// Shard is one group in the map.
+type Shard struct {
+	ID      ID
+	Group   string // the recovery.Origin of the group's name
+	Members []quorum.Addr
+	State   State
+	// Recovering says that Group has replaced another group, and must not serve yet.
+	Recovering bool   `json:",omitempty"`
+	Since      uint64 // the version of the map that first named Group
+
+	Slots SlotSet // it had them when the last move closed
+	Goal  SlotSet // it is to have them in the end
+}
+
+// Shard returns the shard with an ID, or nil.
+func (m *Map) Shard(id ID) *Shard { return m.find(func(s Shard) bool { return s.ID == id }) }
+
+// shardOf returns the shard that a group is, or nil.
+func (m *Map) shardOf(group string) *Shard {
+	return m.find(func(s Shard) bool { return s.Group == group })
+}
+
+func (m *Map) find(matches func(Shard) bool) *Shard {
+	if m == nil {
+		return nil
+	}
+	if i := slices.IndexFunc(m.Shards, matches); i >= 0 {
+		return &m.Shards[i]
+	}
+	return nil
+}
+
+// version is 0 for nil.
+func (m *Map) version() uint64 {
+	if m == nil {
+		return 0
+	}
+	return m.Version
+}
+
+// hasClosed reports whether the map shows that a move is over, with either outcome.
+func (m *Map) hasClosed(move *Move) bool {
+	return m.Version >= move.Number && m.Move.Number != move.Number
+}
+
+// Pending counts the slots that are not at their goal.
+func (m *Map) Pending() (slots int) {
+	for i := range m.Shards {
+		s := &m.Shards[i]
+		slots += s.Goal.Without(&s.Slots).Len()
+	}
+	return slots
+}
+
+// next returns a copy with the next version, which the caller may change.
+func (m *Map) next() *Map {
+	next := *m
+	next.Version++
+	next.Shards = slices.Clone(m.Shards)
+	return &next
+}
+
+var errMalformedMap = errors.New("the map lacks its home, the members of a shard, or a party of its move")
+
+// check returns an error if a map from outside lacks something that this package relies on. It accepts nil.
+func (m *Map) check() error {
+	if m == nil {
+		return nil
+	}
+	hasHome := len(m.Shards) > 0 && m.Shards[0].ID == Home
+	lacksMembers := slices.ContainsFunc(m.Shards, func(s Shard) bool { return len(s.Members) == 0 })
+	lacksParty := m.Move.Number != 0 && (m.Shard(m.Move.Source) == nil || m.Shard(m.Move.Target) == nil)
+	if !hasHome || lacksMembers || lacksParty {
+		return errMalformedMap
+	}
+	return nil
+}

@@ -1,0 +1,204 @@
+package shards
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"sigrun/internal/base/hashslot"
+	"sigrun/internal/quorum"
+)
+
+// Level is the format level that a group needs before its log may hold a Record.
+const Level = 2
+
+// SlotSet is a set of hash slots.
+type SlotSet = hashslot.SlotSet
+
+// Record is what a group keeps about the cluster in its log and its snapshots. A value never changes: a change makes
+// a copy. The zero value is a new group that has no slots and belongs to no cluster.
+type Record struct {
+	Shard ID      `json:",omitempty"` // 0 unless the group is part of a cluster
+	Slots SlotSet // it has their data, and serves them unless it is Recovered
+	Step  Step    `json:",omitzero"`
+	// Recovered says that the group may have forgotten part of its log. It serves nothing until the home admits it.
+	Recovered bool `json:",omitempty"`
+
+	Map       *Map   `json:",omitempty"` // the newest that it has seen; a removed shard keeps it to direct clients
+	HomeGroup string `json:",omitempty"` // the group whose maps it accepts
+	Peers     []Peer `json:",omitempty"` // the other shards, as far as it has heard them
+}
+
+// Standalone returns what stands for the record of a group that has none. Such a group serves all slots.
+func Standalone() *Record { return &Record{Slots: *hashslot.All()} }
+
+// Phase is how far a shard has come in a move.
+type Phase string
+
+// The phases of a target, and then those of a source.
+const (
+	Importing Phase = "importing" // keys are arriving
+	Ready     Phase = "ready"     // it has all keys, and awaits the source's decision
+	Owned     Phase = "owned"     // it serves the slots
+	Dropped   Phase = "dropped"   // the move has failed, and the copy is garbage
+	Released  Phase = "released"  // the slots are the target's
+	Cancelled Phase = "cancelled" // the slots stay here
+)
+
+// Step is the last thing that a shard has done in a move.
+type Step struct {
+	Move
+	Phase  Phase
+	Reason string `json:",omitempty"` // why the source has cancelled
+}
+
+// is reports whether the step is a phase of a move.
+func (s *Step) is(phase Phase, of *Move) bool { return s.Phase == phase && s.Number == of.Number }
+
+// Peer is what a shard knows about another.
+type Peer struct {
+	Shard ID
+	Roster
+	Down bool `json:",omitempty"` // no leader answers
+}
+
+// Encode returns the form of r in the feed and in snapshots, which is JSON.
+func (r *Record) Encode() []byte { return encode(r) }
+
+// DecodeRecord is the inverse of Encode.
+func DecodeRecord(text []byte) (*Record, error) {
+	r := new(Record)
+	err := json.Unmarshal(text, r)
+	if err == nil {
+		err = r.Map.check()
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the shard's record: %w", err)
+	}
+	return r, nil
+}
+
+func encode(v any) []byte {
+	text, err := json.Marshal(v)
+	if err != nil {
+		panic("BUG: shards: " + err.Error())
+	}
+	return text
+}
+
+// Served returns the slots that the shard serves. The set is read-only.
+func (r *Record) Served() *SlotSet {
+	if r.Recovered {
+		return new(SlotSet)
+	}
+	return &r.Slots
+}
+
+// Incoming returns the slots whose keys are arriving, or have arrived and are not served yet. The set is read-only.
+func (r *Record) Incoming() *SlotSet {
+	if r.Step.Phase == Importing || r.Step.Phase == Ready {
+		return &r.Step.Slots
+	}
+	return new(SlotSet)
+}
+
+// Kept returns the slots whose keys must not be deleted. Any other keys are left over from a move.
+func (r *Record) Kept() *SlotSet {
+	var keepsMove bool
+	switch phase := r.Step.Phase; {
+	case r.Map == nil: // a new group may have loaded a backup
+		return hashslot.All()
+	case r.Recovered: // the home may give it these slots, but half an import is of no use
+		keepsMove = phase == Ready || phase == Released
+	case phase == Released: // if the target is lost first, or this entry is, the keys are still needed
+		keepsMove = !r.Map.hasClosed(&r.Step.Move)
+	default:
+		keepsMove = phase == Importing || phase == Ready
+	}
+	if keepsMove {
+		return r.Slots.Union(&r.Step.Slots)
+	}
+	return &r.Slots
+}
+
+// SlotsOf returns the slots for which this shard sends clients to another one. That is what the map says, corrected by
+// this shard's own steps.
+func (r *Record) SlotsOf(other *Shard) *SlotSet {
+	slots := other.Slots.Without(r.Served())
+	step := &r.Step
+	if step.Phase == Released && step.Target == other.ID && !r.Recovered && !r.Map.hasClosed(&step.Move) {
+		return slots.Union(&step.Slots)
+	}
+	return slots
+}
+
+// Others returns the shards in the map besides this one.
+func (r *Record) Others() (others []*Shard) {
+	if r.Map == nil {
+		return nil
+	}
+	for i := range r.Map.Shards {
+		if s := &r.Map.Shards[i]; s.ID != r.Shard {
+			others = append(others, s)
+		}
+	}
+	return others
+}
+
+// Peer returns what is known about another shard. Until that has been heard, the map's first address stands in for
+// its leader.
+func (r *Record) Peer(of *Shard) Peer {
+	if i := r.peerIndex(of.ID); i >= 0 {
+		return r.Peers[i]
+	}
+	p := Peer{Shard: of.ID, Roster: Roster{Group: of.Group, Leader: of.Members[0]}}
+	for _, addr := range of.Members {
+		p.Members = append(p.Members, Member{Addr: addr})
+	}
+	return p
+}
+
+func (r *Record) peerIndex(id ID) int {
+	return slices.IndexFunc(r.Peers, func(p Peer) bool { return p.Shard == id })
+}
+
+// Contact is how to reach another shard.
+type Contact struct {
+	Shard ID
+	Group string        // the group that is expected to answer
+	Addrs []quorum.Addr // one of them should be its leader's
+}
+
+// Contact returns how to reach another shard.
+func (r *Record) Contact(s *Shard) Contact {
+	peer := r.Peer(s)
+	c := Contact{Shard: s.ID, Group: r.groupOf(s), Addrs: peer.addrs()}
+	for _, addr := range s.Members { // either list may be the newer one
+		if !slices.Contains(c.Addrs, addr) {
+			c.Addrs = append(c.Addrs, addr)
+		}
+	}
+	return c
+}
+
+// groupOf returns the group whose word counts for a shard.
+func (r *Record) groupOf(s *Shard) string {
+	if s.ID == Home {
+		return r.HomeGroup
+	}
+	return s.Group
+}
+
+// Find returns the shard in the map that has a member with this host:port for clients, or nil.
+func (r *Record) Find(client string) *Shard {
+	if r.Map == nil {
+		return nil
+	}
+	for i := range r.Map.Shards {
+		s := &r.Map.Shards[i]
+		if slices.ContainsFunc(r.Contact(s).Addrs, func(a quorum.Addr) bool { return a.Client() == client }) {
+			return s
+		}
+	}
+	return nil
+}

@@ -1,0 +1,177 @@
+package shards
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"sigrun/internal/quorum"
+)
+
+// QUORUM RECOVER makes a new group from one member's log. That log may lack a release, or end with entries that were
+// never committed. So the new group's record is Recovered, and its own word about slots no longer counts.
+//
+// The home names the new group in the map, and from then on the shards ignore the old one. It settles an open move of
+// that shard by what the other party says. Then the map is right about the shard, which takes its slots from there.
+//
+// If the home itself was recovered, its map may be outdated too. It first needs each shard's promise to accept no
+// further map of the old group, as in the first phase of Paxos. Then it goes on from the newest map that any has.
+
+// AfterRecovery returns the record of a group that is recovered from one with r.
+func (r *Record) AfterRecovery() *Record {
+	next := *r
+	next.Recovered = r.Recovered || r.Shard != 0
+	if r.Shard == Home {
+		next.HomeGroup = ""
+	}
+	return &next
+}
+
+// awaitsMap reports whether this is a recovered home that has yet to find the newest map.
+func (r *Record) awaitsMap() bool { return r.Shard == Home && r.HomeGroup == "" }
+
+// claimLife is how long a claim counts. The shards repeat it every second.
+const claimLife = 10 * time.Second
+
+// noteClaim remembers that a cluster takes this empty group for one of its shards. A group that is to replace the home
+// learns the map in this way.
+func (m *Machine) noteClaim(s *Status) {
+	r := m.record
+	expected := s.To
+	isOutside := r.Shard == 0 && r.Served().Empty()
+	if !isOutside || expected == nil || expected.Group == m.at.Self.Group || !m.at.Self.hasAny(expected.Addrs) {
+		return
+	}
+	m.claim, m.claimedAt = s, m.at.Now
+	if theirs := cmp.Or(s.Map, r.Map); r.Recovered && expected.Shard == Home && theirs != nil {
+		m.change(func(r *Record) { r.Shard, r.Map, r.HomeGroup = Home, theirs, "" })
+	}
+}
+
+// Claimed says that this group stands where a cluster has lost a shard, and what to do. Otherwise it is "".
+func (m *Machine) Claimed() string {
+	if m.claim == nil || m.record.Shard != 0 || m.at.Now > m.claimedAt+claimLife {
+		return ""
+	}
+	return fmt.Sprintf("this group is new, but the cluster %.8s has its shard %d at these addresses. If that shard's "+
+		"disks are lost, run QUORUM RECOVER ACCEPT-DATA-LOSS here to replace it", m.claim.Cluster, m.claim.To.Shard)
+}
+
+// ErrNotClaimed is the error of Replace.
+var ErrNotClaimed = errors.New("no cluster expects a shard at this group's addresses")
+
+// Replace lets this new group take the place of the lost shard that had its addresses. It keeps any keys of that
+// shard's slots that it has loaded from a backup.
+func (m *Machine) Replace() error {
+	if m.Claimed() == "" {
+		return ErrNotClaimed
+	}
+	m.change(func(r *Record) { r.Recovered, r.Slots = true, *r.Kept() })
+	return nil
+}
+
+// hasAny reports whether the group has a member at one of the addresses.
+func (r *Roster) hasAny(addrs []quorum.Addr) bool {
+	return slices.ContainsFunc(r.Members, func(m Member) bool { return slices.Contains(addrs, m.Addr) })
+}
+
+// noteReplacement accepts a new group that has replied in place of a shard.
+func (m *Machine) noteReplacement(asked ID, s *Status) {
+	r := m.record
+	shard := m.shard(asked)
+	if shard == nil {
+		return
+	}
+	isSame := r.groupOf(shard) == s.Group
+	wasRecovered := s.Cluster == r.Map.Cluster && s.Shard == asked
+	// A name may lead to the wrong group for a while, so a group without a past has to know itself by that name.
+	replaces := s.Shard == 0 && s.Recovered && s.hasAny(r.Contact(shard).Addrs)
+	switch {
+	case r.awaitsMap() && s.Shard == 0 && (isSame || replaces): // it is removed, not invited yet, or lost too
+		m.heard[asked] = s
+	case isSame, !wasRecovered && !replaces:
+	case asked == Home:
+		m.noticef("The cluster's home has been recovered.")
+		m.change(func(r *Record) { r.HomeGroup = s.Group })
+	case m.leadsCluster() && s.Recovered:
+		m.noticef("Shard %d has been recovered.", asked)
+		m.changeMap(func(next *Map) { next.Shard(asked).replaceBy(&s.Roster, next.Version) })
+	}
+}
+
+func (s *Shard) replaceBy(group *Roster, version uint64) {
+	s.Group, s.Members, s.Recovering, s.Since = group.Group, group.addrs(), true, version
+}
+
+// newestMap returns the newest map that any shard has shown to a recovered home, or nil.
+func (m *Machine) newestMap() (newest *Map) {
+	for _, s := range m.heard {
+		if s.Cluster == m.record.Map.Cluster && s.Map.version() > newest.version() { // equal versions are equal maps
+			newest = s.Map
+		}
+	}
+	return newest
+}
+
+// others returns the shards that this one has to hear.
+func (m *Machine) others() []*Shard {
+	r := m.record
+	if !r.awaitsMap() || m.newestMap() == nil {
+		return r.Others()
+	}
+	newest := m.newestMap()
+	all := (&Record{Shard: Home, Map: newest}).Others()
+	if r.Map.Version > newest.Version { // it may know a shard whose map is newer still
+		isListed := func(s *Shard) bool { return newest.Shard(s.ID) != nil }
+		all = append(all, slices.DeleteFunc(r.Others(), isListed)...)
+	}
+	return all
+}
+
+// Unheard returns the shards for which a recovered home is waiting.
+func (m *Machine) Unheard() (ids []ID) {
+	if !m.record.awaitsMap() {
+		return nil
+	}
+	for _, other := range m.others() {
+		s := m.heard[other.ID]
+		hasPromised := s != nil && s.HomeGroup == m.at.Self.Group && s.Map != nil
+		hasNoPlace := s != nil && s.Shard == 0
+		if !hasPromised && !hasNoPlace {
+			ids = append(ids, other.ID)
+		}
+	}
+	return ids
+}
+
+// versionGap puts the maps of a recovered home beyond all of the old one. A group that was just joining may have one
+// that the home has not heard of.
+const versionGap = 1_000_000
+
+// recoverMap lets a recovered home go on from the newest map, once all shards have promised to take only its own.
+func (m *Machine) recoverMap() {
+	r := m.record
+	if !r.awaitsMap() || len(m.Unheard()) > 0 {
+		return
+	}
+	newest := m.newestMap()
+	if newest == nil { // otherwise this log's map is not trusted, because its last versions may be uncommitted
+		newest = r.Map
+	}
+	m.noticef("The recovered home goes on from version %d of the map.", newest.Version)
+	next := newest.next()
+	next.Version += versionGap
+	next.Shard(Home).replaceBy(&m.at.Self.Roster, next.Version)
+	m.setMap(next)
+}
+
+// takeSlotsBack ends a recovery, once the keys that must not reappear are deleted.
+func (m *Machine) takeSlotsBack(place *Shard) {
+	if m.cfg.HasKeys(place.Slots.Without(m.record.Kept())) {
+		return
+	}
+	m.noticef("The home has admitted this group as shard %d, with %d slots.", place.ID, place.Slots.Len())
+	m.change(func(r *Record) { r.Recovered, r.Slots, r.Step = false, place.Slots, Step{} })
+}

@@ -1,0 +1,183 @@
+package shards
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"sigrun/internal/base/hashslot"
+)
+
+// An operator's request changes the goals in the map, and the moves follow by themselves. A request that fails changes
+// nothing. Its error tells the operator what to do.
+
+// The errors of requests that need no details.
+var (
+	ErrNoCluster = errors.New("this group is not part of a cluster. Run QUORUM SHARD ADD to create one")
+	errNotHome   = errors.New("this group is not the cluster's home")
+	errAwaitsMap = errors.New("the home has been recovered, and waits to hear from all shards")
+	errIsHome    = errors.New("that is the home, which cannot be removed")
+	errTooMany   = fmt.Errorf("a cluster has at most %d shards", MaxShards)
+)
+
+func (m *Machine) checkIsHome() error {
+	switch r := m.record; {
+	case r.Map == nil:
+		return ErrNoCluster
+	case r.Shard != Home:
+		return errNotHome
+	case r.awaitsMap():
+		return errAwaitsMap
+	}
+	return nil
+}
+
+// Add adds the groups that have just replied with these statuses, and evens out the slots. A group that is part of the
+// cluster already stays, even if it was being removed. If this group is in no cluster, it becomes the home of a new
+// one, and gets all slots.
+func (m *Machine) Add(groups []*Status) error {
+	next, err := m.mapToExtend()
+	if err != nil {
+		return err
+	}
+	joiners := map[ID]*Status{}
+	for _, group := range groups {
+		known := next.shardOf(group.Group)
+		if known != nil {
+			m.Heard(group) // its addresses may have changed
+			if known.State == Draining {
+				known.State = Active
+			}
+			continue
+		}
+		if err := m.checkJoiner(next, group); err != nil {
+			return fmt.Errorf("the group of %s cannot be added: %w", group.Leader, err)
+		}
+		next.add(&group.Roster, Joining)
+		joiners[next.LastID] = group
+	}
+	next.spread()
+	return m.pursue(next, joiners)
+}
+
+// mapToExtend returns a copy of the map for Add, or the first map of a new cluster.
+func (m *Machine) mapToExtend() (*Map, error) {
+	r, self := m.record, &m.at.Self
+	switch {
+	case self.Unfit != "":
+		return nil, errors.New(self.Unfit)
+	case r.Map != nil:
+		return r.Map.next(), m.checkIsHome()
+	case m.Claimed() != "":
+		return nil, errors.New(m.Claimed())
+	}
+	first := &Map{Cluster: m.cfg.NewName(), Version: 1}
+	first.add(&self.Roster, Active).Slots = *hashslot.All()
+	return first, nil
+}
+
+func (m *Map) add(group *Roster, state State) *Shard {
+	m.LastID++
+	m.Shards = append(m.Shards, Shard{
+		ID: m.LastID, Group: group.Group, Members: group.addrs(), State: state, Since: m.Version,
+	})
+	return &m.Shards[len(m.Shards)-1]
+}
+
+// checkJoiner returns why a group cannot become a new shard, or nil.
+func (m *Machine) checkJoiner(to *Map, group *Status) error {
+	const startEmpty = "Start its members with empty directories and quorum-sharded yes"
+	wasRemoved := group.Cluster == to.Cluster && to.Shard(group.Shard) == nil // it may not have heard that yet
+	switch {
+	case group.Unfit != "":
+		return errors.New(group.Unfit)
+	case group.Shard != 0 && !wasRemoved:
+		return fmt.Errorf("it is shard %d of the cluster %.8s. Remove it there first", group.Shard, group.Cluster)
+	case m.record.Find(group.Leader.Client()) != nil:
+		return errors.New("another group with this address is a shard. If that group is lost, run QUORUM RECOVER " +
+			"ACCEPT-DATA-LOSS on the new one")
+	case group.Cluster == "" && (group.HasKeys || group.Recovered):
+		return errors.New("it has data. " + startEmpty)
+	case group.Standalone:
+		return errors.New("it was created as a single group, and serves all slots. " + startEmpty)
+	case group.Databases != m.at.Self.Databases:
+		return fmt.Errorf("it has %d databases, and this group has %d. Give all groups the same cluster-databases",
+			group.Databases, m.at.Self.Databases)
+	case len(to.Shards) >= MaxShards:
+		return errTooMany
+	}
+	return nil
+}
+
+// pursue makes a map with new goals the present one, if the data will fit.
+func (m *Machine) pursue(next *Map, joiners map[ID]*Status) error {
+	before := m.record
+	if before.Map == nil {
+		m.change(func(r *Record) { *r = Record{Shard: Home, Slots: *hashslot.All()} })
+	}
+	if err := m.checkRoom(next, joiners); err != nil {
+		m.record = before
+		return err
+	}
+	next.Failures, next.LastError, m.retryAt = 0, "", 0
+	m.setMap(next)
+	return nil
+}
+
+// Remove drains the shard that has a member with this host:port for clients, and then forgets that shard.
+func (m *Machine) Remove(client string) error {
+	if err := m.checkIsHome(); err != nil {
+		return err
+	}
+	leaving := m.record.Find(client)
+	switch {
+	case leaving == nil:
+		return fmt.Errorf("no shard has a member at %s. See QUORUM SHARD LIST", client)
+	case leaving.ID == Home:
+		return errIsHome
+	}
+	next := m.record.Map.next()
+	next.Shard(leaving.ID).State = Draining
+	next.spread()
+	return m.pursue(next, nil)
+}
+
+// Assignment is slots, and the shard that is to have them.
+type Assignment struct {
+	Slots SlotSet
+	To    ID
+}
+
+// Assign moves particular slots. They stay there until the next Add or Remove.
+func (m *Machine) Assign(wanted []Assignment) error {
+	if err := m.checkIsHome(); err != nil {
+		return err
+	}
+	next := m.record.Map.next()
+	for _, a := range wanted {
+		target := next.Shard(a.To)
+		if target == nil || target.State == Draining {
+			return fmt.Errorf("shard %d is leaving the cluster", a.To)
+		}
+		for i := range next.Shards {
+			s := &next.Shards[i]
+			s.Goal = *s.Goal.Without(&a.Slots)
+		}
+		target.Goal = *target.Goal.Union(&a.Slots)
+	}
+	return m.pursue(next, nil)
+}
+
+// Pause lets no move open for at least d. An open move goes on. 0 ends all pauses.
+func (m *Machine) Pause(d time.Duration) error {
+	if err := m.checkIsHome(); err != nil {
+		return err
+	}
+	m.changeMap(func(next *Map) {
+		next.PausedUntil = max(next.PausedUntil, m.at.Wall+d.Milliseconds())
+		if d == 0 {
+			next.PausedUntil = 0
+		}
+	})
+	return nil
+}

@@ -1,0 +1,129 @@
+package shards
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	"sigrun/internal/quorum"
+)
+
+// Member is a member of a group, as far as clients care.
+type Member struct {
+	Addr      quorum.Addr
+	LocalPort int  `json:",omitempty"`
+	Down      bool `json:",omitempty"` // it cannot serve reads
+}
+
+// Roster is who makes up a group. It has at least its leader among its members.
+type Roster struct {
+	Group   string // the recovery.Origin of the group's name
+	Term    uint64
+	Leader  quorum.Addr
+	Members []Member
+}
+
+func (r *Roster) addrs() (all []quorum.Addr) {
+	for _, m := range r.Members {
+		all = append(all, m.Addr)
+	}
+	return all
+}
+
+func (r *Roster) equal(other *Roster) bool {
+	sameLeader := r.Group == other.Group && r.Term == other.Term && r.Leader == other.Leader
+	return sameLeader && slices.Equal(r.Members, other.Members)
+}
+
+// Self is what a leader knows about its group besides the record.
+type Self struct {
+	Roster
+	Databases int
+	// Unfit says why the group cannot become part of a cluster now, or is "".
+	Unfit string `json:",omitempty"`
+	// Settings is the digest of the shared settings and users: the home's own, or those that another shard has adopted.
+	Settings string `json:",omitempty"`
+	HasKeys  bool   `json:",omitempty"` // in slots that it does not serve
+
+	Bytes    int64 // of its data, in memory and in the tier
+	Capacity int64 `json:",omitempty"` // the most that Bytes can be; 0 for no limit
+}
+
+// Progress is the part of a Record that other shards act on.
+type Progress struct {
+	Cluster    string `json:",omitempty"` // of its map
+	Shard      ID     `json:",omitempty"`
+	MapVersion uint64 `json:",omitempty"`
+	HomeGroup  string `json:",omitempty"`
+	Recovered  bool   `json:",omitempty"`
+	Standalone bool   `json:",omitempty"` // it serves all slots, and has never been part of a cluster
+	Step       Step   `json:",omitzero"`
+}
+
+// Status is what a leader tells another, at each change and once a second. The other replies with its own.
+// Nobody changes a Status once it is sent.
+type Status struct {
+	Self
+	Progress
+	Seq uint64   // orders the statuses of one term
+	To  *Contact `json:",omitempty"` // in a request: whom the sender means to reach
+
+	// These are nil if the receiver has them already.
+	Map    *Map           `json:",omitempty"`
+	Shared *quorum.Shared `json:",omitempty"` // only from the home
+}
+
+// NewStatus returns the status of a group for a receiver whose own last status is known, or nil. The record must be
+// committed.
+func NewStatus(r *Record, self Self, seq uint64, receiver *Status) *Status {
+	s := &Status{Self: self, Progress: r.progress(), Seq: seq}
+	hasMap := receiver != nil && receiver.Cluster == s.Cluster && receiver.MapVersion >= s.MapVersion
+	if s.MapVersion != 0 && !hasMap {
+		s.Map = r.Map
+	}
+	return s
+}
+
+func (r *Record) progress() Progress {
+	p := Progress{Shard: r.Shard, HomeGroup: r.HomeGroup, Recovered: r.Recovered, Step: r.Step}
+	if r.Map != nil {
+		p.Cluster = r.Map.Cluster
+	} else {
+		p.Standalone = !r.Served().Empty()
+	}
+	if !r.awaitsMap() {
+		p.MapVersion = r.Map.version()
+	}
+	return p
+}
+
+// Encode returns the form of s on a link, which is JSON.
+func (s *Status) Encode() []byte { return encode(s) }
+
+// DecodeStatus is the inverse of Encode.
+func DecodeStatus(text []byte) (*Status, error) {
+	s := new(Status)
+	err := json.Unmarshal(text, s)
+	if err == nil && len(s.Members) == 0 {
+		err = errors.New("it names no member")
+	}
+	if err = cmp.Or(err, s.Map.check()); err != nil {
+		return nil, fmt.Errorf("the status of a shard: %w", err)
+	}
+	return s, nil
+}
+
+// Repeats reports whether s says nothing that a Machine would act on after an earlier status, which may be nil.
+func (s *Status) Repeats(earlier *Status) bool {
+	if earlier == nil || s.Map != nil || s.Shared != nil {
+		return false
+	}
+	return s.Progress == earlier.Progress && s.Roster.equal(&earlier.Roster) && s.Settings == earlier.Settings
+}
+
+// precedes reports whether s is older than another status of the same group.
+func (s *Status) precedes(other *Status) bool {
+	return s.Group == other.Group && cmp.Or(cmp.Compare(s.Term, other.Term), cmp.Compare(s.Seq, other.Seq)) < 0
+}
