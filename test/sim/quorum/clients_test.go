@@ -13,6 +13,7 @@ type reply struct {
 	atLeast int    // how many bytes of the data had been shown to anybody when its command arrived
 	askedAt time.Duration
 	wrote   bool
+	then    func() // unless nil, it is the output of a shard, and the group's oracle does not judge it
 }
 
 // newUnit returns a write like no other. Its first byte is its length. Some are larger than several entries.

@@ -12,6 +12,10 @@
 // A disk is destroyed only while the group can bear that. Damage strikes only what the log's synced mark covers,
 // because anything later looks like a torn write.
 //
+// Each seed of TestShards joins up to four such groups into a cluster. Their leaders run the real shards.Machine, and a
+// unit of their data may stand for a write to a slot or for a record. The cluster grows, shrinks and moves slots under
+// all of the faults above, and some groups are recovered from a member that lags, or replaced by empty ones.
+//
 // The scenarios each pin down one rule, or one fault that was found in another system. Each control puts a bug into the
 // model's driver or into a patched copy of the node, and must end in a violation.
 package quorum

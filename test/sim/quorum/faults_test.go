@@ -115,6 +115,10 @@ func (g *group) storm(d time.Duration) {
 		g.strike(sim.Pick(w, choices...), m)
 		w.Advance(min(w.UpTo(pace), g.calmAt-w.Now()))
 	}
+	g.endStorm()
+}
+
+func (g *group) endStorm() {
 	g.onEvent = nil
 	for _, m := range g.machines {
 		m.disk.strike = nil

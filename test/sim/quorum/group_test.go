@@ -86,6 +86,7 @@ type group struct {
 	net      network
 	oracle   oracle
 	operator operator
+	site     *site // nil unless the group is part of a cluster
 
 	calmAt    time.Duration // all random faults end by then
 	idle      bool          // the clients send nothing
@@ -238,7 +239,7 @@ type machine struct {
 	logged     []string
 }
 
-func (m *machine) String() string { return m.addr.Host }
+func (m *machine) String() string { return m.g.site.prefix() + m.addr.Host }
 
 // id is the identity of the running process, or 0.
 func (m *machine) id() quorum.ID {

@@ -41,6 +41,7 @@ type keyspace struct {
 	unitEnds   []uint64 // the offsets after the units that it has yet to get
 	released   uint64
 	held       []reply
+	shard      *shardLeader // nil unless the group is part of a cluster
 }
 
 func (k *keyspace) offset() uint64 { return uint64(len(k.bytes) - k.base) }
@@ -191,10 +192,13 @@ func (k *keyspace) lead(j quorum.Lead) {
 	k.unitEnds = slices.DeleteFunc(k.unitEnds, func(end uint64) bool { return !wasAlone || end <= j.Offset })
 	k.p.g.note(k.p.m, "leading")
 	k.p.after(k.p.g.w.UpTo(latency), k.serve)
+	if site := k.p.g.site; site != nil {
+		k.shard = site.lead(k)
+	}
 }
 
 func (k *keyspace) stop() quorum.Result {
-	k.running = false
+	k.running, k.shard = false, nil
 	if k.dirty {
 		k.p.g.note(k.p.m, "stopped with half a script")
 		return quorum.Result{Offset: k.offset(), Err: errDirty}
@@ -250,7 +254,12 @@ func (k *keyspace) release(offset uint64) {
 
 func (k *keyspace) sendReplies() {
 	for len(k.held) > 0 && k.held[0].barrier <= k.released && !k.fenced {
-		k.p.g.oracle.answered(k, k.held[0])
+		r := k.held[0]
 		k.held = k.held[1:]
+		if r.then != nil {
+			r.then()
+		} else {
+			k.p.g.oracle.answered(k, r)
+		}
 	}
 }

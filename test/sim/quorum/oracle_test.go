@@ -111,6 +111,7 @@ func (o *oracle) shown(k *keyspace) {
 	if at := o.of(k.group).extend(k.bytes); at >= 0 {
 		o.g.w.Failf(showsCommitted, "%v shows other data from byte %d on", k.p.m, at)
 	}
+	o.g.site.followCommits(o.g)
 }
 
 // released checks data that a leader lets its clients see.
@@ -120,6 +121,7 @@ func (o *oracle) released(k *keyspace, data []byte) {
 		o.g.w.Failf(h.blame(at), "%v releases other data from byte %d on", k.p.m, at)
 	}
 	h.released = max(h.released, len(data))
+	o.g.site.followCommits(o.g)
 }
 
 func (o *oracle) answered(k *keyspace, r reply) {
@@ -228,6 +230,7 @@ func (o *oracle) founded(m *machine, group string, data []byte) {
 		op.forgetOldGroup()
 	}
 	o.histories = append(o.histories, &history{group: group, data: data, released: len(data)})
+	o.g.site.founded(o.g)
 }
 
 // share is a request to set a shared setting that no other request sets.
