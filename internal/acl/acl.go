@@ -54,6 +54,7 @@ type Users struct {
 	commands *Commands
 	byName   map[string]*User
 	standard *User // the default user, which is always there
+	super    *User
 }
 
 // New returns a set that holds only the default user, who may do everything without a
@@ -61,6 +62,7 @@ type Users struct {
 func New(o Options) *Users {
 	us := &Users{opt: o, commands: NewCommands(o.Rows, o.Sentinel)}
 	us.standard = &User{name: DefaultName, profile: us.open()}
+	us.super = &User{name: "(superuser)", profile: us.open()}
 	us.byName = map[string]*User{DefaultName: us.standard}
 	return us
 }
@@ -70,6 +72,9 @@ func (us *Users) Commands() *Commands { return us.commands }
 
 // Default is the default user.
 func (us *Users) Default() *User { return us.standard }
+
+// Superuser may do everything, and never changes. It is in no list, so no client can log in as it.
+func (us *Users) Superuser() *User { return us.super }
 
 // Get returns the named user, or nil.
 func (us *Users) Get(name string) *User { return us.byName[name] }

@@ -51,8 +51,8 @@ func (g *Guard) Patrol() {
 }
 
 // neverIdle are the states in which the setting timeout does not apply.
-const neverIdle = session.Held | session.Detached | session.Closing | session.Subscribed | session.Monitoring |
-	session.Replica
+const neverIdle = session.Shard | session.Held | session.Detached | session.Closing | session.Subscribed |
+	session.Monitoring | session.Replica
 
 func (g *Guard) inspect(s *session.Session) {
 	if s.Is(session.Closing) || !g.Turn.Owns(s) {

@@ -59,6 +59,10 @@ func (r *Registry) Open(c *netio.Conn, worker int, now int64) *Session {
 	s.localAddr = c.Socket().LocalAddr()
 	c.User = s
 	s.LogOut()
+	if origin := c.Socket().Origin(); origin != nil && origin.Trusted {
+		s.LogIn(r.Users.Superuser())
+		s.Set(Shard|NoEvict|Unlimited, true)
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.byID == nil {

@@ -145,6 +145,9 @@ func (w *Window) add(s *session.Session, spec *command.Spec, firstArg, start int
 	argv := w.args[firstArg:]
 	r := w.grow(s, start)
 	r.firstArg, r.argCount = int32(firstArg), int32(len(argv))
+	if spec == nil && s.Is(session.Shard) { // it does not know of rename-command
+		spec = w.Table.LookupReplayed(argv[0])
+	}
 	r.Spec = spec
 	if spec == nil {
 		return

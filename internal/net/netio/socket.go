@@ -18,6 +18,8 @@ type Origin struct {
 	Certificate []byte
 	// Via identifies the relay. This package does not interpret it.
 	Via uint64
+	// Trusted says that the peer is no client, but a server that has proved who it is.
+	Trusted bool
 }
 
 // peer is the other end of a connection.

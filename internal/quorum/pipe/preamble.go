@@ -10,6 +10,7 @@ import (
 	"io"
 	"net"
 	"net/netip"
+	"strings"
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/net/netio"
@@ -36,6 +37,16 @@ type preamble struct {
 	Remote      netip.AddrPort
 	Local       string
 	Certificate []byte `json:",omitempty"` // in DER, and only if it was verified
+	// Link says that there is no client; see OpenLink. Group is then only the beginning of the name.
+	Link bool `json:",omitempty"`
+}
+
+// isFor reports whether the pipe is meant for the member that has a route.
+func (p *preamble) isFor(route Route) bool {
+	if p.Link {
+		return strings.HasPrefix(route.Group, p.Group)
+	}
+	return route.Group == p.Group && route.Self == p.Leader
 }
 
 func newPreamble(route Route, client net.Conn) *preamble {
@@ -125,7 +136,9 @@ func (r *Router) answer(follower io.ReadWriter) (*netio.Origin, error) {
 	if _, err := follower.Write([]byte{goAhead}); err != nil {
 		return nil, err
 	}
-	return &netio.Origin{Remote: p.Remote, Local: p.Local, Certificate: p.Certificate, Via: uint64(p.Via)}, nil
+	return &netio.Origin{
+		Remote: p.Remote, Local: p.Local, Certificate: p.Certificate, Via: uint64(p.Via), Trusted: p.Link,
+	}, nil
 }
 
 // awaitServing returns nil if this member is the leader that p names, and serves. It waits a little for that, because a
@@ -138,7 +151,7 @@ func (r *Router) awaitServing(p *preamble) error {
 		switch {
 		case v.closed:
 			return errNotServing
-		case v.Group != p.Group || v.Self != p.Leader:
+		case !p.isFor(v.Route):
 			return errMisrouted
 		case v.Serving:
 			return nil
