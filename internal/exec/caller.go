@@ -182,9 +182,13 @@ func (c *caller) UnsubscribeOldest(k pubsub.Kind) (name []byte) {
 }
 
 func (c *caller) Publish(k pubsub.Kind, channel, message []byte) int {
-	if forward := c.worker.engine.Hooks.Published; forward != nil {
+	e := c.worker.engine
+	forward, inGroup := e.Hooks.Published, e.Durability.Grouped()
+	isRepeated := inGroup && c.frame.Session.Is(session.Internal|session.Shard) // a leader has forwarded it already
+	if forward != nil && !isRepeated {
 		c.worker.Messages.Publisher.Forward(forward, k, channel, message)
-	} else if !admission.PassesPause(c.worker.engine.State, channel) {
+	}
+	if (forward == nil || inGroup) && !admission.PassesPause(e.State, channel) {
 		c.frame.Ctx.Outcome.Published = c.frame.Ctx.Replicated()
 	}
 	return c.worker.Messages.Publisher.Publish(k, channel, message)

@@ -65,11 +65,11 @@ type Hooks struct {
 	ScriptScope func(c *command.Ctx) scripting.Scope
 	// Active, unless nil, is called within a cron period of any command. It must not block.
 	Active func()
-	// Published, unless nil, takes each published message to other servers, in place of the
-	// replication stream. It must not block or keep the slices.
+	// Published, unless nil, takes each message that a client has published to other servers. Outside of a quorum
+	// group, that replaces the replication stream. It must not block or keep the slices.
 	Published func(k pubsub.Kind, channel, message []byte)
-	// Flushing, unless nil, precedes FLUSHALL and FLUSHDB. All shards are locked.
-	Flushing func(w *Worker)
+	// Flushing, unless nil, precedes FLUSHALL and FLUSHDB. Its error refuses them. All shards are locked.
+	Flushing func(w *Worker) error
 	// OneSlot is command.Settings.OneSlot.
 	OneSlot func() bool
 	// DropsEmptyJSON is command.Settings.DropsEmptyJSON.

@@ -46,7 +46,9 @@ func flush(c *command.Ctx, db int, emptying func(waits bool) func()) error {
 	}
 	w := exec.WorkerOf(c)
 	if flushing := w.Engine().Hooks.Flushing; flushing != nil {
-		flushing(w)
+		if err := flushing(w); err != nil {
+			return err
+		}
 	}
 	var last func()
 	if emptying != nil {
@@ -89,7 +91,8 @@ func parseFlush(c *command.Ctx) (async bool, err error) {
 // SWAPDB index1 index2
 
 func swap(c *command.Ctx) error {
-	if exec.EngineOf(c).Config.Bool(config.ClusterEnabled) {
+	// The leader of a group may lack cluster-enabled while its members are restarted with that.
+	if exec.EngineOf(c).Config.Bool(config.ClusterEnabled) && c.Origin != command.FromReplay {
 		return command.ReplyError("ERR SWAPDB is not allowed in cluster mode")
 	}
 	dbs := c.Tx.Keyspace().Databases()

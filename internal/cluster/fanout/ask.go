@@ -50,8 +50,10 @@ func (s *Service) Ask(nodes []*topology.Node, db int, words ...string) []Answer 
 	var asking sync.WaitGroup
 	for i, node := range nodes {
 		asking.Go(func() {
-			a := answer{node: node}
-			a.reply, a.err = s.links.do(ctx, destination{addr: s.addrOf(node), db: db}, request)
+			a := answer{node: node, err: s.awaitCommit(ctx)}
+			if a.err == nil {
+				a.reply, a.err = s.links.do(ctx, destination{addr: s.addrOf(node), db: db}, request)
+			}
 			answers[i] = Answer{Node: node, Reply: a.reply, Err: a.failure()}
 		})
 	}

@@ -66,7 +66,7 @@ func concludeChange(c *command.Ctx, rule gather.Rule, own *answer, others []*ans
 func (s *Service) SetView(v *topology.View) {
 	before := s.view
 	s.view = v
-	if before == nil || before.Myself.Slots.Empty() {
+	if before == nil || before.Myself.Slots.Empty() || s.Groups != nil {
 		return
 	}
 	for id, n := range v.Nodes {

@@ -19,6 +19,7 @@ package fanout
 
 import (
 	"context"
+	"net"
 	"sync"
 	"time"
 
@@ -49,6 +50,17 @@ type Options struct {
 	Rules map[string]gather.Rule
 	// ActForCommand is the name of the command whose handler is [ActFor].
 	ActForCommand string
+	// Groups, unless nil, takes the place of Dialer in a cluster of quorum groups.
+	Groups Groups
+}
+
+// Groups is a cluster whose primaries are the leaders of quorum groups. Their links need no login, and a new shard gets
+// the definitions with its first keys.
+type Groups interface {
+	// Dial connects to the leader of the shard that has a member at host:port. The socket closes with ctx.
+	Dial(ctx context.Context, addr string) (net.Conn, error)
+	// AwaitCommit returns nil once all commands that have begun here are committed. The caller holds no gate.
+	AwaitCommit(ctx context.Context) error
 }
 
 // Service asks the other nodes for one server.
@@ -76,7 +88,18 @@ func New(o Options) *Service {
 		actForCommand: o.ActForCommand,
 		pools:         map[destination]*pool{},
 	}
+	if o.Groups != nil {
+		s.links.dial, s.links.trusted = o.Groups.Dial, true
+	}
 	return s
+}
+
+// awaitCommit keeps a change of this node from reaching the others while it can still be lost.
+func (s *Service) awaitCommit(ctx context.Context) error {
+	if s.Groups == nil {
+		return nil
+	}
+	return s.Groups.AwaitCommit(ctx)
 }
 
 // Close ends all connections. The caller holds no gate.
@@ -121,13 +144,13 @@ func (s *Service) Run(c *command.Ctx, rule gather.Rule, local command.Handler) e
 	}
 
 	from := exec.SessionOf(c)
-	isChange := rule.Merge == nil
+	isChange, fromNode := rule.Merge == nil, from.Is(session.Node|session.Shard)
 	switch {
 	case !c.MayBlock() || from.Is(session.Internal): // a transaction, a script, the AOF or the primary
 		return local(c)
-	case from.Is(session.Node) && isChange:
+	case fromNode && isChange:
 		return local(c)
-	case from.Is(session.Node):
+	case fromNode:
 		return s.writePart(c, rule.Part)
 	case isChange:
 		return s.change(c, rule)
@@ -157,7 +180,7 @@ func ActFor(c *command.Ctx) error {
 	case !from.User().On():
 		return errUserOff
 	}
-	if name := c.Arg(1); from.User().Name() != string(name) {
+	if name := c.Arg(1); from.User() != exec.EngineOf(c).ACL.Get(string(name)) {
 		if err := switchUser(c, name); err != nil {
 			return err
 		}

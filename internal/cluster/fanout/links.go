@@ -26,11 +26,12 @@ const (
 
 // destination is a node, and the state that a connection to it needs.
 type destination struct {
-	addr   string // host:port
-	user   string // "" for primaryuser
-	db     int
-	resp3  bool
-	valkey bool // see command.Caller.WantsValkeyReplies
+	addr      string // host:port
+	forClient bool   // the connection acts for user, instead of primaryuser
+	user      string
+	db        int
+	resp3     bool
+	valkey    bool // see command.Caller.WantsValkeyReplies
 }
 
 // links keeps connections for reuse. Each carries one request at a time.
@@ -39,6 +40,7 @@ type links struct {
 	dial          func(context.Context, string) (net.Conn, error) // the socket closes with its context
 	config        *config.Store
 	actForCommand string
+	trusted       bool // its connections may do everything from the start
 
 	mu    sync.Mutex // guards the pools
 	pools map[destination]*pool
@@ -162,25 +164,35 @@ func (l *links) connect(ctx context.Context, to destination) (*conn, error) {
 		return nil, err
 	}
 
-	login := client.Endpoint{Password: l.config.String(config.PrimaryAuth), DB: to.db, RESP3: to.resp3}
-	if login.Password != "" {
-		login.User = l.config.String(config.PrimaryUser)
-	}
-	user := cmp.Or(to.user, login.User, "default")
-	actFor := []string{l.actForCommand, user}
-	if to.valkey {
-		actFor = append(actFor, valkeyLibrary)
-	}
-	commands := append(login.Login(), actFor)
-
 	c := &conn{Conn: client.NewConn(socket), hangUp: hangUp}
-	for _, words := range commands {
+	for _, words := range l.greeting(to) {
 		if _, err := c.Do(words...); err != nil {
 			hangUp()
 			return nil, fmt.Errorf("logging in with primaryuser and primaryauth: %w", err)
 		}
 	}
 	return c, nil
+}
+
+// greeting returns the commands that prepare a new connection.
+func (l *links) greeting(to destination) [][]string {
+	login := client.Endpoint{DB: to.db, RESP3: to.resp3}
+	if password := l.config.String(config.PrimaryAuth); password != "" && !l.trusted {
+		login.User, login.Password = l.config.String(config.PrimaryUser), password
+	}
+	user := to.user
+	switch {
+	case to.forClient:
+	case l.trusted:
+		return login.Login()
+	default:
+		user = cmp.Or(login.User, "default")
+	}
+	actFor := []string{l.actForCommand, user}
+	if to.valkey {
+		actFor = append(actFor, valkeyLibrary)
+	}
+	return append(login.Login(), actFor)
 }
 
 // exchange sends a request and reads its reply. It hangs up if that fails.

@@ -99,8 +99,8 @@ func (s *Service) send(c *command.Ctx, answers []*answer, timeout time.Duration)
 	defer r.arrived()
 
 	request := resp.AppendCommand(nil, c.Argv...)
-	from := exec.SessionOf(c)
-	as := destination{user: from.User().Name(), db: from.DB, resp3: c.W.Proto3}
+	from, isChange := exec.SessionOf(c), !c.Spec.Is(command.ReadOnly)
+	as := destination{forClient: true, user: from.User().Name(), db: from.DB, resp3: c.W.Proto3}
 	as.valkey = c.Caller.WantsValkeyReplies()
 	for _, a := range answers {
 		if a.own {
@@ -110,7 +110,12 @@ func (s *Service) send(c *command.Ctx, answers []*answer, timeout time.Duration)
 		to.addr = s.addrOf(a.node)
 		r.pending.Add(1)
 		go func() {
-			a.reply, a.err = s.links.do(ctx, to, request)
+			if isChange {
+				a.err = s.awaitCommit(ctx)
+			}
+			if a.err == nil {
+				a.reply, a.err = s.links.do(ctx, to, request)
+			}
 			r.arrived()
 		}()
 	}

@@ -105,6 +105,17 @@ func (q request) writesAnywhere() bool {
 	return false
 }
 
+// mayUse reports whether a request in slot may read or change keys in some slots.
+func (q request) mayUse(slots *hashslot.SlotSet, slot int) bool {
+	for spec := range q.commands {
+		findsKeys := spec.Any(command.ReadOnly|command.Write) && len(spec.Keys) == 0
+		if findsKeys || spec.RunsScript() && slot == admission.NoSlot {
+			return true
+		}
+	}
+	return slot != admission.NoSlot && slots.Has(slot)
+}
+
 // keyFacts is what matters about the keys of a request while their slot moves key by key.
 type keyFacts struct {
 	present, missing bool // at least one is

@@ -32,11 +32,19 @@ const (
 	errScriptCrossSlot = command.ReplyError("ERR Script attempted to access keys that do not hash to the same slot")
 )
 
+// ErrSlotMoving refuses a command that needs a slot whose move is not decided yet.
+const ErrSlotMoving = command.RouteError("TRYAGAIN A slot is moving to this shard")
+
 // State is what routing depends on.
 type State struct {
 	View     *topology.View
 	Exported hashslot.SlotSet // they are being migrated atomically
 	Paused   hashslot.SlotSet // their writers wait for the end of that
+
+	// These are for a cluster of quorum groups.
+	Held    hashslot.SlotSet // they are about to leave, and all commands that may use them wait
+	Awaited hashslot.SlotSet // they are about to arrive, and their commands wait instead of going back to the source
+	Overdue bool             // those commands get TRYAGAIN
 }
 
 // Router routes the requests of one server. Its state changes only while all shards are locked,
@@ -47,6 +55,7 @@ type Router struct {
 	plain  hashslot.SlotSet // served here without any further condition
 	alone  bool             // this shard of the cluster has all slots, and none is moving
 	paused bool             // now.Paused is not empty
+	holds  bool             // now.Held is not empty
 
 	sending    [hashslot.Slots]atomic.Bool // see HoldWrites
 	sendingAny atomic.Int32                // how many MIGRATE commands are under way
@@ -63,11 +72,11 @@ func (r *Router) Set(w *exec.Worker, now State) {
 	}
 	before, v := r.now.View, now.View
 	r.now = now
-	r.paused = !now.Paused.Empty()
+	r.paused, r.holds = !now.Paused.Empty(), !now.Held.Empty()
 
 	r.plain = hashslot.SlotSet{}
 	if !v.Down {
-		r.plain = *v.Myself.Slots.Without(&now.Paused)
+		r.plain = *v.Myself.Slots.Without(&now.Paused).Without(&now.Held)
 	}
 	for slot := range v.Migrating {
 		r.plain.Remove(slot)
@@ -142,7 +151,12 @@ func (r *Router) check(a *admission.Request) error {
 func (r *Router) locate(q request, slot int) error {
 	v, s := r.now.View, q.Session
 	me, owner := v.Myself, v.Owner(slot)
-	if owner == nil {
+	switch isAwaited := r.now.Awaited.Has(slot); {
+	case isAwaited && r.now.Overdue:
+		return ErrSlotMoving
+	case isAwaited:
+		return q.Pause()
+	case owner == nil:
 		return errUnserved
 	}
 	if v.Down {
@@ -213,6 +227,10 @@ func (r *Router) inOpenSlot(q request, slot int, target *topology.Node) (decided
 // mustWait reports whether the request might change a slot that takes no writes right now. A
 // script or a write without keys might change any. Without the lease, no slot takes writes.
 func (r *Router) mustWait(q request, slot int) bool {
+	if r.holds && !q.queues() && q.mayUse(&r.now.Held, slot) {
+		return true
+	}
+
 	v := r.now.View
 	movesPaused := len(v.Migrating) > 0 && r.movePause.active.Load()
 	if movesPaused && q.Spec.Name == "migrate" && !q.queues() {

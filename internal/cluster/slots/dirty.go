@@ -1,7 +1,6 @@
 package slots
 
 import (
-	"sigrun/internal/cluster/migration"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/state"
 	"sigrun/internal/net/resp"
@@ -9,30 +8,35 @@ import (
 	"sigrun/internal/sys/thread"
 )
 
-// sweeper deletes the keys of dirty slots, a batch at a time. migration.DirtySlots says which those
-// are. The background worker uses it, and so does any worker that has locked all shards.
-type sweeper struct {
-	engine *exec.Engine
-	dirty  *migration.DirtySlots
+// Sweeper deletes the keys of slots that a server has lost, a batch at a time. One background worker uses it, and so
+// does any worker that has locked all shards.
+type Sweeper struct {
+	Engine *exec.Engine
+	// Next returns the first slot at or after from whose keys are to be deleted. Its caller holds a gate.
+	Next func(from int) (slot int, ok bool)
 
-	next   int // no slot below it has had keys to delete since the last step
+	next   int // no slot below it has had keys to delete since Rewind
 	eraser keyspace.Eraser
 	buf    []byte
 	pacer  thread.Pacer
 }
 
+// Rewind follows a change of the slots that Next returns. The caller has locked all shards.
+func (s *Sweeper) Rewind() { s.next = 0 }
+
 // mayDelete reports whether deletions may enter the replication stream now.
-func (s *sweeper) mayDelete() bool {
-	return !s.engine.State.Any(state.Loading | state.Stopping | state.Paused | state.WritesHeld | state.Replica)
+func (s *Sweeper) mayDelete() bool {
+	const writesWait = state.Paused | state.WritesHeld | state.Throttled
+	return !s.Engine.State.Any(state.Loading | state.Stopping | state.Replica | writesWait)
 }
 
 // deleteSome deletes a batch of dirty keys, and reports whether there was one. w has locked no shard.
-func (s *sweeper) deleteSome(w *exec.Worker) bool {
+func (s *Sweeper) deleteSome(w *exec.Worker) bool {
 	if !s.mayDelete() {
 		return false
 	}
 	for {
-		slot, ok := s.dirty.NextToDelete(s.next)
+		slot, ok := s.Next(s.next)
 		if !ok {
 			return false
 		}
@@ -52,7 +56,7 @@ func (s *sweeper) deleteSome(w *exec.Worker) bool {
 }
 
 // deleteBatch deletes a few keys of a slot whose shard is locked, and reports whether there were any.
-func (s *sweeper) deleteBatch(w *exec.Worker, slot int) bool {
+func (s *Sweeper) deleteBatch(w *exec.Worker, slot int) bool {
 	changes := w.Tx.Dirty
 	db, keys := s.eraser.Erase(w.Tx, slot)
 	w.Tx.Dirty = changes // a command that is running must not take the deletions for its own
@@ -60,8 +64,8 @@ func (s *sweeper) deleteBatch(w *exec.Worker, slot int) bool {
 		return false
 	}
 
-	s.engine.Dirty.Add(int64(len(keys)))
-	if s.engine.Feed.Enabled() {
+	s.Engine.Dirty.Add(int64(len(keys)))
+	if s.Engine.Feed.Enabled() {
 		out := resp.Writer{Buf: s.buf[:0]}
 		out.Array(1 + len(keys))
 		out.BulkString("UNLINK")
@@ -69,7 +73,7 @@ func (s *sweeper) deleteBatch(w *exec.Worker, slot int) bool {
 			out.Bulk(key)
 		}
 		s.buf = out.Buf
-		s.engine.Feed.Append(db, s.buf)
+		s.Engine.Feed.Append(db, s.buf)
 	}
 	return true
 }
@@ -77,19 +81,21 @@ func (s *sweeper) deleteBatch(w *exec.Worker, slot int) bool {
 // batchesPerFlush is how many batches of deletions go to the AOF and the replicas together.
 const batchesPerFlush = 32
 
-// sweep deletes dirty keys until the next tick is due. The caller holds no gate.
-func (s *Service) sweep() {
+// Sweep deletes keys for a tenth of a second at most, and reports whether it has deleted any. withWorker calls its
+// argument in a turn of a background worker. The caller holds no gate.
+func (s *Sweeper) Sweep(withWorker func(func(w *exec.Worker))) (deleted bool) {
 	end := monotonic() + tickPeriod
 	more := true
 	for batches := 1; more && monotonic() < end; batches++ {
-		s.withWorker(func(w *exec.Worker) { more = s.sweeper.deleteSome(w) })
+		withWorker(func(w *exec.Worker) { more = s.deleteSome(w) })
 		if more {
-			s.wakeup.Raise()
-			s.sweeper.pacer.Yield()
+			deleted = true
+			s.pacer.Yield()
 		}
 		if batches%batchesPerFlush == 0 {
 			s.Engine.Durability.Flush()
 		}
 	}
 	s.Engine.Durability.Flush()
+	return deleted
 }

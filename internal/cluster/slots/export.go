@@ -35,7 +35,7 @@ type exporter struct {
 	queue   []queueItem
 	backlog int64        // bytes in the queue
 	reader  *feed.Reader // from the cut on
-	filter  filter
+	filter  Filter
 	failure string // why this side has ended the connection
 	ended   bool   // nobody takes from the queue any more
 }
@@ -202,7 +202,7 @@ func (x *exporter) snapshot(w *exec.Worker) {
 
 	reader, at := e.Feed.Tail()
 	x.reader = reader
-	x.filter = filter{table: e.Table, slots: x.job.Slots, db: at.DB, sentDB: unknownDB}
+	x.filter = NewFilter(e.Table, x.job.Slots, at.DB)
 	x.put(queueItem{snapshot: snapshot})
 	x.s.stepper.Machine.SnapshotBegan(x.job)
 	x.s.running.Go(func() { x.keepPumping(snapshot) })
@@ -233,7 +233,7 @@ func (x *exporter) pump() {
 	end := e.Feed.End()
 	for x.reader.Offset() < end && x.failure == "" {
 		view := x.reader.View(end)
-		commands, err := x.filter.pass(view)
+		commands, err := x.filter.Pass(view)
 		x.reader.Advance(len(view))
 		if len(commands) > 0 {
 			x.put(queueItem{commands: commands})

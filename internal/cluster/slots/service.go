@@ -54,7 +54,7 @@ type Service struct {
 	bus     Bus
 	view    *topology.View
 	stepper migration.Stepper
-	sweeper sweeper
+	sweeper Sweeper
 	loaded  atomic.Pointer[[]rdb.SlotImport] // of a new data set, until the next step
 
 	imported, exported atomic.Int64 // bytes
@@ -77,7 +77,7 @@ func New(o Options) *Service {
 		worker:  o.Engine.NewBackground(),
 		wakeup:  peer.NewSignal(),
 	}
-	s.sweeper = sweeper{engine: o.Engine, dirty: &s.stepper.Dirty}
+	s.sweeper = Sweeper{Engine: o.Engine, Next: s.stepper.Dirty.NextToDelete}
 	o.Persist.Replication.SetSlotImports(s)
 	o.Engine.Hooks.Flushing = s.flushing
 	o.Engine.Hooks.OneSlot = func() bool { return !s.Router.CrossSlot() }
@@ -193,7 +193,10 @@ func (s *Service) Jobs() ([]*migration.Job, time.Duration) {
 }
 
 // flushing precedes FLUSHALL and FLUSHDB.
-func (s *Service) flushing(w *exec.Worker) { s.Step(w, func(m *migration.Machine) { m.Flushed(nil) }) }
+func (s *Service) flushing(w *exec.Worker) error {
+	s.Step(w, func(m *migration.Machine) { m.Flushed(nil) })
+	return nil
+}
 
 // Step reports an event to the machine, and carries out all that follows from it.
 func (s *Service) Step(w *exec.Worker, event func(m *migration.Machine)) {
@@ -206,7 +209,7 @@ func (s *Service) step(w *exec.Worker, event func(m *migration.Machine)) {
 	s.trackLoaded()
 	r := s.stepper.Step(host{s, w}, event)
 
-	s.sweeper.next = 0
+	s.sweeper.Rewind()
 	w.Tx.HashSlots().Hide(*r.Hidden)
 	s.Router.Set(w, route.State{View: s.view, Exported: *r.Exported, Paused: *r.Paused})
 }
@@ -252,6 +255,8 @@ func (s *Service) run() {
 				timer.Reset(tickPeriod)
 			}
 		})
-		s.sweep()
+		if more := s.sweeper.Sweep(s.withWorker); more {
+			s.wakeup.Raise()
+		}
 	}
 }

@@ -49,6 +49,18 @@ func (hs HashSlots) Hide(slots hashslot.SlotSet) {
 	}
 }
 
+// Abandon says that another server changes the keys of these slots from now on. Each WATCH on them fails, and clients
+// empty their caches. The Txn has locked all shards.
+func (hs HashSlots) Abandon(slots *hashslot.SlotSet) {
+	invariant.Assert(hs.t.Locks.All(), "abandoning slots needs all shards")
+	for _, sh := range hs.t.ks.shards {
+		sh.watched.Lost(func(k Key) bool { return slots.Has(k.Slot()) })
+	}
+	if hs.t.Tracker != nil {
+		hs.t.Tracker.Flushed(hs.t)
+	}
+}
+
 // HiddenSet returns the hidden slots, or nil, and a number that changes whenever they do. The set itself never
 // changes. The owner of the Txn holds its gate.
 func (hs HashSlots) HiddenSet() (slots *hashslot.SlotSet, version uint64) {

@@ -127,6 +127,18 @@ func (t *Table) Replaced(affected func(db int) bool, states func(db int, k shard
 	}
 }
 
+// Lost tells the watchers of some keys that others may change those from now on, without this table hearing of it.
+func (t *Table) Lost(isLost func(k shardlock.Key) bool) {
+	for _, list := range t.entries {
+		if !isLost(list[0].hashed()) {
+			continue
+		}
+		for _, e := range list {
+			e.watcher.changed.Store(true)
+		}
+	}
+}
+
 // Keys appends the keys that w watches, for locking their shards.
 func (w *Watcher) Keys(dst []shardlock.Key) []shardlock.Key {
 	for _, e := range w.keys {
