@@ -292,6 +292,7 @@ const (
 	QuorumName      // quorum-name
 	QuorumPort      // quorum-port
 	QuorumSecret    // quorum-secret
+	QuorumSharded   // quorum-sharded
 	QuorumTimeout   // quorum-timeout
 
 	numCoreIDs

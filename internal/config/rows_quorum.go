@@ -18,6 +18,7 @@ var quorumRows = []row{
 	{id: QuorumName, name: "quorum-name", kind: optional, def: "mymaster", flags: Hidden | Local},
 	{id: QuorumPort, name: "quorum-port", kind: integer(0, math.MaxUint16), def: "0", flags: Hidden | Local},
 	{id: QuorumSecret, name: "quorum-secret", kind: secretsKind{}, flags: Hidden | Local | MultiArg | Sensitive},
+	{id: QuorumSharded, name: "quorum-sharded", kind: boolKind{}, def: "no", flags: Hidden | Immutable},
 	{id: QuorumTimeout, name: "quorum-timeout", kind: integer(300, 60_000), def: "1000", flags: Hidden | Local},
 }
 
@@ -66,7 +67,11 @@ func (s *Store) InGroup() bool { return s.Text(QuorumMembers) != "" }
 // CheckGroup returns why the other settings do not go with quorum-members, or nil.
 func (s *Store) CheckGroup() error {
 	switch {
+	case !s.InGroup() && s.Bool(QuorumSharded):
+		return errors.New("quorum-sharded needs quorum-members")
 	case !s.InGroup():
+	case s.Bool(QuorumSharded) && !s.Bool(ClusterEnabled):
+		return errors.New("quorum-sharded needs cluster-enabled yes")
 	case s.Sentinel():
 		return errors.New("quorum-members is not allowed in a Sentinel")
 	case s.Primary() != (Primary{}):

@@ -38,6 +38,10 @@ func NewGroup(m *Manager, committed Committed, scripts Scripts) Group {
 	return Group{m, scripts}
 }
 
+// SetShardRecord makes all snapshots hold rdb.Header.ShardRecord. record is called with all shards locked. No client is
+// served yet.
+func (g Group) SetShardRecord(record func() []byte) { g.m.Saver.source.record = record }
+
 // Open takes the place of Manager.Open, and loads nothing. It reports whether the RDB file or the AOF has data. It logs
 // its error, after which the server must exit.
 func (g Group) Open() (hasFiles bool, err error) {
@@ -126,12 +130,19 @@ func (g Group) Export(name string, exclusively func(func(t *keyspace.Txn))) (pat
 	})
 }
 
-// Load replaces the data by a snapshot of size bytes, and returns the database that the stream has selected there. It
-// frees the old data first, and keeps expired keys. exclusively runs its argument with all shards locked. The caller
-// holds no gate. After an error, which may be that of ctx, the server is empty.
+// GroupState is what a group's snapshot holds besides the data.
+type GroupState struct {
+	DB          int    // the database that the stream has selected there
+	ShardRecord []byte // see rdb.Header
+	scripts     []string
+}
+
+// Load replaces the data by a snapshot of size bytes. It frees the old data first, and keeps expired keys. exclusively
+// runs its argument with all shards locked. The caller holds no gate. After an error, which may be that of ctx, the
+// server is empty.
 func (g Group) Load(
 	ctx context.Context, src io.Reader, size int64, exclusively func(func(t *keyspace.Txn)),
-) (db int, err error) {
+) (state GroupState, err error) {
 	m := g.m
 	m.loader.replacing.Lock()
 	defer m.loader.replacing.Unlock()
@@ -148,20 +159,20 @@ func (g Group) Load(
 	defer modules.Discard()
 	head, src := peekHead(src, m.rdbRules())
 	m.loader.progress.begin(m.now(), size)
-	var scripts []string
 	_, err = m.loader.readInto(src, target{
 		size: size, keepExpired: true, staging: keys, libraries: libraries, imports: new([]rdb.SlotImport),
-		modules: modules, scripts: &scripts, watch: ctx.Err,
+		modules: modules, group: &state, watch: ctx.Err,
 	})
 	if err != nil {
-		return 0, err
+		return GroupState{}, err
 	}
 	modules.Stage(keys)
 	exclusively(func(t *keyspace.Txn) {
 		g.install(t, keys, modules, libraries)
-		g.scripts.Replace(scripts)
+		g.scripts.Replace(state.scripts)
 	})
-	return max(head.position.DB, 0), nil
+	state.DB = max(head.position.DB, 0)
+	return state, nil
 }
 
 func (g Group) install(t *keyspace.Txn, keys *keyspace.Staging, modules ModuleLoad, libraries *Libraries) {

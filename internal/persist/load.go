@@ -170,7 +170,7 @@ type target struct {
 	imports     *[]rdb.SlotImport
 	modules     ModuleLoad
 	openSlots   func(list string) // may be nil
-	scripts     *[]string         // may be nil
+	group       *GroupState       // may be nil
 	watch       func() error      // unless nil, it is called from time to time and may end the load
 }
 
@@ -184,7 +184,7 @@ func (l *loader) readInto(src io.Reader, to target) (rdb.LoadStats, error) {
 		if to.staging != nil {
 			keys.Stage(to.staging)
 		}
-		return sink{keys, l, to.libraries, to.modules, to.openSlots, to.scripts}
+		return sink{keys, l, to.libraries, to.modules, to.openSlots, to.group}
 	}
 	first := newSink()
 	defer first.Close()
@@ -221,7 +221,7 @@ type sink struct {
 	libraries *Libraries
 	modules   ModuleLoad
 	openSlots func(list string) // may be nil
-	scripts   *[]string         // may be nil
+	group     *GroupState       // may be nil
 }
 
 // Key implements rdb.Sink. It waits after each key if key-load-delay says so.
@@ -241,8 +241,11 @@ func (s sink) Aux(name, value []byte) error {
 	if string(name) == "cluster-slot-states" && s.openSlots != nil {
 		s.openSlots(string(value))
 	}
-	if string(name) == rdb.AuxScript && s.scripts != nil {
-		*s.scripts = append(*s.scripts, string(value))
+	if string(name) == rdb.AuxScript && s.group != nil {
+		s.group.scripts = append(s.group.scripts, string(value))
+	}
+	if string(name) == rdb.AuxShardRecord && s.group != nil {
+		s.group.ShardRecord = bytes.Clone(value)
 	}
 	return nil
 }

@@ -23,7 +23,8 @@ type source struct {
 	jobs      *jobs
 	libraries *Libraries
 	history   *history
-	committed Committed // nil without NewGroup
+	committed Committed     // nil without NewGroup
+	record    func() []byte // nil without Group.SetShardRecord
 }
 
 // form is the kind of file that an image becomes.
@@ -69,6 +70,10 @@ func (s *source) capture(t *keyspace.Txn, f form) image {
 
 // snapshotOptions are those of a file made now.
 func (s *source) snapshotOptions(t *keyspace.Txn, base bool) snapshot.Options {
+	var record []byte
+	if s.record != nil {
+		record = s.record()
+	}
 	return snapshot.Options{
 		Keyspace: s.Keyspace,
 		Header: rdb.Header{
@@ -80,6 +85,7 @@ func (s *source) snapshotOptions(t *keyspace.Txn, base bool) snapshot.Options {
 			Repl:      s.position(),
 			Imports:   s.history.imports.Unfinished(),
 
+			ShardRecord:    record,
 			DropsEmptyJSON: s.history.dropsEmptyJSON.Load(),
 		},
 		Compress: s.Config.Bool(config.RDBCompression),

@@ -54,7 +54,11 @@ type Answer struct {
 // TakeSnapshot writes the data as they are now to a wal.Draft. The driver reports its cut to Node.SnapshotCut, finishes
 // the draft with Snapshot and the offset of that cut, and calls Node.SnapshotTaken. Jobs go on meanwhile. It must fail
 // if the data hold changes without an offset.
-type TakeSnapshot struct{ Snapshot wal.Snapshot }
+type TakeSnapshot struct {
+	Snapshot wal.Snapshot
+	Founds   bool // it is the first of a new group
+	Recovers bool // that group comes from Node.Recover
+}
 
 // Discard removes a snapshot that is of no use. That may take long.
 type Discard struct{ Staged *wal.Staged }

@@ -122,7 +122,8 @@ func (f *founding) hasData() bool {
 
 func (f *founding) metadata() *Metadata {
 	n := f.n
-	meta := &Metadata{Layout: n.cfg.Layout, Level: 1, Serves: n.data.state == standalone, Index: n.committed.index + 1}
+	meta := &Metadata{Layout: n.cfg.Layout, Serves: n.data.state == standalone, Index: n.committed.index + 1}
+	meta.Level = max(n.cfg.FirstLevel, 1)
 	if f.recovers() {
 		old := n.committed.meta
 		meta.Level, meta.Shared = old.Level, old.Shared

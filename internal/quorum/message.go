@@ -31,6 +31,7 @@ type Facts struct {
 	Wall        int64 // the wall clock, in Unix milliseconds
 	LocalPort   int   `json:",omitempty"`
 	HasReplicas bool  `json:",omitempty"` // ordinary replicas follow it
+	Sharded     bool  `json:",omitempty"` // it has the setting quorum-sharded
 	// Stopping says that it shuts down. It votes and stores entries during its last save, but runs no commands.
 	Stopping bool `json:",omitempty"`
 	// Downloaded counts the bytes of snapshots as its process receives them, and again as it checks them. It shows

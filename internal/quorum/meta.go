@@ -1,15 +1,19 @@
 package quorum
 
 import (
+	"cmp"
 	"maps"
 	"slices"
+	"strings"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
 // Level is the format level of this release. A release raises it when it adds a kind of entry, an effect or a part of
 // a snapshot that the release before cannot read. A group runs at the lowest level of its members.
-const Level = 1
+//
+// Level 2 has the records of package shards, and Shared.From.
+const Level = 2
 
 // ID is the identity of a member. It is random, and lives and dies with the member's directory. 0 is nobody.
 type ID uint64
@@ -27,7 +31,7 @@ type Metadata struct {
 	Formed  bool   // all founding members have had a vote
 	Serves  bool   // the group has formed, or its founder was serving clients already, or has recovered it
 	Level   int    // the format level
-	Layout  string // the settings that shape the keyspace, which all members must share
+	Layout  string // the settings that shape the keyspace; see fitTogether
 	Shared  *Shared
 	Index   uint64 // of the entry that last changed Members
 
@@ -42,6 +46,8 @@ type Shared struct {
 	Users    map[string][]byte `json:",omitempty"` // whole rules by the name in hexadecimal; nil for a deleted user
 	// AllUsers says that Users is complete, as it is after ACL LOAD. Other users in a member's files do not count.
 	AllUsers bool `json:",omitempty"`
+	// From names the last state of a cluster's home that has been merged into this one, or is "".
+	From string `json:",omitempty"`
 }
 
 // merged returns s overridden by more.
@@ -55,10 +61,18 @@ func (s *Shared) merged(more *Shared) *Shared {
 			all.AllUsers = true
 			clear(all.Users)
 		}
+		all.From = cmp.Or(part.From, all.From)
 		maps.Copy(all.Settings, part.Settings)
 		maps.Copy(all.Users, part.Users)
 	}
 	return all
+}
+
+// fitTogether reports whether members with two values of Metadata.Layout can be in one group. The last word of each is
+// the number of databases. Effects depend on nothing else, so members can get cluster-enabled one at a time.
+func fitTogether(a, b string) bool {
+	databases := func(layout string) string { return layout[strings.LastIndexByte(layout, ' ')+1:] }
+	return databases(a) == databases(b)
 }
 
 // change is one step from one Metadata to the next. The zero fields change nothing.

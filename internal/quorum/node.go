@@ -25,11 +25,13 @@ const (
 
 // Config is what a node needs to know. It does not change.
 type Config struct {
-	Members  []Addr        // the setting quorum-members
-	Timeout  time.Duration // of silence, after which the leader is replaced; at least 3 Beat
-	Layout   string        // see Metadata.Layout; it appears in messages
-	HasFiles bool          // the server has data from before the group
-	Serving  bool          // the server is serving such data now; it may found a group, but never joins one
+	Members []Addr        // the setting quorum-members
+	Timeout time.Duration // of silence, after which the leader is replaced; at least 3 Beat
+	Layout  string        // see Metadata.Layout; it appears in messages
+	// FirstLevel is the format level of a group that this server founds. 0 means 1, which any release can join.
+	FirstLevel int
+	HasFiles   bool // the server has data from before the group
+	Serving    bool // the server is serving such data now; it may found a group, but never joins one
 
 	Files recovery.Files // what an empty server has in its dir
 
@@ -50,8 +52,9 @@ func (c *Config) checkFit(meta *Metadata) error {
 	case meta.Level > c.Level:
 		return fmt.Errorf("the group has the format level %d, but this release of Sigrun reads only %d: upgrade it",
 			meta.Level, c.Level)
-	case len(meta.Members) > 0 && meta.Layout != c.Layout:
-		return fmt.Errorf("the group has the settings %q, but this server has %q: change them back",
+	case len(meta.Members) > 0 && !fitTogether(meta.Layout, c.Layout):
+		return fmt.Errorf("the group has the settings %q, but this server has %q: change them back, or keep "+
+			"the number of databases",
 			meta.Layout, c.Layout)
 	}
 	return nil

@@ -31,7 +31,7 @@ func (d *discovery) obstacle(addr Addr, hello *Hello, err error) string {
 		return fmt.Sprintf("The server at %s has the directory of %s. If addresses have just changed then wait for "+
 			"DNS to update. Otherwise stop that server and give each member its own directory back. Start a member "+
 			"empty only while quorum_leader names a leader.", addr, hello.Self)
-	case hello.Layout != n.cfg.Layout:
+	case !fitTogether(hello.Layout, n.cfg.Layout):
 		return fmt.Sprintf("%s has the settings %q, but this server has %q. Make them the same.",
 			addr, hello.Layout, n.cfg.Layout)
 	case hello.Level < n.committed.meta.Level:

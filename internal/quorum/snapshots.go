@@ -91,7 +91,8 @@ func (s *snapshots) due() bool {
 func (s *snapshots) take(snapshot wal.Snapshot) {
 	invariant.Assert(!s.inProgress(), "quorum: two snapshots at once")
 	s.taking, s.spoiled, s.cut = true, false, noCut
-	s.n.do(TakeSnapshot{snapshot})
+	f := s.n.founding
+	s.n.do(TakeSnapshot{Snapshot: snapshot, Founds: f != nil, Recovers: f != nil && f.recovers()})
 }
 
 // SnapshotCut reports the offset at which TakeSnapshot has made its cut.

@@ -112,6 +112,7 @@ func (j *jobs) setHidden(hidden bool) {
 
 // stopServing makes the engine a replica. w has locked all shards.
 func (j *jobs) stopServing(w *exec.Worker) {
+	j.d.shards.StepBack(w)
 	j.d.clients.setServing(false)
 	j.replication.Step(w, repl.Membership.HideStream)
 }
@@ -126,7 +127,7 @@ func (j *jobs) detach() {
 // loadFiles keeps the server a replica, so that no key expires outside of the feed.
 func (j *jobs) loadFiles() error {
 	err := j.d.Replaying(j.files.LoadFiles)
-	j.exclusively(func(*exec.Worker) { j.loaded(0, 0) })
+	j.exclusively(func(w *exec.Worker) { err = errors.Join(err, j.loaded(w, 0, persist.GroupState{})) })
 	return err
 }
 
@@ -139,7 +140,7 @@ func (j *jobs) load() (result quorum.Result) {
 	}
 	defer file.Close()
 	payload := file.Payload()
-	db, err := j.files.Load(d.tasks.ctx, payload, file.Size, j.withAllShards)
+	state, err := j.files.Load(d.tasks.ctx, payload, file.Size, j.withAllShards)
 	if closing := d.tasks.ctx.Err(); closing != nil {
 		return quorum.Result{Err: closing}
 	}
@@ -148,7 +149,7 @@ func (j *jobs) load() (result quorum.Result) {
 		err = unread
 	}
 	if err == nil {
-		j.exclusively(func(*exec.Worker) { j.loaded(file.Offset, db) })
+		j.exclusively(func(w *exec.Worker) { err = j.loaded(w, file.Offset, state) })
 		d.Engine.Logf(logs.Notice, "Loaded the group's snapshot at offset %d.", file.Offset)
 	}
 	return quorum.Result{Snapshot: file.Snapshot, Err: err}
@@ -164,12 +165,13 @@ func (j *jobs) dropData(w *exec.Worker) {
 	})
 }
 
-// loaded says where new data stand in the group's history. The caller has locked all shards.
-func (j *jobs) loaded(offset uint64, db int) {
+// loaded says where new data stand in the group's history. w has locked all shards.
+func (j *jobs) loaded(w *exec.Worker, offset uint64, state persist.GroupState) error {
 	e := j.d.Engine
 	e.Local.TakeChanged()
-	e.Feed.Relay(db, nil)
+	e.Feed.Relay(state.DB, nil)
 	j.d.barrier.setEnd(offset)
+	return j.d.shards.Loaded(w, state.ShardRecord)
 }
 
 // position is that of the data in a group's history. Nothing may be appended meanwhile.
@@ -264,6 +266,7 @@ func (j *jobs) lead(w *exec.Worker, job quorum.Lead) {
 	j.replication.Step(w, func(m repl.Membership) { m.Lead(j.position(job.Group)) })
 	d.sharing.noteUsers()
 	d.clients.setServing(true)
+	d.shards.Lead(w, job.Group, job.Term)
 }
 
 // openTail starts to keep the feed for the next tenure. The caller has locked all shards.

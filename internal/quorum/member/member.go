@@ -67,6 +67,8 @@ type Options struct {
 	LeaderChanged func(before, now quorum.Addr)
 	// Exit ends the server.
 	Exit func(code int)
+
+	shards Shards
 }
 
 // Member is a server's part in a quorum group. Every server has one, which does nothing until quorum-members is set.
@@ -79,6 +81,7 @@ type Member struct {
 
 // New returns the member of a server that serves no clients yet.
 func New(o Options, scripts persist.Scripts) *Member {
+	o.shards = noShards{}
 	m := &Member{options: o}
 	m.files = persist.NewGroup(o.Persist, m.Committed, scripts)
 	return m

@@ -17,6 +17,7 @@ import (
 	"sigrun/internal/quorum"
 	"sigrun/internal/quorum/pipe"
 	"sigrun/internal/quorum/recovery"
+	"sigrun/internal/quorum/shards"
 	"sigrun/internal/quorum/transport"
 	"sigrun/internal/quorum/wal"
 	"sigrun/internal/sys/proc"
@@ -66,19 +67,21 @@ func newDriver(o *Options, files persist.Group, from origin) (*driver, error) {
 func (d *driver) nodeConfig(members []quorum.Addr, from origin) quorum.Config {
 	cfg := d.Engine.Config
 	return quorum.Config{
-		Members:  members,
-		Timeout:  d.tasks.timeout,
-		Layout:   layout(cfg),
-		HasFiles: from.hasFiles,
-		Files:    from.leftovers,
-		Serving:  from.serving,
-		Random:   rng.NewRandom(),
+		Members:    members,
+		Timeout:    d.tasks.timeout,
+		Layout:     layout(cfg),
+		FirstLevel: firstLevel(cfg),
+		HasFiles:   from.hasFiles,
+		Files:      from.leftovers,
+		Serving:    from.serving,
+		Random:     rng.NewRandom(),
 		Facts: func() quorum.Facts {
 			return quorum.Facts{
 				Version:     version.Sigrun,
 				Wall:        clock.Millis(d.Engine.Clock),
 				LocalPort:   int(cfg.Int(config.QuorumLocalPort)),
 				HasReplicas: d.Engine.Sessions.Counts.Replicas.Load() > 0,
+				Sharded:     cfg.Bool(config.QuorumSharded),
 				Stopping:    d.barrier.stopping.Load(),
 				Downloaded:  d.tasks.downloaded.Load(),
 				RelayError:  relayError(d.router),
@@ -126,6 +129,14 @@ func (o *Options) maxRelayed() int {
 		most = min(most, free/2)
 	}
 	return int(most)
+}
+
+// firstLevel is quorum.Config.FirstLevel.
+func firstLevel(cfg *config.Store) int {
+	if cfg.Bool(config.QuorumSharded) {
+		return shards.Level
+	}
+	return 1
 }
 
 // layout is quorum.Config.Layout.

@@ -2,6 +2,7 @@ package member
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -29,9 +30,15 @@ type sharing struct {
 	// turn is held from the preview of a change until it is in effect, because the next may build upon it.
 	turn      sync.Mutex
 	requester atomic.Pointer[session.Session] // whose turn it is
-	applied   quorum.Shared                   // changes with all shards locked
+	applied   atomic.Pointer[quorum.Shared]   // nil at first; changes with all shards locked
 	users     atomic.Pointer[string]          // see noteUsers
 }
+
+// noneShared is what a group shares until its first change.
+var noneShared = new(quorum.Shared)
+
+// current returns what is in effect.
+func (sh *sharing) current() *quorum.Shared { return cmp.Or(sh.applied.Load(), noneShared) }
 
 // noteUsers renews quorum.Facts.Users, which steps read without a gate. The caller has locked all shards.
 func (sh *sharing) noteUsers() {
@@ -58,6 +65,9 @@ func (sh *sharing) share(c *command.Ctx, preview preview) error {
 	if d.clients.refusing {
 		return command.ReplyError("READONLY This change applies to the whole group. Send it to any member's main " +
 			"port, not to a follower's quorum-local-port or Unix socket.")
+	}
+	if passed := d.shards.PassToHome(c); passed != nil {
+		return passed
 	}
 	wait, answer := awaitNode(s)
 	d.step(func(*quorum.Node) { // no goroutine may start once the driver has closed
@@ -89,8 +99,15 @@ func (sh *sharing) commit(s *session.Session, preview preview, answer func(reply
 				s.Conn.Post(s.Quit) // like any other command that finds no leader
 				return
 			}
-			answer(reply, err)
-			s.Conn.Post(func() { quitIfDeleted(d.Engine, s) })
+			finish := func(err error) {
+				answer(reply, err)
+				s.Conn.Post(func() { quitIfDeleted(d.Engine, s) })
+			}
+			if await := d.shards.AwaitShared(); err == nil && await != nil {
+				d.tasks.running.Go(func() { finish(await()) })
+			} else {
+				finish(err)
+			}
 		})
 	})
 	select {
@@ -165,7 +182,7 @@ func (sh *sharing) previewSettings(pairs []config.Pair, caller config.Caller) (*
 		change.Settings[p.Name] = []byte(p.Value)
 	}
 	// requirepass changes the default user, which would otherwise keep its shared password.
-	if password, ok := change.Settings["requirepass"]; ok && sh.applied.Users[userKey(acl.DefaultName)] != nil {
+	if password, ok := change.Settings["requirepass"]; ok && sh.current().Users[userKey(acl.DefaultName)] != nil {
 		rules := []string{"resetpass", ">" + string(password)}
 		if len(password) == 0 {
 			rules = []string{"nopass"}
@@ -261,8 +278,8 @@ func texts(args [][]byte) []string {
 
 // apply carries out quorum.Configure. w has locked all shards.
 func (sh *sharing) apply(w *exec.Worker, shared *quorum.Shared) {
-	before := sh.applied
-	sh.applied = *shared
+	before := sh.current()
+	sh.applied.Store(shared)
 	for _, name := range slices.Sorted(maps.Keys(shared.Settings)) {
 		if value := shared.Settings[name]; differs(before.Settings, name, value) {
 			sh.applySetting(name, string(value))
@@ -270,6 +287,7 @@ func (sh *sharing) apply(w *exec.Worker, shared *quorum.Shared) {
 	}
 	sh.d.Configured(w)
 	sh.applyUsers(w, shared)
+	sh.d.shards.SharedChanged()
 }
 
 func differs(before map[string][]byte, key string, value []byte) bool {

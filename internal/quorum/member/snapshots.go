@@ -28,10 +28,10 @@ func (d *driver) snapshots() snapshots { return snapshots{d} }
 
 func (s snapshots) take(a quorum.TakeSnapshot) {
 	d := s.d
-	staged, err := s.write(a.Snapshot)
+	staged, err := s.write(a)
 	for (err == persist.ErrSaving || err == persist.ErrBusy) && d.tasks.ctx.Err() == nil {
 		clock.Sleep(busyRetry)
-		staged, err = s.write(a.Snapshot)
+		staged, err = s.write(a)
 	}
 	if err == nil {
 		d.Engine.Logf(logs.Notice, "Wrote the group's snapshot: %d bytes, at offset %d.", staged.Size, staged.Offset)
@@ -40,14 +40,19 @@ func (s snapshots) take(a quorum.TakeSnapshot) {
 	d.step(func(n *quorum.Node) { n.SnapshotTaken(staged, err) })
 }
 
-func (s snapshots) write(snapshot wal.Snapshot) (*wal.Staged, error) {
-	d := s.d
+func (s snapshots) write(a quorum.TakeSnapshot) (*wal.Staged, error) {
+	d, snapshot := s.d, a.Snapshot
 	draft, err := d.log.NewDraft()
 	if err != nil {
 		return nil, err
 	}
 	var write func(io.Writer) error
-	d.jobs.exclusively(func(w *exec.Worker) { write, snapshot.Offset, err = s.cut(w) })
+	d.jobs.exclusively(func(w *exec.Worker) {
+		if a.Founds {
+			d.shards.Founding(w, a.Recovers)
+		}
+		write, snapshot.Offset, err = s.cut(w)
+	})
 	if err == nil {
 		d.step(func(n *quorum.Node) { n.SnapshotCut(snapshot.Offset) })
 		err = write(draft)

@@ -26,7 +26,12 @@ type Header struct {
 	Imports []SlotImport
 	// Scripts are those of SCRIPT LOAD. Only the snapshots of a quorum group have any.
 	Scripts []string
+	// ShardRecord, unless nil, says which slots a group in a cluster of groups had. Keys of others may be incomplete.
+	ShardRecord []byte
 }
+
+// AuxShardRecord is the AUX record of Header.ShardRecord. Only Sigrun knows it.
+const AuxShardRecord = "sigrun-shard-record"
 
 // AuxScript is the AUX record of each of Header.Scripts. Redis wrote these before 7.0, and later servers skip them.
 const AuxScript = "lua"
@@ -75,6 +80,9 @@ func AppendHeader(dst []byte, h Header) []byte {
 		base = 1
 	}
 	dst = AppendAuxInt(dst, "aof-base", base)
+	if h.ShardRecord != nil {
+		dst = AppendAux(dst, AuxShardRecord, string(h.ShardRecord))
+	}
 	for _, body := range h.Scripts {
 		dst = AppendAux(dst, AuxScript, body)
 	}

@@ -108,12 +108,12 @@ func (r rebuild) replay(f *folder.Folder, end uint64) error {
 		return err
 	}
 	defer snapshot.Close()
-	db, err := r.files.Load(context.Background(), snapshot.Payload(), snapshot.Size, r.withAllShards)
+	loaded, err := r.files.Load(context.Background(), snapshot.Payload(), snapshot.Size, r.withAllShards)
 	if err != nil {
 		return fmt.Errorf("loading the snapshot: %w", err)
 	}
 	var stream *exec.Stream
-	r.withAllShards(func(*keyspace.Txn) { stream = r.role.Attach(session.Peer{Kill: func() {}}, db) })
+	r.withAllShards(func(*keyspace.Txn) { stream = r.role.Attach(session.Peer{Kill: func() {}}, loaded.DB) })
 	return f.EachEffect(end, func(offset uint64, units []byte) error {
 		before := r.Engine.Feed.End()
 		consumed, _, err := stream.Apply(units)
