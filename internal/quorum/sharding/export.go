@@ -1,0 +1,253 @@
+package sharding
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/cluster/slots"
+	"sigrun/internal/config"
+	"sigrun/internal/exec"
+	"sigrun/internal/net/client"
+	"sigrun/internal/net/resp"
+	"sigrun/internal/persist"
+	"sigrun/internal/quorum/shards"
+	"sigrun/internal/storage/feed"
+	"sigrun/internal/sys/proc"
+)
+
+// The stream of a move is ordinary commands between these stages of QUORUM IMPORT. The target replies only to the
+// stages, each time after its commit, and to the first command that fails.
+const (
+	stageBegin = "BEGIN" // with the move; the reply is the target's Unix time in milliseconds
+	stageSync  = "SYNC"
+	stageEnd   = "END"
+)
+
+const (
+	// streamTimeouts is for how many quorum-timeouts a target may make no progress, outside of the hold.
+	streamTimeouts = 10
+	// maxClockError is how far the two clocks may differ. A key must not come back to life at the target.
+	maxClockError = time.Second
+	// smallRest is how many bytes of effects the hold may have to send without another round before it.
+	smallRest = 64 << 10
+	// maxWrite is how many bytes have to leave within streamTimeouts.
+	maxWrite = 1 << 20
+)
+
+// exporter sends the slots of one move. All its work is on one goroutine, but for the reading of replies.
+type exporter struct {
+	t      *tenure
+	move   shards.Move
+	ctx    context.Context
+	cancel context.CancelCauseFunc
+
+	conn    *client.Conn
+	replies chan client.Reply
+	reader  *feed.Reader // from the cut on
+	filter  slots.Filter
+	pending []byte // effects on the slots that have yet to be sent
+}
+
+// followExport starts and ends the exporter, as the machine says.
+func (t *tenure) followExport() {
+	move := t.machine.Exporting()
+	if x := t.exporter; x != nil && (move == nil || move.Number != x.move.Number) {
+		x.cancel(nil)
+		t.exporter = nil
+	}
+	if move != nil && t.exporter == nil {
+		x := &exporter{t: t, move: *move, replies: make(chan client.Reply, 1)}
+		x.ctx, x.cancel = context.WithCancelCause(t.ctx)
+		t.exporter = x
+		t.start(x.run)
+	}
+}
+
+func (x *exporter) run() {
+	var err error
+	for _, stage := range []func() error{x.connect, x.sendCut, x.catchUp, x.handOver} {
+		if err = stage(); err != nil {
+			break
+		}
+	}
+	if x.reader != nil {
+		x.reader.Close()
+	}
+	if err != nil {
+		x.cancel(err) // unless the target has given the true reason first
+		reason := context.Cause(x.ctx).Error()
+		_ = x.t.event(func(m *shards.Machine) { m.ExportFailed(x.move.Number, reason) }) // or the successor cancels
+	}
+}
+
+// connect has the target accept the move.
+func (x *exporter) connect() (err error) {
+	s := x.t.s
+	if x.conn, err = s.dialShard(x.ctx, x.move.Target); err != nil {
+		return fmt.Errorf("cannot reach the target: %w", err)
+	}
+	x.t.start(x.readReplies)
+	earliest := clock.Millis(s.Engine.Clock) - maxClockError.Milliseconds()
+	reply, err := x.mark(stageBegin, string(x.move.Encode()))
+	latest := clock.Millis(s.Engine.Clock) + maxClockError.Milliseconds()
+	if err == nil && (reply.Int() < earliest || reply.Int() > latest) {
+		return errors.New("the clocks of the two leaders differ by more than a second. Synchronize them")
+	}
+	return err
+}
+
+func (x *exporter) readReplies() {
+	for {
+		reply, err := x.conn.Receive()
+		switch {
+		case err != nil:
+			x.cancel(fmt.Errorf("the connection to the target has ended: %w", err))
+			return
+		case reply.Err != nil:
+			x.cancel(fmt.Errorf("the target refuses: %w", reply.Err))
+			return
+		}
+		select {
+		case x.replies <- reply:
+		case <-x.ctx.Done():
+			return
+		}
+	}
+}
+
+// mark sends the pending effects and a stage, and returns the target's reply.
+func (x *exporter) mark(words ...string) (client.Reply, error) {
+	stream := resp.AppendCommand(x.pending, append([]string{"QUORUM", "IMPORT"}, words...)...)
+	x.pending = nil
+	if err := x.send(stream); err != nil {
+		return client.Reply{}, err
+	}
+	timer := clock.NewTimer(streamTimeouts * x.t.s.timeout)
+	defer timer.Stop()
+	select {
+	case reply := <-x.replies:
+		return reply, nil
+	case <-timer.C:
+		return client.Reply{}, errors.New("the target does not answer")
+	case <-x.ctx.Done():
+		return client.Reply{}, x.ctx.Err()
+	}
+}
+
+func (x *exporter) send(stream []byte) error {
+	s := x.t.s
+	for piece := range slices.Chunk(stream, maxWrite) {
+		_ = x.conn.Socket.SetWriteDeadline(clock.Deadline(streamTimeouts * s.timeout)) // the write reports any error
+		if _, err := x.conn.Socket.Write(piece); err != nil {
+			return fmt.Errorf("the target takes no keys: %w", err)
+		}
+		s.counts.sentBytes.Add(int64(len(piece)))
+	}
+	return nil
+}
+
+// sendCut sends the keys as they are at one instant. It waits for a running snapshot first.
+func (x *exporter) sendCut() error {
+	var cut *persist.Export
+	var definitions []byte
+	for {
+		err := x.t.exclusively(func(w *exec.Worker) { cut, definitions = x.cut(w) })
+		if cut != nil {
+			break
+		}
+		if err := errors.Join(err, x.ctx.Err()); err != nil {
+			return err
+		}
+		clock.Sleep(busyPeriod)
+	}
+	err := x.send(definitions)
+	if err != nil {
+		cut.Cancel()
+	}
+	return cmp.Or(err, cut.StreamSlots(x))
+}
+
+// cut returns nil while another snapshot runs. definitions are the functions and indexes for a target without slots.
+func (x *exporter) cut(w *exec.Worker) (cut *persist.Export, definitions []byte) {
+	s := x.t.s
+	cut, err := s.Persist.Replication.ExportSlots(w.Tx, &x.move.Slots)
+	if err != nil {
+		return nil, nil
+	}
+	reader, at := s.Engine.Feed.Tail()
+	x.reader, x.filter = reader, slots.NewFilter(s.Engine.Table, &x.move.Slots, at.DB)
+	x.filter.Strict = true
+	if target := s.Current().Map.Shard(x.move.Target); target == nil || !target.Slots.Empty() {
+		return cut, nil
+	}
+	for _, code := range s.Persist.Libraries.Sources() {
+		definitions = resp.AppendCommand(definitions, "FUNCTION", "LOAD", "REPLACE", string(code))
+	}
+	return cut, append(definitions, s.Persist.Modules.Commands()...)
+}
+
+// Write implements io.Writer for the cut. It also reads the feed, which would otherwise keep all effects meanwhile.
+func (x *exporter) Write(p []byte) (int, error) {
+	if err := x.collect(); err != nil {
+		return 0, err
+	}
+	return len(p), x.send(p)
+}
+
+// collect adds the feed's new effects on the slots to the pending ones.
+func (x *exporter) collect() error {
+	e := x.t.s.Engine
+	for end := e.Feed.End(); x.reader.Offset() < end; {
+		view := x.reader.View(end)
+		effects, err := x.filter.Pass(view)
+		if err != nil {
+			return err
+		}
+		x.reader.Advance(len(view))
+		x.pending = append(x.pending, effects...)
+	}
+	if limit := e.Config.OutputLimit(config.ReplicaClient).Hard; limit > 0 && uint64(len(x.pending)) > uint64(limit) {
+		return errors.New("the writes to the moving slots exceed the client-output-buffer-limit of replicas")
+	}
+	return nil
+}
+
+// catchUp sends effects until the target has committed nearly all, or gets no closer. That keeps the hold short.
+func (x *exporter) catchUp() error {
+	for {
+		sent := len(x.pending)
+		if _, err := x.mark(stageSync); err != nil {
+			return err
+		}
+		if err := x.collect(); err != nil {
+			return err
+		}
+		if rest := len(x.pending); rest <= smallRest || sent > 0 && rest >= sent {
+			return nil
+		}
+	}
+}
+
+// handOver holds the slots, sends the last effects, and lets the machine decide.
+func (x *exporter) handOver() error {
+	t, number, began := x.t, x.move.Number, proc.Uptime()
+	if err := t.event(func(m *shards.Machine) { m.CaughtUp(number) }); err != nil {
+		return err
+	}
+	if err := x.collect(); err != nil {
+		return err
+	}
+	if _, err := x.mark(stageEnd); err != nil {
+		return err
+	}
+	return t.event(func(m *shards.Machine) {
+		changed := x.collect() != nil || len(x.pending) > 0
+		m.TargetReady(number, changed)
+		t.s.counts.lastHold.Store(int64(proc.Uptime() - began))
+	})
+}

@@ -1,0 +1,151 @@
+package sharding
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"strings"
+	"sync/atomic"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/cluster/route"
+	"sigrun/internal/command"
+	"sigrun/internal/exec"
+	"sigrun/internal/exec/admission"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/exec/state"
+	"sigrun/internal/net/client"
+	"sigrun/internal/quorum/shards"
+)
+
+// importer is the connection from a source. It stays an ordinary session on its loop, so its writes go through the
+// group's log like any others. It implements session.Import and route.Import.
+type importer struct {
+	t       *tenure
+	move    *shards.Move
+	session *session.Session
+	failed  atomic.Bool // the copy is incomplete for good
+}
+
+const errNotImported = command.ReplyError("ERR The command is not part of the open move")
+
+// Import carries out QUORUM IMPORT stage [move]. The command has locked all shards.
+func (s *Service) Import(c *command.Ctx) error {
+	t, from := s.tenure.Load(), exec.SessionOf(c)
+	im, _ := from.Link.(*importer)
+	switch stage := strings.ToUpper(string(c.Arg(2))); {
+	case t == nil:
+		return errNotLeader
+	case stage == stageBegin && from.Link == nil && len(c.Argv) == 4:
+		return t.beginImport(c)
+	case stage == stageSync && im != nil:
+		im.reply("+OK\r\n")
+		return nil
+	case stage == stageEnd && im != nil:
+		return im.end(exec.WorkerOf(c))
+	}
+	return command.ErrSyntax
+}
+
+func (t *tenure) beginImport(c *command.Ctx) error {
+	move, err := shards.DecodeMove(c.Arg(3))
+	if err != nil {
+		return asReply(err)
+	}
+	changed := t.s.Engine.State.Next().Change // the step itself may bring the map
+	t.step(exec.WorkerOf(c), func(m *shards.Machine) { err = m.BeginImport(move) })
+	switch {
+	case errors.Is(err, shards.ErrNotYet): // a new map and the sweeper each change the state
+		return &command.Wait{Reason: command.ForPause, Until: changed}
+	case err != nil:
+		return asReply(err)
+	}
+	from := exec.SessionOf(c)
+	t.importer = &importer{t: t, move: move, session: from}
+	from.Link = t.importer
+	from.Set(session.SlotImport|session.ReplyOff, true)
+	t.importer.reply(fmt.Sprintf(":%d\r\n", clock.Millis(t.s.Engine.Clock)))
+	return nil
+}
+
+func (im *importer) end(w *exec.Worker) (err error) {
+	im.t.step(w, func(m *shards.Machine) { err = m.EndImport(im.move.Number) })
+	if err != nil {
+		return asReply(err)
+	}
+	im.reply("+OK\r\n")
+	return nil
+}
+
+// reply writes to the source in a turn of its own. Like all output, the text waits for the commit of the feed.
+func (im *importer) reply(text string) {
+	conn := im.session.Conn
+	conn.Post(func() { conn.Write([]byte(text)) })
+}
+
+// observe tells the machine if the stream has failed. It accepts nil.
+func (im *importer) observe(m *shards.Machine) {
+	if im != nil && im.failed.Load() {
+		m.ImportFailed(im.move.Number)
+	}
+}
+
+// followImport forgets the importer once the machine has ended its stream. Its further commands are refused.
+func (t *tenure) followImport() {
+	if im := t.importer; im != nil && t.machine.Importing() != im.move.Number {
+		t.importer = nil
+	}
+}
+
+// Admit implements route.Import. A source may only write to the slots of its move.
+func (im *importer) Admit(r *admission.Request, slot int) error {
+	switch name := r.Spec.Name; {
+	case im.t.s.Engine.State.Any(state.Busy):
+		return r.Pause()
+	case im.t.importer != im || im.failed.Load():
+	case name == "select":
+		return nil
+	case r.Spec.Replayed() && (slot == admission.NoSlot || im.move.Slots.Has(slot)):
+		return nil
+	}
+	return errNotImported
+}
+
+// Failed implements session.Import. The source gets the first error, and then hangs up.
+func (im *importer) Failed(reply []byte) {
+	text := string(bytes.TrimSpace(reply[len("-"):]))
+	if spec := im.session.Last; spec != nil { // a change of an index also reaches a target without slots
+		if im.t.s.Rules[spec.Name].Repeated(client.Reply{Err: client.Error(text)}) {
+			return
+		}
+	}
+	if failedBefore := im.failed.Swap(true); !failedBefore {
+		im.reply("-" + text + "\r\n")
+		im.t.wakeup.Raise()
+	}
+}
+
+// Closed implements session.Link.
+func (im *importer) Closed() {
+	im.failed.Store(true)
+	im.t.wakeup.Raise()
+}
+
+// Drained implements session.Link.
+func (*importer) Drained() {}
+
+// Unsent implements session.Link.
+func (*importer) Unsent() int { return 0 }
+
+// Flushing precedes a command that deletes keys without naming them. Its error is a reply.
+func (s *Service) Flushing(w *exec.Worker) (err error) {
+	t := s.tenure.Load()
+	if t == nil || s.Current().Map == nil {
+		return nil
+	}
+	t.step(w, func(m *shards.Machine) { err = m.Flushing() })
+	if err != nil {
+		return command.ReplyError(route.ErrSlotMoving)
+	}
+	return nil
+}

@@ -1,0 +1,341 @@
+package sharding
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/command"
+	"sigrun/internal/net/client"
+	"sigrun/internal/net/peer"
+	"sigrun/internal/quorum"
+	"sigrun/internal/quorum/shards"
+	"sigrun/internal/sys/logs"
+	"sigrun/internal/sys/proc"
+)
+
+// These are multiples of quorum-timeout.
+const (
+	replyTimeouts = 3 // how long a status may take; it waits for a commit
+	downTimeouts  = 2 // how long a shard may be silent before it counts as down; an election takes less
+)
+
+// links is a leader's links to the other shards. It is safe for concurrent use.
+type links struct {
+	t   *tenure
+	mu  sync.Mutex // guards all, and the fields of each link that say so
+	all map[shards.ID]*link
+}
+
+// link exchanges statuses with one shard, one request at a time, and takes published messages there.
+type link struct {
+	*links
+	ctx    context.Context // ends when the shard leaves the map
+	cancel context.CancelFunc
+	due    peer.Signal // there is something to tell
+	outbox outbox
+
+	// links.mu guards these.
+	contact    shards.Contact
+	leaderCtx  context.Context // ends when the shard is known to have another leader
+	leaderLeft context.CancelFunc
+	last       *shards.Status // its last reply, or nil after a failure
+	failure    error          // nil unless it is down
+}
+
+// follow makes the links match the machine's contacts.
+func (ls *links) follow(contacts []shards.Contact) {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	before := ls.all
+	ls.all = make(map[shards.ID]*link, len(contacts))
+	for _, contact := range contacts {
+		l := before[contact.Shard]
+		delete(before, contact.Shard)
+		if l == nil {
+			l = ls.newLink()
+		}
+		ls.all[contact.Shard], l.contact = l, contact
+	}
+	for _, gone := range before {
+		gone.cancel()
+	}
+}
+
+// newLink starts a link, whose goroutines wait for ls.mu.
+func (ls *links) newLink() *link {
+	l := &link{links: ls, due: peer.NewSignal()}
+	l.ctx, l.cancel = context.WithCancel(ls.t.ctx)
+	l.leaderCtx, l.leaderLeft = context.WithCancel(l.ctx)
+	l.outbox.filled = peer.NewSignal()
+	ls.t.start(l.run)
+	ls.t.start(l.sendMessages)
+	return l
+}
+
+// list returns the links in no particular order.
+func (ls *links) list() []*link {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	return slices.Collect(maps.Values(ls.all))
+}
+
+// announce sends the present status to all shards soon.
+func (ls *links) announce() {
+	for _, l := range ls.list() {
+		l.due.Raise()
+	}
+}
+
+// calledBy sees each request from another shard. If that has a new leader, the old one may be frozen, and its
+// connections would take long to fail.
+func (ls *links) calledBy(caller *shards.Status) {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	switch l := ls.all[caller.Shard]; {
+	case l == nil:
+	case l.last == nil:
+		l.due.Raise()
+	case l.last.Group == caller.Group && l.last.Term < caller.Term:
+		l.leaderLeft()
+		l.leaderCtx, l.leaderLeft = context.WithCancel(l.ctx)
+		l.due.Raise()
+	}
+}
+
+// state returns the last reply of a shard or nil, and why the shard is down or nil.
+func (ls *links) state(id shards.ID) (last *shards.Status, failure error) {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	if l := ls.all[id]; l != nil {
+		return l.last, l.failure
+	}
+	return nil, nil
+}
+
+// destination returns whom to call, and a context that ends when that shard has another leader.
+func (l *link) destination() (shards.Contact, context.Context) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.contact, l.leaderCtx
+}
+
+func (l *link) run() {
+	s := l.t.s
+	repliedAt := proc.Uptime()
+	for l.ctx.Err() == nil {
+		err := l.converse(func() { repliedAt = proc.Uptime() })
+		pause := busyPeriod
+		if isDown := proc.Uptime()-repliedAt > downTimeouts*s.timeout; isDown && l.ctx.Err() == nil {
+			l.markDown(err)
+			pause = heartbeat
+		}
+		l.setLast(nil)
+		l.rest(l.ctx, pause)
+	}
+}
+
+// rest waits until there is something to tell, but no longer than d.
+func (l *link) rest(ctx context.Context, d time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, d)
+	defer cancel()
+	l.due.Wait(ctx)
+}
+
+// converse connects, and exchanges statuses until that fails. replied follows each good reply.
+func (l *link) converse(replied func()) error {
+	t := l.t
+	contact, ctx := l.destination()
+	conn, err := t.s.dial(ctx, contact.Addrs, "") // the group may have been replaced
+	if err != nil {
+		if now := t.s.discover(ctx, contact.Addrs); len(now) > len(contact.Addrs) {
+			conn, err = t.s.dial(ctx, now, "")
+		}
+	}
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	for last := (*shards.Status)(nil); ; {
+		contact, _ = l.destination()
+		request := t.status(last)
+		request.To = &contact
+		if last, err = t.s.exchange(conn, request); err != nil {
+			return err
+		}
+		if err := l.report(contact.Shard, last); err != nil {
+			return err
+		}
+		replied()
+		l.setLast(last)
+		l.rest(ctx, heartbeat)
+	}
+}
+
+// report passes a reply on to the machine.
+func (l *link) report(asked shards.ID, reply *shards.Status) (refusal error) {
+	if reply.Shard == asked && !l.t.isNews(reply) {
+		l.t.deliver(reply)
+		return nil
+	}
+	err := l.t.event(func(m *shards.Machine) { refusal = m.Replied(asked, reply) })
+	return errors.Join(err, refusal)
+}
+
+func (l *link) setLast(reply *shards.Status) {
+	l.mu.Lock()
+	wasDown := reply != nil && l.failure != nil
+	l.last = reply
+	if wasDown {
+		l.failure = nil
+	}
+	id := l.contact.Shard
+	l.mu.Unlock()
+	if wasDown {
+		l.t.s.Engine.Logf(logs.Notice, "Shard %d answers again.", id)
+	}
+}
+
+func (l *link) markDown(why error) {
+	l.mu.Lock()
+	id, isNew := l.contact.Shard, l.failure == nil
+	l.failure = why
+	l.mu.Unlock()
+	if isNew {
+		l.t.s.Engine.Logf(logs.Warning, "Shard %d does not answer: %v", id, why)
+	}
+	if isNew || l.t.report.Load().statuses[id] != nil { // it may have called since, and then died
+		_ = l.t.event(func(m *shards.Machine) { m.Lost(id) }) // the link ends with the tenure
+	}
+}
+
+// exchange sends a status, and returns the other shard's.
+func (s *Service) exchange(conn *client.Conn, request *shards.Status) (*shards.Status, error) {
+	_ = conn.Socket.SetDeadline(clock.Deadline(replyTimeouts * s.timeout)) // the write reports a broken connection
+	reply, err := conn.Do("QUORUM", "STATUS", string(request.Encode()))
+	if err != nil {
+		return nil, err
+	}
+	return shards.DecodeStatus([]byte(reply.Text))
+}
+
+// Status carries out QUORUM STATUS, and returns the reply. It needs no shard, and so works during a slow command.
+func (s *Service) Status(request []byte) ([]byte, error) {
+	t := s.tenure.Load()
+	if t == nil {
+		return nil, errNotLeader
+	}
+	caller, err := shards.DecodeStatus(request)
+	if err != nil {
+		return nil, command.ReplyError("ERR " + err.Error())
+	}
+	t.deliver(caller)
+	t.links.calledBy(caller)
+	return t.status(caller).Encode(), nil
+}
+
+// dial connects to the one of some members that serves, if the name of its group begins with group. It asks all at
+// once, because the last known leader may be frozen. The connection closes with ctx.
+func (s *Service) dial(ctx context.Context, members []quorum.Addr, group string) (*client.Conn, error) {
+	attempts, giveUp := context.WithTimeout(ctx, downTimeouts*s.timeout)
+	defer giveUp()
+	opened, failures := make(chan net.Conn), make(chan error, len(members))
+	for _, addr := range members {
+		go func() {
+			conn, err := s.Member.OpenLink(attempts, addr, group)
+			if err != nil {
+				failures <- fmt.Errorf("%s: %w", addr, err)
+				return
+			}
+			select {
+			case opened <- conn:
+			case <-attempts.Done():
+				_ = conn.Close() // nothing was sent
+				failures <- attempts.Err()
+			}
+		}()
+	}
+	var last error
+	for range members {
+		select {
+		case conn := <-opened:
+			return client.NewConn(closingWith(ctx, conn)), nil
+		case last = <-failures:
+		}
+	}
+	return nil, fmt.Errorf("found no leader among its members (%w)", last)
+}
+
+// discover returns some addresses, and those of all members that the servers there know. The leader may be a new one.
+func (s *Service) discover(ctx context.Context, known []quorum.Addr) []quorum.Addr {
+	for _, addr := range known {
+		if hello, err := s.Member.Probe(ctx, addr); err == nil {
+			return withMembers(known, hello)
+		}
+	}
+	return known
+}
+
+func withMembers(known []quorum.Addr, of *quorum.Hello) []quorum.Addr {
+	all := slices.Clone(known)
+	for _, m := range of.Members {
+		if !slices.Contains(all, m.Addr) {
+			all = append(all, m.Addr)
+		}
+	}
+	return all
+}
+
+// boundConn is a connection that closes with a context.
+type boundConn struct {
+	net.Conn
+	unbind func() bool
+}
+
+func closingWith(ctx context.Context, conn net.Conn) net.Conn {
+	return boundConn{conn, context.AfterFunc(ctx, func() { _ = conn.Close() })}
+}
+
+// Close implements net.Conn.
+func (c boundConn) Close() error {
+	c.unbind()
+	return c.Conn.Close()
+}
+
+// dialShard connects to the leader of a shard in the map. If there is none, it waits a little for an election.
+func (s *Service) dialShard(ctx context.Context, id shards.ID) (conn *client.Conn, err error) {
+	for deadline := proc.Uptime() + downTimeouts*s.timeout; ; clock.Sleep(busyPeriod) {
+		record := s.Current()
+		shard := record.Map.Shard(id)
+		if shard == nil {
+			return nil, fmt.Errorf("shard %d has left the cluster", id)
+		}
+		contact := record.Contact(shard)
+		conn, err = s.dial(ctx, contact.Addrs, contact.Group)
+		if err == nil || ctx.Err() != nil || proc.Uptime() > deadline || record.Peer(shard).Down {
+			return conn, err
+		}
+	}
+}
+
+// Dial implements fanout.Groups.
+func (s *Service) Dial(ctx context.Context, addr string) (net.Conn, error) {
+	shard := s.Current().Find(addr)
+	if shard == nil {
+		return nil, errors.New("it has left the cluster")
+	}
+	conn, err := s.dialShard(ctx, shard.ID)
+	if err != nil {
+		return nil, err
+	}
+	return conn.Socket, nil
+}
+
+// shardName is the ID of a shard's node in a topology.View. Names sort like the numbers.
+func shardName(id shards.ID) string { return fmt.Sprintf("shard-%03d", id) }

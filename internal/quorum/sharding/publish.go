@@ -1,0 +1,101 @@
+package sharding
+
+import (
+	"io"
+	"sync"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/net/client"
+	"sigrun/internal/net/peer"
+	"sigrun/internal/net/resp"
+	"sigrun/internal/notify/pubsub"
+	"sigrun/internal/sys/logs"
+)
+
+// A message goes to each other leader once its own group has committed it, over one connection, and so in order. It is
+// never sent twice. If a shard has no leader, that shard has no subscribers either.
+
+// maxOutbox is how many bytes of messages may wait for one shard. Further ones are dropped.
+const maxOutbox = 32 << 20
+
+// outbox is the messages for one shard, as commands.
+type outbox struct {
+	filled peer.Signal
+	mu     sync.Mutex
+	queued []byte
+}
+
+// publish is exec.Hooks.Published. In a group, that is called once the message is in the feed.
+func (s *Service) publish(kind pubsub.Kind, channel, message []byte) {
+	t := s.tenure.Load()
+	if t == nil || kind == pubsub.Shard || s.Current().Map == nil {
+		return
+	}
+	for _, l := range t.links.list() {
+		if !l.outbox.add(channel, message) {
+			s.Engine.ClientLog.Logf(logs.Warning, "Dropping published messages for a shard that is too slow.")
+		}
+	}
+}
+
+func (o *outbox) add(channel, message []byte) (ok bool) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if len(o.queued) >= maxOutbox {
+		return false
+	}
+	o.queued = resp.AppendCommand(o.queued, []byte("PUBLISH"), channel, message)
+	o.filled.Raise()
+	return true
+}
+
+func (o *outbox) take() (messages []byte) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	messages, o.queued = o.queued, nil
+	return messages
+}
+
+// sendMessages empties the outbox until the link ends.
+func (l *link) sendMessages() {
+	var conn *client.Conn
+	var closed chan struct{}
+	for l.outbox.filled.Wait(l.ctx) {
+		messages := l.outbox.take()
+		if len(messages) == 0 || l.t.awaitCommit(l.ctx) != nil {
+			continue
+		}
+		select {
+		case <-closed:
+			conn = nil
+		default:
+		}
+		if conn == nil {
+			conn, closed = l.connectForMessages()
+		}
+		if conn != nil {
+			_ = conn.Socket.SetWriteDeadline(clock.Deadline(streamTimeouts * l.t.s.timeout))
+			if _, err := conn.Socket.Write(messages); err != nil {
+				conn.Close()
+			}
+		}
+	}
+}
+
+// connectForMessages returns nil if the shard has no leader. The channel closes with the connection, so that no message
+// goes to a leader that is long gone.
+func (l *link) connectForMessages() (conn *client.Conn, closed chan struct{}) {
+	contact, ctx := l.destination()
+	conn, err := l.t.s.dialShard(ctx, contact.Shard)
+	if err != nil {
+		return nil, nil
+	}
+	_ = conn.Send([]string{"CLIENT", "REPLY", "OFF"}) // the reader finds a broken connection too
+	closed = make(chan struct{})
+	l.t.start(func() {
+		_, _ = io.Copy(io.Discard, conn.In)
+		conn.Close()
+		close(closed)
+	})
+	return conn, closed
+}

@@ -1,0 +1,164 @@
+package sharding
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"sigrun/internal/config"
+	"sigrun/internal/quorum/shards"
+)
+
+// report is what the machine knew after its last step, for readers without a gate. It never changes.
+type report struct {
+	members   []shards.Member
+	statuses  map[shards.ID]*shards.Status // of the other shards that have been heard
+	obstacles map[shards.ID]string         // see shards.Machine.Obstacle
+	isClaimed bool
+	problem   string // one that only the machine knows
+}
+
+func newReport(m *shards.Machine, record *shards.Record, self *shards.Self) *report {
+	r := &report{members: self.Members, statuses: map[shards.ID]*shards.Status{}, obstacles: map[shards.ID]string{}}
+	for _, other := range record.Others() {
+		r.statuses[other.ID], r.obstacles[other.ID] = m.StatusOf(other.ID), m.Obstacle(other)
+	}
+	r.isClaimed = m.Claimed() != ""
+	switch unheard := m.Unheard(); {
+	case r.isClaimed && !record.Recovered:
+		r.problem = m.Claimed()
+	case len(unheard) > 0:
+		r.problem = fmt.Sprintf("this recovered home serves nothing until shard %d answers", unheard[0])
+	}
+	return r
+}
+
+// counts are the figures of this member's time as the leader, since the server started.
+type counts struct {
+	released, cancelled, owned atomic.Int64 // moves
+	sentBytes                  atomic.Int64
+	lastHold                   atomic.Int64 // nanoseconds
+}
+
+// note counts the step that a new record has.
+func (c *counts) note(before, after *shards.Record) {
+	counters := map[shards.Phase]*atomic.Int64{
+		shards.Released: &c.released, shards.Cancelled: &c.cancelled, shards.Owned: &c.owned,
+	}
+	if counter := counters[after.Step.Phase]; counter != nil && after.Step != before.Step {
+		counter.Add(1)
+	}
+}
+
+// Info is what this member knows about its cluster.
+type Info struct {
+	Record  *shards.Record
+	Map     *shards.Map // that of Record, or else an empty one
+	Shards  []ShardInfo // all in the map, in the order of their IDs
+	Problem string      // what an operator has to repair, or ""
+
+	// These count this member's time as the leader.
+	Released, Cancelled, Owned int64         // moves
+	SentBytes                  int64         // to their targets
+	LastHold                   time.Duration // for which the last move has held its slots here
+}
+
+// ShardInfo describes one shard.
+type ShardInfo struct {
+	*shards.Shard
+	Peer    shards.Peer     // for this member's own shard, its roster comes from the group
+	Served  *shards.SlotSet // the slots for which clients are sent there
+	Bytes   int64           // of its data; -1 if that is not known
+	Problem string          // why it is down or waits, or ""
+}
+
+// Condition is one word for the shard: down, recovering, or else its state in the map.
+func (s *ShardInfo) Condition() string {
+	switch {
+	case s.Peer.Down:
+		return "down"
+	case s.Recovering:
+		return "recovering"
+	}
+	return string(s.State)
+}
+
+// IsSharded reports whether the group is part of a cluster, or is meant to become one. It needs no gate.
+func (s *Service) IsSharded() bool {
+	return s.Current().Map != nil || s.Engine.Config.Bool(config.QuorumSharded)
+}
+
+// Info returns the present figures. It needs no gate.
+func (s *Service) Info() Info {
+	record, c := s.Current(), &s.counts
+	info := Info{
+		Record: record, Map: cmp.Or(record.Map, new(shards.Map)),
+		Released: c.released.Load(), Cancelled: c.cancelled.Load(), Owned: c.owned.Load(),
+		SentBytes: c.sentBytes.Load(), LastHold: time.Duration(c.lastHold.Load()),
+	}
+	for i := range info.Map.Shards {
+		info.Shards = append(info.Shards, s.describe(record, &info.Map.Shards[i]))
+	}
+	info.Problem = s.problem(&info)
+	return info
+}
+
+func (s *Service) describe(record *shards.Record, shard *shards.Shard) ShardInfo {
+	if shard.ID == record.Shard {
+		group, _ := s.Member.Status()
+		own := shards.Peer{Shard: shard.ID, Roster: rosterOf(&group.Status), Down: !group.Served}
+		return ShardInfo{Shard: shard, Peer: own, Served: record.Served(), Bytes: s.dataBytes()}
+	}
+	info := ShardInfo{Shard: shard, Peer: record.Peer(shard), Served: record.SlotsOf(shard), Bytes: -1}
+	var last *shards.Status
+	var failure error
+	if t := s.tenure.Load(); t != nil {
+		last, failure = t.links.state(shard.ID)
+		info.Problem = t.report.Load().obstacles[shard.ID]
+	}
+	switch {
+	case last != nil:
+		info.Bytes = last.Bytes
+	case failure != nil:
+		info.Problem = failure.Error()
+	case info.Peer.Down:
+		info.Problem = "it has no leader that answers"
+	}
+	return info
+}
+
+// stuckFailures is how many moves in a row have to fail before that counts as a problem. A failover cancels one.
+const stuckFailures = 3
+
+// problem returns the most urgent thing that an operator has to repair, or "".
+func (s *Service) problem(info *Info) string {
+	if err := s.Ready(); err != nil {
+		return err.Error()
+	}
+	for _, shard := range info.Shards {
+		if shard.Peer.Down && shard.ID != info.Record.Shard {
+			return fmt.Sprintf("shard %d is down: %s", shard.ID, shard.Problem)
+		}
+	}
+	if m := info.Map; m.Failures >= stuckFailures {
+		return fmt.Sprintf("the last %d moves have failed: %s", m.Failures, m.LastError)
+	}
+	return ""
+}
+
+// Ready returns why a member should get no clients, or nil. It needs no gate.
+func (s *Service) Ready() error {
+	record := s.Current()
+	if t := s.tenure.Load(); t != nil && t.report.Load().problem != "" {
+		return errors.New(t.report.Load().problem)
+	}
+	switch {
+	case record.Recovered:
+		return errors.New("this group has been recovered, and serves nothing until the home admits it")
+	case record.Map == nil && record.Slots.Empty():
+		return errors.New("this group has no slots yet. Run QUORUM SHARD ADD")
+	}
+	return nil
+}

@@ -1,0 +1,151 @@
+package sharding
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/command"
+	"sigrun/internal/command/gather"
+	"sigrun/internal/exec"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/net/client"
+	"sigrun/internal/quorum"
+	"sigrun/internal/quorum/shards"
+)
+
+var errNotLeader = asReply(quorum.ErrNotLeader)
+
+// asReply adds the code ERR to an error. It keeps nil.
+func asReply(err error) error {
+	if err == nil {
+		return nil
+	}
+	return command.ReplyError("ERR " + err.Error())
+}
+
+// Request makes a request of shards.Machine for the client of c, at the home. The reply is OK once the new goals are
+// committed, or an error.
+func (s *Service) Request(c *command.Ctx, request func(m *shards.Machine) error) error {
+	return s.atHome(c, func(t *tenure) error { return t.request(request) })
+}
+
+// Add is Request for shards.Machine.Add, with the groups that have a member at these addresses.
+func (s *Service) Add(c *command.Ctx, addrs []quorum.Addr) error {
+	return s.atHome(c, func(t *tenure) error {
+		var groups []*shards.Status
+		for _, addr := range addrs {
+			status, err := t.inspect(addr)
+			if err != nil {
+				return fmt.Errorf("the group of %s cannot be added: %w", addr, err)
+			}
+			groups = append(groups, status)
+		}
+		return t.request(func(m *shards.Machine) error { return m.Add(groups) })
+	})
+}
+
+// Replace lets this new group take the place of a lost shard. It returns false if no cluster expects one here.
+func (s *Service) Replace(c *command.Ctx) (claimed bool, err error) {
+	t := s.tenure.Load()
+	if t == nil || !t.report.Load().isClaimed {
+		return false, nil
+	}
+	return true, t.runFor(func() error { return t.request((*shards.Machine).Replace) })
+}
+
+// atHome runs work beside the loop if this is the home, or is in no cluster. Otherwise it passes the command on.
+func (s *Service) atHome(c *command.Ctx, work func(t *tenure) error) error {
+	t, record := s.tenure.Load(), s.Current()
+	switch {
+	case t == nil:
+		return errNotLeader
+	case !c.MayBlock():
+		return command.ReplyError("ERR A cluster of groups cannot be changed inside a transaction")
+	case record.Map != nil && record.Shard != shards.Home && !exec.SessionOf(c).Is(session.Shard):
+		return s.askHome(c)
+	}
+	return t.runFor(func() error { return work(t) })
+}
+
+// runFor returns the wait of a client whose reply is OK, or the error of work.
+func (t *tenure) runFor(work func() error) error {
+	wait, done := command.WaitForTask()
+	t.start(func() { done(command.StatusOrError("OK", asReply(work()))) })
+	return wait
+}
+
+func (t *tenure) request(request func(m *shards.Machine) error) (refusal error) {
+	err := t.event(func(m *shards.Machine) { refusal = request(m) })
+	return errors.Join(err, refusal)
+}
+
+// inspect returns the status of the group that has a member at an address. Its errors say what to do.
+func (t *tenure) inspect(addr quorum.Addr) (*shards.Status, error) {
+	hello, err := t.s.Member.Probe(t.ctx, addr)
+	switch {
+	case errors.Is(err, quorum.ErrWrongSecret):
+		return nil, fmt.Errorf("%w. Give all groups the same quorum-secret", quorum.ErrWrongSecret)
+	case err != nil:
+		return nil, fmt.Errorf("cannot reach its quorum port %s (%w). Check that the group is running",
+			addr.Link(), err)
+	case hello.Level < shards.Level:
+		return nil, fmt.Errorf("it runs Sigrun %s, which is too old. Upgrade it", hello.Version)
+	case hello.Group == "":
+		return nil, errors.New("it has not formed yet. Wait for quorum_state:ok in its INFO quorum")
+	}
+	conn, err := t.s.dial(t.ctx, withMembers([]quorum.Addr{addr}, hello), hello.Group)
+	if err != nil {
+		return nil, fmt.Errorf("%w. Wait for quorum_state:ok in its INFO quorum", err)
+	}
+	defer conn.Close()
+	return t.s.exchange(conn, t.status(nil))
+}
+
+// homeTimeouts is for how many quorum-timeouts a command may take at the home. It may have to ask all shards.
+const homeTimeouts = 30
+
+// askHome sends the command of c to the home, and returns the wait for its reply. This shard has checked the client's
+// rights.
+func (s *Service) askHome(c *command.Ctx) error {
+	t := s.tenure.Load()
+	if t == nil {
+		return errNotLeader
+	}
+	words := make([]string, len(c.Argv))
+	for i, arg := range c.Argv {
+		words[i] = string(arg)
+	}
+	wait, done := command.WaitForTask()
+	t.start(func() {
+		reply, err := s.callHome(t.ctx, words)
+		done(func(c *command.Ctx) error {
+			if err == nil {
+				gather.Write(c.W, reply)
+			}
+			return err
+		})
+	})
+	return wait
+}
+
+// callHome returns the home's reply, or an error for the client.
+func (s *Service) callHome(ctx context.Context, words []string) (client.Reply, error) {
+	conn, err := s.dialShard(ctx, shards.Home)
+	if err != nil {
+		return client.Reply{}, command.ReplyError("CLUSTERDOWN This change needs the home, which is shard 1. " +
+			"Nothing has changed: " + err.Error())
+	}
+	defer conn.Close()
+	_ = conn.Socket.SetDeadline(clock.Deadline(homeTimeouts * s.timeout)) // the write reports a broken connection
+	reply, err := conn.Do(words...)
+	if refusal, ok := errors.AsType[client.Error](err); ok {
+		return reply, command.ReplyError(refusal)
+	}
+	if err != nil {
+		return reply, command.ReplyError("CLUSTERDOWN The cluster's home has not answered, and may or may not have " +
+			"made the change. Repeat the command")
+	}
+	return reply, nil
+}

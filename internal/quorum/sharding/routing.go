@@ -1,0 +1,147 @@
+package sharding
+
+import (
+	"crypto/sha1"
+	"encoding/hex"
+	"net/netip"
+	"sync/atomic"
+
+	"sigrun/internal/base/hashslot"
+	"sigrun/internal/cluster/route"
+	"sigrun/internal/cluster/topology"
+	"sigrun/internal/exec"
+	"sigrun/internal/quorum"
+	"sigrun/internal/quorum/shards"
+)
+
+// routing is what follows from the record. It changes only while all shards are locked.
+type routing struct {
+	router *route.Router
+	view   *topology.View
+	// foreign is the slots that the shard does not serve, and that have keys or are about to get some. Hiding only
+	// these keeps the other slots' keys from paying for a look at their slot.
+	foreign    hashslot.SlotSet
+	garbage    hashslot.SlotSet // the part of foreign whose keys are to be deleted
+	hasForeign atomic.Bool      // for readers without a gate
+}
+
+// replaceRecord is setRecord and route for data that may have keys in any slot.
+func (s *Service) replaceRecord(w *exec.Worker, record *shards.Record, encoded []byte) {
+	s.routing.foreign = *hashslot.All()
+	s.setRecord(w, record, encoded)
+	s.route(w)
+}
+
+// setRecord makes a record the present one. route has to follow.
+func (s *Service) setRecord(w *exec.Worker, record *shards.Record, encoded []byte) {
+	r := &s.routing
+	if before := s.Current(); before != nil {
+		if lost := before.Served().Without(record.Served()); !lost.Empty() {
+			r.foreign = *r.foreign.Union(lost)
+			w.Tx.HashSlots().Abandon(lost)
+			s.Engine.Stats.ResetSlots(lost)
+		}
+	}
+	s.record.Store(record)
+	s.encoded, r.view = encoded, newView(record)
+
+	// A query has to fail if some slots are served by nobody, instead of leaving their keys out.
+	forQueries := *r.view
+	forQueries.Down = record.Recovered || record.Map == nil && record.Slots.Empty()
+	s.Fanout.SetView(&forQueries)
+}
+
+// route brings the hidden slots and the router up to date.
+func (s *Service) route(w *exec.Worker) {
+	r, record, keys := &s.routing, s.Current(), w.Tx.HashSlots()
+	r.foreign = *r.foreign.Without(record.Served())
+	for slot := range r.foreign.All() {
+		if keys.Total(slot) == 0 {
+			r.foreign.Remove(slot)
+		}
+	}
+	r.hasForeign.Store(!r.foreign.Empty())
+	r.foreign = *r.foreign.Union(record.Incoming())
+	r.garbage = *r.foreign.Without(record.Kept())
+	s.sweeper.Rewind()
+
+	state := route.State{View: r.view}
+	if t := s.tenure.Load(); t != nil {
+		t.describeMove(&state)
+	}
+	hidden := r.foreign.Union(&state.Held) // hidden keys neither expire nor are evicted
+	if before, _ := keys.HiddenSet(); before == nil || *before != *hidden {
+		keys.Hide(*hidden)
+	}
+	r.router.Set(w, state)
+}
+
+// hasKeys is shards.Config.HasKeys.
+func (r *routing) hasKeys(w *exec.Worker, in *hashslot.SlotSet) bool {
+	for slot := range r.foreign.Intersect(in).All() {
+		if w.Tx.HashSlots().Total(slot) > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// nextGarbage is slots.Sweeper.Next.
+func (r *routing) nextGarbage(from int) (slot int, ok bool) {
+	for first, last := range r.garbage.Ranges() {
+		if last >= from {
+			return max(first, from), true
+		}
+	}
+	return 0, false
+}
+
+// View returns the cluster as routing sees it. The caller holds a gate.
+func (s *Service) View() *topology.View { return s.routing.view }
+
+// Deleted reports whether the keys of a slot must not be counted. The caller holds a gate.
+func (s *Service) Deleted(slot int) bool { return s.routing.foreign.Has(slot) }
+
+// newView has one node for each shard. This one counts as its shard's primary even if it is a follower, because package
+// role sends clients on from there.
+func newView(record *shards.Record) *topology.View {
+	myself := &topology.Node{ID: shardName(record.Shard), Slots: *record.Served()}
+	nodes := []*topology.Node{myself}
+	for _, shard := range record.Others() {
+		leader := record.Peer(shard).Leader
+		address := Address(leader.Host, leader.Port)
+		address.TLSPort = leader.Port
+		nodes = append(nodes, &topology.Node{ID: shardName(shard.ID), Address: address, Slots: *record.SlotsOf(shard)})
+	}
+	return topology.NewView(myself, nodes...)
+}
+
+// isReachable is fanout.Options.Reachable.
+func (s *Service) isReachable(id string) bool {
+	record := s.Current()
+	for _, shard := range record.Others() {
+		if shardName(shard.ID) == id {
+			return !record.Peer(shard).Down
+		}
+	}
+	return false
+}
+
+// Address returns what cluster clients are told about a member's port.
+func Address(host string, port int) topology.Address {
+	a := topology.Address{IP: host, Port: port}
+	if _, err := netip.ParseAddr(host); err != nil {
+		a.Hostname = host
+	}
+	return a
+}
+
+// NodeID returns the 40 hex digits by which clients know the member at an address. A member keeps them even if it loses
+// its disk, and with that its identity in the group.
+func NodeID(addr quorum.Addr) string { return Digest("member " + addr.Client()) }
+
+// Digest turns a name into 40 hex digits.
+func Digest(name string) string {
+	sum := sha1.Sum([]byte(name))
+	return hex.EncodeToString(sum[:])
+}

@@ -1,0 +1,182 @@
+// Package sharding runs the state machine of package shards in a server. It connects the machine to the group's log,
+// to routing, and to the leaders of the other shards. It makes no decisions about slots.
+//
+// Every member follows the shard's record, which arrives as the effect QUORUM RECORD or with a snapshot. Only the
+// leader has a machine. A link to another shard is a pipe that its leader serves like a client, so every reply waits
+// for its commit, as all output of a group does.
+//
+//	routing.go   what a record means for clients and for the keyspace
+//	tenure.go    the steps of the machine
+//	links.go     exchanging statuses with the other shards
+//	export.go    sending slots
+//	import.go    receiving them
+//	publish.go   taking published messages to the other shards
+//	settings.go  the settings and users that all shards have in common
+//	requests.go  an operator's commands
+//	report.go    what INFO and QUORUM SHARD LIST show
+//
+// The record and the machine change only while all shards of the keyspace are locked, so whoever holds a gate may read
+// them. A method that takes a worker needs that worker to have locked all shards.
+package sharding
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"sigrun/internal/cluster/fanout"
+	"sigrun/internal/cluster/route"
+	"sigrun/internal/cluster/slots"
+	"sigrun/internal/command"
+	"sigrun/internal/command/gather"
+	"sigrun/internal/config"
+	"sigrun/internal/exec"
+	"sigrun/internal/net/resp"
+	"sigrun/internal/persist"
+	"sigrun/internal/quorum/member"
+	"sigrun/internal/quorum/shards"
+)
+
+// Options are what a Service needs.
+type Options struct {
+	Engine  *exec.Engine
+	Persist *persist.Manager
+	Member  *member.Member
+	// Capacity returns about how many bytes of data fit into the server, or 0 for no limit. It needs no gate.
+	Capacity func() int64
+	// Rules and ActForCommand are those of fanout.Options.
+	Rules         map[string]gather.Rule
+	ActForCommand string
+}
+
+// Service is the part of a member with cluster-enabled in a cluster of groups. A group that is in no such cluster looks
+// like one with a single shard. It implements member.Shards and fanout.Groups.
+type Service struct {
+	Options
+	Fanout *fanout.Service
+
+	timeout time.Duration // quorum-timeout
+	record  atomic.Pointer[shards.Record]
+	encoded []byte                 // the record as the log has it; nil if the log has none
+	tenure  atomic.Pointer[tenure] // nil unless this member runs commands
+	routing routing
+	sweeper slots.Sweeper
+	counts  counts
+
+	workerMu sync.Mutex // guards worker; it comes before the gates
+	worker   *exec.Worker
+	ctx      context.Context // ends with Close
+	cancel   context.CancelFunc
+	running  sync.WaitGroup
+}
+
+// New returns the service of a server that serves no clients yet, and whose member is not open yet.
+func New(o Options) *Service {
+	e := o.Engine
+	s := &Service{Options: o, worker: e.NewBackground()}
+	s.timeout = time.Duration(e.Config.Int(config.QuorumTimeout)) * time.Millisecond
+	s.ctx, s.cancel = context.WithCancel(context.Background())
+	s.routing.router = route.New(e)
+	s.sweeper = slots.Sweeper{Engine: e, Next: s.routing.nextGarbage}
+	s.Fanout = fanout.New(fanout.Options{
+		Engine: e, Router: s.routing.router, Rules: o.Rules, ActForCommand: o.ActForCommand,
+		Reachable: s.isReachable, Groups: s,
+	})
+	e.Hooks.OneSlot = func() bool { return !s.routing.router.CrossSlot() }
+	e.Hooks.Flushing, e.Hooks.Published = s.Flushing, s.publish
+	o.Member.SetShards(s)
+
+	first := shards.Standalone()
+	if e.Config.Bool(config.QuorumSharded) { // until the data are loaded, no client may hear that all slots are here
+		first = new(shards.Record)
+	}
+	s.exclusively(func(w *exec.Worker) { s.replaceRecord(w, first, nil) })
+	return s
+}
+
+// Close waits for the background work. The member has been closed, and the caller holds no gate.
+func (s *Service) Close() {
+	s.cancel()
+	s.Fanout.Close()
+	s.exclusively(s.StepBack) // nothing starts a goroutine without a tenure
+	s.running.Wait()
+}
+
+// Current returns the shard's record. It needs no gate. On the leader it may not be committed yet.
+func (s *Service) Current() *shards.Record { return s.record.Load() }
+
+// Record implements member.Shards.
+func (s *Service) Record() []byte { return s.encoded }
+
+// Loaded implements member.Shards.
+func (s *Service) Loaded(w *exec.Worker, encoded []byte) (err error) {
+	record := shards.Standalone()
+	if encoded != nil {
+		record, err = shards.DecodeRecord(encoded)
+	}
+	if err == nil {
+		s.replaceRecord(w, record, encoded)
+	}
+	return err
+}
+
+// Founding implements member.Shards.
+func (s *Service) Founding(w *exec.Worker, recovers bool) {
+	switch {
+	case recovers && s.encoded != nil:
+		record := s.Current().AfterRecovery()
+		s.replaceRecord(w, record, record.Encode())
+	case !recovers && s.Engine.Config.Bool(config.QuorumSharded):
+		record := new(shards.Record)
+		s.replaceRecord(w, record, record.Encode())
+	}
+}
+
+// ApplyRecord carries out the effect QUORUM RECORD.
+func (s *Service) ApplyRecord(w *exec.Worker, encoded []byte) error {
+	record, err := shards.DecodeRecord(encoded)
+	if err != nil {
+		return command.ReplyError("ERR " + err.Error())
+	}
+	s.setRecord(w, record, append([]byte(nil), encoded...))
+	s.route(w)
+	return nil
+}
+
+// writeRecord makes a leader's new record an effect. route has to follow.
+func (s *Service) writeRecord(w *exec.Worker, record *shards.Record) {
+	encoded := record.Encode()
+	s.Engine.Feed.AppendControl(resp.AppendCommand(nil, []byte("QUORUM"), []byte("RECORD"), encoded))
+	s.setRecord(w, record, encoded)
+}
+
+// withWorker calls f in a turn of the background worker. The caller holds no gate.
+func (s *Service) withWorker(f func(w *exec.Worker)) {
+	s.workerMu.Lock()
+	defer s.workerMu.Unlock()
+	s.worker.Do(func() { f(s.worker) })
+}
+
+// exclusively is withWorker with all shards locked.
+func (s *Service) exclusively(f func(w *exec.Worker)) {
+	s.withWorker(func(w *exec.Worker) {
+		w.Tx.LockAll()
+		defer w.Tx.Unlock()
+		f(w)
+	})
+	s.Engine.Durability.Flush()
+}
+
+var errDeposed = errors.New("this member is no longer the leader")
+
+// AwaitCommit implements fanout.Groups.
+func (s *Service) AwaitCommit(ctx context.Context) error {
+	t := s.tenure.Load()
+	if t == nil {
+		return errDeposed
+	}
+	s.exclusively(func(*exec.Worker) {}) // the running commands have their effects in the feed now
+	return t.awaitCommit(ctx)
+}

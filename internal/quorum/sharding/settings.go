@@ -1,0 +1,135 @@
+package sharding
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"sync/atomic"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/command"
+	"sigrun/internal/exec"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/quorum"
+	"sigrun/internal/quorum/shards"
+	"sigrun/internal/sys/proc"
+)
+
+// The home's shared settings and users are those of the whole cluster. Any other shard passes changes to the home, and
+// merges what the home has committed into its own group's. They travel in statuses, and not in the map, so that no
+// password reaches the feed or a backup.
+
+// settings keeps one shard's settings and users in line with the home's.
+type settings struct {
+	t        *tenure
+	last     atomic.Pointer[namedSettings] // saves computing the digest for each status
+	adopting atomic.Bool
+}
+
+// namedSettings is a copy of the home's settings, with their digest in From.
+type namedSettings struct {
+	quorum.Shared
+	original *quorum.Shared
+}
+
+// ofHome returns this group's settings as the other shards get them. It needs no gate.
+func (st *settings) ofHome() *quorum.Shared {
+	own := st.t.s.Member.Shared()
+	if last := st.last.Load(); last != nil && last.original == own {
+		return &last.Shared
+	}
+	text, _ := json.Marshal(own) // it has only strings and bytes
+	next := &namedSettings{original: own, Shared: *own}
+	next.From = Digest(string(text))
+	st.last.Store(next)
+	return &next.Shared
+}
+
+// digest is shards.Self.Settings. It needs no gate.
+func (st *settings) digest() string {
+	if st.t.s.Current().Shard == shards.Home {
+		return st.ofHome().From
+	}
+	return st.t.s.Member.Shared().From
+}
+
+// attach adds the settings to a status of the home, if its receiver lacks them.
+func (st *settings) attach(status, receiver *shards.Status) {
+	isMember := receiver != nil && receiver.Cluster == status.Cluster && receiver.Shard != 0
+	if status.Shard == shards.Home && isMember && receiver.Settings != status.Settings {
+		status.Shared = st.ofHome()
+	}
+}
+
+// follow adopts the settings in the home's last status, unless this group has them. It is part of a step.
+func (st *settings) follow(own string) {
+	t := st.t
+	home := t.machine.StatusOf(shards.Home)
+	isNew := home != nil && home.Shared != nil && home.Shared.From != own && t.s.Current().Shard != 0
+	if isNew && !st.adopting.Swap(true) {
+		// After a failure, the home's next status causes another attempt.
+		t.s.Member.Share(home.Shared, func(err error) {
+			st.adopting.Store(false)
+			if err == nil {
+				t.wakeup.Raise()
+			}
+		})
+	}
+}
+
+// SharedChanged implements member.Shards.
+func (s *Service) SharedChanged() {
+	if t := s.tenure.Load(); t != nil {
+		t.links.announce()
+	}
+}
+
+// PassToHome implements member.Shards.
+func (s *Service) PassToHome(c *command.Ctx) error {
+	if id := s.Current().Shard; id == 0 || id == shards.Home || exec.SessionOf(c).Is(session.Shard) {
+		return nil
+	}
+	return s.askHome(c)
+}
+
+// AwaitShared implements member.Shards.
+func (s *Service) AwaitShared() func() error {
+	t := s.tenure.Load()
+	if t == nil || s.Current().Shard != shards.Home {
+		return nil
+	}
+	return t.settings.awaitOthers
+}
+
+// sharedPoll is how often the home looks whether the other shards have its settings.
+const sharedPoll = busyPeriod / 50
+
+func (st *settings) awaitOthers() error {
+	t := st.t
+	deadline := proc.Uptime() + replyTimeouts*t.s.timeout
+	for {
+		behind, anyIsUp := st.laggards()
+		if len(behind) == 0 {
+			return nil
+		}
+		if !anyIsUp || proc.Uptime() > deadline || t.ctx.Err() != nil {
+			return command.ReplyError("ERR The change is made, but these shards have yet to confirm it: " +
+				strings.Join(behind, ", ") + ". They will catch up by themselves")
+		}
+		clock.Sleep(sharedPoll)
+	}
+}
+
+// laggards names the shards that lack the home's present settings, and says whether any of these still answers.
+func (st *settings) laggards() (names []string, anyIsUp bool) {
+	record, statuses, want := st.t.s.Current(), st.t.report.Load().statuses, st.ofHome().From
+	for _, shard := range record.Others() {
+		if status := statuses[shard.ID]; status != nil && status.Settings == want {
+			continue
+		}
+		peer := record.Peer(shard)
+		names = append(names, fmt.Sprintf("%d (%s)", shard.ID, peer.Leader))
+		anyIsUp = anyIsUp || !peer.Down
+	}
+	return names, anyIsUp
+}

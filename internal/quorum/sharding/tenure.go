@@ -1,0 +1,305 @@
+package sharding
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/base/rng"
+	"sigrun/internal/cluster/route"
+	"sigrun/internal/config"
+	"sigrun/internal/exec"
+	"sigrun/internal/net/peer"
+	"sigrun/internal/quorum"
+	"sigrun/internal/quorum/recovery"
+	"sigrun/internal/quorum/shards"
+	"sigrun/internal/sys/proc"
+)
+
+// moveSize is about how many bytes of data one move takes. Its cut keeps the group's snapshots waiting.
+const moveSize = 64 << 20
+
+// tenure is the time in which this member runs commands.
+type tenure struct {
+	s      *Service
+	group  string // the recovery.Origin of its name
+	term   uint64
+	ctx    context.Context // ends with the tenure
+	cancel context.CancelFunc
+	wakeup peer.Signal // a step is due
+	grown  peer.Signal // the record has changed
+
+	// These change only while all shards are locked.
+	machine   *shards.Machine
+	stepping  *exec.Worker // makes the present step
+	recordEnd uint64       // the feed's offset after the newest record
+	exporter  *exporter    // nil unless slots are leaving
+	importer  *importer    // nil unless slots are arriving
+
+	links    links
+	settings settings
+	report   atomic.Pointer[report]
+
+	mu        sync.Mutex                   // guards what follows
+	committed *shards.Record               // the newest record that is
+	seq       uint64                       // of the last status
+	inbox     map[shards.ID]*shards.Status // for the next step
+}
+
+// Lead implements member.Shards.
+func (s *Service) Lead(w *exec.Worker, group string, term uint64) {
+	t := &tenure{
+		s: s, group: recovery.Origin(group), term: term, wakeup: peer.NewSignal(), grown: peer.NewSignal(),
+		recordEnd: s.Engine.Feed.End(), committed: s.Current(), inbox: map[shards.ID]*shards.Status{},
+	}
+	t.ctx, t.cancel = context.WithCancel(s.ctx)
+	t.links.t, t.settings.t = t, t
+	t.report.Store(new(report))
+	t.machine = shards.New(shards.Config{
+		Timeout:  s.timeout,
+		MoveSize: moveSize,
+		HasKeys:  func(in *shards.SlotSet) bool { return s.routing.hasKeys(t.stepping, in) },
+		NewName:  func() string { return rng.Hex(40) },
+		Logf:     s.Engine.Logf,
+	}, s.Current(), proc.Uptime())
+	s.tenure.Store(t)
+	s.route(w)
+	t.wakeup.Raise()
+	t.start(t.run)
+	t.start(t.announceCommits)
+}
+
+// StepBack implements member.Shards.
+func (s *Service) StepBack(w *exec.Worker) {
+	if t := s.tenure.Swap(nil); t != nil {
+		t.cancel()
+		s.route(w)
+	}
+}
+
+// start runs a goroutine, which has to end soon after the tenure. The caller holds a gate, or is such a goroutine.
+func (t *tenure) start(f func()) {
+	if t.ctx.Err() == nil {
+		t.s.running.Go(f)
+	}
+}
+
+// step reports an event to the machine, and carries out what follows from it.
+func (t *tenure) step(w *exec.Worker, event func(m *shards.Machine)) {
+	t.advance(w, event)
+	if !t.machine.Idle() || !t.s.routing.garbage.Empty() {
+		t.wakeup.Raise()
+	}
+}
+
+// advance is step for run, which needs no wake-up. event may be nil.
+func (t *tenure) advance(w *exec.Worker, event func(m *shards.Machine)) {
+	s, m := t.s, t.machine
+	t.stepping = w
+	self := t.self()
+	m.At(shards.Conditions{
+		Now: proc.Uptime(), Wall: clock.Millis(s.Engine.Clock), Self: self,
+		Stored: s.Member.StoredByAll(len(self.Members)-1, t.recordEnd),
+	})
+	for _, status := range t.takeInbox() {
+		m.Heard(status)
+	}
+	t.importer.observe(m)
+	if event != nil {
+		event(m)
+	}
+	if record := m.Advance(); record != s.Current() {
+		s.counts.note(s.Current(), record)
+		s.writeRecord(w, record)
+		t.recordEnd = s.Engine.Feed.End()
+		t.grown.Raise()
+	}
+	s.route(w)
+	t.followExport()
+	t.followImport()
+	t.links.follow(m.Contacts())
+	t.settings.follow(self.Settings)
+	t.report.Store(newReport(m, s.Current(), &self))
+}
+
+// event makes a step for a goroutine that holds no gate. It fails if the tenure is over.
+func (t *tenure) event(event func(m *shards.Machine)) error {
+	return t.exclusively(func(w *exec.Worker) { t.step(w, event) })
+}
+
+// exclusively calls f with all shards locked, or fails if the tenure is over.
+func (t *tenure) exclusively(f func(w *exec.Worker)) (err error) {
+	t.s.exclusively(func(w *exec.Worker) {
+		if t.ctx.Err() != nil {
+			err = errDeposed
+			return
+		}
+		f(w)
+	})
+	return err
+}
+
+// describeMove adds the present move to the state of routing.
+func (t *tenure) describeMove(state *route.State) {
+	if move := t.machine.Exporting(); move != nil {
+		state.Exported = move.Slots
+	}
+	awaited, overdue := t.machine.Awaiting()
+	state.Held, state.Awaited, state.Overdue = *t.machine.Holding(), *awaited, overdue
+}
+
+const (
+	busyPeriod = 100 * time.Millisecond // between two steps of a machine that is not idle
+	heartbeat  = time.Second            // between two statuses if nothing changes
+)
+
+// run makes the steps that no command makes, and deletes garbage. While there is nothing to do, it takes no lock.
+func (t *tenure) run() {
+	timer := clock.NewTimer(heartbeat)
+	defer timer.Stop()
+	for busy := false; ; {
+		select {
+		case <-t.ctx.Done():
+			return
+		case <-t.wakeup:
+		case <-timer.C:
+			if !busy && !t.isOutdated() {
+				timer.Reset(heartbeat)
+				continue
+			}
+		}
+		hasGarbage := false
+		_ = t.exclusively(func(w *exec.Worker) { // the next round sees the end of the tenure
+			t.advance(w, nil)
+			hasGarbage = !t.s.routing.garbage.Empty()
+			busy = hasGarbage || !t.machine.Idle()
+		})
+		if hasGarbage && t.s.sweeper.Sweep(t.s.withWorker) {
+			t.s.Engine.State.Changed() // an import may be waiting for that
+			t.wakeup.Raise()
+		}
+		timer.Reset(heartbeat)
+		if busy {
+			timer.Reset(busyPeriod)
+		}
+	}
+}
+
+// isOutdated reports whether the last step has seen other members, or a problem that may have passed.
+func (t *tenure) isOutdated() bool {
+	last := t.report.Load()
+	return last.problem != "" || t.s.Current().Shard == shards.Home && !slices.Equal(t.self().Members, last.members)
+}
+
+// announceCommits tells the other shards of each record as soon as that is committed.
+func (t *tenure) announceCommits() {
+	for t.grown.Wait(t.ctx) {
+		record := t.s.Current() // it is in the feed already
+		if t.awaitCommit(t.ctx) != nil {
+			return
+		}
+		t.mu.Lock()
+		t.committed = record
+		t.mu.Unlock()
+		t.links.announce()
+	}
+}
+
+// awaitCommit returns nil once the feed is committed up to its present end, within this tenure.
+func (t *tenure) awaitCommit(ctx context.Context) error {
+	wait := t.s.Member.Committed()
+	committed := wait(func() bool { return ctx.Err() != nil || t.ctx.Err() != nil })
+	if !committed || t.ctx.Err() != nil { // after the tenure, the feed may be another leader's
+		return errDeposed
+	}
+	return nil
+}
+
+// status returns what to tell a shard whose own last status is known, or nil. It needs no gate.
+func (t *tenure) status(receiver *shards.Status) *shards.Status {
+	self := t.self()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.seq++
+	status := shards.NewStatus(t.committed, self, t.seq, receiver)
+	t.settings.attach(status, receiver)
+	return status
+}
+
+// deliver passes a status on to the next step. It needs no gate. Most statuses repeat the last, and cause no step.
+func (t *tenure) deliver(status *shards.Status) {
+	t.mu.Lock()
+	t.inbox[status.Shard] = status
+	t.mu.Unlock()
+	if t.isNews(status) {
+		t.wakeup.Raise()
+	}
+}
+
+func (t *tenure) isNews(status *shards.Status) bool {
+	return status.Shard != 0 && !status.Repeats(t.report.Load().statuses[status.Shard])
+}
+
+func (t *tenure) takeInbox() (all []*shards.Status) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, status := range t.inbox {
+		all = append(all, status)
+	}
+	clear(t.inbox)
+	return all
+}
+
+// self describes the group. It needs no gate.
+func (t *tenure) self() shards.Self {
+	s := t.s
+	group, _ := s.Member.Status()
+	self := shards.Self{
+		Roster:    rosterOf(&group.Status),
+		Databases: s.Engine.Keyspace.Databases(),
+		Unfit:     s.unfit(&group.Status),
+		Settings:  t.settings.digest(),
+		HasKeys:   s.routing.hasForeign.Load(),
+		Bytes:     s.dataBytes(),
+		Capacity:  s.Capacity(),
+	}
+	self.Group, self.Term, self.Leader = t.group, t.term, group.Self.Addr // the group may have moved on already
+	return self
+}
+
+func rosterOf(group *quorum.Status) shards.Roster {
+	r := shards.Roster{Group: recovery.Origin(group.Group), Term: group.Term, Leader: group.Leader}
+	for _, m := range group.Members {
+		servesReads := m.Role == quorum.RoleLeader || m.Role == quorum.RoleFollower
+		r.Members = append(r.Members, shards.Member{Addr: m.Addr, LocalPort: m.LocalPort, Down: !servesReads})
+	}
+	return r
+}
+
+func (s *Service) dataBytes() int64 {
+	return s.Engine.Keyspace.Used() + s.Engine.Keyspace.Tier.ColdBytes()
+}
+
+// unfit is shards.Self.Unfit. A member that cannot apply a record would stop.
+func (s *Service) unfit(group *quorum.Status) string {
+	for _, m := range group.Members {
+		switch {
+		case m.Role == quorum.RoleDown:
+			return fmt.Sprintf("the member %s is down. Start or remove it first", m.Addr)
+		case !m.Sharded:
+			return fmt.Sprintf("the member %s needs cluster-enabled yes and quorum-sharded yes", m.Addr)
+		}
+	}
+	switch {
+	case group.Level < shards.Level:
+		return "the group has not reached format level 2 yet. Try again when quorum_state is ok"
+	case s.Engine.Config.Bool(config.ClusterCrossSlot):
+		return "commands across slots cannot work with several shards. Set cluster-cross-slot no, and check that " +
+			"your applications still work"
+	}
+	return ""
+}
