@@ -15,7 +15,6 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
-	"sigrun/internal/quorum/quorumcmd"
 )
 
 var errBusPort = errors.New("Valkey port number too high. Cluster communication port is 10,000 port numbers higher " +
@@ -25,7 +24,7 @@ var errBusPort = errors.New("Valkey port number too high. Cluster communication 
 // openCluster reads nodes.conf and listens on the bus, if cluster-enabled is set.
 func (s *Server) openCluster() (err error) {
 	if s.opt.looksLikeCluster() {
-		quorumcmd.RouteAsCluster(s.engine)
+		s.openSharding()
 	}
 	if !s.opt.inCluster() {
 		return nil
@@ -61,7 +60,7 @@ func (s *Server) openCluster() (err error) {
 
 // spread wraps the handlers of commands that span the cluster, so that they ask the other nodes too.
 func spread(s *core, handlers map[string]command.Handler) {
-	if !s.opt.inCluster() {
+	if !s.opt.Config.Bool(config.ClusterEnabled) {
 		return
 	}
 	for name, rule := range s.modules.gather {
@@ -104,6 +103,9 @@ func (s *Server) closeLinks() {
 		s.slots.Close()
 		s.cluster.Close()
 	}
+	if s.sharding != nil {
+		s.sharding.Close()
+	}
 	s.repl.Close()
 }
 
@@ -113,6 +115,8 @@ func (s *Server) configureLinks(w *exec.Worker) {
 	if s.cluster != nil {
 		s.cluster.Configure(w)
 		s.slots.Configure()
+	}
+	if s.slots.fanout != nil {
 		s.slots.fanout.Configure(w)
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"sigrun/internal/net/netio"
 	"sigrun/internal/persist"
 	"sigrun/internal/quorum/member"
+	"sigrun/internal/quorum/sharding"
 	"sigrun/internal/repl/link"
 	"sigrun/internal/storage/feed"
 	"sigrun/internal/storage/keyspace"
@@ -75,19 +76,20 @@ func (o *Options) setDefaults() {
 // and it never changes afterwards. Parts refer to the core, not to the Server, so their other
 // fields show what they need from each other.
 type core struct {
-	opt     *Options
-	ks      *keyspace.Keyspace
-	feed    *feed.Feed
-	modules *modules
-	table   *command.Table
-	engine  *exec.Engine
-	net     *netio.Server
-	persist *persist.Manager
-	repl    *link.Service
-	group   *member.Member
-	cluster *bus.Service // nil without cluster-enabled, and in a quorum group
-	slots   shard        // empty without it
-	host    *stats.Host
+	opt      *Options
+	ks       *keyspace.Keyspace
+	feed     *feed.Feed
+	modules  *modules
+	table    *command.Table
+	engine   *exec.Engine
+	net      *netio.Server
+	persist  *persist.Manager
+	repl     *link.Service
+	group    *member.Member
+	cluster  *bus.Service      // nil without cluster-enabled, and in a quorum group
+	slots    shard             // empty without cluster-enabled; in a quorum group it has only its fanout
+	sharding *sharding.Service // nil unless it is in a quorum group, with cluster-enabled
+	host     *stats.Host
 }
 
 // shard is the services that follow the owners of the slots.

@@ -15,12 +15,36 @@ import (
 	"sigrun/internal/persist"
 	"sigrun/internal/quorum/member"
 	"sigrun/internal/quorum/quorumcmd"
+	"sigrun/internal/quorum/sharding"
 	"sigrun/internal/quorum/transport"
+	"sigrun/internal/storage/eviction"
 	"sigrun/internal/sys/logs"
 )
 
 // Group returns the server's part in a quorum group. It does nothing without quorum-members.
 func (s *Server) Group() *member.Member { return s.group }
+
+// Sharding returns the server's part in a cluster of groups, or nil unless it is a member with cluster-enabled.
+func (s *Server) Sharding() *sharding.Service { return s.sharding }
+
+func (s *Server) openSharding() {
+	s.sharding = sharding.New(sharding.Options{
+		Engine: s.engine, Persist: s.persist, Member: s.group, Capacity: s.capacity,
+		Rules: s.modules.gather, ActForCommand: s.modules.actForCommand,
+	})
+	s.slots.fanout = s.sharding.Fanout
+}
+
+// capacity is sharding.Options.Capacity. A cache and a tier make room by themselves.
+func (s *Server) capacity() int64 {
+	usage, policy := s.pool.Usage(), s.ks.Policy()
+	evictsAnyKey := policy != eviction.NoEviction && !policy.Volatile()
+	if usage.MaxMemory == 0 || evictsAnyKey || s.tier.store != nil {
+		return 0
+	}
+	overhead := max(usage.Used-s.ks.Used(), 0)
+	return max(usage.MaxMemory-overhead, 1)
+}
 
 func (s *Server) groupOptions() member.Options {
 	return member.Options{
@@ -107,7 +131,7 @@ func (s *Server) openGroup() error {
 	return nil
 }
 
-// inCluster reports whether the server is a node of a cluster. A quorum group only looks like one.
+// inCluster reports whether the server is a node of a cluster with a bus.
 func (o *Options) inCluster() bool {
 	return o.Config.Bool(config.ClusterEnabled) && !o.Config.InGroup()
 }

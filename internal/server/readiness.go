@@ -35,7 +35,10 @@ func checkReadiness(s *core) error {
 			return errors.New(row.reason)
 		}
 	}
-	return s.group.Ready()
+	if err := s.group.Ready(); err != nil || s.sharding == nil {
+		return err
+	}
+	return s.sharding.Ready()
 }
 
 func inState(bits state.Bits) func(s *core) bool {

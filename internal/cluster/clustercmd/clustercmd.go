@@ -7,7 +7,7 @@
 //	keys.go          the keys in a slot; scan.go and slotstats.go belong to it
 //	migrateslots.go  starting and listing atomic migrations
 //	syncslots.go     the messages between their source and their target
-//	oneshard.go      the same answers for a quorum group, which has no bus
+//	groups.go        the same answers for quorum groups, which have no bus
 package clustercmd
 
 import (

@@ -70,13 +70,14 @@ func getKeys(s slotKeeper, c *command.Ctx) error {
 
 // flushSlot is CLUSTER FLUSHSLOT slot [ASYNC | SYNC]. Large values are always freed in the background.
 func flushSlot(s *slots.Service, c *command.Ctx) error {
-	return flush(c, func(flushed *hashslot.SlotSet) {
+	return flush(c, func(flushed *hashslot.SlotSet) error {
 		s.Step(exec.WorkerOf(c), func(m *migration.Machine) { m.Flushed(flushed) })
+		return nil
 	})
 }
 
-// flush calls before when the arguments are known to be right.
-func flush(c *command.Ctx, before func(flushed *hashslot.SlotSet)) error {
+// flush calls before when the arguments are known to be right. Its error refuses the command.
+func flush(c *command.Ctx, before func(flushed *hashslot.SlotSet) error) error {
 	if len(c.Argv) > 4 {
 		return c.ErrUsage()
 	}
@@ -91,7 +92,9 @@ func flush(c *command.Ctx, before func(flushed *hashslot.SlotSet)) error {
 
 	var flushed hashslot.SlotSet
 	flushed.Add(slot)
-	before(&flushed)
+	if err := before(&flushed); err != nil {
+		return err
+	}
 	eraseSlot(c, slot, func(int, [][]byte) {})
 	c.W.OK()
 	return nil

@@ -28,6 +28,7 @@ const (
 	noAsyncLoading       = command.NoAsyncLoading
 	noMulti              = command.NoMulti
 	allowBusy            = command.AllowBusy
+	replayOnly           = command.ReplayOnly
 	touchesArbitraryKeys = command.TouchesArbitraryKeys
 	allDBs               = command.AllDBs
 	movableKeys          = command.MovableKeys

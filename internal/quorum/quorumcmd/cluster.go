@@ -2,7 +2,6 @@ package quorumcmd
 
 import (
 	"fmt"
-	"net/netip"
 	"slices"
 	"strings"
 
@@ -16,44 +15,62 @@ import (
 	"sigrun/internal/exec"
 	"sigrun/internal/quorum"
 	"sigrun/internal/quorum/member"
+	"sigrun/internal/quorum/recovery"
+	"sigrun/internal/quorum/sharding"
+	"sigrun/internal/quorum/shards"
 	"sigrun/internal/repl"
 )
 
 // InstallCluster replaces the handlers of CLUSTER in all, for a member with cluster-enabled.
 func InstallCluster(s Server, all map[string]command.Handler) {
 	h := handlers{s}
-	clustercmd.OneShard{Members: h.clusterNodes, Info: h.clusterInfo, Refuse: refuseInGroup}.Install(all)
-}
-
-// RouteAsCluster makes e keep each request within one slot, as a cluster does. That is all the routing that a leader
-// needs, and package role sends the clients of a follower there. No client is served yet.
-func RouteAsCluster(e *exec.Engine) {
-	router, w := route.New(e), e.NewBackground()
-	e.Hooks.OneSlot = func() bool { return !router.CrossSlot() }
-	w.Do(func() {
-		w.Tx.LockAll()
-		defer w.Tx.Unlock()
-		router.Set(w, route.State{View: clustercmd.OneShardView()})
-	})
+	clustercmd.Groups{
+		Members: h.clusterNodes, Info: h.clusterInfo, Migrate: h.migrateSlots, Refuse: refuseInGroup,
+		Slots: func() clustercmd.GroupSlots { return s.Sharding() },
+	}.Install(all)
 }
 
 func refuseInGroup(c *command.Ctx) error {
 	name := strings.ToUpper(strings.ReplaceAll(c.Spec.Name, "|", " "))
-	return command.ReplyError("ERR " + name + " is not allowed in a quorum group, which is one shard with all slots. " +
-		"To change it, use QUORUM ADD, QUORUM REMOVE or FAILOVER.")
+	return command.ReplyError("ERR " + name + " is not allowed in a quorum group. To change its members, use " +
+		"QUORUM ADD, QUORUM REMOVE or FAILOVER. To change the shards, use QUORUM SHARD.")
 }
 
-// clusterNodes is clustercmd.OneShard.Members.
+// clusterNodes is clustercmd.Groups.Members.
 func (h handlers) clusterNodes(c *command.Ctx) []cluster.Member {
-	return h.roster().clusterNodes(route.ClientOf(exec.SessionOf(c), exec.EngineOf(c).Config))
+	client, record := route.ClientOf(exec.SessionOf(c), exec.EngineOf(c).Config), h.Sharding().Current()
+	all := h.roster().clusterNodes(client, record.Served())
+	for _, shard := range record.Others() {
+		peer := record.Peer(shard)
+		nodes := rosterOfPeer(&peer).clusterNodes(client, record.SlotsOf(shard))
+		if peer.Down {
+			nodes[0].Flags |= wire.Failed
+			nodes[0].Connected = false
+		}
+		all = append(all, nodes...)
+	}
+	return all
 }
 
-// clusterNodes returns all members, beginning with this one.
-func (r roster) clusterNodes(client topology.Client) []cluster.Member {
+// rosterOfPeer describes another shard.
+func rosterOfPeer(p *shards.Peer) roster {
+	status := quorum.Status{Group: p.Group, Term: p.Term, Leader: p.Leader}
+	for _, m := range p.Members {
+		s := quorum.MemberStatus{Role: quorum.RoleFollower}
+		s.Addr, s.LocalPort = m.Addr, m.LocalPort
+		if m.Down {
+			s.Role = quorum.RoleDown
+		}
+		status.Members = append(status.Members, s)
+	}
+	return newRoster(member.Status{Status: status})
+}
+
+// clusterNodes returns all members of a group with these slots. They begin with this server, or else with the leader.
+func (r roster) clusterNodes(client topology.Client, slots *hashslot.SlotSet) []cluster.Member {
 	primary := r.clusterNode(r.primary, clusterAddress(r.primaryAddr(), client))
 	primary.Flags |= wire.Primary
-	primary.Offset = int64(r.CommitOffset)
-	primary.Slots.AddRange(0, hashslot.Slots-1)
+	primary.Offset, primary.Slots = int64(r.CommitOffset), slots
 	all := []cluster.Member{primary}
 	for _, m := range r.replicas {
 		n := r.clusterNode(m, clusterAddress(member.ReplicaAddr(m), client))
@@ -77,7 +94,7 @@ func (r roster) clusterNodes(client topology.Client) []cluster.Member {
 
 // clusterNode returns what does not depend on a member's role.
 func (r roster) clusterNode(m quorum.MemberStatus, at topology.Address) (n cluster.Member) {
-	n.ID, n.ShardID = nodeID(m.Addr), digest("group "+r.Group)
+	n.ID, n.ShardID = sharding.NodeID(m.Addr), sharding.Digest("group "+recovery.Origin(r.Group))
 	n.Address = at
 	n.Address.BusPort = m.Addr.LinkPort
 	n.Epoch, n.Connected, n.Slots = r.Term, true, new(hashslot.SlotSet)
@@ -89,44 +106,67 @@ func (r roster) clusterNode(m quorum.MemberStatus, at topology.Address) (n clust
 
 // clusterAddress assumes that the port is of the kind that the client uses, for a member has only one.
 func clusterAddress(at repl.Addr, client topology.Client) topology.Address {
-	a := topology.Address{IP: at.Host}
-	if _, err := netip.ParseAddr(at.Host); err != nil {
-		a.Hostname = at.Host
-	}
+	a := sharding.Address(at.Host, at.Port)
 	if client.TLS {
-		a.TLSPort = at.Port
-	} else {
-		a.Port = at.Port
+		a.Port, a.TLSPort = 0, at.Port
 	}
 	return a
 }
 
+// CLUSTER MIGRATESLOTS
+
+// migrateSlots is clustercmd.Groups.Migrate.
+func (h handlers) migrateSlots(c *command.Ctx, wanted []clustercmd.SlotsToNode) error {
+	owners := map[string]shards.ID{}
+	for _, shard := range h.Sharding().Info().Shards {
+		for _, m := range shard.Peer.Members {
+			owners[sharding.NodeID(m.Addr)] = shard.ID
+		}
+	}
+	var assignments []shards.Assignment
+	for _, w := range wanted {
+		if owners[w.Node] == 0 {
+			return command.ReplyError("ERR Unknown node name: " + w.Node)
+		}
+		assignments = append(assignments, shards.Assignment{Slots: *w.Slots, To: owners[w.Node]})
+	}
+	return h.Sharding().Request(c, func(m *shards.Machine) error { return m.Assign(assignments) })
+}
+
 // CLUSTER INFO
 
+// clusterInfo calls the cluster ok while this group serves. Some clients would otherwise give up all slots because one
+// shard is down.
 func (h handlers) clusterInfo(c *command.Ctx) error {
-	r := h.roster()
-	state, served := "fail", 0
-	if r.Served {
-		state, served = "ok", hashslot.Slots
+	r, state := h.roster(), "ok"
+	if !r.Served || h.Sharding().Ready() != nil {
+		state = "fail"
 	}
-	down := 0
-	for _, m := range r.replicas {
-		if m.Role == quorum.RoleDown {
+	nodes := h.clusterNodes(c)
+	var assigned, failed, down, size int
+	for _, n := range nodes {
+		slots, isDown := n.Slots.Len(), n.Flags.Any(wire.Failed)
+		assigned += slots
+		size += min(slots, 1)
+		if isDown {
 			down++
+		}
+		if isDown || !r.Served && n.ShardID == nodes[0].ShardID {
+			failed += slots
 		}
 	}
 
 	var text []byte
 	line := func(name string, value any) { text = fmt.Appendf(text, "cluster_%s:%v\r\n", name, value) }
 	line("state", state)
-	line("slots_assigned", hashslot.Slots)
-	line("slots_ok", served)
+	line("slots_assigned", assigned)
+	line("slots_ok", assigned-failed)
 	line("slots_pfail", 0)
-	line("slots_fail", hashslot.Slots-served)
+	line("slots_fail", failed)
 	line("nodes_pfail", 0)
 	line("nodes_fail", down)
-	line("known_nodes", 1+len(r.replicas))
-	line("size", 1)
+	line("known_nodes", len(nodes))
+	line("size", size)
 	line("current_epoch", r.Term)
 	line("my_epoch", r.Term)
 	line("stats_messages_sent", 0)

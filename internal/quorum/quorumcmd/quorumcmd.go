@@ -7,12 +7,14 @@ import (
 	"sigrun/internal/exec"
 	"sigrun/internal/quorum"
 	"sigrun/internal/quorum/member"
+	"sigrun/internal/quorum/sharding"
 	"sigrun/internal/sys/logs"
 )
 
 // Server is what the commands need. They call it only once the server runs.
 type Server interface {
 	Group() *member.Member
+	Sharding() *sharding.Service // nil unless the server is a member with cluster-enabled
 }
 
 type handlers struct{ Server }
@@ -23,6 +25,10 @@ func Handlers(s Server) map[string]command.Handler {
 	return map[string]command.Handler{
 		"quorum|add":     func(c *command.Ctx) error { return h.change(c, (*quorum.Node).Add) },
 		"quorum|help":    help,
+		"quorum|import":  h.forShards((*sharding.Service).Import),
+		"quorum|record":  h.record,
+		"quorum|shard":   h.shard,
+		"quorum|status":  h.forShards(exchangeStatus),
 		"quorum|recover": h.recover,
 		"quorum|remove":  func(c *command.Ctx) error { return h.change(c, (*quorum.Node).Remove) },
 	}
@@ -47,6 +53,11 @@ func (h handlers) recover(c *command.Ctx) error {
 			"recent writes. To confirm, run QUORUM RECOVER ACCEPT-DATA-LOSS.")
 	}
 	logRequest(c, "ACCEPT-DATA-LOSS")
+	if s := h.Sharding(); s != nil {
+		if claimed, err := s.Replace(c); claimed {
+			return err
+		}
+	}
 	return h.Group().Request(c, (*quorum.Node).Recover)
 }
 
@@ -64,6 +75,14 @@ func help(c *command.Ctx) error {
 		"    Remove the member at this address.",
 		"RECOVER ACCEPT-DATA-LOSS",
 		"    Create a new group from this member's data, after a majority has lost theirs.",
+		"SHARD ADD [<host>:<port>[@<quorum-port>] ...]",
+		"    Add empty groups to the cluster as shards, and even out the slots.",
+		"SHARD REMOVE <host>:<port>",
+		"    Move all slots away from the shard with this member, and then forget it.",
+		"SHARD LIST",
+		"    Show the shards, the open move, and why the last one failed.",
+		"SHARD PAUSE <seconds>",
+		"    Start no move for that long. 0 ends the pause.",
 	)
 	return nil
 }

@@ -1,9 +1,6 @@
 package quorumcmd
 
 import (
-	"crypto/sha1"
-	"encoding/hex"
-
 	"sigrun/internal/quorum"
 	"sigrun/internal/quorum/member"
 	"sigrun/internal/repl"
@@ -41,13 +38,4 @@ func newRoster(status member.Status) roster {
 
 func (r roster) primaryAddr() repl.Addr {
 	return repl.Addr{Host: r.primary.Addr.Host, Port: r.primary.Addr.Port}
-}
-
-// nodeID returns the 40 hex digits by which clients know the member at an address. A member keeps them even if it loses
-// its disk, and with that its identity in the group.
-func nodeID(addr quorum.Addr) string { return digest("member " + addr.Client()) }
-
-func digest(text string) string {
-	sum := sha1.Sum([]byte(text))
-	return hex.EncodeToString(sum[:])
 }

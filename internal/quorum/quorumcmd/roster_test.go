@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"sigrun/internal/base/hashslot"
 	"sigrun/internal/cluster/topology"
 	"sigrun/internal/cluster/wire"
 	"sigrun/internal/quorum"
@@ -72,7 +73,7 @@ func TestMemberStandsInForAMissingLeader(t *testing.T) {
 }
 
 func TestClusterNodes(t *testing.T) {
-	nodes := newRoster(allRoles()).clusterNodes(topology.Client{TLS: true})
+	nodes := newRoster(allRoles()).clusterNodes(topology.Client{TLS: true}, hashslot.All())
 	if first := nodes[0]; !first.Flags.Any(wire.Myself) || first.Address.Hostname != "follower" {
 		t.Errorf("the list begins with %+v", first)
 	}

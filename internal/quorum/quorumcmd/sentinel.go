@@ -12,6 +12,7 @@ import (
 	"sigrun/internal/notify/pubsub"
 	"sigrun/internal/quorum"
 	"sigrun/internal/quorum/member"
+	"sigrun/internal/quorum/sharding"
 )
 
 // SentinelHandlers returns the subcommands of SENTINEL that a member answers. Their rows come from WithSentinelRows.
@@ -125,7 +126,7 @@ func hostAndPort(w *resp.Writer, g watched) error {
 // SENTINEL MYID
 
 func myID(w *resp.Writer, g watched) error {
-	w.BulkString(nodeID(g.Self.Addr))
+	w.BulkString(sharding.NodeID(g.Self.Addr))
 	return nil
 }
 

@@ -9,6 +9,7 @@ import (
 	"sigrun/internal/net/resp"
 	"sigrun/internal/quorum"
 	"sigrun/internal/quorum/member"
+	"sigrun/internal/quorum/sharding"
 	"sigrun/internal/repl"
 )
 
@@ -46,7 +47,7 @@ func (g watched) commonFields(m quorum.MemberStatus, name string, at repl.Addr, 
 		"name", name,
 		"ip", at.Host,
 		"port", at.Port,
-		"runid", nodeID(m.Addr),
+		"runid", sharding.NodeID(m.Addr),
 		"flags", flags,
 		"link-pending-commands", 0,
 		"link-refcount", 1,
@@ -103,7 +104,7 @@ func (g watched) sentinelFields(m quorum.MemberStatus) fields {
 	if g.public {
 		at.Port = m.Addr.Port
 	}
-	return append(g.commonFields(m, nodeID(m.Addr), at, flags),
+	return append(g.commonFields(m, sharding.NodeID(m.Addr), at, flags),
 		"last-hello-message", silence(m),
 		"voted-leader", "?",
 		"voted-leader-epoch", 0,

@@ -34,8 +34,7 @@ func (f indexCommands) idle(c *command.Ctx) error {
 			return err
 		}
 	}
-	hasOtherPrimaries := f.svc.Config.Bool(config.ClusterEnabled) && !f.svc.Config.InGroup()
-	if mark && hasOtherPrimaries { // a lone server would never get rid of the mark
+	if mark && f.svc.Config.Bool(config.ClusterEnabled) { // a lone server would never get rid of the mark
 		ix.Usage.Mark()
 	}
 	idle := max(c.Now()-ix.Usage.Last(), 0)
