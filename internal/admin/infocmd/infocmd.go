@@ -19,6 +19,7 @@ import (
 	"sigrun/internal/net/tlsconfig"
 	"sigrun/internal/persist"
 	"sigrun/internal/quorum/member"
+	"sigrun/internal/quorum/sharding"
 	"sigrun/internal/repl/link"
 	"sigrun/internal/sentinel/daemon"
 )
@@ -31,6 +32,7 @@ type Server interface {
 	Sentinel() *daemon.Daemon // nil in a server with data
 	Slots() *slots.Service    // likewise
 	Group() *member.Member
+	Sharding() *sharding.Service // nil unless it is a member with cluster-enabled
 	HasTier() bool
 	Network() *netio.Server
 	MigrateSockets() int // connections that MIGRATE keeps open
@@ -110,10 +112,11 @@ func (c *choice) add(s *section) {
 func (c *choice) need(f figures) bool { return c.needs&f != 0 }
 
 // figures is a set of the parts of a report that are read only if a section needs them.
-type figures uint8
+type figures uint16
 
 const (
 	groupStatus   figures = 1 << iota // report.group
+	shardStatus                       // report.shards
 	commandCounts                     // report.commands
 	keyCounts                         // report.data.databases and report.clients.watchedKeys
 	memoryUse                         // report.mem
@@ -156,6 +159,9 @@ func (r *report) format() []byte {
 func (s *section) existsIn(server Server) bool {
 	if s.name == "quorum" {
 		return server.Group().Exists()
+	}
+	if s.name == "shards" {
+		return server.Sharding() != nil && server.Sharding().IsSharded()
 	}
 	if s.name == "tier" {
 		return server.HasTier()
@@ -224,6 +230,7 @@ var sections = []section{
 	{name: "stats", title: "Stats", needs: loopCounts, rows: statsRows},
 	{name: "replication", title: "Replication", rows: replicationRows, lines: replicaLines},
 	{name: "quorum", title: "Quorum", needs: groupStatus, rows: quorumRows, lines: memberLines},
+	{name: "shards", title: "Shards", needs: shardStatus, rows: shardRows, lines: shardLines},
 	{name: "cpu", title: "CPU", needs: cpuTimes | loopCounts, rows: cpuRows, lines: loopTimes},
 	{name: "modules", alias: "module_list", title: "Modules", lines: moduleLines},
 	{name: "commandstats", title: "Commandstats", scope: inAll, needs: commandCounts, lines: commandStats},

@@ -17,6 +17,7 @@ import (
 	"sigrun/internal/notify/pubsub"
 	"sigrun/internal/persist"
 	"sigrun/internal/quorum/member"
+	"sigrun/internal/quorum/sharding"
 	"sigrun/internal/repl"
 	"sigrun/internal/repl/link"
 	"sigrun/internal/sentinel/daemon"
@@ -46,6 +47,7 @@ type report struct {
 	repl           link.Info
 	cluster        *bus.Service // may be nil
 	slots          slots.Info
+	shards         sharding.Info // zero unless a chosen section needs it
 	group          member.Status // zero unless a chosen section needs it
 	cpu            stats.Usages
 	certs          certInfos
@@ -116,6 +118,9 @@ func observe(w *exec.Worker, s Server, chosen choice) *report {
 	r.data.leftOut = s.Persist().Modules.LeftOut()
 	if r.chosen.need(groupStatus) {
 		r.group, _ = s.Group().Status()
+	}
+	if r.chosen.need(shardStatus) && s.Sharding() != nil {
+		r.shards = s.Sharding().Info()
 	}
 	if s.Group().Governs() { // applications read aof_enabled to learn whether their writes outlast a crash
 		r.aof.Enabled = true

@@ -36,3 +36,30 @@ func memberLines(r *report) {
 			m.Addr.Client(), m.Role, m.Lag, lastSeen, plainValue(m.Version)))
 	}
 }
+
+var shardRows = []row{
+	{"shard_id", num(func(r *report) int64 { return int64(r.shards.Record.Shard) })},
+	{"shard_slots", num(func(r *report) int64 { return int64(r.shards.Record.Served().Len()) })},
+	{"shard_count", num(func(r *report) int64 { return int64(len(r.shards.Shards)) })},
+	{"shard_map_version", num(func(r *report) int64 { return int64(r.shards.Map.Version) })},
+	{"shard_slots_to_move", num(func(r *report) int64 { return int64(r.shards.Map.Pending()) })},
+	{"shard_open_move", num(func(r *report) int64 { return int64(r.shards.Map.Move.Number) })},
+	{"shard_move_failures", num(func(r *report) int64 { return int64(r.shards.Map.Failures) })},
+	{"shard_moves_released", num(func(r *report) int64 { return r.shards.Released })},
+	{"shard_moves_cancelled", num(func(r *report) int64 { return r.shards.Cancelled })},
+	{"shard_moves_received", num(func(r *report) int64 { return r.shards.Owned })},
+	{"shard_sent_bytes", num(func(r *report) int64 { return r.shards.SentBytes })},
+	{"shard_last_hold_usec", num(func(r *report) int64 { return r.shards.LastHold.Microseconds() })},
+	{"shard_problem", when(
+		func(r *report) bool { return r.shards.Problem != "" },
+		text(func(r *report) string { return plainValue(strings.ReplaceAll(r.shards.Problem, ", ", " - ")) }),
+	)},
+}
+
+// shardLines follow shardRows.
+func shardLines(r *report) {
+	for _, s := range r.shards.Shards {
+		r.line("shard"+strconv.Itoa(int(s.ID)), fmt.Appendf(nil, "state=%s,leader=%s,slots=%d,goal=%d",
+			s.Condition(), s.Peer.Leader.Client(), s.Served.Len(), s.Goal.Len()))
+	}
+}

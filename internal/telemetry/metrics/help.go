@@ -46,6 +46,9 @@ var help = map[string]string{
 	"sigrun_quorum_member_lag_bytes":         "Committed bytes that a member has not applied.",
 	"sigrun_quorum_member_last_seen_seconds": "Time since the last message from a member.",
 	"sigrun_quorum_problem":                  "1 while an operator has to repair something; see INFO quorum.",
+	"sigrun_shard_assigned_slots":            "Slots for which this member sends clients to a shard.",
+	"sigrun_shard_info":                      "Always 1; the labels describe a shard of the cluster.",
+	"sigrun_shard_problem":                   "1 while an operator has to repair something; see INFO shards.",
 	"sigrun_quorum_state":                    "1 for the state that the group is in, and 0 for the others.",
 
 	"sigrun_tier_state": "1 for the state that the tier is in, and 0 for the others.",

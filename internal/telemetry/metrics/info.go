@@ -33,6 +33,7 @@ var sections = map[string]func(p *page, name, value string){
 	"Errorstats":        (*page).errors,
 	"Keyspace":          (*page).database,
 	"Latencystats":      (*page).percentiles,
+	"Shards":            (*page).shards,
 	"Quorum":            (*page).quorum,
 	"Replication":       (*page).replication,
 	"Scripting Engines": (*page).engine,

@@ -39,12 +39,29 @@ func (p *page) quorumMember(line string) {
 	}
 }
 
+// shards is a field of INFO shards.
+func (p *page) shards(name, value string) {
+	id := strings.TrimPrefix(name, "shard")
+	_, isShard := valueOf(id)
+	switch v, isNumber := valueOf(value); {
+	case isShard:
+		facts := labels("shard", id, "state", part(value, "state"), "leader", part(value, "leader"))
+		p.add("sigrun_shard_info", gauge, facts, 1)
+		p.add("sigrun_shard_assigned_slots", gauge, labels("shard", id), number(part(value, "slots")))
+	case isNumber:
+		p.described("sigrun_"+name, "From the field "+name+" of INFO shards.", gauge, v)
+	}
+}
+
 // group adds what is no field of INFO quorum, or only sometimes.
 func (p *page) group(c Commits) {
 	if c.Bounds == nil {
 		return
 	}
 	p.one("sigrun_quorum_problem", gauge, oneIf(p.fields["quorum_problem"] != ""))
+	if p.fields["shard_id"] != "" {
+		p.one("sigrun_shard_problem", gauge, oneIf(p.fields["shard_problem"] != ""))
+	}
 
 	f, count := p.family("sigrun_quorum_commit_duration_seconds", histogram), uint64(0)
 	for i, bound := range c.Bounds {
