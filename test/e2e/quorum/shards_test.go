@@ -1,0 +1,551 @@
+package quorum
+
+import (
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"sigrun/internal/testkit"
+	"sigrun/test/harness"
+	"sigrun/test/harness/workload"
+)
+
+// With two shards, the first of these keys is at the home, and the second is not.
+const lowKey, highKey = "b", "a"
+
+// startShards starts groups that are in no cluster yet, as a parallel test.
+func startShards(t *testing.T, groups, members int, settings ...string) *harness.Shards {
+	t.Parallel()
+	return harness.StartShards(t, groups, members, settings...)
+}
+
+// fill writes so many keys to a shard that has all slots.
+func fill(n *harness.Node, keys, size int) {
+	n.Do("EVAL", "for i = 1, ARGV[1] do server.call('SET', 'key:' .. i, string.rep('v', ARGV[2])) end", "0",
+		strconv.Itoa(keys), strconv.Itoa(size))
+}
+
+// expectError checks that a command line fails with a message that has a part.
+func expectError(n *harness.Node, line, part string) {
+	n.T().Helper()
+	if reply := n.Ask(line); !reply.IsError() || !strings.Contains(reply.Text, part) {
+		n.T().Fatalf("%s: got %v, want an error with %q", line, reply, part)
+	}
+}
+
+// counter increments a key through any changes of the cluster, as a cluster client would.
+type counter struct {
+	key            string
+	acked, inDoubt atomic.Int64
+	seeds          []string
+	addr           string
+}
+
+// run increments until stop is set. Each reply must account for all earlier ones.
+func (c *counter) run(t *testing.T, stop *atomic.Bool) {
+	var conn *testkit.Client
+	for tries := 0; !stop.Load(); tries++ {
+		if conn == nil {
+			socket, err := net.Dial("tcp", c.addr)
+			if err != nil {
+				c.addr = c.seeds[tries%len(c.seeds)]
+				continue
+			}
+			conn = testkit.NewClient(t, socket)
+		}
+		reply, err := conn.TryDo("INCR", c.key)
+		switch words := strings.Fields(reply.Text); {
+		case err != nil:
+			c.inDoubt.Add(1)
+		case !reply.IsError():
+			if acked := c.acked.Add(1); reply.Int() < acked || reply.Int() > acked+c.inDoubt.Load() {
+				t.Errorf("%s is %d after %d replies and %d without one", c.key, reply.Int(), acked, c.inDoubt.Load())
+				return
+			}
+			continue
+		case words[0] == "MOVED":
+			c.addr = words[2]
+		case words[0] != "TRYAGAIN":
+			t.Errorf("INCR %s: %v", c.key, reply)
+			return
+		}
+		conn.Close()
+		conn = nil
+	}
+}
+
+// count runs counters in many slots while f runs. f can wait until each has been incremented again.
+func count(t *testing.T, s *harness.Shards, f func(awaitProgress func())) {
+	var seeds []string
+	for _, m := range s.Groups[0].Members {
+		seeds = append(seeds, m.Public.Addr)
+	}
+	var stop atomic.Bool
+	var running sync.WaitGroup
+	defer running.Wait()
+	defer stop.Store(true)
+	var all []*counter
+	for i := range 6 {
+		c := &counter{key: fmt.Sprint("counter:", i*i), seeds: seeds, addr: seeds[0]}
+		all = append(all, c)
+		running.Go(func() { c.run(t, &stop) })
+	}
+	awaitProgress := func() {
+		for _, c := range all {
+			before := c.acked.Load()
+			harness.Await(t, "a write to "+c.key, func() bool { return c.acked.Load() > before || t.Failed() })
+		}
+	}
+	awaitProgress()
+	f(awaitProgress)
+	awaitProgress()
+}
+
+func TestClusterGrowsAndShrinksUnderWrites(t *testing.T) {
+	s := startShards(t, 3, 1)
+	s.Home().Expect("-CLUSTERDOWN", "SET", lowKey, "v")
+	s.Add()
+	fill(s.Home(), 3000, 100)
+	count(t, s, func(awaitProgress func()) {
+		s.Add(1, 2)
+		for i, want := range []int{5462, 5461, 5461} {
+			s.Leader(i).ExpectNumber("shard_slots", want)
+		}
+		awaitProgress()
+		s.Remove(1)
+		awaitProgress()
+		s.Add(1) // a removed group can come back
+		s.Remove(2)
+	})
+	if keys := s.Keys(); keys != 3006 {
+		t.Errorf("the shards serve %d keys", keys)
+	}
+	removed := s.Leader(2)
+	removed.Expect("-MOVED ", "GET", lowKey)
+	removed.Await("the sweep", func() bool { return removed.Number("sigrun_data_bytes") < 50_000 })
+}
+
+func TestLeadersDieDuringMoves(t *testing.T) {
+	testkit.Slow(t)
+	s := startShards(t, 2, 3, "rdb-key-save-delay 200")
+	s.Add()
+	fill(s.Home(), 4000, 100)
+	count(t, s, func(func()) {
+		s.BeginAdding(1)
+		for _, g := range []*harness.Group{s.Groups[1], s.Groups[0]} {
+			s.Home().Await("a move", func() bool {
+				info := s.Home().Info("shards")
+				return info["shard_open_move"] != "0" || info["shard_slots_to_move"] == "0"
+			})
+			replaceLeader(g)
+		}
+		s.AwaitMoves()
+	})
+	if keys := s.Keys(); keys != 4006 {
+		t.Errorf("the shards serve %d keys", keys)
+	}
+	for _, g := range s.Groups {
+		harness.Await(t, "equal data on all members", g.Agree)
+	}
+}
+
+func TestAllKindsOfDataMove(t *testing.T) {
+	s := startShards(t, 2, 1, "cluster-databases 16")
+	s.Add()
+	const tag = "{" + highKey + "}"
+	load := workload.NewForSlot(t, tag)
+	load.Write(s.Home())
+	load.WriteLarge(s.Home())
+	before := s.Home().Digest()
+	s.Add(1)
+	if got := s.Leader(1).Digest(); got != before {
+		t.Errorf("the digest has changed from %s to %s", before, got)
+	}
+	s.Home().Await("the sweep", func() bool { return strings.Trim(s.Home().Digest(), "0") == "" })
+}
+
+func TestRecordOutlastsSnapshotsAndRestarts(t *testing.T) {
+	s := startShards(t, 2, 1, "quorum-timeout 500")
+	s.Add(1)
+	s.Do("SET", lowKey, "low")
+	s.Do("SET", highKey, "high")
+	takeSnapshot(s.Groups[0].Leader())
+	for _, g := range s.Groups {
+		restartAll(g)
+	}
+	s.Home().Expect("$3\r\nlow", "GET", lowKey)
+	s.Home().Expect("-MOVED 15495 "+s.Groups[1].Members[0].Public.Addr, "GET", highKey)
+	s.Leader(1).Expect("$4\r\nhigh", "GET", highKey)
+
+	m := s.Groups[1].Members[0]
+	m.Kill()
+	s.Home().AwaitReply("QUORUM SHARD LIST", "$4\r\ndown")
+	s.Home().Expect("+OK", "SET", lowKey, "still here")
+	if !s.Home().Shows("CLUSTER INFO", "cluster_state:ok") || !s.Home().Shows("INFO shards", "shard 2 is down") {
+		t.Errorf("the home says %s", s.Home().Ask("INFO shards").Text)
+	}
+}
+
+func TestClientsOfAMovingSlot(t *testing.T) {
+	s := startShards(t, 2, 1)
+	s.Add(1)
+	home, target := s.Home(), s.Groups[1].Members[0].Public.Addr
+	blocked, watcher, subscriber, cache := home.Dial(), home.Dial(), home.Dial(), home.Dial()
+	blocked.Send("BLPOP", lowKey, "0")
+	watcher.MustDo("WATCH", lowKey)
+	subscriber.MustDo("SSUBSCRIBE", lowKey)
+	cache.Hello(3)
+	cache.MustDo("CLIENT", "TRACKING", "ON")
+	cache.MustDo("GET", lowKey)
+	home.AwaitField("blocked_clients", "1")
+
+	s.Move(lowKey, 1)
+	s.AwaitMoves()
+	for c, want := range map[*testkit.Client]string{
+		blocked: "-MOVED 3300 " + target, subscriber: "sunsubscribe", cache: "invalidate\r\n_",
+	} {
+		if reply, err := c.ReceiveAny(); err != nil || !strings.Contains(string(reply.Raw), want) {
+			t.Errorf("got %q and %v, want %q", reply.Raw, err, want)
+		}
+	}
+	if got := watcher.Pipeline([]string{"MULTI"}, []string{"PING"}, []string{"EXEC"})[2]; !got.Nil {
+		t.Errorf("EXEC replies %v after its watched key has left", got)
+	}
+}
+
+func TestFlushCancelsAMove(t *testing.T) {
+	s := startShards(t, 2, 1)
+	s.Add(1)
+	home := s.Home()
+	home.Do("SET", lowKey, "v")
+	home.Do("CONFIG", "SET", "rdb-key-save-delay", "100000000")
+	s.Move(lowKey, 1)
+	home.AwaitField("rdb_bgsave_in_progress", "1")
+	home.Do("FLUSHALL")
+	home.Do("CONFIG", "SET", "rdb-key-save-delay", "0")
+	s.AwaitMoves()
+	home.ExpectNumber("shard_moves_cancelled", 1)
+	s.Leader(1).Expect("$-1", "GET", lowKey)
+}
+
+func TestMessagesReachAllShards(t *testing.T) {
+	s := startShards(t, 3, 1)
+	s.Add(1, 2)
+	var subscribers []*testkit.Client
+	for i := range s.Groups {
+		subscribers = append(subscribers, s.Leader(i).Dial())
+		subscribers[i].MustDo("SUBSCRIBE", "news")
+	}
+	const messages = 50
+	for i := range messages {
+		s.Leader(1).Do("PUBLISH", "news", strconv.Itoa(i))
+	}
+	s.Leader(1).Do("EVAL", "server.call('PUBLISH', 'news', ARGV[1])", "0", strconv.Itoa(messages))
+	for shard, c := range subscribers {
+		for i := range messages + 1 {
+			if got, err := c.ReceiveAny(); err != nil || got.Elems[2].Text != strconv.Itoa(i) {
+				t.Fatalf("message %d on shard %d is %v, %v", i, shard+1, got, err)
+			}
+		}
+	}
+}
+
+func TestUncommittedChangesStayInTheirShard(t *testing.T) {
+	testkit.Slow(t)
+	testkit.NeedModule(t, "search")
+	t.Parallel()
+	k := harness.Sharded
+	s := harness.ShardsOf(t, harness.StartGroup(t, k, k, k), harness.StartGroup(t, k))
+	s.Add(1)
+	leader, other := s.Groups[0].Leader(), s.Leader(1)
+	subscriber, publisher, creator := other.Dial(), leader.Dial(), leader.Dial()
+	subscriber.MustDo("SUBSCRIBE", "news")
+	resume := withoutMajority(s.Groups[0], leader)
+	publisher.Send("PUBLISH", "news", "late")
+	creator.Send("FT.CREATE", "ix", "SCHEMA", "t", "TEXT")
+	leader.AwaitReply("INFO commandstats", "cmdstat_publish")
+	leader.AwaitField("blocked_clients", "1")
+	for range 20 { // each is a round trip with a commit, in which a leak would overtake it
+		other.Do("PUBLISH", "news", "early")
+		if got, _ := subscriber.ReceiveAny(); got.Elems[2].Text != "early" || other.Shows("FT._LIST", "ix") {
+			t.Fatalf("an uncommitted change has arrived: %v", got)
+		}
+	}
+	resume()
+	if got, err := subscriber.ReceiveAny(); got.Elems[2].Text != "late" {
+		t.Errorf("got %v, %v", got, err)
+	}
+	other.AwaitReply("FT._LIST", "ix")
+}
+
+func TestSettingsAndUsersAreThoseOfTheHome(t *testing.T) {
+	s := startShards(t, 3, 1)
+	s.Add(1)
+	s.Leader(1).Expect("+OK", "CONFIG", "SET", "maxmemory", "1gb")
+	s.Leader(1).Expect("+OK", "ACL", "SETUSER", "ada", "on", ">secret", "+get", "~*")
+	expectError(s.Leader(1), "CONFIG SET maxmemory much", "maxmemory")
+	s.Add(2)
+	for i := range s.Groups {
+		s.Leader(i).ExpectNumber("maxmemory", 1<<30)
+		s.Leader(i).Dial().MustDo("AUTH", "ada", "secret")
+	}
+	s.Leader(2).Expect(":1", "ACL", "DELUSER", "ada")
+	s.Leader(1).Expect("$-1", "ACL", "GETUSER", "ada")
+
+	// The links between the shards need no user, and no place among the clients.
+	admin := s.Home().Dial()
+	admin.MustDo("ACL", "SETUSER", "admin", "on", ">secret", "+@all", "~*", "&*")
+	admin.MustDo("AUTH", "admin", "secret")
+	admin.MustDo("ACL", "SETUSER", "default", "off")
+	admin.MustDo("CLIENT", "KILL", "TYPE", "normal")
+	admin.MustDo("ACL", "SETUSER", "default", "on")
+	expectError(s.Home(), "QUORUM STATUS {}", "only for the links")
+	expectError(s.Home(), "QUORUM RECORD {}", "only from a primary")
+}
+
+func TestChangesWhileAShardIsDown(t *testing.T) {
+	s := startShards(t, 2, 1, "quorum-timeout 300")
+	s.Add(1)
+	home, other := s.Groups[0].Members[0], s.Groups[1].Members[0]
+	other.Kill()
+	expectError(home.Node, "CONFIG SET maxmemory 1gb", "have yet to confirm it: 2 (")
+	other.Restart()
+	other.AwaitField("maxmemory", "1073741824")
+
+	home.Kill()
+	s.Groups[1].Leader()
+	expectError(other.Node, "CONFIG SET maxmemory 2gb", "Nothing has changed")
+	other.ExpectNumber("maxmemory", 1<<30)
+	other.Expect("+OK", "SET", highKey, "v")
+}
+
+func TestSearchAndFunctionsSpanTheShards(t *testing.T) {
+	testkit.NeedModule(t, "search")
+	s := startShards(t, 2, 1, "cluster-databases 2")
+	s.Add()
+	home := s.Home()
+	home.Do("FUNCTION", "LOAD", "#!lua name=lib\nserver.register_function('one', function() return 1 end)")
+	home.Run("FT.CREATE before PREFIX 1 doc: SCHEMA n NUMERIC")
+	for i := range 100 {
+		home.Run("HSET doc:%d n %d", i, i)
+	}
+	s.BeginAdding(1)
+	countAll := func(n *harness.Node, index string) {
+		t.Helper()
+		if got := n.Run("FT.SEARCH %s * LIMIT 0 0", index).Elems[0].Int(); got != 100 {
+			t.Fatalf("the index %s finds %d documents", index, got)
+		}
+	}
+	home.Await("the move", func() bool {
+		countAll(home, "before")
+		return home.Field("shard_slots_to_move") == "0"
+	})
+	s.AwaitMoves()
+	other := s.Leader(1)
+	other.Expect(":1", "FCALL", "one", "0")
+	countAll(other, "before")
+	other.Run("FT.CREATE after PREFIX 1 doc: SCHEMA n NUMERIC")
+	countAll(home, "after")
+
+	home.Run("ACL SETUSER limited on nopass +@all ~other:*")
+	limited := home.Dial()
+	limited.MustDo("AUTH", "limited", "any")
+	if reply := limited.Do("FT.SEARCH", "after", "*"); !reply.IsError() {
+		t.Errorf("a user without the keys finds %v", reply)
+	}
+}
+
+func TestMistakesChangeNoCluster(t *testing.T) {
+	t.Parallel()
+	start := func(k harness.Kind, settings ...string) *harness.Member {
+		m := harness.PlanGroup(t, k).Members[0]
+		m.Start(settings...)
+		return m
+	}
+	mistakes := map[string]*harness.Member{
+		"the same quorum-secret":         start(harness.Sharded, "quorum-secret "+strings.Repeat("x", 32)),
+		"needs quorum-members, cluster-": start(harness.Sigrun),
+		"needs cluster-enabled yes and":  start(harness.Sigrun, "cluster-enabled yes"),
+		"the same cluster-databases":     start(harness.Sharded, "cluster-databases 2"),
+		"Raise maxmemory":                start(harness.Sharded, "maxmemory 1mb"),
+		"Remove it there first":          start(harness.Sharded),
+	}
+	s := harness.StartShards(t, 2, 1)
+	s.Add()
+	home := s.Home()
+	fill(home, 4000, 1000)
+	for _, m := range mistakes {
+		m.AwaitField("quorum_format_level", "2")
+		m.AwaitField("role", "master")
+	}
+	mistakes["Remove it there first"].Expect("+OK", "QUORUM", "SHARD", "ADD")
+
+	good := s.Groups[1].Members[0].Listed
+	for part, m := range mistakes {
+		expectError(home, "QUORUM SHARD ADD "+good+" "+m.Listed, part)
+	}
+	for line, part := range map[string]string{
+		"QUORUM SHARD ADD 127.0.0.1:1@" + harness.FreePort(t):      "Check that the group is running",
+		"QUORUM SHARD ADD nonsense":                                "host:port",
+		"QUORUM SHARD REMOVE " + s.Groups[0].Members[0].Listed:     "cannot be removed",
+		"QUORUM SHARD REMOVE " + good:                              "no shard has a member",
+		"QUORUM SHARD PAUSE -1":                                    "out of range",
+		"QUORUM SHARD SPLIT":                                       "syntax error",
+		"CLUSTER MIGRATESLOTS SLOTSRANGE 0 1 NODE " + harness.Host: "syntax error",
+	} {
+		expectError(home, line, part)
+	}
+	home.ExpectNumber("shard_map_version", 1)
+	s.Leader(1).ExpectNumber("shard_id", 0)
+}
+
+func TestShardIsNotRemovedIfItsDataWouldNotFit(t *testing.T) {
+	s := startShards(t, 2, 1)
+	s.Add()
+	fill(s.Home(), 8000, 1000)
+	s.Add(1)
+	s.Home().Await("the sweep", func() bool { return s.Home().Number("sigrun_data_bytes") < 6<<20 })
+	s.Home().Run("CONFIG SET maxmemory %d", 7<<20)
+	expectError(s.Leader(1), "QUORUM SHARD REMOVE "+s.Groups[1].Members[0].Listed, "Raise maxmemory")
+	s.Home().Run("CONFIG SET maxmemory 0")
+	s.Remove(1)
+}
+
+func TestPauseHoldsMovesBack(t *testing.T) {
+	s := startShards(t, 2, 1)
+	s.Add()
+	s.Home().Run("QUORUM SHARD PAUSE 3600")
+	s.BeginAdding(1)
+	s.Home().AwaitReply("INFO shards", "shard2:state=active")
+	s.Leader(1).Run("QUORUM SHARD PAUSE 1") // it does not shorten the first
+	list := s.Home().Ask("QUORUM SHARD LIST")
+	paused, _ := list.Get("paused-ms")
+	if move, _ := list.Get("move"); paused.Int() < 3e6 || !move.Nil {
+		t.Fatalf("the list is %v", list)
+	}
+	s.Leader(1).Run("QUORUM SHARD PAUSE 0")
+	s.AwaitMoves()
+}
+
+func TestSingleGroupBecomesACluster(t *testing.T) {
+	testkit.Slow(t)
+	g := startThree(t)
+	fill(g.Leader().Node, 1000, 10)
+	second := harness.StartGroup(t, harness.Sharded.With("cluster-databases 16"))
+	add := "QUORUM SHARD ADD " + second.Members[0].Listed
+	for _, m := range slices.Backward(g.Members) {
+		expectError(g.Leader().Node, add, "quorum-sharded yes")
+		m.Shutdown()
+		m.Restart("cluster-enabled yes", "quorum-sharded yes", "cluster-databases 16", "cluster-cross-slot yes")
+		g.Settle()
+		leader := g.Leader()
+		leader.Do("MSET", lowKey, m.Listed, highKey, m.Listed)
+		leader.Try("SWAPDB", "1", "2") // only a leader without cluster-enabled takes it
+		g.Converge()
+	}
+	s := harness.ShardsOf(t, g, second)
+	expectError(s.Home(), add, "Set cluster-cross-slot no")
+	s.Home().Run("CONFIG SET cluster-cross-slot no")
+	s.Add(1)
+	if keys := s.Keys(); keys != 1002 {
+		t.Errorf("the shards serve %d keys", keys)
+	}
+
+	m := g.Followers()[0]
+	m.Kill()
+	m.Restart("cluster-enabled no", "quorum-sharded no")
+	harness.Await(t, "the end of a member that would serve all slots", m.Process.Exited)
+	if !strings.Contains(m.Process.Log(), "each member needs cluster-enabled yes") {
+		t.Errorf("its log is:\n%s", m.Process.Log())
+	}
+}
+
+func TestRecoveredShardWaitsForTheHome(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	k := harness.Sharded.With("quorum-timeout 1000")
+	s := harness.ShardsOf(t, harness.StartGroup(t, k), harness.StartGroup(t, k, k, k))
+	s.Add(1)
+	g, home := s.Groups[1], s.Groups[0].Members[0]
+	const keptKey = "d"
+	s.Do("SET", keptKey, "kept")
+	s.Do("SET", highKey, "old")
+	survivor := g.Followers()[0]
+	survivor.AwaitOffsetOf(g.Leader().Node)
+	survivor.Shutdown()
+	s.Move(highKey, 0) // the survivor does not hear of this
+	s.AwaitMoves()
+	home.Do("SET", highKey, "new")
+
+	home.Kill()
+	for _, m := range g.Members {
+		if m != survivor {
+			m.Kill()
+		}
+	}
+	survivor.Restart()
+	survivor.AwaitReply("QUORUM RECOVER ACCEPT-DATA-LOSS", "+OK")
+	survivor.Expect("-CLUSTERDOWN", "GET", highKey)
+	survivor.Expect("-CLUSTERDOWN", "GET", keptKey)
+	home.Restart()
+	survivor.AwaitReply("GET "+keptKey, "kept")
+	survivor.Expect("-MOVED", "GET", highKey)
+	home.Expect("$3\r\nnew", "GET", highKey)
+}
+
+func TestEmptyGroupReplacesALostShard(t *testing.T) {
+	for lost, name := range []string{"the home", "another"} {
+		t.Run(name, func(t *testing.T) {
+			s := startShards(t, 2, 1)
+			s.Add(1)
+			keys := []string{lowKey, highKey}
+			for _, key := range keys {
+				s.Do("SET", key, "v")
+			}
+			m := s.Groups[lost].Members[0]
+			m.Kill()
+			m.Wipe()
+			m.Restart()
+			m.AwaitReply("INFO shards", "run QUORUM RECOVER ACCEPT-DATA-LOSS here")
+			m.Expect("-CLUSTERDOWN", "SET", keys[lost], "by mistake")
+			expectError(m.Node, "QUORUM SHARD ADD", "QUORUM RECOVER")
+			m.Expect("+OK", "QUORUM", "RECOVER", "ACCEPT-DATA-LOSS")
+			m.AwaitReply("SET "+keys[lost]+" again", "+OK")
+			s.AwaitMoves()
+			s.Leader(1-lost).Expect("$1\r\nv", "GET", keys[1-lost])
+		})
+	}
+}
+
+func TestColdValuesMove(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	var groups []*harness.Group
+	for range 2 {
+		groups = append(groups, harness.StartGroup(t, harness.Sharded.With("maxmemory 16mb", "tier-dir "+t.TempDir())))
+	}
+	s := harness.ShardsOf(t, groups...)
+	s.Add()
+	const keys = 4000
+	value := func(i int) string { return strings.Repeat(fmt.Sprintf("%08x", i*2654435761), 1024) }
+	var commands [][]string
+	for i := range keys {
+		commands = append(commands, []string{"SET", fmt.Sprint("{", highKey, "}", i), value(i)})
+	}
+	s.Home().Client().Pipeline(commands...)
+	s.Add(1)
+	target := s.Leader(1)
+	for i := 0; i < keys; i += 7 {
+		if got := target.Do("GET", fmt.Sprint("{", highKey, "}", i)).Text; got != value(i) {
+			t.Fatalf("key %d has %.40q", i, got)
+		}
+	}
+	if target.Number("tier_plain_bytes") == 0 {
+		t.Error("the target has needed no tier")
+	}
+}
