@@ -111,6 +111,10 @@ var setups = map[string]func(t *testing.T) target{
 		g := harness.StartGroup(t, sigrun, sigrun, sigrun)
 		return at(g.Leader().Node, "<member>", g.Followers()[0].Listed, "<new>", g.Plan(sigrun).Listed)
 	},
+	"shards": func(t *testing.T) target {
+		c := harness.StartShards(t, 2, 1)
+		return at(c.Home(), "<group>", c.Groups[1].Members[0].Listed)
+	},
 	"survivor": func(t *testing.T) target {
 		g := harness.StartGroup(t, sigrun, sigrun, sigrun)
 		leader, followers := g.Leader(), g.Followers()
