@@ -149,8 +149,13 @@ func (s *site) commit(e *effect) {
 		c.w.Failf(oneOwner, "%v has changed slot %d, which its log does not give it", s, usedSlots[e.slot])
 	}
 	readmitted := before.record.Recovered && !s.committed.record.Recovered && s.committed.record.Shard != 0
+	step := &before.record.Step
+	if e.kind == flushAll && step.Phase == shards.Released {
+		s.flushedMove = step.Number
+	}
 	for slot, keys := range s.committed.keys {
-		changed := e.kind <= flushAll && before.serves(slot)
+		wasFlushed := readmitted && step.Number == s.flushedMove && step.Slots.Has(usedSlots[slot]) && keys == ""
+		changed := e.kind <= flushAll && before.serves(slot) || wasFlushed && s.committed.serves(slot)
 		startsOver := readmitted && s.committed.serves(slot) && c.mayHaveLost(slot)
 		if (changed || startsOver) && keys != c.truth(slot) {
 			c.versions[slot] = append(c.versions[slot], keys)

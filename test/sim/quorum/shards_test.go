@@ -59,6 +59,8 @@ type site struct {
 	judged      int   // how many bytes of the group's history that covers
 	recoveredAt []int // the lengths of the history at each recovery
 	mayHaveLost [len(usedSlots)]bool
+	// flushedMove is a move whose release a flush has followed. If a recovery undoes that release, the flush counts.
+	flushedMove uint64
 }
 
 func (s *site) String() string { return fmt.Sprint("group ", s.index) }

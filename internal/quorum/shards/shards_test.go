@@ -1,0 +1,155 @@
+package shards
+
+import (
+	"bytes"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"sigrun/internal/base/hashslot"
+	"sigrun/internal/quorum"
+	"sigrun/internal/sys/logs"
+)
+
+// test/sim/quorum proves the protocol. These tests cover the arithmetic, and the input from other servers.
+
+func rosterOf(name string) Roster {
+	addr := quorum.Addr{Host: name, Port: 6379, LinkPort: 16379}
+	return Roster{Group: name, Term: 1, Leader: addr, Members: []Member{{Addr: addr}}}
+}
+
+func newMachine(name string, record *Record) *Machine {
+	m := New(Config{
+		Timeout: time.Second, MoveSize: 64 << 20, HasKeys: func(*SlotSet) bool { return false },
+		NewName: func() string { return "cluster" }, Logf: func(logs.Level, string, ...any) {},
+	}, record, 0)
+	m.At(Conditions{Self: Self{Roster: rosterOf(name)}, Stored: true})
+	return m
+}
+
+func TestSpreadIsEvenAndMovesTheLeast(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		m, staying := new(Map), 0
+		for i := range rapid.IntRange(1, MaxShards).Draw(t, "shards") {
+			state := Active
+			if i > 0 && rapid.Bool().Draw(t, "drains") {
+				state = Draining
+			} else {
+				staying++
+			}
+			m.add(new(rosterOf(fmt.Sprint(i))), state)
+		}
+		for first := 0; first < hashslot.Slots; {
+			last := min(first+rapid.IntRange(0, 5000).Draw(t, "size"), hashslot.Slots-1)
+			m.Shards[rapid.IntRange(0, len(m.Shards)-1).Draw(t, "owner")].Slots.AddRange(first, last)
+			first = last + 1
+		}
+		m.spread()
+		var all SlotSet
+		for _, s := range m.Shards {
+			extra := s.Goal.Len() - hashslot.Slots/staying
+			isEven := s.State == Draining && s.Goal.Empty() || s.State == Active && (extra == 0 || extra == 1)
+			givesAndTakes := !s.Goal.Without(&s.Slots).Empty() && !s.Slots.Without(&s.Goal).Empty()
+			if !isEven || givesAndTakes || all.Overlaps(&s.Goal) {
+				t.Fatalf("the %s shard %d goes from %s to %s", s.State, s.ID, s.Slots.Text(), s.Goal.Text())
+			}
+			all = *all.Union(&s.Goal)
+		}
+		if all.Len() != hashslot.Slots {
+			t.Fatalf("the goals have %d slots", all.Len())
+		}
+	})
+}
+
+// homeOfTwo returns a home with so many bytes of data, which has just opened its first move.
+func homeOfTwo(t testing.TB, size int64) (home, other *Machine) {
+	home, other = newMachine("home", new(Record)), newMachine("other", new(Record))
+	home.at.Self.Bytes = size
+	if err := home.Add([]*Status{NewStatus(other.record, other.at.Self, 0, nil)}); err != nil {
+		t.Fatal(err)
+	}
+	other.Heard(NewStatus(home.Advance(), home.at.Self, 0, nil))
+	home.Heard(NewStatus(other.Advance(), other.at.Self, 0, nil))
+	home.Advance()
+	return home, other
+}
+
+func TestMovesTakeTheirSizeAndHalveAfterAFailure(t *testing.T) {
+	home, _ := homeOfTwo(t, 16<<30) // a megabyte in each slot
+	for _, want := range []int{64, 32, 16, 8, 4, 2, 1, 1} {
+		move := home.Exporting()
+		if move == nil || move.Slots.Len() != want {
+			t.Fatalf("the move is %v, want one of %d slots", move, want)
+		}
+		home.ExportFailed(move.Number, "no reason")
+		home.Advance()
+		if home.Exporting() != nil {
+			t.Fatal("the next move opens without a pause")
+		}
+		home.at.Now += maxRetryPause
+		home.Advance()
+	}
+}
+
+func TestRefusedRequestsChangeNothing(t *testing.T) {
+	home, other := homeOfTwo(t, 1<<30)
+	joiner := func(edit func(s *Status)) func() error {
+		s := NewStatus(new(Record), Self{Roster: rosterOf("third")}, 0, nil)
+		edit(s)
+		return func() error { return home.Add([]*Status{s}) }
+	}
+	for part, request := range map[string]func() error{
+		"it has data":               joiner(func(s *Status) { s.HasKeys = true }),
+		"created as a single group": joiner(func(s *Status) { s.Standalone = true }),
+		"Raise maxmemory":           joiner(func(s *Status) { s.Capacity = 1 << 20 }),
+		"run QUORUM RECOVER":        joiner(func(s *Status) { s.Leader = other.at.Self.Leader }),
+		"not the cluster's home":    func() error { return other.Pause(time.Second) },
+		"no cluster expects":        home.Replace,
+		"is leaving":                func() error { return home.Assign([]Assignment{{To: 9}}) },
+	} {
+		before := home.record
+		if err := request(); err == nil || !strings.Contains(err.Error(), part) || home.Advance() != before {
+			t.Errorf("got %v and the record %s, want an error with %q", err, home.record.Encode(), part)
+		}
+	}
+}
+
+func TestClusterHasAtMost64Shards(t *testing.T) {
+	var groups []*Status
+	for i := range MaxShards {
+		groups = append(groups, NewStatus(new(Record), Self{Roster: rosterOf(fmt.Sprint(i))}, 0, nil))
+	}
+	home := newMachine("home", new(Record))
+	if err := home.Add(groups); err == nil || home.record.Map != nil {
+		t.Errorf("one too many gives %v", err)
+	}
+	if err := home.Add(groups[1:]); err != nil {
+		t.Error(err)
+	}
+}
+
+// A record has to come back from the log as it was written, and routing must cope with any that decodes.
+func FuzzRecord(f *testing.F) {
+	home, other := homeOfTwo(f, 0)
+	f.Add(home.record.Encode())
+	f.Add(other.record.Encode())
+	f.Add([]byte(`{"Shard":2}`))
+	f.Fuzz(func(t *testing.T, text []byte) {
+		record, err := DecodeRecord(text)
+		if err != nil {
+			return
+		}
+		again, err := DecodeRecord(record.Encode())
+		if err != nil || !bytes.Equal(again.Encode(), record.Encode()) {
+			t.Fatalf("%s comes back as %v, %v", record.Encode(), again, err)
+		}
+		record.Kept()
+		for _, s := range record.Others() {
+			record.SlotsOf(s)
+			record.Contact(s)
+		}
+	})
+}
