@@ -216,8 +216,10 @@ func (l *shardLeader) commitBugs() {
 	flaws, m, r := &l.s.c.flaws, l.machine, l.data.record
 	if _, overdue := m.Awaiting(); overdue && flaws.afterTimeout != "" {
 		if source := r.Map.Shard(r.Step.Source); source != nil {
-			l.seq++
-			lie := &shards.Status{Seq: 1<<32 + l.seq, Self: shards.Self{Roster: r.Peer(source).Roster}}
+			lie := &shards.Status{Self: shards.Self{Roster: r.Peer(source).Roster}}
+			if last := m.StatusOf(source.ID); last != nil {
+				lie.Seq = last.Seq
+			}
 			lie.Cluster, lie.Shard = r.Map.Cluster, source.ID
 			lie.Step = shards.Step{Move: r.Step.Move, Phase: flaws.afterTimeout}
 			m.Heard(lie)

@@ -102,16 +102,16 @@ func newCluster(w *sim.World, reached map[string]int) *cluster {
 	for i := range sim.Pick(w, 3, 3, 4) {
 		s := &site{c: c, index: i}
 		c.sites = append(c.sites, s)
-		s.foundGroup()
+		s.foundGroup(sim.Pick(w, 1, 3, 3))
 	}
 	return c
 }
 
 // foundGroup starts empty servers at the site.
-func (s *site) foundGroup() {
+func (s *site) foundGroup(size int) {
 	w := s.c.w
 	set := randomSettings(w)
-	set.size, set.origin, set.timeout = sim.Pick(w, 1, 3, 3), fromNothing, 500*time.Millisecond
+	set.size, set.origin, set.timeout = size, fromNothing, 500*time.Millisecond
 	set.clientPause, set.entrySize, set.maxBehind = 4*time.Second, 200, 4000
 	set.snapshotEvery, set.segmentSize = sim.Pick[int64](w, 2000, 8000), 4000
 	s.g = newGroup(w, set)
@@ -344,7 +344,8 @@ func (c *cluster) replaceGroup(s *site) {
 		m.kill(0)
 	}
 	s.forgetPromises()
-	s.foundGroup()
+	listed := s.g.listed()
+	s.foundGroup(listed[len(listed)-1].index + 1) // at all of the old addresses
 }
 
 // isSettled reports whether all shards have the home's map, exactly their slots, and no other keys.
