@@ -41,7 +41,10 @@ func (m *Machine) noteClaim(s *Status) {
 	r := m.record
 	expected := s.To
 	isOutside := r.Shard == 0 && r.Served().Empty()
-	if !isOutside || expected == nil || expected.Group == m.at.Self.Group || !m.at.Self.hasAny(expected.Addrs) {
+	if !isOutside || expected == nil || !m.at.Self.hasAny(expected.Addrs) {
+		return
+	}
+	if isInvited := expected.Group == m.at.Self.Group && !r.Recovered; isInvited {
 		return
 	}
 	m.claim, m.claimedAt = s, m.at.Now
@@ -146,9 +149,12 @@ func (m *Machine) Unheard() (ids []ID) {
 	return ids
 }
 
-// versionGap puts the maps of a recovered home beyond all of the old one. A group that was just joining may have one
-// that the home has not heard of.
-const versionGap = 1_000_000
+// A group that was just joining may have a map that the recovered home has not heard of. These gaps put the home's next
+// versions and IDs beyond those in that map.
+const (
+	versionGap = 1_000_000
+	idGap      = 100
+)
 
 // recoverMap lets a recovered home go on from the newest map, once all shards have promised to take only its own.
 func (m *Machine) recoverMap() {
@@ -163,6 +169,7 @@ func (m *Machine) recoverMap() {
 	m.noticef("The recovered home goes on from version %d of the map.", newest.Version)
 	next := newest.next()
 	next.Version += versionGap
+	next.LastID += idGap
 	next.Shard(Home).replaceBy(&m.at.Self.Roster, next.Version)
 	m.setMap(next)
 }

@@ -133,6 +133,7 @@ func (s *site) founded(g *group) {
 
 // forgetPromises notes the slots whose data may be lost with this group's log.
 func (s *site) forgetPromises() {
+	s.isLost = true
 	for slot := range usedSlots {
 		isElsewhere := slices.ContainsFunc(s.c.sites, func(o *site) bool { return o != s && o.committed.serves(slot) })
 		if !isElsewhere || s.committed.record.Incoming().Has(usedSlots[slot]) {
@@ -161,13 +162,22 @@ func (s *site) commit(e *effect) {
 			c.versions[slot] = append(c.versions[slot], keys)
 		}
 	}
-	if readmitted {
-		clear(s.mayHaveLost[:])
-	}
+	s.isLost = s.isLost && !readmitted
+	c.endExcuses()
 	if e.kind == setRecord {
 		s.noteRecord(before.record, e.record)
 	}
 	c.checkSlots()
+}
+
+// endExcuses holds a group to its promises again for each slot that is served, once that group is readmitted.
+func (c *cluster) endExcuses() {
+	for _, s := range c.sites {
+		for slot, isExcused := range s.mayHaveLost {
+			isServed := func(o *site) bool { return o.committed.serves(slot) }
+			s.mayHaveLost[slot] = isExcused && (s.isLost || !slices.ContainsFunc(c.sites, isServed))
+		}
+	}
 }
 
 // noteRecord counts what a committed record has achieved.
