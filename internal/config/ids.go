@@ -166,6 +166,7 @@ const (
 	ReplRDBVersion                    // repl-rdb-version
 	ReplSpillLimit                    // repl-spill-limit
 	ReplTimeout                       // repl-timeout
+	ReplTimestamps                    // repl-timestamps
 	ReplicaAnnounceIP                 // replica-announce-ip
 	ReplicaAnnouncePort               // replica-announce-port
 	ReplicaAnnounced                  // replica-announced

@@ -58,6 +58,8 @@ var replicationRows = []row{
 		flags: Local | Hidden,
 	},
 	{id: ReplTimeout, name: "repl-timeout", kind: integer(1, math.MaxInt32), def: "60"},
+	// Sigrun's own
+	{id: ReplTimestamps, name: "repl-timestamps", kind: boolKind{}, def: "no", flags: Hidden},
 	{id: ReplicaAnnounceIP, name: "replica-announce-ip", alias: "slave-announce-ip", kind: optional, flags: Local},
 	{
 		id: ReplicaAnnouncePort, name: "replica-announce-port", alias: "slave-announce-port", kind: integer(0, 65535),

@@ -14,7 +14,7 @@ func (n *Node) Restrain(r Restraints) { n.restraints = r }
 // Listeners counts the replicas that acknowledge the stream. It returns 0 if any replica is older
 // than this major version of Valkey, because all get the same stream.
 func (n *Node) Listeners(version int) (count int) {
-	for _, r := range n.Primary.peers {
+	for r := range n.Primary.replicas {
 		if r.options.Version < version && !r.options.SnapshotOnly {
 			return 0
 		}
@@ -45,7 +45,8 @@ func (n *Node) FailOverOnShutdown() bool {
 		d = drain{active: true, fence: n.core.at.End}
 	}
 	canTakeOver := func(r *peer) bool { return r.acknowledges() && !d.waitsFor(r) && r.options.NodeID != "" }
-	i := slices.IndexFunc(n.Primary.peers, canTakeOver)
+	replicas := slices.Collect(n.Primary.replicas)
+	i := slices.IndexFunc(replicas, canTakeOver)
 	switch {
 	case n.IsReplica():
 	case i < 0:
@@ -53,7 +54,7 @@ func (n *Node) FailOverOnShutdown() bool {
 	case n.Listeners(failoverOnShutdownSince) == 0:
 		n.core.noticef("Unable to perform auto failover on shutdown since there are legacy replicas.")
 	default:
-		id := n.Primary.peers[i].options.NodeID
+		id := replicas[i].options.NodeID
 		n.drain = d
 		n.core.append(encode("CLUSTER", "FAILOVER", "FORCE", "REPLICAID", id))
 		n.core.noticef("Perform auto failover to replica %s on shutdown.", id)

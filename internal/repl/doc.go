@@ -10,7 +10,8 @@
 // The stream is the bytes of all writes. An offset counts them: a node at offset N has
 // applied N bytes, and asks for N+1 on the wire. A history is a stream with a name, its
 // replication ID. The backlog is the end of the stream that a node still holds. A peer
-// is a connection from a replica. A link is a connection to the primary.
+// is a connection from a replica. A link is a connection to the primary. An archiver is a peer that
+// only stores the stream, with the timestamps in it (timestamps.go).
 //
 // Every node has both sides, because a replica may have replicas of its own.
 //

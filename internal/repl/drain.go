@@ -29,12 +29,14 @@ func (n *Node) BeginDrain() {
 // Drained reports whether all replicas that follow the stream have caught up.
 func (n *Node) Drained() bool { return !slices.ContainsFunc(n.Primary.peers, n.drain.waitsFor) }
 
-func (d drain) waitsFor(r *peer) bool { return r.acknowledges() && r.acked < d.fence }
+func (d drain) waitsFor(r *peer) bool {
+	return !r.options.Archiver && r.acknowledges() && r.acked < d.fence
+}
 
 // ReportDrain logs which replicas have not caught up. A shutdown that does not wait calls it
 // without BeginDrain.
 func (n *Node) ReportDrain() {
-	peers := n.Primary.peers
+	peers := slices.Collect(n.Primary.replicas)
 	d := n.drain
 	if !d.active {
 		d.fence = n.core.at.End

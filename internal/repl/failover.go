@@ -52,7 +52,7 @@ func (n *Node) Failover(req FailoverRequest) error {
 		return Error("ERR FAILOVER already in progress.")
 	case n.IsReplica():
 		return Error("ERR FAILOVER is not valid when server is a replica.")
-	case len(n.Primary.peers) == 0:
+	case n.Primary.countReplicas() == 0:
 		return Error("ERR FAILOVER requires connected replicas.")
 	case req.Force && (req.Timeout == 0 || req.Target == nil):
 		return Error("ERR FAILOVER with force option requires both a timeout and target HOST and IP.")
@@ -74,7 +74,8 @@ func (n *Node) Failover(req FailoverRequest) error {
 }
 
 func (req FailoverRequest) targets(r *peer) bool {
-	return r.options.Addr.Port != 0 && (req.Target == nil || req.Target.equal(r.options.Addr))
+	canTakeOver := r.options.Addr.Port != 0 && !r.options.Archiver
+	return canTakeOver && (req.Target == nil || req.Target.equal(r.options.Addr))
 }
 
 // successor returns an online target that has acknowledged offset, or nil.

@@ -143,6 +143,9 @@ func (n *Node) Sync(req Request) (accepted bool, err error) {
 	if req.Options.NoKeys && !req.Options.EOF {
 		return false, Error("ERR Filtered replica requires EOF capability")
 	}
+	if req.Options.Archiver && !n.core.settings.Primary.Timestamps {
+		return false, Error("ERR An archiver needs repl-timestamps yes")
+	}
 	if req.Failover {
 		if err := n.takeOver(req.ID, req.Next-1); err != nil {
 			return false, err
@@ -155,7 +158,7 @@ func (n *Node) Sync(req Request) (accepted bool, err error) {
 func (n *Node) RequestAcks(offset int64) {
 	p := &n.Primary
 	alreadyAsked := p.askedAt >= offset
-	if n.mayAppend() && len(p.peers) > 0 && !alreadyAsked {
+	if n.mayAppend() && p.countReplicas() > 0 && !alreadyAsked {
 		p.askedAt = n.core.at.End
 		n.core.append(getAckCommand)
 	}
@@ -196,7 +199,8 @@ func (n *Node) KeepAlive() {
 // Idle reports whether Tick has nothing to do, however much time passes.
 func (n *Node) Idle() bool {
 	if g := &n.core.group; g.role != noGroup {
-		return len(n.Primary.peers) == 0 && !g.OthersHaveReplicas
+		addsTimestamps := g.role == memberLeader && n.core.settings.Primary.Timestamps
+		return !n.Primary.hasListeners() && !addsTimestamps
 	}
 	return !n.IsReplica() && !n.core.history.Shared && len(n.Primary.peers) == 0 && n.failover.state == NoFailover
 }

@@ -25,6 +25,9 @@ type Options struct {
 	SnapshotOnly        bool // it wants no stream
 	NoKeys, NoFunctions bool // what it does not want in the snapshot
 
+	// Archiver says that it only stores the stream. It is no replica to WAIT, Sentinel, a failover or a shutdown.
+	Archiver bool
+
 	SnapshotChannel bool   // this is that second connection
 	SnapshotPeer    PeerID // on the first connection: the second one
 }
@@ -76,6 +79,7 @@ var optionSetters = map[string]func(o *Options, value string) error{
 	"rdb-filter-only":     (*Options).setFilter,
 	"rdb-only":            func(o *Options, v string) error { return setFlag(&o.SnapshotOnly, v) },
 	"rdb-channel":         func(o *Options, v string) error { return setFlag(&o.SnapshotChannel, v) },
+	"archiver":            func(o *Options, v string) error { return setFlag(&o.Archiver, v) },
 	"set-cluster-node-id": func(*Options, string) error { return errNoCluster },
 }
 

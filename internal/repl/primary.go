@@ -18,6 +18,7 @@ type Primary struct {
 	lastPing      time.Duration
 	lastKeepAlive time.Duration
 	askedAt       int64 // the last GETACK covers the stream up to here
+	timestamps    timestamps
 }
 
 // Stats counts what has happened since the statistics were reset.
@@ -33,6 +34,23 @@ func (p *Primary) find(id PeerID) *peer {
 		}
 	}
 	return nil
+}
+
+// replicas yields the peers other than archivers. Only they may count for anything.
+func (p *Primary) replicas(yield func(*peer) bool) {
+	for _, r := range p.peers {
+		if !r.options.Archiver && !yield(r) {
+			return
+		}
+	}
+}
+
+// countReplicas counts the peers other than archivers.
+func (p *Primary) countReplicas() (n int) {
+	for range p.replicas {
+		n++
+	}
+	return n
 }
 
 // Ack reports a REPLCONF ACK. durable is -1 if it had no FACK. Writes may go on.
@@ -76,7 +94,7 @@ func (p *Primary) startStream(r *peer) {
 // Acked counts the online replicas that have applied the stream up to offset, and those
 // that have it in their AOF on disk.
 func (p *Primary) Acked(offset int64) (applied, durable int) {
-	for _, r := range p.peers {
+	for r := range p.replicas {
 		if r.state != Online || !r.everAcked { // it may still be loading
 			continue
 		}
@@ -201,8 +219,7 @@ func (p *Primary) keepWaitersAlive() {
 // pingIfDue appends a PING to the stream if it is time for one.
 func (p *Primary) pingIfDue() {
 	c := p.core
-	hasListeners := len(p.peers) > 0 || c.group.OthersHaveReplicas
-	pingDue := hasListeners && c.since(p.lastPing) >= c.settings.Primary.PingPeriod
+	pingDue := p.hasListeners() && c.since(p.lastPing) >= c.settings.Primary.PingPeriod
 	// To a cluster, offset 0 means that a replica has never synced.
 	emptyStream := c.at.End == 0 && slices.ContainsFunc(p.peers, (*peer).acknowledges)
 	if pingDue || emptyStream {
@@ -215,6 +232,7 @@ func (p *Primary) pingIfDue() {
 func (p *Primary) tickAsWriter() {
 	c, s := p.core, &p.core.settings.Primary
 	p.pingIfDue()
+	p.timestampIfDue()
 	backlogExpired := len(p.peers) == 0 && s.BacklogTTL > 0 && c.since(p.lastPeer) > s.BacklogTTL
 	if backlogExpired && c.history.Shared && c.group.role == noGroup {
 		c.forgetHistory()
@@ -225,7 +243,7 @@ func (p *Primary) tickAsWriter() {
 // goodReplicas counts the replicas that min-replicas-to-write counts.
 func (p *Primary) goodReplicas() (n int) {
 	n = p.core.group.Followers
-	for _, r := range p.peers {
+	for r := range p.replicas {
 		lag := p.core.since(r.lastAlive).Truncate(time.Second) // Valkey counts whole seconds
 		if r.state == Online && lag <= p.core.settings.Primary.MaxLag {
 			n++

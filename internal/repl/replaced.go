@@ -59,7 +59,7 @@ func (n *Node) SentinelHello(primary Addr, epoch int64) {
 		v.heardAt, v.changedAt = c.at.Now, c.at.Now
 	}
 
-	for _, r := range n.Primary.peers {
+	for r := range n.Primary.replicas {
 		v.remember(r.options.Addr)
 	}
 }

@@ -10,6 +10,7 @@ import (
 // Moment is what a node knows about the world during one step.
 type Moment struct {
 	Now     time.Duration // on a monotonic clock
+	Wall    int64         // milliseconds since the epoch
 	Start   int64         // the driver can send the stream after this offset
 	End     int64         // the offset of the stream's last byte
 	Durable int64         // how far the AOF is synced; -1 without a complete AOF
@@ -30,6 +31,7 @@ type PrimarySettings struct {
 	BacklogSize   int64         // repl-backlog-size, in bytes
 	BacklogTTL    time.Duration // repl-backlog-ttl; 0 for ever
 	PingPeriod    time.Duration // repl-ping-replica-period
+	Timestamps    bool          // repl-timestamps
 	Diskless      bool          // repl-diskless-sync
 	DisklessDelay time.Duration // repl-diskless-sync-delay
 	DisklessBatch int           // repl-diskless-sync-max-replicas; 0 for no limit

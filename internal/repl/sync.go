@@ -208,13 +208,13 @@ func (p *Primary) waiting(format Format) []*peer {
 }
 
 // takeSnapshotIfDue asks for the snapshot of the oldest peer that has waited long enough.
-// The delay lets replicas that come together share one. A backup has nobody to wait for.
+// The delay lets replicas that come together share one. A backup or an archiver has nobody to wait for.
 func (p *Primary) takeSnapshotIfDue() bool {
 	s := &p.core.settings.Primary
 	waiting := slices.DeleteFunc(slices.Clone(p.peers), func(r *peer) bool { return r.state != Waiting })
 	batchFull := s.DisklessBatch > 0 && len(waiting) >= s.DisklessBatch
 	for _, r := range waiting {
-		delayed := s.Diskless && !r.format.ToDisk && !r.options.isBackup()
+		delayed := s.Diskless && !r.format.ToDisk && !r.options.isBackup() && !r.options.Archiver
 		if !delayed || batchFull || p.core.since(r.changed) >= s.DisklessDelay {
 			p.core.do(TakeSnapshot{Format: r.format})
 			return true

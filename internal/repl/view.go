@@ -39,7 +39,8 @@ type View struct {
 	Failover     FailoverState
 	Draining     bool // a shutdown holds writes back
 	Link         LinkView
-	Peers        []PeerView
+	Peers        []PeerView // without archivers
+	Archivers    int
 	GoodPeers    int // those that min-replicas-to-write counts
 	PinnedPeers  int // dual-channel syncs whose first connection has yet to ask for the stream
 	Stats        Stats
@@ -99,10 +100,11 @@ func (n *Node) View() View {
 		Failover:     n.failover.state,
 		Draining:     n.drain.active,
 		Link:         link,
+		Archivers:    len(n.Primary.peers) - n.Primary.countReplicas(),
 		GoodPeers:    n.Primary.goodReplicas(),
 		Stats:        n.Primary.stats,
 	}
-	for _, p := range n.Primary.peers {
+	for p := range n.Primary.replicas {
 		if p.pinned {
 			v.PinnedPeers++
 		}

@@ -66,6 +66,7 @@ var sigrunRows = []row{
 	{"sigrun_cluster_dirty_keys", num(func(r *report) int64 { return r.slots.DirtyKeys })},
 	{"sigrun_repl_spill_bytes", num(func(r *report) int64 { return r.repl.Spilled })},
 	{"sigrun_repl_spill_limit", setting(config.ReplSpillLimit)},
+	{"sigrun_repl_archivers", num(func(r *report) int64 { return int64(r.repl.Archivers) })},
 	{"sigrun_repl_failed_command", when(func(r *report) bool { return failedCommand(r) != "" }, text(failedCommand))},
 	{"sigrun_repl_retry_in_seconds", num(func(r *report) int64 { return int64(r.repl.Link.RetryIn / time.Second) })},
 	{"sigrun_log_end", num(func(r *report) int64 { return int64(r.engine.Feed.End()) })},

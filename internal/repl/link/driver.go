@@ -93,6 +93,7 @@ func (d *driver) moment() repl.Moment {
 	f := d.Engine.Feed
 	return repl.Moment{
 		Now:         time.Duration(clock.Real.Mono()),
+		Wall:        clock.Millis(d.Engine.Clock),
 		Start:       d.offset(f.Start()),
 		End:         d.offset(f.End()),
 		Durable:     d.durable(),

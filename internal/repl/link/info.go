@@ -51,7 +51,7 @@ func (s *Service) Info(w *exec.Worker) Info {
 		i.Memory = int64(f.End()-f.Start()) + s.d.disk.Memory()
 	}
 	i.BacklogMemory = min(i.Memory, s.d.Engine.Config.Int(config.ReplBacklogSize))
-	if len(i.Peers) > 0 {
+	if len(i.Peers)+i.Archivers > 0 {
 		i.ReplicaMemory = i.Memory - i.BacklogMemory
 	}
 	if g := s.group.Load(); g != nil {

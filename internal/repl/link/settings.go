@@ -23,6 +23,7 @@ func settingsOf(cfg *config.Store, port int, memory int64) repl.Settings {
 			BacklogSize:   cfg.Int(config.ReplBacklogSize),
 			BacklogTTL:    seconds(cfg.Int(config.ReplBacklogTTL)),
 			PingPeriod:    seconds(cfg.Int(config.ReplPingReplicaPeriod)),
+			Timestamps:    cfg.Bool(config.ReplTimestamps),
 			Diskless:      cfg.Bool(config.ReplDisklessSync),
 			DisklessDelay: seconds(cfg.Int(config.ReplDisklessSyncDelay)),
 			DisklessBatch: int(cfg.Int(config.ReplDisklessSyncMaxReplicas)),
