@@ -7,6 +7,7 @@ import (
 	"math"
 
 	"sigrun/internal/base/hashslot"
+	"sigrun/internal/base/num"
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/tools/backup/archive"
 	"sigrun/internal/tools/backup/report"
@@ -31,6 +32,7 @@ func scan(file io.Reader, of *shards.Shard, meter *report.Meter) (archive.Shard,
 	}
 
 	shard := archive.Shard{Server: of.Conn.Addr, Keys: stats.Loaded + stats.ModuleKeys, Databases: sink.lastDB + 1}
+	shard.Position = sink.position
 	if of.Slots != nil {
 		for first, last := range of.Slots.Ranges() {
 			shard.Slots = append(shard.Slots, [2]int{first, last})
@@ -45,6 +47,21 @@ type scanSink struct {
 	slots      *hashslot.SlotSet // nil for all
 	lastDB     int
 	unreported int // keys
+	position   archive.Position
+}
+
+// Aux implements rdb.Sink. A server names its position only if its stream counts every write.
+func (s *scanSink) Aux(name, value []byte) error {
+	n, _ := num.ParseInt(value)
+	switch string(name) {
+	case "repl-id":
+		s.position.ID = string(value)
+	case "repl-offset":
+		s.position.Offset = n
+	case "repl-stream-db":
+		s.position.DB = int(max(n, 0))
+	}
+	return nil
 }
 
 // SelectDB implements rdb.Sink.

@@ -5,6 +5,9 @@
 //	20261230T014500Z-9f3a61c2/shard-1.rdb.zst   an RDB file in Zstandard, for each cluster shard or the one server
 //	20261230T014500Z-9f3a61c2/manifest.json     written last and removed first; without it there is no backup
 //
+// "sigrun backup --follow" adds the replication stream of each shard, in segments (stream.go, segment.go). A backup
+// whose position lies in a stream is a base, from which the later segments can be replayed (period.go).
+//
 // The package never touches a file with another name.
 package archive
 
@@ -57,6 +60,8 @@ type Shard struct {
 	RDBSize   int64    `json:"rdb_size"`  // in bytes, before compression
 	Size      int64    `json:"size"`      // of the file, in bytes
 	SHA256    string   `json:"sha256"`    // of the file
+	// Position is where the snapshot lies in the server's replication stream. It is zero if that is unknown.
+	Position Position `json:"position,omitzero"`
 }
 
 // SlotSet returns the slots that the keys can be in.
@@ -73,7 +78,7 @@ func (s Shard) SlotSet() *hashslot.SlotSet {
 
 func (s Shard) invalid() bool {
 	outOfRange := func(r [2]int) bool { return r[0] < 0 || r[0] > r[1] || r[1] >= hashslot.Slots }
-	return s.Databases < 1 || slices.ContainsFunc(s.Slots, outOfRange)
+	return s.Databases < 1 || s.Position.DB < 0 || slices.ContainsFunc(s.Slots, outOfRange)
 }
 
 // Total returns the sums of Keys, RDBSize and Size, and the most Databases.

@@ -17,10 +17,11 @@ const abandonedAfter = 24 * time.Hour
 
 // Pruned says what Prune has done.
 type Pruned struct {
-	Removed []*Backup
-	Damaged []*Backup // did not count, and stay; their Problem says why
-	Spared  []*Backup // stay, because their source has Shrunk
-	Foreign []*Backup // stay, because this user may not remove them
+	Removed  []*Backup
+	Damaged  []*Backup // did not count, and stay; their Problem says why
+	Spared   []*Backup // stay, because their source has Shrunk
+	Foreign  []*Backup // stay, because this user may not remove them
+	Segments int       // how many were removed
 }
 
 // Shrunk reports whether the source has lost so many keys since b that this may have been an accident. That is so if
@@ -43,6 +44,7 @@ func (b *Backup) Shrunk(later ...*Backup) bool {
 }
 
 // Prune removes the backups of b's name that are older than the newest keep good ones, and abandoned ones of any name.
+// The segments that precede all remaining backups go too.
 // b has just been committed, and keep is positive. The result holds even after an error.
 //
 // A backup is good if its checksums match now, so Prune reads those that it keeps. progress is as for Check.
@@ -71,7 +73,51 @@ func (b *Backup) Prune(ctx context.Context, keep int, progress io.Writer) (p Pru
 			p.Removed = append(p.Removed, o)
 		}
 	}
-	return p, nil
+	remaining := slices.DeleteFunc(series, func(o *Backup) bool { return slices.Contains(p.Removed, o) })
+	if len(remaining) == 0 { // a later run has removed b, and sees to the segments
+		return p, nil
+	}
+	err = p.pruneStreams(ctx, remaining)
+	return p, err
+}
+
+// pruneStreams removes the segments that none of the backups precedes. These have one name, and the oldest is first.
+func (p *Pruned) pruneStreams(ctx context.Context, backups []*Backup) error {
+	oldest := backups[0]
+	streams, err := ListStreams(ctx, oldest.store, oldest.Name)
+	if err != nil {
+		return err
+	}
+	isRecent := func(f store.File) bool { return !f.Modified.Before(oldest.Time) }
+	for _, s := range streams {
+		obsolete := slices.DeleteFunc(s.leftovers, isRecent)
+		for _, segment := range s.Segments[:s.firstNeeded(backups, isRecent)] {
+			obsolete = append(obsolete, segment.file)
+		}
+		for _, f := range obsolete {
+			if err := oldest.store.Remove(ctx, f); err != nil {
+				return err
+			}
+			p.Segments++
+		}
+	}
+	return nil
+}
+
+// firstNeeded returns the index of the first segment to keep. A stream without a base keeps its recent segments,
+// because its first base may be under way.
+func (s *Stream) firstNeeded(backups []*Backup, isRecent func(store.File) bool) int {
+	holdsBase := func(segment *Segment) bool {
+		holds := func(shard Shard) bool { return segment.holds(shard.Position) }
+		return slices.ContainsFunc(backups, func(b *Backup) bool { return slices.ContainsFunc(b.Shards, holds) })
+	}
+	if i := slices.IndexFunc(s.Segments, holdsBase); i >= 0 {
+		return i
+	}
+	if i := slices.IndexFunc(s.Segments, func(segment *Segment) bool { return isRecent(segment.file) }); i >= 0 {
+		return i
+	}
+	return len(s.Segments)
 }
 
 // surplus returns the backups of a series that may go.

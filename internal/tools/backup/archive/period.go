@@ -1,0 +1,143 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"slices"
+)
+
+// Period is what can be restored from one shard of a backup: each position from Start to End.
+type Period struct {
+	Base       *Backup
+	Shard      int // counted from 0
+	Stream     *Stream
+	Segments   []*Segment // each continues the one before, and the first holds Start
+	Start, End Position
+}
+
+// Periods returns a period for each shard of an intact backup that lies in a stream, in the order of the backups.
+func Periods(backups []*Backup, streams []*Stream) (periods []Period) {
+	for _, b := range backups {
+		if b.Problem != nil {
+			continue
+		}
+		for i, shard := range b.Shards {
+			best := Period{End: Position{Offset: -1}}
+			for _, s := range streams {
+				if p, ok := s.periodFrom(shard.Position); ok && p.End.Offset >= best.End.Offset {
+					best = p
+				}
+			}
+			if best.Stream != nil {
+				best.Base, best.Shard = b, i
+				periods = append(periods, best)
+			}
+		}
+	}
+	return periods
+}
+
+func (s *Stream) periodFrom(start Position) (p Period, ok bool) {
+	first := slices.IndexFunc(s.Segments, func(segment *Segment) bool { return segment.holds(start) })
+	if first < 0 {
+		return Period{}, false
+	}
+	p = Period{Stream: s, Segments: []*Segment{s.Segments[first]}, Start: start, End: s.Segments[first].End}
+	for _, segment := range s.Segments[first+1:] {
+		if segment.Continues(p.End) {
+			p.Segments, p.End = append(p.Segments, segment), segment.End
+		}
+	}
+	return p, true
+}
+
+// IsCutShort reports whether the stream goes on beyond the period, so that a segment must be missing.
+func (p Period) IsCutShort() bool { return p.Stream.Last().End.Offset > p.End.Offset }
+
+// Times returns the first and the last timestamp that the names of the segments show to be in the period, in
+// milliseconds since the epoch. Both are 0 if there is none.
+func (p Period) Times() (first, last int64) {
+	i := slices.IndexFunc(p.Segments, func(s *Segment) bool { return s.First != 0 && s.Start.Offset >= p.Start.Offset })
+	if i < 0 {
+		return 0, 0
+	}
+	return p.Segments[i].First, lastTime(p.Segments)
+}
+
+// Before returns the part of the period that ends at a position, and reports whether the period has that position. Only
+// a replay shows whether a transaction begins there.
+func (p Period) Before(end Position) (Period, bool) {
+	i := slices.IndexFunc(p.Segments, func(s *Segment) bool { return s.holds(end) })
+	if i < 0 || end.Offset < p.Start.Offset {
+		return Period{}, false
+	}
+	p.Segments, p.End = p.Segments[:i+1], Position{ID: p.Segments[i].End.ID, Offset: end.Offset}
+	return p, true
+}
+
+var errFound = errors.New("found")
+
+// Until returns the part of the period that has no write from a time on, in milliseconds since the epoch. It ends at
+// the timestamp before the first one that is that late. ok is false unless the period has both.
+func (p Period) Until(ctx context.Context, time int64) (part Period, ok bool, err error) {
+	late := slices.IndexFunc(p.Segments, func(s *Segment) bool { return s.Last >= time })
+	for _, s := range slices.Backward(p.Segments[:late+1]) {
+		if s.First == 0 || s.First >= time {
+			continue
+		}
+		var end Position
+		_, err := s.Entries(ctx, func(e *Entry) error {
+			if e.Time >= time {
+				return errFound
+			}
+			if e.Time != 0 {
+				end = e.Position
+			}
+			return nil
+		})
+		if err != nil && err != errFound {
+			return Period{}, false, err
+		}
+		part, ok = p.Before(end)
+		return part, ok, nil
+	}
+	return Period{}, false, nil
+}
+
+// ErrNoBoundary says that a period ends within a transaction or a command.
+var ErrNoBoundary = errors.New("no transaction begins at that position")
+
+// Replay calls visit for each entry from Start to End, and flush at the end of each segment. The arguments of the
+// entries stay valid until then.
+func (p Period) Replay(ctx context.Context, visit func(*Entry) error, flush func(*Segment) error) error {
+	reached := p.Start.Offset
+	err := ReadEach(ctx, p.Segments, func(s *Segment, content []byte, err error) error {
+		if err != nil {
+			return err
+		}
+		from, found := reached, false
+		end, err := s.Scan(content, func(e *Entry) error {
+			reached = e.Position.Offset
+			found = found || reached == from
+			switch {
+			case reached < from:
+				return nil
+			case !found:
+				return s.damaged(errors.New("it does not fit the backup or the segment before it"))
+			case reached >= p.End.Offset:
+				return errFound
+			}
+			return visit(e)
+		})
+		if err == nil {
+			reached = end.Offset
+		} else if err != errFound {
+			return err
+		}
+		return flush(s)
+	})
+	if err == nil && reached != p.End.Offset {
+		return ErrNoBoundary
+	}
+	return err
+}

@@ -1,0 +1,196 @@
+package archive
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/klauspost/compress/zstd"
+
+	"sigrun/internal/sys/vfs"
+	"sigrun/internal/tools/backup/store"
+)
+
+// The file of a segment is a Zstandard frame with the bytes of the stream, and then a skippable frame (RFC 8878) with
+// the SHA-256 of the file's base name and the first frame. The name has all that Segment says, so a listing shows what
+// can be restored:
+//
+//	FROM_TO_DB_FIRST_LAST_PREVIOUS_ID.zst
+const (
+	segmentFile    = "%019d_%019d_%d_%d_%d_%s_%s.zst"
+	skippableMagic = 0x184d2a50
+	trailerSize    = 8 + sha256.Size
+)
+
+// SegmentSize is the number of bytes after which a segment ends with the next whole transaction.
+const SegmentSize = 8 << 20
+
+// Segment is a part of a replication stream. It has whole transactions, and is not empty.
+type Segment struct {
+	Start, End Position // in one history; a listed segment does not know End.DB
+	// Previous is the history of the segment before. It differs from Start.ID after a restart or a failover, and the
+	// server has then confirmed that both are the same up to Start.
+	Previous string
+	// First and Last are its timestamps, in milliseconds since the epoch. Both are 0 if it has none.
+	First, Last int64
+
+	store store.Store
+	file  store.File
+}
+
+// Size returns the number of its bytes before compression.
+func (s *Segment) Size() int64 { return s.End.Offset - s.Start.Offset }
+
+// holds reports whether p lies within the segment or at one of its ends.
+func (s *Segment) holds(p Position) bool {
+	return p.ID != "" && strings.HasPrefix(s.Start.ID, p.ID) && s.Start.Offset <= p.Offset && p.Offset <= s.End.Offset
+}
+
+// Continues reports whether the segment has the bytes that follow p. Those of two archivers may overlap.
+func (s *Segment) Continues(p Position) bool {
+	branches := s.Previous == p.ID && s.Start.Offset == p.Offset
+	return branches || s.holds(p) && p.Offset < s.End.Offset
+}
+
+func (s *Segment) name() string {
+	return fmt.Sprintf(segmentFile, s.Start.Offset, s.End.Offset, s.Start.DB, s.First, s.Last, s.Previous, s.Start.ID)
+}
+
+// parseSegment returns the segment that a file's base name describes, or nil.
+func parseSegment(name string) *Segment {
+	s := new(Segment)
+	fields := strings.ReplaceAll(strings.TrimSuffix(name, ".zst"), "_", " ")
+	_, err := fmt.Sscanf(fields, "%d %d %d %d %d %s %s",
+		&s.Start.Offset, &s.End.Offset, &s.Start.DB, &s.First, &s.Last, &s.Previous, &s.Start.ID)
+	s.End.ID = s.Start.ID
+	if err != nil || s.name() != name || strings.Contains(name, "-") || s.Size() <= 0 {
+		return nil
+	}
+	return s
+}
+
+var encoder = sync.OnceValue(func() *zstd.Encoder {
+	e, _ := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithEncoderLevel(zstd.SpeedFastest)) // valid
+	return e
+})
+
+// Encode returns the segment's file. content is its bytes.
+func (s *Segment) Encode(content []byte) []byte {
+	frame := encoder().EncodeAll(content, nil)
+	return slices.Concat(frame, s.trailer(frame)) // frame has room for all of content
+}
+
+func (s *Segment) trailer(frame []byte) []byte {
+	hash := sha256.New()
+	hash.Write([]byte(s.name()))
+	hash.Write(frame)
+	head := binary.LittleEndian.AppendUint32(nil, skippableMagic)
+	return hash.Sum(binary.LittleEndian.AppendUint32(head, sha256.Size))
+}
+
+// decode returns the bytes in the segment's file.
+func (s *Segment) decode(file []byte) ([]byte, error) {
+	frame := file[:max(len(file)-trailerSize, 0)]
+	if !bytes.Equal(file[len(frame):], s.trailer(frame)) {
+		return nil, s.damaged(errors.New("it does not match its checksum"))
+	}
+	decoder, err := zstd.NewReader(bytes.NewReader(frame), zstd.WithDecoderConcurrency(1))
+	if err != nil {
+		return nil, err
+	}
+	defer decoder.Close()
+	content := bytes.NewBuffer(make([]byte, 0, min(s.Size(), 2*SegmentSize)+bytes.MinRead))
+	if _, err := content.ReadFrom(io.LimitReader(decoder, s.Size()+1)); err != nil {
+		return nil, s.damaged(err)
+	}
+	if int64(content.Len()) != s.Size() {
+		return nil, s.damaged(errors.New("it has the wrong size"))
+	}
+	return content.Bytes(), nil
+}
+
+// Read returns the segment's bytes, or an error that is ErrDamaged unless the store has failed.
+func (s *Segment) Read(ctx context.Context) ([]byte, error) {
+	f, err := s.store.Open(ctx, s.file.Name)
+	if errors.Is(err, vfs.ErrNotExist) {
+		return nil, s.damaged(errors.New("it is missing"))
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	file, err := io.ReadAll(&stickyReader{ctx: ctx, from: f})
+	if err != nil {
+		return nil, fmt.Errorf("cannot read %s: %w", s.file.Name, err)
+	}
+	return s.decode(file)
+}
+
+// Scan calls visit for each entry in content, which Read has returned. It returns the position at the end, or the
+// first error of visit.
+func (s *Segment) Scan(content []byte, visit func(*Entry) error) (Position, error) {
+	scanner := NewScanner(s.Start)
+	var e Entry
+	for scanner.Whole.Offset < s.End.Offset {
+		switch ok, err := scanner.Next(content[scanner.Offset()-s.Start.Offset:], &e); {
+		case err != nil:
+			return Position{}, s.damaged(err)
+		case !ok:
+			return Position{}, s.damaged(errors.New("it ends within a transaction or a command"))
+		}
+		if err := visit(&e); err != nil {
+			return Position{}, err
+		}
+	}
+	return scanner.Whole, nil
+}
+
+// Entries is Read and then Scan.
+func (s *Segment) Entries(ctx context.Context, visit func(*Entry) error) (Position, error) {
+	content, err := s.Read(ctx)
+	if err != nil {
+		return Position{}, err
+	}
+	return s.Scan(content, visit)
+}
+
+func (s *Segment) damaged(why error) error {
+	return fmt.Errorf("the segment from %v to %v is %w: %v (%s)", s.Start, s.End, ErrDamaged, why, s.file.Name)
+}
+
+// readAhead is how many segments ReadEach fetches at once. That hides the latency of S3, and the decompression.
+const readAhead = 4
+
+// ReadEach calls use with the result of Read for each segment in turn, until that returns an error.
+func ReadEach(ctx context.Context, segments []*Segment, use func(s *Segment, content []byte, err error) error) error {
+	type result struct {
+		content []byte
+		err     error
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var pending []chan result
+	for i, s := range segments {
+		for _, ahead := range segments[i+len(pending) : min(i+readAhead, len(segments))] {
+			done := make(chan result, 1)
+			pending = append(pending, done)
+			go func() {
+				content, err := ahead.Read(ctx)
+				done <- result{content, err}
+			}()
+		}
+		r := <-pending[0]
+		pending = pending[1:]
+		if err := use(s, r.content, r.err); err != nil {
+			return err
+		}
+	}
+	return nil
+}
