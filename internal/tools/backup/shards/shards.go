@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"strconv"
 	"sync"
 	"time"
 
@@ -135,6 +136,17 @@ func (seed Seed) askCluster(ctx context.Context, c *remote.Conn) (set Set, err e
 		return x - y
 	})
 	return set, nil
+}
+
+// Members returns a seed for each member of the shard's quorum group. It is empty outside of a group.
+func (seed Seed) Members(s *Shard) (members []Seed) {
+	for i := 0; ; i++ {
+		addr := s.Info.Parts("member" + strconv.Itoa(i))["addr"]
+		if addr == "" {
+			return members
+		}
+		members = append(members, Seed{Endpoint: seed.at(addr, ""), Timeout: seed.Timeout})
+	}
 }
 
 // errUnsettled is a state of a cluster that usually passes.

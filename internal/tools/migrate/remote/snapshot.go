@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"strconv"
 	"strings"
 
 	"sigrun/internal/base/version"
@@ -13,7 +14,8 @@ import (
 
 // Cut is a snapshot that a server has begun, on a connection of its own. The caller must close it.
 type Cut struct {
-	Offset int64 // the replication offset that it shows, in bytes
+	ID     string // of the replication history
+	Offset int64  // the replication offset that it shows, in bytes
 	link   *Conn
 }
 
@@ -30,12 +32,17 @@ func (c *Conn) Snapshot(ctx context.Context, read func(file io.Reader) error) er
 // Cut poses as a replica, and returns once the server has fixed the instant that its snapshot shows. ctx only limits
 // that. Unless diskless is set, the server saves the snapshot as its RDB file before it sends it.
 func (c *Conn) Cut(ctx context.Context, diskless bool) (*Cut, error) {
-	cut := &Cut{link: &Conn{Endpoint: c.Endpoint, Timeout: c.Timeout, Name: c.Name, Dialer: c.Dialer}}
+	cut := &Cut{link: c.another()}
 	if err := cut.request(ctx, diskless); err != nil {
 		cut.Close()
 		return nil, err
 	}
 	return cut, nil
+}
+
+// another returns a second connection to the same server.
+func (c *Conn) another() *Conn {
+	return &Conn{Endpoint: c.Endpoint, Timeout: c.Timeout, Name: c.Name, Dialer: c.Dialer}
 }
 
 func (c *Cut) request(ctx context.Context, diskless bool) error {
@@ -50,18 +57,28 @@ func (c *Cut) request(ctx context.Context, diskless bool) error {
 		return err
 	}
 
-	var line string
-	err := c.link.exchange(ctx, func(conn *client.Conn) (err error) {
-		if err := conn.Send(Command{"PSYNC", "?", "-1"}); err != nil {
+	line, err := c.link.psync(ctx, "?", -1)
+	if err != nil {
+		return err
+	}
+	return c.accept(line)
+}
+
+// psync asks for the stream from the byte next on, and returns the first line of the answer.
+func (c *Conn) psync(ctx context.Context, id string, next int64) (line string, err error) {
+	err = c.exchange(ctx, func(conn *client.Conn) (err error) {
+		if err := conn.Send(Command{"PSYNC", id, strconv.FormatInt(next, 10)}); err != nil {
 			return err
 		}
 		line, err = nextLine(conn)
 		return err
 	})
-	if err != nil {
-		return err
-	}
-	if _, err := fmt.Sscanf(line, "+FULLRESYNC %s %d", new(string), &c.Offset); err != nil {
+	return line, err
+}
+
+// accept takes an answer to PSYNC that announces a snapshot.
+func (c *Cut) accept(line string) error {
+	if _, err := fmt.Sscanf(line, "+FULLRESYNC %s %d", &c.ID, &c.Offset); err != nil {
 		return &Refusal{c.link.Addr, "PSYNC", line[1:]}
 	}
 	return nil

@@ -1,0 +1,98 @@
+package remote
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/base/version"
+	"sigrun/internal/repl"
+)
+
+const (
+	feedPoll  = 100 * time.Millisecond // how long Feed.Read waits
+	ackPeriod = time.Second
+)
+
+// Feed is the replication stream of a Sigrun, read as an archiver. The caller must close it.
+type Feed struct {
+	ID        string // of the replication history that the bytes belong to
+	Continued bool   // the stream goes on at the offset that was asked for
+
+	link   *Conn
+	offset int64 // after the last byte that was read
+	acked  int64 // when that was last reported, in monotonic nanoseconds
+}
+
+// Follow asks for the stream after an offset of the history id, which may be "". If the server cannot continue there,
+// the stream begins at its end instead, and start gets an RDB file without data that names this position. ctx limits
+// only this call.
+func (c *Conn) Follow(ctx context.Context, id string, offset int64, start func(file io.Reader) error) (*Feed, error) {
+	f := &Feed{link: c.another(), offset: offset}
+	if err := f.request(ctx, id, start); err != nil {
+		f.Close()
+		return nil, err
+	}
+	return f, nil
+}
+
+func (f *Feed) request(ctx context.Context, id string, start func(file io.Reader) error) error {
+	_, err := f.link.Do(ctx, "REPLCONF", "archiver", "1", "capa", "eof", "capa", "psync2",
+		"version", version.Valkey, "rdb-filter-only", "")
+	if err != nil {
+		return err
+	}
+	line, err := f.link.psync(ctx, cmp.Or(id, "?"), f.offset+1)
+	if err != nil {
+		return err
+	}
+	f.ID, f.Continued = strings.CutPrefix(line, "+CONTINUE ")
+	if f.Continued {
+		return nil
+	}
+	cut := Cut{link: f.link}
+	if err := cut.accept(line); err != nil {
+		return err
+	}
+	f.ID, f.offset = cut.ID, cut.Offset
+	return cut.Read(ctx, start)
+}
+
+// Now estimates the server's clock, in milliseconds since the epoch.
+func (f *Feed) Now() int64 { return f.link.Now() }
+
+// Read reads the next bytes of the stream. It returns 0 and no error if none arrive within a tenth of a second. Call
+// it often, because it also tells the server that the archiver is alive.
+func (f *Feed) Read(p []byte) (n int, err error) {
+	conn := f.link.conn
+	if now := clock.Real.Mono(); f.acked == 0 || now-f.acked >= int64(ackPeriod) {
+		f.acked = now
+		_, err = io.WriteString(conn.Socket, repl.Ack(f.offset, -1))
+	}
+	socket := conn.Socket.(idleConn).Conn // without its long timeout
+	switch {
+	case err != nil:
+	case conn.In.Buffered() > 0:
+		n, err = conn.In.Read(p)
+	default:
+		_ = socket.SetReadDeadline(clock.Deadline(feedPoll)) // the read reports a closed socket
+		n, err = socket.Read(p)
+		if errors.Is(err, os.ErrDeadlineExceeded) {
+			err = nil
+		}
+	}
+	f.offset += int64(n)
+	if err != nil {
+		return n, fmt.Errorf("lost the connection to %s: %w", f.link.Addr, err)
+	}
+	return n, nil
+}
+
+// Close hangs up.
+func (f *Feed) Close() { f.link.Close() }
