@@ -51,6 +51,9 @@ type Options struct {
 	MaxLoops int
 	// Loading, unless nil, is called with the server when it begins to load its data.
 	Loading func(s *Server)
+	// Replay, unless nil, may run further effects once the files are loaded, as if the AOF went on with them. No key
+	// expires before it returns. Its error ends the start. A member of a quorum group does not call it.
+	Replay func(r *exec.Replayer) error
 }
 
 func (o *Options) setDefaults() {

@@ -51,7 +51,13 @@ func (s *Server) loadFiles() error {
 	}
 	r := s.engine.NewReplayer(s.persist.CPUs)
 	defer r.Close()
-	if err := s.replaying(r, s.persist.Open); err != nil {
+	err := s.replaying(r, func() error {
+		if err := s.persist.Open(); err != nil || s.opt.Replay == nil {
+			return err
+		}
+		return s.opt.Replay(r)
+	})
+	if err != nil {
 		return err
 	}
 	// Compile the function libraries, so that INFO can count them. rename-command may make this fail.

@@ -41,6 +41,11 @@ func Keys(n int64) string {
 	return humanize.Comma(n) + " keys"
 }
 
+// Time formats milliseconds since the epoch, as in "2026-12-30T14:05:00.250Z".
+func Time(millis int64) string {
+	return time.UnixMilli(millis).UTC().Format("2006-01-02T15:04:05.000Z")
+}
+
 // Meter shows the progress of one step. It is safe for concurrent use.
 type Meter struct {
 	printer Printer

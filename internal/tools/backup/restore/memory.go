@@ -65,7 +65,7 @@ func (t *target) compresses(ctx context.Context) bool {
 // rehearse copies a target's part of the backup into a scratch server with the same maxmemory. Nothing else tells how
 // much compression saves, because the server trains its dictionaries on the data as it arrives.
 func (r *run) rehearse(ctx context.Context, t *target, maxMemory int64) error {
-	s, err := startScratch(inMemory(), r.backup.Total().Databases, clock.Real)
+	s, err := startScratch(inMemory(), r.backup.Total().Databases, clock.Real, nil)
 	if err != nil {
 		return err
 	}

@@ -47,7 +47,11 @@ func reportExpired(b *archive.Backup, alive int64, out report.Printer) {
 }
 
 func check(ctx context.Context, b *archive.Backup, out report.Printer) error {
-	err := b.Check(ctx, out.Meter("Checking", report.Bytes, b.Total().Size))
+	return explain(b, b.Check(ctx, out.Meter("Checking", report.Bytes, b.Total().Size)))
+}
+
+// explain adds advice to an error from reading b.
+func explain(b *archive.Backup, err error) error {
 	if archive.IsProblem(err) {
 		return fmt.Errorf("%s is %w; select another backup with --id", b.ID, err)
 	}

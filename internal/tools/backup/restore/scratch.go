@@ -14,6 +14,7 @@ import (
 	"sigrun/internal/base/rng"
 	"sigrun/internal/base/version"
 	"sigrun/internal/config"
+	"sigrun/internal/exec"
 	"sigrun/internal/net/client"
 	"sigrun/internal/net/netio"
 	"sigrun/internal/server"
@@ -96,7 +97,7 @@ func (l Loader) load(ctx context.Context, b *archive.Backup, i int) (*scratch, e
 		w.discard()
 		return nil, err
 	}
-	s, err := startScratch(w, b.Total().Databases, clock.NewManual(clock.Real.Wall()))
+	s, err := startScratch(w, b.Total().Databases, clock.NewManual(clock.Real.Wall()), nil)
 	if err != nil {
 		w.discard()
 		return nil, fmt.Errorf("Sigrun cannot load shard %d of %s: %w", i+1, b.ID, err)
@@ -122,7 +123,8 @@ func (l Loader) extract(ctx context.Context, b *archive.Backup, i int, w workspa
 	return b.Extract(ctx, i, io.MultiWriter(f, meter))
 }
 
-func startScratch(w workspace, databases int, now clock.Clock) (*scratch, error) {
+// startScratch starts a server from the files in w. replay is server.Options.Replay.
+func startScratch(w workspace, databases int, now clock.Clock, replay func(*exec.Replayer) error) (*scratch, error) {
 	const usualDatabases = 16
 	cfg := config.New(config.Options{
 		FS: config.Files(w.files), WorkDir: w.dir, Version: version.Valkey, Memory: server.Memory,
@@ -138,7 +140,9 @@ func startScratch(w workspace, databases int, now clock.Clock) (*scratch, error)
 	if err != nil {
 		return nil, err
 	}
-	engine, err := server.Start(server.Options{Config: cfg, FS: w.files, Clock: now, Driver: netio.DriverNet})
+	engine, err := server.Start(server.Options{
+		Config: cfg, FS: w.files, Clock: now, Driver: netio.DriverNet, Replay: replay,
+	})
 	if err != nil {
 		return nil, err
 	}
