@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -26,7 +27,8 @@ import (
 )
 
 const backupUsage = `Usage: %[1]s STORE [OPTION]...          back up a running server, group or cluster
-       %[1]s list STORE [OPTION]...     list the backups
+       %[1]s list STORE [OPTION]...     list the backups, and the times that can be restored
+       %[1]s log STORE [OPTION]...      list the writes that --follow has archived
        %[1]s verify STORE [OPTION]...   load the newest backup into a temporary server
 
 To back up:
@@ -37,6 +39,14 @@ To back up:
   --every 1h              keep running, and repeat at this interval
   --keep N                keep the newest N intact backups of this source, and delete older ones
   --max-pause 3s          maximum time to pause a cluster's writes
+  --follow                keep running, and archive every write; --every then defaults to 24h
+  --segment-time 10s      with --follow, how often to store the new writes
+
+To list writes:
+  --since TIME            such as 2026-12-30T14:05:00Z, or 1h for an hour ago
+  --until TIME            only writes before this time
+  --command NAME          only this command
+  --key PATTERN           only commands with a key that matches this glob pattern
 
 To verify:
   --id ID                 use this backup instead of the newest
@@ -47,6 +57,8 @@ const restoreUsage = `Usage: %[1]s STORE --dir DIR [OPTION]...      restore into
        %[1]s STORE --target URL [OPTION]...   restore into a running server, group or cluster
 
   --id ID                 use this backup instead of the newest
+  --before POSITION       replay the archive up to this position from "backup log", without its transaction
+  --until TIME            replay the archive up to a time such as 2026-12-30T14:05:00Z, 10m (ago) or latest
   --replace               with --dir, move existing data aside; with --target, delete all existing data
   --skip-types A,B        omit these data types: names that TYPE returns, "functions" and "search"
 ` + tierUsage + `
@@ -90,7 +102,9 @@ type storeCommand struct {
 // storeAction defines its options, calls parse, and does its work.
 type storeAction func(*storeCommand, context.Context) error
 
-var backupVerbs = map[string]storeAction{"list": (*storeCommand).list, "verify": (*storeCommand).verify}
+var backupVerbs = map[string]storeAction{
+	"list": (*storeCommand).list, "log": (*storeCommand).log, "verify": (*storeCommand).verify,
+}
 
 func runBackup(name string, args []string) int {
 	if len(args) > 0 && backupVerbs[args[0]] != nil {
@@ -154,7 +168,7 @@ func (c *storeCommand) parse() error {
 }
 
 // likelyVerbs are words that people try as commands. None of them should become a folder full of data.
-var likelyVerbs = strings.Fields("list ls show status verify check restore create now prune delete rm help")
+var likelyVerbs = strings.Fields("list ls log follow show status verify check restore create now prune delete rm help")
 
 // checkLocation refuses what is most likely not meant as a store.
 func checkLocation(location string) error {
@@ -190,16 +204,21 @@ func (c *storeCommand) take(ctx context.Context) (err error) {
 	every := c.flags.Duration("every", 0, "")
 	keep := c.flags.Int("keep", 0, "")
 	maxPause := c.flags.Duration("max-pause", 3*time.Second, "")
+	follows := c.flags.Bool("follow", false, "")
+	segmentTime := c.flags.Duration("segment-time", 10*time.Second, "")
 	if err := c.parse(); err != nil {
 		return err
 	}
-	if *every < 0 || *keep < 0 || *maxPause < time.Millisecond {
-		return badUsage("--every, --keep and --max-pause must be positive")
+	if *every < 0 || *keep < 0 || *maxPause < time.Millisecond || *segmentTime <= 0 {
+		return badUsage("--every, --keep, --max-pause and --segment-time must be positive")
 	}
 	in := c.backups
 	job := backup.Job{Store: in.Store, Name: in.Name, Keep: *keep, MaxPause: *maxPause, Out: in.Out}
 	if job.Source, err = source.seed(c.s3.Timeout); err != nil {
 		return err
+	}
+	if *follows {
+		return job.Follow(ctx, cmp.Or(*every, 24*time.Hour), *segmentTime)
 	}
 	if *every > 0 {
 		return job.Repeat(ctx, *every)
@@ -212,6 +231,54 @@ func (c *storeCommand) list(ctx context.Context) error {
 		return err
 	}
 	return c.backups.List(ctx)
+}
+
+func (c *storeCommand) log(ctx context.Context) error {
+	var filter backup.Filter
+	c.flags.Func("since", "", setTime(&filter.Since))
+	c.flags.Func("until", "", setTime(&filter.Until))
+	c.flags.StringVar(&filter.Command, "command", "", "")
+	c.flags.StringVar(&filter.Key, "key", "", "")
+	if err := c.parse(); err != nil {
+		return err
+	}
+	return c.backups.Log(ctx, filter)
+}
+
+// setTime takes a time with its zone, or how long ago it was. A guessed zone could restore the wrong hour.
+func setTime(t *time.Time) func(string) error {
+	return func(text string) (err error) {
+		if ago, err := time.ParseDuration(text); err == nil && ago >= 0 {
+			*t = time.UnixMicro(clock.Real.Wall()).Add(-ago)
+			return nil
+		}
+		*t, err = time.Parse(time.RFC3339, text)
+		if err != nil || t.UnixMilli() <= 0 {
+			return errors.New("expected a time such as 2026-12-30T14:05:00Z, or a duration such as 10m")
+		}
+		return nil
+	}
+}
+
+// pointFlags are the options for a restore to a point in time.
+type pointFlags struct {
+	backup.Point
+	given int // how many of them
+}
+
+func (f *pointFlags) define(set *flag.FlagSet) {
+	set.Func("before", "", func(text string) (err error) {
+		f.given++
+		f.Before, err = archive.ParsePosition(text)
+		return err
+	})
+	set.Func("until", "", func(text string) error {
+		f.given++
+		if text == "latest" {
+			return nil
+		}
+		return setTime(&f.Until)(text)
+	})
 }
 
 func (c *storeCommand) verify(ctx context.Context) error {
@@ -230,6 +297,8 @@ func (c *storeCommand) verify(ctx context.Context) error {
 func (c *storeCommand) restore(ctx context.Context) error {
 	var target seedFlags
 	target.define(c.flags, "target", "")
+	var point pointFlags
+	point.define(c.flags)
 	dir := restore.Directory{FS: vfs.OS(""), Loader: c.backups.Loader()}
 	c.flags.Func("id", "", c.setID)
 	c.flags.StringVar(&dir.Path, "dir", "", "")
@@ -247,6 +316,8 @@ func (c *storeCommand) restore(ctx context.Context) error {
 		return err
 	case (dir.Path == "") == (target.url == ""):
 		return badUsage("expected either --dir DIR or --target URL, such as --target localhost")
+	case point.given > 1:
+		return badUsage("expected only one of --before and --until")
 	case dir.Shard < 0 || dir.Shard > 0 && dir.Path == "":
 		return badUsage("--shard counts from 1, and needs --dir")
 	case dir.RDBVersion != 0 && (dir.Path == "" || !rdb.Writable(dir.RDBVersion)):
@@ -262,6 +333,10 @@ func (c *storeCommand) restore(ctx context.Context) error {
 			return err
 		}
 		into = restore.Servers{Target: seed, Replace: dir.Replace, Loader: dir.Loader}.Restore
+	}
+	if point.given > 0 {
+		c.backups.TierDir = dir.TierDir
+		return c.backups.At(ctx, point.Point, into)
 	}
 	c.backups.Replaces = dir.Replace
 	b, err := c.backups.Newest(ctx)

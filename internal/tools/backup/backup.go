@@ -3,6 +3,7 @@
 //	shards    finds the servers behind an address, and cuts their snapshots at one instant
 //	archive   the files of a backup, their checksums, and which backups may go
 //	store     a folder, or a bucket of an S3-compatible service
+//	follow    stores the replication stream of a shard, for a restore to any point in time
 //	restore   loads a backup into a directory, a running server or a scratch server
 //	report    results, warnings and progress
 package backup
@@ -35,10 +36,20 @@ type Job struct {
 
 // Run takes one backup, and then removes those beyond Keep.
 func (j Job) Run(ctx context.Context) error {
-	began := j.Out.Clock.Mono()
-	b, err := archive.Begin(ctx, j.Store, cmp.Or(j.Name, defaultName(j.Source)), time.UnixMicro(j.Out.Clock.Wall()))
+	b, err := j.take(ctx)
 	if err != nil {
 		return err
+	}
+	return j.prune(ctx, b)
+}
+
+func (j Job) name() string { return cmp.Or(j.Name, defaultName(j.Source)) }
+
+func (j Job) take(ctx context.Context) (*archive.Backup, error) {
+	began := j.Out.Clock.Mono()
+	b, err := archive.Begin(ctx, j.Store, j.name(), time.UnixMicro(j.Out.Clock.Wall()))
+	if err != nil {
+		return nil, err
 	}
 	err = j.writeShards(ctx, b)
 	total := b.Total()
@@ -47,14 +58,11 @@ func (j Job) Run(ctx context.Context) error {
 	}
 	if err != nil {
 		b.Abort(ctx)
-		return err
+		return nil, err
 	}
 	j.Out.Say("Backed up %s of %s to %s as %s (%s, %v).", report.Keys(total.Keys), b.Name, j.Store, b.ID,
 		report.Bytes(total.Size), time.Duration(j.Out.Clock.Mono()-began).Round(time.Millisecond))
-	if j.Keep == 0 {
-		return nil
-	}
-	return j.prune(ctx, b)
+	return b, nil
 }
 
 // Repeat runs the job now and then at each interval, until ctx ends. Only a failure of the first run ends it,
@@ -111,15 +119,25 @@ func (j Job) writeShards(ctx context.Context, b *archive.Backup) error {
 	b.Shards = make([]archive.Shard, len(snapshot.Shards))
 	return snapshot.Shards.Each(ctx, func(ctx context.Context, i int, s *shards.Shard) error {
 		return snapshot.Cuts[i].Read(ctx, func(file io.Reader) error {
-			return b.WriteShard(ctx, i, func(w io.Writer) (err error) {
-				b.Shards[i], err = scan(io.TeeReader(file, w), s, meter)
-				return err
-			})
+			return writeShard(ctx, b, i, file, s, meter)
 		})
 	})
 }
 
+// writeShard stores the snapshot of a server as shard i of b.
+func writeShard(
+	ctx context.Context, b *archive.Backup, i int, file io.Reader, of *shards.Shard, meter *report.Meter,
+) error {
+	return b.WriteShard(ctx, i, func(w io.Writer) (err error) {
+		b.Shards[i], err = scan(io.TeeReader(file, w), of, meter)
+		return err
+	})
+}
+
 func (j Job) prune(ctx context.Context, newest *archive.Backup) error {
+	if j.Keep == 0 {
+		return nil
+	}
 	pruned, err := newest.Prune(ctx, j.Keep, j.Out.Meter("Checking the backups to keep", report.Bytes, 0))
 	for _, b := range pruned.Damaged {
 		j.Out.Warn("%s does not count toward --keep, because it is %v", b.ID, b.Problem)
@@ -133,6 +151,9 @@ func (j Job) prune(ctx context.Context, newest *archive.Backup) error {
 	}
 	for _, b := range pruned.Removed {
 		j.Out.Say("Removed %s.", b.ID)
+	}
+	if pruned.Segments > 0 {
+		j.Out.Say("Removed %d segments that precede all backups.", pruned.Segments)
 	}
 	if err != nil {
 		return fmt.Errorf("the backup is complete, but removing old ones has failed: %w", err)

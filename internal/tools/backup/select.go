@@ -99,7 +99,7 @@ func doubtAbout(newest *archive.Backup, all []*archive.Backup) string {
 	return ""
 }
 
-// List prints a table. It reads only the manifests.
+// List prints a table. It reads only the manifests, and the names of the segments.
 func (s Selection) List(ctx context.Context) error {
 	found, err := s.find(ctx)
 	if err != nil {
@@ -118,25 +118,40 @@ func (s Selection) List(ctx context.Context) error {
 		}
 		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n", b.ID, name, b.Time.Format(time.DateTime), content, state)
 	}
-	return table.Flush()
+	if err := table.Flush(); err != nil {
+		return err
+	}
+	histories, err := s.histories(ctx, found)
+	for _, h := range histories {
+		fmt.Fprint(s.Out.Out, "\n", h.describe())
+	}
+	return err
 }
 
-// VerifyNewest loads the Newest backup into a scratch server.
+// VerifyNewest loads the Newest backup into a scratch server, and replays the segments that follow it.
 func (s Selection) VerifyNewest(ctx context.Context) error {
 	b, err := s.Newest(ctx)
 	if err != nil {
 		return err
 	}
-	return s.Loader().Verify(ctx, b)
+	histories, err := s.histories(ctx, []*archive.Backup{b})
+	if err != nil {
+		return err
+	}
+	return s.verify(ctx, b, histories)
 }
 
-// VerifyAll loads each finished backup that the user may read into a scratch server, and returns all failures.
+// VerifyAll is VerifyNewest for each finished backup that the user may read, and returns all failures.
 func (s Selection) VerifyAll(ctx context.Context) error {
 	found, err := s.finished(ctx)
 	isReadable := func(b *archive.Backup) bool { return b.Problem != archive.ErrDenied }
 	if err == nil && !slices.ContainsFunc(found, isReadable) {
 		return fmt.Errorf("this user has no permission to read any backup in %s", s.Store)
 	}
+	if err != nil {
+		return err
+	}
+	histories, err := s.histories(ctx, found)
 	for _, b := range found {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
@@ -145,7 +160,7 @@ func (s Selection) VerifyAll(ctx context.Context) error {
 			s.Out.Warn("skipping %s, because it is %v", b.ID, b.Problem)
 			continue
 		}
-		err = errors.Join(err, s.Loader().Verify(ctx, b))
+		err = errors.Join(err, s.verify(ctx, b, histories))
 	}
 	return err
 }
