@@ -112,6 +112,7 @@ var All = slices.Concat(
 	jsonCells,
 	largeCells(),
 	replicationCells,
+	archiveCells,
 	quorumCells,
 	sentinelCells,
 	searchCells,
