@@ -44,6 +44,8 @@ contents:
   - {src: linux/sigrun-backup.service, dst: /usr/lib/systemd/system/, file_info: *public}
   - {src: linux/sigrun-backup.timer, dst: /usr/lib/systemd/system/, file_info: *public}
   - {src: linux/10-sandbox.conf, dst: /usr/lib/systemd/system/sigrun-backup.service.d/, file_info: *public}
+  - {src: linux/sigrun-archive.service, dst: /usr/lib/systemd/system/, file_info: *public}
+  - {src: linux/10-sandbox.conf, dst: /usr/lib/systemd/system/sigrun-archive.service.d/, file_info: *public}
   - {dst: /var/backups/sigrun, type: dir, packager: rpm, file_info: *folder} # on Debian, postinst creates it
 
   # RPM removes only the folders that are listed.
@@ -53,6 +55,7 @@ contents:
   - {dst: /usr/lib/systemd/system/sigrun-server.service.d, type: dir, file_info: *program}
   - {dst: /usr/lib/systemd/system/sigrun-sentinel.service.d, type: dir, file_info: *program}
   - {dst: /usr/lib/systemd/system/sigrun-backup.service.d, type: dir, file_info: *program}
+  - {dst: /usr/lib/systemd/system/sigrun-archive.service.d, type: dir, file_info: *program}
 
 recommends: [logrotate]
 deb:

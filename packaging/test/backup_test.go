@@ -21,6 +21,32 @@ func TestChartBacksUp(t *testing.T) {
 	}
 }
 
+func TestChartFollows(t *testing.T) {
+	const values = "--set=backup.enabled=true,backup.follow=true,backup.persistentVolumeClaimName=backups," +
+		"backup.extraArgs={--segment-time=100ms}"
+	net, sources := newNetwork(t), existingSecrets(t)
+	pods := podsOf(t, sources, "-f", "testdata/replicated.yaml", values)
+	pods["cache-sigrun"].start(t, net, "127.0.0.1", sources)
+
+	archiver := pods["cache-sigrun-backup"]
+	c := archiver.create(t, net, "127.0.0.2", sources)
+	c.write("/etc/hosts", "127.0.0.1 cache-sigrun\n")
+	c.start(archiver.Containers[0].Args...)
+	c.await("replays its segments", "sigrun", "backup", "verify", "/data")
+}
+
+func TestChartsArchiverIsValid(t *testing.T) {
+	t.Parallel()
+	const values = "--set=backup.enabled=true,backup.follow=true,backup.s3.url=s3://bucket"
+	manifests := output(t, render("-f", quorumValues, values))
+	output(t, validation(t, manifests))
+	wantCounts(t, manifests, map[string]int{
+		"kind: Deployment": 1, "kind: CronJob": 1, "- --follow": 1, "repl-timestamps yes": 1,
+		`"app.kubernetes.io/component":"backup"`: 2,
+	})
+	wantCounts(t, output(t, render()), map[string]int{"repl-timestamps": 0})
+}
+
 func TestChartsBackupIsValid(t *testing.T) {
 	t.Parallel()
 	const enabled = "--set=backup.enabled=true"

@@ -191,7 +191,7 @@ func podsOf(t *testing.T, sources map[string]files, helmArgs ...string) map[stri
 			sources[o.Metadata.Name] = o.Data
 		case "CronJob":
 			pods[o.Metadata.Name] = o.Spec.Job.Spec.Template.Spec
-		case "StatefulSet":
+		case "StatefulSet", "Deployment":
 			pods[o.Metadata.Name] = o.Spec.Template.Spec
 		}
 		if strings.Contains(document, "sesame") {

@@ -127,6 +127,9 @@ quorum:
 backup:
   enabled: false
   schedule: "0 3 * * *"
+  # Archive every write, for a restore to any point in time. A Deployment then replaces the CronJob, and takes a backup
+  # every 24 hours. If only one node can mount the claim, scale that Deployment to 0 before a restore.
+  follow: false
   keep: 7 # 0 keeps all
   # Store the backups either in an existing PersistentVolumeClaim or in S3.
   persistentVolumeClaimName: ""
@@ -144,7 +147,7 @@ backup:
   # A restore runs only when you start it: kubectl create job restore --from=cronjob/NAME-restore
   restore:
     user: "" # defaults to backup.user; it must be allowed to write all keys
-    extraArgs: [] # such as --id=ID or --replace
+    extraArgs: [] # such as --id=ID, --before=POSITION or --replace
 
 # Each pod serves /metrics and the probes on this port, without a password.
 # "enabled" only controls whether the chart creates the objects below.

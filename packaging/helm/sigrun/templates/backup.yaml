@@ -12,6 +12,7 @@
 {{- /* The two jobs reach the same server and the same backups. The server is the source of one and the target of the other. */}}
 {{- range $job, $side := dict "backup" "source" "restore" "target" }}
 {{- $own := eq $job "backup" | ternary $b $b.restore }}
+{{- $podLabels := merge (dict "app.kubernetes.io/component" $job) $labels }}
 {{- $user := $own.user | default $b.user }}
 {{- $secrets := dict }}
 {{- $login := "" }}
@@ -33,7 +34,18 @@ stringData:
   password: {{ dig $user "password" "" $v.auth.aclUsers | quote }}
 {{- end }}
 {{- end }}
+{{- $follows := and $b.follow (eq $job "backup") }}
 ---
+{{- if $follows }}
+apiVersion: apps/v1
+kind: Deployment
+{{ include "sigrun.metadata" (list $ "-backup") }}
+{{- /* This is indented as deeply as the spec of a job, so that both can have the same template. */}}
+spec:
+      replicas: 1
+      strategy: {type: Recreate}
+      selector: {matchLabels: {{ toJson $podLabels }}}
+{{- else }}
 apiVersion: batch/v1
 kind: CronJob
 {{ include "sigrun.metadata" (list $ (print "-" $job)) }}
@@ -50,11 +62,12 @@ spec:
     spec:
       backoffLimit: {{ eq $job "backup" | ternary 2 0 }}
       activeDeadlineSeconds: 43200 # a run that hangs would keep all later ones from starting
+{{- end }}
       template:
         metadata:
-          labels: {{ merge dict $labels $v.commonLabels | toJson }}
+          labels: {{ merge dict $podLabels $v.commonLabels | toJson }}
         spec:
-          restartPolicy: Never
+          restartPolicy: {{ $follows | ternary "Always" "Never" }}
           serviceAccountName: {{ include "sigrun.serviceAccount" $ }}
           automountServiceAccountToken: {{ $v.serviceAccount.automount }}
           enableServiceLinks: false
@@ -73,6 +86,9 @@ spec:
                 - --name={{ $.Release.Namespace }}/{{ $name }}
                 {{- if eq $job "backup" }}
                 - --keep={{ $b.keep }}
+                {{- end }}
+                {{- if $follows }}
+                - --follow
                 {{- end }}
                 - --{{ $side }}={{ $v.tls.enabled | ternary "rediss" "redis" }}://{{ $login }}{{ $b.host | default $name }}:{{ $v.service.port }}
                 {{- with $b.s3.endpoint }}

@@ -17,6 +17,9 @@ data:
     tier-dir /tier
     tier-max-size {{ include "sigrun.tierMaxSize" . }}
     {{- end }}
+    {{- if and .Values.backup.enabled .Values.backup.follow }}
+    repl-timestamps yes
+    {{- end }}
     metrics-port {{ .Values.metrics.port }}
     metrics-bind * -::*
     {{- if .Values.auth.enabled }}
