@@ -40,6 +40,7 @@ func memberLines(r *report) {
 var shardRows = []row{
 	{"shard_id", num(func(r *report) int64 { return int64(r.shards.Record.Shard) })},
 	{"shard_slots", num(func(r *report) int64 { return int64(r.shards.Record.Served().Len()) })},
+	{"shard_hidden_slots", num(func(r *report) int64 { return r.shards.HiddenSlots })},
 	{"shard_count", num(func(r *report) int64 { return int64(len(r.shards.Shards)) })},
 	{"shard_map_version", num(func(r *report) int64 { return int64(r.shards.Map.Version) })},
 	{"shard_slots_to_move", num(func(r *report) int64 { return int64(r.shards.Map.Pending()) })},

@@ -58,6 +58,8 @@ type Info struct {
 	Map     *shards.Map // that of Record, or else an empty one
 	Shards  []ShardInfo // all in the map, in the order of their IDs
 	Problem string      // what an operator has to repair, or ""
+	// HiddenSlots counts the slots that the shard does not serve, and that had keys at its last step or record.
+	HiddenSlots int64
 
 	// These count this member's time as the leader.
 	Released, Cancelled, Owned int64         // moves
@@ -95,7 +97,8 @@ func (s *Service) Info() Info {
 	record, c := s.Current(), &s.counts
 	info := Info{
 		Record: record, Map: cmp.Or(record.Map, new(shards.Map)),
-		Released: c.released.Load(), Cancelled: c.cancelled.Load(), Owned: c.owned.Load(),
+		HiddenSlots: s.routing.withKeys.Load(),
+		Released:    c.released.Load(), Cancelled: c.cancelled.Load(), Owned: c.owned.Load(),
 		SentBytes: c.sentBytes.Load(), LastHold: time.Duration(c.lastHold.Load()),
 	}
 	for i := range info.Map.Shards {

@@ -20,9 +20,9 @@ type routing struct {
 	view   *topology.View
 	// foreign is the slots that the shard does not serve, and that have keys or are about to get some. Hiding only
 	// these keeps the other slots' keys from paying for a look at their slot.
-	foreign    hashslot.SlotSet
-	garbage    hashslot.SlotSet // the part of foreign whose keys are to be deleted
-	hasForeign atomic.Bool      // for readers without a gate
+	foreign  hashslot.SlotSet
+	garbage  hashslot.SlotSet // the part of foreign whose keys are to be deleted
+	withKeys atomic.Int64     // how many of foreign have keys, for readers without a gate
 }
 
 // replaceRecord is setRecord and route for data that may have keys in any slot.
@@ -60,7 +60,7 @@ func (s *Service) route(w *exec.Worker) {
 			r.foreign.Remove(slot)
 		}
 	}
-	r.hasForeign.Store(!r.foreign.Empty())
+	r.withKeys.Store(int64(r.foreign.Len()))
 	r.foreign = *r.foreign.Union(record.Incoming())
 	r.garbage = *r.foreign.Without(record.Kept())
 	s.sweeper.Rewind()

@@ -263,7 +263,7 @@ func (t *tenure) self() shards.Self {
 		Databases: s.Engine.Keyspace.Databases(),
 		Unfit:     s.unfit(&group.Status),
 		Settings:  t.settings.digest(),
-		HasKeys:   s.routing.hasForeign.Load(),
+		HasKeys:   s.routing.withKeys.Load() > 0,
 		Bytes:     s.dataBytes(),
 		Capacity:  s.Capacity(),
 	}
