@@ -58,6 +58,7 @@ const restoreUsage = `Usage: %[1]s STORE --dir DIR [OPTION]...      restore into
 
   --id ID                 use this backup instead of the newest
   --before POSITION       replay the archive up to this position from "backup log", without its transaction
+                          In a cluster of groups, repeat the option for each shard that has the mistake.
   --until TIME            replay the archive up to a time such as 2026-12-30T14:05:00Z, 10m (ago) or latest
   --replace               with --dir, move existing data aside; with --target, delete all existing data
   --skip-types A,B        omit these data types: names that TYPE returns, "functions" and "search"
@@ -267,9 +268,12 @@ type pointFlags struct {
 }
 
 func (f *pointFlags) define(set *flag.FlagSet) {
-	set.Func("before", "", func(text string) (err error) {
-		f.given++
-		f.Before, err = archive.ParsePosition(text)
+	set.Func("before", "", func(text string) error {
+		if len(f.Before) == 0 {
+			f.given++
+		}
+		position, err := archive.ParsePosition(text)
+		f.Before = append(f.Before, position)
 		return err
 	})
 	set.Func("until", "", func(text string) error {

@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"io"
+	"maps"
+	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -15,139 +18,222 @@ import (
 	"sigrun/internal/tools/backup/shards"
 )
 
-// The delay after a failed base doubles, because each attempt may cost the server a snapshot.
+// The delay after a failure doubles, because each attempt may cost the servers a snapshot.
 const (
 	firstRetry   = time.Second
 	longestRetry = 10 * time.Minute
 )
 
-// follower takes the bases for an archiver.
+// follower keeps an archiver running for each shard, and takes their bases. A base is a backup of all shards.
 type follower struct {
 	Job
-	archiver *follow.Archiver
-	interval time.Duration
+	interval, segmentTime time.Duration
 
-	joined chan struct{}                    // closed by the first connection
-	wanted peer.Signal                      // the stream may have no base
-	base   atomic.Pointer[archive.Position] // of the newest base; nil while one is under way
+	earlier  history         // what the store had at the start
+	streams  map[int]*stream // by the number of the shard
+	wanted   peer.Signal     // a stream may have no base
+	recorded peer.Signal     // the shards may have changed
 }
 
-// Follow stores the source's replication stream until ctx ends, in a segment at each segmentTime. It takes a backup at
-// each interval, and whenever the stream has no base. Only a failure at its start ends it earlier.
+// stream is the archiver of one shard.
+type stream struct {
+	follow.Archiver
+	base  atomic.Pointer[archive.Position] // of the newest base; nil while one is under way
+	stop  context.CancelFunc
+	ended chan error // gets the result of Run
+}
+
+// Follow stores the source's replication streams until ctx ends, in a segment at each segmentTime. It takes a backup at
+// each interval, and whenever a stream has no base. Only a failure at its start ends it earlier.
 func (j Job) Follow(ctx context.Context, interval, segmentTime time.Duration) error {
 	j.Name = j.name() // the source may change with the leader
-	f := &follower{Job: j, interval: interval, joined: make(chan struct{}), wanted: peer.NewSignal()}
-	f.archiver = &follow.Archiver{
-		Source: j.Source, Store: j.Store, Name: j.Name, SegmentTime: segmentTime, Out: j.Out,
-		Position: positionOf(j.Out), Joined: f.onJoin,
+	f := &follower{
+		Job: j, interval: interval, segmentTime: segmentTime, streams: map[int]*stream{},
+		wanted: peer.NewSignal(), recorded: peer.NewSignal(),
 	}
-	newest, err := f.resume(ctx)
+	backups, err := archive.List(ctx, f.Store)
+	if err == nil {
+		f.earlier, err = readHistory(ctx, f.Store, f.Name, backups)
+	}
+	if err == nil {
+		err = f.followShards(ctx)
+	}
+	if err == nil {
+		err = f.run(ctx)
+	}
+	for _, s := range f.streams {
+		s.stop()
+	}
+	for _, s := range f.streams {
+		err = errors.Join(err, <-s.ended)
+	}
+	return err
+}
+
+// current returns an address that leads to the source.
+func (f *follower) current() shards.Seed {
+	seed := f.Source
+	if home := f.streams[shards.Home]; home != nil {
+		seed = home.Current()
+	}
+	seed.Alone = false
+	return seed
+}
+
+// followShards starts an archiver for each new shard, and stops those of the shards that have left the cluster.
+func (f *follower) followShards(ctx context.Context) error {
+	sources, err := f.current().Groups(ctx)
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithCancel(ctx)
-	bases := make(chan error, 1)
-	go func() {
-		defer cancel()
-		bases <- f.takeBases(ctx, newest)
-	}()
-	err = f.archiver.Run(ctx)
-	cancel()
-	return errors.Join(<-bases, err)
-}
-
-func positionOf(out report.Printer) func(io.Reader, *shards.Shard) (archive.Position, error) {
-	return func(file io.Reader, of *shards.Shard) (archive.Position, error) {
-		shard, err := scan(file, of, out.Meter("Connecting", report.Keys, 0))
-		if err == nil && shard.Position.ID == "" {
-			err = errors.New("the server does not name its position")
+	if len(sources) <= 1 {
+		only := f.Source
+		only.Alone = true
+		sources = map[int]shards.Seed{shards.Home: only}
+	}
+	for number, s := range f.streams {
+		if _, stays := sources[number]; !stays {
+			s.stop()
+			delete(f.streams, number)
+			err = errors.Join(err, <-s.ended)
 		}
-		return shard.Position, err
+	}
+	for _, number := range slices.Sorted(maps.Keys(sources)) {
+		if f.streams[number] == nil {
+			err = errors.Join(err, f.start(ctx, number, sources[number]))
+		}
+	}
+	return err
+}
+
+// start returns when a shard's archiver has connected.
+func (f *follower) start(ctx context.Context, number int, source shards.Seed) error {
+	joined := make(chan struct{})
+	markJoined := sync.OnceFunc(func() { close(joined) })
+	s := &stream{ended: make(chan error, 1)}
+	s.Archiver = follow.Archiver{
+		Source: source, Shard: number, Store: f.Store, Name: f.Name, SegmentTime: f.segmentTime, Out: f.Out,
+		Position: func(file io.Reader) (archive.Position, error) {
+			return scanPosition(file, f.Out.Meter("Connecting", report.Keys, 0))
+		},
+		Joined: func(from archive.Position, id string) {
+			if s.needsBase(from, id) {
+				f.wanted.Raise()
+			}
+			markJoined()
+		},
+		Recorded: f.recorded.Raise,
+	}
+	if err := f.resume(ctx, s); err != nil {
+		return err
+	}
+	ctx, s.stop = context.WithCancel(ctx)
+	go func() { s.ended <- s.Run(ctx) }()
+	select {
+	case <-joined:
+		f.streams[number] = s
+		return nil
+	case err := <-s.ended:
+		s.stop()
+		return err
 	}
 }
 
-// resume lets the archiver continue the newest period, and returns the time of its base. That is zero if there is none.
-func (f *follower) resume(ctx context.Context) (time.Time, error) {
-	backups, err := archive.List(ctx, f.Store)
-	if err != nil {
-		return time.Time{}, err
+// resume lets an archiver continue the newest period of its shard, if there is one.
+func (f *follower) resume(ctx context.Context, s *stream) error {
+	periods := f.earlier.of(s.Shard)
+	if len(periods) == 0 {
+		return nil
 	}
-	h, err := readHistory(ctx, f.Store, f.Name, backups)
-	if err != nil || len(h.periods) == 0 {
-		return time.Time{}, err
-	}
-	p := h.periods[len(h.periods)-1]
+	p := periods[len(periods)-1]
 	if p.IsCutShort() {
 		f.Out.Warn("a segment is missing after %v, so a new stream begins", p.End)
-		return p.Base.Time, nil
+		return nil
 	}
-	err = f.archiver.Resume(ctx, p.Stream)
+	err := s.Resume(ctx, p.Stream)
 	if errors.Is(err, archive.ErrDamaged) {
 		f.Out.Warn("%v, so a new stream begins", err)
-		return p.Base.Time, nil
-	}
-	f.base.Store(&p.Start)
-	return p.Base.Time, err
-}
-
-// onJoin asks for a base unless the stream is known to have one. A base that was ahead of the archiver at a failover
-// may have writes that the new primary lacks.
-func (f *follower) onJoin(from archive.Position, id string) {
-	base := f.base.Load()
-	mayBeAhead := base == nil || base.ID == from.ID && base.Offset > from.Offset
-	if from.ID == "" || from.ID != id && mayBeAhead {
-		f.wanted.Raise()
-	}
-	select {
-	case <-f.joined:
-	default:
-		close(f.joined)
-	}
-}
-
-// takeBases runs until ctx ends. newest is the time of the last base. Without one, a first failure is returned.
-func (f *follower) takeBases(ctx context.Context, newest time.Time) error {
-	select {
-	case <-ctx.Done():
 		return nil
-	case <-f.joined:
 	}
-	age := max(time.UnixMicro(f.Out.Clock.Wall()).Sub(newest), 0)
-	timer := clock.NewTimer(f.interval)
-	defer timer.Stop()
-	if !newest.IsZero() {
-		timer.Reset(f.interval - age)
+	s.base.Store(&p.Start)
+	return err
+}
+
+// needsBase takes the arguments of Archiver.Joined. A base that was ahead of the archiver at a failover may have writes
+// that the new primary lacks.
+func (s *stream) needsBase(from archive.Position, id string) bool {
+	base := s.base.Load()
+	mayBeAhead := base == nil || base.ID == from.ID && base.Offset > from.Offset
+	return from.ID == "" || from.ID != id && mayBeAhead
+}
+
+// run follows the shards and takes bases until ctx ends. If the store has no base, a first failure is returned.
+func (f *follower) run(ctx context.Context) error {
+	schedule, again := clock.NewTimer(f.interval), clock.NewTimer(longestRetry)
+	defer schedule.Stop()
+	defer again.Stop()
+	again.Stop()
+	hasBase := len(f.earlier.periods) > 0
+	if hasBase {
+		newest := f.earlier.periods[len(f.earlier.periods)-1].Base.Time
+		schedule.Reset(f.interval - max(time.UnixMicro(f.Out.Clock.Wall()).Sub(newest), 0))
 	}
-	for retry, hasBase := firstRetry, !newest.IsZero(); ; {
+	for isDue, delay, recorded := false, firstRetry, f.recorded; ; {
 		select {
 		case <-ctx.Done():
 			return nil
+		case <-recorded:
+		case <-again.C:
 		case <-f.wanted:
-		case <-timer.C:
+			isDue = true
+		case <-schedule.C:
+			isDue = true
 		}
-		timer.Reset(f.interval)
-		switch err := f.takeBase(ctx); {
+		err := f.followShards(ctx)
+		isDue = f.takeWish() || isDue
+		if err == nil && isDue {
+			schedule.Reset(f.interval)
+			err = f.takeBase(ctx)
+			hasBase = hasBase || err == nil
+		}
+		switch {
 		case err == nil || ctx.Err() != nil:
-			retry, hasBase = firstRetry, true
+			isDue, delay, recorded = false, firstRetry, f.recorded
 		case !hasBase:
 			return err
 		default:
-			f.Out.Warn("backup failed, retrying in %v: %v", retry, err)
-			timer.Reset(retry)
-			retry = min(2*retry, longestRetry)
+			f.Out.Warn("backup failed, retrying in %v: %v", delay, err)
+			again.Reset(delay)
+			delay, recorded = min(2*delay, longestRetry), nil // the records of busy moves must not shorten the delay
 		}
+	}
+}
+
+// takeWish reports whether a stream has asked for a base. The next one serves all that have asked so far.
+func (f *follower) takeWish() bool {
+	select {
+	case <-f.wanted:
+		return true
+	default:
+		return false
 	}
 }
 
 func (f *follower) takeBase(ctx context.Context) error {
-	f.base.Store(nil)
+	for _, s := range f.streams {
+		s.base.Store(nil)
+	}
 	job := f.Job
-	job.Source = f.archiver.Current()
+	job.Source = f.current()
 	b, err := job.take(ctx)
 	if err != nil {
 		return err
 	}
-	f.base.Store(&b.Shards[0].Position)
+	for i := range b.Shards {
+		if s := f.streams[b.Number(i)]; s != nil {
+			s.base.Store(&b.Shards[i].Position)
+		}
+	}
 	if err := job.prune(ctx, b); err != nil && ctx.Err() == nil {
 		f.Out.Warn("%v", err)
 	}

@@ -18,15 +18,7 @@ import (
 // checksum, because ours would also vouch for what was damaged on its way here.
 func scan(file io.Reader, of *shards.Shard, meter *report.Meter) (archive.Shard, error) {
 	sink := &scanSink{slots: of.Slots}
-	options := rdb.LoadOptions{Databases: math.MaxInt32, SkipModules: true, Progress: func(int64) error {
-		meter.Add(sink.unreported)
-		sink.unreported = 0
-		return nil
-	}}
-	stats, err := rdb.Load(file, options, sink)
-	if err == nil {
-		_, err = io.Copy(io.Discard, file)
-	}
+	stats, err := sink.read(file, meter)
 	if err != nil {
 		return archive.Shard{}, fmt.Errorf("cannot use the snapshot of %s: %w", of.Conn.Addr, err)
 	}
@@ -34,11 +26,26 @@ func scan(file io.Reader, of *shards.Shard, meter *report.Meter) (archive.Shard,
 	shard := archive.Shard{Server: of.Conn.Addr, Keys: stats.Loaded + stats.ModuleKeys, Databases: sink.lastDB + 1}
 	shard.Position = sink.position
 	if of.Slots != nil {
-		for first, last := range of.Slots.Ranges() {
-			shard.Slots = append(shard.Slots, [2]int{first, last})
-		}
+		shard.SetSlots(of.Slots)
+	}
+	if of.IsInGroups() {
+		shard.Number = of.Number()
+	}
+	if expected := shard.SlotSet(); sink.served != nil && *sink.served != *expected {
+		return archive.Shard{}, fmt.Errorf("%s serves %d slots instead of %d; see INFO shards, and try again",
+			of.Conn.Addr, sink.served.Len(), expected.Len())
 	}
 	return shard, nil
+}
+
+// scanPosition reads a snapshot without keys, and returns its position.
+func scanPosition(file io.Reader, meter *report.Meter) (archive.Position, error) {
+	sink := new(scanSink)
+	_, err := sink.read(file, meter)
+	if err == nil && sink.position.ID == "" {
+		err = errors.New("the server does not name its position")
+	}
+	return sink.position, err
 }
 
 // scanSink refuses what belongs to another shard, so that no key is in a backup twice.
@@ -48,10 +55,24 @@ type scanSink struct {
 	lastDB     int
 	unreported int // keys
 	position   archive.Position
+	served     *hashslot.SlotSet // by the record in the snapshot; nil without one
+}
+
+func (s *scanSink) read(file io.Reader, meter *report.Meter) (rdb.LoadStats, error) {
+	options := rdb.LoadOptions{Databases: math.MaxInt32, SkipModules: true, Progress: func(int64) error {
+		meter.Add(s.unreported)
+		s.unreported = 0
+		return nil
+	}}
+	stats, err := rdb.Load(file, options, s)
+	if err == nil {
+		_, err = io.Copy(io.Discard, file)
+	}
+	return stats, err
 }
 
 // Aux implements rdb.Sink. A server names its position only if its stream counts every write.
-func (s *scanSink) Aux(name, value []byte) error {
+func (s *scanSink) Aux(name, value []byte) (err error) {
 	n, _ := num.ParseInt(value)
 	switch string(name) {
 	case "repl-id":
@@ -60,8 +81,10 @@ func (s *scanSink) Aux(name, value []byte) error {
 		s.position.Offset = n
 	case "repl-stream-db":
 		s.position.DB = int(max(n, 0))
+	case rdb.AuxShardRecord:
+		s.served, err = archive.SlotsIn(value)
 	}
-	return nil
+	return err
 }
 
 // SelectDB implements rdb.Sink.

@@ -13,6 +13,7 @@ package archive
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
@@ -53,8 +54,9 @@ type Manifest struct {
 
 // Shard describes the snapshot of one server.
 type Shard struct {
-	Server    string   `json:"server"`          // its address
-	Slots     [][2]int `json:"slots,omitempty"` // the first and last of each range; none outside of a cluster
+	Server    string   `json:"server"`           // its address
+	Number    int      `json:"number,omitempty"` // in a cluster of groups; otherwise 0
+	Slots     [][2]int `json:"slots,omitzero"`   // the first and last of each range; nil outside of a cluster
 	Keys      int64    `json:"keys"`
 	Databases int      `json:"databases"` // how many a server needs for them
 	RDBSize   int64    `json:"rdb_size"`  // in bytes, before compression
@@ -75,6 +77,17 @@ func (s Shard) SlotSet() *hashslot.SlotSet {
 	}
 	return set
 }
+
+// SetSlots is the inverse of SlotSet, for a shard of a cluster.
+func (s *Shard) SetSlots(set *hashslot.SlotSet) {
+	s.Slots = [][2]int{}
+	for first, last := range set.Ranges() {
+		s.Slots = append(s.Slots, [2]int{first, last})
+	}
+}
+
+// Number returns the number by which users know shard i. In a cluster of groups, that is the cluster's own.
+func (m *Manifest) Number(i int) int { return cmp.Or(m.Shards[i].Number, i+1) }
 
 func (s Shard) invalid() bool {
 	outOfRange := func(r [2]int) bool { return r[0] < 0 || r[0] > r[1] || r[1] >= hashslot.Slots }

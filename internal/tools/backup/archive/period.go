@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -49,6 +50,22 @@ func (s *Stream) periodFrom(start Position) (p Period, ok bool) {
 		}
 	}
 	return p, true
+}
+
+// ShardNumber is Manifest.Number for the period's shard.
+func (p Period) ShardNumber() int { return p.Base.Number(p.Shard) }
+
+// LastTimestamp returns the last timestamp in the period, in milliseconds since the epoch, or 0. It may be a little
+// older than the base.
+func (p Period) LastTimestamp(ctx context.Context) (time int64, err error) {
+	last := len(p.Segments) - 1
+	_, err = p.Segments[last].Entries(ctx, func(e *Entry) error {
+		if e.Position.Offset < p.End.Offset {
+			time = max(time, e.Time)
+		}
+		return nil
+	})
+	return cmp.Or(time, lastTime(p.Segments[:last])), err
 }
 
 // IsCutShort reports whether the stream goes on beyond the period, so that a segment must be missing.

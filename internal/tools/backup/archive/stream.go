@@ -100,6 +100,9 @@ func (s *Stream) Last() *Segment {
 	return slices.MaxFunc(s.Segments, func(a, b *Segment) int { return cmp.Compare(a.End.Offset, b.End.Offset) })
 }
 
+// LastTime returns the stream's last timestamp, in milliseconds since the epoch, or 0.
+func (s *Stream) LastTime() int64 { return lastTime(s.Segments) }
+
 // lastTime returns the last timestamp in the segments, or 0.
 func lastTime(segments []*Segment) int64 {
 	for _, s := range slices.Backward(segments) {

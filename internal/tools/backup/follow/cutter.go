@@ -14,8 +14,9 @@ const readSize = 256 << 10
 
 // cutter collects the bytes of a stream, and cuts them into segments between two transactions.
 type cutter struct {
-	queue  *queue
-	stream *archive.Stream
+	queue    *queue
+	stream   *archive.Stream
+	recorded func() // see Archiver.Recorded
 
 	previous    string           // the history in which the last segment has ended
 	start       archive.Position // of pending
@@ -53,6 +54,8 @@ func (c *cutter) fill(feed io.Reader) (int, error) {
 			return n, failure
 		case e.Time != 0:
 			c.first, c.last, c.time = cmp.Or(c.first, e.Time), e.Time, e.Time
+		case e.Record() != nil:
+			c.recorded()
 		}
 	}
 }

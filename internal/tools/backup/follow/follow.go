@@ -34,16 +34,19 @@ const (
 
 // Archiver stores the stream of one shard. Set its exported fields, and call Run once.
 type Archiver struct {
-	Source      shards.Seed
+	Source      shards.Seed // it stands Alone
+	Shard       int         // the shards.Shard.Number of the source
 	Store       store.Store
 	Name        string        // of the source in the store
 	SegmentTime time.Duration // between two segments
 	Out         report.Printer
 	// Position reads a snapshot to its end, and returns its position.
-	Position func(file io.Reader, of *shards.Shard) (archive.Position, error)
+	Position func(file io.Reader) (archive.Position, error)
 	// Joined is called with each new connection, and must not block. from is the position that the server has
 	// continued as the history id. It is zero if a new stream has begun instead.
 	Joined func(from archive.Position, id string)
+	// Recorded is called when the shard's record changes, which may add or remove shards. It must not block.
+	Recorded func()
 
 	cutter  cutter
 	members []shards.Seed // of a quorum group, to try in turn
@@ -75,7 +78,7 @@ func (a *Archiver) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	a.cutter.queue = startQueue(a.Out)
+	a.cutter.queue, a.cutter.recorded = startQueue(a.Out), a.Recorded
 	for feed != nil {
 		err := a.read(ctx, feed)
 		feed.Close()
@@ -119,13 +122,13 @@ func (a *Archiver) connect(ctx context.Context, seed shards.Seed) (*remote.Feed,
 	}
 	set.Close()
 	shard := set[0]
-	if err := admit(shard); err != nil {
+	if err := a.admit(shard); err != nil {
 		return nil, err
 	}
 	var start archive.Position
 	from := a.cutter.start
 	feed, err := shard.Conn.Follow(ctx, from.ID, from.Offset, func(file io.Reader) (err error) {
-		start, err = a.Position(file, shard)
+		start, err = a.Position(file)
 		return err
 	})
 	if err != nil {
@@ -152,10 +155,13 @@ func (a *Archiver) connect(ctx context.Context, seed shards.Seed) (*remote.Feed,
 	return feed, nil
 }
 
-func admit(s *shards.Shard) error {
+func (a *Archiver) admit(s *shards.Shard) error {
 	switch {
 	case s.Slots != nil:
-		return errors.New("--follow does not work with a cluster; take backups with --every instead")
+		return errors.New("--follow works only with a cluster whose shards are quorum groups; take backups with " +
+			"--every instead")
+	case s.Number() != a.Shard:
+		return fmt.Errorf("%s is not shard %d of a cluster; see its INFO shards", s.Conn.Addr, a.Shard)
 	case !s.IsSigrun():
 		return fmt.Errorf("--follow needs Sigrun, and %s is another server; take backups with --every instead",
 			s.Conn.Addr)

@@ -29,7 +29,7 @@ type Directory struct {
 	FS       vfs.FS
 	Path     string
 	FileName string // the server's dbfilename
-	// Shard, counted from 1, is the one to restore. With 0, several shards go to the folders shard-N below Path.
+	// Shard is the number of the one to restore. With 0, several shards go to the folders shard-N below Path.
 	Shard   int
 	Replace bool // move existing data aside
 	// RDBVersion is one that the setting rdb-version takes. 0 is the newest that both Valkey and Redis read, if the
@@ -40,10 +40,11 @@ type Directory struct {
 
 // Restore fills the directory from b, and creates it if necessary. It deletes no data.
 func (d Directory) Restore(ctx context.Context, b *archive.Backup) error {
-	if b.Problem == nil && d.Shard > len(b.Shards) {
-		return fmt.Errorf("--shard is out of range: the last shard of %s is number %d", b.ID, len(b.Shards))
+	all := d.split(b)
+	if b.Problem == nil && len(all) == 0 {
+		return fmt.Errorf("--shard is out of range: %s has no shard %d, and its last shard is number %d",
+			b.ID, d.Shard, b.Number(len(b.Shards)-1))
 	}
-	all := d.split(len(b.Shards))
 	for _, one := range all {
 		if _, err := one.admit(); err != nil {
 			return err
@@ -57,24 +58,28 @@ func (d Directory) Restore(ctx context.Context, b *archive.Backup) error {
 			return err
 		}
 	}
-	if len(b.Shards) > 1 {
+	switch {
+	case len(b.Shards) <= 1:
+	case b.Shards[0].Number != 0:
+		d.Out.Say("A shard's file can replace that shard if it is lost. To restore the whole cluster, use --target.")
+	default:
 		d.Out.Say("Start a server with cluster-enabled yes for each of the %d shards, and join them with CLUSTER MEET.",
 			len(b.Shards))
 	}
 	return nil
 }
 
-// split returns a Directory for each shard to restore.
-func (d Directory) split(shards int) (all []Directory) {
-	if d.Shard > 0 || shards == 1 {
-		d.Shard = max(d.Shard, 1)
-		return []Directory{d}
-	}
-	for i := range shards {
+// split returns a Directory for each shard to restore. In these, Shard counts the shards of b from 1.
+func (d Directory) split(b *archive.Backup) (all []Directory) {
+	for i := range b.Shards {
 		one := d
 		one.Shard = i + 1
-		one.Path = d.join(fmt.Sprintf("shard-%d", one.Shard))
-		all = append(all, one)
+		if d.Shard == 0 && len(b.Shards) > 1 {
+			one.Path = d.join(fmt.Sprintf("shard-%d", b.Number(i)))
+		}
+		if d.Shard == 0 || d.Shard == b.Number(i) {
+			all = append(all, one)
+		}
 	}
 	return all
 }
@@ -121,7 +126,7 @@ func (d Directory) fill(ctx context.Context, b *archive.Backup) error {
 
 	// nodes.conf comes last, so that after a crash no node claims slots whose keys it lacks.
 	shard := b.Shards[d.Shard-1]
-	if shard.Slots != nil {
+	if shard.Slots != nil && shard.Number == 0 {
 		defer d.FS.Remove(stagedNodes)
 		err := d.stage(stagedNodes, func(w io.Writer) error {
 			_, err := w.Write(loneNode(shard, uint64(d.Shard)))

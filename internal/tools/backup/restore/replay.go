@@ -6,12 +6,14 @@ import (
 	"math"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/hashslot"
 	"sigrun/internal/exec"
 	"sigrun/internal/storage/aof"
 	"sigrun/internal/tools/backup/archive"
 	"sigrun/internal/tools/backup/report"
 	"sigrun/internal/tools/backup/store"
 	"sigrun/internal/tools/migrate/remote"
+	"sigrun/internal/tools/migrate/verify"
 )
 
 // queuedEffects is how many effects are divided among the cores at once.
@@ -19,7 +21,10 @@ const queuedEffects = 4096
 
 // Replay loads the base of a period into a scratch server, replays the period's effects there, and calls use with a
 // connection to that server. No key expires before the last effect, so each finds the data that it found at first.
-func (l Loader) Replay(ctx context.Context, p archive.Period, use func(*remote.Conn) error) error {
+// Then it deletes the keys of the slots in foreign, which may be nil.
+func (l Loader) Replay(
+	ctx context.Context, p archive.Period, foreign *hashslot.SlotSet, use func(*remote.Conn) error,
+) error {
 	w, err := l.newWorkspace()
 	if err != nil {
 		return err
@@ -44,7 +49,21 @@ func (l Loader) Replay(ctx context.Context, p archive.Period, use func(*remote.C
 		end += ", shortly after " + report.Time(r.time)
 	}
 	l.Out.Say("Replayed %d writes on top of %s, up to %s.", r.effects, p.Base.ID, end)
+	if err := s.removeSlots(ctx, foreign); err != nil {
+		return err
+	}
 	return use(s.Conn)
+}
+
+// removeSlots deletes the keys that were on their way to or from the shard. slots may be nil.
+func (s *scratch) removeSlots(ctx context.Context, slots *hashslot.SlotSet) error {
+	if slots == nil || slots.Empty() {
+		return nil
+	}
+	return verify.Scan(ctx, s.Conn, slots, 0, func(_ int, keys []string) error {
+		_, err := s.DoAll(ctx, remote.ForKeys("DEL", keys)...)
+		return err
+	})
 }
 
 // Temporary returns an empty store beside the files of scratch servers, and the function that deletes it.

@@ -27,7 +27,13 @@ func (o Servers) Restore(ctx context.Context, b *archive.Backup) error {
 	defer set.Close()
 	r := &run{Servers: o, backup: b}
 	for _, s := range set {
-		r.targets = append(r.targets, newTarget(s))
+		if s.Info.Int("shard_slots_to_move") > 0 {
+			return fmt.Errorf("the cluster of %s is moving slots; wait until QUORUM SHARD LIST shows none to move",
+				o.Target.Addr)
+		}
+		if s.Slots == nil || !s.Slots.Empty() {
+			r.targets = append(r.targets, newTarget(s))
+		}
 	}
 	if err := r.admit(ctx); err != nil {
 		return err

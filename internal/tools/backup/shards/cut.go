@@ -67,6 +67,9 @@ func (s *Snapshot) begin(ctx context.Context, seed Seed, maxPause time.Duration,
 		return err
 	}
 	s.Cuts = make([]*remote.Cut, len(s.Shards))
+	if err := s.Shards.pauseMoves(ctx); err != nil {
+		return err
+	}
 	if len(s.Shards) > 1 {
 		return s.cutInPause(ctx, maxPause)
 	}

@@ -75,6 +75,7 @@ var obstacles = []struct{ field, idle, why string }{
 	{"aof_rewrite_in_progress", "0", "is rewriting its AOF"},
 	{"paused_actions", "none", "is paused already"}, // we would end that pause with ours
 	{"sigrun_cluster_dirty_keys", "0", "still has keys in slots that it no longer owns"},
+	{"shard_hidden_slots", "0", "still has keys in slots that it no longer owns"},
 }
 
 // prepare makes sure that the shard can cut at once.

@@ -27,6 +27,8 @@ type Seed struct {
 	// Primary, unless empty, says that the address is a Sentinel's, and names the primary to ask it for.
 	Primary          string
 	SentinelPassword string
+	// Alone says that a quorum group stands only for itself, even if it is a shard.
+	Alone bool
 }
 
 // Shard is a server with its part of the data.
@@ -39,7 +41,7 @@ type Shard struct {
 // IsSigrun reports whether the server is neither Valkey nor Redis.
 func (s *Shard) IsSigrun() bool { return s.Info["sigrun_version"] != "" }
 
-// Set is all shards, in the order of their first slots. It is never empty.
+// Set is all shards, in the order of their first slots, or in a cluster of groups of their numbers. It is never empty.
 type Set []*Shard
 
 // Close closes the connections. The next command opens a new one.
@@ -98,6 +100,8 @@ func (seed Seed) locate(ctx context.Context) (Set, error) {
 		return nil, fmt.Errorf("%s is a Sentinel; name the primary, as in --sentinel %s", c.Addr, name)
 	case info["cluster_enabled"] == "1" && info["quorum_state"] == "":
 		return seed.askCluster(ctx, c)
+	case len(leaders(info)) > 1 && !seed.Alone:
+		return seed.askGroups(ctx, info)
 	}
 	return Set{{Conn: c}}, nil
 }
@@ -145,7 +149,7 @@ func (seed Seed) Members(s *Shard) (members []Seed) {
 		if addr == "" {
 			return members
 		}
-		members = append(members, Seed{Endpoint: seed.at(addr, ""), Timeout: seed.Timeout})
+		members = append(members, Seed{Endpoint: seed.at(addr, ""), Timeout: seed.Timeout, Alone: true})
 	}
 }
 
