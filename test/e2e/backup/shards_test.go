@@ -1,0 +1,254 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"sigrun/internal/testkit"
+	"sigrun/test/harness"
+)
+
+// trails is a model of writes to a cluster. Each of some slots has a list of the numbers from 1 on, and a key that
+// repeats the last one. So a restore shows if it has lost, repeated or torn a transaction.
+type trails struct {
+	*tool
+	sent [12][]time.Time // of each number, by trail
+}
+
+const extendTrail = "redis.call('SET', KEYS[2], redis.call('RPUSH', KEYS[1], ARGV[1])) return 1"
+
+func trailKeys(trail int) []string {
+	return []string{fmt.Sprintf("{%d}trail", trail), fmt.Sprintf("{%d}last", trail)}
+}
+
+// extend asks the leaders in turn, until one of them runs the transaction.
+func extend(leaders []*testkit.Client, keys []string, number int) error {
+	for i := 0; ; i++ {
+		reply, err := leaders[i%len(leaders)].TryDo("EVAL", extendTrail, "2", keys[0], keys[1], strconv.Itoa(number))
+		if err != nil || !reply.IsError() {
+			return err
+		}
+		if code, _, _ := strings.Cut(reply.Text, " "); code != "MOVED" && code != "TRYAGAIN" && code != "CLUSTERDOWN" {
+			return errors.New(reply.Text)
+		}
+	}
+}
+
+// during extends all trails in turn while f runs.
+func (m *trails) during(s *harness.Shards, f func()) {
+	var leaders []*testkit.Client
+	for i := range s.Groups {
+		leaders = append(leaders, s.Leader(i).Dial())
+	}
+	running, stop := context.WithCancel(m.Context())
+	var writer sync.WaitGroup
+	defer writer.Wait()
+	defer stop()
+	writer.Go(func() {
+		for running.Err() == nil {
+			for i := range m.sent {
+				m.sent[i] = append(m.sent[i], time.Now())
+				if err := extend(leaders, trailKeys(i), len(m.sent[i])); err != nil {
+					m.Errorf("trail %d: %v", i, err)
+					return
+				}
+			}
+			time.Sleep(5 * time.Millisecond) // leaves time for the other tests
+		}
+	})
+	f()
+}
+
+// lengths checks that each trail is a prefix of its history, and returns how long each is.
+func (m *trails) lengths(do func(args ...string) testkit.Reply) (lengths []int) {
+	m.Helper()
+	for i := range m.sent {
+		keys := trailKeys(i)
+		trail := do("LRANGE", keys[0], "0", "-1").Elems
+		for at, number := range trail {
+			if number.Text != strconv.Itoa(at+1) {
+				m.Fatalf("%s has %s at index %d", keys[0], number.Text, at)
+			}
+		}
+		if last, _ := strconv.Atoi(do("GET", keys[1]).Text); last != len(trail) {
+			m.Fatalf("%s is %d, and the trail has %d numbers", keys[1], last, len(trail))
+		}
+		lengths = append(lengths, len(trail))
+	}
+	return lengths
+}
+
+// sentBefore returns how many numbers of each trail were sent before a time.
+func (m *trails) sentBefore(limit time.Time) (counts []int) {
+	for _, times := range m.sent {
+		count, _ := slices.BinarySearchFunc(times, limit, time.Time.Compare)
+		counts = append(counts, count)
+	}
+	return counts
+}
+
+// restoreInto restores a point, and checks that the server has all the still keys and a prefix of each trail.
+func (m *trails) restoreInto(spare *harness.Node, args ...string) (lengths []int) {
+	m.Helper()
+	m.restore(append(args, "--target", spare.Addr, "--replace")...).ends(0, "Restored")
+	if got := len(spare.Do("KEYS", "still:*").Elems); got != stillKeys {
+		m.Fatalf("restore %q: %d of %d keys are back", args, got, stillKeys)
+	}
+	return m.lengths(spare.Do)
+}
+
+func (m *trails) wantAll(lengths []int) {
+	m.Helper()
+	if want := m.sentBefore(time.Now()); !slices.Equal(lengths, want) {
+		m.Fatalf("the trails have %v numbers, want %v", lengths, want)
+	}
+}
+
+// stillKeys are written once, to all kinds of slots.
+const stillKeys = 500
+
+// startHome starts three groups, of which the first is a cluster with the still keys.
+func startHome(t *tool) *harness.Shards {
+	s := harness.StartShards(t, 3, 1, "repl-timestamps yes")
+	s.Add()
+	for i := range stillKeys {
+		s.Home().Run("SET still:%d v", i)
+	}
+	return s
+}
+
+func TestBackupWhileSlotsMove(test *testing.T) {
+	testkit.Slow(test)
+	t := newTool(test)
+	m, s := &trails{tool: t}, startHome(t)
+	s.Home().Run("CONFIG SET rdb-key-save-delay 2000")
+	var began time.Time
+	m.during(s, func() {
+		s.BeginAdding(1, 2)
+		s.Home().Await("a move", func() bool {
+			info := s.Home().Info("shards")
+			return info["shard_open_move"] != "0" || info["shard_slots_to_move"] == "0"
+		})
+		began = time.Now()
+		t.backup(s.Leader(2).Addr).ends(0, "Backed up")
+	})
+	for i, got := range m.restoreInto(harness.Sigrun.Start(t)) {
+		if answered := m.sentBefore(began)[i] - 1; got < answered {
+			t.Errorf("trail %d has %d numbers, and %d were answered before the backup", i, got, answered)
+		}
+	}
+}
+
+func TestLostShardComesBackFromItsBackup(test *testing.T) {
+	testkit.Slow(test)
+	t := newTool(test)
+	s := startHome(t)
+	s.Add(1, 2)
+	s.Remove(1) // so the shards' numbers are not their places in the backup
+	t.backup(s.Home().Addr).ends(0, "Backed up")
+	s.Home().Run("QUORUM SHARD PAUSE 3600")
+	s.BeginAdding(1)
+	t.restore("--target", s.Home().Addr, "--replace").ends(1, "is moving slots")
+
+	lost := s.Groups[2].Members[0]
+	lost.Kill()
+	testkit.NoError(t, os.RemoveAll(lost.Dir))
+	t.restore("--shard", "2", "--dir", lost.Dir).ends(1, "has no shard 2")
+	t.restore("--shard", "3", "--dir", lost.Dir).ends(0, "")
+	lost.Restart()
+	s.Leader(2).AwaitField("quorum_format_level", "2")
+	s.Leader(2).AwaitReply("QUORUM RECOVER ACCEPT-DATA-LOSS", "+OK")
+	harness.Await(t, "all keys", func() bool { return s.Keys() == stillKeys })
+}
+
+func TestUndoFlushAllOfACluster(test *testing.T) {
+	testkit.Slow(test)
+	t := newTool(test)
+	m, s := &trails{tool: t}, startHome(t)
+	archiver := t.followAnew(s.Home().Addr)
+	m.during(s, func() {
+		s.BeginAdding(1, 2)
+		archiver.await("Backed up", 2)
+		s.Home().Run("QUORUM SHARD PAUSE 0") // the backup has paused the moves
+		s.AwaitMoves()
+	})
+	for i := range s.Groups {
+		s.Leader(i).Run("FLUSHALL")
+	}
+	archiver.stop()
+
+	args := []string{"--target", s.Leader(1).Addr}
+	for _, line := range t.log("--command", "flushall") {
+		args = append(args, "--before", line.position)
+	}
+	t.restore(args...).ends(0, "Restored")
+	m.wantAll(m.lengths(s.Do))
+	if got := s.Keys(); got != int64(stillKeys+2*len(m.sent)) {
+		t.Errorf("the cluster has %d keys", got)
+	}
+	t.run("backup", "verify", t.store).ends(0, "replays its segments")
+}
+
+func TestRestoreInsideMoves(test *testing.T) {
+	testkit.Slow(test)
+	t := newTool(test)
+	m, s, random := &trails{tool: t}, startHome(t), newModel(t)
+	s.Add(1, 2)
+	archiver := t.followAnew(s.Leader(1).Addr)
+	t.awaitRestorable(s)
+	s.Home().Run("QUORUM SHARD PAUSE 0") // the backup has paused the moves
+	began := time.Now()
+	m.during(s, func() {
+		for i := range testkit.Cases(2, 12) {
+			key, target := trailKeys(i)[0], i%2
+			if s.Owner(key) == s.Groups[target] {
+				target = 2
+			}
+			s.Move(key, target)
+			s.AwaitMoves()
+		}
+		s.Remove(2)
+	})
+	ended := time.Now()
+	archiver.stop()
+
+	spare := harness.Sigrun.Start(t)
+	m.wantAll(m.restoreInto(spare, "--until", "latest"))
+	steps := t.log("--command", "quorum", "--since", began.Format(time.RFC3339Nano))
+	for range testkit.Cases(3, 60) {
+		// Positions of different times put one shard's steps ahead of another's.
+		first, second := steps[random.draw(len(steps))], steps[random.draw(len(steps))]
+		args := []string{"--before", first.position}
+		if first.position[:8] != second.position[:8] {
+			args = append(args, "--before", second.position)
+		}
+		m.restoreInto(spare, args...)
+
+		until := began.Add(time.Duration(random.draw(int(ended.Sub(began)))))
+		for i, got := range m.restoreInto(spare, "--until", until.Format(time.RFC3339Nano)) {
+			if sent := m.sentBefore(until)[i]; got > sent {
+				t.Errorf("trail %d has %d numbers, and only %d were sent before %v", i, got, sent, until)
+			}
+		}
+	}
+}
+
+// awaitRestorable waits until the last timestamp of each shard lies in the periods of all.
+func (t *tool) awaitRestorable(s *harness.Shards) {
+	harness.Await(t, "a period of each shard", func() bool {
+		return strings.Count(t.run("backup", "list", t.store).ends(0, ""), "can be restored") == len(s.Groups)
+	})
+	for i := range s.Groups {
+		key := s.Leader(i).Do("RANDOMKEY").Text
+		s.Leader(i).Run("SET %s v", key)
+		t.awaitArchived(key)
+	}
+}
