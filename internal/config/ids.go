@@ -292,6 +292,7 @@ const (
 	QuorumMembers   // quorum-members
 	QuorumName      // quorum-name
 	QuorumPort      // quorum-port
+	QuorumPriority  // quorum-priority
 	QuorumSecret    // quorum-secret
 	QuorumSharded   // quorum-sharded
 	QuorumTimeout   // quorum-timeout

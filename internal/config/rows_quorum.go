@@ -17,6 +17,7 @@ var quorumRows = []row{
 	{id: QuorumMembers, name: "quorum-members", kind: wordsKind{}, flags: Hidden | Local | MultiArg},
 	{id: QuorumName, name: "quorum-name", kind: optional, def: "mymaster", flags: Hidden | Local},
 	{id: QuorumPort, name: "quorum-port", kind: integer(0, math.MaxUint16), def: "0", flags: Hidden | Local},
+	{id: QuorumPriority, name: "quorum-priority", kind: integer(0, 100), def: "0", flags: Hidden | Local},
 	{id: QuorumSecret, name: "quorum-secret", kind: secretsKind{}, flags: Hidden | Local | MultiArg | Sensitive},
 	{id: QuorumSharded, name: "quorum-sharded", kind: boolKind{}, def: "no", flags: Hidden | Immutable},
 	{id: QuorumTimeout, name: "quorum-timeout", kind: integer(300, 60_000), def: "1000", flags: Hidden | Local},

@@ -35,6 +35,8 @@ type follower struct {
 	deferred bool          // one is waiting
 
 	downloadedAt time.Duration // when it last reported more bytes of a snapshot
+	appliedAt    time.Duration // when it last reported that it has applied more, or everything
+	unhealthyAt  time.Duration // when it was last unhealthy, or unknown; see priority.go
 }
 
 // of returns the follower with an identity, or nil if that is no other member's.
@@ -48,7 +50,7 @@ func (fs *followers) of(id ID) *follower {
 	if _, ok := n.committed.meta.member(id); !ok || id == n.id {
 		return nil
 	}
-	f := &follower{id: id, heardAt: n.now, movedAt: n.now}
+	f := &follower{id: id, heardAt: n.now, movedAt: n.now, unhealthyAt: n.now}
 	fs.all = append(fs.all, f)
 	return f
 }
@@ -67,7 +69,7 @@ func (fs *followers) received(m *pb.Message) {
 // unreachable counts a member as down until it is heard again, so that its address is probed at once.
 func (fs *followers) unreachable(id ID) {
 	if f := fs.of(id); f != nil {
-		f.broken = true
+		f.broken, f.unhealthyAt = true, fs.t.n.now
 	}
 }
 
@@ -83,6 +85,9 @@ func (fs *followers) reported(from ID, r *Report) {
 	if f := fs.of(from); f != nil {
 		if r.Downloaded > f.report.Downloaded {
 			f.downloadedAt = fs.t.n.now
+		}
+		if r.Applied > f.report.Applied || r.Backlog == 0 {
+			f.appliedAt = fs.t.n.now
 		}
 		f.report, f.skew = *r, skewOf(r, fs.t.n.cfg.Facts().Wall)
 		fs.t.clocks.update()

@@ -111,7 +111,7 @@ func (h *handover) checkSuccessor(to Addr) error {
 	return ErrHandingOver
 }
 
-// chooseSuccessor returns the fit member whose data are furthest. If to is not zero, only that one counts.
+// chooseSuccessor returns the best of the fit members. If to is not zero, only that one counts.
 func (t *tenure) chooseSuccessor(to Addr) (best Member, err error) {
 	meta, fs := t.n.committed.meta, &t.followers
 	candidates := meta.Members
@@ -122,12 +122,8 @@ func (t *tenure) chooseSuccessor(to Addr) (best Member, err error) {
 		}
 		candidates = []Member{named}
 	}
-	recently := max(3*Beat, t.n.cfg.Timeout/4) // how long a successor may have been silent
 	for _, m := range candidates {
-		f := fs.of(m.ID)
-		fit := f != nil && m.Voter && fs.caughtUp(m) && fs.hasRoom(m) && t.n.now-f.heardAt <= recently
-		fit = fit && t.clocks.errorOf(m) == 0
-		if fit && (best.ID == 0 || f.isAheadOf(fs.of(best.ID))) {
+		if t.isFitSuccessor(m) && (best.ID == 0 || t.prefers(fs.of(m.ID), fs.of(best.ID))) {
 			best = m
 		}
 	}
@@ -137,11 +133,22 @@ func (t *tenure) chooseSuccessor(to Addr) (best Member, err error) {
 	return best, nil
 }
 
-func (f *follower) isAheadOf(other *follower) bool {
+func (t *tenure) isFitSuccessor(m Member) bool {
+	fs, f := &t.followers, t.followers.of(m.ID)
+	recently := max(3*Beat, t.n.cfg.Timeout/4) // how long a successor may have been silent
+	answers := f != nil && t.n.now-f.heardAt <= recently
+	return answers && m.Voter && fs.caughtUp(m) && fs.hasRoom(m) && t.clocks.errorOf(m) == 0
+}
+
+// prefers reports whether f is a better successor than another follower.
+func (t *tenure) prefers(f, other *follower) bool {
 	// A follower whose data differ from the leader's comes last, but stays eligible. If all followers differ, the
 	// leader is probably the one that is wrong.
 	if f.report.Differs != other.report.Differs {
 		return other.report.Differs
+	}
+	if t.provenPriority(f) != t.provenPriority(other) {
+		return t.provenPriority(f) > t.provenPriority(other)
 	}
 	if f.report.Applied != other.report.Applied {
 		return f.report.Applied > other.report.Applied

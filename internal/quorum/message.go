@@ -32,6 +32,8 @@ type Facts struct {
 	LocalPort   int   `json:",omitempty"`
 	HasReplicas bool  `json:",omitempty"` // ordinary replicas follow it
 	Sharded     bool  `json:",omitempty"` // it has the setting quorum-sharded
+	// Priority is the setting quorum-priority, 0 or more. A release that lacks the setting reports the default, 0.
+	Priority int `json:",omitempty"`
 	// Stopping says that it shuts down. It votes and stores entries during its last save, but runs no commands.
 	Stopping bool `json:",omitempty"`
 	// Downloaded counts the bytes of snapshots as its process receives them, and again as it checks them. It shows

@@ -42,8 +42,9 @@ type Config struct {
 
 	// These are for tests. 0 means the default.
 	Level     int
-	EntrySize int    // the most effects in one entry, in bytes
-	MaxBehind uint64 // bytes by which the commit, the leader's disk or the best follower's data may lag
+	EntrySize int           // the most effects in one entry, in bytes
+	MaxBehind uint64        // bytes by which the commit, the leader's disk or the best follower's data may lag
+	Probation time.Duration // how long a member has to be healthy at first, before its priority counts
 }
 
 // checkFit returns why this server cannot be a member of a group, or nil.
@@ -90,6 +91,7 @@ type Node struct {
 	forks      forks
 	repairs    repairs
 	clock      ownClock
+	probation  probation
 }
 
 // New returns the node for a log that wal.Open has returned, with its *wal.DamageError if there was one. now is on a
@@ -98,10 +100,12 @@ func New(cfg Config, log *wal.Log, damage error, now time.Duration) (*Node, erro
 	cfg.Level = cmp.Or(cfg.Level, Level)
 	cfg.EntrySize = cmp.Or(cfg.EntrySize, DefaultEntrySize)
 	cfg.MaxBehind = cmp.Or(cfg.MaxBehind, DefaultMaxBehind)
+	cfg.Probation = cmp.Or(cfg.Probation, DefaultProbation)
 	n := &Node{cfg: cfg, log: log, now: now, nextBeat: now, committed: newCursor(position{meta: new(Metadata)})}
 	n.disk.n, n.election.n, n.data.n, n.snapshots.n, n.compaction.n, n.discovery.n = n, n, n, n, n, n
 	n.recoverer.n, n.forks.n, n.repairs.n, n.clock.n = n, n, n, n
 	n.data.rescue.d = &n.data
+	n.probation.length = cfg.Probation
 	if cfg.Serving {
 		n.data.state = standalone
 	}

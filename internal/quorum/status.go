@@ -92,6 +92,11 @@ type MemberStatus struct {
 	ClockError time.Duration `json:",omitempty"`
 }
 
+// isImpaired reports whether a member degrades the group even while it is up.
+func (m MemberStatus) isImpaired() bool {
+	return m.DiskFull || m.RelayError != "" || m.ClockError != 0 || m.Differs
+}
+
 // Status is what INFO shows. A follower repeats what its leader has told it.
 type Status struct {
 	State        State
@@ -163,9 +168,7 @@ func (s *Status) state(n *Node) State {
 	meta := n.committed.meta
 	mayBeNew := len(meta.Members) > 0 || n.group != "" || !n.discovery.anyBelonged() || n.discovery.anyLeads()
 	isRecovered := len(meta.Replaces) > 0 // it serves before the others have joined
-	anyUnfit := slices.ContainsFunc(s.Members, func(m MemberStatus) bool {
-		return m.DiskFull || m.RelayError != "" || m.ClockError != 0 || m.Differs
-	})
+	anyUnfit := slices.ContainsFunc(s.Members, MemberStatus.isImpaired)
 	switch {
 	case !meta.Formed && mayBeNew && !isRecovered:
 		return StateForming

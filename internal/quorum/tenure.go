@@ -203,7 +203,9 @@ func (t *tenure) beat() {
 	if !t.mayServe() {
 		t.unreadyAt = t.n.now
 	}
+	t.watchHealth()
 	t.handOverIfUnfit()
+	t.handOverIfOutranked()
 	t.stepDownIfStuck()
 }
 

@@ -32,8 +32,9 @@ var quorumRows = []row{
 func memberLines(r *report) {
 	for i, m := range r.group.Members {
 		lastSeen := either(m.LastSeen < 0, -1, int64(m.LastSeen/time.Millisecond))
-		r.line("member"+strconv.Itoa(i), fmt.Appendf(nil, "addr=%s,role=%s,lag_bytes=%d,last_seen_ms=%d,version=%s",
-			m.Addr.Client(), m.Role, m.Lag, lastSeen, plainValue(m.Version)))
+		r.line("member"+strconv.Itoa(i), fmt.Appendf(nil,
+			"addr=%s,role=%s,lag_bytes=%d,last_seen_ms=%d,version=%s,priority=%d",
+			m.Addr.Client(), m.Role, m.Lag, lastSeen, plainValue(m.Version), m.Priority))
 	}
 }
 

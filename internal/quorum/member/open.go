@@ -82,6 +82,7 @@ func (d *driver) nodeConfig(members []quorum.Addr, from origin) quorum.Config {
 				LocalPort:   int(cfg.Int(config.QuorumLocalPort)),
 				HasReplicas: d.Engine.Sessions.Counts.Replicas.Load() > 0,
 				Sharded:     cfg.Bool(config.QuorumSharded),
+				Priority:    int(cfg.Int(config.QuorumPriority)),
 				Stopping:    d.barrier.stopping.Load(),
 				Downloaded:  d.tasks.downloaded.Load(),
 				RelayError:  relayError(d.router),

@@ -93,4 +93,19 @@ var QuorumBugs = []Edit{
 		Old:  "n.data.committedOffset() >= s.own.Offset",
 		New:  `(n.data.committedOffset() >= s.own.Offset || hasBug("name a snapshot before its commit"))`,
 	},
+	{
+		File: "internal/quorum/priority.go",
+		Old:  "\tif !isSteady {\n",
+		New:  "if !isSteady || hasBug(\"ignore priorities\") {\n",
+	},
+	{
+		File: "internal/quorum/priority.go",
+		Old:  "t.n.now-f.unhealthyAt < t.n.probation.length",
+		New:  `t.n.now-f.unhealthyAt < t.n.probation.length && !hasBug("skip the probation")`,
+	},
+	{
+		File: "internal/quorum/priority.go",
+		Old:  "n.probation.length *= 2\n",
+		New:  "if !hasBug(\"never lengthen the probation\") { n.probation.length *= 2 }\n",
+	},
 }

@@ -60,6 +60,16 @@ var bugs = map[string]sim.Invariant{
 	"take damage for a torn end":          losesNothing,
 	"found with only a majority":          oneGroup,
 	"name a snapshot before its commit":   snapshotsCommitted,
+	"ignore priorities":                   followsPriority,
+	"skip the probation":                  sparesClients,
+	"never lengthen the probation":        sparesClients,
+}
+
+// scenariosOfBugs replace the random runs for the bugs that few of those would show.
+var scenariosOfBugs = map[string]func(g *group){
+	"forward proposals":            deposeLeaders, // it takes a write in the very step that deposes a leader
+	"skip the probation":           flapPreferredMember,
+	"never lengthen the probation": crashPreferredLeader,
 }
 
 // The test builds itself again from the patched source, and that copy tries each bug.
@@ -77,8 +87,8 @@ func TestControlsOfTheNode(t *testing.T) {
 		t.Run(bug, func(t *testing.T) {
 			t.Setenv(variants.QuorumBugVariable, bug)
 			play := func(w *sim.World) { randomGroup(w).play() }
-			if bug == "forward proposals" { // few random runs write in the very step that deposes a leader
-				play = func(w *sim.World) { deposeLeaders(newGroup(w, plainSettings(3))) }
+			if scenario, ok := scenariosOfBugs[bug]; ok {
+				play = func(w *sim.World) { scenario(newGroup(w, plainSettings(3))) }
 			}
 			sim.ControlUpTo(t, defaultSeeds, want, play)
 		})

@@ -111,11 +111,11 @@ func (p *process) config() quorum.Config {
 	g, m := p.g, p.m
 	cfg := quorum.Config{
 		Timeout: g.set.timeout, Layout: "databases 16", HasFiles: m.files != nil, Serving: m.serving,
-		Random: g.w.Rand, EntrySize: g.set.entrySize, MaxBehind: g.set.maxBehind,
+		Random: g.w.Rand, EntrySize: g.set.entrySize, MaxBehind: g.set.maxBehind, Probation: g.set.probation,
 		Facts: func() quorum.Facts {
 			return quorum.Facts{
 				Version: "1.0.0", Wall: (epoch + g.w.Now() + m.wallOffset).Milliseconds(), LocalPort: 7000 + m.index,
-				Stopping: p.stopping, Downloaded: p.downloaded, Differs: m.differs,
+				Stopping: p.stopping, Downloaded: p.downloaded, Differs: m.differs, Priority: m.priority,
 			}
 		},
 		SnapshotDue: func(growth, _ int64) bool { return growth >= g.set.snapshotEvery },
@@ -244,7 +244,7 @@ var loggedEvents = []string{
 	"files are damaged", "Cannot apply a committed", "cannot be written", "handover was requested", "its disk is full",
 	"its disk does not answer", "has not loaded its data", "Nobody has taken over", "its keyspace is busy",
 	"created by QUORUM RECOVER",
-	"successor is unavailable", "is corrupt", "has replaced its bad files", "its clock differs",
+	"successor is unavailable", "is corrupt", "has replaced its bad files", "its clock differs", outranked,
 }
 
 func (p *process) logLine(text string) {

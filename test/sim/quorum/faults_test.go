@@ -77,6 +77,7 @@ var faults = slices.Concat(singleFaults, []fault{
 	{"an operator removes a member", 2, request((*operator).remove)},
 	{"an operator shares a setting", 3, request((*operator).share)},
 	{"an operator asks for a handover", 4, request((*operator).handOver)},
+	{"an operator changes a priority", 1, (*group).drawPriority},
 	{"an operator asks for a snapshot", 1, request((*operator).askForSnapshot)},
 })
 

@@ -41,6 +41,7 @@ type settings struct {
 	jobTime       time.Duration // the longest that most jobs of the keyspace take; 0 means 10 ms
 	clientPause   time.Duration // the longest between two bursts of commands
 	busyOneIn     int           // how often an event waits for a later step, which it may share with others
+	probation     time.Duration // 0 means the default
 }
 
 func plainSettings(size int) settings {
@@ -223,6 +224,7 @@ type machine struct {
 	retired   bool // nobody starts it
 	powerless bool // it does not even refuse connections
 	flaky     bool // its Apply fails now and then
+	priority  int
 	files     []byte
 	serving   bool // its next process begins as a server on its own
 	// onlyReadsUntil keeps writes away. A leader that is cut off would hold all later reads behind them.

@@ -25,6 +25,8 @@ const (
 	resumes            sim.Invariant = "writes resume within five timeouts after the faults"
 	bearsOneFault      sim.Invariant = "three members go on while one of them has a fault"
 	converges          sim.Invariant = "in the end all members vote, and have the same data"
+	followsPriority    sim.Invariant = "in the end a member with the highest priority leads"
+	sparesClients      sim.Invariant = "a preferred member that keeps failing gets the lead ever more rarely"
 	restsWhenIdle      sim.Invariant = "an idle group writes nothing to its disks"
 	needsMajority      sim.Invariant = "a group without a majority stops"
 	keepsSoundFiles    sim.Invariant = "a member gives up its files only if they are damaged"

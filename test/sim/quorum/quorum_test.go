@@ -29,6 +29,12 @@ func randomGroup(w *sim.World) *group {
 	if g.set.size > 1 && w.OneIn(3) {
 		sim.Pick(w, g.listed()...).flaky = true
 	}
+	if w.OneIn(3) {
+		g.set.probation = sim.Pick[time.Duration](w, 1, 4, 10) * quorum.Beat // short, so that handovers meet faults
+		for _, m := range g.machines {
+			g.drawPriority(m, 0)
+		}
+	}
 	return g
 }
 
@@ -42,6 +48,7 @@ func (g *group) play() {
 	if g.oracle.hasServed() {
 		g.awaitWrite(resumes, 5*g.set.timeout)
 	}
+	g.awaitPreferredLeader()
 	g.converge()
 	switch w.Intn(9) {
 	case 0:
