@@ -23,7 +23,10 @@ func TestChartOfAGroup(t *testing.T) {
 		"quorum.members=5":              {has: []string{"replicas: 5", " cache-sigrun-4.", "pod-name: cache-sigrun-4"}},
 		"quorum.existingSecret=ours":    {has: []string{"secretName: ours"}, lacks: []string{"cache-sigrun-quorum"}},
 		"quorum.spread=preferred":       {has: []string{"kubernetes.io/hostname"}, lacks: []string{required}},
-		"quorum.localPort=0":            {lacks: []string{"name: local"}},
+		"quorum.priorities={0,2}": {has: []string{
+			`priority-0: "0"`, `priority-1: "2"`, `priority-6: "0"`, "name: POD_INDEX", "/config/priority-$(POD_INDEX)",
+		}},
+		"quorum.localPort=0": {lacks: []string{"name: local"}},
 	} {
 		manifests := output(t, render("-f", quorumValues, "--set", values))
 		for _, text := range slices.Concat(c.has, c.lacks) {

@@ -116,6 +116,8 @@ quorum:
   secretKey: secret
   # Connections to this port are never forwarded to the leader. Use it for exporters. 0 disables it.
   localPort: 6380
+  # The quorum-priority of each pod, by ordinal. With [1], pod 0 leads whenever it is healthy. Pods not listed have 0.
+  priorities: []
   # "required" keeps a member pending until it has a node of its own; "preferred" lets members share a node.
   # affinity.podAntiAffinity overrides this value.
   spread: required

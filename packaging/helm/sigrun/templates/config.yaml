@@ -50,6 +50,12 @@ data:
     min-replicas-max-lag {{ .Values.replica.minReplicasMaxLag }}
     {{- end }}
     include /config/sigrun.conf
+  {{- if and .Values.quorum.enabled .Values.quorum.priorities }}
+  {{- /* One file for each pod of the largest group, so that resizing restarts no member. */}}
+  {{- range $i := until 7 }}
+  priority-{{ $i }}: {{ index (concat $.Values.quorum.priorities (list 0 0 0 0 0 0)) $i | quote }}
+  {{- end }}
+  {{- end }}
   replica.conf: |
     replicaof {{ include "sigrun.fullname" . }}-0 6379
     # Until its first sync it is not ready, so its service sends it no reads.

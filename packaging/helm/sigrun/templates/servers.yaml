@@ -45,6 +45,10 @@
 {{- if $secrets.quorum }}
 {{- $_ := set $env "SIGRUN_QUORUM_SECRET_FILE" (print "/secrets/quorum/" $v.quorum.secretKey) }}
 {{- end }}
+{{- $hasPriority := and $v.quorum.enabled $v.quorum.priorities }}
+{{- if $hasPriority }}
+{{- $_ := set $env "SIGRUN_QUORUM_PRIORITY_FILE" "/config/priority-$(POD_INDEX)" }}
+{{- end }}
 {{- if and $v.auth.enabled (eq .role "replica") }}
 {{- $_ := set $env "SIGRUN_PRIMARYAUTH_FILE" (include "sigrun.passwordFile" (list $v.auth $v.replica.replicationUser)) }}
 {{- end }}
@@ -91,6 +95,10 @@ spec:
           args: [/config/{{ .role }}.conf]
           {{- with $env }}
           env:
+            {{- if $hasPriority }}
+            - name: POD_INDEX
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}}
+            {{- end }}
             {{- range $variable, $value := . }}
             - {name: {{ $variable }}, value: {{ quote $value }}}
             {{- end }}
