@@ -118,5 +118,5 @@ func beneath(nc net.Conn) net.Conn {
 	if h, ok := nc.(*limitedConn); ok {
 		nc = h.Conn
 	}
-	return nc
+	return withoutForwardable(nc)
 }

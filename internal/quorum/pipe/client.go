@@ -64,7 +64,7 @@ func (r *Router) divert(nc net.Conn, ln *netio.Listener) {
 	result := c.wait()
 	if result == relayed {
 		r.count(-1, +1)
-		r.startRelay(c.conn, c.leader, c.tenure)
+		r.startRelay(netio.Forwardable(c.conn), c.leader, c.tenure)
 		return
 	}
 	r.count(-1, 0)
@@ -143,7 +143,7 @@ func (c *client) secure() error {
 	ctx, cancel := context.WithTimeout(context.Background(), c.r.handshakeTime)
 	defer cancel()
 	began := clock.Real.Mono()
-	conn := tls.Server(c.socket, config)
+	conn := tls.Server(netio.Forwardable(c.socket), config)
 	err := conn.HandshakeContext(ctx)
 	c.conn = conn
 	c.deadline += clock.Real.Mono() - began

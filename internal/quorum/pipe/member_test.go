@@ -120,11 +120,18 @@ func (g *group) scripted(dial func(*member) *conn) (follower *member, client, le
 
 func (m *member) dial(ctx context.Context, to quorum.Addr) (*tls.Conn, error) {
 	m.dialed.Add(1)
-	nc, err := (&tls.Dialer{Config: m.g.config}).DialContext(ctx, "tcp", to.Link())
+	nc, err := new(net.Dialer).DialContext(ctx, "tcp", to.Link())
 	if err != nil {
 		return nil, err
 	}
-	return nc.(*tls.Conn), nil
+	config := m.g.config.Clone()
+	config.ServerName = to.Host
+	conn := tls.Client(netio.Forwardable(nc), config)
+	if err := conn.HandshakeContext(ctx); err != nil {
+		closeSocket(nc)
+		return nil, err
+	}
+	return conn, nil
 }
 
 func (m *member) lead() *member {

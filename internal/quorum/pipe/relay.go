@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/net/netio"
 )
 
 const (
@@ -19,7 +20,7 @@ const (
 	drainTime = 10 * time.Second
 )
 
-// relay is an open pipe, with a goroutine for each direction.
+// relay is an open pipe that the forwarder has given back, with a goroutine for each direction.
 //
 // It ends by draining: it discards further requests, delivers the remaining replies, and then closes gracefully. Only a
 // broken client makes it close at once.
@@ -37,10 +38,17 @@ type relay struct {
 
 // startRelay takes over both connections. The caller is one of r.tasks, and has counted the client as relayed.
 //
-// Both directions get a new goroutine, because handshakes have made the caller's stack large.
+// A pipe stays on the forwarder's loops until it has to wait for a socket, or to end. It waits for that on a new
+// goroutine, because handshakes have made the caller's stack large.
 func (r *Router) startRelay(client net.Conn, leader *tls.Conn, t *tenure) {
-	p := &relay{client: client, leader: leader, tenure: t}
-	forgetTenure := context.AfterFunc(t.ctx, p.drain)
+	r.tasks.Go(func() {
+		r.forwarder.Forward(t.ctx, client, leader, func() bool { return !t.over.Load() })
+		r.startGoroutines(&relay{client: client, leader: leader, tenure: t})
+	})
+}
+
+func (r *Router) startGoroutines(p *relay) {
+	forgetTenure := context.AfterFunc(p.tenure.ctx, p.drain)
 	forgetRouter := context.AfterFunc(r.ctx, p.abort)
 	finish := func() {
 		if p.running.Add(-1) > 0 {
@@ -86,7 +94,8 @@ func (p *relay) abort() {
 // passRequests copies from the client to the leader.
 func (p *relay) passRequests() {
 	in := newSource(p.client)
-	for {
+	leaderAlive := netio.FlushForwarded(p.leader) == nil
+	for leaderAlive && !p.draining() {
 		requests, err := in.read()
 		if p.draining() || !write(p.leader, requests) {
 			break
@@ -110,7 +119,7 @@ func (p *relay) passRequests() {
 
 // passReplies copies from the leader to the client.
 func (p *relay) passReplies() {
-	clientAlive := p.copyReplies()
+	clientAlive := netio.FlushForwarded(p.client) == nil && p.copyReplies()
 	p.drain()
 	closeSocket(p.leader)
 	if clientAlive {

@@ -79,6 +79,7 @@ type Router struct {
 	handshakeTime time.Duration
 	take          func(net.Conn, *netio.Listener) // r.divert, bound only once
 	dials         chan struct{}                   // a semaphore
+	forwarder     *netio.Forwarder
 	strangers     peer.Pending
 	refusals      peer.Pending
 
@@ -124,6 +125,7 @@ func New(o Options) *Router {
 		opts:          o,
 		handshakeTime: handshakeTime,
 		dials:         make(chan struct{}, maxDials),
+		forwarder:     netio.NewForwarder(max(1, len(o.Net.Loops())/2)),
 		strangers:     peer.Pending{Limit: maxStrangers, Timeout: waitTimeouts * o.Timeout},
 		refusals:      peer.Pending{Limit: maxRefusals, Timeout: drainTime},
 	}

@@ -117,7 +117,7 @@ func closeWrite(conn net.Conn) {
 	if secure, ok := conn.(*tls.Conn); ok {
 		_ = secure.CloseWrite()
 	}
-	if tcp, ok := beneath(conn).(*net.TCPConn); ok {
+	if tcp, ok := beneath(conn).(interface{ CloseWrite() error }); ok {
 		_ = tcp.CloseWrite()
 	}
 }

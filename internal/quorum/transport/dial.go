@@ -9,6 +9,7 @@ import (
 	"net"
 	"strings"
 
+	"sigrun/internal/net/netio"
 	"sigrun/internal/quorum"
 	"sigrun/internal/sys/sockets"
 )
@@ -57,8 +58,11 @@ func (t *Transport) dial(ctx context.Context, to quorum.Addr, k kind) (*tls.Conn
 	if err != nil {
 		return nil, err
 	}
-	if k == kindMessages {
+	switch k {
+	case kindMessages:
 		socket = &bufferedConn{Conn: socket}
+	case kindPipe:
+		socket = netio.Forwardable(socket)
 	}
 	ctx, cancelHandshake := context.WithTimeout(ctx, t.opts.Timeout)
 	defer cancelHandshake()

@@ -1,0 +1,158 @@
+//go:build linux && !portable
+
+package netio
+
+import (
+	"bytes"
+	"crypto/tls"
+	"errors"
+	"net"
+	"os"
+	"sync"
+
+	"golang.org/x/sys/unix"
+
+	"sigrun/internal/sys/sockets"
+)
+
+// Forwardable returns a replacement for nc that a Forwarder can take, also from beneath TLS. It has a CloseWrite
+// method. If nc is no *net.TCPConn, or the system has no epoll, the result is nc.
+func Forwardable(nc net.Conn) net.Conn {
+	if _, ok := nc.(*net.TCPConn); !ok {
+		return nc
+	}
+	return &forwardable{Conn: nc, fd: -1}
+}
+
+// FlushForwarded sends what Forwarder.Forward has left unsent for nc. It blocks like a write.
+func FlushForwarded(nc net.Conn) error {
+	if s := forwardableOf(nc); s != nil {
+		return s.flush()
+	}
+	return nil
+}
+
+// forwardable is a socket that moves from Go's poller to a forwarding loop, and back. On the loop it never blocks, and
+// like secure it keeps what the socket does not take, because TLS cannot resume a write.
+type forwardable struct {
+	net.Conn
+	fd      int   // -1 unless it is on a loop
+	mayRead bool  // the loop allows one read for each event, so none is spent on an empty socket
+	end     error // of the input; the system reports a reset only once
+
+	mu     sync.Mutex // off the loop, the goroutine that reads may write an alert
+	unsent []byte
+}
+
+// forwardableOf returns the socket of nc, or nil if that is of another kind.
+func forwardableOf(nc net.Conn) *forwardable {
+	if t, ok := nc.(*tls.Conn); ok {
+		nc = t.NetConn()
+	}
+	s, _ := nc.(*forwardable)
+	return s
+}
+
+// withoutForwardable undoes Forwardable.
+func withoutForwardable(nc net.Conn) net.Conn {
+	if s, ok := nc.(*forwardable); ok {
+		return s.Conn
+	}
+	return nc
+}
+
+// leavePoller reports whether it has succeeded. s may be nil. Go's poller would wake a thread for each packet, and lets
+// go of a descriptor only when that is closed.
+func (s *forwardable) leavePoller() bool {
+	if s == nil {
+		return false
+	}
+	fd, err := sockets.Duplicate(s.Conn.(rawSocket))
+	if err != nil {
+		return false
+	}
+	_ = s.Conn.Close() // the duplicate keeps the socket open
+	s.fd = fd
+	return true
+}
+
+// rejoinPoller follows leavePoller. It cannot fail, because unlike net.FileConn it needs no further descriptor.
+func (s *forwardable) rejoinPoller() {
+	s.Conn, s.fd = fileConn{os.NewFile(uintptr(s.fd), "socket"), s.LocalAddr(), s.RemoteAddr()}, -1
+}
+
+// Read implements net.Conn.
+func (s *forwardable) Read(b []byte) (n int, err error) {
+	switch {
+	case s.end != nil:
+		return 0, s.end
+	case s.fd < 0:
+		return s.Conn.Read(b)
+	case s.mayRead:
+		s.mayRead = false
+		n, s.end = readRaw(s.fd, b)
+	}
+	if n == 0 && s.end == nil {
+		return 0, errLater
+	}
+	return n, s.end
+}
+
+// Write implements net.Conn.
+func (s *forwardable) Write(b []byte) (int, error) {
+	if s.fd >= 0 {
+		s.sendOrKeep(b)
+		return len(b), nil
+	}
+	if err := s.flush(); err != nil {
+		return 0, err
+	}
+	return s.Conn.Write(b)
+}
+
+func (s *forwardable) flush() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.unsent) == 0 {
+		return nil
+	}
+	n, err := s.Conn.Write(s.unsent)
+	s.unsent = bytes.Clone(s.unsent[n:]) // which frees the buffer
+	return err
+}
+
+func (s *forwardable) sendOrKeep(b []byte) {
+	sent := 0
+	if len(s.unsent) == 0 {
+		sent, _, _ = writeRaw(s.fd, b) // after an error, the write of the rest fails too
+	}
+	s.unsent = append(s.unsent, b[sent:]...)
+}
+
+// CloseWrite ends the sending side.
+func (s *forwardable) CloseWrite() error {
+	raw, err := s.Conn.(rawSocket).SyscallConn()
+	if err != nil {
+		return err
+	}
+	closed := raw.Control(func(fd uintptr) { err = unix.Shutdown(int(fd), unix.SHUT_WR) })
+	return errors.Join(closed, err)
+}
+
+// fileConn is a net.Conn over the descriptor of a socket.
+type fileConn struct {
+	*os.File
+	local, remote net.Addr
+}
+
+func (c fileConn) LocalAddr() net.Addr  { return c.local }
+func (c fileConn) RemoteAddr() net.Addr { return c.remote }
+
+// Read reports a deadline as a net.Error, or TLS would take it for the end of the connection.
+func (c fileConn) Read(b []byte) (int, error) {
+	n, err := c.File.Read(b)
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		err = os.ErrDeadlineExceeded
+	}
+	return n, err
+}
