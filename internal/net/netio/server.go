@@ -31,6 +31,7 @@ type Server struct {
 	maximum  atomic.Int32 // bound of active
 	fixed    atomic.Bool  // active follows maximum, not the load
 	cronNs   atomic.Int64
+	wakeAt   atomic.Int64 // when KeepAwake next wakes a loop, by the clock's Mono
 	shakes   *handshake.Limiter
 
 	mu        sync.Mutex // guards what follows
@@ -93,6 +94,19 @@ func (s *Server) SetFixed(fixed bool) { s.fixed.Store(fixed) }
 // SetCronEvery changes the period of Handler.Cron.
 func (s *Server) SetCronEvery(d time.Duration) {
 	s.cronNs.Store(int64(max(d, time.Millisecond)))
+}
+
+// keepAwakeEvery is how often KeepAwake wakes a loop, in nanoseconds. A loop keeps its processor for twice as long.
+const keepAwakeEvery = 50e6
+
+// KeepAwake is for steady work outside of the loops that often waits. It has a loop keep its Go processor as if
+// requests were arriving, so that Go's monitor thread does not start polling anew after each wait; see sleeper. Any
+// goroutine may call it, however often.
+func (s *Server) KeepAwake() {
+	if now := s.opts.Clock.Mono(); now >= s.wakeAt.Load() {
+		s.wakeAt.Store(now + keepAwakeEvery)
+		s.loops[0].postCall(func(*Loop) {})
+	}
 }
 
 // NumConns is the number of open connections.

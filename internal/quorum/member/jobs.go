@@ -201,6 +201,7 @@ const maxKeptBuffer = 256 << 10
 var errUnfinishedUnit = errors.New("an entry ends within a command")
 
 func (j *jobs) apply(parts [][]byte) quorum.Result {
+	j.d.Net.KeepAwake()
 	effects := parts[0]
 	if len(parts) > 1 {
 		effects = j.join(parts)
