@@ -149,7 +149,9 @@ func (s *site) commit(e *effect) {
 	if isClients := e.kind == addKeys || e.kind == expireKey; isClients && !before.serves(e.slot) {
 		c.w.Failf(oneOwner, "%v has changed slot %d, which its log does not give it", s, usedSlots[e.slot])
 	}
-	readmitted := before.record.Recovered && !s.committed.record.Recovered && s.committed.record.Shard != 0
+	foundsAnew := s.isLost && before.record.Map == nil && s.committed.record.Shard == shards.Home
+	wasOutside := before.record.Recovered || foundsAnew
+	readmitted := wasOutside && !s.committed.record.Recovered && s.committed.record.Shard != 0
 	step := &before.record.Step
 	if e.kind == flushAll && step.Phase == shards.Released {
 		s.flushedMove = step.Number

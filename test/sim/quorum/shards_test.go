@@ -190,6 +190,11 @@ func (c *cluster) runOperator() {
 		}
 	}
 	home, other := c.sites[0].leader(), sim.Pick(w, c.sites[1:]...)
+	// If the only shard is recovered to a time before it had a record, no cluster is left.
+	isShard := func(s *site) bool { return s.committed.record.Shard != 0 }
+	if home != nil && home.data.record.Map == nil && !slices.ContainsFunc(c.sites, isShard) {
+		home.after(0, func() { home.step(func() { c.logRequest("found", home.machine.Add(nil)) }) })
+	}
 	if home == nil || c.isAtRest || home.data.record.Map == nil {
 		return
 	}
