@@ -266,11 +266,14 @@ RACE_SKIP := GoBothWays|Flips|TestRecall
 RACE_CLUSTERS := '^Test(TLS|FailedMigrations|Handover|KeysLeftBehind|DirtySlots|SearchAnswersLikeOneServer)$$'
 # The searches that run beside writes, in the test's own process.
 RACE_SEARCHES := '^Test(SearchesSeeWholeTransactions|NoAnswerDuringALoad)$$'
+# Clusters of groups: moves, failovers, messages, settings and searches.
+RACE_SHARDS := 'ClusterGrows|DuringMoves|MovingSlot|CancelsAMove|AllShards|OfTheHome|SpanTheShards|ColdValuesMove'
 race: export CGO_ENABLED = 1
 race: peers ## run tests under the race detector
 	@test/needs race
 	$(GO_TEST) -timeout 30m -race -skip '($(RACE_SKIP)|$(FLEET_TESTS))$$' $(RACE_PKGS)
 	$(GO_TEST) -timeout 30m -race -run $(RACE_CLUSTERS) ./test/e2e/cluster
+	$(GO_TEST) -timeout 30m -race -run $(RACE_SHARDS) ./test/e2e/quorum
 	$(GO_TEST) -timeout 30m -race -run $(RACE_SEARCHES) ./internal/module/search/searchcmd
 	$(CLIENTS_TEST) -timeout 30m -race . ./embedded
 
@@ -326,7 +329,7 @@ kubernetes: ## run the Helm chart on a real Kubernetes node; TESTFLAGS='-run Tes
 		-exec '"$(CURDIR)/packaging/kubernetes/node"' ./kubernetes $(TESTFLAGS)
 
 sim: ## simulate fleets with SEEDS (10000) seeds; SEED=n prints the trace of one
-	$(GO_TEST) -timeout 120m -v -run '^Test(Fleets|Groups|Locks|Migrations)$$' ./test/sim/*/ \
+	$(GO_TEST) -timeout 120m -v -run '^Test(Fleets|Groups|Shards|Locks|Migrations)$$' ./test/sim/*/ \
 		-seeds $(SEEDS) $(if $(SEED),-seed $(SEED))
 
 # By default Go spends up to a minute minimizing each interesting input, hence -fuzzminimizetime.
