@@ -102,9 +102,14 @@ func (m *Machine) closeMove() {
 	}
 	// A target that knows the source's new group no longer listens to the old one, which may have released.
 	sourceIsGone := source.Recovering && targetSays != nil && targetSays.MapVersion >= source.Since
+	targetIs := func(phase Phase) bool { return targetSays != nil && targetSays.Step.is(phase, move) }
+	// A recovered target takes no step of its own.
+	isStranded := hasDecided(Released) && target.Recovering && targetSays != nil
 	switch {
-	case targetSays != nil && targetSays.Step.is(Owned, move), hasDecided(Released) && target.Recovering:
+	case targetIs(Owned), isStranded && targetIs(Ready):
 		m.completeMove(move)
+	case isStranded:
+		m.abandonMove(move, "the target has lost its copy")
 	case hasDecided(Cancelled):
 		m.abandonMove(move, sourceSays.Step.Reason)
 	case sourceIsGone:

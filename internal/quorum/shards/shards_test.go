@@ -2,6 +2,7 @@ package shards
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -91,6 +92,37 @@ func TestMovesTakeTheirSizeAndHalveAfterAFailure(t *testing.T) {
 		}
 		home.at.Now += maxRetryPause
 		home.Advance()
+	}
+}
+
+func TestLastCopyOutlastsALostTarget(t *testing.T) {
+	for name, keepsCopy := range map[string]bool{"recovered before its import": false, "recovered when ready": true} {
+		t.Run(name, func(t *testing.T) {
+			home, target := homeOfTwo(t, 1<<20)
+			move := *home.Exporting()
+			target.Heard(NewStatus(home.record, home.at.Self, 1, nil))
+			survivor := target.Advance()
+			if err := errors.Join(target.BeginImport(&move), target.EndImport(move.Number)); err != nil {
+				t.Fatal(err)
+			}
+			if keepsCopy {
+				survivor = target.Advance()
+			}
+			home.CaughtUp(move.Number)
+			home.TargetReady(move.Number, false)
+
+			target = newMachine("other", survivor.AfterRecovery())
+			target.at.Self.Group = "recovered"
+			for seq := range uint64(3) {
+				_ = home.Replied(2, NewStatus(target.Advance(), target.at.Self, seq, nil))
+				target.Heard(NewStatus(home.Advance(), home.at.Self, 2+seq, nil))
+			}
+			atHome := home.record.Served().Overlaps(&move.Slots)
+			atTarget := target.Advance().Served().Overlaps(&move.Slots)
+			if atHome == keepsCopy || atTarget != keepsCopy {
+				t.Errorf("the source serves the slots: %v; the target does: %v", atHome, atTarget)
+			}
+		})
 	}
 }
 

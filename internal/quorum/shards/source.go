@@ -77,7 +77,25 @@ func (m *Machine) cancel(reason string) {
 	m.change(func(r *Record) { r.Step = Step{Move: move, Phase: Cancelled, Reason: reason} })
 }
 
+// revokeRelease serves released slots again if the home has closed their move in the source's favour. The home does
+// that only if the target's group is gone, and its keys with it. So the source has the last copy.
+func (m *Machine) revokeRelease() {
+	r := m.record
+	move := r.Step.Move
+	if r.Step.Phase != Released || r.Recovered || !r.Map.hasClosed(&move) {
+		return
+	}
+	if r.Map.Shard(r.Shard).Slots.Overlaps(&move.Slots) {
+		const reason = "the target has lost its copy"
+		m.noticef("Took back the slots of move %s: %s.", move.describe(), reason)
+		m.change(func(r *Record) {
+			r.Slots, r.Step = *r.Slots.Union(&move.Slots), Step{Move: move, Phase: Cancelled, Reason: reason}
+		})
+	}
+}
+
 func (m *Machine) advanceSource() {
+	m.revokeRelease()
 	r := m.record
 	isUndecided := r.Shard != 0 && !r.Recovered && r.Map.Move.Source == r.Shard && r.Step.Number < r.Map.Move.Number
 	switch {

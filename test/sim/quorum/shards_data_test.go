@@ -157,9 +157,11 @@ func (s *site) commit(e *effect) {
 		s.flushedMove = step.Number
 	}
 	for slot, keys := range s.committed.keys {
-		wasFlushed := readmitted && step.Number == s.flushedMove && step.Slots.Has(usedSlots[slot]) && keys == ""
+		isBack := step.Phase == shards.Released && !before.serves(slot) && s.committed.serves(slot)
+		isRegained := readmitted || isBack
+		wasFlushed := isRegained && step.Number == s.flushedMove && step.Slots.Has(usedSlots[slot]) && keys == ""
 		changed := e.kind <= flushAll && before.serves(slot) || wasFlushed && s.committed.serves(slot)
-		startsOver := readmitted && s.committed.serves(slot) && c.mayHaveLost(slot)
+		startsOver := isRegained && s.committed.serves(slot) && c.mayHaveLost(slot)
 		if (changed || startsOver) && keys != c.truth(slot) {
 			c.versions[slot] = append(c.versions[slot], keys)
 		}

@@ -424,6 +424,7 @@ var shardSituations = []string{
 	"importing", "ready", "owned", "dropped", "released", "cancelled", "answer about a slot", "flush refused",
 	"add", "remove", "assign", "replace", "has joined", "is removed from", "recovered with a loss",
 	"recovered without a loss", "goes on from version", "has admitted this group", "served without the home",
+	"Took back the slots",
 }
 
 func TestShards(t *testing.T) {
