@@ -1,6 +1,7 @@
 package clock
 
 import (
+	"context"
 	"slices"
 	"sync"
 	"time"
@@ -62,3 +63,14 @@ func NewTimer(d time.Duration) *time.Timer { return time.NewTimer(d) }
 
 // Sleep pauses for d of real time.
 func Sleep(d time.Duration) { time.Sleep(d) }
+
+// SleepContext reports whether d has passed before ctx has ended.
+func SleepContext(ctx context.Context, d time.Duration) bool {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-ctx.Done():
+	case <-timer.C:
+	}
+	return ctx.Err() == nil
+}

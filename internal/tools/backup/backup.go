@@ -40,7 +40,7 @@ func (j Job) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return j.prune(ctx, b)
+	return j.prune(ctx, b, 0)
 }
 
 func (j Job) name() string { return cmp.Or(j.Name, defaultName(j.Source)) }
@@ -134,11 +134,11 @@ func writeShard(
 	})
 }
 
-func (j Job) prune(ctx context.Context, newest *archive.Backup) error {
+func (j Job) prune(ctx context.Context, newest *archive.Backup, span time.Duration) error {
 	if j.Keep == 0 {
 		return nil
 	}
-	pruned, err := newest.Prune(ctx, j.Keep, j.Out.Meter("Checking the backups to keep", report.Bytes, 0))
+	pruned, err := newest.Prune(ctx, j.Keep, span, j.Out.Meter("Checking the backups to keep", report.Bytes, 0))
 	for _, b := range pruned.Damaged {
 		j.Out.Warn("%s does not count toward --keep, because it is %v", b.ID, b.Problem)
 	}

@@ -3,6 +3,7 @@ package backup
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"maps"
 	"slices"
@@ -33,6 +34,9 @@ type follower struct {
 	streams  map[int]*stream // by the number of the shard
 	wanted   peer.Signal     // a stream may have no base
 	recorded peer.Signal     // the shards may have changed
+
+	mapVersion     int64 // of the cluster's newest map so far
+	hasBase, isDue bool  // whether the store has any base, and whether it needs a new one
 }
 
 // stream is the archiver of one shard.
@@ -82,10 +86,14 @@ func (f *follower) current() shards.Seed {
 
 // followShards starts an archiver for each new shard, and stops those of the shards that have left the cluster.
 func (f *follower) followShards(ctx context.Context) error {
-	sources, err := f.current().Groups(ctx)
+	sources, version, err := f.current().Groups(ctx)
 	if err != nil {
 		return err
 	}
+	if version < f.mapVersion { // the shards that it leaves out still need their archivers
+		return fmt.Errorf("%s has lost the cluster's map; see its INFO shards", f.current().Addr)
+	}
+	f.mapVersion = version
 	if len(sources) <= 1 {
 		only := f.Source
 		only.Alone = true
@@ -93,6 +101,7 @@ func (f *follower) followShards(ctx context.Context) error {
 	}
 	for number, s := range f.streams {
 		if _, stays := sources[number]; !stays {
+			f.Out.Say("Shard %d has left the cluster.", number)
 			s.stop()
 			delete(f.streams, number)
 			err = errors.Join(err, <-s.ended)
@@ -169,43 +178,54 @@ func (s *stream) needsBase(from archive.Position, id string) bool {
 
 // run follows the shards and takes bases until ctx ends. If the store has no base, a first failure is returned.
 func (f *follower) run(ctx context.Context) error {
-	schedule, again := clock.NewTimer(f.interval), clock.NewTimer(longestRetry)
+	schedule := clock.NewTimer(f.interval)
 	defer schedule.Stop()
-	defer again.Stop()
-	again.Stop()
-	hasBase := len(f.earlier.periods) > 0
-	if hasBase {
+	f.hasBase = len(f.earlier.periods) > 0
+	if f.hasBase {
 		newest := f.earlier.periods[len(f.earlier.periods)-1].Base.Time
 		schedule.Reset(f.interval - max(time.UnixMicro(f.Out.Clock.Wall()).Sub(newest), 0))
 	}
-	for isDue, delay, recorded := false, firstRetry, f.recorded; ; {
+	// A server that keeps overrunning its backlog must not also be made to take one snapshot after another.
+	for rest := firstRetry; ; {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-recorded:
-		case <-again.C:
+		case <-f.recorded:
 		case <-f.wanted:
-			isDue = true
+			f.isDue = true
 		case <-schedule.C:
-			isDue = true
-		}
-		err := f.followShards(ctx)
-		isDue = f.takeWish() || isDue
-		if err == nil && isDue {
+			f.isDue, rest = true, firstRetry
 			schedule.Reset(f.interval)
+		}
+		tookBase, err := f.catchUp(ctx)
+		if err != nil {
+			return err
+		}
+		if tookBase {
+			clock.SleepContext(ctx, min(rest, f.interval/2))
+			rest = min(2*rest, f.interval)
+		}
+	}
+}
+
+// catchUp follows the present shards, and takes a base if one is due. It tries again until it succeeds or ctx ends.
+func (f *follower) catchUp(ctx context.Context) (tookBase bool, err error) {
+	for delay := firstRetry; ; delay = min(2*delay, longestRetry) {
+		err := f.followShards(ctx)
+		f.isDue = f.takeWish() || f.isDue
+		if err == nil && f.isDue {
 			err = f.takeBase(ctx)
-			hasBase = hasBase || err == nil
+			tookBase = err == nil
 		}
 		switch {
 		case err == nil || ctx.Err() != nil:
-			isDue, delay, recorded = false, firstRetry, f.recorded
-		case !hasBase:
-			return err
-		default:
-			f.Out.Warn("backup failed, retrying in %v: %v", delay, err)
-			again.Reset(delay)
-			delay, recorded = min(2*delay, longestRetry), nil // the records of busy moves must not shorten the delay
+			f.isDue, f.hasBase = false, f.hasBase || tookBase
+			return tookBase, nil
+		case !f.hasBase:
+			return false, err
 		}
+		f.Out.Warn("backup failed, retrying in %v: %v", delay, err)
+		clock.SleepContext(ctx, delay)
 	}
 }
 
@@ -234,7 +254,9 @@ func (f *follower) takeBase(ctx context.Context) error {
 			s.base.Store(&b.Shards[i].Position)
 		}
 	}
-	if err := job.prune(ctx, b); err != nil && ctx.Err() == nil {
+	// The bases that fill gaps must not push out those of the schedule.
+	span := time.Duration(f.Keep-1) * f.interval
+	if err := job.prune(ctx, b, span); err != nil && ctx.Err() == nil {
 		f.Out.Warn("%v", err)
 	}
 	return nil

@@ -99,7 +99,7 @@ func describePeriods(text io.Writer, subject string, periods []archive.Period) {
 	for i, p := range periods {
 		first, last := p.Times()
 		isPart := slices.ContainsFunc(periods[:i], func(earlier archive.Period) bool { return earlier.End == p.End })
-		if isPart || first == 0 {
+		if isPart || first == last {
 			continue
 		}
 		ending := ".\n"

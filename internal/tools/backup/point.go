@@ -51,6 +51,9 @@ func (s Selection) At(ctx context.Context, point Point, use func(context.Context
 	if err != nil {
 		return fmt.Errorf("cannot restore to %v: %w\nNothing has changed.\n%s", point, err, h.summary())
 	}
+	if err := s.reportEnds(ctx, parts); err != nil {
+		return err
+	}
 	temporary, discard, err := s.Loader().Temporary(ctx)
 	if err != nil {
 		return err
@@ -63,6 +66,26 @@ func (s Selection) At(ctx context.Context, point Point, use func(context.Context
 	return use(ctx, b)
 }
 
+// reportEnds says how far the parts of a cluster reach. They can differ by any time if one shard's archive ends early.
+func (s Selection) reportEnds(ctx context.Context, parts []*archive.Part) error {
+	var ends []int64
+	for _, p := range parts {
+		end, err := p.LastTimestamp(ctx)
+		if err != nil {
+			return err
+		}
+		if p.IsShortened {
+			s.Out.Warn("shard %d has to end at %s, without its later writes: it then took part in a move of slots "+
+				"that another shard's part does not reach", p.ShardNumber(), report.Time(end))
+		}
+		ends = append(ends, end)
+	}
+	if len(parts) > 1 {
+		s.Out.Say("The shards end between %s and %s.", report.Time(slices.Min(ends)), report.Time(slices.Max(ends)))
+	}
+	return nil
+}
+
 // replay makes a backup that has a shard for each part.
 func (s Selection) replay(ctx context.Context, to store.Store, parts []*archive.Part) (*archive.Backup, error) {
 	b, err := archive.Begin(ctx, to, parts[0].Base.Name, parts[0].Base.Time)
@@ -71,9 +94,6 @@ func (s Selection) replay(ctx context.Context, to store.Store, parts []*archive.
 	}
 	b.ID, b.Shards = parts[0].End.String(), make([]archive.Shard, len(parts))
 	for i, p := range parts {
-		if p.IsShortened {
-			s.Out.Say("Shard %d ends a little earlier, because slots were moving.", p.ShardNumber())
-		}
 		err := s.Loader().Replay(ctx, p.Period, hashslot.All().Without(&p.Slots), func(c *remote.Conn) error {
 			return c.Snapshot(ctx, func(file io.Reader) error {
 				return writeShard(ctx, b, i, file, &shards.Shard{Conn: c}, s.Out.Meter("Saving", report.Keys, 0))

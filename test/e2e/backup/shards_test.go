@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -160,7 +159,7 @@ func TestLostShardComesBackFromItsBackup(test *testing.T) {
 
 	lost := s.Groups[2].Members[0]
 	lost.Kill()
-	testkit.NoError(t, os.RemoveAll(lost.Dir))
+	lost.Wipe()
 	t.restore("--shard", "2", "--dir", lost.Dir).ends(1, "has no shard 2")
 	t.restore("--shard", "3", "--dir", lost.Dir).ends(0, "")
 	lost.Restart()
@@ -251,4 +250,19 @@ func (t *tool) awaitRestorable(s *harness.Shards) {
 		s.Leader(i).Run("SET %s v", key)
 		t.awaitArchived(key)
 	}
+}
+
+func TestArchiverOutlastsALostHome(test *testing.T) {
+	testkit.Slow(test)
+	t := newTool(test)
+	s := startHome(t)
+	s.Add(1)
+	archiver := t.followAnew(s.Home().Addr)
+	home := s.Groups[0].Members[0]
+	home.Kill()
+	home.Wipe()
+	home.Restart()
+	archiver.await("has lost the cluster's map", 1)
+	s.Leader(1).Expect("+OK", "SET", "a", "later")
+	t.awaitArchived("a")
 }

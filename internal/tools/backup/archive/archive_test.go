@@ -56,9 +56,23 @@ func take(t *testing.T, s store.Store, keys int64) *Backup {
 
 func prune(t *testing.T, b *Backup, keep int) Pruned {
 	t.Helper()
-	p, err := b.Prune(t.Context(), keep, io.Discard)
+	p, err := b.Prune(t.Context(), keep, 0, io.Discard)
 	testkit.NoError(t, err)
 	return p
+}
+
+func TestExtraBackupsDoNotShortenTheSpan(t *testing.T) {
+	s, now := store.Folder{FS: vfs.OS(""), Path: t.TempDir()}, time.Now()
+	var newest *Backup
+	for _, age := range []time.Duration{73, 49, 25, 3, 2, 1, 0} {
+		var err error
+		newest, err = tryTake(t, s, "main", now.Add(-age*time.Hour), 1)
+		testkit.NoError(t, err)
+	}
+	p, err := newest.Prune(t.Context(), 3, 48*time.Hour, io.Discard)
+	if err != nil || len(p.Removed) != 1 || now.Sub(p.Removed[0].Time) < 72*time.Hour {
+		t.Errorf("removed %v, with the error %v", p.Removed, err)
+	}
 }
 
 // good returns the backups whose data comes back.
@@ -109,7 +123,7 @@ func TestFailureOrCrashAtEachStep(t *testing.T) {
 			return vfs.Fault{Err: syscall.ENOSPC}
 		})
 		if b, err := tryTake(t, folderIn(faulty), "main", time.Now(), 1); err == nil {
-			_, _ = b.Prune(t.Context(), 1, io.Discard)
+			_, _ = b.Prune(t.Context(), 1, 0, io.Discard)
 			if !slices.Contains(ids(good(t, folderIn(disk.CrashClone(chance)))), b.ID) {
 				t.Fatalf("step %d: a committed backup is not durable", step)
 			}
@@ -184,7 +198,7 @@ func TestRunsAtOnceLeaveABackup(t *testing.T) {
 			testkit.NoError(t, err)
 			runs.Go(func() {
 				err := errors.Join(write(t, b, 1), b.Commit(t.Context(), io.Discard))
-				if _, pruning := b.Prune(t.Context(), 1, io.Discard); err != nil || pruning != nil {
+				if _, pruning := b.Prune(t.Context(), 1, 0, io.Discard); err != nil || pruning != nil {
 					t.Error(err, pruning)
 				}
 			})

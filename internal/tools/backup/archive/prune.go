@@ -44,16 +44,20 @@ func (b *Backup) Shrunk(later ...*Backup) bool {
 }
 
 // Prune removes the backups of b's name that are older than the newest keep good ones, and abandoned ones of any name.
-// The segments that precede all remaining backups go too.
-// b has just been committed, and keep is positive. The result holds even after an error.
+// The segments that precede all remaining backups go too. Further backups stay if they are needed to reach back for
+// span. b has just been committed, and keep is positive. The result holds even after an error.
 //
 // A backup is good if its checksums match now, so Prune reads those that it keeps. progress is as for Check.
-func (b *Backup) Prune(ctx context.Context, keep int, progress io.Writer) (p Pruned, err error) {
+func (b *Backup) Prune(ctx context.Context, keep int, span time.Duration, progress io.Writer) (p Pruned, err error) {
 	all, err := List(ctx, b.store)
 	if err != nil {
 		return p, err
 	}
 	series := slices.DeleteFunc(slices.Clone(all), func(o *Backup) bool { return o.Name != b.Name })
+	inSpan := slices.DeleteFunc(slices.Clone(series), func(o *Backup) bool { return b.Time.Sub(o.Time) >= span })
+	if span > 0 {
+		keep = max(keep, len(inSpan)+1)
+	}
 	surplus, err := p.surplus(series, keep, func(o *Backup) error {
 		if o.ID == b.ID { // Commit has read it
 			return o.Problem

@@ -95,7 +95,7 @@ func (a *Archiver) Run(ctx context.Context) error {
 // reconnect tries the source and the members of its group in turn. It returns nil when ctx ends.
 func (a *Archiver) reconnect(ctx context.Context) *remote.Feed {
 	var warned []string
-	for i := 0; sleep(ctx, reconnectDelay); i++ {
+	for i := 0; clock.SleepContext(ctx, reconnectDelay); i++ {
 		if a.cutter.queue.size() > queueLimit/2 {
 			continue
 		}
@@ -211,15 +211,4 @@ func (a *Archiver) read(ctx context.Context, feed *remote.Feed) error {
 			return errQueueFull
 		}
 	}
-}
-
-// sleep reports whether d has passed before ctx has ended.
-func sleep(ctx context.Context, d time.Duration) bool {
-	timer := clock.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-	case <-timer.C:
-	}
-	return ctx.Err() == nil
 }

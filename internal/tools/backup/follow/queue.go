@@ -124,7 +124,7 @@ func (q *queue) store(ctx context.Context, u upload) bool {
 		case err != nil && failures == 0:
 			q.out.Warn("cannot store a segment, trying again until it works: %v", err)
 		}
-		if err == nil || !sleep(ctx, retryDelay) {
+		if err == nil || !clock.SleepContext(ctx, retryDelay) {
 			return err == nil
 		}
 	}

@@ -42,20 +42,20 @@ func leaders(info client.Info) map[int]string {
 	return all
 }
 
-// Groups returns a seed for each shard of the seed's cluster of groups, by the shard's number. Each stands Alone. It is
-// empty for any other kind of server.
-func (seed Seed) Groups(ctx context.Context) (map[int]Seed, error) {
+// Groups returns a seed for each shard of the seed's cluster of groups, by the shard's number. Each stands Alone.
+// version is that of the cluster's map. For any other kind of server, there are no seeds and the version is 0.
+func (seed Seed) Groups(ctx context.Context) (groups map[int]Seed, version int64, err error) {
 	seed.Alone = true
 	set, err := seed.Find(ctx)
 	if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
 	set.Close()
-	groups := map[int]Seed{}
+	groups = map[int]Seed{}
 	for number, addr := range leaders(set[0].Info) {
 		groups[number] = Seed{Endpoint: seed.at(addr, ""), Timeout: seed.Timeout, Alone: true}
 	}
-	return groups, nil
+	return groups, set[0].Info.Int("shard_map_version"), nil
 }
 
 // askGroups returns all shards that a member's INFO names, in the order of their numbers. Each tells its slots itself.
