@@ -90,8 +90,11 @@ func (s *Server) migrateOptions(outgoing *migratecmd.Outgoing) migratecmd.Option
 		Pool: &s.migrations, Outgoing: outgoing, Logf: s.opt.Logf,
 	}
 	o.Confirm = func(c *command.Ctx) (func(func() bool) bool, error) { return s.group.Confirm(c) }
-	if s.opt.inCluster() {
+	switch {
+	case s.opt.inCluster():
 		o.HoldWrites = func(slot int) func() { return s.slots.Router.HoldWrites(slot) }
+	case s.opt.Config.Bool(config.ClusterEnabled):
+		o.HoldWrites = func(slot int) func() { return s.sharding.HoldWrites(slot) }
 	}
 	return o
 }

@@ -115,7 +115,7 @@ var slotCommands = map[string]func(*slots.Service, *command.Ctx) error{
 // slotKeeper is the part of slots.Service that keyCommands need.
 type slotKeeper interface {
 	View() *topology.View
-	Deleted(slot int) bool
+	Uncounted(slot int) bool
 }
 
 // keyCommands are the commands that only look at the keys in slots.

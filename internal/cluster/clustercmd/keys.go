@@ -26,7 +26,7 @@ func keySlot(c *command.Ctx) error {
 
 // keysIn returns the number of keys that a slot has in the selected database.
 func keysIn(s slotKeeper, c *command.Ctx, slot int) int {
-	if s.Deleted(slot) {
+	if s.Uncounted(slot) {
 		return 0
 	}
 	return c.Tx.HashSlots().Len(slot)

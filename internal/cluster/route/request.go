@@ -105,6 +105,16 @@ func (q request) writesAnywhere() bool {
 	return false
 }
 
+// flushes reports whether a command empties a database.
+func (q request) flushes() bool {
+	for spec := range q.commands {
+		if spec.Name == "flushall" || spec.Name == "flushdb" {
+			return true
+		}
+	}
+	return false
+}
+
 // mayUse reports whether a request in slot may read or change keys in some slots.
 func (q request) mayUse(slots *hashslot.SlotSet, slot int) bool {
 	for spec := range q.commands {

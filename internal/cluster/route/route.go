@@ -56,9 +56,10 @@ type Router struct {
 	alone  bool             // this shard of the cluster has all slots, and none is moving
 	paused bool             // now.Paused is not empty
 	holds  bool             // now.Held is not empty
+	awaits bool             // now.Awaited is not empty
 
-	sending    [hashslot.Slots]atomic.Bool // see HoldWrites
-	sendingAny atomic.Int32                // how many MIGRATE commands are under way
+	sending    [hashslot.Slots]atomic.Int32 // see HoldWrites
+	sendingAny atomic.Int32                 // how many MIGRATE commands are under way
 	movePause  movePause
 }
 
@@ -72,7 +73,7 @@ func (r *Router) Set(w *exec.Worker, now State) {
 	}
 	before, v := r.now.View, now.View
 	r.now = now
-	r.paused, r.holds = !now.Paused.Empty(), !now.Held.Empty()
+	r.paused, r.holds, r.awaits = !now.Paused.Empty(), !now.Held.Empty(), !now.Awaited.Empty()
 
 	r.plain = hashslot.SlotSet{}
 	if !v.Down {
@@ -101,14 +102,22 @@ func (r *Router) Set(w *exec.Worker, now State) {
 func (r *Router) HoldWrites(slot int) (release func()) {
 	r.sendingAny.Add(1)
 	r.movePause.moves.Add(1)
-	if held := r.sending[slot].Swap(true); held {
-		return func() { r.sendingAny.Add(-1) }
-	}
+	r.sending[slot].Add(1)
 	return func() {
-		r.sending[slot].Store(false)
+		r.sending[slot].Add(-1)
 		r.sendingAny.Add(-1)
 		r.engine.State.Changed()
 	}
+}
+
+// IsSending reports whether a MIGRATE has yet to delete the keys that it sends from one of some slots.
+func (r *Router) IsSending(slots *hashslot.SlotSet) bool {
+	for slot := range slots.All() {
+		if r.sending[slot].Load() > 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // CrossSlot reports whether a command may use keys of several slots. The caller holds a gate.
@@ -137,6 +146,9 @@ func (r *Router) check(a *admission.Request) error {
 	case slot != admission.NoSlot && !r.plain.Has(slot):
 		err = r.locate(q, slot)
 	}
+	if err == nil && r.awaits && !a.InScript && !q.queues() && q.flushes() {
+		err = r.awaitDecision(q)
+	}
 
 	switch {
 	case a.InScript:
@@ -151,11 +163,9 @@ func (r *Router) check(a *admission.Request) error {
 func (r *Router) locate(q request, slot int) error {
 	v, s := r.now.View, q.Session
 	me, owner := v.Myself, v.Owner(slot)
-	switch isAwaited := r.now.Awaited.Has(slot); {
-	case isAwaited && r.now.Overdue:
-		return ErrSlotMoving
-	case isAwaited:
-		return q.Pause()
+	switch {
+	case r.now.Awaited.Has(slot):
+		return r.awaitDecision(q)
 	case owner == nil:
 		return errUnserved
 	}
@@ -181,6 +191,14 @@ func (r *Router) locate(q request, slot int) error {
 		return nil
 	}
 	return r.redirection("MOVED", slot, owner, s)
+}
+
+// awaitDecision holds a request back until the source of the awaited slots has decided their move.
+func (r *Router) awaitDecision(q request) error {
+	if r.now.Overdue {
+		return ErrSlotMoving
+	}
+	return q.Pause()
 }
 
 // whileDown returns nil if the request may run although the cluster is down.
@@ -246,7 +264,7 @@ func (r *Router) mustWait(q request, slot int) bool {
 	if q.writesAnywhere() {
 		return true
 	}
-	return slot != admission.NoSlot && (leaseOver || r.now.Paused.Has(slot) || r.sending[slot].Load())
+	return slot != admission.NoSlot && (leaseOver || r.now.Paused.Has(slot) || r.sending[slot].Load() > 0)
 }
 
 // inScript turns the verdict on a command of a script into the script's error. A script that has to

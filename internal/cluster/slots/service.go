@@ -129,8 +129,8 @@ func (s *Service) CountKeys(w *exec.Worker, slot int) int64 {
 	return 0
 }
 
-// Deleted reports whether the keys of a slot are as good as deleted. The caller holds a gate.
-func (s *Service) Deleted(slot int) bool { return s.stepper.Dirty.Condemned(slot) }
+// Uncounted reports whether the keys of a slot are as good as deleted. The caller holds a gate.
+func (s *Service) Uncounted(slot int) bool { return s.stepper.Dirty.Condemned(slot) }
 
 // Info is what INFO shows.
 type Info struct {

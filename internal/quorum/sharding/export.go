@@ -227,7 +227,9 @@ func (x *exporter) catchUp() error {
 		if err := x.collect(); err != nil {
 			return err
 		}
-		if rest := len(x.pending); rest <= smallRest || sent > 0 && rest >= sent {
+		rest := len(x.pending)
+		getsNoCloser := sent > 0 && rest >= sent
+		if rest <= smallRest || getsNoCloser {
 			return nil
 		}
 	}
@@ -246,7 +248,8 @@ func (x *exporter) handOver() error {
 		return err
 	}
 	return t.event(func(m *shards.Machine) {
-		changed := x.collect() != nil || len(x.pending) > 0
+		hasEffects := x.collect() != nil || len(x.pending) > 0
+		changed := hasEffects || t.s.routing.router.IsSending(&x.move.Slots) // that MIGRATE cannot be redirected
 		m.TargetReady(number, changed)
 		t.s.counts.lastHold.Store(int64(proc.Uptime() - began))
 	})

@@ -29,7 +29,7 @@ type importer struct {
 
 const errNotImported = command.ReplyError("ERR The command is not part of the open move")
 
-// Import carries out QUORUM IMPORT stage [move]. The command has locked all shards.
+// Import carries out QUORUM IMPORT stage [move]. The command has locked the keyspace.
 func (s *Service) Import(c *command.Ctx) error {
 	t, from := s.tenure.Load(), exec.SessionOf(c)
 	im, _ := from.Link.(*importer)

@@ -225,7 +225,7 @@ func (s *Service) exchange(conn *client.Conn, request *shards.Status) (*shards.S
 	return shards.DecodeStatus([]byte(reply.Text))
 }
 
-// Status carries out QUORUM STATUS, and returns the reply. It needs no shard, and so works during a slow command.
+// Status carries out QUORUM STATUS, and returns the reply. It takes no lock, and so works during a slow command.
 func (s *Service) Status(request []byte) ([]byte, error) {
 	t := s.tenure.Load()
 	if t == nil {

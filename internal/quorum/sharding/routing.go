@@ -14,7 +14,7 @@ import (
 	"sigrun/internal/quorum/shards"
 )
 
-// routing is what follows from the record. It changes only while all shards are locked.
+// routing is what follows from the record. It changes only while the keyspace is locked.
 type routing struct {
 	router *route.Router
 	view   *topology.View
@@ -99,8 +99,8 @@ func (r *routing) nextGarbage(from int) (slot int, ok bool) {
 // View returns the cluster as routing sees it. The caller holds a gate.
 func (s *Service) View() *topology.View { return s.routing.view }
 
-// Deleted reports whether the keys of a slot must not be counted. The caller holds a gate.
-func (s *Service) Deleted(slot int) bool { return s.routing.foreign.Has(slot) }
+// Uncounted reports whether the keys of a slot must not be counted. The caller holds a gate.
+func (s *Service) Uncounted(slot int) bool { return s.routing.foreign.Has(slot) }
 
 // newView has one node for each shard. This one counts as its shard's primary even if it is a follower, because package
 // role sends clients on from there.

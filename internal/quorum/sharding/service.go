@@ -15,8 +15,8 @@
 //	requests.go  an operator's commands
 //	report.go    what INFO and QUORUM SHARD LIST show
 //
-// The record and the machine change only while all shards of the keyspace are locked, so whoever holds a gate may read
-// them. A method that takes a worker needs that worker to have locked all shards.
+// The record and the machine change only while the whole keyspace is locked, so whoever holds a gate may read
+// them. A method that takes a worker needs that worker to have locked the keyspace.
 package sharding
 
 import (
@@ -107,6 +107,9 @@ func (s *Service) Close() {
 // Current returns the shard's record. It needs no gate. On the leader it may not be committed yet.
 func (s *Service) Current() *shards.Record { return s.record.Load() }
 
+// HoldWrites is route.Router.HoldWrites. A slot does not leave while it is held.
+func (s *Service) HoldWrites(slot int) (release func()) { return s.routing.router.HoldWrites(slot) }
+
 // Record implements member.Shards.
 func (s *Service) Record() []byte { return s.encoded }
 
@@ -122,7 +125,8 @@ func (s *Service) Loaded(w *exec.Worker, encoded []byte) (err error) {
 	return err
 }
 
-// Founding implements member.Shards.
+// Founding implements member.Shards. A group that is recovered without a record keeps all slots. It cannot have given
+// any away, because no slot moves before all members of the home have stored a map.
 func (s *Service) Founding(w *exec.Worker, recovers bool) {
 	switch {
 	case recovers && s.encoded != nil:
@@ -159,7 +163,7 @@ func (s *Service) withWorker(f func(w *exec.Worker)) {
 	s.worker.Do(func() { f(s.worker) })
 }
 
-// exclusively is withWorker with all shards locked.
+// exclusively is withWorker with the keyspace locked.
 func (s *Service) exclusively(f func(w *exec.Worker)) {
 	s.withWorker(func(w *exec.Worker) {
 		w.Tx.LockAll()

@@ -33,7 +33,7 @@ type tenure struct {
 	wakeup peer.Signal // a step is due
 	grown  peer.Signal // the record has changed
 
-	// These change only while all shards are locked.
+	// These change only while the keyspace is locked.
 	machine   *shards.Machine
 	stepping  *exec.Worker // makes the present step
 	recordEnd uint64       // the feed's offset after the newest record
@@ -45,7 +45,7 @@ type tenure struct {
 	report   atomic.Pointer[report]
 
 	mu        sync.Mutex                   // guards what follows
-	committed *shards.Record               // the newest record that is
+	committed *shards.Record               // the newest committed record
 	seq       uint64                       // of the last status
 	inbox     map[shards.ID]*shards.Status // for the next step
 }
@@ -131,7 +131,7 @@ func (t *tenure) event(event func(m *shards.Machine)) error {
 	return t.exclusively(func(w *exec.Worker) { t.step(w, event) })
 }
 
-// exclusively calls f with all shards locked, or fails if the tenure is over.
+// exclusively calls f with the keyspace locked, or fails if the tenure is over.
 func (t *tenure) exclusively(f func(w *exec.Worker)) (err error) {
 	t.s.exclusively(func(w *exec.Worker) {
 		if t.ctx.Err() != nil {

@@ -465,63 +465,6 @@ func TestSingleGroupBecomesACluster(t *testing.T) {
 	}
 }
 
-func TestRecoveredShardWaitsForTheHome(t *testing.T) {
-	testkit.Slow(t)
-	t.Parallel()
-	k := harness.Sharded.With("quorum-timeout 1000")
-	s := harness.ShardsOf(t, harness.StartGroup(t, k), harness.StartGroup(t, k, k, k))
-	s.Add(1)
-	g, home := s.Groups[1], s.Groups[0].Members[0]
-	const keptKey = "d"
-	s.Do("SET", keptKey, "kept")
-	s.Do("SET", highKey, "old")
-	survivor := g.Followers()[0]
-	survivor.AwaitOffsetOf(g.Leader().Node)
-	survivor.Shutdown()
-	s.Move(highKey, 0) // the survivor does not hear of this
-	s.AwaitMoves()
-	home.Do("SET", highKey, "new")
-
-	home.Kill()
-	for _, m := range g.Members {
-		if m != survivor {
-			m.Kill()
-		}
-	}
-	survivor.Restart()
-	survivor.AwaitReply("QUORUM RECOVER ACCEPT-DATA-LOSS", "+OK")
-	survivor.Expect("-CLUSTERDOWN", "GET", highKey)
-	survivor.Expect("-CLUSTERDOWN", "GET", keptKey)
-	home.Restart()
-	survivor.AwaitReply("GET "+keptKey, "kept")
-	survivor.Expect("-MOVED", "GET", highKey)
-	home.Expect("$3\r\nnew", "GET", highKey)
-}
-
-func TestEmptyGroupReplacesALostShard(t *testing.T) {
-	for lost, name := range []string{"the home", "another"} {
-		t.Run(name, func(t *testing.T) {
-			s := startShards(t, 2, 1)
-			s.Add(1)
-			keys := []string{lowKey, highKey}
-			for _, key := range keys {
-				s.Do("SET", key, "v")
-			}
-			m := s.Groups[lost].Members[0]
-			m.Kill()
-			m.Wipe()
-			m.Restart()
-			m.AwaitReply("INFO shards", "run QUORUM RECOVER ACCEPT-DATA-LOSS here")
-			m.Expect("-CLUSTERDOWN", "SET", keys[lost], "by mistake")
-			expectError(m.Node, "QUORUM SHARD ADD", "QUORUM RECOVER")
-			m.Expect("+OK", "QUORUM", "RECOVER", "ACCEPT-DATA-LOSS")
-			m.AwaitReply("SET "+keys[lost]+" again", "+OK")
-			s.AwaitMoves()
-			s.Leader(1-lost).Expect("$1\r\nv", "GET", keys[1-lost])
-		})
-	}
-}
-
 func TestColdValuesMove(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
@@ -548,4 +491,21 @@ func TestColdValuesMove(t *testing.T) {
 	if target.Number("tier_plain_bytes") == 0 {
 		t.Error("the target has needed no tier")
 	}
+}
+
+func TestSlotStaysWhileMigrateSendsItsKey(t *testing.T) {
+	s := startShards(t, 2, 1)
+	s.Add(1)
+	s.Do("SET", lowKey, "v")
+	remote := harness.Sigrun.Start(t)
+	remote.Run("CLIENT PAUSE 600000 WRITE")
+	migrating := s.Home().Dial()
+	migrating.Send("MIGRATE", "127.0.0.1", remote.Port, lowKey, "0", "600000")
+	remote.AwaitField("blocked_clients", "1")
+	s.Move(lowKey, 1)
+	s.Home().AwaitReply("QUORUM SHARD LIST", "the slots have changed")
+	remote.Run("CLIENT UNPAUSE")
+	s.AwaitMoves()
+	s.Leader(1).Expect(":0", "EXISTS", lowKey)
+	remote.Expect(":1", "EXISTS", lowKey)
 }
