@@ -29,7 +29,7 @@ var applets = []applet{
 	{"console", "open the web console: sigrun console [URL]", runConsole},
 	{"sentinel", "monitor servers and fail over: sigrun sentinel FILE", runSentinel},
 	{"cluster", "run a local cluster for development: sigrun cluster up", runCluster},
-	{"quorum", "run a local group, or repair a member: sigrun quorum up|check|export|move|reset", runQuorum},
+	{"quorum", "run a local group, add and remove shards, or repair a member", runQuorum},
 	{"benchmark", "measure a server: sigrun benchmark [OPTIONS] [COMMAND ARGS...]", runBenchmark},
 	{"check-rdb", "check an RDB file: sigrun check-rdb FILE", runCheckRDB},
 	{"check-aof", "check an append-only file: sigrun check-aof [--fix] FILE", runCheckAOF},

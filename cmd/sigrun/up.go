@@ -26,13 +26,15 @@ func runQuorum(name string, args []string) int {
 		return quorumtool.Run(name, args, vfs.OS(""), os.Stdout, os.Stderr)
 	case len(args) > 0 && args[0] == "up":
 		return runUp(name, args, devservers.ParseQuorum, devservers.QuorumUsage)
+	case len(args) > 0 && args[0] == "shards":
+		return runShards(name, args[1:])
 	}
-	usage := fmt.Sprintf(devservers.QuorumUsage, name) + "\n" + fmt.Sprintf(quorumtool.Usage, name)
+	usage := fmt.Sprintf(devservers.QuorumUsage+"\n"+shardsUsage+"\n"+quorumtool.Usage, name)
 	if len(args) > 0 && isHelp(args[0]) {
 		fmt.Print(usage)
 		return 0
 	}
-	fmt.Fprintf(os.Stderr, "%s: expected up, check, export, move or reset\n\n%s", name, usage)
+	fmt.Fprintf(os.Stderr, "%s: expected up, shards, check, export, move or reset\n\n%s", name, usage)
 	return 1
 }
 

@@ -13,7 +13,7 @@ import (
 )
 
 // QuorumUsage is the help text of "sigrun quorum". It takes the name of the program.
-const QuorumUsage = `Usage: %s up [OPTION]... [-- SERVER-OPTION...]
+const QuorumUsage = `Usage: %[1]s up [OPTION]... [-- SERVER-OPTION...]
 
 Runs a quorum group of three members on 127.0.0.1 for development, until you press Ctrl-C.
 

@@ -1,0 +1,95 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"time"
+
+	"sigrun/internal/net/client"
+	"sigrun/internal/net/tlsconfig"
+	"sigrun/internal/tools/reshard"
+)
+
+const shardsUsage = `Usage: %[1]s shards ADDRESS... [OPTION]...
+
+Makes a cluster of groups match the list, and waits until the slots have moved.
+Shards that are not in the list are drained and removed.
+
+Each ADDRESS is a member of one group, as HOST:PORT[@QUORUM-PORT], or several members joined by commas.
+The first group is the home.
+
+  --add-only      remove no shard
+  --remove-only   add no group; succeed at once if there is no cluster or nothing to remove
+  --timeout 10m   stop waiting after this time, while the moves go on; no limit by default
+  --user NAME     log in as this user
+                  The password comes from SIGRUN_TARGET_PASSWORD or SIGRUN_TARGET_PASSWORD_FILE.
+  --tls           use TLS, with --cacert FILE; for a client certificate, add --cert FILE and --key FILE
+
+Exit status: 0 the cluster matches, 1 it has refused a change or the time is up, 2 wrong usage.
+`
+
+// runShards is "sigrun quorum shards". A signal may end it at any time, because the cluster keeps the goal.
+func runShards(name string, args []string) int {
+	job, timeout, err := parseShards(args)
+	if errors.Is(err, flag.ErrHelp) {
+		fmt.Printf(shardsUsage, name)
+		return 0
+	}
+	if err != nil {
+		fmt.Fprintf(os.Stderr, "%[1]s shards: %[2]v\nTry '%[1]s shards --help'.\n", name, err)
+		return 2
+	}
+
+	ctx := context.Background()
+	if timeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeoutCause(ctx, timeout, fmt.Errorf("not done after %v", timeout))
+		defer cancel()
+	}
+	if err := job.Run(ctx); err != nil {
+		fmt.Fprintf(os.Stderr, "%s shards: %v\n", name, err)
+		return 1
+	}
+	return 0
+}
+
+func parseShards(args []string) (job reshard.Job, timeout time.Duration, err error) {
+	var login client.Flags
+	flags := flag.NewFlagSet("", flag.ContinueOnError)
+	flags.SetOutput(io.Discard)
+	flags.BoolVar(&job.AddOnly, "add-only", false, "")
+	flags.BoolVar(&job.RemoveOnly, "remove-only", false, "")
+	flags.DurationVar(&timeout, "timeout", 0, "")
+	flags.StringVar(&login.User, "user", "", "")
+	flags.BoolVar(&login.TLS, "tls", false, "")
+	flags.StringVar(&login.Certs.CAFile, "cacert", "", "")
+	flags.StringVar(&login.Certs.CertFile, "cert", "", "")
+	flags.StringVar(&login.Certs.KeyFile, "key", "", "")
+
+	addresses, err := parseAnywhere(flags, args)
+	switch {
+	case err != nil:
+		return job, 0, err
+	case len(addresses) == 0:
+		return job, 0, errors.New("expected the address of each group, with the home first")
+	case job.AddOnly && job.RemoveOnly:
+		return job, 0, errors.New("--add-only and --remove-only exclude each other")
+	case timeout < 0:
+		return job, 0, errors.New("--timeout cannot be negative")
+	case !login.TLS && login.Certs != (tlsconfig.Client{}):
+		return job, 0, errors.New("certificates need --tls")
+	}
+	if job.Groups, err = reshard.ParseGroups(addresses); err != nil {
+		return job, 0, err
+	}
+	if login.Password, err = passwordOf("target"); err != nil {
+		return job, 0, err
+	}
+	job.Out = os.Stdout
+	job.Login, err = login.Endpoint()
+	return job, timeout, err
+}

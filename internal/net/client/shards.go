@@ -1,0 +1,53 @@
+package client
+
+// HomeShard is the ID of the shard that keeps the map of a cluster of groups. Only its ShardList is always up to date.
+const HomeShard = 1
+
+// ShardList is the reply of QUORUM SHARD LIST: a cluster of groups, as one of its members knows it.
+type ShardList struct {
+	Cluster     string     `json:"cluster"`   // its random name
+	ThisShard   int64      `json:"thisShard"` // the ID of the shard that has replied
+	SlotsToMove int64      `json:"slotsToMove"`
+	PausedMs    int64      `json:"pausedMs"`  // for how much longer no move starts
+	Move        *ShardMove `json:"move"`      // the open one, or nil
+	LastError   string     `json:"lastError"` // why the last move has failed; "" after a success
+	Shards      []Shard    `json:"shards"`    // in the order of their IDs
+}
+
+// ShardMove is one attempt to move slots between two shards.
+type ShardMove struct {
+	Source int64  `json:"source"`
+	Target int64  `json:"target"`
+	Slots  string `json:"slots"` // as ranges, for people
+}
+
+// Shard is one group of a ShardList.
+type Shard struct {
+	ID      int64    `json:"id"`
+	State   string   `json:"state"`   // active, joining, draining, recovering or down
+	Leader  string   `json:"leader"`  // host:port of the last known one, or ""
+	Members []string `json:"members"` // as in quorum-members
+	Slots   int64    `json:"slots"`   // how many it serves
+	Goal    int64    `json:"goal"`    // how many it is to serve in the end
+	Problem string   `json:"problem"` // why it is down or waits, or ""
+}
+
+// ParseShardList reads the reply of QUORUM SHARD LIST.
+func ParseShardList(r Reply) *ShardList {
+	list := &ShardList{
+		Cluster: r.Field("cluster").Text, ThisShard: r.Field("this-shard").Int(),
+		SlotsToMove: r.Field("slots-to-move").Int(), PausedMs: r.Field("paused-ms").Int(),
+		LastError: r.Field("last-error").Text,
+	}
+	if move := r.Field("move"); !move.Nil {
+		list.Move = &ShardMove{move.Field("source").Int(), move.Field("target").Int(), move.Field("slots").Text}
+	}
+	for _, s := range r.Field("shards").Elems {
+		list.Shards = append(list.Shards, Shard{
+			ID: s.Field("id").Int(), State: s.Field("state").Text, Problem: s.Field("problem").Text,
+			Leader: s.Field("leader").Text, Members: s.Field("members").Texts(),
+			Slots: s.Field("slot-count").Int(), Goal: s.Field("goal-count").Int(),
+		})
+	}
+	return list
+}

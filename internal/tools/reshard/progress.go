@@ -1,0 +1,62 @@
+package reshard
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/net/client"
+)
+
+const (
+	// progressInterval is the least time between two lines of progress.
+	progressInterval = 2 * time.Second
+	// reminderInterval is the time after which an unchanged line is repeated.
+	reminderInterval = 30 * time.Second
+)
+
+// announce prints a line, unless an earlier round has.
+func (r *run) announce(line string) {
+	if !r.announced[line] {
+		r.announced[line] = true
+		fmt.Fprintln(r.Out, line)
+	}
+}
+
+func (r *run) showProgress(status string) {
+	now := clock.Real.Mono()
+	age := time.Duration(now - r.shownAt)
+	if age >= reminderInterval || age >= progressInterval && status != r.shown {
+		r.shown, r.shownAt = status, now
+		fmt.Fprintln(r.Out, "Waiting:", status)
+	}
+}
+
+// progress says how far the moves are, and what holds them up.
+func progress(list *client.ShardList) string {
+	parts := []string{fmt.Sprintf("%d slots to move", list.SlotsToMove)}
+	if list.PausedMs > 0 {
+		parts = append(parts, "the moves are paused, until QUORUM SHARD PAUSE 0 or its time is up")
+	}
+	if list.LastError != "" {
+		parts = append(parts, "the last move has failed: "+list.LastError)
+	}
+	for _, s := range list.Shards {
+		switch {
+		case s.Problem != "":
+			parts = append(parts, fmt.Sprintf("shard %d is %s: %s", s.ID, s.State, s.Problem))
+		case isUnsettled(s):
+			parts = append(parts, fmt.Sprintf("shard %d is %s", s.ID, s.State))
+		}
+	}
+	return strings.Join(parts, "; ")
+}
+
+func slotCounts(list *client.ShardList) string {
+	var parts []string
+	for _, s := range list.Shards {
+		parts = append(parts, fmt.Sprintf("shard %d has %d slots", s.ID, s.Slots))
+	}
+	return strings.Join(parts, ", ")
+}
