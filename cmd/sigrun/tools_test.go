@@ -165,7 +165,7 @@ func TestUsageAndVersions(t *testing.T) {
 		{"cluster --help", 0, "cluster up [OPTION]"},
 		{"quorum --help", 0, "quorum up [OPTION]"},
 		{"quorum --help", 0, "quorum export DIR FILE"},
-		{"quorum down", 1, "expected up, check"},
+		{"quorum down", 1, "expected up, shards, check"},
 		{"cluster down", 1, "the only subcommand"},
 		{"check-rdb -v", 0, "valkey-check-rdb v=9.1."},
 		{"check-rdb f --biggest -1", 1, "Usage:"},

@@ -188,7 +188,7 @@ func (r *run) remove(ctx context.Context, surplus []client.Shard) error {
 			continue
 		}
 		r.announce(fmt.Sprintf("Removing shard %d (%s), which is not in the list. Its keys move to the other shards. "+
-			"To keep it, run this command again with its address.", shard.ID, strings.Join(shard.Members, ",")))
+			"QUORUM SHARD ADD takes it back.", shard.ID, strings.Join(shard.Members, ",")))
 		if _, err := r.Groups[0].do(ctx, r.Login, "QUORUM", "SHARD", "REMOVE", shard.Members[0]); err != nil {
 			return err
 		}

@@ -97,7 +97,7 @@ func TestShardsToolEndsAtARefusal(t *testing.T) {
 		"cluster-cross-slot no":      other("cluster-cross-slot yes").Groups[0],
 		"Raise maxmemory":            other("maxmemory 12mb").Groups[0],
 		"Remove it there first":      foreign.Groups[0],
-		"it has data":                single,
+		"with empty directories":     single,
 	} {
 		output := runTool(t, 1, message, "shards", addresses(s.Groups[0]), addresses(group), "--timeout", "1m")
 		if strings.Contains(output, "not done after") {
