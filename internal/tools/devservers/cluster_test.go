@@ -43,7 +43,7 @@ func TestEachNodeHasItsOwnMetricsPort(t *testing.T) {
 	testkit.NoError(t, err)
 	g, err := ParseQuorum([]string{"up", "--dir", t.TempDir()})
 	testkit.NoError(t, err)
-	members, err := g.(*group).members()
+	members, err := g.(*quorumPlan).groups()[0].members("secret")
 	testkit.NoError(t, err)
 	for first, nodes := range map[int][]*node{9000: c.(*cluster).nodes(), 8000: members} {
 		for i, n := range nodes {

@@ -4,11 +4,11 @@ import (
 	"flag"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
-	"sigrun/internal/base/rng"
 	"sigrun/internal/sys/vfs"
 )
 
@@ -17,6 +17,9 @@ const QuorumUsage = `Usage: %[1]s up [OPTION]... [-- SERVER-OPTION...]
 
 Runs a quorum group of three members on 127.0.0.1 for development, until you press Ctrl-C.
 
+  --shards N         run N groups, joined into a cluster. A later run with another N adds or drains shards.
+                     This also turns the data of a single group into a cluster, for good.
+  --spare N          with --shards, run N more groups without data, to add while the cluster runs
   --port PORT        the first member's port, from which the others count up; 7101 by default.
                      Or a list for all members: PORT[@QUORUM-PORT],...
   --local-port PORT  the first member's quorum-local-port, or a list; 7201 by default
@@ -34,49 +37,71 @@ const (
 	secretLength     = 64 // in hexadecimal digits
 )
 
-// The files in a group's directory, beside the directories of the members.
+// The files in a group's directory, beside the directories of the members. Only the first group has the secret.
 const (
 	secretFile  = "secret"
 	membersFile = "members"
 	leaderFile  = "leader.pid"
 )
 
-// group is the Plan of "sigrun quorum up".
-type group struct {
+// quorumPlan is the Plan of "sigrun quorum up". Its ports are those of all groups.
+type quorumPlan struct {
 	options
 	localPorts []ports
 	restart    time.Duration
+	shards     int // how many of the groups form a cluster; 0 for a single group
+}
+
+// group is the part of a quorumPlan for one group, with that group's ports and directory.
+type group struct {
+	quorumPlan
+	name string // at the start of a sentence
 }
 
 // ParseQuorum reads the words after "quorum". It returns [flag.ErrHelp] if they ask for [QuorumUsage].
 func ParseQuorum(args []string) (Plan, error) {
-	g := &group{}
+	q := &quorumPlan{}
 	flags := flag.NewFlagSet("", flag.ContinueOnError)
 	portList := flags.String("port", "7101", "")
 	localPortList := flags.String("local-port", "7201", "")
-	flags.DurationVar(&g.restart, "restart", 3*time.Second, "")
-	err := g.parse(flags, args, "sigrun-quorum")
+	flags.DurationVar(&q.restart, "restart", 3*time.Second, "")
+	flags.IntVar(&q.shards, "shards", 0, "")
+	spare := flags.Int("spare", 0, "")
+	if err := q.parse(flags, args, "sigrun-quorum"); err != nil {
+		return nil, err
+	}
+	groups, err := q.countGroups(*spare)
 	if err != nil {
 		return nil, err
 	}
-	if g.ports, err = parsePorts("--port", *portList, groupSize, quorumPortOffset); err != nil {
+	if q.ports, err = parsePorts("--port", *portList, groups*groupSize, quorumPortOffset); err != nil {
 		return nil, err
 	}
-	if g.localPorts, err = parsePorts("--local-port", *localPortList, groupSize, 0); err != nil {
+	if q.localPorts, err = parsePorts("--local-port", *localPortList, groups*groupSize, 0); err != nil {
 		return nil, err
 	}
-	return g, g.spreadMetrics()
+	return q, q.spreadMetrics()
 }
 
-// members returns the nodes. Its first call for a directory makes their secret.
-func (g *group) members() (nodes []*node, err error) {
-	if err := vfs.OS("").MkdirAll(g.dir, 0o755); err != nil {
-		return nil, err
+// groups divides the plan. The first group is the home of a cluster.
+func (q *quorumPlan) groups() (groups []*group) {
+	for i := range len(q.ports) / groupSize {
+		g := &group{quorumPlan: *q, name: "The group"}
+		from, to := i*groupSize, (i+1)*groupSize
+		g.dir, g.ports, g.localPorts = q.groupDir(i), q.ports[from:to], q.localPorts[from:to]
+		if q.metricsPorts != nil {
+			g.metricsPorts = q.metricsPorts[from:to]
+		}
+		if q.shards > 0 {
+			g.name, g.serverArgs = "Group "+strconv.Itoa(i+1), slices.Concat(shardOptions, q.serverArgs)
+		}
+		groups = append(groups, g)
 	}
-	secret, err := g.keep(secretFile, rng.Hex(secretLength))
-	if err != nil {
-		return nil, err
-	}
+	return groups
+}
+
+// members returns the nodes. It fails if an earlier run has left other members in the directory.
+func (g *group) members(secret string) (nodes []*node, err error) {
 	list, err := g.keep(membersFile, g.list())
 	if err != nil {
 		return nil, err
@@ -125,5 +150,8 @@ func (g *group) keep(name, line string) (string, error) {
 
 // store replaces a file, which only the user may read.
 func (g *group) store(name, line string) error {
+	if err := vfs.OS("").MkdirAll(g.dir, 0o755); err != nil {
+		return err
+	}
 	return vfs.WriteFileAtomic(vfs.OS(""), g.path(name), []byte(line+"\n"), 0o600)
 }

@@ -18,11 +18,13 @@ import (
 
 func TestParseQuorum(t *testing.T) {
 	for args, want := range map[string]string{
-		"up":                    "[{7101 17101} {7102 17102} {7103 17103}] [] sigrun-quorum",
-		"up --local-port 60000": "[{60000 60000} {60001 60001} {60002 60002}]",
-		"up --local-port 1,2":   "--local-port lists 2 ports for 3 nodes",
-		"up --port 55534":       "must be from 1 to 65535",
-		"up --shards 1":         "not defined",
+		"up":                       "[{7101 17101} {7102 17102} {7103 17103}] [] sigrun-quorum",
+		"up --local-port 60000":    "[{60000 60000} {60001 60001} {60002 60002}]",
+		"up --local-port 1,2":      "--local-port lists 2 ports for 3 nodes",
+		"up --port 55534":          "must be from 1 to 65535",
+		"up --shards 1 --spare 1":  "{7106 17106}] []",
+		"up --spare 2":             "needs --shards",
+		"up --shards 30 --spare 4": "up to 33 groups",
 	} {
 		plan, err := ParseQuorum(strings.Fields(args))
 		if got := fmt.Sprint(plan, err); !strings.Contains(got, want) {
@@ -121,7 +123,8 @@ func TestGroupOutlivesItsLeaderAndKeepsItsData(t *testing.T) {
 	slices.Reverse(ports)
 	plan, err := ParseQuorum(strings.Fields("up " + common + " --port " + strings.Join(ports, ",")))
 	testkit.NoError(t, err)
-	if _, err := plan.(*group).members(); !strings.Contains(fmt.Sprint(err), "holds a group with other members") {
+	_, err = plan.(*quorumPlan).groups()[0].members("secret")
+	if !strings.Contains(fmt.Sprint(err), "holds a group with other members") {
 		t.Errorf("with other ports: %v", err)
 	}
 }
@@ -138,4 +141,51 @@ func killLeader(t *testing.T, dir, want string) {
 	process, err := os.FindProcess(pid)
 	testkit.NoError(t, err)
 	testkit.NoError(t, process.Kill())
+}
+
+func TestGroupBecomesAClusterThatGrowsAndShrinks(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	var addrs, ports, localPorts []string
+	for range 2 * groupSize {
+		port := testkit.FreePort(t)
+		addrs = append(addrs, address(port))
+		ports = append(ports, fmt.Sprint(port, "@", testkit.FreePort(t)))
+		localPorts = append(localPorts, strconv.Itoa(testkit.FreePort(t)))
+	}
+	dir := t.TempDir()
+	options := func(members int) string {
+		return fmt.Sprintf("--restart 0s --dir %s --port %s --local-port %s", dir,
+			strings.Join(ports[:members], ","), strings.Join(localPorts[:members], ","))
+	}
+	const key = "a" // it belongs to the second of two shards
+	expectKeyAt := func(member int) {
+		n := harness.Attach(t, addrs[member])
+		n.Do("SELECT", "5")
+		n.Expect("$1\r\nv", "GET", key)
+	}
+
+	term, stop := quorumUp(t, options(3))
+	term.await(t, "The group is ok.")
+	single := harness.Attach(t, addrs[0])
+	single.Do("SELECT", "5")
+	single.Do("SET", key, "v")
+	testkit.NoError(t, stop())
+
+	term, stop = quorumUp(t, options(6)+" --shards 2")
+	term.await(t, "shard 2 has 8192 slots")
+	killLeader(t, filepath.Join(dir, "group-2"), harness.Attach(t, addrs[3]).Info("server")["process_id"])
+	term.await(t, "Group 2 is ok again.")
+	expectKeyAt(3)
+	testkit.NoError(t, stop())
+
+	_, err := ParseQuorum(strings.Fields("up " + options(3)))
+	if !strings.Contains(fmt.Sprint(err), "holds a cluster") {
+		t.Errorf("without --shards: %v", err)
+	}
+
+	term, _ = quorumUp(t, options(6)+" --shards 1")
+	term.await(t, "shard 1 has 16384 slots")
+	term.await(t, "To add the spare groups: sigrun quorum shards "+host+":"+ports[0]+" "+host+":"+ports[3]+"\n")
+	expectKeyAt(0)
 }

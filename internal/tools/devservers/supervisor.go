@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/rng"
 	"sigrun/internal/sys/vfs"
 )
 
@@ -31,26 +32,70 @@ type supervisor struct {
 	wasOK  bool
 }
 
-func (g *group) run(ctx context.Context, p *processes, out io.Writer) error {
-	nodes, err := g.members()
+func (q *quorumPlan) run(ctx context.Context, p *processes, out io.Writer) error {
+	groups := q.groups()
+	supervisors, err := q.start(ctx, groups, p, out)
 	if err != nil {
 		return err
 	}
-	s := &supervisor{group: g, processes: p, out: out, nodes: nodes, down: map[*node]int64{}, wasOK: true}
-	fmt.Fprintf(out, "Starting %d members in %s\n", len(nodes), g.dir)
-	if err := p.startAll(ctx, nodes, func() error { return s.form(ctx) }); err != nil {
-		return err
+	for _, s := range supervisors {
+		defer s.forgetLeader()
+		if err := s.noteLeader(s.findLeader()); err != nil {
+			return err
+		}
+		s.listMembers()
 	}
-	defer s.forgetLeader()
-	if err := s.noteLeader(s.findLeader()); err != nil {
-		return err
+	joined := make(chan error, 1)
+	if q.shards == 0 {
+		supervisors[0].announce()
+	} else {
+		p.running.Go(func() { joined <- q.join(ctx, groups, out) }) // members are restarted meanwhile
 	}
-	s.announce()
+
+	ticker := clock.NewTicker(watchInterval)
+	defer ticker.Stop()
 	for err == nil {
-		clock.Sleep(watchInterval)
-		err = s.watch(ctx)
+		select {
+		case err = <-joined:
+		case n := <-p.ended:
+			i := slices.IndexFunc(supervisors, func(s *supervisor) bool { return slices.Contains(s.nodes, n) })
+			if err = ctx.Err(); err == nil {
+				supervisors[i].noteEnd(n)
+			}
+		case <-ticker.C:
+			for _, s := range supervisors {
+				err = errors.Join(err, s.watch(ctx))
+			}
+		}
 	}
 	return err
+}
+
+// start returns when all groups are ok.
+func (q *quorumPlan) start(ctx context.Context, groups []*group, p *processes, out io.Writer) ([]*supervisor, error) {
+	secret, err := groups[0].keep(secretFile, rng.Hex(secretLength))
+	if err != nil {
+		return nil, err
+	}
+	var supervisors []*supervisor
+	var all []*node
+	for _, g := range groups {
+		nodes, err := g.members(secret)
+		if err != nil {
+			return nil, err
+		}
+		s := &supervisor{group: g, processes: p, out: out, nodes: nodes, down: map[*node]int64{}, wasOK: true}
+		supervisors, all = append(supervisors, s), append(all, nodes...)
+	}
+	fmt.Fprintf(out, "Starting %d members in %s\n", len(all), q.dir)
+	return supervisors, p.startAll(ctx, all, func() error {
+		for _, s := range supervisors {
+			if err := s.form(ctx); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
 }
 
 // form returns when the group is ok. It shows what a member says is in the way.
@@ -100,7 +145,10 @@ func (s *supervisor) forgetLeader() {
 	_ = vfs.OS("").Remove(s.path(leaderFile)) // it may be gone already
 }
 
-func (s *supervisor) announce() {
+func (s *supervisor) listMembers() {
+	if s.shards > 0 {
+		fmt.Fprintf(s.out, "%s, whose leader's pid is in %s:\n", s.name, s.path(leaderFile))
+	}
 	for i, n := range s.nodes {
 		role := "follower"
 		if n.pid() == s.leader {
@@ -109,6 +157,10 @@ func (s *supervisor) announce() {
 		fmt.Fprintf(s.out, "  %s  local port %d%s  pid %d  %s\n",
 			n.addr, s.localPorts[i].client, s.metricsNote(i), n.pid(), role)
 	}
+}
+
+// announce says what to try with a single group.
+func (s *supervisor) announce() {
 	fmt.Fprintf(s.out, "The group is ok. Each member's port leads to the leader. Try: sigrun cli -p %d\n"+
 		"To see it in the browser: sigrun console -p %[1]d\n"+
 		"To see a failover: kill -9 $(cat %s)\n"+
@@ -124,9 +176,6 @@ func (s *supervisor) watch(ctx context.Context) error {
 	}
 	if ctx.Err() != nil {
 		return ctx.Err()
-	}
-	for len(s.processes.ended) > 0 {
-		s.noteEnd(<-s.processes.ended)
 	}
 	return errors.Join(s.reportState(), s.restartDue(ctx))
 }
@@ -149,7 +198,7 @@ func (s *supervisor) reportState() error {
 	}
 	ok := s.isOK()
 	if ok && !s.wasOK {
-		fmt.Fprintln(s.out, "The group is ok again.")
+		fmt.Fprintln(s.out, s.name, "is ok again.")
 	}
 	s.wasOK = ok
 	return nil
