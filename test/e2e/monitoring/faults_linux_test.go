@@ -27,6 +27,7 @@ var setups = map[string]func(*rig){
 	"sentinel":    testSentinel,
 	"cluster":     testCluster,
 	"quorum":      testQuorum,
+	"shards":      testShards,
 }
 
 func testServer(r *rig) {
@@ -242,5 +243,35 @@ func testQuorum(r *rig) {
 	r.fires("SigrunQuorumProblem", survivor.Node, func() {
 		folder := filepath.Join(survivor.Dir, "quorum")
 		testkit.NoError(r, os.Rename(folder, folder+".moved"))
+	})
+}
+
+func testShards(r *rig) {
+	member := func() harness.Kind {
+		return r.scraped().With("cluster-enabled yes", "quorum-sharded yes", "quorum-timeout 5000")
+	}
+	group := func() *harness.Group { return harness.StartGroup(r, member(), member(), member()) }
+	s := harness.ShardsOf(r, group(), group())
+	s.Add(1)
+	r.checkHealthy(s.Home())
+
+	spare := harness.StartGroup(r, member()).Leader().Node
+	r.fires("SigrunShardProblem", spare, func() { r.prometheus.scrape(r.targets) })
+	failed := `redis_cluster_state{instance="` + instanceOf(spare) + `"} == 0`
+	silent := failed + " unless (" + r.prometheus.rules()["SigrunClusterDown"].Query + ")"
+	harness.Await(r, "no outage of a new group", func() bool { return r.prometheus.has(silent) })
+
+	r.fires("SigrunShardMovesStalled", nil, func() {
+		s.Home().Run("QUORUM SHARD PAUSE 600")
+		s.Move("b", 1)
+	})
+	r.fires("SigrunShardMovesFailing", nil, func() {
+		s.Home().Run("CONFIG SET maxmemory 1") // for all shards, so the target has no room
+		s.Home().Run("QUORUM SHARD PAUSE 0")
+	})
+	r.fires("SigrunShardDown", nil, func() {
+		for _, m := range s.Groups[1].Members {
+			m.Kill()
+		}
 	})
 }

@@ -223,8 +223,9 @@ groups:
 
   - name: sigrun-cluster
     rules:
+      # A group that has yet to be added as a shard has no slots to serve.
       - alert: SigrunClusterDown
-        expr: redis_cluster_state{job=~"sigrun.*"} == 0
+        expr: redis_cluster_state{job=~"sigrun.*"} == 0 unless sigrun_shard_id{job=~"sigrun.*"} == 0
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -288,3 +289,43 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has seen more elections than a rolling update causes."
           description: Look for stalls and lost packets. If you cannot avoid them, raise quorum-timeout.
+
+  # All members report on the whole cluster, so the first three alerts combine their reports.
+  - name: sigrun-shards
+    rules:
+      # A member that is cut off from its own group cannot tell.
+      - alert: SigrunShardDown
+        expr: |-
+          group by (job, namespace, shard) (sigrun_shard_info{job=~"sigrun.*",state="down"}
+          and on (job, instance) sigrun_quorum_has_leader{job=~"sigrun.*"} == 1)
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The other shards of {{ $labels.job }} cannot reach shard {{ $labels.shard }}.
+          description: QUORUM SHARD LIST shows its members. Start a majority of them, or repair the network to their quorum ports.
+      - alert: SigrunShardMovesFailing
+        expr: |-
+          max by (job, namespace) (sigrun_shard_move_failures{job=~"sigrun.*"}
+          and sigrun_shard_id{job=~"sigrun.*"} == 1) >= 3
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The last {{ $value }} moves of slots in {{ $labels.job }} have failed.
+          description: QUORUM SHARD LIST shows the reason as last-error. The cluster keeps serving, and tries again by itself.
+      - alert: SigrunShardMovesStalled
+        expr: |-
+          min by (job, namespace) (sigrun_shard_slots_to_move{job=~"sigrun.*"}
+          and changes(sigrun_shard_slots_to_move{job=~"sigrun.*"}[5m]) == 0
+          and sigrun_shard_id{job=~"sigrun.*"} == 1 and sigrun_quorum_has_leader{job=~"sigrun.*"} == 1) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} has {{ $value }} slots to move, and makes no progress."
+          description: Run QUORUM SHARD LIST on the home, and read paused-ms, last-error and the problem of each shard.
+      - alert: SigrunShardProblem
+        expr: sigrun_shard_problem{job=~"sigrun.*"} == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has a problem with its cluster that needs an operator."
+          description: Read the field shard_problem of INFO shards. A new group reports one until you add it to the cluster.
