@@ -1,5 +1,12 @@
 package client
 
+import (
+	"iter"
+	"slices"
+	"strconv"
+	"strings"
+)
+
 // HomeShard is the ID of the shard that keeps the map of a cluster of groups. Only its ShardList is always up to date.
 const HomeShard = 1
 
@@ -50,4 +57,23 @@ func ParseShardList(r Reply) *ShardList {
 		})
 	}
 	return list
+}
+
+// Shards returns the ID and the line of each shard in INFO shards, beginning with the home. The IDs can have gaps.
+func (i Info) Shards() iter.Seq2[int64, Info] {
+	var ids []int64
+	for name := range i {
+		digits, isShard := strings.CutPrefix(name, "shard")
+		if id, err := strconv.ParseInt(digits, 10, 64); isShard && err == nil {
+			ids = append(ids, id)
+		}
+	}
+	slices.Sort(ids)
+	return func(yield func(int64, Info) bool) {
+		for _, id := range ids {
+			if !yield(id, i.Parts("shard"+strconv.FormatInt(id, 10))) {
+				return
+			}
+		}
+	}
 }

@@ -94,11 +94,25 @@ func (s *survey) mergeAliases() {
 func (s *survey) quorum(start *Node) {
 	info := start.info
 	s.Kind, s.State, s.Problem = "quorum", info["quorum_state"], info["quorum_problem"]
-	s.Nodes = nil
+	s.Nodes = s.members(start)
+}
+
+// member returns a new node for a member of a group. It keeps its own address even if the gateway knows that as an
+// alias of the seed, which may be another member that forwards to it.
+func (s *survey) member(addr string) *Node {
+	s.gateway.Allow(addr)
+	return &Node{Addr: addr, Announced: addr}
+}
+
+// members describes a group as one of its members sees it.
+func (s *survey) members(witness *Node) (nodes []*Node) {
+	info := witness.info
 	for line := range numbered(info, "member") {
-		n := s.node(line["addr"])
+		n := s.member(line["addr"])
+		nodes = append(nodes, n)
 		if line["addr"] == info["quorum_self"] {
-			n.Asked, n.Keys, n.Ops, n.Memory = true, start.Keys, start.Ops, start.Memory
+			n.Asked, n.Keys, n.Ops = true, witness.Keys, witness.Ops
+			n.Memory, n.Clients = witness.Memory, witness.Clients
 		}
 		if line["version"] != "" {
 			n.Version = "Sigrun " + line["version"]
@@ -110,9 +124,10 @@ func (s *survey) quorum(start *Node) {
 		case line["role"] == "leader":
 			n.Role = Primary
 		case leader != "":
-			n.Primary = s.node(leader).Addr
+			n.Primary = leader
 		}
 	}
+	return nodes
 }
 
 var memberProblems = map[string]string{

@@ -1,8 +1,9 @@
 // Package topology finds the nodes around a server, and describes them in one form for all set-ups: replicas,
-// Sentinels, a cluster or a quorum group.
+// Sentinels, a cluster, a quorum group or a cluster of groups.
 //
-// It takes addresses only from INFO, CLUSTER NODES and SENTINEL. Replicas and Sentinels announce themselves, and a
-// client with few rights can pose as either. So the user has to confirm those before they get a password.
+// It takes addresses only from INFO, CLUSTER NODES, QUORUM SHARD LIST and SENTINEL. Replicas and Sentinels announce
+// themselves, and a client with few rights can pose as either. So the user has to confirm those before they get a
+// password.
 package topology
 
 import (
@@ -19,10 +20,12 @@ import (
 
 // Topology is the nodes that belong together.
 type Topology struct {
-	Kind    string  `json:"kind"`    // replication, sentinel, cluster or quorum; a lone server is the first
+	Kind    string  `json:"kind"`    // replication, sentinel, cluster, quorum or shards; a lone server is the first
 	State   string  `json:"state"`   // of a cluster or a group, in its own word
 	Problem string  `json:"problem"` // of the whole, as a sentence
 	Nodes   []*Node `json:"nodes"`
+
+	Shards *client.ShardList `json:"shards"` // of a cluster of groups, or nil
 }
 
 // The roles of nodes. The leader of a group is a Primary, and its other members are Replicas.
@@ -52,6 +55,7 @@ type Node struct {
 	LagSeconds float64 `json:"lagSeconds"` // since its primary last heard from it
 
 	Announced  string   `json:"announced"`  // the address by which the others know it
+	Shard      int64    `json:"shard"`      // its ID in a cluster of groups, or 0
 	Slots      [][2]int `json:"slots"`      // ranges, with both ends
 	Migrations []string `json:"migrations"` // of slots, as sentences
 	Views      []View   `json:"views"`      // of a Sentinel
@@ -98,6 +102,8 @@ func (s *survey) explore(start *Node) error {
 	case gateway.Unavailable(err) && s.cluster(start) == nil: // an application's user may have only that right
 	case err != nil:
 		return err
+	case start.info.Int("shard_id") != 0 && start.info["shard1"] != "":
+		s.groups(start)
 	case start.info["quorum_state"] != "":
 		s.quorum(start)
 	case start.info["cluster_enabled"] == "1":

@@ -37,6 +37,8 @@ var rules = []struct {
 	{"unreplicated-writes", "reference?topic=save-unreplicated-writes", unreplicatedWrites},
 	{"cluster", "topology", clusterDown},
 	{"quorum", "topology", groupDegraded},
+	{"shards", "topology", shardProblem},
+	{"slots-moving", "topology", slotsMoving},
 	{"sentinel", "topology", monitoredDown},
 	{"connections", "clients", connections},
 	{"no-password", "users", noPassword},
@@ -248,7 +250,8 @@ func unreplicatedWrites(f *facts) *Finding {
 
 func clusterDown(f *facts) *Finding {
 	state := f.info["cluster_state"]
-	if state == "" || state == "ok" && f.info.Int("cluster_slots_fail") == 0 {
+	isUp := state == "ok" && f.info.Int("cluster_slots_fail") == 0
+	if state == "" || isUp || f.info["shard_problem"] != "" { // shardProblem says more
 		return nil
 	}
 	return found(Critical, "Some or all of the cluster's keys are unavailable.",

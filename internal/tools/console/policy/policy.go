@@ -69,7 +69,7 @@ func (c Caller) Check(line []string) error {
 		return refuse(Never, "could lock you out. Make this change as another user, or with sigrun cli")
 	case !c.Unlocked:
 		return refuse(Locked, "may change the server, and this session is read-only")
-	case is(line, destructive) && !c.Confirmed:
+	case isDestructive(line) && !c.Confirmed:
 		return refuse(Unconfirmed, "can destroy data or interrupt the service")
 	}
 	return nil
@@ -91,7 +91,7 @@ func Changes(line []string) bool {
 	switch {
 	case is(line, "acl|log"):
 		return len(line) > 2 && lower(line[2]) == "reset"
-	case is(line, looking), is(line, stateful):
+	case is(line, looking), is(line, stateful), shardAction(line) == "list":
 		return false
 	case is(line, flaggedReadOnly):
 		return true
@@ -104,6 +104,16 @@ func Changes(line []string) bool {
 	isRead := spec.Is(command.ReadOnly) && !spec.Any(command.Write|command.Admin|command.SideEffects)
 	return !isHelp && !isRead
 }
+
+// shardAction returns the word after QUORUM SHARD, or "" for any other line.
+func shardAction(line []string) string {
+	if len(line) > 2 && is(line, "quorum|shard") {
+		return lower(line[2])
+	}
+	return ""
+}
+
+func isDestructive(line []string) bool { return is(line, destructive) || shardAction(line) == "remove" }
 
 // Title returns the name of a command line, such as CONFIG SET.
 func Title(line []string) string {

@@ -7,6 +7,13 @@ import { badge, column, figures, note, numbers, panel, table } from '../lib/widg
 
 const [warning, critical] = [1, 2];
 
+/** Returns the nodes that have figures of their own. In a cluster of groups that is one member of each shard. */
+export function queryable({ kind, nodes }) {
+  if (kind !== 'shards') return nodes;
+  const speaker = (members) => members.find((n) => n.asked) ?? members.find((n) => n.role === 'primary') ?? members[0];
+  return [...Map.groupBy(nodes, (node) => node.shard).values()].map(speaker);
+}
+
 /** Returns the reports of all nodes as one. Each finding lists the nodes that have it. */
 export async function clusterReport(view, nodes) {
   const unchecked = [];
@@ -41,12 +48,17 @@ export function clusterTotals(nodes) {
   ];
 }
 
+function describeRole({ role, primary, shard }) {
+  if (shard) return `${role === 'primary' ? 'leader' : 'member'} of shard ${shard}`;
+  return primary ? `replica of ${primary}` : role;
+}
+
 export function nodePanel(view, { nodes, state }) {
   const metric = (title, field, format) => numbers(title, (node) => (node.asked ? node[field] : null), format);
   const status = ({ problem, error }) => (problem || error ? h('span.bad', problem || error) : badge('up', 'good'));
   const columns = [
     column('Node', ({ addr }) => h('a.data', { href: view.href('overview', { node: addr }) }, addr)),
-    column('Role', ({ role, primary }) => (primary ? `replica of ${primary}` : role)),
+    column('Role', describeRole),
     column('Status', status, 'wide'),
     metric('Keys', 'keys', count),
     metric('Memory', 'memory', size),

@@ -33,6 +33,12 @@ const plans = {
     checks: [[topology.state !== 'no-leader', 'The group has a leader.']],
     effect: 'All connections close, and clients must reconnect.',
   }),
+  shards: (view, topology, replica) => ({
+    node: replica.addr, // its port leads to the leader of its own shard
+    command: ['FAILOVER', 'TO', ...hostAndPort(replica)],
+    checks: [],
+    effect: `All connections to shard ${replica.shard} close. If its slots are moving, that move is repeated.`,
+  }),
   cluster: (view, topology, replica, primary) => ({
     node: replica.addr,
     command: ['CLUSTER', 'FAILOVER'],

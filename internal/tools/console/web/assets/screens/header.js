@@ -6,12 +6,14 @@ import { button, fill, h, select } from '../lib/dom.js';
 import { compact, duration, size } from '../lib/format.js';
 import { state } from '../lib/view.js';
 import { badge, live, meter } from '../lib/widgets.js';
+import { queryable } from './cluster.js';
 
 const period = 2;
 const keptSamples = 600 / period;
 
-/** A quorum group can run in cluster mode too, but each of its members has all the data. */
-export const isSharded = ({ mode, info }) => mode === 'cluster' && !info.quorum_state;
+/** A quorum group can run in cluster mode too, but has all the data unless it is one of several shards. */
+export const isSharded = ({ mode, info }) =>
+  mode === 'cluster' && (!info.quorum_state || (info.shard_id > 0 && info.shard_count > 1));
 
 /** In a cluster, says that a screen covers only the chosen node. */
 export function oneNodeNotice(view) {
@@ -34,6 +36,7 @@ function vitals(status, address) {
   const isTight = info.used_memory > 0.9 * limit && info.tier_state !== 'ok'; // a tier keeps memory nearly full
   return [
     badge(role(status, address), 'accent'),
+    info.shard_id > 0 && badge(`shard ${info.shard_id}`),
     link && badge(`${info.quorum_state ? 'group' : 'link'} ${link}`, isWell ? 'good' : 'bad'),
     h('span.muted', status.version),
     info.instantaneous_ops_per_sec && h('span', h('b', compact(info.instantaneous_ops_per_sec)), ' ops/s'),
@@ -78,7 +81,8 @@ function nodeChooser(view, choose) {
   const element = h('span.node', view.node);
   const offer = ({ kind, nodes }) => {
     if (nodes.length < 2 || kind === 'quorum') return; // the port of every member leads to the leader
-    fill(element, select('Node', [...new Set([view.node, ...nodes.map((n) => n.addr)])].sort(), view.node, choose));
+    const addresses = queryable({ kind, nodes }).map((node) => node.addr);
+    fill(element, select('Node', [...new Set([view.node, ...addresses])].sort(), view.node, choose));
   };
   view.post('topology').then(offer, () => {}); // the Topology screen shows the reason
   return element;

@@ -6,7 +6,7 @@ import { h } from '../lib/dom.js';
 import { compact, count, duration, micros, percent, size } from '../lib/format.js';
 import { state } from '../lib/view.js';
 import { badge, column, eventTable, figures, live, note, numbers, panel, table, timeWindow } from '../lib/widgets.js';
-import { clusterReport, clusterTotals, nodePanel } from './cluster.js';
+import { clusterReport, clusterTotals, nodePanel, queryable } from './cluster.js';
 import { isSharded } from './header.js';
 import { tierPanel } from './tier.js';
 
@@ -149,12 +149,13 @@ async function history(view, window, cursor) {
 
 async function wholeCluster(view) {
   const topology = await view.post('topology');
-  const report = await clusterReport(view, topology.nodes);
+  const nodes = queryable(topology);
+  const report = await clusterReport(view, nodes);
   return h(
     '.stack',
-    clusterTotals(topology.nodes),
+    clusterTotals(nodes),
     panel('Findings on all nodes', findings(view, report)),
-    nodePanel(view, topology),
+    nodePanel(view, { ...topology, nodes }),
   );
 }
 
@@ -163,7 +164,7 @@ async function isInCluster(view) {
   if (status.mode) return isSharded(status);
   // The chosen node is down, but other nodes may answer.
   const topology = await view.post('topology').catch(() => ({}));
-  return topology.kind === 'cluster';
+  return ['cluster', 'shards'].includes(topology.kind);
 }
 
 /** The top of the screen: the whole cluster if there is one, and the chosen node. */

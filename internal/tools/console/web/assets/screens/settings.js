@@ -11,9 +11,8 @@ import { prose } from './reference.js';
 /** Says which nodes a change affects. A member of a quorum group forwards the command to its leader. */
 function scope(view, info, isLocal) {
   if (!info.quorum_state) return `This affects only ${view.node}.`;
-  return isLocal
-    ? `This affects only the member ${info.quorum_self}.`
-    : 'This affects all members of the quorum group.';
+  if (isLocal) return `This affects only the member ${info.quorum_self}.`;
+  return `This affects all members of ${info.shard_id > 0 ? 'all shards' : 'the quorum group'}.`;
 }
 
 /** The parts of a change that keep a secret off the screen. An empty box must not remove a password by accident. */

@@ -1,13 +1,19 @@
-// One picture of replicas, Sentinels, a cluster or a quorum group.
+// One picture of replicas, Sentinels, a cluster, a quorum group or a cluster of groups.
 
 import { record, sum } from '../lib/api.js';
 import { button, h } from '../lib/dom.js';
 import { compact, count, duration, plural, size, time } from '../lib/format.js';
 import { listen } from '../lib/listen.js';
-import { badge, column, data, eventTable, live, note, panel, problem, table } from '../lib/widgets.js';
+import { badge, column, data, eventTable, live, meter, note, panel, problem, table } from '../lib/widgets.js';
 import { failOver, helloChannel } from './failover.js';
 
-const kinds = { replication: 'Replication', sentinel: 'Sentinel', cluster: 'Cluster', quorum: 'Quorum group' };
+const kinds = {
+  replication: 'Replication',
+  sentinel: 'Sentinel',
+  cluster: 'Cluster',
+  quorum: 'Quorum group',
+  shards: 'Cluster of groups',
+};
 const slotCount = 16384;
 const timelineEvents = ['start', 'role', 'full-sync', 'unreplicated-writes'];
 
@@ -34,7 +40,7 @@ function lastSync(node, events) {
 }
 
 function card({ view, topology, events, refresh }, node) {
-  const inGroup = topology.kind === 'quorum';
+  const inGroup = ['quorum', 'shards'].includes(topology.kind);
   const role = inGroup ? { primary: 'leader', replica: 'follower' }[node.role] : node.role;
   const slots = sum(node.slots ?? [], ([first, last]) => last - first + 1);
   const troubles = [node.problem, !node.unconfirmed && node.error].filter(Boolean);
@@ -45,7 +51,7 @@ function card({ view, topology, events, refresh }, node) {
     { 'aria-label': node.addr },
     h(
       'header',
-      h(inGroup ? 'b.data' : 'a.data', { href: view.href('overview', { node: node.addr }) }, node.addr),
+      h(inGroup && !(node.shard && node.asked) ? 'b.data' : 'a.data', { href: view.href('overview', { node: node.addr }) }, node.addr),
       badge(role, node.role === 'primary' ? 'accent' : ''),
       h('span.muted', node.version),
     ),
@@ -53,7 +59,7 @@ function card({ view, topology, events, refresh }, node) {
       h(
         'p',
         `${plural(node.keys, 'key')} · ${compact(node.ops)} ops/s · ${size(node.memory)}`,
-        slots > 0 && ` · ${plural(slots, 'slot')}`,
+        slots > 0 && !node.shard && ` · ${plural(slots, 'slot')}`,
       ),
     isHealthyReplica && h('p', `${size(node.lagBytes)} behind · last seen ${duration(node.lagSeconds)} ago`),
     lastSync(node, events),
@@ -80,11 +86,12 @@ function branches(context, servers) {
 
 function slotBar(nodes) {
   const owners = nodes.filter((node) => node.slots);
+  const name = (node) => (node.shard ? `Shard ${node.shard}` : node.addr);
   const share = (slots) => `${(100 * slots) / slotCount}%`;
   const ranges = (node, i) =>
     node.slots.map(([first, last]) =>
       h(`i.s${i % 6}`, {
-        title: `${first}–${last}: ${node.addr}`,
+        title: `${first}–${last}: ${name(node)}`,
         style: { left: share(first), width: share(last - first + 1) },
       }),
     );
@@ -92,9 +99,32 @@ function slotBar(nodes) {
     h('.slots', { role: 'img', 'aria-label': 'Slot owners' }, owners.map(ranges)),
     h(
       '.legend',
-      owners.map((node, i) => h('span', h(`i.s${i % 6}`), node.addr)),
+      owners.map((node, i) => h('span', h(`i.s${i % 6}`), name(node))),
     ),
   ];
+}
+
+/** Says how far the slots of a cluster of groups are from their goals, and what holds them up. */
+function moves({ slotsToMove, pausedMs, move, lastError }) {
+  return [
+    slotsToMove > 0 && h('p', h('b', `${plural(slotsToMove, 'slot')} left to move`)),
+    move && h('p.c33', `Moving from shard ${move.source} to shard ${move.target}: slots ${move.slots}.`),
+    pausedMs > 0 && h('p.c33', `No move starts for the next ${duration(pausedMs / 1000)}.`),
+    lastError && h('p.c31', `The last move failed, and will be repeated: ${lastError}.`),
+  ];
+}
+
+const shardStates = { active: 'good', down: 'bad', recovering: 'bad' };
+
+function shardPanel(context, { id, state, slots, goal, problem: trouble }) {
+  const members = context.topology.nodes.filter((node) => node.shard === id);
+  const progress = slots !== goal && [` now, ${count(goal)} after the moves `, slots < goal && meter(slots / goal)];
+  return panel(
+    id === 1 ? 'Shard 1 (home)' : `Shard ${id}`,
+    h('.picture', trouble && h('p.c31', trouble), branches(context, members)),
+    h('span.muted', plural(slots, 'slot'), progress),
+    badge(state, shardStates[state] ?? 'warn'),
+  );
 }
 
 function sentinelTable(sentinels) {
@@ -153,10 +183,12 @@ function unconfirmed(view, nodes, refresh) {
 
 async function picture(view, refresh) {
   const topology = await view.post('topology');
-  const { kind, state, nodes } = topology;
+  const { kind, state, nodes, shards } = topology;
   const { events, error } = await eventsOf(view, topology);
   const sentinels = nodes.filter((node) => node.role === 'sentinel');
   const servers = nodes.filter((node) => node.role !== 'sentinel');
+  const context = { view, topology, events, refresh };
+  const drawing = shards ? moves(shards) : branches(context, servers);
   return h(
     '.stack',
     unconfirmed(view, nodes, refresh),
@@ -164,11 +196,12 @@ async function picture(view, refresh) {
       kinds[kind],
       [
         topology.problem && problem(new Error(topology.problem)),
-        h('.picture', kind === 'cluster' && slotBar(nodes), branches({ view, topology, events, refresh }, servers)),
+        h('.picture', (kind === 'cluster' || shards) && slotBar(nodes), drawing),
         nodes.length === 1 && kind === 'replication' && note('This server has no replica, so it cannot fail over.'),
       ],
       state && badge(state, state === 'ok' ? 'good' : 'bad'),
     ),
+    shards?.shards.map((shard) => shardPanel(context, shard)),
     sentinels.length > 0 && panel('Sentinels', sentinelTable(sentinels)),
     panel('Events on Sigrun nodes', [error && problem(error), eventTable(events)]),
   );

@@ -141,7 +141,7 @@ async function differences(view) {
   const peers = nodes
     .map((node) => node.addr)
     .filter((addr) => addr !== view.node && isSentinel(addr) === isSentinel(view.node));
-  if (kind === 'quorum' || !peers.length) return [];
+  if (kind === 'quorum' || kind === 'shards' || !peers.length) return [];
   // Versions differ in whether they name these defaults.
   const rulesAt = async (node) =>
     (await view.child({ node }).call('ACL', 'LIST')).map((line) => line.replace(/ (sanitize-payload|alldbs)\b/g, ''));
