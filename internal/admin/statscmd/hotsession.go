@@ -27,6 +27,9 @@ func (h keyHandlers) servedSlots() *hashslot.SlotSet {
 	if service := h.Slots(); service != nil {
 		return service.View().ShardSlots()
 	}
+	if service := h.Sharding(); service != nil {
+		return service.Current().Served()
+	}
 	return nil
 }
 

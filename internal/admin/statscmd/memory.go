@@ -8,6 +8,7 @@ import (
 	"sigrun/internal/cluster/slots"
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
+	"sigrun/internal/quorum/sharding"
 	"sigrun/internal/repl/link"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/value"
@@ -21,8 +22,9 @@ import (
 // Server has the services whose buffers MEMORY STATS shows.
 type Server interface {
 	Replication() *link.Service
-	Cluster() *bus.Service // nil without cluster-enabled
-	Slots() *slots.Service // the same
+	Cluster() *bus.Service       // nil without cluster-enabled
+	Slots() *slots.Service       // the same
+	Sharding() *sharding.Service // nil unless it is a group's member with cluster-enabled
 }
 
 // MemoryHandlers are the subcommands of MEMORY by full name. reclaim starts returning the unused
