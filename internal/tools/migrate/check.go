@@ -155,6 +155,11 @@ func (c *checker) roles() {
 	if sameServer(src, dst) {
 		c.refuse("The source and the target are the same server.")
 	}
+	if inShardedGroup(src) || inShardedGroup(dst) && c.Method != byFailover {
+		c.refuse("A cluster of groups cannot be migrated into or out of. Copy its data with sigrun backup and " +
+			"sigrun restore --target.")
+		return
+	}
 	if c.Method == byFailover { // any node may be checked against any Sigrun
 		return
 	}

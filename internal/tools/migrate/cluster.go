@@ -24,6 +24,9 @@ func slotsOf(ctx context.Context, c *remote.Conn, info client.Info) (*hashslot.S
 		all.AddRange(0, hashslot.Slots-1)
 		return all, nil
 	}
+	if info.Int("shard_open_move") != 0 {
+		return nil, fmt.Errorf("the cluster of %s is moving slots; let the resharding finish first", c.Addr)
+	}
 	table, err := topology.ClusterNodes(ctx, c.Addr, c.Do)
 	if err != nil {
 		return nil, err

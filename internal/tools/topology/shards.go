@@ -35,6 +35,12 @@ func SlotOwners(ctx context.Context, g *gateway.Gateway, node string) ([]string,
 	if _, err := s.clusterNodes(start); err != nil {
 		return nil, fmt.Errorf("cannot list the nodes of the cluster: %w", err)
 	}
+	// A cluster of groups shows no open slots. Any other cluster lacks this section.
+	moves, _ := s.do(start, "INFO", "shards")
+	if client.ParseInfo(moves.Text).Int("shard_open_move") != 0 {
+		return nil, errors.New("slots are moving between the shards; try again when they have finished, " +
+			"or after QUORUM SHARD PAUSE")
+	}
 	owners := make([]string, hashslot.Slots)
 	for _, n := range s.Nodes {
 		isMigrating := len(n.Slots) > 0 && len(s.keyMigrations(n, func(id string) string { return id })) > 0

@@ -31,6 +31,8 @@ type cluster struct {
 	nodes   []*node // those that answer, beginning with the one on the command line
 	down    []*node
 	conns   []*client.Conn
+
+	needsBus bool // the subcommand is one of needBus
 }
 
 func (c *cluster) close() {
@@ -81,6 +83,10 @@ func (c *cluster) connect(n *node) error {
 	}
 	if !clustered {
 		return failf("[ERR] Node %s is not configured as a cluster node.", n)
+	}
+	if c.needsBus && n.inGroup() {
+		return failf("[ERR] Node %s is a member of a quorum group. To add or remove shards, use sigrun quorum shards. "+
+			"To move slots, use CLUSTER MIGRATESLOTS.", n)
 	}
 	return n.refresh()
 }

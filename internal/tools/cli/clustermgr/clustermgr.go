@@ -9,6 +9,7 @@ import (
 	"bufio"
 	"errors"
 	"math"
+	"slices"
 	"strings"
 
 	"sigrun/internal/tools/cli/session"
@@ -39,6 +40,9 @@ func subcommands() map[string]subcommand {
 	}
 }
 
+// needBus are the subcommands that do not apply to quorum groups, which manage their members and slots themselves.
+var needBus = []string{"create", "fix", "reshard", "rebalance", "add-node", "del-node", "set-timeout"}
+
 // loaded adapts a subcommand whose only arguments are "host:port" or "host port".
 func loaded(run func(*cluster) error) func(*cluster, []string) error {
 	return func(c *cluster, args []string) error {
@@ -65,7 +69,7 @@ func Run(s *session.Session, in *bufio.Reader, o Options, name string, args []st
 		return errors.New("[ERR] --cluster-pipeline must be at least 1")
 	}
 
-	c := &cluster{console: console{s, in}, options: o}
+	c := &cluster{console: console{s, in}, options: o, needsBus: slices.Contains(needBus, name)}
 	defer c.close()
 	err := sub.run(c, args)
 	if _, ok := errors.AsType[failure](err); ok {

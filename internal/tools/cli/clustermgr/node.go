@@ -92,6 +92,12 @@ func (n *node) info(command ...string) (client.Info, error) {
 	return client.ParseInfo(r.Text), err
 }
 
+// inGroup reports whether the node is a member of a quorum group.
+func (n *node) inGroup() bool {
+	fields, _ := n.info("INFO", "quorum") // the next command reports a broken connection
+	return fields["quorum_state"] != ""
+}
+
 // refresh reads the node's table again.
 func (n *node) refresh() error {
 	reply, err := n.do("CLUSTER", "NODES")

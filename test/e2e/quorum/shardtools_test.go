@@ -1,0 +1,77 @@
+package quorum
+
+import (
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"sigrun/internal/testkit"
+	"sigrun/test/harness"
+)
+
+// expectOutput runs a command line of sigrun, and checks whether it succeeds and that it prints a part.
+func expectOutput(t *testing.T, succeeds bool, part, line string) {
+	t.Helper()
+	output, err := exec.CommandContext(t.Context(), testkit.SigrunBinary(t), strings.Fields(line)...).CombinedOutput()
+	if (err == nil) != succeeds || !strings.Contains(string(output), part) {
+		t.Errorf("%s: want %q, got %v and:\n%s", line, part, err, output)
+	}
+}
+
+func TestOtherToolsOnShards(t *testing.T) {
+	testkit.Slow(t)
+	s := startShards(t, 2, 2)
+	s.Add()
+	fill(s.Home(), 1000, 10)
+	s.Add(1)
+	follower := s.Groups[0].Followers()[0].Public
+	cli := "cli -e -p " + follower.Port + " "
+
+	expectOutput(t, true, "OK", cli+"-c SET "+highKey+" v")
+	expectOutput(t, true, "1001 keys in 2 primaries", cli+"--cluster info "+follower.Addr)
+	harness.Await(t, "a check that passes", func() bool { // followers learn of a move a moment after their leader
+		return exec.Command(testkit.SigrunBinary(t), "cli", "--cluster", "check", follower.Addr).Run() == nil
+	})
+	for _, subcommand := range []string{"fix NODE", "rebalance NODE", "del-node NODE id", "add-node NODE NODE"} {
+		line := cli + "--cluster " + strings.ReplaceAll(subcommand, "NODE", follower.Addr)
+		expectOutput(t, false, "use sigrun quorum shards", line)
+	}
+
+	file := filepath.Join(t.TempDir(), "keys.jsonl")
+	expectOutput(t, true, "", cli+"--all --export "+file)
+	for i := range s.Groups {
+		s.Leader(i).Do("FLUSHALL")
+	}
+	expectOutput(t, true, "", cli+"--yes --import "+file)
+	if keys := s.Keys(); keys != 1001 {
+		t.Errorf("%d keys have come back", keys)
+	}
+
+	single := harness.Sigrun.Start(t)
+	expectOutput(t, false, "with sigrun backup", "migrate --check "+follower.Addr+" "+single.Addr)
+	expectOutput(t, false, "with sigrun backup", "migrate --scan --yes "+single.Addr+" "+follower.Addr)
+	expectOutput(t, true, "Cluster has 2 primary nodes", "benchmark --cluster -q -t set -n 200 -p "+follower.Port)
+}
+
+func TestToolsRefuseToReadAllKeysDuringAMove(t *testing.T) {
+	testkit.Slow(t)
+	s := startShards(t, 2, 1)
+	s.Add(1)
+	home := s.Groups[0].Members[0].Public
+	s.Groups[1].Members[0].Process.Pause() // the move then stays open
+	defer s.Groups[1].Members[0].Process.Resume()
+	s.Home().Expect("+OK", "QUORUM", "SHARD", "REMOVE", s.Groups[1].Members[0].Listed)
+	harness.Await(t, "an open move", func() bool { return s.Home().Info("shards")["shard_open_move"] != "0" })
+
+	expectOutput(t, false, "slots are moving", "cli -p "+home.Port+" --all --export -")
+	expectOutput(t, false, "is moving slots", "migrate verify "+home.Addr+" "+harness.Sigrun.Start(t).Addr)
+}
+
+func TestHotKeysSessionTakesTheSlotsOfItsShard(t *testing.T) {
+	testkit.Slow(t)
+	s := startShards(t, 2, 1)
+	s.Add(1)
+	expectError(s.Home(), "HOTKEYS START METRICS 1 CPU SLOTS 1 16383", "not handled by this node")
+	s.Leader(1).Run("HOTKEYS START METRICS 1 CPU SLOTS 1 16383")
+}
