@@ -261,7 +261,8 @@ func (t *tenure) self() shards.Self {
 	self := shards.Self{
 		Roster:    rosterOf(&group.Status),
 		Databases: s.Engine.Keyspace.Databases(),
-		Unfit:     s.unfit(&group.Status),
+		Unfit:     unfit(&group.Status),
+		CrossSlot: s.Engine.Config.Bool(config.ClusterCrossSlot),
 		Settings:  t.settings.digest(),
 		HasKeys:   s.routing.withKeys.Load() > 0,
 		Bytes:     s.dataBytes(),
@@ -285,7 +286,7 @@ func (s *Service) dataBytes() int64 {
 }
 
 // unfit is shards.Self.Unfit. A member that cannot apply a record would stop.
-func (s *Service) unfit(group *quorum.Status) string {
+func unfit(group *quorum.Status) string {
 	for _, m := range group.Members {
 		switch {
 		case m.Role == quorum.RoleDown:
@@ -294,12 +295,8 @@ func (s *Service) unfit(group *quorum.Status) string {
 			return fmt.Sprintf("the member %s needs cluster-enabled yes and quorum-sharded yes", m.Addr)
 		}
 	}
-	switch {
-	case group.Level < shards.Level:
+	if group.Level < shards.Level {
 		return "the group has not reached format level 2 yet. Try again when quorum_state is ok"
-	case s.Engine.Config.Bool(config.ClusterCrossSlot):
-		return "commands across slots cannot work with several shards. Set cluster-cross-slot no, and check that " +
-			"your applications still work"
 	}
 	return ""
 }

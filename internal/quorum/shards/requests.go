@@ -91,6 +91,9 @@ func (m *Machine) checkJoiner(to *Map, group *Status) error {
 	switch {
 	case group.Unfit != "":
 		return errors.New(group.Unfit)
+	case group.CrossSlot || m.at.Self.CrossSlot:
+		return errors.New("commands across slots cannot work with several shards. Set cluster-cross-slot no, and " +
+			"check that your applications still work")
 	case group.Shard != 0 && !wasRemoved:
 		return fmt.Errorf("it is shard %d of the cluster %.8s. Remove it there first", group.Shard, group.Cluster)
 	case m.record.Find(group.Leader.Client()) != nil:

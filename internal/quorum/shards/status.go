@@ -43,6 +43,8 @@ type Self struct {
 	Databases int
 	// Unfit says why the group cannot become part of a cluster now, or is "".
 	Unfit string `json:",omitempty"`
+	// CrossSlot is the setting cluster-cross-slot, which only a cluster with a single shard can honor.
+	CrossSlot bool `json:",omitempty"`
 	// Settings is the digest of the shared settings and users: the home's own, or those that another shard has adopted.
 	Settings string `json:",omitempty"`
 	HasKeys  bool   `json:",omitempty"` // in slots that it does not serve

@@ -465,6 +465,13 @@ func TestSingleGroupBecomesACluster(t *testing.T) {
 	}
 }
 
+func TestHomeAloneMayAllowCommandsAcrossSlots(t *testing.T) {
+	s := startShards(t, 2, 1, "cluster-cross-slot yes")
+	s.Home().Expect("+OK", "QUORUM", "SHARD", "ADD")
+	s.Home().Expect("+OK", "MSET", lowKey, "low", highKey, "high")
+	expectError(s.Home(), "QUORUM SHARD ADD "+s.Groups[1].Members[0].Listed, "Set cluster-cross-slot no")
+}
+
 func TestColdValuesMove(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
