@@ -24,6 +24,8 @@ The first group is the home.
 
   --add-only      remove no shard
   --remove-only   add no group; succeed at once if there is no cluster or nothing to remove
+  --surplus HOST  with --remove-only: also succeed if this name of a surplus member is not in DNS,
+                  unless the home says that a surplus shard is up
   --timeout 10m   stop waiting after this time, while the moves go on; no limit by default
   --user NAME     log in as this user
                   The password comes from SIGRUN_TARGET_PASSWORD or SIGRUN_TARGET_PASSWORD_FILE.
@@ -63,6 +65,7 @@ func parseShards(args []string) (job reshard.Job, timeout time.Duration, err err
 	flags.SetOutput(io.Discard)
 	flags.BoolVar(&job.AddOnly, "add-only", false, "")
 	flags.BoolVar(&job.RemoveOnly, "remove-only", false, "")
+	flags.StringVar(&job.Surplus, "surplus", "", "")
 	flags.DurationVar(&timeout, "timeout", 0, "")
 	flags.StringVar(&login.User, "user", "", "")
 	flags.BoolVar(&login.TLS, "tls", false, "")
@@ -78,6 +81,8 @@ func parseShards(args []string) (job reshard.Job, timeout time.Duration, err err
 		return job, 0, errors.New("expected the address of each group, with the home first")
 	case job.AddOnly && job.RemoveOnly:
 		return job, 0, errors.New("--add-only and --remove-only exclude each other")
+	case job.Surplus != "" && !job.RemoveOnly:
+		return job, 0, errors.New("--surplus needs --remove-only")
 	case timeout < 0:
 		return job, 0, errors.New("--timeout cannot be negative")
 	case !login.TLS && login.Certs != (tlsconfig.Client{}):

@@ -28,6 +28,10 @@ type Job struct {
 	RemoveOnly bool            // add no group, and create no cluster
 	Login      client.Endpoint // for all members; its address is ignored
 	Out        io.Writer       // gets what is about to change, and the progress
+
+	// Surplus, unless empty, is a host name that exists in DNS as long as any surplus group does. Without that name the
+	// job is done, even if the home does not answer. It needs RemoveOnly.
+	Surplus string
 }
 
 // errWrongList marks the mistakes in Job.Groups that only the cluster can reveal.
@@ -59,12 +63,13 @@ func (j Job) Run(ctx context.Context) error {
 
 func isFinal(err error) bool {
 	_, isUntrusted := errors.AsType[*tls.CertificateVerificationError](err)
-	return isUntrusted || errors.Is(err, errWrongList) || replyHas(err, refusals)
+	return isUntrusted || errors.Is(err, errWrongList) || errors.Is(err, errSuperseded) || replyHas(err, refusals)
 }
 
-// run is a Job, and what it has printed.
+// run is a Job, and what it has seen and printed.
 type run struct {
 	Job
+	placed    []client.Shard // the listed shards that were to have slots in the last round
 	announced map[string]bool
 	shown     string // the last line of progress
 	shownAt   int64  // on the monotonic clock
@@ -74,6 +79,9 @@ type run struct {
 func (r *run) round(ctx context.Context) error {
 	list, err := r.Groups[0].list(ctx, r.Login)
 	switch {
+	case r.isSurplusGone(ctx, list):
+		r.announce(r.Surplus + " does not exist, so there is no shard to remove.")
+		return nil
 	case err != nil:
 		return err
 	case list.Cluster == "" && r.RemoveOnly:
@@ -85,6 +93,9 @@ func (r *run) round(ctx context.Context) error {
 	}
 
 	d, err := r.compare(ctx, list)
+	if err == nil {
+		err = r.checkSuperseded(d)
+	}
 	switch {
 	case err != nil:
 		return err
@@ -173,6 +184,15 @@ func isStaying(s client.Shard) bool { return s.State == "active" || s.Goal > 0 }
 var errAccepted = errors.New("the home has accepted the change")
 
 func (r *run) add(ctx context.Context, groups []Group) error {
+	if r.AddOnly && len(groups) == 0 {
+		switch isSingle, err := r.servesAllSlots(ctx, r.Groups[0]); {
+		case err != nil:
+			return err
+		case isSingle:
+			r.announce("The group serves all slots, and there is no other to add.")
+			return nil
+		}
+	}
 	command := []string{"QUORUM", "SHARD", "ADD"}
 	for _, group := range groups {
 		r.announce(fmt.Sprintf("Adding the group of %s.", group[0].Client()))
