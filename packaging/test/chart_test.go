@@ -75,6 +75,11 @@ func TestChartRefusesUnsafeValues(t *testing.T) {
 		group + "readinessProbe.enabled=false":              "rolling update",
 		group + "podDisruptionBudget.minAvailable=1":        "only one member",
 
+		"quorum.shards=2":          "needs quorum.enabled",
+		group + "quorum.shards=65": "shards",
+		group + "quorum.shards=-1": "shards",
+		group + "quorum.shards=2,auth.enabled=true,auth.aclConfig=user default off": "no password for the user default",
+
 		rules + "metrics.podMonitor.enabled=false":                                    "to find its servers",
 		rules + "metrics.podMonitor.enabled=true,metrics.serviceMonitor.enabled=true": "count twice",
 		rules + "metrics.podMonitor.enabled=true,metrics.prometheusRule.disabled={X}": "unknown alerts: [X]",

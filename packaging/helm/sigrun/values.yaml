@@ -27,7 +27,7 @@ valkeyConfig: ""
 valkeyLogLevel: notice
 env: {} # name: value
 
-# The service for clients. It reaches the primary, or the leader of a quorum group.
+# The service for clients. It reaches the primary, the leader of a quorum group, or that of any shard.
 service: &service
   type: ClusterIP
   port: 6379
@@ -46,7 +46,7 @@ dataStorage:
   className: ""
   accessModes: [ReadWriteOnce]
   persistentVolumeClaimName: "" # use this claim instead of a new one
-  keepPvc: true # with false, uninstalling deletes the new claims and their data
+  keepPvc: true # with false, uninstalling deletes the new claims and their data, unless quorum.shards is set
   subPath: ""
   # Labels and annotations for new claims. Kubernetes does not allow changing them in an upgrade.
   labels: {}
@@ -110,6 +110,15 @@ replica:
 quorum:
   enabled: false
   members: 3 # 3, 5 or 7. A change also needs QUORUM ADD or REMOVE; see docs/operating/kubernetes.md.
+  # The number of groups in a cluster, up to 64. A change moves the slots. 0 is a plain group, and 1 converts such a group.
+  # With 2 or more, applications need cluster clients inside Kubernetes. With tls, the certificate must be valid for
+  # *.NAMESPACE.svc. All other values apply to each shard. In your own podAntiAffinity or topologySpreadConstraints,
+  # tell the shards apart with "matchLabelKeys: [app.kubernetes.io/component]".
+  shards: 0
+  # For the Jobs that add and drain shards. With auth enabled, their user needs +info +quorum|shard.
+  jobUser: default
+  jobResources:
+    requests: {cpu: 10m, memory: 64Mi}
   # A Secret with at least 32 random characters under secretKey. Without one, the chart generates it
   # and keeps it across upgrades. With Argo CD or "helm template" it cannot be kept, so provide your own.
   existingSecret: ""
@@ -141,7 +150,7 @@ backup:
     # A Secret with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and optionally AWS_REGION.
     # Without one, the service account needs an IAM role.
     existingSecret: ""
-  user: default # with auth enabled, this user needs +ping +info +replconf +psync
+  user: default # with auth enabled, this user needs +ping +info +replconf +psync; for shards, see docs/tools/backup.md
   host: "" # defaults to the service's name; with tls, the certificate must be valid for this name
   extraArgs: []
   resources:

@@ -2,7 +2,7 @@
 {{ .Values.nameOverride | default .Chart.Name }}
 {{- end }}
 
-{{/* A StatefulSet's name may have 52 characters, and "-replica" takes 8. */}}
+{{/* A StatefulSet's name may have 52 characters, and "-replica" or "-shard64" takes 8. */}}
 {{- define "sigrun.fullname" -}}
 {{- $name := include "sigrun.name" . }}
 {{- $joined := contains $name .Release.Name | ternary .Release.Name (printf "%s-%s" .Release.Name $name) }}
@@ -84,6 +84,34 @@ that was founded with names in the headless service has to keep those.
 {{- if $isHeadless }}{{ $name }}-headless.{{ end }}{{ .Release.Namespace }}.svc
 {{- end }}
 
+{{/*
+The quorum groups as a JSON list, each with the suffix of its names and the component label of its pods. The first is the
+home, or the only group. It keeps the primary's label, because the selector of a StatefulSet cannot change.
+*/}}
+{{- define "sigrun.groups" -}}
+{{- $groups := list (dict "suffix" "" "component" "primary") }}
+{{- range untilStep 2 (add1 .Values.quorum.shards | int) 1 }}
+{{- $groups = append $groups (dict "suffix" (print "-shard" .) "component" (print "shard" .)) }}
+{{- end }}
+{{- toJson $groups }}
+{{- end }}
+
+{{/* The addresses of a group's members, separated by spaces. It takes a list: the root context and the group's suffix. */}}
+{{- define "sigrun.members" -}}
+{{- $root := first . }}
+{{- $group := print (include "sigrun.fullname" $root) (last .) }}
+{{- $domain := include "sigrun.memberDomain" $root }}
+{{- range until (int $root.Values.quorum.members) }}{{ if . }} {{ end }}{{ $group }}-{{ . }}.{{ $domain }}:6379{{ end }}
+{{- end }}
+
+{{/* The labels of the pods that hold the same data. It takes a list: the root context and the component label. */}}
+{{- define "sigrun.peerSelector" -}}
+{{ include "sigrun.selector" (first .) }}
+{{- if (first .).Values.quorum.shards }}
+app.kubernetes.io/component: {{ last . }}
+{{- end }}
+{{- end }}
+
 {{/* A quantity of Kubernetes in MiB. */}}
 {{- define "sigrun.mebibytes" -}}
 {{- $unit := regexFind "[A-Za-z]*$" . }}
@@ -129,16 +157,20 @@ and 58% is the inverse of that factor. Under heavy writes, the replication and q
 {{- end }}
 {{- end }}
 
-{{/* The pods' affinity as JSON. They avoid each other, unless the values have their own podAntiAffinity. */}}
+{{/*
+The pods' affinity as JSON. Peers avoid each other, unless the values have their own podAntiAffinity. It takes the same
+list as sigrun.peerSelector.
+*/}}
 {{- define "sigrun.affinity" -}}
-{{- $affinity := deepCopy .Values.affinity }}
+{{- $v := (first .).Values }}
+{{- $affinity := deepCopy $v.affinity }}
 {{- if not (hasKey $affinity "podAntiAffinity") }}
-{{- $members := dict "matchLabels" (include "sigrun.selector" . | fromYaml) }}
+{{- $members := dict "matchLabels" (include "sigrun.peerSelector" . | fromYaml) }}
 {{- $node := dict "labelSelector" $members "topologyKey" "kubernetes.io/hostname" }}
 {{- $zone := dict "labelSelector" $members "topologyKey" "topology.kubernetes.io/zone" }}
 {{- $preferred := list (dict "weight" 50 "podAffinityTerm" $zone) }}
 {{- $apart := dict }}
-{{- if and .Values.quorum.enabled (eq .Values.quorum.spread "required") }}
+{{- if and $v.quorum.enabled (eq $v.quorum.spread "required") }}
 {{- $_ := set $apart "requiredDuringSchedulingIgnoredDuringExecution" (list $node) }}
 {{- else }}
 {{- $preferred = append $preferred (dict "weight" 100 "podAffinityTerm" $node) }}
@@ -149,7 +181,7 @@ and 58% is the inverse of that factor. Under heavy writes, the replication and q
 {{- toJson $affinity }}
 {{- end }}
 
-{{/* The lists of the NetworkPolicy as YAML. Each also lets the members of a group reach each other. */}}
+{{/* The lists of the NetworkPolicy as YAML. Each also lets the members of all groups reach each other. */}}
 {{- define "sigrun.networkRules" -}}
 {{- $rules := deepCopy .Values.networkPolicy }}
 {{- $members := list (dict "podSelector" (dict "matchLabels" (include "sigrun.selector" . | fromYaml))) }}

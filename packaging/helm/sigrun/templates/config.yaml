@@ -44,6 +44,12 @@ data:
     # A member writes no AOF. But the founder takes its data from one that an earlier primary has left.
     include /members/members.conf
     quorum-local-port {{ .Values.quorum.localPort }}
+    {{- if .Values.quorum.shards }}
+    cluster-enabled yes
+    quorum-sharded yes
+    # As many as in a plain group, whose members could not otherwise restart one at a time.
+    cluster-databases {{ regexFindAll `(?im)^\s*databases\s+"?\d+` .Values.valkeyConfig -1 | last | default "16" | regexFind `\d+` }}
+    {{- end }}
     {{- end }}
     {{- if .Values.replica.enabled }}
     min-replicas-to-write {{ .Values.replica.minReplicasToWrite }}

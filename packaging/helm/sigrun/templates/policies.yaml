@@ -8,12 +8,13 @@ metadata:
   annotations: {{ toJson .Values.serviceAccount.annotations }}
 {{- end }}
 {{- if or .Values.podDisruptionBudget.enabled .Values.quorum.enabled }}
+{{- range include "sigrun.groups" . | fromJsonArray }}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
-{{ include "sigrun.metadata" (list . "") }}
+{{ include "sigrun.metadata" (list $ .suffix) }}
 spec:
-  {{- with .Values.podDisruptionBudget }}
+  {{- with $.Values.podDisruptionBudget }}
   {{- if kindIs "invalid" .minAvailable }}
   maxUnavailable: {{ .maxUnavailable }}
   {{- else }}
@@ -22,7 +23,8 @@ spec:
   {{- include "sigrun.given" (pick . "unhealthyPodEvictionPolicy") | indent 2 }}
   {{- end }}
   selector:
-    matchLabels: {{- include "sigrun.selector" . | nindent 6 }}
+    matchLabels: {{- include "sigrun.peerSelector" (list $ .component) | nindent 6 }}
+{{- end }}
 {{- end }}
 {{- with .Values.networkPolicy }}
 ---

@@ -18,14 +18,20 @@
 {{- else if has (int $v.quorum.localPort) (list 6379 16379 (int $v.metrics.port)) }}
 {{- fail "quorum.localPort must differ from 6379, 16379 and metrics.port" }}
 {{- end }}
-{{- $domain := include "sigrun.memberDomain" . }}
 {{- /* The list is not in config.yaml, whose checksum restarts the pods. A running member does not need it. */}}
+{{- range include "sigrun.groups" . | fromJsonArray }}
+---
 apiVersion: v1
 kind: ConfigMap
-{{ include "sigrun.metadata" (list . "-members") }}
+{{ include "sigrun.metadata" (list $ (print .suffix "-members")) }}
 data:
   members.conf: |
-    quorum-members {{- range until (int $v.quorum.members) }} {{ $name }}-{{ . }}.{{ $domain }}:6379{{ end }}
+    quorum-members {{ include "sigrun.members" (list $ .suffix) }}
+    {{- if eq (int $v.quorum.shards) 1 }}
+    # Raising quorum.shards restarts no pod, so the group refuses more shards until CONFIG SET turns this off.
+    cluster-cross-slot yes
+    {{- end }}
+{{- end }}
 {{- if not $v.quorum.existingSecret }}
 {{- /* Members with different secrets cannot talk, so an upgrade keeps the one that is there. */}}
 {{- $kept := lookup "v1" "Secret" .Release.Namespace (print $name "-quorum") | dig "data" $v.quorum.secretKey "" | b64dec }}

@@ -6,14 +6,15 @@
 {{- $primary = merge $primary (dict "claim" $v.dataStorage.persistentVolumeClaimName "size" $v.dataStorage.requestedSize
       "storageClass" $v.dataStorage.className "accessModes" $v.dataStorage.accessModes "subPath" $v.dataStorage.subPath
       "labels" $v.dataStorage.labels "annotations" $v.dataStorage.annotations
-      "retention" (dict "whenDeleted" ($v.dataStorage.keepPvc | ternary "Retain" "Delete"))) }}
+      "retention" (dict "whenDeleted" (or $v.dataStorage.keepPvc $v.quorum.shards | empty | ternary "Delete" "Retain"))) }}
 {{- $_ := required "dataStorage needs requestedSize or persistentVolumeClaimName" (or $primary.claim $primary.size) }}
 {{- else if and (not $v.quorum.enabled) (or $v.replica.enabled $v.dataStorage.persistentVolumeClaimName) }}
 {{- fail "set dataStorage.enabled, or the primary comes back empty after a restart" }}
 {{- end }}
-{{- $sets := list $primary }}
+{{- $sets := list }}
+{{- range include "sigrun.groups" . | fromJsonArray }}{{ $sets = append $sets (merge . $primary) }}{{ end }}
 {{- if $v.replica.enabled }}
-{{- $sets = append $sets (merge (dict "role" "replica" "suffix" "-replica" "count" $v.replica.replicas
+{{- $sets = append $sets (merge (dict "role" "replica" "component" "replica" "suffix" "-replica" "count" $v.replica.replicas
       "retention" $v.replica.persistentVolumeClaimRetentionPolicy) $v.replica.persistence) }}
 {{- end }}
 
@@ -63,11 +64,11 @@ spec:
   podManagementPolicy: Parallel
   selector:
     matchLabels: {{- include "sigrun.selector" $ | nindent 6 }}
-      app.kubernetes.io/component: {{ .role }}
+      app.kubernetes.io/component: {{ .component }}
   template:
     metadata:
       labels: {{- include "sigrun.labels" $ | nindent 8 }}
-        app.kubernetes.io/component: {{ .role }}
+        app.kubernetes.io/component: {{ .component }}
         {{- with $v.podLabels }}{{ toYaml . | nindent 8 }}{{ end }}
       annotations:
         checksum/config: {{ include (print $.Template.BasePath "/config.yaml") $ | sha256sum | quote }}
@@ -83,7 +84,7 @@ spec:
       {{ $field }}: {{ toJson . }}
       {{- end }}
       {{- end }}
-      affinity: {{ include "sigrun.affinity" $ }}
+      affinity: {{ include "sigrun.affinity" (list $ .component) }}
       imagePullSecrets: {{ include "sigrun.pullSecrets" $ }}
       {{- with $v.extraInitContainers }}
       initContainers: {{ toJson . }}
@@ -143,7 +144,7 @@ spec:
       volumes:
         - {name: config, configMap: {name: {{ $name }}}}
         {{- if $v.quorum.enabled }}
-        - {name: members, configMap: {name: {{ $name }}-members}}
+        - {name: members, configMap: {name: {{ $name }}{{ .suffix }}-members}}
         {{- end }}
         {{- range $volume, $secret := $secrets }}
         - {name: {{ $volume }}, secret: {secretName: {{ $secret }}, defaultMode: 0440}}

@@ -10,7 +10,9 @@ spec:
   type: {{ $service.type }}
   {{- include "sigrun.given" (pick $service "clusterIP" "loadBalancerClass" "loadBalancerSourceRanges") | indent 2 }}
   selector: {{- include "sigrun.selector" $ | nindent 4 }}
+    {{- if not $.Values.quorum.shards }}
     app.kubernetes.io/component: {{ $role }}
+    {{- end }}
   ports:
     - name: tcp
       port: {{ $service.port }}
@@ -35,15 +37,17 @@ Each pod that other servers connect to has a service of its own, whose IP addres
 headless service would not do: after the pod is replaced, DNS caches keep returning its old address, often for 30 seconds.
 */}}
 {{- if or .Values.quorum.enabled .Values.replica.enabled }}
-{{- range until (.Values.quorum.enabled | ternary .Values.quorum.members 1 | int) }}
+{{- range $group := include "sigrun.groups" . | fromJsonArray }}
+{{- range until ($.Values.quorum.enabled | ternary $.Values.quorum.members 1 | int) }}
 ---
 apiVersion: v1
 kind: Service
-{{ include "sigrun.metadata" (list $ (printf "-%d" .)) }}
+{{ include "sigrun.metadata" (list $ (printf "%s-%d" $group.suffix .)) }}
 spec:
   publishNotReadyAddresses: true # a pod may need these connections to become ready
   selector:
-    statefulset.kubernetes.io/pod-name: {{ include "sigrun.fullname" $ }}-{{ . }}
+    statefulset.kubernetes.io/pod-name: {{ include "sigrun.fullname" $ }}{{ $group.suffix }}-{{ . }}
   ports: {{- include "sigrun.podPorts" $ | nindent 4 }}
+{{- end }}
 {{- end }}
 {{- end }}
