@@ -19,7 +19,7 @@ const (
 	localPort = ":6380" // of a quorum member; it never relays to the leader
 )
 
-// client is a minimal RESP client. It reconnects after an error, and never repeats a command.
+// client is a minimal RESP client. It reconnects after any error but a redirection, and never repeats a command.
 type client struct {
 	addr    string
 	tls     *tls.Config
@@ -62,11 +62,13 @@ func (c *client) do(command ...string) (reply string, err error) {
 	if err == nil {
 		reply, err = c.exchange(command...)
 	}
-	if err != nil {
+	if err != nil && !isRedirection(err) {
 		c.close()
 	}
 	return reply, err
 }
+
+func isRedirection(err error) bool { return strings.HasPrefix(err.Error(), "MOVED ") }
 
 func (c *client) connect() error {
 	conn, err := tls.DialWithDialer(&net.Dialer{Timeout: c.timeout}, "tcp", c.addr, c.tls)

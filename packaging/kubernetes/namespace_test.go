@@ -60,7 +60,7 @@ func (n *namespace) remove() {
 func (n *namespace) createCertificate() {
 	key := filepath.Join(n.TempDir(), "server.key")
 	cert := n.run(exec.Command("openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-keyout", key,
-		"-subj", "/CN=sigrun", "-addext", "subjectAltName=DNS:"+service))
+		"-subj", "/CN=sigrun", "-addext", "subjectAltName=DNS:"+service+",DNS:*."+n.name+".svc"))
 	n.kubectl("create", "secret", "generic", "certificates",
 		"--from-file="+key, "--from-literal=server.crt="+cert, "--from-literal=ca.crt="+cert)
 	n.tls = &tls.Config{ServerName: service, RootCAs: x509.NewCertPool()}
@@ -69,7 +69,7 @@ func (n *namespace) createCertificate() {
 
 // createVolumes stands in for a storage provisioner. A volume is never reused, so every new claim starts empty.
 func (n *namespace) createVolumes() {
-	const mostClaimsPerTest = 8
+	const mostClaimsPerTest = 9
 	template, err := os.ReadFile("testdata/volume.yaml")
 	n.check(err)
 	var volumes []string

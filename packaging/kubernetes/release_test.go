@@ -5,6 +5,7 @@ package kubernetes
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -78,8 +79,12 @@ func (r *release) crashes() string {
 // deploy installs or upgrades the release, and does not wait for its pods.
 func (r *release) deploy(chart string, values ...string) {
 	r.Helper()
-	r.run(r.command("helm", "upgrade", "--install", "cache", chart, "--values=testdata/values.yaml",
-		"--set="+strings.Join(values, ",")))
+	r.run(r.helmUpgrade(chart, values...))
+}
+
+func (r *release) helmUpgrade(chart string, values ...string) *exec.Cmd {
+	return r.command("helm", "upgrade", "--install", "cache", chart, "--values=testdata/values.yaml",
+		"--set="+strings.Join(values, ","))
 }
 
 // awaitReady waits until all pods are up to date and ready, and the service reaches one of them.
@@ -136,6 +141,9 @@ func (r *release) cli(command ...string) string {
 	}, command...)...)
 }
 
+// jobEnd matches the condition of a Job that has ended.
+var jobEnd = regexp.MustCompile("Complete|Failed")
+
 // runJob runs the CronJob "backup" or "restore" once, and returns its log. want is "Complete" or "Failed".
 func (r *release) runJob(name, want string) string {
 	r.Helper()
@@ -143,7 +151,7 @@ func (r *release) runJob(name, want string) string {
 	r.kubectl("create", "job", name, "--from=cronjob/"+service+"-"+name)
 	var got string
 	r.awaitTrue(job+" has ended", func() bool {
-		got = regexp.MustCompile("Complete|Failed").FindString(r.get(job, ".status.conditions[*].type"))
+		got = jobEnd.FindString(r.get(job, ".status.conditions[*].type"))
 		return got != ""
 	})
 	log := r.kubectl("logs", job)
