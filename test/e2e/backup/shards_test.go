@@ -266,3 +266,12 @@ func TestArchiverOutlastsALostHome(test *testing.T) {
 	s.Leader(1).Expect("+OK", "SET", "a", "later")
 	t.awaitArchived("a")
 }
+
+func TestRemovedGroupLeadsToItsCluster(test *testing.T) {
+	testkit.Slow(test)
+	t := newTool(test)
+	s := startHome(t)
+	s.Add(1)
+	s.Remove(1)
+	t.backup(s.Leader(1).Addr).ends(0, fmt.Sprint(stillKeys, " keys"))
+}

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
-	"strings"
 
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/net/client"
@@ -33,13 +31,17 @@ func (s *Shard) IsInGroups() bool { return s.Slots != nil && s.Info["shard_id"] 
 // leaders returns the address of each shard's leader, by the shard's number.
 func leaders(info client.Info) map[int]string {
 	all := map[int]string{}
-	for name := range info {
-		digits, isShard := strings.CutPrefix(name, "shard")
-		if number, err := strconv.Atoi(digits); isShard && err == nil {
-			all[number] = info.Parts(name)["leader"]
-		}
+	for number, shard := range info.Shards() {
+		all[int(number)] = shard["leader"]
 	}
 	return all
+}
+
+// knowsOtherShards reports whether a member's map has a shard besides its own group. A removed group keeps its map.
+func knowsOtherShards(info client.Info) bool {
+	others := leaders(info)
+	delete(others, int(info.Int("shard_id")))
+	return len(others) > 0
 }
 
 // Groups returns a seed for each shard of the seed's cluster of groups, by the shard's number. Each stands Alone.

@@ -100,7 +100,7 @@ func (seed Seed) locate(ctx context.Context) (Set, error) {
 		return nil, fmt.Errorf("%s is a Sentinel; name the primary, as in --sentinel %s", c.Addr, name)
 	case info["cluster_enabled"] == "1" && info["quorum_state"] == "":
 		return seed.askCluster(ctx, c)
-	case len(leaders(info)) > 1 && !seed.Alone:
+	case knowsOtherShards(info) && !seed.Alone:
 		return seed.askGroups(ctx, info)
 	}
 	return Set{{Conn: c}}, nil
