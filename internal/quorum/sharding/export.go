@@ -23,7 +23,7 @@ import (
 // The stream of a move is ordinary commands between these stages of QUORUM IMPORT. The target replies only to the
 // stages, each time after its commit, and to the first command that fails.
 const (
-	stageBegin = "BEGIN" // with the move; the reply is the target's Unix time in milliseconds
+	stageBegin = "BEGIN" // with the move; the reply is the target's Unix time in milliseconds, and 1 if it has indexes
 	stageSync  = "SYNC"
 	stageEnd   = "END"
 )
@@ -51,6 +51,8 @@ type exporter struct {
 	reader  *feed.Reader // from the cut on
 	filter  slots.Filter
 	pending []byte // effects on the slots that have yet to be sent
+
+	targetHasIndexes bool
 }
 
 // followExport starts and ends the exporter, as the machine says.
@@ -95,10 +97,14 @@ func (x *exporter) connect() (err error) {
 	earliest := clock.Millis(s.Engine.Clock) - maxClockError.Milliseconds()
 	reply, err := x.mark(stageBegin, string(x.move.Encode()))
 	latest := clock.Millis(s.Engine.Clock) + maxClockError.Milliseconds()
-	if err == nil && (reply.Int() < earliest || reply.Int() > latest) {
+	if err != nil {
+		return err
+	}
+	if now := reply.At(0).Int(); now < earliest || now > latest {
 		return errors.New("the clocks of the two leaders differ by more than a second. Synchronize them")
 	}
-	return err
+	x.targetHasIndexes = reply.At(1).Int() == 1
+	return nil
 }
 
 func (x *exporter) readReplies() {
@@ -185,10 +191,21 @@ func (x *exporter) cut(w *exec.Worker) (cut *persist.Export, definitions []byte)
 	if target := s.Current().Map.Shard(x.move.Target); target == nil || !target.Slots.Empty() {
 		return cut, nil
 	}
-	for _, code := range s.Persist.Libraries.Sources() {
-		definitions = resp.AppendCommand(definitions, "FUNCTION", "LOAD", "REPLACE", string(code))
+	return cut, x.definitions()
+}
+
+// definitions returns the commands that replace the target's functions and indexes by the source's. A shard without
+// slots misses changes, so those that it has kept from earlier may be outdated.
+func (x *exporter) definitions() (commands []byte) {
+	p := x.t.s.Persist
+	if x.targetHasIndexes { // only then, because a FLUSHALL in its log would alarm an operator
+		commands = resp.AppendCommand(commands, "FLUSHALL")
 	}
-	return cut, append(definitions, s.Persist.Modules.Commands()...)
+	commands = resp.AppendCommand(commands, "FUNCTION", "FLUSH")
+	for _, code := range p.Libraries.Sources() {
+		commands = resp.AppendCommand(commands, "FUNCTION", "LOAD", "REPLACE", string(code))
+	}
+	return append(commands, p.Modules.Commands()...)
 }
 
 // Write implements io.Writer for the cut. It also reads the feed, which would otherwise keep all effects meanwhile.

@@ -64,7 +64,8 @@ func (t *tenure) beginImport(c *command.Ctx) error {
 	t.importer = &importer{t: t, move: move, session: from}
 	from.Link = t.importer
 	from.Set(session.SlotImport|session.ReplyOff, true)
-	t.importer.reply(fmt.Sprintf(":%d\r\n", clock.Millis(t.s.Engine.Clock)))
+	hasIndexes := min(len(t.s.Persist.Modules.Commands()), 1)
+	t.importer.reply(fmt.Sprintf("*2\r\n:%d\r\n:%d\r\n", clock.Millis(t.s.Engine.Clock), hasIndexes))
 	return nil
 }
 
@@ -97,7 +98,7 @@ func (t *tenure) followImport() {
 	}
 }
 
-// Admit implements route.Import. A source may only write to the slots of its move.
+// Admit implements route.Import. A source may only write to the slots of its move, and flush a shard that has none.
 func (im *importer) Admit(r *admission.Request, slot int) error {
 	switch name := r.Spec.Name; {
 	case im.t.s.Engine.State.Any(state.Busy):
@@ -105,6 +106,7 @@ func (im *importer) Admit(r *admission.Request, slot int) error {
 	case im.t.importer != im || im.failed.Load():
 	case name == "select":
 		return nil
+	case name == "flushall" && !im.t.s.Current().Slots.Empty():
 	case r.Spec.Replayed() && (slot == admission.NoSlot || im.move.Slots.Has(slot)):
 		return nil
 	}
@@ -141,6 +143,9 @@ func (*importer) Unsent() int { return 0 }
 func (s *Service) Flushing(w *exec.Worker) (err error) {
 	t := s.tenure.Load()
 	if t == nil || s.Current().Map == nil {
+		return nil
+	}
+	if exec.SessionOf(w.Turn.Command).Is(session.SlotImport) { // it drops old indexes, before its first key
 		return nil
 	}
 	t.step(w, func(m *shards.Machine) { err = m.Flushing() })

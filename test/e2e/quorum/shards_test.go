@@ -360,6 +360,28 @@ func TestSearchAndFunctionsSpanTheShards(t *testing.T) {
 	}
 }
 
+func TestReturningGroupDropsItsOldDefinitions(t *testing.T) {
+	testkit.NeedModule(t, "search")
+	s := startShards(t, 2, 1)
+	s.Add(1)
+	home, returning := s.Home(), s.Leader(1)
+	const library = "#!lua name=%s\nserver.register_function('version', function() return %d end)"
+	returning.Do("FUNCTION", "LOAD", fmt.Sprintf(library, "old", 1))
+	home.Run("FT.CREATE changed SCHEMA old NUMERIC")
+	home.Run("FT.CREATE dropped SCHEMA old NUMERIC")
+	s.Do("HSET", highKey, "new", "1")
+	s.Remove(1)
+
+	home.Do("FUNCTION", "LOAD", fmt.Sprintf(library, "new", 2))
+	home.Run("FT.DROPINDEX changed")
+	home.Run("FT.DROPINDEX dropped")
+	home.Run("FT.CREATE changed SCHEMA new NUMERIC")
+	s.Add(1)
+	returning.Expect(":2", "FCALL", "version", "0")
+	returning.Expect("*1\r\n", "FT._LIST")
+	home.Expect("*1\r\n:1", "FT.SEARCH", "changed", "@new:[1 1]", "LIMIT", "0", "0")
+}
+
 func TestMistakesChangeNoCluster(t *testing.T) {
 	t.Parallel()
 	start := func(k harness.Kind, settings ...string) *harness.Member {
