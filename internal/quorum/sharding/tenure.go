@@ -233,7 +233,9 @@ func (t *tenure) status(receiver *shards.Status) *shards.Status {
 // deliver passes a status on to the next step. It needs no gate. Most statuses repeat the last, and cause no step.
 func (t *tenure) deliver(status *shards.Status) {
 	t.mu.Lock()
-	t.inbox[status.Shard] = status
+	if waiting := t.inbox[status.Shard]; waiting == nil || !status.Precedes(waiting) { // a request may overtake a reply
+		t.inbox[status.Shard] = status
+	}
 	t.mu.Unlock()
 	if t.isNews(status) {
 		t.wakeup.Raise()

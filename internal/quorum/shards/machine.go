@@ -138,7 +138,7 @@ func (m *Machine) isMember(s *Status) bool {
 func (m *Machine) note(s *Status) {
 	r := m.record
 	last := m.heard[s.Shard]
-	if last != nil && s.precedes(last) {
+	if last != nil && s.Precedes(last) {
 		return
 	}
 	if i := r.peerIndex(s.Shard); i >= 0 && r.Peers[i].Group == s.Group && s.Term < r.Peers[i].Term {

@@ -125,7 +125,7 @@ func (s *Status) Repeats(earlier *Status) bool {
 	return s.Progress == earlier.Progress && s.Roster.equal(&earlier.Roster) && s.Settings == earlier.Settings
 }
 
-// precedes reports whether s is older than another status of the same group.
-func (s *Status) precedes(other *Status) bool {
+// Precedes reports whether s is older than another status of the same group.
+func (s *Status) Precedes(other *Status) bool {
 	return s.Group == other.Group && cmp.Or(cmp.Compare(s.Term, other.Term), cmp.Compare(s.Seq, other.Seq)) < 0
 }

@@ -1,0 +1,20 @@
+package sharding
+
+import (
+	"testing"
+
+	"sigrun/internal/net/peer"
+	"sigrun/internal/quorum/shards"
+)
+
+// A source's reply waits for the commit of its release, and so arrives together with the news of that release.
+func TestLateStatusDoesNotDisplaceANewerOne(t *testing.T) {
+	leader := &tenure{wakeup: peer.NewSignal(), inbox: map[shards.ID]*shards.Status{}}
+	leader.report.Store(new(report))
+	for _, seq := range []uint64{1, 3, 2} {
+		leader.deliver(&shards.Status{Progress: shards.Progress{Shard: 2}, Seq: seq})
+	}
+	if got := leader.takeInbox(); len(got) != 1 || got[0].Seq != 3 {
+		t.Errorf("the next step gets the status number %d", got[0].Seq)
+	}
+}
