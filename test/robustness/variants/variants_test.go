@@ -26,6 +26,7 @@ func TestEditsFit(t *testing.T) {
 		"QuorumServerBugs":        QuorumServerBugs,
 		"ReplicationBugs":         ReplicationBugs,
 		"SendBeforeSave":          SendBeforeSave,
+		"ShardServerBugs":         ShardServerBugs,
 		"NoTierChecksum":          NoTierChecksum,
 		"NoRetainForCuts":         NoRetainForCuts,
 		"BlindOffload":            BlindOffload,
