@@ -2,6 +2,7 @@ package quorum
 
 import (
 	"bufio"
+	"cmp"
 	"net"
 	"slices"
 	"strconv"
@@ -114,8 +115,9 @@ type client struct {
 	addrs  []string
 	chance *rng.Source
 
-	conn        *conn // nil between two connections
-	connections int   // so far
+	conn        *conn  // nil between two connections
+	connections int    // so far
+	movedTo     string // where a cluster has sent it for its next call, or ""
 	unique      int64
 }
 
@@ -139,23 +141,32 @@ func (c *client) atomically(commands ...[]string) request {
 
 // connect reports whether the client has a connection.
 func (c *client) connect() bool {
+	if c.movedTo != "" {
+		c.disconnect()
+	}
 	if c.conn == nil {
+		addr := cmp.Or(c.movedTo, c.addrs[c.pick(len(c.addrs))])
+		c.movedTo = ""
 		// Some clients give up before the group replaces a silent leader, and some after.
 		timeout := c.round.timeout/8 + time.Duration(c.chance.Uint64n(uint64(c.round.timeout)))
-		c.conn, _ = dial(c.addrs[c.pick(len(c.addrs))], timeout)
+		c.conn, _ = dial(addr, timeout)
 		c.connections++
-		c.shakeHands()
+		c.shakeHands(addr)
 	}
 	return c.conn != nil
 }
 
 // shakeHands gives up a new connection that nobody serves, as client libraries do. Otherwise an outage would leave so
 // many calls with an unknown outcome that they could explain a loss. A few connections go without it.
-func (c *client) shakeHands() {
+func (c *client) shakeHands(addr string) {
 	if c.conn == nil || c.pick(20) == 0 {
 		return
 	}
-	if _, err := c.conn.pipeline([]string{"PING"}); err != nil {
+	greeting := "PING"
+	if c.round.isCluster() && !slices.Contains(c.round.public, addr) { // or a follower would send it to the leader
+		greeting = "READONLY"
+	}
+	if _, err := c.conn.pipeline([]string{greeting}); err != nil {
 		c.disconnect()
 	}
 }
@@ -199,7 +210,22 @@ func (c *client) stateOf(replies []testkit.Reply) ledger.State {
 	if !slices.Contains(c.round.refusals, causeOf(replies[first])) {
 		c.round.blame(wrong, "the replies %v", replies)
 	}
+	c.follow(replies[first])
 	return ledger.Refused
+}
+
+// follow makes the next call go to another server, if a cluster's refusal calls for that.
+func (c *client) follow(refusal testkit.Reply) {
+	switch causeOf(refusal) {
+	case "MOVED":
+		words := strings.Fields(refusal.Text)
+		c.movedTo = c.round.redirections[words[len(words)-1]]
+		if c.movedTo == "" {
+			c.round.blame(wrong, "%v names no member", refusal)
+		}
+	case "CLUSTERDOWN":
+		c.movedTo = oneOf(c.chance, c.addrs)
+	}
 }
 
 // causeOf returns the code of the error that has refused a request. If the cause arises after a transaction's commands

@@ -28,7 +28,7 @@ func patched(t *testing.T, env ...string) harness.Kind {
 		var err error
 		buggy.dir, err = os.MkdirTemp("", "sigrun-quorum-server-")
 		testkit.NoError(t, err)
-		buggy.binary = variants.Build(t, buggy.dir, slices.Concat(variants.QuorumServerBugs, variants.FileFaults)...)
+		buggy.binary = variants.Build(t, buggy.dir, slices.Concat(variants.ShardServerBugs, variants.FileFaults)...)
 	})
 	if buggy.binary == "" {
 		t.Fatal("the patched server could not be built")

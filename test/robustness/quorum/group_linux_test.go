@@ -32,6 +32,8 @@ const (
 type group struct {
 	t       *testing.T
 	members []*member
+	// network has all members that reach each other. It is the group itself, unless that is a shard of a cluster.
+	network *group
 }
 
 // member is one of them. Its Addr is that of the local port.
@@ -52,10 +54,28 @@ func startGroup(t *testing.T, kind harness.Kind, settings ...string) *group {
 
 func startMixedGroup(t *testing.T, kinds [groupSize]harness.Kind, settings ...string) *group {
 	t.Helper()
-	g, plan := &group{t: t}, harness.PlanGroup(t)
-	for i, on := range newMachines(t, groupSize) {
+	g := newNetwork(t)
+	g.plan(newMachines(t, groupSize), kinds)
+	g.start(settings...)
+	g.awaitOK()
+	return g
+}
+
+func newNetwork(t *testing.T) *group {
+	g := &group{t: t}
+	g.network = g
+	return g
+}
+
+// isShard reports whether the group shares its network with others.
+func (g *group) isShard() bool { return g.network != g }
+
+// plan adds the members of one quorum group to a network, and returns them.
+func (g *group) plan(machines []machine, kinds [groupSize]harness.Kind) []*member {
+	t, plan := g.t, harness.PlanGroup(g.t)
+	for i, on := range machines {
 		kind := kinds[i]
-		m := &member{name: fmt.Sprintf("member%d.test", i+1), machine: on, disk: disks.New(t, diskSize)}
+		m := &member{name: fmt.Sprintf("member%d.test", len(g.members)+1), machine: on, disk: disks.New(t, diskSize)}
 		k := kind.With("io-threads 4", "protected-mode no", "bind 0.0.0.0", "dir "+m.disk.Path)
 		k.Host = on.host
 		k.Command = func(t testing.TB) []string { return slices.Concat(on.enter, kind.Command(t)) }
@@ -63,13 +83,15 @@ func startMixedGroup(t *testing.T, kinds [groupSize]harness.Kind, settings ...st
 		m.Listed = m.name + ":" + m.Public.Port + "@16379" // the same port, so that a link can reach the wrong member
 		g.members = append(g.members, m)
 	}
+	return slices.Clone(g.members[len(g.members)-groupSize:])
+}
+
+func (g *group) start(settings ...string) {
 	g.publishNames()
 	for _, m := range g.members {
 		m.Start(settings...)
 	}
-	t.Cleanup(g.thawAll) // first, because a process cannot die while it waits for its disk
-	g.awaitOK()
-	return g
+	g.t.Cleanup(g.thawAll) // first, because a process cannot die while it waits for its disk
 }
 
 // others returns the members without one.
@@ -79,7 +101,7 @@ func (g *group) others(m *member) []*member {
 
 // info returns INFO of a server, or nothing if it does not answer soon.
 func info(addr string) testkit.Info {
-	reply, _ := ask(addr, time.Second, "INFO", "quorum", "replication", "persistence")
+	reply, _ := ask(addr, time.Second, "INFO", "quorum", "replication", "persistence", "shards")
 	return testkit.ParseInfo(reply.Text)
 }
 
@@ -107,7 +129,7 @@ func (g *group) checkCrashes() {
 func (g *group) describe() string {
 	var text strings.Builder
 	for _, m := range g.members {
-		reply, _ := ask(m.Addr, time.Second, "INFO", "quorum")
+		reply, _ := ask(m.Addr, time.Second, "INFO", "quorum", "shards")
 		fmt.Fprintf(&text, "%s, running %v: %v\n", m.Listed, m.Runs(), strings.Fields(reply.Text))
 	}
 	return text.String()
@@ -152,7 +174,7 @@ func (g *group) must(commands ...[]string) (replies []testkit.Reply) {
 	turn := 0
 	g.await(fmt.Sprintf("a reply to %.100q", commands[0]), func() bool {
 		turn++
-		c, err := dial(g.members[turn%groupSize].Public.Addr, patience/4)
+		c, err := dial(g.members[turn%len(g.members)].Public.Addr, patience/4)
 		if err != nil {
 			return false
 		}
@@ -207,8 +229,8 @@ func commonPosition(addrs []string) (common string) {
 
 // sever drops the packets between m and some others, in both directions.
 func (g *group) sever(m *member, others ...*member) {
+	m.machine.drop(g.t, machinesOf(others)...)
 	for _, other := range others {
-		m.machine.drop(g.t, other.machine)
 		other.machine.drop(g.t, m.machine)
 	}
 }
@@ -217,11 +239,16 @@ func (g *group) isolate(m *member) { g.sever(m, g.others(m)...) }
 
 // reconnect ends all partitions.
 func (g *group) reconnect() {
-	for _, m := range g.members {
-		for _, other := range g.others(m) {
-			m.machine.deliver(g.t, other.machine)
-		}
+	for _, m := range g.network.members {
+		m.machine.deliver(g.t, machinesOf(g.network.others(m))...)
 	}
+}
+
+func machinesOf(members []*member) (machines []machine) {
+	for _, m := range members {
+		machines = append(machines, m.machine)
+	}
+	return machines
 }
 
 // pause returns when no thread of the members runs any more.

@@ -13,7 +13,7 @@ import (
 
 // publishNames makes the name of each member lead to its present address.
 func (g *group) publishNames() {
-	for _, asker := range g.members {
+	for _, asker := range g.network.members {
 		for _, m := range g.members {
 			asker.machine.names.Set(m.name, m.machine.roaming)
 		}
@@ -22,7 +22,7 @@ func (g *group) publishNames() {
 
 // failNames makes all look-ups fail, until publishNames.
 func (g *group) failNames() {
-	for _, asker := range g.members {
+	for _, asker := range g.network.members {
 		for _, m := range g.members {
 			asker.machine.names.Set(m.name, "")
 		}
@@ -48,10 +48,14 @@ func (g *group) swapAddresses(members ...*member) {
 // awaitService waits until a new client of one of the members can write a value that fills several packets.
 func (g *group) awaitService(through ...*member) {
 	g.t.Helper()
+	write := "SET"
+	if g.isShard() { // it may have no slots, but a message needs a commit too
+		write = "PUBLISH"
+	}
 	g.await("a write while the fault lasts", func() bool {
 		return slices.ContainsFunc(through, func(m *member) bool {
-			reply, _ := ask(m.Public.Addr, time.Second, "SET", "service", strings.Repeat("x", 10_000))
-			return reply.IsOK()
+			reply, _ := ask(m.Public.Addr, time.Second, write, "service", strings.Repeat("x", 10_000))
+			return reply.IsOK() || reply.Kind == testkit.Integer
 		})
 	})
 }

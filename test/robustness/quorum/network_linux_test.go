@@ -1,6 +1,7 @@
 package quorum
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -146,16 +147,22 @@ func holdNamespace(t testing.TB) (pid string) {
 	return strconv.Itoa(holder.Process.Pid)
 }
 
-// drop makes the packets from m to another machine vanish, by sending them to a hardware address that nobody has. The
-// test still reaches both.
-func (m machine) drop(t testing.TB, to machine) { m.sendTo(t, to, "02:00:00:00:00:00") }
+// drop makes the packets from m to other machines vanish, by sending them to a hardware address that nobody has. The
+// test still reaches all.
+func (m machine) drop(t testing.TB, to ...machine) { m.sendTo(t, to, "02:00:00:00:00:00") }
 
 // deliver ends drop.
-func (m machine) deliver(t testing.TB, to machine) { m.sendTo(t, to, to.mac) }
+func (m machine) deliver(t testing.TB, to ...machine) { m.sendTo(t, to, "") }
 
-func (m machine) sendTo(t testing.TB, to machine, mac string) {
+// sendTo takes each machine's own hardware address if wrongMAC is empty.
+func (m machine) sendTo(t testing.TB, machines []machine, wrongMAC string) {
 	const line = "neighbour replace %s dev eth lladdr %s\n"
-	m.ip(t, line+line, to.host, mac, to.roaming, mac)
+	var lines strings.Builder
+	for _, to := range machines {
+		mac := cmp.Or(wrongMAC, to.mac)
+		fmt.Fprintf(&lines, line+line, to.host, mac, to.roaming, mac)
+	}
+	m.ip(t, "%s", &lines)
 }
 
 // moveTo gives m another roaming address. The others find it after deliver.

@@ -15,7 +15,7 @@ import (
 )
 
 var (
-	duration = flag.Duration("duration", 20*time.Second, "how long TestRandomFaults causes faults")
+	duration = flag.Duration("duration", 20*time.Second, "how long each random test causes faults")
 	seedFlag = flag.Uint64("seed", 0, "chooses faults and calls, but not their timing; the default is a new one")
 )
 
@@ -54,7 +54,7 @@ func TestRandomFaults(t *testing.T) {
 	g := startGroup(t, harness.Sigrun.With(busy...), hasty)
 	t.Cleanup(g.keepLogs)
 	replica := harness.StartMember(t, harness.Sigrun)
-	s := &striker{group: g, chance: source(t), counts: map[string]int{}}
+	s := &striker{group: g, chance: source(t), kinds: faults, counts: map[string]int{}}
 	total := &tally{}
 	for began := time.Now(); time.Since(began) < *duration; {
 		playRound(s, total, replica, min(roundLength, *duration-time.Since(began)))
@@ -67,12 +67,7 @@ func TestRandomFaults(t *testing.T) {
 }
 
 func playRound(s *striker, total *tally, replica *harness.Node, length time.Duration) {
-	s.log = nil
-	defer func() {
-		if s.t.Failed() {
-			s.t.Logf("the faults of the last round:\n%s", strings.Join(s.log, "\n"))
-		}
-	}()
+	defer s.explainFailure()
 	s.do("FLUSHALL")
 	followed := oneOf(s.chance, s.members)
 	replica.Do("REPLICAOF", followed.Host, oneOf(s.chance, []string{followed.Port, followed.Public.Port}))
@@ -88,6 +83,14 @@ func playRound(s *striker, total *tally, replica *harness.Node, length time.Dura
 	r.awaitProgress(500)
 	r.judge()
 	s.compareDigests(replica.Addr)
+}
+
+// explainFailure ends a round.
+func (s *striker) explainFailure() {
+	if s.t.Failed() {
+		s.t.Logf("the faults of the last round:\n%s", strings.Join(s.log, "\n"))
+	}
+	s.log = nil
 }
 
 // keepLogs saves the whole logs of the members if the test has failed.

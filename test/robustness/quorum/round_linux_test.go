@@ -33,6 +33,7 @@ var anomalies = []anomaly{lost, stale, ghost, seen, hole, torn, wrong}
 type tally struct {
 	outcomes [ledger.Refused + 1]atomic.Int64 // requests by their ledger.State
 	messages atomic.Int64
+	searches atomic.Int64 // that were answered
 
 	mu        sync.Mutex
 	found     map[anomaly]int
@@ -66,10 +67,10 @@ func (t *tally) String() string {
 	for _, kind := range anomalies {
 		counts = append(counts, fmt.Sprint(kind, " ", t.found[kind]))
 	}
-	return fmt.Sprintf("%d operations answered, %d refused, %d unanswered; %d messages; "+
+	return fmt.Sprintf("%d operations answered, %d refused, %d unanswered; %d messages, %d searches; "+
 		"%d histories explained, %d undecided; %s",
 		t.outcomes[ledger.Acked].Load(), t.outcomes[ledger.Refused].Load(), t.outcomes[ledger.Unknown].Load(),
-		t.messages.Load(), t.explained, t.undecided, strings.Join(counts, ", "))
+		t.messages.Load(), t.searches.Load(), t.explained, t.undecided, strings.Join(counts, ", "))
 }
 
 // workload is some clients, and the check of what they were told.
@@ -93,6 +94,8 @@ type round struct {
 	pause   time.Duration // the mean time between two calls of a client
 	// refusals are the errors that a client may get. The lack of a leader causes none, but closes the connection.
 	refusals []string
+	// redirections has the public ports by the names that MOVED gives them. It is nil for a single group.
+	redirections map[string]string
 
 	public    []string // the members' public ports
 	all       []string // also the ports at which reads may be old
@@ -117,6 +120,8 @@ func newRound(g *group, t *tally, chance *rng.Source) *round {
 	}
 	return r
 }
+
+func (r *round) isCluster() bool { return r.redirections != nil }
 
 func (r *round) now() time.Duration { return time.Since(r.began) }
 
@@ -161,11 +166,20 @@ func (r *round) stop() {
 	r.running.Wait()
 }
 
-// judge stops the clients, and fails the test unless the data explain all that they were told. It reads the data in one
-// transaction, because an unanswered request may still be on its way.
+// judge is check, and fails the test if the tally has any anomaly.
 func (r *round) judge() {
-	t := r.g.t
-	t.Helper()
+	r.g.t.Helper()
+	r.check()
+	if len(r.examples) > 0 {
+		r.g.t.Fatalf("the round that began at %s: %s\n%s", r.began.Format(time.StampMilli), r.tally,
+			strings.Join(r.examples, "\n"))
+	}
+}
+
+// check stops the clients, and counts what they were told that the data do not explain. It reads the data in one
+// transaction, because an unanswered request may still be on its way.
+func (r *round) check() {
+	r.g.t.Helper()
 	r.stop()
 	var queries [][][]string
 	for _, w := range r.workloads {
@@ -176,10 +190,6 @@ func (r *round) judge() {
 	for i, w := range r.workloads {
 		w.judge(r, final[:len(queries[i])])
 		final = final[len(queries[i]):]
-	}
-	if len(r.examples) > 0 {
-		t.Fatalf("the round that began at %s: %s\n%s", r.began.Format(time.StampMilli), r.tally,
-			strings.Join(r.examples, "\n"))
 	}
 }
 
@@ -197,12 +207,17 @@ func (j *journal[T]) add(entry T) {
 
 // subscribe starts clients that pass the messages of a channel to hear.
 func (r *round) subscribe(count int, channel string, hear func(message string)) {
+	r.subscribeEach(count, channel, func() func(string) { return hear })
+}
+
+// subscribeEach is subscribe with a new listener for each connection.
+func (r *round) subscribeEach(count int, channel string, newListener func() func(message string)) {
 	r.spawn(count, r.all, func(c *client) {
 		defer c.disconnect()
 		if c.do("SUBSCRIBE", channel).state != ledger.Acked {
 			return
 		}
-		subscribed := c.conn
+		subscribed, hear := c.conn, newListener()
 		defer context.AfterFunc(r.ctx, func() { _ = subscribed.Close() })()
 		for {
 			message, err := c.conn.receive()

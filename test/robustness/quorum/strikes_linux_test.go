@@ -48,6 +48,7 @@ func oneOf[T any](chance *rng.Source, all []T) T { return all[chance.Uint64n(uin
 type striker struct {
 	*group
 	chance *rng.Source
+	kinds  []fault
 	deck   []fault // those that come next; each kind comes once before any comes again
 	counts map[string]int
 	log    []string // of the present round
@@ -55,7 +56,7 @@ type striker struct {
 
 func (s *striker) draw() fault {
 	if len(s.deck) == 0 {
-		s.deck = slices.Clone(faults)
+		s.deck = slices.Clone(s.kinds)
 	}
 	i := int(s.chance.Uint64n(uint64(len(s.deck))))
 	f := s.deck[i]
@@ -71,8 +72,8 @@ func (s *striker) sleepUpTo(limit time.Duration) {
 	time.Sleep(time.Duration(s.chance.Uint64n(uint64(limit))))
 }
 
-func (s *striker) running() []*member {
-	return slices.DeleteFunc(slices.Clone(s.members), func(m *member) bool { return !m.Runs() || m.paused })
+func (g *group) running() []*member {
+	return slices.DeleteFunc(slices.Clone(g.members), func(m *member) bool { return !m.Runs() || m.paused })
 }
 
 // episode strikes a group that is ok, mostly at its leader. Sometimes a second fault meets the first, or the recovery
@@ -85,7 +86,7 @@ func (s *striker) episode() {
 	if !f.stopsAll && s.chance.Uint64n(2) == 0 {
 		s.awaitService(s.running()...)
 	}
-	if second := oneOf(s.chance, faults); !f.destroys && !second.destroys && s.chance.Uint64n(2) == 0 {
+	if second := oneOf(s.chance, s.kinds); !f.destroys && !second.destroys && s.chance.Uint64n(2) == 0 {
 		if len(s.running()) == 0 || s.chance.Uint64n(2) == 0 {
 			s.heal()
 			s.sleepUpTo(longest / 4)
@@ -109,6 +110,8 @@ func (s *striker) heal() {
 	s.publishNames()
 	for _, m := range s.members {
 		m.machine.widen(s.t)
+	}
+	for _, m := range s.network.members {
 		m.resume()
 		if !m.Runs() {
 			m.Restart()
@@ -141,7 +144,7 @@ func (s *striker) swapSomeAddresses(m *member) {
 // misleadName restarts m, as if at a new address. Its name leads to another member meanwhile.
 func (s *striker) misleadName(m *member) {
 	wrong := oneOf(s.chance, s.others(m)).machine.roaming
-	for _, asker := range s.members {
+	for _, asker := range s.network.members {
 		asker.machine.names.Set(m.name, wrong)
 	}
 	restart(m)
@@ -210,6 +213,13 @@ func flipInPlace(path string, offset int64) error {
 	b[0] ^= 1
 	_, err = f.WriteAt(b[:], offset)
 	return err
+}
+
+func (s *striker) total() (faults int) {
+	for _, count := range s.counts {
+		faults += count
+	}
+	return faults
 }
 
 func (s *striker) String() string {
