@@ -13,7 +13,7 @@ export CGO_ENABLED = 0
 	check fmt vet staticcheck lint cross workflows vuln \
 	test test-clients cover test-sample servers \
 	test-all needs install-needs peers test-unit test-invariants test-portable test-cold race test-removal test-packages \
-	exhaustive compat faults fleets sentinels clusters quorum kubernetes sim fuzz repeat clients outages readme examples \
+	exhaustive compat faults fleets sentinels clusters quorum shards kubernetes sim fuzz repeat clients outages readme examples \
 	bench bench-inputs profile
 
 # -w leaves out what only a debugger needs, a fifth of the file. Stack traces and profiles still work.
@@ -196,7 +196,7 @@ test-sample: servers test-clients ## run a sample of `make test-all`: real serve
 # --- the whole suite --------------------------------------------------------------
 
 # These targets also run the tests that need real servers or much time.
-test-unit test-cold exhaustive compat faults fleets sentinels clusters quorum sim clients outages readme: export SIGRUN_TESTS = all
+test-unit test-cold exhaustive compat faults fleets sentinels clusters quorum shards sim clients outages readme: export SIGRUN_TESTS = all
 
 # The special builds repeat the tests that need only Go. With TESTS=all, as every night, they repeat those of test-unit.
 test-invariants test-portable race: export SIGRUN_TESTS = $(TESTS)
@@ -290,7 +290,7 @@ test-packages: ## install and run the packages, the image and the Helm chart; ne
 
 # --- long runs, by hand or nightly ------------------------------------------------
 
-exhaustive faults fleets sentinels clusters quorum: export SIGRUN_FAULTS = all
+exhaustive faults fleets sentinels clusters quorum shards: export SIGRUN_FAULTS = all
 
 exhaustive: peers ## run the long forms that have no target of their own
 	@$(call listing_skipped,$(GO_TEST) -timeout 60m ./bench/... ./internal/quorum/wal)
@@ -318,7 +318,10 @@ clusters: peers ## run all mixed clusters, and send 10 million hostile bus packe
 # Needs root and iproute2, for network namespaces and loop devices.
 DURATION ?= 1h
 quorum: ## break quorum groups of real processes at random for DURATION (1h), after ten minutes of full load
-	@$(call listing_skipped,$(GO_TEST) -timeout 0 -v ./test/robustness/quorum -duration $(DURATION))
+	@$(call listing_skipped,$(GO_TEST) -timeout 0 -v -skip TestShards ./test/robustness/quorum -duration $(DURATION))
+
+shards: ## the same for a cluster of groups that grows and shrinks; also fail each leader at each step of a move
+	@$(call listing_skipped,$(GO_TEST) -timeout 0 -v -parallel 1 -run TestShards ./test/robustness/quorum -duration $(DURATION))
 
 # Needs root, Debian 12 and nftables. The upgrade starts from the image and the chart of the commit PREVIOUS.
 PREVIOUS ?= HEAD~

@@ -29,7 +29,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [sim, fuzz, repeat, faults, fleets, clusters, sentinels, quorum, compat, exhaustive,
+        target: [sim, fuzz, repeat, faults, fleets, clusters, sentinels, quorum, shards, compat, exhaustive,
           test-invariants TESTS=all RAPID_SEED=0, test-portable TESTS=all, race TESTS=all]
     steps:
       - uses: actions/checkout@v5

@@ -1,0 +1,176 @@
+package quorum
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"sigrun/internal/testkit"
+	"sigrun/test/harness"
+)
+
+// moveSteps are the names of variants.SwitchesVariable, in their order.
+var moveSteps = []string{"open", "importing", "keys", "ready", "released", "owned", "close"}
+
+// shuttle moves a slot back and forth between the two shards that are not the home.
+type shuttle struct {
+	*cluster
+	slot           int
+	source, target *group // of the next move
+}
+
+func (c *cluster) newShuttle(slot int) *shuttle {
+	s := &shuttle{cluster: c, slot: slot, source: c.shards[1], target: c.shards[2]}
+	c.beginMove(slot, s.source)
+	c.awaitRest()
+	return s
+}
+
+// moveUntil begins the move, and returns the member that has stopped at a point of it.
+func (s *shuttle) moveUntil(point string) *member {
+	s.t.Helper()
+	s.awaitAllOK()
+	s.switchOn(point)
+	order, found := moveCommand(s.target, s.slot), -1
+	s.await("a stop at "+point, func() bool {
+		if order != nil { // the home may stop before it replies
+			if reply, _ := ask(s.home().members[0].Public.Addr, glance, order...); reply.IsOK() {
+				order = nil
+			}
+		}
+		found = slices.IndexFunc(s.members, (*member).isStopped)
+		return found >= 0
+	})
+	s.pause(s.members[found])
+	return s.members[found]
+}
+
+func (m *member) isStopped() bool {
+	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", m.Process.Pid))
+	return strings.Contains(string(status), "(stopped)")
+}
+
+// finish waits for the end of the move, and turns around.
+func (s *shuttle) finish() {
+	s.t.Helper()
+	s.beginMove(s.slot, s.target) // a home that has stopped early may have lost the goal
+	s.awaitRest()
+	s.source, s.target = s.target, s.source
+}
+
+// stepFault is what happens to a leader. It lasts until the move has ended, unless it is brief.
+type stepFault struct {
+	name   string
+	strike func(g *group, m *member)
+	// brief says that it lasts only until a successor serves. The old leader then meets the repeated move.
+	brief bool
+	slow  bool // a source waits for a frozen target for ten timeouts
+}
+
+var stepFaults = []stepFault{
+	{name: "SIGKILL", strike: func(_ *group, m *member) { m.Kill() }},
+	{name: "SIGSTOP", strike: func(g *group, m *member) { g.pause(m) }, slow: true},
+	{name: "brief SIGSTOP", strike: func(g *group, m *member) { g.pause(m) }, brief: true},
+}
+
+// strikeAt makes one move, in which a fault strikes the leader of a group at a point.
+func (s *shuttle) strikeAt(point string, g *group, f stepFault) {
+	s.t.Helper()
+	stopped := s.moveUntil(point)
+	victim := stopped
+	if !slices.Contains(g.members, stopped) {
+		victim = g.awaitLeader(g.members...)
+	}
+	f.strike(g, victim)
+	if stopped != victim {
+		stopped.resume()
+	}
+	g.awaitLeader(g.others(victim)...)
+	if f.brief {
+		victim.resume()
+	}
+	s.finish()
+	victim.resume()
+	if !victim.Runs() {
+		victim.Restart()
+	}
+}
+
+// TestShardsAtEachStep strikes each of the three leaders at each step of a move, while clients use the slot.
+// The short form takes one of the three for each step.
+func TestShardsAtEachStep(t *testing.T) {
+	t.Parallel()
+	for _, moment := range []string{"committed", "written"} {
+		for _, f := range stepFaults {
+			t.Run(f.name+" when "+moment, func(t *testing.T) {
+				if f.slow || moment == "written" {
+					harness.OnlyIfExhaustive(t, "it takes minutes")
+				}
+				t.Parallel()
+				strikeAtEachStep(startCluster(t, patched(t)), moment, f)
+			})
+		}
+	}
+}
+
+func strikeAtEachStep(c *cluster, moment string, f stepFault) {
+	total, chance := &tally{}, source(c.t)
+	for _, step := range moveSteps {
+		r := c.newRound(total, chance)
+		s := c.newShuttle(r.slot())
+		r.start(&uniqueKeys{}, &registers{}, &expiring{}, &queue{})
+		roles := []string{"home", "source", "target"}
+		if !harness.Exhaustive() {
+			roles = []string{oneOf(chance, roles)}
+		}
+		for _, role := range roles {
+			r.awaitProgress(100)
+			groups := map[string]*group{"home": s.home(), "source": s.source, "target": s.target}
+			s.strikeAt(step+" "+moment, groups[role], f)
+			c.t.Logf("%v: %s of the %s at the step %s", r.now(), f.name, role, step)
+		}
+		c.awaitAllOK()
+		r.awaitProgress(100)
+		r.judge()
+		c.compareAllDigests()
+	}
+	c.t.Logf("%s; %s", c.moves(), total)
+}
+
+var errUncommittedCopy = errors.New("the source has released slots of which the target has no committed copy")
+
+// cutOffTarget parts the target's leader from its group just before the end mark.
+func cutOffTarget(s *shuttle) error {
+	const released, cancelled = "Released the slots of move", "Cancelled move"
+	stopped := s.moveUntil("keys committed")
+	releases, cancellations := s.logged(released), s.logged(cancelled)
+	s.target.isolate(s.target.awaitLeader(s.target.members...))
+	stopped.resume()
+	s.await("the source's decision", func() bool {
+		return s.logged(released)+s.logged(cancelled) > releases+cancellations
+	})
+	if s.logged(cancelled) == cancellations {
+		return errUncommittedCopy
+	}
+	s.reconnect()
+	s.finish()
+	return nil
+}
+
+func TestShardsWaitForTheTargetsCommit(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, patched(t))
+	r := c.newRound(&tally{}, source(t))
+	s := c.newShuttle(r.slot())
+	r.start(&uniqueKeys{})
+	testkit.NoError(t, cutOffTarget(s))
+	r.judge()
+
+	c.switchOn("confirm the end mark before its commit")
+	testkit.Retry(t, 20, func() error {
+		return when(cutOffTarget(s) == nil, errors.New("the control goes unnoticed"))
+	})
+}
