@@ -50,6 +50,9 @@
 //
 // TestSentinelOfAGroup and TestClusterOfAGroup run the programs for Sentinels and for clusters against a quorum group.
 //
+// TestClusterOfShards takes six libraries and BullMQ through the growing and shrinking of a cluster of groups, and
+// through the death of leaders. Each acknowledged write must be there, and only a dead server may cause an error.
+//
 // TestOutages (make outages) takes libraries and job queues through a kill, a SIGTERM, a FAILOVER and eight seconds
 // without a majority. It does so through a group's leader, through a follower, and on a Valkey that restarts. Whatever
 // works on Valkey must work on the group. The programs are named outage_*, and report those checks that apply to them:

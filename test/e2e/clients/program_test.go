@@ -44,22 +44,22 @@ func python(words ...string) program {
 	}
 }
 
-func javaScript(file string) program {
+func javaScript(file string, args ...string) program {
 	return program{
 		manifest: "javascript/package.json",
 		fetch:    []string{"npm", "install", "--silent", "--no-package-lock", "--no-audit", "--no-fund"},
 		env:      []string{"NODE_PATH=DIR/node_modules"},
-		command:  []string{"node", "SRC/" + file},
+		command:  append([]string{"node", "SRC/" + file}, args...),
 	}
 }
 
-func java(file string) program {
+func java(file string, args ...string) program {
 	return program{
 		manifest: "java/pom.xml",
 		fetch: []string{"mvn", "-q", "-B", "-Dmaven.repo.local=DIR/repository", "dependency:copy-dependencies",
 			"-DoutputDirectory=DIR/lib"},
 		// The programs are over before the second compiler of the machine would pay.
-		command: []string{"java", "-XX:TieredStopAtLevel=1", "-cp", "DIR/lib/*", "SRC/" + file},
+		command: append([]string{"java", "-XX:TieredStopAtLevel=1", "-cp", "DIR/lib/*", "SRC/" + file}, args...),
 	}
 }
 
@@ -130,11 +130,23 @@ func (p program) install() error {
 
 // run runs the program with args, and returns what it said of each check: "ok", or
 // "failed" and why. A line "ask FAULT" is passed to answer, and the program told when
-// that has returned. Whatever processes the program has started end with it.
+// that has returned.
 func (p program) run(t *testing.T, answer func(fault string), args ...string) (said map[string]string) {
 	testkit.NoError(t, p.install())
 	ctx, cancel := context.WithTimeout(t.Context(), runTimeout)
 	defer cancel()
+	stdin, stdout, wait := p.start(ctx, t, args...)
+	said = listen(t, stdout, func(fault string) {
+		answer(fault)
+		_, _ = io.WriteString(stdin, "done\n") // if it is gone, its exit code tells
+	})
+	wait()
+	return said
+}
+
+// start starts an installed program. The function waits for it, checks its exit code, and ends whatever processes
+// it has started.
+func (p program) start(ctx context.Context, t *testing.T, args ...string) (io.WriteCloser, io.Reader, func()) {
 	words := append(p.places(p.command), args...)
 	cmd := exec.CommandContext(ctx, words[0], words[1:]...)
 	cmd.Env = append(os.Environ(), p.places(p.env)...)
@@ -150,18 +162,15 @@ func (p program) run(t *testing.T, answer func(fault string), args ...string) (s
 	stdout, err := cmd.StdoutPipe()
 	testkit.NoError(t, err)
 	testkit.NoError(t, cmd.Start())
-	said = listen(t, stdout, func(fault string) {
-		answer(fault)
-		_, _ = io.WriteString(stdin, "done\n") // if it is gone, its exit code tells
-	})
-	err = cmd.Wait()
-	_ = cmd.Cancel() // the others of its group; mostly there are none
-	if err != nil {
-		text, _ := os.ReadFile(stderr.Name())
-		t.Errorf("%s: %v", words[0], err)
-		t.Logf("its standard error:\n%s", text)
+	return stdin, stdout, func() {
+		err := cmd.Wait()
+		_ = cmd.Cancel() // the others of its group; mostly there are none
+		if err != nil {
+			text, _ := os.ReadFile(stderr.Name())
+			t.Errorf("%s: %v", words[0], err)
+			t.Logf("its standard error:\n%s", text)
+		}
 	}
-	return said
 }
 
 // listen reads the lines of a program until it ends.
