@@ -71,7 +71,7 @@ func TestCacheCells(t *testing.T) {
 }
 
 // waitingGroups mostly wait for the timers of their servers, so they can run beside the others.
-var waitingGroups = []string{"cluster", "quorum", "sentinel", "slots"}
+var waitingGroups = []string{"cluster", "quorum", "sentinel", "shards", "slots"}
 
 // TestEveryCell runs the program: each cell has to come to figures for both servers.
 func TestEveryCell(t *testing.T) {

@@ -114,6 +114,7 @@ var All = slices.Concat(
 	replicationCells,
 	archiveCells,
 	quorumCells,
+	shardCells,
 	sentinelCells,
 	searchCells,
 	ofModule("timeseries", seriesCells),

@@ -62,6 +62,15 @@ func (d deployment) cpuNanos() (sum int64) {
 	return sum
 }
 
+// cpuPerOp runs a load, and returns the microseconds that all servers together have spent per command.
+func (d deployment) cpuPerOp(load traffic.ClosedLoop) float64 {
+	var before int64
+	ops, _, err := load.Run(d.addr, func() { before = d.cpuNanos() })
+	harness.Must(err)
+	d.settle()
+	return float64(d.cpuNanos()-before) / float64(ops) / 1000
+}
+
 // sets returns a load that ends after some time, however slow the deployment is.
 func (d deployment) sets(r *rig.Rig, conns, pipeline int) traffic.ClosedLoop {
 	load := loadSpec{command: setKey, keys: quorumKeys, pipeline: pipeline}.loop(r.Options)
@@ -76,8 +85,9 @@ func startGroup(r *rig.Rig, k harness.Kind) *harness.Group {
 	return harness.StartGroup(r.NewScope(), k, k, k)
 }
 
-func grouped(r *rig.Rig) deployment {
-	g := startGroup(r, r.Kinds[ours])
+func grouped(r *rig.Rig) deployment { return deploymentOf(startGroup(r, r.Kinds[ours])) }
+
+func deploymentOf(g *harness.Group) deployment {
 	leader := g.Leader()
 	d := deployment{addr: leader.Public.Addr, servers: []*server{leader.Node}}
 	for _, m := range g.Followers() {
@@ -121,11 +131,7 @@ func against(r *rig.Rig, baseline func(*rig.Rig) deployment, measure func(d depl
 func setCPU(pipeline int, baseline func(*rig.Rig) deployment) rig.Runner {
 	return func(r *rig.Rig) rig.Outcome {
 		return against(r, baseline, func(d deployment) float64 {
-			var before int64
-			ops, _, err := d.sets(r, speedConns, pipeline).Run(d.addr, func() { before = d.cpuNanos() })
-			harness.Must(err)
-			d.settle()
-			return float64(d.cpuNanos()-before) / float64(ops) / 1000
+			return d.cpuPerOp(d.sets(r, speedConns, pipeline))
 		}).Medians()
 	}
 }
@@ -200,13 +206,17 @@ func pipeCPU(r *rig.Rig) rig.Outcome {
 	return s.Medians()
 }
 
-var cleanRead = rig.OnAllCores(func(r *rig.Rig) rig.Outcome {
-	const writers = 10
+func withSlowSyncs(k harness.Kind) harness.Kind {
 	strace, err := exec.LookPath("strace")
 	if err != nil {
 		rig.NotRun("it needs strace")
 	}
-	leader := startGroup(r, r.Kinds[ours].WithSlowSyncs(strace)).Leader()
+	return k.WithSlowSyncs(strace)
+}
+
+var cleanRead = rig.OnAllCores(func(r *rig.Rig) rig.Outcome {
+	const writers = 10
+	leader := startGroup(r, withSlowSyncs(r.Kinds[ours])).Leader()
 	leader.Do("SET", "unchanged", value64)
 	var stop atomic.Bool
 	load := loadSpec{command: setKey, keys: 1, pipeline: 1}.loop(r.Options)
@@ -262,17 +272,24 @@ func idleMember(r *rig.Rig) rig.Outcome {
 	d := grouped(r)
 	d.servers[0].Do("SET", "key", "value")
 	time.Sleep(r.Settling(5 * time.Second)) // until the loops rest
-	var before []int64
-	for _, s := range d.servers {
-		before = append(before, rig.CPUNanos(s))
-	}
-	span := r.Settling(10 * time.Second)
-	time.Sleep(span)
 	out := rig.Outcome{Peer: rig.None, Note: "leader and followers:"}
-	for i, s := range d.servers {
-		millis := float64(rig.CPUNanos(s)-before[i]) / 1e6 / span.Seconds()
+	for _, millis := range idleMillis(r, d.servers...) {
 		out.Ours = max(out.Ours, millis)
 		out.Note += " " + rig.Number(millis)
 	}
 	return out
+}
+
+// idleMillis waits for a while, and returns how many milliseconds of CPU each server has used per second.
+func idleMillis(r *rig.Rig, servers ...*server) (millis []float64) {
+	var before []int64
+	for _, s := range servers {
+		before = append(before, rig.CPUNanos(s))
+	}
+	span := r.Settling(10 * time.Second)
+	time.Sleep(span)
+	for i, s := range servers {
+		millis = append(millis, float64(rig.CPUNanos(s)-before[i])/1e6/span.Seconds())
+	}
+	return millis
 }
