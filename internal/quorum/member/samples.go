@@ -32,7 +32,7 @@ func (s *samples) send() {
 	}
 	var sample *quorum.Sample
 	s.unlessStalled(func(t *keyspace.Txn) {
-		if !d.Engine.Local.Changed() {
+		if !d.Engine.Local.Changed() && !t.HidesSlots() { // only the leader hides the slots that a move holds
 			sample = new(s.sampler.Take(t))
 			sample.Term, sample.Offset = before.Term, d.barrier.end()
 		}

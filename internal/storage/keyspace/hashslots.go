@@ -25,6 +25,9 @@ func (t *Txn) HashSlots() HashSlots {
 	return HashSlots{t}
 }
 
+// HidesSlots reports whether any hash slot is hidden. The owner of t holds its gate.
+func (t *Txn) HidesSlots() bool { return t.ks.hidden != nil }
+
 // Hidden reports whether key is in a hidden hash slot. The owner of t holds its gate.
 func (t *Txn) Hidden(key []byte) bool {
 	return t.ks.hidden != nil && t.ks.hidden.Has(hashslot.Slot(key))

@@ -154,6 +154,9 @@ func (c *cluster) compareAllDigests() {
 		}
 		g.compareDigests()
 	}
+	if c.logged("data differ from the leader's") > 0 {
+		c.t.Fatal("a member has reported a difference to its leader")
+	}
 }
 
 // flush removes all keys and indexes. No move may be open.

@@ -168,6 +168,7 @@ func TestShardsWaitForTheTargetsCommit(t *testing.T) {
 	r.start(&uniqueKeys{})
 	testkit.NoError(t, cutOffTarget(s))
 	r.judge()
+	c.compareAllDigests() // the members have compared their data during the long hold
 
 	c.switchOn("confirm the end mark before its commit")
 	testkit.Retry(t, 20, func() error {
