@@ -21,9 +21,10 @@ import (
 )
 
 // The stream of a move is ordinary commands between these stages of QUORUM IMPORT. The target replies only to the
-// stages, each time after its commit, and to the first command that fails.
+// stages, each time after its commit, and to the first command that fails. The reply to a stage is the target's Unix
+// time in milliseconds, and 1 if it has search indexes or else 0.
 const (
-	stageBegin = "BEGIN" // with the move; the reply is the target's Unix time in milliseconds, and 1 if it has indexes
+	stageBegin = "BEGIN" // with the move
 	stageSync  = "SYNC"
 	stageEnd   = "END"
 )
@@ -94,16 +95,16 @@ func (x *exporter) connect() (err error) {
 		return fmt.Errorf("cannot reach the target: %w", err)
 	}
 	x.t.start(x.readReplies)
-	earliest := clock.Millis(s.Engine.Clock) - maxClockError.Milliseconds()
 	reply, err := x.mark(stageBegin, string(x.move.Encode()))
-	latest := clock.Millis(s.Engine.Clock) + maxClockError.Milliseconds()
-	if err != nil {
-		return err
-	}
-	if now := reply.At(0).Int(); now < earliest || now > latest {
+	x.targetHasIndexes = reply.At(1).Int() == 1
+	return err
+}
+
+// checkClock compares the target's time with ours before the request and after the reply. All are in milliseconds.
+func checkClock(before, target, after int64) error {
+	if limit := maxClockError.Milliseconds(); target < before-limit || target > after+limit {
 		return errors.New("the clocks of the two leaders differ by more than a second. Synchronize them")
 	}
-	x.targetHasIndexes = reply.At(1).Int() == 1
 	return nil
 }
 
@@ -130,6 +131,7 @@ func (x *exporter) readReplies() {
 func (x *exporter) mark(words ...string) (client.Reply, error) {
 	stream := resp.AppendCommand(x.pending, append([]string{"QUORUM", "IMPORT"}, words...)...)
 	x.pending = nil
+	before := clock.Millis(x.t.s.Engine.Clock)
 	if err := x.send(stream); err != nil {
 		return client.Reply{}, err
 	}
@@ -137,7 +139,7 @@ func (x *exporter) mark(words ...string) (client.Reply, error) {
 	defer timer.Stop()
 	select {
 	case reply := <-x.replies:
-		return reply, nil
+		return reply, checkClock(before, reply.At(0).Int(), clock.Millis(x.t.s.Engine.Clock))
 	case <-timer.C:
 		return client.Reply{}, errors.New("the target does not answer")
 	case <-x.ctx.Done():

@@ -39,7 +39,7 @@ func (s *Service) Import(c *command.Ctx) error {
 	case stage == stageBegin && from.Link == nil && len(c.Argv) == 4:
 		return t.beginImport(c)
 	case stage == stageSync && im != nil:
-		im.reply("+OK\r\n")
+		im.confirm()
 		return nil
 	case stage == stageEnd && im != nil:
 		return im.end(exec.WorkerOf(c))
@@ -64,8 +64,7 @@ func (t *tenure) beginImport(c *command.Ctx) error {
 	t.importer = &importer{t: t, move: move, session: from}
 	from.Link = t.importer
 	from.Set(session.SlotImport|session.ReplyOff, true)
-	hasIndexes := min(len(t.s.Persist.Modules.Commands()), 1)
-	t.importer.reply(fmt.Sprintf("*2\r\n:%d\r\n:%d\r\n", clock.Millis(t.s.Engine.Clock), hasIndexes))
+	t.importer.confirm()
 	return nil
 }
 
@@ -74,8 +73,15 @@ func (im *importer) end(w *exec.Worker) (err error) {
 	if err != nil {
 		return asReply(err)
 	}
-	im.reply("+OK\r\n")
+	im.confirm()
 	return nil
+}
+
+// confirm replies to a stage.
+func (im *importer) confirm() {
+	s := im.t.s
+	hasIndexes := min(len(s.Persist.Modules.Commands()), 1)
+	im.reply(fmt.Sprintf("*2\r\n:%d\r\n:%d\r\n", clock.Millis(s.Engine.Clock), hasIndexes))
 }
 
 // reply writes to the source in a turn of its own. Like all output, the text waits for the commit of the feed.

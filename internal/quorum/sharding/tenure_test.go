@@ -18,3 +18,11 @@ func TestLateStatusDoesNotDisplaceANewerOne(t *testing.T) {
 		t.Errorf("the next step gets the status number %d", got[0].Seq)
 	}
 }
+
+func TestClocksMayDifferByASecond(t *testing.T) {
+	for target, agrees := range map[int64]bool{3999: false, 4000: true, 6200: true, 6201: false} {
+		if err := checkClock(5000, target, 5200); (err == nil) != agrees {
+			t.Errorf("a target at %d: %v", target, err)
+		}
+	}
+}
