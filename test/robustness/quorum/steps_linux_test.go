@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"sigrun/internal/base/hashslot"
 	"sigrun/internal/testkit"
 	"sigrun/test/harness"
 )
@@ -174,4 +175,67 @@ func TestShardsWaitForTheTargetsCommit(t *testing.T) {
 	testkit.Retry(t, 20, func() error {
 		return when(cutOffTarget(s) == nil, errors.New("the control goes unnoticed"))
 	})
+}
+
+// TestShardsGuardAnUndecidedMove stops each party of a move in turn, and tries what could break the move at the other.
+func TestShardsGuardAnUndecidedMove(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, patched(t))
+	const key = "{guarded}key"
+	s := c.newShuttle(hashslot.Slot([]byte(key)))
+	s.source.do("SET", key, "kept")
+
+	// The target cannot confirm the end mark, so the source answers a read only once it has cancelled the move.
+	source := s.source.awaitOK()
+	cancelled := info(source.Addr)["shard_moves_cancelled"]
+	s.moveUntil("ready written")
+	s.pause(s.target.members...)
+	if reply, err := ask(source.Addr, patience, "GET", key); reply.Text != "kept" {
+		t.Fatalf("the source answers %v, %v", reply, err)
+	}
+	if info(source.Addr)["shard_moves_cancelled"] == cancelled {
+		t.Fatal("the source has answered during the hold")
+	}
+	resumeAll(s.target.members)
+	s.finish()
+
+	testkit.Retry(t, 5, func() error { return refusesWhileReady(s, key) })
+	if reply := s.source.do("GET", key); reply.Text != "kept" {
+		t.Fatalf("the new owner has %v", reply)
+	}
+}
+
+// refusesWhileReady keeps the source from deciding. The target then has to keep its copy, and must not serve it.
+func refusesWhileReady(s *shuttle, key string) error {
+	target := s.target.awaitOK()
+	s.moveUntil("released written")
+	s.pause(s.source.members...)
+	defer s.finish()
+	defer resumeAll(s.source.members)
+	for _, r := range []request{
+		command("GET", key), command("FLUSHALL"), transaction([]string{"FLUSHDB"}, []string{"PING"}),
+		command("EVAL", "return redis.call('FLUSHALL')", "0"),
+	} {
+		if !lastReplyHas(target, r, "TRYAGAIN") { // on a stalled machine, a successor may have cancelled the move
+			return fmt.Errorf("the target does not refuse %v", r)
+		}
+	}
+	return nil
+}
+
+func resumeAll(members []*member) {
+	for _, m := range members {
+		m.resume()
+	}
+}
+
+// lastReplyHas reports whether a request ends with an error that has a text.
+func lastReplyHas(m *member, r request, text string) bool {
+	c, err := dial(m.Public.Addr, patience)
+	if err != nil {
+		return false
+	}
+	defer c.Close()
+	replies, err := c.pipeline(r...)
+	return err == nil && replies[len(r)-1].IsError() && strings.Contains(replies[len(r)-1].Text, text)
 }
