@@ -199,6 +199,13 @@ func (c *cluster) mayHaveLost(slot int) bool {
 	return slices.ContainsFunc(c.sites, func(s *site) bool { return s.mayHaveLost[slot] })
 }
 
+// mayFlushBack reports whether a recovery is about to give a slot back to this site, which has been flushed since it
+// released that slot. The flush then counts for the slot.
+func (s *site) mayFlushBack(slot int) bool {
+	r := s.committed.record
+	return r.Recovered && r.Step.Number == s.flushedMove && r.Step.Slots.Has(usedSlots[slot])
+}
+
 // checkSlots compares the committed logs with each other, and with the true history.
 func (c *cluster) checkSlots() {
 	for i, s := range c.sites {
@@ -216,7 +223,7 @@ func (c *cluster) checkSlots() {
 				c.w.Failf(keepsSlotData, "%v serves %q in slot %d, instead of %q", s, s.committed.keys[slot],
 					usedSlots[slot], c.truth(slot))
 			}
-			isKept = isKept || hasAll
+			isKept = isKept || hasAll || s.mayFlushBack(slot)
 		}
 		if !isKept {
 			c.w.Failf(keepsSlotData, "no log has the keys of slot %d", usedSlots[slot])
