@@ -166,6 +166,7 @@ func (h handlers) forShards(run func(*sharding.Service, *command.Ctx) error) com
 // QUORUM STATUS status
 
 func exchangeStatus(s *sharding.Service, c *command.Ctx) error {
+	exec.WorkerOf(c).NoteHeartbeat()
 	reply, err := s.Status(c.Arg(2))
 	if err == nil {
 		c.W.Bulk(reply)

@@ -538,3 +538,26 @@ func TestSlotStaysWhileMigrateSendsItsKey(t *testing.T) {
 	s.Leader(1).Expect(":0", "EXISTS", lowKey)
 	remote.Expect(":1", "EXISTS", lowKey)
 }
+
+func TestIdleClusterCountsNoCommands(t *testing.T) {
+	s := startShards(t, 2, 1)
+	s.Add(1)
+	home := s.Home()
+	home.Run("CONFIG RESETSTAT")
+	var info testkit.Info
+	home.Await("a status", func() bool {
+		info = home.Info("everything")
+		return info["cmdstat_quorum|status"] != ""
+	})
+	counted := 0
+	for name, line := range info {
+		if strings.HasPrefix(name, "cmdstat_") && name != "cmdstat_quorum|status" {
+			calls, _, _ := strings.Cut(strings.TrimPrefix(line, "calls="), ",")
+			n, _ := strconv.Atoi(calls)
+			counted += n
+		}
+	}
+	if total := info["total_commands_processed"]; total != strconv.Itoa(counted) {
+		t.Errorf("the total is %s, and clients have sent %d commands", total, counted)
+	}
+}
