@@ -144,7 +144,7 @@ func (n *Node) Sync(req Request) (accepted bool, err error) {
 		return false, Error("ERR Filtered replica requires EOF capability")
 	}
 	if req.Options.Archiver && !n.core.settings.Primary.Timestamps {
-		return false, Error("ERR An archiver needs repl-timestamps yes")
+		return false, Error("ERR An archiver needs CONFIG SET repl-timestamps yes")
 	}
 	if req.Failover {
 		if err := n.takeOver(req.ID, req.Next-1); err != nil {

@@ -63,7 +63,7 @@ func TestArchiverIsNoReplica(t *testing.T) {
 	archiver.Archiver = true
 	request := Request{Peer: 1, Options: archiver, ID: r.core.history.ID, Next: r.core.at.End + 1}
 	_, err := r.Sync(request)
-	equal[error](t, "without timestamps", err, Error("ERR An archiver needs repl-timestamps yes"))
+	equal[error](t, "without timestamps", err, Error("ERR An archiver needs CONFIG SET repl-timestamps yes"))
 
 	s := &r.core.settings.Primary
 	s.Timestamps, s.MinReplicas, s.MaxLag = true, 1, time.Minute

@@ -17,7 +17,7 @@ import (
 
 const (
 	errNoShards = command.ReplyError("ERR A cluster of groups needs quorum-members, cluster-enabled yes and " +
-		"quorum-sharded yes on every member")
+		"quorum-sharded yes on every member. Restart one member at a time with these settings")
 	errOnlyForShards = command.ReplyError("ERR This command is only for the links between shards")
 )
 

@@ -12,7 +12,7 @@ var (
 	ErrNotYet    = errors.New("the target does not know the move yet, or is still deleting old keys of these slots")
 	errNotOpen   = errors.New("the target's map has no such move")
 	errRecovered = errors.New("the target has been recovered, and the home has not admitted it yet")
-	errRepeated  = errors.New("an earlier leader of the source has begun this move")
+	errRepeated  = errors.New("a failover of the source has interrupted this move")
 	errEnded     = errors.New("the target has given this move up")
 )
 

@@ -153,7 +153,7 @@ func (j Job) prune(ctx context.Context, newest *archive.Backup, span time.Durati
 		j.Out.Say("Removed %s.", b.ID)
 	}
 	if pruned.Segments > 0 {
-		j.Out.Say("Removed %d segments that precede all backups.", pruned.Segments)
+		j.Out.Say("Removed %d files with writes from before the oldest backup.", pruned.Segments)
 	}
 	if err != nil {
 		return fmt.Errorf("the backup is complete, but removing old ones has failed: %w", err)

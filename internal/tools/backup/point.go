@@ -92,8 +92,11 @@ func (s Selection) replay(ctx context.Context, to store.Store, parts []*archive.
 	if err != nil {
 		return nil, err
 	}
-	b.ID, b.Shards = parts[0].End.String(), make([]archive.Shard, len(parts))
+	b.ID, b.Shards = "the archive", make([]archive.Shard, len(parts))
 	for i, p := range parts {
+		if len(parts) > 1 {
+			s.Out.Say("Shard %d:", p.ShardNumber())
+		}
 		err := s.Loader().Replay(ctx, p.Period, hashslot.All().Without(&p.Slots), func(c *remote.Conn) error {
 			return c.Snapshot(ctx, func(file io.Reader) error {
 				return writeShard(ctx, b, i, file, &shards.Shard{Conn: c}, s.Out.Meter("Saving", report.Keys, 0))

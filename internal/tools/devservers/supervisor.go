@@ -197,8 +197,11 @@ func (s *supervisor) reportState() error {
 		fmt.Fprintf(s.out, "The new leader is %s, pid %d.\n", n.addr, n.pid())
 	}
 	ok := s.isOK()
-	if ok && !s.wasOK {
+	switch {
+	case ok && !s.wasOK:
 		fmt.Fprintln(s.out, s.name, "is ok again.")
+	case !ok && s.wasOK:
+		fmt.Fprintln(s.out, s.name, "has a member that is down or slow.")
 	}
 	s.wasOK = ok
 	return nil

@@ -91,8 +91,11 @@ func (g Group) list(ctx context.Context, login client.Endpoint) (*client.ShardLi
 	return client.ParseShardList(reply), nil
 }
 
-// noCluster are parts of the replies of a group that is in no cluster.
-var noCluster = []string{"is not part of a cluster", "quorum-sharded yes on every member"}
+// These are parts of the replies of a group that lacks the settings of a shard, and of any group that is in no cluster.
+var (
+	notSharded = []string{"quorum-sharded yes on every member"}
+	noCluster  = append([]string{"is not part of a cluster"}, notSharded...)
+)
 
 // refusals are parts of the replies that waiting will not change. Any other error may come from a group that is
 // starting, electing a leader, or restarting its members with new settings.

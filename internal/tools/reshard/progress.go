@@ -37,10 +37,10 @@ func (r *run) showProgress(status string) {
 func progress(list *client.ShardList) string {
 	parts := []string{fmt.Sprintf("%d slots to move", list.SlotsToMove)}
 	if list.PausedMs > 0 {
-		parts = append(parts, "the moves are paused, until QUORUM SHARD PAUSE 0 or its time is up")
+		parts = append(parts, "a backup or QUORUM SHARD PAUSE has paused the moves for now")
 	}
 	if list.LastError != "" {
-		parts = append(parts, "the last move has failed: "+list.LastError)
+		parts = append(parts, "the last move will be repeated, because "+list.LastError)
 	}
 	for _, s := range list.Shards {
 		switch {

@@ -46,7 +46,7 @@ func (j Job) Run(ctx context.Context) error {
 	for {
 		err := r.round(ctx)
 		switch {
-		case err == nil || isFinal(err):
+		case err == nil || j.isFinal(err):
 			return err
 		case ctx.Err() != nil:
 			return fmt.Errorf("%w (%s). The cluster goes on with any change that it has accepted",
@@ -61,7 +61,10 @@ func (j Job) Run(ctx context.Context) error {
 	}
 }
 
-func isFinal(err error) bool {
+func (j Job) isFinal(err error) bool {
+	if replyHas(err, notSharded) {
+		return !j.AddOnly // the chart's Job runs while the members restart with their new settings
+	}
 	_, isUntrusted := errors.AsType[*tls.CertificateVerificationError](err)
 	return isUntrusted || errors.Is(err, errWrongList) || errors.Is(err, errSuperseded) || replyHas(err, refusals)
 }

@@ -106,6 +106,15 @@ func TestShardsToolEndsAtARefusal(t *testing.T) {
 	}
 }
 
+func TestShardsToolEndsAtAPlainGroup(t *testing.T) {
+	t.Parallel()
+	output := runTool(t, 1, "one member at a time", "shards", addresses(harness.StartGroup(t, harness.Sigrun)),
+		"--timeout", "1m")
+	if strings.Contains(output, "not done after") {
+		t.Errorf("the tool has waited:\n%s", output)
+	}
+}
+
 func TestShardsToolLogsIn(t *testing.T) {
 	g := harness.StartShards(t, 1, 1).Groups[0]
 	g.Leader().Expect("+OK", "CONFIG", "SET", "requirepass", "sesame")

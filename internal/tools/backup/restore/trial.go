@@ -48,7 +48,7 @@ func (t *trial) tryAll(ctx context.Context) error {
 			return err
 		}
 	}
-	meter := t.Out.Meter("Trying the target", report.Keys, t.backup.Total().Keys)
+	meter := t.Out.Meter("Checking that the target accepts the data", report.Keys, t.backup.Total().Keys)
 	for i := range t.backup.Shards {
 		if err := t.tryShard(ctx, i, meter); err != nil {
 			return err
