@@ -340,6 +340,7 @@ func (c *storeCommand) restore(ctx context.Context) error {
 	}
 	if point.given > 0 {
 		c.backups.TierDir = dir.TierDir
+		point.Shard = dir.Shard
 		return c.backups.At(ctx, point.Point, into)
 	}
 	c.backups.Replaces = dir.Replace

@@ -81,6 +81,27 @@ func (h history) shards() (numbers []int) {
 	return slices.Compact(numbers)
 }
 
+// stranded returns a stream with writes since the newest backup to which no backup leads, or nil.
+func (h history) stranded() *archive.Stream {
+	newest := h.backups[len(h.backups)-1]
+	for _, stream := range h.streams {
+		isReached := slices.ContainsFunc(h.periods, func(p archive.Period) bool { return p.End == stream.Last().End })
+		if !isReached && stream.LastTime() >= newest.Time.UnixMilli() {
+			return stream
+		}
+	}
+	return nil
+}
+
+// checkEnd returns an error if the latest writes cannot be restored.
+func (h history) checkEnd() error {
+	if stream := h.stranded(); stream != nil {
+		return fmt.Errorf("the archive of %s has writes until %s that no backup leads to; see the output of "+
+			"backup --follow", h.name, report.Time(stream.LastTime()))
+	}
+	return nil
+}
+
 // describe returns a line for each time span that can be restored.
 func (h history) describe() string {
 	var text strings.Builder
@@ -91,6 +112,9 @@ func (h history) describe() string {
 			subject = fmt.Sprintf("Shard %d of %s", number, h.name)
 		}
 		describePeriods(&text, subject, h.of(number))
+	}
+	if err := h.checkEnd(); err != nil {
+		fmt.Fprintf(&text, "Warning: %v.\n", err)
 	}
 	return cmp.Or(text.String(), h.name+" cannot be restored to any time yet.\n")
 }
@@ -116,6 +140,9 @@ func describePeriods(text io.Writer, subject string, periods []archive.Period) {
 func (s Selection) verify(ctx context.Context, b *archive.Backup, histories []history) (err error) {
 	replayed := 0
 	for _, h := range histories {
+		if b.ID == h.backups[len(h.backups)-1].ID {
+			err = h.checkEnd()
+		}
 		for _, number := range h.shards() {
 			periods := h.of(number)
 			if i := slices.IndexFunc(periods, func(p archive.Period) bool { return p.Base.ID == b.ID }); i >= 0 {

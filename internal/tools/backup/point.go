@@ -23,6 +23,7 @@ type Point struct {
 	// timestamp that precedes all of them.
 	Before []archive.Position
 	Until  time.Time // without any write from this time on
+	Shard  int       // the number of the only shard that is needed, or 0 for all
 }
 
 // String describes the point for a user.
@@ -47,7 +48,7 @@ func (s Selection) At(ctx context.Context, point Point, use func(context.Context
 	if err != nil {
 		return err
 	}
-	parts, err := archive.Divide(ctx, periods)
+	parts, err := point.divide(ctx, periods)
 	if err != nil {
 		return fmt.Errorf("cannot restore to %v: %w\nNothing has changed.\n%s", point, err, h.summary())
 	}
@@ -64,6 +65,19 @@ func (s Selection) At(ctx context.Context, point Point, use func(context.Context
 		return fmt.Errorf("%w\nNothing has changed.", err)
 	}
 	return use(ctx, b)
+}
+
+// divide returns the parts of a restore. A single shard does not depend on the archives of the others.
+func (p Point) divide(ctx context.Context, periods []archive.Period) ([]*archive.Part, error) {
+	if p.Shard == 0 {
+		return archive.Divide(ctx, periods)
+	}
+	i := slices.IndexFunc(periods, func(period archive.Period) bool { return period.ShardNumber() == p.Shard })
+	if i < 0 {
+		return nil, fmt.Errorf("the archive has a gap there for shard %d", p.Shard)
+	}
+	part, err := archive.NewPart(ctx, periods[i])
+	return []*archive.Part{part}, err
 }
 
 // reportEnds says how far the parts of a cluster reach. They can differ by any time if one shard's archive ends early.
@@ -105,7 +119,7 @@ func (s Selection) replay(ctx context.Context, to store.Store, parts []*archive.
 		if err != nil {
 			return nil, err
 		}
-		if len(parts) > 1 {
+		if p.Slots.Len() < hashslot.Slots {
 			b.Shards[i].Number = p.ShardNumber()
 			b.Shards[i].SetSlots(&p.Slots)
 		}
@@ -135,11 +149,8 @@ func (h history) find(ctx context.Context, point Point) (periods []archive.Perio
 func (h history) latest() ([]archive.Period, error) {
 	newest := h.backups[len(h.backups)-1]
 	periods := slices.DeleteFunc(slices.Clone(h.periods), func(p archive.Period) bool { return p.Base != newest })
-	for _, stream := range h.streams {
-		isReached := slices.ContainsFunc(h.periods, func(p archive.Period) bool { return p.End == stream.Last().End })
-		if !isReached && stream.LastTime() >= newest.Time.UnixMilli() {
-			return nil, h.unreachable(stream.Last().End)
-		}
+	if stream := h.stranded(); stream != nil {
+		return nil, h.unreachable(stream.Last().End)
 	}
 	if len(periods) == 0 || len(periods) < len(newest.Shards) {
 		return nil, fmt.Errorf("the backup %s is newer than the archive's end, or unusable; restore it without "+

@@ -390,7 +390,7 @@ func TestFollowRefusals(test *testing.T) {
 	t := newTool(test)
 	plain := harness.Sigrun.Start(t)
 	t.backup(plain.Addr, "--follow").ends(1, "repl-timestamps yes")
-	t.backup(harness.StartCluster(t, 1, timestamped).Nodes[0].Addr, "--follow").ends(1, "whose shards are quorum groups")
+	t.backup(harness.StartCluster(t, 1, timestamped).Nodes[0].Addr, "--follow").ends(1, "shards are quorum groups")
 	t.backup(plain.Addr).ends(0, "")
 	dir := t.TempDir()
 	t.restore("--until", "10m", "--dir", dir).ends(1, "has no archive")

@@ -158,13 +158,14 @@ func TestLostShardComesBackFromItsBackup(test *testing.T) {
 	t.restore("--target", s.Home().Addr, "--replace").ends(1, "is moving slots")
 
 	lost := s.Groups[2].Members[0]
-	lost.Kill()
-	lost.Wipe()
-	t.restore("--shard", "2", "--dir", lost.Dir).ends(1, "has no shard 2")
-	t.restore("--shard", "3", "--dir", lost.Dir).ends(0, "")
-	lost.Restart()
-	s.Leader(2).AwaitField("quorum_format_level", "2")
-	s.Leader(2).AwaitReply("QUORUM RECOVER ACCEPT-DATA-LOSS", "+OK")
+	t.restore("--shard", "2", "--dir", t.TempDir()).ends(1, "has no shard 2")
+	for _, try := range [][2]string{{"1", "none of them is in the slots of shard 3"}, {"3", "+OK"}} {
+		lost.Kill()
+		lost.Wipe()
+		t.restore("--shard", try[0], "--dir", lost.Dir, "--replace").ends(0, "")
+		lost.Restart()
+		s.Leader(2).AwaitReply("QUORUM RECOVER ACCEPT-DATA-LOSS", try[1])
+	}
 	harness.Await(t, "all keys", func() bool { return s.Keys() == stillKeys })
 }
 
@@ -262,16 +263,39 @@ func TestArchiverOutlastsALostHome(test *testing.T) {
 	home.Kill()
 	home.Wipe()
 	home.Restart()
-	archiver.await("has lost the cluster's map", 1)
+	archiver.await("backup failed", 1)
 	s.Leader(1).Expect("+OK", "SET", "a", "later")
 	t.awaitArchived("a")
+
+	// The gap in the home's archive must not keep the other shard from being restored.
+	s.Leader(1).Expect("+OK", "SET", "d", "by mistake")
+	mistake := t.awaitArchived("d").position
+	t.restore("--before", mistake, "--dir", t.TempDir()).ends(1, "has a gap")
+	t.restore("--before", mistake, "--shard", "2", "--dir", t.TempDir()).ends(0, "Restored")
 }
 
-func TestRemovedGroupLeadsToItsCluster(test *testing.T) {
+func TestRemovedGroupStandsForNoCluster(test *testing.T) {
 	testkit.Slow(test)
 	t := newTool(test)
 	s := startHome(t)
 	s.Add(1)
 	s.Remove(1)
-	t.backup(s.Leader(1).Addr).ends(0, fmt.Sprint(stillKeys, " keys"))
+	t.backup(s.Leader(1).Addr).ends(1, "has been removed")
+	t.backup(s.Home().Addr).ends(0, "")
+	t.restore("--target", s.Leader(1).Addr, "--replace").ends(1, "has been removed")
+	t.restore("--target", s.Leader(2).Addr).ends(1, "Run QUORUM SHARD ADD")
+}
+
+func TestShardWithoutABaseIsReported(test *testing.T) {
+	testkit.Slow(test)
+	t := newTool(test)
+	s := startHome(t)
+	s.Home().Run("ACL SETUSER default -client|pause") // a single shard needs no pause
+	archiver := t.followAnew(s.Home().Addr)
+	s.BeginAdding(1)
+	archiver.await("backup failed", 1)
+	harness.Await(t, "a warning in the list", func() bool {
+		return strings.Contains(t.run("backup", "list", t.store).ends(0, ""), "no backup leads to")
+	})
+	t.run("backup", "verify", t.store).ends(1, "no backup leads to")
 }

@@ -49,16 +49,20 @@ func (e *Entry) Record() []byte {
 	return nil
 }
 
-// readOwnership reads all segments of the part, and so finds any that is damaged.
-func (p *Part) readOwnership(ctx context.Context) error {
+// NewPart returns the part with the slots that a shard serves at the end of a period. It reads all segments, and so
+// finds any that is damaged.
+func NewPart(ctx context.Context, period Period) (*Part, error) {
+	p := &Part{Period: period}
 	p.states = []ownership{{from: p.Start, served: *p.Base.Shards[p.Shard].SlotSet()}}
-	return ReadEach(ctx, p.Segments, func(s *Segment, content []byte, err error) error {
+	err := ReadEach(ctx, p.Segments, func(s *Segment, content []byte, err error) error {
 		if err != nil || !bytes.Contains(content, []byte("\r\nRECORD\r\n")) {
 			return err
 		}
 		_, err = s.Scan(content, p.noteRecord)
 		return err
 	})
+	p.Slots = p.last().served
+	return p, err
 }
 
 func (p *Part) noteRecord(e *Entry) error {
@@ -115,8 +119,8 @@ func (p *Part) endBefore(state int) {
 func Divide(ctx context.Context, periods []Period) ([]*Part, error) {
 	var parts []*Part
 	for _, period := range periods {
-		p := &Part{Period: period}
-		if err := p.readOwnership(ctx); err != nil {
+		p, err := NewPart(ctx, period)
+		if err != nil {
 			return nil, err
 		}
 		parts = append(parts, p)

@@ -16,14 +16,8 @@ import (
 // Home is the number of a cluster's first shard. A single server or group counts as that shard.
 const Home = 1
 
-// Number returns the server's number in a cluster of groups. It is 0 for a group that has no place and no slots.
-func (s *Shard) Number() int {
-	hasAllSlots := s.Info["shard_id"] == "" || s.Info.Int("shard_slots") == hashslot.Slots
-	if number := int(s.Info.Int("shard_id")); number != 0 || !hasAllSlots {
-		return number
-	}
-	return Home
-}
+// Number returns the server's number in a cluster of groups.
+func (s *Shard) Number() int { return max(int(s.Info.Int("shard_id")), Home) }
 
 // IsInGroups reports whether the server is one of several shards that are quorum groups.
 func (s *Shard) IsInGroups() bool { return s.Slots != nil && s.Info["shard_id"] != "" }
@@ -37,12 +31,8 @@ func leaders(info client.Info) map[int]string {
 	return all
 }
 
-// knowsOtherShards reports whether a member's map has a shard besides its own group. A removed group keeps its map.
-func knowsOtherShards(info client.Info) bool {
-	others := leaders(info)
-	delete(others, int(info.Int("shard_id")))
-	return len(others) > 0
-}
+// isOutside reports whether a member's group has yet to be added to a cluster, or has been removed from one.
+func isOutside(info client.Info) bool { return info["shard_id"] == "0" && info["shard_slots"] == "0" }
 
 // Groups returns a seed for each shard of the seed's cluster of groups, by the shard's number. Each stands Alone.
 // version is that of the cluster's map. For any other kind of server, there are no seeds and the version is 0.

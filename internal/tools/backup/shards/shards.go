@@ -100,7 +100,9 @@ func (seed Seed) locate(ctx context.Context) (Set, error) {
 		return nil, fmt.Errorf("%s is a Sentinel; name the primary, as in --sentinel %s", c.Addr, name)
 	case info["cluster_enabled"] == "1" && info["quorum_state"] == "":
 		return seed.askCluster(ctx, c)
-	case knowsOtherShards(info) && !seed.Alone:
+	case isOutside(info):
+		return nil, fmt.Errorf("%s is not a shard of a cluster: %s", c.Addr, info["shard_problem"])
+	case len(leaders(info)) > 1 && !seed.Alone:
 		return seed.askGroups(ctx, info)
 	}
 	return Set{{Conn: c}}, nil
