@@ -54,9 +54,8 @@ func (c *Config) checkFit(meta *Metadata) error {
 		return fmt.Errorf("the group has the format level %d, but this release of Sigrun reads only %d: upgrade it",
 			meta.Level, c.Level)
 	case len(meta.Members) > 0 && !fitTogether(meta.Layout, c.Layout):
-		return fmt.Errorf("the group has the settings %q, but this server has %q: change them back, or keep "+
-			"the number of databases",
-			meta.Layout, c.Layout)
+		return fmt.Errorf("the group has the settings %q, but this server has %q: change them back. With "+
+			"cluster-enabled yes, set cluster-databases to the group's number of databases", meta.Layout, c.Layout)
 	}
 	return nil
 }

@@ -30,7 +30,8 @@ func (s *Server) Sharding() *sharding.Service { return s.sharding }
 func (s *Server) openSharding() {
 	s.sharding = sharding.New(sharding.Options{
 		Engine: s.engine, Persist: s.persist, Member: s.group, Capacity: s.capacity,
-		Rules: s.modules.gather, ActForCommand: s.modules.actForCommand,
+		MaxMemory: func() int64 { return s.pool.Usage().MaxMemory },
+		Rules:     s.modules.gather, ActForCommand: s.modules.actForCommand,
 	})
 	s.slots.fanout = s.sharding.Fanout
 }

@@ -26,6 +26,7 @@ const (
 	errUnserved     = command.RouteError("CLUSTERDOWN Hash slot not served")
 	errDown         = command.RouteError("CLUSTERDOWN The cluster is down")
 	errDownReadOnly = command.RouteError("CLUSTERDOWN The cluster is down and only accepts read commands")
+	errRemoved      = command.RouteError("CLUSTERDOWN This group has been removed from the cluster")
 	errTryAgain     = command.RouteError("TRYAGAIN Multiple keys request during rehashing of slot")
 
 	errScriptNotLocal  = command.ReplyError("ERR Attempted to access a non local key in a cluster node")
@@ -45,6 +46,7 @@ type State struct {
 	Held    hashslot.SlotSet // they are about to leave, and all commands that may use them wait
 	Awaited hashslot.SlotSet // they are about to arrive, and their commands wait instead of going back to the source
 	Overdue bool             // those commands get TRYAGAIN
+	Removed bool             // the group has left its cluster, so messages neither arrive nor leave
 }
 
 // Router routes the requests of one server. Its state changes only while all shards are locked,
@@ -70,6 +72,9 @@ func New(e *exec.Engine) *Router { return &Router{engine: e} }
 func (r *Router) Set(w *exec.Worker, now State) {
 	if now == r.now {
 		return
+	}
+	if now.Removed && !r.now.Removed {
+		r.closeSubscribers()
 	}
 	before, v := r.now.View, now.View
 	r.now = now
@@ -145,6 +150,8 @@ func (r *Router) check(a *admission.Request) error {
 		return a.Session.Link.(Import).Admit(a, slot)
 	case slot != admission.NoSlot && !r.plain.Has(slot):
 		err = r.locate(q, slot)
+	case r.now.Removed && q.Any(command.PubSub):
+		err = errRemoved
 	}
 	if err == nil && r.awaits && !a.InScript && !q.queues() && q.flushes() {
 		err = r.awaitDecision(q)

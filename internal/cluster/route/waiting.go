@@ -37,6 +37,15 @@ func (r *Router) redirectWaiting(w *exec.Worker, before *topology.View) {
 	})
 }
 
+// closeSubscribers makes the subscribers of channels and patterns connect elsewhere.
+func (r *Router) closeSubscribers() {
+	r.engine.Sessions.Each(func(s *session.Session) {
+		if s.Push.Subscriptions(pubsub.Channel)+s.Push.Subscriptions(pubsub.Pattern) > 0 {
+			s.Kill(nil)
+		}
+	})
+}
+
 // checkBlocked returns the error that ends the wait of s, or nil if s may go on waiting here.
 func (r *Router) checkBlocked(s *session.Session) error {
 	keys := blocking.KeysOf(s)

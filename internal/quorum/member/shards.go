@@ -91,3 +91,7 @@ func (m *Member) Shared() *quorum.Shared { return m.driver.Load().sharing.curren
 func (m *Member) Share(more *quorum.Shared, done func(error)) {
 	m.driver.Load().step(func(n *quorum.Node) { n.Share(more, done) })
 }
+
+// SharedWithAllUsers returns the shared settings with every user that this member has, also from its files. The result
+// is read-only, and stays the same pointer until a change.
+func (m *Member) SharedWithAllUsers() *quorum.Shared { return m.driver.Load().sharing.complete.Load() }

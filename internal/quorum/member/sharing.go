@@ -32,6 +32,7 @@ type sharing struct {
 	requester atomic.Pointer[session.Session] // whose turn it is
 	applied   atomic.Pointer[quorum.Shared]   // nil at first; changes with all shards locked
 	users     atomic.Pointer[string]          // see noteUsers
+	complete  atomic.Pointer[quorum.Shared]   // the same
 }
 
 // noneShared is what a group shares until its first change.
@@ -40,10 +41,18 @@ var noneShared = new(quorum.Shared)
 // current returns what is in effect.
 func (sh *sharing) current() *quorum.Shared { return cmp.Or(sh.applied.Load(), noneShared) }
 
-// noteUsers renews quorum.Facts.Users, which steps read without a gate. The caller has locked all shards.
+// noteUsers renews quorum.Facts.Users and Member.SharedWithAllUsers, which are read without a gate. The caller has
+// locked all shards.
 func (sh *sharing) noteUsers() {
-	sum := sha256.Sum256([]byte(strings.Join(sh.d.Engine.ACL.Lines(), "\n")))
+	users := sh.d.Engine.ACL
+	sum := sha256.Sum256([]byte(strings.Join(users.Lines(), "\n")))
 	sh.users.Store(new(hex.EncodeToString(sum[:8])))
+
+	complete := &quorum.Shared{Settings: sh.current().Settings, Users: map[string][]byte{}, AllUsers: true}
+	for _, name := range users.Names() {
+		complete.Users[userKey(name)] = []byte(users.Get(name).Describe())
+	}
+	sh.complete.Store(complete)
 }
 
 func (sh *sharing) usersDigest() string {

@@ -160,6 +160,8 @@ func (s *Service) Ready() error {
 	switch {
 	case record.Recovered:
 		return errors.New("this group has been recovered, and serves nothing until the home admits it")
+	case record.IsRemoved():
+		return shards.ErrRemoved
 	case record.Map == nil && record.Slots.Empty():
 		return errors.New("this group has no slots yet. Run QUORUM SHARD ADD")
 	}

@@ -63,7 +63,7 @@ func (s *Service) atHome(c *command.Ctx, work func(t *tenure) error) error {
 		return errNotLeader
 	case !c.MayBlock():
 		return command.ReplyError("ERR A cluster of groups cannot be changed inside a transaction")
-	case record.Map != nil && record.Shard != shards.Home && !exec.SessionOf(c).Is(session.Shard):
+	case record.Shard != 0 && record.Shard != shards.Home && !exec.SessionOf(c).Is(session.Shard):
 		return s.askHome(c)
 	}
 	return t.runFor(func() error { return work(t) })

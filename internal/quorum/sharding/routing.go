@@ -47,7 +47,7 @@ func (s *Service) setRecord(w *exec.Worker, record *shards.Record, encoded []byt
 
 	// A query has to fail if some slots are served by nobody, instead of leaving their keys out.
 	forQueries := *r.view
-	forQueries.Down = record.Recovered || record.Map == nil && record.Slots.Empty()
+	forQueries.Down = record.Recovered || record.Shard == 0 && record.Slots.Empty()
 	s.Fanout.SetView(&forQueries)
 }
 
@@ -65,7 +65,7 @@ func (s *Service) route(w *exec.Worker) {
 	r.garbage = *r.foreign.Without(record.Kept())
 	s.sweeper.Rewind()
 
-	state := route.State{View: r.view}
+	state := route.State{View: r.view, Removed: record.IsRemoved()}
 	if t := s.tenure.Load(); t != nil {
 		t.describeMove(&state)
 	}

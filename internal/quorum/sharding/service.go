@@ -46,6 +46,8 @@ type Options struct {
 	Member  *member.Member
 	// Capacity returns about how many bytes of data fit into the server, or 0 for no limit. It needs no gate.
 	Capacity func() int64
+	// MaxMemory returns that setting in bytes, or 0. It needs no gate.
+	MaxMemory func() int64
 	// Rules and ActForCommand are those of fanout.Options.
 	Rules         map[string]gather.Rule
 	ActForCommand string

@@ -15,9 +15,9 @@ import (
 	"sigrun/internal/sys/proc"
 )
 
-// The home's shared settings and users are those of the whole cluster. Any other shard passes changes to the home, and
-// merges what the home has committed into its own group's. They travel in statuses, and not in the map, so that no
-// password reaches the feed or a backup.
+// The home's shared settings and all its users are those of the whole cluster. So no group can bring a weaker password
+// or a further user along. Any other shard passes changes to the home, and commits what the home has committed. They
+// travel in statuses, and not in the map, so that no password reaches the feed or a backup.
 
 // settings keeps one shard's settings and users in line with the home's.
 type settings struct {
@@ -34,7 +34,7 @@ type namedSettings struct {
 
 // ofHome returns this group's settings as the other shards get them. It needs no gate.
 func (st *settings) ofHome() *quorum.Shared {
-	own := st.t.s.Member.Shared()
+	own := st.t.s.Member.SharedWithAllUsers()
 	if last := st.last.Load(); last != nil && last.original == own {
 		return &last.Shared
 	}

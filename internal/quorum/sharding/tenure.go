@@ -20,8 +20,15 @@ import (
 	"sigrun/internal/sys/proc"
 )
 
-// moveSize is about how many bytes of data one move takes. Its cut keeps the group's snapshots waiting.
-const moveSize = 64 << 20
+// moveSize is shards.Config.MoveSize. The cut of a move keeps the group's snapshots waiting, and its target cannot
+// evict the arriving keys. The shards are taken to have the same maxmemory.
+func (s *Service) moveSize() int64 {
+	const largest = 64 << 20
+	if limit := s.MaxMemory(); limit > 0 {
+		return min(limit/10, largest)
+	}
+	return largest
+}
 
 // tenure is the time in which this member runs commands.
 type tenure struct {
@@ -61,7 +68,7 @@ func (s *Service) Lead(w *exec.Worker, group string, term uint64) {
 	t.report.Store(new(report))
 	t.machine = shards.New(shards.Config{
 		Timeout:  s.timeout,
-		MoveSize: moveSize,
+		MoveSize: s.moveSize,
 		HasKeys:  func(in *shards.SlotSet) bool { return s.routing.hasKeys(t.stepping, in) },
 		NewName:  func() string { return rng.Hex(40) },
 		Logf:     s.Engine.Logf,

@@ -13,7 +13,7 @@ import (
 // Config is what a Machine needs. It does not change.
 type Config struct {
 	Timeout  time.Duration // the setting quorum-timeout
-	MoveSize int64         // about how many bytes of data one move takes
+	MoveSize func() int64  // returns about how many bytes of data one move takes
 	// HasKeys reports whether there are keys in any of these slots, none of which the shard serves.
 	HasKeys func(slots *SlotSet) bool
 	NewName func() string // returns a random name for a new cluster

@@ -85,7 +85,7 @@ func (m *Machine) nextMove() (Move, bool) {
 // slotsPerMove assumes that the slots of a source are of equal size. Each failure in a row halves the result.
 func (m *Machine) slotsPerMove(source *Shard) int {
 	bytesPerSlot := max(m.StatusOf(source.ID).Bytes/int64(source.Slots.Len()), 1)
-	slots := int(min(m.cfg.MoveSize/bytesPerSlot, int64(source.Slots.Len())))
+	slots := int(min(m.cfg.MoveSize()/bytesPerSlot, int64(source.Slots.Len())))
 	return max(slots>>min(m.record.Map.Failures, bits.UintSize-1), 1)
 }
 

@@ -86,6 +86,9 @@ func encode(v any) []byte {
 	return text
 }
 
+// IsRemoved reports whether the group has left a cluster. It then only sends clients on to the shards.
+func (r *Record) IsRemoved() bool { return r.Map != nil && r.Shard == 0 }
+
 // Served returns the slots that the shard serves. The set is read-only.
 func (r *Record) Served() *SlotSet {
 	if r.Recovered {

@@ -71,6 +71,11 @@ func (m *Machine) Replace() error {
 	if m.Claimed() == "" {
 		return ErrNotClaimed
 	}
+	place := m.claim.Map.Shard(m.claim.To.Shard)
+	if place != nil && m.at.Self.HasKeys && !m.cfg.HasKeys(&place.Slots) {
+		return fmt.Errorf("this group has keys, but none of them is in the slots of shard %d. Restore that shard's "+
+			"file instead, or start with empty directories", place.ID)
+	}
 	m.change(func(r *Record) { r.Recovered, r.Slots = true, *r.Kept() })
 	return nil
 }

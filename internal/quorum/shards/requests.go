@@ -14,6 +14,7 @@ import (
 // The errors of requests that need no details.
 var (
 	ErrNoCluster = errors.New("this group is not part of a cluster. Run QUORUM SHARD ADD to create one")
+	ErrRemoved   = errors.New("this group has been removed from its cluster. Stop it, or add it again at another shard")
 	errNotHome   = errors.New("this group is not the cluster's home")
 	errAwaitsMap = errors.New("the home has been recovered, and waits to hear from all shards")
 	errIsHome    = errors.New("that is the home, which cannot be removed")
@@ -24,6 +25,8 @@ func (m *Machine) checkIsHome() error {
 	switch r := m.record; {
 	case r.Map == nil:
 		return ErrNoCluster
+	case r.IsRemoved():
+		return ErrRemoved
 	case r.Shard != Home:
 		return errNotHome
 	case r.awaitsMap():
@@ -88,12 +91,16 @@ func (m *Map) add(group *Roster, state State) *Shard {
 func (m *Machine) checkJoiner(to *Map, group *Status) error {
 	const startEmpty = "Start its members with empty directories and quorum-sharded yes"
 	wasRemoved := group.Cluster == to.Cluster && to.Shard(group.Shard) == nil // it may not have heard that yet
+	hadHomeHere := group.Map != nil && m.at.Self.hasAny(group.Map.Shards[0].Members)
 	switch {
 	case group.Unfit != "":
 		return errors.New(group.Unfit)
 	case group.CrossSlot || m.at.Self.CrossSlot:
-		return errors.New("commands across slots cannot work with several shards. Set cluster-cross-slot no, and " +
-			"check that your applications still work")
+		return errors.New("commands across slots cannot work with several shards. Set cluster-cross-slot no in " +
+			"both groups, and check that your applications still work")
+	case group.Shard != 0 && group.Cluster != to.Cluster && hadHomeHere:
+		return errors.New("its cluster has lost its home, which was at this group's addresses. To replace that home, " +
+			"start this group with empty directories, and run QUORUM RECOVER ACCEPT-DATA-LOSS on it")
 	case group.Shard != 0 && !wasRemoved:
 		return fmt.Errorf("it is shard %d of the cluster %.8s. Remove it there first", group.Shard, group.Cluster)
 	case m.record.Find(group.Leader.Client()) != nil:

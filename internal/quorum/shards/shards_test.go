@@ -24,7 +24,7 @@ func rosterOf(name string) Roster {
 
 func newMachine(name string, record *Record) *Machine {
 	m := New(Config{
-		Timeout: time.Second, MoveSize: 64 << 20, HasKeys: func(*SlotSet) bool { return false },
+		Timeout: time.Second, MoveSize: func() int64 { return 64 << 20 }, HasKeys: func(*SlotSet) bool { return false },
 		NewName: func() string { return "cluster" }, Logf: func(logs.Level, string, ...any) {},
 	}, record, 0)
 	m.At(Conditions{Self: Self{Roster: rosterOf(name)}, Stored: true})
@@ -138,9 +138,12 @@ func TestRefusedRequestsChangeNothing(t *testing.T) {
 		"created as a single group": joiner(func(s *Status) { s.Standalone = true }),
 		"Raise maxmemory":           joiner(func(s *Status) { s.Capacity = 1 << 20 }),
 		"run QUORUM RECOVER":        joiner(func(s *Status) { s.Leader = other.at.Self.Leader }),
-		"not the cluster's home":    func() error { return other.Pause(time.Second) },
-		"no cluster expects":        home.Replace,
-		"is leaving":                func() error { return home.Assign([]Assignment{{To: 9}}) },
+		"has lost its home": joiner(func(s *Status) {
+			s.Shard, s.Cluster, s.Map = 2, "earlier", home.record.Map
+		}),
+		"not the cluster's home": func() error { return other.Pause(time.Second) },
+		"no cluster expects":     home.Replace,
+		"is leaving":             func() error { return home.Assign([]Assignment{{To: 9}}) },
 	} {
 		before := home.record
 		if err := request(); err == nil || !strings.Contains(err.Error(), part) || home.Advance() != before {

@@ -33,7 +33,7 @@ func (s *site) lead(k *keyspace) *shardLeader {
 	l := &shardLeader{s: s, k: k, data: s.replay(k.bytes, int(k.p.log.Snapshot().Offset)), recordEnd: k.offset()}
 	l.announced = l.data.record
 	l.machine = shards.New(shards.Config{
-		Timeout: s.g.set.timeout, MoveSize: c.moveSize, HasKeys: l.data.hasKeys,
+		Timeout: s.g.set.timeout, MoveSize: func() int64 { return c.moveSize }, HasKeys: l.data.hasKeys,
 		NewName: func() string { return fmt.Sprint(c.w.Rand.Uint64()) },
 		Logf: func(_ logs.Level, format string, args ...any) {
 			c.w.Logf("%v logs: "+format, append([]any{k.p.m}, args...)...)
