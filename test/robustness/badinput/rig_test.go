@@ -77,6 +77,7 @@ var leftOut = map[string]string{
 	"replicaof":       "connects to another server",
 	"slaveof":         "connects to another server",
 	"failover":        "needs a replica",
+	"quorum|shard":    "needs a quorum group",
 	"psync":           "takes over the connection",
 	"waitaof":         "needs an AOF",
 	"watch":           "is not allowed in a transaction",
