@@ -105,8 +105,9 @@ func (m *Machine) closeMove() {
 	targetIs := func(phase Phase) bool { return targetSays != nil && targetSays.Step.is(phase, move) }
 	// A recovered target takes no step of its own.
 	isStranded := hasDecided(Released) && target.Recovering && targetSays != nil
+	keptCopy := isStranded && (targetIs(Ready) || targetSays.Step.Number > move.Number) // the map may be the older one
 	switch {
-	case targetIs(Owned), isStranded && targetIs(Ready):
+	case targetIs(Owned), keptCopy:
 		m.completeMove(move)
 	case isStranded:
 		m.abandonMove(move, "the target has lost its copy")

@@ -203,8 +203,13 @@ func (m *Machine) takePlace() {
 		return
 	}
 	place := r.Map.shardOf(m.at.Self.Group)
+	isMissing := r.Shard != 0 && r.Map.Shard(r.Shard) == nil
 	switch {
-	case r.Shard != 0 && r.Map.Shard(r.Shard) == nil:
+	case isMissing && !r.Served().Empty(): // its keys may be the only copy
+		m.cfg.Logf(logs.Warning, "The cluster has gone on without this group as shard %d. It keeps its keys, but "+
+			"serves none. Save them with sigrun quorum export.", r.Shard)
+		m.change(func(r *Record) { r.Shard, r.Step, r.Recovered = 0, Step{}, true })
+	case isMissing:
 		m.noticef("This group is no longer shard %d of the cluster.", r.Shard)
 		m.change(func(r *Record) { r.Shard, r.Slots, r.Step, r.Recovered = 0, SlotSet{}, Step{}, false })
 	case place == nil && r.Shard != 0 && !r.Recovered:

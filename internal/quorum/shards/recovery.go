@@ -47,8 +47,19 @@ func (m *Machine) noteClaim(s *Status) {
 	if isInvited := expected.Group == m.at.Self.Group && !r.Recovered; isInvited {
 		return
 	}
-	m.claim, m.claimedAt = s, m.at.Now
-	if theirs := cmp.Or(s.Map, r.Map); r.Recovered && expected.Shard == Home && theirs != nil {
+	// A group that has missed its own removal has an old map, which may lack shards.
+	isOutdated := m.claim != nil && m.claim.Cluster == s.Cluster && m.claim.MapVersion > s.MapVersion
+	if !isOutdated {
+		m.claim = s
+	}
+	m.claimedAt = m.at.Now
+	m.followClaim()
+}
+
+// followClaim makes a replacement the home, if that is the shard which the cluster has lost.
+func (m *Machine) followClaim() {
+	theirs := cmp.Or(m.claim.Map, m.record.Map)
+	if m.record.Recovered && m.claim.To.Shard == Home && theirs != nil {
 		m.change(func(r *Record) { r.Shard, r.Map, r.HomeGroup = Home, theirs, "" })
 	}
 }
@@ -59,7 +70,8 @@ func (m *Machine) Claimed() string {
 		return ""
 	}
 	return fmt.Sprintf("this group is new, but the cluster %.8s has its shard %d at these addresses. If that shard's "+
-		"disks are lost, run QUORUM RECOVER ACCEPT-DATA-LOSS here to replace it", m.claim.Cluster, m.claim.To.Shard)
+		"disks are lost, check that all other shards are up, and run QUORUM RECOVER ACCEPT-DATA-LOSS here to "+
+		"replace it", m.claim.Cluster, m.claim.To.Shard)
 }
 
 // ErrNotClaimed is the error of Replace.
@@ -77,6 +89,7 @@ func (m *Machine) Replace() error {
 			"file instead, or start with empty directories", place.ID)
 	}
 	m.change(func(r *Record) { r.Recovered, r.Slots = true, *r.Kept() })
+	m.followClaim()
 	return nil
 }
 

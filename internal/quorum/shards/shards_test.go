@@ -126,6 +126,33 @@ func TestLastCopyOutlastsALostTarget(t *testing.T) {
 	}
 }
 
+func TestEmptyHomeBeginsWithTheNewestMap(t *testing.T) {
+	old, other := homeOfTwo(t, 1<<20)
+	empty := newMachine("home", new(Record))
+	empty.at.Self.Group = "new"
+	missedItsRemoval := *other.record
+	other.Heard(NewStatus(old.record, old.at.Self, 1, nil))
+	for _, caller := range []*Record{other.Advance(), &missedItsRemoval} {
+		s := NewStatus(caller, other.at.Self, 0, nil)
+		s.To = new(caller.Contact(caller.Map.Shard(Home)))
+		empty.Heard(s)
+	}
+	if err := empty.Replace(); err != nil || empty.record.Map.version() != old.record.Map.Version {
+		t.Errorf("it has version %d of %d: %v", empty.record.Map.version(), old.record.Map.Version, err)
+	}
+}
+
+func TestForgottenShardKeepsItsKeys(t *testing.T) {
+	home, _ := homeOfTwo(t, 1<<20)
+	before := home.record.Map
+	forgotten := newMachine("other", &Record{Shard: 2, Slots: before.Shards[1].Goal, Map: before, HomeGroup: "home"})
+	home.changeMap(func(next *Map) { next.Shards, next.Move = next.Shards[:1], Move{} })
+	forgotten.Heard(NewStatus(home.record, home.at.Self, 1, nil))
+	if r := forgotten.Advance(); !r.Served().Empty() || *r.Kept() != before.Shards[1].Goal {
+		t.Errorf("it serves %s, and keeps %s", r.Served().Text(), r.Kept().Text())
+	}
+}
+
 func TestRefusedRequestsChangeNothing(t *testing.T) {
 	home, other := homeOfTwo(t, 1<<30)
 	joiner := func(edit func(s *Status)) func() error {

@@ -25,6 +25,7 @@ type shardLeader struct {
 	links     []*shardLink
 	export    *shardStream
 	ticking   bool
+	calledBy  [maxSites]bool
 }
 
 // lead begins a tenure.
@@ -311,7 +312,10 @@ func (l *shardLeader) exchange(to []quorum.Addr, status *shards.Status, done fun
 	c.send(l, other, func() {
 		reply := other.status(status)
 		other.afterCommit(func() { c.send(other, l, func() { end(reply) }) })
-		other.after(c.w.UpTo(latency), func() { other.step(func() { other.machine.Heard(status) }) })
+		other.after(c.w.UpTo(latency), func() {
+			other.calledBy[l.s.index] = true
+			other.step(func() { other.machine.Heard(status) })
+		})
 	})
 }
 

@@ -185,7 +185,11 @@ func (c *cluster) runOperator() {
 	w := c.w
 	w.After(w.UpTo(3*time.Second), c.runOperator)
 	for _, s := range c.sites {
-		if l := s.leader(); l != nil && l.machine.Claimed() != "" && !l.data.record.Recovered {
+		l := s.leader()
+		isClaimed := l != nil && l.machine.Claimed() != "" && !l.data.record.Recovered
+		// Nothing else can tell an empty home about its shards, so the operator waits until each has reached it.
+		isUnheard := func(o *site) bool { return o != s && o.committed.record.Shard != 0 && !l.calledBy[o.index] }
+		if isClaimed && (s.index != 0 || !slices.ContainsFunc(c.sites, isUnheard)) {
 			l.after(0, func() { l.step(func() { c.logRequest("replace", l.machine.Replace()) }) })
 		}
 	}
