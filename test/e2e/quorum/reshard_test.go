@@ -53,7 +53,6 @@ func TestShardsToolMatchesTheList(t *testing.T) {
 }
 
 func TestShardsToolWaitsForGroupsAndLeaders(t *testing.T) {
-	testkit.Slow(t)
 	s := startShards(t, 1, 3)
 	late := harness.PlanGroup(t, harness.Sharded)
 	s.Add()
@@ -79,7 +78,6 @@ func TestShardsToolWaitsForGroupsAndLeaders(t *testing.T) {
 
 // The tool tells a refusal from a passing error by the server's words.
 func TestShardsToolEndsAtARefusal(t *testing.T) {
-	testkit.Slow(t)
 	s := startShards(t, 1, 1)
 	s.Add()
 	fill(s.Home(), 3000, 10000)

@@ -42,7 +42,6 @@ func TestNewShardGetsAllUsersOfTheHome(t *testing.T) {
 }
 
 func TestMovesAreSmallBesideMaxmemory(t *testing.T) {
-	testkit.Slow(t)
 	s := startShards(t, 2, 1, "maxmemory 30mb", "maxmemory-policy allkeys-lru")
 	s.Add(1)
 	const fillSlots = "for i = 1, 4000 do server.pcall('SET', 'key:' .. i, string.rep('v', 8000)) end"

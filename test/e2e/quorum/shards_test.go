@@ -18,8 +18,9 @@ import (
 // With two shards, the first of these keys is at the home, and the second is not.
 const lowKey, highKey = "b", "a"
 
-// startShards starts groups that are in no cluster yet, as a parallel test.
+// startShards starts groups that are in no cluster yet, as a slow and parallel test.
 func startShards(t *testing.T, groups, members int, settings ...string) *harness.Shards {
+	testkit.Slow(t)
 	t.Parallel()
 	return harness.StartShards(t, groups, members, settings...)
 }
@@ -107,7 +108,8 @@ func count(t *testing.T, s *harness.Shards, f func(awaitProgress func())) {
 }
 
 func TestClusterGrowsAndShrinksUnderWrites(t *testing.T) {
-	s := startShards(t, 3, 1)
+	t.Parallel()
+	s := harness.StartShards(t, 3, 1)
 	s.Home().Expect("-CLUSTERDOWN", "SET", lowKey, "v")
 	s.Add()
 	fill(s.Home(), 3000, 100)
@@ -131,7 +133,6 @@ func TestClusterGrowsAndShrinksUnderWrites(t *testing.T) {
 }
 
 func TestLeadersDieDuringMoves(t *testing.T) {
-	testkit.Slow(t)
 	s := startShards(t, 2, 3, "rdb-key-save-delay 200")
 	s.Add()
 	fill(s.Home(), 4000, 100)

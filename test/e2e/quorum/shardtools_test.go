@@ -20,7 +20,6 @@ func expectOutput(t *testing.T, succeeds bool, part, line string) {
 }
 
 func TestOtherToolsOnShards(t *testing.T) {
-	testkit.Slow(t)
 	s := startShards(t, 2, 2)
 	s.Add()
 	fill(s.Home(), 1000, 10)
@@ -55,7 +54,6 @@ func TestOtherToolsOnShards(t *testing.T) {
 }
 
 func TestToolsRefuseToReadAllKeysDuringAMove(t *testing.T) {
-	testkit.Slow(t)
 	s := startShards(t, 2, 1)
 	s.Add(1)
 	home := s.Groups[0].Members[0].Public
@@ -69,7 +67,6 @@ func TestToolsRefuseToReadAllKeysDuringAMove(t *testing.T) {
 }
 
 func TestHotKeysSessionTakesTheSlotsOfItsShard(t *testing.T) {
-	testkit.Slow(t)
 	s := startShards(t, 2, 1)
 	s.Add(1)
 	expectError(s.Home(), "HOTKEYS START METRICS 1 CPU SLOTS 1 16383", "not handled by this node")

@@ -41,6 +41,7 @@ function lastSync(node, events) {
 
 function card({ view, topology, events, refresh }, node) {
   const inGroup = ['quorum', 'shards'].includes(topology.kind);
+  const isLinked = !inGroup || (node.shard && node.asked);
   const role = inGroup ? { primary: 'leader', replica: 'follower' }[node.role] : node.role;
   const slots = sum(node.slots ?? [], ([first, last]) => last - first + 1);
   const troubles = [node.problem, !node.unconfirmed && node.error].filter(Boolean);
@@ -51,7 +52,7 @@ function card({ view, topology, events, refresh }, node) {
     { 'aria-label': node.addr },
     h(
       'header',
-      h(inGroup && !(node.shard && node.asked) ? 'b.data' : 'a.data', { href: view.href('overview', { node: node.addr }) }, node.addr),
+      h(isLinked ? 'a.data' : 'b.data', { href: view.href('overview', { node: node.addr }) }, node.addr),
       badge(role, node.role === 'primary' ? 'accent' : ''),
       h('span.muted', node.version),
     ),
