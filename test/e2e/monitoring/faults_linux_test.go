@@ -158,7 +158,13 @@ func testBackups(r *rig) {
 	defer server.Close()
 	exporter := server.Listener.Addr().String()
 	r.targets = append(r.targets, exporter)
-	r.checkHealthy(r.scraped().Start(r))
+	n := r.scraped().Start(r, "repl-timestamps yes")
+	archiver := n.Dial()
+	archiver.MustDo("REPLCONF", "archiver", "1")
+	archiver.Send("PSYNC", "?", "-1")
+	r.checkHealthy(n)
+	harness.Await(r, "an archiver", func() bool { return r.prometheus.has("sigrun_repl_archivers == 1") })
+	r.fires("SigrunArchiverGone", nil, archiver.Close)
 
 	r.firesAt("SigrunBackupOld", exporter, func() { ages.Store(hoursAgo{touched: 27}) })
 	r.firesAt("SigrunBackupCronJobOld", exporter, func() { ages.Store(hoursAgo{created: 100, succeeded: 27}) })
@@ -257,9 +263,6 @@ func testShards(r *rig) {
 
 	spare := harness.StartGroup(r, member()).Leader().Node
 	r.fires("SigrunShardProblem", spare, func() { r.prometheus.scrape(r.targets) })
-	failed := `redis_cluster_state{instance="` + instanceOf(spare) + `"} == 0`
-	silent := failed + " unless (" + r.prometheus.rules()["SigrunClusterDown"].Query + ")"
-	harness.Await(r, "no outage of a new group", func() bool { return r.prometheus.has(silent) })
 
 	r.fires("SigrunShardMovesStalled", nil, func() {
 		s.Home().Run("QUORUM SHARD PAUSE 600")

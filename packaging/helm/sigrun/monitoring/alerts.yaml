@@ -163,6 +163,16 @@ groups:
         annotations:
           summary: The CronJob {{ $labels.namespace }}/{{ $labels.cronjob }} has not succeeded for {{ $value | humanizeDuration }}.
           description: Check that the CronJob is not suspended, and read the events and the log of its latest Job.
+      # Nothing says that a server should have an archiver, so this fires only in the day after the last one has left.
+      - alert: SigrunArchiverGone
+        expr: |-
+          sum by (job, namespace) (sigrun_repl_archivers{job=~"sigrun.*"}) == 0
+          and sum by (job, namespace) (max_over_time(sigrun_repl_archivers{job=~"sigrun.*"}[1d])) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The writes to {{ $labels.job }} are no longer being archived.
+          description: Check that sigrun backup --follow is running, and read its log (journalctl -u sigrun-archive).
 
   - name: sigrun-replication
     rules:
@@ -223,9 +233,8 @@ groups:
 
   - name: sigrun-cluster
     rules:
-      # A group that has yet to be added as a shard has no slots to serve.
       - alert: SigrunClusterDown
-        expr: redis_cluster_state{job=~"sigrun.*"} == 0 unless sigrun_shard_id{job=~"sigrun.*"} == 0
+        expr: redis_cluster_state{job=~"sigrun.*"} == 0
         for: 1m
         labels: {severity: critical}
         annotations:
