@@ -145,7 +145,8 @@ func (m *Machine) others() []*Shard {
 	newest := m.newestMap()
 	all := (&Record{Shard: Home, Map: newest}).Others()
 	if r.Map.Version > newest.Version { // it may know a shard whose map is newer still
-		isListed := func(s *Shard) bool { return newest.Shard(s.ID) != nil }
+		// A group that was removed and added again has another ID in each map, and replies under only one.
+		isListed := func(s *Shard) bool { return newest.Shard(s.ID) != nil || newest.shardOf(s.Group) != nil }
 		all = append(all, slices.DeleteFunc(r.Others(), isListed)...)
 	}
 	return all

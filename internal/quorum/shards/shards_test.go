@@ -142,6 +142,21 @@ func TestEmptyHomeBeginsWithTheNewestMap(t *testing.T) {
 	}
 }
 
+func TestRecoveredHomeDoesNotWaitForAnUncommittedID(t *testing.T) {
+	old, other := homeOfTwo(t, 1<<20)
+	old.changeShard(2, func(s *Shard) { s.ID = 3 }) // removed and added again, in entries that never commit
+	home := newMachine("home", old.record.AfterRecovery())
+	home.at.Self.Group = "recovered"
+	for seq := range uint64(2) {
+		status := NewStatus(home.Advance(), home.at.Self, seq, nil)
+		_ = other.Replied(Home, status)
+		home.Heard(NewStatus(other.Advance(), other.at.Self, seq, status))
+	}
+	if unheard := home.Unheard(); len(unheard) > 0 {
+		t.Errorf("the home waits for the shards %v", unheard)
+	}
+}
+
 func TestForgottenShardKeepsItsKeys(t *testing.T) {
 	home, _ := homeOfTwo(t, 1<<20)
 	before := home.record.Map

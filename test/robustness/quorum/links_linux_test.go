@@ -55,7 +55,8 @@ func (g *group) awaitService(through ...*member) {
 	g.await("a write while the fault lasts", func() bool {
 		return slices.ContainsFunc(through, func(m *member) bool {
 			reply, _ := ask(m.Public.Addr, time.Second, write, "service", strings.Repeat("x", 10_000))
-			return reply.IsOK() || reply.Kind == testkit.Integer
+			hasNothingToServe := strings.Contains(reply.Text, "has been removed from the cluster")
+			return reply.IsOK() || reply.Kind == testkit.Integer || hasNothingToServe
 		})
 	})
 }
