@@ -152,6 +152,8 @@ func (s *Service) Run(c *command.Ctx, rule gather.Rule, local command.Handler) e
 		return local(c)
 	case fromNode:
 		return s.writePart(c, rule.Part)
+	case s.lacksDefinitions():
+		return errNoSlots
 	case isChange:
 		return s.change(c, rule)
 	case s.hasAllKeys(), rule.Local != nil && rule.Local(c):
@@ -159,6 +161,10 @@ func (s *Service) Run(c *command.Ctx, rule gather.Rule, local command.Handler) e
 	}
 	return s.newQuery(rule).ask(c)
 }
+
+// lacksDefinitions reports whether this is a group without slots. It gets the present definitions only with its first
+// keys, so it can neither tell which indexes exist nor merge their results.
+func (s *Service) lacksDefinitions() bool { return s.Groups != nil && s.view.ShardSlots().Empty() }
 
 // hasAllKeys reports whether this node's shard of the cluster is the only one with keys.
 func (s *Service) hasAllKeys() bool {

@@ -31,15 +31,19 @@ const (
 )
 
 const (
-	errDown   = command.ReplyError("CLUSTERDOWN The cluster is down")
-	errMoving = command.ReplyError("TRYAGAIN Slots or keys kept moving during the query")
+	errDown    = command.ReplyError("CLUSTERDOWN The cluster is down")
+	errNoSlots = command.ReplyError("CLUSTERDOWN This shard serves no slots")
+	errMoving  = command.ReplyError("TRYAGAIN Slots or keys kept moving during the query")
 )
 
 // writePart writes this node's part, and says which keys that covers.
 func (s *Service) writePart(c *command.Ctx, part command.Handler) error {
 	v, w := s.view, c.W
-	if v.Down {
+	switch {
+	case v.Down:
 		return errDown
+	case s.lacksDefinitions():
+		return errNoSlots
 	}
 	start := w.Mark()
 	w.Array(elements)
@@ -166,8 +170,14 @@ func (q *query) retry(c *command.Ctx, why error) error {
 
 // conclude ends a round. It replies to the client if the answers count, and otherwise asks again.
 func (q *query) conclude(c *command.Ctx, answers []*answer) error {
+	if q.lacksDefinitions() { // its last slots have left during the round
+		return errNoSlots
+	}
 	knownTargets := len(q.targets)
 	for _, a := range answers {
+		if a.hasNoSlots() { // a newer view will say where they have gone
+			return q.retry(c, a.failure())
+		}
 		if err := a.failure(); err != nil {
 			return err
 		}

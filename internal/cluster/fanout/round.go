@@ -43,6 +43,10 @@ func (a *answer) failure() error {
 	return command.ReplyError(fmt.Sprintf("%v (on node %s)", a.reply.Err, a.node.ID))
 }
 
+func (a *answer) hasNoSlots() bool {
+	return a.reply.Err != nil && a.reply.Err.Error() == errNoSlots.Error()
+}
+
 // record runs a handler here. Its reply goes into a, and not to the client.
 func (a *answer) record(c *command.Ctx, run command.Handler) {
 	out := c.W

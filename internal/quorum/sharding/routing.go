@@ -44,11 +44,7 @@ func (s *Service) setRecord(w *exec.Worker, record *shards.Record, encoded []byt
 	}
 	s.record.Store(record)
 	s.encoded, r.view = encoded, newView(record)
-
-	// A query has to fail if some slots are served by nobody, instead of leaving their keys out.
-	forQueries := *r.view
-	forQueries.Down = record.Recovered || record.Shard == 0 && record.Slots.Empty()
-	s.Fanout.SetView(&forQueries)
+	s.Fanout.SetView(r.view)
 }
 
 // route brings the hidden slots and the router up to date.

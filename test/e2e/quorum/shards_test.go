@@ -361,6 +361,21 @@ func TestSearchAndFunctionsSpanTheShards(t *testing.T) {
 	}
 }
 
+func TestShardWithoutSlotsDoesNotDenyAnIndex(t *testing.T) {
+	testkit.NeedModule(t, "search")
+	s := startShards(t, 2, 1)
+	s.Add()
+	s.Home().Run("FT.CREATE books SCHEMA year NUMERIC")
+	s.Home().Run("QUORUM SHARD PAUSE 3600")
+	s.BeginAdding(1)
+	s.Leader(1).AwaitField("shard_id", "2")
+	for _, line := range []string{"FT.SEARCH books *", "FT.INFO books", "FT.CREATE books SCHEMA title TEXT"} {
+		if reply := s.Leader(1).Dial().Do(strings.Fields(line)...); !strings.HasPrefix(reply.Text, "CLUSTERDOWN") {
+			t.Errorf("%s gives %v", line, reply)
+		}
+	}
+}
+
 func TestReturningGroupDropsItsOldDefinitions(t *testing.T) {
 	testkit.NeedModule(t, "search")
 	s := startShards(t, 2, 1)

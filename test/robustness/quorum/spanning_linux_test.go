@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"strings"
 
-	"sigrun/internal/testkit"
 	"sigrun/test/robustness/ledger"
 )
 
@@ -86,12 +85,8 @@ func (g *group) mustEach(commands [][]string) {
 	})
 }
 
-// search returns the names that a query finds, or false. It avoids shards without slots, which may lack the index.
+// search returns the names that a query finds, or false.
 func (w *searches) search(c *client, query string) (names []string, ok bool) {
-	if slots := testkit.ParseInfo(c.do("INFO", "shards").Text)["shard_slots"]; slots == "" || slots == "0" {
-		c.disconnect()
-		return nil, false
-	}
 	o := c.do("FT.SEARCH", w.index, query, "NOCONTENT", "LIMIT", "0", strconv.Itoa(2*documents))
 	if o.state != ledger.Acked {
 		return nil, false
