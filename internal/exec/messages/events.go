@@ -15,6 +15,7 @@ type Events struct {
 	hub       *pubsub.Hub
 	publisher *pubsub.Publisher
 	setting   int64 // notify-keyspace-events
+	inGroup   bool  // the server is a member of a quorum group
 	channel   []byte
 }
 
@@ -42,7 +43,7 @@ func (e *Events) Wants(classes command.EventClass) bool {
 
 // KeyEvent implements command.Events.
 func (e *Events) KeyEvent(class command.EventClass, event string, key []byte, db int) {
-	if !e.Wants(class) {
+	if !e.Wants(class) || e.isImported(key) {
 		return
 	}
 	defer e.turn.ResumeSection(e.turn.EndSection())
@@ -53,6 +54,10 @@ func (e *Events) KeyEvent(class command.EventClass, event string, key []byte, db
 		e.publish("__keyevent@", db, []byte(event), key)
 	}
 }
+
+// isImported reports whether key is a copy that a quorum group does not serve yet. Its events would repeat those of the
+// source, or tell of writes that the source never commits. A node with a cluster bus sends them, as Valkey does.
+func (e *Events) isImported(key []byte) bool { return e.inGroup && e.turn.Tx.Hidden(key) }
 
 // publish sends a message to a channel such as __keyspace@0__:key.
 func (e *Events) publish(prefix string, db int, suffix, message []byte) {

@@ -19,7 +19,7 @@ func (e *Events) WantsFields() bool {
 //	I  __subkeyspaceitem@0__:key\nf1     hset, once for each field
 //	V  __subkeyspaceevent@0__:hset|key   2:f1,6:field2
 func (e *Events) FieldEvent(event string, key []byte, fields [][]byte, db int) {
-	if len(fields) == 0 || !e.WantsFields() {
+	if len(fields) == 0 || !e.WantsFields() || e.isImported(key) {
 		return
 	}
 	defer e.turn.ResumeSection(e.turn.EndSection())

@@ -219,6 +219,20 @@ func TestClientsOfAMovingSlot(t *testing.T) {
 	}
 }
 
+func TestCopiesOfAMoveCauseNoEvents(t *testing.T) {
+	s := startShards(t, 2, 1, "notify-keyspace-events EA")
+	s.Add(1)
+	s.Do("SET", lowKey, "v")
+	subscriber := s.Leader(1).Dial()
+	subscriber.MustDo("PSUBSCRIBE", "__keyevent@0__:*")
+	s.Move(lowKey, 1)
+	s.AwaitMoves()
+	s.Do("APPEND", lowKey, "w")
+	if first, err := subscriber.ReceiveAny(); err != nil || first.Elems[2].Text != "__keyevent@0__:append" {
+		t.Errorf("the first event is %v, %v", first, err)
+	}
+}
+
 func TestFlushCancelsAMove(t *testing.T) {
 	s := startShards(t, 2, 1)
 	s.Add(1)
