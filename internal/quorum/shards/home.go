@@ -122,7 +122,7 @@ func (m *Machine) completeMove(move *Move) {
 	m.changeMap(func(next *Map) {
 		source, target := next.Shard(move.Source), next.Shard(move.Target)
 		source.Slots, target.Slots = *source.Slots.Without(&move.Slots), *target.Slots.Union(&move.Slots)
-		next.Move, next.Failures, next.LastError = Move{}, 0, ""
+		next.Move, next.Completed, next.Failures, next.LastError = Move{}, move.Number, 0, ""
 	})
 	if m.record.Map.Pending() == 0 {
 		m.noticef("All slots have reached their shards.")

@@ -25,7 +25,8 @@ type Map struct {
 	LastID  ID
 
 	Move        Move   `json:",omitzero"`  // the open one
-	Failures    int    `json:",omitempty"` // moves that have failed since the last success
+	Completed   uint64 `json:",omitempty"` // the number of the last move that has succeeded
+	Failures    int    `json:",omitempty"` // moves that have failed since then
 	LastError   string `json:",omitempty"` // of the last of those
 	PausedUntil int64  `json:",omitempty"` // no move opens before this Unix time in milliseconds
 }

@@ -181,8 +181,11 @@ func (m *Machine) recoverMap() {
 	if !r.awaitsMap() || len(m.Unheard()) > 0 {
 		return
 	}
+	// This log may end with versions that were never committed, while others of the same number were. But the version
+	// that opened a completed move was committed, so this log's map has all that came before. It may be the only
+	// witness of moves whose other party is lost too.
 	newest := m.newestMap()
-	if newest == nil { // otherwise this log's map is not trusted, because its last versions may be uncommitted
+	if r.Map.Completed >= newest.version() {
 		newest = r.Map
 	}
 	m.noticef("The recovered home goes on from version %d of the map.", newest.Version)

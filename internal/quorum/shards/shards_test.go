@@ -157,6 +157,20 @@ func TestRecoveredHomeDoesNotWaitForAnUncommittedID(t *testing.T) {
 	}
 }
 
+func TestRecoveredHomeKeepsAMoveThatNoOtherMapShows(t *testing.T) {
+	old, other := homeOfTwo(t, 1<<20)
+	old.completeMove(old.Exporting())
+	moved := old.record.Map.Shards[1].Slots
+	home := newMachine("home", old.record.AfterRecovery())
+	home.at.Self.Group = "recovered"
+	status := NewStatus(home.Advance(), home.at.Self, 0, nil)
+	_ = other.Replied(Home, status)
+	home.Heard(NewStatus(other.Advance(), other.at.Self, 0, status))
+	if got := home.Advance().Map; got.Version < versionGap || got.Shards[1].Slots != moved {
+		t.Errorf("it goes on with %s", encode(got))
+	}
+}
+
 func TestForgottenShardKeepsItsKeys(t *testing.T) {
 	home, _ := homeOfTwo(t, 1<<20)
 	before := home.record.Map
