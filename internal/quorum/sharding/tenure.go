@@ -110,7 +110,7 @@ func (t *tenure) advance(w *exec.Worker, event func(m *shards.Machine)) {
 	self := t.self()
 	m.At(shards.Conditions{
 		Now: proc.Uptime(), Wall: clock.Millis(s.Engine.Clock), Self: self,
-		Stored: s.Member.StoredByAll(len(self.Members)-1, t.recordEnd),
+		Stored: s.Member.StoredByAll(len(self.Members)-1, t.recordEnd), Committed: t.committedRecord(),
 	})
 	for _, status := range t.takeInbox() {
 		m.Heard(status)
@@ -214,6 +214,12 @@ func (t *tenure) announceCommits() {
 		t.mu.Unlock()
 		t.links.announce()
 	}
+}
+
+func (t *tenure) committedRecord() *shards.Record {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.committed
 }
 
 // awaitCommit returns nil once the feed is committed up to its present end, within this tenure.

@@ -33,13 +33,14 @@ func (m *Machine) homeHasWork() bool {
 	}
 	present := m.record.Map
 	isUnsettled := func(s Shard) bool { return s.State != Active || s.Recovering }
-	return present.Pending() > 0 || slices.ContainsFunc(present.Shards, isUnsettled)
+	return present.Pending() > 0 || slices.ContainsFunc(present.Shards, isUnsettled) || len(m.record.Removed) > 0
 }
 
 func (m *Machine) advanceHome() {
 	if !m.leadsCluster() {
 		return
 	}
+	m.forgetRemoved()
 	m.closeMove()
 	present := m.record.Map
 	for i := range present.Shards {
@@ -66,6 +67,13 @@ func (m *Machine) advanceShard(s *Shard) {
 		m.changeMap(func(next *Map) {
 			next.Shards = slices.DeleteFunc(next.Shards, func(other Shard) bool { return other.ID == s.ID })
 		})
+		m.change(func(r *Record) { r.Removed = append(slices.Clone(r.Removed), *s) })
+	}
+}
+
+func (m *Machine) forgetRemoved() {
+	if r := m.record; len(r.Removed) > 0 && m.at.Committed.Map.version() == r.Map.Version {
+		m.change(func(r *Record) { r.Removed = nil })
 	}
 }
 

@@ -27,6 +27,8 @@ type Conditions struct {
 	Self Self
 	// Stored says that all members of this group have the record on their disks, as it was before this step.
 	Stored bool
+	// Committed is the newest record that is known to be committed.
+	Committed *Record
 }
 
 // Machine is the part of one shard in a cluster, for one tenure of its leader. It is not safe for concurrent use.

@@ -73,6 +73,8 @@ type Shard struct {
 	Goal  SlotSet // it is to have them in the end
 }
 
+func (s Shard) lacksMembers() bool { return len(s.Members) == 0 }
+
 // Shard returns the shard with an ID, or nil.
 func (m *Map) Shard(id ID) *Shard { return m.find(func(s Shard) bool { return s.ID == id }) }
 
@@ -129,7 +131,7 @@ func (m *Map) check() error {
 		return nil
 	}
 	hasHome := len(m.Shards) > 0 && m.Shards[0].ID == Home
-	lacksMembers := slices.ContainsFunc(m.Shards, func(s Shard) bool { return len(s.Members) == 0 })
+	lacksMembers := slices.ContainsFunc(m.Shards, Shard.lacksMembers)
 	lacksParty := m.Move.Number != 0 && (m.Shard(m.Move.Source) == nil || m.Shard(m.Move.Target) == nil)
 	if !hasHome || lacksMembers || lacksParty {
 		return errMalformedMap

@@ -27,6 +27,9 @@ type Record struct {
 	Map       *Map   `json:",omitempty"` // the newest that it has seen; a removed shard keeps it to direct clients
 	HomeGroup string `json:",omitempty"` // the group whose maps it accepts
 	Peers     []Peer `json:",omitempty"` // the other shards, as far as it has heard them
+	// Removed is the shards that the home has taken out of the map, until that is committed. A log that ends before
+	// then may be a deposed leader's, whose successor has given them slots. So a recovery has to ask them.
+	Removed []Shard `json:",omitempty"`
 }
 
 // Standalone returns what stands for the record of a group that has none. Such a group serves all slots.
@@ -71,6 +74,9 @@ func DecodeRecord(text []byte) (*Record, error) {
 	err := json.Unmarshal(text, r)
 	if err == nil {
 		err = r.Map.check()
+	}
+	if err == nil && slices.ContainsFunc(r.Removed, Shard.lacksMembers) {
+		err = errMalformedMap
 	}
 	if err != nil {
 		return nil, fmt.Errorf("the shard's record: %w", err)

@@ -139,15 +139,20 @@ func (m *Machine) newestMap() (newest *Map) {
 // others returns the shards that this one has to hear.
 func (m *Machine) others() []*Shard {
 	r := m.record
-	if !r.awaitsMap() || m.newestMap() == nil {
+	if !r.awaitsMap() {
 		return r.Others()
 	}
 	newest := m.newestMap()
 	all := (&Record{Shard: Home, Map: newest}).Others()
-	if r.Map.Version > newest.Version { // it may know a shard whose map is newer still
-		// A group that was removed and added again has another ID in each map, and replies under only one.
-		isListed := func(s *Shard) bool { return newest.Shard(s.ID) != nil || newest.shardOf(s.Group) != nil }
-		all = append(all, slices.DeleteFunc(r.Others(), isListed)...)
+	if r.Map.Version <= newest.version() {
+		return all
+	}
+	for _, s := range slices.Concat(r.Map.Shards[1:], r.Removed) { // one of these may have a map that is newer still
+		// A group that was removed and added again has two IDs, and replies under only one.
+		isSame := func(listed *Shard) bool { return listed.ID == s.ID || listed.Group == s.Group }
+		if !slices.ContainsFunc(all, isSame) {
+			all = append(all, &s)
+		}
 	}
 	return all
 }

@@ -27,7 +27,7 @@ func newMachine(name string, record *Record) *Machine {
 		Timeout: time.Second, MoveSize: func() int64 { return 64 << 20 }, HasKeys: func(*SlotSet) bool { return false },
 		NewName: func() string { return "cluster" }, Logf: func(logs.Level, string, ...any) {},
 	}, record, 0)
-	m.At(Conditions{Self: Self{Roster: rosterOf(name)}, Stored: true})
+	m.At(Conditions{Self: Self{Roster: rosterOf(name)}, Stored: true, Committed: record})
 	return m
 }
 
@@ -168,6 +168,20 @@ func TestRecoveredHomeKeepsAMoveThatNoOtherMapShows(t *testing.T) {
 	home.Heard(NewStatus(other.Advance(), other.at.Self, 0, status))
 	if got := home.Advance().Map; got.Version < versionGap || got.Shards[1].Slots != moved {
 		t.Errorf("it goes on with %s", encode(got))
+	}
+}
+
+func TestRecoveredHomeAsksAShardUntilItsRemovalIsCommitted(t *testing.T) {
+	home, _ := homeOfTwo(t, 1<<20)
+	home.ExportFailed(home.Exporting().Number, "no reason")
+	home.changeShard(2, func(s *Shard) { s.State, s.Goal = Draining, SlotSet{} })
+	for _, want := range []int{1, 0} {
+		record := home.Advance()
+		unheard := newMachine("home", record.AfterRecovery()).Unheard()
+		if record.Map.Shard(2) != nil || len(unheard) != want {
+			t.Errorf("it waits for %v after a recovery from %s", unheard, record.Encode())
+		}
+		home.at.Committed = record
 	}
 }
 

@@ -99,7 +99,7 @@ func (l *shardLeader) step(event func()) {
 	synced := p.node.Synced(nil)
 	lacksRecord := func(offset uint64) bool { return offset < l.recordEnd }
 	l.machine.At(shards.Conditions{
-		Now: p.now(), Wall: (epoch + p.g.w.Now()).Milliseconds(), Self: self,
+		Now: p.now(), Wall: (epoch + p.g.w.Now()).Milliseconds(), Self: self, Committed: l.announced,
 		Stored: len(synced) == len(self.Members)-1 && !slices.ContainsFunc(synced, lacksRecord),
 	})
 	event()
