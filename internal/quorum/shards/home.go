@@ -113,7 +113,7 @@ func (m *Machine) closeMove() {
 	targetIs := func(phase Phase) bool { return targetSays != nil && targetSays.Step.is(phase, move) }
 	// A recovered target takes no step of its own.
 	isStranded := hasDecided(Released) && target.Recovering && targetSays != nil
-	keptCopy := isStranded && (targetIs(Ready) || targetSays.Step.Number > move.Number) // the map may be the older one
+	keptCopy := isStranded && targetIs(Ready)
 	switch {
 	case targetIs(Owned), keptCopy:
 		m.completeMove(move)

@@ -199,6 +199,9 @@ func (m *Machine) recoverMap() {
 	next.LastID += idGap
 	next.Shard(Home).replaceBy(&m.at.Self.Roster, next.Version)
 	m.setMap(next)
+	if move := &next.Move; move.Number != 0 && move.Number == r.Map.Completed { // no other shard has seen it close
+		m.completeMove(move)
+	}
 }
 
 // takeSlotsBack ends a recovery, once the keys that must not reappear are deleted.

@@ -158,16 +158,22 @@ func TestRecoveredHomeDoesNotWaitForAnUncommittedID(t *testing.T) {
 }
 
 func TestRecoveredHomeKeepsAMoveThatNoOtherMapShows(t *testing.T) {
-	old, other := homeOfTwo(t, 1<<20)
-	old.completeMove(old.Exporting())
-	moved := old.record.Map.Shards[1].Slots
-	home := newMachine("home", old.record.AfterRecovery())
-	home.at.Self.Group = "recovered"
-	status := NewStatus(home.Advance(), home.at.Self, 0, nil)
-	_ = other.Replied(Home, status)
-	home.Heard(NewStatus(other.Advance(), other.at.Self, 0, status))
-	if got := home.Advance().Map; got.Version < versionGap || got.Shards[1].Slots != moved {
-		t.Errorf("it goes on with %s", encode(got))
+	for _, changesDuringMove := range []int{0, 1} {
+		old, other := homeOfTwo(t, 1<<20)
+		for range changesDuringMove {
+			old.changeMap(func(*Map) {})
+		}
+		other.Heard(NewStatus(old.record, old.at.Self, 1, nil))
+		old.completeMove(old.Exporting())
+		moved := old.record.Map.Shards[1].Slots
+		home := newMachine("home", old.record.AfterRecovery())
+		home.at.Self.Group = "recovered"
+		status := NewStatus(home.Advance(), home.at.Self, 0, nil)
+		_ = other.Replied(Home, status)
+		home.Heard(NewStatus(other.Advance(), other.at.Self, 0, status))
+		if got := home.Advance().Map; got.Version < versionGap || got.Shards[1].Slots != moved {
+			t.Errorf("after %d changes it goes on with %s", changesDuringMove, encode(got))
+		}
 	}
 }
 
