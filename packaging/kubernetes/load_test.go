@@ -164,10 +164,15 @@ func (l *load) awaitProgress() {
 	}
 }
 
-// finish stops the load after some more progress. It returns how many acknowledged writes are lost or duplicated.
+// finish stops the load after some more progress, and returns countLost.
 func (l *load) finish() (lost int) {
 	l.awaitProgress()
 	l.stop()
+	return l.countLost()
+}
+
+// countLost returns how many acknowledged writes are lost or duplicated. The load must have stopped.
+func (l *load) countLost() (lost int) {
 	c := l.r.clusterClient()
 	defer c.close()
 	for i := range l.keys {

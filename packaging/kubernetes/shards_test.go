@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -290,4 +291,34 @@ func TestShardsClaimsLostDuringMove(t *testing.T) {
 	restore()
 	c.awaitShards(2)
 	c.verify()
+}
+
+func TestShardsFlushIsUndone(t *testing.T) {
+	const archiver = "deployment/" + service + "-backup"
+	values := shards(2) + "," + backupToVolume + ",backup.follow=true"
+	c := startCluster(t, 2)
+	c.kubectl("create", "--filename=testdata/backups.yaml")
+	c.deploy(currentChart, values)
+	c.await("Backed up", func() string { return c.tryKubectl("logs", archiver) })
+	c.load.finish() // its last writes are only in segments
+	for _, shard := range []string{service, secondShard} {
+		c.awaitReply("OK", c.address(shard+"-0"), "FLUSHALL")
+	}
+	if c.load.countLost() == 0 {
+		t.Fatal("the flushes have deleted nothing")
+	}
+
+	flush := regexp.MustCompile(`([0-9a-f]+-\d+) .*FLUSHALL`)
+	var flushes [][]string
+	c.awaitTrue("the archive has both flushes", func() bool {
+		log := c.tryKubectl("exec", archiver, "--", "sigrun", "backup", "log", "/data", "--command", "FLUSHALL")
+		flushes = flush.FindAllStringSubmatch(log, -1)
+		return len(flushes) == 2
+	})
+	options := fmt.Sprintf("{--replace,--before=%s,--before=%s}", flushes[0][1], flushes[1][1])
+	c.deploy(currentChart, values, "backup.restore.extraArgs="+options)
+	c.runJob("restore", "Complete")
+	if lost := c.load.countLost(); lost > 0 {
+		t.Errorf("the restore lacks %d acknowledged writes", lost)
+	}
 }
