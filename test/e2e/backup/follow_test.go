@@ -364,7 +364,7 @@ func (t *tool) keepsTwoBases() {
 	archiver = t.follow(source.Addr, "--every", "300ms", "--keep", "2")
 	m.write(source, 5)
 	archiver.await("Backed up", 3)
-	archiver.await("segments that precede", 1)
+	archiver.await("from before the oldest backup", 1)
 	archiver.stop()
 
 	archiver = t.follow(source.Addr)
