@@ -122,11 +122,13 @@ func testTier(r *rig) {
 	// Keys take much of this server's memory, and the values in use take it beyond 90%.
 	crowded.Run("DEBUG POPULATE 200000")
 	crowded.Run("CONFIG SET maxmemory %d", crowded.Number("used_memory")*100/87)
-	fill(crowded, "old", 10)
 	r.checkHealthy(n)
 	full := `redis_memory_used_bytes{instance="` + instanceOf(crowded) + `"} / redis_memory_max_bytes > 0.9`
 	silent := full + " unless (" + r.prometheus.rules()["SigrunMemoryAlmostFull"].Query + ")"
-	harness.Await(r, "no alert for the memory of a healthy tier", func() bool { return r.prometheus.has(silent) })
+	harness.Await(r, "no alert for the memory of a healthy tier", func() bool {
+		fill(crowded, "old", 2) // idle values leave the memory within seconds
+		return r.prometheus.has(silent)
+	})
 
 	r.fires("SigrunTierKeysFillMemory", crowded, func() { crowded.Run("DEBUG POPULATE 30000 more") })
 	r.fires("SigrunTierAlmostFull", n, func() { n.Run("CONFIG SET tier-max-size 64mb") })
