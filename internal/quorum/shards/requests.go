@@ -3,6 +3,7 @@ package shards
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"sigrun/internal/base/hashslot"
@@ -92,6 +93,7 @@ func (m *Machine) checkJoiner(to *Map, group *Status) error {
 	const startEmpty = "Start its members with empty directories and quorum-sharded yes"
 	wasRemoved := group.Cluster == to.Cluster && to.Shard(group.Shard) == nil // it may not have heard that yet
 	hadHomeHere := group.Map != nil && m.at.Self.hasAny(group.Map.Shards[0].Members)
+	isAtAShard := func(member Member) bool { return m.record.Find(member.Addr.Client()) != nil }
 	switch {
 	case group.Unfit != "":
 		return errors.New(group.Unfit)
@@ -103,8 +105,8 @@ func (m *Machine) checkJoiner(to *Map, group *Status) error {
 			"start this group with empty directories, and run QUORUM RECOVER ACCEPT-DATA-LOSS on it")
 	case group.Shard != 0 && !wasRemoved:
 		return fmt.Errorf("it is shard %d of the cluster %.8s. Remove it there first", group.Shard, group.Cluster)
-	case m.record.Find(group.Leader.Client()) != nil:
-		return errors.New("another group with this address is a shard. If that group is lost, run QUORUM RECOVER " +
+	case slices.ContainsFunc(group.Members, isAtAShard):
+		return errors.New("a shard has a member at one of its addresses. If that shard is lost, run QUORUM RECOVER " +
 			"ACCEPT-DATA-LOSS on the new one")
 	case group.Cluster == "" && (group.HasKeys || group.Recovered):
 		return errors.New("it has data. " + startEmpty)

@@ -213,7 +213,9 @@ func TestRefusedRequestsChangeNothing(t *testing.T) {
 		"it has data":               joiner(func(s *Status) { s.HasKeys = true }),
 		"created as a single group": joiner(func(s *Status) { s.Standalone = true }),
 		"Raise maxmemory":           joiner(func(s *Status) { s.Capacity = 1 << 20 }),
-		"run QUORUM RECOVER":        joiner(func(s *Status) { s.Leader = other.at.Self.Leader }),
+		"run QUORUM RECOVER": joiner(func(s *Status) {
+			s.Members = append(s.Members, other.at.Self.Members...)
+		}),
 		"has lost its home": joiner(func(s *Status) {
 			s.Shard, s.Cluster, s.Map = 2, "earlier", home.record.Map
 		}),
