@@ -209,7 +209,7 @@ func (m *Machine) takePlace() {
 	switch {
 	case isMissing && !r.Served().Empty(): // its keys may be the only copy
 		m.cfg.Logf(logs.Warning, "The cluster has gone on without this group as shard %d. It keeps its keys, but "+
-			"serves none. Save them with sigrun quorum export.", r.Shard)
+			"serves none. Save them with sigrun quorum export. A recovery would delete them.", r.Shard)
 		m.change(func(r *Record) { r.Shard, r.Step, r.Recovered = 0, Step{}, true })
 	case isMissing:
 		m.noticef("This group is no longer shard %d of the cluster.", r.Shard)

@@ -26,6 +26,9 @@ func (r *Record) AfterRecovery() *Record {
 	if r.Shard == Home {
 		next.HomeGroup = ""
 	}
+	if r.IsRemoved() { // this log may be a deposed leader's, which has missed the release of these slots
+		next.Slots = SlotSet{}
+	}
 	return &next
 }
 

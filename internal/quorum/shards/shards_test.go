@@ -202,6 +202,24 @@ func TestForgottenShardKeepsItsKeys(t *testing.T) {
 	}
 }
 
+// A deposed leader may hear of its shard's removal without having seen the release.
+func TestRecoveredGroupOutsideTheMapKeepsNoKeys(t *testing.T) {
+	home, _ := homeOfTwo(t, 1<<20)
+	before := home.record.Map
+	record := &Record{Shard: 2, Slots: before.Shards[1].Goal, Map: before, HomeGroup: "home"}
+	home.changeMap(func(next *Map) { next.Shards, next.Move = next.Shards[:1], Move{} })
+	hear := func(r *Record) *Record {
+		m := newMachine("other", r)
+		m.Heard(NewStatus(home.record, home.at.Self, 1, nil))
+		return m.Advance()
+	}
+	for _, r := range []*Record{hear(record.AfterRecovery()), hear(record).AfterRecovery()} {
+		if !r.Kept().Empty() {
+			t.Errorf("it keeps keys with %s", r.Encode())
+		}
+	}
+}
+
 func TestRefusedRequestsChangeNothing(t *testing.T) {
 	home, other := homeOfTwo(t, 1<<30)
 	joiner := func(edit func(s *Status)) func() error {
