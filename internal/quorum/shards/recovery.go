@@ -151,9 +151,7 @@ func (m *Machine) others() []*Shard {
 		return all
 	}
 	for _, s := range slices.Concat(r.Map.Shards[1:], r.Removed) { // one of these may have a map that is newer still
-		// A group that was removed and added again has two IDs, and replies under only one.
-		isSame := func(listed *Shard) bool { return listed.ID == s.ID || listed.Group == s.Group }
-		if !slices.ContainsFunc(all, isSame) {
+		if !slices.ContainsFunc(all, func(listed *Shard) bool { return listed.ID == s.ID }) {
 			all = append(all, &s)
 		}
 	}
@@ -166,14 +164,25 @@ func (m *Machine) Unheard() (ids []ID) {
 		return nil
 	}
 	for _, other := range m.others() {
-		s := m.heard[other.ID]
-		hasPromised := s != nil && s.HomeGroup == m.at.Self.Group && s.Map != nil
-		hasNoPlace := s != nil && s.Shard == 0
-		if !hasPromised && !hasNoPlace {
+		if !m.hasAnswered(other) {
 			ids = append(ids, other.ID)
 		}
 	}
 	return ids
+}
+
+// hasAnswered reports whether a shard's group has given a recovered home its promise, or is outside the cluster. A
+// group that was removed and added again has two IDs and knows only one, so its name or its addresses count too.
+func (m *Machine) hasAnswered(shard *Shard) bool {
+	addrs := m.record.Contact(shard).Addrs
+	for _, s := range m.heard {
+		isThatShard := s.Shard == shard.ID || s.Group == shard.Group || s.Recovered && s.hasAny(addrs)
+		hasPromised := s.HomeGroup == m.at.Self.Group && s.Map != nil
+		if isThatShard && (hasPromised || s.Shard == 0) {
+			return true
+		}
+	}
+	return false
 }
 
 // A group that was just joining may have a map that the recovered home has not heard of. These gaps put the home's next

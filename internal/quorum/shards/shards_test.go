@@ -143,17 +143,20 @@ func TestEmptyHomeBeginsWithTheNewestMap(t *testing.T) {
 }
 
 func TestRecoveredHomeDoesNotWaitForAnUncommittedID(t *testing.T) {
-	old, other := homeOfTwo(t, 1<<20)
-	old.changeShard(2, func(s *Shard) { s.ID = 3 }) // removed and added again, in entries that never commit
-	home := newMachine("home", old.record.AfterRecovery())
-	home.at.Self.Group = "recovered"
-	for seq := range uint64(2) {
-		status := NewStatus(home.Advance(), home.at.Self, seq, nil)
-		_ = other.Replied(Home, status)
-		home.Heard(NewStatus(other.Advance(), other.at.Self, seq, status))
-	}
-	if unheard := home.Unheard(); len(unheard) > 0 {
-		t.Errorf("the home waits for the shards %v", unheard)
+	for _, group := range []string{"other", "other, recovered"} {
+		old, other := homeOfTwo(t, 1<<20)
+		other.at.Self.Group = group
+		old.changeShard(2, func(s *Shard) { s.ID, s.Group = 3, group }) // removed and added again, but never committed
+		home := newMachine("home", old.record.AfterRecovery())
+		home.at.Self.Group = "recovered"
+		for seq := range uint64(2) {
+			status := NewStatus(home.Advance(), home.at.Self, seq, nil)
+			_ = other.Replied(Home, status)
+			home.Heard(NewStatus(other.Advance(), other.at.Self, seq, status))
+		}
+		if unheard := home.Unheard(); len(unheard) > 0 {
+			t.Errorf("with the group %q, the home waits for the shards %v", group, unheard)
+		}
 	}
 }
 
