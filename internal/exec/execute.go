@@ -42,7 +42,7 @@ func (w *Worker) execute() error {
 	}
 	takesTurns := w.Tx.Locks.HasToken()
 	if w.effects.InGroup() {
-		w.Messages.BeforeEffects(c.Spec)
+		w.Messages.BeforeEffects()
 	}
 	w.runner.Run(&w.frame)
 	c.Resumed = nil

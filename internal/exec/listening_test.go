@@ -2,6 +2,7 @@ package exec
 
 import (
 	"fmt"
+	"math"
 	"strconv"
 	"strings"
 	"sync"
@@ -9,7 +10,9 @@ import (
 	"testing"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/command"
 	"sigrun/internal/exec/session"
+	"sigrun/internal/notify/pubsub"
 	"sigrun/internal/testkit"
 )
 
@@ -184,5 +187,30 @@ func checkOneOrder(t *testing.T, r *rig, beside func(over *atomic.Bool)) {
 		if heard[i].String() != heard[0].String() {
 			t.Errorf("listener %d heard something else than the first one", i)
 		}
+	}
+}
+
+// instantGroup is a quorum group that has committed everything.
+type instantGroup struct{}
+
+func (instantGroup) Grown()                    {}
+func (instantGroup) Confirm(uint64) uint64     { return 0 }
+func (instantGroup) Leased() bool              { return true }
+func (instantGroup) Committed() uint64         { return math.MaxUint64 }
+func (instantGroup) IsLocal(*command.Ctx) bool { return false }
+
+// Whoever passes a message on waits for the commit of the feed's end, so that end has to include the message.
+func TestGroupForwardsAMessageOnceItIsInTheFeed(t *testing.T) {
+	r := newRig(t, 1, clock.Real)
+	r.net.Release(math.MaxUint64)
+	ends := make(chan uint64, 1)
+	r.global(func() {
+		r.Feed.SetBacklog(1 << 20)
+		r.Durability.SetGroup(instantGroup{})
+		r.Hooks.Published = func(pubsub.Kind, []byte, []byte) { ends <- r.Feed.End() }
+	})
+	r.dial().MustDo("PUBLISH", "news", "hello")
+	if seen, end := <-ends, r.Feed.End(); seen != end || end == 0 {
+		t.Errorf("the message left at offset %d, but ends at %d", seen, end)
 	}
 }

@@ -128,7 +128,7 @@ func (b *Clients) runAgain(w *saved, handler command.Handler) {
 	c.W.Buf = b.spareReply
 	began := b.Turn.Clock.Source.Mono()
 	if b.Runner.Effects.InGroup() {
-		b.Messages.BeforeEffects(c.Spec)
+		b.Messages.BeforeEffects()
 	}
 	b.Messages.Tracker.Withhold()
 	b.Runner.RunHandler(b.Frame, handler)

@@ -57,12 +57,9 @@ func (p *Parts) Locked(s *session.Session) {
 }
 
 // BeforeEffects precedes a command in a quorum group. Output waits for the feed as it is when a loop sends it. So the
-// command's messages must not reach another loop before its effects are in the feed, and wait until AfterEffects.
-func (p *Parts) BeforeEffects(spec *command.Spec) {
-	if !spec.Is(command.PubSub) { // such a message tells of no change
-		p.Publisher.Postpone()
-	}
-}
+// command's messages must not reach another loop or shard before its effects are in the feed, and wait until
+// AfterEffects.
+func (p *Parts) BeforeEffects() { p.Publisher.Postpone() }
 
 // BeforeScript has the messages of a script wait until AfterEffects. Otherwise a receiver could read a key that the
 // script has yet to lock and write.
