@@ -182,7 +182,7 @@ servers: ## download the Valkey and Redis servers that tests need into .cache/
 # One test for each way in which Sigrun meets Valkey and Redis: random commands, the recorded scripts, files, replication,
 # Sentinels and clusters.
 SAMPLE_TESTS := Streams|Arity|AgainstRedis|Scripts|SearchScript|(JSON)?FilesGoBothWays|Chains
-SAMPLE_TESTS := $(SAMPLE_TESTS)|RepliesAndEventsMatchValkey|PlannedFailoverAndCrash|MixedCluster
+SAMPLE_TESTS := $(SAMPLE_TESTS)|RepliesAndEventsMatchValkey|PlannedFailoverAndCrash|Cluster
 SAMPLE_PKGS  := $(addprefix ./test/,e2e/replication e2e/sentinel e2e/cluster compat) \
 	$(addprefix ./internal/,server datatype/...cmd module/...cmd)
 

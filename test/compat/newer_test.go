@@ -234,7 +234,8 @@ func checkAgainstRedis(t *testing.T, p *pair, follower *testkit.Server, g *group
 func TestOlderReplicasStayEqual(t *testing.T) {
 	t.Parallel()
 	all := append(slices.Clone(redisGroups), &unconfirmedGroup, &unconfirmedGroup, &unconfirmedGroup)
-	t.Run("Valkey", func(t *testing.T) { checkReplica(t, harness.Peer(), all) })
+	replica := harness.Valkey.OrSigrun()
+	t.Run(replica.Name, func(t *testing.T) { checkReplica(t, replica, all) })
 
 	lacks := func(g *group) bool { return g == &hashOrderGroup } // Redis 7 cannot expire fields
 	t.Run("Redis7", func(t *testing.T) { checkReplica(t, harness.Redis70, slices.DeleteFunc(all, lacks)) })

@@ -10,7 +10,7 @@
 //
 // A typical test:
 //
-//	f := harness.StartFleet(t, harness.Sigrun, harness.Peer())
+//	f := harness.StartFleet(t, harness.Sigrun, harness.Valkey.OrSigrun())
 //	f.Primary.Do("SET", "k", "v")
 //	f.Converge()
 //	f.Replicas[0].Expect("$1\r\nv", "GET", "k")

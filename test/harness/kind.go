@@ -53,16 +53,22 @@ func redis(series string) Kind {
 	return Kind{Name: "Redis" + series, Command: command}
 }
 
-// Peer is Valkey if SIGRUN_TESTS=all, and otherwise Sigrun. It suits a member whose kind adds to a test, but is not
-// its point.
-func Peer() Kind { return Valkey.OrSigrun() }
-
-// OrSigrun returns k if SIGRUN_TESTS=all, and otherwise Sigrun with the same settings.
+// OrSigrun returns k if the run has real peers (see [testkit.All]), and otherwise Sigrun with the same settings. It
+// suits a member whose kind adds to a test, but is not its point.
+//
+// A test that starts the server gets the attribute "peer", which says which of the two it was. `go test -v` prints the
+// attribute, and make counts it in its last lines.
 func (k Kind) OrSigrun() Kind {
-	if testkit.All() {
-		return k
+	chosen, description := k, k.Name
+	if !testkit.All() {
+		chosen, description = Sigrun.With(k.Settings...), "Sigrun in place of "+k.Name
 	}
-	return Sigrun.With(k.Settings...)
+	command := chosen.Command
+	chosen.Command = func(t testing.TB) []string {
+		t.Attr("peer", description)
+		return command(t)
+	}
+	return chosen
 }
 
 // IsSigrun reports whether k derives from [Sigrun].

@@ -31,7 +31,7 @@ func against(s *testkit.Server, args string) []string {
 
 // startPeer starts Valkey if peers are enabled, and otherwise Sigrun.
 func startPeer(t *testing.T, settings ...string) *testkit.Server {
-	return harness.Peer().Start(t, settings...).Process
+	return harness.Valkey.OrSigrun().Start(t, settings...).Process
 }
 
 func ours(s *testkit.Server, args string) outcome {
@@ -231,7 +231,7 @@ func TestEverySlotHasATag(t *testing.T) {
 
 func TestCluster(t *testing.T) {
 	t.Parallel()
-	c := harness.StartCluster(t, 2, harness.Peer(), harness.Peer())
+	c := harness.StartCluster(t, 2, harness.Valkey.OrSigrun(), harness.Valkey.OrSigrun())
 	entry := c.Nodes[0].Process
 	got := ours(entry, "--cluster --threads 1 -c 2 -n 20 -r 9 --num-keys-in-fcall 3")
 	if got.status != 0 || got.stderr != "" || !strings.Contains(got.stdout, "cluster mode: yes (2 primary)") {

@@ -43,7 +43,7 @@ func want[T comparable](t *testing.T, what string, got, wanted T) {
 }
 
 func TestSelection(t *testing.T) {
-	n := harness.Peer().Start(t)
+	n := harness.Valkey.OrSigrun().Start(t)
 	names := strings.Fields(`a* a*b a? a[b] a\b ab big set ttl u:1 u:1:x u:2:y u:me:x`)
 	for deleted, s := range map[string]Selection{
 		"a* a*b":      {Prefix: "a*"},
@@ -178,7 +178,7 @@ func TestQuorumGroup(t *testing.T) {
 
 func TestCluster(t *testing.T) {
 	t.Parallel()
-	c := harness.StartCluster(t, 2, harness.Sigrun, harness.Peer())
+	c := harness.StartCluster(t, 2, harness.Sigrun, harness.Valkey.OrSigrun())
 	first, second := c.Nodes[0], c.Nodes[1]
 	passThrough(t, first)
 	secondID := second.Run("CLUSTER MYID").Text

@@ -145,7 +145,7 @@ func TestExportIsReadable(t *testing.T) {
 }
 
 func TestImportSaysWhatItSkipped(t *testing.T) {
-	n := harness.Peer().Start(t)
+	n := harness.Valkey.OrSigrun().Start(t)
 	n.Run("MSET taken old expired old")
 	file := fileOf(`{"key":"new","type":"string","value":"v"}`, `{"key":"taken","type":"string","value":"v"}`,
 		`{"key":"expired","type":"string","expires_at_ms":1,"value":"v"}`)
@@ -235,7 +235,7 @@ func TestExportReadsEachKeyAtomically(t *testing.T) {
 }
 
 func TestExportNamesAMissingPermission(t *testing.T) {
-	n := harness.Peer().Start(t)
+	n := harness.Valkey.OrSigrun().Start(t)
 	n.Run("HSET k f v")
 	for _, command := range []string{"multi", "exec", "dump", "hgetall"} {
 		n.Run("ACL SETUSER app on >pw ~* +@all -%s", command)
@@ -245,7 +245,7 @@ func TestExportNamesAMissingPermission(t *testing.T) {
 }
 
 func TestDisconnectedReplicaIsNotExported(t *testing.T) {
-	n := harness.Peer().Start(t)
+	n := harness.Valkey.OrSigrun().Start(t)
 	n.Run("REPLICAOF 127.0.0.1 1")
 	wantError(t, jobOn(t, n, everything).Export(t.Context(), io.Discard), "not connected to its primary")
 }

@@ -28,7 +28,7 @@ func TestUndoFlushAll(test *testing.T) {
 	testkit.Slow(test)
 	t := newTool(test)
 	source := timestamped.Start(t, "databases 200", "repl-diskless-sync-delay 0")
-	replica := harness.Peer().Start(t, "databases 200") // it has to ignore the timestamps
+	replica := harness.Valkey.OrSigrun().Start(t, "databases 200") // it has to ignore the timestamps
 	replica.ReplicaOf(source.Port)
 	replica.AwaitLink()
 	load := workload.New(t)

@@ -89,8 +89,12 @@ func TestReplaceAllNodesAndBack(t *testing.T) {
 	w.awaitRound()
 }
 
-func TestMixedCluster(t *testing.T) {
+func TestCluster(t *testing.T) {
 	t.Parallel()
+	t.Run("Sigrun with "+peer.Name, checkClusterWithPeer)
+}
+
+func checkClusterWithPeer(t *testing.T) {
 	c := create(t, 3, peer, sigrun, sigrun, sigrun, peer, peer)
 	c.checkDescriptions()
 	c.checkMessages()

@@ -17,7 +17,7 @@ func TestMain(m *testing.M) {
 var (
 	sigrun = harness.Sigrun
 	valkey = harness.Valkey
-	peer   = harness.Peer()
+	peer   = harness.Valkey.OrSigrun()
 )
 
 // withDatabases returns k with 16 databases in place of the one that a cluster has by default.

@@ -35,17 +35,20 @@ func sigrun(t *testing.T, settings ...string) *harness.Node {
 	return start(t, harness.Sigrun, settings...)
 }
 
+var valkeySettings = []string{"repl-diskless-load swapdb", "hz 100"}
+
 // valkey starts a real Valkey, or skips the test.
 func valkey(t *testing.T, settings ...string) *harness.Node {
-	return start(t, harness.Valkey.With("repl-diskless-load swapdb", "hz 100"), settings...)
+	return start(t, harness.Valkey.With(valkeySettings...), settings...)
 }
 
 // peer starts a Valkey, or a Sigrun in its place.
 func peer(t *testing.T, settings ...string) *harness.Node {
-	if testkit.All() {
-		return valkey(t, settings...)
+	kind := harness.Valkey.OrSigrun()
+	if !kind.IsSigrun() {
+		kind = kind.With(valkeySettings...)
 	}
-	return sigrun(t, settings...)
+	return start(t, kind, settings...)
 }
 
 // stack starts a Valkey with modules, or a Sigrun in its place.

@@ -27,7 +27,8 @@ func blockRescue(t *testing.T, m *harness.Member) (unblock func()) {
 // expectRescued wants the real server to find the value v at the key k in the member's rescued.rdb.
 func expectRescued(t *testing.T, m *harness.Member) {
 	t.Helper()
-	restored := harness.Peer().Start(t, "dir "+filepath.Dir(copyOf(t, filepath.Join(m.Dir, "rescued.rdb"))))
+	rescued := copyOf(t, filepath.Join(m.Dir, "rescued.rdb"))
+	restored := harness.Valkey.OrSigrun().Start(t, "dir "+filepath.Dir(rescued))
 	restored.Expect("$1\r\nv", "GET", "k")
 }
 

@@ -11,7 +11,7 @@ import (
 
 // loadSaved starts the real server with a copy of a member's RDB file.
 func loadSaved(t *testing.T, m *harness.Member) *harness.Node {
-	return harness.Peer().Start(t, "dir "+filepath.Dir(copyOf(t, filepath.Join(m.Dir, "dump.rdb"))))
+	return harness.Valkey.OrSigrun().Start(t, "dir "+filepath.Dir(copyOf(t, filepath.Join(m.Dir, "dump.rdb"))))
 }
 
 func TestLastLeaderSavesWhatIsCommitted(t *testing.T) {

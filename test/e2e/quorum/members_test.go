@@ -222,7 +222,7 @@ func TestFounderBringsItsFiles(t *testing.T) {
 	for _, appendOnly := range []string{"no", "yes"} {
 		t.Run("appendonly "+appendOnly, func(t *testing.T) {
 			t.Parallel()
-			old := harness.Peer().Start(t, "appendonly "+appendOnly)
+			old := harness.Valkey.OrSigrun().Start(t, "appendonly "+appendOnly)
 			old.Do("SET", "saved", "1")
 			old.Do("SAVE")
 			old.Do("RPUSH", "later", "a", "b")
@@ -294,7 +294,7 @@ func TestBackups(t *testing.T) {
 	snapshots, err := filepath.Glob(filepath.Join(follower.Dir, "quorum", "snapshot-*.rdb"))
 	testkit.NoError(t, err)
 	for _, path := range []string{filepath.Join(follower.Dir, "dump.rdb"), slices.Max(snapshots)} {
-		restored := harness.Peer().Start(t, "dir "+filepath.Dir(copyOf(t, path)))
+		restored := harness.Valkey.OrSigrun().Start(t, "dir "+filepath.Dir(copyOf(t, path)))
 		restored.Expect("+"+g.Leader().Digest(), "DEBUG", "DIGEST")
 	}
 }

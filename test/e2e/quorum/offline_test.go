@@ -33,7 +33,7 @@ func loadExport(t *testing.T, folder string, status int, part string) *harness.N
 	t.Helper()
 	dir := t.TempDir()
 	runTool(t, status, part, "export", folder, filepath.Join(dir, "dump.rdb"))
-	return harness.Peer().Start(t, "dir "+dir)
+	return harness.Valkey.OrSigrun().Start(t, "dir "+dir)
 }
 
 func killAll(g *harness.Group) {

@@ -18,7 +18,7 @@ var (
 	sigrun = harness.Sigrun
 	valkey = harness.Valkey
 	redis  = harness.Redis70
-	peer   = harness.Peer()
+	peer   = harness.Valkey.OrSigrun()
 )
 
 func readFile(t *testing.T, path string) string {

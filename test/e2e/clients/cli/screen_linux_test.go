@@ -58,7 +58,7 @@ func (s *screen) close() {
 }
 
 // startPeer starts Valkey if peers are enabled, and otherwise Sigrun.
-func startPeer(t *testing.T) *testkit.Server { return harness.Peer().Start(t).Process }
+func startPeer(t *testing.T) *testkit.Server { return harness.Valkey.OrSigrun().Start(t).Process }
 
 // text returns the screen without trailing space, and with HOST for each server's address.
 func (s *screen) text() string {

@@ -205,7 +205,7 @@ func TestTopologiesAndFailovers(t *testing.T) {
 		p.shoot("failover").save()
 	}
 	t.Run("replication", func(t *testing.T) {
-		f := harness.StartFleet(t, sigrun, sigrun, harness.Peer())
+		f := harness.StartFleet(t, sigrun, sigrun, harness.Valkey.OrSigrun())
 		p := start(t, "localhost:"+f.Replicas[1].Port).open().visit("topology").sees("Valkey 9", "Full sync at")
 		failOver(p.until("document.querySelectorAll('.card').length === 3"), f.Replicas[0].Addr, f.Primary.Addr)
 		f.Replicas[0].AwaitField("role", "master")
