@@ -121,7 +121,6 @@ func (k stringKind) lines(v, def stored) []fileLine {
 type enumKind struct {
 	names    []string
 	numbers  []int64 // the value of each name
-	unlisted int     // of the last names, which Valkey lacks; the error for an unknown name is Valkey's and omits them
 	flags    bool
 	conflict func(num int64) error // refuses a combination of flags; may be nil
 }
@@ -132,13 +131,6 @@ func enum(names ...string) enumKind {
 	for i := range names {
 		k.numbers[i] = int64(i)
 	}
-	return k
-}
-
-// withNewer adds names that Valkey lacks to a choice that enum has made.
-func (k enumKind) withNewer(names ...string) enumKind {
-	k = enum(slices.Concat(k.names, names)...)
-	k.unlisted = len(names)
 	return k
 }
 
@@ -184,7 +176,7 @@ func (k enumKind) find(name string) int {
 }
 
 func (k enumKind) errUnknown() error {
-	return reason("argument(s) must be one of the following: " + strings.Join(k.names[:len(k.names)-k.unlisted], ", "))
+	return reason("argument(s) must be one of the following: " + strings.Join(k.names, ", "))
 }
 
 func (k enumKind) text(v stored) string {

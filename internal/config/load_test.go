@@ -343,3 +343,15 @@ func TestMisspeltNamesGetASuggestion(t *testing.T) {
 		t.Errorf("the suggestion for a variable is %q", got)
 	}
 }
+
+func TestMistypedPolicyListsAllPolicies(t *testing.T) {
+	_, _, inFile := environ(t, "maxmemory-policy x", nil)
+	_, _, inVariable := environ(t, "", []string{"SIGRUN_MAXMEMORY_POLICY=x"})
+	_, inOption := Load([]string{"--maxmemory-policy", "x"}, Options{WorkDir: "/"})
+	inCommand := set(load(t, ""), "maxmemory-policy", "x")
+	for _, err := range []error{inFile, inVariable, inOption, inCommand} {
+		if !strings.Contains(errText(err), "noeviction"+addedPolicies) {
+			t.Errorf("got %v", err)
+		}
+	}
+}

@@ -34,8 +34,7 @@ var memoryRows = []row{
 	{
 		id: MaxMemoryPolicy, name: "maxmemory-policy",
 		kind: enum("volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl", "allkeys-lru", "allkeys-lfu",
-			"allkeys-random", "noeviction").
-			withNewer("volatile-lrm", "allkeys-lrm", "volatile-adaptive", "allkeys-adaptive"),
+			"allkeys-random", "noeviction", "volatile-lrm", "allkeys-lrm", "volatile-adaptive", "allkeys-adaptive"),
 		def: "noeviction",
 	},
 	{id: MaxMemorySamples, name: "maxmemory-samples", kind: integer(1, 64), def: "5"},

@@ -40,6 +40,9 @@ func load(t testing.TB, lines string) *Store {
 	return s
 }
 
+// addedPolicies follow Valkey's in the error for an unknown eviction policy.
+const addedPolicies = ", volatile-lrm, allkeys-lrm, volatile-adaptive, allkeys-adaptive"
+
 // TestSetAnswers compares with the answers of the real server.
 func TestSetAnswers(t *testing.T) {
 	var s *Store
@@ -58,6 +61,9 @@ func TestSetAnswers(t *testing.T) {
 		}
 		err = set(s, name, text)
 		if rest[len(quoted)+1] == '!' {
+			if name == "maxmemory-policy" {
+				answer += addedPolicies
+			}
 			if errText(err) != failure(name, answer) {
 				t.Errorf("%s %s: got %v, want %s", name, quoted, err, answer)
 			}

@@ -121,6 +121,12 @@ var differences = slices.Concat(
 			why:      "as OBJECT ENCODING",
 		},
 		{
+			command: "CONFIG SET",
+			example: []string{"CONFIG", "SET", "maxmemory-policy", "nope"},
+			same:    sameButAddedPolicies,
+			why:     "the error for an unknown eviction policy also lists those that Valkey lacks",
+		},
+		{
 			command: "MODULE LIST",
 			example: []string{"MODULE", "LIST"},
 			same:    bothArrays,
@@ -162,6 +168,12 @@ func zeroDifferences(examples ...string) []difference {
 func sameButSignOfZero(peer, ours testkit.Reply) bool {
 	return sameShape(peer, ours) && (peer.Text == ours.Text || peer.Text == "-0" && ours.Text == "0") &&
 		slices.EqualFunc(peer.Elems, ours.Elems, sameButSignOfZero)
+}
+
+func sameButAddedPolicies(peer, ours testkit.Reply) bool {
+	const added = ", volatile-lrm, allkeys-lrm, volatile-adaptive, allkeys-adaptive"
+	listsPolicies := peer.IsError() && strings.HasSuffix(peer.Text, "allkeys-random, noeviction")
+	return listsPolicies && ours.Kind == peer.Kind && ours.Text == peer.Text+added
 }
 
 func bothArrays(peer, ours testkit.Reply) bool {
