@@ -15,6 +15,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"path/filepath"
 	"time"
 
 	"sigrun/internal/base/clock"
@@ -89,6 +90,10 @@ func (j Job) Repeat(ctx context.Context, interval time.Duration) error {
 // own server to one bucket would prune each other's backups.
 func defaultName(source shards.Seed) string {
 	host, port, _ := net.SplitHostPort(source.Addr)
+	if source.Unix { // the path tells the servers of one machine apart
+		host = "localhost"
+		port, _ = filepath.Abs(source.Addr)
+	}
 	if host == "localhost" || host == "127.0.0.1" || host == "::1" {
 		machine, _ := os.Hostname()
 		host = cmp.Or(machine, host)

@@ -1,0 +1,18 @@
+package backup
+
+import (
+	"testing"
+
+	"sigrun/internal/net/client"
+	"sigrun/internal/tools/backup/shards"
+)
+
+// Sources with the same name would prune each other's backups.
+func TestSocketsHaveDifferentNames(t *testing.T) {
+	name := func(path string) string {
+		return defaultName(shards.Seed{Endpoint: client.Endpoint{Addr: path, Unix: true}})
+	}
+	if got := name("/run/a"); got == name("/run/b") {
+		t.Errorf("both are named %q", got)
+	}
+}
