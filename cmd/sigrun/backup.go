@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/net/client"
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/tools/backup"
@@ -32,9 +33,7 @@ const backupUsage = `Usage: %[1]s STORE [OPTION]...          back up a running s
        %[1]s verify STORE [OPTION]...   load the newest backup into a temporary server
 
 To back up:
-  --source URL            redis://[user:password@]host[:port], or rediss://... for TLS; localhost by default
-                          The password can also come from SIGRUN_SOURCE_PASSWORD or SIGRUN_SOURCE_PASSWORD_FILE.
-  --source-cacert FILE    CA certificate; for a client certificate, add --source-cert and --source-key
+  --source URL            the same as -u; the long options for connecting also take the prefix --source-
   --sentinel NAME         back up the primary NAME; --source is then a Sentinel
   --every 1h              keep running, and repeat at this interval
   --keep N                keep the newest N intact backups of this source, and delete older ones
@@ -51,7 +50,10 @@ To list writes:
 To verify:
   --id ID                 use this backup instead of the newest
   --all                   verify all backups
-` + tierUsage + storeUsage
+` + tierUsage + connectingUsage + `
+SIGRUN_SOURCE_PASSWORD, or the file in SIGRUN_SOURCE_PASSWORD_FILE, overrides the other variables.
+A Sentinel gets only SIGRUN_SENTINEL_PASSWORD.
+` + storeUsage
 
 const restoreUsage = `Usage: %[1]s STORE --dir DIR [OPTION]...      restore into the directory of a stopped server
        %[1]s STORE --target URL [OPTION]...   restore into a running server, group or cluster
@@ -70,11 +72,14 @@ Into a directory:
   --shard N               restore only this shard of a cluster; by default each shard goes to DIR/shard-N
 
 Into a server:
-  --target URL            redis://[user:password@]host[:port], or rediss://... for TLS
-                          The password can also come from SIGRUN_TARGET_PASSWORD or SIGRUN_TARGET_PASSWORD_FILE.
-  --target-cacert FILE    CA certificate; for a client certificate, add --target-cert and --target-key
+  --target URL            the same as -u; the long options for connecting also take the prefix --target-
   --sentinel NAME         restore into the primary NAME; --target is then a Sentinel
+` + connectingUsage + `
+SIGRUN_TARGET_PASSWORD, or the file in SIGRUN_TARGET_PASSWORD_FILE, overrides the other variables.
+A Sentinel gets only SIGRUN_SENTINEL_PASSWORD.
 ` + storeUsage
+
+const connectingUsage = "\nConnecting:\n" + client.AddressUsage + client.LoginUsage
 
 const tierUsage = "  --tier-dir DIR          for a backup larger than memory: keep its data in DIR while working\n"
 
@@ -149,17 +154,15 @@ func (c *storeCommand) parse() error {
 	c.flags.StringVar(&c.backups.Name, "name", "", "")
 	c.flags.StringVar(&c.s3.Endpoint, "s3-endpoint", "", "")
 	c.flags.DurationVar(&c.s3.Timeout, "timeout", time.Minute, "")
-	operands, err := parseAnywhere(c.flags, c.args)
+	operands, err := client.ParseAnywhere(c.flags, c.args)
 	switch {
-	case err != nil && slices.Contains(c.args, "-p"):
-		return badUsage("pass the server address with --source or --target, as HOST:PORT or a URL")
 	case err != nil:
 		return usageError{err}
 	case len(operands) != 1:
 		return badUsage("expected one directory or s3:// URL; pass the server address with --source or --target")
 	case c.s3.Timeout <= 0:
 		return badUsage("--timeout must be positive")
-	case mayHoldPassword(c.backups.Name):
+	case client.MayHoldPassword(c.backups.Name):
 		return badUsage("--name cannot be a URL")
 	}
 	if c.backups.Store, err = store.New(operands[0], c.s3); err != nil {
@@ -201,7 +204,8 @@ func (c *storeCommand) setID(id string) error {
 
 func (c *storeCommand) take(ctx context.Context) (err error) {
 	var source seedFlags
-	source.define(c.flags, "source", "localhost")
+	source.Host = "localhost"
+	source.define(c.flags, "source")
 	every := c.flags.Duration("every", 0, "")
 	keep := c.flags.Int("keep", 0, "")
 	maxPause := c.flags.Duration("max-pause", 3*time.Second, "")
@@ -300,7 +304,7 @@ func (c *storeCommand) verify(ctx context.Context) error {
 
 func (c *storeCommand) restore(ctx context.Context) error {
 	var target seedFlags
-	target.define(c.flags, "target", "")
+	target.define(c.flags, "target")
 	var point pointFlags
 	point.define(c.flags)
 	dir := restore.Directory{FS: vfs.OS(""), Loader: c.backups.Loader()}
@@ -318,7 +322,7 @@ func (c *storeCommand) restore(ctx context.Context) error {
 	switch err := c.parse(); {
 	case err != nil:
 		return err
-	case (dir.Path == "") == (target.url == ""):
+	case (dir.Path != "") == target.HasAddress():
 		return badUsage("expected either --dir DIR or --target URL, such as --target localhost")
 	case point.given > 1:
 		return badUsage("expected only one of --before and --until")
@@ -331,7 +335,7 @@ func (c *storeCommand) restore(ctx context.Context) error {
 	}
 
 	into := dir.Restore
-	if target.url != "" {
+	if target.HasAddress() {
 		seed, err := target.seed(c.s3.Timeout)
 		if err != nil {
 			return err
@@ -353,21 +357,23 @@ func (c *storeCommand) restore(ctx context.Context) error {
 
 // seedFlags are the options for the source of a backup, or the target of a restore.
 type seedFlags struct {
-	sideFlags
-	url, primary string
+	client.Options
+	primary string
 }
 
-func (f *seedFlags) define(set *flag.FlagSet, name, defaultURL string) {
-	f.defineTLS(set, name)
-	set.StringVar(&f.url, name, defaultURL, "")
+func (f *seedFlags) define(set *flag.FlagSet, role string) {
+	f.Passwords.Role = role
+	f.DefineURL(set, role)
+	f.DefineLogin(set, role+"-")
+	f.Define(set)
 	set.StringVar(&f.primary, "sentinel", "", "")
 }
 
 func (f *seedFlags) seed(timeout time.Duration) (shards.Seed, error) {
-	side, err := f.side(f.url)
+	e, err := wholeServer(f.Options)
 	if err != nil {
-		return shards.Seed{}, usageError{fmt.Errorf("--%s: %w", f.name, err)}
+		return shards.Seed{}, usageError{fmt.Errorf("%s: %w", f.Passwords.Role, err)}
 	}
-	password, err := passwordOf("sentinel")
-	return shards.Seed{Endpoint: side.Endpoint, Timeout: timeout, Primary: f.primary, SentinelPassword: password}, err
+	password, err := shards.SentinelPasswords.RolePassword(os.Getenv)
+	return shards.Seed{Endpoint: e, Timeout: timeout, Primary: f.primary, SentinelPassword: password}, err
 }

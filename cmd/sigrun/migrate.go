@@ -2,10 +2,7 @@ package main
 
 import (
 	"bufio"
-	"cmp"
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"flag"
@@ -19,25 +16,29 @@ import (
 	"syscall"
 	"time"
 
-	"sigrun/internal/sys/vfs"
+	"sigrun/internal/net/client"
 	"sigrun/internal/tools/migrate"
-	"sigrun/internal/tools/migrate/remote"
 )
 
 const migrateUsage = `Usage: %[1]s [OPTION]... SOURCE TARGET          move a running server's data
        %[1]s verify [OPTION]... SOURCE TARGET   only compare two servers
 
 SOURCE and TARGET are redis://[user:password@]host[:port], or rediss://... for TLS.
-Passwords can also come from SIGRUN_SOURCE_PASSWORD and SIGRUN_TARGET_PASSWORD.
+Passwords can also come from SIGRUN_SOURCE_PASSWORD and SIGRUN_TARGET_PASSWORD; append _FILE to name a file.
+VALKEYCLI_AUTH and REDISCLI_AUTH are ignored, because they do not say which server they are for.
 
   --sample N              compare about N random keys instead of all
   --accept NAME           continue even though NAME cannot be copied or compared; may be repeated
   --json                  print one JSON object per line
   --timeout 30s           how long a server may be silent or make no progress
   --max-pause 3s          how long writes may be paused at a time
-  --source-cacert FILE    CA certificates to trust; likewise --target-cacert
-  --source-cert FILE      client certificate; likewise --target-cert
-  --source-key FILE       client private key; likewise --target-key
+
+Connecting:
+  --source-user NAME      the ACL user; likewise --target-user
+  --source-cacert FILE    the CA certificates to trust; likewise --target-cacert
+
+The other login and TLS options of "sigrun cli" take these prefixes too: --pass, --tls, --cert, --key,
+--cacertdir, --insecure, --sni, --tls-ciphers and --tls-ciphersuites.
 
 To move:
   --check                 check compatibility and change nothing
@@ -71,7 +72,10 @@ type migrateFlags struct {
 }
 
 // sideFlags are the options that exist once for each server.
-type sideFlags struct{ name, address, caCert, cert, key string }
+type sideFlags struct {
+	client.Options
+	peerAddr string
+}
 
 // runMigrate moves or compares data, and returns one of the statuses in migrateUsage.
 func runMigrate(name string, args []string) int {
@@ -167,7 +171,7 @@ func (f *migrateFlags) parse(args []string) (err error) {
 		args = args[1:]
 	}
 
-	urls, err := parseAnywhere(f.define(), args)
+	urls, err := client.ParseAnywhere(f.define(), args)
 	if err != nil {
 		return err
 	}
@@ -185,28 +189,6 @@ func (f *migrateFlags) parse(args []string) (err error) {
 		return fmt.Errorf("target: %w", err)
 	}
 	return nil
-}
-
-// parseAnywhere also takes options after an operand, where package flag stops. Its errors quote no URL.
-func parseAnywhere(set *flag.FlagSet, args []string) (operands []string, err error) {
-	for len(args) > 0 {
-		if err := set.Parse(args); err != nil {
-			if mayHoldPassword(err.Error()) {
-				return nil, errors.New("an option before a URL is missing its value")
-			}
-			return nil, err
-		}
-		args = set.Args()
-		if len(args) > 0 {
-			operands = append(operands, args[0])
-			args = args[1:]
-		}
-	}
-	return operands, nil
-}
-
-func mayHoldPassword(text string) bool {
-	return strings.Contains(text, "@") || strings.Contains(text, "://")
 }
 
 func (f *migrateFlags) print(e migrate.Event) {
@@ -240,79 +222,35 @@ func (f *migrateFlags) confirm() <-chan bool {
 	return answer
 }
 
-func (s *sideFlags) define(set *flag.FlagSet, name string) {
-	set.StringVar(&s.address, name+"-address", "", "")
-	s.defineTLS(set, name)
-}
-
-func (s *sideFlags) defineTLS(set *flag.FlagSet, name string) {
-	s.name = name
-	set.StringVar(&s.caCert, name+"-cacert", "", "")
-	set.StringVar(&s.cert, name+"-cert", "", "")
-	set.StringVar(&s.key, name+"-key", "", "")
+func (s *sideFlags) define(set *flag.FlagSet, role string) {
+	s.Passwords = client.PasswordSource{Role: role, RoleOnly: true}
+	s.DefineLogin(set, role+"-")
+	set.StringVar(&s.peerAddr, role+"-address", "", "")
 }
 
 // side returns the server at url, with these options and the password from the environment.
 func (s *sideFlags) side(url string) (migrate.Side, error) {
-	e, err := remote.ParseURL(url)
-	if err == nil && e.Password == "" {
-		e.Password, err = passwordOf(s.name)
+	if s.peerAddr != "" && !isHostPort(s.peerAddr) {
+		return migrate.Side{}, errors.New("the address must be host:port")
 	}
-	if err != nil {
+	if err := s.SetURL(url); err != nil {
 		return migrate.Side{}, err
 	}
-
-	switch {
-	case s.address != "" && !isHostPort(s.address):
-		err = errors.New("the address must be host:port")
-	case e.TLS != nil:
-		err = cmp.Or(s.loadAuthorities(e.TLS), s.loadCertificate(e.TLS))
-	case s.caCert != "" || s.cert != "" || s.key != "":
-		err = errors.New("certificates need a rediss:// URL")
-	}
-	return migrate.Side{Endpoint: e, PeerAddr: s.address}, err
+	e, err := wholeServer(s.Options)
+	return migrate.Side{Endpoint: e, PeerAddr: s.peerAddr}, err
 }
 
-// passwordOf returns the variable SIGRUN_ROLE_PASSWORD, or else the file that SIGRUN_ROLE_PASSWORD_FILE names.
-func passwordOf(role string) (string, error) {
-	variable := "SIGRUN_" + strings.ToUpper(role) + "_PASSWORD"
-	password, path := os.Getenv(variable), os.Getenv(variable+"_FILE")
-	if password != "" || path == "" {
-		return password, nil
+// wholeServer returns the endpoint for a tool that copies all of a server's data.
+func wholeServer(o client.Options) (client.Endpoint, error) {
+	if o.DB != 0 {
+		return client.Endpoint{}, errors.New("a URL cannot select a database: all databases are included")
 	}
-	content, err := vfs.ReadFile(vfs.OS(""), path)
-	if err != nil {
-		return "", fmt.Errorf("cannot read %s_FILE: %s", variable, vfs.Reason(err))
-	}
-	return strings.TrimRight(string(content), "\r\n"), nil
+	o.Certs.CheckName = true
+	return o.Resolve(os.Getenv)
 }
 
 // isHostPort refuses a URL too, because messages show the address and a URL may hold a password.
 func isHostPort(address string) bool {
 	host, port, _ := net.SplitHostPort(address)
 	return host != "" && port != "" && !strings.ContainsAny(address, "@/")
-}
-
-func (s *sideFlags) loadAuthorities(config *tls.Config) error {
-	if s.caCert == "" {
-		return nil
-	}
-	pem, err := vfs.ReadFile(vfs.OS(""), s.caCert)
-	config.RootCAs = x509.NewCertPool()
-	if err == nil && !config.RootCAs.AppendCertsFromPEM(pem) {
-		return fmt.Errorf("%s holds no certificate", s.caCert)
-	}
-	return err
-}
-
-// loadCertificate also accepts one file that holds both the certificate and its key.
-func (s *sideFlags) loadCertificate(config *tls.Config) error {
-	if s.cert == "" && s.key == "" {
-		return nil
-	}
-	cert, certErr := vfs.ReadFile(vfs.OS(""), cmp.Or(s.cert, s.key))
-	key, keyErr := vfs.ReadFile(vfs.OS(""), cmp.Or(s.key, s.cert))
-	pair, err := tls.X509KeyPair(cert, key)
-	config.Certificates = []tls.Certificate{pair}
-	return cmp.Or(certErr, keyErr, err)
 }

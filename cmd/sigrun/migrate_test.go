@@ -35,13 +35,15 @@ func TestMigrateCertificates(t *testing.T) {
 	testkit.NoError(t, f.parse(strings.Fields("--target-cacert ca --target-cert both redis://a rediss://b")))
 	config := f.options.Target.TLS
 	trusts := config.RootCAs.Equal(authority.Client(nil).RootCAs)
-	if f.options.Source.TLS != nil || len(config.Certificates) != 1 || !trusts {
+	own, err := config.GetClientCertificate(nil)
+	testkit.NoError(t, err)
+	if f.options.Source.TLS != nil || len(own.Certificate) != 1 || !trusts {
 		t.Errorf("got %+v", f.options)
 	}
 
 	for args, want := range map[string]string{
-		"--source-cacert ca redis://a b":         "need a rediss:// URL",
-		"--source-cacert key rediss://a b":       "key holds no certificate",
+		"--source-cacert ca redis://a b":         "need --source-tls or a rediss:// URL",
+		"--source-cacert key rediss://a b":       "CA certificate(s) file/directory: key",
 		"--target-address redis://:secret@c a b": "must be host:port",
 		"--sample redis://:secret@a b":           "is missing its value",
 	} {

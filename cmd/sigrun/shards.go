@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"sigrun/internal/net/client"
-	"sigrun/internal/net/tlsconfig"
 	"sigrun/internal/tools/reshard"
 )
 
@@ -27,9 +26,10 @@ The first group is the home.
   --surplus HOST  with --remove-only: also succeed if this name of a surplus member is not in DNS,
                   unless the home says that a surplus shard is up
   --timeout 10m   stop waiting after this time, while the moves go on; no limit by default
-  --user NAME     log in as this user
-                  The password comes from SIGRUN_TARGET_PASSWORD or SIGRUN_TARGET_PASSWORD_FILE.
-  --tls           use TLS, with --cacert FILE; for a client certificate, add --cert FILE and --key FILE
+
+Connecting:
+` + client.LoginUsage + `
+SIGRUN_TARGET_PASSWORD, or the file in SIGRUN_TARGET_PASSWORD_FILE, overrides the other variables.
 
 Exit status: 0 the cluster matches, 1 it has refused a change or the time is up, 2 wrong usage.
 `
@@ -60,20 +60,16 @@ func runShards(name string, args []string) int {
 }
 
 func parseShards(args []string) (job reshard.Job, timeout time.Duration, err error) {
-	var login client.Flags
+	login := client.Options{Passwords: client.PasswordSource{Role: "target"}}
 	flags := flag.NewFlagSet("", flag.ContinueOnError)
 	flags.SetOutput(io.Discard)
 	flags.BoolVar(&job.AddOnly, "add-only", false, "")
 	flags.BoolVar(&job.RemoveOnly, "remove-only", false, "")
 	flags.StringVar(&job.Surplus, "surplus", "", "")
 	flags.DurationVar(&timeout, "timeout", 0, "")
-	flags.StringVar(&login.User, "user", "", "")
-	flags.BoolVar(&login.TLS, "tls", false, "")
-	flags.StringVar(&login.Certs.CAFile, "cacert", "", "")
-	flags.StringVar(&login.Certs.CertFile, "cert", "", "")
-	flags.StringVar(&login.Certs.KeyFile, "key", "", "")
+	login.DefineLogin(flags, "")
 
-	addresses, err := parseAnywhere(flags, args)
+	addresses, err := client.ParseAnywhere(flags, args)
 	switch {
 	case err != nil:
 		return job, 0, err
@@ -85,16 +81,11 @@ func parseShards(args []string) (job reshard.Job, timeout time.Duration, err err
 		return job, 0, errors.New("--surplus needs --remove-only")
 	case timeout < 0:
 		return job, 0, errors.New("--timeout cannot be negative")
-	case !login.TLS && login.Certs != (tlsconfig.Client{}):
-		return job, 0, errors.New("certificates need --tls")
 	}
 	if job.Groups, err = reshard.ParseGroups(addresses); err != nil {
 		return job, 0, err
 	}
-	if login.Password, err = passwordOf("target"); err != nil {
-		return job, 0, err
-	}
 	job.Out = os.Stdout
-	job.Login, err = login.Endpoint()
+	job.Login, err = login.Resolve(os.Getenv)
 	return job, timeout, err
 }

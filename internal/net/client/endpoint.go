@@ -10,9 +10,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
-	"errors"
 	"net"
-	"net/url"
 	"strconv"
 	"strings"
 	"time"
@@ -23,6 +21,7 @@ type Endpoint struct {
 	Addr           string      // host:port, or a path if Unix is set
 	Unix           bool        // Addr names a Unix socket
 	User, Password string      // "" for the default user, and for no password
+	PasswordHint   string      // how to give a password, for WithHint; may be ""
 	DB             int         // the database to select
 	RESP3          bool        // switch to RESP3 after logging in
 	TLS            *tls.Config // nil for no TLS
@@ -93,36 +92,4 @@ func (e Endpoint) Login() (commands [][]string) {
 		commands = append(commands, []string{"HELLO", "3"})
 	}
 	return commands
-}
-
-// secureSchemes lists the schemes of URLs, and whether each means TLS.
-var secureSchemes = map[string]bool{"redis": false, "valkey": false, "rediss": true, "valkeys": true}
-
-// ParseURL parses [scheme://][[user]:password@]host[:port][/db]. The schemes are redis and valkey,
-// or rediss and valkeys for TLS. As in redis-cli, a single word before the @ is a password.
-// Errors never quote the URL.
-func ParseURL(text string) (Endpoint, error) {
-	if !strings.Contains(text, "://") {
-		text = "redis://" + text
-	}
-	u, err := url.Parse(text)
-	if err != nil || u.Hostname() == "" || strings.ContainsAny(text, "?#") || strings.Contains(u.Path, "@") {
-		return Endpoint{}, errors.New(
-			"expected redis://[user:password@]host[:port], with special characters percent-encoded")
-	}
-	e := Endpoint{Addr: net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), defaultPort)), Password: u.User.Username()}
-	if e.DB, err = strconv.Atoi(cmp.Or(strings.TrimPrefix(u.Path, "/"), "0")); err != nil {
-		return Endpoint{}, errors.New("the path must be the number of a database")
-	}
-	if password, ok := u.User.Password(); ok {
-		e.User, e.Password = u.User.Username(), password
-	}
-	secure, known := secureSchemes[u.Scheme]
-	if !known {
-		return Endpoint{}, errors.New("the scheme must be redis, rediss, valkey or valkeys")
-	}
-	if secure {
-		e.TLS = &tls.Config{ServerName: u.Hostname()}
-	}
-	return e, nil
 }

@@ -18,7 +18,7 @@ const (
 	defaultPort = "6379"
 )
 
-// Flags are the connection options that valkey-cli and valkey-benchmark have in common.
+// Flags are the connection options of all tools: those that valkey-cli and valkey-benchmark have in common.
 // The zero value means 127.0.0.1:6379.
 type Flags struct {
 	Host, Port, Socket string
@@ -32,13 +32,11 @@ type Flags struct {
 // words it used: 0 if the option is not one of its own, or lacks its value. Errors are worded as
 // in Valkey's tools.
 func (f *Flags) Parse(args []string) (used int, err error) {
-	switches := map[string]*bool{"--tls": &f.TLS, "--insecure": &f.Certs.Insecure, "--mptcp": &f.Multipath}
-	texts := map[string]*string{
-		"-h": &f.Host, "-s": &f.Socket, "-a": &f.Password, "--user": &f.User,
-		"--sni": &f.Certs.ServerName, "--cacert": &f.Certs.CAFile, "--cacertdir": &f.Certs.CADir,
-		"--cert": &f.Certs.CertFile, "--key": &f.Certs.KeyFile,
-		"--tls-ciphers": &f.Certs.Ciphers, "--tls-ciphersuites": &f.Certs.Ciphersuites,
-	}
+	switches := f.switches()
+	texts := f.loginTexts()
+	texts["-h"] = &f.Host
+	texts["-s"] = &f.Socket
+	texts["-a"] = &f.Password
 	switch name := args[0]; {
 	case switches[name] != nil:
 		*switches[name] = true
@@ -55,6 +53,20 @@ func (f *Flags) Parse(args []string) (used int, err error) {
 	return 0, nil
 }
 
+func (f *Flags) switches() map[string]*bool {
+	return map[string]*bool{"--tls": &f.TLS, "--insecure": &f.Certs.Insecure, "--mptcp": &f.Multipath}
+}
+
+// loginTexts returns the long options that take a value.
+func (f *Flags) loginTexts() map[string]*string {
+	return map[string]*string{
+		"--user": &f.User, "--pass": &f.Password,
+		"--sni": &f.Certs.ServerName, "--cacert": &f.Certs.CAFile, "--cacertdir": &f.Certs.CADir,
+		"--cert": &f.Certs.CertFile, "--key": &f.Certs.KeyFile,
+		"--tls-ciphers": &f.Certs.Ciphers, "--tls-ciphersuites": &f.Certs.Ciphersuites,
+	}
+}
+
 func (f *Flags) setPort(text string) error {
 	port, err := strconv.ParseUint(strings.TrimSpace(text), 10, 16)
 	if err != nil {
@@ -64,7 +76,44 @@ func (f *Flags) setPort(text string) error {
 	return nil
 }
 
-// setURI is more lenient than ParseURL, because scripts rely on it: a password may contain any
+// secureSchemes lists the schemes of URLs, and whether each means TLS.
+var secureSchemes = map[string]bool{"redis": false, "valkey": false, "rediss": true, "valkeys": true}
+
+// SetURL takes [scheme://][[user:]password@]host[:port][/db]. The schemes are redis and valkey, or rediss and valkeys
+// for TLS. The login and the port keep their values if they are left out. Errors never quote a password.
+func (f *Flags) SetURL(text string) error {
+	if _, err := strconv.ParseUint(text, 10, 16); err == nil {
+		return errors.New("expected a URL or a host; for a port, write localhost:" + text)
+	}
+	if !strings.Contains(text, "://") {
+		text = "redis://" + text
+	}
+	u, err := url.Parse(text)
+	if err != nil || u.Hostname() == "" || strings.ContainsAny(text, "?#") || strings.Contains(u.Path, "@") {
+		return errors.New("expected redis://[user:password@]host[:port], with special characters percent-encoded")
+	}
+	if f.DB, err = strconv.Atoi(cmp.Or(strings.TrimPrefix(u.Path, "/"), "0")); err != nil {
+		return errors.New("the path must be the number of a database")
+	}
+	secure, known := secureSchemes[u.Scheme]
+	if !known {
+		return errors.New("the scheme must be redis, rediss, valkey or valkeys")
+	}
+
+	f.TLS = f.TLS || secure
+	f.Host = u.Hostname()
+	f.Port = cmp.Or(u.Port(), f.Port)
+	password, hasUser := u.User.Password()
+	if hasUser {
+		f.User = cmp.Or(u.User.Username(), f.User)
+	} else { // as in redis-cli, a single word is a password
+		password = u.User.Username()
+	}
+	f.Password = cmp.Or(password, f.Password)
+	return nil
+}
+
+// setURI is more lenient than SetURL, because scripts rely on it: a password may contain any
 // character but @ and %, and the parts that are left out keep their values.
 func (f *Flags) setURI(text string) error {
 	scheme, rest, found := strings.Cut(text, "://")
@@ -109,7 +158,11 @@ func (f *Flags) Endpoint() (e Endpoint, err error) {
 		e.User, e.Password = f.User, f.Password
 	}
 	if f.TLS {
-		e.TLS, err = f.Certs.Load(vfs.OS(""), clock.Real)
+		certs := f.Certs
+		if certs.CheckName {
+			certs.ServerName = cmp.Or(certs.ServerName, f.Host, defaultHost)
+		}
+		e.TLS, err = certs.Load(vfs.OS(""), clock.Real)
 	}
 	return e, err
 }

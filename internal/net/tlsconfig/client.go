@@ -17,10 +17,11 @@ type Client struct {
 	ServerName            string // sent as SNI
 	Ciphers, Ciphersuites string
 	Insecure              bool // accept any certificate
+	CheckName             bool // the certificate must have the ServerName of the configuration
 }
 
 // Load reads the files that c names. Like Valkey's tools, the configuration checks who signed
-// the server's certificate, but not the names in it.
+// the server's certificate, but not the names in it, unless CheckName is set.
 func (c Client) Load(fs vfs.FS, clk clock.Clock) (*tls.Config, error) {
 	now := func() time.Time { return time.UnixMicro(clk.Wall()) }
 	l := &loader{fs: fs, now: now(), set: &Set{}}
@@ -48,7 +49,9 @@ func (c Client) Load(fs vfs.FS, clk clock.Clock) (*tls.Config, error) {
 	}
 	config := dialingConfig(rules, own)
 	config.ServerName = c.ServerName
-	if c.Insecure {
+	if c.Insecure || c.CheckName { // crypto/tls does both by itself
+		config.InsecureSkipVerify = c.Insecure
+		config.RootCAs = rules.ClientCAs
 		config.VerifyConnection = rules.VerifyConnection
 	}
 	return config, nil

@@ -15,6 +15,7 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/version"
+	"sigrun/internal/net/client"
 	"sigrun/internal/tools/loadgen"
 )
 
@@ -34,14 +35,14 @@ func Run(name string, args []string, stdin io.Reader, stdout, stderr io.Writer) 
 	opts, err := parseOptions(args)
 	if _, invalid := errors.AsType[invalidOption](err); invalid {
 		fmt.Fprintf(stdout, "%v\n\n", err)
-		fmt.Fprintf(stdout, usage, name)
+		printUsage(stdout, name)
 		return 1
 	}
 
 	switch {
 	case err != nil:
 	case opts.help:
-		fmt.Fprintf(stdout, usage, name)
+		printUsage(stdout, name)
 	case opts.version:
 		fmt.Fprintf(stdout, "valkey-benchmark %s (sigrun %s)\n", version.Valkey, version.Sigrun)
 	default:
@@ -49,13 +50,17 @@ func Run(name string, args []string, stdin io.Reader, stdout, stderr io.Writer) 
 		if opts.csv || opts.json {
 			p.progress.out = io.Discard
 		}
-		err = p.run()
+		err = client.WithHint(p.run(), opts.passwordHint())
 	}
 	if err != nil {
 		fmt.Fprintln(stderr, err)
 		return 1
 	}
 	return 0
+}
+
+func printUsage(w io.Writer, name string) {
+	fmt.Fprintf(w, usage, name, client.AddressUsage+client.LoginUsage)
 }
 
 func (p *program) warn(text string) { fmt.Fprintln(p.stderr, "WARNING:", text) }

@@ -200,6 +200,14 @@ func choice(to *string, choices ...string) setter {
 	}
 }
 
+func (o *options) passwordHint() string {
+	hint := client.PasswordSource{}.Hint()
+	if o.compare != "" {
+		hint += " The second server's password goes into the URL of --compare."
+	}
+	return hint
+}
+
 func (o *options) warn(text string) { o.warnings = append(o.warnings, text) }
 
 // check looks at the options together, and fills in what depends on others.

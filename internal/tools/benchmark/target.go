@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"os"
 	"slices"
 	"strconv"
 	"sync/atomic"
@@ -46,16 +47,18 @@ func (t *target) nodeOf(conn int) *node { return t.nodes[conn%len(t.nodes)] }
 
 // findTargets returns the server of the options, and that of --compare if there is one.
 func (p *program) findTargets() (targets []*target, err error) {
-	first, err := p.opts.server.Endpoint()
+	server := p.opts.server.Flags
+	server.User, server.Password, err = client.PasswordSource{}.Complete(server.User, server.Password, os.Getenv)
+	if err != nil {
+		return nil, err
+	}
+	first, err := server.Endpoint()
 	if err != nil {
 		return nil, err
 	}
 	endpoints := []client.Endpoint{first}
 	if p.opts.compare != "" {
-		second, err := client.ParseURL(p.opts.compare)
-		if err == nil && second.TLS != nil {
-			second.TLS, err = p.opts.server.Certs.Load(vfs.OS(""), clock.Real)
-		}
+		second, err := p.comparedEndpoint()
 		if err != nil {
 			return nil, fmt.Errorf("--compare: %w", err)
 		}
@@ -70,6 +73,17 @@ func (p *program) findTargets() (targets []*target, err error) {
 		targets = append(targets, t)
 	}
 	return targets, nil
+}
+
+// comparedEndpoint shares the certificates of the first server, but not its login.
+func (p *program) comparedEndpoint() (client.Endpoint, error) {
+	server := client.Flags{Certs: p.opts.server.Certs}
+	if err := server.SetURL(p.opts.compare); err != nil {
+		return client.Endpoint{}, err
+	}
+	e, err := server.Endpoint()
+	e.User = server.User // also without a password
+	return e, err
 }
 
 // findTarget finds the nodes behind an endpoint, and reads the settings that the report shows.

@@ -42,7 +42,10 @@ type bulkPlan struct {
 }
 
 func (p *program) runBulk() error {
-	if err := p.dispatchBulk(); err != nil {
+	switch err := p.dispatchBulk(); {
+	case errors.Is(err, gateway.ErrRevoked):
+		return fmt.Errorf("Error: %w\n%s", err, p.session.Endpoint.PasswordHint)
+	case err != nil:
 		return fmt.Errorf("Error: %w", err)
 	}
 	return nil

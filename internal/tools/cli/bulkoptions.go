@@ -49,7 +49,7 @@ func (o *options) checkStrictly() error {
 			return fmt.Errorf("a bulk operation cannot be combined with %s", m.options)
 		}
 	}
-	if _, err := client.ParseURL(o.given["-u"]); o.has("-u") && err != nil {
+	if err := new(client.Flags).SetURL(o.given["-u"]); o.has("-u") && err != nil {
 		return fmt.Errorf("-u: %w", err)
 	}
 	return nil

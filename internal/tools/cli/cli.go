@@ -22,6 +22,7 @@ import (
 
 	"golang.org/x/term"
 
+	"sigrun/internal/net/client"
 	"sigrun/internal/tools/cli/modes"
 	"sigrun/internal/tools/cli/session"
 	"sigrun/internal/tools/cli/shell"
@@ -156,6 +157,10 @@ func (p *program) configure() (err error) {
 	if p.has("-a", "--pass", "--askpass") && p.server.Password == "" { // a user with "nopass" takes any
 		s.Endpoint.User = p.server.User
 	}
+	s.Endpoint.PasswordHint = client.PasswordSource{}.Hint()
+	if p.has("--cluster-from") {
+		s.Endpoint.PasswordHint += " The source of an import takes --cluster-from-pass."
+	}
 	s.Endpoint.DialTimeout = p.timeout
 	s.Endpoint.RESP3 = p.has("-3", "--json", "--quoted-json") && !p.has("-2")
 	if p.has("-4") {
@@ -186,7 +191,7 @@ func (p *program) password() (string, error) {
 	if p.has("--askpass") {
 		return p.askPassword("Please input password: ")
 	}
-	return cmp.Or(p.server.Password, shell.Getenv("AUTH")), nil
+	return cmp.Or(p.server.Password, client.CLIPassword(os.Getenv)), nil
 }
 
 func (p *program) askPassword(prompt string) (string, error) {

@@ -59,7 +59,6 @@ func (o *options) table() map[string]option {
 		"--quoted-json":       style(format.QuotedJSON),
 		"-d":                  text(&o.format.Between),
 		"-D":                  text(&o.format.After),
-		"--pass":              text(&o.server.Password),
 		"--pattern":           text(&o.modes.Pattern),
 		"-n":                  number(&o.server.DB),
 		"-r":                  number(&o.repeat),

@@ -1,5 +1,7 @@
 package cli
 
+import "sigrun/internal/net/client"
+
 const usage = `%[1]s
 
 Usage: %[2]s [OPTIONS] [cmd [arg [arg ...]]]
@@ -7,30 +9,17 @@ Usage: %[2]s [OPTIONS] [cmd [arg [arg ...]]]
 Without a command, it reads commands from standard input. Type "help" there.
 
 Connecting:
-  -h HOST, -p PORT         the server; 127.0.0.1 and 6379 by default
-  -s PATH                  connect to a Unix socket
-  -u URL                   valkey://[[user:]password@]host[:port][/db]; valkeys:// for TLS
-  -a, --pass PASSWORD      the password; the variable VALKEYCLI_AUTH is safer
+` + client.AddressUsage + client.LoginUsage + `
+Session:
   --askpass                ask for the password
-  --user NAME              the ACL user to log in as
   --no-auth-warning        do not warn about a password on the command line
-  -n DB                    the database
+  -n DB                    the database; a URL can also end in /DB
   -t SECONDS               the connection timeout
   -2, -3                   speak RESP2 or RESP3
   -4, -6                   try IPv4 or IPv6 first
   --mptcp                  use Multipath TCP
   -c                       follow MOVED, ASK and REDIRECT
   --production             on a terminal, ask before SHUTDOWN and similar commands
-
-TLS:
-  --tls                    use TLS
-  --cacert FILE            the CA certificates to trust; the system's by default
-  --cacertdir DIR          a directory of CA certificates
-  --insecure               trust any certificate
-  --cert FILE, --key FILE  the client's certificate and key
-  --sni NAME               the server name to send
-  --tls-ciphers LIST       the ciphers for TLS 1.2, in OpenSSL's notation
-  --tls-ciphersuites LIST  the cipher suites for TLS 1.3
 
 Input:
   -r N                     run the command N times; -1 repeats forever

@@ -9,7 +9,6 @@ import (
 	"net"
 	"net/netip"
 	"path/filepath"
-	"strconv"
 	"strings"
 
 	"sigrun/internal/base/clock"
@@ -27,7 +26,7 @@ redis://[user:password@]host[:port], or rediss://... for TLS. The default is
 127.0.0.1:6379. URL can be any cluster node, quorum group member or Sentinel.
 
 Sign in as an ACL user of the server, or open the one-time link that the console
-prints. The link uses the credentials given here or in VALKEYCLI_AUTH.
+prints. The link uses the credentials that you give the console.
 
   --listen HOST:PORT     address to listen on (127.0.0.1:8379 or the next free port)
   --read-only            reject all changes
@@ -44,10 +43,8 @@ Remote access:
   --sso-header NAME      the header in which the proxy passes the user's identity
   --sso-users FILE       maps identities to ACL users, one IDENTITY USER PASSWORD per line
 
-Server connection, as in sigrun cli:
-  -h HOST, -p PORT, -s SOCKET, --user NAME, -a PASSWORD, --tls, --sni NAME, --insecure,
-  --cacert FILE, --cacertdir DIR, --cert FILE, --key FILE, --tls-ciphers, --tls-ciphersuites
-`
+Connecting:
+` + client.AddressUsage + client.LoginUsage
 
 // Options configure a console.
 type Options struct {
@@ -75,32 +72,23 @@ type Credentials struct{ User, Password string }
 // Parse reads a command line, and the files that it names. It returns flag.ErrHelp for --help.
 func Parse(args []string, getenv func(string) string) (Options, error) {
 	var o Options
-	var server client.Flags
-	if len(args) == 1 && args[0] == "-h" {
-		return o, flag.ErrHelp
-	}
+	var server client.Options
 	var backups string
-	own := o.flags(&backups)
-	for len(args) > 0 {
-		used, err := server.Parse(args)
-		switch {
-		case used > 0:
-		case strings.HasPrefix(args[0], "-"):
-			used, err = parseOne(own, args)
-		default:
-			used, err = 1, parseAddress(&server, args[0])
-		}
-		if err != nil {
-			return o, err
-		}
-		args = args[used:]
+	set := o.flags(&backups)
+	server.Define(set)
+	urls, err := client.ParseAnywhere(set, args)
+	switch {
+	case len(urls) > 1:
+		err = errors.New("expected only one URL")
+	case len(urls) == 1:
+		err = server.SetURL(urls[0])
 	}
-	server.Password = cmp.Or(server.Password, getenv("VALKEYCLI_AUTH"), getenv("REDISCLI_AUTH"))
-	var err error
-	if o.Server, err = server.Endpoint(); err != nil {
+	if err != nil {
 		return o, err
 	}
-	o.Server.User = server.User // also without a password
+	if o.Server, err = server.Resolve(getenv); err != nil {
+		return o, err
+	}
 	if o.Backups, err = openBackups(backups); err != nil {
 		return o, fmt.Errorf("--backups: %w", err)
 	}
@@ -118,25 +106,6 @@ func openBackups(location string) (store.Store, error) {
 		return folder, err
 	}
 	return s, err
-}
-
-// parseAddress takes a URL, or a host with an optional port. It is stricter than the cli's -u, which would take a part
-// of a password for the host.
-func parseAddress(server *client.Flags, text string) error {
-	if _, err := strconv.Atoi(text); err == nil {
-		return fmt.Errorf("expected a URL or a host; for a port, write -p %s", text)
-	}
-	if !strings.Contains(text, "://") {
-		text = "redis://" + text
-	}
-	if _, err := client.ParseURL(text); err != nil {
-		return err
-	}
-	if strings.Count(text, "@") > 1 {
-		return errors.New("an @ in a password must be percent-encoded, as %40")
-	}
-	_, err := server.Parse([]string{"-u", text})
-	return err
 }
 
 // flags leaves the location of backups as text, because the error of a flag.Func would quote a misplaced password.
@@ -159,17 +128,6 @@ func (o *Options) flags(backups *string) *flag.FlagSet {
 		return nil
 	})
 	return set
-}
-
-// parseOne parses the option at the start of args, and returns how many words it has.
-func parseOne(set *flag.FlagSet, args []string) (used int, err error) {
-	used = 1
-	if f := set.Lookup(strings.TrimLeft(args[0], "-")); f != nil {
-		if _, isSwitch := f.Value.(interface{ IsBoolFlag() bool }); !isSwitch {
-			used = min(2, len(args))
-		}
-	}
-	return used, set.Parse(args[:used])
 }
 
 func (o *Options) addProxy(text string) error {

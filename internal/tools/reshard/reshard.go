@@ -47,7 +47,7 @@ func (j Job) Run(ctx context.Context) error {
 		err := r.round(ctx)
 		switch {
 		case err == nil || j.isFinal(err):
-			return err
+			return client.WithHint(err, j.Login.PasswordHint)
 		case ctx.Err() != nil:
 			return fmt.Errorf("%w (%s). The cluster goes on with any change that it has accepted",
 				context.Cause(ctx), status)

@@ -19,6 +19,9 @@ import (
 	"sigrun/internal/tools/topology"
 )
 
+// SentinelPasswords is where Seed.SentinelPassword comes from.
+var SentinelPasswords = client.PasswordSource{Role: "Sentinel", RoleOnly: true}
+
 // Seed is the address that the user has given, with the login for all servers behind it.
 type Seed struct {
 	client.Endpoint
@@ -90,6 +93,7 @@ func (seed Seed) locate(ctx context.Context) (Set, error) {
 	defer c.Close()
 	if seed.Primary != "" {
 		c.User, c.Password = "", seed.SentinelPassword
+		c.PasswordHint = SentinelPasswords.Hint()
 		return seed.askSentinel(ctx, c)
 	}
 	switch info, err := c.Info(ctx, "everything"); {

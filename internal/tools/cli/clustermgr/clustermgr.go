@@ -74,6 +74,7 @@ func Run(s *session.Session, in *bufio.Reader, o Options, name string, args []st
 	err := sub.run(c, args)
 	if _, ok := errors.AsType[failure](err); ok {
 		c.say(bad, "%v", err)
+		s.Advise(err)
 		return session.ErrReported
 	}
 	return err

@@ -111,6 +111,7 @@ func (s *Session) exchange(command []string) error {
 	if err := s.show(command, reply); err != nil {
 		return err
 	}
+	s.Advise(reply.Err)
 	if reply.Text == "OK" && Is(command, "monitor") {
 		return s.showForever()
 	}

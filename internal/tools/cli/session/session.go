@@ -51,6 +51,8 @@ type Session struct {
 
 	Conn  *client.Conn // nil while there is none
 	State State        // of Conn
+
+	advised bool // Advise has printed its hint
 }
 
 // ErrReported is a failure whose message is already printed.
@@ -72,11 +74,21 @@ func (s *Session) Report(err error) {
 		return
 	}
 	s.Logf("%v", err)
+	s.Advise(err)
 	if !client.IsClosed(err) {
 		return
 	}
 	if outage := s.Endpoint.GroupOutage(context.Background()); outage != "" {
 		s.Logf("%s", outage)
+	}
+}
+
+// Advise says how to give a password, the first time that err is about one. It does so only on a terminal, because
+// scripts expect exactly the output of valkey-cli.
+func (s *Session) Advise(err error) {
+	if s.Names.OnTerminal && !s.advised && client.IsAuthError(err) {
+		s.Logf("%s", s.Endpoint.PasswordHint)
+		s.advised = true
 	}
 }
 
@@ -127,6 +139,7 @@ func (s *Session) runQuietly(command ...string) error {
 			command = command[:1]
 		}
 		s.Logf("%s failed: %v", strings.Join(command, " "), r.Err)
+		s.Advise(r.Err)
 		return ErrReported
 	case err != nil:
 		return s.connectionLost(err)

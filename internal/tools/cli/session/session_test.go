@@ -1,13 +1,16 @@
 package session_test
 
 import (
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"sigrun/internal/net/client"
 	"sigrun/internal/testkit"
 	"sigrun/internal/tools/cli/clitest"
+	"sigrun/internal/tools/cli/session"
 )
 
 const refusal = "-ERR no\r\n"
@@ -70,6 +73,22 @@ func TestOnlyACompleteSnapshotReplacesTheFile(t *testing.T) {
 		testkit.NoError(t, err)
 		if !strings.HasSuffix(got.String(), c.message) || string(content) != c.content {
 			t.Errorf("%q: the file holds %q\n%s", c.transfer, content, got)
+		}
+	}
+}
+
+func TestPasswordHintIsOnlyForTerminals(t *testing.T) {
+	server := testkit.StartSigrun(t, "--requirepass", "secret")
+	for _, password := range []string{"", "wrong"} {
+		for onTerminal, want := range map[bool]int{true: 1, false: 0} {
+			var stderr strings.Builder
+			s := session.Session{Out: io.Discard, ErrOut: &stderr, Names: session.Names{OnTerminal: onTerminal}}
+			s.Endpoint = client.Endpoint{Addr: server.Addr, Password: password, PasswordHint: "the hint"}
+			s.Report(s.Run(t.Context(), []string{"PING"}, 2))
+			s.Close()
+			if strings.Count(stderr.String(), "the hint") != want {
+				t.Errorf("password %q, terminal %v: got %q", password, onTerminal, &stderr)
+			}
 		}
 	}
 }

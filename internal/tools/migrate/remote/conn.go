@@ -198,7 +198,7 @@ func (c *Conn) loginFailure(ctx context.Context, err error) error {
 			return fmt.Errorf("cannot log in to %s: %s", c.Addr, outage)
 		}
 	}
-	return fmt.Errorf("cannot log in: %v", err)
+	return fmt.Errorf("cannot log in: %v", client.WithHint(err, c.PasswordHint))
 }
 
 // WithIdleTimeout returns a socket that times out only when no bytes move, so that a large value may take its time.

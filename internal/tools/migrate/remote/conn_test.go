@@ -6,7 +6,6 @@ import (
 	"errors"
 	"io"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -135,11 +134,5 @@ func TestCallsCountsSuccesses(t *testing.T) {
 	})
 	if len(calls) != 2 || calls["json.set"] != 3 || calls["xgroup|create"] != 1 {
 		t.Errorf("got %v", calls)
-	}
-}
-
-func TestURLCannotSelectADatabase(t *testing.T) {
-	if _, err := ParseURL("redis://host/3"); err == nil || !strings.Contains(err.Error(), "all databases") {
-		t.Errorf("got %v", err)
 	}
 }

@@ -14,15 +14,6 @@ import (
 	"sigrun/internal/net/client"
 )
 
-// ParseURL is [client.ParseURL] for a whole server: it refuses a URL that selects a database.
-func ParseURL(text string) (client.Endpoint, error) {
-	endpoint, err := client.ParseURL(text)
-	if endpoint.DB != 0 {
-		return client.Endpoint{}, errors.New("a URL cannot select a database: all databases are included")
-	}
-	return endpoint, err
-}
-
 // Command is a command's name and arguments.
 type Command = []string
 

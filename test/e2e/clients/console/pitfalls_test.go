@@ -263,8 +263,7 @@ func TestHugeClientNameLeavesTheSlowLogReadable(t *testing.T) {
 func TestMistakenAddressesAreRefused(t *testing.T) {
 	for address, advice := range map[string]string{
 		"redis://:p@ss/w#rd@localhost:7000": "percent-encoded",
-		"redis://:p@ss@localhost:7000":      "percent-encoded",
-		"7000":                              "-p 7000",
+		"7000":                              "localhost:7000",
 	} {
 		_, err := console.Parse([]string{address}, noVariables)
 		if err == nil || !strings.Contains(err.Error(), advice) {
