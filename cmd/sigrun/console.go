@@ -16,8 +16,10 @@ import (
 	"golang.org/x/term"
 
 	"sigrun/internal/base/rng"
+	"sigrun/internal/net/client"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/tools/console"
+	"sigrun/internal/tools/gateway"
 )
 
 // runConsole serves the web console until a signal ends it.
@@ -41,9 +43,19 @@ func runConsole(name string, args []string) int {
 func serveConsole(options console.Options) error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
+	linkWorks, err := checkServer(ctx, options.Server)
+	if err != nil {
+		return err
+	}
 	c, err := console.Listen(options)
 	if err != nil {
 		return err
+	}
+	if !linkWorks {
+		fmt.Printf("The server requires a password, so there is no link that signs you in. To get one:\n%s\n\n",
+			options.Server.PasswordHint)
+		fmt.Printf("The console for %s is ready. Sign in at:\n\n    %s\n\n", options.Server, c.URL())
+		return c.Serve(ctx)
 	}
 	c.LinkUsed = func() { fmt.Printf("The link has been used. The next one is:\n\n    %s\n\n", c.Link()) }
 	fmt.Printf("The console for %s is ready. This link signs you in once:\n\n    %s\n\n", options.Server, c.Link())
@@ -62,6 +74,20 @@ func serveConsole(options console.Options) error {
 		}()
 	}
 	return c.Serve(ctx)
+}
+
+// checkServer fails if the address or the credentials are wrong. Giving no credentials is no mistake: on a shared
+// console, everyone signs in with their own.
+func checkServer(ctx context.Context, server client.Endpoint) (linkWorks bool, err error) {
+	err = gateway.Check(ctx, server)
+	switch {
+	case errors.Is(err, gateway.ErrNoVerdict):
+		fmt.Fprintln(os.Stderr, "Warning:", err)
+		return true, nil
+	case gateway.IsReply(err, "NOAUTH"):
+		return false, nil
+	}
+	return err == nil, err
 }
 
 // browserOpener returns the program that opens a file on the desktop, or "".

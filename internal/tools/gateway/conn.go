@@ -68,13 +68,17 @@ func hasCredentials(e client.Endpoint) bool { return e.User != "" || e.Password 
 
 func refusesLogin(err error) bool { return IsReply(err, "WRONGPASS", "NOAUTH") }
 
+func newConn(socket net.Conn) *Conn {
+	metered := &meteredSocket{Conn: socket}
+	return &Conn{Conn: client.NewConn(metered), socket: metered}
+}
+
 func dial(ctx context.Context, e client.Endpoint) (*Conn, error) {
 	socket, err := e.Dial(ctx)
 	if err != nil {
 		return nil, err
 	}
-	c := &Conn{socket: &meteredSocket{Conn: socket}}
-	c.Conn = client.NewConn(c.socket)
+	c := newConn(socket)
 	if err := c.logIn(ctx, e); err != nil {
 		return nil, err
 	}
