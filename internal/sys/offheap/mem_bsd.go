@@ -10,6 +10,9 @@ import (
 
 const mapNoReserve = 0
 
+// machineMemory is unknown, because macOS adds swap on demand.
+func machineMemory() int64 { return 0 }
+
 func adviseHuge(unsafe.Pointer, uintptr) {}
 
 func adviseSmall(unsafe.Pointer, uintptr) {}

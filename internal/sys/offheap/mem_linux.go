@@ -8,6 +8,16 @@ import (
 
 const mapNoReserve = unix.MAP_NORESERVE
 
+// machineMemory returns the bytes of RAM and swap, or 0 if the system does not say. It avoids /proc/meminfo, where some
+// containers show their current limit instead.
+func machineMemory() int64 {
+	var info unix.Sysinfo_t
+	if unix.Sysinfo(&info) != nil {
+		return 0
+	}
+	return (int64(info.Totalram) + int64(info.Totalswap)) * int64(info.Unit)
+}
+
 // adviseHuge asks for huge pages: a look-up in a large table touches a few
 // random lines, each a miss of the TLB with small ones. Refusal is no matter.
 func adviseHuge(p unsafe.Pointer, size uintptr) {

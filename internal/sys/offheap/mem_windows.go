@@ -45,3 +45,6 @@ const memReset = 0x80000
 func releasePages(p unsafe.Pointer, size uintptr) {
 	_, _ = windows.VirtualAlloc(uintptr(p), size, memReset, windows.PAGE_READWRITE)
 }
+
+// machineMemory is unknown, because the page file grows on demand.
+func machineMemory() int64 { return 0 }

@@ -1,7 +1,6 @@
 package offheap
 
 import (
-	"errors"
 	"fmt"
 	"math/bits"
 	"sync"
@@ -68,7 +67,7 @@ type table struct {
 
 // Options of a Space.
 type Options struct {
-	// Reserve is the size of the address range in bytes; 0 means 1 TiB, or
+	// Reserve is the size of the address range in bytes; 0 means DefaultReserve, or
 	// less if the system refuses that.
 	Reserve uint64
 }
@@ -85,7 +84,21 @@ const (
 func DefaultReserve() int64 {
 	const goArena = 64 << 20
 	free := proc.AddressSpace(vfs.OS(""))
-	return min(max(free-max(free/3, goArena+minReserve), minReserve), maxReserve)
+	allowed := max(free-max(free/3, goArena+minReserve), minReserve)
+	return min(allowed, reserveFor(machineMemory()))
+}
+
+// reserveFor returns the size of the range for a machine with so many bytes of RAM and swap, or 0 for an unknown
+// amount. Unused addresses cost a kernel nothing, but an emulator such as QEMU keeps a record of every page.
+//
+// The range cannot grow, so memory has to run out first. The factor allows for gaps between blocks, and the
+// headroom for RAM or swap that is added later. A control group's limit plays no part, since it may be raised.
+func reserveFor(memory int64) int64 {
+	const factor, headroom = 4, 64 << 30
+	if memory <= 0 {
+		return maxReserve
+	}
+	return min(factor*min(memory, maxReserve)+headroom, maxReserve)
 }
 
 // NewSpace reserves a range of addresses.
@@ -319,7 +332,8 @@ func (s *Space) find(n uint32, limit uint64) (uint32, error) {
 			s.cleanAll() // so that all free neighbours join
 			return s.find(n, limit)
 		}
-		return 0, errors.New("the reserved address range is used up; set maxmemory, or raise ulimit -v")
+		return 0, fmt.Errorf("the %d MiB of addresses that were reserved at startup are used up; "+
+			"set maxmemory, or restart with more memory or a higher ulimit -v", s.size>>20)
 	}
 	if need > s.committed {
 		if err := s.commitTo(need); err != nil {
