@@ -6,6 +6,8 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"sigrun/internal/sys/vfs"
 )
 
 // mapPiece is how many bytes go back to the system in one call. Threads that need a new page
@@ -45,15 +47,46 @@ func unmapPages(b []byte, used int) {
 // dropPages gives the memory of b back and keeps its addresses.
 func dropPages(b []byte) { _ = unix.Madvise(b, unix.MADV_DONTNEED) }
 
+// allArenas is how many bytes of addresses the arenas may take together.
+const allArenas = min(arenasMax*arenaSize, math.MaxInt)
+
 // freeAddresses reports whether unused addresses cost nothing. Under RLIMIT_AS, or with strict
 // overcommit, they would be taken from the keys.
 var freeAddresses = sync.OnceValue(func() bool {
-	b := mapPages(min(1<<43, math.MaxInt))
+	if knownUnlimited(vfs.OS("")) && hasHighAddresses() {
+		return true
+	}
+	// A trial is the last resort. An emulator such as QEMU would need tens of gigabytes to keep track of its pages.
+	b := mapPages(allArenas)
 	if b != nil {
 		unmapPages(b, 0)
 	}
 	return b != nil
 })
+
+// knownUnlimited reports whether the system says that it does not limit unused mappings.
+func knownUnlimited(fs vfs.FS) bool {
+	for _, resource := range []int{unix.RLIMIT_AS, unix.RLIMIT_DATA} {
+		var limit unix.Rlimit
+		if unix.Getrlimit(resource, &limit) != nil || limit.Cur != unix.RLIM_INFINITY {
+			return false
+		}
+	}
+	const strict = "2\n"
+	mode, err := vfs.ReadFile(fs, "/proc/sys/vm/overcommit_memory")
+	return err == nil && string(mode) != strict
+}
+
+// hasHighAddresses reports whether a page can lie beyond allArenas. Some kernels for Arm have only 39 bits.
+func hasHighAddresses() bool {
+	hint := unsafe.Add(nil, allArenas)
+	p, err := unix.MmapPtr(-1, 0, hint, Min, unix.PROT_NONE, unix.MAP_PRIVATE|unix.MAP_ANON)
+	if err != nil {
+		return false
+	}
+	_ = unix.MunmapPtr(p, Min)
+	return uintptr(p) >= allArenas
+}
 
 // mapArena returns the addresses of an arena, or nil.
 func mapArena() []byte {
