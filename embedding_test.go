@@ -47,5 +47,7 @@ func TestCloseSaves(t *testing.T) {
 	if s.Close() == nil {
 		t.Error("Close could not save and reported nothing")
 	}
-	s.Wait()
+	if s.Wait() == nil {
+		t.Error("Wait reported a clean stop")
+	}
 }

@@ -41,9 +41,13 @@ func Start(o Options) (*Server, error) {
 	if err != nil {
 		return nil, fmt.Errorf("sigrun: %w", err)
 	}
+	return start(o, so)
+}
+
+func start(o Options, so server.Options) (_ *Server, err error) {
 	s, started := &Server{}, make(chan struct{})
 	defer close(started)
-	so.Exit = func(int) { go s.giveUp(started) } // the log has said why
+	so.Exit = func(int) { go s.giveUp(started) }
 	if s.inner, err = server.Start(so); err != nil {
 		return nil, fmt.Errorf("sigrun: starting: %w", err)
 	}
@@ -97,9 +101,18 @@ func (s *Server) Dial(ctx context.Context, network, addr string) (net.Conn, erro
 	return ours, nil
 }
 
-// Wait blocks until the server has stopped, through [Server.Close] or a client's
-// SHUTDOWN.
-func (s *Server) Wait() { s.inner.Wait() }
+// Wait blocks until the server has stopped. It returns nil after a clean [Server.Close] or
+// SHUTDOWN, and otherwise what went wrong.
+//
+// A server also stops by itself where the sigrun program would exit, for example if it cannot
+// write the append-only file under "appendfsync always". The error then wraps the cause.
+func (s *Server) Wait() error {
+	s.inner.Wait()
+	if err := s.inner.Err(); err != nil {
+		return fmt.Errorf("sigrun: stopped: %w", err)
+	}
+	return nil
+}
 
 // Close ends the server and all its connections. Like SHUTDOWN it syncs the append-only file
 // and, if the setting "save" has save points, saves a snapshot. It aborts a script that

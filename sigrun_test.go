@@ -142,7 +142,7 @@ func TestShutdownByClient(t *testing.T) {
 	c := dial(t, s)
 	c.Send("SHUTDOWN")
 	c.ReadAll()
-	s.Wait()
+	testkit.NoError(t, s.Wait())
 	if _, err := s.Dial(context.Background(), "", ""); err == nil {
 		t.Error("a server that has ended takes clients")
 	}

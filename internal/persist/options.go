@@ -46,7 +46,7 @@ type Options struct {
 	// Durable is called, on any goroutine, when more of the feed is on disk.
 	Durable func()
 	// Fatal ends the server: what was promised can't be kept.
-	Fatal func()
+	Fatal func(cause error)
 	// Trouble is called, on any goroutine, when the append-only file can't be written.
 	// Replies to mere reads, held up to upTo, need not wait for it.
 	Trouble func(upTo uint64)

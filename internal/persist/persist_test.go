@@ -53,7 +53,7 @@ func newRig(t *testing.T, fsys vfs.FS, settings ...string) *rig {
 	r.Manager = New(Options{
 		Keyspace: ks, Config: cfg, FS: fsys, Feed: feed.New(0), Clock: clk, PID: 7,
 		Dirty: &r.dirty, Settle: none, Logf: r.logf, Replay: noReplay{},
-		Safe: func(uint64) {}, Durable: none, Fatal: none, Trouble: func(uint64) {}, CPUs: 2,
+		Safe: func(uint64) {}, Durable: none, Fatal: func(error) {}, Trouble: func(uint64) {}, CPUs: 2,
 	})
 	t.Cleanup(func() {
 		if r.AOF != nil {

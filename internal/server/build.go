@@ -202,7 +202,7 @@ func (s *Server) buildServices() {
 		CPUs:    s.cpus,
 		Port:    s.replicationPort,
 		Dialer:  s.creds.replicationDialer(),
-		Exit:    s.opt.Exit,
+		Fatal:   s.fail,
 	})
 	s.group = member.New(s.groupOptions(), s.loadedScripts())
 	s.listeners.divert = s.group.Divert
@@ -229,7 +229,7 @@ func (s *Server) persistOptions() persist.Options {
 		Commands:   s.table,
 		Safe:       s.aofSafe,
 		Durable:    s.engine.Durability.Progress.Fire,
-		Fatal:      func() { s.opt.Exit(1) },
+		Fatal:      s.fail,
 		Trouble:    s.diskFailed,
 		Took:       s.engine.Stats.Delayed,
 		Alive:      alive,

@@ -43,7 +43,7 @@ func (s *Server) openCluster() (err error) {
 	})
 	s.cluster, err = bus.Open(bus.Options{
 		Engine: s.engine, Net: s.net, Replication: s.repl, Keys: s.slots, FS: s.opt.FS,
-		Dialer: s.creds.dialer(config.TLSCluster), AcceptTLS: s.creds.acceptingNodes, Exit: s.opt.Exit,
+		Dialer: s.creds.dialer(config.TLSCluster), AcceptTLS: s.creds.acceptingNodes, Fatal: s.fail,
 	})
 	if err != nil {
 		return err

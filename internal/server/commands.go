@@ -64,7 +64,7 @@ func (s *Server) handlers() map[string]command.Handler {
 			return s.persist.Saver.Emptying(waits && !s.group.Governs()) // a group restarts from its log
 		}),
 		debugcmd.Handlers(debugcmd.Options{
-			Logf: s.opt.Logf, Crash: s.opt.crashOnRequest, Reload: s.reload, LoadAOF: s.reloadAOF,
+			Logf: s.opt.Logf, Crash: s.crashOnRequest, Reload: s.reload, LoadAOF: s.reloadAOF,
 			Cluster: s.Cluster, FlushSleep: func(d time.Duration) { s.persist.AOF.SetNap(d) },
 			Replication: func(c *command.Ctx, event func(*repl.Node)) { s.repl.Step(exec.WorkerOf(c), event) },
 		}),

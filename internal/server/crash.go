@@ -45,12 +45,13 @@ func (o *Options) crash(sig syscall.Signal, headline string) {
 }
 
 // crashOnRequest is DEBUG SEGFAULT, DEBUG PANIC and the like.
-func (o *Options) crashOnRequest(headline string, segfault bool) {
+func (s *Server) crashOnRequest(headline string, segfault bool) {
 	sig := syscall.SIGABRT
 	if segfault {
 		sig = syscall.SIGSEGV
 	}
-	o.crash(sig, headline)
+	s.setErr(fmt.Errorf("a client asked for a crash: %s", headline))
+	s.opt.crash(sig, headline)
 }
 
 // TraceBy logs the stacks of all goroutines in response to the named signal.

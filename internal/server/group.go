@@ -60,7 +60,7 @@ func (s *Server) groupOptions() member.Options {
 		Replaying:     s.whileServing,
 		Configured:    s.configureLinks,
 		LeaderChanged: quorumcmd.AnnounceLeader(s.engine),
-		Exit:          s.opt.Exit,
+		Fatal:         s.fail,
 	}
 }
 

@@ -73,6 +73,7 @@ type Server struct {
 	attempts attempts    // to shut down
 	stopping sync.Once
 	stopped  chan struct{}
+	err      atomic.Pointer[error] // see Err
 }
 
 // newServer connects the parts around an empty core.
@@ -171,6 +172,28 @@ func (s *Server) load() error {
 
 // Wait waits until the server has stopped.
 func (s *Server) Wait() { <-s.stopped }
+
+// Err returns why the server gave up, or else what failed while it stopped. It is nil after a clean stop. Call it
+// after Wait.
+func (s *Server) Err() error {
+	if err := s.err.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
+// setErr keeps the first error, because later ones tend to follow from it.
+func (s *Server) setErr(err error) {
+	if err != nil {
+		s.err.CompareAndSwap(nil, &err)
+	}
+}
+
+// fail ends a server that cannot keep its guarantees. The caller has logged the cause.
+func (s *Server) fail(cause error) {
+	s.setErr(cause)
+	s.opt.Exit(1)
+}
 
 // release ends what build made, for a server that did not start.
 func (s *Server) release() {

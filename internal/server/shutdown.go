@@ -376,6 +376,7 @@ func (s *Server) closeInTurn(save bool) (err error) {
 			s.planRestart(true)
 		}
 	}
+	s.setErr(err)
 	return errors.Join(err, s.end(func() {}))
 }
 
@@ -384,6 +385,7 @@ func (s *Server) end(last func()) (err error) {
 	s.stopping.Do(func() {
 		s.endScripts()
 		err = s.closeParts()
+		s.setErr(err)
 		last()
 		close(s.stopped)
 	})

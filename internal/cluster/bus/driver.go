@@ -2,6 +2,7 @@ package bus
 
 import (
 	"context"
+	"fmt"
 	"sync"
 	"time"
 
@@ -138,7 +139,7 @@ func (d *driver) tolerate(content *nodesconf.File, err error) bool {
 		return true
 	}
 	d.Engine.Logf(logs.Warning, "Fatal: can't update cluster config file.")
-	d.Exit(1)
+	d.Fatal(fmt.Errorf("saving the cluster config file: %w", err))
 	return false
 }
 

@@ -55,8 +55,8 @@ type Options struct {
 	Dialer      peer.Dialer // connects to other nodes
 	// AcceptTLS returns the configuration of an incoming connection under tls-cluster.
 	AcceptTLS func() (*tls.Config, error)
-	// Exit ends the server if nodes.conf cannot be saved.
-	Exit func(code int)
+	// Fatal ends the server if nodes.conf cannot be saved.
+	Fatal func(cause error)
 }
 
 // Service is the cluster membership of one server. It is safe for concurrent use. A method that

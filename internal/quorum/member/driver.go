@@ -172,10 +172,10 @@ func (d *driver) startWrite(w quorum.Write) {
 	}
 }
 
-// fail ends the server. Exit may close the driver, so no goroutine that close waits for may call it.
+// fail ends the server. Fatal may close the driver, so no goroutine that close waits for may call it.
 func (d *driver) fail(err error) {
 	d.Engine.Logf(logs.Warning, "This member cannot continue safely and is exiting: %v", err)
-	d.Exit(1)
+	d.Fatal(err)
 }
 
 // keepTime makes a step at each of the node's deadlines.

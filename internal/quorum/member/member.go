@@ -65,8 +65,8 @@ type Options struct {
 	Configured func(w *exec.Worker)
 	// LeaderChanged follows each change of the serving leader to another. It holds no gate, and may block briefly.
 	LeaderChanged func(before, now quorum.Addr)
-	// Exit ends the server.
-	Exit func(code int)
+	// Fatal ends the server.
+	Fatal func(cause error)
 
 	shards Shards
 }

@@ -2,6 +2,7 @@ package link
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"time"
 
@@ -165,7 +166,7 @@ func (l *uplink) applyFailed(err error) error {
 	// On a writable replica any client can cause such a failure.
 	if how := cfg.Text(config.PropagationErrorBehavior); how != "ignore" && cfg.Bool(config.ReplicaReadOnly) {
 		d.Engine.Logf(logs.Warning, "Exiting because propagation-error-behavior is %s.", how)
-		d.Exit(1)
+		d.Fatal(fmt.Errorf("applying a command from the primary: %w", err))
 	}
 	return err
 }

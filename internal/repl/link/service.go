@@ -40,8 +40,8 @@ type Options struct {
 	Port func() int
 	// Dialer connects to primaries and replicas.
 	Dialer peer.Dialer
-	// Exit ends the server, for propagation-error-behavior.
-	Exit func(code int)
+	// Fatal ends the server, for propagation-error-behavior.
+	Fatal func(cause error)
 }
 
 // Service is the replication of one server. It is safe for concurrent use. A method that

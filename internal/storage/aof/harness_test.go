@@ -169,7 +169,7 @@ func newRig(t *testing.T, fsys vfs.FS, s Settings, from *recovered) *rig {
 			default:
 			}
 		},
-		Fatal:   func() { r.fatal.Add(1) },
+		Fatal:   func(error) { r.fatal.Add(1) },
 		Trouble: func(upTo uint64) { r.readable.Store(upTo) },
 		Took: func(event string, nanos int64) {
 			if r.timing.Load() {

@@ -2,6 +2,7 @@ package aof
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"strconv"
 	"sync/atomic"
@@ -299,7 +300,7 @@ func (w *Writer) writeFailed(n int64, end uint64, err error) {
 	}
 	if w.settings.Load().Policy == Always && w.State() == On {
 		w.Logf(logs.Warning, "Can't recover from AOF write error when the AOF fsync policy is 'always'. Exiting...")
-		w.die()
+		w.die(fmt.Errorf("writing the AOF: %w", err))
 	}
 	w.writeErr.Store(&err)
 	w.trouble(w.parked.Load())

@@ -1,6 +1,7 @@
 package aof
 
 import (
+	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -90,7 +91,7 @@ func (w *Writer) syncFailed(err error) {
 	if w.settings.Load().Policy == Always && w.State() == On {
 		w.Logf(logs.Warning, "Can't persist AOF for fsync error when the AOF fsync policy is 'always': %s. Exiting...",
 			vfs.Reason(err))
-		w.die() // before syncErr is seen, see Safe
+		w.die(fmt.Errorf("syncing the AOF: %w", err)) // before syncErr is seen, see Safe
 	} else {
 		w.Logf(logs.Warning, "Fail to fsync the AOF file: %s.", vfs.Reason(err))
 	}

@@ -91,7 +91,7 @@ type Options struct {
 	// Fatal is called once, after the reason has been logged, when nothing can be
 	// promised any more: the server must exit. Nothing becomes safe from then on.
 	// It must not use the writer.
-	Fatal func()
+	Fatal func(cause error)
 	// Trouble, unless nil, is called when a write fails, possibly several times. Err makes
 	// the server refuse commands until a write succeeds. Replies that acknowledge a change
 	// stay parked. Read-only replies parked up to upTo may leave, since they could
@@ -380,9 +380,9 @@ func (w *Writer) wake() {
 }
 
 // die calls Fatal, once. Nothing becomes safe afterwards.
-func (w *Writer) die() {
+func (w *Writer) die(cause error) {
 	if w.dead.CompareAndSwap(false, true) && w.Fatal != nil {
-		w.Fatal()
+		w.Fatal(cause)
 	}
 }
 
