@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"sigrun/internal/base/clock"
+	"sigrun/internal/base/event"
 	"sigrun/internal/command"
 	"sigrun/internal/storage/keyspace"
 )
@@ -56,6 +56,7 @@ type jobState struct {
 type jobs struct {
 	mu      sync.Mutex
 	now     jobState
+	changed event.Signal   // fires when the running job makes its cut, or ends
 	pending sync.WaitGroup // what the shutdown waits for
 }
 
@@ -122,6 +123,7 @@ func (j *jobs) loadNext() {
 
 // attach notes the cut of the running job, so that cancel can abort it.
 func (j *jobs) attach(c *keyspace.Cut) {
+	defer j.changed.Fire()
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.now.cut = c
@@ -132,6 +134,7 @@ func (j *jobs) attach(c *keyspace.Cut) {
 
 // end ends the running job.
 func (j *jobs) end() {
+	defer j.changed.Fire()
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if j.now.running != loading {
@@ -145,11 +148,16 @@ func (j *jobs) end() {
 
 // awaitIdle hurries the running job and returns when none runs. The next one may begin at once.
 func (j *jobs) awaitIdle() {
-	for now := j.state(); now.running != idle; now = j.state() {
+	for {
+		changed := j.changed.Next()
+		now := j.state()
+		if now.running == idle {
+			return
+		}
 		if now.cut != nil {
 			now.cut.Pacer.Hurry()
 		}
-		clock.Sleep(pollInterval)
+		changed.Await()
 	}
 }
 
