@@ -2,6 +2,7 @@ package sigrun
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -32,7 +33,8 @@ type Options struct {
 	// Settings holds config file settings by name, such as "maxmemory": "100mb". Unlike
 	// the sigrun program, an embedded server has no port and no save points by default.
 	Settings map[string]string
-	// Clock is the server's source of time. If it is nil, the server uses real time.
+	// Clock is the server's source of time. If it is nil, the server uses real time, or
+	// the fake time of the [testing/synctest] bubble in which it starts.
 	Clock *Clock
 	// Logger receives the server's log. If it is nil, nothing is logged.
 	Logger *slog.Logger
@@ -53,6 +55,7 @@ func (c *Clock) Now() time.Time { return time.UnixMicro(c.manual.Wall()) }
 
 // forServer turns the options into those of the server itself.
 func (o *Options) forServer() (so server.Options, err error) {
+	inBubble := clock.DetectBubble()
 	so.FS = vfs.FS(vfs.NewMem())
 	dir := "/"
 	if o.Dir != "" {
@@ -70,6 +73,9 @@ func (o *Options) forServer() (so server.Options, err error) {
 	if err := o.applySettings(so.Config); err != nil {
 		return so, err
 	}
+	if inBubble && o.needsSockets(so.Config) {
+		return so, errSocketInBubble
+	}
 	if o.Clock != nil {
 		so.Clock = o.Clock.manual
 	}
@@ -83,10 +89,24 @@ func (o *Options) forServer() (so server.Options, err error) {
 	return so, nil
 }
 
+var errSocketInBubble = errors.New("a server in a synctest bubble cannot use sockets; connect with Server.Dial")
+
+// needsSockets reports whether the server would listen on a socket, or connect to other servers.
+func (o *Options) needsSockets(cfg *config.Store) bool {
+	hasPort := cfg.Int(config.Port) != 0 || cfg.Int(config.TLSPort) != 0 || cfg.Int(config.MetricsPort) != 0
+	hasPath := o.UnixSocket != "" || cfg.String(config.UnixSocket) != ""
+	hasPeers := cfg.Bool(config.ClusterEnabled) || cfg.InGroup() || cfg.Text(config.ReplicaOf) != ""
+	return o.Addr != "" || hasPort || hasPath || hasPeers
+}
+
 // applySettings sets what o wants, first what is the default of a server inside
 // another program.
 func (o *Options) applySettings(cfg *config.Store) error {
-	for id, text := range map[config.ID]string{config.Port: "0", config.Save: ""} {
+	defaults := map[config.ID]string{config.Port: "0", config.Save: ""}
+	if clock.InBubble() {
+		defaults[config.Hz] = "1" // each round of periodic work costs a sleeping test real time
+	}
+	for id, text := range defaults {
 		if err := cfg.Assign(id, text); err != nil {
 			panic("BUG: " + id.Name() + " " + text + ": " + err.Error())
 		}

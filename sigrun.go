@@ -12,6 +12,27 @@
 // dial function. Without [Options.Dir], the server touches no files. One process can
 // run any number of independent servers.
 //
+// # Tests
+//
+// [sigrun/sigruntest.Start] starts a server that ends with its test.
+//
+// A server that is started inside a [testing/synctest] bubble follows the bubble's fake time, so
+// [time.Sleep] expires keys and ends blocking commands. Use and close it within that bubble.
+// These limits apply there:
+//
+//   - A socket would stop the fake time, so Start refuses to open one. Connect with [Server.Dial],
+//     and do without replication, clusters, quorum groups and tier-dir.
+//   - Go's resolver crashes if two bubbles use it. Give go-redis a numeric Addr, such as
+//     "127.0.0.1:6379", or it looks up "localhost" even with a Dialer.
+//   - No time passes while a command runs. So a script that never ends hangs the test instead of
+//     exceeding busy-reply-threshold, and so does DEBUG SLEEP.
+//   - The server does its periodic work for all the time that a test sleeps, so a day takes some
+//     seconds. [Options.Clock] skips any time at once.
+//   - To keep that work short, the setting hz defaults to 1. So an expired key that nobody reads
+//     is deleted and announced about a second later.
+//
+// # Installing
+//
 // For now, the library is built from source. Its module path stays "sigrun" until the
 // project has a public home, so go get cannot download it. Point a replace directive
 // at your clone instead:

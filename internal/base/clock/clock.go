@@ -23,7 +23,13 @@ type realClock struct{}
 var start = time.Now()
 
 func (realClock) Wall() int64 { return time.Now().UnixMicro() }
-func (realClock) Mono() int64 { return int64(time.Since(start)) }
+
+func (realClock) Mono() int64 {
+	if InBubble() {
+		return int64(time.Since(bubbleStart))
+	}
+	return int64(time.Since(start))
+}
 
 // Manual is a clock that moves only when told to. Both its clocks move together.
 type Manual struct {

@@ -266,6 +266,9 @@ func (r *reader) yieldToWriters() {
 	if !busy && seen == r.writes {
 		return
 	}
+	if clock.InBubble() { // fake time stands still while this spins
+		return
+	}
 	now := clock.Real.Mono()
 	end, lastSeen := now+int64(r.service.Slice.Time), now
 	for ; now < end && now-lastSeen < quiet; now = clock.Real.Mono() {

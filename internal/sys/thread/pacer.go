@@ -42,7 +42,12 @@ const (
 func (p *Pacer) Hurry() { p.hurried.Store(true) }
 
 // MayYield reports whether the work can afford to let others go first now.
-func (p *Pacer) MayYield() bool { return !p.hurried.Load() && clock.Real.Mono() >= p.until }
+func (p *Pacer) MayYield() bool {
+	if clock.InBubble() { // fake time would not show that the work starves
+		return false
+	}
+	return !p.hurried.Load() && clock.Real.Mono() >= p.until
+}
 
 // Yield lets other threads have the core if the work can afford it. Call it after each
 // slice of some ten microseconds, with no lock held.

@@ -4,10 +4,15 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"sigrun/internal/base/clock"
 )
 
 // NewTimer returns a stopped Timer. If the system refuses a descriptor, it falls back on one of Go's timers.
 func NewTimer() Timer {
+	if clock.InBubble() { // a goroutine that waits in the kernel would stop the fake time
+		return newGoTimer()
+	}
 	fd, err := unix.TimerfdCreate(unix.CLOCK_MONOTONIC, unix.TFD_CLOEXEC)
 	if err != nil {
 		return newGoTimer()
