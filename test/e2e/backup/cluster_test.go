@@ -89,7 +89,7 @@ func TestPauseAlwaysEnds(test *testing.T) {
 		c.Nodes[1].Run("SET a 1")
 	}
 	p, _ := halfCut(t, c)
-	p.signal(os.Interrupt)
+	p.Signal(os.Interrupt)
 	p.ends(1, "interrupt")
 	write()
 
@@ -97,7 +97,7 @@ func TestPauseAlwaysEnds(test *testing.T) {
 	write()
 
 	p, _ = halfCut(t, c, "--max-pause", "50s")
-	p.signal(os.Kill)
+	p.Signal(os.Kill)
 	p.ends(-1, "")
 	for _, n := range c.Nodes {
 		if left := n.Number("paused_timeout_milliseconds"); left <= 0 || left > 50_000 {
@@ -118,7 +118,7 @@ func TestMovingSlot(test *testing.T) {
 	from.Run("MIGRATE %s {a}1 0 60000 COPY", to.HostPort())
 
 	p := t.backup(from.Addr)
-	p.await(fmt.Sprintf("is moving slot %d", slot), 1)
+	p.Await(fmt.Sprintf("is moving slot %d", slot), 1)
 	from.Run("MIGRATE %s {a}1 0 60000 REPLACE", to.HostPort())
 	from.Run("MIGRATE %s {a}2 0 60000", to.HostPort())
 	to.Run("CLUSTER SETSLOT %d NODE %s", slot, to.ID)

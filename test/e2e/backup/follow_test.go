@@ -108,7 +108,7 @@ func TestArchiverIsKilled(test *testing.T) {
 	for range testkit.Cases(1, 10) {
 		m.writeAndWait(source)
 		m.write(source, m.draw(50))
-		archiver.signal(os.Kill)
+		archiver.Signal(os.Kill)
 		archiver.ends(-1, "")
 		m.write(source, m.draw(50))
 		archiver = t.follow(source.Addr)
@@ -160,7 +160,7 @@ func TestUncommittedWriteIsInNoSegment(test *testing.T) {
 	const script = "redis.call('SET', 'uncommitted', 1) redis.log(redis.LOG_WARNING, 'written')"
 	leader.Dial().Send("EVAL", script, "0")
 	leader.Process.WaitLog("written")
-	archiver.await("has sent nothing", 1)
+	archiver.Await("has sent nothing", 1)
 	for _, member := range g.Members {
 		member.Kill()
 	}
@@ -188,7 +188,7 @@ func TestRestartForksTheHistory(test *testing.T) {
 
 	// The new history overtakes the old one before the archiver sees it.
 	source.Kill()
-	archiver.await("trying again", 1)
+	archiver.Await("trying again", 1)
 	down := time.Now()
 	archiver.stop()
 	source.Restart()
@@ -327,7 +327,7 @@ func TestStoreIsDown(test *testing.T) {
 
 	mend := t.breakStore()
 	m.write(source, 50)
-	archiver.await("cannot store a segment", 1)
+	archiver.Await("cannot store a segment", 1)
 	mend()
 	m.writeAndWait(source)
 	t.wantPeriods(1)
@@ -337,12 +337,12 @@ func TestStoreIsDown(test *testing.T) {
 	mend = t.breakStore()
 	source.Run("SELECT 5")
 	addNoise(source, 80)
-	archiver.await("disconnecting", 1)
+	archiver.Await("disconnecting", 1)
 	source.AwaitField("sigrun_repl_archivers", "0")
 	source.Run("FLUSHDB")
 	source.Run("SELECT 0")
 	mend()
-	archiver.await("Backed up", 2)
+	archiver.Await("Backed up", 2)
 	m.writeAndWait(source)
 	testkit.NoError(t, m.compare(harness.Sigrun.Start(t), m.last, "--until", "latest"))
 	archiver.stop()
@@ -350,7 +350,7 @@ func TestStoreIsDown(test *testing.T) {
 	archiver = t.follow(source.Addr, "--timeout", "3s")
 	t.breakStore()
 	m.write(source, 1)
-	archiver.signal(os.Interrupt)
+	archiver.Signal(os.Interrupt)
 	archiver.ends(1, "could not store the writes")
 }
 
@@ -363,8 +363,8 @@ func (t *tool) keepsTwoBases() {
 	archiver.stop()
 	archiver = t.follow(source.Addr, "--every", "300ms", "--keep", "2")
 	m.write(source, 5)
-	archiver.await("Backed up", 3)
-	archiver.await("from before the oldest backup", 1)
+	archiver.Await("Backed up", 3)
+	archiver.Await("from before the oldest backup", 1)
 	archiver.stop()
 
 	archiver = t.follow(source.Addr)

@@ -21,21 +21,21 @@ var timestamped = harness.Sigrun.With("repl-timestamps yes")
 // follow starts an archiver, and waits until it reads the stream.
 func (t *tool) follow(source string, args ...string) *process {
 	p := t.backup(source, append([]string{"--follow", "--name", "main", "--segment-time", "20ms"}, args...)...)
-	p.await("Following", 1)
+	p.Await("Following", 1)
 	return p
 }
 
 // followAnew is follow for a stream that needs a base. It waits until that is stored.
 func (t *tool) followAnew(source string, args ...string) *process {
 	p := t.follow(source, args...)
-	p.await("Backed up", 1)
+	p.Await("Backed up", 1)
 	return p
 }
 
 // stop ends an archiver as systemd does.
 func (p *process) stop() string {
 	p.t.Helper()
-	p.signal(os.Interrupt)
+	p.Signal(os.Interrupt)
 	return p.ends(0, "")
 }
 
@@ -62,8 +62,8 @@ func (t *tool) awaitArchived(key string) (line logged) {
 	t.Helper()
 	harness.Await(t, "a segment with "+key, func() bool {
 		p := t.run("backup", "log", t.store, "--key", key)
-		_ = p.cmd.Wait() // it fails until there is a segment
-		return strings.Contains(p.output(), "Z  ")
+		_ = p.Cmd.Wait() // it fails until there is a segment
+		return strings.Contains(p.Output(), "Z  ")
 	})
 	return t.log("--key", key)[0]
 }

@@ -2,13 +2,10 @@
 package backup
 
 import (
-	"bytes"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 
 	"sigrun/internal/base/rng"
@@ -39,50 +36,22 @@ func newTool(t *testing.T) *tool {
 
 // process is a running tool.
 type process struct {
-	t   *testing.T
-	cmd *exec.Cmd
-	mu  sync.Mutex
-	out bytes.Buffer
+	*harness.Tool
+	t *testing.T
 }
 
-func (p *process) Write(b []byte) (int, error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.out.Write(b)
-}
-
-func (p *process) output() string {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.out.String()
-}
-
-func (p *process) await(text string, times int) {
-	p.t.Helper()
-	harness.Await(p.t, text, func() bool { return strings.Count(p.output(), text) >= times })
-}
-
-// ends waits for the exit status, and checks that the output has text.
+// ends waits for the exit status, and checks that the output has text, and no password.
 func (p *process) ends(status int, text string) string {
 	p.t.Helper()
-	err := p.cmd.Wait()
-	out := p.output()
-	if p.cmd.ProcessState.ExitCode() != status || !strings.Contains(out, text) || strings.Contains(out, secret) {
-		p.t.Fatalf("%q: want status %d and %q, got %v and\n%s", p.cmd.Args[1:], status, text, err, out)
+	out := p.ExpectExit(status, text)
+	if strings.Contains(out, secret) {
+		p.t.Fatalf("%q has printed a password:\n%s", p.Cmd.Args[1:], out)
 	}
 	return out
 }
 
-func (p *process) signal(s os.Signal) { testkit.NoError(p.t, p.cmd.Process.Signal(s)) }
-
 func (t *tool) spawn(program string, args ...string) *process {
-	p := &process{t: t.T, cmd: exec.CommandContext(t.Context(), program, args...)}
-	p.cmd.Env = append(os.Environ(), t.env...)
-	p.cmd.Stdout, p.cmd.Stderr = p, p
-	testkit.DieWithUs(p.cmd)
-	testkit.NoError(t, p.cmd.Start())
-	t.Cleanup(func() { _ = p.cmd.Wait() })
-	return p
+	return &process{harness.StartTool(t, t.env, program, args...), t.T}
 }
 
 func (t *tool) run(args ...string) *process { return t.spawn(testkit.SigrunBinary(t), args...) }

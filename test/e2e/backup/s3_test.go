@@ -36,7 +36,7 @@ func (t *tool) useS3() *minio.Core {
 	service := t.spawn(program, args...)
 	t.Cleanup(func() {
 		if t.Failed() {
-			t.Log(service.output())
+			t.Log(service.Output())
 		}
 	})
 
@@ -68,7 +68,7 @@ func TestS3(test *testing.T) {
 		p := t.backup(n.Addr, append(options, "--s3-endpoint", "http://"+gate.Addr)...)
 		gate.await()
 		t.wantListed("unfinished", 1)
-		p.signal(signal)
+		p.Signal(signal)
 		p.ends(status, "")
 	}
 	interrupt(os.Interrupt, 1)

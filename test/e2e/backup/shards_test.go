@@ -176,7 +176,7 @@ func TestUndoFlushAllOfACluster(test *testing.T) {
 	archiver := t.followAnew(s.Home().Addr)
 	m.during(s, func() {
 		s.BeginAdding(1, 2)
-		archiver.await("Backed up", 2)
+		archiver.Await("Backed up", 2)
 		s.Home().Run("QUORUM SHARD PAUSE 0") // the backup has paused the moves
 		s.AwaitMoves()
 	})
@@ -263,7 +263,7 @@ func TestArchiverOutlastsALostHome(test *testing.T) {
 	home.Kill()
 	home.Wipe()
 	home.Restart()
-	archiver.await("backup failed", 1)
+	archiver.Await("backup failed", 1)
 	s.Leader(1).Expect("+OK", "SET", "a", "later")
 	t.awaitArchived("a")
 
@@ -293,7 +293,7 @@ func TestShardWithoutABaseIsReported(test *testing.T) {
 	s.Home().Run("ACL SETUSER default -client|pause") // a single shard needs no pause
 	archiver := t.followAnew(s.Home().Addr)
 	s.BeginAdding(1)
-	archiver.await("backup failed", 1)
+	archiver.Await("backup failed", 1)
 	harness.Await(t, "a warning in the list", func() bool {
 		return strings.Contains(t.run("backup", "list", t.store).ends(0, ""), "no backup leads to")
 	})
