@@ -75,7 +75,7 @@ var waitingGroups = []string{"cluster", "quorum", "sentinel", "shards", "slots"}
 
 // TestEveryCell runs the program: each cell has to come to figures for both servers.
 func TestEveryCell(t *testing.T) {
-	harness.OnlyIfExhaustive(t, "it runs every benchmark against a real Valkey")
+	testkit.OnlyIfExhaustive(t, "it runs every benchmark against a real Valkey")
 	lanes := map[bool][]string{}
 	for _, c := range cells.All {
 		waits := slices.Contains(waitingGroups, c.Group)

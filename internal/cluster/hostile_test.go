@@ -19,10 +19,10 @@ import (
 var packets = flag.Int("packets", defaultPackets(), "how many packets TestHostilePackets sends")
 
 func defaultPackets() int {
-	if testkit.All() {
-		return 100_000
+	if testkit.Exhaustive() {
+		return 10_000_000
 	}
-	return 30_000
+	return testkit.Cases(30_000, 100_000)
 }
 
 // source makes random input about a few nodes and slots, so that it often collides.

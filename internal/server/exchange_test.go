@@ -27,6 +27,7 @@ var kinds = []struct {
 // TestFilesGoBothWays has the real server load what this one has written, and
 // this one what the real server has: the data must be the same.
 func TestFilesGoBothWays(t *testing.T) {
+	testkit.SkipUnderRace(t, "it is a long test of file formats")
 	testkit.Long(t, "it needs a real Valkey")
 	starts := map[string]func(testing.TB, ...string) *testkit.Server{
 		"peer": testkit.StartPeer, "sigrun": testkit.StartSigrun,

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"runtime"
 	"testing"
 
@@ -102,8 +101,9 @@ func (v *vault) empty() { v.all(func() { v.tx.Global().Flush(-1, false) }) }
 // is refused or loads, what was loaded can be saved, and it takes memory for no
 // more than there is.
 func TestFlips(t *testing.T) {
+	testkit.SkipUnderRace(t, "it is a long test of file formats")
 	flips := testkit.Cases(300, 2000)
-	if os.Getenv("SIGRUN_FAULTS") == "all" {
+	if testkit.Exhaustive() {
 		flips = 100_000
 	}
 	v := newVault(t)

@@ -142,6 +142,7 @@ func hashDigest(c *testkit.Client) string {
 // TestHashesGoBothWays has the real server load the hashes that this one has
 // written, and this one those of the real server.
 func TestHashesGoBothWays(t *testing.T) {
+	testkit.SkipUnderRace(t, "it is a long test of file formats")
 	testkit.Long(t, "it needs a real Valkey")
 	starts := map[string]func(testing.TB, ...string) *testkit.Server{
 		"peer": testkit.StartPeer, "sigrun": testkit.StartSigrun,

@@ -3,7 +3,6 @@ package server_test
 import (
 	"bytes"
 	"fmt"
-	"os"
 	"strconv"
 	"strings"
 	"testing"
@@ -13,10 +12,10 @@ import (
 
 // TestLongestStrings: a key or a value of as many bytes as proto-max-bulk-len allows is
 // stored and found again, and a byte more is refused, by the real server as by ours. With
-// SIGRUN_FAULTS=all these are the usual 512 MiB, which take ten seconds and more than 1 GB.
+// SIGRUN_TESTS=exhaustive these are the usual 512 MiB, which take ten seconds and more than 1 GB.
 func TestLongestStrings(t *testing.T) {
 	longest, args := 8<<20, []string{"--proto-max-bulk-len", "8mb"}
-	if os.Getenv("SIGRUN_FAULTS") == "all" {
+	if testkit.Exhaustive() {
 		longest, args = 512<<20, nil
 	}
 	for _, start := range []func(testing.TB, ...string) *testkit.Server{testkit.StartPeer, testkit.StartSigrun} {

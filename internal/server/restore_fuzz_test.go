@@ -3,7 +3,6 @@ package server_test
 import (
 	"bytes"
 	"encoding/binary"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -84,9 +83,10 @@ func payloadOf(f form) []byte {
 // TestRestoreFlips gives RESTORE payloads of all types in which some bits are
 // wrong.
 func TestRestoreFlips(t *testing.T) {
+	testkit.SkipUnderRace(t, "it is a long test of file formats")
 	testkit.Slow(t)
 	times := 50
-	if os.Getenv("SIGRUN_FAULTS") == "all" {
+	if testkit.Exhaustive() {
 		times = 30_000 // 10^6 payloads
 	}
 	seed := rng.NewRandom().Uint64()

@@ -7,7 +7,7 @@
 //
 // Environment:
 //
-//	SIGRUN_TESTS  "all" adds the tests that need real servers or many seconds
+//	SIGRUN_TESTS  "all" adds the tests that need real servers or many seconds, and "exhaustive" their long forms
 //	SIGRUN_PEER   a valkey-server to compare with, instead of the one in .cache
 //	SIGRUN_BIN    a sigrun to test, instead of building one
 //	SIGRUN_PORTS  "low-high", the ports that servers may take

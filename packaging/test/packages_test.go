@@ -65,13 +65,6 @@ func shell(t *testing.T, text string) string {
 	return output(t, script(text))
 }
 
-// notRun skips a test and adds it to the list that make prints at the end. Without make it fails.
-func notRun(t *testing.T, why string) {
-	t.Log(why)
-	check(t, os.WriteFile(os.Getenv("SIGRUN_NOT_RUN"), []byte(t.Name()+": "+why), 0o600))
-	t.SkipNow()
-}
-
 // await repeats try until its result contains want.
 func await(t *testing.T, want string, try func() string) {
 	t.Helper()
@@ -92,7 +85,7 @@ func TestLifecycle(t *testing.T) {
 	const prepare = `cp "$tests/lifecycle" .; chmod -R a+rX old new; chmod a+rx .; `
 	out, err := script(prepare + `"$tests/fresh-root" ./lifecycle`).CombinedOutput()
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == unsupported {
-		notRun(t, "this machine cannot boot a system in namespaces: "+string(out))
+		t.Skipf("NOT RUN on this machine: %s: it cannot boot a system in namespaces: %s", t.Name(), out)
 	}
 	t.Logf("%s", out)
 	check(t, err)

@@ -28,7 +28,7 @@ func TestMain(m *testing.M) {
 	set("rapid.checks", "300")
 	set("rapid.shrinktime", "1s")
 	set("rapid.nofailfile", "true")
-	if os.Getenv(exploring) == "" {
+	if !testkit.Exhaustive() { // whether a change passes must not depend on luck
 		set("rapid.seed", "20261")
 	}
 	flag.Parse()
@@ -37,11 +37,6 @@ func TestMain(m *testing.M) {
 	}
 	os.Exit(m.Run())
 }
-
-// exploring is the variable that asks for other streams in every run, as `make
-// compat` does. Without it they are the same in each, so that whether a change
-// passes doesn't hang on luck.
-const exploring = "SIGRUN_EXPLORE"
 
 func set(name, value string) {
 	if err := flag.Set(name, value); err != nil {

@@ -17,7 +17,7 @@ import (
 // TestPeerEqualsItself plays everything on two real servers. What fails here is
 // a rule that is missing, or a conversation that hangs on the moment.
 func TestPeerEqualsItself(t *testing.T) {
-	harness.OnlyIfExhaustive(t, "it repeats the whole comparison without Sigrun")
+	testkit.OnlyIfExhaustive(t, "it repeats the whole comparison without Sigrun")
 	t.Parallel()
 	p := startPair(t, testkit.StartPeer)
 	for _, g := range groups {

@@ -2,16 +2,11 @@ package harness
 
 import (
 	"flag"
-	"os"
 	"strconv"
 	"testing"
 
 	"sigrun/internal/testkit"
 )
-
-// Exhaustive reports whether the long form of the suites runs, for which targets such as `make faults` set
-// SIGRUN_FAULTS=all.
-func Exhaustive() bool { return os.Getenv("SIGRUN_FAULTS") == "all" }
 
 // NotInSample leaves a test to `make test-all`. It needs only Go, but costs much and reaches little code that the
 // quick tests do not.
@@ -20,19 +15,10 @@ func NotInSample(t testing.TB) {
 	testkit.Long(t, "it is not in the quick sample")
 }
 
-// OnlyIfExhaustive leaves a test to `make exhaustive`. It is for those that take minutes, and check something else than
-// the server.
-func OnlyIfExhaustive(t testing.TB, why string) {
-	t.Helper()
-	if !Exhaustive() {
-		t.Skip("left to `make exhaustive`: " + why)
-	}
-}
-
-// Repeats returns how much to do: quick in `make test`, sample in `make test-all`, and all if the run is Exhaustive.
+// Repeats returns how much to do: quick by default, sample in `make test-all`, and all in `make test-exhaustive`.
 func Repeats(quick, sample, all int) int {
 	switch {
-	case Exhaustive():
+	case testkit.Exhaustive():
 		return all
 	case testkit.All():
 		return sample

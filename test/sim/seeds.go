@@ -9,8 +9,9 @@ import (
 
 // How many seeds Explore plays unless a flag says otherwise.
 const (
-	QuickSeeds   = 25  // in the default tests, and fewer under -short
-	DefaultSeeds = 200 // with testkit.All
+	QuickSeeds      = 25     // in the default tests, and fewer under -short
+	DefaultSeeds    = 200    // with testkit.All
+	ExhaustiveSeeds = 10_000 // with testkit.Exhaustive
 )
 
 var (
@@ -38,7 +39,7 @@ func ExploreUpTo(t *testing.T, defaultSeeds uint64, scenario func(w *World)) uin
 	var count uint64
 	for seed, last := *fromSeed, lastSeed(defaultSeeds); seed <= last; seed++ {
 		if v := Run(seed, nil, scenario); v != nil {
-			t.Fatalf("%v\nFor the trace: make sim SEED=%d", v, seed)
+			t.Fatalf("%v\nFor the trace, in this test's folder: go test -v -run '^%s$' -seed %d", v, t.Name(), seed)
 		}
 		count++
 	}
@@ -52,6 +53,8 @@ func lastSeed(defaultSeeds uint64) uint64 {
 	switch {
 	case *seeds != 0:
 		return *seeds
+	case testkit.Exhaustive():
+		return ExhaustiveSeeds
 	case testkit.All():
 		return defaultSeeds
 	}

@@ -292,6 +292,7 @@ func TestAdoptOldFile(t *testing.T) {
 
 // TestFlips damages every byte: no panic, and what is loaded keeps the order.
 func TestFlips(t *testing.T) {
+	testkit.SkipUnderRace(t, "it is a long test of file formats")
 	whole := pushes(0, 12)
 	refused := 0
 	for i := range whole {

@@ -12,6 +12,7 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/crc64"
+	"sigrun/internal/testkit"
 )
 
 // summed ends a file that is written by hand: its EOF opcode is in body.
@@ -112,6 +113,7 @@ func TestCuts(t *testing.T) {
 // TestBitFlips proves that the checksum finds every change of a bit, unless it
 // is found before.
 func TestBitFlips(t *testing.T) {
+	testkit.SkipUnderRace(t, "it is a long test of file formats")
 	file := sampleFile(t, Version, 20, true)
 	for bit := range 8 * len(file) {
 		damaged := bytes.Clone(file)

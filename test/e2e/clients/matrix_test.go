@@ -15,6 +15,7 @@ import (
 	"text/tabwriter"
 
 	"sigrun/internal/testkit"
+	"sigrun/test/harness"
 )
 
 // programs by the name of the library.
@@ -50,6 +51,7 @@ type figure struct {
 var table = map[figure]string{}
 
 func TestMain(m *testing.M) {
+	harness.SetParallelism(4) // the programs mostly wait
 	code := m.Run()
 	printTable(os.Stdout) // below the many lines of the tests themselves
 	printApplications(os.Stdout)

@@ -54,11 +54,9 @@ func withTLS(t *testing.T) (secure func() harness.Kind, authority *testkit.Autho
 	return func() harness.Kind { return k.With("tls-port " + harness.FreePort(t)) }, files.Authority
 }
 
-// exhaustive skips a test that only `make clusters` runs, because it depends on the machine's speed.
+// exhaustive begins a parallel test that only `make test-exhaustive` runs.
 func exhaustive(t *testing.T) {
-	if !harness.Exhaustive() {
-		t.Skip("run by make clusters")
-	}
+	testkit.OnlyIfExhaustive(t, "it depends on the machine's speed")
 	t.Parallel()
 }
 

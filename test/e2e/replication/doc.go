@@ -5,6 +5,6 @@
 //
 // A member is a real process of Sigrun, Valkey or Redis. While clients write, the tests cut links, kill members and
 // change their roles. Afterwards all must hold the same data, and none may have needed a full sync where a partial one
-// was due. SIGRUN_FAULTS=all, which `make fleets` sets, causes many faults in a random order. The flag -seed repeats
+// was due. `make test-exhaustive` causes many faults in a random order. The flag -seed repeats
 // the commands and that order, but not the timing.
 package replication

@@ -98,9 +98,7 @@ func cutOff(t *testing.T, machines [3]machine, host string) (heal func()) {
 }
 
 func TestFaults(t *testing.T) {
-	if !harness.Exhaustive() {
-		t.Skip("`make sentinels` runs this")
-	}
+	testkit.OnlyIfExhaustive(t, "it has bounds on real time")
 	for _, mix := range mixes {
 		t.Run(mix.name, func(t *testing.T) {
 			t.Parallel()

@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"testing"
 
+	"sigrun/internal/testkit"
 	"sigrun/test/harness"
 )
 
@@ -146,7 +147,7 @@ func TestFailingCalls(t *testing.T) {
 	for s, hit := range c.sites {
 		if !hit {
 			missed++
-			if harness.Exhaustive() {
+			if testkit.Exhaustive() {
 				t.Errorf("no fault has hit %s", s)
 			}
 		}

@@ -21,7 +21,7 @@
 // only when they raise throughput.
 //
 // -seeds sets the number of histories of each kind, and -seed the first seed.
-// SIGRUN_FAULTS=all runs 200, and 500 with crashes. A history that is not linearizable
+// SIGRUN_TESTS=exhaustive runs 200, and 500 with crashes. A history that is not linearizable
 // is written out as an HTML page. Three controls show that the checker works: histories
 // with a known fault, a server that does not check WATCH, and one that lets clients in
 // during a slow script.

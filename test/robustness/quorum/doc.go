@@ -10,5 +10,5 @@
 //	steps      the death and the freezing of each leader at each step of a move
 //
 // Each member has its own network namespace and file system, which needs Linux and root. The test binary runs itself
-// again in a new namespace, so it never changes the machine's network. SIGRUN_FAULTS=all runs the long forms.
+// again in a new namespace, so it never changes the machine's network. SIGRUN_TESTS=exhaustive runs the long forms.
 package quorum

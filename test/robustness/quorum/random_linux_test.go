@@ -15,9 +15,23 @@ import (
 )
 
 var (
-	duration = flag.Duration("duration", 20*time.Second, "how long each random test causes faults")
+	duration = flag.Duration("duration", defaultDuration(), "how long each random test causes faults")
 	seedFlag = flag.Uint64("seed", 0, "chooses faults and calls, but not their timing; the default is a new one")
 )
+
+func defaultDuration() time.Duration {
+	if testkit.Exhaustive() {
+		return time.Hour
+	}
+	return 20 * time.Second
+}
+
+// parallelInSample lets a test of a whole cluster run beside others. Its long form needs the machine for itself.
+func parallelInSample(t *testing.T) {
+	if !testkit.Exhaustive() {
+		t.Parallel()
+	}
+}
 
 func TestMain(m *testing.M) {
 	if testkit.All() {

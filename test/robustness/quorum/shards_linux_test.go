@@ -115,7 +115,7 @@ func (s *session) end() {
 }
 
 func TestShardsUnderRandomFaults(t *testing.T) {
-	t.Parallel()
+	parallelInSample(t)
 	c := startCluster(t, harness.Sigrun)
 	model, kinds := harness.Sigrun.Start(t), slices.Concat(faults, clusterFaults)
 	s := &striker{group: c.group, chance: source(t), kinds: kinds, counts: map[string]int{}}
@@ -145,7 +145,7 @@ func (c *cluster) playSession(s *striker, total *tally, workloads []workload, le
 
 // TestShardsWithBugs shows that the checks can fail. The bugs take turns in one cluster.
 func TestShardsWithBugs(t *testing.T) {
-	t.Parallel()
+	parallelInSample(t)
 	c := startCluster(t, patched(t))
 	model, chance := harness.Sigrun.Start(t), source(t)
 	for _, control := range []struct {

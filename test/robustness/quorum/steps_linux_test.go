@@ -10,7 +10,6 @@ import (
 
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/testkit"
-	"sigrun/test/harness"
 )
 
 // moveSteps are the names of variants.SwitchesVariable, in their order.
@@ -103,14 +102,14 @@ func (s *shuttle) strikeAt(point string, g *group, f stepFault) {
 // TestShardsAtEachStep strikes each of the three leaders at each step of a move, while clients use the slot.
 // The short form takes one of the three for each step.
 func TestShardsAtEachStep(t *testing.T) {
-	t.Parallel()
+	parallelInSample(t)
 	for _, moment := range []string{"committed", "written"} {
 		for _, f := range stepFaults {
 			t.Run(f.name+" when "+moment, func(t *testing.T) {
 				if f.slow || moment == "written" {
-					harness.OnlyIfExhaustive(t, "it takes minutes")
+					testkit.OnlyIfExhaustive(t, "it takes minutes")
 				}
-				t.Parallel()
+				parallelInSample(t)
 				strikeAtEachStep(startCluster(t, patched(t)), moment, f)
 			})
 		}
@@ -124,7 +123,7 @@ func strikeAtEachStep(c *cluster, moment string, f stepFault) {
 		s := c.newShuttle(r.slot())
 		r.start(&uniqueKeys{}, &registers{}, &expiring{}, &queue{})
 		roles := []string{"home", "source", "target"}
-		if !harness.Exhaustive() {
+		if !testkit.Exhaustive() {
 			roles = []string{oneOf(chance, roles)}
 		}
 		for _, role := range roles {
@@ -162,7 +161,7 @@ func cutOffTarget(s *shuttle) error {
 }
 
 func TestShardsWaitForTheTargetsCommit(t *testing.T) {
-	t.Parallel()
+	parallelInSample(t)
 	c := startCluster(t, patched(t))
 	r := c.newRound(&tally{}, source(t))
 	s := c.newShuttle(r.slot())
@@ -179,7 +178,7 @@ func TestShardsWaitForTheTargetsCommit(t *testing.T) {
 
 // TestShardsGuardAnUndecidedMove stops each party of a move in turn, and tries what could break the move at the other.
 func TestShardsGuardAnUndecidedMove(t *testing.T) {
-	t.Parallel()
+	parallelInSample(t)
 	c := startCluster(t, patched(t))
 	const key = "{guarded}key"
 	s := c.newShuttle(hashslot.Slot([]byte(key)))

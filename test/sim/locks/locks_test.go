@@ -55,7 +55,10 @@ func TestLocks(t *testing.T) {
 
 func rebuild(t *testing.T) {
 	testkit.Slow(t)
-	args := []string{fmt.Sprint("-seeds=", seeds)}
+	var args []string
+	if !testkit.Exhaustive() {
+		args = append(args, fmt.Sprint("-seeds=", seeds))
+	}
 	flag.Visit(func(f *flag.Flag) {
 		if slices.Contains([]string{"from", "seeds", "seed"}, f.Name) {
 			args = append(args, "-"+f.Name+"="+f.Value.String())

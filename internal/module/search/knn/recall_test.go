@@ -66,6 +66,7 @@ func recall(x, flat *Index, next func() []byte, q Query) (searched, walked float
 }
 
 func TestRecall(t *testing.T) {
+	testkit.SkipUnderRace(t, "it measures recall")
 	metrics := []vec.Metric{vec.L2}
 	if testkit.All() {
 		metrics = append(metrics, vec.IP, vec.Cosine)

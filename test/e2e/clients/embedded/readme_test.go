@@ -12,12 +12,11 @@ import (
 	"testing"
 
 	"sigrun/internal/testkit"
-	"sigrun/test/harness"
 )
 
 // TestReadmeExample runs the program of the README's next steps, with their commands, in a separate module.
 func TestReadmeExample(t *testing.T) {
-	harness.OnlyIfExhaustive(t, "it compiles the server again, as a dependency")
+	testkit.OnlyIfExhaustive(t, "it compiles the server again, as a dependency")
 	readme, err := os.ReadFile(filepath.Join(testkit.Root(t), "docs/guides/next-steps.md"))
 	testkit.NoError(t, err)
 	_, section, _ := strings.Cut(string(readme), "## Inside a Go program")
