@@ -73,7 +73,6 @@ func startProtected(t *testing.T) *strings.Replacer {
 const consoleLine = "console --listen 127.0.0.1:0 "
 
 func TestToolsConnectAlike(t *testing.T) {
-	testkit.Slow(t)
 	fill := startProtected(t)
 	const hint = "VALKEYCLI_AUTH"
 	tools := []struct {
@@ -130,7 +129,6 @@ func TestToolsConnectAlike(t *testing.T) {
 }
 
 func TestEachServerGetsItsOwnLogin(t *testing.T) {
-	testkit.Slow(t)
 	fill := startProtected(t)
 	const (
 		migrate = " migrate verify $HOST:$PORT $HOST:$OPEN "
@@ -163,7 +161,6 @@ func TestEachServerGetsItsOwnLogin(t *testing.T) {
 }
 
 func TestConsoleChecksTheServer(t *testing.T) {
-	testkit.Slow(t)
 	fill := startProtected(t)
 	web := httptest.NewServer(nil)
 	defer web.Close()

@@ -53,3 +53,10 @@ func TestMigrateCertificates(t *testing.T) {
 		}
 	}
 }
+
+func TestURLCannotSelectADatabase(t *testing.T) {
+	var f migrateFlags
+	if err := f.parse([]string{"redis://a/3", "b"}); err == nil || !strings.Contains(err.Error(), "all databases") {
+		t.Errorf("got %v", err)
+	}
+}
