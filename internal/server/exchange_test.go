@@ -24,9 +24,9 @@ var kinds = []struct {
 	{"aof of commands", "BGREWRITEAOF", []string{"--appendonly", "yes", "--aof-use-rdb-preamble", "no"}},
 }
 
-// TestFilesGoBothWays has the real server load what this one has written, and
+// TestInteropFilesGoBothWays has the real server load what this one has written, and
 // this one what the real server has: the data must be the same.
-func TestFilesGoBothWays(t *testing.T) {
+func TestInteropFilesGoBothWays(t *testing.T) {
 	testkit.SkipUnderRace(t, "it is a long test of file formats")
 	testkit.Long(t, "it needs a real Valkey")
 	starts := map[string]func(testing.TB, ...string) *testkit.Server{

@@ -44,8 +44,8 @@ func set(name, value string) {
 	}
 }
 
-// TestStreams compares random conversations, group by group and mixed.
-func TestStreams(t *testing.T) {
+// TestInteropStreams compares random conversations, group by group and mixed.
+func TestInteropStreams(t *testing.T) {
 	t.Parallel()
 	p := startPair(t, testkit.StartSigrun)
 	for _, g := range append(slices.Clone(groups), &mixedGroup) {
@@ -145,8 +145,8 @@ func report(t *testing.T, diff string) {
 // maxArity is one more argument than any command of fixed arity takes.
 const maxArity = 6
 
-// TestArity compares every command with every number of arguments.
-func TestArity(t *testing.T) {
+// TestInteropArity compares every command with every number of arguments.
+func TestInteropArity(t *testing.T) {
 	p := startPair(t, testkit.StartSigrun)
 	for _, g := range groups {
 		t.Run(g.name, func(t *testing.T) { checkArity(t, p, g) })

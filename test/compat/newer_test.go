@@ -166,9 +166,9 @@ func asValkeyWould(redis, ours *transcript) {
 	}
 }
 
-// TestAgainstRedis compares replies, events and data with Redis 8.8. A second Sigrun follows that server, and has to
-// apply all that it propagates.
-func TestAgainstRedis(t *testing.T) {
+// TestInteropWithRedis compares replies, events and data with Redis 8.8. A second Sigrun follows that server, and has
+// to apply all that it propagates.
+func TestInteropWithRedis(t *testing.T) {
 	t.Parallel()
 	const events = "--notify-keyspace-events"
 	args := []string{events, "EAmnocSTIV", "--repl-diskless-sync-delay", "0"}

@@ -89,7 +89,7 @@ func TestReplaceAllNodesAndBack(t *testing.T) {
 	w.awaitRound()
 }
 
-func TestCluster(t *testing.T) {
+func TestInteropCluster(t *testing.T) {
 	t.Parallel()
 	t.Run("Sigrun with "+peer.Name, checkClusterWithPeer)
 }

@@ -15,7 +15,7 @@ type chain struct {
 	load    *workload.Load
 }
 
-func TestChains(t *testing.T) {
+func TestInteropChains(t *testing.T) {
 	harness.NotInSample(t)
 	t.Parallel()
 	const disk = "repl-diskless-sync no"

@@ -23,7 +23,7 @@ func steady(r testkit.Reply) string {
 	return dialing.ReplaceAllString(varying.ReplaceAllString(string(r.Raw), "$1"), "$1")
 }
 
-func TestRepliesAndEventsMatchValkey(t *testing.T) {
+func TestInteropRepliesAndEventsMatchValkey(t *testing.T) {
 	t.Parallel()
 	for _, protocol := range []int{2, 3} {
 		recording := fmt.Sprintf("testdata/commands-resp%d.valkey.txt", protocol)

@@ -18,7 +18,7 @@ type mix struct {
 	servers   harness.Kind
 	sentinels []harness.Kind
 	planned   string // the option with which the first Sentinel loses no write
-	always    bool   // it also runs without `make sentinels`
+	always    bool   // it also runs without `make test-exhaustive`
 }
 
 var mixes = []mix{
@@ -101,7 +101,7 @@ func failOverUnderWrites(t *testing.T, g *harness.SentinelGroup, option string) 
 	return w
 }
 
-func TestPlannedFailoverAndCrash(t *testing.T) {
+func TestInteropPlannedFailoverAndCrash(t *testing.T) {
 	t.Parallel()
 	for _, mix := range mixes {
 		if !mix.always {

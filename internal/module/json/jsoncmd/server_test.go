@@ -157,7 +157,7 @@ func TestAutoCreationIsRefused(t *testing.T) {
 		"CONFIG SET json-auto-create-deep-paths no; CONFIG SET json-auto-create-deep-paths yes => -ERR")
 }
 
-func TestJSONFilesGoBothWays(t *testing.T) {
+func TestInteropJSONFilesGoBothWays(t *testing.T) {
 	from, want := testkit.StartModulePeer(t), largeJSON()
 	from.Dial(t).MustDo("JSON.MSET", "k", "$", want, "small", "$", "7")
 	for _, start := range []func(testing.TB, ...string) *testkit.Server{testkit.StartSigrun, testkit.StartModulePeer} {

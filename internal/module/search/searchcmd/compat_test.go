@@ -96,7 +96,7 @@ var searchSuite = moduletest.Suite{Rules: []moduletest.Rule{
 	},
 }}
 
-func TestSearchScript(t *testing.T) { searchSuite.Scripts(t, "testdata/search*.txt") }
+func TestScripts(t *testing.T) { searchSuite.Scripts(t, "testdata/search*.txt") }
 
 // corpus makes a random schema, documents and queries.
 type corpus struct {

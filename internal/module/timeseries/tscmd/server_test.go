@@ -102,7 +102,7 @@ func sameAsPeer(a, b *testkit.Client, except string) bool {
 		sameButRounding(askAllSeries(a, "kind="+spreads), askAllSeries(b, "kind="+spreads))
 }
 
-func TestFilesGoBothWays(t *testing.T) {
+func TestInteropFilesGoBothWays(t *testing.T) {
 	from := testkit.StartModulePeer(t)
 	addLongSeries(t, from.Dial(t))
 	for i, start := range []func(testing.TB, ...string) *testkit.Server{testkit.StartSigrun, testkit.StartModulePeer} {
