@@ -28,7 +28,7 @@ func TestMissingInputIsReported(t *testing.T) {
 	rep := &report{out: &table}
 	rep.add(c, c.Measure(r))
 	rep.add(c, c.Measure(r))
-	const want = "NOT RUN   `make bench-inputs` has not installed wordnet"
+	const want = "NOT RUN   `bench/inputs/install` has not installed wordnet"
 	if strings.Count(table.String(), want) != 2 || runs != 1 || rep.rows[1].NotRun == "" {
 		t.Errorf("after %d runs the rows are %+v, and the table is\n%s", runs, rep.rows, table.String())
 	}

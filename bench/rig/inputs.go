@@ -25,7 +25,7 @@ type Inputs string
 func (in Inputs) Folder(name string) string {
 	folder := filepath.Join(string(in), name)
 	if _, err := os.Stat(filepath.Join(folder, "pins")); err != nil { // the mark of a whole installation
-		NotRun("`make bench-inputs` has not installed " + name)
+		NotRun("`bench/inputs/install` has not installed " + name)
 	}
 	return folder
 }

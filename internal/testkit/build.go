@@ -75,11 +75,13 @@ func buildOptions() (name string, flags []string) {
 		name += "-quick"
 	}
 
-	// The compiler's profile makes Go compile every package again. Only the build that people run is worth that.
-	if name != "sigrun" {
-		flags = append(flags, "-pgo=off")
+	// The compiler's profile makes Go compile every package again. Only the plain build of the whole suite is
+	// worth that, since it stands for the one in the packages.
+	profile := "-pgo=off"
+	if name == "sigrun" {
+		profile = "-pgo=auto"
 	}
-	return name, flags
+	return name, append(flags, profile)
 }
 
 // openBuildLock opens a lock file in the folder for builds. That is .cache/build, or a temporary folder if the user may

@@ -1,5 +1,5 @@
 // Package test installs and runs what the packaging command builds for this machine.
-// It needs Linux, root and the tools of install-tools: use `make test-packages`.
+// It needs Linux, root and the tools of install-tools: use `make test-all PARTS=packages`.
 package test
 
 import (

@@ -27,8 +27,8 @@
 // compared by a rule in rules.go, never skipped. differences.go lists the intended
 // differences and the missing features, with reasons.
 //
-// `make compat` runs the comparison. -rapid.checks=N sets the number of streams per
+// `make test-exhaustive` runs the comparison. -rapid.checks=N sets the number of streams per
 // group, -commands=N runs streams until they total N commands, and -rapid.seed=N
-// repeats a failure. For example: `go test ./test/compat -run TestStreams/list
+// repeats a failure. For example: `go test ./test/compat -run TestInteropStreams/list
 // -commands 100000`.
 package compat

@@ -21,7 +21,7 @@ func TestReport(t *testing.T) {
 	}
 
 	var out strings.Builder
-	err = report(&out, blocks)
+	err = report(&out, blocks, bars{total: 85, folder: 75})
 	printUncovered(&out, blocks)
 
 	const want = ` 50.0 %       2 of      4  cmd

@@ -1,6 +1,8 @@
 // Command coverage summarizes a coverage profile for `make cover`. It reads the profile from standard input, prints a
 // line for each top-level folder, and fails if a folder or the total misses its bar.
 //
+//	-total N     the bar for all statements, in percent
+//	-folder N    the bar for each folder
 //	-packages    print a line for each package, and check no bar
 //	-uncovered   print the lines that no test has executed, and check no bar
 package main
@@ -13,15 +15,15 @@ import (
 	"os"
 )
 
-// The bars, in percent of the statements.
-const (
-	totalBar  = 85
-	folderBar = 75
-)
+// bars are the least coverage that passes, in percent of the statements.
+type bars struct{ total, folder float64 }
 
 func main() {
 	byPackage := flag.Bool("packages", false, "print a line for each package")
 	uncovered := flag.Bool("uncovered", false, "print the lines that no test has executed")
+	var least bars
+	flag.Float64Var(&least.total, "total", 0, "the bar for all statements, in percent")
+	flag.Float64Var(&least.folder, "folder", 0, "the bar for each folder, in percent")
 	flag.Parse()
 
 	blocks, err := readProfile(os.Stdin)
@@ -32,7 +34,7 @@ func main() {
 	case *byPackage:
 		printRows(os.Stdout, summarize(blocks, packageOf))
 	default:
-		err = report(os.Stdout, blocks)
+		err = report(os.Stdout, blocks, least)
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -41,12 +43,12 @@ func main() {
 }
 
 // report prints the folders and the total. It returns an error for each that misses its bar.
-func report(w io.Writer, blocks []block) error {
+func report(w io.Writer, blocks []block, least bars) error {
 	folders := summarize(blocks, folderOf)
 	total := summarize(blocks, func(string) string { return "total" })
 	printRows(w, folders)
 	printRows(w, total)
-	return errors.Join(checkBar(folders, folderBar), checkBar(total, totalBar))
+	return errors.Join(checkBar(folders, least.folder), checkBar(total, least.total))
 }
 
 func checkBar(rows []row, bar float64) error {

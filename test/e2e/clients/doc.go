@@ -18,7 +18,7 @@
 //	reconnect    the library goes on after CLIENT KILL
 //
 // go-redis and valkey-go need only Go, and always run. With the build tag clients
-// (make clients), TestClients also downloads libraries for other languages and runs the programs in
+// (make test-exhaustive), TestClients also downloads libraries for other languages and runs the programs in
 // python/, javascript/ and java/. Each program takes a host, a port and a protocol, and
 // prints "ok NAME" or "failed NAME: why" for each check above. Everything runs against
 // Valkey first, to show that a failure is Sigrun's.
@@ -40,7 +40,7 @@
 // programs in search/ download a small embedding model. They store notes, filter them, find them by
 // meaning and by words, and must get the same answers after a restart.
 //
-// TestExamples (make examples) runs the programs in examples/, which check the applications of the guides.
+// TestExamples runs the programs in examples/, which check the applications of the guides.
 //
 // TestValkeyModules runs the programs in valkey/ and redisson/, which were written for Valkey's own
 // modules or for both kinds, against one server and against a cluster.
@@ -53,7 +53,7 @@
 // TestClusterOfShards takes six libraries and BullMQ through the growing and shrinking of a cluster of groups, and
 // through the death of leaders. Each acknowledged write must be there, and only a dead server may cause an error.
 //
-// TestOutages (make outages) takes libraries and job queues through a kill, a SIGTERM, a FAILOVER and eight seconds
+// TestOutages takes libraries and job queues through a kill, a SIGTERM, a FAILOVER and eight seconds
 // without a majority. It does so through a group's leader, through a follower, and on a Valkey that restarts. Whatever
 // works on Valkey must work on the group. The programs are named outage_*, and report those checks that apply to them:
 //

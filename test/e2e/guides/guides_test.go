@@ -1,4 +1,4 @@
-// Package guides checks the guides against the applications in examples/, using only Go. `make examples` runs
+// Package guides checks the guides against the applications in examples/, using only Go. `make test-exhaustive` runs
 // the applications.
 package guides
 

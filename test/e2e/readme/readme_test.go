@@ -1,7 +1,7 @@
 //go:build clients && linux
 
 // Package readme follows the README and the guides as a newcomer would, in a copy of the source. It downloads
-// client libraries and needs the pages' ports, so only `make readme` and `make examples` run it.
+// client libraries and needs the pages' ports, so only `make test-exhaustive` runs it.
 package readme
 
 import (

@@ -17,6 +17,6 @@
 // library function by themselves. They run against Sigrun only; test/compat checks
 // that the replies are Valkey's.
 //
-// Every run sends the same calls. -seed N chooses others. `make test` sends only a sample of the
+// Every run sends the same calls. -seed N chooses others. `make test-ci` sends only a sample of the
 // variations of each command, and `make test-all` sends them all.
 package badinput

@@ -33,7 +33,7 @@
 // A rig that has never caught a fault proves nothing. Each test therefore has a
 // control: a server without the defence (variants.Defences), which must fail.
 //
-// -kills sets the number of kills per mode, and -seed repeats a run. `make test` runs a small
+// -kills sets the number of kills per mode, and -seed repeats a run. `make test-ci` runs a small
 // sample of P1, P2, P9, P10 and P12, and `make test-all` a sample of all. SIGRUN_TESTS=exhaustive runs
 // the whole matrix.
 package faults

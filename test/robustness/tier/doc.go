@@ -9,5 +9,5 @@
 // Two pitfalls are races that only a lower layer can hold still. Their tests are in internal/storage/tier and
 // internal/storage/keyspace, and begin with TestPitfall like the others. The controls are there too.
 //
-// Besides these, `make test-cold` repeats other suites with every value sent to the tier after every command.
+// Besides these, `make test-all PARTS=cold` repeats other suites with every value sent to the tier after every command.
 package tier

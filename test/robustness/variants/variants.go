@@ -15,6 +15,7 @@ import (
 	"strings"
 	"testing"
 
+	"sigrun/internal/base/invariant"
 	"sigrun/internal/testkit"
 )
 
@@ -66,6 +67,9 @@ func apply(root string, edits []Edit) (map[string]string, error) {
 func Build(t testing.TB, dir string, edits ...Edit) (binary string) {
 	t.Helper()
 	testkit.Long(t, "it builds a server of its own")
+	if invariant.Enabled {
+		t.Skip("left to the plain build (a patched server checks no invariants)")
+	}
 	binary = filepath.Join(dir, "sigrun")
 	build := exec.Command("go", "build", "-pgo=off", "-overlay", overlay(t, dir, edits), "-o", binary, "./cmd/sigrun")
 	build.Dir = testkit.Root(t)
