@@ -14,15 +14,20 @@ concurrency:
   cancel-in-progress: true
 
 jobs:
-  # These need only Go, and run without root.
+  # These need no real servers, and run without root.
   quick:
-    name: make ${{ matrix.target }}
-    runs-on: ubuntu-24.04
+    name: make ${{ matrix.target }} on ${{ matrix.os }}
+    runs-on: ${{ matrix.os }}
     timeout-minutes: 30
     strategy:
       fail-fast: false
       matrix:
-        target: [check, test, cover]
+        os: [ubuntu-24.04]
+        target: [test, check, race, cover, cover PKGS=work]
+        include:
+          - {os: ubuntu-24.04-arm, target: test PKGS=./...}
+          - {os: ubuntu-24.04-arm, target: race}
+          - {os: macos-15, target: test}
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
@@ -31,8 +36,8 @@ jobs:
           check-latest: true
       - run: make ${{ matrix.target }}
 
-  sample:
-    name: make test-sample
+  peers:
+    name: make test-ci
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     steps:
@@ -42,4 +47,4 @@ jobs:
           go-version: "1.26"
           check-latest: true
       - run: sudo apt-get update # Redis 7.0 comes from the distribution
-      - run: make test-sample
+      - run: make test-ci

@@ -12,7 +12,7 @@ permissions:
 
 jobs:
   vuln:
-    name: make vuln
+    name: govulncheck
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     steps:
@@ -21,4 +21,4 @@ jobs:
         with:
           go-version: "1.26"
           check-latest: true
-      - run: make vuln
+      - run: go tool -modfile=test/tools/go.mod govulncheck ./...
