@@ -15,13 +15,15 @@ const (
 // radian is one degree.
 const radian = float64(math.Pi) / 180
 
-func radians(degrees float64) float64 { return degrees * radian }
+// radians rounds its product, which Arm would otherwise fuse with a later sum. A replica there would then store other
+// distances than its primary.
+func radians(degrees float64) float64 { return float64(degrees * radian) }
 
 func degrees(radians float64) float64 { return radians / radian }
 
 // latDistance is the distance in meters of two latitudes.
 func latDistance(a, b float64) float64 {
-	return EarthRadius * math.Abs(float64(radians(b))-float64(radians(a)))
+	return EarthRadius * math.Abs(radians(b)-radians(a))
 }
 
 // Distance is the distance from a to b in meters.
@@ -29,7 +31,7 @@ func Distance(a, b Point) float64 { return distance(a, cos(radians(a.Lat)), b) }
 
 // distance is Distance, given the cosine of a's latitude.
 func distance(a Point, cosA float64, b Point) float64 {
-	v := sin((float64(radians(b.Lon)) - float64(radians(a.Lon))) / 2)
+	v := sin((radians(b.Lon) - radians(a.Lon)) / 2)
 	if math.Abs(v) <= sameLon {
 		return latDistance(a.Lat, b.Lat)
 	}

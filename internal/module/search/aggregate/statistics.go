@@ -116,7 +116,7 @@ func (d *deviation) add(x float64) {
 	}
 	delta := y - d.mean
 	d.mean += delta / d.n
-	d.squares += delta * (y - d.mean)
+	d.squares += float64(delta * (y - d.mean)) // the conversion forbids a fused multiply-add
 }
 
 // widen picks a unit for a value that is farther from the origin than all before.

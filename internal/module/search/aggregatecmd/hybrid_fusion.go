@@ -154,7 +154,7 @@ func (h *hybrid) fuse(b *budget.Budget, both rankings) []*fusedDoc {
 			}
 			d.ranks[side] = i + 1
 			if h.linear {
-				d.score += h.weights[side] * r.score
+				d.score += float64(h.weights[side] * r.score) // the conversion forbids a fused multiply-add
 			} else {
 				d.score += 1 / (h.constant + float64(d.ranks[side]))
 			}

@@ -180,7 +180,7 @@ func (s *scoring) withoutLength(weight, f, idf float64) float64 {
 	case DisMax:
 		return weight * f
 	case BM25:
-		return weight * idf * f / (f + float64(k1*(1-bm25B+bm25B*s.averageLength)))
+		return weight * idf * f / (f + float64(k1*(1-bm25B+float64(bm25B*s.averageLength))))
 	}
 	return weight * f * idf
 }

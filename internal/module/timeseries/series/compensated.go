@@ -27,12 +27,12 @@ func (a compensated) minus(b compensated) compensated { return a.plus(compensate
 
 func (a compensated) times(factor float64) compensated {
 	product := float64(a.plain * factor)
-	return compensated{product, math.FMA(a.plain, factor, -product) + a.err*factor}
+	return compensated{product, math.FMA(a.plain, factor, -product) + float64(a.err*factor)}
 }
 
 func (a compensated) squared() compensated {
 	square := exact(a.plain).times(a.plain)
-	square.err += a.err * (2*a.plain + a.err)
+	square.err += float64(a.err * (2*a.plain + a.err))
 	return square
 }
 

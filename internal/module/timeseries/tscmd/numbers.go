@@ -102,7 +102,7 @@ func appendShort(dst []byte, v float64) (_ []byte, ok bool) {
 	if inRange := size >= 1 && size < 1e7; !inRange {
 		return dst, false
 	}
-	thousandths := uint64(int64(size*1000 + 0.5))
+	thousandths := uint64(int64(float64(size*1000) + 0.5))
 	if float64(int64(thousandths))/1000 != size {
 		return dst, false
 	}
