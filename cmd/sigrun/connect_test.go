@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"sigrun/internal/testkit"
+	"sigrun/test/harness"
 )
 
 // runLine runs sigrun as a shell would: the line may begin with variables. It stops a console that has begun to serve,
@@ -117,7 +118,12 @@ func TestToolsConnectAlike(t *testing.T) {
 			}
 			t.Run(tool.name+"/"+way.name, func(t *testing.T) {
 				line := strings.NewReplacer("$OPTIONS", way.options, "$ADDR", "$HOST:"+way.port).Replace(tool.line)
-				output, _ := runLine(t, fill.Replace(way.env+" "+line))
+				output, ok := runLine(t, fill.Replace(way.env+" "+line))
+				// The cli keeps the status of valkey-cli, and a console without a password offers its sign-in form.
+				mayGoOn := way.works || tool.name == "cli" || strings.Contains(output, "Sign in at")
+				if ok && !mayGoOn {
+					t.Error("the tool has reported success")
+				}
 				loggedIn := strings.Contains(output, tool.loggedIn)
 				explained := way.works || strings.Contains(output, tool.refused)
 				if loggedIn != way.works || !explained || strings.Contains(output, "s3cret") {
@@ -151,6 +157,16 @@ func TestEachServerGetsItsOwnLogin(t *testing.T) {
 		{"backup store -u redis://$HOST/3", "all databases"},
 		{"backup store -u redis://:s3cret#@$HOST", "percent-encoded"},
 		{"backup store -s $DIR/socket -a s3cret --cacert $DIR/ca", "need --tls"},
+		{"restore $DIR/store --target $HOST:$OPEN -s $DIR/socket", "only one address"},
+		{"restore $DIR/store -p $PORT --target $HOST:$OPEN", "only one address"},
+		{"restore $DIR/store -h $HOST -s $DIR/socket", "only one address"},
+		{"backup store --source $HOST:$OPEN -u $HOST:$PORT", "only one address"},
+		{consoleLine + "$HOST:$OPEN -p $PORT", "only one address"},
+		{"cli -h redis://:s3cret@$HOST PING", "pass a URL with -u"},
+		{"backup store -h redis://:s3cret@$HOST", "pass a URL with -u"},
+		{"backup store -p $TLS", "whether it needs TLS"},
+		{"backup store -p $PORT -a s3cret --no-auth-warning", "0 keys"},
+		{"backup store -h", "needs an argument"},
 		{"backup -h", "Usage: "},
 	} {
 		output, _ := runLine(t, fill.Replace(c.line))
@@ -191,5 +207,13 @@ func TestConsoleChecksTheServer(t *testing.T) {
 		if ok != c.starts || strings.Contains(output, "is ready") != c.starts || !strings.Contains(output, c.want) {
 			t.Errorf("%s:\n%s", c.args, output)
 		}
+	}
+}
+
+func TestConsoleRefusesASilentPort(t *testing.T) {
+	t.Parallel()
+	output, ok := runLine(t, consoleLine+"-p "+harness.SilentPort(t))
+	if ok || !strings.Contains(output, "not responding") {
+		t.Error(output)
 	}
 }

@@ -150,6 +150,9 @@ func (f *Flags) setURI(text string) error {
 
 // Endpoint returns the server that the options describe. It reads the files for TLS.
 func (f *Flags) Endpoint() (e Endpoint, err error) {
+	if MayHoldPassword(f.Host) {
+		return e, errors.New("invalid host name: pass a URL with -u, and write an @ in its password as %40")
+	}
 	e = Endpoint{Addr: f.Socket, Unix: f.Socket != "", DB: f.DB, Multipath: f.Multipath}
 	if !e.Unix {
 		e.Addr = net.JoinHostPort(cmp.Or(f.Host, defaultHost), cmp.Or(f.Port, defaultPort))

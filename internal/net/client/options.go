@@ -34,17 +34,44 @@ type Options struct {
 	Flags
 	Passwords PasswordSource
 
-	prefix string // of the latest DefineLogin
-	urlErr error  // kept for Resolve, because package flag would quote the URL with its password
+	hasHostOrPort bool   // from -h or -p
+	urls          int    // the calls of SetURL
+	prefix        string // of the latest DefineLogin
+	urlErr        error  // kept for Resolve, because package flag would quote the URL with its password
 }
 
 // Define adds the options of AddressUsage and LoginUsage to set.
 func (o *Options) Define(set *flag.FlagSet) {
-	set.StringVar(&o.Host, "h", o.Host, "")
-	set.Func("p", "", o.setPort)
+	set.Func("h", "", func(host string) error {
+		o.hasHostOrPort = true
+		o.Host = host
+		return nil
+	})
+	set.Func("p", "", func(port string) error {
+		o.hasHostOrPort = true
+		return o.setPort(port)
+	})
 	set.StringVar(&o.Socket, "s", "", "")
 	o.DefineURL(set, "u")
 	o.DefineLogin(set, "")
+}
+
+// SetURL is [Flags.SetURL]. Resolve fails if the server has also been named in another way.
+func (o *Options) SetURL(text string) error {
+	o.urls++
+	return o.Flags.SetURL(text)
+}
+
+// addresses counts the ways in which the command line has named a server.
+func (o *Options) addresses() int {
+	count := o.urls
+	if o.hasHostOrPort {
+		count++
+	}
+	if o.Socket != "" {
+		count++
+	}
+	return count
 }
 
 // DefineURL adds an option that calls SetURL.
@@ -65,6 +92,7 @@ func (o *Options) DefineLogin(set *flag.FlagSet, prefix string) {
 		set.StringVar(value, prefix+strings.TrimLeft(name, "-"), "", "")
 	}
 	if prefix == "" {
+		set.Bool("no-auth-warning", false, "") // scripts pass it along with -a
 		set.StringVar(&o.Password, "a", "", "")
 	}
 }
@@ -79,6 +107,8 @@ func (o *Options) Resolve(getenv func(string) string) (Endpoint, error) {
 	switch {
 	case o.urlErr != nil:
 		return Endpoint{}, o.urlErr
+	case o.addresses() > 1:
+		return Endpoint{}, errors.New("give only one address: a URL, or -h and -p, or -s")
 	case !o.TLS && o.Certs != (tlsconfig.Client{CheckName: o.Certs.CheckName}):
 		return Endpoint{}, errors.New("certificates need --" + o.prefix + "tls or a rediss:// URL")
 	}
@@ -93,7 +123,7 @@ func (o *Options) Resolve(getenv func(string) string) (Endpoint, error) {
 
 // ParseAnywhere also takes options after an operand, where package flag stops. Its errors quote no URL.
 func ParseAnywhere(set *flag.FlagSet, args []string) (operands []string, err error) {
-	if len(args) > 0 && args[len(args)-1] == "-h" { // with a value, it names the host
+	if len(args) == 1 && args[0] == "-h" { // anywhere else, it needs a host
 		return nil, flag.ErrHelp
 	}
 	for len(args) > 0 {

@@ -49,8 +49,11 @@ func (c Client) Load(fs vfs.FS, clk clock.Clock) (*tls.Config, error) {
 	}
 	config := dialingConfig(rules, own)
 	config.ServerName = c.ServerName
-	if c.Insecure || c.CheckName { // crypto/tls does both by itself
-		config.InsecureSkipVerify = c.Insecure
+	switch {
+	case c.Insecure:
+		config.VerifyConnection = rules.VerifyConnection
+	case c.CheckName: // the usual verification of crypto/tls, which covers the chain and the name, replaces ours
+		config.InsecureSkipVerify = false
 		config.RootCAs = rules.ClientCAs
 		config.VerifyConnection = rules.VerifyConnection
 	}

@@ -27,7 +27,7 @@ func Check(ctx context.Context, e client.Endpoint) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, context.DeadlineExceeded):
-		return fmt.Errorf("%w: %s is not responding", ErrNoVerdict, e)
+		err = errors.New("it is not responding; check the port")
 	case IsReply(err, "LOADING", "BUSY", "ERR max number of clients"):
 		return fmt.Errorf("%w: %w", ErrNoVerdict, err)
 	case IsReply(err, "ERR unknown command"): // the reply goes on to quote the password

@@ -197,6 +197,7 @@ func (c *Conn) loginFailure(ctx context.Context, err error) error {
 		if outage := c.Endpoint.GroupOutage(ctx); outage != "" {
 			return fmt.Errorf("cannot log in to %s: %s", c.Addr, outage)
 		}
+		return fmt.Errorf("cannot log in: %v; check the port, and whether it needs TLS", err)
 	}
 	return fmt.Errorf("cannot log in: %v", client.WithHint(err, c.PasswordHint))
 }
