@@ -76,6 +76,9 @@ func (o *Options) forServer() (so server.Options, err error) {
 	if inBubble && o.needsSockets(so.Config) {
 		return so, errSocketInBubble
 	}
+	if inBubble && so.Config.String(config.TierDir) != "" { // its reads wait in the kernel
+		return so, errors.New("a server in a synctest bubble cannot use tier-dir")
+	}
 	if o.Clock != nil {
 		so.Clock = o.Clock.manual
 	}

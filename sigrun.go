@@ -14,14 +14,16 @@
 //
 // # Tests
 //
-// [sigrun/sigruntest.Start] starts a server that ends with its test.
+// [sigrun/sigruntest.Start] starts a server that ends with its test. As in Valkey, a key lives
+// through the last millisecond of its TTL, so let one more pass to see it expire.
 //
 // A server that is started inside a [testing/synctest] bubble follows the bubble's fake time, so
 // [time.Sleep] expires keys and ends blocking commands. Use and close it within that bubble.
 // These limits apply there:
 //
 //   - A socket would stop the fake time, so Start refuses to open one. Connect with [Server.Dial],
-//     and do without replication, clusters, quorum groups and tier-dir.
+//     and do without replication, clusters, quorum groups and tier-dir. A command that opens a
+//     socket, such as REPLICAOF, hangs the test.
 //   - Go's resolver crashes if two bubbles use it. Give go-redis a numeric Addr, such as
 //     "127.0.0.1:6379", or it looks up "localhost" even with a Dialer.
 //   - No time passes while a command runs. So a script that never ends hangs the test instead of
@@ -42,17 +44,20 @@ package sigrun
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"strings"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/server"
 )
 
 // Server is a running server. It is safe for concurrent use.
 type Server struct {
-	inner *server.Server
-	addr  string
+	inner    *server.Server
+	addr     string
+	inBubble bool // the server was started in a bubble of testing/synctest
 }
 
 // Start starts a server and returns once it is ready for clients. On failure, nothing
@@ -66,7 +71,7 @@ func Start(o Options) (*Server, error) {
 }
 
 func start(o Options, so server.Options) (_ *Server, err error) {
-	s, started := &Server{}, make(chan struct{})
+	s, started := &Server{inBubble: clock.InBubble()}, make(chan struct{})
 	defer close(started)
 	so.Exit = func(int) { go s.giveUp(started) }
 	if s.inner, err = server.Start(so); err != nil {
@@ -113,6 +118,9 @@ func (s *Server) Addr() string { return s.addr }
 func (s *Server) Dial(ctx context.Context, network, addr string) (net.Conn, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
+	}
+	if clock.DetectBubble() != s.inBubble { // the runtime would end the whole process
+		return nil, errors.New("sigrun: a server and its clients must be in the same synctest bubble")
 	}
 	ours, theirs := net.Pipe()
 	if err := s.inner.Attach(theirs); err != nil {

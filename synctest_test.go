@@ -19,7 +19,7 @@ func TestBubbles(t *testing.T) {
 	for name, test := range map[string]func(*testing.T){
 		"expiry": bubbleExpiry, "blocking": bubbleBlocking, "scripts": bubbleScripts, "search": bubbleSearch,
 		"files": bubbleFiles, "jobs": bubbleJobs, "clock": bubbleClock, "eviction": bubbleEviction,
-		"sockets": bubbleSockets, "slices": bubbleSlicedQuery,
+		"sockets": bubbleSockets, "tier": bubbleTier, "slices": bubbleSlicedQuery,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -185,4 +185,20 @@ func bubbleSockets(t *testing.T) {
 			t.Errorf("%+v: %v", o, err)
 		}
 	}
+}
+
+func bubbleTier(t *testing.T) {
+	o := sigrun.Options{Dir: t.TempDir(), Settings: map[string]string{"tier-dir": "tier", "maxmemory": "64mb"}}
+	if _, err := sigrun.Start(o); err == nil || !strings.Contains(err.Error(), "bubble") {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestBubbleCannotDialAServerOutside(t *testing.T) {
+	s := start(t, sigrun.Options{})
+	synctest.Test(t, func(t *testing.T) {
+		if _, err := s.Dial(t.Context(), "", ""); err == nil || !strings.Contains(err.Error(), "bubble") {
+			t.Errorf("got %v", err)
+		}
+	})
 }
