@@ -21,9 +21,9 @@ const (
 	sampleReplies = 4000 // bytes in the replies to one stream
 )
 
-// TestRecordedStreams plays a sample of each group's random streams, as scripts with the peer's replies. To draw a
+// TestStreamScripts plays a sample of each group's random streams, as scripts with the peer's replies. To draw a
 // group's sample anew, for instance after a change to its grammar, delete its file and run the test with -rewrite.
-func TestRecordedStreams(t *testing.T) {
+func TestStreamScripts(t *testing.T) {
 	t.Parallel()
 	for _, g := range append(slices.Clone(groups), &mixedGroup) {
 		path := filepath.Join("testdata", "streams", g.name+".txt")
@@ -38,7 +38,7 @@ func TestRecordedStreams(t *testing.T) {
 func drawSample(t *testing.T, g *group) string {
 	p := startPair(t, testkit.StartPeer)
 	var script strings.Builder
-	script.WriteString("# Random streams of the group " + g.name + ", which TestRecordedStreams has drawn.\n\n")
+	script.WriteString("# Random streams of the group " + g.name + ", which TestStreamScripts has drawn.\n\n")
 
 	for seed, steps := 0, 0; steps < sampleSteps; seed++ {
 		st := g.stream().Example(seed)

@@ -24,14 +24,14 @@ import (
 // These tests play the scripts of the core's command packages, which costs far less than building the tests of each.
 // The modules compare replies by rules of their own, so `make test` runs their packages.
 
-func TestRepliesOfDataTypes(t *testing.T) {
+func TestDataTypeScripts(t *testing.T) {
 	t.Parallel()
 	for _, packages := range []string{"*cmd", "*/*cmd"} {
 		cmdtest.Scripts(t, filepath.Join("../../internal/datatype", packages, "testdata"), newRig)
 	}
 }
 
-func TestRepliesOfServer(t *testing.T) {
+func TestServerScripts(t *testing.T) {
 	t.Parallel()
 	for _, packages := range []string{"admin/*cmd", "cluster/*cmd", "script"} {
 		scripttest.Run(t, filepath.Join("../../internal", packages, "testdata/*.txt"))

@@ -49,7 +49,7 @@ func sameChunk(peer, ours testkit.Reply) bool {
 		(peer.Elems[1].Text == "0") == (ours.Elems[1].Text == "0")
 }
 
-func TestAggregateExchanges(t *testing.T) {
+func TestAggregateScripts(t *testing.T) {
 	aggregations.Scripts(t, "testdata/aggregate.txt")
 	aggregations.Scripts(t, "testdata/aggregate-edges.txt")
 	moduletest.Suite{}.Scripts(t, "testdata/aggregate-redis8.txt")

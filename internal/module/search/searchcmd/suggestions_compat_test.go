@@ -21,7 +21,7 @@ var suggestionSuite = moduletest.Suite{Rules: []moduletest.Rule{
 	},
 }}
 
-func TestSuggestionExchanges(t *testing.T) { suggestionSuite.Scripts(t, "testdata/suggestions.txt") }
+func TestSuggestionScripts(t *testing.T) { suggestionSuite.Scripts(t, "testdata/suggestions.txt") }
 
 func TestSuggestionStreams(t *testing.T) {
 	suggestionSuite.Stream(t, 8, func(p *moduletest.Pair, r moduletest.Rand) {

@@ -13,7 +13,7 @@ import (
 	"sigrun/internal/testkit/moduletest"
 )
 
-func TestValkeyScript(t *testing.T) { moduletest.Suite{}.Scripts(t, "testdata/valkey*.txt") }
+func TestValkeyScripts(t *testing.T) { moduletest.Suite{}.Scripts(t, "testdata/valkey*.txt") }
 
 // TestLibrariesChooseTheirReplies has a connection for each case. A > separates the names that it announces in turn.
 func TestLibrariesChooseTheirReplies(t *testing.T) {
