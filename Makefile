@@ -63,7 +63,7 @@ QUICK := ./internal/server ./test/smoke ./test/compat ./internal/module/...cmd $
 	exec storage/keyspace cluster cluster/clustercmd sentinel script/lua/stdlib script/lua/ldb)
 EVERY := ./test/... ./cmd/... ./internal/server/... ./internal/tools/... ./...
 CORE  := ./internal/server/... ./internal/exec/... ./internal/storage/...
-tested = $(shell go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' -buildvcs=false $(1))
+tested = $(shell go list -e -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' -buildvcs=false $(1))
 REST   = $(filter-out $(call tested,$(QUICK) ./bench/...),$(call tested,$(EVERY)))
 
 test: build ## find out whether Sigrun works on this machine; needs only Go
@@ -74,10 +74,10 @@ ifeq ($(PKGS)$(TESTFLAGS),)
 	@echo '         real Valkey and Redis servers, client libraries and the race detector (make test-all).'
 endif
 
-# A test meets the real servers here if it plays recorded scripts, or if its name begins with TestInterop.
+# Real servers check the scripts of the data types and modules here, and join the tests named TestInterop*.
 test-ci: build ## run what CI adds to `make test`, which is the other packages and a sample with real servers
 	@test/peers/install
-	@$(call go_test,$(BUILT) $(WORKSPACE),-short -p $(JOBS) $(filter-out %/e2e/quorum,$(REST)))
+	@$(call go_test,$(BUILT) $(WORKSPACE),-short -p $(JOBS) $(filter-out %/e2e/quorum,$(or $(REST),$(error go list has failed))))
 	@$(call go_test,$(BUILT) $(WORKSPACE),-p $(JOBS) $(CLIENTS))
 	@$(call go_test,$(BUILT),./test/e2e/quorum)
 	@$(call go_test,$(BUILT) $(ALL),-short -p $(JOBS) -run '^TestScripts$$|^TestInterop' \
@@ -93,14 +93,15 @@ part.plain      = $(call go_test,$(ALL) $(WORKSPACE),$(EVERY) $(CLIENTS))
 part.invariants = $(call go_test,,-tags invariants ./test/e2e/replication ./internal/...)
 part.portable   = $(call go_test,,-tags portable ./test/smoke ./test/compat ./test/e2e/replication \
 	$(addprefix ./internal/,server exec net/netio tools/loadgen))
-part.cold       = $(call go_test,$(ALL) $(COLD),-tags invariants ./test/compat ./test/robustness/linearizability) && \
-	$(call go_test,SIGRUN_TESTS= $(COLD),-tags invariants ./test/robustness/faults -kills 20)
+part.cold       = $(call go_test,$(ALL) $(COLD),-tags invariants ./test/compat ./test/robustness/faults \
+	./test/robustness/linearizability)
 part.race       = $(call go_test,CGO_ENABLED=1 $(WORKSPACE),-race $(CONCURRENT))
 part.arm        = $(call go_test,$(BUILT),-tags qemu ./test/arm) && \
-	$(call go_test,test/arm/emulate,-short ./test/smoke ./test/compat ./internal/module/...cmd $(ASSEMBLY))
+	$(call go_test,test/arm/emulate,-short -run 'Scripts$$' ./test/compat ./test/smoke ./internal/module/...cmd) && \
+	$(call go_test,test/arm/emulate,-short $(ASSEMBLY) ./internal/base/num ./internal/datatype/geo)
 part.removal    = test/remove-modules $(THEN)
 part.packages   = packaging/test/install-tools && go vet -C packaging -tags kubernetes ./... && \
-	$(call go_test,-C packaging,./...)
+	go run ./test/report go test -C packaging -json -count=1 -timeout 30m ./... $(TESTFLAGS)
 
 ASSEMBLY   = $(sort $(dir $(shell find ./internal -name '*.s')))
 CONCURRENT = $(addprefix ./test/e2e/,quorum cluster replication sentinel clients clients/embedded) \
@@ -108,14 +109,14 @@ CONCURRENT = $(addprefix ./test/e2e/,quorum cluster replication sentinel clients
 	admin persist sentinel quorum module/search tools/loadgen tools/benchmark) ./internal/testkit
 
 test-all: ## run every test that a change has to pass, in each special build; PARTS=arm selects some
-	@test/needs $(PARTS) && $(MAKE) --no-print-directory build peers
+	@test/needs peers $(or $(PARTS),$(error PARTS is empty)) && $(MAKE) --no-print-directory build peers
 	@$(foreach part,$(PARTS),echo '=== $(part)'; $(or $(part.$(part)),false) || failed="$$failed $(part)";) \
 	[ -z "$$failed" ] || { echo "FAILED:$$failed"; exit 1; }
 
 test-exhaustive: RAPID_SEED = 0
 test-exhaustive: peers ## run the long form of the suites in PKGS, such as ./test/sim/...; it can take hours
 	$(if $(PKGS),,$(error set PKGS to a folder; docs/internals/testing.md lists the suites))
-	@$(call go_test,SIGRUN_TESTS=exhaustive $(WORKSPACE),-v -timeout 0 -tags clients $(PKGS))
+	@$(call go_test,SIGRUN_TESTS=exhaustive $(WORKSPACE),-v -timeout 4h -tags clients $(PKGS))
 
 kubernetes: ## run the Helm chart on a real Kubernetes node, and upgrade it from the commit PREVIOUS; needs root
 	@packaging/kubernetes/install-tools

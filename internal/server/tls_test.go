@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -196,6 +197,9 @@ func TestTLSPorts(t *testing.T) {
 	}
 	if got := c.Info("tcp_port"); got != port {
 		t.Errorf("tcp_port is %s", got)
+	}
+	if runtime.GOOS != "linux" {
+		t.Skip("only Linux has a second loopback address by default")
 	}
 	c.MustDo("CONFIG", "SET", "bind", "127.0.0.1 127.0.0.2")
 	s.addr = "127.0.0.2:" + port

@@ -1,14 +1,19 @@
 package harness
 
 import (
+	"context"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"sigrun/internal/testkit"
 )
+
+// toolLifetime ends a tool that hangs, so that its test fails with the output.
+const toolLifetime = 10 * time.Minute
 
 // Tool is a running program that is not a server, such as "sigrun backup". It is killed when its test ends.
 type Tool struct {
@@ -25,13 +30,22 @@ func StartTool(t testing.TB, env []string, program string, args ...string) *Tool
 	testkit.NoError(t, err)
 	defer output.Close() // the process has its own copy
 
-	cmd := exec.CommandContext(t.Context(), program, args...)
+	ctx, cancel := context.WithTimeout(t.Context(), toolLifetime)
+	t.Cleanup(cancel)
+	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Env = append(os.Environ(), env...)
 	cmd.Stdout, cmd.Stderr = output, output
 	testkit.DieWithUs(cmd)
 	testkit.NoError(t, cmd.Start())
-	t.Cleanup(func() { _ = cmd.Wait() })
-	return &Tool{Cmd: cmd, t: t, outputPath: output.Name()}
+	tool := &Tool{Cmd: cmd, t: t, outputPath: output.Name()}
+	t.Cleanup(func() {
+		wasAwaited := cmd.ProcessState != nil
+		_ = cmd.Wait()
+		if t.Failed() && !wasAwaited {
+			t.Logf("%q has printed:\n%.8000s", args, tool.Output())
+		}
+	})
+	return tool
 }
 
 // Output returns what the tool has written to its standard output and error so far.

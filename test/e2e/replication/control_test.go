@@ -3,8 +3,6 @@ package replication
 import (
 	"testing"
 
-	"sigrun/internal/base/invariant"
-	"sigrun/internal/testkit"
 	"sigrun/test/harness/workload"
 	"sigrun/test/robustness/variants"
 )
@@ -12,9 +10,6 @@ import (
 // Each fault test must catch a server that has the bug it looks for. One build has both
 // bugs, because neither affects the other's test.
 func TestControls(t *testing.T) {
-	if testkit.Race || testkit.Portable || invariant.Enabled {
-		t.Skip("the patched server has none of this build's options")
-	}
 	variants.Use(t, variants.ReplicationBugs...)
 	t.Run("WAIT ignores the offset", func(t *testing.T) {
 		if killAfterWait(t, sigrun, sigrun) == nil {

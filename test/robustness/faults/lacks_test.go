@@ -27,7 +27,7 @@ type server struct {
 // use makes t start a server with the edits, which it builds under that name the first time.
 func (s *server) use(t *testing.T, name string, edits ...variants.Edit) {
 	t.Helper()
-	testkit.Long(t, "it builds a server of its own")
+	variants.Need(t)
 	s.once.Do(func() {
 		dir := filepath.Join(servers.dir, name)
 		testkit.NoError(t, os.Mkdir(dir, 0o755))

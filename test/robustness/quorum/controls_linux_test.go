@@ -24,6 +24,7 @@ var buggy struct {
 func patched(t *testing.T, env ...string) harness.Kind {
 	t.Helper()
 	needNamespaces(t)
+	variants.Need(t)
 	buggy.once.Do(func() {
 		var err error
 		buggy.dir, err = os.MkdirTemp("", "sigrun-quorum-server-")

@@ -62,14 +62,20 @@ func apply(root string, edits []Edit) (map[string]string, error) {
 	return changed, errors.Join(misfits...)
 }
 
+// Need skips a test unless this run builds patched servers. Call it before a [Build] that several tests share.
+func Need(t testing.TB) {
+	t.Helper()
+	testkit.Long(t, "it builds a server of its own")
+	if testkit.Race || testkit.Portable || invariant.Enabled {
+		t.Skip("left to the plain build (a patched server has none of this build's options)")
+	}
+}
+
 // Build builds a server with the edits in dir and returns its path. It fails t if an
 // edit no longer fits the source.
 func Build(t testing.TB, dir string, edits ...Edit) (binary string) {
 	t.Helper()
-	testkit.Long(t, "it builds a server of its own")
-	if invariant.Enabled {
-		t.Skip("left to the plain build (a patched server checks no invariants)")
-	}
+	Need(t)
 	binary = filepath.Join(dir, "sigrun")
 	build := exec.Command("go", "build", "-pgo=off", "-overlay", overlay(t, dir, edits), "-o", binary, "./cmd/sigrun")
 	build.Dir = testkit.Root(t)
