@@ -98,7 +98,7 @@ part.cold       = $(call go_test,$(ALL) $(COLD),-tags invariants ./test/compat .
 part.race       = $(call go_test,CGO_ENABLED=1 $(WORKSPACE),-race $(CONCURRENT))
 part.arm        = $(call go_test,$(BUILT),-tags qemu ./test/arm) && \
 	$(call go_test,test/arm/emulate,-short -run 'Scripts$$' ./test/compat ./test/smoke ./internal/module/...cmd) && \
-	$(call go_test,test/arm/emulate,-short $(ASSEMBLY) ./internal/base/num ./internal/datatype/geo)
+	$(call go_test,GOARCH=arm64,-short -exec qemu-aarch64-static $(ASSEMBLY) ./internal/base/num ./internal/datatype/geo)
 part.removal    = test/remove-modules $(THEN)
 part.packages   = packaging/test/install-tools && go vet -C packaging -tags kubernetes ./... && \
 	go run ./test/report go test -C packaging -json -count=1 -timeout 30m ./... $(TESTFLAGS)

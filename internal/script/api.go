@@ -278,7 +278,7 @@ func sha1hex(t *lua.Thread, args []lua.Value) []lua.Value {
 // integer converts an argument as C does: it drops the fraction.
 func integer(v lua.Value) (int64, bool) {
 	n, ok := v.ToNumber()
-	return toInt64(n), ok
+	return num.ToInt64(n), ok
 }
 
 func (rn *runner) log(t *lua.Thread, args []lua.Value) []lua.Value {

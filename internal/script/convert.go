@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"sigrun/internal/base/num"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/script/lua"
 	"sigrun/internal/telemetry/stats"
@@ -54,7 +55,7 @@ func (r *replier) value(v lua.Value, slots int) {
 	case v.IsString():
 		w.BulkString(v.Str())
 	case v.IsNumber():
-		w.Int(toInt64(v.Num()))
+		w.Int(num.ToInt64(v.Num()))
 	case v.IsBool() && r.bools:
 		w.Bool(v.Truth())
 	case v.IsBool() && v.Truth():
@@ -62,14 +63,6 @@ func (r *replier) value(v lua.Value, slots int) {
 	default:
 		w.Null()
 	}
-}
-
-// toInt64 converts as C does on the usual processors.
-func toInt64(f float64) int64 {
-	if !(f >= -1<<63 && f < 1<<63) {
-		return -1 << 63
-	}
-	return int64(f)
 }
 
 func (r *replier) table(tb *lua.Table, slots int) {

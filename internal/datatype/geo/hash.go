@@ -17,6 +17,8 @@
 // those of package math. See trig.go.
 package geo
 
+import "sigrun/internal/base/num"
+
 // Steps is how often the world is halved in each direction.
 const Steps = 26
 
@@ -48,13 +50,13 @@ func PointOf(score float64) Point {
 }
 
 // toBits is the number of a score, which may be that of no place: the conversion
-// is that of C on most machines.
+// is that of C on x86.
 func toBits(score float64) uint64 {
 	const half = 1 << 63
 	if score < half {
-		return uint64(int64(score))
+		return uint64(num.ToInt64(score))
 	}
-	return uint64(int64(score-half)) ^ half
+	return uint64(num.ToInt64(score-half)) ^ half
 }
 
 // cell is a part of the world: step pairs of bits.

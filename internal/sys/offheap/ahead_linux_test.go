@@ -5,15 +5,18 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
 )
 
-// refusesHugePages reports whether Linux has been told to make no huge page at the address of r.
-func refusesHugePages(t *testing.T, s *Space, r Ref) bool {
+// refusesHugePages reports whether Linux has been told to make no huge page at p.
+func refusesHugePages(t *testing.T, p unsafe.Pointer) bool {
 	maps, err := os.ReadFile("/proc/self/smaps")
 	if err != nil {
 		t.Fatal(err)
 	}
-	address, inside := uintptr(s.Ptr(r)), false
+	address, inside := uintptr(p), false
 	for line := range strings.Lines(string(maps)) {
 		var from, to uintptr
 		if _, err := fmt.Sscanf(line, "%x-%x", &from, &to); err == nil {
@@ -26,10 +29,20 @@ func refusesHugePages(t *testing.T, s *Space, r Ref) bool {
 	return false
 }
 
+// takesAdvice is false for a kernel without huge pages, and under QEMU, which drops the advice.
+func takesAdvice(t *testing.T) bool {
+	page, err := unix.Mmap(-1, 0, os.Getpagesize(), unix.PROT_READ, unix.MAP_PRIVATE|unix.MAP_ANON)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer unix.Munmap(page)
+	return unix.Madvise(page, unix.MADV_NOHUGEPAGE) == nil && refusesHugePages(t, unsafe.Pointer(&page[0]))
+}
+
 // Linux would make the last chunk a huge page again within seconds, and take back what Relax has released.
 func TestReleasedTailStaysSmall(t *testing.T) {
-	if _, err := os.Stat("/sys/kernel/mm/transparent_hugepage"); err != nil {
-		t.Skip("this kernel has no huge pages")
+	if !takesAdvice(t) {
+		t.Skip("this system takes no advice on huge pages")
 	}
 	h := newTestHeap(t)
 	s := h.space
@@ -38,12 +51,12 @@ func TestReleasedTailStaysSmall(t *testing.T) {
 	for range patience + 1 {
 		s.Relax()
 	}
-	if !refusesHugePages(t, s, last) {
+	if !refusesHugePages(t, s.Ptr(last)) {
 		t.Error("the last chunk may become a huge page while nothing grows")
 	}
 	h.Alloc(2*MaxSlab, Values)
 	s.Relax()
-	if refusesHugePages(t, s, last) {
+	if refusesHugePages(t, s.Ptr(last)) {
 		t.Error("the last chunk stays small although the data grows")
 	}
 }

@@ -212,7 +212,7 @@ func (p *searchArgs) reply(c *command.Ctx) {
 			replyDistance(c.W, at.distance/p.shape.Unit)
 		}
 		if p.hashes {
-			c.W.Int(int64(at.score))
+			c.W.Int(num.ToInt64(at.score))
 		}
 		if p.points {
 			replyPoint(c.W, geo.PointOf(at.score))

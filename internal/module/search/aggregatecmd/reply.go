@@ -3,6 +3,7 @@ package aggregatecmd
 import (
 	"slices"
 
+	"sigrun/internal/base/num"
 	"sigrun/internal/command"
 	"sigrun/internal/module/search"
 	"sigrun/internal/module/search/aggregate"
@@ -239,7 +240,7 @@ func (r rowWriter) number(x float64) {
 	switch {
 	case !r.expand:
 		r.w.Bulk(expr.AppendNumber(make([]byte, 0, 24), x))
-	case x == float64(int64(x)):
+	case x == float64(num.ToInt64(x)):
 		r.w.Int(int64(x))
 	default:
 		r.w.Double(x)

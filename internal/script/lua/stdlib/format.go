@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"sigrun/internal/base/num"
 	"sigrun/internal/script/lua"
 )
 
@@ -37,7 +38,7 @@ func strFormat(t *lua.Thread, args []lua.Value) []lua.Value {
 		}
 		if spec == "" && verb == 'd' { // the commonest, without a string in between
 			b.room(maxNumberText)
-			b.b = strconv.AppendInt(b.b, int64(checkNumber(t, args, n)), 10)
+			b.b = strconv.AppendInt(b.b, num.ToInt64(checkNumber(t, args, n)), 10)
 			continue
 		}
 		b.add(formatOne(t, args, n, spec, verb))
@@ -78,11 +79,11 @@ func formatOne(t *lua.Thread, args []lua.Value, n int, spec string, verb byte) s
 		flags, width, _ := split(spec)
 		return lua.CString(justify(flags, width, string([]byte{byte(checkInt(t, args, n))})))
 	case 'd', 'i':
-		return formatInt(spec, int64(checkNumber(t, args, n)))
+		return formatInt(spec, num.ToInt64(checkNumber(t, args, n)))
 	case 'o', 'u', 'x', 'X':
 		x := checkNumber(t, args, n)
-		u := uint64(int64(x))
-		if x >= math.MaxInt64 {
+		u := uint64(num.ToInt64(x))
+		if x >= math.MaxInt64 && x < math.MaxUint64 {
 			u = uint64(x)
 		}
 		if verb == 'u' {
