@@ -28,8 +28,14 @@ func Repeats(quick, sample, all int) int {
 
 // SetParallelism lets at least n parallel tests run at once, unless -parallel says otherwise. Go's default is one per
 // core, which is too few for tests that mostly wait for a server's timers. Call it in TestMain.
+//
+// Under the race detector the default stays: servers then need ten times the CPU, and would starve each other.
 func SetParallelism(n int) {
 	flag.Parse()
+	if testkit.Race {
+		return
+	}
+
 	given := false
 	flag.Visit(func(f *flag.Flag) { given = given || f.Name == "test.parallel" })
 
