@@ -141,9 +141,12 @@ func TestLikeValkeyBenchmark(t *testing.T) {
 func TestEveryOptionIsKnownAndDocumented(t *testing.T) {
 	help, err := exec.Command(testkit.Tool(t, "valkey-benchmark"), "--help").Output()
 	testkit.NoError(t, err)
+	var ourHelp strings.Builder
+	printUsage(&ourHelp, "benchmark")
+
 	for _, name := range regexp.MustCompile(`(?m)^ -\S+`).FindAllString(string(help), -1) {
 		_, err := parseOptions([]string{name[1:], "1"})
-		if err == invalidOption(name[1:]) || !strings.Contains(usage, name) {
+		if err == invalidOption(name[1:]) || !strings.Contains(ourHelp.String(), name) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
