@@ -12,7 +12,7 @@ jobs:
   all:
     name: make test-all
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 240
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
