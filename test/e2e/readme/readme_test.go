@@ -42,6 +42,7 @@ type reader struct {
 // output must end with the lines that follow. Any other block is a program. It is saved in an empty
 // folder, where the commands run until the next heading.
 func TestReadme(t *testing.T) {
+	t.Setenv("GOWORK", "") // make names a workspace, to which the copy and the programs do not belong
 	r := &reader{t: t, clone: t.TempDir(), dir: testkit.Root(t), stopServer: func() {}}
 	defer func() { r.stopServer() }()
 	r.run("git ls-files -z --cached --others --exclude-standard | xargs -0 cp --parents -t "+r.clone, "")
