@@ -26,10 +26,8 @@ var everydayCells = []Cell{
 	everydayCell("info", 1, 0.5, crowdedInfo, "INFO while 9,000 clients are connected"),
 	{"scripts-parallel", "everyday", "µs/op", low, Times(0.7), Times(0.45), inRounds(heavyScripts, wallNanos),
 		"wall time per call of a script of about 100 µs on its own key, from 8 clients"},
-	{"beside-closed", "everyday", "× alone", high, Flat(0.5), Flat(0.8), besideScript("KEYS[1]"),
+	{"beside-closed", "everyday", "× alone", high, Flat(0.5), Flat(0.8), besideScript(),
 		"GETs per second beside long scripts on another key, which they declare ÷ alone"},
-	{"beside-open", "everyday", "× alone", high, Flat(0.5), Flat(0.8), besideScript("ARGV[1]"),
-		"the same if the scripts take the key from an argument"},
 }
 
 // workload prepares a server, and returns one round of work. A round returns its number of operations.
@@ -135,10 +133,10 @@ func rateFor(d time.Duration, s *server, load traffic.ClosedLoop) float64 {
 	return load.Rate(s)
 }
 
-// besideScript runs scripts of about 100 ms back to back, which begin with a write to the key that a Lua expression
-// names. Each reader keeps to one key, so that a key in the scripts' shard holds up only that reader.
-func besideScript(key string) rig.Runner {
-	script := "redis.call('INCR', " + key + ") local n = 0 for i = 1, tonumber(ARGV[2]) do n = n + i % 7 end return n"
+// besideScript runs scripts of about 100 ms back to back, which begin with a write to their declared key.
+// Each reader keeps to one key, so that a key in the scripts' shard holds up only that reader.
+func besideScript() rig.Runner {
+	script := "redis.call('INCR', KEYS[1]) local n = 0 for i = 1, tonumber(ARGV[1]) do n = n + i % 7 end return n"
 	gets := traffic.ClosedLoop{Args: strings.Fields(getCached), Conns: 8, Pipeline: 1, Numbers: traffic.OwnNumber}
 	return rig.OnAllCores(func(r *rig.Rig) rig.Outcome {
 		span, steps := r.Shortened(time.Second), fmt.Sprint(r.Scaled(10_000_000))
@@ -147,7 +145,7 @@ func besideScript(key string) rig.Runner {
 			defer rig.Stop(s)
 			alone, beside := rateFor(span, s, gets), 0.0
 			// The second script is always waiting when the first one ends.
-			c, eval := s.Dial(), []string{"EVAL", script, "1", "busy", "busy", steps}
+			c, eval := s.Dial(), []string{"EVAL", script, "1", "busy", steps}
 			c.Send(eval...)
 			readers := rig.InBackground(func() { beside = rateFor(span, s, gets) })
 			for !readers.Ended() {

@@ -11,7 +11,6 @@ import (
 	"sigrun/internal/exec/admission"
 	"sigrun/internal/exec/effects"
 	"sigrun/internal/exec/measure"
-	"sigrun/internal/exec/scripting"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
 	"sigrun/internal/exec/waits"
@@ -61,8 +60,8 @@ type Hooks struct {
 	RoleChanged func(replica bool)
 	// ScriptAccess is admission.Checker.ScriptAccess. It may be nil.
 	ScriptAccess func(spec *command.Spec, argv [][]byte) command.Flag
-	// ScriptScope says what a client's script has to lock. If it is nil, that is all shards.
-	ScriptScope func(c *command.Ctx) scripting.Scope
+	// RunsClosed reports whether a client's script needs only its declared keys. If it is nil, scripts lock all shards.
+	RunsClosed func(c *command.Ctx) bool
 	// Active, unless nil, is called within a cron period of any command. It must not block.
 	Active func()
 	// Published, unless nil, takes each message that a client has published to other servers. Outside of a quorum

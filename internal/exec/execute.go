@@ -5,7 +5,6 @@ import (
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/command"
 	"sigrun/internal/exec/multi"
-	"sigrun/internal/exec/scripting"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
 )
@@ -40,7 +39,7 @@ func (w *Worker) execute() error {
 	if s.Is(session.Retrying) {
 		prepareRetry(c, s.Wait)
 	}
-	takesTurns := w.Tx.Locks.HasToken()
+	takesTurns := w.Tx.Locks.All()
 	if w.effects.InGroup() {
 		w.Messages.BeforeEffects()
 	}
@@ -119,8 +118,8 @@ func (w *Worker) lockShards(c *command.Ctx, s *session.Session) error {
 		w.Admission.Recheck = true
 	case everywhere && c.Spec.Is(command.AllowBusy) && w.engine.State.Any(state.Busy):
 		// SCRIPT KILL and the like ask for all shards only to wait until the running scripts end or become busy.
-	case everywhere && c.Spec.RunsScript():
-		stall = w.lockForScript(c)
+	case everywhere && w.isClosedScript(c):
+		stall = w.Turn.LockFor(command.Write, c.Keys)
 	case everywhere:
 		stall = w.Turn.LockAll()
 	case s.Is(session.InMulti) && multi.IsExec(c.Spec):
@@ -129,8 +128,8 @@ func (w *Worker) lockShards(c *command.Ctx, s *session.Session) error {
 	case len(c.Keys) > 0:
 		stall = w.Turn.LockFor(c.Spec.Flags, c.Keys)
 	}
-	// On its way to the token the worker gives up its gate, so the server may have changed its role or been paused.
-	recheck := w.Admission.Recheck || tx.Locks.HasToken()
+	// On its way to all shards the worker gives up its gate, so the server may have changed its role or been paused.
+	recheck := w.Admission.Recheck || tx.Locks.All()
 	w.Admission.Recheck = false
 	if stall.Exists() {
 		return command.WaitForStall(stall)
@@ -152,21 +151,8 @@ func (w *Worker) readsOptimistically(c *command.Ctx, s *session.Session) bool {
 	return c.ReadsOptimistically() && s.Push.Listener == nil && w.Turn.Ticking && !w.Turn.Loop.Alone()
 }
 
-// lockForScript locks what the script of c needs to start.
-func (w *Worker) lockForScript(c *command.Ctx) event.Event {
-	scope := scripting.Global
-	if scopeOf := w.engine.Hooks.ScriptScope; scopeOf != nil {
-		scope = scopeOf(c)
-	}
-	switch scope {
-	case scripting.Closed:
-		return w.Turn.LockFor(command.Write, c.Keys)
-	case scripting.Open:
-		stall := w.Tx.Locks.LockWithToken(c.Keys)
-		if stall.Exists() || !w.engine.Admission.GlobalScripts { // which may have changed during the wait for the token
-			return stall
-		}
-		w.Tx.Unlock()
-	}
-	return w.Turn.LockAll()
+// isClosedScript reports whether c runs a script that needs only its declared keys.
+func (w *Worker) isClosedScript(c *command.Ctx) bool {
+	runsClosed := w.engine.Hooks.RunsClosed
+	return c.Spec.RunsScript() && runsClosed != nil && runsClosed(c)
 }

@@ -60,7 +60,7 @@ const (
 )
 
 // mayDetach reports whether the running request can leave its loop. A global transaction always can, because there is
-// only one. So can a script, which must not keep SCRIPT KILL out: there is at most one more than there are loops.
+// only one. So can a script, which must not keep SCRIPT KILL out: a loop runs at most two.
 func (w *Worker) mayDetach(global bool) bool {
 	if !w.Turn.Ticking {
 		return false

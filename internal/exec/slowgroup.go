@@ -201,8 +201,7 @@ func (l *lane) runInGroup(share []batch.Command) (done int, err error) {
 	return done, err
 }
 
-// lockShares has each lane lock the shards of its share, unless one of them is stalled, and step aside. A lane
-// must not wait for a script, because that script might be waiting for the pass of the lead.
+// lockShares has each lane lock the shards of its share, unless one of them is stalled, and step aside.
 func (all lanes) lockShares() {
 	for _, l := range all {
 		l.w.gate.Lock()

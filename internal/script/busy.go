@@ -72,7 +72,7 @@ func (l *busyList) oldest() *busyScript {
 }
 
 // kill stops the oldest script of the given kind that it can, or returns the error for the client. It passes over those
-// that have written or were killed before, because they may be waiting for a younger one.
+// that have written or were killed before.
 func (l *busyList) kill(function bool) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -15,12 +15,11 @@ import (
 // inSync reports whether the registry has the present libraries. Loading a file changes them behind the engine's back.
 func (e *Engine) inSync() bool { return e.libraries().Version() == e.registry.version }
 
-// sync compiles the libraries anew unless the registry is inSync. The command has the token.
+// sync compiles the libraries anew unless the registry is inSync. The command has locked all shards.
 func (e *Engine) sync(c *command.Ctx) {
 	if e.inSync() {
 		return
 	}
-	exec.WorkerOf(c).Turn.ExtendToAll()
 	e.closeFunctions()
 	e.registry = newRegistry(e.libraries().Version())
 	for _, code := range e.libraries().Sources() {

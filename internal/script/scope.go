@@ -4,24 +4,18 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
-	"sigrun/internal/exec/scripting"
 	"sigrun/internal/exec/session"
 )
 
-// Scope decides what a client's EVAL, EVALSHA or FCALL has to lock. The caller holds its loop's gate, and after
-// scripting.Closed keeps it until the handler runs. Open is never wrong, so Scope leaves all errors to the handler.
-func (e *Engine) Scope(c *command.Ctx) scripting.Scope {
-	if exec.SessionOf(c).Is(session.DebugSandboxed | session.DebugSync) {
-		return scripting.Global
+// RunsClosed reports whether a client's EVAL, EVALSHA or FCALL can run with only the shards of its declared keys. The
+// caller holds its loop's gate, and after a true result keeps the gate until the handler runs. Locking all shards is
+// never wrong, so RunsClosed leaves all errors to the handler.
+func (e *Engine) RunsClosed(c *command.Ctx) bool {
+	debugged := exec.SessionOf(c).Is(session.DebugSandboxed | session.DebugSync)
+	if debugged || exec.EngineOf(c).Config.Bool(config.LuaEnableInsecureAPI) {
+		return false
 	}
-	w := exec.WorkerOf(c)
-	// A slow script has left the loop and taken the interpreter along. Making another one would let clients start any
-	// number of endless scripts.
-	taken := e.loops[w.Turn.Worker].run.c != nil
-	if taken || w.Engine().Config.Bool(config.LuaEnableInsecureAPI) || !e.isClosed(c) {
-		return scripting.Open
-	}
-	return scripting.Closed
+	return e.idleInterpreter(c) != nil && e.isClosed(c)
 }
 
 func (e *Engine) isClosed(c *command.Ctx) bool {
@@ -42,8 +36,22 @@ func (e *Engine) isClosed(c *command.Ctx) bool {
 
 // interpreterFor returns the interpreter that belongs to what the script of c has locked.
 func (e *Engine) interpreterFor(c *command.Ctx) *interpreter {
-	if c.Tx.Locks.HasToken() {
+	if c.Tx.Locks.All() {
 		return e.common
 	}
-	return e.loops[exec.WorkerOf(c).Turn.Worker]
+	return e.idleInterpreter(c)
+}
+
+// interpretersPerLoop lets a loop go on with closed scripts while a slow script occupies one interpreter. Without a
+// limit, clients could start any number of endless scripts.
+const interpretersPerLoop = 2
+
+// idleInterpreter returns an interpreter of the loop of c, or nil if slow scripts occupy them all.
+func (e *Engine) idleInterpreter(c *command.Ctx) *interpreter {
+	for _, in := range e.loops[exec.WorkerOf(c).Turn.Worker] {
+		if in.run.c == nil {
+			return in
+		}
+	}
+	return nil
 }

@@ -18,14 +18,16 @@
 //	convert.go    replies into values and values into replies
 //
 // A script is closed if package closed can prove that it touches only its KEYS. It then locks their shards like any
-// command, and runs in its loop's own interpreter, beside the scripts of other loops. Any other script is open. Open
-// scripts take turns with one token (package shardlock), and run in a common interpreter that belongs to the token's
-// holder. That one has all that a script can leave behind for the next, such as the position of math.random.
+// command, and runs in its loop's own interpreter, beside the scripts of other loops. Any other script is open. An
+// open script locks all shards before it starts: if it locked them as it went, it would reach keys that other clients
+// have already seen at a later time. Open scripts run in a common interpreter, which has all that a script can leave
+// behind for the next, such as the position of math.random.
 //
 // The interpreters share compiled code. The libraries change only while all shards are locked.
 package script
 
 import (
+	"slices"
 	"sync/atomic"
 
 	"sigrun/internal/base/num"
@@ -50,8 +52,8 @@ type Libraries interface {
 // Engine holds a server's scripts and functions.
 type Engine struct {
 	common *interpreter
-	loops  []*interpreter // by loop
-	all    []*interpreter // by interpreter.index
+	loops  [][]*interpreter // by loop
+	all    []*interpreter   // by interpreter.index
 
 	cache     cache
 	registry  registry
@@ -67,13 +69,14 @@ type Engine struct {
 // New returns an Engine for a server with that many loops. It does not call libraries until a command runs.
 func New(loops int, libraries func() Libraries) *Engine {
 	e := &Engine{libraries: libraries}
-	for i := range 1 + loops {
+	for i := range 1 + loops*interpretersPerLoop {
 		in := &interpreter{index: i, runner: runner{random: num.NewRandom(), busy: &e.busy}}
 		in.interrupter = in.interrupt
 		in.eval.total, in.functions.total = &e.evalBytes, &e.functionBytes
 		e.all = append(e.all, in)
 	}
-	e.common, e.loops = e.all[0], e.all[1:]
+	e.common = e.all[0]
+	e.loops = slices.Collect(slices.Chunk(e.all[1:], interpretersPerLoop))
 	e.registry.version = ^uint64(0)
 	return e
 }

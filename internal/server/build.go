@@ -140,7 +140,7 @@ func (s *Server) engineHooks() exec.Hooks {
 		Evict:        s.evictor.evict,
 		EvictFirst:   s.evictor.evictFirst,
 		ScriptAccess: s.scripts.ScriptAccess,
-		ScriptScope:  s.scripts.Scope,
+		RunsClosed:   s.scripts.RunsClosed,
 		Active:       s.housekeeper.endRest,
 		Opened: func(w *exec.Worker, x *session.Session) {
 			s.creds.logInByCertificate(w, x)

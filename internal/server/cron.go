@@ -255,8 +255,6 @@ func (k *housekeeper) expire() {
 // sweep deletes expired keys until a monotonic time, and reports whether it found them all.
 func (k *housekeeper) sweep(until int64) (done bool) {
 	e, tx := k.s.engine, k.worker.Tx
-	defer tx.SetNow(tx.Now())
-	tx.SetNow(e.State.SweepTime(tx.Now()))
 	if e.State.Any(state.Replica) {
 		return e.Local.Expire(tx, &k.sweeper)
 	}

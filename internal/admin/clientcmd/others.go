@@ -34,9 +34,7 @@ func kill(c *command.Ctx) error {
 		return err
 	}
 	found := f.find(c)
-	if err := end(c, found); err != nil {
-		return err
-	}
+	end(c, found)
 	c.W.Int(int64(len(found)))
 	return nil
 }
@@ -49,21 +47,13 @@ func killByAddr(c *command.Ctx) error {
 	if len(found) == 0 {
 		return command.ReplyError("ERR No such client")
 	}
-	if err := end(c, found[:1]); err != nil {
-		return err
-	}
+	end(c, found[:1])
 	c.W.OK()
 	return nil
 }
 
-// end closes connections: the asking one once it has its reply. It returns a wait instead while one of them may be
-// running an open script, which could otherwise still overwrite what the caller writes next.
-func end(c *command.Ctx, found []*session.Session) error {
-	script := c.Tx.Keyspace().Gates.TokenStall()
-	isRunning := func(s *session.Session) bool { return s.Is(session.Detached) }
-	if script.Exists() && c.MayBlock() && slices.ContainsFunc(found, isRunning) {
-		return command.WaitForStall(script)
-	}
+// end closes connections: the asking one once it has its reply.
+func end(c *command.Ctx, found []*session.Session) {
 	for _, s := range found {
 		if s == exec.SessionOf(c) {
 			s.Quit()
@@ -71,7 +61,6 @@ func end(c *command.Ctx, found []*session.Session) error {
 			s.Kill(nil)
 		}
 	}
-	return nil
 }
 
 // CLIENT PAUSE timeout [WRITE | ALL]

@@ -26,7 +26,6 @@ var sigrunRows = []row{
 	{"sigrun_parkings", num(func(r *report) int64 { return r.engine.Sessions.Waits.Parkings.Load() })},
 	{"sigrun_scripts_closed", num(func(r *report) int64 { return int64(r.totals.Scripts.Closed) })},
 	{"sigrun_scripts_open", num(func(r *report) int64 { return int64(r.totals.Scripts.Open) })},
-	{"sigrun_scripts_global", num(func(r *report) int64 { return int64(r.totals.Scripts.Global) })},
 	{"sigrun_memory_limited", flag(func(r *report) bool { return r.host.Machine.Limited })},
 	{"sigrun_go_heap_bytes", num(func(r *report) int64 { return r.mem.Heap })},
 	{"sigrun_go_live_bytes", num(func(r *report) int64 { return r.mem.Live })},

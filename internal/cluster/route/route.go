@@ -90,9 +90,6 @@ func (r *Router) Set(w *exec.Worker, now State) {
 	r.alone = v.ShardSlots().Len() == hashslot.Slots && len(v.Migrating) == 0 && now.Exported.Empty()
 
 	r.engine.Admission.SetRouting(r.check, &r.plain)
-	// A script that has begun cannot wait for HoldWrites, so no MIGRATE may start beside one whose keys are unknown.
-	// And a script can promote a replica, which must not happen while a command of the primary waits for that script.
-	r.engine.Admission.GlobalScripts = v.HasOpenSlots() || v.Myself.Replica
 	if before != nil {
 		r.redirectWaiting(w, before)
 	}

@@ -155,13 +155,3 @@ func TestReplica(t *testing.T) {
 			READWRITE; EXISTS b => -MOVED 3300`)
 	})
 }
-
-func TestOpenScriptsLockAllShardsOnReplicasAndWhileSlotsAreOpen(t *testing.T) {
-	const script = "EVAL return(math.random(1)) 0 => :1"
-	primary := startNode(t, harness.Sigrun, strings.Replace(table, "master", "myself,master", 1))
-	converse(t, primary, script+"\nCLUSTER SETSLOT 3300 MIGRATING <b>; "+script)
-	primary.AwaitReply("INFO sigrun", "sigrun_scripts_global:1")
-	replica := startNode(t, harness.Sigrun, replicaLine+table)
-	converse(t, replica, script)
-	replica.AwaitReply("INFO sigrun", "sigrun_scripts_global:1")
-}

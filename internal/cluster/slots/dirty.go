@@ -41,10 +41,6 @@ func (s *Sweeper) deleteSome(w *exec.Worker) bool {
 			return false
 		}
 		w.Tx.HashSlots().Lock(slot)
-		if w.Tx.Locks.Overtaken() { // by a script, which may have claimed the slot
-			w.Tx.Unlock()
-			return true
-		}
 		deleted := s.deleteBatch(w, slot)
 		w.Tx.Unlock()
 		if deleted {

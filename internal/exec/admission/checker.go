@@ -16,9 +16,6 @@ type Check func(r *Request) error
 
 // Services is the checks that services have installed. The zero value has none.
 type Services struct {
-	// GlobalScripts makes open scripts lock all shards before they start. It changes only while all shards are locked.
-	GlobalScripts bool
-
 	installed uint32 // bit i: checks[i] is not nil
 	checks    [steps]Check
 	changes   uint32            // calls of SetRouting
@@ -107,7 +104,7 @@ func (c *Checker) Admit(s *session.Session, spec *command.Spec, argv [][]byte, l
 	return nil
 }
 
-// AdmitAfterWait checks an admitted command again once it has the token or all shards. Other
+// AdmitAfterWait checks an admitted command again once it has all shards. Other
 // loops ran while it waited for them.
 func (c *Checker) AdmitAfterWait(s *session.Session, spec *command.Spec, argv [][]byte) error {
 	if s.Is(session.Internal) {

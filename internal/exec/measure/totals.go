@@ -15,11 +15,10 @@ type Totals struct {
 	Scripts  ScriptRuns
 }
 
-// ScriptRuns counts the runs of scripts and functions by what they had locked in the end.
+// ScriptRuns counts the runs of scripts and functions by what they have locked.
 type ScriptRuns struct {
 	Closed uint64 // only the shards of their declared keys
-	Open   uint64 // the token and some shards
-	Global uint64 // all shards
+	Open   uint64 // all shards
 }
 
 // Totals adds up the counts. The caller holds all gates.
@@ -37,7 +36,6 @@ func (m *Server) Totals() Totals {
 		t.Calls += r.Calls
 		t.Scripts.Closed += r.Scripts.Closed
 		t.Scripts.Open += r.Scripts.Open
-		t.Scripts.Global += r.Scripts.Global
 		t.Nanos += r.nanos
 	}
 	return t

@@ -2,7 +2,7 @@
 // hands it command lines and gets RESP back.
 //
 // The commands are parts of the command that runs the script, such as EVAL. Their effects become its
-// effects, and it keeps their shards locked until it ends. Scope says which shards it starts with.
+// effects, and it has locked their shards before the script starts.
 package scripting
 
 import (
@@ -89,9 +89,6 @@ func (h *Host) Begin(c *command.Ctx, s *session.Session) *Script {
 		h.Frame.Ctx.Batch.Begin()
 		h.Turn.Instant = 0
 	}
-	if c.Tx.Locks.HasToken() {
-		h.State.SetScriptTime(c.Tx.Now())
-	}
 	h.script = Script{host: h, session: s, outer: c, outerDB: s.DB}
 	out := h.Frame.Ctx.W
 	out.Proto3 = false
@@ -145,8 +142,8 @@ func (sc *Script) Call(argv [][]byte) (answer []byte, err error) {
 	return out.Buf, nil
 }
 
-// admit loads the command into the frame, locks its shards and decides whether the script may call it. It may return
-// the command together with an error.
+// admit loads the command into the frame and decides whether the script may call it. It may return the command
+// together with an error.
 func (sc *Script) admit(argv [][]byte) (*command.Spec, error) {
 	h := sc.host
 	named := h.Table.Lookup(argv[0])
@@ -170,7 +167,7 @@ func (sc *Script) admit(argv [][]byte) (*command.Spec, error) {
 	h.Frame.Begin(sc.session, spec, argv)
 	h.Frame.FindKeys()
 	h.Turn.Tx.Select(sc.session.DB)
-	if err := sc.lockFor(&h.Frame.Ctx); err != nil {
+	if err := checkLocked(&h.Frame.Ctx); err != nil {
 		return spec, err
 	}
 	return spec, h.Admission.AdmitInScript(sc.session, spec, argv, sc.Wrote(), err)
@@ -258,9 +255,6 @@ func (sc *Script) End() {
 	h, tx := sc.host, sc.host.Turn.Tx
 	h.Turn.EndSection()
 	h.countRun()
-	if tx.Locks.HasToken() {
-		h.State.SetScriptTime(0)
-	}
 	sc.session.DB = sc.outerDB
 	tx.Select(sc.outerDB)
 	h.Runner.Effects.EndScript(sc.outerDB)

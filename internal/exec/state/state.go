@@ -4,7 +4,6 @@
 package state
 
 import (
-	"cmp"
 	"sync"
 	"sync/atomic"
 
@@ -50,7 +49,6 @@ type State struct {
 	pausedReads atomic.Bool
 
 	busyReply  atomic.Pointer[command.ReplyError]
-	scriptTime atomic.Int64
 	endScripts atomic.Bool
 	fenced     atomic.Bool
 
@@ -173,13 +171,6 @@ func (s *State) BusyError() error {
 	}
 	return *s.busyReply.Load()
 }
-
-// SetScriptTime publishes the frozen time of the script that has the token, in Unix milliseconds, or 0 when it ends.
-func (s *State) SetScriptTime(ms int64) { s.scriptTime.Store(ms) }
-
-// SweepTime returns the time by which keys may be expired in the background: now, unless an open script is running.
-// Time stands still for that script, also in the shards that it has yet to lock.
-func (s *State) SweepTime(now int64) int64 { return min(now, cmp.Or(s.scriptTime.Load(), now)) }
 
 // EndScripts makes the running scripts and all later ones end soon, and keeps their
 // changes out of the feed. The server calls it just before it exits.

@@ -48,26 +48,6 @@ func (t *Turn) LockAll() event.Event {
 	return t.Tx.Locks.LockAllUnlessStalled()
 }
 
-// ExtendFor is LockFor for the holder of the token, which keeps the shards that it has. It may leave its loop to wait
-// for a slow command. Call it outside of a section.
-func (t *Turn) ExtendFor(flags command.Flag, keys []keyspace.Key) {
-	t.keyStats = t.Tx.Stats
-	t.Tx.Locks.Extend(keys)
-	for flags&command.Write != 0 && t.Tx.Keyspace().WaitedFor() > 0 {
-		missing := t.Tx.Waits().Missing(keys)
-		if len(missing) == 0 {
-			break
-		}
-		t.Tx.Locks.Extend(missing)
-	}
-}
-
-// ExtendToAll is ExtendFor for all shards.
-func (t *Turn) ExtendToAll() {
-	t.keyStats = t.Tx.Stats
-	t.Tx.Locks.ExtendToAll()
-}
-
 // PostAfter posts m to the worker's loop when e has fired. It is how work without a client waits.
 func (t *Turn) PostAfter(e event.Event, m any) {
 	loop := t.Loop

@@ -112,9 +112,8 @@ func (b *background) maintain(t *keyspace.Txn, ix *Index) (more bool) {
 	t.Select(ix.db)
 	deadline := clock.Real.Mono() + int64(maxGateTime)
 	for more = true; more; {
-		more = ix.deferred.indexOne(t) || !t.Locks.Overtaken() && ix.backfill.step(t)
-		// A script that has overtaken t may have dropped the index, or moved it to another database.
-		if t.Locks.Overtaken() || more && clock.Real.Mono() > deadline {
+		more = ix.deferred.indexOne(t) || ix.backfill.step(t)
+		if more && clock.Real.Mono() > deadline {
 			return true
 		}
 	}

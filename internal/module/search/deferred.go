@@ -104,9 +104,6 @@ func (d *deferred) indexOne(t *keyspace.Txn) bool {
 	ix, k := d.index, keyspace.KeyOf(key)
 	t.Locks.LockOne(k.Hash)
 	defer t.Unlock()
-	if t.Locks.Overtaken() {
-		return false
-	}
 	ix.Lock()
 	defer ix.Unlock()
 

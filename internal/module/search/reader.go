@@ -322,7 +322,6 @@ func (r *reader) awaitShard() {
 	began := r.service.Clock.Mono()
 	r.ctx.Tx.Locks.LockOne(r.awaited)
 	r.shardLocked = true
-	r.followIndex() // a script may have overtaken the query
 	r.endWait(began)
 }
 

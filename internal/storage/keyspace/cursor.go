@@ -109,16 +109,13 @@ func (c *DatabaseCursor) Progress() float64 {
 type FullCursor struct{ position }
 
 // Next visits the keys of one bucket, and returns the share of the database that is done: 1 at
-// the end. visit must not change keys. t has locked all shards, or none. Next visits nothing if t was overtaken
-// (shardlock.Locks.Overtaken), so that the caller can check whether it still wants these keys.
+// the end. visit must not change keys. t has locked all shards, or none.
 func (c *FullCursor) Next(t *Txn, visit func(value.Object)) (done float64) {
 	sh := t.ks.shards[c.shard]
 	if !t.Locks.All() {
 		t.Locks.LockShard(c.shard)
 		defer t.Unlock()
 	}
-	if !t.Locks.Overtaken() {
-		c.scan(sh, sh.selected(t), nil, 1, visit)
-	}
+	c.scan(sh, sh.selected(t), nil, 1, visit)
 	return float64(c.shard) / float64(len(t.ks.shards))
 }

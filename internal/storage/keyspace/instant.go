@@ -126,19 +126,6 @@ func (t *Txn) earlierInstants() []*Instant {
 	return t.instants
 }
 
-// AnyHasTags reports whether one of the keys has a value with tags, even an expired one. Their shards are locked.
-func (t *Txn) AnyHasTags(keys []Key) bool {
-	for _, k := range keys {
-		sh := t.ks.shardOf(k.Hash)
-		if tb := sh.selected(t); tb.tags != nil {
-			if o, ok := sh.lookup(tb, k); ok && o.HasTags() {
-				return true
-			}
-		}
-	}
-	return false
-}
-
 // announce tells those instants that have table tb that o is about to change.
 func announce(to []*Instant, sh *shard, tb *table, o value.Object) {
 	for _, in := range to {

@@ -28,7 +28,7 @@ var slowGroups = kind{model: groupModel, work: (*client).slowCalls, after: (*cli
 func (c *client) slowCalls() {
 	c.timed("SET", c.dawdleKey(), strings.Repeat("x", dawdleBytes))
 	kinds := []func(){
-		c.closedScript, c.openScript, c.globalScript,
+		c.closedScript, c.openScript,
 		c.slowTransaction, c.pipeline, c.pipeline, c.readAll, c.setAll, c.transaction, c.transfer,
 	}
 	for range slowOps {
@@ -48,23 +48,12 @@ func (c *client) slowTransaction() {
 	c.bookAll([]action{first, second}, slices.Delete(answer.Elems, 1, 2), sent, answered)
 }
 
-func (c *client) closedScript() { c.script(true, "", dawdle) }
-func (c *client) openScript()   { c.script(false, "", dawdle) }
+func (c *client) closedScript() { c.script(true) }
+func (c *client) openScript()   { c.script(false) }
 
-// globalScript takes all shards either before its first action or after it. In the second case it keeps that action's
-// shards, so only the first case depends on the fence around the others.
-func (c *client) globalScript() {
-	const takeAll = "redis.call('DBSIZE') "
-	if c.pick(2) == 0 {
-		c.script(false, takeAll, dawdle)
-	} else {
-		c.script(false, "", takeAll+dawdle)
-	}
-}
-
-// script runs two actions, with some code before and between them. A script that declares its keys is still open if it
+// script runs two actions, with a pause between them. A script that declares its keys is still open if it
 // renames or copies one.
-func (c *client) script(declares bool, before, between string) {
+func (c *client) script(declares bool) {
 	all := []action{c.random(), c.random()}
 	var calls, keys []string
 	for _, a := range all {
@@ -78,7 +67,7 @@ func (c *client) script(declares bool, before, between string) {
 		}
 		calls = append(calls, "redis.pcall("+strings.Join(args, ", ")+")")
 	}
-	text := fmt.Sprintf("%s local first = %s %s return {first, %s}", before, calls[0], between, calls[1])
+	text := fmt.Sprintf("local first = %s %s return {first, %s}", calls[0], dawdle, calls[1])
 	seconds := []string{"0", "0.0001", "0.005"}[c.pick(3)] // the last is well beyond the time for a preemption
 	line := append([]string{"EVAL", text, strconv.Itoa(len(keys))}, keys...)
 	answer, sent, answered := c.timed(append(line, seconds)...)
@@ -108,7 +97,7 @@ func (c *client) pipeline() {
 func TestSlowCommands(t *testing.T) {
 	for _, s := range []*testkit.Server{testkit.StartSigrun(t, "--io-threads", "1"), start(t)} {
 		c := s.Dial(t)
-		counts := []string{"hand_overs", "parkings", "scripts_closed", "scripts_open", "scripts_global"}
+		counts := []string{"hand_overs", "parkings", "scripts_closed", "scripts_open"}
 		isRare := func(count string) bool { return c.InfoInt("sigrun_"+count) < 10 }
 		for round := 0; slices.ContainsFunc(counts, isRare); round++ {
 			if round == 100 {
@@ -121,11 +110,7 @@ func TestSlowCommands(t *testing.T) {
 
 // TestControlSlowScripts: if the other clients get in while a script is aside, the histories cannot be explained.
 func TestControlSlowScripts(t *testing.T) {
-	t.Run("global", func(t *testing.T) { mustBreak(t, start(t, variants.NoFence...)) })
-	t.Run("open", func(t *testing.T) { mustBreak(t, start(t, variants.EarlyUnlock...)) })
-}
-
-func mustBreak(t *testing.T, s *testkit.Server) {
+	s := start(t, variants.NoFence...)
 	first := firstSeed(t)
 	for i := range 100 {
 		history := slowGroups.record(t, s, first+uint64(i))

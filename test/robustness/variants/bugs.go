@@ -16,16 +16,6 @@ var BlindExec = []Edit{{
 	New:  "runs = !w.Changed(c.Tx) || true",
 }}
 
-// EarlyUnlock makes an open script unlock the shards of one command before it locks those of the next.
-var EarlyUnlock = []Edit{{
-	File: shardlock + "token.go",
-	Old:  "	for _, k := range keys {",
-	New: `for i := range l.set.All { l.gates.changeHolder(i, l, nil); l.gates.shards[i].Unlock() }
-		l.set = Set{}
-		l.StepAside(Working); thread.Nap(1e6); l.Resume()
-		for _, k := range keys {`,
-}}
-
 // NoFence lets the other clients use the data while a slow script has lent them their gates.
 var NoFence = []Edit{
 	{

@@ -20,7 +20,6 @@ func TestEditsFit(t *testing.T) {
 		"NoFlush":                 NoFlush,
 		"NoHandoverPause":         NoHandoverPause,
 		"NoFence":                 NoFence,
-		"EarlyUnlock":             EarlyUnlock,
 		"Panics":                  Panics,
 		"QuorumBugs":              QuorumBugs,
 		"QuorumServerBugs":        QuorumServerBugs,

@@ -40,10 +40,6 @@ func TestLocks(t *testing.T) {
 		"waits with its gate":   locks.NoDeadlock,
 		"observes kept gates":   locks.NoDeadlock,
 		"waits under lent gate": locks.NoDeadlock,
-		"waits with a shard":    locks.NoDeadlock,
-		"nobody is overtaken":   locks.NoDeadlock,
-		"blocks silently":       locks.NoDeadlock,
-		"overtakes unnoticed":   locks.Exclusion,
 	} {
 		t.Run(bug, func(t *testing.T) {
 			locks.Bug = bug

@@ -78,7 +78,7 @@ type request struct {
 func (w *worker) serve() {
 	kinds := []request{{"command", w.command}, {"command", w.command}, {"global", w.lockAll}, {"info", w.info}}
 	if w.onLoop() {
-		kinds = append(kinds, request{"long read", w.longRead}, request{"open script", w.openScript})
+		kinds = append(kinds, request{"long read", w.longRead})
 	} else {
 		kinds = append(kinds, request{"lanes", w.lanes}, request{"slow group", w.slowGroup})
 	}
@@ -177,27 +177,6 @@ func (w *worker) info() event.Event {
 	return event.Event{}
 }
 
-// openScript adds shards as it goes, and uses each of them until its end.
-func (w *worker) openScript() event.Event {
-	keys := w.someKeys()[1:]
-	if stall := w.LockWithToken(keys); stall.Exists() {
-		return stall
-	}
-	for range 1 + w.Intn(2) {
-		more := w.someKeys()
-		w.useShards(keys, false, func() { w.Extend(more) })
-		keys = append(keys, more...)
-		w.useShards(keys, false, func() { w.section(w.takeLong) })
-		w.useGate()
-	}
-	if w.OneIn(2) {
-		w.useShards(keys, false, w.ExtendToAll)
-		w.useAll()
-	}
-	w.Release()
-	return event.Event{}
-}
-
 func (w *worker) lockAll() event.Event {
 	if !w.onLoop() {
 		w.LockAll()
@@ -240,7 +219,7 @@ func (w *worker) walk() {
 func (w *worker) slice() {
 	keys, before := w.someKeys(), w.globals
 	w.Lock(keys)
-	if w.globals != before && !w.Overtaken() {
+	if w.globals != before {
 		w.Failf(locks.Exclusion, "%s has missed a global transaction", w.name)
 	}
 	w.useShards(keys, false, locks.Yield)

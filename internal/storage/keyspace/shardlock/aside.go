@@ -54,8 +54,7 @@ const (
 	// global transaction waits for the end of a slice.
 	InSlices
 	// Idle is for a global transaction that touches no shard until Resume. The loops may lock shards
-	// meanwhile, but must not read or change data, because the transaction is unfinished. For any other
-	// transaction it is the same as Working.
+	// meanwhile, but must not read or change data, because the transaction is unfinished.
 	Idle
 )
 
@@ -82,9 +81,6 @@ func (g *Gate) leave(how Manner) {
 	g.takePass()         // before the gate is free, or a global transaction could begin
 	if how != InSlices { // a slice is short enough to wait for
 		g.pass.MarkStalled()
-	}
-	if g.holds.mode == withToken {
-		gs.global.MarkStalled()
 	}
 	for i := range g.holds.shards().All {
 		gs.shards[i].MarkStalled()
@@ -146,11 +142,9 @@ func (l *Locks) BetweenSlices(pause func(wanted bool)) {
 	pass.Lock()
 }
 
-// lockShard locks the mutex of shard i for an owner that holds no other. If that takes long, the owner does without its
-// gate meanwhile.
-func (g *Gate) lockShard(i int) {
+// lockShard locks the mutex of a shard. If that takes long, the owner does without its gate meanwhile.
+func (g *Gate) lockShard(shard *thread.Mutex) {
 	invariant.Assert(!invariant.Enabled || !g.gates.Lending(), "waiting for a shard under a lent gate")
-	shard := g.gates.ShardMutex(i)
 	if !shard.LockUnlessStalled().Exists() {
 		return
 	}
@@ -158,17 +152,16 @@ func (g *Gate) lockShard(i int) {
 	if g.inSlices && g.Waiting != nil {
 		g.Waiting()
 	}
-	if g.state.Load() != aside && !g.gates.excluded {
-		// The holder of the shard may need this gate to finish.
-		g.takePass()
-		g.pass.MarkStalled()
-		g.mu.Unlock()
-		defer g.mu.Lock()
+	if g.state.Load() == aside || g.gates.excluded {
+		shard.Lock()
+		return
 	}
-	g.awaited.Store(int64(i) + 1)
-	g.gates.progress.Fire()
+	// The holder of the shard may need this gate to finish.
+	g.takePass()
+	g.pass.MarkStalled()
+	g.mu.Unlock()
 	shard.Lock()
-	g.awaited.Store(0)
+	g.mu.Lock()
 }
 
 // takePass gives the owner a pass, unless it has one. A pass is never reused: a global transaction that has loaded the
@@ -177,7 +170,7 @@ func (g *Gate) takePass() {
 	if g.pass != nil {
 		return
 	}
-	g.pass = &pass{owner: g}
+	g.pass = new(thread.Mutex)
 	g.pass.Lock()
 	g.gates.passes.Add(g.pass)
 }
@@ -233,12 +226,10 @@ func (gs *Gates) setFenced(on bool) {
 	gs.fenced = on
 	for i := range gs.shards {
 		shard := &gs.shards[i]
-		switch {
-		case gs.kept.has(i): // it stays locked, or an owner that was overtaken would go on
-		case on:
+		if on {
 			shard.Lock()
 			shard.MarkStalled()
-		default:
+		} else {
 			shard.Unlock()
 		}
 	}

@@ -2,20 +2,20 @@
 //
 // # The problem
 //
-// Most commands need one or two shards for a microsecond. Some need all shards: KEYS, FLUSHALL, the start of a
+// Most commands need one or two shards for a microsecond. Some need all shards: scripts, FLUSHALL, the start of a
 // snapshot. These global transactions can be frequent, and they also use what belongs to the event loops, such as
 // sessions and counters. Finally, any command may turn out to take seconds. It should then delay only the commands that
 // need its shards, and neither the other clients of its loop nor PING and INFO.
 //
 // # The simple design, and why it fails
 //
-// A mutex for each shard, locked in ascending order, is correct. But each of them would lock up to 256 mutexes, and
+// A mutex for each shard, locked in ascending order, is correct. But every script would lock up to 256 mutexes, and
 // sessions and counters would need locks of their own. So each loop and background worker has a gate: a mutex that this
 // owner holds while it works, for a whole batch of commands. A global transaction takes all gates and no shard's mutex.
 // It then knows that every owner is between two commands.
 //
 // That fails with the first slow command. The command holds its loop's gate, so the loop's other clients wait. Then a
-// FLUSHALL arrives, takes the gates of other loops and waits for this one, and the whole server stands still.
+// script arrives, takes the gates of other loops and waits for this one, and the whole server stands still.
 //
 // # Stepping aside
 //
@@ -35,9 +35,7 @@
 //
 // Taking one's own pass under a gate does not count, because a pass is new and nobody else can hold it yet.
 //
-// # The two exceptions
-//
-// The holder of the token locks shards in any order, and may take the gates after them; see token.go.
+// # The one exception
 //
 // An owner that has stepped aside needs its gate back to commit, and waits for it while it holds shards. That would
 // deadlock if the holder of the gate waited for one of those shards or for the owner's pass. It does neither:
@@ -51,12 +49,12 @@
 //
 //  1. On loop 1, SORT holds shard 3. After 2 ms it is preempted: it gets a pass, the pass and the shard are marked as
 //     stalled, and a spare worker goes on under gate 1.
-//  2. On loop 2, KEYS unlocks gate 2, locks global and finds the stalled pass. It gives up. Both loops go on serving
+//  2. On loop 2, EVAL unlocks gate 2, locks global and finds the stalled pass. It gives up. Both loops go on serving
 //     the other shards.
 //  3. SORT waits for gate 1, commits, and unlocks shard 3, the pass and the gate. That ends the stall.
-//  4. KEYS starts again, and takes global, gate 1 and gate 2. After 2 ms it is preempted too, fences the shards and
+//  4. EVAL starts again, and takes global, gate 1 and gate 2. After 2 ms it is preempted too, fences the shards and
 //     lends both gates. The loops answer PING, but a GET has to wait.
-//  5. KEYS takes both gates back, commits, and unlocks the fence, the gates and global. The GET runs.
+//  5. EVAL takes both gates back, commits, and unlocks the fence, the gates and global. The GET runs.
 //
 // test/sim/locks checks mutual exclusion and the absence of deadlocks, by running this code under a seeded scheduler.
 package shardlock

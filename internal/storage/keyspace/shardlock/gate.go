@@ -18,13 +18,11 @@ type Gates struct {
 	// Aging keeps slow commands from starving the transactions that wait for them.
 	Aging thread.Aging
 
-	global paddedMutex         // the token (token.go); also held while a gate is added or dropped
-	passes cowlist.List[*pass] // one is added only under a gate
-	loops  []*thread.Mutex     // the gates that can be lent; complete before the first transaction
+	global paddedMutex                 // held by the one global transaction, and while a gate is added or dropped
+	passes cowlist.List[*thread.Mutex] // one is added only under a gate
+	loops  []*thread.Mutex             // the gates that can be lent; complete before the first transaction
 	others cowlist.List[*thread.Mutex]
 	shards []paddedMutex
-
-	progress event.Signal // fires when ExtendToAll should try again
 
 	shift     uint // where the number of the shard is in a hash
 	lockedAll func()
@@ -35,13 +33,6 @@ type Gates struct {
 	fenced   bool            // it has locked the mutex of each shard
 	excluded bool            // it is between Exclude and Readmit
 	taken    []*thread.Mutex // the passes that it holds
-	kept     Set             // the shards whose mutexes it had locked before ExtendToAll
-}
-
-// pass stands in for the gate of an owner that does without its gate for a while.
-type pass struct {
-	thread.Mutex
-	owner *Gate
 }
 
 // paddedMutex shares no cache line with what follows it.
@@ -75,13 +66,11 @@ type Gate struct {
 
 	mu    *thread.Mutex // the workers of one loop share it
 	gates *Gates
-	state atomic.Int64 // present, aside, or the time at which a preemptible section began
-	pass  *pass        // held from stepping aside until Unlock; otherwise nil
-	holds holding      // a copy for the goroutine that preempts, made when the section began
+	state atomic.Int64  // present, aside, or the time at which a preemptible section began
+	pass  *thread.Mutex // held from stepping aside until Unlock; otherwise nil
+	holds holding       // a copy for the goroutine that preempts, made when the section began
 
-	awaited   atomic.Int64 // 1 more than the number of the stalled shard for which the owner waits; otherwise 0
-	overtaken bool         // see Locks.Overtaken; set while the owner waits
-	inSlices  bool         // only the owner uses it
+	inSlices bool // only the owner uses it
 }
 
 func (gs *Gates) newGate() *Gate { return &Gate{mu: &new(paddedMutex).Mutex, gates: gs} }
@@ -131,7 +120,7 @@ func (g *Gate) Unlock() {
 	if g.pass != nil {
 		g.gates.passes.Remove(g.pass)
 		g.pass.Unlock()
-		g.pass, g.overtaken = nil, false
+		g.pass = nil
 	}
 	g.mu.Unlock()
 }
@@ -181,27 +170,15 @@ func (gs *Gates) tryTakeAll() event.Event {
 	if stall := gs.global.LockUnlessStalled(); stall.Exists() {
 		return stall
 	}
-	stall := gs.tryTakeGates()
-	if stall.Exists() {
-		gs.global.Unlock()
-	}
-	return stall
-}
-
-// tryTakeGates takes the passes and the gates for the holder of global. If it returns a stall, it has taken none.
-func (gs *Gates) tryTakeGates() event.Event {
 	invariant.Assert(!gs.fenced && !gs.excluded, "the last global transaction has not ended")
 	for {
-		gs.taken = gs.taken[:0]
-		for _, p := range gs.passes.Load() {
-			if gs.isBlocked(p.owner) {
-				continue
-			}
-			if stall := p.LockUnlessStalled(); stall.Exists() {
-				unlockAll(gs.taken)
+		gs.taken = gs.passes.Load()
+		for i, pass := range gs.taken {
+			if stall := pass.LockUnlessStalled(); stall.Exists() {
+				unlockAll(gs.taken[:i])
+				gs.global.Unlock()
 				return stall
 			}
-			gs.taken = append(gs.taken, &p.Mutex)
 		}
 		lockAll(gs.loops)
 		lockAll(gs.others.Load())
@@ -213,18 +190,12 @@ func (gs *Gates) tryTakeGates() event.Event {
 	}
 }
 
-func (gs *Gates) lacksPass(p *pass) bool {
-	return !slices.Contains(gs.taken, &p.Mutex) && !gs.isBlocked(p.owner)
-}
+func (gs *Gates) lacksPass(pass *thread.Mutex) bool { return !slices.Contains(gs.taken, pass) }
 
 // giveAll undoes takeAll.
 func (gs *Gates) giveAll() {
 	gs.setFenced(false)
 	gs.setLent(false)
-	for i := range gs.kept.All {
-		gs.shards[i].Unlock()
-	}
-	gs.kept = Set{}
 	gs.giveGates()
 	gs.global.Unlock()
 }

@@ -27,8 +27,6 @@ type Set [MaxShards / 64]uint64
 
 func (s *Set) add(i int) { s[i/64] |= 1 << (i % 64) }
 
-func (s *Set) has(i int) bool { return s[i/64]>>(i%64)&1 != 0 }
-
 // AddKeys adds the shards of keys.
 func (s *Set) AddKeys(gs *Gates, keys []Key) {
 	for i := range keys {
@@ -59,7 +57,7 @@ func (s Set) All(yield func(int) bool) {
 //
 // The methods that end in UnlessStalled return a stall instead of waiting for a slow command, and have then locked
 // nothing. They are for loops: a request that queued for the shard would keep its other shards and a goroutine, and so
-// spread the stall to their keys. The other methods wait as long as it takes, and may be Overtaken meanwhile.
+// spread the stall to their keys. The other methods wait as long as it takes.
 type Locks struct {
 	holding
 	gates    *Gates
@@ -70,7 +68,7 @@ type Locks struct {
 type holding struct {
 	mode mode
 	one  int // in the mode oneShard, which spares most commands the set
-	set  Set // empty except in the modes someShards and withToken
+	set  Set // empty except in the mode someShards
 }
 
 type mode uint8
@@ -79,7 +77,6 @@ const (
 	unlocked mode = iota
 	oneShard
 	someShards
-	withToken // someShards and the token
 	allShards
 	onlyGates // see Observe
 )
@@ -116,7 +113,7 @@ func (l *Locks) TryLockOne(hash uint64) bool {
 
 // LockShard locks shard i.
 func (l *Locks) LockShard(i int) {
-	l.gate.lockShard(i)
+	l.gate.lockShard(l.gates.ShardMutex(i))
 	l.lockedOne(i)
 }
 
@@ -158,46 +155,27 @@ func (l *Locks) LockUnlessStalled(keys []Key) event.Event {
 // Relock adds the shards of more keys to those that l has. To keep the order, it starts over after calling unlock,
 // which must call Release. Unless it is patient, it gives up as LockUnlessStalled does.
 func (l *Locks) Relock(unlock func(), more []Key, patient bool) event.Event {
-	invariant.Assert(l.mode != withToken, "the holder of the token starts over")
 	held := l.shards()
 	unlock()
 	return l.lockSet(held, more, patient)
 }
 
-// lockSet locks the wanted shards and those of keys. Even if it is patient, it holds no shard while it waits for the
-// end of a stall, because the holder of the token may need that shard to finish.
+// lockSet locks the wanted shards and those of keys, in ascending order.
 func (l *Locks) lockSet(wanted Set, keys []Key, patient bool) event.Event {
 	invariant.Assert(l.empty(), "a transaction locks twice")
 	wanted.AddKeys(l.gates, keys)
-	at, stall := l.lockAscending(wanted, patient)
-	if !patient {
-		return stall
-	}
-	var age thread.Age
-	for ; stall.Exists(); at, stall = l.lockAscending(wanted, patient) {
-		l.gates.Aging.Refused(&age)
-		l.LockShard(at) // only to wait for its holder
-		l.Release()
-	}
-	l.gates.Aging.Served(&age)
-	return stall
-}
-
-// lockAscending locks all wanted shards, or else none and returns the one that is stalled. If it is patient, it waits
-// for the first shard as long as it takes.
-func (l *Locks) lockAscending(wanted Set, patient bool) (at int, stall event.Event) {
 	l.mode = someShards
 	for i := range wanted.All {
-		if patient && l.empty() {
-			l.gate.lockShard(i)
+		if patient {
+			l.gate.lockShard(l.gates.ShardMutex(i))
 		} else if stall := l.gates.shards[i].LockUnlessStalled(); stall.Exists() {
 			l.Release()
-			return i, stall
+			return stall
 		}
 		l.set.add(i)
 		l.gates.changeHolder(i, nil, l)
 	}
-	return 0, event.Event{}
+	return event.Event{}
 }
 
 // LockAll locks every shard. Other transactions, even global ones, may run before it returns.
@@ -264,15 +242,12 @@ func (l *Locks) Release() {
 	case oneShard:
 		gs.changeHolder(l.one, l, nil)
 		gs.shards[l.one].Unlock()
-	case someShards, withToken:
+	case someShards:
 		for i := range l.set.All {
 			gs.changeHolder(i, l, nil)
 			gs.shards[i].Unlock()
 		}
 		l.set = Set{}
-		if l.mode == withToken {
-			gs.global.Unlock()
-		}
 	case allShards:
 		l.Resume()
 		gs.recordHolder(nil)
@@ -294,7 +269,7 @@ func (l *Locks) All() bool { return l.mode == allShards }
 
 // Holds reports whether l has locked shard i.
 func (l *Locks) Holds(i int) bool {
-	return l.mode == oneShard && l.one == i || l.All() || l.set.has(i)
+	return l.mode == oneShard && l.one == i || l.All() || l.set[i/64]>>(i%64)&1 != 0
 }
 
 // HoldsAll reports whether l has locked the shards of all these keys.
