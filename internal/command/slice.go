@@ -24,7 +24,7 @@ func (c *Ctx) EndSlice() error {
 
 // Relock is for a command that finds it needs the shards of more keys. To keep the order of locking, it unlocks its
 // shards and locks them again with the new ones. So the command must have changed and written nothing, and must look
-// at its keys again.
+// at its keys and the time again.
 //
 // A client's request does not wait here for a slow command. It gets a Wait, which the handler returns without
 // touching a key. The request then starts again later.

@@ -19,7 +19,7 @@ func (e *Engine) Cron(l *netio.Loop) {
 	w.guard.Patrol()
 	w.Blocking.ServeVanished()
 	w.Messages.Tracker.Broadcast()
-	w.Stats.CronRan(e.Clock.Mono() - w.Turn.Clock.LastRead)
+	w.Stats.CronRan(e.Clock.Mono() - w.Turn.Began)
 	w.idle.crons++
 	w.publish()
 	rest := w.mayRest()

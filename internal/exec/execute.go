@@ -61,7 +61,9 @@ func (w *Worker) execute() error {
 		w.Tx.Unlock()
 	}
 	if began != 0 {
-		w.account(c, s, w.Stats.Since(began), takesTurns)
+		nanos := w.Stats.Since(began)
+		w.account(c, s, nanos, takesTurns)
+		w.Turn.Refresh(began + nanos) // later commands must not count from before this one
 	} else if w.Tx.Decoded > 0 {
 		w.charge(s, w.Tx.Decoded*nanosPerDecodedByte)
 	}
@@ -84,9 +86,7 @@ func (w *Worker) account(c *command.Ctx, s *session.Session, nanos int64, takesT
 		w.Turn.Loop.Exclusive.Add(nanos)
 	}
 	w.Stats.ChargeSlot(w.Admission.Slot, nanos, 0, 0)
-	if w.Stats.Finished(c, s, nanos) {
-		w.Turn.SetNow(w.engine.Clock.Wall() / 1000) // later commands must not count from before it
-	}
+	w.Stats.Finished(c, s, nanos)
 	if !c.Spec.UsesData() {
 		return
 	}
@@ -102,7 +102,7 @@ func (w *Worker) charge(s *session.Session, nanos int64) {
 	}
 }
 
-// lockShards locks the shards that the command needs, if any.
+// lockShards locks the shards that the command needs, if any, and then fixes the command's instant.
 func (w *Worker) lockShards(c *command.Ctx, s *session.Session) error {
 	tx := w.Tx
 	invariant.Assert(!tx.Locks.Held(), "a request begins with locked shards")
@@ -111,7 +111,9 @@ func (w *Worker) lockShards(c *command.Ctx, s *session.Session) error {
 	// The source of replayed or imported commands decides when a key has expired, and not our clock.
 	tx.SeeExpired = s.Is(session.Internal) || s.Is(session.ImportSource) && w.engine.State.Any(state.Importing)
 	var stall event.Event
-	switch everywhere := c.Spec.Everywhere(c.Argv); {
+	everywhere := c.Spec.Everywhere(c.Argv)
+	isExec := s.Is(session.InMulti) && multi.IsExec(c.Spec)
+	switch {
 	case everywhere && c.Spec.Is(command.NoData):
 		// INFO and the like have to answer during a slow command, so they do without its shards.
 		tx.Locks.Observe()
@@ -122,7 +124,7 @@ func (w *Worker) lockShards(c *command.Ctx, s *session.Session) error {
 		stall = w.Turn.LockFor(command.Write, c.Keys)
 	case everywhere:
 		stall = w.Turn.LockAll()
-	case s.Is(session.InMulti) && multi.IsExec(c.Spec):
+	case isExec:
 		stall = w.multi.Lock(c, s)
 	case len(c.Keys) > 1 && w.readsOptimistically(c, s): // the handler locks
 	case len(c.Keys) > 0:
@@ -133,6 +135,11 @@ func (w *Worker) lockShards(c *command.Ctx, s *session.Session) error {
 	w.Admission.Recheck = false
 	if stall.Exists() {
 		return command.WaitForStall(stall)
+	}
+	if everywhere || isExec {
+		w.Turn.ReadClock()
+	} else {
+		w.Turn.CatchUp()
 	}
 	w.Messages.Locked(s)
 	if !recheck {

@@ -131,7 +131,7 @@ func (w *Worker) rejoin() {
 	w.Turn.Attach()
 	w.output.Attach()
 	s.Attach()
-	s.Active = w.engine.Clock.Wall() / 1000
+	s.Active = w.Turn.Now
 	s.Set(session.Yielded, true) // its further requests come after those of the other clients
 }
 

@@ -35,6 +35,9 @@ func (e *Engine) Tick(l *netio.Loop, ready []*netio.Conn) {
 	requests := 0
 	w.beginTick(l, ready)
 	for len(w.tick.unparsed) > 0 && !w.output.Full() {
+		if requests > 0 {
+			w.Turn.Refresh(e.Clock.Mono()) // many quick commands take long too
+		}
 		w.tick.unparsed = w.window.Fill(w.tick.unparsed, int(w.settings.MaxBulk))
 		requests += len(w.window.Requests)
 		w.runWindow()
@@ -126,5 +129,5 @@ func (w *Worker) makeDurable(requests int) {
 		w.output.AwaitTick()
 		done = w.engine.Clock.Mono()
 	}
-	w.Stats.Ticked(requests, done-w.Turn.Clock.LastRead, done-executed)
+	w.Stats.Ticked(requests, done-w.Turn.Began, done-executed)
 }

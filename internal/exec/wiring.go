@@ -27,7 +27,7 @@ import (
 func newWorker(e *Engine, index int, gate *keyspace.Gate) *Worker {
 	w := &Worker{engine: e, gate: gate, Evictor: keyspace.NewEvictor()}
 	w.Tx = e.Keyspace.NewTxn(w.gate, vanishing{&w.effects, &w.Messages.Events})
-	w.Turn = turn.Turn{Worker: index, Tx: w.Tx, Command: &w.frame.Ctx, Clock: turn.Clock{Source: e.Clock}}
+	w.Turn = turn.Turn{Worker: index, Tx: w.Tx, Command: &w.frame.Ctx, Clock: e.Clock}
 	w.Tx.Cold().SetAside(w.waitAside)
 	t := &w.Turn
 	if index != session.NoWorker {

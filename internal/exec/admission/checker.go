@@ -253,5 +253,5 @@ func (c *Checker) servesPlainly(s *session.Session) bool {
 
 // Leased reports whether the server was allowed to acknowledge a write of s when the turn began.
 func (c *Checker) Leased(s *session.Session) bool {
-	return s.Conn == nil || s.Conn.Lease().Holds(c.Turn.Clock.LastRead)
+	return s.Conn == nil || s.Conn.Lease().Holds(c.Turn.Began)
 }

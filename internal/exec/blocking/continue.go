@@ -47,6 +47,7 @@ func (b *Clients) lockToWrite(keys []keyspace.Key, all bool) (obstacle event.Eve
 	case len(keys) > 0:
 		obstacle = b.Turn.LockFor(command.Write, keys)
 	}
+	b.Turn.ReadClock()
 	return obstacle
 }
 

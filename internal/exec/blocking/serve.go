@@ -45,7 +45,7 @@ func (b *Clients) Serve() {
 func (b *Clients) serveReady() {
 	tx := b.Turn.Tx
 	db, dirty := tx.DB(), tx.Dirty
-	tx.SetNow(b.Turn.Clock.Millis()) // the command that made them ready may have been slow
+	b.Turn.Refresh(b.Turn.Clock.Mono()) // the command that made them ready may have been slow
 	for k, ok := tx.Waits().NextReady(); ok; k, ok = tx.Waits().NextReady() {
 		b.serveKey(k)
 	}
@@ -126,7 +126,7 @@ func (b *Clients) runAgain(w *saved, handler command.Handler) {
 	tx.NoTouch, tx.SeeExpired = w.flags&session.NoTouch != 0, false
 	c := b.load(w)
 	c.W.Buf = b.spareReply
-	began := b.Turn.Clock.Source.Mono()
+	began := b.Turn.Clock.Mono()
 	if b.Runner.Effects.InGroup() {
 		b.Messages.BeforeEffects()
 	}
@@ -135,7 +135,7 @@ func (b *Clients) runAgain(w *saved, handler command.Handler) {
 	withheld := b.Messages.Tracker.TakeWithheld()
 	switch next := c.Outcome.Wait; {
 	case next == nil:
-		nanos := b.Turn.Clock.Source.Mono() - began
+		nanos := b.Turn.Clock.Mono() - began
 		b.Runner.Stats.Took(c, s, nanos)
 		w.chargeSlot(b.Runner.Stats, nanos, c.W.Buf)
 		b.Runner.Effects.Commit(c, s)

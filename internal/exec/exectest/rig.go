@@ -129,7 +129,7 @@ func (r *Rig) buildParts() {
 	r.feed, _ = f.Tail()
 	r.t.Cleanup(r.feed.Close)
 	r.Frame = r.NewFrame(&r.Output.W, 0)
-	r.Turn = turn.Turn{Tx: r.Tx, Command: &r.Frame.Ctx, Clock: turn.Clock{Source: r.Clock}}
+	r.Turn = turn.Turn{Tx: r.Tx, Command: &r.Frame.Ctx, Clock: r.Clock}
 	r.Guard = limits.Guard{Turn: t, Sessions: &r.Sessions, Config: r.Config,
 		Logf: func(_ logs.Level, format string, args ...any) { r.t.Logf(format, args...) }}
 	r.Access = access.Checker{Turn: t, Users: r.Sessions.Users, Config: r.Config}

@@ -45,7 +45,7 @@ const httpWarningEvery = 60e6
 // could otherwise make a browser on a trusted machine send commands.
 func (g *Guard) RefuseHTTP(s *session.Session) {
 	warned := &g.Sessions.LastHTTPWarning
-	now, last := g.Turn.Clock.Source.Wall(), warned.Load()
+	now, last := g.Turn.Clock.Wall(), warned.Load()
 	if (now-last > httpWarningEvery || now < last) && warned.CompareAndSwap(last, now) {
 		g.Logf(logs.Warning,
 			"Possible SECURITY ATTACK detected. It looks like somebody is sending POST or Host: commands to Valkey. "+

@@ -56,7 +56,7 @@ func (r *Reader) EndSlice(s *session.Session) error {
 func (r *Reader) leaveLoop() bool {
 	t := r.Turn
 	t.EndSection()
-	isLong := t.MayPreempt() && t.Clock.Source.Mono()-t.Since >= int64(short)
+	isLong := t.MayPreempt() && t.Clock.Mono()-t.Since >= int64(short)
 	if t.Detached || isLong && r.MayDetach() {
 		t.StepAside(shardlock.InSlices)
 		return true
@@ -70,7 +70,7 @@ func (r *Reader) pause(globalWaits bool) {
 	if globalWaits {
 		thread.Nap(globalShare)
 	}
-	clock := r.Turn.Clock.Source
+	clock := r.Turn.Clock
 	if r.hasPlace && clock.Mono()-r.since < int64(timeSlice) {
 		return
 	}

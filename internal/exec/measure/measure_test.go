@@ -95,8 +95,8 @@ func TestCommandLogsStartAtTheirThresholds(t *testing.T) {
 func TestLongCommandMakesItsKeyHot(t *testing.T) {
 	r := exectest.New(t)
 	s := r.Connect()
-	exectest.Equal(t, "1 µs is long", r.Stats.Finished(r.Load(s, "get cold"), s, 1e3), false)
-	exectest.Equal(t, "1 ms is long", r.Stats.Finished(r.Load(s, "get hot"), s, 1e6), true)
+	r.Stats.Finished(r.Load(s, "get cold"), s, 1e3)
+	r.Stats.Finished(r.Load(s, "get hot"), s, 1e6)
 	tops, _ := r.Measured.HotKeys(true)
 	exectest.Equal(t, "hot keys", len(tops), 1)
 	r.Measured.ForgetHotKeys()

@@ -89,13 +89,11 @@ func (r *Recorder) Since(began int64) int64 {
 	return r.server.Clock.Mono() - began
 }
 
-// Finished is Took for a command that a client sent. It reports whether the command took
-// so long that the frozen time is out of date.
-func (r *Recorder) Finished(c *command.Ctx, s *session.Session, nanos int64) (long bool) {
+// Finished is Took for a command that a client sent.
+func (r *Recorder) Finished(c *command.Ctx, s *session.Session, nanos int64) {
 	r.Took(c, s, nanos)
 	r.chargeSession(c, hotkeys.CPU, nanos)
 	if nanos >= longCall {
 		r.chargeKeys(c, s, nanos)
 	}
-	return nanos >= longCall
 }

@@ -37,7 +37,7 @@ func (p *Parts) Init(out *reply.Output, all *session.Registry) {
 		p.Mailbox.box = all.Hub.Box(t.Worker)
 	}
 	p.Events = Events{turn: t, hub: all.Hub, publisher: p.Publisher, inGroup: all.Config.InGroup()}
-	p.Monitor = Monitor{hub: all.Hub, publisher: p.Publisher, clock: t.Clock.Source}
+	p.Monitor = Monitor{hub: all.Hub, publisher: p.Publisher, clock: t.Clock}
 	p.Tracker = Tracker{turn: t, table: all.Tracking, config: all.Config, publisher: p.Publisher, mailbox: &p.Mailbox}
 }
 

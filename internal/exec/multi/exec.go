@@ -131,9 +131,9 @@ func (x *Executor) exec(c *command.Ctx, s *session.Session) error {
 }
 
 func (x *Executor) runAll(s *session.Session, commands []session.Queued) {
-	outer, c, source := x.Turn.Command, &x.Frame.Ctx, x.Turn.Clock.Source
+	outer, c, source := x.Turn.Command, &x.Frame.Ctx, x.Turn.Clock
 	c.Batch.Begin()
-	x.Turn.Command, x.Turn.Instant = c, 0
+	x.Turn.Command = c
 	x.Runner.Effects.BeginTransaction()
 	c.W.Array(len(commands))
 	began := source.Mono()

@@ -87,7 +87,6 @@ func (h *Host) Announce(c *command.Ctx, s *session.Session) {
 func (h *Host) Begin(c *command.Ctx, s *session.Session) *Script {
 	if !c.Nested() {
 		h.Frame.Ctx.Batch.Begin()
-		h.Turn.Instant = 0
 	}
 	h.script = Script{host: h, session: s, outer: c, outerDB: s.DB}
 	out := h.Frame.Ctx.W
@@ -115,7 +114,7 @@ func (sc *Script) Call(argv [][]byte) (answer []byte, err error) {
 	h := sc.host
 	defer sc.resume(h.Turn.EndSection())
 	if sc.busy {
-		h.Turn.Instant = 0 // a slow script may be waiting for the clock
+		h.Turn.UnfreezeMicros() // a slow script may be waiting for the clock
 	}
 	if sc.Killed() || h.State.ScriptsMustEnd() {
 		return nil, errKilled
@@ -192,9 +191,9 @@ func (sc *Script) run(spec *command.Spec, argv [][]byte) {
 		return
 	}
 	if recorder.MayBeSlow(spec, len(argv)) {
-		began := h.Turn.Clock.Source.Mono()
+		began := h.Turn.Clock.Mono()
 		h.Runner.Run(h.Frame)
-		recorder.Took(c, s, h.Turn.Clock.Source.Mono()-began)
+		recorder.Took(c, s, h.Turn.Clock.Mono()-began)
 	} else {
 		h.Runner.Run(h.Frame)
 	}

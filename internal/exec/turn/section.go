@@ -57,7 +57,7 @@ func (t *Turn) EndSection() (inSection bool) {
 		return since != 0
 	}
 	t.Tx.Locks.Resume()
-	t.Since = t.Clock.Source.Mono()
+	t.Since = t.Clock.Mono()
 	return true
 }
 

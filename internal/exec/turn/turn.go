@@ -21,40 +21,62 @@ type Turn struct {
 	Worker  int              // its index, or session.NoWorker
 	Loop    *netio.Loop      // nil for a worker without a loop
 	Tx      *keyspace.Txn    // the worker's way to the keys
-	Now     int64            // when the turn began, in Unix milliseconds
+	Now     int64            // the time of the running command, or else of the turn, in Unix milliseconds
 	Ticking bool             // the turn is a tick
 	Session *session.Session // whose requests the tick is running; nil between sessions
 	Command *command.Ctx     // the running request, or the running command of its transaction
-	Clock   Clock
-	Instant int64 // see Micros; a transaction or script starts by clearing it
+	Clock   clock.Clock
+	Began   int64 // when the turn began, in monotonic nanoseconds
 	// Next is the changes of the server's state that follow the beginning of the turn. Taking them so early means that
 	// they precede every test of that state, at no cost to a command that does not wait.
 	Next state.Events
 	Preemption
 
+	micros   int64 // the result of Micros in a transaction or script, or 0 if the clock has to be read
 	deferred []func()
 }
 
-// Begin starts a turn on loop l and freezes the time.
+// Begin starts a turn on loop l.
 func (t *Turn) Begin(l *netio.Loop) {
 	t.Loop = l
-	t.SetNow(t.Clock.Millis())
+	t.Began = t.Clock.Mono()
+	t.micros = 0
+	t.Now = t.Tx.Keyspace().Time.Millis(t.Began)
+	t.Tx.SetNow(t.Now)
 }
 
-// SetNow moves the frozen time to now, in Unix milliseconds.
-func (t *Turn) SetNow(now int64) {
-	t.Now = now
-	t.Tx.SetNow(now)
+// CatchUp fixes the instant of a command that has locked its shards; see keyspace.Time.
+func (t *Turn) CatchUp() {
+	t.Tx.CatchUp()
+	t.Now = t.Tx.Now()
 }
 
-// Micros returns the wall clock for a command, in Unix microseconds. Within a transaction
-// or script it stands still once a command has asked.
-func (t *Turn) Micros(c *command.Ctx) int64 {
-	if !c.Nested() || t.Instant == 0 {
-		t.Instant = t.Clock.Source.Wall()
+// Refresh is CatchUp after work that may have taken long. mono is the monotonic clock, in nanoseconds.
+func (t *Turn) Refresh(mono int64) {
+	t.Tx.Keyspace().Time.Millis(mono)
+	t.CatchUp()
+}
+
+// ReadClock is CatchUp for a transaction or script, which may ask for its instant in microseconds, and for a command
+// that has waited for all shards.
+func (t *Turn) ReadClock() {
+	t.micros = t.Tx.Keyspace().Time.Read()
+	if now := t.micros / 1000; now != t.Tx.Now() {
+		t.Tx.SetNow(now)
 	}
-	return t.Instant
+	t.Now = t.Tx.Now()
 }
+
+// Micros returns the reply of TIME, in Unix microseconds. Within a transaction or script it stands still.
+func (t *Turn) Micros(c *command.Ctx) int64 {
+	if !c.Nested() || t.micros == 0 {
+		t.micros = t.Tx.Keyspace().Time.Read()
+	}
+	return t.micros
+}
+
+// UnfreezeMicros makes the next call of Micros read the clock. The time of the keys stays as it is.
+func (t *Turn) UnfreezeMicros() { t.micros = 0 }
 
 // Owns reports whether the worker may use the connection of s: it belongs to the worker's loop, is not
 // moving to another, and the worker has not left that loop.
@@ -116,26 +138,4 @@ func (t *Turn) View() session.View {
 		v.Worker = session.NoWorker
 	}
 	return v
-}
-
-// Clock derives the wall clock from the monotonic clock, which is cheaper to read.
-type Clock struct {
-	Source   clock.Clock
-	LastRead int64 // the monotonic clock at the last call of Millis, in nanoseconds
-
-	syncedWall int64 // microseconds
-	syncedMono int64 // nanoseconds
-}
-
-// syncEvery is how often the real wall clock is read, in nanoseconds.
-const syncEvery = 20e6
-
-// Millis returns the wall clock in Unix milliseconds.
-func (c *Clock) Millis() int64 {
-	now := c.Source.Mono()
-	c.LastRead = now
-	if now-c.syncedMono >= syncEvery || now < c.syncedMono || c.syncedWall == 0 {
-		c.syncedMono, c.syncedWall = now, c.Source.Wall()
-	}
-	return (c.syncedWall + (now-c.syncedMono)/1000) / 1000
 }

@@ -4,32 +4,12 @@ import (
 	"testing"
 	"time"
 
-	"sigrun/internal/base/clock"
 	"sigrun/internal/command"
 	"sigrun/internal/exec/exectest"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/turn"
 	"sigrun/internal/net/netio"
 )
-
-// shifted is a clock whose wall time was set.
-type shifted struct {
-	*clock.Manual
-	micros int64
-}
-
-func (c *shifted) Wall() int64 { return c.Manual.Wall() + c.micros }
-
-func TestClockSoonFollowsTheWallClock(t *testing.T) {
-	source := &shifted{Manual: clock.NewManual(1e6)}
-	c := turn.Clock{Source: source}
-	exectest.Equal(t, "at first", c.Millis(), 1000)
-	source.micros = 5e6
-	source.Advance(19 * time.Millisecond)
-	exectest.Equal(t, "before the next look", c.Millis(), 1019)
-	source.Advance(time.Millisecond)
-	exectest.Equal(t, "after it", c.Millis(), 6020)
-}
 
 func TestTimeStandsStill(t *testing.T) {
 	r := exectest.New(t)

@@ -108,7 +108,7 @@ func (b *background) freeSlice() (more bool) {
 
 // maintain does a slice of work on ix and reports whether more is waiting.
 func (b *background) maintain(t *keyspace.Txn, ix *Index) (more bool) {
-	t.SetNow(clock.Millis(b.service.Clock))
+	t.SetNow(t.Keyspace().Time.Read() / 1000)
 	t.Select(ix.db)
 	deadline := clock.Real.Mono() + int64(maxGateTime)
 	for more = true; more; {

@@ -139,6 +139,9 @@ func (r *reader) open(p precaution, resumed bool) {
 		if err := r.content.Health.Err(); err != nil {
 			r.interrupt(err)
 		}
+		if !r.atomic {
+			r.ctx.Tx.CatchUp() // the snapshot lacks the keys that other loops have found expired by now
+		}
 		stale := r.snapshot.FirstStale(r.ctx.Now())
 		if !stale.Exists() || r.merges {
 			break

@@ -130,7 +130,7 @@ func (w *worker) batch(t task) tally {
 func (w *worker) step(t task) tally {
 	w.gate.Lock()
 	defer w.gate.Unlock()
-	w.tx.SetNow(clock.Millis(w.opt.Clock))
+	w.tx.SetNow(w.opt.Keyspace.Time.Read() / 1000)
 	if t != expandAll {
 		return w.compressBatch(w.tx, t, w.tx.Locks.Outside)
 	}

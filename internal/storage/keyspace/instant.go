@@ -2,6 +2,8 @@ package keyspace
 
 import (
 	"iter"
+	"math"
+	"sync"
 
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/ds/tagindex"
@@ -19,7 +21,7 @@ type Instant struct {
 	t        *Txn
 	tables   []*table // by shard
 	hidden   *hashslot.SlotSet
-	horizon  int64 // see Expiry.Horizon
+	horizon  func() int64 // see Expiry.Horizon; always returns the same time
 	listener Listener
 	atomic   bool   // t has locked all shards, so nothing can change
 	locked   *shard // or nil
@@ -38,7 +40,8 @@ type Listener interface {
 // NewInstant returns the present instant of t's database, which the caller must end. The owner of t
 // holds its gate, and has locked all shards or none. Until End, it locks shards only through the Instant.
 func (t *Txn) NewInstant(l Listener) *Instant {
-	in := &Instant{t: t, hidden: t.ks.hidden, horizon: t.Expiry().Horizon(), listener: l, atomic: t.Locks.All()}
+	in := &Instant{t: t, hidden: t.ks.hidden, listener: l, atomic: t.Locks.All()}
+	in.horizon = t.horizonAtFirstUse()
 	in.tables = make([]*table, len(t.ks.shards))
 	for i, sh := range t.ks.shards {
 		if fresh := t.db >= len(sh.tables); fresh {
@@ -50,7 +53,18 @@ func (t *Txn) NewInstant(l Listener) *Instant {
 	if !in.atomic {
 		t.ks.instants.Add(in)
 	}
+	in.horizon()
 	return in
+}
+
+// horizonAtFirstUse is CatchUp for an Instant. The time must be taken after the announcements have begun, or a key
+// could expire unannounced in between. A writer may need the time even before the query does.
+func (t *Txn) horizonAtFirstUse() func() int64 {
+	own := t.Expiry().Horizon()
+	if t.Locks.All() || own == math.MinInt64 {
+		return func() int64 { return own }
+	}
+	return sync.OnceValue(func() int64 { return max(own, t.ks.Time.millis.Load()) })
 }
 
 // End unlocks the shard and ends the announcements. It needs no gate.
@@ -89,7 +103,7 @@ func (in *Instant) Lookup(key string) (o value.Object, ok bool) {
 }
 
 func (in *Instant) shows(o value.Object) bool {
-	expired := o.Rec.HasExpiry() && o.Rec.Expiry() < in.horizon
+	expired := o.Rec.HasExpiry() && o.Rec.Expiry() < in.horizon()
 	hidden := in.hidden != nil && in.hidden.Has(hashslot.Slot(o.Rec.Key()))
 	return !expired && !hidden
 }

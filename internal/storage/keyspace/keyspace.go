@@ -75,13 +75,15 @@ type Options struct {
 type Keyspace struct {
 	shardlock.Gates
 
+	// Time is the source of the time for all transactions.
+	Time *Time
+
 	space     *offheap.Space
 	shards    []*shard
 	shardBits uint
 	databases int
 	slots     slots
 	dbs       int // slots for which all shards have tables; changes with all shards locked
-	clock     clock.Clock
 	policy    eviction.Settings
 	populated [scopes]tableSet
 	cutting   atomic.Bool
@@ -134,7 +136,8 @@ func New(o Options) (*Keyspace, error) {
 	if err := dict.HoldSeed(o.HashSeed); err != nil {
 		return nil, errors.Join(err, space.Close())
 	}
-	ks := &Keyspace{space: space, databases: o.Databases, dbs: min(o.Databases, nearDatabases), clock: o.Clock}
+	ks := &Keyspace{space: space, databases: o.Databases, dbs: min(o.Databases, nearDatabases)}
+	ks.Time = &Time{source: o.Clock}
 	ks.slots.count.Store(int32(ks.dbs))
 	ks.shardBits = uint(bits.Len(uint(min(o.Shards, MaxShards) - 1)))
 	ks.slotted = o.Slotted

@@ -41,5 +41,6 @@ func (r *ReadSet) Read(t *Txn, keys []Key, read func(Key) bool) (atOneInstant bo
 			return false
 		}
 	}
-	return true
+	// A worker with a later time may have deleted a key that had not expired for t, just before t read that key.
+	return t.ks.Time.millis.Load() <= t.now
 }

@@ -92,7 +92,7 @@ type Txn struct {
 	observer Observer
 	db       int      // slot of the selected database
 	staged   []*table // by shard, if that is stagedSlot
-	now      int64    // Unix milliseconds, frozen by the owner
+	now      int64    // Unix milliseconds; see Time
 	vanishes bool     // t is deleting an expired or evicted key
 	access   eviction.Clock
 	waits    waitlist.View
@@ -112,7 +112,7 @@ func (ks *Keyspace) NewTxn(gate *Gate, observer Observer) *Txn {
 	t.Usage.ks, t.Usage.batch.Total = ks, &ks.used
 	t.cold.tier = ks.Tier
 	t.waits = ks.waiters.NewView(&t.Locks, t.className)
-	t.SetNow(ks.clock.Wall() / 1000)
+	t.SetNow(ks.Time.Read() / 1000)
 	return t
 }
 
@@ -122,15 +122,6 @@ func (t *Txn) Keyspace() *Keyspace { return t.ks }
 // Rand returns t's source of randomness.
 func (t *Txn) Rand() *rng.Source { return t.random }
 
-// SetNow freezes t's time at ms Unix milliseconds until the next call.
-func (t *Txn) SetNow(ms int64) {
-	t.now = ms
-	t.access.Set(ms, &t.ks.policy)
-}
-
-// Now is the frozen time in Unix milliseconds.
-func (t *Txn) Now() int64 { return t.now }
-
 // Lock locks the shards of all keys. The owner holds its gate.
 func (t *Txn) Lock(keys []Key) { t.Locks.Lock(keys) }
 
@@ -138,12 +129,18 @@ func (t *Txn) Lock(keys []Key) { t.Locks.Lock(keys) }
 // so anything read earlier in the batch may be out of date.
 func (t *Txn) LockAll() { t.Locks.LockAll() }
 
-// Relock adds the shards of more keys. To keep the order of locking, it unlocks t first.
-func (t *Txn) Relock(more []Key) { t.Locks.Relock(t.Unlock, more, true) }
+// Relock adds the shards of more keys. To keep the order of locking, it unlocks t first. Other commands may run
+// meanwhile, so t's time may move on.
+func (t *Txn) Relock(more []Key) {
+	t.Locks.Relock(t.Unlock, more, true)
+	t.CatchUp()
+}
 
 // RelockUnlessStalled is Relock without a wait for a slow command. If it returns a stall, t holds no shard.
 func (t *Txn) RelockUnlessStalled(more []Key) event.Event {
-	return t.Locks.Relock(t.Unlock, more, false)
+	stall := t.Locks.Relock(t.Unlock, more, false)
+	t.CatchUp()
+	return stall
 }
 
 // Unlock unlocks the shards that t has locked.

@@ -181,7 +181,7 @@ func (k *Walker) step(w *Walk, gate *keyspace.Gate, t *keyspace.Txn) {
 		k.Published.Fire()
 		return
 	}
-	t.SetNow(clock.Millis(k.Clock))
+	t.SetNow(k.Keyspace.Time.Read() / 1000)
 	stalled := w.scan.copyKeys(t)
 	gate.Unlock()
 

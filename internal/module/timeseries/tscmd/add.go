@@ -2,6 +2,7 @@ package tscmd
 
 import (
 	"cmp"
+	"errors"
 	"math"
 
 	"sigrun/internal/base/num"
@@ -65,8 +66,11 @@ func (in instance) add(c *command.Ctx, m *keyspace.Mutable, s keyedSeries, a *ad
 	return nil
 }
 
+// errRelocked makes a handler start over: other commands have run, so the present time may have changed.
+var errRelocked = errors.New("the shards were locked again")
+
 // openOrCreate opens the command's key into m, and locks the shards that a sample at time t needs. If the key is
-// missing, it creates the series from the arguments c.Argv[options:], and returns true.
+// missing, it creates the series from the arguments c.Argv[options:], and returns true. It may return errRelocked.
 func (in instance) openOrCreate(c *command.Ctx, m *keyspace.Mutable, t int64, options int) (keyedSeries, bool, error) {
 	k := c.Keys[0]
 	s, err := mutate(c, m, k)
@@ -80,7 +84,7 @@ func (in instance) openOrCreate(c *command.Ctx, m *keyspace.Mutable, t int64, op
 		again, err = lockPolicy(c, k.B, policy)
 	}
 	if again && err == nil {
-		return in.openOrCreate(c, m, t, options)
+		return s, false, errRelocked
 	}
 	if err != nil {
 		return s, false, err
@@ -110,6 +114,9 @@ func (in instance) runAdd(c *command.Ctx) error {
 	}
 	var m keyspace.Mutable
 	s, created, err := in.openOrCreate(c, &m, a.Time, firstOption)
+	if err == errRelocked {
+		return in.runAdd(c)
+	}
 	if err == errWrongType {
 		return errNotSeries
 	}
@@ -226,6 +233,9 @@ func (in instance) runIncrBy(c *command.Ctx) error {
 
 	var m keyspace.Mutable
 	s, _, err := in.openOrCreate(c, &m, t, firstOption)
+	if err == errRelocked {
+		return in.runIncrBy(c)
+	}
 	if err != nil {
 		return err
 	}

@@ -165,7 +165,7 @@ func (w *world) query() []string {
 func (w *world) misread(queries int, change func()) (query []string) {
 	for range queries {
 		w.refill()
-		w.reader.SetNow(w.writer.Now() + 4) // each loop has its own clock, so a writer's may lag
+		w.reader.SetNow(w.writer.Now() + 4) // a writer may have begun before the query
 		query = w.query()
 		w.reader.Ctx.Settings.EndSlice = nil
 		tscmd.SetSliceSteps(w.t, 1<<30)

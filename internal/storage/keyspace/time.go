@@ -1,0 +1,63 @@
+package keyspace
+
+import (
+	"sync/atomic"
+
+	"sigrun/internal/base/clock"
+)
+
+// Time is the one time of all workers of a keyspace: the latest reading of the wall clock that any of them has made.
+// It is safe for concurrent use.
+//
+// A command, transaction or script happens at one instant, and the instants of the commands on a key never decrease.
+// Reading the wall clock after locking would achieve that, but would add a tenth to the cost of a GET. Instead, every
+// reading is published here before it is used, and a command takes the published time once it has its locks
+// (Txn.CatchUp). A loop refreshes the time after reading its sockets, so the instant lies between request and reply.
+//
+// The time goes back only when the system's clock is set back. To stand still instead would keep all keys from
+// expiring, for as long as the clock had been ahead.
+type Time struct {
+	source   clock.Clock
+	millis   atomic.Int64 // Unix milliseconds
+	outdated atomic.Int64 // the monotonic time in nanoseconds at which the next millisecond may have begun
+	_        [32]byte     // every command reads this cache line, so no other data may share it
+}
+
+// Read reads the wall clock and publishes the reading. It returns Unix microseconds.
+func (tm *Time) Read() (micros int64) {
+	for {
+		// Loading first ensures that a delayed goroutine never replaces a later reading with its own.
+		published := tm.millis.Load()
+		micros = tm.source.Wall()
+		if micros/1000 == published || tm.millis.CompareAndSwap(published, micros/1000) {
+			return micros
+		}
+	}
+}
+
+// Millis returns the present time in Unix milliseconds, and publishes it. mono is a fresh reading of the monotonic
+// clock in nanoseconds, which saves reading the wall clock more than about once in a millisecond.
+func (tm *Time) Millis(mono int64) int64 {
+	if mono >= tm.outdated.Load() {
+		microsLeft := 999 - tm.Read()%1000
+		tm.outdated.Store(mono + microsLeft*1000)
+	}
+	return tm.millis.Load()
+}
+
+// Now returns t's time in Unix milliseconds. Only SetNow and CatchUp change it.
+func (t *Txn) Now() int64 { return t.now }
+
+// SetNow sets t's time, in Unix milliseconds. If t may delete expired keys, ms has to come from the keyspace's Time.
+func (t *Txn) SetNow(ms int64) {
+	t.now = ms
+	t.access.Set(ms, &t.ks.policy)
+}
+
+// CatchUp moves t's time forward to the latest time that any worker has used. A command calls it when it has its locks
+// or its snapshot, and before it looks at a key.
+func (t *Txn) CatchUp() {
+	if latest := t.ks.Time.millis.Load(); latest > t.now {
+		t.SetNow(latest)
+	}
+}
