@@ -269,8 +269,9 @@ func (s *Spec) NeedsValues(argv [][]byte) bool {
 }
 
 // NeedsAllWhenNested reports whether a transaction or a script has to lock all shards for the command line argv.
+// No shard protects the subscriptions, which must not change between the count of PUBLISH and the delivery.
 func (s *Spec) NeedsAllWhenNested(argv [][]byte) bool {
-	return s.Everywhere(argv) || s.Any(UndeclaredKeys|IndexedKeys|VisitsLoops)
+	return s.Everywhere(argv) || s.Any(UndeclaredKeys|IndexedKeys|VisitsLoops|PubSub)
 }
 
 // RunsScript reports whether s is EVAL, FCALL or one of their variants.

@@ -161,15 +161,23 @@ func (c *caller) Hub() *pubsub.Hub { return c.worker.engine.Sessions.Hub }
 
 func (c *caller) Subscriptions(k pubsub.Kind) int { return c.frame.Session.Push.Subscriptions(k) }
 
-func (c *caller) Subscribe(k pubsub.Kind, name []byte) { c.frame.Session.Subscribe(k, name) }
+// beforeSubscriptionChange lets the earlier messages of a transaction reach those who were listening at their time.
+func (c *caller) beforeSubscriptionChange() { c.worker.Messages.SendEarly(&c.worker.effects) }
+
+func (c *caller) Subscribe(k pubsub.Kind, name []byte) {
+	c.beforeSubscriptionChange()
+	c.frame.Session.Subscribe(k, name)
+}
 
 func (c *caller) Unsubscribe(k pubsub.Kind, name []byte) {
+	c.beforeSubscriptionChange()
 	if s := c.frame.Session; s.Push.Listener != nil && s.Push.Listener.Unsubscribe(k, name) {
 		c.worker.Messages.Mailbox.Unsubscribed(s)
 	}
 }
 
 func (c *caller) UnsubscribeOldest(k pubsub.Kind) (name []byte) {
+	c.beforeSubscriptionChange()
 	s := c.frame.Session
 	if s.Push.Listener == nil {
 		return nil

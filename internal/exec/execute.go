@@ -40,9 +40,7 @@ func (w *Worker) execute() error {
 		prepareRetry(c, s.Wait)
 	}
 	takesTurns := w.Tx.Locks.All()
-	if w.effects.InGroup() {
-		w.Messages.BeforeEffects()
-	}
+	w.Messages.BeforeEffects(&w.effects)
 	w.runner.Run(&w.frame)
 	c.Resumed = nil
 	// Committing before the shards are unlocked keeps the feed in the order in which the commands ran (I1).

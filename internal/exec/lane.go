@@ -152,6 +152,7 @@ func (l *lane) runWindow(commands []batch.Command) (done int, err error) {
 			keys = l.findKeys(c)
 		}
 		locked := l.lock(keys)
+		w.Messages.BeforeEffects(&w.effects)
 		err := l.call(c, keys)
 		l.finish(locked)
 		if err != nil {
@@ -165,6 +166,7 @@ func (l *lane) runWindow(commands []batch.Command) (done int, err error) {
 func (l *lane) runTransaction(commands []batch.Command) (done int, err error) {
 	unit := commands[:batch.UnitLen(commands)]
 	locked := l.lock(l.keysOf(unit))
+	l.w.Messages.BeforeEffects(&l.w.effects)
 	defer l.finish(locked)
 	for i := range unit {
 		if err := l.call(&unit[i], l.findKeys(&unit[i])); err != nil {
@@ -206,8 +208,9 @@ func (l *lane) lock(keys []keyspace.Key) (locked bool) {
 	return true
 }
 
-// finish serves the clients that were blocked on a unit's keys, and undoes lock, whose result it takes.
+// finish sends a unit's messages, serves the clients blocked on its keys, and undoes lock, whose result it takes.
 func (l *lane) finish(locked bool) {
+	l.w.Messages.AfterEffects(&l.w.effects)
 	l.w.Blocking.Serve()
 	if locked {
 		l.w.Tx.Unlock()

@@ -176,16 +176,13 @@ func TestDetachedScriptHasItsGateOnlyDuringItsCommands(t *testing.T) {
 	receive(t, slow, "1")
 }
 
-func TestSlowScriptHoldsBackOnlyItsOwnBroadcastInvalidations(t *testing.T) {
-	r := startSlow(t, netio.DriverAuto, 1)
-	tracker, writer, p := r.dial(), r.dial(), r.trap("smembers")
-	tracker.MustDo("HELLO", "3")
-	tracker.MustDo("CLIENT", "TRACKING", "on", "BCAST")
-	send(t, writer, "SET earlier v", evalLine("closed", "own", "'sadd',K,1", "'smembers',K"))
-	p.await()
-	receive(t, tracker, "invalidate earlier")
-	send(t, tracker, "PING")
-	receive(t, tracker, "PONG")
-	p.letGo()
-	receive(t, tracker, "invalidate own")
+func TestSlowCommandHoldsBackNoEarlierBroadcastInvalidation(t *testing.T) {
+	for _, slow := range []string{"SMEMBERS k", evalLine("closed", "k", "'smembers',K")} {
+		r := startSlow(t, netio.DriverAuto, 1)
+		tracker := r.dial()
+		tracker.MustDo("HELLO", "3")
+		tracker.MustDo("CLIENT", "TRACKING", "on", "BCAST")
+		r.start(r.trap("smembers"), "SET earlier v", slow)
+		receive(t, tracker, "invalidate earlier")
+	}
 }

@@ -127,9 +127,7 @@ func (b *Clients) runAgain(w *saved, handler command.Handler) {
 	c := b.load(w)
 	c.W.Buf = b.spareReply
 	began := b.Turn.Clock.Mono()
-	if b.Runner.Effects.InGroup() {
-		b.Messages.BeforeEffects()
-	}
+	b.Messages.BeforeEffects(b.Runner.Effects)
 	b.Messages.Tracker.Withhold()
 	b.Runner.RunHandler(b.Frame, handler)
 	withheld := b.Messages.Tracker.TakeWithheld()

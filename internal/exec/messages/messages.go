@@ -56,23 +56,22 @@ func (p *Parts) Locked(s *session.Session) {
 	}
 }
 
-// BeforeEffects precedes a command in a quorum group. Output waits for the feed as it is when a loop sends it. So the
-// command's messages must not reach another loop or shard before its effects are in the feed, and wait until
-// AfterEffects.
-func (p *Parts) BeforeEffects() { p.Publisher.Postpone() }
-
-// BeforeScript has the messages of a script wait until AfterEffects. Otherwise a receiver could read a key that the
-// script has yet to lock and write.
-func (p *Parts) BeforeScript() {
-	p.Tracker.committed.Absorb(&p.Tracker.changes)
-	p.Publisher.Postpone()
+// BeforeEffects precedes a command, transaction or script, and keeps its messages until AfterEffects. They then leave
+// together. A command that starts without shards sends each message at once, while it holds the shard in question.
+//
+// In a quorum group all messages are kept. Output waits for the feed as it is when a loop sends it, so a message must
+// not reach another loop or shard before its command's effects are in the feed.
+func (p *Parts) BeforeEffects(w *effects.Writer) {
+	if w.Turn.Tx.Locks.Held() || w.InGroup() {
+		p.Publisher.Postpone()
+	}
 }
 
-// SendEarly undoes BeforeScript, and sends the messages so far.
-func (p *Parts) SendEarly() {
-	p.Publisher.EndPostponing()
-	p.Publisher.SendPostponed()
-	p.Publisher.ForgetPostponed()
+// SendEarly sends the messages that the running transaction or script has caused so far, except in a quorum group.
+func (p *Parts) SendEarly(w *effects.Writer) {
+	if p.Publisher.Postponed() > 0 && !w.InGroup() {
+		p.Publisher.SendPostponed()
+	}
 }
 
 // AfterEffects follows the commit of a command, while its shards are still locked. In a quorum group it drops the
@@ -84,11 +83,12 @@ func (p *Parts) AfterEffects(w *effects.Writer) {
 }
 
 func (p *Parts) sendPostponed(w *effects.Writer) {
-	if !w.InGroup() || !w.Local.Changed() {
-		w.Turn.Tx.FlushJournal() // a receiver may search for what a message announces
-		p.Publisher.SendPostponed()
+	if w.InGroup() && !w.Muted && w.Local.Changed() {
+		p.Publisher.ForgetPostponed()
+		return
 	}
-	p.Publisher.ForgetPostponed()
+	w.Turn.Tx.FlushJournal() // a receiver may search for what a message announces
+	p.Publisher.SendPostponed()
 }
 
 // AfterRequest delivers the messages that follow the reply to a request. spec may be nil.
@@ -106,12 +106,9 @@ func (p *Parts) Flush() {
 	p.Mailbox.Deliver()
 }
 
-// FlushForHandOver is Flush in the middle of a command. The invalidations of the commands before a script do not wait
-// for that script.
-func (p *Parts) FlushForHandOver() {
-	p.Publisher.WithoutPostponing(p.Tracker.broadcastCommitted)
-	p.Flush()
-}
+// FlushForHandOver is Flush in the middle of a slow command, for which the invalidations of earlier commands must not
+// wait. Its own may leave too: a client that reads one of its keys again waits for the shard.
+func (p *Parts) FlushForHandOver() { p.Publisher.WithoutPostponing(p.Flush) }
 
 // EndTurn ends what BeginTurn began.
 func (p *Parts) EndTurn() { p.Publisher.Own = false }

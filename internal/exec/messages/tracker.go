@@ -31,8 +31,7 @@ type Tracker struct {
 
 	withholding bool             // the actor was blocked, and its reply has yet to reach its loop
 	withheld    [][]byte         // the invalidations that follow that reply
-	committed   tracking.Changes // of this turn, before its latest script began
-	changes     tracking.Changes // since then
+	changes     tracking.Changes // the keys to broadcast at the end of this turn
 	ids         []uint64
 	message     resp.Writer
 	evictedKey  []byte
@@ -189,13 +188,8 @@ func (t *Tracker) Flushed(*keyspace.Txn) {
 
 // Broadcast sends the changes of this turn to the clients in broadcasting mode.
 func (t *Tracker) Broadcast() {
-	t.committed.Absorb(&t.changes)
-	t.broadcastCommitted()
-}
-
-func (t *Tracker) broadcastCommitted() {
-	if !t.committed.Empty() {
-		t.committed.Tell(t.table, t.send)
+	if !t.changes.Empty() {
+		t.changes.Tell(t.table, t.send)
 	}
 }
 

@@ -18,17 +18,15 @@ func checkLocked(c *command.Ctx) error {
 	return errNotClosed
 }
 
-// maxPostponed is how many bytes of messages wait for the end of a script.
-const maxPostponed = 1 << 20
+// maxPostponed is how many bytes of messages wait for the end of a script. It is the default output limit of a
+// subscriber, which could not take more in one piece.
+const maxPostponed = 32 << 20
 
-// limitMessages sends the script's messages early if there are many. Their receivers must then be unable to read any
-// key that the script has yet to write. In a quorum group they have to wait for the feed, however many they are.
+// limitMessages keeps an endless script from filling the memory with messages.
 func (sc *Script) limitMessages() {
-	h := sc.host
-	if h.Messages.Publisher.Postponed() < maxPostponed || h.Runner.Effects.InGroup() {
-		return
+	if h := sc.host; h.Messages.Publisher.Postponed() >= maxPostponed {
+		h.Messages.SendEarly(h.Runner.Effects)
 	}
-	h.Messages.SendEarly()
 }
 
 func (h *Host) countRun() {

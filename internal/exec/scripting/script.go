@@ -73,11 +73,8 @@ const (
 )
 
 // Announce shows c, a command that is about to run a script, to MONITOR. It thus appears
-// before the commands of its script. From here on, messages wait for the script's commit.
+// before the commands of its script.
 func (h *Host) Announce(c *command.Ctx, s *session.Session) {
-	if !c.Tx.Locks.All() {
-		h.Messages.BeforeScript()
-	}
 	if h.Messages.Monitor.Active() {
 		h.Messages.Monitor.Show(c, s)
 	}

@@ -93,18 +93,16 @@ func (c *Client) Leave() {
 // Move moves c to another line, and appends to dst the messages that were waiting for c on the old one, in RESP3 if
 // proto3 is set. The caller has stopped all lines. Publishers without a line wait meanwhile.
 func (c *Client) Move(dst []byte, line int, proto3 bool) []byte {
-	c.hub.moving.Lock()
-	defer c.hub.moving.Unlock()
+	c.hub.mu.Lock()
+	defer c.hub.mu.Unlock()
 	from := c.line
 	dst = c.hub.boxes[from].depart(dst, c, proto3)
 	for k := range c.subs {
 		for sub := c.subs[k].first; sub != nil; sub = sub.next {
 			t := sub.topic
-			t.stripe.mu.Lock()
 			t.leave(from, sub)
 			c.line = line
 			t.enter(Listener{c, sub})
-			t.stripe.mu.Unlock()
 		}
 	}
 	c.line = line

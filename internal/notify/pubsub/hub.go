@@ -9,9 +9,7 @@
 //	                                 c1 c7 c9, as bytes that are encoded
 //
 // A topic is a channel, pattern or shard channel that has listeners. It keeps one list
-// of listeners per line. Topics are hashed into stripes, each with its own lock. A
-// publisher locks the channel's stripe. While holding that lock, it locks the stripe of
-// each matching pattern in turn.
+// of listeners per line. One lock, Hub.mu, guards all topics and orders all messages.
 //
 // A message is encoded once. A Box receives those bytes and borrows the line's list of
 // listeners without copying it. Subscribing appends to the list, beyond the part that
@@ -19,19 +17,18 @@
 //
 // # Invariants
 //
-//  1. A message's recipients are fixed while the stripe is locked. Clients that
+//  1. A message's recipients are fixed while the hub is locked. Clients that
 //     subscribe later, or unsubscribed earlier, do not get it.
-//  2. A topic's items are put into the boxes under its lock, so all listeners of a
-//     channel see its messages in the same order.
+//  2. Items are put into the boxes under that lock, so all listeners see all messages in
+//     the same order. The messages of one command, transaction or script are sent under
+//     one hold of the lock (postpone.go), so no other message comes between them.
 //  3. A line takes the items of its own command when that command ends. It takes other
 //     lines' items before it executes any request that was sent after the publisher got
 //     its reply.
-//  4. Nothing is published while a Client moves to another line. Whoever moves it stops
-//     the lines, and Hub.moving stops the publishers that have no line.
+//  4. Nothing is published while a Client moves to another line.
 package pubsub
 
 import (
-	"hash/maphash"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -49,37 +46,23 @@ const (
 	kinds
 )
 
-// stripes is how many locks the topics of a kind share. A power of two.
-const stripes = 64
-
 // Hub holds all topics and boxes of a server. It is safe for concurrent use.
 type Hub struct {
-	dirs     [kinds]directory
-	patterns patterns
-	boxes    []Box
-	clients  atomic.Int64
-	seed     maphash.Seed
-	moving   sync.RWMutex // see invariant 4; taken before any other lock
+	boxes   []Box
+	clients atomic.Int64
+	counts  [kinds]atomic.Int64 // the sizes of topics, which commands read without the lock
+
+	_        [64]byte   // keeps the lock off the cache line of counts
+	mu       sync.Mutex // taken before the lock of a box
+	topics   [kinds]map[string]*topic
+	patterns []*topic // oldest first; up to half of them have lost their listeners
 }
 
-// directory is the topics of one kind.
-type directory struct {
-	stripes [stripes]stripe
-	count   atomic.Int64 // of topics
-}
-
-type stripe struct {
-	mu     sync.Mutex
-	topics map[string]*topic
-	_      [48]byte // the next lock is on another cache line
-}
-
-// topic is guarded by its stripe.
+// topic is guarded by Hub.mu.
 type topic struct {
-	name   []byte
-	stripe *stripe
-	lists  []list // of the lines that have listeners, in no order
-	count  int    // listeners in all
+	name  []byte
+	lists []list // of the lines that have listeners, in no order
+	count int    // listeners in all
 }
 
 // list is a topic's listeners on one line.
@@ -95,28 +78,17 @@ type Listener struct {
 	sub    *subscription
 }
 
-// patterns lists the topics of kind Pattern. Publishers read it without a lock.
-type patterns struct {
-	mu   sync.Mutex
-	all  atomic.Pointer[[]*topic]
-	gone map[*topic]bool // those of all that nobody listens to any more
-}
-
 // New returns an empty hub for the given number of lines. wake is called when a line
 // that may be asleep should check its box. It runs on any goroutine with locks held, so
 // it must not block.
 func New(lines int, wake func(line int)) *Hub {
-	h := &Hub{boxes: make([]Box, lines), seed: maphash.MakeSeed()}
-	for k := range h.dirs {
-		for i := range h.dirs[k].stripes {
-			h.dirs[k].stripes[i].topics = map[string]*topic{}
-		}
+	h := &Hub{boxes: make([]Box, lines)}
+	for k := range h.topics {
+		h.topics[k] = map[string]*topic{}
 	}
 	for i := range h.boxes {
 		h.boxes[i].wake = func() { wake(i) }
 	}
-	h.patterns.all.Store(&[]*topic{})
-	h.patterns.gone = map[*topic]bool{}
 	return h
 }
 
@@ -124,22 +96,21 @@ func New(lines int, wake func(line int)) *Hub {
 func (h *Hub) Box(line int) *Box { return &h.boxes[line] }
 
 // Topics is how many topics of a kind have listeners.
-func (h *Hub) Topics(k Kind) int { return int(h.dirs[k].count.Load()) }
+func (h *Hub) Topics(k Kind) int { return int(h.counts[k].Load()) }
 
 // Clients returns the number of clients with a subscription other than MONITOR.
 func (h *Hub) Clients() int { return int(h.clients.Load()) }
 
 // NoSubscribers reports whether there are no channel or pattern subscriptions.
 func (h *Hub) NoSubscribers() bool {
-	return h.dirs[Channel].count.Load() == 0 && h.dirs[Pattern].count.Load() == 0
+	return h.counts[Channel].Load() == 0 && h.counts[Pattern].Load() == 0
 }
 
 // Listeners is how many clients listen to a topic.
 func (h *Hub) Listeners(k Kind, name []byte) int {
-	s := h.stripe(k, name)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if t := s.topics[string(name)]; t != nil {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if t := h.topics[k][string(name)]; t != nil {
 		return t.count
 	}
 	return 0
@@ -149,35 +120,27 @@ func (h *Hub) Listeners(k Kind, name []byte) int {
 // changed.
 func (h *Hub) Each(k Kind, f func(name []byte)) {
 	var names [][]byte
-	for i := range h.dirs[k].stripes {
-		s := &h.dirs[k].stripes[i]
-		s.mu.Lock()
-		for _, t := range s.topics {
-			names = append(names, t.name)
-		}
-		s.mu.Unlock()
+	h.mu.Lock()
+	for _, t := range h.topics[k] {
+		names = append(names, t.name)
 	}
+	h.mu.Unlock()
 	for _, name := range names {
 		f(name)
 	}
 }
 
-func (h *Hub) stripe(k Kind, name []byte) *stripe {
-	return &h.dirs[k].stripes[maphash.Bytes(h.seed, name)%stripes]
-}
-
 // join puts c into the list of a topic.
 func (h *Hub) join(k Kind, name []byte, c *Client) *subscription {
-	s := h.stripe(k, name)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	t := s.topics[string(name)]
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	t := h.topics[k][string(name)]
 	if t == nil {
-		t = &topic{name: slices.Clone(name), stripe: s}
-		s.topics[string(name)] = t
-		h.dirs[k].count.Add(1)
+		t = &topic{name: slices.Clone(name)}
+		h.topics[k][string(name)] = t
+		h.counts[k].Add(1)
 		if k == Pattern {
-			h.patterns.add(t)
+			h.patterns = append(h.patterns, t)
 		}
 	}
 	sub := &subscription{topic: t}
@@ -188,16 +151,17 @@ func (h *Hub) join(k Kind, name []byte, c *Client) *subscription {
 // quit takes c out of the list of a topic, which goes with its last listener.
 func (h *Hub) quit(k Kind, c *Client, sub *subscription) {
 	t := sub.topic
-	t.stripe.mu.Lock()
-	defer t.stripe.mu.Unlock()
+	h.mu.Lock()
+	defer h.mu.Unlock()
 	t.leave(c.line, sub)
 	if t.count > 0 {
 		return
 	}
-	delete(t.stripe.topics, string(t.name))
-	h.dirs[k].count.Add(-1)
-	if k == Pattern {
-		h.patterns.remove(t)
+	delete(h.topics[k], string(t.name))
+	h.counts[k].Add(-1)
+	// A client may drop many patterns at once, so the list is compacted only when half of it is unused.
+	if k == Pattern && len(h.patterns) >= 2*len(h.topics[Pattern]) {
+		h.patterns = slices.DeleteFunc(h.patterns, func(t *topic) bool { return t.count == 0 })
 	}
 }
 
@@ -233,32 +197,4 @@ func (t *topic) leave(line int, sub *subscription) {
 	if last == 0 {
 		t.lists = slices.Delete(t.lists, i, i+1)
 	}
-}
-
-// add appends t behind what others see of the list.
-func (p *patterns) add(t *topic) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	all := append(*p.all.Load(), t)
-	p.all.Store(&all)
-}
-
-// remove rebuilds the list only when half of it is gone, because others may be reading it, and a
-// client may drop many patterns at once. Until then publishers find the topic without listeners.
-func (p *patterns) remove(t *topic) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	old := *p.all.Load()
-	p.gone[t] = true
-	if 2*len(p.gone) < len(old) {
-		return
-	}
-	all := make([]*topic, 0, len(old)-len(p.gone))
-	for _, o := range old {
-		if !p.gone[o] {
-			all = append(all, o)
-		}
-	}
-	clear(p.gone)
-	p.all.Store(&all)
 }

@@ -1,7 +1,5 @@
 package pubsub
 
-import "sigrun/internal/base/glob"
-
 // postponed is the messages that a publisher keeps during Postpone.
 type postponed struct {
 	on    bool
@@ -24,8 +22,17 @@ func (q *postponed) add(m postponedMessage, channel, body []byte) {
 	q.bytes = append(append(q.bytes, channel...), body...)
 }
 
-// Postpone keeps all messages in the publisher until EndPostponing. Another line could
-// otherwise deliver one while the change that it tells of is still under way.
+// each visits the messages in their order.
+func (q *postponed) each(visit func(m *postponedMessage, channel, body []byte)) {
+	rest := q.bytes
+	for i := range q.list {
+		m := &q.list[i]
+		visit(m, rest[:m.channel], rest[m.channel:m.channel+m.body])
+		rest = rest[m.channel+m.body:]
+	}
+}
+
+// Postpone keeps all messages in the publisher until EndPostponing, so that they can leave together.
 func (p *Publisher) Postpone() { p.postponed.on = true }
 
 // WithoutPostponing calls send, whose messages leave at once and overtake any that are kept.
@@ -42,33 +49,36 @@ func (p *Publisher) Postponed() int {
 	return len(p.postponed.bytes) + len(p.postponed.list)*entryBytes
 }
 
-// EndPostponing reports whether any messages were kept. If so, the caller has to call ForgetPostponed.
+// EndPostponing reports whether any messages were kept. If so, SendPostponed or ForgetPostponed has to follow.
 func (p *Publisher) EndPostponing() (any bool) {
 	p.postponed.on = false
 	return len(p.postponed.list) > 0
 }
 
-// SendPostponed sends those messages in their order, to those who listen by now. No client may move meanwhile.
+// SendPostponed sends the kept messages to those who listen by now, with no other message between them.
 func (p *Publisher) SendPostponed() {
-	q := &p.postponed
-	rest := q.bytes
-	for _, m := range q.list {
-		channel, body := rest[:m.channel], rest[m.channel:m.channel+m.body]
-		rest = rest[m.channel+m.body:]
+	p.hub.mu.Lock()
+	p.postponed.each(func(m *postponedMessage, channel, body []byte) {
 		switch {
-		case m.forward != nil:
-			m.forward(m.kind, channel, body)
+		case m.forward != nil: // below, because the links to other servers have locks of their own
 		case m.to != nil:
-			p.Send(m.to, m.heads, body)
+			p.sendToLocked(m.to, m.heads, body)
 		case m.kind == Monitor:
-			p.Feed(body)
+			p.feedLocked(body)
 		default:
-			p.Publish(m.kind, channel, body)
+			p.publishLocked(m.kind, channel, body)
 		}
-	}
+	})
+	p.hub.mu.Unlock()
+	p.postponed.each(func(m *postponedMessage, channel, body []byte) {
+		if m.forward != nil {
+			m.forward(m.kind, channel, body)
+		}
+	})
+	p.ForgetPostponed()
 }
 
-// ForgetPostponed drops those messages.
+// ForgetPostponed drops the kept messages.
 func (p *Publisher) ForgetPostponed() {
 	q := &p.postponed
 	clear(q.list)
@@ -85,31 +95,4 @@ func (p *Publisher) Forward(to func(k Kind, channel, message []byte), k Kind, ch
 	} else {
 		to(k, channel, message)
 	}
-}
-
-// publishLater is Publish during Postpone.
-func (p *Publisher) publishLater(k Kind, channel, message []byte) (n int) {
-	s := p.hub.stripe(k, channel)
-	s.mu.Lock()
-	if t := s.topics[string(channel)]; t != nil {
-		n = t.count
-	}
-	s.mu.Unlock()
-	if k == Channel && p.hub.dirs[Pattern].count.Load() > 0 {
-		n += p.countPatternListeners(channel)
-	}
-	// Even without a listener: a client may subscribe, and then still read what was there before the change.
-	p.postponed.add(postponedMessage{kind: k}, channel, message)
-	return n
-}
-
-func (p *Publisher) countPatternListeners(channel []byte) (n int) {
-	for _, t := range *p.hub.patterns.all.Load() {
-		if glob.Match(t.name, channel) {
-			t.stripe.mu.Lock()
-			n += t.count
-			t.stripe.mu.Unlock()
-		}
-	}
-	return n
 }

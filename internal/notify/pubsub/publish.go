@@ -34,40 +34,47 @@ var words = [...]string{Channel: "message", Pattern: "pmessage", Shard: "smessag
 // deliveries; each matching pattern of a client counts as one.
 func (p *Publisher) Publish(k Kind, channel, message []byte) (n int) {
 	if p.postponed.on {
-		return p.publishLater(k, channel, message)
+		// Even without a listener, so that a client which subscribes meanwhile does not get only the later messages.
+		p.postponed.add(postponedMessage{kind: k}, channel, message)
 	}
 	h := p.hub
-	if p.line < 0 {
-		h.moving.RLock()
-		defer h.moving.RUnlock()
+	if h.Topics(k) == 0 && h.Topics(Pattern) == 0 {
+		return 0
 	}
-	patterns := k == Channel && h.dirs[Pattern].count.Load() > 0
-	if patterns || h.dirs[k].count.Load() > 0 {
-		s := h.stripe(k, channel)
-		s.mu.Lock()
-		if t := s.topics[string(channel)]; t != nil {
-			p.begin(words[k], channel, message)
-			n = p.send(t, true)
-		}
-		if patterns { // under the same lock: all hear a channel in one order
-			n += p.publishToPatterns(channel, message)
-		}
-		s.mu.Unlock()
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if p.postponed.on {
+		h.eachMatch(k, channel, func(_ Kind, t *topic) { n += t.count })
+		return n
 	}
+	return p.publishLocked(k, channel, message)
+}
+
+func (p *Publisher) publishLocked(k Kind, channel, message []byte) (n int) {
+	p.hub.eachMatch(k, channel, func(kind Kind, t *topic) {
+		if kind == Pattern {
+			p.begin(words[kind], t.name, channel, message)
+		} else {
+			p.begin(words[kind], channel, message)
+		}
+		n += p.send(t, true)
+	})
 	return n
 }
 
-func (p *Publisher) publishToPatterns(channel, message []byte) (n int) {
-	for _, t := range *p.hub.patterns.all.Load() {
-		if !glob.Match(t.name, channel) {
-			continue
-		}
-		p.begin(words[Pattern], t.name, channel, message)
-		t.stripe.mu.Lock()
-		n += p.send(t, true)
-		t.stripe.mu.Unlock()
+// eachMatch visits the topics that get the messages of a channel. The hub is locked.
+func (h *Hub) eachMatch(k Kind, channel []byte, visit func(Kind, *topic)) {
+	if t := h.topics[k][string(channel)]; t != nil {
+		visit(k, t)
 	}
-	return n
+	if k != Channel {
+		return
+	}
+	for _, t := range h.patterns {
+		if t.count > 0 && glob.Match(t.name, channel) {
+			visit(Pattern, t)
+		}
+	}
 }
 
 // begin encodes the message: an array of the word and the parts.
@@ -96,7 +103,7 @@ func (p *Publisher) room(n int) []byte {
 	return p.frame[:0]
 }
 
-// send puts the frame into the boxes of all listeners of t, whose stripe is locked.
+// send puts the frame into the boxes of all listeners of t. The hub is locked.
 func (p *Publisher) send(t *topic, push bool) int {
 	i := Item{Push: push, Bytes: p.frame}
 	if cap(p.frame) > keptFrame {
@@ -118,12 +125,18 @@ func (p *Publisher) Tell(c *Client, bytes []byte, push bool) {
 	p.hub.boxes[c.line].put(Item{To: []Listener{{Client: c}}, Push: push, Bytes: bytes, own: p.Own})
 }
 
-// Send sends a message to one client on any line. No client may move meanwhile.
+// Send sends a message to one client on any line.
 func (p *Publisher) Send(c *Client, heads *Heads, body []byte) {
 	if p.postponed.on {
 		p.postponed.add(postponedMessage{to: c, heads: heads}, nil, body)
 		return
 	}
+	p.hub.mu.Lock()
+	defer p.hub.mu.Unlock()
+	p.sendToLocked(c, heads, body)
+}
+
+func (p *Publisher) sendToLocked(c *Client, heads *Heads, body []byte) {
 	p.hub.boxes[c.line].put(Item{
 		To: []Listener{{Client: c}}, Heads: heads, Bytes: body, own: p.Own && c.line == p.line,
 	})
@@ -135,10 +148,13 @@ func (p *Publisher) Feed(line []byte) {
 		p.postponed.add(postponedMessage{kind: Monitor}, nil, line)
 		return
 	}
-	s := p.hub.stripe(Monitor, nil)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if t := s.topics[""]; t != nil {
+	p.hub.mu.Lock()
+	defer p.hub.mu.Unlock()
+	p.feedLocked(line)
+}
+
+func (p *Publisher) feedLocked(line []byte) {
+	if t := p.hub.topics[Monitor][""]; t != nil {
 		p.frame = append(p.room(len(line)), line...)
 		p.send(t, false)
 	}

@@ -3,7 +3,7 @@ package pubsub
 // subscription ties a client to a topic.
 type subscription struct {
 	topic      *topic
-	at         int           // in the topic's list for the client's line; the topic's stripe guards it
+	at         int           // in the topic's list for the client's line; Hub.mu guards it
 	prev, next *subscription // among the client's subscriptions
 }
 

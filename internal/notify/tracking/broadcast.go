@@ -118,22 +118,6 @@ func (ch *Changes) Note(t *Table, key []byte, by uint64) {
 // Empty reports whether there are no changes to announce.
 func (ch *Changes) Empty() bool { return len(ch.by) == 0 }
 
-// Absorb moves the changes of later into ch.
-func (ch *Changes) Absorb(later *Changes) {
-	if ch.Empty() {
-		ch.by, later.by = later.by, nil
-		return
-	}
-	for prefix, keys := range later.by {
-		if known := ch.by[prefix]; known != nil {
-			maps.Copy(known, keys)
-		} else {
-			ch.by[prefix] = keys
-		}
-	}
-	later.by = nil
-}
-
 // Tell announces the changes and empties ch. For each prefix in ascending order, it
 // calls send with each interested client and the sorted keys as a RESP array. send must
 // not retain the array.

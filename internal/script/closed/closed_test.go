@@ -28,7 +28,7 @@ const (
 	closedScripts = `return {KEYS, ARGV}
 		if redis.call('get', KEYS[1]) == ARGV[1] then return server.pcall('DEL', KEYS[1]) end
 		local call, key, name = redis.call, KEYS[#KEYS], 'set' call(name, key, math.floor(call('time')[1]))
-		for _, k in ipairs(KEYS) do redis.call('hset', k, unpack(ARGV)) redis.call('publish', 'news', k) end
+		for _, k in ipairs(KEYS) do redis.call('hset', k, unpack(ARGV)) redis.call('echo', k) end
 		for i = 1, table.getn(KEYS), 100 do redis.call('del', unpack(KEYS, i, i + 99)) end
 		local from, to = unpack(KEYS) redis.call('lmove', from, to, ARGV[1], ARGV[2])
 		redis.call('mset', KEYS[1], ARGV[1], KEYS[2], ARGV[2]) redis.call('blpop', KEYS[1], KEYS[2], 0)
@@ -53,6 +53,8 @@ const (
 		redis.call('scan', 0)
 		redis.call('randomkey')
 		redis.call('dbsize')
+		redis.call('publish', 'news', 1)
+		redis.call('spublish', KEYS[1], 1)
 		return math.random()
 		local m = {math} m[1].randomseed(1)
 		cjson.encode_number_precision(3)

@@ -8,7 +8,7 @@ import (
 )
 
 // needsNoData lists the commands without keys that a closed script may call.
-var needsNoData = map[string]bool{"echo": true, "ping": true, "publish": true, "spublish": true, "time": true}
+var needsNoData = map[string]bool{"echo": true, "ping": true, "time": true}
 
 // crossesDatabases lists the commands that can use a declared name in another database.
 var crossesDatabases = map[string]bool{"copy": true, "move": true}
