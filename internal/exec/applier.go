@@ -19,7 +19,6 @@ import (
 //
 // It works in turns. From the first command of a turn until the turn's bytes are in the feed, it holds its gate, or
 // a pass while it has stepped aside. Whoever locks all shards therefore finds that the data and the feed agree.
-// Only a script can overtake a turn (see package shardlock), and a script can take no snapshot.
 type Applier struct {
 	// Failed is called when a command has failed and the data may be ahead of the feed, before
 	// anybody can take a snapshot of it. Set it before the first Attach.

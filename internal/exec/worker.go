@@ -64,7 +64,7 @@ type Worker struct {
 // Engine returns the engine that w belongs to.
 func (w *Worker) Engine() *Engine { return w.engine }
 
-// beginTurn takes the gate, freezes the time and reads the settings. The caller unlocks the gate.
+// beginTurn takes the gate, and reads the clock and the settings. The caller unlocks the gate.
 func (w *Worker) beginTurn(l *netio.Loop) {
 	w.gate.Lock()
 	w.prepareTurn(l)
