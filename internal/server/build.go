@@ -80,7 +80,7 @@ func (s *Server) buildStorage() (err error) {
 		OwnProcess: s.opt.OwnProcess,
 	})
 	s.walker = &prefixes.Walker{
-		Keyspace: s.ks, Clock: s.opt.Clock,
+		Keyspace: s.ks,
 		SizeOf: func(o value.Object) (size int) {
 			s.panics.Try("measuring a key", func() { size = statscmd.SizeOf(o) })
 			return size

@@ -111,9 +111,8 @@ func (b *background) maintain(t *keyspace.Txn, ix *Index) (more bool) {
 	t.SetNow(t.Keyspace().Time.Read() / 1000)
 	t.Select(ix.db)
 	deadline := clock.Real.Mono() + int64(maxGateTime)
-	for more = true; more; {
-		more = ix.deferred.indexOne(t) || ix.backfill.step(t)
-		if more && clock.Real.Mono() > deadline {
+	for ix.deferred.indexOne(t) || ix.backfill.step(t) {
+		if clock.Real.Mono() > deadline {
 			return true
 		}
 	}

@@ -34,8 +34,7 @@ var DefaultSlice = Slice{Time: 100 * time.Microsecond}
 // handed over its old value (oldvalues.go). The query only tries that lock, since the shard's holder may be waiting for
 // the index. If that fails, it pauses and waits for the shard.
 //
-// Commands that need all shards run only during Ctx.EndSlice, or in a script for whose shard the query waits. Those can
-// drop the index or replace its keys.
+// Commands that need all shards run only during Ctx.EndSlice. Those can drop the index or replace its keys.
 //
 // A slice can end whenever the query's budgets count work, deep inside any loop. If the query cannot go on then, none
 // of those loops may take another step, for their memory may be gone. So interrupt unwinds the stack with a panic,

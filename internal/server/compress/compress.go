@@ -26,7 +26,7 @@ import (
 type Options struct {
 	Keyspace   *keyspace.Keyspace
 	Config     *config.Store
-	Clock      clock.Clock // by which values are idle
+	Clock      clock.Clock // times the protection of values
 	Host       *stats.Host
 	Panics     *contain.Panics
 	OwnProcess bool // it may force a garbage collection

@@ -31,7 +31,6 @@ const (
 // Set the exported fields before the first use. A Walker is safe for concurrent use.
 type Walker struct {
 	Keyspace *keyspace.Keyspace
-	Clock    clock.Clock            // decides which keys have expired
 	SizeOf   func(value.Object) int // includes the length of a cold value
 	// Loading reports whether the data is being replaced, which ends all walks. It is called with a gate held.
 	Loading func() bool

@@ -19,7 +19,7 @@ func heldWalker(t *testing.T, loading *atomic.Bool) (k *Walker, release func()) 
 	ks, err := keyspace.New(keyspace.Options{Databases: 16, Shards: 4, Clock: clock.Real})
 	testkit.NoError(t, err)
 	released := make(chan struct{})
-	k = &Walker{Keyspace: ks, Clock: clock.Real, Loading: func() bool {
+	k = &Walker{Keyspace: ks, Loading: func() bool {
 		<-released
 		return loading.Load()
 	}}

@@ -18,6 +18,6 @@ var Locks = []Edit{
 	{shardlock + "aside.go", "g.pass.Lock()", `g.pass.Lock(); if thread.Bug == "unlisted pass" { return }`},
 	{shardlock + "gate.go", "gs.lacksPass)", `gs.lacksPass) || thread.Bug == "late pass is missed"`},
 	{shardlock + "aside.go", "how != Idle", `how != Idle && thread.Bug != "no fence"`},
-	{shardlock + "aside.go", "g.gates.excluded", `g.gates.excluded && thread.Bug != "waits with its gate"`},
+	{shardlock + "aside.go", "g.gates.excluded", `g.gates.excluded || thread.Bug == "waits with its gate"`},
 	{shardlock + "locks.go", "!gs.Lending()", `!gs.Lending() || thread.Bug == "observes kept gates"`},
 }
