@@ -145,7 +145,7 @@ func (r *Replayer) noteFailure(cmd *batch.Command, reply string) error {
 func (w *Worker) Run(db int, argv ...[]byte) {
 	s := w.engine.Sessions.NewInternal()
 	s.DB = db
-	w.frame.Begin(s, w.engine.Table.LookupReplayed(argv[0]), argv)
+	w.frame.Begin(s, command.Select(w.engine.Table.LookupReplayed(argv[0]), argv), argv)
 	w.frame.FindKeys()
 	w.Tx.Select(db)
 	w.runner.Run(&w.frame)

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"bytes"
 	"fmt"
 	"strings"
 	"testing"
@@ -184,5 +185,32 @@ func TestSlowCommandHoldsBackNoEarlierBroadcastInvalidation(t *testing.T) {
 		tracker.MustDo("CLIENT", "TRACKING", "on", "BCAST")
 		r.start(r.trap("smembers"), "SET earlier v", slow)
 		receive(t, tracker, "invalidate earlier")
+	}
+}
+
+// On its way to all shards a command gives up its gate, and an operator's command on another loop can get ahead of it.
+func TestAdmittedScriptDoesNotRunAfterItsClientIsLockedOut(t *testing.T) {
+	for _, lockOut := range []string{"CLIENT KILL USER app", "ACL DELUSER app", "ACL SETUSER app -eval"} {
+		r := startSlow(t, netio.DriverAuto, 1)
+		r.do("ACL SETUSER app on nopass ~* +@all")
+		victim, operator := r.dial(), r.engine.NewBackground()
+		victim.MustDo("AUTH", "app", "")
+		r.withAllShards(func() {
+			r.engine.Hooks.RunsClosed = func(c *command.Ctx) bool {
+				c.Tx.Locks.Outside(func() {
+					operator.Do(func() {
+						operator.Tx.LockAll()
+						defer operator.Tx.Unlock()
+						operator.Run(0, bytes.Fields([]byte(lockOut))...)
+					})
+				})
+				return false
+			}
+		})
+		send(t, victim, evalLine("open", "k", "'set',K,1"))
+		_, _ = victim.Receive() // an error reply, or the end of the connection
+		if r.do("EXISTS k").Int() != 0 {
+			t.Errorf("the script ran after %s", lockOut)
+		}
 	}
 }

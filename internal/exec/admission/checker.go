@@ -104,11 +104,16 @@ func (c *Checker) Admit(s *session.Session, spec *command.Spec, argv [][]byte, l
 	return nil
 }
 
-// AdmitAfterWait checks an admitted command again once it has all shards. Other
-// loops ran while it waited for them.
+const errKilled = command.ReplyError("ERR The connection was closed before the command could run")
+
+// AdmitAfterWait checks an admitted command again once it has all shards. Other loops ran while it waited for them,
+// and may have changed the server's state, revoked the user's rights or killed the client.
 func (c *Checker) AdmitAfterWait(s *session.Session, spec *command.Spec, argv [][]byte) error {
 	if s.Is(session.Internal) {
 		return nil
+	}
+	if s.Is(session.Closing) {
+		return errKilled
 	}
 	for _, step := range c.stepsFor(s, spec) {
 		if !rows[step].afterWait {

@@ -63,7 +63,7 @@ var rows = [steps]row{
 	Protected:   {when: trigger{command: command.Protected}, check: checkProtected, inScript: true},
 	ReplayOnly:  {when: trigger{command: command.ReplayOnly}, check: checkReplayOnly, inScript: true},
 	NoMulti:     {when: trigger{session: session.InMulti}, check: checkNoMulti},
-	Permission:  {when: trigger{session: session.Restricted}, check: checkPermission, inScript: true},
+	Permission:  {when: trigger{session: session.Restricted}, check: checkPermission, afterWait: true, inScript: true},
 	Cluster:     {afterWait: true, inScript: true},
 	Redirect:    {afterWait: true},
 	Memory:      {when: trigger{server: state.MemoryLimit}, check: checkMemory},
