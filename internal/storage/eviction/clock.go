@@ -111,7 +111,7 @@ func (c *Clock) decayed(v uint32) uint32 {
 	if c.decay == 0 {
 		return counter
 	}
-	periods := (c.minutes - v>>8) & 0xffff / c.decay
+	periods := elapsed(v>>8, c.minutes, 0xffff) / c.decay
 	return counter - min(periods, counter)
 }
 
@@ -188,6 +188,18 @@ func (c *Clock) ScoreOf(p Policy, bits uint32, expiry int64) uint64 {
 		return 1<<63 - uint64(expiry)
 	case p.Random():
 		return 0
+	case p.Adaptive():
+		return uint64(^StateOf(bits))
 	}
-	return uint64((c.lru - bits) & accessMask)
+	return uint64(elapsed(bits, c.lru, accessMask))
+}
+
+// elapsed returns the ticks from then to now, on a clock that wraps around after mask. Another loop may have used a key
+// since this Clock was set. So a time slightly ahead counts as now, and not as the most distant past.
+func elapsed(then, now, mask uint32) uint32 {
+	const maxLead = 60 // ticks
+	if (then-now)&mask <= maxLead {
+		return 0
+	}
+	return (now - then) & mask
 }

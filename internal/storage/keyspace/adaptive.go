@@ -105,15 +105,18 @@ func (a *adaptiveTable) convertBucket() {
 // admit tells the policy about record r, which has just been inserted or has gained an expiry.
 func (l *location) admit(t *Txn, r offheap.Ref, hash uint64) {
 	a, k := t.ks.adaptiveOf(l.sh, l.tb), adaptive.Key(r)
-	// A key from a file or from a primary stays old, because its hits have happened elsewhere.
 	replayed := t.SeeExpired
 	switch {
 	case a.converting:
+		a.SetState(k, adaptive.Old.Hit())
 		a.convertBucket()
-	case a.covers(k) && !replayed:
-		a.policy.Added(k, hash)
-		a.account()
+	case !a.covers(k):
+	case replayed:
+		a.policy.Replayed(k, a.stable(hash))
+	default:
+		a.policy.Added(k, a.stable(hash))
 	}
+	a.account()
 }
 
 // expiryToggled tells a volatile policy that the record at l has gained or lost its expiry.
@@ -136,10 +139,15 @@ func (a *adaptiveTable) deleted(r offheap.Ref) {
 	}
 }
 
+// release takes k out of the policy.
 func (a *adaptiveTable) release(k adaptive.Key) {
-	last := a.State(k)
+	if a.State(k).IsNew() {
+		a.policy.RemovedNew(a.Hash(k))
+		// The key takes its share of the due steps along. Otherwise a table of a few short-lived keys, such as locks,
+		// would save up a step over many of them, and spend that step on a fresh key.
+		a.steps -= a.steps / float64(a.Len()+1)
+	}
 	a.SetState(k, adaptive.Old)
-	a.policy.Removed(last)
 	a.account()
 }
 
@@ -177,7 +185,15 @@ func (a *adaptiveTable) covers(k adaptive.Key) bool { return !a.volatile || a.re
 
 func (a *adaptiveTable) Len() int { return max(a.tb.d.Count(a.volatile, nil)-a.hidden, 0) }
 
-func (a *adaptiveTable) Hash(k adaptive.Key) uint64 { return KeyOf(a.record(k).Key()).Hash }
+func (a *adaptiveTable) Hash(k adaptive.Key) uint64 { return a.stable(KeyOf(a.record(k).Key()).Hash) }
+
+// stable clears the bits of a Key.Hash that change when a Slotted keyspace is opened in the same process: see KeyOf.
+func (a *adaptiveTable) stable(hash uint64) uint64 {
+	if a.ks.slotted {
+		return hash
+	}
+	return hash >> dict.SpareBits << dict.SpareBits
+}
 
 func (a *adaptiveTable) State(k adaptive.Key) adaptive.State {
 	s := eviction.StateOf(a.record(k).Access())
@@ -195,15 +211,12 @@ func (a *adaptiveTable) SetState(k adaptive.Key, s adaptive.State) {
 func (a *adaptiveTable) FindNew(hash uint64) (adaptive.Key, bool) {
 	var room [4]offheap.Ref
 	for _, r := range a.tb.d.For(hash).Candidates(a.sh.heap, hash, room[:0]) {
-		if k := adaptive.Key(r); a.State(k).IsNew() && hasHash(a.record(k), hash) {
+		if k := adaptive.Key(r); a.State(k).IsNew() && a.Hash(k) == hash {
 			return k, true
 		}
 	}
 	return 0, false
 }
-
-// hasHash ignores the spare bits, which change when a Slotted keyspace is opened in the same process: see KeyOf.
-func hasHash(rec dict.Rec, hash uint64) bool { return (dict.Hash(rec.Key())^hash)>>dict.SpareBits == 0 }
 
 // Next reads the hand's bucket anew each time, because the table changes between steps. It goes through the bucket
 // backwards, so that deleting a victim usually leaves the unseen records in their places. Now and then a key is passed

@@ -154,3 +154,110 @@ func TestAdaptiveBookkeeping(t *testing.T) {
 		}
 	}
 }
+
+// withKey runs use with the key locked.
+func (c *cacheFixture) withKey(name string, use func(Key)) {
+	k := KeyOf([]byte(name))
+	c.Lock([]Key{k})
+	defer c.Unlock()
+	use(k)
+}
+
+func (c *cacheFixture) acquire(k Key) { c.Strings().Set(k, []byte("owner"), c.Now()+60_000) }
+
+func (c *cacheFixture) wantHeld(k Key) {
+	if _, held := c.LookupNoTouch(k); !held {
+		c.t.Errorf("%s was evicted, want it to be kept while it is among the newest keys", k.B)
+	}
+}
+
+func TestAdaptiveKeepsFreshKeysWithReusedNames(t *testing.T) {
+	const lock = "{a}lock"
+	releases := map[string]func(c *cacheFixture, k Key){
+		"delete":  func(c *cacheFixture, k Key) { c.Delete(k) },
+		"expire":  func(c *cacheFixture, _ Key) { c.advance(2 * time.Minute) },
+		"move":    func(c *cacheFixture, k Key) { c.Move(k, 1) },
+		"persist": func(c *cacheFixture, k Key) { c.Expiry().Set(k, NoExpiry) },
+	}
+	for name, release := range releases {
+		t.Run(name, func(t *testing.T) {
+			c := newCache(t, true, eviction.VolatileAdaptive, 1000)
+			for round := 0; round < 500 && !t.Failed(); round++ {
+				c.withKey(lock, c.acquire)
+				c.use("{a}", 10*round, 10*(round+1))
+				c.withKey(lock, c.wantHeld)
+				c.withKey(lock, func(k Key) { release(c, k) })
+			}
+		})
+	}
+}
+
+// Each case takes 50 locks in a full cache. They must outlast the next 400 new keys.
+func TestAdaptiveKeepsTheNewestKeys(t *testing.T) {
+	const keys = 2000
+	eachLock := func(c *cacheFixture, use func(Key)) {
+		for i := range 50 {
+			c.withKey(fmt.Sprint("{a}lock", i), use)
+		}
+	}
+	cases := map[string]func(c *cacheFixture){
+		"beside short-lived keys": func(c *cacheFixture) {
+			c.use("{a}", 0, keys)
+			eachLock(c, c.acquire)
+			for range 2 * keys {
+				c.withKey("{a}brief", c.acquire)
+				c.withKey("{a}brief", func(k Key) { c.Delete(k) })
+			}
+		},
+		"among hot keys": func(c *cacheFixture) {
+			c.use("{a}", 0, keys)
+			eachLock(c, c.acquire)
+			for range 100 {
+				for i := range keys {
+					c.withKey(fmt.Sprint("{a}", i), func(k Key) { c.LookupRead(k) })
+				}
+				c.evictor.Evict(c.Txn, nil)
+			}
+		},
+		"after a failover": func(c *cacheFixture) {
+			c.SeeExpired = true
+			c.use("{a}", 0, keys)
+			eachLock(c, c.acquire)
+			c.SeeExpired = false
+		},
+	}
+	for name, prepare := range cases {
+		t.Run(name, func(t *testing.T) {
+			c := newCache(t, true, eviction.AllKeysAdaptive, keys)
+			prepare(c)
+			c.use("{a}later", 0, 400)
+			eachLock(c, c.wantHeld)
+		})
+	}
+}
+
+func TestAdaptiveKeepsLocksInADatabaseOfTheirOwn(t *testing.T) {
+	c := newCache(t, true, eviction.AllKeysAdaptive, 4000)
+	for round := range 3000 {
+		c.Select(0)
+		c.use("k", 5*round, 5*(round+1))
+		c.Select(1)
+		c.withKey(fmt.Sprint("{a}", round), c.acquire)
+		if round > 0 {
+			c.withKey(fmt.Sprint("{a}", round-1), c.wantHeld)
+			c.withKey(fmt.Sprint("{a}", round-1), func(k Key) { c.Delete(k) })
+		}
+	}
+}
+
+// The evictor unlocks the shard between choosing a victim and deleting it.
+func TestAdaptiveSparesAVictimThatWasStoredAgain(t *testing.T) {
+	c := newCache(t, false, eviction.AllKeysAdaptive, 1)
+	c.withKey("lock", c.acquire)
+	c.evictor.rotate(c.Txn, eviction.AllKeysAdaptive)
+	victim, _ := c.evictor.pool.Pop()
+	c.withKey("lock", func(k Key) { c.Delete(k) })
+	c.withKey("lock", c.acquire)
+	c.evictor.take(c.Txn, eviction.AllKeysAdaptive, victim)
+	c.withKey("lock", c.wantHeld)
+}

@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/eviction/forecast"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/offheap"
@@ -88,3 +89,6 @@ func (t *Txn) sampledAccess(k sampledKey) *forecast.Access {
 	}
 	return &s.access
 }
+
+// hasHash ignores the spare bits, which change when a Slotted keyspace is opened in the same process: see KeyOf.
+func hasHash(rec dict.Rec, hash uint64) bool { return (dict.Hash(rec.Key())^hash)>>dict.SpareBits == 0 }

@@ -91,7 +91,7 @@ func (e *Evictor) turn(t *Txn, sh *shard, p eviction.Policy, steps *int) (found 
 		*steps++
 		k, ok := a.step(*steps > patience)
 		if ok && !t.Hidden(a.record(k).Key()) {
-			e.pool.Add(eviction.Candidate{DB: t.db, Hash: a.Hash(k), Key: a.record(k).Key()})
+			e.offer(t, p, a.record(k))
 			return true
 		}
 	}

@@ -11,7 +11,10 @@
 //     whose count is already 0.
 //   - The queue advances while the new keys exceed their target share of the table. Otherwise the hand does.
 //   - An evicted key leaves a fingerprint, its ghost. A key that returns while it has a ghost was evicted too early. It
-//     becomes old at once, and the target shifts in favour of the side that evicted it.
+//     starts with the full count of hits, and the target shifts in favour of the side that evicted it.
+//
+// Every key enters at the back of the queue, whatever has happened to its name before, and no key is evicted from the
+// middle. So a fresh key, such as a lock, is safe until a tenth of its table's keys are newer.
 //
 // A hit changes only the key's own State. The shares are counted in keys and not in bytes, because values grow and
 // shrink in place without the policy being told.
@@ -19,7 +22,8 @@ package adaptive
 
 import "sigrun/internal/base/invariant"
 
-// State is what the policy keeps in each key: the flag New, plus a count of hits from 0 to 3.
+// State is what the policy keeps in each key: the flag New, plus a count of hits from 0 to 3. The lower a key's
+// State, the closer the key is to eviction.
 type State uint8
 
 // The parts of a State, and its width.
@@ -59,7 +63,7 @@ type Table interface {
 // then.
 const (
 	firstTarget = 0.5
-	minTarget   = 0.02
+	minTarget   = 0.1
 	maxTarget   = 0.9
 )
 
@@ -68,29 +72,23 @@ const handReach = 16
 
 // Policy chooses the keys to evict from one Table. It is not safe for concurrent use.
 type Policy struct {
-	table   Table
-	queue   queue // has the hashes of all new keys, and of some that were deleted while they were new
-	newKeys int
-	target  float64
-	ghosts  ghosts
+	table  Table
+	queue  queue
+	target float64
+	ghosts ghosts
 }
 
 // NewPolicy returns a policy for a table in which no key is new. Old keys may be added without telling the policy.
 func NewPolicy(t Table) *Policy { return &Policy{table: t, target: firstTarget} }
 
 // NewKeys is the number of keys whose State is new.
-func (p *Policy) NewKeys() int { return p.newKeys }
+func (p *Policy) NewKeys() int { return p.queue.live }
 
 // Size is the memory of the queue and the ghosts, in bytes.
-func (p *Policy) Size() int { return 8 * (p.queue.capacity + len(p.ghosts.words)) }
+func (p *Policy) Size() int { return p.queue.size() + 8*len(p.ghosts.words) }
 
 // Upcoming returns the hash that is i places from the front of the queue, for prefetching. i is below 8.
-func (p *Policy) Upcoming(i int) (hash uint64, ok bool) {
-	if i >= p.queue.len {
-		return 0, false
-	}
-	return p.queue.at(i), true
-}
+func (p *Policy) Upcoming(i int) (hash uint64, ok bool) { return p.queue.at(i) }
 
 // GhostWord returns where the ghost of an Upcoming hash would be stored, for prefetching.
 func (p *Policy) GhostWord(hash uint64) *uint64 {
@@ -98,18 +96,17 @@ func (p *Policy) GhostWord(hash uint64) *uint64 {
 	return word
 }
 
-// Added sets the state of a key that has just entered the table.
+// Added queues a key that has just entered the table.
 func (p *Policy) Added(k Key, hash uint64) {
+	p.queue.push(hash)
 	keys := p.table.Len()
 	p.ghosts.fit(keys)
 	by, returned := p.ghosts.take(hash)
 	if !returned {
 		p.table.SetState(k, New)
-		p.queue.push(hash)
-		p.newKeys++
 		return
 	}
-	p.table.SetState(k, Old.Hit())
+	p.table.SetState(k, New|maxHits)
 	// The side that has fewer ghosts sees fewer keys return, so each of them weighs more.
 	own, other := p.ghosts.count[by]+1, p.ghosts.count[by^1]
 	shift := max(1, float64(other)/float64(own)) / float64(keys)
@@ -119,49 +116,57 @@ func (p *Policy) Added(k Key, hash uint64) {
 	p.target = min(max(p.target+shift, minTarget), maxTarget)
 }
 
-// Removed notes that a key has left the table, for whatever reason. last is the state that it had.
-func (p *Policy) Removed(last State) {
-	if last.IsNew() {
-		p.newKeys--
-	}
-	// The entry of a deleted key stays in the queue. Short-lived keys would make the queue grow forever in a cache that
-	// is not full, so it may have only as many entries as the table has keys.
-	if p.queue.len > p.table.Len() {
+// Replayed is Added for a key from a file or a primary. The hits of such keys have happened elsewhere, so they pass
+// their probation without any. Only the latest few stay in the queue.
+func (p *Policy) Replayed(k Key, hash uint64) {
+	p.Added(k, hash)
+	if p.queueExceeds(minTarget) {
 		p.dequeue()
 	}
 }
 
-// dequeue removes the oldest entry of the queue. If its key is still new, it makes the key old and returns it.
-func (p *Policy) dequeue() (k Key, ok bool) {
-	invariant.Assert(p.queue.len >= max(p.newKeys, 1), "a new key is not in the queue")
-	k, ok = p.table.FindNew(p.queue.pop())
-	if !ok {
-		return 0, false
-	}
-	p.table.SetState(k, p.table.State(k)&^New)
-	p.newKeys--
-	return k, true
+// RemovedNew notes that a key whose State was new has left the table. Old keys may leave without telling the policy.
+func (p *Policy) RemovedNew(hash uint64) { p.queue.remove(hash) }
+
+// queueExceeds reports whether the new keys have more than the given share of the table.
+func (p *Policy) queueExceeds(share float64) bool {
+	return float64(p.queue.live) > share*float64(p.table.Len())
 }
 
-// Step examines one key, in constant time. If it returns a victim, the caller deletes that key and calls Removed.
-// A victim that the caller spares remains as an old key.
+// dequeue removes the oldest entry of the queue. Unless its key has been removed, it makes the key old and returns it.
+func (p *Policy) dequeue() (k Key, hash uint64, ok bool) {
+	hash, live := p.queue.pop()
+	if !live {
+		return 0, 0, false
+	}
+	k, ok = p.table.FindNew(hash)
+	invariant.Assert(ok, "an entry of the queue has outlived its key")
+	if ok {
+		p.table.SetState(k, p.table.State(k)&^New)
+	}
+	return k, hash, ok
+}
+
+// Step examines one key, in constant time. It may return a victim, which is an old key by then. The caller deletes or
+// spares that key.
 func (p *Policy) Step() (victim Key, ok bool) {
-	if float64(p.newKeys) > p.target*float64(p.table.Len()) {
+	if p.queueExceeds(p.target) {
 		return p.stepQueue()
 	}
 	return p.stepHand()
 }
 
 func (p *Policy) stepQueue() (victim Key, ok bool) {
-	k, ok := p.dequeue()
+	k, hash, ok := p.dequeue()
 	if !ok {
 		return 0, false
 	}
-	if p.table.State(k).hits() > 0 {
-		p.table.SetState(k, Old) // a burst of hits right after a key was stored says little about its future
+	if hits := p.table.State(k).hits(); hits > 0 {
+		// Hits right after a key was stored say little about its future, so only a full count is worth one.
+		p.table.SetState(k, hits/maxHits)
 		return 0, false
 	}
-	p.ghosts.add(p.table.Hash(k), byQueue)
+	p.ghosts.add(hash, byQueue)
 	return k, true
 }
 
@@ -182,14 +187,19 @@ func (p *Policy) stepHand() (victim Key, ok bool) {
 }
 
 // Force is Step for a caller that cannot wait any longer: if all keys have been hit, Step needs up to three laps to
-// find a victim. Force picks the key with the fewest hits among the next few, and fails only if the hand reaches none.
+// find a victim. Force takes the front of the queue despite its hits, or else the old key with the fewest hits among
+// the next few. It may still fail.
 func (p *Policy) Force() (victim Key, ok bool) {
-	fewest := maxHits + 1
+	if p.queueExceeds(p.target) {
+		victim, _, ok = p.dequeue()
+		return victim, ok
+	}
+	lowest := New
 	for range handReach {
 		k, reached := p.table.Next()
-		if reached && p.table.State(k).hits() < fewest {
-			victim, fewest = k, p.table.State(k).hits()
+		if reached && p.table.State(k) < lowest {
+			victim, lowest = k, p.table.State(k)
 		}
 	}
-	return victim, fewest <= maxHits
+	return victim, !lowest.IsNew()
 }

@@ -34,7 +34,9 @@ func (t *mapTable) Next() (Key, bool) {
 func (t *mapTable) remove(p *Policy, k Key) {
 	last := t.states[k]
 	delete(t.states, k)
-	p.Removed(last)
+	if last.IsNew() {
+		p.RemovedNew(t.Hash(k))
+	}
 }
 
 // model is the policy in plain slices and maps. It takes from the real one only which word a ghost belongs to.
@@ -56,11 +58,11 @@ type modelGhost struct {
 func (m *model) add(k Key) {
 	word := m.wordOf(k)
 	i := slices.IndexFunc(m.ghosts[word], func(g modelGhost) bool { return g.key == k })
+	m.hits[k], m.isNew[k], m.queue = 0, true, append(m.queue, k)
 	if i < 0 {
-		m.hits[k], m.isNew[k], m.queue = 0, true, append(m.queue, k)
 		return
 	}
-	m.hits[k] = 1
+	m.hits[k] = 3
 	count := map[bool]float64{}
 	for _, list := range m.ghosts {
 		for _, g := range list {
@@ -70,7 +72,7 @@ func (m *model) add(k Key) {
 	if m.ghosts[word][i].wasNew {
 		m.target = min(0.9, m.target+max(1, count[false]/count[true])/float64(len(m.hits)))
 	} else {
-		m.target = max(0.02, m.target-max(1, count[true]/count[false])/float64(len(m.hits)))
+		m.target = max(0.1, m.target-max(1, count[true]/count[false])/float64(len(m.hits)))
 	}
 	m.ghosts[word] = slices.Delete(m.ghosts[word], i, i+1)
 }
@@ -78,24 +80,18 @@ func (m *model) add(k Key) {
 func (m *model) remove(k Key) {
 	delete(m.hits, k)
 	delete(m.isNew, k)
-	for len(m.queue) > len(m.hits) {
-		delete(m.isNew, m.queue[0])
-		m.queue = m.queue[1:]
-	}
+	m.queue = slices.DeleteFunc(m.queue, func(queued Key) bool { return queued == k })
 }
 
 func (m *model) victim() modelGhost {
 	for float64(len(m.isNew)) > m.target*float64(len(m.hits)) {
 		k := m.queue[0]
 		m.queue = m.queue[1:]
-		if !m.isNew[k] {
-			continue
-		}
 		if m.hits[k] == 0 {
 			return modelGhost{k, true}
 		}
 		delete(m.isNew, k)
-		m.hits[k] = 0
+		m.hits[k] /= 3
 	}
 	for {
 		m.hand = (m.hand + 1) % universe

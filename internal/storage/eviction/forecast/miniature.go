@@ -96,8 +96,8 @@ func (m *miniature) remove(e *entry) {
 	if e.unused() {
 		delete(m.entries, e.id)
 	}
-	if m.adaptive != nil {
-		m.adaptive.Removed(eviction.StateOf(bits))
+	if m.adaptive != nil && eviction.StateOf(bits).IsNew() {
+		m.adaptive.RemovedNew(uint64(e.id))
 	}
 }
 
