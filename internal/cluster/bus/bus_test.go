@@ -13,6 +13,7 @@ import (
 
 	"sigrun/internal/cluster/topology"
 	"sigrun/internal/cluster/wire"
+	"sigrun/internal/net/peer"
 	"sigrun/internal/testkit"
 	"sigrun/test/harness"
 )
@@ -66,6 +67,42 @@ func TestUnknownNode(t *testing.T) {
 		if _, err := conn.Read(answer); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
 			t.Errorf("after %s the link stays open: %v", name, err)
 		}
+	}
+}
+
+func TestStrangersAreBounded(t *testing.T) {
+	t.Parallel()
+	c := harness.StartCluster(t, 2, harness.Sigrun, harness.Sigrun)
+	n, member := c.Nodes[0], c.Nodes[1]
+	member.Kill() // so that the test can speak for it
+	exchange := func(conn net.Conn, sender string) error {
+		header := wire.Header{Sender: sender, Slots: new(topology.SlotSet)}
+		_, _ = conn.Write(wire.Append(nil, &wire.Packet{Type: wire.Ping, Header: header})) // the read fails too
+		var prefix [wire.PrefixLength]byte
+		if _, err := io.ReadFull(conn, prefix[:]); err != nil {
+			return err
+		}
+		length, _ := wire.Length(prefix)
+		_, err := io.CopyN(io.Discard, conn, length-wire.PrefixLength)
+		return err
+	}
+	known, oldest := dialBus(t, n), dialBus(t, n)
+	for range 2 { // the first answer may leave before the connection is admitted
+		testkit.NoError(t, exchange(known, member.ID))
+	}
+	testkit.NoError(t, exchange(oldest, strings.Repeat("f", wire.IDLength)))
+
+	for range peer.MaxStrangers {
+		dialBus(t, n)
+	}
+	if _, err := oldest.Read(make([]byte, 1)); !testkit.IsClosed(err) {
+		t.Fatalf("the oldest stranger got %v, want its connection closed", err)
+	}
+	if err := exchange(known, member.ID); err != nil {
+		t.Errorf("a member's link got %v, want it to stay", err)
+	}
+	if err := exchange(dialBus(t, n), member.ID); err != nil {
+		t.Errorf("a member's new link got %v, want an answer", err)
 	}
 }
 

@@ -23,9 +23,10 @@ import (
 )
 
 const (
-	// untrustedLimit bounds a packet from an unknown node, and the answers that wait for one, in bytes.
-	untrustedLimit = 1 << 20
-	// untrustedTimeout is how long an unknown node may stay silent.
+	// untrustedLimit bounds a packet from an unknown node, and the answers that wait for one, in bytes. A heartbeat
+	// with gossip about 2,000 nodes fits.
+	untrustedLimit = 256 << 10
+	// untrustedTimeout is how long an unknown node may stay connected. A node that is joining just dials again.
 	untrustedTimeout = time.Minute
 	// readChunk is how many bytes a packet may take before they have arrived.
 	readChunk = 64 << 10
@@ -45,6 +46,7 @@ type conn struct {
 	unsent atomic.Int64 // bytes
 
 	trusted   bool              // the reader's copy of link.Trusted
+	admit     func() bool       // takes an inbound connection out of driver.strangers; nil for an outbound one
 	publisher *pubsub.Publisher // the reader's; nil until the first message
 }
 
@@ -133,7 +135,8 @@ func (s sockets) accept(ln net.Listener) {
 		nc, err := ln.Accept()
 		switch {
 		case err == nil:
-			s.d.running.Go(func() { s.serveInbound(nc) })
+			admit := s.d.strangers.Add(nc)
+			s.d.running.Go(func() { s.serveInbound(nc, admit) })
 		case errors.Is(err, net.ErrClosed):
 			return
 		default:
@@ -145,12 +148,14 @@ func (s sockets) accept(ln net.Listener) {
 
 func ipOf(a net.Addr) string { return a.(*net.TCPAddr).IP.String() }
 
-func (s sockets) serveInbound(nc net.Conn) {
+func (s sockets) serveInbound(nc net.Conn, admit func() bool) {
+	defer admit()
 	var c *conn
 	s.d.step(func(m *cluster.Machine) {
 		link := m.Accept(ipOf(nc.RemoteAddr()), ipOf(nc.LocalAddr()))
 		c = s.attach(link, nc.RemoteAddr().String())
 	})
+	c.admit = admit
 	context.AfterFunc(c.ctx, func() { _ = nc.Close() })
 
 	stream, err := s.secure(nc)
@@ -189,11 +194,6 @@ func (s sockets) serve(c *conn, nc net.Conn) error {
 	s.d.running.Go(func() { s.write(c, nc) })
 	in := bufio.NewReader(nc)
 	for {
-		var deadline time.Time
-		if !c.trusted {
-			deadline = clock.Deadline(untrustedTimeout)
-		}
-		_ = nc.SetReadDeadline(deadline) // if this fails, so does the read
 		b, err := s.read(c, in)
 		if err != nil {
 			return err
@@ -244,12 +244,15 @@ func (s sockets) readLong(c *conn, in *bufio.Reader, length int64) (_ []byte, er
 // deliver gives a packet to the machine, and a published message to the subscribers here.
 func (s sockets) deliver(c *conn, p *wire.Packet, length int) {
 	s.awaitEngine()
-	fromMember := false
+	fromMember, wasTrusted := false, c.trusted
 	s.d.step(func(m *cluster.Machine) {
 		s.d.stats.received.count(p.Type, length)
 		fromMember = m.Receive(c.link, p)
 		c.trusted = c.link.Trusted()
 	})
+	if c.trusted && !wasTrusted && c.admit != nil {
+		c.admit()
+	}
 	if !fromMember || !p.Type.Publishes() {
 		return
 	}

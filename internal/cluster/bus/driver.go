@@ -25,6 +25,7 @@ type driver struct {
 	running   sync.WaitGroup // all goroutines
 	mustSave  peer.Signal
 	mustApply peer.Signal
+	strangers peer.Pending // accepted connections over which no member has spoken yet
 
 	saveMu     sync.Mutex // guards what follows, and is held during a save
 	file       configFile

@@ -9,6 +9,9 @@ import (
 	"sigrun/internal/base/clock"
 )
 
+// MaxStrangers is how many connections a port for other servers keeps open before it knows who has made them.
+const MaxStrangers = 512
+
 // Pending bounds the number and the lifetime of connections that anybody can cause, such as those that have yet to
 // authenticate. It closes the oldest to make room, so that silent strangers cannot keep a prompt peer out. It is safe
 // for concurrent use once its exported fields are set.

@@ -11,12 +11,8 @@ import (
 	"sigrun/internal/sys/logs"
 )
 
-const (
-	// maxStrangers bounds the accepted connections that have yet to authenticate.
-	maxStrangers = 512
-	// acceptPause follows a failed accept, whose usual cause is a lack of descriptors.
-	acceptPause = 50 * time.Millisecond
-)
+// acceptPause follows a failed accept, whose usual cause is a lack of descriptors.
+const acceptPause = 50 * time.Millisecond
 
 // Serve accepts connections from ln in the background. It owns ln.
 func (t *Transport) Serve(ln net.Listener) {

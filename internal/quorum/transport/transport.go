@@ -78,7 +78,7 @@ type Transport struct {
 func New(o Options) *Transport {
 	t := &Transport{
 		opts:       o,
-		strangers:  peer.Pending{Limit: maxStrangers, Timeout: 2 * o.Timeout},
+		strangers:  peer.Pending{Limit: peer.MaxStrangers, Timeout: 2 * o.Timeout},
 		closing:    make(chan struct{}),
 		outboxes:   map[destination]*outbox{},
 		lastSeen:   map[quorum.Addr]string{},
