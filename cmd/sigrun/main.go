@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -49,7 +50,7 @@ func main() {
 func run(argv []string) int {
 	name := strings.TrimSuffix(filepath.Base(argv[0]), ".exe")
 	if a := appletOfLink(name); a != nil {
-		return a.run(argv[0], argv[1:])
+		return a.run(argv[0], slices.Concat(linkOptions[a.name], argv[1:]))
 	}
 	if len(argv) == 1 {
 		usage(os.Stderr)
@@ -70,6 +71,13 @@ func run(argv []string) int {
 	fmt.Fprintf(os.Stderr, "%s: unknown command %q.%s\n", name, word, suggest(word, appletNames()))
 	usage(os.Stderr)
 	return 1
+}
+
+// linkOptions are the options that an applet gets under the name of a Valkey or Redis program. The probes of other
+// projects' charts dial localhost whatever the certificate says, and a failing probe would restart a healthy server.
+var linkOptions = map[string][]string{
+	"cli":       {"--no-verify-hostname"},
+	"benchmark": {"--no-verify-hostname"},
 }
 
 // appletOfLink returns the applet for a program name such as valkey-cli or redis-server, or nil.

@@ -38,7 +38,7 @@ Connecting:
   --source-cacert FILE    the CA certificates to trust; likewise --target-cacert
 
 The other login and TLS options of "sigrun cli" take these prefixes too: --pass, --tls, --cert, --key,
---cacertdir, --insecure, --sni, --tls-ciphers and --tls-ciphersuites.
+--cacertdir, --insecure, --sni, --no-verify-hostname, --tls-ciphers and --tls-ciphersuites.
 
 To move:
   --check                 check compatibility and change nothing
@@ -245,7 +245,6 @@ func wholeServer(o client.Options) (client.Endpoint, error) {
 	if o.DB != 0 {
 		return client.Endpoint{}, errors.New("a URL cannot select a database: all databases are included")
 	}
-	o.Certs.CheckName = true
 	return o.Resolve(os.Getenv)
 }
 

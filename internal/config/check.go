@@ -20,6 +20,9 @@ const (
 	errTitle         = reason("template format is invalid or contains unknown variables")
 	errVersion       = reason("argument must be three numbers below 256, such as 8.4.0")
 	errLocale        = reason("Invalid locale name")
+	errNoPeerName    = reason("tls-expected-peer-name must contain at least one name")
+	errPeerNameSpace = reason("tls-expected-peer-name must not contain whitespace other than spaces separating names")
+	errPeerNameIP    = reason("tls-expected-peer-name accepts DNS names only")
 )
 
 // The most bytes of some names.
@@ -84,6 +87,23 @@ func hostname(s string) error {
 	for i := 0; i < len(s); i++ {
 		if !isAlnum(s[i]) && s[i] != '-' && s[i] != '.' {
 			return errHostnameChar
+		}
+	}
+	return nil
+}
+
+// peerNames accepts DNS names that are separated by spaces.
+func peerNames(s string) error {
+	if strings.ContainsAny(s, "\t\n\v\f\r") {
+		return errPeerNameSpace
+	}
+	names := strings.Fields(s)
+	if len(names) == 0 {
+		return errNoPeerName
+	}
+	for _, name := range names {
+		if _, err := netip.ParseAddr(name); err == nil {
+			return errPeerNameIP
 		}
 	}
 	return nil

@@ -52,6 +52,7 @@ const (
 	TLSClientKeyFilePass   // tls-client-key-file-pass
 	TLSCluster             // tls-cluster
 	TLSDHParamsFile        // tls-dh-params-file
+	TLSExpectedPeerName    // tls-expected-peer-name
 	TLSKeyFile             // tls-key-file
 	TLSKeyFilePass         // tls-key-file-pass
 	TLSPort                // tls-port

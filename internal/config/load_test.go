@@ -316,7 +316,9 @@ func TestWordsOfNewerServers(t *testing.T) {
 	for line, reason := range map[string]string{
 		"cluster-slot-stats-enabled cpu no": "'yes' or 'no'",
 		"preload-file rdb:/data/dump.rdb":   "can't preload a file",
-		"tls-expected-peer-name a.example":  "does not verify the names",
+		"tls-expected-peer-name 'a ::1'":    "DNS names only",
+		"tls-expected-peer-name ' '":        "at least one name",
+		`tls-expected-peer-name "a\tb"`:     "whitespace",
 		"role readers +@read":               "no ACL roles",
 	} {
 		if _, _, err := environ(t, line, nil); err == nil || !strings.Contains(err.Error(), reason) {

@@ -20,6 +20,7 @@ var tlsRows = []row{
 	{id: TLSClientKeyFilePass, name: "tls-client-key-file-pass", kind: optional, flags: Local | Sensitive},
 	{id: TLSCluster, name: "tls-cluster", kind: boolKind{}, def: "no", flags: Local},
 	{id: TLSDHParamsFile, name: "tls-dh-params-file", kind: optional, flags: Local | Volatile | NoEffect},
+	{id: TLSExpectedPeerName, name: "tls-expected-peer-name", kind: optionalChecked(peerNames), flags: Local | Hidden},
 	{id: TLSKeyFile, name: "tls-key-file", kind: optional, flags: Local | Volatile},
 	{id: TLSKeyFilePass, name: "tls-key-file-pass", kind: optional, flags: Local | Sensitive},
 	{id: TLSPort, name: "tls-port", kind: integer(0, 65535), def: "0", flags: Local},

@@ -34,6 +34,7 @@ var tlsSettings = []config.ID{
 	config.TLSSessionCaching, config.TLSCertFile, config.TLSKeyFile, config.TLSKeyFilePass,
 	config.TLSClientCertFile, config.TLSClientKeyFile, config.TLSClientKeyFilePass, config.TLSDHParamsFile,
 	config.TLSCACertFile, config.TLSCACertDir, config.TLSProtocols, config.TLSCiphers, config.TLSCiphersuites,
+	config.TLSExpectedPeerName,
 }
 
 // errTLS is the error of CONFIG SET for TLS settings that cannot be applied.
@@ -56,6 +57,7 @@ func (c *credentials) settings() tlsconfig.Options {
 		Protocols:      str(config.TLSProtocols),
 		Ciphers:        str(config.TLSCiphers),
 		Ciphersuites:   str(config.TLSCiphersuites),
+		PeerNames:      str(config.TLSExpectedPeerName),
 		NeedCA:         checksClients || on(config.TLSCluster) || on(config.TLSReplication),
 		Resume:         on(config.TLSSessionCaching),
 		ResumeSeconds:  c.Config.Int(config.TLSSessionCacheTimeout),
@@ -78,6 +80,10 @@ func (c *credentials) start() error {
 
 // apply applies a change of settings. Open connections keep what they have negotiated.
 func (c *credentials) apply() error {
+	securesLinks := c.Config.Bool(config.TLSReplication) || c.Config.Bool(config.TLSCluster)
+	if c.Config.String(config.TLSExpectedPeerName) != "" && !securesLinks {
+		c.Logf(logs.Warning, "tls-expected-peer-name has no effect without tls-replication or tls-cluster.")
+	}
 	if !c.wanted() {
 		return nil
 	}
@@ -136,7 +142,7 @@ func (c *credentials) acceptingNodes() (*tls.Config, error) {
 	if set == nil {
 		return nil, errNoCertificate
 	}
-	return set.Config(tlsconfig.AuthYes), nil
+	return set.Config(tlsconfig.AuthPeer), nil
 }
 
 // dialer returns a dialer for links to other servers. It uses TLS while the setting secure is on.

@@ -27,10 +27,11 @@ type Authority struct {
 
 // Cert describes a certificate to issue.
 type Cert struct {
-	Name string
-	URIs []string
-	From time.Duration // from now on, by default an hour ago
-	For  time.Duration // by default a day
+	Name  string
+	Hosts []string // DNS names; without any, the certificate is for the loopback addresses
+	URIs  []string
+	From  time.Duration // from now on, by default an hour ago
+	For   time.Duration // by default a day
 }
 
 // serials numbers certificates.
@@ -91,9 +92,12 @@ func (c Cert) template() (*x509.Certificate, error) {
 		SerialNumber: big.NewInt(4096 + serials.Add(1)),
 		Subject:      pkix.Name{CommonName: c.Name},
 		NotBefore:    from, NotAfter: from.Add(c.For),
-		IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1), net.IPv6loopback},
+		DNSNames:    c.Hosts,
 		KeyUsage:    x509.KeyUsageDigitalSignature,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
+	}
+	if len(c.Hosts) == 0 {
+		template.IPAddresses = []net.IP{net.IPv4(127, 0, 0, 1), net.IPv6loopback}
 	}
 	for _, text := range c.URIs {
 		u, err := url.Parse(text)

@@ -137,7 +137,8 @@ func (r *release) address(name string) string {
 // cli runs a command with the cli in the first pod, as an operator would.
 func (r *release) cli(command ...string) string {
 	return r.tryKubectl(append([]string{
-		"exec", pod(0), "--", "sigrun", "cli", "--tls", "--cacert", "/secrets/tls/ca.crt", "-a", password,
+		"exec", pod(0), "--", "sigrun", "cli",
+		"--tls", "--sni", service, "--cacert", "/secrets/tls/ca.crt", "-a", password,
 	}, command...)...)
 }
 

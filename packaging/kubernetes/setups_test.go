@@ -95,7 +95,8 @@ func TestRestoreOlderBackupOfAnotherName(t *testing.T) {
 func (r *release) checkAccess() {
 	r.await("PONG", func() string { return r.cli("PING") })
 	r.await("NOAUTH", func() string {
-		return r.tryKubectl("exec", pod(0), "--", "sigrun", "cli", "--tls", "--cacert", "/secrets/tls/ca.crt", "PING")
+		return r.tryKubectl("exec", pod(0), "--", "sigrun", "cli",
+			"--tls", "--sni", service, "--cacert", "/secrets/tls/ca.crt", "PING")
 	})
 	if strings.Contains(r.tryKubectl("exec", pod(0), "--", "sigrun", "cli", "-a", password, "PING"), "PONG") {
 		r.Error("the server accepts a client without TLS")

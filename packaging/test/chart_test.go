@@ -217,8 +217,11 @@ func existingSecrets(t *testing.T) map[string]files {
 	}
 }
 
+// tlsFlags are the options of the cli for the certificate of existingSecrets.
+var tlsFlags = []string{"--tls", "--sni", "cache-sigrun", "--cacert", "/secrets/tls/ca.crt"}
+
 func TestChartRuns(t *testing.T) {
-	cliFlags := map[string][]string{"replicated": {"--tls", "--cacert", "/secrets/tls/ca.crt"}, "existing": nil}
+	cliFlags := map[string][]string{"replicated": tlsFlags, "existing": nil}
 	for name, flags := range cliFlags {
 		t.Run(name, func(t *testing.T) {
 			net, sources := newNetwork(t), existingSecrets(t)

@@ -54,7 +54,7 @@ func TestGroupRuns(t *testing.T) {
 	net, sources := newNetwork(t), existingSecrets(t)
 	ip := func(i int) string { return fmt.Sprint("127.0.0.", i+1) }
 	cli := func(i int, args string) []string {
-		login := []string{"sigrun", "cli", "--tls", "--cacert", "/secrets/tls/ca.crt", "-a", password, "-h", ip(i)}
+		login := slices.Concat([]string{"sigrun", "cli"}, tlsFlags, []string{"-a", password, "-h", ip(i)})
 		return append(login, strings.Fields(args)...)
 	}
 	stop := func(server *exec.Cmd) {
@@ -89,7 +89,7 @@ func TestGroupRuns(t *testing.T) {
 	}
 
 	for i, c := range slices.Backward(pods) {
-		c.await("NOAUTH", "sigrun", "cli", "--tls", "--cacert", "/secrets/tls/ca.crt", "-h", ip(i), "ping")
+		c.await("NOAUTH", slices.Concat([]string{"sigrun", "cli"}, tlsFlags, []string{"-h", ip(i), "ping"})...)
 		c.await("OK", cli(i, "set written-through-"+ip(i)+" yes")...)
 		stop(servers[i])
 		c.await("hello", cli((i+1)%len(pods), "get greeting")...)

@@ -164,14 +164,20 @@ func (k Kind) WithSlowSyncs(strace string) Kind {
 	return k
 }
 
-// TLSFiles are the paths of a certificate for localhost, of its key, and of the authority that has signed it.
+// TLSFiles are the paths of a certificate, of its key, and of the authority that has signed it.
 type TLSFiles struct {
 	CA, Cert, Key string
 	Authority     *testkit.Authority
 }
 
-// NewTLSFiles makes a new authority and a certificate, which suits servers and clients alike.
+// NewTLSFiles makes a new authority and a certificate for Host, which suits servers and clients alike.
 func NewTLSFiles(t testing.TB) TLSFiles {
+	t.Helper()
+	return IssueTLSFiles(t, testkit.NewAuthority(t, testkit.Cert{Name: "authority"}))
+}
+
+// IssueTLSFiles has an authority sign a certificate for the DNS names, or without any for Host.
+func IssueTLSFiles(t testing.TB, authority *testkit.Authority, hosts ...string) TLSFiles {
 	t.Helper()
 	dir := t.TempDir()
 	write := func(name string, content []byte) string {
@@ -179,8 +185,7 @@ func NewTLSFiles(t testing.TB) TLSFiles {
 		testkit.NoError(t, os.WriteFile(path, content, 0o600))
 		return path
 	}
-	authority := testkit.NewAuthority(t, testkit.Cert{Name: "authority"})
-	cert, key := authority.Issue(testkit.Cert{Name: "localhost"})
+	cert, key := authority.Issue(testkit.Cert{Name: "localhost", Hosts: hosts})
 	return TLSFiles{
 		CA:        write("ca", authority.PEM),
 		Cert:      write("cert", cert),

@@ -24,7 +24,11 @@ type Endpoint struct {
 	PasswordHint   string      // how to give a password, for WithHint; may be ""
 	DB             int         // the database to select
 	RESP3          bool        // switch to RESP3 after logging in
-	TLS            *tls.Config // nil for no TLS
+	TLS            *tls.Config // nil for no TLS; see TLSConfig
+
+	VerifyName bool   // the certificate must name the server; TLS must then come from tlsconfig.Client.Load
+	Announced  string // the host name that the server's cluster announces for it, or ""
+	SeedHost   string // the host through which the server was discovered, or ""
 
 	DialTimeout time.Duration // for connecting and the TLS handshake; 0 for none
 	Prefer      string        // "tcp4" or "tcp6" to try that family first
@@ -38,11 +42,18 @@ func (e Endpoint) String() string { return e.Addr }
 // empty host for "the same host", as in the redirections of a cluster.
 func (e Endpoint) At(addr string) Endpoint {
 	host, port := splitAddr(addr)
-	if host == "" && !e.Unix {
-		host, _ = splitAddr(e.Addr)
-	}
-	e.Addr, e.Unix = net.JoinHostPort(cmp.Or(host, defaultHost), port), false
+	e.SeedHost = cmp.Or(e.SeedHost, e.host())
+	e.Announced = ""
+	e.Addr, e.Unix = net.JoinHostPort(cmp.Or(host, e.host()), port), false
 	return e
+}
+
+func (e Endpoint) host() string {
+	if e.Unix {
+		return defaultHost
+	}
+	host, _ := splitAddr(e.Addr)
+	return cmp.Or(host, defaultHost)
 }
 
 func splitAddr(addr string) (host, port string) {
@@ -70,7 +81,7 @@ func (e Endpoint) Dial(ctx context.Context) (net.Conn, error) {
 	if err != nil || e.TLS == nil {
 		return socket, err
 	}
-	secure := tls.Client(socket, e.TLS)
+	secure := tls.Client(socket, e.TLSConfig())
 	if err := secure.HandshakeContext(ctx); err != nil {
 		socket.Close()
 		return nil, err

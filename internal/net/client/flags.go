@@ -25,6 +25,7 @@ type Flags struct {
 	User, Password     string
 	DB                 int // each tool has its own name for this option
 	TLS, Multipath     bool
+	AnyName            bool // accept a trusted certificate whatever name it has
 	Certs              tlsconfig.Client
 }
 
@@ -54,7 +55,9 @@ func (f *Flags) Parse(args []string) (used int, err error) {
 }
 
 func (f *Flags) switches() map[string]*bool {
-	return map[string]*bool{"--tls": &f.TLS, "--insecure": &f.Certs.Insecure, "--mptcp": &f.Multipath}
+	return map[string]*bool{
+		"--tls": &f.TLS, "--insecure": &f.Certs.Insecure, "--no-verify-hostname": &f.AnyName, "--mptcp": &f.Multipath,
+	}
 }
 
 // loginTexts returns the long options that take a value.
@@ -161,11 +164,8 @@ func (f *Flags) Endpoint() (e Endpoint, err error) {
 		e.User, e.Password = f.User, f.Password
 	}
 	if f.TLS {
-		certs := f.Certs
-		if certs.CheckName {
-			certs.ServerName = cmp.Or(certs.ServerName, f.Host, defaultHost)
-		}
-		e.TLS, err = certs.Load(vfs.OS(""), clock.Real)
+		e.VerifyName = !f.AnyName && !f.Certs.Insecure
+		e.TLS, err = f.Certs.Load(vfs.OS(""), clock.Real)
 	}
 	return e, err
 }

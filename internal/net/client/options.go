@@ -23,7 +23,8 @@ const LoginUsage = `  --user NAME              the ACL user to log in as
   --cacertdir DIR          a directory of CA certificates
   --insecure               trust any certificate
   --cert FILE, --key FILE  the client's certificate and key
-  --sni NAME               the server name to send
+  --sni NAME               the server name to send, and to expect in the certificate
+  --no-verify-hostname     accept a trusted certificate for any name
   --tls-ciphers LIST       the ciphers for TLS 1.2, in OpenSSL's notation
   --tls-ciphersuites LIST  the cipher suites for TLS 1.3
 `
@@ -109,7 +110,7 @@ func (o *Options) Resolve(getenv func(string) string) (Endpoint, error) {
 		return Endpoint{}, o.urlErr
 	case o.addresses() > 1:
 		return Endpoint{}, errors.New("give only one address: a URL, or -h and -p, or -s")
-	case !o.TLS && o.Certs != (tlsconfig.Client{CheckName: o.Certs.CheckName}):
+	case !o.TLS && o.Certs != (tlsconfig.Client{}):
 		return Endpoint{}, errors.New("certificates need --" + o.prefix + "tls or a rediss:// URL")
 	}
 	e, err := o.Endpoint()

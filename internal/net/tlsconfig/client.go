@@ -14,14 +14,13 @@ import (
 type Client struct {
 	CAFile, CADir         string // without both, the system's authorities are trusted
 	CertFile, KeyFile     string // one of them is enough if it holds both parts
-	ServerName            string // sent as SNI
+	ServerName            string // sent as SNI, and expected in the certificate
 	Ciphers, Ciphersuites string
 	Insecure              bool // accept any certificate
-	CheckName             bool // the certificate must have the ServerName of the configuration
 }
 
-// Load reads the files that c names. Like Valkey's tools, the configuration checks who signed
-// the server's certificate, but not the names in it, unless CheckName is set.
+// Load reads the files that c names. The configuration checks who signed the server's certificate. The name depends on
+// the connection, so [ExpectServer] adds that check.
 func (c Client) Load(fs vfs.FS, clk clock.Clock) (*tls.Config, error) {
 	now := func() time.Time { return time.UnixMicro(clk.Wall()) }
 	l := &loader{fs: fs, now: now(), set: &Set{}}
@@ -49,12 +48,7 @@ func (c Client) Load(fs vfs.FS, clk clock.Clock) (*tls.Config, error) {
 	}
 	config := dialingConfig(rules, own)
 	config.ServerName = c.ServerName
-	switch {
-	case c.Insecure:
-		config.VerifyConnection = rules.VerifyConnection
-	case c.CheckName: // the usual verification of crypto/tls, which covers the chain and the name, replaces ours
-		config.InsecureSkipVerify = false
-		config.RootCAs = rules.ClientCAs
+	if c.Insecure {
 		config.VerifyConnection = rules.VerifyConnection
 	}
 	return config, nil
@@ -65,9 +59,8 @@ func (s *Set) Dialing() *tls.Config { return s.dialing.Clone() }
 
 // dialingConfig derives the client's side from the server's.
 //
-// As in Valkey, the other server needs a certificate from a trusted authority, under any name.
-// Sentinels and FAILOVER name servers by addresses that certificates rarely contain. crypto/tls
-// cannot skip the name alone, so VerifyConnection checks the chain.
+// The dialed address says nothing about the certificate: Sentinels and FAILOVER name servers by addresses that
+// certificates rarely contain. crypto/tls cannot skip the name alone, so VerifyConnection checks the chain.
 func dialingConfig(server *tls.Config, own tls.Certificate) *tls.Config {
 	return &tls.Config{
 		MinVersion:           server.MinVersion,
@@ -86,9 +79,11 @@ func dialingConfig(server *tls.Config, own tls.Certificate) *tls.Config {
 			for _, c := range s.PeerCertificates[1:] {
 				o.Intermediates.AddCert(c)
 			}
-			if _, err := s.PeerCertificates[0].Verify(o); err != nil {
-				return err
+			chains, err := s.PeerCertificates[0].Verify(o)
+			if err != nil {
+				return unverified(s, err)
 			}
+			s.VerifiedChains = chains
 			return server.VerifyConnection(s)
 		},
 	}

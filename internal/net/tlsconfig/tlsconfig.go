@@ -29,9 +29,10 @@ type Options struct {
 	ClientCertFile, ClientKeyFile, ClientKeyPass string
 	CACertFile, CACertDir, DHParamsFile          string
 	Protocols, Ciphers, Ciphersuites             string
-	NeedCA                                       bool  // peers must show certificates
-	Resume                                       bool  // clients may resume sessions
-	ResumeSeconds                                int64 // for so long
+	PeerNames                                    string // of which another server needs one; separated by spaces
+	NeedCA                                       bool   // peers must show certificates
+	Resume                                       bool   // clients may resume sessions
+	ResumeSeconds                                int64  // for so long
 }
 
 // Auth is whether clients must show a certificate.
@@ -41,8 +42,16 @@ const (
 	AuthNo       Auth = iota // they are not asked for one
 	AuthYes                  // a client without a valid one is refused
 	AuthOptional             // a client with an invalid one is refused
+	AuthPeer                 // the client is another server, and also needs one of Options.PeerNames
 	numAuths
 )
+
+var clientAuth = [numAuths]tls.ClientAuthType{
+	AuthNo:       tls.NoClientCert,
+	AuthYes:      tls.RequireAndVerifyClientCert,
+	AuthOptional: tls.VerifyClientCertIfGiven,
+	AuthPeer:     tls.RequireAndVerifyClientCert,
+}
 
 // Info is what operators want to know of a certificate.
 type Info struct {
@@ -124,9 +133,7 @@ func Load(fs vfs.FS, clk clock.Clock, o Options) (*Set, error) {
 		c := &tls.Config{
 			Certificates: []tls.Certificate{cert},
 			ClientCAs:    pool,
-			ClientAuth: [numAuths]tls.ClientAuthType{
-				tls.NoClientCert, tls.RequireAndVerifyClientCert, tls.VerifyClientCertIfGiven,
-			}[a],
+			ClientAuth:   clientAuth[a],
 			CipherSuites: suites.upTo12,
 			Time:         func() time.Time { return time.UnixMicro(clk.Wall()) },
 			// Clients wait for whole replies: small records would only cost more.
@@ -136,7 +143,10 @@ func Load(fs vfs.FS, clk clock.Clock, o Options) (*Set, error) {
 		resume(c, clk, o.Resume, o.ResumeSeconds)
 		l.set.configs[a] = c
 	}
-	l.set.dialing = dialingConfig(l.set.configs[AuthYes], client)
+	if o.PeerNames != "" {
+		expectPeer(l.set.configs[AuthPeer], strings.Fields(o.PeerNames))
+	}
+	l.set.dialing = dialingConfig(l.set.configs[AuthPeer], client)
 	copy(l.set.sum[:], l.sum)
 	return l.set, nil
 }

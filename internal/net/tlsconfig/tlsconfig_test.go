@@ -350,12 +350,12 @@ func TestClientCertificates(t *testing.T) {
 		client *tls.Config
 		in     [numAuths]bool
 	}{
-		"good": {f.ca.Client(&testkit.Cert{Name: "good"}), [numAuths]bool{true, true, true}},
-		"none": {f.ca.Client(nil), [numAuths]bool{true, false, true}},
+		"good": {f.ca.Client(&testkit.Cert{Name: "good"}), [numAuths]bool{true, true, true, true}},
+		"none": {f.ca.Client(nil), [numAuths]bool{true, false, true, false}},
 		"expired": {
-			f.ca.Client(&testkit.Cert{Name: "old", From: -48 * time.Hour}), [numAuths]bool{true, false, false},
+			f.ca.Client(&testkit.Cert{Name: "old", From: -48 * time.Hour}), [numAuths]bool{true, false, false, false},
 		},
-		"stranger": {stranger, [numAuths]bool{true, false, false}},
+		"stranger": {stranger, [numAuths]bool{true, false, false, false}},
 	} {
 		// The client would otherwise not show what the server does not want.
 		for _, pair := range c.client.Certificates {

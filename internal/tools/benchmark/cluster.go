@@ -104,6 +104,7 @@ func (n *node) clusterNodes() (nodes []*node, err error) {
 			host, port, id := server.At(0).Text, server.At(1).Text, server.At(2).Text
 			if byID[id] == nil {
 				byID[id] = n.newPeer(id, host+":"+port, i > 0)
+				byID[id].endpoint.Announced = server.At(3).Field("hostname").Text
 				nodes = append(nodes, byID[id])
 			}
 			slots := byID[id].slots.Load()

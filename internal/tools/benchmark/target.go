@@ -77,7 +77,7 @@ func (p *program) findTargets() (targets []*target, err error) {
 
 // comparedEndpoint shares the certificates of the first server, but not its login.
 func (p *program) comparedEndpoint() (client.Endpoint, error) {
-	server := client.Flags{Certs: p.opts.server.Certs}
+	server := client.Flags{Certs: p.opts.server.Certs, AnyName: p.opts.server.AnyName}
 	if err := server.SetURL(p.opts.compare); err != nil {
 		return client.Endpoint{}, err
 	}
@@ -139,7 +139,7 @@ func (n *node) connect() (*client.Conn, error) {
 
 	if n.endpoint.TLS != nil {
 		_ = socket.SetDeadline(clock.Deadline(controlTimeout))
-		if socket, err = loadgen.Secure(socket, n.endpoint.TLS); err != nil {
+		if socket, err = loadgen.Secure(socket, n.endpoint.TLSConfig()); err != nil {
 			return nil, fmt.Errorf("Could not negotiate a TLS connection: %w", err)
 		}
 		_ = socket.SetDeadline(time.Time{})

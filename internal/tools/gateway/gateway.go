@@ -106,8 +106,12 @@ func (g *Gateway) Confirm(addr string) {
 
 // Propose is Allow for an address that a client of the server may have chosen. A session with a password dials it
 // only after Confirm.
-func (g *Gateway) Propose(addr string) string {
+func (g *Gateway) Propose(addr string) string { return g.ProposeNamed(addr, "") }
+
+// ProposeNamed is Propose for a node whose cluster announces a host name for it. A known node keeps its name.
+func (g *Gateway) ProposeNamed(addr, hostname string) string {
 	e := g.seed.At(addr)
+	e.Announced = hostname
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if p := g.pools[e.Addr]; p != nil {

@@ -56,6 +56,7 @@ func (s *survey) clusterNodes(start *Node) (map[string]*Node, error) {
 		if l.Flags.Any(wire.Myself) && start.Addr == s.gateway.Seed() {
 			s.gateway.Alias(addr)
 		}
+		s.gateway.ProposeNamed(addr, l.Address.Hostname)
 		byID[l.ID] = s.node(addr)
 	}
 	for _, l := range lines {

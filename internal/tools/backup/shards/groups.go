@@ -45,7 +45,7 @@ func (seed Seed) Groups(ctx context.Context) (groups map[int]Seed, version int64
 	set.Close()
 	groups = map[int]Seed{}
 	for number, addr := range leaders(set[0].Info) {
-		groups[number] = Seed{Endpoint: seed.at(addr, ""), Timeout: seed.Timeout, Alone: true}
+		groups[number] = Seed{Endpoint: seed.At(addr), Timeout: seed.Timeout, Alone: true}
 	}
 	return groups, set[0].Info.Int("shard_map_version"), nil
 }
@@ -54,7 +54,7 @@ func (seed Seed) Groups(ctx context.Context) (groups map[int]Seed, version int64
 func (seed Seed) askGroups(ctx context.Context, info client.Info) (set Set, err error) {
 	addrs := leaders(info)
 	for _, number := range slices.Sorted(maps.Keys(addrs)) {
-		set = append(set, &Shard{Conn: seed.conn(seed.at(addrs[number], ""))})
+		set = append(set, &Shard{Conn: seed.conn(seed.At(addrs[number]))})
 	}
 	err = set.Each(ctx, func(ctx context.Context, _ int, s *Shard) error {
 		table, err := topology.ClusterNodes(ctx, s.Conn.Addr, s.Conn.Do)

@@ -120,7 +120,7 @@ func (seed Seed) askSentinel(ctx context.Context, c *remote.Conn) (Set, error) {
 	if len(reply.Elems) != 2 {
 		return nil, fmt.Errorf("the Sentinel %s knows no primary of that name", c.Addr)
 	}
-	primary := seed.at(net.JoinHostPort(reply.At(0).Text, reply.At(1).Text), "")
+	primary := seed.At(net.JoinHostPort(reply.At(0).Text, reply.At(1).Text))
 	return Set{{Conn: seed.conn(primary)}}, nil
 }
 
@@ -132,7 +132,8 @@ func (seed Seed) askCluster(ctx context.Context, c *remote.Conn) (set Set, err e
 	unowned := hashslot.Slots
 	for _, n := range table.Nodes {
 		if !n.Slots.Empty() {
-			primary := seed.at(n.Address.DialAddr(false), n.Address.Hostname)
+			primary := seed.At(n.Address.DialAddr(false))
+			primary.Announced = n.Address.Hostname
 			set = append(set, &Shard{Conn: seed.conn(primary), Slots: n.Slots})
 			unowned -= n.Slots.Len()
 		}
@@ -155,7 +156,7 @@ func (seed Seed) Members(s *Shard) (members []Seed) {
 		if addr == "" {
 			return members
 		}
-		members = append(members, Seed{Endpoint: seed.at(addr, ""), Timeout: seed.Timeout, Alone: true})
+		members = append(members, Seed{Endpoint: seed.At(addr), Timeout: seed.Timeout, Alone: true})
 	}
 }
 
@@ -164,23 +165,4 @@ var errUnsettled = errors.New("the cluster is not ready")
 
 func (seed Seed) conn(e client.Endpoint) *remote.Conn {
 	return &remote.Conn{Endpoint: e, Timeout: seed.Timeout, Name: "sigrun-backup"}
-}
-
-// at returns the endpoint of a server that the seed has named. Its certificate must have the first host name among
-// the announced one, that in addr and the seed's. Without any, it must have the server's IP address.
-func (seed Seed) at(addr, announced string) client.Endpoint {
-	e := seed.At(addr)
-	if e.TLS != nil {
-		host, _, _ := net.SplitHostPort(e.Addr)
-		e.TLS = e.TLS.Clone()
-		e.TLS.ServerName = cmp.Or(announced, unlessIP(host), unlessIP(seed.TLS.ServerName), host)
-	}
-	return e
-}
-
-func unlessIP(host string) string {
-	if net.ParseIP(host) != nil {
-		return ""
-	}
-	return host
 }

@@ -2,11 +2,8 @@ package shards
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"testing"
-
-	"sigrun/internal/net/client"
 )
 
 // The tests with servers are in test/e2e/backup.
@@ -22,22 +19,5 @@ func TestFirstErrorCancelsTheOtherShards(t *testing.T) {
 	})
 	if err != failure {
 		t.Errorf("got %v", err)
-	}
-}
-
-func TestNameInCertificate(t *testing.T) {
-	for _, c := range []struct{ seed, addr, announced, want string }{
-		{"seed", "node:1", "announced", "announced"},
-		{"seed", "node:1", "", "node"},
-		{"seed", "10.0.0.2:1", "", "seed"},
-		{"10.0.0.1", "10.0.0.2:1", "", "10.0.0.2"},
-	} {
-		seed := Seed{Endpoint: client.Endpoint{Addr: c.seed + ":1", TLS: &tls.Config{ServerName: c.seed}}}
-		if got := seed.at(c.addr, c.announced).TLS.ServerName; got != c.want {
-			t.Errorf("%+v: got %q", c, got)
-		}
-		if seed.TLS.ServerName != c.seed {
-			t.Errorf("%+v: the seed's own name has changed", c)
-		}
 	}
 }

@@ -44,6 +44,10 @@ func (c *cluster) close() {
 // endpoint says how to reach n with the login of the command line, in database 0 and RESP2.
 func (c *cluster) endpoint(n *node) client.Endpoint {
 	e := c.session.Endpoint.At(n.String())
+	e.Announced = n.Address.Hostname
+	if len(c.nodes) > 0 {
+		e.SeedHost = c.nodes[0].host
+	}
 	e.DB = 0
 	e.RESP3 = false
 	e.DialTimeout = cmp.Or(e.DialTimeout, loginTimeout)

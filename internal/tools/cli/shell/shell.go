@@ -97,6 +97,7 @@ func (sh *Shell) execute(line string) error {
 		sh.Printf("Use 'restart' only in Lua debugging mode.\n")
 	case session.Is(words, "connect") && len(words) == 3:
 		sh.Endpoint = sh.Endpoint.At(net.JoinHostPort(words[1], words[2]))
+		sh.Endpoint.SeedHost = "" // the user has named this server, so the earlier one's certificate will not do
 		return sh.Connect(context.Background())
 	case session.Is(words, "clear") && len(words) == 1:
 		sh.Printf("\x1b[H\x1b[2J")

@@ -173,13 +173,13 @@ func TestTLSAndUnixSocket(t *testing.T) {
 		"--tls-cert-file", cert, "--tls-key-file", key, "--tls-ca-cert-file", trusted)
 	own := " --cert " + cert + " --key " + key + " ping"
 	for args, want := range map[string]string{
-		"-s " + socket + " ping":                                 "PONG",
-		"--tls --sni any --cacert " + trusted + own:              "PONG",
-		"--tls --cacertdir " + filepath.Dir(trusted) + own:       "PONG",
-		"-u valkeys://127.0.0.1 --insecure" + own:                "PONG",
-		"--tls --cacert " + other + own:                          "unknown authority",
-		"--tls --cacert " + trusted + " ping":                    "<status 1>",
-		"--tls --tls-ciphers NONSENSE --cacert " + trusted + own: "Could not negotiate a TLS connection",
+		"-s " + socket + " ping": "PONG",
+		"--tls --sni any --no-verify-hostname --cacert " + trusted + own: "PONG",
+		"--tls --cacertdir " + filepath.Dir(trusted) + own:               "PONG",
+		"-u valkeys://127.0.0.1 --insecure" + own:                        "PONG",
+		"--tls --cacert " + other + own:                                  "unknown authority",
+		"--tls --cacert " + trusted + " ping":                            "<status 1>",
+		"--tls --tls-ciphers NONSENSE --cacert " + trusted + own:         "Could not negotiate a TLS connection",
 	} {
 		contains(t, ours(t).run(t, port, call{Args: args}), want)
 	}

@@ -230,7 +230,7 @@ func TestRule8TLS(t *testing.T) {
 	}
 	files, port := harness.NewTLSFiles(t), harness.FreePort(t)
 	harness.Sigrun.Start(t, append(files.Settings(), "tls-port "+port, "tls-auth-clients yes")...)
-	server := []string{"rediss://localhost:" + port, "--cacert", files.CA}
+	server := []string{"rediss://" + harness.Host + ":" + port, "--cacert", files.CA}
 	start(t, server...).owner().run("PING").has(failed)
 
 	c := start(t, append(server, "--cert", files.Cert, "--key", files.Key,
