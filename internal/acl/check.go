@@ -92,6 +92,15 @@ func (us *Users) checkSelector(s *selector, n int32, r *Request) Denial {
 	return Denial{}
 }
 
+// MayRun reports whether u may run a command with some arguments. name is the full name of a row, such as
+// "client|tracking", however the command has been renamed.
+func (us *Users) MayRun(u *User, name string) bool {
+	n, found := us.commands.find(name)
+	return found && slices.ContainsFunc(u.selectors, func(s *selector) bool {
+		return s.allCommands || s.permits(int32(n)) || len(s.firstArgs[n]) > 0
+	})
+}
+
 // permitsCommand reports whether s allows the command of r, which has the number n.
 func (us *Users) permitsCommand(s *selector, n int32, r *Request) bool {
 	if r.Spec.Is(command.NoAuth) {

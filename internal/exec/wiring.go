@@ -36,7 +36,7 @@ func newWorker(e *Engine, index int, gate *keyspace.Gate) *Worker {
 	w.settings.Dump.Damaged = w.logDamagedPayload
 	w.settings.DropsEmptyJSON = e.Hooks.DropsEmptyJSON
 	w.settings.EvictFirst = e.Hooks.EvictFirst
-	w.Access = access.Checker{Turn: t, Users: e.ACL, Config: e.Config}
+	w.Access = access.Checker{Turn: t, Users: e.ACL, Config: e.Config, Tracker: &w.Messages.Tracker}
 	w.guard = limits.Guard{Turn: t, Sessions: &e.Sessions, Config: e.Config, Logf: e.ClientLog.Logf}
 
 	w.window = window.Window{

@@ -54,6 +54,7 @@ func login(c *command.Ctx, user, password []byte) error {
 		return errWrongPass
 	}
 	s.LogIn(u)
+	exec.WorkerOf(c).Access.CheckStreams(s)
 	return nil
 }
 

@@ -217,5 +217,6 @@ func switchUser(c *command.Ctx, name []byte) error {
 		return errUserOff
 	}
 	from.LogIn(user)
+	exec.WorkerOf(c).Access.CheckStreams(from)
 	return nil
 }

@@ -10,14 +10,14 @@ import (
 	"sigrun/internal/config"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/turn"
-	"sigrun/internal/notify/pubsub"
 )
 
 // Checker checks permissions for one worker.
 type Checker struct {
-	Turn   *turn.Turn
-	Users  *acl.Users
-	Config *config.Store
+	Turn    *turn.Turn
+	Users   *acl.Users
+	Config  *config.Store
+	Tracker Tracker
 
 	request acl.Request // reused, because it holds room for keys
 }
@@ -126,30 +126,4 @@ func (c *Checker) LogInByCertificate(s *session.Session, names []string) (name s
 		c.LogDenial(s, acl.DeniedCert, acl.TopLevel, "", name)
 	}
 	return "", false
-}
-
-// RulesChanged applies changed rules to all sessions. It closes those that are subscribed
-// to a channel that their user may no longer use. It also closes the links of other nodes: these
-// are kept for later clients, and so have to log in again. The caller has locked all shards.
-func (c *Checker) RulesChanged(all *session.Registry) {
-	all.Each(func(s *session.Session) {
-		s.SetUser(s.User())
-		switch {
-		case !s.Is(session.Node) && !hasForbiddenSubscription(s):
-		case s == c.Turn.Session:
-			s.Quit() // it still gets its reply
-		default:
-			s.Kill(nil)
-		}
-	})
-}
-
-func hasForbiddenSubscription(s *session.Session) bool {
-	l := s.Push.Listener
-	if l == nil || !s.Is(session.Restricted) {
-		return false
-	}
-	channel := func(name []byte) bool { return !s.User().PermitsChannel(name, false) }
-	pattern := func(name []byte) bool { return !s.User().PermitsChannel(name, true) }
-	return l.Any(pubsub.Channel, channel) || l.Any(pubsub.Shard, channel) || l.Any(pubsub.Pattern, pattern)
 }

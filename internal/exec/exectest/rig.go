@@ -132,7 +132,7 @@ func (r *Rig) buildParts() {
 	r.Turn = turn.Turn{Tx: r.Tx, Command: &r.Frame.Ctx, Clock: r.Clock}
 	r.Guard = limits.Guard{Turn: t, Sessions: &r.Sessions, Config: r.Config,
 		Logf: func(_ logs.Level, format string, args ...any) { r.t.Logf(format, args...) }}
-	r.Access = access.Checker{Turn: t, Users: r.Sessions.Users, Config: r.Config}
+	r.Access = access.Checker{Turn: t, Users: r.Sessions.Users, Config: r.Config, Tracker: &r.Messages.Tracker}
 	r.Admission = admission.Checker{
 		Turn: t, State: r.State, Services: new(admission.Services), Config: r.Config, Access: &r.Access,
 	}

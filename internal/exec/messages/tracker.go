@@ -61,8 +61,19 @@ func (t *Tracker) Enable(s *session.Session, mode tracking.Mode, prefixes []stri
 		}
 		c.Target = target.Push.Target
 	}
+	c.Readable.Store(s.User().Readable())
 	t.table.Enable(c)
 	s.Push.Tracker = c
+}
+
+// FollowRights limits the broadcasts for s, which tracks, to the keys that its user may read now. A client that loses
+// keys must empty its cache, because it will not hear when they change.
+func (t *Tracker) FollowRights(s *session.Session) {
+	c, now := s.Push.Tracker, s.User().Readable()
+	before := c.Readable.Swap(now)
+	if !now.Includes(before) {
+		t.invalidateAll(c)
+	}
 }
 
 // Attach makes the worker's transactions report changes to t, but only while anybody tracks.
@@ -141,13 +152,13 @@ func (t *Tracker) evict(n int) {
 }
 
 // Changed implements keyspace.Tracker.
-func (t *Tracker) Changed(_ *keyspace.Txn, k keyspace.Key, byCommand bool) {
+func (t *Tracker) Changed(tx *keyspace.Txn, k keyspace.Key, byCommand bool) {
 	defer t.turn.ResumeSection(t.turn.EndSection())
 	by := uint64(0)
 	if byCommand && t.Actor.client != nil && !t.Actor.inScript { // NOLOOP does not cover scripts
 		by = t.Actor.client.ID
 	}
-	t.changes.Note(t.table, k.B, by)
+	t.changes.Note(t.table, tx.DB(), k.B, by)
 	t.ids = t.table.Take(k.Hash, k.B, t.ids[:0])
 	if len(t.ids) > 0 {
 		t.invalidate(k.B, t.Actor.client)
@@ -180,10 +191,14 @@ func (t *Tracker) Flushed(*keyspace.Txn) {
 	all := t.table.Clients.All()
 	slices.SortFunc(all, func(a, b *tracking.Client) int { return cmp.Compare(a.ID, b.ID) })
 	for _, c := range all {
-		null := resp.Writer{Proto3: c.Owner.(*pubsub.Client).Owner.(*session.Session).Proto3}
-		null.Null()
-		t.send(c, null.Buf)
+		t.invalidateAll(c)
 	}
+}
+
+func (t *Tracker) invalidateAll(c *tracking.Client) {
+	null := resp.Writer{Proto3: c.Owner.(*pubsub.Client).Owner.(*session.Session).Proto3}
+	null.Null()
+	t.send(c, null.Buf)
 }
 
 // Broadcast sends the changes of this turn to the clients in broadcasting mode.

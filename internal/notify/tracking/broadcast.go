@@ -3,9 +3,11 @@ package tracking
 import (
 	"maps"
 	"slices"
-	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
+
+	"sigrun/internal/net/resp"
 )
 
 // prefixes are the prefixes of all clients in broadcasting mode. A key is looked up
@@ -85,11 +87,17 @@ func (ps *prefixes) clientsOf(name string) []*Client {
 // Changes collects the keys that one goroutine changed during its turn and that clients
 // in broadcasting mode track. The zero value is empty.
 type Changes struct {
-	by map[string]map[string]uint64 // by prefix and key: the id of the last client to change it, or 0
+	by map[string]map[dbKey]uint64 // by prefix and key: the id of the last client to change it, or 0
 }
 
-// Note records that the client with ID by changed key. 0 means no client.
-func (ch *Changes) Note(t *Table, key []byte, by uint64) {
+// dbKey is a key with its database. Invalidations name no database, but a user's rights depend on it.
+type dbKey struct {
+	name string
+	db   int
+}
+
+// Note records that the client with ID by changed a key of database db. 0 means no client.
+func (ch *Changes) Note(t *Table, db int, key []byte, by uint64) {
 	if t.prefixes.count.Load() == 0 {
 		return
 	}
@@ -104,14 +112,14 @@ func (ch *Changes) Note(t *Table, key []byte, by uint64) {
 			continue
 		}
 		if ch.by == nil {
-			ch.by = map[string]map[string]uint64{}
+			ch.by = map[string]map[dbKey]uint64{}
 		}
 		keys := ch.by[string(key[:n])]
 		if keys == nil {
-			keys = map[string]uint64{}
+			keys = map[dbKey]uint64{}
 			ch.by[string(key[:n])] = keys
 		}
-		keys[string(key)] = by
+		keys[dbKey{string(key), db}] = by
 	}
 }
 
@@ -125,15 +133,19 @@ func (ch *Changes) Tell(t *Table, send func(c *Client, keys []byte)) {
 	var all, some []byte
 	for _, name := range slices.Sorted(maps.Keys(ch.by)) {
 		changed := ch.by[name]
-		names := slices.Sorted(maps.Keys(changed))
-		all = appendKeys(all[:0], names, nil)
+		keys := slices.SortedFunc(maps.Keys(changed), func(a, b dbKey) int { return strings.Compare(a.name, b.name) })
+		all = appendKeys(all[:0], keys, nil)
 		for _, c := range t.prefixes.clientsOf(name) {
-			if !c.Is(NoLoop) {
+			readable := c.Readable.Load()
+			readsAll := readable == nil || readable.All()
+			if readsAll && !c.Is(NoLoop) {
 				send(c, all)
 				continue
 			}
-			own := func(key string) bool { return changed[key] == c.ID }
-			some = appendKeys(some[:0], names, own)
+			some = appendKeys(some[:0], keys, func(k dbKey) bool {
+				isOwn := c.Is(NoLoop) && changed[k] == c.ID
+				return isOwn || !readsAll && !readable.Has(k.db, []byte(k.name))
+			})
 			if len(some) > 0 {
 				send(c, some)
 			}
@@ -142,28 +154,16 @@ func (ch *Changes) Tell(t *Table, send func(c *Client, keys []byte)) {
 	ch.by = nil
 }
 
-// appendKeys appends a RESP array of the keys that are not left out; nothing if all
-// are.
-func appendKeys(dst []byte, keys []string, leaveOut func(key string) bool) []byte {
-	n := len(keys)
-	if leaveOut != nil {
-		for _, key := range keys {
-			if leaveOut(key) {
-				n--
-			}
+// appendKeys appends a RESP array with the distinct names of the sorted keys that are not left out; nothing if all are.
+func appendKeys(dst []byte, keys []dbKey, leaveOut func(dbKey) bool) []byte {
+	names := make([]string, 0, 64) // most turns change fewer keys, so this stays on the stack
+	for _, k := range keys {
+		if leaveOut == nil || !leaveOut(k) {
+			names = append(names, k.name)
 		}
 	}
-	if n == 0 {
+	if len(names) == 0 {
 		return dst
 	}
-	dst = strconv.AppendInt(append(dst, '*'), int64(n), 10)
-	dst = append(dst, "\r\n"...)
-	for _, key := range keys {
-		if leaveOut != nil && leaveOut(key) {
-			continue
-		}
-		dst = strconv.AppendInt(append(dst, '$'), int64(len(key)), 10)
-		dst = append(append(append(dst, "\r\n"...), key...), "\r\n"...)
-	}
-	return dst
+	return resp.AppendCommand(dst, slices.Compact(names)...)
 }

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+
+	"sigrun/internal/acl"
 )
 
 // Mode is how a client tracks.
@@ -18,7 +20,7 @@ const (
 	NoLoop                     // gets no invalidations for its own changes
 )
 
-// Client holds a connection's CLIENT TRACKING ON options. Except for Broken it is
+// Client holds a connection's CLIENT TRACKING ON options. Except for the atomic fields it is
 // immutable: the next CLIENT TRACKING creates a new Client.
 type Client struct {
 	ID    uint64
@@ -31,6 +33,8 @@ type Client struct {
 	Target *Target
 	// Broken is set once Target was found to be gone.
 	Broken atomic.Bool
+	// Readable is the keys whose names a broadcast may tell the client. nil stands for all.
+	Readable atomic.Pointer[acl.Readable]
 }
 
 // Is reports whether c has all of these modes.

@@ -205,7 +205,7 @@ func TestBroadcast(t *testing.T) {
 				var ch Changes
 				last := map[string]uint64{}
 				for i, k := range keys {
-					ch.Note(table, []byte(k), by*uint64(i%2))
+					ch.Note(table, 0, []byte(k), by*uint64(i%2))
 					last[k] = by * uint64(i%2)
 				}
 				got := map[string]bool{}
@@ -234,10 +234,10 @@ func expected(clients map[uint64]*Client, last map[string]uint64) map[string]boo
 	want := map[string]bool{}
 	for _, c := range clients {
 		for _, p := range c.Prefixes {
-			var keys []string
+			var keys []dbKey
 			for _, k := range slices.Sorted(maps.Keys(last)) {
 				if strings.HasPrefix(k, p) && !(c.Is(NoLoop) && last[k] == c.ID) {
-					keys = append(keys, k)
+					keys = append(keys, dbKey{name: k})
 				}
 			}
 			if len(keys) > 0 {
@@ -268,7 +268,8 @@ func TestOverlapping(t *testing.T) {
 
 // TestAppendKeys wants RESP.
 func TestAppendKeys(t *testing.T) {
-	got := appendKeys(nil, []string{"a", "", "b\r\n"}, func(k string) bool { return k == "a" })
+	keys := []dbKey{{"", 0}, {"a", 0}, {"b\r\n", 0}, {"b\r\n", 1}}
+	got := appendKeys(nil, keys, func(k dbKey) bool { return k.name == "a" })
 	if want := "*2\r\n$0\r\n\r\n$3\r\nb\r\n\r\n"; !bytes.Equal(got, []byte(want)) {
 		t.Errorf("%q", got)
 	}
