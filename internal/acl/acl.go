@@ -7,6 +7,8 @@
 //	rules.go     the rules that ACL SETUSER accepts
 //	commands.go  the commands that rules can name, and the databases they need
 //	check.go     whether a user may run a command line
+//	readable.go  the keys that a user may read
+//	change.go    what the audit log learns of a change
 //	log.go       ACL LOG
 //	file.go      users as lines of a file
 //
@@ -49,6 +51,8 @@ type Options struct {
 type Users struct {
 	// Log is the ACL log of denials.
 	Log Log
+	// Changed, unless nil, is called for each user that Commit, Delete or Replace changes.
+	Changed func(Change)
 
 	opt      Options
 	commands *Commands
@@ -147,7 +151,9 @@ func (us *Users) Commit(e *Edit) *User {
 		u = &User{name: e.name}
 		us.byName[e.name] = u
 	}
+	before := u.profile
 	u.profile = e.p
+	us.report(u, before)
 	return u
 }
 
@@ -158,7 +164,7 @@ func (us *Users) Delete(name string) *User {
 	if u == nil || u == us.standard {
 		return nil
 	}
-	delete(us.byName, name)
+	us.remove(name)
 	return u
 }
 

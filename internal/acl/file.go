@@ -159,7 +159,7 @@ func (us *Users) Replace(r *Replacement) (gone []*User) {
 	for name, u := range us.byName {
 		if !r.Has(name) {
 			gone = append(gone, u)
-			delete(us.byName, name)
+			us.remove(name)
 		}
 	}
 	for name, p := range r.users {

@@ -197,7 +197,7 @@ func (c *Ctx) Propagating() bool { return c.Outcome.Effects.Wanted }
 func (c *Ctx) Replicated() bool { return c.Propagating() && c.Caller != nil && c.Caller.Replicated() }
 
 // Hide marks argument i as a secret. Argument 0 is the command's name.
-func (c *Ctx) Hide(i int) { c.Outcome.Secrets |= 1 << min(i, lastSecret) }
+func (c *Ctx) Hide(i int) { c.Outcome.Secrets = c.Outcome.Secrets.With(i) }
 
 // HideFrom marks argument first and all that follow as secrets.
 func (c *Ctx) HideFrom(first int) {

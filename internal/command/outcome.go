@@ -89,6 +89,9 @@ const lastSecret = 63
 
 var redacted = []byte("(redacted)")
 
+// With returns s with argument i added.
+func (s Secrets) With(i int) Secrets { return s | 1<<min(i, lastSecret) }
+
 // Redact returns argv with the secret arguments replaced. It does not change argv.
 func (s Secrets) Redact(argv [][]byte) [][]byte {
 	if s == 0 {

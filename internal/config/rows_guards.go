@@ -38,7 +38,7 @@ const (
 const (
 	AuditAuth   int64 = 1 << iota // attempts to log in
 	AuditDenied                   // refused commands
-	AuditAdmin                    // commands of the category admin
+	AuditAdmin                    // commands of the category admin, writes without keys, and changed users
 	AuditWrite                    // commands that change data
 	AuditRead                     // commands that read them
 )

@@ -17,6 +17,7 @@ func (w *Worker) reject(s *session.Session, err error) {
 		return
 	}
 	c := &w.frame.Ctx
+	w.Stats.AuditRefusal(c, s, err.Error())
 	if s.Is(session.Replica) {
 		w.rejectReplica(s, c.Spec, err)
 		return
@@ -24,9 +25,6 @@ func (w *Worker) reject(s *session.Session, err error) {
 	w.writeRejection(c.Spec, w.multi.Refused(s, c.Spec, err))
 	if multi.IsExec(c.Spec) && s.LoggedIn() { // monitors have seen its MULTI
 		w.Messages.Monitor.Ran(c, s)
-	}
-	if w.Stats.Auditing() {
-		w.Stats.Audit(c, s, w.output.Written(), true)
 	}
 	w.output.EndReply(s)
 }

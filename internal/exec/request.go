@@ -131,7 +131,7 @@ func (w *Worker) complete(s *session.Session, size int) {
 	c := &w.frame.Ctx
 	w.Messages.Monitor.Ran(c, s)
 	if w.Stats.Auditing() {
-		w.Stats.Audit(c, s, w.output.Written(), false)
+		w.Stats.Audit(c, s, w.output.Written())
 	}
 	w.output.EndReply(s)
 	w.output.WaitForKeys(c)

@@ -21,6 +21,7 @@ func (s *Server) openAudit() error {
 		}
 	}
 	s.engine.Stats.SetAudit(log)
+	s.engine.ACL.Changed = s.engine.Stats.AuditUser
 	old := s.audit
 	s.audit = log
 	if old != nil { // its last line explains why the events change or stop here

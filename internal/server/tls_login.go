@@ -29,6 +29,9 @@ func (c *credentials) logInByCertificate(w *exec.Worker, x *session.Session) {
 		names = tlsconfig.CommonName(state)
 	}
 	name, ok := w.Access.LogInByCertificate(x, names)
+	if w.Stats.Auditing() && len(names) > 0 {
+		w.Stats.AuditCertificate(x, names[0], ok)
+	}
 	switch {
 	case ok && c.Config.Bool(config.HideUserDataFromLog):
 		c.Logf(logs.Verbose, "TLS: Auto-authenticated client as *redacted*")

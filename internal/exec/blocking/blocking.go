@@ -291,6 +291,9 @@ func (b *Clients) answer(w *saved, r result) {
 	if d := r.denial; d.Reason != acl.Granted {
 		b.Access.LogDenial(s, d.Reason, acl.TopLevel, d.Object(w.spec, w.argv), s.User().Name())
 	}
+	if recorder.Auditing() && len(r.reply) > 0 { // without a reply, the outcome is unknown
+		recorder.Audit(b.load(w), s, r.reply)
+	}
 	switch {
 	case w.flags&session.Muted != 0:
 	case w.request.Reason.Accepted:

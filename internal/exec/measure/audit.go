@@ -3,7 +3,9 @@ package measure
 import (
 	"bytes"
 	"slices"
+	"strings"
 
+	"sigrun/internal/acl"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec/session"
@@ -45,13 +47,76 @@ func (m *Server) AuditSuppressed() int64 {
 // Auditing reports whether there is an audit file.
 func (r *Recorder) Auditing() bool { return r.auditor != nil }
 
-// Audit records a command of s, given the beginning of its reply. refused says that the
-// command did not run. The caller has checked Auditing.
-func (r *Recorder) Audit(c *command.Ctx, s *session.Session, answer []byte, refused bool) {
-	if c.Spec == nil {
+// Audit records a command of s that has run, given the beginning of its reply. A command that now waits is recorded as
+// pending, and needs another call when it has its reply. That way it leaves a line even if its client hangs up, or the
+// server stops. The caller has checked Auditing.
+func (r *Recorder) Audit(c *command.Ctx, s *session.Session, answer []byte) {
+	switch {
+	case s.Is(session.Internal): // the server that first ran the command has recorded it
+	case isHeartbeat(c.Spec, s):
+	case c.Outcome.Wait != nil:
+		r.audit(c, s, "pending", false)
+	default:
+		r.audit(c, s, resultOf(answer), false)
+	}
+}
+
+// AuditRefusal records a command of s that did not run, given the text of its error. Without an audit file it does
+// nothing.
+func (r *Recorder) AuditRefusal(c *command.Ctx, s *session.Session, text string) {
+	if r.Auditing() && c.Spec != nil {
+		code, _, _ := strings.Cut(text, " ")
+		r.audit(c, s, code, true)
+	}
+}
+
+// AuditCertificate records that s has logged in by its certificate, or that no enabled user has the certificate's name.
+// The caller has checked Auditing.
+func (r *Recorder) AuditCertificate(s *session.Session, name string, ok bool) {
+	e := r.eventOf(s, "auth", "ok", "certificate")
+	if !ok {
+		e.Result, e.As = "DENIED", name
+	}
+	wanted := r.auditor.events&config.AuditAuth != 0
+	if wanted && (ok || r.auditor.allowRefusal(s, e.Kind, e.Result)) {
+		r.auditor.file.Add(&e)
+	}
+}
+
+// AuditUser records what a user may do from now on. The line of the command cannot tell that: rules add up, ACL LOAD
+// names none, and the followers of a group see no command at all.
+func (m *Server) AuditUser(change acl.Change) {
+	a := m.auditor.Load()
+	if a == nil || a.events&config.AuditAdmin == 0 {
 		return
 	}
-	result := resultOf(answer)
+	e := audit.Event{
+		Time: m.Clock.Wall(), Kind: "admin", Result: "ok", Cmd: "user changed",
+		Args: [][]byte{[]byte(change.Name)}, Rights: change.Rights,
+	}
+	switch {
+	case change.Rights == "":
+		e.Cmd = "user deleted"
+	case change.Passwords:
+		e.Args = append(e.Args, []byte("passwords changed"))
+	}
+	a.file.Add(&e)
+}
+
+func (r *Recorder) eventOf(s *session.Session, kind, result, cmd string) audit.Event {
+	return audit.Event{
+		Time: r.server.Clock.Wall(), Kind: kind, Result: result, Cmd: cmd,
+		User: s.User().Name(), Client: s.ID, Addr: s.Addr(), Name: s.Name, DB: s.DB,
+	}
+}
+
+// isHeartbeat reports whether another server sends the command regularly, even when nothing happens.
+func isHeartbeat(spec *command.Spec, s *session.Session) bool {
+	return s.Is(session.Replica) && spec.Name == "replconf" || s.Is(session.Shard) && spec.Name == "quorum|status"
+}
+
+// audit records a command if audit-events asks for it. refused says that the command did not run.
+func (r *Recorder) audit(c *command.Ctx, s *session.Session, result string, refused bool) {
 	denied := isDenial(c.Spec, result, refused)
 	kind := r.auditor.kind(c, denied)
 	if kind == "" {
@@ -61,8 +126,8 @@ func (r *Recorder) Audit(c *command.Ctx, s *session.Session, answer []byte, refu
 	if isRefusal && !r.auditor.allowRefusal(s, kind, result) {
 		return
 	}
-	e := audit.Event{Time: r.server.Clock.Wall(), Kind: kind, Result: result, User: s.User().Name(), Client: s.ID,
-		Addr: s.Addr(), Name: s.Name, DB: s.DB, Cmd: c.Spec.Name}
+	e := r.eventOf(s, kind, result, c.Spec.Name)
+	e.Within = originNames[c.Origin]
 	if kind == "auth" && result != "" && result != "ok" {
 		e.As = requestedUser(c)
 	}
@@ -73,9 +138,31 @@ func (r *Recorder) Audit(c *command.Ctx, s *session.Session, answer []byte, refu
 	}
 	r.auditKeys.Trim()
 	if kind == "admin" && !refused { // only a command that ran has marked its secrets
-		e.Args = c.Outcome.Secrets.Redact(c.Argv)[1:]
+		e.Args = secretsOf(c, result).Redact(c.Argv)[1:]
 	}
 	r.auditor.file.Add(&e)
+}
+
+// secretsOf returns the arguments that the audit file must not show.
+func secretsOf(c *command.Ctx, result string) command.Secrets {
+	var marked command.Secrets
+	switch c.Spec.Name {
+	case "acl|setuser", "acl|deluser": // they hide all arguments from the logs that clients can read
+		const firstRule = 3
+		accepted := result == "ok" || result == "pending" // an invalid rule may be a mistyped password
+		for i, arg := range c.Argv {
+			if acl.IsPasswordRule(arg) || i >= firstRule && !accepted {
+				marked = marked.With(i)
+			}
+		}
+	case "function|load", "function|restore": // code may hold secrets
+		for i := 2; i < len(c.Argv); i++ {
+			marked = marked.With(i)
+		}
+	default:
+		return c.Outcome.Secrets
+	}
+	return marked
 }
 
 // allowRefusal reports whether a refusal gets a line, or is only counted. Anybody could fill the
@@ -101,6 +188,7 @@ func isDenial(spec *command.Spec, result string, refused bool) bool {
 // kind is the first wanted kind of event that fits the command, or "".
 func (a *auditor) kind(c *command.Ctx, denied bool) string {
 	spec := c.Spec
+	inScript := c.Origin == command.FromScript // the line of the script stands for its reads and writes
 	for _, k := range []struct {
 		bit  int64
 		name string
@@ -108,9 +196,9 @@ func (a *auditor) kind(c *command.Ctx, denied bool) string {
 	}{
 		{config.AuditDenied, "denied", denied},
 		{config.AuditAuth, "auth", spec.Name == "auth" || spec.Name == "hello" && len(c.Argv) > 2},
-		{config.AuditAdmin, "admin", spec.Categories&command.CatAdmin != 0},
-		{config.AuditWrite, "write", mayWrite(spec)},
-		{config.AuditRead, "read", spec.Is(command.ReadOnly)},
+		{config.AuditAdmin, "admin", isAdministrative(spec)},
+		{config.AuditWrite, "write", mayWrite(spec) && !inScript},
+		{config.AuditRead, "read", spec.Is(command.ReadOnly) && !inScript},
 	} {
 		if k.fits && a.events&k.bit != 0 {
 			return k.name
@@ -119,7 +207,14 @@ func (a *auditor) kind(c *command.Ctx, denied bool) string {
 	return ""
 }
 
-// resultOf is the error code of a reply, or "ok". A reply that comes later is "ok".
+// isAdministrative reports whether a command concerns the server rather than some keys. That includes the writes which
+// name no key, such as FLUSHALL, SWAPDB, FUNCTION DELETE and FT.DROPINDEX.
+func isAdministrative(spec *command.Spec) bool {
+	writesWithoutKeys := spec.Is(command.Write) && len(spec.Keys) == 0 && spec.GetKeys == nil
+	return spec.Categories&command.CatAdmin != 0 || writesWithoutKeys || spec.Name == "script|flush"
+}
+
+// resultOf is the error code of a reply, or "ok".
 func resultOf(answer []byte) string {
 	if len(answer) == 0 || answer[0] != '-' {
 		return "ok"

@@ -112,8 +112,8 @@ func TestAuditShowsOneNoAuthPerConnection(t *testing.T) {
 	r.Set(config.AuditEvents, "denied")
 	r.Measured.SetAudit(file)
 	r.Stats.Configure()
-	for _, answer := range []string{"-NOAUTH no", "-NOAUTH no", "-NOPERM no", "-LOADING wait"} {
-		r.Stats.Audit(r.Load(s, "get k"), s, []byte(answer), true)
+	for _, answer := range []string{"NOAUTH no", "NOAUTH no", "NOPERM no", "LOADING wait"} {
+		r.Stats.AuditRefusal(r.Load(s, "get k"), s, answer)
 	}
 	testkit.NoError(t, file.Close())
 	written, _ := r.Measured.AuditCounts()

@@ -165,6 +165,7 @@ func (x *Executor) run(s *session.Session, q session.Queued) bool {
 	if d, ok := x.Access.Authorize(s, q.Spec, q.Argv, s.DB, acl.InTransaction); !ok {
 		text := access.NoPermission(d.Changed()).Error()
 		x.Runner.Stats.Errors.Count(text)
+		x.Runner.Stats.AuditRefusal(c, s, text)
 		c.W.Error(text)
 		return false
 	}
@@ -172,14 +173,14 @@ func (x *Executor) run(s *session.Session, q session.Queued) bool {
 	c.Tx.Select(s.DB)
 	closing, start := s.Is(session.Closing), len(c.W.Buf)
 	x.Runner.Run(x.Frame)
+	if x.Runner.Stats.Auditing() {
+		x.Runner.Stats.Audit(c, s, c.W.Buf[start:])
+	}
 	if closing { // an earlier command closed the session, so nobody reads this reply
 		c.W.Buf = c.W.Buf[:start]
 	}
 	x.Runner.Effects.Commit(c, s)
 	x.Monitor.Ran(c, s)
-	if x.Runner.Stats.Auditing() {
-		x.Runner.Stats.Audit(c, s, c.W.Buf[start:], false)
-	}
 	return true
 }
 

@@ -121,6 +121,7 @@ func (sc *Script) Call(argv [][]byte) (answer []byte, err error) {
 		text := err.Error()
 		if _, denied := err.(admission.ScriptDenial); denied {
 			text = "NOPERM " + text
+			h.Runner.Stats.AuditRefusal(&h.Frame.Ctx, sc.session, text)
 		}
 		h.Runner.Stats.Rejected(spec, text)
 		return nil, err
@@ -203,6 +204,9 @@ func (sc *Script) run(spec *command.Spec, argv [][]byte) {
 		h.Runner.Effects.AddToScript(c)
 	}
 	h.Messages.Monitor.Ran(c, s)
+	if recorder.Auditing() {
+		recorder.Audit(c, s, c.W.Buf)
+	}
 	recorder.Replied(c, s, len(c.W.Buf))
 	recorder.Trace(c, s, len(c.W.Buf))
 }

@@ -23,7 +23,7 @@ import (
 type Event struct {
 	Time   int64  // Unix microseconds
 	Kind   string // one of auth, denied, admin, write, read
-	Result string // "ok", or the code of the error
+	Result string // "ok", "pending", or the code of the error
 	User   string
 	As     string // the user that a refused login named
 	Client uint64 // id
@@ -31,8 +31,10 @@ type Event struct {
 	Name   string // that the client gave itself
 	DB     int
 	Cmd    string
+	Within string // "script" or "transaction" for a command inside one
 	Keys   [][]byte
 	Args   [][]byte // without secrets; nil to omit them
+	Rights string   // all rules of a changed user, without passwords; never shortened
 }
 
 // Limits on how much of an event is written.
@@ -199,8 +201,15 @@ func (e *Event) append(b []byte) []byte {
 	}
 	b = strconv.AppendInt(append(b, `,"db":`...), int64(e.DB), 10)
 	b = field(b, "cmd", e.Cmd)
+	if e.Within != "" {
+		b = field(b, "within", e.Within)
+	}
 	b = list(b, "keys", e.Keys)
 	b = list(b, "args", e.Args)
+	if e.Rights != "" {
+		b = logs.AppendJSON(append(b, `,"rights":"`...), e.Rights)
+		b = append(b, '"')
+	}
 	return append(b, '}')
 }
 

@@ -1,0 +1,44 @@
+package acl
+
+import (
+	"slices"
+	"strings"
+)
+
+// Change says what has happened to a user. It holds no password and no hash.
+type Change struct {
+	Name      string
+	Rights    string // the new rules as ACL LIST shows them, without the passwords; "" if the user was deleted
+	Passwords bool   // a password was added or removed
+}
+
+// report tells Users.Changed how u differs from its earlier profile, if it does.
+func (us *Users) report(u *User, before profile) {
+	if us.Changed == nil {
+		return
+	}
+	change := Change{Name: u.name, Rights: u.rights(), Passwords: !slices.Equal(before.passwords, u.passwords)}
+	if change.Passwords || change.Rights != before.rights() {
+		us.Changed(change)
+	}
+}
+
+// remove deletes a user.
+func (us *Users) remove(name string) {
+	delete(us.byName, name)
+	if us.Changed != nil {
+		us.Changed(Change{Name: name})
+	}
+}
+
+// rights describes p without its passwords.
+func (p *profile) rights() string {
+	u := User{profile: *p}
+	u.passwords = nil
+	return u.Describe()
+}
+
+// IsPasswordRule reports whether a rule of ACL SETUSER holds a password or a hash.
+func IsPasswordRule(rule []byte) bool {
+	return len(rule) > 0 && strings.IndexByte("><#!", rule[0]) >= 0
+}
