@@ -28,6 +28,8 @@ var hitCells = []Cell{
 		"hits on a synthetic trace with drifting popularity and scans; the worse of two sizes"},
 	{"hits-zipf-2x", "misses", "points", low, Flat(3), Flat(1), onTraces(zipfTrace, forecastError, slices.Max),
 		"hits-2x on that trace"},
+	{"hits-churn", "misses", "× LRU", low, Flat(1.06), Flat(1.00), onTraces(zipfTrace, missesWithChurn, slices.Max),
+		"hits-zipf with deletes, TTLs, and locks with reused names"},
 }
 
 const (
@@ -135,6 +137,27 @@ func missesToLRU(r *rig.Rig, trace keyTrace, bytes int) float64 {
 	return float64(misses) / float64(trace.lruMisses(int(s.Do("DBSIZE").Int())))
 }
 
+// missesWithChurn is missesToLRU for keys with a TTL. Each batch runs under a lock, and an evicted lock counts as a
+// miss. After the batch, its first key is deleted and its last key expires.
+func missesWithChurn(r *rig.Rig, trace keyTrace, bytes int) float64 {
+	s := startAdaptive(r, bytes)
+	defer rig.Stop(s)
+	for batch := range slices.Chunk(trace, traceBatch) {
+		first, last := traceKey(batch[0]), traceKey(batch[len(batch)-1])
+		lock := "lock:" + first
+		s.Do("SET", lock, "owner", "NX", "EX", "3600")
+		batch.replayBatch(s, "EX", "3600")
+		rig.PipelineOK(s.Client(), [][]string{{"GETDEL", lock}, {"DEL", first}, {"PEXPIRE", last, "0"}})
+	}
+	model := newExactLRU(int(s.Do("DBSIZE").Int()))
+	for batch := range slices.Chunk(trace, traceBatch) {
+		model.request(batch)
+		model.remove(batch[0])
+		model.remove(batch[len(batch)-1])
+	}
+	return float64(s.Number("keyspace_misses")) / float64(model.misses)
+}
+
 // forecastError compares a server's prediction with a second server that has twice its maxmemory, in percentage points.
 func forecastError(r *rig.Rig, trace keyTrace, bytes int) float64 {
 	s, twice := startAdaptive(r, bytes), startAdaptive(r, bytes)
@@ -150,41 +173,68 @@ func forecastError(r *rig.Rig, trace keyTrace, bytes int) float64 {
 
 // replay sends GET for each request, and SET after a miss. It returns the number of misses.
 func (trace keyTrace) replay(s *server) (misses int) {
-	value := strings.Repeat("v", traceValue)
 	for batch := range slices.Chunk(trace, traceBatch) {
-		// A key's second request in a batch has to wait for the SET that its first one may cause.
-		var firsts, sets, repeats [][]string
-		for i, key := range batch {
-			get := []string{"GET", fmt.Sprintf("key:%08d", key)}
-			if slices.Contains(batch[:i], key) {
-				repeats = append(repeats, get)
-			} else {
-				firsts = append(firsts, get)
-			}
-		}
-		for i, reply := range rig.PipelineOK(s.Client(), firsts) {
-			if reply.Nil {
-				sets = append(sets, []string{"SET", firsts[i][1], value})
-			}
-		}
-		rig.PipelineOK(s.Client(), append(sets, repeats...))
+		batch.replayBatch(s)
 	}
 	return s.Number("keyspace_misses")
 }
 
-// lruMisses is the number of misses of an exact LRU cache of so many keys.
-func (trace keyTrace) lruMisses(keys int) (misses int) {
-	order, held := list.New(), map[int]*list.Element{}
-	for _, key := range trace {
-		if e := held[key]; e != nil {
-			order.MoveToBack(e)
-			continue
-		}
-		misses++
-		held[key] = order.PushBack(key)
-		if order.Len() > keys {
-			delete(held, order.Remove(order.Front()).(int))
+func traceKey(key int) string { return fmt.Sprintf("key:%08d", key) }
+
+// replayBatch replays a few requests in two pipelines.
+func (trace keyTrace) replayBatch(s *server, setOptions ...string) {
+	value := strings.Repeat("v", traceValue)
+	// A key's second request in a batch has to wait for the SET that its first one may cause.
+	var firsts, sets, repeats [][]string
+	for i, key := range trace {
+		get := []string{"GET", traceKey(key)}
+		if slices.Contains(trace[:i], key) {
+			repeats = append(repeats, get)
+		} else {
+			firsts = append(firsts, get)
 		}
 	}
-	return misses
+	for i, reply := range rig.PipelineOK(s.Client(), firsts) {
+		if reply.Nil {
+			sets = append(sets, append([]string{"SET", firsts[i][1], value}, setOptions...))
+		}
+	}
+	rig.PipelineOK(s.Client(), append(sets, repeats...))
+}
+
+// lruMisses is the number of misses of an exact LRU cache of so many keys.
+func (trace keyTrace) lruMisses(keys int) int {
+	cache := newExactLRU(keys)
+	cache.request(trace)
+	return cache.misses
+}
+
+// exactLRU is a model of a cache with a fixed number of keys.
+type exactLRU struct {
+	capacity, misses int
+	order            list.List
+	held             map[int]*list.Element
+}
+
+func newExactLRU(keys int) *exactLRU { return &exactLRU{capacity: keys, held: map[int]*list.Element{}} }
+
+func (c *exactLRU) request(trace keyTrace) {
+	for _, key := range trace {
+		if e := c.held[key]; e != nil {
+			c.order.MoveToBack(e)
+			continue
+		}
+		c.misses++
+		c.held[key] = c.order.PushBack(key)
+		if c.order.Len() > c.capacity {
+			c.remove(c.order.Front().Value.(int))
+		}
+	}
+}
+
+func (c *exactLRU) remove(key int) {
+	if e := c.held[key]; e != nil {
+		c.order.Remove(e)
+		delete(c.held, key)
+	}
 }
