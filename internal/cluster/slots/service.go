@@ -110,8 +110,32 @@ func (s *Service) SetView(w *exec.Worker, v *topology.View) {
 		s.stepper.SetView(host{s, w}, v)
 		if before != nil {
 			s.Engine.Stats.ResetSlots(before.ShardSlots().Without(v.ShardSlots()))
+			if gone := abandoned(before, v); !gone.Empty() {
+				w.Tx.HashSlots().Abandon(gone)
+			}
 		}
 	})
+}
+
+// abandoned returns the slots that clients could read here, and that another shard of the cluster may write from now
+// on. Deleting their keys is not enough, because clients also cache and watch absent keys.
+func abandoned(before, now *topology.View) *hashslot.SlotSet {
+	slots := readable(before).Without(readable(now))
+	for slot := range now.Migrating {
+		if before.Migrating[slot] == nil { // the target creates all new keys, long before it owns the slot
+			slots.Add(slot)
+		}
+	}
+	return slots
+}
+
+// readable returns the slots in which this node may answer reads.
+func readable(v *topology.View) *hashslot.SlotSet {
+	slots := *v.ShardSlots()
+	for slot := range v.Importing {
+		slots.Add(slot)
+	}
+	return &slots
 }
 
 // Configure follows a change of the settings, which an idle service would not notice. The caller has locked all shards.
