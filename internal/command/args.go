@@ -204,12 +204,12 @@ func (a *Args) IntIn(low, high int64, invalid ReplyError) int64 {
 	return n
 }
 
-// FloatOr takes a number, which may be infinite but not NaN. It fails with invalid if the argument is missing or is
-// something else.
+// FloatOr takes a number for a module's command. The number may be hexadecimal or infinite, but not NaN. FloatOr fails
+// with invalid if the argument is missing or is something else.
 func (a *Args) FloatOr(invalid ReplyError) float64 {
 	// Not Parse: a call of that, once inlined into another package, moves the caller's Args to the heap.
 	a.Need(invalid)
-	f, ok := num.ParseFloat(a.Next())
+	f, ok := num.ParseFloatOrHex(a.Next())
 	if !ok {
 		a.Fail(invalid)
 		return 0

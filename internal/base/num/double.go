@@ -85,6 +85,28 @@ func ParseFloat(b []byte) (f float64, ok bool) {
 	return f, ok && exact
 }
 
+// ParseFloatOrHex is ParseFloat that also takes hexadecimal ("0x1.8p3"), as the commands of Redis's modules do.
+func ParseFloatOrHex(b []byte) (f float64, ok bool) {
+	if f, ok := ParseFloat(b); ok {
+		return f, true
+	}
+	f, err := parseHexDouble(b)
+	return f, err == nil
+}
+
+// parseHexDouble reads a hexadecimal number in the syntax of C. Its errors are those of strconv.ParseFloat.
+func parseHexDouble(b []byte) (float64, error) {
+	// Unlike C, Go allows underscores, and demands an exponent.
+	if !bytes.ContainsAny(b, "xX") || bytes.ContainsAny(b, "_") {
+		return 0, strconv.ErrSyntax
+	}
+	text := string(b)
+	if !bytes.ContainsAny(b, "pP") {
+		text += "p0"
+	}
+	return strconv.ParseFloat(text, 64)
+}
+
 // ParseBound reads a bound of a score range, which is judged more leniently than ParseFloat does: what is too
 // large is infinite, what is too small is 0, nothing is 0, and a NUL byte ends the text.
 func ParseBound(b []byte) (f float64, ok bool) {
@@ -107,11 +129,7 @@ func ParseLooseFloat(b []byte) (f float64, ok bool) {
 		f, _, ok = parseDouble(b)
 		return f, ok
 	}
-	text := string(b)
-	if !bytes.ContainsAny(b, "pP") {
-		text += "p0" // strconv needs an exponent
-	}
-	f, err := strconv.ParseFloat(text, 64)
+	f, err := parseHexDouble(b)
 	return f, !errors.Is(err, strconv.ErrSyntax)
 }
 

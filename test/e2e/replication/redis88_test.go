@@ -102,6 +102,29 @@ func TestFilesOfRedis88GoThereAndBack(t *testing.T) {
 	expectNewer(t, redis, startOnCopy(t, harness.Redis88, fromRDB))
 }
 
+func TestHexadecimalNumbersOfRedis88Apply(t *testing.T) {
+	t.Parallel()
+	harness.Need(t, harness.Redis88)
+	f := harness.StartFleet(t, harness.Redis88.With("appendonly yes", "appendfsync always"), harness.Sigrun)
+	for _, line := range []string{
+		"ZADD z 0x1p+1 a 0X.8 b -0x10 c", "ZINCRBY z 0xa.8 a", "ZUNIONSTORE z 1 z WEIGHTS 0x3",
+		"ZREMRANGEBYSCORE z -inf (0x0", "GEOADD z 0x10 0xa d", "VADD v VALUES 2 0x1p+1 0x0 a NOQUANT",
+	} {
+		f.Primary.Run("%s", line)
+	}
+	f.CatchUp()
+	if n := f.Primary.Client().InfoInt("sync_full"); n != 1 {
+		t.Errorf("%d full syncs, want 1", n)
+	}
+	for _, n := range []*harness.Node{f.Replicas[0], startOnCopy(t, harness.Sigrun, f.Primary, "appendonly yes")} {
+		for _, line := range []string{"ZRANGE z 0 -1 WITHSCORES", "VEMB v a"} {
+			if got, want := testkit.Show(n.Ask(line)), testkit.Show(f.Primary.Ask(line)); got != want {
+				t.Errorf("%s: got %s, want %s", line, got, want)
+			}
+		}
+	}
+}
+
 func TestRedisReplicaIsRefusedPathHashes(t *testing.T) {
 	t.Parallel()
 	replica := harness.StartMember(t, harness.Redis88)

@@ -31,7 +31,7 @@ func parsePositive(b []byte) (uint64, bool) {
 }
 
 func parseRate(b []byte) (float64, bool) {
-	f, ok := num.ParseFloat(b)
+	f, ok := num.ParseFloatOrHex(b)
 	return f, ok && sketch.IsRate(f)
 }
 

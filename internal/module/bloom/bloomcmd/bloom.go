@@ -83,7 +83,7 @@ func (o *bloomOptions) parseInsert(c *command.Ctx) (items [][]byte, err error) {
 	for a.More() && !a.Abbreviation("items", 1) {
 		switch {
 		case a.Abbreviation("error", 2):
-			o.rate = optionValue(c, &a, num.ParseFloat, "Bad error rate")
+			o.rate = optionValue(c, &a, num.ParseFloatOrHex, "Bad error rate")
 		case a.Abbreviation("capacity", 1):
 			o.capacity = optionValue(c, &a, num.ParseInt, errBadCapacity)
 		case a.Abbreviation("expansion", 1):
@@ -94,7 +94,7 @@ func (o *bloomOptions) parseInsert(c *command.Ctx) (items [][]byte, err error) {
 		case a.Abbreviation("nonscaling", 1):
 			o.nonScaling = true
 		case a.Flag("tightening"):
-			o.tightening = optionValue(c, &a, num.ParseFloat, "ERR bad tightening ratio")
+			o.tightening = optionValue(c, &a, num.ParseFloatOrHex, "ERR bad tightening ratio")
 			if !sketch.IsRate(o.tightening) {
 				a.Fail(errTighteningRange)
 			}

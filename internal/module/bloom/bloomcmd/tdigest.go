@@ -88,7 +88,7 @@ func appendNumbers(dst []float64, c *command.Ctx, parse numberParser) ([]float64
 
 // parseNamed parses a number whose error has the given name.
 func parseNamed(b []byte, name command.ReplyError) (float64, error) {
-	x, ok := num.ParseFloat(b)
+	x, ok := num.ParseFloatOrHex(b)
 	if !ok {
 		return 0, digestErr + "error parsing " + name
 	}

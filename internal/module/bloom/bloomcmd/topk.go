@@ -26,7 +26,7 @@ const (
 )
 
 func parseDecay(b []byte) (float64, bool) {
-	f, ok := num.ParseFloat(b)
+	f, ok := num.ParseFloatOrHex(b)
 	return f, ok && f > 0 && f <= 1
 }
 

@@ -4,8 +4,6 @@ package args
 
 import (
 	"math"
-	"strconv"
-	"strings"
 
 	"sigrun/internal/base/num"
 	"sigrun/internal/command"
@@ -95,19 +93,4 @@ func Limit(a *command.Args, maxOffset, maxCount int) (offset, count int) {
 }
 
 // ParseFloat reads a decimal or hexadecimal number, or infinity.
-func ParseFloat(b []byte) (float64, bool) {
-	if f, ok := num.ParseFloat(b); ok {
-		return f, true
-	}
-
-	// Unlike C, Go allows underscores in a hexadecimal number, and demands an exponent.
-	s := strings.ToLower(string(b))
-	if !strings.Contains(s, "0x") || strings.Contains(s, "_") {
-		return 0, false
-	}
-	if !strings.Contains(s, "p") {
-		s += "p0"
-	}
-	f, err := strconv.ParseFloat(s, 64)
-	return f, err == nil
-}
+func ParseFloat(b []byte) (float64, bool) { return num.ParseFloatOrHex(b) }

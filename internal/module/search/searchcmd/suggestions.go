@@ -35,7 +35,7 @@ func parseSugAdd(c *command.Ctx) (e suggest.Entry, incr bool, err error) {
 			a.Fail(command.Errorf("Unknown argument `%s`", a.Next()))
 		}
 	}
-	score, ok := num.ParseFloat(c.Arg(3))
+	score, ok := num.ParseFloatOrHex(c.Arg(3))
 	if !ok {
 		a.Fail(errSuggestionScore)
 	}
@@ -142,7 +142,7 @@ func parseSugGet(c *command.Ctx) (sugGetArgs, error) {
 		case a.Flag("withpayloads"):
 			p.payloads = true
 		case a.Option("max"):
-			n, ok := num.ParseFloat(a.Next())
+			n, ok := num.ParseFloatOrHex(a.Next())
 			p.most = int(n)
 			if !ok {
 				a.Fail(command.Errorf("MAX: %s", args.Malformed))

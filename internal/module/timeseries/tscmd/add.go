@@ -219,7 +219,7 @@ func (in instance) addToExisting(c *command.Ctx, late *backfill, k keyspace.Key,
 // runIncrBy answers TS.INCRBY and TS.DECRBY key amount [TIMESTAMP time] [option ...] with the time.
 func (in instance) runIncrBy(c *command.Ctx) error {
 	const firstOption = 3
-	amount, ok := num.ParseFloat(c.Arg(2))
+	amount, ok := num.ParseFloatOrHex(c.Arg(2))
 	if !ok {
 		return errAmount
 	}
