@@ -37,7 +37,7 @@ func (x pair) plus(y pair) pair {
 
 func (x pair) times(y pair) pair {
 	p := product(x.hi, y.hi)
-	return pair{p.hi, p.lo + (x.hi*y.lo + x.lo*y.hi)}
+	return pair{p.hi, p.lo + (float64(x.hi*y.lo) + float64(x.lo*y.hi))}
 }
 
 func (x pair) over(y pair) pair {

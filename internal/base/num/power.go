@@ -59,7 +59,8 @@ func seriesLog(c float64) pair {
 	return pair{2 * total.hi, 2 * total.lo}
 }
 
-// logPair is the logarithm of x, which is positive and finite.
+// logPair is the logarithm of x, which is positive and finite. The conversions keep the compiler from fusing an
+// inexact product with a sum, which would round differently on Arm.
 func logPair(x float64) pair {
 	e := 0.0
 	if x < 0x1p-1022 {
@@ -76,14 +77,17 @@ func logPair(x float64) pair {
 	square := product(f, f)
 	cube := product(square.hi, f)
 	third := cube.hi / 3
-	rest := (math.FMA(-3, third, cube.hi) + cube.lo + square.lo*f) / 3
-	q := -1./4 + f*(1./5+f*(-1./6+f*(1./7+f*(-1./8+f*(1./9+f*(-1./10+f/11))))))
+	rest := (math.FMA(-3, third, cube.hi) + cube.lo + float64(square.lo*f)) / 3
+	q := -1./10 + f/11
+	for _, coefficient := range [...]float64{1. / 9, -1. / 8, 1. / 7, -1. / 6, 1. / 5, -1. / 4} {
+		q = coefficient + float64(f*q)
+	}
 	a := sum(e*ln2Hi, t.log.hi)
 	b := sum(a.hi, f)
 	c := sumOrdered(b.hi, -square.hi/2)
 	d := sumOrdered(c.hi, third)
-	lo := a.lo + b.lo + c.lo + d.lo + (e*ln2Lo + t.log.lo) +
-		(p.lo - p.lo*f - square.lo/2 + rest + square.hi*square.hi*q)
+	lo := a.lo + b.lo + c.lo + d.lo + (float64(e*ln2Lo) + t.log.lo) +
+		(p.lo - float64(p.lo*f) - square.lo/2 + rest + float64(square.hi*square.hi*q))
 	return sumOrdered(d.hi, lo)
 }
 
@@ -129,7 +133,7 @@ func Exp(x float64) float64 {
 	return expPair(pair{x, 0})
 }
 
-// Log is the natural logarithm of x.
+// Log is the natural logarithm of x. The result is the same on all processors.
 func Log(x float64) float64 {
 	switch {
 	case x != x:

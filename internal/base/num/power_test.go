@@ -195,3 +195,16 @@ func TestRounding(t *testing.T) {
 		}
 	}
 }
+
+// Bloom filters and t-digests are sized by Log, on each replica again. A fused multiply-add would change these bits.
+func TestLogIsTheSameOnAllProcessors(t *testing.T) {
+	const want = 0xd8829f1fc772309f
+	var got uint64
+	for n := 1.0; n < 10_000; n++ {
+		log := logPair(n / 777)
+		got = (got*31+math.Float64bits(log.hi))*31 + math.Float64bits(log.lo)
+	}
+	if got != want {
+		t.Errorf("the checksum of the logarithms is %#x, want %#x", got, uint64(want))
+	}
+}

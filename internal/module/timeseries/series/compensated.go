@@ -12,6 +12,7 @@ type compensated struct{ plain, err float64 }
 func exact(v float64) compensated { return compensated{plain: v} }
 
 func (a compensated) add(v float64) compensated {
+	v = float64(v) // the caller may pass a product
 	sum := a.plain + v
 	added := sum - a.plain
 	lost := (a.plain - (sum - added)) + (v - added)
