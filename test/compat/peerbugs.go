@@ -19,6 +19,12 @@ type peerBug struct {
 
 var peerBugs = []peerBug{
 	{
+		why:      "RESTORE takes a TTL that overflows for one that has passed",
+		commands: []string{"RESTORE"},
+		example:  []string{"RESTORE a 0 " + dumpString, "RESTORE b 9223372036854775807 " + dumpString},
+		meets:    `return not option('ABSTTL') and ARGV[3] + 1000 * redis.call('TIME')[1] >= 2^63`,
+	},
+	{
 		why:      "XREAD + returns nothing after the newest entry was deleted",
 		commands: []string{"XREAD"},
 		example:  []string{"XADD s 1 f v", "XADD s 2 f v", "XREAD STREAMS s +", "XDEL s 2", "XREAD STREAMS s +"},

@@ -17,6 +17,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
+	"math"
 	"time"
 
 	"sigrun/internal/base/event"
@@ -246,7 +247,9 @@ func (j *job) send(now int64, confirmed func(cancelled func() bool) bool) {
 		v := &j.values[i]
 		ttl := int64(0)
 		if v.expiry >= 0 {
-			ttl = max(v.expiry-now, 1)
+			// The target adds the TTL to its own, later time, and that sum must not overflow.
+			const lastExpiry = math.MaxInt64 - 1<<40
+			ttl = max(min(v.expiry, lastExpiry)-now, 1)
 		}
 		r.items = append(r.items, item{key: v.key, ttl: ttl, payload: v.payload})
 		r.large = r.large || mayExceedLimits(v.payload)

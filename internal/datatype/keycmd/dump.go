@@ -100,9 +100,10 @@ func runRestore(c *command.Ctx) error {
 	}
 	at := keyspace.NoExpiry
 	if ttl > 0 {
-		at = ttl
-		if !p.absolute {
-			at += c.Now() // beyond 64 bits it has passed
+		at, err = command.ExpireAt(c, ttl, false, !p.absolute)
+		if err != nil {
+			b.discard()
+			return err
 		}
 		if c.Tx.Expiry().Past(at) {
 			b.discard()
@@ -111,7 +112,7 @@ func runRestore(c *command.Ctx) error {
 			return nil
 		}
 	}
-	b.store(c, k, max(at, keyspace.NoExpiry))
+	b.store(c, k, at)
 	p.noteAccess(c, k)
 	p.propagate(c, at)
 	c.W.OK()
