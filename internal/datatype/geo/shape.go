@@ -15,8 +15,7 @@ const (
 // radian is one degree.
 const radian = float64(math.Pi) / 180
 
-// radians rounds its product, which Arm would otherwise fuse with a later sum. A replica there would then store other
-// distances than its primary.
+// radians rounds its product, which Arm would otherwise fuse with a later sum.
 func radians(degrees float64) float64 { return float64(degrees * radian) }
 
 func degrees(radians float64) float64 { return radians / radian }
@@ -90,7 +89,8 @@ func (s *Shape) Contains(p Point) (meters float64, in bool) {
 	return distance(s.Center, s.cosine, p), true
 }
 
-// encloses counts the sides that a ray from p to the east crosses.
+// encloses counts the sides that a ray from p to the east crosses. As in Valkey, the map is flat: no side crosses
+// the antimeridian. Taking the shorter way instead would turn a polygon from -180 to 180 into a line.
 func (s *Shape) encloses(p Point) (inside bool) {
 	b := s.Corners[len(s.Corners)-1]
 	for _, a := range s.Corners {

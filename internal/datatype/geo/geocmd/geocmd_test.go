@@ -61,6 +61,20 @@ func TestSearchAtTheEndsOfTheMap(t *testing.T) {
 	}
 }
 
+func TestPolygonsDoNotCrossTheAntimeridian(t *testing.T) {
+	r := newRig(t)
+	r.Line("geoadd g 179.5 10.5 east 0 10.5 zero -179.5 10.5 west")
+	for corners, want := range map[string]string{
+		"179 10 -179 10 -179 11 179 11":   "zero",
+		"179 10 180 10 180 11 179 11":     "east",
+		"-180 10 -179 10 -179 11 -180 11": "west",
+	} {
+		if got := r.Line("geosearch g bypolygon 4 " + corners); got != "*1\r\n$4\r\n"+want+"\r\n" {
+			t.Errorf("%s: got %q, want only %s", corners, got, want)
+		}
+	}
+}
+
 func BenchmarkSearch(b *testing.B) {
 	r := newRig(b)
 	r.Ctx.Settings.Events = nil
