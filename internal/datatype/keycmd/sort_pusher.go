@@ -21,11 +21,13 @@ var wordDel, wordRPush = []byte("DEL"), []byte("RPUSH")
 
 // pusher returns a pusher for the list to be stored under name, or nil if replaying the
 // command gives the same list. It may not if BY or GET read hash fields, because a
-// replay would also find the dead ones.
+// replay would also find the dead ones. Nor may it under BY with ALPHA, where the order of
+// equal weights depends on the process's hash seed and on its sorting algorithm.
 func (s *sorter) pusher(name []byte) *pusher {
 	hasField := func(p pattern) bool { return p.field != nil }
 	fields := s.by != nil && s.by.field != nil || slices.ContainsFunc(s.gets, hasField)
-	if !fields || !s.c.Propagating() {
+	mayTie := s.alpha && s.by != nil && !s.asIs
+	if !(fields || mayTie) || !s.c.Propagating() {
 		return nil
 	}
 	s.c.Effect(wordDel, name)

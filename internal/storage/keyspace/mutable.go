@@ -103,6 +103,10 @@ func (m *Mutable) Amended(n int) {
 	m.l.sh.watched.Changed(m.t.DB(), m.k.B, false)
 }
 
+// MayRefresh reports whether a read may update a cache inside the value. A replica's clients may not, or its bytes
+// would differ from the primary's.
+func (m *Mutable) MayRefresh() bool { return m.t.SeeExpired || !m.t.ks.keepDead.Load() }
+
 // Refreshed notes that a read has updated a cache inside the value. The new bytes
 // reach the feed and invalidate the copies of clients. They mean the same as the
 // old ones, so they do not break a WATCH.

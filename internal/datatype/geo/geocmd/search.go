@@ -9,12 +9,15 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/datatype/geo"
 	"sigrun/internal/datatype/zset"
+	"sigrun/internal/datatype/zset/zsetcmd"
 	"sigrun/internal/ds/handle"
 	"sigrun/internal/ds/partsort"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/bigbuf"
 	"sigrun/internal/sys/offheap"
 )
+
+var wordUnlink = []byte("UNLINK")
 
 // order is the order of what a search finds.
 type order uint8
@@ -220,12 +223,14 @@ func (p *searchArgs) reply(c *command.Ctx) {
 	}
 }
 
-// keep stores the places and answers with how many they are.
+// keep stores the places and answers with how many they are. The effect is the result: on another processor a distance
+// can differ in its last bit, and Valkey's search can miss places.
 func (p *searchArgs) keep(c *command.Ctx) {
 	n := len(p.found)
 	c.W.Int(int64(n))
 	if n == 0 {
 		if c.Tx.Delete(p.to) {
+			c.Effect(wordUnlink, p.to.B)
 			c.Event(command.EventGeneric, "del", p.to.B)
 		}
 		return
@@ -242,6 +247,7 @@ func (p *searchArgs) keep(c *command.Ctx) {
 	}
 	s.Order()
 	s.Shrink(c.Settings.Limits)
+	zsetcmd.PropagateStored(c, p.to.B, &s)
 	var overwrite command.Overwrite
 	overwrite.Begin(c, p.to)
 	if c.Tx.Store(p.to, s.Kind, s.Word, keyspace.NoExpiry) {

@@ -44,8 +44,10 @@ func countOne(c *command.Ctx) error {
 		if n, err = hll.Count(b); err != nil {
 			return errCorrupt
 		}
-		hll.SetCard(b, n)
-		m.Refreshed()
+		if m.MayRefresh() {
+			hll.SetCard(b, n)
+			m.Refreshed()
+		}
 	}
 	c.W.Int(int64(n))
 	return nil

@@ -154,7 +154,8 @@ func (p *claimArgs) parseOptions() error {
 			a.Fail(command.ReplyError("ERR Unrecognized XCLAIM option '" + command.Text(a.Next()) + "'"))
 		}
 	}
-	if p.at < 0 || p.at > now {
+	inFuture := p.at > now && !fromPrimary(p.c) // the primary's clock may be ahead
+	if p.at < 0 || inFuture {
 		p.at = now
 	}
 	return a.Err()

@@ -35,6 +35,8 @@ type source struct {
 	set    set.Set
 	weight float64
 	counts bool // AGGREGATE COUNT: every member has the weight for a score
+
+	undefined bool // weighted has multiplied zero by infinity
 }
 
 func (s *source) size() int {
@@ -233,10 +235,11 @@ func (s *source) weighted(score float64) float64 {
 	if s.counts {
 		return shown(s.weight) // ZADD could not tell a replica of -0
 	}
-	score *= s.weight
+	score = float64(score * s.weight) // the conversion forbids a fused multiply-add
 	if score == score {
 		return score
 	}
+	s.undefined = true
 	return 0
 }
 
@@ -359,9 +362,10 @@ func combineStore(c *command.Ctx, op operation, event string) error {
 	var o outcome
 	p.into(&o, c.Tx.Heap(to))
 	s := o.set(c)
-	if p.counts && c.Propagating() { // Valkey and Redis 7 lack COUNT
-		c.Effect(wordUnlink, to.B)
-		propagateAdded(c, to.B, copyMembers(&s, 0, s.Len(), false))
+	// Valkey and Redis 7 lack COUNT, and their intersections do not always take an undefined product for zero.
+	undefined := op == inter && slices.ContainsFunc(p.sources, func(s source) bool { return s.undefined })
+	if p.counts || undefined {
+		PropagateStored(c, to.B, &s)
 	}
 	store(c, to, &s, event)
 	return nil

@@ -9,7 +9,7 @@ import (
 	"sigrun/internal/datatype/zset"
 )
 
-// This file states the changes of newer commands in those that every server has.
+// This file states the changes of commands that another server lacks, or might carry out differently.
 
 var wordUnlink, wordZAdd, wordZRem = []byte("UNLINK"), []byte("ZADD"), []byte("ZREM")
 
@@ -24,6 +24,17 @@ func copyMembers(s *zset.Set, from, n int, reverse bool) []zset.Element {
 		members = append(members, zset.Element{Member: bytes.Clone(it.Member()), Score: shown(it.Score())})
 	}
 	return members
+}
+
+// PropagateStored records that s, which may be empty, replaces the value of key. The command itself is not recorded.
+func PropagateStored(c *command.Ctx, key []byte, s *zset.Set) {
+	if !c.Propagating() {
+		return
+	}
+	c.Effect(wordUnlink, key)
+	for from := 0; from < s.Len(); from += effectMembers {
+		propagateAdded(c, key, copyMembers(s, from, min(effectMembers, s.Len()-from), false))
+	}
 }
 
 // propagateAdded records that key has got these members, with their scores.

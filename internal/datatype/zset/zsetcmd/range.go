@@ -162,6 +162,9 @@ func runZRangeStore(c *command.Ctx) error {
 		from, n = p.selected(&s)
 	}
 	copied := p.copied(c, c.Tx.Heap(to), &s, from, n)
+	if p.offset < 0 { // what Valkey selects then depends on the source's encoding
+		PropagateStored(c, to.B, &copied)
+	}
 	store(c, to, &copied, "zrangestore")
 	return nil
 }
