@@ -143,6 +143,13 @@ func (e *Edit) Describe() string {
 	return (&User{name: e.name, profile: e.p}).Describe()
 }
 
+// RevokesLogin reports whether u admits a client that it would refuse after e.
+func (e *Edit) RevokesLogin(u *User) bool {
+	isRemoved := func(hash string) bool { return !slices.Contains(e.p.passwords, hash) }
+	losesPassword := !e.p.noPass && (u.noPass || slices.ContainsFunc(u.passwords, isRemoved))
+	return u.on && (!e.p.on || losesPassword)
+}
+
 // Commit applies e and returns the user. The caller has locked all shards.
 func (us *Users) Commit(e *Edit) *User {
 	e.p.settle()

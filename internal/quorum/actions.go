@@ -116,7 +116,8 @@ type Apply struct {
 // Configure puts the shared settings and users into effect.
 type Configure struct {
 	job
-	Shared *Shared
+	Shared  *Shared
+	Version SharedVersion
 }
 
 // Lead lets clients change the data. Once it is done, the driver passes the effects from Offset on to Node.Replicate.

@@ -58,6 +58,7 @@ type data struct {
 
 	recovery   func(error) // waits until the new group serves; usually nil
 	configured *Shared
+	confirmed  bool    // see Conditions.Confirmed
 	tenure     *tenure // whose commands have run, until the state is clean or unloaded again
 }
 
@@ -118,6 +119,7 @@ func (d *data) advance() {
 		d.read, d.applied = newCursor(d.n.committed.whole), d.n.committed.whole
 		d.offset = d.tenure.effects.released
 	}
+	d.confirmed = d.confirmed || d.isConfigured() && d.n.election.hasReachedLeader()
 	d.rescue.dismiss()
 	if d.job != nil {
 		return
@@ -127,7 +129,7 @@ func (d *data) advance() {
 	case acting && d.tenure.ended: // first, because clients may still be running commands
 		d.start(Depose{})
 	case !d.isConfigured():
-		d.start(Configure{Shared: d.n.committed.meta.Shared})
+		d.start(Configure{Shared: d.n.committed.meta.Shared, Version: d.n.committed.sharedVersion()})
 	case d.rescue.due():
 		d.start(Rescue{})
 	case d.state == unloaded:

@@ -101,7 +101,7 @@ func (n *Node) Hello() Hello {
 		Self: n.discovery.ownAddr(), List: n.cfg.Members, Layout: n.cfg.Layout,
 		Level: n.cfg.Level, Version: n.cfg.Facts().Version, InSight: n.cfg.Files.InSight,
 		Term: n.raft.term(), Leads: n.tenure != nil, Members: meta.Members, MembersAge: meta.Index,
-		Standing: n.recoverer.standing(),
+		Standing: n.recoverer.standing(), Shared: meta.Shared, SharedVersion: n.committed.sharedVersion(),
 	}
 }
 

@@ -29,6 +29,8 @@ type election struct {
 	retry    time.Duration
 	wasUnfit bool    // the last leader was this member, which has stepped down of its own accord
 	report   *Report // the last one of the present leader, or nil
+	// firstCommit is the commit index that the present leader has reported first while it served, or 0.
+	firstCommit uint64
 	// campaigns says when each member has asked for this one's vote, if that was its last message.
 	campaigns map[ID]time.Duration
 }
@@ -119,6 +121,15 @@ func (e *election) isUnheard() bool {
 	})
 }
 
+// hasReachedLeader reports whether this member has every entry that was committed when it found its present leader.
+// Later reports do not move that goal, which a busy follower might otherwise never reach.
+func (e *election) hasReachedLeader() bool {
+	if t := e.n.tenure; t != nil {
+		return t.established
+	}
+	return e.firstCommit != 0 && e.n.committed.index >= e.firstCommit
+}
+
 // noteCampaign sees each of the library's messages from a member.
 func (e *election) noteCampaign(m *pb.Message) {
 	from := ID(m.GetFrom())
@@ -139,7 +150,7 @@ func (e *election) isCampaigning(id ID) bool {
 // leaderChanged follows a change of consensus.leader.
 func (e *election) leaderChanged() {
 	n := e.n
-	e.report = nil
+	e.report, e.firstCommit = nil, 0
 	e.wasUnfit = e.wasUnfit && n.raft.leader == 0
 	n.nextBeat = min(n.nextBeat, n.now+Beat)
 	n.discovery.suspecting = false
@@ -162,6 +173,9 @@ func (e *election) reported(from ID, r *Report) {
 		return
 	}
 	e.report = r
+	if r.Serving && e.firstCommit == 0 {
+		e.firstCommit = r.Commit
+	}
 	n.discovery.suspecting = false
 	n.clock.compare(r.Clock.GroupTime)
 	answer := n.discovery.report()

@@ -64,6 +64,10 @@ type position struct {
 	terms       []Term // see History
 }
 
+func (p *position) sharedVersion() SharedVersion {
+	return SharedVersion{Recoveries: len(p.meta.Replaces), Index: p.index}
+}
+
 // content is what an entry means besides its effect on a position.
 type content struct {
 	effects    []byte         // they begin where the position ended before, with its partial bytes

@@ -104,4 +104,8 @@ type Hello struct {
 	Members    []Member
 	MembersAge uint64 // Metadata.Index
 	Standing   recovery.Standing
+
+	// Shared is the committed settings and users, or nil. A member that starts needs them before it has the log.
+	Shared        *Shared `json:",omitempty"`
+	SharedVersion SharedVersion
 }

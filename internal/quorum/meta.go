@@ -50,6 +50,17 @@ type Shared struct {
 	From string `json:",omitempty"`
 }
 
+// SharedVersion is a place in a group's history, by which two members' values of Shared can be compared.
+type SharedVersion struct {
+	Recoveries int    // a recovery may continue from a lower index
+	Index      uint64 // of the last committed entry
+}
+
+// Before reports whether v is older than other.
+func (v SharedVersion) Before(other SharedVersion) bool {
+	return cmp.Or(cmp.Compare(v.Recoveries, other.Recoveries), cmp.Compare(v.Index, other.Index)) < 0
+}
+
 // merged returns s overridden by more.
 func (s *Shared) merged(more *Shared) *Shared {
 	all := &Shared{Settings: map[string][]byte{}, Users: map[string][]byte{}}

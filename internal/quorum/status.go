@@ -19,6 +19,8 @@ type Conditions struct {
 	Level   int  // the group's format level
 	// Replaying says that the data lack committed writes that the member's log has, and are about to get them.
 	Replaying bool
+	// Confirmed says that the settings and users have caught up with those of a leader since the process started.
+	Confirmed bool
 
 	// These are false unless it is the leader.
 	FollowersBehind bool // writes should wait for the followers to apply earlier ones
@@ -28,7 +30,7 @@ type Conditions struct {
 // Conditions returns the present conditions.
 func (n *Node) Conditions() Conditions {
 	c := Conditions{Group: n.group, Self: n.id, Loaded: n.data.loaded(), Level: n.committed.meta.Level}
-	c.Term, c.Replaying = n.raft.term(), n.data.replays()
+	c.Term, c.Replaying, c.Confirmed = n.raft.term(), n.data.replays(), n.data.confirmed
 	c.Elected = n.raft != nil && n.raft.leader != 0
 	if t := n.tenure; t != nil {
 		c.Serving, c.FollowersBehind, c.DisksFull = t.serving, t.followers.allBehind(), t.followers.disksFull()
@@ -174,7 +176,7 @@ func (s *Status) state(n *Node) State {
 		return StateForming
 	case !s.Served:
 		return StateNoLeader
-	case s.VotersUp < max(len(s.Members), MinSafeMembers), anyUnfit, !meta.Formed:
+	case s.VotersUp < max(len(s.Members), MinSafeMembers), anyUnfit, !meta.Formed, !n.data.confirmed:
 		return StateDegraded
 	}
 	return StateOK

@@ -69,7 +69,7 @@ func (j *jobs) perform(job quorum.Job) {
 	case quorum.Follow:
 		j.exclusively(func(w *exec.Worker) { j.follow(w, job) })
 	case quorum.Configure:
-		j.exclusively(func(w *exec.Worker) { j.d.sharing.apply(w, job.Shared) })
+		j.exclusively(func(w *exec.Worker) { j.d.sharing.configure(w, job) })
 	case quorum.Lead:
 		j.leadAndPropose(job)
 		return

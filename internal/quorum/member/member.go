@@ -103,7 +103,7 @@ func (m *Member) CheckUnused() error {
 }
 
 // Open prepares a server that starts as a member. It takes the place of loading the data, and no client is served yet.
-// Start or Close follows.
+// It may wait for up to a timeout for the other members. Start or Close follows.
 func (m *Member) Open() error {
 	hasFiles, err := m.files.Open()
 	if err != nil {
@@ -115,6 +115,9 @@ func (m *Member) Open() error {
 	}
 	m.driver.Store(d)
 	d.jobs.begin()
+	own := d.node.Hello()
+	d.serveLinks() // members that start together probe each other
+	d.sharing.applyNewest(&own)
 	return nil
 }
 
@@ -162,6 +165,7 @@ func (m *Member) Configure() error {
 		return err
 	}
 	m.driver.Store(d)
+	d.serveLinks()
 	d.start()
 	return nil
 }

@@ -24,6 +24,7 @@ func (d *driver) observe() {
 	}
 	d.seen.conditions = now
 	d.clients.loaded.Store(now.Loaded)
+	d.sharing.confirmed.Store(now.Confirmed)
 	d.clients.replaying.Store(now.Replaying)
 	d.clients.disksFull.Store(now.DisksFull)
 	if now.DisksFull { // the housekeeper clears it

@@ -33,7 +33,7 @@ type origin struct {
 	leftovers         recovery.Files
 }
 
-// newDriver opens the log and the quorum port. Nothing runs until start.
+// newDriver opens the log and the quorum port. Nothing runs until serveLinks.
 func newDriver(o *Options, files persist.Group, from origin) (*driver, error) {
 	cfg := o.Engine.Config
 	members, err := quorum.ParseMembers(cfg.Words(config.QuorumMembers))
@@ -182,12 +182,16 @@ func snapshotDue(cfg *config.Store, growth, snapshotSize int64) bool {
 	return growth > cfg.Int(config.AutoAOFRewriteMinSize) && growth*100/max(snapshotSize, 1) >= percentage
 }
 
-// start runs the goroutines. The server's loops are running.
-func (d *driver) start() {
+// serveLinks answers the other members. The writes and jobs that they cause wait for start.
+func (d *driver) serveLinks() {
 	for _, socket := range d.tasks.sockets {
 		d.links.Serve(socket)
 	}
 	d.tasks.sockets = nil
+}
+
+// start runs the goroutines. The server's loops are running.
+func (d *driver) start() {
 	for _, loop := range []func(){d.keepTime, d.propose, d.write, d.keepLog, d.jobs.run} {
 		d.tasks.running.Go(loop)
 	}

@@ -27,6 +27,8 @@ type Shards interface {
 	// PassToHome sends a change of the shared settings or users to the cluster's home. It returns what the command's
 	// handler has to return, or nil if this group makes the change itself.
 	PassToHome(c *command.Ctx) error
+	// MayLagHome reports whether this leader may have missed a change of the home's users. The caller holds a gate.
+	MayLagHome() bool
 	// SharedChanged follows a change of Member.Shared. It must not block.
 	SharedChanged()
 	// AwaitShared returns a function that waits until all other shards have Member.Shared, or nil if there are none.
@@ -46,6 +48,7 @@ func (noShards) Founding(*exec.Worker, bool)       {}
 func (noShards) Lead(*exec.Worker, string, uint64) {}
 func (noShards) StepBack(*exec.Worker)             {}
 func (noShards) PassToHome(*command.Ctx) error     { return nil }
+func (noShards) MayLagHome() bool                  { return false }
 func (noShards) SharedChanged()                    {}
 func (noShards) AwaitShared() func() error         { return nil }
 

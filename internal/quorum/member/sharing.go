@@ -33,6 +33,9 @@ type sharing struct {
 	applied   atomic.Pointer[quorum.Shared]   // nil at first; changes with all shards locked
 	users     atomic.Pointer[string]          // see noteUsers
 	complete  atomic.Pointer[quorum.Shared]   // the same
+
+	startVersion quorum.SharedVersion // of what applyNewest has found
+	confirmed    atomic.Bool          // see quorum.Conditions.Confirmed
 }
 
 // noneShared is what a group shares until its first change.
@@ -285,7 +288,7 @@ func texts(args [][]byte) []string {
 	return all
 }
 
-// apply carries out quorum.Configure. w has locked all shards.
+// apply puts settings and users into effect. w has locked all shards.
 func (sh *sharing) apply(w *exec.Worker, shared *quorum.Shared) {
 	before := sh.current()
 	sh.applied.Store(shared)
@@ -353,7 +356,8 @@ func (sh *sharing) applyUser(name string, rules []byte) error {
 		sh.deleteUser(name)
 		return nil
 	}
-	switch old := e.ACL.Get(name); {
+	old := e.ACL.Get(name)
+	switch {
 	case old == nil:
 		e.Logf(logs.Notice, "The group has the user %q, which this member lacked.", name)
 	case old.Describe() == string(rules):
@@ -366,6 +370,9 @@ func (sh *sharing) applyUser(name string, rules []byte) error {
 		edit, _ = e.ACL.Edit(name, []string{"reset"})
 		err = errors.Join(err, errDisabled)
 	}
+	if old != nil && edit.RevokesLogin(old) && sh.learnsLate() {
+		sh.closeSessions(old)
+	}
 	e.ACL.Commit(edit)
 	return err
 }
@@ -377,9 +384,5 @@ func (sh *sharing) deleteUser(name string) {
 		return
 	}
 	e.Logf(logs.Notice, "The group has deleted the user %q.", name)
-	e.Sessions.Each(func(s *session.Session) {
-		if s.User() == user && s != sh.requester.Load() { // that one gets its reply first
-			s.Kill(nil)
-		}
-	})
+	sh.closeSessions(user)
 }

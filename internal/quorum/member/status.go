@@ -43,7 +43,7 @@ func (m *Member) Ready() error {
 	switch {
 	case c.Leader.ID == 0:
 		return errors.New("the member cannot find a working leader")
-	case !c.Loaded:
+	case !c.Loaded || !c.Confirmed:
 		return errors.New("the member has not caught up with its log")
 	case !s.Self.Voter:
 		return errors.New("the member has no vote yet")

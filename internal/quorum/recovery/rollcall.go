@@ -5,8 +5,8 @@ import "time"
 const (
 	// absenceTimeouts is the silence after which a member has been absent. An ordinary election begins sooner.
 	absenceTimeouts = 2
-	// maxRollCall bounds the wait for a machine that does not answer, whatever the timeout of a probe is.
-	maxRollCall = 3 * time.Second
+	// MaxRollCall bounds the wait for a machine that does not answer, whatever the timeout of a probe is.
+	MaxRollCall = 3 * time.Second
 )
 
 // RollCall waits for one fresh probe of each other member. It precedes a recovery. A member also calls the roll when it
@@ -21,7 +21,7 @@ type RollCall[Addr comparable] struct {
 
 // Begin starts anew. Await follows for each other member.
 func (r *RollCall[Addr]) Begin(now time.Duration) {
-	*r = RollCall[Addr]{pending: map[Addr]int{}, endsAt: now + maxRollCall, heardAt: now}
+	*r = RollCall[Addr]{pending: map[Addr]int{}, endsAt: now + MaxRollCall, heardAt: now}
 }
 
 // Await waits for the next probe of an address. One that is under way already does not count, because its outcome may

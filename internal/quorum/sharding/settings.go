@@ -24,6 +24,9 @@ type settings struct {
 	t        *tenure
 	last     atomic.Pointer[namedSettings] // saves computing the digest for each status
 	adopting atomic.Bool
+	// inSync says that this leader has had the home's settings, and has not lost contact since. The home then waits for
+	// this shard before it answers a change. Only steps write the field.
+	inSync bool
 }
 
 // namedSettings is a copy of the home's settings, with their digest in From.
@@ -65,6 +68,8 @@ func (st *settings) attach(status, receiver *shards.Status) {
 func (st *settings) follow(own string) {
 	t := st.t
 	home := t.machine.StatusOf(shards.Home)
+	isUpToDate := home != nil && home.Settings == own
+	st.inSync = (st.inSync || isUpToDate) && t.s.isReachable(shardName(shards.Home))
 	isNew := home != nil && home.Shared != nil && home.Shared.From != own && t.s.Current().Shard != 0
 	if isNew && !st.adopting.Swap(true) {
 		// After a failure, the home's next status causes another attempt.
@@ -77,6 +82,18 @@ func (st *settings) follow(own string) {
 	}
 }
 
+// MayLagHome implements member.Shards.
+func (s *Service) MayLagHome() bool {
+	t := s.tenure.Load()
+	return t != nil && s.followsHome() && !t.settings.inSync
+}
+
+// followsHome reports whether this group takes its settings and users from another.
+func (s *Service) followsHome() bool {
+	id := s.Current().Shard
+	return id != 0 && id != shards.Home
+}
+
 // SharedChanged implements member.Shards.
 func (s *Service) SharedChanged() {
 	if t := s.tenure.Load(); t != nil {
@@ -86,7 +103,7 @@ func (s *Service) SharedChanged() {
 
 // PassToHome implements member.Shards.
 func (s *Service) PassToHome(c *command.Ctx) error {
-	if id := s.Current().Shard; id == 0 || id == shards.Home || exec.SessionOf(c).Is(session.Shard) {
+	if !s.followsHome() || exec.SessionOf(c).Is(session.Shard) {
 		return nil
 	}
 	return s.askHome(c)

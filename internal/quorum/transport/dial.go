@@ -29,7 +29,7 @@ func (t *Transport) Probe(ctx context.Context, to quorum.Addr) (*quorum.Hello, e
 	defer closeWith(ctx, conn.NetConn())()
 
 	hello := new(quorum.Hello)
-	if err := newFrameReader(conn, maxSmallFrame).readJSON(frameHello, hello); err != nil {
+	if err := newFrameReader(conn, maxMessageFrame).readJSON(frameHello, hello); err != nil {
 		return nil, explain(ctx, err)
 	}
 	return hello, nil

@@ -35,7 +35,7 @@ const (
 
 // Sizes in bytes.
 const (
-	maxMessageFrame = 64 << 20 // of a body on a connection for messages
+	maxMessageFrame = 64 << 20 // of a body on a connection for messages, and of a Hello, which lists all users
 	maxSmallFrame   = 1 << 20  // of any other body
 	maxKeptBuffer   = 4 << 20  // a buffer that has grown beyond this is not reused
 	readStep        = 1 << 20  // how far a buffer grows ahead of the bytes that have arrived
