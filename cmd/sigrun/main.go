@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"sigrun/internal/base/version"
+	"sigrun/internal/config"
 	"sigrun/internal/sys/proc"
 	"sigrun/internal/sys/seccomp"
 )
@@ -41,7 +42,7 @@ var applets = []applet{
 }
 
 func main() {
-	proc.HideSecrets()
+	proc.HideSecrets(config.IsSecret)
 	seccomp.EnableProbes()
 	os.Exit(run(os.Args))
 }

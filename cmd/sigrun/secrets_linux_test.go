@@ -28,6 +28,7 @@ func TestToolsHidePasswords(t *testing.T) {
 	for _, line := range []string{
 		"cli -p PORT -a s3cret PING",
 		"cli -p PORT AUTH ann s3cret",
+		"cli -p PORT CONFIG SET masteruser s3cret",
 		"benchmark -u redis://:s3cret@HOST:PORT",
 		"migrate redis://ann:s3cret@HOST:PORT HOST:PORT",
 	} {
@@ -59,5 +60,14 @@ func TestServerWithoutTitleHidesPasswords(t *testing.T) {
 	}
 	if got := s.Do("CONFIG", "GET", "primaryauth").Texts()[1]; got != "s3cret" {
 		t.Errorf("the setting is %q", got)
+	}
+}
+
+func TestReportOfAWrongSettingHidesItsSecret(t *testing.T) {
+	for _, line := range []string{"server --quorum-secret s3cret", "server --requirepass my s3cret"} {
+		out, _ := exec.CommandContext(t.Context(), testkit.SigrunBinary(t), strings.Fields(line)...).CombinedOutput()
+		if strings.Contains(string(out), "s3cret") || !strings.Contains(string(out), "(redacted)") {
+			t.Errorf("%s: got %q, want a report without the value", line, out)
+		}
 	}
 }

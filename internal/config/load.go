@@ -210,7 +210,15 @@ func (l *loader) originOf(ln *line) origin {
 }
 
 func (l *loader) wrong(ln *line, reason string) error {
-	return &FileError{Version: l.s.opt.Version, Line: ln.num, Text: ln.text, Option: ln.option(), Reason: reason}
+	return &FileError{Version: l.s.opt.Version, Line: ln.num, Text: ln.redacted(), Option: ln.option(), Reason: reason}
+}
+
+// redacted returns the text of the line, without the value of a secret setting.
+func (ln *line) redacted() string {
+	if words := strings.Fields(ln.text); len(words) > 1 && IsSecret(words[0]) {
+		return words[0] + " (redacted)"
+	}
+	return ln.text
 }
 
 // option returns the argument of the command line that began the line, or "" for a line of a file.

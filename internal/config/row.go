@@ -9,7 +9,7 @@ type Flags uint16
 const (
 	Immutable   Flags = 1 << iota // fixed once the server runs
 	Hidden                        // CONFIG GET shows it only under its full name
-	Sensitive                     // its value is kept out of logs
+	Sensitive                     // its value is kept out of logs, histories and a quorum group's files
 	Protected                     // enable-protected-configs decides who may set it
 	Volatile                      // hooks run even if it is set to what it was: what it stands for may have changed
 	DenyLoading                   // refused while the data set loads

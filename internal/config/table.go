@@ -74,6 +74,12 @@ func Lookup(name string) (id ID, found bool) {
 	return id, found
 }
 
+// IsSecret reports whether name means a Sensitive setting, in any spelling that Lookup knows.
+func IsSecret(name string) bool {
+	id, found := Lookup(name)
+	return found && table[id].has(Sensitive)
+}
+
 // All lists every setting in the order of the IDs.
 func All() []ID {
 	var ids []ID

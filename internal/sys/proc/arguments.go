@@ -13,8 +13,9 @@ import (
 // On Windows the process list does not change.
 //
 // The list then ends before the first argument that may hold or announce a password. That needs no
-// knowledge of each tool's options, and also covers commands and mistakes.
-func HideSecrets() {
+// knowledge of each tool's options, and also covers commands and mistakes. isSecretSetting takes
+// a name without dashes in front.
+func HideSecrets(isSecretSetting func(name string) bool) {
 	if runtime.GOOS == "windows" { // its arguments are ordinary strings, which may be in read-only memory
 		return
 	}
@@ -22,16 +23,17 @@ func HideSecrets() {
 	for i, arg := range shown {
 		os.Args[i] = strings.Clone(arg)
 	}
-	for _, arg := range shown[firstSecret(shown):] {
+	for _, arg := range shown[firstSecret(shown, isSecretSetting):] {
 		clear(unsafe.Slice(unsafe.StringData(arg), len(arg)))
 	}
 }
 
 // firstSecret returns the index of the first argument to hide, or len(argv).
-func firstSecret(argv []string) int {
+func firstSecret(argv []string, isSecretSetting func(name string) bool) int {
+	namesSetting := func(word string) bool { return isSecretSetting(strings.TrimPrefix(word, "--")) }
 	for i := 1; i < len(argv); i++ {
 		words := strings.FieldsFunc(strings.ToLower(argv[i]), func(r rune) bool { return r <= ' ' || r == '=' })
-		if slices.ContainsFunc(words, tellsOfSecret) {
+		if slices.ContainsFunc(words, tellsOfSecret) || slices.ContainsFunc(words, namesSetting) {
 			return i
 		}
 	}

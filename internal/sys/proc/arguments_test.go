@@ -30,8 +30,10 @@ func TestFirstSecret(t *testing.T) {
 		for i := range argv {
 			argv[i] = strings.ReplaceAll(argv[i], "_", " ")
 		}
-		if got, want := firstSecret(argv), len(strings.Fields(shown)); got != want {
+		if got, want := firstSecret(argv, noSetting), len(strings.Fields(shown)); got != want {
 			t.Errorf("%s: hides from argument %d", line, got)
 		}
 	}
 }
+
+func noSetting(string) bool { return false }

@@ -18,6 +18,8 @@ func TestHistoryKeepsNoSecrets(t *testing.T) {
 hello 3 setname x auth ada s
 3 config set maxmemory 1 RequirePass s
 confg set primaryauth s
+config set masteruser s
+config set Quorum-Secret s
 config set tls-key-file-pass s
 acl setuser ada >s
 migrate h 1 k 0 1 auth2 ada s
