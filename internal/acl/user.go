@@ -56,6 +56,12 @@ func (u *User) Flags() []string {
 // belongs to the User.
 func (u *User) Passwords() []string { return u.passwords }
 
+// HasPassword reports whether password is one of the user's, even if the user is switched off. It is not for logins,
+// because it does not take constant time.
+func (u *User) HasPassword(password string) bool {
+	return slices.Contains(u.passwords, hashPassword([]byte(password)))
+}
+
 // Describe returns the user's rules as ACL LIST shows them, without the name. Applying
 // them creates an equal user.
 func (u *User) Describe() string {

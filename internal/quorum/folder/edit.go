@@ -14,6 +14,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
+	"sigrun/internal/acl"
 	"sigrun/internal/quorum"
 	"sigrun/internal/quorum/recovery"
 	"sigrun/internal/quorum/wal"
@@ -113,6 +114,9 @@ func (f *Folder) Reset(settings, users []string, force bool) error {
 		}
 		ed.users = append(ed.users, hex.EncodeToString([]byte(name)))
 		ed.hash += hashOf("user", name)
+	}
+	if slices.Contains(users, acl.DefaultName) { // earlier builds have also shared this user's password as a setting
+		ed.settings = append(ed.settings, "requirepass")
 	}
 	return f.rewrite(ed)
 }

@@ -100,8 +100,10 @@ func (sh *sharing) learnsLate() bool { return sh.d.clients.refusing || sh.d.shar
 // closeSessions closes the sessions that are logged in as a user. The client that has asked for the change is spared,
 // because it gets its reply first. The caller has locked all shards.
 func (sh *sharing) closeSessions(user *acl.User) {
+	r := sh.request.Load()
 	sh.d.Engine.Sessions.Each(func(s *session.Session) {
-		if s.User() == user && s.LoggedIn() && s != sh.requester.Load() {
+		isRequester := r != nil && r.session == s
+		if s.User() == user && s.LoggedIn() && !isRequester {
 			s.Kill(nil)
 		}
 	})

@@ -28,11 +28,11 @@ import (
 type sharing struct {
 	d *driver
 	// turn is held from the preview of a change until it is in effect, because the next may build upon it.
-	turn      sync.Mutex
-	requester atomic.Pointer[session.Session] // whose turn it is
-	applied   atomic.Pointer[quorum.Shared]   // nil at first; changes with all shards locked
-	users     atomic.Pointer[string]          // see noteUsers
-	complete  atomic.Pointer[quorum.Shared]   // the same
+	turn     sync.Mutex
+	request  atomic.Pointer[request]       // whose turn it is, or nil
+	applied  atomic.Pointer[quorum.Shared] // nil at first; changes with all shards locked
+	users    atomic.Pointer[string]        // see noteUsers
+	complete atomic.Pointer[quorum.Shared] // the same
 
 	startVersion quorum.SharedVersion // of what applyNewest has found
 	confirmed    atomic.Bool          // see quorum.Conditions.Confirmed
@@ -68,8 +68,14 @@ func (sh *sharing) usersDigest() string {
 // preview returns what a command would change, and its reply. The caller has locked all shards.
 type preview func() (change *quorum.Shared, reply string, err error)
 
+// request is a client's change on its way through the log.
+type request struct {
+	session *session.Session
+	secrets []config.Pair // the Sensitive settings, which only this member's memory gets
+}
+
 // share runs a command that changes what is shared.
-func (sh *sharing) share(c *command.Ctx, preview preview) error {
+func (sh *sharing) share(c *command.Ctx, preview preview, secrets ...config.Pair) error {
 	d, s := sh.d, exec.SessionOf(c)
 	if _, _, err := preview(); err != nil {
 		return err
@@ -83,18 +89,18 @@ func (sh *sharing) share(c *command.Ctx, preview preview) error {
 	}
 	wait, answer := awaitNode(s)
 	d.step(func(*quorum.Node) { // no goroutine may start once the driver has closed
-		d.tasks.running.Go(func() { sh.commit(s, preview, answer) })
+		d.tasks.running.Go(func() { sh.commit(&request{s, secrets}, preview, answer) })
 	})
 	return wait
 }
 
 // commit returns when the change is in effect, or has failed.
-func (sh *sharing) commit(s *session.Session, preview preview, answer func(reply string, err error)) {
-	d := sh.d
+func (sh *sharing) commit(r *request, preview preview, answer func(reply string, err error)) {
+	d, s := sh.d, r.session
 	sh.turn.Lock()
 	defer sh.turn.Unlock()
-	sh.requester.Store(s)
-	defer sh.requester.Store(nil)
+	sh.request.Store(r)
+	defer sh.request.Store(nil)
 	var change *quorum.Shared
 	var reply string
 	var err error
@@ -181,9 +187,12 @@ func (sh *sharing) shareSettings(c *command.Ctx, pairs []config.Pair) error {
 		return errNestedChange
 	}
 	caller := config.Caller{Local: exec.SessionOf(c).Local()}
-	return sh.share(c, func() (*quorum.Shared, string, error) { return sh.previewSettings(pairs, caller) })
+	secrets := slices.DeleteFunc(slices.Clone(pairs), func(p config.Pair) bool { return !config.IsSecret(p.Name) })
+	return sh.share(c, func() (*quorum.Shared, string, error) { return sh.previewSettings(pairs, caller) }, secrets...)
 }
 
+// previewSettings keeps secrets out of the log. requirepass becomes a change of the default user, whose rules hold only
+// a hash. The other secrets that get here are the login of a replica, for which a member has no use.
 func (sh *sharing) previewSettings(pairs []config.Pair, caller config.Caller) (*quorum.Shared, string, error) {
 	results, err := sh.d.Engine.Config.Preview(pairs, caller)
 	if err != nil {
@@ -191,21 +200,26 @@ func (sh *sharing) previewSettings(pairs []config.Pair, caller config.Caller) (*
 	}
 	change := &quorum.Shared{Settings: map[string][]byte{}}
 	for _, p := range results {
-		change.Settings[p.Name] = []byte(p.Value)
-	}
-	// requirepass changes the default user, which would otherwise keep its shared password.
-	if password, ok := change.Settings["requirepass"]; ok && sh.current().Users[userKey(acl.DefaultName)] != nil {
-		rules := []string{"resetpass", ">" + string(password)}
-		if len(password) == 0 {
-			rules = []string{"nopass"}
+		switch {
+		case p.Name == config.RequirePass.Name():
+			user, _, err := sh.previewUser(acl.DefaultName, passwordRules(p.Value))
+			if err != nil {
+				return nil, "", err
+			}
+			change.Users = user.Users
+		case !config.IsSecret(p.Name):
+			change.Settings[p.Name] = []byte(p.Value)
 		}
-		user, _, err := sh.previewUser(acl.DefaultName, rules)
-		if err != nil {
-			return nil, "", err
-		}
-		change.Users = user.Users
 	}
 	return change, "+OK\r\n", nil
+}
+
+// passwordRules returns the ACL rules that a value of requirepass stands for.
+func passwordRules(password string) []string {
+	if password == "" {
+		return []string{"nopass"}
+	}
+	return []string{"resetpass", ">" + password}
 }
 
 // ACL SETUSER username [rule ...]
@@ -297,9 +311,25 @@ func (sh *sharing) apply(w *exec.Worker, shared *quorum.Shared) {
 			sh.applySetting(name, string(value))
 		}
 	}
-	sh.d.Configured(w)
 	sh.applyUsers(w, shared)
+	sh.assignSecrets()
+	sh.d.Configured(w)
 	sh.d.shards.SharedChanged()
+}
+
+// assignSecrets sets what CONFIG GET and CONFIG REWRITE show of the secrets. The member that has taken a request knows
+// their new values. No member shows a requirepass that the default user lacks. The caller has locked all shards.
+func (sh *sharing) assignSecrets() {
+	e := sh.d.Engine
+	if r := sh.request.Load(); r != nil {
+		for _, secret := range r.secrets {
+			id, _ := config.Lookup(secret.Name)
+			_ = e.Config.Assign(id, secret.Value) // the preview has parsed the value
+		}
+	}
+	if password := e.Config.String(config.RequirePass); password != "" && !e.ACL.Default().HasPassword(password) {
+		_ = e.Config.Assign(config.RequirePass, "") // any text is valid
+	}
 }
 
 func differs(before map[string][]byte, key string, value []byte) bool {

@@ -81,6 +81,8 @@ func parseReset(args []string) (o resetOptions, err error) {
 		case args[0] == "--user" && len(args) > 1:
 			args = args[1:]
 			o.users = append(o.users, args[0])
+		case id == config.RequirePass: // a group shares the password as a part of this user
+			o.users = append(o.users, acl.DefaultName)
 		case isSetting:
 			o.settings = append(o.settings, id.Name())
 		default:
@@ -109,9 +111,5 @@ func (t tool) reset(f *folder.Folder, args []string) (complete bool, err error) 
 		return false, err
 	}
 	t.say("Reset in %s. Do the same on every other member, and check what their config files say.", f.Path)
-	keepsDefaultUser := slices.Contains(f.SharedUsers(), acl.DefaultName) && !slices.Contains(o.users, acl.DefaultName)
-	if keepsDefaultUser && slices.Contains(o.settings, "requirepass") {
-		t.say("The user default is shared too, including its password. To reset it, run reset with --user default.")
-	}
 	return true, nil
 }

@@ -80,7 +80,7 @@ func TestArguments(t *testing.T) {
 		{"reset /data", statusFailed, "wrong arguments"},
 		{"reset /data nonsense", statusFailed, "is not a setting"},
 		{"reset /data maxmemory --force", statusOK, "Reset"},
-		{"reset /data REQUIREPASS", statusOK, "run reset with --user default"},
+		{"reset /data REQUIREPASS", statusOK, "Reset in"},
 	} {
 		expectRun(t, newDisk(t, ""), c.args, c.status, c.part)
 	}

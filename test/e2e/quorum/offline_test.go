@@ -155,7 +155,7 @@ func TestResetOneMemberAfterTheOther(t *testing.T) {
 	takeSnapshot(rest[0]) // the others have those values in their logs
 	first.Do("CONFIG", "SET", "requirepass", "mistyped")
 	for _, m := range rest {
-		m.Process.WaitLog("The group's value of requirepass")
+		m.Process.WaitLog(`The group's rules for the user "default"`)
 	}
 	killAll(g)
 	runTool(t, 2, "is not shared", "reset", first.Dir, "maxmemory")

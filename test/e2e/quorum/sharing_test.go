@@ -1,6 +1,7 @@
 package quorum
 
 import (
+	"encoding/base64"
 	"os"
 	"path/filepath"
 	"slices"
@@ -218,5 +219,35 @@ func TestMembersReportUsersThatDiffer(t *testing.T) {
 	g.Leader().Do("ACL", "SETUSER", "shop", "off")
 	for _, m := range g.Members {
 		m.Await("the end of the problem", func() bool { return m.Info("quorum")["quorum_problem"] == "" })
+	}
+}
+
+func TestSecretsStayOutOfFilesAndLogs(t *testing.T) {
+	testkit.Slow(t)
+	const secret = "a-password-to-look-for"
+	g := startThree(t, "slowlog-log-slower-than 0")
+	leader := g.Leader()
+	change := func() {
+		leader.Do("CONFIG", "SET", "requirepass", secret, "masterauth", secret, "timeout", "5000")
+		leader.Do("ACL", "SETUSER", "app", "on", ">"+secret)
+	}
+	change()
+	takeSnapshot(leader)
+	change()
+	leader.AwaitReply("CONFIG GET requirepass", secret)
+	leader.AwaitReply("CONFIG GET masterauth", secret)
+	places := map[string]string{"SLOWLOG": string(leader.Ask("SLOWLOG GET -1").Raw), "the log": leader.Process.Log()}
+	killAll(g)
+
+	files, _ := filepath.Glob(filepath.Join(leader.Dir, "quorum", "*"))
+	for _, path := range files {
+		content, err := os.ReadFile(path)
+		testkit.NoError(t, err)
+		places[path] = string(content)
+	}
+	for place, text := range places {
+		if strings.Contains(text, secret) || strings.Contains(text, base64.StdEncoding.EncodeToString([]byte(secret))) {
+			t.Errorf("%s has the password, want at most its hash", place)
+		}
 	}
 }
