@@ -44,7 +44,15 @@ type Facts struct {
 	// Users is a digest of its users with their passwords and rules, or "" if they are not known yet.
 	Users string `json:",omitempty"`
 	// Differs says that its data have lately differed from a Sample of the leader.
-	Differs bool `json:",omitempty"`
+	Differs   bool      `json:",omitempty"`
+	Conflicts Conflicts `json:",omitzero"`
+}
+
+// Conflicts is what an operator has configured, and a member does not obey. The texts name settings, or are "".
+type Conflicts struct {
+	Ignored string `json:",omitempty"` // the member's files have other values than those in effect
+	Failed  string `json:",omitempty"` // the member could not apply the group's values
+	Open    bool   `json:",omitempty"` // the member's files ask for a password, but clients need none
 }
 
 // Report is a member's condition. The leader sends its own with each heartbeat, and each follower answers with its own.

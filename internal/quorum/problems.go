@@ -138,8 +138,8 @@ func (d *discovery) membershipProblem() string {
 func (d *discovery) groupProblem() string {
 	members := d.reportedMembers()
 	return cmp.Or(
-		dataProblem(members), relayProblem(members), usersProblem(members), clockProblem(members),
-		d.n.repairs.keptFiles, d.n.forks.problem(), sizeProblem(members),
+		dataProblem(members), openProblem(members), relayProblem(members), usersProblem(members), clockProblem(members),
+		d.n.repairs.keptFiles, d.n.forks.problem(), settingsProblem(members), sizeProblem(members),
 	)
 }
 
@@ -163,6 +163,32 @@ func usersProblem(members []MemberStatus) string {
 		if canCompare && m.Users != members[leader].Users {
 			return fmt.Sprintf("%s has different users or passwords from the leader. A failover could change who can "+
 				"log in. Give all members the same requirepass and users.", m.Addr)
+		}
+	}
+	return ""
+}
+
+// openProblem names a member that lets everybody in although its files have a password, or returns "".
+func openProblem(members []MemberStatus) string {
+	for _, m := range members {
+		if m.Conflicts.Open {
+			return fmt.Sprintf("Clients need no password although %s was started with one. The rules of the user "+
+				"default override it. Run CONFIG SET requirepass to require a password.", m.Addr)
+		}
+	}
+	return ""
+}
+
+// settingsProblem names a member on which some setting is not in effect, or returns "".
+func settingsProblem(members []MemberStatus) string {
+	for _, m := range members {
+		switch c := m.Conflicts; {
+		case c.Failed != "":
+			return fmt.Sprintf("%s cannot apply the group's %s. Its log says why.", m.Addr, c.Failed)
+		case c.Ignored != "":
+			return fmt.Sprintf("%s ignores the %s that it was started with because the group has other values. "+
+				"Change those with CONFIG SET or the ACL commands. Or correct the member's files and restart it.",
+				m.Addr, c.Ignored)
 		}
 	}
 	return ""

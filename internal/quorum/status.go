@@ -96,7 +96,7 @@ type MemberStatus struct {
 
 // isImpaired reports whether a member degrades the group even while it is up.
 func (m MemberStatus) isImpaired() bool {
-	return m.DiskFull || m.RelayError != "" || m.ClockError != 0 || m.Differs
+	return m.DiskFull || m.RelayError != "" || m.ClockError != 0 || m.Differs || m.Conflicts.Open
 }
 
 // Status is what INFO shows. A follower repeats what its leader has told it.

@@ -81,6 +81,9 @@ func (st *Store) Start() error {
 		}
 		st.Users.Replace(r)
 	}
+	if password := st.config.String(config.RequirePass); password != "" && !st.Users.Default().HasPassword(password) {
+		st.logf(logs.Warning, "requirepass has no effect, because the ACL file or a 'user default' line overrides it.")
+	}
 	undo := func() {}
 	st.config.OnApply(func() error {
 		if st.config.TakingBack() {

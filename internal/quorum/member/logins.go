@@ -1,6 +1,7 @@
 package member
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -29,9 +30,10 @@ func (sh *sharing) applyNewest(own *quorum.Hello) {
 		}
 	}
 	sh.startVersion = newest.SharedVersion
-	if newest.Shared != nil {
-		sh.d.jobs.exclusively(func(w *exec.Worker) { sh.apply(w, newest.Shared) })
-	}
+	sh.d.jobs.exclusively(func(w *exec.Worker) {
+		sh.conflicts.noteFiles()
+		sh.apply(w, cmp.Or(newest.Shared, noneShared))
+	})
 }
 
 // configure carries out quorum.Configure. While the log catches up, it passes through older passwords than applyNewest

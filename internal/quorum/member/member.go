@@ -14,6 +14,7 @@
 //	clients   which connections may run commands
 //	samples   the comparison of the members' data
 //	sharing   settings and users that all members have in common
+//	conflicts which of these differ from the member's files
 //
 // A group's offsets count its whole life, and those of the feed count the life of the process. The difference is the
 // shift, which each load sets.

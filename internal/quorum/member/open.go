@@ -87,6 +87,7 @@ func (d *driver) nodeConfig(members []quorum.Addr, from origin) quorum.Config {
 				Downloaded:  d.tasks.downloaded.Load(),
 				RelayError:  relayError(d.router),
 				Users:       d.sharing.usersDigest(),
+				Conflicts:   d.sharing.conflicts.current(),
 				Differs:     d.jobs.samples.verdict.Differs(),
 			}
 		},
@@ -102,7 +103,7 @@ func (d *driver) connectParts(files persist.Group) {
 	d.barrier = &barrier{engine: d.Engine, net: d.Net, grown: peer.NewSignal(), tryStep: d.tryStep}
 	d.proposer = &proposer{barrier: d.barrier, delay: clock.NewTimer(0)}
 	d.clients = &clients{d: d}
-	d.sharing = &sharing{d: d}
+	d.sharing = &sharing{d: d, conflicts: conflicts{engine: d.Engine, failed: map[string]bool{}}}
 	d.jobs = &jobs{d: d, files: files, queue: make(chan quorum.Job, 1)}
 	d.jobs.samples = &samples{d: d, arrived: peer.NewSignal()}
 	d.jobs.replication = d.Replication.Join(asReplicas{d})

@@ -36,6 +36,7 @@ type sharing struct {
 
 	startVersion quorum.SharedVersion // of what applyNewest has found
 	confirmed    atomic.Bool          // see quorum.Conditions.Confirmed
+	conflicts    conflicts
 }
 
 // noneShared is what a group shares until its first change.
@@ -313,6 +314,7 @@ func (sh *sharing) apply(w *exec.Worker, shared *quorum.Shared) {
 	}
 	sh.applyUsers(w, shared)
 	sh.assignSecrets()
+	sh.conflicts.update(shared, !sh.confirmed.Load() || sh.d.shards.MayLagHome())
 	sh.d.Configured(w)
 	sh.d.shards.SharedChanged()
 }
@@ -340,13 +342,16 @@ func differs(before map[string][]byte, key string, value []byte) bool {
 func (sh *sharing) applySetting(name, value string) {
 	e := sh.d.Engine
 	id, known := config.Lookup(name)
+	delete(sh.conflicts.failed, name)
 	if !known {
+		sh.conflicts.failed[name] = true
 		e.Logf(logs.Warning, "The group shares the setting %s, which this release does not have.", name)
 		return
 	}
 	old := e.Config.Text(id)
 	switch err := e.Config.Set([]config.Pair{{Name: name, Value: value}}, config.Caller{Local: true}); {
 	case err != nil:
+		sh.conflicts.failed[name] = true
 		e.Logf(logs.Warning, "This member cannot apply the group's value of %s: %v", name, err)
 	case old == value:
 	case id.Flags()&config.Sensitive != 0:

@@ -1,0 +1,116 @@
+package member
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"sync/atomic"
+
+	"sigrun/internal/acl"
+	"sigrun/internal/config"
+	"sigrun/internal/exec"
+	"sigrun/internal/quorum"
+)
+
+// conflicts tells the operator which settings and users are not in effect on this member.
+//
+// The group's values override the files, so editing a file and restarting may achieve nothing. A conflict therefore
+// arises while a member catches up after its start, and lasts until the two agree. A later CONFIG SET causes none: it
+// has just taken effect, and the member could not tell when the file has been updated.
+//
+// The methods need all shards locked, except for current.
+type conflicts struct {
+	engine *exec.Engine
+
+	// These are what the files and the command line gave. They are empty in a server that has become a member later.
+	settings   map[config.ID]string
+	users      map[string]string // rules by name
+	password   string            // requirepass
+	wantsLogin bool              // clients should have to log in
+
+	ignored []string        // the names in quorum.Conflicts.Ignored
+	failed  map[string]bool // by name: this member could not apply the group's last value of the setting
+	found   atomic.Pointer[quorum.Conflicts]
+}
+
+// usersName stands for all users in quorum.Conflicts, because INFO must not reveal their names. The log has them.
+const usersName = "ACL users"
+
+// noteFiles remembers the settings and users before any shared ones apply.
+func (c *conflicts) noteFiles() {
+	cfg, users := c.engine.Config, c.engine.ACL
+	c.settings, c.users, c.password = map[config.ID]string{}, map[string]string{}, cfg.String(config.RequirePass)
+	for _, id := range config.All() {
+		if cfg.IsGiven(id) {
+			c.settings[id] = cfg.Text(id)
+		}
+	}
+	var names []string
+	if cfg.String(config.ACLFile) != "" {
+		names = users.Names()
+	}
+	for _, words := range cfg.Directives().Users {
+		names = append(names, words[0])
+	}
+	for _, name := range names {
+		c.users[name] = users.Get(name).Describe()
+	}
+	c.wantsLogin = c.password != "" || !users.Default().Open()
+}
+
+// current is quorum.Facts.Conflicts.
+func (c *conflicts) current() quorum.Conflicts {
+	if found := c.found.Load(); found != nil {
+		return *found
+	}
+	return quorum.Conflicts{}
+}
+
+// update follows each change of what is shared.
+func (c *conflicts) update(shared *quorum.Shared, catchingUp bool) {
+	ignored := c.overridden(shared)
+	isOpen := c.wantsLogin && c.engine.ACL.Default().Open()
+	if !catchingUp {
+		ignored = slices.DeleteFunc(ignored, func(name string) bool { return !slices.Contains(c.ignored, name) })
+		isOpen = isOpen && c.current().Open
+	}
+	c.ignored = ignored
+	c.found.Store(&quorum.Conflicts{
+		Ignored: strings.Join(ignored, " and "),
+		Failed:  strings.Join(slices.Sorted(maps.Keys(c.failed)), " and "),
+		Open:    isOpen,
+	})
+}
+
+// overridden returns the names of the settings whose values in the files are not in effect, in order.
+func (c *conflicts) overridden(shared *quorum.Shared) (names []string) {
+	for id, value := range c.settings {
+		_, isShared := shared.Settings[id.Name()]
+		if isShared && id != config.RequirePass && c.engine.Config.Text(id) != value {
+			names = append(names, id.Name())
+		}
+	}
+	if c.password != "" && !c.engine.ACL.Default().HasPassword(c.password) {
+		names = append(names, config.RequirePass.Name())
+	}
+	if c.usersDiffer() {
+		names = append(names, usersName)
+	}
+	slices.Sort(names)
+	return names
+}
+
+// usersDiffer reports whether the files define users, and these are not the ones in effect. A further user counts too,
+// because the operator may have removed its line.
+func (c *conflicts) usersDiffer() bool {
+	if len(c.users) == 0 {
+		return false
+	}
+	inEffect := map[string]string{}
+	for _, name := range c.engine.ACL.Names() {
+		if name != acl.DefaultName || c.users[name] != "" {
+			inEffect[name] = c.engine.ACL.Get(name).Describe()
+		}
+	}
+	return !maps.Equal(inEffect, c.users)
+}
