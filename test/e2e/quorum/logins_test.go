@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"sigrun/internal/testkit"
 	"sigrun/test/harness"
@@ -22,6 +23,7 @@ func firstReply(t *testing.T, addr, line string) string {
 	for t.Context().Err() == nil {
 		c, err := net.Dial("tcp", addr)
 		if err != nil {
+			time.Sleep(time.Millisecond)
 			continue
 		}
 		reply := make([]byte, 64)
