@@ -38,6 +38,18 @@ func Dial(t testing.TB, addr string) *Client {
 	return c
 }
 
+// TryDial connects to a server that may be gone. The timeout also becomes the client's. The client belongs to no test,
+// so the caller closes it, and uses only the methods that return errors.
+func TryDial(addr string, timeout time.Duration) (*Client, error) {
+	conn, err := net.DialTimeout("tcp", addr, timeout)
+	if err != nil {
+		return nil, err
+	}
+	c := NewClient(nil, conn)
+	c.Timeout = timeout
+	return c, nil
+}
+
 // NewClient speaks RESP over conn, which it owns from now on.
 func NewClient(t testing.TB, conn net.Conn) *Client {
 	return &Client{Timeout: DefaultTimeout, t: t, conn: conn, in: bufio.NewReader(conn)}
@@ -90,14 +102,10 @@ func (c *Client) Send(args ...string) {
 // Pipeline sends all commands in one write and returns their replies in order.
 func (c *Client) Pipeline(commands ...[]string) []Reply {
 	c.t.Helper()
-	var out []byte
-	for _, args := range commands {
-		out = AppendCommand(out, args...)
-	}
 	// The reader must run beside the writer: a server may stop reading while
 	// its replies are not taken.
 	sent := make(chan error, 1)
-	go func() { sent <- c.SendRaw(out) }()
+	go func() { sent <- c.TrySend(commands...) }()
 	replies := make([]Reply, 0, len(commands))
 	for i := range commands {
 		reply, err := c.Receive()
@@ -108,6 +116,29 @@ func (c *Client) Pipeline(commands ...[]string) []Reply {
 	}
 	NoError(c.t, <-sent)
 	return replies
+}
+
+// TryPipeline is Pipeline for a server that may go away. With an error it returns the replies that came before. It
+// reads nothing until all commands are sent.
+func (c *Client) TryPipeline(commands ...[]string) (replies []Reply, err error) {
+	_ = c.TrySend(commands...) // replies may have come nevertheless
+	for range commands {
+		reply, err := c.Receive()
+		if err != nil {
+			return replies, err
+		}
+		replies = append(replies, reply)
+	}
+	return replies, nil
+}
+
+// TrySend sends all commands in one write, and reads nothing.
+func (c *Client) TrySend(commands ...[]string) error {
+	var out []byte
+	for _, args := range commands {
+		out = AppendCommand(out, args...)
+	}
+	return c.SendRaw(out)
 }
 
 // SendRaw writes b as it is.

@@ -185,6 +185,14 @@ func (p *replyParser) elements(reply Reply) (Reply, error) {
 // IsError reports whether r is an error reply.
 func (r Reply) IsError() bool { return r.Kind == Error || r.Kind == BulkError }
 
+// Cause returns the code of an error, such as "MOVED". If the cause arises after a transaction's commands were queued,
+// the reply to EXEC wraps that error, and Cause returns the inner code.
+func (r Reply) Cause() string {
+	cause := strings.TrimPrefix(r.Text, "EXECABORT Transaction discarded because of: ")
+	code, _, _ := strings.Cut(cause, " ")
+	return code
+}
+
 // IsOK reports whether r is the status OK.
 func (r Reply) IsOK() bool { return r.Kind == Status && r.Text == "OK" }
 

@@ -43,7 +43,7 @@ func TestCutOffLeaderCannotRemoveMembers(t *testing.T) {
 	g := startGroup(t, harness.Sigrun, steady)
 	old := g.awaitOK()
 	g.isolate(old)
-	var requests []*conn
+	var requests []*testkit.Client
 	for _, m := range g.others(old) {
 		requests = append(requests, g.send(old, []string{"QUORUM", "REMOVE", m.Listed}))
 	}
@@ -53,7 +53,7 @@ func TestCutOffLeaderCannotRemoveMembers(t *testing.T) {
 
 	g.awaitOK() // with three voters
 	for i, c := range requests {
-		if reply, _ := c.heard(); reply.IsOK() {
+		if reply, _ := heard(c); reply.IsOK() {
 			t.Errorf("the leader has granted request %d", i)
 		}
 	}

@@ -1,9 +1,7 @@
 package quorum
 
 import (
-	"bufio"
 	"cmp"
-	"net"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,60 +12,14 @@ import (
 	"sigrun/test/robustness/ledger"
 )
 
-// conn is a connection to a server that may go away at any time.
-type conn struct {
-	net.Conn
-	in      *bufio.Reader
-	timeout time.Duration // of each send and receive
-}
-
-func dial(addr string, timeout time.Duration) (*conn, error) {
-	c, err := net.DialTimeout("tcp", addr, timeout)
-	if err != nil {
-		return nil, err
-	}
-	return &conn{Conn: c, in: bufio.NewReader(c), timeout: timeout}, nil
-}
-
 // ask runs one command on a connection of its own.
 func ask(addr string, timeout time.Duration, args ...string) (testkit.Reply, error) {
-	c, err := dial(addr, timeout)
+	c, err := testkit.TryDial(addr, timeout)
 	if err != nil {
 		return testkit.Reply{}, err
 	}
 	defer c.Close()
-	if err := c.send(args); err != nil {
-		return testkit.Reply{}, err
-	}
-	return c.receive()
-}
-
-func (c *conn) send(commands ...[]string) error {
-	var out []byte
-	for _, args := range commands {
-		out = testkit.AppendCommand(out, args...)
-	}
-	_ = c.SetWriteDeadline(time.Now().Add(c.timeout)) // the write fails too
-	_, err := c.Write(out)
-	return err
-}
-
-func (c *conn) receive() (testkit.Reply, error) {
-	_ = c.SetReadDeadline(time.Now().Add(c.timeout)) // the read fails too
-	return testkit.ReadReply(c.in)
-}
-
-// pipeline sends commands at once. With an error it returns the replies that came before.
-func (c *conn) pipeline(commands ...[]string) (replies []testkit.Reply, err error) {
-	_ = c.send(commands...) // replies may have come nevertheless
-	for range commands {
-		reply, err := c.receive()
-		if err != nil {
-			return replies, err
-		}
-		replies = append(replies, reply)
-	}
-	return replies, nil
+	return c.TryDo(args...)
 }
 
 // request is commands that take effect as one. The reply to the last one tells the outcome.
@@ -115,9 +67,9 @@ type client struct {
 	addrs  []string
 	chance *rng.Source
 
-	conn        *conn  // nil between two connections
-	connections int    // so far
-	movedTo     string // where a cluster has sent it for its next call, or ""
+	conn        *testkit.Client // nil between two connections
+	connections int             // so far
+	movedTo     string          // where a cluster has sent it for its next call, or ""
 	unique      int64
 }
 
@@ -149,7 +101,7 @@ func (c *client) connect() bool {
 		c.movedTo = ""
 		// Some clients give up before the group replaces a silent leader, and some after.
 		timeout := c.round.timeout/8 + time.Duration(c.chance.Uint64n(uint64(c.round.timeout)))
-		c.conn, _ = dial(addr, timeout)
+		c.conn, _ = testkit.TryDial(addr, timeout)
 		c.connections++
 		c.shakeHands(addr)
 	}
@@ -166,14 +118,14 @@ func (c *client) shakeHands(addr string) {
 	if c.round.isCluster() && !slices.Contains(c.round.public, addr) { // or a follower would send it to the leader
 		greeting = "READONLY"
 	}
-	if _, err := c.conn.pipeline([]string{greeting}); err != nil {
+	if _, err := c.conn.TryPipeline([]string{greeting}); err != nil {
 		c.disconnect()
 	}
 }
 
 func (c *client) disconnect() {
 	if c.conn != nil {
-		_ = c.conn.Close()
+		c.conn.Close()
 		c.conn = nil
 	}
 }
@@ -181,7 +133,7 @@ func (c *client) disconnect() {
 // call sends requests as a pipeline.
 func (c *client) call(requests ...request) []outcome {
 	sent := c.round.now()
-	replies, err := c.conn.pipeline(slices.Concat(requests...)...)
+	replies, err := c.conn.TryPipeline(slices.Concat(requests...)...)
 	answered := c.round.now()
 	if err != nil {
 		c.disconnect()
@@ -207,7 +159,7 @@ func (c *client) stateOf(replies []testkit.Reply) ledger.State {
 	if first < 0 {
 		return ledger.Acked
 	}
-	if !slices.Contains(c.round.refusals, causeOf(replies[first])) {
+	if !slices.Contains(c.round.refusals, replies[first].Cause()) {
 		c.round.blame(wrong, "the replies %v", replies)
 	}
 	c.follow(replies[first])
@@ -216,7 +168,7 @@ func (c *client) stateOf(replies []testkit.Reply) ledger.State {
 
 // follow makes the next call go to another server, if a cluster's refusal calls for that.
 func (c *client) follow(refusal testkit.Reply) {
-	switch causeOf(refusal) {
+	switch refusal.Cause() {
 	case "MOVED":
 		words := strings.Fields(refusal.Text)
 		c.movedTo = c.round.redirections[words[len(words)-1]]
@@ -226,12 +178,4 @@ func (c *client) follow(refusal testkit.Reply) {
 	case "CLUSTERDOWN":
 		c.movedTo = oneOf(c.chance, c.addrs)
 	}
-}
-
-// causeOf returns the code of the error that has refused a request. If the cause arises after a transaction's commands
-// were queued, only EXEC is refused. As in Valkey, its reply then wraps that error.
-func causeOf(refusal testkit.Reply) string {
-	cause := strings.TrimPrefix(refusal.Text, "EXECABORT Transaction discarded because of: ")
-	code, _, _ := strings.Cut(cause, " ")
-	return code
 }

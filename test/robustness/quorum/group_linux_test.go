@@ -174,12 +174,12 @@ func (g *group) must(commands ...[]string) (replies []testkit.Reply) {
 	turn := 0
 	g.await(fmt.Sprintf("a reply to %.100q", commands[0]), func() bool {
 		turn++
-		c, err := dial(g.members[turn%len(g.members)].Public.Addr, patience/4)
+		c, err := testkit.TryDial(g.members[turn%len(g.members)].Public.Addr, patience/4)
 		if err != nil {
 			return false
 		}
 		defer c.Close()
-		replies, err = c.pipeline(commands...)
+		replies, err = c.TryPipeline(commands...)
 		return err == nil && !slices.ContainsFunc(replies, testkit.Reply.IsError)
 	})
 	return replies

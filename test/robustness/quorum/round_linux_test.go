@@ -218,9 +218,9 @@ func (r *round) subscribeEach(count int, channel string, newListener func() func
 			return
 		}
 		subscribed, hear := c.conn, newListener()
-		defer context.AfterFunc(r.ctx, func() { _ = subscribed.Close() })()
+		defer context.AfterFunc(r.ctx, subscribed.Close)()
 		for {
-			message, err := c.conn.receive()
+			message, err := c.conn.Receive()
 			if err != nil {
 				return
 			}

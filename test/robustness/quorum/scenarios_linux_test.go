@@ -32,17 +32,17 @@ func when(broken bool, err error) error {
 }
 
 // send sends commands on a new connection to the local port of m, and reads nothing.
-func (g *group) send(m *member, commands ...[]string) *conn {
-	c, err := dial(m.Addr, patience)
+func (g *group) send(m *member, commands ...[]string) *testkit.Client {
+	c, err := testkit.TryDial(m.Addr, patience)
 	testkit.NoError(g.t, err)
-	g.t.Cleanup(func() { _ = c.Close() })
-	testkit.NoError(g.t, c.send(commands...))
-	c.timeout = glance
+	g.t.Cleanup(func() { c.Close() })
+	testkit.NoError(g.t, c.TrySend(commands...))
+	c.Timeout = glance
 	return c
 }
 
 // execute is send, and returns once the first command has run. No reply could tell that, but the server's log can.
-func (g *group) execute(m *member, first []string, rest ...[]string) *conn {
+func (g *group) execute(m *member, first []string, rest ...[]string) *testkit.Client {
 	const marker = "the command has run"
 	count := func() int { return strings.Count(m.Process.Log(), marker) }
 	before := count()
@@ -52,8 +52,8 @@ func (g *group) execute(m *member, first []string, rest ...[]string) *conn {
 }
 
 // heard returns the next reply if it comes within a glance.
-func (c *conn) heard() (reply testkit.Reply, ok bool) {
-	reply, err := c.receive()
+func heard(c *testkit.Client) (reply testkit.Reply, ok bool) {
+	reply, err := c.Receive()
 	return reply, err == nil
 }
 
@@ -79,8 +79,8 @@ func writeToCutOffLeader(g *group, old *member) error {
 	g.reconnect()
 	g.awaitOK()
 
-	written, _ := writer.heard()
-	read, _ := reader.heard()
+	written, _ := heard(writer)
+	read, _ := heard(reader)
 	return errors.Join(
 		when(written.IsOK(), errLost),
 		when(read.Text == "new", errUncommittedRead),
@@ -102,7 +102,7 @@ func readFromReplacedLeader(g *group, old *member) error {
 	g.do(setOld...)
 	g.isolate(old)
 	g.replace(old).Do(setNew...)
-	read, _ := g.send(old, getKey).heard()
+	read, _ := heard(g.send(old, getKey))
 	g.reconnect()
 	return when(read.Text == "old", errStale)
 }
@@ -131,9 +131,9 @@ func readWithoutCommits(g *group, leader *member) error {
 		m.freeze()
 	}
 	defer g.thawAll()
-	_, expiryShown := g.send(leader, []string{"GET", "expired"}).heard()
+	_, expiryShown := heard(g.send(leader, []string{"GET", "expired"}))
 	g.execute(leader, setNew)
-	_, writeShown := g.send(leader, getKey).heard()
+	_, writeShown := heard(g.send(leader, getKey))
 	return errors.Join(when(expiryShown, errUncommittedExpiry), when(writeShown, errUncommittedRead))
 }
 

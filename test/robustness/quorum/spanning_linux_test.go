@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"sigrun/internal/testkit"
 	"sigrun/test/robustness/ledger"
 )
 
@@ -70,12 +71,12 @@ func (g *group) mustEach(commands [][]string) {
 	turn := 0
 	g.await("replies from all shards", func() bool {
 		turn++
-		c, err := dial(g.members[turn%len(g.members)].Public.Addr, patience/4)
+		c, err := testkit.TryDial(g.members[turn%len(g.members)].Public.Addr, patience/4)
 		if err != nil {
 			return false
 		}
 		defer c.Close()
-		replies, _ := c.pipeline(commands...) // the commands without a reply remain
+		replies, _ := c.TryPipeline(commands...) // the commands without a reply remain
 		for i, reply := range slices.Backward(replies) {
 			if !reply.IsError() {
 				commands = slices.Delete(commands, i, i+1)

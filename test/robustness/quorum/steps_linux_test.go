@@ -230,11 +230,11 @@ func resumeAll(members []*member) {
 
 // lastReplyHas reports whether a request ends with an error that has a text.
 func lastReplyHas(m *member, r request, text string) bool {
-	c, err := dial(m.Public.Addr, patience)
+	c, err := testkit.TryDial(m.Public.Addr, patience)
 	if err != nil {
 		return false
 	}
 	defer c.Close()
-	replies, err := c.pipeline(r...)
+	replies, err := c.TryPipeline(r...)
 	return err == nil && replies[len(r)-1].IsError() && strings.Contains(replies[len(r)-1].Text, text)
 }
