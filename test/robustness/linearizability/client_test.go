@@ -99,6 +99,7 @@ func (c *client) keyCalls(n int) {
 
 // keyCall does in and books what it told.
 func (c *client) keyCall(in models.Call) models.Reply {
+	in.Sent = time.Now().UnixMilli()
 	answer, sent, answered := c.timed(in.Command(keyName(in.Key))...)
 	out := in.Told(answer)
 	c.bookKey(in, out, sent, answered)
@@ -106,8 +107,7 @@ func (c *client) keyCall(in models.Call) models.Reply {
 }
 
 func (c *client) bookKey(in models.Call, out models.Reply, sent, answered int64) {
-	wall := c.began.UnixMicro()
-	in.Sent, in.Answered = wall+sent/1000, wall+answered/1000
+	in.Answered = time.Now().UnixMilli()
 	c.book(in, out, sent, answered)
 }
 
@@ -118,6 +118,7 @@ func (c *client) conditional(in models.Call) {
 	seen := c.keyCall(models.Call{Op: models.Get, Key: in.Key})
 	c.timed("MULTI")
 	c.timed("SET", key, strconv.FormatInt(in.Value, 10))
+	in.Sent = time.Now().UnixMilli()
 	if answer, sent, answered := c.timed("EXEC"); !answer.Nil {
 		c.bookKey(in, seen, sent, answered)
 	}

@@ -15,7 +15,7 @@
 //
 // A key with a TTL may appear expired from its earliest possible deadline, and must
 // appear expired from its latest. Once a client has seen it expired, it must stay gone
-// on every loop.
+// on every loop. PTTL must fit the deadline to the millisecond, and never grow.
 //
 // Connections are spread over four loops from the start. Normally the server adds loops
 // only when they raise throughput.

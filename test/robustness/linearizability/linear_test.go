@@ -67,9 +67,9 @@ var (
 	groups = kind{model: groupModel, work: func(c *client) { c.groupCalls(groupOps) }, after: (*client).readAll}
 )
 
-// readAfterExpiry reads each key once every time to live has passed, also by the slack of the model.
+// readAfterExpiry reads each key once every time to live has passed.
 func (c *client) readAfterExpiry() {
-	time.Sleep(maxTTL*time.Millisecond + 2*models.ClockSlack*time.Microsecond)
+	time.Sleep((maxTTL + 1) * time.Millisecond)
 	for key := range keyCount {
 		c.keyCall(models.Call{Op: models.Get, Key: key})
 	}

@@ -3,7 +3,6 @@ package models
 import (
 	"fmt"
 	"strconv"
-	"time"
 
 	"github.com/anishathalye/porcupine"
 
@@ -24,10 +23,13 @@ const (
 	SetNX            // SET k v NX
 	GetDel           // GETDEL k
 	Expire           // PEXPIRE k ms
+	PTTL             // PTTL k
 	CAS              // SET k v in a transaction under WATCH that went through
 )
 
-var opNames = [...]string{"SET", "SET PX", "GET", "INCRBY", "DEL", "SET NX", "GETDEL", "PEXPIRE", "SET under WATCH"}
+var opNames = [...]string{
+	"SET", "SET PX", "GET", "INCRBY", "DEL", "SET NX", "GETDEL", "PEXPIRE", "PTTL", "SET under WATCH",
+}
 
 // Call is the input of an operation on one key.
 type Call struct {
@@ -35,7 +37,7 @@ type Call struct {
 	Key      int
 	Value    int64 // to set or add
 	TTL      int64 // milliseconds
-	Sent     int64 // wall clock in microseconds: no later than the server ran it
+	Sent     int64 // wall clock in milliseconds: no later than the server ran it
 	Answered int64 // and no earlier
 }
 
@@ -45,21 +47,22 @@ type Reply struct {
 	There bool  // it was
 	Value int64 // it held; 0 if the reply does not say
 	Exact bool  // whether value counts
+	TTL   int64 // the reply to PTTL
 }
 
 // keyState is what one key holds. The zero value is a key that is not there.
 type keyState struct {
-	there  bool
-	value  int64
-	soon   int64 // from then on it may have expired, in microseconds; 0 for never
-	latest int64 // and from then on it must have
+	there bool
+	value int64
+
+	// The deadline is between soon and latest, in milliseconds of the wall clock. Both are 0 if there is none.
+	soon, latest int64
+	// ttl is the time to live that a call has last set or seen, in milliseconds.
+	ttl int64
 }
 
-// ClockSlack is how far the server's clock, which stands still during a tick and
-// has milliseconds, may be from the time of a call.
-const ClockSlack = 100 * time.Millisecond / time.Microsecond
-
-// KeyModel explains calls on one key at a time.
+// KeyModel explains calls on one key at a time. Each call happens at one instant between Sent and Answered, and a key's
+// time to live never grows by itself. The server must share the clients' clock, because the model has no tolerance.
 var KeyModel = porcupine.Model{
 	Partition: func(history []porcupine.Operation) [][]porcupine.Operation {
 		byKey := map[int][]porcupine.Operation{}
@@ -88,7 +91,7 @@ var KeyModel = porcupine.Model{
 // afterwards.
 func step(s keyState, c Call, r Reply) (bool, keyState) {
 	mortal := s.soon != 0
-	mayLive := s.there && (!mortal || c.Sent < s.latest)
+	mayLive := s.there && (!mortal || c.Sent <= s.latest)
 	mayBeGone := !s.there || mortal && c.Answered >= s.soon
 	if !r.Told {
 		return true, apply(c, s, false) // the call does not depend on what was there
@@ -99,7 +102,24 @@ func step(s keyState, c Call, r Reply) (bool, keyState) {
 	if !mayLive || r.Exact && r.Value != s.value {
 		return false, s
 	}
+	if c.Op == PTTL {
+		return s.observeTTL(c, r.TTL)
+	}
 	return true, apply(c, s, true)
+}
+
+// observeTTL reports whether an existing key can answer PTTL with ttl, and narrows its deadline accordingly.
+func (s keyState) observeTTL(c Call, ttl int64) (bool, keyState) {
+	if s.soon == 0 {
+		return ttl == -1, s
+	}
+	if ttl < 0 || ttl > s.ttl {
+		return false, s
+	}
+	s.ttl = ttl
+	s.soon = max(s.soon, c.Sent+ttl)
+	s.latest = min(s.latest, c.Answered+ttl)
+	return s.soon <= s.latest, s
 }
 
 // apply returns what the key holds after c, if it was there or not as told.
@@ -127,8 +147,9 @@ func apply(c Call, s keyState, there bool) keyState {
 }
 
 func (s keyState) expiring(c Call) keyState {
-	s.soon = c.Sent + c.TTL*1000 - int64(ClockSlack)
-	s.latest = c.Answered + c.TTL*1000 + int64(ClockSlack)
+	s.ttl = c.TTL
+	s.soon = c.Sent + c.TTL
+	s.latest = c.Answered + c.TTL
 	return s
 }
 
@@ -139,7 +160,7 @@ func (in Call) Command(key string) []string {
 	return [...][]string{
 		Set: {"SET", key, value}, SetTTL: {"SET", key, value, "PX", ttl}, Get: {"GET", key},
 		Incr: {"INCRBY", key, value}, Del: {"DEL", key}, SetNX: {"SET", key, value, "NX"},
-		GetDel: {"GETDEL", key}, Expire: {"PEXPIRE", key, ttl},
+		GetDel: {"GETDEL", key}, Expire: {"PEXPIRE", key, ttl}, PTTL: {"PTTL", key},
 	}[in.Op]
 }
 
@@ -155,6 +176,8 @@ func (in Call) Told(answer testkit.Reply) Reply {
 		return Reply{Told: true, There: answer.Int() == 1}
 	case SetNX:
 		return Reply{Told: true, There: answer.Nil}
+	case PTTL:
+		return Reply{Told: true, There: answer.Int() != -2, TTL: answer.Int()}
 	}
 	return Reply{}
 }

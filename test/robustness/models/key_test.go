@@ -7,14 +7,15 @@ import (
 )
 
 func TestKeyModelKnowsRightFromWrong(t *testing.T) {
-	const maxTTL = 20 // milliseconds
 	at := func(client int, sent, answered int64, in Call, out Reply) porcupine.Operation {
 		in.Sent, in.Answered = sent, answered
 		return porcupine.Operation{ClientId: client, Input: in, Output: out, Call: sent * 1000, Return: answered * 1000}
 	}
 	gone := Reply{Told: true, Exact: true}
 	holds := func(v int64) Reply { return Reply{Told: true, There: true, Value: v, Exact: true} }
-	const late = int64(2*ClockSlack) + maxTTL*1000
+	lives := func(ttl int64) Reply { return Reply{Told: true, There: true, TTL: ttl} }
+	lease := at(0, 0, 50, Call{Op: SetTTL, Value: 1, TTL: 1000}, Reply{})
+	const late = 30 // milliseconds, like all times here
 	for name, c := range map[string]struct {
 		want    porcupine.CheckResult
 		history []porcupine.Operation
@@ -32,8 +33,16 @@ func TestKeyModelKnowsRightFromWrong(t *testing.T) {
 		"never expires": {porcupine.Illegal, []porcupine.Operation{
 			at(0, 0, 10, Call{Op: SetTTL, Value: 1, TTL: 5}, Reply{}), at(1, late, late+10, Call{Op: Get}, holds(1))}},
 		"expired and back": {porcupine.Illegal, []porcupine.Operation{
-			at(0, 0, 10, Call{Op: SetTTL, Value: 1, TTL: 1}, Reply{}), at(1, 20, 3000, Call{Op: Get}, gone),
-			at(2, 3010, 3020, Call{Op: Get}, holds(1))}},
+			lease, at(1, 1010, 1020, Call{Op: Get}, gone), at(2, 1030, 1040, Call{Op: Get}, holds(1))}},
+		"lease is granted twice": {porcupine.Illegal, []porcupine.Operation{
+			lease, at(1, 990, 999, Call{Op: SetNX, Value: 2}, gone)}},
+		"TTL runs down": {porcupine.Ok, []porcupine.Operation{
+			lease, at(1, 10, 60, Call{Op: PTTL}, lives(1000)), at(1, 70, 80, Call{Op: PTTL}, lives(950))}},
+		"more TTL than was set": {porcupine.Illegal, []porcupine.Operation{
+			lease, at(1, 10, 60, Call{Op: PTTL}, lives(1031))}},
+		"deadline moves": {porcupine.Illegal, []porcupine.Operation{
+			lease, at(1, 60, 61, Call{Op: PTTL}, lives(950)), at(1, 80, 81, Call{Op: PTTL}, lives(950))}},
+		"TTL is forgotten": {porcupine.Illegal, []porcupine.Operation{lease, at(1, 60, 61, Call{Op: PTTL}, lives(-1))}},
 		"gone without a reason": {porcupine.Illegal, []porcupine.Operation{
 			at(0, 0, 10, Call{Op: Set, Value: 1}, Reply{}), at(1, 20, late, Call{Op: Get}, gone)}},
 		"write in spite of a change": {porcupine.Illegal, []porcupine.Operation{
