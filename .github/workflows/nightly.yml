@@ -49,6 +49,7 @@ jobs:
           - test-exhaustive PKGS=./test/robustness/faults
           - test-exhaustive PKGS=./test/robustness/linearizability
           - test-exhaustive PKGS=./test/robustness/quorum
+          - test-exhaustive PKGS=./test/robustness/swarm
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6

@@ -27,6 +27,7 @@ type Kind struct {
 
 	// The other fields are optional.
 	Host     string                // where it listens
+	Login    []string              // the arguments of AUTH, for each connection of the Node
 	Env      []string              // added to its environment
 	Launch   func(*exec.Cmd) error // takes the place of Cmd.Start
 	Patience time.Duration         // how long to wait for a reply or a condition; the default is a minute

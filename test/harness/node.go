@@ -48,11 +48,21 @@ func (n *Node) T() testing.TB { return n.t }
 
 func (n *Node) patience() time.Duration { return cmp.Or(n.Kind.Patience, defaultPatience) }
 
-// Dial returns a new connection, which closes when the test ends.
-func (n *Node) Dial() *testkit.Client {
+// Dial returns a new connection, which closes when the test ends. It waits until the server accepts the Kind's Login.
+func (n *Node) Dial() (c *testkit.Client) {
 	n.t.Helper()
-	c := testkit.Dial(n.t, n.Addr)
-	c.Timeout = n.patience()
+	n.Await("a login", func() bool {
+		c = testkit.Dial(n.t, n.Addr)
+		c.Timeout = n.patience()
+		if n.Kind.Login == nil {
+			return true
+		}
+		reply, _ := c.TryDo(append([]string{"AUTH"}, n.Kind.Login...)...) // a member that is starting may hang up
+		if !reply.IsOK() {
+			c.Close()
+		}
+		return reply.IsOK()
+	})
 	return c
 }
 
