@@ -43,7 +43,7 @@ func TestRollCallWaitsForFreshProbes(t *testing.T) {
 	if r.Probed("idle") || !r.Probed("busy") || !r.Running(time.Second) {
 		t.Error("the probe that was under way has counted")
 	}
-	if r.Running(maxRollCall) {
+	if r.Running(MaxRollCall) {
 		t.Error("the wait has no bound")
 	}
 	if r.Probed("busy") || r.Running(time.Second) {
