@@ -62,7 +62,7 @@ func (e *Events) isImported(key []byte) bool { return e.inGroup && e.turn.Tx.Hid
 // publish sends a message to a channel such as __keyspace@0__:key.
 func (e *Events) publish(prefix string, db int, suffix, message []byte) {
 	e.channel = append(appendPrefix(e.channel[:0], prefix, db), suffix...)
-	e.publisher.Publish(pubsub.Channel, e.channel, message)
+	e.publisher.Notify(e.channel, message)
 	if cap(e.channel) > maxKept {
 		e.channel = nil
 	}

@@ -62,8 +62,8 @@ func (p *Parts) Locked(s *session.Session) {
 // In a quorum group all messages are kept. Output waits for the feed as it is when a loop sends it, so a message must
 // not reach another loop or shard before its command's effects are in the feed.
 func (p *Parts) BeforeEffects(w *effects.Writer) {
-	if w.Turn.Tx.Locks.Held() || w.InGroup() {
-		p.Publisher.Postpone()
+	if locks := &w.Turn.Tx.Locks; locks.Held() || w.InGroup() {
+		p.Publisher.Postpone(locks.All())
 	}
 }
 

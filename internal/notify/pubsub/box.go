@@ -50,6 +50,18 @@ func (b *Batch) Release() {
 	b.Items = b.Items[:0]
 }
 
+// reset empties the batch, and keeps its memory for later items unless that is much.
+func (b *Batch) reset() {
+	b.Release()
+	b.block, b.copied = b.block[:0], 0
+	if cap(b.block) > blockMax {
+		b.block = nil
+	}
+	if cap(b.Items) > keptItems {
+		b.Items = nil
+	}
+}
+
 // copyOf returns a copy of p that lasts as long as the items do.
 func (b *Batch) copyOf(p []byte) []byte {
 	if cap(b.block)-len(b.block) < len(p) {
@@ -148,14 +160,7 @@ func (b *Box) put(i Item) {
 // Take moves the box's items into batch, and reuses batch's memory for later items.
 // Only the box's line may call it.
 func (b *Box) Take(batch *Batch) {
-	batch.Release()
-	batch.block, batch.copied = batch.block[:0], 0
-	if cap(batch.block) > blockMax {
-		batch.block = nil
-	}
-	if cap(batch.Items) > keptItems {
-		batch.Items = nil
-	}
+	batch.reset()
 	b.mu.Lock()
 	b.batch, *batch = *batch, b.batch
 	b.called = false

@@ -33,21 +33,29 @@ var words = [...]string{Channel: "message", Pattern: "pmessage", Shard: "smessag
 // (kind Channel), or of a shard channel (kind Shard). It returns the number of
 // deliveries; each matching pattern of a client counts as one.
 func (p *Publisher) Publish(k Kind, channel, message []byte) (n int) {
-	if p.postponed.on {
-		// Even without a listener, so that a client which subscribes meanwhile does not get only the later messages.
-		p.postponed.add(postponedMessage{kind: k}, channel, message)
-	}
 	h := p.hub
-	if h.Topics(k) == 0 && h.Topics(Pattern) == 0 {
+	if !p.postponed.on && h.Topics(k) == 0 && h.Topics(Pattern) == 0 {
 		return 0
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if p.postponed.on {
-		h.eachMatch(k, channel, func(_ Kind, t *topic) { n += t.count })
-		return n
+	if !p.postponed.on {
+		return p.publishLocked(k, channel, message)
 	}
-	return p.publishLocked(k, channel, message)
+	h.eachMatch(k, channel, func(_ Kind, t *topic) { n += t.count })
+	if n > 0 || !p.postponed.subscriptionsFixed {
+		p.postponed.add(postponedMessage{kind: k}, channel, message)
+	}
+	return n
+}
+
+// Notify is Publish of kind Channel for a caller that needs no count. That saves matching the patterns twice.
+func (p *Publisher) Notify(channel, message []byte) {
+	if p.postponed.on {
+		p.postponed.add(postponedMessage{kind: Channel}, channel, message)
+	} else {
+		p.Publish(Channel, channel, message)
+	}
 }
 
 func (p *Publisher) publishLocked(k Kind, channel, message []byte) (n int) {

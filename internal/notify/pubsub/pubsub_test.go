@@ -402,3 +402,14 @@ func TestMovesBesideAPublisherWithoutALine(t *testing.T) {
 		t.Errorf("heard %d bytes, which are not the %d that were published", len(got), want.Len())
 	}
 }
+
+func TestUnheardMessageIsKeptOnlyIfAListenerMayCome(t *testing.T) {
+	for _, subscriptionsFixed := range []bool{false, true} {
+		p := newRig(1).publishers[0]
+		p.Postpone(subscriptionsFixed)
+		p.Publish(Channel, []byte("news"), []byte("m"))
+		if kept := p.Postponed() > 0; kept == subscriptionsFixed {
+			t.Errorf("with fixed subscriptions %v: got kept %v, want the opposite", subscriptionsFixed, kept)
+		}
+	}
+}
