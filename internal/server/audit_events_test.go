@@ -109,7 +109,7 @@ func TestAuditOfRights(t *testing.T) {
 	n.Ask("ACL SETUSER ann secret")
 	expectAudited(n, "admin ok user changed ann passwords changed on ~k resetchannels -@all +get",
 		"admin ok default acl|setuser SETUSER ann on (redacted) (redacted) ~k +get",
-		"admin ERR default acl|setuser SETUSER ann (redacted)")
+		"admin ERR default acl|setuser SETUSER (redacted) (redacted)")
 
 	long := "on nopass ~" + strings.Repeat("k", 200) + " resetchannels +@all"
 	testkit.NoError(t, os.WriteFile(file, []byte("user bob "+long+"\n"), 0o600))
@@ -152,5 +152,17 @@ func TestHeartbeatsAreNotAudited(t *testing.T) {
 		before := calls()
 		n.Await("a heartbeat", func() bool { return calls() != before })
 		expectAudited(n)
+	}
+}
+
+func TestAuditHidesMisplacedPasswords(t *testing.T) {
+	n := harness.Sigrun.Start(t, withAudit)
+	n.Try("ACL", "SETUSER", "bob on >s3cret")
+	n.Ask("ACL SETUSER >s3cret")
+	n.Ask("CONFIG SET requirpass s3cret")
+	for _, event := range audited(n) {
+		if strings.Contains(event, "s3cret") {
+			t.Errorf("got %q, want no password", event)
+		}
 	}
 }

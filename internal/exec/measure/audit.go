@@ -94,6 +94,9 @@ func (m *Server) AuditUser(change acl.Change) {
 		Time: m.Clock.Wall(), Kind: "admin", Result: "ok", Cmd: "user changed",
 		Args: [][]byte{[]byte(change.Name)}, Rights: change.Rights,
 	}
+	if acl.IsPasswordRule(e.Args[0]) { // the operator has forgotten the name
+		e.Args[0] = []byte("(redacted)")
+	}
 	switch {
 	case change.Rights == "":
 		e.Cmd = "user deleted"
@@ -148,10 +151,11 @@ func secretsOf(c *command.Ctx, result string) command.Secrets {
 	var marked command.Secrets
 	switch c.Spec.Name {
 	case "acl|setuser", "acl|deluser": // they hide all arguments from the logs that clients can read
-		const firstRule = 3
-		accepted := result == "ok" || result == "pending" // an invalid rule may be a mistyped password
+		if accepted := result == "ok" || result == "pending"; !accepted {
+			return c.Outcome.Secrets // an invalid name or rule may hold a misplaced password
+		}
 		for i, arg := range c.Argv {
-			if acl.IsPasswordRule(arg) || i >= firstRule && !accepted {
+			if acl.IsPasswordRule(arg) {
 				marked = marked.With(i)
 			}
 		}

@@ -150,7 +150,7 @@ func (d *driver) setConfig(c *command.Ctx, plain command.Handler) error {
 	for i := 2; i+1 < len(c.Argv); i += 2 {
 		pairs = append(pairs, config.Pair{Name: string(c.Argv[i]), Value: string(c.Argv[i+1])})
 		id, known := config.Lookup(string(c.Argv[i]))
-		if known && id.Flags()&config.Sensitive != 0 {
+		if !known || id.Flags()&config.Sensitive != 0 { // an unknown name may be a misspelt requirepass
 			c.Hide(i + 1)
 		}
 		if known && id.Flags()&config.Local != 0 {
