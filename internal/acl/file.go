@@ -28,7 +28,15 @@ func (us *Users) CheckLine(words []string) error {
 // declarationError names not the rule that is wrong but the word two before it, as
 // Valkey does: whoever looks for this text finds it.
 func declarationError(word string, err error) error {
-	return fmt.Errorf("Error in user declaration '%s': %w", word, err)
+	return fmt.Errorf("Error in user declaration '%s': %w", redacted(word), err)
+}
+
+// redacted returns a rule without the password or hash that it may hold.
+func redacted(rule string) string {
+	if i := strings.IndexAny(rule, "><#!"); i >= 0 {
+		return rule[:i+1] + "(redacted)"
+	}
+	return rule
 }
 
 // Define creates the user that a config file line declares. Call it only before the
@@ -41,7 +49,8 @@ func (us *Users) Define(words []string) error {
 	p := us.blank()
 	var wrong *RuleError
 	if errors.As(us.applyAll(&p, words[1:]), &wrong) {
-		return fmt.Errorf("Error loading ACL rule '%s' for the user named '%s': %w", wrong.Rule, name, wrong.Err)
+		return fmt.Errorf("Error loading ACL rule '%s' for the user named '%s': %w",
+			redacted(wrong.Rule), name, wrong.Err)
 	}
 	us.Commit(&Edit{name, p})
 	return nil

@@ -84,6 +84,7 @@ func TestConfigLines(t *testing.T) {
 		// The word that is named is Valkey's choice.
 		{"a (+get", "Error in user declaration 'user': Wrong format"},
 		{"a on junk", "Error in user declaration 'a': Syntax error"},
+		{"a >secret ~x junk", "Error in user declaration '>(redacted)': Syntax error"},
 		{"a on ~x junk", "Error in user declaration 'on': Syntax error"},
 	} {
 		if got := text(us.CheckLine(strings.Fields(c.line))); got != c.want {

@@ -71,7 +71,7 @@ type Rename struct{ From, To string }
 type SentinelLine struct {
 	Words []string // after "sentinel"
 	Line  int      // its number in the file, from 1
-	Text  string
+	Text  string   // for error messages, without passwords
 }
 
 // Directives are what the config file said beside settings.
@@ -213,10 +213,21 @@ func (l *loader) wrong(ln *line, reason string) error {
 	return &FileError{Version: l.s.opt.Version, Line: ln.num, Text: ln.redacted(), Option: ln.option(), Reason: reason}
 }
 
-// redacted returns the text of the line, without the value of a secret setting.
+// beforePassword lists what a password or its hash follows: the sign of an ACL rule, or the end of a name.
+var beforePassword = []string{">", "<", "#", "!", "-pass", "_pass", "requirepass"}
+
+// redacted returns the text of the line up to its first secret. In a malformed line, nobody knows where a secret ends.
 func (ln *line) redacted() string {
 	if words := strings.Fields(ln.text); len(words) > 1 && IsSecret(words[0]) {
 		return words[0] + " (redacted)"
+	}
+	for end := range len(ln.text) {
+		shown := ln.text[:end]
+		endsWith := func(mark string) bool { return strings.EqualFold(shown[max(end-len(mark), 0):], mark) }
+		beginsComment := endsWith("#") && ln.text[end] == ' '
+		if slices.ContainsFunc(beforePassword, endsWith) && !beginsComment {
+			return shown + " (redacted)"
+		}
 	}
 	return ln.text
 }
@@ -356,7 +367,7 @@ func (l *loader) loadModule(ln *line) error {
 	d.Modules = append(d.Modules, ln.words[1:])
 	module, builtIn := moduleInFile(l.s.opt.Modules, ln.words[1])
 	if !builtIn {
-		l.s.log(LevelWarning, "Modules can't be loaded: "+ln.text+" has no effect.")
+		l.s.log(LevelWarning, "Modules can't be loaded: "+ln.redacted()+" has no effect.")
 		return nil
 	}
 	l.s.log(LevelNotice, "The module "+ln.words[1]+" is built in, so its file is not needed.")
@@ -397,7 +408,7 @@ func (l *loader) sentinel(ln *line) error {
 		return l.wrong(ln, "sentinel directive while not in sentinel mode")
 	}
 	d := &l.s.directives
-	d.Sentinel = append(d.Sentinel, SentinelLine{ln.words[1:], ln.num, ln.text})
+	d.Sentinel = append(d.Sentinel, SentinelLine{ln.words[1:], ln.num, ln.redacted()})
 	return nil
 }
 

@@ -227,6 +227,26 @@ sentinel myid x
 	}
 }
 
+func TestErrorsShowNoPasswords(t *testing.T) {
+	refuse := func([]string) error { return errors.New("no") }
+	for _, line := range []string{
+		"user a on >c0ffee junk", `user a ">two c0ffee`, "user a <c0ffee", "USER a #c0ffee", "usr a >c0ffee",
+		"sentinel auth-pass m c0ffee", `sentinel "sentinel-pass" "c0ffee`, "requirepass=c0ffee",
+	} {
+		_, err := Load([]string{"-"}, Options{Stdin: strings.NewReader(line), DefineUser: refuse})
+		if err == nil || strings.Contains(err.Error(), "c0ffee") {
+			t.Errorf("%s: got %v, want an error without the password", line, err)
+		}
+	}
+	s, err := Load([]string{"-", "--sentinel"}, Options{Stdin: strings.NewReader("sentinel auth-pass c0ffee")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, want := s.Directives().Sentinel[0].Text, "sentinel auth-pass (redacted)"; got != want {
+		t.Errorf("the text for Sentinel's errors: got %q, want %q", got, want)
+	}
+}
+
 func TestDirectivesAreAsked(t *testing.T) {
 	opt := Options{
 		Version: "9.1.2",
