@@ -116,8 +116,10 @@ type Apply struct {
 // Configure puts the shared settings and users into effect.
 type Configure struct {
 	job
-	Shared  *Shared
+	Shared  *Shared // nil if the group has changed nothing
 	Version SharedVersion
+	// Confirmed is what Conditions.Confirmed will be after the job. The first such job comes even without a change.
+	Confirmed bool
 }
 
 // Lead lets clients change the data. Once it is done, the driver passes the effects from Offset on to Node.Replicate.

@@ -27,6 +27,15 @@ func (c *cursor) advance(e *pb.Entry) (content, error) {
 
 // replay takes the log's entries up to an index as committed. The library is not running.
 func (c *cursor) replay(log *wal.Log, last uint64) error {
+	if err := c.readTo(log, last); err != nil {
+		return err
+	}
+	log.Applied(c.index)
+	return nil
+}
+
+// readTo moves c over the log's entries up to an index.
+func (c *cursor) readTo(log *wal.Log, last uint64) error {
 	for c.index < last {
 		entries, err := log.Entries(c.index+1, last+1, readSize)
 		if err != nil {
@@ -38,7 +47,6 @@ func (c *cursor) replay(log *wal.Log, last uint64) error {
 			}
 		}
 	}
-	log.Applied(c.index)
 	return nil
 }
 

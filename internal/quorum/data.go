@@ -119,7 +119,6 @@ func (d *data) advance() {
 		d.read, d.applied = newCursor(d.n.committed.whole), d.n.committed.whole
 		d.offset = d.tenure.effects.released
 	}
-	d.confirmed = d.confirmed || d.isConfigured() && d.n.election.hasReachedLeader()
 	d.rescue.dismiss()
 	if d.job != nil {
 		return
@@ -128,8 +127,8 @@ func (d *data) advance() {
 	switch acting := d.state == leading || d.state == resigned; {
 	case acting && d.tenure.ended: // first, because clients may still be running commands
 		d.start(Depose{})
-	case !d.isConfigured():
-		d.start(Configure{Shared: d.n.committed.meta.Shared, Version: d.n.committed.sharedVersion()})
+	case !d.isConfigured(), d.confirmationDue():
+		d.configure()
 	case d.rescue.due():
 		d.start(Rescue{})
 	case d.state == unloaded:
@@ -141,6 +140,14 @@ func (d *data) advance() {
 	case d.state == leading && d.tenure.handover.wantsResignation():
 		d.start(Resign{})
 	}
+}
+
+// confirmationDue reports whether the log has caught up with a leader's for the first time.
+func (d *data) confirmationDue() bool { return !d.confirmed && d.n.election.hasReachedLeader() }
+
+func (d *data) configure() {
+	at, confirmed := &d.n.committed, d.confirmed || d.confirmationDue()
+	d.start(Configure{Shared: at.meta.Shared, Version: at.sharedVersion(), Confirmed: confirmed})
 }
 
 // settle makes the changes of the state that need no job.
@@ -335,7 +342,7 @@ func (n *Node) Done(r Result) {
 	case Apply:
 		d.applyEnded(r)
 	case Configure:
-		d.configured = j.Shared
+		d.configured, d.confirmed = j.Shared, j.Confirmed
 	case Lead:
 		d.state = leading
 		d.rescue.dataInUse()

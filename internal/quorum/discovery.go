@@ -94,15 +94,30 @@ func (d *discovery) report() *Report {
 
 // Hello returns the answer to another server's probe.
 func (n *Node) Hello() Hello {
-	meta := n.committed.meta
+	meta, end := n.committed.meta, n.logEnd()
 	return Hello{
 		ID: n.id, Group: n.group, Belonged: n.discovery.belonged(),
 		HasFiles: n.cfg.HasFiles, Serving: n.data.state == standalone,
 		Self: n.discovery.ownAddr(), List: n.cfg.Members, Layout: n.cfg.Layout,
 		Level: n.cfg.Level, Version: n.cfg.Facts().Version, InSight: n.cfg.Files.InSight,
 		Term: n.raft.term(), Leads: n.tenure != nil, Members: meta.Members, MembersAge: meta.Index,
-		Standing: n.recoverer.standing(), Shared: meta.Shared, SharedVersion: n.committed.sharedVersion(),
+		Standing: n.recoverer.standing(), Shared: end.meta.Shared, SharedVersion: end.sharedVersion(),
 	}
+}
+
+// logEnd returns the position after the last entry that can be read, whether or not that entry is committed.
+func (n *Node) logEnd() position {
+	end := n.committed
+	if n.raft != nil {
+		last, _ := n.log.LastIndex() // it cannot fail
+		_ = end.readTo(n.log, last)  // a bad entry is reported when it is committed
+	}
+	return end.position
+}
+
+// AsSource describes this group, as far as its log is committed.
+func (n *Node) AsSource() Source {
+	return Source{Group: n.group, Members: n.committed.meta.Members, Version: n.committed.sharedVersion()}
 }
 
 // belonged reports whether this server belongs to a group, or has in the past.

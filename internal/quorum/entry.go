@@ -65,7 +65,11 @@ type position struct {
 }
 
 func (p *position) sharedVersion() SharedVersion {
-	return SharedVersion{Recoveries: len(p.meta.Replaces), Index: p.index}
+	version := SharedVersion{Recoveries: len(p.meta.Replaces), Term: p.term}
+	if p.meta.Shared != nil {
+		version.Index = p.meta.Shared.Index
+	}
+	return version
 }
 
 // content is what an entry means besides its effect on a position.

@@ -113,7 +113,10 @@ type Hello struct {
 	MembersAge uint64 // Metadata.Index
 	Standing   recovery.Standing
 
-	// Shared is the committed settings and users, or nil. A member that starts needs them before it has the log.
+	// Shared is the settings and users at the end of the log, or nil. A member that starts needs them at once. They
+	// include uncommitted entries, because a leader answers a change before its followers learn of the commit.
 	Shared        *Shared `json:",omitempty"`
 	SharedVersion SharedVersion
+	// FileUsers has the users that Shared overrides, or is nil. The driver adds them for the members of other shards.
+	FileUsers *Shared `json:",omitempty"`
 }

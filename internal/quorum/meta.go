@@ -46,23 +46,39 @@ type Shared struct {
 	Users    map[string][]byte `json:",omitempty"` // whole rules by the name in hexadecimal; nil for a deleted user
 	// AllUsers says that Users is complete, as it is after ACL LOAD. Other users in a member's files do not count.
 	AllUsers bool `json:",omitempty"`
-	// From names the last state of a cluster's home that has been merged into this one, or is "".
+	// Index is the log entry of the last change.
+	Index uint64 `json:",omitempty"`
+	// From names the state of a cluster's home that the last change has copied, or is "".
 	From string `json:",omitempty"`
+	// Source says where that state came from, or is nil.
+	Source *Source `json:",omitempty"`
 }
 
-// SharedVersion is a place in a group's history, by which two members' values of Shared can be compared.
+// Source is the group from which a shard has copied its settings and users. The shard's record names that group too,
+// but a member accepts logins before it has loaded the record.
+type Source struct {
+	Group   string
+	Members []Member
+	Version SharedVersion // of the copy, in the history of Group
+}
+
+// SharedVersion is a place in a group's history, by which two members' values of Shared can be compared. A group
+// reaches or passes the version of every entry, because only a later term or a recovery can discard an entry.
 type SharedVersion struct {
-	Recoveries int    // a recovery may continue from a lower index
-	Index      uint64 // of the last committed entry
+	Recoveries int    // a recovery may continue from a lower term
+	Term       uint64 // of the last entry of any kind
+	Index      uint64 // Shared.Index
 }
 
 // Before reports whether v is older than other.
 func (v SharedVersion) Before(other SharedVersion) bool {
-	return cmp.Or(cmp.Compare(v.Recoveries, other.Recoveries), cmp.Compare(v.Index, other.Index)) < 0
+	return cmp.Or(
+		cmp.Compare(v.Recoveries, other.Recoveries), cmp.Compare(v.Term, other.Term), cmp.Compare(v.Index, other.Index),
+	) < 0
 }
 
-// merged returns s overridden by more.
-func (s *Shared) merged(more *Shared) *Shared {
+// Merged returns a copy of s that is overridden by more. Either may be nil.
+func (s *Shared) Merged(more *Shared) *Shared {
 	all := &Shared{Settings: map[string][]byte{}, Users: map[string][]byte{}}
 	for _, part := range []*Shared{s, more} {
 		if part == nil {
@@ -72,7 +88,7 @@ func (s *Shared) merged(more *Shared) *Shared {
 			all.AllUsers = true
 			clear(all.Users)
 		}
-		all.From = cmp.Or(part.From, all.From)
+		all.From, all.Source = part.From, part.Source
 		maps.Copy(all.Settings, part.Settings)
 		maps.Copy(all.Users, part.Users)
 	}
@@ -113,7 +129,8 @@ func (m *Metadata) with(c change, index uint64) *Metadata {
 		next.Formed, next.Serves = true, true
 	}
 	if c.Shared != nil {
-		next.Shared = m.Shared.merged(c.Shared)
+		next.Shared = m.Shared.Merged(c.Shared)
+		next.Shared.Index = index
 	}
 	next.Level = max(m.Level, c.Level)
 	return &next

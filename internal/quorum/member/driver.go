@@ -324,7 +324,9 @@ func (h linkHandler) Unreachable(to quorum.Addr) {
 func (h linkHandler) Hello() quorum.Hello {
 	h.d.mu.Lock()
 	defer h.d.mu.Unlock()
-	return h.d.node.Hello()
+	hello := h.d.node.Hello()
+	hello.FileUsers = h.d.sharing.fileUsers
+	return hello
 }
 
 func (h linkHandler) ReceiveSnapshot(t quorum.Transfer, size int64, open func() io.Reader) error {

@@ -7,6 +7,7 @@ import (
 
 	"sigrun/internal/acl"
 	"sigrun/internal/command"
+	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/quorum"
@@ -20,34 +21,88 @@ import (
 // no protected data until a leader has confirmed them. And because a follower learns of every change late, it closes
 // the sessions that may have logged in meanwhile.
 
+// provisional describes what a member has applied at its start, ahead of its committed log.
+type provisional struct {
+	version quorum.SharedVersion // of the newest log in the group
+	undo    *quorum.Shared       // the values of the files; nil once the committed log has taken over
+
+	sourceVersion quorum.SharedVersion // of the newest log in the group's quorum.Source
+	sourceUsers   *quorum.Shared       // override the group's users; nil unless the group's copy is older
+}
+
+// noteFiles remembers the settings and users before any shared ones apply. The worker has locked all shards.
+func (sh *sharing) noteFiles(*exec.Worker) {
+	sh.conflicts.noteFiles()
+	sh.noteUsers()
+	sh.fileUsers = sh.complete.Load()
+}
+
 // applyNewest puts the newest settings and users into effect that this member's log or a reachable member has. No
 // client is served yet, and no job runs. own is this member's answer to a probe.
 func (sh *sharing) applyNewest(own *quorum.Hello) {
-	newest := own
-	for _, other := range sh.d.probeGroup(own) {
-		if newest.SharedVersion.Before(other.SharedVersion) {
-			newest = other
+	newest := newestOf(append(sh.d.probeGroup(own.Group, own.Members, own.List), own))
+	shared := cmp.Or(newest.Shared, noneShared)
+	found := provisional{version: newest.SharedVersion}
+	if source := shared.Source; source != nil {
+		hello := newestOf(sh.d.probeGroup(source.Group, source.Members, nil))
+		if hello != nil && source.Version.Before(hello.SharedVersion) {
+			found.sourceVersion = hello.SharedVersion
+			found.sourceUsers = hello.FileUsers.Merged(hello.Shared)
+			found.sourceUsers.Settings = nil
 		}
 	}
-	sh.startVersion = newest.SharedVersion
 	sh.d.jobs.exclusively(func(w *exec.Worker) {
-		sh.conflicts.noteFiles()
-		sh.apply(w, cmp.Or(newest.Shared, noneShared))
+		found.undo = sh.undoOf(shared)
+		sh.provisional = found
+		sh.apply(w, nil, shared)
 	})
 }
 
-// configure carries out quorum.Configure. While the log catches up, it passes through older passwords than applyNewest
-// has found, and these must not come back. w has locked all shards.
-func (sh *sharing) configure(w *exec.Worker, job quorum.Configure) {
-	if sh.confirmed.Load() || !job.Version.Before(sh.startVersion) {
-		sh.apply(w, job.Shared)
+// newestOf returns the answer with the newest users, or nil. Among equals the last wins, which may be a leader's.
+func newestOf(hellos []*quorum.Hello) (newest *quorum.Hello) {
+	for _, hello := range hellos {
+		if newest == nil || !hello.SharedVersion.Before(newest.SharedVersion) {
+			newest = hello
+		}
 	}
+	return newest
 }
 
-// probeGroup returns the answers of the group's reachable members. Once a leader has answered, it waits for no others.
-func (d *driver) probeGroup(own *quorum.Hello) (hellos []*quorum.Hello) {
-	addrs := slices.Clone(own.List)
-	for _, m := range own.Members {
+// undoOf returns the values of the files that shared is about to replace. The caller has locked all shards.
+func (sh *sharing) undoOf(shared *quorum.Shared) *quorum.Shared {
+	settings := map[string][]byte{}
+	for name := range shared.Settings {
+		if id, known := config.Lookup(name); known {
+			settings[name] = []byte(sh.d.Engine.Config.Text(id))
+		}
+	}
+	return sh.fileUsers.Merged(&quorum.Shared{Settings: settings})
+}
+
+// configure carries out quorum.Configure. While the log catches up, it passes through older passwords than applyNewest
+// has found, and these must not come back. Then the log takes over, which undoes any entry that the group has
+// discarded. w has locked all shards.
+func (sh *sharing) configure(w *exec.Worker, job quorum.Configure) {
+	p, shared := &sh.provisional, cmp.Or(job.Shared, noneShared)
+	if !job.Confirmed && job.Version.Before(p.version) {
+		return
+	}
+	lagsSource := shared.Source != nil && shared.Source.Version.Before(p.sourceVersion)
+	if !lagsSource || sh.confirmed.Load() { // a change after the confirmation is news, whatever its version
+		p.sourceUsers = nil
+	}
+	if p.undo != nil {
+		_ = sh.d.Engine.Config.Assign(config.RequirePass, sh.conflicts.password) // apply clears a replaced password
+	}
+	sh.apply(w, p.undo, shared)
+	p.undo = nil
+}
+
+// probeGroup returns the answers of a group's reachable members, which may also be at the listed addresses. Once a
+// leader has answered, it waits for no others.
+func (d *driver) probeGroup(group string, members []quorum.Member, list []quorum.Addr) (hellos []*quorum.Hello) {
+	addrs := slices.Clone(list)
+	for _, m := range members {
 		if !slices.Contains(addrs, m.Addr) {
 			addrs = append(addrs, m.Addr)
 		}
@@ -63,7 +118,7 @@ func (d *driver) probeGroup(own *quorum.Hello) (hellos []*quorum.Hello) {
 	}
 	for range addrs {
 		hello := <-answers
-		if hello == nil || !speaksFor(hello, own.Group) {
+		if hello == nil || !speaksFor(hello, group) {
 			continue
 		}
 		hellos = append(hellos, hello)

@@ -104,7 +104,7 @@ func (m *Member) CheckUnused() error {
 }
 
 // Open prepares a server that starts as a member. It takes the place of loading the data, and no client is served yet.
-// It may wait for up to a timeout for the other members. Start or Close follows.
+// It may wait for up to a timeout for the other members, and another for a cluster's home. Start or Close follows.
 func (m *Member) Open() error {
 	hasFiles, err := m.files.Open()
 	if err != nil {
@@ -116,6 +116,7 @@ func (m *Member) Open() error {
 	}
 	m.driver.Store(d)
 	d.jobs.begin()
+	d.jobs.exclusively(d.sharing.noteFiles)
 	own := d.node.Hello()
 	d.serveLinks() // members that start together probe each other
 	d.sharing.applyNewest(&own)

@@ -90,6 +90,14 @@ func (m *Member) StoredByAll(followers int, offset uint64) bool {
 // Shared returns the group's shared settings and users that are in effect. They are committed, and read-only.
 func (m *Member) Shared() *quorum.Shared { return m.driver.Load().sharing.current() }
 
+// AsSource is quorum.Node.AsSource.
+func (m *Member) AsSource() quorum.Source {
+	d := m.driver.Load()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.node.AsSource()
+}
+
 // Share merges settings and users into the group's. done must not block. It is not called if the server stops first.
 func (m *Member) Share(more *quorum.Shared, done func(error)) {
 	m.driver.Load().step(func(n *quorum.Node) { n.Share(more, done) })

@@ -34,9 +34,10 @@ type sharing struct {
 	users    atomic.Pointer[string]        // see noteUsers
 	complete atomic.Pointer[quorum.Shared] // the same
 
-	startVersion quorum.SharedVersion // of what applyNewest has found
-	confirmed    atomic.Bool          // see quorum.Conditions.Confirmed
-	conflicts    conflicts
+	fileUsers   *quorum.Shared // all users before any shared ones apply; nil in a server that has become a member later
+	provisional provisional    // changes with all shards locked
+	confirmed   atomic.Bool    // see quorum.Conditions.Confirmed
+	conflicts   conflicts
 }
 
 // noneShared is what a group shares until its first change.
@@ -53,6 +54,7 @@ func (sh *sharing) noteUsers() {
 	sh.users.Store(new(hex.EncodeToString(sum[:8])))
 
 	complete := &quorum.Shared{Settings: sh.current().Settings, Users: map[string][]byte{}, AllUsers: true}
+	complete.Index = sh.current().Index
 	for _, name := range users.Names() {
 		complete.Users[userKey(name)] = []byte(users.Get(name).Describe())
 	}
@@ -106,7 +108,7 @@ func (sh *sharing) commit(r *request, preview preview, answer func(reply string,
 	var reply string
 	var err error
 	d.jobs.exclusively(func(*exec.Worker) { change, reply, err = preview() })
-	if err != nil || change == nil {
+	if err != nil {
 		answer(reply, err)
 		return
 	}
@@ -258,9 +260,7 @@ func (d *driver) deleteUsers(c *command.Ctx, plain command.Handler) error {
 				gone[userKey(name)] = nil
 			}
 		}
-		if len(gone) == 0 {
-			return nil, ":0\r\n", nil
-		}
+		// Even an empty change is shared, because a shard may still have a user whom the home has deleted.
 		return &quorum.Shared{Users: gone}, ":" + strconv.Itoa(len(gone)) + "\r\n", nil
 	})
 }
@@ -303,16 +303,17 @@ func texts(args [][]byte) []string {
 	return all
 }
 
-// apply puts settings and users into effect. w has locked all shards.
-func (sh *sharing) apply(w *exec.Worker, shared *quorum.Shared) {
-	before := sh.current()
+// apply puts settings and users into effect. base, which may be nil, has values for what shared leaves out. w has
+// locked all shards.
+func (sh *sharing) apply(w *exec.Worker, base, shared *quorum.Shared) {
+	before, wanted := sh.current(), base.Merged(shared).Merged(sh.provisional.sourceUsers)
 	sh.applied.Store(shared)
-	for _, name := range slices.Sorted(maps.Keys(shared.Settings)) {
-		if value := shared.Settings[name]; differs(before.Settings, name, value) {
+	for _, name := range slices.Sorted(maps.Keys(wanted.Settings)) {
+		if value := wanted.Settings[name]; differs(before.Settings, name, value) {
 			sh.applySetting(name, string(value))
 		}
 	}
-	sh.applyUsers(w, shared)
+	sh.applyUsers(w, wanted)
 	sh.assignSecrets()
 	sh.conflicts.update(shared, !sh.confirmed.Load() || sh.d.shards.MayLagHome())
 	sh.d.Configured(w)

@@ -3,6 +3,7 @@ package sharding
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 
@@ -37,12 +38,15 @@ type namedSettings struct {
 
 // ofHome returns this group's settings as the other shards get them. It needs no gate.
 func (st *settings) ofHome() *quorum.Shared {
-	own := st.t.s.Member.SharedWithAllUsers()
-	if last := st.last.Load(); last != nil && last.original == own {
+	own, source := st.t.s.Member.SharedWithAllUsers(), st.t.s.Member.AsSource()
+	last := st.last.Load()
+	if last != nil && last.original == own && slices.Equal(last.Source.Members, source.Members) {
 		return &last.Shared
 	}
-	text, _ := json.Marshal(own) // it has only strings and bytes
+	source.Version.Term, source.Version.Index = st.t.term, own.Index // the log may be ahead of what is in effect
 	next := &namedSettings{original: own, Shared: *own}
+	next.Source = &source
+	text, _ := json.Marshal(&next.Shared) // all of its types can be encoded
 	next.From = Digest(string(text))
 	st.last.Store(next)
 	return &next.Shared
@@ -70,16 +74,26 @@ func (st *settings) follow(own string) {
 	home := t.machine.StatusOf(shards.Home)
 	isUpToDate := home != nil && home.Settings == own
 	st.inSync = (st.inSync || isUpToDate) && t.s.isReachable(shardName(shards.Home))
-	isNew := home != nil && home.Shared != nil && home.Shared.From != own && t.s.Current().Shard != 0
-	if isNew && !st.adopting.Swap(true) {
-		// After a failure, the home's next status causes another attempt.
-		t.s.Member.Share(home.Shared, func(err error) {
-			st.adopting.Store(false)
-			if err == nil {
-				t.wakeup.Raise()
-			}
-		})
+	isInCluster := t.s.Current().Shard != 0
+	switch {
+	case isInCluster && home != nil && home.Shared != nil && home.Shared.From != own:
+		st.adopt(home.Shared)
+	case !isInCluster && t.s.Member.Shared().Source != nil:
+		st.adopt(new(quorum.Shared)) // the members of a removed shard must stop asking the home for users
 	}
+}
+
+// adopt commits a change, unless one is under way. After a failure, a later step makes another attempt.
+func (st *settings) adopt(change *quorum.Shared) {
+	if st.adopting.Swap(true) {
+		return
+	}
+	st.t.s.Member.Share(change, func(err error) {
+		st.adopting.Store(false)
+		if err == nil {
+			st.t.wakeup.Raise()
+		}
+	})
 }
 
 // MayLagHome implements member.Shards.
@@ -131,7 +145,8 @@ func (st *settings) awaitOthers() error {
 		}
 		if !anyIsUp || proc.Uptime() > deadline || t.ctx.Err() != nil {
 			return command.ReplyError("ERR The change is made, but these shards have yet to confirm it: " +
-				strings.Join(behind, ", ") + ". They will catch up by themselves")
+				strings.Join(behind, ", ") + ". They will catch up by themselves, and may use the old settings " +
+				"and passwords until then")
 		}
 		clock.Sleep(sharedPoll)
 	}

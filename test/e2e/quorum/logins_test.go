@@ -1,7 +1,11 @@
 package quorum
 
 import (
+	"bytes"
 	"net"
+	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -75,7 +79,6 @@ func TestMemberStartsWithTheUsersOfItsGroup(t *testing.T) {
 	m.Wipe()
 	expectFirstReplies(t, m, replies)
 	m.Await("the data", func() bool { return m.Shows("AUTH new", "+OK") && m.Shows("EXISTS k", ":1") })
-	takeSnapshot(m) // the changes count as committed on its disk
 
 	t.Log("the member is alone")
 	killAll(g)
@@ -89,7 +92,6 @@ func TestMemberWithUnconfirmedUsersServesOnlyItsOperator(t *testing.T) {
 	leader.Run("CONFIG SET requirepass secret")
 	leader.Run("SET k v")
 	m.Await("the data", func() bool { return m.Shows("AUTH secret", "+OK") && m.Shows("EXISTS k", ":1") })
-	takeSnapshot(m)
 	killAll(g)
 
 	m.Restart()
@@ -101,6 +103,101 @@ func TestMemberWithUnconfirmedUsersServesOnlyItsOperator(t *testing.T) {
 	}
 	m.Run("QUORUM RECOVER ACCEPT-DATA-LOSS")
 	m.AwaitReply("GET k", "$1\r\nv")
+}
+
+// crashBeforeCommit kills a group while only its leader's log has the password "new" and a maxmemory. To that member,
+// the log looks like that of a follower that has not yet heard of a commit.
+func crashBeforeCommit(t *testing.T) (leader *harness.Member, followers []*harness.Member) {
+	testkit.Slow(t)
+	g := startThree(t)
+	leader, followers = g.Leader(), g.Followers()
+	c := leader.Dial()
+	for _, m := range followers {
+		m.Process.Pause()
+	}
+	c.Send("CONFIG", "SET", "requirepass", "new", "maxmemory", "1gb")
+	harness.Await(t, "the entry", func() bool {
+		paths, _ := filepath.Glob(filepath.Join(leader.Dir, "quorum", "*"))
+		return slices.ContainsFunc(paths, func(path string) bool {
+			content, _ := os.ReadFile(path)
+			return bytes.Contains(content, []byte(`"Users":{`))
+		})
+	})
+	killAll(g)
+	return leader, followers
+}
+
+var onlyNewPassword = map[string]string{"INFO": "-NOAUTH", "AUTH old": "-WRONGPASS", "AUTH new": "+OK"}
+
+func TestUncommittedPasswordCountsInAnyReachableLog(t *testing.T) {
+	m, others := crashBeforeCommit(t)
+	expectFirstReplies(t, m, onlyNewPassword)
+	expectFirstReplies(t, others[0], onlyNewPassword)
+}
+
+func TestUncommittedPasswordAllowsARecovery(t *testing.T) {
+	m, _ := crashBeforeCommit(t)
+	m.Restart()
+	logIn(m.Node, "new").MustDo("QUORUM", "RECOVER", "ACCEPT-DATA-LOSS")
+	logIn(m.Node, "new").MustDo("SET", "k", "v")
+}
+
+func TestDiscardedChangeIsUndone(t *testing.T) {
+	m, others := crashBeforeCommit(t)
+	m.Restart("requirepass old")
+	early := logIn(m.Node, "new")
+	m.Process.Pause()
+	for _, other := range others {
+		other.Restart("quorum-timeout 1000") // bounds the wait for the paused member
+	}
+	harness.Await(t, "a leader", func() bool { return slices.ContainsFunc(others, (*harness.Member).Leads) })
+	m.Process.Resume()
+	expectClosed(t, early)
+	m.AwaitReply("AUTH old", "+OK")
+	m.AwaitReply("CONFIG GET requirepass", "old")
+	m.ExpectNumber("maxmemory", 0)
+}
+
+func TestShardStartsWithTheUsersOfTheHome(t *testing.T) {
+	s := startShards(t, 2, 3, "quorum-timeout 3000", "user app on >old +@all", "user gone on >old +@all")
+	s.Add(1)
+	shard := s.Groups[1]
+	shard.Converge()
+	killAll(shard)
+	for _, line := range []string{"ACL SETUSER app resetpass >new", "ACL DELUSER gone"} {
+		expectError(s.Home(), line, "have yet to confirm it: 2 (")
+	}
+	replies := map[string]string{"AUTH app old": "-WRONGPASS", "AUTH gone old": "-WRONGPASS", "AUTH app new": "+OK"}
+	expectFirstReplies(t, shard.Members[0], replies)
+	expectError(s.Home(), "ACL DELUSER gone", "have yet to confirm it: 2 (") // a second attempt is no success either
+
+	t.Log("the shard comes to serve without the home, and its own log brings no old password back")
+	killAll(s.Groups[0])
+	shard.Members[1].Restart()
+	s.Leader(1).AwaitReply("SET "+highKey+" v", "+OK")
+	shard.Converge()
+	expectError(shard.Members[0].Node, "AUTH app old", "WRONGPASS")
+
+	t.Log("later changes apply")
+	for _, m := range s.Groups[0].Members {
+		m.Restart()
+	}
+	s.Home().AwaitReply("ACL SETUSER app >newer", "+OK")
+	shard.Members[0].AwaitReply("AUTH app newer", "+OK")
+}
+
+func TestRemovedShardStartsWithItsOwnUsers(t *testing.T) {
+	s := startShards(t, 2, 1, "user app on >old +@all")
+	s.Add(1)
+	s.Remove(1)
+	removed := s.Groups[1].Members[0]
+	s.Home().Run("ACL SETUSER app resetpass >new")
+	harness.Await(t, "a start without the home's users", func() bool {
+		s.Leader(1)
+		removed.Kill()
+		removed.Restart()
+		return removed.Shows("AUTH app old", "+OK")
+	})
 }
 
 func TestFollowerClosesTheSessionsOfARevokedLogin(t *testing.T) {
