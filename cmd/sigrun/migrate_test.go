@@ -1,6 +1,8 @@
 package main
 
 import (
+	"crypto/tls"
+	"crypto/x509"
 	"os"
 	"strings"
 	"testing"
@@ -34,7 +36,10 @@ func TestMigrateCertificates(t *testing.T) {
 	var f migrateFlags
 	testkit.NoError(t, f.parse(strings.Fields("--target-cacert ca --target-cert both redis://a rediss://b")))
 	config := f.options.Target.TLS
-	trusts := config.RootCAs.Equal(authority.Client(nil).RootCAs)
+	issued, err := tls.X509KeyPair(cert, key)
+	testkit.NoError(t, err)
+	handshake := tls.ConnectionState{Version: tls.VersionTLS12, PeerCertificates: []*x509.Certificate{issued.Leaf}}
+	trusts := config.VerifyConnection(handshake) == nil && f.options.Target.VerifyName
 	own, err := config.GetClientCertificate(nil)
 	testkit.NoError(t, err)
 	if f.options.Source.TLS != nil || len(own.Certificate) != 1 || !trusts {
