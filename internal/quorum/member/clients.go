@@ -80,7 +80,7 @@ func (cl *clients) check(r *admission.Request) error {
 		return r.Pause() // the one verdict without a reply
 	case saves && cl.replaying.Load(): // an operator would take the file for all that the member has
 		return command.ErrLoading
-	case cl.d.sharing.withholds(r.Spec):
+	case cl.d.sharing.withholds(r.Spec, r.Argv):
 		return errUnconfirmed
 	}
 	return nil

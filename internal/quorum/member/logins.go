@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"sigrun/internal/acl"
+	"sigrun/internal/base/glob"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
@@ -140,14 +141,28 @@ const errUnconfirmed = command.ReplyError("LOADING This member serves no data un
 
 // withholds reports whether a command has to fail with errUnconfirmed. Data that everybody was allowed to read need no
 // such protection: a member applies a change of the users before any later write. The caller holds a gate.
-func (sh *sharing) withholds(spec *command.Spec) bool {
+func (sh *sharing) withholds(spec *command.Spec, argv [][]byte) bool {
 	if sh.confirmed.Load() {
 		return false
 	}
 	stranger := sh.d.Engine.ACL.Default()
 	isProtected := !stranger.Open() || !stranger.Free()
-	copiesData := spec.Name == "sync" || spec.Name == "psync"
-	return isProtected && (spec.Any(command.ReadOnly|command.Write) || spec.RunsScript() || copiesData)
+	return isProtected && revealsData(spec, argv)
+}
+
+// revealsData reports whether a command line shows data, or the secret with which all data can be fetched later. The
+// other administrative commands have to work, because the group may need them to get a leader.
+func revealsData(spec *command.Spec, argv [][]byte) bool {
+	switch spec.Name {
+	case "sync", "psync", "monitor":
+		return true
+	case "exec":
+		return len(argv) > 1 // a condition compares a value
+	case "config|get":
+		secret := []byte(config.QuorumSecret.Name())
+		return slices.ContainsFunc(argv[2:], func(pattern []byte) bool { return glob.MatchFold(pattern, secret) })
+	}
+	return spec.Any(command.ReadOnly|command.Write) || spec.RunsScript()
 }
 
 // learnsLate reports whether a change may have been answered before this member applies it. Otherwise every session has

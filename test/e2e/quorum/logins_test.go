@@ -98,7 +98,9 @@ func TestMemberWithUnconfirmedUsersServesOnlyItsOperator(t *testing.T) {
 	m.AwaitReply("AUTH secret", "+OK")
 	m.AwaitReply("SAVE", "+OK")
 	m.AwaitField("quorum_state", "no-leader")
-	for _, line := range []string{"GET k", "KEYS *", "EVAL_RO return(1) 0", "SYNC"} {
+	for _, line := range []string{
+		"GET k", "KEYS *", "EVAL_RO return(1) 0", "SYNC", "CONFIG GET quorum-secret", "EXEC IFEQ k v", "MONITOR",
+	} {
 		expectError(m.Node, line, "until a leader has confirmed")
 	}
 	m.Run("QUORUM RECOVER ACCEPT-DATA-LOSS")
