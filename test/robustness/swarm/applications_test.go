@@ -2,7 +2,6 @@ package swarm
 
 import (
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 
@@ -44,35 +43,38 @@ func hasTimeSeries(*plan) bool { return testkit.HasModule("timeseries") }
 
 // cachePages fills the memory of all shards with compressible values. A page that it reads back must be intact.
 func cachePages(c *client) {
-	const batch = 50
-	pages, noiseBytes := 500, 1000
+	capacity, size := 200, 2000
 	if c.run.has("tier") {
-		pages, noiseBytes = 2000*c.run.setup.shards, 5000 // more than maxmemory
+		capacity, size = 1600*c.run.setup.shards, 10_000 // more than maxmemory
 	}
-	if !c.run.keepsAllKeys() {
-		pages = math.MaxInt
-	}
-	page := func(n int) string { return strings.Repeat(testkit.Noise(n, noiseBytes), 2) }
-	for next := 0; ; next += batch {
-		if next%(10*batch) == 0 {
-			c.disconnect() // to reach the other shard too
-		}
-		old := int(c.random.Uint64n(uint64(next+1))) % pages
-		commands := [][]string{command("GET", fmt.Sprint("page:", old))}
-		for n := next; n < next+batch; n++ {
-			commands = append(commands, command("SET", fmt.Sprint("page:", n%pages), page(n%pages), "PX", dayMillis))
+	page := func(n uint64) string { return strings.Repeat(testkit.Noise(int(n), size/2), 2) }
+	set := func(n uint64) []string { return command("SET", fmt.Sprint("page:", n), page(n), "PX", dayMillis) }
+
+	for next, stored := uint64(1), 0; ; {
+		old := c.random.Uint64n(next)
+		commands := [][]string{command("GET", fmt.Sprint("page:", old)), set(old % 10)} // the others become idle
+		if stored < capacity || !c.run.keepsAllKeys() {
+			for range 50 {
+				commands = append(commands, set(next))
+				next++
+			}
 		}
 		replies, _ := c.attempt(commands...)
+		storedBefore := stored
 		for _, reply := range replies {
 			c.expect(!reply.IsError() || c.isRefusal(reply), "got %s, want no error", reply)
 			c.expect(reply.Kind != testkit.Bulk || reply.Text == page(old), "got %s, want page %d", reply, old)
+			if reply.IsOK() {
+				stored++
+			}
 		}
-		if slices.ContainsFunc(replies, testkit.Reply.IsOK) {
-			c.endRound()
-		} else {
-			c.disconnect()
-			c.idle()
+		if stored > storedBefore {
+			c.rounds.Add(1)
 		}
+		if stored == storedBefore || c.random.Uint64n(10) == 0 {
+			c.disconnect() // to find a primary, or that of the other shard
+		}
+		c.idle()
 	}
 }
 

@@ -18,7 +18,7 @@ import (
 
 const (
 	callTimeout = time.Minute
-	thinkTime   = 5 * time.Millisecond // between two rounds, and between two attempts
+	thinkTime   = 10 * time.Millisecond // between two rounds, and between two attempts
 )
 
 // errNoReply ends a client's work after a call that may take effect at any later time, or never.

@@ -95,7 +95,11 @@ func (r *run) takeSnapshots() {
 
 func (r *run) offload() {
 	for _, n := range r.nodes() {
-		n.Run("DEBUG TIER COLD")
+		reply := n.Ask("DEBUG TIER COLD")
+		isFull := strings.Contains(reply.Text, "maximum size") && !r.keepsAllKeys()
+		if reply.IsError() && !isFull {
+			r.t.Fatalf("port %s answers an offload with %s, want no error", n.Port, reply)
+		}
 	}
 }
 

@@ -11,28 +11,40 @@ import (
 type feature struct {
 	name     string
 	settings []string
-	// evidence is a field of INFO. The events begin once it is positive on some server.
+	// evidence is a field of INFO. The events begin once it has reached enough on some server.
 	evidence string
+	enough   int
 }
 
 // features has a row for each set of alternatives.
 var features = [][]feature{
 	{loops("1"), loops("2"), loops("4")},
 	{policy("allkeys-adaptive"), policy("volatile-adaptive"), policy("allkeys-lru"), {}, {}, {}},
-	{{"compression", []string{"value-compression yes"}, "sigrun_compressions"}, {}},
-	{{"tier", []string{"tier-dir tier", "tier-max-size 64mb", "tier-min-value-size 1"}, "tier_reads"}, {}, {}},
+	{compression, {}},
+	{tier, {}, {}},
 	{aof("always"), aof("everysec"), {}, {}},
 	{{name: "index"}, {}},
 	{{name: "TLS", settings: []string{"tls-cluster yes", "tls-replication yes"}}, {}},
 	{{name: "users", settings: []string{"primaryuser " + operator.user, "primaryauth " + operator.password}}, {}},
 }
 
+var (
+	compression = feature{
+		name: "compression", settings: []string{"value-compression yes", "value-compression-idle-seconds 0"},
+		evidence: "sigrun_compressions", enough: 1,
+	}
+	tier = feature{
+		name: "tier", settings: []string{"tier-dir tier", "tier-max-size 64mb", "tier-min-value-size 1"},
+		evidence: "tier_reads", enough: 1,
+	}
+)
+
 func loops(count string) feature {
 	return feature{name: "loops=" + count, settings: []string{"io-threads " + count}}
 }
 
 func policy(name string) feature {
-	return feature{name, []string{"maxmemory-policy " + name}, "evicted_keys"}
+	return feature{name: name, settings: []string{"maxmemory-policy " + name}, evidence: "evicted_keys", enough: 1500}
 }
 
 func aof(sync string) feature {
@@ -83,13 +95,14 @@ func (r *run) kinds() []harness.Kind {
 func (r *run) awaitEvidence() {
 	const maxWaits = 2000 // in which the clients write many times maxmemory
 	for _, f := range r.features {
-		if f.evidence == "" {
+		takesMinutes := f.evidence == "evicted_keys" && r.has("tier") && r.isSharded() // to fill so many tiers
+		if f.evidence == "" || takesMinutes {
 			continue
 		}
-		isPositive := func(n *harness.Node) bool { return n.Number(f.evidence) > 0 }
-		for waits := 0; !slices.ContainsFunc(r.nodes(), isPositive); waits++ {
+		hasEnough := func(n *harness.Node) bool { return n.Number(f.evidence) >= f.enough }
+		for waits := 0; !slices.ContainsFunc(r.nodes(), hasEnough); waits++ {
 			if waits == maxWaits {
-				r.t.Fatalf("%s is 0 on all servers, want it positive under %s", f.evidence, f.name)
+				r.t.Fatalf("%s is below %d on all servers, want more under %s", f.evidence, f.enough, f.name)
 			}
 			r.awaitProgress()
 		}

@@ -24,7 +24,7 @@ var (
 )
 
 // sample is a few short plans that together use every row of the tables.
-var sample = []uint64{1985, 1186, 1257, 2218, 2469, 2180}
+var sample = []uint64{1985, 391, 1257, 2218, 2469, 20}
 
 func TestSwarm(t *testing.T) {
 	duration := *durationFlag

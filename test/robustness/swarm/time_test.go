@@ -62,7 +62,7 @@ func reuseLock(c *client) {
 		replies := c.pipeline(command("INFO", "stats", "keyspace"), command("SET", key, "held", "NX", "PX", dayMillis))
 		c.expect(replies[1].IsOK(), "got %s for a free lock, want OK", replies[1])
 		conn := c.conn
-		time.Sleep(2 * thinkTime)
+		time.Sleep(thinkTime)
 		if c.do("DEL", key).Int() == 1 {
 			continue
 		}
@@ -135,7 +135,7 @@ func slideSession(c *client) {
 		earliest, latest := c.sent+ttl, c.answered+ttl
 		c.endRound()
 		c.retry("EXISTS", key) // so that a closed connection does not end the session
-		ttl = oneOf[int64](c.random, 3, 10, 100, 2000, dayMillis)
+		ttl = oneOf[int64](c.random, 5, 15, 100, 2000, dayMillis)
 		got := c.do("GETEX", key, "PX", ttl)
 		if got.Nil {
 			mayBeGone := c.answered >= earliest || !c.run.keepsAllKeys()

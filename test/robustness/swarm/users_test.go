@@ -80,7 +80,7 @@ func tryRevokedLogins(c *client) {
 		if refused {
 			c.rounds.Add(1)
 		}
-		time.Sleep(2 * thinkTime)
+		time.Sleep(thinkTime)
 		harness.Must(c.run.t.Context().Err())
 	}
 }
