@@ -22,6 +22,7 @@ import (
 // adaptiveTable presents a table to its policy. It implements adaptive.Table, with references to records as keys.
 type adaptiveTable struct {
 	policy   *adaptive.Policy
+	recent   adaptive.Recent
 	ks       *Keyspace
 	sh       *shard
 	tb       *table
@@ -46,6 +47,7 @@ func (ks *Keyspace) adaptiveOf(sh *shard, tb *table) *adaptiveTable {
 	if tb.adaptive == nil {
 		a := &adaptiveTable{ks: ks, sh: sh, tb: tb, volatile: ks.Policy().Volatile(), unseen: wholeBucket}
 		a.policy = adaptive.NewPolicy(a)
+		a.recent = ks.generations.NewRecent()
 		a.account()
 		tb.adaptive = a
 	}
@@ -54,14 +56,17 @@ func (ks *Keyspace) adaptiveOf(sh *shard, tb *table) *adaptiveTable {
 
 func (tb *table) dropAdaptive() {
 	if a := tb.adaptive; a != nil {
+		a.recent.Close()
 		a.setSize(0)
 		tb.adaptive = nil
 	}
 }
 
-// account brings Keyspace.Used up to date.
+// account brings Keyspace.Used and the counts of Keyspace.generations up to date.
 func (a *adaptiveTable) account() {
-	if size := int(unsafe.Sizeof(*a)+unsafe.Sizeof(*a.policy)) + a.policy.Size(); size != a.size {
+	a.recent.Report(a.tb.d.Count(a.volatile, nil))
+	size := int(unsafe.Sizeof(*a)+unsafe.Sizeof(*a.policy)) + a.policy.Size() + a.recent.Size()
+	if size != a.size {
 		a.setSize(size)
 	}
 }
@@ -108,7 +113,6 @@ func (l *location) admit(t *Txn, r offheap.Ref, hash uint64) {
 	replayed := t.SeeExpired
 	switch {
 	case a.converting:
-		a.SetState(k, adaptive.Old.Hit())
 		a.convertBucket()
 	case !a.covers(k):
 	case replayed:
@@ -116,6 +120,29 @@ func (l *location) admit(t *Txn, r offheap.Ref, hash uint64) {
 	default:
 		a.policy.Added(k, a.stable(hash))
 	}
+	if a.covers(k) {
+		a.addRecent(a.stable(hash))
+	}
+}
+
+// noteRecent protects k, which is being changed, from eviction. admit does so for a key that enters the policy.
+func (tb *table) noteRecent(k Key) {
+	a := tb.adaptive
+	if a == nil {
+		return
+	}
+	if a.volatile {
+		if o, exists := a.sh.lookup(tb, k); !exists || !o.Rec.HasExpiry() {
+			return
+		}
+	}
+	a.addRecent(a.stable(k.Hash))
+}
+
+func (a *adaptiveTable) addRecent(hash uint64) {
+	a.recent.Add(hash)
+	slot, _ := a.recent.Slots(hash)
+	offheap.Prefetch(unsafe.Pointer(slot))
 	a.account()
 }
 
@@ -125,27 +152,25 @@ func (l *location) expiryToggled(t *Txn) {
 	if a.covers(k) {
 		l.admit(t, l.pos.Ref(), a.Hash(k))
 	} else {
-		a.release(k)
+		a.release(k, a.Hash(k))
 	}
 }
 
 // deleted tells the policy that record r has left the table. r has not been freed yet.
-func (a *adaptiveTable) deleted(r offheap.Ref) {
+func (a *adaptiveTable) deleted(r offheap.Ref, hash uint64) {
 	switch k := adaptive.Key(r); {
 	case a.tb.d.Len() == 0:
 		a.tb.dropAdaptive() // a flush skips empty tables, so they must own no memory
 	case a.covers(k):
-		a.release(k)
+		a.release(k, a.stable(hash))
 	}
 }
 
 // release takes k out of the policy.
-func (a *adaptiveTable) release(k adaptive.Key) {
+func (a *adaptiveTable) release(k adaptive.Key, hash uint64) {
+	a.recent.Remove(hash)
 	if a.State(k).IsNew() {
-		a.policy.RemovedNew(a.Hash(k))
-		// The key takes its share of the due steps along. Otherwise a table of a few short-lived keys, such as locks,
-		// would save up a step over many of them, and spend that step on a fresh key.
-		a.steps -= a.steps / float64(a.Len()+1)
+		a.policy.RemovedNew(hash)
 	}
 	a.SetState(k, adaptive.Old)
 	a.account()
@@ -171,6 +196,9 @@ func (a *adaptiveTable) prefetch() {
 	if hash, ok := a.policy.Upcoming(bucketAhead); ok {
 		a.tb.d.For(hash).Prefetch(heap, hash)
 		offheap.Prefetch(unsafe.Pointer(a.policy.GhostWord(hash)))
+		current, previous := a.recent.Slots(hash)
+		offheap.Prefetch(unsafe.Pointer(current))
+		offheap.Prefetch(unsafe.Pointer(previous))
 	}
 	if hash, ok := a.policy.Upcoming(recordAhead); ok {
 		if bucket, tag := a.tb.d.For(hash).Prefetch(heap, hash); bucket != nil {
@@ -184,6 +212,8 @@ func (a *adaptiveTable) record(k adaptive.Key) dict.Rec { return dict.At(a.sh.he
 func (a *adaptiveTable) covers(k adaptive.Key) bool { return !a.volatile || a.record(k).HasExpiry() }
 
 func (a *adaptiveTable) Len() int { return max(a.tb.d.Count(a.volatile, nil)-a.hidden, 0) }
+
+func (a *adaptiveTable) IsRecent(hash uint64) bool { return a.recent.Has(a.stable(hash)) }
 
 func (a *adaptiveTable) Hash(k adaptive.Key) uint64 { return a.stable(KeyOf(a.record(k).Key()).Hash) }
 

@@ -261,3 +261,72 @@ func TestAdaptiveSparesAVictimThatWasStoredAgain(t *testing.T) {
 	c.evictor.take(c.Txn, eviction.AllKeysAdaptive, victim)
 	c.withKey("lock", c.wantHeld)
 }
+
+// Each case holds 40 locks, again and again, while 8 % of the cache turns over after each write to them.
+func TestAdaptiveKeepsTheLastWrittenTenth(t *testing.T) {
+	const keys, locks, turnover = 4000, 40, 320
+	extend := func(c *cacheFixture, k Key) { c.Expiry().Set(k, c.Now()+90_000) }
+	cases := map[string]struct {
+		db         int
+		prefix     string // of the other keys
+		renew      func(*cacheFixture, Key)
+		shortLived int // keys that come and go meanwhile
+		converting bool
+	}{
+		"in their own database":   {db: 1},
+		"in their own shard":      {prefix: "{b}"},
+		"beside short-lived keys": {db: 1, shortLived: keys / 2},
+		"extended":                {renew: extend},
+		"overwritten":             {db: 1, renew: (*cacheFixture).acquire},
+		"after a switch":          {db: 1, renew: extend, converting: true},
+	}
+	for name, tc := range cases {
+		for _, p := range []eviction.Policy{eviction.AllKeysAdaptive, eviction.VolatileAdaptive} {
+			t.Run(fmt.Sprint(name, "/", p), func(t *testing.T) {
+				c := newCache(t, true, p, keys)
+				eachLock := func(use func(*cacheFixture, Key)) {
+					c.Select(tc.db)
+					defer c.Select(0)
+					for i := range locks {
+						c.withKey(fmt.Sprint("{a}lock", i), func(k Key) { use(c, k) })
+					}
+				}
+				c.use(tc.prefix, -keys, 0)
+				eachLock((*cacheFixture).acquire)
+				for round := 0; round < 20 && !t.Failed(); round++ {
+					if tc.converting {
+						c.ks.SetPolicy(eviction.AllKeysLRU, 5, 10, 1)
+						c.ks.SetPolicy(p, 5, 10, 1)
+					}
+					if tc.renew != nil {
+						eachLock(tc.renew)
+					} else {
+						eachLock((*cacheFixture).release)
+						eachLock((*cacheFixture).acquire)
+					}
+					for i := range tc.shortLived {
+						c.withKey(fmt.Sprint("brief", i), c.acquire)
+						c.withKey(fmt.Sprint("brief", i), c.release)
+					}
+					c.use(tc.prefix, round*turnover, (round+1)*turnover)
+					eachLock((*cacheFixture).wantHeld)
+				}
+			})
+		}
+	}
+}
+
+func (c *cacheFixture) release(k Key) { c.Delete(k) }
+
+func TestAdaptiveEvictsRecentKeysIfItMust(t *testing.T) {
+	for _, keys := range []int{1, 2, 3, 1000} {
+		c := newCache(t, true, eviction.AllKeysAdaptive, keys+1)
+		c.withKey("{a}spared", c.acquire)
+		c.use("{a}", 0, keys)
+		for evicted := range keys {
+			if c.evictor.Evict(c.Txn, Hashes{KeyOf([]byte("{a}spared")).Hash: true}) == 0 {
+				t.Fatalf("%d keys were evicted, want %d", evicted, keys)
+			}
+		}
+	}
+}

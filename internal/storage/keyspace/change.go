@@ -46,6 +46,9 @@ func (sh *shard) noteChange(t *Txn, k Key, gone bool) {
 	if !t.access.SeesReads() && !gone {
 		t.renew(k)
 	}
+	if t.ks.Policy().Adaptive() && !gone {
+		sh.selected(t).noteRecent(k)
+	}
 	if t.Tiered() && !gone {
 		t.noteWrite(sh, k)
 	}

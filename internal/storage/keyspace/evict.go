@@ -66,6 +66,8 @@ func (e *Evictor) Evict(t *Txn, except Hashes) int64 {
 			size := int64(0)
 			if !except[c.Hash] {
 				size = e.take(t, p, c)
+			} else if p.Adaptive() {
+				e.readmit(t, c)
 			}
 			if size > 0 {
 				return size + max(0, indexed-t.ks.otherUsed.Load())
@@ -110,6 +112,9 @@ func (e *Evictor) take(t *Txn, p eviction.Policy, c eviction.Candidate) int64 {
 	var l location
 	evictable := !t.Hidden(k.B) && t.find(k, &l) && (!p.Volatile() || l.object().Rec.HasExpiry())
 	if !evictable || t.access.Score(p, l.object().Rec) < c.Score {
+		return 0
+	}
+	if a := l.tb.adaptive; a != nil && a.IsRecent(k.Hash) {
 		return 0
 	}
 	before := l.sh.heap.Used()

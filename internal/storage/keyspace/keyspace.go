@@ -48,6 +48,7 @@ import (
 	"sigrun/internal/ds/cowlist"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/eviction"
+	"sigrun/internal/storage/eviction/adaptive"
 	"sigrun/internal/storage/eviction/forecast"
 	"sigrun/internal/storage/keyspace/shardlock"
 	"sigrun/internal/storage/keyspace/waitlist"
@@ -94,6 +95,8 @@ type Keyspace struct {
 	indexer   Indexer                // changes with all shards locked
 	keepDead  atomic.Bool            // expired keys are hidden, not deleted (a replica, or writes are paused)
 
+	generations *adaptive.Generations
+
 	slotted bool
 	// These sets are nil at first. They are replaced, never changed, with all shards locked.
 	hidden   *hashslot.SlotSet // see HashSlots
@@ -138,6 +141,7 @@ func New(o Options) (*Keyspace, error) {
 	}
 	ks := &Keyspace{space: space, databases: o.Databases, dbs: min(o.Databases, nearDatabases)}
 	ks.Time = &Time{source: o.Clock}
+	ks.generations = adaptive.NewGenerations()
 	ks.slots.count.Store(int32(ks.dbs))
 	ks.shardBits = uint(bits.Len(uint(min(o.Shards, MaxShards) - 1)))
 	ks.slotted = o.Slotted

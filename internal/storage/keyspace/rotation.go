@@ -1,6 +1,9 @@
 package keyspace
 
-import "sigrun/internal/storage/eviction"
+import (
+	"sigrun/internal/storage/eviction"
+	"sigrun/internal/storage/eviction/adaptive"
+)
 
 // An adaptive policy ranks the keys within one table. Something else has to decide which table gives up a key.
 //
@@ -21,6 +24,9 @@ const (
 	maxStepsPerKey = 0.25
 	// patience is after how many steps without a victim an eviction settles for a key that has been hit.
 	patience = 1024
+	// maxRecentShare is the share of recent keys at which their generation ends early, so that victims stay easy to
+	// find. Only a cache that has lost most of its keys gets there.
+	maxRecentShare = 0.75
 )
 
 // rotation is an Evictor's place in its round over the tables. The zero value is at the end of a round.
@@ -30,6 +36,9 @@ type rotation struct {
 	begun     bool           // the table has been given its steps for this turn
 	keys      int            // evictable ones, in this round so far
 	lastKeys  int            // in the whole round before
+
+	generation *adaptive.Generation // at the start of this round
+	recent     int                  // how many of keys are recent, at most
 }
 
 // rotate puts the next victim of an adaptive policy into the pool. It fails if no key may be evicted, and at a stall.
@@ -42,7 +51,7 @@ func (e *Evictor) rotate(t *Txn, p eviction.Policy) bool {
 			if wholeRound && r.keys == 0 {
 				return false
 			}
-			*r = rotation{dbs: t.ks.populated[scopeOf(p)].dbs.Load(), lastKeys: r.keys}
+			r.nextRound(t.ks, p)
 			wholeRound = true
 			continue
 		}
@@ -58,6 +67,13 @@ func (e *Evictor) rotate(t *Txn, p eviction.Policy) bool {
 		}
 		r.shard, r.begun = r.shard+1, false
 	}
+}
+
+func (r *rotation) nextRound(ks *Keyspace, p eviction.Policy) {
+	if float64(r.recent) > maxRecentShare*float64(r.keys) {
+		ks.generations.End(r.generation)
+	}
+	*r = rotation{dbs: ks.populated[scopeOf(p)].dbs.Load(), lastKeys: r.keys, generation: ks.generations.Current()}
 }
 
 // seek skips the tables that are not populated, and reports whether the round has another one.
@@ -98,11 +114,30 @@ func (e *Evictor) turn(t *Txn, sh *shard, p eviction.Policy, steps *int) (found 
 	return false
 }
 
+// readmit treats a victim that has to be spared as a new key. If the victim stayed the only old key of its table, the
+// policy would never offer another.
+func (e *Evictor) readmit(t *Txn, c eviction.Candidate) {
+	t.db = c.DB
+	if !e.lock(t, t.ks.shardOf(c.Hash)) {
+		return
+	}
+	defer t.Unlock()
+	var l location
+	if !t.find(Key{B: c.Key, Hash: c.Hash}, &l) || l.tb.adaptive == nil {
+		return
+	}
+	if r := l.pos.Ref(); !l.tb.adaptive.State(adaptive.Key(r)).IsNew() {
+		l.admit(t, r, c.Hash)
+	}
+}
+
 // begin gives a table its share of the round's steps.
 func (r *rotation) begin(a *adaptiveTable) {
 	keys := a.tb.d.Count(a.volatile, a.sh.partitionsOf(a.ks, a.ks.hidden, false))
 	a.hidden = a.tb.d.Count(a.volatile, nil) - keys
 	r.keys += keys
+	r.recent += min(a.recent.Len(), keys)
+	a.account() // an idle table frees its expired hashes here
 	r.begun = true
 	allKeys := max(r.lastKeys, r.keys, 1) // the last round may have been long ago, in a much smaller cache
 	allSteps := stepsPerTurn * len(a.ks.shards) * len(r.dbs)

@@ -247,7 +247,7 @@ func (l *location) detach(t *Txn, k Key) {
 	r := l.pos.Ref()
 	l.tb.d.Delete(l.d, l.sh.heap, &l.pos)
 	if l.tb.adaptive != nil {
-		l.tb.adaptive.deleted(r)
+		l.tb.adaptive.deleted(r, k.Hash)
 	}
 	l.sh.heap.Free(r, offheap.Records)
 }

@@ -13,8 +13,7 @@
 //   - An evicted key leaves a fingerprint, its ghost. A key that returns while it has a ghost was evicted too early. It
 //     starts with the full count of hits, and the target shifts in favour of the side that evicted it.
 //
-// Every key enters at the back of the queue, whatever has happened to its name before, and no key is evicted from the
-// middle. So a fresh key, such as a lock, is safe until a tenth of its table's keys are newer.
+// Neither the queue nor the hand evicts a key that was written recently, such as a lock: see recent.go.
 //
 // A hit changes only the key's own State. The shares are counted in keys and not in bytes, because values grow and
 // shrink in place without the policy being told.
@@ -53,6 +52,8 @@ type Table interface {
 	// Next moves the hand to the next key, in any cyclic order. To bound its work it may stop short of a key, and then
 	// returns false.
 	Next() (Key, bool)
+	// IsRecent reports whether the key with the given hash was written too recently to be evicted.
+	IsRecent(hash uint64) bool
 	Hash(Key) uint64
 	State(Key) State
 	SetState(Key, State)
@@ -60,10 +61,10 @@ type Table interface {
 
 // The target for the share of new keys: its first value and its bounds. It takes several turnovers of the cache to move
 // far, so it starts in the middle. From the 10 % of S3-FIFO, a load that favours recent keys would miss more until
-// then.
+// then. The queue has room for all recent keys, or those of a scan would be spared at its front and displace old keys.
 const (
 	firstTarget = 0.5
-	minTarget   = 0.1
+	minTarget   = 2.0 / generationShare
 	maxTarget   = 0.9
 )
 
@@ -166,8 +167,16 @@ func (p *Policy) stepQueue() (victim Key, ok bool) {
 		p.table.SetState(k, hits/maxHits)
 		return 0, false
 	}
-	p.ghosts.add(hash, byQueue)
-	return k, true
+	return k, p.choose(hash, byQueue)
+}
+
+// choose reports whether a key without hits is a victim, and if so adds its ghost.
+func (p *Policy) choose(hash uint64, by side) bool {
+	if p.table.IsRecent(hash) {
+		return false
+	}
+	p.ghosts.add(hash, by)
+	return true
 }
 
 func (p *Policy) stepHand() (victim Key, ok bool) {
@@ -180,26 +189,28 @@ func (p *Policy) stepHand() (victim Key, ok bool) {
 			p.table.SetState(k, hits-1)
 			return 0, false
 		}
-		p.ghosts.add(p.table.Hash(k), byHand)
-		return k, true
+		return k, p.choose(p.table.Hash(k), byHand)
 	}
 	return 0, false
 }
 
 // Force is Step for a caller that cannot wait any longer: if all keys have been hit, Step needs up to three laps to
-// find a victim. Force takes the front of the queue despite its hits, or else the old key with the fewest hits among
-// the next few. It may still fail.
+// find a victim. Force takes the front of the queue despite its hits, or else the key with the lowest State among
+// the next few. It spares recent keys too, so it may still fail.
 func (p *Policy) Force() (victim Key, ok bool) {
 	if p.queueExceeds(p.target) {
-		victim, _, ok = p.dequeue()
-		return victim, ok
-	}
-	lowest := New
-	for range handReach {
-		k, reached := p.table.Next()
-		if reached && p.table.State(k) < lowest {
-			victim, lowest = k, p.table.State(k)
+		if k, hash, live := p.dequeue(); live && !p.table.IsRecent(hash) {
+			return k, true
 		}
 	}
-	return victim, !lowest.IsNew()
+	for range handReach {
+		k, reached := p.table.Next()
+		if !reached || p.table.IsRecent(p.table.Hash(k)) {
+			continue
+		}
+		if !ok || p.table.State(k) < p.table.State(victim) {
+			victim, ok = k, true
+		}
+	}
+	return victim, ok
 }

@@ -17,6 +17,7 @@ const universe = 200
 
 func (t *mapTable) Len() int                { return len(t.states) }
 func (t *mapTable) Hash(k Key) uint64       { return uint64(k) << 18 } // all fingerprints differ
+func (t *mapTable) IsRecent(uint64) bool    { return false }
 func (t *mapTable) State(k Key) State       { return t.states[k] }
 func (t *mapTable) SetState(k Key, s State) { t.states[k] = s }
 
@@ -72,7 +73,7 @@ func (m *model) add(k Key) {
 	if m.ghosts[word][i].wasNew {
 		m.target = min(0.9, m.target+max(1, count[false]/count[true])/float64(len(m.hits)))
 	} else {
-		m.target = max(0.1, m.target-max(1, count[true]/count[false])/float64(len(m.hits)))
+		m.target = max(0.25, m.target-max(1, count[true]/count[false])/float64(len(m.hits)))
 	}
 	m.ghosts[word] = slices.Delete(m.ghosts[word], i, i+1)
 }

@@ -34,7 +34,7 @@ func (g *ghosts) fit(keys int) {
 
 // locate returns the word of a hash, and its ghost without the side.
 func (g *ghosts) locate(hash uint64) (word *uint64, ghost uint16) {
-	mixed := hash * 0x9e3779b97f4a7c15 // the keys of one table agree in some bits of their hashes
+	mixed := mix(hash)
 	index := mixed >> 32 * uint64(len(g.words)) >> 32
 	return &g.words[index], uint16(mixed>>16)&^sideBit | presentBit
 }

@@ -22,6 +22,7 @@ type miniature struct {
 	scenario   Scenario
 	policy     eviction.Policy
 	adaptive   *adaptive.Policy // nil under other policies
+	recent     adaptive.Recent  // unused under other policies
 	entries    map[ID]*entry    // shared with the other miniatures of the stripe
 	members    []member         // in no order
 	used, room int64            // bytes
@@ -41,6 +42,7 @@ func newMiniature(scenario Scenario, p eviction.Policy, entries map[ID]*entry) *
 	m := &miniature{scenario: scenario, policy: p, entries: entries, random: rng.NewRandom()}
 	if p.Adaptive() {
 		m.adaptive = adaptive.NewPolicy(m)
+		m.recent = adaptive.NewGenerations().NewRecent()
 	}
 	return m
 }
@@ -71,7 +73,13 @@ func (m *miniature) add(e *entry, a *Access) {
 	e.places[m.scenario] = uint16(len(m.members))
 	if m.adaptive != nil {
 		m.adaptive.Added(adaptive.Key(len(m.members)-1), uint64(e.id))
+		m.noteRecent(e)
 	}
+}
+
+func (m *miniature) noteRecent(e *entry) {
+	m.recent.Add(uint64(e.id))
+	m.recent.Report(len(m.members))
 }
 
 // change notes a write to a member, which may have grown.
@@ -80,6 +88,9 @@ func (m *miniature) change(held *member, a *Access) {
 	held.bits = a.Clock.Touched(m.policy, held.bits, eviction.Write)
 	if m.policy.LRM() {
 		held.bits = a.Clock.Fresh(m.policy)
+	}
+	if m.adaptive != nil {
+		m.noteRecent(held.entry)
 	}
 	m.makeRoom(a)
 }
@@ -96,7 +107,11 @@ func (m *miniature) remove(e *entry) {
 	if e.unused() {
 		delete(m.entries, e.id)
 	}
-	if m.adaptive != nil && eviction.StateOf(bits).IsNew() {
+	if m.adaptive == nil {
+		return
+	}
+	m.recent.Remove(uint64(e.id))
+	if eviction.StateOf(bits).IsNew() {
 		m.adaptive.RemovedNew(uint64(e.id))
 	}
 }
@@ -168,6 +183,11 @@ func (m *miniature) FindNew(hash uint64) (adaptive.Key, bool) {
 func (m *miniature) Next() (adaptive.Key, bool) {
 	m.hand = m.after(m.hand)
 	return adaptive.Key(m.hand), true
+}
+
+// IsRecent spares no key while most are recent, so that there is always a victim.
+func (m *miniature) IsRecent(hash uint64) bool {
+	return m.recent.Has(hash) && 2*m.recent.Len() < len(m.members)
 }
 
 func (m *miniature) Hash(k adaptive.Key) uint64 { return uint64(m.members[k].entry.id) }
