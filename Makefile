@@ -77,9 +77,9 @@ endif
 # Real servers check the scripts of the data types and modules here, and join the tests named TestInterop*.
 test-ci: build ## run what CI adds to `make test`, which is the other packages and a sample with real servers
 	@test/peers/install
-	@$(call go_test,$(BUILT) $(WORKSPACE),-short -p $(JOBS) $(filter-out %/e2e/quorum,$(or $(REST),$(error go list has failed))))
+	@$(call go_test,$(BUILT) $(WORKSPACE),-short -p $(JOBS) $(filter-out %/e2e/quorum %/swarm,$(or $(REST),$(error go list has failed))))
 	@$(call go_test,$(BUILT) $(WORKSPACE),-p $(JOBS) $(CLIENTS))
-	@$(call go_test,$(BUILT),./test/e2e/quorum)
+	@$(call go_test,$(BUILT),-p 1 ./test/e2e/quorum ./test/robustness/swarm)
 	@$(call go_test,$(BUILT) $(ALL),-short -p $(JOBS) -run '^TestScripts$$|^TestInterop' \
 		./test/e2e/... ./test/compat ./internal/server ./internal/datatype/...cmd ./internal/module/...cmd)
 	@$(call go_test,$(BUILT) $(ALL) $(COLD),-short -run '^TestInterop' ./test/compat)
