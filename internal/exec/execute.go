@@ -61,7 +61,7 @@ func (w *Worker) execute() error {
 	if began != 0 {
 		nanos := w.Stats.Since(began)
 		w.account(c, s, nanos, takesTurns)
-		w.Turn.Refresh(began + nanos) // later commands must not count from before this one
+		w.Turn.RefreshTime(began + nanos) // later commands must not count from before this one
 	} else if w.Tx.Decoded > 0 {
 		w.charge(s, w.Tx.Decoded*nanosPerDecodedByte)
 	}
@@ -137,7 +137,7 @@ func (w *Worker) lockShards(c *command.Ctx, s *session.Session) error {
 	if everywhere || isExec {
 		w.Turn.ReadClock()
 	} else {
-		w.Turn.CatchUp()
+		w.Turn.TakeSharedTime()
 	}
 	w.Messages.Locked(s)
 	if !recheck {

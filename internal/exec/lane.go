@@ -204,7 +204,7 @@ func (l *lane) lock(keys []keyspace.Key) (locked bool) {
 		return false
 	}
 	l.w.Turn.LockFor(command.Write, keys) // a worker without a loop waits as long as it takes
-	l.w.Turn.CatchUp()
+	l.w.Turn.TakeSharedTime()
 	return true
 }
 

@@ -36,7 +36,7 @@ func (e *Engine) Tick(l *netio.Loop, ready []*netio.Conn) {
 	w.beginTick(l, ready)
 	for len(w.tick.unparsed) > 0 && !w.output.Full() {
 		if requests > 0 {
-			w.Turn.Refresh(e.Clock.Mono()) // many quick commands take long too
+			w.Turn.RefreshTime(e.Clock.Mono()) // many quick commands take long too
 		}
 		w.tick.unparsed = w.window.Fill(w.tick.unparsed, int(w.settings.MaxBulk))
 		requests += len(w.window.Requests)

@@ -45,7 +45,7 @@ func (b *Clients) Serve() {
 func (b *Clients) serveReady() {
 	tx := b.Turn.Tx
 	db, dirty := tx.DB(), tx.Dirty
-	b.Turn.Refresh(b.Turn.Clock.Mono()) // the command that made them ready may have been slow
+	b.Turn.RefreshTime(b.Turn.Clock.Mono()) // the command that made them ready may have been slow
 	for k, ok := tx.Waits().NextReady(); ok; k, ok = tx.Waits().NextReady() {
 		b.serveKey(k)
 	}

@@ -45,20 +45,20 @@ func (t *Turn) Begin(l *netio.Loop) {
 	t.Tx.SetNow(t.Now)
 }
 
-// CatchUp fixes the instant of a command that has locked its shards; see keyspace.Time.
-func (t *Turn) CatchUp() {
-	t.Tx.CatchUp()
+// TakeSharedTime fixes the instant of a command that has locked its shards; see keyspace.Time.
+func (t *Turn) TakeSharedTime() {
+	t.Tx.TakeSharedTime()
 	t.Now = t.Tx.Now()
 }
 
-// Refresh is CatchUp after work that may have taken long. mono is the monotonic clock, in nanoseconds.
-func (t *Turn) Refresh(mono int64) {
+// RefreshTime is TakeSharedTime after work that may have taken long. mono is the monotonic clock, in nanoseconds.
+func (t *Turn) RefreshTime(mono int64) {
 	t.Tx.Keyspace().Time.Millis(mono)
-	t.CatchUp()
+	t.TakeSharedTime()
 }
 
-// ReadClock is CatchUp for a transaction or script, which may ask for its instant in microseconds, and for a command
-// that has waited for all shards.
+// ReadClock is TakeSharedTime for a transaction or script, which may ask for its instant in microseconds, and for a
+// command that has waited for all shards.
 func (t *Turn) ReadClock() {
 	t.micros = t.Tx.Keyspace().Time.Read()
 	if now := t.micros / 1000; now != t.Tx.Now() {

@@ -139,7 +139,7 @@ func (r *reader) open(p precaution, resumed bool) {
 			r.interrupt(err)
 		}
 		if !r.atomic {
-			r.ctx.Tx.CatchUp() // the snapshot lacks the keys that other loops have found expired by now
+			r.ctx.Tx.TakeSharedTime() // the snapshot lacks the keys that other loops have found expired by now
 		}
 		stale := r.snapshot.FirstStale(r.ctx.Now())
 		if !stale.Exists() || r.merges {

@@ -57,8 +57,8 @@ func (t *Txn) NewInstant(l Listener) *Instant {
 	return in
 }
 
-// horizonAtFirstUse is CatchUp for an Instant. The time must be taken after the announcements have begun, or a key
-// could expire unannounced in between. A writer may need the time even before the query does.
+// horizonAtFirstUse is TakeSharedTime for an Instant. The time must be taken after the announcements have begun,
+// or a key could expire unannounced in between. A writer may need the time even before the query does.
 func (t *Txn) horizonAtFirstUse() func() int64 {
 	own := t.Expiry().Horizon()
 	if t.Locks.All() || own == math.MinInt64 {

@@ -12,7 +12,8 @@ import (
 // A command, transaction or script happens at one instant, and the instants of the commands on a key never decrease.
 // Reading the wall clock after locking would achieve that, but would add a tenth to the cost of a GET. Instead, every
 // reading is published here before it is used, and a command takes the published time once it has its locks
-// (Txn.CatchUp). A loop refreshes the time after reading its sockets, so the instant lies between request and reply.
+// (Txn.TakeSharedTime). A loop refreshes the time after reading its sockets, so the instant lies between request and
+// reply.
 //
 // The time goes back only when the system's clock is set back. To stand still instead would keep all keys from
 // expiring, for as long as the clock had been ahead.
@@ -45,7 +46,7 @@ func (tm *Time) Millis(mono int64) int64 {
 	return tm.millis.Load()
 }
 
-// Now returns t's time in Unix milliseconds. Only SetNow and CatchUp change it.
+// Now returns t's time in Unix milliseconds. Only SetNow and TakeSharedTime change it.
 func (t *Txn) Now() int64 { return t.now }
 
 // SetNow sets t's time, in Unix milliseconds. If t may delete expired keys, ms has to come from the keyspace's Time.
@@ -54,9 +55,9 @@ func (t *Txn) SetNow(ms int64) {
 	t.access.Set(ms, &t.ks.policy)
 }
 
-// CatchUp moves t's time forward to the latest time that any worker has used. A command calls it when it has its locks
-// or its snapshot, and before it looks at a key.
-func (t *Txn) CatchUp() {
+// TakeSharedTime moves t's time forward to the latest time that any worker has used. A command calls it when it has
+// its locks or its snapshot, and before it looks at a key.
+func (t *Txn) TakeSharedTime() {
 	if latest := t.ks.Time.millis.Load(); latest > t.now {
 		t.SetNow(latest)
 	}

@@ -133,13 +133,13 @@ func (t *Txn) LockAll() { t.Locks.LockAll() }
 // meanwhile, so t's time may move on.
 func (t *Txn) Relock(more []Key) {
 	t.Locks.Relock(t.Unlock, more, true)
-	t.CatchUp()
+	t.TakeSharedTime()
 }
 
 // RelockUnlessStalled is Relock without a wait for a slow command. If it returns a stall, t holds no shard.
 func (t *Txn) RelockUnlessStalled(more []Key) event.Event {
 	stall := t.Locks.Relock(t.Unlock, more, false)
-	t.CatchUp()
+	t.TakeSharedTime()
 	return stall
 }
 
