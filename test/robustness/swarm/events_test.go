@@ -69,7 +69,15 @@ func (r *run) moveSlots() {
 	}
 	source, target := r.primary(from), r.primary(1-from)
 	list := strings.Join(slices.Sorted(maps.Keys(ranges)), " ")
-	source.Run("CLUSTER MIGRATESLOTS SLOTSRANGE %s NODE %s", list, target.Run("CLUSTER MYID").Text)
+	move := fmt.Sprintf("CLUSTER MIGRATESLOTS SLOTSRANGE %s NODE %s", list, target.Run("CLUSTER MYID").Text)
+	switch reply := source.Ask(move); {
+	case strings.Contains(reply.Text, "Raise maxmemory"): // a cluster of groups moves nothing into a full shard
+		r.setMaxMemory(ampleMemory)
+		defer r.setMaxMemory(r.usualMemory())
+		source.AwaitReply(move, "+OK")
+	case !reply.IsOK():
+		r.t.Fatalf("got %s for %s, want OK", reply, move)
+	}
 	for _, key := range ranges {
 		source.AwaitReply("EXISTS "+key, "-MOVED")
 	}
