@@ -148,8 +148,8 @@ func (p *Policy) dequeue() (k Key, hash uint64, ok bool) {
 	return k, hash, ok
 }
 
-// Step examines one key, in constant time. It may return a victim, which is an old key by then. The caller deletes or
-// spares that key.
+// Step examines a few keys, in constant time. It may return a victim, which is an old key by then. The caller deletes
+// or spares that key. Repeated steps find a victim unless all keys are recent.
 func (p *Policy) Step() (victim Key, ok bool) {
 	if p.queueExceeds(p.target) {
 		return p.stepQueue()
@@ -189,7 +189,12 @@ func (p *Policy) stepHand() (victim Key, ok bool) {
 			p.table.SetState(k, hits-1)
 			return 0, false
 		}
-		return k, p.choose(p.table.Hash(k), byHand)
+		if p.choose(p.table.Hash(k), byHand) {
+			return k, true
+		}
+		if p.queue.live > 0 {
+			return p.stepQueue() // all old keys may be recent, and then the hand alone would circle for ever
+		}
 	}
 	return 0, false
 }

@@ -175,3 +175,34 @@ func TestForceTakesTheFewestHits(t *testing.T) {
 		t.Errorf("got %d, %v", k, ok)
 	}
 }
+
+// recentTable is a mapTable in which all keys but one are recent.
+type recentTable struct {
+	*mapTable
+	idle Key
+}
+
+func (t recentTable) IsRecent(hash uint64) bool { return hash != t.Hash(t.idle) }
+
+func TestStepsFindTheOnlyKeyThatIsNotRecent(t *testing.T) {
+	const keys, maxSteps = 20, 10_000
+	for newKeys := range Key(keys + 1) {
+		for idle := range Key(keys) {
+			table := recentTable{&mapTable{states: map[Key]State{}}, idle}
+			p := NewPolicy(table)
+			for k := range Key(keys) {
+				table.states[k] = Old.Hit()
+				if k < newKeys {
+					p.Added(k, table.Hash(k))
+				}
+			}
+			victim, found := p.Step()
+			for steps := 0; !found && steps < maxSteps; steps++ {
+				victim, found = p.Step()
+			}
+			if !found || victim != idle {
+				t.Fatalf("with %d new keys: got the victim %d (found: %v), want %d", newKeys, victim, found, idle)
+			}
+		}
+	}
+}
