@@ -174,6 +174,9 @@ func (a *adaptiveTable) release(k adaptive.Key, hash uint64) {
 	}
 	a.SetState(k, adaptive.Old)
 	a.account()
+	if a.tb.d.Count(a.volatile, nil) == 0 && !a.converting {
+		a.tb.dropAdaptive() // eviction no longer visits this table, so nothing else would free the policy's memory
+	}
 }
 
 // step takes one step of the policy, and returns its victim, if any. See adaptive.Policy.Force for force.

@@ -266,6 +266,11 @@ func TestAdaptiveSparesAVictimThatWasStoredAgain(t *testing.T) {
 func TestAdaptiveKeepsTheLastWrittenTenth(t *testing.T) {
 	const keys, locks, turnover = 4000, 40, 320
 	extend := func(c *cacheFixture, k Key) { c.Expiry().Set(k, c.Now()+90_000) }
+	amend := func(c *cacheFixture, k Key) {
+		if m, ok := c.Mutate(k); ok {
+			m.Amended(1)
+		}
+	}
 	cases := map[string]struct {
 		db         int
 		prefix     string // of the other keys
@@ -277,6 +282,7 @@ func TestAdaptiveKeepsTheLastWrittenTenth(t *testing.T) {
 		"in their own shard":      {prefix: "{b}"},
 		"beside short-lived keys": {db: 1, shortLived: keys / 2},
 		"extended":                {renew: extend},
+		"amended":                 {renew: amend},
 		"overwritten":             {db: 1, renew: (*cacheFixture).acquire},
 		"after a switch":          {db: 1, renew: extend, converting: true},
 	}
@@ -328,5 +334,19 @@ func TestAdaptiveEvictsRecentKeysIfItMust(t *testing.T) {
 				t.Fatalf("%d keys were evicted, want %d", evicted, keys)
 			}
 		}
+	}
+}
+
+func TestVolatileAdaptiveFreesItsMemoryWithTheLastTTL(t *testing.T) {
+	const keys = 2000
+	c := newCache(t, true, eviction.VolatileAdaptive, keys)
+	c.withKey("{a}persistent", func(k Key) { c.Strings().Set(k, []byte("v"), NoExpiry) })
+	before := c.ks.PolicyBytes()
+	c.use("{a}", 0, keys)
+	for i := range keys {
+		c.withKey(fmt.Sprint("{a}", i), c.release)
+	}
+	if after := c.ks.PolicyBytes(); after > before {
+		t.Errorf("the policy takes %d bytes, want at most %d", after, before)
 	}
 }

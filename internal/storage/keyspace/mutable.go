@@ -99,6 +99,7 @@ func (m *Mutable) Retag() { m.l.tb.tag(m.t.ks, m.Object) }
 // such as an acknowledgement in a stream. It wakes nobody.
 func (m *Mutable) Amended(n int) {
 	m.t.Dirty += n
+	m.l.tb.noteRecent(m.k)
 	m.invalidate()
 	m.l.sh.watched.Changed(m.t.DB(), m.k.B, false)
 }

@@ -137,7 +137,7 @@ func (r *rotation) begin(a *adaptiveTable) {
 	a.hidden = a.tb.d.Count(a.volatile, nil) - keys
 	r.keys += keys
 	r.recent += min(a.recent.Len(), keys)
-	a.account() // an idle table frees its expired hashes here
+	a.account() // Len may have freed the generations that have ended
 	r.begun = true
 	allKeys := max(r.lastKeys, r.keys, 1) // the last round may have been long ago, in a much smaller cache
 	allSteps := stepsPerTurn * len(a.ks.shards) * len(r.dbs)

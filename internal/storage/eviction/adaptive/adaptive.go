@@ -61,7 +61,8 @@ type Table interface {
 
 // The target for the share of new keys: its first value and its bounds. It takes several turnovers of the cache to move
 // far, so it starts in the middle. From the 10 % of S3-FIFO, a load that favours recent keys would miss more until
-// then. The queue has room for all recent keys, or those of a scan would be spared at its front and displace old keys.
+// then. minTarget leaves room for two generations of recent keys. In a shorter queue, the keys of a scan would still be
+// recent at the front, and would displace old keys.
 const (
 	firstTarget = 0.5
 	minTarget   = 2.0 / generationShare

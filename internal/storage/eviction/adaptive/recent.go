@@ -7,13 +7,14 @@ import "sync/atomic"
 //
 // Writes are grouped into generations. A generation ends when an eighth of the cache's keys have been written in it,
 // not counting those that were deleted again. A key is recent if it was written in this generation or the one before.
-// So about three quarters of the keys can be evicted under any load.
+// So about three quarters of the keys can be evicted. If the cache shrinks so far that most of its keys are recent,
+// the evictor ends the generation early.
 
 const (
-	// generationShare is the number of keys in the cache for each key of a complete generation.
+	// A generation ends when 1/generationShare of the cache's keys have been written in it.
 	generationShare = 8
-	// reportShare is the number of keys in a table for each change that it may leave unreported, so that cores seldom
-	// write to the shared counters. This error is why an eighth guarantees only a tenth.
+	// A table updates the shared counters only when its own have changed by 1/reportShare of its keys, so that cores
+	// seldom write to them. That leaves a guarantee of 1/8 - 1/64, which is just over a tenth.
 	reportShare = 64
 )
 
@@ -27,7 +28,7 @@ type Generations struct {
 // Generation is a period in which keys are written.
 type Generation struct {
 	number  uint64
-	written atomic.Int64 // keys
+	written atomic.Int64 // how many keys were written in this period and still exist
 }
 
 // NewGenerations returns the state for an empty cache.
@@ -48,9 +49,9 @@ func (g *Generations) End(last *Generation) {
 // Recent holds the hashes of one table's recent keys. It is not safe for concurrent use.
 type Recent struct {
 	cache             *Generations
-	generation        *Generation // of current
+	generation        *Generation // the period whose writes are in current
 	current, previous hashSet
-	reported          struct{ keys, written int }
+	reported          struct{ keys, written int } // this table's part of Generations.keys and Generation.written
 
 	// A slot is seldom in the CPU's cache. So the latest hash waits here while the caller prefetches its slot.
 	pending    uint64
