@@ -38,7 +38,10 @@ func (p *profile) rights() string {
 	return u.Describe()
 }
 
+// passwordSigns are the first characters of the rules that add or remove a password or its hash.
+const passwordSigns = "><#!"
+
 // IsPasswordRule reports whether a rule of ACL SETUSER holds a password or a hash.
 func IsPasswordRule(rule []byte) bool {
-	return len(rule) > 0 && strings.IndexByte("><#!", rule[0]) >= 0
+	return len(rule) > 0 && strings.IndexByte(passwordSigns, rule[0]) >= 0
 }

@@ -33,7 +33,7 @@ func declarationError(word string, err error) error {
 
 // redacted returns a rule without the password or hash that it may hold.
 func redacted(rule string) string {
-	if i := strings.IndexAny(rule, "><#!"); i >= 0 {
+	if i := strings.IndexAny(rule, passwordSigns); i >= 0 {
 		return rule[:i+1] + "(redacted)"
 	}
 	return rule

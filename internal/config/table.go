@@ -80,6 +80,12 @@ func IsSecret(name string) bool {
 	return found && table[id].has(Sensitive)
 }
 
+// MayBeSecret is IsSecret for a name that somebody has typed: an unknown name may be a misspelt requirepass.
+func MayBeSecret(name string) bool {
+	id, found := Lookup(name)
+	return !found || table[id].has(Sensitive)
+}
+
 // All lists every setting in the order of the IDs.
 func All() []ID {
 	var ids []ID

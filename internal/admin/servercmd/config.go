@@ -116,8 +116,7 @@ func set(c *command.Ctx, changed func(w *exec.Worker)) error {
 	pairs := make([]config.Pair, 0, len(words)/2)
 	for i := 0; i < len(words); i += 2 {
 		pairs = append(pairs, config.Pair{Name: string(words[i]), Value: string(words[i+1])})
-		_, known := config.Lookup(string(words[i]))
-		if !known || config.IsSecret(string(words[i])) { // an unknown name may be a misspelt requirepass
+		if config.MayBeSecret(string(words[i])) {
 			c.Hide(2 + i + 1)
 		}
 	}

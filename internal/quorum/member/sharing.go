@@ -151,11 +151,10 @@ func (d *driver) setConfig(c *command.Ctx, plain command.Handler) error {
 	local := 0
 	for i := 2; i+1 < len(c.Argv); i += 2 {
 		pairs = append(pairs, config.Pair{Name: string(c.Argv[i]), Value: string(c.Argv[i+1])})
-		id, known := config.Lookup(string(c.Argv[i]))
-		if !known || id.Flags()&config.Sensitive != 0 { // an unknown name may be a misspelt requirepass
+		if config.MayBeSecret(string(c.Argv[i])) {
 			c.Hide(i + 1)
 		}
-		if known && id.Flags()&config.Local != 0 {
+		if id, known := config.Lookup(string(c.Argv[i])); known && id.Flags()&config.Local != 0 {
 			local++
 		}
 	}
