@@ -126,7 +126,8 @@ func (f *founding) metadata() *Metadata {
 	meta.Level = max(n.cfg.FirstLevel, 1)
 	if f.recovers() {
 		old := n.committed.meta
-		meta.Level, meta.Shared = old.Level, old.Shared
+		meta.Level = old.Level
+		meta.Shared = n.recoverer.sharedForNewGroup(meta.Index)
 		meta.Replaces = append(slices.Clone(old.Replaces), recovery.Origin(n.group))
 		meta.Serves = true // the other machines may be gone for long
 		for _, m := range old.Members {

@@ -117,6 +117,6 @@ type Hello struct {
 	// include uncommitted entries, because a leader answers a change before its followers learn of the commit.
 	Shared        *Shared `json:",omitempty"`
 	SharedVersion SharedVersion
-	// FileUsers has the users that Shared overrides, or is nil. The driver adds them for the members of other shards.
+	// FileUsers has the users that Shared overrides, or is nil. A leader's driver adds them for other shards.
 	FileUsers *Shared `json:",omitempty"`
 }

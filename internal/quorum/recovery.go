@@ -12,6 +12,27 @@ type recoverer struct {
 	n        *Node
 	rollCall recovery.RollCall[Addr]
 	asked    func(error) // a request that waits for the roll call; usually nil
+
+	provisional        *Shared // see Node.SetProvisional; may be nil
+	provisionalVersion SharedVersion
+}
+
+// SetProvisional tells the node which settings and users the member has put into effect at its start. They may come
+// from another member's log, and a recovery must not replace them by older ones.
+func (n *Node) SetProvisional(shared *Shared, version SharedVersion) {
+	n.recoverer.provisional = shared
+	n.recoverer.provisionalVersion = version
+}
+
+// sharedForNewGroup returns the settings and users with which a recovered group begins, at the given index of its log.
+func (r *recoverer) sharedForNewGroup(index uint64) *Shared {
+	own := &r.n.committed
+	if r.n.data.confirmed || !own.sharedVersion().Before(r.provisionalVersion) {
+		return own.meta.Shared
+	}
+	shared := *r.provisional
+	shared.Index = index // the other member's log may be longer, and later changes must count as newer
+	return &shared
 }
 
 // Recover founds a new group with all that this member has, committed or not. If it cannot replay an effect, it gives

@@ -325,7 +325,9 @@ func (h linkHandler) Hello() quorum.Hello {
 	h.d.mu.Lock()
 	defer h.d.mu.Unlock()
 	hello := h.d.node.Hello()
-	hello.FileUsers = h.d.sharing.fileUsers
+	if hello.Leads { // the users in a follower's files are not in effect, and may be outdated
+		hello.FileUsers = h.d.sharing.fileUsers
+	}
 	return hello
 }
 

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"sigrun/internal/acl"
-	"sigrun/internal/base/glob"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
@@ -52,6 +51,9 @@ func (sh *sharing) applyNewest(own *quorum.Hello) {
 			found.sourceUsers.Settings = nil
 		}
 	}
+	sh.d.mu.Lock()
+	sh.d.node.SetProvisional(shared, found.version)
+	sh.d.mu.Unlock()
 	sh.d.jobs.exclusively(func(w *exec.Worker) {
 		found.undo = sh.undoOf(shared)
 		sh.provisional = found
@@ -145,22 +147,29 @@ func (sh *sharing) withholds(spec *command.Spec, argv [][]byte) bool {
 	if sh.confirmed.Load() {
 		return false
 	}
+	if spec.Name == "config|get" {
+		// The group's secret gives access to later data too, so even a member without passwords hides the secret.
+		return slices.ContainsFunc(argv[2:], isGroupSecret)
+	}
 	stranger := sh.d.Engine.ACL.Default()
 	isProtected := !stranger.Open() || !stranger.Free()
 	return isProtected && revealsData(spec, argv)
 }
 
-// revealsData reports whether a command line shows data, or the secret with which all data can be fetched later. The
-// other administrative commands have to work, because the group may need them to get a leader.
+// isGroupSecret reports whether name means quorum-secret. That setting is Hidden, so no pattern matches it.
+func isGroupSecret(name []byte) bool {
+	id, known := config.Lookup(string(name))
+	return known && id == config.QuorumSecret
+}
+
+// revealsData reports whether a command line shows data. The administrative commands that show none have to work,
+// because the group may need them to get a leader.
 func revealsData(spec *command.Spec, argv [][]byte) bool {
 	switch spec.Name {
-	case "sync", "psync", "monitor":
+	case "sync", "psync", "monitor", "function|dump", "function|list", "cluster|getkeysinslot":
 		return true
 	case "exec":
 		return len(argv) > 1 // a condition compares a value
-	case "config|get":
-		secret := []byte(config.QuorumSecret.Name())
-		return slices.ContainsFunc(argv[2:], func(pattern []byte) bool { return glob.MatchFold(pattern, secret) })
 	}
 	return spec.Any(command.ReadOnly|command.Write) || spec.RunsScript()
 }

@@ -99,12 +99,44 @@ func TestMemberWithUnconfirmedUsersServesOnlyItsOperator(t *testing.T) {
 	m.AwaitReply("SAVE", "+OK")
 	m.AwaitField("quorum_state", "no-leader")
 	for _, line := range []string{
-		"GET k", "KEYS *", "EVAL_RO return(1) 0", "SYNC", "CONFIG GET quorum-secret", "EXEC IFEQ k v", "MONITOR",
+		"GET k", "KEYS *", "EVAL_RO return(1) 0", "SYNC", "CONFIG GET quorum-secret", "EXEC IFEQ k v", "FUNCTION DUMP",
+		"FUNCTION LIST WITHCODE", "MONITOR",
 	} {
 		expectError(m.Node, line, "until a leader has confirmed")
 	}
+	m.Run("CONFIG GET *")
 	m.Run("QUORUM RECOVER ACCEPT-DATA-LOSS")
 	m.AwaitReply("GET k", "$1\r\nv")
+}
+
+func TestMemberThatHasMissedTheFirstPasswordHidesTheSecret(t *testing.T) {
+	_, others := crashBeforeCommit(t)
+	m := others[0]
+	m.Restart()
+	expectError(m.Node, "CONFIG GET port Quorum-Secret", "until a leader has confirmed")
+	if m.Shows("CONFIG GET quorum-*", "quorum-secret") {
+		t.Error("a pattern shows the secret, want it to be hidden")
+	}
+}
+
+func TestRecoveryKeepsAPasswordFromAnotherLog(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	// Two of five members cannot elect a leader, so neither gets the other's log.
+	k := harness.Sigrun
+	g := harness.StartGroup(t, k, k, k, k, k)
+	informed, survivor := g.Leader(), g.Followers()[0]
+	g.Converge()
+	survivor.Kill()
+	informed.Run("CONFIG SET requirepass new")
+	killAll(g)
+	informed.Restart()
+	expectFirstReplies(t, survivor, onlyNewPassword)
+	informed.Kill()
+
+	logIn(survivor.Node, "new").MustDo("QUORUM", "RECOVER", "ACCEPT-DATA-LOSS")
+	survivor.Kill()
+	expectFirstReplies(t, survivor, onlyNewPassword)
 }
 
 // crashBeforeCommit kills a group while only its leader's log has the password "new" and a maxmemory. To that member,
@@ -186,6 +218,20 @@ func TestShardStartsWithTheUsersOfTheHome(t *testing.T) {
 	}
 	s.Home().AwaitReply("ACL SETUSER app >newer", "+OK")
 	shard.Members[0].AwaitReply("AUTH app newer", "+OK")
+}
+
+func TestShardIgnoresTheFileOfAHomeMemberThatDoesNotLead(t *testing.T) {
+	s := startShards(t, 2, 3, "quorum-timeout 3000")
+	s.Add(1)
+	home, shard := s.Groups[0], s.Groups[1]
+	shard.Converge()
+	killAll(shard)
+	stale := home.Leader()
+	expectError(s.Home(), "ACL SETUSER app on >new", "have yet to confirm it: 2 (")
+	killAll(home)
+
+	stale.Restart("user gone on >old +@all")
+	expectFirstReplies(t, shard.Members[0], map[string]string{"AUTH gone old": "-WRONGPASS", "AUTH app new": "+OK"})
 }
 
 func TestRemovedShardStartsWithItsOwnUsers(t *testing.T) {
