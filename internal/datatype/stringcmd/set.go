@@ -54,6 +54,12 @@ func runSet(c *command.Ctx) error {
 		c.W.OK()
 		return nil
 	}
+	if len(c.Argv) == 5 { // the usual write to a cache is a SETEX or PSETEX, and needs no general parser
+		seconds := command.Is(c.Arg(3), "ex")
+		if seconds || command.Is(c.Arg(3), "px") {
+			return setFor(c, c.Arg(0), c.Arg(2), c.Arg(4), seconds)
+		}
+	}
 	s, err := parseSet(c)
 	if err != nil {
 		return err
@@ -178,13 +184,15 @@ func runSetNX(c *command.Ctx) error {
 	return nil
 }
 
-func runSetEx(c *command.Ctx) error { return setFor(c, true) }
+// runSetEx answers SETEX key seconds value: OK.
+func runSetEx(c *command.Ctx) error { return setFor(c, wordSet, c.Arg(3), c.Arg(2), true) }
 
-func runPSetEx(c *command.Ctx) error { return setFor(c, false) }
+// runPSetEx answers PSETEX key milliseconds value: OK.
+func runPSetEx(c *command.Ctx) error { return setFor(c, wordSet, c.Arg(3), c.Arg(2), false) }
 
-// setFor answers SETEX key seconds value and PSETEX key milliseconds value: OK.
-func setFor(c *command.Ctx, seconds bool) error {
-	n, ok := num.ParseInt(c.Arg(2))
+// setFor stores a value with a TTL in seconds or milliseconds, and answers OK. name is how the effect spells SET.
+func setFor(c *command.Ctx, name, value, ttl []byte, seconds bool) error {
+	n, ok := num.ParseInt(ttl)
 	if !ok {
 		return command.ErrNotInteger
 	}
@@ -196,9 +204,11 @@ func setFor(c *command.Ctx, seconds bool) error {
 		return err
 	}
 	k := c.Keys[0]
-	store(c, k, c.Arg(3), at)
-	var buf [num.MaxIntLen]byte
-	c.Effect(wordSet, k.B, c.Arg(3), wordPXAt, num.AppendInt(buf[:0], at))
+	store(c, k, value, at)
+	if c.Propagating() {
+		var buf [num.MaxIntLen]byte
+		c.Effect(name, k.B, value, wordPXAt, num.AppendInt(buf[:0], at))
+	}
 	c.W.OK()
 	return nil
 }
