@@ -39,9 +39,10 @@ func newRig(t testing.TB) *rig { return newRigWith(t, keyspace.Options{Databases
 
 // newRigWith returns a rig whose queries end a slice whenever they count a step.
 func newRigWith(t testing.TB, o keyspace.Options) *rig {
+	now, store := clock.NewManual(0), config.New(config.Options{})
+	o.Clock = now
 	ks, err := keyspace.New(o)
 	testkit.NoError(t, err)
-	now, store := clock.NewManual(0), config.New(config.Options{})
 	testkit.NoError(t, store.Assign(search.SettingTimeout, "0"))
 	if o.Slotted {
 		testkit.NoError(t, store.Assign(config.ClusterEnabled, "yes"))

@@ -12,7 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"sigrun/internal/base/clock"
 	"sigrun/internal/command"
 	"sigrun/internal/ds/vec"
 	"sigrun/internal/storage/eviction"
@@ -60,7 +59,7 @@ func (r *rig) connect(t testing.TB) *conn {
 func (c *conn) turn(f func()) {
 	c.gate.Lock()
 	defer c.gate.Unlock()
-	c.Tx.SetNow(clock.Millis(c.rig.clock))
+	c.Tx.SetNow(c.rig.Keyspace.Time.Millis(c.rig.clock.Mono()))
 	c.Tx.Select(c.db)
 	f()
 }
