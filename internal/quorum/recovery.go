@@ -13,12 +13,13 @@ type recoverer struct {
 	rollCall recovery.RollCall[Addr]
 	asked    func(error) // a request that waits for the roll call; usually nil
 
-	provisional        *Shared // see Node.SetProvisional; may be nil
+	provisional        *Shared // nil until Node.SetProvisional
 	provisionalVersion SharedVersion
 }
 
 // SetProvisional tells the node which settings and users the member has put into effect at its start. They may come
-// from another member's log, and a recovery must not replace them by older ones.
+// from another member's log, and a recovery must not replace them by older ones. shared must not be nil, and the node
+// keeps it.
 func (n *Node) SetProvisional(shared *Shared, version SharedVersion) {
 	n.recoverer.provisional = shared
 	n.recoverer.provisionalVersion = version
