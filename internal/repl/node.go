@@ -32,7 +32,10 @@ func New(newID func() string, random *rng.Source) *Node {
 func (n *Node) Configure(s Settings) { n.core.settings = s }
 
 // At begins a step.
-func (n *Node) At(m Moment) { n.core.at = m }
+func (n *Node) At(m Moment) {
+	n.core.at = m
+	n.trackArchive()
+}
 
 // Actions returns what the driver has to do since the last call. The caller owns the slice.
 func (n *Node) Actions() []Action {

@@ -19,6 +19,7 @@ type Primary struct {
 	lastKeepAlive time.Duration
 	askedAt       int64 // the last GETACK covers the stream up to here
 	timestamps    timestamps
+	archive       archive
 }
 
 // Stats counts what has happened since the statistics were reset.

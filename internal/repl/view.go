@@ -41,6 +41,7 @@ type View struct {
 	Link         LinkView
 	Peers        []PeerView // without archivers
 	Archivers    int
+	Archive      ArchiveView
 	GoodPeers    int // those that min-replicas-to-write counts
 	PinnedPeers  int // dual-channel syncs whose first connection has yet to ask for the stream
 	Stats        Stats
@@ -100,7 +101,8 @@ func (n *Node) View() View {
 		Failover:     n.failover.state,
 		Draining:     n.drain.active,
 		Link:         link,
-		Archivers:    len(n.Primary.peers) - n.Primary.countReplicas(),
+		Archivers:    n.Primary.countArchivers(),
+		Archive:      n.Primary.archive.view(c.at.Wall),
 		GoodPeers:    n.Primary.goodReplicas(),
 		Stats:        n.Primary.stats,
 	}

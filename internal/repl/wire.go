@@ -38,6 +38,11 @@ func Ack(applied, durable int64) string {
 	return encode("REPLCONF", "ACK", itoa(applied), "FACK", itoa(durable))
 }
 
+// ArchiverAck is Ack for an archiver, which also reports what it has stored. Older servers ignore that part.
+func ArchiverAck(read int64, s Stored) string {
+	return encode("REPLCONF", "ACK", itoa(read), "STORED", itoa(s.Offset), "UNTIL", itoa(s.UnixMilli))
+}
+
 func validID(id string) bool {
 	return len(id) == IDLength && strings.Trim(id, "0123456789abcdefABCDEF") == ""
 }

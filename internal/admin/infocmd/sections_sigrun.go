@@ -66,6 +66,9 @@ var sigrunRows = []row{
 	{"sigrun_repl_spill_bytes", num(func(r *report) int64 { return r.repl.Spilled })},
 	{"sigrun_repl_spill_limit", setting(config.ReplSpillLimit)},
 	{"sigrun_repl_archivers", num(func(r *report) int64 { return int64(r.repl.Archivers) })},
+	{"sigrun_archive_stored_offset", ifArchived(func(r *report) int64 { return r.repl.Archive.Offset })},
+	{"sigrun_archive_stored_time", ifArchived(func(r *report) int64 { return r.repl.Archive.UnixMilli / 1000 })},
+	{"sigrun_archive_age_seconds", ifArchived(func(r *report) int64 { return int64(r.repl.Archive.Age.Seconds()) })},
 	{"sigrun_repl_failed_command", when(func(r *report) bool { return failedCommand(r) != "" }, text(failedCommand))},
 	{"sigrun_repl_retry_in_seconds", num(func(r *report) int64 { return int64(r.repl.Link.RetryIn / time.Second) })},
 	{"sigrun_log_end", num(func(r *report) int64 { return int64(r.engine.Feed.End()) })},
@@ -80,6 +83,11 @@ func hitRatio(s forecast.Scenario) formatted {
 		}
 		return strconv.AppendFloat(nil, ratio, 'f', 4, 64)
 	}
+}
+
+// ifArchived is the value of a field that exists only while the server expects its writes to be archived.
+func ifArchived(get func(r *report) int64) formatted {
+	return when(func(r *report) bool { return r.repl.Archive.Expected }, num(get))
 }
 
 // ofCodec is the getter of a field that the codec of compressed values counts.

@@ -246,6 +246,11 @@ func (s *Service) Ack(from *session.Session, applied, durable int64) {
 	s.d.concurrentStep(func(n *repl.Node) { n.Primary.Ack(repl.PeerID(from.ID), applied, durable) })
 }
 
+// AckStored is repl.Primary.AckStored for a session.
+func (s *Service) AckStored(from *session.Session, stored repl.Stored) {
+	s.d.quietStep(func(n *repl.Node) { n.Primary.AckStored(repl.PeerID(from.ID), stored) })
+}
+
 // Acknowledge serves REPLCONF GETACK from a client.
 func (s *Service) Acknowledge() {
 	s.d.concurrentStep(func(n *repl.Node) {

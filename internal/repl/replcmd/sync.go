@@ -50,6 +50,7 @@ func (h handlers) replconf(c *command.Ctx) error {
 		switch {
 		case command.Is(args[0], "ack"):
 			h.ack(s, args)
+			h.ackStored(s, args[2:])
 			return noReply(c)
 		case command.Is(args[0], "getack"): // the answer goes to the primary, whoever asks
 			h.Replication().Acknowledge()
@@ -84,6 +85,18 @@ func (h handlers) ack(s *session.Session, args [][]byte) {
 	}
 	if ok && s.Is(session.Replica) {
 		h.Replication().Ack(s, applied, durable)
+	}
+}
+
+// ackStored takes STORED offset UNTIL milliseconds, which follow the ACK of an archiver. It ignores anything else.
+func (h handlers) ackStored(s *session.Session, args [][]byte) {
+	if len(args) < 4 || !command.Is(args[0], "stored") || !command.Is(args[2], "until") {
+		return
+	}
+	offset, validOffset := num.ParseInt(args[1])
+	until, validTime := num.ParseInt(args[3])
+	if validOffset && validTime {
+		h.Replication().AckStored(s, repl.Stored{Offset: offset, UnixMilli: until})
 	}
 }
 

@@ -160,13 +160,9 @@ func testBackups(r *rig) {
 	defer server.Close()
 	exporter := server.Listener.Addr().String()
 	r.targets = append(r.targets, exporter)
-	n := r.scraped().Start(r, "repl-timestamps yes")
-	archiver := n.Dial()
-	archiver.MustDo("REPLCONF", "archiver", "1")
-	archiver.Send("PSYNC", "?", "-1")
+	n := r.scraped().Start(r)
 	r.checkHealthy(n)
-	harness.Await(r, "an archiver", func() bool { return r.prometheus.has("sigrun_repl_archivers == 1") })
-	r.fires("SigrunArchiverGone", nil, archiver.Close)
+	testArchive(r, n)
 
 	r.firesAt("SigrunBackupOld", exporter, func() { ages.Store(hoursAgo{touched: 27}) })
 	r.firesAt("SigrunBackupCronJobOld", exporter, func() { ages.Store(hoursAgo{created: 100, succeeded: 27}) })
@@ -279,4 +275,22 @@ func testShards(r *rig) {
 			m.Kill()
 		}
 	})
+}
+
+// testArchive plays an archiver whose store hangs, and then works again.
+func testArchive(r *rig, n *harness.Node) {
+	archiver := n.Dial()
+	storedUntil := func(t time.Time) {
+		archiver.Send("REPLCONF", "ACK", "0", "STORED", "0", "UNTIL", fmt.Sprint(t.UnixMilli()))
+	}
+	r.fires("SigrunArchiveOld", n, func() {
+		n.Run("CONFIG SET repl-timestamps yes repl-timeout 3600")
+		archiver.MustDo("REPLCONF", "archiver", "1")
+		archiver.Send("PSYNC", "?", "-1")
+		storedUntil(time.Now().Add(-time.Hour))
+	})
+	r.repeatUntil("the end of SigrunArchiveOld", func() { storedUntil(time.Now()) }, func() bool {
+		return r.prometheus.has("sigrun_archive_age_seconds < 60") && !r.isFiring("SigrunArchiveOld", instanceOf(n))
+	})
+	r.fires("SigrunArchiverGone", nil, archiver.Close)
 }

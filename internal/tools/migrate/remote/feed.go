@@ -28,6 +28,7 @@ type Feed struct {
 	link   *Conn
 	offset int64 // after the last byte that was read
 	acked  int64 // when that was last reported, in monotonic nanoseconds
+	stored repl.Stored
 }
 
 // Follow asks for the stream after an offset of the history id, which may be "". If the server cannot continue there,
@@ -67,13 +68,19 @@ func (f *Feed) request(ctx context.Context, id string, start func(file io.Reader
 // Now estimates the server's clock, in milliseconds since the epoch.
 func (f *Feed) Now() int64 { return f.link.Now() }
 
+// SetStored sets what Read reports to the server: the end of the last segment that the store has confirmed, and the
+// latest time that can be restored, or 0 if there is none. It must not run concurrently with Read.
+func (f *Feed) SetStored(offset, unixMilli int64) {
+	f.stored = repl.Stored{Offset: offset, UnixMilli: unixMilli}
+}
+
 // Read reads the next bytes of the stream. It returns 0 and no error if none arrive within a tenth of a second. Call
 // it often, because it also tells the server that the archiver is alive.
 func (f *Feed) Read(p []byte) (n int, err error) {
 	conn := f.link.conn
 	if now := clock.Real.Mono(); f.acked == 0 || now-f.acked >= int64(ackPeriod) {
 		f.acked = now
-		_, err = io.WriteString(conn.Socket, repl.Ack(f.offset, -1))
+		_, err = io.WriteString(conn.Socket, repl.ArchiverAck(f.offset, f.stored))
 	}
 	socket := conn.Socket.(idleConn).Conn // without its long timeout
 	switch {

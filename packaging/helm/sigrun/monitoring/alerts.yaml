@@ -163,7 +163,18 @@ groups:
         annotations:
           summary: The CronJob {{ $labels.namespace }}/{{ $labels.cronjob }} has not succeeded for {{ $value | humanizeDuration }}.
           description: Check that the CronJob is not suspended, and read the events and the log of its latest Job.
-      # Nothing says that a server should have an archiver, so this fires only in the day after the last one has left.
+      # A primary with repl-timestamps expects an archiver. That may read from a replica instead, so the lowest age of each
+      # replication ID counts. Keep the threshold well above --segment-time.
+      - alert: SigrunArchiveOld
+        expr: |-
+          bottomk by (job, namespace, master_replid) (1, sigrun_archive_age_seconds{job=~"sigrun.*"}
+          * on (job, instance) group_left (master_replid) redis_instance_info{job=~"sigrun.*"}) > 60
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: The archive lacks the last {{ $value | humanizeDuration }} of writes to {{ $labels.instance }}.
+          description: Read the log of sigrun backup --follow, and check its store. If you keep no archive, set repl-timestamps no.
+      # This also notices a server that has lost repl-timestamps, but only in the day after the last archiver has left.
       - alert: SigrunArchiverGone
         expr: |-
           sum by (job, namespace) (sigrun_repl_archivers{job=~"sigrun.*"}) == 0
