@@ -45,6 +45,25 @@ func effectsEntry(offset uint64, parts [][]byte, whole bool) []byte {
 	return data
 }
 
+// entryEffects is what effectsEntry has encoded.
+type entryEffects struct {
+	offset uint64
+	bytes  []byte
+	whole  bool
+}
+
+// effectsIn returns the effects of e. For an entry of another kind the result is zero, with nil bytes.
+func effectsIn(e *pb.Entry) entryEffects {
+	data := e.GetData()
+	hasHeader := e.GetType() == pb.EntryNormal && len(data) >= effectsHeaderSize
+	if !hasHeader || data[0] != kindEffects && data[0] != kindPartial {
+		return entryEffects{}
+	}
+	return entryEffects{binary.LittleEndian.Uint64(data[1:]), data[effectsHeaderSize:], data[0] == kindEffects}
+}
+
+func (e entryEffects) end() uint64 { return e.offset + uint64(len(e.bytes)) }
+
 // mustJSON encodes one of this package's types, all of which can be encoded.
 func mustJSON(v any) []byte {
 	text, err := json.Marshal(v)
@@ -91,16 +110,16 @@ func (p *position) advance(e *pb.Entry) (c content, err error) {
 		p.partial = 0 // the last leader did not live to complete the unit
 		p.beginTerm()
 	}
-	switch data := e.GetData(); {
+	switch data, effects := e.GetData(), effectsIn(e); {
 	case e.GetType() == pb.EntryConfChange:
 		c.confChange = new(pb.ConfChange)
 		if err = proto.Unmarshal(data, c.confChange); err == nil {
 			err = p.change(c.confChange.GetContext())
 		}
 	case len(data) == 0:
-	case (data[0] == kindEffects || data[0] == kindPartial) && len(data) >= effectsHeaderSize:
-		c.effects = data[effectsHeaderSize:]
-		err = p.extend(binary.LittleEndian.Uint64(data[1:]), len(c.effects), data[0] == kindEffects)
+	case effects.bytes != nil:
+		c.effects = effects.bytes
+		err = p.extend(effects.offset, len(effects.bytes), effects.whole)
 	case data[0] == kindChange:
 		err = p.change(data[1:])
 	case data[0] == kindHandover:

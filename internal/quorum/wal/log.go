@@ -3,6 +3,7 @@ package wal
 import (
 	"errors"
 	"slices"
+	"sort"
 	"sync"
 	"sync/atomic"
 
@@ -197,6 +198,15 @@ func (l *Log) SizeAfter(index uint64) int64 {
 	defer l.mu.Unlock()
 	x := &l.contents.index
 	return x.bytesAfter(min(max(index, x.base), x.last))
+}
+
+// IndexBeforeLast returns the highest index whose SizeAfter is at least size, or the one before FirstIndex.
+func (l *Log) IndexBeforeLast(size int64) uint64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	x := &l.contents.index
+	tooLate := func(n int) bool { return x.bytesAfter(x.base+1+uint64(n)) < size }
+	return x.base + uint64(sort.Search(int(x.last-x.base), tooLate))
 }
 
 // LowOnSpace reports whether the last attempt to write the log, or to make a spare segment, found the disk full.
