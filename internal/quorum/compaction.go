@@ -14,7 +14,8 @@ const (
 // to so many times the growth that makes a snapshot due. One slow member would otherwise fill a disk.
 const retainedSnapshots = 4
 
-// compaction drops the part of the log that neither the snapshot nor a follower needs. Its numbers are indexes.
+// compaction drops the part of the log that the snapshot covers, and that neither a follower nor an archiver may need.
+// Its numbers are indexes.
 type compaction struct {
 	n       *Node
 	settled uint64 // of a snapshot that is older than compactDelay
@@ -36,7 +37,7 @@ func (c *compaction) beat() {
 	case n.log.LowOnSpace():
 		c.advanceTo(index)
 	default:
-		c.advanceTo(min(c.settled, c.neededByFollowers(index)))
+		c.advanceTo(min(c.settled, c.neededByFollowers(index), n.log.IndexBeforeLast(n.cfg.KeptLog())))
 	}
 }
 

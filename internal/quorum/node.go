@@ -39,6 +39,9 @@ type Config struct {
 	Facts  func() Facts
 	// SnapshotDue reports whether a log that has grown by so many bytes since its snapshot needs a new one.
 	SnapshotDue func(growth, snapshotSize int64) bool
+	// KeptLog returns how many bytes at the end of the log have to outlast a snapshot, unless the disk is full or the
+	// files are damaged.
+	KeptLog func() int64
 
 	// These are for tests. 0 means the default.
 	Level     int

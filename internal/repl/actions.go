@@ -60,6 +60,15 @@ type (
 		Addr     Addr
 		Commands []string
 	}
+	// SendLog looks for the offset From of the history ID in the log of the node's quorum group.
+	// The driver calls Primary.LogMissing, or else Primary.LogFound. It then sends the log until
+	// Primary.LogSent returns true.
+	SendLog struct {
+		action
+		Peer PeerID
+		ID   string
+		From int64
+	}
 	// TakeSnapshot asks for a snapshot at the end of the stream. Within the same step the
 	// driver calls Primary.SnapshotTaken or Primary.SnapshotImpossible. If another snapshot
 	// is under way it calls neither, and the node asks again later.

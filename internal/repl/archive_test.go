@@ -63,3 +63,45 @@ func TestAgeOfTheArchiveOnAFollower(t *testing.T) {
 	r.Primary.Closed(1)
 	equal(t, "after the archiver has left", r.archiveAt(60), ArchiveView{})
 }
+
+func TestArchiverContinuesFromTheLog(t *testing.T) {
+	r := newArchivedLeader(t)
+	request := Request{Peer: 1, Options: archiverOptions, ID: idB, Next: 501}
+	equal(t, "the reason for a full sync", r.Primary.ExplainFullSync(request), "")
+	r.sync(request)
+	r.expect(SendLog{Peer: 1, ID: idB, From: 500})
+	r.Primary.LogFound(1)
+	r.expect(Reply{Peer: 1, Text: "+CONTINUE " + idB + "\r\n"})
+	r.Primary.Ack(1, 600, -1)
+	equal(t, "done before the backlog", r.Primary.LogSent(1, 1999), false)
+	r.expect()
+	equal(t, "done in the backlog", r.Primary.LogSent(1, 2000), true)
+	r.expect(Retain{Peer: 1, From: 2000}, SendStream{Peer: 1})
+	equal(t, "statistics", r.View().Stats, Stats{PartialOK: 1})
+	equal(t, "invariants", r.Check(), nil)
+}
+
+func TestArchiverBeforeTheLogGetsAFullSync(t *testing.T) {
+	r := newArchivedLeader(t)
+	r.sync(Request{Peer: 1, Options: archiverOptions, ID: idB, Next: 501})
+	r.take()
+	r.Primary.LogMissing(1, "it begins later")
+	r.expect(TakeSnapshot{Format: r.Primary.find(1).format})
+	equal(t, "statistics", r.View().Stats, Stats{Full: 1, PartialFailed: 1})
+}
+
+func TestArchiverThatStopsReadingTheLogIsDropped(t *testing.T) {
+	r := newArchivedLeader(t)
+	r.sync(Request{Peer: 1, Options: archiverOptions, ID: idB, Next: 501})
+	r.Primary.LogFound(1)
+	r.tickAfter(2 * time.Minute)
+	equal(t, "archivers", r.View().Archivers, 0)
+}
+
+func TestFollowerRefusesAnArchiverThatIsAhead(t *testing.T) {
+	r := newArchivedLeader(t)
+	r.Group.Follow(Position{ID: idB, Offset: 2000})
+	r.Group.SetView(GroupView{LinkUp: true})
+	_, err := r.Sync(Request{Peer: 1, Options: archiverOptions, ID: idB, Next: 2002})
+	equal[error](t, "Sync", err, Error("NOMASTERLINK Can't SYNC until this member has caught up with the archiver"))
+}

@@ -29,12 +29,14 @@ type group struct {
 
 func (g *group) follows() bool { return g.role == memberHidden || g.role == memberFollower }
 
-func (g *group) refuseSync(req Request) error {
-	switch {
+func (c *core) refuseGroupSync(req Request) error {
+	switch g := &c.group; {
 	case g.role != noGroup && req.Failover:
 		return Error("ERR PSYNC FAILOVER is not allowed in a quorum group")
 	case g.role == memberHidden || g.role == memberFollower && !g.LinkUp:
 		return Error("NOMASTERLINK Can't SYNC while not connected with my master")
+	case g.role == memberFollower && c.isGroupArchiver(req) && req.Next-1 > c.at.End: // a full sync would make a gap
+		return Error("NOMASTERLINK Can't SYNC until this member has caught up with the archiver")
 	}
 	return nil
 }

@@ -137,7 +137,7 @@ func (n *Node) Sync(req Request) (accepted bool, err error) {
 	if n.failover.state != NoFailover || n.restraints.RefuseSync {
 		return false, Error("NOMASTERLINK Can't SYNC while failing over")
 	}
-	if err := n.core.group.refuseSync(req); err != nil {
+	if err := n.core.refuseGroupSync(req); err != nil {
 		return false, err
 	}
 	if n.IsReplica() && n.Replica.state != Connected && !req.Failover {

@@ -15,6 +15,8 @@ const (
 	Buffering                     // it collects the stream, and loads the snapshot of its other connection
 	Online                        // it has its snapshot, or needed none
 	SnapshotDone                  // it wanted only the snapshot
+	SeekingLog                    // the driver looks for its offset in the group's log
+	SendingLog                    // that log is being sent
 )
 
 var peerStateNames = [...]string{
@@ -26,6 +28,8 @@ var peerStateNames = [...]string{
 	Buffering:    "bg_transfer",
 	Online:       "online",
 	SnapshotDone: "rdb_transmitted",
+	SeekingLog:   "wait_bgsave",
+	SendingLog:   "send_bulk",
 }
 
 // String returns the name that INFO shows.
@@ -74,9 +78,9 @@ func (p *peer) enter(state PeerState, now time.Duration) {
 	p.changed, p.lastAlive = now, now
 }
 
-// awaitsSnapshot reports whether p gets nothing but keep-alives, because its snapshot is not ready.
+// awaitsSnapshot reports whether p gets nothing but keep-alives, because its snapshot or log is not ready.
 func (p *peer) awaitsSnapshot() bool {
-	return p.state == Identifying || p.state == Waiting || p.state == Saving
+	return p.state == Identifying || p.state == Waiting || p.state == Saving || p.state == SeekingLog
 }
 
 func (p *peer) getsSnapshot() bool { return p.state == SendingFile || p.state == SendingLive }

@@ -185,7 +185,7 @@ func (p *Primary) dropIfUnhealthy(r *peer) {
 	case r.state == SnapshotDone && c.since(r.changed) > pinGrace:
 		c.noticef("Replica main channel failed to establish PSYNC within the grace period (%d seconds). "+
 			"Freeing RDB client %d.", pinGrace/time.Second, r.id)
-	case silent && r.acknowledges():
+	case silent && (r.acknowledges() || r.state == SendingLog):
 		c.warnf("Disconnecting timedout replica (streaming sync): %s", r.name())
 	case silent && (r.getsSnapshot() || awaitsFirstAck):
 		c.warnf("Disconnecting timedout replica (full sync): %s", r.name())

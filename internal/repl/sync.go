@@ -22,6 +22,11 @@ func (p *Primary) sync(req Request) (accepted bool) {
 	c := p.core
 	r := &peer{id: req.Peer, options: req.Options, legacy: req.Legacy, durable: -1, underSoft: c.at.Now}
 	c.noticef("Replica %s asks for synchronization", r.name())
+	if p.mayContinueFromLog(req) {
+		p.add(r, SeekingLog)
+		c.do(SendLog{Peer: r.id, ID: req.ID, From: req.Next - 1})
+		return true
+	}
 	if !req.Legacy {
 		if p.canContinue(r, req.ID, req.Next-1) {
 			p.continueStream(r, req.Next-1)
@@ -128,7 +133,7 @@ func (p *Primary) obstacle(id string, offset int64) string {
 func (p *Primary) ExplainFullSync(req Request) string {
 	reason := ""
 	switch {
-	case req.Options.SnapshotChannel:
+	case req.Options.SnapshotChannel, p.mayContinueFromLog(req):
 	case req.Legacy || req.Options.isBackup():
 		reason = onlySnapshot
 	default:
@@ -168,16 +173,21 @@ func (p *Primary) retain(r *peer, offset int64) {
 	p.core.do(Retain{Peer: r.id, From: offset, Pin: r.pinned})
 }
 
-// continueStream grants a partial sync.
-func (p *Primary) continueStream(r *peer, offset int64) {
+func (p *Primary) grantPartialSync(r *peer) {
 	c := p.core
 	p.stats.PartialOK++
-	p.add(r, Online)
 	text := "+CONTINUE\r\n"
 	if r.options.PSync2 {
 		text = "+CONTINUE " + c.history.ID + "\r\n"
 	}
 	c.do(Reply{Peer: r.id, Text: text})
+}
+
+// continueStream grants a partial sync from the backlog.
+func (p *Primary) continueStream(r *peer, offset int64) {
+	c := p.core
+	p.add(r, Online)
+	p.grantPartialSync(r)
 	p.retain(r, offset)
 	p.startStream(r)
 	c.noticef("Partial resynchronization request from %s accepted. "+

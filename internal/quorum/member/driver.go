@@ -24,8 +24,9 @@ import (
 // driver makes the steps of the node, and carries out its actions.
 type driver struct {
 	*Options
-	log   *wal.Log
-	tasks tasks
+	log       *wal.Log
+	freeSpace atomic.Int64 // on the log's disk, in bytes; up to a second old
+	tasks     tasks
 
 	links    *transport.Transport
 	router   *pipe.Router

@@ -52,6 +52,7 @@ func newDriver(o *Options, files persist.Group, from origin) (*driver, error) {
 	if d.log == nil {
 		return nil, fmt.Errorf("Can't open the group's files: %w", damage)
 	}
+	d.measureFreeSpace()
 	d.node, err = quorum.New(d.nodeConfig(members, from), d.log, damage, proc.Uptime())
 	if err == nil {
 		d.tasks.sockets, err = o.Listen(linkPort(cfg, members))
@@ -92,6 +93,7 @@ func (d *driver) nodeConfig(members []quorum.Addr, from origin) quorum.Config {
 			}
 		},
 		SnapshotDue: func(growth, snapshotSize int64) bool { return snapshotDue(cfg, growth, snapshotSize) },
+		KeptLog:     d.keptLog,
 	}
 }
 
@@ -197,7 +199,7 @@ func (d *driver) start() {
 		d.tasks.running.Go(loop)
 	}
 	scrub := &scrubbing{d: d, files: wal.Scrubber{Log: d.log}}
-	for _, check := range []func(){scrub.checkSome, d.jobs.samples.send} {
+	for _, check := range []func(){scrub.checkSome, d.jobs.samples.send, d.measureFreeSpace} {
 		d.tasks.running.Go(func() { d.tasks.everySecond(check) })
 	}
 	for _, queue := range []*callQueue{d.tasks.lines, d.tasks.news} {

@@ -39,6 +39,9 @@ func (ds *downstream) perform(a repl.Action) bool {
 	case repl.Identify:
 		p := ds.peers[a.Peer]
 		ds.d.running.Go(func() { ds.identify(p, a) })
+	case repl.SendLog:
+		p := ds.peers[a.Peer]
+		ds.d.running.Go(func() { p.sendLog(a) })
 	case repl.TakeSnapshot:
 		ds.takeSnapshot(a.Format)
 	case repl.SendSnapshot:

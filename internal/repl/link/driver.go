@@ -31,7 +31,8 @@ type driver struct {
 	disk  spool.Disk
 	down  *downstream
 	up    *upstream
-	shift atomic.Int64 // replication offset minus feed offset
+	shift atomic.Int64          // replication offset minus feed offset
+	group atomic.Pointer[Group] // nil outside of a quorum group
 
 	ctx     context.Context // ends with Close
 	cancel  context.CancelFunc

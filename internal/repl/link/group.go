@@ -1,6 +1,8 @@
 package link
 
 import (
+	"io"
+
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/repl"
@@ -14,6 +16,9 @@ type Group interface {
 	Synced(offset uint64) int
 	// Hurry says that a client waits for that count to grow.
 	Hurry()
+	// OpenLog returns the committed stream of the history id from an offset on. Both it and the reader may wait for the
+	// disk. The reader fills its buffer if it can, and may have more after io.EOF.
+	OpenLog(id string, offset uint64) (io.Reader, error)
 }
 
 // Membership is how a quorum group sets the role of a server. It is safe for concurrent use.
@@ -21,7 +26,7 @@ type Membership struct{ d *driver }
 
 // Join puts g in charge of the server's role from the first Step on.
 func (s *Service) Join(g Group) Membership {
-	s.group.Store(&g)
+	s.d.group.Store(&g)
 	return Membership{s.d}
 }
 

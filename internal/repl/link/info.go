@@ -54,7 +54,7 @@ func (s *Service) Info(w *exec.Worker) Info {
 	if len(i.Peers)+i.Archivers > 0 {
 		i.ReplicaMemory = i.Memory - i.BacklogMemory
 	}
-	if g := s.group.Load(); g != nil {
+	if g := s.d.group.Load(); g != nil {
 		i.Peers = append((*g).Followers(), i.Peers...)
 	}
 	// A replica must not pass for a primary while it loads its files.

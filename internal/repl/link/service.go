@@ -49,8 +49,7 @@ type Options struct {
 type Service struct {
 	d         *driver
 	restored  atomic.Bool
-	group     atomic.Pointer[Group] // nil outside of a quorum group
-	drainEnds atomic.Int64          // monotonic nanoseconds; 0 outside of Drain
+	drainEnds atomic.Int64 // monotonic nanoseconds; 0 outside of Drain
 }
 
 // New returns the replication of a server that serves no clients yet.
@@ -266,7 +265,7 @@ func (s *Service) Acknowledge() {
 // Acked is repl.Primary.Acked for an offset of the feed.
 func (s *Service) Acked(wrote uint64) (applied, durable int) {
 	s.d.quietStep(func(n *repl.Node) { applied, durable = n.Primary.Acked(s.d.offset(wrote)) })
-	if g := s.group.Load(); g != nil {
+	if g := s.d.group.Load(); g != nil {
 		followers := (*g).Synced(uint64(s.d.offset(wrote)))
 		applied, durable = applied+followers, durable+followers
 	}
@@ -285,7 +284,7 @@ func (s *Service) Listeners(version int) (count int) {
 // RequestAcks is repl.Node.RequestAcks for an offset of the feed. The caller runs in a tick.
 func (s *Service) RequestAcks(wrote uint64) {
 	s.d.quietStep(func(n *repl.Node) { n.RequestAcks(s.d.offset(wrote)) })
-	if g := s.group.Load(); g != nil {
+	if g := s.d.group.Load(); g != nil {
 		(*g).Hurry()
 	}
 }

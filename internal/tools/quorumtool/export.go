@@ -88,6 +88,8 @@ func (noFollowers) Followers() []repl.PeerView { return nil }
 func (noFollowers) Synced(uint64) int          { return 0 }
 func (noFollowers) Hurry()                     {}
 
+func (noFollowers) OpenLog(string, uint64) (io.Reader, error) { return nil, errors.ErrUnsupported }
+
 func newRebuild(s server.Scratch) rebuild {
 	// An ordinary RDB file has no loaded scripts.
 	noScripts := persist.Scripts{Loaded: func() []string { return nil }, Replace: func([]string) {}}

@@ -119,6 +119,7 @@ func (p *process) config() quorum.Config {
 			}
 		},
 		SnapshotDue: func(growth, _ int64) bool { return growth >= g.set.snapshotEvery },
+		KeptLog:     func() int64 { return g.set.keptLog },
 	}
 	for _, listed := range g.listed() {
 		cfg.Members = append(cfg.Members, listed.addr)

@@ -36,6 +36,7 @@ type settings struct {
 	segmentSize   int64
 	cacheSize     int
 	snapshotEvery int64
+	keptLog       int64
 	scrubBudget   int64
 	syncTime      time.Duration // the longest that a healthy disk takes
 	jobTime       time.Duration // the longest that most jobs of the keyspace take; 0 means 10 ms
