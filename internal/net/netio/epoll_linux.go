@@ -226,7 +226,7 @@ func (e *epollLoop) otherEvent(ev unix.EpollEvent) {
 	switch ev.Fd {
 	case wakeKey:
 	case lingerKey:
-		e.lingering.input(ev.Pad, e.l.srv.opts.Clock.Mono())
+		e.lingering.input(e, ev.Pad)
 	default:
 		e.accept(ev.Fd)
 	}
@@ -274,12 +274,12 @@ func eventsOf(c *Conn) uint32 {
 
 // hangUp implements driver.
 func (e *epollLoop) hangUp(c *Conn) {
-	if c.tls != nil {
-		e.sendCloseNotify(c)
-	}
-	if graceful := c.is(isFlushing) && (c.failed == nil || c.failed == io.EOF); graceful {
+	notified := c.tls != nil && e.sendCloseNotify(c)
+	graceful := c.is(isFlushing) && (c.failed == nil || c.failed == io.EOF)
+	awaitsReset := notified && c.peer.origin != nil && c.peer.origin.Resets && (graceful || c.failed == io.EOF)
+	if graceful || awaitsReset {
 		c.setLowWater(0)
-		e.lingering.add(e, c.fd)
+		e.lingering.add(e, c.fd, awaitsReset)
 		return
 	}
 	// Without SO_LINGER this does not block, so Go's scheduler need not know. An error changes nothing now.

@@ -15,8 +15,8 @@ import (
 	"sigrun/internal/sys/sockets"
 )
 
-// Forwardable returns a replacement for nc that a Forwarder can take, also from beneath TLS. It has a CloseWrite
-// method. If nc is no *net.TCPConn, or the system has no epoll, the result is nc.
+// Forwardable returns a replacement for nc that a Forwarder can take, also from beneath TLS. It has the methods
+// CloseWrite and SetLinger. If nc is no *net.TCPConn, or the system has no epoll, the result is nc.
 func Forwardable(nc net.Conn) net.Conn {
 	if _, ok := nc.(*net.TCPConn); !ok {
 		return nc
@@ -131,11 +131,24 @@ func (s *forwardable) sendOrKeep(b []byte) {
 
 // CloseWrite ends the sending side.
 func (s *forwardable) CloseWrite() error {
+	return s.control(func(fd int) error { return unix.Shutdown(fd, unix.SHUT_WR) })
+}
+
+// SetLinger is as for a net.TCPConn.
+func (s *forwardable) SetLinger(seconds int) error {
+	var linger unix.Linger
+	if seconds >= 0 {
+		linger = unix.Linger{Onoff: 1, Linger: int32(seconds)}
+	}
+	return s.control(func(fd int) error { return unix.SetsockoptLinger(fd, unix.SOL_SOCKET, unix.SO_LINGER, &linger) })
+}
+
+func (s *forwardable) control(f func(fd int) error) error {
 	raw, err := s.Conn.(rawSocket).SyscallConn()
 	if err != nil {
 		return err
 	}
-	closed := raw.Control(func(fd uintptr) { err = unix.Shutdown(int(fd), unix.SHUT_WR) })
+	closed := raw.Control(func(fd uintptr) { err = f(int(fd)) })
 	return errors.Join(closed, err)
 }
 

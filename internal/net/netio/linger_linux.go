@@ -18,27 +18,32 @@ const lingerSpare = 16
 // lingering is the sockets of a loop whose connections have closed gracefully. They discard input
 // until the peer has its output; see "Closing" in the package comment.
 type lingering struct {
-	sockets map[int32]lingerTimes // by descriptor
+	sockets map[int32]lingerState // by descriptor
 	trash   []byte                // what input is read into
 }
 
-// lingerTimes are by the clock's Mono.
-type lingerTimes struct{ began, heard int64 }
+type lingerState struct {
+	began, heard int64 // by the clock's Mono
+	awaitsReset  bool  // the end of the input does not close the socket; see Origin.Resets
+}
 
-// add takes over a socket of e's epoll set, and closes its sending side.
-func (g *lingering) add(e *epollLoop, fd int32) {
+// add takes over a socket of e's epoll set. Unless it awaits a reset, it closes its sending side.
+func (g *lingering) add(e *epollLoop, fd int32, awaitsReset bool) {
 	l := e.l
-	_ = unix.Shutdown(int(fd), unix.SHUT_WR) // the read reports a broken connection
+	if !awaitsReset {
+		_ = unix.Shutdown(int(fd), unix.SHUT_WR) // the read reports a broken connection
+	}
 	hasRoom := len(g.sockets) < len(l.free)+lingerSpare
-	if g.discard(fd) != nil || !hasRoom || e.set.ctl(unix.EPOLL_CTL_MOD, int(fd), unix.EPOLLIN, lingerKey, fd) != nil {
+	ended := g.discard(fd) != nil && !awaitsReset
+	if ended || !hasRoom || e.set.ctl(unix.EPOLL_CTL_MOD, int(fd), unix.EPOLLIN, lingerKey, fd) != nil {
 		g.close(fd)
 		return
 	}
 	if g.sockets == nil {
-		g.sockets = map[int32]lingerTimes{}
+		g.sockets = map[int32]lingerState{}
 	}
 	now := l.srv.opts.Clock.Mono()
-	g.sockets[fd] = lingerTimes{now, now}
+	g.sockets[fd] = lingerState{now, now, awaitsReset}
 }
 
 // discard drops up to readMost bytes of a socket's input. It returns an error once that has ended.
@@ -55,21 +60,25 @@ func (g *lingering) discard(fd int32) error {
 }
 
 // input handles an event of a socket, which may have been closed since.
-func (g *lingering) input(fd int32, now int64) {
-	switch times, open := g.sockets[fd]; {
+func (g *lingering) input(e *epollLoop, fd int32) {
+	switch state, open := g.sockets[fd]; {
 	case !open:
-	case g.discard(fd) != nil:
-		g.close(fd)
+	case g.discard(fd) == nil:
+		state.heard = e.l.srv.opts.Clock.Mono()
+		g.sockets[fd] = state
+	case state.awaitsReset && e.set.ctl(unix.EPOLL_CTL_MOD, int(fd), unix.EPOLLHUP, lingerKey, fd) == nil:
+		state.awaitsReset = false // the next event is the reset
+		g.sockets[fd] = state
 	default:
-		g.sockets[fd] = lingerTimes{times.began, now}
+		g.close(fd)
 	}
 }
 
 // expire closes the sockets whose peer has its output and is silent, or has taken too long.
 func (g *lingering) expire(now int64) {
-	for fd, times := range g.sockets {
-		finished := now-times.heard >= int64(lingerTime) && sockets.Delivered(int(fd))
-		if finished || now-times.began >= int64(closeTimeout) {
+	for fd, state := range g.sockets {
+		finished := now-state.heard >= int64(lingerTime) && sockets.Delivered(int(fd))
+		if finished || now-state.began >= int64(closeTimeout) {
 			g.close(fd)
 		}
 	}

@@ -20,6 +20,9 @@ type Origin struct {
 	Via uint64
 	// Trusted says that the peer is no client, but a server that has proved who it is.
 	Trusted bool
+	// Resets says that the relay answers the close_notify of TLS with a reset. The epoll driver then waits for that
+	// in place of sending a FIN, which would leave the relay's port in TIME_WAIT if its client has closed first.
+	Resets bool
 }
 
 // peer is the other end of a connection.

@@ -375,11 +375,11 @@ func (e *epollLoop) dropRecords(c *Conn) {
 }
 
 // sendCloseNotify tells the peer that nothing more comes, if the socket takes that at
-// once.
-func (e *epollLoop) sendCloseNotify(c *Conn) {
-	if len(c.tls.out) == 0 {
-		_ = c.tls.tc.CloseWrite() // fails after an error, for which the peer has had an alert
-	}
-	_, _, _ = writeRaw(int(c.fd), c.tls.out)
-	e.dropRecords(c)
+// once. It reports whether the socket has.
+func (e *epollLoop) sendCloseNotify(c *Conn) (sent bool) {
+	defer e.dropRecords(c)
+	// CloseWrite fails after an error, for which the peer has had an alert.
+	queued := len(c.tls.out) == 0 && c.tls.tc.CloseWrite() == nil
+	written, _, _ := writeRaw(int(c.fd), c.tls.out)
+	return queued && written == len(c.tls.out)
 }

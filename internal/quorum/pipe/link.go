@@ -30,6 +30,7 @@ func (r *Router) OpenLink(ctx context.Context, to quorum.Addr, group string) (ne
 		closeSocket(leader)
 		return nil, err
 	}
+	setResetOnClose(leader, false)
 	return link{leader}, nil
 }
 

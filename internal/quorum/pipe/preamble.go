@@ -39,6 +39,8 @@ type preamble struct {
 	Certificate []byte `json:",omitempty"` // in DER, and only if it was verified
 	// Link says that there is no client; see OpenLink. Group is then only the beginning of the name.
 	Link bool `json:",omitempty"`
+	// Resets is netio.Origin.Resets. Older releases neither send nor read it.
+	Resets bool `json:",omitempty"`
 }
 
 // isFor reports whether the pipe is meant for the member that has a route.
@@ -50,7 +52,9 @@ func (p *preamble) isFor(route Route) bool {
 }
 
 func newPreamble(route Route, client net.Conn) *preamble {
-	p := &preamble{Group: route.Group, Via: route.Self, Leader: route.Leader.ID, Local: client.LocalAddr().String()}
+	p := &preamble{
+		Group: route.Group, Via: route.Self, Leader: route.Leader.ID, Local: client.LocalAddr().String(), Resets: true,
+	}
 	if remote, ok := client.RemoteAddr().(*net.TCPAddr); ok {
 		p.Remote = netip.AddrPortFrom(remote.AddrPort().Addr().Unmap(), remote.AddrPort().Port())
 	}
@@ -138,6 +142,7 @@ func (r *Router) answer(follower io.ReadWriter) (*netio.Origin, error) {
 	}
 	return &netio.Origin{
 		Remote: p.Remote, Local: p.Local, Certificate: p.Certificate, Via: uint64(p.Via), Trusted: p.Link,
+		Resets: p.Resets,
 	}, nil
 }
 

@@ -41,6 +41,7 @@ type relay struct {
 // A pipe stays on the forwarder's loops until it has to wait for a socket, or to end. It waits for that on a new
 // goroutine, because handshakes have made the caller's stack large.
 func (r *Router) startRelay(client net.Conn, leader *tls.Conn, t *tenure) {
+	setResetOnClose(leader, false) // the requests of a client that leaves must still arrive
 	r.tasks.Go(func() {
 		r.forwarder.Forward(t.ctx, client, leader, func() bool { return !t.over.Load() })
 		r.startGoroutines(&relay{client: client, leader: leader, tenure: t})
@@ -142,6 +143,9 @@ func (p *relay) copyReplies() bool {
 			replies, err = in.readWithin(max(silenceTime, time.Duration(p.tenure.patience.Load())))
 		} else {
 			replies, err = in.read()
+		}
+		if err == io.EOF { // the leader has sent everything, and reads no more; see netio.Origin.Resets
+			setResetOnClose(p.leader, true)
 		}
 		if !write(p.client, replies) {
 			return false

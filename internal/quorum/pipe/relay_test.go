@@ -90,6 +90,17 @@ func TestHalfClose(t *testing.T) {
 	})
 }
 
+func TestHalfClosedClientThatReadsLateGetsAllReplies(t *testing.T) {
+	const lines = 5000
+	line := strings.Repeat("x", 1000) + "\n"
+	bothListeners(t, func(t *testing.T, dial func(*member) *conn) {
+		c := dial(follower(t))
+		c.send(strings.Repeat(line, lines))
+		closeWrite(c.Conn)
+		c.expectRest(strings.Repeat("1 "+line, lines))
+	})
+}
+
 func TestLeaderChangeDeliversRepliesToPipeliningClient(t *testing.T) {
 	replies := strings.Repeat("reply\n", 100_000)
 	bothListeners(t, func(t *testing.T, dial func(*member) *conn) {

@@ -112,6 +112,17 @@ func closeSocket(conn net.Conn) {
 	_ = beneath(conn).Close() // an error changes nothing now
 }
 
+// setResetOnClose decides whether closing conn resets it, which frees its port at once, but discards unsent bytes.
+func setResetOnClose(conn net.Conn, reset bool) {
+	seconds := -1
+	if reset {
+		seconds = 0
+	}
+	if tcp, ok := beneath(conn).(interface{ SetLinger(seconds int) error }); ok {
+		_ = tcp.SetLinger(seconds) // it fails only if the connection has ended
+	}
+}
+
 // closeWrite ends the sending side of conn. It ignores errors, because the next read reports a broken connection.
 func closeWrite(conn net.Conn) {
 	if secure, ok := conn.(*tls.Conn); ok {

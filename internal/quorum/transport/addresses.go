@@ -19,7 +19,7 @@ import (
 // The other end checks whether it is meant. A probe uses only the name, because it is to find out where that leads.
 func (t *Transport) connect(ctx context.Context, to quorum.Addr, k kind) (net.Conn, error) {
 	dialer := t.opts.Dialer
-	dialer.TLS, dialer.ResetOnClose, dialer.ConnectTimeout = nil, k != kindPipe, t.opts.Timeout
+	dialer.TLS, dialer.ResetOnClose, dialer.ConnectTimeout = nil, true, t.opts.Timeout
 	linked, earlier := t.knownAddresses(to)
 	if k != kindProbe && linked != "" {
 		return dialer.Dial(ctx, linked)

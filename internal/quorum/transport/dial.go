@@ -36,7 +36,8 @@ func (t *Transport) Probe(ctx context.Context, to quorum.Addr) (*quorum.Hello, e
 }
 
 // DialPipe returns a connection whose other end goes to Handler.Pipe. It takes a few timeouts at most. The caller owns
-// the result. If the other end rejects this one's key, only the first read tells.
+// the result. If the other end rejects this one's key, only the first read tells. Closing the socket resets it, so
+// that failed attempts hold no ports, until the caller changes that with SetLinger.
 func (t *Transport) DialPipe(ctx context.Context, to quorum.Addr) (*tls.Conn, error) {
 	return t.dial(ctx, to, kindPipe)
 }
