@@ -1,6 +1,7 @@
 package quorum
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -29,6 +30,9 @@ type election struct {
 	retry    time.Duration
 	wasUnfit bool    // the last leader was this member, which has stepped down of its own accord
 	report   *Report // the last one of the present leader, or nil
+	// yieldUntil ends the head start that an unfit member gives the others. It is 0 until a leader is lost. An election
+	// that fails does not renew the head start, because the others have had their chance, and may be unfit too.
+	yieldUntil time.Duration
 	// firstCommit is the commit index that the present leader has reported first while it served, or 0.
 	firstCommit uint64
 	// campaigns says when each member has asked for this one's vote, if that was its last message.
@@ -54,6 +58,7 @@ func (e *election) restart() { e.deadline, e.expired = e.n.now+e.n.cfg.Timeout, 
 func (e *election) expire() {
 	n := e.n
 	e.expired, e.lostAt, e.retry = true, n.now, firstRetry
+	e.yieldUntil = cmp.Or(e.yieldUntil, n.now+unfitDelay*n.cfg.Timeout)
 	e.deadline = n.now
 	if !e.alone() {
 		e.deadline += time.Duration(e.rank())*rankDelay + e.upTo(rankDelay/2)
@@ -62,7 +67,10 @@ func (e *election) expire() {
 }
 
 // letOthersGoFirst delays this member's campaigns until there has been another election.
-func (e *election) letOthersGoFirst() { e.wasUnfit = true }
+func (e *election) letOthersGoFirst() { e.wasUnfit, e.yieldUntil = true, 0 }
+
+// succeeded notes that the group has a leader: another member, or this one with a committed entry.
+func (e *election) succeeded() { e.yieldUntil = 0 }
 
 // rank counts the voters that stand for election before this one.
 func (e *election) rank() (rank int) {
@@ -97,7 +105,7 @@ func (e *election) advance() {
 		return
 	}
 	unfit := e.wasUnfit || !n.data.canServe()
-	leavesItToOthers := unfit && n.now < e.lostAt+unfitDelay*n.cfg.Timeout && !e.alone()
+	leavesItToOthers := unfit && n.now < e.yieldUntil && !e.alone()
 	if leavesItToOthers {
 		return
 	}
@@ -161,6 +169,7 @@ func (e *election) leaderChanged() {
 	case n.id:
 		n.noticef("This member is the leader of term %d.", n.raft.hard.Term)
 	default:
+		e.succeeded()
 		n.noticef("%s is the leader of term %d.", addr, n.raft.hard.Term)
 	}
 }

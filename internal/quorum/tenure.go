@@ -82,6 +82,7 @@ func (t *tenure) applied(afterHandover bool) {
 		return
 	}
 	t.established, t.lastIndex = true, t.n.committed.index
+	t.n.election.succeeded()
 	t.effects.begin(t.n.committed.end)
 	if afterHandover {
 		t.waitUntil = t.n.now
