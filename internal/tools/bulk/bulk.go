@@ -15,6 +15,7 @@ import (
 
 	"sigrun/internal/net/client"
 	"sigrun/internal/tools/gateway"
+	"sigrun/internal/tools/topology"
 )
 
 // Job is one operation on the selected keys. Call only one of its operations, once.
@@ -30,6 +31,7 @@ type Job struct {
 	Progress func()
 
 	Report Report
+	Layout *topology.Layout // the servers that the operation has found; nil for Check
 }
 
 // Report says how far a job has come.

@@ -9,7 +9,6 @@ import (
 	"strconv"
 
 	"sigrun/internal/base/clock"
-	"sigrun/internal/base/hashslot"
 )
 
 // Check reads a whole export, and counts the keys that Import would send. It does not contact the server.
@@ -26,15 +25,15 @@ func (j *Job) Check(ctx context.Context, file io.Reader) error {
 //
 // It notices a damaged line only when it gets there, so the caller must run Check first, as a job of its own.
 func (j *Job) Import(ctx context.Context, file io.Reader, replace bool) error {
-	err := j.withShards(ctx, func(shards []*shard, owners []string) error {
+	err := j.withShards(ctx, func(shards []*shard) error {
 		return j.readBatches(ctx, file, func(batch []*record) error {
-			byOwner := map[string][][]string{}
+			byOwner := make([][][]string, len(shards))
 			for _, r := range batch {
-				owner := owners[hashslot.Slot([]byte(r.name()))]
+				owner := j.Layout.OwnerOf(r.name())
 				byOwner[owner] = append(byOwner[owner], r.restoreCommand(replace))
 			}
-			for _, s := range shards {
-				if err := j.write(ctx, s, byOwner[s.addr]); err != nil {
+			for i, s := range shards {
+				if err := j.write(ctx, s, byOwner[i]); err != nil {
 					return err
 				}
 			}

@@ -62,14 +62,14 @@ func (s *shard) wrap(err error) error {
 	return fmt.Errorf("%s: %w", s.addr, err)
 }
 
-// withShards calls work once it has reached every primary. owners has the primary's address for each hash slot.
-func (j *Job) withShards(ctx context.Context, work func(shards []*shard, owners []string) error) error {
-	owners, err := topology.SlotOwners(ctx, j.Gateway, j.Node)
-	if err != nil {
+// withShards calls work once it has reached every primary. The shards are in the order of j.Layout.Owners.
+func (j *Job) withShards(ctx context.Context, work func(shards []*shard) error) (err error) {
+	if j.Layout, err = topology.ReadLayout(ctx, j.Gateway, j.Node); err != nil {
 		return err
 	}
 	var shards []*shard
-	for _, addr := range slices.Compact(slices.Sorted(slices.Values(owners))) {
+	for _, owner := range j.Layout.Owners {
+		addr := owner.Addr
 		conn, err := j.Gateway.Dial(ctx, gateway.Target{Node: addr, DB: j.DB})
 		if err != nil {
 			return err
@@ -78,7 +78,7 @@ func (j *Job) withShards(ctx context.Context, work func(shards []*shard, owners 
 		shards = append(shards, &shard{addr: addr, conn: conn, maxReply: cmp.Or(j.MaxValue, math.MaxInt), cursor: "0"})
 	}
 	j.Report.Shards = len(shards)
-	return work(shards, owners)
+	return work(shards)
 }
 
 // scan calls visit with each batch of selected keys. The shards take turns, so that no connection idles for long.
@@ -86,7 +86,7 @@ func (j *Job) scan(ctx context.Context, visit func(*shard, []key) error) error {
 	if err := j.Validate(); err != nil {
 		return err
 	}
-	return j.withShards(ctx, func(shards []*shard, owners []string) error {
+	return j.withShards(ctx, func(shards []*shard) error {
 		for len(shards) > 0 {
 			for _, s := range shards {
 				if err := j.scanBatch(ctx, s, visit); err != nil {
@@ -95,11 +95,7 @@ func (j *Job) scan(ctx context.Context, visit func(*shard, []key) error) error {
 			}
 			shards = slices.DeleteFunc(shards, func(s *shard) bool { return s.cursor == "0" })
 		}
-		ownersNow, err := topology.SlotOwners(ctx, j.Gateway, j.Node)
-		if err == nil && !slices.Equal(owners, ownersNow) {
-			return errors.New("slots moved to another node during the scan, so keys may have been missed; try again")
-		}
-		return err
+		return j.Layout.Recheck(ctx)
 	})
 }
 

@@ -21,14 +21,16 @@ import (
 	"sigrun/internal/tools/cli/modes"
 	"sigrun/internal/tools/cli/session"
 	"sigrun/internal/tools/gateway"
+	"sigrun/internal/tools/topology"
 )
 
 // bulkRun is one use of --delete, --expire, --export or --import.
 type bulkRun struct {
 	program *program
-	job     bulk.Job  // each pass runs a copy
-	out     io.Writer // for counts and results
-	total   int64     // the keys that the first pass has counted
+	job     bulk.Job         // each pass runs a copy
+	out     io.Writer        // for counts and results
+	total   int64            // the keys that the first pass has counted
+	layout  *topology.Layout // of the last pass; nil if that has only read a file
 }
 
 // bulkPass is a pass over the keys.
@@ -71,7 +73,11 @@ func (p *program) dispatchBulk() error {
 	actions := map[string]func(value string) error{
 		"--delete": b.delete, "--expire": b.expire, "--export": b.export, "--import": b.importFile,
 	}
-	return actions[action](p.given[action])
+	err = actions[action](p.given[action])
+	if err == nil && b.layout != nil {
+		fmt.Fprintln(b.out, b.layout.Summary(selection.DB))
+	}
+	return err
 }
 
 func (b *bulkRun) delete(string) error {
@@ -204,6 +210,7 @@ func (b *bulkRun) pass(verb string, run bulkPass) (bulk.Report, error) {
 		clock.Sleep(b.program.interval)
 	}
 	err := run(&job, ctx)
+	b.layout = job.Layout
 	return job.Report, explainInterrupt(err)
 }
 

@@ -173,6 +173,15 @@ func (g *Gateway) find(ctx context.Context, node string) (*pool, error) {
 	return p, nil
 }
 
+// Endpoint is SeedEndpoint for any node that the Gateway may dial.
+func (g *Gateway) Endpoint(ctx context.Context, node string) (client.Endpoint, error) {
+	p, err := g.find(ctx, node)
+	if err != nil {
+		return client.Endpoint{}, err
+	}
+	return p.endpoint, nil
+}
+
 // Dial returns a connection outside the pool, which the caller must close.
 func (g *Gateway) Dial(ctx context.Context, t Target) (*Conn, error) {
 	p, err := g.find(ctx, t.Node)

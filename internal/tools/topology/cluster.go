@@ -7,9 +7,12 @@ import (
 	"slices"
 	"strconv"
 
+	"sigrun/internal/base/hashslot"
 	"sigrun/internal/cluster/nodesconf"
 	"sigrun/internal/cluster/wire"
 	"sigrun/internal/net/client"
+	"sigrun/internal/quorum"
+	"sigrun/internal/quorum/sharding"
 	"sigrun/internal/tools/gateway"
 )
 
@@ -37,6 +40,27 @@ func dialable(table *nodesconf.File) []nodesconf.Node {
 	})
 }
 
+// SlotsOfShard returns the slots of the node that a table is from, or those of its primary.
+func SlotsOfShard(table *nodesconf.File) *hashslot.SlotSet {
+	myself := table.Myself()
+	for _, n := range table.Nodes {
+		if n.ID == myself.Primary {
+			return n.Slots
+		}
+	}
+	return myself.Slots
+}
+
+// propose tells the gateway about a line in the table of the node at from, and returns the line's address.
+func (s *survey) propose(from string, line nodesconf.Node) string {
+	addr := line.Address.IP + ":" + strconv.Itoa(line.Address.Port) // as in redirections, without brackets
+	if line.Flags.Any(wire.Myself) && from == s.gateway.Seed() && !s.isReachableMember(line, addr) {
+		s.gateway.Alias(addr)
+	}
+	s.gateway.ProposeNamed(addr, line.Address.Hostname)
+	return addr
+}
+
 func (s *survey) tableOf(n *Node) (*nodesconf.File, error) {
 	return ClusterNodes(s.ctx, n.Addr, func(_ context.Context, command ...string) (client.Reply, error) {
 		return s.do(n, command...)
@@ -52,12 +76,7 @@ func (s *survey) clusterNodes(start *Node) (map[string]*Node, error) {
 	lines := dialable(table)
 	byID := map[string]*Node{}
 	for _, l := range lines {
-		addr := l.Address.IP + ":" + strconv.Itoa(l.Address.Port) // as in redirections, without brackets
-		if l.Flags.Any(wire.Myself) && start.Addr == s.gateway.Seed() {
-			s.gateway.Alias(addr)
-		}
-		s.gateway.ProposeNamed(addr, l.Address.Hostname)
-		byID[l.ID] = s.node(addr)
+		byID[l.ID] = s.node(s.propose(start.Addr, l))
 	}
 	for _, l := range lines {
 		n := byID[l.ID]
@@ -76,6 +95,16 @@ func (s *survey) clusterNodes(start *Node) (map[string]*Node, error) {
 		}
 	}
 	return byID, nil
+}
+
+// isReachableMember reports whether a node is a member of a quorum group, and answers at its own address. The seed must
+// not stand in for such a node: it may be a follower that has relayed the question, and that may redirect or fail.
+func (s *survey) isReachableMember(line nodesconf.Node, addr string) bool {
+	if line.ID != sharding.NodeID(quorum.Addr{Host: line.Address.IP, Port: line.Address.Port}) {
+		return false
+	}
+	_, err := s.do(s.member(addr), "HELLO", "2")
+	return err == nil
 }
 
 func (s *survey) cluster(start *Node) error {
