@@ -21,7 +21,7 @@ import (
 )
 
 const migrateUsage = `Usage: %[1]s [OPTION]... SOURCE TARGET          move a running server's data
-       %[1]s verify [OPTION]... SOURCE TARGET   only compare two servers
+       %[1]s verify [OPTION]... SOURCE TARGET   only compare two servers or clusters
 
 SOURCE and TARGET are redis://[user:password@]host[:port], or rediss://... for TLS.
 Passwords can also come from SIGRUN_SOURCE_PASSWORD and SIGRUN_TARGET_PASSWORD; append _FILE to name a file.

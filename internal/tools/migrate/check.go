@@ -155,11 +155,6 @@ func (c *checker) roles() {
 	if sameServer(src, dst) {
 		c.refuse("The source and the target are the same server.")
 	}
-	if inShardedGroup(src) || inShardedGroup(dst) && c.Method != byFailover {
-		c.refuse("A cluster of groups cannot be migrated into or out of. Copy its data with sigrun backup and " +
-			"sigrun restore --target.")
-		return
-	}
 	if c.Method == byFailover { // any node may be checked against any Sigrun
 		return
 	}
@@ -172,12 +167,9 @@ func (c *checker) roles() {
 	c.standalone("target", c.dst, "The target must be a standalone server.")
 }
 
-// standalone refuses a server whose role something else controls: a cluster, Sentinel, a failover, or an earlier
-// cutover that has left it fenced. advice is for the first two.
+// standalone refuses a server whose role something else controls: Sentinel, a failover, or an earlier
+// cutover that has left it fenced. advice is for Sentinel.
 func (c *checker) standalone(name string, s *survey, advice string) {
-	if inCluster(s.info) {
-		c.refuse("The %s is part of a cluster. %s", name, advice)
-	}
 	if s.hasSentinels() {
 		c.refuse("Sentinel watches the %s and would undo the change of roles. %s", name, advice)
 	}

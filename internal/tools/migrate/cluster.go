@@ -1,72 +1,76 @@
 package migrate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 
-	"sigrun/internal/base/hashslot"
+	"sigrun/internal/base/clock"
 	"sigrun/internal/net/client"
-	"sigrun/internal/tools/migrate/remote"
-	"sigrun/internal/tools/migrate/verify"
+	"sigrun/internal/tools/gateway"
 	"sigrun/internal/tools/topology"
 )
 
-// This file lets the checks and the comparison work on cluster nodes. The tool does not move those: the cluster's own
-// failover does.
+// The tool checks and compares clusters, but does not move them: the cluster's own failover does.
 
 func inCluster(info client.Info) bool { return info["cluster_enabled"] == "1" }
 
-// slotsOf returns the slots whose keys a server has: those of its cluster shard, or all if it is standalone.
-func slotsOf(ctx context.Context, c *remote.Conn, info client.Info) (*hashslot.SlotSet, error) {
-	if !inCluster(info) {
-		all := new(hashslot.SlotSet)
-		all.AddRange(0, hashslot.Slots-1)
-		return all, nil
-	}
-	if info.Int("shard_open_move") != 0 {
-		return nil, fmt.Errorf("the cluster of %s is moving slots; let the resharding finish first", c.Addr)
-	}
-	table, err := topology.ClusterNodes(ctx, c.Addr, c.Do)
-	if err != nil {
-		return nil, err
-	}
+const howToCopyCluster = "Copy the data with sigrun backup and sigrun restore --target."
 
-	myself := table.Myself()
-	if len(myself.Open) > 0 {
-		return nil, fmt.Errorf("%s is moving slot %d; let the resharding finish first", c.Addr, myself.Open[0].Slot)
+// refuseClusters returns an error if a run would move data into or out of a cluster.
+func refuseClusters(o Options, src, dst client.Info) error {
+	var problem string
+	switch {
+	case o.CheckOnly && inCluster(src) && !inShardedGroup(src):
+		return nil
+	case inShardedGroup(src) || inShardedGroup(dst):
+		problem = "A cluster of groups cannot be migrated into or out of. " + howToCopyCluster
+	case inCluster(src):
+		problem = "The source is part of a cluster. Only --check and verify are supported. " + howToReplace
+	case inCluster(dst):
+		problem = "The target is part of a cluster. The target must be a standalone server. " + howToCopyCluster
+	default:
+		return nil
 	}
-	for _, n := range table.Nodes {
-		if n.ID == myself.Primary {
-			return n.Slots, nil
-		}
-	}
-	return myself.Slots, nil
+	return errors.New(problem + " Nothing was changed.")
 }
 
-// limitToSharedSlots makes the comparison look only at the slots that both servers have, if one is a cluster node.
-// It returns a gap if the source has further slots.
-func limitToSharedSlots(ctx context.Context, j *job, src, dst client.Info) (verify.Gaps, error) {
-	if !inCluster(src) && !inCluster(dst) {
-		return nil, nil
-	}
-	ofSource, err := slotsOf(ctx, j.Source, src)
+// checkCluster checks each primary of the source's cluster against the target.
+func checkCluster(ctx context.Context, j *job) error {
+	dst, err := takeSurvey(ctx, j.Target)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	ofTarget, err := slotsOf(ctx, j.Target, dst)
+	g := gateway.New(j.Source.Endpoint, clock.Real)
+	defer g.Close()
+	layout, err := topology.ReadLayout(ctx, g, "")
 	if err != nil {
-		return nil, err
+		return fmt.Errorf("source: %w", err)
 	}
+	var problems error
+	for _, owner := range layout.Owners {
+		err := checkPrimary(ctx, j.options, owner, dst)
+		if err != nil && !errors.Is(err, errProblems) {
+			return err
+		}
+		problems = cmp.Or(problems, err)
+	}
+	if err := cmp.Or(problems, layout.Recheck(ctx)); err != nil {
+		return err
+	}
+	j.say(Done, "The checks passed for %s. Nothing was changed. %s", layout, howToReplace)
+	return nil
+}
 
-	j.Slots = ofSource.Intersect(ofTarget)
-	left := ofSource.Without(ofTarget).Len()
-	switch {
-	case j.Slots.Empty():
-		return nil, errors.New("the servers have no slot in common; compare two nodes of the same shard")
-	case left > 0:
-		text := fmt.Sprintf("The target does not have %d of the source's slots, so their keys were not compared.", left)
-		return verify.Gaps{"slots": text}, nil
+func checkPrimary(ctx context.Context, o Options, owner topology.Owner, dst *survey) error {
+	o.Source.Endpoint = owner.Endpoint
+	j := newJob(o)
+	defer j.close()
+	j.Slots = &owner.Slots
+	src, err := takeSurvey(ctx, j.Source)
+	if err == nil {
+		_, err = checkAndReport(ctx, j, src, dst)
 	}
-	return nil, nil
+	return err
 }

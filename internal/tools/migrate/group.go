@@ -18,8 +18,7 @@ func inShardedGroup(info client.Info) bool { return info["shard_id"] != "" }
 // groups checks a move into or out of a quorum group. The user has to ask for a copy by SCAN into one, because there
 // is another way with a much shorter pause.
 func (c *checker) groups() {
-	takesScan := inGroup(c.dst.info) && !inShardedGroup(c.dst.info)
-	if takesScan && !c.options.Scan && c.Method != byFailover {
+	if inGroup(c.dst.info) && !c.options.Scan && c.Method != byFailover {
 		c.refuse("The target is a quorum group, which cannot be a replica. Pass --scan to copy key by key. For a " +
 			"shorter pause, migrate to one Sigrun server and turn it into a group. docs/operating/migration.md " +
 			"has the steps.")

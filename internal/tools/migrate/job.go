@@ -2,13 +2,16 @@ package migrate
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/net/client"
 	"sigrun/internal/tools/migrate/definitions"
 	"sigrun/internal/tools/migrate/remote"
 	"sigrun/internal/tools/migrate/verify"
@@ -50,6 +53,15 @@ func (j *job) close() {
 	j.Target.Close()
 }
 
+// identify returns the INFO of both servers. It refuses a Sentinel, which would pass for an empty server.
+func (j *job) identify(ctx context.Context) (src, dst client.Info, err error) {
+	src, dst, err = j.Info(ctx, "default")
+	if isSentinel(src) || isSentinel(dst) {
+		err = errors.New("a Sentinel has no data; use the address of its primary")
+	}
+	return src, dst, err
+}
+
 func (j *job) say(step Step, format string, args ...any) {
 	j.options.Report(Event{Step: step, Message: fmt.Sprintf(format, args...)})
 }
@@ -87,16 +99,38 @@ func (j *job) compare(ctx context.Context) (*verify.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	total := info.Keys()
+	return j.Compare(ctx, j.options.Sample, j.comparisonMeter(info.Keys()))
+}
+
+// comparisonMeter returns a function that shows the progress of a comparison. The source has total keys.
+func (j *job) comparisonMeter(total int64) func(keys int64) {
 	if sample := int64(j.options.Sample); sample > 0 && sample < total {
 		j.say(Verifying, "Comparing a sample of the %d keys.", total)
 		total = sample
 	}
 
 	show := j.progressMeter(Verifying)
-	return j.Compare(ctx, j.options.Sample, func(keys int64) {
-		show(Progress{Keys: keys, TotalKeys: max(keys, total)}, keys, total)
-	})
+	return func(keys int64) { show(Progress{Keys: keys, TotalKeys: max(keys, total)}, keys, total) }
+}
+
+// describeResult says what a comparison without differences has covered.
+func (j *job) describeResult(r *verify.Result) string {
+	text := fmt.Sprintf("Compared %d keys in all databases.", r.Equal)
+	if j.options.Sample > 0 {
+		text = fmt.Sprintf("Compared only a sample of %d keys from all databases.", r.Equal)
+	}
+	if rest := r.Keys() - r.Equal; rest > 0 {
+		text += fmt.Sprintf(" Another %d could not be compared.", rest)
+	}
+	return text
+}
+
+// describeAccepted returns a space and a sentence that names the accepted gaps, or "" if there were none.
+func (j *job) describeAccepted() string {
+	if len(j.accepted) == 0 {
+		return ""
+	}
+	return " Left out by --accept: " + strings.Join(j.accepted, ", ") + "."
 }
 
 // reportResult reports a result, and returns ErrDifferent or ErrIncomplete if it shows a difference or a gap.

@@ -12,7 +12,7 @@ package migrate
 import (
 	"context"
 	"errors"
-	"maps"
+	"fmt"
 
 	"sigrun/internal/tools/migrate/remote"
 )
@@ -22,6 +22,7 @@ type method interface {
 	copy(context.Context) error    // brings the data over and compares it
 	keepUp(context.Context) error  // keeps the copy up to date; it is polled while the user decides
 	cutOver(context.Context) error // puts the target in charge, or leaves the source in charge
+	summary() string               // says how much of the copy has been compared
 }
 
 // Run checks both servers, copies and compares the data, and cuts over once that is confirmed.
@@ -32,6 +33,21 @@ func Run(ctx context.Context, o Options) error {
 	j := newJob(o)
 	defer j.close()
 
+	srcInfo, dstInfo, err := j.identify(ctx)
+	if err == nil {
+		err = refuseClusters(o, srcInfo, dstInfo)
+	}
+	switch {
+	case err != nil:
+		return err
+	case inCluster(srcInfo):
+		return checkCluster(ctx, j)
+	}
+	return runStandalone(ctx, j)
+}
+
+func runStandalone(ctx context.Context, j *job) error {
+	o := j.options
 	src, err := takeSurvey(ctx, j.Source)
 	if err != nil {
 		return err
@@ -51,19 +67,10 @@ func Run(ctx context.Context, o Options) error {
 		return nil
 	}
 
-	if inCluster(src.info) { // it refuses to read any other key
-		if j.Slots, err = slotsOf(ctx, j.Source, src.info); err != nil {
-			return err
-		}
-	}
-	report, err := check(ctx, j, src, dst)
-	if err != nil {
-		return err
-	}
-	o.Report(Event{Step: Checking, Report: report})
+	report, err := checkAndReport(ctx, j, src, dst)
 	switch {
-	case len(report.Problems) > 0:
-		return errors.New("the checks found problems; nothing was changed")
+	case err != nil:
+		return err
 	case o.CheckOnly && report.Method == byFailover:
 		j.say(Done, "The checks passed. Nothing was changed. %s", howToReplace)
 		return nil
@@ -77,7 +84,13 @@ func Run(ctx context.Context, o Options) error {
 	j.SourceSearch.Thorough = report.Method == byScan && src.noPsync == nil
 	j.lastCutOver.remove() // the target's data is a copy from now on
 
-	err = migrate(ctx, j, report)
+	var m method = &replicator{job: j}
+	if report.Method == byScan {
+		s := newScanner(j)
+		defer s.events.close()
+		m = s
+	}
+	err = migrate(ctx, j, m)
 	if err == nil && o.Confirm != nil {
 		j.lastCutOver.record(src.info, dst.info)
 		dropForeignLogin(ctx, j, dst)
@@ -86,19 +99,27 @@ func Run(ctx context.Context, o Options) error {
 	if err != nil {
 		return err
 	}
-	conclude(j, report)
+	j.say(Done, "%s\n%s%s", nextSteps(j, report), m.summary(), j.describeAccepted())
 	return nil
 }
 
-// migrate copies the data, waits for the user's decision, and cuts over.
-func migrate(ctx context.Context, j *job, report *Report) error {
-	var m method = &replicator{job: j}
-	if report.Method == byScan {
-		s := newScanner(j)
-		defer s.events.close()
-		m = s
-	}
+var errProblems = errors.New("the checks found problems; nothing was changed")
 
+// checkAndReport shows the report of the checks, and returns errProblems if it has any.
+func checkAndReport(ctx context.Context, j *job, src, dst *survey) (*Report, error) {
+	report, err := check(ctx, j, src, dst)
+	if err != nil {
+		return nil, err
+	}
+	j.options.Report(Event{Step: Checking, Report: report})
+	if len(report.Problems) > 0 {
+		return nil, errProblems
+	}
+	return report, nil
+}
+
+// migrate copies the data, waits for the user's decision, and cuts over.
+func migrate(ctx context.Context, j *job, m method) error {
 	if err := m.copy(ctx); err != nil {
 		return err
 	}
@@ -129,63 +150,22 @@ func awaitConfirmation(ctx context.Context, m method, answer <-chan bool) error 
 	})
 }
 
-// conclude tells the user where things stand and what to do next.
-func conclude(j *job, report *Report) {
+// nextSteps tells the user where things stand and what to do next.
+func nextSteps(j *job, report *Report) string {
 	src, dst := j.Source.Addr, j.Target.Addr
 	switch {
 	case j.options.Confirm == nil && report.Method == byScan:
-		j.say(Done, "%s is still the primary, and the copy no longer follows it. Run again with --replace to cut over.",
-			src)
+		return fmt.Sprintf("%s is still the primary, and the copy no longer follows it. "+
+			"Run again with --replace to cut over.", src)
 	case j.options.Confirm == nil:
-		j.say(Done, "%s is still the primary, and %s follows it. Run again to cut over.\n"+
+		return fmt.Sprintf("%s is still the primary, and %s follows it. Run again to cut over.\n"+
 			"Until then %[2]s keeps the source's login in %s.", src, dst, loginNames)
 	case report.WayBack:
-		j.say(Done, "%s is the primary. Point your applications to it now.\n"+
+		return fmt.Sprintf("%s is the primary. Point your applications to it now.\n"+
 			"%s is its replica. Run CONFIG REWRITE on both to keep these roles after a restart.\n"+
 			"%[2]s keeps the new primary's login in %s.\nTo roll back, run this command with the two URLs swapped.",
 			dst, src, loginNames)
 	default:
-		j.say(Done, "%s is the primary. Point your applications to it now, and shut down %s.", dst, src)
+		return fmt.Sprintf("%s is the primary. Point your applications to it now, and shut down %s.", dst, src)
 	}
-}
-
-// Verify compares the data of two servers. It returns nil if they are equal, and ErrDifferent,
-// ErrIncomplete or ErrBusy if the comparison ran but could not show that.
-func Verify(ctx context.Context, o Options) error {
-	j := newJob(o)
-	defer j.close()
-	src, dst, err := j.Info(ctx, "default")
-	switch {
-	case err != nil:
-		return err
-	case sameServer(src, dst):
-		return errors.New("both URLs lead to the same server")
-	}
-	otherSlots, err := limitToSharedSlots(ctx, j, src, dst)
-	if err != nil {
-		return err
-	}
-
-	modules, err := listModules(ctx, j.Source)
-	if err != nil {
-		return err
-	}
-	result, err := j.compare(ctx)
-	if err == nil && o.Pause {
-		err = j.DecideBusyInPause(ctx, result, o.MaxPause)
-	}
-	if err != nil {
-		return err
-	}
-
-	addUnknownModules(result.Gaps, modules)
-	maps.Copy(result.Gaps, otherSlots)
-	if err := j.reportResult(Verifying, *result); err != nil {
-		return err
-	}
-	if result.Busy > 0 {
-		return ErrBusy
-	}
-	j.say(Done, "No differences.")
-	return nil
 }

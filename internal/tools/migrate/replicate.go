@@ -104,6 +104,8 @@ func (r *replicator) syncAndCompare(ctx context.Context, src, dst client.Info) e
 	return r.reportResult(Verifying, *r.result)
 }
 
+func (r *replicator) summary() string { return r.describeResult(r.result) }
+
 // attach makes the target follow the source, under the address that FAILOVER will name.
 func (r *replicator) attach(ctx context.Context, src, dst client.Info) error {
 	targetHost, targetPort := r.options.Target.hostPort()

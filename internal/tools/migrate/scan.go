@@ -30,6 +30,9 @@ type scanner struct {
 	// recopied holds the keys that were copied although only their details differed. It is nil
 	// until writes have stopped.
 	recopied map[dbKey]verify.Mismatch
+
+	lastSeen   int64 // the keys that the last pass has compared
+	lastCopied int   // the keys that the last pass had to copy
 }
 
 type dbKey struct {
@@ -70,6 +73,14 @@ func (s *scanner) cutOver(ctx context.Context) error {
 		}
 		return err
 	})
+}
+
+func (s *scanner) summary() string {
+	text := fmt.Sprintf("Compared %d keys in all databases.", s.lastSeen)
+	if s.lastCopied > 0 {
+		text += fmt.Sprintf(" The last pass still had to copy %d, so the copy may be incomplete.", s.lastCopied)
+	}
+	return text
 }
 
 // converge makes passes until one has nothing to copy, or it has made so many.
@@ -163,7 +174,8 @@ func (s *scanner) copyAllKeys(ctx context.Context, step Step, gaps verify.Gaps) 
 	writes, err := s.followEvents(ctx)
 	followed += writes
 	s.say(step, "Compared %d keys, copied %d, and followed %d writes.", seen, copied, followed)
-	return copied+followed == 0, err
+	s.lastSeen, s.lastCopied = seen, copied+followed
+	return s.lastCopied == 0, err
 }
 
 // worthCopying returns the keys that differ. If a key differs only in its details, and copying it has not helped, that

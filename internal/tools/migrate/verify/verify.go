@@ -55,6 +55,22 @@ func (r *Result) Differs() bool {
 	return r.Different > 0 || r.FunctionsDiffer || len(r.Definitions) > 0
 }
 
+// Keys returns the number of keys that were read.
+func (r *Result) Keys() int64 { return r.Equal + r.Different + r.Unsure + r.Busy }
+
+// Add adds the final result for other slots to r, whose Gaps and Definitions must not be nil.
+func (r *Result) Add(other *Result) {
+	r.Equal += other.Equal
+	r.Different += other.Different
+	r.Busy += other.Busy
+	r.Unsure += other.Unsure
+	r.FunctionsDiffer = r.FunctionsDiffer || other.FunctionsDiffer
+	maps.Copy(r.Definitions, other.Definitions)
+	maps.Copy(r.Gaps, other.Gaps)
+	r.Examples = append(r.Examples, other.Examples...)
+	r.Examples = r.Examples[:min(len(r.Examples), maxExamples)]
+}
+
 // Compare compares the function libraries, the definitions of search, and all keys, or about
 // sample keys if that is positive. It changes nothing. progress gets the number of keys read.
 func (p Pair) Compare(ctx context.Context, sample int, progress func(keys int64)) (*Result, error) {
@@ -68,7 +84,7 @@ func (p Pair) Compare(ctx context.Context, sample int, progress func(keys int64)
 		}
 		r.busy[db] = append(r.busy[db], suspects...)
 		r.Busy += int64(len(suspects))
-		progress(r.Equal + r.Different + r.Unsure + r.Busy)
+		progress(r.Keys())
 		return err
 	})
 	if err == nil {
