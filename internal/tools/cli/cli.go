@@ -48,9 +48,7 @@ func modeTable() []mode {
 	simple := func(run func(*session.Session, modes.Options) error) func(*program) error {
 		return connected(func(p *program) error { return run(p.session, p.modes) })
 	}
-	saveRDB := func(option string, onlyFunctions bool) func(*program) error {
-		return connected(func(p *program) error { return p.session.SaveRDB(p.given[option], onlyFunctions) })
-	}
+	saveFunctions := func(p *program) error { return p.session.SaveRDB(p.given["--functions-rdb"], true) }
 	return []mode{
 		{bulkOptions, (*program).runBulk}, // first, so that no mode ignores --dry-run
 		{"--cluster", (*program).manageCluster},
@@ -58,8 +56,8 @@ func modeTable() []mode {
 		{"--latency", simple(modes.Latency)},
 		{"--latency-dist", simple(modes.LatencyDist)},
 		{"--replica --slave", connected(func(p *program) error { return p.session.Replicate() })},
-		{"--rdb", saveRDB("--rdb", false)},
-		{"--functions-rdb", saveRDB("--functions-rdb", true)},
+		{"--rdb", connected(func(p *program) error { return modes.SaveRDB(p.session, p.given["--rdb"]) })},
+		{"--functions-rdb", connected(saveFunctions)},
 		{"--pipe", connected(func(p *program) error { return modes.Pipe(p.session, p.modes, p.stdin) })},
 		{"--bigkeys", simple(modes.BigKeys)},
 		{"--memkeys --memkeys-samples", simple(modes.MemKeys)},

@@ -72,6 +72,7 @@ func (o *options) takeClusterWords(last string, args []string) (rest []string) {
 func (p *program) manageCluster() (err error) {
 	o := p.cluster
 	o.Verbose = p.has("--verbose")
+	o.OnlyDB0 = p.has("-n") && p.session.Endpoint.DB == 0
 	o.Yes = o.Yes || shell.Getenv("CLUSTER_YES") == "1"
 	if p.has("--cluster-from-askpass") {
 		if o.FromPassword, err = p.askPassword("Please input import source node password: "); err != nil {

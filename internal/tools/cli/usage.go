@@ -43,7 +43,7 @@ Output:
   --verbose                print more detail
 
 Keys:
-  --scan                   list keys
+  --scan                   list keys; with -c, this and the next modes cover a whole cluster
   --bigkeys                find the keys with the most elements
   --memkeys                find the keys that use the most memory
   --memkeys-samples N      like --memkeys, sampling N elements per key

@@ -1,6 +1,7 @@
 package clustermgr
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -9,14 +10,18 @@ import (
 	"strconv"
 	"strings"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/tools/cli/session"
+	"sigrun/internal/tools/gateway"
+	"sigrun/internal/tools/topology"
 )
 
 // backup saves a snapshot of each primary, and the layout as nodes.json.
 //
 // The primaries are saved one after another, so the files do not show the same instant. Problems of the cluster do not
-// stop a backup. They cause a warning, and their number goes into nodes.json.
+// stop a backup. They cause a warning, and their number goes into nodes.json. But the run fails afterwards if the
+// files may lack keys.
 func backup(c *cluster, args []string) error {
 	if err := c.load(args[0]); err != nil {
 		return err
@@ -27,6 +32,10 @@ func backup(c *cluster, args []string) error {
 	if stat, err := vfs.OS("").Stat(dir); err != nil || !stat.IsDir() {
 		return failf("[ERR] %s is not a valid directory", dir)
 	}
+	ctx := context.Background()
+	g := gateway.New(c.endpoint(c.nodes[0]), clock.Real)
+	defer g.Close()
+	layout, incomplete := topology.ReadLayout(ctx, g, "")
 	if err := saveAll(c, strings.TrimSuffix(dir, "/")+"/", problems); err != nil {
 		c.session.Report(err)
 		return failf("[ERR] Failed to back cluster!")
@@ -35,7 +44,24 @@ func backup(c *cluster, args []string) error {
 		c.say(warning, "*** Cluster seems to have some problems, "+
 			"please be aware of it if you're going to restore this backup.")
 	}
+	if incomplete == nil {
+		incomplete = cmp.Or(layout.Recheck(ctx), requireSaved(c, layout))
+	}
+	if incomplete != nil {
+		return fmt.Errorf("[ERR] The backup in %s may lack keys: %w", dir, incomplete)
+	}
 	c.say(good, "[OK] Backup created into: %s", dir)
+	c.session.Logf("Covered all databases of %s.", layout)
+	return nil
+}
+
+// requireSaved returns an error unless the nodes that were saved, which were listed earlier, are those of the layout.
+func requireSaved(c *cluster, layout *topology.Layout) error {
+	for _, owner := range layout.Owners {
+		if !slices.ContainsFunc(c.primaries(), func(n *node) bool { return *n.Slots == owner.Slots }) {
+			return fmt.Errorf("no file matches the slots of %s; try again", owner.Addr)
+		}
+	}
 	return nil
 }
 

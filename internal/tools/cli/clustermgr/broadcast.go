@@ -3,11 +3,16 @@ package clustermgr
 import (
 	"cmp"
 	"errors"
+	"fmt"
+	"slices"
 	"strconv"
 	"strings"
+
+	"sigrun/internal/tools/cli/session"
 )
 
-// call runs a command on the nodes and prints their replies. Like valkey-cli, it succeeds even if some refuse.
+// call runs a command on the nodes and prints their replies. It fails if a node does not answer. As elsewhere in
+// the cli, an error reply is a failure only with -e.
 func call(c *cluster, args []string) error {
 	if err := c.load(args[0]); err != nil {
 		return err
@@ -16,25 +21,38 @@ func call(c *cluster, args []string) error {
 	c.write(step, ">>> Calling")
 	c.say(plain, " %s", strings.Join(command, " "))
 
-	for _, n := range c.nodes {
-		excluded := c.options.OnlyPrimaries
+	isSelected := func(n *node) bool {
 		if n.isPrimary() {
-			excluded = c.options.OnlyReplicas
+			return !c.options.OnlyReplicas
 		}
-		if excluded {
-			continue
-		}
+		return !c.options.OnlyPrimaries
+	}
+	missed := filter(c.down, isSelected)
+	for _, n := range filter(c.nodes, isSelected) {
 		reply, err := n.do(command...)
-		if lost := err != nil && reply.Err == nil; lost {
+		lost := err != nil && reply.Err == nil
+		if lost {
 			c.say(plain, "%s: Failed!", n)
 		} else {
 			c.say(plain, "%s: %s", n, c.session.Format.AppendRaw(nil, reply))
 		}
+		unanswered := lost && !session.Is(command, "shutdown") // which never replies
+		if unanswered || reply.Err != nil && c.session.FailOnError {
+			missed = append(missed, n)
+		}
 	}
-	return nil
+	return requireAll(missed)
 }
 
-// setTimeout sets cluster-node-timeout on all nodes and saves it. Like valkey-cli, it succeeds even if some refuse.
+// requireAll returns an error that names the nodes that a command has missed, if there are any.
+func requireAll(missed []*node) error {
+	if len(missed) == 0 {
+		return nil
+	}
+	return fmt.Errorf("[ERR] The command did not succeed on %d node(s): %s.", len(missed), list(missed))
+}
+
+// setTimeout sets cluster-node-timeout on all nodes and saves it. It fails in the same cases as call.
 func setTimeout(c *cluster, args []string) error {
 	if milliseconds, _ := strconv.Atoi(args[1]); milliseconds < 100 {
 		return errors.New("Setting a node timeout of less than 100 milliseconds is a bad idea.")
@@ -44,7 +62,7 @@ func setTimeout(c *cluster, args []string) error {
 	}
 
 	c.say(step, ">>> Reconfiguring node timeout in every cluster node...")
-	failed := 0
+	failed, missed := 0, slices.Clone(c.down)
 	for _, n := range c.nodes {
 		_, err := n.do("CONFIG", "SET", "cluster-node-timeout", args[1])
 		if err == nil {
@@ -55,8 +73,11 @@ func setTimeout(c *cluster, args []string) error {
 		} else {
 			failed++
 			c.say(bad, "ERR setting node-timeout for %s: %s", n, cmp.Or(refusal(err), err.Error()))
+			if refusal(err) == "" || c.session.FailOnError {
+				missed = append(missed, n)
+			}
 		}
 	}
 	c.say(step, ">>> New node timeout set. %d OK, %d ERR.", len(c.nodes)-failed, failed)
-	return nil
+	return requireAll(missed)
 }

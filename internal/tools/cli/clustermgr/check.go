@@ -1,15 +1,28 @@
 package clustermgr
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/tools/cli/session"
+	"sigrun/internal/tools/topology"
 )
 
-// info prints each primary's keys, slots and replicas.
+// info prints the counts, and fails if they lack the keys of a primary that is down.
 func info(c *cluster) error {
+	if err := printCounts(c); err != nil {
+		return err
+	}
+	if missed := filter(c.down, func(n *node) bool { return !n.Slots.Empty() }); len(missed) > 0 {
+		return fmt.Errorf("[ERR] The counts lack %s. Down: %s.", topology.DescribeSlots(c.uncovered()), list(missed))
+	}
+	return nil
+}
+
+// printCounts prints each primary's keys, slots and replicas.
+func printCounts(c *cluster) error {
 	var total int64
 	for _, n := range c.primaries() {
 		keyspace, err := n.info("INFO", "keyspace")
@@ -27,7 +40,7 @@ func info(c *cluster) error {
 
 // check prints the same as info, and fails if the cluster has a problem.
 func check(c *cluster) error {
-	if err := info(c); err != nil {
+	if err := printCounts(c); err != nil {
 		return err
 	}
 	problems := inspect(c, c.nodes)

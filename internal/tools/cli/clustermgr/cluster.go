@@ -106,6 +106,9 @@ func (c *cluster) load(address string) error {
 	}
 
 	c.nodes = []*node{first}
+	if err := c.bypassRelay(); err != nil {
+		return err
+	}
 	for _, line := range first.table {
 		if line.Flags.Any(wire.Myself | wire.Handshake) {
 			continue
@@ -124,6 +127,22 @@ func (c *cluster) load(address string) error {
 		if n.Primary != "" && find(c.nodes, n.Primary) == nil {
 			c.say(warning, "*** WARNING: %s claims to be replica of unknown node ID %s.", n, n.Primary)
 		}
+	}
+	return nil
+}
+
+// bypassRelay replaces the first node by the member that has answered for it. A follower of a quorum group relays
+// questions to its leader, but may redirect commands with keys. A member without a leader has only a stale view.
+func (c *cluster) bypassRelay() error {
+	first := c.nodes[0]
+	fields, _ := first.info("INFO", "quorum") // the next command reports a broken connection
+	if outage := fields.GroupOutage(); outage != "" {
+		return failf("[ERR] Node %s: %s", first, outage)
+	}
+	member := &node{Node: first.Node, host: first.Address.IP, port: first.Address.Port}
+	mayBeRelayed := fields["quorum_state"] != "" && member.String() != first.String()
+	if mayBeRelayed && c.connect(member) == nil { // behind a forwarded port, only the first address works
+		c.nodes[0] = member
 	}
 	return nil
 }

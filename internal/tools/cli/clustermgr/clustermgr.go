@@ -91,6 +91,7 @@ type Options struct {
 	From, To               string // reshard: node IDs. import: From is an address
 	FromUser, FromPassword string // import
 	Copy                   bool   // import: leave the keys at the source
+	OnlyDB0                bool   // import: the user has asked to leave out the other databases
 	Slots                  int    // reshard: how many
 
 	Weights            []string // rebalance: ID=weight, where a unique prefix of an ID will do
@@ -141,6 +142,7 @@ const usage = `Cluster Manager Commands:
   import NODE                       move database 0 of a standalone server into the cluster
     --cluster-from HOST:PORT  --cluster-from-user NAME  --cluster-from-pass PASSWORD  --cluster-from-askpass
     --cluster-copy                  leave the keys on that server too
+    -n 0                            import even though other databases have keys
   backup NODE DIRECTORY             save a snapshot of each primary, and the layout
 
 NODE is HOST:PORT. Except in create, any node that is up will do.

@@ -219,11 +219,13 @@ func TestImport(t *testing.T) {
 	o.fails("check @2", "is not configured as a cluster node")
 	o.fails("import @0 --cluster-from @1", "should not be a cluster node")
 
-	o.succeeds("import @0 --cluster-from @2 --cluster-copy", "Importing 2 keys", "1 keys in other databases stay")
+	o.fails("import @0 --cluster-from @2", "1 keys in other databases than 0")
+	source.Expect(":2", "DBSIZE")
+	o.succeeds("import @0 --cluster-from @2 --cluster-copy -n 0", "Importing 2 keys", "1 keys in other databases stay")
 	o.expectValue(0, "b", "1")
 	o.expectValue(1, "a", "2")
 
-	o.send(2, "SET a 3")
+	o.send(2, "SELECT 1", "DEL stays", "SELECT 0", "SET a 3")
 	o.fails("import @0 --cluster-from @2", "BUSYKEY")
 	o.succeeds("import @0 --cluster-from @2 --cluster-replace")
 	o.expectValue(1, "a", "3")

@@ -19,7 +19,7 @@ type repair struct{ *cluster }
 //
 // The last two end alike: one node owns the slot, and gatherKeys brings it the keys that others have.
 func fix(c *cluster) error {
-	if err := info(c); err != nil {
+	if err := printCounts(c); err != nil {
 		return err
 	}
 	in := &inspection{cluster: c}

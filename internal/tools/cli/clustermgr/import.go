@@ -2,6 +2,7 @@ package clustermgr
 
 import (
 	"errors"
+	"fmt"
 
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/tools/cli/session"
@@ -35,7 +36,10 @@ func importKeys(c *cluster, args []string) error {
 	if err := im.openSource(); err != nil {
 		return err
 	}
-	return im.run()
+	if err := im.run(); err != nil {
+		return err
+	}
+	return im.conclude()
 }
 
 // importer takes the keys of a standalone server into a cluster that covers all slots.
@@ -61,9 +65,27 @@ func (im importer) openSource() error {
 		return err
 	}
 	count := keyspace.Databases()[0]
+	if rest := keyspace.Keys() - count; rest > 0 && !im.options.OnlyDB0 {
+		return fmt.Errorf("[ERR] %s has %d keys in other databases than 0. Pass -n 0 to import without them.",
+			im.source, rest)
+	}
 	im.say(warning, "*** Importing %d keys from DB 0", count)
-	if rest := keyspace.Keys() - count; rest > 0 {
-		im.session.Logf("Warning: %d keys in other databases stay on %s.", rest, im.source)
+	return nil
+}
+
+// conclude says what stays on the source. It fails if keys that should have moved are still there.
+func (im importer) conclude() error {
+	keyspace, err := im.source.info("INFO", "keyspace")
+	count := keyspace.Databases()[0]
+	switch rest := keyspace.Keys() - count; {
+	case err != nil:
+		return err
+	case count > 0 && !im.options.Copy:
+		return fmt.Errorf("[ERR] %s still has %d keys in database 0. Stop its writers and try again.", im.source, count)
+	case rest > 0:
+		im.session.Logf("Covered only database 0: %d keys in other databases stay on %s.", rest, im.source)
+	case im.session.Names.OnTerminal:
+		im.session.Logf("Covered all keys of %s.", im.source)
 	}
 	return nil
 }

@@ -132,11 +132,16 @@ func (r *resharding) run() error {
 		}
 	}
 
+	moved := 0
 	for _, t := range plan {
 		m := mover{cluster: r.cluster, source: t.source, target: t.target}
 		if err := m.move(t.slots); err != nil {
 			return err
 		}
+		moved += t.slots.Len()
+	}
+	if moved < r.count { // no error, because scripts ask for too many slots in order to empty a node
+		r.session.Logf("Moved only %d of the %d slots, as planned above.", moved, r.count)
 	}
 	return nil
 }

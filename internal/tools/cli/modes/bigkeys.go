@@ -9,6 +9,7 @@ import (
 	"sigrun/internal/net/resp"
 	"sigrun/internal/tools/cli/format"
 	"sigrun/internal/tools/cli/session"
+	"sigrun/internal/tools/gateway"
 )
 
 // keyType says how to measure the keys of a type, and sums them up.
@@ -27,8 +28,8 @@ type sizeScan struct {
 	nameBytes int64
 }
 
-func newSizeScan(s *session.Session) *sizeScan {
-	return &sizeScan{keyScan: keyScan{s: s}, unknown: keyType{unit: "?"}, types: []*keyType{
+func newSizeScan(sc *scope) *sizeScan {
+	return &sizeScan{keyScan: keyScan{scope: sc}, unknown: keyType{unit: "?"}, types: []*keyType{
 		{name: "list", command: "LLEN", unit: "items"},
 		{name: "hash", command: "HLEN", unit: "fields"},
 		{name: "stream", command: "XLEN", unit: "entries"},
@@ -45,18 +46,24 @@ var newerTypes = map[string]keyType{
 }
 
 // BigKeys finds the keys with the most elements.
-func BigKeys(s *session.Session, o Options) error { return newSizeScan(s).report(o) }
+func BigKeys(s *session.Session, o Options) error {
+	return inScope(s, func(sc *scope) error { return newSizeScan(sc).report(o) })
+}
 
 // MemKeys finds the keys that take the most memory.
 func MemKeys(s *session.Session, o Options) error {
-	v := newSizeScan(s)
+	return inScope(s, func(sc *scope) error { return newMemoryScan(sc, o).report(o) })
+}
+
+func newMemoryScan(sc *scope, o Options) *sizeScan {
+	v := newSizeScan(sc)
 	for _, t := range append(v.types, &v.unknown) {
 		t.command, t.unit = "MEMORY USAGE", "bytes"
 	}
 	if o.MemKeysSamples != 0 {
 		v.options = []string{"SAMPLES", strconv.FormatInt(o.MemKeysSamples, 10)}
 	}
-	return v.report(o)
+	return v
 }
 
 func (v *sizeScan) report(o Options) error {
@@ -120,6 +127,9 @@ func (v *sizeScan) measureKeys(keys []string) error {
 		return slices.Concat(strings.Fields(types[i].command), []string{measurable[i]}, v.options)
 	})
 	for i, size := range sizes {
+		if size.Err != nil && !gateway.IsReply(size.Err, "WRONGTYPE") {
+			return fmt.Errorf("%s returned an error: %w", types[i].command, size.Err)
+		}
 		if size.Kind != resp.Int {
 			v.s.Logf("Warning:  %s on '%s' failed (may have changed type)", types[i].command, measurable[i])
 		}

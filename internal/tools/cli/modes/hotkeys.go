@@ -15,12 +15,16 @@ type hotKey struct {
 
 // HotKeys finds the keys with the highest LFU counters.
 func HotKeys(s *session.Session, o Options) error {
-	h := hotKeyScan{keyScan: keyScan{s: s}, limit: int(o.HotKeysCount)}
+	return inScope(s, func(sc *scope) error { return reportHotKeys(sc, o) })
+}
+
+func reportHotKeys(sc *scope, o Options) error {
+	h := hotKeyScan{keyScan: keyScan{scope: sc}, limit: int(o.HotKeysCount)}
 	if err := h.run(o, "hot", h.measureKeys); err != nil {
 		return err
 	}
 	for _, key := range h.top {
-		s.Printf("hot key found with counter: %d\tkeyname: %s\n", key.counter, key.name)
+		h.s.Printf("hot key found with counter: %d\tkeyname: %s\n", key.counter, key.name)
 	}
 	return nil
 }

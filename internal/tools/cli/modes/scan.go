@@ -14,7 +14,7 @@ import (
 
 // Scan lists the keys that match the pattern.
 func Scan(s *session.Session, o Options) error {
-	_, err := walk(s, o, 1, func(keys []string) error {
+	printKeys := func(keys []string) error {
 		var lines strings.Builder
 		for _, key := range keys {
 			if s.Format.Style == format.Standard {
@@ -24,63 +24,74 @@ func Scan(s *session.Session, o Options) error {
 		}
 		_, err := io.WriteString(s.Out, lines.String())
 		return err
+	}
+	return inScope(s, func(sc *scope) error {
+		return sc.eachServer(func() error { return sc.walk(o, 1, printKeys) })
 	})
-	return err
 }
 
-// walk visits the keys of each SCAN. It pauses after every pauseEvery calls.
-func walk(s *session.Session, o Options, pauseEvery int, visit func(keys []string) error) (complete bool, err error) {
+// walk visits the keys of each SCAN on the present server. It pauses after every pauseEvery calls.
+func (sc *scope) walk(o Options, pauseEvery int, visit func(keys []string) error) error {
+	s := sc.s
 	ctx, stop := Interruptible()
 	defer stop()
 	scan := []string{"SCAN", "0", "MATCH", o.Pattern, "COUNT", strconv.FormatInt(o.Count, 10)}
 	for calls := 1; ctx.Err() == nil; calls++ {
 		r, err := ask(s, "SCAN error", scan...)
 		if err != nil {
-			return false, err
+			return err
 		}
 		if len(r.Elems) != 2 {
-			return false, errors.New("Invalid element count from SCAN!")
+			return errors.New("Invalid element count from SCAN!")
 		}
 		if err := visit(r.At(1).Texts()); err != nil {
-			return false, err
+			return err
 		}
 		scan[1] = r.At(0).Text
 		if scan[1] == "0" {
-			return true, nil
+			return nil
 		}
 		if calls%pauseEvery == 0 {
 			session.Pause(ctx, s.Interval)
 		}
 	}
-	return false, nil
+	sc.interrupted = true
+	return nil
 }
 
 // keyScan is a walk over all keys that reports its progress.
 type keyScan struct {
-	s        *session.Session
+	*scope
 	sampled  int64
 	progress string // starts each line
 }
 
 // run visits all keys and prints the start of the summary. goal is "biggest" or "hot".
 func (v *keyScan) run(o Options, goal string, visit func(keys []string) error) error {
-	total, err := ask(v.s, "Couldn't determine DBSIZE", "DBSIZE")
+	var total int64
+	err := v.eachServer(func() error {
+		size, err := ask(v.s, "Couldn't determine DBSIZE", "DBSIZE")
+		total += size.Int()
+		return err
+	})
 	if err != nil {
 		return err
 	}
 	v.s.Printf("\n# Scanning the entire keyspace to find %s keys as well as\n"+
 		"# average sizes per key type.  You can use -i 0.1 to sleep 0.1 sec\n"+
 		"# per 100 SCAN commands (not usually needed).\n\n", goal)
-	_, _ = v.s.Conn.Do("READONLY") // only a cluster's replicas need it, and others may refuse it
-	complete, err := walk(v.s, o, 100, func(keys []string) error {
-		v.progress = fmt.Sprintf("[%05.2f%%] ", ratio(100*v.sampled, total.Int()))
-		return visit(keys)
+	err = v.eachServer(func() error {
+		_, _ = v.s.Conn.Do("READONLY") // only a cluster's replicas need it, and others may refuse it
+		return v.walk(o, 100, func(keys []string) error {
+			v.progress = fmt.Sprintf("[%05.2f%%] ", ratio(100*v.sampled, total))
+			return visit(keys)
+		})
 	})
 	if err != nil {
 		return err
 	}
 
-	if complete {
+	if !v.interrupted {
 		v.progress = ""
 	}
 	v.s.Printf("\n-------- Summary --------\n\n%sSampled %d keys in the keyspace!\n", v.progress, v.sampled)
