@@ -70,6 +70,9 @@ func (p *program) discover(t *target, entry *node) error {
 	if p.opts.load.clients < len(nodes) {
 		p.warn(fmt.Sprintf("Only %d of %d nodes get load. Raise -c.", p.opts.load.clients, len(nodes)))
 	}
+	if covered := countSlots(nodes); covered < hashslot.Slots {
+		p.warn(fmt.Sprintf("Only %d of %d slots get load.", covered, hashslot.Slots))
+	}
 
 	t.nodes = nodes
 	t.cluster = &cluster{nodes: nodes, tags: newTagTable()}
@@ -77,6 +80,17 @@ func (p *program) discover(t *target, entry *node) error {
 		p.printNodes(nodes)
 	}
 	return nil
+}
+
+// countSlots counts the slots that at least one of the nodes serves.
+func countSlots(nodes []*node) int {
+	var served hashslot.SlotSet
+	for _, n := range nodes {
+		for _, slot := range *n.slots.Load() {
+			served.Add(int(slot))
+		}
+	}
+	return served.Len()
 }
 
 func (p *program) printNodes(nodes []*node) {

@@ -1,20 +1,26 @@
 package quorumtool
 
 import (
+	"bufio"
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 
+	"sigrun/internal/base/hashslot"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/session"
+	"sigrun/internal/net/client"
 	"sigrun/internal/persist"
 	"sigrun/internal/quorum/folder"
+	"sigrun/internal/quorum/shards"
 	"sigrun/internal/repl"
 	"sigrun/internal/repl/link"
 	"sigrun/internal/server"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/vfs"
+	"sigrun/internal/tools/topology"
 )
 
 func (t tool) export(f *folder.Folder, args []string) (complete bool, err error) {
@@ -27,12 +33,12 @@ func (t tool) export(f *folder.Folder, args []string) (complete bool, err error)
 		return false, errors.Join(errors.New("the directory has no intact snapshot; try another member's"), f.Damage)
 	}
 	path, end := args[0], f.Last.Offset
-	err = t.writeRDB(f, end, path)
+	record, err := t.writeRDB(f, end, path)
 	if failed, ok := errors.AsType[*replayError](err); ok {
 		// The data may hold half of the effect that has failed, so the replay has to begin again.
 		end = failed.offset
 		t.say("%v. The last %d bytes of writes are missing.", failed, f.Last.Offset-end)
-		err = t.writeRDB(f, end, path)
+		record, err = t.writeRDB(f, end, path)
 	}
 	if err != nil {
 		return false, err
@@ -44,7 +50,25 @@ func (t tool) export(f *folder.Folder, args []string) (complete bool, err error)
 	if f.Damage != nil {
 		t.say("%v. Any writes after entry %d are missing.", f.Damage, f.Last.Index)
 	}
-	return f.Damage == nil && end == f.Last.Offset, nil
+	complete = f.Damage == nil && end == f.Last.Offset
+	t.sayCoverage(record, complete)
+	return complete, nil
+}
+
+// sayCoverage prints the last lines of an export.
+func (t tool) sayCoverage(record *shards.Record, complete bool) {
+	if others := record.Step.Slots.Without(&record.Slots); !others.Empty() {
+		t.say("The file may also have stale or incomplete keys from the shard's last move, in %s.",
+			topology.DescribeSlots(others))
+	}
+	scope, until := "all databases", "up to this member's last write"
+	if record.Map != nil && record.Slots.Len() < hashslot.Slots {
+		scope = "all databases of only one shard, with " + topology.DescribeSlots(&record.Slots)
+	}
+	if !complete {
+		until = "but without this member's last writes"
+	}
+	t.say("Covered %s, %s.", scope, until)
 }
 
 // replayError is an effect that has failed. All those before its offset are sound.
@@ -57,21 +81,26 @@ func (e *replayError) Error() string {
 	return fmt.Sprintf("The write at offset %d cannot be replayed: %v", e.offset, e.cause)
 }
 
-// writeRDB writes the data up to the offset end.
-func (t tool) writeRDB(f *folder.Folder, end uint64, path string) error {
+// writeRDB writes the data up to the offset end, and returns the shard's record at that offset.
+func (t tool) writeRDB(f *folder.Folder, end uint64, path string) (*shards.Record, error) {
 	databases, err := f.Databases()
 	if err != nil {
-		return err
+		return nil, err
 	}
-	return server.WithScratch(databases, func(s server.Scratch) error {
+	var record []byte
+	err = server.WithScratch(databases, func(s server.Scratch) (err error) {
 		r := newRebuild(s)
-		if err := r.replay(f, end); err != nil {
+		if record, err = r.replay(f, end); err != nil {
 			return err
 		}
 		return vfs.ReplaceFile(t.fs, path, path+".exporting", 0o644, func(w io.Writer) error {
 			return r.save(w, f.Identity().Group, end)
 		})
 	})
+	if err != nil || record == nil {
+		return shards.Standalone(), err
+	}
+	return shards.DecodeRecord(record)
 }
 
 // rebuild puts a folder's data into a scratch server, in the way that a follower does at its start.
@@ -104,19 +133,21 @@ func (r rebuild) withAllShards(f func(t *keyspace.Txn)) {
 	r.role.Exclusively(func(w *exec.Worker) { f(w.Tx) })
 }
 
-func (r rebuild) replay(f *folder.Folder, end uint64) error {
+// replay returns the shard's last record, or nil if the group has none.
+func (r rebuild) replay(f *folder.Folder, end uint64) (record []byte, err error) {
 	snapshot, err := f.OpenSnapshot()
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer snapshot.Close()
 	loaded, err := r.files.Load(context.Background(), snapshot.Payload(), snapshot.Size, r.withAllShards)
 	if err != nil {
-		return fmt.Errorf("loading the snapshot: %w", err)
+		return nil, fmt.Errorf("loading the snapshot: %w", err)
 	}
 	var stream *exec.Stream
 	r.withAllShards(func(*keyspace.Txn) { stream = r.role.Attach(session.Peer{Kill: func() {}}, loaded.DB) })
-	return f.EachEffect(end, func(offset uint64, units []byte) error {
+	record = loaded.ShardRecord
+	err = f.EachEffect(end, func(offset uint64, units []byte) error {
 		before := r.Engine.Feed.End()
 		consumed, _, err := stream.Apply(units)
 		if err == nil && consumed < len(units) {
@@ -125,8 +156,27 @@ func (r rebuild) replay(f *folder.Folder, end uint64) error {
 		if err != nil { // the feed ends before the unit that has failed
 			return &replayError{offset + r.Engine.Feed.End() - before, err}
 		}
+		record = lastRecord(units, record)
 		return nil
 	})
+	return record, err
+}
+
+// lastRecord returns the argument of the last QUORUM RECORD in units, or else record. A scratch server ignores those.
+func lastRecord(units, record []byte) []byte {
+	if !bytes.Contains(units, []byte("RECORD")) {
+		return record
+	}
+	in := bufio.NewReader(bytes.NewReader(units))
+	for {
+		effect, err := client.ReadReply(in)
+		if err != nil { // the units have been applied, so this is their end
+			return record
+		}
+		if effect.At(0).Text == "QUORUM" && effect.At(1).Text == "RECORD" {
+			record = []byte(effect.At(2).Text)
+		}
+	}
 }
 
 // save names the group and the offset in the file, so that a founder can tell that it lacks nothing.

@@ -38,7 +38,7 @@ func TestOtherToolsOnShards(t *testing.T) {
 	}
 
 	file := filepath.Join(t.TempDir(), "keys.jsonl")
-	expectOutput(t, true, "", cli+"--all --export "+file)
+	expectOutput(t, true, "Covered database 0 of all 16384 slots on 2 shards.", cli+"--all --export "+file)
 	for i := range s.Groups {
 		s.Leader(i).Do("FLUSHALL")
 	}
@@ -48,8 +48,13 @@ func TestOtherToolsOnShards(t *testing.T) {
 	}
 
 	single := harness.Sigrun.Start(t)
+	expectOutput(t, false, "1001 different", "migrate verify "+follower.Addr+" "+single.Addr)
+	expectOutput(t, true, "Sampled 1001 keys", cli+"-c --bigkeys")
 	expectOutput(t, false, "with sigrun backup", "migrate --check "+follower.Addr+" "+single.Addr)
 	expectOutput(t, false, "with sigrun backup", "migrate --scan --yes "+single.Addr+" "+follower.Addr)
+	single.Do("SET", "{b}imported", "v")
+	expectOutput(t, true, " to "+s.Groups[0].Leader().Public.Addr,
+		"cli --cluster import "+follower.Addr+" --cluster-from "+single.Addr)
 	expectOutput(t, true, "Cluster has 2 primary nodes", "benchmark --cluster -q -t set -n 200 -p "+follower.Port)
 }
 
@@ -63,7 +68,26 @@ func TestToolsRefuseToReadAllKeysDuringAMove(t *testing.T) {
 	harness.Await(t, "an open move", func() bool { return s.Home().Info("shards")["shard_open_move"] != "0" })
 
 	expectOutput(t, false, "slots are moving", "cli -p "+home.Port+" --all --export -")
-	expectOutput(t, false, "is moving slots", "migrate verify "+home.Addr+" "+harness.Sigrun.Start(t).Addr)
+	expectOutput(t, false, "slots are moving", "migrate verify "+home.Addr+" "+harness.Sigrun.Start(t).Addr)
+}
+
+func TestClusterCheckFailsOnAMemberWithoutALeader(t *testing.T) {
+	s := startShards(t, 1, 2)
+	s.Add()
+	survivor := s.Groups[0].Followers()[0]
+	s.Groups[0].Leader().Kill()
+	survivor.AwaitField("quorum_state", "no-leader")
+	expectOutput(t, false, "has no leader", "cli --cluster check "+survivor.Addr)
+}
+
+func TestExportOfAShardNamesItsSlots(t *testing.T) {
+	s := startShards(t, 2, 1)
+	s.Add(1)
+	m := s.Groups[1].Members[0]
+	dir := m.Do("CONFIG", "GET", "dir").Texts()[1]
+	m.Kill()
+	expectOutput(t, true, "only one shard, with 8192 of 16384 slots (8192-16383)",
+		"quorum export "+dir+" "+filepath.Join(t.TempDir(), "shard.rdb"))
 }
 
 func TestHotKeysSessionTakesTheSlotsOfItsShard(t *testing.T) {
