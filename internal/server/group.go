@@ -8,6 +8,7 @@ import (
 	"math"
 	"net"
 
+	"sigrun/internal/admin/statscmd"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/module/builtin"
@@ -16,6 +17,7 @@ import (
 	"sigrun/internal/quorum/member"
 	"sigrun/internal/quorum/quorumcmd"
 	"sigrun/internal/quorum/sharding"
+	"sigrun/internal/quorum/shards"
 	"sigrun/internal/quorum/transport"
 	"sigrun/internal/storage/eviction"
 	"sigrun/internal/sys/logs"
@@ -29,22 +31,24 @@ func (s *Server) Sharding() *sharding.Service { return s.sharding }
 
 func (s *Server) openSharding() {
 	s.sharding = sharding.New(sharding.Options{
-		Engine: s.engine, Persist: s.persist, Member: s.group, Capacity: s.capacity,
+		Engine: s.engine, Persist: s.persist, Member: s.group, Limit: s.dataLimit, SizeOf: statscmd.SizeOf,
 		MaxMemory: func() int64 { return s.pool.Usage().MaxMemory },
 		Rules:     s.modules.gather, ActForCommand: s.modules.actForCommand,
 	})
 	s.slots.fanout = s.sharding.Fanout
 }
 
-// capacity is sharding.Options.Capacity. A cache and a tier make room by themselves.
-func (s *Server) capacity() int64 {
+// dataLimit is sharding.Options.Limit. A tier makes room by itself.
+func (s *Server) dataLimit() shards.Limit {
 	usage, policy := s.pool.Usage(), s.ks.Policy()
-	evictsAnyKey := policy != eviction.NoEviction && !policy.Volatile()
-	if usage.MaxMemory == 0 || evictsAnyKey || s.tier.store != nil {
-		return 0
+	if usage.MaxMemory == 0 || s.tier.store != nil {
+		return shards.Limit{}
 	}
 	overhead := max(usage.Used-s.ks.Used(), 0)
-	return max(usage.MaxMemory-overhead, 1)
+	return shards.Limit{
+		Capacity: max(usage.MaxMemory-overhead, shards.NoRoom),
+		Evicts:   policy != eviction.NoEviction && !policy.Volatile(),
+	}
 }
 
 func (s *Server) groupOptions() member.Options {

@@ -130,7 +130,7 @@ func (h handlers) migrateSlots(c *command.Ctx, wanted []clustercmd.SlotsToNode) 
 		}
 		assignments = append(assignments, shards.Assignment{Slots: *w.Slots, To: owners[w.Node]})
 	}
-	return h.Sharding().Request(c, func(m *shards.Machine) error { return m.Assign(assignments) })
+	return h.Sharding().Plan(c, func(m *shards.Machine) error { return m.Assign(assignments) })
 }
 
 // CLUSTER INFO

@@ -69,7 +69,7 @@ func removeShard(s *sharding.Service, c *command.Ctx) error {
 		return command.ReplyError("ERR " + err.Error())
 	}
 	logRequest(c, "REMOVE "+addr.String())
-	return s.Request(c, func(m *shards.Machine) error { return m.Remove(addr.Client()) })
+	return s.Plan(c, func(m *shards.Machine) error { return m.Remove(addr.Client()) })
 }
 
 // QUORUM SHARD PAUSE seconds

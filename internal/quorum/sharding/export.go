@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"sigrun/internal/base/clock"
@@ -22,7 +23,8 @@ import (
 
 // The stream of a move is ordinary commands between these stages of QUORUM IMPORT. The target replies only to the
 // stages, each time after its commit, and to the first command that fails. The reply to a stage is the target's Unix
-// time in milliseconds, and 1 if it has search indexes or else 0.
+// time in milliseconds, 1 if it has search indexes or else 0, and its room in bytes. A room of 0 is no limit, and older
+// versions send none.
 const (
 	stageBegin = "BEGIN" // with the move
 	stageSync  = "SYNC"
@@ -54,6 +56,8 @@ type exporter struct {
 	pending []byte // effects on the slots that have yet to be sent
 
 	targetHasIndexes bool
+	targetRoom       int64  // in bytes, before the first key; 0 for no limit
+	largestSlot      string // describes the largest slot of the move, if checkRoom has measured it
 }
 
 // followExport starts and ends the exporter, as the machine says.
@@ -73,7 +77,7 @@ func (t *tenure) followExport() {
 
 func (x *exporter) run() {
 	var err error
-	for _, stage := range []func() error{x.connect, x.sendCut, x.catchUp, x.handOver} {
+	for _, stage := range []func() error{x.connect, x.checkRoom, x.sendCut, x.catchUp, x.handOver} {
 		if err = stage(); err != nil {
 			break
 		}
@@ -84,6 +88,9 @@ func (x *exporter) run() {
 	if err != nil {
 		x.cancel(err) // unless the target has given the true reason first
 		reason := context.Cause(x.ctx).Error()
+		if strings.Contains(reason, "OOM ") {
+			reason = strings.TrimSuffix(reason, ".") + x.largestSlot
+		}
 		_ = x.t.event(func(m *shards.Machine) { m.ExportFailed(x.move.Number, reason) }) // or the successor cancels
 	}
 }
@@ -96,8 +103,31 @@ func (x *exporter) connect() (err error) {
 	}
 	x.t.start(x.readReplies)
 	reply, err := x.mark(stageBegin, string(x.move.Encode()))
-	x.targetHasIndexes = reply.At(1).Int() == 1
+	x.targetHasIndexes, x.targetRoom = reply.At(1).Int() == 1, reply.At(2).Int()
 	return err
+}
+
+// checkRoom fails before the first key is sent if the slots would not fit. Both shards may have grown since the plan,
+// and an attempt would make the target evict keys or refuse its own clients' writes.
+func (x *exporter) checkRoom() error {
+	target := x.t.s.Current().Map.Shard(x.move.Target)
+	if x.targetRoom == 0 || target == nil {
+		return nil
+	}
+	sizes, err := x.t.s.measure(x.ctx, &x.move.Slots)
+	if err != nil {
+		return err
+	}
+	needed, largest := sizes.Sum()
+	if needed > x.targetRoom {
+		return &shards.Shortage{
+			Target: target, Needed: needed, Room: x.targetRoom, Largest: largest, LargestBytes: sizes.Slots[largest],
+		}
+	}
+	if needed > 0 {
+		x.largestSlot = fmt.Sprintf(" (slot %d has %s)", largest, shards.FormatBytes(sizes.Slots[largest]))
+	}
+	return nil
 }
 
 // checkClock compares the target's time with ours before the request and after the reply. All are in milliseconds.

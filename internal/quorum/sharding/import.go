@@ -81,7 +81,19 @@ func (im *importer) end(w *exec.Worker) (err error) {
 func (im *importer) confirm() {
 	s := im.t.s
 	hasIndexes := min(len(s.Persist.Modules.Commands()), 1)
-	im.reply(fmt.Sprintf("*2\r\n:%d\r\n:%d\r\n", clock.Millis(s.Engine.Clock), hasIndexes))
+	im.reply(fmt.Sprintf("*3\r\n:%d\r\n:%d\r\n:%d\r\n", clock.Millis(s.Engine.Clock), hasIndexes, s.room()))
+}
+
+// room returns how many bytes a move may bring, or 0 for any number.
+func (s *Service) room() int64 {
+	limit := s.Limit()
+	mayEvict := limit.Evicts && !s.Current().Map.AvoidsEviction
+	// A server compresses only as much as it must, so only an attempt shows its room. That would cost a cache keys.
+	mayCompress := !limit.Evicts && s.Engine.Keyspace.Compression.Codec.Stats.Saved() > 0
+	if limit.Capacity == 0 || mayEvict || mayCompress {
+		return limit.Capacity
+	}
+	return max(limit.Capacity-s.dataBytes(), shards.NoRoom)
 }
 
 // reply writes to the source in a turn of its own. Like all output, the text waits for the commit of the feed.

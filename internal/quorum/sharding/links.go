@@ -43,7 +43,7 @@ type link struct {
 
 	// links.mu guards these.
 	contact    shards.Contact
-	leaderCtx  context.Context // ends when the shard is known to have another leader
+	leaderCtx  context.Context // ends when the shard is known to have another leader, or goes down
 	leaderLeft context.CancelFunc
 	last       *shards.Status // its last reply, or nil after a failure
 	failure    error          // nil unless it is down
@@ -103,10 +103,15 @@ func (ls *links) calledBy(caller *shards.Status) {
 	case l.last == nil:
 		l.due.Raise()
 	case l.last.Group == caller.Group && l.last.Term < caller.Term:
-		l.leaderLeft()
-		l.leaderCtx, l.leaderLeft = context.WithCancel(l.ctx)
+		l.dropConnections()
 		l.due.Raise()
 	}
+}
+
+// dropConnections ends the connections to the shard's last leader. The caller holds links.mu.
+func (l *link) dropConnections() {
+	l.leaderLeft()
+	l.leaderCtx, l.leaderLeft = context.WithCancel(l.ctx)
 }
 
 // state returns the last reply of a shard or nil, and why the shard is down or nil.
@@ -119,7 +124,7 @@ func (ls *links) state(id shards.ID) (last *shards.Status, failure error) {
 	return nil, nil
 }
 
-// destination returns whom to call, and a context that ends when that shard has another leader.
+// destination returns whom to call, and a context that ends when that shard has another leader or goes down.
 func (l *link) destination() (shards.Contact, context.Context) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -206,6 +211,9 @@ func (l *link) markDown(why error) {
 	l.mu.Lock()
 	id, isNew := l.contact.Shard, l.failure == nil
 	l.failure = why
+	if isNew {
+		l.dropConnections()
+	}
 	l.mu.Unlock()
 	if isNew {
 		l.t.s.Engine.Logf(logs.Warning, "Shard %d does not answer: %v", id, why)
@@ -218,6 +226,11 @@ func (l *link) markDown(why error) {
 // exchange sends a status, and returns the other shard's.
 func (s *Service) exchange(conn *client.Conn, request *shards.Status) (*shards.Status, error) {
 	_ = conn.Socket.SetDeadline(clock.Deadline(replyTimeouts * s.timeout)) // the write reports a broken connection
+	return askStatus(conn, request)
+}
+
+// askStatus is exchange without a deadline.
+func askStatus(conn *client.Conn, request *shards.Status) (*shards.Status, error) {
 	reply, err := conn.Do("QUORUM", "STATUS", string(request.Encode()))
 	if err != nil {
 		return nil, err
@@ -226,6 +239,7 @@ func (s *Service) exchange(conn *client.Conn, request *shards.Status) (*shards.S
 }
 
 // Status carries out QUORUM STATUS, and returns the reply. It takes no lock, and so works during a slow command.
+// If the caller wants the sizes of the slots, the error is the wait for that reply.
 func (s *Service) Status(request []byte) ([]byte, error) {
 	t := s.tenure.Load()
 	if t == nil {
@@ -237,7 +251,18 @@ func (s *Service) Status(request []byte) ([]byte, error) {
 	}
 	t.deliver(caller)
 	t.links.calledBy(caller)
-	return t.status(caller).Encode(), nil
+	if !caller.WantsSizes {
+		return t.status(caller).Encode(), nil
+	}
+	wait, done := command.WaitForTask()
+	t.start(func() {
+		reply := t.measuredStatus(t.ctx, caller).Encode()
+		done(func(c *command.Ctx) error {
+			c.W.Bulk(reply)
+			return nil
+		})
+	})
+	return nil, wait
 }
 
 // dial connects to the one of some members that serves, if the name of its group begins with group. It asks all at

@@ -18,6 +18,8 @@ type report struct {
 	obstacles map[shards.ID]string         // see shards.Machine.Obstacle
 	isClaimed bool
 	problem   string // one that only the machine knows
+
+	wantsSizes bool
 }
 
 func newReport(m *shards.Machine, record *shards.Record, self *shards.Self) *report {
@@ -25,7 +27,7 @@ func newReport(m *shards.Machine, record *shards.Record, self *shards.Self) *rep
 	for _, other := range record.Others() {
 		r.statuses[other.ID], r.obstacles[other.ID] = m.StatusOf(other.ID), m.Obstacle(other)
 	}
-	r.isClaimed = m.Claimed() != ""
+	r.isClaimed, r.wantsSizes = m.Claimed() != "", m.WantsSizes()
 	switch unheard := m.Unheard(); {
 	case r.isClaimed && !record.Recovered:
 		r.problem = m.Claimed()

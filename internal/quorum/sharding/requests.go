@@ -31,7 +31,12 @@ func (s *Service) Request(c *command.Ctx, request func(m *shards.Machine) error)
 	return s.atHome(c, func(t *tenure) error { return t.request(request) })
 }
 
-// Add is Request for shards.Machine.Add, with the groups that have a member at these addresses.
+// Plan is Request for a request that moves slots, and so needs their sizes.
+func (s *Service) Plan(c *command.Ctx, request func(m *shards.Machine) error) error {
+	return s.atHome(c, func(t *tenure) error { return t.plan(request) })
+}
+
+// Add is Plan for shards.Machine.Add, with the groups that have a member at these addresses.
 func (s *Service) Add(c *command.Ctx, addrs []quorum.Addr) error {
 	return s.atHome(c, func(t *tenure) error {
 		var groups []*shards.Status
@@ -42,7 +47,7 @@ func (s *Service) Add(c *command.Ctx, addrs []quorum.Addr) error {
 			}
 			groups = append(groups, status)
 		}
-		return t.request(func(m *shards.Machine) error { return m.Add(groups) })
+		return t.plan(func(m *shards.Machine) error { return m.Add(groups) })
 	})
 }
 
@@ -79,6 +84,16 @@ func (t *tenure) runFor(work func() error) error {
 func (t *tenure) request(request func(m *shards.Machine) error) (refusal error) {
 	err := t.event(func(m *shards.Machine) { refusal = request(m) })
 	return errors.Join(err, refusal)
+}
+
+func (t *tenure) plan(request func(m *shards.Machine) error) error {
+	ctx, cancel := context.WithTimeout(t.ctx, measureTimeout)
+	defer cancel()
+	statuses := t.measureShards(ctx)
+	return t.request(func(m *shards.Machine) error {
+		m.Measured(statuses)
+		return request(m)
+	})
 }
 
 // inspect returns the status of the group that has a member at an address. Its errors say what to do.

@@ -10,6 +10,7 @@
 //	links.go     exchanging statuses with the other shards
 //	export.go    sending slots
 //	import.go    receiving them
+//	measure.go   the sizes of slots
 //	publish.go   taking published messages to the other shards
 //	settings.go  the settings and users that all shards have in common
 //	requests.go  an operator's commands
@@ -37,6 +38,7 @@ import (
 	"sigrun/internal/persist"
 	"sigrun/internal/quorum/member"
 	"sigrun/internal/quorum/shards"
+	"sigrun/internal/storage/value"
 )
 
 // Options are what a Service needs.
@@ -44,8 +46,10 @@ type Options struct {
 	Engine  *exec.Engine
 	Persist *persist.Manager
 	Member  *member.Member
-	// Capacity returns about how many bytes of data fit into the server, or 0 for no limit. It needs no gate.
-	Capacity func() int64
+	// Limit returns about how much data fits into the server. It needs no gate.
+	Limit func() shards.Limit
+	// SizeOf returns the bytes of a key and its value, in memory and in the tier.
+	SizeOf func(value.Object) int
 	// MaxMemory returns that setting in bytes, or 0. It needs no gate.
 	MaxMemory func() int64
 	// Rules and ActForCommand are those of fanout.Options.

@@ -40,6 +40,8 @@ type tenure struct {
 	wakeup peer.Signal // a step is due
 	grown  peer.Signal // the record has changed
 
+	sizesWanted peer.Signal // see shards.Machine.WantsSizes
+
 	// These change only while the keyspace is locked.
 	machine   *shards.Machine
 	stepping  *exec.Worker // makes the present step
@@ -62,6 +64,7 @@ func (s *Service) Lead(w *exec.Worker, group string, term uint64) {
 	t := &tenure{
 		s: s, group: recovery.Origin(group), term: term, wakeup: peer.NewSignal(), grown: peer.NewSignal(),
 		recordEnd: s.Engine.Feed.End(), committed: s.Current(), inbox: map[shards.ID]*shards.Status{},
+		sizesWanted: peer.NewSignal(),
 	}
 	t.ctx, t.cancel = context.WithCancel(s.ctx)
 	t.links.t, t.settings.t = t, t
@@ -78,6 +81,7 @@ func (s *Service) Lead(w *exec.Worker, group string, term uint64) {
 	t.wakeup.Raise()
 	t.start(t.run)
 	t.start(t.announceCommits)
+	t.start(t.replan)
 }
 
 // StepBack implements member.Shards.
@@ -131,6 +135,9 @@ func (t *tenure) advance(w *exec.Worker, event func(m *shards.Machine)) {
 	t.links.follow(m.Contacts())
 	t.settings.follow(self.Settings)
 	t.report.Store(newReport(m, s.Current(), &self))
+	if t.report.Load().wantsSizes {
+		t.sizesWanted.Raise()
+	}
 }
 
 // event makes a step for a goroutine that holds no gate. It fails if the tenure is over.
@@ -281,8 +288,8 @@ func (t *tenure) self() shards.Self {
 		Settings:  t.settings.digest(),
 		HasKeys:   s.routing.withKeys.Load() > 0,
 		Bytes:     s.dataBytes(),
-		Capacity:  s.Capacity(),
 	}
+	self.SetLimit(s.Limit())
 	self.Group, self.Term, self.Leader = t.group, t.term, group.Self.Addr // the group may have moved on already
 	return self
 }

@@ -28,7 +28,9 @@
 //	source.go    the side that gives slots away
 //	target.go    the side that receives them
 //	home.go      opening and closing moves, admitting shards
-//	plan.go      which slots should go where
+//	plan.go      the goals of the shards, and the next move
+//	sizes.go     what the home knows about bytes and room
+//	placement.go which slots fit where
 //	requests.go  an operator's commands
 //	recovery.go  shards whose group has been recovered or replaced
 package shards

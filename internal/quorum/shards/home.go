@@ -143,6 +143,7 @@ func (m *Machine) abandonMove(move *Move, reason string) {
 		next.Move, next.LastError = Move{}, reason
 		next.Failures++
 	})
+	m.measured.isFresh = false
 	m.retryAt = m.at.Now + min(retryPause*time.Duration(m.record.Map.Failures), maxRetryPause)
 }
 

@@ -47,6 +47,7 @@ type Machine struct {
 	retryAt   time.Duration // the home opens no move before this
 	claim     *Status       // see Claimed
 	claimedAt time.Duration
+	measured  measurement
 }
 
 // New returns the machine of a leader that has applied its whole log. record is the last one in that log.

@@ -29,6 +29,11 @@ type Map struct {
 	Failures    int    `json:",omitempty"` // moves that have failed since then
 	LastError   string `json:",omitempty"` // of the last of those
 	PausedUntil int64  `json:",omitempty"` // no move opens before this Unix time in milliseconds
+
+	// ByHand says that an operator has chosen the goals. The home then changes them only to finish a drain.
+	ByHand bool `json:",omitempty"`
+	// AvoidsEviction says that a move fails rather than make a cache evict keys.
+	AvoidsEviction bool `json:",omitempty"`
 }
 
 // Move is one attempt to move some slots.

@@ -2,12 +2,12 @@ package shards
 
 import (
 	"fmt"
-	"math/bits"
+	"slices"
 
 	"sigrun/internal/base/hashslot"
 )
 
-// spread gives the shards that stay even goals, which move as few slots as possible.
+// spread gives the shards that stay equal numbers of slots as their goals, and moves as few slots as possible.
 func (m *Map) spread() {
 	var staying []*Shard
 	var spare SlotSet
@@ -52,75 +52,173 @@ func lowest(of *SlotSet, count int) *SlotSet {
 	return some
 }
 
-// nextMove returns a move without a number that brings slots to their goal, or false if none is possible now.
-func (m *Machine) nextMove() (Move, bool) {
-	present := m.record.Map
-	if present.Pending() == 0 {
-		return Move{}, false
-	}
-	var able []*Shard
-	for i := range present.Shards {
-		s := &present.Shards[i]
-		if status := m.StatusOf(s.ID); status != nil && !status.Recovered && !s.Recovering && s.State != Joining {
-			able = append(able, s)
-		}
-	}
-	var possible [][2]*Shard
-	for _, source := range able {
-		for _, target := range able {
-			if source != target && source.Slots.Overlaps(&target.Goal) {
-				possible = append(possible, [2]*Shard{source, target})
-			}
-		}
-	}
-	if len(possible) == 0 {
-		return Move{}, false
-	}
-	pair := possible[present.Failures%len(possible)] // one that keeps failing must not stop the others
-	source, target := pair[0], pair[1]
-	slots := lowest(source.Slots.Intersect(&target.Goal), m.slotsPerMove(source))
-	return Move{Source: source.ID, Target: target.ID, Slots: *slots}, true
-}
-
-// slotsPerMove assumes that the slots of a source are of equal size. Each failure in a row halves the result.
-func (m *Machine) slotsPerMove(source *Shard) int {
-	bytesPerSlot := max(m.StatusOf(source.ID).Bytes/int64(source.Slots.Len()), 1)
-	slots := int(min(m.cfg.MoveSize()/bytesPerSlot, int64(source.Slots.Len())))
-	return max(slots>>min(m.record.Map.Failures, bits.UintSize-1), 1)
-}
-
-// checkRoom returns an error if the goals of a new map would give a shard more data than fit. joiners are the
-// statuses of the groups that are new in that map.
-func (m *Machine) checkRoom(next *Map, joiners map[ID]*Status) error {
-	statusOf := func(id ID) *Status {
-		if s := joiners[id]; s != nil {
-			return s
-		}
-		return m.StatusOf(id)
-	}
-	for i := range next.Shards {
-		target := &next.Shards[i]
-		if target.Goal.Without(&target.Slots).Empty() {
-			continue
-		}
-		var needed int64
-		for j := range next.Shards {
-			source := &next.Shards[j]
-			share := source.Slots.Intersect(&target.Goal).Len()
-			if share == 0 && source != target {
-				continue
-			}
-			status := statusOf(source.ID)
-			if status == nil {
-				return fmt.Errorf("shard %d (%s) does not answer. Repair it first", source.ID, source.Members[0])
-			}
-			needed += status.Bytes / int64(max(source.Slots.Len(), 1)) * int64(share)
-		}
-		if room := statusOf(target.ID).Capacity; room != 0 && needed > room {
-			const megabyte = 1 << 20
-			return fmt.Errorf("the group of %s would get about %d MB of data, but its maxmemory leaves room for "+
-				"%d MB. Raise maxmemory, or use more shards", target.Members[0], needed/megabyte, room/megabyte)
+// checkParties returns an error if a shard that is to give or get slots has no status.
+func (m *Map) checkParties(statusOf func(ID) *Status) error {
+	for i := range m.Shards {
+		if s := &m.Shards[i]; s.Goal != s.Slots && statusOf(s.ID) == nil {
+			return fmt.Errorf("shard %d (%s) does not answer. Repair it first", s.ID, s.Members[0])
 		}
 	}
 	return nil
+}
+
+// balance corrects the goals of a new map by the sizes in its layout. It fails if the data would not fit.
+func (m *Map) balance(l layout) error {
+	balanced := l.balanced()
+	goals := make([]*SlotSet, len(l.bins))
+	for i, b := range l.bins {
+		goals[i] = &m.Shard(b.id).Goal
+	}
+	for i, s := range balanced.slots {
+		goals[l.slots[i].goal].Remove(s.number)
+		goals[s.goal].Add(s.number)
+	}
+	m.ByHand, m.AvoidsEviction = false, balanced.fits()
+	return m.checkRoom(balanced, func(b bin) bool { return !b.Evicts })
+}
+
+// checkRoom returns a *Shortage if one of the shards that need room lacks it.
+func (m *Map) checkRoom(l layout, needsRoom func(bin) bool) error {
+	for i, lacking := range l.shortages() {
+		if lacking == 0 || !needsRoom(l.bins[i]) {
+			continue
+		}
+		err := &Shortage{Target: m.Shard(l.bins[i].id)}
+		for _, s := range l.slots {
+			if s.goal != i || s.owner == i {
+				continue
+			}
+			err.Needed += s.bytes
+			if s.bytes > err.LargestBytes {
+				err.Largest, err.LargestBytes = s.number, s.bytes
+			}
+		}
+		err.Room = err.Needed - lacking
+		return err
+	}
+	return nil
+}
+
+// checkJoinersRoom returns an error if a new group is too small to be of use. Beside a shard without a limit there is
+// no proportion to go by, so the group has to hold an equal share of the data, not counting the largest slot.
+func checkJoinersRoom(l layout, joiners map[ID]*Status) error {
+	var share int64
+	if slices.ContainsFunc(l.bins, func(b bin) bool { return b.Capacity == 0 }) {
+		total, largest := l.totalAndLargest()
+		share = (total - largest) / int64(len(l.bins))
+	}
+	for _, b := range l.bins {
+		isTooSmall := b.Capacity == NoRoom || !b.Evicts && !b.Takes(0, share)
+		if group := joiners[b.id]; group != nil && isTooSmall {
+			return fmt.Errorf("the group of %s has room for %s, which is less than its share of the data. "+
+				"Raise maxmemory", group.Leader, FormatBytes(b.Capacity-NoRoom))
+		}
+	}
+	return nil
+}
+
+// A cache counts as full if less than 1/fullDivisor of its capacity is free.
+const fullDivisor = 16
+
+// isFullCache reports whether all shards that stay are full caches. These evict wherever the slots go.
+func (l layout) isFullCache() bool {
+	for i, load := range l.loads() {
+		b := l.bins[i]
+		isFull := b.Evicts && !b.Takes(load, b.Capacity/fullDivisor)
+		if !isFull && !b.draining {
+			return false
+		}
+	}
+	return true
+}
+
+// Replan finds other goals if the data have outgrown the present ones. If there are none, the moves keep failing until
+// an operator has made room.
+func (m *Machine) Replan() {
+	if !m.leadsCluster() {
+		return
+	}
+	present := m.record.Map
+	l, next := m.layoutOf(present, m.StatusOf), present.next()
+	isDraining := slices.ContainsFunc(l.bins, func(b bin) bool { return b.draining })
+	switch refused, evicted := l.excess(); {
+	case refused == 0 && (evicted == 0 || !present.AvoidsEviction):
+		return
+	case l.isFullCache():
+		next.AvoidsEviction = false
+	case present.ByHand && !isDraining:
+		return
+	case next.balance(l) != nil:
+		return
+	}
+	if len(l.bins) < len(present.Shards) && !next.AvoidsEviction { // a shard that does not answer may have room
+		return
+	}
+	m.noticef("The data have outgrown the plan for the moves, so there is a new one.")
+	m.pursue(next)
+}
+
+// nextMove returns a move without a number that brings slots to their goal, or false if none is possible now.
+//
+// Moves that fit go first, and may make room for the others. After that a move opens although it seems not to fit.
+// Its source has the present sizes, and names the slot if it has to cancel.
+func (m *Machine) nextMove() (Move, bool) {
+	present := m.record.Map
+	if !m.canMove() {
+		return Move{}, false
+	}
+	l := m.layoutOf(present, m.statusIfAble)
+	loads, possible := l.loads(), l.transfers()
+	var fitting [][]sizedSlot
+	for _, transfer := range possible {
+		if prefix, _ := l.fitting(transfer, loads); len(prefix) > 0 {
+			fitting = append(fitting, prefix)
+		}
+	}
+	if len(fitting) > 0 {
+		possible = fitting
+	}
+	transfer := possible[present.Failures%len(possible)] // one that keeps failing must not stop the others
+	source, target := transfer[0].owner, transfer[0].goal
+	move := Move{Source: l.bins[source].id, Target: l.bins[target].id}
+	for _, s := range transfer[:m.slotsPerMove(transfer, present.Shard(move.Source), loads[source])] {
+		move.Slots.Add(s.number)
+	}
+	return move, true
+}
+
+// statusIfAble is StatusOf for a shard that can take part in a move now, and nil for any other.
+func (m *Machine) statusIfAble(id ID) *Status {
+	s, status := m.record.Map.Shard(id), m.StatusOf(id)
+	if status == nil || status.Recovered || s.Recovering || s.State == Joining {
+		return nil
+	}
+	return status
+}
+
+// canMove reports whether a slot has yet to move between two shards that are able to. It is cheaper than a layout.
+func (m *Machine) canMove() bool {
+	present := m.record.Map
+	var offered, wanted SlotSet
+	for i := range present.Shards {
+		if s := &present.Shards[i]; s.Slots != s.Goal && m.statusIfAble(s.ID) != nil {
+			offered, wanted = *offered.Union(&s.Slots), *wanted.Union(s.Goal.Without(&s.Slots))
+		}
+	}
+	return offered.Overlaps(&wanted)
+}
+
+// slotsPerMove returns how many slots of a transfer one move takes. Each failure in a row halves the result. Whatever
+// the source has beyond its measured bytes counts as spread over its slots.
+func (m *Machine) slotsPerMove(transfer []sizedSlot, source *Shard, measured int64) int {
+	growth := max(m.StatusOf(source.ID).Bytes-measured, 0) / int64(source.Slots.Len())
+	count, left := 0, m.cfg.MoveSize()
+	for _, s := range transfer {
+		left -= s.bytes + growth
+		if left < 0 {
+			break
+		}
+		count++
+	}
+	return max(count>>m.record.Map.Failures, 1)
 }

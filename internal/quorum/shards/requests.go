@@ -1,6 +1,7 @@
 package shards
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -36,7 +37,7 @@ func (m *Machine) checkIsHome() error {
 	return nil
 }
 
-// Add adds the groups that have just replied with these statuses, and evens out the slots. A group that is part of the
+// Add adds the groups that have just replied with these statuses, and evens out the data. A group that is part of the
 // cluster already stays, even if it was being removed. If this group is in no cluster, it becomes the home of a new
 // one, and gets all slots.
 func (m *Machine) Add(groups []*Status) error {
@@ -60,8 +61,7 @@ func (m *Machine) Add(groups []*Status) error {
 		next.add(&group.Roster, Joining)
 		joiners[next.LastID] = group
 	}
-	next.spread()
-	return m.pursue(next, joiners)
+	return m.evenOut(next, joiners)
 }
 
 // mapToExtend returns a copy of the map for Add, or the first map of a new cluster.
@@ -121,19 +121,34 @@ func (m *Machine) checkJoiner(to *Map, group *Status) error {
 	return nil
 }
 
-// pursue makes a map with new goals the present one, if the data will fit.
-func (m *Machine) pursue(next *Map, joiners map[ID]*Status) error {
-	before := m.record
-	if before.Map == nil {
-		m.change(func(r *Record) { *r = Record{Shard: Home, Slots: *hashslot.All()} })
+// evenOut gives a new map even goals and pursues them, if the data will fit. joiners are the statuses of the groups
+// that are new in that map.
+func (m *Machine) evenOut(next *Map, joiners map[ID]*Status) error {
+	statusOf := func(id ID) *Status {
+		if id == Home { // the record does not say so before the first map
+			return &Status{Self: m.at.Self}
+		}
+		return cmp.Or(joiners[id], m.StatusOf(id))
 	}
-	if err := m.checkRoom(next, joiners); err != nil {
-		m.record = before
+	next.spread()
+	l := m.layoutOf(next, statusOf)
+	if err := cmp.Or(next.checkParties(statusOf), checkJoinersRoom(l, joiners)); err != nil {
 		return err
+	}
+	if err := next.balance(l); err != nil {
+		return err
+	}
+	m.pursue(next)
+	return nil
+}
+
+// pursue makes a map with new goals the present one.
+func (m *Machine) pursue(next *Map) {
+	if m.record.Map == nil {
+		m.change(func(r *Record) { *r = Record{Shard: Home, Slots: *hashslot.All()} })
 	}
 	next.Failures, next.LastError, m.retryAt = 0, "", 0
 	m.setMap(next)
-	return nil
 }
 
 // Remove drains the shard that has a member with this host:port for clients, and then forgets that shard.
@@ -150,8 +165,7 @@ func (m *Machine) Remove(client string) error {
 	}
 	next := m.record.Map.next()
 	next.Shard(leaving.ID).State = Draining
-	next.spread()
-	return m.pursue(next, nil)
+	return m.evenOut(next, nil)
 }
 
 // Assignment is slots, and the shard that is to have them.
@@ -160,7 +174,8 @@ type Assignment struct {
 	To    ID
 }
 
-// Assign moves particular slots. They stay there until the next Add or Remove.
+// Assign moves particular slots. They stay there until the next Add or Remove. A cache needs room for them too,
+// unless all shards are full.
 func (m *Machine) Assign(wanted []Assignment) error {
 	if err := m.checkIsHome(); err != nil {
 		return err
@@ -177,7 +192,16 @@ func (m *Machine) Assign(wanted []Assignment) error {
 		}
 		target.Goal = *target.Goal.Union(&a.Slots)
 	}
-	return m.pursue(next, nil)
+	l := m.layoutOf(next, m.StatusOf)
+	needsRoom := func(b bin) bool {
+		return slices.ContainsFunc(wanted, func(a Assignment) bool { return a.To == b.id }) && !l.isFullCache()
+	}
+	if err := cmp.Or(next.checkParties(m.StatusOf), next.checkRoom(l, needsRoom)); err != nil {
+		return err
+	}
+	next.ByHand, next.AvoidsEviction = true, !l.isFullCache()
+	m.pursue(next)
+	return nil
 }
 
 // Pause lets no move open for at least d. An open move goes on. 0 ends all pauses.

@@ -51,6 +51,21 @@ type Self struct {
 
 	Bytes    int64 // of its data, in memory and in the tier
 	Capacity int64 `json:",omitempty"` // the most that Bytes can be; 0 for no limit
+	// CacheCapacity takes the place of Capacity in a cache. A home of an older version ignores it, and so lets a full
+	// cache shrink.
+	CacheCapacity int64 `json:",omitempty"`
+}
+
+// SetLimit sets Capacity or CacheCapacity.
+func (s *Self) SetLimit(l Limit) {
+	s.Capacity, s.CacheCapacity = l.Capacity, 0
+	if l.Evicts {
+		s.Capacity, s.CacheCapacity = 0, l.Capacity
+	}
+}
+
+func (s *Self) limit() Limit {
+	return Limit{Capacity: cmp.Or(s.Capacity, s.CacheCapacity), Evicts: s.CacheCapacity != 0}
 }
 
 // Progress is the part of a Record that other shards act on.
@@ -71,6 +86,9 @@ type Status struct {
 	Progress
 	Seq uint64   // orders the statuses of one term
 	To  *Contact `json:",omitempty"` // in a request: whom the sender means to reach
+
+	WantsSizes bool   `json:",omitempty"` // in a request; older versions ignore it
+	Sizes      *Sizes `json:",omitempty"` // in the reply to such a request
 
 	// These are nil if the receiver has them already.
 	Map    *Map           `json:",omitempty"`
