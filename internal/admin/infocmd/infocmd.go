@@ -237,7 +237,7 @@ var sections = []section{
 	{name: "errorstats", title: "Errorstats", lines: errorStats},
 	{name: "latencystats", title: "Latencystats", scope: inAll, needs: commandCounts, lines: latencyStats},
 	{name: "cluster", title: "Cluster", rows: clusterRows},
-	{name: "cluster_info", title: "Cluster Info", scope: inAll, lines: clusterInfo},
+	{name: "cluster_info", title: "Cluster Info", scope: inAll, needs: shardStatus, lines: clusterInfo},
 	{name: "scriptingengines", title: "Scripting Engines", scope: inAll, rows: engineRows},
 	{name: "keyspace", title: "Keyspace", needs: keyCounts, lines: databases},
 	{name: "sentinel", title: "Sentinel", ofSentinel: true, lines: sentinelLines},

@@ -17,6 +17,7 @@ import (
 	"sigrun/internal/notify/pubsub"
 	"sigrun/internal/persist"
 	"sigrun/internal/quorum/member"
+	"sigrun/internal/quorum/quorumcmd"
 	"sigrun/internal/quorum/sharding"
 	"sigrun/internal/repl"
 	"sigrun/internal/repl/link"
@@ -48,6 +49,7 @@ type report struct {
 	cluster        *bus.Service // may be nil
 	slots          slots.Info
 	shards         sharding.Info // zero unless a chosen section needs it
+	shardsSummary  []byte        // the lines of CLUSTER INFO; set together with shards
 	group          member.Status // zero unless a chosen section needs it
 	cpu            stats.Usages
 	certs          certInfos
@@ -120,7 +122,7 @@ func observe(w *exec.Worker, s Server, chosen choice) *report {
 		r.group, _ = s.Group().Status()
 	}
 	if r.chosen.need(shardStatus) && s.Sharding() != nil {
-		r.shards = s.Sharding().Info()
+		r.shards, r.shardsSummary = s.Sharding().Info(), quorumcmd.ClusterInfo(s)
 	}
 	if s.Group().Governs() { // applications read aof_enabled to learn whether their writes outlast a crash
 		r.aof.Enabled = true

@@ -158,6 +158,7 @@ func clusterInfo(r *report) {
 	if r.cluster != nil {
 		r.b = r.cluster.AppendInfo(r.b)
 	}
+	r.b = append(r.b, r.shardsSummary...)
 }
 
 var engineRows = []row{

@@ -38,7 +38,11 @@ func refuseInGroup(c *command.Ctx) error {
 
 // clusterNodes is clustercmd.Groups.Members.
 func (h handlers) clusterNodes(c *command.Ctx) []cluster.Member {
-	client, record := route.ClientOf(exec.SessionOf(c), exec.EngineOf(c).Config), h.Sharding().Current()
+	return h.nodesFor(route.ClientOf(exec.SessionOf(c), exec.EngineOf(c).Config))
+}
+
+func (h handlers) nodesFor(client topology.Client) []cluster.Member {
+	record := h.Sharding().Current()
 	all := h.roster().clusterNodes(client, record.Served())
 	for _, shard := range record.Others() {
 		peer := record.Peer(shard)
@@ -135,14 +139,22 @@ func (h handlers) migrateSlots(c *command.Ctx, wanted []clustercmd.SlotsToNode) 
 
 // CLUSTER INFO
 
-// clusterInfo calls the cluster ok while this group serves. Some clients would otherwise give up all slots because one
-// shard is down.
 func (h handlers) clusterInfo(c *command.Ctx) error {
+	c.W.Verbatim("txt", ClusterInfo(h.Server))
+	return nil
+}
+
+// ClusterInfo returns the lines of CLUSTER INFO for a member with cluster-enabled. INFO and the metrics show them too.
+//
+// It calls the cluster ok while this group serves. Some clients would otherwise give up all slots because one
+// shard is down.
+func ClusterInfo(s Server) []byte {
+	h := handlers{s}
 	r, state := h.roster(), "ok"
 	if !r.Served || h.Sharding().Ready() != nil {
 		state = "fail"
 	}
-	nodes := h.clusterNodes(c)
+	nodes := h.nodesFor(topology.Client{})
 	var assigned, failed, down, size int
 	for _, n := range nodes {
 		slots, isDown := n.Slots.Len(), n.Flags.Any(wire.Failed)
@@ -171,6 +183,5 @@ func (h handlers) clusterInfo(c *command.Ctx) error {
 	line("my_epoch", r.Term)
 	line("stats_messages_sent", 0)
 	line("stats_messages_received", 0)
-	c.W.Verbatim("txt", text)
-	return nil
+	return text
 }

@@ -257,10 +257,14 @@ func testShards(r *rig) {
 	group := func() *harness.Group { return harness.StartGroup(r, member(), member(), member()) }
 	s := harness.ShardsOf(r, group(), group())
 	s.Add(1)
+	r.queries = append(r.queries, dashboardQueries(r.T)["cluster"]...)
 	r.checkHealthy(s.Home())
 
 	spare := harness.StartGroup(r, member()).Leader().Node
 	r.fires("SigrunShardProblem", spare, func() { r.prometheus.scrape(r.targets) })
+	if r.isFiring("SigrunClusterDown", instanceOf(spare)) {
+		r.Error("got SigrunClusterDown for a group that is in no cluster, want only SigrunShardProblem")
+	}
 
 	r.fires("SigrunShardMovesStalled", nil, func() {
 		s.Home().Run("QUORUM SHARD PAUSE 600")
@@ -270,11 +274,18 @@ func testShards(r *rig) {
 		s.Home().Run("CONFIG SET maxmemory 1") // for all shards, so the target has no room
 		s.Home().Run("QUORUM SHARD PAUSE 0")
 	})
-	r.fires("SigrunShardDown", nil, func() {
-		for _, m := range s.Groups[1].Members {
-			m.Kill()
+	kill := func(members []*harness.Member) func() {
+		return func() {
+			for _, m := range members {
+				m.Kill()
+			}
 		}
+	}
+	home := s.Groups[0].Members
+	r.fires("SigrunClusterSlotsUnserved", home[0].Node, func() {
+		r.fires("SigrunShardDown", nil, kill(s.Groups[1].Members))
 	})
+	r.fires("SigrunClusterDown", home[0].Node, kill(home[1:]))
 }
 
 // testArchive plays an archiver whose store hangs, and then works again.

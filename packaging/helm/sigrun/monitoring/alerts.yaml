@@ -244,13 +244,16 @@ groups:
 
   - name: sigrun-cluster
     rules:
+      # A group that has yet to be added to its cluster, or has been removed, is no outage.
       - alert: SigrunClusterDown
-        expr: redis_cluster_state{job=~"sigrun.*"} == 0
+        expr: redis_cluster_state{job=~"sigrun.*"} == 0 unless sigrun_shard_id{job=~"sigrun.*"} == 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} reports that the cluster is down, and is rejecting commands."
-          description: Start the primaries that CLUSTER NODES marks as failed. If slots have no owner, run sigrun cli --cluster fix.
+          description: >-
+            Start the nodes that CLUSTER NODES marks as failed. In a cluster of groups, read INFO shards. Elsewhere, if slots have no
+            owner, run sigrun cli --cluster fix.
       - alert: SigrunClusterSlotsUnserved
         expr: |-
           16384 - redis_cluster_slots_ok{job=~"sigrun.*"} > 0
@@ -259,7 +262,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} reports {{ $value }} slots without a working primary."
-          description: Start the failed primary, or run CLUSTER FAILOVER FORCE on its replica.
+          description: Start the failed primary, or run CLUSTER FAILOVER FORCE on its replica. A quorum group needs a majority of its members.
       - alert: SigrunClusterShardWithoutReplica
         expr: |-
           redis_connected_slaves{job=~"sigrun.*"} == 0 and redis_cluster_enabled{job=~"sigrun.*"} == 1
@@ -269,7 +272,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The primary {{ $labels.instance }} has no replica, in a cluster that uses replicas.
-          description: Start its replica, or give it one with CLUSTER REPLICATE.
+          description: Start its replica, or give it one with CLUSTER REPLICATE, or in a quorum group with QUORUM ADD.
 
   - name: sigrun-quorum
     rules:
