@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"maps"
 	"net/http"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -75,9 +76,11 @@ const fallbackNodes = 3
 func (s *session) findTopology(ctx context.Context) (*topology.Topology, error) {
 	starts := []string{s.gateway.Seed()}
 	if last := s.topology.Load(); last != nil {
-		for _, n := range last.Nodes {
+		// The nodes that have answered come first. In a cluster of groups, each of them is in another shard.
+		asked := slices.DeleteFunc(slices.Clone(last.Nodes), func(n *topology.Node) bool { return !n.Asked })
+		for _, n := range append(asked, last.Nodes...) {
 			knowsAll := last.Kind != "sentinel" || n.Role == topology.Sentinel
-			if knowsAll && n.Addr != starts[0] && n.Error == "" && len(starts) <= fallbackNodes {
+			if knowsAll && !slices.Contains(starts, n.Addr) && n.Error == "" && len(starts) <= fallbackNodes {
 				starts = append(starts, n.Addr)
 			}
 		}

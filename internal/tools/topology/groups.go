@@ -17,11 +17,13 @@ func (s *survey) groups(start *Node) {
 	witnesses := make([]*Node, len(s.Shards.Shards))
 	var all sync.WaitGroup
 	for i, shard := range s.Shards.Shards {
-		if shard.ID == start.info.Int("shard_id") {
-			witnesses[i] = start
-		} else {
-			all.Go(func() { witnesses[i] = s.askGroup(shard) })
-		}
+		all.Go(func() {
+			witness := start
+			if shard.ID != start.info.Int("shard_id") {
+				witness = s.askGroup(shard)
+			}
+			witnesses[i] = s.preferLeader(witness)
+		})
 	}
 	all.Wait()
 
@@ -34,6 +36,9 @@ func (s *survey) groups(start *Node) {
 			n.Shard = shard.ID
 		}
 		s.Nodes = append(s.Nodes, members...)
+		if witnesses[i].info.GroupOutage() != "" { // the other shards take a while to notice
+			s.Shards.Shards[i].State = "down"
+		}
 		if witnesses[i].info["quorum_state"] != "ok" || shard.State == "down" {
 			s.State = "degraded"
 		}
@@ -41,15 +46,24 @@ func (s *survey) groups(start *Node) {
 	s.addSlots(start)
 }
 
-// shardList prefers the list of the home, which alone knows what a new shard waits for. A user who may not run QUORUM
-// gets what INFO says.
+// maxListSources is how many members are asked for the list of shards. Each one that hangs delays the picture.
+const maxListSources = 3
+
+// shardList prefers the list of the home, which alone knows what a new shard waits for. A member without a leader has
+// no list, so the other shards come last. A user who may not run QUORUM gets what INFO says.
 func (s *survey) shardList(start *Node) *client.ShardList {
 	list := shardsInInfo(start.info)
 	sources := []*Node{start}
-	if list.ThisShard != client.HomeShard && list.Shards[0].State != "down" {
-		sources = []*Node{{Addr: s.gateway.Allow(list.Shards[0].Leader)}, start}
+	for _, shard := range list.Shards {
+		switch {
+		case shard.ID == list.ThisShard || shard.State == "down":
+		case shard.ID == client.HomeShard:
+			sources = slices.Insert(sources, 0, s.member(shard.Leader))
+		default:
+			sources = append(sources, s.member(shard.Leader))
+		}
 	}
-	for _, source := range sources {
+	for _, source := range sources[:min(len(sources), maxListSources)] {
 		reply, err := s.do(source, "QUORUM", "SHARD", "LIST")
 		if err == nil {
 			return client.ParseShardList(reply)
@@ -81,6 +95,19 @@ func (s *survey) askGroup(shard client.Shard) (leader *Node) {
 		leader = cmp.Or(leader, n)
 	}
 	return leader
+}
+
+// preferLeader returns the leader of a member that has answered for itself, as on its local port. Only the leader's
+// figures count for the shard. If there is no leader that answers, preferLeader returns the member.
+func (s *survey) preferLeader(member *Node) *Node {
+	addr := member.info["quorum_leader"]
+	if addr == "" || addr == member.info["quorum_self"] {
+		return member
+	}
+	if leader := s.member(addr); s.ask(leader) == nil {
+		return leader
+	}
+	return member
 }
 
 // clientAddrs returns the members of a shard without their quorum ports.

@@ -118,6 +118,10 @@ func (s *survey) members(witness *Node) (nodes []*Node) {
 			n.Version = "Sigrun " + line["version"]
 		}
 		n.Role, n.Problem = Replica, memberProblems[line["role"]]
+		n.Reachable = n.Asked || line["role"] != "down"
+		if n.Reachable && info.GroupOutage() != "" {
+			n.Problem = "This member is up, but its group has no leader."
+		}
 		n.LagBytes = line.Int("lag_bytes")
 		n.LagSeconds = float64(max(line.Int("last_seen_ms"), 0)) / 1000
 		switch leader := info["quorum_leader"]; {

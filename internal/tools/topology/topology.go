@@ -46,6 +46,7 @@ type Node struct {
 	Asked   bool   `json:"asked"`   // it has answered, so the figures below are known
 
 	Unconfirmed bool `json:"unconfirmed"` // Error is gateway.ErrUnconfirmed
+	Reachable   bool `json:"reachable"`   // it has answered, or its group says that it is up
 
 	Keys       int64   `json:"keys"`
 	Ops        int64   `json:"ops"` // per second
@@ -152,7 +153,7 @@ func (s *survey) ask(n *Node) error {
 		return err
 	}
 	info := client.ParseInfo(r.Text)
-	n.info, n.Asked, n.Version = info, true, Version(info)
+	n.info, n.Asked, n.Reachable, n.Version = info, true, true, Version(info)
 	n.Keys, n.Ops, n.Memory = info.Keys(), info.Int("instantaneous_ops_per_sec"), info.Int("used_memory")
 	n.Clients = info.Int("connected_clients")
 	switch {

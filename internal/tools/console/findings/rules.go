@@ -51,7 +51,9 @@ var rules = []struct {
 }
 
 func loading(f *facts) *Finding {
-	if f.info["loading"] != "1" {
+	// A member without a leader may claim to load, so that client libraries wait.
+	onlyClaims := f.info["quorum_state"] != "" && f.info.Int("loading_loaded_bytes") == 0
+	if f.info["loading"] != "1" || onlyClaims {
 		return nil
 	}
 	return found(Warning, "The server is loading its data, and rejects commands until it has finished.",
@@ -263,7 +265,7 @@ func groupDegraded(f *facts) *Finding {
 	const evidence = "%s of %s voters are up. %s"
 	args := []any{f.info["quorum_voters_up"], f.info["quorum_voters"], problem}
 	switch {
-	case state == "no-leader":
+	case f.info.GroupOutage() != "":
 		return found(Critical, "The group has no leader, so it cannot serve requests.", evidence, args...)
 	case problem != "":
 		return found(Critical, "The group needs manual intervention.", evidence, args...)

@@ -130,6 +130,8 @@ type Page struct {
 	Keys   []Key     `json:"keys"`
 	Looked int64     `json:"looked"` // about how many keys it took to find these
 	Next   *Position `json:"next"`   // nil at the end
+
+	Missing []string `json:"missing"` // why some nodes are left out
 }
 
 // pageSize is the number of keys at which a page ends.
@@ -141,7 +143,7 @@ func List(ctx context.Context, g *gateway.Gateway, f Filter, prefix *gateway.Byt
 		return nil, err
 	}
 	primaries, _ := topology.Primaries(ctx, g, f.Node) // the tree says so if some are missing
-	page := &Page{Keys: []Key{}}
+	page := &Page{Keys: []Key{}, Missing: []string{}}
 	until := clock.Real.Mono() + int64(stint)
 	for at.Primary >= 0 && at.Primary < len(primaries) {
 		if len(page.Keys) >= pageSize || clock.Real.Mono() >= until && page.Looked > 0 {
@@ -151,13 +153,16 @@ func List(ctx context.Context, g *gateway.Gateway, f Filter, prefix *gateway.Byt
 		s := scanner{Filter: f, prefix: prefix, cursor: at.Cursor}
 		s.Node = primaries[at.Primary]
 		found, err := s.next(ctx, g)
-		if err != nil {
+		if err != nil && len(primaries) == 1 {
 			return nil, err
+		}
+		if err != nil { // a shard that is down must not hide the keys of those after it
+			page.Missing = append(page.Missing, leftOut(s.Node, err))
 		}
 		page.Keys = append(page.Keys, found...)
 		page.Looked += s.looked
 		at.Cursor = s.cursor
-		if s.done() {
+		if s.done() || err != nil {
 			at = Position{Primary: at.Primary + 1}
 		}
 	}

@@ -126,6 +126,9 @@ func (c *count) worthKeeping() bool {
 
 func (c *count) begin(ctx context.Context, g *gateway.Gateway, fresh bool) {
 	primaries, err := topology.Primaries(ctx, g, c.Node)
+	if len(primaries) > 1 {
+		err = topology.CheckSettled(ctx, g, c.Node)
+	}
 	c.parts, c.missing = nil, err
 	for _, addr := range primaries {
 		p := &part{scanner: scanner{Filter: c.Filter}, fresh: fresh}
@@ -229,7 +232,7 @@ func (c *count) merge() *Tree {
 	folders := map[string]*Folder{}
 	for _, p := range c.parts {
 		if p.err != nil {
-			t.Missing = append(t.Missing, "the keys of "+p.Node+" are left out: "+p.err.Error())
+			t.Missing = append(t.Missing, leftOut(p.Node, p.err))
 			continue
 		}
 		t.Complete = t.Complete && p.Complete
@@ -250,6 +253,10 @@ func (c *count) merge() *Tree {
 		}
 	}
 	return t
+}
+
+func leftOut(node string, why error) string {
+	return "the keys of " + node + " are left out: " + why.Error()
 }
 
 // minSample is the number of keys from which a row is extrapolated. A lone huge key does not stand for others.

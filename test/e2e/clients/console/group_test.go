@@ -17,5 +17,5 @@ func TestMemberWithoutALeaderIsExplained(t *testing.T) {
 	c := start(t, m.Public.Addr).owner()
 	c.await("status", object{}, `"trouble":"The quorum group has no leader`)
 	c.await("topology", object{}, `"state":"forming"`)
-	c.await("findings", object{}, `"findings":[`)
+	c.await("findings", object{}, `"findings":[`, "The group has no leader")
 }

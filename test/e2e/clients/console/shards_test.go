@@ -10,8 +10,8 @@ import (
 )
 
 // startTwoShards puts the key b on the home, and {a}1 and {a}2 on the other shard.
-func startTwoShards(t *testing.T, members int) *harness.Shards {
-	s := harness.StartShards(t, 2, members)
+func startTwoShards(t *testing.T, members int, settings ...string) *harness.Shards {
+	s := harness.StartShards(t, 2, members, settings...)
 	s.Add(1)
 	s.Home().Run("SET b low")
 	s.Leader(1).Run("MSET {a}1 high {a}2 high")
@@ -23,7 +23,7 @@ func TestShardsAreDrawnFromAnyMember(t *testing.T) {
 	s := startTwoShards(t, 3)
 	home, second := s.Groups[0], s.Groups[1]
 	p := start(t, second.Followers()[0].Public.Addr).open()
-	p.sees("Keys on all primaries\n3\n", "2 of 2", "leader of shard 1").withoutProblems().shoot("shards-overview")
+	p.sees("Keys on all primaries\n3\n", "6 of 6", "leader of shard 1").withoutProblems().shoot("shards-overview")
 	p.visit("keys").sees("3 keys").key("b").sees("low").key("{a}1").sees("high")
 
 	s.Home().Run("QUORUM SHARD PAUSE 600")
@@ -43,7 +43,55 @@ func TestShardsAreDrawnFromAnyMember(t *testing.T) {
 		m.Kill()
 	}
 	p.visit("topology").until("document.querySelectorAll('.card.bad').length === 3").sees("degraded")
-	p.shoot("shards-down").visit("overview").sees("cannot query", "1 of 2")
+	p.shoot("shards-down").visit("overview").sees("cannot query", "3 of 6", "do not include shard 1")
+}
+
+func TestDeadMembersOfShardsAreCounted(t *testing.T) {
+	needBrowser(t)
+	s := startTwoShards(t, 3, "quorum-timeout 5000") // a member without a leader holds connections for two of these
+	home, second := s.Groups[0], s.Groups[1]
+	survivor, dead := home.Followers()[0], home.Followers()[1]
+	start(t, survivor.Addr).open().sees("Keys on all primaries\n3\n", "6 of 6") // the local port does not relay
+
+	dead.Kill()
+	p := start(t, second.Members[0].Public.Addr).open()
+	p.sees("Keys on all primaries\n3\n", "5 of 6", dead.Public.Addr, "cannot reach this member")
+
+	for _, m := range home.Members {
+		if m != survivor && m != dead {
+			m.Kill()
+		}
+	}
+	survivor.AwaitField("quorum_state", "no-leader")
+	p.visit("keys").sees("2 keys", "Incomplete")
+	for _, seed := range []*harness.Member{second.Members[0], survivor} {
+		p := start(t, seed.Public.Addr).open()
+		p.sees("Keys on all primaries\n2\n", "4 of 6", "do not include shard 1", "The group has no leader")
+		if text := p.shoot("shards-no-majority").text(); strings.Contains(text, "loading its data") {
+			t.Errorf("got a page that speaks of loading, want only the missing leader:\n%s", text)
+		}
+	}
+}
+
+func TestListingGoesOnPastADeadShard(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	s := startTwoShards(t, 1)
+	c := start(t, s.Groups[0].Members[0].Public.Addr).owner()
+	s.Groups[1].Members[0].Kill()
+	c.await("list", object{"separator": ":"}, `"name":"b"`, "are left out")
+}
+
+func TestLeaderIsReachedAfterTheFollowerThatNamedItHasDied(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	home := startTwoShards(t, 3).Groups[0]
+	seed := home.Followers()[0]
+	c := start(t, seed.Public.Addr).owner()
+	c.await("topology", object{}, `"kind":"shards"`)
+	c.await("list", object{"separator": ":"}, `"name":"b"`)
+	seed.Kill()
+	c.await("list", object{"separator": ":", "node": home.Leader().Public.Addr}, `"name":"b"`)
 }
 
 func TestShardsForAUserWhoCannotListThem(t *testing.T) {

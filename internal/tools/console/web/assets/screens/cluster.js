@@ -3,7 +3,7 @@
 import { sum } from '../lib/api.js';
 import { h } from '../lib/dom.js';
 import { compact, count, size } from '../lib/format.js';
-import { badge, column, figures, note, numbers, panel, table } from '../lib/widgets.js';
+import { badge, column, data, figures, note, numbers, panel, table } from '../lib/widgets.js';
 
 const [warning, critical] = [1, 2];
 
@@ -19,10 +19,10 @@ export async function clusterReport(view, nodes) {
   const unchecked = [];
   const examine = async ({ addr, asked, error, problem }) => {
     const level = problem ? critical : warning; // without a problem, only the console may be cut off
-    if (!asked) return { level, text: `The console cannot query ${addr}.`, evidence: error, link: 'topology' };
-    const report = await view
-      .post('findings', { node: addr })
-      .catch(({ message }) => ({ findings: [], unchecked: [message] }));
+    const silence = (evidence) => ({ level, text: `The console cannot query ${addr}.`, evidence, link: 'topology' });
+    if (!asked) return silence(error);
+    const report = await view.post('findings', { node: addr }).catch((failure) => failure);
+    if (!report.findings) return silence(problem || report.message);
     unchecked.push(...report.unchecked);
     return report.findings.map((f) => ({ ...f, node: addr }));
   };
@@ -32,19 +32,23 @@ export async function clusterReport(view, nodes) {
   return { findings: findings.sort((a, b) => b.level - a.level), unchecked: [...new Set(unchecked)] };
 }
 
-export function clusterTotals(nodes) {
-  const primaries = nodes.filter((node) => node.role === 'primary');
-  const missing = nodes.filter((node) => !node.asked).map((node) => node.addr);
-  const total = (field, of = nodes) => sum(of, (node) => node[field]);
+/** In a cluster of groups, the totals are those of the leaders. */
+export function clusterTotals(topology) {
+  const { nodes } = topology;
+  const isPrimary = (node) => node.role === 'primary';
+  const counts = (node) => node.asked && (!node.shard || isPrimary(node));
+  const missing = queryable(topology).filter((node) => !counts(node));
+  const names = missing.map((node) => (node.shard ? `shard ${node.shard}` : node.addr));
+  const total = (field, of = nodes) => sum(of.filter(counts), (node) => node[field]);
   return [
     figures(
-      ['Keys on all primaries', count(total('keys', primaries))],
+      ['Keys on all primaries', count(total('keys', nodes.filter(isPrimary)))],
       ['Total memory', size(total('memory'))],
       ['Total ops/s', compact(total('ops'))],
       ['Total clients', count(total('clients'))],
-      ['Nodes responding', `${nodes.length - missing.length} of ${nodes.length}`],
+      ['Nodes responding', `${nodes.filter((node) => node.reachable).length} of ${nodes.length}`],
     ),
-    missing.length > 0 && note(`These totals do not include ${missing.join(', ')}.`),
+    missing.length > 0 && note(`These totals are partial. They do not include ${names.join(', ')}.`),
   ];
 }
 
@@ -56,8 +60,10 @@ function describeRole({ role, primary, shard }) {
 export function nodePanel(view, { nodes, state }) {
   const metric = (title, field, format) => numbers(title, (node) => (node.asked ? node[field] : null), format);
   const status = ({ problem, error }) => (problem || error ? h('span.bad', problem || error) : badge('up', 'good'));
+  const isLinked = ({ shard, asked }) => !shard || asked; // the port of a follower leads to its leader
+  const link = ({ addr }) => h('a.data', { href: view.href('overview', { node: addr }) }, addr);
   const columns = [
-    column('Node', ({ addr }) => h('a.data', { href: view.href('overview', { node: addr }) }, addr)),
+    column('Node', (node) => (isLinked(node) ? link(node) : data(node.addr))),
     column('Role', describeRole),
     column('Status', status, 'wide'),
     metric('Keys', 'keys', count),

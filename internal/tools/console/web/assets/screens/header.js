@@ -48,7 +48,9 @@ function vitals(status, address) {
 
 /** Returns what keeps the node from serving, or "". */
 function trouble({ info, trouble }) {
-  if (info.loading === '1') return `The server is loading its data: ${info.loading_loaded_perc ?? 0}%.`;
+  // A member without a leader may claim to load, so that client libraries wait.
+  const onlyClaims = info.quorum_state && !Number(info.loading_loaded_bytes);
+  if (info.loading === '1' && !onlyClaims) return `The server is loading its data: ${info.loading_loaded_perc ?? 0}%.`;
   if (trouble.startsWith('BUSY')) return `A script is blocking all clients. ${trouble}`;
   const isFull = info.maxmemory > 0 && Number(info.used_memory) > info.maxmemory && info.tier_state !== 'ok';
   return trouble || (isFull && info.maxmemory_policy === 'noeviction' ? 'Memory is full, so writes fail.' : '');

@@ -49,7 +49,9 @@ async function summary() {
     ['Memory', size(info.used_memory)],
     ['Clients', count(info.connected_clients)],
     ['Hit rate', percent((100 * info.keyspace_hits) / lookups)],
-    ['Replicas', count(info.connected_slaves)],
+    info.quorum_state
+      ? ['Voters up', `${info.quorum_voters_up} of ${info.quorum_voters}`]
+      : ['Replicas', count(info.connected_slaves)],
     ['Uptime', duration(info.uptime_in_seconds)],
   );
 }
@@ -149,13 +151,12 @@ async function history(view, window, cursor) {
 
 async function wholeCluster(view) {
   const topology = await view.post('topology');
-  const nodes = queryable(topology);
-  const report = await clusterReport(view, nodes);
+  const report = await clusterReport(view, queryable(topology));
   return h(
     '.stack',
-    clusterTotals(nodes),
+    clusterTotals(topology),
     panel('Findings on all nodes', findings(view, report)),
-    nodePanel(view, { ...topology, nodes }),
+    nodePanel(view, topology),
   );
 }
 

@@ -83,6 +83,7 @@ export class Tree {
         this.#draw();
         const page = await listing.running.post('list', { ...this.filter, prefix: folder.prefix, from: listing.next });
         for (const key of page.keys) listing.keys.set(key.name, key);
+        this.#tree.missing = [...new Set([...this.#tree.missing, ...page.missing])];
         listing.next = page.next;
         listing.looked += page.looked;
       }
@@ -223,7 +224,7 @@ export class Tree {
       return [
         h('h2', plural(root.keys, 'key')),
         this.#hasCold ? `${size(sizeOf(root))} in total` : size(root.memory),
-        missing.length > 0 ? 'some nodes are missing' : 'all counted',
+        missing.length > 0 ? 'incomplete' : 'all counted',
       ];
     }
     const state = this.#counting ? 'Counting' : 'Stopped';
