@@ -118,3 +118,20 @@ func joinAddrs(list []Addr) string {
 	}
 	return strings.Join(words, " ")
 }
+
+// Ports are the settings port and tls-port of a member that has both. Otherwise they are zero.
+type Ports struct{ Plain, TLS int }
+
+// For returns the port for a client with or without TLS. listed is the port in the member's Addr. That one counts as
+// the plain port unless it is the TLS port, because it may be mapped to another number.
+func (p Ports) For(tls bool, listed int) int {
+	switch {
+	case p.TLS == 0:
+		return listed
+	case tls:
+		return p.TLS
+	case listed == p.TLS:
+		return p.Plain
+	}
+	return listed
+}

@@ -30,6 +30,7 @@ type Facts struct {
 	Version     string
 	Wall        int64 // the wall clock, in Unix milliseconds
 	LocalPort   int   `json:",omitempty"`
+	Ports       Ports `json:",omitzero"`
 	HasReplicas bool  `json:",omitempty"` // ordinary replicas follow it
 	Sharded     bool  `json:",omitempty"` // it has the setting quorum-sharded
 	// Priority is the setting quorum-priority, 0 or more. A release that lacks the setting reports the default, 0.

@@ -47,11 +47,16 @@ type State struct {
 	Awaited hashslot.SlotSet // they are about to arrive, and their commands wait instead of going back to the source
 	Overdue bool             // those commands get TRYAGAIN
 	Removed bool             // the group has left its cluster, so messages neither arrive nor leave
+	Follows bool             // this member of the group does not serve
 }
 
 // Router routes the requests of one server. Its state changes only while all shards are locked,
 // so a request that was admitted runs under the same state.
 type Router struct {
+	// Group is needed in a quorum group, before the first Set. It has the last word on a request that belongs in this
+	// shard, but has come to a follower or through one. slot may be admission.NoSlot.
+	Group func(a *admission.Request, slot int, suitsReplica bool) error
+
 	engine *exec.Engine
 	now    State
 	plain  hashslot.SlotSet // served here without any further condition
@@ -81,7 +86,7 @@ func (r *Router) Set(w *exec.Worker, now State) {
 	r.paused, r.holds, r.awaits = !now.Paused.Empty(), !now.Held.Empty(), !now.Awaited.Empty()
 
 	r.plain = hashslot.SlotSet{}
-	if !v.Down {
+	if !v.Down && !now.Follows {
 		r.plain = *v.Myself.Slots.Without(&now.Paused).Without(&now.Held)
 	}
 	for slot := range v.Migrating {
@@ -149,6 +154,10 @@ func (r *Router) check(a *admission.Request) error {
 		err = r.locate(q, slot)
 	case r.now.Removed && q.Any(command.PubSub):
 		err = errRemoved
+	}
+	cameToFollower := r.now.Follows || a.Session.Is(session.Relayed)
+	if err == nil && cameToFollower && !a.InScript {
+		err = r.Group(a, slot, q.suitsReplica())
 	}
 	if err == nil && r.awaits && !a.InScript && !q.queues() && q.flushes() {
 		err = r.awaitDecision(q)
@@ -292,6 +301,11 @@ func (r *Router) inScript(q request, slot int, verdict error) error {
 	return nil
 }
 
+// Moved returns the error that sends the client of s to another node.
+func (r *Router) Moved(s *session.Session, slot int, to topology.Address) error {
+	return r.redirection("MOVED", slot, &topology.Node{Address: to}, s)
+}
+
 // redirection returns the error MOVED or ASK.
 func (r *Router) redirection(word string, slot int, to *topology.Node, s *session.Session) error {
 	client := ClientOf(s, r.engine.Config)
@@ -302,7 +316,8 @@ func (r *Router) redirection(word string, slot int, to *topology.Node, s *sessio
 func ClientOf(s *session.Session, cfg *config.Store) topology.Client {
 	c := topology.Client{Prefers: topology.EndpointType(cfg.Int(config.ClusterPreferredEndpointType))}
 	if s.Conn != nil {
-		c.TLS = s.Conn.TLS() != nil
+		origin := s.Conn.Socket().Origin()
+		c.TLS = s.Conn.TLS() != nil || origin != nil && origin.TLS
 		c.IPv6 = s.Conn.Socket().Remote().Addr().Unmap().Is6()
 	}
 	return c

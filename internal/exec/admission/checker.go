@@ -246,7 +246,7 @@ func (s *Services) SetRouting(check Check, plain *hashslot.SlotSet) {
 // servesPlainly reports whether the running request needs no routing.
 func (c *Checker) servesPlainly(s *session.Session) bool {
 	plain := c.Services.plain
-	if plain == nil || len(c.Turn.Command.Keys) != 1 || s.Is(session.SlotImport) {
+	if plain == nil || len(c.Turn.Command.Keys) != 1 || s.Is(session.SlotImport|session.Relayed) {
 		return false
 	}
 	if s.Is(session.InMulti) && c.Turn.Command.Spec.Name == "exec" {

@@ -59,9 +59,13 @@ func (r *Registry) Open(c *netio.Conn, worker int, now int64) *Session {
 	s.localAddr = c.Socket().LocalAddr()
 	c.User = s
 	s.LogOut()
-	if origin := c.Socket().Origin(); origin != nil && origin.Trusted {
+	switch origin := c.Socket().Origin(); {
+	case origin == nil:
+	case origin.Trusted:
 		s.LogIn(r.Users.Superuser())
 		s.Set(Shard|NoEvict|Unlimited, true)
+	default:
+		s.Set(Relayed, true)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()

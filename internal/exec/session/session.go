@@ -48,6 +48,7 @@ const (
 	SlotImport                       // it is the source of a slot migration, has ReplyOff, and its Link is an Import
 	Node                             // another node of the cluster asks for this one's part of each command
 	Shard                            // another shard of a cluster of groups has connected, and may do everything
+	Relayed                          // a follower of a quorum group relays the connection
 	Unlimited                        // LIFTLIMITS, or a SlotImport: no setting limits the size of its requests
 	Retrying                         // its next request has had to wait, and has stayed in the input to start again
 	Yielded                          // it has had its share of this tick

@@ -14,6 +14,8 @@ type Origin struct {
 	Remote netip.AddrPort
 	// Local is the address that the client has connected to, in the form of Socket.LocalAddr.
 	Local string
+	// TLS says that the client has connected to the relay with TLS.
+	TLS bool
 	// Certificate is the client's leaf certificate in DER. It is empty unless the relay has verified it.
 	Certificate []byte
 	// Via identifies the relay. This package does not interpret it.
@@ -23,6 +25,8 @@ type Origin struct {
 	// Resets says that the relay answers the close_notify of TLS with a reset. The epoll driver then waits for that
 	// in place of sending a FIN, which would leave the relay's port in TIME_WAIT if its client has closed first.
 	Resets bool
+	// Login says as whom the relay has authenticated the client, or is "". This package does not interpret it.
+	Login string
 }
 
 // peer is the other end of a connection.

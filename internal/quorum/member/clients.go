@@ -43,6 +43,7 @@ var withoutLeader = map[string]bool{
 //
 // A command that needs a leader and finds none closes its connection without a reply, as a server that is down would.
 // Client libraries recover from that. They take an error reply as final, or ignore it and go on as if all were well.
+// Cluster clients need other signals; see redirect.go.
 type clients struct {
 	d         *driver
 	refusing  bool // the member does not serve; changes with all shards locked
@@ -56,7 +57,7 @@ func isPublic(c *netio.Conn) bool {
 	return c != nil && (isPiped(c) || c.Socket().Listener().Tag() == PublicTag)
 }
 
-// Public reports whether a session's connection always leads to the leader, and so closes when that changes.
+// Public reports whether a session's connection shows no data but the leader's.
 func Public(s *session.Session) bool { return isPublic(s.Conn) }
 
 func isPiped(c *netio.Conn) bool { return c != nil && c.Socket().Origin() != nil }
@@ -74,8 +75,10 @@ func (cl *clients) setServing(serving bool) {
 
 func (cl *clients) check(r *admission.Request) error {
 	saves := r.Spec.Name == "save" || r.Spec.Name == "bgsave"
+	isKept := cl.keeps(r.Session)
 	switch {
-	case !cl.mayRun(r.Session, r.Spec):
+	case isKept && revealsData(r.Spec, r.Argv): // Redirect lets no such command run
+	case !isKept && !cl.mayRun(r.Session, r.Spec):
 		cl.turnAway(r.Session)
 		return r.Pause() // the one verdict without a reply
 	case saves && cl.replaying.Load(): // an operator would take the file for all that the member has
@@ -125,7 +128,7 @@ func (cl *clients) stranded(c *netio.Conn) bool { return isPiped(c) || !cl.d.rou
 // TurnsAway reports whether the commands of s that need a leader would close its connection. The caller holds a gate.
 func (m *Member) TurnsAway(s *session.Session) bool {
 	d := m.governing()
-	return d != nil && d.clients.refusing && isPublic(s.Conn)
+	return d != nil && d.clients.refusing && isPublic(s.Conn) && !d.clients.keeps(s)
 }
 
 // Opened closes a connection that was accepted just before the member stopped serving. It runs on the loop of s.
@@ -135,10 +138,12 @@ func (m *Member) Opened(s *session.Session) {
 	}
 }
 
-// dismiss closes the public connections once their replies are sent. The caller has locked all shards.
+// dismiss closes the public connections that cannot be kept, once their replies are sent. The caller has locked all
+// shards.
 func (cl *clients) dismiss() {
 	cl.d.Engine.Sessions.Each(func(s *session.Session) {
-		if isPublic(s.Conn) {
+		stays := cl.keeps(s) && !expectsOutput(s)
+		if isPublic(s.Conn) && !stays {
 			s.Conn.Post(s.Quit) // after any reply that is on its way to that loop
 		}
 	})
@@ -152,7 +157,7 @@ func (cl *clients) killAll() {
 // closeStranded closes the connections that came while there was no leader. It never blocks.
 func (cl *clients) closeStranded() {
 	cl.onEachConn(func(c *netio.Conn) {
-		if cl.refusing && isPublic(c) {
+		if cl.refusing && isPublic(c) && !cl.keeps(session.Of(c)) {
 			c.Post(session.Of(c).Quit)
 		}
 	})

@@ -12,6 +12,7 @@
 //	gathering how long effects wait for others before that
 //	jobs      what the keyspace does: load, apply, lead, step back
 //	clients   which connections may run commands
+//	redirect  what cluster clients are told in place of that
 //	samples   the comparison of the members' data
 //	sharing   settings and users that all members have in common
 //	conflicts which of these differ from the member's files

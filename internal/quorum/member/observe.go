@@ -11,6 +11,7 @@ import (
 type observed struct {
 	conditions quorum.Conditions
 	throttled  bool
+	electing   bool        // commands of cluster clients wait for a leader
 	leader     quorum.Addr // the last one that has served
 	view       repl.GroupView
 }
@@ -19,6 +20,7 @@ type observed struct {
 func (d *driver) observe() {
 	now, before := d.node.Conditions(), d.seen.conditions
 	d.throttle(now.Serving && (now.FollowersBehind || d.barrier.uncommitted() >= quorum.DefaultMaxBehind))
+	defer d.observeElection()
 	if now == before {
 		return
 	}
@@ -37,6 +39,16 @@ func (d *driver) observe() {
 		d.leaderFound(now)
 	}
 	d.observeMembers()
+}
+
+// observeElection wakes the commands that wait for a leader, once there is one or the router has given up.
+// REQUIRES: d.mu.
+func (d *driver) observeElection() {
+	electing := d.seen.conditions.Leader.ID == 0 && !d.router.GaveUp()
+	if electing != d.seen.electing {
+		d.seen.electing = electing
+		d.Engine.State.Changed()
+	}
 }
 
 func (d *driver) leaderFound(c quorum.Conditions) {

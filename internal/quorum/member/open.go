@@ -81,6 +81,7 @@ func (d *driver) nodeConfig(members []quorum.Addr, from origin) quorum.Config {
 				Version:     version.Sigrun,
 				Wall:        clock.Millis(d.Engine.Clock),
 				LocalPort:   int(cfg.Int(config.QuorumLocalPort)),
+				Ports:       bothPorts(cfg),
 				HasReplicas: d.Engine.Sessions.Counts.Replicas.Load() > 0,
 				Sharded:     cfg.Bool(config.QuorumSharded),
 				Priority:    int(cfg.Int(config.QuorumPriority)),
@@ -157,6 +158,15 @@ func ClientPort(cfg *config.Store) int {
 		return int(port)
 	}
 	return int(cfg.Int(config.TLSPort))
+}
+
+// bothPorts is quorum.Facts.Ports.
+func bothPorts(cfg *config.Store) quorum.Ports {
+	ports := quorum.Ports{Plain: int(cfg.Int(config.Port)), TLS: int(cfg.Int(config.TLSPort))}
+	if ports.Plain == 0 || ports.TLS == 0 {
+		return quorum.Ports{}
+	}
+	return ports
 }
 
 // linkPort is the setting quorum-port. By default it is what the list says about this server's client port.

@@ -88,6 +88,7 @@ func (m *Member) HandOver() {
 	}
 	d.Net.StopListeningOn(PublicTag) // libraries retry a refused connection more readily than one that closes at once
 	d.router.StopRelaying()
+	defer d.clients.closeKept()
 	outcome := make(chan error, 2)
 	ended := func(err error) { outcome <- err }
 	refused := func(err error) {

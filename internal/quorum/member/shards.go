@@ -8,6 +8,7 @@ import (
 
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
+	"sigrun/internal/exec/session"
 	"sigrun/internal/quorum"
 )
 
@@ -23,6 +24,11 @@ type Shards interface {
 	// Lead and StepBack enclose the time in which this member runs commands. StepBack may come again.
 	Lead(w *exec.Worker, group string, term uint64)
 	StepBack(w *exec.Worker)
+
+	// HasClusterClients reports whether all clients are taken to follow redirections. The caller holds a gate.
+	HasClusterClients() bool
+	// Moved returns the error that sends a client to the leader, or without one to this member's public port.
+	Moved(client *session.Session, slot int) error
 
 	// PassToHome sends a change of the shared settings or users to the cluster's home. It returns what the command's
 	// handler has to return, or nil if this group makes the change itself.
@@ -47,6 +53,8 @@ func (noShards) Record() []byte                    { return nil }
 func (noShards) Founding(*exec.Worker, bool)       {}
 func (noShards) Lead(*exec.Worker, string, uint64) {}
 func (noShards) StepBack(*exec.Worker)             {}
+func (noShards) HasClusterClients() bool           { return false }
+func (noShards) Moved(*session.Session, int) error { return ErrNoLeader }
 func (noShards) PassToHome(*command.Ctx) error     { return nil }
 func (noShards) MayLagHome() bool                  { return false }
 func (noShards) SharedChanged()                    {}

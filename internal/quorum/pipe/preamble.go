@@ -36,6 +36,7 @@ type preamble struct {
 	Via, Leader quorum.ID
 	Remote      netip.AddrPort
 	Local       string
+	TLS         bool   `json:",omitempty"`
 	Certificate []byte `json:",omitempty"` // in DER, and only if it was verified
 	// Link says that there is no client; see OpenLink. Group is then only the beginning of the name.
 	Link bool `json:",omitempty"`
@@ -59,6 +60,7 @@ func newPreamble(route Route, client net.Conn) *preamble {
 		p.Remote = netip.AddrPortFrom(remote.AddrPort().Addr().Unmap(), remote.AddrPort().Port())
 	}
 	if secure, ok := client.(*tls.Conn); ok {
+		p.TLS = true
 		if chains := secure.ConnectionState().VerifiedChains; len(chains) > 0 {
 			p.Certificate = chains[0][0].Raw
 		}
@@ -141,8 +143,8 @@ func (r *Router) answer(follower io.ReadWriter) (*netio.Origin, error) {
 		return nil, err
 	}
 	return &netio.Origin{
-		Remote: p.Remote, Local: p.Local, Certificate: p.Certificate, Via: uint64(p.Via), Trusted: p.Link,
-		Resets: p.Resets,
+		Remote: p.Remote, Local: p.Local, TLS: p.TLS, Certificate: p.Certificate,
+		Via: uint64(p.Via), Trusted: p.Link, Resets: p.Resets,
 	}, nil
 }
 

@@ -184,6 +184,9 @@ func (r *Router) Divert() func(net.Conn, *netio.Listener) {
 	return r.take
 }
 
+// Relays reports whether another member serves.
+func (r *Router) Relays() bool { return r.view.Load().relays() }
+
 // GaveUp reports whether no member has served for two timeouts. They count from the start, from the loss of the leader,
 // or from the last time that Route.Elected became true.
 func (r *Router) GaveUp() bool { return r.view.Load().gaveUp() }

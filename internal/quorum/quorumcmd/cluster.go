@@ -61,7 +61,7 @@ func rosterOfPeer(p *shards.Peer) roster {
 	status := quorum.Status{Group: p.Group, Term: p.Term, Leader: p.Leader}
 	for _, m := range p.Members {
 		s := quorum.MemberStatus{Role: quorum.RoleFollower}
-		s.Addr, s.LocalPort = m.Addr, m.LocalPort
+		s.Addr, s.LocalPort, s.Ports = m.Addr, m.LocalPort, m.Ports
 		if m.Down {
 			s.Role = quorum.RoleDown
 		}
@@ -72,12 +72,12 @@ func rosterOfPeer(p *shards.Peer) roster {
 
 // clusterNodes returns all members of a group with these slots. They begin with this server, or else with the leader.
 func (r roster) clusterNodes(client topology.Client, slots *hashslot.SlotSet) []cluster.Member {
-	primary := r.clusterNode(r.primary, clusterAddress(r.primaryAddr(), client))
+	primary := r.clusterNode(r.primary, clusterAddress(publicAddr(r.primary, client), client))
 	primary.Flags |= wire.Primary
 	primary.Offset, primary.Slots = int64(r.CommitOffset), slots
 	all := []cluster.Member{primary}
 	for _, m := range r.replicas {
-		n := r.clusterNode(m, clusterAddress(member.ReplicaAddr(m), client))
+		n := r.clusterNode(m, clusterAddress(replicaAddr(m, client), client))
 		n.Flags |= wire.Replica
 		n.Primary = primary.ID
 		switch m.Role {
@@ -108,7 +108,20 @@ func (r roster) clusterNode(m quorum.MemberStatus, at topology.Address) (n clust
 	return n
 }
 
-// clusterAddress assumes that the port is of the kind that the client uses, for a member has only one.
+// publicAddr returns the port or the tls-port of a member, whichever the client uses.
+func publicAddr(m quorum.MemberStatus, client topology.Client) repl.Addr {
+	return repl.Addr{Host: m.Addr.Host, Port: m.Ports.For(client.TLS, m.Addr.Port)}
+}
+
+// replicaAddr prefers the local port. On a member that has a plain port, that one is plain too.
+func replicaAddr(m quorum.MemberStatus, client topology.Client) repl.Addr {
+	if m.LocalPort == 0 || client.TLS && m.Ports.Plain != 0 {
+		return publicAddr(m, client)
+	}
+	return member.ReplicaAddr(m)
+}
+
+// clusterAddress takes a port of the kind that the client uses.
 func clusterAddress(at repl.Addr, client topology.Client) topology.Address {
 	a := sharding.Address(at.Host, at.Port)
 	if client.TLS {
@@ -146,15 +159,11 @@ func (h handlers) clusterInfo(c *command.Ctx) error {
 
 // ClusterInfo returns the lines of CLUSTER INFO for a member with cluster-enabled. INFO and the metrics show them too.
 //
-// It calls the cluster ok while this group serves. Some clients would otherwise give up all slots because one
+// It calls the cluster ok while any shard serves. Some clients would otherwise give up all slots because one
 // shard is down.
 func ClusterInfo(s Server) []byte {
 	h := handlers{s}
-	r, state := h.roster(), "ok"
-	if !r.Served || h.Sharding().Ready() != nil {
-		state = "fail"
-	}
-	nodes := h.nodesFor(topology.Client{})
+	r, nodes := h.roster(), h.nodesFor(topology.Client{})
 	var assigned, failed, down, size int
 	for _, n := range nodes {
 		slots, isDown := n.Slots.Len(), n.Flags.Any(wire.Failed)
@@ -166,6 +175,10 @@ func ClusterInfo(s Server) []byte {
 		if isDown || !r.Served && n.ShardID == nodes[0].ShardID {
 			failed += slots
 		}
+	}
+	state := "ok"
+	if failed == assigned || h.Sharding().Ready() != nil {
+		state = "fail"
 	}
 
 	var text []byte

@@ -10,6 +10,7 @@ import (
 	"sigrun/internal/cluster/route"
 	"sigrun/internal/cluster/topology"
 	"sigrun/internal/exec"
+	"sigrun/internal/exec/session"
 	"sigrun/internal/quorum"
 	"sigrun/internal/quorum/shards"
 )
@@ -61,8 +62,9 @@ func (s *Service) route(w *exec.Worker) {
 	r.garbage = *r.foreign.Without(record.Kept())
 	s.sweeper.Rewind()
 
-	state := route.State{View: r.view, Removed: record.IsRemoved()}
-	if t := s.tenure.Load(); t != nil {
+	t := s.tenure.Load()
+	state := route.State{View: r.view, Removed: record.IsRemoved(), Follows: t == nil}
+	if t != nil {
 		t.describeMove(&state)
 	}
 	hidden := r.foreign.Union(&state.Held) // hidden keys neither expire nor are evicted
@@ -99,18 +101,39 @@ func (s *Service) View() *topology.View { return s.routing.view }
 func (s *Service) Uncounted(slot int) bool { return s.routing.foreign.Has(slot) }
 
 // newView has one node for each shard. This one counts as its shard's primary even if it is a follower, because package
-// role sends clients on from there.
+// member sends clients on from there.
 func newView(record *shards.Record) *topology.View {
 	myself := &topology.Node{ID: shardName(record.Shard), Slots: *record.Served()}
 	nodes := []*topology.Node{myself}
 	for _, shard := range record.Others() {
-		leader := record.Peer(shard).Leader
-		address := Address(leader.Host, leader.Port)
-		address.TLSPort = leader.Port
+		peer := record.Peer(shard)
+		address := leaderAddress(&peer.Roster)
 		nodes = append(nodes, &topology.Node{ID: shardName(shard.ID), Address: address, Slots: *record.SlotsOf(shard)})
 	}
 	return topology.NewView(myself, nodes...)
 }
+
+// leaderAddress returns where a group's clients are sent. Package fanout knows the leader by its listed port.
+func leaderAddress(group *shards.Roster) topology.Address {
+	listed, ports := group.Leader.Port, group.PortsOf(group.Leader)
+	a := Address(group.Leader.Host, listed)
+	a.TLSPort = listed
+	a.ClientPort, a.ClientTLSPort = ports.For(false, listed), ports.For(true, listed)
+	return a
+}
+
+// Moved implements member.Shards.
+func (s *Service) Moved(client *session.Session, slot int) error {
+	status, _ := s.Member.Status()
+	group := rosterOf(&status.Status)
+	if !status.Served {
+		group.Leader = status.Self.Addr
+	}
+	return s.routing.router.Moved(client, slot, leaderAddress(&group))
+}
+
+// HasClusterClients implements member.Shards.
+func (s *Service) HasClusterClients() bool { return !s.routing.router.CrossSlot() }
 
 // isReachable is fanout.Options.Reachable.
 func (s *Service) isReachable(id string) bool {

@@ -85,6 +85,7 @@ func New(o Options) *Service {
 	s.timeout = time.Duration(e.Config.Int(config.QuorumTimeout)) * time.Millisecond
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.routing.router = route.New(e)
+	s.routing.router.Group = o.Member.Redirect
 	s.sweeper = slots.Sweeper{Engine: e, Next: s.routing.nextGarbage}
 	s.Fanout = fanout.New(fanout.Options{
 		Engine: e, Router: s.routing.router, Rules: o.Rules, ActForCommand: o.ActForCommand,

@@ -13,8 +13,9 @@ import (
 // Member is a member of a group, as far as clients care.
 type Member struct {
 	Addr      quorum.Addr
-	LocalPort int  `json:",omitempty"`
-	Down      bool `json:",omitempty"` // it cannot serve reads
+	LocalPort int          `json:",omitempty"`
+	Ports     quorum.Ports `json:",omitzero"`
+	Down      bool         `json:",omitempty"` // it cannot serve reads
 }
 
 // Roster is who makes up a group. It has at least its leader among its members.
@@ -23,6 +24,16 @@ type Roster struct {
 	Term    uint64
 	Leader  quorum.Addr
 	Members []Member
+}
+
+// PortsOf returns the ports of the member at an address, or zero if they are not known.
+func (r *Roster) PortsOf(addr quorum.Addr) quorum.Ports {
+	for _, m := range r.Members {
+		if m.Addr == addr {
+			return m.Ports
+		}
+	}
+	return quorum.Ports{}
 }
 
 func (r *Roster) addrs() (all []quorum.Addr) {

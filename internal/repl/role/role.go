@@ -3,9 +3,6 @@
 package role
 
 import (
-	"strconv"
-
-	"sigrun/internal/base/hashslot"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
@@ -53,7 +50,8 @@ func (r *Role) Set(w *exec.Worker, c Conditions) {
 		return
 	}
 	r.now = c
-	r.install(admission.Redirect, c.replica(), r.redirectCheck())
+	isRouted := e.Config.Bool(config.ClusterEnabled) // routing then sends clients to the primary
+	r.install(admission.Redirect, c.replica() && !isRouted, r.checkRedirect)
 	r.install(admission.MinReplicas, !c.replica() && c.TooFewReplicas, checkMinReplicas)
 	r.install(admission.ReadOnly, c.replica() || c.Replaced, r.checkReadOnly)
 	r.install(admission.Stale, c.replica() && c.LinkDown, r.checkStale)
@@ -120,32 +118,6 @@ func (r *Role) mayKeepWaiting(s *session.Session) bool {
 	}
 	acceptsReplica := s.Is(session.ReadOnly) || r.engine.Config.Bool(config.ClusterEnabled)
 	return acceptsReplica && !s.Last.Is(command.Write)
-}
-
-// redirectCheck returns the check with which a replica sends clients to its primary, or nil if routing does that.
-func (r *Role) redirectCheck() admission.Check {
-	switch cfg := r.engine.Config; {
-	case !cfg.Bool(config.ClusterEnabled):
-		return r.checkRedirect
-	case cfg.InGroup():
-		return r.checkMoved
-	}
-	return nil
-}
-
-// checkMoved makes the follower of a quorum group answer like a replica in a cluster. Unlike that, it sends publishers
-// away too, because no bus would take their messages to the other members.
-func (r *Role) checkMoved(q *admission.Request) error {
-	slot := q.Checker.Slot
-	if q.Spec.Name == "publish" {
-		slot = hashslot.Slot(q.Argv[1])
-	}
-	publishes := q.Spec.Is(command.PubSub) && q.Spec.Is(command.MayReplicate)
-	acceptsReplica := q.Session.Is(session.ReadOnly) || q.Spec.Is(command.PubSub)
-	if slot == admission.NoSlot || acceptsReplica && !publishes && !q.Any(command.Write) {
-		return nil
-	}
-	return command.RouteError("MOVED " + strconv.Itoa(slot) + " " + r.now.Primary)
 }
 
 func (r *Role) checkRedirect(q *admission.Request) error {

@@ -68,7 +68,7 @@ func TestClusterTopology(t *testing.T) {
 func TestClusterKeys(t *testing.T) {
 	testkit.Slow(t)
 	g := startThree(t, clustered, "cluster-slot-stats-enabled yes")
-	n := g.Followers()[0].Public
+	n := g.Leader().Public
 	n.Run("MSET {a}1 1 {a}2 2")
 	n.Run("SET b 3")
 	n.Expect(":15495", "CLUSTER", "KEYSLOT", "a")

@@ -1,0 +1,124 @@
+package member
+
+import (
+	"slices"
+	"strings"
+
+	"sigrun/internal/base/hashslot"
+	"sigrun/internal/cluster/route"
+	"sigrun/internal/cluster/topology"
+	"sigrun/internal/command"
+	"sigrun/internal/exec"
+	"sigrun/internal/exec/admission"
+	"sigrun/internal/exec/blocking"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/net/netio"
+)
+
+// A cluster client renews its map when it gets MOVED, and some do so only then. If followers relayed all its commands,
+// the client would go on using a former leader until that member stops. So a command with keys gets MOVED at every
+// address of a follower, unless a replica of a cluster would serve the command.
+//
+// Such a client also needs the topology from a member without a leader, and fails the commands that are under way when
+// a connection closes. So a member keeps the public connections that it has accepted itself. On these it answers as on
+// the local port, except that it never shows its data, which may be old.
+
+const errShardDown = command.RouteError(ErrNoLeader)
+
+// Redirect is route.Router.Group.
+func (m *Member) Redirect(r *admission.Request, slot int, suitsReplica bool) error {
+	d, s := m.governing(), r.Session
+	if d == nil {
+		return nil
+	}
+	cl := d.clients
+	switch {
+	case cl.refusing && isPublic(s.Conn):
+		return cl.redirectKept(r, slot)
+	case cl.refusing && publishes(r.Spec):
+		return d.shards.Moved(s, hashslot.Slot(r.Argv[1]))
+	case slot == admission.NoSlot, suitsReplica:
+		return nil
+	case cl.refusing, d.shards.HasClusterClients() && cl.canNameLeader(s):
+		return d.shards.Moved(s, slot)
+	}
+	return nil
+}
+
+func publishes(spec *command.Spec) bool { return spec.Is(command.PubSub | command.MayReplicate) }
+
+// canNameLeader reports whether MOVED names a host. Otherwise clients reach all members through one address, and would
+// come back to the same follower for ever.
+func (cl *clients) canNameLeader(s *session.Session) bool {
+	return route.ClientOf(s, cl.d.Engine.Config).Prefers != topology.Unknown
+}
+
+// redirectKept is Redirect for a public connection of a member that does not serve.
+func (cl *clients) redirectKept(r *admission.Request, slot int) error {
+	hasKeys := slot != admission.NoSlot
+	switch {
+	case !hasKeys && !needsLeader(r):
+		return nil
+	case hasKeys && cl.d.router.GaveUp():
+		return errShardDown
+	case hasKeys && !cl.d.router.Relays():
+		return r.Pause() // for the election
+	case hasKeys && cl.canNameLeader(r.Session):
+		return cl.d.shards.Moved(r.Session, slot)
+	}
+	cl.turnAway(r.Session) // the client's next connection is relayed
+	return r.Pause()
+}
+
+// needsLeader reports whether a command without keys, or any command of a transaction, has to run on the leader.
+func needsLeader(r *admission.Request) bool {
+	if queue := r.Queue(); queue != nil {
+		return slices.ContainsFunc(queue.Commands, func(q session.Queued) bool { return isForLeader(q.Spec, q.Argv) })
+	}
+	return isForLeader(r.Spec, r.Argv)
+}
+
+// forLeader are the commands and containers that show no data, and yet mean the leader on a public port.
+var forLeader = map[string]bool{
+	"client|pause": true, "cluster|countkeysinslot": true, "cluster|migrateslots": true, "cluster|slot-stats": true,
+	"failover": true, "pubsub": true, "quorum": true, "sentinel": true, "wait": true, "waitaof": true,
+}
+
+func isForLeader(spec *command.Spec, argv [][]byte) bool {
+	container, _, _ := strings.Cut(spec.Name, "|")
+	isListed := (forLeader[spec.Name] || forLeader[container]) && !withoutLeader[spec.Name]
+	return isListed || spec.Is(command.PubSub) || revealsData(spec, argv)
+}
+
+// keeps reports whether s is a public connection that stays open while the member does not serve. A member that has
+// yet to load its data does not know the topology. The caller holds a gate.
+func (cl *clients) keeps(s *session.Session) bool {
+	isDirect := isPublic(s.Conn) && !isPiped(s.Conn)
+	return isDirect && cl.loaded.Load() && cl.d.shards.HasClusterClients()
+}
+
+// expectsOutput reports whether a client counts on output for which it sends no further request. Only the end of the
+// connection tells such a client that the leader has changed. The caller has locked all shards.
+func expectsOutput(s *session.Session) bool {
+	hasCache := s.Push.Tracker != nil || s.Push.Target != nil
+	return hasCache || s.Blocked() || s.Is(session.Subscribed|session.Monitoring|session.Replica)
+}
+
+// redirectBlocked precedes a resignation. The successor is not known yet, so the clients that wait for keys are sent
+// to this member, where their next attempt waits for the election. w has locked all shards.
+func (cl *clients) redirectBlocked(w *exec.Worker) {
+	cl.d.Engine.Sessions.Each(func(s *session.Session) {
+		if keys := blocking.KeysOf(s); len(keys) > 0 && cl.keeps(s) {
+			w.Blocking.Unblock(s, cl.d.shards.Moved(s, keys[0].Slot()))
+		}
+	})
+}
+
+// closeKept precedes a shutdown, whose last save would hold the commands of these connections. It never blocks.
+func (cl *clients) closeKept() {
+	cl.onEachConn(func(c *netio.Conn) {
+		if s := session.Of(c); cl.refusing && cl.keeps(s) {
+			c.Post(s.Quit)
+		}
+	})
+}
