@@ -7,17 +7,28 @@ import (
 	"strings"
 	"sync"
 
-	"sigrun/internal/base/event"
 	"sigrun/internal/base/hashslot"
+	"sigrun/internal/cluster/route"
 	"sigrun/internal/cluster/topology"
 	"sigrun/internal/command"
 	"sigrun/internal/ds/dict"
+	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/value"
 )
 
 // A cursor of CLUSTERSCAN is "fingerprint-{tag}-position". The tag hashes to the slot, so clients
 // route the cursor like a key. The position counts only on a server with that fingerprint. Any
 // other starts the slot again.
+//
+// While a slot moves key by key, its keys are on two nodes. They move in one direction, so a scan finds them all if it
+// covers the source first and then the target. A letter after the fingerprint says which of the two it has reached.
+const (
+	atOwner  = ""
+	atSource = "s"
+	atTarget = "t"
+)
+
+const errSlotHidden = command.RouteError("TRYAGAIN The slot of this cursor is moving")
 
 const (
 	// anySlot stands for a missing option SLOT, or a pattern that matches keys in several slots.
@@ -65,14 +76,14 @@ func fingerprint() string {
 }
 
 // formatCursor returns the cursor for a position in a slot.
-func formatCursor(slot int, position uint64) string {
+func formatCursor(slot int, side string, position uint64) string {
 	switch {
 	case slot == endOfScan:
 		return "0"
 	case position == 0:
-		return "0-{" + slotTags()[slot] + "}-0"
+		return "0" + side + "-{" + slotTags()[slot] + "}-0"
 	}
-	return fmt.Sprintf("%s-{%s}-%d", fingerprint(), slotTags()[slot], position)
+	return fmt.Sprintf("%s-{%s}-%d", fingerprint()+side, slotTags()[slot], position)
 }
 
 // scanRequest is the arguments of CLUSTERSCAN.
@@ -80,6 +91,7 @@ type scanRequest struct {
 	command.Scan
 	typeName    string // "" for any
 	cursorSlot  int    // anySlot for "0"
+	origin      string // the cursor's fingerprint and side
 	optionSlot  int    // of SLOT
 	patternSlot int    // of MATCH
 }
@@ -125,9 +137,7 @@ func (r *scanRequest) parseCursor(cursor string) error {
 	if r.optionSlot != anySlot && r.optionSlot != r.cursorSlot {
 		return errorf("Cursor slot mismatch with SLOT argument")
 	}
-	if origin == fingerprint() {
-		r.Cursor = position
-	}
+	r.origin, r.Cursor = origin, position
 	return nil
 }
 
@@ -137,9 +147,9 @@ func clusterScan(s slotKeeper, c *command.Ctx) error {
 	if err != nil {
 		return err
 	}
-	keys, cursor, stall := r.run(c, s.View())
-	if stall.Exists() {
-		return command.WaitForStall(stall)
+	keys, cursor, err := r.run(c, s.View())
+	if err != nil {
+		return err
 	}
 
 	c.W.Array(2)
@@ -151,38 +161,65 @@ func clusterScan(s slotKeeper, c *command.Ctx) error {
 	return nil
 }
 
-// run returns the next keys and the next cursor, unless a slow command is in the way.
-func (r *scanRequest) run(c *command.Ctx, v *topology.View) (keys [][]byte, cursor string, stall event.Event) {
+// run returns the next keys and the next cursor. Its error may be a wait for a slow command.
+func (r *scanRequest) run(c *command.Ctx, v *topology.View) (keys [][]byte, cursor string, err error) {
 	only := max(r.optionSlot, r.patternSlot) // the one slot to scan, or anySlot
 	contradicts := r.optionSlot != anySlot && r.patternSlot != anySlot && r.optionSlot != r.patternSlot
 	switch {
 	case contradicts, only != anySlot && r.cursorSlot > only:
-		return nil, formatCursor(endOfScan, 0), stall
+		return nil, formatCursor(endOfScan, atOwner, 0), nil
 	case r.cursorSlot == anySlot, r.cursorSlot < only: // send the client to the owner of the first slot
-		return nil, formatCursor(max(only, 0), 0), stall
+		return nil, formatCursor(max(only, 0), atOwner, 0), nil
 	}
 
-	last := r.cursorSlot
-	if only == anySlot {
-		last = endOfRange(v, r.cursorSlot)
+	slots, side := c.Tx.HashSlots(), sideOf(v, r.cursorSlot)
+	switch {
+	case slots.Hidden(r.cursorSlot): // routing cannot make a running script wait
+		return nil, "", errSlotHidden
+	case side == atSource && strings.HasSuffix(r.origin, atTarget):
+		return nil, "", route.Redirection("ASK", r.cursorSlot, &v.Migrating[r.cursorSlot].Address, clientOf(c))
+	case r.origin != fingerprint()+side:
+		r.Cursor = 0
 	}
-	slots := c.Tx.HashSlots()
+	last := r.cursorSlot
+	if only == anySlot && side == atOwner {
+		last = endOfRange(v, slots, r.cursorSlot)
+	}
 	next, position, stall := slots.ScanRange(r.cursorSlot, last, r.Cursor, r.Count, func(o value.Object) {
 		matches := r.Matches(o.Rec.Key()) && (r.typeName == "" || r.typeName == o.TypeName())
 		if matches && !c.Tx.Expiry().Hides(o) {
 			keys = append(keys, bytes.Clone(o.Rec.Key()))
 		}
 	})
-	if only != anySlot && next > last {
+	switch {
+	case stall.Exists():
+		return nil, "", command.WaitForStall(stall)
+	case next <= last:
+		return keys, formatCursor(next, side, position), nil
+	case side == atSource:
+		return keys, formatCursor(last, atTarget, 0), nil
+	case only != anySlot:
 		next = endOfScan
 	}
-	return keys, formatCursor(next, position), stall
+	return keys, formatCursor(next, atOwner, 0), nil
 }
 
-// endOfRange returns the last slot up to which all from first on have the same owner.
-func endOfRange(v *topology.View, first int) int {
+// sideOf returns this node's part in moving a slot key by key.
+func sideOf(v *topology.View, slot int) string {
+	switch {
+	case !v.ShardSlots().Has(slot):
+		return atTarget
+	case v.Migrating[slot] != nil:
+		return atSource
+	}
+	return atOwner
+}
+
+// endOfRange returns the last slot up to which this node shows all keys from first on. The cursor of the next slot goes
+// through routing, which holds or redirects the client.
+func endOfRange(v *topology.View, slots keyspace.HashSlots, first int) int {
 	last := first
-	for last+1 < hashslot.Slots && v.Owner(last+1) == v.Owner(first) {
+	for last+1 < hashslot.Slots && sideOf(v, last+1) == atOwner && !slots.Hidden(last+1) {
 		last++
 	}
 	return last

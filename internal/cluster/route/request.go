@@ -2,6 +2,7 @@ package route
 
 import (
 	"bytes"
+	"slices"
 
 	"sigrun/internal/base/event"
 	"sigrun/internal/base/hashslot"
@@ -105,10 +106,15 @@ func (q request) writesAnywhere() bool {
 	return false
 }
 
-// flushes reports whether a command empties a database.
-func (q request) flushes() bool {
+// listsKeys reports whether a command enumerates keys without being routed by their slot.
+func (q request) listsKeys() bool {
+	return q.runsAny("scan", "keys", "cluster|countkeysinslot", "cluster|getkeysinslot")
+}
+
+// runsAny reports whether a command has one of these names.
+func (q request) runsAny(names ...string) bool {
 	for spec := range q.commands {
-		if spec.Name == "flushall" || spec.Name == "flushdb" {
+		if slices.Contains(names, spec.Name) {
 			return true
 		}
 	}

@@ -159,7 +159,7 @@ func (r *Router) check(a *admission.Request) error {
 	if err == nil && cameToFollower && !a.InScript {
 		err = r.Group(a, slot, q.suitsReplica())
 	}
-	if err == nil && r.awaits && !a.InScript && !q.queues() && q.flushes() {
+	if err == nil && r.awaits && !a.InScript && !q.queues() && q.runsAny("flushall", "flushdb") {
 		err = r.awaitDecision(q)
 	}
 
@@ -261,6 +261,10 @@ func (r *Router) mustWait(q request, slot int) bool {
 	if r.holds && !q.queues() && q.mayUse(&r.now.Held, slot) {
 		return true
 	}
+	// The source may have stopped listing the keys of the awaited slots.
+	if r.awaits && !r.now.Overdue && !q.queues() && q.listsKeys() {
+		return true
+	}
 
 	v := r.now.View
 	movesPaused := len(v.Migrating) > 0 && r.movePause.active.Load()
@@ -301,14 +305,12 @@ func (r *Router) inScript(q request, slot int, verdict error) error {
 	return nil
 }
 
-// Moved returns the error that sends the client of s to another node.
-func (r *Router) Moved(s *session.Session, slot int, to topology.Address) error {
-	return r.redirection("MOVED", slot, &topology.Node{Address: to}, s)
+func (r *Router) redirection(word string, slot int, to *topology.Node, s *session.Session) error {
+	return Redirection(word, slot, &to.Address, ClientOf(s, r.engine.Config))
 }
 
-// redirection returns the error MOVED or ASK.
-func (r *Router) redirection(word string, slot int, to *topology.Node, s *session.Session) error {
-	client := ClientOf(s, r.engine.Config)
+// Redirection returns the error MOVED or ASK.
+func Redirection(word string, slot int, to *topology.Address, client topology.Client) error {
 	return command.RouteError(fmt.Sprintf("%s %d %s:%d", word, slot, to.HostFor(client), to.PortFor(client)))
 }
 

@@ -129,7 +129,7 @@ func (s *Service) Moved(client *session.Session, slot int) error {
 	if !status.Served {
 		group.Leader = status.Self.Addr
 	}
-	return s.routing.router.Moved(client, slot, leaderAddress(&group))
+	return route.Redirection("MOVED", slot, new(leaderAddress(&group)), route.ClientOf(client, s.Engine.Config))
 }
 
 // HasClusterClients implements member.Shards.
