@@ -97,8 +97,10 @@ func (a *Admin) assignSlot(s SlotChange, to *node) {
 		return
 	}
 	delete(c.importing, s.Slot)
-	if to == me { // the import is complete, and the claim has to beat that of the source
-		a.BumpEpoch()
-		c.announce(atOnce)
+	// The claim has to beat that of the source. Unlike in Valkey, the epoch rises even if it is the highest already,
+	// because a client that is scanning this node learns from the epoch that keys have arrived.
+	if to == me {
+		c.bumpEpoch()
+		c.noticef("New configEpoch set to %d", me.epoch)
 	}
 }

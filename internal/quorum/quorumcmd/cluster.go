@@ -43,10 +43,10 @@ func (h handlers) clusterNodes(c *command.Ctx) []cluster.Member {
 
 func (h handlers) nodesFor(client topology.Client) []cluster.Member {
 	record := h.Sharding().Current()
-	all := h.roster().clusterNodes(client, record.Served())
+	all := h.roster().clusterNodes(client, record.Served(), record.Arrivals)
 	for _, shard := range record.Others() {
 		peer := record.Peer(shard)
-		nodes := rosterOfPeer(&peer).clusterNodes(client, record.SlotsOf(shard))
+		nodes := rosterOfPeer(&peer).clusterNodes(client, record.SlotsOf(shard), peer.Arrivals)
 		if peer.Down {
 			nodes[0].Flags |= wire.Failed
 			nodes[0].Connected = false
@@ -71,7 +71,8 @@ func rosterOfPeer(p *shards.Peer) roster {
 }
 
 // clusterNodes returns all members of a group with these slots. They begin with this server, or else with the leader.
-func (r roster) clusterNodes(client topology.Client, slots *hashslot.SlotSet) []cluster.Member {
+// Their epoch grows with each election and each arrival of slots, which tells a client to scan the shard again.
+func (r roster) clusterNodes(client topology.Client, slots *hashslot.SlotSet, arrivals uint64) []cluster.Member {
 	primary := r.clusterNode(r.primary, clusterAddress(publicAddr(r.primary, client), client))
 	primary.Flags |= wire.Primary
 	primary.Offset, primary.Slots = int64(r.CommitOffset), slots
@@ -89,6 +90,9 @@ func (r roster) clusterNodes(client topology.Client, slots *hashslot.SlotSet) []
 		}
 		all = append(all, n)
 	}
+	for i := range all {
+		all[i].Epoch = r.Term + arrivals
+	}
 
 	if i := slices.IndexFunc(all, func(n cluster.Member) bool { return n.Flags.Any(wire.Myself) }); i > 0 {
 		all[0], all[i] = all[i], all[0]
@@ -101,7 +105,7 @@ func (r roster) clusterNode(m quorum.MemberStatus, at topology.Address) (n clust
 	n.ID, n.ShardID = sharding.NodeID(m.Addr), sharding.Digest("group "+recovery.Origin(r.Group))
 	n.Address = at
 	n.Address.BusPort = m.Addr.LinkPort
-	n.Epoch, n.Connected, n.Slots = r.Term, true, new(hashslot.SlotSet)
+	n.Connected, n.Slots = true, new(hashslot.SlotSet)
 	if m.Addr == r.Self.Addr {
 		n.Flags = wire.Myself
 	}
@@ -165,7 +169,9 @@ func ClusterInfo(s Server) []byte {
 	h := handlers{s}
 	r, nodes := h.roster(), h.nodesFor(topology.Client{})
 	var assigned, failed, down, size int
+	var newestEpoch uint64
 	for _, n := range nodes {
+		newestEpoch = max(newestEpoch, n.Epoch)
 		slots, isDown := n.Slots.Len(), n.Flags.Any(wire.Failed)
 		assigned += slots
 		size += min(slots, 1)
@@ -192,8 +198,8 @@ func ClusterInfo(s Server) []byte {
 	line("nodes_fail", down)
 	line("known_nodes", len(nodes))
 	line("size", size)
-	line("current_epoch", r.Term)
-	line("my_epoch", r.Term)
+	line("current_epoch", newestEpoch)
+	line("my_epoch", nodes[0].Epoch)
 	line("stats_messages_sent", 0)
 	line("stats_messages_received", 0)
 	return text

@@ -73,7 +73,7 @@ func TestMemberStandsInForAMissingLeader(t *testing.T) {
 }
 
 func TestClusterNodes(t *testing.T) {
-	nodes := newRoster(allRoles()).clusterNodes(topology.Client{TLS: true}, hashslot.All())
+	nodes := newRoster(allRoles()).clusterNodes(topology.Client{TLS: true}, hashslot.All(), 0)
 	if first := nodes[0]; !first.Flags.Any(wire.Myself) || first.Address.Hostname != "follower" {
 		t.Errorf("the list begins with %+v", first)
 	}

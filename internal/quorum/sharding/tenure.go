@@ -291,6 +291,7 @@ func (t *tenure) self() shards.Self {
 	}
 	self.SetLimit(s.Limit())
 	self.Group, self.Term, self.Leader = t.group, t.term, group.Self.Addr // the group may have moved on already
+	self.Arrivals = t.committedRecord().Arrivals
 	return self
 }
 

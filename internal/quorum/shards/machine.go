@@ -83,6 +83,9 @@ func (m *Machine) Idle() bool {
 func (m *Machine) change(edit func(r *Record)) {
 	next := *m.record
 	edit(&next)
+	if next.gainsSlots(m.record) {
+		next.Arrivals++
+	}
 	m.record = &next
 }
 

@@ -21,6 +21,8 @@ type Record struct {
 	Shard ID      `json:",omitempty"` // 0 unless the group is part of a cluster
 	Slots SlotSet // it has their data, and serves them unless it is Recovered
 	Step  Step    `json:",omitzero"`
+	// Arrivals grows whenever clients may be sent here for further slots, and again when the shard serves these.
+	Arrivals uint64 `json:",omitempty"`
 	// Recovered says that the group may have forgotten part of its log. It serves nothing until the home admits it.
 	Recovered bool `json:",omitempty"`
 
@@ -109,6 +111,12 @@ func (r *Record) Incoming() *SlotSet {
 		return &r.Step.Slots
 	}
 	return new(SlotSet)
+}
+
+// gainsSlots reports whether Arrivals has to grow. Once a target is Ready, the source may name it as the owner.
+func (r *Record) gainsSlots(before *Record) bool {
+	becomesReady := r.Step.Phase == Ready && before.Step.Phase != Ready
+	return becomesReady || !r.Served().Without(before.Served()).Empty()
 }
 
 // Kept returns the slots whose keys must not be deleted. Any other keys are left over from a move.

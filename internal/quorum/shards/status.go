@@ -24,6 +24,8 @@ type Roster struct {
 	Term    uint64
 	Leader  quorum.Addr
 	Members []Member
+	// Arrivals is that of the group's Record.
+	Arrivals uint64 `json:",omitempty"`
 }
 
 // PortsOf returns the ports of the member at an address, or zero if they are not known.
@@ -45,7 +47,7 @@ func (r *Roster) addrs() (all []quorum.Addr) {
 
 func (r *Roster) equal(other *Roster) bool {
 	sameLeader := r.Group == other.Group && r.Term == other.Term && r.Leader == other.Leader
-	return sameLeader && slices.Equal(r.Members, other.Members)
+	return sameLeader && r.Arrivals == other.Arrivals && slices.Equal(r.Members, other.Members)
 }
 
 // Self is what a leader knows about its group besides the record.
