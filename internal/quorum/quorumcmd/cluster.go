@@ -42,7 +42,7 @@ func (h handlers) clusterNodes(c *command.Ctx) []cluster.Member {
 }
 
 func (h handlers) nodesFor(client topology.Client) []cluster.Member {
-	record := h.Sharding().Current()
+	record := h.Sharding().Directory()
 	all := h.roster().clusterNodes(client, record.Served(), record.Arrivals)
 	for _, shard := range record.Others() {
 		peer := record.Peer(shard)

@@ -17,8 +17,9 @@ import (
 
 // routing is what follows from the record. It changes only while the keyspace is locked.
 type routing struct {
-	router *route.Router
-	view   *topology.View
+	router    *route.Router
+	directory *shards.Record // see Service.Directory
+	view      *topology.View // of directory
 	// foreign is the slots that the shard does not serve, and that have keys or are about to get some. Hiding only
 	// these keeps the other slots' keys from paying for a look at their slot.
 	foreign  hashslot.SlotSet
@@ -44,7 +45,14 @@ func (s *Service) setRecord(w *exec.Worker, record *shards.Record, encoded []byt
 		}
 	}
 	s.record.Store(record)
-	s.encoded, r.view = encoded, newView(record)
+	s.encoded = encoded
+	s.setDirectory(record)
+}
+
+// setDirectory changes where clients are sent. route has to follow.
+func (s *Service) setDirectory(directory *shards.Record) {
+	r := &s.routing
+	r.directory, r.view = directory, newView(directory)
 	s.Fanout.SetView(r.view)
 }
 

@@ -8,6 +8,7 @@
 //	routing.go   what a record means for clients and for the keyspace
 //	tenure.go    the steps of the machine
 //	links.go     exchanging statuses with the other shards
+//	probes.go    finding their leaders while this group has none
 //	export.go    sending slots
 //	import.go    receiving them
 //	measure.go   the sizes of slots
@@ -100,6 +101,7 @@ func New(o Options) *Service {
 		first = new(shards.Record)
 	}
 	s.exclusively(func(w *exec.Worker) { s.replaceRecord(w, first, nil) })
+	s.running.Go(s.probeWithoutLeader)
 	return s
 }
 

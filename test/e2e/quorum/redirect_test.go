@@ -77,7 +77,7 @@ func TestFormerLeaderRedirectsItsConnections(t *testing.T) {
 	expectReply(t, writer, ":1")
 }
 
-// restartOneMember kills a group, and starts one member with a timeout after which it soon gives up waiting for a leader.
+// restartOneMember kills a group, and starts one member that soon gives up waiting for a leader.
 func restartOneMember(g *harness.Group) *harness.Node {
 	survivor := g.Leader()
 	takeSnapshot(survivor) // after a crash, a member may not know that its last entries are committed
@@ -110,6 +110,11 @@ func TestMemberWithoutALeaderTellsTheTopology(t *testing.T) {
 			expectError(n, "GET "+keys[1-lost], live.Addr)
 			n.Expect("-CLUSTERDOWN", "GET", keys[lost])
 			n.Expect("-CLUSTERDOWN", "SET", keys[lost], "v")
+
+			next := s.Groups[1-lost].Followers()[0]
+			live.AwaitReply("FAILOVER", "+OK")
+			n.AwaitReply("GET "+keys[1-lost], next.Public.Addr)
+			n.AwaitReply("CLUSTER NODES", next.Listed+" master ")
 		})
 	}
 }
