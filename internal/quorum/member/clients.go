@@ -131,8 +131,12 @@ func (m *Member) TurnsAway(s *session.Session) bool {
 	return d != nil && d.clients.refusing && isPublic(s.Conn) && !d.clients.keeps(s)
 }
 
-// Opened closes a connection that was accepted just before the member stopped serving. It runs on the loop of s.
+// Opened closes a connection that was accepted just before the member stopped serving, and logs in a pipe for
+// forwarded commands. It runs on the loop of s.
 func (m *Member) Opened(s *session.Session) {
+	if isForwarded(s.Conn) {
+		acceptLogin(m.options.Engine, s)
+	}
 	if m.TurnsAway(s) && m.governing().clients.stranded(s.Conn) {
 		s.Quit()
 	}

@@ -28,13 +28,14 @@ type driver struct {
 	freeSpace atomic.Int64 // on the log's disk, in bytes; up to a second old
 	tasks     tasks
 
-	links    *transport.Transport
-	router   *pipe.Router
-	barrier  *barrier
-	jobs     *jobs
-	clients  *clients
-	sharing  *sharing
-	proposer *proposer // guarded by mu
+	links     *transport.Transport
+	router    *pipe.Router
+	barrier   *barrier
+	jobs      *jobs
+	clients   *clients
+	sharing   *sharing
+	forwarder *forwarder
+	proposer  *proposer // guarded by mu
 
 	mu     sync.Mutex // guards what follows
 	node   *quorum.Node

@@ -13,6 +13,7 @@
 //	jobs      what the keyspace does: load, apply, lead, step back
 //	clients   which connections may run commands
 //	redirect  what cluster clients are told in place of that
+//	forwarder the commands that a follower passes to the leader
 //	samples   the comparison of the members' data
 //	sharing   settings and users that all members have in common
 //	conflicts which of these differ from the member's files

@@ -105,7 +105,7 @@ func (d *driver) connectParts(files persist.Group) {
 	d.tasks.wakeup, d.tasks.upkeep = peer.NewSignal(), peer.NewSignal()
 	d.barrier = &barrier{engine: d.Engine, net: d.Net, grown: peer.NewSignal(), tryStep: d.tryStep}
 	d.proposer = &proposer{barrier: d.barrier, delay: clock.NewTimer(0)}
-	d.clients = &clients{d: d}
+	d.clients, d.forwarder = &clients{d: d}, &forwarder{d: d}
 	d.sharing = &sharing{d: d, conflicts: conflicts{engine: d.Engine, failed: map[string]bool{}}}
 	d.jobs = &jobs{d: d, files: files, queue: make(chan quorum.Job, 1)}
 	d.jobs.samples = &samples{d: d, arrived: peer.NewSignal()}

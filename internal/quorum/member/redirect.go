@@ -33,6 +33,8 @@ func (m *Member) Redirect(r *admission.Request, slot int, suitsReplica bool) err
 	}
 	cl := d.clients
 	switch {
+	case cl.refusing && publishes(r.Spec) && !s.Is(session.InMulti):
+		return cl.awaitLeader(r) // the handler forwards the message
 	case cl.refusing && isPublic(s.Conn):
 		return cl.redirectKept(r, slot)
 	case cl.refusing && publishes(r.Spec):
@@ -55,18 +57,29 @@ func (cl *clients) canNameLeader(s *session.Session) bool {
 
 // redirectKept is Redirect for a public connection of a member that does not serve.
 func (cl *clients) redirectKept(r *admission.Request, slot int) error {
-	hasKeys := slot != admission.NoSlot
-	switch {
-	case !hasKeys && !needsLeader(r):
+	if slot == admission.NoSlot && !needsLeader(r) {
 		return nil
-	case hasKeys && cl.d.router.GaveUp():
-		return errShardDown
-	case hasKeys && !cl.d.router.Relays():
-		return r.Pause() // for the election
-	case hasKeys && cl.canNameLeader(r.Session):
-		return cl.d.shards.Moved(r.Session, slot)
+	}
+	if slot != admission.NoSlot {
+		if err := cl.awaitLeader(r); err != nil {
+			return err
+		}
+		if cl.canNameLeader(r.Session) {
+			return cl.d.shards.Moved(r.Session, slot)
+		}
 	}
 	cl.turnAway(r.Session) // the client's next connection is relayed
+	return r.Pause()
+}
+
+// awaitLeader returns nil if another member serves. Otherwise the request waits for the election, or is refused.
+func (cl *clients) awaitLeader(r *admission.Request) error {
+	switch router := cl.d.router; {
+	case router.Relays():
+		return nil
+	case router.GaveUp():
+		return errShardDown
+	}
 	return r.Pause()
 }
 
@@ -93,8 +106,8 @@ func isForLeader(spec *command.Spec, argv [][]byte) bool {
 // keeps reports whether s is a public connection that stays open while the member does not serve. A member that has
 // yet to load its data does not know the topology. The caller holds a gate.
 func (cl *clients) keeps(s *session.Session) bool {
-	isDirect := isPublic(s.Conn) && !isPiped(s.Conn)
-	return isDirect && cl.loaded.Load() && cl.d.shards.HasClusterClients()
+	mayStay := isPublic(s.Conn) && (!isPiped(s.Conn) || isForwarded(s.Conn))
+	return mayStay && cl.loaded.Load() && cl.d.shards.HasClusterClients()
 }
 
 // expectsOutput reports whether a client counts on output for which it sends no further request. Only the end of the

@@ -83,6 +83,9 @@ func (sh *sharing) share(c *command.Ctx, preview preview, secrets ...config.Pair
 	if _, _, err := preview(); err != nil {
 		return err
 	}
+	if d.clients.refusing && d.Engine.Config.Bool(config.ClusterEnabled) {
+		return sh.forwardChange(c)
+	}
 	if d.clients.refusing {
 		return command.ReplyError("READONLY This change applies to the whole group. Send it to any member's main " +
 			"port, not to a follower's quorum-local-port or Unix socket.")

@@ -3,7 +3,10 @@ package pipe
 import (
 	"context"
 	"net"
+	"time"
 
+	"sigrun/internal/base/clock"
+	"sigrun/internal/net/netio"
 	"sigrun/internal/quorum"
 )
 
@@ -21,23 +24,66 @@ func (r *Router) OpenLink(ctx context.Context, to quorum.Addr, group string) (ne
 	if own, ok := leader.LocalAddr().(*net.TCPAddr); ok {
 		p.Remote = own.AddrPort()
 	}
+	if err := p.introduce(ctx, leader); err != nil {
+		return nil, err
+	}
+	setResetOnClose(leader, false)
+	return &link{Conn: leader}, nil
+}
+
+// OpenFor opens a pipe to this group's leader for single commands of a client that this member has logged in. The
+// caller owns the result, which closes with ctx. Once the leader has changed, writes fail, and reads wait for a timeout
+// at most.
+func (r *Router) OpenFor(ctx context.Context, client netio.Origin) (net.Conn, error) {
+	v := r.view.Load()
+	if !v.relays() {
+		return nil, errNotServing
+	}
+	opening, cancel := context.WithTimeout(ctx, waitTimeouts*r.opts.Timeout)
+	defer cancel()
+	leader, err := r.opts.Dial(opening, v.Leader.Addr)
+	if err != nil {
+		return nil, err
+	}
+	p := &preamble{
+		Group: v.Group, Via: v.Self, Leader: v.Leader.ID,
+		Remote: client.Remote, Local: client.Local, TLS: client.TLS, Login: client.Login,
+	}
+	if err := p.introduce(opening, leader); err != nil {
+		return nil, err
+	}
+	drain := func() {
+		_ = leader.SetWriteDeadline(clock.Deadline(-time.Second)) // a closed connection needs no deadline
+		_ = leader.SetReadDeadline(clock.Deadline(r.opts.Timeout))
+	}
+	return &link{Conn: leader, unbind: []func() bool{
+		context.AfterFunc(v.tenure.ctx, drain), context.AfterFunc(ctx, func() { closeSocket(leader) }),
+	}}, nil
+}
+
+// introduce is exchange within the time that ctx allows. It closes the connection after an error.
+func (p *preamble) introduce(ctx context.Context, leader net.Conn) error {
 	stop := context.AfterFunc(ctx, func() { closeSocket(leader) })
-	err = p.exchange(leader)
+	err := p.exchange(leader)
 	if !stop() {
 		err = ctx.Err()
 	}
 	if err != nil {
 		closeSocket(leader)
-		return nil, err
 	}
-	setResetOnClose(leader, false)
-	return link{leader}, nil
+	return err
 }
 
 // link closes without the farewell of TLS, which could wait for a frozen peer.
-type link struct{ net.Conn }
+type link struct {
+	net.Conn
+	unbind []func() bool // from contexts
+}
 
-func (l link) Close() error {
+func (l *link) Close() error {
+	for _, unbind := range l.unbind {
+		unbind()
+	}
 	closeSocket(l.Conn)
 	return nil
 }

@@ -38,6 +38,7 @@ type preamble struct {
 	Local       string
 	TLS         bool   `json:",omitempty"`
 	Certificate []byte `json:",omitempty"` // in DER, and only if it was verified
+	Login       string `json:",omitempty"` // see OpenFor
 	// Link says that there is no client; see OpenLink. Group is then only the beginning of the name.
 	Link bool `json:",omitempty"`
 	// Resets is netio.Origin.Resets. Older releases neither send nor read it.
@@ -144,7 +145,7 @@ func (r *Router) answer(follower io.ReadWriter) (*netio.Origin, error) {
 	}
 	return &netio.Origin{
 		Remote: p.Remote, Local: p.Local, TLS: p.TLS, Certificate: p.Certificate,
-		Via: uint64(p.Via), Trusted: p.Link, Resets: p.Resets,
+		Via: uint64(p.Via), Trusted: p.Link, Resets: p.Resets, Login: p.Login,
 	}, nil
 }
 

@@ -13,6 +13,7 @@ import (
 	"sigrun/internal/cluster/wire"
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
+	"sigrun/internal/exec/session"
 	"sigrun/internal/quorum"
 	"sigrun/internal/quorum/member"
 	"sigrun/internal/quorum/recovery"
@@ -28,6 +29,27 @@ func InstallCluster(s Server, all map[string]command.Handler) {
 		Members: h.clusterNodes, Info: h.clusterInfo, Migrate: h.migrateSlots, Refuse: refuseInGroup,
 		Slots: func() clustercmd.GroupSlots { return s.Sharding() },
 	}.Install(all)
+	all["cluster|saveconfig"] = command.StatusOrError("OK", nil) // the group's log has the topology
+	all["cluster|failover"] = h.clusterFailover
+	for _, name := range []string{"cluster|failover", "publish", "spublish"} {
+		run := all[name]
+		all[name] = func(c *command.Ctx) error { return s.Group().OnLeader(c, run) }
+	}
+}
+
+// clusterFailover is CLUSTER FAILOVER on the leader. It hands over to the follower that has passed the command on.
+// FORCE and TAKEOVER would bypass the majority.
+func (h handlers) clusterFailover(c *command.Ctx) error {
+	s := exec.SessionOf(c)
+	if len(c.Argv) > 2 || !s.Is(session.Relayed) {
+		return refuseInGroup(c)
+	}
+	for _, m := range h.roster().replicas {
+		if uint64(m.ID) == s.Conn.Socket().Origin().Via {
+			return h.Group().Failover(c, new(member.ReplicaAddr(m)))
+		}
+	}
+	return refuseInGroup(c)
 }
 
 func refuseInGroup(c *command.Ctx) error {

@@ -101,9 +101,7 @@ func TestClusterFollowerRedirects(t *testing.T) {
 
 	follower.Do("READONLY")
 	follower.Expect("$1\r\nv", "GET", "b")
-	for _, name := range []string{"SET", "PUBLISH", "SPUBLISH"} {
-		follower.Expect(moved, name, "b", "w")
-	}
+	follower.Expect(moved, "SET", "b", "w")
 	follower.Do("READWRITE")
 	follower.Expect(moved, "GET", "b")
 
@@ -139,6 +137,9 @@ func TestClusterServicesAreNotNeeded(t *testing.T) {
 		"FT.AGGREGATE docs * WITHCURSOR", "REPLCONF SET-CLUSTER-NODE-ID x", "MIGRATE 127.0.0.1 1 a 0 10", "SAVE",
 	}
 	for _, name := range leader.Run("COMMAND LIST FILTERBY PATTERN cluster|*").Texts() {
+		if name == "cluster|failover" { // it would change the leader
+			continue
+		}
 		for _, arguments := range []string{"", " 1", " 1 1", " SLOTSRANGE 1 1 NODE x"} {
 			lines = append(lines, strings.ReplaceAll(name, "|", " ")+arguments)
 		}

@@ -1,0 +1,202 @@
+package member
+
+import (
+	"encoding/hex"
+	"errors"
+	"strings"
+	"sync"
+	"time"
+
+	"sigrun/internal/acl"
+	"sigrun/internal/base/clock"
+	"sigrun/internal/command"
+	"sigrun/internal/command/gather"
+	"sigrun/internal/exec"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/net/client"
+	"sigrun/internal/net/netio"
+	"sigrun/internal/quorum"
+	"sigrun/internal/sys/proc"
+)
+
+// A replica of a cluster accepts a few commands that only the leader of a group can run, such as CONFIG SET and
+// PUBLISH. Cluster clients send these to any node, or to all. So a follower forwards them, over a pipe that the leader
+// serves as the client's user. The leader refuses the pipe unless it has the same rules and passwords for that user,
+// because a follower that lags may have accepted a revoked password.
+
+const errNotForwarded = command.ReplyError("TRYAGAIN This follower cannot reach a leader that has the same rules " +
+	"for this user. The command has not run")
+
+// loginOf is netio.Origin.Login.
+func loginOf(user *acl.User) string { return userKey(user.Name()) + " " + userKey(user.Describe()) }
+
+// isForwarded reports whether a connection is a pipe for forwarded commands.
+func isForwarded(c *netio.Conn) bool { return isPiped(c) && c.Socket().Origin().Login != "" }
+
+// acceptLogin gives a pipe the user that a follower has authenticated, or closes the pipe. It runs on the loop of s.
+func acceptLogin(e *exec.Engine, s *session.Session) {
+	login := s.Conn.Socket().Origin().Login
+	key, _, _ := strings.Cut(login, " ")
+	name, _ := hex.DecodeString(key) // the comparison fails after an error
+	if user := e.ACL.Get(string(name)); user != nil && loginOf(user) == login {
+		s.LogIn(user)
+		return
+	}
+	s.Quit()
+}
+
+// OnLeader runs a command with a handler if this member serves, and otherwise forwards the command to the leader.
+func (m *Member) OnLeader(c *command.Ctx, run command.Handler) error {
+	d := m.governing()
+	if d == nil || !d.clients.refusing || c.Nested() || exec.SessionOf(c).Conn == nil {
+		return run(c)
+	}
+	return d.forwarder.forward(c, exchange)
+}
+
+// idlePipeTime is how long a pipe stays open for the next command of its client.
+const idlePipeTime = 500 * time.Millisecond
+
+// forwarder sends single commands to the leader. It is safe for concurrent use.
+type forwarder struct {
+	d    *driver
+	idle sync.Map // of pipeKey and *idlePipe
+}
+
+type pipeKey struct {
+	session uint64
+	login   string
+}
+
+// idlePipe belongs to whoever removes it from forwarder.idle.
+type idlePipe struct {
+	conn *client.Conn
+}
+
+// sender is exchange, or a function that wraps it.
+type sender func(leader *client.Conn, words []string) (client.Reply, error)
+
+// exchange returns the leader's reply to a command. Its error is errNotForwarded, quorum.ErrUnknown, or a reply.
+func exchange(leader *client.Conn, words []string) (client.Reply, error) {
+	if leader.Send(words) != nil {
+		return client.Reply{}, errNotForwarded
+	}
+	reply, err := leader.Receive()
+	switch {
+	case err != nil:
+		return reply, quorum.ErrUnknown
+	case reply.Err != nil:
+		return reply, command.ReplyError(reply.Err.Error())
+	}
+	return reply, nil
+}
+
+// forward returns the wait for the leader's reply to the command of c. If the outcome is unknown, the connection closes
+// without a reply.
+func (f *forwarder) forward(c *command.Ctx, send sender) error {
+	s, words := exec.SessionOf(c), texts(c.Argv)
+	// A former leader passes on the messages that reach it late. Any other command concerns its first follower.
+	if isForwarded(s.Conn) && !publishes(c.Spec) {
+		return errNotForwarded
+	}
+	origin := netio.Origin{
+		Remote: s.Conn.Socket().Remote(), Local: s.LocalAddr(), TLS: s.Conn.TLS() != nil, Login: loginOf(s.User()),
+	}
+	wait, done := command.WaitForTask()
+	work := func() {
+		reply, err := f.call(s.ID, origin, words, send)
+		done(func(c *command.Ctx) error {
+			switch {
+			case errors.Is(err, quorum.ErrUnknown):
+				s.Quit()
+			case err != nil:
+				return err
+			default:
+				gather.Write(c.W, reply)
+			}
+			return nil
+		})
+		s.Conn.Post(func() { quitIfDeleted(f.d.Engine, s) })
+	}
+	f.d.step(func(*quorum.Node) { f.d.tasks.running.Go(work) }) // no goroutine may start once the driver has closed
+	return wait
+}
+
+// call sends a command over the client's idle pipe, or over a new one.
+func (f *forwarder) call(id uint64, origin netio.Origin, words []string, send sender) (client.Reply, error) {
+	key := pipeKey{id, origin.Login}
+	use := func(conn *client.Conn) (client.Reply, error) {
+		defer f.keep(key, conn)
+		return send(conn, words)
+	}
+	if idle, ok := f.idle.LoadAndDelete(key); ok {
+		if reply, err := use(idle.(*idlePipe).conn); err != errNotForwarded {
+			return reply, err
+		}
+	}
+	conn, err := f.open(origin)
+	if err != nil {
+		return client.Reply{}, err
+	}
+	return use(conn)
+}
+
+// open returns a pipe whose login the leader has accepted.
+func (f *forwarder) open(origin netio.Origin) (*client.Conn, error) {
+	socket, err := f.d.router.OpenFor(f.d.tasks.ctx, origin)
+	if err != nil {
+		return nil, errNotForwarded
+	}
+	conn := client.NewConn(socket)
+	if _, err := conn.Do("HELLO"); err != nil { // every user may run that
+		conn.Close()
+		return nil, errNotForwarded
+	}
+	return conn, nil
+}
+
+// keep leaves a pipe open for idlePipeTime.
+func (f *forwarder) keep(key pipeKey, conn *client.Conn) {
+	idle := &idlePipe{conn}
+	if broken, ok := f.idle.Swap(key, idle); ok {
+		broken.(*idlePipe).conn.Close()
+	}
+	clock.AfterFunc(clock.Real, idlePipeTime, func() {
+		if f.idle.CompareAndDelete(key, idle) {
+			conn.Close()
+		}
+	})
+}
+
+// forwardChange forwards a change of the shared settings or users. The reply waits until this member has applied the
+// change too, which spares the session that has asked for it.
+func (sh *sharing) forwardChange(c *command.Ctx) error {
+	r := &request{session: exec.SessionOf(c)}
+	return sh.d.forwarder.forward(c, func(leader *client.Conn, words []string) (client.Reply, error) {
+		sh.turn.Lock()
+		defer sh.turn.Unlock()
+		sh.request.Store(r)
+		defer sh.request.Store(nil)
+		reply, err := exchange(leader, words)
+		if err == nil {
+			sh.catchUp()
+		}
+		return reply, err
+	})
+}
+
+// catchUpPoll is how often a follower looks whether it has applied a change that it has forwarded.
+const catchUpPoll = 2 * time.Millisecond
+
+// catchUp waits until the leader's settings and users are in effect here, for a timeout at most.
+func (sh *sharing) catchUp() {
+	d := sh.d
+	leader, err := d.links.Probe(d.tasks.ctx, d.conditions().Leader.Addr)
+	if err != nil || leader.Shared == nil {
+		return
+	}
+	deadline := proc.Uptime() + d.tasks.timeout
+	for sh.current().Index < leader.Shared.Index && proc.Uptime() < deadline && d.tasks.ctx.Err() == nil {
+		clock.Sleep(catchUpPoll)
+	}
+}
