@@ -94,6 +94,14 @@ type MemberStatus struct {
 	ClockError time.Duration `json:",omitempty"`
 }
 
+// TakesClients reports whether cluster clients should be told of a member. That includes a follower which has answered
+// a new leader but has yet to report, and so counts as loading. Clients renew their maps at that very moment, and would
+// know no other node when the leader fails.
+func (m MemberStatus) TakesClients() bool {
+	hasReported := m.Version != ""
+	return m.Role == RoleLeader || m.Role == RoleFollower || m.Role == RoleLoading && !hasReported
+}
+
 // isImpaired reports whether a member degrades the group even while it is up.
 func (m MemberStatus) isImpaired() bool {
 	return m.DiskFull || m.RelayError != "" || m.ClockError != 0 || m.Differs || m.Conflicts.Open

@@ -103,11 +103,11 @@ func (r roster) clusterNodes(client topology.Client, slots *hashslot.SlotSet, ar
 		n := r.clusterNode(m, clusterAddress(replicaAddr(m, client), client))
 		n.Flags |= wire.Replica
 		n.Primary = primary.ID
-		switch m.Role {
-		case quorum.RoleDown:
+		switch {
+		case m.Role == quorum.RoleDown:
 			n.Flags |= wire.Failed
 			n.Connected = false
-		case quorum.RoleFollower:
+		case m.TakesClients():
 			n.Offset = max(int64(m.Offset), 1) // 0 would say that it is loading
 		}
 		all = append(all, n)

@@ -17,7 +17,7 @@ func allRoles() (s member.Status) {
 	for i, role := range []quorum.Role{
 		quorum.RoleDown, quorum.RoleLeader, quorum.RoleLoading, quorum.RoleFollower, quorum.RoleJoining,
 	} {
-		m := quorum.MemberStatus{Role: role}
+		m := quorum.MemberStatus{Role: role, Facts: quorum.Facts{Version: "0.1.0"}}
 		m.ID, m.Addr, m.LocalPort = quorum.ID(i+1), quorum.Addr{Host: string(role), Port: 6379, LinkPort: 16379}, 6380
 		s.Members = append(s.Members, m)
 	}

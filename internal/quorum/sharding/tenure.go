@@ -298,9 +298,8 @@ func (t *tenure) self() shards.Self {
 func rosterOf(group *quorum.Status) shards.Roster {
 	r := shards.Roster{Group: recovery.Origin(group.Group), Term: group.Term, Leader: group.Leader}
 	for _, m := range group.Members {
-		servesReads := m.Role == quorum.RoleLeader || m.Role == quorum.RoleFollower
 		r.Members = append(r.Members, shards.Member{
-			Addr: m.Addr, LocalPort: m.LocalPort, Ports: m.Ports, Down: !servesReads,
+			Addr: m.Addr, LocalPort: m.LocalPort, Ports: m.Ports, Down: !m.TakesClients(),
 		})
 	}
 	return r

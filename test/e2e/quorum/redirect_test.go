@@ -56,8 +56,10 @@ func TestFormerLeaderRedirectsItsConnections(t *testing.T) {
 	former.AwaitReply("FAILOVER TO "+next.HostPort(), "+OK")
 	expectReply(t, blocked, "-MOVED 3300 ")
 	sendLines(t, writer, "INCR b", "PING", "CLUSTER SLOTS")
-	for _, want := range []string{movedTo(next), "+PONG", "*1"} {
-		expectReply(t, writer, want)
+	expectReply(t, writer, movedTo(next))
+	expectReply(t, writer, "+PONG")
+	if slots, err := writer.ReceiveAny(); err != nil || len(slots.Elems[0].Elems) < 4 {
+		t.Errorf("got the slots %v and %v, want a primary with a replica", slots, err)
 	}
 	for c, line := range map[*testkit.Client]string{reader: "GET b", transaction: "EXEC", blocked: "BLPOP b 0"} {
 		sendLines(t, c, line)
