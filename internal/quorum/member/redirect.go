@@ -8,6 +8,7 @@ import (
 	"sigrun/internal/cluster/route"
 	"sigrun/internal/cluster/topology"
 	"sigrun/internal/command"
+	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/admission"
 	"sigrun/internal/exec/blocking"
@@ -36,7 +37,7 @@ func (m *Member) Redirect(r *admission.Request, slot int, suitsReplica bool) err
 	case cl.refusing && publishes(r.Spec) && !s.Is(session.InMulti):
 		return cl.awaitLeader(r) // the handler forwards the message
 	case cl.refusing && isPublic(s.Conn):
-		return cl.redirectKept(r, slot)
+		return cl.redirectKept(r, slot, suitsReplica)
 	case cl.refusing && publishes(r.Spec):
 		return d.shards.Moved(s, hashslot.Slot(r.Argv[1]))
 	case slot == admission.NoSlot, suitsReplica:
@@ -56,7 +57,7 @@ func (cl *clients) canNameLeader(s *session.Session) bool {
 }
 
 // redirectKept is Redirect for a public connection of a member that does not serve.
-func (cl *clients) redirectKept(r *admission.Request, slot int) error {
+func (cl *clients) redirectKept(r *admission.Request, slot int, suitsReplica bool) error {
 	if slot == admission.NoSlot && !needsLeader(r) {
 		return nil
 	}
@@ -64,12 +65,23 @@ func (cl *clients) redirectKept(r *admission.Request, slot int) error {
 		if err := cl.awaitLeader(r); err != nil {
 			return err
 		}
+		if suitsReplica && !cl.hasLocalPortFor(r.Session) {
+			// The topology names this port for such reads, and only a relayed connection can serve them.
+			r.Session.Conn.Post(r.Session.Quit)
+		}
 		if cl.canNameLeader(r.Session) {
 			return cl.d.shards.Moved(r.Session, slot)
 		}
 	}
 	cl.turnAway(r.Session) // the client's next connection is relayed
 	return r.Pause()
+}
+
+// hasLocalPortFor reports whether the member has a local port of the kind that a client uses.
+func (cl *clients) hasLocalPortFor(s *session.Session) bool {
+	cfg := cl.d.Engine.Config
+	isPlain := cfg.Int(config.Port) != 0
+	return cfg.Int(config.QuorumLocalPort) != 0 && isPlain == (s.Conn.TLS() == nil)
 }
 
 // awaitLeader returns nil if another member serves. Otherwise the request waits for the election, or is refused.

@@ -140,13 +140,16 @@ func TestClientsWithTLSAreToldTLSPorts(t *testing.T) {
 	follower.Public.Expect(movedTo(home), "GET", lowKey)
 	expectError(follower.Public, "GET "+highKey, other.Public.Addr)
 
+	dial := func(m *harness.Member) *testkit.Client {
+		socket, err := tls.Dial("tcp", tlsAddrs[m], &tls.Config{InsecureSkipVerify: true})
+		testkit.NoError(t, err)
+		return testkit.NewClient(t, socket)
+	}
 	for _, hop := range []struct {
 		from, to *harness.Member
 		key      string
 	}{{home, other, highKey}, {other, home, lowKey}, {follower, home, lowKey}, {follower, other, highKey}} {
-		socket, err := tls.Dial("tcp", tlsAddrs[hop.from], &tls.Config{InsecureSkipVerify: true})
-		testkit.NoError(t, err)
-		c := testkit.NewClient(t, socket)
+		c := dial(hop.from)
 		if reply, err := c.TryDo("GET", hop.key); !strings.HasSuffix(reply.Text, tlsAddrs[hop.to]) {
 			t.Errorf("got %v and %v, want MOVED to %s", reply, err, tlsAddrs[hop.to])
 		}
@@ -157,4 +160,13 @@ func TestClientsWithTLSAreToldTLSPorts(t *testing.T) {
 			}
 		}
 	}
+
+	// The local port is plain, so this client has to read from the former leader over a relayed connection.
+	reader := dial(home)
+	reader.MustDo("READONLY")
+	home.AwaitReply("FAILOVER", "+OK")
+	follower.Await("the lead", follower.Leads)
+	reader.Send("GET", lowKey)
+	expectReply(t, reader, "-MOVED 3300 "+tlsAddrs[follower])
+	expectClosed(t, reader)
 }
