@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"sigrun/internal/testkit"
 	"sigrun/test/harness"
 )
 
@@ -153,9 +152,6 @@ func TestOutages(t *testing.T) {
 	}
 	for name, run := range all {
 		t.Run(name, func(t *testing.T) {
-			if p, ok := outagePrograms[name]; ok {
-				testkit.NoError(t, p.install()) // before the programs that share the packages run in parallel
-			}
 			t.Parallel()
 			compareOutages(t, runOnAllServices(t, run))
 		})

@@ -13,6 +13,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -99,8 +100,13 @@ func (p program) places(words []string) []string {
 	return replaced
 }
 
+// installing keeps parallel tests from fetching into the same folder.
+var installing sync.Mutex
+
 // install fetches the packages, unless that was done for this very manifest.
 func (p program) install() error {
+	installing.Lock()
+	defer installing.Unlock()
 	text, err := os.ReadFile(p.manifest)
 	if err != nil {
 		return err

@@ -10,7 +10,9 @@ public class AppendInCluster {
     public static void main(String[] args) {
         var ports = Stream.of(args).skip(1).map(Integer::valueOf);
         var append = args[0].equals("Jedis") ? jedis(ports) : lettuce(ports);
+        System.out.println("answer ok");
         for (var words = new Scanner(System.in); words.hasNext(); ) {
+            words.next("append");
             try {
                 append.accept(words.next(), words.next());
                 System.out.println("answer ok");
