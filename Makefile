@@ -11,7 +11,8 @@ export CGO_ENABLED = 0
 override GOFLAGS += -trimpath -pgo=$(PGO) -gcflags=all=-dwarf=false
 export GOFLAGS
 
-.PHONY: build run help clean packages check peers test test-ci race test-all test-exhaustive kubernetes cover fuzz bench
+.PHONY: build run help clean packages check peers test test-ci race test-all test-exhaustive outages kubernetes \
+	cover fuzz bench
 .NOTPARALLEL:
 
 build: ## build bin/sigrun; PGO=auto adds the compiler's profile, as in the packages
@@ -117,6 +118,9 @@ test-exhaustive: RAPID_SEED = 0
 test-exhaustive: peers ## run the long form of the suites in PKGS, such as ./test/sim/...; it can take hours
 	$(if $(PKGS),,$(error set PKGS to a folder; docs/internals/testing.md lists the suites))
 	@$(call go_test,SIGRUN_TESTS=exhaustive $(WORKSPACE),-v -timeout 4h -tags clients $(PKGS))
+
+outages: build peers ## take real clients through outages of a group and of shards, beside Valkey; needs Node.js
+	@$(call go_test,$(BUILT) $(ALL) $(WORKSPACE),-v -parallel 4 -tags clients -run '^TestOutages' ./test/e2e/clients)
 
 kubernetes: ## run the Helm chart on a real Kubernetes node, and upgrade it from the commit PREVIOUS; needs root
 	@packaging/kubernetes/install-tools

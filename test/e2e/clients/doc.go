@@ -50,7 +50,7 @@
 //
 // TestSentinelOfAGroup and TestClusterOfAGroup run the programs for Sentinels and for clusters against a quorum group.
 //
-// TestClusterOfShards takes six libraries and BullMQ through the growing and shrinking of a cluster of groups, and
+// TestClusterOfShards takes seven libraries and BullMQ through the growing and shrinking of a cluster of groups, and
 // through the death of leaders. Each acknowledged write must be there, and only a dead server may cause an error.
 //
 // TestOutages takes libraries and job queues through a kill, a SIGTERM, a FAILOVER and eight seconds
@@ -66,6 +66,9 @@
 //	worker      a worker that was idle still runs, and does a later job
 //	script      a script that was loaded before the fault is still there
 //	scan        a scan that has begun before the fault misses nothing
+//
+// TestOutagesOfShards takes five cluster clients through rolling restarts, moves and dead shards, on a cluster of
+// groups and on a Valkey Cluster. None may fare worse on Sigrun. `make outages` runs this test and TestOutages.
 //
 // TestExporter runs redis_exporter against both servers. Sigrun must yield every metric
 // that Valkey does, and must also serve them under /metrics.
