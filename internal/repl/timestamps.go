@@ -14,6 +14,9 @@ type timestamps struct {
 	sent time.Duration
 }
 
+// Timestamp returns the command that gives a time, in milliseconds since the epoch, to all writes before it.
+func Timestamp(unixMilli int64) string { return encode("PING", itoa(unixMilli)) }
+
 // hasListeners reports whether anybody reads the stream now, from this node or from another member of its group.
 func (p *Primary) hasListeners() bool { return len(p.peers) > 0 || p.core.group.OthersHaveReplicas }
 
@@ -25,9 +28,9 @@ func (p *Primary) timestampIfDue() {
 	if !c.settings.Primary.Timestamps || !c.history.Shared {
 		return
 	}
-	grown := c.at.End != last.end
+	grown := c.at.End != last.end && c.group.role == noGroup // a group adds a timestamp to each proposal
 	if grown || p.hasListeners() && c.since(last.sent) >= idleTimestampPeriod {
-		c.append(encode("PING", itoa(c.at.Wall)))
+		c.append(Timestamp(c.at.Wall))
 		*last = timestamps{end: c.at.End, sent: c.at.Now}
 	}
 }

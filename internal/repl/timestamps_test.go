@@ -53,8 +53,13 @@ func TestOnlyALeaderAddsTimestamps(t *testing.T) {
 	r.expect()
 	r.Group.Lead(Position{ID: idB, Offset: 2000})
 	equal(t, "a leader is idle", r.Idle(), false)
+	r.core.group.OthersHaveReplicas = true
+	r.core.settings.Primary.PingPeriod = time.Hour
 	r.tickAt(2, time.Second)
 	r.expect(timestamp("2"))
+	r.write(10)
+	r.tickAt(3, time.Millisecond) // the proposal of that write has a timestamp
+	r.expect()
 }
 
 func TestArchiverIsNoReplica(t *testing.T) {

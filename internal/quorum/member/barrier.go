@@ -13,6 +13,7 @@ import (
 	"sigrun/internal/exec"
 	"sigrun/internal/net/netio"
 	"sigrun/internal/net/peer"
+	"sigrun/internal/repl"
 	"sigrun/internal/sys/proc"
 )
 
@@ -145,6 +146,24 @@ func (b *barrier) Confirm(since uint64) uint64 {
 		return 0
 	}
 	return b.engine.Feed.End()
+}
+
+// endProposal returns the end of the next proposal. The feed does not record where units end, but its own end is always
+// such a place.
+//
+// With repl-timestamps, each proposal ends with a timestamp. So no write commits without its time, and a restore to a
+// time during an outage has the last writes of the failed leader.
+func (b *barrier) endProposal() uint64 {
+	if !b.engine.Config.Bool(config.ReplTimestamps) {
+		return b.engine.Feed.End()
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.mode.Load() != leading {
+		return b.engine.Feed.End()
+	}
+	timestamp := func() []byte { return []byte(repl.Timestamp(clock.Millis(b.engine.Clock))) }
+	return b.engine.Feed.AppendControlFunc(timestamp)
 }
 
 // maxInline is how many bytes of effects a loop proposes itself. That saves waking a goroutine.

@@ -51,8 +51,7 @@ func (p *proposer) propose(n *quorum.Node) (any bool) {
 		}
 		from := p.reader.Offset()
 		if from == p.unitEnd {
-			// The feed does not record where units end, but its own end is always such a place.
-			p.unitEnd = from + p.reader.Lag()
+			p.unitEnd = p.barrier.endProposal()
 			p.waiting = append(p.waiting, timedProposal{p.unitEnd, proc.Uptime()})
 		}
 		p.barrier.gathering.proposed(p.reader.Lag(), clock.Real.Mono())

@@ -229,16 +229,22 @@ func (f *Feed) Reselect() {
 }
 
 // AppendControl is Append for commands that work in any database, such as PING.
-func (f *Feed) AppendControl(p []byte) {
-	if invariant.Enabled {
-		checkUnit(p)
-	}
+func (f *Feed) AppendControl(p []byte) { f.AppendControlFunc(func() []byte { return p }) }
+
+// AppendControlFunc is AppendControl for commands that describe all earlier ones. Nothing else is appended between the
+// call of encode and its result, so encode must not use the feed. end is the offset after those commands.
+func (f *Feed) AppendControlFunc(encode func() []byte) (end uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.closeWindow()
+	p := encode()
+	if invariant.Enabled {
+		checkUnit(p)
+	}
 	if f.enabled.Load() {
 		f.publish(f.put(f.end.Load(), p))
 	}
+	return f.end.Load()
 }
 
 // SetBacklog keeps the last n bytes readable even without a reader; 0 keeps none.

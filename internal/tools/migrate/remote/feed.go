@@ -65,6 +65,9 @@ func (f *Feed) request(ctx context.Context, id string, start func(file io.Reader
 	return cut.Read(ctx, start)
 }
 
+// Offset returns the offset of the next byte that Read returns.
+func (f *Feed) Offset() int64 { return f.offset }
+
 // Now estimates the server's clock, in milliseconds since the epoch.
 func (f *Feed) Now() int64 { return f.link.Now() }
 
