@@ -40,7 +40,13 @@ func NewGroup(m *Manager, committed Committed, scripts Scripts) Group {
 
 // SetShardRecord makes all snapshots hold rdb.Header.ShardRecord. record is called with all shards locked. No client is
 // served yet.
-func (g Group) SetShardRecord(record func() []byte) { g.m.Saver.source.record = record }
+func (m *Manager) SetShardRecord(record func() []byte) { m.Saver.source.record = record }
+
+// LoadedShardRecord returns the rdb.Header.ShardRecord of the RDB file that Group.LoadFiles has read, or nil.
+func (m *Manager) LoadedShardRecord() []byte {
+	record, _ := m.loader.shardRecord.Load().([]byte)
+	return record
+}
 
 // Open takes the place of Manager.Open, and loads nothing. It reports whether the RDB file or the AOF has data. It logs
 // its error, after which the server must exit.

@@ -33,6 +33,7 @@ type loader struct {
 	progress    progress
 	loadedKeys  atomic.Int64 // of the last RDB file
 	expiredKeys atomic.Int64
+	shardRecord atomic.Value // see Manager.LoadedShardRecord
 }
 
 // loadAOF loads the append-only file; mend lets it cut off a command that is
@@ -246,6 +247,9 @@ func (s sink) Aux(name, value []byte) error {
 	}
 	if string(name) == rdb.AuxShardRecord && s.group != nil {
 		s.group.ShardRecord = bytes.Clone(value)
+	}
+	if string(name) == rdb.AuxShardRecord && s.group == nil {
+		s.of.shardRecord.Store(bytes.Clone(value))
 	}
 	return nil
 }

@@ -24,7 +24,7 @@ type source struct {
 	libraries *Libraries
 	history   *history
 	committed Committed     // nil without NewGroup
-	record    func() []byte // nil without Group.SetShardRecord
+	record    func() []byte // nil without Manager.SetShardRecord
 }
 
 // form is the kind of file that an image becomes.

@@ -43,6 +43,7 @@ var shardRows = []row{
 	{"shard_slots", num(func(r *report) int64 { return int64(r.shards.Record.Served().Len()) })},
 	{"shard_hidden_slots", num(func(r *report) int64 { return r.shards.HiddenSlots })},
 	{"shard_count", num(func(r *report) int64 { return int64(len(r.shards.Shards)) })},
+	{"shard_cluster", text(func(r *report) string { return r.shards.Map.Cluster })},
 	{"shard_map_version", num(func(r *report) int64 { return int64(r.shards.Map.Version) })},
 	{"shard_slots_to_move", num(func(r *report) int64 { return int64(r.shards.Map.Pending()) })},
 	{"shard_open_move", num(func(r *report) int64 { return int64(r.shards.Map.Move.Number) })},

@@ -70,7 +70,7 @@ func (noShards) Loaded(_ *exec.Worker, record []byte) error {
 // SetShards connects the member to its part in a cluster. It precedes Open.
 func (m *Member) SetShards(s Shards) {
 	m.options.shards = s
-	m.files.SetShardRecord(s.Record)
+	m.options.Persist.SetShardRecord(s.Record)
 }
 
 // The methods below are for Shards. They need a member that has been opened.

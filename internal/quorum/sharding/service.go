@@ -143,6 +143,9 @@ func (s *Service) Founding(w *exec.Worker, recovers bool) {
 		s.replaceRecord(w, record, record.Encode())
 	case !recovers && s.Engine.Config.Bool(config.QuorumSharded):
 		record := new(shards.Record)
+		if loaded, err := shards.DecodeRecord(s.Persist.LoadedShardRecord()); err == nil {
+			record = loaded.AfterRestore()
+		}
 		s.replaceRecord(w, record, record.Encode())
 	}
 }

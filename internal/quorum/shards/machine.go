@@ -199,6 +199,7 @@ func (m *Machine) setMap(next *Map) {
 		isGone := func(p Peer) bool { return next.Shard(p.Shard) == nil || next.Cluster != r.Map.Cluster }
 		r.Peers = slices.DeleteFunc(slices.Clone(r.Peers), isGone)
 		r.Map, r.HomeGroup = next, next.Shards[0].Group
+		r.Restored = SlotSet{} // from now on, the map decides which keys stay
 	})
 }
 

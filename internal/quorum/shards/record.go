@@ -25,6 +25,9 @@ type Record struct {
 	Arrivals uint64 `json:",omitempty"`
 	// Recovered says that the group may have forgotten part of its log. It serves nothing until the home admits it.
 	Recovered bool `json:",omitempty"`
+	// Restored has the slots that the file covered from which a new group has loaded its keys. It is empty if there
+	// was no file, or if the file did not say.
+	Restored SlotSet `json:",omitzero"`
 
 	Map       *Map   `json:",omitempty"` // the newest that it has seen; a removed shard keeps it to direct clients
 	HomeGroup string `json:",omitempty"` // the group whose maps it accepts

@@ -32,6 +32,15 @@ func (r *Record) AfterRecovery() *Record {
 	return &next
 }
 
+// AfterRestore returns the record of a new group that has loaded a file with r.
+func (r *Record) AfterRestore() *Record {
+	next := &Record{Restored: r.Slots}
+	if r.Map == nil && r.Slots.Empty() { // the file is of a group that had itself only been restored
+		next.Restored = r.Restored
+	}
+	return next
+}
+
 // awaitsMap reports whether this is a recovered home that has yet to find the newest map.
 func (r *Record) awaitsMap() bool { return r.Shard == Home && r.HomeGroup == "" }
 
@@ -86,13 +95,29 @@ func (m *Machine) Replace() error {
 	if m.Claimed() == "" {
 		return ErrNotClaimed
 	}
-	place := m.claim.Map.Shard(m.claim.To.Shard)
-	if place != nil && m.at.Self.HasKeys && !m.cfg.HasKeys(&place.Slots) {
-		return fmt.Errorf("this group has keys, but none of them is in the slots of shard %d. Restore that shard's "+
-			"file instead, or start with empty directories", place.ID)
+	if place := m.claim.Map.Shard(m.claim.To.Shard); place != nil {
+		if err := m.checkRestored(place); err != nil {
+			return err
+		}
 	}
 	m.change(func(r *Record) { r.Recovered, r.Slots = true, *r.Kept() })
 	m.followClaim()
+	return nil
+}
+
+// checkRestored fails if the group has loaded a backup that does not cover the shard's slots. That happens when slots
+// have moved since the backup, whose other files then have the missing keys.
+func (m *Machine) checkRestored(place *Shard) error {
+	restored := &m.record.Restored
+	advice := fmt.Sprintf("Stop the group, empty its directories, and run sigrun restore with --slots '%s'",
+		place.Slots.Text())
+	switch missing := place.Slots.Without(restored); {
+	case !restored.Empty() && !missing.Empty():
+		return fmt.Errorf("this group was restored from a file that lacks %d of the %d slots of shard %d. %s",
+			missing.Len(), place.Slots.Len(), place.ID, advice)
+	case restored.Empty() && m.at.Self.HasKeys && !m.cfg.HasKeys(&place.Slots):
+		return fmt.Errorf("this group has keys, but none of them is in the slots of shard %d. %s", place.ID, advice)
+	}
 	return nil
 }
 
