@@ -22,6 +22,9 @@ const DumpBatch = 32
 // Copier copies from the source of a pair to its target. It is not safe for concurrent use.
 type Copier struct {
 	verify.Pair
+	// KeepsExisting makes the copier leave every key alone that the target has.
+	KeepsExisting bool
+
 	Bytes       int64 // of the values copied so far
 	Skipped     int64 // keys whose type package verify does not know
 	RuleRefusal error // why the target last refused a compaction rule
@@ -67,12 +70,7 @@ func (c *Copier) copyBatch(ctx context.Context, keys []string) error {
 
 	commands := make([]remote.Command, len(keys))
 	for i, payload := range payloads {
-		if payload.Nil {
-			commands[i] = remote.Command{"UNLINK", keys[i]}
-			continue
-		}
-		expiry := strconv.FormatInt(max(expiries[i], 0), 10) // 0 means none
-		commands[i] = remote.Command{"RESTORE", keys[i], expiry, payload.Text, "REPLACE", "ABSTTL"}
+		commands[i] = c.copyCommand(keys[i], payload, expiries[i])
 		c.Bytes += int64(len(payload.Text))
 	}
 
@@ -82,11 +80,25 @@ func (c *Copier) copyBatch(ctx context.Context, keys []string) error {
 			const advice = "if the source is Sigrun, set its rdb-version to one that the target reads"
 			return fmt.Errorf("%w (%s)", reply.Err, advice)
 		}
-		if reply.Err != nil {
+		if reply.Err != nil && !remote.Refused(reply.Err, "BUSYKEY") {
 			return fmt.Errorf("cannot copy the key %.100q: %w", keys[i], reply.Err)
 		}
 	}
 	return err
+}
+
+// copyCommand returns the target's command for a reply to DUMP. expiry is negative for a key that does not expire.
+func (c *Copier) copyCommand(key string, payload client.Reply, expiry int64) remote.Command {
+	restore := remote.Command{"RESTORE", key, strconv.FormatInt(max(expiry, 0), 10), payload.Text, "ABSTTL"}
+	switch {
+	case payload.Nil && c.KeepsExisting:
+		return remote.Command{"PING"} // keeps the replies in step with the keys
+	case payload.Nil:
+		return remote.Command{"UNLINK", key}
+	case c.KeepsExisting:
+		return restore
+	}
+	return append(restore, "REPLACE")
 }
 
 // dropUnknownTypes returns the keys without those of unknown types, and notes the series among them.
