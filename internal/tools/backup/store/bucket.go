@@ -5,11 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"path"
 	"slices"
 	"strings"
 
 	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 
 	"sigrun/internal/sys/vfs"
@@ -18,6 +20,7 @@ import (
 // bucket is a Store in an S3-compatible service.
 type bucket struct {
 	api    *minio.Core
+	login  *credentials.Credentials
 	name   string
 	prefix string // empty, or ends in a slash
 }
@@ -29,11 +32,12 @@ func newBucket(location string, o S3Options) (Store, error) {
 		return nil, errors.New("expected s3://bucket/prefix, with the credentials in AWS_ACCESS_KEY_ID and " +
 			"AWS_SECRET_ACCESS_KEY")
 	}
-	api, err := connect(o)
+	login := findCredentials()
+	api, err := connect(o, login)
 	if err != nil {
 		return nil, err
 	}
-	return &bucket{api, name, strings.TrimLeft(path.Clean("/"+prefix)+"/", "/")}, nil
+	return &bucket{api, login, name, strings.TrimLeft(path.Clean("/"+prefix)+"/", "/")}, nil
 }
 
 // String implements Store.
@@ -99,7 +103,11 @@ func (b *bucket) wrap(operation, key string, err error) error {
 	if err == nil {
 		return nil
 	}
-	if slices.Contains(missingCodes, minio.ToErrorResponse(err).Code) {
+	response := minio.ToErrorResponse(err)
+	if response.StatusCode == http.StatusForbidden { // the operator may have put new credentials in their file
+		b.login.Expire()
+	}
+	if slices.Contains(missingCodes, response.Code) {
 		err = vfs.ErrNotExist
 	}
 	return fmt.Errorf("%s s3://%s/%s: %w", operation, b.name, key, err)

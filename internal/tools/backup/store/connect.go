@@ -29,7 +29,14 @@ type S3Options struct {
 // requestTries is how often a request is sent before its failure counts.
 const requestTries = 5
 
-func connect(o S3Options) (*minio.Core, error) {
+// findCredentials looks where Amazon's tools do.
+func findCredentials() *credentials.Credentials {
+	return credentials.NewChainCredentials([]credentials.Provider{
+		&credentials.EnvAWS{}, &credentials.FileAWSCredentials{}, &credentials.IAM{},
+	})
+}
+
+func connect(o S3Options, login *credentials.Credentials) (*minio.Core, error) {
 	const amazon = "https://s3.amazonaws.com"
 	text := cmp.Or(o.Endpoint, os.Getenv("AWS_ENDPOINT_URL_S3"), os.Getenv("AWS_ENDPOINT_URL"), amazon)
 	text = strings.TrimSuffix(text, "/")
@@ -45,9 +52,7 @@ func connect(o S3Options) (*minio.Core, error) {
 		Region:     cmp.Or(os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION")),
 		Transport:  transport,
 		MaxRetries: requestTries,
-		Creds: credentials.NewChainCredentials([]credentials.Provider{
-			&credentials.EnvAWS{}, &credentials.FileAWSCredentials{}, &credentials.IAM{},
-		}),
+		Creds:      login,
 	})
 }
 
