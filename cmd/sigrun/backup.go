@@ -17,12 +17,10 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/net/client"
-	"sigrun/internal/storage/rdb"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/tools/backup"
 	"sigrun/internal/tools/backup/archive"
 	"sigrun/internal/tools/backup/report"
-	"sigrun/internal/tools/backup/restore"
 	"sigrun/internal/tools/backup/shards"
 	"sigrun/internal/tools/backup/store"
 )
@@ -30,7 +28,7 @@ import (
 const backupUsage = `Usage: %[1]s STORE [OPTION]...          back up a running server, group or cluster
        %[1]s list STORE [OPTION]...     list the backups, and the times that can be restored
        %[1]s log STORE [OPTION]...      list the writes that --follow has archived
-       %[1]s verify STORE [OPTION]...   load the newest backup into a temporary server
+       %[1]s verify STORE [OPTION]...   try a restore in a temporary server
 
 To back up:
   --source URL            the same as -u; the long options for connecting also take the prefix --source-
@@ -40,11 +38,12 @@ To back up:
   --max-pause 3s          maximum time to pause a cluster's writes
   --follow                keep running, and archive every write; --every then defaults to 24h
   --segment-time 10s      with --follow, how often to store the new writes
+  --recipient KEY         encrypt for this public key from age-keygen, or for all keys in this file; repeatable
 
 To list writes:
   --since TIME            such as 2026-12-30T14:05:00Z, or 1h for an hour ago
   --until TIME            only writes before this time
-  --command NAME          only this command
+  --command NAME          only this command, or the commands that stand for it in the archive
   --key PATTERN           only commands with a key that matches this glob pattern
 
 To verify:
@@ -55,30 +54,6 @@ SIGRUN_SOURCE_PASSWORD, or the file in SIGRUN_SOURCE_PASSWORD_FILE, overrides th
 A Sentinel gets only SIGRUN_SENTINEL_PASSWORD.
 ` + storeUsage
 
-const restoreUsage = `Usage: %[1]s STORE --dir DIR [OPTION]...      restore into the directory of a stopped server
-       %[1]s STORE --target URL [OPTION]...   restore into a running server, group or cluster
-
-  --id ID                 use this backup instead of the newest
-  --before POSITION       replay the archive up to this position from "backup log", without its transaction
-                          In a cluster of groups, repeat the option for each shard that has the mistake.
-  --until TIME            replay the archive up to a time such as 2026-12-30T14:05:00Z, 10m (ago) or latest
-  --replace               with --dir, move existing data aside; with --target, delete all existing data
-  --skip-types A,B        omit these data types: names that TYPE returns, "functions" and "search"
-` + tierUsage + `
-Into a directory:
-  --dbfilename dump.rdb   the name of the RDB file
-  --rdb-version N         the RDB version: 14 for Redis 8.8, 12 for 7.4, 10 for 7.0, 80 for Valkey 9
-                          The default is 11 (Valkey and Redis 7.2), unless the data needs a later version.
-  --shard N               restore only this shard of a cluster; by default each shard goes to DIR/shard-N
-
-Into a server:
-  --target URL            the same as -u; the long options for connecting also take the prefix --target-
-  --sentinel NAME         restore into the primary NAME; --target is then a Sentinel
-` + connectingUsage + `
-SIGRUN_TARGET_PASSWORD, or the file in SIGRUN_TARGET_PASSWORD_FILE, overrides the other variables.
-A Sentinel gets only SIGRUN_SENTINEL_PASSWORD.
-` + storeUsage
-
 const connectingUsage = "\nConnecting:\n" + client.AddressUsage + client.LoginUsage
 
 const tierUsage = "  --tier-dir DIR          for a backup larger than memory: keep its data in DIR while working\n"
@@ -86,6 +61,7 @@ const tierUsage = "  --tier-dir DIR          for a backup larger than memory: ke
 const storeUsage = `
 STORE is a directory or s3://bucket/prefix. S3 uses AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_REGION.
   --name NAME             identifies the source in a shared store; backups default to the source address
+  --identity FILE         the private keys to read encrypted files with; repeatable
   --s3-endpoint URL       the endpoint of an S3 provider other than Amazon
   --timeout 1m            how long to wait for a response from a server or S3
 
@@ -103,6 +79,8 @@ type storeCommand struct {
 	args    []string
 	s3      store.S3Options
 	backups backup.Selection
+
+	identities, recipients []string
 }
 
 // storeAction defines its options, calls parse, and does its work.
@@ -117,10 +95,6 @@ func runBackup(name string, args []string) int {
 		return runStoreCommand(name, backupUsage, args[1:], backupVerbs[args[0]])
 	}
 	return runStoreCommand(name, backupUsage, args, (*storeCommand).take)
-}
-
-func runRestore(name string, args []string) int {
-	return runStoreCommand(name, restoreUsage, args, (*storeCommand).restore)
 }
 
 func runStoreCommand(name, usage string, args []string, action storeAction) int {
@@ -152,6 +126,7 @@ func runStoreCommand(name, usage string, args []string, action storeAction) int 
 func (c *storeCommand) parse() error {
 	c.flags.SetOutput(io.Discard)
 	c.flags.StringVar(&c.backups.Name, "name", "", "")
+	c.flags.Func("identity", "", appendTo(&c.identities))
 	c.flags.StringVar(&c.s3.Endpoint, "s3-endpoint", "", "")
 	c.flags.DurationVar(&c.s3.Timeout, "timeout", time.Minute, "")
 	operands, err := client.ParseAnywhere(c.flags, c.args)
@@ -165,10 +140,36 @@ func (c *storeCommand) parse() error {
 	case client.MayHoldPassword(c.backups.Name):
 		return badUsage("--name cannot be a URL")
 	}
-	if c.backups.Store, err = store.New(operands[0], c.s3); err != nil {
+	if c.backups.Store.Store, err = store.New(operands[0], c.s3); err != nil {
 		return usageError{err}
 	}
-	return checkLocation(operands[0])
+	if err := checkLocation(operands[0]); err != nil {
+		return err
+	}
+	return c.loadKeys()
+}
+
+// appendTo collects the values of an option that may be repeated.
+func appendTo(values *[]string) func(string) error {
+	return func(value string) error {
+		*values = append(*values, value)
+		return nil
+	}
+}
+
+// loadKeys runs after the options are parsed, because package flag would quote a private key in its error.
+func (c *storeCommand) loadKeys() error {
+	for _, path := range c.identities {
+		if err := c.backups.Store.AddIdentities(vfs.OS(""), path); err != nil {
+			return fmt.Errorf("--identity: %w", err)
+		}
+	}
+	for _, key := range c.recipients {
+		if err := c.backups.Store.AddRecipients(vfs.OS(""), key); err != nil {
+			return fmt.Errorf("--recipient: %w", err)
+		}
+	}
+	return nil
 }
 
 // likelyVerbs are words that people try as commands. None of them should become a folder full of data.
@@ -211,15 +212,20 @@ func (c *storeCommand) take(ctx context.Context) (err error) {
 	maxPause := c.flags.Duration("max-pause", 3*time.Second, "")
 	follows := c.flags.Bool("follow", false, "")
 	segmentTime := c.flags.Duration("segment-time", 10*time.Second, "")
+	c.flags.Func("recipient", "", appendTo(&c.recipients))
 	if err := c.parse(); err != nil {
 		return err
 	}
 	if *every < 0 || *keep < 0 || *maxPause < time.Millisecond || *segmentTime <= 0 {
 		return badUsage("--every, --keep, --max-pause and --segment-time must be positive")
 	}
+	if len(c.identities) > 0 && len(c.recipients) == 0 {
+		return badUsage("--identity only decrypts; to encrypt, pass the public key as --recipient")
+	}
 	in := c.backups
 	job := backup.Job{Store: in.Store, Name: in.Name, Keep: *keep, MaxPause: *maxPause, Out: in.Out}
-	if job.Source, err = source.seed(c.s3.Timeout); err != nil {
+	job.Reload = func() (shards.Seed, error) { return source.seed(c.s3.Timeout) }
+	if job.Source, err = job.Reload(); err != nil {
 		return err
 	}
 	if *follows {
@@ -265,30 +271,6 @@ func setTime(t *time.Time) func(string) error {
 	}
 }
 
-// pointFlags are the options for a restore to a point in time.
-type pointFlags struct {
-	backup.Point
-	given int // how many of them
-}
-
-func (f *pointFlags) define(set *flag.FlagSet) {
-	set.Func("before", "", func(text string) error {
-		if len(f.Before) == 0 {
-			f.given++
-		}
-		position, err := archive.ParsePosition(text)
-		f.Before = append(f.Before, position)
-		return err
-	})
-	set.Func("until", "", func(text string) error {
-		f.given++
-		if text == "latest" {
-			return nil
-		}
-		return setTime(&f.Until)(text)
-	})
-}
-
 func (c *storeCommand) verify(ctx context.Context) error {
 	c.flags.Func("id", "", c.setID)
 	c.flags.StringVar(&c.backups.TierDir, "tier-dir", "", "")
@@ -296,63 +278,10 @@ func (c *storeCommand) verify(ctx context.Context) error {
 	if err := c.parse(); err != nil {
 		return err
 	}
-	if *all {
+	if *all && c.backups.ID == "" {
 		return c.backups.VerifyAll(ctx)
 	}
-	return c.backups.VerifyNewest(ctx)
-}
-
-func (c *storeCommand) restore(ctx context.Context) error {
-	var target seedFlags
-	target.define(c.flags, "target")
-	var point pointFlags
-	point.define(c.flags)
-	dir := restore.Directory{FS: vfs.OS(""), Loader: c.backups.Loader()}
-	c.flags.Func("id", "", c.setID)
-	c.flags.StringVar(&dir.Path, "dir", "", "")
-	c.flags.StringVar(&dir.FileName, "dbfilename", "dump.rdb", "")
-	c.flags.StringVar(&dir.TierDir, "tier-dir", "", "")
-	c.flags.IntVar(&dir.Shard, "shard", 0, "")
-	c.flags.BoolVar(&dir.Replace, "replace", false, "")
-	c.flags.IntVar(&dir.RDBVersion, "rdb-version", 0, "")
-	c.flags.Func("skip-types", "", func(list string) error {
-		dir.SkipTypes = append(dir.SkipTypes, strings.Split(list, ",")...)
-		return nil
-	})
-	switch err := c.parse(); {
-	case err != nil:
-		return err
-	case (dir.Path != "") == target.HasAddress():
-		return badUsage("expected either --dir DIR or --target URL, such as --target localhost")
-	case point.given > 1:
-		return badUsage("expected only one of --before and --until")
-	case dir.Shard < 0 || dir.Shard > 0 && dir.Path == "":
-		return badUsage("--shard counts from 1, and needs --dir")
-	case dir.RDBVersion != 0 && (dir.Path == "" || !rdb.Writable(dir.RDBVersion)):
-		return badUsage("--rdb-version takes 9 to 14, 80 or 81, and needs --dir")
-	case dir.FileName != filepath.Base(dir.FileName):
-		return badUsage("--dbfilename cannot be a path")
-	}
-
-	into := dir.Restore
-	if target.HasAddress() {
-		seed, err := target.seed(c.s3.Timeout)
-		if err != nil {
-			return err
-		}
-		into = restore.Servers{Target: seed, Replace: dir.Replace, Loader: dir.Loader}.Restore
-	}
-	if point.given > 0 {
-		c.backups.TierDir = dir.TierDir
-		point.Shard = dir.Shard
-		return c.backups.At(ctx, point.Point, into)
-	}
-	c.backups.Replaces = dir.Replace
-	b, err := c.backups.Newest(ctx)
-	if err != nil {
-		return err
-	}
-	return into(ctx, b)
+	return c.backups.Verify(ctx)
 }
 
 // seedFlags are the options for the source of a backup, or the target of a restore.

@@ -22,48 +22,64 @@ import (
 	"sigrun/internal/tools/backup/archive"
 	"sigrun/internal/tools/backup/report"
 	"sigrun/internal/tools/backup/shards"
-	"sigrun/internal/tools/backup/store"
 )
 
 // Job says what to back up, and where to.
 type Job struct {
 	Source   shards.Seed
-	Store    store.Store
+	Store    archive.Store
 	Name     string        // of the source in the store; "" derives it from the address
 	Keep     int           // how many good backups of that name stay; 0 for all
 	MaxPause time.Duration // how long the writes of a cluster may wait; at least a millisecond
 	Out      report.Printer
+	// Reload, unless nil, returns Source with its password and certificates read anew. A job that keeps running calls
+	// it before it connects, from any goroutine.
+	Reload func() (shards.Seed, error)
 }
 
-// Run takes one backup, and then removes those beyond Keep.
+// Run takes one backup of all slots, and then removes those beyond Keep.
 func (j Job) Run(ctx context.Context) error {
-	b, err := j.take(ctx)
+	b, summary, err := j.take(ctx, j.Source, j.Source.Timeout, (*archive.Backup).CheckCoverage)
 	if err != nil {
 		return err
 	}
-	return j.prune(ctx, b, 0)
+	err = j.prune(ctx, b, 0)
+	j.Out.Say("%s", summary)
+	return err
 }
 
 func (j Job) name() string { return cmp.Or(j.Name, defaultName(j.Source)) }
 
-func (j Job) take(ctx context.Context) (*archive.Backup, error) {
+// take stores a backup of the servers behind a seed, unless check finds that it is not what the caller needs. It waits
+// up to maxWait for a cluster to settle. summary tells the user what the backup covers.
+func (j Job) take(
+	ctx context.Context, from shards.Seed, maxWait time.Duration, check func(*archive.Backup) error,
+) (b *archive.Backup, summary string, err error) {
 	began := j.Out.Clock.Mono()
-	b, err := archive.Begin(ctx, j.Store, j.name(), time.UnixMicro(j.Out.Clock.Wall()))
+	b, err = archive.Begin(ctx, j.Store, j.name(), time.UnixMicro(j.Out.Clock.Wall()))
 	if err != nil {
-		return nil, err
+		return nil, "", err
 	}
-	err = j.writeShards(ctx, b)
+	b.Source = j.Source.Addr
+	err = j.writeShards(ctx, b, from, maxWait)
+	if err == nil {
+		err = check(b)
+	}
 	total := b.Total()
 	if err == nil {
 		err = b.Commit(ctx, j.Out.Meter("Reading back", report.Bytes, total.Size))
 	}
 	if err != nil {
 		b.Abort(ctx)
-		return nil, err
+		return nil, "", err
 	}
-	j.Out.Say("Backed up %s of %s to %s as %s (%s, %v).", report.Keys(total.Keys), b.Name, j.Store, b.ID,
-		report.Bytes(total.Size), time.Duration(j.Out.Clock.Mono()-began).Round(time.Millisecond))
-	return b, nil
+	subject := b.Name
+	if b.IsPartial() {
+		subject = fmt.Sprintf("shard %d of %s", b.Number(0), b.Name)
+	}
+	elapsed := time.Duration(j.Out.Clock.Mono() - began).Round(time.Millisecond)
+	return b, fmt.Sprintf("Backed up %s of %s to %s as %s (%s, %v): all databases and %s.", report.Keys(total.Keys),
+		subject, j.Store, b.ID, report.Bytes(total.Size), elapsed, shards.DescribeSlots(b.Slots())), nil
 }
 
 // Repeat runs the job now and then at each interval, until ctx ends. Only a failure of the first run ends it,
@@ -80,10 +96,24 @@ func (j Job) Repeat(ctx context.Context, interval time.Duration) error {
 			return nil
 		case <-ticker.C:
 		}
+		j.Source = j.freshSource()
 		if err := j.Run(ctx); err != nil && ctx.Err() == nil {
 			j.Out.Warn("backup failed, retrying within %v: %v", interval, err)
 		}
 	}
+}
+
+// freshSource returns Source with the present login. It keeps the old login while a file cannot be read.
+func (j Job) freshSource() shards.Seed {
+	if j.Reload == nil {
+		return j.Source
+	}
+	source, err := j.Reload()
+	hasLostPassword := source.Password == "" && j.Source.Password != "" // a pipe can be read only once
+	if err != nil || hasLostPassword {
+		return j.Source
+	}
+	return source
 }
 
 // defaultName is the address, with this machine's name for the loopback. Otherwise machines that each back up their
@@ -105,8 +135,8 @@ func defaultName(source shards.Seed) string {
 	return name
 }
 
-func (j Job) writeShards(ctx context.Context, b *archive.Backup) error {
-	snapshot, err := j.Source.Snapshot(ctx, j.MaxPause, j.Out)
+func (j Job) writeShards(ctx context.Context, b *archive.Backup, from shards.Seed, maxWait time.Duration) error {
+	snapshot, err := from.Snapshot(ctx, maxWait, j.MaxPause, j.Out)
 	if err != nil {
 		return err
 	}

@@ -1,263 +1,274 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/net/peer"
 	"sigrun/internal/tools/backup/archive"
-	"sigrun/internal/tools/backup/follow"
 	"sigrun/internal/tools/backup/report"
 	"sigrun/internal/tools/backup/shards"
 )
 
-// The delay after a failure doubles, because each attempt may cost the servers a snapshot.
 const (
-	firstRetry   = time.Second
+	firstRetry = time.Second
+	// longestRetry bounds the delay between two attempts to back up all shards. That delay doubles, because each
+	// attempt may pause the cluster's writes and moves.
 	longestRetry = 10 * time.Minute
 )
 
-// follower keeps an archiver running for each shard, and takes their bases. A base is a backup of all shards.
-type follower struct {
+// supervisor runs a shardArchiver for each shard, and takes the scheduled backups of all shards. The archivers do not
+// depend on each other, on the home or on those backups. Each passes on what it learns about the cluster's layout, so
+// any one live shard is enough to find the others.
+type supervisor struct {
 	Job
 	interval, segmentTime time.Duration
 
+	ctx      context.Context // ends all archivers
 	earlier  history         // what the store had at the start
-	streams  map[int]*stream // by the number of the shard
-	wanted   peer.Signal     // a stream may have no base
-	recorded peer.Signal     // the shards may have changed
+	tried    peer.Signal     // an archiver has connected, failed to connect, or ended
+	started  chan struct{}   // closed once the archivers may take bases of their own
+	routines sync.WaitGroup
 
-	mapVersion     int64 // of the cluster's newest map so far
-	hasBase, isDue bool  // whether the store has any base, and whether it needs a new one
-}
-
-// stream is the archiver of one shard.
-type stream struct {
-	follow.Archiver
-	base  atomic.Pointer[archive.Position] // of the newest base; nil while one is under way
-	stop  context.CancelFunc
-	ended chan error // gets the result of Run
+	mu         sync.Mutex             // guards what follows, and the state of each shardArchiver
+	archivers  map[int]*shardArchiver // by shard number
+	layout     shards.Layout          // the newest so far
+	lastBackup time.Time              // of all shards; zero if there is none
+	failures   error                  // of the archivers that have ended
 }
 
 // Follow stores the source's replication streams until ctx ends, in a segment at each segmentTime. It takes a backup at
-// each interval, and whenever a stream has no base. Only a failure at its start ends it earlier.
+// each interval, and a base whenever a shard's stream has none. It outlasts any failure of the servers or the store.
+// The exception is a source that has never been backed up and cannot be followed, which is most likely a wrong option.
 func (j Job) Follow(ctx context.Context, interval, segmentTime time.Duration) error {
-	j.Name = j.name() // the source may change with the leader
-	f := &follower{
-		Job: j, interval: interval, segmentTime: segmentTime, streams: map[int]*stream{},
-		wanted: peer.NewSignal(), recorded: peer.NewSignal(),
-	}
-	backups, err := archive.List(ctx, f.Store)
-	if err == nil {
-		f.earlier, err = readHistory(ctx, f.Store, f.Name, backups)
-	}
-	if err == nil {
-		err = f.followShards(ctx)
-	}
-	if err == nil {
-		err = f.run(ctx)
-	}
-	for _, s := range f.streams {
-		s.stop()
-	}
-	for _, s := range f.streams {
-		err = errors.Join(err, <-s.ended)
-	}
-	return err
-}
-
-// current returns an address that leads to the source.
-func (f *follower) current() shards.Seed {
-	seed := f.Source
-	if home := f.streams[shards.Home]; home != nil {
-		seed = home.Current()
-	}
-	seed.Alone = false
-	return seed
-}
-
-// followShards starts an archiver for each new shard, and stops those of the shards that have left the cluster.
-func (f *follower) followShards(ctx context.Context) error {
-	sources, version, err := f.current().Groups(ctx)
+	j.Name = j.name()
+	earlier, err := j.awaitHistory(ctx)
 	if err != nil {
 		return err
 	}
-	if version < f.mapVersion { // the shards that it leaves out still need their archivers
-		return fmt.Errorf("%s has lost the cluster's map; see its INFO shards", f.current().Addr)
-	}
-	f.mapVersion = version
-	if len(sources) <= 1 {
-		only := f.Source
-		only.Alone = true
-		sources = map[int]shards.Seed{shards.Home: only}
-	}
-	for number, s := range f.streams {
-		if _, stays := sources[number]; !stays {
-			f.Out.Say("Shard %d has left the cluster.", number)
-			s.stop()
-			delete(f.streams, number)
-			err = errors.Join(err, <-s.ended)
-		}
-	}
-	for _, number := range slices.Sorted(maps.Keys(sources)) {
-		if f.streams[number] == nil {
-			err = errors.Join(err, f.start(ctx, number, sources[number]))
-		}
-	}
-	return err
-}
-
-// start returns when a shard's archiver has connected.
-func (f *follower) start(ctx context.Context, number int, source shards.Seed) error {
-	joined := make(chan struct{})
-	markJoined := sync.OnceFunc(func() { close(joined) })
-	s := &stream{ended: make(chan error, 1)}
-	s.Archiver = follow.Archiver{
-		Source: source, Shard: number, Store: f.Store, Name: f.Name, SegmentTime: f.segmentTime, Out: f.Out,
-		Position: func(file io.Reader) (archive.Position, error) {
-			return scanPosition(file, f.Out.Meter("Connecting", report.Keys, 0))
-		},
-		Joined: func(from archive.Position, id string) {
-			if s.needsBase(from, id) {
-				f.wanted.Raise()
-			}
-			markJoined()
-		},
-		Recorded: f.recorded.Raise,
-	}
-	if err := f.resume(ctx, s); err != nil {
+	if err := j.Store.CheckEncryption(earlier.backups); err != nil {
 		return err
 	}
-	ctx, s.stop = context.WithCancel(ctx)
-	go func() { s.ended <- s.Run(ctx) }()
-	select {
-	case <-joined:
-		f.streams[number] = s
-		return nil
-	case err := <-s.ended:
-		s.stop()
-		return err
+	ctx, stop := context.WithCancel(ctx)
+	s := &supervisor{
+		Job: j, interval: interval, segmentTime: segmentTime, ctx: ctx, earlier: earlier,
+		tried: peer.NewSignal(), started: make(chan struct{}), archivers: map[int]*shardArchiver{},
 	}
-}
-
-// resume lets an archiver continue the newest period of its shard, if there is one.
-func (f *follower) resume(ctx context.Context, s *stream) error {
-	periods := f.earlier.of(s.Shard)
-	if len(periods) == 0 {
-		return nil
-	}
-	p := periods[len(periods)-1]
-	if p.IsCutShort() {
-		f.Out.Warn("a segment is missing after %v, so a new stream begins", p.End)
-		return nil
-	}
-	err := s.Resume(ctx, p.Stream)
-	if errors.Is(err, archive.ErrDamaged) {
-		f.Out.Warn("%v, so a new stream begins", err)
-		return nil
-	}
-	s.base.Store(&p.Start)
-	return err
-}
-
-// needsBase takes the arguments of Archiver.Joined. A base that was ahead of the archiver at a failover may have writes
-// that the new primary lacks.
-func (s *stream) needsBase(from archive.Position, id string) bool {
-	base := s.base.Load()
-	mayBeAhead := base == nil || base.ID == from.ID && base.Offset > from.Offset
-	return from.ID == "" || from.ID != id && mayBeAhead
-}
-
-// run follows the shards and takes bases until ctx ends. If the store has no base, a first failure is returned.
-func (f *follower) run(ctx context.Context) error {
-	schedule := clock.NewTimer(f.interval)
-	defer schedule.Stop()
-	f.hasBase = len(f.earlier.periods) > 0
-	if f.hasBase {
-		newest := f.earlier.periods[len(f.earlier.periods)-1].Base.Time
-		schedule.Reset(f.interval - max(time.UnixMicro(f.Out.Clock.Wall()).Sub(newest), 0))
-	}
-	// A server that keeps overrunning its backlog must not also be made to take one snapshot after another.
-	for rest := firstRetry; ; {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-f.recorded:
-		case <-f.wanted:
-			f.isDue = true
-		case <-schedule.C:
-			f.isDue, rest = true, firstRetry
-			schedule.Reset(f.interval)
-		}
-		tookBase, err := f.catchUp(ctx)
-		if err != nil {
-			return err
-		}
-		if tookBase {
-			clock.SleepContext(ctx, min(rest, f.interval/2))
-			rest = min(2*rest, f.interval)
-		}
-	}
-}
-
-// catchUp follows the present shards, and takes a base if one is due. It tries again until it succeeds or ctx ends.
-func (f *follower) catchUp(ctx context.Context) (tookBase bool, err error) {
-	for delay := firstRetry; ; delay = min(2*delay, longestRetry) {
-		err := f.followShards(ctx)
-		f.isDue = f.takeWish() || f.isDue
-		if err == nil && f.isDue {
-			err = f.takeBase(ctx)
-			tookBase = err == nil
-		}
-		switch {
-		case err == nil || ctx.Err() != nil:
-			f.isDue, f.hasBase = false, f.hasBase || tookBase
-			return tookBase, nil
-		case !f.hasBase:
-			return false, err
-		}
-		f.Out.Warn("backup failed, retrying in %v: %v", delay, err)
-		clock.SleepContext(ctx, delay)
-	}
-}
-
-// takeWish reports whether a stream has asked for a base. The next one serves all that have asked so far.
-func (f *follower) takeWish() bool {
-	select {
-	case <-f.wanted:
-		return true
-	default:
-		return false
-	}
-}
-
-func (f *follower) takeBase(ctx context.Context) error {
-	for _, s := range f.streams {
-		s.base.Store(nil)
-	}
-	job := f.Job
-	job.Source = f.current()
-	b, err := job.take(ctx)
+	err = s.run()
+	stop()
+	s.routines.Wait()
 	if err != nil {
 		return err
 	}
-	for i := range b.Shards {
-		if s := f.streams[b.Number(i)]; s != nil {
-			s.base.Store(&b.Shards[i].Position)
+	s.summarize()
+	return s.failures
+}
+
+// awaitHistory reads what the store has, and waits for a store that is down.
+func (j Job) awaitHistory(ctx context.Context) (h history, err error) {
+	var reminder report.Reminder
+	for {
+		backups, err := archive.List(ctx, j.Store)
+		if err == nil {
+			h, err = readHistory(ctx, j.Store, j.Name, backups)
+		}
+		if err == nil {
+			return h, nil
+		}
+		reminder.Warn(j.Out, "cannot read the store, trying again until it works: %v", err)
+		if !clock.SleepContext(ctx, firstRetry) {
+			return history{}, err
 		}
 	}
-	// The bases that fill gaps must not push out those of the schedule.
-	span := time.Duration(f.Keep-1) * f.interval
-	if err := job.prune(ctx, b, span); err != nil && ctx.Err() == nil {
-		f.Out.Warn("%v", err)
+}
+
+func (s *supervisor) run() error {
+	s.startKnownShards()
+	connected, unreachable := s.awaitFirstAttempts()
+	if connected == 0 && len(s.earlier.backups) == 0 {
+		return unreachable
+	}
+	// One backup of all shards saves each its own base, but no shard should wait while the cluster settles.
+	if unreachable == nil && s.untilDue() <= 0 {
+		_ = s.backUpAll(0) // the next attempt reports a failure that lasts
+	}
+	close(s.started)
+
+	for retry := firstRetry; clock.SleepContext(s.ctx, max(s.untilDue(), min(retry, s.interval))); {
+		if s.untilDue() > 0 { // the base of the only shard has been a backup of all
+			continue
+		}
+		err := s.backUpAll(s.Source.Timeout)
+		if err == nil || s.ctx.Err() != nil {
+			retry = firstRetry
+			continue
+		}
+		retry = min(2*retry, longestRetry, s.interval)
+		s.Out.Warn("backup failed, retrying in %v: %v", retry, err)
 	}
 	return nil
+}
+
+// startKnownShards starts archivers for the home and for the shards in the newest backups. The addresses in those
+// backups make a restart independent of the one server that the user has named.
+func (s *supervisor) startKnownShards() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.archiverOf(shards.Home)
+	for _, b := range s.earlier.recent() {
+		if !b.IsPartial() && b.Problem == nil {
+			s.lastBackup = b.Time
+		}
+		if hasMoved := b.Source != s.Source.Addr; hasMoved {
+			continue
+		}
+		for i, shard := range b.Shards {
+			s.noteLayout(shards.LayoutIn([]byte(shard.Record)), true)
+			if len(shard.Members) > 0 {
+				s.archiverOf(b.Number(i)).members = shard.Members
+			}
+		}
+	}
+}
+
+// awaitFirstAttempts waits until each archiver has connected or tried all its addresses, or until the end.
+func (s *supervisor) awaitFirstAttempts() (connected int, failures error) {
+	for s.tried.Wait(s.ctx) {
+		s.mu.Lock()
+		connected, failures = 0, nil
+		pending := 0
+		for _, a := range s.archivers {
+			switch {
+			case a.connectedAt != "":
+				connected++
+			case a.lastFailure != nil:
+				failures = errors.Join(failures, a.lastFailure)
+			default:
+				pending++
+			}
+		}
+		s.mu.Unlock()
+		if pending == 0 {
+			break
+		}
+	}
+	return connected, failures
+}
+
+// archiverOf returns the archiver of a shard, and starts it if necessary. The caller holds mu.
+func (s *supervisor) archiverOf(number int) *shardArchiver {
+	if s.archivers[number] == nil {
+		a := newShardArchiver(s, number)
+		s.archivers[number] = a
+		s.routines.Go(func() { s.archiverEnded(a, a.run(s.ctx)) })
+	}
+	return s.archivers[number]
+}
+
+func (s *supervisor) archiverEnded(a *shardArchiver, err error) {
+	hasLeft := s.ctx.Err() == nil || a.IsRemoved()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.failures = errors.Join(s.failures, err)
+	if hasLeft {
+		s.Out.Say("Shard %d has left the cluster.", a.Shard)
+		delete(s.archivers, a.Shard)
+	}
+	s.tried.Raise()
+}
+
+// noteLayout starts archivers for the new shards in a layout, and reports whether the layout may be of the source's
+// cluster. Only the user's own address can introduce another cluster, because a member's old address may lead anywhere.
+// The caller holds mu.
+func (s *supervisor) noteLayout(l shards.Layout, isFromSource bool) (isOurs bool) {
+	l.Cluster = cmp.Or(l.Cluster, s.layout.Cluster)
+	isOtherCluster := s.layout.Cluster != "" && l.Cluster != s.layout.Cluster
+	if isOtherCluster && !isFromSource {
+		return false
+	}
+	if isOtherCluster || l.Version >= s.layout.Version {
+		s.layout = l
+		for number, addrs := range l.Addrs {
+			a := s.archiverOf(number)
+			a.cluster, a.announced = l.Cluster, addrs
+		}
+	}
+	return true
+}
+
+// untilDue returns how long it is until the next scheduled backup.
+func (s *supervisor) untilDue() time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	age := time.UnixMicro(s.Out.Clock.Wall()).Sub(s.lastBackup)
+	return s.interval - max(age, 0)
+}
+
+func (s *supervisor) backUpAll(maxWait time.Duration) error {
+	s.mu.Lock()
+	home := s.archivers[shards.Home]
+	s.mu.Unlock()
+	seed := home.currentSeed()
+	seed.Alone = false
+	return s.backUp(s.ctx, seed, maxWait, (*archive.Backup).CheckCoverage)
+}
+
+// backUp is Job.take, and makes the backup the base of its shards.
+func (s *supervisor) backUp(
+	ctx context.Context, seed shards.Seed, maxWait time.Duration, check func(*archive.Backup) error,
+) error {
+	b, summary, err := s.take(ctx, seed, maxWait, check)
+	if err != nil {
+		return err
+	}
+	s.noteBackup(b)
+	s.Out.Say("%s", summary)
+	if b.IsPartial() {
+		return nil
+	}
+	// The bases that fill gaps must not push out those of the schedule.
+	span := time.Duration(s.Keep-1) * s.interval
+	if err := s.prune(ctx, b, span); err != nil && ctx.Err() == nil {
+		s.Out.Warn("%v", err)
+	}
+	return nil
+}
+
+func (s *supervisor) noteBackup(b *archive.Backup) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !b.IsPartial() {
+		s.lastBackup = b.Time
+	}
+	for _, base := range b.Alone() {
+		if a := s.archivers[base.ShardNumber()]; a != nil && a.streamHolds(base.Start) {
+			a.base = &base
+		}
+	}
+}
+
+// summarize says how far the shard is archived that lags most. All archivers have ended.
+func (s *supervisor) summarize() {
+	all := slices.Collect(maps.Values(s.archivers))
+	last := slices.MinFunc(all, func(a, b *shardArchiver) int { return cmp.Compare(a.Restorable(), b.Restorable()) })
+	if last.Restorable() == 0 {
+		s.Out.Say("Stopped before any write of %s was archived.", s.subject(last.Shard))
+		return
+	}
+	s.Out.Say("Stopped. All of %s is archived up to %s.", s.Name, report.Time(last.Restorable()))
+}
+
+// subject names a shard in messages. The caller holds mu, unless all archivers have ended.
+func (s *supervisor) subject(shard int) string {
+	if len(s.archivers) == 1 {
+		return s.Name
+	}
+	return fmt.Sprintf("shard %d of %s", shard, s.Name)
 }

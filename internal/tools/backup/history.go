@@ -6,16 +6,17 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 
 	"sigrun/internal/tools/backup/archive"
 	"sigrun/internal/tools/backup/report"
-	"sigrun/internal/tools/backup/store"
-	"sigrun/internal/tools/migrate/remote"
+	"sigrun/internal/tools/backup/restore"
+	"sigrun/internal/tools/backup/shards"
 )
 
-// history is the archive of one source.
+// history is the backups and the archive of one source.
 type history struct {
 	name    string
 	streams []*archive.Stream // the oldest first; none is empty
@@ -24,14 +25,14 @@ type history struct {
 }
 
 // readHistory lists the streams of a name, and finds their bases among backups.
-func readHistory(ctx context.Context, s store.Store, name string, backups []*archive.Backup) (history, error) {
+func readHistory(ctx context.Context, s archive.Store, name string, backups []*archive.Backup) (history, error) {
 	streams, err := archive.ListStreams(ctx, s, name)
 	streams = slices.DeleteFunc(streams, func(s *archive.Stream) bool { return len(s.Segments) == 0 })
-	backups = slices.DeleteFunc(slices.Clone(backups), func(b *archive.Backup) bool { return b.Name != name })
+	backups = archive.Named(backups, name)
 	return history{name, streams, backups, archive.Periods(backups, streams)}, err
 }
 
-// histories returns the archives of those sources of the backups that have one.
+// histories returns the history of each source of the backups, which are in the order of archive.List.
 func (s Selection) histories(ctx context.Context, backups []*archive.Backup) (all []history, err error) {
 	for i, b := range backups {
 		if b.Name == "" || i > 0 && backups[i-1].Name == b.Name {
@@ -41,30 +42,69 @@ func (s Selection) histories(ctx context.Context, backups []*archive.Backup) (al
 		if err != nil {
 			return nil, err
 		}
-		if len(h.streams) > 0 {
-			all = append(all, h)
-		}
+		all = append(all, h)
 	}
 	return all, nil
 }
 
-// history returns the only archive that the selection has.
-func (s Selection) history(ctx context.Context) (history, error) {
-	backups, err := s.find(ctx)
-	if err != nil {
-		return history{}, err
+// history returns the only source that the backups have. With needsArchive, only sources with a stream count.
+func (s Selection) history(ctx context.Context, backups []*archive.Backup, needsArchive bool) (history, error) {
+	all, err := s.histories(ctx, backups)
+	if needsArchive {
+		all = slices.DeleteFunc(all, func(h history) bool { return len(h.streams) == 0 })
 	}
-	switch all, err := s.histories(ctx, backups); {
+	switch {
 	case err != nil:
 		return history{}, err
-	case len(all) == 0:
-		return history{}, fmt.Errorf(`%s has no archive of writes; "backup --follow" makes one`, s.Store)
 	case len(all) > 1:
-		return history{}, fmt.Errorf("%s has archives of %s and %s; choose with --name",
+		return history{}, fmt.Errorf("%s has backups of %s and %s; choose with --name",
 			s.Store, all[0].name, all[1].name)
-	default:
+	case len(all) == 1:
 		return all[0], nil
+	case needsArchive:
+		return history{}, fmt.Errorf(`%s has no archive of writes; "backup --follow" makes one`, s.Store)
 	}
+	last := backups[len(backups)-1] // no manifest can be read
+	return history{}, restore.Explain(last, last.Problem)
+}
+
+// recent returns the newest intact backup of all shards, if there is one, and the bases of single shards since then.
+func (h history) recent() []*archive.Backup {
+	intact := slices.DeleteFunc(slices.Clone(h.backups), func(b *archive.Backup) bool { return b.Problem != nil })
+	for i, b := range slices.Backward(intact) {
+		if !b.IsPartial() {
+			return intact[i:]
+		}
+	}
+	return intact
+}
+
+// from returns the history as if the shards of one backup had no other bases, and no other streams.
+func (h history) from(b *archive.Backup) history {
+	isOwnShard := func(number int) bool { return hasShard(b.Alone(), number) }
+	narrow := history{name: h.name, backups: []*archive.Backup{b}}
+	for _, later := range h.backups[slices.Index(h.backups, b)+1:] {
+		if later.IsPartial() && !isOwnShard(later.Number(0)) { // the shard was added afterwards
+			narrow.backups = append(narrow.backups, later)
+		}
+	}
+	for _, p := range h.periods {
+		if slices.Contains(narrow.backups, p.Base) {
+			narrow.periods = append(narrow.periods, p)
+			narrow.streams = append(narrow.streams, p.Stream)
+		}
+	}
+	return narrow
+}
+
+// extend returns the period that begins with a base from Backup.Alone. That is the base itself if no stream holds it.
+func (h history) extend(base archive.Period) archive.Period {
+	for _, p := range h.periods {
+		if p.Base == base.Base && p.Shard == base.Shard {
+			return p
+		}
+	}
+	return base
 }
 
 // of returns the periods of the shard with a number.
@@ -81,40 +121,83 @@ func (h history) shards() (numbers []int) {
 	return slices.Compact(numbers)
 }
 
-// stranded returns a stream with writes since the newest backup to which no backup leads, or nil.
-func (h history) stranded() *archive.Stream {
-	newest := h.backups[len(h.backups)-1]
-	for _, stream := range h.streams {
-		isReached := slices.ContainsFunc(h.periods, func(p archive.Period) bool { return p.End == stream.Last().End })
-		if !isReached && stream.LastTime() >= newest.Time.UnixMilli() {
-			return stream
+// latest returns the period that leads to the last data of each present shard. gaps has an error for each shard with
+// archived writes that no backup leads to. Such a shard gets no period.
+func (h history) latest() (periods []archive.Period, gaps error) {
+	recent := h.recent()
+	byShard := map[int]archive.Period{}
+	for _, b := range recent {
+		for _, base := range b.Alone() {
+			byShard[base.ShardNumber()] = h.extend(base)
 		}
 	}
-	return nil
+	newestStream := map[int]*archive.Stream{}
+	for _, stream := range h.streams {
+		newestStream[stream.Shard] = stream
+	}
+	for _, number := range slices.Sorted(maps.Keys(newestStream)) {
+		stream := newestStream[number]
+		p, hasBase := byShard[number]
+		hasLeft := !hasBase && len(recent) > 0 && stream.FirstTime() < recent[0].Time.UnixMilli()
+		if hasLeft || hasBase && !goesBeyond(stream, p) {
+			continue
+		}
+		// The newest base is of no use if it comes from a replica that lags, for example. An older one may do.
+		if p, ok := h.periodBefore(stream.Last().End); ok {
+			byShard[number] = p
+			continue
+		}
+		delete(byShard, number)
+		gaps = errors.Join(gaps, fmt.Errorf("the archive of %s has writes until %s that no backup leads to",
+			h.subject(number), report.Time(stream.LastTime())))
+	}
+	for _, number := range slices.Sorted(maps.Keys(byShard)) {
+		periods = append(periods, byShard[number])
+	}
+	return periods, gaps
 }
 
-// checkEnd returns an error if the latest writes cannot be restored.
-func (h history) checkEnd() error {
-	if stream := h.stranded(); stream != nil {
-		return fmt.Errorf("the archive of %s has writes until %s that no backup leads to; see the output of "+
-			"backup --follow", h.name, report.Time(stream.LastTime()))
+// resumable returns the period that a restarted archiver should continue. That is only a base if the last archiver was
+// killed before its first segment.
+func (h history) resumable(shard int) (p archive.Period, ok bool) {
+	if periods := h.of(shard); len(periods) > 0 {
+		p, ok = periods[len(periods)-1], true
 	}
-	return nil
+	for _, b := range h.recent() {
+		for _, base := range b.Alone() {
+			isNewHistory := !ok || base.End.ID != p.End.ID && base.Reach() > p.Reach()
+			if base.ShardNumber() == shard && base.End.ID != "" && isNewHistory {
+				p, ok = base, true
+			}
+		}
+	}
+	return p, ok
+}
+
+// goesBeyond reports whether a stream has later data than the end of a period of the same shard.
+func goesBeyond(stream *archive.Stream, p archive.Period) bool {
+	if end := stream.Last().End; stream == p.Stream || end.ID == p.End.ID {
+		return end.Offset > p.End.Offset
+	}
+	return stream.LastTime() > p.Reach()
+}
+
+// subject names a shard in messages.
+func (h history) subject(shard int) string {
+	if shard == shards.Home && len(h.shards()) <= 1 {
+		return h.name
+	}
+	return fmt.Sprintf("%s, shard %d,", h.name, shard)
 }
 
 // describe returns a line for each time span that can be restored.
 func (h history) describe() string {
 	var text strings.Builder
-	numbers := h.shards()
-	for _, number := range numbers {
-		subject := h.name
-		if len(numbers) > 1 {
-			subject = fmt.Sprintf("Shard %d of %s", number, h.name)
-		}
-		describePeriods(&text, subject, h.of(number))
+	for _, number := range h.shards() {
+		describePeriods(&text, h.subject(number), h.of(number))
 	}
-	if err := h.checkEnd(); err != nil {
-		fmt.Fprintf(&text, "Warning: %v.\n", err)
+	if _, gaps := h.latest(); gaps != nil {
+		fmt.Fprintf(&text, "Warning: %v; see the output of backup --follow.\n", gaps)
 	}
 	return cmp.Or(text.String(), h.name+" cannot be restored to any time yet.\n")
 }
@@ -134,42 +217,4 @@ func describePeriods(text io.Writer, subject string, periods []archive.Period) {
 		fmt.Fprintf(text, "%s can be restored from %s until %s%s",
 			subject, report.Time(first+1), report.Time(last), ending)
 	}
-}
-
-// verify loads a backup into a scratch server, and replays its segments there up to the next base.
-func (s Selection) verify(ctx context.Context, b *archive.Backup, histories []history) (err error) {
-	replayed := 0
-	for _, h := range histories {
-		if b.ID == h.backups[len(h.backups)-1].ID {
-			err = h.checkEnd()
-		}
-		for _, number := range h.shards() {
-			periods := h.of(number)
-			if i := slices.IndexFunc(periods, func(p archive.Period) bool { return p.Base.ID == b.ID }); i >= 0 {
-				err = errors.Join(err, s.verifyPeriod(ctx, periods[i], periods[i+1:]))
-				replayed++
-			}
-		}
-	}
-	switch {
-	case err != nil:
-		return err
-	case replayed == 0 || replayed < len(b.Shards):
-		return s.Loader().Verify(ctx, b)
-	}
-	s.Out.Say("%s is good: the checksums match, and Sigrun loads it and replays its segments.", b.ID)
-	return nil
-}
-
-// verifyPeriod replays a period up to the base of the next one of its shard.
-func (s Selection) verifyPeriod(ctx context.Context, p archive.Period, later []archive.Period) (missing error) {
-	if p.IsCutShort() {
-		missing = fmt.Errorf("a segment is missing after %v, so %s cannot be replayed any further", p.End, p.Base.ID)
-	}
-	if len(later) > 0 {
-		if part, ok := p.Before(later[0].Start); ok {
-			p, missing = part, nil
-		}
-	}
-	return errors.Join(missing, s.Loader().Replay(ctx, p, nil, func(*remote.Conn) error { return nil }))
 }

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"time"
@@ -21,7 +22,7 @@ import (
 // Filter selects effects. A field that is zero allows all.
 type Filter struct {
 	Since, Until time.Time // the first is included, and the second is not
-	Command      string    // in any case, without a subcommand
+	Command      string    // in any case, with or without a subcommand
 	Key          string    // a glob pattern for any of the keys
 }
 
@@ -39,28 +40,69 @@ type logPrinter struct {
 	Filter
 	out   *bufio.Writer
 	specs map[string]*command.Spec
+	names []string // the effects of Command; nil for all
 
 	reached archive.Position // in the stream
 	lines   []string         // wait for their time
+	printed int
+	// A filter by key hides the commands that change whole databases. These fields count them like lines and printed.
+	pendingFlushes, flushes int
 }
 
-// Log prints a line for each effect in the archive that the filter selects. It goes on after a damaged segment, and
-// then fails in the end.
-func (s Selection) Log(ctx context.Context, filter Filter) error {
-	h, err := s.history(ctx)
+// Log prints a line for each effect in the archive that the filter selects, and then says on Out.Err what it has
+// searched. It goes on after a gap or a damaged segment, and then fails in the end.
+func (s Selection) Log(ctx context.Context, filter Filter) (err error) {
+	p := &logPrinter{Filter: filter, out: bufio.NewWriter(s.Out.Out), specs: specsByName()}
+	if words := strings.Fields(strings.ToUpper(filter.Command)); len(words) > 0 {
+		if p.names, err = effectsOf(strings.Join(words, " "), p.specs); err != nil {
+			return err
+		}
+	}
+	backups, err := s.find(ctx)
 	if err != nil {
 		return err
 	}
-	p := &logPrinter{Filter: filter, out: bufio.NewWriter(s.Out.Out), specs: map[string]*command.Spec{}}
-	for _, spec := range builtin.Commands() {
-		p.specs[spec.Name] = spec
+	h, err := s.history(ctx, backups, true)
+	if err != nil {
+		return err
 	}
+
 	fmt.Fprintln(p.out, logHeader)
-	var problems error
+	reach, problems := h.coverage(filter)
 	for _, stream := range h.streams {
-		problems = errors.Join(problems, p.printStream(ctx, stream))
+		err := p.printStream(ctx, stream)
+		if archive.IsKeyError(err) {
+			return err
+		}
+		problems = errors.Join(problems, err)
 	}
-	return errors.Join(problems, p.out.Flush())
+	problems = errors.Join(problems, p.out.Flush())
+	p.explainFilter(s.Out.Err)
+	fmt.Fprintf(s.Out.Err, "Matching writes: %d. %s.\n", p.printed, reach)
+	return problems
+}
+
+func specsByName() map[string]*command.Spec {
+	specs := map[string]*command.Spec{}
+	for _, spec := range builtin.Commands() {
+		specs[spec.Name] = spec
+	}
+	return specs
+}
+
+// explainFilter says why the lines may not be those that the user expects.
+func (p *logPrinter) explainFilter(to io.Writer) {
+	if len(p.names) > 1 {
+		fmt.Fprintf(to, "Note: the archive may have %s as %s, so the search included those.\n",
+			p.names[0], strings.Join(p.names[1:], " or "))
+	}
+	if len(p.names) > 1 || len(p.names) == 1 && p.printed == 0 {
+		fmt.Fprintln(to, "Note: a command that has changed nothing is not archived, and one that has only deleted "+
+			"its key may appear as DEL or UNLINK.")
+	}
+	if p.flushes > 0 {
+		fmt.Fprintf(to, "Note: --key has hidden %d of FLUSHALL, FLUSHDB and SWAPDB, which name no keys.\n", p.flushes)
+	}
 }
 
 // inRange returns the segments that may have effects in the filter's range of time.
@@ -105,14 +147,26 @@ func (p *logPrinter) visit(e *archive.Entry) error {
 	case e.Position.Offset < p.reached.Offset:
 	case e.Time != 0:
 		p.print(report.Time(e.Time), p.admits(e.Time))
-	case e.IsEffect && (p.Command == "" || strings.EqualFold(p.Command, string(e.Args[0]))):
-		name, keys := p.describe(e.Args)
-		matches := func(key []byte) bool { return glob.Match([]byte(p.Key), key) }
-		if p.Key == "" || slices.ContainsFunc(keys, matches) {
-			p.lines = append(p.lines, fmt.Sprintf("%-20s  %-2d  %s%s", e.Position, e.DB, name, formatKeys(keys)))
-		}
+	case e.IsEffect:
+		p.visitEffect(e)
 	}
 	return nil
+}
+
+var databaseCommands = []string{"FLUSHALL", "FLUSHDB", "SWAPDB"}
+
+func (p *logPrinter) visitEffect(e *archive.Entry) {
+	name, keys := p.describe(e.Args)
+	withoutSubcommand, _, _ := strings.Cut(name, " ")
+	if p.names != nil && !slices.Contains(p.names, name) && !slices.Contains(p.names, withoutSubcommand) {
+		return
+	}
+	matches := func(key []byte) bool { return glob.Match([]byte(p.Key), key) }
+	if p.Key == "" || slices.ContainsFunc(keys, matches) {
+		p.lines = append(p.lines, fmt.Sprintf("%-20s  %-2d  %s%s", e.Position, e.DB, name, formatKeys(keys)))
+	} else if slices.Contains(databaseCommands, name) {
+		p.pendingFlushes++
+	}
 }
 
 // print ends the wait of the lines, and prints them if they are wanted.
@@ -121,8 +175,10 @@ func (p *logPrinter) print(time string, wanted bool) {
 		for _, line := range p.lines {
 			fmt.Fprintf(p.out, "%-24s  %s\n", time, line)
 		}
+		p.printed += len(p.lines)
+		p.flushes += p.pendingFlushes
 	}
-	p.lines = p.lines[:0]
+	p.lines, p.pendingFlushes = p.lines[:0], 0
 }
 
 // describe returns the name of a command with its subcommand, and its keys. An unknown command has none.
@@ -138,7 +194,7 @@ func (p *logPrinter) describe(args [][]byte) (name string, keys [][]byte) {
 	for _, at := range positions {
 		keys = append(keys, args[at.Index])
 	}
-	return strings.ToUpper(strings.ReplaceAll(spec.Name, "|", " ")), keys
+	return displayName(spec), keys
 }
 
 func formatKeys(keys [][]byte) (text []byte) {

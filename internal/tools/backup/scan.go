@@ -24,18 +24,15 @@ func scan(file io.Reader, of *shards.Shard, meter *report.Meter) (archive.Shard,
 	}
 
 	shard := archive.Shard{Server: of.Conn.Addr, Keys: stats.Loaded + stats.ModuleKeys, Databases: sink.lastDB + 1}
-	shard.Position = sink.position
+	shard.Number, shard.Position, shard.Members = of.Number, sink.position, of.Members()
+	shard.Time = of.Info.Int("server_time_usec") / 1000
 	if of.Slots != nil {
 		shard.SetSlots(of.Slots)
 	}
-	if of.IsInGroups() {
-		shard.Number = of.Number()
+	if sink.record != "" {
+		err = shard.SetRecord(sink.record)
 	}
-	if expected := shard.SlotSet(); sink.served != nil && *sink.served != *expected {
-		return archive.Shard{}, fmt.Errorf("%s serves %d slots instead of %d; see INFO shards, and try again",
-			of.Conn.Addr, sink.served.Len(), expected.Len())
-	}
-	return shard, nil
+	return shard, err
 }
 
 // scanPosition reads a snapshot without keys, and returns its position.
@@ -55,7 +52,7 @@ type scanSink struct {
 	lastDB     int
 	unreported int // keys
 	position   archive.Position
-	served     *hashslot.SlotSet // by the record in the snapshot; nil without one
+	record     string // "" outside of a cluster of groups
 }
 
 func (s *scanSink) read(file io.Reader, meter *report.Meter) (rdb.LoadStats, error) {
@@ -72,7 +69,7 @@ func (s *scanSink) read(file io.Reader, meter *report.Meter) (rdb.LoadStats, err
 }
 
 // Aux implements rdb.Sink. A server names its position only if its stream counts every write.
-func (s *scanSink) Aux(name, value []byte) (err error) {
+func (s *scanSink) Aux(name, value []byte) error {
 	n, _ := num.ParseInt(value)
 	switch string(name) {
 	case "repl-id":
@@ -82,9 +79,9 @@ func (s *scanSink) Aux(name, value []byte) (err error) {
 	case "repl-stream-db":
 		s.position.DB = int(max(n, 0))
 	case rdb.AuxShardRecord:
-		s.served, err = archive.SlotsIn(value)
+		s.record = string(value)
 	}
-	return err
+	return nil
 }
 
 // SelectDB implements rdb.Sink.

@@ -16,7 +16,7 @@ import (
 
 // addEmpty adds the backup of an empty server, and returns its ID.
 func addEmpty(t *testing.T, s store.Store, at time.Time) string {
-	b, err := archive.Begin(t.Context(), s, "main", at)
+	b, err := archive.Begin(t.Context(), archive.Store{Store: s}, "main", at)
 	testkit.NoError(t, err)
 	b.Shards = []archive.Shard{{Databases: 1}}
 	testkit.NoError(t, b.WriteShard(t.Context(), 0, func(w io.Writer) error {
@@ -32,7 +32,7 @@ func TestBackupOfAnotherUser(t *testing.T) {
 	foreign := addEmpty(t, store.Folder{FS: disk, Path: "/"}, now)
 	var out strings.Builder
 	s := Selection{Out: report.Printer{Out: &out, Err: &out, Clock: clock.Real}}
-	s.Store = store.Folder{Path: "/", FS: vfs.NewFaulty(disk, func(op vfs.Op) (f vfs.Fault) {
+	s.Store.Store = store.Folder{Path: "/", FS: vfs.NewFaulty(disk, func(op vfs.Op) (f vfs.Fault) {
 		if op.Kind == vfs.OpList && strings.Contains(op.Path, foreign) {
 			f.Err = vfs.ErrPermission
 		}
@@ -43,12 +43,11 @@ func TestBackupOfAnotherUser(t *testing.T) {
 	}
 
 	own := addEmpty(t, s.Store, now.Add(-time.Hour))
-	testkit.NoError(t, s.VerifyAll(t.Context()))
-	text := out.String()
-	if !strings.Contains(text, own+" is good") || !strings.Contains(text, "skipping "+foreign) {
-		t.Errorf("got %s", text)
+	err := s.VerifyAll(t.Context())
+	if err == nil || !strings.Contains(err.Error(), foreign) || !strings.Contains(out.String(), own+" is good") {
+		t.Errorf("got %v after %q, want only %s to fail", err, &out, foreign)
 	}
-	if err := s.VerifyNewest(t.Context()); err == nil || !strings.Contains(err.Error(), foreign+" is not readable") {
+	if err := s.Verify(t.Context()); err == nil || !strings.Contains(err.Error(), foreign+" is not readable") {
 		t.Errorf("an older backup must not stand in for the newest: got %v", err)
 	}
 }

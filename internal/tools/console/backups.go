@@ -59,13 +59,13 @@ type backupRow struct {
 
 // listBackups returns the backups, the newest first, and the arguments that sigrun restore needs.
 func (c *Console) listBackups(r *request, _ struct{}) (any, error) {
-	all, err := archive.List(r.ctx, c.Backups)
+	all, err := archive.List(r.ctx, archive.Store{Store: c.Backups})
 	if err != nil {
 		return nil, err
 	}
 	slices.SortStableFunc(all, func(a, b *archive.Backup) int { return b.Time.Compare(a.Time) })
 	rows := []backupRow{}
-	for _, b := range all {
+	for _, b := range archive.Whole(all) {
 		row := backupRow{ID: b.ID, Name: b.Name, Time: b.Time.Unix(), Keys: b.Total().Keys, Size: b.Total().Size}
 		row.Age = max(c.Clock.Wall()/1e6-row.Time, 0)
 		_, row.FailedVerification = c.badBackups.Load(b.ID)
@@ -99,7 +99,8 @@ func (c *Console) takeBackup(r *request, _ struct{}) (any, error) {
 	}
 	source := shards.Seed{Endpoint: r.session.gateway.SeedEndpoint(), Timeout: backupTimeout}
 	return nil, c.startBackupTask(r.session, "Backup", func(ctx context.Context, out report.Printer) error {
-		job := backup.Job{Source: source, Store: c.Backups, Name: c.BackupName, MaxPause: backupMaxPause, Out: out}
+		job := backup.Job{Source: source, Name: c.BackupName, MaxPause: backupMaxPause, Out: out}
+		job.Store = archive.Store{Store: c.Backups}
 		return job.Run(ctx)
 	})
 }
@@ -107,7 +108,7 @@ func (c *Console) takeBackup(r *request, _ struct{}) (any, error) {
 // verifyBackup starts to compare a backup's files with their checksums. Unlike sigrun backup verify, it does not load
 // the data: the console often runs beside the server, and a second copy could exhaust that machine's memory.
 func (c *Console) verifyBackup(r *request, in struct{ ID string }) (any, error) {
-	all, err := archive.List(r.ctx, c.Backups)
+	all, err := archive.List(r.ctx, archive.Store{Store: c.Backups})
 	if err != nil {
 		return nil, err
 	}

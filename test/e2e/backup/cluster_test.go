@@ -137,7 +137,7 @@ func TestClusterRoundTrip(test *testing.T) {
 	t.backup(three.Replica(0).Addr, "--name", "main").ends(0, "of 3 shards")
 
 	dir := t.TempDir()
-	t.restore("--dir", dir, "--shard", "4").ends(1, "last shard")
+	t.restore("--dir", dir, "--shard", "4").ends(1, "has no shard 4")
 	t.restore("--dir", dir).ends(0, "CLUSTER MEET")
 	t.restore("--dir", filepath.Join(dir, "shard-2"), "--shard", "2", "--replace").ends(0, "")
 	fromFiles := &harness.Cluster{Shards: 3}

@@ -123,7 +123,7 @@ func TestArchiverIsKilled(test *testing.T) {
 	// Once backups have gone on without the archiver, its end is no longer the latest state.
 	m.write(source, 1)
 	t.backup(source.Addr, "--name", "main").ends(0, "")
-	t.restore("--until", "latest", "--dir", t.TempDir()).ends(1, "is newer than")
+	testkit.NoError(t, m.compare(harness.Sigrun.Start(t), m.last, "--until", "latest"))
 }
 
 func TestGroupLosesItsLeaders(test *testing.T) {
@@ -203,8 +203,9 @@ func TestRestartForksTheHistory(test *testing.T) {
 
 	spare := harness.Sigrun.Start(t)
 	for _, s := range []*step{saved, lost, m.last} {
-		testkit.NoError(t, m.compare(spare, s.before, "--before", t.log("--key", s.key())[0].position))
+		testkit.NoError(t, m.compare(spare, s.before, "--before", t.awaitArchived(s.key()).position))
 	}
+	t.runLog().ends(1, "lacks any writes between")
 	t.restore("--until", down.Format(time.RFC3339Nano), "--dir", t.TempDir()).ends(1, "without a gap")
 	t.run("backup", "verify", t.store, "--all").ends(0, "is good")
 }
@@ -293,7 +294,8 @@ func TestModelCatchesAWrongSegment(test *testing.T) {
 	spare := harness.Sigrun.Start(t)
 	testkit.NoError(t, m.compare(spare, m.last, "--until", "latest"))
 
-	streams, err := archive.ListStreams(t.Context(), store.Folder{FS: vfs.OS(""), Path: t.store}, "main")
+	folder := archive.Store{Store: store.Folder{FS: vfs.OS(""), Path: t.store}}
+	streams, err := archive.ListStreams(t.Context(), folder, "main")
 	testkit.NoError(t, err)
 	for _, s := range streams[0].Segments {
 		content, err := s.Read(t.Context())

@@ -48,11 +48,20 @@ type logged struct {
 
 func (t *tool) log(args ...string) (lines []logged) {
 	t.Helper()
-	out := t.run(append([]string{"backup", "log", t.store}, args...)...).ends(0, "POSITION")
-	for _, line := range strings.Split(strings.TrimSpace(out), "\n")[1:] {
+	return parseLog(t.runLog(args...).ends(0, "POSITION"))
+}
+
+func (t *tool) runLog(args ...string) *process {
+	return t.run(append([]string{"backup", "log", t.store}, args...)...)
+}
+
+// parseLog leaves out the header and the notes.
+func parseLog(out string) (lines []logged) {
+	for line := range strings.Lines(out) {
 		fields := strings.Fields(line)
-		at, _ := time.Parse(time.RFC3339, fields[0])
-		lines = append(lines, logged{at, fields[1], fields[2], fields[3:]})
+		if at, err := time.Parse(time.RFC3339, fields[0]); err == nil || fields[0] == "-" {
+			lines = append(lines, logged{at, fields[1], fields[2], fields[3:]})
+		}
 	}
 	return lines
 }
@@ -61,11 +70,14 @@ func (t *tool) log(args ...string) (lines []logged) {
 func (t *tool) awaitArchived(key string) (line logged) {
 	t.Helper()
 	harness.Await(t, "a segment with "+key, func() bool {
-		p := t.run("backup", "log", t.store, "--key", key)
-		_ = p.Cmd.Wait() // it fails until there is a segment
-		return strings.Contains(p.Output(), "Z  ")
+		p := t.runLog("--key", key)
+		_ = p.Cmd.Wait() // it fails until there is a segment, and after a gap
+		if lines := parseLog(p.Output()); len(lines) > 0 {
+			line = lines[0]
+		}
+		return !line.time.IsZero()
 	})
-	return t.log("--key", key)[0]
+	return line
 }
 
 // segments returns the files of all segments in a folder, in order.
@@ -172,7 +184,7 @@ func (m *model) check(restores int) {
 	}
 
 	spare := harness.Sigrun.Start(m)
-	err := m.compare(spare, m.last, "--until", "latest")
+	err := m.compare(spare, m.last)
 	for range restores {
 		line := lines[m.draw(len(lines))]
 		err = errors.Join(err, m.compare(spare, m.steps[line.words[1]].before, "--before", line.position))

@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -159,7 +162,7 @@ func TestLostShardComesBackFromItsBackup(test *testing.T) {
 
 	lost := s.Groups[2].Members[0]
 	t.restore("--shard", "2", "--dir", t.TempDir()).ends(1, "has no shard 2")
-	for _, try := range [][2]string{{"1", "none of them is in the slots of shard 3"}, {"3", "+OK"}} {
+	for _, try := range [][2]string{{"1", "slots of shard 3"}, {"3", "+OK"}} {
 		lost.Kill()
 		lost.Wipe()
 		t.restore("--shard", try[0], "--dir", lost.Dir, "--replace").ends(0, "")
@@ -176,8 +179,7 @@ func TestUndoFlushAllOfACluster(test *testing.T) {
 	archiver := t.followAnew(s.Home().Addr)
 	m.during(s, func() {
 		s.BeginAdding(1, 2)
-		archiver.Await("Backed up", 2)
-		s.Home().Run("QUORUM SHARD PAUSE 0") // the backup has paused the moves
+		archiver.Await("Backed up", 3)
 		s.AwaitMoves()
 	})
 	for i := range s.Groups {
@@ -263,7 +265,7 @@ func TestArchiverOutlastsALostHome(test *testing.T) {
 	home.Kill()
 	home.Wipe()
 	home.Restart()
-	archiver.Await("backup failed", 1)
+	archiver.Await("cannot follow shard 1", 1)
 	s.Leader(1).Expect("+OK", "SET", "a", "later")
 	t.awaitArchived("a")
 
@@ -290,12 +292,132 @@ func TestShardWithoutABaseIsReported(test *testing.T) {
 	testkit.Slow(test)
 	t := newTool(test)
 	s := startHome(t)
-	s.Home().Run("ACL SETUSER default -client|pause") // a single shard needs no pause
+	s.Home().Run("ACL SETUSER default -client|pause") // the base of a single shard needs no pause
 	archiver := t.followAnew(s.Home().Addr)
-	s.BeginAdding(1)
-	archiver.Await("backup failed", 1)
-	harness.Await(t, "a warning in the list", func() bool {
-		return strings.Contains(t.run("backup", "list", t.store).ends(0, ""), "no backup leads to")
-	})
+	s.Add(1)
+	archiver.Await("of shard 2", 1)
+	archiver.stop()
+	t.restored().Expect(":500", "DBSIZE")
+
+	base := t.list("only shard 2")[0]
+	t.restore("--id", base, "--dir", t.TempDir()).ends(1, "has a gap")
+	testkit.NoError(t, os.RemoveAll(filepath.Join(t.store, base)))
+	t.run("backup", "list", t.store).ends(0, "no backup leads to")
 	t.run("backup", "verify", t.store).ends(1, "no backup leads to")
+	t.restore("--dir", t.TempDir()).ends(1, "no backup leads to")
+}
+
+func TestLostShardHasGainedSlotsSinceTheBackup(test *testing.T) {
+	testkit.Slow(test)
+	t := newTool(test)
+	s := startHome(t)
+	fill(s.Home(), classicData, sigrunData)
+	s.Add(1, 2)
+	keys := s.Keys()
+	t.backup(s.Home().Addr).ends(0, "all slots")
+	s.Home().Run("QUORUM SHARD PAUSE 0")
+	s.Remove(1)
+	digest := s.Leader(2).Digest()
+
+	lost := s.Groups[2].Members[0]
+	replace := func(selection ...string) {
+		lost.Kill()
+		lost.Wipe()
+		t.restore(append(selection, "--dir", lost.Dir, "--replace")...).ends(0, "of 16384 slots")
+		lost.Restart()
+	}
+	replace("--shard", "3")
+	s.Leader(2).AwaitReply("QUORUM RECOVER ACCEPT-DATA-LOSS", "from a file that lacks")
+	refusal := s.Leader(2).Try("QUORUM", "RECOVER", "ACCEPT-DATA-LOSS").Text
+	replace("--slots", strings.Split(refusal, "'")[1])
+	s.Leader(2).AwaitReply("QUORUM RECOVER ACCEPT-DATA-LOSS", "+OK")
+	harness.Await(t, "all keys", func() bool { return s.Keys() == keys })
+	if got := s.Leader(2).Digest(); got != digest {
+		t.Errorf("the new shard has the digest %s, want %s", got, digest)
+	}
+}
+
+func TestBackupAsADrainEnds(test *testing.T) {
+	testkit.Slow(test)
+	t := newTool(test)
+	s := startHome(t)
+	s.Add(1)
+	before := s.Home().Do("INFO", "everything").Text
+	s.Remove(1)
+
+	// The seed still lists the group, as it does for a moment after the group has left.
+	_, listed, _ := strings.Cut(before, "\r\nshard2:")
+	listed, _, _ = strings.Cut(listed, "\r\n")
+	filler := regexp.MustCompile(`(?s)shard_moves_released:.*shard_last_hold_usec:\d+`)
+	stale := harness.NewFilteringProxy(t, s.Home().Addr, harness.Filters{Replies: func(data []byte) []byte {
+		return filler.ReplaceAllFunc(data, func(lines []byte) []byte {
+			return fmt.Appendf(nil, "%-*s", len(lines), "shard2:"+listed)
+		})
+	}})
+	t.backup(stale.Addr).ends(0, "Backed up 500 keys")
+	dir := t.TempDir()
+	t.restore("--shard", "1", "--dir", dir, "--replace").ends(0, "Restored 500 keys")
+	harness.Sigrun.Start(t, "dir "+dir).Expect(":500", "DBSIZE")
+}
+
+func TestArchiverStartsWhileAShardIsDown(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	for _, c := range []struct {
+		name      string
+		dead      int
+		isRestart bool
+	}{{"seed", 0, true}, {"other shard", 1, true}, {"first start", 1, false}} {
+		t.Run(c.name, func(test *testing.T) {
+			t := newTool(test)
+			s := startHome(t)
+			s.Add(1)
+			seed, dead := s.Home().Addr, s.Groups[c.dead].Members[0]
+			if c.isRestart {
+				archiver := t.followAnew(seed)
+				t.awaitVerified()
+				archiver.stop()
+			}
+			keyOf := []string{"b", "a"} // by group
+			dead.Kill()
+			archiver := t.follow(seed)
+			s.Leader(1-c.dead).Expect("+OK", "SET", keyOf[1-c.dead], "during")
+			t.awaitArchived(keyOf[1-c.dead])
+
+			dead.Restart()
+			archiver.Await("Following", 2)
+			s.Do("SET", keyOf[c.dead], "after")
+			t.awaitArchived(keyOf[c.dead])
+			t.awaitVerified()
+			archiver.stop()
+			t.restored().Expect(":502", "DBSIZE")
+		})
+	}
+}
+
+func TestArchiverFinishesAShardThatLeftInItsAbsence(test *testing.T) {
+	testkit.Slow(test)
+	t := newTool(test)
+	s := startHome(t)
+	archiver := t.followAnew(s.Home().Addr)
+	s.Add(1)
+	archiver.Await("of shard 2", 1)
+	archiver.stop()
+	s.Leader(1).Expect("+OK", "SET", "a", "early")
+	s.Leader(1).Expect("+OK", "SET", "d", "by mistake")
+	s.Remove(1)
+
+	archiver = t.follow(s.Home().Addr)
+	archiver.Await("Shard 2 has left", 1)
+	archiver.Await("Following", 2)
+	archiver.stop()
+	// The move has copied the key to the home, so the log has it twice.
+	mistake := slices.MinFunc(t.log("--key", "d"), func(a, b logged) int { return a.time.Compare(b.time) })
+	t.restored("--before", mistake.position).Expect(":1", "EXISTS", "a", "d")
+	t.restored().Expect(":502", "DBSIZE")
+}
+
+// awaitVerified waits until the store has all slots.
+func (t *tool) awaitVerified() {
+	harness.Await(t, "all bases", func() bool { return t.run("backup", "verify", t.store).Cmd.Wait() == nil })
 }

@@ -21,7 +21,11 @@ import (
 
 const content = "stands for an RDB file"
 
-func folderIn(fs vfs.FS) store.Folder { return store.Folder{FS: fs, Path: "/backups"} }
+const folder = "/backups"
+
+func folderIn(fs vfs.FS) Store { return Store{Store: store.Folder{FS: fs, Path: folder}} }
+
+func onDisk(path string) Store { return Store{Store: store.Folder{FS: vfs.OS(""), Path: path}} }
 
 // write stores two shards without a manifest.
 func write(t *testing.T, b *Backup, keys int64) error {
@@ -33,7 +37,7 @@ func write(t *testing.T, b *Backup, keys int64) error {
 	return errors.Join(b.WriteShard(t.Context(), 0, fill), b.WriteShard(t.Context(), 1, fill))
 }
 
-func tryTake(t *testing.T, s store.Store, name string, now time.Time, keys int64) (*Backup, error) {
+func tryTake(t *testing.T, s Store, name string, now time.Time, keys int64) (*Backup, error) {
 	b, err := Begin(t.Context(), s, name, now)
 	if err != nil {
 		return nil, err
@@ -47,7 +51,7 @@ func tryTake(t *testing.T, s store.Store, name string, now time.Time, keys int64
 	return b, err
 }
 
-func take(t *testing.T, s store.Store, keys int64) *Backup {
+func take(t *testing.T, s Store, keys int64) *Backup {
 	t.Helper()
 	b, err := tryTake(t, s, "main", time.Now(), keys)
 	testkit.NoError(t, err)
@@ -62,7 +66,7 @@ func prune(t *testing.T, b *Backup, keep int) Pruned {
 }
 
 func TestExtraBackupsDoNotShortenTheSpan(t *testing.T) {
-	s, now := store.Folder{FS: vfs.OS(""), Path: t.TempDir()}, time.Now()
+	s, now := onDisk(t.TempDir()), time.Now()
 	var newest *Backup
 	for _, age := range []time.Duration{73, 49, 25, 3, 2, 1, 0} {
 		var err error
@@ -76,7 +80,7 @@ func TestExtraBackupsDoNotShortenTheSpan(t *testing.T) {
 }
 
 // good returns the backups whose data comes back.
-func good(t *testing.T, s store.Store) []*Backup {
+func good(t *testing.T, s Store) []*Backup {
 	t.Helper()
 	all, err := List(t.Context(), s)
 	testkit.NoError(t, err)
@@ -147,7 +151,7 @@ func TestDamageDisplacesNothing(t *testing.T) {
 	s := folderIn(disk)
 	oldest, victim, newest := take(t, s, 1), take(t, s, 1), take(t, s, 1)
 	for _, name := range []string{victim.shardPath(1), victim.manifestPath()} {
-		path := filepath.Join(s.Path, name)
+		path := filepath.Join(folder, name)
 		sound, err := vfs.ReadFile(disk, path)
 		testkit.NoError(t, err)
 		for i := range len(sound) - 1 { // a manifest can do without its last line end
@@ -231,10 +235,10 @@ func TestPruneRemovesOnlyAbandonedFiles(t *testing.T) {
 	for _, f := range files {
 		path := filepath.Join(s.Path, f.name)
 		testkit.NoError(t, os.MkdirAll(filepath.Dir(path), 0o700))
-		testkit.NoError(t, os.WriteFile(path, []byte(`{"format":2}`), 0o600))
+		testkit.NoError(t, os.WriteFile(path, []byte(`{"format":99}`), 0o600))
 		testkit.NoError(t, os.Chtimes(path, f.modified, f.modified))
 	}
-	prune(t, take(t, s, 1), 1)
+	prune(t, take(t, Store{Store: s}, 1), 1)
 	for _, f := range files {
 		if vfs.Exists(s.FS, filepath.Join(s.Path, f.name)) != f.stays {
 			t.Errorf("%s should stay: %t", f.name, f.stays)

@@ -14,7 +14,7 @@ import (
 )
 
 // maxManifest is more bytes than the manifest of any cluster has.
-const maxManifest = 16 << 20
+const maxManifest = 64 << 20
 
 // Backup is one backup in a store, or what is left of one.
 type Backup struct {
@@ -25,12 +25,12 @@ type Backup struct {
 	// files.
 	Problem error
 
-	store store.Store
+	store Store
 	files []store.File
 }
 
 // List returns all backups in order of their names, and those of one name from the oldest to the newest.
-func List(ctx context.Context, s store.Store) (backups []*Backup, err error) {
+func List(ctx context.Context, s Store) (backups []*Backup, err error) {
 	files, err := s.List(ctx, IsID)
 	if err != nil {
 		return nil, err
@@ -52,6 +52,16 @@ func List(ctx context.Context, s store.Store) (backups []*Backup, err error) {
 	}
 	slices.SortFunc(backups, compare)
 	return backups, nil
+}
+
+// Named returns the backups with a name, in a new slice.
+func Named(backups []*Backup, name string) []*Backup {
+	return slices.DeleteFunc(slices.Clone(backups), func(b *Backup) bool { return b.Name != name })
+}
+
+// Whole returns the backups that are not the base of a single shard, in a new slice.
+func Whole(backups []*Backup) []*Backup {
+	return slices.DeleteFunc(slices.Clone(backups), (*Backup).IsPartial)
 }
 
 // IsProblem reports whether err says that a backup does not count.
@@ -89,7 +99,7 @@ func (b *Backup) inspect(ctx context.Context) error {
 	b.Manifest = manifest
 	for i, shard := range b.Shards {
 		if size := sizes[b.shardPath(i)]; size != shard.Size {
-			return damaged(i, fmt.Sprintf("has %d bytes instead of %d", size, shard.Size))
+			return b.damaged(i, fmt.Sprintf("has %d bytes instead of %d", size, shard.Size))
 		}
 	}
 	return nil
@@ -115,8 +125,14 @@ func (b *Backup) readManifest(ctx context.Context) (Manifest, error) {
 
 func (b *Backup) manifestPath() string { return b.ID + "/" + manifestFile }
 
-func (b *Backup) shardPath(i int) string { return b.ID + "/" + fmt.Sprintf(shardFile, i+1) }
+func (b *Backup) shardPath(i int) string {
+	name := b.ID + "/" + fmt.Sprintf(shardFile, i+1)
+	if b.Encrypted {
+		name += encryptedSuffix
+	}
+	return name
+}
 
-func damaged(shard int, how string) error {
-	return fmt.Errorf("%w: "+shardFile+" %s", ErrDamaged, shard+1, how)
+func (b *Backup) damaged(shard int, how string) error {
+	return fmt.Errorf("%w: %s %s", ErrDamaged, path.Base(b.shardPath(shard)), how)
 }

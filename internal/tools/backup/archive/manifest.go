@@ -6,7 +6,8 @@
 //	20261230T014500Z-9f3a61c2/manifest.json     written last and removed first; without it there is no backup
 //
 // "sigrun backup --follow" adds the replication stream of each shard, in segments (stream.go, segment.go). A backup
-// whose position lies in a stream is a base, from which the later segments can be replayed (period.go).
+// whose position lies in a stream is a base, from which the later segments can be replayed (period.go). A backup has
+// all slots, unless the archiver has taken it as the base of a single shard. Files may be encrypted (encryption.go).
 //
 // The package never touches a file with another name.
 package archive
@@ -24,11 +25,17 @@ import (
 
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/base/rng"
+	"sigrun/internal/quorum/shards"
 	"sigrun/internal/tools/backup/store"
 )
 
+// The versions of a manifest. Each backup gets the oldest one that is enough, so that older releases can restore it.
 const (
-	format       = 1
+	plainFormat    = 1
+	extendedFormat = 2 // the backup is encrypted, or lacks slots
+)
+
+const (
 	manifestFile = "manifest.json"
 	shardFile    = "shard-%d.rdb.zst"
 	idTimeLayout = "20060102T150405Z"
@@ -49,7 +56,10 @@ type Manifest struct {
 	// Sequence orders the backups of one name, whatever the clock does. Runs that overlap may share a number.
 	Sequence int64     `json:"sequence"`
 	Time     time.Time `json:"time"`
-	Shards   []Shard   `json:"shards"`
+	// Source is the address that the user has given. Older releases did not note it.
+	Source    string  `json:"source,omitempty"`
+	Encrypted bool    `json:"encrypted,omitempty"`
+	Shards    []Shard `json:"shards"`
 }
 
 // Shard describes the snapshot of one server.
@@ -64,9 +74,16 @@ type Shard struct {
 	SHA256    string   `json:"sha256"`    // of the file
 	// Position is where the snapshot lies in the server's replication stream. It is zero if that is unknown.
 	Position Position `json:"position,omitzero"`
+	// Time is the server's time just before the snapshot, in milliseconds since the epoch. It is 0 if that is unknown.
+	Time int64 `json:"time,omitempty"`
+	// Members has the addresses of the server's quorum group. They lead a restarted archiver to the shard.
+	Members []string `json:"members,omitempty"`
+	// Record is the shard's record in a cluster of groups, as the snapshot has it.
+	Record string `json:"record,omitempty"`
 }
 
-// SlotSet returns the slots that the keys can be in.
+// SlotSet returns the slots whose keys are all in the snapshot. The base of a single shard may also have some keys of
+// other slots, which were moving.
 func (s Shard) SlotSet() *hashslot.SlotSet {
 	set := new(hashslot.SlotSet)
 	if s.Slots == nil {
@@ -86,8 +103,52 @@ func (s *Shard) SetSlots(set *hashslot.SlotSet) {
 	}
 }
 
+// SetRecord notes the record in the shard's snapshot, and takes the slots from there. Nothing else is sure to be of the
+// same instant as the keys.
+func (s *Shard) SetRecord(encoded string) error {
+	record, err := shards.DecodeRecord([]byte(encoded))
+	if err != nil {
+		return err
+	}
+	s.Record = encoded
+	if served := record.Served(); s.Slots != nil || served.Len() < hashslot.Slots {
+		s.SetSlots(served)
+	}
+	if s.Slots != nil || record.Shard > shards.Home {
+		s.Number = cmp.Or(s.Number, int(record.Shard))
+	}
+	return nil
+}
+
 // Number returns the number by which users know shard i. In a cluster of groups, that is the cluster's own.
 func (m *Manifest) Number(i int) int { return cmp.Or(m.Shards[i].Number, i+1) }
+
+// Slots returns the slots that the backup covers.
+func (m *Manifest) Slots() *hashslot.SlotSet {
+	all := new(hashslot.SlotSet)
+	for _, s := range m.Shards {
+		all = all.Union(s.SlotSet())
+	}
+	return all
+}
+
+// IsPartial reports whether the backup is the base of one shard among several. It is false if the manifest is missing.
+func (m *Manifest) IsPartial() bool { return len(m.Shards) == 1 && m.Slots().Len() < hashslot.Slots }
+
+// CheckCoverage fails unless the shards have each slot exactly once.
+func (m *Manifest) CheckCoverage() error {
+	missing := hashslot.All()
+	for _, s := range m.Shards {
+		if twice := s.SlotSet().Without(missing); !twice.Empty() {
+			return fmt.Errorf("two shards have the slots %.200s", twice.Text())
+		}
+		missing = missing.Without(s.SlotSet())
+	}
+	if !missing.Empty() {
+		return fmt.Errorf("no shard has the slots %.200s", missing.Text())
+	}
+	return nil
+}
 
 func (s Shard) invalid() bool {
 	outOfRange := func(r [2]int) bool { return r[0] < 0 || r[0] > r[1] || r[1] >= hashslot.Slots }
@@ -120,7 +181,10 @@ func (e envelope) checksum() string {
 }
 
 func (m *Manifest) encode() (file []byte, err error) {
-	e := envelope{Format: format}
+	e := envelope{Format: plainFormat}
+	if m.Encrypted || m.IsPartial() {
+		e.Format = extendedFormat
+	}
 	if e.Backup, err = json.Marshal(m); err != nil {
 		return nil, err
 	}
@@ -132,10 +196,10 @@ func (m *Manifest) encode() (file []byte, err error) {
 func decodeManifest(file []byte) (m Manifest, err error) {
 	var e envelope
 	err = json.Unmarshal(file, &e)
-	if e.Format > format {
+	if e.Format > extendedFormat {
 		return Manifest{}, ErrNewer
 	}
-	if err != nil || e.Format != format || e.SHA256 != e.checksum() {
+	if err != nil || e.Format < plainFormat || e.SHA256 != e.checksum() {
 		return Manifest{}, fmt.Errorf("%w: %s does not match its checksum", ErrDamaged, manifestFile)
 	}
 	err = json.Unmarshal(e.Backup, &m)
@@ -163,6 +227,7 @@ func IsID(folder string) bool { return !idTime(folder).IsZero() }
 // isOurs reports whether a backup writes a file of this base name.
 func isOurs(name string) bool {
 	name = strings.TrimSuffix(name, store.Unfinished)
+	name = strings.TrimSuffix(name, encryptedSuffix)
 	var number int
 	_, _ = fmt.Sscanf(name, shardFile, &number) // the comparison decides
 	return name == manifestFile || name == fmt.Sprintf(shardFile, number)

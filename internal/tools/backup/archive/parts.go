@@ -2,8 +2,8 @@ package archive
 
 import (
 	"bytes"
+	"cmp"
 	"context"
-	"fmt"
 	"slices"
 
 	"sigrun/internal/base/hashslot"
@@ -13,32 +13,34 @@ import (
 
 // The shards of a cluster of groups have a stream each, and no common order. If slots were moving, the ends that a
 // restore picks in these streams may give a slot to two shards, or to none. So the restore follows each shard's record,
-// and ends a part earlier where it is ahead of another.
+// and chooses one complete copy of each slot.
 
 // Part is what a restore takes from one shard: the keys of some slots at the end of a period.
 type Part struct {
 	Period
-	Slots       hashslot.SlotSet
-	IsShortened bool // the period had to end before a step of a move
-
-	states []ownership // from the base on
+	Slots hashslot.SlotSet
+	// Time is the last time at which the slots are known to have had this data, in milliseconds since the epoch.
+	Time int64
+	// Owner is the number of the shard whose archive says so. For slots in transit, that is the target of their move.
+	Owner int
 }
 
-// ownership is what a shard has from a position on.
-type ownership struct {
-	from    Position
-	version uint64 // of the cluster's map; it orders the gains and losses of a slot
-	served  hashslot.SlotSet
-	step    shards.Step
+// ShardState is a shard at the end of a period. Its Part has the slots that the shard serves there.
+type ShardState struct {
+	Part
+	// DownSince says, by shard number, since when the shard has not heard another shard. The times are in milliseconds
+	// since the epoch.
+	DownSince map[int]int64
+
+	record   *shards.Record // nil if neither the base nor a segment has one
+	releases []release
 }
 
-// SlotsIn returns the slots that a shard's record serves.
-func SlotsIn(record []byte) (*hashslot.SlotSet, error) {
-	r, err := shards.DecodeRecord(record)
-	if err != nil {
-		return nil, err
-	}
-	return r.Served(), nil
+// release is the step with which a source has given up the slots of a move.
+type release struct {
+	move shards.Move
+	// before ends just before the step. The source has all keys of the slots there.
+	before Period
 }
 
 // Record returns the new record of the shard, or nil if the entry is another command.
@@ -49,144 +51,129 @@ func (e *Entry) Record() []byte {
 	return nil
 }
 
-// NewPart returns the part with the slots that a shard serves at the end of a period. It reads all segments, and so
-// finds any that is damaged.
-func NewPart(ctx context.Context, period Period) (*Part, error) {
-	p := &Part{Period: period}
-	p.states = []ownership{{from: p.Start, served: *p.Base.Shards[p.Shard].SlotSet()}}
-	err := ReadEach(ctx, p.Segments, func(s *Segment, content []byte, err error) error {
+// ReadState follows the shard's records through the period. It reads all segments, and so finds any that is damaged.
+func (p Period) ReadState(ctx context.Context) (*ShardState, error) {
+	base := p.Base.Shards[p.Shard]
+	s := &ShardState{Part: Part{Period: p, Slots: *base.SlotSet(), Time: p.BaseTime(), Owner: p.ShardNumber()}}
+	if base.Record != "" {
+		if err := s.apply([]byte(base.Record)); err != nil {
+			return nil, err
+		}
+	}
+	reached := p.Start.Offset // the segments of two archivers may overlap
+	err := ReadEach(ctx, p.Segments, func(segment *Segment, content []byte, err error) error {
+		from := reached
+		reached = segment.End.Offset
 		if err != nil || !bytes.Contains(content, []byte("\r\nRECORD\r\n")) {
 			return err
 		}
-		_, err = s.Scan(content, p.noteRecord)
+		s.Time = max(s.Time, segment.First)
+		_, err = segment.Scan(content, func(e *Entry) error {
+			if at := e.Position.Offset; at < from || at >= p.End.Offset {
+				return nil
+			}
+			return s.visit(e)
+		})
 		return err
 	})
-	p.Slots = p.last().served
-	return p, err
+	if err != nil {
+		return nil, err
+	}
+	last, err := p.LastTimestamp(ctx)
+	s.Time = max(last, p.BaseTime())
+	return s, err
 }
 
-func (p *Part) noteRecord(e *Entry) error {
-	at := e.Position.Offset
-	if e.Record() == nil || at < p.last().from.Offset || at >= p.End.Offset {
+func (s *ShardState) visit(e *Entry) error {
+	s.Time = max(s.Time, e.Time)
+	if e.Record() == nil {
 		return nil
 	}
-	r, err := shards.DecodeRecord(e.Record())
+	servedBefore := s.Slots
+	if err := s.apply(e.Record()); err != nil {
+		return err
+	}
+	if step := &s.record.Step; step.Phase == shards.Released && servedBefore.Overlaps(&step.Slots) {
+		before, _ := s.Before(e.Position) // the period holds that position
+		s.releases = append(s.releases, release{step.Move, before})
+	}
+	return nil
+}
+
+func (s *ShardState) apply(encoded []byte) error {
+	record, err := shards.DecodeRecord(encoded)
 	if err != nil {
 		return err
 	}
-	next := ownership{from: e.Position, served: *r.Served(), step: r.Step}
-	if r.Map != nil {
-		next.version = r.Map.Version
+	s.record, s.Slots = record, *record.Served()
+	downSince := map[int]int64{}
+	for _, peer := range record.Peers {
+		if peer.Down {
+			number := int(peer.Shard)
+			downSince[number] = cmp.Or(s.DownSince[number], s.Time)
+		}
 	}
-	if last := p.last(); next.served != last.served || next.step != last.step {
-		p.states = append(p.states, next)
-	}
+	s.DownSince = downSince
 	return nil
 }
 
-func (p *Part) last() *ownership { return &p.states[len(p.states)-1] }
+// Divide chooses a copy of each wanted slot. The parts do not overlap, and missing has the slots that none of them has.
+// There is at most one state for each shard. If two shards serve a slot, the first in states is preferred.
+func Divide(states []*ShardState, wanted *hashslot.SlotSet) (parts []*Part, missing *hashslot.SlotSet) {
+	var copies []Part
+	for _, s := range states {
+		copies = append(copies, s.Part)
+	}
+	copies = append(copies, inTransit(states)...)
 
-// change returns the index of the state in which the part has last gained or lost a slot. That is 0 if it has not.
-func (p *Part) change(slot int) int {
-	for i := len(p.states) - 1; i > 0; i-- {
-		if p.states[i].served.Has(slot) != p.states[i-1].served.Has(slot) {
-			return i
+	missing = wanted
+	for _, part := range copies {
+		part.Slots = *part.Slots.Intersect(missing)
+		if !part.Slots.Empty() {
+			parts = append(parts, &part)
+			missing = missing.Without(&part.Slots)
 		}
 	}
-	return 0
+	slices.SortStableFunc(parts, func(a, b *Part) int { return a.ShardNumber() - b.ShardNumber() })
+	return parts, missing
 }
 
-// lastToChange returns the part that has last gained or lost a slot, and the index of that state. The part is nil if
-// none has.
-func lastToChange(parts []*Part, slot int) (latest *Part, state int) {
-	for _, p := range parts {
-		i := p.change(slot)
-		if i > 0 && (latest == nil || p.states[i].version > latest.states[state].version) {
-			latest, state = p, i
+// inTransit returns copies of the slots that a source has released, and that their target does not serve yet. Nobody
+// can have written to these slots between the release and the end of the target's period.
+func inTransit(states []*ShardState) (copies []Part) {
+	for _, source := range states {
+		for _, r := range source.releases {
+			if target := stateOf(states, r.move.Target); target != nil && target.awaits(&r.move, source) {
+				copies = append(copies, Part{r.before, r.move.Slots, target.Time, target.Owner})
+			}
+		}
+		// A release that precedes the source's base has left the keys only in the target's archive.
+		if source.record == nil || source.record.Step.Phase != shards.Released {
+			continue
+		}
+		ready := shards.Step{Move: source.record.Step.Move, Phase: shards.Ready}
+		target := stateOf(states, ready.Target)
+		if target != nil && target.record != nil && target.record.Step == ready {
+			copies = append(copies, Part{target.Period, ready.Slots, target.Time, target.Owner})
 		}
 	}
-	return latest, state
+	return copies
 }
 
-// endBefore makes the part end before one of its states.
-func (p *Part) endBefore(state int) {
-	p.Period, _ = p.Before(p.states[state].from) // the period holds that position
-	p.states, p.IsShortened = p.states[:state], true
+func stateOf(states []*ShardState, shard shards.ID) *ShardState {
+	i := slices.IndexFunc(states, func(s *ShardState) bool { return s.ShardNumber() == int(shard) })
+	if i < 0 {
+		return nil
+	}
+	return states[i]
 }
 
-// Divide returns the parts that have each slot exactly once, as it was at the end of a period or a little earlier.
-// There is at most one period for each shard. It fails if a slot is with a shard that has none.
-func Divide(ctx context.Context, periods []Period) ([]*Part, error) {
-	var parts []*Part
-	for _, period := range periods {
-		p, err := NewPart(ctx, period)
-		if err != nil {
-			return nil, err
-		}
-		parts = append(parts, p)
+// awaits reports whether the target of a move has yet to serve its slots.
+func (s *ShardState) awaits(move *shards.Move, source *ShardState) bool {
+	if s.record == nil || s.record.Map == nil { // a backup of all shards is taken between two moves
+		return s.Base == source.Base
 	}
-	for {
-		switch settled, err := assignSlots(parts); {
-		case err != nil:
-			return nil, err
-		case settled:
-			return slices.DeleteFunc(parts, func(p *Part) bool { return p.Slots.Empty() }), nil
-		}
-	}
-}
-
-// assignSlots gives each slot to one part, or else shortens a part and returns false.
-func assignSlots(parts []*Part) (settled bool, err error) {
-	for _, p := range parts {
-		p.Slots = p.last().served
-	}
-	served := new(hashslot.SlotSet)
-	for _, p := range parts {
-		slot, isServedTwice := p.Slots.Intersect(served).First()
-		if isServedTwice {
-			return false, shortenNewOwner(parts, slot)
-		}
-		served = served.Union(&p.Slots)
-	}
-	for slot := range hashslot.All().Without(served).All() {
-		if settled, err := assignReleased(parts, slot); !settled {
-			return false, err
-		}
-	}
-	return true, nil
-}
-
-// assignReleased takes a slot that is between two shards from the target. If that has not got all keys yet, it shortens
-// the source and returns false.
-func assignReleased(parts []*Part, slot int) (settled bool, err error) {
-	source, state := lastToChange(parts, slot)
-	if source == nil {
-		return false, missingSlot(slot)
-	}
-	move := source.states[state].step.Move
-	i := slices.IndexFunc(parts, func(p *Part) bool { return p.ShardNumber() == int(move.Target) })
-	if i < 0 || !move.Slots.Has(slot) {
-		return false, missingSlot(slot)
-	}
-	if target := parts[i]; target.last().step == (shards.Step{Move: move, Phase: shards.Ready}) {
-		target.Slots.Add(slot)
-		return true, nil
-	}
-	source.endBefore(state)
-	return false, nil
-}
-
-// shortenNewOwner ends the part that has got a slot which another part has yet to release.
-func shortenNewOwner(parts []*Part, slot int) error {
-	owners := slices.DeleteFunc(slices.Clone(parts), func(p *Part) bool { return !p.Slots.Has(slot) })
-	newest, state := lastToChange(owners, slot)
-	if newest == nil {
-		return fmt.Errorf("the slot %d was moving to another shard while a backup began; choose a later time", slot)
-	}
-	newest.endBefore(state)
-	return nil
-}
-
-func missingSlot(slot int) error {
-	return fmt.Errorf("the archive has a gap there for the shard with slot %d", slot)
+	isClosed := s.record.Map.Version >= move.Number && s.record.Map.Move.Number != move.Number
+	hasOwned := s.record.Step == shards.Step{Move: *move, Phase: shards.Owned}
+	return !isClosed && !hasOwned
 }

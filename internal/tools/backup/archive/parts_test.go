@@ -17,13 +17,12 @@ type journey struct {
 	streams [3]*recorder
 	records [3]shards.Record
 	cuts    [3][]Position // the base of each stream, and the end of each record
-	moments [][3]int      // indexes into cuts that have held at the same time
 	// complete says for each position whether the shard has all keys of the slot there.
 	complete [3]map[int64]bool
 }
 
 func newJourney(t *testing.T) *journey {
-	j := &journey{moments: [][3]int{{}}}
+	j := new(journey)
 	j.records[0].Slots = *hashslot.All()
 	for i := range j.streams {
 		r := newRecorder(t)
@@ -38,9 +37,10 @@ func (j *journey) step(shard shards.ID, move shards.Move, phase shards.Phase) {
 	i := int(shard - 1)
 	record, r := &j.records[i], j.streams[i]
 	record.Step = shards.Step{Move: move, Phase: phase}
-	record.Map = &shards.Map{Version: move.Number, Shards: []shards.Shard{
-		{ID: shards.Home, Members: []quorum.Addr{{}}, Slots: *hashslot.All(), Goal: *hashslot.All()},
-	}}
+	record.Map = &shards.Map{Version: move.Number, Move: move}
+	for id := range shards.ID(3) {
+		record.Map.Shards = append(record.Map.Shards, shards.Shard{ID: id + 1, Members: []quorum.Addr{{}}})
+	}
 	switch phase {
 	case shards.Owned:
 		record.Slots.Add(travellingSlot)
@@ -51,9 +51,6 @@ func (j *journey) step(shard shards.ID, move shards.Move, phase shards.Phase) {
 	r.add(idA, "QUORUM RECORD "+string(record.Encode()))
 	j.cuts[i] = append(j.cuts[i], r.at)
 	j.complete[i][r.at.Offset] = phase == shards.Ready || record.Slots.Has(travellingSlot)
-	now := j.moments[len(j.moments)-1]
-	now[i]++
-	j.moments = append(j.moments, now)
 }
 
 func (j *journey) move(number uint64, source, target shards.ID, decision, result shards.Phase) {
@@ -67,14 +64,25 @@ func (j *journey) move(number uint64, source, target shards.ID, decision, result
 
 // whole returns the period of each shard.
 func (j *journey) whole() (periods []Period) {
+	base := &Backup{Manifest: Manifest{Shards: make([]Shard, len(j.streams))}}
 	for i, r := range j.streams {
 		p := r.periods()[0]
-		p.Base.Shards[0].Number = i + 1
-		p.Base.Shards[0].SetSlots(new(hashslot.SlotSet))
+		p.Base, p.Shard = base, i
+		base.Shards[i].SetSlots(new(hashslot.SlotSet))
 		periods = append(periods, p)
 	}
-	periods[0].Base.Shards[0].SetSlots(hashslot.All())
+	base.Shards[0].SetSlots(hashslot.All())
 	return periods
+}
+
+func divide(t *testing.T, periods ...Period) (parts []*Part, missing *hashslot.SlotSet) {
+	var states []*ShardState
+	for _, p := range periods {
+		state, err := p.ReadState(t.Context())
+		testkit.NoError(t, err)
+		states = append(states, state)
+	}
+	return Divide(states, hashslot.All())
 }
 
 func TestEachSlotIsInOnePartWhereverThePeriodsEnd(t *testing.T) {
@@ -91,16 +99,15 @@ func TestEachSlotIsInOnePartWhereverThePeriodsEnd(t *testing.T) {
 			ends[i], n = n%len(cuts), n/len(cuts)
 			periods[i], _ = periods[i].Before(cuts[ends[i]])
 		}
-		parts, err := Divide(t.Context(), periods)
-		testkit.NoError(t, err)
+		parts, _ := divide(t, periods...)
 		slots := 0
 		for _, p := range parts {
 			slots += p.Slots.Len()
 			if p.Slots.Has(travellingSlot) && !j.complete[p.ShardNumber()-1][p.End.Offset] {
 				t.Errorf("ends %v: shard %d lacks keys at %v", ends, p.ShardNumber(), p.End)
 			}
-			if p.IsShortened && slices.Contains(j.moments, ends) {
-				t.Errorf("ends %v are of one moment, but shard %d was shortened", ends, p.ShardNumber())
+			if p.Slots.Has(travellingSlot+1) && p.End != periods[0].End {
+				t.Errorf("ends %v: the home's other slots end at %v, want %v", ends, p.End, periods[0].End)
 			}
 		}
 		if slots != hashslot.Slots {
@@ -112,7 +119,21 @@ func TestEachSlotIsInOnePartWhereverThePeriodsEnd(t *testing.T) {
 func TestSlotOfAShardWithoutPeriodIsAGap(t *testing.T) {
 	j := newJourney(t)
 	j.move(1, 1, 2, shards.Released, shards.Owned)
-	if _, err := Divide(t.Context(), j.whole()[:1]); err == nil {
-		t.Error("the home alone was enough")
+	j.move(2, 2, 3, shards.Released, shards.Owned)
+	for known := 1; known <= 2; known++ {
+		if _, missing := divide(t, j.whole()[:known]...); !missing.Has(travellingSlot) {
+			t.Errorf("%d shards were enough, want the slot of the third to be missing", known)
+		}
+	}
+}
+
+func TestSlotReleasedBeforeTheBaseComesFromItsTarget(t *testing.T) {
+	j := newJourney(t)
+	j.move(1, 1, 2, shards.Released, shards.Ready)
+	periods := j.whole()
+	lateBase := &Backup{Manifest: Manifest{Shards: []Shard{{Record: string(j.records[0].Encode())}}}}
+	parts, missing := divide(t, lateBase.Alone()[0], periods[1])
+	if !missing.Empty() || len(parts) != 2 || !parts[1].Slots.Has(travellingSlot) {
+		t.Errorf("got %d parts without the slots %q, want the slot from shard 2", len(parts), missing.Text())
 	}
 }

@@ -10,10 +10,21 @@ import (
 // Period is what can be restored from one shard of a backup: each position from Start to End.
 type Period struct {
 	Base       *Backup
-	Shard      int // counted from 0
-	Stream     *Stream
+	Shard      int        // counted from 0
+	Stream     *Stream    // nil if the period is only its base
 	Segments   []*Segment // each continues the one before, and the first holds Start
 	Start, End Position
+}
+
+// Alone returns a period without segments for each shard of the backup.
+func (b *Backup) Alone() (periods []Period) {
+	for i, shard := range b.Shards {
+		// Older releases gave the home's number to a group that had just been removed.
+		if isRemoved := i > 0 && shard.Number == 1 && shard.SlotSet().Empty(); !isRemoved {
+			periods = append(periods, Period{Base: b, Shard: i, Start: shard.Position, End: shard.Position})
+		}
+	}
+	return periods
 }
 
 // Periods returns a period for each shard of an intact backup that lies in a stream, in the order of the backups.
@@ -22,15 +33,16 @@ func Periods(backups []*Backup, streams []*Stream) (periods []Period) {
 		if b.Problem != nil {
 			continue
 		}
-		for i, shard := range b.Shards {
+		for _, alone := range b.Alone() {
 			best := Period{End: Position{Offset: -1}}
 			for _, s := range streams {
-				if p, ok := s.periodFrom(shard.Position); ok && p.End.Offset >= best.End.Offset {
+				if p, ok := s.periodFrom(alone.Start); ok && p.End.Offset >= best.End.Offset {
 					best = p
 				}
 			}
 			if best.Stream != nil {
-				best.Base, best.Shard = b, i
+				best.Base, best.Shard = b, alone.Shard
+				best.Stream.Shard = best.ShardNumber()
 				periods = append(periods, best)
 			}
 		}
@@ -55,10 +67,19 @@ func (s *Stream) periodFrom(start Position) (p Period, ok bool) {
 // ShardNumber is Manifest.Number for the period's shard.
 func (p Period) ShardNumber() int { return p.Base.Number(p.Shard) }
 
+// BaseTime returns about when the shard's snapshot began, in milliseconds since the epoch.
+func (p Period) BaseTime() int64 { return cmp.Or(p.Base.Shards[p.Shard].Time, p.Base.Time.UnixMilli()) }
+
+// Reach returns how far a period from Periods or Alone goes, in milliseconds since the epoch. It reads no file.
+func (p Period) Reach() int64 { return max(p.BaseTime(), lastTime(p.Segments)) }
+
 // LastTimestamp returns the last timestamp in the period, in milliseconds since the epoch, or 0. It may be a little
 // older than the base.
 func (p Period) LastTimestamp(ctx context.Context) (time int64, err error) {
 	last := len(p.Segments) - 1
+	if last < 0 {
+		return 0, nil
+	}
 	_, err = p.Segments[last].Entries(ctx, func(e *Entry) error {
 		if e.Position.Offset < p.End.Offset {
 			time = max(time, e.Time)
@@ -69,7 +90,9 @@ func (p Period) LastTimestamp(ctx context.Context) (time int64, err error) {
 }
 
 // IsCutShort reports whether the stream goes on beyond the period, so that a segment must be missing.
-func (p Period) IsCutShort() bool { return p.Stream.Last().End.Offset > p.End.Offset }
+func (p Period) IsCutShort() bool {
+	return p.Stream != nil && p.Stream.Last().End.Offset > p.End.Offset
+}
 
 // Times returns the first and the last timestamp that the names of the segments show to be in the period, in
 // milliseconds since the epoch. Both are 0 if there is none.

@@ -44,8 +44,9 @@ func (b *Backup) Shrunk(later ...*Backup) bool {
 }
 
 // Prune removes the backups of b's name that are older than the newest keep good ones, and abandoned ones of any name.
-// The segments that precede all remaining backups go too. Further backups stay if they are needed to reach back for
-// span. b has just been committed, and keep is positive. The result holds even after an error.
+// Further backups stay if they are needed to reach back for span. The segments and the bases of single shards that
+// precede all these backups go too. b has just been committed, and keep is positive. The result holds even after an
+// error.
 //
 // A backup is good if its checksums match now, so Prune reads those that it keeps. progress is as for Check.
 func (b *Backup) Prune(ctx context.Context, keep int, span time.Duration, progress io.Writer) (p Pruned, err error) {
@@ -53,12 +54,16 @@ func (b *Backup) Prune(ctx context.Context, keep int, span time.Duration, progre
 	if err != nil {
 		return p, err
 	}
-	series := slices.DeleteFunc(slices.Clone(all), func(o *Backup) bool { return o.Name != b.Name })
+	named := Named(all, b.Name)
+	series := Whole(named)
 	inSpan := slices.DeleteFunc(slices.Clone(series), func(o *Backup) bool { return b.Time.Sub(o.Time) >= span })
 	if span > 0 {
 		keep = max(keep, len(inSpan)+1)
 	}
-	surplus, err := p.surplus(series, keep, func(o *Backup) error {
+	if len(series) == 0 { // somebody has emptied the store
+		return p, nil
+	}
+	surplus, oldestKept, err := p.surplus(series, keep, func(o *Backup) error {
 		if o.ID == b.ID { // Commit has read it
 			return o.Problem
 		}
@@ -66,6 +71,15 @@ func (b *Backup) Prune(ctx context.Context, keep int, span time.Duration, progre
 	})
 	if err != nil {
 		return p, err
+	}
+	var kept []*Backup
+	for _, o := range named {
+		switch isOlder := compare(o, oldestKept) < 0 && o.Time.Before(oldestKept.Time); {
+		case isOlder && o.IsPartial():
+			surplus = append(surplus, o)
+		case !isOlder && !slices.Contains(surplus, o):
+			kept = append(kept, o)
+		}
 	}
 	for _, o := range append(surplus, b.abandoned(all)...) {
 		switch err := o.remove(ctx); {
@@ -77,17 +91,12 @@ func (b *Backup) Prune(ctx context.Context, keep int, span time.Duration, progre
 			p.Removed = append(p.Removed, o)
 		}
 	}
-	remaining := slices.DeleteFunc(series, func(o *Backup) bool { return slices.Contains(p.Removed, o) })
-	if len(remaining) == 0 { // a later run has removed b, and sees to the segments
-		return p, nil
-	}
-	err = p.pruneStreams(ctx, remaining)
+	err = p.pruneStreams(ctx, kept, oldestKept)
 	return p, err
 }
 
-// pruneStreams removes the segments that none of the backups precedes. These have one name, and the oldest is first.
-func (p *Pruned) pruneStreams(ctx context.Context, backups []*Backup) error {
-	oldest := backups[0]
+// pruneStreams removes the segments that none of the kept backups precedes.
+func (p *Pruned) pruneStreams(ctx context.Context, kept []*Backup, oldest *Backup) error {
 	streams, err := ListStreams(ctx, oldest.store, oldest.Name)
 	if err != nil {
 		return err
@@ -95,7 +104,13 @@ func (p *Pruned) pruneStreams(ctx context.Context, backups []*Backup) error {
 	isRecent := func(f store.File) bool { return !f.Modified.Before(oldest.Time) }
 	for _, s := range streams {
 		obsolete := slices.DeleteFunc(s.leftovers, isRecent)
-		for _, segment := range s.Segments[:s.firstNeeded(backups, isRecent)] {
+		bases := kept
+		// A spared backup must not hold on to a stream that keeps growing. But a stream that has ended with the loss of
+		// the server has the last writes before that loss.
+		if !s.sharesHistory(kept) {
+			bases = p.Spared
+		}
+		for _, segment := range s.Segments[:s.firstNeeded(bases, isRecent)] {
 			obsolete = append(obsolete, segment.file)
 		}
 		for _, f := range obsolete {
@@ -106,6 +121,17 @@ func (p *Pruned) pruneStreams(ctx context.Context, backups []*Backup) error {
 		}
 	}
 	return nil
+}
+
+// sharesHistory reports whether one of the backups is of a history that the stream has too.
+func (s *Stream) sharesHistory(backups []*Backup) bool {
+	histories := map[string]bool{}
+	for _, b := range backups {
+		for _, shard := range b.Shards {
+			histories[shard.Position.ID] = true
+		}
+	}
+	return slices.ContainsFunc(s.Segments, func(segment *Segment) bool { return histories[segment.End.ID] })
 }
 
 // firstNeeded returns the index of the first segment to keep. A stream without a base keeps its recent segments,
@@ -124,10 +150,12 @@ func (s *Stream) firstNeeded(backups []*Backup, isRecent func(store.File) bool) 
 	return len(s.Segments)
 }
 
-// surplus returns the backups of a series that may go.
-func (p *Pruned) surplus(series []*Backup, keep int, check func(*Backup) error) (surplus []*Backup, err error) {
+// surplus returns the backups of a series that may go, and the oldest one that counts toward keep.
+func (p *Pruned) surplus(
+	series []*Backup, keep int, check func(*Backup) error,
+) (surplus []*Backup, oldestKept *Backup, err error) {
 	if len(series) <= keep {
-		return nil, nil
+		return nil, series[0], nil
 	}
 	var good []*Backup
 	for _, b := range slices.Backward(series) {
@@ -143,13 +171,16 @@ func (p *Pruned) surplus(series []*Backup, keep int, check func(*Backup) error) 
 			p.Damaged = append(p.Damaged, b)
 			continue
 		case err != nil:
-			return nil, err
+			return nil, nil, err
 		case len(good) >= keep:
 			p.Spared = append(p.Spared, b)
 		}
 		good = append(good, b)
 	}
-	return surplus, nil
+	if len(good) < keep {
+		return nil, series[0], nil
+	}
+	return surplus, good[keep-1], nil
 }
 
 // isAmong reports whether b's time lies between those of the others. A backup can be that young and yet early in the

@@ -14,7 +14,8 @@ import (
 	"sigrun/internal/sys/vfs"
 )
 
-// Check reads all files, and compares them with their checksums. It writes a copy of their bytes to progress.
+// Check reads all files, and compares them with their checksums. It writes a copy of their bytes to progress, and
+// needs no key.
 func (b *Backup) Check(ctx context.Context, progress io.Writer) error {
 	if b.Problem != nil {
 		return b.Problem
@@ -31,6 +32,26 @@ func (b *Backup) Check(ctx context.Context, progress io.Writer) error {
 	return nil
 }
 
+// CheckShard is Check for shard i, counted from 0. It also fails if the store lacks the key for the file.
+func (b *Backup) CheckShard(ctx context.Context, i int, progress io.Writer) error {
+	return b.read(ctx, i, func(file io.Reader) error {
+		content, err := b.store.decrypt(b.shardPath(i), file)
+		if err == nil {
+			_, err = io.Copy(progress, content)
+		}
+		return err
+	})
+}
+
+// IsGone reports whether the store answers that it no longer has the backup.
+func (b *Backup) IsGone(ctx context.Context) bool {
+	f, err := b.store.Open(ctx, b.manifestPath())
+	if err == nil {
+		f.Close()
+	}
+	return errors.Is(err, vfs.ErrNotExist)
+}
+
 // Extract writes the RDB file of shard i, counted from 0, to w. What it has written counts only if it succeeds.
 func (b *Backup) Extract(ctx context.Context, i int, w io.Writer) error {
 	return b.Decode(ctx, i, func(file io.Reader) error {
@@ -42,7 +63,11 @@ func (b *Backup) Extract(ctx context.Context, i int, w io.Writer) error {
 // Decode hands the RDB file of shard i, counted from 0, to use. What use has read counts only if Decode succeeds.
 func (b *Backup) Decode(ctx context.Context, i int, use func(file io.Reader) error) error {
 	return b.read(ctx, i, func(file io.Reader) error {
-		decoder, err := zstd.NewReader(file, zstd.WithDecoderConcurrency(1))
+		compressed, err := b.store.decrypt(b.shardPath(i), file)
+		if err != nil {
+			return err
+		}
+		decoder, err := zstd.NewReader(compressed, zstd.WithDecoderConcurrency(1))
 		if err != nil {
 			return err
 		}
@@ -56,7 +81,7 @@ func (b *Backup) Decode(ctx context.Context, i int, use func(file io.Reader) err
 func (b *Backup) read(ctx context.Context, i int, use func(file io.Reader) error) error {
 	f, err := b.store.Open(ctx, b.shardPath(i))
 	if errors.Is(err, vfs.ErrNotExist) {
-		return damaged(i, "is missing")
+		return b.damaged(i, "is missing")
 	}
 	if err != nil {
 		return err
@@ -70,7 +95,7 @@ func (b *Backup) read(ctx context.Context, i int, use func(file io.Reader) error
 		return fmt.Errorf("cannot read %s: %w", b.shardPath(i), err)
 	}
 	if hex.EncodeToString(hash.Sum(nil)) != b.Shards[i].SHA256 {
-		return damaged(i, "does not match its checksum")
+		return b.damaged(i, "does not match its checksum")
 	}
 	return failure
 }

@@ -23,6 +23,11 @@ import (
 // can be restored:
 //
 //	FROM_TO_DB_FIRST_LAST_PREVIOUS_ID.zst
+//
+// The name of an encrypted segment also has the database that is selected at its end. An archiver needs that number to
+// resume, and has no key to find it in the file:
+//
+//	FROM_TO_DB_FIRST_LAST_PREVIOUS_ID.ENDDB.zst.age
 const (
 	segmentFile    = "%019d_%019d_%d_%d_%d_%s_%s.zst"
 	skippableMagic = 0x184d2a50
@@ -34,14 +39,14 @@ const SegmentSize = 8 << 20
 
 // Segment is a part of a replication stream. It has whole transactions, and is not empty.
 type Segment struct {
-	Start, End Position // in one history; a listed segment does not know End.DB
+	Start, End Position // in one history; for End.DB of a listed segment, see ReadEnd
 	// Previous is the history of the segment before. It differs from Start.ID after a restart or a failover, and the
 	// server has then confirmed that both are the same up to Start.
 	Previous string
 	// First and Last are its timestamps, in milliseconds since the epoch. Both are 0 if it has none.
 	First, Last int64
 
-	store store.Store
+	store Store
 	file  store.File
 }
 
@@ -63,14 +68,21 @@ func (s *Segment) name() string {
 	return fmt.Sprintf(segmentFile, s.Start.Offset, s.End.Offset, s.Start.DB, s.First, s.Last, s.Previous, s.Start.ID)
 }
 
+func (s *Segment) encryptedName() string {
+	return fmt.Sprintf("%s.%d.zst%s", strings.TrimSuffix(s.name(), ".zst"), s.End.DB, encryptedSuffix)
+}
+
 // parseSegment returns the segment that a file's base name describes, or nil.
 func parseSegment(name string) *Segment {
 	s := new(Segment)
-	fields := strings.ReplaceAll(strings.TrimSuffix(name, ".zst"), "_", " ")
+	stem, endings, _ := strings.Cut(name, ".")
+	_, _ = fmt.Sscanf(endings, "%d", &s.End.DB) // a plain segment lacks it
+	fields := strings.ReplaceAll(stem, "_", " ")
 	_, err := fmt.Sscanf(fields, "%d %d %d %d %d %s %s",
 		&s.Start.Offset, &s.End.Offset, &s.Start.DB, &s.First, &s.Last, &s.Previous, &s.Start.ID)
 	s.End.ID = s.Start.ID
-	if err != nil || s.name() != name || strings.Contains(name, "-") || s.Size() <= 0 {
+	isCanonical := name == s.name() || name == s.encryptedName()
+	if err != nil || !isCanonical || strings.Contains(name, "-") || s.Size() <= 0 {
 		return nil
 	}
 	return s
@@ -81,7 +93,7 @@ var encoder = sync.OnceValue(func() *zstd.Encoder {
 	return e
 })
 
-// Encode returns the segment's file. content is its bytes.
+// Encode returns the segment's file before any encryption. content is its bytes.
 func (s *Segment) Encode(content []byte) []byte {
 	frame := encoder().EncodeAll(content, nil)
 	return slices.Concat(frame, s.trailer(frame)) // frame has room for all of content
@@ -116,7 +128,7 @@ func (s *Segment) decode(file []byte) ([]byte, error) {
 	return content.Bytes(), nil
 }
 
-// Read returns the segment's bytes, or an error that is ErrDamaged unless the store has failed.
+// Read returns the segment's bytes, or an error that is ErrDamaged unless the store has failed or lacks the key.
 func (s *Segment) Read(ctx context.Context) ([]byte, error) {
 	f, err := s.store.Open(ctx, s.file.Name)
 	if errors.Is(err, vfs.ErrNotExist) {
@@ -130,7 +142,30 @@ func (s *Segment) Read(ctx context.Context) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot read %s: %w", s.file.Name, err)
 	}
+	if !s.isEncrypted() {
+		return s.decode(file)
+	}
+	plain, err := s.store.decrypt(s.file.Name, bytes.NewReader(file))
+	if IsKeyError(err) {
+		return nil, err
+	}
+	if err == nil {
+		file, err = io.ReadAll(plain)
+	}
+	if err != nil {
+		return nil, s.damaged(err)
+	}
 	return s.decode(file)
+}
+
+func (s *Segment) isEncrypted() bool { return strings.HasSuffix(s.file.Name, encryptedSuffix) }
+
+// ReadEnd returns End with its database. It needs no key, and its errors are those of Read.
+func (s *Segment) ReadEnd(ctx context.Context) (Position, error) {
+	if s.isEncrypted() {
+		return s.End, nil
+	}
+	return s.Entries(ctx, func(*Entry) error { return nil })
 }
 
 // Scan calls visit for each entry in content, which Read has returned. It returns the position at the end, or the

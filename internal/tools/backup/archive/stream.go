@@ -9,6 +9,7 @@ import (
 	"maps"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -16,16 +17,21 @@ import (
 	"sigrun/internal/tools/backup/store"
 )
 
-const streamPrefix = "stream-"
+const (
+	streamPrefix = "stream-"
+	shardInfix   = "-shard"
+)
 
 // Stream is what an archiver has read from one shard without a gap. Its segments have a folder of their own, which is
-// named after a hash of the source's name and the time of its start:
+// named after a hash of the source's name and the time of its start. Any shard but the first adds its number:
 //
-//	stream-5d41402a-20261230T014500Z-9f3a61c2/
+//	stream-5d41402a-20261230T014500Z-9f3a61c2-shard2/
 type Stream struct {
+	// Shard is the shard's number. Older releases did not put it in the folder's name, so Periods corrects it.
+	Shard    int
 	Segments []*Segment // in the order of their offsets
 
-	store     store.Store
+	store     Store
 	folder    string
 	leftovers []store.File // unfinished files
 }
@@ -35,26 +41,48 @@ func streamsOf(name string) (prefix string) {
 	return fmt.Sprintf("%s%x-", streamPrefix, sum[:4])
 }
 
-// NewStream returns an empty stream of the source with this name, and writes nothing yet.
-func NewStream(s store.Store, name string, now time.Time) *Stream {
-	return &Stream{store: s, folder: streamsOf(name) + newID(now)}
+// NewStream returns an empty stream for a shard of the source with this name, and writes nothing yet.
+func NewStream(s Store, name string, shard int, now time.Time) *Stream {
+	folder := streamsOf(name) + newID(now)
+	if shard > 1 {
+		folder += shardInfix + strconv.Itoa(shard)
+	}
+	return &Stream{Shard: shard, store: s, folder: folder}
+}
+
+// shardOfFolder returns the shard's number if a folder is that of a stream with this prefix, and otherwise 0.
+func shardOfFolder(folder, prefix string) int {
+	rest, hasPrefix := strings.CutPrefix(folder, prefix)
+	id, digits, _ := strings.Cut(rest, shardInfix)
+	number, err := strconv.Atoi(cmp.Or(digits, "1"))
+	if !hasPrefix || !IsID(id) || err != nil {
+		return 0
+	}
+	return number
 }
 
 // Put stores the file of a segment, as Encode has made it. It does not change Segments, and may be repeated.
 func (s *Stream) Put(ctx context.Context, segment *Segment, file []byte) error {
-	return s.store.Put(ctx, s.folder+"/"+segment.name(), func(w io.Writer) error {
-		_, err := w.Write(file)
-		return err
+	name := segment.name()
+	if s.store.encrypts() {
+		name = segment.encryptedName()
+	}
+	return s.store.Put(ctx, s.folder+"/"+name, func(w io.Writer) error {
+		content, err := s.store.encrypt(w)
+		if err != nil {
+			return err
+		}
+		if _, err := content.Write(file); err != nil {
+			return err
+		}
+		return content.Close()
 	})
 }
 
 // ListStreams returns the streams of the source with this name, from the oldest to the newest.
-func ListStreams(ctx context.Context, s store.Store, name string) ([]*Stream, error) {
+func ListStreams(ctx context.Context, s Store, name string) ([]*Stream, error) {
 	prefix := streamsOf(name)
-	files, err := s.List(ctx, func(folder string) bool {
-		id, ok := strings.CutPrefix(folder, prefix)
-		return ok && IsID(id)
-	})
+	files, err := s.List(ctx, func(folder string) bool { return shardOfFolder(folder, prefix) > 0 })
 	if err != nil {
 		return nil, err
 	}
@@ -65,7 +93,7 @@ func ListStreams(ctx context.Context, s store.Store, name string) ([]*Stream, er
 			return nil, fmt.Errorf("cannot list %s in %s: %w", folder, s, vfs.ErrPermission)
 		}
 		if byFolder[folder] == nil {
-			byFolder[folder] = &Stream{store: s, folder: folder}
+			byFolder[folder] = &Stream{Shard: shardOfFolder(folder, prefix), store: s, folder: folder}
 		}
 		byFolder[folder].add(f)
 	}
@@ -98,6 +126,16 @@ func (s *Stream) Last() *Segment {
 		return nil
 	}
 	return slices.MaxFunc(s.Segments, func(a, b *Segment) int { return cmp.Compare(a.End.Offset, b.End.Offset) })
+}
+
+// FirstTime returns the stream's first timestamp, in milliseconds since the epoch, or 0.
+func (s *Stream) FirstTime() int64 {
+	for _, segment := range s.Segments {
+		if segment.First != 0 {
+			return segment.First
+		}
+	}
+	return 0
 }
 
 // LastTime returns the stream's last timestamp, in milliseconds since the epoch, or 0.

@@ -10,10 +10,11 @@ import (
 	"testing"
 	"time"
 
+	"filippo.io/age"
+
 	"sigrun/internal/net/resp"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
-	"sigrun/internal/tools/backup/store"
 )
 
 var idA, idB = strings.Repeat("a", 40), strings.Repeat("b", 40)
@@ -29,14 +30,15 @@ func commands(text string) (encoded []byte) {
 // recorder writes a stream as an archiver does.
 type recorder struct {
 	*testing.T
-	store  store.Folder
+	store  Store
 	stream *Stream
 	at     Position
+	keys   int64 // of the next base
 }
 
 func newRecorder(t *testing.T) *recorder {
-	s := store.Folder{FS: vfs.OS(""), Path: t.TempDir()}
-	return &recorder{t, s, NewStream(s, "main", time.Now()), Position{ID: idA, Offset: 100}}
+	s := onDisk(t.TempDir())
+	return &recorder{t, s, NewStream(s, "main", 1, time.Now()), Position{ID: idA, Offset: 100}, 1}
 }
 
 // add stores a segment that continues the stream as the history id.
@@ -53,13 +55,14 @@ func (r *recorder) add(id, text string) {
 		s.Last = max(s.Last, e.Time)
 		return nil
 	})
+	s.End = r.at
 	testkit.NoError(r, errors.Join(err, r.stream.Put(r.Context(), s, s.Encode(content))))
 }
 
 // base stores a backup at the position after these commands.
 func (r *recorder) base(text string) *Backup {
 	b, err := Begin(r.Context(), r.store, "main", time.Now())
-	testkit.NoError(r, errors.Join(err, write(r.T, b, 1)))
+	testkit.NoError(r, errors.Join(err, write(r.T, b, r.keys)))
 	b.Shards[0].Position = r.at
 	if text != "" {
 		b.Shards[0].Position.Offset += int64(len(commands(text)))
@@ -100,7 +103,7 @@ func TestPeriodFollowsOnlyItsOwnHistory(t *testing.T) {
 	r.add(idB, "DEL e")
 
 	// After a gap, another history has the same offsets.
-	r.stream, r.at = NewStream(r.store, "main", time.Now()), fork
+	r.stream, r.at = NewStream(r.store, "main", 1, time.Now()), fork
 	r.at.ID = strings.Repeat("c", 40)
 	r.add(r.at.ID, "DEL y;DEL y;DEL y;DEL y;DEL y;DEL y;DEL y;DEL y;DEL y;DEL y")
 	periods := r.periods()
@@ -175,6 +178,65 @@ func TestSegmentsStayWithTheirBases(t *testing.T) {
 	r.expect(r.periods()[0], "0d 0e 0f 0g")
 	prune(t, newest, 1)
 	r.expect(r.periods()[0], "0g")
+}
+
+func TestSparedBackupKeepsOnlyAStreamThatHasEnded(t *testing.T) {
+	for _, serverIsLost := range []bool{false, true} {
+		r := newRecorder(t)
+		r.keys = 1000
+		full := r.base("")
+		r.add(idA, "DEL a")
+		r.add(idA, "DEL b")
+		if serverIsLost {
+			r.stream, r.at = NewStream(r.store, "main", 1, time.Now()), Position{ID: idB}
+		}
+		r.keys = 10
+		newest := r.base("DEL c")
+		r.add(r.at.ID, "DEL c;DEL d")
+
+		p := prune(t, newest, 1)
+		want(t, p.Spared, full)
+		if serverIsLost {
+			r.expect(r.periods()[0], "0a 0b")
+		} else if p.Segments != 2 {
+			t.Errorf("removed %d segments after the queue was worked off, want 2", p.Segments)
+		}
+	}
+}
+
+func TestBasesOfSingleShardsDoNotCountTowardKeep(t *testing.T) {
+	s, now := folderIn(vfs.NewMem()), time.Now()
+	var all []*Backup
+	for i, isPartial := range []bool{false, true, false, true, true, false} {
+		b, err := Begin(t.Context(), s, "main", now.Add(time.Duration(i)*time.Hour))
+		testkit.NoError(t, errors.Join(err, write(t, b, 1)))
+		if isPartial {
+			b.Shards = b.Shards[:1]
+			b.Shards[0].Slots = [][2]int{{0, 99}}
+		}
+		testkit.NoError(t, b.Commit(t.Context(), io.Discard))
+		all = append(all, b)
+	}
+	want(t, prune(t, all[5], 2).Removed, all[0], all[1])
+}
+
+func TestEncryptedSegmentTellsItsEndWithoutAKey(t *testing.T) {
+	key, err := age.GenerateX25519Identity()
+	testkit.NoError(t, err)
+	r := newRecorder(t)
+	testkit.NoError(t, r.stream.store.AddRecipients(vfs.NewMem(), key.Recipient().String()))
+	r.base("")
+	r.add(idA, "SELECT 7;DEL a")
+
+	segment := r.periods()[0].Segments[0]
+	if end, err := segment.ReadEnd(t.Context()); err != nil || end != r.at {
+		t.Errorf("got the end %#v and %v, want %#v", end, err, r.at)
+	}
+	if _, err := segment.Read(t.Context()); !errors.Is(err, ErrNoIdentity) {
+		t.Errorf("got %v, want ErrNoIdentity", err)
+	}
+	r.store.identities = []age.Identity{key}
+	r.expect(r.periods()[0], "7a")
 }
 
 func TestAnyDamageToASegmentIsNoticed(t *testing.T) {

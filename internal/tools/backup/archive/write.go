@@ -19,16 +19,19 @@ const abortTimeout = 10 * time.Second
 
 // Begin returns the next backup of a name, and writes nothing yet. The caller sets Shards, calls WriteShard for each,
 // and then Commit. After a failure it calls Abort.
-func Begin(ctx context.Context, s store.Store, name string, now time.Time) (*Backup, error) {
+func Begin(ctx context.Context, s Store, name string, now time.Time) (*Backup, error) {
 	others, err := List(ctx, s)
 	if err != nil {
 		return nil, err
 	}
-	b := &Backup{ID: newID(now), Manifest: Manifest{Name: name, Sequence: 1, Time: now.UTC()}, store: s}
-	for _, other := range others {
-		if other.Name == name {
-			b.Sequence = other.Sequence + 1
-		}
+	earlier := Named(others, name)
+	if err := s.CheckEncryption(earlier); err != nil {
+		return nil, err
+	}
+	b := &Backup{ID: newID(now), store: s}
+	b.Manifest = Manifest{Name: name, Sequence: 1, Time: now.UTC(), Encrypted: s.encrypts()}
+	if len(earlier) > 0 {
+		b.Sequence = earlier[len(earlier)-1].Sequence + 1
 	}
 	return b, nil
 }
@@ -39,7 +42,11 @@ func (b *Backup) WriteShard(ctx context.Context, i int, write func(rdb io.Writer
 	return b.store.Put(ctx, b.shardPath(i), func(w io.Writer) error {
 		hash := sha256.New()
 		file := &countingWriter{to: io.MultiWriter(w, hash)}
-		encoder, err := zstd.NewWriter(file, zstd.WithEncoderConcurrency(1))
+		compressed, err := b.store.encrypt(file)
+		if err != nil {
+			return err
+		}
+		encoder, err := zstd.NewWriter(compressed, zstd.WithEncoderConcurrency(1))
 		if err != nil {
 			return err
 		}
@@ -47,7 +54,7 @@ func (b *Backup) WriteShard(ctx context.Context, i int, write func(rdb io.Writer
 		if err := write(rdb); err != nil {
 			return cmp.Or(file.err, err) // write may take a full disk for a bad snapshot
 		}
-		err = encoder.Close()
+		err = cmp.Or(encoder.Close(), compressed.Close())
 		shard := &b.Shards[i]
 		shard.RDBSize, shard.Size = rdb.written, file.written
 		shard.SHA256 = hex.EncodeToString(hash.Sum(nil))

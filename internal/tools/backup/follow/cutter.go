@@ -16,7 +16,7 @@ const readSize = 256 << 10
 type cutter struct {
 	queue    *queue
 	stream   *archive.Stream
-	recorded func() // see Archiver.Recorded
+	recorded func(record []byte) // see Owner.Recorded
 
 	previous    string           // the history in which the last segment has ended
 	start       archive.Position // of pending
@@ -55,7 +55,7 @@ func (c *cutter) fill(feed io.Reader) (int, error) {
 		case e.Time != 0:
 			c.first, c.last, c.time = cmp.Or(c.first, e.Time), e.Time, e.Time
 		case e.Record() != nil:
-			c.recorded()
+			c.recorded(e.Record())
 		}
 	}
 }

@@ -1,23 +1,22 @@
 // Package follow is the archiver. It reads the replication stream of one shard, and stores it in segments.
 //
 // One goroutine reads and cuts the stream (cutter.go), and another one stores the segments (queue.go). The archiver
-// takes no backups itself. It asks for one whenever its stream may lack a base.
+// neither finds its shard nor takes backups. Its Owner does both.
 package follow
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
-	"sync"
 	"time"
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/tools/backup/archive"
 	"sigrun/internal/tools/backup/report"
 	"sigrun/internal/tools/backup/shards"
-	"sigrun/internal/tools/backup/store"
 	"sigrun/internal/tools/migrate/remote"
 )
 
@@ -32,136 +31,168 @@ const (
 	stopLimit = 3 * time.Second
 )
 
+// Owner tells an archiver where its shard is, and learns what the archiver has seen. No method may block.
+type Owner interface {
+	// Seeds returns the addresses that may lead to the shard, the most likely one first. Each stands Alone.
+	Seeds() []shards.Seed
+	// Identify returns an error unless the server that has answered at a seed is the shard.
+	Identify(seed shards.Seed, server *shards.Shard) error
+	// Connected reports a new connection, whose stream begins at start. from is the position that the server has
+	// continued, which may be of an earlier history. It is zero if a new stream has begun instead.
+	Connected(seed shards.Seed, from, start archive.Position)
+	// Unreachable reports that all seeds have failed. The archiver tries again.
+	Unreachable(err error)
+	// Recorded reports a record in the stream, which may add or remove shards. The bytes are valid during the call.
+	Recorded(record []byte)
+	// HasBase reports whether the store has a backup that leads to the present stream.
+	HasBase() bool
+	// IsRemoved reports whether the shard has left its cluster. The archiver then stores the rest of the stream, if it
+	// can still reach the group, and ends.
+	IsRemoved() bool
+}
+
 // Archiver stores the stream of one shard. Set its exported fields, and call Run once.
 type Archiver struct {
-	Source      shards.Seed // it stands Alone
-	Shard       int         // the shards.Shard.Number of the source
-	Store       store.Store
+	Owner       Owner
+	Shard       int // its number
+	Store       archive.Store
 	Name        string        // of the source in the store
 	SegmentTime time.Duration // between two segments
+	StopTimeout time.Duration // how long the last segments may wait for the store
 	Out         report.Printer
 	// Position reads a snapshot to its end, and returns its position.
 	Position func(file io.Reader) (archive.Position, error)
-	// Joined is called with each new connection, and must not block. from is the position that the server has
-	// continued as the history id. It is zero if a new stream has begun instead.
-	Joined func(from archive.Position, id string)
-	// Recorded is called when the shard's record changes, which may add or remove shards. It must not block.
-	Recorded func()
 
-	cutter  cutter
-	members []shards.Seed // of a quorum group, to try in turn
-
-	mu      sync.Mutex
-	current shards.Seed
+	cutter     cutter
+	restorable int64 // see Restorable
 }
 
-// Resume makes the archiver continue a stream, if the server's backlog still reaches its end.
-func (a *Archiver) Resume(ctx context.Context, s *archive.Stream) error {
-	end, err := s.Last().Entries(ctx, func(*archive.Entry) error { return nil })
+// Resume makes the archiver continue a period, if the server still has the stream from its end on.
+func (a *Archiver) Resume(ctx context.Context, p archive.Period) error {
+	if p.Stream == nil {
+		a.beginStream(p.End)
+		return nil
+	}
+	end, err := p.Stream.Last().ReadEnd(ctx)
 	if err == nil {
-		a.cutter.begin(s, end)
+		a.cutter.begin(p.Stream, end)
+		a.restorable = p.Reach()
 	}
 	return err
 }
 
-// Current returns the address that has last led to the shard. Any goroutine may call it after Joined.
-func (a *Archiver) Current() shards.Seed {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.current
+func (a *Archiver) beginStream(start archive.Position) {
+	a.cutter.begin(archive.NewStream(a.Store, a.Name, a.Shard, time.UnixMicro(a.Out.Clock.Wall())), start)
 }
 
-// Run archives until ctx ends, and then stores the rest. It fails only if it cannot do that, or if its first
-// connection fails, which is most likely a mistake in the options.
+// Restorable returns the time up to which the shard can be restored from the store, in milliseconds since the epoch,
+// or 0. Call it after Run.
+func (a *Archiver) Restorable() int64 { return a.restorable }
+
+// Run archives until ctx ends or the shard is removed, and then stores the rest. It fails only if the store does not
+// take that rest.
 func (a *Archiver) Run(ctx context.Context) error {
-	feed, err := a.connect(ctx, a.Source)
-	if err != nil {
-		return err
-	}
-	a.cutter.queue, a.cutter.recorded = startQueue(a.Out), a.Recorded
-	for feed != nil {
-		err := a.read(ctx, feed)
-		feed.Close()
-		a.cutter.cut()
-		if ctx.Err() != nil {
+	a.cutter.queue = startQueue(a.Out, a.cutter.start.Offset)
+	a.cutter.recorded = a.Owner.Recorded
+	for ctx.Err() == nil {
+		if isDone := a.followOnce(ctx); isDone {
 			break
 		}
-		a.Out.Warn("%v", err)
-		feed = a.reconnect(ctx)
+		clock.SleepContext(ctx, reconnectDelay)
 	}
-	return a.cutter.queue.close(a.Source.Timeout)
+	err := a.cutter.queue.close(a.StopTimeout)
+	a.noteStored()
+	return err
 }
 
-// reconnect tries the source and the members of its group in turn. It returns nil when ctx ends.
-func (a *Archiver) reconnect(ctx context.Context) *remote.Feed {
-	var warned []string
-	for i := 0; clock.SleepContext(ctx, reconnectDelay); i++ {
-		if a.cutter.queue.size() > queueLimit/2 {
-			continue
-		}
-		seeds := append([]shards.Seed{a.Source}, a.members...)
-		seed := seeds[i%len(seeds)]
-		seed.Timeout = min(seed.Timeout, silenceLimit)
-		feed, err := a.connect(ctx, seed)
-		if err == nil {
-			return feed
-		}
-		isNews := ctx.Err() == nil && !slices.Contains(warned, seed.Addr)
-		if isNews {
-			warned = append(warned, seed.Addr)
-			a.Out.Warn("%v; trying again", err)
-		}
+// followOnce connects, and reads for as long as the connection lasts.
+func (a *Archiver) followOnce(ctx context.Context) (isDone bool) {
+	if a.cutter.queue.size() > queueLimit/2 {
+		return false
 	}
-	return nil
+	feed, err := a.connectToAny(ctx)
+	if err != nil {
+		if ctx.Err() != nil || a.Owner.IsRemoved() {
+			return true
+		}
+		a.Owner.Unreachable(err)
+		return false
+	}
+	err = a.read(ctx, feed)
+	feed.Close()
+	a.cutter.cut()
+	if err != nil {
+		a.Out.Warn("%v", err)
+	}
+	return err == nil
+}
+
+// connectToAny tries each seed once. A server that is not the shard may name further seeds.
+func (a *Archiver) connectToAny(ctx context.Context) (*remote.Feed, error) {
+	var failures error
+	tried := map[string]bool{}
+	for {
+		seeds := slices.DeleteFunc(a.Owner.Seeds(), func(seed shards.Seed) bool { return tried[seed.Addr] })
+		if len(seeds) == 0 {
+			return nil, failures
+		}
+		tried[seeds[0].Addr] = true
+		feed, err := a.connect(ctx, seeds[0])
+		if err == nil {
+			return feed, nil
+		}
+		failures = errors.Join(failures, err)
+	}
 }
 
 func (a *Archiver) connect(ctx context.Context, seed shards.Seed) (*remote.Feed, error) {
+	seed.Timeout = min(seed.Timeout, silenceLimit)
 	set, err := seed.Find(ctx)
 	if err != nil {
 		return nil, err
 	}
 	set.Close()
-	shard := set[0]
-	if err := a.admit(shard); err != nil {
+	server, from := set[0], a.cutter.start
+	if err := checkKind(server); err != nil {
 		return nil, err
 	}
+	// A group that has been removed is no longer the shard, but it still has the end of the shard's stream.
+	mismatch := a.Owner.Identify(seed, server)
+	hasSameHistory := from.ID != "" && server.Info["master_replid"] == from.ID
+	if mismatch != nil && !hasSameHistory {
+		return nil, mismatch
+	}
 	var start archive.Position
-	from := a.cutter.start
-	feed, err := shard.Conn.Follow(ctx, from.ID, from.Offset, func(file io.Reader) (err error) {
+	feed, err := server.Conn.Follow(ctx, from.ID, from.Offset, func(file io.Reader) (err error) {
 		start, err = a.Position(file)
-		return err
+		return cmp.Or(err, mismatch)
 	})
 	if err != nil {
 		return nil, err
 	}
 
-	a.members = a.Source.Members(shard)
-	a.mu.Lock()
-	a.current = seed
-	a.current.Timeout = a.Source.Timeout
-	a.mu.Unlock()
 	if feed.Continued {
 		a.cutter.resume(feed.ID)
 	} else {
 		if from.ID != "" {
 			a.Out.Warn("%s cannot continue from %v, so the archive has a gap until the next backup; "+
-				"if no restart or failover has caused that, raise repl-backlog-size", shard.Conn.Addr, from)
+				"if no restart or failover has caused that, raise repl-backlog-size, or in a quorum group "+
+				"auto-aof-rewrite-min-size", server.Conn.Addr, from)
 		}
 		from = archive.Position{}
-		a.cutter.begin(archive.NewStream(a.Store, a.Name, time.UnixMicro(a.Out.Clock.Wall())), start)
+		start.Offset = feed.Offset() // in a group, a ping may lie between the snapshot and the stream
+		a.beginStream(start)
 	}
-	a.Out.Say("Following %s from %v.", shard.Conn.Addr, a.cutter.start)
-	a.Joined(from, feed.ID)
+	a.Out.Say("Following %s from %v.", server.Conn.Addr, a.cutter.start)
+	a.Owner.Connected(seed, from, a.cutter.start)
 	return feed, nil
 }
 
-func (a *Archiver) admit(s *shards.Shard) error {
+func checkKind(s *shards.Shard) error {
 	switch {
 	case s.Slots != nil:
 		return errors.New("--follow works only with a cluster whose shards are quorum groups; take backups with " +
 			"--every instead")
-	case s.Number() != a.Shard:
-		return fmt.Errorf("%s is not shard %d of a cluster; see its INFO shards", s.Conn.Addr, a.Shard)
 	case !s.IsSigrun():
 		return fmt.Errorf("--follow needs Sigrun, and %s is another server; take backups with --every instead",
 			s.Conn.Addr)
@@ -169,16 +200,28 @@ func (a *Archiver) admit(s *shards.Shard) error {
 	return nil
 }
 
+// noteStored updates restorable, and returns the offset up to which the store has the stream.
+func (a *Archiver) noteStored() (offset int64) {
+	offset, lastTimestamp := a.cutter.queue.stored()
+	if a.Owner.HasBase() { // segments without a base restore nothing
+		a.restorable = max(a.restorable, lastTimestamp)
+	}
+	return offset
+}
+
 // errQueueFull ends a connection. A server keeps in its memory what an archiver does not read.
 var errQueueFull = errors.New("too many segments wait for the store; disconnecting until it has taken them")
 
-// read cuts the feed into segments until it fails, or until it has all writes from before the end of ctx.
+// read cuts the feed into segments until it fails, or until it has all writes from before the end of ctx or the
+// removal of the shard.
 func (a *Archiver) read(ctx context.Context, feed *remote.Feed) error {
 	c := &a.cutter
 	began := clock.Real.Mono()
 	heard, stamped, lastCut := began, began, began
 	var stopped, stopTime int64 // on our clock and on the server's
 	for {
+		storedOffset := a.noteStored()
+		feed.SetStored(storedOffset, a.restorable)
 		before := c.time
 		n, err := c.fill(feed)
 		now := clock.Real.Mono()
@@ -188,7 +231,7 @@ func (a *Archiver) read(ctx context.Context, feed *remote.Feed) error {
 		if c.time != before {
 			stamped = now
 		}
-		if stopped == 0 && ctx.Err() != nil {
+		if isEnding := ctx.Err() != nil || a.Owner.IsRemoved(); isEnding && stopped == 0 {
 			stopped, stopTime = now, feed.Now()
 		}
 		if now-stamped > int64(timestampLimit) {
@@ -203,7 +246,9 @@ func (a *Archiver) read(ctx context.Context, feed *remote.Feed) error {
 		switch {
 		case err != nil:
 			return err
-		case stopped != 0 && (c.time > stopTime || now-stopped > int64(stopLimit)):
+		case stopped != 0 && c.time > stopTime:
+			return nil
+		case stopped != 0 && ctx.Err() != nil && now-stopped > int64(stopLimit):
 			return nil
 		case now-heard > int64(silenceLimit):
 			return fmt.Errorf("the server has sent nothing for %v", silenceLimit)

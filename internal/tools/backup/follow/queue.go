@@ -1,9 +1,11 @@
 package follow
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"sigrun/internal/base/clock"
@@ -18,6 +20,8 @@ const (
 	// uploadOverhead is about how many bytes a segment takes beside its file.
 	uploadOverhead = 512
 	retryDelay     = time.Second
+	// slowUpload is how long the store may take for a segment before the user is warned.
+	slowUpload = 10 * time.Second
 )
 
 // upload is a segment on its way to the store.
@@ -40,11 +44,15 @@ type queue struct {
 	waiting []upload
 	bytes   int
 	closed  bool
+	// These are the end and the last timestamp of the segments that the store has confirmed.
+	storedOffset, storedTime int64
 }
 
-func startQueue(out report.Printer) *queue {
+// startQueue returns the queue for a stream that the store has up to an offset.
+func startQueue(out report.Printer, storedOffset int64) *queue {
 	ctx, cancel := context.WithCancel(context.Background())
 	q := &queue{out: out, added: peer.NewSignal(), cancel: cancel, done: make(chan struct{})}
+	q.storedOffset = storedOffset
 	go q.run(ctx)
 	return q
 }
@@ -62,6 +70,12 @@ func (q *queue) size() int {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return q.bytes
+}
+
+func (q *queue) stored() (offset, lastTimestamp int64) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.storedOffset, q.storedTime
 }
 
 // close waits until all segments are stored, for at most timeout.
@@ -109,6 +123,8 @@ func (q *queue) first() (u upload, closed bool) {
 func (q *queue) removeFirst() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
+	segment := q.waiting[0].segment
+	q.storedOffset, q.storedTime = segment.End.Offset, cmp.Or(segment.Last, q.storedTime)
 	q.bytes -= q.waiting[0].size()
 	q.waiting[0] = upload{}
 	q.waiting = q.waiting[1:]
@@ -116,16 +132,29 @@ func (q *queue) removeFirst() {
 
 // store reports whether the store has taken u before the end of ctx.
 func (q *queue) store(ctx context.Context, u upload) bool {
-	for failures := 0; ; failures++ {
+	// A frozen store gives no error for minutes.
+	var hasWarned atomic.Bool
+	stopTimer := clock.AfterFunc(clock.Real, slowUpload, func() {
+		hasWarned.Store(true)
+		q.out.Warn("the store has not taken a segment for %v; the writes from %v on are not archived yet",
+			slowUpload, u.segment.Start)
+	})
+	defer stopTimer()
+
+	var reminder report.Reminder
+	for {
 		err := u.stream.Put(ctx, u.segment, u.file)
-		switch {
-		case err == nil && failures > 0:
-			q.out.Say("The store takes segments again.")
-		case err != nil && failures == 0:
-			q.out.Warn("cannot store a segment, trying again until it works: %v", err)
+		if err == nil {
+			break
 		}
-		if err == nil || !clock.SleepContext(ctx, retryDelay) {
-			return err == nil
+		hasWarned.Store(true)
+		reminder.Warn(q.out, "cannot store a segment, trying again until it works: %v", err)
+		if !clock.SleepContext(ctx, retryDelay) {
+			return false
 		}
 	}
+	if hasWarned.Load() {
+		q.out.Say("The store takes segments again.")
+	}
+	return true
 }

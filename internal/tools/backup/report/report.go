@@ -30,6 +30,20 @@ func (p Printer) Warn(format string, args ...any) {
 	fmt.Fprintf(p.Err, "warning: "+format+"\n", args...)
 }
 
+// Reminder prints the warnings about a failure that lasts: the first one at once, and then one every half minute. The
+// zero value is ready for a new failure. It is not safe for concurrent use.
+type Reminder struct {
+	due int64 // of the next warning, in monotonic nanoseconds; 0 before the first
+}
+
+// Warn prints a warning if one is due.
+func (r *Reminder) Warn(p Printer, format string, args ...any) {
+	if now := p.Clock.Mono(); now >= r.due {
+		r.due = now + int64(30*time.Second)
+		p.Warn(format, args...)
+	}
+}
+
 // Bytes formats a size, as in "1.2 MB".
 func Bytes(n int64) string { return humanize.Bytes(uint64(n)) }
 

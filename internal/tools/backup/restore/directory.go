@@ -5,16 +5,18 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
 
+	"sigrun/internal/base/hashslot"
 	"sigrun/internal/base/rng"
 	"sigrun/internal/cluster/nodesconf"
 	"sigrun/internal/cluster/wire"
 	"sigrun/internal/sys/vfs"
-	"sigrun/internal/tools/backup/archive"
 	"sigrun/internal/tools/backup/report"
+	"sigrun/internal/tools/backup/shards"
 )
 
 const (
@@ -25,63 +27,77 @@ const (
 
 // Directory restores into the data directory of a server that is not running. It writes an RDB file, which Sigrun loads
 // with or without appendonly, and as the founder of a quorum group. A cluster shard also gets a nodes.conf.
+//
+// Selected slots go into one file. Otherwise the shards of a cluster go to the folders shard-N below Path.
 type Directory struct {
 	FS       vfs.FS
 	Path     string
 	FileName string // the server's dbfilename
-	// Shard is the number of the one to restore. With 0, several shards go to the folders shard-N below Path.
-	Shard   int
-	Replace bool // move existing data aside
+	Replace  bool   // move existing data aside
 	// RDBVersion is one that the setting rdb-version takes. 0 is the newest that both Valkey and Redis read, if the
 	// data allows that, and otherwise the backup's own.
 	RDBVersion int
 	Loader
 }
 
-// Restore fills the directory from b, and creates it if necessary. It deletes no data.
-func (d Directory) Restore(ctx context.Context, b *archive.Backup) error {
-	all := d.split(b)
-	if b.Problem == nil && len(all) == 0 {
-		return fmt.Errorf("--shard is out of range: %s has no shard %d, and its last shard is number %d",
-			b.ID, d.Shard, b.Number(len(b.Shards)-1))
-	}
-	for _, one := range all {
-		if _, err := one.admit(); err != nil {
+// node is the directory of one server, with the slots that it gets.
+type node struct {
+	Directory
+	slots *hashslot.SlotSet
+}
+
+// Restore fills the directory, and creates it if necessary. It deletes no data.
+func (d Directory) Restore(ctx context.Context, from Source) error {
+	nodes := d.split(from)
+	for _, n := range nodes {
+		if _, err := n.admit(); err != nil {
 			return err
 		}
 	}
-	if err := check(ctx, b, d.Out); err != nil {
+	if err := from.check(ctx, d.Out); err != nil {
 		return err
 	}
-	for _, one := range all {
-		if err := one.fill(ctx, b); err != nil {
+	var total int64
+	for _, n := range nodes {
+		keys, err := n.fill(ctx, from)
+		if err != nil {
 			return err
+		}
+		total += keys
+		if len(nodes) > 1 {
+			d.Out.Say("%s has %s in %s.", n.Path, report.Keys(keys), shards.DescribeSlots(n.slots))
 		}
 	}
 	switch {
-	case len(b.Shards) <= 1:
-	case b.Shards[0].Number != 0:
+	case len(nodes) == 1:
+	case from.Shards[0].Number != 0:
 		d.Out.Say("A shard's file can replace that shard if it is lost. To restore the whole cluster, use --target.")
 	default:
 		d.Out.Say("Start a server with cluster-enabled yes for each of the %d shards, and join them with CLUSTER MEET.",
-			len(b.Shards))
+			len(nodes))
 	}
+	d.Out.Say("Restored %s from %s into %s: %s.", report.Keys(total), from.ID, d.Path, from.Coverage())
 	return nil
 }
 
-// split returns a Directory for each shard to restore. In these, Shard counts the shards of b from 1.
-func (d Directory) split(b *archive.Backup) (all []Directory) {
-	for i := range b.Shards {
-		one := d
-		one.Shard = i + 1
-		if d.Shard == 0 && len(b.Shards) > 1 {
-			one.Path = d.join(fmt.Sprintf("shard-%d", b.Number(i)))
+func (d Directory) split(from Source) (nodes []node) {
+	byShard := map[int]*hashslot.SlotSet{}
+	for _, i := range from.shardsWith(hashslot.All()) {
+		slots := from.Shards[i].SlotSet()
+		if others := byShard[from.Number(i)]; others != nil { // slots in transit have a file of their own
+			slots = slots.Union(others)
 		}
-		if d.Shard == 0 || d.Shard == b.Number(i) {
-			all = append(all, one)
-		}
+		byShard[from.Number(i)] = slots
 	}
-	return all
+	if from.Selected != nil || len(byShard) == 1 {
+		return []node{{d, from.wanted()}}
+	}
+	for _, number := range slices.Sorted(maps.Keys(byShard)) {
+		n := node{d, byShard[number]}
+		n.Path = d.join(fmt.Sprintf("shard-%d", number))
+		nodes = append(nodes, n)
+	}
+	return nodes
 }
 
 func (d Directory) join(name string) string { return filepath.Join(d.Path, name) }
@@ -100,55 +116,53 @@ func (d Directory) admit() (found survey, err error) {
 	return found, err
 }
 
-// loneNode returns the nodes.conf of a new primary with a shard's slots. It knows no other node, so that a restored
+// loneNode returns the nodes.conf of a new primary with some slots. It knows no other node, so that a restored
 // copy never contacts the cluster that it came from.
-func loneNode(shard archive.Shard, epoch uint64) []byte {
+func loneNode(slots *hashslot.SlotSet, epoch uint64) []byte {
 	const idDigits = 40
 	file := nodesconf.File{CurrentEpoch: epoch, Nodes: []nodesconf.Node{{
 		ID: rng.Hex(idDigits), ShardID: rng.Hex(idDigits), Flags: wire.Myself | wire.Primary,
-		Epoch: epoch, Connected: true, Slots: shard.SlotSet(),
+		Epoch: epoch, Connected: true, Slots: slots,
 	}}}
 	return file.Format()
 }
 
-// fill writes the new files in full before it moves the old ones.
-func (d Directory) fill(ctx context.Context, b *archive.Backup) error {
-	if err := vfs.MkdirDurable(d.FS, d.Path, 0o750); err != nil {
-		return err
+// fill writes the new files in full before it moves the old ones. It returns the number of keys.
+func (n node) fill(ctx context.Context, from Source) (int64, error) {
+	if err := vfs.MkdirDurable(n.FS, n.Path, 0o750); err != nil {
+		return 0, err
 	}
-	stagedSnapshot, stagedNodes := d.join(d.FileName+stagedSuffix), d.join(nodesFile+stagedSuffix)
-	defer d.FS.Remove(stagedSnapshot) // after a failure
-	skipped, err := d.stageSnapshot(ctx, b, stagedSnapshot)
+	stagedSnapshot, stagedNodes := n.join(n.FileName+stagedSuffix), n.join(nodesFile+stagedSuffix)
+	defer n.FS.Remove(stagedSnapshot) // after a failure
+	keys, err := n.stageSnapshot(ctx, from, stagedSnapshot)
 	if err != nil {
-		return err
+		return 0, err
 	}
-	moves := []move{{stagedSnapshot, d.join(d.FileName)}}
+	moves := []move{{stagedSnapshot, n.join(n.FileName)}}
 
 	// nodes.conf comes last, so that after a crash no node claims slots whose keys it lacks.
-	shard := b.Shards[d.Shard-1]
-	if shard.Slots != nil && shard.Number == 0 {
-		defer d.FS.Remove(stagedNodes)
-		err := d.stage(stagedNodes, func(w io.Writer) error {
-			_, err := w.Write(loneNode(shard, uint64(d.Shard)))
+	first := from.shardsWith(n.slots)[0]
+	if shard := from.Shards[first]; shard.Slots != nil && shard.Number == 0 {
+		defer n.FS.Remove(stagedNodes)
+		err := n.stage(stagedNodes, func(w io.Writer) error {
+			_, err := w.Write(loneNode(n.slots, uint64(from.Number(first))))
 			return err
 		})
 		if err != nil {
-			return err
+			return 0, err
 		}
-		moves = append(moves, move{stagedNodes, d.join(nodesFile)})
+		moves = append(moves, move{stagedNodes, n.join(nodesFile)})
 	}
 
-	if err := d.install(moves); err != nil {
-		return err
+	if err := n.install(moves); err != nil {
+		return 0, err
 	}
-	d.Out.Say("Restored %s from %s into %s.", report.Keys(shard.Keys-skipped), b.ID, d.Path)
-	reportSkipped(skipped, d.Out)
-	if nodes := d.nodesBelow(); len(nodes) > 0 {
-		d.Out.Warn("the nodes in %s will not load the restored file; pass a node's own directory to --dir, "+
+	if below := n.nodesBelow(); len(below) > 0 {
+		n.Out.Warn("the nodes in %s will not load the restored file; pass a node's own directory to --dir, "+
 			"or restore with --target",
-			strings.Join(nodes, ", "))
+			strings.Join(below, ", "))
 	}
-	return nil
+	return keys, nil
 }
 
 // stage writes a file in full, or not at all.

@@ -10,31 +10,43 @@ import (
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/tools/backup/archive"
 	"sigrun/internal/tools/backup/report"
+	"sigrun/internal/tools/backup/shards"
 )
 
 // snapshot hands an RDB file to use. It may be called several times.
 type snapshot func(use func(file io.Reader) error) error
 
-// stageSnapshot writes the RDB file of the shard to path, and returns how many keys it has left out.
-func (d Directory) stageSnapshot(ctx context.Context, b *archive.Backup, path string) (skipped int64, err error) {
-	shard := d.Shard - 1
-	if d.RDBVersion == 0 && len(d.SkipTypes) == 0 {
-		return 0, d.writeSnapshot(path, func(use func(io.Reader) error) error {
-			meter := d.Out.Meter("Restoring", report.Bytes, b.Shards[shard].RDBSize)
-			return b.Decode(ctx, shard, func(file io.Reader) error { return use(io.TeeReader(file, meter)) })
+// stageSnapshot writes an RDB file with the node's slots to path, and returns the number of its keys.
+func (n node) stageSnapshot(ctx context.Context, from Source, path string) (keys int64, err error) {
+	files := from.shardsWith(n.slots)
+	first := files[0]
+	isOneFile := len(files) == 1 && isWholeFile(from.Backup, first, n.slots)
+	if isOneFile && n.RDBVersion == 0 && len(n.SkipTypes) == 0 {
+		return from.Shards[first].Keys, n.writeSnapshot(path, func(use func(io.Reader) error) error {
+			meter := n.Out.Meter("Restoring", report.Bytes, from.Shards[first].RDBSize)
+			return from.Decode(ctx, first, func(file io.Reader) error { return use(io.TeeReader(file, meter)) })
 		})
 	}
 
 	// Only a server reads all versions, and knows the type of each key.
-	s, err := d.load(ctx, b, shard)
+	s, err := n.load(ctx, from.Backup, first, n.slots)
 	if err != nil {
 		return 0, err
 	}
 	defer s.close()
+	for _, i := range files[1:] {
+		if err := n.merge(ctx, s, from.Backup, i); err != nil {
+			return 0, err
+		}
+	}
+	s.leftOut.report(n.Out)
+	if keys, err = s.countKeys(ctx); err != nil {
+		return 0, err
+	}
 	if _, err := s.Do(ctx, "SAVE"); err != nil {
 		return 0, err
 	}
-	return s.skipped, d.writeSnapshot(path, func(use func(io.Reader) error) error {
+	return keys, n.writeSnapshot(path, func(use func(io.Reader) error) error {
 		file, err := vfs.Open(s.files, s.snapshotPath())
 		if err != nil {
 			return err
@@ -42,6 +54,28 @@ func (d Directory) stageSnapshot(ctx context.Context, b *archive.Backup, path st
 		defer file.Close()
 		return use(file)
 	})
+}
+
+// merge copies the node's slots from shard i of b into a scratch server.
+func (n node) merge(ctx context.Context, into *scratch, b *archive.Backup, i int) error {
+	source, err := n.load(ctx, b, i, n.slots)
+	if err != nil {
+		return err
+	}
+	defer source.close()
+	into.leftOut.add(source.leftOut)
+	info, err := into.Info(ctx, "default")
+	if err != nil {
+		return err
+	}
+	t := newTarget(&shards.Shard{Conn: into.Conn, Info: info})
+	if err := t.copyDefinitions(ctx, source, false); err != nil {
+		return err
+	}
+	if err := t.copyKeys(ctx, source, n.Out.Meter("Merging", report.Keys, 0).Add); err != nil {
+		return err
+	}
+	return t.checkComplete(ctx)
 }
 
 // writeSnapshot writes the version that the user has asked for. The default is the newest one that both Valkey and

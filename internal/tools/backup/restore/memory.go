@@ -33,17 +33,22 @@ func memoryFor(t *target, sizes []shardSize) (needed int64) {
 // checkMemory compares what each target would get with its maxmemory and its tier.
 func (r *run) checkMemory(ctx context.Context, sizes []shardSize) error {
 	for _, t := range r.targets {
-		needed, limit := t.Info.Int("used_memory_startup")+memoryFor(t, sizes), t.Info.Int("maxmemory")
+		used := t.Info.Int("used_memory_startup")
+		if r.selectsKeys() { // the other keys stay, and must not be evicted
+			used = t.Info.Int("used_memory") - t.Info.Int("mem_not_counted_for_evict") + t.Info.ColdBytes()
+		}
+		added := memoryFor(t, sizes)
+		needed, limit := used+added, t.Info.Int("maxmemory")
 		onDisk := t.Info.TierCapacity()
-		if limit == 0 || needed <= limit+onDisk {
+		if limit == 0 || added == 0 || needed <= limit+onDisk {
 			continue
 		}
-		tooLarge := fmt.Errorf("the backup needs about %s on %s, and maxmemory allows %s",
+		tooLarge := fmt.Errorf("the data needs about %s on %s, and maxmemory allows %s",
 			report.Bytes(needed), t.Conn.Addr, report.Bytes(limit))
 		if onDisk > 0 {
 			return fmt.Errorf("%w; its tier holds another %s", tooLarge, report.Bytes(onDisk))
 		}
-		if !t.compresses(ctx) {
+		if r.selectsKeys() || !t.compresses(ctx) {
 			return tooLarge
 		}
 		if err := r.rehearse(ctx, t, limit); remote.Refused(err, "OOM") {
@@ -65,7 +70,7 @@ func (t *target) compresses(ctx context.Context) bool {
 // rehearse copies a target's part of the backup into a scratch server with the same maxmemory. Nothing else tells how
 // much compression saves, because the server trains its dictionaries on the data as it arrives.
 func (r *run) rehearse(ctx context.Context, t *target, maxMemory int64) error {
-	s, err := startScratch(inMemory(), r.backup.Total().Databases, clock.Real, nil)
+	s, err := startScratch(inMemory(), r.source.Total().Databases, clock.Real, nil)
 	if err != nil {
 		return err
 	}
@@ -83,11 +88,11 @@ func (r *run) rehearse(ctx context.Context, t *target, maxMemory int64) error {
 
 	standIn := newTarget(&shards.Shard{Conn: s.Conn, Info: t.Info, Slots: t.Slots})
 	meter := r.Out.Meter("Trying compression", report.Keys, 0)
-	for i, shard := range r.backup.Shards {
+	for i, shard := range r.source.Shards {
 		if !t.takesKeysOf(shard) {
 			continue
 		}
-		source, err := r.load(ctx, r.backup, i)
+		source, err := r.loadShard(ctx, i)
 		if err != nil {
 			return err
 		}

@@ -13,25 +13,32 @@ import (
 	"sigrun/internal/tools/backup/report"
 	"sigrun/internal/tools/backup/store"
 	"sigrun/internal/tools/migrate/remote"
-	"sigrun/internal/tools/migrate/verify"
 )
 
 // queuedEffects is how many effects are divided among the cores at once.
 const queuedEffects = 4096
 
-// Replay loads the base of a period into a scratch server, replays the period's effects there, and calls use with a
-// connection to that server. No key expires before the last effect, so each finds the data that it found at first.
-// Then it deletes the keys of the slots in foreign, which may be nil.
-func (l Loader) Replay(
-	ctx context.Context, p archive.Period, foreign *hashslot.SlotSet, use func(*remote.Conn) error,
-) error {
-	w, err := l.newWorkspace()
+// Replay calls use with a connection to a scratch server that has the data of a part.
+func (l Loader) Replay(ctx context.Context, p *archive.Part, use func(*remote.Conn) error) error {
+	s, err := l.replay(ctx, p)
 	if err != nil {
 		return err
 	}
+	defer s.close()
+	return use(s.Conn)
+}
+
+// replay loads the base of a part into a scratch server, runs the part's effects there, and deletes the keys of other
+// slots. No key expires before the last effect, so each effect finds the data that it found at first. The caller must
+// close the server.
+func (l Loader) replay(ctx context.Context, p *archive.Part) (*scratch, error) {
+	w, err := l.newWorkspace()
+	if err != nil {
+		return nil, err
+	}
 	if err := l.extract(ctx, p.Base, p.Shard, w); err != nil {
 		w.discard()
-		return explain(p.Base, err)
+		return nil, Explain(p.Base, err)
 	}
 	r := &replay{meter: l.Out.Meter("Replaying", report.Bytes, p.End.Offset-p.Start.Offset)}
 	// An effect may name any database, and those that stay empty cost nothing.
@@ -41,35 +48,25 @@ func (l Loader) Replay(
 	})
 	if err != nil {
 		w.discard()
-		return fmt.Errorf("cannot replay from %s to %v: %w", p.Base.ID, p.End, err)
+		return nil, fmt.Errorf("cannot replay from %s to %v: %w", p.Base.ID, p.End, err)
 	}
-	defer s.close()
-	end := p.End.String()
-	if r.time != 0 {
-		end += ", shortly after " + report.Time(r.time)
+	s.declareSlots(&p.Slots)
+	if err := s.keepSlots(ctx, &p.Slots); err != nil {
+		s.close()
+		return nil, err
 	}
-	l.Out.Say("Replayed %d writes on top of %s, up to %s.", r.effects, p.Base.ID, end)
-	if err := s.removeSlots(ctx, foreign); err != nil {
-		return err
+	base := p.Base.ID
+	if p.Slots.Len() < hashslot.Slots {
+		base = fmt.Sprintf("shard %d in %s", p.ShardNumber(), base)
 	}
-	return use(s.Conn)
-}
-
-// removeSlots deletes the keys that were on their way to or from the shard. slots may be nil.
-func (s *scratch) removeSlots(ctx context.Context, slots *hashslot.SlotSet) error {
-	if slots == nil || slots.Empty() {
-		return nil
-	}
-	return verify.Scan(ctx, s.Conn, slots, 0, func(_ int, keys []string) error {
-		_, err := s.DoAll(ctx, remote.ForKeys("DEL", keys)...)
-		return err
-	})
+	l.Out.Say("Replayed %d writes on top of %s, up to %v at %s.", r.effects, base, p.End, report.Time(p.Time))
+	return s, nil
 }
 
 // Temporary returns an empty store beside the files of scratch servers, and the function that deletes it.
-func (l Loader) Temporary(ctx context.Context) (s store.Store, discard func(), err error) {
+func (l Loader) Temporary(ctx context.Context) (s archive.Store, discard func(), err error) {
 	w, err := l.newWorkspace()
-	s = store.Folder{FS: w.files, Path: w.dir}
+	s.Store = store.Folder{FS: w.files, Path: w.dir}
 	return s, func() {
 		files, _ := s.List(ctx, func(string) bool { return true })
 		for _, f := range files {
@@ -87,13 +84,9 @@ type replay struct {
 	args    [][]byte // of the queued effects
 	queued  int
 	effects int64 // so far
-	time    int64 // of the last timestamp
 }
 
 func (r *replay) run(e *archive.Entry) error {
-	if e.Time != 0 {
-		r.time = e.Time
-	}
 	if !e.IsEffect {
 		return nil
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/hashslot"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
 	"sigrun/internal/tools/backup/archive"
@@ -18,21 +19,27 @@ import (
 var quiet = Loader{Out: report.Printer{Out: io.Discard, Err: io.Discard, Clock: clock.Real}}
 
 // backupOf returns a backup of one cluster shard, with sound checksums.
-func backupOf(t *testing.T, file string) *archive.Backup {
-	b, err := archive.Begin(t.Context(), store.Folder{FS: vfs.NewMem(), Path: "/"}, "main", time.Now())
+func backupOf(t *testing.T, file string) Source {
+	s := archive.Store{Store: store.Folder{FS: vfs.NewMem(), Path: "/"}}
+	b, err := archive.Begin(t.Context(), s, "main", time.Now())
 	testkit.NoError(t, err)
 	b.Shards = []archive.Shard{{Databases: 1, Slots: [][2]int{{0, 16383}}}}
 	testkit.NoError(t, b.WriteShard(t.Context(), 0, func(w io.Writer) error {
 		_, err := io.WriteString(w, file)
 		return err
 	}))
-	return b
+	return Source{Backup: b}
 }
 
 func TestVerifyLoadsValues(t *testing.T) {
 	const head, tail = "REDIS0009\x02\x01k\x02", "\xff\x00\x00\x00\x00\x00\x00\x00\x00" // a set of two
-	testkit.NoError(t, quiet.Verify(t.Context(), backupOf(t, head+"\x01a\x01b"+tail)))
-	err := quiet.Verify(t.Context(), backupOf(t, head+"\x01a\x01a"+tail))
+	verify := func(members string) error {
+		part := archive.Part{Period: backupOf(t, head+members+tail).Alone()[0], Slots: *hashslot.All()}
+		_, err := quiet.Verify(t.Context(), &part)
+		return err
+	}
+	testkit.NoError(t, verify("\x01a\x01b"))
+	err := verify("\x01a\x01a")
 	if err == nil || !strings.Contains(err.Error(), "cannot load") {
 		t.Errorf("a set with one member twice: got %v", err)
 	}

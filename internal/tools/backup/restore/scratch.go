@@ -11,17 +11,20 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/hashslot"
 	"sigrun/internal/base/rng"
 	"sigrun/internal/base/version"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/net/client"
 	"sigrun/internal/net/netio"
+	"sigrun/internal/quorum/shards"
 	"sigrun/internal/server"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/tools/backup/archive"
 	"sigrun/internal/tools/backup/report"
 	"sigrun/internal/tools/migrate/remote"
+	"sigrun/internal/tools/migrate/verify"
 )
 
 const (
@@ -45,7 +48,7 @@ type scratch struct {
 	*remote.Conn
 	workspace
 	server  *server.Server
-	skipped int64 // keys that were left out because of their types
+	leftOut leftOut
 }
 
 // workspace is where a scratch server has its files.
@@ -86,27 +89,71 @@ func (w workspace) discard() {
 	_ = w.files.Remove(w.dir)
 }
 
-// load starts a scratch server from shard i of b, without the types to skip. Its clock stands still, so that the data
-// does not change while it is copied. The caller must close it.
-func (l Loader) load(ctx context.Context, b *archive.Backup, i int) (*scratch, error) {
+// load starts a scratch server with the keys that shard i of b has in some slots, without the types to skip. Its clock
+// stands still, so that the data does not change while it is copied. The caller must close it.
+func (l Loader) load(ctx context.Context, b *archive.Backup, i int, slots *hashslot.SlotSet) (*scratch, error) {
 	w, err := l.newWorkspace()
 	if err != nil {
 		return nil, err
 	}
 	if err := l.extract(ctx, b, i, w); err != nil {
 		w.discard()
-		return nil, err
+		return nil, Explain(b, err)
 	}
 	s, err := startScratch(w, b.Total().Databases, clock.NewManual(clock.Real.Wall()), nil)
 	if err != nil {
 		w.discard()
-		return nil, fmt.Errorf("Sigrun cannot load shard %d of %s: %w", i+1, b.ID, err)
+		return nil, fmt.Errorf("Sigrun cannot load shard %d of %s: %w", b.Number(i), b.ID, err)
 	}
-	if err := s.remove(ctx, l.SkipTypes); err != nil {
+	s.declareSlots(slots)
+	loaded, err := s.countKeys(ctx)
+	shard := b.Shards[i]
+	if isWholeFile(b, i, slots) {
+		s.leftOut.expired = shard.Keys - loaded
+	} else if err == nil {
+		err = s.keepSlots(ctx, slots.Intersect(shard.SlotSet()))
+	}
+	if err == nil {
+		err = s.remove(ctx, l.SkipTypes)
+	}
+	if err != nil {
 		s.close()
 		return nil, err
 	}
 	return s, nil
+}
+
+// isWholeFile reports whether all keys in the file of shard i belong to a restore of some slots.
+func isWholeFile(b *archive.Backup, i int, slots *hashslot.SlotSet) bool {
+	return !b.IsPartial() && b.Shards[i].SlotSet().Without(slots).Empty()
+}
+
+// declareSlots makes the server's snapshots say which slots they cover. A group that replaces a lost shard checks that.
+// The server has had no client yet.
+func (s *scratch) declareSlots(slots *hashslot.SlotSet) {
+	if slots.Len() < hashslot.Slots {
+		s.server.Persist().SetShardRecord((&shards.Record{Slots: *slots}).Encode)
+	}
+}
+
+// keepSlots deletes the keys of all other slots.
+func (s *scratch) keepSlots(ctx context.Context, slots *hashslot.SlotSet) error {
+	others := hashslot.All().Without(slots)
+	if others.Empty() {
+		return nil
+	}
+	return verify.Scan(ctx, s.Conn, others, 0, func(_ int, keys []string) error { return s.deleteKeys(ctx, keys) })
+}
+
+// deleteKeys deletes keys in the selected database.
+func (s *scratch) deleteKeys(ctx context.Context, keys []string) error {
+	_, err := s.DoAll(ctx, remote.ForKeys("DEL", keys)...)
+	return err
+}
+
+func (s *scratch) countKeys(ctx context.Context) (int64, error) {
+	info, err := s.Info(ctx, "keyspace")
+	return info.Keys(), err
 }
 
 func (l Loader) extract(ctx context.Context, b *archive.Backup, i int, w workspace) error {
@@ -119,7 +166,7 @@ func (l Loader) extract(ctx context.Context, b *archive.Backup, i int, w workspa
 	if err := f.Truncate(size); err != nil { // growing step by step would take several times the memory
 		return err
 	}
-	meter := l.Out.Meter(fmt.Sprintf("Loading shard %d", i+1), report.Bytes, size)
+	meter := l.Out.Meter(fmt.Sprintf("Loading shard %d", b.Number(i)), report.Bytes, size)
 	return b.Extract(ctx, i, io.MultiWriter(f, meter))
 }
 

@@ -5,81 +5,90 @@ import (
 	"errors"
 	"fmt"
 
-	"sigrun/internal/tools/backup/archive"
 	"sigrun/internal/tools/backup/report"
 	"sigrun/internal/tools/backup/shards"
 )
 
 // Servers restores into a running server, quorum group or cluster, whose shards may differ from the backup's. It loads
 // each shard of the backup into a scratch server, and copies from there with ordinary writes.
+//
+// With Match or with selected slots, it writes only those keys, and the target may have others.
 type Servers struct {
-	Target  shards.Seed
-	Replace bool // delete the data that the target has
+	Target shards.Seed
+	Match  []string // glob patterns; a key has to match one, unless there are none
+	// Replace deletes all data of the target first. If only some keys are selected, it overwrites those instead.
+	Replace bool
+	// KeepExisting leaves the selected keys alone that the target has. Without it or Replace, they must not differ.
+	KeepExisting bool
 	Loader
 }
 
-// Restore copies b to the target. Its error says if the target has been changed.
-func (o Servers) Restore(ctx context.Context, b *archive.Backup) error {
+// Restore copies the data to the target. Its error says if the target has been changed.
+func (o Servers) Restore(ctx context.Context, from Source) error {
 	set, err := o.Target.Find(ctx)
 	if err != nil {
 		return err
 	}
 	defer set.Close()
-	r := &run{Servers: o, backup: b}
+	r := &run{Servers: o, source: from}
 	for _, s := range set {
 		if s.Info.Int("shard_slots_to_move") > 0 {
 			return fmt.Errorf("the cluster of %s is moving slots; wait until QUORUM SHARD LIST shows none to move",
 				o.Target.Addr)
 		}
 		if s.Slots == nil || !s.Slots.Empty() {
-			r.targets = append(r.targets, newTarget(s))
+			t := newTarget(s)
+			t.keepsExisting = r.selectsKeys() && !r.Replace
+			r.targets = append(r.targets, t)
 		}
 	}
 	if err := r.admit(ctx); err != nil {
 		return err
 	}
 	set.Close() // the servers might close idle connections meanwhile
-	if err := check(ctx, b, o.Out); err != nil {
+	if err := from.check(ctx, o.Out); err != nil {
 		return err
 	}
-	if o.Replace {
+	if o.Replace || r.selectsKeys() {
 		if err := r.try(ctx); err != nil {
 			return err
 		}
 	}
 
 	switch err := r.copyShards(ctx); {
+	case err != nil && r.changed && r.selectsKeys():
+		return fmt.Errorf("%w\nThe target may have only some of the keys. Fix the cause, and restore again", err)
 	case err != nil && r.changed:
 		const advice = "Fix the cause, or omit a data type with --skip-types, and restore again with --replace"
 		return fmt.Errorf("%w\nThe target has only a part of the backup. %s", err, advice)
 	case err != nil:
 		return err
 	}
-	o.Out.Say("Restored %s from %s into %s.", report.Keys(r.copied), b.ID, o.Target.Addr)
-	reportSkipped(r.skipped, o.Out)
-	reportExpired(b, r.copied+r.skipped, o.Out)
+	r.leftOut.report(o.Out)
+	o.Out.Say("Restored %s from %s into %s: %s.", r.describeCopied(), from.ID, o.Target.Addr, from.Coverage())
 	return nil
 }
 
 // run is one restore into servers.
 type run struct {
 	Servers
-	backup  *archive.Backup
+	source  Source
 	targets []*target
 	meter   *report.Meter
 
 	changed bool  // a target may have been written to
 	copied  int64 // keys
-	skipped int64 // keys of SkipTypes
+	leftOut leftOut
+	counts  keyCounts // of a restore that selects keys
 }
 
 // admit checks that all targets can and may take the backup.
 func (r *run) admit(ctx context.Context) error {
 	for _, t := range r.targets {
-		if err := t.checkWritable(ctx, r.backup.Total().Databases); err != nil {
+		if err := t.checkWritable(ctx, r.source.Total().Databases); err != nil {
 			return err
 		}
-		if r.Replace {
+		if r.Replace || r.selectsKeys() {
 			continue
 		}
 		switch content, err := t.content(ctx); {
@@ -94,8 +103,9 @@ func (r *run) admit(ctx context.Context) error {
 }
 
 func (r *run) copyShards(ctx context.Context) (err error) {
-	r.meter = r.Out.Meter("Restoring", report.Keys, r.backup.Total().Keys)
-	for i := range r.backup.Shards {
+	r.meter = r.Out.Meter("Restoring", report.Keys, r.source.Total().Keys)
+	r.counts = keyCounts{}
+	for _, i := range r.source.shardsWith(r.source.wanted()) {
 		if err := r.copyShard(ctx, i); err != nil {
 			return err
 		}
@@ -106,44 +116,63 @@ func (r *run) copyShards(ctx context.Context) (err error) {
 	return err
 }
 
+// loadShard starts a scratch server with the keys that are to be copied from shard i. The caller must close it.
+func (r *run) loadShard(ctx context.Context, i int) (*scratch, error) {
+	source, err := r.load(ctx, r.source.Backup, i, r.source.wanted())
+	if err != nil || !r.selectsKeys() {
+		return source, err
+	}
+	source.leftOut = leftOut{} // most of those keys are not selected
+	if err := r.selectKeys(ctx, source); err != nil {
+		source.close()
+		return nil, err
+	}
+	return source, nil
+}
+
 func (r *run) copyShard(ctx context.Context, i int) error {
-	source, err := r.load(ctx, r.backup, i)
+	source, err := r.loadShard(ctx, i)
 	if err != nil {
 		return err
 	}
 	defer source.close()
-	r.skipped += source.skipped
-	isFirst := i == 0
+	r.leftOut.add(source.leftOut)
+	isFirst := !r.changed
 	if isFirst { // only now, when there has been enough memory for the load
 		if err := r.prepare(ctx); err != nil {
 			return err
 		}
 	}
 
+	copiedBefore := r.copied
 	for _, t := range r.targets {
-		if err := t.copyFunctions(ctx, source); err != nil {
-			return err
+		if !r.selectsKeys() {
+			if err := t.copyDefinitions(ctx, source, isFirst && r.Replace); err != nil {
+				return err
+			}
 		}
-		if err := t.copySearch(ctx, source, isFirst && r.Replace); err != nil {
-			return err
-		}
-		if !t.takesKeysOf(r.backup.Shards[i]) {
+		if !t.takesKeysOf(r.source.Shards[i]) {
 			continue
 		}
 		if err := t.copyKeys(ctx, source, r.count); err != nil {
 			return err
 		}
 	}
-	return nil
+	expected, err := source.countKeys(ctx)
+	if missing := expected - (r.copied - copiedBefore); err == nil && missing > 0 {
+		return fmt.Errorf("no server of the target has taken %s of shard %d", report.Keys(missing), r.source.Number(i))
+	}
+	return err
 }
 
-// prepare leaves all targets empty. It checks them again, because reading the backup may have taken long.
+// prepare empties all targets for a restore of the whole data. It checks them again, because
+// reading the backup may have taken long.
 func (r *run) prepare(ctx context.Context) error {
 	if err := r.admit(ctx); err != nil {
 		return err
 	}
 	r.changed = true
-	if !r.Replace {
+	if !r.Replace || r.selectsKeys() {
 		return nil
 	}
 	for _, t := range r.targets {

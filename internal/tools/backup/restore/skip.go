@@ -23,7 +23,7 @@ func (types Types) has(name string) bool {
 	return slices.ContainsFunc(types, func(listed string) bool { return strings.EqualFold(listed, name) })
 }
 
-// remove deletes all data of these types from the scratch server, and counts the keys in s.skipped.
+// remove deletes all data of these types from the scratch server, and counts the keys in s.leftOut.
 func (s *scratch) remove(ctx context.Context, types Types) error {
 	if len(types) == 0 {
 		return nil
@@ -53,8 +53,7 @@ func (s *scratch) remove(ctx context.Context, types Types) error {
 				unwanted = append(unwanted, keys[i])
 			}
 		}
-		s.skipped += int64(len(unwanted))
-		_, err = s.DoAll(ctx, remote.ForKeys("DEL", unwanted)...)
-		return err
+		s.leftOut.skipped += int64(len(unwanted))
+		return s.deleteKeys(ctx, unwanted)
 	})
 }

@@ -23,11 +23,14 @@ type target struct {
 	search *definitions.Reader
 	// gaps says by name what could not be copied. That fails a restore only at its end, so that the rest arrives.
 	gaps map[string]string
+	// keepsExisting protects the keys that clients write while a restore of missing keys is running.
+	keepsExisting bool
 }
 
 func newTarget(s *shards.Shard) *target {
 	allowSnapshot := func() {} // only that shows the aliases and dictionaries of Redis
-	return &target{s, &definitions.Reader{Conn: s.Conn, BeforeSnapshot: allowSnapshot}, map[string]string{}}
+	search := &definitions.Reader{Conn: s.Conn, BeforeSnapshot: allowSnapshot}
+	return &target{Shard: s, search: search, gaps: map[string]string{}}
 }
 
 func (t *target) checkWritable(ctx context.Context, databases int) error {
@@ -68,14 +71,18 @@ func (t *target) flush(ctx context.Context) (err error) {
 	return err
 }
 
-func (t *target) copyFunctions(ctx context.Context, source *scratch) error {
+// copyDefinitions copies the function libraries, and then calls copySearch.
+func (t *target) copyDefinitions(ctx context.Context, source *scratch, dropOthers bool) error {
 	libraries, err := source.Libraries(ctx)
+	if err != nil {
+		return err
+	}
 	for _, code := range libraries {
 		if _, err := t.Conn.Do(ctx, "FUNCTION", "LOAD", "REPLACE", code); err != nil {
 			return err
 		}
 	}
-	return err
+	return t.copySearch(ctx, source, dropOthers)
 }
 
 // copySearch copies the indexes and dictionaries. With dropOthers, it drops those that only the target has.
@@ -115,6 +122,7 @@ func (t *target) scan(ctx context.Context, source *scratch, visit verify.Visitor
 // copyKeys copies the keys in the target's slots, and tells count the size of each batch.
 func (t *target) copyKeys(ctx context.Context, source *scratch, count func(int)) error {
 	copier := keycopy.New(verify.Pair{Source: source.Conn, Target: t.Conn})
+	copier.KeepsExisting = t.keepsExisting
 	err := t.scan(ctx, source, func(db int, keys []string) error {
 		count(len(keys))
 		return copier.CopyKeys(ctx, db, keys)

@@ -44,18 +44,24 @@ func (r *run) try(ctx context.Context) error {
 func (t *trial) tryAll(ctx context.Context) error {
 	for _, to := range t.targets {
 		t.trials[to] = keycopy.NewTrial(to.Conn, to.Slots)
+		if t.selectsKeys() {
+			continue
+		}
 		if err := to.tryFlush(ctx); err != nil {
 			return err
 		}
 	}
-	meter := t.Out.Meter("Checking that the target accepts the data", report.Keys, t.backup.Total().Keys)
-	for i := range t.backup.Shards {
+	meter := t.Out.Meter("Checking that the target accepts the data", report.Keys, t.source.Total().Keys)
+	for _, i := range t.source.shardsWith(t.source.wanted()) {
 		if err := t.tryShard(ctx, i, meter); err != nil {
 			return err
 		}
 	}
 	if len(t.unfit) > 0 { // the size would include what has to be left out
 		return nil
+	}
+	if err := t.checkSelection(); err != nil {
+		return err
 	}
 	return t.checkMemory(ctx, t.sizes)
 }
@@ -75,7 +81,7 @@ func (t *target) tryFlush(ctx context.Context) error {
 }
 
 func (t *trial) tryShard(ctx context.Context, i int, meter *report.Meter) error {
-	source, err := t.load(ctx, t.backup, i)
+	source, err := t.loadShard(ctx, i)
 	if err != nil {
 		return err
 	}
@@ -90,7 +96,7 @@ func (t *trial) tryShard(ctx context.Context, i int, meter *report.Meter) error 
 
 	for _, to := range t.targets {
 		err := t.tryDefinitions(ctx, source, to)
-		if err == nil && to.takesKeysOf(t.backup.Shards[i]) {
+		if err == nil && to.takesKeysOf(t.source.Shards[i]) {
 			size.payloads[to], err = t.tryKeys(ctx, source, to, meter)
 		}
 		to.Conn.Close() // the server might close it before its next use
@@ -116,6 +122,9 @@ func (t *trial) tryKeys(ctx context.Context, source *scratch, to *target, meter 
 
 // tryDefinitions tries the function libraries, search indexes and dictionaries.
 func (t *trial) tryDefinitions(ctx context.Context, source *scratch, to *target) error {
+	if t.selectsKeys() {
+		return nil
+	}
 	libraries, err := source.Libraries(ctx)
 	if err != nil {
 		return err

@@ -36,10 +36,10 @@ func (s *Snapshot) Close() {
 	}
 }
 
-// Snapshot begins a snapshot on each shard. The caller must close it. It waits up to the seed's timeout for a cluster
-// to settle, and pauses its writes for at most maxPause at a time.
-func (seed Seed) Snapshot(ctx context.Context, maxPause time.Duration, out report.Printer) (*Snapshot, error) {
-	deadline := clock.Real.Mono() + int64(seed.Timeout)
+// Snapshot begins a snapshot on each shard. The caller must close it. It waits up to maxWait for a cluster to settle,
+// and pauses its writes for at most maxPause at a time.
+func (seed Seed) Snapshot(ctx context.Context, maxWait, maxPause time.Duration, out report.Printer) (*Snapshot, error) {
+	deadline := clock.Real.Mono() + int64(maxWait)
 	var pauses int
 	for attempt := 0; ; attempt++ {
 		s := new(Snapshot)
@@ -56,7 +56,7 @@ func (seed Seed) Snapshot(ctx context.Context, maxPause time.Duration, out repor
 			return nil, err
 		}
 		if attempt == 0 {
-			out.Warn("%v; trying again for up to %v", err, seed.Timeout)
+			out.Warn("%v; trying again for up to %v", err, maxWait)
 		}
 		clock.Sleep(retryInterval)
 	}

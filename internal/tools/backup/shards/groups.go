@@ -5,9 +5,12 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/net/client"
+	"sigrun/internal/quorum/shards"
+	"sigrun/internal/tools/migrate/remote"
 	"sigrun/internal/tools/topology"
 )
 
@@ -16,11 +19,49 @@ import (
 // Home is the number of a cluster's first shard. A single server or group counts as that shard.
 const Home = 1
 
-// Number returns the server's number in a cluster of groups.
-func (s *Shard) Number() int { return max(int(s.Info.Int("shard_id")), Home) }
+// OwnNumber returns the shard that the server says it is. That is 0 if its group has yet to be added to a cluster, or
+// has been removed from one.
+func (s *Shard) OwnNumber() int {
+	if isOutside(s.Info) {
+		return 0
+	}
+	return max(int(s.Info.Int("shard_id")), Home)
+}
 
-// IsInGroups reports whether the server is one of several shards that are quorum groups.
-func (s *Shard) IsInGroups() bool { return s.Slots != nil && s.Info["shard_id"] != "" }
+// Layout is what one server knows about its cluster of groups. It is zero for any other kind of server.
+type Layout struct {
+	Cluster string // the cluster's random name; older releases leave it out of INFO
+	Version int64  // of the cluster's map
+	// Addrs has the host:port of some members of each shard, by the shard's number. The likely leader comes first.
+	Addrs map[int][]string
+}
+
+// Layout returns what the server's INFO says about its cluster.
+func (s *Shard) Layout() Layout {
+	l := Layout{s.Info["shard_cluster"], s.Info.Int("shard_map_version"), map[int][]string{}}
+	for number, addr := range leaders(s.Info) {
+		l.Addrs[number] = []string{addr}
+	}
+	return l
+}
+
+// LayoutIn returns what a shard's record says about its cluster. The layout is zero if the record is malformed.
+func LayoutIn(encoded []byte) Layout {
+	record, err := shards.DecodeRecord(encoded)
+	if err != nil || record.Map == nil {
+		return Layout{}
+	}
+	l := Layout{record.Map.Cluster, int64(record.Map.Version), map[int][]string{}}
+	for i := range record.Map.Shards {
+		shard := &record.Map.Shards[i]
+		addrs := []string{record.Peer(shard).Leader.Client()}
+		for _, member := range record.Contact(shard).Addrs {
+			addrs = append(addrs, member.Client())
+		}
+		l.Addrs[int(shard.ID)] = addrs
+	}
+	return l
+}
 
 // leaders returns the address of each shard's leader, by the shard's number.
 func leaders(info client.Info) map[int]string {
@@ -34,27 +75,11 @@ func leaders(info client.Info) map[int]string {
 // isOutside reports whether a member's group has yet to be added to a cluster, or has been removed from one.
 func isOutside(info client.Info) bool { return info["shard_id"] == "0" && info["shard_slots"] == "0" }
 
-// Groups returns a seed for each shard of the seed's cluster of groups, by the shard's number. Each stands Alone.
-// version is that of the cluster's map. For any other kind of server, there are no seeds and the version is 0.
-func (seed Seed) Groups(ctx context.Context) (groups map[int]Seed, version int64, err error) {
-	seed.Alone = true
-	set, err := seed.Find(ctx)
-	if err != nil {
-		return nil, 0, err
-	}
-	set.Close()
-	groups = map[int]Seed{}
-	for number, addr := range leaders(set[0].Info) {
-		groups[number] = Seed{Endpoint: seed.At(addr), Timeout: seed.Timeout, Alone: true}
-	}
-	return groups, set[0].Info.Int("shard_map_version"), nil
-}
-
 // askGroups returns all shards that a member's INFO names, in the order of their numbers. Each tells its slots itself.
 func (seed Seed) askGroups(ctx context.Context, info client.Info) (set Set, err error) {
 	addrs := leaders(info)
 	for _, number := range slices.Sorted(maps.Keys(addrs)) {
-		set = append(set, &Shard{Conn: seed.conn(seed.At(addrs[number]))})
+		set = append(set, &Shard{Conn: seed.conn(seed.At(addrs[number])), Number: number})
 	}
 	err = set.Each(ctx, func(ctx context.Context, _ int, s *Shard) error {
 		table, err := topology.ClusterNodes(ctx, s.Conn.Addr, s.Conn.Do)
@@ -80,6 +105,19 @@ func (seed Seed) askGroups(ctx context.Context, info client.Info) (set Set, err 
 	return set, nil
 }
 
+// bypassRelay returns a connection to the leader of a single group with cluster-enabled, which has answered INFO on c.
+// A follower relays that question, but redirects commands with keys. Behind a forwarded port, only c itself works.
+func (seed Seed) bypassRelay(ctx context.Context, c *remote.Conn, info client.Info) *remote.Conn {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	leader := seed.conn(seed.At(info["quorum_leader"]))
+	defer leader.Close()
+	if own, err := leader.Info(ctx, "server"); err != nil || own["run_id"] != info["run_id"] {
+		return c
+	}
+	return leader
+}
+
 // movePauseSeconds covers the start of the snapshots and the next attempt. If a move does begin too early, the backup
 // notices that from the records in the snapshots.
 const movePauseSeconds = "10"
@@ -87,7 +125,7 @@ const movePauseSeconds = "10"
 // pauseMoves lets no further move begin in a cluster of groups. The pause ends by itself.
 func (set Set) pauseMoves(ctx context.Context) error {
 	home := set[0]
-	if !home.IsInGroups() {
+	if home.Number == 0 {
 		return nil
 	}
 	if _, err := home.Conn.Do(ctx, "QUORUM", "SHARD", "PAUSE", movePauseSeconds); err != nil {

@@ -39,6 +39,9 @@ type Shard struct {
 	Conn  *remote.Conn
 	Info  client.Info       // all sections, as of Find
 	Slots *hashslot.SlotSet // nil outside of a cluster
+	// Number is the shard's number in the map of a cluster of several groups, and otherwise 0. A group that is joining
+	// or leaving may not know that number itself.
+	Number int
 }
 
 // IsSigrun reports whether the server is neither Valkey nor Redis.
@@ -104,10 +107,13 @@ func (seed Seed) locate(ctx context.Context) (Set, error) {
 		return nil, fmt.Errorf("%s is a Sentinel; name the primary, as in --sentinel %s", c.Addr, name)
 	case info["cluster_enabled"] == "1" && info["quorum_state"] == "":
 		return seed.askCluster(ctx, c)
+	case seed.Alone:
 	case isOutside(info):
 		return nil, fmt.Errorf("%s is not a shard of a cluster: %s", c.Addr, info["shard_problem"])
-	case len(leaders(info)) > 1 && !seed.Alone:
+	case len(leaders(info)) > 1:
 		return seed.askGroups(ctx, info)
+	case info["cluster_enabled"] == "1" && !info.IsReplica():
+		return Set{{Conn: seed.bypassRelay(ctx, c, info)}}, nil
 	}
 	return Set{{Conn: c}}, nil
 }
@@ -149,15 +155,23 @@ func (seed Seed) askCluster(ctx context.Context, c *remote.Conn) (set Set, err e
 	return set, nil
 }
 
-// Members returns a seed for each member of the shard's quorum group. It is empty outside of a group.
-func (seed Seed) Members(s *Shard) (members []Seed) {
+// Members returns the host:port of each member of the server's quorum group. It is empty outside of a group.
+func (s *Shard) Members() (addrs []string) {
 	for i := 0; ; i++ {
 		addr := s.Info.Parts("member" + strconv.Itoa(i))["addr"]
 		if addr == "" {
-			return members
+			return addrs
 		}
-		members = append(members, Seed{Endpoint: seed.At(addr), Timeout: seed.Timeout, Alone: true})
+		addrs = append(addrs, addr)
 	}
+}
+
+// DescribeSlots is topology.DescribeSlots, or "all slots".
+func DescribeSlots(slots *hashslot.SlotSet) string {
+	if slots.Len() == hashslot.Slots {
+		return "all slots"
+	}
+	return topology.DescribeSlots(slots)
 }
 
 // errUnsettled is a state of a cluster that usually passes.

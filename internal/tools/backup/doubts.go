@@ -1,0 +1,162 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"sigrun/internal/tools/backup/archive"
+	"sigrun/internal/tools/backup/report"
+	"sigrun/internal/tools/backup/restore"
+)
+
+// A restore without options promises the latest state of all data. This file has the reasons to doubt that the store's
+// last state keeps that promise. The user then has to choose a point.
+
+// newestBackup returns the last backup of all shards, even if it is damaged. It is nil if there is none.
+func (p *plan) newestBackup() (newest *archive.Backup) {
+	if whole := archive.Whole(p.history.backups); len(whole) > 0 {
+		newest = whole[len(whole)-1]
+	}
+	for _, b := range archive.Named(p.backups, "") { // without a manifest, only the ID tells the time
+		if newest == nil || !b.Time.Before(newest.Time.Truncate(time.Second)) {
+			newest = b
+		}
+	}
+	return newest
+}
+
+// checkNewestBackup fails if the newest backup is unusable and the archive does not make up for it. To fall back on
+// older data is the user's decision.
+func (p *plan) checkNewestBackup(periods []archive.Period) error {
+	newest := p.newestBackup()
+	if newest == nil || newest.Problem == nil {
+		return nil
+	}
+	endsEarlier := func(period archive.Period) bool {
+		return period.Stream == nil || period.Reach() <= newest.Time.Add(time.Second).UnixMilli()
+	}
+	if len(periods) == 0 || slices.ContainsFunc(periods, endsEarlier) {
+		return restore.Explain(newest, newest.Problem)
+	}
+	return nil
+}
+
+// maxLag is how much earlier than the others the archive of a running shard may end. The default --segment-time
+// explains ten seconds.
+const maxLag = time.Minute
+
+// checkEnds fails if a shard has gone on without being archived. A shard that was down cannot have taken writes.
+func (p *plan) checkEnds() error {
+	witness := p.states[0] // it ends last
+	if len(witness.Segments) == 0 && !p.needsReplay() {
+		return nil // a backup shows one instant, whatever the servers' clocks say
+	}
+	for _, part := range p.parts {
+		aliveUntil := cmp.Or(witness.DownSince[part.Owner], witness.Time)
+		if aliveUntil-part.Time > maxLag.Milliseconds() {
+			return fmt.Errorf("the archive of shard %d ends at %s, but that shard was running until %s; pass "+
+				"--until latest to restore without its later writes",
+				part.Owner, report.Time(part.Time), report.Time(aliveUntil))
+		}
+	}
+	return nil
+}
+
+// checkForLostData looks for signs that result is the state of a source that had already lost its data.
+func (s Selection) checkForLostData(ctx context.Context, p *plan, result *archive.Backup) error {
+	for i, part := range p.parts {
+		if !p.needsReplay() {
+			i = part.Shard
+		}
+		if err := s.checkEarlierHistories(ctx, p.history, part, result.Shards[i].Keys); err != nil {
+			return err
+		}
+	}
+	earlier := archive.Whole(p.history.backups)
+	if p.needsReplay() {
+		// The archive shows that clients have deleted the keys, which may well be intended.
+		if b := lastBeforeShrinking(earlier, result); b != nil && p.Slots == nil {
+			s.Out.Warn("the archive ends with %s, while the backup %s has %s; to undo a mistake, use --before",
+				report.Keys(result.Total().Keys), b.ID, report.Keys(b.Total().Keys))
+		}
+		return nil
+	}
+	doubt := doubtAbout(result, earlier)
+	if doubt == "" || result.IsPartial() {
+		return nil
+	}
+	if s.Replaces {
+		return fmt.Errorf("%s; choose with --id", doubt)
+	}
+	s.Out.Warn("%s; select another backup with --id", doubt)
+	return nil
+}
+
+// checkEarlierHistories fails if a part follows a restart in which its server has lost most of its keys. The archiver
+// faithfully goes on with the empty server, but the user wants the end of the history before. keys are the part's.
+func (s Selection) checkEarlierHistories(ctx context.Context, h history, part *archive.Part, keys int64) error {
+	loader := s.Loader()
+	loader.Out.Out = io.Discard
+	for _, ended := range h.endedBefore(part.Period) {
+		had, err := loader.Verify(ctx, &archive.Part{Period: ended, Slots: part.Slots})
+		if err != nil {
+			s.Out.Warn("cannot tell whether data was lost at %s: %v", report.Time(ended.Reach()), err)
+		}
+		if had > 2*keys {
+			return fmt.Errorf("%s had %s at %s, then started over, and ends with only %s; pass --before %v for the "+
+				"old data, or --until latest for the new", h.subject(part.ShardNumber()), report.Keys(had),
+				report.Time(ended.Reach()), report.Keys(keys), ended.End)
+		}
+	}
+	return nil
+}
+
+// endedBefore returns the periods whose history has broken off just before the base of p, the last one first. There are
+// several if the server has restarted again and again.
+func (h history) endedBefore(p archive.Period) (ended []archive.Period) {
+	for _, b := range slices.Backward(h.backups[:slices.Index(h.backups, p.Base)]) {
+		for _, base := range b.Alone() {
+			if base.ShardNumber() != p.ShardNumber() {
+				continue
+			}
+			earlier := h.extend(base)
+			isArchived := earlier.Stream != nil
+			if earlier.End.ID == p.Start.ID || isArchived && earlier.Stream == p.Stream {
+				return ended
+			}
+			if isArchived {
+				ended = append(ended, earlier)
+			}
+			p = earlier
+		}
+	}
+	return ended
+}
+
+// doubtAbout says why the user may want another backup than newest, or returns "".
+func doubtAbout(newest *archive.Backup, all []*archive.Backup) string {
+	for _, b := range slices.Backward(all) {
+		if b.Problem == nil && b.Time.After(newest.Time) { // a clock was wrong, or somebody has merged two stores
+			return fmt.Sprintf("%s has the highest sequence number, but %s has a later timestamp", newest.ID, b.ID)
+		}
+	}
+	if b := lastBeforeShrinking(all, newest); b != nil {
+		return fmt.Sprintf("the newest backup, %s, has only %s, while the earlier %s has %s",
+			newest.ID, report.Keys(newest.Total().Keys), b.ID, report.Keys(b.Total().Keys))
+	}
+	return ""
+}
+
+// lastBeforeShrinking returns the last intact backup from which the source has shrunk to result, or nil.
+func lastBeforeShrinking(all []*archive.Backup, result *archive.Backup) *archive.Backup {
+	for _, b := range slices.Backward(all) {
+		if b.Problem == nil && b.Shrunk(result) {
+			return b
+		}
+	}
+	return nil
+}

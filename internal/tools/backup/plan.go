@@ -1,0 +1,200 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"sigrun/internal/base/hashslot"
+	"sigrun/internal/tools/backup/archive"
+	"sigrun/internal/tools/backup/report"
+	"sigrun/internal/tools/backup/restore"
+	"sigrun/internal/tools/backup/shards"
+	"sigrun/internal/tools/migrate/remote"
+)
+
+// Request is what a restore has to cover. The zero value is all slots at the latest point.
+type Request struct {
+	Point
+	Slots *hashslot.SlotSet // nil for all
+	Shard int               // unless 0, the number of the shard whose slots at that point take the place of Slots
+}
+
+// plan says where each requested slot comes from.
+type plan struct {
+	Request
+	history history
+	backups []*archive.Backup     // the finished ones, with those whose manifest cannot be read
+	states  []*archive.ShardState // in the order of preference
+	parts   []*archive.Part       // they have each requested slot exactly once
+}
+
+// Open calls use with the requested data, or fails if the store lacks any of it. Archived writes are first replayed
+// into a temporary backup, so nothing is restored before the whole replay has succeeded.
+func (s Selection) Open(ctx context.Context, r Request, use func(context.Context, restore.Source) error) error {
+	temporary, discard, err := s.Loader().Temporary(ctx)
+	if err != nil {
+		return err
+	}
+	defer discard()
+	source, err := s.prepare(ctx, r, temporary)
+	if err != nil {
+		return fmt.Errorf("%w\nNothing has changed.", err)
+	}
+	return use(ctx, source)
+}
+
+func (s Selection) prepare(ctx context.Context, r Request, temporary archive.Store) (restore.Source, error) {
+	p, err := s.plan(ctx, r)
+	if err != nil {
+		return restore.Source{}, err
+	}
+	source := p.source()
+	if p.needsReplay() {
+		source.Backup, err = s.replay(ctx, temporary, p.parts)
+	}
+	if err == nil && s.isDefault(r.Point) {
+		err = s.checkForLostData(ctx, p, source.Backup)
+	}
+	return source, err
+}
+
+// isDefault reports whether the user has left the choice of the point to the tool.
+func (s Selection) isDefault(point Point) bool { return s.ID == "" && !point.isPast() && !point.Latest }
+
+func (s Selection) plan(ctx context.Context, r Request) (p *plan, err error) {
+	p = &plan{Request: r}
+	if p.backups, err = s.finished(ctx); err != nil {
+		return nil, err
+	}
+	if p.history, err = s.history(ctx, p.backups, r.isPast()); err != nil {
+		return nil, err
+	}
+	chosen := s.chosen(p.backups)
+	if chosen != nil {
+		p.history = p.history.from(chosen)
+	}
+
+	var periods []archive.Period
+	var gaps error
+	switch {
+	case r.isPast():
+		periods, err = p.history.find(ctx, r.Point)
+	case chosen != nil && !r.Latest:
+		periods = chosen.Alone()
+		if len(p.history.periods) > 0 {
+			s.Out.Warn("the archive has writes that follow %s; add --until latest to include them", chosen.ID)
+		}
+	default:
+		periods, gaps = p.history.latest()
+		if chosen == nil {
+			err = p.checkNewestBackup(periods)
+		}
+	}
+	if err == nil {
+		err = p.divide(ctx, periods, gaps)
+	}
+	if err == nil && s.isDefault(r.Point) {
+		err = p.checkEnds()
+	}
+	return p, err
+}
+
+// divide sets the states and the parts. gaps says why further shards have no period. A shard that is missing or damaged
+// is an error, unless the user has selected slots and the other shards have those.
+func (p *plan) divide(ctx context.Context, periods []archive.Period, gaps error) error {
+	var named, others []*archive.ShardState
+	for i, period := range periods {
+		if p.Shard != 0 && period.ShardNumber() != p.Shard {
+			continue
+		}
+		switch state, err := period.ReadState(ctx); {
+		case errors.Is(err, archive.ErrDamaged):
+			gaps = errors.Join(gaps, err)
+		case err != nil:
+			return err
+		case i < len(p.Before):
+			named = append(named, state)
+		default:
+			others = append(others, state)
+		}
+	}
+	// Of two copies of a slot, the newer one is better, unless it has inherited the mistake that --before names.
+	slices.SortStableFunc(named, func(a, b *archive.ShardState) int { return cmp.Compare(a.Time, b.Time) })
+	slices.SortStableFunc(others, func(a, b *archive.ShardState) int { return cmp.Compare(b.Time, a.Time) })
+	p.states = slices.Concat(named, others)
+
+	if p.Shard != 0 {
+		if len(p.states) == 0 || p.states[0].Slots.Empty() {
+			return p.incomplete(gaps, fmt.Errorf("the store has no shard %d with slots at that point", p.Shard))
+		}
+		p.Slots = &p.states[0].Slots
+	}
+	var missing *hashslot.SlotSet
+	p.parts, missing = archive.Divide(p.states, cmp.Or(p.Slots, hashslot.All()))
+	if !missing.Empty() {
+		return p.incomplete(gaps, p.describeMissing(missing))
+	}
+	if p.Slots == nil && errors.Is(gaps, archive.ErrDamaged) {
+		return p.incomplete(gaps)
+	}
+	return nil
+}
+
+func (p *plan) describeMissing(missing *hashslot.SlotSet) error {
+	err := fmt.Errorf("the store has a gap there for %s", shards.DescribeSlots(missing))
+	if available := cmp.Or(p.Slots, hashslot.All()).Without(missing); !available.Empty() {
+		return fmt.Errorf("%w; to restore the others, pass --slots '%s'", err, available.Text())
+	}
+	return err
+}
+
+func (p *plan) incomplete(causes ...error) error {
+	err := fmt.Errorf("cannot restore to %v: %w", p.Point, errors.Join(causes...))
+	if len(p.history.streams) > 0 {
+		return fmt.Errorf("%w\n%s", err, p.history.summary())
+	}
+	return err
+}
+
+// needsReplay is false if all parts are plain shards of one backup.
+func (p *plan) needsReplay() bool {
+	return slices.ContainsFunc(p.parts, func(part *archive.Part) bool {
+		return len(part.Segments) > 0 || part.Base != p.parts[0].Base
+	})
+}
+
+// source describes the result. Its backup is the base of the first part.
+func (p *plan) source() restore.Source {
+	byTime := func(a, b *archive.Part) int { return cmp.Compare(a.Time, b.Time) }
+	first, last := slices.MinFunc(p.parts, byTime), slices.MaxFunc(p.parts, byTime)
+	asOf := report.Time(first.Time)
+	if p.needsReplay() && first.Time != last.Time {
+		asOf += fmt.Sprintf(" (shard %d) to %s (shard %d)", first.Owner, report.Time(last.Time), last.Owner)
+	}
+	return restore.Source{Backup: p.parts[0].Base, Selected: p.Slots, AsOf: asOf}
+}
+
+// replay makes a backup that has a shard for each part.
+func (s Selection) replay(ctx context.Context, to archive.Store, parts []*archive.Part) (*archive.Backup, error) {
+	b, err := archive.Begin(ctx, to, parts[0].Base.Name, parts[0].Base.Time)
+	if err != nil {
+		return nil, err
+	}
+	b.ID, b.Shards = "the archive", make([]archive.Shard, len(parts))
+	for i, p := range parts {
+		err := s.Loader().Replay(ctx, p, func(c *remote.Conn) error {
+			scratch := &shards.Shard{Conn: c, Number: p.ShardNumber(), Slots: &p.Slots}
+			return c.Snapshot(ctx, func(file io.Reader) error {
+				return writeShard(ctx, b, i, file, scratch, s.Out.Meter("Saving", report.Keys, 0))
+			})
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return b, nil
+}

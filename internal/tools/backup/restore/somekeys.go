@@ -1,0 +1,110 @@
+package restore
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"sigrun/internal/base/glob"
+	"sigrun/internal/tools/backup/report"
+	"sigrun/internal/tools/migrate/remote"
+	"sigrun/internal/tools/migrate/verify"
+)
+
+// A restore of some keys goes into a target that is in use. It deletes all other keys from each scratch server, and
+// then copies what is left. It writes no other key, function or index.
+
+// keyCounts counts the selected keys in one pass over the backup.
+type keyCounts struct {
+	selected  int64
+	existing  int64  // the target has them, and they stay as they are
+	conflicts int64  // the existing keys that differ from the backup
+	conflict  string // the name of one of those
+}
+
+// selectsKeys reports whether the user has asked for only some of the keys.
+func (r *run) selectsKeys() bool { return len(r.Match) > 0 || r.source.Selected != nil }
+
+func (r *run) matches(key string) bool {
+	matchesKey := func(pattern string) bool { return glob.Match([]byte(pattern), []byte(key)) }
+	return len(r.Match) == 0 || slices.ContainsFunc(r.Match, matchesKey)
+}
+
+// selectKeys leaves only the keys in a scratch server that have to be copied.
+func (r *run) selectKeys(ctx context.Context, source *scratch) error {
+	err := verify.Scan(ctx, source.Conn, nil, 0, func(_ int, keys []string) error {
+		return source.deleteKeys(ctx, slices.DeleteFunc(keys, r.matches))
+	})
+	if err != nil {
+		return err
+	}
+	selected, err := source.countKeys(ctx)
+	r.counts.selected += selected
+	if err != nil || r.Replace {
+		return err
+	}
+	for _, t := range r.targets {
+		err := verify.Scan(ctx, source.Conn, t.Slots, 0, func(db int, keys []string) error {
+			return r.dropExisting(ctx, source, t, db, keys)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// dropExisting deletes those of the keys from the scratch server that the target has too.
+func (r *run) dropExisting(ctx context.Context, source *scratch, t *target, db int, keys []string) error {
+	if err := t.Conn.Select(ctx, db); err != nil {
+		return err
+	}
+	replies, err := t.Conn.DoAll(ctx, remote.ForKeys("EXISTS", keys)...)
+	if err != nil {
+		return err
+	}
+	var existing []string
+	for i, reply := range replies {
+		if reply.Int() > 0 {
+			existing = append(existing, keys[i])
+		}
+	}
+	r.counts.existing += int64(len(existing))
+	if !r.KeepExisting {
+		differing, err := verify.Pair{Source: source.Conn, Target: t.Conn}.Read(ctx, existing)
+		if err != nil {
+			return err
+		}
+		for key := range differing {
+			r.counts.conflicts++
+			r.counts.conflict = key
+		}
+	}
+	return source.deleteKeys(ctx, existing)
+}
+
+// checkSelection fails if the trial has found nothing to restore, or keys about which the user has to decide.
+func (r *run) checkSelection() error {
+	if len(r.Match) > 0 && r.counts.selected == 0 {
+		return fmt.Errorf("no key matches %q as of %s, apart from any that have expired since; if the keys were "+
+			"deleted before that time, choose an earlier one with --until, --before or --id", r.Match, r.source.AsOf)
+	}
+	if r.counts.conflicts > 0 {
+		return fmt.Errorf("the target has other values for %s, such as %.100q; pass --replace to overwrite only the "+
+			"selected keys, or --keep-existing to restore only the missing ones",
+			report.Keys(r.counts.conflicts), r.counts.conflict)
+	}
+	return nil
+}
+
+// describeCopied returns the subject of the last line.
+func (r *run) describeCopied() string {
+	text := report.Keys(r.copied)
+	if len(r.Match) > 0 {
+		text += fmt.Sprintf(" matching %q", r.Match)
+	}
+	if r.counts.existing > 0 {
+		text += fmt.Sprintf(" (and kept %s that the target has already)", report.Keys(r.counts.existing))
+	}
+	return text
+}

@@ -1,0 +1,102 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"sigrun/internal/tools/backup/archive"
+	"sigrun/internal/tools/backup/report"
+	"sigrun/internal/tools/backup/restore"
+)
+
+// Verify loads the data of a restore to the latest point into scratch servers, one shard after the other.
+func (s Selection) Verify(ctx context.Context) error {
+	p, err := s.plan(ctx, Request{Point: Point{Latest: s.ID != ""}})
+	if err != nil {
+		return err
+	}
+	var total int64
+	for _, part := range p.parts {
+		keys, err := s.Loader().Verify(ctx, part)
+		if err != nil {
+			return err
+		}
+		total += keys
+	}
+	source, proof := p.source(), "loads"
+	if p.needsReplay() {
+		proof = "replays its segments and ends with"
+	} else if doubt := doubtAbout(source.Backup, archive.Whole(p.history.backups)); doubt != "" {
+		s.Out.Warn("%s", doubt)
+	}
+	s.Out.Say("%s is good: the checksums match, and Sigrun %s %s in %s.",
+		source.ID, proof, report.Keys(total), source.Coverage())
+	return nil
+}
+
+// VerifyAll loads each finished backup, and replays its segments up to the next base. It returns all failures.
+func (s Selection) VerifyAll(ctx context.Context) error {
+	found, err := s.finished(ctx)
+	if err != nil {
+		return err
+	}
+	histories, failures := s.histories(ctx, found)
+	for _, b := range archive.Named(found, "") {
+		failures = errors.Join(failures, restore.Explain(b, b.Problem))
+	}
+	for _, h := range histories {
+		for _, b := range h.backups {
+			if ctx.Err() != nil {
+				return context.Cause(ctx)
+			}
+			failures = errors.Join(failures, s.verifyBackup(ctx, h, b))
+		}
+		source := s
+		source.Name = h.name
+		_, err := source.plan(ctx, Request{})
+		failures = errors.Join(failures, err)
+	}
+	if failures == nil {
+		s.Out.Say("All backups in %s are good (%d), and the latest point has all databases and all slots.",
+			s.Store, len(found))
+	}
+	return failures
+}
+
+func (s Selection) verifyBackup(ctx context.Context, h history, b *archive.Backup) (failures error) {
+	if b.Problem != nil {
+		return restore.Explain(b, b.Problem)
+	}
+	if err := b.CheckCoverage(); err != nil && !b.IsPartial() {
+		return fmt.Errorf("%s is incomplete: %w", b.ID, err)
+	}
+	for _, base := range b.Alone() {
+		p, gap := h.untilNextBase(h.extend(base))
+		state, err := p.ReadState(ctx)
+		if err == nil {
+			_, err = s.Loader().Verify(ctx, &state.Part)
+		}
+		failures = errors.Join(failures, gap, err)
+	}
+	if failures == nil {
+		s.Out.Say("%s is good.", b.ID)
+	}
+	return failures
+}
+
+// untilNextBase shortens a period to the next base in its stream. The error says that a segment is missing before.
+func (h history) untilNextBase(p archive.Period) (archive.Period, error) {
+	periods := h.of(p.ShardNumber())
+	next := slices.IndexFunc(periods, func(other archive.Period) bool { return other.Base == p.Base }) + 1
+	if next < len(periods) {
+		if part, ok := p.Before(periods[next].Start); ok {
+			return part, nil
+		}
+	}
+	if p.IsCutShort() {
+		return p, fmt.Errorf("a segment is missing after %v, so %s cannot be replayed any further", p.End, p.Base.ID)
+	}
+	return p, nil
+}
