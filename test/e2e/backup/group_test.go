@@ -52,3 +52,12 @@ func TestUncommittedWriteIsInNoBackup(test *testing.T) {
 	}
 	t.backup(leader.Addr).ends(0, "1 key")
 }
+
+func TestRestoreThroughAFollowerThatRedirects(test *testing.T) {
+	testkit.Slow(test)
+	t := newTool(test)
+	t.backup(fill(harness.Sigrun.Start(t), classicData).Addr).ends(0, "")
+	kind := harness.Sigrun.With("cluster-enabled yes")
+	g := harness.StartGroup(t, kind, kind, kind)
+	t.restore("--target", g.Followers()[0].Public.Addr).ends(0, "Restored 6 keys")
+}
