@@ -29,6 +29,7 @@ var clusterSettings = append([]string{
 type cluster struct {
 	*group
 	shards   []*group // the first is the home; the others may be outside of the cluster
+	outside  machine  // on the same network, for a tool; no fault strikes it
 	switches string   // the folder of variants.SwitchesVariable
 }
 
@@ -37,7 +38,9 @@ func startCluster(t *testing.T, kind harness.Kind) *cluster {
 	t.Helper()
 	c := &cluster{group: newNetwork(t), switches: t.TempDir()}
 	kind.Env = append(kind.Env, variants.SwitchesVariable+"="+c.switches)
-	for machines := range slices.Chunk(newMachines(t, clusterSize*groupSize), groupSize) {
+	all := newMachines(t, clusterSize*groupSize+1)
+	c.outside = all[len(all)-1]
+	for machines := range slices.Chunk(all[:len(all)-1], groupSize) {
 		members := c.plan(machines, [groupSize]harness.Kind{kind, kind, kind})
 		c.shards = append(c.shards, &group{t: t, members: members, network: c.group})
 	}

@@ -52,6 +52,8 @@ type striker struct {
 	deck   []fault // those that come next; each kind comes once before any comes again
 	counts map[string]int
 	log    []string // of the present round
+	// meanwhile, unless nil, is called in each episode while its first fault lasts.
+	meanwhile func()
 }
 
 func (s *striker) draw() fault {
@@ -83,6 +85,9 @@ func (s *striker) episode() {
 	leader, f := s.awaitOK(), s.draw()
 	s.apply(f, oneOf(s.chance, append(s.running(), leader, leader)))
 	s.sleepUpTo(longest)
+	if s.meanwhile != nil {
+		s.meanwhile()
+	}
 	if !f.stopsAll && s.chance.Uint64n(2) == 0 {
 		s.awaitService(s.running()...)
 	}
