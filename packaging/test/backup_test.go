@@ -47,6 +47,17 @@ func TestChartsArchiverIsValid(t *testing.T) {
 	wantCounts(t, output(t, render()), map[string]int{"repl-timestamps": 0})
 }
 
+func TestOnlyTheRestoreGetsThePrivateKey(t *testing.T) {
+	t.Parallel()
+	const values = "--set=backup.enabled=true,backup.s3.url=s3://bucket,backup.recipients={age1public}," +
+		"backup.restore.identitySecret=private"
+	manifests := output(t, render(values))
+	output(t, validation(t, manifests))
+	wantCounts(t, manifests, map[string]int{
+		"--recipient=age1public": 1, "--identity=/secrets/age/identity": 1, "secretName: private": 1,
+	})
+}
+
 func TestChartsBackupIsValid(t *testing.T) {
 	t.Parallel()
 	const enabled = "--set=backup.enabled=true"

@@ -150,14 +150,17 @@ backup:
     # A Secret with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and optionally AWS_REGION.
     # Without one, the service account needs an IAM role.
     existingSecret: ""
+  recipients: [] # public keys from age-keygen, for which the files are encrypted
   user: default # with auth enabled, this user needs +ping +info +replconf +psync; for shards, see docs/tools/backup.md
   host: "" # defaults to the service's name; with tls, the certificate must be valid for this name
   extraArgs: []
   resources:
     requests: {cpu: 100m, memory: 128Mi}
   # A restore runs only when you start it: kubectl create job restore --from=cronjob/NAME-restore
+  # By default, it restores the newest backup and any writes archived since.
   restore:
     user: "" # defaults to backup.user; it must be allowed to write all keys
+    identitySecret: "" # for encrypted backups: a Secret whose key "identity" has the file from age-keygen
     extraArgs: [] # such as --id=ID, --before=POSITION or --replace
 
 # Each pod serves /metrics and the probes on this port, without a password.

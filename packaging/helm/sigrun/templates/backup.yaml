@@ -18,6 +18,7 @@
 {{- $login := "" }}
 {{- $passwordFile := "" }}
 {{- if $v.tls.enabled }}{{ $_ := set $secrets "tls" $v.tls.existingSecret }}{{ end }}
+{{- with $own.identitySecret }}{{ $_ := set $secrets "age" . }}{{ end }}
 {{- if $v.auth.enabled }}
 {{- $login = print (urlquery $user) ":@" }}
 {{- $passwordFile = include "sigrun.passwordFile" (list $v.auth $user) }}
@@ -86,6 +87,12 @@ spec:
                 - --name={{ $.Release.Namespace }}/{{ $name }}
                 {{- if eq $job "backup" }}
                 - --keep={{ $b.keep }}
+                {{- end }}
+                {{- range $own.recipients }}
+                - --recipient={{ . }}
+                {{- end }}
+                {{- if $own.identitySecret }}
+                - --identity=/secrets/age/identity
                 {{- end }}
                 {{- if $follows }}
                 - --follow
