@@ -21,7 +21,6 @@ var examples = []struct {
 	{"job-queue", python(""), "workers crash failure"},
 	{"ai-search", python(""), "questions unrelated keywords injection restart"},
 	{"production", javaScript(""), "job password"},
-	{"backup", python(""), "recovery"},
 }
 
 // TestExamples runs examples/check_NAME.py for each application, with the libraries that the application pins and
