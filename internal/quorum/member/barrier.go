@@ -162,9 +162,10 @@ func (b *barrier) endProposal() uint64 {
 	if b.mode.Load() != leading {
 		return b.engine.Feed.End()
 	}
-	timestamp := func() []byte { return []byte(repl.Timestamp(clock.Millis(b.engine.Clock))) }
-	return b.engine.Feed.AppendControlFunc(timestamp)
+	return b.engine.Feed.AppendControlFunc(b.timestamp)
 }
+
+func (b *barrier) timestamp() []byte { return []byte(repl.Timestamp(clock.Millis(b.engine.Clock))) }
 
 // maxInline is how many bytes of effects a loop proposes itself. That saves waking a goroutine.
 const maxInline = 32 << 10
@@ -195,6 +196,9 @@ func (b *barrier) resign() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.engine.Feed.AppendControl(ping)
+	if b.engine.Config.Bool(config.ReplTimestamps) { // the last proposal cannot add its own
+		b.engine.Feed.AppendControlFunc(b.timestamp)
+	}
 	b.mode.Store(resigned)
 }
 

@@ -38,8 +38,8 @@ var withoutLeader = map[string]bool{
 // clients decides which connections may run commands.
 //
 // A public connection, which came to port or tls-port or through a pipe, runs commands only on the leader. A member
-// that does not serve has such connections only after package pipe has given up waiting for a leader. The others,
-// from the local port or the Unix socket, see a replica there.
+// that does not serve has such connections after package pipe has given up waiting for a leader, or because it keeps
+// those of cluster clients. The others, from the local port or the Unix socket, see a replica there.
 //
 // A command that needs a leader and finds none closes its connection without a reply, as a server that is down would.
 // Client libraries recover from that. They take an error reply as final, or ignore it and go on as if all were well.

@@ -9,8 +9,10 @@ import (
 
 	"sigrun/internal/acl"
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/hashslot"
 	"sigrun/internal/command"
 	"sigrun/internal/command/gather"
+	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/net/client"
@@ -95,8 +97,9 @@ func exchange(leader *client.Conn, words []string) (client.Reply, error) {
 // without a reply.
 func (f *forwarder) forward(c *command.Ctx, send sender) error {
 	s, words := exec.SessionOf(c), texts(c.Argv)
+	isMessage := publishes(c.Spec)
 	// A former leader passes on the messages that reach it late. Any other command concerns its first follower.
-	if isForwarded(s.Conn) && !publishes(c.Spec) {
+	if isForwarded(s.Conn) && !isMessage {
 		return errNotForwarded
 	}
 	origin := netio.Origin{
@@ -109,6 +112,8 @@ func (f *forwarder) forward(c *command.Ctx, send sender) error {
 			switch {
 			case errors.Is(err, quorum.ErrUnknown):
 				s.Quit()
+			case err == errNotForwarded && isMessage && f.d.router.Relays(): // the leader may be of an older release
+				return f.d.shards.Moved(s, hashslot.Slot([]byte(words[1])))
 			case err != nil:
 				return err
 			default:
@@ -127,6 +132,7 @@ func (f *forwarder) call(id uint64, origin netio.Origin, words []string, send se
 	key := pipeKey{id, origin.Login}
 	use := func(conn *client.Conn) (client.Reply, error) {
 		defer f.keep(key, conn)
+		defer f.closeIfSilent(conn)()
 		return send(conn, words)
 	}
 	if idle, ok := f.idle.LoadAndDelete(key); ok {
@@ -148,11 +154,20 @@ func (f *forwarder) open(origin netio.Origin) (*client.Conn, error) {
 		return nil, errNotForwarded
 	}
 	conn := client.NewConn(socket)
+	defer f.closeIfSilent(conn)()
 	if _, err := conn.Do("HELLO"); err != nil { // every user may run that
 		conn.Close()
 		return nil, errNotForwarded
 	}
 	return conn, nil
+}
+
+// forwardTimeouts is for how many quorum-timeouts the leader may take to reply. It may have to wait for the home.
+const forwardTimeouts = 40
+
+// closeIfSilent ends a pipe whose packets are lost while the leader stays the same, unless stop is called first.
+func (f *forwarder) closeIfSilent(conn *client.Conn) (stop func()) {
+	return clock.AfterFunc(clock.Real, forwardTimeouts*f.d.tasks.timeout, conn.Close)
 }
 
 // keep leaves a pipe open for idlePipeTime.
@@ -170,8 +185,8 @@ func (f *forwarder) keep(key pipeKey, conn *client.Conn) {
 
 // forwardChange forwards a change of the shared settings or users. The reply waits until this member has applied the
 // change too, which spares the session that has asked for it.
-func (sh *sharing) forwardChange(c *command.Ctx) error {
-	r := &request{session: exec.SessionOf(c)}
+func (sh *sharing) forwardChange(c *command.Ctx, secrets []config.Pair) error {
+	r := &request{exec.SessionOf(c), secrets}
 	return sh.d.forwarder.forward(c, func(leader *client.Conn, words []string) (client.Reply, error) {
 		sh.turn.Lock()
 		defer sh.turn.Unlock()

@@ -58,10 +58,10 @@ func (cl *clients) canNameLeader(s *session.Session) bool {
 
 // redirectKept is Redirect for a public connection of a member that does not serve.
 func (cl *clients) redirectKept(r *admission.Request, slot int, suitsReplica bool) error {
-	if slot == admission.NoSlot && !needsLeader(r) {
+	if slot == admission.NoSlot && !cl.needsLeader(r) {
 		return nil
 	}
-	if slot != admission.NoSlot {
+	if slot != admission.NoSlot && cl.canNameLeader(r.Session) {
 		if err := cl.awaitLeader(r); err != nil {
 			return err
 		}
@@ -69,9 +69,7 @@ func (cl *clients) redirectKept(r *admission.Request, slot int, suitsReplica boo
 			// The topology names this port for such reads, and only a relayed connection can serve them.
 			r.Session.Conn.Post(r.Session.Quit)
 		}
-		if cl.canNameLeader(r.Session) {
-			return cl.d.shards.Moved(r.Session, slot)
-		}
+		return cl.d.shards.Moved(r.Session, slot)
 	}
 	cl.turnAway(r.Session) // the client's next connection is relayed
 	return r.Pause()
@@ -96,22 +94,25 @@ func (cl *clients) awaitLeader(r *admission.Request) error {
 }
 
 // needsLeader reports whether a command without keys, or any command of a transaction, has to run on the leader.
-func needsLeader(r *admission.Request) bool {
+func (cl *clients) needsLeader(r *admission.Request) bool {
 	if queue := r.Queue(); queue != nil {
-		return slices.ContainsFunc(queue.Commands, func(q session.Queued) bool { return isForLeader(q.Spec, q.Argv) })
+		isForLeader := func(q session.Queued) bool { return cl.isForLeader(q.Spec, q.Argv) }
+		return slices.ContainsFunc(queue.Commands, isForLeader)
 	}
-	return isForLeader(r.Spec, r.Argv)
+	return cl.isForLeader(r.Spec, r.Argv)
 }
 
 // forLeader are the commands and containers that show no data, and yet mean the leader on a public port.
 var forLeader = map[string]bool{
-	"client|pause": true, "cluster|countkeysinslot": true, "cluster|migrateslots": true, "cluster|slot-stats": true,
+	"client|pause": true, "client|unpause": true,
+	"cluster|countkeysinslot": true, "cluster|migrateslots": true, "cluster|slot-stats": true,
 	"failover": true, "pubsub": true, "quorum": true, "sentinel": true, "wait": true, "waitaof": true,
 }
 
-func isForLeader(spec *command.Spec, argv [][]byte) bool {
+func (cl *clients) isForLeader(spec *command.Spec, argv [][]byte) bool {
 	container, _, _ := strings.Cut(spec.Name, "|")
-	isListed := (forLeader[spec.Name] || forLeader[container]) && !withoutLeader[spec.Name]
+	repairsGroup := withoutLeader[spec.Name] && !cl.d.router.Relays()
+	isListed := (forLeader[spec.Name] || forLeader[container]) && !repairsGroup
 	return isListed || spec.Is(command.PubSub) || revealsData(spec, argv)
 }
 

@@ -84,7 +84,7 @@ func (sh *sharing) share(c *command.Ctx, preview preview, secrets ...config.Pair
 		return err
 	}
 	if d.clients.refusing && d.Engine.Config.Bool(config.ClusterEnabled) {
-		return sh.forwardChange(c)
+		return sh.forwardChange(c, secrets)
 	}
 	if d.clients.refusing {
 		return command.ReplyError("READONLY This change applies to the whole group. Send it to any member's main " +

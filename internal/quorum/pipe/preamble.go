@@ -23,6 +23,9 @@ const (
 	maxPreamble = 512 << 10
 	// goAhead is the leader's answer to a preamble. It refuses by closing the connection.
 	goAhead = '+'
+	// goAheadAsUser takes its place for a preamble with a Login. An older leader ignores that field, and would run the
+	// commands as the default user.
+	goAheadAsUser = 'U'
 )
 
 var (
@@ -69,6 +72,14 @@ func newPreamble(route Route, client net.Conn) *preamble {
 	return p
 }
 
+// acceptance returns the answer with which a leader accepts p.
+func (p *preamble) acceptance() byte {
+	if p.Login != "" {
+		return goAheadAsUser
+	}
+	return goAhead
+}
+
 // exchange sends p, and waits for the go-ahead.
 func (p *preamble) exchange(leader io.ReadWriter) error {
 	body, err := json.Marshal(p)
@@ -81,7 +92,7 @@ func (p *preamble) exchange(leader io.ReadWriter) error {
 	}
 	var answer [1]byte
 	_, err = io.ReadFull(leader, answer[:])
-	if err == io.EOF || err == nil && answer[0] != goAhead {
+	if err == io.EOF || err == nil && answer[0] != p.acceptance() {
 		return errNotServing
 	}
 	return err
@@ -140,7 +151,7 @@ func (r *Router) answer(follower io.ReadWriter) (*netio.Origin, error) {
 	if err := r.awaitServing(p); err != nil {
 		return nil, err
 	}
-	if _, err := follower.Write([]byte{goAhead}); err != nil {
+	if _, err := follower.Write([]byte{p.acceptance()}); err != nil {
 		return nil, err
 	}
 	return &netio.Origin{

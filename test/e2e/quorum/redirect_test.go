@@ -46,8 +46,9 @@ func TestFormerLeaderRedirectsItsConnections(t *testing.T) {
 	}
 	writer, reader, blocked := open("SET b 0"), open("READONLY"), open()
 	transaction := open("MULTI", "GET b")
-	showData := map[string]*testkit.Client{
+	needLeader := map[string]*testkit.Client{
 		"SCAN 0": open("PING"), "EVAL return(1) 0": open("READONLY"), "EXEC": open("MULTI", "DBSIZE"),
+		"CLIENT UNPAUSE": open("PING"), "QUORUM REMOVE nowhere:1": open("PING"),
 	}
 	listeners := []*testkit.Client{open("SUBSCRIBE news"), open("HELLO 3", "CLIENT TRACKING ON")}
 	blocked.Send("BLPOP", "{b}queue", "0")
@@ -65,7 +66,7 @@ func TestFormerLeaderRedirectsItsConnections(t *testing.T) {
 		sendLines(t, c, line)
 		expectReply(t, c, movedTo(next))
 	}
-	for line, c := range showData {
+	for line, c := range needLeader {
 		sendLines(t, c, line)
 		expectClosed(t, c)
 	}
