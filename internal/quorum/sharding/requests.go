@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/command"
@@ -89,9 +90,17 @@ func (t *tenure) request(request func(m *shards.Machine) error) (refusal error) 
 func (t *tenure) plan(request func(m *shards.Machine) error) error {
 	ctx, cancel := context.WithTimeout(t.ctx, measureTimeout)
 	defer cancel()
+	// While a shard is down, most requests are refused, and tools repeat them. The others must not scan for each.
+	isDown := func(p shards.Peer) bool { return p.Down }
+	if slices.ContainsFunc(t.s.Current().Peers, isDown) {
+		cancel()
+	}
 	statuses := t.measureShards(ctx)
 	return t.request(func(m *shards.Machine) error {
 		m.Measured(statuses)
+		if ctx.Err() != nil {
+			m.MeasureAgain()
+		}
 		return request(m)
 	})
 }

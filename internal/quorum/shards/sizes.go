@@ -73,6 +73,9 @@ func (m *Machine) Measured(statuses []*Status) {
 	}
 }
 
+// MeasureAgain reports that the last measurement was cut short. WantsSizes then asks for one without a time limit.
+func (m *Machine) MeasureAgain() { m.measured.isFresh = false }
+
 // layoutOf describes a map for the planner. It leaves out the shards for which statusOf returns nil, and their slots. A
 // slot whose goal is such a shard is left out too.
 func (m *Machine) layoutOf(plan *Map, statusOf func(ID) *Status) layout {
