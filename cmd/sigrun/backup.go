@@ -37,6 +37,7 @@ To back up:
   --keep N                keep the newest N intact backups of this source, and delete older ones
   --max-pause 3s          maximum time to pause a cluster's writes
   --follow                keep running, and archive every write; --every then defaults to 24h
+                          The servers need repl-timestamps yes.
   --segment-time 10s      with --follow, how often to store the new writes
   --recipient KEY         encrypt for this public key from age-keygen, or for all keys in this file; repeatable
 

@@ -35,6 +35,8 @@ type Job struct {
 	// Reload, unless nil, returns Source with its password and certificates read anew. A job that keeps running calls
 	// it before it connects, from any goroutine.
 	Reload func() (shards.Seed, error)
+
+	follows bool
 }
 
 // Run takes one backup of all slots, and then removes those beyond Keep.
@@ -60,7 +62,7 @@ func (j Job) take(
 	if err != nil {
 		return nil, "", err
 	}
-	b.Source = j.Source.Addr
+	b.Source, b.Followed = j.Source.Addr, j.follows
 	err = j.writeShards(ctx, b, from, maxWait)
 	if err == nil {
 		err = check(b)

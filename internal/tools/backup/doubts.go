@@ -3,9 +3,11 @@ package backup
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"sigrun/internal/tools/backup/archive"
@@ -52,18 +54,37 @@ const maxLag = time.Minute
 // checkEnds fails if a shard has gone on without being archived. A shard that was down cannot have taken writes.
 func (p *plan) checkEnds() error {
 	witness := p.states[0] // it ends last
-	if len(witness.Segments) == 0 && !p.needsReplay() {
-		return nil // a backup shows one instant, whatever the servers' clocks say
+	var lastArchived int64 // also in a stream that no backup leads to
+	if streams := p.history.streams; len(streams) > 0 {
+		lastArchived = streams[len(streams)-1].LastTime()
 	}
 	for _, part := range p.parts {
-		aliveUntil := cmp.Or(witness.DownSince[part.Owner], witness.Time)
+		aliveUntil := cmp.Or(witness.DownSince[part.Owner], lastArchived)
 		if aliveUntil-part.Time > maxLag.Milliseconds() {
-			return fmt.Errorf("the archive of shard %d ends at %s, but that shard was running until %s; pass "+
+			return fmt.Errorf("the archive of shard %d ends at %s, but the cluster was running until %s; pass "+
 				"--until latest to restore without its later writes",
 				part.Owner, report.Time(part.Time), report.Time(aliveUntil))
 		}
 	}
 	return nil
+}
+
+// warnOfMissingWrites names the shards whose last writes may never have reached the store.
+func (p *plan) warnOfMissingWrites(out report.Printer) {
+	for _, state := range p.states {
+		if !slices.ContainsFunc(p.parts, func(part *archive.Part) bool { return part.Owner == state.Owner }) {
+			continue
+		}
+		isOwn := func(stream *archive.Stream) bool { return stream.Shard == state.Owner }
+		if state.Base.Followed && !slices.ContainsFunc(p.history.streams, isOwn) {
+			out.Warn("backup --follow has taken %s, but the store has none of the later writes of %s",
+				state.Base.ID, strings.TrimSuffix(p.history.subject(state.Owner), ","))
+		}
+		if down := p.states[0].DownSince[state.Owner]; down > state.Time {
+			out.Warn("the archive of shard %d ends at %s, and that shard was found to be down at %s; any writes in "+
+				"between are missing", state.Owner, report.Time(state.Time), report.Time(down))
+		}
+	}
 }
 
 // checkForLostData looks for signs that result is the state of a source that had already lost its data.
@@ -78,9 +99,13 @@ func (s Selection) checkForLostData(ctx context.Context, p *plan, result *archiv
 	}
 	earlier := archive.Whole(p.history.backups)
 	if p.needsReplay() {
+		if result.Total().Keys == 0 && p.Slots == nil {
+			return errors.New(`the archive ends without any keys; to undo a mistake, find it with "backup log" and ` +
+				"pass --before, or else pass --until latest")
+		}
 		// The archive shows that clients have deleted the keys, which may well be intended.
 		if b := lastBeforeShrinking(earlier, result); b != nil && p.Slots == nil {
-			s.Out.Warn("the archive ends with %s, while the backup %s has %s; to undo a mistake, use --before",
+			s.Out.Warn("the archive ends with %s, while the backup %s has %s; see --before and --id",
 				report.Keys(result.Total().Keys), b.ID, report.Keys(b.Total().Keys))
 		}
 		return nil
@@ -96,28 +121,37 @@ func (s Selection) checkForLostData(ctx context.Context, p *plan, result *archiv
 	return nil
 }
 
-// checkEarlierHistories fails if a part follows a restart in which its server has lost most of its keys. The archiver
-// faithfully goes on with the empty server, but the user wants the end of the history before. keys are the part's.
+// checkEarlierHistories fails if a part's server has lost most of its keys in a restart, and has not got them back. The
+// archiver faithfully goes on with the empty server, but the user wants the end of the history before. keys are the
+// part's.
 func (s Selection) checkEarlierHistories(ctx context.Context, h history, part *archive.Part, keys int64) error {
 	loader := s.Loader()
 	loader.Out.Out = io.Discard
-	for _, ended := range h.endedBefore(part.Period) {
-		had, err := loader.Verify(ctx, &archive.Part{Period: ended, Slots: part.Slots})
+	for _, b := range h.lastBreaks(part.Period) {
+		end := report.Time(b.ended.Reach())
+		had, err := loader.Verify(ctx, &archive.Part{Period: b.ended, Slots: part.Slots})
 		if err != nil {
-			s.Out.Warn("cannot tell whether data was lost at %s: %v", report.Time(ended.Reach()), err)
+			return fmt.Errorf("cannot tell whether data was lost at %s: %w; pass --until latest to restore anyway",
+				end, err)
 		}
-		if had > 2*keys {
-			return fmt.Errorf("%s had %s at %s, then started over, and ends with only %s; pass --before %v for the "+
-				"old data, or --until latest for the new", h.subject(part.ShardNumber()), report.Keys(had),
-				report.Time(ended.Reach()), report.Keys(keys), ended.End)
+		if had > 2*max(keys, b.keysAfter) {
+			return fmt.Errorf("%s had %s at %s, then started over, and ends with only %s; restore with --before %v "+
+				"for the old data, or --until latest for the new", h.subject(part.ShardNumber()), report.Keys(had),
+				end, report.Keys(keys), b.ended.End)
 		}
 	}
 	return nil
 }
 
-// endedBefore returns the periods whose history has broken off just before the base of p, the last one first. There are
-// several if the server has restarted again and again.
-func (h history) endedBefore(p archive.Period) (ended []archive.Period) {
+// historyBreak is the end of an archived history, after which the shard's server has begun another one.
+type historyBreak struct {
+	ended     archive.Period
+	keysAfter int64 // in the next base
+}
+
+// lastBreaks returns the last break before the base of p. If the server has restarted again and again, those just
+// before it follow.
+func (h history) lastBreaks(p archive.Period) (breaks []historyBreak) {
 	for _, b := range slices.Backward(h.backups[:slices.Index(h.backups, p.Base)]) {
 		for _, base := range b.Alone() {
 			if base.ShardNumber() != p.ShardNumber() {
@@ -125,16 +159,31 @@ func (h history) endedBefore(p archive.Period) (ended []archive.Period) {
 			}
 			earlier := h.extend(base)
 			isArchived := earlier.Stream != nil
-			if earlier.End.ID == p.Start.ID || isArchived && earlier.Stream == p.Stream {
-				return ended
+			isContinued := earlier.End.ID == p.Start.ID || isArchived && earlier.Stream == p.Stream
+			if isContinued && len(breaks) > 0 {
+				return breaks
 			}
-			if isArchived {
-				ended = append(ended, earlier)
+			if isArchived && !isContinued {
+				breaks = append(breaks, historyBreak{earlier, p.Base.Shards[p.Shard].Keys})
 			}
 			p = earlier
 		}
 	}
-	return ended
+	return breaks
+}
+
+// checkReachesEnd fails if the archive goes on after a gap that a replay from the chosen backup cannot cross.
+func (p *plan) checkReachesEnd() error {
+	for _, part := range p.parts {
+		for _, stream := range p.allStreams {
+			if part.Owner == part.ShardNumber() && stream.Shard == part.Owner && goesBeyond(stream, part.Period) {
+				return fmt.Errorf("the archive has writes until %s, but %s leads only to a gap at %s; pass "+
+					"--before %v to stop there", report.Time(stream.LastTime()), part.Base.ID, report.Time(part.Time),
+					part.End)
+			}
+		}
+	}
+	return nil
 }
 
 // doubtAbout says why the user may want another backup than newest, or returns "".

@@ -19,8 +19,9 @@ func TestArchiveMayEndEarlyOnlyIfItsShardWasDown(t *testing.T) {
 		{end: time.Minute, downSince: 30 * time.Minute},
 	} {
 		home := &archive.ShardState{DownSince: map[int]int64{2: at(c.downSince)}}
-		home.Owner, home.Time, home.Segments = 1, at(time.Hour), make([]*archive.Segment, 1)
+		home.Owner, home.Time = 1, at(time.Hour)
 		p := plan{states: []*archive.ShardState{home}, parts: []*archive.Part{&home.Part, {Owner: 2, Time: at(c.end)}}}
+		p.history.streams = []*archive.Stream{{Segments: []*archive.Segment{{Last: home.Time}}}}
 		if err := p.checkEnds(); (err == nil) != c.isComplete {
 			t.Errorf("%+v: got %v", c, err)
 		}

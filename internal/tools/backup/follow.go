@@ -40,7 +40,7 @@ type supervisor struct {
 	mu         sync.Mutex             // guards what follows, and the state of each shardArchiver
 	archivers  map[int]*shardArchiver // by shard number
 	layout     shards.Layout          // the newest so far
-	lastBackup time.Time              // of all shards; zero if there is none
+	lastBackup time.Time              // of the schedule; zero if there is none
 	failures   error                  // of the archivers that have ended
 }
 
@@ -48,7 +48,7 @@ type supervisor struct {
 // each interval, and a base whenever a shard's stream has none. It outlasts any failure of the servers or the store.
 // The exception is a source that has never been backed up and cannot be followed, which is most likely a wrong option.
 func (j Job) Follow(ctx context.Context, interval, segmentTime time.Duration) error {
-	j.Name = j.name()
+	j.Name, j.follows = j.name(), true
 	earlier, err := j.awaitHistory(ctx)
 	if err != nil {
 		return err
@@ -124,7 +124,8 @@ func (s *supervisor) startKnownShards() {
 	s.archiverOf(shards.Home)
 	for _, b := range s.earlier.recent() {
 		if !b.IsPartial() && b.Problem == nil {
-			s.lastBackup = b.Time
+			now := time.UnixMicro(s.Out.Clock.Wall())
+			s.lastBackup = now.Add(-max(now.Sub(b.Time), 0)) // a wrong clock must not stop the schedule
 		}
 		if hasMoved := b.Source != s.Source.Addr; hasMoved {
 			continue
@@ -228,9 +229,11 @@ func (s *supervisor) backUp(
 	if err != nil {
 		return err
 	}
-	s.noteBackup(b)
+	// A base that fills a gap prunes nothing. It may be of a server that has just lost its data.
+	isScheduled := !b.IsPartial() && s.untilDue() <= 0
+	s.noteBackup(b, isScheduled)
 	s.Out.Say("%s", summary)
-	if b.IsPartial() {
+	if !isScheduled {
 		return nil
 	}
 	// The bases that fill gaps must not push out those of the schedule.
@@ -241,10 +244,10 @@ func (s *supervisor) backUp(
 	return nil
 }
 
-func (s *supervisor) noteBackup(b *archive.Backup) {
+func (s *supervisor) noteBackup(b *archive.Backup, isScheduled bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !b.IsPartial() {
+	if isScheduled {
 		s.lastBackup = b.Time
 	}
 	for _, base := range b.Alone() {

@@ -138,7 +138,7 @@ func (h history) latest() (periods []archive.Period, gaps error) {
 	for _, number := range slices.Sorted(maps.Keys(newestStream)) {
 		stream := newestStream[number]
 		p, hasBase := byShard[number]
-		hasLeft := !hasBase && len(recent) > 0 && stream.FirstTime() < recent[0].Time.UnixMilli()
+		hasLeft := !hasBase && len(recent) > 0 && stream.LastTime() < recent[0].Time.UnixMilli()
 		if hasLeft || hasBase && !goesBeyond(stream, p) {
 			continue
 		}
@@ -199,7 +199,7 @@ func (h history) describe() string {
 	if _, gaps := h.latest(); gaps != nil {
 		fmt.Fprintf(&text, "Warning: %v; see the output of backup --follow.\n", gaps)
 	}
-	return cmp.Or(text.String(), h.name+" cannot be restored to any time yet.\n")
+	return cmp.Or(text.String(), h.name+" has no archived writes after its backups yet.\n")
 }
 
 func describePeriods(text io.Writer, subject string, periods []archive.Period) {

@@ -36,6 +36,11 @@ func (h history) coverage(f Filter) (text string, gaps error) {
 		}
 	}
 
+	isInRange := func(s span) bool { return !f.isEarly(s.last) && !f.isLate(s.first) }
+	if len(spans) > 0 && !slices.ContainsFunc(slices.Collect(maps.Values(spans)), isInRange) {
+		gaps = errors.Join(gaps, errors.New("the archive does not reach the time that was asked for"))
+	}
+
 	var parts []string
 	for _, number := range slices.Sorted(maps.Keys(spans)) {
 		part := fmt.Sprintf("from %s to %s", report.Time(spans[number].first), report.Time(spans[number].last))

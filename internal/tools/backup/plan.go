@@ -26,10 +26,11 @@ type Request struct {
 // plan says where each requested slot comes from.
 type plan struct {
 	Request
-	history history
-	backups []*archive.Backup     // the finished ones, with those whose manifest cannot be read
-	states  []*archive.ShardState // in the order of preference
-	parts   []*archive.Part       // they have each requested slot exactly once
+	history    history // with --id, only what follows from that backup
+	allStreams []*archive.Stream
+	backups    []*archive.Backup     // the finished ones, with those whose manifest cannot be read
+	states     []*archive.ShardState // in the order of preference
+	parts      []*archive.Part       // they have each requested slot exactly once
 }
 
 // Open calls use with the requested data, or fails if the store lacks any of it. Archived writes are first replayed
@@ -49,6 +50,9 @@ func (s Selection) Open(ctx context.Context, r Request, use func(context.Context
 
 func (s Selection) prepare(ctx context.Context, r Request, temporary archive.Store) (restore.Source, error) {
 	p, err := s.plan(ctx, r)
+	if err == nil && s.ID != "" && r.Latest {
+		err = p.checkReachesEnd()
+	}
 	if err != nil {
 		return restore.Source{}, err
 	}
@@ -73,6 +77,7 @@ func (s Selection) plan(ctx context.Context, r Request) (p *plan, err error) {
 	if p.history, err = s.history(ctx, p.backups, r.isPast()); err != nil {
 		return nil, err
 	}
+	p.allStreams = p.history.streams
 	chosen := s.chosen(p.backups)
 	if chosen != nil {
 		p.history = p.history.from(chosen)
@@ -99,18 +104,16 @@ func (s Selection) plan(ctx context.Context, r Request) (p *plan, err error) {
 	}
 	if err == nil && s.isDefault(r.Point) {
 		err = p.checkEnds()
+		p.warnOfMissingWrites(s.Out)
 	}
 	return p, err
 }
 
-// divide sets the states and the parts. gaps says why further shards have no period. A shard that is missing or damaged
-// is an error, unless the user has selected slots and the other shards have those.
+// divide sets the states and the parts. gaps says why further shards have no period. That explains missing slots.
+// Damage is an error even without those, unless the user has selected the slots.
 func (p *plan) divide(ctx context.Context, periods []archive.Period, gaps error) error {
 	var named, others []*archive.ShardState
 	for i, period := range periods {
-		if p.Shard != 0 && period.ShardNumber() != p.Shard {
-			continue
-		}
 		switch state, err := period.ReadState(ctx); {
 		case errors.Is(err, archive.ErrDamaged):
 			gaps = errors.Join(gaps, err)
@@ -128,10 +131,11 @@ func (p *plan) divide(ctx context.Context, periods []archive.Period, gaps error)
 	p.states = slices.Concat(named, others)
 
 	if p.Shard != 0 {
-		if len(p.states) == 0 || p.states[0].Slots.Empty() {
+		i := slices.IndexFunc(p.states, func(s *archive.ShardState) bool { return s.ShardNumber() == p.Shard })
+		if i < 0 || p.states[i].Slots.Empty() {
 			return p.incomplete(gaps, fmt.Errorf("the store has no shard %d with slots at that point", p.Shard))
 		}
-		p.Slots = &p.states[0].Slots
+		p.Slots = &p.states[i].Slots
 	}
 	var missing *hashslot.SlotSet
 	p.parts, missing = archive.Divide(p.states, cmp.Or(p.Slots, hashslot.All()))
@@ -146,6 +150,9 @@ func (p *plan) divide(ctx context.Context, periods []archive.Period, gaps error)
 
 func (p *plan) describeMissing(missing *hashslot.SlotSet) error {
 	err := fmt.Errorf("the store has a gap there for %s", shards.DescribeSlots(missing))
+	if last := archive.LastKnown(p.states, missing); last != 0 {
+		err = fmt.Errorf("%w; their former shards have them with --until %s", err, report.Time(last))
+	}
 	if available := cmp.Or(p.Slots, hashslot.All()).Without(missing); !available.Empty() {
 		return fmt.Errorf("%w; to restore the others, pass --slots '%s'", err, available.Text())
 	}

@@ -20,6 +20,9 @@ func (s Selection) Verify(ctx context.Context) error {
 	var total int64
 	for _, part := range p.parts {
 		keys, err := s.Loader().Verify(ctx, part)
+		if err == nil && s.ID == "" {
+			err = s.checkEarlierHistories(ctx, p.history, part, keys)
+		}
 		if err != nil {
 			return err
 		}

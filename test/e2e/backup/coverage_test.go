@@ -51,7 +51,7 @@ func TestRestoreGoesToTheLatestPoint(test *testing.T) {
 func TestServerThatRestartedEmptyIsNotTheLatestData(test *testing.T) {
 	t := newTool(test)
 	source := timestamped.Start(t)
-	archiver := t.followAnew(source.Addr)
+	archiver := t.followAnew(source.Addr, "--keep", "1")
 	source.Run("MSET a 1 b 2 c 3")
 	t.awaitArchived("c")
 	for restarts := 1; restarts <= 2; restarts++ {
@@ -59,12 +59,17 @@ func TestServerThatRestartedEmptyIsNotTheLatestData(test *testing.T) {
 		source.Restart()
 		archiver.Await("Backed up", 1+restarts)
 	}
+	source.Run("SET new 1")
+	t.awaitArchived("new")
+	t.backup(source.Addr, "--name", "main").ends(0, "")
 	archiver.stop()
 
+	t.run("backup", "verify", t.store).ends(1, "had 3 keys")
+	t.restore("--id", t.list("complete")[0], "--until", "latest", "--dir", t.TempDir()).ends(1, "only to a gap")
 	refusal := t.restore("--target", source.Addr).ends(1, "had 3 keys")
 	position := regexp.MustCompile(`--before (\S+)`).FindStringSubmatch(refusal)[1]
 	t.restored("--before", position).Expect(":3", "DBSIZE")
-	t.restored("--until", "latest").Expect(":0", "DBSIZE")
+	t.restored("--until", "latest").Expect(":1", "DBSIZE")
 }
 
 func TestRestoreIntoAnOutageHasTheLastWrite(test *testing.T) {
@@ -98,6 +103,7 @@ func TestLogSaysWhatItHasSearched(test *testing.T) {
 	t.runLog("--command", "get").ends(1, "only changes of the data")
 	t.runLog("--command", "flushal").ends(1, "there is no command")
 	t.runLog("--command", "lpush").ends(0, "has changed nothing is not archived")
+	t.runLog("--until", "1h").ends(1, "does not reach")
 	t.runLog("--key", "k").ends(0, "has hidden 1 of FLUSHALL")
 }
 
@@ -156,4 +162,17 @@ func TestArchiverIsKilledBeforeItsFirstSegment(test *testing.T) {
 	archiver.ends(-1, "")
 	t.follow(source.Addr)
 	t.awaitArchived("meanwhile")
+}
+
+func TestDefaultRestoreDoesNotRepeatAFlush(test *testing.T) {
+	t := newTool(test)
+	source := timestamped.Start(t)
+	archiver := t.followAnew(source.Addr)
+	fill(source, []string{"SET k v", "FLUSHALL", "MULTI", "SET end 1", "DEL end", "EXEC"})
+	t.awaitArchived("end")
+	archiver.stop()
+	t.restore("--target", source.Addr, "--replace").ends(1, "ends without any keys")
+
+	testkit.NoError(t, os.RemoveAll(filepath.Dir(t.segments()[0])))
+	t.restore("--dir", t.TempDir()).ends(0, "has none of the later writes")
 }

@@ -41,8 +41,12 @@ func TestMatchTouchesNoOtherKeys(test *testing.T) {
 		t.Errorf("got the digest %s, want %s", got, want)
 	}
 
-	t.restore("--target", n.Addr, "--match", "oder:*", "--replace").ends(1, "no key matches")
+	restore("--match", "oder:*", "--replace").ends(1, "no key matches")
 	t.restore("--target", n.Addr, "--match", "", "--replace").ends(1, "no key matches")
+	if testkit.HasCommand("TS.INFO") {
+		restore("--match", "{a}sums", "--replace").ends(1, "would delete its compaction rule")
+		restore("--match", "{a}sums", "--match", "{a}raw", "--replace").endsWith("Restored 5 keys")
+	}
 	t.restore("--dir", t.TempDir(), "--match", "order:*").ends(2, "need --target")
 	t.restore("--target", n.Addr, "--slots", strconv.Itoa(hashslot.Slot([]byte("gone")))).endsWith("Restored 1 key")
 }

@@ -304,7 +304,7 @@ func TestShardWithoutABaseIsReported(test *testing.T) {
 	testkit.NoError(t, os.RemoveAll(filepath.Join(t.store, base)))
 	t.run("backup", "list", t.store).ends(0, "no backup leads to")
 	t.run("backup", "verify", t.store).ends(1, "no backup leads to")
-	t.restore("--dir", t.TempDir()).ends(1, "no backup leads to")
+	t.restore("--dir", t.TempDir()).ends(1, "their former shards have them with --until")
 }
 
 func TestLostShardHasGainedSlotsSinceTheBackup(test *testing.T) {

@@ -59,6 +59,7 @@ type Manifest struct {
 	// Source is the address that the user has given. Older releases did not note it.
 	Source    string  `json:"source,omitempty"`
 	Encrypted bool    `json:"encrypted,omitempty"`
+	Followed  bool    `json:"followed,omitempty"` // an archiver has taken the backup
 	Shards    []Shard `json:"shards"`
 }
 

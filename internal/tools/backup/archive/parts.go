@@ -41,6 +41,7 @@ type release struct {
 	move shards.Move
 	// before ends just before the step. The source has all keys of the slots there.
 	before Period
+	time   int64 // of the last timestamp in before
 }
 
 // Record returns the new record of the shard, or nil if the entry is another command.
@@ -95,7 +96,7 @@ func (s *ShardState) visit(e *Entry) error {
 	}
 	if step := &s.record.Step; step.Phase == shards.Released && servedBefore.Overlaps(&step.Slots) {
 		before, _ := s.Before(e.Position) // the period holds that position
-		s.releases = append(s.releases, release{step.Move, before})
+		s.releases = append(s.releases, release{step.Move, before, s.Time})
 	}
 	return nil
 }
@@ -115,6 +116,23 @@ func (s *ShardState) apply(encoded []byte) error {
 	}
 	s.DownSince = downSince
 	return nil
+}
+
+// LastKnown returns the last time at which the states had all of some slots that they have since released, in
+// milliseconds since the epoch. It is 0 if they have never had one of these slots.
+func LastKnown(states []*ShardState, slots *hashslot.SlotSet) int64 {
+	var releases []release
+	for _, s := range states {
+		releases = append(releases, s.releases...)
+	}
+	slices.SortFunc(releases, func(a, b release) int { return cmp.Compare(b.time, a.time) })
+	for _, r := range releases {
+		slots = slots.Without(&r.move.Slots)
+		if slots.Empty() {
+			return r.time
+		}
+	}
+	return 0
 }
 
 // Divide chooses a copy of each wanted slot. The parts do not overlap, and missing has the slots that none of them has.
@@ -144,7 +162,7 @@ func inTransit(states []*ShardState) (copies []Part) {
 	for _, source := range states {
 		for _, r := range source.releases {
 			if target := stateOf(states, r.move.Target); target != nil && target.awaits(&r.move, source) {
-				copies = append(copies, Part{r.before, r.move.Slots, target.Time, target.Owner})
+				copies = append(copies, Part{r.before, r.move.Slots, max(r.time, target.Time), target.Owner})
 			}
 		}
 		// A release that precedes the source's base has left the keys only in the target's archive.

@@ -29,6 +29,8 @@ const (
 	timestampLimit = 30 * time.Second
 	// stopLimit is how long a stop waits for the timestamp that covers all writes before it.
 	stopLimit = 3 * time.Second
+	// removedLimit is how long the group of a removed shard may be out of reach before it counts as shut down.
+	removedLimit = time.Minute
 )
 
 // Owner tells an archiver where its shard is, and learns what the archiver has seen. No method may block.
@@ -65,6 +67,7 @@ type Archiver struct {
 
 	cutter     cutter
 	restorable int64 // see Restorable
+	lastHeard  int64 // when the last connection ended, in monotonic nanoseconds
 }
 
 // Resume makes the archiver continue a period, if the server still has the stream from its end on.
@@ -94,6 +97,7 @@ func (a *Archiver) Restorable() int64 { return a.restorable }
 func (a *Archiver) Run(ctx context.Context) error {
 	a.cutter.queue = startQueue(a.Out, a.cutter.start.Offset)
 	a.cutter.recorded = a.Owner.Recorded
+	a.lastHeard = clock.Real.Mono()
 	for ctx.Err() == nil {
 		if isDone := a.followOnce(ctx); isDone {
 			break
@@ -112,7 +116,8 @@ func (a *Archiver) followOnce(ctx context.Context) (isDone bool) {
 	}
 	feed, err := a.connectToAny(ctx)
 	if err != nil {
-		if ctx.Err() != nil || a.Owner.IsRemoved() {
+		mayHaveMore := a.cutter.stream != nil && clock.Real.Mono()-a.lastHeard < int64(removedLimit)
+		if ctx.Err() != nil || a.Owner.IsRemoved() && !mayHaveMore {
 			return true
 		}
 		a.Owner.Unreachable(err)
@@ -120,6 +125,7 @@ func (a *Archiver) followOnce(ctx context.Context) (isDone bool) {
 	}
 	err = a.read(ctx, feed)
 	feed.Close()
+	a.lastHeard = clock.Real.Mono()
 	a.cutter.cut()
 	if err != nil {
 		a.Out.Warn("%v", err)

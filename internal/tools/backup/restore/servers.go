@@ -30,7 +30,7 @@ func (o Servers) Restore(ctx context.Context, from Source) error {
 		return err
 	}
 	defer set.Close()
-	r := &run{Servers: o, source: from}
+	r := &run{Servers: o, source: from, hasMatched: map[string]bool{}}
 	for _, s := range set {
 		if s.Info.Int("shard_slots_to_move") > 0 {
 			return fmt.Errorf("the cluster of %s is moving slots; wait until QUORUM SHARD LIST shows none to move",
@@ -76,10 +76,12 @@ type run struct {
 	targets []*target
 	meter   *report.Meter
 
-	changed bool  // a target may have been written to
-	copied  int64 // keys
-	leftOut leftOut
-	counts  keyCounts // of a restore that selects keys
+	hasTried   bool  // any trial is over
+	changed    bool  // a target may have been written to
+	copied     int64 // keys
+	leftOut    leftOut
+	counts     keyCounts       // of a restore that selects keys
+	hasMatched map[string]bool // by pattern
 }
 
 // admit checks that all targets can and may take the backup.
@@ -104,7 +106,7 @@ func (r *run) admit(ctx context.Context) error {
 
 func (r *run) copyShards(ctx context.Context) (err error) {
 	r.meter = r.Out.Meter("Restoring", report.Keys, r.source.Total().Keys)
-	r.counts = keyCounts{}
+	r.counts, r.hasTried = keyCounts{}, true
 	for _, i := range r.source.shardsWith(r.source.wanted()) {
 		if err := r.copyShard(ctx, i); err != nil {
 			return err
@@ -122,7 +124,10 @@ func (r *run) loadShard(ctx context.Context, i int) (*scratch, error) {
 	if err != nil || !r.selectsKeys() {
 		return source, err
 	}
-	source.leftOut = leftOut{} // most of those keys are not selected
+	if expired := source.leftOut.expired; expired > 0 && !r.hasTried {
+		r.Out.Say("Any selected keys among the %s that expired after the backup are left out.", report.Keys(expired))
+	}
+	source.leftOut = leftOut{}
 	if err := r.selectKeys(ctx, source); err != nil {
 		source.close()
 		return nil, err

@@ -16,7 +16,6 @@ import (
 
 // keyCounts counts the selected keys in one pass over the backup.
 type keyCounts struct {
-	selected  int64
 	existing  int64  // the target has them, and they stay as they are
 	conflicts int64  // the existing keys that differ from the backup
 	conflict  string // the name of one of those
@@ -25,9 +24,15 @@ type keyCounts struct {
 // selectsKeys reports whether the user has asked for only some of the keys.
 func (r *run) selectsKeys() bool { return len(r.Match) > 0 || r.source.Selected != nil }
 
+// matches also notes which patterns have found a key.
 func (r *run) matches(key string) bool {
-	matchesKey := func(pattern string) bool { return glob.Match([]byte(pattern), []byte(key)) }
-	return len(r.Match) == 0 || slices.ContainsFunc(r.Match, matchesKey)
+	isSelected := len(r.Match) == 0
+	for _, pattern := range r.Match {
+		if glob.Match([]byte(pattern), []byte(key)) {
+			isSelected, r.hasMatched[pattern] = true, true
+		}
+	}
+	return isSelected
 }
 
 // selectKeys leaves only the keys in a scratch server that have to be copied.
@@ -38,14 +43,15 @@ func (r *run) selectKeys(ctx context.Context, source *scratch) error {
 	if err != nil {
 		return err
 	}
-	selected, err := source.countKeys(ctx)
-	r.counts.selected += selected
-	if err != nil || r.Replace {
-		return err
-	}
 	for _, t := range r.targets {
 		err := verify.Scan(ctx, source.Conn, t.Slots, 0, func(db int, keys []string) error {
-			return r.dropExisting(ctx, source, t, db, keys)
+			if err := t.Conn.Select(ctx, db); err != nil {
+				return err
+			}
+			if r.Replace {
+				return checkRules(ctx, source, t, keys)
+			}
+			return r.dropExisting(ctx, source, t, keys)
 		})
 		if err != nil {
 			return err
@@ -54,11 +60,32 @@ func (r *run) selectKeys(ctx context.Context, source *scratch) error {
 	return nil
 }
 
-// dropExisting deletes those of the keys from the scratch server that the target has too.
-func (r *run) dropExisting(ctx context.Context, source *scratch, t *target, db int, keys []string) error {
-	if err := t.Conn.Select(ctx, db); err != nil {
-		return err
+// checkRules fails if overwriting one of the keys would delete a compaction rule to or from a series that stays.
+func checkRules(ctx context.Context, source *scratch, t *target, keys []string) error {
+	infos, err := t.Conn.Pipeline(ctx, remote.ForKeys("TS.INFO", keys)...) // any other key gets an error reply
+	for i, info := range infos {
+		var linked []string
+		if origin := info.Field("sourceKey"); !origin.Nil {
+			linked = append(linked, origin.Text)
+		}
+		for _, rule := range info.Field("rules").Elems {
+			linked = append(linked, rule.At(0).Text)
+		}
+		for _, other := range linked {
+			switch isSelected, err := source.Do(ctx, "EXISTS", other); {
+			case err != nil:
+				return err
+			case isSelected.Int() == 0:
+				return fmt.Errorf("overwriting %.100q would delete its compaction rule with %.100q; select both "+
+					"series, or delete the rule first", keys[i], other)
+			}
+		}
 	}
+	return err
+}
+
+// dropExisting deletes those of the keys from the scratch server that the target has too.
+func (r *run) dropExisting(ctx context.Context, source *scratch, t *target, keys []string) error {
 	replies, err := t.Conn.DoAll(ctx, remote.ForKeys("EXISTS", keys)...)
 	if err != nil {
 		return err
@@ -85,9 +112,10 @@ func (r *run) dropExisting(ctx context.Context, source *scratch, t *target, db i
 
 // checkSelection fails if the trial has found nothing to restore, or keys about which the user has to decide.
 func (r *run) checkSelection() error {
-	if len(r.Match) > 0 && r.counts.selected == 0 {
+	unmatched := slices.DeleteFunc(slices.Clone(r.Match), func(pattern string) bool { return r.hasMatched[pattern] })
+	if len(unmatched) > 0 {
 		return fmt.Errorf("no key matches %q as of %s, apart from any that have expired since; if the keys were "+
-			"deleted before that time, choose an earlier one with --until, --before or --id", r.Match, r.source.AsOf)
+			"deleted before that time, choose an earlier one with --until, --before or --id", unmatched, r.source.AsOf)
 	}
 	if r.counts.conflicts > 0 {
 		return fmt.Errorf("the target has other values for %s, such as %.100q; pass --replace to overwrite only the "+
