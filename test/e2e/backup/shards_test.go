@@ -407,7 +407,12 @@ func TestArchiverFinishesAShardThatLeftInItsAbsence(test *testing.T) {
 	s.Leader(1).Expect("+OK", "SET", "d", "by mistake")
 	s.Remove(1)
 
+	// The removed group has the only copy of the end of its stream, so the archiver has to wait for its restart.
+	removed := s.Groups[1].Members[0]
+	removed.Kill()
 	archiver = t.follow(s.Home().Addr)
+	archiver.Await("cannot follow shard 2", 1)
+	removed.Restart()
 	archiver.Await("Shard 2 has left", 1)
 	archiver.Await("Following", 2)
 	archiver.stop()

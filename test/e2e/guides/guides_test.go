@@ -36,7 +36,7 @@ func TestGuidesQuoteTheirExamples(t *testing.T) {
 				}
 			}
 			code := blocks(t, name, "python", "js")
-			if len(code) == 0 && name != "backup" { // that example needs no program
+			if len(code) == 0 && hasProgram(t, name) {
 				t.Error("the guide quotes no code")
 			}
 			for _, body := range code {
@@ -71,6 +71,13 @@ func TestGuides(t *testing.T) {
 			}
 		})
 	}
+}
+
+// hasProgram reports whether a guide's example consists of more than its config file.
+func hasProgram(t *testing.T, guide string) bool {
+	files, err := os.ReadDir(filepath.Join(testkit.Root(t), "examples", guide))
+	testkit.NoError(t, err)
+	return len(files) > 1
 }
 
 // read returns a file, given its path from the root of the repository.
