@@ -94,10 +94,7 @@ func (f *restoreFlags) define(set *flag.FlagSet) {
 	set.StringVar(&f.dir.TierDir, "tier-dir", "", "")
 	set.BoolVar(&f.dir.Replace, "replace", false, "")
 	set.IntVar(&f.dir.RDBVersion, "rdb-version", 0, "")
-	set.Func("skip-types", "", func(list string) error {
-		f.dir.SkipTypes = append(f.dir.SkipTypes, strings.Split(list, ",")...)
-		return nil
-	})
+	set.Func("skip-types", "", f.dir.SkipTypes.Add)
 	set.Func("match", "", appendTo(&f.servers.Match))
 	set.BoolVar(&f.servers.KeepExisting, "keep-existing", false, "")
 }

@@ -290,6 +290,7 @@ func TestSlipsOfARestore(test *testing.T) {
 	t := newTool(test)
 	t.backup(harness.Sigrun.Start(t).Addr).ends(0, "")
 	t.restore("--id", "", "--dir", t.TempDir()).ends(2, "it is empty")
+	t.restore("--skip-types", "HASH,lists", "--dir", t.TempDir()).ends(2, `no type "lists"`)
 	t.restore("-p", "6379", "--dir", t.TempDir()).ends(2, "--target")
 	for name, warning := range map[string]string{"prod.rdb": "dbfilename is prod.rdb", "quorum": "every other member"} {
 		dir := t.TempDir()

@@ -2,9 +2,11 @@ package restore
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
+	"sigrun/internal/storage/value"
 	"sigrun/internal/tools/migrate/definitions"
 	"sigrun/internal/tools/migrate/remote"
 	"sigrun/internal/tools/migrate/verify"
@@ -18,6 +20,18 @@ const (
 	functionsType = "functions"
 	searchType    = "search" // indexes and dictionaries
 )
+
+// Add adds the names in a comma-separated list. It fails for an unknown name.
+func (types *Types) Add(list string) error {
+	known := append(Types{functionsType, searchType}, value.TypeNames()...)
+	for name := range strings.SplitSeq(list, ",") {
+		if !known.has(name) {
+			return fmt.Errorf("there is no type %q; the types are %s", name, strings.Join(known, ", "))
+		}
+		*types = append(*types, name)
+	}
+	return nil
+}
 
 func (types Types) has(name string) bool {
 	return slices.ContainsFunc(types, func(listed string) bool { return strings.EqualFold(listed, name) })
