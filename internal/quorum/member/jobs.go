@@ -291,6 +291,7 @@ func (j *jobs) ranUpTo() quorum.Result {
 }
 
 func (j *jobs) resign(w *exec.Worker) quorum.Result {
+	j.d.router.StopServing()
 	j.d.clients.redirectBlocked(w)
 	j.stopServing(w)
 	j.d.barrier.resign()

@@ -157,6 +157,18 @@ func (r *Router) SetRoute(route Route) {
 	r.replace(old, next)
 }
 
+// StopServing makes new connections wait for the next leader. A leader calls it before it closes its connections, whose
+// clients may come back sooner than the next SetRoute.
+func (r *Router) StopServing() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if old := r.view.Load(); old.Serving {
+		next := &view{Route: old.Route, giveUpAt: r.waitEnd()}
+		next.Serving, next.Leader = false, quorum.Member{}
+		r.replace(old, next)
+	}
+}
+
 // replace puts next into effect. The caller holds mu.
 func (r *Router) replace(old, next *view) {
 	invariant.Assert(old == r.view.Load() && !old.closed, "pipe: an outdated or final view is replaced")
