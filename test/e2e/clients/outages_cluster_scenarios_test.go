@@ -95,6 +95,7 @@ func (s deadShard) play(r *trial) {
 		r.startWriters()
 	}
 	time.Sleep(deadTime / 2)
+	r.restarted = time.Now()
 	for _, n := range victims {
 		n.Restart()
 	}

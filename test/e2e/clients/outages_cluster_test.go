@@ -36,6 +36,7 @@ type outcome struct {
 	lost       int             // counts the acknowledged writes that are missing
 	missed     map[string]bool // holds the keys that the scan has not returned
 	gap        time.Duration   // is the longest time from trying to write a key until a write to that key succeeded
+	recovery   time.Duration   // is the gap for the keys of a dead shard, from the restart of its servers
 }
 
 func (o *outcome) count(err error) {
@@ -51,12 +52,14 @@ func (o *outcome) count(err error) {
 func (o *outcome) worseThan(other *outcome) bool {
 	failsAlone := o.failed > 0 && other.failed == 0
 	missesAlone := len(o.missed) > 0 && len(other.missed) == 0
-	return failsAlone || missesAlone || o.gap > other.gap+gapTolerance
+	isSlower := o.gap > other.gap+gapTolerance || o.recovery > other.recovery+gapTolerance
+	return failsAlone || missesAlone || isSlower
 }
 
 // cells returns the outcome's part of a row of the table.
 func (o *outcome) cells() string {
-	return fmt.Sprintf("%d\t%d\t%d\t%.1f s", o.failed, o.lost, len(o.missed), o.gap.Seconds())
+	return fmt.Sprintf("%d\t%d\t%d\t%.1f s\t%.1f s",
+		o.failed, o.lost, len(o.missed), o.gap.Seconds(), o.recovery.Seconds())
 }
 
 // TestOutagesOfShards requires that no cluster client fares worse on a cluster of groups than on a Valkey Cluster, and
@@ -66,7 +69,8 @@ func TestOutagesOfShards(t *testing.T) {
 	logging.Disable() // go-redis would log each refused connection
 	var text strings.Builder
 	table := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "scenario\tlibrary\tValkey: failed\tlost\tmissed\tgap\tSigrun: failed\tlost\tmissed\tgap\t")
+	const columns = "failed\tlost\tmissed\tgap\trecovery\t"
+	fmt.Fprintln(table, "scenario\tlibrary\tValkey: "+columns+"Sigrun: "+columns)
 	for _, scenario := range scenarios {
 		t.Run(scenario.name, func(t *testing.T) {
 			report := func(row string) { fmt.Fprintf(table, "%s\t%s\n", scenario.name, row) }
@@ -116,6 +120,7 @@ type trial struct {
 	writers   []*listWriter
 	stops     []func()
 	outcomes  map[string]*outcome   // has an entry for each library
+	restarted time.Time             // says when the restart of a dead shard began
 	downUntil [shardCount]time.Time // says when a dead shard was back; earlier writes to that shard may fail
 }
 
@@ -160,13 +165,18 @@ func (r *trial) measure(w *listWriter, o *outcome) {
 	tryingSince := map[string]time.Time{}
 	for token, call := range w.writes {
 		list := listOf(token)
-		if back := r.downUntil[shardOf(list)]; call.began.Before(back) {
-			call.began = back
-		} else {
+		back := r.downUntil[shardOf(list)]
+		if !call.began.Before(back) {
 			o.count(call.err)
 		}
 		tryingSince[list] = cmp.Or(tryingSince[list], call.began)
-		o.gap = max(o.gap, call.ended.Sub(tryingSince[list]))
+		waited := call.ended.Sub(tryingSince[list])
+		if tryingSince[list].Before(back) {
+			// Counting from back would blame the server that is back sooner for the rest of a library's backoff.
+			o.recovery = max(o.recovery, min(waited, call.ended.Sub(r.restarted)))
+		} else {
+			o.gap = max(o.gap, waited)
+		}
 		if call.err == nil {
 			delete(tryingSince, list)
 		}
