@@ -5,13 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"path"
 	"slices"
 	"strings"
 
 	"github.com/minio/minio-go/v7"
-	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 
 	"sigrun/internal/sys/vfs"
@@ -20,7 +18,6 @@ import (
 // bucket is a Store in an S3-compatible service.
 type bucket struct {
 	api    *minio.Core
-	login  *credentials.Credentials
 	name   string
 	prefix string // empty, or ends in a slash
 }
@@ -32,12 +29,11 @@ func newBucket(location string, o S3Options) (Store, error) {
 		return nil, errors.New("expected s3://bucket/prefix, with the credentials in AWS_ACCESS_KEY_ID and " +
 			"AWS_SECRET_ACCESS_KEY")
 	}
-	login := findCredentials()
-	api, err := connect(o, login)
+	api, err := connect(o)
 	if err != nil {
 		return nil, err
 	}
-	return &bucket{api, login, name, strings.TrimLeft(path.Clean("/"+prefix)+"/", "/")}, nil
+	return &bucket{api, name, strings.TrimLeft(path.Clean("/"+prefix)+"/", "/")}, nil
 }
 
 // String implements Store.
@@ -103,11 +99,7 @@ func (b *bucket) wrap(operation, key string, err error) error {
 	if err == nil {
 		return nil
 	}
-	response := minio.ToErrorResponse(err)
-	if response.StatusCode == http.StatusForbidden { // the operator may have put new credentials in their file
-		b.login.Expire()
-	}
-	if slices.Contains(missingCodes, response.Code) {
+	if slices.Contains(missingCodes, minio.ToErrorResponse(err).Code) {
 		err = vfs.ErrNotExist
 	}
 	return fmt.Errorf("%s s3://%s/%s: %w", operation, b.name, key, err)

@@ -12,7 +12,8 @@ import (
 	"sigrun/internal/testkit"
 )
 
-func TestCredentialsAreReadAgainAfterARefusal(t *testing.T) {
+// An archiver needs no restart after a change of keys, because the library reads their file for each request.
+func TestCredentialsAreReadAgain(t *testing.T) {
 	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		status := http.StatusForbidden
 		if strings.Contains(r.Header.Get("Authorization"), "Credential=current/") {

@@ -29,14 +29,7 @@ type S3Options struct {
 // requestTries is how often a request is sent before its failure counts.
 const requestTries = 5
 
-// findCredentials looks where Amazon's tools do.
-func findCredentials() *credentials.Credentials {
-	return credentials.NewChainCredentials([]credentials.Provider{
-		&credentials.EnvAWS{}, &credentials.FileAWSCredentials{}, &credentials.IAM{},
-	})
-}
-
-func connect(o S3Options, login *credentials.Credentials) (*minio.Core, error) {
+func connect(o S3Options) (*minio.Core, error) {
 	const amazon = "https://s3.amazonaws.com"
 	text := cmp.Or(o.Endpoint, os.Getenv("AWS_ENDPOINT_URL_S3"), os.Getenv("AWS_ENDPOINT_URL"), amazon)
 	text = strings.TrimSuffix(text, "/")
@@ -52,7 +45,9 @@ func connect(o S3Options, login *credentials.Credentials) (*minio.Core, error) {
 		Region:     cmp.Or(os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION")),
 		Transport:  transport,
 		MaxRetries: requestTries,
-		Creds:      login,
+		Creds: credentials.NewChainCredentials([]credentials.Provider{
+			&credentials.EnvAWS{}, &credentials.FileAWSCredentials{}, &credentials.IAM{},
+		}),
 	})
 }
 
