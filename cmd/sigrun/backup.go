@@ -50,6 +50,7 @@ To list writes:
 To verify:
   --id ID                 use this backup instead of the newest
   --all                   verify all backups
+  --until latest          accept the latest point even if the source seems to have lost data
 ` + tierUsage + connectingUsage + `
 SIGRUN_SOURCE_PASSWORD, or the file in SIGRUN_SOURCE_PASSWORD_FILE, overrides the other variables.
 A Sentinel gets only SIGRUN_SENTINEL_PASSWORD.
@@ -276,13 +277,21 @@ func (c *storeCommand) verify(ctx context.Context) error {
 	c.flags.Func("id", "", c.setID)
 	c.flags.StringVar(&c.backups.TierDir, "tier-dir", "", "")
 	all := c.flags.Bool("all", false, "")
+	var latest bool
+	c.flags.Func("until", "", func(text string) error {
+		latest = text == "latest"
+		if !latest {
+			return errors.New(`only "latest" can be verified`)
+		}
+		return nil
+	})
 	if err := c.parse(); err != nil {
 		return err
 	}
 	if *all && c.backups.ID == "" {
-		return c.backups.VerifyAll(ctx)
+		return c.backups.VerifyAll(ctx, latest)
 	}
-	return c.backups.Verify(ctx)
+	return c.backups.Verify(ctx, latest)
 }
 
 // seedFlags are the options for the source of a backup, or the target of a restore.

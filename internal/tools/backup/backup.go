@@ -36,7 +36,7 @@ type Job struct {
 	// it before it connects, from any goroutine.
 	Reload func() (shards.Seed, error)
 
-	follows bool
+	segmentTime time.Duration // set by Follow
 }
 
 // Run takes one backup of all slots, and then removes those beyond Keep.
@@ -62,7 +62,7 @@ func (j Job) take(
 	if err != nil {
 		return nil, "", err
 	}
-	b.Source, b.Followed = j.Source.Addr, j.follows
+	b.Source, b.SegmentTime = j.Source.Addr, j.segmentTime.Milliseconds()
 	err = j.writeShards(ctx, b, from, maxWait)
 	if err == nil {
 		err = check(b)

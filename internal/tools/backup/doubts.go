@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"time"
@@ -47,8 +46,7 @@ func (p *plan) checkNewestBackup(periods []archive.Period) error {
 	return nil
 }
 
-// maxLag is how much earlier than the others the archive of a running shard may end. The default --segment-time
-// explains ten seconds.
+// maxLag is how much earlier than the others the archive of a running shard may end, beyond its --segment-time.
 const maxLag = time.Minute
 
 // checkEnds fails if a shard has gone on without being archived. A shard that was down cannot have taken writes.
@@ -58,12 +56,27 @@ func (p *plan) checkEnds() error {
 	if streams := p.history.streams; len(streams) > 0 {
 		lastArchived = streams[len(streams)-1].LastTime()
 	}
+	var segmentTime int64
+	for _, b := range p.history.backups {
+		segmentTime = cmp.Or(b.SegmentTime, segmentTime)
+	}
 	for _, part := range p.parts {
 		aliveUntil := cmp.Or(witness.DownSince[part.Owner], lastArchived)
-		if aliveUntil-part.Time > maxLag.Milliseconds() {
+		if aliveUntil-part.Time > segmentTime+maxLag.Milliseconds() {
 			return fmt.Errorf("the archive of shard %d ends at %s, but the cluster was running until %s; pass "+
 				"--until latest to restore without its later writes",
 				part.Owner, report.Time(part.Time), report.Time(aliveUntil))
+		}
+	}
+	return nil
+}
+
+// checkInterruptedRestore fails if the archive ends within a restore into the source.
+func (p *plan) checkInterruptedRestore() error {
+	for _, state := range p.states {
+		if state.OpenRestore != "" {
+			return fmt.Errorf("the archive ends within an unfinished restore; repeat that restore with %.4000q, or "+
+				"pass --until latest for the keys that it has copied", state.OpenRestore)
 		}
 	}
 	return nil
@@ -76,7 +89,7 @@ func (p *plan) warnOfMissingWrites(out report.Printer) {
 			continue
 		}
 		isOwn := func(stream *archive.Stream) bool { return stream.Shard == state.Owner }
-		if state.Base.Followed && !slices.ContainsFunc(p.history.streams, isOwn) {
+		if state.Base.SegmentTime > 0 && !slices.ContainsFunc(p.history.streams, isOwn) {
 			out.Warn("backup --follow has taken %s, but the store has none of the later writes of %s",
 				state.Base.ID, strings.TrimSuffix(p.history.subject(state.Owner), ","))
 		}
@@ -89,13 +102,15 @@ func (p *plan) warnOfMissingWrites(out report.Printer) {
 
 // checkForLostData looks for signs that result is the state of a source that had already lost its data.
 func (s Selection) checkForLostData(ctx context.Context, p *plan, result *archive.Backup) error {
+	var keys []int64
 	for i, part := range p.parts {
 		if !p.needsReplay() {
 			i = part.Shard
 		}
-		if err := s.checkEarlierHistories(ctx, p.history, part, result.Shards[i].Keys); err != nil {
-			return err
-		}
+		keys = append(keys, result.Shards[i].Keys)
+	}
+	if err := s.checkRestarts(ctx, p, keys); err != nil {
+		return err
 	}
 	earlier := archive.Whole(p.history.backups)
 	if p.needsReplay() {
@@ -121,65 +136,14 @@ func (s Selection) checkForLostData(ctx context.Context, p *plan, result *archiv
 	return nil
 }
 
-// checkEarlierHistories fails if a part's server has lost most of its keys in a restart, and has not got them back. The
-// archiver faithfully goes on with the empty server, but the user wants the end of the history before. keys are the
-// part's.
-func (s Selection) checkEarlierHistories(ctx context.Context, h history, part *archive.Part, keys int64) error {
-	loader := s.Loader()
-	loader.Out.Out = io.Discard
-	for _, b := range h.lastBreaks(part.Period) {
-		end := report.Time(b.ended.Reach())
-		had, err := loader.Verify(ctx, &archive.Part{Period: b.ended, Slots: part.Slots})
-		if err != nil {
-			return fmt.Errorf("cannot tell whether data was lost at %s: %w; pass --until latest to restore anyway",
-				end, err)
-		}
-		if had > 2*max(keys, b.keysAfter) {
-			return fmt.Errorf("%s had %s at %s, then started over, and ends with only %s; restore with --before %v "+
-				"for the old data, or --until latest for the new", h.subject(part.ShardNumber()), report.Keys(had),
-				end, report.Keys(keys), b.ended.End)
-		}
-	}
-	return nil
-}
-
-// historyBreak is the end of an archived history, after which the shard's server has begun another one.
-type historyBreak struct {
-	ended     archive.Period
-	keysAfter int64 // in the next base
-}
-
-// lastBreaks returns the last break before the base of p. If the server has restarted again and again, those just
-// before it follow.
-func (h history) lastBreaks(p archive.Period) (breaks []historyBreak) {
-	for _, b := range slices.Backward(h.backups[:slices.Index(h.backups, p.Base)]) {
-		for _, base := range b.Alone() {
-			if base.ShardNumber() != p.ShardNumber() {
-				continue
-			}
-			earlier := h.extend(base)
-			isArchived := earlier.Stream != nil
-			isContinued := earlier.End.ID == p.Start.ID || isArchived && earlier.Stream == p.Stream
-			if isContinued && len(breaks) > 0 {
-				return breaks
-			}
-			if isArchived && !isContinued {
-				breaks = append(breaks, historyBreak{earlier, p.Base.Shards[p.Shard].Keys})
-			}
-			p = earlier
-		}
-	}
-	return breaks
-}
-
 // checkReachesEnd fails if the archive goes on after a gap that a replay from the chosen backup cannot cross.
 func (p *plan) checkReachesEnd() error {
 	for _, part := range p.parts {
 		for _, stream := range p.allStreams {
 			if part.Owner == part.ShardNumber() && stream.Shard == part.Owner && goesBeyond(stream, part.Period) {
-				return fmt.Errorf("the archive has writes until %s, but %s leads only to a gap at %s; pass "+
-					"--before %v to stop there", report.Time(stream.LastTime()), part.Base.ID, report.Time(part.Time),
-					part.End)
+				return fmt.Errorf("the archive has writes until %s, but %s leads only to a gap at %s; restore "+
+					"with %s to stop there", report.Time(stream.LastTime()), part.Base.ID, report.Time(part.Time),
+					p.options())
 			}
 		}
 	}

@@ -19,11 +19,13 @@ import (
 func TestArchiveMayEndEarlyOnlyIfItsShardWasDown(t *testing.T) {
 	at := func(d time.Duration) int64 { return d.Milliseconds() }
 	for _, c := range []struct {
-		end, downSince time.Duration
-		isComplete     bool
+		end, downSince, segmentTime time.Duration
+		isComplete                  bool
 	}{
 		{end: time.Hour - 10*time.Second, isComplete: true},
 		{end: time.Minute},
+		{end: 55 * time.Minute, segmentTime: 5 * time.Minute, isComplete: true},
+		{end: 50 * time.Minute, segmentTime: 5 * time.Minute},
 		{end: time.Minute, downSince: time.Minute + 3*time.Second, isComplete: true},
 		{end: time.Minute, downSince: 30 * time.Minute},
 	} {
@@ -31,6 +33,7 @@ func TestArchiveMayEndEarlyOnlyIfItsShardWasDown(t *testing.T) {
 		home.Owner, home.Time = 1, at(time.Hour)
 		p := plan{states: []*archive.ShardState{home}, parts: []*archive.Part{&home.Part, {Owner: 2, Time: at(c.end)}}}
 		p.history.streams = []*archive.Stream{{Segments: []*archive.Segment{{Last: home.Time}}}}
+		p.history.backups = []*archive.Backup{{Manifest: archive.Manifest{SegmentTime: at(c.segmentTime)}}}
 		if err := p.checkEnds(); (err == nil) != c.isComplete {
 			t.Errorf("%+v: got %v", c, err)
 		}

@@ -29,7 +29,7 @@ const (
 // any one live shard is enough to find the others.
 type supervisor struct {
 	Job
-	interval, segmentTime time.Duration
+	interval time.Duration
 
 	ctx      context.Context // ends all archivers
 	earlier  history         // what the store had at the start
@@ -40,7 +40,7 @@ type supervisor struct {
 	mu         sync.Mutex             // guards what follows, and the state of each shardArchiver
 	archivers  map[int]*shardArchiver // by shard number
 	layout     shards.Layout          // the newest so far
-	lastBackup time.Time              // of the schedule; zero if there is none
+	lastBackup time.Time              // of all shards; zero if there is none
 	failures   error                  // of the archivers that have ended
 }
 
@@ -48,7 +48,7 @@ type supervisor struct {
 // each interval, and a base whenever a shard's stream has none. It outlasts any failure of the servers or the store.
 // The exception is a source that has never been backed up and cannot be followed, which is most likely a wrong option.
 func (j Job) Follow(ctx context.Context, interval, segmentTime time.Duration) error {
-	j.Name, j.follows = j.name(), true
+	j.Name, j.segmentTime = j.name(), segmentTime
 	earlier, err := j.awaitHistory(ctx)
 	if err != nil {
 		return err
@@ -58,7 +58,7 @@ func (j Job) Follow(ctx context.Context, interval, segmentTime time.Duration) er
 	}
 	ctx, stop := context.WithCancel(ctx)
 	s := &supervisor{
-		Job: j, interval: interval, segmentTime: segmentTime, ctx: ctx, earlier: earlier,
+		Job: j, interval: interval, ctx: ctx, earlier: earlier,
 		tried: peer.NewSignal(), started: make(chan struct{}), archivers: map[int]*shardArchiver{},
 	}
 	err = s.run()
@@ -71,14 +71,19 @@ func (j Job) Follow(ctx context.Context, interval, segmentTime time.Duration) er
 	return s.failures
 }
 
+func (j Job) readStore(ctx context.Context) (history, error) {
+	backups, err := archive.List(ctx, j.Store)
+	if err != nil {
+		return history{}, err
+	}
+	return readHistory(ctx, j.Store, j.Name, backups)
+}
+
 // awaitHistory reads what the store has, and waits for a store that is down.
-func (j Job) awaitHistory(ctx context.Context) (h history, err error) {
+func (j Job) awaitHistory(ctx context.Context) (history, error) {
 	var reminder report.Reminder
 	for {
-		backups, err := archive.List(ctx, j.Store)
-		if err == nil {
-			h, err = readHistory(ctx, j.Store, j.Name, backups)
-		}
+		h, err := j.readStore(ctx)
 		if err == nil {
 			return h, nil
 		}
@@ -229,25 +234,42 @@ func (s *supervisor) backUp(
 	if err != nil {
 		return err
 	}
-	// A base that fills a gap prunes nothing. It may be of a server that has just lost its data.
-	isScheduled := !b.IsPartial() && s.untilDue() <= 0
-	s.noteBackup(b, isScheduled)
+	s.noteBackup(b)
 	s.Out.Say("%s", summary)
-	if !isScheduled {
+	if b.IsPartial() {
 		return nil
 	}
-	// The bases that fill gaps must not push out those of the schedule.
-	span := time.Duration(s.Keep-1) * s.interval
-	if err := s.prune(ctx, b, span); err != nil && ctx.Err() == nil {
+	span, err := s.retention(ctx, b)
+	if err == nil {
+		err = s.prune(ctx, b, span)
+	}
+	if err != nil && ctx.Err() == nil {
 		s.Out.Warn("%v", err)
 	}
 	return nil
 }
 
-func (s *supervisor) noteBackup(b *archive.Backup, isScheduled bool) {
+// retention returns how far the backups have to reach back from the newest one. Counting them is not enough, because
+// the bases that fill gaps would push out the scheduled backups.
+func (s *supervisor) retention(ctx context.Context, newest *archive.Backup) (time.Duration, error) {
+	if s.Keep != 1 {
+		return time.Duration(s.Keep-1) * s.interval, nil
+	}
+	// A server that has started over may have lost its data, so the old history gets one interval even with --keep 1.
+	h, err := s.readStore(ctx)
+	isRecent := func(b historyBreak) bool { return newest.Time.Sub(b.next().Time) < s.interval }
+	for _, shard := range h.shards() {
+		if slices.ContainsFunc(h.breaks(shard), isRecent) {
+			return s.interval, err
+		}
+	}
+	return 0, err
+}
+
+func (s *supervisor) noteBackup(b *archive.Backup) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if isScheduled {
+	if !b.IsPartial() {
 		s.lastBackup = b.Time
 	}
 	for _, base := range b.Alone() {

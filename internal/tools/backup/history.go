@@ -79,6 +79,17 @@ func (h history) recent() []*archive.Backup {
 	return intact
 }
 
+// recentPeriods returns the period that begins with the newest base of each shard in recent, by the shard's number.
+func (h history) recentPeriods() map[int]archive.Period {
+	byShard := map[int]archive.Period{}
+	for _, b := range h.recent() {
+		for _, base := range b.Alone() {
+			byShard[base.ShardNumber()] = h.extend(base)
+		}
+	}
+	return byShard
+}
+
 // from returns the history as if the shards of one backup had no other bases, and no other streams.
 func (h history) from(b *archive.Backup) history {
 	isOwnShard := func(number int) bool { return hasShard(b.Alone(), number) }
@@ -124,13 +135,7 @@ func (h history) shards() (numbers []int) {
 // latest returns the period that leads to the last data of each present shard. gaps has an error for each shard with
 // archived writes that no backup leads to. Such a shard gets no period.
 func (h history) latest() (periods []archive.Period, gaps error) {
-	recent := h.recent()
-	byShard := map[int]archive.Period{}
-	for _, b := range recent {
-		for _, base := range b.Alone() {
-			byShard[base.ShardNumber()] = h.extend(base)
-		}
-	}
+	recent, byShard := h.recent(), h.recentPeriods()
 	newestStream := map[int]*archive.Stream{}
 	for _, stream := range h.streams {
 		newestStream[stream.Shard] = stream

@@ -103,7 +103,7 @@ func (s Selection) plan(ctx context.Context, r Request) (p *plan, err error) {
 		err = p.divide(ctx, periods, gaps)
 	}
 	if err == nil && s.isDefault(r.Point) {
-		err = p.checkEnds()
+		err = cmp.Or(p.checkInterruptedRestore(), p.checkEnds())
 		p.warnOfMissingWrites(s.Out)
 	}
 	return p, err
@@ -182,7 +182,22 @@ func (p *plan) source() restore.Source {
 	if p.needsReplay() && first.Time != last.Time {
 		asOf += fmt.Sprintf(" (shard %d) to %s (shard %d)", first.Owner, report.Time(last.Time), last.Owner)
 	}
-	return restore.Source{Backup: p.parts[0].Base, Selected: p.Slots, AsOf: asOf}
+	return restore.Source{Backup: p.parts[0].Base, Selected: p.Slots, AsOf: asOf, Options: p.options()}
+}
+
+// options returns the options that select the plan's point, whatever the store gets later.
+func (p *plan) options() string {
+	switch {
+	case p.isPast():
+		return p.Point.options()
+	case !p.needsReplay():
+		return "--id " + p.parts[0].Base.ID
+	}
+	var periods []archive.Period
+	for _, state := range p.states {
+		periods = append(periods, state.Period)
+	}
+	return endsOf(periods).options()
 }
 
 // replay makes a backup that has a shard for each part.

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -37,6 +38,27 @@ func (p Point) String() string {
 	return "the latest point"
 }
 
+// endsOf returns the point at which periods of different shards end.
+func endsOf(periods []archive.Period) (p Point) {
+	byShard := func(a, b archive.Period) int { return a.ShardNumber() - b.ShardNumber() }
+	for _, period := range slices.SortedFunc(slices.Values(periods), byShard) {
+		p.Before = append(p.Before, period.End)
+	}
+	return p
+}
+
+// options returns the options of "sigrun restore" for a time or for positions.
+func (p Point) options() string {
+	if !p.Until.IsZero() {
+		return "--until " + p.String()
+	}
+	var words []string
+	for _, position := range p.Before {
+		words = append(words, "--before", position.String())
+	}
+	return strings.Join(words, " ")
+}
+
 // find returns the shortest replays that lead to a time or a position: one for each shard whose archive reaches there,
 // but at least one. The periods for Point.Before come first.
 func (h history) find(ctx context.Context, point Point) (periods []archive.Period, err error) {
@@ -54,6 +76,9 @@ func (h history) before(ctx context.Context, ends []archive.Position) (named []a
 	earliest := int64(math.MaxInt64)
 	for _, end := range ends {
 		p, ok := h.periodBefore(end)
+		if !ok {
+			p, ok = h.baseAt(end)
+		}
 		switch {
 		case !ok:
 			return nil, h.unreachable(end)
@@ -64,7 +89,7 @@ func (h history) before(ctx context.Context, ends []archive.Position) (named []a
 		if err != nil {
 			return nil, err
 		}
-		named, earliest = append(named, p), min(earliest, time)
+		named, earliest = append(named, p), min(earliest, cmp.Or(time, p.BaseTime()))
 	}
 	return h.until(ctx, earliest, named)
 }
@@ -73,6 +98,18 @@ func (h history) periodBefore(end archive.Position) (archive.Period, bool) {
 	for _, p := range slices.Backward(h.periods) {
 		if part, ok := p.Before(end); ok {
 			return part, true
+		}
+	}
+	return archive.Period{}, false
+}
+
+// baseAt returns the base that lies exactly at a position. No segment may have followed that base yet.
+func (h history) baseAt(at archive.Position) (archive.Period, bool) {
+	for _, b := range h.backups {
+		for _, base := range b.Alone() {
+			if base.End.String() == at.String() && b.Problem == nil {
+				return base, true
+			}
 		}
 	}
 	return archive.Period{}, false

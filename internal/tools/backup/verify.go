@@ -12,21 +12,27 @@ import (
 )
 
 // Verify loads the data of a restore to the latest point into scratch servers, one shard after the other.
-func (s Selection) Verify(ctx context.Context) error {
-	p, err := s.plan(ctx, Request{Point: Point{Latest: s.ID != ""}})
+// latest is Point.Latest.
+func (s Selection) Verify(ctx context.Context, latest bool) error {
+	point := Point{Latest: latest || s.ID != ""}
+	p, err := s.plan(ctx, Request{Point: point})
 	if err != nil {
 		return err
 	}
 	var total int64
-	for _, part := range p.parts {
-		keys, err := s.Loader().Verify(ctx, part)
-		if err == nil && s.ID == "" {
-			err = s.checkEarlierHistories(ctx, p.history, part, keys)
-		}
-		if err != nil {
+	keys := make([]int64, len(p.parts))
+	for i, part := range p.parts {
+		if keys[i], err = s.Loader().Verify(ctx, part); err != nil {
 			return err
 		}
-		total += keys
+		total += keys[i]
+	}
+	if s.isDefault(point) {
+		if err := s.checkRestarts(ctx, p, keys); err != nil {
+			return err
+		}
+	} else if gap := p.checkReachesEnd(); gap != nil {
+		s.Out.Warn("%v", gap)
 	}
 	source, proof := p.source(), "loads"
 	if p.needsReplay() {
@@ -39,8 +45,9 @@ func (s Selection) Verify(ctx context.Context) error {
 	return nil
 }
 
-// VerifyAll loads each finished backup, and replays its segments up to the next base. It returns all failures.
-func (s Selection) VerifyAll(ctx context.Context) error {
+// VerifyAll loads each finished backup, and replays its segments up to the next base. Then it calls Verify for each
+// source. It returns all failures.
+func (s Selection) VerifyAll(ctx context.Context, latest bool) error {
 	found, err := s.finished(ctx)
 	if err != nil {
 		return err
@@ -58,8 +65,7 @@ func (s Selection) VerifyAll(ctx context.Context) error {
 		}
 		source := s
 		source.Name = h.name
-		_, err := source.plan(ctx, Request{})
-		failures = errors.Join(failures, err)
+		failures = errors.Join(failures, source.Verify(ctx, latest))
 	}
 	if failures == nil {
 		s.Out.Say("All backups in %s are good (%d), and the latest point has all databases and all slots.",

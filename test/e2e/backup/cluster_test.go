@@ -21,15 +21,22 @@ type gate struct {
 	await, open func()
 }
 
-func newGate(t *tool, addr, command string) gate {
+// newGate holds the last of the commands, once the others have passed in their order.
+func newGate(t *tool, addr string, commands ...string) gate {
 	var reached atomic.Bool
+	var passed atomic.Int64
+	last := int64(len(commands) - 1)
 	opened := make(chan struct{})
 	g := gate{
-		await: func() { harness.Await(t, command, reached.Load) },
+		await: func() { harness.Await(t, commands[last], reached.Load) },
 		open:  sync.OnceFunc(func() { close(opened) }),
 	}
 	g.Proxy = harness.NewFilteringProxy(t, addr, harness.Filters{Requests: func(data []byte) []byte {
-		if bytes.Contains(data, []byte(command)) {
+		switch next := passed.Load(); {
+		case !bytes.Contains(data, []byte(commands[next])):
+		case next < last:
+			passed.Store(next + 1)
+		default:
 			reached.Store(true)
 			<-opened
 		}

@@ -3,7 +3,6 @@ package backup
 import (
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -67,8 +66,7 @@ func TestServerThatRestartedEmptyIsNotTheLatestData(test *testing.T) {
 	t.run("backup", "verify", t.store).ends(1, "had 3 keys")
 	t.restore("--id", t.list("complete")[0], "--until", "latest", "--dir", t.TempDir()).ends(1, "only to a gap")
 	refusal := t.restore("--target", source.Addr).ends(1, "had 3 keys")
-	position := regexp.MustCompile(`--before (\S+)`).FindStringSubmatch(refusal)[1]
-	t.restored("--before", position).Expect(":3", "DBSIZE")
+	t.restored(t.advisedPoint(refusal)...).Expect(":3", "DBSIZE")
 	t.restored("--until", "latest").Expect(":1", "DBSIZE")
 }
 

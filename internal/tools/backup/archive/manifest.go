@@ -57,10 +57,11 @@ type Manifest struct {
 	Sequence int64     `json:"sequence"`
 	Time     time.Time `json:"time"`
 	// Source is the address that the user has given. Older releases did not note it.
-	Source    string  `json:"source,omitempty"`
-	Encrypted bool    `json:"encrypted,omitempty"`
-	Followed  bool    `json:"followed,omitempty"` // an archiver has taken the backup
-	Shards    []Shard `json:"shards"`
+	Source    string `json:"source,omitempty"`
+	Encrypted bool   `json:"encrypted,omitempty"`
+	// SegmentTime is the --segment-time of the archiver that has taken the backup, in milliseconds, and otherwise 0.
+	SegmentTime int64   `json:"segment_time,omitempty"`
+	Shards      []Shard `json:"shards"`
 }
 
 // Shard describes the snapshot of one server.

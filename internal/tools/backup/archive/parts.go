@@ -31,6 +31,8 @@ type ShardState struct {
 	// DownSince says, by shard number, since when the shard has not heard another shard. The times are in milliseconds
 	// since the epoch.
 	DownSince map[int]int64
+	// OpenRestore is the last message on RestoreChannel in the period.
+	OpenRestore string
 
 	record   *shards.Record // nil if neither the base nor a segment has one
 	releases []release
@@ -52,6 +54,15 @@ func (e *Entry) Record() []byte {
 	return nil
 }
 
+// RestoreChannel is where a restore into running servers publishes its options before it writes, and an empty message
+// once it has succeeded. A message changes no data, but is archived. So the archive tells if its end is half a restore.
+const RestoreChannel = "__sigrun__:restore"
+
+// mayChangeState is a quick test that saves parsing most segments.
+func mayChangeState(content []byte) bool {
+	return bytes.Contains(content, []byte("\r\nRECORD\r\n")) || bytes.Contains(content, []byte(RestoreChannel))
+}
+
 // ReadState follows the shard's records through the period. It reads all segments, and so finds any that is damaged.
 func (p Period) ReadState(ctx context.Context) (*ShardState, error) {
 	base := p.Base.Shards[p.Shard]
@@ -65,7 +76,7 @@ func (p Period) ReadState(ctx context.Context) (*ShardState, error) {
 	err := ReadEach(ctx, p.Segments, func(segment *Segment, content []byte, err error) error {
 		from := reached
 		reached = segment.End.Offset
-		if err != nil || !bytes.Contains(content, []byte("\r\nRECORD\r\n")) {
+		if err != nil || !mayChangeState(content) {
 			return err
 		}
 		s.Time = max(s.Time, segment.First)
@@ -87,6 +98,9 @@ func (p Period) ReadState(ctx context.Context) (*ShardState, error) {
 
 func (s *ShardState) visit(e *Entry) error {
 	s.Time = max(s.Time, e.Time)
+	if len(e.Args) == 3 && command.Is(e.Args[0], "publish") && string(e.Args[1]) == RestoreChannel {
+		s.OpenRestore = string(e.Args[2])
+	}
 	if e.Record() == nil {
 		return nil
 	}

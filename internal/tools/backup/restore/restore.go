@@ -20,6 +20,8 @@ type Source struct {
 	Selected *hashslot.SlotSet
 	// AsOf tells the user which time the data shows.
 	AsOf string
+	// Options are those of "sigrun restore" that select the same point again, such as "--id ID".
+	Options string
 }
 
 func (s Source) wanted() *hashslot.SlotSet { return cmp.Or(s.Selected, hashslot.All()) }

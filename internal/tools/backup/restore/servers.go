@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"sigrun/internal/tools/backup/archive"
 	"sigrun/internal/tools/backup/report"
 	"sigrun/internal/tools/backup/shards"
 )
@@ -60,10 +61,11 @@ func (o Servers) Restore(ctx context.Context, from Source) error {
 		return fmt.Errorf("%w\nThe target may have only some of the keys. Fix the cause, and restore again", err)
 	case err != nil && r.changed:
 		const advice = "Fix the cause, or omit a data type with --skip-types, and restore again with --replace"
-		return fmt.Errorf("%w\nThe target has only a part of the backup. %s", err, advice)
+		return fmt.Errorf("%w\nThe target has only a part of the backup. %s %s", err, advice, from.Options)
 	case err != nil:
 		return err
 	}
+	r.announce(ctx, "")
 	r.leftOut.report(o.Out)
 	o.Out.Say("Restored %s from %s into %s: %s.", r.describeCopied(), from.ID, o.Target.Addr, from.Coverage())
 	return nil
@@ -176,6 +178,7 @@ func (r *run) prepare(ctx context.Context) error {
 	if err := r.admit(ctx); err != nil {
 		return err
 	}
+	r.announce(ctx, r.source.Options)
 	r.changed = true
 	if !r.Replace || r.selectsKeys() {
 		return nil
@@ -186,6 +189,15 @@ func (r *run) prepare(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// announce publishes a message on archive.RestoreChannel, if the restore is of the whole data.
+func (r *run) announce(ctx context.Context, message string) {
+	for _, t := range r.targets {
+		if t.IsSigrun() && !r.selectsKeys() {
+			_, _ = t.Conn.Do(ctx, "PUBLISH", archive.RestoreChannel, message) // the user need not be allowed that
+		}
+	}
 }
 
 func (r *run) count(keys int) {
