@@ -75,7 +75,7 @@ func (p *plan) checkEnds() error {
 func (p *plan) checkInterruptedRestore() error {
 	for _, state := range p.states {
 		if state.OpenRestore != "" {
-			return fmt.Errorf("the archive ends within an unfinished restore; repeat that restore with %.4000q, or "+
+			return fmt.Errorf("the archive ends within an unfinished restore; repeat that restore with %s, or "+
 				"pass --until latest for the keys that it has copied", state.OpenRestore)
 		}
 	}
@@ -112,6 +112,11 @@ func (s Selection) checkForLostData(ctx context.Context, p *plan, result *archiv
 	if err := s.checkRestarts(ctx, p, keys); err != nil {
 		return err
 	}
+	return s.checkSize(p, result)
+}
+
+// checkSize compares the numbers of keys in result with those in the backups.
+func (s Selection) checkSize(p *plan, result *archive.Backup) error {
 	earlier := archive.Whole(p.history.backups)
 	if p.needsReplay() {
 		if result.Total().Keys == 0 && p.Slots == nil {

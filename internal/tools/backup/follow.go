@@ -258,10 +258,8 @@ func (s *supervisor) retention(ctx context.Context, newest *archive.Backup) (tim
 	// A server that has started over may have lost its data, so the old history gets one interval even with --keep 1.
 	h, err := s.readStore(ctx)
 	isRecent := func(b historyBreak) bool { return newest.Time.Sub(b.next().Time) < s.interval }
-	for _, shard := range h.shards() {
-		if slices.ContainsFunc(h.breaks(shard), isRecent) {
-			return s.interval, err
-		}
+	if slices.ContainsFunc(h.allBreaks(), isRecent) {
+		return s.interval, err
 	}
 	return 0, err
 }

@@ -52,75 +52,90 @@ func (b historyBreak) fullestBase() archive.Period {
 	return slices.MaxFunc(b.later, func(p, q archive.Period) int { return cmp.Compare(keys(p), keys(q)) })
 }
 
-// optionsBefore returns the options that restore each shard to the end of the history that it had before a break.
-func (h history) optionsBefore(b historyBreak) string {
-	h.backups = h.backups[:slices.Index(h.backups, b.next())]
-	return endsOf(slices.Collect(maps.Values(h.recentPeriods()))).options()
+// allBreaks returns the breaks of all shards, including those that have left their cluster.
+func (h history) allBreaks() (breaks []historyBreak) {
+	for _, shard := range h.shards() {
+		breaks = append(breaks, h.breaks(shard)...)
+	}
+	return breaks
 }
 
-// loss is a break after which a part has never got its keys back.
-type loss struct {
-	historyBreak
-	had, has int64 // keys
+// optionsBefore returns the options that restore each shard to the end of the history that it had before a break.
+// Shards that were added later are named too, because they may have got slots from one that had no break.
+func (h history) optionsBefore(b historyBreak) string {
+	byShard := h.recentPeriods()
+	h.backups = h.backups[:slices.Index(h.backups, b.next())]
+	maps.Copy(byShard, h.recentPeriods())
+	return endsOf(slices.Collect(maps.Values(byShard))).options()
 }
 
 // hasLostKeys reports whether more than a tenth of the keys are gone. The number of keys varies in normal use, and any
 // failover outside of a quorum group may lose the last few writes.
 func hasLostKeys(had, has int64) bool { return had-has > had/10 }
 
-// checkRestarts fails if a part has had a loss, and otherwise warns of each break. keys has the number of keys in each
-// part.
+// checkRestarts fails at the first break that has lost keys for good, and warns of the breaks before that one. keys has
+// the number of keys in each part.
 func (s Selection) checkRestarts(ctx context.Context, p *plan, keys []int64) error {
-	var first *loss
-	for i, part := range p.parts {
-		l, err := s.largestLoss(ctx, p.history, part, keys[i])
-		if err != nil {
-			return fmt.Errorf("cannot tell whether a restart has lost data: %w; pass --until latest to go on", err)
-		}
-		if l != nil && (first == nil || l.next().Time.Before(first.next().Time)) {
-			first = l
-		}
-	}
-	if first == nil {
-		return nil
-	}
-	return fmt.Errorf("%s had %s at %s, then started over, and ends with only %s; restore with %s for the old data, "+
-		"or pass --until latest for the new", p.history.subject(first.ended.ShardNumber()), report.Keys(first.had),
-		report.Time(first.ended.Reach()), report.Keys(first.has), p.history.optionsBefore(first.historyBreak))
-}
-
-// largestLoss returns nil if a part, which has so many keys now, has had no loss.
-func (s Selection) largestLoss(ctx context.Context, h history, part *archive.Part, keys int64) (*loss, error) {
-	var largest *loss
-	for _, b := range h.breaks(part.ShardNumber()) {
-		had, err := s.countKeys(ctx, b.ended, &part.Slots)
-		mostSince := keys
-		if err == nil && hasLostKeys(had, keys) {
-			mostSince, err = s.countKeys(ctx, b.fullestBase(), &part.Slots)
-		}
+	breaks := p.history.allBreaks()
+	slices.SortStableFunc(breaks, func(a, b historyBreak) int { return a.next().Time.Compare(b.next().Time) })
+	for _, b := range breaks {
+		had, since, err := s.countAround(ctx, b, p, keys)
+		subject, end := p.history.subject(b.ended.ShardNumber()), report.Time(b.ended.Reach())
 		switch {
 		case err != nil:
-			return nil, err
-		case !hasLostKeys(had, mostSince):
+			return fmt.Errorf("cannot tell whether data was lost at %s: %w; pass --until latest to go on", end, err)
+		case hasLostKeys(had, since):
+			return fmt.Errorf("%s had %s at %s, then started over, and has had only %s since; restore with %s for "+
+				"the old data, or pass --until latest for the new",
+				subject, report.Keys(had), end, report.Keys(since), p.history.optionsBefore(b))
+		case had > 0:
 			s.Out.Warn("%s started over after %s, and may have lost writes; the %s from then come back with %s",
-				h.subject(part.ShardNumber()), report.Time(b.ended.Reach()), report.Keys(had), h.optionsBefore(b))
-		case largest == nil || had >= largest.had:
-			largest = &loss{b, had, keys}
+				subject, end, report.Keys(had), p.history.optionsBefore(b))
 		}
 	}
-	return largest, nil
+	return nil
 }
 
-// countKeys returns the number of keys in some slots at the end of a period. If a segment is damaged, it counts those
-// of the base, because a file that the restore does not need should not prevent it.
+// countAround counts the keys in the requested slots that a shard served at a break. had is their number at that time.
+// since is their number at the plan's point, wherever the slots are by then, or in a later base if that shows no loss.
+func (s Selection) countAround(
+	ctx context.Context, b historyBreak, p *plan, keys []int64,
+) (had, since int64, err error) {
+	before, err := b.ended.ReadState(ctx)
+	if errors.Is(err, archive.ErrDamaged) { // a segment that the restore does not need should not prevent it
+		s.Out.Warn("%v", err)
+		b.ended.Segments = nil
+		before, err = b.ended.ReadState(ctx)
+	}
+	if err != nil {
+		return 0, 0, err
+	}
+	slots := before.Slots.Intersect(cmp.Or(p.Slots, hashslot.All()))
+	if had, err = s.countKeys(ctx, b.ended, slots); err != nil {
+		return 0, 0, err
+	}
+	for i, part := range p.parts {
+		inPart := keys[i]
+		if common := part.Slots.Intersect(slots); *common != part.Slots {
+			if inPart, err = s.countKeys(ctx, part.Period, common); err != nil {
+				return 0, 0, err
+			}
+		}
+		since += inPart
+	}
+	if !hasLostKeys(had, since) {
+		return had, since, nil
+	}
+	inBase, err := s.countKeys(ctx, b.fullestBase(), slots)
+	return had, max(since, inBase), err
+}
+
+// countKeys returns the number of keys in some slots at the end of a period.
 func (s Selection) countKeys(ctx context.Context, p archive.Period, slots *hashslot.SlotSet) (int64, error) {
+	if slots.Empty() {
+		return 0, nil
+	}
 	loader := s.Loader()
 	loader.Out.Out = io.Discard
-	keys, err := loader.Verify(ctx, &archive.Part{Period: p, Slots: *slots})
-	if errors.Is(err, archive.ErrDamaged) && len(p.Segments) > 0 {
-		s.Out.Warn("%v", err)
-		p.Segments = nil
-		return s.countKeys(ctx, p, slots)
-	}
-	return keys, err
+	return loader.Verify(ctx, &archive.Part{Period: p, Slots: *slots})
 }

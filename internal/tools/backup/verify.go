@@ -35,10 +35,13 @@ func (s Selection) Verify(ctx context.Context, latest bool) error {
 		s.Out.Warn("%v", gap)
 	}
 	source, proof := p.source(), "loads"
+	result := source.Backup
 	if p.needsReplay() {
 		proof = "replays its segments and ends with"
-	} else if doubt := doubtAbout(source.Backup, archive.Whole(p.history.backups)); doubt != "" {
-		s.Out.Warn("%s", doubt)
+		result = &archive.Backup{Manifest: archive.Manifest{Shards: []archive.Shard{{Keys: total}}}}
+	}
+	if doubt := s.checkSize(p, result); doubt != nil { // that is no fault of the store
+		s.Out.Warn("%v", doubt)
 	}
 	s.Out.Say("%s is good: the checksums match, and Sigrun %s %s in %s.",
 		source.ID, proof, report.Keys(total), source.Coverage())

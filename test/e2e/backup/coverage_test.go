@@ -170,6 +170,7 @@ func TestDefaultRestoreDoesNotRepeatAFlush(test *testing.T) {
 	t.awaitArchived("end")
 	archiver.stop()
 	t.restore("--target", source.Addr, "--replace").ends(1, "ends without any keys")
+	t.run("backup", "verify", t.store).ends(0, "ends without any keys")
 
 	testkit.NoError(t, os.RemoveAll(filepath.Dir(t.segments()[0])))
 	t.restore("--dir", t.TempDir()).ends(0, "has none of the later writes")

@@ -93,6 +93,33 @@ func TestClusterThatStartedOver(t *testing.T) {
 	}
 }
 
+func TestMovesDoNotHideTheLossOfAShard(test *testing.T) {
+	testkit.Slow(test)
+	t := newTool(test)
+	s := startHome(t)
+	s.Add(1)
+	archiver := t.followAnew(s.Home().Addr)
+	t.awaitVerified()
+	s.Leader(1).Run("SET a last")
+	t.awaitArchived("a")
+	lost := s.Groups[1].Members[0]
+	lost.Kill()
+	lost.Wipe()
+	lost.Restart()
+	s.Leader(1).AwaitReply("QUORUM RECOVER ACCEPT-DATA-LOSS", "+OK")
+	archiver.Await("Backed up 0 keys of shard 2", 1)
+	s.Home().Run("QUORUM SHARD PAUSE 0")
+	s.AwaitMoves()
+	s.Add(2)
+	archiver.Await("of shard 3 of main to", 1)
+	s.Remove(1)
+	archiver.Await("Shard 2 has left", 1)
+	archiver.stop()
+
+	refusal := t.restore("--dir", t.TempDir()).ends(1, "started over")
+	t.restored(t.advisedPoint(refusal)...).Expect(":501", "DBSIZE")
+}
+
 func TestInterruptedRestoreIsNotTheLatestData(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
@@ -117,6 +144,7 @@ func TestInterruptedRestoreIsNotTheLatestData(t *testing.T) {
 
 			refusal := t.restore("--target", source.Addr, "--replace").ends(1, "unfinished restore")
 			t.restore(append(t.advisedPoint(refusal), "--target", source.Addr, "--replace")...).endsWith("100 keys")
+			source.Do("PUBLISH", "__sigrun__:restore", "--until latest, says another client")
 			source.Run("SET afterwards 1")
 			t.awaitArchived("afterwards")
 			t.restored().Expect(":101", "DBSIZE")

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"regexp"
 	"slices"
 
 	"sigrun/internal/base/hashslot"
@@ -58,6 +59,14 @@ func (e *Entry) Record() []byte {
 // once it has succeeded. A message changes no data, but is archived. So the archive tells if its end is half a restore.
 const RestoreChannel = "__sigrun__:restore"
 
+// restoreMessage is strict, because any client may have published, and users paste the options into a shell.
+var restoreMessage = regexp.MustCompile(`^(--(before|id|until) \w[\w:.+-]* ?)*$`)
+
+func (e *Entry) isRestoreMessage() bool {
+	isMessage := len(e.Args) == 3 && command.Is(e.Args[0], "publish")
+	return isMessage && string(e.Args[1]) == RestoreChannel && restoreMessage.Match(e.Args[2])
+}
+
 // mayChangeState is a quick test that saves parsing most segments.
 func mayChangeState(content []byte) bool {
 	return bytes.Contains(content, []byte("\r\nRECORD\r\n")) || bytes.Contains(content, []byte(RestoreChannel))
@@ -98,7 +107,7 @@ func (p Period) ReadState(ctx context.Context) (*ShardState, error) {
 
 func (s *ShardState) visit(e *Entry) error {
 	s.Time = max(s.Time, e.Time)
-	if len(e.Args) == 3 && command.Is(e.Args[0], "publish") && string(e.Args[1]) == RestoreChannel {
+	if e.isRestoreMessage() {
 		s.OpenRestore = string(e.Args[2])
 	}
 	if e.Record() == nil {
