@@ -99,7 +99,6 @@ var ShardServerBugs = slices.Concat(QuorumServerBugs, moveStops, []Edit{
 			x.pending = append(x.pending, effects...)
 		`,
 	},
-	{File: "internal/quorum/sharding/export.go", Old: "\t\"slices\"\n", New: "\"slices\"\n\"strings\"\n"},
 	{
 		File: "internal/quorum/sharding/routing.go",
 		Old:  "\tif before, _ := keys.HiddenSet();",
