@@ -14,7 +14,8 @@ import (
 // that may do everything, so its replies wait for their commit. The link closes when that leader's tenure ends.
 //
 // It fails unless the member at the address serves, and the name of its group begins with group. ctx limits only the
-// opening. The caller owns the result.
+// opening. The caller owns the result. Closing it discards the bytes that are still unsent. Otherwise the system would
+// deliver them when a partition ends, perhaps after those of the next link.
 func (r *Router) OpenLink(ctx context.Context, to quorum.Addr, group string) (net.Conn, error) {
 	leader, err := r.opts.Dial(ctx, to)
 	if err != nil {
@@ -27,7 +28,6 @@ func (r *Router) OpenLink(ctx context.Context, to quorum.Addr, group string) (ne
 	if err := p.introduce(ctx, leader); err != nil {
 		return nil, err
 	}
-	setResetOnClose(leader, false)
 	return &link{Conn: leader}, nil
 }
 
