@@ -160,7 +160,8 @@ func TestGroupBecomesAClusterThatGrowsAndShrinks(t *testing.T) {
 	}
 	const key = "a" // it belongs to the second of two shards
 	expectKeyAt := func(member int) {
-		n := harness.Attach(t, addrs[member])
+		leader := harness.Attach(t, addrs[member]).Info("quorum")["quorum_leader"] // a follower would say MOVED
+		n := harness.Attach(t, leader)
 		n.Do("SELECT", "5")
 		n.Expect("$1\r\nv", "GET", key)
 	}
