@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"regexp"
 	"slices"
+	"strings"
 
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/command"
@@ -59,12 +59,24 @@ func (e *Entry) Record() []byte {
 // once it has succeeded. A message changes no data, but is archived. So the archive tells if its end is half a restore.
 const RestoreChannel = "__sigrun__:restore"
 
-// restoreMessage is strict, because any client may have published, and users paste the options into a shell.
-var restoreMessage = regexp.MustCompile(`^(--(before|id|until) \w[\w:.+-]* ?)*$`)
+// arePointOptions is strict, because any client may have published the text, and users paste it into a shell.
+func arePointOptions(text string) bool {
+	const valueCharacters = "0123456789abcdefTZ:.-" // of positions, IDs and times
+	for text != "" {
+		var name, value string
+		name, text, _ = strings.Cut(text, " ")
+		value, text, _ = strings.Cut(text, " ")
+		isOption := name == "--before" || name == "--id" || name == "--until"
+		if !isOption || value == "" || strings.Trim(value, valueCharacters) != "" {
+			return false
+		}
+	}
+	return true
+}
 
 func (e *Entry) isRestoreMessage() bool {
 	isMessage := len(e.Args) == 3 && command.Is(e.Args[0], "publish")
-	return isMessage && string(e.Args[1]) == RestoreChannel && restoreMessage.Match(e.Args[2])
+	return isMessage && string(e.Args[1]) == RestoreChannel && arePointOptions(string(e.Args[2]))
 }
 
 // mayChangeState is a quick test that saves parsing most segments.

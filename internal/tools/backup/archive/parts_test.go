@@ -137,3 +137,20 @@ func TestSlotReleasedBeforeTheBaseComesFromItsTarget(t *testing.T) {
 		t.Errorf("got %d parts without the slots %q, want the slot from shard 2", len(parts), missing.Text())
 	}
 }
+
+func TestArePointOptions(t *testing.T) {
+	for text, want := range map[string]bool{
+		"": true,
+		"--id " + take(t, onDisk(t.TempDir()), 1).ID:  true,
+		"--until 2026-12-30T14:05:00.123Z":            true,
+		"--before 9f3a61c2-52000 --before 0123abcd-7": true,
+		"--before":       false,
+		"--dir 1":        false,
+		"--id 1;2":       false,
+		"--id 1\n--id 2": false,
+	} {
+		if got := arePointOptions(text); got != want {
+			t.Errorf("%q: got %t", text, got)
+		}
+	}
+}
