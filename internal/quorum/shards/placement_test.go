@@ -250,3 +250,18 @@ func TestCacheOfAnOlderVersionDoesNotGetAllSlots(t *testing.T) {
 		t.Errorf("the new shard is to get %d slots, want half", got)
 	}
 }
+
+func TestPlanFromAnIncompleteMeasurementAsksForAnother(t *testing.T) {
+	for _, isCutShort := range []bool{false, true} {
+		home := newModel(2, Limit{}, Limit{}).measured()
+		if isCutShort {
+			home.MeasureAgain()
+		}
+		if err := home.Remove("2:6379"); err != nil {
+			t.Fatal(err)
+		}
+		if got := home.WantsSizes(); got != isCutShort {
+			t.Errorf("cut short: %t, but WantsSizes returns %t", isCutShort, got)
+		}
+	}
+}
