@@ -277,21 +277,21 @@ func (c *storeCommand) verify(ctx context.Context) error {
 	c.flags.Func("id", "", c.setID)
 	c.flags.StringVar(&c.backups.TierDir, "tier-dir", "", "")
 	all := c.flags.Bool("all", false, "")
-	var latest bool
+	var point backup.Point
 	c.flags.Func("until", "", func(text string) error {
-		latest = text == "latest"
-		if !latest {
+		if text != "latest" {
 			return errors.New(`only "latest" can be verified`)
 		}
+		point.Latest = true
 		return nil
 	})
 	if err := c.parse(); err != nil {
 		return err
 	}
 	if *all && c.backups.ID == "" {
-		return c.backups.VerifyAll(ctx, latest)
+		return c.backups.VerifyAll(ctx, point)
 	}
-	return c.backups.Verify(ctx, latest)
+	return c.backups.Verify(ctx, point)
 }
 
 // seedFlags are the options for the source of a backup, or the target of a restore.

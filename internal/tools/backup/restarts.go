@@ -101,33 +101,53 @@ func (s Selection) checkRestarts(ctx context.Context, p *plan, keys []int64) err
 func (s Selection) countAround(
 	ctx context.Context, b historyBreak, p *plan, keys []int64,
 ) (had, since int64, err error) {
-	before, err := b.ended.ReadState(ctx)
-	if errors.Is(err, archive.ErrDamaged) { // a segment that the restore does not need should not prevent it
-		s.Out.Warn("%v", err)
-		b.ended.Segments = nil
-		before, err = b.ended.ReadState(ctx)
-	}
+	before, err := s.lastReadableState(ctx, b.ended)
 	if err != nil {
 		return 0, 0, err
 	}
 	slots := before.Slots.Intersect(cmp.Or(p.Slots, hashslot.All()))
-	if had, err = s.countKeys(ctx, b.ended, slots); err != nil {
+	had, err = s.countKeys(ctx, before.Period, slots)
+	if err != nil {
 		return 0, 0, err
 	}
-	for i, part := range p.parts {
-		inPart := keys[i]
-		if common := part.Slots.Intersect(slots); *common != part.Slots {
-			if inPart, err = s.countKeys(ctx, part.Period, common); err != nil {
-				return 0, 0, err
-			}
-		}
-		since += inPart
-	}
-	if !hasLostKeys(had, since) {
-		return had, since, nil
+	since, err = s.countPlannedKeys(ctx, p, keys, slots)
+	if err != nil || !hasLostKeys(had, since) {
+		return had, since, err
 	}
 	inBase, err := s.countKeys(ctx, b.fullestBase(), slots)
 	return had, max(since, inBase), err
+}
+
+// lastReadableState returns the state at the end of a period, or at its base if a segment is damaged. Damage to an old
+// history should not prevent the restore of a newer one.
+func (s Selection) lastReadableState(ctx context.Context, p archive.Period) (*archive.ShardState, error) {
+	state, err := p.ReadState(ctx)
+	if !errors.Is(err, archive.ErrDamaged) {
+		return state, err
+	}
+	s.Out.Warn("%v", err)
+	p.Segments = nil
+	return p.ReadState(ctx)
+}
+
+// countPlannedKeys returns the number of keys in some slots at the plan's point. keys has the number in each whole
+// part, so only the parts that also have other slots are replayed again.
+func (s Selection) countPlannedKeys(
+	ctx context.Context, p *plan, keys []int64, slots *hashslot.SlotSet,
+) (total int64, err error) {
+	for i, part := range p.parts {
+		common := part.Slots.Intersect(slots)
+		if *common == part.Slots {
+			total += keys[i]
+			continue
+		}
+		count, err := s.countKeys(ctx, part.Period, common)
+		if err != nil {
+			return 0, err
+		}
+		total += count
+	}
+	return total, nil
 }
 
 // countKeys returns the number of keys in some slots at the end of a period.

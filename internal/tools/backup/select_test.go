@@ -38,16 +38,16 @@ func TestBackupOfAnotherUser(t *testing.T) {
 		}
 		return f
 	})}
-	if s.VerifyAll(t.Context(), false) == nil {
+	if s.VerifyAll(t.Context(), Point{}) == nil {
 		t.Error("verifying nothing has succeeded")
 	}
 
 	own := addEmpty(t, s.Store, now.Add(-time.Hour))
-	err := s.VerifyAll(t.Context(), false)
+	err := s.VerifyAll(t.Context(), Point{})
 	if err == nil || !strings.Contains(err.Error(), foreign) || !strings.Contains(out.String(), own+" is good") {
 		t.Errorf("got %v after %q, want only %s to fail", err, &out, foreign)
 	}
-	if err := s.Verify(t.Context(), false); err == nil || !strings.Contains(err.Error(), foreign+" is not readable") {
+	if err := s.Verify(t.Context(), Point{}); err == nil || !strings.Contains(err.Error(), foreign+" is not readable") {
 		t.Errorf("an older backup must not stand in for the newest: got %v", err)
 	}
 }

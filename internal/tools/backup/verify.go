@@ -11,10 +11,12 @@ import (
 	"sigrun/internal/tools/backup/restore"
 )
 
-// Verify loads the data of a restore to the latest point into scratch servers, one shard after the other.
-// latest is Point.Latest.
-func (s Selection) Verify(ctx context.Context, latest bool) error {
-	point := Point{Latest: latest || s.ID != ""}
+// Verify loads the data of a restore to the latest point into scratch servers, one shard after the other. The point
+// must not be a time or a position.
+func (s Selection) Verify(ctx context.Context, point Point) error {
+	if s.ID != "" {
+		point.Latest = true // the segments after that backup are checked too
+	}
 	p, err := s.plan(ctx, Request{Point: point})
 	if err != nil {
 		return err
@@ -22,7 +24,8 @@ func (s Selection) Verify(ctx context.Context, latest bool) error {
 	var total int64
 	keys := make([]int64, len(p.parts))
 	for i, part := range p.parts {
-		if keys[i], err = s.Loader().Verify(ctx, part); err != nil {
+		keys[i], err = s.Loader().Verify(ctx, part)
+		if err != nil {
 			return err
 		}
 		total += keys[i]
@@ -50,7 +53,7 @@ func (s Selection) Verify(ctx context.Context, latest bool) error {
 
 // VerifyAll loads each finished backup, and replays its segments up to the next base. Then it calls Verify for each
 // source. It returns all failures.
-func (s Selection) VerifyAll(ctx context.Context, latest bool) error {
+func (s Selection) VerifyAll(ctx context.Context, point Point) error {
 	found, err := s.finished(ctx)
 	if err != nil {
 		return err
@@ -68,7 +71,7 @@ func (s Selection) VerifyAll(ctx context.Context, latest bool) error {
 		}
 		source := s
 		source.Name = h.name
-		failures = errors.Join(failures, source.Verify(ctx, latest))
+		failures = errors.Join(failures, source.Verify(ctx, point))
 	}
 	if failures == nil {
 		s.Out.Say("All backups in %s are good (%d), and the latest point has all databases and all slots.",

@@ -1,0 +1,27 @@
+package backup
+
+import (
+	"strings"
+	"testing"
+
+	"sigrun/internal/testkit"
+	"sigrun/internal/tools/backup/archive"
+)
+
+// A refusal recommends such a position for a shard whose server died before its first segment.
+func TestPositionOfABaseWithoutSegments(t *testing.T) {
+	at := archive.Position{ID: strings.Repeat("a", 40), Offset: 700}
+	base := &archive.Backup{Manifest: archive.Manifest{Shards: []archive.Shard{{Position: at}}}}
+	h := history{backups: []*archive.Backup{base}}
+	typed, err := archive.ParsePosition(at.String())
+	testkit.NoError(t, err)
+
+	periods, err := h.find(t.Context(), Point{Before: []archive.Position{typed}})
+	if err != nil || len(periods) != 1 || periods[0].Base != base {
+		t.Errorf("got %v and %v, want the base alone", periods, err)
+	}
+	typed.Offset++
+	if _, err := h.find(t.Context(), Point{Before: []archive.Position{typed}}); err == nil {
+		t.Error("the base has passed for a later position")
+	}
+}
