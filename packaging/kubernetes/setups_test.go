@@ -12,7 +12,8 @@ import (
 )
 
 const (
-	nodeIP = "198.18.0.1"
+	nodeIP   = "198.18.0.1"
+	archiver = "deployment/" + service + "-backup" // with backup.follow
 
 	backupToVolume = "backup.enabled=true,backup.persistentVolumeClaimName=backups"
 	backupToS3     = "backup.enabled=true,backup.s3.url=s3://backups/sigrun,backup.s3.existingSecret=s3-keys," +
@@ -64,8 +65,7 @@ func TestRestoreIntoNewRelease(t *testing.T) {
 
 	r.deploy(currentChart, group, backupToVolume)
 	r.awaitReady()
-	// The new service has a new IP address, and DNS may still return the old one.
-	r.await("PONG", func() string { return r.cli("-h", service, "-t", "2", "PING") })
+	r.awaitServiceName()
 	r.runJob("restore", "Complete")
 	r.awaitReply("original", r.address(service), "GET", "greeting")
 }
@@ -89,6 +89,42 @@ func TestRestoreOlderBackupOfAnotherName(t *testing.T) {
 	r.deploy(currentChart, single, backupToVolume, "backup.restore.extraArgs={--replace,"+name+",--id="+id[1]+"}")
 	r.runJob("restore", "Complete")
 	r.awaitReply("original", r.address(service), "GET", "greeting")
+}
+
+func TestRestoreLatestFromEncryptedArchive(t *testing.T) {
+	t.Parallel()
+	r := install(t, currentChart, single)
+	r.kubectl("create", "--filename=testdata/backups.yaml")
+	identity := r.run(exec.Command("age-keygen"))
+	recipient := regexp.MustCompile(`age1\w+`).FindString(identity)
+	r.deploy(currentChart, single, backupToVolume, "backup.follow=true", "backup.recipients={"+recipient+"}")
+	r.await("Backed up", func() string { return r.tryKubectl("logs", archiver) })
+	r.awaitReply("OK", r.address(service), "SET", "greeting", "only in a segment")
+	r.await("greeting", func() string {
+		log := r.command("kubectl", "exec", "-i", archiver, "--",
+			"sigrun", "backup", "log", "/data", "--identity=/dev/stdin")
+		log.Stdin = strings.NewReader(identity)
+		out, _ := log.CombinedOutput() // it fails until there is a segment
+		return string(out)
+	})
+	r.run(r.command("helm", "uninstall", "cache", "--cascade=foreground", "--wait"))
+	r.delete("pvc", "data-"+pod(0))
+
+	r.deploy(currentChart, single, backupToVolume)
+	r.awaitReady()
+	r.awaitServiceName()
+	if log := r.runJob("restore", "Failed"); !strings.Contains(log, "--identity") {
+		t.Errorf("a restore without the key does not ask for one:\n%s", log)
+	}
+	r.kubectl("create", "secret", "generic", "age", "--from-literal=identity="+identity)
+	r.deploy(currentChart, single, backupToVolume, "backup.restore.identitySecret=age")
+	r.runJob("restore", "Complete")
+	r.awaitReply("only in a segment", r.address(service), "GET", "greeting")
+}
+
+// awaitServiceName follows a reinstallation. The service has a new IP address, and DNS may still return the old one.
+func (r *release) awaitServiceName() {
+	r.await("PONG", func() string { return r.cli("-h", service, "-t", "2", "PING") })
 }
 
 // checkAccess checks that a client needs both TLS and the password.

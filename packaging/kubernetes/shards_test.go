@@ -256,7 +256,7 @@ func TestShardsHookSkipped(t *testing.T) {
 	c.faults++
 	c.awaitTrue("the second shard is gone", func() bool { return len(c.pods()) == 3 })
 	c.atHome("shard 2 is down", "INFO", "shards")
-	c.atHome("OK", "SET", "b", "in a slot of the home")
+	c.awaitReply("OK", c.address(c.leader()), "SET", "b", "in a slot of the home")
 	c.run(c.upgrade(1)) // the hook does not wait for a shard that has been deleted
 
 	c.resize(2)
@@ -294,7 +294,6 @@ func TestShardsClaimsLostDuringMove(t *testing.T) {
 }
 
 func TestShardsFlushIsUndone(t *testing.T) {
-	const archiver = "deployment/" + service + "-backup"
 	values := shards(2) + "," + backupToVolume + ",backup.follow=true"
 	c := startCluster(t, 2)
 	c.kubectl("create", "--filename=testdata/backups.yaml")

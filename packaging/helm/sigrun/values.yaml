@@ -150,7 +150,9 @@ backup:
     # A Secret with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and optionally AWS_REGION.
     # Without one, the service account needs an IAM role.
     existingSecret: ""
-  recipients: [] # public keys from age-keygen, for which the files are encrypted
+  # Public keys from age-keygen, for which the files are encrypted. The backup pod has no private key, so pass yours in:
+  # kubectl exec -i deployment/NAME-backup -- sigrun backup log STORE --identity=/dev/stdin < KEY-FILE
+  recipients: []
   user: default # with auth enabled, this user needs +ping +info +replconf +psync; for shards, see docs/tools/backup.md
   host: "" # defaults to the service's name; with tls, the certificate must be valid for this name
   extraArgs: []
