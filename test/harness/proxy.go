@@ -24,7 +24,7 @@ type Proxy struct {
 	Addr, Port string
 
 	t       testing.TB
-	target  string
+	targets []string // new connections go to each in turn
 	filters Filters
 	running sync.WaitGroup
 
@@ -49,7 +49,18 @@ func NewProxy(t testing.TB, addr string) *Proxy {
 // NewFilteringProxy is NewProxy for a proxy that passes the traffic through filters.
 func NewFilteringProxy(t testing.TB, addr string, filters Filters) *Proxy {
 	t.Helper()
-	p := &Proxy{t: t, target: addr, filters: filters, limit: math.MaxInt, routes: map[*route]bool{}}
+	return startProxy(t, []string{addr}, filters)
+}
+
+// NewBalancer is NewProxy for a load balancer, which sends each new connection to the next of the addresses.
+func NewBalancer(t testing.TB, addrs ...string) *Proxy {
+	t.Helper()
+	return startProxy(t, addrs, Filters{})
+}
+
+func startProxy(t testing.TB, targets []string, filters Filters) *Proxy {
+	t.Helper()
+	p := &Proxy{t: t, targets: targets, filters: filters, limit: math.MaxInt, routes: map[*route]bool{}}
 	p.Port = FreePort(t)
 	p.Addr = net.JoinHostPort(Host, p.Port)
 	p.changed.L = &p.mu
@@ -66,17 +77,17 @@ func NewFilteringProxy(t testing.TB, addr string, filters Filters) *Proxy {
 
 func (p *Proxy) serve(listener net.Listener) {
 	defer p.Cut()
-	for {
+	for i := 0; ; i++ {
 		client, err := listener.Accept()
 		if err != nil {
 			return
 		}
-		p.open(client)
+		p.open(client, p.targets[i%len(p.targets)])
 	}
 }
 
-func (p *Proxy) open(client net.Conn) {
-	server, err := net.Dial("tcp", p.target)
+func (p *Proxy) open(client net.Conn, target string) {
+	server, err := net.Dial("tcp", target)
 	if err != nil {
 		_ = client.Close()
 		return
