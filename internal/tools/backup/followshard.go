@@ -32,6 +32,7 @@ type shardArchiver struct {
 	announced   []string         // the shard's addresses in that list
 	members     []string         // the addresses that the shard's own group has named
 	connectedAt string           // the address of the last connection, or ""
+	memberAddr  string           // the announced address of the member that has last answered, or ""
 	lastFailure error            // why the last attempt to connect has failed
 	reminder    report.Reminder  // of such failures
 	start       archive.Position // the stream is known to have its present history from here on
@@ -163,7 +164,12 @@ func (a *shardArchiver) currentSeed() shards.Seed {
 	source := a.parent.freshSource()
 	a.parent.mu.Lock()
 	defer a.parent.mu.Unlock()
-	return seedAt(source, cmp.Or(a.connectedAt, source.Addr))
+	addr := cmp.Or(a.connectedAt, source.Addr)
+	mayLeadToAnyShard := addr == source.Addr && len(a.parent.layout.Addrs) > 1 // as a load balancer does
+	if mayLeadToAnyShard {
+		addr = cmp.Or(a.memberAddr, addr)
+	}
+	return seedAt(source, addr)
 }
 
 // seedAt returns a seed with the source's login that stands for the one server or group at an address.
@@ -201,6 +207,7 @@ func (a *shardArchiver) Identify(seed shards.Seed, server *shards.Shard) error {
 	if members := server.Members(); len(members) > 0 {
 		a.members = members
 	}
+	a.memberAddr = server.Info["quorum_self"]
 	return nil
 }
 

@@ -157,8 +157,16 @@ func (a *Archiver) connect(ctx context.Context, seed shards.Seed) (*remote.Feed,
 	if err != nil {
 		return nil, err
 	}
-	set.Close()
-	server, from := set[0], a.cutter.start
+	feed, err := a.openFeed(ctx, seed, set[0])
+	if err != nil {
+		set.Close()
+	}
+	return feed, err
+}
+
+// openFeed turns the connection to a server into a feed, if that server has the shard's stream.
+func (a *Archiver) openFeed(ctx context.Context, seed shards.Seed, server *shards.Shard) (*remote.Feed, error) {
+	from := a.cutter.start
 	if err := checkKind(server); err != nil {
 		return nil, err
 	}

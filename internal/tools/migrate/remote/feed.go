@@ -34,8 +34,11 @@ type Feed struct {
 // Follow asks for the stream after an offset of the history id, which may be "". If the server cannot continue there,
 // the stream begins at its end instead, and start gets an RDB file without data that names this position. ctx limits
 // only this call.
+//
+// The feed takes over the connection, and so comes from the server that has answered the last command. Behind a load
+// balancer, a second connection could lead to another shard.
 func (c *Conn) Follow(ctx context.Context, id string, offset int64, start func(file io.Reader) error) (*Feed, error) {
-	f := &Feed{link: c.another(), offset: offset}
+	f := &Feed{link: c, offset: offset}
 	if err := f.request(ctx, id, start); err != nil {
 		f.Close()
 		return nil, err

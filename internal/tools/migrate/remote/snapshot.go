@@ -40,7 +40,7 @@ func (c *Conn) Cut(ctx context.Context, diskless bool) (*Cut, error) {
 	return cut, nil
 }
 
-// another returns a second connection to the same server.
+// another returns a second connection to the same address.
 func (c *Conn) another() *Conn {
 	return &Conn{Endpoint: c.Endpoint, Timeout: c.Timeout, Name: c.Name, Dialer: c.Dialer}
 }
