@@ -11,8 +11,6 @@ import (
 	"sigrun/internal/cluster/nodesconf"
 	"sigrun/internal/cluster/wire"
 	"sigrun/internal/net/client"
-	"sigrun/internal/quorum"
-	"sigrun/internal/quorum/sharding"
 	"sigrun/internal/tools/gateway"
 )
 
@@ -54,10 +52,11 @@ func SlotsOfShard(table *nodesconf.File) *hashslot.SlotSet {
 // propose tells the gateway about a line in the table of the node at from, and returns the line's address.
 func (s *survey) propose(from string, line nodesconf.Node) string {
 	addr := line.Address.IP + ":" + strconv.Itoa(line.Address.Port) // as in redirections, without brackets
-	if line.Flags.Any(wire.Myself) && from == s.gateway.Seed() && !s.isReachableMember(line, addr) {
+	s.gateway.ProposeNamed(addr, line.Address.Hostname)
+	isSeed := line.Flags.Any(wire.Myself) && from == s.gateway.Seed()
+	if isSeed && !s.answersAt(line, addr) {
 		s.gateway.Alias(addr)
 	}
-	s.gateway.ProposeNamed(addr, line.Address.Hostname)
 	return addr
 }
 
@@ -94,17 +93,24 @@ func (s *survey) clusterNodes(start *Node) (map[string]*Node, error) {
 			n.Problem = start.Addr + " cannot reach this node."
 		}
 	}
+	if myself := byID[table.Myself().ID]; myself != nil && myself != start {
+		s.Nodes = slices.DeleteFunc(s.Nodes, func(n *Node) bool { return n == start }) // it would count twice
+	}
 	return byID, nil
 }
 
-// isReachableMember reports whether a node is a member of a quorum group, and answers at its own address. The seed must
-// not stand in for such a node: it may be a follower that has relayed the question, and that may redirect or fail.
-func (s *survey) isReachableMember(line nodesconf.Node, addr string) bool {
-	if line.ID != sharding.NodeID(quorum.Addr{Host: line.Address.IP, Port: line.Address.Port}) {
+// answersAt reports whether a node answers at the address that it announces. The seed must not stand in for such a
+// node. The seed may be a load balancer, or a follower that has relayed the question and that redirects other commands.
+func (s *survey) answersAt(line nodesconf.Node, addr string) bool {
+	if line.Address.IP == "" { // a node learns its address from the others
 		return false
 	}
-	_, err := s.do(s.member(addr), "HELLO", "2")
-	return err == nil
+	table, err := s.tableOf(&Node{Addr: s.gateway.Allow(addr)})
+	if err != nil {
+		return false
+	}
+	// The node need not be "myself" in this table, because a member that has stopped leading relays the question.
+	return slices.ContainsFunc(table.Nodes, func(n nodesconf.Node) bool { return n.ID == line.ID })
 }
 
 func (s *survey) cluster(start *Node) error {

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/net/client"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/tools/cli/session"
 	"sigrun/internal/tools/gateway"
@@ -36,7 +37,7 @@ func backup(c *cluster, args []string) error {
 	g := gateway.New(c.endpoint(c.nodes[0]), clock.Real)
 	defer g.Close()
 	layout, incomplete := topology.ReadLayout(ctx, g, "")
-	if err := saveAll(c, strings.TrimSuffix(dir, "/")+"/", problems); err != nil {
+	if err := saveAll(c, layout, strings.TrimSuffix(dir, "/")+"/", problems); err != nil {
 		c.session.Report(err)
 		return failf("[ERR] Failed to back cluster!")
 	}
@@ -65,10 +66,23 @@ func requireSaved(c *cluster, layout *topology.Layout) error {
 	return nil
 }
 
-func saveAll(c *cluster, prefix string, problems int) error {
+// snapshotEndpoint prefers a primary's address in the layout, which may be nil. The address on the command line may be
+// a load balancer, whose next connection leads to another node.
+func snapshotEndpoint(c *cluster, layout *topology.Layout, n *node) client.Endpoint {
+	if layout != nil {
+		for _, owner := range layout.Owners {
+			if owner.Slots == *n.Slots {
+				return owner.Endpoint
+			}
+		}
+	}
+	return c.endpoint(n)
+}
+
+func saveAll(c *cluster, layout *topology.Layout, prefix string, problems int) error {
 	for _, n := range c.primaries() {
 		c.say(step, ">>> Node %s -> Saving RDB...", n)
-		s := &session.Session{Endpoint: c.endpoint(n), Out: c.session.Out, ErrOut: c.session.ErrOut}
+		s := &session.Session{Endpoint: snapshotEndpoint(c, layout, n), Out: c.session.Out, ErrOut: c.session.ErrOut}
 		name := fmt.Sprintf("valkey-node-%s-%d-%s.rdb", url.PathEscape(n.host), n.port, n.ID)
 		if err := saveSnapshot(s, prefix+name); err != nil {
 			return err
