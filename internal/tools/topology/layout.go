@@ -104,14 +104,10 @@ func (l *Layout) addPrimaries(ctx context.Context) error {
 		if isReplaced || line.Flags.Any(wire.Replica) {
 			continue
 		}
-		addr := l.gateway.Allow(s.propose(l.start, line))
-		own, err := ClusterNodes(ctx, addr, l.sender(addr))
-		if err == nil && own.Myself().ID != line.ID {
-			err = errors.New("another node answers at " + addr)
-		}
+		addr, own, err := l.reach(ctx, s.propose(l.start, line), line)
 		switch {
 		case err == nil:
-			if err := l.addPrimary(ctx, addr, own.Myself()); err != nil {
+			if err := l.addPrimary(ctx, addr, own); err != nil {
 				return err
 			}
 		case !line.Slots.Empty():
@@ -120,6 +116,25 @@ func (l *Layout) addPrimaries(ctx context.Context) error {
 	}
 	slices.SortFunc(l.Owners, func(a, b Owner) int { return cmp.Compare(a.Addr, b.Addr) })
 	return nil
+}
+
+// reach asks the node of a line for its own line. addr is the address by which the gateway knows that node.
+func (l *Layout) reach(
+	ctx context.Context, announced string, line nodesconf.Node,
+) (addr string, own *nodesconf.Node, err error) {
+	addr = l.gateway.Allow(announced)
+	isOnlyAtSeed := addr != l.gateway.SeedEndpoint().At(announced).Addr
+	if isOnlyAtSeed && line.Slots.Len() < hashslot.Slots {
+		return "", nil, fmt.Errorf("%s has not answered, and %s may lead to other nodes too", announced, addr)
+	}
+	table, err := ClusterNodes(ctx, addr, l.sender(addr))
+	if err != nil {
+		return "", nil, err
+	}
+	if table.Myself().ID != line.ID {
+		return "", nil, errors.New("another node answers at " + addr)
+	}
+	return addr, table.Myself(), nil
 }
 
 // addPrimary adds a node if its own line of CLUSTER NODES has slots.

@@ -69,6 +69,13 @@ func TestToolsBehindALoadBalancer(test *testing.T) {
 
 		t.run("migrate", "verify", balancer().Addr, twin.Addr).ends(0, "No differences")
 	}
+
+	// The balancer must not stand in for a node that is out of reach at its own address.
+	closedPort := harness.FreePort(t)
+	c.Nodes[0].Run("CONFIG SET cluster-announce-port %s", closedPort)
+	c.Nodes[0].AwaitReply("CLUSTER NODES", ":"+closedPort+"@")
+	balancer := harness.NewBalancer(t, first, first, second)
+	t.run("cli", "-p", balancer.Port, "-c", "--scan").ends(1, "cannot reach the owner")
 }
 
 // contentOf returns the files of a directory, one after the other.
