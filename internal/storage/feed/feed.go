@@ -355,13 +355,14 @@ func (f *Feed) dropHead() {
 	}
 }
 
-// dropAll frees all chunks. REQUIRES: f.mu.
+// dropAll frees all chunks. The database stays selected, because a relayed stream goes on without a new SELECT.
+// REQUIRES: f.mu.
 func (f *Feed) dropAll() {
 	f.closeWindow()
 	for f.head != nil {
 		f.dropHead()
 	}
-	f.tail, f.spare, f.db = nil, nil, noDB
+	f.tail, f.spare = nil, nil
 }
 
 // needed tells whether a reader is in c or the backlog reaches into it; c is

@@ -93,6 +93,20 @@ func TestSelect(t *testing.T) {
 	}
 }
 
+func TestSelectedDatabaseOutlastsReadersAndBacklog(t *testing.T) {
+	for name, disable := range map[string]func(f *Feed){
+		"no backlog":  func(f *Feed) { f.SetBacklog(0) },
+		"last reader": func(f *Feed) { reader(t, f, 0).Close() },
+	} {
+		f := New(0)
+		f.Relay(9, nil)
+		disable(f)
+		if db := f.Cut(nil).DB; db != 9 {
+			t.Errorf("%s: the selected database is %d, want 9", name, db)
+		}
+	}
+}
+
 func TestViewLimit(t *testing.T) {
 	f := New(100)
 	r := reader(t, f, 100)

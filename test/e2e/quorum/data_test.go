@@ -57,6 +57,25 @@ func TestSnapshotsUnderWrites(t *testing.T) {
 	}
 }
 
+// A member that reaches its leader during a slow load applies the group's settings between the snapshot and the log.
+func TestLogContinuesInTheDatabaseOfTheSnapshot(t *testing.T) {
+	g := startThree(t, "key-load-delay 1000000")
+	leader, follower := g.Leader(), g.Followers()[0]
+	c := leader.Public.Dial()
+	c.MustDo("SELECT", "9")
+	c.MustDo("SET", "in the snapshot", "v")
+	follower.AwaitOffsetOf(leader.Node)
+	takeSnapshot(follower)
+	c.MustDo("SET", "in the log", "v")
+
+	follower.Kill()
+	follower.Restart()
+	follower.AwaitOffsetOf(leader.Node)
+	follower.Expect(":0", "DBSIZE")
+	follower.Run("SELECT 9")
+	follower.Expect(":2", "DBSIZE")
+}
+
 func TestValueOfManyEntries(t *testing.T) {
 	testkit.Slow(t)
 	g := startThree(t)
