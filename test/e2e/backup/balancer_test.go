@@ -21,7 +21,8 @@ func TestArchiverBehindALoadBalancer(t *testing.T) {
 			s := startHome(t)
 			s.Add(1)
 			balancer := harness.NewBalancer(t, s.Leader(first).Addr, s.Leader(1-first).Addr)
-			archiver := t.followAnew(balancer.Addr)
+			archiver := t.follow(balancer.Addr)
+			archiver.Await("and all slots", 1)
 
 			// Each shard now has to take a base of its own.
 			testkit.NoError(t, os.RemoveAll(filepath.Join(t.store, t.list("complete")[0])))

@@ -32,17 +32,13 @@ func (c *Conn) Snapshot(ctx context.Context, read func(file io.Reader) error) er
 // Cut poses as a replica, and returns once the server has fixed the instant that its snapshot shows. ctx only limits
 // that. Unless diskless is set, the server saves the snapshot as its RDB file before it sends it.
 func (c *Conn) Cut(ctx context.Context, diskless bool) (*Cut, error) {
-	cut := &Cut{link: c.another()}
+	link := &Conn{Endpoint: c.Endpoint, Timeout: c.Timeout, Name: c.Name, Dialer: c.Dialer}
+	cut := &Cut{link: link}
 	if err := cut.request(ctx, diskless); err != nil {
 		cut.Close()
 		return nil, err
 	}
 	return cut, nil
-}
-
-// another returns a second connection to the same address.
-func (c *Conn) another() *Conn {
-	return &Conn{Endpoint: c.Endpoint, Timeout: c.Timeout, Name: c.Name, Dialer: c.Dialer}
 }
 
 func (c *Cut) request(ctx context.Context, diskless bool) error {
