@@ -15,12 +15,12 @@ import (
 func TestArchiverBehindALoadBalancer(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
-	for first, name := range []string{"home first", "home last"} {
+	for first, name := range []string{"home first", "home second"} {
 		t.Run(name, func(test *testing.T) {
 			t := newTool(test)
 			s := startHome(t)
 			s.Add(1)
-			balancer := harness.NewBalancer(t, s.Leader(first).Addr, s.Leader(1-first).Addr)
+			balancer := harness.NewBalancer(t, s.Leader(first).Addr, s.Leader(1-first).Addr, s.Leader(first).Addr)
 			archiver := t.follow(balancer.Addr)
 			archiver.Await("and all slots", 1)
 
@@ -32,7 +32,10 @@ func TestArchiverBehindALoadBalancer(t *testing.T) {
 				s.Leader(i).Run("SET %s new", key)
 				t.awaitArchived(key)
 			}
-			archiver.stop()
+			output := archiver.stop()
+			if strings.Contains(output, "does not belong to the stream") {
+				t.Errorf("the archiver has taken a snapshot of the wrong shard:\n%s", output)
+			}
 
 			t.restore("--target", balancer.Addr, "--replace").endsWith("Restored 502 keys")
 		})
