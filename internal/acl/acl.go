@@ -16,7 +16,7 @@
 // command means testing one bit. The rule's text is kept for display. A session whose
 // user may do everything (User.Free) skips all checks.
 //
-// Users change only while all shards are locked, so the holder of any gate may read
+// Users change only while all shards are locked, so the holder of any worker lock may read
 // them without a lock. The ACL log has its own lock, and its counters are atomic.
 package acl
 

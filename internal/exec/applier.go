@@ -17,21 +17,22 @@ import (
 
 // Applier runs the replication stream of a primary on a replica.
 //
-// It works in turns. From the first command of a turn until the turn's bytes are in the feed, it holds its gate, or
-// a pass while it has stepped aside. Whoever locks all shards therefore finds that the data and the feed agree.
+// It works in turns. From the first command of a turn until the turn's bytes are in the feed, it holds its worker lock,
+// or a pass while it has stepped aside. Whoever locks all shards therefore finds that the data and the feed agree.
 type Applier struct {
 	// Failed is called when a command has failed and the data may be ahead of the feed, before
 	// anybody can take a snapshot of it. Set it before the first Attach.
 	Failed func()
 
-	engine *Engine
-	gate   *keyspace.Gate
-	// owner is held by the stream that uses the gate and the crew, also while it has left the gate for a moment. The
-	// goroutine of a stopped stream may still be on its way out when the next one begins. It comes before the gate.
+	engine     *Engine
+	workerLock *keyspace.WorkerLock
+	// owner is held by the stream that uses the worker lock and the crew, also while it has left the worker lock for a
+	// moment. The goroutine of a stopped stream may still be on its way out when the next one begins. It comes before
+	// the worker lock.
 	owner   sync.Mutex
 	cpus    int
 	crew    *crew   // nil until the first Attach
-	current *Stream // nil without a link; guarded by gate
+	current *Stream // nil without a link; guarded by worker lock
 }
 
 // Stream is the commands that arrive over one link to the primary.
@@ -56,7 +57,7 @@ const clientsShare = 500 * time.Microsecond
 // NewApplier returns the engine's Applier for a machine with so many CPUs. No client is
 // served yet.
 func (e *Engine) NewApplier(cpus int) *Applier {
-	return &Applier{Failed: func() {}, engine: e, gate: e.Keyspace.NewGate(), cpus: cpus}
+	return &Applier{Failed: func() {}, engine: e, workerLock: e.Keyspace.NewWorkerLock(), cpus: cpus}
 }
 
 // Attach starts a stream from p in which database db is selected, and stops an earlier one.
@@ -64,7 +65,7 @@ func (e *Engine) NewApplier(cpus int) *Applier {
 func (a *Applier) Attach(p session.Peer, db int) *Stream {
 	e := a.engine
 	if a.crew == nil {
-		a.crew = newCrew(e, a.gate, a.cpus)
+		a.crew = newCrew(e, a.workerLock, a.cpus)
 	}
 	link := e.Sessions.OpenPrimary(p, clock.Millis(e.Clock))
 	link.DB, a.crew.lead.s = db, link
@@ -84,7 +85,7 @@ func (s *Stream) Stop() {
 // Apply runs the whole commands and transactions in input, relays their bytes to the feed,
 // and returns their length. The next call must start with the rest. ackWanted reports a
 // REPLCONF GETACK among them. Apply waits while the server may not change data. Only one
-// goroutine calls it, and holds no gate.
+// goroutine calls it, and holds no worker lock.
 //
 // After an error the stream is of no more use. The feed then ends before the command or
 // transaction that failed, but the data may hold changes from beyond that point.
@@ -134,8 +135,8 @@ func (s *Stream) Arriving() (from, to int) { return s.decoder.Arriving() }
 func (s *Stream) unlessStopped(err error) error {
 	s.applier.owner.Lock()
 	defer s.applier.owner.Unlock()
-	s.applier.gate.Lock()
-	defer s.applier.gate.Unlock()
+	s.applier.workerLock.Lock()
+	defer s.applier.workerLock.Unlock()
 	if s.applier.current != s {
 		return ErrStopped
 	}
@@ -147,8 +148,8 @@ func (s *Stream) turn(b batch.Batch, input []byte, from int) (done int, err erro
 	a := s.applier
 	a.owner.Lock()
 	defer a.owner.Unlock()
-	a.gate.Lock()
-	defer a.gate.Unlock()
+	a.workerLock.Lock()
+	defer a.workerLock.Unlock()
 	if err := s.admit(); err != nil {
 		return 0, err
 	}
@@ -165,11 +166,11 @@ func (s *Stream) turn(b batch.Batch, input []byte, from int) (done int, err erro
 	case len(commands) == 0:
 		commands, run = b.Commands, a.crew.runSlow
 	case a.crew.worthSplitting(commands):
-		a.engine.Keyspace.Exclude(a.gate)
-		defer a.engine.Keyspace.Readmit(a.gate)
+		a.engine.Keyspace.Exclude(a.workerLock)
+		defer a.engine.Keyspace.Readmit(a.workerLock)
 		run = a.crew.run
 	}
-	if err := s.admit(); err != nil { // others ran while it made room, or waited for their gates
+	if err := s.admit(); err != nil { // others ran while it made room, or waited for their worker locks
 		return 0, err
 	}
 	done, err = run(commands)
@@ -187,7 +188,7 @@ func (s *Stream) turn(b batch.Batch, input []byte, from int) (done int, err erro
 	return done, err
 }
 
-// admit returns nil, ErrStopped or errHeld. The caller holds the gate.
+// admit returns nil, ErrStopped or errHeld. The caller holds the worker lock.
 func (s *Stream) admit() error {
 	e := s.applier.engine
 	until, _ := e.State.PausedUntil()

@@ -21,7 +21,7 @@ type caller struct {
 }
 
 // SessionOf returns the session for which a command runs. It ends the handler's section for good, and so
-// waits for the gate if the handler has been preempted.
+// waits for the worker lock if the handler has been preempted.
 func SessionOf(c *command.Ctx) *session.Session {
 	by := c.Caller.(*caller)
 	by.worker.Turn.EndSection()

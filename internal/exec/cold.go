@@ -7,7 +7,7 @@ import (
 	"sigrun/internal/exec/multi"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/storage/keyspace"
-	"sigrun/internal/storage/keyspace/shardlock"
+	"sigrun/internal/storage/keyspace/locking"
 	"sigrun/internal/storage/tier"
 )
 
@@ -145,15 +145,15 @@ func (w *Worker) waitAside(wait func()) {
 	t := &w.Turn
 	inSection := t.EndSection()
 	since := t.Since
-	// A lane that shares its gate cannot give it up. And nobody may see half of an administrative command.
-	keepsGate := t.Monitor == nil || w.Tx.Locks.All() && !t.MayPreempt()
-	if !keepsGate {
+	// A lane that shares its worker lock cannot give it up. And nobody may see half of an administrative command.
+	keepsWorkerLock := t.Monitor == nil || w.Tx.Locks.All() && !t.MayPreempt()
+	if !keepsWorkerLock {
 		if t.Ticking {
 			w.output.ShowEarlier()
 		}
-		t.StepAside(shardlock.Working)
+		t.StepAside(locking.Working)
 	}
-	invariant.Assert(w.Tx.Locks.Aside() || w.loop == nil || w.Tx.Locks.All(), "a loop waits for the tier with its gate")
+	invariant.Assert(w.Tx.Locks.Aside() || w.loop == nil || w.Tx.Locks.All(), "a loop waits for the tier with its worker lock")
 	wait()
 	t.EndSection()
 	if since == 0 {
@@ -162,8 +162,8 @@ func (w *Worker) waitAside(wait func()) {
 	t.ResumeSection(inSection)
 }
 
-// fetchCold reads the cold values that commands need, without the gate. The result holds them until release is called.
-// The lane holds its gate, and has no shard locked.
+// fetchCold reads the cold values that commands need, without the worker lock. The result holds them until release is
+// called. The lane holds its worker lock, and has no shard locked.
 func (l *lane) fetchCold(commands []batch.Command) (release func()) {
 	tx, tr := l.w.Tx, l.w.engine.Keyspace.Tier
 	if !tr.InUse() {

@@ -18,7 +18,7 @@ import (
 // Open implements netio.Handler.
 func (e *Engine) Open(c *netio.Conn) {
 	w := e.turnFor(c)
-	defer w.gate.Unlock()
+	defer w.workerLock.Unlock()
 	s := e.Sessions.Open(c, w.Turn.Worker, w.Turn.Now)
 	switch {
 	case !w.verbose():
@@ -38,7 +38,7 @@ func (e *Engine) Open(c *netio.Conn) {
 	s.Measure()
 }
 
-// Moved implements netio.Handler. It takes all gates, so nobody sees a session on
+// Moved implements netio.Handler. It takes all worker locks, so nobody sees a session on
 // both workers or on neither, and no command publishes.
 func (e *Engine) Moved(conns []*netio.Conn, from *netio.Loop) {
 	w := e.turnFor(conns[0])
@@ -52,7 +52,7 @@ func (e *Engine) Moved(conns []*netio.Conn, from *netio.Loop) {
 	}
 	old.publish() // a loop without connections has no cron
 	w.Tx.Unlock()
-	w.gate.Unlock()
+	w.workerLock.Unlock()
 	w.output.EndTurn()
 }
 
@@ -61,7 +61,7 @@ func (e *Engine) Closed(c *netio.Conn, err error) {
 	s := session.Of(c)
 	w := e.loops[s.Worker].worker
 	w.beginTurn(c.Loop())
-	defer w.gate.Unlock()
+	defer w.workerLock.Unlock()
 	switch {
 	case err == nil || s.Is(session.Closing) || !w.verbose():
 	case err == io.EOF:
@@ -101,14 +101,14 @@ func (w *Worker) forget(s *session.Session) {
 // Backlog implements netio.Handler.
 func (e *Engine) Backlog(c *netio.Conn) {
 	w := e.turnFor(c)
-	defer w.gate.Unlock()
+	defer w.workerLock.Unlock()
 	w.guard.Backlogged(session.Of(c))
 }
 
 // Drained implements netio.Handler.
 func (e *Engine) Drained(c *netio.Conn) {
 	w := e.turnFor(c)
-	defer w.gate.Unlock()
+	defer w.workerLock.Unlock()
 	s := session.Of(c)
 	w.guard.Drained(s)
 	if s.Link != nil {
@@ -138,11 +138,11 @@ func (e *Engine) Message(l *netio.Loop, m any) {
 	invariant.Assert(!w.Tx.Locks.Held(), "a message ends with locked shards")
 	w.Messages.Flush()
 	w.Messages.EndTurn()
-	w.gate.Unlock()
+	w.workerLock.Unlock()
 	w.output.EndTurn()
 }
 
-// turnFor begins a turn of the worker on whose loop c lives. The caller unlocks its gate.
+// turnFor begins a turn of the worker on whose loop c lives. The caller unlocks its worker lock.
 func (e *Engine) turnFor(c *netio.Conn) *Worker {
 	w := e.loops[c.Loop().Index].worker
 	w.beginTurn(c.Loop())

@@ -17,7 +17,7 @@ import (
 // commands postpones the next division. Slow writes need another way: see slowgroup.go.
 type crew struct {
 	lead  *lane
-	lanes lanes // the lead is the first; their gates are siblings
+	lanes lanes // the lead is the first; their worker locks are siblings
 	quick lanes // those among which quick writes are divided; it never changes
 	cpus  int
 	slow  slowCommands
@@ -40,9 +40,9 @@ const maxLanes = 4
 
 // newCrew returns a crew that takes up to half of the CPUs for quick writes, and all for slow ones. The caller has
 // locked all shards.
-func newCrew(e *Engine, gate *keyspace.Gate, cpus int) *crew {
+func newCrew(e *Engine, workerLock *keyspace.WorkerLock, cpus int) *crew {
 	c := &crew{cpus: cpus, slow: slowCommands{}}
-	c.lead = c.addLane(e, gate)
+	c.lead = c.addLane(e, workerLock)
 	c.lead.announces = true
 	for i := range min(max(cpus/2, 1), maxLanes) {
 		c.quick = append(c.quick, c.lane(i))
@@ -50,19 +50,19 @@ func newCrew(e *Engine, gate *keyspace.Gate, cpus int) *crew {
 	return c
 }
 
-// lane returns lane i, and creates it if it is the next. The caller holds the gate.
+// lane returns lane i, and creates it if it is the next. The caller holds the worker lock.
 func (c *crew) lane(i int) *lane {
 	if i == len(c.lanes) {
-		return c.addLane(c.lead.w.engine, c.lead.w.gate.Sibling())
+		return c.addLane(c.lead.w.engine, c.lead.w.workerLock.Sibling())
 	}
 	return c.lanes[i]
 }
 
-func (c *crew) addLane(e *Engine, gate *keyspace.Gate) *lane {
-	l := newLane(e.addWorker(session.NoWorker, gate), stopAtFailure)
+func (c *crew) addLane(e *Engine, workerLock *keyspace.WorkerLock) *lane {
+	l := newLane(e.addWorker(session.NoWorker, workerLock), stopAtFailure)
 	l.s.Set(session.Primary, true)
-	l.slow, l.w.Turn.Gate = c.slow, gate
-	e.Slow.monitor.Watch(gate)
+	l.slow, l.w.Turn.WorkerLock = c.slow, workerLock
+	e.Slow.monitor.Watch(workerLock)
 	c.lanes = append(c.lanes, l)
 	return l
 }
@@ -71,11 +71,11 @@ func stopAtFailure(cmd *batch.Command, reply string) error {
 	return cmd.Failed(fmt.Errorf("the command '%s' failed: %s", cmd.Spec.Name, reply))
 }
 
-// runPreemptibly is run for a lane that holds the gate by itself, and so can step aside during a slow command.
+// runPreemptibly is run for a lane that holds the worker lock by itself, and so can step aside during a slow command.
 func (l *lane) runPreemptibly(commands []batch.Command) (done int, err error) {
 	l.w.Turn.Monitor = &l.w.engine.Slow.monitor
 	defer func() { l.w.Turn.Monitor = nil }()
-	defer l.w.Turn.Monitor.Idle(l.w.gate)
+	defer l.w.Turn.Monitor.Idle(l.w.workerLock)
 	return l.run(commands)
 }
 
@@ -126,7 +126,7 @@ func (c *crew) orderVisible() bool {
 		e.Config.Int(config.NotifyKeyspaceEvents) != 0 && !e.Sessions.Hub.NoSubscribers()
 }
 
-// run is lane.run for a batch that is worth splitting. The caller holds all gates.
+// run is lane.run for a batch that is worth splitting. The caller holds all worker locks.
 func (c *crew) run(commands []batch.Command) (done int, err error) {
 	c.countClients()
 	if c.orderVisible() {

@@ -23,7 +23,7 @@ func (e *Engine) Cron(l *netio.Loop) {
 	w.idle.crons++
 	w.publish()
 	rest := w.mayRest()
-	w.gate.Unlock()
+	w.workerLock.Unlock()
 	if rest {
 		l.Rest(restPeriod)
 	}

@@ -46,8 +46,8 @@
 //	a limit on clients             limits
 //	state of a connection          session/session.go
 //
-// A Worker executes for one loop and holds its gate of the keyspace during each turn.
-// Whoever has locked all shards holds all gates, and may therefore read or change
-// any worker and any session. So may whoever observes (shardlock.Locks.Observe), except
+// A Worker executes for one loop and holds its worker lock of the keyspace during each turn.
+// Whoever has locked all shards holds all worker locks, and may therefore read or change
+// any worker and any session. So may whoever observes (locking.Locks.Observe), except
 // for the data, and for what a section uses (package turn).
 package exec

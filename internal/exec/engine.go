@@ -122,15 +122,15 @@ func NewEngine(o Options) *Engine {
 		Config: o.Config, Users: o.ACL, Host: o.Host, Rosters: make([]session.Roster, o.Loops),
 		Hub:      pubsub.New(o.Loops, func(loop int) { e.loops[loop].post(deliverMessages) }),
 		Tracking: tracking.New(o.Keyspace.NewHeap, o.Keyspace.AddUsed),
-		Waits:    waits.Registry{AfterFunc: waits.TimersOf(o.Clock), Aging: &o.Keyspace.Gates.Aging},
+		Waits:    waits.Registry{AfterFunc: waits.TimersOf(o.Clock), Aging: &o.Keyspace.Manager.Aging},
 	}
 	e.ConfigureValues()
 	e.Slow.init(e)
-	gates := &e.Keyspace.Gates
-	gates.Lent = e.lent
+	manager := &e.Keyspace.Manager
+	manager.Lent = e.lent
 	for i := range o.Loops {
-		e.loops = append(e.loops, &loop{gate: gates.NewLoopGate()})
-		e.loops[i].worker = e.addWorker(i, e.loops[i].gate.Sibling())
+		e.loops = append(e.loops, &loop{workerLock: manager.NewLoopLock()})
+		e.loops[i].worker = e.addWorker(i, e.loops[i].workerLock.Sibling())
 	}
 	return e
 }
@@ -143,17 +143,19 @@ var deliverMessages = func() {}
 
 // NewBackground returns a worker without a loop, for work that no client asked for; see
 // Worker.Do. No client is served yet.
-func (e *Engine) NewBackground() *Worker { return e.addWorker(session.NoWorker, e.Keyspace.NewGate()) }
-
-// NewObserver is NewBackground for a worker that only looks at the server, with shardlock.Locks.Observe.
-// Like the loops, it goes on while a slow command has all shards.
-func (e *Engine) NewObserver() *Worker {
-	return e.addWorker(session.NoWorker, e.Keyspace.Gates.NewLoopGate())
+func (e *Engine) NewBackground() *Worker {
+	return e.addWorker(session.NoWorker, e.Keyspace.NewWorkerLock())
 }
 
-// addWorker returns a new worker. The caller holds a gate, or no client is served yet.
-func (e *Engine) addWorker(index int, gate *keyspace.Gate) *Worker {
-	w := newWorker(e, index, gate)
+// NewObserver is NewBackground for a worker that only looks at the server, with locking.Locks.Observe.
+// Like the loops, it goes on while a slow command has all shards.
+func (e *Engine) NewObserver() *Worker {
+	return e.addWorker(session.NoWorker, e.Keyspace.Manager.NewLoopLock())
+}
+
+// addWorker returns a new worker. The caller holds a worker lock, or no client is served yet.
+func (e *Engine) addWorker(index int, workerLock *keyspace.WorkerLock) *Worker {
+	w := newWorker(e, index, workerLock)
 	e.Slow.mu.Lock()
 	defer e.Slow.mu.Unlock()
 	e.workers = append(e.workers, w)
@@ -161,7 +163,7 @@ func (e *Engine) addWorker(index int, gate *keyspace.Gate) *Worker {
 	return w
 }
 
-// Workers returns the workers that serve the loops now, by index. The caller holds all gates.
+// Workers returns the workers that serve the loops now, by index. The caller holds all worker locks.
 func (e *Engine) Workers() (all []*Worker) {
 	for _, l := range e.loops {
 		all = append(all, l.worker)
@@ -169,26 +171,26 @@ func (e *Engine) Workers() (all []*Worker) {
 	return all
 }
 
-// DrainActivity adds what all workers have done since the last call to sum. It takes one gate at a time, so a worker
-// that is stuck delays only the caller. The caller holds no gate.
+// DrainActivity adds what all workers have done since the last call to sum. It takes one worker lock at a time, so a
+// worker that is stuck delays only the caller. The caller holds no worker lock.
 func (e *Engine) DrainActivity(sum *history.Activity) {
 	e.Slow.mu.Lock()
 	workers := e.workers
 	e.Slow.mu.Unlock()
 	for _, w := range workers {
-		gate := w.gate.Sibling()
-		if !gate.LockUnlessWithheld() {
+		workerLock := w.workerLock.Sibling()
+		if !workerLock.LockUnlessWithheld() {
 			continue // its counts come with a later call
 		}
 		w.Stats.Drain(sum)
-		gate.Unlock()
+		workerLock.Unlock()
 	}
 }
 
 // ConfigureValues applies the settings about the encodings of values.
 func (e *Engine) ConfigureValues() { e.valueLimits.Store(e.Config.Limits()) }
 
-// PublishChanges brings Dirty up to date. The caller holds all gates.
+// PublishChanges brings Dirty up to date. The caller holds all worker locks.
 func (e *Engine) PublishChanges() {
 	for _, w := range e.workers {
 		w.effects.Publish()
@@ -212,7 +214,7 @@ func (e *Engine) Pause(until int64, all bool) {
 	e.postToAll((*Worker).endPauseWhenDue)
 }
 
-// endPauseWhenDue needs a gate, so that no new pause begins while it ends the old one.
+// endPauseWhenDue needs a worker lock, so that no new pause begins while it ends the old one.
 func (w *Worker) endPauseWhenDue() {
 	e, l := w.engine, w.loop
 	if l.stopPauseTimer != nil {

@@ -86,8 +86,8 @@ func (r *rig) global(f func()) { r.within(func(*keyspace.Txn) { f() }) }
 
 // within is like global, but passes the transaction to f.
 func (r *rig) within(f func(tx *keyspace.Txn)) {
-	g := r.Keyspace.NewGate()
-	defer r.Keyspace.DropGate(g)
+	g := r.Keyspace.NewWorkerLock()
+	defer r.Keyspace.DropWorkerLock(g)
 	g.Lock()
 	tx := r.Keyspace.NewTxn(g, nil)
 	tx.LockAll()

@@ -128,7 +128,8 @@ func (w *Worker) lockShards(c *command.Ctx, s *session.Session) error {
 	case len(c.Keys) > 0:
 		stall = w.Turn.LockFor(c.Spec.Flags, c.Keys)
 	}
-	// On its way to all shards the worker gives up its gate, so the server may have changed its role or been paused.
+	// On its way to all shards the worker gives up its worker lock, so the server may have changed its role or been
+	// paused.
 	recheck := w.Admission.Recheck || tx.Locks.All()
 	w.Admission.Recheck = false
 	if stall.Exists() {

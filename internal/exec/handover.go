@@ -25,8 +25,8 @@ import (
 // Moving the connections to another loop instead would take two system calls for each. Handing the whole loop over
 // takes the same time for any number of them. And being preemptive, it needs no help from hundreds of handlers.
 //
-// A detached command needs only the gate to commit, and never its loop. If it had to visit the loop while it holds
-// shards, a loop that waits for one of those shards would never let it in.
+// A detached command needs only the worker lock to commit, and never its loop. If it had to visit the loop while it
+// holds shards, a loop that waits for one of those shards would never let it in.
 
 // SlowLimits bound what runs beside the loops.
 type SlowLimits struct {
@@ -70,7 +70,7 @@ func (w *Worker) mayDetach(global bool) bool {
 	return global || w.Scripts.Running() || hasThread && w.loop.detached < maxDetached
 }
 
-// detach implements shardlock.Gate.Preempted: it hands the loop over, if it may. It can run on the
+// detach implements locking.WorkerLock.Preempted: it hands the loop over, if it may. It can run on the
 // monitor's goroutine while the handler goes on, and so leaves the frames, the Txn and the reply buffer alone.
 func (w *Worker) detach(global bool) {
 	if !w.mayDetach(global) {
@@ -116,9 +116,9 @@ func (w *Worker) rejoin() {
 	w.longRead.End()
 	w.loop.detached--
 	w.loop.rejoined.Fire() // now, so that a parked read comes before this client's next one
-	w.gate.Unlock()        // the other worker needs it to finish its turn
+	w.workerLock.Unlock()  // the other worker needs it to finish its turn
 	ready := w.Turn.Loop.Rejoin(w.tick.detached)
-	w.gate.Lock()
+	w.workerLock.Lock()
 	w.tick = tick{ready: ready}
 
 	other := w.loop.worker
@@ -135,5 +135,5 @@ func (w *Worker) rejoin() {
 	s.Set(session.Yielded, true) // its further requests come after those of the other clients
 }
 
-// lent implements shardlock.Gates.Lent.
+// lent implements locking.Manager.Lent.
 func (e *Engine) lent(on bool) { e.State.Set(state.Exclusive, on) }

@@ -11,7 +11,7 @@ import (
 	"sigrun/internal/exec/batch"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/storage/keyspace"
-	"sigrun/internal/storage/keyspace/shardlock"
+	"sigrun/internal/storage/keyspace/locking"
 )
 
 // A lane runs commands that were accepted before, by a primary or by the server that wrote an AOF. It skips
@@ -105,8 +105,8 @@ func writesOnlyItsKeys(spec *command.Spec, argv [][]byte) bool {
 	return spec.Is(command.Write) && !spec.Everywhere(argv) && !spec.Any(command.UndeclaredKeys|command.LinkedKeys)
 }
 
-// run runs whole units in one turn of the lane's worker, whose gate is held. It returns the number of commands before
-// the unit at which it has stopped.
+// run runs whole units in one turn of the lane's worker, whose worker lock is held. It returns the number of commands
+// before the unit at which it has stopped.
 func (l *lane) run(commands []batch.Command) (done int, err error) {
 	w := l.w
 	w.prepareTurn(nil)
@@ -232,9 +232,10 @@ func (l *lane) call(cmd *batch.Command, keys []keyspace.Key) error {
 		w.Tx.Select(s.DB)
 		w.Tx.NoTouch, w.Tx.SeeExpired = false, true
 		if l.inGroup && l.slow.expects(cmd) {
-			// The other lanes of the group need the gate, and should not have to wait until this one is preempted.
+			// The other lanes of the group need the worker lock, and should not have to wait until this one is
+			// preempted.
 			w.Turn.ForbidPreemption()
-			w.Turn.StepAside(shardlock.Working)
+			w.Turn.StepAside(locking.Working)
 		}
 		w.runner.Run(&w.frame)
 		w.effects.Commit(c, s)

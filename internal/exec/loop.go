@@ -8,11 +8,11 @@ import (
 	"sigrun/internal/storage/keyspace"
 )
 
-// loop is what the workers of one event loop share. Their common gate guards it.
+// loop is what the workers of one event loop share. Their common worker lock guards it.
 type loop struct {
-	gate   *keyspace.Gate // a sibling of the workers' gates, for visitors
-	worker *Worker        // serves the loop now; the goroutine that runs the loop may read it without the gate
-	spares []*Worker      // idle, for the next hand-over
+	workerLock *keyspace.WorkerLock // a sibling of the workers' worker locks, for visitors
+	worker     *Worker              // serves the loop now; the goroutine that runs the loop may read it without the worker lock
+	spares     []*Worker            // idle, for the next hand-over
 
 	detached int          // workers that run a slow command beside the loop
 	rejoined event.Signal // fires when detached falls
@@ -43,5 +43,5 @@ func (l *loop) takeSpare(w *Worker) *Worker {
 		l.spares = l.spares[:last]
 		return spare
 	}
-	return w.engine.addWorker(w.Turn.Worker, w.gate.Sibling())
+	return w.engine.addWorker(w.Turn.Worker, w.workerLock.Sibling())
 }

@@ -20,7 +20,7 @@ import (
 // divided among the lanes. Any other command runs alone, after those that were queued.
 type Replayer struct {
 	engine *Engine
-	lanes  lanes // each has a gate of its own
+	lanes  lanes // each has a worker lock of its own
 	db     int   // the selected database
 	queued bool  // a lane has a share
 
@@ -36,7 +36,7 @@ const mostLanes = 6
 func (e *Engine) NewReplayer(n int) *Replayer {
 	r := &Replayer{engine: e}
 	for range min(max(1, n), mostLanes) {
-		w := newWorker(e, session.NoWorker, e.Keyspace.NewGate())
+		w := newWorker(e, session.NoWorker, e.Keyspace.NewWorkerLock())
 		r.lanes = append(r.lanes, newLane(w, r.noteFailure))
 	}
 	return r
@@ -45,7 +45,7 @@ func (e *Engine) NewReplayer(n int) *Replayer {
 // Close ends the use of r.
 func (r *Replayer) Close() {
 	for _, l := range r.lanes {
-		r.engine.Keyspace.DropGate(l.w.gate)
+		r.engine.Keyspace.DropWorkerLock(l.w.workerLock)
 	}
 }
 
@@ -114,8 +114,8 @@ func (r *Replayer) Apply(argv [][]byte) error {
 // replay is run for a lane of a Replayer. A command that needs all shards comes alone.
 func (l *lane) replay(commands []batch.Command) (done int, err error) {
 	w := l.w
-	w.gate.Lock()
-	defer w.gate.Unlock()
+	w.workerLock.Lock()
+	defer w.workerLock.Unlock()
 	defer w.Tx.MakeRoom(keyspace.RoomForLoad)
 	defer l.fetchCold(commands)()
 	if first := &commands[0]; first.Spec.Everywhere(first.Argv) {

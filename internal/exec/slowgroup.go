@@ -9,7 +9,7 @@ import (
 	"sigrun/internal/exec/batch"
 	"sigrun/internal/exec/preempt"
 	"sigrun/internal/storage/keyspace"
-	"sigrun/internal/storage/keyspace/shardlock"
+	"sigrun/internal/storage/keyspace/locking"
 )
 
 // A primary runs slow writes on different shards side by side. A replica that applies them one after the other needs
@@ -27,7 +27,7 @@ import (
 //     while the data is ahead of the feed.
 //  3. Each lane locks all shards of its share, and steps aside too. Taken together, the lanes do not lock in ascending
 //     order, so waiting could deadlock. If a shard is stalled, the lead applies the first write alone instead.
-//  4. The lanes run. They share one gate, as the workers of a loop do, and leave it while a slow handler runs.
+//  4. The lanes run. They share one worker lock, as the workers of a loop do, and leave it while a slow handler runs.
 //  5. Only when all lanes are done does any of them unlock.
 //
 // A client therefore sees either none or all of a group. It waits only if it needs one of the group's shards, and for
@@ -41,7 +41,7 @@ import (
 // overlapped on the primary may share a shard here.
 
 // slowCommands predicts which writes will be slow, since the stream does not say. For each command that was slow
-// recently, it has the number of quick calls after which that is forgotten. The gate of the crew guards it.
+// recently, it has the number of quick calls after which that is forgotten. The worker lock of the crew guards it.
 type slowCommands map[*command.Spec]int
 
 // forgetAfter is that number after a slow call. A wrong prediction costs a few microseconds for waking a lane.
@@ -178,7 +178,7 @@ func (c *crew) runGroup(group lanes) (ran bool, err error) {
 		return false, nil
 	}
 	invariant.Assert(!c.lead.w.Tx.Locks.Held(), "the lead holds shards that a group may need")
-	c.lead.w.Turn.StepAside(shardlock.Working)
+	c.lead.w.Turn.StepAside(locking.Working)
 	defer c.lead.w.Turn.EndSection()
 	group.lockShares()
 	// Ask mayGroup again, because a client may have blocked on a key before its shard was locked.
@@ -197,16 +197,16 @@ func (l *lane) runInGroup(share []batch.Command) (done int, err error) {
 	done, err = l.runPreemptibly(share)
 	l.inGroup = false
 	invariant.Assert(!l.lacksShards(), "a lane has unlocked its shards before the end of its group")
-	l.w.Turn.StepAside(shardlock.Working)
+	l.w.Turn.StepAside(locking.Working)
 	return done, err
 }
 
 // lockShares has each lane lock the shards of its share, unless one of them is stalled, and step aside.
 func (all lanes) lockShares() {
 	for _, l := range all {
-		l.w.gate.Lock()
+		l.w.workerLock.Lock()
 		l.w.Tx.Locks.LockUnlessStalled(l.keysOf(l.share))
-		l.w.Turn.StepAside(shardlock.Working)
+		l.w.Turn.StepAside(locking.Working)
 	}
 }
 
@@ -217,7 +217,7 @@ func (all lanes) unlockShares() {
 	for _, l := range all {
 		l.w.Turn.EndSection()
 		l.w.Tx.Unlock()
-		l.w.gate.Unlock()
+		l.w.workerLock.Unlock()
 		l.dropShare()
 	}
 }

@@ -45,9 +45,9 @@ func (e *Engine) Tick(l *netio.Loop, ready []*netio.Conn) {
 	}
 	l.Requests += requests
 	w.endTick()
-	e.Slow.monitor.Idle(w.gate)
+	e.Slow.monitor.Idle(w.workerLock)
 	w.releaseFetched()
-	// This comes after the gate is unlocked, so that a command that needs all shards does not wait for the disk.
+	// This comes after the worker lock is unlocked, so that a command that needs all shards does not wait for the disk.
 	w.makeDurable(requests)
 }
 
@@ -94,7 +94,7 @@ func (w *Worker) runWindow() {
 	w.Stats.EndWindow()
 }
 
-// endTick hands the output to the loop, drops the input that ran, and unlocks the gate.
+// endTick hands the output to the loop, drops the input that ran, and unlocks the worker lock.
 func (w *Worker) endTick() {
 	invariant.Assert(!w.Tx.Locks.Held(), "a tick ends with locked shards")
 	invariant.Assert(w.loop.worker == w && !w.Turn.Detached, "a tick ends away from its loop")
@@ -117,7 +117,7 @@ func (w *Worker) endTick() {
 	w.Messages.EndTurn()
 	w.window.Trim()
 	w.frame.Trim()
-	w.gate.Unlock()
+	w.workerLock.Unlock()
 }
 
 // makeDurable writes the tick's effects to the AOF before its replies leave, and records

@@ -3,20 +3,21 @@ package exec
 import (
 	"sigrun/internal/command"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/storage/keyspace/shardlock"
+	"sigrun/internal/storage/keyspace/locking"
 )
 
 // Sessions and counters belong to their loops, but CLIENT LIST and INFO commandstats have to read those of all loops.
 //
-// Taking all gates would stop the whole server for a time that grows with the clients and the loops. Asking each loop
-// by a message would wake them all, and would make the command wait, which it cannot do in a transaction.
+// Taking all worker locks would stop the whole server for a time that grows with the clients and the loops. Asking each
+// loop by a message would wake them all, and would make the command wait, which it cannot do in a transaction.
 //
-// So the reader visits the loops: it unlocks its own gate, and then takes one gate at a time for a short while. It
-// holds nothing else, so it cannot deadlock, and slow commands do not hold it up, because they give up their gates. The
-// price is that the result does not show one instant. In a transaction the reader has all gates, and just keeps them.
+// So the reader visits the loops: it unlocks its own worker lock, and then takes one worker lock at a time for a short
+// while. It holds nothing else, so it cannot deadlock, and slow commands do not hold it up, because they give up their
+// worker locks. The price is that the result does not show one instant. In a transaction the reader has all worker
+// locks, and just keeps them.
 
-// withoutGate calls f, which may call visit. w has locked all shards, or none.
-func (w *Worker) withoutGate(f func()) {
+// withoutWorkerLock calls f, which may call visit. w has locked all shards, or none.
+func (w *Worker) withoutWorkerLock(f func()) {
 	if w.Tx.Locks.All() {
 		f()
 		return
@@ -24,38 +25,38 @@ func (w *Worker) withoutGate(f func()) {
 	w.Tx.Locks.Outside(f)
 }
 
-// visit calls f under the gate of a loop.
+// visit calls f under the worker lock of a loop.
 func (w *Worker) visit(loop int, f func()) {
 	if !w.Tx.Locks.All() {
-		gate := w.engine.loops[loop].gate
-		gate.Lock()
-		defer gate.Unlock()
+		workerLock := w.engine.loops[loop].workerLock
+		workerLock.Lock()
+		defer workerLock.Unlock()
 	}
 	f()
 }
 
-// VisitLoops calls f with the index of each loop, under that loop's gate. w has locked all shards, or none.
+// VisitLoops calls f with the index of each loop, under that loop's worker lock. w has locked all shards, or none.
 func (w *Worker) VisitLoops(f func(loop int)) {
-	w.withoutGate(func() {
+	w.withoutWorkerLock(func() {
 		for i := range w.engine.loops {
 			w.visit(i, func() { f(i) })
 		}
 	})
 }
 
-// sessionsPerVisit is how many sessions are read under a gate in one go. That takes some tens of microseconds.
+// sessionsPerVisit is how many sessions are read under a worker lock in one go. That takes some tens of microseconds.
 const sessionsPerVisit = 128
 
 // VisitSessions lets a command with the flag VisitsLoops read sessions of any loop. It calls read for each one that is
-// not closing, in order and under the session's gate. After each few, it calls process without any gate, and says
-// whether that call is the last. process may write the reply. With many sessions the command leaves its loop, like a
-// slow command.
+// not closing, in order and under the session's worker lock. After each few, it calls process without any worker lock,
+// and says whether that call is the last. process may write the reply. With many sessions the command leaves its loop,
+// like a slow command.
 func VisitSessions(c *command.Ctx, sessions []*session.Session, read func(*session.Session), process func(last bool)) {
 	w := WorkerOf(c)
 	if len(sessions) > sessionsPerVisit && w.Turn.MayPreempt() && !c.Nested() {
-		w.Turn.StepAside(shardlock.InSlices)
+		w.Turn.StepAside(locking.InSlices)
 	}
-	w.withoutGate(func() {
+	w.withoutWorkerLock(func() {
 		loop := w.Turn.Worker
 		for last := false; !last; {
 			w.visit(loop, func() { sessions, loop = readSome(sessions, loop, read) })
@@ -65,8 +66,8 @@ func VisitSessions(c *command.Ctx, sessions []*session.Session, read func(*sessi
 	})
 }
 
-// readSome reads the first sessions, as far as they are on the loop whose gate the caller holds. It returns the rest,
-// and the loop to visit next. A move takes all gates, so any one of them is enough to read Session.Worker.
+// readSome reads the first sessions, as far as they are on the loop whose worker lock the caller holds. It returns the
+// rest, and the loop to visit next. A move takes all worker locks, so any one of them is enough to read Session.Worker.
 func readSome(sessions []*session.Session, loop int, read func(*session.Session)) (rest []*session.Session, next int) {
 	for i, s := range sessions {
 		if s.Worker != loop || i == sessionsPerVisit {

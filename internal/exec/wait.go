@@ -67,7 +67,7 @@ func (w *Worker) holdBack(c *command.Ctx, s *session.Session) *command.Wait {
 	case urgency > s.Wait.Urgency() && isSuspect:
 		return &command.Wait{Reason: command.ForFairness, Until: eased}
 	case w.loop.detached >= maxLongReads && c.Spec.MayReadInSlices():
-		// The count changes only under the gate, so it cannot have fallen since the test.
+		// The count changes only under the worker lock, so it cannot have fallen since the test.
 		return &command.Wait{Reason: command.ForFairness, Until: w.loop.rejoined.Next()}
 	}
 	return nil

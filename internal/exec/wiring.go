@@ -24,9 +24,9 @@ import (
 )
 
 // newWorker builds the parts of a worker and gives each the others that it needs.
-func newWorker(e *Engine, index int, gate *keyspace.Gate) *Worker {
-	w := &Worker{engine: e, gate: gate, Evictor: keyspace.NewEvictor()}
-	w.Tx = e.Keyspace.NewTxn(w.gate, vanishing{&w.effects, &w.Messages.Events})
+func newWorker(e *Engine, index int, workerLock *keyspace.WorkerLock) *Worker {
+	w := &Worker{engine: e, workerLock: workerLock, Evictor: keyspace.NewEvictor()}
+	w.Tx = e.Keyspace.NewTxn(w.workerLock, vanishing{&w.effects, &w.Messages.Events})
 	w.Turn = turn.Turn{Worker: index, Tx: w.Tx, Command: &w.frame.Ctx, Clock: e.Clock}
 	w.Tx.Cold().SetAside(w.waitAside)
 	t := &w.Turn
@@ -79,10 +79,10 @@ func newWorker(e *Engine, index int, gate *keyspace.Gate) *Worker {
 // joinLoop makes w a worker that can serve l, and leave it during a slow command.
 func (w *Worker) joinLoop(l *loop) {
 	slow := &w.engine.Slow
-	w.loop, w.Turn.Monitor, w.Turn.Gate = l, &slow.monitor, w.gate
-	w.gate.Preempted = w.detach
-	w.gate.Waiting = w.longRead.End
-	slow.monitor.Watch(w.gate)
+	w.loop, w.Turn.Monitor, w.Turn.WorkerLock = l, &slow.monitor, w.workerLock
+	w.workerLock.Preempted = w.detach
+	w.workerLock.Waiting = w.longRead.End
+	slow.monitor.Watch(w.workerLock)
 	reader := &w.longRead
 	*reader = longread.Reader{Turn: &w.Turn, Places: slow.places, MayDetach: func() bool { return w.mayDetach(false) }}
 	w.settings.EndSlice = func(c *command.Ctx) error {

@@ -52,25 +52,25 @@ type Worker struct {
 	settings command.Settings
 	batch    command.Batch
 
-	engine   *Engine
-	gate     *keyspace.Gate
-	loop     *loop // nil for a background worker
-	tick     tick
-	idle     idleness
-	longRead longread.Reader
-	fetched  []*tier.Batch // the cold values for this tick; see cold.go
+	engine     *Engine
+	workerLock *keyspace.WorkerLock
+	loop       *loop // nil for a background worker
+	tick       tick
+	idle       idleness
+	longRead   longread.Reader
+	fetched    []*tier.Batch // the cold values for this tick; see cold.go
 }
 
 // Engine returns the engine that w belongs to.
 func (w *Worker) Engine() *Engine { return w.engine }
 
-// beginTurn takes the gate, and reads the clock and the settings. The caller unlocks the gate.
+// beginTurn takes the worker lock, and reads the clock and the settings. The caller unlocks the worker lock.
 func (w *Worker) beginTurn(l *netio.Loop) {
-	w.gate.Lock()
+	w.workerLock.Lock()
 	w.prepareTurn(l)
 }
 
-// prepareTurn is beginTurn for a worker whose gate is held already.
+// prepareTurn is beginTurn for a worker whose worker lock is held already.
 func (w *Worker) prepareTurn(l *netio.Loop) {
 	if w.Turn.Loop != l {
 		w.loop.net.Store(l)
@@ -105,7 +105,7 @@ func (w *Worker) trustInput() { w.settings.MaxBulk, w.settings.Dump.Relaxed = ma
 // evicted meanwhile reach the feed and the clients as usual.
 func (w *Worker) Do(f func()) {
 	w.beginTurn(nil)
-	defer w.gate.Unlock()
+	defer w.workerLock.Unlock()
 	f()
 	w.Blocking.ServeVanished()
 	w.Messages.Tracker.Broadcast()

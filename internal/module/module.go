@@ -109,7 +109,8 @@ type Instance struct {
 	// its writer did. Only one module may have it.
 	Reconcile func(c *command.Ctx, err error) (again bool)
 	Info      []infocmd.Section
-	// Cron is called hz times a second, and once a second in an idle server. The background worker w holds no gate.
+	// Cron is called hz times a second, and once a second in an idle server. The background worker w holds no worker
+	// lock.
 	Cron func(w *exec.Worker)
 	// Close is called after the last command, while the keyspace still exists.
 	Close func()

@@ -113,7 +113,7 @@ func newExport(s *Saver, t *keyspace.Txn, o ExportOptions) (*Export, error) {
 	return x, nil
 }
 
-// Stream writes the RDB to w and ends the export. The caller holds no gate. After an error
+// Stream writes the RDB to w and ends the export. The caller holds no worker lock. After an error
 // w has not got the end of the file, so nobody can take a part for the whole.
 func (x *Export) Stream(w io.Writer) (err error) {
 	s := x.saver
@@ -137,7 +137,7 @@ func (x *Export) Stream(w io.Writer) (err error) {
 }
 
 // StreamSlots writes the keys of ExportSlots to w as commands, and ends the export. The caller
-// holds no gate.
+// holds no worker lock.
 func (x *Export) StreamSlots(w io.Writer) error {
 	s := x.saver
 	defer s.endStream()
@@ -145,7 +145,7 @@ func (x *Export) StreamSlots(w io.Writer) error {
 	return snapshot.WriteCommands(x.img.cut, untilCancelled{w, s.jobs}, nil, nil, s.source.delay)
 }
 
-// Save saves the RDB as dbfilename and ends the export. The caller holds no gate, and closes
+// Save saves the RDB as dbfilename and ends the export. The caller holds no worker lock, and closes
 // f, which has size bytes whatever later saves do.
 func (x *Export) Save() (f vfs.File, size int64, err error) {
 	s := x.saver

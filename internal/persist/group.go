@@ -100,8 +100,8 @@ func (g Group) StopAOF() { _ = g.m.Rewriter.setAppendOnly(false) } // only switc
 // SetHidden says whether the data may be other than the group's. Meanwhile no save starts by itself.
 func (g Group) SetHidden(hidden bool) { g.m.Replication.importer.emptied.Store(hidden) }
 
-// Cut begins a snapshot for the group. t has locked all shards. The caller must call write once, without a gate; until
-// then the snapshot counts as a background save. An error is ErrSaving or the like: try again later.
+// Cut begins a snapshot for the group. t has locked all shards. The caller must call write once, without a worker lock;
+// until then the snapshot counts as a background save. An error is ErrSaving or the like: try again later.
 func (g Group) Cut(t *keyspace.Txn) (write func(w io.Writer) error, err error) {
 	s := g.m.Saver
 	img, err := s.beginStream(t, true)
@@ -144,8 +144,8 @@ type GroupState struct {
 }
 
 // Load replaces the data by a snapshot of size bytes. It frees the old data first, and keeps expired keys. exclusively
-// runs its argument with all shards locked. The caller holds no gate. After an error, which may be that of ctx, the
-// server is empty.
+// runs its argument with all shards locked. The caller holds no worker lock. After an error, which may be that of ctx,
+// the server is empty.
 func (g Group) Load(
 	ctx context.Context, src io.Reader, size int64, exclusively func(func(t *keyspace.Txn)),
 ) (state GroupState, err error) {

@@ -27,7 +27,7 @@ type loader struct {
 	history   *history
 
 	// replacing keeps a reload and an import from replacing the data at the same time.
-	// Nobody waits for it while holding a gate.
+	// Nobody waits for it while holding a worker lock.
 	replacing sync.Mutex
 
 	progress    progress

@@ -8,14 +8,15 @@ import (
 // ModuleState is what a module saves and loads beside the keys, such as the definitions of search indexes.
 type ModuleState interface {
 	// Records returns the state as auxiliary records of an RDB file, and Commands returns it as commands in RESP.
-	// Either may be empty. The caller holds a gate.
+	// Either may be empty. The caller holds a worker lock.
 	Records() []byte
 	Commands() []byte
 	// SaveCache updates the files that only make the next start faster. It gives up when cancelled says so, and logs
-	// its own failures. The caller holds no gate.
+	// its own failures. The caller holds no worker lock.
 	SaveCache(cancelled func() bool)
 
-	// IgnoreChanges stops following the keys during a load, and resume catches up. Neither's caller holds a gate.
+	// IgnoreChanges stops following the keys during a load, and resume catches up. Neither's caller holds a worker
+	// lock.
 	IgnoreChanges() (resume func())
 	// BeginLoad returns an empty state, into which the records of one RDB file are read.
 	BeginLoad() ModuleLoad
@@ -27,7 +28,7 @@ type ModuleState interface {
 type ModuleLoad interface {
 	// Read reads an auxiliary record, which stands where db is selected. It fails only if the file is damaged.
 	Read(r *rdb.ModuleReader, when rdb.ModuleWhen, db int) error
-	// Stage prepares for keys that are not visible yet. Install or Discard follows. The caller holds no gate.
+	// Stage prepares for keys that are not visible yet. Install or Discard follows. The caller holds no worker lock.
 	Stage(keys *keyspace.Staging)
 	// Install adds what has been read to the module's state, or replaces that. Either IgnoreChanges applies, or the
 	// load has been staged, or it is empty.

@@ -98,14 +98,14 @@ func (o *Options) aofSettings() aof.Settings {
 	}
 }
 
-// withTxn calls f with a new transaction that holds a gate and no shard. The caller
-// holds no gate.
+// withTxn calls f with a new transaction that holds a worker lock and no shard. The caller
+// holds no worker lock.
 func (o *Options) withTxn(f func(t *keyspace.Txn)) {
-	gate := o.Keyspace.NewGate()
-	defer o.Keyspace.DropGate(gate)
-	gate.Lock()
-	defer gate.Unlock()
-	f(o.Keyspace.NewTxn(gate, nil))
+	workerLock := o.Keyspace.NewWorkerLock()
+	defer o.Keyspace.DropWorkerLock(workerLock)
+	workerLock.Lock()
+	defer workerLock.Unlock()
+	f(o.Keyspace.NewTxn(workerLock, nil))
 }
 
 // withAllShards is withTxn with all shards locked.

@@ -112,7 +112,7 @@ func (m *Manager) Loading() LoadInfo {
 }
 
 // StopJobs cancels the background job and waits until no save or rewrite runs. None
-// begins until AllowJobs is called. The caller holds no gate.
+// begins until AllowJobs is called. The caller holds no worker lock.
 func (m *Manager) StopJobs() {
 	m.jobs.stop()
 	switch {

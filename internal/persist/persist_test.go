@@ -23,10 +23,10 @@ import (
 // rig is a Manager with a keyspace and without a server.
 type rig struct {
 	*Manager
-	t     *testing.T
-	gate  *keyspace.Gate
-	tx    *keyspace.Txn
-	dirty atomic.Int64
+	t          *testing.T
+	workerLock *keyspace.WorkerLock
+	tx         *keyspace.Txn
+	dirty      atomic.Int64
 
 	mu  sync.Mutex
 	log []string
@@ -47,8 +47,8 @@ func newRig(t *testing.T, fsys vfs.FS, settings ...string) *rig {
 		}
 		testkit.NoError(t, cfg.Assign(id, settings[i+1]))
 	}
-	r := &rig{t: t, gate: ks.NewGate()}
-	r.tx = ks.NewTxn(r.gate, nil)
+	r := &rig{t: t, workerLock: ks.NewWorkerLock()}
+	r.tx = ks.NewTxn(r.workerLock, nil)
 	none := func() {}
 	r.Manager = New(Options{
 		Keyspace: ks, Config: cfg, FS: fsys, Feed: feed.New(0), Clock: clk, PID: 7,
@@ -79,8 +79,8 @@ func (r *rig) logged(text string) bool {
 
 // do calls f with all shards locked.
 func (r *rig) do(f func()) {
-	r.gate.Lock()
-	defer r.gate.Unlock()
+	r.workerLock.Lock()
+	defer r.workerLock.Unlock()
 	r.tx.LockAll()
 	defer r.tx.Unlock()
 	f()
@@ -107,8 +107,8 @@ func (r *rig) startSave() (err error) {
 }
 
 func (r *rig) save() error {
-	r.gate.Lock()
-	defer r.gate.Unlock()
+	r.workerLock.Lock()
+	defer r.workerLock.Unlock()
 	return r.Saver.Save(r.tx)
 }
 
@@ -267,8 +267,8 @@ func TestReload(t *testing.T) {
 	r := newRig(t, vfs.NewMem(), "appendonly", "yes")
 	testkit.NoError(t, r.Open())
 	reload := func(noSave, noFlush bool) error {
-		r.gate.Lock()
-		defer r.gate.Unlock()
+		r.workerLock.Lock()
+		defer r.workerLock.Unlock()
 		return r.Reload(r.tx, noSave, noFlush)
 	}
 	r.fill(10)
@@ -394,9 +394,9 @@ func TestFailuresAreTold(t *testing.T) {
 			}
 			return f
 		}), "save", "1 1")
-		r.gate.Lock()
+		r.workerLock.Lock()
 		err := r.Saver.Save(r.tx)
-		r.gate.Unlock()
+		r.workerLock.Unlock()
 		r.mu.Lock()
 		if err == nil || !strings.Contains(strings.Join(r.log, "\n"), want) {
 			t.Errorf("%v: %v\n%s", op, err, strings.Join(r.log, "\n"))
@@ -418,14 +418,14 @@ func TestIncrementalSync(t *testing.T) {
 			}
 			return f
 		}), "rdb-save-incremental-fsync", setting, "rdbcompression", "no")
-		r.gate.Lock()
+		r.workerLock.Lock()
 		r.tx.LockAll()
 		for i := range 3 {
 			r.tx.Strings().Set(keyspace.KeyOf(fmt.Append(nil, i)), make([]byte, 4<<20), keyspace.NoExpiry)
 		}
 		r.tx.Unlock()
 		testkit.NoError(t, r.Saver.Save(r.tx))
-		r.gate.Unlock()
+		r.workerLock.Unlock()
 		// How many there are depends on which values are written together.
 		if n := syncs.Load(); want != (n > 1) || n == 0 {
 			t.Errorf("%s: %d syncs", setting, n)

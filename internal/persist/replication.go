@@ -48,7 +48,7 @@ func (r *Replication) Export(t *keyspace.Txn, o ExportOptions) (*Export, error) 
 }
 
 // Import replaces the data by a primary's snapshot. src yields exactly the RDB and then
-// io.EOF; any other error of it ends the import. The caller holds no gate, runs one import at
+// io.EOF; any other error of it ends the import. The caller holds no worker lock, runs one import at
 // a time, and waits for its end before it closes the keyspace.
 //
 // Import returns nil if and only if it has called o.Commit. After an error the old data are

@@ -60,7 +60,7 @@ func (o *Options) tierPath(name string) string {
 }
 
 // BeginRestart writes the data for the next start. saved says that the snapshot is up to date. The data and the tier
-// must not change from now on. The caller holds no gate, and calls Finish after Close.
+// must not change from now on. The caller holds no worker lock, and calls Finish after Close.
 //
 // The result is nil if that would not pay, or has failed. The next start then loads as usual.
 func (m *Manager) BeginRestart(saved bool) *Restart {

@@ -66,10 +66,10 @@ func (s *Saver) Start(t *keyspace.Txn) error {
 }
 
 // Save saves in the foreground, also after StopJobs. Only the caller waits. t holds its
-// gate and no shard.
+// worker lock and no shard.
 func (s *Saver) Save(t *keyspace.Txn) error { return s.save(t, saveKind{patient: true, final: true}) }
 
-// SaveAside saves in the foreground for a caller that holds no gate, as SAVE needs it.
+// SaveAside saves in the foreground for a caller that holds no worker lock, as SAVE needs it.
 func (s *Saver) SaveAside() error { return s.saveAside(saveKind{counted: true}) }
 
 func (s *Saver) saveAside(kind saveKind) error {

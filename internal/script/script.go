@@ -121,7 +121,7 @@ func announced(h command.Handler) command.Handler {
 }
 
 // ScriptAccess returns what the script or function of a command line declares: ReadOnly, Write,
-// or 0 if it has no flags or there is none. The caller holds a gate.
+// or 0 if it has no flags or there is none. The caller holds a worker lock.
 func (e *Engine) ScriptAccess(spec *command.Spec, argv [][]byte) command.Flag {
 	if len(argv) < 2 {
 		return 0

@@ -64,18 +64,18 @@ func TestLargeWriteWaitsForAKeyThatIsBeingCreated(t *testing.T) {
 	r := startSlow(t, netio.DriverAuto, 1,
 		"maxmemory", "40mb", "maxmemory-policy", "allkeys-lru", "value-compression", "no")
 	first, second := keyspace.KeyOf([]byte("first")), r.keyApart("second", "first")
-	gate := r.ks.NewGate()
-	defer r.ks.DropGate(gate)
-	tx := r.ks.NewTxn(gate, nil)
+	workerLock := r.ks.NewWorkerLock()
+	defer r.ks.DropWorkerLock(workerLock)
+	tx := r.ks.NewTxn(workerLock, nil)
 
-	gate.Lock()
+	workerLock.Lock()
 	tx.Lock([]keyspace.Key{first})
 	block := tx.Heap(first).Alloc(35_000_000, offheap.Values)
 	send(t, r.look, "CMS.INITBYDIM "+second+" 7500000 1")
 	time.Sleep(50 * time.Millisecond) // time for a wrong refusal
 	tx.Heap(first).Free(block, offheap.Values)
 	tx.Unlock()
-	gate.Unlock()
+	workerLock.Unlock()
 
 	receive(t, r.look, "OK")
 }

@@ -326,7 +326,7 @@ func (k *housekeeper) evict() {
 	claimed := k.evictor.claims.take()
 	vanished := false
 	last := outOfTime
-	aging := &k.s.ks.Gates.Aging
+	aging := &k.s.ks.Manager.Aging
 	var age thread.Age
 	for last == outOfTime || (last == stalled || last == offloading) && claimed {
 		if last == offloading {

@@ -20,27 +20,27 @@ import (
 
 // vault loads files into a keyspace of its own, again and again.
 type vault struct {
-	t      testing.TB
-	ks     *keyspace.Keyspace
-	gate   *keyspace.Gate
-	tx     *keyspace.Txn
-	limits *value.Limits
+	t          testing.TB
+	ks         *keyspace.Keyspace
+	workerLock *keyspace.WorkerLock
+	tx         *keyspace.Txn
+	limits     *value.Limits
 }
 
 func newVault(t testing.TB) *vault {
 	t.Helper()
 	ks, err := keyspace.New(keyspace.Options{Databases: 16, Shards: 8, Clock: clock.NewManual(1_700_000_000_000_000)})
 	testkit.NoError(t, err)
-	v := &vault{t: t, ks: ks, gate: ks.NewGate(), limits: config.New(config.Options{}).Limits()}
-	v.tx = ks.NewTxn(v.gate, nil)
+	v := &vault{t: t, ks: ks, workerLock: ks.NewWorkerLock(), limits: config.New(config.Options{}).Limits()}
+	v.tx = ks.NewTxn(v.workerLock, nil)
 	t.Cleanup(func() { testkit.NoError(t, ks.Close()) })
 	return v
 }
 
 // all calls f with all shards locked.
 func (v *vault) all(f func()) {
-	v.gate.Lock()
-	defer v.gate.Unlock()
+	v.workerLock.Lock()
+	defer v.workerLock.Unlock()
 	v.tx.LockAll()
 	defer v.tx.Unlock()
 	f()

@@ -39,7 +39,7 @@ func (m *sampler) run() {
 	}
 }
 
-// stop ends the goroutine and waits for it. The caller holds no gate.
+// stop ends the goroutine and waits for it. The caller holds no worker lock.
 func (m *sampler) stop() {
 	close(m.quit)
 	<-m.done

@@ -33,8 +33,8 @@ func (s *Server) reload(t *keyspace.Txn, noSave, noFlush bool) error {
 	return s.persist.Reload(t, noSave, noFlush)
 }
 
-// reloadAOF is DEBUG LOADAOF. It adds and drops the replayer's gate while t's gate is unlocked.
-// Both steps may wait for a global transaction, which in turn waits for t's gate.
+// reloadAOF is DEBUG LOADAOF. It adds and drops the replayer's worker lock while t's worker lock is unlocked.
+// Both steps may wait for a global transaction, which in turn waits for t's worker lock.
 func (s *Server) reloadAOF(t *keyspace.Txn) error {
 	defer s.loading()()
 	var r *exec.Replayer
@@ -67,7 +67,7 @@ func (s *Server) loadFiles() error {
 	return nil
 }
 
-// whileServing is replaying for the founder of a group, whose loops are running. The caller holds no gate.
+// whileServing is replaying for the founder of a group, whose loops are running. The caller holds no worker lock.
 func (s *Server) whileServing(load func() error) error {
 	r := s.engine.NewReplayer(s.persist.CPUs)
 	defer r.Close()

@@ -23,7 +23,7 @@ type modules struct {
 	instances     []*module.Instance
 	gather        map[string]gather.Rule
 	actForCommand string
-	lastTexts     [][]byte // of the sections; all gates guard them
+	lastTexts     [][]byte // of the sections; all worker locks guard them
 	sections      []infocmd.Section
 	state         persist.ModuleState // may be nil, and so may reconcile
 	reconcile     func(c *command.Ctx, err error) (again bool)

@@ -88,7 +88,7 @@ func newRightsRig(t *testing.T) *rightsRig {
 	t.Logf("seed %d", seed)
 	s := startOn(t, vfs.NewMem(), clock.Real)
 	r := &rightsRig{t: t, s: s, chance: rng.New(seed), touched: map[string]bool{}}
-	g := s.ks.NewGate()
+	g := s.ks.NewWorkerLock()
 	g.Lock()
 	tx := s.ks.NewTxn(g, nil)
 	tx.LockAll()
@@ -97,7 +97,7 @@ func newRightsRig(t *testing.T) *rightsRig {
 	}
 	tx.Unlock()
 	g.Unlock()
-	s.ks.DropGate(g)
+	s.ks.DropWorkerLock(g)
 	r.admin, r.user = client(t, s), client(t, s)
 	return r
 }

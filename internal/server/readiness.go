@@ -28,7 +28,7 @@ var notReady = []struct {
 	{"an event loop is not responding", hasStuckLoop},
 }
 
-// checkReadiness returns why the server is not ready, or nil. It waits for no gate.
+// checkReadiness returns why the server is not ready, or nil. It waits for no worker lock.
 func checkReadiness(s *core) error {
 	for _, row := range notReady {
 		if row.applies(s) {

@@ -23,8 +23,8 @@ func TestRest(t *testing.T) {
 
 // expired is how many keys have expired.
 func expired(s *Server) (n uint64) {
-	g := s.ks.NewGate()
-	defer s.ks.DropGate(g)
+	g := s.ks.NewWorkerLock()
+	defer s.ks.DropWorkerLock(g)
 	g.Lock()
 	defer g.Unlock()
 	tx := s.ks.NewTxn(g, nil)
@@ -48,8 +48,8 @@ func TestResetWhileKeysExpire(t *testing.T) {
 // race in Go's runtime can freeze the server for minutes; see ticker.
 func TestTicksWhileTheHousekeeperWaits(t *testing.T) {
 	s := startOn(t, vfs.NewMem(), clock.Real, "hz", "100")
-	g := s.ks.NewGate()
-	defer s.ks.DropGate(g)
+	g := s.ks.NewWorkerLock()
+	defer s.ks.DropWorkerLock(g)
 	g.Lock()
 	defer g.Unlock()
 	tx := s.ks.NewTxn(g, nil)

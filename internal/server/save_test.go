@@ -130,8 +130,8 @@ func writers(t *testing.T, s *Server, n int) (stop func()) {
 // content is all data as SELECT-ed databases of keys and values.
 func content(s *Server) map[string]string {
 	all := map[string]string{}
-	g := s.ks.NewGate()
-	defer s.ks.DropGate(g)
+	g := s.ks.NewWorkerLock()
+	defer s.ks.DropWorkerLock(g)
 	g.Lock()
 	defer g.Unlock()
 	tx := s.ks.NewTxn(g, nil)
@@ -176,8 +176,8 @@ func TestSnapshotIsThePrefixOfTheAOF(t *testing.T) {
 // aofAtCut starts a snapshot and returns the AOF up to its cut.
 func aofAtCut(t *testing.T, s *Server) []byte {
 	t.Helper()
-	g := s.ks.NewGate()
-	defer s.ks.DropGate(g)
+	g := s.ks.NewWorkerLock()
+	defer s.ks.DropWorkerLock(g)
 	g.Lock()
 	tx := s.ks.NewTxn(g, nil)
 	tx.LockAll()

@@ -161,9 +161,9 @@ func TestKilledClientsScriptDoesNotOverwriteItsSuccessor(t *testing.T) {
 	wantText(t, r.do("GET "+key), "successor")
 }
 
-func TestDetachedScriptHasItsGateOnlyDuringItsCommands(t *testing.T) {
+func TestDetachedScriptHasItsWorkerLockOnlyDuringItsCommands(t *testing.T) {
 	r := startSlow(t, netio.DriverAuto, 1)
-	// The time changes when a worker takes its gate back.
+	// The time changes when a worker takes its worker lock back.
 	r.wrap("time", func(c *command.Ctx, _ command.Handler) error {
 		c.W.BulkString(fmt.Sprint(exec.WorkerOf(c).Turn.Since))
 		for began := clock.Real.Mono(); clock.Real.Mono() == began; { // some systems have a coarse clock
@@ -188,7 +188,8 @@ func TestSlowCommandHoldsBackNoEarlierBroadcastInvalidation(t *testing.T) {
 	}
 }
 
-// On its way to all shards a command gives up its gate, and an operator's command on another loop can get ahead of it.
+// On its way to all shards a command gives up its worker lock, and an operator's command on another loop can get ahead
+// of it.
 func TestAdmittedScriptDoesNotRunAfterItsClientIsLockedOut(t *testing.T) {
 	for _, lockOut := range []string{"CLIENT KILL USER app", "ACL DELUSER app", "ACL SETUSER app -eval"} {
 		r := startSlow(t, netio.DriverAuto, 1)

@@ -307,11 +307,11 @@ func (s *Server) removePIDFile() {
 // saveLast keeps all clients waiting from now on, ends the jobs under way, syncs the
 // AOF and, if wanted, saves.
 func (s *Server) saveLast(save bool) (err error) {
-	gate := s.ks.NewGate()
-	defer s.ks.DropGate(gate)
-	gate.Lock()
-	defer gate.Unlock()
-	t := s.ks.NewTxn(gate, nil)
+	workerLock := s.ks.NewWorkerLock()
+	defer s.ks.DropWorkerLock(workerLock)
+	workerLock.Lock()
+	defer workerLock.Unlock()
+	t := s.ks.NewTxn(workerLock, nil)
 	t.LockAll()
 	s.engine.State.Stop()
 	t.Unlock()

@@ -36,7 +36,7 @@ func withSlowCommands(t *testing.T, f func(t *testing.T, r *slowRig), settings .
 			r.await("sigrun_slow_commands", 0)
 			r.await("sigrun_parked_clients", 0)
 			testkit.Eventually(t, "the end of all waits and pins", func() bool {
-				return r.ks.Gates.Aging.Urgency() == thread.Patient && r.ks.Space().Pins() == 0
+				return r.ks.Manager.Aging.Urgency() == thread.Patient && r.ks.Space().Pins() == 0
 			})
 			testkit.NoError(t, r.Close())
 			if n := bigbuf.InUse() - buffers; n > 0 {
@@ -61,11 +61,11 @@ func (r *slowRig) wrap(name string, around func(c *command.Ctx, run command.Hand
 }
 
 func (r *slowRig) withAllShards(f func()) {
-	gate := r.ks.NewGate()
-	defer r.ks.DropGate(gate)
-	gate.Lock()
-	defer gate.Unlock()
-	tx := r.ks.NewTxn(gate, nil)
+	workerLock := r.ks.NewWorkerLock()
+	defer r.ks.DropWorkerLock(workerLock)
+	workerLock.Lock()
+	defer workerLock.Unlock()
+	tx := r.ks.NewTxn(workerLock, nil)
 	tx.LockAll()
 	defer tx.Unlock()
 	f()
@@ -313,7 +313,7 @@ func TestRequestThatHasItsShardsHoldsNobodyBack(t *testing.T) {
 		}
 		p.letGo()
 		p.await()
-		overtaken := func() bool { return r.ks.Gates.Aging.Urgency() > thread.Patient }
+		overtaken := func() bool { return r.ks.Manager.Aging.Urgency() > thread.Patient }
 		testkit.Eventually(t, "the last request is parked again", overtaken)
 		p.letGo()
 		p.await()
@@ -574,7 +574,7 @@ func TestOverlappingSlowCommandsStarveNobody(t *testing.T) {
 			baton.Lock()
 			defer baton.Unlock()
 			defer running.Add(-1)
-			relieved := func() bool { return running.Load() > 1 || r.ks.Gates.Aging.Urgency() != thread.Patient }
+			relieved := func() bool { return running.Load() > 1 || r.ks.Manager.Aging.Urgency() != thread.Patient }
 			testkit.Eventually(t, "a successor", func() bool { return relieved() || done.Load() })
 			return run(c)
 		})

@@ -38,7 +38,8 @@ func list(c *command.Ctx) error {
 	return nil
 }
 
-// listing builds the reply of CLIENT LIST. Formatting takes much longer than describing, so it is done without a gate.
+// listing builds the reply of CLIENT LIST. Formatting takes much longer than describing, so it is done without a worker
+// lock.
 type listing struct {
 	filter *filter
 	worker *exec.Worker
@@ -58,7 +59,7 @@ func (l *listing) describe(s *session.Session) {
 	}
 }
 
-// describePrimary takes all gates for a moment, because the link to a primary belongs to no loop.
+// describePrimary takes all worker locks for a moment, because the link to a primary belongs to no loop.
 func (l *listing) describePrimary(c *command.Ctx) {
 	if !c.Nested() {
 		c.Tx.Locks.Observe()

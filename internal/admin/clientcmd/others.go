@@ -10,7 +10,7 @@ import (
 	"sigrun/internal/exec/session"
 )
 
-// find returns the connections that match, oldest first. The command holds all gates.
+// find returns the connections that match, oldest first. The command holds all worker locks.
 func (f *filter) find(c *command.Ctx) []*session.Session {
 	all := &exec.EngineOf(c).Sessions
 	found := slices.DeleteFunc(f.candidates(all), func(s *session.Session) bool {

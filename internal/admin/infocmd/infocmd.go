@@ -44,7 +44,7 @@ type Server interface {
 type Section struct {
 	Name  string // in lower case
 	Title string
-	// Append appends the lines that follow the title, each as "name:value\r\n". All gates are held, but slow
+	// Append appends the lines that follow the title, each as "name:value\r\n". All worker locks are held, but slow
 	// commands may be using their shards. It must not wait for those.
 	Append func(dst []byte) []byte
 }
@@ -85,8 +85,8 @@ const (
 // scope up to its own.
 var words = map[string]scope{"default": byDefault, "all": inAll, "everything": inEverything}
 
-// Everything returns the reply to INFO everything, and the counts of all commands by Spec.ID. w holds its gate, has no
-// shard locked and runs no command.
+// Everything returns the reply to INFO everything, and the counts of all commands by Spec.ID. w holds its worker lock,
+// has no shard locked and runs no command.
 func Everything(w *exec.Worker, s Server) (text string, commands []measure.CommandTotal) {
 	w.Tx.Locks.Observe()
 	chosen := newChoice(s, [][]byte{[]byte("everything")})

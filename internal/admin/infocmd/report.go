@@ -163,7 +163,7 @@ func (r *report) countKeys(tx *keyspace.Txn) {
 	skipped := census.Update(tx)
 	if skipped {
 		// The holder of that shard may only have lost its CPU, and the client expects to see its own writes. Under all
-		// gates, only slow commands hold shards.
+		// worker locks, only slow commands hold shards.
 		tx.Locks.Observe()
 		census.Update(tx)
 		tx.Unlock()
@@ -358,7 +358,8 @@ type pause struct {
 	millis  int64  // until the pause ends by itself
 }
 
-// currentPause returns the strictest pause, and among equally strict ones the longest. The caller holds all gates.
+// currentPause returns the strictest pause, and among equally strict ones the longest. The caller holds all worker
+// locks.
 func (r *report) currentPause() pause {
 	now := r.wall / 1000
 	until, all := r.engine.State.PausedUntil()

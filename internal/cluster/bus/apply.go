@@ -37,12 +37,12 @@ type applier struct {
 
 	// These change only while all shards are locked.
 	view     *topology.View
-	down     atomic.Bool   // view.Down, for readers that hold no gate
+	down     atomic.Bool   // view.Down, for readers that hold no worker lock
 	started  bool          // the data is loaded, and replication has its first role
 	informed []repl.PeerID // the replicas that know the open slots
 }
 
-// exclusively calls f with a worker that has locked all shards. The caller holds no gate.
+// exclusively calls f with a worker that has locked all shards. The caller holds no worker lock.
 func (a *applier) exclusively(f func(w *exec.Worker)) {
 	a.workerMu.Lock()
 	defer a.workerMu.Unlock()
@@ -58,7 +58,7 @@ func (a *applier) exclusively(f func(w *exec.Worker)) {
 // engineHangs reports whether clients get no replies. As in Valkey, loading and slow scripts do not
 // count, because clients get errors then. Nor does a slow command, during which other clients are served.
 func (a *applier) engineHangs() bool {
-	if e := a.d.Engine; e.State.Any(state.Busy|state.Loading) || e.Keyspace.Gates.Slow() {
+	if e := a.d.Engine; e.State.Any(state.Busy|state.Loading) || e.Keyspace.Manager.Slow() {
 		return false
 	}
 	since := a.waitingSince.Load()

@@ -53,7 +53,7 @@ func (s *Service) FailoverPause() (left time.Duration, paused bool) {
 	return left, paused
 }
 
-// Down reports whether cluster_state is fail. It needs no gate.
+// Down reports whether cluster_state is fail. It needs no worker lock.
 func (s *Service) Down() bool { return s.applier.down.Load() }
 
 // AppendInfo appends the text of CLUSTER INFO.

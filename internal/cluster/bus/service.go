@@ -6,7 +6,7 @@
 // goroutines: two for each connection (conn.go), one that saves nodes.conf, and one that locks
 // all shards to update routing and replication (apply.go).
 //
-// Locks are taken in this order: applier.workerMu, the keyspace's gates, driver.saveMu, driver.mu.
+// Locks are taken in this order: applier.workerMu, the keyspace's worker locks, driver.saveMu, driver.mu.
 package bus
 
 import (
@@ -96,7 +96,7 @@ func Open(o Options) (*Service, error) {
 }
 
 // Prepare installs the first view, and tells replication whom to follow once the data is loaded.
-// The Service owns the listeners, which are TCP. The caller holds no gate.
+// The Service owns the listeners, which are TCP. The caller holds no worker lock.
 func (s *Service) Prepare(listeners []net.Listener) error {
 	s.listeners = listeners
 	if err := s.Save(); err != nil && !s.d.mayStartUnsaved() {
@@ -110,7 +110,7 @@ func (s *Service) Prepare(listeners []net.Listener) error {
 	return s.d.Engine.Config.Assign(config.ReplicaOf, cmp.Or(addr.Host, "?"), strconv.Itoa(addr.Port))
 }
 
-// Start joins the cluster. The data is loaded, and the caller holds no gate.
+// Start joins the cluster. The data is loaded, and the caller holds no worker lock.
 func (s *Service) Start() {
 	d, cfg := s.d, s.d.Engine.Config
 	s.applier.exclusively(func(w *exec.Worker) {
@@ -168,7 +168,7 @@ func (s *Service) keepTicking() {
 	}
 }
 
-// Close ends all links, saves nodes.conf and unlocks it. The caller holds no gate.
+// Close ends all links, saves nodes.conf and unlocks it. The caller holds no worker lock.
 func (s *Service) Close() {
 	s.d.step(func(*cluster.Machine) { s.d.cancel() }) // no later step starts a goroutine
 	for _, ln := range s.listeners {
@@ -227,7 +227,7 @@ func (s *Service) Myself() (me cluster.Member) {
 const takeoverPoll = 2 * time.Millisecond
 
 // FailOverOnShutdown is the FAILOVER of SHUTDOWN. It waits for a replica to take over, so that this
-// node can vote for it and redirect the waiting clients. The caller holds no gate.
+// node can vote for it and redirect the waiting clients. The caller holds no worker lock.
 func (s *Service) FailOverOnShutdown() {
 	waiting := false
 	s.applier.exclusively(func(w *exec.Worker) {

@@ -20,7 +20,7 @@ type Answer struct {
 }
 
 // WithWorker calls f in a turn of the service's background worker, unless the service is closed. The caller holds no
-// gate.
+// worker lock.
 func (s *Service) WithWorker(f func(w *exec.Worker)) {
 	s.withWorker(func() { f(s.worker) })
 }
@@ -29,7 +29,7 @@ func (s *Service) WithWorker(f func(w *exec.Worker)) {
 func (s *Service) Closed() bool { return s.ctx.Err() != nil }
 
 // Nodes returns this node, and the others that have slots or can be reached, in the order of their IDs. The caller
-// holds a gate.
+// holds a worker lock.
 func (s *Service) Nodes() (me *topology.Node, others []*topology.Node) {
 	me = s.view.Myself
 	for _, a := range s.nodes(s.mustAnswer) {
@@ -41,7 +41,7 @@ func (s *Service) Nodes() (me *topology.Node, others []*topology.Node) {
 }
 
 // Ask sends a command to all nodes at once, as primaryuser in database db. It waits for their answers, for at most
-// cluster-node-timeout. The caller holds no gate.
+// cluster-node-timeout. The caller holds no worker lock.
 func (s *Service) Ask(nodes []*topology.Node, db int, words ...string) []Answer {
 	ctx, cancel := context.WithTimeout(s.ctx, s.timeout())
 	defer cancel()

@@ -44,7 +44,7 @@ type Options struct {
 	// Reachable reports whether the cluster bus takes a node to be alive.
 	Reachable func(id string) bool
 	// Definitions returns the commands, in RESP, that a new primary needs to answer queries.
-	// The caller holds a gate.
+	// The caller holds a worker lock.
 	Definitions func() []byte
 	// Rules has the rule of each command, by its name in lower case.
 	Rules map[string]gather.Rule
@@ -59,7 +59,7 @@ type Options struct {
 type Groups interface {
 	// Dial connects to the leader of the shard that has a member at host:port. The socket closes with ctx.
 	Dial(ctx context.Context, addr string) (net.Conn, error)
-	// AwaitCommit returns nil once all commands that have begun here are committed. The caller holds no gate.
+	// AwaitCommit returns nil once all commands that have begun here are committed. The caller holds no worker lock.
 	AwaitCommit(ctx context.Context) error
 }
 
@@ -70,7 +70,7 @@ type Service struct {
 	links    links
 	password string // requirepass; changes with all shards locked
 
-	workerMu sync.Mutex // guards worker; it comes before the gates
+	workerMu sync.Mutex // guards worker; it comes before the worker locks
 	worker   *exec.Worker
 	ctx      context.Context // ends with Close
 	cancel   context.CancelFunc
@@ -102,7 +102,7 @@ func (s *Service) awaitCommit(ctx context.Context) error {
 	return s.Groups.AwaitCommit(ctx)
 }
 
-// Close ends all connections. The caller holds no gate.
+// Close ends all connections. The caller holds no worker lock.
 func (s *Service) Close() {
 	s.workerMu.Lock()
 	defer s.workerMu.Unlock()
@@ -118,7 +118,7 @@ func (s *Service) Configure(w *exec.Worker) {
 }
 
 // withWorker calls f in a turn of the background worker, unless the service is closed. The caller
-// holds no gate.
+// holds no worker lock.
 func (s *Service) withWorker(f func()) {
 	s.workerMu.Lock()
 	defer s.workerMu.Unlock()

@@ -127,7 +127,7 @@ func (r *Router) IsSending(slots *hashslot.SlotSet) bool {
 	return false
 }
 
-// CrossSlot reports whether a command may use keys of several slots. The caller holds a gate.
+// CrossSlot reports whether a command may use keys of several slots. The caller holds a worker lock.
 func (r *Router) CrossSlot() bool { return r.alone && r.engine.Config.Bool(config.ClusterCrossSlot) }
 
 // Import is the session.Link of a connection over which slots arrive.

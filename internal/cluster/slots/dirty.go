@@ -12,7 +12,7 @@ import (
 // does any worker that has locked all shards.
 type Sweeper struct {
 	Engine *exec.Engine
-	// Next returns the first slot at or after from whose keys are to be deleted. Its caller holds a gate.
+	// Next returns the first slot at or after from whose keys are to be deleted. Its caller holds a worker lock.
 	Next func(from int) (slot int, ok bool)
 
 	next   int // no slot below it has had keys to delete since Rewind
@@ -78,7 +78,7 @@ func (s *Sweeper) deleteBatch(w *exec.Worker, slot int) bool {
 const batchesPerFlush = 32
 
 // Sweep deletes keys for a tenth of a second at most, and reports whether it has deleted any. withWorker calls its
-// argument in a turn of a background worker. The caller holds no gate.
+// argument in a turn of a background worker. The caller holds no worker lock.
 func (s *Sweeper) Sweep(withWorker func(func(w *exec.Worker))) (deleted bool) {
 	end := monotonic() + tickPeriod
 	more := true

@@ -27,7 +27,7 @@ type importer struct {
 	session  *session.Session
 	received uint64 // bytes at the last look
 
-	// Its loop writes these while it holds its gate.
+	// Its loop writes these while it holds its worker lock.
 	failure string
 	hungUp  bool
 

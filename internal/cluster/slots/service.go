@@ -3,7 +3,7 @@
 // connections to targets (export.go) and from sources (import.go), and deletes the keys of lost
 // slots (dirty.go).
 //
-// The state of a Service changes only while all shards are locked, so whoever holds a gate may
+// The state of a Service changes only while all shards are locked, so whoever holds a worker lock may
 // read it. A method that takes a worker needs that worker to have locked all shards.
 package slots
 
@@ -59,14 +59,14 @@ type Service struct {
 
 	imported, exported atomic.Int64 // bytes
 
-	workerMu sync.Mutex // guards worker; it comes before the gates
+	workerMu sync.Mutex // guards worker; it comes before the worker locks
 	worker   *exec.Worker
 	ctx      context.Context // ends with Close
 	cancel   context.CancelFunc
 	running  sync.WaitGroup
 	wakeup   peer.Signal // for run
 
-	dirtyKeys int64 // at the last Info; all gates guard it
+	dirtyKeys int64 // at the last Info; all worker locks guard it
 }
 
 // New returns the slots of a server that serves no clients yet. Its keyspace is slotted.
@@ -92,14 +92,14 @@ func (s *Service) Attach(bus Bus) {
 	s.running.Go(s.run)
 }
 
-// Close ends all exports and waits for the background work. The caller holds no gate.
+// Close ends all exports and waits for the background work. The caller holds no worker lock.
 func (s *Service) Close() {
 	s.cancel()
 	s.exclusively(func(*exec.Worker) {}) // no later step starts a goroutine
 	s.running.Wait()
 }
 
-// View returns the cluster as routing sees it. The caller holds a gate.
+// View returns the cluster as routing sees it. The caller holds a worker lock.
 func (s *Service) View() *topology.View { return s.view }
 
 // SetView puts a new view of the cluster into effect.
@@ -153,7 +153,7 @@ func (s *Service) CountKeys(w *exec.Worker, slot int) int64 {
 	return 0
 }
 
-// Uncounted reports whether the keys of a slot are as good as deleted. The caller holds a gate.
+// Uncounted reports whether the keys of a slot are as good as deleted. The caller holds a worker lock.
 func (s *Service) Uncounted(slot int) bool { return s.stepper.Dirty.Condemned(slot) }
 
 // Info is what INFO shows.
@@ -167,7 +167,7 @@ type Info struct {
 	Unsettled    bool          // writers wait until most primaries have confirmed who owns a slot
 }
 
-// Info returns the present figures. They are zero if s is nil. w holds all gates. Unless it has locked all
+// Info returns the present figures. They are zero if s is nil. w holds all worker locks. Unless it has locked all
 // shards too, DirtyKeys is what it was last.
 func (s *Service) Info(w *exec.Worker) (i Info) {
 	if s == nil {
@@ -201,17 +201,17 @@ func (s *Service) ResetStats() {
 	s.exported.Store(0)
 }
 
-// Moving is migration.Machine.Slots. The caller holds a gate.
+// Moving is migration.Machine.Slots. The caller holds a worker lock.
 func (s *Service) Moving(match func(*migration.Job) bool) *hashslot.SlotSet {
 	return s.stepper.Machine.Slots(match)
 }
 
-// CheckImport is migration.Machine.CheckImport. The caller holds a gate.
+// CheckImport is migration.Machine.CheckImport. The caller holds a worker lock.
 func (s *Service) CheckImport(source string, slots *hashslot.SlotSet) error {
 	return s.stepper.Machine.CheckImport(source, slots)
 }
 
-// Jobs returns the migrations, oldest first, and the present time on their clock. The caller holds a gate.
+// Jobs returns the migrations, oldest first, and the present time on their clock. The caller holds a worker lock.
 func (s *Service) Jobs() ([]*migration.Job, time.Duration) {
 	return s.stepper.Machine.Jobs(), monotonic()
 }
@@ -238,7 +238,7 @@ func (s *Service) step(w *exec.Worker, event func(m *migration.Machine)) {
 	s.Router.Set(w, route.State{View: s.view, Exported: *r.Exported, Paused: *r.Paused})
 }
 
-// withWorker calls f in a turn of the background worker. The caller holds no gate.
+// withWorker calls f in a turn of the background worker. The caller holds no worker lock.
 func (s *Service) withWorker(f func(w *exec.Worker)) {
 	s.workerMu.Lock()
 	defer s.workerMu.Unlock()
@@ -254,7 +254,7 @@ func (s *Service) exclusively(f func(w *exec.Worker)) {
 	})
 }
 
-// event is Step for a goroutine that holds no gate.
+// event is Step for a goroutine that holds no worker lock.
 func (s *Service) event(event func(m *migration.Machine)) {
 	s.exclusively(func(w *exec.Worker) { s.Step(w, event) })
 }

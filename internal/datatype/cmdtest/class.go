@@ -13,8 +13,8 @@ import (
 
 // Object is a view of the value of a key that exists, until the next command.
 func (r *Rig) Object(key string) value.Object {
-	r.gate.Lock()
-	defer r.gate.Unlock()
+	r.workerLock.Lock()
+	defer r.workerLock.Unlock()
 	r.Ctx.Tx.LockAll()
 	defer r.Ctx.Tx.Unlock()
 	o, _ := r.Ctx.Tx.LookupRaw(keyspace.KeyOf([]byte(key)))

@@ -32,19 +32,19 @@ type Rig struct {
 	// Ctx is what handlers are given; tests may change its settings.
 	Ctx command.Ctx
 
-	t        testing.TB
-	table    *command.Table
-	keyspace *keyspace.Keyspace
-	gate     *keyspace.Gate
-	writer   resp.Writer
-	now      int64
-	db       int
-	argv     [][]byte
-	pos      []command.KeyPos
-	vanished []byte
-	encoded  feed.Commands // scratch
-	effects  []byte
-	events   []string
+	t          testing.TB
+	table      *command.Table
+	keyspace   *keyspace.Keyspace
+	workerLock *keyspace.WorkerLock
+	writer     resp.Writer
+	now        int64
+	db         int
+	argv       [][]byte
+	pos        []command.KeyPos
+	vanished   []byte
+	encoded    feed.Commands // scratch
+	effects    []byte
+	events     []string
 }
 
 // New returns a Rig with these handlers, whose keyspace is checked and closed
@@ -81,8 +81,8 @@ func NewWithRows(t testing.TB, rows []*command.Spec, handlers ...map[string]comm
 func (r *Rig) Beside() *Rig { return newRig(r.t, r.table, r.keyspace) }
 
 func newRig(t testing.TB, table *command.Table, ks *keyspace.Keyspace) *Rig {
-	r := &Rig{t: t, table: table, keyspace: ks, gate: ks.NewGate(), now: Start}
-	r.Ctx.Tx = ks.NewTxn(r.gate, r)
+	r := &Rig{t: t, table: table, keyspace: ks, workerLock: ks.NewWorkerLock(), now: Start}
+	r.Ctx.Tx = ks.NewTxn(r.workerLock, r)
 	r.Ctx.W = &r.writer
 	r.Ctx.Settings = &command.Settings{MaxBulk: maxBulk, Events: r}
 	r.Ctx.Outcome.Effects.Wanted = true
@@ -90,13 +90,13 @@ func newRig(t testing.TB, table *command.Table, ks *keyspace.Keyspace) *Rig {
 }
 
 func (r *Rig) close() {
-	r.gate.Lock()
+	r.workerLock.Lock()
 	r.Ctx.Tx.LockAll()
 	if err := r.Ctx.Tx.Global().Check(); err != nil {
 		r.t.Errorf("the keyspace is damaged: %v", err)
 	}
 	r.Ctx.Tx.Unlock()
-	r.gate.Unlock()
+	r.workerLock.Unlock()
 	if err := r.keyspace.Close(); err != nil {
 		r.t.Error(err)
 	}
@@ -200,8 +200,8 @@ func (r *Rig) Run(argv [][]byte) {
 	c.Tx.Select(r.db)
 	c.Tx.Dirty = 0
 	r.findKeys(spec, argv)
-	r.gate.Lock()
-	defer r.gate.Unlock()
+	r.workerLock.Lock()
+	defer r.workerLock.Unlock()
 	if spec.Everywhere(argv) {
 		c.Tx.LockAll()
 	} else {

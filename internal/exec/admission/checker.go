@@ -11,7 +11,7 @@ import (
 )
 
 // Check is the admission check of a service. It returns nil, a *command.Wait or the reply error.
-// All loops call it concurrently, each with its gate held.
+// All loops call it concurrently, each with its worker lock held.
 type Check func(r *Request) error
 
 // Services is the checks that services have installed. The zero value has none.

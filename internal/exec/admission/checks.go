@@ -178,7 +178,7 @@ func checkExclusive(c *Checker, r *Request) error {
 	if r.Spec.Is(command.NoData) || isHello || c.State.Any(state.Busy) {
 		return nil
 	}
-	return command.WaitForStall(c.Turn.Tx.Keyspace().Gates.GlobalStall())
+	return command.WaitForStall(c.Turn.Tx.Keyspace().Manager.GlobalStall())
 }
 
 func checkMonitor(_ *Checker, r *Request) error {

@@ -176,16 +176,16 @@ func TestDetachedSessionIsAnsweredByMail(t *testing.T) {
 // holdSlowly holds the shard of a key like a slow command of another loop, until end is called.
 func (r rig) holdSlowly(key string) (end func()) {
 	ks := r.Tx.Keyspace()
-	gate := ks.Gates.NewLoopGate()
-	tx := ks.NewTxn(gate, nil)
-	gate.Lock()
+	workerLock := ks.Manager.NewLoopLock()
+	tx := ks.NewTxn(workerLock, nil)
+	workerLock.Lock()
 	tx.Lock([]keyspace.Key{keyspace.KeyOf([]byte(key))})
 	tx.Locks.AllowPreemption(1)
-	gate.Preempt(1)
+	workerLock.Preempt(1)
 	return func() {
 		tx.Locks.Resume()
 		tx.Unlock()
-		gate.Unlock()
+		workerLock.Unlock()
 	}
 }
 

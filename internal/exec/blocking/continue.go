@@ -40,7 +40,7 @@ func (b *Clients) lockToWrite(keys []keyspace.Key, all bool) (obstacle event.Eve
 		return b.Turn.Next.Change
 	case all:
 		obstacle = b.Turn.LockAll()
-		if !obstacle.Exists() && b.State.Any(holdsWrites) { // the worker gave up its gate on the way
+		if !obstacle.Exists() && b.State.Any(holdsWrites) { // the worker gave up its worker lock on the way
 			b.Turn.Tx.Unlock()
 			return b.Turn.Next.Change
 		}

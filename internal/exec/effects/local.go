@@ -75,7 +75,7 @@ func (l *Local) ForgetExpiring() {
 const sampleSize = 512
 
 // Expire deletes what has expired in a sample of the remembered keys. It reports whether so
-// little was due that the next call can wait. The owner of t holds its gate.
+// little was due that the next call can wait. The owner of t holds its worker lock.
 func (l *Local) Expire(t *keyspace.Txn, sweeper *keyspace.Sweeper) (done bool) {
 	defer t.Select(t.DB())
 	sample := l.takeDue(t.Now())

@@ -1,6 +1,6 @@
 // Package exectest lets a test drive the parts of a worker by hand, without an engine.
 //
-// The test always stands inside a tick of one loop, and holds that loop's gate. The clock and
+// The test always stands inside a tick of one loop, and holds that loop's worker lock. The clock and
 // the loop move only when it says so. Commands are written as words between spaces.
 package exectest
 
@@ -88,17 +88,17 @@ func New(t testing.TB, moreRows ...*command.Spec) *Rig {
 	ks, err := keyspace.New(keyspace.Options{Databases: 2, Shards: 16, Clock: r.Clock})
 	testkit.NoError(t, err)
 	t.Cleanup(func() { testkit.NoError(t, ks.Close()) })
-	gate := ks.NewGate()
-	gate.Lock()
-	t.Cleanup(gate.Unlock)
-	r.Tx, r.State, r.loop = ks.NewTxn(gate, nil), state.New(ks.KeepExpired), newLoop(t)
+	workerLock := ks.NewWorkerLock()
+	workerLock.Lock()
+	t.Cleanup(workerLock.Unlock)
+	r.Tx, r.State, r.loop = ks.NewTxn(workerLock, nil), state.New(ks.KeepExpired), newLoop(t)
 	r.buildTable(slices.Concat(catalog.Specs(), moreRows))
 	users := acl.New(acl.Options{Rows: r.Table.Commands(), Databases: 2})
 	users.Commands().Bind(r.Table)
 	r.Sessions = session.Registry{
 		Config: r.Config, Users: users, Host: new(stats.Host), Rosters: make([]session.Roster, 2),
 		Hub: pubsub.New(2, func(int) {}), Tracking: tracking.New(ks.NewHeap, ks.AddUsed),
-		Waits: waits.Registry{AfterFunc: waits.TimersOf(r.Clock), Aging: &ks.Gates.Aging},
+		Waits: waits.Registry{AfterFunc: waits.TimersOf(r.Clock), Aging: &ks.Manager.Aging},
 	}
 	r.Measured = measure.Server{Config: r.Config, Clock: r.Clock, Table: r.Table, Delays: &r.Sessions.Host.Delays}
 	r.buildParts()

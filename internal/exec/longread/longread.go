@@ -11,7 +11,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/turn"
-	"sigrun/internal/storage/keyspace/shardlock"
+	"sigrun/internal/storage/keyspace/locking"
 	"sigrun/internal/sys/thread"
 )
 
@@ -58,7 +58,7 @@ func (r *Reader) leaveLoop() bool {
 	t.EndSection()
 	isLong := t.MayPreempt() && t.Clock.Mono()-t.Since >= int64(short)
 	if t.Detached || isLong && r.MayDetach() {
-		t.StepAside(shardlock.InSlices)
+		t.StepAside(locking.InSlices)
 		return true
 	}
 	t.BeginSection()

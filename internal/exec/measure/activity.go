@@ -31,7 +31,7 @@ func (a *activity) reset() {
 	a.keys = keyspace.Stats{}
 }
 
-// Drain adds what the worker has done since the last call to sum. The caller holds the worker's gate.
+// Drain adds what the worker has done since the last call to sum. The caller holds the worker's worker lock.
 func (r *Recorder) Drain(sum *history.Activity) {
 	for id, now := range r.Commands {
 		if now == (stats.Command{}) {

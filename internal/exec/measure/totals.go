@@ -21,7 +21,7 @@ type ScriptRuns struct {
 	Open   uint64 // all shards
 }
 
-// Totals adds up the counts. The caller holds all gates.
+// Totals adds up the counts. The caller holds all worker locks.
 func (m *Server) Totals() Totals {
 	t := Totals{Errors: map[string]uint64{}}
 	for _, r := range m.recorders() {
@@ -61,7 +61,7 @@ func (t *CommandTotal) add(r *Recorder, id int) {
 	t.Tracked += r.latencies.tracked(id, r.Commands[id].Calls)
 }
 
-// Command returns the counts of the command with this Spec.ID. The caller holds all gates.
+// Command returns the counts of the command with this Spec.ID. The caller holds all worker locks.
 func (m *Server) Command(id int) (t CommandTotal) {
 	for _, r := range m.recorders() {
 		t.add(r, id)
@@ -70,7 +70,7 @@ func (m *Server) Command(id int) (t CommandTotal) {
 }
 
 // AddCommands adds the counts of one loop's workers to totals, which is indexed by Spec.ID. The caller holds that
-// loop's gate. session.NoWorker stands for the workers without a loop, and needs all gates.
+// loop's worker lock. session.NoWorker stands for the workers without a loop, and needs all worker locks.
 func (m *Server) AddCommands(totals []CommandTotal, loop int) {
 	for _, r := range m.recorders() {
 		if r.turn.Worker != loop {

@@ -121,7 +121,7 @@ func (m *Mailbox) catchUp(s *session.Session) {
 }
 
 // Adopt takes over the subscriptions of a session that comes from another loop, and
-// sends the messages that waited for it there. The caller holds all gates.
+// sends the messages that waited for it there. The caller holds all worker locks.
 func (m *Mailbox) Adopt(s *session.Session) {
 	if s.Push.Listener == nil {
 		return

@@ -149,7 +149,7 @@ func (x *Executor) runAll(s *session.Session, commands []session.Queued) {
 		// No reply leaves before the end, so the client's limit has to be checked on the way.
 		x.Output.CheckLimit()
 		x.Turn.GiveWay(now)
-		// The time during which others had the gate does not count for the next command.
+		// The time during which others had the worker lock does not count for the next command.
 		began = max(now, x.Turn.Since)
 	}
 	x.Runner.Effects.EndTransaction(s)

@@ -42,10 +42,10 @@ const (
 	steadyTicks = 256
 )
 
-// everyGate is the value of Monitor.watched while the monitor polls, or will once the timer has expired.
-var everyGate = new(keyspace.Gate)
+// everyWorkerLock is the value of Monitor.watched while the monitor polls, or will once the timer has expired.
+var everyWorkerLock = new(keyspace.WorkerLock)
 
-// Monitor watches the preemptible sections of some gates. It is safe for concurrent use.
+// Monitor watches the preemptible sections of some worker locks. It is safe for concurrent use.
 type Monitor struct {
 	// Clock is the one by whose Mono the sections begin.
 	Clock clock.Clock
@@ -53,14 +53,14 @@ type Monitor struct {
 	// that to another goroutine, and goes on watching.
 	MayBlock func() bool
 
-	gates   cowlist.List[*keyspace.Gate]
-	running sync.WaitGroup
+	workerLocks cowlist.List[*keyspace.WorkerLock]
+	running     sync.WaitGroup
 
 	mu      thread.Mutex // for setting the timer and changing the fields below
 	timer   thread.Timer
-	watched atomic.Pointer[keyspace.Gate] // for which the timer is set; nil if it is stopped
-	since   atomic.Int64                  // when the command began for which the timer was last set
-	streak  atomic.Int32                  // counts up to steadyTicks
+	watched atomic.Pointer[keyspace.WorkerLock] // for which the timer is set; nil if it is stopped
+	since   atomic.Int64                        // when the command began for which the timer was last set
+	streak  atomic.Int32                        // counts up to steadyTicks
 	closed  atomic.Bool
 }
 
@@ -74,37 +74,37 @@ func (m *Monitor) Start(timer thread.Timer) {
 func (m *Monitor) Close() {
 	m.mu.Lock()
 	m.closed.Store(true)
-	m.watched.Store(everyGate) // keeps the workers away from the timer
+	m.watched.Store(everyWorkerLock) // keeps the workers away from the timer
 	m.timer.Set(0)
 	m.mu.Unlock()
 	m.running.Wait()
 	m.timer.Close()
 }
 
-// Watch adds a gate.
-func (m *Monitor) Watch(g *keyspace.Gate) { m.gates.Add(g) }
+// Watch adds a worker lock.
+func (m *Monitor) Watch(g *keyspace.WorkerLock) { m.workerLocks.Add(g) }
 
 // Began must follow the beginning of each section of g. since is the argument of AllowPreemption.
-func (m *Monitor) Began(g *keyspace.Gate, since int64) {
+func (m *Monitor) Began(g *keyspace.WorkerLock, since int64) {
 	watched := m.watched.Load()
-	covered := watched == everyGate || watched == g && since-m.since.Load() <= int64(latest-Limit)
+	covered := watched == everyWorkerLock || watched == g && since-m.since.Load() <= int64(latest-Limit)
 	if !covered {
 		m.setTimer(g, since)
 	}
 }
 
-func (m *Monitor) setTimer(g *keyspace.Gate, since int64) {
+func (m *Monitor) setTimer(g *keyspace.WorkerLock, since int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	previous := m.watched.Load()
-	if previous == everyGate {
+	if previous == everyWorkerLock {
 		return
 	}
 	// The store precedes the test, so the previous worker either shows its section here or sees the change in Began.
 	m.watched.Store(g)
 	overlaps := previous != nil && previous != g && previous.PreemptibleSince() != 0
 	if overlaps {
-		m.watched.Store(everyGate)
+		m.watched.Store(everyWorkerLock)
 		m.timer.Set(0)
 		return
 	}
@@ -117,13 +117,13 @@ func (m *Monitor) setTimer(g *keyspace.Gate, since int64) {
 }
 
 // Idle says that the owner of g has left its last section for now. Omitting the call only costs a wake-up.
-func (m *Monitor) Idle(g *keyspace.Gate) {
+func (m *Monitor) Idle(g *keyspace.WorkerLock) {
 	if m.watched.Load() == g && m.streak.Load() < steadyTicks {
 		m.stopTimer(g)
 	}
 }
 
-func (m *Monitor) stopTimer(g *keyspace.Gate) {
+func (m *Monitor) stopTimer(g *keyspace.WorkerLock) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.watched.Load() == g {
@@ -144,7 +144,7 @@ func (m *Monitor) run() {
 	}
 	for !m.closed.Load() {
 		m.timer.Wait()
-		if m.watched.Load() == everyGate {
+		if m.watched.Load() == everyWorkerLock {
 			m.poll(sleep)
 		}
 		for !m.prepareToWait() {
@@ -163,17 +163,17 @@ func (m *Monitor) prepareToWait() bool {
 	}
 	m.timer.Stop()
 	m.watched.Store(nil) // before the test, as in setTimer
-	for _, g := range m.gates.Load() {
+	for _, g := range m.workerLocks.Load() {
 		if g.PreemptibleSince() != 0 {
-			m.watched.Store(everyGate)
+			m.watched.Store(everyWorkerLock)
 			return false
 		}
 	}
 	return true
 }
 
-// poll looks at the gates until they have had only quick commands for a while. Each look can cost a loop a switch of
-// threads, so the looks are as rare as possible until one finds a command that is at least nearly slow.
+// poll looks at the worker locks until they have had only quick commands for a while. Each look can cost a loop a
+// switch of threads, so the looks are as rare as possible until one finds a command that is at least nearly slow.
 func (m *Monitor) poll(sleep func(time.Duration)) {
 	sawSlow := false
 	for calm := 0; calm < calmLooks && !m.closed.Load(); calm++ {
@@ -199,7 +199,7 @@ type sight struct {
 func (m *Monitor) look() sight {
 	seen := sight{next: Limit}
 	now := m.Clock.Mono()
-	for _, g := range m.gates.Load() {
+	for _, g := range m.workerLocks.Load() {
 		since := g.PreemptibleSince()
 		if since == 0 {
 			continue

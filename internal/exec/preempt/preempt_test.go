@@ -6,7 +6,7 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/storage/keyspace"
-	"sigrun/internal/storage/keyspace/shardlock"
+	"sigrun/internal/storage/keyspace/locking"
 	"sigrun/internal/sys/thread"
 	"sigrun/internal/testkit"
 )
@@ -22,7 +22,7 @@ type fakeTimer struct {
 func (f *fakeTimer) Set(d time.Duration) { f.deadline, f.calls = f.clock.Mono()+int64(d), f.calls+1 }
 func (f *fakeTimer) Stop()               { f.deadline, f.calls = 0, f.calls+1 }
 
-// rig is a monitor that has not been started, and two workers that hold their gates.
+// rig is a monitor that has not been started, and two workers that hold their worker locks.
 type rig struct {
 	Monitor
 	manual *clock.Manual
@@ -31,8 +31,8 @@ type rig struct {
 }
 
 type worker struct {
-	*shardlock.Locks
-	gate *keyspace.Gate
+	*locking.Locks
+	workerLock *keyspace.WorkerLock
 }
 
 func newRig(t *testing.T) *rig {
@@ -42,20 +42,20 @@ func newRig(t *testing.T) *rig {
 	r := &rig{manual: clock.NewManual(1)}
 	r.manual.Advance(time.Second)
 	r.Clock, r.fake.clock, r.timer = r.manual, r.manual, &r.fake
-	r.a.gate, r.b.gate = ks.NewGate(), ks.NewGate()
+	r.a.workerLock, r.b.workerLock = ks.NewWorkerLock(), ks.NewWorkerLock()
 	for _, w := range []*worker{&r.a, &r.b} {
-		w.Locks = &ks.NewTxn(w.gate, nil).Locks
-		w.gate.Lock()
-		t.Cleanup(w.gate.Unlock)
+		w.Locks = &ks.NewTxn(w.workerLock, nil).Locks
+		w.workerLock.Lock()
+		t.Cleanup(w.workerLock.Unlock)
 		t.Cleanup(w.Resume)
-		r.Watch(w.gate)
+		r.Watch(w.workerLock)
 	}
 	return r
 }
 
 func (r *rig) begin(w worker) {
 	w.AllowPreemption(r.manual.Mono())
-	r.Began(w.gate, r.manual.Mono())
+	r.Began(w.workerLock, r.manual.Mono())
 }
 
 // quickTicks runs n ticks of one quick command each, and checks that the timer would catch a slow one in time.
@@ -68,7 +68,7 @@ func (r *rig) quickTicks(t *testing.T, w worker, n int, pause time.Duration) {
 			t.Fatalf("the timer expires %v after a command has begun", left)
 		}
 		w.Resume()
-		r.Idle(w.gate)
+		r.Idle(w.workerLock)
 	}
 }
 
@@ -112,7 +112,7 @@ func TestQuickCommandsDoNotHideAnotherWorkersSlowOne(t *testing.T) {
 	r.manual.Advance(Limit)
 	r.begin(r.b)
 	r.b.Resume()
-	r.Idle(r.b.gate)
+	r.Idle(r.b.workerLock)
 	if r.fake.deadline == 0 || r.fake.deadline > due {
 		t.Errorf("the deadline has moved from %d to %d", due, r.fake.deadline)
 	}

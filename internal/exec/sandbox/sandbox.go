@@ -21,12 +21,12 @@ const (
 
 // Sandbox is not safe for concurrent use.
 type Sandbox struct {
-	gate    *keyspace.Gate
-	tx      *keyspace.Txn
-	limit   int64 // of its memory, in bytes; 0 for none
-	names   int64 // bytes in the views' sets of names
-	views   map[int]*view
-	flushed bool // the script has run FLUSHALL, which hides all real keys
+	workerLock *keyspace.WorkerLock
+	tx         *keyspace.Txn
+	limit      int64 // of its memory, in bytes; 0 for none
+	names      int64 // bytes in the views' sets of names
+	views      map[int]*view
+	flushed    bool // the script has run FLUSHALL, which hides all real keys
 }
 
 // view says how a database of the sandbox relates to the real data.
@@ -47,8 +47,8 @@ func New(live *keyspace.Txn, cfg *config.Store) (*Sandbox, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := &Sandbox{gate: ks.NewGate(), limit: cfg.Int(config.LuaMemoryLimit), views: map[int]*view{}}
-	b.tx = ks.NewTxn(b.gate, nil)
+	b := &Sandbox{workerLock: ks.NewWorkerLock(), limit: cfg.Int(config.LuaMemoryLimit), views: map[int]*view{}}
+	b.tx = ks.NewTxn(b.workerLock, nil)
 	b.tx.SetNow(live.Now())
 	return b, nil
 }
@@ -68,12 +68,12 @@ func (b *Sandbox) Run(c *command.Ctx) {
 	live, settings := c.Tx, c.Settings
 	c.Settings = new(*settings)
 	c.Settings.Events, c.Outcome.Effects.Wanted = nil, false
-	b.gate.Lock()
+	b.workerLock.Lock()
 	b.tx.LockAll()
 	b.tx.Select(live.DB())
 	err := b.dispatch(c)
 	b.tx.Unlock()
-	b.gate.Unlock()
+	b.workerLock.Unlock()
 	c.Tx, c.Settings = live, settings
 	if err != nil && !errors.Is(err, command.ErrNoReply) {
 		c.W.Error(err.Error())

@@ -26,13 +26,13 @@ const (
 // server is the least that runs commands: a keyspace and a table. A line for it begins with the number of a database,
 // as in "0 GET k".
 type server struct {
-	t        *testing.T
-	table    *command.Table
-	config   *config.Store
-	settings *command.Settings
-	gate     *keyspace.Gate
-	tx       *keyspace.Txn
-	events   int
+	t          *testing.T
+	table      *command.Table
+	config     *config.Store
+	settings   *command.Settings
+	workerLock *keyspace.WorkerLock
+	tx         *keyspace.Txn
+	events     int
 }
 
 func must(t *testing.T, err error) {
@@ -89,9 +89,9 @@ func newServer(t *testing.T, table *command.Table, lines ...string) *server {
 	must(t, err)
 	t.Cleanup(func() { must(t, ks.Close()) })
 
-	s := &server{t: t, table: table, config: config.New(config.Options{}), gate: ks.NewGate()}
+	s := &server{t: t, table: table, config: config.New(config.Options{}), workerLock: ks.NewWorkerLock()}
 	s.settings = &command.Settings{MaxBulk: 1 << 20, Limits: s.config.Limits(), Events: s}
-	s.tx = ks.NewTxn(s.gate, nil)
+	s.tx = ks.NewTxn(s.workerLock, nil)
 	s.tx.SetNow(startTime)
 	for _, line := range lines {
 		if reply := s.do(nil, line); reply[0] == '-' {
@@ -134,8 +134,8 @@ func (s *server) do(box *Sandbox, line string) string {
 		c.Keys = append(c.Keys, keyspace.KeyOf(argv[pos.Index]))
 	}
 
-	s.gate.Lock()
-	defer s.gate.Unlock()
+	s.workerLock.Lock()
+	defer s.workerLock.Unlock()
 	s.tx.LockAll()
 	defer s.tx.Unlock()
 	db := int(line[0] - '0')

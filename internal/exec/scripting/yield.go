@@ -1,6 +1,6 @@
 package scripting
 
-import "sigrun/internal/storage/keyspace/shardlock"
+import "sigrun/internal/storage/keyspace/locking"
 
 // A script's own code runs in a section (see package turn), so a slow script leaves its loop like any
 // slow command, and the requests that need its shards are parked. After busy-reply-threshold the state is Busy. Almost
@@ -10,12 +10,12 @@ import "sigrun/internal/storage/keyspace/shardlock"
 func (sc *Script) Interpret() { sc.host.Turn.BeginSection() }
 
 // resume undoes turn.Turn.EndSection, whose result it takes. A script that has left its loop steps aside again at once,
-// because that loop needs the gate for each turn. Not so with all shards: lending all gates for each command would cost
-// much, and the loops could run no data command anyway.
+// because that loop needs the worker lock for each turn. Not so with all shards: lending all worker locks for each
+// command would cost much, and the loops could run no data command anyway.
 func (sc *Script) resume(inSection bool) {
 	t := sc.host.Turn
 	if inSection && t.Detached && !t.Tx.Locks.All() {
-		t.StepAside(shardlock.Working)
+		t.StepAside(locking.Working)
 	} else {
 		t.ResumeSection(inSection)
 	}
@@ -44,7 +44,7 @@ func (sc *Script) StandAside(becomeBusy func()) {
 		sc.busy = true
 		becomeBusy()
 	}
-	t.StepAside(shardlock.Idle)
+	t.StepAside(locking.Idle)
 }
 
 // Kill makes the script end soon: it calls no further command. It returns false instead if the script has written.

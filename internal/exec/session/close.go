@@ -38,7 +38,7 @@ func (s *Session) Attach() {
 	}
 }
 
-// Kill is Abort for any loop that holds all gates. why may be nil.
+// Kill is Abort for any loop that holds all worker locks. why may be nil.
 func (s *Session) Kill(why error) {
 	if s.Is(Primary) {
 		s.Set(Closing, true)

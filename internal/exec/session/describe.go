@@ -10,7 +10,7 @@ import (
 )
 
 // View is the point from which a worker looks at sessions. To look at a session of
-// another worker, it must hold that worker's gate.
+// another worker, it must hold that worker's worker lock.
 type View struct {
 	Worker  int
 	Now     int64    // Unix milliseconds
@@ -44,7 +44,7 @@ type Description struct {
 	queued, queuedBytes, watched      int
 }
 
-// Describe returns the description of s. Formatting it takes much longer, and needs no gate.
+// Describe returns the description of s. Formatting it takes much longer, and needs no worker lock.
 func (v View) Describe(s *Session) Description {
 	d := Description{
 		id: s.ID, calls: s.Calls, localAddr: s.localAddr, fd: s.fd(), usage: v.Usage(s),

@@ -29,8 +29,8 @@ func (r *Registry) ClosePrimary() {
 	r.primary, r.peer = nil, Peer{}
 }
 
-// Primary returns that session, or nil if there is none or it is closing. The caller holds a gate, and
-// needs all gates to use the session.
+// Primary returns that session, or nil if there is none or it is closing. The caller holds a worker lock, and
+// needs all worker locks to use the session.
 func (r *Registry) Primary() *Session {
 	if r.primary == nil || r.primary.Is(Closing) {
 		return nil

@@ -28,7 +28,7 @@ type Registry struct {
 	// LastHTTPWarning is when any worker last logged an HTTP request, in Unix microseconds.
 	LastHTTPWarning atomic.Int64
 
-	// mu guards byID. A change of Roster.All needs mu and the roster's gate, so a reader needs only one of them.
+	// mu guards byID. A change of Roster.All needs mu and the roster's worker lock, so a reader needs only one of them.
 	mu   sync.Mutex
 	byID map[uint64]*Session
 
@@ -88,7 +88,7 @@ func (r *Registry) NewInternal() *Session {
 // NoWorker is the index of every worker that has no loop.
 const NoWorker = -1
 
-// Move hands s to another worker. The caller holds all gates.
+// Move hands s to another worker. The caller holds all worker locks.
 func (r *Registry) Move(s *Session, worker int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -2,7 +2,7 @@
 // unread input, transaction and subscriptions, the memory that it takes, and its
 // line in CLIENT LIST. A session runs no commands.
 //
-// A session belongs to the worker of its connection's loop, which holds its gate
+// A session belongs to the worker of its connection's loop, which holds its worker lock
 // while it changes the session. Anyone who has locked all shards may therefore
 // read or change any session.
 package session
@@ -69,7 +69,7 @@ type Session struct {
 	Worker int         // index of the worker that owns it
 	DB     int
 	Proto3 bool          // it speaks RESP3
-	flags  atomic.Uint64 // Flags; a preemptible handler reads them without the gate
+	flags  atomic.Uint64 // Flags; a preemptible handler reads them without the worker lock
 	Input  Input
 
 	Active int64         // time of its last command, in Unix milliseconds
@@ -178,7 +178,7 @@ func (s *Session) Local() bool {
 	return !a.IsValid() || a.Addr().Unmap().IsLoopback()
 }
 
-// User is the session's user. Another loop may ask only under the session's gate,
+// User is the session's user. Another loop may ask only under the session's worker lock,
 // or while the session is blocked.
 func (s *Session) User() *acl.User { return s.user }
 

@@ -16,7 +16,7 @@ func (p *Peaks) raise(to Peaks) {
 	p.Unsent = max(p.Unsent, to.Unsent)
 }
 
-// Sums returns the present figures. The caller holds all gates.
+// Sums returns the present figures. The caller holds all worker locks.
 func (r *Registry) Sums() Sums {
 	sums := Sums{Memory: r.Host.Clients.Load()}
 	for i := range r.Rosters {

@@ -5,12 +5,12 @@ import (
 
 	"sigrun/internal/exec/preempt"
 	"sigrun/internal/storage/keyspace"
-	"sigrun/internal/storage/keyspace/shardlock"
+	"sigrun/internal/storage/keyspace/locking"
 	"sigrun/internal/sys/thread"
 )
 
 // A section is a part of a command during which its worker may be preempted: the handler of a data
-// command, or Lua code. Another goroutine may then take the loop and the gate at any moment. So code in a
+// command, or Lua code. Another goroutine may then take the loop and the worker lock at any moment. So code in a
 // section uses only its arguments, its shards, its reply buffer and what is safe for concurrent use.
 // To reach anything else, such as its session, it calls EndSection first.
 
@@ -18,9 +18,9 @@ import (
 type Preemption struct {
 	// Monitor is nil while the worker runs nothing that may be preempted.
 	Monitor *preempt.Monitor
-	// Gate is the worker's gate, which the Monitor watches.
-	Gate *keyspace.Gate
-	// Since is when the command began, or last got its gate back, in monotonic nanoseconds. It is 0
+	// WorkerLock is the worker's worker lock, which the Monitor watches.
+	WorkerLock *keyspace.WorkerLock
+	// Since is when the command began, or last got its worker lock back, in monotonic nanoseconds. It is 0
 	// for a command that is too quick to be timed, and such a one is never preempted.
 	Since int64
 	// Detached says that the command has left its loop, which another worker serves. Until it is
@@ -46,11 +46,11 @@ func (t *Turn) BeginSection() {
 	}
 	t.keyStats = t.Tx.Stats
 	t.Tx.Locks.AllowPreemption(t.Since)
-	t.Monitor.Began(t.Gate, t.Since)
+	t.Monitor.Began(t.WorkerLock, t.Since)
 }
 
 // EndSection ends the section, and reports whether there was one. If the worker has been preempted,
-// it waits for the gate. The caller must hold no lock but shards.
+// it waits for the worker lock. The caller must hold no lock but shards.
 func (t *Turn) EndSection() (inSection bool) {
 	since, present := t.Tx.Locks.EndPreemption()
 	if present {
@@ -69,19 +69,19 @@ func (t *Turn) ResumeSection(inSection bool) {
 }
 
 // StepAside is a preemption that the worker chooses itself, outside of a section. It lasts until EndSection.
-func (t *Turn) StepAside(how shardlock.Manner) {
+func (t *Turn) StepAside(how locking.Manner) {
 	t.keyStats = t.Tx.Stats
 	t.Tx.Locks.StepAside(how)
 }
 
 const (
-	// detachedShare is how long a detached command keeps a gate from its loop.
+	// detachedShare is how long a detached command keeps a worker lock from its loop.
 	detachedShare = time.Millisecond
-	// othersShare is how long it then leaves the gate to a loop that wants it.
+	// othersShare is how long it then leaves the worker lock to a loop that wants it.
 	othersShare = 100 * time.Microsecond
 )
 
-// GiveWay lets others have a turn if the command has held its gate for long. A command that consists
+// GiveWay lets others have a turn if the command has held its worker lock for long. A command that consists
 // of many short ones calls it between them, outside of a section, because the monitor would rarely
 // find it in one. now is in monotonic nanoseconds.
 func (t *Turn) GiveWay(now int64) {
@@ -95,13 +95,13 @@ func (t *Turn) GiveWay(now int64) {
 	if t.Detached && !t.Tx.Locks.Wanted() {
 		return
 	}
-	t.StepAside(shardlock.Working)
+	t.StepAside(locking.Working)
 	thread.Nap(othersShare)
 	t.EndSection()
 }
 
 // KeyStats returns Tx.Stats, or an earlier state of them if the worker is aside. The caller holds the
-// worker's gate.
+// worker's worker lock.
 func (t *Turn) KeyStats() keyspace.Stats {
 	if t.Tx.Locks.Aside() {
 		return t.keyStats

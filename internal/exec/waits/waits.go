@@ -24,7 +24,7 @@
 // Every build asserts these invariants:
 //
 //	W1  A session is held from the beginning of a wait until after that wait has stopped, and for one wait at a time.
-//	W2  A waiting request holds no shard, gate, pass or budget. Work that it has started may, as in MIGRATE.
+//	W2  A waiting request holds no shard, worker lock, pass or budget. Work that it has started may, as in MIGRATE.
 //	W3  A request that will start again has changed nothing, and has left no reply and no effect.
 //	W4  A wait ends once, and Ended is called once.
 //	W5  A request has a place in at most one line.
@@ -73,8 +73,8 @@ type Client interface {
 	Post(w Wakeup)
 }
 
-// Request is a client's request during one wait, and during the try that follows. The gate of the client's loop guards
-// it, except that the shards of its keys guard the end of a wait for keys.
+// Request is a client's request during one wait, and during the try that follows. The worker lock of the client's loop
+// guards it, except that the shards of its keys guard the end of a wait for keys.
 type Request struct {
 	// Set these before Begin.
 	*command.Wait

@@ -25,8 +25,8 @@ type background struct {
 	dropped []*Index
 }
 
-// maxGateTime is how long the work on one index keeps the gate.
-const maxGateTime = 200 * time.Microsecond
+// maxWorkerLockTime is how long the work on one index keeps the worker lock.
+const maxWorkerLockTime = 200 * time.Microsecond
 
 func (b *background) wake() {
 	if !b.started.Swap(true) {
@@ -62,9 +62,9 @@ func (b *background) discard(ix *Index) {
 
 func (b *background) run() {
 	s := b.service
-	gate := s.Keyspace.NewGate()
-	defer s.Keyspace.DropGate(gate)
-	t := s.Keyspace.NewTxn(gate, nil)
+	workerLock := s.Keyspace.NewWorkerLock()
+	defer s.Keyspace.DropWorkerLock(workerLock)
+	t := s.Keyspace.NewTxn(workerLock, nil)
 	ticker := clock.NewTicker(time.Second)
 	defer ticker.Stop()
 
@@ -72,12 +72,12 @@ func (b *background) run() {
 	for !b.closed.Load() {
 		busy := b.freeSlice()
 		for i, exists := 0, true; exists; i++ {
-			gate.Lock() // the catalog may change between two indexes
+			workerLock.Lock() // the catalog may change between two indexes
 			exists = i < len(s.Catalog.indexes) && !s.loading
 			if exists && b.maintain(t, s.Catalog.indexes[i]) {
 				busy = true
 			}
-			gate.Unlock()
+			workerLock.Unlock()
 		}
 		if busy {
 			pacer.Yield()
@@ -110,7 +110,7 @@ func (b *background) freeSlice() (more bool) {
 func (b *background) maintain(t *keyspace.Txn, ix *Index) (more bool) {
 	t.SetNow(t.Keyspace().Time.Read() / 1000)
 	t.Select(ix.db)
-	deadline := clock.Real.Mono() + int64(maxGateTime)
+	deadline := clock.Real.Mono() + int64(maxWorkerLockTime)
 	for ix.deferred.indexOne(t) || ix.backfill.step(t) {
 		if clock.Real.Mono() > deadline {
 			return true

@@ -11,8 +11,8 @@ import (
 	"sigrun/internal/storage/keyspace"
 )
 
-// Catalog is the indexes of a server, with their names and aliases. Its readers hold a gate, and its writers have
-// locked all shards.
+// Catalog is the indexes of a server, with their names and aliases. Its readers hold a worker lock, and its writers
+// have locked all shards.
 type Catalog struct {
 	service *Service
 	indexes []*Index // in the order of creation
@@ -20,14 +20,14 @@ type Catalog struct {
 	listed  atomic.Pointer[[]Listing]
 }
 
-// Listing is what can be known of an index without a gate or a lock.
+// Listing is what can be known of an index without a worker lock or a lock.
 type Listing struct {
 	Index   *Index // only for Usage, Progress and Halted
 	Fields  []*schema.Field
 	Figures *index.Figures
 }
 
-// List is All for a caller that holds no gate.
+// List is All for a caller that holds no worker lock.
 func (c *Catalog) List() []Listing {
 	if list := c.listed.Load(); list != nil {
 		return *list

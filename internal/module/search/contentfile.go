@@ -57,7 +57,7 @@ func (c *contentFile) configuredPath() string {
 }
 
 // save brings the file up to date, or removes it if there is no index. It gives up when cancelled says so. A failure
-// costs only time at the next start, and is logged. The caller holds no gate.
+// costs only time at the next start, and is logged. The caller holds no worker lock.
 func (c *contentFile) save(cancelled func() bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -90,10 +90,10 @@ func (c *contentFile) indexesToSave() (all []savedIndex) {
 	if !s.Used() || !s.Config.Bool(SettingSaveContent) {
 		return nil
 	}
-	gate := s.Keyspace.NewGate()
-	defer s.Keyspace.DropGate(gate)
-	gate.Lock()
-	defer gate.Unlock()
+	workerLock := s.Keyspace.NewWorkerLock()
+	defer s.Keyspace.DropWorkerLock(workerLock)
+	workerLock.Lock()
+	defer workerLock.Unlock()
 	for _, ix := range enabled(s.Catalog.indexes) {
 		ix.RLock()
 		all = append(all, savedIndex{ix, ix.db, identity(ix.db, ix.Signature()), ix.Version()})
@@ -179,7 +179,7 @@ func (c *contentFile) loadIndex(ix *Index, saved *io.SectionReader) error {
 	if err == nil {
 		return nil
 	}
-	c.mu.Lock() // a save reads ix.Index without a gate
+	c.mu.Lock() // a save reads ix.Index without a worker lock
 	defer c.mu.Unlock()
 	s := c.service
 	broken := s.wrap(ix.Index)

@@ -18,7 +18,7 @@ const (
 
 // Dictionary is a word list for spelling. A nil one is empty.
 type Dictionary struct {
-	mu    sync.RWMutex // guards words, which a long FT.SPELLCHECK reads without a gate
+	mu    sync.RWMutex // guards words, which a long FT.SPELLCHECK reads without a worker lock
 	words map[string]bool
 	slots int // the most words that the map has had, for it never shrinks
 	text  int // bytes

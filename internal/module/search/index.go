@@ -69,7 +69,7 @@ func enabled(indexes []*Index) []*Index {
 	return slices.DeleteFunc(slices.Clone(indexes), func(ix *Index) bool { return ix.Health.Disabled() })
 }
 
-// DB returns the database of ix. The caller holds a gate.
+// DB returns the database of ix. The caller holds a worker lock.
 func (ix *Index) DB() int { return ix.db }
 
 // Dropped reports whether the index is gone.

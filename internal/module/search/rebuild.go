@@ -73,14 +73,14 @@ func (r *rebuilder) begin(ix *Index) {
 // putAll shows each key of a database to the indexes that cover it.
 func (r *rebuilder) putAll(db int) {
 	ks := r.service.Keyspace
-	gate := ks.NewGate()
-	defer ks.DropGate(gate)
-	t := ks.NewTxn(gate, nil)
+	workerLock := ks.NewWorkerLock()
+	defer ks.DropWorkerLock(workerLock)
+	t := ks.NewTxn(workerLock, nil)
 
 	var pass keyspace.FullCursor
 	var covering []*Index
 	for done := 0.0; done < 1; {
-		gate.Lock()
+		workerLock.Lock()
 		r.selectDB(t, db)
 		done = pass.Next(t, func(o value.Object) {
 			covering = r.prefixes.appendCovering(covering[:0], db, o.Rec.Key())
@@ -94,7 +94,7 @@ func (r *rebuilder) putAll(db int) {
 		if t.Tiered() {
 			t.MakeRoom(keyspace.RoomForLoad) // for the documents that were cold
 		}
-		gate.Unlock()
+		workerLock.Unlock()
 	}
 }
 

@@ -13,8 +13,9 @@
 //
 // The definitions of indexes are saved with the keys (state.go, definitions.go).
 //
-// The catalog and the schemas change only with all shards locked, so holding a gate is enough to read them. Locks are
-// taken in this order: gate, shards, one index. Without an index, the keyspace has no indexer and no goroutine runs.
+// The catalog and the schemas change only with all shards locked, so holding a worker lock is enough to read them.
+// Locks are taken in this order: worker lock, shards, one index. Without an index, the keyspace has no indexer and no
+// goroutine runs.
 package search
 
 import (
@@ -89,7 +90,7 @@ func New(o Options) *Service {
 	return s
 }
 
-// Used reports whether there ever was an index. It needs no gate.
+// Used reports whether there ever was an index. It needs no worker lock.
 func (s *Service) Used() bool { return s.background.started.Load() }
 
 // Close stops all goroutines. Nobody uses the service any more, and the keyspace is still open.
@@ -100,14 +101,14 @@ func (s *Service) Close() {
 	}
 }
 
-// exclusively calls f while no command runs. The caller holds no gate.
+// exclusively calls f while no command runs. The caller holds no worker lock.
 func (s *Service) exclusively(f func()) {
-	gate := s.Keyspace.NewGate()
-	defer s.Keyspace.DropGate(gate)
-	gate.Lock()
-	defer gate.Unlock()
-	s.Keyspace.Exclude(gate)
-	defer s.Keyspace.Readmit(gate)
+	workerLock := s.Keyspace.NewWorkerLock()
+	defer s.Keyspace.DropWorkerLock(workerLock)
+	workerLock.Lock()
+	defer workerLock.Unlock()
+	s.Keyspace.Exclude(workerLock)
+	defer s.Keyspace.Readmit(workerLock)
 	f()
 }
 

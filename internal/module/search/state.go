@@ -30,7 +30,7 @@ func (st State) SaveCache(cancelled func() bool) { st.s.content.save(cancelled) 
 // LeftOut implements persist.ModuleState.
 func (st State) LeftOut() int64 { return st.s.LeftOut.Count() }
 
-// Export returns an RDB file with all definitions and no keys. The caller holds a gate.
+// Export returns an RDB file with all definitions and no keys. The caller holds a worker lock.
 func (s *Service) Export() []byte {
 	var file bytes.Buffer // whose writes cannot fail
 	w, _ := rdb.NewWriter(&file, rdb.Header{Version: rdb.Version}, true)

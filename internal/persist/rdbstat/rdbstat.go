@@ -46,13 +46,13 @@ type Values struct {
 	// Stats receives the figures. If it is nil, nothing is counted.
 	Stats *Stats
 
-	ks     *keyspace.Keyspace
-	loader *snapshot.Loader
-	gate   *keyspace.Gate
-	tx     *keyspace.Txn
-	key    []byte   // of the present value
-	text   []byte   // the commands that would rebuild it
-	args   [][]byte // scratch space for parsing them
+	ks         *keyspace.Keyspace
+	loader     *snapshot.Loader
+	workerLock *keyspace.WorkerLock
+	tx         *keyspace.Txn
+	key        []byte   // of the present value
+	text       []byte   // the commands that would rebuild it
+	args       [][]byte // scratch space for parsing them
 }
 
 // New returns a Values; stats may be nil.
@@ -62,8 +62,8 @@ func New(clk clock.Clock, stats *Stats) (*Values, error) {
 		return nil, fmt.Errorf("no memory for values: %w", err)
 	}
 	ks.KeepExpired(true)
-	v := &Values{Stats: stats, ks: ks, loader: snapshot.NewLoader(ks, &limits, true), gate: ks.NewGate()}
-	v.tx = ks.NewTxn(v.gate, nil)
+	v := &Values{Stats: stats, ks: ks, loader: snapshot.NewLoader(ks, &limits, true), workerLock: ks.NewWorkerLock()}
+	v.tx = ks.NewTxn(v.workerLock, nil)
 	v.tx.SeeExpired = true
 	return v, nil
 }
@@ -71,7 +71,7 @@ func New(clk clock.Clock, stats *Stats) (*Values, error) {
 // Close frees the memory.
 func (v *Values) Close() error {
 	v.loader.Close()
-	v.ks.DropGate(v.gate)
+	v.ks.DropWorkerLock(v.workerLock)
 	return v.ks.Close()
 }
 
@@ -107,8 +107,8 @@ func (v *Values) load(key []byte, m rdb.Meta, typ byte, r *rdb.Reader, visit fun
 	if err := v.loader.Key(v.key, m, typ, r); err != nil {
 		return err
 	}
-	v.gate.Lock()
-	defer v.gate.Unlock()
+	v.workerLock.Lock()
+	defer v.workerLock.Unlock()
 	v.tx.LockAll()
 	defer v.tx.Unlock()
 	k := keyspace.KeyOf(v.key)

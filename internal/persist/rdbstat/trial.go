@@ -17,16 +17,16 @@ func Try(src io.Reader, o rdb.LoadOptions) (rdb.LoadStats, error) {
 }
 
 // Same reports whether an RDB file has the keys and values of ks, and no others. It compares what DEBUG DIGEST does.
-// The caller must hold no gate, and nobody may change ks meanwhile.
+// The caller must hold no worker lock, and nobody may change ks meanwhile.
 func Same(src io.Reader, o rdb.LoadOptions, ks *keyspace.Keyspace) (same bool, err error) {
-	gate := ks.NewGate()
-	defer ks.DropGate(gate)
-	t := ks.NewTxn(gate, nil)
+	workerLock := ks.NewWorkerLock()
+	defer ks.DropWorkerLock(workerLock)
+	t := ks.NewTxn(workerLock, nil)
 	t.SeeExpired = true
 	same = true
 	stats, err := try(src, o, func(db int, saved value.Object) {
-		gate.Lock()
-		defer gate.Unlock()
+		workerLock.Lock()
+		defer workerLock.Unlock()
 		k := keyspace.KeyOf(saved.Rec.Key())
 		t.Select(db)
 		t.Locks.LockOne(k.Hash)
@@ -41,8 +41,8 @@ func Same(src io.Reader, o rdb.LoadOptions, ks *keyspace.Keyspace) (same bool, e
 	})
 
 	// Each key of the file is in ks. So ks has no others if the counts agree.
-	gate.Lock()
-	defer gate.Unlock()
+	workerLock.Lock()
+	defer workerLock.Unlock()
 	t.LockAll()
 	defer t.Unlock()
 	keys := int64(0)

@@ -93,7 +93,7 @@ type ColdStats struct {
 }
 
 // LoadCold reads what WriteCold has written into an empty keyspace, whose tier has the file of that time. segments is
-// for tier.Store.Resume. t holds its gate and no shard. After an error the keyspace may have some of the keys.
+// for tier.Store.Resume. t holds its worker lock and no shard. After an error the keyspace may have some of the keys.
 func LoadCold(src io.Reader, t *keyspace.Txn, segments []byte) (ColdStats, error) {
 	l := coldLoader{src: src, t: t}
 	if err := l.readHeader(); err != nil {
@@ -129,7 +129,7 @@ type coldLoader struct {
 	stats    ColdStats
 }
 
-// readChunk reads the next chunk. It leaves the gate meanwhile, so that INFO can report the load.
+// readChunk reads the next chunk. It leaves the worker lock meanwhile, so that INFO can report the load.
 func (l *coldLoader) readChunk() (err error) {
 	var head [chunkHead]byte
 	l.chunk.Reset()

@@ -13,18 +13,18 @@ import (
 
 // Loader is an rdb.Sink that stores keys.
 type Loader struct {
-	tx     *keyspace.Txn
-	gate   *keyspace.Gate
-	keep   bool // keys that have expired, as a replica does
-	merge  bool // with keys that are there already
-	added  bool // the key that was stored last is new
-	key    keyspace.Key
-	expiry int64
-	limits *value.Limits
+	tx         *keyspace.Txn
+	workerLock *keyspace.WorkerLock
+	keep       bool // keys that have expired, as a replica does
+	merge      bool // with keys that are there already
+	added      bool // the key that was stored last is new
+	key        keyspace.Key
+	expiry     int64
+	limits     *value.Limits
 
 	db      int
 	staging *keyspace.Staging // nil: keys go to the visible databases
-	inside  bool              // Key holds the gate and a shard
+	inside  bool              // Key holds the worker lock and a shard
 
 	bypass   keyspace.Bypass
 	stored   uint   // keys so far
@@ -46,8 +46,8 @@ func (l *Loader) Expect(bytes int64) { l.believed = uint64(max(0, bytes)) / leas
 // NewLoader returns a sink that stores keys in ks. It drops keys and fields that
 // have expired unless keepExpired.
 func NewLoader(ks *keyspace.Keyspace, limits *value.Limits, keepExpired bool) *Loader {
-	g := ks.NewGate()
-	l := &Loader{tx: ks.NewTxn(g, nil), gate: g, keep: keepExpired, limits: limits}
+	g := ks.NewWorkerLock()
+	l := &Loader{tx: ks.NewTxn(g, nil), workerLock: g, keep: keepExpired, limits: limits}
 	l.tx.SeeExpired = true // a key is there once, whatever its expiry
 	l.tx.Usage.OpenBudget()
 	return l
@@ -80,7 +80,7 @@ func (u unlocked) Read(p []byte) (int, error) {
 
 // lock locks the shard of l's key.
 func (l *Loader) lock() {
-	l.gate.Lock()
+	l.workerLock.Lock()
 	l.tx.Locks.LockOne(l.key.Hash)
 	l.inside = true
 }
@@ -88,14 +88,14 @@ func (l *Loader) lock() {
 func (l *Loader) leave() {
 	l.inside = false
 	l.tx.Unlock()
-	l.gate.Unlock()
+	l.workerLock.Unlock()
 }
 
 // Close ends the use of the loader.
 func (l *Loader) Close() {
 	l.bypass.Close()
 	l.tx.Usage.CloseBudget()
-	l.tx.Keyspace().DropGate(l.gate)
+	l.tx.Keyspace().DropWorkerLock(l.workerLock)
 }
 
 // SelectDB implements rdb.Sink.
@@ -116,9 +116,9 @@ func (l *Loader) DB() int { return l.db }
 func (l *Loader) ResizeDB(keys, _ uint64) error {
 	keys = min(keys, l.believed)
 	l.believed -= keys // together the databases hold no more than the file
-	l.gate.Lock()
+	l.workerLock.Lock()
 	l.tx.Reserve(int(keys))
-	l.gate.Unlock()
+	l.workerLock.Unlock()
 	return nil
 }
 
@@ -148,8 +148,8 @@ func (l *Loader) makeRoom() {
 	if l.stored%roomEvery != 0 && !l.tx.Tiered() {
 		return
 	}
-	l.gate.Lock()
-	defer l.gate.Unlock()
+	l.workerLock.Lock()
+	defer l.workerLock.Unlock()
 	l.bypass.Flush(l.tx)
 	l.tx.MakeRoom(keyspace.RoomForLoad)
 }
@@ -161,12 +161,12 @@ func (l *Loader) TryKey(key []byte, m rdb.Meta, typ byte, r *rdb.Reader) error {
 	}
 	l.setKey(key, m)
 	err := rdb.ErrBusy
-	l.gate.Lock()
+	l.workerLock.Lock()
 	if l.tx.Locks.TryLockOne(l.key.Hash) {
 		err = l.store(m, typ, r)
 		l.tx.Unlock()
 	}
-	l.gate.Unlock()
+	l.workerLock.Unlock()
 	l.makeRoom()
 	return err
 }
@@ -196,13 +196,13 @@ func (l *Loader) setKey(key []byte, m rdb.Meta) {
 // KeyAhead implements rdb.SharedSink.
 func (l *Loader) KeyAhead(key []byte) {
 	hash := keyspace.KeyOf(key).Hash
-	l.gate.Lock()
+	l.workerLock.Lock()
 	if l.staging != nil {
 		l.staging.Prefetch(l.tx, hash)
 	} else {
 		l.tx.Keyspace().Prefetcher().Bucket(l.db, hash)
 	}
-	l.gate.Unlock()
+	l.workerLock.Unlock()
 }
 
 // store reads the value of l's key, whose shard has been locked.

@@ -24,10 +24,10 @@ const (
 
 // rig is a keyspace whose clock stands still.
 type rig struct {
-	t    *testing.T
-	ks   *keyspace.Keyspace
-	gate *keyspace.Gate
-	tx   *keyspace.Txn
+	t          *testing.T
+	ks         *keyspace.Keyspace
+	workerLock *keyspace.WorkerLock
+	tx         *keyspace.Txn
 }
 
 func newRig(t *testing.T) *rig {
@@ -35,16 +35,16 @@ func newRig(t *testing.T) *rig {
 	ks, err := keyspace.New(keyspace.Options{Databases: databases, Shards: 8, Clock: clock.NewManual(now * 1000)})
 	testkit.NoError(t, err)
 	t.Cleanup(func() { testkit.NoError(t, ks.Close()) })
-	r := &rig{t: t, ks: ks, gate: ks.NewGate()}
-	r.tx = ks.NewTxn(r.gate, nil)
+	r := &rig{t: t, ks: ks, workerLock: ks.NewWorkerLock()}
+	r.tx = ks.NewTxn(r.workerLock, nil)
 	r.tx.SetNow(now)
 	return r
 }
 
 // do calls f with all shards locked.
 func (r *rig) do(f func()) {
-	r.gate.Lock()
-	defer r.gate.Unlock()
+	r.workerLock.Lock()
+	defer r.workerLock.Unlock()
 	r.tx.LockAll()
 	defer r.tx.Unlock()
 	f()

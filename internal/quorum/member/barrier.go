@@ -176,8 +176,8 @@ func (b *barrier) proposeNow() {
 	}
 }
 
-// fence holds back all further output, and ends scripts. A tick asks for its barrier after it has left its gate, so
-// this lasts until the connections are revoked.
+// fence holds back all further output, and ends scripts. A tick asks for its barrier after it has left its worker lock,
+// so this lasts until the connections are revoked.
 func (b *barrier) fence() {
 	b.fenced.Store(true)
 	b.doubts.Add(1)

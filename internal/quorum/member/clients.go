@@ -125,7 +125,8 @@ func (cl *clients) logIn(c *command.Ctx, plain command.Handler) error {
 // connects again and reaches the leader.
 func (cl *clients) stranded(c *netio.Conn) bool { return isPiped(c) || !cl.d.router.GaveUp() }
 
-// TurnsAway reports whether the commands of s that need a leader would close its connection. The caller holds a gate.
+// TurnsAway reports whether the commands of s that need a leader would close its connection. The caller holds a worker
+// lock.
 func (m *Member) TurnsAway(s *session.Session) bool {
 	d := m.governing()
 	return d != nil && d.clients.refusing && isPublic(s.Conn) && !d.clients.keeps(s)
@@ -176,7 +177,7 @@ func (cl *clients) closePipes(via quorum.ID) {
 	})
 }
 
-// onEachConn calls f for all connections, each on its loop and under that loop's gate.
+// onEachConn calls f for all connections, each on its loop and under that loop's worker lock.
 func (cl *clients) onEachConn(f func(c *netio.Conn)) {
 	for _, l := range cl.d.Net.Loops() {
 		l.Post(func() {

@@ -142,7 +142,7 @@ const errUnconfirmed = command.ReplyError("LOADING This member serves no data un
 	"users. See INFO quorum.")
 
 // withholds reports whether a command has to fail with errUnconfirmed. Data that everybody was allowed to read need no
-// such protection: a member applies a change of the users before any later write. The caller holds a gate.
+// such protection: a member applies a change of the users before any later write. The caller holds a worker lock.
 func (sh *sharing) withholds(spec *command.Spec, argv [][]byte) bool {
 	if sh.confirmed.Load() {
 		return false

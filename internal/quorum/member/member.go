@@ -1,10 +1,10 @@
 // Package member runs the state machine of package quorum in a server. It connects the node to the log, to the links
 // and pipes, and to the engine. It makes no decisions about the group.
 //
-// Any goroutine with an event makes a step of the node, under driver.mu. A step never takes a gate and never writes a
-// file, so neither a slow command nor a slow sync causes an election. It does read the log for a member that lags.
-// What may take long has a goroutine of its own: writes to the log, the jobs of the keyspace, snapshots, probes, and
-// the server's log.
+// Any goroutine with an event makes a step of the node, under driver.mu. A step never takes a worker lock and never
+// writes a file, so neither a slow command nor a slow sync causes an election. It does read the log for a member that
+// lags. What may take long has a goroutine of its own: writes to the log, the jobs of the keyspace, snapshots, probes,
+// and the server's log.
 //
 //	driver    steps, and the actions that need no keyspace
 //	barrier   when output may leave
@@ -21,7 +21,7 @@
 // A group's offsets count its whole life, and those of the feed count the life of the process. The difference is the
 // shift, which each load sets.
 //
-// Locks are taken in this order: the keyspace's gates, driver.mu, barrier.mu, the feed's lock.
+// Locks are taken in this order: the keyspace's worker locks, driver.mu, barrier.mu, the feed's lock.
 package member
 
 import (
@@ -62,11 +62,12 @@ type Options struct {
 	Credentials func() transport.Credentials
 	// Listen opens the sockets for the other members. It logs its error.
 	Listen func(port int) ([]net.Listener, error)
-	// Replaying calls load, which may replay an AOF. The caller holds no gate.
+	// Replaying calls load, which may replay an AOF. The caller holds no worker lock.
 	Replaying func(load func() error) error
 	// Configured follows a change of the settings. w has locked all shards.
 	Configured func(w *exec.Worker)
-	// LeaderChanged follows each change of the serving leader to another. It holds no gate, and may block briefly.
+	// LeaderChanged follows each change of the serving leader to another. It holds no worker lock, and may block
+	// briefly.
 	LeaderChanged func(before, now quorum.Addr)
 	// Fatal ends the server.
 	Fatal func(cause error)
@@ -204,7 +205,7 @@ func (m *Member) Divert() func(net.Conn, *netio.Listener) {
 	return nil
 }
 
-// Committed is a persist.Committed. The caller holds a gate, or has locked the keys that matter.
+// Committed is a persist.Committed. The caller holds a worker lock, or has locked the keys that matter.
 func (m *Member) Committed() (wait func(cancelled func() bool) bool) {
 	if d := m.governing(); d != nil {
 		return d.barrier.awaitCommit()
@@ -228,7 +229,7 @@ func (m *Member) Confirm(c *command.Ctx) (wait func(cancelled func() bool) bool,
 }
 
 // Halt ends the member's part in the group as a crash would: nothing more is proposed, and no further reply leaves.
-// Close follows. It never waits for a gate.
+// Close follows. It never waits for a worker lock.
 func (m *Member) Halt() {
 	if d := m.governing(); d != nil {
 		d.halt()
@@ -236,7 +237,7 @@ func (m *Member) Halt() {
 	}
 }
 
-// Close stops taking part, and waits for all goroutines. The caller holds no gate.
+// Close stops taking part, and waits for all goroutines. The caller holds no worker lock.
 func (m *Member) Close() error {
 	if d := m.driver.Load(); d != nil {
 		return d.close()

@@ -218,7 +218,7 @@ func (d *driver) start() {
 }
 
 // abandon ends a driver whose server is still on its own, and has not begun to found the group. It reports whether it
-// has. The caller may hold gates.
+// has. The caller may hold worker locks.
 func (d *driver) abandon() bool {
 	d.mu.Lock()
 	unused := d.node.Status().Standalone

@@ -117,7 +117,7 @@ func (cl *clients) isForLeader(spec *command.Spec, argv [][]byte) bool {
 }
 
 // keeps reports whether s is a public connection that stays open while the member does not serve. A member that has
-// yet to load its data does not know the topology. The caller holds a gate.
+// yet to load its data does not know the topology. The caller holds a worker lock.
 func (cl *clients) keeps(s *session.Session) bool {
 	mayStay := isPublic(s.Conn) && (!isPiped(s.Conn) || isForwarded(s.Conn))
 	return mayStay && cl.loaded.Load() && cl.d.shards.HasClusterClients()

@@ -79,7 +79,7 @@ func awaitNode(s *session.Session) (wait *command.Wait, answer func(reply string
 
 // HandOver precedes a shutdown. A leader makes another member its successor, and waits for that for a few timeouts at
 // most. From then on, the member avoids the lead, takes no new clients, and lets no save wait long for a commit. The
-// caller holds no gate.
+// caller holds no worker lock.
 func (m *Member) HandOver() {
 	const timeouts = 3
 	d := m.governing()

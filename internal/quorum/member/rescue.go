@@ -28,7 +28,7 @@ var (
 
 // Rescue precedes a shutdown. A member whose folder is gone saves its data to quorum.RescueFile. Rescue returns an
 // error only if that fails, and the member may have the last copy. It waits for another save, but not for a busy
-// script, and only until interrupted returns true. The caller holds no gate.
+// script, and only until interrupted returns true. The caller holds no worker lock.
 func (m *Member) Rescue(interrupted func() bool) error {
 	d := m.governing()
 	if d == nil || !folderIsGone(d.log, max(folderPatience, d.tasks.timeout)) {

@@ -47,11 +47,11 @@ func (s *samples) send() {
 // all other clients wait too.
 func (s *samples) unlessStalled(f func(t *keyspace.Txn)) {
 	ks := s.d.Engine.Keyspace
-	gate := ks.NewGate()
-	defer ks.DropGate(gate)
-	gate.Lock()
-	defer gate.Unlock()
-	t := ks.NewTxn(gate, nil)
+	workerLock := ks.NewWorkerLock()
+	defer ks.DropWorkerLock(workerLock)
+	workerLock.Lock()
+	defer workerLock.Unlock()
+	t := ks.NewTxn(workerLock, nil)
 	if !t.Locks.LockAllUnlessStalled().Exists() {
 		defer t.Unlock()
 		f(t)

@@ -12,11 +12,11 @@ import (
 // corrupt changes a string behind the group's back, as a bug would.
 func (m *machine) corrupt(key, value string) {
 	ks := m.Persist().Keyspace
-	gate := ks.NewGate()
-	defer ks.DropGate(gate)
-	gate.Lock()
-	defer gate.Unlock()
-	tx := ks.NewTxn(gate, nil)
+	workerLock := ks.NewWorkerLock()
+	defer ks.DropWorkerLock(workerLock)
+	workerLock.Lock()
+	defer workerLock.Unlock()
+	tx := ks.NewTxn(workerLock, nil)
 	tx.LockAll()
 	defer tx.Unlock()
 	tx.Strings().Set(keyspace.KeyOf([]byte(key)), []byte(value), keyspace.NoExpiry)

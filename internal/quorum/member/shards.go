@@ -25,7 +25,7 @@ type Shards interface {
 	Lead(w *exec.Worker, group string, term uint64)
 	StepBack(w *exec.Worker)
 
-	// HasClusterClients reports whether all clients are taken to follow redirections. The caller holds a gate.
+	// HasClusterClients reports whether all clients are taken to follow redirections. The caller holds a worker lock.
 	HasClusterClients() bool
 	// Moved returns the error that sends a client to the leader, or without one to this member's public port.
 	Moved(client *session.Session, slot int) error
@@ -33,7 +33,8 @@ type Shards interface {
 	// PassToHome sends a change of the shared settings or users to the cluster's home. It returns what the command's
 	// handler has to return, or nil if this group makes the change itself.
 	PassToHome(c *command.Ctx) error
-	// MayLagHome reports whether this leader may have missed a change of the home's users. The caller holds a gate.
+	// MayLagHome reports whether this leader may have missed a change of the home's users. The caller holds a worker
+	// lock.
 	MayLagHome() bool
 	// SharedChanged follows a change of Member.Shared. It must not block.
 	SharedChanged()
@@ -85,7 +86,8 @@ func (m *Member) OpenLink(ctx context.Context, to quorum.Addr, group string) (ne
 	return m.driver.Load().router.OpenLink(ctx, to, group)
 }
 
-// StoredByAll reports whether so many followers have all synced the feed up to an offset. The caller holds a gate.
+// StoredByAll reports whether so many followers have all synced the feed up to an offset. The caller holds a worker
+// lock.
 func (m *Member) StoredByAll(followers int, offset uint64) bool {
 	d := m.driver.Load()
 	d.mu.Lock()

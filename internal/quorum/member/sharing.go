@@ -46,8 +46,8 @@ var noneShared = new(quorum.Shared)
 // current returns what is in effect.
 func (sh *sharing) current() *quorum.Shared { return cmp.Or(sh.applied.Load(), noneShared) }
 
-// noteUsers renews quorum.Facts.Users and Member.SharedWithAllUsers, which are read without a gate. The caller has
-// locked all shards.
+// noteUsers renews quorum.Facts.Users and Member.SharedWithAllUsers, which are read without a worker lock. The caller
+// has locked all shards.
 func (sh *sharing) noteUsers() {
 	users := sh.d.Engine.ACL
 	sum := sha256.Sum256([]byte(strings.Join(users.Lines(), "\n")))

@@ -17,7 +17,7 @@ type Status struct {
 	CommitTimes CommitTimes
 }
 
-// Status describes the group, or returns false without one. It needs no gate.
+// Status describes the group, or returns false without one. It needs no worker lock.
 func (m *Member) Status() (s Status, ok bool) {
 	d := m.driver.Load()
 	if d == nil {
@@ -32,7 +32,7 @@ func (m *Member) Status() (s Status, ok bool) {
 }
 
 // Ready returns why a member should get no clients, or nil. A rolling update waits for it, so the group must also be
-// able to spare another member. It needs no gate.
+// able to spare another member. It needs no worker lock.
 func (m *Member) Ready() error {
 	d := m.governing()
 	if d == nil {

@@ -49,7 +49,7 @@ func (s *slotScan) next(tx *keyspace.Txn, visit func(value.Object)) {
 }
 
 // measure returns the sizes of some slots, or the error of ctx. It visits every key, because a sample would miss a few
-// huge values. The caller holds no gate.
+// huge values. The caller holds no worker lock.
 func (s *Service) measure(ctx context.Context, slots *shards.SlotSet) (*shards.Sizes, error) {
 	var pacer thread.Pacer
 	sizes, databases, unpaced := new(shards.Sizes), s.Engine.Keyspace.InUse(), 0
@@ -70,7 +70,7 @@ func (s *Service) measure(ctx context.Context, slots *shards.SlotSet) (*shards.S
 	return sizes, ctx.Err()
 }
 
-// measuredStatus is status with the sizes of all slots, unless ctx ends first. The caller holds no gate.
+// measuredStatus is status with the sizes of all slots, unless ctx ends first. The caller holds no worker lock.
 func (t *tenure) measuredStatus(ctx context.Context, receiver *shards.Status) *shards.Status {
 	before := t.s.dataBytes()
 	sizes, err := t.s.measure(ctx, hashslot.All())

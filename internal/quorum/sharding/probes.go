@@ -15,7 +15,7 @@ import (
 // would send clients to leaders that are long gone. So it probes the other shards itself.
 
 // Directory returns the record by which clients are directed. That is Current, with the results of any probes in
-// Peers. The caller holds a gate.
+// Peers. The caller holds a worker lock.
 func (s *Service) Directory() *shards.Record { return s.routing.directory }
 
 // probeWithoutLeader keeps the Directory up to date until the service closes.

@@ -11,7 +11,7 @@ import (
 	"sigrun/internal/quorum/shards"
 )
 
-// report is what the machine knew after its last step, for readers without a gate. It never changes.
+// report is what the machine knew after its last step, for readers without a worker lock. It never changes.
 type report struct {
 	members   []shards.Member
 	statuses  map[shards.ID]*shards.Status // of the other shards that have been heard
@@ -89,12 +89,12 @@ func (s *ShardInfo) Condition() string {
 	return string(s.State)
 }
 
-// IsSharded reports whether the group is part of a cluster, or is meant to become one. It needs no gate.
+// IsSharded reports whether the group is part of a cluster, or is meant to become one. It needs no worker lock.
 func (s *Service) IsSharded() bool {
 	return s.Current().Map != nil || s.Engine.Config.Bool(config.QuorumSharded)
 }
 
-// Info returns the present figures. It needs no gate.
+// Info returns the present figures. It needs no worker lock.
 func (s *Service) Info() Info {
 	record, c := s.Current(), &s.counts
 	info := Info{
@@ -153,7 +153,7 @@ func (s *Service) problem(info *Info) string {
 	return ""
 }
 
-// Ready returns why a member should get no clients, or nil. It needs no gate.
+// Ready returns why a member should get no clients, or nil. It needs no worker lock.
 func (s *Service) Ready() error {
 	record := s.Current()
 	if t := s.tenure.Load(); t != nil && t.report.Load().problem != "" {

@@ -24,7 +24,7 @@ type routing struct {
 	// these keeps the other slots' keys from paying for a look at their slot.
 	foreign  hashslot.SlotSet
 	garbage  hashslot.SlotSet // the part of foreign whose keys are to be deleted
-	withKeys atomic.Int64     // how many of foreign have keys, for readers without a gate
+	withKeys atomic.Int64     // how many of foreign have keys, for readers without a worker lock
 }
 
 // replaceRecord is setRecord and route for data that may have keys in any slot.
@@ -102,10 +102,10 @@ func (r *routing) nextGarbage(from int) (slot int, ok bool) {
 	return 0, false
 }
 
-// View returns the cluster as routing sees it. The caller holds a gate.
+// View returns the cluster as routing sees it. The caller holds a worker lock.
 func (s *Service) View() *topology.View { return s.routing.view }
 
-// Uncounted reports whether the keys of a slot must not be counted. The caller holds a gate.
+// Uncounted reports whether the keys of a slot must not be counted. The caller holds a worker lock.
 func (s *Service) Uncounted(slot int) bool { return s.routing.foreign.Has(slot) }
 
 // newView has one node for each shard. This one counts as its shard's primary even if it is a follower, because package

@@ -17,7 +17,7 @@
 //	requests.go  an operator's commands
 //	report.go    what INFO and QUORUM SHARD LIST show
 //
-// The record and the machine change only while the whole keyspace is locked, so whoever holds a gate may read
+// The record and the machine change only while the whole keyspace is locked, so whoever holds a worker lock may read
 // them. A method that takes a worker needs that worker to have locked the keyspace.
 package sharding
 
@@ -47,11 +47,11 @@ type Options struct {
 	Engine  *exec.Engine
 	Persist *persist.Manager
 	Member  *member.Member
-	// Limit returns about how much data fits into the server. It needs no gate.
+	// Limit returns about how much data fits into the server. It needs no worker lock.
 	Limit func() shards.Limit
 	// SizeOf returns the bytes of a key and its value, in memory and in the tier.
 	SizeOf func(value.Object) int
-	// MaxMemory returns that setting in bytes, or 0. It needs no gate.
+	// MaxMemory returns that setting in bytes, or 0. It needs no worker lock.
 	MaxMemory func() int64
 	// Rules and ActForCommand are those of fanout.Options.
 	Rules         map[string]gather.Rule
@@ -72,7 +72,7 @@ type Service struct {
 	sweeper slots.Sweeper
 	counts  counts
 
-	workerMu sync.Mutex // guards worker; it comes before the gates
+	workerMu sync.Mutex // guards worker; it comes before the worker locks
 	worker   *exec.Worker
 	ctx      context.Context // ends with Close
 	cancel   context.CancelFunc
@@ -105,7 +105,7 @@ func New(o Options) *Service {
 	return s
 }
 
-// Close waits for the background work. The member has been closed, and the caller holds no gate.
+// Close waits for the background work. The member has been closed, and the caller holds no worker lock.
 func (s *Service) Close() {
 	s.cancel()
 	s.Fanout.Close()
@@ -113,7 +113,7 @@ func (s *Service) Close() {
 	s.running.Wait()
 }
 
-// Current returns the shard's record. It needs no gate. On the leader it may not be committed yet.
+// Current returns the shard's record. It needs no worker lock. On the leader it may not be committed yet.
 func (s *Service) Current() *shards.Record { return s.record.Load() }
 
 // HoldWrites is route.Router.HoldWrites. A slot does not leave while it is held.
@@ -168,7 +168,7 @@ func (s *Service) writeRecord(w *exec.Worker, record *shards.Record) {
 	s.setRecord(w, record, encoded)
 }
 
-// withWorker calls f in a turn of the background worker. The caller holds no gate.
+// withWorker calls f in a turn of the background worker. The caller holds no worker lock.
 func (s *Service) withWorker(f func(w *exec.Worker)) {
 	s.workerMu.Lock()
 	defer s.workerMu.Unlock()

@@ -36,7 +36,7 @@ type namedSettings struct {
 	original *quorum.Shared
 }
 
-// ofHome returns this group's settings as the other shards get them. It needs no gate.
+// ofHome returns this group's settings as the other shards get them. It needs no worker lock.
 func (st *settings) ofHome() *quorum.Shared {
 	own, source := st.t.s.Member.SharedWithAllUsers(), st.t.s.Member.AsSource()
 	last := st.last.Load()
@@ -52,7 +52,7 @@ func (st *settings) ofHome() *quorum.Shared {
 	return &next.Shared
 }
 
-// digest is shards.Self.Settings. It needs no gate.
+// digest is shards.Self.Settings. It needs no worker lock.
 func (st *settings) digest() string {
 	if st.t.s.Current().Shard == shards.Home {
 		return st.ofHome().From

@@ -92,7 +92,8 @@ func (s *Service) StepBack(w *exec.Worker) {
 	}
 }
 
-// start runs a goroutine, which has to end soon after the tenure. The caller holds a gate, or is such a goroutine.
+// start runs a goroutine, which has to end soon after the tenure. The caller holds a worker lock, or is such a
+// goroutine.
 func (t *tenure) start(f func()) {
 	if t.ctx.Err() == nil {
 		t.s.running.Go(f)
@@ -140,7 +141,7 @@ func (t *tenure) advance(w *exec.Worker, event func(m *shards.Machine)) {
 	}
 }
 
-// event makes a step for a goroutine that holds no gate. It fails if the tenure is over.
+// event makes a step for a goroutine that holds no worker lock. It fails if the tenure is over.
 func (t *tenure) event(event func(m *shards.Machine)) error {
 	return t.exclusively(func(w *exec.Worker) { t.step(w, event) })
 }
@@ -239,7 +240,7 @@ func (t *tenure) awaitCommit(ctx context.Context) error {
 	return nil
 }
 
-// status returns what to tell a shard whose own last status is known, or nil. It needs no gate.
+// status returns what to tell a shard whose own last status is known, or nil. It needs no worker lock.
 func (t *tenure) status(receiver *shards.Status) *shards.Status {
 	self := t.self()
 	t.mu.Lock()
@@ -250,7 +251,8 @@ func (t *tenure) status(receiver *shards.Status) *shards.Status {
 	return status
 }
 
-// deliver passes a status on to the next step. It needs no gate. Most statuses repeat the last, and cause no step.
+// deliver passes a status on to the next step. It needs no worker lock. Most statuses repeat the last, and cause no
+// step.
 func (t *tenure) deliver(status *shards.Status) {
 	t.mu.Lock()
 	if waiting := t.inbox[status.Shard]; waiting == nil || !status.Precedes(waiting) { // a request may overtake a reply
@@ -276,7 +278,7 @@ func (t *tenure) takeInbox() (all []*shards.Status) {
 	return all
 }
 
-// self describes the group. It needs no gate.
+// self describes the group. It needs no worker lock.
 func (t *tenure) self() shards.Self {
 	s := t.s
 	group, _ := s.Member.Status()

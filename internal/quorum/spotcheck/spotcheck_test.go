@@ -19,9 +19,9 @@ func filled(t *testing.T, shards int) *keyspace.Txn {
 	if err != nil {
 		t.Fatal(err)
 	}
-	gate := ks.NewGate()
-	gate.Lock()
-	tx := ks.NewTxn(gate, nil)
+	workerLock := ks.NewWorkerLock()
+	workerLock.Lock()
+	tx := ks.NewTxn(workerLock, nil)
 	tx.LockAll()
 	for _, db := range []int{9, 0} {
 		tx.Select(db)

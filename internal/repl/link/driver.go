@@ -116,7 +116,7 @@ func (d *driver) step(w *exec.Worker, event func(n *repl.Node)) {
 	d.Engine.Durability.Progress.Fire()
 }
 
-// concurrentStep makes a step for an event during which writes may go on. It needs no gate.
+// concurrentStep makes a step for an event during which writes may go on. It needs no worker lock.
 func (d *driver) concurrentStep(event func(n *repl.Node)) {
 	d.quietStep(event)
 	d.Engine.Durability.Progress.Fire() // a replica may have acknowledged, come online or left
@@ -129,7 +129,7 @@ func (d *driver) quietStep(event func(n *repl.Node)) {
 	d.stepper.ConcurrentStep(d.moment(), event)
 }
 
-// exclusively calls f with a worker that has locked all shards. The caller holds no gate.
+// exclusively calls f with a worker that has locked all shards. The caller holds no worker lock.
 func (d *driver) exclusively(f func(w *exec.Worker)) {
 	d.workerMu.Lock()
 	defer d.workerMu.Unlock()
@@ -161,7 +161,7 @@ func (d *driver) whenRunning(f func(w *exec.Worker)) {
 	}
 }
 
-// lockAndStep is step for a goroutine that holds no gate. After Close it does nothing.
+// lockAndStep is step for a goroutine that holds no worker lock. After Close it does nothing.
 func (d *driver) lockAndStep(event func(n *repl.Node)) {
 	d.whenRunning(func(w *exec.Worker) {
 		if d.ctx.Err() == nil {

@@ -30,7 +30,7 @@ func (s *Service) Join(g Group) Membership {
 	return Membership{s.d}
 }
 
-// Exclusively calls f with a worker that has locked all shards. The caller holds no gate.
+// Exclusively calls f with a worker that has locked all shards. The caller holds no worker lock.
 func (m Membership) Exclusively(f func(w *exec.Worker)) { m.d.exclusively(f) }
 
 // Step reports a change of the role. w has locked all shards. Replication appends nothing to the feed during event.
@@ -38,7 +38,7 @@ func (m Membership) Step(w *exec.Worker, event func(repl.Membership)) {
 	m.d.step(w, func(n *repl.Node) { event(n.Group) })
 }
 
-// SetView is repl.Membership.SetView. It needs no gate.
+// SetView is repl.Membership.SetView. It needs no worker lock.
 func (m Membership) SetView(v repl.GroupView) {
 	m.d.concurrentStep(func(n *repl.Node) { n.Group.SetView(v) })
 }

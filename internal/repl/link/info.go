@@ -23,7 +23,7 @@ type Info struct {
 	DrainLeft time.Duration // how much longer a shutdown waits for the replicas; 0 if none does
 }
 
-// Info returns the present state. w need only observe (shardlock.Locks.Observe).
+// Info returns the present state. w need only observe (locking.Locks.Observe).
 func (s *Service) Info(w *exec.Worker) Info {
 	u := s.d.up
 	f := s.d.Engine.Feed

@@ -41,9 +41,9 @@ func (l *uplink) CountKeys() (keys int64) {
 // CountExpired implements drive.Link. It visits every key, and holds a shard only for one bucket.
 func (l *uplink) CountExpired() (expired int64) {
 	ks := l.u.d.Engine.Keyspace
-	gate := ks.NewGate()
-	defer ks.DropGate(gate)
-	t := ks.NewTxn(gate, nil)
+	workerLock := ks.NewWorkerLock()
+	defer ks.DropWorkerLock(workerLock)
+	t := ks.NewTxn(workerLock, nil)
 	count := func(o value.Object) {
 		if t.Expiry().Hides(o) {
 			expired++
@@ -52,10 +52,10 @@ func (l *uplink) CountExpired() (expired int64) {
 	for _, db := range ks.InUse() {
 		var pass keyspace.FullCursor
 		for done := 0.0; done < 1; {
-			gate.Lock()
+			workerLock.Lock()
 			t.Select(db)
 			done = pass.Next(t, count)
-			gate.Unlock()
+			workerLock.Unlock()
 		}
 	}
 	return expired

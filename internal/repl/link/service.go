@@ -10,7 +10,7 @@
 // The offsets of the feed never go back, but a replica takes over those of its primary. A
 // replication offset is therefore a feed offset plus a shift, which each full sync sets.
 //
-// Locks are taken in this order: driver.workerMu, the keyspace's gates, driver.mu, stream.mu.
+// Locks are taken in this order: driver.workerMu, the keyspace's worker locks, driver.mu, stream.mu.
 package link
 
 import (
@@ -56,7 +56,7 @@ type Service struct {
 func New(o Options) *Service { return &Service{d: newDriver(o)} }
 
 // Restore takes up the role that the settings and the loaded data describe. It must precede
-// the first write. The caller holds no gate.
+// the first write. The caller holds no worker lock.
 func (s *Service) Restore() {
 	var restored *repl.Position
 	if p, ok := s.d.Persist.Replication.Restored(); ok {
@@ -75,7 +75,7 @@ type ReplicaHealth struct {
 	LinkDown bool // its copy may be stale
 }
 
-// ReplicaHealth returns the present health. It needs no gate.
+// ReplicaHealth returns the present health. It needs no worker lock.
 func (s *Service) ReplicaHealth() ReplicaHealth {
 	s.d.mu.Lock()
 	defer s.d.mu.Unlock()
@@ -158,7 +158,7 @@ func (s *Service) beatUntil(stopped <-chan struct{}) {
 			return
 		case <-timer.C:
 		}
-		if s.d.Engine.Keyspace.Gates.Slow() {
+		if s.d.Engine.Keyspace.Manager.Slow() {
 			s.d.concurrentStep((*repl.Node).KeepAlive)
 			s.d.Engine.Durability.Flush()
 		}
@@ -166,7 +166,7 @@ func (s *Service) beatUntil(stopped <-chan struct{}) {
 	}
 }
 
-// Close ends all links and transfers, and waits for them. The caller holds no gate.
+// Close ends all links and transfers, and waits for them. The caller holds no worker lock.
 func (s *Service) Close() {
 	s.d.cancel()
 	if s.restored.Load() {
@@ -296,7 +296,7 @@ func (s *Service) LoadingInPlace() bool { return s.d.up.inPlace.Load() }
 const drainPoll = 2 * time.Millisecond
 
 // Drain holds writes back and waits until the replicas have caught up, for at most timeout or
-// until giveUp returns true. Writes continue after EndDrain. The caller holds no gate.
+// until giveUp returns true. Writes continue after EndDrain. The caller holds no worker lock.
 func (s *Service) Drain(timeout time.Duration, giveUp func() bool) {
 	idle := false
 	s.d.concurrentStep(func(n *repl.Node) { idle = n.Idle() })
@@ -327,5 +327,5 @@ func (s *Service) drainLeft() time.Duration {
 	return time.Duration(max(s.drainEnds.Load()-clock.Real.Mono(), 0))
 }
 
-// EndDrain follows Drain if the server does not stop. The caller holds no gate.
+// EndDrain follows Drain if the server does not stop. The caller holds no worker lock.
 func (s *Service) EndDrain() { s.d.lockAndStep((*repl.Node).EndDrain) }

@@ -179,7 +179,8 @@ func TestFailureIsReportedBeforeApplyReturns(t *testing.T) {
 	}
 }
 
-// All streams use one Txn. The goroutine of a stopped one may have left the gate to make room, and be about to use it.
+// All streams use one Txn. The goroutine of a stopped one may have left the worker lock to make room, and be about to
+// use it.
 func TestStreamWaitsForItsPredecessor(t *testing.T) {
 	r := newReplica(t, 1)
 	outside, comeBack := make(chan struct{}, 2), make(chan struct{})

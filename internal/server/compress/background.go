@@ -15,11 +15,11 @@ import (
 type worker struct {
 	*Compressor
 
-	gate   *keyspace.Gate // nil until the first batch, because every global transaction has to take it
-	tx     *keyspace.Txn
-	pacer  thread.Pacer
-	payoff payoff
-	owed   int64 // the rest that the work so far demands
+	workerLock *keyspace.WorkerLock // nil until the first batch, because every global transaction has to take it
+	tx         *keyspace.Txn
+	pacer      thread.Pacer
+	payoff     payoff
+	owed       int64 // the rest that the work so far demands
 
 	nextRound int64     // after a round in vain, the next waits until then
 	finished  situation // the one in which a whole round has left nothing to do
@@ -109,9 +109,9 @@ func (w *worker) round() (again bool) {
 
 // batch does one batch of a task, and then gives way for as long as its share of a core demands.
 func (w *worker) batch(t task) tally {
-	if w.gate == nil {
-		w.gate = w.opt.Keyspace.NewGate()
-		w.tx = w.opt.Keyspace.NewTxn(w.gate, nil)
+	if w.workerLock == nil {
+		w.workerLock = w.opt.Keyspace.NewWorkerLock()
+		w.tx = w.opt.Keyspace.NewTxn(w.workerLock, nil)
 	}
 	var result tally
 	cost := thread.Cost(func() { result = w.step(t) })
@@ -128,8 +128,8 @@ func (w *worker) batch(t task) tally {
 }
 
 func (w *worker) step(t task) tally {
-	w.gate.Lock()
-	defer w.gate.Unlock()
+	w.workerLock.Lock()
+	defer w.workerLock.Unlock()
 	w.tx.SetNow(w.opt.Keyspace.Time.Read() / 1000)
 	if t != expandAll {
 		return w.compressBatch(w.tx, t, w.tx.Locks.Outside)

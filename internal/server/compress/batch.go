@@ -12,7 +12,7 @@ import (
 // batch compresses a few values in three steps. gather copies them out of one shard. encode compresses the copies and
 // needs no lock. commit stores the frames of the values that have not changed meanwhile.
 //
-// The zero value is ready. For the methods that take a Txn, its owner holds its gate and has no shard locked.
+// The zero value is ready. For the methods that take a Txn, its owner holds its worker lock and has no shard locked.
 type batch struct {
 	tally tally // of the steps since the last gather or expand began
 

@@ -21,7 +21,7 @@ var (
 	document = keyspace.KeyOf([]byte("document"))
 )
 
-// fixture is a keyspace and a Txn whose gate is held.
+// fixture is a keyspace and a Txn whose worker lock is held.
 type fixture struct {
 	*keyspace.Txn
 	t  *testing.T
@@ -33,15 +33,15 @@ func newFixture(t *testing.T) *fixture { return openFixture(t, false) }
 func openFixture(t *testing.T, slotted bool) *fixture {
 	ks, err := keyspace.New(keyspace.Options{Databases: 4, Shards: 8, Clock: clock.NewManual(1e15), Slotted: slotted})
 	testkit.NoError(t, err)
-	gate := ks.NewGate()
-	gate.Lock()
-	f := &fixture{ks.NewTxn(gate, nil), t, ks}
+	workerLock := ks.NewWorkerLock()
+	workerLock.Lock()
+	f := &fixture{ks.NewTxn(workerLock, nil), t, ks}
 	t.Cleanup(func() {
 		f.locked(func() {
 			testkit.NoError(t, f.Global().Check())
 			f.Global().Flush(-1, false)
 		})
-		gate.Unlock()
+		workerLock.Unlock()
 		testkit.Eventually(t, "all memory to be freed", func() bool { return ks.Used() == 0 && f.frames() == 0 })
 		testkit.NoError(t, ks.Close())
 	})

@@ -203,7 +203,8 @@ func (c *Compressor) selectionFor(t task) selection {
 	}
 }
 
-// compressBatch does the three steps of one batch. unlocked runs the middle one, for which the gate is not needed.
+// compressBatch does the three steps of one batch. unlocked runs the middle one, for which the worker lock is not
+// needed.
 func (c *Compressor) compressBatch(tx *keyspace.Txn, t task, unlocked func(func())) tally {
 	b := c.batches.Get().(*batch)
 	defer c.batches.Put(b)

@@ -84,7 +84,7 @@ func (r *relief) overworked(now int64) bool { return r.paidUntil.Load()-now > ma
 const catchUp = int64(10 * time.Millisecond)
 
 // Relieve is for a command that finds more than maxmemory in use. It compresses for about nanos, and reports whether
-// that makes eviction or refusal needless. The owner of tx holds its gate and has no shard locked.
+// that makes eviction or refusal needless. The owner of tx holds its worker lock and has no shard locked.
 //
 // Commands pay only for growth. What was there when maxmemory was lowered is left to the background.
 func (c *Compressor) Relieve(tx *keyspace.Txn, nanos int64) bool {
@@ -124,7 +124,8 @@ func (c *Compressor) Relieve(tx *keyspace.Txn, nanos int64) bool {
 // until it has made up for all that it added. But a replica must not fall behind for good, so this work has the same
 // share of the time as in the commands of a cache.
 //
-// It may take long, so it leaves the gate while it encodes. Otherwise INFO would wait for it, and all loops for INFO.
+// It may take long, so it leaves the worker lock while it encodes. Otherwise INFO would wait for it, and all loops for
+// INFO.
 func (c *Compressor) MakeRoom(tx *keyspace.Txn, atMost time.Duration) {
 	r, limit := &c.relief, c.limit()
 	gained := c.shrink(tx, limit, int64(atMost), tx.Locks.Outside)
@@ -162,12 +163,13 @@ func (c *Compressor) hopeless(used, limit int64) bool {
 }
 
 // Shrink compresses until no more than goal bytes are in use, for about nanos at most. It gives up when that does not
-// pay. It reports whether it has saved anything. The owner of tx holds its gate and has no shard locked.
+// pay. It reports whether it has saved anything. The owner of tx holds its worker lock and has no shard locked.
 func (c *Compressor) Shrink(tx *keyspace.Txn, goal, nanos int64) (gained bool) {
 	return c.shrink(tx, goal, nanos, func(encode func()) { encode() })
 }
 
-// shrink does the work of Shrink. It passes the encoding of each batch to unlocked, which may leave the gate for it.
+// shrink does the work of Shrink. It passes the encoding of each batch to unlocked, which may leave the worker lock for
+// it.
 func (c *Compressor) shrink(tx *keyspace.Txn, goal, nanos int64, unlocked func(func())) (gained bool) {
 	if !c.enabled() || c.opt.Host.Meter.LimitedFor(tx) <= goal {
 		return false

@@ -68,7 +68,7 @@ func newLoadCompressor(f *fixture, reclaimer Reclaimer) *Compressor {
 	return c
 }
 
-// overfill stores plain values until twice the limit is in use. It takes no other gate than its own.
+// overfill stores plain values until twice the limit is in use. It takes no other worker lock than its own.
 func (f *fixture) overfill() {
 	for n := 0; f.ks.Used() < 2*leastData; n++ {
 		k := keyspace.KeyOf([]byte(strconv.Itoa(n)))
@@ -88,18 +88,18 @@ func TestLoadsReportTheirGaps(t *testing.T) {
 	}
 }
 
-// The test never leaves its gate by itself, and the look of INFO needs that gate.
+// The test never leaves its worker lock by itself, and the look of INFO needs that worker lock.
 func TestMakingRoomLetsOthersLook(t *testing.T) {
 	f := newFixture(t)
 	newLoadCompressor(f, new(countingReclaimer))
-	gate := f.ks.NewGate()
-	info := f.ks.NewTxn(gate, nil)
+	workerLock := f.ks.NewWorkerLock()
+	info := f.ks.NewTxn(workerLock, nil)
 	var looked atomic.Bool
 	go func() {
-		gate.Lock()
+		workerLock.Lock()
 		info.Locks.Observe()
 		info.Unlock()
-		gate.Unlock()
+		workerLock.Unlock()
 		looked.Store(true)
 	}()
 	testkit.Eventually(t, "the look", func() bool {

@@ -21,14 +21,14 @@ import (
 // assists is the pass of defragmentation that the writers share. It is separate from the goroutine's pass, which may
 // wait for a slow command.
 type assists struct {
-	// mu comes after a gate and before a shard. Its holder never waits for a gate or for a stalled shard.
+	// mu comes after a worker lock and before a shard. Its holder never waits for a worker lock or for a stalled shard.
 	mu       sync.Mutex
 	pass     keyspace.Compaction
 	stubborn int64 // bytes of slack that the last pass failed to remove
 }
 
 // ReturnPages returns idle pages to the system while the gaps exceed limit bytes. It stops at the deadline, in
-// monotonic nanoseconds. It needs no gate.
+// monotonic nanoseconds. It needs no worker lock.
 func (r *Reclaimer) ReturnPages(limit, deadline int64) {
 	excess := r.ks.Idle() - max(limit-r.ks.Slack(), limit/2)
 	r.stats.Scavenged.Add(r.ks.Scavenge(func(returned int64) bool {
@@ -37,7 +37,7 @@ func (r *Reclaimer) ReturnPages(limit, deadline int64) {
 }
 
 // CloseGaps turns slack into idle pages while the gaps exceed limit bytes. It stops at the deadline, in monotonic
-// nanoseconds. The owner of tx holds its gate and has no shard locked.
+// nanoseconds. The owner of tx holds its worker lock and has no shard locked.
 func (r *Reclaimer) CloseGaps(tx *keyspace.Txn, limit, deadline int64) {
 	for more := true; more && clock.Real.Mono() < deadline; {
 		more = r.assist(tx, limit)

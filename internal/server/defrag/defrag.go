@@ -36,16 +36,16 @@ type Reclaimer struct {
 	assists assists
 
 	// The rest belongs to the goroutine.
-	gate    *keyspace.Gate
-	tx      *keyspace.Txn
-	churn   churn
-	slack   slackPolicy
-	idle    idlePolicy
-	pacer   thread.Pacer
-	percent int64 // of a core that the present work may take
-	purging bool  // the present work is a purge, which ignores the settings
-	resumed int64 // monotonic nanoseconds at the end of the last pause
-	worked  int64 // nanoseconds since the end of the last cycle
+	workerLock *keyspace.WorkerLock
+	tx         *keyspace.Txn
+	churn      churn
+	slack      slackPolicy
+	idle       idlePolicy
+	pacer      thread.Pacer
+	percent    int64 // of a core that the present work may take
+	purging    bool  // the present work is a purge, which ignores the settings
+	resumed    int64 // monotonic nanoseconds at the end of the last pause
+	worked     int64 // nanoseconds since the end of the last cycle
 }
 
 // fullSpeed is the percentage of a core for work that cannot wait.
@@ -55,7 +55,7 @@ const fullSpeed = 100
 const sliceBlocks = 96
 
 // Start returns a Reclaimer that follows the settings in cfg and counts its work in counts.
-// limit returns how many bytes of gaps the server tolerates at the moment. The caller holds no gate.
+// limit returns how many bytes of gaps the server tolerates at the moment. The caller holds no worker lock.
 func Start(ks *keyspace.Keyspace, cfg *config.Store, counts *stats.Reclaim, limit func() int64) *Reclaimer {
 	r := newReclaimer(ks, cfg, counts, limit)
 	r.running.Go(r.run)
@@ -64,10 +64,10 @@ func Start(ks *keyspace.Keyspace, cfg *config.Store, counts *stats.Reclaim, limi
 
 func newReclaimer(ks *keyspace.Keyspace, cfg *config.Store, counts *stats.Reclaim, limit func() int64) *Reclaimer {
 	r := &Reclaimer{
-		ks: ks, cfg: cfg, stats: counts, limit: limit, gate: ks.NewGate(),
+		ks: ks, cfg: cfg, stats: counts, limit: limit, workerLock: ks.NewWorkerLock(),
 		check: make(chan struct{}, 1), purge: make(chan struct{}, 1), quit: make(chan struct{}),
 	}
-	r.tx = ks.NewTxn(r.gate, nil)
+	r.tx = ks.NewTxn(r.workerLock, nil)
 	return r
 }
 
@@ -182,9 +182,9 @@ func (r *Reclaimer) defragment() {
 }
 
 func (r *Reclaimer) step(pass *keyspace.Compaction) (done bool) {
-	r.gate.Lock()
-	defer r.gate.Unlock()
-	r.resumed = clock.Real.Mono() // waiting for the gate does not count as work
+	r.workerLock.Lock()
+	defer r.workerLock.Unlock()
+	r.resumed = clock.Real.Mono() // waiting for the worker lock does not count as work
 	before := *pass
 	done = pass.Step(r.tx, sliceBlocks)
 	r.count(&before, pass)

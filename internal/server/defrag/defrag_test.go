@@ -25,8 +25,8 @@ func newFragmented(t *testing.T) *Reclaimer {
 	testkit.NoError(t, cfg.Assign(config.ActiveDefragCycleUS, "0"))
 	r := newReclaimer(ks, cfg, new(stats.Reclaim), func() int64 { return math.MaxInt64 })
 
-	r.gate.Lock()
-	defer r.gate.Unlock()
+	r.workerLock.Lock()
+	defer r.workerLock.Unlock()
 	r.tx.LockAll()
 	defer r.tx.Unlock()
 	key := func(n int) keyspace.Key { return keyspace.KeyOf([]byte(strconv.Itoa(n))) }
@@ -69,8 +69,8 @@ func TestUrgentPassMakesWayForAPurge(t *testing.T) {
 
 func TestAssistsStopAtTheLimit(t *testing.T) {
 	r := newFragmented(t)
-	r.gate.Lock()
-	defer r.gate.Unlock()
+	r.workerLock.Lock()
+	defer r.workerLock.Unlock()
 	limit := r.ks.Slack() / 2
 	r.CloseGaps(r.tx, limit, math.MaxInt64)
 	r.ReturnPages(limit, math.MaxInt64)
@@ -81,8 +81,8 @@ func TestAssistsStopAtTheLimit(t *testing.T) {
 
 func TestAssistsGiveUpOnSlackThatStays(t *testing.T) {
 	r := newFragmented(t)
-	r.gate.Lock()
-	defer r.gate.Unlock()
+	r.workerLock.Lock()
+	defer r.workerLock.Unlock()
 	r.CloseGaps(r.tx, 1, math.MaxInt64)
 	before := r.keysVisited()
 	r.CloseGaps(r.tx, 1, math.MaxInt64)

@@ -34,9 +34,9 @@ import (
 // rig runs commands and slices of defragmentation in turns.
 type rig struct {
 	*cmdtest.Rig
-	t    *testing.T
-	gate *keyspace.Gate
-	tx   *keyspace.Txn
+	t          *testing.T
+	workerLock *keyspace.WorkerLock
+	tx         *keyspace.Txn
 }
 
 func newRig(t *testing.T) *rig {
@@ -45,20 +45,20 @@ func newRig(t *testing.T) *rig {
 	limits := *config.New(config.Options{}).Limits()
 	limits.ListSize, limits.StreamNodes = 3, 3 // many nodes, and so an index and a deep tree
 	r.Ctx.Settings.Limits = &limits
-	r.gate = r.Keyspace().NewGate()
-	r.tx = r.Keyspace().NewTxn(r.gate, nil)
+	r.workerLock = r.Keyspace().NewWorkerLock()
+	r.tx = r.Keyspace().NewTxn(r.workerLock, nil)
 	return r
 }
 
 func (r *rig) step(pass *keyspace.Compaction, budget int) (done bool) {
-	r.gate.Lock()
-	defer r.gate.Unlock()
+	r.workerLock.Lock()
+	defer r.workerLock.Unlock()
 	return pass.Step(r.tx, budget)
 }
 
 func (r *rig) withAll(f func()) {
-	r.gate.Lock()
-	defer r.gate.Unlock()
+	r.workerLock.Lock()
+	defer r.workerLock.Unlock()
 	r.tx.LockAll()
 	defer r.tx.Unlock()
 	f()

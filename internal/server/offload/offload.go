@@ -50,8 +50,8 @@ func Start(opt Options) *Offloader {
 	o := &Offloader{opt: opt, tier: opt.Keyspace.Tier, hand: keyspace.NewHand(opt.Keyspace)}
 	o.wake, o.quit = make(chan struct{}, 1), make(chan struct{})
 	o.nextPeriod()
-	gate := opt.Keyspace.NewGate()
-	w := &worker{Offloader: o, gate: gate, tx: opt.Keyspace.NewTxn(gate, nil)}
+	workerLock := opt.Keyspace.NewWorkerLock()
+	w := &worker{Offloader: o, workerLock: workerLock, tx: opt.Keyspace.NewTxn(workerLock, nil)}
 	o.running.Go(w.run)
 	return o
 }
@@ -147,7 +147,7 @@ func (o *Offloader) Await() {
 
 // MakeRoom is for the writers that can neither evict nor be refused: loaders, and the stream from a primary. It waits
 // until the worker has caught up, and reports false if the tier takes nothing more. It goes on however much memory the
-// keys take. The owner of tx holds its gate, which MakeRoom may leave, and has no shard locked.
+// keys take. The owner of tx holds its worker lock, which MakeRoom may leave, and has no shard locked.
 func (o *Offloader) MakeRoom(tx *keyspace.Txn) (ok bool) {
 	for {
 		progress := o.Progress()

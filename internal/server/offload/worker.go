@@ -18,11 +18,11 @@ import (
 type worker struct {
 	*Offloader
 
-	gate     *keyspace.Gate
-	tx       *keyspace.Txn
-	pacer    thread.Pacer
-	transfer keyspace.Transfer
-	lap      int // of the hand, when the present period of reads began
+	workerLock *keyspace.WorkerLock
+	tx         *keyspace.Txn
+	pacer      thread.Pacer
+	transfer   keyspace.Transfer
+	lap        int // of the hand, when the present period of reads began
 
 	retryAt   int64 // after a failed write
 	fullSince int64 // when the file began to refuse writes; 0 if it does not
@@ -93,9 +93,9 @@ func (w *worker) gather(want int64, next func(*keyspace.Txn, *keyspace.Transfer,
 }
 
 func (w *worker) advance(want int64, next func(*keyspace.Txn, *keyspace.Transfer, int64) event.Event) {
-	w.gate.Lock()
+	w.workerLock.Lock()
 	stall := next(w.tx, &w.transfer, want)
-	w.gate.Unlock()
+	w.workerLock.Unlock()
 	if stall.Exists() {
 		clock.Sleep(time.Millisecond) // any of the slow commands may end first
 	}
@@ -111,8 +111,8 @@ func (w *worker) complete() error {
 		w.transfer.Reset()
 		return err
 	}
-	w.gate.Lock()
-	defer w.gate.Unlock()
+	w.workerLock.Lock()
+	defer w.workerLock.Unlock()
 	w.tx.Usage.OpenBudget()
 	w.transfer.Commit(w.tx)
 	w.tx.Usage.CloseBudget()

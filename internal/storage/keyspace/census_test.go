@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"testing"
 
-	"sigrun/internal/storage/keyspace/shardlock"
+	"sigrun/internal/storage/keyspace/locking"
 )
 
 func TestCensusRemembersAHeldShard(t *testing.T) {
 	slow := newFixture(t)
-	gate := slow.gate.Sibling()
-	quick := slow.ks.NewTxn(gate, nil)
+	workerLock := slow.workerLock.Sibling()
+	quick := slow.ks.NewTxn(workerLock, nil)
 	busy, free := KeyOf([]byte("busy")), KeyOf(nil)
 	for slow.ks.shardOf(free.Hash) == slow.ks.shardOf(busy.Hash) {
 		free = KeyOf(append(free.B, 'x'))
@@ -31,14 +31,14 @@ func TestCensusRemembersAHeldShard(t *testing.T) {
 
 	slow.Lock([]Key{busy})
 	slow.Delete(busy)
-	slow.Locks.StepAside(shardlock.Working)
-	gate.Lock()
+	slow.Locks.StepAside(locking.Working)
+	workerLock.Lock()
 	quick.Lock([]Key{free})
 	quick.Strings().Set(free, []byte("v"), NoExpiry)
 	quick.Unlock()
 	expectKeys(2)
 
-	gate.Unlock()
+	workerLock.Unlock()
 	slow.Locks.Resume()
 	slow.Unlock()
 	expectKeys(1)

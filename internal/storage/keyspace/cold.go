@@ -3,7 +3,7 @@ package keyspace
 import (
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/ds/dict"
-	"sigrun/internal/storage/keyspace/shardlock"
+	"sigrun/internal/storage/keyspace/locking"
 	"sigrun/internal/storage/tier"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/offheap"
@@ -313,7 +313,7 @@ func (t *Txn) awaitValues(b *tier.Batch) {
 	case t.Locks.All():
 		b.Wait()
 	default:
-		t.Locks.StepAside(shardlock.Working)
+		t.Locks.StepAside(locking.Working)
 		b.Wait()
 		t.Locks.Resume()
 	}

@@ -46,7 +46,7 @@ type largeValue struct {
 
 // Step does one slice, of about budget blocks, and reports whether the pass is complete. The
 // shards take turns, so that a waiting command gets in between two slices. The owner of t
-// holds its gate and has no shard locked.
+// holds its worker lock and has no shard locked.
 func (c *Compaction) Step(t *Txn, budget int) (done bool) {
 	if len(c.shards) == 0 {
 		t.settleSlots()
@@ -55,8 +55,8 @@ func (c *Compaction) Step(t *Txn, budget int) (done bool) {
 	return c.slice(t, budget)
 }
 
-// TryStep is Step for a caller that must not wait for a slow command, or for other gates. If the shard whose turn it is
-// is stalled, TryStep only passes the turn on.
+// TryStep is Step for a caller that must not wait for a slow command, or for other worker locks. If the shard whose
+// turn it is is stalled, TryStep only passes the turn on.
 func (c *Compaction) TryStep(t *Txn, budget int) (done, stalled bool) {
 	if t.Locks.LockShardUnlessStalled(c.nextShard(t.ks).index).Exists() {
 		return false, true

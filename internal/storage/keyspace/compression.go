@@ -32,7 +32,7 @@ func (c *Compression) Rounds() float64 { return float64(c.turn.Load()) / float64
 // position. They finish a shard before they start the next, so that the slabs of its plain values become free as a
 // whole. They never wait for a shard.
 //
-// The zero value is ready. For Next and TryLock, the owner of t holds its gate and has no shard locked.
+// The zero value is ready. For Next and TryLock, the owner of t holds its worker lock and has no shard locked.
 type Sweep struct {
 	// Visited is the number of records and buckets that the last call of Next has looked at.
 	Visited int

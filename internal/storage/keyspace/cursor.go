@@ -49,7 +49,7 @@ const emptyTables = 64
 
 // Next visits the keys of at most the given number of buckets of one shard, and reports
 // whether the round is complete. visit must not change anything; keys that have expired
-// and are not deleted yet are visited too. The owner of t holds its gate and has no
+// and are not deleted yet are visited too. The owner of t holds its worker lock and has no
 // shard locked.
 func (c *Cursor) Next(t *Txn, buckets int, visit func(db int, o value.Object)) (round bool) {
 	t.settleSlots()

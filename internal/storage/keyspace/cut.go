@@ -7,7 +7,7 @@ import (
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/ds/dict"
-	"sigrun/internal/storage/keyspace/shardlock"
+	"sigrun/internal/storage/keyspace/locking"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/offheap"
 	"sigrun/internal/sys/thread"
@@ -71,22 +71,22 @@ type Cut struct {
 	// Pacer makes Walk yield to the event loops. A caller that waits for the walk calls its Hurry.
 	Pacer thread.Pacer
 
-	ks       *Keyspace
-	bit      uint8
-	inverted *hashslot.SlotSet // the hash slots that have the other bit; may be nil
-	only     *hashslot.SlotSet // the hash slots to save; nil for all
-	walker   Saver
-	writers  Saver
-	tables   [][]*table    // by database, then shard, as they were at the cut
-	refs     []offheap.Ref // the walker's: the records that it visits next
-	ends     []bucketEnd   // the walker's: of their buckets
-	chosen   []offheap.Ref // the walker's: elements that it is about to save
-	broken   atomic.Bool
-	saved    atomic.Int64 // records saved so far
-	sizes    [][2]int     // by database: records, and those with an expiry
-	total    int64
-	gate     *Gate           // the walker's
-	locks    shardlock.Locks // the walker's
+	ks         *Keyspace
+	bit        uint8
+	inverted   *hashslot.SlotSet // the hash slots that have the other bit; may be nil
+	only       *hashslot.SlotSet // the hash slots to save; nil for all
+	walker     Saver
+	writers    Saver
+	tables     [][]*table    // by database, then shard, as they were at the cut
+	refs       []offheap.Ref // the walker's: the records that it visits next
+	ends       []bucketEnd   // the walker's: of their buckets
+	chosen     []offheap.Ref // the walker's: elements that it is about to save
+	broken     atomic.Bool
+	saved      atomic.Int64 // records saved so far
+	sizes      [][2]int     // by database: records, and those with an expiry
+	total      int64
+	workerLock *WorkerLock   // the walker's
+	locks      locking.Locks // the walker's
 
 	encoded    handoff      // records as the writers' Saver has appended them; each block begins with a Select
 	compressed handoff      // for each record, its database as a uvarint and then value.Object.AppendCompressed
@@ -189,8 +189,8 @@ func (g Global) startCut(only *hashslot.SlotSet, walker, writers Saver) *Cut {
 	for _, sh := range ks.shards {
 		sh.heap.Guard, sh.heap.Saving = c.guard(sh), sh.saving
 	}
-	c.gate = g.t.Locks.NewGate()
-	c.locks = c.gate.NewLocks()
+	c.workerLock = g.t.Locks.NewWorkerLock()
+	c.locks = c.workerLock.NewLocks()
 	ks.cutting.Store(true)
 	return c
 }

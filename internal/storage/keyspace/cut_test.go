@@ -25,9 +25,9 @@ func TestCutIsForgotten(t *testing.T) {
 	c := f.Global().StartCut(&rawSaver{}, &rawSaver{})
 	f.Strings().Set(k, []byte("w"), NoExpiry)
 	f.Unlock()
-	f.gate.Unlock()
+	f.workerLock.Unlock()
 	err := c.Walk(func([]byte) error { return nil })
-	f.gate.Lock()
+	f.workerLock.Lock()
 	if err != nil || c.Saved() != 1 || c.Total() != 1 {
 		t.Fatalf("saved %d of %d: %v", c.Saved(), c.Total(), err)
 	}
@@ -57,12 +57,12 @@ func TestCut(t *testing.T) { cutsUnder(t, newFixture(t), mutate) }
 func cutsUnder(t *testing.T, f *fixture, mutate func(tx *Txn, r *rng.Source, n int)) (walked, handed int64) {
 	const writers = 3
 	rounds := testkit.Cases(4, 12)
-	f.gate.Unlock()
-	defer f.gate.Lock()
+	f.workerLock.Unlock()
+	defer f.workerLock.Lock()
 	var stop atomic.Bool
 	var wg sync.WaitGroup
 	for w := range writers {
-		g := f.ks.NewGate()
+		g := f.ks.NewWorkerLock()
 		tx := f.ks.NewTxn(g, nil)
 		wg.Go(func() {
 			r := rng.New(uint64(w))
@@ -145,8 +145,8 @@ func (f *fixture) slotsToCut(round int) *hashslot.SlotSet {
 
 // cut makes a cut of some hash slots, or of all if slots is nil, and returns what there is at it.
 func (f *fixture) cut(slots *hashslot.SlotSet, walker, writer Saver) (content, *Cut) {
-	f.gate.Lock()
-	defer f.gate.Unlock()
+	f.workerLock.Lock()
+	defer f.workerLock.Unlock()
 	f.LockAll()
 	defer f.Unlock()
 	want := newContent()

@@ -16,7 +16,7 @@ func newBillions(t *testing.T) (*Keyspace, *Txn) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	g := ks.NewGate()
+	g := ks.NewWorkerLock()
 	g.Lock()
 	t.Cleanup(func() {
 		g.Unlock()
@@ -130,8 +130,8 @@ func TestNewDatabases(t *testing.T) {
 	var all sync.WaitGroup
 	for n := range 3 {
 		all.Go(func() {
-			g := ks.NewGate()
-			defer ks.DropGate(g)
+			g := ks.NewWorkerLock()
+			defer ks.DropWorkerLock(g)
 			g.Lock()
 			defer g.Unlock()
 			tx := ks.NewTxn(g, nil)

@@ -46,12 +46,12 @@ type Hashes map[uint64]bool
 
 // Evict deletes one key as the policy says. It returns the bytes freed, including those in indexes,
 // or 0 if no key may be evicted or Stall exists. It spares the keys in except, which may be nil. The
-// owner of t holds its gate and has no shard locked.
+// owner of t holds its worker lock and has no shard locked.
 func (e *Evictor) Evict(t *Txn, except Hashes) int64 {
 	p, samples := t.ks.Policy(), t.ks.policy.Samples()
 	defer t.selectSlot(t.db)
 	if e.Stall.Fired() {
-		e.Stall = t.ks.Gates.ShardStall()
+		e.Stall = t.ks.Manager.ShardStall()
 	}
 	for tries := 0; tries < 100 && !e.Stall.Exists(); tries++ {
 		if tries > 0 || p.Random() {
@@ -81,7 +81,7 @@ func (e *Evictor) Evict(t *Txn, except Hashes) int64 {
 }
 
 // AwaitCommands lets the commands finish that have shards locked now, and reports whether they have. Otherwise one of
-// them is slow, and Stall exists. The owner of t holds its gate and has no shard locked.
+// them is slow, and Stall exists. The owner of t holds its worker lock and has no shard locked.
 func (e *Evictor) AwaitCommands(t *Txn) bool {
 	e.Stall = event.Event{}
 	for _, sh := range t.ks.shards {

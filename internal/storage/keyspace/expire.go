@@ -103,7 +103,7 @@ func (s *Sweeper) Volatile() bool { return s.volatile }
 
 // Sweep deletes expired keys while more returns true, and reports whether it completed a round. It
 // locks one shard at a time, and calls more after every segment: a few hundred keys at most, or
-// sweepParts parts. The owner of t holds its gate.
+// sweepParts parts. The owner of t holds its worker lock.
 func (s *Sweeper) Sweep(t *Txn, more func() bool) (done bool) {
 	t.settleSlots()
 	if t.ks.keepDead.Load() {

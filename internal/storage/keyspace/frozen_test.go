@@ -135,7 +135,7 @@ func TestHandOversAmongLargeValues(t *testing.T) {
 			f.Mutate(KeyOf(fmt.Appendf(nil, "large:%d", i))) // is to be saved first now
 		}
 		f.Unlock()
-		f.gate.Unlock()
+		f.workerLock.Unlock()
 		next, most := 0, 0
 		got := &rawReader{t: t, apart: apart, values: newContent()}
 		err := c.Walk(func(p []byte) error {
@@ -150,7 +150,7 @@ func TestHandOversAmongLargeValues(t *testing.T) {
 			}
 			return nil
 		})
-		f.gate.Lock()
+		f.workerLock.Lock()
 		if err != nil || len(got.values[0]) != values+strings {
 			t.Fatalf("%d of %d keys were saved: %v", len(got.values[0]), values+strings, err)
 		}
@@ -168,11 +168,11 @@ func TestHandOversAmongLargeValues(t *testing.T) {
 // overwrite changes string i.
 func overwrite(f *fixture, i int) {
 	k := KeyOf(fmt.Append(nil, i))
-	f.gate.Lock()
+	f.workerLock.Lock()
 	f.Locks.LockOne(k.Hash)
 	f.Strings().Set(k, []byte("new"), NoExpiry)
 	f.Unlock()
-	f.gate.Unlock()
+	f.workerLock.Unlock()
 }
 
 // TestLargeValueLeavesEarly: the walker unlocks the shard of a large value after one bucket if
@@ -193,7 +193,7 @@ func TestLargeValueLeavesEarly(t *testing.T) {
 	c := f.Global().StartCut(saver, saver)
 	f.Mutate(k) // is to be saved first now
 	f.Unlock()
-	f.gate.Unlock()
+	f.workerLock.Unlock()
 
 	large := c.frozen[0]
 	sh := c.lockHome(large)
@@ -226,5 +226,5 @@ func TestLargeValueLeavesEarly(t *testing.T) {
 	c.unlock()
 	other.Wait()
 	testkit.NoError(t, c.Walk(func([]byte) error { return nil }))
-	f.gate.Lock()
+	f.workerLock.Lock()
 }

@@ -25,15 +25,15 @@ func (t *Txn) HashSlots() HashSlots {
 	return HashSlots{t}
 }
 
-// HidesSlots reports whether any hash slot is hidden. The owner of t holds its gate.
+// HidesSlots reports whether any hash slot is hidden. The owner of t holds its worker lock.
 func (t *Txn) HidesSlots() bool { return t.ks.hidden != nil }
 
-// Hidden reports whether key is in a hidden hash slot. The owner of t holds its gate.
+// Hidden reports whether key is in a hidden hash slot. The owner of t holds its worker lock.
 func (t *Txn) Hidden(key []byte) bool {
 	return t.ks.hidden != nil && t.ks.hidden.Has(hashslot.Slot(key))
 }
 
-// Hidden reports whether a slot is hidden. The owner of the Txn holds its gate.
+// Hidden reports whether a slot is hidden. The owner of the Txn holds its worker lock.
 func (hs HashSlots) Hidden(slot int) bool { return hs.t.ks.hidden != nil && hs.t.ks.hidden.Has(slot) }
 
 // Lock locks the shard that holds a slot in all databases.
@@ -65,7 +65,7 @@ func (hs HashSlots) Abandon(slots *hashslot.SlotSet) {
 }
 
 // HiddenSet returns the hidden slots, or nil, and a number that changes whenever they do. The set itself never
-// changes. The owner of the Txn holds its gate.
+// changes. The owner of the Txn holds its worker lock.
 func (hs HashSlots) HiddenSet() (slots *hashslot.SlotSet, version uint64) {
 	return hs.t.ks.hidden, hs.t.ks.hidings
 }

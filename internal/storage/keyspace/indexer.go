@@ -32,7 +32,7 @@ func (g Global) SetIndexer(f Indexer) {
 	g.t.ks.indexer = f
 }
 
-// HasIndexer reports whether an Indexer is set. The caller holds a gate that is not lent, or a pass.
+// HasIndexer reports whether an Indexer is set. The caller holds a worker lock that is not lent, or a pass.
 func (ks *Keyspace) HasIndexer() bool { return ks.indexer != nil }
 
 // Changes are the indexed keys that a Txn has changed. A key may occur several times.

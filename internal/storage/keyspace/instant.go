@@ -38,7 +38,7 @@ type Listener interface {
 }
 
 // NewInstant returns the present instant of t's database, which the caller must end. The owner of t
-// holds its gate, and has locked all shards or none. Until End, it locks shards only through the Instant.
+// holds its worker lock, and has locked all shards or none. Until End, it locks shards only through the Instant.
 func (t *Txn) NewInstant(l Listener) *Instant {
 	in := &Instant{t: t, hidden: t.ks.hidden, listener: l, atomic: t.Locks.All()}
 	in.horizon = t.horizonAtFirstUse()
@@ -67,7 +67,7 @@ func (t *Txn) horizonAtFirstUse() func() int64 {
 	return sync.OnceValue(func() int64 { return max(own, t.ks.Time.millis.Load()) })
 }
 
-// End unlocks the shard and ends the announcements. It needs no gate.
+// End unlocks the shard and ends the announcements. It needs no worker lock.
 func (in *Instant) End() {
 	in.Unlock()
 	in.t.ks.instants.Remove(in)

@@ -5,7 +5,7 @@
 //
 // Three subjects need no access to tables, and have packages of their own:
 //
-//	shardlock   the locks and their order: shards, gates and passes
+//	locking   the locks and their order: shards, worker locks and passes
 //	waitlist    the clients that are blocked on keys
 //	watch       the keys of WATCH
 //
@@ -50,7 +50,7 @@ import (
 	"sigrun/internal/storage/eviction"
 	"sigrun/internal/storage/eviction/adaptive"
 	"sigrun/internal/storage/eviction/forecast"
-	"sigrun/internal/storage/keyspace/shardlock"
+	"sigrun/internal/storage/keyspace/locking"
 	"sigrun/internal/storage/keyspace/waitlist"
 	"sigrun/internal/storage/tier"
 	"sigrun/internal/sys/bigbuf"
@@ -74,7 +74,7 @@ type Options struct {
 
 // Keyspace is all databases. Its methods may be called from any goroutine.
 type Keyspace struct {
-	shardlock.Gates
+	locking.Manager
 
 	// Time is the source of the time for all transactions.
 	Time *Time
@@ -150,7 +150,7 @@ func New(o Options) (*Keyspace, error) {
 		slottedOpen.Add(1)
 		shardShift = 0 // the hash slot is in the low bits
 	}
-	ks.Gates.Init(1<<ks.shardBits, shardShift, ks.settle)
+	ks.Manager.Init(1<<ks.shardBits, shardShift, ks.settle)
 	for i := range 1 << ks.shardBits {
 		sh := &shard{index: i, heap: offheap.NewHeap(space, uint16(i)), tables: make([]*table, ks.dbs)}
 		sh.heap.ShareSlabs()
@@ -162,7 +162,7 @@ func New(o Options) (*Keyspace, error) {
 		}
 		ks.shards = append(ks.shards, sh)
 	}
-	ks.waiters = waitlist.New(&ks.Gates, len(ks.shards))
+	ks.waiters = waitlist.New(&ks.Manager, len(ks.shards))
 	space.Codec = &ks.Compression.Codec
 	ks.Compression.positions = make([]sweepPosition, len(ks.shards))
 	if o.Tier != nil {

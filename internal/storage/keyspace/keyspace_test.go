@@ -19,10 +19,10 @@ import (
 
 type fixture struct {
 	*Txn
-	t     testing.TB
-	ks    *Keyspace
-	gate  *Gate
-	clock *clock.Manual
+	t          testing.TB
+	ks         *Keyspace
+	workerLock *WorkerLock
+	clock      *clock.Manual
 }
 
 func newFixture(t testing.TB) *fixture { return openFixture(t, false) }
@@ -39,8 +39,8 @@ func openFixtureWith(t testing.TB, o Options) *fixture {
 	if err != nil {
 		t.Fatal(err)
 	}
-	g := ks.NewGate()
-	f := &fixture{t: t, ks: ks, gate: g, clock: c, Txn: ks.NewTxn(g, nil)}
+	g := ks.NewWorkerLock()
+	f := &fixture{t: t, ks: ks, workerLock: g, clock: c, Txn: ks.NewTxn(g, nil)}
 	g.Lock()
 	t.Cleanup(func() {
 		if t.Failed() {

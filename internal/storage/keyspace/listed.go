@@ -42,7 +42,7 @@ type Maintainer struct{ shard, db, next int }
 const maintainSteps = 512
 
 // Step works on the next listed value, and reports whether the round is complete. It passes over a stalled shard.
-// The owner of t holds its gate.
+// The owner of t holds its worker lock.
 func (m *Maintainer) Step(t *Txn) (done bool) {
 	t.settleSlots()
 	for m.shard < len(t.ks.shards) && !m.stepIn(t, t.ks.shards[m.shard]) {

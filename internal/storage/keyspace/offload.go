@@ -61,7 +61,7 @@ func (x *Transfer) addPlain(sh *shard, table int, k Key, o value.Object) bool {
 	return true
 }
 
-// Wait writes or reads the values. It needs no gate. After an error the caller must Reset x.
+// Wait writes or reads the values. It needs no worker lock. After an error the caller must Reset x.
 func (x *Transfer) Wait(store *tier.Store) (err error) {
 	if x.read != nil {
 		x.read.Wait()
@@ -72,7 +72,7 @@ func (x *Transfer) Wait(store *tier.Store) (err error) {
 }
 
 // Commit follows Wait. It replaces the values that have not changed, unless a slow command holds their shards, and
-// empties x. The owner of t holds its gate, and has locked no shard or all that x needs.
+// empties x. The owner of t holds its worker lock, and has locked no shard or all that x needs.
 func (x *Transfer) Commit(t *Txn) {
 	defer x.Reset()
 	if !t.Locks.Held() {
@@ -205,8 +205,8 @@ func (h *Hand) Movable() (bytes int64) {
 }
 
 // Gather visits the next records of one shard, for some ten microseconds. It adds idle values to x while that has less
-// than want bytes. If slow commands hold all shards, it returns the stall of one. The owner of t holds its gate and has
-// no shard locked.
+// than want bytes. If slow commands hold all shards, it returns the stall of one. The owner of t holds its worker lock
+// and has no shard locked.
 func (h *Hand) Gather(t *Txn, x *Transfer, want int64) (stall event.Event) {
 	if want == 0 {
 		h.found = h.laps

@@ -22,7 +22,7 @@ func (b *Bypass) Add(t *Txn, k Key) {
 }
 
 // Flush offloads the values so far, if they are enough for a write. It waits for the disk, and after a failure the
-// values stay in memory. The owner of t holds its gate, which Flush may leave, and has no shard locked.
+// values stay in memory. The owner of t holds its worker lock, which Flush may leave, and has no shard locked.
 func (b *Bypass) Flush(t *Txn) {
 	if b.x.Bytes < bypassSize {
 		return

@@ -18,7 +18,7 @@ func (ks *Keyspace) Prefetcher() Prefetcher { return Prefetcher{ks} }
 // Part starts loading what a command needs to reach one part of k's value, such as a hash field or
 // a set member. If the value is a table, that is the part's bucket, and Record should follow.
 // Otherwise it is the value's first block. Part does nothing while the shard is locked. The caller
-// holds its gate, has no shard locked, and should have prefetched the record of k already.
+// holds its worker lock, has no shard locked, and should have prefetched the record of k already.
 func (f Prefetcher) Part(db int, k Key, part []byte) (p Hint) {
 	sh := f.ks.shardOf(k.Hash)
 	if !sh.mu.TryLock() {
@@ -51,8 +51,8 @@ type Hint struct {
 }
 
 // Bucket starts loading the bucket of a key in database db. Some time later, Record loads the record. Child follows
-// later still, for the few records that lie in an overflow bucket. The caller holds its gate but has not locked the
-// shard, so the result may be stale and serves for nothing else.
+// later still, for the few records that lie in an overflow bucket. The caller holds its worker lock but has not locked
+// the shard, so the result may be stale and serves for nothing else.
 func (f Prefetcher) Bucket(db int, hash uint64) Hint {
 	if !f.mayRead(db) {
 		return Hint{}
@@ -65,9 +65,9 @@ func (f Prefetcher) Bucket(db int, hash uint64) Hint {
 	return Hint{at: b, tag: tag}
 }
 
-// mayRead reports whether a gate is enough to read the tables of database db. A global Txn that has lent the
-// gate may be replacing them.
-func (f Prefetcher) mayRead(db int) bool { return db < nearDatabases && !f.ks.Gates.Lending() }
+// mayRead reports whether a worker lock is enough to read the tables of database db. A global Txn that has lent the
+// worker lock may be replacing them.
+func (f Prefetcher) mayRead(db int) bool { return db < nearDatabases && !f.ks.Manager.Lending() }
 
 // Prefetch is Prefetcher.Bucket for the database of s that t has selected.
 func (s *Staging) Prefetch(t *Txn, hash uint64) {
@@ -109,7 +109,7 @@ func NewSlotPrefetcher(ks *Keyspace) (a SlotPrefetcher) {
 }
 
 // Add starts loading the headers for keys of database db, and the directories for some earlier
-// ones. The caller holds its gate.
+// ones. The caller holds its worker lock.
 func (a *SlotPrefetcher) Add(db int, keys []Key) {
 	if a.ks != nil && a.ks.Prefetcher().mayRead(db) {
 		a.add(db, keys)

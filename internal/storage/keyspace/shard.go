@@ -9,7 +9,7 @@ import (
 	"sigrun/internal/ds/keylist"
 	"sigrun/internal/ds/partition"
 	"sigrun/internal/ds/tagindex"
-	"sigrun/internal/storage/keyspace/shardlock"
+	"sigrun/internal/storage/keyspace/locking"
 	"sigrun/internal/storage/keyspace/watch"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/offheap"
@@ -17,11 +17,11 @@ import (
 )
 
 // MaxShards is the largest number of shards.
-const MaxShards = shardlock.MaxShards
+const MaxShards = locking.MaxShards
 
 // shard is a part of the keyspace. Its fields belong to whoever has locked it.
 type shard struct {
-	mu      *thread.Mutex // see shardlock.Gates.ShardMutex
+	mu      *thread.Mutex // see locking.Manager.ShardMutex
 	heap    *offheap.Heap
 	tables  []*table // by slot, see slots.go
 	fresh   []*table // by slot, after those in tables
@@ -51,10 +51,10 @@ type table struct {
 }
 
 // Key is a key with its hash. Its bytes belong to the caller.
-type Key = shardlock.Key
+type Key = locking.Key
 
-// Gate is the lock that the owner of a Txn holds while it executes.
-type Gate = shardlock.Gate
+// WorkerLock is the lock that the owner of a Txn holds while it executes.
+type WorkerLock = locking.WorkerLock
 
 // slottedOpen counts the open keyspaces of this process that are Slotted. Other keyspaces
 // ignore the bits that KeyOf changes for them.

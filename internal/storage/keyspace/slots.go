@@ -131,7 +131,7 @@ func (t *Txn) selectFar(db int) {
 }
 
 // settleSlots is settle for work that visits databases one shard at a time. During a slow command
-// it leaves that to a later call. The owner of t holds its gate and has no shard locked.
+// it leaves that to a later call. The owner of t holds its worker lock and has no shard locked.
 func (t *Txn) settleSlots() {
 	if int(t.ks.slots.count.Load()) != t.ks.dbs {
 		t.Locks.LockAllUnlessStalled() // calls settle

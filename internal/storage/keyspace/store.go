@@ -138,7 +138,7 @@ func (l *location) reshape(t *Txn, key []byte, s dict.Shape) []byte {
 }
 
 // Reserve sizes the empty tables of t's database for about n keys in all, so that they need not
-// grow during a load. The owner holds its gate and has no shard locked.
+// grow during a load. The owner holds its worker lock and has no shard locked.
 func (t *Txn) Reserve(n int) {
 	each := n / len(t.ks.shards) * 4 / 5 // aim low: a segment that is too small grows
 	for _, sh := range t.ks.shards {

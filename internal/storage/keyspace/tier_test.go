@@ -236,16 +236,16 @@ func (f *tierFixture) walk(meanwhile func()) (saved map[string]string, err error
 	f.locked(func() { cut = f.Global().StartCut(listSaver{}, listSaver{}) })
 	cut.Pacer.Hurry()
 	saved = map[string]string{}
-	f.gate.Unlock()
-	defer f.gate.Lock()
+	f.workerLock.Unlock()
+	defer f.workerLock.Lock()
 	err = cut.Walk(func(p []byte) error {
 		for line := range strings.Lines(string(p)) {
 			name, text, _ := strings.Cut(strings.TrimSpace(line), " ")
 			plain, _ := hex.DecodeString(text)
 			saved[name] += string(plain) // so that a value that is saved twice shows
 		}
-		f.gate.Lock()
-		defer f.gate.Unlock()
+		f.workerLock.Lock()
+		defer f.workerLock.Unlock()
 		meanwhile()
 		return nil
 	})

@@ -52,10 +52,10 @@ func TestReadSetFailsIfAnotherWorkerHasUsedALaterTime(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer ks.Close()
-	gate := ks.NewGate()
-	gate.Lock()
-	defer gate.Unlock()
-	tx := ks.NewTxn(gate, nil)
+	workerLock := ks.NewWorkerLock()
+	workerLock.Lock()
+	defer workerLock.Unlock()
+	tx := ks.NewTxn(workerLock, nil)
 	for _, step := range []time.Duration{0, time.Millisecond} {
 		valid := new(ReadSet).Read(tx, []Key{KeyOf([]byte("a")), KeyOf([]byte("b"))}, func(Key) bool {
 			source.Advance(step)

@@ -9,7 +9,7 @@ import (
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/ds/keylist"
-	"sigrun/internal/storage/keyspace/shardlock"
+	"sigrun/internal/storage/keyspace/locking"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/offheap"
 	"sigrun/internal/sys/thread"
@@ -71,14 +71,14 @@ type discarded struct {
 
 // trash frees discarded tables and values in the background, oldest first.
 type trash struct {
-	ks     *Keyspace
-	gate   *Gate
-	locks  shardlock.Locks
-	pacer  thread.Pacer
-	worker sync.WaitGroup
-	stop   atomic.Bool
-	mu     sync.Mutex
-	list   []discarded // the worker runs while there is any, and frees the first
+	ks         *Keyspace
+	workerLock *WorkerLock
+	locks      locking.Locks
+	pacer      thread.Pacer
+	worker     sync.WaitGroup
+	stop       atomic.Bool
+	mu         sync.Mutex
+	list       []discarded // the worker runs while there is any, and frees the first
 
 	values atomic.Int64 // how many single values were left to it
 }
@@ -89,8 +89,8 @@ const (
 )
 
 func (tr *trash) init(ks *Keyspace) {
-	tr.ks, tr.gate = ks, ks.NewGate()
-	tr.locks = tr.gate.NewLocks()
+	tr.ks, tr.workerLock = ks, ks.NewWorkerLock()
+	tr.locks = tr.workerLock.NewLocks()
 }
 
 func (tr *trash) add(d discarded) {
@@ -121,11 +121,11 @@ func (tr *trash) run() {
 
 func (tr *trash) free(d discarded) {
 	for pos, done := uint64(0), false; !done && !tr.stop.Load(); {
-		tr.gate.Lock()
+		tr.workerLock.Lock()
 		for began := clock.Real.Mono(); !done && clock.Real.Mono()-began < trashTurn; {
 			pos, done = tr.slice(&d, pos)
 		}
-		tr.gate.Unlock()
+		tr.workerLock.Unlock()
 		tr.pacer.Yield()
 	}
 }
@@ -181,7 +181,7 @@ func (ks *Keyspace) free(sh *shard, o value.Object) {
 func (tr *trash) heldUpAt(sh *shard) bool { return sh.mu.Stall().Exists() && tr.ks.PendingFrees() > 0 }
 
 // Tidy returns to each shard's heap some of its blocks that other shards have freed, and reports
-// whether more are left. The caller holds its gate.
+// whether more are left. The caller holds its worker lock.
 func (ks *Keyspace) Tidy() (more bool) {
 	began := clock.Real.Mono()
 	for _, sh := range ks.shards {

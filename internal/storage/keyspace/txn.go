@@ -6,7 +6,7 @@ import (
 	"sigrun/internal/base/rng"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/eviction"
-	"sigrun/internal/storage/keyspace/shardlock"
+	"sigrun/internal/storage/keyspace/locking"
 	"sigrun/internal/storage/keyspace/waitlist"
 	"sigrun/internal/storage/value"
 )
@@ -84,7 +84,7 @@ type Txn struct {
 	Used func(db int, key []byte, changed bool)
 
 	// Locks says which shards t has locked, and has the less usual ways to lock them.
-	Locks shardlock.Locks
+	Locks locking.Locks
 	// Usage counts the memory that t allocates and frees.
 	Usage Usage
 
@@ -106,9 +106,9 @@ type Txn struct {
 	knowsInstants bool
 }
 
-// NewTxn returns a Txn for the owner of gate. The observer may be nil.
-func (ks *Keyspace) NewTxn(gate *Gate, observer Observer) *Txn {
-	t := &Txn{ks: ks, Locks: gate.NewLocks(), observer: observer, random: rng.NewRandom()}
+// NewTxn returns a Txn for the owner of worker lock. The observer may be nil.
+func (ks *Keyspace) NewTxn(workerLock *WorkerLock, observer Observer) *Txn {
+	t := &Txn{ks: ks, Locks: workerLock.NewLocks(), observer: observer, random: rng.NewRandom()}
 	t.Usage.ks, t.Usage.batch.Total = ks, &ks.used
 	t.cold.tier = ks.Tier
 	t.waits = ks.waiters.NewView(&t.Locks, t.className)
@@ -122,10 +122,10 @@ func (t *Txn) Keyspace() *Keyspace { return t.ks }
 // Rand returns t's source of randomness.
 func (t *Txn) Rand() *rng.Source { return t.random }
 
-// Lock locks the shards of all keys. The owner holds its gate.
+// Lock locks the shards of all keys. The owner holds its worker lock.
 func (t *Txn) Lock(keys []Key) { t.Locks.Lock(keys) }
 
-// LockAll locks every shard. The owner holds its gate. Other Txns may run before LockAll returns,
+// LockAll locks every shard. The owner holds its worker lock. Other Txns may run before LockAll returns,
 // so anything read earlier in the batch may be out of date.
 func (t *Txn) LockAll() { t.Locks.LockAll() }
 

@@ -77,7 +77,8 @@ const (
 // and compresses, each for up to about the given time, or compresses for RoomForLoad if memory is far above it. With a
 // tier that works, it waits for the disk instead of compressing.
 //
-// The owner of t holds its gate and has no shard locked. Global transactions may run meanwhile, as in Locks.Outside.
+// The owner of t holds its worker lock and has no shard locked. Global transactions may run meanwhile, as in
+// Locks.Outside.
 func (t *Txn) MakeRoom(limit time.Duration) {
 	if t.ks.Relieve != nil {
 		t.ks.Relieve(t, limit)

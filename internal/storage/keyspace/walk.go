@@ -180,12 +180,12 @@ func (c *Cut) gather(h *offheap.Heap, scan scanner, pos uint64) {
 	}
 }
 
-// finish ends the cut, for which it briefly takes all gates, and emits what writers have handed
+// finish ends the cut, for which it briefly takes all worker locks, and emits what writers have handed
 // over. By then no value is old enough to freeze. Afterwards the keyspace and the cut no longer
 // refer to each other's data, so the cut may be kept for its counts.
 func (c *Cut) finish(put func([]byte)) {
 	c.saveFrozen(put)
-	c.gate.Lock()
+	c.workerLock.Lock()
 	c.locks.LockAll()
 	c.ks.cutting.Store(false)
 	for _, sh := range c.ks.shards {
@@ -197,7 +197,7 @@ func (c *Cut) finish(put func([]byte)) {
 		}
 	}
 	c.unlock()
-	c.ks.DropGate(c.gate)
+	c.ks.DropWorkerLock(c.workerLock)
 	c.saveHandedOff(put)
 	c.saveCold(put)
 	// A release build must not panic here, when its memory may be the only complete copy of the data.
@@ -332,15 +332,15 @@ func (c *Cut) lockHome(f *frozen) *shard {
 	}
 }
 
-// lock takes the walker's gate only together with a shard, so that no global transaction waits for the disk.
+// lock takes the walker's worker lock only together with a shard, so that no global transaction waits for the disk.
 func (c *Cut) lock(sh *shard) {
-	c.gate.Lock()
+	c.workerLock.Lock()
 	c.locks.LockShard(sh.index)
 }
 
 func (c *Cut) unlock() {
 	c.locks.Release()
-	c.gate.Unlock()
+	c.workerLock.Unlock()
 }
 
 // elements saves some elements of f from pos on.

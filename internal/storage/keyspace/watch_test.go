@@ -104,7 +104,7 @@ func TestWatchElsewhere(t *testing.T) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		g := f.ks.NewGate()
+		g := f.ks.NewWorkerLock()
 		g.Lock()
 		defer g.Unlock()
 		tx := f.ks.NewTxn(g, nil)

@@ -56,7 +56,7 @@ type largest struct{ bySize, byLen []Found }
 // NewLargest returns an empty Largest. size returns the bytes that a key uses.
 func NewLargest(size func(o value.Object) int) *Largest { return &Largest{size: size} }
 
-// Step looks at the keys of some buckets. The owner of t holds its gate and has no
+// Step looks at the keys of some buckets. The owner of t holds its worker lock and has no
 // shard locked.
 func (l *Largest) Step(t *keyspace.Txn, buckets int) {
 	round := l.tour.Next(t, buckets, l.note)

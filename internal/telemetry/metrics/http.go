@@ -134,7 +134,7 @@ func (s *Server) respond(w http.ResponseWriter, r *http.Request) {
 }
 
 // crashOnPanic ends the process after a panic, which net/http would recover from. A Source that has panicked may still
-// hold the gates of all loops, and the server would hang while its probes succeed.
+// hold the worker locks of all loops, and the server would hang while its probes succeed.
 func crashOnPanic() {
 	if p := recover(); p != nil {
 		go invariant.Failf("%v\n%s", p, debug.Stack())

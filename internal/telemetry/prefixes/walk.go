@@ -91,7 +91,7 @@ const (
 	nextResult  = 250 * time.Millisecond
 )
 
-// copyKeys copies the next keys. The owner of t holds its gate.
+// copyKeys copies the next keys. The owner of t holds its worker lock.
 func (s *scan) copyKeys(t *keyspace.Txn) (stalled bool) {
 	s.copied, s.names = s.copied[:0], s.names[:0]
 	t.Select(s.DB)

@@ -32,7 +32,7 @@ const (
 type Walker struct {
 	Keyspace *keyspace.Keyspace
 	SizeOf   func(value.Object) int // includes the length of a cold value
-	// Loading reports whether the data is being replaced, which ends all walks. It is called with a gate held.
+	// Loading reports whether the data is being replaced, which ends all walks. It is called with a worker lock held.
 	Loading func() bool
 	// Published fires when a walk has a new result or has ended.
 	Published event.Signal
@@ -118,7 +118,7 @@ func (k *Walker) drop(unwanted func(*Walk) bool) {
 	})
 }
 
-// Close waits until the Walker no longer uses the keyspace. The caller holds no gate.
+// Close waits until the Walker no longer uses the keyspace. The caller holds no worker lock.
 func (k *Walker) Close() {
 	k.mu.Lock()
 	k.closed = true
@@ -127,14 +127,14 @@ func (k *Walker) Close() {
 }
 
 func (k *Walker) run() {
-	gate := k.Keyspace.NewGate()
-	defer k.Keyspace.DropGate(gate)
-	t := k.Keyspace.NewTxn(gate, nil)
+	workerLock := k.Keyspace.NewWorkerLock()
+	defer k.Keyspace.DropWorkerLock(workerLock)
+	t := k.Keyspace.NewTxn(workerLock, nil)
 	var pacer thread.Pacer
 	pacer.Run(func() bool {
 		w := k.next()
 		if w != nil {
-			k.step(w, gate, t)
+			k.step(w, workerLock, t)
 		}
 		return w != nil
 	})
@@ -170,19 +170,19 @@ func (k *Walker) leastServed() (least *Walk) {
 	return least
 }
 
-func (k *Walker) step(w *Walk, gate *keyspace.Gate, t *keyspace.Txn) {
-	gate.Lock()
+func (k *Walker) step(w *Walk, workerLock *keyspace.WorkerLock, t *keyspace.Txn) {
+	workerLock.Lock()
 	began := clock.Real.Mono() // only now, because the wait is not the walk's fault
 	defer func() { k.charge(w, clock.Real.Mono()-began) }()
 	if k.Loading() {
-		gate.Unlock()
+		workerLock.Unlock()
 		k.drop(func(*Walk) bool { return true })
 		k.Published.Fire()
 		return
 	}
 	t.SetNow(k.Keyspace.Time.Read() / 1000)
 	stalled := w.scan.copyKeys(t)
-	gate.Unlock()
+	workerLock.Unlock()
 
 	if w.query.Generation.Ended() {
 		k.drop(func(other *Walk) bool { return other == w })

@@ -84,9 +84,9 @@ func TestOneUserLeavesRoom(t *testing.T) {
 
 func TestSwapEndsOnlyTheWalksOfItsDatabases(t *testing.T) {
 	k, release := heldWalker(t, new(atomic.Bool))
-	gate := k.Keyspace.NewGate()
-	tx := k.Keyspace.NewTxn(gate, nil)
-	gate.Lock()
+	workerLock := k.Keyspace.NewWorkerLock()
+	tx := k.Keyspace.NewTxn(workerLock, nil)
+	workerLock.Lock()
 	queries := []Query{{DB: 1, Separator: ":"}, {DB: 2, Separator: ":"}}
 	for i := range queries {
 		tx.Select(queries[i].DB)
@@ -95,7 +95,7 @@ func TestSwapEndsOnlyTheWalksOfItsDatabases(t *testing.T) {
 	tx.LockAll()
 	tx.Global().Swap(0, 1)
 	tx.Unlock()
-	gate.Unlock()
+	workerLock.Unlock()
 	release()
 
 	swapped := k.Join(queries[0], "ada", allKeys, 0)

@@ -131,9 +131,9 @@ func TestMeter(t *testing.T) {
 	if empty.Startup != empty.Used() || empty.Peak < empty.Used() {
 		t.Errorf("empty: %+v", empty)
 	}
-	gate := ks.NewGate()
-	gate.Lock()
-	tx := ks.NewTxn(gate, nil)
+	workerLock := ks.NewWorkerLock()
+	workerLock.Lock()
+	tx := ks.NewTxn(workerLock, nil)
 	tx.LockAll()
 	value := bytes.Repeat([]byte{'x'}, 1000)
 	for i := range 1000 {
@@ -142,7 +142,7 @@ func TestMeter(t *testing.T) {
 	full := m.Read()
 	tx.Global().Flush(-1, false)
 	tx.Unlock()
-	gate.Unlock()
+	workerLock.Unlock()
 	if grown := full.Data - empty.Data; grown < 1_000_000 || grown > 1_200_000 {
 		t.Errorf("a million bytes in a thousand keys take %d", grown)
 	}

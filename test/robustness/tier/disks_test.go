@@ -189,7 +189,7 @@ func TestReplicaReadsAhead(t *testing.T) {
 	held, release := replica.hang(vfs.OpRead)
 	mustEach(t, primary.Client, 0, keys, func(i int) []string { return []string{"APPEND", key(i), "x"} })
 	testkit.Eventually(t, "a read", func() bool { return held.Load() > 0 })
-	replica.expect("DBSIZE", strconv.Itoa(keys)) // it needs the applier's gate
+	replica.expect("DBSIZE", strconv.Itoa(keys)) // it needs the applier's worker lock
 	release()
 	replica.catchUp(primary)
 	replica.expectInfo("tier_sync_reads", 0, "tier_reads", keys)

@@ -16,10 +16,10 @@ var BlindExec = []Edit{{
 	New:  "runs = !w.Changed(c.Tx) || true",
 }}
 
-// NoFence lets the other clients use the data while a slow script has lent them their gates.
+// NoFence lets the other clients use the data while a slow script has lent them their worker locks.
 var NoFence = []Edit{
 	{
-		File: "internal/storage/keyspace/shardlock/aside.go",
+		File: "internal/storage/keyspace/locking/aside.go",
 		Old:  "gs.setFenced(how != Idle)",
 		New:  "",
 	},

@@ -1,11 +1,11 @@
 package variants
 
 const (
-	shardlock = "internal/storage/keyspace/shardlock/"
+	shardlock = "internal/storage/keyspace/locking/"
 	simulated = ` "sigrun/test/sim/locks"`
 )
 
-// Locks compiles package shardlock against the mutexes and atomics of its simulation, and plants the bugs that
+// Locks compiles package locking against the mutexes and atomics of its simulation, and plants the bugs that
 // locks.Bug switches on.
 var Locks = []Edit{
 	{"internal/ds/cowlist/cowlist.go", `"sync/atomic"`, "atomic" + simulated},

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"sigrun/internal/storage/keyspace/shardlock"
+	"sigrun/internal/storage/keyspace/locking"
 	"sigrun/internal/testkit"
 	"sigrun/test/robustness/variants"
 	"sigrun/test/sim"
@@ -18,9 +18,9 @@ const seeds = 2000
 
 // TestLocks builds itself again with simulated mutexes, and runs the simulation there.
 func TestLocks(t *testing.T) {
-	var gates shardlock.Gates
-	gates.Init(1, 0, nil)
-	if _, simulated := any(gates.ShardMutex(0)).(*locks.Mutex); !simulated {
+	var manager locking.Manager
+	manager.Init(1, 0, nil)
+	if _, simulated := any(manager.ShardMutex(0)).(*locks.Mutex); !simulated {
 		rebuild(t)
 		return
 	}

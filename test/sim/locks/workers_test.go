@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"sigrun/internal/base/event"
-	"sigrun/internal/storage/keyspace/shardlock"
+	"sigrun/internal/storage/keyspace/locking"
 	"sigrun/test/sim"
 	"sigrun/test/sim/locks"
 )
@@ -20,56 +20,57 @@ const (
 // server is the locks under test, and the oracle: who uses each thing that they protect.
 type server struct {
 	*sim.World
-	gates     shardlock.Gates
-	loopGates []*shardlock.Gate
-	lent      bool  // what exec's admission knows
-	sections  int64 // how many have begun
+	manager         locking.Manager
+	loopWorkerLocks []*locking.WorkerLock
+	lent            bool  // what exec's admission knows
+	sections        int64 // how many have begun
 
-	shardUsers [shards]*worker
-	gateUsers  [loops + background]*worker
-	global     *worker // the unfinished global transaction
-	globals    int     // how many have begun
+	shardUsers      [shards]*worker
+	workerLockUsers [loops + background]*worker
+	global          *worker // the unfinished global transaction
+	globals         int     // how many have begun
 }
 
 type worker struct {
 	*server
-	shardlock.Locks
-	name  string
-	gate  *shardlock.Gate
-	index int // of the gate; those of the loops come first
+	locking.Locks
+	name       string
+	workerLock *locking.WorkerLock
+	index      int // of the worker lock; those of the loops come first
 }
 
-// play gives each loop two workers, which compete for its gate. That includes every order that a hand-over allows.
+// play gives each loop two workers, which compete for its worker lock. That includes every order that a hand-over
+// allows.
 func play(w *sim.World) {
 	s := &server{World: w}
-	s.gates.Init(shards, 0, func() {})
-	s.gates.Lent = func(on bool) { s.lent = on }
+	s.manager.Init(shards, 0, func() {})
+	s.manager.Lent = func(on bool) { s.lent = on }
 	for range loops {
-		s.loopGates = append(s.loopGates, s.gates.NewLoopGate())
+		s.loopWorkerLocks = append(s.loopWorkerLocks, s.manager.NewLoopLock())
 	}
 	locks.Run(w, func() {
-		gates := slices.Clone(s.loopGates)
+		manager := slices.Clone(s.loopWorkerLocks)
 		for range background {
-			gates = append(gates, s.gates.NewGate())
+			manager = append(manager, s.manager.NewWorkerLock())
 		}
-		for i, gate := range gates {
-			s.start(fmt.Sprint("worker", i), i, gate, (*worker).serve)
+		for i, workerLock := range manager {
+			s.start(fmt.Sprint("worker", i), i, workerLock, (*worker).serve)
 			if i < loops {
-				s.start(fmt.Sprint("spare", i), i, gate.Sibling(), (*worker).serve)
+				s.start(fmt.Sprint("spare", i), i, workerLock.Sibling(), (*worker).serve)
 			}
-			s.start(fmt.Sprint("visitor", i), i, gate.Sibling(), (*worker).visit)
+			s.start(fmt.Sprint("visitor", i), i, workerLock.Sibling(), (*worker).visit)
 		}
 	})
 }
 
-func (s *server) start(name string, index int, gate *shardlock.Gate, run func(*worker)) (ended func() bool) {
-	w := &worker{server: s, Locks: gate.NewLocks(), name: name, gate: gate, index: index}
+func (s *server) start(name string, index int, workerLock *locking.WorkerLock, run func(*worker)) (ended func() bool) {
+	w := &worker{server: s, Locks: workerLock.NewLocks(), name: name, workerLock: workerLock, index: index}
 	return locks.Go(name, func() { run(w) })
 }
 
 func (w *worker) onLoop() bool { return w.index >= 0 && w.index < loops }
 
-// A request runs under the gate. If it returns a stall, it starts again when that has ended.
+// A request runs under the worker lock. If it returns a stall, it starts again when that has ended.
 type request struct {
 	name string
 	run  func() event.Event
@@ -85,11 +86,11 @@ func (w *worker) serve() {
 	for range requests {
 		r := sim.Pick(w.World, kinds...)
 		for again := true; again; {
-			w.gate.Lock()
+			w.workerLock.Lock()
 			w.Logf("%s: %s", w.name, r.name)
 			stall := r.run()
-			w.useGate()
-			w.gate.Unlock()
+			w.useWorkerLock()
+			w.workerLock.Unlock()
 			locks.Await(stall.Fired)
 			again = stall.Exists()
 		}
@@ -97,20 +98,20 @@ func (w *worker) serve() {
 }
 
 func (w *worker) visit() {
-	if w.gate.LockUnlessWithheld() {
-		w.useGate()
-		w.gate.Unlock()
+	if w.workerLock.LockUnlessWithheld() {
+		w.useWorkerLock()
+		w.workerLock.Unlock()
 	}
 }
 
-func (w *worker) someKeys() (keys []shardlock.Key) {
+func (w *worker) someKeys() (keys []locking.Key) {
 	for range 1 + w.Intn(3) {
-		keys = append(keys, shardlock.Key{Hash: uint64(w.Intn(shards))})
+		keys = append(keys, locking.Key{Hash: uint64(w.Intn(shards))})
 	}
 	return keys
 }
 
-// command locks some shards. Under a lent gate it stands for UNWATCH and the like, which are never slow.
+// command locks some shards. Under a lent worker lock it stands for UNWATCH and the like, which are never slow.
 func (w *worker) command() event.Event {
 	mayWait := !w.lent || locks.Bug == "waits under lent gate"
 	return w.lockSome(mayWait && (w.lent || w.OneIn(2)))
@@ -134,7 +135,7 @@ func (w *worker) lockSome(patient bool) (stall event.Event) {
 		if !w.lent {
 			w.section(w.takeLong)
 		}
-		w.useGate()
+		w.useWorkerLock()
 	})
 	w.Release()
 	return stall
@@ -145,7 +146,7 @@ func (w *worker) section(f func()) {
 	w.sections++
 	since := w.sections
 	w.AllowPreemption(since)
-	preempted := locks.Go("monitor", func() { w.gate.Preempt(since) })
+	preempted := locks.Go("monitor", func() { w.workerLock.Preempt(since) })
 	if w.OneIn(3) {
 		locks.Await(preempted)
 	}
@@ -160,16 +161,16 @@ func (w *worker) takeLong() {
 	}
 	w.Logf("%s: is aside until INFO answers", w.name)
 	i := w.Intn(loops)
-	locks.Await(w.start("info", i, w.loopGates[i].Sibling(), func(client *worker) {
-		client.gate.Lock()
+	locks.Await(w.start("info", i, w.loopWorkerLocks[i].Sibling(), func(client *worker) {
+		client.workerLock.Lock()
 		client.info()
-		client.gate.Unlock()
+		client.workerLock.Unlock()
 	}))
 }
 
 func (w *worker) info() event.Event {
 	w.Observe()
-	w.use("gate", w.gateUsers[:], locks.Yield)
+	w.use("gate", w.workerLockUsers[:], locks.Yield)
 	if w.All() {
 		w.use("shard", w.shardUsers[:], w.expectNoGlobal)
 	}
@@ -194,26 +195,26 @@ func (w *worker) useAll() {
 	w.globals++
 	for range w.Intn(8) {
 		if w.OneIn(3) {
-			w.StepAside(shardlock.Idle)
+			w.StepAside(locking.Idle)
 			w.takeLong()
 			w.Resume()
 		} else {
 			w.use("shard", w.shardUsers[:], func() { w.section(w.takeLong) })
 		}
-		w.use("gate", w.gateUsers[:], locks.Yield)
+		w.use("gate", w.workerLockUsers[:], locks.Yield)
 	}
 	if w.OneIn(4) {
-		w.start("walker", -1, w.NewGate(), (*worker).walk)
+		w.start("walker", -1, w.NewWorkerLock(), (*worker).walk)
 	}
 	w.global = nil
 }
 
-// walk is the walker of a snapshot, whose gate comes and goes.
+// walk is the walker of a snapshot, whose worker lock comes and goes.
 func (w *worker) walk() {
-	w.gate.Lock()
+	w.workerLock.Lock()
 	w.slice()
-	w.gate.Unlock()
-	w.gates.DropGate(w.gate)
+	w.workerLock.Unlock()
+	w.manager.DropWorkerLock(w.workerLock)
 }
 
 func (w *worker) slice() {
@@ -229,10 +230,10 @@ func (w *worker) slice() {
 // longRead begins in a section, and goes on in slices.
 func (w *worker) longRead() event.Event {
 	if w.lent {
-		return w.gates.GlobalStall()
+		return w.manager.GlobalStall()
 	}
 	w.section(w.slice)
-	w.StepAside(shardlock.InSlices)
+	w.StepAside(locking.InSlices)
 	for range 2 {
 		w.BetweenSlices(func(bool) { w.takeLong() })
 		w.slice()
@@ -241,25 +242,25 @@ func (w *worker) longRead() event.Event {
 	return event.Event{}
 }
 
-// lanes runs two transactions at once under one gate.
+// lanes runs two transactions at once under one worker lock.
 func (w *worker) lanes() event.Event {
-	w.gates.Exclude(w.gate)
-	w.use("gate", w.gateUsers[:], func() {
-		ended := w.start("lane", w.index, w.gate, (*worker).slice)
+	w.manager.Exclude(w.workerLock)
+	w.use("gate", w.workerLockUsers[:], func() {
+		ended := w.start("lane", w.index, w.workerLock, (*worker).slice)
 		w.slice()
 		locks.Await(ended)
 	})
-	w.gates.Readmit(w.gate)
+	w.manager.Readmit(w.workerLock)
 	return event.Event{}
 }
 
-// slowGroup has a second transaction lock its shards under the same gate, while the first is aside.
+// slowGroup has a second transaction lock its shards under the same worker lock, while the first is aside.
 func (w *worker) slowGroup() event.Event {
-	w.StepAside(shardlock.Working)
-	locks.Await(w.start("lane", w.index, w.gate.Sibling(), func(lane *worker) {
-		lane.gate.Lock()
+	w.StepAside(locking.Working)
+	locks.Await(w.start("lane", w.index, w.workerLock.Sibling(), func(lane *worker) {
+		lane.workerLock.Lock()
 		lane.lockSome(false)
-		lane.gate.Unlock()
+		lane.workerLock.Unlock()
 	}))
 	w.Resume()
 	return event.Event{}
@@ -277,10 +278,10 @@ func (w *worker) use(what string, users []*worker, f func()) {
 	clear(users)
 }
 
-func (w *worker) useGate() { w.use("gate", w.gateUsers[w.index:][:1], locks.Yield) }
+func (w *worker) useWorkerLock() { w.use("gate", w.workerLockUsers[w.index:][:1], locks.Yield) }
 
 // useShards is use for the shards of keys. Only a worker that needs no data may come during a global transaction.
-func (w *worker) useShards(keys []shardlock.Key, noData bool, f func()) {
+func (w *worker) useShards(keys []locking.Key, noData bool, f func()) {
 	if len(keys) > 0 {
 		w.use("shard", w.shardUsers[keys[0].Hash:][:1], func() { w.useShards(keys[1:], noData, f) })
 		return

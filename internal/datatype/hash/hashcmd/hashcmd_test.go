@@ -44,8 +44,8 @@ func TestSweep(t *testing.T) {
 	src := rng.New(seed)
 	r := newRig(t)
 	ks := r.Keyspace()
-	gate := ks.NewGate()
-	tx := ks.NewTxn(gate, r)
+	workerLock := ks.NewWorkerLock()
+	tx := ks.NewTxn(workerLock, r)
 	var sweeper keyspace.Sweeper
 	key := func() string { return fmt.Sprint("k", src.Uint64n(200)) }
 	field := func() string { return fmt.Sprint("f", src.Uint64n(20)) }
@@ -80,12 +80,12 @@ func TestSweep(t *testing.T) {
 		}
 		r.Advance(int64(src.Uint64n(200)))
 		tx.SetNow(r.Now())
-		gate.Lock()
+		workerLock.Lock()
 		for range 2 { // a segment whose keys went may have been passed already
 			for !sweeper.Sweep(tx, func() bool { return true }) {
 			}
 		}
-		gate.Unlock()
+		workerLock.Unlock()
 		for db := range 2 {
 			r.Select(db)
 			for i := range 200 {
@@ -99,11 +99,11 @@ func TestSweep(t *testing.T) {
 			}
 		}
 	}
-	gate.Lock()
+	workerLock.Lock()
 	tx.LockAll()
 	timed := tx.Global().Inventory().Timed
 	tx.Unlock()
-	gate.Unlock()
+	workerLock.Unlock()
 	if tx.Stats.Parts == 0 || timed == 0 {
 		t.Errorf("%d fields went, %d keys have more", tx.Stats.Parts, timed)
 	}
@@ -120,10 +120,10 @@ func TestSweepInSteps(t *testing.T) {
 	r.Do(line...)
 	r.Do("hset", "h", "stays", "v")
 	r.Advance(100)
-	gate := r.Keyspace().NewGate()
-	tx := r.Keyspace().NewTxn(gate, r)
+	workerLock := r.Keyspace().NewWorkerLock()
+	tx := r.Keyspace().NewTxn(workerLock, r)
 	tx.SetNow(r.Now())
-	gate.Lock()
+	workerLock.Lock()
 	var sweeper keyspace.Sweeper
 	steps, most, before := 0, 0, fields+1
 	sweeper.Sweep(tx, func() bool {
@@ -133,7 +133,7 @@ func TestSweepInSteps(t *testing.T) {
 		}
 		return true
 	})
-	gate.Unlock()
+	workerLock.Unlock()
 	if before != 1 || most > 1000 || steps < 5 {
 		t.Errorf("%d fields are left; %d steps of at most %d", before, steps, most)
 	}

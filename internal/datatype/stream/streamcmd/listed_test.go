@@ -9,11 +9,11 @@ import (
 
 // maintain runs a round of the periodic work at the rig's time, and reports whether a listed stream is left.
 func maintain(r *cmdtest.Rig) (listed bool) {
-	gate := r.Keyspace().NewGate()
-	defer r.Keyspace().DropGate(gate)
-	gate.Lock()
-	defer gate.Unlock()
-	tx := r.Keyspace().NewTxn(gate, nil)
+	workerLock := r.Keyspace().NewWorkerLock()
+	defer r.Keyspace().DropWorkerLock(workerLock)
+	workerLock.Lock()
+	defer workerLock.Unlock()
+	tx := r.Keyspace().NewTxn(workerLock, nil)
 	tx.SetNow(r.Now())
 	for m := new(keyspace.Maintainer); !m.Step(tx); {
 	}

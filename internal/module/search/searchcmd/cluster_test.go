@@ -28,11 +28,11 @@ func newNode(t *testing.T) node {
 
 // call runs a handler. It returns the reply, or the words with which a merge wants the query repeated.
 func (n node) call(run command.Handler, argv [][]byte, resp3 bool) (client.Reply, gather.Again) {
-	gate := n.Keyspace.NewGate()
-	defer n.Keyspace.DropGate(gate)
-	gate.Lock()
-	defer gate.Unlock()
-	c := n.newCtx(gate)
+	workerLock := n.Keyspace.NewWorkerLock()
+	defer n.Keyspace.DropWorkerLock(workerLock)
+	workerLock.Lock()
+	defer workerLock.Unlock()
+	c := n.newCtx(workerLock)
 	c.W.Proto3 = resp3
 	c.Begin(n.table.LookupReplayed(argv[0]), argv)
 	if run == nil {

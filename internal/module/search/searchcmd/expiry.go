@@ -42,13 +42,13 @@ func (e *expirer) cron(w *exec.Worker) {
 // keepsIndexes are the conditions in which no temporary index expires.
 const keepsIndexes = state.Replica | state.Loading | state.Paused | state.WritesHeld | state.Stopping | state.Debugging
 
-// overdue returns the temporary indexes whose time is over. w holds its gate.
+// overdue returns the temporary indexes whose time is over. w holds its worker lock.
 func (e *expirer) overdue(w *exec.Worker) []*search.Index {
 	return e.svc.Catalog.Overdue(w.Tx.Now(), !w.Engine().State.Any(keepsIndexes))
 }
 
 // drop drops ix if its expiry is still at the given stage, and reports whether it did. A disputed index leaves its
-// documents behind. Any other must still be overdue. w holds its gate.
+// documents behind. Any other must still be overdue. w holds its worker lock.
 //
 // It checks all that again once it has locked all shards, because the caller has decided without those locks.
 func (e *expirer) drop(w *exec.Worker, ix *search.Index, stage search.Expiry) bool {

@@ -30,7 +30,7 @@ import (
 const expiryPause = time.Second
 
 // expireAll finds out, in the background, whether the other nodes have used these indexes. It drops those that nobody
-// has. The caller holds a gate, and calls it again for as long as any is overdue.
+// has. The caller holds a worker lock, and calls it again for as long as any is overdue.
 func (e *expirer) expireAll(overdue []*search.Index) {
 	if len(overdue) == 0 || e.expiring.Swap(true) {
 		return

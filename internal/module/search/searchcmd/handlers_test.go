@@ -69,9 +69,9 @@ func newRigWith(t testing.TB, o keyspace.Options) *rig {
 	return &rig{s, table, now}
 }
 
-func (r *rig) newCtx(gate *keyspace.Gate) *command.Ctx {
+func (r *rig) newCtx(workerLock *keyspace.WorkerLock) *command.Ctx {
 	return &command.Ctx{
-		Tx:       r.Keyspace.NewTxn(gate, nil),
+		Tx:       r.Keyspace.NewTxn(workerLock, nil),
 		W:        &resp.Writer{},
 		Settings: &command.Settings{MaxBulk: 1 << 20, Limits: r.Config.Limits()},
 	}
@@ -79,16 +79,16 @@ func (r *rig) newCtx(gate *keyspace.Gate) *command.Ctx {
 
 // loop returns a function that runs its lines as one transaction, and returns their replies.
 func (r *rig) loop() func(lines ...string) string {
-	gate := r.Keyspace.NewGate()
-	c := r.newCtx(gate)
+	workerLock := r.Keyspace.NewWorkerLock()
+	c := r.newCtx(workerLock)
 	begin := func(line string) {
 		argv := bytes.Fields([]byte(line))
 		c.Begin(r.table.LookupReplayed(argv[0]), argv)
 		c.Keys = new(command.KeyFinder).Find(c.Spec, argv)
 	}
 	return func(lines ...string) string {
-		gate.Lock()
-		defer gate.Unlock()
+		workerLock.Lock()
+		defer workerLock.Unlock()
 		var keys []keyspace.Key
 		for _, line := range lines {
 			begin(line)

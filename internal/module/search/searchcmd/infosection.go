@@ -96,7 +96,7 @@ func fieldCounts(indexes []search.Listing, fields []*schema.Field) (lines pairs)
 	return lines
 }
 
-// appendInfo appends the lines of INFO search, which follow its first title. It needs no gate and takes no lock.
+// appendInfo appends the lines of INFO search, which follow its first title. It needs no worker lock and takes no lock.
 func appendInfo(dst []byte, svc *search.Service) []byte {
 	indexes := svc.Catalog.List()
 	t := totalsOf(indexes)

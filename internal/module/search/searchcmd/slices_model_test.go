@@ -39,26 +39,26 @@ func (user) Unsent() int                        { return 0 }
 // conn is a client of a rig, with a loop of its own.
 type conn struct {
 	*command.Ctx
-	t      testing.TB
-	rig    *rig
-	gate   *keyspace.Gate
-	db     int
-	asPart bool // it runs queries as a cluster shard does
-	reruns int  // how often a command has asked to run again
+	t          testing.TB
+	rig        *rig
+	workerLock *keyspace.WorkerLock
+	db         int
+	asPart     bool // it runs queries as a cluster shard does
+	reruns     int  // how often a command has asked to run again
 }
 
 func (r *rig) connect(t testing.TB) *conn {
-	gate := r.Keyspace.NewGate()
-	c := &conn{Ctx: r.newCtx(gate), t: t, rig: r, gate: gate}
+	workerLock := r.Keyspace.NewWorkerLock()
+	c := &conn{Ctx: r.newCtx(workerLock), t: t, rig: r, workerLock: workerLock}
 	c.Caller = user{}
 	c.Settings.MaxBulk = 1 << 30
 	return c
 }
 
-// turn calls f with the gate.
+// turn calls f with the worker lock.
 func (c *conn) turn(f func()) {
-	c.gate.Lock()
-	defer c.gate.Unlock()
+	c.workerLock.Lock()
+	defer c.workerLock.Unlock()
 	c.Tx.SetNow(c.rig.Keyspace.Time.Millis(c.rig.clock.Mono()))
 	c.Tx.Select(c.db)
 	f()

@@ -131,7 +131,7 @@ func TestNoSliceEndsInATransaction(t *testing.T) {
 
 // hold begins a transaction on a key, and returns the function that ends it.
 func (c *conn) hold(key string, lines ...string) (finish func()) {
-	c.gate.Lock()
+	c.workerLock.Lock()
 	c.Tx.Locks.LockOne(keyspace.KeyOf([]byte(key)).Hash)
 	for _, line := range lines {
 		c.begin(line)
@@ -139,7 +139,7 @@ func (c *conn) hold(key string, lines ...string) (finish func()) {
 	}
 	return func() {
 		c.Tx.Unlock()
-		c.gate.Unlock()
+		c.workerLock.Unlock()
 	}
 }
 

@@ -41,11 +41,11 @@ func addSamples(r *cmdtest.Rig, key string, first, n int) {
 // world is a few series, and a client that does all sorts of things to them.
 type world struct {
 	*maker
-	t      *testing.T
-	reader *cmdtest.Rig
-	writer *cmdtest.Rig
-	gate   *keyspace.Gate // for what no command of the rig does
-	tx     *keyspace.Txn
+	t          *testing.T
+	reader     *cmdtest.Rig
+	writer     *cmdtest.Rig
+	workerLock *keyspace.WorkerLock // for what no command of the rig does
+	tx         *keyspace.Txn
 }
 
 const worldKeys = 10
@@ -60,8 +60,8 @@ func newWorld(t *testing.T, seed uint64, asPart bool) *world {
 	}
 	reader := cmdtest.NewWithRows(t, tscmd.Module.Specs, in.Handlers)
 	w := &world{maker: newMaker(moduletest.NewRand(seed)), t: t, reader: reader, writer: reader.Beside()}
-	w.gate = reader.Keyspace().NewGate()
-	w.tx = reader.Keyspace().NewTxn(w.gate, nil)
+	w.workerLock = reader.Keyspace().NewWorkerLock()
+	w.tx = reader.Keyspace().NewTxn(w.workerLock, nil)
 	w.now += 1200
 	return w
 }
@@ -87,16 +87,16 @@ func (w *world) refill() {
 }
 
 func (w *world) globally(f func(g keyspace.Global)) {
-	w.gate.Lock()
-	defer w.gate.Unlock()
+	w.workerLock.Lock()
+	defer w.workerLock.Unlock()
 	w.tx.LockAll()
 	defer w.tx.Unlock()
 	f(w.tx.Global())
 }
 
 func (w *world) defragment() {
-	w.gate.Lock()
-	defer w.gate.Unlock()
+	w.workerLock.Lock()
+	defer w.workerLock.Unlock()
 	var pass keyspace.Compaction
 	for !pass.Step(w.tx, 1000) {
 	}

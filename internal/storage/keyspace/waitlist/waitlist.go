@@ -23,13 +23,13 @@ import (
 
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/ds/dict"
-	"sigrun/internal/storage/keyspace/shardlock"
+	"sigrun/internal/storage/keyspace/locking"
 )
 
 // Waiter is a client that is blocked on some keys. Its fields must not change while it waits.
 type Waiter struct {
-	Keys  []shardlock.Key // the waiter's own
-	All   []shardlock.Key // of its command: first Keys, then those that it writes to
+	Keys  []locking.Key // the waiter's own
+	All   []locking.Key // of its command: first Keys, then those that it writes to
 	DB    int
 	Class string // name of the class of value that it waits for
 	Gone  bool   // it also wakes when a key is deleted
@@ -42,7 +42,7 @@ type Waiter struct {
 func (b *Waiter) Waiting() bool { return len(b.spots) > 0 }
 
 // destinations returns the keys that serving b may make ready in turn.
-func (b *Waiter) destinations() []shardlock.Key { return b.All[min(len(b.Keys), len(b.All)):] }
+func (b *Waiter) destinations() []locking.Key { return b.All[min(len(b.Keys), len(b.All)):] }
 
 // spot is a place in a queue.
 type spot struct {
@@ -55,10 +55,10 @@ type spot struct {
 type queue struct {
 	key         ReadyKey
 	first, last *spot
-	gone        int           // waiters with Gone
-	moves       int           // how many destinations the waiters have
-	needs       shardlock.Set // the shards of all keys of the waiters, also of those who have left
-	ready       *View         // the last View that added the key to its ready keys
+	gone        int         // waiters with Gone
+	moves       int         // how many destinations the waiters have
+	needs       locking.Set // the shards of all keys of the waiters, also of those who have left
+	ready       *View       // the last View that added the key to its ready keys
 }
 
 // queueHash leaves out the spare bits of a key's hash, which change when the process opens a slotted keyspace.
@@ -76,7 +76,7 @@ func (w *View) queueOf(k ReadyKey) *queue {
 
 // ReadyKey is a key that has waiters and has changed.
 type ReadyKey struct {
-	shardlock.Key
+	locking.Key
 	DB int
 }
 
@@ -113,14 +113,14 @@ func (q *queue) drop(s *spot) {
 
 // Lists is the queues of one keyspace.
 type Lists struct {
-	gates                    *shardlock.Gates
+	manager                  *locking.Manager
 	shards                   []map[uint64][]*queue // by queueHash, of all databases
 	waitingKeys, waitingGone atomic.Int64
 }
 
-// New returns empty queues for the n shards of gates.
-func New(gates *shardlock.Gates, n int) *Lists {
-	l := &Lists{gates: gates}
+// New returns empty queues for the n shards of worker locks.
+func New(manager *locking.Manager, n int) *Lists {
+	l := &Lists{manager: manager}
 	for range n {
 		l.shards = append(l.shards, map[uint64][]*queue{})
 	}
@@ -136,21 +136,21 @@ func (l *Lists) KeysWithGone() int64 { return l.waitingGone.Load() }
 // View is one transaction's access to the queues, with the keys that it has made ready.
 type View struct {
 	lists   *Lists
-	locks   *shardlock.Locks
-	classOf func(shardlock.Key) (class string, exists bool)
+	locks   *locking.Locks
+	classOf func(locking.Key) (class string, exists bool)
 	ready   []ReadyKey
-	lacking []shardlock.Key // the last result of lacks
-	served  int             // how many of them NextReady has taken
+	lacking []locking.Key // the last result of lacks
+	served  int           // how many of them NextReady has taken
 }
 
 // NewView returns the View of the transaction that has locks. classOf looks a key up in its selected database.
-func (l *Lists) NewView(locks *shardlock.Locks, classOf func(shardlock.Key) (class string, exists bool)) View {
+func (l *Lists) NewView(locks *locking.Locks, classOf func(locking.Key) (class string, exists bool)) View {
 	return View{lists: l, locks: locks, classOf: classOf}
 }
 
 // shardOf returns the queues in the shard of a hash.
 func (w *View) shardOf(hash uint64) map[uint64][]*queue {
-	return w.lists.shards[w.lists.gates.ShardOf(hash)]
+	return w.lists.shards[w.lists.manager.ShardOf(hash)]
 }
 
 // Await makes b wait; the transaction has locked the shards of its keys.
@@ -158,8 +158,8 @@ func (w *View) Await(b *Waiter) {
 	invariant.Assert(!b.Waiting(), "a waiter waits twice")
 	invariant.Assert(w.locks.HoldsAll(b.Keys), "a waiter is queued without its shards")
 	b.spots = slices.Grow(b.spots, len(b.Keys)) // the queues point into it, so it must not move later
-	var needs shardlock.Set
-	needs.AddKeys(w.lists.gates, b.All)
+	var needs locking.Set
+	needs.AddKeys(w.lists.manager, b.All)
 	for _, k := range b.Keys {
 		shard := w.shardOf(k.Hash)
 		q := w.queueOf(ReadyKey{k, b.DB})
@@ -213,31 +213,31 @@ func (w *View) remove(q *queue) {
 // Missing returns a key for each further shard that the transaction needs to serve the waiters of these keys, whose
 // shards it has locked. It looks only at hashes, and at all databases. With the new shards locked, it may find more:
 // the destination of one waiter can have waiters too. The result is valid until the next call of a method of w.
-func (w *View) Missing(keys []shardlock.Key) []shardlock.Key {
+func (w *View) Missing(keys []locking.Key) []locking.Key {
 	if !slices.ContainsFunc(keys, w.mayBeAwaited) {
 		return nil
 	}
-	var needs shardlock.Set
+	var needs locking.Set
 	w.addNeeds(&needs, keys, map[*queue]bool{})
 	return w.lacks(needs)
 }
 
 // lacks returns a key for each shard of s that is not locked. The keys have only their hashes.
-func (w *View) lacks(s shardlock.Set) []shardlock.Key {
+func (w *View) lacks(s locking.Set) []locking.Key {
 	w.lacking = w.lacking[:0]
 	for i := range s.All {
 		if !w.locks.Holds(i) {
-			w.lacking = append(w.lacking, shardlock.Key{Hash: w.locks.ShardHash(i)})
+			w.lacking = append(w.lacking, locking.Key{Hash: w.locks.ShardHash(i)})
 		}
 	}
 	return w.lacking
 }
 
-func (w *View) mayBeAwaited(k shardlock.Key) bool { return len(w.queuesInView(k)) > 0 }
+func (w *View) mayBeAwaited(k locking.Key) bool { return len(w.queuesInView(k)) > 0 }
 
 // queuesInView returns the queues with the hash of k, or none if its shard is not locked.
-func (w *View) queuesInView(k shardlock.Key) []*queue {
-	if !w.locks.Holds(w.lists.gates.ShardOf(k.Hash)) {
+func (w *View) queuesInView(k locking.Key) []*queue {
+	if !w.locks.Holds(w.lists.manager.ShardOf(k.Hash)) {
 		return nil
 	}
 	return w.shardOf(k.Hash)[queueHash(k.Hash)]
@@ -245,7 +245,7 @@ func (w *View) queuesInView(k shardlock.Key) []*queue {
 
 // addNeeds adds the shards that the waiters of keys need, and follows their destinations. Those may form a cycle, so
 // followed has the queues that it has been through.
-func (w *View) addNeeds(needs *shardlock.Set, keys []shardlock.Key, followed map[*queue]bool) {
+func (w *View) addNeeds(needs *locking.Set, keys []locking.Key, followed map[*queue]bool) {
 	for _, k := range keys {
 		for _, q := range w.queuesInView(k) {
 			needs.AddSet(q.needs)
@@ -319,7 +319,7 @@ func (w *View) NextReady() (k ReadyKey, ok bool) {
 }
 
 func (w *View) canServe(k ReadyKey) bool {
-	if !w.locks.Holds(w.lists.gates.ShardOf(k.Hash)) {
+	if !w.locks.Holds(w.lists.manager.ShardOf(k.Hash)) {
 		return false
 	}
 	q := w.queueOf(k)

@@ -3,18 +3,18 @@ package waitlist
 import (
 	"testing"
 
-	"sigrun/internal/storage/keyspace/shardlock"
+	"sigrun/internal/storage/keyspace/locking"
 )
 
 // Three clients move elements in a circle, between keys in the shards 0, 1 and 2.
 func TestWriterFindsTheShardsOfAChainOfWaiters(t *testing.T) {
-	var gates shardlock.Gates
-	gates.Init(4, 0, func() {})
-	gate := gates.NewGate()
-	gate.Lock()
-	locks, lists := gate.NewLocks(), New(&gates, 4)
-	view := lists.NewView(&locks, func(shardlock.Key) (string, bool) { return "list", true })
-	keys := []shardlock.Key{{Hash: 0}, {Hash: 1}, {Hash: 2}, {Hash: 0}}
+	var manager locking.Manager
+	manager.Init(4, 0, func() {})
+	workerLock := manager.NewWorkerLock()
+	workerLock.Lock()
+	locks, lists := workerLock.NewLocks(), New(&manager, 4)
+	view := lists.NewView(&locks, func(locking.Key) (string, bool) { return "list", true })
+	keys := []locking.Key{{Hash: 0}, {Hash: 1}, {Hash: 2}, {Hash: 0}}
 	locks.LockAll()
 	for i := range 3 {
 		view.Await(&Waiter{Keys: keys[i : i+1], All: keys[i : i+2], Class: "list"})

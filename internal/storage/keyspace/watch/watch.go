@@ -14,7 +14,7 @@ import (
 	"sync/atomic"
 
 	"sigrun/internal/base/invariant"
-	"sigrun/internal/storage/keyspace/shardlock"
+	"sigrun/internal/storage/keyspace/locking"
 )
 
 // State is what a database holds under a key.
@@ -68,13 +68,13 @@ type entry struct {
 	expired bool // the key is Expired, and the watcher has only known it as absent
 }
 
-func (e *entry) hashed() shardlock.Key { return shardlock.Key{B: []byte(e.key), Hash: e.hash} }
+func (e *entry) hashed() locking.Key { return locking.Key{B: []byte(e.key), Hash: e.hash} }
 
 // Len is the number of watched keys.
 func (t *Table) Len() int { return len(t.entries) }
 
 // Add makes w watch key k of database db, unless it does already. now is the key's present state.
-func (t *Table) Add(w *Watcher, db int, k shardlock.Key, now State) {
+func (t *Table) Add(w *Watcher, db int, k locking.Key, now State) {
 	id := name{db, string(k.B)}
 	list := t.entries[id]
 	// An earlier entry would be in both lists. Either may be huge, so search the shorter one.
@@ -110,7 +110,7 @@ func (t *Table) Changed(db int, key []byte, gone bool) {
 // Replaced tells the watchers that the affected databases are emptied or replaced as a whole. states says what that
 // does to a key. As in Valkey, a key that the watcher has only known as absent has not changed unless it is Live
 // afterwards.
-func (t *Table) Replaced(affected func(db int) bool, states func(db int, k shardlock.Key) (before, after State)) {
+func (t *Table) Replaced(affected func(db int) bool, states func(db int, k locking.Key) (before, after State)) {
 	for id, list := range t.entries {
 		if !affected(id.db) {
 			continue
@@ -128,7 +128,7 @@ func (t *Table) Replaced(affected func(db int) bool, states func(db int, k shard
 }
 
 // Lost tells the watchers of some keys that others may change those from now on, without this table hearing of it.
-func (t *Table) Lost(isLost func(k shardlock.Key) bool) {
+func (t *Table) Lost(isLost func(k locking.Key) bool) {
 	for _, list := range t.entries {
 		if !isLost(list[0].hashed()) {
 			continue
@@ -140,7 +140,7 @@ func (t *Table) Lost(isLost func(k shardlock.Key) bool) {
 }
 
 // Keys appends the keys that w watches, for locking their shards.
-func (w *Watcher) Keys(dst []shardlock.Key) []shardlock.Key {
+func (w *Watcher) Keys(dst []locking.Key) []locking.Key {
 	for _, e := range w.keys {
 		dst = append(dst, e.hashed())
 	}
@@ -159,7 +159,7 @@ func (w *Watcher) Memory() int { return len(w.keys)*entryBytes + w.bytes }
 // Txn is a transaction that has locked the shards of all keys of a Watcher.
 type Txn interface {
 	// State looks a key up without changing anything.
-	State(db int, k shardlock.Key) State
+	State(db int, k locking.Key) State
 }
 
 // Changed reports whether a watched key has changed or expired since it was watched.

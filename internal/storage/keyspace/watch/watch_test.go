@@ -3,7 +3,7 @@ package watch
 import (
 	"testing"
 
-	"sigrun/internal/storage/keyspace/shardlock"
+	"sigrun/internal/storage/keyspace/locking"
 )
 
 // Package keyspace tests watches against a model, with real keys.
@@ -24,8 +24,8 @@ func TestReplacedDatabase(t *testing.T) {
 	} {
 		var table Table
 		var w Watcher
-		table.Add(&w, 0, shardlock.Key{B: []byte("k")}, c.atWatch)
-		states := func(int, shardlock.Key) (State, State) { return c.before, c.after }
+		table.Add(&w, 0, locking.Key{B: []byte("k")}, c.atWatch)
+		states := func(int, locking.Key) (State, State) { return c.before, c.after }
 		table.Replaced(func(int) bool { return true }, states)
 		if w.Changed(always(c.after)) != c.changed || w.KeyHasChanged() {
 			t.Errorf("%+v does not hold", c)
@@ -35,4 +35,4 @@ func TestReplacedDatabase(t *testing.T) {
 
 type always State
 
-func (s always) State(int, shardlock.Key) State { return State(s) }
+func (s always) State(int, locking.Key) State { return State(s) }

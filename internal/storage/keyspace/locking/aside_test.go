@@ -1,4 +1,4 @@
-package shardlock
+package locking
 
 import (
 	"slices"
@@ -12,35 +12,35 @@ import (
 // oneLoop is a loop with two workers: slow steps aside, and quick goes on in its place. Both run on
 // the test's goroutine, so a wait that should not happen is a deadlock.
 type oneLoop struct {
-	gates       Gates
+	manager     Manager
 	slow, quick Locks
 	busy, free  []Key // a key each, in different shards
 }
 
-// newOneLoop returns a loop whose slow worker has the gate.
+// newOneLoop returns a loop whose slow worker has the worker lock.
 func newOneLoop() *oneLoop {
 	l := &oneLoop{busy: []Key{{Hash: 5}}, free: []Key{{Hash: 2}}}
-	l.gates.Init(8, 0, func() {})
-	gate := l.gates.NewLoopGate()
-	l.slow, l.quick = gate.NewLocks(), gate.Sibling().NewLocks()
-	gate.Lock()
+	l.manager.Init(8, 0, func() {})
+	workerLock := l.manager.NewLoopLock()
+	l.slow, l.quick = workerLock.NewLocks(), workerLock.Sibling().NewLocks()
+	workerLock.Lock()
 	return l
 }
 
-// preempt makes the slow worker step aside, and gives the gate to the quick one.
+// preempt makes the slow worker step aside, and gives the worker lock to the quick one.
 func (l *oneLoop) preempt() {
 	l.slow.AllowPreemption(1)
-	l.slow.gate.Preempt(1)
-	l.quick.gate.Lock()
+	l.slow.workerLock.Preempt(1)
+	l.quick.workerLock.Lock()
 }
 
-// finish ends the slow worker's transaction. The quick one has the gate before and after.
+// finish ends the slow worker's transaction. The quick one has the worker lock before and after.
 func (l *oneLoop) finish() {
-	l.quick.gate.Unlock()
+	l.quick.workerLock.Unlock()
 	l.slow.Resume()
 	l.slow.Release()
-	l.slow.gate.Unlock()
-	l.quick.gate.Lock()
+	l.slow.workerLock.Unlock()
+	l.quick.workerLock.Lock()
 }
 
 // canLock reports whether the quick worker gets the shards of keys, or all shards if there are no keys.
@@ -70,7 +70,7 @@ func TestPreemptedOwnerKeepsItsShards(t *testing.T) {
 	l := newOneLoop()
 	l.slow.Lock(l.busy)
 	l.preempt()
-	if !l.gates.shards[l.busy[0].Hash].Stall().Exists() {
+	if !l.manager.shards[l.busy[0].Hash].Stall().Exists() {
 		t.Fatal("the shard is not marked as stalled, so the first to want it would wait")
 	}
 	l.expectLocks(t, true, false, false)
@@ -86,10 +86,10 @@ func TestPreemptedOwnerKeepsItsShards(t *testing.T) {
 	l.expectLocks(t, true, true, true)
 }
 
-func TestGlobalTxnLendsOnlyTheGates(t *testing.T) {
+func TestGlobalTxnLendsOnlyTheWorkerLocks(t *testing.T) {
 	l := newOneLoop()
 	var lent []bool
-	l.gates.Lent = func(on bool) { lent = append(lent, on) }
+	l.manager.Lent = func(on bool) { lent = append(lent, on) }
 	l.slow.LockAll()
 	l.preempt()
 	l.expectLocks(t, false, false, false)
@@ -112,9 +112,9 @@ func TestLatePreemptionDoesNothing(t *testing.T) {
 	locks := &newOneLoop().slow
 	locks.AllowPreemption(1)
 	locks.EndPreemption()
-	locks.gate.Preempt(1)
+	locks.workerLock.Preempt(1)
 	locks.AllowPreemption(2)
-	locks.gate.Preempt(1)
+	locks.workerLock.Preempt(1)
 	if since, isPresent := locks.EndPreemption(); since != 2 || !isPresent {
 		t.Fatalf("EndPreemption = %d, %t", since, isPresent)
 	}
@@ -125,13 +125,13 @@ func TestGlobalTxnRunsBetweenSlices(t *testing.T) {
 	l.slow.StepAside(InSlices)
 	ran := make(chan struct{})
 	go func() {
-		l.quick.gate.Lock()
+		l.quick.workerLock.Lock()
 		l.quick.LockAll()
 		close(ran)
 		l.quick.Release()
-		l.quick.gate.Unlock()
+		l.quick.workerLock.Unlock()
 	}()
-	testkit.Eventually(t, "the global transaction waits", l.slow.gate.pass.Wanted)
+	testkit.Eventually(t, "the global transaction waits", l.slow.workerLock.pass.Wanted)
 	select {
 	case <-ran:
 		t.Fatal("the global transaction ran during a slice")
@@ -144,16 +144,16 @@ func TestGlobalTxnRunsBetweenSlices(t *testing.T) {
 // A long read that waits for a slow command must not pass that wait on to others.
 func TestLongReadIsStalledWhileItWaitsForAShard(t *testing.T) {
 	l := newOneLoop()
-	gate := l.slow.gate
-	reader := gate.Sibling().NewLocks()
+	workerLock := l.slow.workerLock
+	reader := workerLock.Sibling().NewLocks()
 	var waits atomic.Bool
-	reader.gate.Waiting = func() { waits.Store(true) }
+	reader.workerLock.Waiting = func() { waits.Store(true) }
 
-	gate.Unlock()
-	reader.gate.Lock()
+	workerLock.Unlock()
+	reader.workerLock.Lock()
 	reader.StepAside(InSlices) // its pass is the first that a global transaction meets
-	pass := reader.gate.pass
-	gate.Lock()
+	pass := reader.workerLock.pass
+	workerLock.Lock()
 	l.slow.Lock(l.busy)
 	l.preempt()
 

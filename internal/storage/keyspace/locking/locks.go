@@ -1,4 +1,4 @@
-package shardlock
+package locking
 
 import (
 	"math/bits"
@@ -28,9 +28,9 @@ type Set [MaxShards / 64]uint64
 func (s *Set) add(i int) { s[i/64] |= 1 << (i % 64) }
 
 // AddKeys adds the shards of keys.
-func (s *Set) AddKeys(gs *Gates, keys []Key) {
+func (s *Set) AddKeys(mgr *Manager, keys []Key) {
 	for i := range keys {
-		s.add(gs.ShardOf(keys[i].Hash))
+		s.add(mgr.ShardOf(keys[i].Hash))
 	}
 }
 
@@ -53,16 +53,16 @@ func (s Set) All(yield func(int) bool) {
 }
 
 // Locks is what one transaction has locked. It is not safe for concurrent use. Each method that locks needs an owner
-// that holds its gate or has stepped aside, and that has no shard locked yet.
+// that holds its worker lock or has stepped aside, and that has no shard locked yet.
 //
 // The methods that end in UnlessStalled return a stall instead of waiting for a slow command, and have then locked
 // nothing. They are for loops: a request that queued for the shard would keep its other shards and a goroutine, and so
 // spread the stall to their keys. The other methods wait as long as it takes.
 type Locks struct {
 	holding
-	gates    *Gates
-	gate     *Gate           // the owner's
-	observed []*thread.Mutex // the gates that Observe has taken besides those of the loops
+	manager    *Manager
+	workerLock *WorkerLock     // the owner's
+	observed   []*thread.Mutex // the worker locks that Observe has taken besides those of the loops
 }
 
 type holding struct {
@@ -78,7 +78,7 @@ const (
 	oneShard
 	someShards
 	allShards
-	onlyGates // see Observe
+	onlyWorkerLocks // see Observe
 )
 
 // empty reports whether nothing is locked. That includes a transaction without keys, such as some EXECs.
@@ -92,19 +92,19 @@ func (h holding) shards() Set {
 	return h.set
 }
 
-// NewLocks returns the Locks for a transaction of the gate's owner.
-func (g *Gate) NewLocks() Locks { return Locks{gates: g.gates, gate: g} }
+// NewLocks returns the Locks for a transaction of the worker lock's owner.
+func (g *WorkerLock) NewLocks() Locks { return Locks{manager: g.manager, workerLock: g} }
 
 // ShardHash returns a hash that selects shard i.
-func (l *Locks) ShardHash(i int) uint64 { return uint64(i) << (l.gates.shift & 63) }
+func (l *Locks) ShardHash(i int) uint64 { return uint64(i) << (l.manager.shift & 63) }
 
 // LockOne locks the shard of the key with the given hash.
-func (l *Locks) LockOne(hash uint64) { l.LockShard(l.gates.ShardOf(hash)) }
+func (l *Locks) LockOne(hash uint64) { l.LockShard(l.manager.ShardOf(hash)) }
 
 // TryLockOne is LockOne, but returns false if the shard is locked.
 func (l *Locks) TryLockOne(hash uint64) bool {
-	i := l.gates.ShardOf(hash)
-	locked := l.gates.shards[i].TryLock()
+	i := l.manager.ShardOf(hash)
+	locked := l.manager.shards[i].TryLock()
 	if locked {
 		l.lockedOne(i)
 	}
@@ -113,13 +113,13 @@ func (l *Locks) TryLockOne(hash uint64) bool {
 
 // LockShard locks shard i.
 func (l *Locks) LockShard(i int) {
-	l.gate.lockShard(l.gates.ShardMutex(i))
+	l.workerLock.lockShard(l.manager.ShardMutex(i))
 	l.lockedOne(i)
 }
 
 // LockShardUnlessStalled locks shard i.
 func (l *Locks) LockShardUnlessStalled(i int) event.Event {
-	stall := l.gates.shards[i].LockUnlessStalled()
+	stall := l.manager.shards[i].LockUnlessStalled()
 	if !stall.Exists() {
 		l.lockedOne(i)
 	}
@@ -129,7 +129,7 @@ func (l *Locks) LockShardUnlessStalled(i int) event.Event {
 func (l *Locks) lockedOne(i int) {
 	invariant.Assert(l.empty(), "a transaction locks twice")
 	l.mode, l.one = oneShard, i
-	l.gates.changeHolder(i, nil, l)
+	l.manager.changeHolder(i, nil, l)
 }
 
 // Lock locks the shards of keys.
@@ -144,7 +144,7 @@ func (l *Locks) Lock(keys []Key) {
 // LockUnlessStalled locks the shards of keys.
 func (l *Locks) LockUnlessStalled(keys []Key) event.Event {
 	if len(keys) == 1 {
-		if i := l.gates.ShardOf(keys[0].Hash); l.gates.shards[i].TryLock() { // GET and SET make no further call
+		if i := l.manager.ShardOf(keys[0].Hash); l.manager.shards[i].TryLock() { // GET and SET make no further call
 			l.lockedOne(i)
 			return event.Event{}
 		}
@@ -163,100 +163,102 @@ func (l *Locks) Relock(unlock func(), more []Key, patient bool) event.Event {
 // lockSet locks the wanted shards and those of keys, in ascending order.
 func (l *Locks) lockSet(wanted Set, keys []Key, patient bool) event.Event {
 	invariant.Assert(l.empty(), "a transaction locks twice")
-	wanted.AddKeys(l.gates, keys)
+	wanted.AddKeys(l.manager, keys)
 	l.mode = someShards
 	for i := range wanted.All {
 		if patient {
-			l.gate.lockShard(l.gates.ShardMutex(i))
-		} else if stall := l.gates.shards[i].LockUnlessStalled(); stall.Exists() {
+			l.workerLock.lockShard(l.manager.ShardMutex(i))
+		} else if stall := l.manager.shards[i].LockUnlessStalled(); stall.Exists() {
 			l.Release()
 			return stall
 		}
 		l.set.add(i)
-		l.gates.changeHolder(i, nil, l)
+		l.manager.changeHolder(i, nil, l)
 	}
 	return event.Event{}
 }
 
 // LockAll locks every shard. Other transactions, even global ones, may run before it returns.
 func (l *Locks) LockAll() {
-	l.leaveGate()
-	l.gates.takeAll()
+	l.releaseWorkerLock()
+	l.manager.stopWorld()
 	l.lockedAll()
 }
 
 // LockAllUnlessStalled locks every shard. Other transactions may run before it returns, also with a stall.
 func (l *Locks) LockAllUnlessStalled() event.Event {
-	l.leaveGate()
-	stall := l.gates.tryTakeAll()
+	l.releaseWorkerLock()
+	stall := l.manager.tryStopWorld()
 	if stall.Exists() {
-		l.gate.Lock()
+		l.workerLock.Lock()
 	} else {
 		l.lockedAll()
 	}
 	return stall
 }
 
-// leaveGate unlocks the owner's gate and pass, so that it can take the locks that come before them in the order.
-func (l *Locks) leaveGate() {
-	invariant.Assert(l.empty(), "an owner leaves its gate with shards locked")
+// releaseWorkerLock unlocks the owner's worker lock and pass, so that it can take the locks that come before them in
+// the order.
+func (l *Locks) releaseWorkerLock() {
+	invariant.Assert(l.empty(), "an owner leaves its worker lock with shards locked")
 	l.Resume()
-	l.gate.Unlock()
+	l.workerLock.Unlock()
 }
 
 func (l *Locks) lockedAll() {
 	l.mode = allShards
-	l.gates.recordHolder(l)
-	l.gates.lockedAll()
+	l.manager.recordHolder(l)
+	l.manager.lockedAll()
 }
 
 // Observe is LockAll for a caller that needs no data and must not wait for slow commands. If there are any, it takes
-// only the gates, and All is false. No owner is present then, so the caller may use whatever gates protect.
+// only the worker locks, and All is false. No owner is present then, so the caller may use whatever worker locks
+// protect.
 func (l *Locks) Observe() {
-	gs := l.gates
-	if !gs.Slow() && !l.LockAllUnlessStalled().Exists() {
+	mgr := l.manager
+	if !mgr.Slow() && !l.LockAllUnlessStalled().Exists() {
 		return
 	}
-	l.leaveGate()
-	lockAll(gs.loops)
-	l.mode, l.observed = onlyGates, nil
-	if !gs.Lending() { // otherwise the lender has the other gates, and cannot end without the loops'
-		l.observed = gs.others.Load()
+	l.releaseWorkerLock()
+	lockAll(mgr.loops)
+	l.mode, l.observed = onlyWorkerLocks, nil
+	if !mgr.Lending() { // otherwise the lender has the other worker locks, and cannot end without the loops'
+		l.observed = mgr.others.Load()
 		lockAll(l.observed)
 	}
 }
 
-// Outside calls f, which may take long, without the gate. Global transactions can run meanwhile, even those that f
-// itself opens. The owner has no shard locked.
+// Outside calls f, which may take long, without the worker lock. Global transactions can run meanwhile, even those that
+// f itself opens. The owner has no shard locked.
 func (l *Locks) Outside(f func()) {
-	l.leaveGate()
-	defer l.gate.Lock()
+	l.releaseWorkerLock()
+	defer l.workerLock.Lock()
 	f()
 }
 
-// Release unlocks what l has locked, if anything. The owner keeps its gate, or gets it back. For the Locks of a
+// Release unlocks what l has locked, if anything. The owner keeps its worker lock, or gets it back. For the Locks of a
 // keyspace.Txn, call Txn.Unlock instead.
 func (l *Locks) Release() {
-	gs := l.gates
+	mgr := l.manager
 	switch l.mode {
 	case oneShard:
-		gs.changeHolder(l.one, l, nil)
-		gs.shards[l.one].Unlock()
+		mgr.changeHolder(l.one, l, nil)
+		mgr.shards[l.one].Unlock()
 	case someShards:
 		for i := range l.set.All {
-			gs.changeHolder(i, l, nil)
-			gs.shards[i].Unlock()
+			mgr.changeHolder(i, l, nil)
+			mgr.shards[i].Unlock()
 		}
 		l.set = Set{}
 	case allShards:
 		l.Resume()
-		gs.recordHolder(nil)
-		gs.giveAll()
-		l.gate.Lock()
-	case onlyGates:
+		mgr.recordHolder(nil)
+		mgr.startWorld()
+		l.workerLock.Lock()
+	case onlyWorkerLocks:
 		unlockAll(l.observed)
-		unlockAll(gs.loops)
-		l.gate.Lock()
+		unlockAll(mgr.loops)
+		l.workerLock.Lock()
 	}
 	l.mode = unlocked
 }
@@ -274,27 +276,27 @@ func (l *Locks) Holds(i int) bool {
 
 // HoldsAll reports whether l has locked the shards of all these keys.
 func (l *Locks) HoldsAll(keys []Key) bool {
-	return !slices.ContainsFunc(keys, func(k Key) bool { return !l.Holds(l.gates.ShardOf(k.Hash)) })
+	return !slices.ContainsFunc(keys, func(k Key) bool { return !l.Holds(l.manager.ShardOf(k.Hash)) })
 }
 
 // AssertHolder panics in builds with invariants unless l is the only holder of shard i. The race detector cannot see
 // memory outside the Go heap, so these builds check each access instead.
 func (l *Locks) AssertHolder(i int) {
-	invariant.Assert(!invariant.Enabled || l.gates.holders[i].Load() == l, "a key used without locking its shard")
+	invariant.Assert(!invariant.Enabled || l.manager.holders[i].Load() == l, "a key used without locking its shard")
 }
 
-func (gs *Gates) changeHolder(i int, from, to *Locks) {
+func (mgr *Manager) changeHolder(i int, from, to *Locks) {
 	if invariant.Enabled {
-		before := gs.holders[i].Swap(to)
+		before := mgr.holders[i].Swap(to)
 		invariant.Assert(before == from, "two transactions in one shard")
 	}
 }
 
 // recordHolder makes l, which may be nil, the holder of all shards.
-func (gs *Gates) recordHolder(l *Locks) {
+func (mgr *Manager) recordHolder(l *Locks) {
 	if invariant.Enabled {
-		for i := range gs.holders {
-			before := gs.holders[i].Swap(l)
+		for i := range mgr.holders {
+			before := mgr.holders[i].Swap(l)
 			invariant.Assert(l == nil || before == nil || before == l, "two transactions in one shard")
 		}
 	}

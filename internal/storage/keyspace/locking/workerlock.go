@@ -1,0 +1,225 @@
+package locking
+
+import (
+	"slices"
+	"sync/atomic"
+
+	"sigrun/internal/base/event"
+	"sigrun/internal/base/invariant"
+	"sigrun/internal/ds/cowlist"
+	"sigrun/internal/sys/thread"
+)
+
+// Manager is the locks of one keyspace. It is safe for concurrent use after Init.
+type Manager struct {
+	// Lent, unless nil, is called with all worker locks taken: with true before a global transaction first lends the
+	// worker locks of the loops, and with false when it ends. Set it before the first transaction.
+	Lent func(bool)
+	// Aging keeps slow commands from starving the transactions that wait for them.
+	Aging thread.Aging
+
+	global paddedMutex                 // held by the one global transaction, and while a worker lock is added or dropped
+	passes cowlist.List[*thread.Mutex] // one is added only under a worker lock
+	loops  []*thread.Mutex             // the worker locks that can be lent; complete before the first transaction
+	others cowlist.List[*thread.Mutex]
+	shards []paddedMutex
+
+	shift     uint // where the number of the shard is in a hash
+	lockedAll func()
+	holders   []atomic.Pointer[Locks] // by shard; kept only in builds with invariants
+
+	// These belong to the holder of global.
+	lent     atomic.Bool     // it has lent the worker locks of the loops at least once
+	fenced   bool            // it has locked the mutex of each shard
+	excluded bool            // it is between Exclude and Readmit
+	taken    []*thread.Mutex // the passes that it holds
+}
+
+// paddedMutex shares no cache line with what follows it.
+type paddedMutex struct {
+	thread.Mutex
+	_ [64]byte
+}
+
+// Init makes the locks of n shards. The bits of a hash from shift on select its shard. lockedAll is called whenever a
+// transaction has locked all shards.
+func (mgr *Manager) Init(n int, shift uint, lockedAll func()) {
+	invariant.Assert(n > 0 && n <= MaxShards && n&(n-1) == 0, "the number of shards is no power of two up to MaxShards")
+	mgr.shards, mgr.holders = make([]paddedMutex, n), make([]atomic.Pointer[Locks], n)
+	mgr.shift, mgr.lockedAll = shift, lockedAll
+}
+
+// ShardOf returns the number of the shard that a hash selects.
+func (mgr *Manager) ShardOf(hash uint64) int {
+	return int(hash>>(mgr.shift&63)) & (len(mgr.shards) - 1)
+}
+
+// ShardMutex returns the mutex of shard i, for brief work outside of a transaction, such as prefetching. Whoever locks
+// it holds a worker lock, and must not use Mutex.Lock, which could wait for a slow command.
+func (mgr *Manager) ShardMutex(i int) *thread.Mutex { return &mgr.shards[i].Mutex }
+
+// WorkerLock is the lock that an event loop or a background worker, its owner, holds while it executes.
+type WorkerLock struct {
+	// Preempted, unless nil, is called when the owner steps aside, before the worker lock is unlocked. global says that
+	// the owner has locked all shards. The call may come from another goroutine, while the owner goes on working.
+	Preempted func(global bool)
+	// Waiting, unless nil, is called by an owner that is InSlices before it waits for a stalled shard.
+	Waiting func()
+
+	mu      *thread.Mutex // the workers of one loop share it
+	manager *Manager
+	state   atomic.Int64  // present, aside, or the time at which a preemptible section began
+	pass    *thread.Mutex // held from stepping aside until Unlock; otherwise nil
+	holds   holding       // a copy for the goroutine that preempts, made when the section began
+
+	inSlices bool // only the owner uses it
+}
+
+func (mgr *Manager) newWorkerLock() *WorkerLock {
+	return &WorkerLock{mu: &new(paddedMutex).Mutex, manager: mgr}
+}
+
+// NewLoopLock is NewWorkerLock for an owner that must go on while a global transaction is slow. Call it before the
+// first transaction.
+func (mgr *Manager) NewLoopLock() *WorkerLock {
+	g := mgr.newWorkerLock()
+	mgr.loops = append(mgr.loops, g.mu)
+	return g
+}
+
+// NewWorkerLock returns a worker lock that every global transaction will take from now on. The caller holds no worker
+// lock.
+func (mgr *Manager) NewWorkerLock() *WorkerLock {
+	g := mgr.newWorkerLock()
+	mgr.global.Lock()
+	defer mgr.global.Unlock()
+	mgr.others.Add(g.mu)
+	return g
+}
+
+// NewWorkerLock is Manager.NewWorkerLock for a global transaction. The worker lock is taken like all others, until
+// Release.
+func (l *Locks) NewWorkerLock() *WorkerLock {
+	invariant.Assert(l.All(), "adding a worker lock needs all shards")
+	g := l.manager.newWorkerLock()
+	g.Lock()
+	l.manager.others.Add(g.mu)
+	return g
+}
+
+// DropWorkerLock removes a worker lock whose owner is done. The caller holds no worker lock.
+func (mgr *Manager) DropWorkerLock(g *WorkerLock) {
+	mgr.global.Lock()
+	defer mgr.global.Unlock()
+	mgr.others.Remove(g.mu)
+}
+
+// Sibling returns a worker lock for another worker of the same loop. Only one of them can be locked at a time.
+func (g *WorkerLock) Sibling() *WorkerLock { return &WorkerLock{mu: g.mu, manager: g.manager} }
+
+// Lock takes the worker lock. Between Lock and Unlock its owner may lock shards.
+func (g *WorkerLock) Lock() { g.mu.Lock() }
+
+// Unlock releases the worker lock, and the pass if there is one. The owner is present and has no shard locked.
+func (g *WorkerLock) Unlock() {
+	invariant.Assert(g.state.Load() == present, "a worker lock is unlocked in a preemptible section")
+	if g.pass != nil {
+		g.manager.passes.Remove(g.pass)
+		g.pass.Unlock()
+		g.pass = nil
+	}
+	g.mu.Unlock()
+}
+
+// LockUnlessWithheld is Lock for a visitor that holds nothing. It returns false instead of waiting for the end of a
+// slow global transaction, which lends only the worker locks of the loops.
+func (g *WorkerLock) LockUnlessWithheld() bool {
+	mgr := g.manager
+	if !slices.Contains(mgr.loops, g.mu) {
+		if mgr.global.LockUnlessStalled().Exists() {
+			return false
+		}
+		defer mgr.global.Unlock()
+	}
+	g.Lock()
+	return true
+}
+
+// Exclude takes all worker locks for the holder of own, but locks no shard. Until Readmit, only transactions of that
+// worker lock run, and several may do so at once. Others may run before Exclude returns.
+func (mgr *Manager) Exclude(own *WorkerLock) {
+	own.Unlock()
+	mgr.stopWorld()
+	mgr.excluded = true
+}
+
+// Readmit ends Exclude. Others may run before the caller holds own again.
+func (mgr *Manager) Readmit(own *WorkerLock) {
+	invariant.Assert(mgr.excluded, "Readmit without Exclude")
+	mgr.excluded = false
+	mgr.startWorld()
+	own.Lock()
+}
+
+// stopWorld takes global, the passes and the worker locks. It holds none of them while it waits for a slow command.
+func (mgr *Manager) stopWorld() {
+	var age thread.Age
+	for stall := mgr.tryStopWorld(); stall.Exists(); stall = mgr.tryStopWorld() {
+		mgr.Aging.Refused(&age)
+		stall.Await()
+	}
+	mgr.Aging.Served(&age)
+}
+
+// tryStopWorld is stopWorld, but returns the stall of a slow command instead of waiting for it.
+func (mgr *Manager) tryStopWorld() event.Event {
+	if stall := mgr.global.LockUnlessStalled(); stall.Exists() {
+		return stall
+	}
+	invariant.Assert(!mgr.fenced && !mgr.excluded, "the last global transaction has not ended")
+	for {
+		mgr.taken = mgr.passes.Load()
+		for i, pass := range mgr.taken {
+			if stall := pass.LockUnlessStalled(); stall.Exists() {
+				unlockAll(mgr.taken[:i])
+				mgr.global.Unlock()
+				return stall
+			}
+		}
+		lockAll(mgr.loops)
+		lockAll(mgr.others.Load())
+		if !slices.ContainsFunc(mgr.passes.Load(), mgr.lacksPass) {
+			return event.Event{}
+		}
+		// An owner has stepped aside meanwhile. It needs its worker lock before it can give up its pass.
+		mgr.unlockWorkers()
+	}
+}
+
+func (mgr *Manager) lacksPass(pass *thread.Mutex) bool { return !slices.Contains(mgr.taken, pass) }
+
+// startWorld undoes stopWorld.
+func (mgr *Manager) startWorld() {
+	mgr.setFenced(false)
+	mgr.setLent(false)
+	mgr.unlockWorkers()
+	mgr.global.Unlock()
+}
+
+func (mgr *Manager) unlockWorkers() {
+	unlockAll(mgr.others.Load())
+	unlockAll(mgr.loops)
+	unlockAll(mgr.taken)
+}
+
+func lockAll(all []*thread.Mutex) {
+	for _, m := range all {
+		m.Lock()
+	}
+}
+
+func unlockAll(all []*thread.Mutex) {
+	for _, m := range all {
+		m.Unlock()
+	}
+}
