@@ -23,8 +23,8 @@ import (
 // ends with a slow write, and includes the quick writes in between.
 //
 //  1. planGroup gives each slow write a lane. A quick write goes to the lane that has its shards.
-//  2. The lead steps aside. It keeps a pass until the group's bytes are in the feed, so nobody can lock all shards
-//     while the data is ahead of the feed.
+//  2. The lead steps aside. It keeps a detached lock until the group's bytes are in the feed, so nobody can lock all
+//     shards while the data is ahead of the feed.
 //  3. Each lane locks all shards of its share, and steps aside too. Taken together, the lanes do not lock in ascending
 //     order, so waiting could deadlock. If a shard is stalled, the lead applies the first write alone instead.
 //  4. The lanes run. They share one worker lock, as the workers of a loop do, and leave it while a slow handler runs.
@@ -130,7 +130,7 @@ func (c *crew) planGroup(commands []batch.Command) (group lanes, n int) {
 			break
 		}
 		if isSlow {
-			set.lane = c.lane(1 + len(group)) // the lead has to keep its pass
+			set.lane = c.lane(1 + len(group)) // the lead has to keep its detached lock
 			group, n = append(group, set.lane), start+len(unit)
 		}
 	}

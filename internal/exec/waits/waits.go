@@ -6,7 +6,7 @@
 // loop, or may belong to a slow command that has left its loop.
 //
 // The obvious design is a list of waits for each loop, which the loop searches whenever anything fires. But then one
-// firing costs a pass over all waits, and each move and hand-over has to carry list entries along.
+// firing costs a detached lock over all waits, and each move and hand-over has to carry list entries along.
 //
 // A connection already has a mailbox that solves those problems: mail follows a move, keeps its order, and is held
 // back during a hand-over. So a wait subscribes to its event, and the notification does nothing but post a Wakeup to
@@ -24,7 +24,7 @@
 // Every build asserts these invariants:
 //
 //	W1  A session is held from the beginning of a wait until after that wait has stopped, and for one wait at a time.
-//	W2  A waiting request holds no shard, worker lock, pass or budget. Work that it has started may, as in MIGRATE.
+//	W2  A waiting request holds no shard, worker lock, detached lock or budget. Work that it has started may, as in MIGRATE.
 //	W3  A request that will start again has changed nothing, and has left no reply and no effect.
 //	W4  A wait ends once, and Ended is called once.
 //	W5  A request has a place in at most one line.

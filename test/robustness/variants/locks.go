@@ -16,7 +16,7 @@ var Locks = []Edit{
 	{shardlock + "gate.go", "stall.Await()", "thread.Await(stall.Fired)"},
 
 	{shardlock + "aside.go", "g.pass.Lock()", `g.pass.Lock(); if thread.Bug == "unlisted pass" { return }`},
-	{shardlock + "gate.go", "gs.lacksPass)", `gs.lacksPass) || thread.Bug == "late pass is missed"`},
+	{shardlock + "gate.go", "gs.isNotTaken)", `gs.isNotTaken) || thread.Bug == "late pass is missed"`},
 	{shardlock + "aside.go", "how != Idle", `how != Idle && thread.Bug != "no fence"`},
 	{shardlock + "aside.go", "g.gates.excluded", `g.gates.excluded || thread.Bug == "waits with its gate"`},
 	{shardlock + "locks.go", "!gs.Lending()", `!gs.Lending() || thread.Bug == "observes kept gates"`},

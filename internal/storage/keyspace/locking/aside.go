@@ -78,9 +78,9 @@ func (g *WorkerLock) leave(how Manner) {
 		mgr.lend(how)
 		return
 	}
-	g.takePass()         // before the worker lock is free, or a global transaction could begin
+	g.takeDetachedLock() // before the worker lock is free, or a global transaction could begin
 	if how != InSlices { // a slice is short enough to wait for
-		g.pass.MarkStalled()
+		g.detachedLock.MarkStalled()
 	}
 	for i := range g.holds.shards().All {
 		mgr.shards[i].MarkStalled()
@@ -135,11 +135,11 @@ func (l *Locks) InSlices() bool { return l.workerLock.inSlices }
 // owner is InSlices, and has no shard locked.
 func (l *Locks) BetweenSlices(pause func(wanted bool)) {
 	invariant.Assert(l.InSlices() && !l.Held(), "a slice ends while its owner is present or has shards")
-	pass := l.workerLock.pass
-	wanted := pass.Wanted()
-	pass.Unlock()
+	detachedLock := l.workerLock.detachedLock
+	wanted := detachedLock.Wanted()
+	detachedLock.Unlock()
 	pause(wanted)
-	pass.Lock()
+	detachedLock.Lock()
 }
 
 // lockShard locks the mutex of a shard. If that takes long, the owner does without its worker lock meanwhile.
@@ -157,26 +157,27 @@ func (g *WorkerLock) lockShard(shard *thread.Mutex) {
 		return
 	}
 	// The holder of the shard may need this worker lock to finish.
-	g.takePass()
-	g.pass.MarkStalled()
+	g.takeDetachedLock()
+	g.detachedLock.MarkStalled()
 	g.mu.Unlock()
 	shard.Lock()
 	g.mu.Lock()
 }
 
-// takePass gives the owner a pass, unless it has one. A pass is never reused: a global transaction that has loaded the
-// list may still lock an old one, and the owner must not wait for that while it holds its worker lock.
-func (g *WorkerLock) takePass() {
-	if g.pass != nil {
+// takeDetachedLock gives the owner a detached lock, unless it has one. A detached lock is never reused: a global
+// transaction that has loaded the list may still lock an old one, and the owner must not wait for that while it holds
+// its worker lock.
+func (g *WorkerLock) takeDetachedLock() {
+	if g.detachedLock != nil {
 		return
 	}
-	g.pass = new(thread.Mutex)
-	g.pass.Lock()
-	g.manager.passes.Add(g.pass)
+	g.detachedLock = new(thread.Mutex)
+	g.detachedLock.Lock()
+	g.manager.detachedLocks.Add(g.detachedLock)
 }
 
 // Slow reports whether a slow command may be keeping global transactions waiting. Any goroutine may call it.
-func (mgr *Manager) Slow() bool { return len(mgr.passes.Load()) > 0 || mgr.lent.Load() }
+func (mgr *Manager) Slow() bool { return len(mgr.detachedLocks.Load()) > 0 || mgr.lent.Load() }
 
 // ShardStall returns the stall of a shard whose holder has stepped aside, if there is one.
 func (mgr *Manager) ShardStall() event.Event {

@@ -131,7 +131,7 @@ func TestGlobalTxnRunsBetweenSlices(t *testing.T) {
 		l.quick.Release()
 		l.quick.workerLock.Unlock()
 	}()
-	testkit.Eventually(t, "the global transaction waits", l.slow.workerLock.pass.Wanted)
+	testkit.Eventually(t, "the global transaction waits", l.slow.workerLock.detachedLock.Wanted)
 	select {
 	case <-ran:
 		t.Fatal("the global transaction ran during a slice")
@@ -141,7 +141,7 @@ func TestGlobalTxnRunsBetweenSlices(t *testing.T) {
 	l.slow.Resume()
 }
 
-// A long read that waits for a slow command must not pass that wait on to others.
+// A long read that waits for a slow command must not detached lock that wait on to others.
 func TestLongReadIsStalledWhileItWaitsForAShard(t *testing.T) {
 	l := newOneLoop()
 	workerLock := l.slow.workerLock
@@ -151,8 +151,8 @@ func TestLongReadIsStalledWhileItWaitsForAShard(t *testing.T) {
 
 	workerLock.Unlock()
 	reader.workerLock.Lock()
-	reader.StepAside(InSlices) // its pass is the first that a global transaction meets
-	pass := reader.workerLock.pass
+	reader.StepAside(InSlices) // its detached lock is the first that a global transaction meets
+	detachedLock := reader.workerLock.detachedLock
 	workerLock.Lock()
 	l.slow.Lock(l.busy)
 	l.preempt()
@@ -167,7 +167,7 @@ func TestLongReadIsStalledWhileItWaitsForAShard(t *testing.T) {
 	l.expectLocks(t, true, false, false)
 	l.finish()
 	reading.Wait()
-	if pass.Stall().Exists() {
-		t.Fatal("the pass is still stalled after the slice")
+	if detachedLock.Stall().Exists() {
+		t.Fatal("the detached lock is still stalled after the slice")
 	}
 }

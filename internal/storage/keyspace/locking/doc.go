@@ -23,39 +23,43 @@
 // A slow owner therefore steps aside: it unlocks its worker lock and keeps its shards, and another worker serves its
 // loop. The shards are marked as stalled, so that a loop which wants one gives up and retries the request later.
 //
-// Now a free worker lock no longer proves that its owner is between two commands. So the owner first takes a pass, a
-// mutex that stands in for the worker lock. A global transaction needs all passes too, and waits for them before it
-// takes any worker lock. A command that needs no data, such as INFO, takes the worker locks without the passes
-// (Locks.Observe).
+// Now a free worker lock no longer proves that its owner is between two commands. So the owner first takes a detached
+// lock, a mutex that stands in for the worker lock. A global transaction needs all detached locks too, and waits for
+// them before it takes any worker lock. A command that needs no data, such as INFO, takes the worker locks without the
+// detached locks (Locks.Observe).
 //
 // A slow global transaction steps aside by lending the loops their worker locks. It first fences the shards: it locks
 // their mutexes and marks them as stalled. It keeps the worker locks of the background workers.
 //
 // # The order of the locks
 //
-//	Gates.global, the passes, the worker locks of the loops, the other worker locks, the shards in ascending order
+//	Gates.global, the detached locks, the worker locks of the loops, the other worker locks, the shards in ascending order
 //
-// Taking one's own pass under a worker lock does not count, because a pass is new and nobody else can hold it yet.
+// Taking one's own detached lock under a worker lock does not count, because a detached lock is new and nobody else can
+// hold it yet.
 //
 // # The one exception
 //
 // An owner that has stepped aside needs its worker lock back to commit, and waits for it while it holds shards. That
-// would deadlock if the holder of the worker lock waited for one of those shards or for the owner's pass. It does
-// neither:
+// would deadlock if the holder of the worker lock waited for one of those shards or for the owner's detached lock. It
+// does neither:
 //
 //   - With a worker lock, an owner waits for a shard for thread.Patience at most. Then it gives up, or unlocks the
 //     worker lock.
-//   - A global transaction that finds a new pass after taking the worker locks unlocks them all and starts again.
+//   - A global transaction that finds a new detached lock after taking the worker locks unlocks them all and starts
+//     again.
 //   - The fence and the transactions under Gates.Exclude do wait for shards with all worker locks taken, but they have
-//     all passes as well. To keep that true, a loop whose worker lock is only lent must give up at a stalled shard.
+//     all detached locks as well. To keep that true, a loop whose worker lock is only lent must give up at a stalled
+//     shard.
 //
 // # An example
 //
-//  1. On loop 1, SORT holds shard 3. After 2 ms it is preempted: it gets a pass, the pass and the shard are marked as
-//     stalled, and a spare worker goes on under worker lock 1.
-//  2. On loop 2, EVAL unlocks worker lock 2, locks global and finds the stalled pass. It gives up. Both loops go on
-//     serving the other shards.
-//  3. SORT waits for worker lock 1, commits, and unlocks shard 3, the pass and the worker lock. That ends the stall.
+//  1. On loop 1, SORT holds shard 3. After 2 ms it is preempted: it gets a detached lock, the detached lock and the
+//     shard are marked as stalled, and a spare worker goes on under worker lock 1.
+//  2. On loop 2, EVAL unlocks worker lock 2, locks global and finds the stalled detached lock. It gives up. Both loops
+//     go on serving the other shards.
+//  3. SORT waits for worker lock 1, commits, and unlocks shard 3, the detached lock and the worker lock. That ends the
+//     stall.
 //  4. EVAL starts again, and takes global, worker lock 1 and worker lock 2. After 2 ms it is preempted too, fences the
 //     shards and lends both worker locks. The loops answer PING, but a GET has to wait.
 //  5. EVAL takes both worker locks back, commits, and unlocks the fence, the worker locks and global. The GET runs.

@@ -197,8 +197,8 @@ func (l *Locks) LockAllUnlessStalled() event.Event {
 	return stall
 }
 
-// releaseWorkerLock unlocks the owner's worker lock and pass, so that it can take the locks that come before them in
-// the order.
+// releaseWorkerLock unlocks the owner's worker lock and detached lock, so that it can take the locks that come before
+// them in the order.
 func (l *Locks) releaseWorkerLock() {
 	invariant.Assert(l.empty(), "an owner leaves its worker lock with shards locked")
 	l.Resume()

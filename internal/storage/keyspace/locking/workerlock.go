@@ -18,11 +18,11 @@ type Manager struct {
 	// Aging keeps slow commands from starving the transactions that wait for them.
 	Aging thread.Aging
 
-	global paddedMutex                 // held by the one global transaction, and while a worker lock is added or dropped
-	passes cowlist.List[*thread.Mutex] // one is added only under a worker lock
-	loops  []*thread.Mutex             // the worker locks that can be lent; complete before the first transaction
-	others cowlist.List[*thread.Mutex]
-	shards []paddedMutex
+	global        paddedMutex                 // held by the one global transaction, and while a worker lock is added or dropped
+	detachedLocks cowlist.List[*thread.Mutex] // one is added only under a worker lock
+	loops         []*thread.Mutex             // the worker locks that can be lent; complete before the first transaction
+	others        cowlist.List[*thread.Mutex]
+	shards        []paddedMutex
 
 	shift     uint // where the number of the shard is in a hash
 	lockedAll func()
@@ -32,7 +32,7 @@ type Manager struct {
 	lent     atomic.Bool     // it has lent the worker locks of the loops at least once
 	fenced   bool            // it has locked the mutex of each shard
 	excluded bool            // it is between Exclude and Readmit
-	taken    []*thread.Mutex // the passes that it holds
+	taken    []*thread.Mutex // the detached locks that it holds
 }
 
 // paddedMutex shares no cache line with what follows it.
@@ -66,11 +66,11 @@ type WorkerLock struct {
 	// Waiting, unless nil, is called by an owner that is InSlices before it waits for a stalled shard.
 	Waiting func()
 
-	mu      *thread.Mutex // the workers of one loop share it
-	manager *Manager
-	state   atomic.Int64  // present, aside, or the time at which a preemptible section began
-	pass    *thread.Mutex // held from stepping aside until Unlock; otherwise nil
-	holds   holding       // a copy for the goroutine that preempts, made when the section began
+	mu           *thread.Mutex // the workers of one loop share it
+	manager      *Manager
+	state        atomic.Int64  // present, aside, or the time at which a preemptible section began
+	detachedLock *thread.Mutex // held from stepping aside until Unlock; otherwise nil
+	holds        holding       // a copy for the goroutine that preempts, made when the section began
 
 	inSlices bool // only the owner uses it
 }
@@ -120,13 +120,13 @@ func (g *WorkerLock) Sibling() *WorkerLock { return &WorkerLock{mu: g.mu, manage
 // Lock takes the worker lock. Between Lock and Unlock its owner may lock shards.
 func (g *WorkerLock) Lock() { g.mu.Lock() }
 
-// Unlock releases the worker lock, and the pass if there is one. The owner is present and has no shard locked.
+// Unlock releases the worker lock, and the detached lock if there is one. The owner is present and has no shard locked.
 func (g *WorkerLock) Unlock() {
 	invariant.Assert(g.state.Load() == present, "a worker lock is unlocked in a preemptible section")
-	if g.pass != nil {
-		g.manager.passes.Remove(g.pass)
-		g.pass.Unlock()
-		g.pass = nil
+	if g.detachedLock != nil {
+		g.manager.detachedLocks.Remove(g.detachedLock)
+		g.detachedLock.Unlock()
+		g.detachedLock = nil
 	}
 	g.mu.Unlock()
 }
@@ -161,7 +161,8 @@ func (mgr *Manager) Readmit(own *WorkerLock) {
 	own.Lock()
 }
 
-// stopWorld takes global, the passes and the worker locks. It holds none of them while it waits for a slow command.
+// stopWorld takes global, the detached locks and the worker locks. It holds none of them while it waits for a slow
+// command.
 func (mgr *Manager) stopWorld() {
 	var age thread.Age
 	for stall := mgr.tryStopWorld(); stall.Exists(); stall = mgr.tryStopWorld() {
@@ -178,9 +179,9 @@ func (mgr *Manager) tryStopWorld() event.Event {
 	}
 	invariant.Assert(!mgr.fenced && !mgr.excluded, "the last global transaction has not ended")
 	for {
-		mgr.taken = mgr.passes.Load()
-		for i, pass := range mgr.taken {
-			if stall := pass.LockUnlessStalled(); stall.Exists() {
+		mgr.taken = mgr.detachedLocks.Load()
+		for i, detachedLock := range mgr.taken {
+			if stall := detachedLock.LockUnlessStalled(); stall.Exists() {
 				unlockAll(mgr.taken[:i])
 				mgr.global.Unlock()
 				return stall
@@ -188,15 +189,17 @@ func (mgr *Manager) tryStopWorld() event.Event {
 		}
 		lockAll(mgr.loops)
 		lockAll(mgr.others.Load())
-		if !slices.ContainsFunc(mgr.passes.Load(), mgr.lacksPass) {
+		if !slices.ContainsFunc(mgr.detachedLocks.Load(), mgr.isNotTaken) {
 			return event.Event{}
 		}
-		// An owner has stepped aside meanwhile. It needs its worker lock before it can give up its pass.
+		// An owner has stepped aside meanwhile. It needs its worker lock before it can give up its detached lock.
 		mgr.unlockWorkers()
 	}
 }
 
-func (mgr *Manager) lacksPass(pass *thread.Mutex) bool { return !slices.Contains(mgr.taken, pass) }
+func (mgr *Manager) isNotTaken(detachedLock *thread.Mutex) bool {
+	return !slices.Contains(mgr.taken, detachedLock)
+}
 
 // startWorld undoes stopWorld.
 func (mgr *Manager) startWorld() {
