@@ -18,8 +18,7 @@ import (
 // Applier runs the replication stream of a primary on a replica.
 //
 // It works in turns. From the first command of a turn until the turn's bytes are in the feed, it holds its worker lock,
-// or a detached lock while it has stepped aside. Whoever locks all shards therefore finds that the data and the feed
-// agree.
+// or a detached lock while it has detached. Whoever locks all shards therefore finds that the data and the feed agree.
 type Applier struct {
 	// Failed is called when a command has failed and the data may be ahead of the feed, before
 	// anybody can take a snapshot of it. Set it before the first Attach.

@@ -18,7 +18,7 @@ import (
 // The client's further requests in the window are read along with it, so that a pipeline waits only once.
 //
 // A key that no request has named cannot be read ahead: the undeclared key of a script, a weight of SORT. Its command
-// steps aside like a slow one, and keeps its shards while it waits.
+// detaches like a slow one, and keeps its shards while it waits.
 
 const (
 	// maxFetches is how often a request waits for its values. Each time, others may have gone cold meanwhile.
@@ -140,8 +140,8 @@ func (w *Worker) releaseFetched() {
 	w.fetched = w.fetched[:0]
 }
 
-// waitAside implements keyspace.Cold.SetAside.
-func (w *Worker) waitAside(wait func()) {
+// waitDetached implements keyspace.Cold.SetDetach.
+func (w *Worker) waitDetached(wait func()) {
 	t := &w.Turn
 	inSection := t.EndSection()
 	since := t.Since
@@ -151,9 +151,9 @@ func (w *Worker) waitAside(wait func()) {
 		if t.Ticking {
 			w.output.ShowEarlier()
 		}
-		t.StepAside(locking.Working)
+		t.Detach(locking.Working)
 	}
-	invariant.Assert(w.Tx.Locks.Aside() || w.loop == nil || w.Tx.Locks.All(), "a loop waits for the tier with its worker lock")
+	invariant.Assert(w.Tx.Locks.Detached() || w.loop == nil || w.Tx.Locks.All(), "a loop waits for the tier with its worker lock")
 	wait()
 	t.EndSection()
 	if since == 0 {
@@ -183,7 +183,7 @@ func (l *lane) fetchCold(commands []batch.Command) (release func()) {
 		}
 	}
 	if !values.Done() {
-		tx.Locks.Outside(values.Wait)
+		tx.Locks.WithoutWorkerLock(values.Wait)
 	}
 	return values.Release
 }

@@ -71,7 +71,7 @@ func stopAtFailure(cmd *batch.Command, reply string) error {
 	return cmd.Failed(fmt.Errorf("the command '%s' failed: %s", cmd.Spec.Name, reply))
 }
 
-// runPreemptibly is run for a lane that holds the worker lock by itself, and so can step aside during a slow command.
+// runPreemptibly is run for a lane that holds the worker lock by itself, and so can detach during a slow command.
 func (l *lane) runPreemptibly(commands []batch.Command) (done int, err error) {
 	l.w.Turn.Monitor = &l.w.engine.Slow.monitor
 	defer func() { l.w.Turn.Monitor = nil }()

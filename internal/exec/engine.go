@@ -127,7 +127,7 @@ func NewEngine(o Options) *Engine {
 	e.ConfigureValues()
 	e.Slow.init(e)
 	manager := &e.Keyspace.Manager
-	manager.Lent = e.lent
+	manager.LoopsResumed = e.loopsResumed
 	for i := range o.Loops {
 		e.loops = append(e.loops, &loop{workerLock: manager.NewLoopLock()})
 		e.loops[i].worker = e.addWorker(i, e.loops[i].workerLock.Sibling())

@@ -66,7 +66,7 @@ func (w *Worker) execute() error {
 		w.charge(s, w.Tx.Decoded*nanosPerDecodedByte)
 	}
 	w.Tx.Decoded = 0
-	if w.Turn.Detached {
+	if w.Turn.HandedOver {
 		w.rejoin()
 	}
 	w.output.QueueKept()
@@ -88,7 +88,7 @@ func (w *Worker) account(c *command.Ctx, s *session.Session, nanos int64, takesT
 	if !c.Spec.UsesData() {
 		return
 	}
-	s.Set(session.WasSlow, w.Turn.Detached)
+	s.Set(session.WasSlow, w.Turn.HandedOver)
 	w.charge(s, nanos)
 }
 

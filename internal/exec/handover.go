@@ -59,9 +59,9 @@ const (
 	maxLongReads = maxDetached / 2
 )
 
-// mayDetach reports whether the running request can leave its loop. A global transaction always can, because there is
+// mayHandOver reports whether the running request can leave its loop. A global transaction always can, because there is
 // only one. So can a script, which must not keep SCRIPT KILL out: a loop runs at most two.
-func (w *Worker) mayDetach(global bool) bool {
+func (w *Worker) mayHandOver(global bool) bool {
 	if !w.Turn.Ticking {
 		return false
 	}
@@ -70,10 +70,10 @@ func (w *Worker) mayDetach(global bool) bool {
 	return global || w.Scripts.Running() || hasThread && w.loop.detached < maxDetached
 }
 
-// detach implements locking.WorkerLock.Preempted: it hands the loop over, if it may. It can run on the
+// handOver implements locking.WorkerLock.Preempted: it hands the loop over, if it may. It can run on the
 // monitor's goroutine while the handler goes on, and so leaves the frames, the Txn and the reply buffer alone.
-func (w *Worker) detach(global bool) {
-	if !w.mayDetach(global) {
+func (w *Worker) handOver(global bool) {
+	if !w.mayHandOver(global) {
 		return
 	}
 	net, running := w.Turn.Loop, w.Turn.Session
@@ -98,7 +98,7 @@ func (w *Worker) detach(global bool) {
 	w.output.AwaitTick()
 	w.publish()
 	w.engine.submitReads()
-	w.Turn.Detached = true
+	w.Turn.HandedOver = true
 
 	next := w.loop.takeSpare(w)
 	w.loop.worker = next
@@ -128,12 +128,12 @@ func (w *Worker) rejoin() {
 	w.engine.Slow.Running.Add(-1)
 
 	w.prepareTurn(w.Turn.Loop)
-	w.Turn.Attach()
+	w.Turn.Rejoin()
 	w.output.Attach()
 	s.Attach()
 	s.Active = w.Turn.Now
 	s.Set(session.Yielded, true) // its further requests come after those of the other clients
 }
 
-// lent implements locking.Manager.Lent.
-func (e *Engine) lent(on bool) { e.State.Set(state.Exclusive, on) }
+// loopsResumed implements locking.Manager.Lent.
+func (e *Engine) loopsResumed(on bool) { e.State.Set(state.Exclusive, on) }

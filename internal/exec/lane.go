@@ -235,7 +235,7 @@ func (l *lane) call(cmd *batch.Command, keys []keyspace.Key) error {
 			// The other lanes of the group need the worker lock, and should not have to wait until this one is
 			// preempted.
 			w.Turn.ForbidPreemption()
-			w.Turn.StepAside(locking.Working)
+			w.Turn.Detach(locking.Working)
 		}
 		w.runner.Run(&w.frame)
 		w.effects.Commit(c, s)

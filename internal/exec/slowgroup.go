@@ -23,9 +23,9 @@ import (
 // ends with a slow write, and includes the quick writes in between.
 //
 //  1. planGroup gives each slow write a lane. A quick write goes to the lane that has its shards.
-//  2. The lead steps aside. It keeps a detached lock until the group's bytes are in the feed, so nobody can lock all
+//  2. The lead detaches. It keeps a detached lock until the group's bytes are in the feed, so nobody can lock all
 //     shards while the data is ahead of the feed.
-//  3. Each lane locks all shards of its share, and steps aside too. Taken together, the lanes do not lock in ascending
+//  3. Each lane locks all shards of its share, and detaches too. Taken together, the lanes do not lock in ascending
 //     order, so waiting could deadlock. If a shard is stalled, the lead applies the first write alone instead.
 //  4. The lanes run. They share one worker lock, as the workers of a loop do, and leave it while a slow handler runs.
 //  5. Only when all lanes are done does any of them unlock.
@@ -178,7 +178,7 @@ func (c *crew) runGroup(group lanes) (ran bool, err error) {
 		return false, nil
 	}
 	invariant.Assert(!c.lead.w.Tx.Locks.Held(), "the lead holds shards that a group may need")
-	c.lead.w.Turn.StepAside(locking.Working)
+	c.lead.w.Turn.Detach(locking.Working)
 	defer c.lead.w.Turn.EndSection()
 	group.lockShares()
 	// Ask mayGroup again, because a client may have blocked on a key before its shard was locked.
@@ -190,23 +190,23 @@ func (c *crew) runGroup(group lanes) (ran bool, err error) {
 	return ran, err
 }
 
-// runInGroup is run for a lane that has locked its shards and stepped aside. It leaves the lane in that state.
+// runInGroup is run for a lane that has locked its shards and detached. It leaves the lane in that state.
 func (l *lane) runInGroup(share []batch.Command) (done int, err error) {
 	l.w.Turn.EndSection()
 	l.inGroup = true
 	done, err = l.runPreemptibly(share)
 	l.inGroup = false
 	invariant.Assert(!l.lacksShards(), "a lane has unlocked its shards before the end of its group")
-	l.w.Turn.StepAside(locking.Working)
+	l.w.Turn.Detach(locking.Working)
 	return done, err
 }
 
-// lockShares has each lane lock the shards of its share, unless one of them is stalled, and step aside.
+// lockShares has each lane lock the shards of its share, unless one of them is stalled, and detach.
 func (all lanes) lockShares() {
 	for _, l := range all {
 		l.w.workerLock.Lock()
 		l.w.Tx.Locks.LockUnlessStalled(l.keysOf(l.share))
-		l.w.Turn.StepAside(locking.Working)
+		l.w.Turn.Detach(locking.Working)
 	}
 }
 

@@ -53,7 +53,7 @@ func (e *Engine) Tick(l *netio.Loop, ready []*netio.Conn) {
 
 func (w *Worker) beginTick(l *netio.Loop, ready []*netio.Conn) {
 	w.beginTurn(l)
-	invariant.Assert(!w.Turn.Ticking && !w.Turn.Detached, "a tick begins within another")
+	invariant.Assert(!w.Turn.Ticking && !w.Turn.HandedOver, "a tick begins within another")
 	w.Turn.Ticking = true
 	w.tick = tick{ready: ready, unparsed: ready}
 	w.output.BeginTick()
@@ -97,7 +97,7 @@ func (w *Worker) runWindow() {
 // endTick hands the output to the loop, drops the input that ran, and unlocks the worker lock.
 func (w *Worker) endTick() {
 	invariant.Assert(!w.Tx.Locks.Held(), "a tick ends with locked shards")
-	invariant.Assert(w.loop.worker == w && !w.Turn.Detached, "a tick ends away from its loop")
+	invariant.Assert(w.loop.worker == w && !w.Turn.HandedOver, "a tick ends away from its loop")
 	w.Tx.Usage.CloseBudget()
 	cutShort := w.output.Full()
 	w.output.SwitchTo(nil)

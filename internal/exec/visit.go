@@ -22,7 +22,7 @@ func (w *Worker) withoutWorkerLock(f func()) {
 		f()
 		return
 	}
-	w.Tx.Locks.Outside(f)
+	w.Tx.Locks.WithoutWorkerLock(f)
 }
 
 // visit calls f under the worker lock of a loop.
@@ -54,7 +54,7 @@ const sessionsPerVisit = 128
 func VisitSessions(c *command.Ctx, sessions []*session.Session, read func(*session.Session), process func(last bool)) {
 	w := WorkerOf(c)
 	if len(sessions) > sessionsPerVisit && w.Turn.MayPreempt() && !c.Nested() {
-		w.Turn.StepAside(locking.InSlices)
+		w.Turn.Detach(locking.InSlices)
 	}
 	w.withoutWorkerLock(func() {
 		loop := w.Turn.Worker

@@ -28,7 +28,7 @@ func newWorker(e *Engine, index int, workerLock *keyspace.WorkerLock) *Worker {
 	w := &Worker{engine: e, workerLock: workerLock, Evictor: keyspace.NewEvictor()}
 	w.Tx = e.Keyspace.NewTxn(w.workerLock, vanishing{&w.effects, &w.Messages.Events})
 	w.Turn = turn.Turn{Worker: index, Tx: w.Tx, Command: &w.frame.Ctx, Clock: e.Clock}
-	w.Tx.Cold().SetAside(w.waitAside)
+	w.Tx.Cold().SetDetach(w.waitDetached)
 	t := &w.Turn
 	if index != session.NoWorker {
 		w.joinLoop(e.loops[index])
@@ -80,11 +80,11 @@ func newWorker(e *Engine, index int, workerLock *keyspace.WorkerLock) *Worker {
 func (w *Worker) joinLoop(l *loop) {
 	slow := &w.engine.Slow
 	w.loop, w.Turn.Monitor, w.Turn.WorkerLock = l, &slow.monitor, w.workerLock
-	w.workerLock.Preempted = w.detach
+	w.workerLock.Preempted = w.handOver
 	w.workerLock.Waiting = w.longRead.End
 	slow.monitor.Watch(w.workerLock)
 	reader := &w.longRead
-	*reader = longread.Reader{Turn: &w.Turn, Places: slow.places, MayDetach: func() bool { return w.mayDetach(false) }}
+	*reader = longread.Reader{Turn: &w.Turn, Places: slow.places, MayHandOver: func() bool { return w.mayHandOver(false) }}
 	w.settings.EndSlice = func(c *command.Ctx) error {
 		if c != &w.frame.Ctx {
 			return nil // a blocked command that runs again is in no tick of its own

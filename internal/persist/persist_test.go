@@ -167,7 +167,7 @@ func TestOneJobAtATime(t *testing.T) {
 				t.Errorf("data may be loaded during a %s", c.name)
 			}
 			saved := make(chan error, 1)
-			go func() { saved <- r.Saver.SaveAside() }()
+			go func() { saved <- r.Saver.SaveUnlocked() }()
 			if c.foreground != nil {
 				if err := <-saved; err != c.foreground {
 					t.Errorf("a save in the foreground during a %s: %v", c.name, err)

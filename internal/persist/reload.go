@@ -25,14 +25,14 @@ var errDiverges = errors.New("the file's data may differ from the data on this s
 // RELOAD). noSave loads what is on disk; noFlush keeps the other keys. If the file is
 // missing or damaged the data stay as they are. t holds its worker lock and no shard.
 func (m *Manager) Reload(t *keyspace.Txn, noSave, noFlush bool) error {
-	t.Locks.Outside(m.loader.replacing.Lock)
+	t.Locks.WithoutWorkerLock(m.loader.replacing.Lock)
 	defer m.loader.replacing.Unlock()
 	if !noSave {
 		if err := m.Saver.save(t, saveKind{patient: true}); err != nil {
 			return err
 		}
 	}
-	t.Locks.Outside(m.jobs.beginLoad)
+	t.Locks.WithoutWorkerLock(m.jobs.beginLoad)
 	defer m.jobs.end()
 	f, err := vfs.OpenData(m.FS, m.rdbPath())
 	if err != nil {
@@ -43,7 +43,7 @@ func (m *Manager) Reload(t *keyspace.Txn, noSave, noFlush bool) error {
 		return errDiverges
 	}
 	if noSave { // a file that was written a moment ago needs no trial
-		t.Locks.Outside(func() { _, err = m.tryRDB(f) })
+		t.Locks.WithoutWorkerLock(func() { _, err = m.tryRDB(f) })
 		if err == nil {
 			_, err = f.Seek(0, io.SeekStart)
 		}
@@ -54,7 +54,7 @@ func (m *Manager) Reload(t *keyspace.Txn, noSave, noFlush bool) error {
 	if !noFlush {
 		m.dropData(t)
 	}
-	t.Locks.Outside(func() { _, err = m.loader.loadFile(f, noFlush) })
+	t.Locks.WithoutWorkerLock(func() { _, err = m.loader.loadFile(f, noFlush) })
 	return err
 }
 
@@ -62,9 +62,9 @@ func (m *Manager) Reload(t *keyspace.Txn, noSave, noFlush bool) error {
 // job. If a file is missing or damaged the data stay as they are. t holds its worker lock and no
 // shard.
 func (m *Manager) ReloadAOF(t *keyspace.Txn) error {
-	t.Locks.Outside(m.loader.replacing.Lock)
+	t.Locks.WithoutWorkerLock(m.loader.replacing.Lock)
 	defer m.loader.replacing.Unlock()
-	t.Locks.Outside(m.jobs.beginLoad)
+	t.Locks.WithoutWorkerLock(m.jobs.beginLoad)
 	defer m.jobs.end()
 	if m.AOF.State() == aof.On {
 		if err := m.AOF.WriteAll(); err != nil {
@@ -76,7 +76,7 @@ func (m *Manager) ReloadAOF(t *keyspace.Txn) error {
 	cfg := m.aofConfig()
 	manifest, err := aof.ReadManifest(&cfg)
 	if err == nil {
-		t.Locks.Outside(func() { err = m.tryAOF(manifest, cfg) })
+		t.Locks.WithoutWorkerLock(func() { err = m.tryAOF(manifest, cfg) })
 	}
 	if err != nil {
 		return err
@@ -84,7 +84,7 @@ func (m *Manager) ReloadAOF(t *keyspace.Txn) error {
 	m.dropData(t)
 	// The writer knows how long the file is: nothing may be cut off. The data are gone, so
 	// an unknown option, which the first pass can't see, must not end this one.
-	t.Locks.Outside(func() { _, err = m.loader.loadAOF(manifest, cfg, false, aof.Tolerance{SkipUnknown: true}) })
+	t.Locks.WithoutWorkerLock(func() { _, err = m.loader.loadAOF(manifest, cfg, false, aof.Tolerance{SkipUnknown: true}) })
 	if err == nil {
 		// Numbers that no file has any more are given again, as after a restart.
 		m.AOF.Adopt(cfg, manifest)

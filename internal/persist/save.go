@@ -69,10 +69,10 @@ func (s *Saver) Start(t *keyspace.Txn) error {
 // worker lock and no shard.
 func (s *Saver) Save(t *keyspace.Txn) error { return s.save(t, saveKind{patient: true, final: true}) }
 
-// SaveAside saves in the foreground for a caller that holds no worker lock, as SAVE needs it.
-func (s *Saver) SaveAside() error { return s.saveAside(saveKind{counted: true}) }
+// SaveUnlocked saves in the foreground for a caller that holds no worker lock, as SAVE needs it.
+func (s *Saver) SaveUnlocked() error { return s.saveUnlocked(saveKind{counted: true}) }
 
-func (s *Saver) saveAside(kind saveKind) error {
+func (s *Saver) saveUnlocked(kind saveKind) error {
 	return s.jobs.hold(func() (err error) {
 		s.withTxn(func(t *keyspace.Txn) { err = s.save(t, kind) })
 		return err
@@ -86,13 +86,13 @@ func (s *Saver) save(t *keyspace.Txn, kind saveKind) error {
 		img, err := s.begin(t, kind)
 		t.Unlock()
 		if err == ErrBusy || err == ErrSaving && kind.patient {
-			t.Locks.Outside(s.jobs.awaitIdle)
+			t.Locks.WithoutWorkerLock(s.jobs.awaitIdle)
 			continue
 		}
 		if err != nil {
 			return err
 		}
-		t.Locks.Outside(func() { err = s.write(img) })
+		t.Locks.WithoutWorkerLock(func() { err = s.write(img) })
 		s.end(err, false)
 		return err
 	}
@@ -251,7 +251,7 @@ func (s *Saver) Emptying(waits bool) (replace func()) {
 		return nil
 	}
 	return func() {
-		if s.saveAside(saveKind{patient: true, final: true}) != nil { // the log says why
+		if s.saveUnlocked(saveKind{patient: true, final: true}) != nil { // the log says why
 			s.Schedule()
 		}
 	}

@@ -210,7 +210,7 @@ func (rn *runner) interrupt() error {
 		r.logTooLong(engine, now)
 	}
 	r.inServer = true
-	r.script.StandAside(rn.becomeBusy)
+	r.script.DetachIdle(rn.becomeBusy)
 	r.inServer = false
 	r.yielded = engine.Clock.Mono()
 	return r.killed()

@@ -38,8 +38,8 @@ func (s *Server) reload(t *keyspace.Txn, noSave, noFlush bool) error {
 func (s *Server) reloadAOF(t *keyspace.Txn) error {
 	defer s.loading()()
 	var r *exec.Replayer
-	t.Locks.Outside(func() { r = s.engine.NewReplayer(s.persist.CPUs) })
-	defer t.Locks.Outside(func() { r.Close() })
+	t.Locks.WithoutWorkerLock(func() { r = s.engine.NewReplayer(s.persist.CPUs) })
+	defer t.Locks.WithoutWorkerLock(func() { r.Close() })
 	return s.replaying(r, func() error { return s.persist.ReloadAOF(t) })
 }
 

@@ -198,7 +198,7 @@ func TestAdmittedScriptDoesNotRunAfterItsClientIsLockedOut(t *testing.T) {
 		victim.MustDo("AUTH", "app", "")
 		r.withAllShards(func() {
 			r.engine.Hooks.RunsClosed = func(c *command.Ctx) bool {
-				c.Tx.Locks.Outside(func() {
+				c.Tx.Locks.WithoutWorkerLock(func() {
 					operator.Do(func() {
 						operator.Tx.LockAll()
 						defer operator.Tx.Unlock()

@@ -316,13 +316,13 @@ func (s *Server) saveLast(save bool) (err error) {
 	s.engine.State.Stop()
 	t.Unlock()
 	defer s.supervisor.working("Saving the data before exiting")() // only now: an endless script earns no extra time
-	t.Locks.Outside(s.persist.StopJobs)
+	t.Locks.WithoutWorkerLock(s.persist.StopJobs)
 	if s.persist.AOF.State() != aof.Off {
 		s.opt.Logf(logs.Notice, "Calling fsync() on the AOF file.")
 		if err := s.persist.AOF.WriteAll(); err != nil {
 			s.opt.Logf(logs.Warning, "Fail to fsync the AOF file: %s.", vfs.Reason(err))
 		}
-		t.Locks.Outside(func() { s.persist.Modules.SaveCache(func() bool { return false }) })
+		t.Locks.WithoutWorkerLock(func() { s.persist.Modules.SaveCache(func() bool { return false }) })
 	}
 	if !save || s.opt.Config.Sentinel() || s.engine.State.ScriptsMustEnd() { // half a script must not be saved
 		return nil

@@ -50,7 +50,7 @@ func (h handlers) save(c *command.Ctx) error {
 	}
 	wait, done := command.WaitForTask()
 	go func() {
-		err := h.Persist().Saver.SaveAside()
+		err := h.Persist().Saver.SaveUnlocked()
 		if err != nil && err != persist.ErrSaving {
 			err = command.ReplyError("ERR") // as in Valkey, only the log has the cause
 		}

@@ -183,7 +183,7 @@ func (r rig) holdSlowly(key string) (end func()) {
 	tx.Locks.AllowPreemption(1)
 	workerLock.Preempt(1)
 	return func() {
-		tx.Locks.Resume()
+		tx.Locks.Reattach()
 		tx.Unlock()
 		workerLock.Unlock()
 	}

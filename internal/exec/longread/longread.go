@@ -32,8 +32,8 @@ type Places chan struct{}
 type Reader struct {
 	Turn   *turn.Turn
 	Places Places
-	// MayDetach reports whether the worker can leave its loop now.
-	MayDetach func() bool
+	// MayHandOver reports whether the worker can leave its loop now.
+	MayHandOver func() bool
 
 	hasPlace bool
 	since    int64 // when it got the place, in monotonic nanoseconds
@@ -52,13 +52,13 @@ func (r *Reader) EndSlice(s *session.Session) error {
 	return nil
 }
 
-// leaveLoop steps aside unless the read is still short, and reports whether it did.
+// leaveLoop detaches unless the read is still short, and reports whether it did.
 func (r *Reader) leaveLoop() bool {
 	t := r.Turn
 	t.EndSection()
 	isLong := t.MayPreempt() && t.Clock.Mono()-t.Since >= int64(short)
-	if t.Detached || isLong && r.MayDetach() {
-		t.StepAside(locking.InSlices)
+	if t.HandedOver || isLong && r.MayHandOver() {
+		t.Detach(locking.InSlices)
 		return true
 	}
 	t.BeginSection()

@@ -27,7 +27,7 @@ type Mailbox struct {
 
 // Deliver sends all waiting messages, after the replies so far and before later ones.
 func (m *Mailbox) Deliver() {
-	if !m.box.Empty() && !m.turn.Detached {
+	if !m.box.Empty() && !m.turn.HandedOver {
 		m.deliverAll()
 	}
 }

@@ -1,4 +1,4 @@
-// Package preempt notices commands that take long, and makes their workers step aside.
+// Package preempt notices commands that take long, and makes their workers detach.
 //
 // A handler cannot be expected to notice that it is slow: there are hundreds, and most of their time goes into loops
 // deep in the data structures. So a worker stores the time at which its command began, and a Monitor checks those times
@@ -49,7 +49,7 @@ var everyWorkerLock = new(keyspace.WorkerLock)
 type Monitor struct {
 	// Clock is the one by whose Mono the sections begin.
 	Clock clock.Clock
-	// MayBlock, unless nil, reports whether stepping aside may wait for a disk. The monitor then leaves
+	// MayBlock, unless nil, reports whether detaching may wait for a disk. The monitor then leaves
 	// that to another goroutine, and goes on watching.
 	MayBlock func() bool
 

@@ -47,7 +47,7 @@ func newRig(t *testing.T) *rig {
 		w.Locks = &ks.NewTxn(w.workerLock, nil).Locks
 		w.workerLock.Lock()
 		t.Cleanup(w.workerLock.Unlock)
-		t.Cleanup(w.Resume)
+		t.Cleanup(w.Reattach)
 		r.Watch(w.workerLock)
 	}
 	return r
@@ -67,7 +67,7 @@ func (r *rig) quickTicks(t *testing.T, w worker, n int, pause time.Duration) {
 		if left := time.Duration(r.fake.deadline - r.manual.Mono()); left < Limit || left > latest {
 			t.Fatalf("the timer expires %v after a command has begun", left)
 		}
-		w.Resume()
+		w.Reattach()
 		r.Idle(w.workerLock)
 	}
 }
@@ -80,12 +80,12 @@ func TestOnlyOverdueSectionsArePreempted(t *testing.T) {
 		r.begin(r.a)
 		r.manual.Advance(Limit - time.Microsecond)
 		want := sight{oldest: Limit - time.Microsecond, next: time.Microsecond}
-		if seen := r.look(); seen != want || r.a.Aside() {
-			t.Errorf("just before the limit: it sees %+v, aside %v", seen, r.a.Aside())
+		if seen := r.look(); seen != want || r.a.Detached() {
+			t.Errorf("just before the limit: it sees %+v, aside %v", seen, r.a.Detached())
 		}
 		r.manual.Advance(time.Microsecond)
-		testkit.Eventually(t, "the preemption", r.a.Aside)
-		r.a.Resume()
+		testkit.Eventually(t, "the preemption", r.a.Detached)
+		r.a.Reattach()
 		testkit.Eventually(t, "the end of the polling", func() bool { return r.watched.Load() == nil })
 	}
 }
@@ -111,7 +111,7 @@ func TestQuickCommandsDoNotHideAnotherWorkersSlowOne(t *testing.T) {
 	due := r.fake.deadline
 	r.manual.Advance(Limit)
 	r.begin(r.b)
-	r.b.Resume()
+	r.b.Reattach()
 	r.Idle(r.b.workerLock)
 	if r.fake.deadline == 0 || r.fake.deadline > due {
 		t.Errorf("the deadline has moved from %d to %d", due, r.fake.deadline)
@@ -126,7 +126,7 @@ func TestMonitorPollsRarelyUntilACommandIsNearlySlow(t *testing.T) {
 	var pauses []time.Duration
 	r.poll(func(d time.Duration) {
 		pauses = append(pauses, d)
-		r.a.Resume()
+		r.a.Reattach()
 		if len(pauses) == 1 {
 			r.begin(r.a)
 			r.manual.Advance(Limit * 3 / 4)

@@ -26,7 +26,7 @@ func (o *Output) SendLarge(b []byte, end string) (sent int) {
 	if present {
 		defer t.ResumeSection(since != 0)
 	}
-	if !present || t.Detached {
+	if !present || t.HandedOver {
 		return o.keepLarge(b, end)
 	}
 	o.QueueKept()

@@ -34,7 +34,7 @@ type Output struct {
 	budgetEnd  int  // length of W.Buf at which the tick ends
 	readyFirst bool // the loop knows that replies leave before messages in this tick
 	pushed     bool // there is output that no tick may make durable
-	aside      asideReply
+	detached   detachedReply
 	group      groupWait
 }
 
@@ -90,7 +90,7 @@ func (o *Output) Written() []byte { return o.W.Buf[min(o.replyStart, len(o.W.Buf
 // TakeBack drops the output from offset mark on. It returns false if some of that has been
 // handed to the connection already, as large strings are.
 func (o *Output) TakeBack(mark int) bool {
-	o.aside.dropFrom(mark)
+	o.detached.dropFrom(mark)
 	sent := o.Turn.Session != nil && o.unqueued > mark
 	if sent {
 		mark = o.unqueued
@@ -142,7 +142,7 @@ func (o *Output) mute(s *session.Session) {
 
 // CheckLimit closes the current session if its unqueued replies reach its output limit.
 func (o *Output) CheckLimit() {
-	if n := len(o.W.Buf) - o.unqueued + o.aside.bytes; n > limits.SmallReply {
+	if n := len(o.W.Buf) - o.unqueued + o.detached.bytes; n > limits.SmallReply {
 		o.Guard.CheckReply(o.Turn.Session, n)
 	}
 }

@@ -98,10 +98,10 @@ func TestSlowScriptYieldsAndCanBeKilled(t *testing.T) {
 	s := r.Connect()
 	r.eval(s, func(sc *scripting.Script) {
 		announcements := 0
-		sc.StandAside(func() { announcements++ })
-		exectest.Equal(t, "has stepped aside", r.Tx.Locks.Aside(), true)
+		sc.DetachIdle(func() { announcements++ })
+		exectest.Equal(t, "has stepped aside", r.Tx.Locks.Detached(), true)
 		exectest.Equal(t, "its own command", do(sc, "get a"), "$-1")
-		sc.StandAside(func() { announcements++ })
+		sc.DetachIdle(func() { announcements++ })
 		exectest.Equal(t, "announcements", announcements, 1)
 		exectest.Equal(t, "killed", sc.Kill(), true)
 		exectest.Contains(t, "after Kill", do(sc, "get a"), "killed")

@@ -9,13 +9,13 @@ import "sigrun/internal/storage/keyspace/locking"
 // Interpret says that the script's own code runs from now on, until End.
 func (sc *Script) Interpret() { sc.host.Turn.BeginSection() }
 
-// resume undoes turn.Turn.EndSection, whose result it takes. A script that has left its loop steps aside again at once,
+// resume undoes turn.Turn.EndSection, whose result it takes. A script that has left its loop detaches again at once,
 // because that loop needs the worker lock for each turn. Not so with all shards: lending all worker locks for each
 // command would cost much, and the loops could run no data command anyway.
 func (sc *Script) resume(inSection bool) {
 	t := sc.host.Turn
-	if inSection && t.Detached && !t.Tx.Locks.All() {
-		t.StepAside(locking.Working)
+	if inSection && t.HandedOver && !t.Tx.Locks.All() {
+		t.Detach(locking.Working)
 	} else {
 		t.ResumeSection(inSection)
 	}
@@ -24,19 +24,19 @@ func (sc *Script) resume(inSection bool) {
 // GiveWay is turn.Turn.GiveWay for the script's own code. now is in monotonic nanoseconds.
 func (sc *Script) GiveWay(now int64) {
 	t := sc.host.Turn
-	if t.Tx.Locks.Aside() {
+	if t.Tx.Locks.Detached() {
 		return
 	}
 	defer sc.resume(t.EndSection())
 	t.GiveWay(now)
 }
 
-// StandAside is GiveWay for a script that is past busy-reply-threshold. The first time, it calls becomeBusy, unless
+// DetachIdle is GiveWay for a script that is past busy-reply-threshold. The first time, it calls becomeBusy, unless
 // the script is replayed. A script with all shards lets the other clients lock them to wait, watch and leave.
-func (sc *Script) StandAside(becomeBusy func()) {
+func (sc *Script) DetachIdle(becomeBusy func()) {
 	t := sc.host.Turn
 	inSection := t.EndSection()
-	if servesClient := t.Ticking || t.Detached; !servesClient {
+	if servesClient := t.Ticking || t.HandedOver; !servesClient {
 		t.ResumeSection(inSection)
 		return
 	}
@@ -44,7 +44,7 @@ func (sc *Script) StandAside(becomeBusy func()) {
 		sc.busy = true
 		becomeBusy()
 	}
-	t.StepAside(locking.Idle)
+	t.Detach(locking.Idle)
 }
 
 // Kill makes the script end soon: it calls no further command. It returns false instead if the script has written.

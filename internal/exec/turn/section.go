@@ -23,19 +23,19 @@ type Preemption struct {
 	// Since is when the command began, or last got its worker lock back, in monotonic nanoseconds. It is 0
 	// for a command that is too quick to be timed, and such a one is never preempted.
 	Since int64
-	// Detached says that the command has left its loop, which another worker serves. Until it is
+	// HandedOver says that the command has left its loop, which another worker serves. Until it is
 	// back, it must not use the loop or any connection.
-	Detached bool
+	HandedOver bool
 
 	keyStats keyspace.Stats // Tx.Stats when the section began
 	promised bool           // a detached command has made a promise,
 	term     uint32         // in this term of the lease
 }
 
-// MayPreempt reports whether the running command may step aside.
+// MayPreempt reports whether the running command may detach.
 func (t *Turn) MayPreempt() bool { return t.Monitor != nil && t.Since != 0 }
 
-// ForbidPreemption keeps the running command on its loop, unless it steps aside by itself. Call it
+// ForbidPreemption keeps the running command on its loop, unless it detaches by itself. Call it
 // outside of a section.
 func (t *Turn) ForbidPreemption() { t.Since = 0 }
 
@@ -56,7 +56,7 @@ func (t *Turn) EndSection() (inSection bool) {
 	if present {
 		return since != 0
 	}
-	t.Tx.Locks.Resume()
+	t.Tx.Locks.Reattach()
 	t.Since = t.Clock.Mono()
 	return true
 }
@@ -68,10 +68,10 @@ func (t *Turn) ResumeSection(inSection bool) {
 	}
 }
 
-// StepAside is a preemption that the worker chooses itself, outside of a section. It lasts until EndSection.
-func (t *Turn) StepAside(how locking.Manner) {
+// Detach is a preemption that the worker chooses itself, outside of a section. It lasts until EndSection.
+func (t *Turn) Detach(how locking.DetachMode) {
 	t.keyStats = t.Tx.Stats
-	t.Tx.Locks.StepAside(how)
+	t.Tx.Locks.Detach(how)
 }
 
 const (
@@ -86,24 +86,24 @@ const (
 // find it in one. now is in monotonic nanoseconds.
 func (t *Turn) GiveWay(now int64) {
 	share := preempt.Limit
-	if t.Detached {
+	if t.HandedOver {
 		share = detachedShare
 	}
 	if !t.MayPreempt() || now-t.Since < int64(share) {
 		return
 	}
-	if t.Detached && !t.Tx.Locks.Wanted() {
+	if t.HandedOver && !t.Tx.Locks.Wanted() {
 		return
 	}
-	t.StepAside(locking.Working)
+	t.Detach(locking.Working)
 	thread.Nap(othersShare)
 	t.EndSection()
 }
 
-// KeyStats returns Tx.Stats, or an earlier state of them if the worker is aside. The caller holds the
+// KeyStats returns Tx.Stats, or an earlier state of them if the worker is detached. The caller holds the
 // worker's worker lock.
 func (t *Turn) KeyStats() keyspace.Stats {
-	if t.Tx.Locks.Aside() {
+	if t.Tx.Locks.Detached() {
 		return t.keyStats
 	}
 	return t.Tx.Stats

@@ -81,7 +81,7 @@ func (t *Turn) UnfreezeMicros() { t.micros = 0 }
 // Owns reports whether the worker may use the connection of s: it belongs to the worker's loop, is not
 // moving to another, and the worker has not left that loop.
 func (t *Turn) Owns(s *session.Session) bool {
-	return s.Worker == t.Worker && s.Conn != nil && s.Conn.Loop() == t.Loop && !t.Detached
+	return s.Worker == t.Worker && s.Conn != nil && s.Conn.Loop() == t.Loop && !t.HandedOver
 }
 
 // Promise says that the reply to the running request of s acknowledges a write; see netio.Conn.Promise.
@@ -90,15 +90,15 @@ func (t *Turn) Promise(s *session.Session) {
 	switch {
 	case t.Owns(s):
 		s.Conn.Promise()
-	case t.Detached && s == t.Session && !t.promised:
+	case t.HandedOver && s == t.Session && !t.promised:
 		t.promised, t.term = true, s.Conn.Lease().Term()
 	}
 }
 
-// Attach continues the tick when a detached command is back on its loop.
-func (t *Turn) Attach() {
+// Rejoin continues the tick when a detached command is back on its loop.
+func (t *Turn) Rejoin() {
 	promised := t.promised
-	t.Detached, t.Ticking, t.promised = false, true, false
+	t.HandedOver, t.Ticking, t.promised = false, true, false
 	switch s := t.Session; {
 	case !promised:
 	case t.term == s.Conn.Lease().Term():
@@ -134,7 +134,7 @@ func (t *Turn) EndTick() {
 // View is this worker's point of view, from which it describes sessions.
 func (t *Turn) View() session.View {
 	v := session.View{Worker: t.Worker, Now: t.Now, Running: t.Session, Argv: t.Command.Argv}
-	if t.Detached {
+	if t.HandedOver {
 		v.Worker = session.NoWorker
 	}
 	return v

@@ -133,7 +133,7 @@ type coldLoader struct {
 func (l *coldLoader) readChunk() (err error) {
 	var head [chunkHead]byte
 	l.chunk.Reset()
-	l.t.Locks.Outside(func() {
+	l.t.Locks.WithoutWorkerLock(func() {
 		if _, err = io.ReadFull(l.src, head[:]); err == nil {
 			_, err = io.CopyN(&l.chunk, l.src, int64(binary.LittleEndian.Uint32(head[:])))
 		}

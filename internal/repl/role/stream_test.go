@@ -185,7 +185,7 @@ func TestStreamWaitsForItsPredecessor(t *testing.T) {
 	r := newReplica(t, 1)
 	outside, comeBack := make(chan struct{}, 2), make(chan struct{})
 	r.Keyspace.Relieve = func(tx *keyspace.Txn, _ time.Duration) {
-		tx.Locks.Outside(func() {
+		tx.Locks.WithoutWorkerLock(func() {
 			outside <- struct{}{}
 			<-comeBack
 		})

@@ -132,7 +132,7 @@ func (w *worker) step(t task) tally {
 	defer w.workerLock.Unlock()
 	w.tx.SetNow(w.opt.Keyspace.Time.Read() / 1000)
 	if t != expandAll {
-		return w.compressBatch(w.tx, t, w.tx.Locks.Outside)
+		return w.compressBatch(w.tx, t, w.tx.Locks.WithoutWorkerLock)
 	}
 	var b batch
 	b.expand(w.tx)

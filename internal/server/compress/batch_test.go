@@ -253,7 +253,7 @@ func TestFramesAreCounted(t *testing.T) {
 		{func() { f.Global().Replace(staging) }, 0},
 	} {
 		f.locked(step.do)
-		f.Locks.Outside(func() {
+		f.Locks.WithoutWorkerLock(func() {
 			testkit.Eventually(t, "step "+strconv.Itoa(i), func() bool { return f.frames() == step.want })
 		})
 	}
@@ -266,7 +266,7 @@ func TestStagedKeysAreCompressed(t *testing.T) {
 		staging.Select(f.Txn, 2)
 		f.setText(document, testkit.Document(1))
 		f.Select(2)
-		f.Locks.Outside(func() { // the sweep passes over a shard in which tables are being freed
+		f.Locks.WithoutWorkerLock(func() { // the sweep passes over a shard in which tables are being freed
 			testkit.Eventually(t, "the end of the earlier staging", func() bool { return f.ks.PendingFrees() == 0 })
 		})
 		if replace {

@@ -35,7 +35,7 @@ func (f *fixture) save(meanwhile func(*keyspace.Cut)) map[string]int {
 	var cut *keyspace.Cut
 	f.locked(func() { cut = f.Global().StartCut(walker, walker.Commands) })
 	f.locked(func() { meanwhile(cut) })
-	f.Locks.Outside(func() { testkit.NoError(f.t, cut.Walk(func([]byte) error { return nil })) })
+	f.Locks.WithoutWorkerLock(func() { testkit.NoError(f.t, cut.Walk(func([]byte) error { return nil })) })
 	return walker.saved
 }
 

@@ -128,7 +128,7 @@ func (c *Compressor) Relieve(tx *keyspace.Txn, nanos int64) bool {
 // INFO.
 func (c *Compressor) MakeRoom(tx *keyspace.Txn, atMost time.Duration) {
 	r, limit := &c.relief, c.limit()
-	gained := c.shrink(tx, limit, int64(atMost), tx.Locks.Outside)
+	gained := c.shrink(tx, limit, int64(atMost), tx.Locks.WithoutWorkerLock)
 	if gained {
 		c.reportGaps()
 	}
@@ -138,7 +138,7 @@ func (c *Compressor) MakeRoom(tx *keyspace.Txn, atMost time.Duration) {
 		return
 	}
 	if began := clock.Real.Mono(); !r.overworked(began) {
-		c.shrink(tx, goal, int64(keyspace.RoomForLoad), tx.Locks.Outside)
+		c.shrink(tx, goal, int64(keyspace.RoomForLoad), tx.Locks.WithoutWorkerLock)
 		r.book(began, clock.Real.Mono()-began)
 	}
 }

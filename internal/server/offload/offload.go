@@ -163,7 +163,7 @@ func (o *Offloader) MakeRoom(tx *keyspace.Txn) (ok bool) {
 			return true
 		}
 		tx.Usage.Publish()
-		tx.Locks.Outside(progress.Await)
+		tx.Locks.WithoutWorkerLock(progress.Await)
 	}
 }
 

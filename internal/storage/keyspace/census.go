@@ -73,7 +73,7 @@ func (c *Census) Totals() (dbs []KeyCounts, watched int) {
 // Sampling the times to live costs far more than counting. So each call does that in only one of the shards that have
 // volatile keys, and they take turns.
 func (c *Census) Update(t *Txn) (skipped bool) {
-	if t.ks.Manager.Lending() && !t.Locks.All() {
+	if t.ks.Manager.AreLoopsResumed() && !t.Locks.All() {
 		return true // a slow global transaction is in the middle of its changes
 	}
 	c.mu.Lock()

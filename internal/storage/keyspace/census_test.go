@@ -31,7 +31,7 @@ func TestCensusRemembersAHeldShard(t *testing.T) {
 
 	slow.Lock([]Key{busy})
 	slow.Delete(busy)
-	slow.Locks.StepAside(locking.Working)
+	slow.Locks.Detach(locking.Working)
 	workerLock.Lock()
 	quick.Lock([]Key{free})
 	quick.Strings().Set(free, []byte("v"), NoExpiry)
@@ -39,7 +39,7 @@ func TestCensusRemembersAHeldShard(t *testing.T) {
 	expectKeys(2)
 
 	workerLock.Unlock()
-	slow.Locks.Resume()
+	slow.Locks.Reattach()
 	slow.Unlock()
 	expectKeys(1)
 }

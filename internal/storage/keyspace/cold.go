@@ -32,7 +32,7 @@ func (t *Txn) Tiered() bool { return t.cold.tier != nil }
 type coldState struct {
 	tier    *Tier // nil without one
 	wanted  bool  // see Cold.Want
-	aside   func(wait func())
+	detach  func(wait func())
 	failure *ColdError // with which a lookup is unwinding its handler
 
 	copies      map[uint32]coldCopy // by the id of the ticket
@@ -71,9 +71,9 @@ func IsColdError(err error) bool {
 // Unwrap returns Err.
 func (e *ColdError) Unwrap() error { return e.Err }
 
-// SetAside says how the owner of the Txn lets others go on while it calls wait. By default it steps aside, unless it
+// SetDetach says how the owner of the Txn lets others go on while it calls wait. By default it detaches, unless it
 // has locked all shards.
-func (c Cold) SetAside(aside func(wait func())) { c.t.cold.aside = aside }
+func (c Cold) SetDetach(detach func(wait func())) { c.t.cold.detach = detach }
 
 // Want says whether lookups return copies of cold values from now on, and returns the former setting. It frees the
 // copies so far. LookupRaw never makes a copy, and Mutate always recalls the value.
@@ -308,14 +308,14 @@ func (t *Txn) awaitValues(b *tier.Batch) {
 	}
 	t.cold.tier.SyncReads.Add(1)
 	switch {
-	case t.cold.aside != nil:
-		t.cold.aside(b.Wait)
+	case t.cold.detach != nil:
+		t.cold.detach(b.Wait)
 	case t.Locks.All():
 		b.Wait()
 	default:
-		t.Locks.StepAside(locking.Working)
+		t.Locks.Detach(locking.Working)
 		b.Wait()
-		t.Locks.Resume()
+		t.Locks.Reattach()
 	}
 }
 

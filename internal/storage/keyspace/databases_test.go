@@ -149,7 +149,7 @@ func TestNewDatabases(t *testing.T) {
 			}
 		})
 	}
-	tx.Locks.Outside(all.Wait)
+	tx.Locks.WithoutWorkerLock(all.Wait)
 	tx.LockAll()
 	defer tx.Unlock()
 	keys, want := 0, map[int]bool{}

@@ -330,7 +330,7 @@ func TestWatch(t *testing.T) {
 	}
 }
 
-// A holder that has not stepped aside shows only when the evictor meets its shard. Further calls must not try their
+// A holder that has not detached shows only when the evictor meets its shard. Further calls must not try their
 // luck with the other shards.
 func TestEvictorStaysStoppedUntilTheStallEnds(t *testing.T) {
 	f := newFixture(t)

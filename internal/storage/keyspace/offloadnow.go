@@ -29,7 +29,7 @@ func (b *Bypass) Flush(t *Txn) {
 	}
 	err := tier.ErrFull
 	if store := t.cold.tier.Store; store.Room() >= b.x.Bytes {
-		t.Locks.Outside(func() { err = b.x.Wait(store) })
+		t.Locks.WithoutWorkerLock(func() { err = b.x.Wait(store) })
 	}
 	if err == nil {
 		b.x.Commit(t)

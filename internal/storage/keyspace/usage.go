@@ -78,7 +78,7 @@ const (
 // tier that works, it waits for the disk instead of compressing.
 //
 // The owner of t holds its worker lock and has no shard locked. Global transactions may run meanwhile, as in
-// Locks.Outside.
+// Locks.WithoutWorkerLock.
 func (t *Txn) MakeRoom(limit time.Duration) {
 	if t.ks.Relieve != nil {
 		t.ks.Relieve(t, limit)

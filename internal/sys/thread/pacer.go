@@ -114,20 +114,20 @@ var crowdedUntil atomic.Int64
 
 func noteCrowded(now int64) { crowdedUntil.Store(now + 2*maxSpell) }
 
-// Aside calls f at low priority, unless such threads have starved lately, and waits for it.
-func Aside(f func()) { aside(niceLow, f) }
+// RunAtLowPriority calls f at low priority, unless such threads have starved lately, and waits for it.
+func RunAtLowPriority(f func()) { runWithNice(niceLow, f) }
 
-// Briefly is Aside, at a still lower priority, for a call that computes for a millisecond or
+// Briefly is RunAtLowPriority, at a still lower priority, for a call that computes for a millisecond or
 // two and waits for no device. If it takes much longer, it has starved.
 func Briefly(f func()) {
 	began := clock.Real.Mono()
-	aside(niceLowest, f)
+	runWithNice(niceLowest, f)
 	if now := clock.Real.Mono(); now-began > firstSpell {
 		noteCrowded(now)
 	}
 }
 
-func aside(niceness int, f func()) {
+func runWithNice(niceness int, f func()) {
 	if clock.Real.Mono() < crowdedUntil.Load() {
 		f()
 		return

@@ -14,7 +14,7 @@ type LowPriorityFS struct {
 
 func (p LowPriorityFS) do(f func()) {
 	if p.While == nil || p.While() {
-		thread.Aside(f)
+		thread.RunAtLowPriority(f)
 	} else {
 		f()
 	}

@@ -108,7 +108,7 @@ func TestSlowCommands(t *testing.T) {
 	}
 }
 
-// TestControlSlowScripts: if the other clients get in while a script is aside, the histories cannot be explained.
+// TestControlSlowScripts: if the other clients get in while a script is detached, the histories cannot be explained.
 func TestControlSlowScripts(t *testing.T) {
 	s := start(t, variants.NoFence...)
 	first := firstSeed(t)

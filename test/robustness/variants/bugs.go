@@ -19,7 +19,7 @@ var BlindExec = []Edit{{
 // NoFence lets the other clients use the data while a slow script has lent them their worker locks.
 var NoFence = []Edit{
 	{
-		File: "internal/storage/keyspace/locking/aside.go",
+		File: "internal/storage/keyspace/locking/detach.go",
 		Old:  "gs.setFenced(how != Idle)",
 		New:  "",
 	},

@@ -22,7 +22,7 @@ type server struct {
 	*sim.World
 	manager         locking.Manager
 	loopWorkerLocks []*locking.WorkerLock
-	lent            bool  // what exec's admission knows
+	loopsResumed    bool  // what exec's admission knows
 	sections        int64 // how many have begun
 
 	shardUsers      [shards]*worker
@@ -44,7 +44,7 @@ type worker struct {
 func play(w *sim.World) {
 	s := &server{World: w}
 	s.manager.Init(shards, 0, func() {})
-	s.manager.Lent = func(on bool) { s.lent = on }
+	s.manager.LoopsResumed = func(on bool) { s.loopsResumed = on }
 	for range loops {
 		s.loopWorkerLocks = append(s.loopWorkerLocks, s.manager.NewLoopLock())
 	}
@@ -113,8 +113,8 @@ func (w *worker) someKeys() (keys []locking.Key) {
 
 // command locks some shards. Under a lent worker lock it stands for UNWATCH and the like, which are never slow.
 func (w *worker) command() event.Event {
-	mayWait := !w.lent || locks.Bug == "waits under lent gate"
-	return w.lockSome(mayWait && (w.lent || w.OneIn(2)))
+	mayWait := !w.loopsResumed || locks.Bug == "waits under lent gate"
+	return w.lockSome(mayWait && (w.loopsResumed || w.OneIn(2)))
 }
 
 func (w *worker) lockSome(patient bool) (stall event.Event) {
@@ -131,8 +131,8 @@ func (w *worker) lockSome(patient bool) (stall event.Event) {
 	if stall.Exists() {
 		return stall
 	}
-	w.useShards(keys, w.onLoop() && w.lent, func() {
-		if !w.lent {
+	w.useShards(keys, w.onLoop() && w.loopsResumed, func() {
+		if !w.loopsResumed {
 			w.section(w.takeLong)
 		}
 		w.useWorkerLock()
@@ -151,12 +151,12 @@ func (w *worker) section(f func()) {
 		locks.Await(preempted)
 	}
 	f()
-	w.Resume()
+	w.Reattach()
 }
 
-// takeLong may make a worker that is aside last until INFO has answered. So it is a deadlock if INFO waits for it.
+// takeLong may make a worker that is detached last until INFO has answered. So it is a deadlock if INFO waits for it.
 func (w *worker) takeLong() {
-	if !w.Aside() || !w.OneIn(3) {
+	if !w.Detached() || !w.OneIn(3) {
 		return
 	}
 	w.Logf("%s: is aside until INFO answers", w.name)
@@ -195,9 +195,9 @@ func (w *worker) useAll() {
 	w.globals++
 	for range w.Intn(8) {
 		if w.OneIn(3) {
-			w.StepAside(locking.Idle)
+			w.Detach(locking.Idle)
 			w.takeLong()
-			w.Resume()
+			w.Reattach()
 		} else {
 			w.use("shard", w.shardUsers[:], func() { w.section(w.takeLong) })
 		}
@@ -229,16 +229,16 @@ func (w *worker) slice() {
 
 // longRead begins in a section, and goes on in slices.
 func (w *worker) longRead() event.Event {
-	if w.lent {
+	if w.loopsResumed {
 		return w.manager.GlobalStall()
 	}
 	w.section(w.slice)
-	w.StepAside(locking.InSlices)
+	w.Detach(locking.InSlices)
 	for range 2 {
 		w.BetweenSlices(func(bool) { w.takeLong() })
 		w.slice()
 	}
-	w.Resume()
+	w.Reattach()
 	return event.Event{}
 }
 
@@ -254,15 +254,15 @@ func (w *worker) lanes() event.Event {
 	return event.Event{}
 }
 
-// slowGroup has a second transaction lock its shards under the same worker lock, while the first is aside.
+// slowGroup has a second transaction lock its shards under the same worker lock, while the first is detached.
 func (w *worker) slowGroup() event.Event {
-	w.StepAside(locking.Working)
+	w.Detach(locking.Working)
 	locks.Await(w.start("lane", w.index, w.workerLock.Sibling(), func(lane *worker) {
 		lane.workerLock.Lock()
 		lane.lockSome(false)
 		lane.workerLock.Unlock()
 	}))
-	w.Resume()
+	w.Reattach()
 	return event.Event{}
 }
 

@@ -126,7 +126,7 @@ func (c *conn) exec(lines ...string) testkit.Reply {
 // query runs a command without keys, and calls between at the end of each slice. It runs it again if it asks for that.
 func (c *conn) query(line string, between func() error) testkit.Reply {
 	c.Settings.EndSlice = func(*command.Ctx) (err error) {
-		c.Tx.Locks.Outside(func() { err = between() })
+		c.Tx.Locks.WithoutWorkerLock(func() { err = between() })
 		return err
 	}
 	defer func() { c.Settings.EndSlice = nil }()

@@ -24,7 +24,7 @@ func atPauses(t *testing.T, r *cmdtest.Rig, f func() error) {
 		if c.Tx.Locks.Held() {
 			t.Fatal("a shard is locked at the end of a slice")
 		}
-		c.Tx.Locks.Outside(func() { err = f() })
+		c.Tx.Locks.WithoutWorkerLock(func() { err = f() })
 		return err
 	}
 }

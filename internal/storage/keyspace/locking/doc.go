@@ -18,17 +18,17 @@
 // Then a script arrives, takes the worker locks of other loops and waits for this one, and the whole server stands
 // still.
 //
-// # Stepping aside
+// # Detaching
 //
-// A slow owner therefore steps aside: it unlocks its worker lock and keeps its shards, and another worker serves its
-// loop. The shards are marked as stalled, so that a loop which wants one gives up and retries the request later.
+// A slow owner therefore detaches: it unlocks its worker lock and keeps its shards, and another worker serves its loop.
+// The shards are marked as stalled, so that a loop which wants one gives up and retries the request later.
 //
 // Now a free worker lock no longer proves that its owner is between two commands. So the owner first takes a detached
 // lock, a mutex that stands in for the worker lock. A global transaction needs all detached locks too, and waits for
 // them before it takes any worker lock. A command that needs no data, such as INFO, takes the worker locks without the
 // detached locks (Locks.Observe).
 //
-// A slow global transaction steps aside by lending the loops their worker locks. It first fences the shards: it locks
+// A slow global transaction detaches by lending the loops their worker locks. It first fences the shards: it locks
 // their mutexes and marks them as stalled. It keeps the worker locks of the background workers.
 //
 // # The order of the locks
@@ -40,9 +40,9 @@
 //
 // # The one exception
 //
-// An owner that has stepped aside needs its worker lock back to commit, and waits for it while it holds shards. That
-// would deadlock if the holder of the worker lock waited for one of those shards or for the owner's detached lock. It
-// does neither:
+// An owner that has detached needs its worker lock back to commit, and waits for it while it holds shards. That would
+// deadlock if the holder of the worker lock waited for one of those shards or for the owner's detached lock. It does
+// neither:
 //
 //   - With a worker lock, an owner waits for a shard for thread.Patience at most. Then it gives up, or unlocks the
 //     worker lock.

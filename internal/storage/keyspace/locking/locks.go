@@ -53,7 +53,7 @@ func (s Set) All(yield func(int) bool) {
 }
 
 // Locks is what one transaction has locked. It is not safe for concurrent use. Each method that locks needs an owner
-// that holds its worker lock or has stepped aside, and that has no shard locked yet.
+// that holds its worker lock or has detached, and that has no shard locked yet.
 //
 // The methods that end in UnlessStalled return a stall instead of waiting for a slow command, and have then locked
 // nothing. They are for loops: a request that queued for the shard would keep its other shards and a goroutine, and so
@@ -201,7 +201,7 @@ func (l *Locks) LockAllUnlessStalled() event.Event {
 // them in the order.
 func (l *Locks) releaseWorkerLock() {
 	invariant.Assert(l.empty(), "an owner leaves its worker lock with shards locked")
-	l.Resume()
+	l.Reattach()
 	l.workerLock.Unlock()
 }
 
@@ -212,7 +212,7 @@ func (l *Locks) lockedAll() {
 }
 
 // Observe is LockAll for a caller that needs no data and must not wait for slow commands. If there are any, it takes
-// only the worker locks, and All is false. No owner is present then, so the caller may use whatever worker locks
+// only the worker locks, and All is false. No owner is attached then, so the caller may use whatever worker locks
 // protect.
 func (l *Locks) Observe() {
 	mgr := l.manager
@@ -222,15 +222,15 @@ func (l *Locks) Observe() {
 	l.releaseWorkerLock()
 	lockAll(mgr.loops)
 	l.mode, l.observed = onlyWorkerLocks, nil
-	if !mgr.Lending() { // otherwise the lender has the other worker locks, and cannot end without the loops'
+	if !mgr.AreLoopsResumed() { // otherwise the lender has the other worker locks, and cannot end without the loops'
 		l.observed = mgr.others.Load()
 		lockAll(l.observed)
 	}
 }
 
-// Outside calls f, which may take long, without the worker lock. Global transactions can run meanwhile, even those that
-// f itself opens. The owner has no shard locked.
-func (l *Locks) Outside(f func()) {
+// WithoutWorkerLock calls f, which may take long, without the worker lock. Global transactions can run meanwhile, even
+// those that f itself opens. The owner has no shard locked.
+func (l *Locks) WithoutWorkerLock(f func()) {
 	l.releaseWorkerLock()
 	defer l.workerLock.Lock()
 	f()
@@ -251,7 +251,7 @@ func (l *Locks) Release() {
 		}
 		l.set = Set{}
 	case allShards:
-		l.Resume()
+		l.Reattach()
 		mgr.recordHolder(nil)
 		mgr.startWorld()
 		l.workerLock.Lock()

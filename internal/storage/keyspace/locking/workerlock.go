@@ -12,9 +12,9 @@ import (
 
 // Manager is the locks of one keyspace. It is safe for concurrent use after Init.
 type Manager struct {
-	// Lent, unless nil, is called with all worker locks taken: with true before a global transaction first lends the
-	// worker locks of the loops, and with false when it ends. Set it before the first transaction.
-	Lent func(bool)
+	// LoopsResumed, unless nil, is called with all worker locks taken: with true before a global transaction first
+	// lends the worker locks of the loops, and with false when it ends. Set it before the first transaction.
+	LoopsResumed func(bool)
 	// Aging keeps slow commands from starving the transactions that wait for them.
 	Aging thread.Aging
 
@@ -29,10 +29,10 @@ type Manager struct {
 	holders   []atomic.Pointer[Locks] // by shard; kept only in builds with invariants
 
 	// These belong to the holder of global.
-	lent     atomic.Bool     // it has lent the worker locks of the loops at least once
-	fenced   bool            // it has locked the mutex of each shard
-	excluded bool            // it is between Exclude and Readmit
-	taken    []*thread.Mutex // the detached locks that it holds
+	loopsResumed atomic.Bool     // it has lent the worker locks of the loops at least once
+	fenced       bool            // it has locked the mutex of each shard
+	excluded     bool            // it is between Exclude and Readmit
+	taken        []*thread.Mutex // the detached locks that it holds
 }
 
 // paddedMutex shares no cache line with what follows it.
@@ -60,7 +60,7 @@ func (mgr *Manager) ShardMutex(i int) *thread.Mutex { return &mgr.shards[i].Mute
 
 // WorkerLock is the lock that an event loop or a background worker, its owner, holds while it executes.
 type WorkerLock struct {
-	// Preempted, unless nil, is called when the owner steps aside, before the worker lock is unlocked. global says that
+	// Preempted, unless nil, is called when the owner detaches, before the worker lock is unlocked. global says that
 	// the owner has locked all shards. The call may come from another goroutine, while the owner goes on working.
 	Preempted func(global bool)
 	// Waiting, unless nil, is called by an owner that is InSlices before it waits for a stalled shard.
@@ -68,8 +68,8 @@ type WorkerLock struct {
 
 	mu           *thread.Mutex // the workers of one loop share it
 	manager      *Manager
-	state        atomic.Int64  // present, aside, or the time at which a preemptible section began
-	detachedLock *thread.Mutex // held from stepping aside until Unlock; otherwise nil
+	state        atomic.Int64  // attached, detached, or the time at which a preemptible section began
+	detachedLock *thread.Mutex // held from detaching until Unlock; otherwise nil
 	holds        holding       // a copy for the goroutine that preempts, made when the section began
 
 	inSlices bool // only the owner uses it
@@ -120,9 +120,10 @@ func (g *WorkerLock) Sibling() *WorkerLock { return &WorkerLock{mu: g.mu, manage
 // Lock takes the worker lock. Between Lock and Unlock its owner may lock shards.
 func (g *WorkerLock) Lock() { g.mu.Lock() }
 
-// Unlock releases the worker lock, and the detached lock if there is one. The owner is present and has no shard locked.
+// Unlock releases the worker lock, and the detached lock if there is one. The owner is attached and has no shard
+// locked.
 func (g *WorkerLock) Unlock() {
-	invariant.Assert(g.state.Load() == present, "a worker lock is unlocked in a preemptible section")
+	invariant.Assert(g.state.Load() == attached, "a worker lock is unlocked in a preemptible section")
 	if g.detachedLock != nil {
 		g.manager.detachedLocks.Remove(g.detachedLock)
 		g.detachedLock.Unlock()
@@ -192,7 +193,7 @@ func (mgr *Manager) tryStopWorld() event.Event {
 		if !slices.ContainsFunc(mgr.detachedLocks.Load(), mgr.isNotTaken) {
 			return event.Event{}
 		}
-		// An owner has stepped aside meanwhile. It needs its worker lock before it can give up its detached lock.
+		// An owner has detached meanwhile. It needs its worker lock before it can give up its detached lock.
 		mgr.unlockWorkers()
 	}
 }
@@ -204,7 +205,7 @@ func (mgr *Manager) isNotTaken(detachedLock *thread.Mutex) bool {
 // startWorld undoes stopWorld.
 func (mgr *Manager) startWorld() {
 	mgr.setFenced(false)
-	mgr.setLent(false)
+	mgr.setLoopsResumed(false)
 	mgr.unlockWorkers()
 	mgr.global.Unlock()
 }

@@ -9,7 +9,7 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// oneLoop is a loop with two workers: slow steps aside, and quick goes on in its place. Both run on
+// oneLoop is a loop with two workers: slow detaches, and quick goes on in its place. Both run on
 // the test's goroutine, so a wait that should not happen is a deadlock.
 type oneLoop struct {
 	manager     Manager
@@ -27,7 +27,7 @@ func newOneLoop() *oneLoop {
 	return l
 }
 
-// preempt makes the slow worker step aside, and gives the worker lock to the quick one.
+// preempt makes the slow worker detach, and gives the worker lock to the quick one.
 func (l *oneLoop) preempt() {
 	l.slow.AllowPreemption(1)
 	l.slow.workerLock.Preempt(1)
@@ -37,7 +37,7 @@ func (l *oneLoop) preempt() {
 // finish ends the slow worker's transaction. The quick one has the worker lock before and after.
 func (l *oneLoop) finish() {
 	l.quick.workerLock.Unlock()
-	l.slow.Resume()
+	l.slow.Reattach()
 	l.slow.Release()
 	l.slow.workerLock.Unlock()
 	l.quick.workerLock.Lock()
@@ -88,8 +88,8 @@ func TestPreemptedOwnerKeepsItsShards(t *testing.T) {
 
 func TestGlobalTxnLendsOnlyTheWorkerLocks(t *testing.T) {
 	l := newOneLoop()
-	var lent []bool
-	l.manager.Lent = func(on bool) { lent = append(lent, on) }
+	var loopsResumed []bool
+	l.manager.LoopsResumed = func(on bool) { loopsResumed = append(loopsResumed, on) }
 	l.slow.LockAll()
 	l.preempt()
 	l.expectLocks(t, false, false, false)
@@ -102,8 +102,8 @@ func TestGlobalTxnLendsOnlyTheWorkerLocks(t *testing.T) {
 
 	l.finish()
 	l.expectLocks(t, true, true, true)
-	if !slices.Equal(lent, []bool{true, false}) {
-		t.Fatalf("Lent was called with %v", lent)
+	if !slices.Equal(loopsResumed, []bool{true, false}) {
+		t.Fatalf("Lent was called with %v", loopsResumed)
 	}
 }
 
@@ -115,14 +115,14 @@ func TestLatePreemptionDoesNothing(t *testing.T) {
 	locks.workerLock.Preempt(1)
 	locks.AllowPreemption(2)
 	locks.workerLock.Preempt(1)
-	if since, isPresent := locks.EndPreemption(); since != 2 || !isPresent {
-		t.Fatalf("EndPreemption = %d, %t", since, isPresent)
+	if since, isAttached := locks.EndPreemption(); since != 2 || !isAttached {
+		t.Fatalf("EndPreemption = %d, %t", since, isAttached)
 	}
 }
 
 func TestGlobalTxnRunsBetweenSlices(t *testing.T) {
 	l := newOneLoop()
-	l.slow.StepAside(InSlices)
+	l.slow.Detach(InSlices)
 	ran := make(chan struct{})
 	go func() {
 		l.quick.workerLock.Lock()
@@ -138,7 +138,7 @@ func TestGlobalTxnRunsBetweenSlices(t *testing.T) {
 	default:
 	}
 	l.slow.BetweenSlices(func(bool) { <-ran })
-	l.slow.Resume()
+	l.slow.Reattach()
 }
 
 // A long read that waits for a slow command must not detached lock that wait on to others.
@@ -151,7 +151,7 @@ func TestLongReadIsStalledWhileItWaitsForAShard(t *testing.T) {
 
 	workerLock.Unlock()
 	reader.workerLock.Lock()
-	reader.StepAside(InSlices) // its detached lock is the first that a global transaction meets
+	reader.Detach(InSlices) // its detached lock is the first that a global transaction meets
 	detachedLock := reader.workerLock.detachedLock
 	workerLock.Lock()
 	l.slow.Lock(l.busy)

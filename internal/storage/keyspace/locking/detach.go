@@ -8,26 +8,26 @@ import (
 	"sigrun/internal/sys/thread"
 )
 
-// The package comment explains why an owner steps aside. These are its states:
+// The package comment explains why an owner detaches. These are its states:
 //
 //	        AllowPreemption               Preempt, or a long wait for a shard
-//	present ───────────────▶ preemptible ───────────────▶ aside
-//	   ▲ └───────────────────────┼────── StepAside ───────▶ │
+//	attached ───────────────▶ preemptible ───────────────▶ detached
+//	   ▲ └───────────────────────┼────── Detach ───────▶ │
 //	   └──────── Resume ─────────┴──────────────────────────┘
 //
-// An owner that is not present touches only its own state and what its shards protect.
+// An owner that is not attached touches only its own state and what its shards protect.
 
 // States of a WorkerLock's owner. A positive state is a preemptible section.
 const (
-	present = 0
-	aside   = -1
+	attached = 0
+	detached = -1
 )
 
-// AllowPreemption begins a section in which any goroutine may make the owner step aside. since is
-// a positive time, which the worker lock only keeps for PreemptibleSince. The owner is present.
+// AllowPreemption begins a section in which any goroutine may make the owner detach. since is
+// a positive time, which the worker lock only keeps for PreemptibleSince. The owner is attached.
 func (l *Locks) AllowPreemption(since int64) {
 	g := l.workerLock
-	invariant.Assert(since > 0 && !l.Aside(), "a section begins without a time or without the worker lock")
+	invariant.Assert(since > 0 && !l.Detached(), "a section begins without a time or without the worker lock")
 	g.holds = l.holding
 	g.state.Store(since)
 }
@@ -36,46 +36,46 @@ func (l *Locks) AllowPreemption(since int64) {
 // goroutine may call it.
 func (g *WorkerLock) PreemptibleSince() int64 { return max(g.state.Load(), 0) }
 
-// Preempt makes the owner step aside if it is still in the section that began at since. Any
+// Preempt makes the owner detach if it is still in the section that began at since. Any
 // goroutine may call it.
 func (g *WorkerLock) Preempt(since int64) {
-	if since > 0 && g.state.CompareAndSwap(since, aside) {
+	if since > 0 && g.state.CompareAndSwap(since, detached) {
 		g.leave(Working)
 	}
 }
 
-// Manner is how an owner steps aside.
-type Manner uint8
+// DetachMode is how an owner detaches.
+type DetachMode uint8
 
 const (
 	// Working means that the owner goes on using its shards.
-	Working Manner = iota
+	Working DetachMode = iota
 	// InSlices is for an owner that has no shard locked, and calls BetweenSlices from now on. A
 	// global transaction waits for the end of a slice.
 	InSlices
-	// Idle is for a global transaction that touches no shard until Resume. The loops may lock shards
+	// Idle is for a global transaction that touches no shard until Reattach. The loops may lock shards
 	// meanwhile, but must not read or change data, because the transaction is unfinished.
 	Idle
 )
 
-// StepAside is Preempt by the owner itself, which is present.
-func (l *Locks) StepAside(how Manner) {
+// Detach is Preempt by the owner itself, which is attached.
+func (l *Locks) Detach(how DetachMode) {
 	g := l.workerLock
-	invariant.Assert(g.state.Load() == present, "stepping aside twice, or beside a preemption")
+	invariant.Assert(g.state.Load() == attached, "detaching twice, or beside a preemption")
 	invariant.Assert(how != InSlices || !l.Held(), "shards are kept across slices")
 	g.holds, g.inSlices = l.holding, how == InSlices
-	g.state.Store(aside)
+	g.state.Store(detached)
 	g.leave(how)
 }
 
-// leave unlocks the worker lock of an owner that steps aside.
-func (g *WorkerLock) leave(how Manner) {
+// leave unlocks the worker lock of an owner that detaches.
+func (g *WorkerLock) leave(how DetachMode) {
 	mgr := g.manager
 	if g.Preempted != nil {
 		g.Preempted(g.holds.mode == allShards)
 	}
 	if g.holds.mode == allShards {
-		mgr.lend(how)
+		mgr.resumeLoops(how)
 		return
 	}
 	g.takeDetachedLock() // before the worker lock is free, or a global transaction could begin
@@ -88,24 +88,24 @@ func (g *WorkerLock) leave(how Manner) {
 	g.mu.Unlock()
 }
 
-// Aside reports whether the owner has stepped aside.
-func (l *Locks) Aside() bool { return l.workerLock.state.Load() == aside }
+// Detached reports whether the owner has detached.
+func (l *Locks) Detached() bool { return l.workerLock.state.Load() == detached }
 
-// EndPreemption ends a preemptible section, and reports whether the owner is present. Unlike Resume
+// EndPreemption ends a preemptible section, and reports whether the owner is attached. Unlike Reattach
 // it never waits. since is what PreemptibleSince would have returned.
-func (l *Locks) EndPreemption() (since int64, isPresent bool) {
+func (l *Locks) EndPreemption() (since int64, isAttached bool) {
 	since = l.workerLock.state.Load()
-	if since == present || since != aside && l.workerLock.state.CompareAndSwap(since, present) {
+	if since == attached || since != detached && l.workerLock.state.CompareAndSwap(since, attached) {
 		return since, true
 	}
 	return 0, false
 }
 
-// Resume makes the owner present. If it has stepped aside, it waits for its worker lock. It must hold no
+// Reattach makes the owner attached. If it has detached, it waits for its worker lock. It must hold no
 // lock then that another owner may wait for, other than shards.
-func (l *Locks) Resume() {
+func (l *Locks) Reattach() {
 	g := l.workerLock
-	if _, isPresent := l.EndPreemption(); isPresent {
+	if _, isAttached := l.EndPreemption(); isAttached {
 		return
 	}
 	// If Preempt is still at work on another goroutine, this waits for it too: it unlocks the worker lock last.
@@ -116,11 +116,11 @@ func (l *Locks) Resume() {
 		g.mu.Lock()
 	}
 	g.inSlices = false
-	g.state.Store(present)
+	g.state.Store(attached)
 }
 
-// Wanted reports whether somebody waits for a worker lock that the owner would unlock by stepping aside.
-// The owner is present.
+// Wanted reports whether somebody waits for a worker lock that the owner would unlock by detaching.
+// The owner is attached.
 func (l *Locks) Wanted() bool {
 	if l.All() {
 		return slices.ContainsFunc(l.manager.loops, (*thread.Mutex).Wanted)
@@ -128,13 +128,13 @@ func (l *Locks) Wanted() bool {
 	return l.workerLock.mu.Wanted()
 }
 
-// InSlices reports whether the owner has stepped aside in that manner.
+// InSlices reports whether the owner has detached in that manner.
 func (l *Locks) InSlices() bool { return l.workerLock.inSlices }
 
 // BetweenSlices calls pause while global transactions may run, and tells it whether one is waiting. The
 // owner is InSlices, and has no shard locked.
 func (l *Locks) BetweenSlices(pause func(wanted bool)) {
-	invariant.Assert(l.InSlices() && !l.Held(), "a slice ends while its owner is present or has shards")
+	invariant.Assert(l.InSlices() && !l.Held(), "a slice ends while its owner is attached or has shards")
 	detachedLock := l.workerLock.detachedLock
 	wanted := detachedLock.Wanted()
 	detachedLock.Unlock()
@@ -144,7 +144,7 @@ func (l *Locks) BetweenSlices(pause func(wanted bool)) {
 
 // lockShard locks the mutex of a shard. If that takes long, the owner does without its worker lock meanwhile.
 func (g *WorkerLock) lockShard(shard *thread.Mutex) {
-	invariant.Assert(!invariant.Enabled || !g.manager.Lending(), "waiting for a shard under a lent worker lock")
+	invariant.Assert(!invariant.Enabled || !g.manager.AreLoopsResumed(), "waiting for a shard under a lent worker lock")
 	if !shard.LockUnlessStalled().Exists() {
 		return
 	}
@@ -152,7 +152,7 @@ func (g *WorkerLock) lockShard(shard *thread.Mutex) {
 	if g.inSlices && g.Waiting != nil {
 		g.Waiting()
 	}
-	if g.state.Load() == aside || g.manager.excluded {
+	if g.state.Load() == detached || g.manager.excluded {
 		shard.Lock()
 		return
 	}
@@ -177,9 +177,9 @@ func (g *WorkerLock) takeDetachedLock() {
 }
 
 // Slow reports whether a slow command may be keeping global transactions waiting. Any goroutine may call it.
-func (mgr *Manager) Slow() bool { return len(mgr.detachedLocks.Load()) > 0 || mgr.lent.Load() }
+func (mgr *Manager) Slow() bool { return len(mgr.detachedLocks.Load()) > 0 || mgr.loopsResumed.Load() }
 
-// ShardStall returns the stall of a shard whose holder has stepped aside, if there is one.
+// ShardStall returns the stall of a shard whose holder has detached, if there is one.
 func (mgr *Manager) ShardStall() event.Event {
 	if !mgr.Slow() {
 		return event.Event{}
@@ -195,13 +195,13 @@ func (mgr *Manager) ShardStall() event.Event {
 // GlobalStall returns the stall of a global transaction that has lent the worker locks of the loops.
 func (mgr *Manager) GlobalStall() event.Event { return mgr.global.Stall() }
 
-// Lending reports whether an unfinished global transaction has lent the worker locks of the loops.
-func (mgr *Manager) Lending() bool { return mgr.lent.Load() }
+// AreLoopsResumed reports whether an unfinished global transaction has lent the worker locks of the loops.
+func (mgr *Manager) AreLoopsResumed() bool { return mgr.loopsResumed.Load() }
 
-// lend unlocks the worker locks of the loops for the global transaction.
-func (mgr *Manager) lend(how Manner) {
+// resumeLoops unlocks the worker locks of the loops for the global transaction.
+func (mgr *Manager) resumeLoops(how DetachMode) {
 	mgr.global.MarkStalled()
-	mgr.setLent(true)
+	mgr.setLoopsResumed(true)
 	mgr.setFenced(how != Idle)
 	if how == Idle {
 		mgr.recordHolder(nil)
@@ -209,13 +209,13 @@ func (mgr *Manager) lend(how Manner) {
 	unlockAll(mgr.loops)
 }
 
-func (mgr *Manager) setLent(on bool) {
-	if mgr.lent.Load() == on {
+func (mgr *Manager) setLoopsResumed(on bool) {
+	if mgr.loopsResumed.Load() == on {
 		return
 	}
-	mgr.lent.Store(on)
-	if mgr.Lent != nil {
-		mgr.Lent(on)
+	mgr.loopsResumed.Store(on)
+	if mgr.LoopsResumed != nil {
+		mgr.LoopsResumed(on)
 	}
 }
 

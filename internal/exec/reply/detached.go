@@ -5,8 +5,8 @@ import (
 	"sigrun/internal/sys/bigbuf"
 )
 
-// asideReply is the large strings that a handler has replied with while it could not use its loop.
-type asideReply struct {
+// detachedReply is the large strings that a handler has replied with while it could not use its loop.
+type detachedReply struct {
 	strings []keptString
 	bytes   int  // of those
 	tooLong bool // strings were dropped, because the connection has to close
@@ -18,9 +18,9 @@ type keptString struct {
 	shared *bigbuf.Shared
 }
 
-// keepLarge is SendLarge for a worker that is aside or detached.
+// keepLarge is SendLarge for a worker that is detached or detached.
 func (o *Output) keepLarge(b []byte, end string) (kept int) {
-	s, a := o.Turn.Session, &o.aside
+	s, a := o.Turn.Session, &o.detached
 	if s.Is(session.Closing) || o.Guard.ReachesLimit(s, o.Size()) {
 		a.tooLong = true
 		return len(b) + len(end)
@@ -41,29 +41,29 @@ func (o *Output) keepLarge(b []byte, end string) (kept int) {
 // QueueKept hands the loop the strings that SendLarge had to keep, and the reply up to the last of them.
 // It follows a command that may have been preempted, when its worker has the loop again.
 func (o *Output) QueueKept() {
-	if o.aside.bytes > 0 || o.aside.tooLong {
+	if o.detached.bytes > 0 || o.detached.tooLong {
 		o.queueKept()
 	}
 }
 
 func (o *Output) queueKept() {
 	s := o.Turn.Session
-	if o.aside.tooLong {
+	if o.detached.tooLong {
 		o.Guard.CloseForOutput(s)
 	}
-	o.Guard.CheckReply(s, len(o.W.Buf)-o.unqueued+o.aside.bytes)
-	for _, kept := range o.aside.strings {
+	o.Guard.CheckReply(s, len(o.W.Buf)-o.unqueued+o.detached.bytes)
+	for _, kept := range o.detached.strings {
 		size := len(kept.shared.Bytes())
 		o.queue(kept.at)
 		s.Usage.NetOut += uint64(size)
 		o.budgetEnd -= size
 		o.Turn.Loop.QueueShared(s.Conn, kept.shared, 0)
 	}
-	o.aside = asideReply{}
+	o.detached = detachedReply{}
 }
 
 // dropFrom forgets the strings behind offset mark.
-func (a *asideReply) dropFrom(mark int) {
+func (a *detachedReply) dropFrom(mark int) {
 	for last := len(a.strings) - 1; last >= 0 && a.strings[last].at > mark; last-- {
 		a.bytes -= len(a.strings[last].shared.Bytes())
 		a.strings[last].shared.Release()
