@@ -256,7 +256,7 @@ func (a *adaptiveTable) FindNew(hash uint64) (adaptive.Key, bool) {
 // twice in a lap or not at all, which does no harm.
 func (a *adaptiveTable) Next() (k adaptive.Key, ok bool) {
 	var room [32]offheap.Ref
-	refs, next := a.tb.d.ScanSome(a.sh.heap, a.hand, a.sh.partitionsOf(a.ks, a.ks.hidden, false), room[:0])
+	refs, next := a.tb.d.ScanSome(a.sh.heap, a.hand, a.sh.subtablesOf(a.ks, a.ks.hidden, false), room[:0])
 	if a.unseen == wholeBucket {
 		for _, r := range refs {
 			dict.PrefetchRef(a.sh.heap, r)

@@ -14,7 +14,7 @@ type position struct {
 }
 
 // scan visits the next buckets of tb, the table in the present shard, which is locked. After the last bucket it moves
-// to the next shard. want is for partition.Table.ScanSome.
+// to the next shard. want is for slottable.Table.ScanSome.
 func (p *position) scan(sh *shard, tb *table, want func(int) bool, buckets int, visit func(value.Object)) {
 	p.refs = p.refs[:0]
 	for range buckets {
@@ -92,7 +92,7 @@ func (c *DatabaseCursor) Next(t *Txn, buckets int, visit func(o value.Object)) (
 		return true
 	}
 	defer t.Unlock()
-	c.scan(sh, sh.selected(t), sh.partitionsOf(t.ks, t.ks.hidden, false), buckets, visit)
+	c.scan(sh, sh.selected(t), sh.subtablesOf(t.ks, t.ks.hidden, false), buckets, visit)
 	return false
 }
 

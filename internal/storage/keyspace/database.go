@@ -40,7 +40,7 @@ func (db Database) EachFor(pattern []byte, visit func(o value.Object)) {
 func (db Database) Each(visit func(o value.Object)) {
 	var room [2][2 * eachBatch]offheap.Ref
 	for _, sh := range db.t.ks.shards {
-		d, visible := &sh.tables[db.t.db].d, sh.partitionsOf(db.t.ks, db.t.ks.hidden, false)
+		d, visible := &sh.tables[db.t.db].d, sh.subtablesOf(db.t.ks, db.t.ks.hidden, false)
 		// The records of one batch are on their way from memory while the batch before is visited.
 		arrived, coming := room[0][:0], room[1][:0]
 		for pos, more := uint64(0), true; more || len(arrived) > 0; arrived, coming = coming, arrived[:0] {
@@ -98,7 +98,7 @@ func (db Database) Random(r *rng.Source) (key []byte, ok bool) {
 func (db Database) randomRecord(r *rng.Source, n int) dict.Rec {
 	skip := int(r.Uint64n(uint64(n)))
 	for _, sh := range db.t.ks.shards {
-		all, visible := &sh.tables[db.t.db].d, sh.partitionsOf(db.t.ks, db.t.ks.hidden, false)
+		all, visible := &sh.tables[db.t.db].d, sh.subtablesOf(db.t.ks, db.t.ks.hidden, false)
 		skip -= all.Count(false, visible)
 		if skip >= 0 {
 			continue

@@ -179,8 +179,8 @@ func (e *Evictor) sampleShard(t *Txn, p eviction.Policy, sh *shard, pos uint64) 
 		return 0
 	}
 	defer t.Unlock()
-	partitions, visible := &sh.selected(t).d, sh.partitionsOf(t.ks, t.ks.hidden, false)
-	d := partitions.Pick(e.random, p.Volatile(), visible)
+	subtables, visible := &sh.selected(t).d, sh.subtablesOf(t.ks, t.ks.hidden, false)
+	d := subtables.Pick(e.random, p.Volatile(), visible)
 	if d == nil {
 		t.forgetIfEmpty(sh, scopeOf(p))
 		return 0
@@ -207,7 +207,7 @@ func (e *Evictor) sampleShard(t *Txn, p eviction.Policy, sh *shard, pos uint64) 
 		}
 		got += len(e.refs)
 		if pos == 0 && got < want { // a hash slot may have fewer keys than one sample needs
-			d = partitions.Pick(e.random, p.Volatile(), visible)
+			d = subtables.Pick(e.random, p.Volatile(), visible)
 		}
 	}
 	return got

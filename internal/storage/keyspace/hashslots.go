@@ -12,7 +12,7 @@ import (
 // Txn. Its keyspace is Slotted. Each method costs what the slots hold, or less.
 //
 // A hash slot takes the place of the low bits of its keys' hashes. The lowest of these choose
-// the shard, and the others a partition of the shard's table. So there is no second index.
+// the shard, and the others a subtable of the shard's table. So there is no second index.
 //
 // The keys of a hidden slot are not this server's to serve: they are arriving from another node,
 // or wait to be deleted. Snapshots hold them, and a Txn finds them by name. But Database leaves
@@ -70,15 +70,15 @@ func (hs HashSlots) HiddenSet() (slots *hashslot.SlotSet, version uint64) {
 	return hs.t.ks.hidden, hs.t.ks.hidings
 }
 
-// partition returns the table of a slot whose shard is locked.
-func (hs HashSlots) partition(slot int) (*shard, *dict.Dict) {
+// subtable returns the table of a slot whose shard is locked.
+func (hs HashSlots) subtable(slot int) (*shard, *dict.Dict) {
 	sh := hs.t.ks.shardOf(uint64(slot))
 	return sh, sh.selected(hs.t).d.For(uint64(slot))
 }
 
 // Len is the number of keys in a slot, even if it is hidden. Its shard is locked.
 func (hs HashSlots) Len(slot int) int {
-	_, d := hs.partition(slot)
+	_, d := hs.subtable(slot)
 	return d.Len()
 }
 
@@ -97,7 +97,7 @@ const slotCursorBits = 53 - hashslot.SlotBits
 
 // Scan is Database.Scan for one slot, even if it is hidden. Its shard is locked.
 func (hs HashSlots) Scan(slot int, cursor uint64, count int, visit func(o value.Object)) (next uint64) {
-	sh, d := hs.partition(slot)
+	sh, d := hs.subtable(slot)
 	var room [64]offheap.Ref
 	pos := cursor << (64 - slotCursorBits)
 	for {
@@ -112,9 +112,9 @@ func (hs HashSlots) Scan(slot int, cursor uint64, count int, visit func(o value.
 	}
 }
 
-// partitionsOf returns a filter for the partitions of the tables of sh. It accepts the slots
+// subtablesOf returns a filter for the subtables of the tables of sh. It accepts the slots
 // that are in set, or with in false all others. It is nil if set is nil.
-func (sh *shard) partitionsOf(ks *Keyspace, set *hashslot.SlotSet, in bool) func(part int) bool {
+func (sh *shard) subtablesOf(ks *Keyspace, set *hashslot.SlotSet, in bool) func(part int) bool {
 	if set == nil {
 		return nil
 	}

@@ -91,7 +91,7 @@ func (f Prefetcher) Child(p *Hint) {
 	}
 }
 
-// SlotPrefetcher does what a Slotted keyspace needs before Prefetcher.Bucket. Its partitions are too many to stay in
+// SlotPrefetcher does what a Slotted keyspace needs before Prefetcher.Bucket. Its subtables are too many to stay in
 // the cache, so a key's header and directory are misses too. The zero value does nothing.
 type SlotPrefetcher struct {
 	ks     *Keyspace

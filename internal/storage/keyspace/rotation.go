@@ -133,7 +133,7 @@ func (e *Evictor) readmit(t *Txn, c eviction.Candidate) {
 
 // begin gives a table its share of the round's steps.
 func (r *rotation) begin(a *adaptiveTable) {
-	keys := a.tb.d.Count(a.volatile, a.sh.partitionsOf(a.ks, a.ks.hidden, false))
+	keys := a.tb.d.Count(a.volatile, a.sh.subtablesOf(a.ks, a.ks.hidden, false))
 	a.hidden = a.tb.d.Count(a.volatile, nil) - keys
 	r.keys += keys
 	r.recent += min(a.recent.Len(), keys)

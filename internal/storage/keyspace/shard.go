@@ -7,7 +7,7 @@ import (
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/ds/keylist"
-	"sigrun/internal/ds/partition"
+	"sigrun/internal/ds/slottable"
 	"sigrun/internal/ds/tagindex"
 	"sigrun/internal/storage/keyspace/locking"
 	"sigrun/internal/storage/keyspace/watch"
@@ -35,7 +35,7 @@ type shard struct {
 
 // table is one database's part in a shard.
 type table struct {
-	d     partition.Table
+	d     slottable.Table
 	noted [scopes]bool // the table is known to be in Keyspace.populated
 	cut   *Cut         // the current one, if the table is part of it
 	home  int          // its database at the time of that cut
@@ -71,9 +71,9 @@ func KeyOf(b []byte) Key {
 
 func (ks *Keyspace) newTable() *table {
 	if ks.slotted {
-		return &table{d: partition.Divided(uint8(hashslot.SlotBits - ks.shardBits))}
+		return &table{d: slottable.Divided(uint8(hashslot.SlotBits - ks.shardBits))}
 	}
-	return &table{d: partition.Undivided(uint8(ks.shardBits))}
+	return &table{d: slottable.Undivided(uint8(ks.shardBits))}
 }
 
 func (ks *Keyspace) shardOf(hash uint64) *shard { return ks.shards[ks.ShardOf(hash)] }

@@ -165,7 +165,7 @@ func (t *Txn) Unlock() {
 type location struct {
 	sh  *shard
 	tb  *table
-	d   *dict.Dict // the partition of tb
+	d   *dict.Dict // the subtable of tb
 	pos dict.Pos
 }
 

@@ -112,7 +112,7 @@ func (c *Cut) slice(db, i int, tb *table, pos uint64, own []byte) (_ []byte, nex
 	sh := c.ks.shards[i]
 	c.lock(sh)
 	defer c.unlock()
-	want := sh.partitionsOf(c.ks, c.only, true)
+	want := sh.subtablesOf(c.ks, c.only, true)
 	scan := func(h *offheap.Heap, pos uint64, dst []offheap.Ref) ([]offheap.Ref, uint64) {
 		return tb.d.ScanSome(h, pos, want, dst)
 	}

@@ -1,4 +1,4 @@
-package partition
+package slottable
 
 import (
 	"maps"
@@ -18,8 +18,8 @@ const (
 	timedDue = 50 // when the first part of each record of KindTimed expires
 )
 
-// usedSlots are those of the keys, in turn. The first partition gets enough keys for several segments, the last one is
-// in use, and with eight partitions some between them stay empty.
+// usedSlots are those of the keys, in turn. The first subtable gets enough keys for several segments, the last one is
+// in use, and with eight subtables some between them stay empty.
 var usedSlots = []int{0, 1, 2047, 5, 2048, 9000, slots - 1}
 
 // entry is what the model knows about a key. A key is a number, and its record has that in decimal.
@@ -37,7 +37,7 @@ type model struct {
 	entries map[int]entry
 }
 
-// eachLayout runs test on tables of 1, 2 and 8 partitions, after random changes.
+// eachLayout runs test on tables of 1, 2 and 8 subtables, after random changes.
 func eachLayout(t *testing.T, test func(t *testing.T, m *model)) {
 	dict.SetSeed("partition")
 	for parts, table := range map[int]Table{1: Undivided(0), 2: Divided(1), 8: Divided(3)} {
@@ -65,7 +65,7 @@ func (m *model) keyOf(r offheap.Ref) int {
 	return key
 }
 
-// locate returns the name, the hash and the partition of a key.
+// locate returns the name, the hash and the subtable of a key.
 func (m *model) locate(key int) (name []byte, hash uint64, d *dict.Dict) {
 	name = []byte(strconv.Itoa(key))
 	hash = dict.Hash(name)&^(slots-1) | uint64(slotOf(key))
@@ -255,13 +255,13 @@ func TestCountAndPick(t *testing.T) {
 					t.Fatalf("Count(%t) = %d, want %d", volatile, got, len(counted))
 				}
 
-				// Pick must draw as from a list of the counted keys, in the order of their partitions.
+				// Pick must draw as from a list of the counted keys, in the order of their subtables.
 				slices.SortFunc(counted, func(a, b int) int { return m.partOf(a) - m.partOf(b) })
 				src, twin := rng.New(2), rng.New(2)
 				for range 3000 {
 					key := counted[twin.Uint64n(uint64(len(counted)))]
 					if _, _, d := m.locate(key); m.table.Pick(src, volatile, want) != d {
-						t.Fatalf("Pick(%t) misses the partition of key %d", volatile, key)
+						t.Fatalf("Pick(%t) misses the subtable of key %d", volatile, key)
 					}
 				}
 			}
@@ -269,7 +269,7 @@ func TestCountAndPick(t *testing.T) {
 	})
 }
 
-// Only a table with many partitions uses rejection sampling.
+// Only a table with many subtables uses rejection sampling.
 func TestPickAmongManyPartitions(t *testing.T) {
 	m := &model{t: t, heap: heaptest.New(t), table: Divided(9), parts: 512, entries: map[int]entry{}}
 	defer m.clear()
@@ -289,7 +289,7 @@ func TestPickAmongManyPartitions(t *testing.T) {
 			want = picksPerKey * d.Len()
 		}
 		if got := picks[d]; max(got-want, want-got) > want/25 {
-			t.Errorf("partition %d was picked %d times, want about %d", i, got, want)
+			t.Errorf("subtable %d was picked %d times, want about %d", i, got, want)
 		}
 	}
 }
@@ -297,7 +297,7 @@ func TestPickAmongManyPartitions(t *testing.T) {
 func TestPickFromNothing(t *testing.T) {
 	for _, table := range []Table{Undivided(0), Divided(3)} {
 		if table.Pick(rng.New(1), false, nil) != nil {
-			t.Error("an empty table has a partition to pick")
+			t.Error("an empty table has a subtable to pick")
 		}
 	}
 }

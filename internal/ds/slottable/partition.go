@@ -1,7 +1,7 @@
-// Package partition divides a hash table by the spare bits of its hashes, where a cluster puts
-// the hash slot. Each partition grows by itself, so they may differ in size by any factor. An
+// Package slottable divides a hash table by the spare bits of its hashes, where a cluster puts
+// the hash slot. Each subtable grows by itself, so they may differ in size by any factor. An
 // empty one costs only its header.
-package partition
+package slottable
 
 import (
 	"fmt"
@@ -13,13 +13,13 @@ import (
 )
 
 // Table is one Dict or several. Methods that Dict has too mean the same here. A position has
-// the partition in its top bits, followed by the position within it.
+// the subtable in its top bits, followed by the position within it.
 type Table struct {
-	whole dict.Dict   // the only partition if parts is nil
+	whole dict.Dict   // the only subtable if parts is nil
 	parts []dict.Dict // the slice never changes, so For needs no lock
 	bits  uint8       // len(parts) is 1<<bits
-	sum   tally       // of all partitions
-	most  int         // no partition has ever had more records
+	sum   tally       // of all subtables
+	most  int         // no subtable has ever had more records
 }
 
 // tally is the counts of some Dicts.
@@ -31,13 +31,13 @@ func (t *tally) add(d *dict.Dict, sign int) {
 	t.timed += sign * d.Timed()
 }
 
-// Undivided returns a table with one partition, dict.New(shift).
+// Undivided returns a table with one subtable, dict.New(shift).
 func Undivided(shift uint8) Table { return Table{whole: dict.New(shift)} }
 
-// Divided returns a table in which the upper bits of the spare bits choose the partition.
+// Divided returns a table in which the upper bits of the spare bits choose the subtable.
 func Divided(bits uint8) Table { return Table{parts: make([]dict.Dict, 1<<bits), bits: bits} }
 
-// For returns the partition of a hash. Records enter and leave it only through t.
+// For returns the subtable of a hash. Records enter and leave it only through t.
 func (t *Table) For(hash uint64) *dict.Dict {
 	if t.parts == nil {
 		return &t.whole
@@ -57,7 +57,7 @@ func (t *Table) Timed() int { return t.sum.timed }
 // Unused reports whether the table owns no block.
 func (t *Table) Unused(h *offheap.Heap) bool { return t.Len() == 0 && t.whole.TableBytes(h) == 0 }
 
-// Insert adds record r to partition d.
+// Insert adds record r to subtable d.
 func (t *Table) Insert(d *dict.Dict, h *offheap.Heap, hash uint64, r offheap.Ref) {
 	t.sum.add(d, -1)
 	d.Insert(h, hash, r)
@@ -65,21 +65,21 @@ func (t *Table) Insert(d *dict.Dict, h *offheap.Heap, hash uint64, r offheap.Ref
 	t.most = max(t.most, d.Len())
 }
 
-// Delete takes the record at p out of partition d.
+// Delete takes the record at p out of subtable d.
 func (t *Table) Delete(d *dict.Dict, h *offheap.Heap, p *dict.Pos) {
 	t.sum.add(d, -1)
 	d.Delete(h, p)
 	t.sum.add(d, 1)
 }
 
-// SetExpiry is Dict.SetExpiry for partition d.
+// SetExpiry is Dict.SetExpiry for subtable d.
 func (t *Table) SetExpiry(d *dict.Dict, h *offheap.Heap, p *dict.Pos, had bool, ms int64) {
 	t.sum.add(d, -1)
 	d.SetExpiry(h, p, had, ms)
 	t.sum.add(d, 1)
 }
 
-// SetTimed is Dict.SetTimed for partition d.
+// SetTimed is Dict.SetTimed for subtable d.
 func (t *Table) SetTimed(d *dict.Dict, h *offheap.Heap, p *dict.Pos, timed bool) {
 	t.sum.add(d, -1)
 	d.SetTimed(h, p, timed)
@@ -93,7 +93,7 @@ func (t *Table) Reserve(h *offheap.Heap, n int) {
 	}
 }
 
-// all returns the partitions.
+// all returns the subtables.
 func (t *Table) all() []dict.Dict {
 	if t.parts == nil {
 		return unsafe.Slice(&t.whole, 1)
@@ -101,9 +101,9 @@ func (t *Table) all() []dict.Dict {
 	return t.parts
 }
 
-// step calls f for the first partition from position pos on that has records. It passes over
+// step calls f for the first subtable from position pos on that has records. It passes over
 // those that want refuses, unless want is nil or pos lies in their middle. f takes and returns
-// a position within the partition. step returns the position to go on from, or 0 at the end.
+// a position within the subtable. step returns the position to go on from, or 0 at the end.
 func (t *Table) step(pos uint64, want func(part int) bool, f func(d *dict.Dict, pos uint64) uint64) uint64 {
 	if t.parts == nil {
 		return f(&t.whole, pos)
@@ -127,7 +127,7 @@ func (t *Table) Scan(h *offheap.Heap, pos uint64, dst []offheap.Ref) ([]offheap.
 	return t.ScanSome(h, pos, nil, dst)
 }
 
-// ScanSome is Scan for the partitions that want accepts. nil accepts all.
+// ScanSome is Scan for the subtables that want accepts. nil accepts all.
 func (t *Table) ScanSome(
 	h *offheap.Heap, pos uint64, want func(part int) bool, dst []offheap.Ref,
 ) ([]offheap.Ref, uint64) {
@@ -149,7 +149,7 @@ func (t *Table) Drain(h *offheap.Heap, pos uint64, dst []offheap.Ref) ([]offheap
 	return dst, pos
 }
 
-// Expired appends the expired records of one segment, so they are all of one partition.
+// Expired appends the expired records of one segment, so they are all of one subtable.
 func (t *Table) Expired(
 	h *offheap.Heap, pos uint64, now int64, due func(dict.Rec) int64, dst []offheap.Ref,
 ) ([]offheap.Ref, uint64) {
@@ -164,7 +164,7 @@ func (t *Table) Expired(
 	return dst, pos
 }
 
-// Defrag offers blocks of one partition to m, from position pos on.
+// Defrag offers blocks of one subtable to m, from position pos on.
 func (t *Table) Defrag(m *offheap.Mover, pos uint64, move func(offheap.Ref) offheap.Ref) uint64 {
 	return t.step(pos, nil, func(d *dict.Dict, pos uint64) uint64 { return d.Defrag(m, pos, move) })
 }
@@ -177,7 +177,7 @@ func weight(d *dict.Dict, volatile bool) int {
 	return d.Len()
 }
 
-// Count returns the number of records in the partitions that want accepts; nil accepts all.
+// Count returns the number of records in the subtables that want accepts; nil accepts all.
 // With volatile it counts only those that have an expiry.
 func (t *Table) Count(volatile bool, want func(part int) bool) int {
 	n := t.Len()
@@ -192,13 +192,13 @@ func (t *Table) Count(volatile bool, want func(part int) bool) int {
 	return n
 }
 
-// Pick returns the partition of a random one of the records that Count counts, or nil.
+// Pick returns the subtable of a random one of the records that Count counts, or nil.
 func (t *Table) Pick(src *rng.Source, volatile bool, want func(part int) bool) *dict.Dict {
 	parts, total := t.all(), t.Count(volatile, want)
 	if total == 0 {
 		return nil
 	}
-	// Rejection sampling needs only a few tries if the partitions are of similar size. Otherwise it gives up after
+	// Rejection sampling needs only a few tries if the subtables are of similar size. Otherwise it gives up after
 	// about the time that the search below takes. Both choose with the same probabilities.
 	for range len(parts) / 16 {
 		i := int(src.Uint64n(uint64(len(parts))))
@@ -227,7 +227,7 @@ func (t *Table) Clear(h *offheap.Heap) {
 	}
 }
 
-// AddStats adds the shape of all partitions to s.
+// AddStats adds the shape of all subtables to s.
 func (t *Table) AddStats(h *offheap.Heap, s *dict.Stats) {
 	for _, d := range t.all() {
 		x := d.Stats(h)
@@ -243,12 +243,12 @@ func (t *Table) Check(h *offheap.Heap) error {
 	var sum tally
 	for i, d := range t.all() {
 		if err := d.Check(h); err != nil {
-			return fmt.Errorf("partition %d: %w", i, err)
+			return fmt.Errorf("subtable %d: %w", i, err)
 		}
 		sum.add(&d, 1)
 	}
 	if sum != t.sum {
-		return fmt.Errorf("the partitions hold %+v, the table counts %+v", sum, t.sum)
+		return fmt.Errorf("the subtables hold %+v, the table counts %+v", sum, t.sum)
 	}
 	return nil
 }
