@@ -16,7 +16,7 @@
 // command means testing one bit. The rule's text is kept for display. A session whose
 // user may do everything (User.Free) skips all checks.
 //
-// Users change only while all shards are locked, so the holder of any worker lock may read
+// Users change only while all partitions are locked, so the holder of any worker lock may read
 // them without a lock. The ACL log has its own lock, and its counters are atomic.
 package acl
 
@@ -150,7 +150,7 @@ func (e *Edit) RevokesLogin(u *User) bool {
 	return u.on && (!e.p.on || losesPassword)
 }
 
-// Commit applies e and returns the user. The caller has locked all shards.
+// Commit applies e and returns the user. The caller has locked all partitions.
 func (us *Users) Commit(e *Edit) *User {
 	e.p.settle()
 	u := us.byName[e.name]
@@ -165,7 +165,7 @@ func (us *Users) Commit(e *Edit) *User {
 }
 
 // Delete removes a user and returns it, or nil if there is none. The default user
-// cannot be deleted. The caller has locked all shards.
+// cannot be deleted. The caller has locked all partitions.
 func (us *Users) Delete(name string) *User {
 	u := us.byName[name]
 	if u == nil || u == us.standard {
@@ -177,7 +177,7 @@ func (us *Users) Delete(name string) *User {
 
 // SetDefaultPassword makes password the default user's only password (requirepass). If
 // it is empty, the user needs none. Calling undo right afterwards reverts the change.
-// The caller has locked all shards.
+// The caller has locked all partitions.
 func (us *Users) SetDefaultPassword(password string) (undo func()) {
 	p := &us.standard.profile
 	before := *p

@@ -163,7 +163,7 @@ func (f *fileReader) obey(p *profile, words []string) {
 func (f *fileReader) wrong(format string, args ...any) { fmt.Fprintf(&f.errors, format, args...) }
 
 // Replace replaces all users with those of r and returns the deleted ones. A user that
-// remains keeps its *User. The caller has locked all shards.
+// remains keeps its *User. The caller has locked all partitions.
 func (us *Users) Replace(r *Replacement) (gone []*User) {
 	for name, u := range us.byName {
 		if !r.Has(name) {

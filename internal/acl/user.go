@@ -9,8 +9,7 @@ import (
 )
 
 // User is an identity that clients authenticate as. Sessions hold the pointer, which
-// stays the same until the user is deleted. Its content changes only while all shards
-// are locked.
+// stays the same until the user is deleted. Its content changes only while all partitions are locked.
 type User struct {
 	name string
 	profile

@@ -5,13 +5,13 @@ import "sigrun/internal/storage/keyspace"
 // maxOptimisticKeys is the most keys that a command reads optimistically. With more, one would often change meanwhile.
 const maxOptimisticKeys = 128
 
-// ReadsOptimistically reports whether the command may start without its shards; see keyspace.ReadSet. In a cluster all
-// its keys are in one shard anyway, and an event about a missing key could not be taken back.
+// ReadsOptimistically reports whether the command may start without its partitions; see keyspace.ReadSet. In a cluster
+// all its keys are in one partition anyway, and an event about a missing key could not be taken back.
 func (c *Ctx) ReadsOptimistically() bool {
 	if len(c.Keys) < 2 || len(c.Keys) > maxOptimisticKeys || !c.Spec.Is(Optimistic) || c.Settings.OneSlot != nil {
 		return false
 	}
-	if c.Tx.Keyspace().Tier.InUse() && c.Spec.NeedsValues(c.Argv) { // only its shards can tell what is cold
+	if c.Tx.Keyspace().Tier.InUse() && c.Spec.NeedsValues(c.Argv) { // only its partitions can tell what is cold
 		return false
 	}
 	return !c.Notifying() || !c.Settings.Events.Wants(EventKeyMiss)

@@ -15,7 +15,7 @@ type Reason struct {
 	Ages bool
 	// Unblockable lets CLIENT UNBLOCK and a change of role end the wait. The wait needs a Timeout.Reply.
 	Unblockable bool
-	// ReplyOnly says that Wait.Then uses no data. It locks no shard, and runs even while writes are paused.
+	// ReplyOnly says that Wait.Then uses no data. It locks no partition, and runs even while writes are paused.
 	ReplyOnly bool
 	// Accepted says that the command has started work that goes on without the client. The call counts at once, and
 	// the reply does not wait for the feed to be durable.
@@ -27,7 +27,7 @@ var (
 	// ForPause is any state of the server that puts commands off: CLIENT PAUSE, a shutdown, a failover, a slot that
 	// moves, the Lua debugger.
 	ForPause = define(Reason{Name: "Pause", Blocked: true})
-	// ForSlowCommand is a shard that a slow command holds.
+	// ForSlowCommand is a partition that a slow command holds.
 	ForSlowCommand = define(Reason{Name: "SlowCommand", Parked: true, Ages: true})
 	// ForFairness keeps a command that may be slow behind an older request, or behind too many long reads.
 	ForFairness = define(Reason{Name: "Fairness", Parked: true})

@@ -31,14 +31,14 @@ func (c *Ctx) WithScratch(size int, work func() error) error {
 // WithScratchHeap is WithScratch for a temporary value of about size bytes that may grow to maxSize. work builds the
 // value in the heap that it gets, calls CountScratch if the value can exceed size, and frees the value.
 func (c *Ctx) WithScratchHeap(size, maxSize int, work func(h *offheap.Heap)) error {
-	shard := c.Tx.Heap(c.Keys[0])
+	partition := c.Tx.Heap(c.Keys[0])
 	if maxSize <= smallScratch {
-		work(shard)
+		work(partition)
 		return nil
 	}
 	return c.withCounted(size, func() error {
-		// In the heap of a shard, the value would count against maxmemory.
-		private := offheap.NewPrivateHeap(shard.Space())
+		// In the heap of a partition, the value would count against maxmemory.
+		private := offheap.NewPrivateHeap(partition.Space())
 		defer private.Trim()
 		work(private)
 		return nil

@@ -6,15 +6,15 @@ import "sigrun/internal/storage/keyspace"
 var ErrAbandoned = Errorf("the client has gone")
 
 // EndSlice marks a point at which a long read may pause. A read that can take longer than a
-// millisecond calls it about every 100 microseconds. It has no shard locked then, and holds no lock
+// millisecond calls it about every 100 microseconds. It has no partition locked then, and holds no lock
 // that another command may need.
 //
-// A command that has run for long leaves its loop here, and goes on beside it. Commands on other shards
-// may run at any time. During this call any command may run, even one that locks all shards, such as
+// A command that has run for long leaves its loop here, and goes on beside it. Commands on other partitions
+// may run at any time. During this call any command may run, even one that locks all partitions, such as
 // FLUSHALL, SWAPDB or a script.
 //
 // It returns ErrAbandoned once nobody waits for the reply, and the handler then returns that error.
-// Inside a transaction, a script or a replay it does nothing, and may be called with shards locked.
+// Inside a transaction, a script or a replay it does nothing, and may be called with partitions locked.
 func (c *Ctx) EndSlice() error {
 	if c.Nested() || c.Settings.EndSlice == nil {
 		return nil
@@ -22,9 +22,9 @@ func (c *Ctx) EndSlice() error {
 	return c.Settings.EndSlice(c)
 }
 
-// Relock is for a command that finds it needs the shards of more keys. To keep the order of locking, it unlocks its
-// shards and locks them again with the new ones. So the command must have changed and written nothing, and must look
-// at its keys and the time again.
+// Relock is for a command that finds it needs the partitions of more keys. To keep the order of locking, it unlocks its
+// partitions and locks them again with the new ones. So the command must have changed and written nothing, and must
+// look at its keys and the time again.
 //
 // A client's request does not wait here for a slow command. It gets a Wait, which the handler returns without
 // touching a key. The request then starts again later.

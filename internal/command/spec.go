@@ -41,22 +41,22 @@ const (
 
 	// What follows is for this server alone.
 
-	AllShards      // runs in a transaction over every shard; a client's script locks less (scripting.Scope)
+	AllPartitions  // runs in a transaction over every partition; a client's script locks less (scripting.Scope)
 	AtOnce         // runs inside MULTI instead of being queued
 	WhileListening // may be used by who listens to channels and speaks RESP2
 	OfElement      // argument 2 is a field or member of the value at argument 1
 	OfValue        // reads the whole value of its key
 	ReplayOnly     // is accepted only from a primary or an AOF
 	ConstantTime   // is as quick as a Fast command, although COMMAND INFO does not say so
-	NoData         // needs no key, and goes on during any slow command; with AllShards it only observes
+	NoData         // needs no key, and goes on during any slow command; with AllPartitions it only observes
 	NoValues       // uses its keys but not the content of their values, and so never reads the tier
 	Budgeted       // gets a budget, as the commands of modules do; see Ctx.Budget
-	Optimistic     // reads its keys with Ctx.ReadEach, and so need not hold all their shards at once
+	Optimistic     // reads its keys with Ctx.ReadEach, and so need not hold all their partitions at once
 	SideEffects    // changes something besides keys, so a script that is being debugged cannot undo it
-	VisitsLoops    // takes the worker locks one at a time; a transaction cannot give up its own, and so needs all shards
+	VisitsLoops    // takes the worker locks one at a time; a transaction cannot give up its own, and so needs all partitions
 
-	// These commands may use keys that are not among their arguments. On its own, such a command locks the shards of
-	// those keys itself. A transaction has to lock them beforehand, and so needs all shards.
+	// These commands may use keys that are not among their arguments. On its own, such a command locks the partitions
+	// of those keys itself. A transaction has to lock them beforehand, and so needs all partitions.
 
 	UndeclaredKeys // finds other keys in the keyspace: by a cursor, by their tags or by the links in a value
 	IndexedKeys    // reads the keys that an index leads it to
@@ -242,7 +242,7 @@ type Spec struct {
 	GetKeys KeysFunc // for keys that no KeySpec can find
 
 	// Wide reports whether a command line reads keys that are not among its
-	// arguments, so that it needs every shard; nil if none does.
+	// arguments, so that it needs every partition; nil if none does.
 	Wide func(argv [][]byte) bool
 
 	// ReadsValues reports whether a command line needs values in spite of the flag NoValues; nil if none does.
@@ -258,9 +258,9 @@ type Spec struct {
 func (s *Spec) ID() int { return s.id }
 
 // Everywhere reports whether the command line argv runs in a transaction over
-// every shard.
+// every partition.
 func (s *Spec) Everywhere(argv [][]byte) bool {
-	return s.Is(AllShards) || s.Wide != nil && s.Wide(argv)
+	return s.Is(AllPartitions) || s.Wide != nil && s.Wide(argv)
 }
 
 // NeedsValues reports whether the command line argv may use the content of values. The keys of pub/sub are channels.
@@ -268,8 +268,8 @@ func (s *Spec) NeedsValues(argv [][]byte) bool {
 	return !s.Any(NoValues|PubSub) || s.ReadsValues != nil && s.ReadsValues(argv)
 }
 
-// NeedsAllWhenNested reports whether a transaction or a script has to lock all shards for the command line argv.
-// No shard protects the subscriptions, which must not change between the count of PUBLISH and the delivery.
+// NeedsAllWhenNested reports whether a transaction or a script has to lock all partitions for the command line argv.
+// No partition protects the subscriptions, which must not change between the count of PUBLISH and the delivery.
 func (s *Spec) NeedsAllWhenNested(argv [][]byte) bool {
 	return s.Everywhere(argv) || s.Any(UndeclaredKeys|IndexedKeys|VisitsLoops|PubSub)
 }

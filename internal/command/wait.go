@@ -19,9 +19,9 @@ import (
 //     through admission again when the event has fired. A read that may be slow needs this form, because a command can
 //     leave its loop only in a tick.
 //   - Continue, with Until and Then. The command has begun. When the event has fired, Then runs on the client's loop,
-//     without admission and with the command's shards locked. It replies, or waits again for the same reason.
-//   - Keys. The writer that makes one of them ready runs the command's handler again, before it unlocks its shards. If
-//     the handler waits again, only its RetryAt counts.
+//     without admission and with the command's partitions locked. It replies, or waits again for the same reason.
+//   - Keys. The writer that makes one of them ready runs the command's handler again, before it unlocks its partitions.
+//     If the handler waits again, only its RetryAt counts.
 type Wait struct {
 	Reason *Reason
 	// Until is what to wait for. Get it from its signal before testing the condition.
@@ -30,8 +30,8 @@ type Wait struct {
 	Place *event.Place
 
 	Then Handler
-	// AllShards has Then run with all shards locked, not only with those of the command's keys.
-	AllShards bool
+	// AllPartitions has Then run with all partitions locked, not only with those of the command's keys.
+	AllPartitions bool
 
 	Keys  KeyWait
 	Fetch Fetch
@@ -87,7 +87,7 @@ func WaitOf(err error) *Wait {
 	return wait
 }
 
-// WaitForStall returns the wait of a request that has met a shard which a slow command holds.
+// WaitForStall returns the wait of a request that has met a partition which a slow command holds.
 func WaitForStall(stall event.Event) *Wait { return &Wait{Reason: ForSlowCommand, Until: stall} }
 
 // WaitForKeys returns a wait for keys that ends with a null array at a time in Unix milliseconds, or with 0 never.

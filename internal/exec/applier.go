@@ -18,7 +18,8 @@ import (
 // Applier runs the replication stream of a primary on a replica.
 //
 // It works in turns. From the first command of a turn until the turn's bytes are in the feed, it holds its worker lock,
-// or a detached lock while it has detached. Whoever locks all shards therefore finds that the data and the feed agree.
+// or a detached lock while it has detached. Whoever locks all partitions therefore finds that the data and the feed
+// agree.
 type Applier struct {
 	// Failed is called when a command has failed and the data may be ahead of the feed, before
 	// anybody can take a snapshot of it. Set it before the first Attach.
@@ -51,7 +52,7 @@ var errHeld = errors.New("the replication stream has to wait")
 const heldPoll = 2 * time.Millisecond
 
 // clientsShare is how long a stream pauses after a slow turn that has kept clients waiting. The next turn would
-// otherwise lock their shards again before the loops have woken up.
+// otherwise lock their partitions again before the loops have woken up.
 const clientsShare = 500 * time.Microsecond
 
 // NewApplier returns the engine's Applier for a machine with so many CPUs. No client is
@@ -61,7 +62,7 @@ func (e *Engine) NewApplier(cpus int) *Applier {
 }
 
 // Attach starts a stream from p in which database db is selected, and stops an earlier one.
-// The caller has locked all shards.
+// The caller has locked all partitions.
 func (a *Applier) Attach(p session.Peer, db int) *Stream {
 	e := a.engine
 	if a.crew == nil {
@@ -74,7 +75,7 @@ func (a *Applier) Attach(p session.Peer, db int) *Stream {
 }
 
 // Stop makes Apply change nothing more and return ErrStopped, even if it is waiting. The
-// caller has locked all shards.
+// caller has locked all partitions.
 func (s *Stream) Stop() {
 	if a := s.applier; a.current == s {
 		a.current = nil
@@ -106,7 +107,7 @@ func (s *Stream) Apply(input []byte) (consumed int, ackWanted bool, err error) {
 }
 
 // applyBatch applies the batch that input begins with, and returns how many bytes it relayed. A slow write or a group
-// of them gets a turn of its own, so that the replica's offset moves and others can lock all shards in between.
+// of them gets a turn of its own, so that the replica's offset moves and others can lock all partitions in between.
 func (s *Stream) applyBatch(b batch.Batch, input []byte) (relayed int, err error) {
 	e := s.applier.engine
 	for len(b.Commands) > 0 {
@@ -159,7 +160,7 @@ func (s *Stream) turn(b batch.Batch, input []byte, from int) (done int, err erro
 	defer a.crew.lead.fetchCold(b.Commands)()
 	commands := b.Commands[:a.crew.slow.quickPrefix(b.Commands)]
 	switch {
-	case b.AllShards:
+	case b.AllPartitions:
 		tx.LockAll()
 		defer tx.Unlock()
 		commands = b.Commands

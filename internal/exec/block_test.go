@@ -31,7 +31,7 @@ func (r *rig) waiter(args ...string) *testkit.Client {
 	c := r.dial()
 	c.Send(args...)
 	r.blocked(n + 1)
-	r.global(func() {}) // it counts before it has unlocked its shards, and a locked one could put its wake-up off
+	r.global(func() {}) // it counts before it has unlocked its partitions, and a locked one could put its wake-up off
 	return c
 }
 
@@ -269,8 +269,8 @@ func TestOtherWaysToBecomeAList(t *testing.T) {
 	r.empty()
 }
 
-// TestManyShards waits for keys in all shards, and moves between shards.
-func TestManyShards(t *testing.T) {
+// TestManyPartitions waits for keys in all partitions, and moves between partitions.
+func TestManyPartitions(t *testing.T) {
 	r := newRig(t, 4, clock.Real)
 	c := r.dial()
 	args := []string{"BLPOP"}
@@ -474,7 +474,7 @@ func (h *hunt) produce(c *testkit.Client, name string, n int, seed uint64) {
 }
 
 // TestNoWakeUpIsLost has producers and consumers on four loops, with keys in many
-// shards. All that is pushed must be taken, and once only.
+// partitions. All that is pushed must be taken, and once only.
 func TestNoWakeUpIsLost(t *testing.T) {
 	r := newRig(t, 4, clock.Real)
 	h := &hunt{r: r, seen: map[string]int{}}

@@ -51,7 +51,7 @@ func Preemptible(c *command.Ctx, f func()) {
 }
 
 // StopObserving lets the other loops go on, once a command that only looks has copied what it needs. Within a
-// transaction or a script, the shards stay locked.
+// transaction or a script, the partitions stay locked.
 func StopObserving(c *command.Ctx) {
 	if !c.Nested() {
 		c.Tx.Unlock()
@@ -101,7 +101,7 @@ func SetProto(c *command.Ctx, proto int) {
 	SessionOf(c).Proto3, c.W.Proto3 = proto == 3, proto == 3
 }
 
-// ResetSession gives the session of a command the state of a new connection. No shard is
+// ResetSession gives the session of a command the state of a new connection. No partition is
 // locked.
 func ResetSession(c *command.Ctx) {
 	s, w := SessionOf(c), WorkerOf(c)

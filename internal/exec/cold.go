@@ -11,14 +11,14 @@ import (
 	"sigrun/internal/storage/tier"
 )
 
-// A request that needs a cold value must not hold up its loop, nor its shards, while the disk works. So it unlocks
+// A request that needs a cold value must not hold up its loop, nor its partitions, while the disk works. So it unlocks
 // them, waits for the reason Disk, and starts again when the bytes are in memory. The worker holds those bytes until
 // the end of that tick, where the lookups of the handler find them (keyspace/cold.go).
 //
 // The client's further requests in the window are read along with it, so that a pipeline waits only once.
 //
 // A key that no request has named cannot be read ahead: the undeclared key of a script, a weight of SORT. Its command
-// detaches like a slow one, and keeps its shards while it waits.
+// detaches like a slow one, and keeps its partitions while it waits.
 
 const (
 	// maxFetches is how often a request waits for its values. Each time, others may have gone cold meanwhile.
@@ -27,7 +27,7 @@ const (
 	requestPart, lookAheadPart = 2, 16
 )
 
-// fetchCold makes sure that the cold values of the request in the frame are in memory. Its shards are locked. If it
+// fetchCold makes sure that the cold values of the request in the frame are in memory. Its partitions are locked. If it
 // returns a wait or another error, it has unlocked them.
 func (w *Worker) fetchCold(c *command.Ctx, s *session.Session) error {
 	fetches, tr := 0, w.engine.Keyspace.Tier
@@ -81,7 +81,7 @@ func (w *Worker) admitValues(c *command.Ctx, s *session.Session) error {
 }
 
 // checkValues makes a transaction or a script fail now, and not halfway, if one of its values cannot be read. It evicts
-// the key instead if it may. After an error it has unlocked the shards.
+// the key instead if it may. After an error it has unlocked the partitions.
 func (w *Worker) checkValues(c *command.Ctx, s *session.Session) (err error) {
 	w.visitValueKeys(c, s, func(keys []keyspace.Key) {
 		if err == nil {
@@ -103,7 +103,7 @@ func (w *Worker) visitValueKeys(c *command.Ctx, s *session.Session, visit func(k
 	}
 }
 
-// waitForValues starts the reads of a request, and of the requests that follow it. No shard is locked.
+// waitForValues starts the reads of a request, and of the requests that follow it. No partition is locked.
 func (w *Worker) waitForValues(s *session.Session, fetch command.Fetch) *command.Wait {
 	tr, values := w.engine.Keyspace.Tier, fetch.Values
 	limit := tr.Store.Limits().ReadMemory / lookAheadPart
@@ -163,7 +163,7 @@ func (w *Worker) waitDetached(wait func()) {
 }
 
 // fetchCold reads the cold values that commands need, without the worker lock. The result holds them until release is
-// called. The lane holds its worker lock, and has no shard locked.
+// called. The lane holds its worker lock, and has no partition locked.
 func (l *lane) fetchCold(commands []batch.Command) (release func()) {
 	tx, tr := l.w.Tx, l.w.engine.Keyspace.Tier
 	if !tr.InUse() {

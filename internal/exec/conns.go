@@ -135,7 +135,7 @@ func (e *Engine) Message(l *netio.Loop, m any) {
 	default:
 		panic(fmt.Sprintf("BUG: a %T was posted to a loop", m))
 	}
-	invariant.Assert(!w.Tx.Locks.Held(), "a message ends with locked shards")
+	invariant.Assert(!w.Tx.Locks.Held(), "a message ends with locked partitions")
 	w.Messages.Flush()
 	w.Messages.EndTurn()
 	w.workerLock.Unlock()

@@ -39,7 +39,7 @@ const (
 const maxLanes = 4
 
 // newCrew returns a crew that takes up to half of the CPUs for quick writes, and all for slow ones. The caller has
-// locked all shards.
+// locked all partitions.
 func newCrew(e *Engine, workerLock *keyspace.WorkerLock, cpus int) *crew {
 	c := &crew{cpus: cpus, slow: slowCommands{}}
 	c.lead = c.addLane(e, workerLock)

@@ -6,7 +6,7 @@
 //
 //	tick.go     parse the input of all ready connections, a window at a time
 //	request.go  admit one request, then notify and reply
-//	execute.go  lock its shards, call its handler, commit its effects
+//	execute.go  lock its partitions, call its handler, commit its effects
 //
 // # Waiting
 //
@@ -14,10 +14,10 @@
 // and an event. Its session is held until the event fires, and the loop serves the others. A request can get a wait at
 // four points, in this order:
 //
-//	admission         Pause, for a state of the server. SlowCommand, if a slow command has all shards or keeps a full
+//	admission         Pause, for a state of the server. SlowCommand, if a slow command has all partitions or keeps a full
 //	                  cache from evicting.
 //	before the locks  Fairness, if the command may be slow and an older request has to come first.
-//	the locks         SlowCommand, if a slow command holds one of its shards.
+//	the locks         SlowCommand, if a slow command holds one of its partitions.
 //	its handler       Scratch, Memory or Eviction, if it needs much memory. Keys, Result, Remote, Replicas, Task or
 //	                  Shutdown, if waiting is a part of what the command does.
 //
@@ -47,7 +47,7 @@
 //	state of a connection          session/session.go
 //
 // A Worker executes for one loop and holds its worker lock of the keyspace during each turn.
-// Whoever has locked all shards holds all worker locks, and may therefore read or change
+// Whoever has locked all partitions holds all worker locks, and may therefore read or change
 // any worker and any session. So may whoever observes (locking.Locks.Observe), except
 // for the data, and for what a section uses (package turn).
 package exec

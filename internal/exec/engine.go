@@ -47,7 +47,7 @@ type Options struct {
 // Hooks are the calls from the engine into the rest of the server.
 type Hooks struct {
 	// Evict makes room before a command and reports whether there is enough. If not, it may return a wait after
-	// which there can be more. No shard is locked. It is needed while the state has MemoryLimit.
+	// which there can be more. No partition is locked. It is needed while the state has MemoryLimit.
 	Evict func(w *Worker) (enough bool, wait *command.Wait)
 	// EvictFirst is command.Settings.EvictFirst.
 	EvictFirst func(*command.Claim) event.Event
@@ -56,18 +56,19 @@ type Hooks struct {
 	// AOFBroken reports whether the AOF cannot be written. A replica needs it while the state
 	// has DiskError.
 	AOFBroken func() bool
-	// RoleChanged, unless nil, follows a promotion or demotion. All shards are locked.
+	// RoleChanged, unless nil, follows a promotion or demotion. All partitions are locked.
 	RoleChanged func(replica bool)
 	// ScriptAccess is admission.Checker.ScriptAccess. It may be nil.
 	ScriptAccess func(spec *command.Spec, argv [][]byte) command.Flag
-	// RunsClosed reports whether a client's script needs only its declared keys. If it is nil, scripts lock all shards.
+	// RunsClosed reports whether a client's script needs only its declared keys. If it is nil, scripts lock all
+	// partitions.
 	RunsClosed func(c *command.Ctx) bool
 	// Active, unless nil, is called within a cron period of any command. It must not block.
 	Active func()
 	// Published, unless nil, takes each message that a client has published to other servers. Outside of a quorum
 	// group, that replaces the replication stream. It must not block or keep the slices.
 	Published func(k pubsub.Kind, channel, message []byte)
-	// Flushing, unless nil, precedes FLUSHALL and FLUSHDB. Its error refuses them. All shards are locked.
+	// Flushing, unless nil, precedes FLUSHALL and FLUSHDB. Its error refuses them. All partitions are locked.
 	Flushing func(w *Worker) error
 	// OneSlot is command.Settings.OneSlot.
 	OneSlot func() bool
@@ -148,7 +149,7 @@ func (e *Engine) NewBackground() *Worker {
 }
 
 // NewObserver is NewBackground for a worker that only looks at the server, with locking.Locks.Observe.
-// Like the loops, it goes on while a slow command has all shards.
+// Like the loops, it goes on while a slow command has all partitions.
 func (e *Engine) NewObserver() *Worker {
 	return e.addWorker(session.NoWorker, e.Keyspace.Manager.NewLoopLock())
 }
@@ -197,7 +198,7 @@ func (e *Engine) PublishChanges() {
 	}
 }
 
-// ResetStats clears what CONFIG RESETSTAT clears. The caller has locked all shards.
+// ResetStats clears what CONFIG RESETSTAT clears. The caller has locked all partitions.
 func (e *Engine) ResetStats() {
 	e.Stats.Reset()
 	e.Keyspace.Forecast.ResetCounts()
@@ -208,7 +209,7 @@ func (e *Engine) ResetStats() {
 	e.Sessions.Waits.Parkings.Store(0)
 }
 
-// Pause is state.State.Pause, and ends the pause when its time is over. The caller has locked all shards.
+// Pause is state.State.Pause, and ends the pause when its time is over. The caller has locked all partitions.
 func (e *Engine) Pause(until int64, all bool) {
 	e.State.Pause(until, all)
 	e.postToAll((*Worker).endPauseWhenDue)
@@ -229,7 +230,7 @@ func (w *Worker) endPauseWhenDue() {
 	l.stopPauseTimer = e.Sessions.Waits.CallAt(until, w.Turn.Now, func() { l.post((*Worker).endPauseWhenDue) })
 }
 
-// Track is messages.Tracker.Enable for all workers. The caller has locked all shards.
+// Track is messages.Tracker.Enable for all workers. The caller has locked all partitions.
 func (e *Engine) Track(s *session.Session, mode tracking.Mode, prefixes []string, target *session.Session) {
 	e.loops[s.Worker].worker.Messages.Tracker.Enable(s, mode, prefixes, target)
 	for _, w := range e.workers {

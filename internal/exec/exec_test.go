@@ -59,7 +59,7 @@ func newRig(t *testing.T, loops int, clk clock.Clock) *rig {
 	}
 	table, err := command.NewTable(catalog.Specs(), all)
 	testkit.NoError(t, err)
-	ks, err := keyspace.New(keyspace.Options{Databases: 2, Shards: 16, Clock: clk})
+	ks, err := keyspace.New(keyspace.Options{Databases: 2, Partitions: 16, Clock: clk})
 	testkit.NoError(t, err)
 	opened := new(sync.Map)
 	e := NewEngine(Options{
@@ -81,7 +81,7 @@ func newRig(t *testing.T, loops int, clk clock.Clock) *rig {
 
 func (r *rig) dial() *testkit.Client { return testkit.Dial(r.t, r.addr) }
 
-// global calls f with all shards locked.
+// global calls f with all partitions locked.
 func (r *rig) global(f func()) { r.within(func(*keyspace.Txn) { f() }) }
 
 // within is like global, but passes the transaction to f.

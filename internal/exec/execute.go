@@ -9,7 +9,7 @@ import (
 	"sigrun/internal/exec/state"
 )
 
-// execute runs the admitted command in the frame: it locks the shards, calls the handler, commits
+// execute runs the admitted command in the frame: it locks the partitions, calls the handler, commits
 // the effects, serves the clients that were blocked on the changed keys, and unlocks. An error
 // means that nothing has happened: admission changed its mind, or the request waits and then starts again.
 func (w *Worker) execute() error {
@@ -28,7 +28,7 @@ func (w *Worker) execute() error {
 		w.effects.Publish()
 		w.Tx.Usage.Publish()
 	}
-	if err := w.lockShards(c, s); err != nil {
+	if err := w.lockPartitions(c, s); err != nil {
 		return err
 	}
 	if w.Tx.Tiered() {
@@ -43,7 +43,7 @@ func (w *Worker) execute() error {
 	w.Messages.BeforeEffects(&w.effects)
 	w.runner.Run(&w.frame)
 	c.Resumed = nil
-	// Committing before the shards are unlocked keeps the feed in the order in which the commands ran (I1).
+	// Committing before the partitions are unlocked keeps the feed in the order in which the commands ran (I1).
 	w.effects.Commit(c, s)
 	w.Messages.AfterEffects(&w.effects)
 	var restart error
@@ -54,7 +54,7 @@ func (w *Worker) execute() error {
 		}
 	}
 	if w.Tx.Locks.Held() {
-		// Once the shards are unlocked, another loop could take what a blocked client has been waiting for.
+		// Once the partitions are unlocked, another loop could take what a blocked client has been waiting for.
 		w.Blocking.Serve()
 		w.Tx.Unlock()
 	}
@@ -100,10 +100,10 @@ func (w *Worker) charge(s *session.Session, nanos int64) {
 	}
 }
 
-// lockShards locks the shards that the command needs, if any, and then fixes the command's instant.
-func (w *Worker) lockShards(c *command.Ctx, s *session.Session) error {
+// lockPartitions locks the partitions that the command needs, if any, and then fixes the command's instant.
+func (w *Worker) lockPartitions(c *command.Ctx, s *session.Session) error {
 	tx := w.Tx
-	invariant.Assert(!tx.Locks.Held(), "a request begins with locked shards")
+	invariant.Assert(!tx.Locks.Held(), "a request begins with locked partitions")
 	tx.Select(s.DB)
 	tx.NoTouch = s.Is(session.NoTouch)
 	// The source of replayed or imported commands decides when a key has expired, and not our clock.
@@ -113,11 +113,11 @@ func (w *Worker) lockShards(c *command.Ctx, s *session.Session) error {
 	isExec := s.Is(session.InMulti) && multi.IsExec(c.Spec)
 	switch {
 	case everywhere && c.Spec.Is(command.NoData):
-		// INFO and the like have to answer during a slow command, so they do without its shards.
+		// INFO and the like have to answer during a slow command, so they do without its partitions.
 		tx.Locks.Observe()
 		w.Admission.Recheck = true
 	case everywhere && c.Spec.Is(command.AllowBusy) && w.engine.State.Any(state.Busy):
-		// SCRIPT KILL and the like ask for all shards only to wait until the running scripts end or become busy.
+		// SCRIPT KILL and the like ask for all partitions only to wait until the running scripts end or become busy.
 	case everywhere && w.isClosedScript(c):
 		stall = w.Turn.LockFor(command.Write, c.Keys)
 	case everywhere:
@@ -128,7 +128,7 @@ func (w *Worker) lockShards(c *command.Ctx, s *session.Session) error {
 	case len(c.Keys) > 0:
 		stall = w.Turn.LockFor(c.Spec.Flags, c.Keys)
 	}
-	// On its way to all shards the worker gives up its worker lock, so the server may have changed its role or been
+	// On its way to all partitions the worker gives up its worker lock, so the server may have changed its role or been
 	// paused.
 	recheck := w.Admission.Recheck || tx.Locks.All()
 	w.Admission.Recheck = false
@@ -151,8 +151,9 @@ func (w *Worker) lockShards(c *command.Ctx, s *session.Session) error {
 	return err
 }
 
-// readsOptimistically reports whether c starts without its shards. Locking once for each key costs up to a tenth more,
-// which pays only beside other loops. And the order of a client's messages depends on the shards being locked.
+// readsOptimistically reports whether c starts without its partitions. Locking once for each key costs up to a tenth
+// more, which pays only beside other loops. And the order of a client's messages depends on the partitions being
+// locked.
 func (w *Worker) readsOptimistically(c *command.Ctx, s *session.Session) bool {
 	return c.ReadsOptimistically() && s.Push.Listener == nil && w.Turn.Ticking && !w.Turn.Loop.Alone()
 }

@@ -19,14 +19,14 @@ import (
 //
 // So every command starts on its loop, and it is the loop that leaves. When package preempt finds a command that has
 // run for too long, the command is detached: its worker and its goroutine stay with it, and a spare worker on a new
-// goroutine serves the loop's other connections. When the command has committed and unlocked its shards, its worker
+// goroutine serves the loop's other connections. When the command has committed and unlocked its partitions, its worker
 // takes the loop back and replies as usual. Go's scheduler treats a thread in a system call in the same way.
 //
 // Moving the connections to another loop instead would take two system calls for each. Handing the whole loop over
 // takes the same time for any number of them. And being preemptive, it needs no help from hundreds of handlers.
 //
 // A detached command needs only the worker lock to commit, and never its loop. If it had to visit the loop while it
-// holds shards, a loop that waits for one of those shards would never let it in.
+// holds partitions, a loop that waits for one of those partitions would never let it in.
 
 // SlowLimits bound what runs beside the loops.
 type SlowLimits struct {
@@ -108,10 +108,10 @@ func (w *Worker) handOver(global bool) {
 	net.HandOver(w.tick.detached)
 }
 
-// rejoin takes the loop back for the rest of the request, which ends the tick. No shard is locked.
+// rejoin takes the loop back for the rest of the request, which ends the tick. No partition is locked.
 func (w *Worker) rejoin() {
 	s := w.Turn.Session
-	invariant.Assert(!w.Tx.Locks.Held(), "a command waits for its loop while it holds shards")
+	invariant.Assert(!w.Tx.Locks.Held(), "a command waits for its loop while it holds partitions")
 	invariant.Assert(s.Is(session.Detached) && w.loop.detached > 0, "a command rejoins a loop that it has not left")
 	w.longRead.End()
 	w.loop.detached--

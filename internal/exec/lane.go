@@ -18,10 +18,10 @@ import (
 // admission, drops the replies and appends no effects.
 //
 // Those commands were executed by many loops, so one goroutine is not always enough to repeat them. A sequence of
-// commands can be divided among several lanes, as long as all commands that use a shard go to the same lane. Each key
-// then sees its commands in their original order, and the final data is the same. The states in between never existed
-// on the original server, so clients must not see them. While an AOF loads, clients get no data anyway (replay.go). A
-// replica has to keep them out (crew.go, slowgroup.go).
+// commands can be divided among several lanes, as long as all commands that use a partition go to the same lane. Each
+// key then sees its commands in their original order, and the final data is the same. The states in between never
+// existed on the original server, so clients must not see them. While an AOF loads, clients get no data anyway
+// (replay.go). A replica has to keep them out (crew.go, slowgroup.go).
 type lane struct {
 	w     *Worker
 	s     *session.Session
@@ -197,10 +197,10 @@ func (l *lane) findKeys(c *batch.Command) []keyspace.Key {
 	return l.finder.Find(c.Spec, c.Argv)
 }
 
-// lock locks the shards of a unit. It returns false if the caller of run has locked them already.
+// lock locks the partitions of a unit. It returns false if the caller of run has locked them already.
 func (l *lane) lock(keys []keyspace.Key) (locked bool) {
 	if locks := &l.w.Tx.Locks; locks.Held() {
-		invariant.Assert(locks.HoldsAll(keys), "a lane has locked only some shards of a command")
+		invariant.Assert(locks.HoldsAll(keys), "a lane has locked only some partitions of a command")
 		return false
 	}
 	l.w.Turn.LockFor(command.Write, keys) // a worker without a loop waits as long as it takes
@@ -217,7 +217,7 @@ func (l *lane) finish(locked bool) {
 	}
 }
 
-// call runs a command whose shards are locked.
+// call runs a command whose partitions are locked.
 func (l *lane) call(cmd *batch.Command, keys []keyspace.Key) error {
 	if cmd.Spec == nil {
 		return nil

@@ -111,7 +111,7 @@ func (r *Replayer) Apply(argv [][]byte) error {
 	return failures[0].Err
 }
 
-// replay is run for a lane of a Replayer. A command that needs all shards comes alone.
+// replay is run for a lane of a Replayer. A command that needs all partitions comes alone.
 func (l *lane) replay(commands []batch.Command) (done int, err error) {
 	w := l.w
 	w.workerLock.Lock()
@@ -141,7 +141,7 @@ func (r *Replayer) noteFailure(cmd *batch.Command, reply string) error {
 }
 
 // Run runs a command of the server's own in database db, on a worker without a loop and inside
-// its Do, with all shards locked. The effects reach the feed, and the reply is dropped.
+// its Do, with all partitions locked. The effects reach the feed, and the reply is dropped.
 func (w *Worker) Run(db int, argv ...[]byte) {
 	s := w.engine.Sessions.NewInternal()
 	s.DB = db

@@ -12,8 +12,8 @@ import (
 	"sigrun/internal/storage/keyspace/locking"
 )
 
-// A primary runs slow writes on different shards side by side. A replica that applies them one after the other needs
-// several seconds for each second of the primary, and falls ever further behind.
+// A primary runs slow writes on different partitions side by side. A replica that applies them one after the other
+// needs several seconds for each second of the primary, and falls ever further behind.
 //
 // The obvious remedy is to divide the batch as crew.go does for quick writes. But that stops all loops until the last
 // lane is done, so even PING would wait for the slow writes. Nor can each lane simply lock and unlock as it goes: a
@@ -22,23 +22,23 @@ import (
 // So a replica applies a group of slow writes as one transaction. A group is a stretch of the stream that begins and
 // ends with a slow write, and includes the quick writes in between.
 //
-//  1. planGroup gives each slow write a lane. A quick write goes to the lane that has its shards.
+//  1. planGroup gives each slow write a lane. A quick write goes to the lane that has its partitions.
 //  2. The lead detaches. It keeps a detached lock until the group's bytes are in the feed, so nobody can lock all
-//     shards while the data is ahead of the feed.
-//  3. Each lane locks all shards of its share, and detaches too. Taken together, the lanes do not lock in ascending
-//     order, so waiting could deadlock. If a shard is stalled, the lead applies the first write alone instead.
+//     partitions while the data is ahead of the feed.
+//  3. Each lane locks all partitions of its share, and detaches too. Taken together, the lanes do not lock in ascending
+//     order, so waiting could deadlock. If a partition is stalled, the lead applies the first write alone instead.
 //  4. The lanes run. They share one worker lock, as the workers of a loop do, and leave it while a slow handler runs.
 //  5. Only when all lanes are done does any of them unlock.
 //
-// A client therefore sees either none or all of a group. It waits only if it needs one of the group's shards, and for
-// about the time of the slowest write, since a lane takes only one.
+// A client therefore sees either none or all of a group. It waits only if it needs one of the group's partitions, and
+// for about the time of the slowest write, since a lane takes only one.
 //
-// Keyspace events, MONITOR, blocked clients and search indexes show changes to clients that hold no shard. While any
-// of those is in use, no group runs. A client that subscribes after step 3 hears nothing of the group, as if the whole
-// group had run at that step.
+// Keyspace events, MONITOR, blocked clients and search indexes show changes to clients that hold no partition. While
+// any of those is in use, no group runs. A client that subscribes after step 3 hears nothing of the group, as if the
+// whole group had run at that step.
 //
 // This raises what a replica can apply, but does not bound its lag. Each server has its own hash seed, so writes that
-// overlapped on the primary may share a shard here.
+// overlapped on the primary may share a partition here.
 
 // slowCommands predicts which writes will be slow, since the stream does not say. For each command that was slow
 // recently, it has the number of quick calls after which that is forgotten. The worker lock of the crew guards it.
@@ -81,23 +81,23 @@ func (s slowCommands) quickPrefix(commands []batch.Command) int {
 	return len(commands)
 }
 
-// shardSets is a union-find structure of the shards that have to go to the same lane, because a unit uses them
-// together. The zero value has each shard in a set of its own.
-type shardSets [keyspace.MaxShards]shardSet
+// partitionSets is a union-find structure of the partitions that have to go to the same lane, because a unit uses them
+// together. The zero value has each partition in a set of its own.
+type partitionSets [keyspace.MaxPartitions]partitionSet
 
-type shardSet struct {
-	parent *shardSet // nil for the root, which stands for the set
-	lane   *lane     // in a root: the lane of the set's slow write, or nil
+type partitionSet struct {
+	parent *partitionSet // nil for the root, which stands for the set
+	lane   *lane         // in a root: the lane of the set's slow write, or nil
 }
 
-// join unites the sets of the keys' shards, and returns the result. It returns nil if two of those sets have a slow
+// join unites the sets of the keys' partitions, and returns the result. It returns nil if two of those sets have a slow
 // write. Without keys it returns a new set.
-func (sets *shardSets) join(ks *keyspace.Keyspace, keys []keyspace.Key) (root *shardSet) {
+func (sets *partitionSets) join(ks *keyspace.Keyspace, keys []keyspace.Key) (root *partitionSet) {
 	if len(keys) == 0 {
-		return new(shardSet)
+		return new(partitionSet)
 	}
 	for _, k := range keys {
-		other := &sets[ks.Lane(k, ks.Shards())]
+		other := &sets[ks.Lane(k, ks.Partitions())]
 		for other.parent != nil {
 			other = other.parent
 		}
@@ -119,7 +119,7 @@ func (sets *shardSets) join(ks *keyspace.Keyspace, keys []keyspace.Key) (root *s
 // lanes and the number of commands, or nil and 0 if it finds no two slow writes that can run side by side.
 func (c *crew) planGroup(commands []batch.Command) (group lanes, n int) {
 	ks := c.lead.w.engine.Keyspace
-	var sets shardSets
+	var sets partitionSets
 	for start, unit := range batch.Units(commands) {
 		if len(group) == c.cpus || slices.ContainsFunc(unit, c.reachesBeyondKeys) {
 			break
@@ -137,17 +137,17 @@ func (c *crew) planGroup(commands []batch.Command) (group lanes, n int) {
 	if len(group) < 2 {
 		return nil, 0
 	}
-	// Only now is the lane of a quick write known: a later slow write may need its shard.
+	// Only now is the lane of a quick write known: a later slow write may need its partition.
 	for _, unit := range batch.Units(commands[:n]) {
 		set := sets.join(ks, c.lead.keysOf(unit))
-		invariant.Assert(set != nil, "a unit of a group needs the shards of two lanes")
+		invariant.Assert(set != nil, "a unit of a group needs the partitions of two lanes")
 		l := cmp.Or(set.lane, group[0])
 		l.share = append(l.share, unit...)
 	}
 	return group, n
 }
 
-// reachesBeyondKeys reports whether a command has effects that the shards of its keys do not cover, as PUBLISH has.
+// reachesBeyondKeys reports whether a command has effects that the partitions of its keys do not cover, as PUBLISH has.
 func (c *crew) reachesBeyondKeys(cmd batch.Command) bool {
 	if cmd.Kind != batch.Change {
 		return false
@@ -177,12 +177,12 @@ func (c *crew) runGroup(group lanes) (ran bool, err error) {
 	if len(group) == 0 {
 		return false, nil
 	}
-	invariant.Assert(!c.lead.w.Tx.Locks.Held(), "the lead holds shards that a group may need")
+	invariant.Assert(!c.lead.w.Tx.Locks.Held(), "the lead holds partitions that a group may need")
 	c.lead.w.Turn.Detach(locking.Working)
 	defer c.lead.w.Turn.EndSection()
 	group.lockShares()
-	// Ask mayGroup again, because a client may have blocked on a key before its shard was locked.
-	ran = !slices.ContainsFunc(group, (*lane).lacksShards) && c.mayGroup()
+	// Ask mayGroup again, because a client may have blocked on a key before its partition was locked.
+	ran = !slices.ContainsFunc(group, (*lane).lacksPartitions) && c.mayGroup()
 	if ran {
 		err = group.runShares((*lane).runInGroup)
 	}
@@ -190,18 +190,18 @@ func (c *crew) runGroup(group lanes) (ran bool, err error) {
 	return ran, err
 }
 
-// runInGroup is run for a lane that has locked its shards and detached. It leaves the lane in that state.
+// runInGroup is run for a lane that has locked its partitions and detached. It leaves the lane in that state.
 func (l *lane) runInGroup(share []batch.Command) (done int, err error) {
 	l.w.Turn.EndSection()
 	l.inGroup = true
 	done, err = l.runPreemptibly(share)
 	l.inGroup = false
-	invariant.Assert(!l.lacksShards(), "a lane has unlocked its shards before the end of its group")
+	invariant.Assert(!l.lacksPartitions(), "a lane has unlocked its partitions before the end of its group")
 	l.w.Turn.Detach(locking.Working)
 	return done, err
 }
 
-// lockShares has each lane lock the shards of its share, unless one of them is stalled, and detach.
+// lockShares has each lane lock the partitions of its share, unless one of them is stalled, and detach.
 func (all lanes) lockShares() {
 	for _, l := range all {
 		l.w.workerLock.Lock()
@@ -210,7 +210,7 @@ func (all lanes) lockShares() {
 	}
 }
 
-func (l *lane) lacksShards() bool { return !l.w.Tx.Locks.Held() }
+func (l *lane) lacksPartitions() bool { return !l.w.Tx.Locks.Held() }
 
 // unlockShares undoes lockShares, and drops the shares that have not run.
 func (all lanes) unlockShares() {

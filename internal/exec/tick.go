@@ -47,7 +47,8 @@ func (e *Engine) Tick(l *netio.Loop, ready []*netio.Conn) {
 	w.endTick()
 	e.Slow.monitor.Idle(w.workerLock)
 	w.releaseFetched()
-	// This comes after the worker lock is unlocked, so that a command that needs all shards does not wait for the disk.
+	// This comes after the worker lock is unlocked, so that a command that needs all partitions does not wait for the
+	// disk.
 	w.makeDurable(requests)
 }
 
@@ -96,7 +97,7 @@ func (w *Worker) runWindow() {
 
 // endTick hands the output to the loop, drops the input that ran, and unlocks the worker lock.
 func (w *Worker) endTick() {
-	invariant.Assert(!w.Tx.Locks.Held(), "a tick ends with locked shards")
+	invariant.Assert(!w.Tx.Locks.Held(), "a tick ends with locked partitions")
 	invariant.Assert(w.loop.worker == w && !w.Turn.HandedOver, "a tick ends away from its loop")
 	w.Tx.Usage.CloseBudget()
 	cutShort := w.output.Full()

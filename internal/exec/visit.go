@@ -16,7 +16,7 @@ import (
 // worker locks. The price is that the result does not show one instant. In a transaction the reader has all worker
 // locks, and just keeps them.
 
-// withoutWorkerLock calls f, which may call visit. w has locked all shards, or none.
+// withoutWorkerLock calls f, which may call visit. w has locked all partitions, or none.
 func (w *Worker) withoutWorkerLock(f func()) {
 	if w.Tx.Locks.All() {
 		f()
@@ -35,7 +35,7 @@ func (w *Worker) visit(loop int, f func()) {
 	f()
 }
 
-// VisitLoops calls f with the index of each loop, under that loop's worker lock. w has locked all shards, or none.
+// VisitLoops calls f with the index of each loop, under that loop's worker lock. w has locked all partitions, or none.
 func (w *Worker) VisitLoops(f func(loop int)) {
 	w.withoutWorkerLock(func() {
 		for i := range w.engine.loops {

@@ -12,7 +12,7 @@ import (
 
 // This file is the worker's side of a wait. The package comment has the overview, and package waits the protocol.
 
-// handlerWaits acts on the wait that a handler has returned, while the command's shards are still locked. A command
+// handlerWaits acts on the wait that a handler has returned, while the command's partitions are still locked. A command
 // that has begun waits from now on. The wait of a request that starts again is returned for awaitRestart, because the
 // worker may have to take its loop back first.
 func (w *Worker) handlerWaits(wait *command.Wait, began int64) error {
@@ -28,14 +28,14 @@ func (w *Worker) handlerWaits(wait *command.Wait, began int64) error {
 
 // awaitRestart puts the running request back into its client's input, until the wait is over.
 func (w *Worker) awaitRestart(r *window.Request, wait *command.Wait) {
-	invariant.Assert(!w.Tx.Locks.Held() && !w.Tx.Locks.Detached(), "W2: a waiting request holds a shard or a detached lock")
+	invariant.Assert(!w.Tx.Locks.Held() && !w.Tx.Locks.Detached(), "W2: a waiting request holds a partition or a detached lock")
 	invariant.Assert(w.output.Size() == 0, "W3: a request starts again after a reply")
 	r.Session.Rewind(r.Start)
 	w.Blocking.Block(&w.frame, wait, 0)
 	w.Messages.Mailbox.CatchUp(r.Session)
 }
 
-// prepareRetry precedes the handler of a request that has waited, and now has its shards.
+// prepareRetry precedes the handler of a request that has waited, and now has its partitions.
 func prepareRetry(c *command.Ctx, r *waits.Request) {
 	if !c.Spec.Brief(len(c.Argv)) { // it may run long, and nobody has to hold back for it meanwhile
 		r.ResetAge()
@@ -51,10 +51,10 @@ func (w *Worker) endRetry(s *session.Session) {
 
 // holdBack returns a wait if the request might be one slow command too many, and otherwise nil.
 //
-// A request that meets a stalled shard is parked, and not queued on the lock. In a queue it would keep its other
-// shards, and spread the stall to their keys. The price is that slow commands which follow each other could overtake it
-// for ever. So after its second stall, the clients whose last command was slow have to wait for it. If that does not
-// help, every command that might be slow has to.
+// A request that meets a stalled partition is parked, and not queued on the lock. In a queue it would keep its other
+// partitions, and spread the stall to their keys. The price is that slow commands which follow each other could
+// overtake it for ever. So after its second stall, the clients whose last command was slow have to wait for it. If that
+// does not help, every command that might be slow has to.
 func (w *Worker) holdBack(c *command.Ctx, s *session.Session) *command.Wait {
 	if c.Spec.Brief(len(c.Argv)) || !c.Spec.UsesData() {
 		return nil

@@ -82,7 +82,7 @@ type Env struct {
 	Engine func() *exec.Engine
 	Fanout func() *fanout.Service // nil outside of a cluster
 	// ShareSettings takes the place of Config.Set while Config.InGroup is true. It changes the settings on all members,
-	// and replies OK once that is committed. The command has locked all shards, and returns the error.
+	// and replies OK once that is committed. The command has locked all partitions, and returns the error.
 	ShareSettings func(c *command.Ctx, pairs []config.Pair) error
 }
 

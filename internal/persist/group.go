@@ -22,7 +22,7 @@ type Group struct {
 }
 
 // Scripts gets and sets the scripts of SCRIPT LOAD, which only a group's snapshots hold. Both functions are called with
-// all shards locked.
+// all partitions locked.
 type Scripts struct {
 	Loaded  func() (bodies []string)
 	Replace func(bodies []string)
@@ -38,8 +38,8 @@ func NewGroup(m *Manager, committed Committed, scripts Scripts) Group {
 	return Group{m, scripts}
 }
 
-// SetShardRecord makes all snapshots hold rdb.Header.ShardRecord. record is called with all shards locked. No client is
-// served yet.
+// SetShardRecord makes all snapshots hold rdb.Header.ShardRecord. record is called with all partitions locked. No
+// client is served yet.
 func (m *Manager) SetShardRecord(record func() []byte) { m.Saver.source.record = record }
 
 // LoadedShardRecord returns the rdb.Header.ShardRecord of the RDB file that Group.LoadFiles has read, or nil.
@@ -94,14 +94,14 @@ func PositionOfFile(fsys vfs.FS, path string) (Position, bool) {
 	return h.position, h.err == nil
 }
 
-// StopAOF switches the AOF off, whatever the settings say. The caller has locked all shards.
+// StopAOF switches the AOF off, whatever the settings say. The caller has locked all partitions.
 func (g Group) StopAOF() { _ = g.m.Rewriter.setAppendOnly(false) } // only switching on can fail
 
 // SetHidden says whether the data may be other than the group's. Meanwhile no save starts by itself.
 func (g Group) SetHidden(hidden bool) { g.m.Replication.importer.emptied.Store(hidden) }
 
-// Cut begins a snapshot for the group. t has locked all shards. The caller must call write once, without a worker lock;
-// until then the snapshot counts as a background save. An error is ErrSaving or the like: try again later.
+// Cut begins a snapshot for the group. t has locked all partitions. The caller must call write once, without a worker
+// lock; until then the snapshot counts as a background save. An error is ErrSaving or the like: try again later.
 func (g Group) Cut(t *keyspace.Txn) (write func(w io.Writer) error, err error) {
 	s := g.m.Saver
 	img, err := s.beginStream(t, true)
@@ -144,8 +144,8 @@ type GroupState struct {
 }
 
 // Load replaces the data by a snapshot of size bytes. It frees the old data first, and keeps expired keys. exclusively
-// runs its argument with all shards locked. The caller holds no worker lock. After an error, which may be that of ctx,
-// the server is empty.
+// runs its argument with all partitions locked. The caller holds no worker lock. After an error, which may be that of
+// ctx, the server is empty.
 func (g Group) Load(
 	ctx context.Context, src io.Reader, size int64, exclusively func(func(t *keyspace.Txn)),
 ) (state GroupState, err error) {

@@ -23,7 +23,7 @@ type ImportOptions struct {
 	Size int64
 	// CountKeys lets Discard learn newKeys even if that takes a copy on disk, as long as the disk works.
 	CountKeys bool
-	// Worker runs f with all shards locked, on a Txn that tracking and blocked clients observe.
+	// Worker runs f with all partitions locked, on a Txn that tracking and blocked clients observe.
 	Worker func(f func(t *keyspace.Txn))
 	// Discard is called just before the old data go. Its error ends the import, and nothing
 	// is lost. newKeys is -1 if it is unknown, which it never is for a snapshot below 1 MB.
@@ -132,7 +132,7 @@ func (t *transfer) checkHead() error {
 }
 
 func (t *transfer) oldKeys() (n int64) {
-	t.opt.withAllShards(func(tx *keyspace.Txn) { n = tx.Global().Inventory().Keys })
+	t.opt.withAllPartitions(func(tx *keyspace.Txn) { n = tx.Global().Inventory().Keys })
 	return n
 }
 

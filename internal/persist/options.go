@@ -33,7 +33,7 @@ type Options struct {
 	Clock    clock.Clock
 	PID      int           // for the names of temporary files
 	Dirty    *atomic.Int64 // changes since the last save
-	Settle   func()        // brings Dirty up to date, with all shards locked
+	Settle   func()        // brings Dirty up to date, with all partitions locked
 	Logf     func(level logs.Level, format string, args ...any)
 	// Modules is what is saved and loaded beside the keys. It may be nil.
 	Modules ModuleState
@@ -98,7 +98,7 @@ func (o *Options) aofSettings() aof.Settings {
 	}
 }
 
-// withTxn calls f with a new transaction that holds a worker lock and no shard. The caller
+// withTxn calls f with a new transaction that holds a worker lock and no partition. The caller
 // holds no worker lock.
 func (o *Options) withTxn(f func(t *keyspace.Txn)) {
 	workerLock := o.Keyspace.NewWorkerLock()
@@ -108,8 +108,8 @@ func (o *Options) withTxn(f func(t *keyspace.Txn)) {
 	f(o.Keyspace.NewTxn(workerLock, nil))
 }
 
-// withAllShards is withTxn with all shards locked.
-func (o *Options) withAllShards(f func(t *keyspace.Txn)) {
+// withAllPartitions is withTxn with all partitions locked.
+func (o *Options) withAllPartitions(f func(t *keyspace.Txn)) {
 	o.withTxn(func(t *keyspace.Txn) {
 		t.LockAll()
 		defer t.Unlock()

@@ -25,7 +25,7 @@ const allTypes = `for _, n in ipairs{3, 2000} do for i = 1, n do
 end end`
 
 // TestRoundTripWithPeer passes the peer's data through an import and an export. The link
-// stalls inside every large value, and the shards are written to and saved meanwhile.
+// stalls inside every large value, and the partitions are written to and saved meanwhile.
 func TestRoundTripWithPeer(t *testing.T) {
 	dir := t.TempDir()
 	peer := testkit.StartPeer(t, "--dir", dir, "--enable-debug-command", "yes").Dial(t)

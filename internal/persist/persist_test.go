@@ -37,7 +37,7 @@ type rig struct {
 func newRig(t *testing.T, fsys vfs.FS, settings ...string) *rig {
 	t.Helper()
 	clk := clock.NewManual(1_700_000_000_000_000)
-	ks, err := keyspace.New(keyspace.Options{Databases: 2, Shards: 8, Clock: clk})
+	ks, err := keyspace.New(keyspace.Options{Databases: 2, Partitions: 8, Clock: clk})
 	testkit.NoError(t, err)
 	cfg := config.New(config.Options{FS: config.Files(fsys), WorkDir: "/", Version: "9.1.2"})
 	for i := 0; i < len(settings); i += 2 {
@@ -77,7 +77,7 @@ func (r *rig) logged(text string) bool {
 	return strings.Contains(strings.Join(r.log, "\n"), text)
 }
 
-// do calls f with all shards locked.
+// do calls f with all partitions locked.
 func (r *rig) do(f func()) {
 	r.workerLock.Lock()
 	defer r.workerLock.Unlock()

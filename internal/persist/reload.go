@@ -23,7 +23,7 @@ var errDiverges = errors.New("the file's data may differ from the data on this s
 
 // Reload saves a snapshot, empties the keyspace and loads the snapshot again (DEBUG
 // RELOAD). noSave loads what is on disk; noFlush keeps the other keys. If the file is
-// missing or damaged the data stay as they are. t holds its worker lock and no shard.
+// missing or damaged the data stay as they are. t holds its worker lock and no partition.
 func (m *Manager) Reload(t *keyspace.Txn, noSave, noFlush bool) error {
 	t.Locks.WithoutWorkerLock(m.loader.replacing.Lock)
 	defer m.loader.replacing.Unlock()
@@ -60,7 +60,7 @@ func (m *Manager) Reload(t *keyspace.Txn, noSave, noFlush bool) error {
 
 // ReloadAOF empties the keyspace and loads the AOF again (DEBUG LOADAOF), after the running
 // job. If a file is missing or damaged the data stay as they are. t holds its worker lock and no
-// shard.
+// partition.
 func (m *Manager) ReloadAOF(t *keyspace.Txn) error {
 	t.Locks.WithoutWorkerLock(m.loader.replacing.Lock)
 	defer m.loader.replacing.Unlock()

@@ -19,7 +19,7 @@ type Replication struct {
 
 // SetHistory says that the feed belongs to the history id from its present end on, and that
 // replication offset = feed offset + shift. An empty id means that there is no history which
-// anybody could continue. Call it with all shards locked, once after Open and whenever
+// anybody could continue. Call it with all partitions locked, once after Open and whenever
 // either changes. It does not wait for the disk.
 func (r *Replication) SetHistory(id string, shift int64) {
 	r.history.set(id, shift)
@@ -27,7 +27,7 @@ func (r *Replication) SetHistory(id string, shift int64) {
 }
 
 // ForgetPosition keeps the position out of snapshots until the next SetHistory. Unlike that,
-// it needs no shards.
+// it needs no partitions.
 func (r *Replication) ForgetPosition() { r.history.set("", 0) }
 
 // Restored returns the position of the data that Open has loaded, or false if there is any
@@ -40,7 +40,7 @@ func (r *Replication) Restored() (Position, bool) { return r.history.atStart() }
 func (r *Replication) DropsEmptyJSON() bool { return r.history.dropsEmptyJSON.Load() }
 
 // Export makes the cut for a replica's snapshot at the end of the feed. t has locked all
-// shards. The caller must call Stream or Save once, even after Cancel; until then the export
+// partitions. The caller must call Stream or Save once, even after Cancel; until then the export
 // counts as a background save. Any error but a VersionError means: busy, try again later.
 func (r *Replication) Export(t *keyspace.Txn, o ExportOptions) (*Export, error) {
 	invariant.Assert(!o.ToDisk || !o.NoKeys && !o.NoFunctions, "a filtered snapshot must not replace dbfilename")

@@ -85,7 +85,7 @@ func (m *Manager) BeginRestart(saved bool) *Restart {
 func (r *Restart) writeData(w io.Writer) (err error) {
 	var cut *keyspace.Cut
 	var options snapshot.Options
-	r.m.withAllShards(func(t *keyspace.Txn) {
+	r.m.withAllPartitions(func(t *keyspace.Txn) {
 		options = r.m.Saver.source.snapshotOptions(t, false)
 		options.Header.Version, options.Compress, options.Checksum = rdb.Version, false, true
 		options.Definitions = r.m.Modules.Records()

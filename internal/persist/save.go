@@ -48,7 +48,7 @@ type saveKind struct {
 // errCancelled ends a save that was cancelled.
 var errCancelled = errors.New("cancelled")
 
-// Start starts saving in the background. t has locked all shards: what it sees is what
+// Start starts saving in the background. t has locked all partitions: what it sees is what
 // will be saved. The error is a reply that names the job in the way.
 func (s *Saver) Start(t *keyspace.Txn) error {
 	img, err := s.begin(t, saveKind{background: true, counted: true})
@@ -66,7 +66,7 @@ func (s *Saver) Start(t *keyspace.Txn) error {
 }
 
 // Save saves in the foreground, also after StopJobs. Only the caller waits. t holds its
-// worker lock and no shard.
+// worker lock and no partition.
 func (s *Saver) Save(t *keyspace.Txn) error { return s.save(t, saveKind{patient: true, final: true}) }
 
 // SaveUnlocked saves in the foreground for a caller that holds no worker lock, as SAVE needs it.
@@ -234,7 +234,7 @@ func (s *Saver) logFailure(err error) {
 	}
 }
 
-// Emptying precedes FLUSHALL, with all shards locked. It cancels a background save. With
+// Emptying precedes FLUSHALL, with all partitions locked. It cancels a background save. With
 // save points the snapshot has to be replaced, or a restart would bring the data back.
 // If replace is not nil, the client calls it after the command, outside of any
 // transaction. Otherwise a save is scheduled: if the client can't wait, if the AOF records

@@ -7,7 +7,7 @@ import (
 // SlotImports knows which slots are arriving from other nodes of a cluster. Their keys are saved
 // like all others, so a file has to say that nobody may see them yet.
 type SlotImports interface {
-	// Unfinished returns the imports under way. The caller has locked all shards.
+	// Unfinished returns the imports under way. The caller has locked all partitions.
 	Unfinished() []rdb.SlotImport
 	// AppendCommands appends the commands that stand for imports in an AOF. It is safe for concurrent use.
 	AppendCommands(dst []byte, imports []rdb.SlotImport) []byte

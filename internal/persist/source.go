@@ -53,7 +53,7 @@ type image struct {
 	awaitCommit func(cancelled func() bool) bool
 }
 
-// capture makes the cut of the running job. t has locked all shards.
+// capture makes the cut of the running job. t has locked all partitions.
 func (s *source) capture(t *keyspace.Txn, f form) image {
 	img := image{form: f, options: s.snapshotOptions(t, f != snapshotFile)}
 	if f == commandBase {
@@ -96,7 +96,7 @@ func (s *source) snapshotOptions(t *keyspace.Txn, base bool) snapshot.Options {
 	}
 }
 
-// position is that of the data now, or nil. The caller has locked all shards.
+// position is that of the data now, or nil. The caller has locked all partitions.
 func (s *source) position() *rdb.ReplPosition {
 	p := s.history.at(s.Feed.Cut(nil))
 	if p.ID == "" {

@@ -179,7 +179,7 @@ func (e *Engine) compileScript(body string, table *command.Table) (*script, erro
 	return s, nil
 }
 
-// flushScripts empties the cache, and drops the Lua states of EVAL. The caller has locked all shards.
+// flushScripts empties the cache, and drops the Lua states of EVAL. The caller has locked all partitions.
 func (e *Engine) flushScripts() {
 	e.cache = cache{}
 	for _, in := range e.all {
@@ -187,7 +187,7 @@ func (e *Engine) flushScripts() {
 	}
 }
 
-// Loaded returns the scripts that SCRIPT LOAD has cached, in no particular order. The caller has locked all shards.
+// Loaded returns the scripts that SCRIPT LOAD has cached, in no particular order. The caller has locked all partitions.
 func (e *Engine) Loaded() (bodies []string) {
 	for _, cached := range e.cache.bySHA.Range {
 		if s := cached.(*script); s.loaded.Load() {
@@ -198,7 +198,7 @@ func (e *Engine) Loaded() (bodies []string) {
 }
 
 // ReplaceLoaded is SCRIPT FLUSH, and then SCRIPT LOAD for each of bodies. It skips a script that does not compile, as
-// clients can cope with a missing one. The caller has locked all shards.
+// clients can cope with a missing one. The caller has locked all partitions.
 func (e *Engine) ReplaceLoaded(engine *exec.Engine, bodies []string) {
 	e.flushScripts()
 	for _, body := range bodies {

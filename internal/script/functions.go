@@ -15,7 +15,7 @@ import (
 // inSync reports whether the registry has the present libraries. Loading a file changes them behind the engine's back.
 func (e *Engine) inSync() bool { return e.libraries().Version() == e.registry.version }
 
-// sync compiles the libraries anew unless the registry is inSync. The command has locked all shards.
+// sync compiles the libraries anew unless the registry is inSync. The command has locked all partitions.
 func (e *Engine) sync(c *command.Ctx) {
 	if e.inSync() {
 		return

@@ -7,9 +7,9 @@ import (
 	"sigrun/internal/exec/session"
 )
 
-// RunsClosed reports whether a client's EVAL, EVALSHA or FCALL can run with only the shards of its declared keys. The
-// caller holds its loop's worker lock, and after a true result keeps the worker lock until the handler runs. Locking
-// all shards is never wrong, so RunsClosed leaves all errors to the handler.
+// RunsClosed reports whether a client's EVAL, EVALSHA or FCALL can run with only the partitions of its declared keys.
+// The caller holds its loop's worker lock, and after a true result keeps the worker lock until the handler runs.
+// Locking all partitions is never wrong, so RunsClosed leaves all errors to the handler.
 func (e *Engine) RunsClosed(c *command.Ctx) bool {
 	debugged := exec.SessionOf(c).Is(session.DebugSandboxed | session.DebugSync)
 	if debugged || exec.EngineOf(c).Config.Bool(config.LuaEnableInsecureAPI) {

@@ -17,13 +17,13 @@
 //	api.go        what scripts call: the table redis, also called server
 //	convert.go    replies into values and values into replies
 //
-// A script is closed if package closed can prove that it touches only its KEYS. It then locks their shards like any
+// A script is closed if package closed can prove that it touches only its KEYS. It then locks their partitions like any
 // command, and runs in its loop's own interpreter, beside the scripts of other loops. Any other script is open. An
-// open script locks all shards before it starts: if it locked them as it went, it would reach keys that other clients
-// have already seen at a later time. Open scripts run in a common interpreter, which has all that a script can leave
-// behind for the next, such as the position of math.random.
+// open script locks all partitions before it starts: if it locked them as it went, it would reach keys that other
+// clients have already seen at a later time. Open scripts run in a common interpreter, which has all that a script can
+// leave behind for the next, such as the position of math.random.
 //
-// The interpreters share compiled code. The libraries change only while all shards are locked.
+// The interpreters share compiled code. The libraries change only while all partitions are locked.
 package script
 
 import (

@@ -17,7 +17,7 @@ import (
 // A script that is being debugged has its own Lua state, and a goroutine that keeps its stack
 // between the client's requests. For each request, the worker admits and runs the original EVAL
 // again. Its handler hands control to that goroutine and waits to get it back. So the two never
-// run at once, and the script touches the server only while all shards are locked.
+// run at once, and the script touches the server only while all partitions are locked.
 
 // progress is why a script has handed control back.
 type progress uint8

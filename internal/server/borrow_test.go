@@ -13,7 +13,7 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// Commands that need all shards, scripts above all, wait for them outside of any
+// Commands that need all partitions, scripts above all, wait for them outside of any
 // transaction. What these tests let happen in the meantime must hold for them too.
 
 // counters are clients that count up by script, each under a key of its own, as long as

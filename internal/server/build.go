@@ -27,9 +27,9 @@ import (
 	"sigrun/internal/telemetry/prefixes"
 )
 
-// leastShards is the minimum number of shards, however few loops there are. A snapshot keeps one
-// shard locked half of the time, and a command that needs that shard has to wait.
-const leastShards = 32
+// leastPartitions is the minimum number of partitions, however few loops there are. A snapshot keeps one
+// partition locked half of the time, and a command that needs that partition has to wait.
+const leastPartitions = 32
 
 // build fills in the core of s, each layer after those that it uses. Nothing listens or runs yet.
 func (s *Server) build() error {
@@ -60,12 +60,12 @@ func (s *Server) buildStorage() (err error) {
 		return err
 	}
 	s.ks, err = keyspace.New(keyspace.Options{
-		Databases: s.opt.Config.DatabaseCount(),
-		Slotted:   s.opt.Config.Bool(config.ClusterEnabled),
-		HashSeed:  s.opt.Config.String(config.HashSeed),
-		Shards:    max(leastShards, 4*s.loops),
-		Clock:     s.opt.Clock,
-		Tier:      s.tier.store,
+		Databases:  s.opt.Config.DatabaseCount(),
+		Slotted:    s.opt.Config.Bool(config.ClusterEnabled),
+		HashSeed:   s.opt.Config.String(config.HashSeed),
+		Partitions: max(leastPartitions, 4*s.loops),
+		Clock:      s.opt.Clock,
+		Tier:       s.tier.store,
 	})
 	if err != nil {
 		return errors.Join(err, s.tier.close())

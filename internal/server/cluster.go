@@ -112,7 +112,7 @@ func (s *Server) closeLinks() {
 	s.repl.Close()
 }
 
-// configureLinks applies changed settings to them. w has locked all shards.
+// configureLinks applies changed settings to them. w has locked all partitions.
 func (s *Server) configureLinks(w *exec.Worker) {
 	s.repl.Configure(w)
 	if s.cluster != nil {

@@ -139,7 +139,7 @@ func (k *housekeeper) rests() bool {
 // tidyTurns is the most calls of Keyspace.Tidy in one round.
 const tidyTurns = 20
 
-// tidy returns to each shard's heap the blocks that other shards have freed.
+// tidy returns to each partition's heap the blocks that other partitions have freed.
 func (k *housekeeper) tidy() {
 	k.untidy = true
 	for n := 0; k.untidy && n < tidyTurns; n++ {
@@ -233,7 +233,7 @@ func (k *housekeeper) expire() {
 	began := clock.Real.Mono()
 	budget := k.expireBudget()
 	done, now, vanished := false, began, false
-	worked := int64(0) // without the time in which others held the shards
+	worked := int64(0) // without the time in which others held the partitions
 	for !done && now-began < budget {
 		vanished = k.do(func() {
 			entered := clock.Real.Mono()

@@ -44,7 +44,7 @@ func newEvictor(s *core, loops int) *evictor {
 	return &evictor{s: s, loops: int64(loops), kick: make(chan struct{}, 1)}
 }
 
-// configure applies the settings. The caller has locked all shards, or no client is served yet.
+// configure applies the settings. The caller has locked all partitions, or no client is served yet.
 func (v *evictor) configure() {
 	cfg := v.s.opt.Config
 	limit := int64(min(cfg.Uint(config.MaxMemory), math.MaxInt64))
@@ -104,7 +104,7 @@ func (v *evictor) ignored() bool {
 }
 
 // roleChanged makes a promoted replica obey the limit that it may have ignored. The caller has
-// locked all shards.
+// locked all partitions.
 func (v *evictor) roleChanged() {
 	limit, used := v.limit.Load(), v.s.host.Meter.Limited()
 	if limit == 0 || used-v.tierCredit() <= limit || v.ignored() {
@@ -319,5 +319,5 @@ func (v *evictor) watch() {
 }
 
 // sliceNanos is how long the housekeeper works before it lets a command that needs
-// all shards pass.
+// all partitions pass.
 const sliceNanos = int64(500 * time.Microsecond)

@@ -29,7 +29,7 @@ type vault struct {
 
 func newVault(t testing.TB) *vault {
 	t.Helper()
-	ks, err := keyspace.New(keyspace.Options{Databases: 16, Shards: 8, Clock: clock.NewManual(1_700_000_000_000_000)})
+	ks, err := keyspace.New(keyspace.Options{Databases: 16, Partitions: 8, Clock: clock.NewManual(1_700_000_000_000_000)})
 	testkit.NoError(t, err)
 	v := &vault{t: t, ks: ks, workerLock: ks.NewWorkerLock(), limits: config.New(config.Options{}).Limits()}
 	v.tx = ks.NewTxn(v.workerLock, nil)
@@ -37,7 +37,7 @@ func newVault(t testing.TB) *vault {
 	return v
 }
 
-// all calls f with all shards locked.
+// all calls f with all partitions locked.
 func (v *vault) all(f func()) {
 	v.workerLock.Lock()
 	defer v.workerLock.Unlock()

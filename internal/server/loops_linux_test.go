@@ -57,7 +57,7 @@ func TestClientsMoveDuringASlowCommand(t *testing.T) {
 	for _, name := range []string{"smembers", "keys"} {
 		t.Run(name, func(t *testing.T) {
 			r := startSlow(t, netio.DriverAuto, 2)
-			const channel = "__sentinel__:hello" // which even a command with all shards does not hold up
+			const channel = "__sentinel__:hello" // which even a command with all partitions does not hold up
 			var subscribers, blocked []*testkit.Client
 			for range 8 {
 				subscribers, blocked = append(subscribers, r.dial()), append(blocked, r.dial())

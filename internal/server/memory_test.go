@@ -90,7 +90,7 @@ func TestMemoryUsageIsNoAccess(t *testing.T) {
 
 func TestHashSeedLetsCursorsTravel(t *testing.T) {
 	var servers [2]*testkit.Client
-	for i, loops := range []string{"1", "16"} { // and so different numbers of shards
+	for i, loops := range []string{"1", "16"} { // and so different numbers of partitions
 		servers[i] = testkit.StartSigrun(t, "--hash-seed", "shared", "--io-threads", loops).Dial(t)
 		fill(servers[i], "k", 999)
 		servers[i].MustDo("EVAL", "for i = 1, 1000 do redis.call('SADD', KEYS[1], 'm' .. i) end", "1", "set")

@@ -99,7 +99,7 @@ func (s *Server) moduleEnv() *module.Env {
 	}
 }
 
-// ModuleSections implements infocmd.Server. A slow command that has all shards may be changing anything of a
+// ModuleSections implements infocmd.Server. A slow command that has all partitions may be changing anything of a
 // module. Meanwhile each section has the text that it had last.
 func (s *Server) ModuleSections() []infocmd.Section {
 	all := slices.Clone(s.modules.sections)

@@ -27,7 +27,7 @@ const mostOOMScore = 1000
 
 var errOOMScore = errors.New("Failed to set current oom_score_adj. Check server logs.")
 
-// roleChanged is called with all shards locked, like apply after CONFIG SET.
+// roleChanged is called with all partitions locked, like apply after CONFIG SET.
 func (o *oomScore) roleChanged(replica bool) {
 	o.replica = replica
 	if o.OwnProcess {

@@ -28,7 +28,7 @@ var steps = [...]struct {
 // pressure describes one run of the steps.
 type pressure struct {
 	over [ledger.Accounts]bool // the accounts whose steps run
-	tx   *keyspace.Txn         // its owner holds its worker lock and has no shard locked
+	tx   *keyspace.Txn         // its owner holds its worker lock and has no partition locked
 
 	// For Gaps.
 	gapTime  time.Duration // the most that the caller spends on them

@@ -26,7 +26,7 @@ func evalLine(kind, key string, calls ...string) string {
 
 func (r *slowRig) do(line string) testkit.Reply { return r.dial().MustDo(strings.Fields(line)...) }
 
-func TestSlowClosedScriptDelaysOnlyThoseWhoNeedItsShards(t *testing.T) {
+func TestSlowClosedScriptDelaysOnlyThoseWhoNeedItsPartitions(t *testing.T) {
 	withSlowCommands(t, func(t *testing.T, r *slowRig) {
 		other := r.keyApart("other", "set")
 		p := r.trap("smembers")
@@ -73,7 +73,7 @@ func TestScriptsAreCountedByWhatTheyLock(t *testing.T) {
 	}
 }
 
-// A blocked client is served before the next command, even if it needs a shard that the script does not.
+// A blocked client is served before the next command, even if it needs a partition that the script does not.
 func TestScriptServesBlockedClients(t *testing.T) {
 	r := startSlow(t, netio.DriverAuto, 2)
 	for kind := range scriptKinds {
@@ -107,7 +107,7 @@ func TestServerIsBusyUntilItsLastSlowScriptEnds(t *testing.T) {
 	wantText(t, r.look.Do("PING"), "PONG")
 }
 
-func TestScanNeedsOnlyTheShardsThatItVisits(t *testing.T) {
+func TestScanNeedsOnlyThePartitionsThatItVisits(t *testing.T) {
 	r := startSlow(t, netio.DriverAuto, 1)
 	r.do("DEBUG POPULATE 10000")
 	first := r.do("SCAN 0").Elems[1].Texts()
@@ -188,15 +188,15 @@ func TestSlowCommandHoldsBackNoEarlierBroadcastInvalidation(t *testing.T) {
 	}
 }
 
-// On its way to all shards a command gives up its worker lock, and an operator's command on another loop can get ahead
-// of it.
+// On its way to all partitions a command gives up its worker lock, and an operator's command on another loop can get
+// ahead of it.
 func TestAdmittedScriptDoesNotRunAfterItsClientIsLockedOut(t *testing.T) {
 	for _, lockOut := range []string{"CLIENT KILL USER app", "ACL DELUSER app", "ACL SETUSER app -eval"} {
 		r := startSlow(t, netio.DriverAuto, 1)
 		r.do("ACL SETUSER app on nopass ~* +@all")
 		victim, operator := r.dial(), r.engine.NewBackground()
 		victim.MustDo("AUTH", "app", "")
-		r.withAllShards(func() {
+		r.withAllPartitions(func() {
 			r.engine.Hooks.RunsClosed = func(c *command.Ctx) bool {
 				c.Tx.Locks.WithoutWorkerLock(func() {
 					operator.Do(func() {

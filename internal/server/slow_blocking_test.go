@@ -22,7 +22,7 @@ func (r *slowRig) submit(lines ...string) *testkit.Client {
 	return c
 }
 
-// In each case a slow command holds the key "held". SRC and MID stand for keys in two other shards. Semicolons
+// In each case a slow command holds the key "held". SRC and MID stand for keys in two other partitions. Semicolons
 // separate the commands of one client, and commas the blocked clients. The last of these must get the element.
 func TestBlockedClientIsNotOvertaken(t *testing.T) {
 	const move, push, pop = "BLMOVE SRC held LEFT LEFT 0", "RPUSH SRC x", "RPOP SRC"

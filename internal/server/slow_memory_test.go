@@ -20,7 +20,7 @@ func startHalfFullCache(t *testing.T, policy string) *slowRig {
 	return r
 }
 
-// union returns a ZUNION of n keys, none of which is in the shard of the key "free".
+// union returns a ZUNION of n keys, none of which is in the partition of the key "free".
 func (r *slowRig) union(n int) string {
 	words := []string{"ZUNION", strconv.Itoa(n)}
 	for i := range n {
@@ -32,7 +32,7 @@ func (r *slowRig) union(n int) string {
 // exceedLimit writes the key "free", so that memory is about that many bytes above the limit.
 //
 // Such writes use new clients. One whose last command was slow would be held back if background work happens to wait
-// for all shards.
+// for all partitions.
 func (r *slowRig) exceedLimit(bytes int64) {
 	r.dial().MustDo("SETRANGE", "free", fmt.Sprint(cacheBytes-r.host.Meter.Limited()+bytes), "x")
 }
@@ -40,7 +40,7 @@ func (r *slowRig) exceedLimit(bytes int64) {
 func (r *slowRig) wantNoEvictions() {
 	r.t.Helper()
 	if n := r.look.InfoInt("evicted_keys"); n > 0 {
-		r.t.Fatalf("%d keys were evicted from the shards that the slow command has left", n)
+		r.t.Fatalf("%d keys were evicted from the partitions that the slow command has left", n)
 	}
 }
 
@@ -83,7 +83,7 @@ func TestWritesGoOnSlightlyAboveTheLimit(t *testing.T) {
 	testkit.Eventually(t, "the return to the limit", func() bool { return r.host.Meter.Limited() <= cacheBytes })
 }
 
-// A client that repeats a slow ZUNIONSTORE discards a large value each time, and hardly ever leaves its shard free.
+// A client that repeats a slow ZUNIONSTORE discards a large value each time, and hardly ever leaves its partition free.
 func TestGarbageOfSlowCommandsDoesNotPileUp(t *testing.T) {
 	r := startSlow(t, netio.DriverAuto, 1)
 	r.dial().MustDo("EVAL", "for i = 1, 30000 do server.call('ZADD', 'set', i, i) end", "0")

@@ -53,14 +53,14 @@ func startSlow(t *testing.T, driver netio.Driver, threads int, settings ...strin
 
 // wrap puts a function around the handler of a command.
 func (r *slowRig) wrap(name string, around func(c *command.Ctx, run command.Handler) error) {
-	r.withAllShards(func() {
+	r.withAllPartitions(func() {
 		spec := r.table.Lookup([]byte(name))
 		run := spec.Run
 		spec.Run = func(c *command.Ctx) error { return around(c, run) }
 	})
 }
 
-func (r *slowRig) withAllShards(f func()) {
+func (r *slowRig) withAllPartitions(f func()) {
 	workerLock := r.ks.NewWorkerLock()
 	defer r.ks.DropWorkerLock(workerLock)
 	workerLock.Lock()
@@ -161,15 +161,15 @@ func (r *slowRig) park(lines ...string) *testkit.Client {
 	return c
 }
 
-// keyApart returns a key that begins with prefix, in another shard than all of these.
+// keyApart returns a key that begins with prefix, in another partition than all of these.
 func (r *slowRig) keyApart(prefix string, others ...string) string {
-	shardOf := func(key string) int { return r.ks.Lane(keyspace.KeyOf([]byte(key)), r.ks.Shards()) }
+	partitionOf := func(key string) int { return r.ks.Lane(keyspace.KeyOf([]byte(key)), r.ks.Partitions()) }
 	taken := map[int]bool{}
 	for _, key := range others {
-		taken[shardOf(key)] = true
+		taken[partitionOf(key)] = true
 	}
 	for i := 0; ; i++ {
-		if key := prefix + strconv.Itoa(i); !taken[shardOf(key)] {
+		if key := prefix + strconv.Itoa(i); !taken[partitionOf(key)] {
 			return key
 		}
 	}
@@ -221,7 +221,7 @@ func TestSlowCommandDelaysOnlyThoseWhoNeedItsKeys(t *testing.T) {
 	})
 }
 
-// A command with all shards parks whatever could see its work half done.
+// A command with all partitions parks whatever could see its work half done.
 func TestLookingGoesOnDuringAnExclusiveCommand(t *testing.T) {
 	const script = "redis.call('set','k','half')redis.call('dbsize')" +
 		"redis.call('smembers','set')redis.call('set','k','whole')"
@@ -301,7 +301,7 @@ func TestAdministrativeTransactionKeepsItsLoop(t *testing.T) {
 	})
 }
 
-func TestRequestThatHasItsShardsHoldsNobodyBack(t *testing.T) {
+func TestRequestThatHasItsPartitionsHoldsNobodyBack(t *testing.T) {
 	withSlowCommands(t, func(t *testing.T, r *slowRig) {
 		p := r.trap("smembers")
 		clients := []*testkit.Client{r.start(p, "SMEMBERS set")}
@@ -563,7 +563,7 @@ func TestCloseEndsLongReads(t *testing.T) {
 	}
 }
 
-// Two clients take turns so that one of them always holds a shard. A request for all shards must still run.
+// Two clients take turns so that one of them always holds a partition. A request for all partitions must still run.
 func TestOverlappingSlowCommandsStarveNobody(t *testing.T) {
 	withSlowCommands(t, func(t *testing.T, r *slowRig) {
 		var running atomic.Int32

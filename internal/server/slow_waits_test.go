@@ -20,7 +20,7 @@ type wait struct {
 	ended atomic.Int32
 }
 
-func (r *slowRig) waitBefore(name string, allShards bool) *wait {
+func (r *slowRig) waitBefore(name string, allPartitions bool) *wait {
 	w := &wait{rig: r}
 	r.wrap(name, func(c *command.Ctx, run command.Handler) error {
 		if c.Resumed != nil {
@@ -30,8 +30,8 @@ func (r *slowRig) waitBefore(name string, allShards bool) *wait {
 			Reason: command.ForResult, Until: w.ready.Next(), Ended: func() { w.ended.Add(1) },
 			Timeout: command.Timeout{Reply: func(out *resp.Writer) { out.SimpleString("unblocked") }},
 		}
-		if allShards {
-			how.Reason, how.Then, how.AllShards = command.ForRemote, run, true
+		if allPartitions {
+			how.Reason, how.Then, how.AllPartitions = command.ForRemote, run, true
 		}
 		return how
 	})
@@ -118,7 +118,7 @@ func TestNewReasonToWait(t *testing.T) {
 	})
 }
 
-// CLUSTER SETSLOT waits for replicas, and then needs all shards again.
+// CLUSTER SETSLOT waits for replicas, and then needs all partitions again.
 func TestWriteThatHasWaitedDoesNotHoldItsLoop(t *testing.T) {
 	withSlowCommands(t, func(t *testing.T, r *slowRig) {
 		w := r.waitBefore("swapdb", true)

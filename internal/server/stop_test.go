@@ -19,7 +19,7 @@ import (
 )
 
 // TestReload reloads snapshot and AOF again and again while clients write and
-// others want all shards. A client that has an answer finds its write.
+// others want all partitions. A client that has an answer finds its write.
 func TestReload(t *testing.T) {
 	s := startOn(t, vfs.NewMem(), clock.Real, "appendonly", "yes", "appendfsync", "always")
 	var stop atomic.Bool
@@ -188,7 +188,7 @@ func TestOddAOFLoads(t *testing.T) {
 }
 
 // TestReloadBesideRewrite: neither a reload of the AOF nor a rewrite, which wants
-// all shards, waits for the other for good.
+// all partitions, waits for the other for good.
 func TestReloadBesideRewrite(t *testing.T) {
 	s := startOn(t, vfs.NewMem(), clock.Real, "appendonly", "yes")
 	var stop atomic.Bool
@@ -323,7 +323,7 @@ func TestFarDatabases(t *testing.T) {
 	testkit.Eventually(t, "an empty database", func() bool { return c.MustDo("DBSIZE").Int() == 0 })
 }
 
-// TestRenamed: a command that needs all shards enters them whatever it is called.
+// TestRenamed: a command that needs all partitions enters them whatever it is called.
 func TestRenamed(t *testing.T) {
 	fsys := vfs.NewMem()
 	cfg, err := config.Load([]string{
@@ -338,7 +338,7 @@ func TestRenamed(t *testing.T) {
 	c := client(t, s)
 	c.MustDo("SET", "k", "v")
 	c.MustDo("WIPE")
-	if c.MustDo("DBSIZE").Int() != 0 || !s.table.Lookup([]byte("wipe")).Is(command.AllShards) {
+	if c.MustDo("DBSIZE").Int() != 0 || !s.table.Lookup([]byte("wipe")).Is(command.AllPartitions) {
 		t.Error("WIPE is not FLUSHALL")
 	}
 	for _, name := range []string{"KEYS", "FLUSHALL"} {

@@ -113,7 +113,7 @@ func (d *diskTier) logUnreadable(key []byte, err error) {
 		which, d.store.Dir(), vfs.Reason(err))
 }
 
-// configure applies the settings. The caller has locked all shards, or no client is served yet.
+// configure applies the settings. The caller has locked all partitions, or no client is served yet.
 func (d *diskTier) configure() error {
 	if d.store == nil {
 		return nil

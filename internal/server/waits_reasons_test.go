@@ -3,8 +3,8 @@ package server
 // These are the reasons to wait that TestWaits records. Some are missing, because the test cannot hold or see them:
 //
 //   - CLIENT PAUSE ALL, the final save of a shutdown and SCRIPT DEBUG SYNC make INFO wait too.
-//   - A backfill stops only at a shard that a slow command holds, and that would delay the disturbances too. A search
-//     waits for a backfill in the same way as a read waits for memory.
+//   - A backfill stops only at a partition that a slow command holds, and that would delay the disturbances too. A
+//     search waits for a backfill in the same way as a read waits for memory.
 //   - Quorum groups, Sentinel and queries that span a cluster need several servers.
 
 import (
@@ -51,8 +51,8 @@ func (w waitReason) whyNot(disturbance string) string {
 }
 
 var (
-	needAllShards = []string{"demote", "shutdown"}
-	endTheServer  = map[string]string{"timeout": "it ends the server, as in the row shutdown"}
+	needAllPartitions = []string{"demote", "shutdown"}
+	endTheServer      = map[string]string{"timeout": "it ends the server, as in the row shutdown"}
 )
 
 var waitReasons = []waitReason{
@@ -66,8 +66,8 @@ var waitReasons = []waitReason{
 		without: map[string]string{"demote": "a cluster refuses REPLICAOF, and a failover needs further servers"},
 	},
 	{name: "debugger", about: "the Lua debugger's continue, in a long script", arrange: waitInDebugger},
-	{name: "shard", about: "SADD to a key that a slow command holds", arrange: waitForShard, races: needAllShards},
-	{name: "script", about: "SET behind a slow script", arrange: waitForScript, timed: true, races: needAllShards},
+	{name: "shard", about: "SADD to a key that a slow command holds", arrange: waitForPartition, races: needAllPartitions},
+	{name: "script", about: "SET behind a slow script", arrange: waitForScript, timed: true, races: needAllPartitions},
 	{
 		name: "aging", about: "SUNION of a client with a slow last command, while another request is being overtaken",
 		arrange: waitForAging, races: []string{"shutdown"},
@@ -76,7 +76,7 @@ var waitReasons = []waitReason{
 		name: "long-reads", about: "FT.SEARCH on a loop with too many long reads",
 		arrange: waitForLongReads, races: []string{"shutdown"},
 	},
-	{name: "eviction", about: "a large CMS.INITBYDIM in a full cache", arrange: waitForEviction, races: needAllShards},
+	{name: "eviction", about: "a large CMS.INITBYDIM in a full cache", arrange: waitForEviction, races: needAllPartitions},
 	{name: "memory", about: "a large JSON.GET while other commands hold all memory", arrange: waitForMemory},
 	{name: "wait", about: "WAIT for a replica", arrange: waitForAck("WAIT 1 "), timed: true},
 	{name: "waitaof", about: "WAITAOF for a replica", arrange: waitForAck("WAITAOF 0 1 "), timed: true},
@@ -218,7 +218,7 @@ func waitForScript(r *waitRig) arrangedWait {
 	return arrangedWait{"SET k v", end, r.returns("EXISTS k", "1")}
 }
 
-func waitForShard(r *waitRig) arrangedWait {
+func waitForPartition(r *waitRig) arrangedWait {
 	p := r.trap("smembers")
 	r.start(p, "SMEMBERS k")
 	r.await("sigrun_slow_commands", 1)

@@ -98,7 +98,7 @@ func (st *Store) Start() error {
 }
 
 // CopyForRewrite makes later rewrites of the config file use the users as they are now. Those
-// rewrites may then run while clients change users. The caller has locked all shards.
+// rewrites may then run while clients change users. The caller has locked all partitions.
 func (st *Store) CopyForRewrite() { st.copied = st.Users.Lines() }
 
 // configLines are the users as lines of the config file: none if they have a file

@@ -19,7 +19,7 @@ type Options struct {
 	// Logf writes a line of the server's log.
 	Logf func(level logs.Level, format string, args ...any)
 	// Reload saves all data unless noSave, discards it unless noFlush, and loads the file.
-	// t has no shard locked.
+	// t has no partition locked.
 	Reload func(t *keyspace.Txn, noSave, noFlush bool) error
 	// LoadAOF discards all data and loads the append-only file.
 	LoadAOF func(t *keyspace.Txn) error

@@ -68,7 +68,7 @@ func (d *digest) mixObject(o value.Object) {
 	}
 }
 
-// digestAll is the digest of all databases. t has locked all shards.
+// digestAll is the digest of all databases. t has locked all partitions.
 func digestAll(t *keyspace.Txn) (*digest, error) {
 	var all digest
 	defer t.Select(t.DB())

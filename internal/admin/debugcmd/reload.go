@@ -46,7 +46,7 @@ func loadAOF(d *debugger, c *command.Ctx) error {
 }
 
 // alone runs f, which loads data, with all other clients waiting but without the
-// shards that c has locked.
+// partitions that c has locked.
 func alone(c *command.Ctx, f func() error) error {
 	e := exec.EngineOf(c)
 	if e.State.Any(state.Loading) {

@@ -152,7 +152,7 @@ func holdSlotMigration(_ *debugger, c *command.Ctx) error {
 
 // DEBUG SLEEP seconds
 
-// sleep makes everybody wait: it has locked all shards.
+// sleep makes everybody wait: it has locked all partitions.
 func sleep(_ *debugger, c *command.Ctx) error {
 	seconds, ok := num.ParseFloat(c.Arg(2))
 	if ok && seconds > 0 {

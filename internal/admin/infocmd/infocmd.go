@@ -86,7 +86,7 @@ const (
 var words = map[string]scope{"default": byDefault, "all": inAll, "everything": inEverything}
 
 // Everything returns the reply to INFO everything, and the counts of all commands by Spec.ID. w holds its worker lock,
-// has no shard locked and runs no command.
+// has no partition locked and runs no command.
 func Everything(w *exec.Worker, s Server) (text string, commands []measure.CommandTotal) {
 	w.Tx.Locks.Observe()
 	chosen := newChoice(s, [][]byte{[]byte("everything")})

@@ -100,7 +100,7 @@ type clientSums struct {
 	pause       pause
 }
 
-// observe begins a report on the sections that the words name. The worker w observes, or has locked all shards. All
+// observe begins a report on the sections that the words name. The worker w observes, or has locked all partitions. All
 // loops wait meanwhile, so anything slow belongs in complete instead. The caller releases the report.
 func observe(w *exec.Worker, s Server, chosen choice) *report {
 	e := w.Engine()
@@ -136,7 +136,7 @@ func observe(w *exec.Worker, s Server, chosen choice) *report {
 }
 
 // complete reads the figures that take a system call, or a pass over the shards or the loops, if a chosen section shows
-// them. The other loops go on meanwhile. w has locked all shards or none.
+// them. The other loops go on meanwhile. w has locked all partitions or none.
 func (r *report) complete(w *exec.Worker) {
 	if r.chosen.need(keyCounts) {
 		r.countKeys(w.Tx)

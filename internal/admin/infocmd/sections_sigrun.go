@@ -18,7 +18,7 @@ var sigrunRows = []row{
 	versionRow,
 	{"sigrun_loops", num(func(r *report) int64 { return int64(len(r.net.Loops())) })},
 	{"sigrun_loops_active", num(func(r *report) int64 { return int64(r.net.Active()) })},
-	{"sigrun_shards", num(func(r *report) int64 { return int64(r.engine.Keyspace.Shards()) })},
+	{"sigrun_shards", num(func(r *report) int64 { return int64(r.engine.Keyspace.Partitions()) })},
 	{"sigrun_slow_commands", num(func(r *report) int64 { return r.engine.Slow.Running.Load() })},
 	{"sigrun_hand_overs", num(func(r *report) int64 { return r.engine.Slow.HandOvers.Load() })},
 	{"sigrun_yields", num(func(r *report) int64 { return r.engine.Slow.Yields.Load() })},

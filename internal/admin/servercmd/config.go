@@ -18,7 +18,7 @@ import (
 
 // ConfigHandlers are the subcommands of CONFIG by full name. reset is called by CONFIG
 // RESETSTAT, for counts that the engine doesn't know. changed is called after CONFIG SET,
-// with a worker that has locked all shards.
+// with a worker that has locked all partitions.
 func ConfigHandlers(reset func(), changed func(w *exec.Worker)) map[string]command.Handler {
 	return map[string]command.Handler{
 		"config|get":  get,

@@ -31,7 +31,7 @@ import (
 // not be copied after its first use.
 type Signal struct {
 	count atomic.Uint64
-	// Each shard's mutex has a Signal, so the list is allocated only when somebody subscribes.
+	// Each partition's mutex has a Signal, so the list is allocated only when somebody subscribes.
 	subscribers atomic.Pointer[subscribers]
 }
 

@@ -35,14 +35,14 @@ type applier struct {
 	worker       *exec.Worker
 	waitingSince atomic.Int64 // for the locks of all shards, in monotonic nanoseconds; 0 if it has them
 
-	// These change only while all shards are locked.
+	// These change only while all partitions are locked.
 	view     *topology.View
 	down     atomic.Bool   // view.Down, for readers that hold no worker lock
 	started  bool          // the data is loaded, and replication has its first role
 	informed []repl.PeerID // the replicas that know the open slots
 }
 
-// exclusively calls f with a worker that has locked all shards. The caller holds no worker lock.
+// exclusively calls f with a worker that has locked all partitions. The caller holds no worker lock.
 func (a *applier) exclusively(f func(w *exec.Worker)) {
 	a.workerMu.Lock()
 	defer a.workerMu.Unlock()
@@ -89,13 +89,13 @@ func (a *applier) run() {
 	}
 }
 
-// apply brings the server up to date. w has locked all shards.
+// apply brings the server up to date. w has locked all partitions.
 func (a *applier) apply(w *exec.Worker) {
 	update := a.d.nextUpdate(a.view == nil)
 	update.Apply(lockedServer{a, w})
 }
 
-// lockedServer implements cluster.Server with a worker that has locked all shards.
+// lockedServer implements cluster.Server with a worker that has locked all partitions.
 type lockedServer struct {
 	*applier
 	w *exec.Worker

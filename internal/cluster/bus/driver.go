@@ -55,7 +55,7 @@ func (d *driver) step(event func(m *cluster.Machine)) {
 	}
 }
 
-// nextUpdate is cluster.Stepper.NextUpdate. The caller has locked all shards.
+// nextUpdate is cluster.Stepper.NextUpdate. The caller has locked all partitions.
 func (d *driver) nextUpdate(forceView bool) cluster.Update {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -3,8 +3,8 @@
 // decisions to the machine and its cluster.Stepper.
 //
 // Any goroutine can make a step, and a step never blocks (driver.go). What takes time has its own
-// goroutines: two for each connection (conn.go), one that saves nodes.conf, and one that locks
-// all shards to update routing and replication (apply.go).
+// goroutines: two for each connection (conn.go), one that saves nodes.conf, and one that locks all partitions to update
+// routing and replication (apply.go).
 //
 // Locks are taken in this order: applier.workerMu, the keyspace's worker locks, driver.saveMu, driver.mu.
 package bus
@@ -37,7 +37,7 @@ import (
 )
 
 // Keys is the part of a cluster node that routes commands and holds the slots' keys. Its methods
-// run while all shards are locked, and may call the Service.
+// run while all partitions are locked, and may call the Service.
 type Keys interface {
 	// SetView installs a view. The first comes before the data is loaded, and the next right after.
 	SetView(w *exec.Worker, v *topology.View)
@@ -60,7 +60,7 @@ type Options struct {
 }
 
 // Service is the cluster membership of one server. It is safe for concurrent use. A method that
-// takes a worker needs that worker to have locked all shards.
+// takes a worker needs that worker to have locked all partitions.
 type Service struct {
 	d         *driver
 	applier   *applier

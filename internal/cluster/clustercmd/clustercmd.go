@@ -132,7 +132,7 @@ func errorf(format string, args ...any) error {
 	return command.ReplyError("ERR " + fmt.Sprintf(format, args...))
 }
 
-// change runs an event of a command that has locked all shards, and replies OK unless it fails.
+// change runs an event of a command that has locked all partitions, and replies OK unless it fails.
 func (h handlers) change(c *command.Ctx, event func(a *cluster.Admin) error) (err error) {
 	h.Cluster().Change(exec.WorkerOf(c), func(m *cluster.Machine) { err = event(&m.Admin) })
 	if err == nil {

@@ -175,7 +175,7 @@ func (h handlers) setSlot(c *command.Ctx) error {
 func awaitReplicas(c *command.Ctx, acknowledged func() bool, until int64) *command.Wait {
 	progress := &exec.EngineOf(c).Durability.Progress
 	wait := &command.Wait{
-		Reason: command.ForRemote, AllShards: true,
+		Reason: command.ForRemote, AllPartitions: true,
 		Timeout: command.TimeoutError(until, "NOREPLICAS Not enough good replicas to write."),
 	}
 	wait.Then = func(c *command.Ctx) error {

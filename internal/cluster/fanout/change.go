@@ -59,7 +59,7 @@ func concludeChange(c *command.Ctx, rule gather.Rule, own *answer, others []*ans
 	return nil
 }
 
-// SetView puts a new view of the cluster into effect. The caller has locked all shards.
+// SetView puts a new view of the cluster into effect. The caller has locked all partitions.
 //
 // A primary gets the definitions when it joins, so that they are there before its keys. It gets
 // them again with its first slot, in case it has missed a change.

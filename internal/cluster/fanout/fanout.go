@@ -66,9 +66,9 @@ type Groups interface {
 // Service asks the other nodes for one server.
 type Service struct {
 	Options
-	view     *topology.View // changes with all shards locked
+	view     *topology.View // changes with all partitions locked
 	links    links
-	password string // requirepass; changes with all shards locked
+	password string // requirepass; changes with all partitions locked
 
 	workerMu sync.Mutex // guards worker; it comes before the worker locks
 	worker   *exec.Worker
@@ -109,7 +109,7 @@ func (s *Service) Close() {
 	s.cancel()
 }
 
-// Configure closes the connections from other nodes if requirepass has changed. w has locked all shards.
+// Configure closes the connections from other nodes if requirepass has changed. w has locked all partitions.
 func (s *Service) Configure(w *exec.Worker) {
 	if password := s.Engine.Config.String(config.RequirePass); password != s.password {
 		s.password = password

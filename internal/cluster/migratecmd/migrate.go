@@ -1,11 +1,11 @@
 // Package migratecmd implements MIGRATE, which moves keys to another server.
 //
 // The target may be slow or dead, so loops avoid waiting for it. The command serializes
-// the values as DUMP does, with their shards locked. A goroutine then sends them while
+// the values as DUMP does, with their partitions locked. A goroutine then sends them while
 // the client blocks, as in BLPOP. Once the target has stored them, the command runs
 // again. It deletes the keys that are unchanged and resends the others, replacing the
-// target's copies. After a few attempts it sends with the shards locked, so that it is
-// sure to finish. A transaction or script must be atomic, so there the shards stay
+// target's copies. After a few attempts it sends with the partitions locked, so that it is
+// sure to finish. A transaction or script must be atomic, so there the partitions stay
 // locked throughout.
 //
 // The package also has LIFTLIMITS, with which a source announces large values to its target.
@@ -285,7 +285,7 @@ func (j *job) resume(c *command.Ctx) error {
 	if j.rounds < maxRounds {
 		return j.sendInBackground(c, confirmed)
 	}
-	j.send(c.Now(), confirmed) // with the shards locked, so that nothing can change again
+	j.send(c.Now(), confirmed) // with the partitions locked, so that nothing can change again
 	return j.finish(c)
 }
 

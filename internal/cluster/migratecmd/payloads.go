@@ -9,7 +9,7 @@ import (
 	"sigrun/internal/sys/bigbuf"
 )
 
-// A value is sent while its shard is unlocked, so MIGRATE needs a copy of it: the payload. It needs no second one.
+// A value is sent while its partition is unlocked, so MIGRATE needs a copy of it: the payload. It needs no second one.
 // The payloads of a round lie in one arena, go from there to the socket, and are freed when the round ends. Only their
 // digests remain, to tell whether the values have changed meanwhile.
 

@@ -50,7 +50,7 @@ type State struct {
 	Follows bool             // this member of the group does not serve
 }
 
-// Router routes the requests of one server. Its state changes only while all shards are locked,
+// Router routes the requests of one server. Its state changes only while all partitions are locked,
 // so a request that was admitted runs under the same state.
 type Router struct {
 	// Group is needed in a quorum group, before the first Set. It has the last word on a request that belongs in this
@@ -73,7 +73,7 @@ type Router struct {
 // New returns the router of e. It takes effect with the first Set.
 func New(e *exec.Engine) *Router { return &Router{engine: e} }
 
-// Set puts a state into effect, also for the clients that are waiting. w has locked all shards.
+// Set puts a state into effect, also for the clients that are waiting. w has locked all partitions.
 func (r *Router) Set(w *exec.Worker, now State) {
 	if now == r.now {
 		return
@@ -232,7 +232,7 @@ func (r *Router) whileDown(q request) error {
 // inOpenSlot applies the rules for a slot that is migrating to target, or importing if that is nil.
 // Unless they decide, the request is routed as for any other slot.
 func (r *Router) inOpenSlot(q request, slot int, target *topology.Node) (decided bool, err error) {
-	q.Checker.Recheck = true // until the shard is locked, another loop may move the keys
+	q.Checker.Recheck = true // until the partition is locked, another loop may move the keys
 	if q.Spec.Name == "migrate" && !r.now.View.Myself.Replica {
 		return true, nil
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 // Sweeper deletes the keys of slots that a server has lost, a batch at a time. One background worker uses it, and so
-// does any worker that has locked all shards.
+// does any worker that has locked all partitions.
 type Sweeper struct {
 	Engine *exec.Engine
 	// Next returns the first slot at or after from whose keys are to be deleted. Its caller holds a worker lock.
@@ -21,7 +21,7 @@ type Sweeper struct {
 	pacer  thread.Pacer
 }
 
-// Rewind follows a change of the slots that Next returns. The caller has locked all shards.
+// Rewind follows a change of the slots that Next returns. The caller has locked all partitions.
 func (s *Sweeper) Rewind() { s.next = 0 }
 
 // mayDelete reports whether deletions may enter the replication stream now.
@@ -51,7 +51,7 @@ func (s *Sweeper) deleteSome(w *exec.Worker) bool {
 	}
 }
 
-// deleteBatch deletes a few keys of a slot whose shard is locked, and reports whether there were any.
+// deleteBatch deletes a few keys of a slot whose partition is locked, and reports whether there were any.
 func (s *Sweeper) deleteBatch(w *exec.Worker, slot int) bool {
 	changes := w.Tx.Dirty
 	db, keys := s.eraser.Erase(w.Tx, slot)

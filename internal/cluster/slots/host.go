@@ -13,7 +13,7 @@ import (
 	"sigrun/internal/net/resp"
 )
 
-// host implements migration.Host with a worker that has locked all shards.
+// host implements migration.Host with a worker that has locked all partitions.
 type host struct {
 	s *Service
 	w *exec.Worker

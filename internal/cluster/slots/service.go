@@ -3,8 +3,8 @@
 // connections to targets (export.go) and from sources (import.go), and deletes the keys of lost
 // slots (dirty.go).
 //
-// The state of a Service changes only while all shards are locked, so whoever holds a worker lock may
-// read it. A method that takes a worker needs that worker to have locked all shards.
+// The state of a Service changes only while all partitions are locked, so whoever holds a worker lock may
+// read it. A method that takes a worker needs that worker to have locked all partitions.
 package slots
 
 import (
@@ -138,7 +138,8 @@ func readable(v *topology.View) *hashslot.SlotSet {
 	return &slots
 }
 
-// Configure follows a change of the settings, which an idle service would not notice. The caller has locked all shards.
+// Configure follows a change of the settings, which an idle service would not notice. The caller has locked all
+// partitions.
 func (s *Service) Configure() {
 	if s.view != nil {
 		s.wakeup.Raise()
@@ -168,7 +169,7 @@ type Info struct {
 }
 
 // Info returns the present figures. They are zero if s is nil. w holds all worker locks. Unless it has locked all
-// shards too, DirtyKeys is what it was last.
+// partitions too, DirtyKeys is what it was last.
 func (s *Service) Info(w *exec.Worker) (i Info) {
 	if s == nil {
 		return i
@@ -245,7 +246,7 @@ func (s *Service) withWorker(f func(w *exec.Worker)) {
 	s.worker.Do(func() { f(s.worker) })
 }
 
-// exclusively is withWorker with all shards locked.
+// exclusively is withWorker with all partitions locked.
 func (s *Service) exclusively(f func(w *exec.Worker)) {
 	s.withWorker(func(w *exec.Worker) {
 		w.Tx.LockAll()

@@ -70,7 +70,7 @@ var connectionRows = rows{
 			},
 			{
 				Name: "client|kill", Arity: -3, Since: "2.4.0",
-				Flags: admin | noScript | loading | stale | sentinel | allShards | noData, Categories: catConnection,
+				Flags: admin | noScript | loading | stale | sentinel | allPartitions | noData, Categories: catConnection,
 				Summary:    "Closes the connections that match a filter.",
 				Complexity: "O(N) for N connections",
 				History: history{
@@ -184,7 +184,7 @@ var connectionRows = rows{
 			},
 			{
 				Name: "client|pause", Arity: -3, Since: "3.0.0",
-				Flags: admin | noScript | loading | stale | sentinel | allShards, Categories: catConnection,
+				Flags: admin | noScript | loading | stale | sentinel | allPartitions, Categories: catConnection,
 				Summary:    "Pauses the commands of all clients for a given time.",
 				Complexity: "O(1)",
 				History:    history{{"6.2.0", "mode WRITE"}},
@@ -215,7 +215,7 @@ var connectionRows = rows{
 			},
 			{
 				Name: "client|tracking", Arity: -3, Since: "6.0.0",
-				Flags: noScript | loading | stale | sentinel | allShards, Categories: catConnection,
+				Flags: noScript | loading | stale | sentinel | allPartitions, Categories: catConnection,
 				Summary:    "Turns invalidation messages for cached keys on or off.",
 				Complexity: "O(1), plus the cost of the options",
 				Syntax: "status:(ON | OFF) [REDIRECT=client-id:int] [PREFIX=prefix ... {repeat-token}] [BCAST] " +
@@ -229,14 +229,14 @@ var connectionRows = rows{
 			},
 			{
 				Name: "client|unblock", Arity: -3, Since: "5.0.0",
-				Flags: admin | noScript | loading | stale | sentinel | allShards, Categories: catConnection,
+				Flags: admin | noScript | loading | stale | sentinel | allPartitions, Categories: catConnection,
 				Summary:    "Interrupts another connection's blocking command.",
 				Complexity: "O(log N) for N connections",
 				Syntax:     "client-id:int [unblock-type:(TIMEOUT | ERROR)]",
 			},
 			{
 				Name: "client|unpause", Arity: 2, Since: "6.2.0",
-				Flags: admin | noScript | loading | stale | sentinel | allShards, Categories: catConnection,
+				Flags: admin | noScript | loading | stale | sentinel | allPartitions, Categories: catConnection,
 				Summary:    "Resumes paused clients.",
 				Complexity: "O(N) for N paused clients",
 			},

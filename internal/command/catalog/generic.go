@@ -68,7 +68,7 @@ var genericRows = rows{
 	},
 	{
 		Name: "keys", Arity: 2, Since: "1.0.0",
-		Flags: readOnly | allShards, Categories: catKeyspace | catDangerous,
+		Flags: readOnly | allPartitions, Categories: catKeyspace | catDangerous,
 		Tips:       tips("request_policy:all_shards", "nondeterministic_output_order"),
 		Summary:    "Lists every key whose name matches a pattern.",
 		Complexity: "O(N) for N keys in the database",
@@ -191,7 +191,7 @@ var genericRows = rows{
 	},
 	{
 		Name: "randomkey", Arity: 1, Since: "1.0.0",
-		Flags: readOnly | touchesArbitraryKeys | allShards, Categories: catKeyspace,
+		Flags: readOnly | touchesArbitraryKeys | allPartitions, Categories: catKeyspace,
 		Tips:       tips("request_policy:all_shards", "response_policy:special", "nondeterministic_output"),
 		Summary:    "Picks a random key from the database.",
 		Complexity: "O(1)",

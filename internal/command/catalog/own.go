@@ -4,7 +4,7 @@ package catalog
 var ownRows = rows{
 	{
 		Name: "bigkeys", Arity: -1, Since: "0.1.0",
-		Flags: readOnly | allDBs | allShards, Categories: catKeyspace | catDangerous,
+		Flags: readOnly | allDBs | allPartitions, Categories: catKeyspace | catDangerous,
 		Tips:       tips("nondeterministic_output", "request_policy:all_shards", "response_policy:special"),
 		Summary:    "Lists the largest keys that the latest background scan found.",
 		Complexity: "O(1)",
@@ -12,14 +12,14 @@ var ownRows = rows{
 	},
 	{
 		Name: "hotkeys", Arity: -1, Since: "0.1.0",
-		Flags: readOnly | allDBs | allShards, Categories: catKeyspace | catDangerous,
+		Flags: readOnly | allDBs | allPartitions, Categories: catKeyspace | catDangerous,
 		Tips:       tips("nondeterministic_output", "request_policy:all_shards", "response_policy:special"),
 		Summary:    "Lists the most used keys of the last two minutes, estimated by sampling.",
 		Complexity: "O(1)",
 		Syntax:     "[COUNT=count:int] [BY=by:(CALLS | TIME)]",
 		Sub: rows{
 			{
-				Name: "hotkeys|get", Since: "8.6.0", Flags: admin | noScript | allDBs | allShards,
+				Name: "hotkeys|get", Since: "8.6.0", Flags: admin | noScript | allDBs | allPartitions,
 				Tips:       tips("nondeterministic_output", "request_policy:special", "response_policy:special"),
 				Summary:    "Reports the session of HOTKEYS START, or without one the keys with the most calls.",
 				Complexity: "O(1)",
@@ -30,13 +30,13 @@ var ownRows = rows{
 				Complexity: "O(1)",
 			},
 			{
-				Name: "hotkeys|reset", Since: "8.6.0", Flags: admin | noScript | allDBs | allShards,
+				Name: "hotkeys|reset", Since: "8.6.0", Flags: admin | noScript | allDBs | allPartitions,
 				Tips:       tips("request_policy:special"),
 				Summary:    "Forgets the samples, and a session that has ended.",
 				Complexity: "O(1)",
 			},
 			{
-				Name: "hotkeys|start", Arity: -2, Since: "8.6.0", Flags: admin | noScript | allDBs | allShards,
+				Name: "hotkeys|start", Arity: -2, Since: "8.6.0", Flags: admin | noScript | allDBs | allPartitions,
 				Tips:       tips("request_policy:special"),
 				Summary:    "Starts a session that charges the time and the bytes of commands to their keys.",
 				Complexity: "O(1)",
@@ -44,7 +44,7 @@ var ownRows = rows{
 					"[SAMPLE=ratio:int] [SLOTS=slots:(count:int slot:int ...)]",
 			},
 			{
-				Name: "hotkeys|stop", Since: "8.6.0", Flags: admin | noScript | allDBs | allShards,
+				Name: "hotkeys|stop", Since: "8.6.0", Flags: admin | noScript | allDBs | allPartitions,
 				Tips:       tips("request_policy:special"),
 				Summary:    "Ends the session of HOTKEYS START, and keeps its results.",
 				Complexity: "O(1)",
@@ -53,7 +53,7 @@ var ownRows = rows{
 	},
 	{
 		Name: "trimslots", Arity: -5, Since: "8.4.0",
-		Flags: write | allShards, Categories: catKeyspace | catDangerous,
+		Flags: write | allPartitions, Categories: catKeyspace | catDangerous,
 		Summary:    "Deletes the keys of slots that this node does not serve.",
 		Complexity: "O(N) for N keys in the slots",
 		Syntax:     "RANGES=ranges:(numranges:int slots:(startslot:int endslot:int) ...)",
@@ -82,7 +82,7 @@ var ownRows = rows{
 			},
 			{
 				Name: "quorum|import", Arity: -3, Since: "0.1.0",
-				Flags:      admin | noScript | noMulti | mayReplicate | allShards,
+				Flags:      admin | noScript | noMulti | mayReplicate | allPartitions,
 				DocFlags:   []string{"syscmd"},
 				Summary:    "Marks the stages of the stream that moves slots to this shard. For internal use.",
 				Complexity: "O(N) for N slots",
@@ -90,7 +90,7 @@ var ownRows = rows{
 			},
 			{
 				Name: "quorum|record", Arity: 3, Since: "0.1.0",
-				Flags:      admin | noScript | mayReplicate | allShards | replayOnly,
+				Flags:      admin | noScript | mayReplicate | allPartitions | replayOnly,
 				DocFlags:   []string{"syscmd"},
 				Summary:    "Replaces what a shard knows about its slots and its cluster. For internal use.",
 				Complexity: "O(N) for N slots",

@@ -4,7 +4,7 @@ package catalog
 var scriptingRows = rows{
 	{
 		Name: "eval", Arity: -3, Since: "2.6.0",
-		Flags:      noScript | stale | skipMonitor | mayReplicate | noMandatoryKeys | movableKeys | allShards | ofValue,
+		Flags:      noScript | stale | skipMonitor | mayReplicate | noMandatoryKeys | movableKeys | allPartitions | ofValue,
 		Categories: catScripting,
 		Keys: keys(
 			noted(counted(2, rw|access|update),
@@ -16,7 +16,7 @@ var scriptingRows = rows{
 	},
 	{
 		Name: "eval_ro", Arity: -3, Since: "7.0.0",
-		Flags:      readOnly | noScript | stale | skipMonitor | noMandatoryKeys | movableKeys | allShards | ofValue,
+		Flags:      readOnly | noScript | stale | skipMonitor | noMandatoryKeys | movableKeys | allPartitions | ofValue,
 		Categories: catScripting,
 		Keys: keys(
 			noted(counted(2, ro|access),
@@ -28,7 +28,7 @@ var scriptingRows = rows{
 	},
 	{
 		Name: "evalsha", Arity: -3, Since: "2.6.0",
-		Flags:      noScript | stale | skipMonitor | mayReplicate | noMandatoryKeys | movableKeys | allShards | ofValue,
+		Flags:      noScript | stale | skipMonitor | mayReplicate | noMandatoryKeys | movableKeys | allPartitions | ofValue,
 		Categories: catScripting,
 		Keys:       keys(counted(2, rw|access|update)),
 		Summary:    "Runs the script that has a given SHA1 digest.",
@@ -37,7 +37,7 @@ var scriptingRows = rows{
 	},
 	{
 		Name: "evalsha_ro", Arity: -3, Since: "7.0.0",
-		Flags:      readOnly | noScript | stale | skipMonitor | noMandatoryKeys | movableKeys | allShards | ofValue,
+		Flags:      readOnly | noScript | stale | skipMonitor | noMandatoryKeys | movableKeys | allPartitions | ofValue,
 		Categories: catScripting,
 		Keys:       keys(counted(2, ro|access)),
 		Summary:    "Runs the script that has a given SHA1 digest, in read-only mode.",
@@ -46,7 +46,7 @@ var scriptingRows = rows{
 	},
 	{
 		Name: "fcall", Arity: -3, Since: "7.0.0",
-		Flags:      noScript | stale | skipMonitor | mayReplicate | noMandatoryKeys | movableKeys | allShards | ofValue,
+		Flags:      noScript | stale | skipMonitor | mayReplicate | noMandatoryKeys | movableKeys | allPartitions | ofValue,
 		Categories: catScripting,
 		Keys: keys(
 			noted(counted(2, rw|access|update),
@@ -58,7 +58,7 @@ var scriptingRows = rows{
 	},
 	{
 		Name: "fcall_ro", Arity: -3, Since: "7.0.0",
-		Flags:      readOnly | noScript | stale | skipMonitor | noMandatoryKeys | movableKeys | allShards | ofValue,
+		Flags:      readOnly | noScript | stale | skipMonitor | noMandatoryKeys | movableKeys | allPartitions | ofValue,
 		Categories: catScripting,
 		Keys: keys(
 			noted(counted(2, ro|access),
@@ -75,7 +75,7 @@ var scriptingRows = rows{
 		Sub: rows{
 			{
 				Name: "function|delete", Arity: 3, Since: "7.0.0",
-				Flags: write | noScript | allShards, Categories: catScripting,
+				Flags: write | noScript | allPartitions, Categories: catScripting,
 				Tips:       tips("request_policy:all_shards", "response_policy:all_succeeded"),
 				Summary:    "Removes a library with its functions.",
 				Complexity: "O(1)",
@@ -83,13 +83,13 @@ var scriptingRows = rows{
 			},
 			{
 				Name: "function|dump", Arity: 2, Since: "7.0.0",
-				Flags: noScript | allShards, Categories: catScripting,
+				Flags: noScript | allPartitions, Categories: catScripting,
 				Summary:    "Serializes all libraries.",
 				Complexity: "O(N) for N functions",
 			},
 			{
 				Name: "function|flush", Arity: -2, Since: "7.0.0",
-				Flags: write | noScript | allShards, Categories: catScripting,
+				Flags: write | noScript | allPartitions, Categories: catScripting,
 				Tips:       tips("request_policy:all_shards", "response_policy:all_succeeded"),
 				Summary:    "Removes all libraries.",
 				Complexity: "O(N) for N functions",
@@ -103,14 +103,14 @@ var scriptingRows = rows{
 			},
 			{
 				Name: "function|kill", Arity: 2, Since: "7.0.0",
-				Flags: noScript | allowBusy | allShards, Categories: catScripting,
+				Flags: noScript | allowBusy | allPartitions, Categories: catScripting,
 				Tips:       tips("request_policy:all_shards", "response_policy:one_succeeded"),
 				Summary:    "Stops the running function.",
 				Complexity: "O(1)",
 			},
 			{
 				Name: "function|list", Arity: -2, Since: "7.0.0",
-				Flags: noScript | allShards, Categories: catScripting,
+				Flags: noScript | allPartitions, Categories: catScripting,
 				Tips:       tips("nondeterministic_output_order"),
 				Summary:    "Lists the libraries with their functions.",
 				Complexity: "O(N) for N functions",
@@ -118,7 +118,7 @@ var scriptingRows = rows{
 			},
 			{
 				Name: "function|load", Arity: -3, Since: "7.0.0",
-				Flags: write | denyOOM | noScript | allShards, Categories: catScripting,
+				Flags: write | denyOOM | noScript | allPartitions, Categories: catScripting,
 				Tips:       tips("request_policy:all_shards", "response_policy:all_succeeded"),
 				Summary:    "Creates a library from its source.",
 				Complexity: "O(1), plus the time to compile it",
@@ -126,7 +126,7 @@ var scriptingRows = rows{
 			},
 			{
 				Name: "function|restore", Arity: -3, Since: "7.0.0",
-				Flags: write | denyOOM | noScript | allShards, Categories: catScripting,
+				Flags: write | denyOOM | noScript | allPartitions, Categories: catScripting,
 				Tips:       tips("request_policy:all_shards", "response_policy:all_succeeded"),
 				Summary:    "Creates libraries from a FUNCTION DUMP payload.",
 				Complexity: "O(N) for N functions in the payload",
@@ -134,7 +134,7 @@ var scriptingRows = rows{
 			},
 			{
 				Name: "function|stats", Arity: 2, Since: "7.0.0",
-				Flags: noScript | allowBusy | allShards, Categories: catScripting,
+				Flags: noScript | allowBusy | allPartitions, Categories: catScripting,
 				Tips:       tips("nondeterministic_output", "request_policy:all_shards", "response_policy:special"),
 				Summary:    "Reports the running function and the number of functions.",
 				Complexity: "O(1)",
@@ -163,7 +163,7 @@ var scriptingRows = rows{
 			},
 			{
 				Name: "script|flush", Arity: -2, Since: "2.6.0",
-				Flags: noScript | stale | allShards, Categories: catScripting,
+				Flags: noScript | stale | allPartitions, Categories: catScripting,
 				Tips:       tips("request_policy:all_nodes", "response_policy:all_succeeded"),
 				Summary:    "Removes all cached scripts.",
 				Complexity: "O(N) for N scripts",
@@ -178,7 +178,7 @@ var scriptingRows = rows{
 			},
 			{
 				Name: "script|kill", Arity: 2, Since: "2.6.0",
-				Flags: noScript | allowBusy | allShards, Categories: catScripting,
+				Flags: noScript | allowBusy | allPartitions, Categories: catScripting,
 				Tips:       tips("request_policy:all_shards", "response_policy:one_succeeded"),
 				Summary:    "Stops the running script.",
 				Complexity: "O(1)",

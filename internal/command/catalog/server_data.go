@@ -10,7 +10,7 @@ var dataRows = rows{
 	},
 	{
 		Name: "bgsave", Arity: -1, Since: "1.0.0",
-		Flags:      admin | noScript | noAsyncLoading | allShards,
+		Flags:      admin | noScript | noAsyncLoading | allPartitions,
 		Summary:    "Starts saving the data to disk in the background.",
 		Complexity: "O(1)",
 		History:    history{{"3.2.2", "SCHEDULE"}, {"8.1.0", "CANCEL"}},
@@ -18,14 +18,14 @@ var dataRows = rows{
 	},
 	{
 		Name: "failover", Arity: -1, Since: "6.2.0",
-		Flags:      admin | noScript | stale | allShards,
+		Flags:      admin | noScript | stale | allPartitions,
 		Summary:    "Hands the role of the primary over to a replica.",
 		Complexity: "O(1)",
 		Syntax:     "[TO=target:(host port:int [FORCE])] [ABORT] [TIMEOUT=milliseconds:int]",
 	},
 	{
 		Name: "flushall", Arity: -1, Since: "1.0.0",
-		Flags: write | allDBs | allShards, Categories: catKeyspace | catDangerous,
+		Flags: write | allDBs | allPartitions, Categories: catKeyspace | catDangerous,
 		Tips:       tips("request_policy:all_shards", "response_policy:all_succeeded"),
 		Summary:    "Removes all keys of all databases.",
 		Complexity: "O(N) for N keys in all databases",
@@ -34,7 +34,7 @@ var dataRows = rows{
 	},
 	{
 		Name: "flushdb", Arity: -1, Since: "1.0.0",
-		Flags: write | allShards, Categories: catKeyspace | catDangerous,
+		Flags: write | allPartitions, Categories: catKeyspace | catDangerous,
 		Tips:       tips("request_policy:all_shards", "response_policy:all_succeeded"),
 		Summary:    "Removes all keys of the database.",
 		Complexity: "O(N) for N keys in the database",
@@ -43,7 +43,7 @@ var dataRows = rows{
 	},
 	{
 		Name: "psync", Arity: -3, Since: "2.8.0",
-		Flags:   admin | noScript | noAsyncLoading | noMulti | allShards,
+		Flags:   admin | noScript | noAsyncLoading | noMulti | allPartitions,
 		Summary: "Requests the replication stream, from an offset if possible. Used by replicas.",
 		Syntax:  "replicationid offset:int",
 	},
@@ -56,7 +56,7 @@ var dataRows = rows{
 	},
 	{
 		Name: "replicaof", Arity: 3, Since: "5.0.0",
-		Flags:      admin | noScript | stale | noAsyncLoading | allShards,
+		Flags:      admin | noScript | stale | noAsyncLoading | allPartitions,
 		Summary:    "Makes this server a replica of another, or a primary.",
 		Complexity: "O(1)",
 		Syntax:     "args:(host-port:(host port:int) | no-one:(NO ONE))",
@@ -89,7 +89,7 @@ var dataRows = rows{
 	},
 	{
 		Name: "slaveof", Arity: 3, Since: "1.0.0",
-		Flags:    admin | noScript | stale | noAsyncLoading | allShards,
+		Flags:    admin | noScript | stale | noAsyncLoading | allPartitions,
 		DocFlags: []string{"deprecated"}, Deprecated: "5.0.0", ReplacedBy: "`REPLICAOF`",
 		Summary:    "Makes this server a replica of another, or a primary; the older name of REPLICAOF.",
 		Complexity: "O(1)",
@@ -97,14 +97,14 @@ var dataRows = rows{
 	},
 	{
 		Name: "swapdb", Arity: 3, Since: "4.0.0",
-		Flags: write | fast | allShards, Categories: catKeyspace | catDangerous,
+		Flags: write | fast | allPartitions, Categories: catKeyspace | catDangerous,
 		Summary:    "Exchanges two databases.",
 		Complexity: "O(N) for N clients that watch or wait for keys in either database",
 		Syntax:     "index1:int index2:int",
 	},
 	{
 		Name: "sync", Arity: 1, Since: "1.0.0",
-		Flags:   admin | noScript | noAsyncLoading | noMulti | allShards,
+		Flags:   admin | noScript | noAsyncLoading | noMulti | allPartitions,
 		Summary: "Requests all data, followed by the replication stream. Used by replicas.",
 	},
 }

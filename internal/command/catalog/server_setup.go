@@ -17,7 +17,7 @@ var setupRows = rows{
 			},
 			{
 				Name: "acl|deluser", Arity: -3, Since: "6.0.0",
-				Flags:      admin | noScript | loading | stale | sentinel | allShards,
+				Flags:      admin | noScript | loading | stale | sentinel | allPartitions,
 				Tips:       tips("request_policy:all_nodes", "response_policy:all_succeeded"),
 				Summary:    "Removes users and closes their connections.",
 				Complexity: "O(N) for N users named",
@@ -63,7 +63,7 @@ var setupRows = rows{
 			},
 			{
 				Name: "acl|load", Arity: 2, Since: "6.0.0",
-				Flags:      admin | noScript | loading | stale | sentinel | allShards,
+				Flags:      admin | noScript | loading | stale | sentinel | allPartitions,
 				Summary:    "Reads the users from the ACL file again.",
 				Complexity: "O(N) for N users",
 			},
@@ -84,7 +84,7 @@ var setupRows = rows{
 			},
 			{
 				Name: "acl|setuser", Arity: -3, Since: "6.0.0",
-				Flags:      admin | noScript | loading | stale | sentinel | allShards,
+				Flags:      admin | noScript | loading | stale | sentinel | allPartitions,
 				Tips:       tips("request_policy:all_nodes", "response_policy:all_succeeded"),
 				Summary:    "Creates a user or changes its rules.",
 				Complexity: "O(N) for N rules given",
@@ -234,7 +234,7 @@ var setupRows = rows{
 			},
 			{
 				Name: "config|resetstat", Arity: 2, Since: "2.0.0",
-				Flags:      admin | noScript | loading | stale | allShards,
+				Flags:      admin | noScript | loading | stale | allPartitions,
 				Tips:       tips("request_policy:all_nodes", "response_policy:all_succeeded"),
 				Summary:    "Resets the counters that INFO reports.",
 				Complexity: "O(1)",
@@ -248,7 +248,7 @@ var setupRows = rows{
 			},
 			{
 				Name: "config|set", Arity: -4, Since: "2.0.0",
-				Flags:      admin | noScript | loading | stale | allShards,
+				Flags:      admin | noScript | loading | stale | allPartitions,
 				Tips:       tips("request_policy:all_nodes", "response_policy:all_succeeded"),
 				Summary:    "Changes settings while the server runs.",
 				Complexity: "O(N) for N settings",

@@ -4,21 +4,21 @@ package catalog
 var watchRows = rows{
 	{
 		Name: "dbsize", Arity: 1, Since: "1.0.0",
-		Flags: readOnly | fast | allShards, Categories: catKeyspace,
+		Flags: readOnly | fast | allPartitions, Categories: catKeyspace,
 		Tips:       tips("request_policy:all_shards", "response_policy:agg_sum"),
 		Summary:    "Counts the keys of the database.",
 		Complexity: "O(1)",
 	},
 	{
 		Name: "debug", Arity: -2, Since: "1.0.0",
-		Flags:      admin | noScript | loading | stale | protected | allShards,
+		Flags:      admin | noScript | loading | stale | protected | allPartitions,
 		DocFlags:   []string{"syscmd"},
 		Summary:    "Groups the subcommands for testing the server.",
 		Complexity: "Depends on the subcommand",
 	},
 	{
 		Name: "info", Arity: -1, Since: "1.0.0",
-		Flags: loading | stale | sentinel | allShards | noData, Categories: catDangerous,
+		Flags: loading | stale | sentinel | allPartitions | noData, Categories: catDangerous,
 		Tips:       tips("nondeterministic_output", "request_policy:all_shards", "response_policy:special"),
 		Summary:    "Reports the state and the counters of the server.",
 		Complexity: "O(1)",
@@ -60,7 +60,7 @@ var watchRows = rows{
 			},
 			{
 				Name: "latency|histogram", Arity: -2, Since: "7.0.0",
-				Flags:      admin | noScript | loading | stale | allShards | noData,
+				Flags:      admin | noScript | loading | stale | allPartitions | noData,
 				Tips:       tips("nondeterministic_output", "request_policy:all_nodes", "response_policy:special"),
 				Summary:    "Shows the latency distribution of commands.",
 				Complexity: "O(N) for N commands shown",
@@ -104,7 +104,7 @@ var watchRows = rows{
 		Sub: rows{
 			{
 				Name: "memory|doctor", Arity: 2, Since: "4.0.0",
-				Flags:      allShards,
+				Flags:      allPartitions,
 				Tips:       tips("nondeterministic_output", "request_policy:all_shards", "response_policy:special"),
 				Summary:    "Diagnoses problems with memory usage.",
 				Complexity: "O(1)",
@@ -131,7 +131,7 @@ var watchRows = rows{
 			},
 			{
 				Name: "memory|stats", Arity: 2, Since: "4.0.0",
-				Flags:      allShards,
+				Flags:      allPartitions,
 				Tips:       tips("nondeterministic_output", "request_policy:all_shards", "response_policy:special"),
 				Summary:    "Reports what memory is used for.",
 				Complexity: "O(1)",
@@ -194,7 +194,7 @@ var watchRows = rows{
 	},
 	{
 		Name: "role", Arity: 1, Since: "2.8.12",
-		Flags: noScript | loading | stale | fast | sentinel | allShards | noData, Categories: catAdmin | catDangerous,
+		Flags: noScript | loading | stale | fast | sentinel | allPartitions | noData, Categories: catAdmin | catDangerous,
 		Summary:    "Reports this server's role in replication.",
 		Complexity: "O(1)",
 	},

@@ -32,7 +32,7 @@ const (
 	touchesArbitraryKeys = command.TouchesArbitraryKeys
 	allDBs               = command.AllDBs
 	movableKeys          = command.MovableKeys
-	allShards            = command.AllShards
+	allPartitions        = command.AllPartitions
 	atOnce               = command.AtOnce
 	whileListening       = command.WhileListening
 	ofElement            = command.OfElement

@@ -99,7 +99,7 @@ func TestRandomKey(t *testing.T) {
 	}
 }
 
-// TestMoveValues renames, copies and moves values of all sizes, across shards
+// TestMoveValues renames, copies and moves values of all sizes, across partitions
 // and within them, and checks that none is lost or shared.
 func TestMoveValues(t *testing.T) {
 	r := newRig(t)

@@ -15,7 +15,7 @@ import (
 // A command takes four steps: parse (this file), load the elements as handles
 // (sort_elements.go), sort them (sort_order.go, sort_radix.go), and reply or store, with the lookups
 // for GET (sort_output.go). sort_pattern.go resolves the patterns of BY and GET to keys and
-// fields. A pattern can name any key, so a command that has one locks all shards.
+// fields. A pattern can name any key, so a command that has one locks all partitions.
 //
 // The scratch memory is 24 bytes for each element, or 32 with BY and ALPHA. Large arrays lie outside the Go heap. Small
 // ones stay with a reusable sorter, so small sorts don't allocate.

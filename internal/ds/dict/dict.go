@@ -1,4 +1,4 @@
-// Package dict is the server's hash table. It holds the keys of a shard, the fields of
+// Package dict is the server's hash table. It holds the keys of a partition, the fields of
 // a large hash, and the members of a large set or sorted set. It lives entirely off the
 // Go heap and holds no pointers.
 //
@@ -83,7 +83,7 @@ type Dict struct {
 	dir     directory
 	count   uint64
 	expires uint64 // records with an expiry
-	shift   uint8  // bits of a hash that chose the shard, shifted out
+	shift   uint8  // bits of a hash that chose the partition, shifted out
 	epoch   uint8  // of a table that is a value: bit of records that are not to be saved, see Freeze
 	frozen  bool   // is being saved
 	timed   uint32 // records of KindTimed

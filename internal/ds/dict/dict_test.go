@@ -115,7 +115,7 @@ func TestModel(t *testing.T) {
 		}
 		for range 20000 {
 			k := fmt.Sprintf("key:%d", r.Uint64n(room))
-			// All keys of the model belong to one shard of 16.
+			// All keys of the model belong to one partition of 16.
 			if r.Uint64n(100) < grow {
 				expiry := int64(-1)
 				if r.Uint64n(3) == 0 {
@@ -334,9 +334,9 @@ func TestOverhead(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer space.Close()
-	const shards, bits, most = 16, 4, 14
-	var heaps [shards]*offheap.Heap
-	var tables [shards]Dict
+	const partitions, bits, most = 16, 4, 14
+	var heaps [partitions]*offheap.Heap
+	var tables [partitions]Dict
 	for i := range heaps {
 		heaps[i], tables[i] = offheap.NewHeap(space, uint16(i)), New(bits)
 	}

@@ -37,7 +37,7 @@ func mix(a, b uint64) uint64 {
 	return hi ^ lo
 }
 
-// Hash is the seeded 64-bit hash of a key, for tables and shards alike: chained
+// Hash is the seeded 64-bit hash of a key, for tables and partitions alike: chained
 // 64×64-bit multiplications as in wyhash (Wang Yi), with secret constants.
 func Hash(key []byte) uint64 {
 	n := len(key)

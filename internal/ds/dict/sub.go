@@ -9,7 +9,7 @@ import (
 )
 
 // A table may be a value itself: of the members of a set, the fields of a hash.
-// Then its header lies in a block of the value's, and its records have no shard
+// Then its header lies in a block of the value's, and its records have no partition
 // in common: no bits of their hashes are shifted out.
 
 // HeaderSize is the number of bytes of a table's header.

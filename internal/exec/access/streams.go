@@ -16,7 +16,7 @@ type Tracker interface {
 }
 
 // RulesChanged applies changed rules to all sessions. It closes the links of other nodes: these are kept for later
-// clients, and so have to log in again. The caller has locked all shards.
+// clients, and so have to log in again. The caller has locked all partitions.
 func (c *Checker) RulesChanged(all *session.Registry) {
 	all.Each(func(s *session.Session) {
 		s.SetUser(s.User())
@@ -29,7 +29,7 @@ func (c *Checker) RulesChanged(all *session.Registry) {
 }
 
 // CheckStreams closes s if it receives a stream that its user may not have, and narrows its broadcasts otherwise. The
-// caller runs a command of s, or has locked all shards.
+// caller runs a command of s, or has locked all partitions.
 func (c *Checker) CheckStreams(s *session.Session) {
 	switch {
 	case s.Is(session.Restricted) && c.hasForbiddenStream(s):

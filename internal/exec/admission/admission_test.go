@@ -150,7 +150,7 @@ func TestAfterWaitEvictsNothing(t *testing.T) {
 	s := r.Connect()
 	spec, argv := r.Parse("flushall")
 	r.Admission.MakeRoom = func() (bool, *command.Wait) {
-		t.Error("eviction with all shards entered")
+		t.Error("eviction with all partitions entered")
 		return true, nil
 	}
 	r.State.Set(state.MemoryLimit|state.WritesHeld, true)

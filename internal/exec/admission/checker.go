@@ -23,7 +23,7 @@ type Services struct {
 }
 
 // Set installs a check at its place in the order, or removes it if check is nil. The
-// caller has locked all shards, or no client is served yet.
+// caller has locked all partitions, or no client is served yet.
 func (s *Services) Set(step Step, check Check) {
 	if rows[step].check != nil {
 		panic("BUG: a service replaces a built-in admission check")
@@ -97,7 +97,7 @@ func (c *Checker) Admit(s *session.Session, spec *command.Spec, argv [][]byte, l
 			return err
 		}
 		if step == Memory && (changes != c.Services.changes || c.outdated()) {
-			// Eviction may have let others lock all shards.
+			// Eviction may have let others lock all partitions.
 			return c.Admit(s, spec, argv, nil)
 		}
 	}
@@ -106,7 +106,7 @@ func (c *Checker) Admit(s *session.Session, spec *command.Spec, argv [][]byte, l
 
 const errKilled = command.ReplyError("ERR The connection was closed before the command could run")
 
-// AdmitAfterWait checks an admitted command again once it has all shards. Other loops ran while it waited for them,
+// AdmitAfterWait checks an admitted command again once it has all partitions. Other loops ran while it waited for them,
 // and may have changed the server's state, revoked the user's rights or killed the client.
 func (c *Checker) AdmitAfterWait(s *session.Session, spec *command.Spec, argv [][]byte) error {
 	if s.Is(session.Internal) {
@@ -228,7 +228,7 @@ const NoSlot = -1
 // Routing is what the check Cluster remembers about a worker's running request.
 type Routing struct {
 	Slot int // or NoSlot
-	// Recheck asks for AdmitAfterWait once the request has locked its shards, however few.
+	// Recheck asks for AdmitAfterWait once the request has locked its partitions, however few.
 	Recheck bool
 	// SingleSlotScript says that the running script has promised to use only one slot.
 	SingleSlotScript bool

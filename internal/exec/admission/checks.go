@@ -83,7 +83,7 @@ func checkPermission(c *Checker, r *Request) error {
 // checkMemory makes room, and refuses a command that needs memory if there is none.
 func checkMemory(c *Checker, r *Request) error {
 	if c.State.Any(state.Busy | state.Exclusive) {
-		return nil // a transaction with all shards may be halfway done
+		return nil // a transaction with all partitions may be halfway done
 	}
 	enough, wait := c.MakeRoom()
 	// A request that has waited for its values must not lose them to faster writers, again and again.
@@ -170,7 +170,7 @@ func checkBusy(c *Checker, r *Request) error {
 // helloChannel is where Sentinels greet each other, on the connections that carry their pings too.
 const helloChannel = "__sentinel__:hello"
 
-// checkExclusive parks whatever could see the half-done work of a slow command that has all shards. Once
+// checkExclusive parks whatever could see the half-done work of a slow command that has all partitions. Once
 // a script is Busy, that check has decided.
 func checkExclusive(c *Checker, r *Request) error {
 	usesChannel := r.Spec.Name == "publish" || r.Spec.Name == "subscribe" && len(r.Argv) == 2

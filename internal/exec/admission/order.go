@@ -38,7 +38,7 @@ const (
 	Stale                   // service: replica-serve-stale-data
 	Loading                 // the data set is being loaded
 	Busy                    // a script is slow
-	Exclusive               // a slow command has all shards
+	Exclusive               // a slow command has all partitions
 	Monitor                 // a monitor may not use keys
 	ReplicaLink             // a replica may only acknowledge
 	Debugging               // another client steps through a script on the real data
@@ -53,7 +53,7 @@ const writesHeld = state.WritesHeld | state.Throttled
 type row struct {
 	when      trigger
 	check     func(c *Checker, r *Request) error // nil if a service brings it
-	afterWait bool                               // also after the command waited for all shards
+	afterWait bool                               // also after the command waited for all partitions
 	inScript  bool                               // also for the commands that a script calls
 }
 

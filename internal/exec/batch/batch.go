@@ -2,7 +2,7 @@
 // to apply. It parses and checks commands, but runs none.
 //
 // A unit is a single command, or a transaction from MULTI to EXEC. A batch holds whole
-// units only. Either all of them need all shards, or none does.
+// units only. Either all of them need all partitions, or none does.
 package batch
 
 import (
@@ -42,9 +42,9 @@ type Command struct {
 
 // Batch is a run of whole units.
 type Batch struct {
-	Commands  []Command
-	AllShards bool // the units need all shards
-	AckWanted bool // one of the commands is REPLCONF GETACK
+	Commands      []Command
+	AllPartitions bool // the units need all partitions
+	AckWanted     bool // one of the commands is REPLCONF GETACK
 }
 
 // UnitLen returns the number of commands in the unit that commands begins with.
@@ -99,9 +99,9 @@ func (d *Decoder) Next(input []byte, limit int) (Batch, error) {
 	}
 	var b Batch
 	for pos := 0; pos < len(input) && len(d.commands) < limit; {
-		allShards, ack, err := d.unit(input, pos)
+		allPartitions, ack, err := d.unit(input, pos)
 		switch {
-		case pos > 0 && (err != nil || allShards != b.AllShards):
+		case pos > 0 && (err != nil || allPartitions != b.AllPartitions):
 			d.parser.Reset() // the next call starts this unit again
 			return b, nil
 		case err == errIncomplete:
@@ -112,7 +112,7 @@ func (d *Decoder) Next(input []byte, limit int) (Batch, error) {
 		case err != nil:
 			return b, err
 		}
-		b = Batch{d.commands, allShards, b.AckWanted || ack}
+		b = Batch{d.commands, allPartitions, b.AckWanted || ack}
 		last := &d.commands[len(d.commands)-1]
 		pos, d.DB = last.End, last.DB
 	}
@@ -160,7 +160,7 @@ func (d *Decoder) scanToExec(input []byte) bool {
 }
 
 // unit appends the commands of the unit at input[pos:], as far as they are whole.
-func (d *Decoder) unit(input []byte, pos int) (allShards, ack bool, err error) {
+func (d *Decoder) unit(input []byte, pos int) (allPartitions, ack bool, err error) {
 	for db, inMulti := d.DB, false; ; {
 		n := len(d.commands)
 		d.commands = append(d.commands, Command{})
@@ -173,7 +173,7 @@ func (d *Decoder) unit(input []byte, pos int) (allShards, ack bool, err error) {
 		switch c.Kind {
 		case Change:
 			usesOtherKeys := c.Spec.Any(command.UndeclaredKeys | command.LinkedKeys)
-			allShards = allShards || c.Spec.Everywhere(c.Argv) || inMulti && usesOtherKeys
+			allPartitions = allPartitions || c.Spec.Everywhere(c.Argv) || inMulti && usesOtherKeys
 		case GetAck:
 			ack = true
 		case Multi, Exec:
@@ -184,7 +184,7 @@ func (d *Decoder) unit(input []byte, pos int) (allShards, ack bool, err error) {
 		}
 		pos, db = c.End, c.DB
 		if !inMulti {
-			return allShards, ack, nil
+			return allPartitions, ack, nil
 		}
 	}
 }

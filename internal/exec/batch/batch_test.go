@@ -33,7 +33,7 @@ func units(d Decoder, stream []byte, step, limit int) (text string, err error) {
 		b, err := d.Next(stream[from:to], limit)
 		for rest := b.Commands; len(rest) > 0; rest = rest[UnitLen(rest):] {
 			n := UnitLen(rest)
-			text += fmt.Sprintf("%s*%d db%d %v;", rest[0].Argv[0], n, rest[n-1].DB, b.AllShards)
+			text += fmt.Sprintf("%s*%d db%d %v;", rest[0].Argv[0], n, rest[n-1].DB, b.AllPartitions)
 		}
 		switch {
 		case len(b.Commands) > 0:

@@ -71,7 +71,7 @@ type saved struct {
 	firstNanos int64  // how long the command ran before it waited
 	result     result // set by finish
 
-	// For a wait for keys, whose shards guard these fields.
+	// For a wait for keys, whose partitions guard these fields.
 	waiter    keyspace.Waiter
 	retryAt   atomic.Int64 // Unix milliseconds; 0 if no timer is set, or it has fired
 	stopRetry func()
@@ -94,7 +94,7 @@ type result struct {
 }
 
 // Block makes the request in the frame wait. nanos is how long its handler took. For a wait for keys, the command's
-// shards are still locked, so that no change can slip in.
+// partitions are still locked, so that no change can slip in.
 func (b *Clients) Block(f *call.Frame, wait *command.Wait, nanos int64) {
 	s := f.Session
 	r := &waits.Request{Wait: wait, Client: s}
@@ -180,7 +180,7 @@ func (b *Clients) Expire(r *waits.Request) {
 }
 
 // unlessEnded calls end on the client's loop, unless r has ended. A writer on any loop may end a wait for keys, so
-// that needs their shards. If a slow command holds one, unlessEnded only returns the stall.
+// that needs their partitions. If a slow command holds one, unlessEnded only returns the stall.
 func (b *Clients) unlessEnded(r *waits.Request, end func()) event.Event {
 	if r.OnKeys() {
 		if stall := b.Turn.Lock(savedOf(r).keys); stall.Exists() {
@@ -195,7 +195,7 @@ func (b *Clients) unlessEnded(r *waits.Request, end func()) event.Event {
 }
 
 // Unblock ends the wait of s with err, or like a timeout if err is nil. It reports whether
-// s was blocked. The caller has locked all shards.
+// s was blocked. The caller has locked all partitions.
 func (b *Clients) Unblock(s *session.Session, err error) bool {
 	if !s.Blocked() {
 		return false
@@ -212,7 +212,7 @@ func (b *Clients) Unblock(s *session.Session, err error) bool {
 }
 
 // Dismiss ends the wait of s, which is blocked, with err, or without a reply if err is nil. The connection closes once
-// its replies are sent. The caller has locked all shards.
+// its replies are sent. The caller has locked all partitions.
 func (b *Clients) Dismiss(s *session.Session, err error) {
 	var r result
 	if err != nil {
@@ -238,7 +238,7 @@ func (b *Clients) Forget(s *session.Session) event.Event {
 	return stall
 }
 
-// end ends a wait. If that is for keys, their shards are locked.
+// end ends a wait. If that is for keys, their partitions are locked.
 func (b *Clients) end(r *waits.Request) {
 	r.End()
 	if r.OnKeys() {

@@ -70,7 +70,7 @@ func TestOldestIsServedFirst(t *testing.T) {
 	exectest.Equal(t, "calls", r.Counts("blpop").Calls, 2)
 }
 
-func TestElementTravelsAcrossShards(t *testing.T) {
+func TestElementTravelsAcrossPartitions(t *testing.T) {
 	r := newRig(t)
 	for i := range 8 {
 		r.start(fmt.Sprintf("brpoplpush %d %d 0", i, i+1))
@@ -173,7 +173,7 @@ func TestDetachedSessionIsAnsweredByMail(t *testing.T) {
 	exectest.Equal(t, "reply", r.Received(s), "*2 $1 l $1 a")
 }
 
-// holdSlowly holds the shard of a key like a slow command of another loop, until end is called.
+// holdSlowly holds the partition of a key like a slow command of another loop, until end is called.
 func (r rig) holdSlowly(key string) (end func()) {
 	ks := r.Tx.Keyspace()
 	workerLock := ks.Manager.NewLoopLock()

@@ -12,18 +12,18 @@ import (
 // this package has to look.
 const holdsWrites = state.Busy | state.Exclusive | state.Stopping | state.Paused | state.WritesHeld
 
-// Continue implements waits.Executor. No shard is locked.
+// Continue implements waits.Executor. No partition is locked.
 func (b *Clients) Continue(r *waits.Request) {
 	w := savedOf(r)
 	if r.Reason.ReplyOnly {
 		b.reply(w)
 		return
 	}
-	if obstacle := b.lockToWrite(w.keys, r.AllShards); obstacle.Exists() {
+	if obstacle := b.lockToWrite(w.keys, r.AllPartitions); obstacle.Exists() {
 		r.WakeAt(obstacle)
 		return
 	}
-	if r.Waiting() { // others may have run while this worker waited for all shards
+	if r.Waiting() { // others may have run while this worker waited for all partitions
 		b.runAgain(w, r.Then)
 		b.Serve()
 	}
@@ -32,8 +32,8 @@ func (b *Clients) Continue(r *waits.Request) {
 	}
 }
 
-// lockToWrite locks the shards of the keys, or all shards, for a write outside of a tick. If a slow command or the
-// state of the server is in the way, it locks nothing and returns when to try again.
+// lockToWrite locks the partitions of the keys, or all partitions, for a write outside of a tick. If a slow command or
+// the state of the server is in the way, it locks nothing and returns when to try again.
 func (b *Clients) lockToWrite(keys []keyspace.Key, all bool) (obstacle event.Event) {
 	switch {
 	case b.State.Any(holdsWrites):

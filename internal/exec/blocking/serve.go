@@ -8,10 +8,10 @@ import (
 	"sigrun/internal/storage/keyspace"
 )
 
-// A wait for keys has no event. The writer itself runs the waiting command before it unlocks its shards, and only the
-// reply travels to the client's loop. Package waitlist explains why, and has the queues.
+// A wait for keys has no event. The writer itself runs the waiting command before it unlocks its partitions, and only
+// the reply travels to the client's loop. Package waitlist explains why, and has the queues.
 
-// awaitKeys registers a wait for keys that has just begun. Their shards are locked.
+// awaitKeys registers a wait for keys that has just begun. Their partitions are locked.
 func (b *Clients) awaitKeys(w *saved) {
 	awaited := &w.request.Keys
 	w.waiter.Keys, w.waiter.All = w.keys[:len(awaited.Any)], w.keys
@@ -25,7 +25,7 @@ func (b *Clients) awaitKeys(w *saved) {
 }
 
 // KeysOf returns all keys of the command in which s waits for keys, or nil. The caller has locked
-// all shards.
+// all partitions.
 func KeysOf(s *session.Session) []keyspace.Key {
 	if s.Blocked() && s.Wait.OnKeys() {
 		return savedOf(s.Wait).keys
@@ -34,7 +34,7 @@ func KeysOf(s *session.Session) []keyspace.Key {
 }
 
 // Serve runs the commands that wait for keys which the worker's open transaction has
-// changed, oldest first. They may make further keys ready. A key whose waiters need shards
+// changed, oldest first. They may make further keys ready. A key whose waiters need partitions
 // that are not locked, as when a read has found it expired, is left to ServeVanished.
 func (b *Clients) Serve() {
 	if b.Turn.Tx.Waits().HasReady() {
@@ -53,7 +53,7 @@ func (b *Clients) serveReady() {
 	tx.Dirty = dirty
 }
 
-// serveKey runs the commands that wait for k. The shards of all their keys are locked.
+// serveKey runs the commands that wait for k. The partitions of all their keys are locked.
 func (b *Clients) serveKey(k keyspace.ReadyKey) {
 	tx := b.Turn.Tx
 	tx.Select(k.DB)
@@ -65,7 +65,7 @@ func (b *Clients) serveKey(k keyspace.ReadyKey) {
 	})
 }
 
-// setRetry has the command of w run again at a time in Unix milliseconds, or with 0 at none. Its shards are locked.
+// setRetry has the command of w run again at a time in Unix milliseconds, or with 0 at none. Its partitions are locked.
 //
 // The timer serves all who wait for the first key, so that the oldest comes first. That sets their timers anew, and
 // many clients that wait for the same moment cost one pass.
@@ -90,7 +90,7 @@ func (b *Clients) setRetry(w *saved, at int64) {
 	})
 }
 
-// serveLater serves a key that a timer has made ready. No shard is locked.
+// serveLater serves a key that a timer has made ready. No partition is locked.
 func (b *Clients) serveLater(k keyspace.ReadyKey) {
 	if obstacle := b.lockToWrite([]keyspace.Key{k.Key}, false); obstacle.Exists() {
 		b.Turn.PostAfter(obstacle, func(b *Clients) { b.serveLater(k) })
@@ -102,7 +102,7 @@ func (b *Clients) serveLater(k keyspace.ReadyKey) {
 }
 
 // ServeVanished serves the clients that wait for keys which expired or were evicted
-// outside of a write to them. No shard is locked. During a slow command it leaves them to a later call.
+// outside of a write to them. No partition is locked. During a slow command it leaves them to a later call.
 func (b *Clients) ServeVanished() {
 	if tx := b.Turn.Tx; tx.Waits().HasReady() && !tx.Locks.LockAllUnlessStalled().Exists() {
 		b.serveReady()
@@ -110,7 +110,7 @@ func (b *Clients) ServeVanished() {
 	}
 }
 
-// runAgain runs a blocked command whose shards are locked. If it blocks again, the wait
+// runAgain runs a blocked command whose partitions are locked. If it blocks again, the wait
 // goes on. The session may belong to another loop, so this touches only the fields that
 // its own loop leaves alone while it is blocked.
 func (b *Clients) runAgain(w *saved, handler command.Handler) {

@@ -1,4 +1,4 @@
-// Package call runs the handler of one command whose shards are locked.
+// Package call runs the handler of one command whose partitions are locked.
 //
 // Runner.Run is the only place that calls a handler. A request gets there from the
 // worker. A transaction, a script and a blocked client that runs again come back
@@ -86,7 +86,7 @@ func (r *Runner) Run(f *Frame) { r.RunHandler(f, f.Ctx.Spec.Run) }
 func (r *Runner) RunHandler(f *Frame, handler command.Handler) {
 	c, s := &f.Ctx, f.Session
 	c.Tx.Dirty = 0
-	// Ask only now: the AOF may have been turned on while the command waited for its shards.
+	// Ask only now: the AOF may have been turned on while the command waited for its partitions.
 	c.Outcome.Effects.Wanted = r.Effects.Enabled()
 	observed := s.Push.Tracker != nil
 	if observed {

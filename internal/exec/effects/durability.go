@@ -9,8 +9,8 @@ import (
 )
 
 // A client must not see a write that could still be lost, as far as the settings promise that. The obvious way is to
-// write and sync each effect before its command unlocks the shards. That costs a system call or two for each command,
-// and everybody who needs those shards waits for the disk.
+// write and sync each effect before its command unlocks the partitions. That costs a system call or two for each
+// command, and everybody who needs those partitions waits for the disk.
 //
 // Instead, commands run at once and only their replies wait. At the end of a tick the loop calls Flush, so that one
 // write and one sync serve all commands of the tick, and those of other loops too (group commit). If the feed is not
@@ -48,7 +48,7 @@ type grouped struct {
 	offsets KeyOffsets
 }
 
-// SetGroup makes the replies wait for g from now on. The caller has locked all shards.
+// SetGroup makes the replies wait for g from now on. The caller has locked all partitions.
 func (d *Durability) SetGroup(g Group) {
 	with := &grouped{Group: g}
 	with.offsets.noteAll(d.Feed.End())

@@ -5,9 +5,9 @@
 // commands ran on several loops at once. It would be cheapest for each loop to append its effects once, at the end of
 // its tick. But two loops could then change a key in one order, and append in the other.
 //
-// So a worker appends an effect while the command's shards are still locked. Effects on one key then stand in the feed
-// in the order in which they happened, and whoever sees a change knows that the feed has it; durability.go relies on
-// that. The effects of a transaction or a script are collected, and go in as one unit when it ends.
+// So a worker appends an effect while the command's partitions are still locked. Effects on one key then stand in the
+// feed in the order in which they happened, and whoever sees a change knows that the feed has it; durability.go relies
+// on that. The effects of a transaction or a script are collected, and go in as one unit when it ends.
 //
 // The worker does this, not the handler. A command's effect is its own command line, unless the handler supplies
 // another one (command.Ctx.Effect), as it must if the result depends on the time or on chance. Handlers therefore know
@@ -93,7 +93,7 @@ func (w *Writer) checkPropagated(c *command.Ctx) {
 	}
 }
 
-// appended notes the keys of the unit that has just entered the feed. Their shards are still locked.
+// appended notes the keys of the unit that has just entered the feed. Their partitions are still locked.
 func (w *Writer) appended(end uint64) {
 	if g := w.Durability.group.Load(); g != nil {
 		w.changed.appended(&g.offsets, end)

@@ -38,7 +38,7 @@ const keySlots = 1 << 16
 // KeyOffsets knows for each key an offset of the feed after which it has not changed. A reply about some keys need only
 // wait for that. Keys share slots by their hash, so the offset may be later than necessary, but never earlier.
 //
-// A writer notes its keys before it unlocks their shards. It is safe for concurrent use.
+// A writer notes its keys before it unlocks their partitions. It is safe for concurrent use.
 type KeyOffsets struct {
 	floor atomic.Uint64 // for all keys
 	slots [keySlots]atomic.Uint64
@@ -59,7 +59,7 @@ func (o *KeyOffsets) note(hash, end uint64) { raise(&o.slots[hash%keySlots], end
 // noteAll records a change that may concern any key.
 func (o *KeyOffsets) noteAll(end uint64) { raise(&o.floor, end) }
 
-// raise sets at to n unless it is higher already. Writers that hold different shards may get here in any order.
+// raise sets at to n unless it is higher already. Writers that hold different partitions may get here in any order.
 func raise(at *atomic.Uint64, n uint64) {
 	for old := at.Load(); old < n && !at.CompareAndSwap(old, n); {
 		old = at.Load()

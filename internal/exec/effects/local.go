@@ -36,7 +36,7 @@ func (l *Local) Changed() bool { return l.changed.Load() }
 // TakeChanged reports whether there was such a change since the last call.
 func (l *Local) TakeChanged() bool { return l.changed.Swap(false) }
 
-// wrote notes a client's write. Its shards are still locked.
+// wrote notes a client's write. Its partitions are still locked.
 func (l *Local) wrote(c *command.Ctx) {
 	l.MarkChanged()
 	for _, k := range c.Keys {

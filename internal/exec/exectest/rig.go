@@ -85,7 +85,7 @@ func New(t testing.TB, moreRows ...*command.Spec) *Rig {
 		t: t, Clock: clock.NewManual(Start * 1000), Config: config.New(config.Options{}),
 		clients: map[*session.Session]net.Conn{},
 	}
-	ks, err := keyspace.New(keyspace.Options{Databases: 2, Shards: 16, Clock: r.Clock})
+	ks, err := keyspace.New(keyspace.Options{Databases: 2, Partitions: 16, Clock: r.Clock})
 	testkit.NoError(t, err)
 	t.Cleanup(func() { testkit.NoError(t, ks.Close()) })
 	workerLock := ks.NewWorkerLock()
@@ -271,7 +271,7 @@ func (r *Rig) Load(s *session.Session, line string) *command.Ctx {
 	return &r.Frame.Ctx
 }
 
-// Run loads a command line, and runs and commits it with all shards locked.
+// Run loads a command line, and runs and commits it with all partitions locked.
 func (r *Rig) Run(s *session.Session, line string) {
 	r.t.Helper()
 	c := r.Load(s, line)

@@ -89,7 +89,7 @@ func ClientMemory(cfg *config.Store) int64 {
 }
 
 // EvictClients closes the largest clients of all loops until the rest fit into
-// maxmemory-clients. The worker has no shard locked.
+// maxmemory-clients. The worker has no partition locked.
 func (g *Guard) EvictClients() {
 	host, limit := g.Sessions.Host, ClientMemory(g.Config)
 	if limit == 0 || host.Clients.Load() <= limit {

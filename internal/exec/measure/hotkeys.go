@@ -66,7 +66,7 @@ func (r *Recorder) chargeKeys(c *command.Ctx, s *session.Session, nanos int64) {
 }
 
 // HotKeys returns the keys that lead the samples of all loops, by calls or by nanoseconds,
-// and the milliseconds that the samples cover. The caller has locked all shards.
+// and the milliseconds that the samples cover. The caller has locked all partitions.
 func (m *Server) HotKeys(byTime bool) (tops []hotkeys.Top, millis int64) {
 	var all []*hotkeys.Sketch
 	for _, r := range m.recorders() {
@@ -79,7 +79,7 @@ func (m *Server) HotKeys(byTime bool) (tops []hotkeys.Top, millis int64) {
 	return hotkeys.Merge(m.Clock.Wall()/1000, all...)
 }
 
-// ForgetHotKeys drops all samples. The caller has locked all shards.
+// ForgetHotKeys drops all samples. The caller has locked all partitions.
 func (m *Server) ForgetHotKeys() {
 	for _, r := range m.recorders() {
 		r.hotKeys.byCalls.Reset()
@@ -93,7 +93,7 @@ func (m *Server) ForgetHotKeys() {
 func (m *Server) HotKeySession() *hotkeys.Session { return m.hotKeySession.Load() }
 
 // SetHotKeySession replaces the session by s, which may be nil, and forgets what the last one has counted. The caller
-// has locked all shards.
+// has locked all partitions.
 func (m *Server) SetHotKeySession(s *hotkeys.Session) {
 	m.hotKeySession.Store(s)
 	for _, r := range m.recorders() {
@@ -103,7 +103,7 @@ func (m *Server) SetHotKeySession(s *hotkeys.Session) {
 	}
 }
 
-// SessionTally returns what the session has counted of a metric on all loops. The caller has locked all shards.
+// SessionTally returns what the session has counted of a metric on all loops. The caller has locked all partitions.
 func (m *Server) SessionTally(metric hotkeys.Metric) (hotkeys.Totals, []hotkeys.Top) {
 	var all []*hotkeys.Tally
 	for _, r := range m.recorders() {

@@ -76,7 +76,7 @@ func (l *latencies) tracked(id int, calls uint64) uint64 {
 	return calls - l.untracked[id]
 }
 
-// ConfigureLatency applies latency-tracking. The caller has locked all shards.
+// ConfigureLatency applies latency-tracking. The caller has locked all partitions.
 func (m *Server) ConfigureLatency() {
 	for _, r := range m.recorders() {
 		r.latencies.setTracking(m.Config.Bool(config.LatencyTracking), r.Commands)

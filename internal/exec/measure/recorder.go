@@ -2,7 +2,7 @@
 // keys, the command log, traces, the history, the audit file and the duration of ticks.
 //
 // Each worker writes to its own Recorder without locks. Server adds the recorders
-// up for a reader that has locked all shards.
+// up for a reader that has locked all partitions.
 //
 // To add a measurement, give it a file and a field in Recorder, and feed it from one
 // of the hooks in this file. Called sees every command that ran, Took only the timed

@@ -24,7 +24,7 @@ func (m *Server) Slots() *[hashslot.Slots]SlotUse {
 	return m.slots.Load()
 }
 
-// ResetSlots clears the use of some slots. The caller has locked all shards.
+// ResetSlots clears the use of some slots. The caller has locked all partitions.
 func (m *Server) ResetSlots(slots *hashslot.SlotSet) {
 	if all := m.slots.Load(); all != nil {
 		for slot := range slots.All() {

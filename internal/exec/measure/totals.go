@@ -17,8 +17,8 @@ type Totals struct {
 
 // ScriptRuns counts the runs of scripts and functions by what they have locked.
 type ScriptRuns struct {
-	Closed uint64 // only the shards of their declared keys
-	Open   uint64 // all shards
+	Closed uint64 // only the partitions of their declared keys
+	Open   uint64 // all partitions
 }
 
 // Totals adds up the counts. The caller holds all worker locks.
@@ -91,7 +91,7 @@ func (m *Server) RecentCalls() (n uint64) {
 	return n
 }
 
-// Reset clears what CONFIG RESETSTAT clears. The caller has locked all shards.
+// Reset clears what CONFIG RESETSTAT clears. The caller has locked all partitions.
 func (m *Server) Reset() {
 	if all := m.slots.Load(); all != nil {
 		clear(all[:])

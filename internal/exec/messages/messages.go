@@ -48,8 +48,8 @@ func (p *Parts) BeginTurn() {
 	p.Mailbox.Deliver()
 }
 
-// Locked is called when a command of s has locked its shards. It delivers what others sent before
-// they unlocked these shards, so s never reads a change before its message.
+// Locked is called when a command of s has locked its partitions. It delivers what others sent before
+// they unlocked these partitions, so s never reads a change before its message.
 func (p *Parts) Locked(s *session.Session) {
 	if s.Push.Listener != nil {
 		p.Mailbox.Deliver()
@@ -57,10 +57,11 @@ func (p *Parts) Locked(s *session.Session) {
 }
 
 // BeforeEffects precedes a command, transaction or script, and keeps its messages until AfterEffects. They then leave
-// together. A command that starts without shards sends each message at once, while it holds the shard in question.
+// together. A command that starts without partitions sends each message at once, while it holds the partition in
+// question.
 //
 // In a quorum group all messages are kept. Output waits for the feed as it is when a loop sends it, so a message must
-// not reach another loop or shard before its command's effects are in the feed.
+// not reach another loop or partition before its command's effects are in the feed.
 func (p *Parts) BeforeEffects(w *effects.Writer) {
 	if locks := &w.Turn.Tx.Locks; locks.Held() || w.InGroup() {
 		p.Publisher.Postpone(locks.All())
@@ -74,7 +75,7 @@ func (p *Parts) SendEarly(w *effects.Writer) {
 	}
 }
 
-// AfterEffects follows the commit of a command, while its shards are still locked. In a quorum group it drops the
+// AfterEffects follows the commit of a command, while its partitions are still locked. In a quorum group it drops the
 // messages if there are changes which will never be in the feed.
 func (p *Parts) AfterEffects(w *effects.Writer) {
 	if p.Publisher.EndPostponing() {
@@ -107,7 +108,7 @@ func (p *Parts) Flush() {
 }
 
 // FlushForHandOver is Flush in the middle of a slow command, for which the invalidations of earlier commands must not
-// wait. Its own may leave too: a client that reads one of its keys again waits for the shard.
+// wait. Its own may leave too: a client that reads one of its keys again waits for the partition.
 func (p *Parts) FlushForHandOver() { p.Publisher.WithoutPostponing(p.Flush) }
 
 // EndTurn ends what BeginTurn began.

@@ -16,7 +16,7 @@ import (
 
 // Tracker sends the invalidations of CLIENT TRACKING for one worker.
 //
-// An invalidation goes into its receiver's box while the key's shard is locked. No
+// An invalidation goes into its receiver's box while the key's partition is locked. No
 // client can therefore learn of a change before the invalidation is on its way. The
 // client that made the change gets its invalidation after its reply.
 type Tracker struct {
@@ -52,7 +52,7 @@ var (
 )
 
 // Enable turns tracking on for s, or changes its mode. Invalidations go to target unless
-// that is nil. The caller has locked all shards, and then calls Attach on every worker.
+// that is nil. The caller has locked all partitions, and then calls Attach on every worker.
 func (t *Tracker) Enable(s *session.Session, mode tracking.Mode, prefixes []string, target *session.Session) {
 	c := &tracking.Client{ID: s.ID, Owner: s.Listener(), Mode: mode, Prefixes: prefixes}
 	if target != nil {

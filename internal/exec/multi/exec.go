@@ -10,14 +10,14 @@ import (
 	"sigrun/internal/storage/keyspace"
 )
 
-// Lock locks the shards that c, the EXEC of s, needs, or returns the stall that keeps it from that. It
+// Lock locks the partitions that c, the EXEC of s, needs, or returns the stall that keeps it from that. It
 // locks nothing if the transaction is sure to be aborted.
 func (x *Executor) Lock(c *command.Ctx, s *session.Session) event.Event {
 	tx, q := x.Turn.Tx, s.Multi.Queue
 	if q.Aborted || hasMalformedConditions(c) {
 		return event.Event{}
 	}
-	if !q.AllShards {
+	if !q.AllPartitions {
 		var few [8]keyspace.Key
 		stall := x.Turn.LockFor(q.Flags, append(x.appendKeys(few[:0], &s.Multi), c.Keys...))
 		if stall.Exists() || !q.LinkedKeys || !x.mayMeetLinks(q) {
@@ -30,7 +30,7 @@ func (x *Executor) Lock(c *command.Ctx, s *session.Session) event.Event {
 }
 
 // mayMeetLinks reports whether a transaction may use a value that links to other keys. If not, its RENAME needs
-// only the shards of the queued keys, which are locked.
+// only the partitions of the queued keys, which are locked.
 func (x *Executor) mayMeetLinks(q *session.Queue) bool {
 	defer x.keys.Trim()
 	for _, c := range q.Commands {
@@ -106,7 +106,7 @@ func (x *Executor) exec(c *command.Ctx, s *session.Session) error {
 	runs := true
 	if w := s.Multi.Watch; w != nil {
 		runs = !w.Changed(c.Tx)
-		// The watches end now, while their shards are locked anyway.
+		// The watches end now, while their partitions are locked anyway.
 		w.Unwatch()
 		s.Multi.Watch = nil
 	}
@@ -189,8 +189,8 @@ func (x *Executor) run(s *session.Session, q session.Queued) bool {
 func hasMalformedConditions(c *command.Ctx) bool { return len(c.Argv) > 1 && len(c.Keys) == 0 }
 
 // conditionsHold checks EXEC [IFEQ key value | IFNE key value | NX key | XX key]..., from left to right, in the
-// database in which the transaction begins. The conditions are well formed, and the shards of their keys are locked. A
-// missing key equals no value. To compare with another type than a string is an error.
+// database in which the transaction begins. The conditions are well formed, and the partitions of their keys are
+// locked. A missing key equals no value. To compare with another type than a string is an error.
 func conditionsHold(c *command.Ctx) (bool, error) {
 	a := c.Args(1)
 	for _, k := range c.Keys {

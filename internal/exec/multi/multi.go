@@ -1,12 +1,13 @@
 // Package multi implements transactions: MULTI, EXEC, DISCARD, WATCH and UNWATCH.
 //
-// A transaction has to look like one step, although other loops run commands meanwhile. Locking all shards would do,
-// but many clients wrap every pipeline in MULTI, and the server would be back to one thread. Locking each command's
-// shards as it comes could deadlock, and there is no rollback to get out of that.
+// A transaction has to look like one step, although other loops run commands meanwhile. Locking all partitions would
+// do, but many clients wrap every pipeline in MULTI, and the server would be back to one thread. Locking each command's
+// partitions as it comes could deadlock, and there is no rollback to get out of that.
 //
-// But all commands are known before the first one runs. So EXEC locks the shards of all queued and watched keys, and of
-// those in its conditions, at once and in order. It then checks the watched keys and the conditions, runs the commands,
-// and appends their effects as one unit. Only a transaction that may reach keys it does not name locks all shards.
+// But all commands are known before the first one runs. So EXEC locks the partitions of all queued and watched keys,
+// and of those in its conditions, at once and in order. It then checks the watched keys and the conditions, runs the
+// commands, and appends their effects as one unit. Only a transaction that may reach keys it does not name locks all
+// partitions.
 package multi
 
 import (
@@ -117,7 +118,7 @@ func (x *Executor) discard(c *command.Ctx, s *session.Session) error {
 	return nil
 }
 
-// Reset drops the transaction and the watched keys of s. No shard is locked.
+// Reset drops the transaction and the watched keys of s. No partition is locked.
 func (x *Executor) Reset(s *session.Session) {
 	x.leaveMulti(s)
 	x.forgetWatched(s)

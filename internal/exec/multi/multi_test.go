@@ -64,7 +64,7 @@ func init() {
 	value.RegisterModule(&value.Class{LinksKeys: true, Free: func(value.Object) {}}, kindLinked)
 }
 
-func TestRenameLocksAllShardsOnlyForLinkedValues(t *testing.T) {
+func TestRenameLocksAllPartitionsOnlyForLinkedValues(t *testing.T) {
 	rows := append(command.OnFirstKey(
 		&command.Spec{Name: "link", Arity: 2, Flags: command.Write},
 		&command.Spec{Name: "follow", Arity: 2, Flags: command.Write | command.UndeclaredKeys},
@@ -90,7 +90,7 @@ func TestRenameLocksAllShardsOnlyForLinkedValues(t *testing.T) {
 		s := r.Connect()
 		r.do(s, strings.Split("set text v,link linked,multi,"+queued, ",")...)
 		if r.executor.Lock(r.Load(s, "exec"), s).Exists() || r.Tx.Locks.All() != want {
-			t.Errorf("%s: all shards entered: %v, want %v", queued, r.Tx.Locks.All(), want)
+			t.Errorf("%s: all partitions entered: %v, want %v", queued, r.Tx.Locks.All(), want)
 		}
 		r.Tx.Unlock()
 	}

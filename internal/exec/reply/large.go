@@ -11,7 +11,7 @@ import (
 const ShareMin = 256 << 10
 
 // SendLarge implements resp.Writer.Large. It writes a string from its value straight to
-// the socket, while its shard is locked. If the socket leaves much of it, the connection
+// the socket, while its partition is locked. If the socket leaves much of it, the connection
 // pins the string and sends the rest later. Further strings of the same reply are only pinned, so
 // that they leave together, in full packets.
 func (o *Output) SendLarge(b []byte, end string) (sent int) {
@@ -86,5 +86,5 @@ func share(c *command.Ctx, b []byte, unsent int) *bigbuf.Shared {
 // Others may mute the reply, put messages before it, or yield in a script.
 func plainTransaction(s *session.Session) bool {
 	q := s.Multi.Queue
-	return q != nil && !q.Control && !q.AllShards && !q.LinkedKeys
+	return q != nil && !q.Control && !q.AllPartitions && !q.LinkedKeys
 }

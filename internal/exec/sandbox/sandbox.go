@@ -39,9 +39,9 @@ type view struct {
 
 // New returns a sandbox for the data of live. Its clock stands still. The caller must close it.
 func New(live *keyspace.Txn, cfg *config.Store) (*Sandbox, error) {
-	// With the same shards and seed, a cursor of SCAN means the same in both keyspaces.
+	// With the same partitions and seed, a cursor of SCAN means the same in both keyspaces.
 	ks, err := keyspace.New(keyspace.Options{
-		Databases: live.Keyspace().Databases(), Shards: live.Keyspace().Shards(), HashSeed: cfg.String(config.HashSeed),
+		Databases: live.Keyspace().Databases(), Partitions: live.Keyspace().Partitions(), HashSeed: cfg.String(config.HashSeed),
 		Slotted: cfg.Bool(config.ClusterEnabled),
 	})
 	if err != nil {
@@ -63,7 +63,7 @@ func (b *Sandbox) view(db int) *view {
 	return b.views[db]
 }
 
-// Run runs the command in c, which has locked all shards of the real data, and writes its reply.
+// Run runs the command in c, which has locked all partitions of the real data, and writes its reply.
 func (b *Sandbox) Run(c *command.Ctx) {
 	live, settings := c.Tx, c.Settings
 	c.Settings = new(*settings)

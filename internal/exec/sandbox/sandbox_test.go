@@ -85,7 +85,7 @@ func swapModel(c *command.Ctx) error {
 
 // newServer returns a server that has run the lines.
 func newServer(t *testing.T, table *command.Table, lines ...string) *server {
-	ks, err := keyspace.New(keyspace.Options{Databases: databases, Shards: 2})
+	ks, err := keyspace.New(keyspace.Options{Databases: databases, Partitions: 2})
 	must(t, err)
 	t.Cleanup(func() { must(t, ks.Close()) })
 

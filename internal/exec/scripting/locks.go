@@ -7,8 +7,8 @@ import (
 
 const errNotClosed = command.ReplyError("ERR Internal error: the script needs a key that it has not locked")
 
-// checkLocked returns an error unless the script has locked the shards for the command c. Only a bug in package closed
-// can cause the error.
+// checkLocked returns an error unless the script has locked the partitions for the command c. Only a bug in package
+// closed can cause the error.
 func checkLocked(c *command.Ctx) error {
 	locks := &c.Tx.Locks
 	if locks.All() || !c.Spec.NeedsAllWhenNested(c.Argv) && locks.HoldsAll(c.Keys) {

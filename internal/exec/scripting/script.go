@@ -2,7 +2,7 @@
 // hands it command lines and gets RESP back.
 //
 // The commands are parts of the command that runs the script, such as EVAL. Their effects become its
-// effects, and it has locked their shards before the script starts.
+// effects, and it has locked their partitions before the script starts.
 package scripting
 
 import (

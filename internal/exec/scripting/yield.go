@@ -3,14 +3,14 @@ package scripting
 import "sigrun/internal/storage/keyspace/locking"
 
 // A script's own code runs in a section (see package turn), so a slow script leaves its loop like any
-// slow command, and the requests that need its shards are parked. After busy-reply-threshold the state is Busy. Almost
-// all requests then get an error, as in Valkey, so that a script which never ends does not go unnoticed.
+// slow command, and the requests that need its partitions are parked. After busy-reply-threshold the state is Busy.
+// Almost all requests then get an error, as in Valkey, so that a script which never ends does not go unnoticed.
 
 // Interpret says that the script's own code runs from now on, until End.
 func (sc *Script) Interpret() { sc.host.Turn.BeginSection() }
 
 // resume undoes turn.Turn.EndSection, whose result it takes. A script that has left its loop detaches again at once,
-// because that loop needs the worker lock for each turn. Not so with all shards: lending all worker locks for each
+// because that loop needs the worker lock for each turn. Not so with all partitions: lending all worker locks for each
 // command would cost much, and the loops could run no data command anyway.
 func (sc *Script) resume(inSection bool) {
 	t := sc.host.Turn
@@ -32,7 +32,7 @@ func (sc *Script) GiveWay(now int64) {
 }
 
 // DetachIdle is GiveWay for a script that is past busy-reply-threshold. The first time, it calls becomeBusy, unless
-// the script is replayed. A script with all shards lets the other clients lock them to wait, watch and leave.
+// the script is replayed. A script with all partitions lets the other clients lock them to wait, watch and leave.
 func (sc *Script) DetachIdle(becomeBusy func()) {
 	t := sc.host.Turn
 	inSection := t.EndSection()

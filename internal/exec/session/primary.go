@@ -7,7 +7,7 @@ type Peer struct {
 }
 
 // OpenPrimary returns the session that applies the stream from p, in place of an earlier one.
-// now is in Unix milliseconds. The caller has locked all shards.
+// now is in Unix milliseconds. The caller has locked all partitions.
 func (r *Registry) OpenPrimary(p Peer, now int64) *Session {
 	s := r.NewInternal()
 	s.Set(Primary, true)
@@ -21,7 +21,7 @@ func (r *Registry) OpenPrimary(p Peer, now int64) *Session {
 	return s
 }
 
-// ClosePrimary forgets that session. The caller has locked all shards.
+// ClosePrimary forgets that session. The caller has locked all partitions.
 func (r *Registry) ClosePrimary() {
 	if r.primary != nil {
 		r.Counts.Clients.Add(-1)

@@ -129,7 +129,7 @@ func (r *Registry) Snapshot() []*Session {
 	return all
 }
 
-// Each calls f for each session that is not closing. The caller has locked all shards.
+// Each calls f for each session that is not closing. The caller has locked all partitions.
 func (r *Registry) Each(f func(s *Session)) {
 	for i := range r.Rosters {
 		for _, s := range r.Rosters[i].All {

@@ -3,7 +3,7 @@
 // line in CLIENT LIST. A session runs no commands.
 //
 // A session belongs to the worker of its connection's loop, which holds its worker lock
-// while it changes the session. Anyone who has locked all shards may therefore
+// while it changes the session. Anyone who has locked all partitions may therefore
 // read or change any session.
 package session
 
@@ -47,7 +47,7 @@ const (
 	Asking                           // ASKING: its next command may use a slot that is being imported
 	SlotImport                       // it is the source of a slot migration, has ReplyOff, and its Link is an Import
 	Node                             // another node of the cluster asks for this one's part of each command
-	Shard                            // another shard of a cluster of groups has connected, and may do everything
+	Shard                            // another partition of a cluster of groups has connected, and may do everything
 	Relayed                          // a follower of a quorum group relays the connection
 	Unlimited                        // LIFTLIMITS, or a SlotImport: no setting limits the size of its requests
 	Retrying                         // its next request has had to wait, and has stayed in the input to start again
@@ -150,7 +150,7 @@ func (s *Session) Proto() int {
 	return 2
 }
 
-// Blocked reports whether s has a wait that CLIENT UNBLOCK would end. The caller has locked all shards.
+// Blocked reports whether s has a wait that CLIENT UNBLOCK would end. The caller has locked all partitions.
 func (s *Session) Blocked() bool {
 	return s.Wait != nil && s.Wait.Waiting() && s.Wait.Reason.Unblockable
 }

@@ -70,12 +70,12 @@ const (
 
 // Queue is the commands between MULTI and EXEC.
 type Queue struct {
-	Commands   []Queued
-	Flags      command.Flag // the flags that at least one of the commands has
-	AllShards  bool         // one of the commands needs all shards
-	LinkedKeys bool         // one of them needs all shards if it meets a value that links to other keys
-	Control    bool         // one of the commands does something else than read or write keys
-	Aborted    bool         // a command was refused, so EXEC will fail
+	Commands      []Queued
+	Flags         command.Flag // the flags that at least one of the commands has
+	AllPartitions bool         // one of the commands needs all partitions
+	LinkedKeys    bool         // one of them needs all partitions if it meets a value that links to other keys
+	Control       bool         // one of the commands does something else than read or write keys
+	Aborted       bool         // a command was refused, so EXEC will fail
 
 	bytes, args int
 	held        []*bigbuf.Shared // large arguments
@@ -140,7 +140,7 @@ func (q *Queue) Add(space *offheap.Space, spec *command.Spec, argv [][]byte) {
 	q.args += len(argv)
 	q.Flags |= spec.Flags
 	q.Control = q.Control || !spec.Any(command.ReadOnly|command.Write)
-	q.AllShards = q.AllShards || spec.NeedsAllWhenNested(argv)
+	q.AllPartitions = q.AllPartitions || spec.NeedsAllWhenNested(argv)
 	q.LinkedKeys = q.LinkedKeys || spec.Is(command.LinkedKeys)
 }
 

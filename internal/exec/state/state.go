@@ -30,7 +30,7 @@ const (
 	Debugging                    // SCRIPT DEBUG SYNC has stopped a script halfway
 	// FirstLoad is a replica without keys that loads a snapshot. Unlike in Loading, it can be reconfigured meanwhile.
 	FirstLoad
-	Exclusive // a slow command has all shards, and the loops go on without them
+	Exclusive // a slow command has all partitions, and the loops go on without them
 	Throttled // a quorum group has to catch up; writes wait, but keys still expire
 )
 
@@ -113,7 +113,7 @@ func (s *State) Refresh(bit Bits, holds func() bool) {
 }
 
 // Stop keeps all clients waiting until every Stop has had its Resume. The caller
-// has locked all shards.
+// has locked all partitions.
 func (s *State) Stop() {
 	s.stopMu.Lock()
 	defer s.stopMu.Unlock()

@@ -11,7 +11,7 @@ import (
 
 // A section is a part of a command during which its worker may be preempted: the handler of a data
 // command, or Lua code. Another goroutine may then take the loop and the worker lock at any moment. So code in a
-// section uses only its arguments, its shards, its reply buffer and what is safe for concurrent use.
+// section uses only its arguments, its partitions, its reply buffer and what is safe for concurrent use.
 // To reach anything else, such as its session, it calls EndSection first.
 
 // Preemption is the part of a Turn that concerns slow commands.
@@ -50,7 +50,7 @@ func (t *Turn) BeginSection() {
 }
 
 // EndSection ends the section, and reports whether there was one. If the worker has been preempted,
-// it waits for the worker lock. The caller must hold no lock but shards.
+// it waits for the worker lock. The caller must hold no lock but partitions.
 func (t *Turn) EndSection() (inSection bool) {
 	since, present := t.Tx.Locks.EndPreemption()
 	if present {
@@ -109,5 +109,5 @@ func (t *Turn) KeyStats() keyspace.Stats {
 	return t.Tx.Stats
 }
 
-// ResetKeyStats clears them. The caller has locked all shards.
+// ResetKeyStats clears them. The caller has locked all partitions.
 func (t *Turn) ResetKeyStats() { t.Tx.Stats, t.keyStats = keyspace.Stats{}, keyspace.Stats{} }

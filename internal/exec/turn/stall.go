@@ -6,7 +6,7 @@ import (
 	"sigrun/internal/storage/keyspace"
 )
 
-// Lock locks the shards of the keys. A worker with a loop does not wait for a slow command. It gets
+// Lock locks the partitions of the keys. A worker with a loop does not wait for a slow command. It gets
 // the end of the stall instead, and has then locked nothing.
 func (t *Turn) Lock(keys []keyspace.Key) event.Event {
 	if t.Loop == nil {
@@ -16,8 +16,8 @@ func (t *Turn) Lock(keys []keyspace.Key) event.Event {
 	return t.Tx.Locks.LockUnlessStalled(keys)
 }
 
-// LockFor is Lock for commands with these flags. A write also locks the shards that the clients need which are blocked
-// on its keys. It can then serve them before it unlocks, so no other command comes in between.
+// LockFor is Lock for commands with these flags. A write also locks the partitions that the clients need which are
+// blocked on its keys. It can then serve them before it unlocks, so no other command comes in between.
 func (t *Turn) LockFor(flags command.Flag, keys []keyspace.Key) event.Event {
 	stall := t.Lock(keys)
 	for !stall.Exists() && flags&command.Write != 0 && t.Tx.Keyspace().WaitedFor() > 0 {
@@ -39,7 +39,7 @@ func (t *Turn) relock(more []keyspace.Key) event.Event {
 	return t.Tx.RelockUnlessStalled(more)
 }
 
-// LockAll is Lock for all shards.
+// LockAll is Lock for all partitions.
 func (t *Turn) LockAll() event.Event {
 	if t.Loop == nil {
 		t.Tx.LockAll()

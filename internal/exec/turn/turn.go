@@ -45,7 +45,7 @@ func (t *Turn) Begin(l *netio.Loop) {
 	t.Tx.SetNow(t.Now)
 }
 
-// TakeSharedTime fixes the instant of a command that has locked its shards; see keyspace.Time.
+// TakeSharedTime fixes the instant of a command that has locked its partitions; see keyspace.Time.
 func (t *Turn) TakeSharedTime() {
 	t.Tx.TakeSharedTime()
 	t.Now = t.Tx.Now()
@@ -58,7 +58,7 @@ func (t *Turn) RefreshTime(mono int64) {
 }
 
 // ReadClock is TakeSharedTime for a transaction or script, which may ask for its instant in microseconds, and for a
-// command that has waited for all shards.
+// command that has waited for all partitions.
 func (t *Turn) ReadClock() {
 	t.micros = t.Tx.Keyspace().Time.Read()
 	if now := t.micros / 1000; now != t.Tx.Now() {

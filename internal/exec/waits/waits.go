@@ -18,13 +18,13 @@
 //	          timer running           wake it any more       and Wait.Ended is called
 //
 // Stop and End are separate for two reasons. A request that starts again is stopped when it is woken, but keeps its
-// place and its age until it has had its next try. And a wait for keys can end only under the locks of its shards,
+// place and its age until it has had its next try. And a wait for keys can end only under the locks of its partitions,
 // whereas a client that leaves must stop counting at once.
 //
 // Every build asserts these invariants:
 //
 //	W1  A session is held from the beginning of a wait until after that wait has stopped, and for one wait at a time.
-//	W2  A waiting request holds no shard, worker lock, detached lock or budget. Work that it has started may, as in MIGRATE.
+//	W2  A waiting request holds no partition, worker lock, detached lock or budget. Work that it has started may, as in MIGRATE.
 //	W3  A request that will start again has changed nothing, and has left no reply and no effect.
 //	W4  A wait ends once, and Ended is called once.
 //	W5  A request has a place in at most one line.
@@ -74,7 +74,7 @@ type Client interface {
 }
 
 // Request is a client's request during one wait, and during the try that follows. The worker lock of the client's loop
-// guards it, except that the shards of its keys guard the end of a wait for keys.
+// guards it, except that the partitions of its keys guard the end of a wait for keys.
 type Request struct {
 	// Set these before Begin.
 	*command.Wait
@@ -211,7 +211,7 @@ func (w Wakeup) Deliver(x Executor, now int64) {
 // Waiting reports whether r has not been stopped. Any goroutine may ask.
 func (r *Request) Waiting() bool { return !r.stopped.Load() }
 
-// Stop makes sure that nothing wakes or serves r any more. Further calls do nothing. It needs no shard.
+// Stop makes sure that nothing wakes or serves r any more. Further calls do nothing. It needs no partition.
 func (r *Request) Stop() {
 	// A writer on another loop and a client that leaves may get here at the same time.
 	wasStopped := r.stopped.Swap(true)

@@ -14,7 +14,7 @@ import (
 // Name is what TYPE answers.
 const Name = "ReJSON-RL"
 
-// maxFlat is the size in bytes above which a document stays plain. Making it flat would hold its shard too long.
+// maxFlat is the size in bytes above which a document stays plain. Making it flat would hold its partition too long.
 const maxFlat = 256 << 10
 
 func init() {

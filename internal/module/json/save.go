@@ -11,7 +11,7 @@ import (
 const (
 	maxWholeText  = 128 << 10 // bytes of text up to which a value is saved in one piece
 	partText      = 32 << 10  // bytes of text in each part of a larger value
-	releaseBlocks = 256       // blocks of a snapshot that are freed each time the shard is locked
+	releaseBlocks = 256       // blocks of a snapshot that are freed each time the partition is locked
 )
 
 var textID = rdb.NewModuleID(Name, encodingText)

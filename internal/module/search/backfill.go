@@ -14,7 +14,7 @@ import (
 )
 
 // backfill indexes the keys that are older than an index or than some of its fields, or for which a load had no memory.
-// The background worker advances it, and so may whoever has locked all shards.
+// The background worker advances it, and so may whoever has locked all partitions.
 type backfill struct {
 	index *Index
 	scan  atomic.Pointer[scan] // nil unless one is running
@@ -94,9 +94,9 @@ func (b *backfill) start(t *keyspace.Txn, completeFields int) {
 	}
 }
 
-// finish scans to the end, or until memory is short. t has locked all shards and selected the index's database.
+// finish scans to the end, or until memory is short. t has locked all partitions and selected the index's database.
 func (b *backfill) finish(t *keyspace.Txn) {
-	invariant.Assert(t.Locks.All() && t.DB() == b.index.db, "a scan is finished without its shards or its database")
+	invariant.Assert(t.Locks.All() && t.DB() == b.index.db, "a scan is finished without its partitions or its database")
 	for b.step(t) {
 	}
 }
@@ -139,7 +139,7 @@ func (b *backfill) step(t *keyspace.Txn) (more bool) {
 	return done < 1
 }
 
-// put indexes o, or halts the scan. The key's shard is locked, so a later change of the key finds the halt.
+// put indexes o, or halts the scan. The key's partition is locked, so a later change of the key finds the halt.
 func (b *backfill) put(t *keyspace.Txn, sc *scan, o value.Object) (fits bool) {
 	ix, s := b.index, b.index.service
 	memory, began := s.Memory(), s.Clock.Mono()

@@ -12,7 +12,7 @@ import (
 )
 
 // Catalog is the indexes of a server, with their names and aliases. Its readers hold a worker lock, and its writers
-// have locked all shards.
+// have locked all partitions.
 type Catalog struct {
 	service *Service
 	indexes []*Index // in the order of creation

@@ -20,8 +20,8 @@ import (
 // rounds, like dfs_query_then_fetch of Elasticsearch: the first adds up the statistics of the cluster shards, and the
 // second searches with the sums.
 //
-// A cluster shard is a primary with its replicas. Elsewhere in this module, a plain "shard" is a part of one server's
-// keyspace, with a lock of its own.
+// A cluster shard is a primary with its replicas. Elsewhere in this module, a plain "partition" is a part of one
+// server's keyspace, with a lock of its own.
 
 // The elements of a cluster shard's part.
 const (

@@ -51,7 +51,7 @@ const errColdDocuments = command.ReplyError("OOM The documents of this index are
 	"into maxmemory. An index keeps its documents in memory: raise maxmemory, or index fewer keys")
 
 // CheckColdDocuments returns an error if the cold documents of a new index would not fit into memory. t has locked all
-// shards.
+// partitions.
 func (s *Service) CheckColdDocuments(t *keyspace.Txn, def *schema.Schema) error {
 	tier := s.Keyspace.Tier
 	if !tier.InUse() || s.Memory().MaxMemory == 0 {

@@ -94,8 +94,8 @@ func (d *deferred) strandedElsewhere() (bytes int64) {
 	return bytes
 }
 
-// indexOne indexes one of the keys, and reports whether it could. t has locked no shard, and has selected the index's
-// database.
+// indexOne indexes one of the keys, and reports whether it could. t has locked no partition, and has selected the
+// index's database.
 func (d *deferred) indexOne(t *keyspace.Txn) bool {
 	key, ok := d.pick()
 	if !ok {

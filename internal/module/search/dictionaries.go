@@ -71,7 +71,7 @@ func (d *Dictionary) Growth(words [][]byte) int {
 	return int(Resident(size))
 }
 
-// Dictionaries are those of a server. They change with all shards locked.
+// Dictionaries are those of a server. They change with all partitions locked.
 type Dictionaries struct {
 	service *Service
 	byName  map[string]*Dictionary

@@ -95,7 +95,7 @@ func (ix *Index) Halted() (key string, halted bool) {
 }
 
 // Unindexed returns the keys that ix has yet to index: those of an unfinished backfill, or else the deferred ones.
-// t has locked all shards and selected the database of ix.
+// t has locked all partitions and selected the database of ix.
 func (ix *Index) Unindexed(t *keyspace.Txn) (keys [][]byte) {
 	ix.Lock()
 	defer ix.Unlock()

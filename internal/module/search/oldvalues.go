@@ -117,7 +117,7 @@ func (v *oldValue) release() (unused bool) {
 }
 
 // find returns the value that a key had at the instant of a set. Unless changed, that is the present one. The caller
-// has locked the key's shard, so that no change of the key is under way.
+// has locked the key's partition, so that no change of the key is under way.
 func (o *oldValues) find(set *valueSet, key []byte) (old value.Object, changed, missed bool) {
 	if set == nil || set.bytes.Load() == 0 {
 		return old, false, false
@@ -145,7 +145,7 @@ func (o *oldValues) needed(key []byte) bool {
 	return slices.ContainsFunc(o.sets, func(set *valueSet) bool { return set.lacks(key) })
 }
 
-// preserve hands a copy of the present value of a key to the queries that lack it. The key's shard is locked.
+// preserve hands a copy of the present value of a key to the queries that lack it. The key's partition is locked.
 func (o *oldValues) preserve(key []byte, present value.Object) {
 	if !document.Is(present, o.index.Schema().JSON) || !o.needed(key) {
 		return

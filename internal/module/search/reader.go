@@ -29,24 +29,24 @@ var DefaultSlice = Slice{Time: 100 * time.Microsecond}
 
 // reader holds the locks of a query, and gives them up between slices.
 //
-// During a slice it holds the index's read lock, and at most one shard. A writer holds its shard until it has updated
-// the index. So if the query can lock a key's shard, the key is just as the index knows it, or else the writer has
-// handed over its old value (oldvalues.go). The query only tries that lock, since the shard's holder may be waiting for
-// the index. If that fails, it pauses and waits for the shard.
+// During a slice it holds the index's read lock, and at most one partition. A writer holds its partition until it has
+// updated the index. So if the query can lock a key's partition, the key is just as the index knows it, or else the
+// writer has handed over its old value (oldvalues.go). The query only tries that lock, since the partition's holder may
+// be waiting for the index. If that fails, it pauses and waits for the partition.
 //
-// Commands that need all shards run only during Ctx.EndSlice. Those can drop the index or replace its keys.
+// Commands that need all partitions run only during Ctx.EndSlice. Those can drop the index or replace its keys.
 //
 // A slice can end whenever the query's budgets count work, deep inside any loop. If the query cannot go on then, none
 // of those loops may take another step, for their memory may be gone. So interrupt unwinds the stack with a panic,
 // which View.attempt recovers.
 //
-// In a transaction or a script, all shards are locked, and the query never pauses.
+// In a transaction or a script, all partitions are locked, and the query never pauses.
 type reader struct {
 	ctx     *command.Ctx
 	service *Service
 	index   *Index
 	content *index.Index // of index, where a load may replace it
-	atomic  bool         // all shards are locked
+	atomic  bool         // all partitions are locked
 	merges  bool         // the query has its rows from elsewhere, so the index may go
 
 	// The instant that the query sees.
@@ -58,11 +58,11 @@ type reader struct {
 	hidden     *hashslot.SlotSet // nil if no slot is
 	hiddenFrom uint64            // the version of that set
 
-	awaited     uint64 // a hash in the shard for which it waits
-	shardLocked bool
-	keyInUse    bool // there are views of a value, so the shard has to stay locked
-	keysRead    int
-	prepared    int // the length up to which the reply may grow with locks held
+	awaited         uint64 // a hash in the partition for which it waits
+	partitionLocked bool
+	keyInUse        bool // there are views of a value, so the partition has to stay locked
+	keysRead        int
+	prepared        int // the length up to which the reply may grow with locks held
 
 	sliceEnd    int64  // in monotonic nanoseconds
 	slices      int    // that have ended since the attempt began
@@ -80,7 +80,7 @@ var errMissedValue = errors.New("a key has changed without a copy")
 const errReplaced = command.ReplyError("The index was dropped or reloaded during the query")
 
 func (r *reader) init(s *Service, c *command.Ctx, ix *Index) {
-	invariant.Assert(c.Tx.Locks.All() == c.Tx.Locks.Held(), "a query holds some shards, but not all")
+	invariant.Assert(c.Tx.Locks.All() == c.Tx.Locks.Held(), "a query holds some partitions, but not all")
 	r.ctx, r.service, r.index = c, s, ix
 	r.content = ix.Index
 	r.prepared = c.W.Mark() + budget.QuickCopy
@@ -126,8 +126,8 @@ func (r *reader) open(p precaution, resumed bool) {
 	if p >= askAtOnce && !r.atomic {
 		r.old = r.index.oldValues.open()
 	}
-	for i := 0; p == awaitWriters && !r.atomic && i < r.service.Keyspace.Shards(); i++ {
-		r.lockShard(r.ctx.Tx.Locks.ShardHash(i))
+	for i := 0; p == awaitWriters && !r.atomic && i < r.service.Keyspace.Partitions(); i++ {
+		r.lockPartition(r.ctx.Tx.Locks.PartitionHash(i))
 	}
 
 	for {
@@ -149,7 +149,7 @@ func (r *reader) open(p precaution, resumed bool) {
 		r.snapshot.Close()
 		r.reindex(key)
 	}
-	r.unlockShard()
+	r.unlockPartition()
 	r.waited = 0
 	if r.old != nil {
 		r.index.oldValues.begin(r.old, &r.snapshot)
@@ -160,7 +160,7 @@ func (r *reader) open(p precaution, resumed bool) {
 func (r *reader) reindex(key []byte) {
 	k, tx := keyspace.KeyOf(key), r.ctx.Tx
 	r.poll()
-	r.lockShard(k.Hash)
+	r.lockPartition(k.Hash)
 	r.index.Lock()
 	defer r.index.Unlock()
 	if o, ok := tx.LookupRaw(k); ok {
@@ -174,7 +174,7 @@ func (r *reader) reindex(key []byte) {
 // close releases everything. The reader may be opened again, and poll still ends slices.
 func (r *reader) close() {
 	r.keyInUse = false
-	r.unlockShard()
+	r.unlockPartition()
 	r.snapshot.Close()
 	if r.old != nil {
 		r.index.oldValues.close(r.old, func() {
@@ -205,10 +205,10 @@ func (r *reader) poll() {
 	}
 }
 
-// Unlocked implements budget.Locks. It keeps the shard of a key that is in use.
+// Unlocked implements budget.Locks. It keeps the partition of a key that is in use.
 func (r *reader) Unlocked(work func()) {
 	if !r.keyInUse {
-		r.unlockShard()
+		r.unlockPartition()
 	}
 	if r.atomic || !r.snapshot.Locked() {
 		work()
@@ -226,11 +226,11 @@ func (r *reader) Unlocked(work func()) {
 	r.resume()
 }
 
-// endSlice lets others go first. The index is not locked. With a shard locked, that lets in only its writers.
+// endSlice lets others go first. The index is not locked. With a partition locked, that lets in only its writers.
 func (r *reader) endSlice() {
 	began := r.service.Clock.Mono()
-	r.overdue = r.shardLocked
-	if !r.shardLocked {
+	r.overdue = r.partitionLocked
+	if !r.partitionLocked {
 		r.yielded = true
 		if err := r.ctx.EndSlice(); err != nil {
 			r.interrupt(err)
@@ -306,41 +306,41 @@ func (r *reader) resume() {
 	}
 }
 
-// lockShard locks the shard of a hash, in place of any other. If it is busy, the query waits without any lock.
-func (r *reader) lockShard(hash uint64) {
+// lockPartition locks the partition of a hash, in place of any other. If it is busy, the query waits without any lock.
+func (r *reader) lockPartition(hash uint64) {
 	if r.atomic {
 		return
 	}
-	r.unlockShard()
-	r.shardLocked = r.ctx.Tx.Locks.TryLockOne(hash)
-	if !r.shardLocked {
+	r.unlockPartition()
+	r.partitionLocked = r.ctx.Tx.Locks.TryLockOne(hash)
+	if !r.partitionLocked {
 		r.awaited = hash
-		r.Unlocked(r.awaitShard)
+		r.Unlocked(r.awaitPartition)
 	}
 }
 
-func (r *reader) awaitShard() {
+func (r *reader) awaitPartition() {
 	r.endSlice()
 	began := r.service.Clock.Mono()
 	r.ctx.Tx.Locks.LockOne(r.awaited)
-	r.shardLocked = true
+	r.partitionLocked = true
 	r.endWait(began)
 }
 
-func (r *reader) unlockShard() {
-	if r.shardLocked {
-		r.shardLocked = false
+func (r *reader) unlockPartition() {
+	if r.partitionLocked {
+		r.partitionLocked = false
 		r.ctx.Tx.Unlock()
 	}
 }
 
-// lookUp returns the value that a key had at the query's instant. It is valid while its shard stays locked.
+// lookUp returns the value that a key had at the query's instant. It is valid while its partition stays locked.
 func (r *reader) lookUp(key []byte) (o value.Object, found bool) {
 	if r.overdue {
 		r.Unlocked(r.endSlice)
 	}
 	k := keyspace.KeyOf(key)
-	r.lockShard(k.Hash)
+	r.lockPartition(k.Hash)
 	r.keysRead++
 	old, changed, missed := r.index.oldValues.find(r.old, key)
 	switch {
@@ -352,7 +352,7 @@ func (r *reader) lookUp(key []byte) (o value.Object, found bool) {
 	return r.ctx.Tx.LookupRaw(k)
 }
 
-// doneWithKey lets the next pause unlock the shard. Until then the value stays valid, for it is often read again.
+// doneWithKey lets the next pause unlock the partition. Until then the value stays valid, for it is often read again.
 func (r *reader) doneWithKey() { r.keyInUse = false }
 
 // prepareReply makes room for more bytes and for those that follow. It does that without locks, for a long reply may

@@ -13,9 +13,9 @@
 //
 // The definitions of indexes are saved with the keys (state.go, definitions.go).
 //
-// The catalog and the schemas change only with all shards locked, so holding a worker lock is enough to read them.
-// Locks are taken in this order: worker lock, shards, one index. Without an index, the keyspace has no indexer and no
-// goroutine runs.
+// The catalog and the schemas change only with all partitions locked, so holding a worker lock is enough to read them.
+// Locks are taken in this order: worker lock, partitions, one index. Without an index, the keyspace has no indexer and
+// no goroutine runs.
 package search
 
 import (

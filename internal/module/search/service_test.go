@@ -23,7 +23,7 @@ import (
 // The tests of searchcmd drive a Service through its commands. These are for rules that are hard to reach from there.
 
 func newService(t *testing.T, fs vfs.FS, definitions ...string) *Service {
-	ks, err := keyspace.New(keyspace.Options{Databases: 1, Shards: 1})
+	ks, err := keyspace.New(keyspace.Options{Databases: 1, Partitions: 1})
 	testkit.NoError(t, err)
 	s := New(Options{
 		Keyspace: ks,

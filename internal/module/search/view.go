@@ -34,7 +34,7 @@ type View struct {
 	reported       []string // the warnings of all cluster shards, while their parts are merged
 	partial        bool     // the index lacks documents that the query depends on
 	lacksNewFields bool     // its words may miss what only a new field has
-	opened         uint64   // the id of the document in source, unless the reader has unlocked its shard since
+	opened         uint64   // the id of the document in source, unless the reader has unlocked its partition since
 }
 
 var views arena.Pool[View]
@@ -226,7 +226,7 @@ func (v *View) Hidden(key []byte) bool {
 func (v *View) openKey(d index.Doc) bool {
 	const lookUpSteps = 16
 	r := &v.reader
-	if isOpen := v.opened == d.ID() && (r.shardLocked || r.atomic); !isOpen {
+	if isOpen := v.opened == d.ID() && (r.partitionLocked || r.atomic); !isOpen {
 		v.Budget().Work(lookUpSteps)
 		v.opened = 0
 		if o, ok := r.lookUp(d.Key()); ok && v.source.Open(o, v.Index().Schema().JSON, v.ctx.Now()) {
@@ -277,6 +277,6 @@ func (v *View) prefetch(ids []uint64, field []byte, size int) {
 	}
 
 	v.opened = 0
-	r.unlockShard()
+	r.unlockPartition()
 	v.service.Keyspace.Prefetcher().Values(v.ctx.Tx.DB(), keys[:len(ids)], field, size)
 }

@@ -9,7 +9,7 @@ import (
 
 const (
 	freezeSamples = 4096 // a series with this many samples is saved in parts
-	releaseBlocks = 256  // how many blocks are freed while the shard is locked once
+	releaseBlocks = 256  // how many blocks are freed while the partition is locked once
 )
 
 // saving saves a long series in parts, while writes go on. Reading a snapshot needs no lock. So the Append methods do

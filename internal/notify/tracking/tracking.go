@@ -18,7 +18,7 @@
 //
 // # Invariants
 //
-//  1. An entry is added or removed only with its key's shard locked, so a write after
+//  1. An entry is added or removed only with its key's partition locked, so a write after
 //     a read always finds the reader. Evict is the exception, and it sends the same
 //     notification as a change.
 //  2. IDs are never reused.
@@ -93,7 +93,7 @@ func (t *Table) settle(s *stripe) {
 }
 
 // Remember notes that the client with this id may hold key, whose hash is
-// dict.Hash of it. The caller has locked the key's shard.
+// dict.Hash of it. The caller has locked the key's partition.
 func (t *Table) Remember(hash uint64, key []byte, id uint64) {
 	s := t.stripe(hash)
 	s.mu.Lock()
@@ -132,7 +132,7 @@ func (s *stripe) join(p *dict.Pos, id uint64) bool {
 }
 
 // Take takes the entry of key out of the table and appends the ids in it, in
-// ascending order. The caller has locked the key's shard.
+// ascending order. The caller has locked the key's partition.
 func (t *Table) Take(hash uint64, key []byte, ids []uint64) []uint64 {
 	s := t.stripe(hash)
 	s.mu.Lock()
@@ -178,7 +178,7 @@ func (t *Table) Evict(chance *rng.Source, key []byte, ids []uint64) ([]byte, []u
 }
 
 // Flush empties the table. The memory is freed by Tidy. The caller has locked all
-// shards.
+// partitions.
 func (t *Table) Flush() {
 	for i := range t.parts {
 		s := &t.parts[i]

@@ -57,7 +57,7 @@ type Values struct {
 
 // New returns a Values; stats may be nil.
 func New(clk clock.Clock, stats *Stats) (*Values, error) {
-	ks, err := keyspace.New(keyspace.Options{Databases: 1, Shards: 1, Clock: clk})
+	ks, err := keyspace.New(keyspace.Options{Databases: 1, Partitions: 1, Clock: clk})
 	if err != nil {
 		return nil, fmt.Errorf("no memory for values: %w", err)
 	}

@@ -40,8 +40,8 @@ const (
 
 var errColdDamaged = errors.New("the list of its keys is damaged")
 
-// WriteCold writes the records of all cold values. t has locked all shards. keepsExpired says that LoadCold must not
-// drop the keys that have expired by then, because an AOF or another server still has them.
+// WriteCold writes the records of all cold values. t has locked all partitions. keepsExpired says that LoadCold must
+// not drop the keys that have expired by then, because an AOF or another server still has them.
 func WriteCold(w io.Writer, t *keyspace.Txn, keepsExpired bool) error {
 	ks := t.Keyspace()
 	header := coldHeader{keepsExpired, t.Access().Policy().LFU(), map[int]int{}, ks.Compression.Codec.Export()}
@@ -93,7 +93,8 @@ type ColdStats struct {
 }
 
 // LoadCold reads what WriteCold has written into an empty keyspace, whose tier has the file of that time. segments is
-// for tier.Store.Resume. t holds its worker lock and no shard. After an error the keyspace may have some of the keys.
+// for tier.Store.Resume. t holds its worker lock and no partition. After an error the keyspace may have some of the
+// keys.
 func LoadCold(src io.Reader, t *keyspace.Txn, segments []byte) (ColdStats, error) {
 	l := coldLoader{src: src, t: t}
 	if err := l.readHeader(); err != nil {

@@ -24,7 +24,7 @@ type Loader struct {
 
 	db      int
 	staging *keyspace.Staging // nil: keys go to the visible databases
-	inside  bool              // Key holds the worker lock and a shard
+	inside  bool              // Key holds the worker lock and a partition
 
 	bypass   keyspace.Bypass
 	stored   uint   // keys so far
@@ -60,7 +60,7 @@ func (l *Loader) Stage(s *keyspace.Staging) {
 }
 
 // Unlocked returns src for the rdb.Load whose first sink is l. Values are decoded inside
-// their shard; the returned reader leaves it while it waits for src, so that a slow
+// their partition; the returned reader leaves it while it waits for src, so that a slow
 // source holds up nobody. The half-built value is safe, as no table leads to it yet.
 func (l *Loader) Unlocked(src io.Reader) io.Reader { return unlocked{src, l} }
 
@@ -78,7 +78,7 @@ func (u unlocked) Read(p []byte) (int, error) {
 	return u.src.Read(p)
 }
 
-// lock locks the shard of l's key.
+// lock locks the partition of l's key.
 func (l *Loader) lock() {
 	l.workerLock.Lock()
 	l.tx.Locks.LockOne(l.key.Hash)
@@ -205,7 +205,7 @@ func (l *Loader) KeyAhead(key []byte) {
 	l.workerLock.Unlock()
 }
 
-// store reads the value of l's key, whose shard has been locked.
+// store reads the value of l's key, whose partition has been locked.
 func (l *Loader) store(m rdb.Meta, typ byte, r *rdb.Reader) error {
 	r.Borrow(l.tx.Keyspace().Space())
 	ok, err := value.Load(typ, r, l)

@@ -32,7 +32,7 @@ type rig struct {
 
 func newRig(t *testing.T) *rig {
 	t.Helper()
-	ks, err := keyspace.New(keyspace.Options{Databases: databases, Shards: 8, Clock: clock.NewManual(now * 1000)})
+	ks, err := keyspace.New(keyspace.Options{Databases: databases, Partitions: 8, Clock: clock.NewManual(now * 1000)})
 	testkit.NoError(t, err)
 	t.Cleanup(func() { testkit.NoError(t, ks.Close()) })
 	r := &rig{t: t, ks: ks, workerLock: ks.NewWorkerLock()}
@@ -41,7 +41,7 @@ func newRig(t *testing.T) *rig {
 	return r
 }
 
-// do calls f with all shards locked.
+// do calls f with all partitions locked.
 func (r *rig) do(f func()) {
 	r.workerLock.Lock()
 	defer r.workerLock.Unlock()

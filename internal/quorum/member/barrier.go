@@ -27,7 +27,7 @@ import (
 //
 // When a leader is deposed, the output that it holds must never leave. That takes two stages, because a step cannot
 // wait for the keyspace. In the step, fence gives all further output a barrier that is never released. Later, with all
-// shards locked, depose drops the connections and lifts the fence.
+// partitions locked, depose drops the connections and lifts the fence.
 
 // never is a barrier that nothing releases.
 const never = math.MaxUint64
@@ -53,7 +53,7 @@ type barrier struct {
 	gathering gathering
 
 	mu   sync.Mutex   // keeps a ping out of the feed once the mode is no longer leading
-	mode atomic.Int32 // changes with all shards locked
+	mode atomic.Int32 // changes with all partitions locked
 
 	shift    atomic.Uint64 // the group's offset minus the feed's, modulo 2^64
 	proposed atomic.Uint64 // the node has the feed up to here
@@ -64,7 +64,7 @@ type barrier struct {
 	stopping atomic.Bool   // the server is shutting down
 }
 
-// install puts b in charge of all output. The caller has locked all shards.
+// install puts b in charge of all output. The caller has locked all partitions.
 func (b *barrier) install() {
 	b.net.SetGuard(b.guard)
 	b.engine.Durability.SetGroup(b)
@@ -184,13 +184,13 @@ func (b *barrier) fence() {
 	b.engine.State.FenceScripts(true)
 }
 
-// lead makes output wait for commits. The caller has locked all shards.
+// lead makes output wait for commits. The caller has locked all partitions.
 func (b *barrier) lead() {
 	b.net.Release(b.engine.Feed.End())
 	b.setMode(leading)
 }
 
-// resign ends the feed of a tenure. The caller has locked all shards.
+// resign ends the feed of a tenure. The caller has locked all partitions.
 func (b *barrier) resign() {
 	invariant.Assert(b.mode.Load() == leading, "member: a resignation without a tenure")
 	b.mu.Lock()
@@ -203,7 +203,7 @@ func (b *barrier) resign() {
 }
 
 // depose drops all connections with their held output, and only then lets output go again. Barriers are plain offsets,
-// so a later release would send it. The caller has locked all shards.
+// so a later release would send it. The caller has locked all partitions.
 func (b *barrier) depose() {
 	invariant.Assert(b.fenced.Load(), "member: a deposed leader's output was not fenced")
 	b.setMode(following)

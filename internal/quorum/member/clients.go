@@ -46,7 +46,7 @@ var withoutLeader = map[string]bool{
 // Cluster clients need other signals; see redirect.go.
 type clients struct {
 	d         *driver
-	refusing  bool // the member does not serve; changes with all shards locked
+	refusing  bool // the member does not serve; changes with all partitions locked
 	loaded    atomic.Bool
 	replaying atomic.Bool
 	disksFull atomic.Bool
@@ -62,7 +62,7 @@ func Public(s *session.Session) bool { return isPublic(s.Conn) }
 
 func isPiped(c *netio.Conn) bool { return c != nil && c.Socket().Origin() != nil }
 
-// setServing installs the admission check, or removes it. The caller has locked all shards.
+// setServing installs the admission check, or removes it. The caller has locked all partitions.
 func (cl *clients) setServing(serving bool) {
 	var check admission.Check
 	if !serving {
@@ -144,7 +144,7 @@ func (m *Member) Opened(s *session.Session) {
 }
 
 // dismiss closes the public connections that cannot be kept, once their replies are sent. The caller has locked all
-// shards.
+// partitions.
 func (cl *clients) dismiss() {
 	cl.d.Engine.Sessions.Each(func(s *session.Session) {
 		stays := cl.keeps(s) && !expectsOutput(s)
@@ -154,7 +154,7 @@ func (cl *clients) dismiss() {
 	})
 }
 
-// killAll ends all sessions. The caller has locked all shards.
+// killAll ends all sessions. The caller has locked all partitions.
 func (cl *clients) killAll() {
 	cl.d.Engine.Sessions.Each(func(s *session.Session) { s.Kill(errDeposed) })
 }

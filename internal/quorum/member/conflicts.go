@@ -18,7 +18,7 @@ import (
 // arises while a member catches up after its start, and lasts until the two agree. A later CONFIG SET causes none: it
 // has just taken effect, and the member could not tell when the file has been updated.
 //
-// The methods need all shards locked, except for current.
+// The methods need all partitions locked, except for current.
 type conflicts struct {
 	engine *exec.Engine
 

@@ -28,7 +28,7 @@ type jobs struct {
 	samples     *samples // are compared between two effects
 	buffer      []byte   // joins the effects of several entries
 
-	// These change with all shards locked.
+	// These change with all partitions locked.
 	stream *exec.Stream // applies committed effects; nil unless the member follows
 	tail   *feed.Reader // of the next tenure; a server that is serving gets it with its first snapshot
 }
@@ -87,7 +87,7 @@ func (j *jobs) perform(job quorum.Job) {
 
 func (j *jobs) exclusively(f func(w *exec.Worker)) { j.replication.Exclusively(f) }
 
-func (j *jobs) withAllShards(f func(t *keyspace.Txn)) {
+func (j *jobs) withAllPartitions(f func(t *keyspace.Txn)) {
 	j.exclusively(func(w *exec.Worker) { f(w.Tx) })
 }
 
@@ -110,14 +110,14 @@ func (j *jobs) setHidden(hidden bool) {
 	j.d.Engine.State.Set(state.Loading, hidden)
 }
 
-// stopServing makes the engine a replica. w has locked all shards.
+// stopServing makes the engine a replica. w has locked all partitions.
 func (j *jobs) stopServing(w *exec.Worker) {
 	j.d.shards.StepBack(w)
 	j.d.clients.setServing(false)
 	j.replication.Step(w, repl.Membership.HideStream)
 }
 
-// detach stops applying. The caller has locked all shards.
+// detach stops applying. The caller has locked all partitions.
 func (j *jobs) detach() {
 	if j.stream != nil {
 		j.stream.Stop()
@@ -140,7 +140,7 @@ func (j *jobs) load() (result quorum.Result) {
 	}
 	defer file.Close()
 	payload := file.Payload()
-	state, err := j.files.Load(d.tasks.ctx, payload, file.Size, j.withAllShards)
+	state, err := j.files.Load(d.tasks.ctx, payload, file.Size, j.withAllPartitions)
 	if closing := d.tasks.ctx.Err(); closing != nil {
 		return quorum.Result{Err: closing}
 	}
@@ -155,7 +155,7 @@ func (j *jobs) load() (result quorum.Result) {
 	return quorum.Result{Snapshot: file.Snapshot, Err: err}
 }
 
-// dropData gives up all that depends on the present data. w has locked all shards.
+// dropData gives up all that depends on the present data. w has locked all partitions.
 func (j *jobs) dropData(w *exec.Worker) {
 	j.detach()
 	j.setHidden(true)
@@ -165,7 +165,7 @@ func (j *jobs) dropData(w *exec.Worker) {
 	})
 }
 
-// loaded says where new data stand in the group's history. w has locked all shards.
+// loaded says where new data stand in the group's history. w has locked all partitions.
 func (j *jobs) loaded(w *exec.Worker, offset uint64, state persist.GroupState) error {
 	e := j.d.Engine
 	e.Local.TakeChanged()
@@ -270,7 +270,7 @@ func (j *jobs) lead(w *exec.Worker, job quorum.Lead) {
 	d.shards.Lead(w, job.Group, job.Term)
 }
 
-// openTail starts to keep the feed for the next tenure. The caller has locked all shards.
+// openTail starts to keep the feed for the next tenure. The caller has locked all partitions.
 func (j *jobs) openTail() {
 	if j.tail != nil {
 		j.tail.Close()
@@ -281,7 +281,7 @@ func (j *jobs) openTail() {
 
 var errHalfScript = errors.New("a script was ended halfway")
 
-// ranUpTo is the result of Resign and Depose. The caller has locked all shards.
+// ranUpTo is the result of Resign and Depose. The caller has locked all partitions.
 func (j *jobs) ranUpTo() quorum.Result {
 	result := quorum.Result{Offset: j.d.barrier.end()}
 	if j.d.Engine.Local.Changed() {
@@ -308,7 +308,7 @@ func (j *jobs) depose(w *exec.Worker) quorum.Result {
 }
 
 func (j *jobs) rescue() error {
-	path, err := j.files.Export(quorum.RescueFile, j.withAllShards)
+	path, err := j.files.Export(quorum.RescueFile, j.withAllPartitions)
 	if err == nil {
 		j.d.Engine.Logf(logs.Warning, "This member has lost its quorum directory and may have the last copy of the "+
 			"data. Saved the data to %s. The file may include unacknowledged writes or a partially executed script.",

@@ -30,7 +30,7 @@ type provisional struct {
 	sourceUsers   *quorum.Shared       // override the group's users; nil unless the group's copy is older
 }
 
-// noteFiles remembers the settings and users before any shared ones apply. The worker has locked all shards.
+// noteFiles remembers the settings and users before any shared ones apply. The worker has locked all partitions.
 func (sh *sharing) noteFiles(*exec.Worker) {
 	sh.conflicts.noteFiles()
 	sh.noteUsers()
@@ -71,7 +71,7 @@ func newestOf(hellos []*quorum.Hello) (newest *quorum.Hello) {
 	return newest
 }
 
-// undoOf returns the values of the files that shared is about to replace. The caller has locked all shards.
+// undoOf returns the values of the files that shared is about to replace. The caller has locked all partitions.
 func (sh *sharing) undoOf(shared *quorum.Shared) *quorum.Shared {
 	settings := map[string][]byte{}
 	for name := range shared.Settings {
@@ -84,7 +84,7 @@ func (sh *sharing) undoOf(shared *quorum.Shared) *quorum.Shared {
 
 // configure carries out quorum.Configure. While the log catches up, it passes through older passwords than applyNewest
 // has found, and these must not come back. Then the log takes over, which undoes any entry that the group has
-// discarded. w has locked all shards.
+// discarded. w has locked all partitions.
 func (sh *sharing) configure(w *exec.Worker, job quorum.Configure) {
 	p, shared := &sh.provisional, cmp.Or(job.Shared, noneShared)
 	if !job.Confirmed && job.Version.Before(p.version) {
@@ -175,11 +175,11 @@ func revealsData(spec *command.Spec, argv [][]byte) bool {
 }
 
 // learnsLate reports whether a change may have been answered before this member applies it. Otherwise every session has
-// logged in before the change, and stays, as on a single server. The caller has locked all shards.
+// logged in before the change, and stays, as on a single server. The caller has locked all partitions.
 func (sh *sharing) learnsLate() bool { return sh.d.clients.refusing || sh.d.shards.MayLagHome() }
 
 // closeSessions closes the sessions that are logged in as a user. The client that has asked for the change is spared,
-// because it gets its reply first. The caller has locked all shards.
+// because it gets its reply first. The caller has locked all partitions.
 func (sh *sharing) closeSessions(user *acl.User) {
 	r := sh.request.Load()
 	sh.d.Engine.Sessions.Each(func(s *session.Session) {

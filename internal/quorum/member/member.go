@@ -64,7 +64,7 @@ type Options struct {
 	Listen func(port int) ([]net.Listener, error)
 	// Replaying calls load, which may replay an AOF. The caller holds no worker lock.
 	Replaying func(load func() error) error
-	// Configured follows a change of the settings. w has locked all shards.
+	// Configured follows a change of the settings. w has locked all partitions.
 	Configured func(w *exec.Worker)
 	// LeaderChanged follows each change of the serving leader to another. It holds no worker lock, and may block
 	// briefly.
@@ -141,7 +141,7 @@ var (
 )
 
 // Configure follows a change of quorum-members in a running server. One without a group then founds it, with the data
-// that it has. The caller has locked all shards.
+// that it has. The caller has locked all partitions.
 func (m *Member) Configure() error {
 	cfg := m.options.Engine.Config
 	_, err := quorum.ParseMembers(cfg.Words(config.QuorumMembers))

@@ -124,14 +124,14 @@ func (cl *clients) keeps(s *session.Session) bool {
 }
 
 // expectsOutput reports whether a client counts on output for which it sends no further request. Only the end of the
-// connection tells such a client that the leader has changed. The caller has locked all shards.
+// connection tells such a client that the leader has changed. The caller has locked all partitions.
 func expectsOutput(s *session.Session) bool {
 	hasCache := s.Push.Tracker != nil || s.Push.Target != nil
 	return hasCache || s.Blocked() || s.Is(session.Subscribed|session.Monitoring|session.Replica)
 }
 
 // redirectBlocked precedes a resignation. The successor is not known yet, so the clients that wait for keys are sent
-// to this member, where their next attempt waits for the election. w has locked all shards.
+// to this member, where their next attempt waits for the election. w has locked all partitions.
 func (cl *clients) redirectBlocked(w *exec.Worker) {
 	cl.d.Engine.Sessions.Each(func(s *session.Session) {
 		if keys := blocking.KeysOf(s); len(keys) > 0 && cl.keeps(s) {

@@ -43,8 +43,8 @@ func (s *samples) send() {
 	}
 }
 
-// unlessStalled runs f with all shards locked, unless a slow command holds some. Waiting for that command would make
-// all other clients wait too.
+// unlessStalled runs f with all partitions locked, unless a slow command holds some. Waiting for that command would
+// make all other clients wait too.
 func (s *samples) unlessStalled(f func(t *keyspace.Txn)) {
 	ks := s.d.Engine.Keyspace
 	workerLock := ks.NewWorkerLock()

@@ -15,7 +15,7 @@ import (
 // Shards is a member's part in a cluster of groups, which package sharding implements. A method that takes a worker is
 // called with all shards of the keyspace locked.
 type Shards interface {
-	// Record returns what snapshots have to hold, or nil. The caller has locked all shards.
+	// Record returns what snapshots have to hold, or nil. The caller has locked all partitions.
 	Record() []byte
 	// Loaded follows new data, with the record of their snapshot or nil. Its error ends the server.
 	Loaded(w *exec.Worker, record []byte) error

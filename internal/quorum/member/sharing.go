@@ -30,12 +30,12 @@ type sharing struct {
 	// turn is held from the preview of a change until it is in effect, because the next may build upon it.
 	turn     sync.Mutex
 	request  atomic.Pointer[request]       // whose turn it is, or nil
-	applied  atomic.Pointer[quorum.Shared] // nil at first; changes with all shards locked
+	applied  atomic.Pointer[quorum.Shared] // nil at first; changes with all partitions locked
 	users    atomic.Pointer[string]        // see noteUsers
 	complete atomic.Pointer[quorum.Shared] // the same
 
 	fileUsers   *quorum.Shared // all users before any shared ones apply; nil in a server that has become a member later
-	provisional provisional    // changes with all shards locked
+	provisional provisional    // changes with all partitions locked
 	confirmed   atomic.Bool    // see quorum.Conditions.Confirmed
 	conflicts   conflicts
 }
@@ -47,7 +47,7 @@ var noneShared = new(quorum.Shared)
 func (sh *sharing) current() *quorum.Shared { return cmp.Or(sh.applied.Load(), noneShared) }
 
 // noteUsers renews quorum.Facts.Users and Member.SharedWithAllUsers, which are read without a worker lock. The caller
-// has locked all shards.
+// has locked all partitions.
 func (sh *sharing) noteUsers() {
 	users := sh.d.Engine.ACL
 	sum := sha256.Sum256([]byte(strings.Join(users.Lines(), "\n")))
@@ -68,7 +68,7 @@ func (sh *sharing) usersDigest() string {
 	return ""
 }
 
-// preview returns what a command would change, and its reply. The caller has locked all shards.
+// preview returns what a command would change, and its reply. The caller has locked all partitions.
 type preview func() (change *quorum.Shared, reply string, err error)
 
 // request is a client's change on its way through the log.
@@ -306,7 +306,7 @@ func texts(args [][]byte) []string {
 }
 
 // apply puts settings and users into effect. base, which may be nil, has values for what shared leaves out. w has
-// locked all shards.
+// locked all partitions.
 func (sh *sharing) apply(w *exec.Worker, base, shared *quorum.Shared) {
 	before, wanted := sh.current(), base.Merged(shared).Merged(sh.provisional.sourceUsers)
 	sh.applied.Store(shared)
@@ -323,7 +323,7 @@ func (sh *sharing) apply(w *exec.Worker, base, shared *quorum.Shared) {
 }
 
 // assignSecrets sets what CONFIG GET and CONFIG REWRITE show of the secrets. The member that has taken a request knows
-// their new values. No member shows a requirepass that the default user lacks. The caller has locked all shards.
+// their new values. No member shows a requirepass that the default user lacks. The caller has locked all partitions.
 func (sh *sharing) assignSecrets() {
 	e := sh.d.Engine
 	if r := sh.request.Load(); r != nil {
@@ -364,7 +364,7 @@ func (sh *sharing) applySetting(name, value string) {
 	}
 }
 
-// applyUsers puts the shared users into effect. w has locked all shards.
+// applyUsers puts the shared users into effect. w has locked all partitions.
 func (sh *sharing) applyUsers(w *exec.Worker, shared *quorum.Shared) {
 	e := sh.d.Engine
 	for _, key := range slices.Sorted(maps.Keys(shared.Users)) {

@@ -64,7 +64,7 @@ func (s snapshots) write(a quorum.TakeSnapshot) (*wal.Staged, error) {
 	return draft.Finish(snapshot)
 }
 
-// cut begins a snapshot, and returns its offset. w has locked all shards.
+// cut begins a snapshot, and returns its offset. w has locked all partitions.
 func (s snapshots) cut(w *exec.Worker) (write func(io.Writer) error, offset uint64, err error) {
 	d := s.d
 	serving := !d.Engine.Durability.Grouped()

@@ -20,7 +20,7 @@ import (
 	"sigrun/internal/storage/value"
 )
 
-// All shards are locked for a sample, so these keep it to a fraction of a millisecond.
+// All partitions are locked for a sample, so these keep it to a fraction of a millisecond.
 const (
 	sampleKeys  = 256
 	sampleBytes = 64 << 10 // of names and values; a larger value counts as large
@@ -33,7 +33,7 @@ type Sampler struct {
 	number int // of the next sample
 }
 
-// Take returns the next sample, without its offset. t has locked all shards.
+// Take returns the next sample, without its offset. t has locked all partitions.
 func (s *Sampler) Take(t *keyspace.Txn) quorum.Sample {
 	databases := t.Keyspace().InUse()
 	next := slices.IndexFunc(databases, func(db int) bool { return db >= s.db && selectDatabase(t, db).Len() > 0 })
@@ -101,7 +101,7 @@ type Difference struct {
 	Text string // says what is wrong, without the key's name
 }
 
-// Compare returns the first difference between a sample and the data, or nil. t has locked all shards.
+// Compare returns the first difference between a sample and the data, or nil. t has locked all partitions.
 func Compare(t *keyspace.Txn, s *quorum.Sample) *Difference {
 	if s.EndsRound {
 		if total := countKeys(t); total != s.Total {

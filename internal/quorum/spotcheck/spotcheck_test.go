@@ -13,9 +13,10 @@ import (
 
 const keysPerDatabase = 3 * sampleKeys
 
-// filled returns a transaction over all shards of a keyspace that has the same keys whatever its number of shards.
-func filled(t *testing.T, shards int) *keyspace.Txn {
-	ks, err := keyspace.New(keyspace.Options{Databases: 16, Shards: shards, Clock: clock.NewManual(1e15)})
+// filled returns a transaction over all partitions of a keyspace that has the same keys whatever its number of
+// partitions.
+func filled(t *testing.T, partitions int) *keyspace.Txn {
+	ks, err := keyspace.New(keyspace.Options{Databases: 16, Partitions: partitions, Clock: clock.NewManual(1e15)})
 	if err != nil {
 		t.Fatal(err)
 	}

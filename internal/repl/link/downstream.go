@@ -97,7 +97,7 @@ func (ds *downstream) takeSnapshot(format repl.Format) {
 	switch {
 	case err == nil:
 		ds.taken = &transfer{d: d, export: export, toDisk: format.ToDisk}
-		d.node.At(d.moment()) // a group appends pings and timestamps even while all shards are locked
+		d.node.At(d.moment()) // a group appends pings and timestamps even while all partitions are locked
 		d.stepper.SnapshotTaken(format, d.Engine.Feed.Cut(nil).DB)
 	case errors.As(err, &impossible):
 		d.node.Primary.SnapshotImpossible(format, impossible.Error())
@@ -150,7 +150,7 @@ func (ds *downstream) notify(end uint64) {
 	}
 }
 
-// observe tells the node about all peers. REQUIRES: all shards, driver.mu.
+// observe tells the node about all peers. REQUIRES: all partitions, driver.mu.
 func (ds *downstream) observe(n *repl.Node) {
 	for id, p := range ds.peers {
 		if p.session.Is(session.Closing) { // CLIENT KILL counts at once

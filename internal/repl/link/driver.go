@@ -102,7 +102,7 @@ func (d *driver) moment() repl.Moment {
 	}
 }
 
-// step makes a step while w has locked all shards, and applies the new conditions.
+// step makes a step while w has locked all partitions, and applies the new conditions.
 func (d *driver) step(w *exec.Worker, event func(n *repl.Node)) {
 	d.mu.Lock()
 	d.stepWorker = w
@@ -129,7 +129,7 @@ func (d *driver) quietStep(event func(n *repl.Node)) {
 	d.stepper.ConcurrentStep(d.moment(), event)
 }
 
-// exclusively calls f with a worker that has locked all shards. The caller holds no worker lock.
+// exclusively calls f with a worker that has locked all partitions. The caller holds no worker lock.
 func (d *driver) exclusively(f func(w *exec.Worker)) {
 	d.workerMu.Lock()
 	defer d.workerMu.Unlock()

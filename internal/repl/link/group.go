@@ -30,10 +30,10 @@ func (s *Service) Join(g Group) Membership {
 	return Membership{s.d}
 }
 
-// Exclusively calls f with a worker that has locked all shards. The caller holds no worker lock.
+// Exclusively calls f with a worker that has locked all partitions. The caller holds no worker lock.
 func (m Membership) Exclusively(f func(w *exec.Worker)) { m.d.exclusively(f) }
 
-// Step reports a change of the role. w has locked all shards. Replication appends nothing to the feed during event.
+// Step reports a change of the role. w has locked all partitions. Replication appends nothing to the feed during event.
 func (m Membership) Step(w *exec.Worker, event func(repl.Membership)) {
 	m.d.step(w, func(n *repl.Node) { event(n.Group) })
 }

@@ -38,7 +38,7 @@ func (l *uplink) CountKeys() (keys int64) {
 	return keys
 }
 
-// CountExpired implements drive.Link. It visits every key, and holds a shard only for one bucket.
+// CountExpired implements drive.Link. It visits every key, and holds a partition only for one bucket.
 func (l *uplink) CountExpired() (expired int64) {
 	ks := l.u.d.Engine.Keyspace
 	workerLock := ks.NewWorkerLock()

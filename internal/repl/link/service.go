@@ -45,7 +45,7 @@ type Options struct {
 }
 
 // Service is the replication of one server. It is safe for concurrent use. A method that
-// takes a worker needs that worker to have locked all shards.
+// takes a worker needs that worker to have locked all partitions.
 type Service struct {
 	d         *driver
 	restored  atomic.Bool
@@ -131,7 +131,7 @@ func (s *Service) run() {
 	}
 }
 
-// keepLinksAlive sends the heartbeats of the ticks until the result is called. A tick needs all shards, and so
+// keepLinksAlive sends the heartbeats of the ticks until the result is called. A tick needs all partitions, and so
 // waits for slow commands. It sends none if the engine hangs for another reason.
 func (s *Service) keepLinksAlive() (stop func()) {
 	stopped := make(chan struct{})

@@ -28,7 +28,7 @@ type upstream struct {
 	buffered, bufferedPeak atomic.Int64
 }
 
-// perform carries out an action if it is about links. REQUIRES: all shards, driver.mu.
+// perform carries out an action if it is about links. REQUIRES: all partitions, driver.mu.
 func (u *upstream) perform(a repl.Action) bool {
 	switch a := a.(type) {
 	case repl.Dial:
@@ -80,7 +80,7 @@ func (u *upstream) observe(n *repl.Node) {
 	n.Replica.Observe(u.received.Load(), busy && !u.applier.HeldByDisk())
 }
 
-// close ends all links. REQUIRES: all shards, driver.mu.
+// close ends all links. REQUIRES: all partitions, driver.mu.
 func (u *upstream) close() {
 	for id := range u.links {
 		u.hangUp(id)

@@ -97,7 +97,7 @@ func newReplica(t *testing.T, cpus int) *rig {
 	return r
 }
 
-// global calls f with all shards locked.
+// global calls f with all partitions locked.
 func (r *rig) global(f func()) {
 	r.worker.Do(func() {
 		r.worker.Tx.LockAll()

@@ -34,16 +34,16 @@ func (c Conditions) settledPrimary() string {
 // Role is the role of one engine.
 type Role struct {
 	engine *exec.Engine
-	now    Conditions // changes only with all shards locked
+	now    Conditions // changes only with all partitions locked
 }
 
 // New returns the role of e, which starts as a primary.
 func New(e *exec.Engine) *Role { return &Role{engine: e} }
 
-// Set puts c into effect. w has locked all shards.
+// Set puts c into effect. w has locked all partitions.
 //
 // A transaction that demotes the server still ends as a transaction of the primary: all its
-// effects enter the feed before w unlocks the shards.
+// effects enter the feed before w unlocks the partitions.
 func (r *Role) Set(w *exec.Worker, c Conditions) {
 	before, e := r.now, r.engine
 	if c == before {

@@ -14,7 +14,7 @@ import (
 )
 
 // slowReplica is a replica that has learned that SUNIONSTORE is slow. In commands, $a to $f stand for keys in different
-// shards. $b and $d are sets with one member.
+// partitions. $b and $d are sets with one member.
 type slowReplica struct {
 	*rig
 	keys    *strings.Replacer
@@ -31,9 +31,9 @@ func newSlowReplica(t *testing.T) *slowReplica {
 	r := &slowReplica{rig: newReplica(t, 4), entered: make(chan slowCall, 16)}
 	var pairs []string
 	for i := 0; len(pairs) < 12; i++ {
-		key, shard := fmt.Sprint("key", i), len(pairs)/2
-		if r.Keyspace.Lane(keyspace.KeyOf([]byte(key)), r.Keyspace.Shards()) == shard {
-			pairs = append(pairs, fmt.Sprintf("$%c", 'a'+shard), key)
+		key, partition := fmt.Sprint("key", i), len(pairs)/2
+		if r.Keyspace.Lane(keyspace.KeyOf([]byte(key)), r.Keyspace.Partitions()) == partition {
+			pairs = append(pairs, fmt.Sprintf("$%c", 'a'+partition), key)
 		}
 	}
 	r.keys = strings.NewReplacer(pairs...)
@@ -102,7 +102,7 @@ func (r *slowReplica) ask(commands string, texts ...string) client {
 	return r.dial().do(r.keys.Replace(commands), texts...)
 }
 
-// park sends a command that has to wait for a shard.
+// park sends a command that has to wait for a partition.
 func (r *slowReplica) park(line string) client {
 	r.t.Helper()
 	before := r.Sessions.Waits.Parked.Load()
@@ -133,7 +133,7 @@ func TestSlowWritesOverlapAndAppearTogether(t *testing.T) {
 			testkit.NoError(t, <-result)
 			reader.do(r.keys.Replace("scard $a; get $e"), ":2", ":1", "\n1")
 			if got, want := <-seen, offset+uint64(len(encode(t, r.keys.Replace(stream)))); got != want {
-				t.Errorf("with all shards locked, the feed ends at %d, want %d", got, want)
+				t.Errorf("with all partitions locked, the feed ends at %d, want %d", got, want)
 			}
 		})
 	}

@@ -1,5 +1,5 @@
 // Package closed decides whether a script is closed: whether it provably touches no keys but those in KEYS, and leaves
-// nothing behind in its Lua state. A closed script needs only the shards of its declared keys, and may run in any
+// nothing behind in its Lua state. A closed script needs only the partitions of its declared keys, and may run in any
 // state. Every other script is open. Calling a script open is always safe.
 //
 // The analysis is an escape analysis in one pass over the syntax tree, whose depth the parser bounds. It gives each

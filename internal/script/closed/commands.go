@@ -15,7 +15,7 @@ var crossesDatabases = map[string]bool{"copy": true, "move": true}
 
 // needsOnlyItsKeys reports whether a command works on the keys among its arguments and on nothing else.
 func needsOnlyItsKeys(spec *command.Spec) bool {
-	const needsMore = command.AllShards | command.AllDBs | command.TouchesArbitraryKeys | command.UndeclaredKeys |
+	const needsMore = command.AllPartitions | command.AllDBs | command.TouchesArbitraryKeys | command.UndeclaredKeys |
 		command.IndexedKeys | command.LinkedKeys | command.SideEffects | command.NoScript | command.Admin
 	return len(spec.Keys) > 0 && !spec.Any(needsMore) && spec.Wide == nil && !crossesDatabases[spec.Name]
 }

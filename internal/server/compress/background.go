@@ -87,7 +87,7 @@ func (w *worker) round() (again bool) {
 	}
 	w.finished = situation{task: start.task}
 	found, pending := false, false
-	for end := w.state.Rounds() + 1; w.state.Rounds() <= end; { // it may begin in the middle of a shard
+	for end := w.state.Rounds() + 1; w.state.Rounds() <= end; { // it may begin in the middle of a partition
 		t := w.task(w.used())
 		if t == nothing || w.closing() {
 			return false

@@ -9,10 +9,11 @@ import (
 	"sigrun/internal/storage/value"
 )
 
-// batch compresses a few values in three steps. gather copies them out of one shard. encode compresses the copies and
-// needs no lock. commit stores the frames of the values that have not changed meanwhile.
+// batch compresses a few values in three steps. gather copies them out of one partition. encode compresses the copies
+// and needs no lock. commit stores the frames of the values that have not changed meanwhile.
 //
-// The zero value is ready. For the methods that take a Txn, its owner holds its worker lock and has no shard locked.
+// The zero value is ready. For the methods that take a Txn, its owner holds its worker lock and has no partition
+// locked.
 type batch struct {
 	tally tally // of the steps since the last gather or expand began
 

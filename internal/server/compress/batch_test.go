@@ -31,7 +31,7 @@ type fixture struct {
 func newFixture(t *testing.T) *fixture { return openFixture(t, false) }
 
 func openFixture(t *testing.T, slotted bool) *fixture {
-	ks, err := keyspace.New(keyspace.Options{Databases: 4, Shards: 8, Clock: clock.NewManual(1e15), Slotted: slotted})
+	ks, err := keyspace.New(keyspace.Options{Databases: 4, Partitions: 8, Clock: clock.NewManual(1e15), Slotted: slotted})
 	testkit.NoError(t, err)
 	workerLock := ks.NewWorkerLock()
 	workerLock.Lock()
@@ -266,7 +266,7 @@ func TestStagedKeysAreCompressed(t *testing.T) {
 		staging.Select(f.Txn, 2)
 		f.setText(document, testkit.Document(1))
 		f.Select(2)
-		f.Locks.WithoutWorkerLock(func() { // the sweep passes over a shard in which tables are being freed
+		f.Locks.WithoutWorkerLock(func() { // the sweep passes over a partition in which tables are being freed
 			testkit.Eventually(t, "the end of the earlier staging", func() bool { return f.ks.PendingFrees() == 0 })
 		})
 		if replace {

@@ -84,7 +84,7 @@ func (r *relief) overworked(now int64) bool { return r.paidUntil.Load()-now > ma
 const catchUp = int64(10 * time.Millisecond)
 
 // Relieve is for a command that finds more than maxmemory in use. It compresses for about nanos, and reports whether
-// that makes eviction or refusal needless. The owner of tx holds its worker lock and has no shard locked.
+// that makes eviction or refusal needless. The owner of tx holds its worker lock and has no partition locked.
 //
 // Commands pay only for growth. What was there when maxmemory was lowered is left to the background.
 func (c *Compressor) Relieve(tx *keyspace.Txn, nanos int64) bool {
@@ -163,7 +163,7 @@ func (c *Compressor) hopeless(used, limit int64) bool {
 }
 
 // Shrink compresses until no more than goal bytes are in use, for about nanos at most. It gives up when that does not
-// pay. It reports whether it has saved anything. The owner of tx holds its worker lock and has no shard locked.
+// pay. It reports whether it has saved anything. The owner of tx holds its worker lock and has no partition locked.
 func (c *Compressor) Shrink(tx *keyspace.Txn, goal, nanos int64) (gained bool) {
 	return c.shrink(tx, goal, nanos, func(encode func()) { encode() })
 }

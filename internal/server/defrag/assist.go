@@ -21,7 +21,8 @@ import (
 // assists is the pass of defragmentation that the writers share. It is separate from the goroutine's pass, which may
 // wait for a slow command.
 type assists struct {
-	// mu comes after a worker lock and before a shard. Its holder never waits for a worker lock or for a stalled shard.
+	// mu comes after a worker lock and before a partition. Its holder never waits for a worker lock or for a stalled
+	// partition.
 	mu       sync.Mutex
 	pass     keyspace.Compaction
 	stubborn int64 // bytes of slack that the last pass failed to remove
@@ -37,7 +38,7 @@ func (r *Reclaimer) ReturnPages(limit, deadline int64) {
 }
 
 // CloseGaps turns slack into idle pages while the gaps exceed limit bytes. It stops at the deadline, in monotonic
-// nanoseconds. The owner of tx holds its worker lock and has no shard locked.
+// nanoseconds. The owner of tx holds its worker lock and has no partition locked.
 func (r *Reclaimer) CloseGaps(tx *keyspace.Txn, limit, deadline int64) {
 	for more := true; more && clock.Real.Mono() < deadline; {
 		more = r.assist(tx, limit)

@@ -17,7 +17,7 @@ const keysLeft = 10_000
 // newFragmented returns a Reclaimer without its goroutine, over a keyspace that has lost three of four keys.
 // Defragmentation is off, and each slice ends a cycle.
 func newFragmented(t *testing.T) *Reclaimer {
-	ks, err := keyspace.New(keyspace.Options{Databases: 1, Shards: 8})
+	ks, err := keyspace.New(keyspace.Options{Databases: 1, Partitions: 8})
 	testkit.NoError(t, err)
 	t.Cleanup(func() { testkit.NoError(t, ks.Close()) })
 	cfg := config.New(config.Options{})

@@ -253,11 +253,11 @@ func (r *rig) heapOf(key string) (h *offheap.Heap) {
 	return h
 }
 
-// neighbours returns n keys of one shard.
+// neighbours returns n keys of one partition.
 func (r *rig) neighbours(n int) (keys []string) {
 	ks := r.Keyspace()
 	for i := 0; len(keys) < n; i++ {
-		if key := strconv.Itoa(i); ks.Lane(keyspace.KeyOf([]byte(key)), ks.Shards()) == 0 {
+		if key := strconv.Itoa(i); ks.Lane(keyspace.KeyOf([]byte(key)), ks.Partitions()) == 0 {
 			keys = append(keys, key)
 		}
 	}

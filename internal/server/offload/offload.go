@@ -147,7 +147,7 @@ func (o *Offloader) Await() {
 
 // MakeRoom is for the writers that can neither evict nor be refused: loaders, and the stream from a primary. It waits
 // until the worker has caught up, and reports false if the tier takes nothing more. It goes on however much memory the
-// keys take. The owner of tx holds its worker lock, which MakeRoom may leave, and has no shard locked.
+// keys take. The owner of tx holds its worker lock, which MakeRoom may leave, and has no partition locked.
 func (o *Offloader) MakeRoom(tx *keyspace.Txn) (ok bool) {
 	for {
 		progress := o.Progress()

@@ -10,7 +10,7 @@ import (
 )
 
 // Policy is that of one keyspace. The zero value lets no read expand a value. It is safe for concurrent use, but the
-// caller has locked the shard of any value that it passes. hash is that of the value's key.
+// caller has locked the partition of any value that it passes. hash is that of the value's key.
 type Policy struct {
 	// Count is how many values it has expanded.
 	Count atomic.Int64
@@ -57,7 +57,7 @@ func (p *Policy) Reserve() int64 { return p.reserve.Load() }
 
 // NoteRead counts a read of the compressed value o at a time in Unix milliseconds, and expands it if it deserves the
 // memory. That cannot be left to the background: a script may read a value a million times before anybody else gets its
-// shard.
+// partition.
 func (p *Policy) NoteRead(hash uint64, o value.Object, now int64) {
 	weight := min(1+o.Frame().Length/bytesPerRead, HotReads/2)
 	reads := o.CountReads(weight, now/1000)

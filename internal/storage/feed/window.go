@@ -8,8 +8,8 @@ import (
 	"sigrun/internal/sys/thread"
 )
 
-// Every write appends while it holds its shard. With one lock around the copy, all loops would take turns here, and a
-// thread that loses its core during the copy would stop them all.
+// Every write appends while it holds its partition. With one lock around the copy, all loops would take turns here, and
+// a thread that loses its core during the copy would stop them all.
 //
 // So a unit that fits into the last chunk only reserves its bytes there, with one compare-and-swap, and is copied
 // afterwards. (An atomic addition would not do: whether a unit needs a SELECT depends on the unit before it.) Feed.mu

@@ -11,9 +11,9 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// Under an adaptive policy, each table has an adaptive.Policy of its own. So the shard's lock guards it, and it follows
-// its keys through swaps and flushes. Under volatile-adaptive it knows only the keys with an expiry: a key enters when
-// it gains one, and leaves when it loses it. rotation.go decides which table gives up a key.
+// Under an adaptive policy, each table has an adaptive.Policy of its own. So the partition's lock guards it, and it
+// follows its keys through swaps and flushes. Under volatile-adaptive it knows only the keys with an expiry: a key
+// enters when it gains one, and leaves when it loses it. rotation.go decides which table gives up a key.
 //
 // After a switch from another policy, the records still have that policy's access bits, and may look new without being
 // in the queue. Rewriting all of them at once would stop the server. So the table is converted a bucket at a time, with
@@ -24,7 +24,7 @@ type adaptiveTable struct {
 	policy   *adaptive.Policy
 	recent   adaptive.Recent
 	ks       *Keyspace
-	sh       *shard
+	part     *partition
 	tb       *table
 	volatile bool // only keys with an expiry may be evicted
 	size     int  // the bytes that count in Keyspace.Used
@@ -43,9 +43,9 @@ type adaptiveTable struct {
 const wholeBucket = math.MaxInt
 
 // adaptiveOf returns the adaptiveTable of tb, and creates it if necessary.
-func (ks *Keyspace) adaptiveOf(sh *shard, tb *table) *adaptiveTable {
+func (ks *Keyspace) adaptiveOf(part *partition, tb *table) *adaptiveTable {
 	if tb.adaptive == nil {
-		a := &adaptiveTable{ks: ks, sh: sh, tb: tb, volatile: ks.Policy().Volatile(), unseen: wholeBucket}
+		a := &adaptiveTable{ks: ks, part: part, tb: tb, volatile: ks.Policy().Volatile(), unseen: wholeBucket}
 		a.policy = adaptive.NewPolicy(a)
 		a.recent = ks.generations.NewRecent()
 		a.account()
@@ -80,17 +80,17 @@ func (a *adaptiveTable) setSize(size int) {
 // PolicyBytes is the part of Used that an adaptive policy takes. It lies on the Go heap.
 func (ks *Keyspace) PolicyBytes() int64 { return ks.policyUsed.Load() }
 
-// restartAdaptive follows a change of the policy. All shards are locked.
+// restartAdaptive follows a change of the policy. All partitions are locked.
 func (ks *Keyspace) restartAdaptive() {
-	for _, sh := range ks.shards {
+	for _, part := range ks.partitions {
 		for i := 0; ; i++ {
-			tb := ks.tableAt(sh, i)
+			tb := ks.tableAt(part, i)
 			if tb == nil {
 				break
 			}
 			tb.dropAdaptive()
 			if ks.Policy().Adaptive() && tb.d.Len() > 0 {
-				ks.adaptiveOf(sh, tb).converting = true
+				ks.adaptiveOf(part, tb).converting = true
 			}
 		}
 	}
@@ -100,7 +100,7 @@ func (ks *Keyspace) restartAdaptive() {
 // in which to be hit again.
 func (a *adaptiveTable) convertBucket() {
 	var room [16]offheap.Ref
-	refs, next := a.tb.d.Scan(a.sh.heap, a.converted, room[:0])
+	refs, next := a.tb.d.Scan(a.part.heap, a.converted, room[:0])
 	for _, r := range refs {
 		a.SetState(adaptive.Key(r), adaptive.Old.Hit())
 	}
@@ -109,7 +109,7 @@ func (a *adaptiveTable) convertBucket() {
 
 // admit tells the policy about record r, which has just been inserted or has gained an expiry.
 func (l *location) admit(t *Txn, r offheap.Ref, hash uint64) {
-	a, k := t.ks.adaptiveOf(l.sh, l.tb), adaptive.Key(r)
+	a, k := t.ks.adaptiveOf(l.part, l.tb), adaptive.Key(r)
 	replayed := t.SeeExpired
 	switch {
 	case a.converting:
@@ -132,7 +132,7 @@ func (tb *table) noteRecent(k Key) {
 		return
 	}
 	if a.volatile {
-		if o, exists := a.sh.lookup(tb, k); !exists || !o.Rec.HasExpiry() {
+		if o, exists := a.part.lookup(tb, k); !exists || !o.Rec.HasExpiry() {
 			return
 		}
 	}
@@ -148,7 +148,7 @@ func (a *adaptiveTable) addRecent(hash uint64) {
 
 // expiryToggled tells a volatile policy that the record at l has gained or lost its expiry.
 func (l *location) expiryToggled(t *Txn) {
-	a, k := t.ks.adaptiveOf(l.sh, l.tb), adaptive.Key(l.pos.Ref())
+	a, k := t.ks.adaptiveOf(l.part, l.tb), adaptive.Key(l.pos.Ref())
 	if a.covers(k) {
 		l.admit(t, l.pos.Ref(), a.Hash(k))
 	} else {
@@ -195,7 +195,7 @@ func (a *adaptiveTable) step(force bool) (victim adaptive.Key, ok bool) {
 // and finding one takes two dependent loads: its bucket, then its record.
 func (a *adaptiveTable) prefetch() {
 	const bucketAhead, recordAhead = 4, 2
-	heap := a.sh.heap
+	heap := a.part.heap
 	if hash, ok := a.policy.Upcoming(bucketAhead); ok {
 		a.tb.d.For(hash).Prefetch(heap, hash)
 		offheap.Prefetch(unsafe.Pointer(a.policy.GhostWord(hash)))
@@ -210,7 +210,7 @@ func (a *adaptiveTable) prefetch() {
 	}
 }
 
-func (a *adaptiveTable) record(k adaptive.Key) dict.Rec { return dict.At(a.sh.heap, offheap.Ref(k)) }
+func (a *adaptiveTable) record(k adaptive.Key) dict.Rec { return dict.At(a.part.heap, offheap.Ref(k)) }
 
 func (a *adaptiveTable) covers(k adaptive.Key) bool { return !a.volatile || a.record(k).HasExpiry() }
 
@@ -243,7 +243,7 @@ func (a *adaptiveTable) SetState(k adaptive.Key, s adaptive.State) {
 
 func (a *adaptiveTable) FindNew(hash uint64) (adaptive.Key, bool) {
 	var room [4]offheap.Ref
-	for _, r := range a.tb.d.For(hash).Candidates(a.sh.heap, hash, room[:0]) {
+	for _, r := range a.tb.d.For(hash).Candidates(a.part.heap, hash, room[:0]) {
 		if k := adaptive.Key(r); a.State(k).IsNew() && a.Hash(k) == hash {
 			return k, true
 		}
@@ -256,10 +256,10 @@ func (a *adaptiveTable) FindNew(hash uint64) (adaptive.Key, bool) {
 // twice in a lap or not at all, which does no harm.
 func (a *adaptiveTable) Next() (k adaptive.Key, ok bool) {
 	var room [32]offheap.Ref
-	refs, next := a.tb.d.ScanSome(a.sh.heap, a.hand, a.sh.subtablesOf(a.ks, a.ks.hidden, false), room[:0])
+	refs, next := a.tb.d.ScanSome(a.part.heap, a.hand, a.part.subtablesOf(a.ks, a.ks.hidden, false), room[:0])
 	if a.unseen == wholeBucket {
 		for _, r := range refs {
-			dict.PrefetchRef(a.sh.heap, r)
+			dict.PrefetchRef(a.part.heap, r)
 		}
 	}
 	a.unseen = min(a.unseen, len(refs))
@@ -279,7 +279,7 @@ func (a *adaptiveTable) check() error {
 	found := 0
 	var refs []offheap.Ref
 	for pos, more := uint64(0), true; more; more = pos != 0 {
-		refs, pos = a.tb.d.Scan(a.sh.heap, pos, refs[:0])
+		refs, pos = a.tb.d.Scan(a.part.heap, pos, refs[:0])
 		for _, r := range refs {
 			if a.State(adaptive.Key(r)).IsNew() {
 				found++

@@ -57,7 +57,7 @@ func TestAdaptiveResistsScans(t *testing.T) {
 	}
 }
 
-// Memory has to go where it is used, however the keys are spread over databases and shards.
+// Memory has to go where it is used, however the keys are spread over databases and partitions.
 func TestAdaptiveMovesMemoryBetweenTables(t *testing.T) {
 	c := newCache(t, true, eviction.AllKeysAdaptive, 4000)
 	c.use("abandoned", 0, 4000)
@@ -81,8 +81,8 @@ func TestAdaptiveEvictionIsBounded(t *testing.T) {
 	c.use("k", 0, keys)
 	c.use("one more", 0, 1)
 	examined := keys
-	for _, sh := range c.ks.shards {
-		examined -= sh.tables[0].adaptive.policy.NewKeys()
+	for _, part := range c.ks.partitions {
+		examined -= part.tables[0].adaptive.policy.NewKeys()
 	}
 	if examined > patience+1 {
 		t.Errorf("one eviction has examined %d keys", examined)
@@ -250,7 +250,7 @@ func TestAdaptiveKeepsLocksInADatabaseOfTheirOwn(t *testing.T) {
 	}
 }
 
-// The evictor unlocks the shard between choosing a victim and deleting it.
+// The evictor unlocks the partition between choosing a victim and deleting it.
 func TestAdaptiveSparesAVictimThatWasStoredAgain(t *testing.T) {
 	c := newCache(t, false, eviction.AllKeysAdaptive, 1)
 	c.withKey("lock", c.acquire)

@@ -11,17 +11,17 @@ import (
 )
 
 // Census counts the keys of all databases without waiting for a slow command. It remembers the
-// counts of each shard, and uses them while that shard is held. It is safe for concurrent use. The
+// counts of each partition, and uses them while that partition is held. It is safe for concurrent use. The
 // zero value is ready.
 type Census struct {
-	mu     sync.Mutex
-	shards []shardCounts
-	next   int   // the shard whose times to live are sampled next
-	slots  []int // of the databases that may have keys, ascending
+	mu         sync.Mutex
+	partitions []partitionCounts
+	next       int   // the partition whose times to live are sampled next
+	slots      []int // of the databases that may have keys, ascending
 }
 
-// shardCounts is what a shard had when it was last counted.
-type shardCounts struct {
+// partitionCounts is what a partition had when it was last counted.
+type partitionCounts struct {
 	dbs     []KeyCounts // the databases that have keys, by ascending slot
 	spare   []KeyCounts // memory for the next count
 	watched int
@@ -54,7 +54,7 @@ func (c *Census) Totals() (dbs []KeyCounts, watched int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	byDB := func(d KeyCounts, db int) int { return d.DB - db }
-	for _, s := range c.shards {
+	for _, s := range c.partitions {
 		watched += s.watched
 		for _, d := range s.dbs {
 			i, found := slices.BinarySearchFunc(dbs, d.DB, byDB)
@@ -67,19 +67,19 @@ func (c *Census) Totals() (dbs []KeyCounts, watched int) {
 	return slices.DeleteFunc(dbs, func(d KeyCounts) bool { return d.Keys == 0 }), watched
 }
 
-// Update counts the shards one at a time, and reports whether it has skipped any because they are stalled. t has
-// locked all shards or none.
+// Update counts the partitions one at a time, and reports whether it has skipped any because they are stalled. t has
+// locked all partitions or none.
 //
-// Sampling the times to live costs far more than counting. So each call does that in only one of the shards that have
-// volatile keys, and they take turns.
+// Sampling the times to live costs far more than counting. So each call does that in only one of the partitions that
+// have volatile keys, and they take turns.
 func (c *Census) Update(t *Txn) (skipped bool) {
 	if t.ks.Manager.AreLoopsResumed() && !t.Locks.All() {
 		return true // a slow global transaction is in the middle of its changes
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.shards == nil {
-		c.shards = make([]shardCounts, len(t.ks.shards))
+	if c.partitions == nil {
+		c.partitions = make([]partitionCounts, len(t.ks.partitions))
 	}
 	c.slots = c.slots[:0]
 	for _, db := range t.ks.populated[allKeys].dbs.Load() {
@@ -87,14 +87,14 @@ func (c *Census) Update(t *Txn) (skipped bool) {
 	}
 	slices.Sort(c.slots)
 	first, sample := c.next, true
-	for n := range c.shards {
-		i := (first + n) & (len(c.shards) - 1) // a power of two
-		sh, counts := t.ks.shards[i], &c.shards[i]
+	for n := range c.partitions {
+		i := (first + n) & (len(c.partitions) - 1) // a power of two
+		part, counts := t.ks.partitions[i], &c.partitions[i]
 		if t.Locks.All() {
-			sh.count(t, c.slots, counts, sample)
-		} else if stall := sh.mu.LockUnlessStalled(); !stall.Exists() {
-			sh.count(t, c.slots, counts, sample)
-			sh.mu.Unlock()
+			part.count(t, c.slots, counts, sample)
+		} else if stall := part.mu.LockUnlessStalled(); !stall.Exists() {
+			part.count(t, c.slots, counts, sample)
+			part.mu.Unlock()
 		} else {
 			skipped = true
 		}
@@ -105,19 +105,19 @@ func (c *Census) Update(t *Txn) (skipped bool) {
 	return skipped
 }
 
-// count replaces s, the last count of the shard. Without sample, it keeps the last samples of the times to live.
-func (sh *shard) count(t *Txn, slots []int, s *shardCounts, sample bool) {
+// count replaces s, the last count of the partition. Without sample, it keeps the last samples of the times to live.
+func (part *partition) count(t *Txn, slots []int, s *partitionCounts, sample bool) {
 	last, dbs := s.dbs, s.spare[:0]
 	for _, slot := range slots {
-		if slot >= len(sh.tables)+len(sh.fresh) {
+		if slot >= len(part.tables)+len(part.fresh) {
 			break
 		}
-		tb := t.ks.tableAt(sh, slot)
+		tb := t.ks.tableAt(part, slot)
 		if tb.d.Len() == 0 {
 			continue
 		}
 		d := KeyCounts{DB: t.ks.Number(slot), Keys: tb.d.Len(), Volatile: tb.d.Expires(), Timed: tb.d.Timed()}
-		sh.subtractHidden(t.ks, tb, &d)
+		part.subtractHidden(t.ks, tb, &d)
 		d.slot = slot
 		for len(last) > 0 && last[0].slot < slot {
 			last = last[1:]
@@ -125,21 +125,21 @@ func (sh *shard) count(t *Txn, slots []int, s *shardCounts, sample bool) {
 		switch {
 		case d.Volatile == 0:
 		case sample:
-			sh.sampleTTLs(t, tb, &d)
+			part.sampleTTLs(t, tb, &d)
 		case len(last) > 0 && last[0].slot == slot:
 			d.ttlSum, d.ttlSamples = last[0].ttlSum, last[0].ttlSamples
 		}
 		dbs = append(dbs, d)
 	}
-	s.dbs, s.spare, s.watched = dbs, s.dbs, sh.watched.Len()
+	s.dbs, s.spare, s.watched = dbs, s.dbs, part.watched.Len()
 }
 
-func (sh *shard) subtractHidden(ks *Keyspace, tb *table, d *KeyCounts) {
+func (part *partition) subtractHidden(ks *Keyspace, tb *table, d *KeyCounts) {
 	if ks.hidden == nil {
 		return
 	}
 	for slot := range ks.hidden.All() {
-		if ks.shardOf(uint64(slot)) == sh {
+		if ks.partitionOf(uint64(slot)) == part {
 			hidden := tb.d.For(uint64(slot))
 			d.add(KeyCounts{Keys: -hidden.Len(), Volatile: -hidden.Expires(), Timed: -hidden.Timed()})
 		}
@@ -150,14 +150,14 @@ func (sh *shard) subtractHidden(ks *Keyspace, tb *table, d *KeyCounts) {
 const ttlBuckets = 8
 
 // sampleTTLs estimates the times to live in tb, which d counts.
-func (sh *shard) sampleTTLs(t *Txn, tb *table, d *KeyCounts) {
+func (part *partition) sampleTTLs(t *Txn, tb *table, d *KeyCounts) {
 	var room [128]offheap.Ref
 	refs, pos := room[:0], t.random.Uint64()
 	for range ttlBuckets {
-		refs, pos = tb.d.Scan(sh.heap, pos, refs)
+		refs, pos = tb.d.Scan(part.heap, pos, refs)
 	}
 	for _, r := range refs {
-		if rec := dict.At(sh.heap, r); rec.HasExpiry() {
+		if rec := dict.At(part.heap, r); rec.HasExpiry() {
 			d.ttlSum += max(rec.Expiry()-t.now, 0)
 			d.ttlSamples++
 		}
@@ -174,8 +174,8 @@ type Inventory struct {
 
 // Inventory covers all visible databases.
 func (g Global) Inventory() (c Inventory) {
-	for _, sh := range g.t.ks.shards {
-		for _, tb := range sh.tables {
+	for _, part := range g.t.ks.partitions {
+		for _, tb := range part.tables {
 			c.Keys += int64(tb.d.Len())
 			c.Timed += int64(tb.d.Timed())
 			c.Arrays += tb.counts.arrays
@@ -199,13 +199,13 @@ func (c *typeCounts) add(kind dict.Kind, n int64) {
 }
 
 // checkCounts compares the counts of tb with its records.
-func (sh *shard) checkCounts(tb *table) error {
+func (part *partition) checkCounts(tb *table) error {
 	var found typeCounts
 	var refs []offheap.Ref
 	for pos, more := uint64(0), true; more; more = pos != 0 {
-		refs, pos = tb.d.Scan(sh.heap, pos, refs[:0])
+		refs, pos = tb.d.Scan(part.heap, pos, refs[:0])
 		for _, r := range refs {
-			found.add(sh.object(r).Rec.Kind(), 1)
+			found.add(part.object(r).Rec.Kind(), 1)
 		}
 	}
 	if found != tb.counts {

@@ -7,12 +7,12 @@ import (
 	"sigrun/internal/storage/keyspace/locking"
 )
 
-func TestCensusRemembersAHeldShard(t *testing.T) {
+func TestCensusRemembersAHeldPartition(t *testing.T) {
 	slow := newFixture(t)
 	workerLock := slow.workerLock.Sibling()
 	quick := slow.ks.NewTxn(workerLock, nil)
 	busy, free := KeyOf([]byte("busy")), KeyOf(nil)
-	for slow.ks.shardOf(free.Hash) == slow.ks.shardOf(busy.Hash) {
+	for slow.ks.partitionOf(free.Hash) == slow.ks.partitionOf(busy.Hash) {
 		free = KeyOf(append(free.B, 'x'))
 	}
 	var census Census
@@ -44,7 +44,7 @@ func TestCensusRemembersAHeldShard(t *testing.T) {
 	expectKeys(1)
 }
 
-func TestCensusSamplesEachShardInTurn(t *testing.T) {
+func TestCensusSamplesEachPartitionInTurn(t *testing.T) {
 	f := newFixture(t)
 	f.LockAll()
 	defer f.Unlock()
@@ -57,7 +57,7 @@ func TestCensusSamplesEachShardInTurn(t *testing.T) {
 			}
 			f.Strings().Set(KeyOf(fmt.Append(nil, i)), []byte("v"), expiry)
 		}
-		for range f.ks.Shards() {
+		for range f.ks.Partitions() {
 			census.Update(f.Txn)
 		}
 		if dbs, _ := census.Totals(); dbs[0].AverageTTL() != ttl {

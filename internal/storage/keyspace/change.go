@@ -7,7 +7,7 @@ import (
 )
 
 // Many parts of the server follow the keys. If each handler had to tell them, one of hundreds would forget. So the
-// operations of a Txn do it, in two steps, both with the key's shard locked.
+// operations of a Txn do it, in two steps, both with the key's partition locked.
 //
 // beforeChange is for the readers that work on an earlier state of the data: a cut, an Instant, a paused search. It
 // shows them the old value while that still exists. It runs even if the command then changes nothing. Only a cut
@@ -20,13 +20,13 @@ import (
 // beforeChange shows the record at l, which is about to change, to the readers that need its present value.
 func (l *location) beforeChange(t *Txn, k Key) {
 	if l.tb.tags != nil && l.object().HasTags() {
-		announce(t.earlierInstants(), l.sh, l.tb, l.object())
+		announce(t.earlierInstants(), l.part, l.tb, l.object())
 	}
 	if t.ks.indexer != nil {
 		t.journal.offer(t, k, l)
 	}
 	if l.tb.cut != nil {
-		l.tb.cut.take(l.sh, l.tb, l.object())
+		l.tb.cut.take(l.part, l.tb, l.object())
 	}
 	if len(t.cold.copies) > 0 {
 		l.recallIfCopied(t, k)
@@ -34,12 +34,12 @@ func (l *location) beforeChange(t *Txn, k Key) {
 }
 
 // changed counts a change of k, and reports it to the Tracker, the Indexer, watchers and blocked clients.
-func (sh *shard) changed(t *Txn, k Key) { sh.noteChange(t, k, false) }
+func (part *partition) changed(t *Txn, k Key) { part.noteChange(t, k, false) }
 
 // noteChange implements changed. gone says that k is about to be deleted.
-func (sh *shard) noteChange(t *Txn, k Key, gone bool) {
+func (part *partition) noteChange(t *Txn, k Key, gone bool) {
 	t.Dirty++
-	sh.versions.of(k).Add(1)
+	part.versions.of(k).Add(1)
 	if invariant.Enabled && t.Used != nil && !gone {
 		t.Used(t.DB(), k.B, true)
 	}
@@ -47,10 +47,10 @@ func (sh *shard) noteChange(t *Txn, k Key, gone bool) {
 		t.renew(k)
 	}
 	if t.ks.Policy().Adaptive() && !gone {
-		sh.selected(t).noteRecent(k)
+		part.selected(t).noteRecent(k)
 	}
 	if t.Tiered() && !gone {
-		t.noteWrite(sh, k)
+		t.noteWrite(part, k)
 	}
 	if t.ks.Forecast.Samples(k.Hash) {
 		t.sampleChange(k, gone)
@@ -61,10 +61,10 @@ func (sh *shard) noteChange(t *Txn, k Key, gone bool) {
 	if t.ks.indexer != nil {
 		t.journal.note(t, k)
 	}
-	if sh.watched.Len() > 0 {
-		sh.watched.Changed(t.DB(), k.B, gone)
+	if part.watched.Len() > 0 {
+		part.watched.Changed(t.DB(), k.B, gone)
 	}
-	if t.ks.WaitedFor() > 0 { // a waiter for k was counted under this shard's lock, so none is missed
+	if t.ks.WaitedFor() > 0 { // a waiter for k was counted under this partition's lock, so none is missed
 		t.waits.Changed(ReadyKey{Key: k, DB: t.DB()})
 	}
 }
@@ -74,20 +74,20 @@ type Watcher = watch.Watcher
 
 // Watch makes w learn of changes of k in t's database.
 func (t *Txn) Watch(w *Watcher, k Key) {
-	sh, tb := t.home(k)
-	sh.watched.Add(w, t.DB(), k, sh.state(tb, k, t.now))
+	part, tb := t.home(k)
+	part.watched.Add(w, t.DB(), k, part.state(tb, k, t.now))
 }
 
 // State implements watch.Txn.
 func (t *Txn) State(db int, k Key) watch.State {
 	defer t.selectSlot(t.db)
 	t.Select(db)
-	sh, tb := t.home(k)
-	return sh.state(tb, k, t.now)
+	part, tb := t.home(k)
+	return part.state(tb, k, t.now)
 }
 
-func (sh *shard) state(tb *table, k Key, now int64) watch.State {
-	switch o, ok := sh.lookup(tb, k); {
+func (part *partition) state(tb *table, k Key, now int64) watch.State {
+	switch o, ok := part.lookup(tb, k); {
 	case !ok:
 		return watch.Absent
 	case o.Rec.HasExpiry() && o.Rec.Expiry() < now:

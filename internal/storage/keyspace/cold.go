@@ -11,12 +11,12 @@ import (
 )
 
 // No handler sees the stub of a cold value, unless its command needs no values. A lookup returns a plain copy of the
-// record instead, which lies in the shard's heap but in no table. Usually the copy is freed after the command, so
+// record instead, which lies in the partition's heap but in no table. Usually the copy is freed after the command, so
 // reading a cold value writes nothing and displaces nothing. If the command is about to change the key, or the value is
 // read often, the copy takes the place of the stub: the value is recalled.
 //
 // The bytes for a copy come from the tier. The executor has read them ahead for the keys that a request names, and
-// holds them in a tier.Batch. For any other key the Txn has to wait, with its shards locked.
+// holds them in a tier.Batch. For any other key the Txn has to wait, with its partitions locked.
 
 // Cold gives a Txn the content of cold values.
 // Its methods need a keyspace with a tier, except for Load and Recall.
@@ -72,7 +72,7 @@ func IsColdError(err error) bool {
 func (e *ColdError) Unwrap() error { return e.Err }
 
 // SetDetach says how the owner of the Txn lets others go on while it calls wait. By default it detaches, unless it
-// has locked all shards.
+// has locked all partitions.
 func (c Cold) SetDetach(detach func(wait func())) { c.t.cold.detach = detach }
 
 // Want says whether lookups return copies of cold values from now on, and returns the former setting. It frees the
@@ -96,7 +96,7 @@ func (c Cold) TakeFailure() (err *ColdError) {
 	return err
 }
 
-// endCold precedes the unlocking of t's shards.
+// endCold precedes the unlocking of t's partitions.
 func (t *Txn) endCold() {
 	t.cold.freeCopies()
 	if len(t.cold.touched) > 0 {
@@ -122,13 +122,13 @@ func (s *coldState) freeCopies() {
 
 // findCold is find for a key whose value is cold. It does not delete a key that has expired.
 func (t *Txn) findCold(k Key, l *location) bool {
-	l.sh, l.tb = t.home(k)
+	l.part, l.tb = t.home(k)
 	l.d = l.tb.d.For(k.Hash)
-	return l.d.Find(l.sh.heap, k.Hash, k.B, &l.pos) && l.object().Cold() && !t.Expiry().Hides(l.object())
+	return l.d.Find(l.part.heap, k.Hash, k.B, &l.pos) && l.object().Cold() && !t.Expiry().Hides(l.object())
 }
 
 // Collect adds the cold values of the keys to b until it has limit bytes, and returns b. If b is nil, Collect makes a
-// Batch as soon as it needs one. The shards of the keys are locked.
+// Batch as soon as it needs one. The partitions of the keys are locked.
 func (c Cold) Collect(b *tier.Batch, keys []Key, limit int64) *tier.Batch {
 	b, _ = c.collect(b, keys, limit)
 	return b
@@ -150,7 +150,7 @@ func (c Cold) collect(b *tier.Batch, keys []Key, limit int64) (_ *tier.Batch, n 
 }
 
 // Length returns the length of the cold values of the keys. With seen, it leaves out the tickets that are in there, and
-// adds the others. The shards of the keys are locked.
+// adds the others. The partitions of the keys are locked.
 func (c Cold) Length(keys []Key, seen map[uint32]bool) (bytes int64) {
 	var l location
 	for _, k := range keys {
@@ -244,22 +244,22 @@ func (c Cold) Recall(o value.Object) (value.Object, error) {
 		return o, err
 	}
 	var l location
-	l.sh, l.tb = t.home(k)
-	found := l.tb.d.For(k.Hash).Find(l.sh.heap, k.Hash, k.B, &l.pos)
+	l.part, l.tb = t.home(k)
+	found := l.tb.d.For(k.Hash).Find(l.part.heap, k.Hash, k.B, &l.pos)
 	invariant.Assert(found, "recalling a value of another database")
 	l.recallIfCopied(t, k)
 	return l.object(), nil
 }
 
 // Insert adds a copy of a cold record of an earlier process, and returns it. The tier has adopted its ticket. Its key
-// is absent from the selected database, and its shard is locked.
+// is absent from the selected database, and its partition is locked.
 func (c Cold) Insert(stub value.Object) value.Object {
 	t, k := c.t, KeyOf(stub.Rec.Key())
 	var l location
 	found := t.find(k, &l)
 	invariant.Assert(!found, "a cold record is inserted twice")
 	copy(l.insert(t, k, stub.Rec.Shape()), stub.Rec.Value())
-	o, _ := l.sh.lookup(l.tb, k)
+	o, _ := l.part.lookup(l.tb, k)
 	o.SetLastRead(0)
 	o.CountCold([dict.StubSize]byte(o.Rec.Value()))
 	return o
@@ -301,7 +301,7 @@ func (tr *Tier) noteUnreadable(o value.Object, err error) {
 	}
 }
 
-// awaitValues returns when b is done. t keeps its shards meanwhile.
+// awaitValues returns when b is done. t keeps its partitions meanwhile.
 func (t *Txn) awaitValues(b *tier.Batch) {
 	if b.Done() {
 		return
@@ -321,7 +321,7 @@ func (t *Txn) awaitValues(b *tier.Batch) {
 
 // mustCopy is copyOf for a lookup.
 func (l *location) mustCopy(t *Txn) value.Object {
-	t.useBudget(l.sh)
+	t.useBudget(l.part)
 	o, err := t.copyOf(l.object())
 	if err != nil {
 		t.cold.failure = err
@@ -342,7 +342,7 @@ func (l *location) readable(t *Txn) value.Object {
 func (l *location) readTiered(t *Txn, k Key) value.Object {
 	stub := l.object()
 	if !stub.Cold() {
-		l.sh.recency.noteRead(k.Hash)
+		l.part.recency.noteRead(k.Hash)
 		return stub
 	}
 	if !t.cold.wanted {
@@ -357,7 +357,7 @@ func (l *location) readTiered(t *Txn, k Key) value.Object {
 	t.cold.copies[id] = c
 	if t.cold.tier.noteRead(stub) {
 		l.recallIfCopied(t, k)
-		l.sh.recency.noteRead(k.Hash)
+		l.part.recency.noteRead(k.Hash)
 	}
 	return o
 }
@@ -379,24 +379,24 @@ func (l *location) recallIfCopied(t *Txn, k Key) {
 	id := l.object().Ticket().ID
 	if c, ok := t.cold.copies[id]; ok {
 		delete(t.cold.copies, id)
-		t.noteWrite(l.sh, k) // first, because k may be a view of the stub
+		t.noteWrite(l.part, k) // first, because k may be a view of the stub
 		l.replaceStub(t, c.record)
 	}
 }
 
 // replaceStub puts a plain record in the place of the cold one at l.
 func (l *location) replaceStub(t *Txn, record offheap.Ref) {
-	stub, plain, old := l.object(), l.sh.object(record), l.pos.Ref()
+	stub, plain, old := l.object(), l.part.object(record), l.pos.Ref()
 	plain.Rec.SetAccess(stub.Rec.Access())
 	plain.Rec.SetEpoch(stub.Rec.Epoch())
 	l.pos.SetRef(record)
-	value.FreeRecord(l.sh.heap, old)
+	value.FreeRecord(l.part.heap, old)
 	t.cold.tier.Recalled.Add(1)
 }
 
 // noteWrite notes that k has been written, in a keyspace with a tier.
-func (t *Txn) noteWrite(sh *shard, k Key) {
-	sh.recency.noteWrite(k.Hash)
+func (t *Txn) noteWrite(part *partition, k Key) {
+	part.recency.noteWrite(k.Hash)
 	if t.cold.tier.settings.Load().Always {
 		t.cold.touched = append(t.cold.touched, touchedKey{t.db, string(k.B)})
 	}

@@ -11,8 +11,9 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// A cut never reads a cold value with its shard locked. The walker and the writers put a copy of the record on a pile,
-// and retain its ticket. The walker later reads all values of the pile in the order of the file, and recalls none.
+// A cut never reads a cold value with its partition locked. The walker and the writers put a copy of the record on a
+// pile, and retain its ticket. The walker later reads all values of the pile in the order of the file, and recalls
+// none.
 //
 // A pile of all records would take as much memory as the keys. But the values of a random few lie far apart, and each
 // needs a read of its own. So the walker goes over the keys several times, and each pass takes the cold values in one
@@ -170,9 +171,9 @@ func withCopy(o value.Object, stored []byte, use func(value.Object)) {
 func (db Database) EachCold(visit func(o value.Object)) {
 	const buckets = 4
 	var pass position
-	for pass.shard < len(db.t.ks.shards) {
-		sh := db.t.ks.shards[pass.shard]
-		pass.scan(sh, sh.selected(db.t), nil, buckets, func(o value.Object) {
+	for pass.partition < len(db.t.ks.partitions) {
+		part := db.t.ks.partitions[pass.partition]
+		pass.scan(part, part.selected(db.t), nil, buckets, func(o value.Object) {
 			if o.Cold() {
 				visit(o)
 			}
@@ -224,16 +225,16 @@ func (tr *Tier) visitCopies(stubs []value.Object, visit func(value.Object)) (fai
 
 // EstimateCold estimates the sum of size over the cold values of the database, from a sample of its keys.
 func (db Database) EstimateCold(size func(o value.Object) int) (bytes int64) {
-	const keysPerShard = 512
+	const keysPerPartition = 512
 	var refs []offheap.Ref
-	for _, sh := range db.t.ks.shards {
-		d := &sh.tables[db.t.db].d
+	for _, part := range db.t.ks.partitions {
+		d := &part.tables[db.t.db].d
 		refs = refs[:0]
-		for pos, more := uint64(0), true; more; more = pos != 0 && len(refs) < keysPerShard {
-			refs, pos = d.Scan(sh.heap, pos, refs) // the order of the hashes is as good as a random one
+		for pos, more := uint64(0), true; more; more = pos != 0 && len(refs) < keysPerPartition {
+			refs, pos = d.Scan(part.heap, pos, refs) // the order of the hashes is as good as a random one
 		}
 		sum := 0
-		sh.visitAll(refs, func(o value.Object) {
+		part.visitAll(refs, func(o value.Object) {
 			if o.Cold() {
 				sum += size(o)
 			}

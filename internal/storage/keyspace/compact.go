@@ -12,8 +12,8 @@ import (
 // offheap.Mover, a slice at a time, while commands and snapshots go on. The zero value is a pass
 // that has not begun.
 //
-// A block may move whenever its shard is locked, because nobody keeps a Ref after unlocking a
-// shard. That includes this pass, which remembers only positions and keys, and the walker of a cut,
+// A block may move whenever its partition is locked, because nobody keeps a Ref after unlocking a
+// partition. That includes this pass, which remembers only positions and keys, and the walker of a cut,
 // whose epoch bits move with the records. The exception is a frozen value. The cut knows it by its
 // blocks, so the pass skips it.
 //
@@ -25,13 +25,13 @@ type Compaction struct {
 	// Skipped reports whether the pass met a frozen value.
 	Skipped bool
 
-	shards []shardCompaction // those that are not finished
-	turn   int
+	partitions []partitionCompaction // those that are not finished
+	turn       int
 }
 
-// shardCompaction is how far a pass has come in one shard.
-type shardCompaction struct {
-	sh    *shard
+// partitionCompaction is how far a pass has come in one partition.
+type partitionCompaction struct {
+	part  *partition
 	table int // for Keyspace.tableAt
 	pos   uint64
 	large []largeValue // to be finished before the table goes on
@@ -45,64 +45,64 @@ type largeValue struct {
 }
 
 // Step does one slice, of about budget blocks, and reports whether the pass is complete. The
-// shards take turns, so that a waiting command gets in between two slices. The owner of t
-// holds its worker lock and has no shard locked.
+// partitions take turns, so that a waiting command gets in between two slices. The owner of t
+// holds its worker lock and has no partition locked.
 func (c *Compaction) Step(t *Txn, budget int) (done bool) {
-	if len(c.shards) == 0 {
+	if len(c.partitions) == 0 {
 		t.settleSlots()
 	}
-	t.Locks.LockShard(c.nextShard(t.ks).index)
+	t.Locks.LockPartition(c.nextPartition(t.ks).index)
 	return c.slice(t, budget)
 }
 
-// TryStep is Step for a caller that must not wait for a slow command, or for other worker locks. If the shard whose
+// TryStep is Step for a caller that must not wait for a slow command, or for other worker locks. If the partition whose
 // turn it is is stalled, TryStep only passes the turn on.
 func (c *Compaction) TryStep(t *Txn, budget int) (done, stalled bool) {
-	if t.Locks.LockShardUnlessStalled(c.nextShard(t.ks).index).Exists() {
+	if t.Locks.LockPartitionUnlessStalled(c.nextPartition(t.ks).index).Exists() {
 		return false, true
 	}
 	return c.slice(t, budget), false
 }
 
-// nextShard passes the turn on, and returns the shard that has it now.
-func (c *Compaction) nextShard(ks *Keyspace) *shard {
-	if len(c.shards) == 0 {
-		for _, sh := range ks.shards {
-			c.shards = append(c.shards, shardCompaction{sh: sh})
+// nextPartition passes the turn on, and returns the partition that has it now.
+func (c *Compaction) nextPartition(ks *Keyspace) *partition {
+	if len(c.partitions) == 0 {
+		for _, part := range ks.partitions {
+			c.partitions = append(c.partitions, partitionCompaction{part: part})
 		}
 	}
-	c.turn = (c.turn + 1) % len(c.shards)
-	return c.shards[c.turn].sh
+	c.turn = (c.turn + 1) % len(c.partitions)
+	return c.partitions[c.turn].part
 }
 
-// slice works in the shard that has the turn, which t has locked, and unlocks it.
+// slice works in the partition that has the turn, which t has locked, and unlocks it.
 func (c *Compaction) slice(t *Txn, budget int) (done bool) {
-	s := &c.shards[c.turn]
+	s := &c.partitions[c.turn]
 	defer t.Unlock()
-	c.Mover.Heap, c.Mover.Budget = s.sh.heap, budget
-	s.sh.heap.TakeBack(budget)
+	c.Mover.Heap, c.Mover.Budget = s.part.heap, budget
+	s.part.heap.TakeBack(budget)
 	for ; !c.Mover.Spent(); c.Mover.Budget-- {
 		if len(s.large) > 0 {
 			c.resumeValue(t.ks, s)
 			continue
 		}
-		tb := t.ks.tableAt(s.sh, s.table)
+		tb := t.ks.tableAt(s.part, s.table)
 		if tb == nil {
-			c.shards = append(c.shards[:c.turn], c.shards[c.turn+1:]...)
-			return len(c.shards) == 0
+			c.partitions = append(c.partitions[:c.turn], c.partitions[c.turn+1:]...)
+			return len(c.partitions) == 0
 		}
 		c.resumeTable(s, tb)
 	}
 	return false
 }
 
-func (c *Compaction) resumeTable(s *shardCompaction, tb *table) {
+func (c *Compaction) resumeTable(s *partitionCompaction, tb *table) {
 	m := &c.Mover
 	s.pos = tb.d.Defrag(m, s.pos, func(r offheap.Ref) offheap.Ref {
 		before := m.Moved
 		r = m.Move(r, offheap.Records)
-		o := s.sh.object(r)
-		if cursor := c.value(s.sh, o, nil); cursor != nil {
+		o := s.part.object(r)
+		if cursor := c.value(s.part, o, nil); cursor != nil {
 			s.large = append(s.large, largeValue{s.table, KeyOf(bytes.Clone(o.Rec.Key())), cursor})
 		}
 		if m.Moved > before {
@@ -117,13 +117,13 @@ func (c *Compaction) resumeTable(s *shardCompaction, tb *table) {
 	}
 }
 
-func (c *Compaction) resumeValue(ks *Keyspace, s *shardCompaction) {
+func (c *Compaction) resumeValue(ks *Keyspace, s *partitionCompaction) {
 	last := len(s.large) - 1
 	v := &s.large[last]
 	var p dict.Pos
-	tb := ks.tableAt(s.sh, v.table) // a Staging may have ended meanwhile
-	if tb != nil && tb.d.For(v.key.Hash).Find(s.sh.heap, v.key.Hash, v.key.B, &p) {
-		v.cursor = c.value(s.sh, s.sh.object(p.Ref()), v.cursor)
+	tb := ks.tableAt(s.part, v.table) // a Staging may have ended meanwhile
+	if tb != nil && tb.d.For(v.key.Hash).Find(s.part.heap, v.key.Hash, v.key.B, &p) {
+		v.cursor = c.value(s.part, s.part.object(p.Ref()), v.cursor)
 		if v.cursor != nil {
 			return
 		}
@@ -132,8 +132,8 @@ func (c *Compaction) resumeValue(ks *Keyspace, s *shardCompaction) {
 }
 
 // value is o.Defrag unless o is frozen.
-func (c *Compaction) value(sh *shard, o value.Object, cursor any) (next any) {
-	if sh.frozenAt(o) != nil {
+func (c *Compaction) value(part *partition, o value.Object, cursor any) (next any) {
+	if part.frozenAt(o) != nil {
 		c.Skipped = true
 		return nil
 	}

@@ -8,32 +8,32 @@ import (
 
 // position is how far a cursor has come in the tables of one database.
 type position struct {
-	shard int
-	pos   uint64
-	refs  []offheap.Ref
+	partition int
+	pos       uint64
+	refs      []offheap.Ref
 }
 
-// scan visits the next buckets of tb, the table in the present shard, which is locked. After the last bucket it moves
-// to the next shard. want is for slottable.Table.ScanSome.
-func (p *position) scan(sh *shard, tb *table, want func(int) bool, buckets int, visit func(value.Object)) {
+// scan visits the next buckets of tb, the table in the present partition, which is locked. After the last bucket it
+// moves to the next partition. want is for slottable.Table.ScanSome.
+func (p *position) scan(part *partition, tb *table, want func(int) bool, buckets int, visit func(value.Object)) {
 	p.refs = p.refs[:0]
 	for range buckets {
-		p.refs, p.pos = tb.d.ScanSome(sh.heap, p.pos, want, p.refs)
+		p.refs, p.pos = tb.d.ScanSome(part.heap, p.pos, want, p.refs)
 		if p.pos == 0 {
-			p.shard++
+			p.partition++
 			break
 		}
 	}
-	sh.visitAll(p.refs, visit)
+	part.visitAll(p.refs, visit)
 }
 
 // visitAll prefetches the records before it visits them, so that their cache misses overlap.
-func (sh *shard) visitAll(refs []offheap.Ref, visit func(value.Object)) {
+func (part *partition) visitAll(refs []offheap.Ref, visit func(value.Object)) {
 	for _, r := range refs {
-		dict.PrefetchRef(sh.heap, r)
+		dict.PrefetchRef(part.heap, r)
 	}
 	for _, r := range refs {
-		visit(sh.object(r))
+		visit(part.object(r))
 	}
 }
 
@@ -47,10 +47,10 @@ type Cursor struct {
 // emptyTables is the most empty tables that one call of Next skips.
 const emptyTables = 64
 
-// Next visits the keys of at most the given number of buckets of one shard, and reports
+// Next visits the keys of at most the given number of buckets of one partition, and reports
 // whether the round is complete. visit must not change anything; keys that have expired
 // and are not deleted yet are visited too. The owner of t holds its worker lock and has no
-// shard locked.
+// partition locked.
 func (c *Cursor) Next(t *Txn, buckets int, visit func(db int, o value.Object)) (round bool) {
 	t.settleSlots()
 	ks := t.ks
@@ -59,15 +59,15 @@ func (c *Cursor) Next(t *Txn, buckets int, visit func(db int, o value.Object)) (
 			c.db = 0
 			return true
 		}
-		if t.Locks.LockShardUnlessStalled(c.shard).Exists() {
+		if t.Locks.LockPartitionUnlessStalled(c.partition).Exists() {
 			return false // a later call goes on here
 		}
-		sh := ks.shards[c.shard]
-		hasKeys := sh.tables[c.db].d.Len() > 0
-		c.scan(sh, sh.tables[c.db], nil, buckets, func(o value.Object) { visit(ks.Number(c.db), o) })
+		part := ks.partitions[c.partition]
+		hasKeys := part.tables[c.db].d.Len() > 0
+		c.scan(part, part.tables[c.db], nil, buckets, func(o value.Object) { visit(ks.Number(c.db), o) })
 		t.Unlock()
-		if c.shard == len(ks.shards) {
-			c.db, c.shard = c.db+1, 0
+		if c.partition == len(ks.partitions) {
+			c.db, c.partition = c.db+1, 0
 		}
 		if hasKeys {
 			return false
@@ -80,28 +80,28 @@ func (c *Cursor) Next(t *Txn, buckets int, visit func(db int, o value.Object)) (
 // hidden hash slots. The zero value stands at the beginning.
 type DatabaseCursor struct {
 	position
-	shards int
+	partitions int
 }
 
 // Next visits the keys of at most the given number of buckets in the database that t has selected. It reports whether
 // a slow command has kept it from doing so. The rules of Cursor.Next apply. Do not call it after Done.
 func (c *DatabaseCursor) Next(t *Txn, buckets int, visit func(o value.Object)) (stalled bool) {
-	c.shards = len(t.ks.shards)
-	sh := t.ks.shards[c.shard]
-	if t.Locks.LockShardUnlessStalled(sh.index).Exists() {
+	c.partitions = len(t.ks.partitions)
+	part := t.ks.partitions[c.partition]
+	if t.Locks.LockPartitionUnlessStalled(part.index).Exists() {
 		return true
 	}
 	defer t.Unlock()
-	c.scan(sh, sh.selected(t), sh.subtablesOf(t.ks, t.ks.hidden, false), buckets, visit)
+	c.scan(part, part.selected(t), part.subtablesOf(t.ks, t.ks.hidden, false), buckets, visit)
 	return false
 }
 
 // Done reports whether the pass is complete.
-func (c *DatabaseCursor) Done() bool { return c.shards > 0 && c.shard == c.shards }
+func (c *DatabaseCursor) Done() bool { return c.partitions > 0 && c.partition == c.partitions }
 
 // Progress returns the share of all hashes that the cursor has passed, from 0 to 1.
 func (c *DatabaseCursor) Progress() float64 {
-	return (float64(c.shard) + float64(c.pos)/(1<<64)) / float64(max(c.shards, 1))
+	return (float64(c.partition) + float64(c.pos)/(1<<64)) / float64(max(c.partitions, 1))
 }
 
 // FullCursor is a DatabaseCursor that includes hidden hash slots and waits for slow commands. It also works on a
@@ -109,13 +109,13 @@ func (c *DatabaseCursor) Progress() float64 {
 type FullCursor struct{ position }
 
 // Next visits the keys of one bucket, and returns the share of the database that is done: 1 at
-// the end. visit must not change keys. t has locked all shards, or none.
+// the end. visit must not change keys. t has locked all partitions, or none.
 func (c *FullCursor) Next(t *Txn, visit func(value.Object)) (done float64) {
-	sh := t.ks.shards[c.shard]
+	part := t.ks.partitions[c.partition]
 	if !t.Locks.All() {
-		t.Locks.LockShard(c.shard)
+		t.Locks.LockPartition(c.partition)
 		defer t.Unlock()
 	}
-	c.scan(sh, sh.selected(t), nil, 1, visit)
-	return float64(c.shard) / float64(len(t.ks.shards))
+	c.scan(part, part.selected(t), nil, 1, visit)
+	return float64(c.partition) / float64(len(t.ks.partitions))
 }

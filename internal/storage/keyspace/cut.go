@@ -22,22 +22,22 @@ import (
 //
 // So the keyspace copies on write by itself, one record at a time. Each record carries an epoch bit:
 //
-//  1. StartCut flips the keyspace's own bit with all shards locked. It touches no record. From then on, a record whose
-//     bit differs is older than the cut and not saved yet. New records get the new bit.
+//  1. StartCut flips the keyspace's own bit with all partitions locked. It touches no record. From then on, a record
+//     whose bit differs is older than the cut and not saved yet. New records get the new bit.
 //  2. One goroutine, the walker, scans the tables in short slices (walk.go). It saves each record that has the old bit,
 //     and gives it the new one.
 //  3. A writer that is about to change or delete a record with the old bit flips the bit too, and hands a copy to the
-//     walker (handoff.go). The bit changes only under the shard's lock, so each record is saved exactly once.
-//  4. Copying a large value would hold its shard too long. Whoever reaches such a value first freezes it instead, and
-//     the walker saves it in slices (frozen.go).
+//     walker (handoff.go). The bit changes only under the partition's lock, so each record is saved exactly once.
+//  4. Copying a large value would hold its partition too long. Whoever reaches such a value first freezes it instead,
+//     and the walker saves it in slices (frozen.go).
 //
 // The bit costs no memory and travels with its record, so tables may grow, shrink, be swapped or be discarded
 // meanwhile. A version for each bucket would have to follow every split, and a writer would save whole buckets. The
 // price is that all bits agree again only when the walk ends. So there is one cut at a time, and even an aborted cut
 // has to finish its walk.
 
-// Saver turns records into bytes. Except for Parts, Text and Finish, its methods run with a shard
-// locked and must be quick. They may be called concurrently for different shards.
+// Saver turns records into bytes. Except for Parts, Text and Finish, its methods run with a partition
+// locked and must be quick. They may be called concurrently for different partitions.
 type Saver interface {
 	// Select appends the marker that assigns the following records to database db.
 	Select(dst []byte, db int) []byte
@@ -60,7 +60,7 @@ type Saver interface {
 	// Text encodes s, the long string of key, which goes between the record's Ends. Each call
 	// of next returns a piece that is valid until the next call.
 	Text(key, s []byte) (next func() (p []byte, more bool))
-	// Finish does the work that Record and Elements have deferred until the shard is unlocked. p is
+	// Finish does the work that Record and Elements have deferred until the partition is unlocked. p is
 	// all that they have appended to an empty slice. The result replaces p, and is valid until the
 	// next call. Only the walker's Saver gets this call.
 	Finish(p []byte) []byte
@@ -77,7 +77,7 @@ type Cut struct {
 	only       *hashslot.SlotSet // the hash slots to save; nil for all
 	walker     Saver
 	writers    Saver
-	tables     [][]*table    // by database, then shard, as they were at the cut
+	tables     [][]*table    // by database, then partition, as they were at the cut
 	refs       []offheap.Ref // the walker's: the records that it visits next
 	ends       []bucketEnd   // the walker's: of their buckets
 	chosen     []offheap.Ref // the walker's: elements that it is about to save
@@ -123,7 +123,7 @@ func (c *Cut) Abort() {
 	c.Pacer.Hurry() // the next cut, or the exit, waits
 }
 
-// needs reports whether r is unsaved. The caller has locked its shard.
+// needs reports whether r is unsaved. The caller has locked its partition.
 func (c *Cut) needs(r dict.Rec) bool {
 	bit := c.bit
 	if c.inverted != nil && c.inverted.Has(hashslot.Slot(r.Key())) {
@@ -132,7 +132,7 @@ func (c *Cut) needs(r dict.Rec) bool {
 	return r.Epoch() != bit
 }
 
-// claim marks r as saved, and reports whether it was unsaved. The caller has locked its shard.
+// claim marks r as saved, and reports whether it was unsaved. The caller has locked its partition.
 func (c *Cut) claim(r dict.Rec) bool {
 	unsaved := c.needs(r)
 	if unsaved {
@@ -148,12 +148,12 @@ func (c *Cut) fail(err error) {
 }
 
 // take hands o to the walker, unless the cut has it already.
-func (c *Cut) take(sh *shard, tb *table, o value.Object) {
+func (c *Cut) take(part *partition, tb *table, o value.Object) {
 	unsaved := c.claim(o.Rec) // even after Abort, so that all bits agree in the end
 	if !unsaved || c.broken.Load() {
 		return
 	}
-	if frozen := c.freeze(sh, tb.home, o); !frozen {
+	if frozen := c.freeze(part, tb.home, o); !frozen {
 		c.handOff(tb.home, o)
 	}
 }
@@ -173,10 +173,10 @@ func (g Global) startCut(only *hashslot.SlotSet, walker, writers Saver) *Cut {
 	c := &Cut{ks: ks, walker: walker, writers: writers, passes: ks.Tier.passes()}
 	c.bit, c.inverted, c.only = uint8(ks.epoch.Load()&1), ks.inverted, only
 	for db := range ks.dbs {
-		column := make([]*table, len(ks.shards))
+		column := make([]*table, len(ks.partitions))
 		var size [2]int
-		for i, sh := range ks.shards {
-			column[i] = sh.tables[db]
+		for i, part := range ks.partitions {
+			column[i] = part.tables[db]
 			// The table remembers its database, because SWAPDB may move it before it is saved.
 			column[i].cut, column[i].home = c, db
 			size[0] += column[i].d.Len()
@@ -186,8 +186,8 @@ func (g Global) startCut(only *hashslot.SlotSet, walker, writers Saver) *Cut {
 		c.tables = append(c.tables, column)
 		c.sizes = append(c.sizes, size)
 	}
-	for _, sh := range ks.shards {
-		sh.heap.Guard, sh.heap.Saving = c.guard(sh), sh.saving
+	for _, part := range ks.partitions {
+		part.heap.Guard, part.heap.Saving = c.guard(part), part.saving
 	}
 	c.workerLock = g.t.Locks.NewWorkerLock()
 	c.locks = c.workerLock.NewLocks()
@@ -196,8 +196,8 @@ func (g Global) startCut(only *hashslot.SlotSet, walker, writers Saver) *Cut {
 }
 
 // preserve saves o, a record of tb that is about to change, if a cut still needs it.
-func (sh *shard) preserve(tb *table, o value.Object) {
+func (part *partition) preserve(tb *table, o value.Object) {
 	if tb.cut != nil {
-		tb.cut.take(sh, tb, o)
+		tb.cut.take(part, tb, o)
 	}
 }

@@ -34,11 +34,11 @@ func TestCutIsForgotten(t *testing.T) {
 	if c.tables != nil || c.frozen != nil || c.encoded.blocks != nil || c.encoded.spare != nil {
 		t.Error("the cut keeps what it held")
 	}
-	for _, sh := range f.ks.shards {
-		if sh.heap.Guard != nil || sh.heap.Saving != nil {
+	for _, part := range f.ks.partitions {
+		if part.heap.Guard != nil || part.heap.Saving != nil {
 			t.Error("a heap still calls the cut")
 		}
-		for _, tb := range sh.tables {
+		for _, tb := range part.tables {
 			if tb.cut != nil {
 				t.Error("a table still belongs to the cut")
 			}

@@ -13,9 +13,9 @@ import (
 // Database counts and iterates over the keys of a Txn's selected database. It skips hidden hash slots.
 type Database struct{ t *Txn }
 
-// Database returns t's view of the selected database, which follows Select. t has locked all shards.
+// Database returns t's view of the selected database, which follows Select. t has locked all partitions.
 func (t *Txn) Database() Database {
-	invariant.Assert(t.Locks.All(), "a whole database needs all shards")
+	invariant.Assert(t.Locks.All(), "a whole database needs all partitions")
 	return Database{t}
 }
 
@@ -39,21 +39,21 @@ func (db Database) EachFor(pattern []byte, visit func(o value.Object)) {
 // deleted yet: see Hides. visit must not change anything.
 func (db Database) Each(visit func(o value.Object)) {
 	var room [2][2 * eachBatch]offheap.Ref
-	for _, sh := range db.t.ks.shards {
-		d, visible := &sh.tables[db.t.db].d, sh.subtablesOf(db.t.ks, db.t.ks.hidden, false)
+	for _, part := range db.t.ks.partitions {
+		d, visible := &part.tables[db.t.db].d, part.subtablesOf(db.t.ks, db.t.ks.hidden, false)
 		// The records of one batch are on their way from memory while the batch before is visited.
 		arrived, coming := room[0][:0], room[1][:0]
 		for pos, more := uint64(0), true; more || len(arrived) > 0; arrived, coming = coming, arrived[:0] {
 			for more && len(coming) < eachBatch {
 				from := len(coming)
-				coming, pos = d.ScanSome(sh.heap, pos, visible, coming)
+				coming, pos = d.ScanSome(part.heap, pos, visible, coming)
 				more = pos != 0
 				for _, r := range coming[from:] {
-					dict.PrefetchRef(sh.heap, r)
+					dict.PrefetchRef(part.heap, r)
 				}
 			}
 			for _, r := range arrived {
-				visit(sh.object(r))
+				visit(part.object(r))
 			}
 		}
 	}
@@ -65,8 +65,8 @@ const eachBatch = 32
 // Len is the number of keys of the database, expired ones that are not deleted
 // yet included.
 func (db Database) Len() (n int) {
-	for _, sh := range db.t.ks.shards {
-		n += sh.tables[db.t.db].d.Len()
+	for _, part := range db.t.ks.partitions {
+		n += part.tables[db.t.db].d.Len()
 	}
 	if hidden := db.t.ks.hidden; hidden != nil {
 		for slot := range hidden.All() {
@@ -97,27 +97,27 @@ func (db Database) Random(r *rng.Source) (key []byte, ok bool) {
 
 func (db Database) randomRecord(r *rng.Source, n int) dict.Rec {
 	skip := int(r.Uint64n(uint64(n)))
-	for _, sh := range db.t.ks.shards {
-		all, visible := &sh.tables[db.t.db].d, sh.subtablesOf(db.t.ks, db.t.ks.hidden, false)
+	for _, part := range db.t.ks.partitions {
+		all, visible := &part.tables[db.t.db].d, part.subtablesOf(db.t.ks, db.t.ks.hidden, false)
 		skip -= all.Count(false, visible)
 		if skip >= 0 {
 			continue
 		}
 		d := all.Pick(r, false, visible)
 		var room [64]offheap.Ref
-		refs, pos := d.Scan(sh.heap, r.Uint64(), room[:0])
+		refs, pos := d.Scan(part.heap, r.Uint64(), room[:0])
 		for len(refs) == 0 {
-			refs, pos = d.Scan(sh.heap, pos, refs)
+			refs, pos = d.Scan(part.heap, pos, refs)
 		}
-		return dict.At(sh.heap, refs[r.Uint64n(uint64(len(refs)))])
+		return dict.At(part.heap, refs[r.Uint64n(uint64(len(refs)))])
 	}
 	panic("BUG: fewer keys than counted")
 }
 
 // TableStats adds up the statistics of the database's hash tables.
 func (db Database) TableStats() (s dict.Stats) {
-	for _, sh := range db.t.ks.shards {
-		sh.tables[db.t.db].d.AddStats(sh.heap, &s)
+	for _, part := range db.t.ks.partitions {
+		part.tables[db.t.db].d.AddStats(part.heap, &s)
 	}
 	return s
 }

@@ -12,7 +12,7 @@ import (
 // billions of databases are allowed, and cost what is used of them.
 func newBillions(t *testing.T) (*Keyspace, *Txn) {
 	t.Helper()
-	ks, err := New(Options{Databases: 1<<31 - 1, Shards: 8, Clock: clock.NewManual(1e15)})
+	ks, err := New(Options{Databases: 1<<31 - 1, Partitions: 8, Clock: clock.NewManual(1e15)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -72,7 +72,7 @@ func TestManyDatabases(t *testing.T) {
 	tx.Global().Swap(1_000_000, 2_000_000) // the latter is new
 	tx.Global().Flush(1<<31-2, false)
 	tx.Global().Flush(3_000_000, false) // was never used
-	tx.Select(4_000_000)                // is new while all shards are locked
+	tx.Select(4_000_000)                // is new while all partitions are locked
 	if n := tx.Database().Len(); n != 0 {
 		t.Errorf("a new database has %d keys", n)
 	}
@@ -123,7 +123,7 @@ func TestFarWatch(t *testing.T) {
 }
 
 // TestNewDatabases has several select new databases, touch near ones and enter
-// all shards at the same time: the race detector looks on.
+// all partitions at the same time: the race detector looks on.
 func TestNewDatabases(t *testing.T) {
 	ks, tx := newBillions(t)
 	const each = 200

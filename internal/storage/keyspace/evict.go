@@ -13,15 +13,17 @@ import (
 // A full cache has to find the keys that are least worth keeping. An exact order, such as an LRU list, would cost two
 // links in each record and an update on each read. So, as in Valkey, a record has only 24 bits about its use (package
 // eviction). The Evictor samples a few keys of each database, keeps the best candidates of all samples in a pool, and
-// evicts the best of those. It locks one shard at a time, so a candidate is only a name that it has to look up again.
+// evicts the best of those. It locks one partition at a time, so a candidate is only a name that it has to look up
+// again.
 //
 // The cost of a sample is its cache misses: first a bucket, then each record. So the bucket is chosen and prefetched
 // one sample ahead, and all of its records are loaded at once. A bucket usually has more records than maxmemory-samples
 // asks for. The surplus counts towards the next eviction, which then may not need a sample of its own.
 //
-// Eviction stops while a slow command holds a shard. The obvious alternative is to skip that shard. But then the other
-// shards would pay for all that is written meanwhile. A union of 60 keys leaves about five of 32 shards free, and those
-// would soon lose even their hottest keys. The caller learns of the stall, and decides whether writes wait for it.
+// Eviction stops while a slow command holds a partition. The obvious alternative is to skip that partition. But then
+// the other partitions would pay for all that is written meanwhile. A union of 60 keys leaves about five of 32
+// partitions free, and those would soon lose even their hottest keys. The caller learns of the stall, and decides
+// whether writes wait for it.
 
 // Evictor chooses and deletes the keys to evict. It is not safe for concurrent use.
 type Evictor struct {
@@ -34,7 +36,7 @@ type Evictor struct {
 	nextDB   int    // under a random policy, the databases take turns
 	nextHash uint64 // selects the bucket of the next sample
 	sampled  int    // keys of each database that were sampled, less maxmemory-samples for each eviction
-	sizes    shardSizes
+	sizes    partitionSizes
 	rotation rotation
 }
 
@@ -46,12 +48,12 @@ type Hashes map[uint64]bool
 
 // Evict deletes one key as the policy says. It returns the bytes freed, including those in indexes,
 // or 0 if no key may be evicted or Stall exists. It spares the keys in except, which may be nil. The
-// owner of t holds its worker lock and has no shard locked.
+// owner of t holds its worker lock and has no partition locked.
 func (e *Evictor) Evict(t *Txn, except Hashes) int64 {
 	p, samples := t.ks.Policy(), t.ks.policy.Samples()
 	defer t.selectSlot(t.db)
 	if e.Stall.Fired() {
-		e.Stall = t.ks.Manager.ShardStall()
+		e.Stall = t.ks.Manager.PartitionStall()
 	}
 	for tries := 0; tries < 100 && !e.Stall.Exists(); tries++ {
 		if tries > 0 || p.Random() {
@@ -80,12 +82,12 @@ func (e *Evictor) Evict(t *Txn, except Hashes) int64 {
 	return 0
 }
 
-// AwaitCommands lets the commands finish that have shards locked now, and reports whether they have. Otherwise one of
-// them is slow, and Stall exists. The owner of t holds its worker lock and has no shard locked.
+// AwaitCommands lets the commands finish that have partitions locked now, and reports whether they have. Otherwise one
+// of them is slow, and Stall exists. The owner of t holds its worker lock and has no partition locked.
 func (e *Evictor) AwaitCommands(t *Txn) bool {
 	e.Stall = event.Event{}
-	for _, sh := range t.ks.shards {
-		if !e.lock(t, sh) {
+	for _, part := range t.ks.partitions {
+		if !e.lock(t, part) {
 			return false
 		}
 		t.Unlock()
@@ -93,10 +95,10 @@ func (e *Evictor) AwaitCommands(t *Txn) bool {
 	return true
 }
 
-// lock locks sh and reports true, unless this or an earlier shard was stalled.
-func (e *Evictor) lock(t *Txn, sh *shard) bool {
+// lock locks sh and reports true, unless this or an earlier partition was stalled.
+func (e *Evictor) lock(t *Txn, part *partition) bool {
 	if !e.Stall.Exists() {
-		e.Stall = t.Locks.LockShardUnlessStalled(sh.index)
+		e.Stall = t.Locks.LockPartitionUnlessStalled(part.index)
 	}
 	return !e.Stall.Exists()
 }
@@ -104,7 +106,7 @@ func (e *Evictor) lock(t *Txn, sh *shard) bool {
 // take evicts candidate c unless it has been deleted or used since it was sampled.
 func (e *Evictor) take(t *Txn, p eviction.Policy, c eviction.Candidate) int64 {
 	t.db = c.DB
-	if sh := t.ks.shardOf(c.Hash); !e.lock(t, sh) {
+	if part := t.ks.partitionOf(c.Hash); !e.lock(t, part) {
 		return 0
 	}
 	defer t.Unlock()
@@ -117,13 +119,13 @@ func (e *Evictor) take(t *Txn, p eviction.Policy, c eviction.Candidate) int64 {
 	if a := l.tb.adaptive; a != nil && a.IsRecent(k.Hash) {
 		return 0
 	}
-	before := l.sh.heap.Used()
+	before := l.part.heap.Used()
 	later := int64(0) // what the trash will free counts now, or the caller would evict further keys for it
 	if o := l.object(); lazily(o) {
 		later = int64(o.Class().Outside(o))
 	}
 	t.vanish(&l, k, Evicted)
-	return before - l.sh.heap.Used() + later
+	return before - l.part.heap.Used() + later
 }
 
 // sample offers some keys of each database to the pool, or just one key under a random policy. It reports whether there
@@ -154,56 +156,56 @@ func (e *Evictor) sample(t *Txn, p eviction.Policy) bool {
 	return fewest > 0
 }
 
-// sampleDatabase samples the shard that a random hash selects, or else the next one that has evictable keys of db. It
-// returns the number of keys.
+// sampleDatabase samples the partition that a random hash selects, or else the next one that has evictable keys of db.
+// It returns the number of keys.
 func (e *Evictor) sampleDatabase(t *Txn, p eviction.Policy, db *populatedDB, hash uint64) int {
 	ks := t.ks
 	t.db = db.slot
-	first := ks.ShardOf(hash)
+	first := ks.PartitionOf(hash)
 	if ks.slotted {
 		first = e.sizes.pick(t, e.random)
 	} else {
 		ks.Prefetcher().Bucket(db.slot, e.nextHash)
 	}
-	for i := range db.shardsFrom(first) {
-		if got := e.sampleShard(t, p, ks.shards[i], hash<<ks.shardBits); got > 0 || e.Stall.Exists() {
+	for i := range db.partitionsFrom(first) {
+		if got := e.samplePartition(t, p, ks.partitions[i], hash<<ks.partitionBits); got > 0 || e.Stall.Exists() {
 			return got
 		}
 	}
 	return 0
 }
 
-// sampleShard offers the keys of whole buckets to the pool, from position pos on, and returns how many.
-func (e *Evictor) sampleShard(t *Txn, p eviction.Policy, sh *shard, pos uint64) (got int) {
-	if !e.lock(t, sh) {
+// samplePartition offers the keys of whole buckets to the pool, from position pos on, and returns how many.
+func (e *Evictor) samplePartition(t *Txn, p eviction.Policy, part *partition, pos uint64) (got int) {
+	if !e.lock(t, part) {
 		return 0
 	}
 	defer t.Unlock()
-	subtables, visible := &sh.selected(t).d, sh.subtablesOf(t.ks, t.ks.hidden, false)
+	subtables, visible := &part.selected(t).d, part.subtablesOf(t.ks, t.ks.hidden, false)
 	d := subtables.Pick(e.random, p.Volatile(), visible)
 	if d == nil {
-		t.forgetIfEmpty(sh, scopeOf(p))
+		t.forgetIfEmpty(part, scopeOf(p))
 		return 0
 	}
 	want := t.ks.policy.Samples()
 	for buckets := 0; got < want && buckets < 64+d.Len(); buckets++ {
-		if p.Volatile() && !d.Volatile(sh.heap, pos) {
+		if p.Volatile() && !d.Volatile(part.heap, pos) {
 			pos = e.random.Uint64()
 			continue
 		}
-		e.refs, pos = d.Scan(sh.heap, pos, e.refs[:0])
+		e.refs, pos = d.Scan(part.heap, pos, e.refs[:0])
 		for _, r := range e.refs {
-			dict.PrefetchRef(sh.heap, r)
+			dict.PrefetchRef(part.heap, r)
 		}
 		if p.Volatile() {
-			e.refs = slices.DeleteFunc(e.refs, func(r offheap.Ref) bool { return !dict.At(sh.heap, r).HasExpiry() })
+			e.refs = slices.DeleteFunc(e.refs, func(r offheap.Ref) bool { return !dict.At(part.heap, r).HasExpiry() })
 		}
 		if p.Random() && len(e.refs) > 0 {
-			e.offer(t, p, dict.At(sh.heap, e.refs[e.random.Uint64n(uint64(len(e.refs)))]))
+			e.offer(t, p, dict.At(part.heap, e.refs[e.random.Uint64n(uint64(len(e.refs)))]))
 			return 1
 		}
 		for _, r := range e.refs {
-			e.offer(t, p, dict.At(sh.heap, r))
+			e.offer(t, p, dict.At(part.heap, r))
 		}
 		got += len(e.refs)
 		if pos == 0 && got < want { // a hash slot may have fewer keys than one sample needs
@@ -213,21 +215,21 @@ func (e *Evictor) sampleShard(t *Txn, p eviction.Policy, sh *shard, pos uint64) 
 	return got
 }
 
-// shardSizes picks shards in proportion to the size of their records. In a cluster, hash tags can fill the shards
-// unevenly, and the keys of a small shard must not be sampled more often than others.
-type shardSizes struct {
-	ends   []uint64 // the bytes of all shards up to and including each one
+// partitionSizes picks partitions in proportion to the size of their records. In a cluster, hash tags can fill the
+// partitions unevenly, and the keys of a small partition must not be sampled more often than others.
+type partitionSizes struct {
+	ends   []uint64 // the bytes of all partitions up to and including each one
 	picks  int      // how many more picks may use ends
 	second int64    // the Unix time at which ends was measured
 }
 
-// pick returns a random shard. One measurement serves as many picks as there are shards, within one second.
-func (s *shardSizes) pick(t *Txn, random *rng.Source) int {
+// pick returns a random partition. One measurement serves as many picks as there are partitions, within one second.
+func (s *partitionSizes) pick(t *Txn, random *rng.Source) int {
 	if s.picks == 0 || s.second != t.now/1000 {
-		s.ends, s.picks, s.second = s.ends[:0], len(t.ks.shards), t.now/1000
+		s.ends, s.picks, s.second = s.ends[:0], len(t.ks.partitions), t.now/1000
 		sum := uint64(0)
-		for _, sh := range t.ks.shards {
-			sum += uint64(max(sh.heap.UsedFor(offheap.Records), 1))
+		for _, part := range t.ks.partitions {
+			sum += uint64(max(part.heap.UsedFor(offheap.Records), 1))
 			s.ends = append(s.ends, sum)
 		}
 	}
@@ -244,7 +246,7 @@ func (e *Evictor) offer(t *Txn, p eviction.Policy, r dict.Rec) {
 	}
 }
 
-// SetPolicy changes how keys are chosen for eviction; see eviction.Settings.Set. All shards are locked, or not in
+// SetPolicy changes how keys are chosen for eviction; see eviction.Settings.Set. All partitions are locked, or not in
 // use yet.
 func (ks *Keyspace) SetPolicy(p eviction.Policy, samples, logFactor, decay int) {
 	before := ks.Policy()

@@ -9,33 +9,33 @@ import (
 	"sigrun/internal/storage/eviction"
 )
 
-func TestShardsFrom(t *testing.T) {
-	shards := []int{0, 1, 63, 64, 100, 255}
+func TestPartitionsFrom(t *testing.T) {
+	partitions := []int{0, 1, 63, 64, 100, 255}
 	var set tableSet
-	for _, i := range shards {
+	for _, i := range partitions {
 		set.add(7, i)
 	}
-	for first := range MaxShards {
-		split, _ := slices.BinarySearch(shards, first)
-		got := slices.Collect(set.dbs.Load()[0].shardsFrom(first))
-		if !slices.Equal(got, slices.Concat(shards[split:], shards[:split])) {
-			t.Fatalf("from shard %d: %v", first, got)
+	for first := range MaxPartitions {
+		split, _ := slices.BinarySearch(partitions, first)
+		got := slices.Collect(set.dbs.Load()[0].partitionsFrom(first))
+		if !slices.Equal(got, slices.Concat(partitions[split:], partitions[:split])) {
+			t.Fatalf("from partition %d: %v", first, got)
 		}
 	}
 }
 
-// stallOthers stalls all shards but that of k until the test ends, so that any attempt to lock them shows.
+// stallOthers stalls all partitions but that of k until the test ends, so that any attempt to lock them shows.
 func (f *fixture) stallOthers(k Key) {
-	for _, sh := range f.ks.shards {
-		if sh != f.ks.shardOf(k.Hash) {
-			sh.mu.Lock()
-			sh.mu.MarkStalled()
-			f.t.Cleanup(sh.mu.Unlock)
+	for _, part := range f.ks.partitions {
+		if part != f.ks.partitionOf(k.Hash) {
+			part.mu.Lock()
+			part.mu.MarkStalled()
+			f.t.Cleanup(part.mu.Unlock)
 		}
 	}
 }
 
-func TestEvictorLocksOnlyShardsWithEvictableKeys(t *testing.T) {
+func TestEvictorLocksOnlyPartitionsWithEvictableKeys(t *testing.T) {
 	f, k := newFixture(t), KeyOf([]byte("0"))
 	f.ks.SetPolicy(eviction.VolatileLRU, 5, 10, 1)
 	f.setMany("%d", 200, NoExpiry)
@@ -50,7 +50,7 @@ func TestEvictorLocksOnlyShardsWithEvictableKeys(t *testing.T) {
 	f.stallOthers(k)
 	first, second := e.Evict(f.Txn, nil), e.Evict(f.Txn, nil)
 	if first == 0 || second != 0 || e.Stall.Exists() {
-		t.Errorf("evicted %d and %d bytes; locked another shard: %v", first, second, e.Stall.Exists())
+		t.Errorf("evicted %d and %d bytes; locked another partition: %v", first, second, e.Stall.Exists())
 	}
 }
 

@@ -8,8 +8,8 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// A key is gone for clients from the moment it expires, but deleting it takes its shard. A timer or a heap entry for
-// each key would cost memory, and time on every write. So a key is deleted when it is found to have expired:
+// A key is gone for clients from the moment it expires, but deleting it takes its partition. A timer or a heap entry
+// for each key would cost memory, and time on every write. So a key is deleted when it is found to have expired:
 //
 //   - Every lookup compares the expiry with the Txn's time (Txn.find). That time is frozen, so no key expires in the
 //     middle of a command.
@@ -35,7 +35,7 @@ func (e Expiry) Set(k Key, ms int64) bool {
 		return false
 	}
 	l.beforeChange(t, k)
-	l.sh.changed(t, k)
+	l.part.changed(t, k)
 	switch rec := l.object().Rec; {
 	case rec.HasExpiry() != (ms >= 0): // the record gains or loses a field
 		shape := rec.Shape()
@@ -44,7 +44,7 @@ func (e Expiry) Set(k Key, ms int64) bool {
 		copy(l.reshape(t, k.B, shape), t.buf)
 	case ms >= 0:
 		rec.SetExpiry(ms)
-		l.tb.d.SetExpiry(l.d, l.sh.heap, &l.pos, true, ms)
+		l.tb.d.SetExpiry(l.d, l.part.heap, &l.pos, true, ms)
 	}
 	return true
 }
@@ -56,7 +56,7 @@ func (e Expiry) Hides(o value.Object) bool {
 }
 
 // Due returns when k or the first part of its value expires, in Unix milliseconds. ok is false
-// if nothing does. t has locked the shard of k.
+// if nothing does. t has locked the partition of k.
 func (e Expiry) Due(k Key) (ms int64, ok bool) {
 	t := e.t
 	ms = math.MaxInt64
@@ -86,15 +86,15 @@ func (e Expiry) Horizon() int64 {
 	return t.now
 }
 
-// Sweeper deletes expired keys and expired parts of values, in rounds over all tables. It skips a shard that a slow
+// Sweeper deletes expired keys and expired parts of values, in rounds over all tables. It skips a partition that a slow
 // command holds. The zero value is ready.
 type Sweeper struct {
-	db, shard int
-	pos       uint64
-	refs      []offheap.Ref
-	key       []byte
-	parts     parts
-	volatile  bool
+	db, partition int
+	pos           uint64
+	refs          []offheap.Ref
+	key           []byte
+	parts         parts
+	volatile      bool
 }
 
 // Volatile reports whether the last Sweep met any key, or part of a value, with an expiry. If not,
@@ -102,7 +102,7 @@ type Sweeper struct {
 func (s *Sweeper) Volatile() bool { return s.volatile }
 
 // Sweep deletes expired keys while more returns true, and reports whether it completed a round. It
-// locks one shard at a time, and calls more after every segment: a few hundred keys at most, or
+// locks one partition at a time, and calls more after every segment: a few hundred keys at most, or
 // sweepParts parts. The owner of t holds its worker lock.
 func (s *Sweeper) Sweep(t *Txn, more func() bool) (done bool) {
 	t.settleSlots()
@@ -113,9 +113,9 @@ func (s *Sweeper) Sweep(t *Txn, more func() bool) (done bool) {
 	t.NoTouch = true // expiring a field is no use of its key
 	defer func() { t.db, t.NoTouch = here, noTouch }()
 	s.volatile = false
-	for n := t.ks.dbs * len(t.ks.shards); n > 0; {
-		next := min(t.ks.populated[expiringKeys].next(s.db, s.shard), len(t.ks.shards))
-		if skipped := next - s.shard; skipped > 0 {
+	for n := t.ks.dbs * len(t.ks.partitions); n > 0; {
+		next := min(t.ks.populated[expiringKeys].next(s.db, s.partition), len(t.ks.partitions))
+		if skipped := next - s.partition; skipped > 0 {
 			n -= skipped
 			s.advance(t.ks, skipped)
 			continue
@@ -133,7 +133,7 @@ func (s *Sweeper) Sweep(t *Txn, more func() bool) (done bool) {
 }
 
 // Expire deletes k if it has expired, or else some expired parts of its value. It does so in
-// spite of KeepExpired. t has locked the shard of k.
+// spite of KeepExpired. t has locked the partition of k.
 func (s *Sweeper) Expire(t *Txn, k Key) {
 	var l location
 	if t.find(k, &l) {
@@ -143,11 +143,11 @@ func (s *Sweeper) Expire(t *Txn, k Key) {
 	}
 }
 
-// advance moves on by n shards, at most to the end of the database.
+// advance moves on by n partitions, at most to the end of the database.
 func (s *Sweeper) advance(ks *Keyspace, n int) {
-	s.shard, s.pos = s.shard+n, 0
-	if s.shard == len(ks.shards) {
-		s.shard = 0
+	s.partition, s.pos = s.partition+n, 0
+	if s.partition == len(ks.partitions) {
+		s.partition = 0
 		s.db = (s.db + 1) % ks.dbs
 	}
 }
@@ -155,24 +155,24 @@ func (s *Sweeper) advance(ks *Keyspace, n int) {
 // segment deletes what expired in the next segment, or some of it, and reports
 // whether that was the last one of its table.
 func (s *Sweeper) segment(t *Txn) (last bool) {
-	sh := t.ks.shards[s.shard]
-	if t.Locks.LockShardUnlessStalled(sh.index).Exists() {
+	part := t.ks.partitions[s.partition]
+	if t.Locks.LockPartitionUnlessStalled(part.index).Exists() {
 		s.volatile = true // the next round looks again
 		return true
 	}
 	defer t.Unlock()
-	t.forgetIfEmpty(sh, expiringKeys)
-	d := &sh.tables[s.db].d
+	t.forgetIfEmpty(part, expiringKeys)
+	d := &part.tables[s.db].d
 	s.volatile = s.volatile || d.Expires()+d.Timed() > 0
 	due := func(rec dict.Rec) int64 {
-		o := value.Object{Heap: sh.heap, Rec: rec}
+		o := value.Object{Heap: part.heap, Rec: rec}
 		return o.Class().Due(o)
 	}
 	var next uint64
-	s.refs, next = d.Expired(sh.heap, s.pos, t.now-1, due, s.refs[:0])
+	s.refs, next = d.Expired(part.heap, s.pos, t.now-1, due, s.refs[:0])
 	left := sweepParts
 	for _, r := range s.refs {
-		s.key = append(s.key[:0], dict.At(sh.heap, r).Key()...) // the Observer needs it after the record is freed
+		s.key = append(s.key[:0], dict.At(part.heap, r).Key()...) // the Observer needs it after the record is freed
 		if t.Hidden(s.key) {
 			break // a segment belongs to one hash slot, so its other keys are hidden too
 		}
@@ -189,7 +189,7 @@ func (s *Sweeper) segment(t *Txn) (last bool) {
 	return next == 0
 }
 
-// sweepParts is how many parts of values are deleted while a shard is held.
+// sweepParts is how many parts of values are deleted while a partition is held.
 const sweepParts = 512
 
 // parts holds copies of the deleted parts of a value.

@@ -59,7 +59,7 @@ func (t *Txn) sampleChange(k Key, gone bool) {
 // when those are read.
 const maxWritten = 1024
 
-// sampleWrites reports the listed keys. Their shards are still locked.
+// sampleWrites reports the listed keys. Their partitions are still locked.
 func (t *Txn) sampleWrites() {
 	for _, k := range t.sampling.written {
 		if a := t.sampledAccess(k); a != nil && a.Value != nil {
@@ -71,14 +71,14 @@ func (t *Txn) sampleWrites() {
 
 // sampledAccess describes a key as it is now. It returns nil for a key that the policy may not evict.
 func (t *Txn) sampledAccess(k sampledKey) *forecast.Access {
-	s, sh := &t.sampling, t.ks.shardOf(k.hash)
-	t.Locks.AssertHolder(sh.index)
+	s, part := &t.sampling, t.ks.partitionOf(k.hash)
+	t.Locks.AssertHolder(part.index)
 	defer t.selectSlot(t.db)
 	t.db = k.slot
 	s.access = forecast.Access{ID: forecast.IDOf(k.hash, k.slot), Now: t.now, Clock: &t.access}
 	var room [4]offheap.Ref
-	for _, r := range sh.selected(t).d.For(k.hash).Candidates(sh.heap, k.hash, room[:0]) {
-		o := sh.object(r)
+	for _, r := range part.selected(t).d.For(k.hash).Candidates(part.heap, k.hash, room[:0]) {
+		o := part.object(r)
 		if !hasHash(o.Rec, k.hash) || t.Expiry().Hides(o) {
 			continue
 		}

@@ -11,9 +11,9 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// Saving a value of millions of elements in one step would hold its shard for seconds, and would copy all of it because
-// one element changes. So a cut (cut.go) only freezes a large value, and the walker saves it in slices while commands
-// go on using it. There are three ways to do that.
+// Saving a value of millions of elements in one step would hold its partition for seconds, and would copy all of it
+// because one element changes. So a cut (cut.go) only freezes a large value, and the walker saves it in slices while
+// commands go on using it. There are three ways to do that.
 //
 // A table marks the elements that are still unsaved (see dict.Freeze). A writer saves such an
 // element into buf before changing it. The walker saves the others and emits both, in any order.
@@ -21,7 +21,7 @@ import (
 // A row, such as a list, preserves its own old content, in order, while it changes (see
 // value.Saving). Only the walker saves it.
 //
-// A long string is pinned (see offheap.Pin), and the walker saves it without locking its shard.
+// A long string is pinned (see offheap.Pin), and the walker saves it without locking its partition.
 //
 // If a table or row is deleted meanwhile, the walker takes it over and frees it once it is saved.
 //
@@ -42,7 +42,7 @@ type frozen struct {
 	kind       dict.Kind
 	word       uint64
 	structure  unsafe.Pointer
-	home       atomic.Pointer[shard] // the shard that holds it; a rename changes this
+	home       atomic.Pointer[partition] // the partition that holds it; a rename changes this
 	key        []byte
 	head, tail []byte // the bytes before and after the elements or parts
 	typ        byte   // for Saver.Elements
@@ -58,7 +58,7 @@ type frozen struct {
 
 // freeze queues o to be saved in slices if it is large enough, and reports whether it did. The
 // caller has locked sh and set o's epoch bit.
-func (c *Cut) freeze(sh *shard, db int, o value.Object) bool {
+func (c *Cut) freeze(part *partition, db int, o value.Object) bool {
 	if o.Rec.Kind() == dict.KindBlob && !o.Rec.HasStub() {
 		return c.freezeText(db, o)
 	}
@@ -70,7 +70,7 @@ func (c *Cut) freeze(sh *shard, db int, o value.Object) bool {
 	f.key = bytes.Clone(o.Rec.Key())
 	f.head, f.tail, f.typ = c.writers.Ends(o, n)
 	f.word, f.structure = o.Rec.Word(), structureOf(o)
-	sh.take(f)
+	part.take(f)
 	c.enqueue(f)
 	return true
 }
@@ -130,43 +130,45 @@ func structureOf(o value.Object) unsafe.Pointer {
 }
 
 // take makes sh the home of f.
-func (sh *shard) take(f *frozen) {
-	if sh.frozen == nil {
-		sh.frozen = map[unsafe.Pointer]*frozen{}
+func (part *partition) take(f *frozen) {
+	if part.frozen == nil {
+		part.frozen = map[unsafe.Pointer]*frozen{}
 	}
-	invariant.Assert(sh.frozen[f.structure] == nil, "a value is frozen twice")
-	sh.frozen[f.structure] = f
-	f.home.Store(sh)
+	invariant.Assert(part.frozen[f.structure] == nil, "a value is frozen twice")
+	part.frozen[f.structure] = f
+	f.home.Store(part)
 }
 
 // saving implements offheap.Heap.Saving.
-func (sh *shard) saving(structure unsafe.Pointer) any { return sh.frozen[structure].row.State() }
+func (part *partition) saving(structure unsafe.Pointer) any {
+	return part.frozen[structure].row.State()
+}
 
 // guard implements offheap.Heap.Guard: it saves an element that is about to
 // change.
-func (c *Cut) guard(sh *shard) func(structure unsafe.Pointer, r offheap.Ref) {
+func (c *Cut) guard(part *partition) func(structure unsafe.Pointer, r offheap.Ref) {
 	one := make([]offheap.Ref, 1)
 	return func(structure unsafe.Pointer, r offheap.Ref) {
-		f := sh.frozen[structure]
+		f := part.frozen[structure]
 		if !c.broken.Load() {
 			one[0] = r
 			before := len(f.buf)
-			f.buf = c.writers.Elements(f.buf, f.key, f.class.Elements, sh.heap, one, f.typ)
+			f.buf = c.writers.Elements(f.buf, f.key, f.class.Elements, part.heap, one, f.typ)
 			c.ks.handedOff.Add(int64(len(f.buf) - before))
 		}
 	}
 }
 
 // frozenAt is the frozen value that o is, or nil. The caller has locked sh.
-func (sh *shard) frozenAt(o value.Object) *frozen {
-	if len(sh.frozen) == 0 {
+func (part *partition) frozenAt(o value.Object) *frozen {
+	if len(part.frozen) == 0 {
 		return nil
 	}
-	return sh.frozen[structureOf(o)]
+	return part.frozen[structureOf(o)]
 }
 
-// rehome follows a value that moves from one shard to another; both are locked.
-func rehome(from, to *shard, o value.Object) {
+// rehome follows a value that moves from one partition to another; both are locked.
+func rehome(from, to *partition, o value.Object) {
 	if f := from.frozenAt(o); f != nil && from != to {
 		delete(from.frozen, f.structure)
 		to.take(f)
@@ -175,8 +177,8 @@ func rehome(from, to *shard, o value.Object) {
 
 // discard frees the value of a record that is about to vanish. If the walker is still saving the
 // value, the walker frees it later. The caller has locked sh.
-func (sh *shard) discard(o value.Object) {
-	if f := sh.frozenAt(o); f != nil {
+func (part *partition) discard(o value.Object) {
+	if f := part.frozenAt(o); f != nil {
 		f.orphaned = true
 		return
 	}

@@ -17,7 +17,7 @@ import (
 var testLimits = value.Limits{ListSize: -1, SetInts: 64, SetEntries: 64, SetValue: 64}
 
 // TestCutOfLargeValues is TestCut for sets and lists that are saved a little at a
-// time while they change, move from shard to shard and vanish.
+// time while they change, move from partition to partition and vanish.
 func TestCutOfLargeValues(t *testing.T) {
 	testkit.Slow(t)
 	f := newFixture(t)
@@ -175,7 +175,7 @@ func overwrite(f *fixture, i int) {
 	f.workerLock.Unlock()
 }
 
-// TestLargeValueLeavesEarly: the walker unlocks the shard of a large value after one bucket if
+// TestLargeValueLeavesEarly: the walker unlocks the partition of a large value after one bucket if
 // somebody waits for it.
 func TestLargeValueLeavesEarly(t *testing.T) {
 	if runtime.GOOS != "linux" {
@@ -196,29 +196,29 @@ func TestLargeValueLeavesEarly(t *testing.T) {
 	f.workerLock.Unlock()
 
 	large := c.frozen[0]
-	sh := c.lockHome(large)
+	part := c.lockHome(large)
 	// The hash seed decides how many members a bucket has, and it may have none. So the
 	// expectations come from the table.
 	var afterSlice uint64
 	for work := 0; work < walkRecords; {
-		members, next := large.table.Scan(sh.heap, afterSlice, nil)
+		members, next := large.table.Scan(part.heap, afterSlice, nil)
 		work += len(members) + 1 // a bucket counts like a member
 		afterSlice = next
 	}
-	_, pos := c.elements(large, sh, 0, nil)
+	_, pos := c.elements(large, part, 0, nil)
 	if pos != afterSlice {
 		t.Errorf("while nobody waited, the walker stopped at %#x; want a whole slice, up to %#x", pos, afterSlice)
 	}
 
 	var other sync.WaitGroup
 	other.Go(func() {
-		sh.mu.Lock()
-		defer sh.mu.Unlock()
+		part.mu.Lock()
+		defer part.mu.Unlock()
 	})
-	testkit.Eventually(t, "the shard is wanted", sh.mu.Wanted)
-	bucket, afterBucket := large.table.Scan(sh.heap, pos, nil)
+	testkit.Eventually(t, "the shard is wanted", part.mu.Wanted)
+	bucket, afterBucket := large.table.Scan(part.heap, pos, nil)
 	saver.elements.Store(0)
-	_, pos = c.elements(large, sh, pos, nil)
+	_, pos = c.elements(large, part, pos, nil)
 	if saved := int(saver.elements.Load()); saved != len(bucket) || pos != afterBucket {
 		t.Errorf("while somebody waited, the walker saved %d members up to %#x; want one bucket, %d up to %#x",
 			saved, pos, len(bucket), afterBucket)

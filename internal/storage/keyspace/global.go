@@ -8,12 +8,12 @@ import (
 	"sigrun/internal/storage/keyspace/watch"
 )
 
-// Global has the operations that need all shards locked.
+// Global has the operations that need all partitions locked.
 type Global struct{ t *Txn }
 
 // Global returns t's view of all databases. It is valid until t unlocks.
 func (t *Txn) Global() Global {
-	invariant.Assert(t.Locks.All(), "a global operation needs all shards")
+	invariant.Assert(t.Locks.All(), "a global operation needs all partitions")
 	return Global{t}
 }
 
@@ -30,20 +30,20 @@ func (g Global) Flush(db int, async bool) (removed int) {
 		}
 		g.changedAll(i, i)
 		g.t.ks.Forecast.Flush(i)
-		for _, sh := range g.t.ks.shards {
-			tb := sh.tables[i]
+		for _, part := range g.t.ks.partitions {
+			tb := part.tables[i]
 			n := tb.d.Len()
 			if n == 0 {
 				continue
 			}
 			removed += n
-			sh.tables[i] = g.t.ks.newTable() // a cut or an Instant keeps the old one
+			part.tables[i] = g.t.ks.newTable() // a cut or an Instant keeps the old one
 			if async {
-				g.t.ks.trash.add(discarded{sh: sh, tb: tb})
+				g.t.ks.trash.add(discarded{part: part, tb: tb})
 				continue
 			}
-			g.t.ks.drain(sh, tb, 0, math.MaxInt)
-			sh.heap.Trim()
+			g.t.ks.drain(part, tb, 0, math.MaxInt)
+			part.heap.Trim()
 		}
 	}
 	g.t.Dirty += removed
@@ -67,10 +67,10 @@ func (g Global) Swap(a, b int) {
 	g.changedAll(a, b)
 	g.t.ks.Forecast.Flush(a) // the miniatures learn the keys again when they are used
 	g.t.ks.Forecast.Flush(b)
-	for _, sh := range g.t.ks.shards {
-		sh.tables[a], sh.tables[b] = sh.tables[b], sh.tables[a]
-		g.t.ks.noteMoved(sh, a)
-		g.t.ks.noteMoved(sh, b)
+	for _, part := range g.t.ks.partitions {
+		part.tables[a], part.tables[b] = part.tables[b], part.tables[a]
+		g.t.ks.noteMoved(part, a)
+		g.t.ks.noteMoved(part, b)
 	}
 	g.t.Dirty++
 }
@@ -83,9 +83,9 @@ func (g Global) changedAll(a, b int) {
 	g.t.ks.slots.generation(second).Add(1)
 	affected := func(db int) bool { return db == first || db == second }
 	g.t.waits.Replaced(affected)
-	for _, sh := range g.t.ks.shards {
-		sh.watched.Replaced(affected, func(db int, k Key) (before, after watch.State) {
-			inA, inB := sh.state(sh.tables[a], k, g.t.now), sh.state(sh.tables[b], k, g.t.now)
+	for _, part := range g.t.ks.partitions {
+		part.watched.Replaced(affected, func(db int, k Key) (before, after watch.State) {
+			inA, inB := part.state(part.tables[a], k, g.t.now), part.state(part.tables[b], k, g.t.now)
 			switch {
 			case a == b:
 				return inA, watch.Absent
@@ -97,22 +97,22 @@ func (g Global) changedAll(a, b int) {
 	}
 }
 
-// Check verifies the tables of all shards.
+// Check verifies the tables of all partitions.
 func (g Global) Check() error {
-	for i, sh := range g.t.ks.shards {
-		for db, tb := range sh.tables {
-			err := tb.d.Check(sh.heap)
+	for i, part := range g.t.ks.partitions {
+		for db, tb := range part.tables {
+			err := tb.d.Check(part.heap)
 			if err == nil {
-				err = sh.checkCounts(tb)
+				err = part.checkCounts(tb)
 			}
 			if err == nil && tb.adaptive != nil {
 				err = tb.adaptive.check()
 			}
 			if err == nil {
-				err = g.t.ks.checkPopulated(sh, db)
+				err = g.t.ks.checkPopulated(part, db)
 			}
 			if err != nil {
-				return fmt.Errorf("shard %d, database %d: %w", i, g.t.ks.Number(db), err)
+				return fmt.Errorf("partition %d, database %d: %w", i, g.t.ks.Number(db), err)
 			}
 		}
 	}

@@ -86,7 +86,7 @@ func (ks *Keyspace) SnapshotBytes() int64 {
 // recordBuffers let writers encode a record before they lock a handoff.
 var recordBuffers = sync.Pool{New: func() any { return new([]byte) }}
 
-// handOff gives the walker a copy of o, a record of database db. The caller has locked the shard of o.
+// handOff gives the walker a copy of o, a record of database db. The caller has locked the partition of o.
 func (c *Cut) handOff(db int, o value.Object) {
 	buf := recordBuffers.Get().(*[]byte)
 	defer recordBuffers.Put(buf)

@@ -12,7 +12,7 @@ import (
 // Txn. Its keyspace is Slotted. Each method costs what the slots hold, or less.
 //
 // A hash slot takes the place of the low bits of its keys' hashes. The lowest of these choose
-// the shard, and the others a subtable of the shard's table. So there is no second index.
+// the partition, and the others a subtable of the partition's table. So there is no second index.
 //
 // The keys of a hidden slot are not this server's to serve: they are arriving from another node,
 // or wait to be deleted. Snapshots hold them, and a Txn finds them by name. But Database leaves
@@ -36,12 +36,12 @@ func (t *Txn) Hidden(key []byte) bool {
 // Hidden reports whether a slot is hidden. The owner of the Txn holds its worker lock.
 func (hs HashSlots) Hidden(slot int) bool { return hs.t.ks.hidden != nil && hs.t.ks.hidden.Has(slot) }
 
-// Lock locks the shard that holds a slot in all databases.
+// Lock locks the partition that holds a slot in all databases.
 func (hs HashSlots) Lock(slot int) { hs.t.Locks.LockOne(uint64(slot)) }
 
-// Hide makes these slots the hidden ones. The Txn has locked all shards.
+// Hide makes these slots the hidden ones. The Txn has locked all partitions.
 func (hs HashSlots) Hide(slots hashslot.SlotSet) {
-	invariant.Assert(hs.t.Locks.All(), "hiding slots needs all shards")
+	invariant.Assert(hs.t.Locks.All(), "hiding slots needs all partitions")
 	ks, before := hs.t.ks, hs.t.ks.hidden
 	ks.hidden = nil
 	if !slots.Empty() {
@@ -53,11 +53,11 @@ func (hs HashSlots) Hide(slots hashslot.SlotSet) {
 }
 
 // Abandon says that another server changes the keys of these slots from now on. Each WATCH on them fails, and clients
-// empty their caches. The Txn has locked all shards.
+// empty their caches. The Txn has locked all partitions.
 func (hs HashSlots) Abandon(slots *hashslot.SlotSet) {
-	invariant.Assert(hs.t.Locks.All(), "abandoning slots needs all shards")
-	for _, sh := range hs.t.ks.shards {
-		sh.watched.Lost(func(k Key) bool { return slots.Has(k.Slot()) })
+	invariant.Assert(hs.t.Locks.All(), "abandoning slots needs all partitions")
+	for _, part := range hs.t.ks.partitions {
+		part.watched.Lost(func(k Key) bool { return slots.Has(k.Slot()) })
 	}
 	if hs.t.Tracker != nil {
 		hs.t.Tracker.Flushed(hs.t)
@@ -70,22 +70,22 @@ func (hs HashSlots) HiddenSet() (slots *hashslot.SlotSet, version uint64) {
 	return hs.t.ks.hidden, hs.t.ks.hidings
 }
 
-// subtable returns the table of a slot whose shard is locked.
-func (hs HashSlots) subtable(slot int) (*shard, *dict.Dict) {
-	sh := hs.t.ks.shardOf(uint64(slot))
-	return sh, sh.selected(hs.t).d.For(uint64(slot))
+// subtable returns the table of a slot whose partition is locked.
+func (hs HashSlots) subtable(slot int) (*partition, *dict.Dict) {
+	part := hs.t.ks.partitionOf(uint64(slot))
+	return part, part.selected(hs.t).d.For(uint64(slot))
 }
 
-// Len is the number of keys in a slot, even if it is hidden. Its shard is locked.
+// Len is the number of keys in a slot, even if it is hidden. Its partition is locked.
 func (hs HashSlots) Len(slot int) int {
 	_, d := hs.subtable(slot)
 	return d.Len()
 }
 
-// Total is Len for all databases together. The Txn has locked all shards.
+// Total is Len for all databases together. The Txn has locked all partitions.
 func (hs HashSlots) Total(slot int) (n int) {
-	sh := hs.t.ks.shardOf(uint64(slot))
-	for _, tb := range sh.tables {
+	part := hs.t.ks.partitionOf(uint64(slot))
+	for _, tb := range part.tables {
 		n += tb.d.For(uint64(slot)).Len()
 	}
 	return n
@@ -95,15 +95,15 @@ func (hs HashSlots) Total(slot int) (n int) {
 // bits, and it is exact for two billion keys.
 const slotCursorBits = 53 - hashslot.SlotBits
 
-// Scan is Database.Scan for one slot, even if it is hidden. Its shard is locked.
+// Scan is Database.Scan for one slot, even if it is hidden. Its partition is locked.
 func (hs HashSlots) Scan(slot int, cursor uint64, count int, visit func(o value.Object)) (next uint64) {
-	sh, d := hs.subtable(slot)
+	part, d := hs.subtable(slot)
 	var room [64]offheap.Ref
 	pos := cursor << (64 - slotCursorBits)
 	for {
 		var refs []offheap.Ref
-		refs, pos = d.Scan(sh.heap, pos, room[:0])
-		sh.visitAll(refs, visit)
+		refs, pos = d.Scan(part.heap, pos, room[:0])
+		part.visitAll(refs, visit)
 		next = pos >> (64 - slotCursorBits)
 		count -= len(refs)
 		if pos == 0 || count <= 0 && next != cursor {
@@ -114,11 +114,11 @@ func (hs HashSlots) Scan(slot int, cursor uint64, count int, visit func(o value.
 
 // subtablesOf returns a filter for the subtables of the tables of sh. It accepts the slots
 // that are in set, or with in false all others. It is nil if set is nil.
-func (sh *shard) subtablesOf(ks *Keyspace, set *hashslot.SlotSet, in bool) func(part int) bool {
+func (part *partition) subtablesOf(ks *Keyspace, set *hashslot.SlotSet, in bool) func(piece int) bool {
 	if set == nil {
 		return nil
 	}
-	return func(part int) bool { return set.Has(part<<ks.shardBits|sh.index) == in }
+	return func(piece int) bool { return set.Has(piece<<ks.partitionBits|part.index) == in }
 }
 
 // StartCut is Global.StartCut for some slots, in all databases. It flips the epoch bit of
@@ -146,7 +146,7 @@ const eraseKeys = 64
 
 // Erase deletes some keys of a slot, expired or not. It returns their database and their names,
 // which are valid until the next call. There are none if the slot is empty in all databases.
-// t has locked the slot's shard.
+// t has locked the slot's partition.
 func (e *Eraser) Erase(t *Txn, slot int) (db int, keys [][]byte) {
 	defer func(db int, timeless bool) { t.db, t.Timeless = db, timeless }(t.db, t.Timeless)
 	hs := t.HashSlots()

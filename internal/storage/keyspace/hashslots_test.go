@@ -60,7 +60,7 @@ func TestOneHugeSlot(t *testing.T) {
 	}
 }
 
-// TestEvictionIsFairToSmallSlots: 1 % of the keys must not get a share by shards or by slots.
+// TestEvictionIsFairToSmallSlots: 1 % of the keys must not get a share by partitions or by slots.
 func TestEvictionIsFairToSmallSlots(t *testing.T) {
 	f := openFixture(t, true)
 	f.setMany("{t}%d", 20_000, NoExpiry)

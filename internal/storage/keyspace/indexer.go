@@ -4,7 +4,7 @@ import "sigrun/internal/storage/value"
 
 // A search index has to change together with its keys, although no command knows of it. Telling the Indexer of each
 // change at once would not work: a change is noted before it is made, and one command may change a key many times. So a
-// Txn lists the indexed keys in its journal, and hands the list over just before it unlocks its shards.
+// Txn lists the indexed keys in its journal, and hands the list over just before it unlocks its partitions.
 
 // Indexer keeps something, such as a search index, in step with the keys.
 type Indexer interface {
@@ -18,7 +18,7 @@ type Indexer interface {
 	Preserves(db int, key []byte) bool
 	// Preserve gets that value, unless the Txn has changed the key since the last Changed. o is valid during the call.
 	Preserve(db int, key []byte, o value.Object)
-	// Changed is called once for all changes of a Txn, before it unlocks its shards.
+	// Changed is called once for all changes of a Txn, before it unlocks its partitions.
 	Changed(Changes)
 	// Flushed reports that a database was emptied, or all for a negative one.
 	Flushed(g Global, db int)
@@ -146,7 +146,7 @@ func (t *Txn) FlushJournal() {
 }
 
 // AfterIndexing calls f as soon as the Indexer knows of t's changes so far: at once, or before t
-// unlocks its shards. Queries read an index without locking a shard, so only then do they see the changes.
+// unlocks its partitions. Queries read an index without locking a partition, so only then do they see the changes.
 func (t *Txn) AfterIndexing(f func()) {
 	if len(t.journal.entries) == 0 {
 		f()

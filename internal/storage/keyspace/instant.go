@@ -11,7 +11,7 @@ import (
 )
 
 // Instant lets a query read the values with tags of one database as they were at one instant,
-// although it locks only one shard at a time, and may pause. This is snapshot isolation by
+// although it locks only one partition at a time, and may pause. This is snapshot isolation by
 // before-images: a writer announces each value before it changes it, and the query keeps what it
 // needs of it. A key that was never announced is still as it was.
 //
@@ -19,12 +19,12 @@ import (
 // a flush it reads the discarded tables, whose values are announced as they are freed.
 type Instant struct {
 	t        *Txn
-	tables   []*table // by shard
+	tables   []*table // by partition
 	hidden   *hashslot.SlotSet
 	horizon  func() int64 // see Expiry.Horizon; always returns the same time
 	listener Listener
-	atomic   bool   // t has locked all shards, so nothing can change
-	locked   *shard // or nil
+	atomic   bool       // t has locked all partitions, so nothing can change
+	locked   *partition // or nil
 }
 
 // Listener keeps the before-images for an Instant.
@@ -32,22 +32,23 @@ type Listener interface {
 	// Changing announces that a key is about to change. Only the first call for a key tells how it
 	// was at the instant: it had the value o, or none with tags if ok is false.
 	//
-	// Writers call it concurrently, with the key's shard locked, and even shortly after Instant.End.
+	// Writers call it concurrently, with the key's partition locked, and even shortly after Instant.End.
 	// The arguments are valid only during the call.
 	Changing(key []byte, o value.Object, ok bool)
 }
 
 // NewInstant returns the present instant of t's database, which the caller must end. The owner of t
-// holds its worker lock, and has locked all shards or none. Until End, it locks shards only through the Instant.
+// holds its worker lock, and has locked all partitions or none. Until End, it locks partitions only through the
+// Instant.
 func (t *Txn) NewInstant(l Listener) *Instant {
 	in := &Instant{t: t, hidden: t.ks.hidden, listener: l, atomic: t.Locks.All()}
 	in.horizon = t.horizonAtFirstUse()
-	in.tables = make([]*table, len(t.ks.shards))
-	for i, sh := range t.ks.shards {
-		if fresh := t.db >= len(sh.tables); fresh {
-			in.lock(sh)
+	in.tables = make([]*table, len(t.ks.partitions))
+	for i, part := range t.ks.partitions {
+		if fresh := t.db >= len(part.tables); fresh {
+			in.lock(part)
 		}
-		in.tables[i] = sh.selected(t)
+		in.tables[i] = part.selected(t)
 	}
 	in.Unlock()
 	if !in.atomic {
@@ -67,21 +68,21 @@ func (t *Txn) horizonAtFirstUse() func() int64 {
 	return sync.OnceValue(func() int64 { return max(own, t.ks.Time.millis.Load()) })
 }
 
-// End unlocks the shard and ends the announcements. It needs no worker lock.
+// End unlocks the partition and ends the announcements. It needs no worker lock.
 func (in *Instant) End() {
 	in.Unlock()
 	in.t.ks.instants.Remove(in)
 }
 
-func (in *Instant) lock(sh *shard) {
-	if in.locked != sh && !in.atomic {
+func (in *Instant) lock(part *partition) {
+	if in.locked != part && !in.atomic {
 		in.Unlock()
-		in.t.Locks.LockShard(sh.index)
-		in.locked = sh
+		in.t.Locks.LockPartition(part.index)
+		in.locked = part
 	}
 }
 
-// Unlock unlocks the shard that Lookup or Candidates has locked, if there is one. The views of its values end.
+// Unlock unlocks the partition that Lookup or Candidates has locked, if there is one. The views of its values end.
 func (in *Instant) Unlock() {
 	if in.locked != nil {
 		in.locked = nil
@@ -89,16 +90,16 @@ func (in *Instant) Unlock() {
 	}
 }
 
-// Lookup locks the shard of a key in place of any other, and returns the key's present value. ok is
+// Lookup locks the partition of a key in place of any other, and returns the key's present value. ok is
 // false unless that has tags, and the instant neither hides it nor counts it as expired. If the key
 // has been announced, the result says nothing about the instant.
 func (in *Instant) Lookup(key string) (o value.Object, ok bool) {
 	t := in.t
 	t.buf = append(t.buf[:0], key...)
 	k := KeyOf(t.buf)
-	sh := t.ks.shardOf(k.Hash)
-	in.lock(sh)
-	o, ok = sh.lookup(in.tables[sh.index], k)
+	part := t.ks.partitionOf(k.Hash)
+	in.lock(part)
+	o, ok = part.lookup(in.tables[part.index], k)
 	return o, ok && o.HasTags() && in.shows(o)
 }
 
@@ -108,20 +109,20 @@ func (in *Instant) shows(o value.Object) bool {
 	return !expired && !hidden
 }
 
-// Candidates yields the keys that tagindex.Index.Candidates finds, shard by shard. It may miss those
+// Candidates yields the keys that tagindex.Index.Candidates finds, partition by partition. It may miss those
 // that have been announced. The body of the loop may call Lookup and Unlock.
 func (in *Instant) Candidates(clauses [][]uint64) iter.Seq[string] {
 	return func(yield func(key string) bool) {
 		defer in.Unlock()
-		for i, sh := range in.t.ks.shards {
+		for i, part := range in.t.ks.partitions {
 			visit := func(key string) (more bool) {
 				more = yield(key)
 				if more {
-					in.lock(sh)
+					in.lock(part)
 				}
 				return more
 			}
-			in.lock(sh)
+			in.lock(part)
 			if index := in.tables[i].tags; index != nil && !index.Candidates(clauses, visit) {
 				return
 			}
@@ -131,8 +132,8 @@ func (in *Instant) Candidates(clauses [][]uint64) iter.Seq[string] {
 
 // earlierInstants returns the instants that must not see the changes of t.
 //
-// The list is read once while t holds its shards, so that an instant sees all of t's changes or none.
-// One that begins later has to wait for those shards, and then finds all changes made.
+// The list is read once while t holds its partitions, so that an instant sees all of t's changes or none.
+// One that begins later has to wait for those partitions, and then finds all changes made.
 func (t *Txn) earlierInstants() []*Instant {
 	if !t.knowsInstants {
 		t.instants, t.knowsInstants = t.ks.instants.Load(), true
@@ -141,9 +142,9 @@ func (t *Txn) earlierInstants() []*Instant {
 }
 
 // announce tells those instants that have table tb that o is about to change.
-func announce(to []*Instant, sh *shard, tb *table, o value.Object) {
+func announce(to []*Instant, part *partition, tb *table, o value.Object) {
 	for _, in := range to {
-		if in.tables[sh.index] == tb && o.HasTags() {
+		if in.tables[part.index] == tb && o.HasTags() {
 			in.listener.Changing(o.Rec.Key(), o, in.shows(o))
 		}
 	}
@@ -152,7 +153,7 @@ func announce(to []*Instant, sh *shard, tb *table, o value.Object) {
 // announceNew tells the instants that a key is getting a new value with tags.
 func (l *location) announceNew(t *Txn, key []byte) {
 	for _, in := range t.earlierInstants() {
-		if in.tables[l.sh.index] == l.tb {
+		if in.tables[l.part.index] == l.tb {
 			in.listener.Changing(key, value.Object{}, false)
 		}
 	}

@@ -50,7 +50,7 @@ func TestInstantInTheMiddleOfATransactionSeesAllOfIt(t *testing.T) {
 	}
 }
 
-// A flushed table is freed in slices, between which a query may come to its shard.
+// A flushed table is freed in slices, between which a query may come to its partition.
 func TestInstantReadsATableThatIsHalfFreed(t *testing.T) {
 	const keys = 400
 	f := newFixture(t)
@@ -63,11 +63,11 @@ func TestInstantReadsATableThatIsHalfFreed(t *testing.T) {
 	in := f.NewInstant(&heard)
 	defer in.End()
 
-	for _, sh := range f.ks.shards {
-		tb := sh.tables[0]
-		sh.tables[0] = f.ks.newTable()
-		pos := f.ks.drain(sh, tb, 0, 1)
-		defer func() { f.ks.drain(sh, tb, pos, keys) }()
+	for _, part := range f.ks.partitions {
+		tb := part.tables[0]
+		part.tables[0] = f.ks.newTable()
+		pos := f.ks.drain(part, tb, 0, 1)
+		defer func() { f.ks.drain(part, tb, pos, keys) }()
 	}
 	left := 0
 	for key := range in.Candidates(nil) {

@@ -1,11 +1,12 @@
-// Package keyspace holds the data: databases of keys, divided into shards. A Txn is the only way to reach them.
+// Package keyspace holds the data: databases of keys, divided into partitions. A Txn is the only way to reach them.
 //
-// A key's hash selects its shard, or in a cluster its hash slot does. Each shard has a lock, a heap and one table per
-// database. A Txn locks the shards of all its keys before it begins, so others see its work as one atomic step.
+// A key's hash selects its partition, or in a cluster its hash slot does. Each partition has a lock, a heap and one
+// table per database. A Txn locks the partitions of all its keys before it begins, so others see its work as one atomic
+// step.
 //
 // Three subjects need no access to tables, and have packages of their own:
 //
-//	locking   the locks and their order: shards, worker locks and passes
+//	locking   the locks and their order: partitions, worker locks and passes
 //	waitlist    the clients that are blocked on keys
 //	watch       the keys of WATCH
 //
@@ -30,8 +31,8 @@
 //
 // All of them rely on these invariants:
 //
-//  1. A record is read or changed only with its shard locked.
-//  2. Nobody keeps a reference to a block after unlocking its shard, unless the value is pinned or frozen.
+//  1. A record is read or changed only with its partition locked.
+//  2. Nobody keeps a reference to a block after unlocking its partition, unless the value is pinned or frozen.
 //  3. A record that a cut still needs is handed to the cut before it is changed or deleted.
 //  4. A Txn copies every key or value that it keeps, because arguments are views into a read buffer.
 package keyspace
@@ -59,9 +60,9 @@ import (
 
 // Options of a Keyspace.
 type Options struct {
-	Databases int         // at least 1
-	Shards    int         // rounded up to a power of two; 0 means 16
-	Clock     clock.Clock // nil means clock.Real
+	Databases  int         // at least 1
+	Partitions int         // rounded up to a power of two; 0 means 16
+	Clock      clock.Clock // nil means clock.Real
 	// HashSeed, unless empty, makes scan cursors valid in all processes that have the same one.
 	// New fails if a keyspace with another seed is open in this process.
 	HashSeed string
@@ -79,37 +80,37 @@ type Keyspace struct {
 	// Time is the source of the time for all transactions.
 	Time *Time
 
-	space     *offheap.Space
-	shards    []*shard
-	shardBits uint
-	databases int
-	slots     slots
-	dbs       int // slots for which all shards have tables; changes with all shards locked
-	policy    eviction.Settings
-	populated [scopes]tableSet
-	cutting   atomic.Bool
-	epoch     atomic.Uint32 // its lowest bit is the epoch bit of new records; see cut.go
-	trash     trash
-	instants  cowlist.List[*Instant] // those that have not ended
-	staged    cowlist.List[*column]  // of all Stagings
-	indexer   Indexer                // changes with all shards locked
-	keepDead  atomic.Bool            // expired keys are hidden, not deleted (a replica, or writes are paused)
+	space         *offheap.Space
+	partitions    []*partition
+	partitionBits uint
+	databases     int
+	slots         slots
+	dbs           int // slots for which all partitions have tables; changes with all partitions locked
+	policy        eviction.Settings
+	populated     [scopes]tableSet
+	cutting       atomic.Bool
+	epoch         atomic.Uint32 // its lowest bit is the epoch bit of new records; see cut.go
+	trash         trash
+	instants      cowlist.List[*Instant] // those that have not ended
+	staged        cowlist.List[*column]  // of all Stagings
+	indexer       Indexer                // changes with all partitions locked
+	keepDead      atomic.Bool            // expired keys are hidden, not deleted (a replica, or writes are paused)
 
 	generations *adaptive.Generations
 
 	slotted bool
-	// These sets are nil at first. They are replaced, never changed, with all shards locked.
+	// These sets are nil at first. They are replaced, never changed, with all partitions locked.
 	hidden   *hashslot.SlotSet // see HashSlots
 	inverted *hashslot.SlotSet // hash slots whose epoch bit is the opposite of the keyspace's
 	hidings  uint64            // how often hidden has changed
 
 	waiters    *waitlist.Lists
 	otherHeaps int           // heaps made by NewHeap
-	otherUsed  atomic.Int64  // bytes in use outside the shards' heaps
+	otherUsed  atomic.Int64  // bytes in use outside the partitions' heaps
 	policyUsed atomic.Int64  // see PolicyBytes
 	handedOff  atomic.Int64  // see SnapshotBytes
 	budget     atomic.Int64  // see SetBudget
-	used       offheap.Total // of the shards' heaps
+	used       offheap.Total // of the partitions' heaps
 
 	// Compression has the dictionaries of the compressed values.
 	Compression Compression
@@ -129,8 +130,8 @@ func New(o Options) (*Keyspace, error) {
 	if o.Clock == nil {
 		o.Clock = clock.Real
 	}
-	if o.Shards == 0 {
-		o.Shards = 16
+	if o.Partitions == 0 {
+		o.Partitions = 16
 	}
 	space, err := offheap.NewSpace(offheap.Options{})
 	if err != nil {
@@ -143,28 +144,28 @@ func New(o Options) (*Keyspace, error) {
 	ks.Time = &Time{source: o.Clock}
 	ks.generations = adaptive.NewGenerations()
 	ks.slots.count.Store(int32(ks.dbs))
-	ks.shardBits = uint(bits.Len(uint(min(o.Shards, MaxShards) - 1)))
+	ks.partitionBits = uint(bits.Len(uint(min(o.Partitions, MaxPartitions) - 1)))
 	ks.slotted = o.Slotted
-	shardShift := 64 - ks.shardBits
+	partitionShift := 64 - ks.partitionBits
 	if ks.slotted {
 		slottedOpen.Add(1)
-		shardShift = 0 // the hash slot is in the low bits
+		partitionShift = 0 // the hash slot is in the low bits
 	}
-	ks.Manager.Init(1<<ks.shardBits, shardShift, ks.settle)
-	for i := range 1 << ks.shardBits {
-		sh := &shard{index: i, heap: offheap.NewHeap(space, uint16(i)), tables: make([]*table, ks.dbs)}
-		sh.heap.ShareSlabs()
-		sh.heap.CountIn(&ks.used)
-		sh.mu = ks.ShardMutex(i)
-		sh.versions = new(versions)
-		for db := range sh.tables {
-			sh.tables[db] = ks.newTable()
+	ks.Manager.Init(1<<ks.partitionBits, partitionShift, ks.settle)
+	for i := range 1 << ks.partitionBits {
+		part := &partition{index: i, heap: offheap.NewHeap(space, uint16(i)), tables: make([]*table, ks.dbs)}
+		part.heap.ShareSlabs()
+		part.heap.CountIn(&ks.used)
+		part.mu = ks.PartitionMutex(i)
+		part.versions = new(versions)
+		for db := range part.tables {
+			part.tables[db] = ks.newTable()
 		}
-		ks.shards = append(ks.shards, sh)
+		ks.partitions = append(ks.partitions, part)
 	}
-	ks.waiters = waitlist.New(&ks.Manager, len(ks.shards))
+	ks.waiters = waitlist.New(&ks.Manager, len(ks.partitions))
 	space.Codec = &ks.Compression.Codec
-	ks.Compression.positions = make([]sweepPosition, len(ks.shards))
+	ks.Compression.positions = make([]sweepPosition, len(ks.partitions))
 	if o.Tier != nil {
 		ks.Tier = new(Tier)
 		ks.Tier.Store, space.Cold = o.Tier, &ks.Tier.ColdValues
@@ -194,8 +195,8 @@ func (ks *Keyspace) Databases() int { return ks.databases }
 // Space is the memory that all values lie in, for pinning and borrowing large blocks.
 func (ks *Keyspace) Space() *offheap.Space { return ks.space }
 
-// Shards is the number of shards.
-func (ks *Keyspace) Shards() int { return len(ks.shards) }
+// Partitions is the number of partitions.
+func (ks *Keyspace) Partitions() int { return len(ks.partitions) }
 
 // KeepExpired makes Txns hide expired keys instead of deleting them, as a
 // replica does.
@@ -209,16 +210,16 @@ func (ks *Keyspace) Used() int64 { return ks.used.Load() + ks.otherUsed.Load() }
 // is in use.
 func (ks *Keyspace) NewHeap() *offheap.Heap {
 	ks.otherHeaps++
-	return offheap.NewHeap(ks.space, uint16(MaxShards+ks.otherHeaps))
+	return offheap.NewHeap(ks.space, uint16(MaxPartitions+ks.otherHeaps))
 }
 
 // AddUsed adds n bytes of such heaps to Used. n may be negative.
 func (ks *Keyspace) AddUsed(n int64) { ks.otherUsed.Add(n) }
 
-// UsedFor is the part of Used that serves p. It visits all shards.
+// UsedFor is the part of Used that serves p. It visits all partitions.
 func (ks *Keyspace) UsedFor(p offheap.Purpose) (n int64) {
-	for _, sh := range ks.shards {
-		n += sh.heap.UsedFor(p)
+	for _, part := range ks.partitions {
+		n += part.heap.UsedFor(p)
 	}
 	return n
 }

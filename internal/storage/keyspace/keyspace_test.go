@@ -34,7 +34,7 @@ func openFixture(t testing.TB, slotted bool) *fixture {
 func openFixtureWith(t testing.TB, o Options) *fixture {
 	t.Helper()
 	c := clock.NewManual(1_000_000_000_000_000)
-	o.Databases, o.Shards, o.Clock = 4, 8, c
+	o.Databases, o.Partitions, o.Clock = 4, 8, c
 	ks, err := New(o)
 	if err != nil {
 		t.Fatal(err)
@@ -44,7 +44,7 @@ func openFixtureWith(t testing.TB, o Options) *fixture {
 	g.Lock()
 	t.Cleanup(func() {
 		if t.Failed() {
-			return // maybe with shards locked
+			return // maybe with partitions locked
 		}
 		f.LockAll()
 		if err := f.Global().Check(); err != nil {
@@ -330,13 +330,13 @@ func TestWatch(t *testing.T) {
 	}
 }
 
-// A holder that has not detached shows only when the evictor meets its shard. Further calls must not try their
-// luck with the other shards.
+// A holder that has not detached shows only when the evictor meets its partition. Further calls must not try their
+// luck with the other partitions.
 func TestEvictorStaysStoppedUntilTheStallEnds(t *testing.T) {
 	f := newFixture(t)
 	f.ks.SetPolicy(eviction.AllKeysLRU, 5, 10, 1)
 	f.setMany("%d", 2000, NoExpiry)
-	held := f.ks.shards[0].mu
+	held := f.ks.partitions[0].mu
 	held.Lock()
 	held.MarkStalled()
 	e := NewEvictor()

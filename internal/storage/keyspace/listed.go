@@ -16,17 +16,17 @@ func (tb *table) list(ks *Keyspace, key []byte) {
 }
 
 // listedValue returns the value of a key of tb, if it is a listed one. The key may have expired.
-func (sh *shard) listedValue(tb *table, key string) (o value.Object, ok bool) {
-	o, ok = sh.lookup(tb, KeyOf([]byte(key)))
+func (part *partition) listedValue(tb *table, key string) (o value.Object, ok bool) {
+	o, ok = part.lookup(tb, KeyOf([]byte(key)))
 	return o, ok && o.Listed()
 }
 
 // AnyListed reports whether any database has a listed value. It looks only at keys in the lists.
 func (g Global) AnyListed() bool {
-	for _, sh := range g.t.ks.shards {
-		for _, tb := range sh.tables {
+	for _, part := range g.t.ks.partitions {
+		for _, tb := range part.tables {
 			for _, key := range tb.listed.Keys() {
-				if _, ok := sh.listedValue(tb, key); ok {
+				if _, ok := part.listedValue(tb, key); ok {
 					return true
 				}
 			}
@@ -36,35 +36,35 @@ func (g Global) AnyListed() bool {
 }
 
 // Maintainer does the periodic work on listed values, in rounds over all tables.
-type Maintainer struct{ shard, db, next int }
+type Maintainer struct{ partition, db, next int }
 
-// maintainSteps is the work that a Maintainer does on one value while it holds the shard.
+// maintainSteps is the work that a Maintainer does on one value while it holds the partition.
 const maintainSteps = 512
 
-// Step works on the next listed value, and reports whether the round is complete. It passes over a stalled shard.
+// Step works on the next listed value, and reports whether the round is complete. It passes over a stalled partition.
 // The owner of t holds its worker lock.
 func (m *Maintainer) Step(t *Txn) (done bool) {
 	t.settleSlots()
-	for m.shard < len(t.ks.shards) && !m.stepIn(t, t.ks.shards[m.shard]) {
-		*m = Maintainer{shard: m.shard + 1}
+	for m.partition < len(t.ks.partitions) && !m.stepIn(t, t.ks.partitions[m.partition]) {
+		*m = Maintainer{partition: m.partition + 1}
 	}
-	done = m.shard == len(t.ks.shards)
-	m.shard %= len(t.ks.shards)
+	done = m.partition == len(t.ks.partitions)
+	m.partition %= len(t.ks.partitions)
 	return done
 }
 
-// stepIn is Step for one shard. It reports whether the shard had another key.
-func (m *Maintainer) stepIn(t *Txn, sh *shard) (found bool) {
-	if t.Locks.LockShardUnlessStalled(sh.index).Exists() {
+// stepIn is Step for one partition. It reports whether the partition had another key.
+func (m *Maintainer) stepIn(t *Txn, part *partition) (found bool) {
+	if t.Locks.LockPartitionUnlessStalled(part.index).Exists() {
 		return false
 	}
 	defer t.Unlock()
-	for ; m.db < len(sh.tables); m.db, m.next = m.db+1, 0 {
-		tb := sh.tables[m.db]
+	for ; m.db < len(part.tables); m.db, m.next = m.db+1, 0 {
+		tb := part.tables[m.db]
 		if m.next >= len(tb.listed.Keys()) {
 			continue
 		}
-		if o, ok := sh.listedValue(tb, tb.listed.Keys()[m.next]); !ok {
+		if o, ok := part.listedValue(tb, tb.listed.Keys()[m.next]); !ok {
 			t.ks.otherUsed.Add(-int64(tb.listed.Remove(m.next)))
 		} else if o.Class().Listing.Maintain(o, t.now, maintainSteps) {
 			m.next++

@@ -43,7 +43,7 @@ func (lk *lostKeys) take() (keys []lostKey) {
 }
 
 // EvictLost evicts the keys whose values a cut has found lost, as far as the policy allows and no slow command holds
-// them. The owner of the Txn holds its worker lock, and has no shard locked.
+// them. The owner of the Txn holds its worker lock, and has no partition locked.
 func (c Cold) EvictLost() {
 	t := c.t
 	for _, lost := range t.cold.tier.lost.take() {

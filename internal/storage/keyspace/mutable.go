@@ -30,7 +30,7 @@ func (m *Mutable) Open(t *Txn, k Key) bool {
 		m.Object = value.Object{}
 		return false
 	}
-	t.useBudget(m.l.sh)
+	t.useBudget(m.l.part)
 	m.l.beforeChange(t, k) // before the value expands or is recalled, so that the cut gets the small form
 	m.Object = m.l.object()
 	if m.Rec.Place() != dict.Plain {
@@ -60,7 +60,7 @@ func (m *Mutable) Set(kind dict.Kind, word uint64) {
 	m.Rec.SetWord(kind, word)
 	if timed := kind == dict.KindTimed; timed != (was == dict.KindTimed) {
 		m.l.tb.d.SetTimed(m.l.d, m.Heap, &m.l.pos, timed)
-		m.t.ks.notePopulated(m.l.sh, m.l.tb, m.t.db)
+		m.t.ks.notePopulated(m.l.part, m.l.tb, m.t.db)
 	}
 }
 
@@ -88,7 +88,7 @@ func (m *Mutable) Text() []byte {
 
 // Changed notes that the value has changed, in n places (see Txn.Dirty).
 func (m *Mutable) Changed(n int) {
-	m.l.sh.changed(m.t, m.k)
+	m.l.part.changed(m.t, m.k)
 	m.t.Dirty += n - 1
 }
 
@@ -101,7 +101,7 @@ func (m *Mutable) Amended(n int) {
 	m.t.Dirty += n
 	m.l.tb.noteRecent(m.k)
 	m.invalidate()
-	m.l.sh.watched.Changed(m.t.DB(), m.k.B, false)
+	m.l.part.watched.Changed(m.t.DB(), m.k.B, false)
 }
 
 // MayRefresh reports whether a read may update a cache inside the value. A replica's clients may not, or its bytes

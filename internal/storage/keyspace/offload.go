@@ -9,9 +9,9 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// Values go cold in three steps. A Hand copies some out of their shards. The tier writes the copies while no shard is
-// locked. Then those values that still have the same bytes are replaced by stubs. So no record is ever "being written",
-// and a write that fails loses nothing.
+// Values go cold in three steps. A Hand copies some out of their partitions. The tier writes the copies while no
+// partition is locked. Then those values that still have the same bytes are replaced by stubs. So no record is ever
+// "being written", and a write that fails loses nothing.
 
 // Transfer is some values on their way to the tier, or back. The zero value is empty.
 type Transfer struct {
@@ -28,7 +28,7 @@ type Transfer struct {
 }
 
 type transferItem struct {
-	sh    *shard
+	part  *partition
 	table int // for Keyspace.tableAt
 	key   Key
 }
@@ -38,15 +38,15 @@ func (x *Transfer) keep(p []byte) []byte {
 	return x.buf[len(x.buf)-len(p):]
 }
 
-func (x *Transfer) addItem(sh *shard, table int, k Key, bytes int) {
-	x.items = append(x.items, transferItem{sh, table, Key{B: x.keep(k.B), Hash: k.Hash}})
+func (x *Transfer) addItem(part *partition, table int, k Key, bytes int) {
+	x.items = append(x.items, transferItem{part, table, Key{B: x.keep(k.B), Hash: k.Hash}})
 	x.Bytes += int64(bytes)
 }
 
 // addPlain adds a value that may go cold, and reports whether its type has accepted it.
-func (x *Transfer) addPlain(sh *shard, table int, k Key, o value.Object) bool {
+func (x *Transfer) addPlain(part *partition, table int, k Key, o value.Object) bool {
 	stored := o.StoredView()
-	if pin, pinned := sh.heap.Space().Pin(stored); pinned { // copying a long string would hold its shard too long
+	if pin, pinned := part.heap.Space().Pin(stored); pinned { // copying a long string would hold its partition too long
 		x.pins = append(x.pins, pin)
 	} else {
 		start, ok := len(x.buf), false
@@ -57,7 +57,7 @@ func (x *Transfer) addPlain(sh *shard, table int, k Key, o value.Object) bool {
 		stored = x.buf[start:]
 	}
 	x.stored = append(x.stored, stored)
-	x.addItem(sh, table, k, len(stored))
+	x.addItem(part, table, k, len(stored))
 	return true
 }
 
@@ -71,8 +71,8 @@ func (x *Transfer) Wait(store *tier.Store) (err error) {
 	return err
 }
 
-// Commit follows Wait. It replaces the values that have not changed, unless a slow command holds their shards, and
-// empties x. The owner of t holds its worker lock, and has locked no shard or all that x needs.
+// Commit follows Wait. It replaces the values that have not changed, unless a slow command holds their partitions, and
+// empties x. The owner of t holds its worker lock, and has locked no partition or all that x needs.
 func (x *Transfer) Commit(t *Txn) {
 	defer x.Reset()
 	if !t.Locks.Held() {
@@ -82,7 +82,7 @@ func (x *Transfer) Commit(t *Txn) {
 	for i, it := range x.items {
 		x.prefetch(t, i, &hints)
 		var l location
-		found := !t.enterShard(it.sh.index).Exists() && it.find(t.ks, &l)
+		found := !t.enterPartition(it.part.index).Exists() && it.find(t.ks, &l)
 		switch {
 		case x.read != nil:
 			if found {
@@ -115,12 +115,12 @@ func (x *Transfer) prefetch(t *Txn, i int, hints *[lookAhead]Hint) {
 
 // find looks the key up again. The key, and even the table, may be another one by now.
 func (it transferItem) find(ks *Keyspace, l *location) bool {
-	l.sh, l.tb = it.sh, ks.tableAt(it.sh, it.table)
+	l.part, l.tb = it.part, ks.tableAt(it.part, it.table)
 	if l.tb == nil {
 		return false
 	}
 	l.d = l.tb.d.For(it.key.Hash)
-	return l.d.Find(l.sh.heap, it.key.Hash, it.key.B, &l.pos) && l.sh.frozenAt(l.object()) == nil
+	return l.d.Find(l.part.heap, it.key.Hash, it.key.B, &l.pos) && l.part.frozenAt(l.object()) == nil
 }
 
 // offload replaces the value at l by the stub for a ticket.
@@ -128,7 +128,7 @@ func (l *location) offload(t *Txn, k Key, ticket tier.Ticket) {
 	o := l.object()
 	access, shape, stub := o.Rec.Access(), o.ColdShape(), o.ColdStub(ticket)
 	o.CountCold(stub) // before the frame is freed, which may be the last of its dictionary
-	t.useBudget(l.sh)
+	t.useBudget(l.part)
 	o.Class().Free(o)
 	copy(l.reshape(t, k.B, shape), stub[:])
 	l.object().Rec.SetAccess(access) // reshape counts as a use
@@ -159,28 +159,28 @@ func (x *Transfer) Reset() {
 	}
 }
 
-// Hand goes round the keys of all shards, and finds the values that should go cold: see recency. Only one goroutine may
-// use it, except for Movable.
+// Hand goes round the keys of all partitions, and finds the values that should go cold: see recency. Only one goroutine
+// may use it, except for Movable.
 //
-// It passes through all shards at the same pace. So each heap keeps getting free blocks for its new values, and no
-// shard's values grow older than another's.
+// It passes through all partitions at the same pace. So each heap keeps getting free blocks for its new values, and no
+// partition's values grow older than another's.
 type Hand struct {
-	ks     *Keyspace
-	shards []handShard
-	sweep  Sweep
-	laps   float64
-	found  float64 // the laps when it has last taken a value, or has not been asked to
+	ks         *Keyspace
+	partitions []handPartition
+	sweep      Sweep
+	laps       float64
+	found      float64 // the laps when it has last taken a value, or has not been asked to
 }
 
-// handShard is where the hand is in one shard.
-type handShard struct {
+// handPartition is where the hand is in one partition.
+type handPartition struct {
 	sweepPosition
 	laps  float64
 	stall event.Event
 
-	// The hand measures what cannot go cold as the difference between the shard's bytes and the movable ones. Adding up
-	// the records that stay would miss whatever belongs to no record, and writers would then wait for ever. That sum is
-	// only a lower bound, for the laps in which new values make the difference too small.
+	// The hand measures what cannot go cold as the difference between the partition's bytes and the movable ones.
+	// Adding up the records that stay would miss whatever belongs to no record, and writers would then wait for ever.
+	// That sum is only a lower bound, for the laps in which new values make the difference too small.
 	begun          bool
 	bytesAtStart   int64
 	movableThisLap int64
@@ -189,7 +189,9 @@ type handShard struct {
 }
 
 // NewHand returns the Hand of a keyspace with a tier.
-func NewHand(ks *Keyspace) *Hand { return &Hand{ks: ks, shards: make([]handShard, len(ks.shards))} }
+func NewHand(ks *Keyspace) *Hand {
+	return &Hand{ks: ks, partitions: make([]handPartition, len(ks.partitions))}
+}
 
 // Laps is how often the hand has gone round.
 func (h *Hand) Laps() float64 { return h.laps }
@@ -197,28 +199,28 @@ func (h *Hand) Laps() float64 { return h.laps }
 // Movable estimates how many bytes of memory would be freed if all values went cold that may. The estimate is too high
 // until the hand has gone round. Any goroutine may call it.
 func (h *Hand) Movable() (bytes int64) {
-	for i, sh := range h.ks.shards {
-		used := sh.heap.Used()
-		bytes += used - min(h.shards[i].fixed.Load(), used)
+	for i, part := range h.ks.partitions {
+		used := part.heap.Used()
+		bytes += used - min(h.partitions[i].fixed.Load(), used)
 	}
 	return bytes
 }
 
-// Gather visits the next records of one shard, for some ten microseconds. It adds idle values to x while that has less
-// than want bytes. If slow commands hold all shards, it returns the stall of one. The owner of t holds its worker lock
-// and has no shard locked.
+// Gather visits the next records of one partition, for some ten microseconds. It adds idle values to x while that has
+// less than want bytes. If slow commands hold all partitions, it returns the stall of one. The owner of t holds its
+// worker lock and has no partition locked.
 func (h *Hand) Gather(t *Txn, x *Transfer, want int64) (stall event.Event) {
 	if want == 0 {
 		h.found = h.laps
 	}
 	// Values that are read all the time are spared for ever. If there are no others, they have to go all the same.
 	desperate := h.laps-h.found > lapsAfterRead+1
-	return h.step(t, func(sh *shard, table int, o value.Object) (movable, more bool) {
-		if !h.ks.mayOffload(h.ks.tableAt(sh, table), table, o) {
+	return h.step(t, func(part *partition, table int, o value.Object) (movable, more bool) {
+		if !h.ks.mayOffload(h.ks.tableAt(part, table), table, o) {
 			return false, true
 		}
-		if k := KeyOf(o.Rec.Key()); want > 0 && (desperate || !sh.recency.spares(k.Hash)) {
-			if !x.addPlain(sh, table, k, o) {
+		if k := KeyOf(o.Rec.Key()); want > 0 && (desperate || !part.recency.spares(k.Hash)) {
+			if !x.addPlain(part, table, k, o) {
 				return false, true
 			}
 			h.found = h.laps
@@ -230,49 +232,49 @@ func (h *Hand) Gather(t *Txn, x *Transfer, want int64) (stall event.Event) {
 // GatherCold is Gather for the cold values, to recall them. It takes only those that fit into want bytes.
 func (h *Hand) GatherCold(t *Txn, x *Transfer, want int64) (stall event.Event) {
 	h.found = h.laps
-	return h.step(t, func(sh *shard, table int, o value.Object) (movable, more bool) {
+	return h.step(t, func(part *partition, table int, o value.Object) (movable, more bool) {
 		if o.Cold() && x.Bytes+int64(o.ColdLength()) <= want {
 			if x.read == nil {
 				x.read = h.ks.Tier.Store.NewBatch()
 			}
 			x.read.Add(o.Ticket())
 			x.tickets = append(x.tickets, o.Ticket())
-			x.addItem(sh, table, KeyOf(o.Rec.Key()), o.ColdLength())
+			x.addItem(part, table, KeyOf(o.Rec.Key()), o.ColdLength())
 		}
-		return h.ks.mayOffload(h.ks.tableAt(sh, table), table, o), true
+		return h.ks.mayOffload(h.ks.tableAt(part, table), table, o), true
 	})
 }
 
-// step visits records of the shard that is furthest behind. visit says whether a value may go cold.
-func (h *Hand) step(t *Txn, visit func(sh *shard, table int, o value.Object) (movable, more bool)) event.Event {
-	sh, at := h.next(t)
-	if sh == nil {
-		return h.shards[0].stall
+// step visits records of the partition that is furthest behind. visit says whether a value may go cold.
+func (h *Hand) step(t *Txn, visit func(part *partition, table int, o value.Object) (movable, more bool)) event.Event {
+	part, at := h.next(t)
+	if part == nil {
+		return h.partitions[0].stall
 	}
 	defer t.Unlock()
 	if !at.begun {
-		at.begun, at.bytesAtStart = true, sh.heap.Used()
+		at.begun, at.bytesAtStart = true, part.heap.Used()
 		at.movableThisLap, at.stayingThisLap = 0, 0
 	}
 	records := 0
-	ended := h.sweep.advance(t, sh, &at.sweepPosition, func(table int, o value.Object) bool {
+	ended := h.sweep.advance(t, part, &at.sweepPosition, func(table int, o value.Object) bool {
 		records++
-		movable, more := visit(sh, table, o)
+		movable, more := visit(part, table, o)
 		at.count(o, movable)
 		return more
 	})
-	at.laps += h.lapShare(sh, records)
+	at.laps += h.lapShare(part, records)
 	if ended {
-		sh.recency.lap++
+		part.recency.lap++
 		at.begun = false
 		fixed := max(at.bytesAtStart-at.movableThisLap, at.stayingThisLap)
-		at.fixed.Store(min(fixed, sh.heap.Used()))
+		at.fixed.Store(min(fixed, part.heap.Used()))
 	}
 	return event.Event{}
 }
 
 // count adds a record to the sums of this lap.
-func (at *handShard) count(o value.Object, movable bool) {
+func (at *handPartition) count(o value.Object, movable bool) {
 	record := offheap.RoundUp(o.Rec.Size())
 	if !movable {
 		at.stayingThisLap += int64(record)
@@ -283,34 +285,34 @@ func (at *handShard) count(o value.Object, movable bool) {
 	at.movableThisLap += int64(record + o.Class().Outside(o) - stub)
 }
 
-// next locks the shard that is furthest behind, among those that no slow command holds. It returns nil if there is
+// next locks the partition that is furthest behind, among those that no slow command holds. It returns nil if there is
 // none.
-func (h *Hand) next(t *Txn) (*shard, *handShard) {
+func (h *Hand) next(t *Txn) (*partition, *handPartition) {
 	for {
 		best := -1
-		for i := range h.shards {
-			if at := &h.shards[i]; at.stall.Fired() && (best < 0 || at.laps < h.shards[best].laps) {
+		for i := range h.partitions {
+			if at := &h.partitions[i]; at.stall.Fired() && (best < 0 || at.laps < h.partitions[best].laps) {
 				best = i
 			}
 		}
 		if best < 0 {
 			return nil, nil
 		}
-		at := &h.shards[best]
-		at.stall = t.Locks.LockShardUnlessStalled(best)
+		at := &h.partitions[best]
+		at.stall = t.Locks.LockPartitionUnlessStalled(best)
 		if !at.stall.Exists() {
 			at.laps = max(at.laps, h.laps) // it need not make up for the laps of a stall
 			h.laps = at.laps
-			return h.ks.shards[best], at
+			return h.ks.partitions[best], at
 		}
 	}
 }
 
 // lapShare is the part of a lap that so many records of sh stand for.
-func (h *Hand) lapShare(sh *shard, records int) float64 {
+func (h *Hand) lapShare(part *partition, records int) float64 {
 	keys := 0
-	for i := 0; h.ks.tableAt(sh, i) != nil; i++ {
-		keys += h.ks.tableAt(sh, i).d.Len()
+	for i := 0; h.ks.tableAt(part, i) != nil; i++ {
+		keys += h.ks.tableAt(part, i).d.Len()
 	}
 	if keys == 0 {
 		return 1

@@ -14,7 +14,7 @@ type Bypass struct{ x Transfer }
 // bypassSize is how many bytes a Bypass writes at a time.
 const bypassSize = 256 << 10
 
-// Add follows the storing of k, whose shard is still locked.
+// Add follows the storing of k, whose partition is still locked.
 func (b *Bypass) Add(t *Txn, k Key) {
 	if t.Tiered() && t.cold.tier.crowded.Load() {
 		b.x.addKey(t, k)
@@ -22,7 +22,7 @@ func (b *Bypass) Add(t *Txn, k Key) {
 }
 
 // Flush offloads the values so far, if they are enough for a write. It waits for the disk, and after a failure the
-// values stay in memory. The owner of t holds its worker lock, which Flush may leave, and has no shard locked.
+// values stay in memory. The owner of t holds its worker lock, which Flush may leave, and has no partition locked.
 func (b *Bypass) Flush(t *Txn) {
 	if b.x.Bytes < bypassSize {
 		return
@@ -47,11 +47,11 @@ const transferSize = 1 << 20
 func (g Global) OffloadAll() error {
 	var x Transfer
 	var sweep Sweep
-	for _, sh := range g.t.ks.shards {
+	for _, part := range g.t.ks.partitions {
 		var position sweepPosition
 		for ended := false; !ended; {
-			ended = sweep.advance(g.t, sh, &position, func(table int, o value.Object) bool {
-				x.addIfMovable(g.t.ks, sh, table, o)
+			ended = sweep.advance(g.t, part, &position, func(table int, o value.Object) bool {
+				x.addIfMovable(g.t.ks, part, table, o)
 				return x.Bytes < transferSize
 			})
 			if x.Bytes < transferSize && !ended {
@@ -65,7 +65,7 @@ func (g Global) OffloadAll() error {
 	return nil
 }
 
-// Offload makes the value of k cold, if it may be. It waits for the disk. The shard of k is locked.
+// Offload makes the value of k cold, if it may be. It waits for the disk. The partition of k is locked.
 func (c Cold) Offload(k Key) error {
 	var x Transfer
 	x.addKey(c.t, k)
@@ -73,22 +73,22 @@ func (c Cold) Offload(k Key) error {
 }
 
 func (x *Transfer) addKey(t *Txn, k Key) {
-	sh, tb := t.home(k)
-	o, found := sh.lookup(tb, k)
-	for i := 0; found && t.ks.tableAt(sh, i) != nil; i++ {
-		if t.ks.tableAt(sh, i) == tb {
-			x.addIfMovable(t.ks, sh, i, o)
+	part, tb := t.home(k)
+	o, found := part.lookup(tb, k)
+	for i := 0; found && t.ks.tableAt(part, i) != nil; i++ {
+		if t.ks.tableAt(part, i) == tb {
+			x.addIfMovable(t.ks, part, i, o)
 		}
 	}
 }
 
-func (x *Transfer) addIfMovable(ks *Keyspace, sh *shard, table int, o value.Object) {
-	if sh.frozenAt(o) == nil && ks.mayOffload(ks.tableAt(sh, table), table, o) {
-		x.addPlain(sh, table, KeyOf(o.Rec.Key()), o)
+func (x *Transfer) addIfMovable(ks *Keyspace, part *partition, table int, o value.Object) {
+	if part.frozenAt(o) == nil && ks.mayOffload(ks.tableAt(part, table), table, o) {
+		x.addPlain(part, table, KeyOf(o.Rec.Key()), o)
 	}
 }
 
-// offloadNow does the last two steps while t keeps the shards.
+// offloadNow does the last two steps while t keeps the partitions.
 func (x *Transfer) offloadNow(t *Txn) error {
 	if len(x.items) == 0 {
 		return nil

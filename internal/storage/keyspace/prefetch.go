@@ -17,30 +17,30 @@ func (ks *Keyspace) Prefetcher() Prefetcher { return Prefetcher{ks} }
 
 // Part starts loading what a command needs to reach one part of k's value, such as a hash field or
 // a set member. If the value is a table, that is the part's bucket, and Record should follow.
-// Otherwise it is the value's first block. Part does nothing while the shard is locked. The caller
-// holds its worker lock, has no shard locked, and should have prefetched the record of k already.
-func (f Prefetcher) Part(db int, k Key, part []byte) (p Hint) {
-	sh := f.ks.shardOf(k.Hash)
-	if !sh.mu.TryLock() {
+// Otherwise it is the value's first block. Part does nothing while the partition is locked. The caller
+// holds its worker lock, has no partition locked, and should have prefetched the record of k already.
+func (f Prefetcher) Part(db int, k Key, piece []byte) (p Hint) {
+	part := f.ks.partitionOf(k.Hash)
+	if !part.mu.TryLock() {
 		return p
 	}
-	defer sh.mu.Unlock()
-	if d := sh.prefetchValue(db, k); d != nil {
-		p.at, p.tag = d.Prefetch(sh.heap, dict.Hash(part))
+	defer part.mu.Unlock()
+	if d := part.prefetchValue(db, k); d != nil {
+		p.at, p.tag = d.Prefetch(part.heap, dict.Hash(piece))
 	}
 	return p
 }
 
 // prefetchValue starts loading the first block of k's value, and returns the value's table if it has one.
-func (sh *shard) prefetchValue(db int, k Key) *dict.Dict {
+func (part *partition) prefetchValue(db int, k Key) *dict.Dict {
 	if db >= nearDatabases {
 		return nil
 	}
-	o, ok := sh.lookup(sh.tables[db], k)
+	o, ok := part.lookup(part.tables[db], k)
 	if !ok || o.IsString() || o.Rec.HasStub() {
 		return nil
 	}
-	offheap.PrefetchPair(sh.heap.Ptr(o.Root()))
+	offheap.PrefetchPair(part.heap.Ptr(o.Root()))
 	return o.Table()
 }
 
@@ -52,16 +52,16 @@ type Hint struct {
 
 // Bucket starts loading the bucket of a key in database db. Some time later, Record loads the record. Child follows
 // later still, for the few records that lie in an overflow bucket. The caller holds its worker lock but has not locked
-// the shard, so the result may be stale and serves for nothing else.
+// the partition, so the result may be stale and serves for nothing else.
 func (f Prefetcher) Bucket(db int, hash uint64) Hint {
 	if !f.mayRead(db) {
 		return Hint{}
 	}
-	sh := f.ks.shardOf(hash)
-	if sh.recency.marks != nil {
-		offheap.Prefetch(unsafe.Pointer(sh.recency.mark(hash)))
+	part := f.ks.partitionOf(hash)
+	if part.recency.marks != nil {
+		offheap.Prefetch(unsafe.Pointer(part.recency.mark(hash)))
 	}
-	b, tag := sh.tables[db].d.For(hash).Prefetch(sh.heap, hash)
+	b, tag := part.tables[db].d.For(hash).Prefetch(part.heap, hash)
 	return Hint{at: b, tag: tag}
 }
 
@@ -73,8 +73,8 @@ func (f Prefetcher) mayRead(db int) bool {
 
 // Prefetch is Prefetcher.Bucket for the database of s that t has selected.
 func (s *Staging) Prefetch(t *Txn, hash uint64) {
-	sh := s.ks.shardOf(hash)
-	t.staged[sh.index].d.For(hash).Prefetch(sh.heap, hash)
+	part := s.ks.partitionOf(hash)
+	t.staged[part.index].d.For(hash).Prefetch(part.heap, hash)
 }
 
 // Record starts loading the record at a hint that Bucket found.
@@ -120,21 +120,21 @@ func (a *SlotPrefetcher) Add(db int, keys []Key) {
 
 func (a *SlotPrefetcher) add(db int, keys []Key) {
 	for i := range keys {
-		sh := a.ks.shardOf(keys[i].Hash)
+		part := a.ks.partitionOf(keys[i].Hash)
 		r := &a.recent[a.next%uint(len(a.recent))]
 		a.next++
 		if r.d != nil {
-			r.d.PrefetchDirectory(sh.heap, r.hash) // all heaps have the same addresses
+			r.d.PrefetchDirectory(part.heap, r.hash) // all heaps have the same addresses
 		}
-		r.d, r.hash = sh.tables[db].d.For(keys[i].Hash), keys[i].Hash
+		r.d, r.hash = part.tables[db].d.For(keys[i].Hash), keys[i].Hash
 		offheap.Prefetch(unsafe.Pointer(r.d))
 	}
 }
 
 // Values starts loading the values of a few keys, and in those that are tables about size
-// bytes of one part. It takes each step for all keys before the next. It skips the shards
+// bytes of one part. It takes each step for all keys before the next. It skips the partitions
 // that are locked, and holds the others for a microsecond or two.
-func (f Prefetcher) Values(db int, keys []Key, part []byte, size int) {
+func (f Prefetcher) Values(db int, keys []Key, piece []byte, size int) {
 	hints := make([]Hint, 0, 16)
 	for _, k := range keys {
 		hints = append(hints, f.Bucket(db, k.Hash))
@@ -145,30 +145,30 @@ func (f Prefetcher) Values(db int, keys []Key, part []byte, size int) {
 	for i := range hints {
 		f.Child(&hints[i])
 	}
-	held, tables := make([]*shard, 0, 16), make([]*dict.Dict, 0, 16)
+	held, tables := make([]*partition, 0, 16), make([]*dict.Dict, 0, 16)
 	for _, k := range keys {
-		sh := f.ks.shardOf(k.Hash)
-		if sh.mu.TryLock() {
-			held = append(held, sh)
+		part := f.ks.partitionOf(k.Hash)
+		if part.mu.TryLock() {
+			held = append(held, part)
 		}
-		if !slices.Contains(held, sh) {
+		if !slices.Contains(held, part) {
 			continue
 		}
-		if d := sh.prefetchValue(db, k); d != nil {
+		if d := part.prefetchValue(db, k); d != nil {
 			tables = append(tables, d)
 		}
 	}
 	if len(tables) > 0 {
-		prefetchParts(held[0].heap, tables, part, size)
+		prefetchParts(held[0].heap, tables, piece, size)
 	}
-	for _, sh := range held {
-		sh.mu.Unlock()
+	for _, part := range held {
+		part.mu.Unlock()
 	}
 }
 
 // prefetchParts only reads, so any heap of the space will do.
-func prefetchParts(h *offheap.Heap, tables []*dict.Dict, part []byte, size int) {
-	hash, hints := dict.Hash(part), make([]Hint, 0, 16)
+func prefetchParts(h *offheap.Heap, tables []*dict.Dict, piece []byte, size int) {
+	hash, hints := dict.Hash(piece), make([]Hint, 0, 16)
 	for _, d := range tables {
 		d.PrefetchDirectory(h, hash)
 	}
@@ -182,7 +182,7 @@ func prefetchParts(h *offheap.Heap, tables []*dict.Dict, part []byte, size int) 
 	}
 	var pos dict.Pos
 	for _, d := range tables {
-		if size > 0 && d.Find(h, hash, part, &pos) {
+		if size > 0 && d.Find(h, hash, piece, &pos) {
 			for off := 128; off < size+64; off += 128 {
 				offheap.PrefetchPair(unsafe.Add(h.Ptr(pos.Ref()), off))
 			}

@@ -6,38 +6,38 @@ import (
 	"sigrun/internal/ds/dict"
 )
 
-// A read of ten keys that holds all their shards at once meets almost any other such read, so that many loops do little
-// more than one. Shared locks would not help as they are, because a read writes too: it notes the access, and deletes a
-// key that has expired.
+// A read of ten keys that holds all their partitions at once meets almost any other such read, so that many loops do
+// little more than one. Shared locks would not help as they are, because a read writes too: it notes the access, and
+// deletes a key that has expired.
 //
-// So the read locks one shard at a time, and checks in the end that none of its keys has changed since it was read.
+// So the read locks one partition at a time, and checks in the end that none of its keys has changed since it was read.
 // All values were then current when the last one was read. This is optimistic concurrency control (Kung and Robinson,
 // 1981). A record has no room for a version, and a missing key has no record, so keys share versions by their hashes.
 
-// versions counts the changes of a shard's keys. Changing one needs the shard's lock, and reading one does not.
+// versions counts the changes of a partition's keys. Changing one needs the partition's lock, and reading one does not.
 type versions [128]atomic.Uint32
 
 func (v *versions) of(k Key) *atomic.Uint32 { return &v[k.Hash>>dict.SpareBits%uint64(len(v))] }
 
-// ReadSet is the versions of the keys that a Txn has read without keeping their shards. The zero value is ready.
+// ReadSet is the versions of the keys that a Txn has read without keeping their partitions. The zero value is ready.
 type ReadSet struct{ seen []uint32 }
 
-// Read calls read for each key, with only that key's shard locked. It stops at a shard that a slow command holds, or
-// when read returns false. It reports whether it has read all keys as they were at one instant. The owner of t has no
-// shard locked, and lets no global transaction run meanwhile.
+// Read calls read for each key, with only that key's partition locked. It stops at a partition that a slow command
+// holds, or when read returns false. It reports whether it has read all keys as they were at one instant. The owner of
+// t has no partition locked, and lets no global transaction run meanwhile.
 func (r *ReadSet) Read(t *Txn, keys []Key, read func(Key) bool) (atOneInstant bool) {
 	r.seen = r.seen[:0]
 	for _, k := range keys {
-		sh := t.ks.shardOf(k.Hash)
-		if t.enterShard(sh.index).Exists() || !read(k) {
+		part := t.ks.partitionOf(k.Hash)
+		if t.enterPartition(part.index).Exists() || !read(k) {
 			t.Unlock()
 			return false
 		}
-		r.seen = append(r.seen, sh.versions.of(k).Load())
+		r.seen = append(r.seen, part.versions.of(k).Load())
 	}
 	t.Unlock()
 	for i, k := range keys {
-		if t.ks.shardOf(k.Hash).versions.of(k).Load() != r.seen[i] {
+		if t.ks.partitionOf(k.Hash).versions.of(k).Load() != r.seen[i] {
 			return false
 		}
 	}

@@ -9,8 +9,8 @@ import (
 //
 // The obvious choice is the table that is being written to. But then no table ever grows at the expense of another, and
 // a database that nobody uses any more keeps its memory. Equal shares are wrong too, because databases differ in size,
-// and hash tags make shards differ. Evicting from each table in proportion to its size would take keys from a table in
-// which all are hot.
+// and hash tags make partitions differ. Evicting from each table in proportion to its size would take keys from a table
+// in which all are hot.
 //
 // So what is shared out in proportion to size is not the evictions but the steps, each of which examines one key. All
 // keys are then examined equally often, as by one CLOCK hand over the whole keyspace. A table whose keys have been hit
@@ -31,11 +31,11 @@ const (
 
 // rotation is an Evictor's place in its round over the tables. The zero value is at the end of a round.
 type rotation struct {
-	dbs       []*populatedDB // of this round
-	db, shard int            // whose turn it is; db is an index into dbs
-	begun     bool           // the table has been given its steps for this turn
-	keys      int            // evictable ones, in this round so far
-	lastKeys  int            // in the whole round before
+	dbs           []*populatedDB // of this round
+	db, partition int            // whose turn it is; db is an index into dbs
+	begun         bool           // the table has been given its steps for this turn
+	keys          int            // evictable ones, in this round so far
+	lastKeys      int            // in the whole round before
 
 	generation *adaptive.Generation // at the start of this round
 	recent     int                  // how many of keys are recent, at most
@@ -56,16 +56,16 @@ func (e *Evictor) rotate(t *Txn, p eviction.Policy) bool {
 			continue
 		}
 		t.db = r.dbs[r.db].slot
-		sh := t.ks.shards[r.shard]
-		if !e.lock(t, sh) {
+		part := t.ks.partitions[r.partition]
+		if !e.lock(t, part) {
 			return false
 		}
-		found := e.turn(t, sh, p, &steps)
+		found := e.turn(t, part, p, &steps)
 		t.Unlock()
 		if found {
 			return true
 		}
-		r.shard, r.begun = r.shard+1, false
+		r.partition, r.begun = r.partition+1, false
 	}
 }
 
@@ -78,12 +78,12 @@ func (r *rotation) nextRound(ks *Keyspace, p eviction.Policy) {
 
 // seek skips the tables that are not populated, and reports whether the round has another one.
 func (r *rotation) seek() bool {
-	for ; r.db < len(r.dbs); r.db, r.shard = r.db+1, 0 {
-		for next := range r.dbs[r.db].shardsFrom(r.shard) {
-			if next < r.shard {
+	for ; r.db < len(r.dbs); r.db, r.partition = r.db+1, 0 {
+		for next := range r.dbs[r.db].partitionsFrom(r.partition) {
+			if next < r.partition {
 				break // it has wrapped around
 			}
-			r.shard = next
+			r.partition = next
 			return true
 		}
 	}
@@ -92,13 +92,13 @@ func (r *rotation) seek() bool {
 
 // turn begins or continues the turn of the selected table of sh, until it finds a victim. It counts its steps in
 // *steps.
-func (e *Evictor) turn(t *Txn, sh *shard, p eviction.Policy, steps *int) (found bool) {
-	tb := sh.selected(t)
+func (e *Evictor) turn(t *Txn, part *partition, p eviction.Policy, steps *int) (found bool) {
+	tb := part.selected(t)
 	if !tb.has(scopeOf(p)) {
-		t.forgetIfEmpty(sh, scopeOf(p))
+		t.forgetIfEmpty(part, scopeOf(p))
 		return false
 	}
-	a := t.ks.adaptiveOf(sh, tb)
+	a := t.ks.adaptiveOf(part, tb)
 	if !e.rotation.begun {
 		e.rotation.begin(a)
 	}
@@ -118,7 +118,7 @@ func (e *Evictor) turn(t *Txn, sh *shard, p eviction.Policy, steps *int) (found 
 // policy would never offer another.
 func (e *Evictor) readmit(t *Txn, c eviction.Candidate) {
 	t.db = c.DB
-	if !e.lock(t, t.ks.shardOf(c.Hash)) {
+	if !e.lock(t, t.ks.partitionOf(c.Hash)) {
 		return
 	}
 	defer t.Unlock()
@@ -133,13 +133,13 @@ func (e *Evictor) readmit(t *Txn, c eviction.Candidate) {
 
 // begin gives a table its share of the round's steps.
 func (r *rotation) begin(a *adaptiveTable) {
-	keys := a.tb.d.Count(a.volatile, a.sh.subtablesOf(a.ks, a.ks.hidden, false))
+	keys := a.tb.d.Count(a.volatile, a.part.subtablesOf(a.ks, a.ks.hidden, false))
 	a.hidden = a.tb.d.Count(a.volatile, nil) - keys
 	r.keys += keys
 	r.recent += min(a.recent.Len(), keys)
 	a.account() // Len may have freed the generations that have ended
 	r.begun = true
 	allKeys := max(r.lastKeys, r.keys, 1) // the last round may have been long ago, in a much smaller cache
-	allSteps := stepsPerTurn * len(a.ks.shards) * len(r.dbs)
+	allSteps := stepsPerTurn * len(a.ks.partitions) * len(r.dbs)
 	a.steps += float64(keys) * min(float64(allSteps)/float64(allKeys), maxStepsPerKey)
 }

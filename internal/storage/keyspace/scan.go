@@ -8,7 +8,7 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// A SCAN cursor is a position in hash order, with the shard in its high bits. It keeps only the
+// A SCAN cursor is a position in hash order, with the partition in its high bits. It keeps only the
 // bits that can differ, and so fits 53 bits, for clients that store it in a double.
 const cursorShift = 64 - dict.CursorBits - 8
 
@@ -17,27 +17,27 @@ const cursorShift = 64 - dict.CursorBits - 8
 // last are visited; some may be visited twice. It skips hidden hash slots, and those in which no key can match the glob
 // pattern, which may be nil. visit must not change anything, or keep its argument; expired keys are visited too.
 //
-// That promise needs no single instant. So unless t has locked all shards, Scan locks one at a time. If a slow command
-// holds one, Scan returns that stall and the cursor 0, and the caller has to discard what was visited.
+// That promise needs no single instant. So unless t has locked all partitions, Scan locks one at a time. If a slow
+// command holds one, Scan returns that stall and the cursor 0, and the caller has to discard what was visited.
 func (t *Txn) Scan(
 	pattern []byte, cursor uint64, count int, visit func(o value.Object),
 ) (next uint64, stall event.Event) {
 	if t.ks.slotted {
 		return t.scanSlots(pattern, cursor, count, visit)
 	}
-	defer t.leaveShard()
-	bits := t.ks.shardBits
+	defer t.leavePartition()
+	bits := t.ks.partitionBits
 	line := cursor << cursorShift
 	i := int(line >> 1 >> (63 - bits))
 	pos := line << bits
 	var room [64]offheap.Ref
-	for visited, buckets := 0, 0; i < len(t.ks.shards); {
-		if stall := t.enterShard(i); stall.Exists() {
+	for visited, buckets := 0, 0; i < len(t.ks.partitions); {
+		if stall := t.enterPartition(i); stall.Exists() {
 			return 0, stall
 		}
-		sh := t.ks.shards[i]
-		refs, next := sh.selected(t).d.Scan(sh.heap, pos, room[:0])
-		sh.visitAll(refs, visit)
+		part := t.ks.partitions[i]
+		refs, next := part.selected(t).d.Scan(part.heap, pos, room[:0])
+		part.visitAll(refs, visit)
 		visited += len(refs)
 		buckets++
 		pos = next
@@ -48,34 +48,34 @@ func (t *Txn) Scan(
 			break
 		}
 	}
-	if i == len(t.ks.shards) {
+	if i == len(t.ks.partitions) {
 		return 0, stall
 	}
 	return (uint64(i)<<1<<(63-bits) | pos>>bits) >> cursorShift, stall
 }
 
-// enterShard locks shard i in place of any other, unless t has it already.
-func (t *Txn) enterShard(i int) (stall event.Event) {
+// enterPartition locks partition i in place of any other, unless t has it already.
+func (t *Txn) enterPartition(i int) (stall event.Event) {
 	if t.Locks.Holds(i) {
 		return stall
 	}
 	t.Unlock()
-	return t.Locks.LockShardUnlessStalled(i)
+	return t.Locks.LockPartitionUnlessStalled(i)
 }
 
-// leaveShard undoes enterShard.
-func (t *Txn) leaveShard() {
+// leavePartition undoes enterPartition.
+func (t *Txn) leavePartition() {
 	if !t.Locks.All() {
 		t.Unlock()
 	}
 }
 
-// DeleteExpired deletes those of the keys that have expired, unless a slow command holds their shards. t has locked all
-// shards, or none.
+// DeleteExpired deletes those of the keys that have expired, unless a slow command holds their partitions. t has locked
+// all partitions, or none.
 func (t *Txn) DeleteExpired(keys []Key) {
-	defer t.leaveShard()
+	defer t.leavePartition()
 	for _, k := range keys {
-		if stall := t.enterShard(t.ks.ShardOf(k.Hash)); !stall.Exists() {
+		if stall := t.enterPartition(t.ks.PartitionOf(k.Hash)); !stall.Exists() {
 			t.Exists(k)
 		}
 	}
@@ -106,13 +106,13 @@ func (t *Txn) scanSlots(pattern []byte, cursor uint64, count int, visit func(o v
 }
 
 // ScanRange is Scan for the visible slots from slot to last. It returns where to go on, which is last+1 in the end. It
-// locks shards as Txn.Scan does.
+// locks partitions as Txn.Scan does.
 func (hs HashSlots) ScanRange(
 	slot, last int, cursor uint64, count int, visit func(o value.Object),
 ) (nextSlot int, next uint64, stall event.Event) {
-	defer hs.t.leaveShard()
+	defer hs.t.leavePartition()
 	for ; slot <= last; slot, cursor = slot+1, 0 {
-		stall = hs.t.enterShard(hs.t.ks.ShardOf(uint64(slot)))
+		stall = hs.t.enterPartition(hs.t.ks.PartitionOf(uint64(slot)))
 		if stall.Exists() {
 			break
 		}

@@ -13,8 +13,8 @@ import (
 // database's slot, which has nothing to do with hash slots. For the first nearDatabases it is their number. Any other
 // database takes the next free slot when it is first selected.
 //
-// A shard makes its table for a new slot on first use, and keeps it in shard.fresh, because others
-// read shard.tables without locking the shard. The next global transaction gives all shards their
+// A partition makes its table for a new slot on first use, and keeps it in shard.fresh, because others
+// read shard.tables without locking the partition. The next global transaction gives all partitions their
 // tables for all slots.
 const nearDatabases = 64
 
@@ -84,27 +84,27 @@ func (ks *Keyspace) InUse() []int {
 	return dbs
 }
 
-// freshTable is the shard's table for a slot for which not all shards have one yet.
-func (sh *shard) freshTable(ks *Keyspace, slot int) *table {
-	i := slot - len(sh.tables)
-	for len(sh.fresh) <= i {
-		sh.fresh = append(sh.fresh, ks.newTable())
+// freshTable is the partition's table for a slot for which not all partitions have one yet.
+func (part *partition) freshTable(ks *Keyspace, slot int) *table {
+	i := slot - len(part.tables)
+	for len(part.fresh) <= i {
+		part.fresh = append(part.fresh, ks.newTable())
 	}
-	return sh.fresh[i]
+	return part.fresh[i]
 }
 
-// settle gives all shards their tables for all slots; all shards are locked.
+// settle gives all partitions their tables for all slots; all partitions are locked.
 func (ks *Keyspace) settle() {
 	n := int(ks.slots.count.Load())
 	if n == ks.dbs {
 		return
 	}
-	for _, sh := range ks.shards {
-		sh.tables = append(sh.tables, sh.fresh...)
-		for len(sh.tables) < n {
-			sh.tables = append(sh.tables, ks.newTable())
+	for _, part := range ks.partitions {
+		part.tables = append(part.tables, part.fresh...)
+		for len(part.tables) < n {
+			part.tables = append(part.tables, ks.newTable())
 		}
-		sh.fresh = nil
+		part.fresh = nil
 	}
 	ks.dbs = n
 }
@@ -130,8 +130,8 @@ func (t *Txn) selectFar(db int) {
 	}
 }
 
-// settleSlots is settle for work that visits databases one shard at a time. During a slow command
-// it leaves that to a later call. The owner of t holds its worker lock and has no shard locked.
+// settleSlots is settle for work that visits databases one partition at a time. During a slow command
+// it leaves that to a later call. The owner of t holds its worker lock and has no partition locked.
 func (t *Txn) settleSlots() {
 	if int(t.ks.slots.count.Load()) != t.ks.dbs {
 		t.Locks.LockAllUnlessStalled() // calls settle

@@ -9,7 +9,7 @@ import (
 )
 
 // Staging is a second set of databases that is filled out of sight and then replaces the
-// visible one in a single step. It shares the shards' locks and heaps, so its memory
+// visible one in a single step. It shares the partitions' locks and heaps, so its memory
 // counts as Used and nothing is copied in the end. Clients, cuts, expiry and eviction never
 // see its tables. Several Txns may fill it at once.
 type Staging struct {
@@ -18,7 +18,7 @@ type Staging struct {
 	dbs map[int]*column // by database number
 }
 
-// column is the tables of one database, by shard.
+// column is the tables of one database, by partition.
 type column []*table
 
 // NewStaging returns an empty Staging. End it with Discard or Global.Replace.
@@ -31,7 +31,7 @@ func (s *Staging) Select(t *Txn, db int) {
 	defer s.mu.Unlock()
 	if s.dbs[db] == nil {
 		var tables column
-		for range s.ks.shards {
+		for range s.ks.partitions {
 			tb := s.ks.newTable()
 			tb.staged = true
 			tables = append(tables, tb)
@@ -61,7 +61,7 @@ func (s *Staging) Discard() {
 	for _, tables := range s.dbs {
 		s.ks.staged.Remove(tables) // first, so that no sweep finds a table that is being freed
 		for i, tb := range *tables {
-			s.ks.trash.add(discarded{sh: s.ks.shards[i], tb: tb})
+			s.ks.trash.add(discarded{part: s.ks.partitions[i], tb: tb})
 		}
 	}
 	clear(s.dbs)
@@ -75,14 +75,14 @@ func (g Global) Replace(s *Staging) {
 	all := func(int) bool { return true }
 	g.t.waits.Replaced(all)
 	ks.Forecast.FlushAll()
-	for _, sh := range ks.shards {
-		for slot, tb := range sh.tables {
-			if !tb.d.Unused(sh.heap) { // even without keys it may own memory
-				ks.trash.add(discarded{sh: sh, tb: tb})
+	for _, part := range ks.partitions {
+		for slot, tb := range part.tables {
+			if !tb.d.Unused(part.heap) { // even without keys it may own memory
+				ks.trash.add(discarded{part: part, tb: tb})
 			}
-			sh.tables[slot] = ks.newTable()
+			part.tables[slot] = ks.newTable()
 		}
-		sh.watched.Replaced(all, func(int, Key) (before, after watch.State) { return watch.Live, watch.Live })
+		part.watched.Replaced(all, func(int, Key) (before, after watch.State) { return watch.Live, watch.Live })
 	}
 	for db, tables := range s.dbs {
 		ks.staged.Remove(tables)
@@ -92,8 +92,8 @@ func (g Global) Replace(s *Staging) {
 			invariant.Assert(tb.staged && tb.cut == nil, "a staged table has been visible")
 			tb.staged = false
 			tb.stagedIndex.Store(nil)
-			ks.shards[i].tables[slot] = tb
-			ks.noteMoved(ks.shards[i], slot)
+			ks.partitions[i].tables[slot] = tb
+			ks.noteMoved(ks.partitions[i], slot)
 		}
 	}
 	clear(s.dbs)
@@ -108,18 +108,18 @@ func (g Global) Replace(s *Staging) {
 	}
 }
 
-// tableAt returns table number i of a locked shard, or nil if it has no more. The visible tables come first, by slot.
-// Those of the Stagings follow: a replica has to compress and defragment while it loads, because its primary's data may
-// fit in no other way.
-func (ks *Keyspace) tableAt(sh *shard, i int) *table {
-	for _, visible := range [...][]*table{sh.tables, sh.fresh} {
+// tableAt returns table number i of a locked partition, or nil if it has no more. The visible tables come first, by
+// slot. Those of the Stagings follow: a replica has to compress and defragment while it loads, because its primary's
+// data may fit in no other way.
+func (ks *Keyspace) tableAt(part *partition, i int) *table {
+	for _, visible := range [...][]*table{part.tables, part.fresh} {
 		if i < len(visible) {
 			return visible[i]
 		}
 		i -= len(visible)
 	}
 	if staged := ks.staged.Load(); i < len(staged) {
-		return (*staged[i])[sh.index]
+		return (*staged[i])[part.index]
 	}
 	return nil
 }

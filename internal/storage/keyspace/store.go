@@ -18,19 +18,19 @@ const (
 // to fill. What the old value held outside the record is freed.
 func (l *location) put(t *Txn, k Key, found bool, s dict.Shape) []byte {
 	if !found {
-		l.sh.changed(t, k)
+		l.part.changed(t, k)
 		if s.Expiry == KeepTTL {
 			s.Expiry = NoExpiry
 		}
 		return l.insert(t, k, s)
 	}
 	l.beforeChange(t, k)
-	l.sh.changed(t, k)
+	l.part.changed(t, k)
 	o := l.object()
 	if o.Rec.Kind() >= dict.KindBlob { // a shorter string has nothing outside its record
-		t.useBudget(l.sh)
+		t.useBudget(l.part)
 		l.tb.forget(t.ks, o)
-		t.ks.free(l.sh, o)
+		t.ks.free(l.part, o)
 	}
 	if s.Expiry == KeepTTL {
 		s.Expiry = expiryOf(o.Rec)
@@ -72,8 +72,8 @@ func expiryOf(r dict.Rec) int64 {
 // insert adds a new record for a key that find didn't find.
 func (l *location) insert(t *Txn, k Key, s dict.Shape) []byte {
 	t.bury(l, k)
-	t.useBudget(l.sh)
-	h := l.sh.heap
+	t.useBudget(l.part)
+	h := l.part.heap
 	r := h.Alloc(s.Size(len(k.B)), offheap.Records)
 	v := s.Write(h.Ptr(r), k.B)
 	rec := dict.At(h, r)
@@ -92,7 +92,7 @@ func (l *location) insert(t *Txn, k Key, s dict.Shape) []byte {
 	if policy.Adaptive() {
 		l.admit(t, r, k.Hash)
 	}
-	t.ks.notePopulated(l.sh, l.tb, t.db)
+	t.ks.notePopulated(l.part, l.tb, t.db)
 	return v
 }
 
@@ -100,7 +100,7 @@ func (l *location) insert(t *Txn, k Key, s dict.Shape) []byte {
 // returns its value, whose bytes are undefined. The key may be a view of the
 // record itself.
 func (l *location) reshape(t *Txn, key []byte, s dict.Shape) []byte {
-	h := l.sh.heap
+	h := l.part.heap
 	old := l.pos.Ref()
 	rec := dict.At(h, old)
 	access, epoch, had := rec.Access(), rec.Epoch(), rec.HasExpiry()
@@ -108,7 +108,7 @@ func (l *location) reshape(t *Txn, key []byte, s dict.Shape) []byte {
 	size := s.Size(len(key))
 	r := old
 	if offheap.RoundUp(size) != offheap.RoundUp(rec.Size()) {
-		t.useBudget(l.sh)
+		t.useBudget(l.part)
 		r = h.Alloc(size, offheap.Records)
 	}
 	v := s.Write(h.Ptr(r), key)
@@ -122,7 +122,7 @@ func (l *location) reshape(t *Txn, key []byte, s dict.Shape) []byte {
 	t.access.Touch(rec, eviction.Write)
 	if had || s.Expiry >= 0 {
 		l.tb.d.SetExpiry(l.d, h, &l.pos, had, s.Expiry)
-		t.ks.notePopulated(l.sh, l.tb, t.db)
+		t.ks.notePopulated(l.part, l.tb, t.db)
 	}
 	if had != rec.HasExpiry() && t.ks.Policy() == eviction.VolatileAdaptive {
 		l.expiryToggled(t)
@@ -130,7 +130,7 @@ func (l *location) reshape(t *Txn, key []byte, s dict.Shape) []byte {
 	switch is := s.Kind == dict.KindTimed; {
 	case is != timed:
 		l.tb.d.SetTimed(l.d, h, &l.pos, is)
-		t.ks.notePopulated(l.sh, l.tb, t.db)
+		t.ks.notePopulated(l.part, l.tb, t.db)
 	case is: // the new value may have other parts that expire
 		l.d.NoteDue(h, &l.pos, 0)
 	}
@@ -138,12 +138,12 @@ func (l *location) reshape(t *Txn, key []byte, s dict.Shape) []byte {
 }
 
 // Reserve sizes the empty tables of t's database for about n keys in all, so that they need not
-// grow during a load. The owner holds its worker lock and has no shard locked.
+// grow during a load. The owner holds its worker lock and has no partition locked.
 func (t *Txn) Reserve(n int) {
-	each := n / len(t.ks.shards) * 4 / 5 // aim low: a segment that is too small grows
-	for _, sh := range t.ks.shards {
-		t.Locks.LockShard(sh.index)
-		sh.selected(t).d.Reserve(sh.heap, each)
+	each := n / len(t.ks.partitions) * 4 / 5 // aim low: a segment that is too small grows
+	for _, part := range t.ks.partitions {
+		t.Locks.LockPartition(part.index)
+		part.selected(t).d.Reserve(part.heap, each)
 		t.Unlock()
 	}
 }
@@ -172,7 +172,7 @@ func (t *Txn) Rename(src, dst Key) {
 func (t *Txn) Move(k Key, db int) { t.move(k, t.ks.slot(db), k) }
 
 // move transfers the value from one record to another. Blocks outside the record stay where they
-// are, even in the heap of another shard: see offheap.Heap.Free.
+// are, even in the heap of another partition: see offheap.Heap.Free.
 func (t *Txn) move(src Key, slot int, dst Key) {
 	var l location
 	if !t.find(src, &l) {
@@ -186,8 +186,8 @@ func (t *Txn) move(src Key, slot int, dst Key) {
 	o := l.object()
 	s := o.PrepareRename()
 	t.buf = append(t.buf[:0], o.Rec.Value()...)
-	home := t.ks.shardOf(dst.Hash)
-	rehome(l.sh, home, o)
+	home := t.ks.partitionOf(dst.Hash)
+	rehome(l.part, home, o)
 	l.detach(t, src)
 	t.putBuffer(slot, dst, s)
 }
@@ -215,11 +215,11 @@ func (t *Txn) CopyTo(src Key, db int, dst Key) {
 	t.putBuffer(t.ks.slot(db), dst, o.PrepareRename())
 }
 
-// Heap is where the blocks of k's value come from. t has locked the shard of k.
+// Heap is where the blocks of k's value come from. t has locked the partition of k.
 func (t *Txn) Heap(k Key) *offheap.Heap {
-	sh := t.ks.shardOf(k.Hash)
-	t.useBudget(sh)
-	return sh.heap
+	part := t.ks.partitionOf(k.Hash)
+	t.useBudget(part)
+	return part.heap
 }
 
 // Store makes k hold a value whose blocks come from Heap(k), with the given
@@ -235,19 +235,19 @@ func (t *Txn) Store(k Key, kind dict.Kind, word uint64, expiry int64) (added boo
 
 // remove deletes the record at l. The caller has called beforeChange.
 func (l *location) remove(t *Txn, k Key) {
-	t.useBudget(l.sh)
-	t.ks.free(l.sh, l.object())
+	t.useBudget(l.part)
+	t.ks.free(l.part, l.object())
 	l.detach(t, k)
 }
 
 // detach is remove without freeing the value.
 func (l *location) detach(t *Txn, k Key) {
-	l.sh.noteChange(t, k, true)
+	l.part.noteChange(t, k, true)
 	l.tb.forget(t.ks, l.object())
 	r := l.pos.Ref()
-	l.tb.d.Delete(l.d, l.sh.heap, &l.pos)
+	l.tb.d.Delete(l.d, l.part.heap, &l.pos)
 	if l.tb.adaptive != nil {
 		l.tb.adaptive.deleted(r, k.Hash)
 	}
-	l.sh.heap.Free(r, offheap.Records)
+	l.part.heap.Free(r, offheap.Records)
 }

@@ -49,7 +49,7 @@ func (s Strings) SetInt(k Key, n int64, expiry int64) (added bool) {
 func (s Strings) NewInt(k Key, n int64) {
 	t := s.t
 	var l location
-	l.sh, l.tb = t.home(k)
+	l.part, l.tb = t.home(k)
 	l.d = l.tb.d.For(k.Hash)
 	dict.PutInt(l.put(t, k, false, dict.Shape{Kind: dict.IntKind(n), Expiry: NoExpiry}), n)
 }
@@ -62,10 +62,10 @@ func (s Strings) AddInt(k Key, o value.Object, n int64) bool {
 	if !o.Rec.IsInt() || dict.IntKind(n) != o.Rec.Kind() {
 		return false
 	}
-	sh, tb := t.home(k)
-	sh.preserve(tb, o) // a string has no tags and is in no index, so only a cut can need it
+	part, tb := t.home(k)
+	part.preserve(tb, o) // a string has no tags and is in no index, so only a cut can need it
 	dict.PutInt(o.Rec.Value(), n)
-	sh.changed(t, k)
+	part.changed(t, k)
 	return true
 }
 
@@ -94,11 +94,11 @@ func (s Strings) Edit(k Key, n int) []byte {
 	}
 	o := l.object()
 	invariant.Assert(o.IsString(), "editing another type as a string")
-	l.sh.preserve(l.tb, o) // before the value expands or is recalled, so that the cut gets the small form
+	l.part.preserve(l.tb, o) // before the value expands or is recalled, so that the cut gets the small form
 	l.recall(t, k)
 	o = l.object()
 	t.ks.Compression.Expansion.BeforeEdit(k.Hash, o)
-	l.sh.changed(t, k)
+	l.part.changed(t, k)
 	switch {
 	case o.Rec.Kind() == dict.KindBlob:
 		return editBlob(&l, o, n)
@@ -123,9 +123,9 @@ func editable(n int, expiry int64) dict.Shape {
 // given capacity.
 func (l *location) fillEditable(v, old []byte, n, capacity int) []byte {
 	if n > value.MaxInline {
-		r := l.sh.heap.AllocString(capacity)
+		r := l.part.heap.AllocString(capacity)
 		value.PutBlob(v, r, n)
-		v = l.sh.heap.Space().Bytes(r, n)
+		v = l.part.heap.Space().Bytes(r, n)
 	}
 	clear(v[copy(v, old):])
 	return v
@@ -136,7 +136,7 @@ func (l *location) fillEditable(v, old []byte, n, capacity int) []byte {
 func grownSize(n int) int { return n + min(n, 1<<20) }
 
 func editBlob(l *location, o value.Object, n int) []byte {
-	h := l.sh.heap
+	h := l.part.heap
 	r, old := o.Blob()
 	if n > h.Size(r) {
 		next := h.AllocString(grownSize(n))
@@ -165,7 +165,7 @@ func (s Strings) SetBlock(k Key, r offheap.Ref, n int, expiry int64) (added bool
 		value.PutBlob(v, r, n)
 	} else {
 		copy(v, t.ks.space.Bytes(r, n))
-		l.sh.heap.Free(r, offheap.Values)
+		l.part.heap.Free(r, offheap.Values)
 	}
 	return !found
 }

@@ -31,7 +31,7 @@ type Tier struct {
 
 	Offloaded atomic.Int64 // values that have gone cold
 	Recalled  atomic.Int64 // values that have returned to memory
-	// SyncReads counts how often a Txn has waited with its shards locked, because nobody had read its values ahead.
+	// SyncReads counts how often a Txn has waited with its partitions locked, because nobody had read its values ahead.
 	SyncReads atomic.Int64
 	// Waiting is the number of requests that wait for the disk. Package exec counts them.
 	Waiting atomic.Int64
@@ -42,7 +42,7 @@ type Tier struct {
 	fixed     atomic.Int64  // see Fixed
 	crowded   atomic.Bool   // see SetCrowded
 	lost      lostKeys
-	marks     []uint8 // of all shards; see recency
+	marks     []uint8 // of all partitions; see recency
 }
 
 // TierSettings say which values may go cold. The sizes are in bytes.
@@ -115,14 +115,15 @@ func (tr *Tier) noteRead(o value.Object) (recall bool) {
 }
 
 // Which plain values go cold is decided by a generalized CLOCK (Smith, "Sequentiality and Prefetching in Database
-// Systems", 1978). A hand goes round the keys of each shard. A value that has been written is passed over for the rest
-// of the lap, and one that has been read for several laps. So a bulk load displaces itself, and not what is being read.
+// Systems", 1978). A hand goes round the keys of each partition. A value that has been written is passed over for the
+// rest of the lap, and one that has been read for several laps. So a bulk load displaces itself, and not what is being
+// read.
 //
 // The access bits of the records would not do. They count seconds or minutes, and a fast writer replaces all values in
 // memory within a second. Under an LRM policy they do not see reads at all. A record has no further bits to spare, so
-// each shard has an array of marks, which keys share by their hashes.
+// each partition has an array of marks, which keys share by their hashes.
 
-// recency is the marks of one shard. A mark is the first lap in which the hand may take the value.
+// recency is the marks of one partition. A mark is the first lap in which the hand may take the value.
 type recency struct {
 	marks []uint8 // nil without a tier; the length is a power of two
 	lap   uint8
@@ -153,18 +154,18 @@ func (r *recency) noteWrite(hash uint64) {
 func (r *recency) spares(hash uint64) bool { return *r.mark(hash)-r.lap-1 < lapsAfterRead }
 
 // ConfigureTier applies the settings to a keyspace with a tier. It returns the bytes of memory that the tier needs for
-// them. All shards are locked, or not in use yet.
+// them. All partitions are locked, or not in use yet.
 func (ks *Keyspace) ConfigureTier(s TierSettings) (memory int64) {
-	const minMarks, maxMarks = 64, 1 << 26 // of a shard
+	const minMarks, maxMarks = 64, 1 << 26 // of a partition
 	ks.Tier.settings.Store(&s)
-	wanted := min(max(s.Memory/bytesPerMark/int64(len(ks.shards)), minMarks), maxMarks)
+	wanted := min(max(s.Memory/bytesPerMark/int64(len(ks.partitions)), minMarks), maxMarks)
 	n := 1 << (bits.Len64(uint64(wanted)) - 1)
-	if tr := ks.Tier; len(tr.marks) != n*len(ks.shards) {
+	if tr := ks.Tier; len(tr.marks) != n*len(ks.partitions) {
 		bigbuf.FreeArray(tr.marks)
-		tr.marks = bigbuf.Array[uint8](nil, n*len(ks.shards))
+		tr.marks = bigbuf.Array[uint8](nil, n*len(ks.partitions))
 		clear(tr.marks)
-		for i, sh := range ks.shards {
-			sh.recency = recency{marks: tr.marks[i*n:][:n]}
+		for i, part := range ks.partitions {
+			part.recency = recency{marks: tr.marks[i*n:][:n]}
 		}
 	}
 	return int64(len(ks.Tier.marks))

@@ -16,37 +16,37 @@ import (
 )
 
 // Freeing a large value or a flushed database takes time in proportion to its size, and a command should not hold its
-// shard for that long. So the command only unlinks it, and leaves it to the trash.
+// partition for that long. So the command only unlinks it, and leaves it to the trash.
 //
 // The trash's goroutine cannot simply free without a lock, although no command can reach its garbage. The blocks belong
-// to a shard's heap, and a cut or an Instant that began before a flush still reads the discarded tables. So it locks
-// the shard like any other owner, for one short slice at a time, and shows each record to those readers before freeing
-// it. The memory counts as Used until then.
+// to a partition's heap, and a cut or an Instant that began before a flush still reads the discarded tables. So it
+// locks the partition like any other owner, for one short slice at a time, and shows each record to those readers
+// before freeing it. The memory counts as Used until then.
 
 // drain frees about n records of a discarded table, from position pos on, or all for math.MaxInt. It returns the next
 // position, or 0 once the table is empty. The caller has locked sh.
-func (ks *Keyspace) drain(sh *shard, tb *table, pos uint64, n int) uint64 {
+func (ks *Keyspace) drain(part *partition, tb *table, pos uint64, n int) uint64 {
 	var room [64]offheap.Ref
 	inSlices := n != math.MaxInt
 	for {
 		var refs []offheap.Ref
-		refs, pos = tb.d.Drain(sh.heap, pos, room[:0])
+		refs, pos = tb.d.Drain(part.heap, pos, room[:0])
 		for _, r := range refs {
-			o := sh.object(r)
+			o := part.object(r)
 			if tb.tags != nil {
-				announce(ks.instants.Load(), sh, tb, o)
+				announce(ks.instants.Load(), part, tb, o)
 			}
-			sh.preserve(tb, o)
-			if inSlices && lazily(o) && sh.frozenAt(o) == nil { // too large for this slice
-				ks.trash.add(discarded{sh: sh, kind: o.Rec.Kind(), word: o.Rec.Word()})
+			part.preserve(tb, o)
+			if inSlices && lazily(o) && part.frozenAt(o) == nil { // too large for this slice
+				ks.trash.add(discarded{part: part, kind: o.Rec.Kind(), word: o.Rec.Word()})
 			} else {
-				sh.discard(o)
+				part.discard(o)
 			}
-			sh.heap.Free(r, offheap.Records)
+			part.heap.Free(r, offheap.Records)
 		}
 		if pos == 0 {
 			invariant.Assert(tb.d.Len() == 0, "a discarded table has gained a record")
-			tb.d.Clear(sh.heap)
+			tb.d.Clear(part.heap)
 			tb.dropTags(ks) // not earlier: an Instant may still look for the keys that are left
 			ks.otherUsed.Add(-int64(tb.listed.Size()))
 			tb.listed = keylist.List{}
@@ -63,7 +63,7 @@ func (ks *Keyspace) drain(sh *shard, tb *table, pos uint64, n int) uint64 {
 
 // discarded is what waits to be freed: a table, or a value that no record holds.
 type discarded struct {
-	sh   *shard
+	part *partition
 	tb   *table // nil for a value
 	kind dict.Kind
 	word uint64
@@ -84,7 +84,7 @@ type trash struct {
 }
 
 const (
-	trashSlice = 256   // records or blocks, while a shard is held
+	trashSlice = 256   // records or blocks, while a partition is held
 	trashTurn  = 500e3 // nanoseconds while global transactions wait
 )
 
@@ -132,15 +132,15 @@ func (tr *trash) free(d discarded) {
 
 // slice frees some of d, from position pos on.
 func (tr *trash) slice(d *discarded, pos uint64) (next uint64, done bool) {
-	tr.locks.LockShard(d.sh.index)
+	tr.locks.LockPartition(d.part.index)
 	defer tr.locks.Release()
 	if d.tb == nil {
-		d.word, done = value.FreeSome(d.sh.heap, d.kind, d.word, trashSlice)
+		d.word, done = value.FreeSome(d.part.heap, d.kind, d.word, trashSlice)
 		return 0, done
 	}
-	next = tr.ks.drain(d.sh, d.tb, pos, trashSlice)
+	next = tr.ks.drain(d.part, d.tb, pos, trashSlice)
 	if next == 0 {
-		d.sh.heap.Trim()
+		d.part.heap.Trim()
 	}
 	return next, next == 0
 }
@@ -163,41 +163,43 @@ func lazily(o value.Object) bool {
 
 // free gives back what o holds outside its record, at once or a little at a time.
 //
-// Between two slow commands on a shard, the trash gets only one slice. So a slow command frees its own garbage while
-// the trash is behind. Otherwise the garbage would pile up, and a cache would evict all its keys for it.
-func (ks *Keyspace) free(sh *shard, o value.Object) {
+// Between two slow commands on a partition, the trash gets only one slice. So a slow command frees its own garbage
+// while the trash is behind. Otherwise the garbage would pile up, and a cache would evict all its keys for it.
+func (ks *Keyspace) free(part *partition, o value.Object) {
 	if o.Rec.Kind() < dict.KindBlob {
 		return
 	}
-	if !lazily(o) || sh.frozenAt(o) != nil || ks.trash.heldUpAt(sh) {
-		sh.discard(o)
+	if !lazily(o) || part.frozenAt(o) != nil || ks.trash.heldUpAt(part) {
+		part.discard(o)
 		return
 	}
 	ks.trash.values.Add(1)
-	ks.trash.add(discarded{sh: sh, kind: o.Rec.Kind(), word: o.Rec.Word()})
+	ks.trash.add(discarded{part: part, kind: o.Rec.Kind(), word: o.Rec.Word()})
 }
 
 // heldUpAt reports whether the trash has work, and a slow command keeps it out of sh.
-func (tr *trash) heldUpAt(sh *shard) bool { return sh.mu.Stall().Exists() && tr.ks.PendingFrees() > 0 }
+func (tr *trash) heldUpAt(part *partition) bool {
+	return part.mu.Stall().Exists() && tr.ks.PendingFrees() > 0
+}
 
-// Tidy returns to each shard's heap some of its blocks that other shards have freed, and reports
+// Tidy returns to each partition's heap some of its blocks that other partitions have freed, and reports
 // whether more are left. The caller holds its worker lock.
 func (ks *Keyspace) Tidy() (more bool) {
 	began := clock.Real.Mono()
-	for _, sh := range ks.shards {
-		for sh.heap.Strays() {
+	for _, part := range ks.partitions {
+		for part.heap.Strays() {
 			if clock.Real.Mono()-began > trashTurn {
 				return true
 			}
-			if sh.mu.LockUnlessStalled().Exists() {
+			if part.mu.LockUnlessStalled().Exists() {
 				break
 			}
-			sh.heap.TakeBack(tidyBlocks)
-			sh.mu.Unlock()
+			part.heap.TakeBack(tidyBlocks)
+			part.mu.Unlock()
 		}
 	}
 	return false
 }
 
-// tidyBlocks is how many blocks are taken back while a shard is held.
+// tidyBlocks is how many blocks are taken back while a partition is held.
 const tidyBlocks = 1024

@@ -30,7 +30,7 @@ type Observer interface {
 	PartsVanished(t *Txn, key []byte, parts [][]byte, gone bool)
 }
 
-// Tracker is notified of every change to a key in the shards that a Txn has locked.
+// Tracker is notified of every change to a key in the partitions that a Txn has locked.
 // The key is valid only during the call.
 type Tracker interface {
 	// Changed reports that a key was changed or deleted. asked is false if the key
@@ -49,8 +49,8 @@ type Stats struct {
 // Txn is the only way to a key. Its owner, a loop or a background worker, reuses it: Lock, some
 // operations, Unlock. It is not safe for concurrent use.
 //
-// Its own methods lock shards, and look up, store, move and delete keys of any type. Each other subject is a view of
-// the Txn, which costs nothing to make:
+// Its own methods lock partitions, and look up, store, move and delete keys of any type. Each other subject is a view
+// of the Txn, which costs nothing to make:
 //
 //	Strings    storing and editing strings
 //	Expiry     times to live, and what counts as expired
@@ -83,7 +83,7 @@ type Txn struct {
 	// database and whether its value changed.
 	Used func(db int, key []byte, changed bool)
 
-	// Locks says which shards t has locked, and has the less usual ways to lock them.
+	// Locks says which partitions t has locked, and has the less usual ways to lock them.
 	Locks locking.Locks
 	// Usage counts the memory that t allocates and frees.
 	Usage Usage
@@ -91,7 +91,7 @@ type Txn struct {
 	ks       *Keyspace
 	observer Observer
 	db       int      // slot of the selected database
-	staged   []*table // by shard, if that is stagedSlot
+	staged   []*table // by partition, if that is stagedSlot
 	now      int64    // Unix milliseconds; see Time
 	vanishes bool     // t is deleting an expired or evicted key
 	access   eviction.Clock
@@ -122,31 +122,31 @@ func (t *Txn) Keyspace() *Keyspace { return t.ks }
 // Rand returns t's source of randomness.
 func (t *Txn) Rand() *rng.Source { return t.random }
 
-// Lock locks the shards of all keys. The owner holds its worker lock.
+// Lock locks the partitions of all keys. The owner holds its worker lock.
 func (t *Txn) Lock(keys []Key) { t.Locks.Lock(keys) }
 
-// LockAll locks every shard. The owner holds its worker lock. Other Txns may run before LockAll returns,
+// LockAll locks every partition. The owner holds its worker lock. Other Txns may run before LockAll returns,
 // so anything read earlier in the batch may be out of date.
 func (t *Txn) LockAll() { t.Locks.LockAll() }
 
-// Relock adds the shards of more keys. To keep the order of locking, it unlocks t first. Other commands may run
+// Relock adds the partitions of more keys. To keep the order of locking, it unlocks t first. Other commands may run
 // meanwhile, so t's time may move on.
 func (t *Txn) Relock(more []Key) {
 	t.Locks.Relock(t.Unlock, more, true)
 	t.TakeSharedTime()
 }
 
-// RelockUnlessStalled is Relock without a wait for a slow command. If it returns a stall, t holds no shard.
+// RelockUnlessStalled is Relock without a wait for a slow command. If it returns a stall, t holds no partition.
 func (t *Txn) RelockUnlessStalled(more []Key) event.Event {
 	stall := t.Locks.Relock(t.Unlock, more, false)
 	t.TakeSharedTime()
 	return stall
 }
 
-// Unlock unlocks the shards that t has locked.
+// Unlock unlocks the partitions that t has locked.
 func (t *Txn) Unlock() {
 	if len(t.journal.entries) > 0 {
-		t.FlushJournal() // the Indexer reads the changed keys, so it needs their shards
+		t.FlushJournal() // the Indexer reads the changed keys, so it needs their partitions
 	}
 	if len(t.sampling.written) > 0 {
 		t.sampleWrites()
@@ -163,49 +163,49 @@ func (t *Txn) Unlock() {
 
 // location is where a record is.
 type location struct {
-	sh  *shard
-	tb  *table
-	d   *dict.Dict // the subtable of tb
-	pos dict.Pos
+	part *partition
+	tb   *table
+	d    *dict.Dict // the subtable of tb
+	pos  dict.Pos
 }
 
-func (l *location) object() value.Object { return l.sh.object(l.pos.Ref()) }
+func (l *location) object() value.Object { return l.part.object(l.pos.Ref()) }
 
-// home is the shard and table of a key.
-func (t *Txn) home(k Key) (*shard, *table) {
-	sh := t.ks.shardOf(k.Hash)
+// home is the partition and table of a key.
+func (t *Txn) home(k Key) (*partition, *table) {
+	part := t.ks.partitionOf(k.Hash)
 	if invariant.Enabled {
-		t.Locks.AssertHolder(sh.index)
+		t.Locks.AssertHolder(part.index)
 		if t.Used != nil {
 			t.Used(t.DB(), k.B, false)
 		}
 	}
-	if t.db < len(sh.tables) {
-		return sh, sh.tables[t.db]
+	if t.db < len(part.tables) {
+		return part, part.tables[t.db]
 	}
-	return sh, sh.selected(t)
+	return part, part.selected(t)
 }
 
-// selected is the shard's table of t's database.
-func (sh *shard) selected(t *Txn) *table {
+// selected is the partition's table of t's database.
+func (part *partition) selected(t *Txn) *table {
 	switch {
-	case t.db < len(sh.tables):
-		return sh.tables[t.db]
+	case t.db < len(part.tables):
+		return part.tables[t.db]
 	case t.db == stagedSlot:
-		return t.staged[sh.index]
+		return t.staged[part.index]
 	}
-	return sh.freshTable(t.ks, t.db)
+	return part.freshTable(t.ks, t.db)
 }
 
-// find looks k up. It always fills in the shard and table of l, and the position if k exists. An
+// find looks k up. It always fills in the partition and table of l, and the position if k exists. An
 // expired key counts as absent, and find deletes it unless this server keeps expired keys.
 func (t *Txn) find(k Key, l *location) bool {
-	sh, tb := t.home(k)
-	l.sh, l.tb, l.d = sh, tb, tb.d.For(k.Hash)
-	if !l.d.Find(sh.heap, k.Hash, k.B, &l.pos) {
+	part, tb := t.home(k)
+	l.part, l.tb, l.d = part, tb, tb.d.For(k.Hash)
+	if !l.d.Find(part.heap, k.Hash, k.B, &l.pos) {
 		return false
 	}
-	if rec := dict.At(sh.heap, l.pos.Ref()); rec.HasExpiry() && rec.Expiry() < t.now {
+	if rec := dict.At(part.heap, l.pos.Ref()); rec.HasExpiry() && rec.Expiry() < t.now {
 		if t.Timeless || t.ks.keepDead.Load() {
 			return t.Timeless || t.SeeExpired
 		}
@@ -217,7 +217,7 @@ func (t *Txn) find(k Key, l *location) bool {
 
 // bury deletes the expired record of k that find has kept but hidden, before a new record takes its place.
 func (t *Txn) bury(l *location, k Key) {
-	if t.ks.keepDead.Load() && !t.SeeExpired && l.d.Find(l.sh.heap, k.Hash, k.B, &l.pos) {
+	if t.ks.keepDead.Load() && !t.SeeExpired && l.d.Find(l.part.heap, k.Hash, k.B, &l.pos) {
 		t.vanish(l, k, Expired)
 	}
 }
@@ -288,8 +288,8 @@ func (t *Txn) LookupNoTouch(k Key) (o value.Object, ok bool) {
 // LookupRaw looks k up without noting the access and without counting. It also finds an expired key
 // that is not deleted yet. It reads no cold value, but returns the copy that Cold.Prepare has made.
 func (t *Txn) LookupRaw(k Key) (o value.Object, ok bool) {
-	sh, tb := t.home(k)
-	o, ok = sh.lookup(tb, k)
+	part, tb := t.home(k)
+	o, ok = part.lookup(tb, k)
 	if ok && len(t.cold.copies) > 0 && o.Cold() {
 		if c, copied := t.cold.copies[o.Ticket().ID]; copied {
 			o = c.object()

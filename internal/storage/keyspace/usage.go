@@ -7,7 +7,7 @@ import (
 )
 
 // A server with maxmemory compares the memory in use with its limit before each write. Adding up the heaps of all
-// shards would make each write slower on a machine with more cores. So the heaps keep one common total, and
+// partitions would make each write slower on a machine with more cores. So the heaps keep one common total, and
 // Keyspace.Used only loads it.
 //
 // But if every allocation updated that total, all cores would contend for its cache line. So a busy owner, such as a
@@ -28,7 +28,7 @@ func (ks *Keyspace) SetBudget(bytes int64) { ks.budget.Store(min(bytes, maxBudge
 type Usage struct {
 	ks    *Keyspace
 	batch offheap.Batch
-	heaps []*offheap.Heap // those that report to batch until the Txn unlocks their shards
+	heaps []*offheap.Heap // those that report to batch until the Txn unlocks their partitions
 }
 
 // OpenBudget lets Keyspace.Used lag behind the Txn's changes until CloseBudget.
@@ -47,18 +47,18 @@ func (u *Usage) Publish() { u.batch.Flush() }
 func (u *Usage) Unpublished() int64 { return u.batch.Pending() }
 
 // useBudget makes the heap of sh, which t has locked, draw on t's budget until t unlocks. This is only an optimization:
-// without it, the heap updates the total directly. A Txn that holds all shards has nobody to contend with, and may
+// without it, the heap updates the total directly. A Txn that holds all partitions has nobody to contend with, and may
 // report the total to a client, so it does without the budget.
-func (t *Txn) useBudget(sh *shard) {
+func (t *Txn) useBudget(part *partition) {
 	u := &t.Usage
-	if sh.heap.Batch == nil && !t.Locks.All() {
-		t.Locks.AssertHolder(sh.index)
-		sh.heap.Batch = &u.batch
-		u.heaps = append(u.heaps, sh.heap)
+	if part.heap.Batch == nil && !t.Locks.All() {
+		t.Locks.AssertHolder(part.index)
+		part.heap.Batch = &u.batch
+		u.heaps = append(u.heaps, part.heap)
 	}
 }
 
-// releaseHeaps undoes useBudget. The shards are still locked.
+// releaseHeaps undoes useBudget. The partitions are still locked.
 func (u *Usage) releaseHeaps() {
 	for _, h := range u.heaps {
 		h.Batch = nil
@@ -77,7 +77,7 @@ const (
 // and compresses, each for up to about the given time, or compresses for RoomForLoad if memory is far above it. With a
 // tier that works, it waits for the disk instead of compressing.
 //
-// The owner of t holds its worker lock and has no shard locked. Global transactions may run meanwhile, as in
+// The owner of t holds its worker lock and has no partition locked. Global transactions may run meanwhile, as in
 // Locks.WithoutWorkerLock.
 func (t *Txn) MakeRoom(limit time.Duration) {
 	if t.ks.Relieve != nil {

@@ -7,14 +7,14 @@ import (
 	"sigrun/internal/base/rng"
 )
 
-// The values are of all sizes and move between shards, because each kind of block is freed in its own way.
+// The values are of all sizes and move between partitions, because each kind of block is freed in its own way.
 func TestUsedLagsByAtMostTheBudget(t *testing.T) {
 	const budget = 1000
 	f, random := newFixture(t), rng.New(1)
 	lag := func() int64 {
 		n := -f.ks.Used()
-		for _, sh := range f.ks.shards {
-			n += sh.heap.Used()
+		for _, part := range f.ks.partitions {
+			n += part.heap.Used()
 		}
 		return n
 	}

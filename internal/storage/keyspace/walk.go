@@ -9,19 +9,19 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// The walker saves the records of a cut (cut.go) on a goroutine of its own. Any command may have to wait for the shard
-// that the walker holds, so the walker holds one as briefly as it can:
+// The walker saves the records of a cut (cut.go) on a goroutine of its own. Any command may have to wait for the
+// partition that the walker holds, so the walker holds one as briefly as it can:
 //
-//   - It works in slices of some ten microseconds, and ends a slice early if somebody waits for the shard.
+//   - It works in slices of some ten microseconds, and ends a slice early if somebody waits for the partition.
 //   - It prefetches the records of several buckets together, and compresses and writes only after unlocking.
-//   - It takes one slice from each shard in turn. A thread that waits for a shard needs a moment to wake up, and a
-//     walker that stayed with that shard would have locked it again by then.
+//   - It takes one slice from each partition in turn. A thread that waits for a partition needs a moment to wake up,
+//     and a walker that stayed with that partition would have locked it again by then.
 //   - It yields the processor between slices (thread.Pacer), or a loop on the same core would wait for the scheduler.
 //
 // Between slices the walker keeps only a position in hash order, which stays valid when a table grows or shrinks. A
 // record may then be visited twice, but its epoch bit keeps it from being saved twice.
 
-// The walker unlocks a shard after this many records or bytes, which take some ten microseconds.
+// The walker unlocks a partition after this many records or bytes, which take some ten microseconds.
 const (
 	walkRecords = 64
 	walkBytes   = 32 << 10
@@ -39,8 +39,8 @@ type walkPosition struct {
 }
 
 type tablePosition struct {
-	shard int
-	pos   uint64
+	partition int
+	pos       uint64
 }
 
 // scanner is the Scan method of a table.
@@ -79,17 +79,17 @@ func (c *Cut) Walk(emit func(p []byte) error) error {
 	return c.err
 }
 
-// step saves one slice from the next shard in turn, and reports whether there are more.
+// step saves one slice from the next partition in turn, and reports whether there are more.
 func (c *Cut) step(at *walkPosition, put func(p []byte)) (more bool) {
 	column := c.tables[at.db]
 	if len(at.left) == 0 {
 		for i := range column {
-			at.left = append(at.left, tablePosition{shard: i})
+			at.left = append(at.left, tablePosition{partition: i})
 		}
 	}
 	at.turn %= len(at.left)
 	t := &at.left[at.turn]
-	at.own, t.pos = c.slice(at.db, t.shard, column[t.shard], t.pos, at.own[:0])
+	at.own, t.pos = c.slice(at.db, t.partition, column[t.partition], t.pos, at.own[:0])
 	put(c.walker.Finish(at.own))
 	c.saveHandedOff(put)
 	c.saveFrozen(put)
@@ -109,15 +109,15 @@ func (c *Cut) step(at *walkPosition, put func(p []byte)) (more bool) {
 
 // slice saves some records of a table from pos on into own.
 func (c *Cut) slice(db, i int, tb *table, pos uint64, own []byte) (_ []byte, next uint64) {
-	sh := c.ks.shards[i]
-	c.lock(sh)
+	part := c.ks.partitions[i]
+	c.lock(part)
 	defer c.unlock()
-	want := sh.subtablesOf(c.ks, c.only, true)
+	want := part.subtablesOf(c.ks, c.only, true)
 	scan := func(h *offheap.Heap, pos uint64, dst []offheap.Ref) ([]offheap.Ref, uint64) {
 		return tb.d.ScanSome(h, pos, want, dst)
 	}
-	next = c.buckets(sh, scan, pos, func(refs []offheap.Ref) int {
-		own = c.save(db, sh, refs, own)
+	next = c.buckets(part, scan, pos, func(refs []offheap.Ref) int {
+		own = c.save(db, part, refs, own)
 		return len(own)
 	})
 	return own, next
@@ -126,15 +126,15 @@ func (c *Cut) slice(db, i int, tb *table, pos uint64, own []byte) (_ []byte, nex
 // buckets calls save for the records of each bucket from position pos on. It stops when the walker
 // has held sh long enough, or another thread wants the lock. It returns the next position, or 0
 // after the last bucket. save returns the total size of its output so far, in bytes.
-func (c *Cut) buckets(sh *shard, scan scanner, pos uint64, save func(refs []offheap.Ref) (size int)) (next uint64) {
+func (c *Cut) buckets(part *partition, scan scanner, pos uint64, save func(refs []offheap.Ref) (size int)) (next uint64) {
 	for n := 0; ; {
-		c.gather(sh.heap, scan, pos)
+		c.gather(part.heap, scan, pos)
 		from := 0
 		for _, end := range c.ends {
 			size := save(c.refs[from:end.refs])
 			n += end.refs - from + 1
 			pos, from = end.pos, end.refs
-			if pos == 0 || n >= walkRecords || size >= walkBytes || sh.mu.Wanted() {
+			if pos == 0 || n >= walkRecords || size >= walkBytes || part.mu.Wanted() {
 				return pos
 			}
 		}
@@ -142,10 +142,10 @@ func (c *Cut) buckets(sh *shard, scan scanner, pos uint64, save func(refs []offh
 }
 
 // save appends those of the records that the cut still needs to own.
-func (c *Cut) save(db int, sh *shard, refs []offheap.Ref, own []byte) []byte {
+func (c *Cut) save(db int, part *partition, refs []offheap.Ref, own []byte) []byte {
 	for _, r := range refs {
-		o := sh.object(r)
-		if c.leavesForLater(o) || !c.claim(o.Rec) || c.broken.Load() || c.freeze(sh, db, o) {
+		o := part.object(r)
+		if c.leavesForLater(o) || !c.claim(o.Rec) || c.broken.Load() || c.freeze(part, db, o) {
 			continue
 		}
 		switch {
@@ -188,8 +188,8 @@ func (c *Cut) finish(put func([]byte)) {
 	c.workerLock.Lock()
 	c.locks.LockAll()
 	c.ks.cutting.Store(false)
-	for _, sh := range c.ks.shards {
-		sh.heap.Guard, sh.heap.Saving = nil, nil
+	for _, part := range c.ks.partitions {
+		part.heap.Guard, part.heap.Saving = nil, nil
 	}
 	for _, column := range c.tables {
 		for _, tb := range column {
@@ -253,12 +253,12 @@ func (c *Cut) saveElements(f *frozen, put func(p []byte)) {
 	var own, others []byte
 	var pos uint64
 	c.Pacer.Run(func() bool {
-		sh := c.lockHome(f)
-		own, pos = c.elements(f, sh, pos, own[:0])
+		part := c.lockHome(f)
+		own, pos = c.elements(f, part, pos, own[:0])
 		f.buf, others = others[:0], f.buf
 		if pos == 0 {
 			f.table.Thaw()
-			delete(sh.frozen, f.structure)
+			delete(part.frozen, f.structure)
 		}
 		c.unlock()
 		put(c.walker.Finish(own))
@@ -269,21 +269,21 @@ func (c *Cut) saveElements(f *frozen, put func(p []byte)) {
 	})
 }
 
-// saveParts saves the parts of f, which is a row. It copies them with the shard locked, and encodes
+// saveParts saves the parts of f, which is a row. It copies them with the partition locked, and encodes
 // them after unlocking. Encoding under the lock would starve the commands that use the value.
 func (c *Cut) saveParts(f *frozen, put func(p []byte)) {
 	var own []byte
 	var done bool
 	c.Pacer.Run(func() bool {
-		sh := c.lockHome(f)
+		part := c.lockHome(f)
 		broken := c.broken.Load()
 		if broken {
-			done = f.row.Skip(sh.heap, walkRecords)
+			done = f.row.Skip(part.heap, walkRecords)
 		} else {
-			done = c.walker.Take(f.row, f.key, sh.heap, walkBytes)
+			done = c.walker.Take(f.row, f.key, part.heap, walkBytes)
 		}
 		if done {
-			delete(sh.frozen, f.structure)
+			delete(part.frozen, f.structure)
 			f.orphaned = f.orphaned || f.row.Gone()
 		}
 		c.unlock()
@@ -313,29 +313,29 @@ func (c *Cut) freeOrphaned(f *frozen) {
 	}
 	var done bool
 	c.Pacer.Run(func() bool {
-		sh := c.lockHome(f)
-		f.word, done = f.class.FreeSome(sh.heap, f.kind, f.word, trashSlice)
+		part := c.lockHome(f)
+		f.word, done = f.class.FreeSome(part.heap, f.kind, f.word, trashSlice)
 		c.unlock()
 		return !done
 	})
 }
 
-// lockHome locks the shard in which f lives.
-func (c *Cut) lockHome(f *frozen) *shard {
+// lockHome locks the partition in which f lives.
+func (c *Cut) lockHome(f *frozen) *partition {
 	for {
-		sh := f.home.Load()
-		c.lock(sh)
-		if f.home.Load() == sh { // RENAME may have moved it during the wait
-			return sh
+		part := f.home.Load()
+		c.lock(part)
+		if f.home.Load() == part { // RENAME may have moved it during the wait
+			return part
 		}
 		c.unlock()
 	}
 }
 
-// lock takes the walker's worker lock only together with a shard, so that no global transaction waits for the disk.
-func (c *Cut) lock(sh *shard) {
+// lock takes the walker's worker lock only together with a partition, so that no global transaction waits for the disk.
+func (c *Cut) lock(part *partition) {
 	c.workerLock.Lock()
-	c.locks.LockShard(sh.index)
+	c.locks.LockPartition(part.index)
 }
 
 func (c *Cut) unlock() {
@@ -344,20 +344,20 @@ func (c *Cut) unlock() {
 }
 
 // elements saves some elements of f from pos on.
-func (c *Cut) elements(f *frozen, sh *shard, pos uint64, own []byte) (_ []byte, next uint64) {
+func (c *Cut) elements(f *frozen, part *partition, pos uint64, own []byte) (_ []byte, next uint64) {
 	size := 0
 	c.chosen = c.chosen[:0]
-	next = c.buckets(sh, f.table.Scan, pos, func(refs []offheap.Ref) int {
+	next = c.buckets(part, f.table.Scan, pos, func(refs []offheap.Ref) int {
 		for _, r := range refs {
-			if f.table.Take(sh.heap, r) {
+			if f.table.Take(part.heap, r) {
 				c.chosen = append(c.chosen, r)
-				size += sizeOf(sh.heap, r)
+				size += sizeOf(part.heap, r)
 			}
 		}
 		return size
 	})
 	if len(c.chosen) > 0 && !c.broken.Load() {
-		own = c.walker.Elements(own, f.key, f.class.Elements, sh.heap, c.chosen, f.typ)
+		own = c.walker.Elements(own, f.key, f.class.Elements, part.heap, c.chosen, f.typ)
 	}
 	return own, next
 }

@@ -84,14 +84,14 @@ func TestWatchMany(t *testing.T) {
 }
 
 // TestWatchElsewhere lets a watched key change while its watcher is busy in
-// another shard: the race detector looks on.
+// another partition: the race detector looks on.
 func TestWatchElsewhere(t *testing.T) {
 	f := newFixture(t)
 	gone, other := KeyOf([]byte("gone")), KeyOf([]byte("other"))
 	for i := 0; ; i++ {
 		other = KeyOf(fmt.Appendf(nil, "other %d", i))
-		a := f.ks.ShardOf(gone.Hash)
-		if b := f.ks.ShardOf(other.Hash); a != b {
+		a := f.ks.PartitionOf(gone.Hash)
+		if b := f.ks.PartitionOf(other.Hash); a != b {
 			break
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"sigrun/internal/base/invariant"
 )
 
-// Heap allocates blocks for one shard. Its methods must not be called
+// Heap allocates blocks for one partition. Its methods must not be called
 // concurrently, except Used and UsedFor.
 type Heap struct {
 	space   *Space

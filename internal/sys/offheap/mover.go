@@ -81,7 +81,7 @@ func (h *Heap) drains(i uint32) bool {
 	case sp.heap == sharedID:
 		return h.space.shared.drains(i, sp)
 	case sp.heap != h.id:
-		// The value was renamed into this shard. The slab's heap may be changing the count,
+		// The value was renamed into this partition. The slab's heap may be changing the count,
 		// which is only a hint here. These moves need new slabs, so they must gain more.
 		return 4*int(sp.used) <= 3*int(sp.blocks)
 	case h.partial[sp.class].head == i:

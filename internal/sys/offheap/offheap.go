@@ -11,7 +11,7 @@
 //	          │      large spans: one block of more than 8 KiB
 //	          └───── slab spans: blocks of one size class, owned by one Heap or shared (shared.go)
 //
-// A Heap is one shard's allocator and is used by one goroutine at a time. Several Heaps
+// A Heap is one partition's allocator and is used by one goroutine at a time. Several Heaps
 // share a Space, which locks only to hand out or take back spans. Blocks have no
 // header. The span descriptors (32 bytes each) and the map from pages to spans are
 // stored separately, also outside the Go heap.

@@ -12,7 +12,7 @@ import (
 //
 //	Space.Borrow   a new block with one pin and no owner, to read a request or a file into
 //	Heap.Clone     becomes the owner of a borrowed block instead of copying from it
-//	Space.Pin      one more pin, to send or save the string without its shard
+//	Space.Pin      one more pin, to send or save the string without its partition
 //	Heap.Writable  gives the owner a copy to change while the block has pins
 //
 // The pages go back to the Space when the owner has freed the block and the last pin is gone.

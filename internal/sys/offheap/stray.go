@@ -2,7 +2,7 @@ package offheap
 
 import "sync/atomic"
 
-// A value can move from one shard to another with all its blocks where they are
+// A value can move from one partition to another with all its blocks where they are
 // (RENAME costs no more than it does elsewhere). So a block may be freed by a
 // heap that did not allocate it: a stray. Strays wait in a stack of the heap they
 // belong to, linked through their own first word, until that heap takes them

@@ -12,7 +12,7 @@ import (
 // Largest scans all keys a few at a time. For each type it finds the keys with the most
 // memory and those with the most elements. It remembers the last complete round and the
 // current one. Keys change, so callers must look its results up again. One goroutine
-// calls Step; readers must have locked all shards.
+// calls Step; readers must have locked all partitions.
 type Largest struct {
 	tour        keyspace.Cursor
 	size        func(o value.Object) int
@@ -57,7 +57,7 @@ type largest struct{ bySize, byLen []Found }
 func NewLargest(size func(o value.Object) int) *Largest { return &Largest{size: size} }
 
 // Step looks at the keys of some buckets. The owner of t holds its worker lock and has no
-// shard locked.
+// partition locked.
 func (l *Largest) Step(t *keyspace.Txn, buckets int) {
 	round := l.tour.Next(t, buckets, l.note)
 	if round {

@@ -60,7 +60,7 @@ func (w *Walk) Answers(q Query, readable []string) bool {
 	return w.query == q && slices.Equal(w.readable, readable)
 }
 
-// scan is the state of a walk that is under way. It copies a few keys while their shard is locked, and counts them
+// scan is the state of a walk that is under way. It copies a few keys while their partition is locked, and counts them
 // afterwards.
 type scan struct {
 	Query

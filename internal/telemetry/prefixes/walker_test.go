@@ -16,7 +16,7 @@ var allKeys = []string{"*"}
 
 // heldWalker returns a Walker whose walks make no step until release is called.
 func heldWalker(t *testing.T, loading *atomic.Bool) (k *Walker, release func()) {
-	ks, err := keyspace.New(keyspace.Options{Databases: 16, Shards: 4, Clock: clock.Real})
+	ks, err := keyspace.New(keyspace.Options{Databases: 16, Partitions: 4, Clock: clock.Real})
 	testkit.NoError(t, err)
 	released := make(chan struct{})
 	k = &Walker{Keyspace: ks, Loading: func() bool {

@@ -170,7 +170,7 @@ func (r *rig) survive(data [][]string, calls [][]string) {
 		} else {
 			batch = append(batch, words)
 		}
-		if spec.Is(command.Write) && spec.Is(command.AllShards) {
+		if spec.Is(command.Write) && spec.Is(command.AllPartitions) {
 			batch = append(batch, data...)
 		}
 	}

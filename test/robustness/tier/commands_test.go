@@ -165,7 +165,7 @@ func TestPitfallHandlerMeetsColdValue(t *testing.T) {
 			}
 		}
 		if cold.Info("tier_sync_reads") != syncReads {
-			t.Errorf("%s has read the disk with its shards locked", name)
+			t.Errorf("%s has read the disk with its partitions locked", name)
 		}
 	}
 	cold.expectInfo("sigrun_contained_panics", 0)
@@ -198,7 +198,7 @@ func TestCommandsThatNeedNoValues(t *testing.T) {
 	}
 }
 
-// Nobody can read ahead for these, so they wait with their shards.
+// Nobody can read ahead for these, so they wait with their partitions.
 func TestKeysThatNoRequestNames(t *testing.T) {
 	t.Parallel()
 	n := start(t, "tier-min-value-size 1")
@@ -268,7 +268,7 @@ func TestLargeCommandReadsInFewRounds(t *testing.T) {
 		}
 	}
 	if waits := n.InfoInt("tier_sync_reads"); waits > 10 {
-		t.Errorf("it has waited %d times with its shards", waits)
+		t.Errorf("it has waited %d times with its partitions", waits)
 	}
 }
 

@@ -30,7 +30,7 @@ func TestHotKeysGoOnWhileReadsHang(t *testing.T) {
 	n.await("tier_waiting_clients", "4")
 	testkit.Eventually(t, "three reads", func() bool { return held.Load() == 3 })
 
-	// So many keys are in every shard.
+	// So many keys are in every partition.
 	mustEach(t, n.Client, 0, 1000, func(i int) []string { return []string{"INCR", "hot" + strconv.Itoa(i)} })
 	n.expect("DBSIZE", "1003")
 	n.expect("STRLEN "+key(0), strconv.Itoa(valueLength))
@@ -46,7 +46,7 @@ func TestHotKeysGoOnWhileReadsHang(t *testing.T) {
 	n.await("tier_waiting_clients", "0")
 }
 
-// A command that waits with its shards lets its loop go on.
+// A command that waits with its partitions lets its loop go on.
 func TestLoopGoesOnDuringASyncRead(t *testing.T) {
 	t.Parallel()
 	n := start(t, "io-threads 1")

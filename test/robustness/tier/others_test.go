@@ -58,7 +58,7 @@ func TestSlotMoves(t *testing.T) {
 	t.Parallel()
 	primaries := harness.StartCluster(t, 2, tiered, tiered).Primaries()
 	source, target := primaries[0], primaries[1]
-	const tag = "{b}" // of the first shard
+	const tag = "{b}" // of the first partition
 	setTagged := func(i int) []string { return []string{"SET", tag + key(i), valueOf(i)} }
 	mustEach(t, source.Dial(), 0, beyondMemory, setTagged)
 	digest, slot := source.Digest(), hashslot.Slot([]byte(tag))

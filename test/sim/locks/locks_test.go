@@ -20,7 +20,7 @@ const seeds = 2000
 func TestLocks(t *testing.T) {
 	var manager locking.Manager
 	manager.Init(1, 0, nil)
-	if _, simulated := any(manager.ShardMutex(0)).(*locks.Mutex); !simulated {
+	if _, simulated := any(manager.PartitionMutex(0)).(*locks.Mutex); !simulated {
 		rebuild(t)
 		return
 	}

@@ -1,4 +1,4 @@
-// Package locks simulates the worker locks, detached locks and shard locks of package locking.
+// Package locks simulates the worker locks, detached locks and partition locks of package locking.
 //
 // It runs the real source of that package, compiled against the mutexes and atomics of this one (variants.Locks). Each
 // of their operations first lets a seeded scheduler choose which thread goes on, so a seed repeats an interleaving

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	shards     = 4
+	partitions = 4
 	loops      = 2
 	background = 2
 	requests   = 5 // of each worker
@@ -25,7 +25,7 @@ type server struct {
 	loopsResumed    bool  // what exec's admission knows
 	sections        int64 // how many have begun
 
-	shardUsers      [shards]*worker
+	partitionUsers  [partitions]*worker
 	workerLockUsers [loops + background]*worker
 	global          *worker // the unfinished global transaction
 	globals         int     // how many have begun
@@ -43,7 +43,7 @@ type worker struct {
 // allows.
 func play(w *sim.World) {
 	s := &server{World: w}
-	s.manager.Init(shards, 0, func() {})
+	s.manager.Init(partitions, 0, func() {})
 	s.manager.LoopsResumed = func(on bool) { s.loopsResumed = on }
 	for range loops {
 		s.loopWorkerLocks = append(s.loopWorkerLocks, s.manager.NewLoopLock())
@@ -106,12 +106,12 @@ func (w *worker) visit() {
 
 func (w *worker) someKeys() (keys []locking.Key) {
 	for range 1 + w.Intn(3) {
-		keys = append(keys, locking.Key{Hash: uint64(w.Intn(shards))})
+		keys = append(keys, locking.Key{Hash: uint64(w.Intn(partitions))})
 	}
 	return keys
 }
 
-// command locks some shards. Under a lent worker lock it stands for UNWATCH and the like, which are never slow.
+// command locks some partitions. Under a lent worker lock it stands for UNWATCH and the like, which are never slow.
 func (w *worker) command() event.Event {
 	mayWait := !w.loopsResumed || locks.Bug == "waits under lent gate"
 	return w.lockSome(mayWait && (w.loopsResumed || w.OneIn(2)))
@@ -131,7 +131,7 @@ func (w *worker) lockSome(patient bool) (stall event.Event) {
 	if stall.Exists() {
 		return stall
 	}
-	w.useShards(keys, w.onLoop() && w.loopsResumed, func() {
+	w.usePartitions(keys, w.onLoop() && w.loopsResumed, func() {
 		if !w.loopsResumed {
 			w.section(w.takeLong)
 		}
@@ -172,7 +172,7 @@ func (w *worker) info() event.Event {
 	w.Observe()
 	w.use("gate", w.workerLockUsers[:], locks.Yield)
 	if w.All() {
-		w.use("shard", w.shardUsers[:], w.expectNoGlobal)
+		w.use("shard", w.partitionUsers[:], w.expectNoGlobal)
 	}
 	w.Release()
 	return event.Event{}
@@ -199,7 +199,7 @@ func (w *worker) useAll() {
 			w.takeLong()
 			w.Reattach()
 		} else {
-			w.use("shard", w.shardUsers[:], func() { w.section(w.takeLong) })
+			w.use("shard", w.partitionUsers[:], func() { w.section(w.takeLong) })
 		}
 		w.use("gate", w.workerLockUsers[:], locks.Yield)
 	}
@@ -223,7 +223,7 @@ func (w *worker) slice() {
 	if w.globals != before {
 		w.Failf(locks.Exclusion, "%s has missed a global transaction", w.name)
 	}
-	w.useShards(keys, false, locks.Yield)
+	w.usePartitions(keys, false, locks.Yield)
 	w.Release()
 }
 
@@ -254,7 +254,7 @@ func (w *worker) lanes() event.Event {
 	return event.Event{}
 }
 
-// slowGroup has a second transaction lock its shards under the same worker lock, while the first is detached.
+// slowGroup has a second transaction lock its partitions under the same worker lock, while the first is detached.
 func (w *worker) slowGroup() event.Event {
 	w.Detach(locking.Working)
 	locks.Await(w.start("lane", w.index, w.workerLock.Sibling(), func(lane *worker) {
@@ -280,10 +280,11 @@ func (w *worker) use(what string, users []*worker, f func()) {
 
 func (w *worker) useWorkerLock() { w.use("gate", w.workerLockUsers[w.index:][:1], locks.Yield) }
 
-// useShards is use for the shards of keys. Only a worker that needs no data may come during a global transaction.
-func (w *worker) useShards(keys []locking.Key, noData bool, f func()) {
+// usePartitions is use for the partitions of keys. Only a worker that needs no data may come during a global
+// transaction.
+func (w *worker) usePartitions(keys []locking.Key, noData bool, f func()) {
 	if len(keys) > 0 {
-		w.use("shard", w.shardUsers[keys[0].Hash:][:1], func() { w.useShards(keys[1:], noData, f) })
+		w.use("shard", w.partitionUsers[keys[0].Hash:][:1], func() { w.usePartitions(keys[1:], noData, f) })
 		return
 	}
 	f()

@@ -34,7 +34,7 @@ import (
 //
 // A list that becomes a listpack meanwhile leaves its root behind: see Gone.
 //
-// Each method takes the heap of the shard that holds the list at that time. A
+// Each method takes the heap of the partition that holds the list at that time. A
 // change of the list finds its Frozen by the heap's Saving.
 type Frozen struct {
 	root offheap.Ref

@@ -12,8 +12,8 @@ import (
 	"sigrun/internal/sys/budget"
 )
 
-// Source reads one key after another. What it returns is valid until the next Open, and only while the key's shard is
-// locked.
+// Source reads one key after another. What it returns is valid until the next Open, and only while the key's partition
+// is locked.
 type Source struct {
 	// Budget pays for the text that the source produces. Once it is spent, values may be missing. It may be nil.
 	Budget *budget.Budget

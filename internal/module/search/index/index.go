@@ -13,8 +13,8 @@
 // A changed document gets a new id, so posting lists only grow at their end. Deleted ids stay in them until a sweep
 // comes by (sweep.go). Everything else forgets a document at once.
 //
-// Readers hold RLock, and methods that change anything need Lock. Nobody may wait for a shard while holding either. A
-// query reads a Snapshot, which lets it unlock the index now and then.
+// Readers hold RLock, and methods that change anything need Lock. Nobody may wait for a partition while holding either.
+// A query reads a Snapshot, which lets it unlock the index now and then.
 //
 // Builds with invariants check the locks, and the whole content after a load and before it is freed (check.go). Health
 // says what a panic does to an index.

@@ -50,7 +50,7 @@ func (e *expirer) overdue(w *exec.Worker) []*search.Index {
 // drop drops ix if its expiry is still at the given stage, and reports whether it did. A disputed index leaves its
 // documents behind. Any other must still be overdue. w holds its worker lock.
 //
-// It checks all that again once it has locked all shards, because the caller has decided without those locks.
+// It checks all that again once it has locked all partitions, because the caller has decided without those locks.
 func (e *expirer) drop(w *exec.Worker, ix *search.Index, stage search.Expiry) bool {
 	w.Tx.LockAll() // meanwhile others may use or replace the index, or make this server a replica
 	defer w.Engine().Durability.Flush()

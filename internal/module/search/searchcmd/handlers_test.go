@@ -35,7 +35,7 @@ type rig struct {
 	clock *clock.Manual
 }
 
-func newRig(t testing.TB) *rig { return newRigWith(t, keyspace.Options{Databases: 2, Shards: 4}) }
+func newRig(t testing.TB) *rig { return newRigWith(t, keyspace.Options{Databases: 2, Partitions: 4}) }
 
 // newRigWith returns a rig whose queries end a slice whenever they count a step.
 func newRigWith(t testing.TB, o keyspace.Options) *rig {
@@ -95,7 +95,7 @@ func (r *rig) loop() func(lines ...string) string {
 			keys = append(keys, c.Keys...)
 		}
 		c.W.Buf = c.W.Buf[:0]
-		if c.Spec.Is(command.AllShards) {
+		if c.Spec.Is(command.AllPartitions) {
 			c.Tx.LockAll()
 		} else if len(keys) > 0 {
 			c.Tx.Lock(keys)

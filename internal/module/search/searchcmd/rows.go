@@ -18,7 +18,7 @@ func specs() []*command.Spec {
 // Flags and categories that many rows have.
 const (
 	reads   = command.ReadOnly
-	removes = command.Write | command.AllShards
+	removes = command.Write | command.AllPartitions
 	adds    = removes | command.DenyOOM
 
 	dangerous      = command.CatSearch | command.CatDangerous
@@ -117,7 +117,7 @@ var indexRows = []*command.Spec{
 	},
 	{
 		Name: "ft.config", Since: "1.0.0", Categories: administrative,
-		Flags:      command.AllShards | command.SideEffects,
+		Flags:      command.AllPartitions | command.SideEffects,
 		Summary:    "Reads or changes a setting of search.",
 		Complexity: constant,
 		Syntax:     "(GET | SET | HELP) option [value]",

@@ -64,7 +64,7 @@ func (c *conn) turn(f func()) {
 	f()
 }
 
-// lockingAll calls f with all shards locked.
+// lockingAll calls f with all partitions locked.
 func (c *conn) lockingAll(f func()) {
 	c.turn(func() {
 		c.Tx.LockAll()
@@ -112,7 +112,7 @@ func (c *conn) reply() testkit.Reply {
 	return reply
 }
 
-// exec runs lines as a transaction with all shards locked, and returns the last reply.
+// exec runs lines as a transaction with all partitions locked, and returns the last reply.
 func (c *conn) exec(lines ...string) testkit.Reply {
 	c.lockingAll(func() {
 		for _, line := range lines {
@@ -136,7 +136,7 @@ func (c *conn) query(line string, between func() error) testkit.Reply {
 			c.run()
 		})
 		if c.Tx.Locks.Held() || c.Tx.DB() != c.db {
-			c.t.Fatalf("%s leaves a shard locked, or database %d selected", line, c.Tx.DB())
+			c.t.Fatalf("%s leaves a partition locked, or database %d selected", line, c.Tx.DB())
 		}
 		if c.Outcome.Wait == nil {
 			return c.reply()

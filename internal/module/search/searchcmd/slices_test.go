@@ -157,26 +157,26 @@ func TestAQueryStartsAgainForAValueThatItHasMissed(t *testing.T) {
 	}
 }
 
-// inOtherShard returns a key of the index that does not share its shard with key.
-func (w *world) inOtherShard(key string) string {
-	shard := func(key string) int { return w.Keyspace.Lane(keyspace.KeyOf([]byte(key)), w.Keyspace.Shards()) }
+// inOtherPartition returns a key of the index that does not share its partition with key.
+func (w *world) inOtherPartition(key string) string {
+	partition := func(key string) int { return w.Keyspace.Lane(keyspace.KeyOf([]byte(key)), w.Keyspace.Partitions()) }
 	for i := 0; ; i++ {
-		if other := fmt.Sprint("d:", i); shard(other) != shard(key) {
+		if other := fmt.Sprint("d:", i); partition(other) != partition(key) {
 			return other
 		}
 	}
 }
 
-func TestAQueryHoldsNothingWhileItWaitsForAShard(t *testing.T) {
+func TestAQueryHoldsNothingWhileItWaitsForAPartition(t *testing.T) {
 	w := newWorld(t, 1, 20)
-	w.Slice.Time = time.Hour // so only the busy shard ends a slice
+	w.Slice.Time = time.Hour // so only the busy partition ends a slice
 	want := canonical(w.reader.exec(readAll))
 	finish := w.connect(t).hold("d:7")
 	waits, done := make(chan struct{}), make(chan string)
 	go func() { done <- canonical(w.reader.query(readAll, atSlice(1, func() { close(waits) }))) }()
 
 	<-waits
-	other := w.inOtherShard("d:7")
+	other := w.inOtherPartition("d:7")
 	for range 100 {
 		w.writer.hold(other, w.fill("HSET "+other+" "+allFields))()
 		w.writer.query("FT.INFO i", nil)
@@ -187,11 +187,11 @@ func TestAQueryHoldsNothingWhileItWaitsForAShard(t *testing.T) {
 	}
 }
 
-func TestExpiredFieldsNeedOnlyTheirOwnShards(t *testing.T) {
+func TestExpiredFieldsNeedOnlyTheirOwnPartitions(t *testing.T) {
 	w := newWorld(t, 1, 20)
 	w.writer.exec("HSET d:7 n 999", "HPEXPIRE d:7 1 FIELDS 1 n")
 	w.clock.Advance(time.Second)
-	defer w.writer.hold(w.inOtherShard("d:7"))()
+	defer w.writer.hold(w.inOtherPartition("d:7"))()
 	got := w.reader.query("FT.SEARCH i '@n:[999 999]' NOCONTENT", func() error { return nil })
 	if testkit.Show(got) != "*[:0]" {
 		t.Errorf("got %s", got)
@@ -243,7 +243,7 @@ func TestAQueryPaysForOldValues(t *testing.T) {
 // A node has said which slots it answers for before its query begins.
 func TestSlotsThatLeaveDuringAQuery(t *testing.T) {
 	for _, missesValue := range []bool{false, true} {
-		r := newRigWith(t, keyspace.Options{Databases: 2, Shards: 4, Slotted: true})
+		r := newRigWith(t, keyspace.Options{Databases: 2, Partitions: 4, Slotted: true})
 		w := populate(t, r, 1, 20)
 		want, reruns := canonical(w.reader.exec(readAll)), 0
 		finish := func() {}

@@ -13,8 +13,8 @@ import (
 
 // TS.ADD, TS.MADD, TS.INCRBY and TS.DECRBY take the same steps for a sample:
 //
-//  1. They lock more shards if the sample may reach the destination of a rule (locking.go). That comes before any
-//     change, because it may release the command's own shards for a moment.
+//  1. They lock more partitions if the sample may reach the destination of a rule (locking.go). That comes before any
+//     change, because it may release the command's own partitions for a moment.
 //  2. They store the sample and pass it to the rules (add, and cascade.go). TS.MADD has a shortcut for late samples
 //     (backfill.go).
 //  3. They propagate it in a form that does not depend on a replica's clock or default policy (addition.go).
@@ -69,7 +69,7 @@ func (in instance) add(c *command.Ctx, m *keyspace.Mutable, s keyedSeries, a *ad
 // errRelocked makes a handler start over: other commands have run, so the present time may have changed.
 var errRelocked = errors.New("the shards were locked again")
 
-// openOrCreate opens the command's key into m, and locks the shards that a sample at time t needs. If the key is
+// openOrCreate opens the command's key into m, and locks the partitions that a sample at time t needs. If the key is
 // missing, it creates the series from the arguments c.Argv[options:], and returns true. It may return errRelocked.
 func (in instance) openOrCreate(c *command.Ctx, m *keyspace.Mutable, t int64, options int) (keyedSeries, bool, error) {
 	k := c.Keys[0]

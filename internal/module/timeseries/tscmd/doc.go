@@ -5,7 +5,7 @@
 // So the handlers find their options with [command.Args.Seek], and then check that no word is left over (options.go).
 //
 // These commands use keys that they do not name ([command.UndeclaredKeys]). A query by labels reads one instant,
-// in slices that lock one shard at a time (reader.go). A write locks the shards of a rule's destinations only when it
-// reaches them, which most samples do not (locking.go). Compaction is deterministic, so replicas get only the samples
-// of the source.
+// in slices that lock one partition at a time (reader.go). A write locks the partitions of a rule's destinations only
+// when it reaches them, which most samples do not (locking.go). Compaction is deterministic, so replicas get only the
+// samples of the source.
 package tscmd

@@ -9,24 +9,24 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// A command learns which other keys it needs only from the rules of its own keys. It then locks their shards too. That
-// releases its own shards for a moment, in which the rules may change. So it looks again, until nothing is missing.
-// Each round adds a shard, and so the rounds end.
+// A command learns which other keys it needs only from the rules of its own keys. It then locks their partitions too.
+// That releases its own partitions for a moment, in which the rules may change. So it looks again, until nothing is
+// missing. Each round adds a partition, and so the rounds end.
 //
-// All of this comes before the command's first change. It then holds every shard that it uses until its effects are in
-// the feed, like a command that names all its keys.
+// All of this comes before the command's first change. It then holds every partition that it uses until its effects are
+// in the feed, like a command that names all its keys.
 
-// missingKeys are keys that a command may use, and whose shards it has not locked.
+// missingKeys are keys that a command may use, and whose partitions it has not locked.
 type missingKeys []keyspace.Key
 
 // maxFollowed is the most rules that a command follows in one direction. It looks one rule beyond the longest chain.
 const maxFollowed = maxChain + 1
 
 // holdsLinkedKeys reports whether the command has locked all that rules can lead to. In a cluster, a rule stays within
-// a hash slot, and so within a shard.
+// a hash slot, and so within a partition.
 func holdsLinkedKeys(c *command.Ctx) bool { return c.Settings.OneSlot != nil || c.Tx.Locks.All() }
 
-// lock locks the missing shards, and reports whether there were any. Earlier lookups are then no longer valid. The
+// lock locks the missing partitions, and reports whether there were any. Earlier lookups are then no longer valid. The
 // error is that of command.Ctx.Relock, here and below.
 func (m missingKeys) lock(c *command.Ctx) (again bool, err error) {
 	if len(m) == 0 {
@@ -84,8 +84,8 @@ func isLinked(s series.Series) bool {
 // usualLinks is how many missing keys need no allocation.
 const usualLinks = 8
 
-// lockIfLinked locks the shards of all series that rules join to the command's keys, in either direction. It reports
-// whether there are any.
+// lockIfLinked locks the partitions of all series that rules join to the command's keys, in either direction. It
+// reports whether there are any.
 func lockIfLinked(c *command.Ctx) (linked bool, err error) {
 	for {
 		missing := make(missingKeys, 0, usualLinks)

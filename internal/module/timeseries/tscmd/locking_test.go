@@ -15,31 +15,31 @@ import (
 	"sigrun/internal/testkit/moduletest"
 )
 
-// onChange is a keyspace.Tracker. It is called while the writer still has its shards.
+// onChange is a keyspace.Tracker. It is called while the writer still has its partitions.
 type onChange func(t *keyspace.Txn, k keyspace.Key)
 
 func (f onChange) Changed(t *keyspace.Txn, k keyspace.Key, _ bool) { f(t, k) }
 func (onChange) Flushed(*keyspace.Txn)                             {}
 
-// keyInAnotherShard returns a key that shares its shard with none of the others.
-func keyInAnotherShard(ks *keyspace.Keyspace, others ...string) keyspace.Key {
-	shardOf := func(key string) int { return ks.Lane(keyspace.KeyOf([]byte(key)), ks.Shards()) }
+// keyInAnotherPartition returns a key that shares its partition with none of the others.
+func keyInAnotherPartition(ks *keyspace.Keyspace, others ...string) keyspace.Key {
+	partitionOf := func(key string) int { return ks.Lane(keyspace.KeyOf([]byte(key)), ks.Partitions()) }
 	for i := 0; ; i++ {
 		key := fmt.Sprint(i)
-		if !slices.ContainsFunc(others, func(other string) bool { return shardOf(other) == shardOf(key) }) {
+		if !slices.ContainsFunc(others, func(other string) bool { return partitionOf(other) == partitionOf(key) }) {
 			return keyspace.KeyOf([]byte(key))
 		}
 	}
 }
 
-func TestRulesLockOnlyTheirOwnShards(t *testing.T) {
+func TestRulesLockOnlyTheirOwnPartitions(t *testing.T) {
 	r := newRigWith(t, config.Pair{Name: "ts-compaction-policy", Value: "max:10m:0"})
-	bystander := keyInAnotherShard(r.Keyspace(), "a", "b", "c", "d", "moved", "new", "new_MAX_10")
+	bystander := keyInAnotherPartition(r.Keyspace(), "a", "b", "c", "d", "moved", "new", "new_MAX_10")
 	changed := map[string]bool{}
 	r.Ctx.Tx.Tracker = onChange(func(tx *keyspace.Txn, k keyspace.Key) {
 		changed[string(k.B)] = true
 		if !tx.Locks.HoldsAll([]keyspace.Key{k}) || tx.Locks.HoldsAll([]keyspace.Key{bystander}) {
-			t.Errorf("%s changes %s with the wrong shards locked", r.Ctx.Argv, k.B)
+			t.Errorf("%s changes %s with the wrong partitions locked", r.Ctx.Argv, k.B)
 		}
 	})
 	prepare(t, r, `TS.CREATE a; TS.CREATE b; TS.CREATE c; TS.CREATE d; TS.CREATERULE a b AGGREGATION sum 1;
@@ -66,7 +66,7 @@ func TestFirstNumberOfABucketLocksTheDestination(t *testing.T) {
 		"TS.ADD s 5 1;" + rule + "; TS.ADD s 11 nan; TS.MADD s 15 2 s 12 9",
 	} {
 		r := newRig(t)
-		destination := keyInAnotherShard(r.Keyspace(), "s")
+		destination := keyInAnotherPartition(r.Keyspace(), "s")
 		setUp := strings.ReplaceAll("TS.CREATE s; TS.CREATE D ;"+script, " D ", " "+string(destination.B)+" ")
 		cut := strings.LastIndex(setUp, ";")
 		prepare(t, r, setUp[:cut])
@@ -83,7 +83,7 @@ func TestFirstNumberOfABucketLocksTheDestination(t *testing.T) {
 }
 
 // Clients rewire and feed the same few series at once. None may deadlock, and the effects, in the order in which the
-// shards were held, must give the same data again.
+// partitions were held, must give the same data again.
 func TestRacingRulesReplay(t *testing.T) {
 	const clients, keys = 4, 6
 	first := newRig(t)

@@ -50,7 +50,7 @@ func (r *reader) findMatches(groupBy []byte) (found []match, denied bool, err er
 // prefetchBatch is how many series are prefetched together.
 const prefetchBatch = 16
 
-// prefetch starts loading the first matches. Each is several cache misses away, which overlap this way. No shard is
+// prefetch starts loading the first matches. Each is several cache misses away, which overlap this way. No partition is
 // locked, unless all are.
 func (r *reader) prefetch(next []match) {
 	next = next[:min(len(next), prefetchBatch)]

@@ -19,7 +19,7 @@ const (
 		"blocking TS.READ (with BLOCK) is not allowed inside MULTI, EVAL, or a deny-blocking context"
 )
 
-// reading is a TS.READ. While it waits, the lock of its key's shard guards it.
+// reading is a TS.READ. While it waits, the lock of its key's partition guards it.
 type reading struct {
 	after       int64           // samples up to this time are not wanted
 	least, most int64           // samples; least is 0 without BLOCK

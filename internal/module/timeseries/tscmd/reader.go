@@ -8,9 +8,9 @@ import (
 
 // reader shows a query by labels all series as they were when it began, while writes go on.
 //
-// It reads a series in place, with its shard locked, unless the series has changed: then the writer has left an image
-// (images.go). If a slice ends in the middle of a series, the reader detaches its view, and reads the rest without a
-// lock.
+// It reads a series in place, with its partition locked, unless the series has changed: then the writer has left an
+// image (images.go). If a slice ends in the middle of a series, the reader detaches its view, and reads the rest
+// without a lock.
 type reader struct {
 	*pacer
 	instant *keyspace.Instant
@@ -18,11 +18,11 @@ type reader struct {
 
 	current  series.Series // the last one that was found unchanged
 	view     series.View   // the samples that are being read
-	attached bool          // view is one of current, and so needs its shard
+	attached bool          // view is one of current, and so needs its partition
 	names    []byte        // of the keys that are being prefetched
 }
 
-// newReader begins a query, whose reader the caller must close. The command has locked all shards or none.
+// newReader begins a query, whose reader the caller must close. The command has locked all partitions or none.
 func newReader(p *pacer, n needs) *reader {
 	r := &reader{pacer: p}
 	r.images.needs = n
@@ -38,7 +38,7 @@ func (r *reader) close() {
 	r.images.close()
 }
 
-// unlock releases the shard. The labels, keys and rules of a state are then no longer valid.
+// unlock releases the partition. The labels, keys and rules of a state are then no longer valid.
 func (r *reader) unlock() {
 	if r.attached {
 		r.attached = false
@@ -55,7 +55,7 @@ func (r *reader) check() error {
 	return r.err()
 }
 
-// lookup returns the series that a key had at the instant. It leaves the key's shard locked.
+// lookup returns the series that a key had at the instant. It leaves the key's partition locked.
 func (r *reader) lookup(key string) (s state, ok bool) {
 	o, ok := r.instant.Lookup(key)
 	if x, changed := r.images.of(key); changed {

@@ -185,7 +185,7 @@ func (s *selection) needs() needs {
 	return n
 }
 
-// each passes the result for each of this server's series to visit, in the order of their groups and keys. No shard
+// each passes the result for each of this server's series to visit, in the order of their groups and keys. No partition
 // is locked then, unless all are.
 func (s *selection) each(visit func(key string, labels series.Labels, t *table)) error {
 	r := newReader(s.pacer, s.needs())

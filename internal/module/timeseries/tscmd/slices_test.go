@@ -22,7 +22,7 @@ import (
 func atPauses(t *testing.T, r *cmdtest.Rig, f func() error) {
 	r.Ctx.Settings.EndSlice = func(c *command.Ctx) (err error) {
 		if c.Tx.Locks.Held() {
-			t.Fatal("a shard is locked at the end of a slice")
+			t.Fatal("a partition is locked at the end of a slice")
 		}
 		c.Tx.Locks.WithoutWorkerLock(func() { err = f() })
 		return err

@@ -27,7 +27,7 @@ func IDOf(hash uint64, db int) ID {
 
 const draws = 1 << 32
 
-// draw is a number below draws that depends neither on the key's shard nor on its database.
+// draw is a number below draws that depends neither on the key's partition nor on its database.
 func (id ID) draw() uint64 { return uint64(id) >> dict.SpareBits % draws }
 
 // Value is what a key holds in the real cache.

@@ -10,12 +10,12 @@ import (
 
 // The package comment explains why an owner detaches. These are its states:
 //
-//	        AllowPreemption               Preempt, or a long wait for a shard
+//	        AllowPreemption               Preempt, or a long wait for a partition
 //	attached ───────────────▶ preemptible ───────────────▶ detached
 //	   ▲ └───────────────────────┼────── Detach ───────▶ │
 //	   └──────── Resume ─────────┴──────────────────────────┘
 //
-// An owner that is not attached touches only its own state and what its shards protect.
+// An owner that is not attached touches only its own state and what its partitions protect.
 
 // States of a WorkerLock's owner. A positive state is a preemptible section.
 const (
@@ -48,12 +48,12 @@ func (g *WorkerLock) Preempt(since int64) {
 type DetachMode uint8
 
 const (
-	// Working means that the owner goes on using its shards.
+	// Working means that the owner goes on using its partitions.
 	Working DetachMode = iota
-	// InSlices is for an owner that has no shard locked, and calls BetweenSlices from now on. A
+	// InSlices is for an owner that has no partition locked, and calls BetweenSlices from now on. A
 	// global transaction waits for the end of a slice.
 	InSlices
-	// Idle is for a global transaction that touches no shard until Reattach. The loops may lock shards
+	// Idle is for a global transaction that touches no partition until Reattach. The loops may lock partitions
 	// meanwhile, but must not read or change data, because the transaction is unfinished.
 	Idle
 )
@@ -62,7 +62,7 @@ const (
 func (l *Locks) Detach(how DetachMode) {
 	g := l.workerLock
 	invariant.Assert(g.state.Load() == attached, "detaching twice, or beside a preemption")
-	invariant.Assert(how != InSlices || !l.Held(), "shards are kept across slices")
+	invariant.Assert(how != InSlices || !l.Held(), "partitions are kept across slices")
 	g.holds, g.inSlices = l.holding, how == InSlices
 	g.state.Store(detached)
 	g.leave(how)
@@ -72,9 +72,9 @@ func (l *Locks) Detach(how DetachMode) {
 func (g *WorkerLock) leave(how DetachMode) {
 	mgr := g.manager
 	if g.Preempted != nil {
-		g.Preempted(g.holds.mode == allShards)
+		g.Preempted(g.holds.mode == allPartitions)
 	}
-	if g.holds.mode == allShards {
+	if g.holds.mode == allPartitions {
 		mgr.resumeLoops(how)
 		return
 	}
@@ -82,8 +82,8 @@ func (g *WorkerLock) leave(how DetachMode) {
 	if how != InSlices { // a slice is short enough to wait for
 		g.detachedLock.MarkStalled()
 	}
-	for i := range g.holds.shards().All {
-		mgr.shards[i].MarkStalled()
+	for i := range g.holds.partitions().All {
+		mgr.partitions[i].MarkStalled()
 	}
 	g.mu.Unlock()
 }
@@ -102,7 +102,7 @@ func (l *Locks) EndPreemption() (since int64, isAttached bool) {
 }
 
 // Reattach makes the owner attached. If it has detached, it waits for its worker lock. It must hold no
-// lock then that another owner may wait for, other than shards.
+// lock then that another owner may wait for, other than partitions.
 func (l *Locks) Reattach() {
 	g := l.workerLock
 	if _, isAttached := l.EndPreemption(); isAttached {
@@ -132,9 +132,9 @@ func (l *Locks) Wanted() bool {
 func (l *Locks) InSlices() bool { return l.workerLock.inSlices }
 
 // BetweenSlices calls pause while global transactions may run, and tells it whether one is waiting. The
-// owner is InSlices, and has no shard locked.
+// owner is InSlices, and has no partition locked.
 func (l *Locks) BetweenSlices(pause func(wanted bool)) {
-	invariant.Assert(l.InSlices() && !l.Held(), "a slice ends while its owner is attached or has shards")
+	invariant.Assert(l.InSlices() && !l.Held(), "a slice ends while its owner is attached or has partitions")
 	detachedLock := l.workerLock.detachedLock
 	wanted := detachedLock.Wanted()
 	detachedLock.Unlock()
@@ -142,10 +142,10 @@ func (l *Locks) BetweenSlices(pause func(wanted bool)) {
 	detachedLock.Lock()
 }
 
-// lockShard locks the mutex of a shard. If that takes long, the owner does without its worker lock meanwhile.
-func (g *WorkerLock) lockShard(shard *thread.Mutex) {
-	invariant.Assert(!invariant.Enabled || !g.manager.AreLoopsResumed(), "waiting for a shard under a lent worker lock")
-	if !shard.LockUnlessStalled().Exists() {
+// lockPartition locks the mutex of a partition. If that takes long, the owner does without its worker lock meanwhile.
+func (g *WorkerLock) lockPartition(partition *thread.Mutex) {
+	invariant.Assert(!invariant.Enabled || !g.manager.AreLoopsResumed(), "waiting for a partition under a lent worker lock")
+	if !partition.LockUnlessStalled().Exists() {
 		return
 	}
 	g.Preempt(g.PreemptibleSince()) // if the owner is in a section, its loop need not wait for the monitor
@@ -153,14 +153,14 @@ func (g *WorkerLock) lockShard(shard *thread.Mutex) {
 		g.Waiting()
 	}
 	if g.state.Load() == detached || g.manager.excluded {
-		shard.Lock()
+		partition.Lock()
 		return
 	}
-	// The holder of the shard may need this worker lock to finish.
+	// The holder of the partition may need this worker lock to finish.
 	g.takeDetachedLock()
 	g.detachedLock.MarkStalled()
 	g.mu.Unlock()
-	shard.Lock()
+	partition.Lock()
 	g.mu.Lock()
 }
 
@@ -179,13 +179,13 @@ func (g *WorkerLock) takeDetachedLock() {
 // Slow reports whether a slow command may be keeping global transactions waiting. Any goroutine may call it.
 func (mgr *Manager) Slow() bool { return len(mgr.detachedLocks.Load()) > 0 || mgr.loopsResumed.Load() }
 
-// ShardStall returns the stall of a shard whose holder has detached, if there is one.
-func (mgr *Manager) ShardStall() event.Event {
+// PartitionStall returns the stall of a partition whose holder has detached, if there is one.
+func (mgr *Manager) PartitionStall() event.Event {
 	if !mgr.Slow() {
 		return event.Event{}
 	}
-	for i := range mgr.shards {
-		if stall := mgr.shards[i].Stall(); stall.Exists() {
+	for i := range mgr.partitions {
+		if stall := mgr.partitions[i].Stall(); stall.Exists() {
 			return stall
 		}
 	}
@@ -219,19 +219,19 @@ func (mgr *Manager) setLoopsResumed(on bool) {
 	}
 }
 
-// setFenced locks or unlocks each shard. All worker locks are taken, so nobody else holds one.
+// setFenced locks or unlocks each partition. All worker locks are taken, so nobody else holds one.
 func (mgr *Manager) setFenced(on bool) {
 	if mgr.fenced == on {
 		return
 	}
 	mgr.fenced = on
-	for i := range mgr.shards {
-		shard := &mgr.shards[i]
+	for i := range mgr.partitions {
+		partition := &mgr.partitions[i]
 		if on {
-			shard.Lock()
-			shard.MarkStalled()
+			partition.Lock()
+			partition.MarkStalled()
 		} else {
-			shard.Unlock()
+			partition.Unlock()
 		}
 	}
 }

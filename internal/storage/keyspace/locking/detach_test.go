@@ -14,7 +14,7 @@ import (
 type oneLoop struct {
 	manager     Manager
 	slow, quick Locks
-	busy, free  []Key // a key each, in different shards
+	busy, free  []Key // a key each, in different partitions
 }
 
 // newOneLoop returns a loop whose slow worker has the worker lock.
@@ -43,7 +43,7 @@ func (l *oneLoop) finish() {
 	l.quick.workerLock.Lock()
 }
 
-// canLock reports whether the quick worker gets the shards of keys, or all shards if there are no keys.
+// canLock reports whether the quick worker gets the partitions of keys, or all partitions if there are no keys.
 func (l *oneLoop) canLock(keys ...Key) bool {
 	locks := &l.quick
 	if len(keys) == 0 {
@@ -66,12 +66,12 @@ func (l *oneLoop) expectLocks(t *testing.T, free, busy, all bool) {
 	}
 }
 
-func TestPreemptedOwnerKeepsItsShards(t *testing.T) {
+func TestPreemptedOwnerKeepsItsPartitions(t *testing.T) {
 	l := newOneLoop()
 	l.slow.Lock(l.busy)
 	l.preempt()
-	if !l.manager.shards[l.busy[0].Hash].Stall().Exists() {
-		t.Fatal("the shard is not marked as stalled, so the first to want it would wait")
+	if !l.manager.partitions[l.busy[0].Hash].Stall().Exists() {
+		t.Fatal("the partition is not marked as stalled, so the first to want it would wait")
 	}
 	l.expectLocks(t, true, false, false)
 
@@ -96,7 +96,7 @@ func TestGlobalTxnLendsOnlyTheWorkerLocks(t *testing.T) {
 
 	l.quick.Observe()
 	if l.quick.All() {
-		t.Fatal("an observer has the shards of an unfinished transaction")
+		t.Fatal("an observer has the partitions of an unfinished transaction")
 	}
 	l.quick.Release()
 
@@ -142,7 +142,7 @@ func TestGlobalTxnRunsBetweenSlices(t *testing.T) {
 }
 
 // A long read that waits for a slow command must not detached lock that wait on to others.
-func TestLongReadIsStalledWhileItWaitsForAShard(t *testing.T) {
+func TestLongReadIsStalledWhileItWaitsForAPartition(t *testing.T) {
 	l := newOneLoop()
 	workerLock := l.slow.workerLock
 	reader := workerLock.Sibling().NewLocks()

@@ -1,18 +1,18 @@
-// Package locking decides who may use which shards of a keyspace. It knows keys only by their hashes.
+// Package locking decides who may use which partitions of a keyspace. It knows keys only by their hashes.
 //
 // # The problem
 //
-// Most commands need one or two shards for a microsecond. Some need all shards: scripts, FLUSHALL, the start of a
-// snapshot. These global transactions can be frequent, and they also use what belongs to the event loops, such as
+// Most commands need one or two partitions for a microsecond. Some need all partitions: scripts, FLUSHALL, the start of
+// a snapshot. These global transactions can be frequent, and they also use what belongs to the event loops, such as
 // sessions and counters. Finally, any command may turn out to take seconds. It should then delay only the commands that
-// need its shards, and neither the other clients of its loop nor PING and INFO.
+// need its partitions, and neither the other clients of its loop nor PING and INFO.
 //
 // # The simple design, and why it fails
 //
-// A mutex for each shard, locked in ascending order, is correct. But every script would lock up to 256 mutexes, and
+// A mutex for each partition, locked in ascending order, is correct. But every script would lock up to 256 mutexes, and
 // sessions and counters would need locks of their own. So each loop and background worker has a worker lock: a mutex
 // that this owner holds while it works, for a whole batch of commands. A global transaction takes all worker locks and
-// no shard's mutex. It then knows that every owner is between two commands.
+// no partition's mutex. It then knows that every owner is between two commands.
 //
 // That fails with the first slow command. The command holds its loop's worker lock, so the loop's other clients wait.
 // Then a script arrives, takes the worker locks of other loops and waits for this one, and the whole server stands
@@ -20,48 +20,48 @@
 //
 // # Detaching
 //
-// A slow owner therefore detaches: it unlocks its worker lock and keeps its shards, and another worker serves its loop.
-// The shards are marked as stalled, so that a loop which wants one gives up and retries the request later.
+// A slow owner therefore detaches: it unlocks its worker lock and keeps its partitions, and another worker serves its
+// loop. The partitions are marked as stalled, so that a loop which wants one gives up and retries the request later.
 //
 // Now a free worker lock no longer proves that its owner is between two commands. So the owner first takes a detached
 // lock, a mutex that stands in for the worker lock. A global transaction needs all detached locks too, and waits for
 // them before it takes any worker lock. A command that needs no data, such as INFO, takes the worker locks without the
 // detached locks (Locks.Observe).
 //
-// A slow global transaction detaches by lending the loops their worker locks. It first fences the shards: it locks
+// A slow global transaction detaches by lending the loops their worker locks. It first fences the partitions: it locks
 // their mutexes and marks them as stalled. It keeps the worker locks of the background workers.
 //
 // # The order of the locks
 //
-//	Gates.global, the detached locks, the worker locks of the loops, the other worker locks, the shards in ascending order
+//	Gates.global, the detached locks, the worker locks of the loops, the other worker locks, the partitions in ascending order
 //
 // Taking one's own detached lock under a worker lock does not count, because a detached lock is new and nobody else can
 // hold it yet.
 //
 // # The one exception
 //
-// An owner that has detached needs its worker lock back to commit, and waits for it while it holds shards. That would
-// deadlock if the holder of the worker lock waited for one of those shards or for the owner's detached lock. It does
-// neither:
+// An owner that has detached needs its worker lock back to commit, and waits for it while it holds partitions. That
+// would deadlock if the holder of the worker lock waited for one of those partitions or for the owner's detached lock.
+// It does neither:
 //
-//   - With a worker lock, an owner waits for a shard for thread.Patience at most. Then it gives up, or unlocks the
+//   - With a worker lock, an owner waits for a partition for thread.Patience at most. Then it gives up, or unlocks the
 //     worker lock.
 //   - A global transaction that finds a new detached lock after taking the worker locks unlocks them all and starts
 //     again.
-//   - The fence and the transactions under Gates.Exclude do wait for shards with all worker locks taken, but they have
-//     all detached locks as well. To keep that true, a loop whose worker lock is only lent must give up at a stalled
-//     shard.
+//   - The fence and the transactions under Gates.Exclude do wait for partitions with all worker locks taken, but they
+//     have all detached locks as well. To keep that true, a loop whose worker lock is only lent must give up at a
+//     stalled partition.
 //
 // # An example
 //
-//  1. On loop 1, SORT holds shard 3. After 2 ms it is preempted: it gets a detached lock, the detached lock and the
-//     shard are marked as stalled, and a spare worker goes on under worker lock 1.
+//  1. On loop 1, SORT holds partition 3. After 2 ms it is preempted: it gets a detached lock, the detached lock and the
+//     partition are marked as stalled, and a spare worker goes on under worker lock 1.
 //  2. On loop 2, EVAL unlocks worker lock 2, locks global and finds the stalled detached lock. It gives up. Both loops
-//     go on serving the other shards.
-//  3. SORT waits for worker lock 1, commits, and unlocks shard 3, the detached lock and the worker lock. That ends the
-//     stall.
+//     go on serving the other partitions.
+//  3. SORT waits for worker lock 1, commits, and unlocks partition 3, the detached lock and the worker lock. That ends
+//     the stall.
 //  4. EVAL starts again, and takes global, worker lock 1 and worker lock 2. After 2 ms it is preempted too, fences the
-//     shards and lends both worker locks. The loops answer PING, but a GET has to wait.
+//     partitions and lends both worker locks. The loops answer PING, but a GET has to wait.
 //  5. EVAL takes both worker locks back, commits, and unlocks the fence, the worker locks and global. The GET runs.
 //
 // test/sim/locks checks mutual exclusion and the absence of deadlocks, by running this code under a seeded scheduler.

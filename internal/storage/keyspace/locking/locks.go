@@ -10,10 +10,10 @@ import (
 	"sigrun/internal/sys/thread"
 )
 
-// MaxShards is the largest number of shards.
-const MaxShards = 256
+// MaxPartitions is the largest number of partitions.
+const MaxPartitions = 256
 
-// Key is a key with its hash, which selects its shard. Its bytes belong to the caller.
+// Key is a key with its hash, which selects its partition. Its bytes belong to the caller.
 type Key struct {
 	B    []byte
 	Hash uint64
@@ -22,26 +22,26 @@ type Key struct {
 // Slot returns the hash slot of a key of a keyspace that is Slotted.
 func (k Key) Slot() int { return int(k.Hash % hashslot.Slots) }
 
-// Set is a set of shards. The zero value is empty.
-type Set [MaxShards / 64]uint64
+// Set is a set of partitions. The zero value is empty.
+type Set [MaxPartitions / 64]uint64
 
 func (s *Set) add(i int) { s[i/64] |= 1 << (i % 64) }
 
-// AddKeys adds the shards of keys.
+// AddKeys adds the partitions of keys.
 func (s *Set) AddKeys(mgr *Manager, keys []Key) {
 	for i := range keys {
-		s.add(mgr.ShardOf(keys[i].Hash))
+		s.add(mgr.PartitionOf(keys[i].Hash))
 	}
 }
 
-// AddSet adds the shards of another set.
+// AddSet adds the partitions of another set.
 func (s *Set) AddSet(other Set) {
 	for w, word := range other {
 		s[w] |= word
 	}
 }
 
-// All yields the shards in ascending order.
+// All yields the partitions in ascending order.
 func (s Set) All(yield func(int) bool) {
 	for w, word := range s {
 		for ; word != 0; word &= word - 1 {
@@ -53,11 +53,11 @@ func (s Set) All(yield func(int) bool) {
 }
 
 // Locks is what one transaction has locked. It is not safe for concurrent use. Each method that locks needs an owner
-// that holds its worker lock or has detached, and that has no shard locked yet.
+// that holds its worker lock or has detached, and that has no partition locked yet.
 //
 // The methods that end in UnlessStalled return a stall instead of waiting for a slow command, and have then locked
-// nothing. They are for loops: a request that queued for the shard would keep its other shards and a goroutine, and so
-// spread the stall to their keys. The other methods wait as long as it takes.
+// nothing. They are for loops: a request that queued for the partition would keep its other partitions and a goroutine,
+// and so spread the stall to their keys. The other methods wait as long as it takes.
 type Locks struct {
 	holding
 	manager    *Manager
@@ -67,26 +67,28 @@ type Locks struct {
 
 type holding struct {
 	mode mode
-	one  int // in the mode oneShard, which spares most commands the set
-	set  Set // empty except in the mode someShards
+	one  int // in the mode onePartition, which spares most commands the set
+	set  Set // empty except in the mode somePartitions
 }
 
 type mode uint8
 
 const (
 	unlocked mode = iota
-	oneShard
-	someShards
-	allShards
+	onePartition
+	somePartitions
+	allPartitions
 	onlyWorkerLocks // see Observe
 )
 
 // empty reports whether nothing is locked. That includes a transaction without keys, such as some EXECs.
-func (h *holding) empty() bool { return h.mode == unlocked || h.mode == someShards && h.set == Set{} }
+func (h *holding) empty() bool {
+	return h.mode == unlocked || h.mode == somePartitions && h.set == Set{}
+}
 
-// shards returns the shards whose mutexes are locked.
-func (h holding) shards() Set {
-	if h.mode == oneShard {
+// partitions returns the partitions whose mutexes are locked.
+func (h holding) partitions() Set {
+	if h.mode == onePartition {
 		h.set.add(h.one)
 	}
 	return h.set
@@ -95,31 +97,31 @@ func (h holding) shards() Set {
 // NewLocks returns the Locks for a transaction of the worker lock's owner.
 func (g *WorkerLock) NewLocks() Locks { return Locks{manager: g.manager, workerLock: g} }
 
-// ShardHash returns a hash that selects shard i.
-func (l *Locks) ShardHash(i int) uint64 { return uint64(i) << (l.manager.shift & 63) }
+// PartitionHash returns a hash that selects partition i.
+func (l *Locks) PartitionHash(i int) uint64 { return uint64(i) << (l.manager.shift & 63) }
 
-// LockOne locks the shard of the key with the given hash.
-func (l *Locks) LockOne(hash uint64) { l.LockShard(l.manager.ShardOf(hash)) }
+// LockOne locks the partition of the key with the given hash.
+func (l *Locks) LockOne(hash uint64) { l.LockPartition(l.manager.PartitionOf(hash)) }
 
-// TryLockOne is LockOne, but returns false if the shard is locked.
+// TryLockOne is LockOne, but returns false if the partition is locked.
 func (l *Locks) TryLockOne(hash uint64) bool {
-	i := l.manager.ShardOf(hash)
-	locked := l.manager.shards[i].TryLock()
+	i := l.manager.PartitionOf(hash)
+	locked := l.manager.partitions[i].TryLock()
 	if locked {
 		l.lockedOne(i)
 	}
 	return locked
 }
 
-// LockShard locks shard i.
-func (l *Locks) LockShard(i int) {
-	l.workerLock.lockShard(l.manager.ShardMutex(i))
+// LockPartition locks partition i.
+func (l *Locks) LockPartition(i int) {
+	l.workerLock.lockPartition(l.manager.PartitionMutex(i))
 	l.lockedOne(i)
 }
 
-// LockShardUnlessStalled locks shard i.
-func (l *Locks) LockShardUnlessStalled(i int) event.Event {
-	stall := l.manager.shards[i].LockUnlessStalled()
+// LockPartitionUnlessStalled locks partition i.
+func (l *Locks) LockPartitionUnlessStalled(i int) event.Event {
+	stall := l.manager.partitions[i].LockUnlessStalled()
 	if !stall.Exists() {
 		l.lockedOne(i)
 	}
@@ -128,11 +130,11 @@ func (l *Locks) LockShardUnlessStalled(i int) event.Event {
 
 func (l *Locks) lockedOne(i int) {
 	invariant.Assert(l.empty(), "a transaction locks twice")
-	l.mode, l.one = oneShard, i
+	l.mode, l.one = onePartition, i
 	l.manager.changeHolder(i, nil, l)
 }
 
-// Lock locks the shards of keys.
+// Lock locks the partitions of keys.
 func (l *Locks) Lock(keys []Key) {
 	if len(keys) == 1 {
 		l.LockOne(keys[0].Hash)
@@ -141,10 +143,10 @@ func (l *Locks) Lock(keys []Key) {
 	}
 }
 
-// LockUnlessStalled locks the shards of keys.
+// LockUnlessStalled locks the partitions of keys.
 func (l *Locks) LockUnlessStalled(keys []Key) event.Event {
 	if len(keys) == 1 {
-		if i := l.manager.ShardOf(keys[0].Hash); l.manager.shards[i].TryLock() { // GET and SET make no further call
+		if i := l.manager.PartitionOf(keys[0].Hash); l.manager.partitions[i].TryLock() { // GET and SET make no further call
 			l.lockedOne(i)
 			return event.Event{}
 		}
@@ -152,23 +154,23 @@ func (l *Locks) LockUnlessStalled(keys []Key) event.Event {
 	return l.lockSet(Set{}, keys, false)
 }
 
-// Relock adds the shards of more keys to those that l has. To keep the order, it starts over after calling unlock,
+// Relock adds the partitions of more keys to those that l has. To keep the order, it starts over after calling unlock,
 // which must call Release. Unless it is patient, it gives up as LockUnlessStalled does.
 func (l *Locks) Relock(unlock func(), more []Key, patient bool) event.Event {
-	held := l.shards()
+	held := l.partitions()
 	unlock()
 	return l.lockSet(held, more, patient)
 }
 
-// lockSet locks the wanted shards and those of keys, in ascending order.
+// lockSet locks the wanted partitions and those of keys, in ascending order.
 func (l *Locks) lockSet(wanted Set, keys []Key, patient bool) event.Event {
 	invariant.Assert(l.empty(), "a transaction locks twice")
 	wanted.AddKeys(l.manager, keys)
-	l.mode = someShards
+	l.mode = somePartitions
 	for i := range wanted.All {
 		if patient {
-			l.workerLock.lockShard(l.manager.ShardMutex(i))
-		} else if stall := l.manager.shards[i].LockUnlessStalled(); stall.Exists() {
+			l.workerLock.lockPartition(l.manager.PartitionMutex(i))
+		} else if stall := l.manager.partitions[i].LockUnlessStalled(); stall.Exists() {
 			l.Release()
 			return stall
 		}
@@ -178,14 +180,14 @@ func (l *Locks) lockSet(wanted Set, keys []Key, patient bool) event.Event {
 	return event.Event{}
 }
 
-// LockAll locks every shard. Other transactions, even global ones, may run before it returns.
+// LockAll locks every partition. Other transactions, even global ones, may run before it returns.
 func (l *Locks) LockAll() {
 	l.releaseWorkerLock()
 	l.manager.stopWorld()
 	l.lockedAll()
 }
 
-// LockAllUnlessStalled locks every shard. Other transactions may run before it returns, also with a stall.
+// LockAllUnlessStalled locks every partition. Other transactions may run before it returns, also with a stall.
 func (l *Locks) LockAllUnlessStalled() event.Event {
 	l.releaseWorkerLock()
 	stall := l.manager.tryStopWorld()
@@ -200,13 +202,13 @@ func (l *Locks) LockAllUnlessStalled() event.Event {
 // releaseWorkerLock unlocks the owner's worker lock and detached lock, so that it can take the locks that come before
 // them in the order.
 func (l *Locks) releaseWorkerLock() {
-	invariant.Assert(l.empty(), "an owner leaves its worker lock with shards locked")
+	invariant.Assert(l.empty(), "an owner leaves its worker lock with partitions locked")
 	l.Reattach()
 	l.workerLock.Unlock()
 }
 
 func (l *Locks) lockedAll() {
-	l.mode = allShards
+	l.mode = allPartitions
 	l.manager.recordHolder(l)
 	l.manager.lockedAll()
 }
@@ -229,7 +231,7 @@ func (l *Locks) Observe() {
 }
 
 // WithoutWorkerLock calls f, which may take long, without the worker lock. Global transactions can run meanwhile, even
-// those that f itself opens. The owner has no shard locked.
+// those that f itself opens. The owner has no partition locked.
 func (l *Locks) WithoutWorkerLock(f func()) {
 	l.releaseWorkerLock()
 	defer l.workerLock.Lock()
@@ -241,16 +243,16 @@ func (l *Locks) WithoutWorkerLock(f func()) {
 func (l *Locks) Release() {
 	mgr := l.manager
 	switch l.mode {
-	case oneShard:
+	case onePartition:
 		mgr.changeHolder(l.one, l, nil)
-		mgr.shards[l.one].Unlock()
-	case someShards:
+		mgr.partitions[l.one].Unlock()
+	case somePartitions:
 		for i := range l.set.All {
 			mgr.changeHolder(i, l, nil)
-			mgr.shards[i].Unlock()
+			mgr.partitions[i].Unlock()
 		}
 		l.set = Set{}
-	case allShards:
+	case allPartitions:
 		l.Reattach()
 		mgr.recordHolder(nil)
 		mgr.startWorld()
@@ -266,38 +268,38 @@ func (l *Locks) Release() {
 // Held reports whether l is between locking and Release.
 func (l *Locks) Held() bool { return l.mode != unlocked }
 
-// All reports whether l has locked every shard.
-func (l *Locks) All() bool { return l.mode == allShards }
+// All reports whether l has locked every partition.
+func (l *Locks) All() bool { return l.mode == allPartitions }
 
-// Holds reports whether l has locked shard i.
+// Holds reports whether l has locked partition i.
 func (l *Locks) Holds(i int) bool {
-	return l.mode == oneShard && l.one == i || l.All() || l.set[i/64]>>(i%64)&1 != 0
+	return l.mode == onePartition && l.one == i || l.All() || l.set[i/64]>>(i%64)&1 != 0
 }
 
-// HoldsAll reports whether l has locked the shards of all these keys.
+// HoldsAll reports whether l has locked the partitions of all these keys.
 func (l *Locks) HoldsAll(keys []Key) bool {
-	return !slices.ContainsFunc(keys, func(k Key) bool { return !l.Holds(l.manager.ShardOf(k.Hash)) })
+	return !slices.ContainsFunc(keys, func(k Key) bool { return !l.Holds(l.manager.PartitionOf(k.Hash)) })
 }
 
-// AssertHolder panics in builds with invariants unless l is the only holder of shard i. The race detector cannot see
-// memory outside the Go heap, so these builds check each access instead.
+// AssertHolder panics in builds with invariants unless l is the only holder of partition i. The race detector cannot
+// see memory outside the Go heap, so these builds check each access instead.
 func (l *Locks) AssertHolder(i int) {
-	invariant.Assert(!invariant.Enabled || l.manager.holders[i].Load() == l, "a key used without locking its shard")
+	invariant.Assert(!invariant.Enabled || l.manager.holders[i].Load() == l, "a key used without locking its partition")
 }
 
 func (mgr *Manager) changeHolder(i int, from, to *Locks) {
 	if invariant.Enabled {
 		before := mgr.holders[i].Swap(to)
-		invariant.Assert(before == from, "two transactions in one shard")
+		invariant.Assert(before == from, "two transactions in one partition")
 	}
 }
 
-// recordHolder makes l, which may be nil, the holder of all shards.
+// recordHolder makes l, which may be nil, the holder of all partitions.
 func (mgr *Manager) recordHolder(l *Locks) {
 	if invariant.Enabled {
 		for i := range mgr.holders {
 			before := mgr.holders[i].Swap(l)
-			invariant.Assert(l == nil || before == nil || before == l, "two transactions in one shard")
+			invariant.Assert(l == nil || before == nil || before == l, "two transactions in one partition")
 		}
 	}
 }

@@ -22,15 +22,15 @@ type Manager struct {
 	detachedLocks cowlist.List[*thread.Mutex] // one is added only under a worker lock
 	loops         []*thread.Mutex             // the worker locks that can be lent; complete before the first transaction
 	others        cowlist.List[*thread.Mutex]
-	shards        []paddedMutex
+	partitions    []paddedMutex
 
-	shift     uint // where the number of the shard is in a hash
+	shift     uint // where the number of the partition is in a hash
 	lockedAll func()
-	holders   []atomic.Pointer[Locks] // by shard; kept only in builds with invariants
+	holders   []atomic.Pointer[Locks] // by partition; kept only in builds with invariants
 
 	// These belong to the holder of global.
 	loopsResumed atomic.Bool     // it has lent the worker locks of the loops at least once
-	fenced       bool            // it has locked the mutex of each shard
+	fenced       bool            // it has locked the mutex of each partition
 	excluded     bool            // it is between Exclude and Readmit
 	taken        []*thread.Mutex // the detached locks that it holds
 }
@@ -41,29 +41,29 @@ type paddedMutex struct {
 	_ [64]byte
 }
 
-// Init makes the locks of n shards. The bits of a hash from shift on select its shard. lockedAll is called whenever a
-// transaction has locked all shards.
+// Init makes the locks of n partitions. The bits of a hash from shift on select its partition. lockedAll is called
+// whenever a transaction has locked all partitions.
 func (mgr *Manager) Init(n int, shift uint, lockedAll func()) {
-	invariant.Assert(n > 0 && n <= MaxShards && n&(n-1) == 0, "the number of shards is no power of two up to MaxShards")
-	mgr.shards, mgr.holders = make([]paddedMutex, n), make([]atomic.Pointer[Locks], n)
+	invariant.Assert(n > 0 && n <= MaxPartitions && n&(n-1) == 0, "the number of partitions is no power of two up to MaxShards")
+	mgr.partitions, mgr.holders = make([]paddedMutex, n), make([]atomic.Pointer[Locks], n)
 	mgr.shift, mgr.lockedAll = shift, lockedAll
 }
 
-// ShardOf returns the number of the shard that a hash selects.
-func (mgr *Manager) ShardOf(hash uint64) int {
-	return int(hash>>(mgr.shift&63)) & (len(mgr.shards) - 1)
+// PartitionOf returns the number of the partition that a hash selects.
+func (mgr *Manager) PartitionOf(hash uint64) int {
+	return int(hash>>(mgr.shift&63)) & (len(mgr.partitions) - 1)
 }
 
-// ShardMutex returns the mutex of shard i, for brief work outside of a transaction, such as prefetching. Whoever locks
-// it holds a worker lock, and must not use Mutex.Lock, which could wait for a slow command.
-func (mgr *Manager) ShardMutex(i int) *thread.Mutex { return &mgr.shards[i].Mutex }
+// PartitionMutex returns the mutex of partition i, for brief work outside of a transaction, such as prefetching.
+// Whoever locks it holds a worker lock, and must not use Mutex.Lock, which could wait for a slow command.
+func (mgr *Manager) PartitionMutex(i int) *thread.Mutex { return &mgr.partitions[i].Mutex }
 
 // WorkerLock is the lock that an event loop or a background worker, its owner, holds while it executes.
 type WorkerLock struct {
 	// Preempted, unless nil, is called when the owner detaches, before the worker lock is unlocked. global says that
-	// the owner has locked all shards. The call may come from another goroutine, while the owner goes on working.
+	// the owner has locked all partitions. The call may come from another goroutine, while the owner goes on working.
 	Preempted func(global bool)
-	// Waiting, unless nil, is called by an owner that is InSlices before it waits for a stalled shard.
+	// Waiting, unless nil, is called by an owner that is InSlices before it waits for a stalled partition.
 	Waiting func()
 
 	mu           *thread.Mutex // the workers of one loop share it
@@ -100,7 +100,7 @@ func (mgr *Manager) NewWorkerLock() *WorkerLock {
 // NewWorkerLock is Manager.NewWorkerLock for a global transaction. The worker lock is taken like all others, until
 // Release.
 func (l *Locks) NewWorkerLock() *WorkerLock {
-	invariant.Assert(l.All(), "adding a worker lock needs all shards")
+	invariant.Assert(l.All(), "adding a worker lock needs all partitions")
 	g := l.manager.newWorkerLock()
 	g.Lock()
 	l.manager.others.Add(g.mu)
@@ -117,10 +117,10 @@ func (mgr *Manager) DropWorkerLock(g *WorkerLock) {
 // Sibling returns a worker lock for another worker of the same loop. Only one of them can be locked at a time.
 func (g *WorkerLock) Sibling() *WorkerLock { return &WorkerLock{mu: g.mu, manager: g.manager} }
 
-// Lock takes the worker lock. Between Lock and Unlock its owner may lock shards.
+// Lock takes the worker lock. Between Lock and Unlock its owner may lock partitions.
 func (g *WorkerLock) Lock() { g.mu.Lock() }
 
-// Unlock releases the worker lock, and the detached lock if there is one. The owner is attached and has no shard
+// Unlock releases the worker lock, and the detached lock if there is one. The owner is attached and has no partition
 // locked.
 func (g *WorkerLock) Unlock() {
 	invariant.Assert(g.state.Load() == attached, "a worker lock is unlocked in a preemptible section")
@@ -146,8 +146,8 @@ func (g *WorkerLock) LockUnlessWithheld() bool {
 	return true
 }
 
-// Exclude takes all worker locks for the holder of own, but locks no shard. Until Readmit, only transactions of that
-// worker lock run, and several may do so at once. Others may run before Exclude returns.
+// Exclude takes all worker locks for the holder of own, but locks no partition. Until Readmit, only transactions of
+// that worker lock run, and several may do so at once. Others may run before Exclude returns.
 func (mgr *Manager) Exclude(own *WorkerLock) {
 	own.Unlock()
 	mgr.stopWorld()

@@ -2,18 +2,18 @@
 //
 // A pushed element belongs to the client that has waited longest. The obvious design is to wake that client and let it
 // run its command again. But another loop could then pop the element first. So the writer serves the waiters itself,
-// before it unlocks its shards:
+// before it unlocks its partitions:
 //
-//  1. A command that finds nothing queues a Waiter at each of its keys (View.Await). It still holds their shards, so
-//     it cannot miss a write.
-//  2. A waiter may need shards that the writer does not, for its other keys or for a destination. Shards cannot be
-//     added in the middle of a command, so the writer locks them before it begins (View.Missing). The price is that a
-//     push waits for a slow command on the destination of a BLMOVE, as it would in Valkey.
+//  1. A command that finds nothing queues a Waiter at each of its keys (View.Await). It still holds their partitions,
+//     so it cannot miss a write.
+//  2. A waiter may need partitions that the writer does not, for its other keys or for a destination. Partitions cannot
+//     be added in the middle of a command, so the writer locks them before it begins (View.Missing). The price is that
+//     a push waits for a slow command on the destination of a BLMOVE, as it would in Valkey.
 //  3. A change of a key with waiters makes the key ready in the writer's View (View.Changed).
 //  4. After its commit, the writer goes through the ready keys and their waiters (View.NextReady, View.EachWaiter).
 //
-// The package has no lock of its own. A queue is guarded by its key's shard, and removing a waiter takes the shards of
-// all its keys. So of a writer, a timeout and CLIENT UNBLOCK, exactly one ends the wait.
+// The package has no lock of its own. A queue is guarded by its key's partition, and removing a waiter takes the
+// partitions of all its keys. So of a writer, a timeout and CLIENT UNBLOCK, exactly one ends the wait.
 package waitlist
 
 import (
@@ -57,16 +57,16 @@ type queue struct {
 	first, last *spot
 	gone        int         // waiters with Gone
 	moves       int         // how many destinations the waiters have
-	needs       locking.Set // the shards of all keys of the waiters, also of those who have left
+	needs       locking.Set // the partitions of all keys of the waiters, also of those who have left
 	ready       *View       // the last View that added the key to its ready keys
 }
 
 // queueHash leaves out the spare bits of a key's hash, which change when the process opens a slotted keyspace.
 func queueHash(hash uint64) uint64 { return hash >> dict.SpareBits }
 
-// queueOf returns the waiters of k, or nil. Its shard is locked.
+// queueOf returns the waiters of k, or nil. Its partition is locked.
 func (w *View) queueOf(k ReadyKey) *queue {
-	for _, q := range w.shardOf(k.Hash)[queueHash(k.Hash)] {
+	for _, q := range w.partitionOf(k.Hash)[queueHash(k.Hash)] {
 		if q.key.DB == k.DB && bytes.Equal(q.key.B, k.B) {
 			return q
 		}
@@ -114,15 +114,15 @@ func (q *queue) drop(s *spot) {
 // Lists is the queues of one keyspace.
 type Lists struct {
 	manager                  *locking.Manager
-	shards                   []map[uint64][]*queue // by queueHash, of all databases
+	partitions               []map[uint64][]*queue // by queueHash, of all databases
 	waitingKeys, waitingGone atomic.Int64
 }
 
-// New returns empty queues for the n shards of worker locks.
+// New returns empty queues for the n partitions of worker locks.
 func New(manager *locking.Manager, n int) *Lists {
 	l := &Lists{manager: manager}
 	for range n {
-		l.shards = append(l.shards, map[uint64][]*queue{})
+		l.partitions = append(l.partitions, map[uint64][]*queue{})
 	}
 	return l
 }
@@ -148,26 +148,26 @@ func (l *Lists) NewView(locks *locking.Locks, classOf func(locking.Key) (class s
 	return View{lists: l, locks: locks, classOf: classOf}
 }
 
-// shardOf returns the queues in the shard of a hash.
-func (w *View) shardOf(hash uint64) map[uint64][]*queue {
-	return w.lists.shards[w.lists.manager.ShardOf(hash)]
+// partitionOf returns the queues in the partition of a hash.
+func (w *View) partitionOf(hash uint64) map[uint64][]*queue {
+	return w.lists.partitions[w.lists.manager.PartitionOf(hash)]
 }
 
-// Await makes b wait; the transaction has locked the shards of its keys.
+// Await makes b wait; the transaction has locked the partitions of its keys.
 func (w *View) Await(b *Waiter) {
 	invariant.Assert(!b.Waiting(), "a waiter waits twice")
-	invariant.Assert(w.locks.HoldsAll(b.Keys), "a waiter is queued without its shards")
+	invariant.Assert(w.locks.HoldsAll(b.Keys), "a waiter is queued without its partitions")
 	b.spots = slices.Grow(b.spots, len(b.Keys)) // the queues point into it, so it must not move later
 	var needs locking.Set
 	needs.AddKeys(w.lists.manager, b.All)
 	for _, k := range b.Keys {
-		shard := w.shardOf(k.Hash)
+		partition := w.partitionOf(k.Hash)
 		q := w.queueOf(ReadyKey{k, b.DB})
 		switch {
 		case q == nil:
 			k.B = bytes.Clone(k.B) // the queue may outlive b, and must not keep a large command in memory
 			q = &queue{key: ReadyKey{k, b.DB}}
-			shard[queueHash(k.Hash)] = append(shard[queueHash(k.Hash)], q)
+			partition[queueHash(k.Hash)] = append(partition[queueHash(k.Hash)], q)
 			w.lists.waitingKeys.Add(1)
 		case q.last.waiter == b:
 			continue // the same key twice
@@ -181,7 +181,7 @@ func (w *View) Await(b *Waiter) {
 	}
 }
 
-// Forget ends b's waiting; the transaction has locked the shards of its keys.
+// Forget ends b's waiting; the transaction has locked the partitions of its keys.
 func (w *View) Forget(b *Waiter) {
 	for i := range b.spots {
 		s := &b.spots[i]
@@ -198,21 +198,21 @@ func (w *View) Forget(b *Waiter) {
 	b.spots = b.spots[:0]
 }
 
-// remove takes an empty queue out of its shard.
+// remove takes an empty queue out of its partition.
 func (w *View) remove(q *queue) {
-	shard := w.shardOf(q.key.Hash)
+	partition := w.partitionOf(q.key.Hash)
 	invariant.Assert(q.gone == 0 && q.moves == 0, "an empty queue still counts waiters")
 	hash := queueHash(q.key.Hash)
-	shard[hash] = slices.DeleteFunc(shard[hash], func(other *queue) bool { return other == q })
-	if len(shard[hash]) == 0 {
-		delete(shard, hash)
+	partition[hash] = slices.DeleteFunc(partition[hash], func(other *queue) bool { return other == q })
+	if len(partition[hash]) == 0 {
+		delete(partition, hash)
 	}
 	w.lists.waitingKeys.Add(-1)
 }
 
-// Missing returns a key for each further shard that the transaction needs to serve the waiters of these keys, whose
-// shards it has locked. It looks only at hashes, and at all databases. With the new shards locked, it may find more:
-// the destination of one waiter can have waiters too. The result is valid until the next call of a method of w.
+// Missing returns a key for each further partition that the transaction needs to serve the waiters of these keys, whose
+// partitions it has locked. It looks only at hashes, and at all databases. With the new partitions locked, it may find
+// more: the destination of one waiter can have waiters too. The result is valid until the next call of a method of w.
 func (w *View) Missing(keys []locking.Key) []locking.Key {
 	if !slices.ContainsFunc(keys, w.mayBeAwaited) {
 		return nil
@@ -222,12 +222,12 @@ func (w *View) Missing(keys []locking.Key) []locking.Key {
 	return w.lacks(needs)
 }
 
-// lacks returns a key for each shard of s that is not locked. The keys have only their hashes.
+// lacks returns a key for each partition of s that is not locked. The keys have only their hashes.
 func (w *View) lacks(s locking.Set) []locking.Key {
 	w.lacking = w.lacking[:0]
 	for i := range s.All {
 		if !w.locks.Holds(i) {
-			w.lacking = append(w.lacking, locking.Key{Hash: w.locks.ShardHash(i)})
+			w.lacking = append(w.lacking, locking.Key{Hash: w.locks.PartitionHash(i)})
 		}
 	}
 	return w.lacking
@@ -235,16 +235,16 @@ func (w *View) lacks(s locking.Set) []locking.Key {
 
 func (w *View) mayBeAwaited(k locking.Key) bool { return len(w.queuesInView(k)) > 0 }
 
-// queuesInView returns the queues with the hash of k, or none if its shard is not locked.
+// queuesInView returns the queues with the hash of k, or none if its partition is not locked.
 func (w *View) queuesInView(k locking.Key) []*queue {
-	if !w.locks.Holds(w.lists.manager.ShardOf(k.Hash)) {
+	if !w.locks.Holds(w.lists.manager.PartitionOf(k.Hash)) {
 		return nil
 	}
-	return w.shardOf(k.Hash)[queueHash(k.Hash)]
+	return w.partitionOf(k.Hash)[queueHash(k.Hash)]
 }
 
-// addNeeds adds the shards that the waiters of keys need, and follows their destinations. Those may form a cycle, so
-// followed has the queues that it has been through.
+// addNeeds adds the partitions that the waiters of keys need, and follows their destinations. Those may form a cycle,
+// so followed has the queues that it has been through.
 func (w *View) addNeeds(needs *locking.Set, keys []locking.Key, followed map[*queue]bool) {
 	for _, k := range keys {
 		for _, q := range w.queuesInView(k) {
@@ -267,10 +267,10 @@ func (w *View) Changed(k ReadyKey) {
 	}
 }
 
-// Replaced makes all awaited keys of the affected databases ready. The transaction has locked all shards.
+// Replaced makes all awaited keys of the affected databases ready. The transaction has locked all partitions.
 func (w *View) Replaced(affected func(db int) bool) {
-	for _, shard := range w.lists.shards {
-		for _, queues := range shard {
+	for _, partition := range w.lists.partitions {
+		for _, queues := range partition {
 			for _, q := range queues {
 				if affected(q.key.DB) {
 					w.noteReady(q)
@@ -296,7 +296,7 @@ func (w *View) Adopt(from *View) {
 	from.ready, from.served = nil, 0
 }
 
-// NextReady takes the first ready key whose waiters need no other shards than the transaction has locked. The
+// NextReady takes the first ready key whose waiters need no other partitions than the transaction has locked. The
 // other ready keys, which expired or were evicted, are left for a transaction that locks more.
 func (w *View) NextReady() (k ReadyKey, ok bool) {
 	i := slices.IndexFunc(w.ready[w.served:], w.canServe)
@@ -319,7 +319,7 @@ func (w *View) NextReady() (k ReadyKey, ok bool) {
 }
 
 func (w *View) canServe(k ReadyKey) bool {
-	if !w.locks.Holds(w.lists.manager.ShardOf(k.Hash)) {
+	if !w.locks.Holds(w.lists.manager.PartitionOf(k.Hash)) {
 		return false
 	}
 	q := w.queueOf(k)
@@ -328,7 +328,7 @@ func (w *View) canServe(k ReadyKey) bool {
 
 // EachWaiter calls f for each waiter of k that can use its current value, oldest first,
 // until f returns false. f may remove the waiter that it is given. The transaction has locked k's
-// shard and works on k's database.
+// partition and works on k's database.
 func (w *View) EachWaiter(k ReadyKey, f func(b *Waiter) bool) {
 	q := w.queueOf(k)
 	if q == nil {

@@ -6,8 +6,8 @@ import (
 	"sigrun/internal/storage/keyspace/locking"
 )
 
-// Three clients move elements in a circle, between keys in the shards 0, 1 and 2.
-func TestWriterFindsTheShardsOfAChainOfWaiters(t *testing.T) {
+// Three clients move elements in a circle, between keys in the partitions 0, 1 and 2.
+func TestWriterFindsThePartitionsOfAChainOfWaiters(t *testing.T) {
 	var manager locking.Manager
 	manager.Init(4, 0, func() {})
 	workerLock := manager.NewWorkerLock()
@@ -30,7 +30,7 @@ func TestWriterFindsTheShardsOfAChainOfWaiters(t *testing.T) {
 		locks.Relock(locks.Release, missing, true)
 	}
 	if !locks.HoldsAll(keys) || locks.Holds(3) {
-		t.Fatal("the writer has not locked exactly the shards of the chain")
+		t.Fatal("the writer has not locked exactly the partitions of the chain")
 	}
 	for k, ok := view.NextReady(); ok; k, ok = view.NextReady() {
 		view.EachWaiter(k, func(b *Waiter) bool {

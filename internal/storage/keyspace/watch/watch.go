@@ -1,9 +1,9 @@
 // Package watch tells the clients of WATCH whether their keys have changed.
 //
 // The obvious design is a version in each record, which EXEC compares. That would cost memory for all keys, and would
-// miss a key that is created and deleted again. Instead each shard has a Table of its watched keys, and a writer sets a
-// flag in the Watchers of the key that it changes. EXEC locks the shards of the watched keys together with those of its
-// commands, so nothing can change between its check and its end.
+// miss a key that is created and deleted again. Instead each partition has a Table of its watched keys, and a writer
+// sets a flag in the Watchers of the key that it changes. EXEC locks the partitions of the watched keys together with
+// those of its commands, so nothing can change between its check and its end.
 //
 // A key also changes at the moment it expires, although it is deleted only later. So EXEC looks for keys that have
 // expired since WATCH. For the same reason, deleting a key that had expired before WATCH is no change.
@@ -43,14 +43,14 @@ func (w *Watcher) CountIn(n *atomic.Int64) {
 	w.count.Store(n)
 }
 
-// Uncount undoes CountIn, at most once. It needs no shard.
+// Uncount undoes CountIn, at most once. It needs no partition.
 func (w *Watcher) Uncount() {
 	if n := w.count.Swap(nil); n != nil {
 		n.Add(-1)
 	}
 }
 
-// Table is the watched keys of one shard, whose lock guards it. The zero value is empty.
+// Table is the watched keys of one partition, whose lock guards it. The zero value is empty.
 type Table struct{ entries map[name][]*entry }
 
 type name struct {
@@ -58,7 +58,7 @@ type name struct {
 	key string
 }
 
-// entry links a Watcher to one of its keys. The lock of the key's shard guards at and expired.
+// entry links a Watcher to one of its keys. The lock of the key's partition guards at and expired.
 type entry struct {
 	name
 	hash    uint64
@@ -139,7 +139,7 @@ func (t *Table) Lost(isLost func(k locking.Key) bool) {
 	}
 }
 
-// Keys appends the keys that w watches, for locking their shards.
+// Keys appends the keys that w watches, for locking their partitions.
 func (w *Watcher) Keys(dst []locking.Key) []locking.Key {
 	for _, e := range w.keys {
 		dst = append(dst, e.hashed())
@@ -156,7 +156,7 @@ const entryBytes = 192
 // Memory is about how many bytes the watches of w take.
 func (w *Watcher) Memory() int { return len(w.keys)*entryBytes + w.bytes }
 
-// Txn is a transaction that has locked the shards of all keys of a Watcher.
+// Txn is a transaction that has locked the partitions of all keys of a Watcher.
 type Txn interface {
 	// State looks a key up without changing anything.
 	State(db int, k locking.Key) State
@@ -168,13 +168,13 @@ func (w *Watcher) Changed(t Txn) bool {
 	return w.changed.Load() || slices.ContainsFunc(w.keys, hasExpired)
 }
 
-// MayHaveChanged reports whether a change was seen so far. It needs no shard.
+// MayHaveChanged reports whether a change was seen so far. It needs no partition.
 func (w *Watcher) MayHaveChanged() bool { return w.changed.Load() }
 
 // KeyHasChanged is like MayHaveChanged, but ignores databases that were emptied or replaced as a whole.
 func (w *Watcher) KeyHasChanged() bool { return w.byKey.Load() }
 
-// Unwatch ends all watches of w. The caller has locked the shards of all its keys.
+// Unwatch ends all watches of w. The caller has locked the partitions of all its keys.
 func (w *Watcher) Unwatch() {
 	for _, e := range w.keys {
 		list := e.table.entries[e.name]

@@ -16,24 +16,24 @@ import (
 	"sigrun/internal/sys/thread"
 )
 
-// MaxShards is the largest number of shards.
-const MaxShards = locking.MaxShards
+// MaxPartitions is the largest number of partitions.
+const MaxPartitions = locking.MaxPartitions
 
-// shard is a part of the keyspace. Its fields belong to whoever has locked it.
-type shard struct {
-	mu      *thread.Mutex // see locking.Manager.ShardMutex
+// partition is a part of the keyspace. Its fields belong to whoever has locked it.
+type partition struct {
+	mu      *thread.Mutex // see locking.Manager.PartitionMutex
 	heap    *offheap.Heap
 	tables  []*table // by slot, see slots.go
 	fresh   []*table // by slot, after those in tables
 	watched watch.Table
 	frozen  map[unsafe.Pointer]*frozen // values that are being saved, by their tables
-	index   int                        // its place among the shards; never changes
+	index   int                        // its place among the partitions; never changes
 
 	recency  recency
 	versions *versions // allocated apart, because it changes often
 }
 
-// table is one database's part in a shard.
+// table is one database's part in a partition.
 type table struct {
 	d     slottable.Table
 	noted [scopes]bool // the table is known to be in Keyspace.populated
@@ -71,27 +71,27 @@ func KeyOf(b []byte) Key {
 
 func (ks *Keyspace) newTable() *table {
 	if ks.slotted {
-		return &table{d: slottable.Divided(uint8(hashslot.SlotBits - ks.shardBits))}
+		return &table{d: slottable.Divided(uint8(hashslot.SlotBits - ks.partitionBits))}
 	}
-	return &table{d: slottable.Undivided(uint8(ks.shardBits))}
+	return &table{d: slottable.Undivided(uint8(ks.partitionBits))}
 }
 
-func (ks *Keyspace) shardOf(hash uint64) *shard { return ks.shards[ks.ShardOf(hash)] }
+func (ks *Keyspace) partitionOf(hash uint64) *partition { return ks.partitions[ks.PartitionOf(hash)] }
 
 // Lane assigns k to one of n goroutines. Keys in different lanes are in different
-// shards.
-func (ks *Keyspace) Lane(k Key, n int) int { return ks.ShardOf(k.Hash) % n }
+// partitions.
+func (ks *Keyspace) Lane(k Key, n int) int { return ks.PartitionOf(k.Hash) % n }
 
 // object is the value of record r in sh.
-func (sh *shard) object(r offheap.Ref) value.Object {
-	return value.Object{Heap: sh.heap, Rec: dict.At(sh.heap, r)}
+func (part *partition) object(r offheap.Ref) value.Object {
+	return value.Object{Heap: part.heap, Rec: dict.At(part.heap, r)}
 }
 
 // lookup finds k in a table of sh, even if it has expired.
-func (sh *shard) lookup(tb *table, k Key) (o value.Object, ok bool) {
+func (part *partition) lookup(tb *table, k Key) (o value.Object, ok bool) {
 	var pos dict.Pos
-	if !tb.d.For(k.Hash).Find(sh.heap, k.Hash, k.B, &pos) {
+	if !tb.d.For(k.Hash).Find(part.heap, k.Hash, k.B, &pos) {
 		return o, false
 	}
-	return sh.object(pos.Ref()), true
+	return part.object(pos.Ref()), true
 }
