@@ -119,7 +119,7 @@ func (x *Export) Stream(w io.Writer) (err error) {
 	s := x.saver
 	s.Logf(logs.Notice, "Background RDB transfer started by pid %d to replica sockets", s.PID)
 	w = untilCancelled{w, s.jobs}
-	if x.img.cut == nil {
+	if x.img.snap == nil {
 		err = snapshot.WriteFunctions(w, x.img.options)
 	} else {
 		err = s.source.write(x.img, w)
@@ -142,7 +142,7 @@ func (x *Export) StreamSlots(w io.Writer) error {
 	s := x.saver
 	defer s.endStream()
 	defer x.end()
-	return snapshot.WriteCommands(x.img.cut, untilCancelled{w, s.jobs}, nil, nil, s.source.delay)
+	return snapshot.WriteCommands(x.img.snap, untilCancelled{w, s.jobs}, nil, nil, s.source.delay)
 }
 
 // Save saves the RDB as dbfilename and ends the export. The caller holds no worker lock, and closes

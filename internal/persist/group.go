@@ -100,9 +100,10 @@ func (g Group) StopAOF() { _ = g.m.Rewriter.setAppendOnly(false) } // only switc
 // SetHidden says whether the data may be other than the group's. Meanwhile no save starts by itself.
 func (g Group) SetHidden(hidden bool) { g.m.Replication.importer.emptied.Store(hidden) }
 
-// Cut begins a snapshot for the group. t has locked all partitions. The caller must call write once, without a worker
-// lock; until then the snapshot counts as a background save. An error is ErrSaving or the like: try again later.
-func (g Group) Cut(t *keyspace.Txn) (write func(w io.Writer) error, err error) {
+// StartSnapshot begins a snapshot for the group. t has locked all partitions. The caller must call write once, without
+// a worker lock; until then the snapshot counts as a background save. An error is ErrSaving or the like: try again
+// later.
+func (g Group) StartSnapshot(t *keyspace.Txn) (write func(w io.Writer) error, err error) {
 	s := g.m.Saver
 	img, err := s.beginStream(t, true)
 	if err != nil {
@@ -121,14 +122,14 @@ func (g Group) Cut(t *keyspace.Txn) (write func(w io.Writer) error, err error) {
 }
 
 // Export writes the data to an RDB file of that name in dir, committed or not. exclusively is as for Load. It returns
-// the file's path. An error may be that of Cut.
+// the file's path. An error may be that of StartSnapshot.
 func (g Group) Export(name string, exclusively func(func(t *keyspace.Txn))) (path string, err error) {
 	m := g.m
 	path = filepath.Join(m.Config.String(config.Dir), name)
 	return path, vfs.ReplaceFile(m.FS, path, path+".tmp", 0o644, func(w io.Writer) error {
 		var write func(io.Writer) error
 		var err error
-		exclusively(func(t *keyspace.Txn) { write, err = g.Cut(t) })
+		exclusively(func(t *keyspace.Txn) { write, err = g.StartSnapshot(t) })
 		if err != nil {
 			return err
 		}

@@ -11,15 +11,15 @@ import (
 func TestAwaitedJobStopsGivingWay(t *testing.T) {
 	for _, await := range []func(*jobs){(*jobs).awaitIdle, func(j *jobs) { j.cancel(rewriting) }} {
 		var j jobs
-		var cut keyspace.Cut
+		var snap keyspace.Snapshot
 		testkit.NoError(t, j.begin(rewriting, false))
-		j.attach(&cut)
-		if !cut.Pacer.MayYield() {
+		j.attach(&snap)
+		if !snap.Pacer.MayYield() {
 			t.Fatal("the job hurries although nobody waits")
 		}
 		var waiter sync.WaitGroup
 		waiter.Go(func() { await(&j) })
-		testkit.Eventually(t, "the job to hurry", func() bool { return !cut.Pacer.MayYield() })
+		testkit.Eventually(t, "the job to hurry", func() bool { return !snap.Pacer.MayYield() })
 		j.end()
 		waiter.Wait()
 	}

@@ -44,11 +44,11 @@ const pollInterval = 10 * time.Millisecond
 // jobState says which job runs and which ones wait.
 type jobState struct {
 	running   job
-	cut       *keyspace.Cut // of the running job; nil until it has made one
-	cancelled bool          // the running job has to end without a result
-	loadWaits bool          // a load takes over when the running job ends
-	stopped   bool          // the server shuts down
-	scheduled [loading]bool // by job: it starts at the next possible moment
+	snap      *keyspace.Snapshot // of the running job; nil until it has made one
+	cancelled bool               // the running job has to end without a result
+	loadWaits bool               // a load takes over when the running job ends
+	stopped   bool               // the server shuts down
+	scheduled [loading]bool      // by job: it starts at the next possible moment
 }
 
 // jobs lets one job run at a time. It knows nothing of what the jobs do. It is ready
@@ -122,11 +122,11 @@ func (j *jobs) loadNext() {
 }
 
 // attach notes the cut of the running job, so that cancel can abort it.
-func (j *jobs) attach(c *keyspace.Cut) {
+func (j *jobs) attach(c *keyspace.Snapshot) {
 	defer j.changed.Fire()
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.now.cut = c
+	j.now.snap = c
 	if j.now.cancelled {
 		c.Abort()
 	}
@@ -140,7 +140,7 @@ func (j *jobs) end() {
 	if j.now.running != loading {
 		j.pending.Done()
 	}
-	j.now.running, j.now.cut, j.now.cancelled = idle, nil, false
+	j.now.running, j.now.snap, j.now.cancelled = idle, nil, false
 	if j.now.loadWaits {
 		j.now.running, j.now.loadWaits = loading, false
 	}
@@ -154,8 +154,8 @@ func (j *jobs) awaitIdle() {
 		if now.running == idle {
 			return
 		}
-		if now.cut != nil {
-			now.cut.Pacer.Hurry()
+		if now.snap != nil {
+			now.snap.Pacer.Hurry()
 		}
 		changed.Await()
 	}
@@ -169,8 +169,8 @@ func (j *jobs) cancel(kind job) bool {
 		return false
 	}
 	j.now.cancelled = true
-	if j.now.cut != nil { // otherwise attach aborts it
-		j.now.cut.Abort()
+	if j.now.snap != nil { // otherwise attach aborts it
+		j.now.snap.Abort()
 	}
 	return true
 }

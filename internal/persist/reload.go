@@ -39,7 +39,7 @@ func (m *Manager) Reload(t *keyspace.Txn, noSave, noFlush bool) error {
 		return err
 	}
 	defer f.Close()
-	if now := m.history.at(m.Feed.Cut(nil)); noSave && now.ID != "" && readHead(m.FS, m.rdbPath()).position != now {
+	if now := m.history.at(m.Feed.SnapshotPos(nil)); noSave && now.ID != "" && readHead(m.FS, m.rdbPath()).position != now {
 		return errDiverges
 	}
 	if noSave { // a file that was written a moment ago needs no trial

@@ -23,7 +23,7 @@ type Replication struct {
 // either changes. It does not wait for the disk.
 func (r *Replication) SetHistory(id string, shift int64) {
 	r.history.set(id, shift)
-	r.saver.writer.SetPosition(r.history.at(r.saver.Feed.Cut(nil)))
+	r.saver.writer.SetPosition(r.history.at(r.saver.Feed.SnapshotPos(nil)))
 }
 
 // ForgetPosition keeps the position out of snapshots until the next SetHistory. Unlike that,
@@ -72,9 +72,9 @@ func (r *Replication) ExportSlots(t *keyspace.Txn, slots *hashslot.SlotSet) (*Ex
 		return nil, err
 	}
 	commands := snapshot.Commands{Keyspace: s.Keyspace}
-	cut := t.HashSlots().StartCut(*slots, commands, commands)
-	s.jobs.attach(cut)
-	return &Export{saver: s, img: image{cut: cut}}, nil
+	snap := t.HashSlots().StartSnapshot(*slots, commands, commands)
+	s.jobs.attach(snap)
+	return &Export{saver: s, img: image{snap: snap}}, nil
 }
 
 // SetSlotImports makes files record the imports of a cluster node. Call it before Open.

@@ -59,7 +59,7 @@ func (r *rig) follow(p Position) {
 	r.Replication.SetHistory(p.ID, p.Offset-int64(r.Feed.End()))
 }
 
-func (r *rig) position() Position { return r.history.at(r.Feed.Cut(nil)) }
+func (r *rig) position() Position { return r.history.at(r.Feed.SnapshotPos(nil)) }
 
 // put stores a string without an effect.
 func (r *rig) put(db int, key, text string, expiry int64) {

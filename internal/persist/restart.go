@@ -83,7 +83,7 @@ func (m *Manager) BeginRestart(saved bool) *Restart {
 }
 
 func (r *Restart) writeData(w io.Writer) (err error) {
-	var cut *keyspace.Cut
+	var snap *keyspace.Snapshot
 	var options snapshot.Options
 	r.m.withAllPartitions(func(t *keyspace.Txn) {
 		options = r.m.Saver.source.snapshotOptions(t, false)
@@ -91,13 +91,13 @@ func (r *Restart) writeData(w io.Writer) (err error) {
 		options.Definitions = r.m.Modules.Records()
 		err = snapshot.WriteCold(w, t, options.Header.Repl != nil || r.aof)
 		if err == nil {
-			cut = t.Global().StartCut(snapshot.NewEncoders(options))
-			cut.LeaveOutCold()
-			cut.Pacer.Hurry()
+			snap = t.Global().StartSnapshot(snapshot.NewEncoders(options))
+			snap.LeaveOutCold()
+			snap.Pacer.Hurry()
 		}
 	})
 	if err == nil {
-		_, err = snapshot.Write(cut, w, options, nil)
+		_, err = snapshot.Write(snap, w, options, nil)
 	}
 	return err
 }

@@ -91,7 +91,7 @@ func (r *Rewriter) rewrite(files *aof.Rewrite) error {
 	var img image
 	r.withAllPartitions(func(t *keyspace.Txn) {
 		img = r.source.capture(t, baseForm(files.RDB()))
-		files.Cut()
+		files.MarkSnapshot()
 	})
 	r.writer.SetSaving(true)
 	err := r.source.write(img, files)
@@ -116,7 +116,7 @@ func (r *Rewriter) writeFirstBase(w io.Writer) error {
 	r.withAllPartitions(func(t *keyspace.Txn) {
 		img = r.source.capture(t, baseForm(r.Config.Bool(config.AOFUseRDBPreamble)))
 	})
-	img.cut.Pacer.Hurry()
+	img.snap.Pacer.Hurry()
 	return r.source.write(img, w)
 }
 

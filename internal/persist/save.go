@@ -119,7 +119,7 @@ func (s *Saver) begin(t *keyspace.Txn, kind saveKind) (image, error) {
 		img.awaitCommit = s.source.committed()
 	}
 	if !kind.background {
-		img.cut.Pacer.Hurry()
+		img.snap.Pacer.Hurry()
 	}
 	return img, nil
 }
@@ -128,7 +128,7 @@ func (s *Saver) begin(t *keyspace.Txn, kind saveKind) (image, error) {
 func (s *Saver) write(img image) error {
 	img.options.Header.AOFID = s.aofID()
 	walked := false
-	err := vfs.ReplaceFile(vfs.LowPriorityFS{FS: s.FS, While: img.cut.Pacer.MayYield}, s.rdbPath(), s.tempPath(), 0o644,
+	err := vfs.ReplaceFile(vfs.LowPriorityFS{FS: s.FS, While: img.snap.Pacer.MayYield}, s.rdbPath(), s.tempPath(), 0o644,
 		func(w io.Writer) error {
 			walked = true
 			if f, ok := w.(vfs.File); ok && s.Config.Bool(config.RDBSaveIncrementalFsync) {
@@ -393,13 +393,13 @@ func (s *Saver) info() Info {
 		Saves:           s.history.saves,
 		RewriteWaits:    j.scheduled[rewriting],
 		RewriteRunning:  j.running == rewriting,
-		SnapshotRunning: j.cut != nil,
+		SnapshotRunning: j.snap != nil,
 	}
 	if i.Saving {
 		i.CurrentSeconds = s.now() - s.history.lastTry
 	}
-	if j.cut != nil {
-		i.KeysSaved, i.KeysTotal = j.cut.Saved(), j.cut.Total()
+	if j.snap != nil {
+		i.KeysSaved, i.KeysTotal = j.snap.Saved(), j.snap.Total()
 	}
 	return i
 }

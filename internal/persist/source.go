@@ -47,7 +47,7 @@ func baseForm(asRDB bool) form {
 // image is the data as they were at one moment. It has to be written or discarded.
 type image struct {
 	form    form
-	cut     *keyspace.Cut
+	snap    *keyspace.Snapshot
 	options snapshot.Options
 	// awaitCommit is the result of source.committed, or nil.
 	awaitCommit func(cancelled func() bool) bool
@@ -59,12 +59,12 @@ func (s *source) capture(t *keyspace.Txn, f form) image {
 	if f == commandBase {
 		img.options.Definitions = s.Modules.Commands()
 		commands := snapshot.Commands{Keyspace: s.Keyspace}
-		img.cut = t.Global().StartCut(commands, commands)
+		img.snap = t.Global().StartSnapshot(commands, commands)
 	} else {
 		img.options.Definitions = s.Modules.Records()
-		img.cut = t.Global().StartCut(snapshot.NewEncoders(img.options))
+		img.snap = t.Global().StartSnapshot(snapshot.NewEncoders(img.options))
 	}
-	s.jobs.attach(img.cut)
+	s.jobs.attach(img.snap)
 	return img
 }
 
@@ -98,7 +98,7 @@ func (s *source) snapshotOptions(t *keyspace.Txn, base bool) snapshot.Options {
 
 // position is that of the data now, or nil. The caller has locked all partitions.
 func (s *source) position() *rdb.ReplPosition {
-	p := s.history.at(s.Feed.Cut(nil))
+	p := s.history.at(s.Feed.SnapshotPos(nil))
 	if p.ID == "" {
 		return nil
 	}
@@ -108,7 +108,7 @@ func (s *source) position() *rdb.ReplPosition {
 // write writes img to w. It ends the cut in any case.
 func (s *source) write(img image, w io.Writer) error {
 	if img.form != commandBase {
-		_, err := snapshot.Write(img.cut, w, img.options, s.delay)
+		_, err := snapshot.Write(img.snap, w, img.options, s.delay)
 		if unfit := (*rdb.UnfitError)(nil); errors.As(err, &unfit) {
 			s.logUnfit(unfit)
 		}
@@ -122,7 +122,7 @@ func (s *source) write(img image, w io.Writer) error {
 	if s.Config.Bool(config.AOFChecksum) {
 		w = aof.NewSumWriter(w)
 	}
-	return snapshot.WriteCommands(img.cut, w, [][]byte{head, img.options.Definitions}, img.options.Functions, s.delay)
+	return snapshot.WriteCommands(img.snap, w, [][]byte{head, img.options.Definitions}, img.options.Functions, s.delay)
 }
 
 // logUnfit says what stands in the way of rdb-version, and what to do about it.
@@ -136,8 +136,8 @@ func (s *source) logUnfit(e *rdb.UnfitError) {
 
 // discard ends the cut without writing anything.
 func (img image) discard() {
-	img.cut.Abort()
-	_ = img.cut.Walk(func([]byte) error { return nil }) // its only errors are those of this function
+	img.snap.Abort()
+	_ = img.snap.Walk(func([]byte) error { return nil }) // its only errors are those of this function
 }
 
 // delay waits when so many keys have been saved (rdb-key-save-delay), unless the job

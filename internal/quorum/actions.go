@@ -51,9 +51,9 @@ type Answer struct {
 	Err  error
 }
 
-// TakeSnapshot writes the data as they are now to a wal.Draft. The driver reports its cut to Node.SnapshotCut, finishes
-// the draft with Snapshot and the offset of that cut, and calls Node.SnapshotTaken. Jobs go on meanwhile. It must fail
-// if the data hold changes without an offset.
+// TakeSnapshot writes the data as they are now to a wal.Draft. The driver reports its cut to Node.SnapshotStarted,
+// finishes the draft with Snapshot and the offset of that cut, and calls Node.SnapshotTaken. Jobs go on meanwhile. It
+// must fail if the data hold changes without an offset.
 type TakeSnapshot struct {
 	Snapshot wal.Snapshot
 	Founds   bool // it is the first of a new group

@@ -45,13 +45,13 @@ type data struct {
 	state dataState
 	job   Job // the running one, or nil
 
-	offset     uint64   // the keyspace holds the effects before it; in the states leading and unloaded perhaps more
-	read       cursor   // the effects up to here are applied, or on their way
-	applied    position // those up to here are applied
-	unfinished [][]byte // the effects of read.partial, as far as they lie beyond offset
-	caughtUp   bool     // with Node.committed, at some time since the last load
-	needsCut   uint64   // see Report.NeedsCut
-	discarded  bool     // the content is void, whatever the running job returns
+	offset             uint64   // the keyspace holds the effects before it; in the states leading and unloaded perhaps more
+	read               cursor   // the effects up to here are applied, or on their way
+	applied            position // those up to here are applied
+	unfinished         [][]byte // the effects of read.partial, as far as they lie beyond offset
+	caughtUp           bool     // with Node.committed, at some time since the last load
+	needsSnapshotStart uint64   // see Report.NeedsSnapshotStart
+	discarded          bool     // the content is void, whatever the running job returns
 
 	gatherUntil time.Duration // see gathers
 	rescue      rescue
@@ -197,7 +197,7 @@ func (d *data) waitsInVain() bool {
 
 // discard makes the data void as soon as no command runs on them.
 func (d *data) discard() {
-	d.discarded, d.needsCut = true, 0
+	d.discarded, d.needsSnapshotStart = true, 0
 	d.endRecovery(ErrUnknown)
 }
 
@@ -231,7 +231,7 @@ func (d *data) load() {
 	case n.log.Vanished(): // there is nothing to load, unless the folder comes back
 	case n.founding.loadsFiles():
 		d.start(LoadFiles{})
-	case n.group != "" && n.committed.index > 0 && snapshot.Offset >= d.needsCut:
+	case n.group != "" && n.committed.index > 0 && snapshot.Offset >= d.needsSnapshotStart:
 		d.start(Load{})
 	}
 }
@@ -374,7 +374,7 @@ func (d *data) loadEnded(r Result) {
 		return
 	}
 	d.restartAt(start, r.Snapshot.Offset)
-	d.state, d.needsCut = clean, 0
+	d.state, d.needsSnapshotStart = clean, 0
 }
 
 // restartAt says that the keyspace holds the effects before offset, and that the log continues after start.
@@ -393,7 +393,7 @@ func (d *data) applyEnded(r Result) {
 			"from the leader.", r.Err)
 		d.unload()
 		// A replay would run into the same effect again, so the next snapshot has to lie beyond it.
-		d.needsCut = d.read.end
+		d.needsSnapshotStart = d.read.end
 	default:
 		d.offset, d.applied = min(d.read.end, d.n.founding.replayLimit()), d.read.whole
 		d.caughtUp = d.caughtUp || d.backlog() <= uint64(d.n.cfg.EntrySize)

@@ -76,19 +76,19 @@ func (p *problem) lasting() string {
 func (d *discovery) report() *Report {
 	n := d.n
 	return &Report{
-		Facts:    n.cfg.Facts(),
-		Term:     n.raft.hard.Term,
-		Level:    n.cfg.Level,
-		Commit:   n.log.State().Commit,
-		Applied:  n.data.offset,
-		Backlog:  n.data.backlog(),
-		Loaded:   n.data.loaded(),
-		DiskFull: n.log.LowOnSpace(),
-		LogFull:  n.compaction.isOverdue(),
-		Damaged:  n.log.Repair.InProgress(),
-		NeedsCut: n.data.needsCut,
-		Terms:    n.committed.history().digest(),
-		Clock:    ClockReport{Record: n.clock.record},
+		Facts:              n.cfg.Facts(),
+		Term:               n.raft.hard.Term,
+		Level:              n.cfg.Level,
+		Commit:             n.log.State().Commit,
+		Applied:            n.data.offset,
+		Backlog:            n.data.backlog(),
+		Loaded:             n.data.loaded(),
+		DiskFull:           n.log.LowOnSpace(),
+		LogFull:            n.compaction.isOverdue(),
+		Damaged:            n.log.Repair.InProgress(),
+		NeedsSnapshotStart: n.data.needsSnapshotStart,
+		Terms:              n.committed.history().digest(),
+		Clock:              ClockReport{Record: n.clock.record},
 	}
 }
 

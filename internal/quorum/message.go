@@ -68,8 +68,9 @@ type Report struct {
 	DiskFull bool   `json:",omitempty"`
 	Damaged  bool   `json:",omitempty"` // it has yet to replace a bad file, so a restart would lose its log
 	LogFull  bool   `json:",omitempty"` // it wants no more entries until it has applied some
-	// NeedsCut, unless 0, asks for a snapshot with at least this offset, because an effect before it has failed.
-	NeedsCut uint64 `json:",omitempty"`
+	// NeedsSnapshotStart, unless 0, asks for a snapshot with at least this offset, because an effect before it has
+	// failed.
+	NeedsSnapshotStart uint64 `json:",omitempty"`
 	// Terms is the digest of its History.
 	Terms uint32      `json:",omitempty"`
 	Clock ClockReport `json:",omitzero"`

@@ -92,7 +92,7 @@ func (d *discovery) storageProblem() string {
 		return "The group's log cannot be compacted because the snapshot failed: " + n.snapshots.lastErr
 	case n.log.Repair.InProgress():
 		return "One of this member's files is corrupt and is being rewritten from memory. Do not stop this member yet."
-	case n.data.needsCut != 0 && n.Conditions().Leader.ID == 0:
+	case n.data.needsSnapshotStart != 0 && n.Conditions().Leader.ID == 0:
 		return "This member cannot replay the log and there is no leader to copy from. If all members report this " +
 			"then stop all but one. Run QUORUM RECOVER ACCEPT-DATA-LOSS on that member and restart the others."
 	}

@@ -67,7 +67,7 @@ func (r *recoverer) advance() {
 	n.self = n.discovery.ownAddr()
 	n.leave()
 	n.snapshots.spoil()
-	n.data.needsCut = 0 // no leader will send a snapshot
+	n.data.needsSnapshotStart = 0 // no leader will send a snapshot
 	n.founding = newFounding(n, done)
 }
 

@@ -95,8 +95,8 @@ func (s *snapshots) take(snapshot wal.Snapshot) {
 	s.n.do(TakeSnapshot{Snapshot: snapshot, Founds: f != nil, Recovers: f != nil && f.recovers()})
 }
 
-// SnapshotCut reports the offset at which TakeSnapshot has made its cut.
-func (n *Node) SnapshotCut(offset uint64) { n.snapshots.cut = offset }
+// SnapshotStarted reports the offset at which TakeSnapshot has made its cut.
+func (n *Node) SnapshotStarted(offset uint64) { n.snapshots.cut = offset }
 
 // makesRoom reports whether a snapshot is under way that will shorten the log on a full disk without another commit.
 func (s *snapshots) makesRoom() bool {
@@ -176,7 +176,7 @@ func (s *snapshots) serveRequests() {
 		return
 	}
 	for _, f := range n.tenure.followers.all {
-		switch cut := f.report.NeedsCut; {
+		switch cut := f.report.NeedsSnapshotStart; {
 		case cut == 0 || f.silent:
 		case !s.reaches(cut):
 			s.asked = s.asked || !s.busy()
@@ -252,7 +252,7 @@ func (n *Node) SnapshotReceived(t Transfer, staged *wal.Staged) {
 	s.incoming = staged
 	n.raft.step(snapshotMessage(t, start))
 	n.raft.drain()
-	if s.incoming != nil && n.data.needsCut != 0 { // the log has its entry, so only the data need it
+	if s.incoming != nil && n.data.needsSnapshotStart != 0 { // the log has its entry, so only the data need it
 		s.discard(&s.foreign)
 		s.foreign, s.incoming = s.incoming, nil
 	}

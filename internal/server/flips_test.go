@@ -76,12 +76,12 @@ func (v *vault) use() {
 		o := snapshot.Options{
 			Header: rdb.Header{Version: rdb.Version}, Access: *v.tx.Access(), Keyspace: v.ks, Compress: true,
 		}
-		var c *keyspace.Cut
+		var c *keyspace.Snapshot
 		v.all(func() {
 			if commands {
-				c = v.tx.Global().StartCut(snapshot.Commands{Keyspace: v.ks}, snapshot.Commands{Keyspace: v.ks})
+				c = v.tx.Global().StartSnapshot(snapshot.Commands{Keyspace: v.ks}, snapshot.Commands{Keyspace: v.ks})
 			} else {
-				c = v.tx.Global().StartCut(snapshot.NewEncoders(o))
+				c = v.tx.Global().StartSnapshot(snapshot.NewEncoders(o))
 			}
 		})
 		var err error

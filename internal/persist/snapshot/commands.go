@@ -87,7 +87,7 @@ var (
 // WriteCommands walks a cut that was made with Commands into w, behind head and
 // commands that load the libraries. It ends the cut in any case. delay is called
 // with a number of keys when these have been saved (rdb-key-save-delay).
-func WriteCommands(c *keyspace.Cut, w io.Writer, head, libraries [][]byte, delay func(keys int64)) error {
+func WriteCommands(c *keyspace.Snapshot, w io.Writer, head, libraries [][]byte, delay func(keys int64)) error {
 	buf := make([]byte, 0, bufferSize)
 	for _, code := range libraries {
 		buf = resp.AppendCommand(buf, append(functionLoad[:2:2], code)...)

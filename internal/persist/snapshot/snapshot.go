@@ -3,7 +3,7 @@
 //
 // One mechanism serves SAVE, BGSAVE, AOF rewrites, full syncs and
 // slot migrations. The caller starts a cut with an Encoder's two Savers, and walks
-// it into an rdb.Writer. storage/keyspace/cut.go explains how a cut shows one instant.
+// it into an rdb.Writer. storage/keyspace/snapshot.go explains how a cut shows one instant.
 package snapshot
 
 import (
@@ -149,7 +149,7 @@ const bufferSize = 64 << 10
 // Write walks the cut into w as a whole file. It ends the cut in any case.
 // delay, unless nil, is called with a number of keys when these have been saved
 // (rdb-key-save-delay). Data that o.Header.Version cannot hold is an *rdb.UnfitError.
-func Write(c *keyspace.Cut, w io.Writer, o Options, delay func(keys int64)) (size int64, err error) {
+func Write(c *keyspace.Snapshot, w io.Writer, o Options, delay func(keys int64)) (size int64, err error) {
 	if o.Header.Version != rdb.Version {
 		return writeOlder(c, w, o, delay)
 	}
@@ -206,7 +206,7 @@ func Write(c *keyspace.Cut, w io.Writer, o Options, delay func(keys int64)) (siz
 
 // writeOlder is Write for any other version: a second goroutine converts the usual bytes
 // while they are made.
-func writeOlder(c *keyspace.Cut, w io.Writer, o Options, delay func(keys int64)) (size int64, err error) {
+func writeOlder(c *keyspace.Snapshot, w io.Writer, o Options, delay func(keys int64)) (size int64, err error) {
 	var pack *rdb.Packer
 	if o.Compress {
 		pack = new(rdb.Packer)

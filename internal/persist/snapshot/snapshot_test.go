@@ -106,8 +106,8 @@ func (r *rig) write(compress, checksum bool) []byte {
 		Header: rdb.Header{Version: rdb.Version, ValkeyVer: "9.1.2"}, Compress: compress, Checksum: checksum,
 		Access: *r.tx.Access(), Keyspace: r.ks,
 	}
-	var c *keyspace.Cut
-	r.do(func() { c = r.tx.Global().StartCut(snapshot.NewEncoders(o)) })
+	var c *keyspace.Snapshot
+	r.do(func() { c = r.tx.Global().StartSnapshot(snapshot.NewEncoders(o)) })
 	var file bytes.Buffer
 	size, err := snapshot.Write(c, &file, o, nil)
 	testkit.NoError(r.t, err)
@@ -190,8 +190,8 @@ func TestBrokenDisk(t *testing.T) {
 	want := r.content(false)
 	for _, left := range []int{0, 100, 300 << 10} {
 		o := snapshot.Options{Header: rdb.Header{Version: rdb.Version}, Access: *r.tx.Access(), Keyspace: r.ks}
-		var c *keyspace.Cut
-		r.do(func() { c = r.tx.Global().StartCut(snapshot.NewEncoders(o)) })
+		var c *keyspace.Snapshot
+		r.do(func() { c = r.tx.Global().StartSnapshot(snapshot.NewEncoders(o)) })
 		if _, err := snapshot.Write(c, &brokenDisk{left}, o, nil); !errors.Is(err, errBroken) {
 			t.Errorf("after %d bytes: %v", left, err)
 		}

@@ -176,7 +176,7 @@ func (j *jobs) loaded(w *exec.Worker, offset uint64, state persist.GroupState) e
 
 // position is that of the data in a group's history. Nothing may be appended meanwhile.
 func (j *jobs) position(group string) repl.Position {
-	return repl.Position{ID: group, Offset: int64(j.d.barrier.end()), DB: max(j.d.Engine.Feed.Cut(nil).DB, 0)}
+	return repl.Position{ID: group, Offset: int64(j.d.barrier.end()), DB: max(j.d.Engine.Feed.SnapshotPos(nil).DB, 0)}
 }
 
 func (j *jobs) follow(w *exec.Worker, job quorum.Follow) {

@@ -54,7 +54,7 @@ func (s snapshots) write(a quorum.TakeSnapshot) (*wal.Staged, error) {
 		write, snapshot.Offset, err = s.cut(w)
 	})
 	if err == nil {
-		d.step(func(n *quorum.Node) { n.SnapshotCut(snapshot.Offset) })
+		d.step(func(n *quorum.Node) { n.SnapshotStarted(snapshot.Offset) })
 		err = write(draft)
 	}
 	if err != nil {
@@ -71,7 +71,7 @@ func (s snapshots) cut(w *exec.Worker) (write func(io.Writer) error, offset uint
 	if !serving && d.Engine.Local.Changed() {
 		return nil, 0, errUnsound
 	}
-	write, err = d.jobs.files.Cut(w.Tx)
+	write, err = d.jobs.files.StartSnapshot(w.Tx)
 	switch {
 	case err != nil:
 		return nil, 0, err

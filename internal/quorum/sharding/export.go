@@ -77,7 +77,7 @@ func (t *tenure) followExport() {
 
 func (x *exporter) run() {
 	var err error
-	for _, stage := range []func() error{x.connect, x.checkRoom, x.sendCut, x.catchUp, x.handOver} {
+	for _, stage := range []func() error{x.connect, x.checkRoom, x.sendSnapshotStart, x.catchUp, x.handOver} {
 		if err = stage(); err != nil {
 			break
 		}
@@ -189,8 +189,8 @@ func (x *exporter) send(stream []byte) error {
 	return nil
 }
 
-// sendCut sends the keys as they are at one instant. It waits for a running snapshot first.
-func (x *exporter) sendCut() error {
+// sendSnapshotStart sends the keys as they are at one instant. It waits for a running snapshot first.
+func (x *exporter) sendSnapshotStart() error {
 	var cut *persist.Export
 	var definitions []byte
 	for {

@@ -98,7 +98,7 @@ func (ds *downstream) takeSnapshot(format repl.Format) {
 	case err == nil:
 		ds.taken = &transfer{d: d, export: export, toDisk: format.ToDisk}
 		d.node.At(d.moment()) // a group appends pings and timestamps even while all partitions are locked
-		d.stepper.SnapshotTaken(format, d.Engine.Feed.Cut(nil).DB)
+		d.stepper.SnapshotTaken(format, d.Engine.Feed.SnapshotPos(nil).DB)
 	case errors.As(err, &impossible):
 		d.node.Primary.SnapshotImpossible(format, impossible.Error())
 	}

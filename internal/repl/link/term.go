@@ -25,7 +25,7 @@ type primaryTerm struct {
 
 // newTerm follows each change of the history. REQUIRES: d.mu.
 func (d *driver) newTerm() {
-	at := d.Engine.Feed.Cut(nil)
+	at := d.Engine.Feed.SnapshotPos(nil)
 	d.term = primaryTerm{held: !d.node.IsReplica(), watched: d.term.watched, start: at.Offset, marks: []feed.Pos{at}}
 }
 
@@ -46,7 +46,7 @@ func (s *Service) SentinelHello(message []byte) {
 // longer reaches.
 func (t *primaryTerm) addMark(f *feed.Feed, spacing uint64) {
 	t.marks = slices.DeleteFunc(t.marks, func(p feed.Pos) bool { return p.Offset < f.Start() })
-	at := f.Cut(nil)
+	at := f.SnapshotPos(nil)
 	if len(t.marks) == 0 || at.Offset > t.marks[len(t.marks)-1].Offset+spacing {
 		t.marks = append(t.marks, at)
 	}

@@ -29,7 +29,7 @@ func TestStreamIsRelayedUnchanged(t *testing.T) {
 	}
 	c.do("get a; get dead; dbsize; publish x y; select 2; xlen s; get b", "12", "$-1", ":3", ":0", "OK", ":1", "3")
 	r.wantFeed(stream + "REPLCONF GETACK *")
-	if db := r.Feed.Cut(nil).DB; db != 2 || r.Dirty.Load() == 0 || r.role.TakeLocalWrites() {
+	if db := r.Feed.SnapshotPos(nil).DB; db != 2 || r.Dirty.Load() == 0 || r.role.TakeLocalWrites() {
 		t.Errorf("database %d, %d changes, or a local write", db, r.Dirty.Load())
 	}
 }

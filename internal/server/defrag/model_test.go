@@ -205,14 +205,14 @@ func (w *twins) turn() {
 func (w *twins) saveAndLoad() *rig {
 	r := w.moving
 	o := snapshot.Options{Keyspace: r.Keyspace(), Header: rdb.Header{Version: rdb.Version}}
-	var cut *keyspace.Cut
-	r.withAll(func() { cut = r.tx.Global().StartCut(snapshot.NewEncoders(o)) })
-	cut.Pacer.Hurry() // keeps the turns on this goroutine
+	var snap *keyspace.Snapshot
+	r.withAll(func() { snap = r.tx.Global().StartSnapshot(snapshot.NewEncoders(o)) })
+	snap.Pacer.Hurry() // keeps the turns on this goroutine
 	for range 500 {
 		w.turn()
 	}
 	var file bytes.Buffer
-	_, err := snapshot.Write(cut, &file, o, func(int64) { w.turn() })
+	_, err := snapshot.Write(snap, &file, o, func(int64) { w.turn() })
 	testkit.NoError(r.t, err)
 	loaded := newRig(r.t)
 	loader := snapshot.NewLoader(loaded.Keyspace(), loaded.Ctx.Settings.Limits, true)
@@ -237,7 +237,7 @@ func TestDefragAgainstModel(t *testing.T) {
 		}
 		w.moving.check()
 		if want := w.model.contents(); !slices.Equal(w.saveAndLoad().contents(), want) {
-			t.Fatal("the snapshot differs from the data at its cut")
+			t.Fatal("the snapshot differs from the data at its snapshot")
 		}
 		if !slices.Equal(w.moving.contents(), w.model.contents()) {
 			t.Fatal("the data differ from the model")

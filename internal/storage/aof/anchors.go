@@ -76,7 +76,7 @@ func (q *anchorQueue) repeat(a anchor) {
 func (q *anchorQueue) renew(f *feed.Feed) {
 	q.edit(func() {
 		if q.latest.ID != "" {
-			q.waiting = append(q.waiting, q.latest.movedTo(f.Cut(nil)))
+			q.waiting = append(q.waiting, q.latest.movedTo(f.SnapshotPos(nil)))
 		}
 	})
 }

@@ -238,7 +238,7 @@ func (r *rig) rewrite() error {
 
 // base cuts and writes the base.
 func (r *rig) base(rw *Rewrite) error {
-	rw.Cut()
+	rw.MarkSnapshot()
 	at := r.next
 	r.push(2)
 	if _, err := rw.Write(snapshot(at)); err != nil {

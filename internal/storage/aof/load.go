@@ -433,7 +433,7 @@ func (l *loader) diagnose(s *scanner, good int64, last bool, err error) error {
 func (l *loader) truncate(name string, good int64) error {
 	l.Logf(logs.Warning, "!!! Warning: short read while loading the AOF file %s!!!", name)
 	l.Logf(logs.Warning, "!!! Truncating the AOF %s at offset %d !!!", name, good)
-	cut, err := CutTail(l.FS, l.path(name), good)
+	cut, err := TruncateTail(l.FS, l.path(name), good)
 	if err != nil {
 		l.Logf(logs.Warning, "Error truncating the AOF file %s: %s", name, vfs.Reason(err))
 		return err

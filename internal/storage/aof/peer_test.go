@@ -226,7 +226,7 @@ func TestPeerReadsOurs(t *testing.T) {
 	rw, err := w.BeginRewrite(false)
 	must(t, err)
 	add(1)
-	rw.Cut()
+	rw.MarkSnapshot()
 	base := command("INCRBY", "sum", strconv.Itoa(n*(n+1)/2))
 	add(4)
 	peerSums(t, fsys, n)

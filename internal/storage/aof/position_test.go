@@ -22,7 +22,7 @@ var idA, idB = strings.Repeat("a", 40), strings.Repeat("b", 40)
 
 // at is the present position in the history id, whose offsets are those of the feed.
 func (r *rig) at(id string) Position {
-	return Position{ID: id, Offset: int64(r.feed.End()), DB: max(r.feed.Cut(nil).DB, 0)}
+	return Position{ID: id, Offset: int64(r.feed.End()), DB: max(r.feed.SnapshotPos(nil).DB, 0)}
 }
 
 func wantPosition(t *testing.T, fsys vfs.FS, want Position) *recovered {

@@ -140,10 +140,10 @@ func (r *Rewrite) openNext() error {
 	return nil
 }
 
-// Cut fixes the offset that the snapshot belongs to: the effects before it are
+// MarkSnapshot fixes the offset that the snapshot belongs to: the effects before it are
 // in the base, those after it in the new increment. Call it once, inside the
 // snapshot's cut of the keyspace, so that no command is half-way.
-func (r *Rewrite) Cut() (offset uint64) {
+func (r *Rewrite) MarkSnapshot() (offset uint64) {
 	w := r.w
 	w.admin.Lock()
 	defer w.admin.Unlock()
@@ -153,7 +153,7 @@ func (r *Rewrite) Cut() (offset uint64) {
 	r.cut = true
 	switch r.state {
 	case On:
-		r.split = w.Feed.Cut(func(pos feed.Pos) {
+		r.split = w.Feed.SnapshotPos(func(pos feed.Pos) {
 			r.next.db = pos.DB
 			w.split.Store(pos.Offset)
 		}).Offset
@@ -161,7 +161,7 @@ func (r *Rewrite) Cut() (offset uint64) {
 	case Waiting:
 		r.split = w.begin(r.next, Waiting, 0).Offset
 	default:
-		r.split = w.Feed.Cut(nil).Offset
+		r.split = w.Feed.SnapshotPos(nil).Offset
 	}
 	return r.split
 }

@@ -314,30 +314,30 @@ func trailingZeros(f vfs.File, size int64) (int64, error) {
 	return size - end, nil
 }
 
-// Cut says what became of the bytes that CutTail has removed.
-type Cut struct {
+// Truncation says what became of the bytes that TruncateTail has removed.
+type Truncation struct {
 	Kept    string // the path of their copy
 	NotKept error  // why there is none
 }
 
 // String is a sentence for the user.
-func (c Cut) String() string {
+func (c Truncation) String() string {
 	if c.NotKept != nil {
 		return "No copy of the removed bytes could be kept: " + vfs.Reason(c.NotKept)
 	}
 	return "The removed bytes are kept in " + c.Kept
 }
 
-// copyAttempts is how often CutTail tries to keep the bytes. A passing error must not cost them.
+// copyAttempts is how often TruncateTail tries to keep the bytes. A passing error must not cost them.
 const copyAttempts = 2
 
-// CutTail durably shortens the file at path to size bytes. First it copies the rest to a new file
+// TruncateTail durably shortens the file at path to size bytes. First it copies the rest to a new file
 // beside it. It cuts even if that is impossible: a full disk is what tears files most often, and
 // the server could not start otherwise.
-func CutTail(fsys vfs.FS, path string, size int64) (cut Cut, err error) {
+func TruncateTail(fsys vfs.FS, path string, size int64) (cut Truncation, err error) {
 	f, err := fsys.OpenFile(path, vfs.ReadWrite, 0)
 	if err != nil {
-		return Cut{}, err
+		return Truncation{}, err
 	}
 	for range copyAttempts {
 		cut = keepTail(fsys, path, size)
@@ -353,13 +353,13 @@ func CutTail(fsys vfs.FS, path string, size int64) (cut Cut, err error) {
 }
 
 // keepTail copies the file at path from offset off on.
-func keepTail(fsys vfs.FS, path string, off int64) Cut {
+func keepTail(fsys vfs.FS, path string, off int64) Truncation {
 	kept, err := vfs.FreeName(fsys, fmt.Sprintf("%s.cut-at-%d", path, off))
 	if err == nil {
 		err = vfs.Copy(fsys, path, off, kept)
 	}
 	if err != nil {
-		return Cut{NotKept: err}
+		return Truncation{NotKept: err}
 	}
-	return Cut{Kept: kept}
+	return Truncation{Kept: kept}
 }

@@ -476,7 +476,7 @@ func TestManyLoops(t *testing.T) {
 						t.Error(err)
 						return
 					}
-					rw.Cut()
+					rw.MarkSnapshot()
 					if _, err := rw.Write(snapshot(0)); err != nil {
 						t.Error(err)
 					}

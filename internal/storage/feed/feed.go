@@ -205,10 +205,10 @@ func (f *Feed) RelayFrom(space *offheap.Space, db int, p []byte) (end uint64) {
 	return at
 }
 
-// Cut returns the current end of the feed. Inside a cut of the keyspace, this is the
+// SnapshotPos returns the current end of the feed. Inside a cut of the keyspace, this is the
 // snapshot's position. If mark is not nil, it is called with that position before
 // anything more can be appended. It must not use the feed.
-func (f *Feed) Cut(mark func(Pos)) Pos {
+func (f *Feed) SnapshotPos(mark func(Pos)) Pos {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.closeWindow()

@@ -70,7 +70,7 @@ func TestSelect(t *testing.T) {
 	f.Append(0, set)
 	f.Append(0, del)
 	f.Append(12, set)
-	if pos := f.Cut(nil); pos.DB != 12 || pos.Offset != f.End() {
+	if pos := f.SnapshotPos(nil); pos.DB != 12 || pos.Offset != f.End() {
 		t.Fatalf("Cut = %+v", pos)
 	}
 	f.Reselect()
@@ -101,7 +101,7 @@ func TestSelectedDatabaseOutlastsReadersAndBacklog(t *testing.T) {
 		f := New(0)
 		f.Relay(9, nil)
 		disable(f)
-		if db := f.Cut(nil).DB; db != 9 {
+		if db := f.SnapshotPos(nil).DB; db != 9 {
 			t.Errorf("%s: the selected database is %d, want 9", name, db)
 		}
 	}

@@ -9,9 +9,9 @@ import (
 // Many parts of the server follow the keys. If each handler had to tell them, one of hundreds would forget. So the
 // operations of a Txn do it, in two steps, both with the key's partition locked.
 //
-// beforeChange is for the readers that work on an earlier state of the data: a cut, an Instant, a paused search. It
-// shows them the old value while that still exists. It runs even if the command then changes nothing. Only a cut
-// can need a string, so edits of strings in place call shard.preserve directly.
+// beforeChange is for the readers that work on an earlier state of the data: a snapshot, an Instant, a paused search.
+// It shows them the old value while that still exists. It runs even if the command then changes nothing. Only a
+// snapshot can need a string, so edits of strings in place call shard.preserve directly.
 //
 // changed is for those who only need to know the key: the Tracker, the Indexer, watchers and blocked clients. It may
 // run before the new value is in place, so the ones that read the value are only noted here, and act before the Txn
@@ -20,13 +20,13 @@ import (
 // beforeChange shows the record at l, which is about to change, to the readers that need its present value.
 func (l *location) beforeChange(t *Txn, k Key) {
 	if l.tb.tags != nil && l.object().HasTags() {
-		announce(t.earlierInstants(), l.part, l.tb, l.object())
+		announce(t.earlierReadViews(), l.part, l.tb, l.object())
 	}
 	if t.ks.indexer != nil {
 		t.journal.offer(t, k, l)
 	}
-	if l.tb.cut != nil {
-		l.tb.cut.take(l.part, l.tb, l.object())
+	if l.tb.snapshot != nil {
+		l.tb.snapshot.take(l.part, l.tb, l.object())
 	}
 	if len(t.cold.copies) > 0 {
 		l.recallIfCopied(t, k)

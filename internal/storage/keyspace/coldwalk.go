@@ -11,8 +11,8 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// A cut never reads a cold value with its partition locked. The walker and the writers put a copy of the record on a
-// pile, and retain its ticket. The walker later reads all values of the pile in the order of the file, and recalls
+// A snapshot never reads a cold value with its partition locked. The walker and the writers put a copy of the record on
+// a pile, and retain its ticket. The walker later reads all values of the pile in the order of the file, and recalls
 // none.
 //
 // A pile of all records would take as much memory as the keys. But the values of a random few lie far apart, and each
@@ -35,7 +35,7 @@ type UnreadableError struct {
 // pileLimit is how many bytes a pile should take.
 func (tr *Tier) pileLimit() int64 { return tr.Store.Limits().ReadMemory }
 
-// passes returns how often a cut should go over the keys. tr may be nil.
+// passes returns how often a snapshot should go over the keys. tr may be nil.
 func (tr *Tier) passes() int {
 	if tr == nil {
 		return 1
@@ -43,12 +43,12 @@ func (tr *Tier) passes() int {
 	return int(min(1+tr.Store.Stats.Values.Load()*pileBytesPerValue/tr.pileLimit(), maxPasses))
 }
 
-// LeaveOutCold makes a cut that has just begun save only the values in memory. Nobody may change a cold value until its
-// end.
-func (c *Cut) LeaveOutCold() { c.passes, c.withoutCold = 1, true }
+// LeaveOutCold makes a snapshot that has just begun save only the values in memory. Nobody may change a cold value
+// until its end.
+func (c *Snapshot) LeaveOutCold() { c.passes, c.withoutCold = 1, true }
 
 // leavesForLater reports whether a later pass takes o.
-func (c *Cut) leavesForLater(o value.Object) bool {
+func (c *Snapshot) leavesForLater(o value.Object) bool {
 	if c.pass == c.passes-1 || !o.Cold() || !c.needs(o.Rec) {
 		return false
 	}
@@ -57,11 +57,11 @@ func (c *Cut) leavesForLater(o value.Object) bool {
 
 // pileIsFull reports whether the walker should not wait for the end of its pass. That takes a writer which deletes many
 // keys, or a part of the file with many small values.
-func (c *Cut) pileIsFull() bool {
+func (c *Snapshot) pileIsFull() bool {
 	return c.ks.Tier != nil && c.piled.Load()*pileBytesPerValue > 2*c.ks.Tier.pileLimit()
 }
 
-// pile is blocks of Cut.cold. A record is known by a tag: the number of its block, and below that its offset.
+// pile is blocks of Snapshot.cold. A record is known by a tag: the number of its block, and below that its offset.
 type pile struct {
 	heap   *offheap.Heap // for the plain copies
 	blocks []handoffBlock
@@ -93,7 +93,7 @@ func (p *pile) all() iter.Seq2[uint64, value.Object] {
 }
 
 // saveCold reads and emits the values on the pile. It releases their tickets even after Abort.
-func (c *Cut) saveCold(put func([]byte)) {
+func (c *Snapshot) saveCold(put func([]byte)) {
 	p := pile{blocks: c.cold.take()}
 	if len(p.blocks) == 0 {
 		return
@@ -117,7 +117,7 @@ func (c *Cut) saveCold(put func([]byte)) {
 	}
 }
 
-func (c *Cut) scanPile(p *pile, records int, put func([]byte)) {
+func (c *Snapshot) scanPile(p *pile, records int, put func([]byte)) {
 	scan := c.ks.Tier.Store.NewScan(records)
 	defer scan.Close()
 	for tag, o := range p.all() {
@@ -125,7 +125,7 @@ func (c *Cut) scanPile(p *pile, records int, put func([]byte)) {
 	}
 	var own []byte
 	var selected int
-	searching := false // the cut has failed, and only looks for further lost values
+	searching := false // the snapshot has failed, and only looks for further lost values
 	save := func(tag uint64, stored []byte, err error) bool {
 		db, stub, _ := p.at(tag)
 		if err != nil {

@@ -13,8 +13,8 @@ import (
 // that has not begun.
 //
 // A block may move whenever its partition is locked, because nobody keeps a Ref after unlocking a
-// partition. That includes this pass, which remembers only positions and keys, and the walker of a cut,
-// whose epoch bits move with the records. The exception is a frozen value. The cut knows it by its
+// partition. That includes this pass, which remembers only positions and keys, and the walker of a snapshot,
+// whose epoch bits move with the records. The exception is a frozen value. The snapshot knows it by its
 // blocks, so the pass skips it.
 //
 // The pass covers the tables of Stagings too, because compression leaves gaps in them.

@@ -13,7 +13,7 @@ import (
 // Compression is what a keyspace knows about its compressed values. Package server/compress decides when to compress,
 // and does it through a Sweep. Lookups expand the values that are changed in place or read often.
 //
-// Neither step changes what a key holds. So no cut, watcher, index or feed hears of them, and they keep
+// Neither step changes what a key holds. So no snapshot, watcher, index or feed hears of them, and they keep
 // the record's access and epoch bits.
 //
 // It is safe for concurrent use.
@@ -94,7 +94,7 @@ func (s *Sweep) bucket(tb *table, p *sweepPosition, visit func(int, value.Object
 		o := part.object(s.refs[p.record])
 		p.record++
 		s.Visited++
-		if part.frozenAt(o) != nil { // the cut knows it by its blocks
+		if part.frozenAt(o) != nil { // the snapshot knows it by its blocks
 			s.Skipped = true
 		} else if !visit(p.table, o) {
 			return false

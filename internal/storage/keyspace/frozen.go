@@ -12,8 +12,8 @@ import (
 )
 
 // Saving a value of millions of elements in one step would hold its partition for seconds, and would copy all of it
-// because one element changes. So a cut (cut.go) only freezes a large value, and the walker saves it in slices while
-// commands go on using it. There are three ways to do that.
+// because one element changes. So a snapshot (snapshot.go) only freezes a large value, and the walker saves it in
+// slices while commands go on using it. There are three ways to do that.
 //
 // A table marks the elements that are still unsaved (see dict.Freeze). A writer saves such an
 // element into buf before changing it. The walker saves the others and emits both, in any order.
@@ -27,7 +27,7 @@ import (
 //
 // In an RDB file the bytes of a value must be contiguous. So while one value is being saved, the
 // records that writers hand over stay in memory. So do the elements of a table that change before
-// its turn. This takes at most what the changed records and elements took at the cut; a tighter
+// its turn. This takes at most what the changed records and elements took at the snapshot; a tighter
 // bound would make writers wait for the disk. A value that is saved as commands need not be
 // contiguous.
 
@@ -35,7 +35,7 @@ import (
 // For values with ordered parts the threshold is value.FreezeFrom.
 const freezeFrom = 256
 
-// frozen is a large value that a cut saves in slices.
+// frozen is a large value that a snapshot saves in slices.
 type frozen struct {
 	class      *value.Class
 	db         int
@@ -58,7 +58,7 @@ type frozen struct {
 
 // freeze queues o to be saved in slices if it is large enough, and reports whether it did. The
 // caller has locked sh and set o's epoch bit.
-func (c *Cut) freeze(part *partition, db int, o value.Object) bool {
+func (c *Snapshot) freeze(part *partition, db int, o value.Object) bool {
 	if o.Rec.Kind() == dict.KindBlob && !o.Rec.HasStub() {
 		return c.freezeText(db, o)
 	}
@@ -79,7 +79,7 @@ func (c *Cut) freeze(part *partition, db int, o value.Object) bool {
 const pinFrom = 256 << 10
 
 // freezeText is freeze for a string.
-func (c *Cut) freezeText(db int, o value.Object) bool {
+func (c *Snapshot) freezeText(db int, o value.Object) bool {
 	text := o.Bytes()
 	if len(text) < pinFrom {
 		return false
@@ -93,7 +93,7 @@ func (c *Cut) freezeText(db int, o value.Object) bool {
 	return ok
 }
 
-func (c *Cut) enqueue(f *frozen) {
+func (c *Snapshot) enqueue(f *frozen) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.frozen = append(c.frozen, f)
@@ -146,7 +146,7 @@ func (part *partition) saving(structure unsafe.Pointer) any {
 
 // guard implements offheap.Heap.Guard: it saves an element that is about to
 // change.
-func (c *Cut) guard(part *partition) func(structure unsafe.Pointer, r offheap.Ref) {
+func (c *Snapshot) guard(part *partition) func(structure unsafe.Pointer, r offheap.Ref) {
 	one := make([]offheap.Ref, 1)
 	return func(structure unsafe.Pointer, r offheap.Ref) {
 		f := part.frozen[structure]

@@ -16,9 +16,9 @@ import (
 
 var testLimits = value.Limits{ListSize: -1, SetInts: 64, SetEntries: 64, SetValue: 64}
 
-// TestCutOfLargeValues is TestCut for sets and lists that are saved a little at a
+// TestSnapshotOfLargeValues is TestCut for sets and lists that are saved a little at a
 // time while they change, move from partition to partition and vanish.
-func TestCutOfLargeValues(t *testing.T) {
+func TestSnapshotOfLargeValues(t *testing.T) {
 	testkit.Slow(t)
 	f := newFixture(t)
 	r := rng.New(99)
@@ -26,7 +26,7 @@ func TestCutOfLargeValues(t *testing.T) {
 		mutateLarge(f.Txn, r, i)
 	}
 	testkit.Eventually(t, "both the walker and the writers to save elements", func() bool {
-		walked, handed := cutsUnder(t, f, mutateLarge)
+		walked, handed := snapshotsUnder(t, f, mutateLarge)
 		return walked > 0 && handed > 0
 	})
 }
@@ -130,7 +130,7 @@ func TestHandOversAmongLargeValues(t *testing.T) {
 			f.Strings().Set(KeyOf(fmt.Append(nil, i)), make([]byte, size), NoExpiry)
 		}
 		saver := &rawSaver{apart: apart}
-		c := f.Global().StartCut(saver, saver)
+		c := f.Global().StartSnapshot(saver, saver)
 		for i := range values {
 			f.Mutate(KeyOf(fmt.Appendf(nil, "large:%d", i))) // is to be saved first now
 		}
@@ -190,7 +190,7 @@ func TestLargeValueLeavesEarly(t *testing.T) {
 	}
 	f.Store(k, s.Kind, s.Word, NoExpiry)
 	saver := &rawSaver{}
-	c := f.Global().StartCut(saver, saver)
+	c := f.Global().StartSnapshot(saver, saver)
 	f.Mutate(k) // is to be saved first now
 	f.Unlock()
 	f.workerLock.Unlock()

@@ -37,7 +37,7 @@ func (g Global) Flush(db int, async bool) (removed int) {
 				continue
 			}
 			removed += n
-			part.tables[i] = g.t.ks.newTable() // a cut or an Instant keeps the old one
+			part.tables[i] = g.t.ks.newTable() // a snapshot or an Instant keeps the old one
 			if async {
 				g.t.ks.trash.add(discarded{part: part, tb: tb})
 				continue

@@ -10,8 +10,8 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// Writers hand the old records that a cut still needs to its walker. They must not wait for the disk, so the records
-// pile up whenever the walker falls behind. Three things keep that pile small:
+// Writers hand the old records that a snapshot still needs to its walker. They must not wait for the disk, so the
+// records pile up whenever the walker falls behind. Three things keep that pile small:
 //
 //   - It lies outside the Go heap, where the garbage collector would let it take twice its size.
 //   - A compressed value stays compressed until the walker saves it, and a cold one stays on the disk.
@@ -77,8 +77,8 @@ func (q *handoff) recycle(b []byte) {
 	bigbuf.Free(former)
 }
 
-// SnapshotBytes is the size of the old records and elements that writers have handed to the running cut, and that it
-// has yet to save. They are no part of Used. Any goroutine may call it.
+// SnapshotBytes is the size of the old records and elements that writers have handed to the running snapshot, and that
+// it has yet to save. They are no part of Used. Any goroutine may call it.
 func (ks *Keyspace) SnapshotBytes() int64 {
 	return max(ks.handedOff.Load(), 0) // the walker may subtract a record before its writer has added it
 }
@@ -87,7 +87,7 @@ func (ks *Keyspace) SnapshotBytes() int64 {
 var recordBuffers = sync.Pool{New: func() any { return new([]byte) }}
 
 // handOff gives the walker a copy of o, a record of database db. The caller has locked the partition of o.
-func (c *Cut) handOff(db int, o value.Object) {
+func (c *Snapshot) handOff(db int, o value.Object) {
 	buf := recordBuffers.Get().(*[]byte)
 	defer recordBuffers.Put(buf)
 	var size int
@@ -110,7 +110,7 @@ func (c *Cut) handOff(db int, o value.Object) {
 
 // saveHandedOff emits the records that writers have handed off so far, and reports whether there were any. No value may
 // be half saved, unless the walker's bytes need not be contiguous.
-func (c *Cut) saveHandedOff(put func([]byte)) (found bool) {
+func (c *Snapshot) saveHandedOff(put func([]byte)) (found bool) {
 	drain := func(q *handoff, save func([]byte)) {
 		for _, block := range q.take() {
 			c.saved.Add(block.records)
@@ -127,7 +127,7 @@ func (c *Cut) saveHandedOff(put func([]byte)) (found bool) {
 
 // saveCompressed decodes and emits the records in a block of c.compressed, a slice at a time. It goes through them
 // even after Abort, because each keeps a dictionary alive.
-func (c *Cut) saveCompressed(block []byte, put func([]byte)) {
+func (c *Snapshot) saveCompressed(block []byte, put func([]byte)) {
 	heap := offheap.NewPrivateHeap(c.ks.space)
 	defer heap.Trim()
 	own := recordBuffers.Get().(*[]byte)

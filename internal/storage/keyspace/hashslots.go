@@ -121,10 +121,10 @@ func (part *partition) subtablesOf(ks *Keyspace, set *hashslot.SlotSet, in bool)
 	return func(piece int) bool { return set.Has(piece<<ks.partitionBits|part.index) == in }
 }
 
-// StartCut is Global.StartCut for some slots, in all databases. It flips the epoch bit of
-// these slots only, so writers elsewhere hand nothing over. The Cut's Total and Len still
+// StartSnapshot is Global.StartSnapshot for some slots, in all databases. It flips the epoch bit of
+// these slots only, so writers elsewhere hand nothing over. The Snapshot's Total and Len still
 // count all slots.
-func (hs HashSlots) StartCut(slots hashslot.SlotSet, walker, writers Saver) *Cut {
+func (hs HashSlots) StartSnapshot(slots hashslot.SlotSet, walker, writers Saver) *Snapshot {
 	ks, inverted := hs.t.ks, slots
 	if ks.inverted != nil {
 		for i := range inverted {
@@ -132,7 +132,7 @@ func (hs HashSlots) StartCut(slots hashslot.SlotSet, walker, writers Saver) *Cut
 		}
 	}
 	ks.inverted = &inverted
-	return hs.t.Global().startCut(&slots, walker, writers)
+	return hs.t.Global().startSnapshot(&slots, walker, writers)
 }
 
 // Eraser deletes the keys of hash slots, a few at a time. The zero value is ready.

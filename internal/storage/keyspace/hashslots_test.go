@@ -13,10 +13,10 @@ import (
 
 func TestSlottedModel(t *testing.T) { testModel(t, openFixture(t, true)) }
 
-// TestSlotCuts mixes cuts of some slots with cuts of all. A wrong epoch bit shows in a later one.
-func TestSlotCuts(t *testing.T) {
-	cutsUnder(t, openFixture(t, true), mutate)
-	cutsUnder(t, openFixture(t, true), mutateLarge)
+// TestSlotSnapshots mixes cuts of some slots with cuts of all. A wrong epoch bit shows in a later one.
+func TestSlotSnapshots(t *testing.T) {
+	snapshotsUnder(t, openFixture(t, true), mutate)
+	snapshotsUnder(t, openFixture(t, true), mutateLarge)
 }
 
 func (f *fixture) setMany(format string, n int, expiry int64) {

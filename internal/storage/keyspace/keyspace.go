@@ -13,7 +13,7 @@
 // The other protocols are explained in their files:
 //
 //	change.go       who hears of a change, and when
-//	cut.go          snapshots without fork; also walk.go, handoff.go and frozen.go
+//	snapshot.go          snapshots without fork; also walk.go, handoff.go and frozen.go
 //	expire.go       expiry
 //	usage.go        counting the memory in use
 //	evict.go        eviction
@@ -25,7 +25,7 @@
 //	compression.go  finding and replacing values to compress
 //	tier.go         values on disk; also offload.go, cold.go and coldwalk.go
 //	indexer.go      keeping search indexes in step
-//	instant.go      consistent queries by tags
+//	readview.go      consistent queries by tags
 //	hashslots.go    the hash slots of a cluster
 //	staging.go      loading beside the visible data
 //
@@ -33,7 +33,7 @@
 //
 //  1. A record is read or changed only with its partition locked.
 //  2. Nobody keeps a reference to a block after unlocking its partition, unless the value is pinned or frozen.
-//  3. A record that a cut still needs is handed to the cut before it is changed or deleted.
+//  3. A record that a snapshot still needs is handed to the snapshot before it is changed or deleted.
 //  4. A Txn copies every key or value that it keeps, because arguments are views into a read buffer.
 package keyspace
 
@@ -89,12 +89,12 @@ type Keyspace struct {
 	policy        eviction.Settings
 	populated     [scopes]tableSet
 	cutting       atomic.Bool
-	epoch         atomic.Uint32 // its lowest bit is the epoch bit of new records; see cut.go
+	epoch         atomic.Uint32 // its lowest bit is the epoch bit of new records; see snapshot.go
 	trash         trash
-	instants      cowlist.List[*Instant] // those that have not ended
-	staged        cowlist.List[*column]  // of all Stagings
-	indexer       Indexer                // changes with all partitions locked
-	keepDead      atomic.Bool            // expired keys are hidden, not deleted (a replica, or writes are paused)
+	readViews     cowlist.List[*ReadView] // those that have not ended
+	staged        cowlist.List[*column]   // of all Stagings
+	indexer       Indexer                 // changes with all partitions locked
+	keepDead      atomic.Bool             // expired keys are hidden, not deleted (a replica, or writes are paused)
 
 	generations *adaptive.Generations
 

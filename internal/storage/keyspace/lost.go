@@ -10,7 +10,7 @@ import (
 )
 
 // A cold value that the disk has lost makes every snapshot fail. So a cache evicts its key: at once if a command meets
-// it, and in the background if a cut does.
+// it, and in the background if a snapshot does.
 
 // lostKeys are those that cuts have found.
 type lostKeys struct {
@@ -24,7 +24,7 @@ type lostKey struct {
 	ticket tier.Ticket
 }
 
-// maxLostKeys limits how long a cut searches a dead disk. The next one finds more.
+// maxLostKeys limits how long a snapshot searches a dead disk. The next one finds more.
 const maxLostKeys = 1000
 
 // add reports whether there is room for more.
@@ -42,8 +42,8 @@ func (lk *lostKeys) take() (keys []lostKey) {
 	return keys
 }
 
-// EvictLost evicts the keys whose values a cut has found lost, as far as the policy allows and no slow command holds
-// them. The owner of the Txn holds its worker lock, and has no partition locked.
+// EvictLost evicts the keys whose values a snapshot has found lost, as far as the policy allows and no slow command
+// holds them. The owner of the Txn holds its worker lock, and has no partition locked.
 func (c Cold) EvictLost() {
 	t := c.t
 	for _, lost := range t.cold.tier.lost.take() {

@@ -17,7 +17,7 @@ type Mutable struct {
 }
 
 // Mutate looks k up for a command that may change its value in place, and notes the access. A
-// running cut that needs the value gets it first. The value is neither compressed nor cold.
+// running snapshot that needs the value gets it first. The value is neither compressed nor cold.
 func (t *Txn) Mutate(k Key) (m Mutable, ok bool) {
 	ok = m.Open(t, k)
 	return m, ok
@@ -31,7 +31,7 @@ func (m *Mutable) Open(t *Txn, k Key) bool {
 		return false
 	}
 	t.useBudget(m.l.part)
-	m.l.beforeChange(t, k) // before the value expands or is recalled, so that the cut gets the small form
+	m.l.beforeChange(t, k) // before the value expands or is recalled, so that the snapshot gets the small form
 	m.Object = m.l.object()
 	if m.Rec.Place() != dict.Plain {
 		m.l.recall(t, k)

@@ -35,10 +35,10 @@ type partition struct {
 
 // table is one database's part in a partition.
 type table struct {
-	d     slottable.Table
-	noted [scopes]bool // the table is known to be in Keyspace.populated
-	cut   *Cut         // the current one, if the table is part of it
-	home  int          // its database at the time of that cut
+	d        slottable.Table
+	noted    [scopes]bool // the table is known to be in Keyspace.populated
+	snapshot *Snapshot    // the current one, if the table is part of it
+	home     int          // its database at the time of that cut
 
 	adaptive *adaptiveTable // nil unless an adaptive policy needs it
 

@@ -68,7 +68,7 @@ func (s *Staging) Discard() {
 }
 
 // Replace makes the databases of s the visible ones, and frees the old keys in the
-// background. Every watched or awaited key counts as changed. A running cut goes on with the
+// background. Every watched or awaited key counts as changed. A running snapshot goes on with the
 // old keys. No Txn may use s any more.
 func (g Global) Replace(s *Staging) {
 	ks := g.t.ks
@@ -89,7 +89,7 @@ func (g Global) Replace(s *Staging) {
 		slot := ks.slot(db)
 		ks.settle()
 		for i, tb := range *tables {
-			invariant.Assert(tb.staged && tb.cut == nil, "a staged table has been visible")
+			invariant.Assert(tb.staged && tb.snapshot == nil, "a staged table has been visible")
 			tb.staged = false
 			tb.stagedIndex.Store(nil)
 			ks.partitions[i].tables[slot] = tb
@@ -97,7 +97,8 @@ func (g Global) Replace(s *Staging) {
 		}
 	}
 	clear(s.dbs)
-	// No cut has flipped the staged records, so all have the epoch bit 0. A running cut has its own copy of the bit.
+	// No snapshot has flipped the staged records, so all have the epoch bit 0. A running snapshot has its own copy of
+	// the bit.
 	ks.epoch.Store(0)
 	ks.inverted = nil
 	for db := range nearDatabases {

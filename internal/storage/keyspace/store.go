@@ -79,7 +79,7 @@ func (l *location) insert(t *Txn, k Key, s dict.Shape) []byte {
 	rec := dict.At(h, r)
 	policy := t.ks.Policy()
 	rec.SetAccess(t.access.Fresh(policy))
-	// A new record counts as saved, so that a running cut leaves it out.
+	// A new record counts as saved, so that a running snapshot leaves it out.
 	epoch := uint8(t.ks.epoch.Load() & 1)
 	if t.ks.inverted != nil && t.ks.inverted.Has(k.Slot()) {
 		epoch ^= 1

@@ -63,7 +63,7 @@ func (s Strings) AddInt(k Key, o value.Object, n int64) bool {
 		return false
 	}
 	part, tb := t.home(k)
-	part.preserve(tb, o) // a string has no tags and is in no index, so only a cut can need it
+	part.preserve(tb, o) // a string has no tags and is in no index, so only a snapshot can need it
 	dict.PutInt(o.Rec.Value(), n)
 	part.changed(t, k)
 	return true
@@ -94,7 +94,7 @@ func (s Strings) Edit(k Key, n int) []byte {
 	}
 	o := l.object()
 	invariant.Assert(o.IsString(), "editing another type as a string")
-	l.part.preserve(l.tb, o) // before the value expands or is recalled, so that the cut gets the small form
+	l.part.preserve(l.tb, o) // before the value expands or is recalled, so that the snapshot gets the small form
 	l.recall(t, k)
 	o = l.object()
 	t.ks.Compression.Expansion.BeforeEdit(k.Hash, o)

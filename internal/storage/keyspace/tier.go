@@ -19,8 +19,8 @@ import (
 //	coldwalk.go    reading many cold values, for snapshots and digests
 //	lost.go        evicting the keys whose values the disk has lost
 //
-// Offloading and recalling change nothing that a key holds. So no cut, watcher, index or feed hears of them, and the
-// record keeps its access and epoch bits.
+// Offloading and recalling change nothing that a key holds. So no snapshot, watcher, index or feed hears of them, and
+// the record keeps its access and epoch bits.
 
 // Tier is what a keyspace knows about its cold values. It is safe for concurrent use.
 type Tier struct {

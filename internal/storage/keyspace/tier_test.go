@@ -230,15 +230,15 @@ func (listSaver) Record(dst []byte, o value.Object) []byte {
 	return fmt.Appendf(dst, "%s %x\n", o.Rec.Key(), o.Bytes())
 }
 
-// walk returns the values of a cut. It calls meanwhile between the walker's slices.
+// walk returns the values of a snapshot. It calls meanwhile between the walker's slices.
 func (f *tierFixture) walk(meanwhile func()) (saved map[string]string, err error) {
-	var cut *Cut
-	f.locked(func() { cut = f.Global().StartCut(listSaver{}, listSaver{}) })
-	cut.Pacer.Hurry()
+	var snapshot *Snapshot
+	f.locked(func() { snapshot = f.Global().StartSnapshot(listSaver{}, listSaver{}) })
+	snapshot.Pacer.Hurry()
 	saved = map[string]string{}
 	f.workerLock.Unlock()
 	defer f.workerLock.Lock()
-	err = cut.Walk(func(p []byte) error {
+	err = snapshot.Walk(func(p []byte) error {
 		for line := range strings.Lines(string(p)) {
 			name, text, _ := strings.Cut(strings.TrimSpace(line), " ")
 			plain, _ := hex.DecodeString(text)
@@ -252,9 +252,9 @@ func (f *tierFixture) walk(meanwhile func()) (saved map[string]string, err error
 	return saved, err
 }
 
-// TestCutOfColdValues changes, deletes, recalls and offloads values during a walk of several passes, and has the tier
-// reuse their space.
-func TestCutOfColdValues(t *testing.T) {
+// TestSnapshotOfColdValues changes, deletes, recalls and offloads values during a walk of several passes, and has the
+// tier reuse their space.
+func TestSnapshotOfColdValues(t *testing.T) {
 	const keys = 2000
 	f, random := newTierFixture(t, false), rng.New(3)
 	f.ks.Tier.Allow(math.MaxInt64)
@@ -284,11 +284,11 @@ func TestCutOfColdValues(t *testing.T) {
 		f.offload(2000)
 	})
 	if err != nil || !maps.Equal(saved, want) {
-		t.Errorf("the cut differs: %d values, %v", len(saved), err)
+		t.Errorf("the snapshot differs: %d values, %v", len(saved), err)
 	}
 }
 
-func TestCutNamesAnUnreadableValue(t *testing.T) {
+func TestSnapshotNamesAnUnreadableValue(t *testing.T) {
 	f := newTierFixture(t, false)
 	for i := range 1000 {
 		f.set(strconv.Itoa(i), testkit.Noise(i, 500))
@@ -301,11 +301,11 @@ func TestCutNamesAnUnreadableValue(t *testing.T) {
 	}
 	f.readsFail.Store(false)
 	if saved, err := f.walk(func() {}); err != nil || len(saved) != 1000 { // all epoch bits agree again
-		t.Errorf("the next cut has %d values: %v", len(saved), err)
+		t.Errorf("the next snapshot has %d values: %v", len(saved), err)
 	}
 }
 
-func TestControlCutWithoutRetain(t *testing.T) {
+func TestControlSnapshotWithoutRetain(t *testing.T) {
 	variants.BreakTest(t, "TestCutOfColdValues", "--- FAIL", variants.NoRetainForCuts...)
 }
 

@@ -19,7 +19,7 @@ import (
 // partition for that long. So the command only unlinks it, and leaves it to the trash.
 //
 // The trash's goroutine cannot simply free without a lock, although no command can reach its garbage. The blocks belong
-// to a partition's heap, and a cut or an Instant that began before a flush still reads the discarded tables. So it
+// to a partition's heap, and a snapshot or an Instant that began before a flush still reads the discarded tables. So it
 // locks the partition like any other owner, for one short slice at a time, and shows each record to those readers
 // before freeing it. The memory counts as Used until then.
 
@@ -34,7 +34,7 @@ func (ks *Keyspace) drain(part *partition, tb *table, pos uint64, n int) uint64 
 		for _, r := range refs {
 			o := part.object(r)
 			if tb.tags != nil {
-				announce(ks.instants.Load(), part, tb, o)
+				announce(ks.readViews.Load(), part, tb, o)
 			}
 			part.preserve(tb, o)
 			if inSlices && lazily(o) && part.frozenAt(o) == nil { // too large for this slice

@@ -102,8 +102,8 @@ type Txn struct {
 	sampling sampling
 	cold     coldState
 
-	instants      []*Instant // see earlierInstants
-	knowsInstants bool
+	readViews      []*ReadView // see earlierReadViews
+	knowsReadViews bool
 }
 
 // NewTxn returns a Txn for the owner of worker lock. The observer may be nil.
@@ -154,8 +154,8 @@ func (t *Txn) Unlock() {
 	if t.Tiered() {
 		t.endCold()
 	}
-	if t.knowsInstants {
-		t.instants, t.knowsInstants = nil, false
+	if t.knowsReadViews {
+		t.readViews, t.knowsReadViews = nil, false
 	}
 	t.Usage.releaseHeaps()
 	t.Locks.Release()

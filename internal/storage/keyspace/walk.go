@@ -9,8 +9,8 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// The walker saves the records of a cut (cut.go) on a goroutine of its own. Any command may have to wait for the
-// partition that the walker holds, so the walker holds one as briefly as it can:
+// The walker saves the records of a snapshot (snapshot.go) on a goroutine of its own. Any command may have to wait for
+// the partition that the walker holds, so the walker holds one as briefly as it can:
 //
 //   - It works in slices of some ten microseconds, and ends a slice early if somebody waits for the partition.
 //   - It prefetches the records of several buckets together, and compresses and writes only after unlocking.
@@ -46,19 +46,19 @@ type tablePosition struct {
 // scanner is the Scan method of a table.
 type scanner func(h *offheap.Heap, pos uint64, dst []offheap.Ref) ([]offheap.Ref, uint64)
 
-// bucketEnd is where a bucket ends: in Cut.refs, and in its table.
+// bucketEnd is where a bucket ends: in Snapshot.refs, and in its table.
 type bucketEnd struct {
 	refs int
 	pos  uint64
 }
 
-// Walk saves all records of the cut and ends it. emit gets the saved bytes in pieces, each of which
+// Walk saves all records of the snapshot and ends it. emit gets the saved bytes in pieces, each of which
 // begins with a Select and is valid until emit returns. After Abort or an error of emit, the walk
 // continues without saving, because all epoch bits must agree in the end. Walk then returns that
 // error. A cold value that cannot be read has the same effect, with an *UnreadableError.
 //
 // It takes long, so run it on a goroutine of its own.
-func (c *Cut) Walk(emit func(p []byte) error) error {
+func (c *Snapshot) Walk(emit func(p []byte) error) error {
 	put := func(p []byte) {
 		if len(p) == 0 || c.broken.Load() {
 			return
@@ -80,7 +80,7 @@ func (c *Cut) Walk(emit func(p []byte) error) error {
 }
 
 // step saves one slice from the next partition in turn, and reports whether there are more.
-func (c *Cut) step(at *walkPosition, put func(p []byte)) (more bool) {
+func (c *Snapshot) step(at *walkPosition, put func(p []byte)) (more bool) {
 	column := c.tables[at.db]
 	if len(at.left) == 0 {
 		for i := range column {
@@ -108,7 +108,7 @@ func (c *Cut) step(at *walkPosition, put func(p []byte)) (more bool) {
 }
 
 // slice saves some records of a table from pos on into own.
-func (c *Cut) slice(db, i int, tb *table, pos uint64, own []byte) (_ []byte, next uint64) {
+func (c *Snapshot) slice(db, i int, tb *table, pos uint64, own []byte) (_ []byte, next uint64) {
 	part := c.ks.partitions[i]
 	c.lock(part)
 	defer c.unlock()
@@ -126,7 +126,7 @@ func (c *Cut) slice(db, i int, tb *table, pos uint64, own []byte) (_ []byte, nex
 // buckets calls save for the records of each bucket from position pos on. It stops when the walker
 // has held sh long enough, or another thread wants the lock. It returns the next position, or 0
 // after the last bucket. save returns the total size of its output so far, in bytes.
-func (c *Cut) buckets(part *partition, scan scanner, pos uint64, save func(refs []offheap.Ref) (size int)) (next uint64) {
+func (c *Snapshot) buckets(part *partition, scan scanner, pos uint64, save func(refs []offheap.Ref) (size int)) (next uint64) {
 	for n := 0; ; {
 		c.gather(part.heap, scan, pos)
 		from := 0
@@ -141,8 +141,8 @@ func (c *Cut) buckets(part *partition, scan scanner, pos uint64, save func(refs 
 	}
 }
 
-// save appends those of the records that the cut still needs to own.
-func (c *Cut) save(db int, part *partition, refs []offheap.Ref, own []byte) []byte {
+// save appends those of the records that the snapshot still needs to own.
+func (c *Snapshot) save(db int, part *partition, refs []offheap.Ref, own []byte) []byte {
 	for _, r := range refs {
 		o := part.object(r)
 		if c.leavesForLater(o) || !c.claim(o.Rec) || c.broken.Load() || c.freeze(part, db, o) {
@@ -165,7 +165,7 @@ func (c *Cut) save(db int, part *partition, refs []offheap.Ref, own []byte) []by
 
 // gather finds the records of the next buckets from pos on, and prefetches them together. Taken one
 // at a time, their cache misses would dominate the walk.
-func (c *Cut) gather(h *offheap.Heap, scan scanner, pos uint64) {
+func (c *Snapshot) gather(h *offheap.Heap, scan scanner, pos uint64) {
 	c.refs, c.ends = c.refs[:0], c.ends[:0]
 	for len(c.refs) < together && len(c.ends) < together {
 		from := len(c.refs)
@@ -180,10 +180,10 @@ func (c *Cut) gather(h *offheap.Heap, scan scanner, pos uint64) {
 	}
 }
 
-// finish ends the cut, for which it briefly takes all worker locks, and emits what writers have handed
-// over. By then no value is old enough to freeze. Afterwards the keyspace and the cut no longer
-// refer to each other's data, so the cut may be kept for its counts.
-func (c *Cut) finish(put func([]byte)) {
+// finish ends the snapshot, for which it briefly takes all worker locks, and emits what writers have handed
+// over. By then no value is old enough to freeze. Afterwards the keyspace and the snapshot no longer
+// refer to each other's data, so the snapshot may be kept for its counts.
+func (c *Snapshot) finish(put func([]byte)) {
 	c.saveFrozen(put)
 	c.workerLock.Lock()
 	c.locks.LockAll()
@@ -193,7 +193,7 @@ func (c *Cut) finish(put func([]byte)) {
 	}
 	for _, column := range c.tables {
 		for _, tb := range column {
-			tb.cut = nil
+			tb.snapshot = nil
 		}
 	}
 	c.unlock()
@@ -202,7 +202,7 @@ func (c *Cut) finish(put func([]byte)) {
 	c.saveCold(put)
 	// A release build must not panic here, when its memory may be the only complete copy of the data.
 	if invariant.Enabled && !c.broken.Load() && c.only == nil {
-		invariant.Assert(c.Saved() == c.total, "a cut has lost or repeated a record")
+		invariant.Assert(c.Saved() == c.total, "a snapshot has lost or repeated a record")
 	}
 	c.encoded.recycle(nil)
 	c.compressed.recycle(nil)
@@ -211,7 +211,7 @@ func (c *Cut) finish(put func([]byte)) {
 }
 
 // saveFrozen saves the queued frozen values.
-func (c *Cut) saveFrozen(put func(p []byte)) {
+func (c *Snapshot) saveFrozen(put func(p []byte)) {
 	for {
 		c.mu.Lock()
 		if len(c.frozen) == 0 {
@@ -238,7 +238,7 @@ func (c *Cut) saveFrozen(put func(p []byte)) {
 }
 
 // saveText saves f, which is a string.
-func (c *Cut) saveText(f *frozen, put func(p []byte)) {
+func (c *Snapshot) saveText(f *frozen, put func(p []byte)) {
 	defer f.pin.Release()
 	next := c.walker.Text(f.key, f.text)
 	c.Pacer.Run(func() bool {
@@ -249,7 +249,7 @@ func (c *Cut) saveText(f *frozen, put func(p []byte)) {
 }
 
 // saveElements saves the elements of f.
-func (c *Cut) saveElements(f *frozen, put func(p []byte)) {
+func (c *Snapshot) saveElements(f *frozen, put func(p []byte)) {
 	var own, others []byte
 	var pos uint64
 	c.Pacer.Run(func() bool {
@@ -271,7 +271,7 @@ func (c *Cut) saveElements(f *frozen, put func(p []byte)) {
 
 // saveParts saves the parts of f, which is a row. It copies them with the partition locked, and encodes
 // them after unlocking. Encoding under the lock would starve the commands that use the value.
-func (c *Cut) saveParts(f *frozen, put func(p []byte)) {
+func (c *Snapshot) saveParts(f *frozen, put func(p []byte)) {
 	var own []byte
 	var done bool
 	c.Pacer.Run(func() bool {
@@ -297,7 +297,7 @@ func (c *Cut) saveParts(f *frozen, put func(p []byte)) {
 }
 
 // pause runs between two slices of f. If the format allows, it emits what writers have handed over.
-func (c *Cut) pause(f *frozen, put func(p []byte)) {
+func (c *Snapshot) pause(f *frozen, put func(p []byte)) {
 	if c.walker.Contiguous() {
 		return
 	}
@@ -307,7 +307,7 @@ func (c *Cut) pause(f *frozen, put func(p []byte)) {
 }
 
 // freeOrphaned frees f, which is saved, if no record holds it any more.
-func (c *Cut) freeOrphaned(f *frozen) {
+func (c *Snapshot) freeOrphaned(f *frozen) {
 	if !f.orphaned {
 		return
 	}
@@ -321,7 +321,7 @@ func (c *Cut) freeOrphaned(f *frozen) {
 }
 
 // lockHome locks the partition in which f lives.
-func (c *Cut) lockHome(f *frozen) *partition {
+func (c *Snapshot) lockHome(f *frozen) *partition {
 	for {
 		part := f.home.Load()
 		c.lock(part)
@@ -333,18 +333,18 @@ func (c *Cut) lockHome(f *frozen) *partition {
 }
 
 // lock takes the walker's worker lock only together with a partition, so that no global transaction waits for the disk.
-func (c *Cut) lock(part *partition) {
+func (c *Snapshot) lock(part *partition) {
 	c.workerLock.Lock()
 	c.locks.LockPartition(part.index)
 }
 
-func (c *Cut) unlock() {
+func (c *Snapshot) unlock() {
 	c.locks.Release()
 	c.workerLock.Unlock()
 }
 
 // elements saves some elements of f from pos on.
-func (c *Cut) elements(f *frozen, part *partition, pos uint64, own []byte) (_ []byte, next uint64) {
+func (c *Snapshot) elements(f *frozen, part *partition, pos uint64, own []byte) (_ []byte, next uint64) {
 	size := 0
 	c.chosen = c.chosen[:0]
 	next = c.buckets(part, f.table.Scan, pos, func(refs []offheap.Ref) int {

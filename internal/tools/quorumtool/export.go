@@ -184,7 +184,7 @@ func (r rebuild) save(w io.Writer, group string, offset uint64) (err error) {
 	var write func(io.Writer) error
 	r.withAllShards(func(t *keyspace.Txn) {
 		r.Persist.Replication.SetHistory(group, int64(offset-r.Engine.Feed.End()))
-		write, err = r.files.Cut(t)
+		write, err = r.files.StartSnapshot(t)
 	})
 	if err != nil {
 		return err

@@ -344,7 +344,7 @@ func (p *process) cut(s wal.Snapshot) {
 	}
 	payload := p.data.bytes
 	s.Offset = p.data.offset()
-	p.post(func() { p.node.SnapshotCut(s.Offset) })
+	p.post(func() { p.node.SnapshotStarted(s.Offset) })
 	var staged *wal.Staged
 	var err error
 	p.after(p.m.disk.snapshotTime, func() {

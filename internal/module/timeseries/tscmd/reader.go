@@ -13,8 +13,8 @@ import (
 // without a lock.
 type reader struct {
 	*pacer
-	instant *keyspace.Instant
-	images  images
+	readView *keyspace.ReadView
+	images   images
 
 	current  series.Series // the last one that was found unchanged
 	view     series.View   // the samples that are being read
@@ -27,14 +27,14 @@ func newReader(p *pacer, n needs) *reader {
 	r := &reader{pacer: p}
 	r.images.needs = n
 	r.images.memory.budget = p.c.Settings.Memory.Open(0)
-	r.instant = p.c.Tx.NewInstant(&r.images)
+	r.readView = p.c.Tx.NewReadView(&r.images)
 	p.release = r.unlock
 	return r
 }
 
 func (r *reader) close() {
 	r.release = nil
-	r.instant.End()
+	r.readView.End()
 	r.images.close()
 }
 
@@ -44,7 +44,7 @@ func (r *reader) unlock() {
 		r.attached = false
 		r.current.Detach(&r.view, r.images.memory.take)
 	}
-	r.instant.Unlock()
+	r.readView.Unlock()
 }
 
 // check returns why the query has to end, or nil if all that it has read so far is right.
@@ -57,7 +57,7 @@ func (r *reader) check() error {
 
 // lookup returns the series that a key had at the instant. It leaves the key's partition locked.
 func (r *reader) lookup(key string) (s state, ok bool) {
-	o, ok := r.instant.Lookup(key)
+	o, ok := r.readView.Lookup(key)
 	if x, changed := r.images.of(key); changed {
 		return x, x != nil
 	}
@@ -80,7 +80,7 @@ func (r *reader) eachMatch(visit func(key string, labels series.Labels)) (denied
 		}
 	}
 
-	for key := range r.instant.Candidates(f.clauses) {
+	for key := range r.readView.Candidates(f.clauses) {
 		steps := stepsPerSeries
 		s, ok := r.lookup(key)
 		if _, changed := s.(*image); ok && !changed {

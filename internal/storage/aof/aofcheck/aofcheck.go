@@ -345,7 +345,7 @@ func (o *Options) shorten(f *file, size int64) error {
 		return vfs.ErrLocked
 	}
 	defer unlock()
-	cut, err := aof.CutTail(o.FS, f.path, size)
+	cut, err := aof.TruncateTail(o.FS, f.path, size)
 	if err == nil {
 		o.sayf("%v\n", cut)
 	}

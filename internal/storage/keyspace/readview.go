@@ -10,14 +10,14 @@ import (
 	"sigrun/internal/storage/value"
 )
 
-// Instant lets a query read the values with tags of one database as they were at one instant,
+// ReadView lets a query read the values with tags of one database as they were at one instant,
 // although it locks only one partition at a time, and may pause. This is snapshot isolation by
 // before-images: a writer announces each value before it changes it, and the query keeps what it
 // needs of it. A key that was never announced is still as it was.
 //
-// An Instant has the tables that the database had at that time. So it does not notice a swap. After
+// An ReadView has the tables that the database had at that time. So it does not notice a swap. After
 // a flush it reads the discarded tables, whose values are announced as they are freed.
-type Instant struct {
+type ReadView struct {
 	t        *Txn
 	tables   []*table // by partition
 	hidden   *hashslot.SlotSet
@@ -27,21 +27,21 @@ type Instant struct {
 	locked   *partition // or nil
 }
 
-// Listener keeps the before-images for an Instant.
+// Listener keeps the before-images for an ReadView.
 type Listener interface {
 	// Changing announces that a key is about to change. Only the first call for a key tells how it
 	// was at the instant: it had the value o, or none with tags if ok is false.
 	//
-	// Writers call it concurrently, with the key's partition locked, and even shortly after Instant.End.
+	// Writers call it concurrently, with the key's partition locked, and even shortly after ReadView.End.
 	// The arguments are valid only during the call.
 	Changing(key []byte, o value.Object, ok bool)
 }
 
-// NewInstant returns the present instant of t's database, which the caller must end. The owner of t
+// NewReadView returns the present instant of t's database, which the caller must end. The owner of t
 // holds its worker lock, and has locked all partitions or none. Until End, it locks partitions only through the
-// Instant.
-func (t *Txn) NewInstant(l Listener) *Instant {
-	in := &Instant{t: t, hidden: t.ks.hidden, listener: l, atomic: t.Locks.All()}
+// ReadView.
+func (t *Txn) NewReadView(l Listener) *ReadView {
+	in := &ReadView{t: t, hidden: t.ks.hidden, listener: l, atomic: t.Locks.All()}
 	in.horizon = t.horizonAtFirstUse()
 	in.tables = make([]*table, len(t.ks.partitions))
 	for i, part := range t.ks.partitions {
@@ -52,13 +52,13 @@ func (t *Txn) NewInstant(l Listener) *Instant {
 	}
 	in.Unlock()
 	if !in.atomic {
-		t.ks.instants.Add(in)
+		t.ks.readViews.Add(in)
 	}
 	in.horizon()
 	return in
 }
 
-// horizonAtFirstUse is TakeSharedTime for an Instant. The time must be taken after the announcements have begun,
+// horizonAtFirstUse is TakeSharedTime for an ReadView. The time must be taken after the announcements have begun,
 // or a key could expire unannounced in between. A writer may need the time even before the query does.
 func (t *Txn) horizonAtFirstUse() func() int64 {
 	own := t.Expiry().Horizon()
@@ -69,12 +69,12 @@ func (t *Txn) horizonAtFirstUse() func() int64 {
 }
 
 // End unlocks the partition and ends the announcements. It needs no worker lock.
-func (in *Instant) End() {
+func (in *ReadView) End() {
 	in.Unlock()
-	in.t.ks.instants.Remove(in)
+	in.t.ks.readViews.Remove(in)
 }
 
-func (in *Instant) lock(part *partition) {
+func (in *ReadView) lock(part *partition) {
 	if in.locked != part && !in.atomic {
 		in.Unlock()
 		in.t.Locks.LockPartition(part.index)
@@ -83,7 +83,7 @@ func (in *Instant) lock(part *partition) {
 }
 
 // Unlock unlocks the partition that Lookup or Candidates has locked, if there is one. The views of its values end.
-func (in *Instant) Unlock() {
+func (in *ReadView) Unlock() {
 	if in.locked != nil {
 		in.locked = nil
 		in.t.Unlock()
@@ -93,7 +93,7 @@ func (in *Instant) Unlock() {
 // Lookup locks the partition of a key in place of any other, and returns the key's present value. ok is
 // false unless that has tags, and the instant neither hides it nor counts it as expired. If the key
 // has been announced, the result says nothing about the instant.
-func (in *Instant) Lookup(key string) (o value.Object, ok bool) {
+func (in *ReadView) Lookup(key string) (o value.Object, ok bool) {
 	t := in.t
 	t.buf = append(t.buf[:0], key...)
 	k := KeyOf(t.buf)
@@ -103,7 +103,7 @@ func (in *Instant) Lookup(key string) (o value.Object, ok bool) {
 	return o, ok && o.HasTags() && in.shows(o)
 }
 
-func (in *Instant) shows(o value.Object) bool {
+func (in *ReadView) shows(o value.Object) bool {
 	expired := o.Rec.HasExpiry() && o.Rec.Expiry() < in.horizon()
 	hidden := in.hidden != nil && in.hidden.Has(hashslot.Slot(o.Rec.Key()))
 	return !expired && !hidden
@@ -111,7 +111,7 @@ func (in *Instant) shows(o value.Object) bool {
 
 // Candidates yields the keys that tagindex.Index.Candidates finds, partition by partition. It may miss those
 // that have been announced. The body of the loop may call Lookup and Unlock.
-func (in *Instant) Candidates(clauses [][]uint64) iter.Seq[string] {
+func (in *ReadView) Candidates(clauses [][]uint64) iter.Seq[string] {
 	return func(yield func(key string) bool) {
 		defer in.Unlock()
 		for i, part := range in.t.ks.partitions {
@@ -130,19 +130,19 @@ func (in *Instant) Candidates(clauses [][]uint64) iter.Seq[string] {
 	}
 }
 
-// earlierInstants returns the instants that must not see the changes of t.
+// earlierReadViews returns the instants that must not see the changes of t.
 //
 // The list is read once while t holds its partitions, so that an instant sees all of t's changes or none.
 // One that begins later has to wait for those partitions, and then finds all changes made.
-func (t *Txn) earlierInstants() []*Instant {
-	if !t.knowsInstants {
-		t.instants, t.knowsInstants = t.ks.instants.Load(), true
+func (t *Txn) earlierReadViews() []*ReadView {
+	if !t.knowsReadViews {
+		t.readViews, t.knowsReadViews = t.ks.readViews.Load(), true
 	}
-	return t.instants
+	return t.readViews
 }
 
 // announce tells those instants that have table tb that o is about to change.
-func announce(to []*Instant, part *partition, tb *table, o value.Object) {
+func announce(to []*ReadView, part *partition, tb *table, o value.Object) {
 	for _, in := range to {
 		if in.tables[part.index] == tb && o.HasTags() {
 			in.listener.Changing(o.Rec.Key(), o, in.shows(o))
@@ -152,7 +152,7 @@ func announce(to []*Instant, part *partition, tb *table, o value.Object) {
 
 // announceNew tells the instants that a key is getting a new value with tags.
 func (l *location) announceNew(t *Txn, key []byte) {
-	for _, in := range t.earlierInstants() {
+	for _, in := range t.earlierReadViews() {
 		if in.tables[l.part.index] == l.tb {
 			in.listener.Changing(key, value.Object{}, false)
 		}

@@ -31,7 +31,7 @@ func TestInstantInTheMiddleOfATransactionSeesAllOfIt(t *testing.T) {
 	var heard announced
 	f.Lock([]Key{a, b})
 	f.Store(a, kindTagged, 1, NoExpiry)
-	in := f.ks.NewTxn(f.workerLock, nil).NewInstant(&heard)
+	in := f.ks.NewTxn(f.workerLock, nil).NewReadView(&heard)
 	f.Store(b, kindTagged, 1, NoExpiry)
 	f.Unlock()
 	if got := slices.Sorted(in.Candidates([][]uint64{{1}})); len(heard) > 0 || len(got) != 2 {
@@ -60,7 +60,7 @@ func TestInstantReadsATableThatIsHalfFreed(t *testing.T) {
 	}
 	f.Unlock()
 	var heard announced
-	in := f.NewInstant(&heard)
+	in := f.NewReadView(&heard)
 	defer in.End()
 
 	for _, part := range f.ks.partitions {

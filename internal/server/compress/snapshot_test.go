@@ -29,18 +29,18 @@ func (r *recorder) Record(dst []byte, o value.Object) []byte {
 	return append(dst, commands...)
 }
 
-// save makes a cut, calls meanwhile before it walks, and returns what the walker has saved.
-func (f *fixture) save(meanwhile func(*keyspace.Cut)) map[string]int {
+// save makes a snapshot, calls meanwhile before it walks, and returns what the walker has saved.
+func (f *fixture) save(meanwhile func(*keyspace.Snapshot)) map[string]int {
 	walker := &recorder{Commands: snapshot.Commands{Keyspace: f.ks}, saved: map[string]int{}}
-	var cut *keyspace.Cut
-	f.locked(func() { cut = f.Global().StartCut(walker, walker.Commands) })
-	f.locked(func() { meanwhile(cut) })
-	f.Locks.WithoutWorkerLock(func() { testkit.NoError(f.t, cut.Walk(func([]byte) error { return nil })) })
+	var snapshot *keyspace.Snapshot
+	f.locked(func() { snapshot = f.Global().StartSnapshot(walker, walker.Commands) })
+	f.locked(func() { meanwhile(snapshot) })
+	f.Locks.WithoutWorkerLock(func() { testkit.NoError(f.t, snapshot.Walk(func([]byte) error { return nil })) })
 	return walker.saved
 }
 
 // A writer that saved the plain values would make the snapshot take several times the memory of the data.
-func TestCutKeepsChangedValuesCompressed(t *testing.T) {
+func TestSnapshotKeepsChangedValuesCompressed(t *testing.T) {
 	const databases, values = 2, 120
 	for name, change := range map[string]func(*fixture, keyspace.Key){
 		"delete":  func(f *fixture, k keyspace.Key) { f.Delete(k) },
@@ -55,33 +55,33 @@ func TestCutKeepsChangedValuesCompressed(t *testing.T) {
 				f.Select(db)
 				keys = f.fillCompressed(values)
 			}
-			want := f.save(func(*keyspace.Cut) {})
+			want := f.save(func(*keyspace.Snapshot) {})
 			stats, expansions := &f.ks.Compression.Codec.Stats, &f.ks.Compression.Expansion.Count
-			got := f.save(func(*keyspace.Cut) {
+			got := f.save(func(*keyspace.Snapshot) {
 				before := stats.Decodes.Load()
 				for i := range databases * values {
 					f.Select(i % databases)
 					change(f, keys[i/databases])
 				}
 				if n := stats.Decodes.Load() - before - expansions.Load(); n != 0 {
-					t.Errorf("the writer has decoded %d values for the cut", n)
+					t.Errorf("the writer has decoded %d values for the snapshot", n)
 				}
 			})
 			if len(want) != databases*values || !maps.Equal(got, want) {
-				t.Errorf("the walker has saved %d records, which differ from the %d at the cut", len(got), len(want))
+				t.Errorf("the walker has saved %d records, which differ from the %d at the snapshot", len(got), len(want))
 			}
 		})
 	}
 }
 
-func TestAbortedCutReleasesItsFrames(t *testing.T) {
+func TestAbortedSnapshotReleasesItsFrames(t *testing.T) {
 	f := newFixture(t)
 	keys := f.fillCompressed(50)
-	saved := f.save(func(cut *keyspace.Cut) {
+	saved := f.save(func(snapshot *keyspace.Snapshot) {
 		for _, k := range keys {
 			f.Delete(k)
 		}
-		cut.Abort()
+		snapshot.Abort()
 	})
 	if len(saved) > 0 || f.frames() > 0 {
 		t.Errorf("%d records were saved, and %d frames are left", len(saved), f.frames())

@@ -22,8 +22,8 @@ import (
 //
 // So the keyspace copies on write by itself, one record at a time. Each record carries an epoch bit:
 //
-//  1. StartCut flips the keyspace's own bit with all partitions locked. It touches no record. From then on, a record
-//     whose bit differs is older than the cut and not saved yet. New records get the new bit.
+//  1. StartSnapshot flips the keyspace's own bit with all partitions locked. It touches no record. From then on, a
+//     record whose bit differs is older than the snapshot and not saved yet. New records get the new bit.
 //  2. One goroutine, the walker, scans the tables in short slices (walk.go). It saves each record that has the old bit,
 //     and gives it the new one.
 //  3. A writer that is about to change or delete a record with the old bit flips the bit too, and hands a copy to the
@@ -33,8 +33,8 @@ import (
 //
 // The bit costs no memory and travels with its record, so tables may grow, shrink, be swapped or be discarded
 // meanwhile. A version for each bucket would have to follow every split, and a writer would save whole buckets. The
-// price is that all bits agree again only when the walk ends. So there is one cut at a time, and even an aborted cut
-// has to finish its walk.
+// price is that all bits agree again only when the walk ends. So there is one snapshot at a time, and even an aborted
+// cut has to finish its walk.
 
 // Saver turns records into bytes. Except for Parts, Text and Finish, its methods run with a partition
 // locked and must be quick. They may be called concurrently for different partitions.
@@ -66,8 +66,8 @@ type Saver interface {
 	Finish(p []byte) []byte
 }
 
-// Cut is a point-in-time snapshot of the keyspace, which is read while commands go on changing it.
-type Cut struct {
+// Snapshot is a point-in-time snapshot of the keyspace, which is read while commands go on changing it.
+type Snapshot struct {
 	// Pacer makes Walk yield to the event loops. A caller that waits for the walk calls its Hurry.
 	Pacer thread.Pacer
 
@@ -77,7 +77,7 @@ type Cut struct {
 	only       *hashslot.SlotSet // the hash slots to save; nil for all
 	walker     Saver
 	writers    Saver
-	tables     [][]*table    // by database, then partition, as they were at the cut
+	tables     [][]*table    // by database, then partition, as they were at the snapshot
 	refs       []offheap.Ref // the walker's: the records that it visits next
 	ends       []bucketEnd   // the walker's: of their buckets
 	chosen     []offheap.Ref // the walker's: elements that it is about to save
@@ -95,36 +95,36 @@ type Cut struct {
 
 	pass, passes int   // the walker's; see coldwalk.go
 	withoutCold  bool  // see LeaveOutCold
-	err          error // the walker's: why it has aborted the cut
+	err          error // the walker's: why it has aborted the snapshot
 
 	mu     sync.Mutex
 	frozen []*frozen // values to be saved a little at a time
 }
 
-// Cutting reports whether there is a cut.
+// Cutting reports whether there is a snapshot.
 func (ks *Keyspace) Cutting() bool { return ks.cutting.Load() }
 
-// Total is the number of records at the cut.
-func (c *Cut) Total() int64 { return c.total }
+// Total is the number of records at the snapshot.
+func (c *Snapshot) Total() int64 { return c.total }
 
 // Saved is the number of records saved so far.
-func (c *Cut) Saved() int64 { return c.saved.Load() }
+func (c *Snapshot) Saved() int64 { return c.saved.Load() }
 
 // Databases is the number of databases.
-func (c *Cut) Databases() int { return len(c.sizes) }
+func (c *Snapshot) Databases() int { return len(c.sizes) }
 
-// Len is the number of records of database db at the cut and how many of them
+// Len is the number of records of database db at the snapshot and how many of them
 // had an expiry.
-func (c *Cut) Len(db int) (n, expires int) { return c.sizes[db][0], c.sizes[db][1] }
+func (c *Snapshot) Len(db int) (n, expires int) { return c.sizes[db][0], c.sizes[db][1] }
 
 // Abort makes the rest of the walk save nothing.
-func (c *Cut) Abort() {
+func (c *Snapshot) Abort() {
 	c.broken.Store(true)
-	c.Pacer.Hurry() // the next cut, or the exit, waits
+	c.Pacer.Hurry() // the next snapshot, or the exit, waits
 }
 
 // needs reports whether r is unsaved. The caller has locked its partition.
-func (c *Cut) needs(r dict.Rec) bool {
+func (c *Snapshot) needs(r dict.Rec) bool {
 	bit := c.bit
 	if c.inverted != nil && c.inverted.Has(hashslot.Slot(r.Key())) {
 		bit ^= 1
@@ -133,7 +133,7 @@ func (c *Cut) needs(r dict.Rec) bool {
 }
 
 // claim marks r as saved, and reports whether it was unsaved. The caller has locked its partition.
-func (c *Cut) claim(r dict.Rec) bool {
+func (c *Snapshot) claim(r dict.Rec) bool {
 	unsaved := c.needs(r)
 	if unsaved {
 		r.SetEpoch(r.Epoch() ^ 1)
@@ -142,13 +142,13 @@ func (c *Cut) claim(r dict.Rec) bool {
 }
 
 // fail aborts the walk with an error. Only the walker calls it.
-func (c *Cut) fail(err error) {
+func (c *Snapshot) fail(err error) {
 	c.err = err
 	c.Abort()
 }
 
-// take hands o to the walker, unless the cut has it already.
-func (c *Cut) take(part *partition, tb *table, o value.Object) {
+// take hands o to the walker, unless the snapshot has it already.
+func (c *Snapshot) take(part *partition, tb *table, o value.Object) {
 	unsaved := c.claim(o.Rec) // even after Abort, so that all bits agree in the end
 	if !unsaved || c.broken.Load() {
 		return
@@ -158,19 +158,19 @@ func (c *Cut) take(part *partition, tb *table, o value.Object) {
 	}
 }
 
-// StartCut makes a cut. There must be no other one. The caller
+// StartSnapshot makes a snapshot. There must be no other one. The caller
 // must Walk it. The walk saves records with walker; transactions that change or delete
 // records save them with writers.
-func (g Global) StartCut(walker, writers Saver) *Cut {
+func (g Global) StartSnapshot(walker, writers Saver) *Snapshot {
 	g.t.ks.epoch.Add(1)
-	return g.startCut(nil, walker, writers)
+	return g.startSnapshot(nil, walker, writers)
 }
 
-// startCut makes a cut of the hash slots whose epoch bit the caller has flipped; nil means all.
-func (g Global) startCut(only *hashslot.SlotSet, walker, writers Saver) *Cut {
-	invariant.Assert(!g.t.ks.Cutting(), "one cut at a time")
+// startSnapshot makes a snapshot of the hash slots whose epoch bit the caller has flipped; nil means all.
+func (g Global) startSnapshot(only *hashslot.SlotSet, walker, writers Saver) *Snapshot {
+	invariant.Assert(!g.t.ks.Cutting(), "one snapshot at a time")
 	ks := g.t.ks
-	c := &Cut{ks: ks, walker: walker, writers: writers, passes: ks.Tier.passes()}
+	c := &Snapshot{ks: ks, walker: walker, writers: writers, passes: ks.Tier.passes()}
 	c.bit, c.inverted, c.only = uint8(ks.epoch.Load()&1), ks.inverted, only
 	for db := range ks.dbs {
 		column := make([]*table, len(ks.partitions))
@@ -178,7 +178,7 @@ func (g Global) startCut(only *hashslot.SlotSet, walker, writers Saver) *Cut {
 		for i, part := range ks.partitions {
 			column[i] = part.tables[db]
 			// The table remembers its database, because SWAPDB may move it before it is saved.
-			column[i].cut, column[i].home = c, db
+			column[i].snapshot, column[i].home = c, db
 			size[0] += column[i].d.Len()
 			size[1] += column[i].d.Expires()
 		}
@@ -195,9 +195,9 @@ func (g Global) startCut(only *hashslot.SlotSet, walker, writers Saver) *Cut {
 	return c
 }
 
-// preserve saves o, a record of tb that is about to change, if a cut still needs it.
+// preserve saves o, a record of tb that is about to change, if a snapshot still needs it.
 func (part *partition) preserve(tb *table, o value.Object) {
-	if tb.cut != nil {
-		tb.cut.take(part, tb, o)
+	if tb.snapshot != nil {
+		tb.snapshot.take(part, tb, o)
 	}
 }

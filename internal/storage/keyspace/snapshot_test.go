@@ -15,14 +15,14 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// TestCutIsForgotten: what a cut held is not kept until the next one, though its
+// TestSnapshotIsForgotten: what a snapshot held is not kept until the next one, though its
 // owner may still ask for its counts.
-func TestCutIsForgotten(t *testing.T) {
+func TestSnapshotIsForgotten(t *testing.T) {
 	f := newFixture(t)
 	k := KeyOf([]byte("k"))
 	f.LockAll()
 	f.Strings().Set(k, []byte("v"), NoExpiry)
-	c := f.Global().StartCut(&rawSaver{}, &rawSaver{})
+	c := f.Global().StartSnapshot(&rawSaver{}, &rawSaver{})
 	f.Strings().Set(k, []byte("w"), NoExpiry)
 	f.Unlock()
 	f.workerLock.Unlock()
@@ -32,15 +32,15 @@ func TestCutIsForgotten(t *testing.T) {
 		t.Fatalf("saved %d of %d: %v", c.Saved(), c.Total(), err)
 	}
 	if c.tables != nil || c.frozen != nil || c.encoded.blocks != nil || c.encoded.spare != nil {
-		t.Error("the cut keeps what it held")
+		t.Error("the snapshot keeps what it held")
 	}
 	for _, part := range f.ks.partitions {
 		if part.heap.Guard != nil || part.heap.Saving != nil {
-			t.Error("a heap still calls the cut")
+			t.Error("a heap still calls the snapshot")
 		}
 		for _, tb := range part.tables {
-			if tb.cut != nil {
-				t.Error("a table still belongs to the cut")
+			if tb.snapshot != nil {
+				t.Error("a table still belongs to the snapshot")
 			}
 		}
 	}
@@ -48,13 +48,13 @@ func TestCutIsForgotten(t *testing.T) {
 
 var errFull = errors.New("full")
 
-// TestCut takes cuts while writers set, edit, delete, rename, flush and swap on
-// several goroutines, and compares what was saved with a copy made at the cut.
-func TestCut(t *testing.T) { cutsUnder(t, newFixture(t), mutate) }
+// TestSnapshot takes cuts while writers set, edit, delete, rename, flush and swap on
+// several goroutines, and compares what was saved with a copy made at the snapshot.
+func TestSnapshot(t *testing.T) { snapshotsUnder(t, newFixture(t), mutate) }
 
-// cutsUnder takes cuts of f while writers mutate, and returns how many elements of
+// snapshotsUnder takes cuts of f while writers mutate, and returns how many elements of
 // large values the walker and the writers saved. Some cuts are given up halfway.
-func cutsUnder(t *testing.T, f *fixture, mutate func(tx *Txn, r *rng.Source, n int)) (walked, handed int64) {
+func snapshotsUnder(t *testing.T, f *fixture, mutate func(tx *Txn, r *rng.Source, n int)) (walked, handed int64) {
 	const writers = 3
 	rounds := testkit.Cases(4, 12)
 	f.workerLock.Unlock()
@@ -79,7 +79,7 @@ func cutsUnder(t *testing.T, f *fixture, mutate func(tx *Txn, r *rng.Source, n i
 		time.Sleep(5 * time.Millisecond)
 		apart := round%2 == 1
 		walker, writer := &rawSaver{apart: apart}, &rawSaver{apart: apart}
-		want, c := f.cut(f.slotsToCut(round), walker, writer)
+		want, c := f.snapshot(f.slotsToSnapshot(round), walker, writer)
 		got := &rawReader{t: t, apart: apart, values: newContent()}
 		pieces, most := 0, 1<<30
 		if round%4 >= 2 {
@@ -131,8 +131,8 @@ type content []map[string]string
 
 func newContent() content { return content{{}, {}, {}, {}} }
 
-// slotsToCut returns some random hash slots in two of three rounds, if f has such.
-func (f *fixture) slotsToCut(round int) *hashslot.SlotSet {
+// slotsToSnapshot returns some random hash slots in two of three rounds, if f has such.
+func (f *fixture) slotsToSnapshot(round int) *hashslot.SlotSet {
 	if !f.ks.slotted || round%3 == 2 {
 		return nil
 	}
@@ -143,8 +143,8 @@ func (f *fixture) slotsToCut(round int) *hashslot.SlotSet {
 	return slots
 }
 
-// cut makes a cut of some hash slots, or of all if slots is nil, and returns what there is at it.
-func (f *fixture) cut(slots *hashslot.SlotSet, walker, writer Saver) (content, *Cut) {
+// snapshot makes a snapshot of some hash slots, or of all if slots is nil, and returns what there is at it.
+func (f *fixture) snapshot(slots *hashslot.SlotSet, walker, writer Saver) (content, *Snapshot) {
 	f.workerLock.Lock()
 	defer f.workerLock.Unlock()
 	f.LockAll()
@@ -158,9 +158,9 @@ func (f *fixture) cut(slots *hashslot.SlotSet, walker, writer Saver) (content, *
 		})
 	}
 	if slots != nil {
-		return want, f.Txn.HashSlots().StartCut(*slots, walker, writer)
+		return want, f.Txn.HashSlots().StartSnapshot(*slots, walker, writer)
 	}
-	return want, f.Global().StartCut(walker, writer)
+	return want, f.Global().StartSnapshot(walker, writer)
 }
 
 // eachRaw visits all records of the database, expired or not.
