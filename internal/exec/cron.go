@@ -17,7 +17,7 @@ func (e *Engine) Cron(l *netio.Loop) {
 	}
 	w.Messages.Tracker.Cron()
 	w.guard.Patrol()
-	w.Blocking.ServeVanished()
+	w.Blocking.ServeExpiredOrEvicted()
 	w.Messages.Tracker.Broadcast()
 	w.Stats.CronRan(e.Clock.Mono() - w.Turn.Began)
 	w.idle.crons++

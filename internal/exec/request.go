@@ -93,9 +93,9 @@ func (w *Worker) processAsking(r *window.Request) {
 // processImported is process for the source of a slot migration. Like a primary, the source has
 // judged the command already, and says when keys expire.
 func (w *Worker) processImported(r *window.Request) {
-	w.frame.Ctx.Origin, w.Tx.Timeless = command.FromReplay, true
+	w.frame.Ctx.Origin, w.Tx.IgnoreTTL = command.FromReplay, true
 	w.process(r)
-	w.frame.Ctx.Origin, w.Tx.Timeless = 0, false
+	w.frame.Ctx.Origin, w.Tx.IgnoreTTL = 0, false
 }
 
 // debuggerBreak is how long the other clients have the server between two slices of a script that is being debugged.

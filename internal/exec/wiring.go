@@ -26,7 +26,7 @@ import (
 // newWorker builds the parts of a worker and gives each the others that it needs.
 func newWorker(e *Engine, index int, workerLock *keyspace.WorkerLock) *Worker {
 	w := &Worker{engine: e, workerLock: workerLock, Evictor: keyspace.NewEvictor()}
-	w.Tx = e.Keyspace.NewTxn(w.workerLock, vanishing{&w.effects, &w.Messages.Events})
+	w.Tx = e.Keyspace.NewTxn(w.workerLock, expiryNotifier{&w.effects, &w.Messages.Events})
 	w.Turn = turn.Turn{Worker: index, Tx: w.Tx, Command: &w.frame.Ctx, Clock: e.Clock}
 	w.Tx.Cold().SetDetach(w.waitDetached)
 	t := &w.Turn
@@ -114,15 +114,15 @@ func (w *Worker) logDamagedPayload(reason *rdb.Error) {
 	}
 }
 
-// vanishing implements keyspace.Observer. It reports what expires or is evicted to the
+// expiryNotifier implements keyspace.Observer. It reports what expires or is evicted to the
 // feed and to subscribers.
-type vanishing struct {
+type expiryNotifier struct {
 	feed   *effects.Writer
 	events *messages.Events
 }
 
-func (v vanishing) Vanished(t *keyspace.Txn, key []byte, why keyspace.Reason) {
-	v.feed.KeyVanished(t.DB(), key, why)
+func (v expiryNotifier) ExpiredOrEvicted(t *keyspace.Txn, key []byte, why keyspace.Reason) {
+	v.feed.KeyExpiredOrEvicted(t.DB(), key, why)
 	if why == keyspace.Expired {
 		v.events.KeyEvent(command.EventExpired, "expired", key, t.DB())
 	} else {
@@ -130,8 +130,8 @@ func (v vanishing) Vanished(t *keyspace.Txn, key []byte, why keyspace.Reason) {
 	}
 }
 
-func (v vanishing) PartsVanished(t *keyspace.Txn, key []byte, parts [][]byte, gone bool) {
-	v.feed.FieldsVanished(t.DB(), key, parts)
+func (v expiryNotifier) FieldsExpired(t *keyspace.Txn, key []byte, parts [][]byte, gone bool) {
+	v.feed.FieldsExpired(t.DB(), key, parts)
 	v.events.KeyEvent(command.EventExpired|command.EventHash, "hexpired", key, t.DB())
 	v.events.FieldEvent("hexpired", key, parts, t.DB())
 	if gone {

@@ -107,7 +107,7 @@ func (w *Worker) Do(f func()) {
 	w.beginTurn(nil)
 	defer w.workerLock.Unlock()
 	f()
-	w.Blocking.ServeVanished()
+	w.Blocking.ServeExpiredOrEvicted()
 	w.Messages.Tracker.Broadcast()
 }
 

@@ -232,17 +232,17 @@ func (k *housekeeper) expire() {
 	}
 	began := clock.Real.Mono()
 	budget := k.expireBudget()
-	done, now, vanished := false, began, false
+	done, now, expiredOrEvicted := false, began, false
 	worked := int64(0) // without the time in which others held the partitions
 	for !done && now-began < budget {
-		vanished = k.do(func() {
+		expiredOrEvicted = k.do(func() {
 			entered := clock.Real.Mono()
 			done = k.sweep(entered + sliceNanos)
 			worked += clock.Real.Mono() - entered
-		}) || vanished
+		}) || expiredOrEvicted
 		now = clock.Real.Mono()
 	}
-	if vanished { // keys, or fields of hashes
+	if expiredOrEvicted { // keys, or fields of hashes
 		k.worker.Engine().Durability.Flush()
 	}
 	s.host.Cycle.ExpireMicros.Add(worked / 1000)
@@ -324,7 +324,7 @@ func (k *housekeeper) lookForLarge() {
 // such a write does it wait for a slow command or the tier. Otherwise the next command or round goes on with the work.
 func (k *housekeeper) evict() {
 	claimed := k.evictor.claims.take()
-	vanished := false
+	expiredOrEvicted := false
 	last := outOfTime
 	aging := &k.s.ks.Manager.Aging
 	var age thread.Age
@@ -336,12 +336,12 @@ func (k *housekeeper) evict() {
 			aging.Refused(&age) // slow commands that overlap must not starve the write
 			k.worker.Evictor.Stall.Await()
 		}
-		vanished = k.do(func() { last = k.evictor.slice(k.worker) }) || vanished
+		expiredOrEvicted = k.do(func() { last = k.evictor.slice(k.worker) }) || expiredOrEvicted
 		if last != stalled {
 			aging.Served(&age)
 		}
 	}
-	if vanished {
+	if expiredOrEvicted {
 		k.worker.Engine().Durability.Flush()
 	}
 	if claimed {
@@ -356,23 +356,23 @@ func (k *housekeeper) evictLost() {
 	if !k.s.ks.Tier.InUse() {
 		return
 	}
-	vanished := k.do(func() {
+	expiredOrEvicted := k.do(func() {
 		if !k.s.engine.State.Any(keepsKeys) {
 			k.worker.Tx.Cold().EvictLost()
 		}
 	})
-	if vanished {
+	if expiredOrEvicted {
 		k.worker.Engine().Durability.Flush()
 	}
 }
 
 // do runs f in a turn of the worker, and reports whether keys expired or were evicted. It compares
 // the counters inside the turn, because CONFIG RESETSTAT may reset them between turns.
-func (k *housekeeper) do(f func()) (vanished bool) {
+func (k *housekeeper) do(f func()) (expiredOrEvicted bool) {
 	k.worker.Do(func() {
 		before := k.worker.Tx.Stats
 		f()
-		vanished = k.worker.Tx.Stats != before
+		expiredOrEvicted = k.worker.Tx.Stats != before
 	})
-	return vanished
+	return expiredOrEvicted
 }

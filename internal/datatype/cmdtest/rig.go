@@ -32,19 +32,19 @@ type Rig struct {
 	// Ctx is what handlers are given; tests may change its settings.
 	Ctx command.Ctx
 
-	t          testing.TB
-	table      *command.Table
-	keyspace   *keyspace.Keyspace
-	workerLock *keyspace.WorkerLock
-	writer     resp.Writer
-	now        int64
-	db         int
-	argv       [][]byte
-	pos        []command.KeyPos
-	vanished   []byte
-	encoded    feed.Commands // scratch
-	effects    []byte
-	events     []string
+	t                testing.TB
+	table            *command.Table
+	keyspace         *keyspace.Keyspace
+	workerLock       *keyspace.WorkerLock
+	writer           resp.Writer
+	now              int64
+	db               int
+	argv             [][]byte
+	pos              []command.KeyPos
+	expiredOrEvicted []byte
+	encoded          feed.Commands // scratch
+	effects          []byte
+	events           []string
 }
 
 // New returns a Rig with these handlers, whose keyspace is checked and closed
@@ -122,19 +122,19 @@ func (r *Rig) Wants(classes command.EventClass) bool {
 // WantsFields implements command.Events.
 func (r *Rig) WantsFields() bool { return false }
 
-// Vanished implements keyspace.Observer.
-func (r *Rig) Vanished(_ *keyspace.Txn, key []byte, _ keyspace.Reason) {
-	r.vanished = resp.AppendCommand(r.vanished, "UNLINK", string(key))
+// ExpiredOrEvicted implements keyspace.Observer.
+func (r *Rig) ExpiredOrEvicted(_ *keyspace.Txn, key []byte, _ keyspace.Reason) {
+	r.expiredOrEvicted = resp.AppendCommand(r.expiredOrEvicted, "UNLINK", string(key))
 	r.Ctx.Event(command.EventExpired, "expired", key)
 }
 
-// PartsVanished implements keyspace.Observer.
-func (r *Rig) PartsVanished(_ *keyspace.Txn, key []byte, parts [][]byte, gone bool) {
+// FieldsExpired implements keyspace.Observer.
+func (r *Rig) FieldsExpired(_ *keyspace.Txn, key []byte, parts [][]byte, gone bool) {
 	words := []string{"HDEL", string(key)}
 	for _, p := range parts {
 		words = append(words, string(p))
 	}
-	r.vanished = resp.AppendCommand(r.vanished, words...)
+	r.expiredOrEvicted = resp.AppendCommand(r.expiredOrEvicted, words...)
 	r.Ctx.Event(command.EventExpired|command.EventHash, "hexpired", key)
 	if gone {
 		r.Ctx.Event(command.EventGeneric, "del", key)
@@ -190,7 +190,7 @@ func (r *Rig) reply(t testing.TB) testkit.Reply {
 // allocate by itself.
 func (r *Rig) Run(argv [][]byte) {
 	c := &r.Ctx
-	r.writer.Buf, r.effects, r.vanished, r.events = r.writer.Buf[:0], r.effects[:0], r.vanished[:0], r.events[:0]
+	r.writer.Buf, r.effects, r.expiredOrEvicted, r.events = r.writer.Buf[:0], r.effects[:0], r.expiredOrEvicted[:0], r.events[:0]
 	spec := r.resolve(argv)
 	if spec == nil {
 		return
@@ -211,7 +211,7 @@ func (r *Rig) Run(argv [][]byte) {
 	if err := spec.Run(c); err != nil {
 		r.writer.Error(err.Error())
 	}
-	r.effects = append(r.effects, r.vanished...)
+	r.effects = append(r.effects, r.expiredOrEvicted...)
 	if c.Tx.Dirty > 0 {
 		c.Outcome.Effects.AddTo(&r.encoded, argv)
 		r.effects = r.encoded.AppendTo(r.effects)

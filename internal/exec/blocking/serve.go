@@ -35,7 +35,7 @@ func KeysOf(s *session.Session) []keyspace.Key {
 
 // Serve runs the commands that wait for keys which the worker's open transaction has
 // changed, oldest first. They may make further keys ready. A key whose waiters need partitions
-// that are not locked, as when a read has found it expired, is left to ServeVanished.
+// that are not locked, as when a read has found it expired, is left to ServeExpiredOrEvicted.
 func (b *Clients) Serve() {
 	if b.Turn.Tx.Waits().HasReady() {
 		b.serveReady()
@@ -101,9 +101,9 @@ func (b *Clients) serveLater(k keyspace.ReadyKey) {
 	b.Serve()
 }
 
-// ServeVanished serves the clients that wait for keys which expired or were evicted
+// ServeExpiredOrEvicted serves the clients that wait for keys which expired or were evicted
 // outside of a write to them. No partition is locked. During a slow command it leaves them to a later call.
-func (b *Clients) ServeVanished() {
+func (b *Clients) ServeExpiredOrEvicted() {
 	if tx := b.Turn.Tx; tx.Waits().HasReady() && !tx.Locks.LockAllUnlessStalled().Exists() {
 		b.serveReady()
 		tx.Unlock()

@@ -100,9 +100,10 @@ func (w *Writer) appended(end uint64) {
 	}
 }
 
-// vanished records in a group's KeyOffsets that a key has expired or was evicted, so that no reply shows its absence
-// before that is committed. end is the offset after the deletion, or 0 if the deletion is part of the pending unit.
-func (w *Writer) vanished(key []byte, end uint64) {
+// expiredOrEvicted records in a group's KeyOffsets that a key has expired or was evicted, so that no reply shows its
+// absence before that is committed. end is the offset after the deletion, or 0 if the deletion is part of the pending
+// unit.
+func (w *Writer) expiredOrEvicted(key []byte, end uint64) {
 	switch g := w.Durability.group.Load(); {
 	case g == nil:
 	case end == 0:
@@ -190,10 +191,10 @@ func (w *Writer) selectInScript(db int) {
 
 var wordDel, wordUnlink, wordHDel, wordSelect = []byte("DEL"), []byte("UNLINK"), []byte("HDEL"), []byte("SELECT")
 
-// KeyVanished appends the deletion of an expired or evicted key. It goes before the
+// KeyExpiredOrEvicted appends the deletion of an expired or evicted key. It goes before the
 // effect of the command that found the key. It goes after what the running script or
 // transaction has done so far, because that may have swapped databases.
-func (w *Writer) KeyVanished(db int, key []byte, why keyspace.Reason) {
+func (w *Writer) KeyExpiredOrEvicted(db int, key []byte, why keyspace.Reason) {
 	if w.onReplica() {
 		w.Local.MarkChanged()
 	}
@@ -211,21 +212,21 @@ func (w *Writer) KeyVanished(db int, key []byte, why keyspace.Reason) {
 	case w.script != nil && w.script.Count() > 0:
 		w.selectInScript(db)
 		w.script.Add(word, key)
-		w.vanished(key, 0)
+		w.expiredOrEvicted(key, 0)
 	case w.unit.Count() > 0:
 		w.unit.Extend(db, 1).Add(nil, word, key)
-		w.vanished(key, 0)
+		w.expiredOrEvicted(key, 0)
 	default:
 		w.unit.Extend(db, 1).Add(nil, word, key)
-		w.vanished(key, w.Feed.AppendUnit(w.ownUnit()))
+		w.expiredOrEvicted(key, w.Feed.AppendUnit(w.ownUnit()))
 	}
 }
 
-// FieldsVanished appends the deletion of expired hash fields.
-func (w *Writer) FieldsVanished(db int, key []byte, fields [][]byte) {
+// FieldsExpired appends the deletion of expired hash fields.
+func (w *Writer) FieldsExpired(db int, key []byte, fields [][]byte) {
 	if w.Enabled() {
 		deletion := resp.AppendCommand(nil, append([][]byte{wordHDel, key}, fields...)...)
-		w.vanished(key, w.Feed.Append(db, deletion))
+		w.expiredOrEvicted(key, w.Feed.Append(db, deletion))
 	}
 }
 

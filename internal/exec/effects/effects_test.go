@@ -33,7 +33,7 @@ func TestTransactionStaysOneUnitThroughADemotion(t *testing.T) {
 	s := r.Connect()
 	r.Effects.BeginTransaction()
 	r.Run(s, "incr a")
-	r.Effects.KeyVanished(0, []byte("old"), keyspace.Expired)
+	r.Effects.KeyExpiredOrEvicted(0, []byte("old"), keyspace.Expired)
 	r.State.Set(state.Replica, true)
 	r.Run(s, "incr b")
 	exectest.Equal(t, "before its end", r.Fed(), "")
@@ -45,9 +45,9 @@ func TestTransactionStaysOneUnitThroughADemotion(t *testing.T) {
 func TestDeletionsFollowTheLazyFreeSettings(t *testing.T) {
 	r := exectest.New(t)
 	r.Set(config.LazyFreeLazyEviction, "no")
-	r.Effects.KeyVanished(1, []byte("a"), keyspace.Expired)
-	r.Effects.KeyVanished(1, []byte("b"), keyspace.Evicted)
-	r.Effects.FieldsVanished(0, []byte("h"), [][]byte{[]byte("f")})
+	r.Effects.KeyExpiredOrEvicted(1, []byte("a"), keyspace.Expired)
+	r.Effects.KeyExpiredOrEvicted(1, []byte("b"), keyspace.Evicted)
+	r.Effects.FieldsExpired(0, []byte("h"), [][]byte{[]byte("f")})
 	exectest.Equal(t, "feed", r.Fed(), "SELECT 1, UNLINK a, DEL b, SELECT 0, HDEL h f")
 }
 

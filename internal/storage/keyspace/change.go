@@ -56,7 +56,7 @@ func (part *partition) noteChange(t *Txn, k Key, gone bool) {
 		t.sampleChange(k, gone)
 	}
 	if t.Tracker != nil {
-		t.Tracker.Changed(t, k, !t.vanishes)
+		t.Tracker.Changed(t, k, !t.expiresOrIsEvicted)
 	}
 	if t.ks.indexer != nil {
 		t.journal.note(t, k)

@@ -74,13 +74,13 @@ func (e Expiry) Due(k Key) (ms int64, ok bool) {
 // this server deletes expired keys. ms is in Unix milliseconds, and may be negative.
 func (e Expiry) Past(ms int64) bool {
 	t := e.t
-	return ms <= t.now && !t.Timeless && !t.ks.keepDead.Load()
+	return ms <= t.now && !t.IgnoreTTL && !t.ks.keepDead.Load()
 }
 
 // Horizon returns a time in Unix milliseconds. t treats the parts of values that expire before it as absent.
 func (e Expiry) Horizon() int64 {
 	t := e.t
-	if t.Timeless || t.SeeExpired && t.ks.keepDead.Load() {
+	if t.IgnoreTTL || t.SeeExpired && t.ks.keepDead.Load() {
 		return math.MinInt64
 	}
 	return t.now
@@ -239,7 +239,7 @@ func (p *parts) expire(t *Txn, k Key, n int) int {
 	}
 	t.Dirty = dirty // no command has made this change
 	if t.observer != nil {
-		t.observer.PartsVanished(t, k.B, p.list(), left == 0)
+		t.observer.FieldsExpired(t, k.B, p.list(), left == 0)
 	}
 	return len(p.ends)
 }

@@ -47,7 +47,7 @@ func (t *Txn) sampleRead(k Key, touch bool) {
 // sampleChange notes that a key in the sample is being changed, or deleted if gone is set.
 func (t *Txn) sampleChange(k Key, gone bool) {
 	switch {
-	case t.vanishes || t.db == stagedSlot:
+	case t.expiresOrIsEvicted || t.db == stagedSlot:
 	case gone:
 		t.ks.Forecast.Delete(forecast.IDOf(k.Hash, t.db))
 	case len(t.sampling.written) < maxWritten:

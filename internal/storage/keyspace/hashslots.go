@@ -148,9 +148,9 @@ const eraseKeys = 64
 // which are valid until the next call. There are none if the slot is empty in all databases.
 // t has locked the slot's partition.
 func (e *Eraser) Erase(t *Txn, slot int) (db int, keys [][]byte) {
-	defer func(db int, timeless bool) { t.db, t.Timeless = db, timeless }(t.db, t.Timeless)
+	defer func(db int, ignoreTTL bool) { t.db, t.IgnoreTTL = db, ignoreTTL }(t.db, t.IgnoreTTL)
 	hs := t.HashSlots()
-	for t.db, t.Timeless = 0, true; hs.Len(slot) == 0; {
+	for t.db, t.IgnoreTTL = 0, true; hs.Len(slot) == 0; {
 		t.db++
 		if t.db == int(t.ks.slots.count.Load()) {
 			return 0, nil

@@ -24,10 +24,10 @@ const (
 // enters the feed as its own effect, before the command's. The key is valid only during
 // the call.
 type Observer interface {
-	Vanished(t *Txn, key []byte, why Reason)
-	// PartsVanished reports that parts of the value of key, such as hash fields, have expired. gone
+	ExpiredOrEvicted(t *Txn, key []byte, why Reason)
+	// FieldsExpired reports that parts of the value of key, such as hash fields, have expired. gone
 	// says that they were the last, so the key is deleted too.
-	PartsVanished(t *Txn, key []byte, parts [][]byte, gone bool)
+	FieldsExpired(t *Txn, key []byte, parts [][]byte, gone bool)
 }
 
 // Tracker is notified of every change to a key in the partitions that a Txn has locked.
@@ -73,8 +73,8 @@ type Txn struct {
 	// SeeExpired makes lookups find the expired keys that KeepExpired has kept. The commands of a
 	// primary need this, because only the primary decides when a key expires.
 	SeeExpired bool
-	// Timeless makes nothing count as expired. It is for the keys of hidden hash slots.
-	Timeless bool
+	// IgnoreTTL makes nothing count as expired. It is for the keys of hidden hash slots.
+	IgnoreTTL bool
 	// Tracker is notified of changes, unless it is nil.
 	Tracker Tracker
 	// Stats of this Txn's owner.
@@ -88,19 +88,19 @@ type Txn struct {
 	// Usage counts the memory that t allocates and frees.
 	Usage Usage
 
-	ks       *Keyspace
-	observer Observer
-	db       int      // slot of the selected database
-	staged   []*table // by partition, if that is stagedSlot
-	now      int64    // Unix milliseconds; see Time
-	vanishes bool     // t is deleting an expired or evicted key
-	access   eviction.Clock
-	waits    waitlist.View
-	buf      []byte // scratch
-	random   *rng.Source
-	journal  journal
-	sampling sampling
-	cold     coldState
+	ks                 *Keyspace
+	observer           Observer
+	db                 int      // slot of the selected database
+	staged             []*table // by partition, if that is stagedSlot
+	now                int64    // Unix milliseconds; see Time
+	expiresOrIsEvicted bool     // t is deleting an expired or evicted key
+	access             eviction.Clock
+	waits              waitlist.View
+	buf                []byte // scratch
+	random             *rng.Source
+	journal            journal
+	sampling           sampling
+	cold               coldState
 
 	readViews      []*ReadView // see earlierReadViews
 	knowsReadViews bool
@@ -206,8 +206,8 @@ func (t *Txn) find(k Key, l *location) bool {
 		return false
 	}
 	if rec := dict.At(part.heap, l.pos.Ref()); rec.HasExpiry() && rec.Expiry() < t.now {
-		if t.Timeless || t.ks.keepDead.Load() {
-			return t.Timeless || t.SeeExpired
+		if t.IgnoreTTL || t.ks.keepDead.Load() {
+			return t.IgnoreTTL || t.SeeExpired
 		}
 		t.vanish(l, k, Expired)
 		return false
@@ -225,7 +225,7 @@ func (t *Txn) bury(l *location, k Key) {
 // vanish deletes the record at l, which no command asked to delete.
 func (t *Txn) vanish(l *location, k Key, why Reason) {
 	dirty := t.Dirty
-	t.vanishes = true
+	t.expiresOrIsEvicted = true
 	l.beforeChange(t, k)
 	l.remove(t, k)
 	t.Dirty = dirty // or a read that finds an expired key would count as a write
@@ -235,14 +235,14 @@ func (t *Txn) vanish(l *location, k Key, why Reason) {
 		t.Stats.Evicted++
 	}
 	if t.observer != nil {
-		t.observer.Vanished(t, k.B, why)
+		t.observer.ExpiredOrEvicted(t, k.B, why)
 	}
-	t.vanishes = false
+	t.expiresOrIsEvicted = false
 }
 
 // Changing reports whether t has changed data since its owner last cleared Dirty, or is in the
 // middle of deleting a key that has expired. If not, its command can still be abandoned.
-func (t *Txn) Changing() bool { return t.Dirty > 0 || t.vanishes }
+func (t *Txn) Changing() bool { return t.Dirty > 0 || t.expiresOrIsEvicted }
 
 // LookupRead looks k up as a reading command does: it counts a hit or a miss and
 // notes the access.
