@@ -171,7 +171,7 @@ func (k *housekeeper) round() {
 	now := clock.Real.Mono()
 	if now-k.sampled >= int64(samplePeriod)*9/10 {
 		k.sampled = now
-		k.worker.Do(func() { s.host.Census.Update(k.worker.Tx) })
+		k.worker.Do(func() { s.host.KeyCounts.Update(k.worker.Tx) })
 		s.ks.Relax()
 		k.reclaimer.Check()
 		k.sample(now)

@@ -17,7 +17,7 @@ func (v *evictor) updateForecast() {
 		return
 	}
 	var keys, volatile int64
-	databases, _ := v.s.host.Census.Totals()
+	databases, _ := v.s.host.KeyCounts.Totals()
 	for _, db := range databases {
 		keys += int64(db.Keys)
 		volatile += int64(db.Volatile)

@@ -93,7 +93,7 @@ func (m *sampler) readGauges(v *[history.Metrics]float64) {
 	v[history.MemoryResident] = float64(memory.Resident)
 	start := m.s.feed.Start() // first, because both ends advance
 	v[history.MemoryFeed] = float64(m.s.feed.End() - start)
-	databases, _ := m.s.host.Census.Totals()
+	databases, _ := m.s.host.KeyCounts.Totals()
 	for _, db := range databases {
 		v[history.Keys] += float64(db.Keys)
 	}

@@ -78,7 +78,7 @@ type loadInfo struct {
 
 // dataInfo is what is known about the data.
 type dataInfo struct {
-	databases []keyspace.KeyCounts
+	databases []keyspace.DBCounts
 	leftOut   int64 // definitions that a module could not take
 }
 
@@ -159,16 +159,16 @@ func (r *report) complete(w *exec.Worker) {
 }
 
 func (r *report) countKeys(tx *keyspace.Txn) {
-	census := &r.host.Census
-	skipped := census.Update(tx)
+	keyCounts := &r.host.KeyCounts
+	skipped := keyCounts.Update(tx)
 	if skipped {
 		// The holder of that shard may only have lost its CPU, and the client expects to see its own writes. Under all
 		// worker locks, only slow commands hold shards.
 		tx.Locks.Observe()
-		census.Update(tx)
+		keyCounts.Update(tx)
 		tx.Unlock()
 	}
-	r.data.databases, r.clients.watchedKeys = census.Totals()
+	r.data.databases, r.clients.watchedKeys = keyCounts.Totals()
 }
 
 func (t *traffic) addLoops(loops []*netio.Loop) {

@@ -127,7 +127,7 @@ func TestWatchElsewhere(t *testing.T) {
 }
 
 func watchedKeys(t *Txn) int {
-	var c Census
+	var c KeyCounts
 	c.Update(t)
 	_, n := c.Totals()
 	return n

@@ -17,7 +17,7 @@ type Host struct {
 	Started    int64  // Unix milliseconds
 	Machine    Machine
 	Meter      *Meter
-	Census     keyspace.Census
+	KeyCounts  keyspace.KeyCounts
 	Clients    atomic.Int64 // bytes that clients take, as their loops have measured them,
 	Shared     atomic.Int64 // and the part that several may take together: it counts for each
 	Rates      Rates

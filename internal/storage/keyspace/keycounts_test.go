@@ -7,7 +7,7 @@ import (
 	"sigrun/internal/storage/keyspace/locking"
 )
 
-func TestCensusRemembersAHeldPartition(t *testing.T) {
+func TestKeyCountsRemembersAHeldPartition(t *testing.T) {
 	slow := newFixture(t)
 	workerLock := slow.workerLock.Sibling()
 	quick := slow.ks.NewTxn(workerLock, nil)
@@ -15,11 +15,11 @@ func TestCensusRemembersAHeldPartition(t *testing.T) {
 	for slow.ks.partitionOf(free.Hash) == slow.ks.partitionOf(busy.Hash) {
 		free = KeyOf(append(free.B, 'x'))
 	}
-	var census Census
+	var keyCounts KeyCounts
 	expectKeys := func(want int) {
 		t.Helper()
-		census.Update(quick)
-		dbs, _ := census.Totals()
+		keyCounts.Update(quick)
+		dbs, _ := keyCounts.Totals()
 		if len(dbs) != 1 || dbs[0].Keys != want {
 			t.Fatalf("counted %+v, want %d keys", dbs, want)
 		}
@@ -44,11 +44,11 @@ func TestCensusRemembersAHeldPartition(t *testing.T) {
 	expectKeys(1)
 }
 
-func TestCensusSamplesEachPartitionInTurn(t *testing.T) {
+func TestKeyCountsSamplesEachPartitionInTurn(t *testing.T) {
 	f := newFixture(t)
 	f.LockAll()
 	defer f.Unlock()
-	var census Census
+	var keyCounts KeyCounts
 	for _, ttl := range []int64{5000, 9000, 0} {
 		for i := range 2000 {
 			expiry := int64(NoExpiry)
@@ -58,9 +58,9 @@ func TestCensusSamplesEachPartitionInTurn(t *testing.T) {
 			f.Strings().Set(KeyOf(fmt.Append(nil, i)), []byte("v"), expiry)
 		}
 		for range f.ks.Partitions() {
-			census.Update(f.Txn)
+			keyCounts.Update(f.Txn)
 		}
-		if dbs, _ := census.Totals(); dbs[0].AverageTTL() != ttl {
+		if dbs, _ := keyCounts.Totals(); dbs[0].AverageTTL() != ttl {
 			t.Errorf("the mean time to live is %d, want %d", dbs[0].AverageTTL(), ttl)
 		}
 	}

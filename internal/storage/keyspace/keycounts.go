@@ -10,10 +10,10 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// Census counts the keys of all databases without waiting for a slow command. It remembers the
+// KeyCounts counts the keys of all databases without waiting for a slow command. It remembers the
 // counts of each partition, and uses them while that partition is held. It is safe for concurrent use. The
 // zero value is ready.
-type Census struct {
+type KeyCounts struct {
 	mu         sync.Mutex
 	partitions []partitionCounts
 	next       int   // the partition whose times to live are sampled next
@@ -22,13 +22,13 @@ type Census struct {
 
 // partitionCounts is what a partition had when it was last counted.
 type partitionCounts struct {
-	dbs     []KeyCounts // the databases that have keys, by ascending slot
-	spare   []KeyCounts // memory for the next count
+	dbs     []DBCounts // the databases that have keys, by ascending slot
+	spare   []DBCounts // memory for the next count
 	watched int
 }
 
-// KeyCounts describes the keys of one database, without those of hidden hash slots.
-type KeyCounts struct {
+// DBCounts describes the keys of one database, without those of hidden hash slots.
+type DBCounts struct {
 	DB       int
 	Keys     int // including those that have expired, but are not deleted yet
 	Volatile int // keys with an expiry
@@ -39,9 +39,9 @@ type KeyCounts struct {
 }
 
 // AverageTTL estimates the mean time to live of the volatile keys, in milliseconds.
-func (d KeyCounts) AverageTTL() int64 { return d.ttlSum / max(d.ttlSamples, 1) }
+func (d DBCounts) AverageTTL() int64 { return d.ttlSum / max(d.ttlSamples, 1) }
 
-func (d *KeyCounts) add(o KeyCounts) {
+func (d *DBCounts) add(o DBCounts) {
 	d.Keys += o.Keys
 	d.Volatile += o.Volatile
 	d.Timed += o.Timed
@@ -50,21 +50,21 @@ func (d *KeyCounts) add(o KeyCounts) {
 }
 
 // Totals returns the databases that have keys, in ascending order, and the number of watched keys.
-func (c *Census) Totals() (dbs []KeyCounts, watched int) {
+func (c *KeyCounts) Totals() (dbs []DBCounts, watched int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	byDB := func(d KeyCounts, db int) int { return d.DB - db }
+	byDB := func(d DBCounts, db int) int { return d.DB - db }
 	for _, s := range c.partitions {
 		watched += s.watched
 		for _, d := range s.dbs {
 			i, found := slices.BinarySearchFunc(dbs, d.DB, byDB)
 			if !found {
-				dbs = slices.Insert(dbs, i, KeyCounts{DB: d.DB})
+				dbs = slices.Insert(dbs, i, DBCounts{DB: d.DB})
 			}
 			dbs[i].add(d)
 		}
 	}
-	return slices.DeleteFunc(dbs, func(d KeyCounts) bool { return d.Keys == 0 }), watched
+	return slices.DeleteFunc(dbs, func(d DBCounts) bool { return d.Keys == 0 }), watched
 }
 
 // Update counts the partitions one at a time, and reports whether it has skipped any because they are stalled. t has
@@ -72,7 +72,7 @@ func (c *Census) Totals() (dbs []KeyCounts, watched int) {
 //
 // Sampling the times to live costs far more than counting. So each call does that in only one of the partitions that
 // have volatile keys, and they take turns.
-func (c *Census) Update(t *Txn) (skipped bool) {
+func (c *KeyCounts) Update(t *Txn) (skipped bool) {
 	if t.ks.Manager.AreLoopsResumed() && !t.Locks.All() {
 		return true // a slow global transaction is in the middle of its changes
 	}
@@ -98,7 +98,7 @@ func (c *Census) Update(t *Txn) (skipped bool) {
 		} else {
 			skipped = true
 		}
-		if sample && slices.ContainsFunc(counts.dbs, func(d KeyCounts) bool { return d.Volatile > 0 }) {
+		if sample && slices.ContainsFunc(counts.dbs, func(d DBCounts) bool { return d.Volatile > 0 }) {
 			c.next, sample = i+1, false
 		}
 	}
@@ -116,7 +116,7 @@ func (part *partition) count(t *Txn, slots []int, s *partitionCounts, sample boo
 		if tb.d.Len() == 0 {
 			continue
 		}
-		d := KeyCounts{DB: t.ks.Number(slot), Keys: tb.d.Len(), Volatile: tb.d.Expires(), Timed: tb.d.Timed()}
+		d := DBCounts{DB: t.ks.Number(slot), Keys: tb.d.Len(), Volatile: tb.d.Expires(), Timed: tb.d.Timed()}
 		part.subtractHidden(t.ks, tb, &d)
 		d.slot = slot
 		for len(last) > 0 && last[0].slot < slot {
@@ -134,14 +134,14 @@ func (part *partition) count(t *Txn, slots []int, s *partitionCounts, sample boo
 	s.dbs, s.spare, s.watched = dbs, s.dbs, part.watched.Len()
 }
 
-func (part *partition) subtractHidden(ks *Keyspace, tb *table, d *KeyCounts) {
+func (part *partition) subtractHidden(ks *Keyspace, tb *table, d *DBCounts) {
 	if ks.hidden == nil {
 		return
 	}
 	for slot := range ks.hidden.All() {
 		if ks.partitionOf(uint64(slot)) == part {
 			hidden := tb.d.For(uint64(slot))
-			d.add(KeyCounts{Keys: -hidden.Len(), Volatile: -hidden.Expires(), Timed: -hidden.Timed()})
+			d.add(DBCounts{Keys: -hidden.Len(), Volatile: -hidden.Expires(), Timed: -hidden.Timed()})
 		}
 	}
 }
@@ -150,7 +150,7 @@ func (part *partition) subtractHidden(ks *Keyspace, tb *table, d *KeyCounts) {
 const ttlBuckets = 8
 
 // sampleTTLs estimates the times to live in tb, which d counts.
-func (part *partition) sampleTTLs(t *Txn, tb *table, d *KeyCounts) {
+func (part *partition) sampleTTLs(t *Txn, tb *table, d *DBCounts) {
 	var room [128]offheap.Ref
 	refs, pos := room[:0], t.random.Uint64()
 	for range ttlBuckets {
