@@ -54,9 +54,9 @@ func budgeted(handler Handler) Handler {
 			m.open(c)
 		}
 		earlier := takeMemoryWait(c)
-		if earlier.place.First() {
+		if earlier.waiter.First() {
 			m.budget.SetStanding(budget.HasWaited)
-			defer earlier.place.Leave() // the next in line need not wait until this command is back on its loop
+			defer earlier.waiter.Leave() // the next in line need not wait until this command is back on its loop
 		}
 		defer m.budget.Close()
 		if !m.chargeScriptArguments(c) {
@@ -109,9 +109,9 @@ func (m *meter) chargeScriptArguments(c *Ctx) bool {
 
 // memoryWait is the job of a request that waits for memory. Its handler never sees it.
 type memoryWait struct {
-	place   *event.Place // of a read
-	claim   *Claim       // of a write
-	resumed *Wait        // Ctx.Resumed of the refused run
+	waiter  *event.Waiter // of a read
+	claim   *Claim        // of a write
+	resumed *Wait         // Ctx.Resumed of the refused run
 }
 
 // takeMemoryWait returns the job of a request that has waited for memory, or the zero value. The handler gets the
@@ -149,10 +149,10 @@ func (m *meter) waitForMemory(c *Ctx, earlier memoryWait, err error) *Wait {
 
 // joinLine returns a wait at the end of the pool's line.
 func (earlier memoryWait) joinLine(c *Ctx, reason *Reason) *Wait {
-	earlier.place.Leave() // a busy script wakes a parked request before its turn
-	place := c.Settings.Memory.Enqueue()
+	earlier.waiter.Leave() // a busy script wakes a parked request before its turn
+	waiter := c.Settings.Memory.Enqueue()
 	return &Wait{
-		Reason: reason, Until: place.Turn(), Place: place, Job: memoryWait{place: place, resumed: c.Resumed},
+		Reason: reason, Until: waiter.Ready(), Waiter: waiter, Job: memoryWait{waiter: waiter, resumed: c.Resumed},
 		Timeout: TimeoutError(0, "UNBLOCKED The command was waiting for other commands to release memory"),
 	}
 }

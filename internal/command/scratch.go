@@ -67,9 +67,9 @@ func (c *Ctx) withCounted(size int, work func() error) error {
 	m := &c.meter
 	m.budget = c.Settings.Memory.Open(0)
 	earlier := takeMemoryWait(c)
-	if earlier.place.First() {
+	if earlier.waiter.First() {
 		m.budget.SetStanding(budget.HasWaited)
-		defer earlier.place.Leave()
+		defer earlier.waiter.Leave()
 	} else if c.mayStartAgain() {
 		m.budget.SetStanding(budget.MayWait)
 	}

@@ -26,8 +26,8 @@ type Wait struct {
 	Reason *Reason
 	// Until is what to wait for. Get it from its signal before testing the condition.
 	Until event.Event
-	// Place, unless nil, is the request's place in a line, and Until is its turn. The end of the wait gives it up.
-	Place *event.Place
+	// Waiter, unless nil, is the request's place in a line, and Until is its turn. The end of the wait gives it up.
+	Waiter *event.Waiter
 
 	Then Handler
 	// AllPartitions has Then run with all partitions locked, not only with those of the command's keys.

@@ -40,15 +40,15 @@ type Slow struct {
 	HandOvers atomic.Int64 // how many have been detached
 	Yields    atomic.Int64 // how often a client has used up its share of a tick
 
-	monitor preempt.Monitor
-	places  longread.Places
-	mu      sync.Mutex // for adding a worker, which any loop may do
+	monitor   preempt.Monitor
+	longReads longread.Semaphore
+	mu        sync.Mutex // for adding a worker, which any loop may do
 }
 
 func (s *Slow) init(e *Engine) {
 	s.monitor.Clock, s.monitor.MayBlock = e.Clock, e.Durability.Enabled
 	s.monitor.Start(thread.NewTimer())
-	s.places = make(longread.Places, max(e.SlowLimits.CPUs, 1))
+	s.longReads = make(longread.Semaphore, max(e.SlowLimits.CPUs, 1))
 }
 
 const (

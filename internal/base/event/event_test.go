@@ -53,26 +53,26 @@ func TestNoWakeUpIsLost(t *testing.T) {
 func TestAfterFires(*testing.T) { After(1).Await() }
 
 func TestLine(t *testing.T) {
-	var line Line
+	var queue WaitQueue
 	open := false
 	mayGo := func() bool { return open }
-	a, b, c := line.Join(mayGo), line.Join(mayGo), line.Join(mayGo)
+	a, b, c := queue.Join(mayGo), queue.Join(mayGo), queue.Join(mayGo)
 	expect := func(when string, want ...bool) {
 		t.Helper()
-		if got := []bool{a.Turn().Fired(), b.Turn().Fired(), c.Turn().Fired()}; !slices.Equal(got, want) {
+		if got := []bool{a.Ready().Fired(), b.Ready().Fired(), c.Ready().Fired()}; !slices.Equal(got, want) {
 			t.Errorf("%s: the turns are %v, want %v", when, got, want)
 		}
 	}
 	expect("while nobody may go", false, false, false)
 	open = true
-	line.Advance()
+	queue.Advance()
 	b.Leave()
 	b.Leave()
 	expect("while the first has its turn", true, false, false)
 	a.Leave()
 	expect("after the first has left", true, false, true)
 	c.Leave()
-	if !line.Empty() || !line.Join(mayGo).Turn().Fired() {
+	if !queue.Empty() || !queue.Join(mayGo).Ready().Fired() {
 		t.Error("a newcomer has to wait in an empty line")
 	}
 }

@@ -32,29 +32,29 @@ const (
 	KindTimed Kind = 255      // the last of them, for a value parts of which expire
 )
 
-// Place says how a value is stored, independently of its Kind. The record has no room for further places.
-type Place uint8
+// Residency says how a value is stored, independently of its Kind. The record has no room for further places.
+type Residency uint8
 
 // The places. From Compressed on, the record holds a stub in place of the value: StubSize bytes in which the caller
 // notes where the value is. Only KindBlob and the caller's kinds can have a stub.
 const (
-	Plain          Place = iota // as its Kind describes it
-	Incompressible              // the same, and known not to shrink
+	Plain          Residency = iota // as its Kind describes it
+	Incompressible                  // the same, and known not to shrink
 	Compressed
 	Cold // on disk
 
-	Places   = 4
-	StubSize = 15
+	Residencies = 4
+	StubSize    = 15
 )
 
 const (
-	kindMask   = 0x0f
-	flagExpiry = 0x10
-	flagEpoch  = 0x20
-	placeShift = 6
-	headerSize = 4
-	keyHeader  = 1 // of a KindKey, which needs no access bits
-	expirySize = 8
+	kindMask       = 0x0f
+	flagExpiry     = 0x10
+	flagEpoch      = 0x20
+	residencyShift = 6
+	headerSize     = 4
+	keyHeader      = 1 // of a KindKey, which needs no access bits
+	expirySize     = 8
 )
 
 // layouts has, for each flags byte, the offset of klen and the size of a value that has no vlen.
@@ -77,7 +77,7 @@ func init() {
 		if flags&flagExpiry != 0 {
 			l.klenAt += expirySize
 		}
-		if Place(flags>>placeShift) >= Compressed {
+		if Residency(flags>>residencyShift) >= Compressed {
 			l.payload = max(l.payload, StubSize) // a value returns to Plain without moving its record
 		}
 	}
@@ -120,17 +120,17 @@ func (r Rec) otherKind() *Kind { return (*Kind)(unsafe.Add(r.p, layouts[*r.flags
 // IsString reports whether r's kind is KindBlob or below.
 func (r Rec) IsString() bool { return Kind(*r.flags()&kindMask) <= KindBlob }
 
-// Place is the place of r's value.
-func (r Rec) Place() Place { return Place(*r.flags() >> placeShift) }
+// Residency is the place of r's value.
+func (r Rec) Residency() Residency { return Residency(*r.flags() >> residencyShift) }
 
 // HasStub reports whether r holds a stub in place of its value.
-func (r Rec) HasStub() bool { return r.Place() >= Compressed }
+func (r Rec) HasStub() bool { return r.Residency() >= Compressed }
 
-// SetPlace changes the place of r's value. If r had a stub, the caller then fills Value. A record cannot get a stub in
-// this way, because its block may be too small.
-func (r Rec) SetPlace(p Place) {
+// SetResidency changes the place of r's value. If r had a stub, the caller then fills Value. A record cannot get a stub
+// in this way, because its block may be too small.
+func (r Rec) SetResidency(p Residency) {
 	invariant.Assert(p < Compressed || r.HasStub(), "a plain record has no room for a stub")
-	*r.flags() = *r.flags()&(1<<placeShift-1) | uint8(p)<<placeShift
+	*r.flags() = *r.flags()&(1<<residencyShift-1) | uint8(p)<<residencyShift
 }
 
 // HasExpiry reports whether r expires.
@@ -308,15 +308,15 @@ func PutWord(v []byte, word uint64) {
 
 // Shape describes a record's layout, without its content.
 type Shape struct {
-	Kind   Kind
-	Place  Place
-	Len    int   // bytes of a raw value
-	Expiry int64 // Unix milliseconds; negative: none
+	Kind      Kind
+	Residency Residency
+	Len       int   // bytes of a raw value
+	Expiry    int64 // Unix milliseconds; negative: none
 }
 
 // Shape is the shape of r. Its Expiry is -1 if r has none.
 func (r Rec) Shape() Shape {
-	s := Shape{Kind: r.Kind(), Place: r.Place(), Len: len(r.Value()), Expiry: -1}
+	s := Shape{Kind: r.Kind(), Residency: r.Residency(), Len: len(r.Value()), Expiry: -1}
 	if r.HasExpiry() {
 		s.Expiry = r.Expiry()
 	}
@@ -324,7 +324,7 @@ func (r Rec) Shape() Shape {
 }
 
 func (s Shape) flags() uint8 {
-	flags := uint8(min(s.Kind, KindOther)) | uint8(s.Place)<<placeShift
+	flags := uint8(min(s.Kind, KindOther)) | uint8(s.Residency)<<residencyShift
 	if s.Expiry >= 0 {
 		flags |= flagExpiry
 	}

@@ -13,10 +13,10 @@ func TestKindAndPlaceAreIndependent(t *testing.T) {
 	for kind := int(KindOther); kind <= int(KindTimed); kind++ {
 		// Flags, access, klen and the key take 8 bytes. The kind comes out of the 8 or 16 bytes of the value.
 		for shape, size := range map[Shape]int{
-			{Place: Plain, Len: 7, Expiry: -1}:             16,
-			{Place: Incompressible, Len: 7, Expiry: 5}:     24,
-			{Place: Compressed, Len: StubSize, Expiry: -1}: 24,
-			{Place: Places - 1, Len: StubSize, Expiry: 5}:  32,
+			{Residency: Plain, Len: 7, Expiry: -1}:                 16,
+			{Residency: Incompressible, Len: 7, Expiry: 5}:         24,
+			{Residency: Compressed, Len: StubSize, Expiry: -1}:     24,
+			{Residency: Residencies - 1, Len: StubSize, Expiry: 5}: 32,
 		} {
 			shape.Kind = Kind(kind)
 			r, _ := NewRecord(h, offheap.Records, shape, []byte(key))
@@ -26,7 +26,7 @@ func TestKindAndPlaceAreIndependent(t *testing.T) {
 			if rec.Shape() != shape || rec.Size() != size || shape.Size(len(key)) != size {
 				t.Fatalf("wrote %+v, and read %+v in %d bytes, want %d", shape, rec.Shape(), rec.Size(), size)
 			}
-			rec.SetPlace(Plain)
+			rec.SetResidency(Plain)
 			rec.SetWord(KindTimed, word)
 			want := Shape{Kind: KindTimed, Len: 7, Expiry: shape.Expiry}
 			if rec.Shape() != want || rec.Word() != word || !rec.hasKey([]byte(key)) || rec.Epoch() != 1 {

@@ -25,17 +25,17 @@ const (
 	globalShare = 100 * time.Microsecond
 )
 
-// Places is a semaphore: it has an element for each long read that is running.
-type Places chan struct{}
+// Semaphore is a semaphore: it has an element for each long read that is running.
+type Semaphore chan struct{}
 
 // Reader runs the long reads of one worker.
 type Reader struct {
-	Turn   *turn.Turn
-	Places Places
+	Turn      *turn.Turn
+	Semaphore Semaphore
 	// MayHandOver reports whether the worker can leave its loop now.
 	MayHandOver func() bool
 
-	hasPlace bool
+	acquired bool
 	since    int64 // when it got the place, in monotonic nanoseconds
 }
 
@@ -71,20 +71,20 @@ func (r *Reader) pause(globalWaits bool) {
 		thread.Nap(globalShare)
 	}
 	clock := r.Turn.Clock
-	if r.hasPlace && clock.Mono()-r.since < int64(timeSlice) {
+	if r.acquired && clock.Mono()-r.since < int64(timeSlice) {
 		return
 	}
 	r.End()
 	runtime.Gosched() // a loop may be waiting for a processor
-	r.Places <- struct{}{}
-	r.hasPlace, r.since = true, clock.Mono()
+	r.Semaphore <- struct{}{}
+	r.acquired, r.since = true, clock.Mono()
 }
 
 // End gives up the worker's place, if it has one. It follows each command that has left its loop, and
 // precedes a long wait.
 func (r *Reader) End() {
-	if r.hasPlace {
-		r.hasPlace = false
-		<-r.Places
+	if r.acquired {
+		r.acquired = false
+		<-r.Semaphore
 	}
 }

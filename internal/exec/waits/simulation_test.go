@@ -75,8 +75,8 @@ type timer struct {
 type condition struct {
 	holds   bool
 	changed event.Signal
-	line    event.Line
-	joined  []*event.Place // all that have joined the line, in their order
+	line    event.WaitQueue
+	joined  []*event.Waiter // all that have joined the line, in their order
 }
 
 // need is one thing that a request has to wait for.
@@ -245,8 +245,8 @@ func (c *client) try() {
 		c.begin(wait)
 		return
 	}
-	if c.wait != nil && c.wait.Place.InLine() {
-		c.leaveLine(c.wait.Place)
+	if c.wait != nil && c.wait.Waiter.Queued() {
+		c.leaveLine(c.wait.Waiter)
 	}
 	for ; len(c.needs) > 0; c.needs = c.needs[1:] {
 		if wait := c.test(c.needs[0]); wait != nil {
@@ -265,10 +265,10 @@ func (c *client) begin(wait *command.Wait) {
 }
 
 // leaveLine meets the request's first need if its turn has come. A busy script may have woken it earlier.
-func (c *client) leaveLine(place *event.Place) {
-	if place.Turn().Fired() {
+func (c *client) leaveLine(place *event.Waiter) {
+	if place.Ready().Fired() {
 		joined := c.needs[0].joined
-		oldest := joined[slices.IndexFunc(joined, (*event.Place).InLine)]
+		oldest := joined[slices.IndexFunc(joined, (*event.Waiter).Queued)]
 		require(place == oldest, "a request has overtaken another in its line")
 		c.needs = c.needs[1:]
 	}
@@ -291,9 +291,9 @@ func (c *client) test(n need) *command.Wait {
 
 	switch {
 	case n.reason == command.ForMemory || n.reason == command.ForScratch:
-		wait.Place = n.line.Join(func() bool { return n.holds })
-		wait.Until = wait.Place.Turn()
-		n.joined = append(n.joined, wait.Place)
+		wait.Waiter = n.line.Join(func() bool { return n.holds })
+		wait.Until = wait.Waiter.Ready()
+		n.joined = append(n.joined, wait.Waiter)
 	case n.reason == command.ForRemote || n.reason.ReplyOnly:
 		wait.Then = command.StatusOrError("OK", nil)
 	}

@@ -130,10 +130,10 @@ func (g *Registry) Begin(r, previous *Request, now int64, busy event.Event) {
 // and reads from the tier delay it: those end without anybody's help, and it could starve if each one sent it to the
 // back. With any other wait it gives both up, because it could then be waiting for somebody behind it.
 func (r *Request) succeed(previous *Request) {
-	invariant.Assert(r.Place == nil || !previous.Place.InLine(), "W5: a request has joined a second line")
+	invariant.Assert(r.Waiter == nil || !previous.Waiter.Queued(), "W5: a request has joined a second line")
 	if r.Reason == command.ForSlowCommand || r.Reason == command.ForFairness || r.Fetch.Values != nil {
 		r.age, previous.age = previous.age, 0
-		r.Place, previous.Place = previous.Place, nil
+		r.Waiter, previous.Waiter = previous.Waiter, nil
 	}
 	previous.End()
 }
@@ -236,7 +236,7 @@ func (r *Request) End() {
 }
 
 func (r *Request) endWait() {
-	r.Place.Leave()
+	r.Waiter.Leave()
 	if r.Ended != nil {
 		r.Ended()
 	}

@@ -92,7 +92,7 @@ func (b *batch) selects(t *keyspace.Txn, s selection, o value.Object) bool {
 	switch {
 	case o.Compressed():
 		return c.Codec.Outdated(o.Frame())
-	case !s.plain, o.Rec.Place() == dict.Incompressible && !s.retry, !o.Compressible():
+	case !s.plain, o.Rec.Residency() == dict.Incompressible && !s.retry, !o.Compressible():
 		return false
 	}
 	unused := t.Access().Unused(o.Rec, s.idleSeconds)
@@ -111,7 +111,7 @@ func (b *batch) add(table int, o value.Object) {
 	start, ok := len(b.buf), false
 	b.buf, ok = o.AppendFlat(b.buf)
 	if !ok {
-		o.Rec.SetPlace(dict.Incompressible)
+		o.Rec.SetResidency(dict.Incompressible)
 		return
 	}
 	flat := b.buf[start:]
@@ -174,7 +174,7 @@ func (b *batch) store(t *keyspace.Txn, it *item, o value.Object) {
 		if o.Compressed() { // so that its old dictionary can go
 			t.Keyspace().Compression.Expansion.Expand(o)
 		}
-		o.Rec.SetPlace(dict.Incompressible)
+		o.Rec.SetResidency(dict.Incompressible)
 		b.tally.rejected++
 	}
 	b.tally.saved += before - o.Heap.Used()

@@ -96,7 +96,7 @@ func (p *Policy) BeforeEdit(hash uint64, o value.Object) {
 	if o.Compressed() {
 		p.expandForUse(hash, o)
 	}
-	o.Rec.SetPlace(dict.Plain) // it may have been Incompressible
+	o.Rec.SetResidency(dict.Plain) // it may have been Incompressible
 }
 
 // Expand makes the compressed value o plain.

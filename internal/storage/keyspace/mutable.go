@@ -33,7 +33,7 @@ func (m *Mutable) Open(t *Txn, k Key) bool {
 	t.useBudget(m.l.part)
 	m.l.beforeChange(t, k) // before the value expands or is recalled, so that the snapshot gets the small form
 	m.Object = m.l.object()
-	if m.Rec.Place() != dict.Plain {
+	if m.Rec.Residency() != dict.Plain {
 		m.l.recall(t, k)
 		m.Object = m.l.object()
 		t.ks.Compression.Expansion.BeforeEdit(k.Hash, m.Object)

@@ -178,7 +178,7 @@ type cleaning struct {
 
 type move struct {
 	piece    Ticket
-	from, to place
+	from, to location
 }
 
 // damagedPause is how long a segment is left alone after some of its entries could not be read.
@@ -245,7 +245,7 @@ func (c *cleaning) copyLive(window []byte, from, next, end int) (int, error) {
 			next += entryAlignment
 			continue
 		}
-		if err := c.copyIfLive(piece, placeOf(c.victim, next), data); err != nil {
+		if err := c.copyIfLive(piece, locationOf(c.victim, next), data); err != nil {
 			return next, err
 		}
 		next += size
@@ -253,7 +253,7 @@ func (c *cleaning) copyLive(window []byte, from, next, end int) (int, error) {
 	return next, nil
 }
 
-func (c *cleaning) copyIfLive(piece Ticket, from place, data []byte) error {
+func (c *cleaning) copyIfLive(piece Ticket, from location, data []byte) error {
 	c.mu.Lock()
 	live := c.liesAt(piece.ID, from)
 	c.mu.Unlock()
@@ -269,12 +269,14 @@ func (c *cleaning) copyIfLive(piece Ticket, from place, data []byte) error {
 			return err
 		}
 	}
-	c.moves = append(c.moves, move{piece, from, c.nextPlace(a)})
+	c.moves = append(c.moves, move{piece, from, c.nextLocation(a)})
 	c.writer.buf = appendEntry(c.writer.buf, a.generation, piece.ID, data)
 	return nil
 }
 
-func (x *index) liesAt(id uint32, p place) bool { return x.table.inUse(id) && x.table.place(id) == p }
+func (x *index) liesAt(id uint32, p location) bool {
+	return x.table.inUse(id) && x.table.location(id) == p
+}
 
 // commit writes the copies, and then directs readers to them.
 func (c *cleaning) commit() error {

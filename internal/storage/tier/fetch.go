@@ -49,7 +49,7 @@ type read struct {
 	waiting       []*Batch
 
 	// These belong to the disk until the read is over.
-	at       location // of the entry that is being read
+	at       resolved // of the entry that is being read
 	piece    int
 	failures int
 	began    int64 // monotonic nanoseconds
@@ -227,11 +227,11 @@ func (r *read) release() {
 	r.store.Release(r.ticket)
 }
 
-func (r *read) readPiece(at location) {
+func (r *read) readPiece(at resolved) {
 	r.at = at
-	offset := at.place.offset()
+	offset := at.location.offset()
 	from, size := r.store.disk.aligned(offset, offset+headerSize+int(at.piece.Length))
-	r.store.disk.read(r.store.fileOffset(at.place.segment(), from), size, r)
+	r.store.disk.read(r.store.fileOffset(at.location.segment(), from), size, r)
 }
 
 // readEnded implements requester.
@@ -241,7 +241,7 @@ func (r *read) readEnded(buf []byte, err error) {
 		r.retry(err)
 		return
 	}
-	data, sound := verifyEntry(buf[r.at.place.offset()%s.disk.file.Alignment():], r.at.generation, r.at.piece)
+	data, sound := verifyEntry(buf[r.at.location.offset()%s.disk.file.Alignment():], r.at.generation, r.at.piece)
 	switch {
 	case !sound:
 		freeBuffer(buf)

@@ -90,8 +90,8 @@ func TestEachOperationFails(t *testing.T) {
 	}
 }
 
-// The ids of deleted values are reused, and so are their segments. If the disk then drops a write, the place of a new
-// value holds a sound entry with its id and its length.
+// The ids of deleted values are reused, and so are their segments. If the disk then drops a write, the location of a
+// new value holds a sound entry with its id and its length.
 func TestLostWriteShowsNoEarlierValue(t *testing.T) {
 	r := newRig(t, 8)
 	for range 2 {

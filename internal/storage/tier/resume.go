@@ -53,13 +53,13 @@ func (s *Store) Discard() {
 	s.kept = false
 }
 
-// AppendAddress appends where a value is: the id and the place of each of its entries.
+// AppendAddress appends where a value is: the id and the location of each of its entries.
 func (s *Store) AppendAddress(dst []byte, t Ticket) []byte {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for i := range s.countPieces(t) {
 		id := s.piece(t, i).ID
-		dst = binary.AppendUvarint(binary.AppendUvarint(dst, uint64(id)), uint64(s.table.place(id)))
+		dst = binary.AppendUvarint(binary.AppendUvarint(dst, uint64(id)), uint64(s.table.location(id)))
 	}
 	return dst
 }
@@ -100,27 +100,27 @@ func (a Adoption) Adopt(t Ticket, address []byte) error {
 	defer s.mu.Unlock()
 	for i := range s.countPieces(t) {
 		id, idLen := binary.Uvarint(address)
-		p, placeLen := binary.Uvarint(address[max(idLen, 0):])
+		p, locationLen := binary.Uvarint(address[max(idLen, 0):])
 		piece := Ticket{uint32(id), uint32(min(int(t.Length)-i*s.maxPiece, s.maxPiece))}
-		wellFormed := idLen > 0 && placeLen > 0 && (i > 0 || piece.ID == t.ID)
-		if !wellFormed || !s.mayAdopt(piece, place(p)) {
+		wellFormed := idLen > 0 && locationLen > 0 && (i > 0 || piece.ID == t.ID)
+		if !wellFormed || !s.mayAdopt(piece, location(p)) {
 			if i > 0 {
 				s.release(t)
 			}
 			return errAddress
 		}
-		s.table.put(piece.ID, place(p))
-		s.addLive(place(p), piece, 1)
+		s.table.put(piece.ID, location(p))
+		s.addLive(location(p), piece, 1)
 		if i > 0 {
 			s.addPiece(t, piece.ID)
 		}
-		address = address[idLen+placeLen:]
+		address = address[idLen+locationLen:]
 	}
 	s.count(t, 1)
 	return nil
 }
 
-func (x *index) mayAdopt(piece Ticket, p place) bool {
+func (x *index) mayAdopt(piece Ticket, p location) bool {
 	if piece.ID == 0 || x.table.inUse(piece.ID) || p.segment() >= len(x.segments) {
 		return false
 	}

@@ -20,9 +20,9 @@ type Scan struct {
 }
 
 type scanEntry struct {
-	place  place
-	ticket Ticket
-	tag    uint64
+	location location
+	ticket   Ticket
+	tag      uint64
 }
 
 // ScanMemory is how many bytes a Scan takes for each value.
@@ -62,7 +62,7 @@ func (sc *Scan) Add(t Ticket, tag uint64) {
 func (s *Store) Part(t Ticket, n int) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.table.place(t.ID).segment() * n / len(s.segments)
+	return s.table.location(t.ID).segment() * n / len(s.segments)
 }
 
 // Next waits for the next few values and yields them, until yield returns false. It reports whether the scan can go
@@ -96,11 +96,11 @@ func (sc *Scan) sort() {
 	for some := range slices.Chunk(sc.all, perLock) {
 		sc.store.mu.Lock()
 		for i := range some {
-			some[i].place = sc.store.table.place(some[i].ticket.ID)
+			some[i].location = sc.store.table.location(some[i].ticket.ID)
 		}
 		sc.store.mu.Unlock()
 	}
-	slices.SortFunc(sc.all, func(a, b scanEntry) int { return cmp.Compare(a.place, b.place) })
+	slices.SortFunc(sc.all, func(a, b scanEntry) int { return cmp.Compare(a.location, b.location) })
 	sc.unread = sc.all
 }
 
@@ -109,17 +109,17 @@ func (sc *Scan) readAhead() {
 	for len(sc.unread) > 0 && len(sc.spans) < maxSpans && sc.bytes < maxSpanBytes {
 		sp := sc.nextSpan()
 		sc.spans, sc.bytes = append(sc.spans, sp), sc.bytes+sp.size
-		s.disk.read(s.fileOffset(sp.entries[0].place.segment(), sp.from), sp.size, sp)
+		s.disk.read(s.fileOffset(sp.entries[0].location.segment(), sp.from), sp.size, sp)
 	}
 	s.disk.submit()
 }
 
 func (sc *Scan) nextSpan() *span {
-	s, first := sc.store, sc.unread[0].place
+	s, first := sc.store, sc.unread[0].location
 	n, end := 0, first.offset()
 	for _, e := range sc.unread {
-		entryEnd := e.place.offset() + headerSize + min(int(e.ticket.Length), s.maxPiece)
-		near := e.place.segment() == first.segment() && e.place.offset()-end <= maxSpanGap
+		entryEnd := e.location.offset() + headerSize + min(int(e.ticket.Length), s.maxPiece)
+		near := e.location.segment() == first.segment() && e.location.offset()-end <= maxSpanGap
 		if n > 0 && (!near || entryEnd-first.offset() > maxSpanSize) {
 			break
 		}
@@ -147,7 +147,7 @@ func (sc *Scan) deliver(sp *span, yield func(tag uint64, value []byte, err error
 		var value []byte
 		whole := sp.err == nil && sc.store.countPieces(e.ticket) == 1
 		if whole {
-			value, whole = verifyEntry(sp.buf[e.place.offset()-sp.from:], sp.generation, e.ticket)
+			value, whole = verifyEntry(sp.buf[e.location.offset()-sp.from:], sp.generation, e.ticket)
 		}
 		switch {
 		case whole:

@@ -8,23 +8,25 @@ import (
 	"sigrun/internal/sys/bigbuf"
 )
 
-// place is where an entry begins: the number of its segment, and below that its offset in units of entryAlignment.
+// location is where an entry begins: the number of its segment, and below that its offset in units of entryAlignment.
 // Places are ordered like the file.
-type place uint64
+type location uint64
 
 const (
-	offsetBits  = 20
-	segmentBits = 21
-	placeBits   = segmentBits + offsetBits
+	offsetBits   = 20
+	segmentBits  = 21
+	locationBits = segmentBits + offsetBits
 )
 
-func placeOf(segment, offset int) place { return place(segment<<offsetBits | offset/entryAlignment) }
+func locationOf(segment, offset int) location {
+	return location(segment<<offsetBits | offset/entryAlignment)
+}
 
-func (p place) segment() int { return int(p >> offsetBits) }
-func (p place) offset() int  { return int(p&(1<<offsetBits-1)) * entryAlignment }
+func (p location) segment() int { return int(p >> offsetBits) }
+func (p location) offset() int  { return int(p&(1<<offsetBits-1)) * entryAlignment }
 
-// table has a word for each id: its place, and above that its number of references. An id without references is free,
-// and its word holds the next free id instead of a place. The id 0 is never used.
+// table has a word for each id: its location, and above that its number of references. An id without references is
+// free, and its word holds the next free id instead of a location. The id 0 is never used.
 //
 // The table is as large as the keys themselves, so it lies outside the Go heap and grows without being copied.
 type table struct {
@@ -39,7 +41,7 @@ const (
 	wordSize     = 8
 	chunkSize    = 256 << 10
 	idsPerChunk  = chunkSize / wordSize
-	oneReference = 1 << placeBits
+	oneReference = 1 << locationBits
 )
 
 func (t *table) word(id uint32) []byte { return t.chunks[id/idsPerChunk][id%idsPerChunk*wordSize:] }
@@ -49,12 +51,12 @@ func (t *table) set(id uint32, word uint64) { binary.LittleEndian.PutUint64(t.wo
 
 func (t *table) inUse(id uint32) bool { return id != 0 && id <= t.lastID && t.get(id) >= oneReference }
 
-func (t *table) place(id uint32) place { return place(t.get(id) % oneReference) }
+func (t *table) location(id uint32) location { return location(t.get(id) % oneReference) }
 
-func (t *table) move(id uint32, to place) { t.set(id, t.get(id)&^(oneReference-1)|uint64(to)) }
+func (t *table) move(id uint32, to location) { t.set(id, t.get(id)&^(oneReference-1)|uint64(to)) }
 
 // add returns an id with one reference, or 0 if all are taken.
-func (t *table) add(p place) (id uint32) {
+func (t *table) add(p location) (id uint32) {
 	switch {
 	case t.nextFree != 0:
 		id, t.nextFree = t.nextFree, uint32(t.get(t.nextFree))
@@ -68,7 +70,7 @@ func (t *table) add(p place) (id uint32) {
 }
 
 // put gives one reference to an id that is neither in use nor on the list of free ones.
-func (t *table) put(id uint32, p place) {
+func (t *table) put(id uint32, p location) {
 	for int(id/idsPerChunk) >= len(t.chunks) {
 		chunk := bigbuf.Alloc(chunkSize)[:chunkSize]
 		clear(chunk)
@@ -163,8 +165,8 @@ func (x *index) addPiece(t Ticket, id uint32) {
 	x.pieces[t.ID] = append(x.pieces[t.ID], id)
 }
 
-// addLive counts an entry that arrives at a place with n = 1, and one that leaves it with n = -1.
-func (x *index) addLive(p place, piece Ticket, n int) {
+// addLive counts an entry that arrives at a location with n = 1, and one that leaves it with n = -1.
+func (x *index) addLive(p location, piece Ticket, n int) {
 	size := n * entrySize(int(piece.Length))
 	x.segments[p.segment()].live += int32(size)
 	x.live += int64(size)
@@ -182,7 +184,7 @@ func (x *index) release(t Ticket) {
 }
 
 func (x *index) releasePiece(piece Ticket) (last bool) {
-	p := x.table.place(piece.ID)
+	p := x.table.location(piece.ID)
 	last = x.table.release(piece.ID)
 	if last {
 		x.addLive(p, piece, -1)
@@ -190,24 +192,24 @@ func (x *index) releasePiece(piece Ticket) (last bool) {
 	return last
 }
 
-// location is all that a reader needs to fetch and verify an entry.
-type location struct {
+// resolved is all that a reader needs to fetch and verify an entry.
+type resolved struct {
 	piece      Ticket
-	place      place
+	location   location
 	generation uint32
 }
 
 // locate returns where entry i of a retained value is now. Cleaning may move it at any time after the lock is released,
 // and the segment may be reused. The reader then finds that the entry fails its checks, and asks again.
-func (s *Store) locate(t Ticket, i int) location {
+func (s *Store) locate(t Ticket, i int) resolved {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed {
-		return location{piece: t}
+		return resolved{piece: t}
 	}
 	piece := s.piece(t, i)
-	p := s.table.place(piece.ID)
-	return location{piece, p, s.segments[p.segment()].generation}
+	p := s.table.location(piece.ID)
+	return resolved{piece, p, s.segments[p.segment()].generation}
 }
 
 // fileOffset is the offset in the file of an offset in a segment.

@@ -3,8 +3,8 @@
 //
 // The file is a log (Rosenblum and Ousterhout, "The Design and Implementation of a Log-Structured File System", 1992).
 // It is divided into segments. Writes append entries to an open segment, and a table in memory maps each ticket to the
-// place of its entry. Cleaning moves the live entries out of the emptiest segment, and changes only that table. So the
-// holders of tickets never notice it.
+// location of its entry. Cleaning moves the live entries out of the emptiest segment, and changes only that table. So
+// the holders of tickets never notice it.
 //
 //	table.go     tickets, places and segments
 //	entry.go     the bytes of an entry

@@ -12,7 +12,7 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// The reader must find the value at its new place, however often that happens.
+// The reader must find the value at its new location, however often that happens.
 func TestPitfallCleaningRacesWithARead(t *testing.T) {
 	r := newRig(t, 8)
 	r.fill(testSegment)
@@ -25,12 +25,12 @@ func TestPitfallCleaningRacesWithARead(t *testing.T) {
 		moves++ // the read is held here, while its segment is cleaned and filled with other values
 		before := r.locate(ticket, 0)
 		r.closeSegment(&r.writer.survivors)
-		if err := r.asWriter(func() error { return r.clean(before.place.segment()) }); err != nil {
+		if err := r.asWriter(func() error { return r.clean(before.location.segment()) }); err != nil {
 			t.Error(err)
 		}
 		r.closeSegment(&r.writer.fresh)
 		_ = r.write(slices.Repeat([]int{1000}, 20)...)
-		if r.segments[before.place.segment()].generation == before.generation {
+		if r.segments[before.location.segment()].generation == before.generation {
 			t.Error("the segment has not been reused")
 		}
 		return vfs.Fault{}

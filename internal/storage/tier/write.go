@@ -103,7 +103,7 @@ func (s *Store) appendValue(value []byte) (t Ticket, err error) {
 		if err := s.makeRoom(a, len(data)); err != nil {
 			return t, err
 		}
-		id := s.addEntry(t, s.nextPlace(a), len(data))
+		id := s.addEntry(t, s.nextLocation(a), len(data))
 		if id == 0 {
 			return t, ErrFull
 		}
@@ -116,7 +116,7 @@ func (s *Store) appendValue(value []byte) (t Ticket, err error) {
 }
 
 // addEntry returns the id for the next entry of t, or 0 if all ids are taken.
-func (s *Store) addEntry(t Ticket, p place, length int) (id uint32) {
+func (s *Store) addEntry(t Ticket, p location, length int) (id uint32) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	id = s.table.add(p)
@@ -130,7 +130,9 @@ func (s *Store) addEntry(t Ticket, p place, length int) (id uint32) {
 	return id
 }
 
-func (s *Store) nextPlace(a *appender) place { return placeOf(a.segment, a.offset+len(s.writer.buf)) }
+func (s *Store) nextLocation(a *appender) location {
+	return locationOf(a.segment, a.offset+len(s.writer.buf))
+}
 
 // fits reports whether an entry with so many bytes can follow those in the buffer.
 func (s *Store) fits(a *appender, length int) bool {

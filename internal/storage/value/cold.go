@@ -83,7 +83,7 @@ func registerCold(kind dict.Kind) {
 }
 
 // Cold reports whether o is stored in the tier.
-func (o Object) Cold() bool { return o.Rec.Place() == dict.Cold }
+func (o Object) Cold() bool { return o.Rec.Residency() == dict.Cold }
 
 // Ticket names the bytes of the cold value o.
 func (o Object) Ticket() tier.Ticket {
@@ -161,7 +161,7 @@ func (o Object) IsStoredAs(stored []byte, scratch *[]byte) bool {
 // ColdShape is the shape of the record of o once it is cold.
 func (o Object) ColdShape() dict.Shape {
 	shape := o.Rec.Shape()
-	shape.Kind, shape.Place = max(shape.Kind, dict.KindBlob), dict.Cold
+	shape.Kind, shape.Residency = max(shape.Kind, dict.KindBlob), dict.Cold
 	return shape
 }
 
@@ -230,7 +230,7 @@ func (o Object) Load(stored []byte) (record offheap.Ref) {
 
 func (o Object) restore(flat []byte) (record offheap.Ref) {
 	h, key, shape := o.Heap, o.Rec.Key(), o.Rec.Shape()
-	shape.Place, shape.Len = dict.Plain, len(flat)
+	shape.Residency, shape.Len = dict.Plain, len(flat)
 	inline := o.IsString() && len(flat) <= MaxInline
 	if inline {
 		shape.Kind = o.inlineKind()

@@ -71,7 +71,7 @@ func (c compressed) field(i int) int {
 func codecOf(h *offheap.Heap) *codec.Codec { return h.Space().Codec.(*codec.Codec) }
 
 // Compressed reports whether o is stored compressed.
-func (o Object) Compressed() bool { return o.Rec.Place() == dict.Compressed }
+func (o Object) Compressed() bool { return o.Rec.Residency() == dict.Compressed }
 
 // Frame is a view of the compressed value o.
 func (o Object) Frame() codec.Frame {
@@ -127,7 +127,7 @@ func (o Object) Compress(f codec.Frame) (shape dict.Shape, stub [dict.StubSize]b
 	stub[atDictionary] = f.Dictionary
 	compressed(stub[:]).store(o.Heap, f)
 	shape = o.Rec.Shape()
-	shape.Kind, shape.Place = max(shape.Kind, dict.KindBlob), dict.Compressed // an inline string becomes a blob
+	shape.Kind, shape.Residency = max(shape.Kind, dict.KindBlob), dict.Compressed // an inline string becomes a blob
 	return shape, stub
 }
 
@@ -175,7 +175,7 @@ func (o Object) Expand() {
 	invariant.Assert(o.Compressed(), "expanding a plain value")
 	o.WithFlat(func(flat []byte) {
 		freeCompressed(o) // first, because the payload overwrites the stub
-		o.Rec.SetPlace(dict.Plain)
+		o.Rec.SetResidency(dict.Plain)
 		FlatFormOf(o.Rec.Kind()).Restore(o.Heap, o.Rec.Value(), flat)
 	})
 }

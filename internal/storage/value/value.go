@@ -159,7 +159,7 @@ func (o Object) Table() *dict.Dict {
 }
 
 // classes has the operations for each place and kind.
-var classes [dict.Places][256]*Class
+var classes [dict.Residencies][256]*Class
 
 // Kinds of the types whose values lie outside of their records. Which structure a
 // kind stands for is its type's business. This list only keeps the numbers apart, of which there are 241.
@@ -207,7 +207,7 @@ func Register(c *Class, kinds ...dict.Kind) {
 func ClassOf(kind dict.Kind) *Class { return classes[dict.Plain][kind] }
 
 // Class is the class of o's value.
-func (o Object) Class() *Class { return classes[o.Rec.Place()][o.Rec.Kind()] }
+func (o Object) Class() *Class { return classes[o.Rec.Residency()][o.Rec.Kind()] }
 
 // FreeSome frees about n blocks of a value that no record holds any more: see
 // Class.FreeSome.

@@ -137,12 +137,12 @@ func TestReadsWaitForEachOther(t *testing.T) {
 	}
 
 	first, second := pool.Enqueue(), pool.Enqueue()
-	if first.Turn().Fired() {
+	if first.Ready().Fired() {
 		t.Error("the first is ready while the memory is taken")
 	}
 	running.Close()
-	if !first.Turn().Fired() || second.Turn().Fired() {
-		t.Errorf("ready: %v and %v", first.Turn().Fired(), second.Turn().Fired())
+	if !first.Ready().Fired() || second.Ready().Fired() {
+		t.Errorf("ready: %v and %v", first.Ready().Fired(), second.Ready().Fired())
 	}
 	if b, granted := open(MayWait, 30); granted || !b.ShouldWait() {
 		t.Error("a large read overtakes the queue")
@@ -156,8 +156,8 @@ func TestReadsWaitForEachOther(t *testing.T) {
 	first.Leave()
 	first.Leave()
 	small.Close()
-	if !second.Turn().Fired() || pool.Held() != 0 {
-		t.Errorf("the second is ready: %v, with %d bytes held", second.Turn().Fired(), pool.Held())
+	if !second.Ready().Fired() || pool.Held() != 0 {
+		t.Errorf("the second is ready: %v, with %d bytes held", second.Ready().Fired(), pool.Held())
 	}
 }
 

@@ -33,8 +33,8 @@ type Pool struct {
 	Claimed func() bool
 
 	held      atomic.Int64
-	line      event.Line   // the reads that wait for memory; see queue.go
-	firstHeld atomic.Int64 // the part of held that the first in the line has
+	line      event.WaitQueue // the reads that wait for memory; see queue.go
+	firstHeld atomic.Int64    // the part of held that the first in the line has
 }
 
 const (

@@ -13,7 +13,7 @@ import "sigrun/internal/base/event"
 const sharedPart = 4
 
 // Enqueue returns the last place in the line of reads. The caller must give it up with Leave.
-func (p *Pool) Enqueue() *event.Place {
+func (p *Pool) Enqueue() *event.Waiter {
 	return p.line.Join(func() bool { return p.Held() <= max(p.Usage().room(false)/sharedPart, 0) })
 }
 
