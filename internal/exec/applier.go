@@ -27,13 +27,13 @@ type Applier struct {
 
 	engine     *Engine
 	workerLock *keyspace.WorkerLock
-	// owner is held by the stream that uses the worker lock and the crew, also while it has left the worker lock for a
+	// owner is held by the stream that uses the worker lock and the pool, also while it has left the worker lock for a
 	// moment. The goroutine of a stopped stream may still be on its way out when the next one begins. It comes before
 	// the worker lock.
 	owner   sync.Mutex
 	cpus    int
-	crew    *crew   // nil until the first Attach
-	current *Stream // nil without a link; guarded by worker lock
+	pool    *applyPool // nil until the first Attach
+	current *Stream    // nil without a link; guarded by worker lock
 }
 
 // Stream is the commands that arrive over one link to the primary.
@@ -65,11 +65,11 @@ func (e *Engine) NewApplier(cpus int) *Applier {
 // The caller has locked all partitions.
 func (a *Applier) Attach(p session.Peer, db int) *Stream {
 	e := a.engine
-	if a.crew == nil {
-		a.crew = newCrew(e, a.workerLock, a.cpus)
+	if a.pool == nil {
+		a.pool = newApplyPool(e, a.workerLock, a.cpus)
 	}
 	link := e.Sessions.OpenPrimary(p, clock.Millis(e.Clock))
-	link.DB, a.crew.lead.s = db, link
+	link.DB, a.pool.lead.s = db, link
 	a.current = &Stream{a, batch.Decoder{Table: e.Table, Databases: e.Keyspace.Databases(), DB: db}}
 	return a.current
 }
@@ -93,7 +93,7 @@ func (s *Stream) Stop() {
 func (s *Stream) Apply(input []byte) (consumed int, ackWanted bool, err error) {
 	defer s.applier.engine.Durability.Flush()
 	for {
-		b, err := s.decoder.Next(input[consumed:], s.applier.crew.batchSize())
+		b, err := s.decoder.Next(input[consumed:], s.applier.pool.batchSize())
 		if len(b.Commands) == 0 {
 			return consumed, ackWanted, s.unlessStopped(err)
 		}
@@ -154,32 +154,32 @@ func (s *Stream) turn(b batch.Batch, input []byte, from int) (done int, err erro
 	if err := s.admit(); err != nil {
 		return 0, err
 	}
-	run := a.crew.lead.runPreemptibly
-	tx := a.crew.lead.w.Tx
+	run := a.pool.lead.runPreemptibly
+	tx := a.pool.lead.w.Tx
 	tx.MakeRoom(keyspace.RoomForStream)
-	defer a.crew.lead.fetchCold(b.Commands)()
-	commands := b.Commands[:a.crew.slow.quickPrefix(b.Commands)]
+	defer a.pool.lead.fetchCold(b.Commands)()
+	commands := b.Commands[:a.pool.slow.quickPrefix(b.Commands)]
 	switch {
 	case b.AllPartitions:
 		tx.LockAll()
 		defer tx.Unlock()
 		commands = b.Commands
 	case len(commands) == 0:
-		commands, run = b.Commands, a.crew.runSlow
-	case a.crew.worthSplitting(commands):
+		commands, run = b.Commands, a.pool.runSlow
+	case a.pool.worthSplitting(commands):
 		a.engine.Keyspace.Exclude(a.workerLock)
 		defer a.engine.Keyspace.Readmit(a.workerLock)
-		run = a.crew.run
+		run = a.pool.run
 	}
 	if err := s.admit(); err != nil { // others ran while it made room, or waited for their worker locks
 		return 0, err
 	}
 	done, err = run(commands)
-	a.crew.publish()
+	a.pool.publish()
 	if done > 0 {
-		last, link := &b.Commands[done-1], a.crew.lead.s
+		last, link := &b.Commands[done-1], a.pool.lead.s
 		a.engine.Feed.RelayFrom(a.engine.Keyspace.Space(), last.DB, input[from:last.End])
-		link.DB, link.Active = last.DB, a.crew.lead.w.Turn.Now
+		link.DB, link.Active = last.DB, a.pool.lead.w.Turn.Now
 		link.Usage.NetIn += uint64(last.End - from)
 	}
 	if err != nil {

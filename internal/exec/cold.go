@@ -145,7 +145,8 @@ func (w *Worker) waitDetached(wait func()) {
 	t := &w.Turn
 	inSection := t.EndSection()
 	since := t.Since
-	// A lane that shares its worker lock cannot give it up. And nobody may see half of an administrative command.
+	// An apply worker that shares its worker lock cannot give it up. And nobody may see half of an administrative
+	// command.
 	keepsWorkerLock := t.Monitor == nil || w.Tx.Locks.All() && !t.MayPreempt()
 	if !keepsWorkerLock {
 		if t.Ticking {
@@ -163,8 +164,8 @@ func (w *Worker) waitDetached(wait func()) {
 }
 
 // fetchCold reads the cold values that commands need, without the worker lock. The result holds them until release is
-// called. The lane holds its worker lock, and has no partition locked.
-func (l *lane) fetchCold(commands []batch.Command) (release func()) {
+// called. The apply worker holds its worker lock, and has no partition locked.
+func (l *applyWorker) fetchCold(commands []batch.Command) (release func()) {
 	tx, tr := l.w.Tx, l.w.engine.Keyspace.Tier
 	if !tr.InUse() {
 		return func() {}

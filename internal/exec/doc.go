@@ -33,8 +33,8 @@
 // The commands of a primary take another way, without admission and replies:
 //
 //	applier.go   apply a batch of the stream, and relay it to the feed
-//	lane.go      run its commands, or those of an AOF (replay.go)
-//	crew.go      divide quick writes among several CPUs
+//	applyworker.go      run its commands, or those of an AOF (replay.go)
+//	applypool.go      divide quick writes among several CPUs
 //	slowgroup.go apply slow writes side by side
 //
 // To add something:

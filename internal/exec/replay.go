@@ -16,35 +16,35 @@ import (
 	"sigrun/internal/storage/keyspace"
 )
 
-// Replayer runs the commands of an append-only file in lanes (see lane.go). Writes of a single key are queued, and
-// divided among the lanes. Any other command runs alone, after those that were queued.
+// Replayer runs the commands of an append-only file in apply workers (see applyworker.go). Writes of a single key are
+// queued, and divided among the apply workers. Any other command runs alone, after those that were queued.
 type Replayer struct {
-	engine *Engine
-	lanes  lanes // each has a worker lock of its own
-	db     int   // the selected database
-	queued bool  // a lane has a share
+	engine  *Engine
+	workers applyWorkers // each has a worker lock of its own
+	db      int          // the selected database
+	queued  bool         // an apply worker has a share
 
-	mu       sync.Mutex // for adding a failure, which any lane may do
+	mu       sync.Mutex // for adding a failure, which any apply worker may do
 	failures []aof.Failure
 }
 
-// mostLanes is how many lanes one goroutine can keep busy.
-const mostLanes = 6
+// maxReplayWorkers is how many apply workers one goroutine can keep busy.
+const maxReplayWorkers = 6
 
 // NewReplayer returns a Replayer for the engine's data that uses up to n goroutines.
 // Its owner calls Close.
 func (e *Engine) NewReplayer(n int) *Replayer {
 	r := &Replayer{engine: e}
-	for range min(max(1, n), mostLanes) {
+	for range min(max(1, n), maxReplayWorkers) {
 		w := newWorker(e, session.NoWorker, e.Keyspace.NewWorkerLock())
-		r.lanes = append(r.lanes, newLane(w, r.noteFailure))
+		r.workers = append(r.workers, newApplyWorker(w, r.noteFailure))
 	}
 	return r
 }
 
 // Close ends the use of r.
 func (r *Replayer) Close() {
-	for _, l := range r.lanes {
+	for _, l := range r.workers {
 		r.engine.Keyspace.DropWorkerLock(l.w.workerLock)
 	}
 }
@@ -63,7 +63,7 @@ func (r *Replayer) Queue(argv [][]byte, offset int64) bool {
 	if err != nil || onlyKey(spec, argv) == 0 {
 		return false
 	}
-	r.lanes.add(batch.Command{Spec: spec, Argv: argv, DB: r.db, Offset: offset})
+	r.workers.add(batch.Command{Spec: spec, Argv: argv, DB: r.db, Offset: offset})
 	r.queued = true
 	return true
 }
@@ -71,7 +71,7 @@ func (r *Replayer) Queue(argv [][]byte, offset int64) bool {
 // Flush runs what was queued, and returns the commands that have failed, in the order of their offsets.
 func (r *Replayer) Flush() (failures []aof.Failure) {
 	if r.queued {
-		_ = r.lanes.runShares((*lane).replay) // noteFailure stops no lane
+		_ = r.workers.runShares((*applyWorker).replay) // noteFailure stops no apply worker
 	}
 	failures, r.failures, r.queued = r.failures, nil, false
 	slices.SortFunc(failures, func(a, b aof.Failure) int { return cmp.Compare(a.Offset, b.Offset) })
@@ -94,7 +94,7 @@ func (r *Replayer) Apply(argv [][]byte) error {
 		return nil // it changes no data, and may want a connection
 	}
 	invariant.Assert(!r.queued, "a command of the AOF overtakes queued ones")
-	l := r.lanes[0]
+	l := r.workers[0]
 	l.share = append(l.share, batch.Command{Spec: spec, Argv: argv, DB: r.db})
 	_, _ = l.replay(l.share)
 	l.dropShare()
@@ -111,8 +111,8 @@ func (r *Replayer) Apply(argv [][]byte) error {
 	return failures[0].Err
 }
 
-// replay is run for a lane of a Replayer. A command that needs all partitions comes alone.
-func (l *lane) replay(commands []batch.Command) (done int, err error) {
+// replay is run for an apply worker of a Replayer. A command that needs all partitions comes alone.
+func (l *applyWorker) replay(commands []batch.Command) (done int, err error) {
 	w := l.w
 	w.workerLock.Lock()
 	defer w.workerLock.Unlock()

@@ -15,23 +15,26 @@ import (
 // A primary runs slow writes on different partitions side by side. A replica that applies them one after the other
 // needs several seconds for each second of the primary, and falls ever further behind.
 //
-// The obvious remedy is to divide the batch as crew.go does for quick writes. But that stops all loops until the last
-// lane is done, so even PING would wait for the slow writes. Nor can each lane simply lock and unlock as it goes: a
-// client would see a later write while an earlier one is still running, a state that the primary never had.
+// The obvious remedy is to divide the batch as applypool.go does for quick writes. But that stops all loops until the
+// last apply worker is done, so even PING would wait for the slow writes. Nor can each apply worker simply lock and
+// unlock as it goes: a client would see a later write while an earlier one is still running, a state that the primary
+// never had.
 //
 // So a replica applies a group of slow writes as one transaction. A group is a stretch of the stream that begins and
 // ends with a slow write, and includes the quick writes in between.
 //
-//  1. planGroup gives each slow write a lane. A quick write goes to the lane that has its partitions.
+//  1. planGroup gives each slow write an apply worker. A quick write goes to the apply worker that has its partitions.
 //  2. The lead detaches. It keeps a detached lock until the group's bytes are in the feed, so nobody can lock all
 //     partitions while the data is ahead of the feed.
-//  3. Each lane locks all partitions of its share, and detaches too. Taken together, the lanes do not lock in ascending
-//     order, so waiting could deadlock. If a partition is stalled, the lead applies the first write alone instead.
-//  4. The lanes run. They share one worker lock, as the workers of a loop do, and leave it while a slow handler runs.
-//  5. Only when all lanes are done does any of them unlock.
+//  3. Each apply worker locks all partitions of its share, and detaches too. Taken together, the apply workers do not
+//     lock in ascending order, so waiting could deadlock. If a partition is stalled, the lead applies the first write
+//     alone instead.
+//  4. The apply workers run. They share one worker lock, as the workers of a loop do, and leave it while a slow handler
+//     runs.
+//  5. Only when all apply workers are done does any of them unlock.
 //
 // A client therefore sees either none or all of a group. It waits only if it needs one of the group's partitions, and
-// for about the time of the slowest write, since a lane takes only one.
+// for about the time of the slowest write, since an apply worker takes only one.
 //
 // Keyspace events, MONITOR, blocked clients and search indexes show changes to clients that hold no partition. While
 // any of those is in use, no group runs. A client that subscribes after step 3 hears nothing of the group, as if the
@@ -41,10 +44,10 @@ import (
 // overlapped on the primary may share a partition here.
 
 // slowCommands predicts which writes will be slow, since the stream does not say. For each command that was slow
-// recently, it has the number of quick calls after which that is forgotten. The worker lock of the crew guards it.
+// recently, it has the number of quick calls after which that is forgotten. The worker lock of the pool guards it.
 type slowCommands map[*command.Spec]int
 
-// forgetAfter is that number after a slow call. A wrong prediction costs a few microseconds for waking a lane.
+// forgetAfter is that number after a slow call. A wrong prediction costs a few microseconds for waking an apply worker.
 const forgetAfter = 16
 
 // record notes how many nanoseconds a command has taken. A nil map records nothing.
@@ -81,13 +84,13 @@ func (s slowCommands) quickPrefix(commands []batch.Command) int {
 	return len(commands)
 }
 
-// partitionSets is a union-find structure of the partitions that have to go to the same lane, because a unit uses them
-// together. The zero value has each partition in a set of its own.
+// partitionSets is a union-find structure of the partitions that have to go to the same apply worker, because a unit
+// uses them together. The zero value has each partition in a set of its own.
 type partitionSets [keyspace.MaxPartitions]partitionSet
 
 type partitionSet struct {
 	parent *partitionSet // nil for the root, which stands for the set
-	lane   *lane         // in a root: the lane of the set's slow write, or nil
+	worker *applyWorker  // in a root: the apply worker of the set's slow write, or nil
 }
 
 // join unites the sets of the keys' partitions, and returns the result. It returns nil if two of those sets have a slow
@@ -97,16 +100,16 @@ func (sets *partitionSets) join(ks *keyspace.Keyspace, keys []keyspace.Key) (roo
 		return new(partitionSet)
 	}
 	for _, k := range keys {
-		other := &sets[ks.Lane(k, ks.Partitions())]
+		other := &sets[ks.WorkerFor(k, ks.Partitions())]
 		for other.parent != nil {
 			other = other.parent
 		}
 		switch {
 		case root == nil || root == other:
 			root = other
-		case other.lane == nil:
+		case other.worker == nil:
 			other.parent = root
-		case root.lane == nil:
+		case root.worker == nil:
 			root.parent, root = other, other
 		default:
 			return nil
@@ -115,9 +118,10 @@ func (sets *partitionSets) join(ks *keyspace.Keyspace, keys []keyspace.Key) (roo
 	return root
 }
 
-// planGroup finds the longest group that commands begins with, and fills the shares of its lanes. It returns those
-// lanes and the number of commands, or nil and 0 if it finds no two slow writes that can run side by side.
-func (c *crew) planGroup(commands []batch.Command) (group lanes, n int) {
+// planGroup finds the longest group that commands begins with, and fills the shares of its apply workers. It returns
+// those apply workers and the number of commands, or nil and 0 if it finds no two slow writes that can run side by
+// side.
+func (c *applyPool) planGroup(commands []batch.Command) (group applyWorkers, n int) {
 	ks := c.lead.w.engine.Keyspace
 	var sets partitionSets
 	for start, unit := range batch.Units(commands) {
@@ -126,29 +130,29 @@ func (c *crew) planGroup(commands []batch.Command) (group lanes, n int) {
 		}
 		set := sets.join(ks, c.lead.keysOf(unit))
 		isSlow := c.slow.quickPrefix(unit) == 0
-		if set == nil || isSlow && set.lane != nil {
+		if set == nil || isSlow && set.worker != nil {
 			break
 		}
 		if isSlow {
-			set.lane = c.lane(1 + len(group)) // the lead has to keep its detached lock
-			group, n = append(group, set.lane), start+len(unit)
+			set.worker = c.worker(1 + len(group)) // the lead has to keep its detached lock
+			group, n = append(group, set.worker), start+len(unit)
 		}
 	}
 	if len(group) < 2 {
 		return nil, 0
 	}
-	// Only now is the lane of a quick write known: a later slow write may need its partition.
+	// Only now is the apply worker of a quick write known: a later slow write may need its partition.
 	for _, unit := range batch.Units(commands[:n]) {
 		set := sets.join(ks, c.lead.keysOf(unit))
-		invariant.Assert(set != nil, "a unit of a group needs the partitions of two lanes")
-		l := cmp.Or(set.lane, group[0])
+		invariant.Assert(set != nil, "a unit of a group needs the partitions of two apply workers")
+		l := cmp.Or(set.worker, group[0])
 		l.share = append(l.share, unit...)
 	}
 	return group, n
 }
 
 // reachesBeyondKeys reports whether a command has effects that the partitions of its keys do not cover, as PUBLISH has.
-func (c *crew) reachesBeyondKeys(cmd batch.Command) bool {
+func (c *applyPool) reachesBeyondKeys(cmd batch.Command) bool {
 	if cmd.Kind != batch.Change {
 		return false
 	}
@@ -157,7 +161,7 @@ func (c *crew) reachesBeyondKeys(cmd batch.Command) bool {
 
 // runSlow is lane.run for commands whose first unit is expected to be slow. It runs only the group that they begin
 // with, or else that unit. If a command of a group fails, none counts as done.
-func (c *crew) runSlow(commands []batch.Command) (done int, err error) {
+func (c *applyPool) runSlow(commands []batch.Command) (done int, err error) {
 	if c.mayGroup() {
 		group, n := c.planGroup(commands)
 		switch ran, err := c.runGroup(group); {
@@ -170,10 +174,12 @@ func (c *crew) runSlow(commands []batch.Command) (done int, err error) {
 	return c.lead.runPreemptibly(commands[:batch.UnitLen(commands)])
 }
 
-func (c *crew) mayGroup() bool { return !c.orderVisible() && !c.lead.w.engine.Keyspace.HasIndexer() }
+func (c *applyPool) mayGroup() bool {
+	return !c.orderVisible() && !c.lead.w.engine.Keyspace.HasIndexer()
+}
 
 // runGroup is steps 2 to 5. If ran is false, nothing has changed.
-func (c *crew) runGroup(group lanes) (ran bool, err error) {
+func (c *applyPool) runGroup(group applyWorkers) (ran bool, err error) {
 	if len(group) == 0 {
 		return false, nil
 	}
@@ -182,27 +188,28 @@ func (c *crew) runGroup(group lanes) (ran bool, err error) {
 	defer c.lead.w.Turn.EndSection()
 	group.lockShares()
 	// Ask mayGroup again, because a client may have blocked on a key before its partition was locked.
-	ran = !slices.ContainsFunc(group, (*lane).lacksPartitions) && c.mayGroup()
+	ran = !slices.ContainsFunc(group, (*applyWorker).lacksPartitions) && c.mayGroup()
 	if ran {
-		err = group.runShares((*lane).runInGroup)
+		err = group.runShares((*applyWorker).runInGroup)
 	}
 	group.unlockShares()
 	return ran, err
 }
 
-// runInGroup is run for a lane that has locked its partitions and detached. It leaves the lane in that state.
-func (l *lane) runInGroup(share []batch.Command) (done int, err error) {
+// runInGroup is run for an apply worker that has locked its partitions and detached. It leaves the apply worker in that
+// state.
+func (l *applyWorker) runInGroup(share []batch.Command) (done int, err error) {
 	l.w.Turn.EndSection()
 	l.inGroup = true
 	done, err = l.runPreemptibly(share)
 	l.inGroup = false
-	invariant.Assert(!l.lacksPartitions(), "a lane has unlocked its partitions before the end of its group")
+	invariant.Assert(!l.lacksPartitions(), "an apply worker has unlocked its partitions before the end of its group")
 	l.w.Turn.Detach(locking.Working)
 	return done, err
 }
 
-// lockShares has each lane lock the partitions of its share, unless one of them is stalled, and detach.
-func (all lanes) lockShares() {
+// lockShares has each apply worker lock the partitions of its share, unless one of them is stalled, and detach.
+func (all applyWorkers) lockShares() {
 	for _, l := range all {
 		l.w.workerLock.Lock()
 		l.w.Tx.Locks.LockUnlessStalled(l.keysOf(l.share))
@@ -210,10 +217,10 @@ func (all lanes) lockShares() {
 	}
 }
 
-func (l *lane) lacksPartitions() bool { return !l.w.Tx.Locks.Held() }
+func (l *applyWorker) lacksPartitions() bool { return !l.w.Tx.Locks.Held() }
 
 // unlockShares undoes lockShares, and drops the shares that have not run.
-func (all lanes) unlockShares() {
+func (all applyWorkers) unlockShares() {
 	for _, l := range all {
 		l.w.Turn.EndSection()
 		l.w.Tx.Unlock()

@@ -163,7 +163,7 @@ func (r *slowRig) park(lines ...string) *testkit.Client {
 
 // keyApart returns a key that begins with prefix, in another partition than all of these.
 func (r *slowRig) keyApart(prefix string, others ...string) string {
-	partitionOf := func(key string) int { return r.ks.Lane(keyspace.KeyOf([]byte(key)), r.ks.Partitions()) }
+	partitionOf := func(key string) int { return r.ks.WorkerFor(keyspace.KeyOf([]byte(key)), r.ks.Partitions()) }
 	taken := map[int]bool{}
 	for _, key := range others {
 		taken[partitionOf(key)] = true

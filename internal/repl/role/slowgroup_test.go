@@ -32,7 +32,7 @@ func newSlowReplica(t *testing.T) *slowReplica {
 	var pairs []string
 	for i := 0; len(pairs) < 12; i++ {
 		key, partition := fmt.Sprint("key", i), len(pairs)/2
-		if r.Keyspace.Lane(keyspace.KeyOf([]byte(key)), r.Keyspace.Partitions()) == partition {
+		if r.Keyspace.WorkerFor(keyspace.KeyOf([]byte(key)), r.Keyspace.Partitions()) == partition {
 			pairs = append(pairs, fmt.Sprintf("$%c", 'a'+partition), key)
 		}
 	}

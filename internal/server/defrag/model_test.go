@@ -257,7 +257,7 @@ func (r *rig) heapOf(key string) (h *offheap.Heap) {
 func (r *rig) neighbours(n int) (keys []string) {
 	ks := r.Keyspace()
 	for i := 0; len(keys) < n; i++ {
-		if key := strconv.Itoa(i); ks.Lane(keyspace.KeyOf([]byte(key)), ks.Partitions()) == 0 {
+		if key := strconv.Itoa(i); ks.WorkerFor(keyspace.KeyOf([]byte(key)), ks.Partitions()) == 0 {
 			keys = append(keys, key)
 		}
 	}

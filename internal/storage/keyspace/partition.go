@@ -78,9 +78,9 @@ func (ks *Keyspace) newTable() *table {
 
 func (ks *Keyspace) partitionOf(hash uint64) *partition { return ks.partitions[ks.PartitionOf(hash)] }
 
-// Lane assigns k to one of n goroutines. Keys in different lanes are in different
+// WorkerFor assigns k to one of n goroutines. Keys in different apply workers are in different
 // partitions.
-func (ks *Keyspace) Lane(k Key, n int) int { return ks.PartitionOf(k.Hash) % n }
+func (ks *Keyspace) WorkerFor(k Key, n int) int { return ks.PartitionOf(k.Hash) % n }
 
 // object is the value of record r in sh.
 func (part *partition) object(r offheap.Ref) value.Object {

@@ -223,7 +223,7 @@ func (l *loader) records() error {
 	if len(l.o.Helpers) == 0 {
 		return l.oneByOne(func() error { return nil })
 	}
-	c := newCrew(l)
+	c := newWorkerPool(l)
 	return c.end(l, l.oneByOne(func() error { return c.share(l) }))
 }
 

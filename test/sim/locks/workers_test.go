@@ -242,7 +242,7 @@ func (w *worker) longRead() event.Event {
 	return event.Event{}
 }
 
-// lanes runs two transactions at once under one worker lock.
+// apply workers runs two transactions at once under one worker lock.
 func (w *worker) lanes() event.Event {
 	w.manager.Exclude(w.workerLock)
 	w.use("gate", w.workerLockUsers[:], func() {

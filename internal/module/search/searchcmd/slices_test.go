@@ -159,7 +159,9 @@ func TestAQueryStartsAgainForAValueThatItHasMissed(t *testing.T) {
 
 // inOtherPartition returns a key of the index that does not share its partition with key.
 func (w *world) inOtherPartition(key string) string {
-	partition := func(key string) int { return w.Keyspace.Lane(keyspace.KeyOf([]byte(key)), w.Keyspace.Partitions()) }
+	partition := func(key string) int {
+		return w.Keyspace.WorkerFor(keyspace.KeyOf([]byte(key)), w.Keyspace.Partitions())
+	}
 	for i := 0; ; i++ {
 		if other := fmt.Sprint("d:", i); partition(other) != partition(key) {
 			return other

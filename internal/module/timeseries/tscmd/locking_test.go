@@ -23,7 +23,7 @@ func (onChange) Flushed(*keyspace.Txn)                             {}
 
 // keyInAnotherPartition returns a key that shares its partition with none of the others.
 func keyInAnotherPartition(ks *keyspace.Keyspace, others ...string) keyspace.Key {
-	partitionOf := func(key string) int { return ks.Lane(keyspace.KeyOf([]byte(key)), ks.Partitions()) }
+	partitionOf := func(key string) int { return ks.WorkerFor(keyspace.KeyOf([]byte(key)), ks.Partitions()) }
 	for i := 0; ; i++ {
 		key := fmt.Sprint(i)
 		if !slices.ContainsFunc(others, func(other string) bool { return partitionOf(other) == partitionOf(key) }) {

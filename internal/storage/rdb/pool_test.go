@@ -205,7 +205,7 @@ func TestHelpersBarren(t *testing.T) {
 	}
 	l.setDefaults()
 	testkit.NoError(t, l.header())
-	c := newCrew(l)
+	c := newWorkerPool(l)
 	scans := 0
 	err := l.oneByOne(func() error {
 		before := c.barren

@@ -14,57 +14,57 @@ import (
 	"sigrun/internal/storage/keyspace/locking"
 )
 
-// A lane runs commands that were accepted before, by a primary or by the server that wrote an AOF. It skips
+// applyWorker runs commands that were accepted before, by a primary or by the server that wrote an AOF. It skips
 // admission, drops the replies and appends no effects.
 //
 // Those commands were executed by many loops, so one goroutine is not always enough to repeat them. A sequence of
-// commands can be divided among several lanes, as long as all commands that use a partition go to the same lane. Each
-// key then sees its commands in their original order, and the final data is the same. The states in between never
-// existed on the original server, so clients must not see them. While an AOF loads, clients get no data anyway
-// (replay.go). A replica has to keep them out (crew.go, slowgroup.go).
-type lane struct {
+// commands can be divided among several apply workers, as long as all commands that use a partition go to the same
+// apply worker. Each key then sees its commands in their original order, and the final data is the same. The states in
+// between never existed on the original server, so clients must not see them. While an AOF loads, clients get no data
+// anyway (replay.go). A replica has to keep them out (applypool.go, slowgroup.go).
+type applyWorker struct {
 	w     *Worker
 	s     *session.Session
 	share []batch.Command // its part of the commands that are being divided
 
-	// failed gets the error reply of a command. The lane stops unless the result is nil.
+	// failed gets the error reply of a command. The apply worker stops unless the result is nil.
 	failed func(cmd *batch.Command, reply string) error
-	// announces says that subscribers to keyspace events and monitors hear of the lane's commands.
+	// announces says that subscribers to keyspace events and monitors hear of the apply worker's commands.
 	announces bool
-	// slow is shared by the lanes of a replica, and nil for an AOF.
+	// slow is shared by the apply workers of a replica, and nil for an AOF.
 	slow slowCommands
-	// inGroup says that the lane is running its share of a group of slow writes.
+	// inGroup says that the apply worker is running its share of a group of slow writes.
 	inGroup bool
 
 	finder command.KeyFinder
 	keys   []keyspace.Key // see keysOf
 }
 
-func newLane(w *Worker, failed func(*batch.Command, string) error) *lane {
+func newApplyWorker(w *Worker, failed func(*batch.Command, string) error) *applyWorker {
 	w.effects.Muted, w.frame.Ctx.Origin = true, command.FromReplay
 	w.settings.Replaying = true
 	w.runner.Reconcile = w.engine.Hooks.Reconcile
 	w.output.W.Large = func(b []byte, end string) int { return len(b) + len(end) }
-	return &lane{w: w, s: w.engine.Sessions.NewInternal(), failed: failed}
+	return &applyWorker{w: w, s: w.engine.Sessions.NewInternal(), failed: failed}
 }
 
-// lanes is the lanes among which commands are divided.
-type lanes []*lane
+// applyWorkers is the apply workers among which commands are divided.
+type applyWorkers []*applyWorker
 
-// add appends a command to the share of the lane that its only key belongs to. A command that changes nothing goes to
-// the first lane.
-func (all lanes) add(cmd batch.Command) {
+// add appends a command to the share of the apply worker that its only key belongs to. A command that changes nothing
+// goes to the first apply worker.
+func (all applyWorkers) add(cmd batch.Command) {
 	l := all[0]
 	if cmd.Kind == batch.Change && len(all) > 1 {
 		key := keyspace.KeyOf(cmd.Argv[onlyKey(cmd.Spec, cmd.Argv)])
-		l = all[l.w.engine.Keyspace.Lane(key, len(all))]
+		l = all[l.w.engine.Keyspace.WorkerFor(key, len(all))]
 	}
 	l.share = append(l.share, cmd)
 }
 
-// runShares calls run concurrently for each lane that has a share, and empties the shares. It waits for all calls, and
-// returns the error of the first lane that has one.
-func (all lanes) runShares(run func(*lane, []batch.Command) (int, error)) error {
+// runShares calls run concurrently for each apply worker that has a share, and empties the shares. It waits for all
+// calls, and returns the error of the first apply worker that has one.
+func (all applyWorkers) runShares(run func(*applyWorker, []batch.Command) (int, error)) error {
 	errs := make([]error, len(all))
 	var running sync.WaitGroup
 	for i, l := range slices.Backward(all) {
@@ -85,7 +85,7 @@ func (all lanes) runShares(run func(*lane, []batch.Command) (int, error)) error 
 	return cmp.Or(errs...)
 }
 
-func (l *lane) dropShare() {
+func (l *applyWorker) dropShare() {
 	clear(l.share) // the arguments would keep a large input alive
 	l.share = l.share[:0]
 }
@@ -105,9 +105,9 @@ func writesOnlyItsKeys(spec *command.Spec, argv [][]byte) bool {
 	return spec.Is(command.Write) && !spec.Everywhere(argv) && !spec.Any(command.UndeclaredKeys|command.LinkedKeys)
 }
 
-// run runs whole units in one turn of the lane's worker, whose worker lock is held. It returns the number of commands
-// before the unit at which it has stopped.
-func (l *lane) run(commands []batch.Command) (done int, err error) {
+// run runs whole units in one turn of the apply worker's worker, whose worker lock is held. It returns the number of
+// commands before the unit at which it has stopped.
+func (l *applyWorker) run(commands []batch.Command) (done int, err error) {
 	w := l.w
 	w.prepareTurn(nil)
 	w.trustInput()
@@ -132,7 +132,7 @@ func (l *lane) run(commands []batch.Command) (done int, err error) {
 }
 
 // runWindow runs as many single commands as fit into a window.
-func (l *lane) runWindow(commands []batch.Command) (done int, err error) {
+func (l *applyWorker) runWindow(commands []batch.Command) (done int, err error) {
 	w := l.w
 	w.window.Clear()
 	for i := 0; i < len(commands) && commands[i].Kind != batch.Multi && !w.window.Full(); i++ {
@@ -163,7 +163,7 @@ func (l *lane) runWindow(commands []batch.Command) (done int, err error) {
 }
 
 // runTransaction runs the transaction that commands begins with.
-func (l *lane) runTransaction(commands []batch.Command) (done int, err error) {
+func (l *applyWorker) runTransaction(commands []batch.Command) (done int, err error) {
 	unit := commands[:batch.UnitLen(commands)]
 	locked := l.lock(l.keysOf(unit))
 	l.w.Messages.BeforeEffects(&l.w.effects)
@@ -178,7 +178,7 @@ func (l *lane) runTransaction(commands []batch.Command) (done int, err error) {
 
 // keysOf returns the keys of all commands, with only their hashes, and prefetches their buckets. The keys are valid
 // until the next call.
-func (l *lane) keysOf(commands []batch.Command) []keyspace.Key {
+func (l *applyWorker) keysOf(commands []batch.Command) []keyspace.Key {
 	l.keys = l.keys[:0]
 	for i := range commands {
 		for _, k := range l.findKeys(&commands[i]) {
@@ -190,7 +190,7 @@ func (l *lane) keysOf(commands []batch.Command) []keyspace.Key {
 }
 
 // findKeys returns the keys that c changes or reads. They are valid until the next call.
-func (l *lane) findKeys(c *batch.Command) []keyspace.Key {
+func (l *applyWorker) findKeys(c *batch.Command) []keyspace.Key {
 	if c.Kind != batch.Change {
 		return nil
 	}
@@ -198,9 +198,9 @@ func (l *lane) findKeys(c *batch.Command) []keyspace.Key {
 }
 
 // lock locks the partitions of a unit. It returns false if the caller of run has locked them already.
-func (l *lane) lock(keys []keyspace.Key) (locked bool) {
+func (l *applyWorker) lock(keys []keyspace.Key) (locked bool) {
 	if locks := &l.w.Tx.Locks; locks.Held() {
-		invariant.Assert(locks.HoldsAll(keys), "a lane has locked only some partitions of a command")
+		invariant.Assert(locks.HoldsAll(keys), "an apply worker has locked only some partitions of a command")
 		return false
 	}
 	l.w.Turn.LockFor(command.Write, keys) // a worker without a loop waits as long as it takes
@@ -209,7 +209,7 @@ func (l *lane) lock(keys []keyspace.Key) (locked bool) {
 }
 
 // finish sends a unit's messages, serves the clients blocked on its keys, and undoes lock, whose result it takes.
-func (l *lane) finish(locked bool) {
+func (l *applyWorker) finish(locked bool) {
 	l.w.Messages.AfterEffects(&l.w.effects)
 	l.w.Blocking.Serve()
 	if locked {
@@ -218,7 +218,7 @@ func (l *lane) finish(locked bool) {
 }
 
 // call runs a command whose partitions are locked.
-func (l *lane) call(cmd *batch.Command, keys []keyspace.Key) error {
+func (l *applyWorker) call(cmd *batch.Command, keys []keyspace.Key) error {
 	if cmd.Spec == nil {
 		return nil
 	}
@@ -232,7 +232,7 @@ func (l *lane) call(cmd *batch.Command, keys []keyspace.Key) error {
 		w.Tx.Select(s.DB)
 		w.Tx.NoTouch, w.Tx.SeeExpired = false, true
 		if l.inGroup && l.slow.expects(cmd) {
-			// The other lanes of the group need the worker lock, and should not have to wait until this one is
+			// The other apply workers of the group need the worker lock, and should not have to wait until this one is
 			// preempted.
 			w.Turn.ForbidPreemption()
 			w.Turn.Detach(locking.Working)
@@ -257,7 +257,7 @@ func (l *lane) call(cmd *batch.Command, keys []keyspace.Key) error {
 }
 
 // trim frees the room that a huge unit needed.
-func (l *lane) trim() {
+func (l *applyWorker) trim() {
 	const maxKept = 16 << 10
 	if out := &l.w.output.W; cap(out.Buf) > maxKept || cap(l.keys) > maxKept {
 		out.Buf, l.keys = nil, nil

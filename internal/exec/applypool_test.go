@@ -15,7 +15,7 @@ func TestOnlyQuickWritesOfOneKeyAreDivided(t *testing.T) {
 	} {
 		argv := bytes.Fields([]byte(line))
 		cmd := batch.Command{Kind: batch.Change, Spec: table.Lookup(argv[0]), Argv: argv}
-		if fitsAnyLane(&cmd) != want {
+		if fitsAnyWorker(&cmd) != want {
 			t.Errorf("%s: want %v", line, want)
 		}
 	}

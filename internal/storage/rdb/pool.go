@@ -8,7 +8,7 @@ import (
 	"sigrun/internal/base/invariant"
 )
 
-// A crew loads the keys of a file on several goroutines. The one that reads the
+// workerPool loads the keys of a file on several goroutines. The one that reads the
 // file only looks for where records end (Skip), and hands runs of whole records,
 // with their expiries and the like, to whoever is free; it works itself while the
 // others are busy. Records that are not keys, and keys too big for the buffer, it
@@ -19,7 +19,7 @@ import (
 // A run that cannot be looked over is left to the reading goroutine too: damage is
 // found and reported by the code that reads records one by one, with the offset
 // that it would have had there.
-type crew struct {
+type workerPool struct {
 	runs    chan *run // to the workers
 	spare   chan *run
 	workers []*worker
@@ -72,10 +72,10 @@ const noLimit = int64(1) << 62
 // runsAhead is how many runs may wait for each worker.
 const runsAhead = 2
 
-// newCrew starts a worker for each of l's helpers. The caller calls end.
-func newCrew(l *loader) *crew {
+// newWorkerPool starts a worker for each of l's helpers. The caller calls end.
+func newWorkerPool(l *loader) *workerPool {
 	n := len(l.o.Helpers)
-	c := &crew{runs: make(chan *run, runsAhead*n), spare: make(chan *run, (runsAhead+1)*n+1)}
+	c := &workerPool{runs: make(chan *run, runsAhead*n), spare: make(chan *run, (runsAhead+1)*n+1)}
 	c.limit.Store(noLimit)
 	c.scan.SameFile(l.r)
 	c.own = newWorker(l, l.sink.(SharedSink))
@@ -103,7 +103,7 @@ func newWorker(l *loader, sink SharedSink) *worker {
 }
 
 // work loads r, unless the file is known to be damaged in front of it.
-func (c *crew) work(w *worker, r *run) {
+func (c *workerPool) work(w *worker, r *run) {
 	if r.offset < c.limit.Load() {
 		if err := w.load(r); err != nil {
 			c.fail(w.start, err)
@@ -181,7 +181,7 @@ func (w *worker) announce(r *run, i int) {
 }
 
 // fail records an error at an offset. The lowest offset wins, so the result does not depend on timing.
-func (c *crew) fail(offset int64, err error) {
+func (c *workerPool) fail(offset int64, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if offset < c.limit.Load() {
@@ -192,7 +192,7 @@ func (c *crew) fail(offset int64, err error) {
 
 // share hands out the records of keys that are complete in l's buffer. It stops at an incomplete
 // record, or at one that the workers cannot load.
-func (c *crew) share(l *loader) error {
+func (c *workerPool) share(l *loader) error {
 	if l.meta != NoMeta || l.r.Offset() < c.barren { // the next record began earlier, or was already scanned
 		return nil
 	}
@@ -223,7 +223,7 @@ var errStopped = errors.New("damage was found earlier in the file")
 
 // wholeKeys returns how many bytes at the start of p are whole records of keys,
 // and notes in r where they are.
-func (c *crew) wholeKeys(l *loader, p []byte, r *run) (n int) {
+func (c *workerPool) wholeKeys(l *loader, p []byte, r *run) (n int) {
 	r.records = r.records[:0]
 	c.scan.Reset(p)
 	c.scan.skimming = true // the worker that decompresses a string finds its damage
@@ -267,7 +267,7 @@ var attributes = [256]func(*Reader) error{
 
 // end waits for the workers and adds their counts to l's. It returns the error that
 // a reader of the records one by one would have met first; err is that of l itself.
-func (c *crew) end(l *loader, err error) error {
+func (c *workerPool) end(l *loader, err error) error {
 	close(c.runs)
 	c.done.Wait()
 	for _, w := range append(c.workers, c.own) {

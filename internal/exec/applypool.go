@@ -1,0 +1,155 @@
+package exec
+
+import (
+	"fmt"
+
+	"sigrun/internal/config"
+	"sigrun/internal/exec/batch"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/storage/keyspace"
+)
+
+// applyPool is the apply workers of an Applier. Usually the first apply worker, the lead, runs a batch alone.
+//
+// A long batch of quick writes means that the replica has fallen behind, so the pool divides it among several apply
+// workers. Clients must not see the writes out of order, and the cheapest way to ensure that is to stop all loops for
+// the fraction of a millisecond that the batch takes. Doing so all the time would starve the clients, so each of their
+// commands postpones the next division. Slow writes need another way: see slowgroup.go.
+type applyPool struct {
+	lead    *applyWorker
+	workers applyWorkers // the lead is the first; their worker locks are siblings
+	quick   applyWorkers // those among which quick writes are divided; it never changes
+	cpus    int
+	slow    slowCommands
+
+	clientCalls uint64 // commands of all loops at the last divided batch
+	cooldown    uint64 // commands that the lead runs alone before the next split
+}
+
+// Sizes in commands.
+const (
+	soloBatch        = 256  // stays in the first-level cache
+	parallelBatch    = 2048 // stops the loops for a fraction of a millisecond
+	minParallelBatch = 1024 // repays waking the other threads
+	cooldownPerCall  = 64   // added to the cooldown for each command of a client
+	maxCooldown      = 64 * parallelBatch
+)
+
+// maxApplyWorkers is how many apply workers one decoder can keep busy.
+const maxApplyWorkers = 4
+
+// newApplyPool returns a pool that takes up to half of the CPUs for quick writes, and all for slow ones. The caller has
+// locked all partitions.
+func newApplyPool(e *Engine, workerLock *keyspace.WorkerLock, cpus int) *applyPool {
+	c := &applyPool{cpus: cpus, slow: slowCommands{}}
+	c.lead = c.addWorker(e, workerLock)
+	c.lead.announces = true
+	for i := range min(max(cpus/2, 1), maxApplyWorkers) {
+		c.quick = append(c.quick, c.worker(i))
+	}
+	return c
+}
+
+// worker returns apply worker i, and creates it if it is the next. The caller holds the worker lock.
+func (c *applyPool) worker(i int) *applyWorker {
+	if i == len(c.workers) {
+		return c.addWorker(c.lead.w.engine, c.lead.w.workerLock.Sibling())
+	}
+	return c.workers[i]
+}
+
+func (c *applyPool) addWorker(e *Engine, workerLock *keyspace.WorkerLock) *applyWorker {
+	l := newApplyWorker(e.addWorker(session.NoWorker, workerLock), stopAtFailure)
+	l.s.Set(session.Primary, true)
+	l.slow, l.w.Turn.WorkerLock = c.slow, workerLock
+	e.Slow.monitor.Watch(workerLock)
+	c.workers = append(c.workers, l)
+	return l
+}
+
+func stopAtFailure(cmd *batch.Command, reply string) error {
+	return cmd.Failed(fmt.Errorf("the command '%s' failed: %s", cmd.Spec.Name, reply))
+}
+
+// runPreemptibly is run for an apply worker that holds the worker lock by itself, and so can detach during a slow
+// command.
+func (l *applyWorker) runPreemptibly(commands []batch.Command) (done int, err error) {
+	l.w.Turn.Monitor = &l.w.engine.Slow.monitor
+	defer func() { l.w.Turn.Monitor = nil }()
+	defer l.w.Turn.Monitor.Idle(l.w.workerLock)
+	return l.run(commands)
+}
+
+// publish updates the server's counters after a turn. The calls of all apply workers count for the link to the primary.
+func (c *applyPool) publish() {
+	c.lead.w.publish()
+	for _, l := range c.workers[1:] {
+		l.w.publish()
+		c.lead.s.Calls += l.s.Calls
+		l.s.Calls = 0
+	}
+}
+
+func (c *applyPool) batchSize() int {
+	if len(c.quick) == 1 {
+		return soloBatch
+	}
+	return parallelBatch
+}
+
+// worthSplitting reports whether to divide a batch among the apply workers. It also counts down the cooldown.
+func (c *applyPool) worthSplitting(commands []batch.Command) bool {
+	c.cooldown -= min(c.cooldown, uint64(len(commands)))
+	if len(c.quick) == 1 || len(commands) < minParallelBatch || c.cooldown > 0 || c.orderVisible() {
+		return false
+	}
+	for i := range commands {
+		if !fitsAnyWorker(&commands[i]) {
+			return false
+		}
+	}
+	return true
+}
+
+// fitsAnyWorker reports whether a command may be part of a divided batch. One that can take long may not, because the
+// loops wait for such a batch.
+func fitsAnyWorker(cmd *batch.Command) bool {
+	if cmd.Kind != batch.Change {
+		return cmd.Kind != batch.Multi
+	}
+	return onlyKey(cmd.Spec, cmd.Argv) != 0 && !mayBeSlow(cmd)
+}
+
+// orderVisible reports whether a client could observe the order of the commands.
+func (c *applyPool) orderVisible() bool {
+	e := c.lead.w.engine
+	return c.lead.w.Messages.Monitor.Active() || e.Keyspace.WaitedFor() > 0 ||
+		e.Config.Int(config.NotifyKeyspaceEvents) != 0 && !e.Sessions.Hub.NoSubscribers()
+}
+
+// run is lane.run for a batch that is worth splitting. The caller holds all worker locks.
+func (c *applyPool) run(commands []batch.Command) (done int, err error) {
+	c.countClients()
+	if c.orderVisible() {
+		return c.lead.run(commands)
+	}
+	for _, cmd := range commands {
+		c.quick.add(cmd)
+	}
+	if err := c.quick.runShares((*applyWorker).run); err != nil {
+		return 0, err
+	}
+	return len(commands), nil
+}
+
+// countClients sets the cooldown: the busier the clients were, the later the next split.
+func (c *applyPool) countClients() {
+	var calls uint64
+	for _, w := range c.lead.w.engine.workers {
+		if w.loop != nil {
+			calls += w.Stats.Calls
+		}
+	}
+	c.cooldown = min(calls-c.clientCalls, maxCooldown/cooldownPerCall) * cooldownPerCall
+	c.clientCalls = calls
+}
