@@ -206,7 +206,7 @@ func (s *Server) buildServices() {
 	})
 	s.group = member.New(s.groupOptions(), s.loadedScripts())
 	s.listeners.divert = s.group.Divert
-	s.housekeeper.reclaimer = defrag.Start(s.ks, s.opt.Config, &s.host.Cycle.Reclaim, s.evictor.gapLimit)
+	s.housekeeper.reclaimer = defrag.Start(s.ks, s.opt.Config, &s.host.Cycle.Reclaim, s.evictor.fragmentationLimit)
 	s.evictor.reclaimer = s.housekeeper.reclaimer
 	s.ks.Relieve = s.evictor.relieveReplay
 	s.evictor.compressor.Start(s.housekeeper.reclaimer)

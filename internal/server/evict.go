@@ -131,7 +131,7 @@ func (v *evictor) evict(w *exec.Worker) (enough bool, wait *command.Wait) {
 	p := pressure{tx: w.Tx, w: w, limit: limit, nanos: v.tenacity()}
 	p.over[ledger.Data] = over
 	if spec := w.Turn.Command.Spec; spec.UsesData() && !spec.Is(command.ReadOnly) {
-		p.gapTime = maxGapTime // slowing readers down would not slow the growth
+		p.defragTime = maxDefragTime // slowing readers down would not slow the growth
 	}
 	result := v.relieve(p)
 	if result == freedEnough {
@@ -217,7 +217,7 @@ func (v *evictor) slice(w *exec.Worker) outcome {
 	if limit == 0 || v.s.engine.State.Any(keepsKeys) || v.ignored() {
 		return freedNothing
 	}
-	p := pressure{tx: w.Tx, w: w, limit: limit, nanos: sliceNanos, gapTime: maxGapTime, forClaim: v.claims.pending()}
+	p := pressure{tx: w.Tx, w: w, limit: limit, nanos: sliceNanos, defragTime: maxDefragTime, forClaim: v.claims.pending()}
 	p.over[ledger.Data] = v.s.host.Meter.Limited() > v.claims.goal(limit).bytes
 	return v.relieve(p)
 }

@@ -18,8 +18,8 @@ var steps = [...]struct {
 	account ledger.Account
 	run     func(*evictor, pressure) outcome
 }{
-	{ledger.Gaps, (*evictor).returnPages},
-	{ledger.Gaps, (*evictor).closeGaps},
+	{ledger.Fragmentation, (*evictor).returnPages},
+	{ledger.Fragmentation, (*evictor).defragment},
 	{ledger.Data, (*evictor).offload},
 	{ledger.Data, (*evictor).compress},
 	{ledger.Data, (*evictor).evictKeys},
@@ -30,10 +30,10 @@ type pressure struct {
 	over [ledger.Accounts]bool // the accounts whose steps run
 	tx   *keyspace.Txn         // its owner holds its worker lock and has no partition locked
 
-	// For Gaps.
-	gapTime  time.Duration // the most that the caller spends on them
-	gapLimit int64         // bytes
-	deadline int64         // monotonic nanoseconds
+	// For Fragmentation.
+	defragTime         time.Duration // the most that the caller spends on them
+	fragmentationLimit int64         // bytes
+	deadline           int64         // monotonic nanoseconds
 
 	// For Data.
 	w        *exec.Worker // the owner of tx
@@ -46,19 +46,19 @@ type pressure struct {
 // in a server that does not grow, however many gaps it has. A server whose gaps cannot be closed can still grow by
 // 25 MB per second.
 const (
-	gapNanosPerByte = 40
-	maxGapTime      = 10 * time.Millisecond // of one run
+	defragNanosPerByte = 40
+	maxDefragTime      = 10 * time.Millisecond // of one run
 	// The gaps of a large write appear only with the evictions that follow it. So this many bytes of growth carry over
 	// to later runs.
 	maxUnpaidGrowth = 16 << 20
 )
 
-// relieve runs the steps. The caller has filled in p, except for the limit and the deadline of Gaps.
+// relieve runs the steps. The caller has filled in p, except for the limit and the deadline of Fragmentation.
 func (v *evictor) relieve(p pressure) outcome {
-	if p.gapTime > 0 && v.hasGrown() {
-		p.deadline = clock.Real.Mono() + v.payForGrowth(p.gapTime)*gapNanosPerByte
-		p.gapLimit = v.gapLimit()
-		p.over[ledger.Gaps] = v.s.ks.Slack()+v.s.ks.Idle() > p.gapLimit
+	if p.defragTime > 0 && v.hasGrown() {
+		p.deadline = clock.Real.Mono() + v.payForGrowth(p.defragTime)*defragNanosPerByte
+		p.fragmentationLimit = v.fragmentationLimit()
+		p.over[ledger.Fragmentation] = v.s.ks.Slack()+v.s.ks.Idle() > p.fragmentationLimit
 	}
 	for _, step := range &steps {
 		if !p.over[step.account] {
@@ -81,24 +81,24 @@ func (v *evictor) hasGrown() bool { return v.limit.Load() > 0 && v.s.ks.Grown() 
 func (v *evictor) payForGrowth(atMost time.Duration) int64 {
 	grown := v.s.ks.Grown()
 	from := max(v.paid.Load(), grown-maxUnpaidGrowth)
-	to := min(from+int64(atMost)/gapNanosPerByte, grown)
+	to := min(from+int64(atMost)/defragNanosPerByte, grown)
 	v.paid.Store(to)
 	return to - from
 }
 
-// gapLimit is how many bytes of gaps the server tolerates now. The scratch heaps of commands look like gaps to the
-// keyspace, so their reservations are added.
-func (v *evictor) gapLimit() int64 {
-	return ledger.GapRoom(v.limit.Load(), v.s.host.Meter.Limited()) + v.s.engine.Memory.Held()
+// fragmentationLimit is how many bytes of gaps the server tolerates now. The scratch heaps of commands look like gaps
+// to the keyspace, so their reservations are added.
+func (v *evictor) fragmentationLimit() int64 {
+	return ledger.FragmentationLimit(v.limit.Load(), v.s.host.Meter.Limited()) + v.s.engine.Memory.Held()
 }
 
 func (v *evictor) returnPages(p pressure) outcome {
-	v.reclaimer.ReturnPages(p.gapLimit, p.deadline)
+	v.reclaimer.ReturnPages(p.fragmentationLimit, p.deadline)
 	return freedNothing
 }
 
-func (v *evictor) closeGaps(p pressure) outcome {
-	v.reclaimer.CloseGaps(p.tx, p.gapLimit, p.deadline)
+func (v *evictor) defragment(p pressure) outcome {
+	v.reclaimer.Defragment(p.tx, p.fragmentationLimit, p.deadline)
 	return freedNothing
 }
 
@@ -134,7 +134,7 @@ func (v *evictor) evictKeys(p pressure) outcome {
 // relieveReplay implements keyspace.Keyspace.Relieve. Loaders and the stream from a primary may neither evict nor
 // refuse, so they offload or compress in a way of their own instead of running the steps for Data.
 func (v *evictor) relieveReplay(tx *keyspace.Txn, atMost time.Duration) {
-	v.relieve(pressure{tx: tx, gapTime: min(atMost, maxGapTime)})
+	v.relieve(pressure{tx: tx, defragTime: min(atMost, maxDefragTime)})
 	if v.offloader == nil || !v.offloader.MakeRoom(tx) {
 		v.compressor.MakeRoom(tx, atMost)
 	}

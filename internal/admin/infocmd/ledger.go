@@ -24,10 +24,10 @@ func balances(r *report) [ledger.Accounts]int64 {
 	m, e := &r.mem, r.engine
 	feedStart := e.Feed.Start() // before End, which may advance meanwhile
 	all := [ledger.Accounts]int64{
-		ledger.Data:     m.Data + m.Modules + m.Scripts + m.Own,
-		ledger.Clients:  m.Clients,
-		ledger.Gaps:     e.Keyspace.Slack() + e.Keyspace.Idle(),
-		ledger.Commands: e.Memory.Held(),
+		ledger.Data:          m.Data + m.Modules + m.Scripts + m.Own,
+		ledger.Clients:       m.Clients,
+		ledger.Fragmentation: e.Keyspace.Slack() + e.Keyspace.Idle(),
+		ledger.Commands:      e.Memory.Held(),
 		// The figure of replication includes the feed, but is 0 if only the AOF reads it.
 		ledger.Replication: max(r.repl.Memory, int64(e.Feed.End()-feedStart)),
 		ledger.Scripts:     vmBytes(r),

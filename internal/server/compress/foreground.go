@@ -130,7 +130,7 @@ func (c *Compressor) MakeRoom(tx *keyspace.Txn, atMost time.Duration) {
 	r, limit := &c.relief, c.limit()
 	gained := c.shrink(tx, limit, int64(atMost), tx.Locks.WithoutWorkerLock)
 	if gained {
-		c.reportGaps()
+		c.reportFragmentation()
 	}
 	used := c.opt.Host.Meter.LimitedFor(tx)
 	goal := r.floor(used, limit) + ledger.Overshoot(limit)/2
@@ -146,8 +146,8 @@ func (c *Compressor) MakeRoom(tx *keyspace.Txn, atMost time.Duration) {
 // reclaimPeriod is the least time between two reports of gaps, in nanoseconds.
 const reclaimPeriod = int64(100 * time.Millisecond)
 
-// reportGaps stands in for the server's periodic work, which begins only after the data has been loaded.
-func (c *Compressor) reportGaps() {
+// reportFragmentation stands in for the server's periodic work, which begins only after the data has been loaded.
+func (c *Compressor) reportFragmentation() {
 	now := clock.Real.Mono()
 	if now >= c.reclaimAt.Load() {
 		c.reclaimAt.Store(now + reclaimPeriod)

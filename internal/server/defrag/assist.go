@@ -37,9 +37,9 @@ func (r *Reclaimer) ReturnPages(limit, deadline int64) {
 	}))
 }
 
-// CloseGaps turns slack into idle pages while the gaps exceed limit bytes. It stops at the deadline, in monotonic
+// Defragment turns slack into idle pages while the gaps exceed limit bytes. It stops at the deadline, in monotonic
 // nanoseconds. The owner of tx holds its worker lock and has no partition locked.
-func (r *Reclaimer) CloseGaps(tx *keyspace.Txn, limit, deadline int64) {
+func (r *Reclaimer) Defragment(tx *keyspace.Txn, limit, deadline int64) {
 	for more := true; more && clock.Real.Mono() < deadline; {
 		more = r.assist(tx, limit)
 	}

@@ -72,10 +72,10 @@ func TestAssistsStopAtTheLimit(t *testing.T) {
 	r.workerLock.Lock()
 	defer r.workerLock.Unlock()
 	limit := r.ks.Slack() / 2
-	r.CloseGaps(r.tx, limit, math.MaxInt64)
+	r.Defragment(r.tx, limit, math.MaxInt64)
 	r.ReturnPages(limit, math.MaxInt64)
-	if gaps := r.ks.Slack() + r.ks.Idle(); gaps > limit || gaps < limit/4 {
-		t.Errorf("%d bytes of gaps are left under a limit of %d", gaps, limit)
+	if fragmentation := r.ks.Slack() + r.ks.Idle(); fragmentation > limit || fragmentation < limit/4 {
+		t.Errorf("%d bytes of gaps are left under a limit of %d", fragmentation, limit)
 	}
 }
 
@@ -83,9 +83,9 @@ func TestAssistsGiveUpOnSlackThatStays(t *testing.T) {
 	r := newFragmented(t)
 	r.workerLock.Lock()
 	defer r.workerLock.Unlock()
-	r.CloseGaps(r.tx, 1, math.MaxInt64)
+	r.Defragment(r.tx, 1, math.MaxInt64)
 	before := r.keysVisited()
-	r.CloseGaps(r.tx, 1, math.MaxInt64)
+	r.Defragment(r.tx, 1, math.MaxInt64)
 	if n := r.keysVisited() - before; n > 0 {
 		t.Errorf("%d keys were visited after a pass in vain", n)
 	}

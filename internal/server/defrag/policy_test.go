@@ -64,7 +64,7 @@ func TestGapsBeyondTheLimitAreUrgent(t *testing.T) {
 		{"few gaps", usage{used: 160 * mb, slack: 9 * mb}, 0},
 		{"within the limit", usage{used: 100 * mb, slack: 60 * mb}, 0},
 	} {
-		c.u.limit = ledger.GapRoom(160*mb, c.u.used)
+		c.u.limit = ledger.FragmentationLimit(160*mb, c.u.used)
 		var p slackPolicy
 		if got := p.effort(c.u, off.adjustedFor(c.u)); got != c.want {
 			t.Errorf("%s: the effort is %d, want %d", c.name, got, c.want)

@@ -19,15 +19,15 @@ type Account int
 
 // The accounts.
 const (
-	Data        Account = iota // keys, values, indexes, cached scripts and the server's own tables
-	Clients                    // requests, unsent replies and sessions; they share maxmemory with Data
-	Gaps                       // memory that deleted data has left, and that the system does not have back
-	Commands                   // what running commands have reserved through package budget
-	Runtime                    // the rest: the program, Go's stacks and garbage, and idle buffers
-	Replication                // the part of the feed that is in memory
-	Scripts                    // the values of Lua
-	Snapshots                  // old values that a running snapshot has yet to save
-	Accounts                   // how many there are
+	Data          Account = iota // keys, values, indexes, cached scripts and the server's own tables
+	Clients                      // requests, unsent replies and sessions; they share maxmemory with Data
+	Fragmentation                // memory that deleted data has left, and that the system does not have back
+	Commands                     // what running commands have reserved through package budget
+	Runtime                      // the rest: the program, Go's stacks and garbage, and idle buffers
+	Replication                  // the part of the feed that is in memory
+	Scripts                      // the values of Lua
+	Snapshots                    // old values that a running snapshot has yet to save
+	Accounts                     // how many there are
 )
 
 // Settings are what the limits depend on.
@@ -46,14 +46,14 @@ var Table = [Accounts]struct {
 	Limit   func(Settings) int64
 	AtLimit string // what the server does there
 }{
-	Data:        {"data", Settings.data, "Offloads, compresses, evicts, then rejects writes"},
-	Clients:     {"clients", func(s Settings) int64 { return s.Clients }, "Disconnects the largest clients"},
-	Gaps:        {"gaps", Settings.gaps, "Returns pages, then defragments"},
-	Commands:    {"commands", Settings.Margin, "Delays or rejects the command"},
-	Runtime:     {"runtime", Settings.runtime, "Nothing: an estimate"},
-	Replication: {"replication", Settings.replication, "Disconnects the replica"},
-	Scripts:     {"scripts", func(s Settings) int64 { return s.Lua }, "Ends the script with an error"},
-	Snapshots:   {"snapshots", func(Settings) int64 { return 0 }, "Nothing"},
+	Data:          {"data", Settings.data, "Offloads, compresses, evicts, then rejects writes"},
+	Clients:       {"clients", func(s Settings) int64 { return s.Clients }, "Disconnects the largest clients"},
+	Fragmentation: {"gaps", Settings.fragmentation, "Returns pages, then defragments"},
+	Commands:      {"commands", Settings.Margin, "Delays or rejects the command"},
+	Runtime:       {"runtime", Settings.runtime, "Nothing: an estimate"},
+	Replication:   {"replication", Settings.replication, "Disconnects the replica"},
+	Scripts:       {"scripts", func(s Settings) int64 { return s.Lua }, "Ends the script with an error"},
+	Snapshots:     {"snapshots", func(Settings) int64 { return 0 }, "Nothing"},
 }
 
 const (
@@ -88,17 +88,17 @@ func (s Settings) replication() int64 {
 	return max(s.ReplicaOutput, s.Backlog)
 }
 
-// gaps is the limit in a full server.
-func (s Settings) gaps() int64 { return sixteenth(s.MaxMemory, 4*mb) }
+// fragmentation is the limit in a full server.
+func (s Settings) fragmentation() int64 { return sixteenth(s.MaxMemory, 4*mb) }
 
-// GapRoom is what Gaps may take while used bytes count against maxmemory: their limit, and whatever is free. A replica
-// that ignores maxmemory may be far above it, and then gets the limit for its real size.
-func GapRoom(maxMemory, used int64) int64 {
+// FragmentationLimit is what Fragmentation may take while used bytes count against maxmemory: their limit, and whatever
+// is free. A replica that ignores maxmemory may be far above it, and then gets the limit for its real size.
+func FragmentationLimit(maxMemory, used int64) int64 {
 	if maxMemory == 0 || maxMemory > huge {
 		return huge
 	}
 	size := max(maxMemory, used)
-	return size - used + Settings{MaxMemory: size}.gaps()
+	return size - used + Settings{MaxMemory: size}.fragmentation()
 }
 
 // Overshoot is by how much Data may exceed maxmemory while compression or eviction catches up. The margin for Commands
@@ -129,8 +129,8 @@ func sixteenth(maxMemory, least int64) int64 {
 func Spill(container int64) int64 { return min(cmp.Or(container, huge)/4, 1024*mb) }
 
 // GoLimit returns the soft memory limit for Go's runtime in a container of that size. Go cannot work this out itself,
-// because it does not see the offHeap bytes of Data, Gaps and Snapshots. It gets most of what they leave. But it always
-// gets more than its live heap and its overhead, or it would collect garbage without pause.
+// because it does not see the offHeap bytes of Data, Fragmentation and Snapshots. It gets most of what they leave. But
+// it always gets more than its live heap and its overhead, or it would collect garbage without pause.
 func GoLimit(container, offHeap, live, overhead int64) int64 {
 	const (
 		programCode = 16 * mb // the part that is in constant use

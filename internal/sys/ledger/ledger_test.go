@@ -63,9 +63,9 @@ func TestPageShowsTheTable(t *testing.T) {
 
 func TestLimitsAtTheEdges(t *testing.T) {
 	for name, c := range map[string]struct{ got, want int64 }{
-		"gaps in a half-full server":  {ledger.GapRoom(160*mb, 80*mb), 90 * mb},
-		"gaps far above maxmemory":    {ledger.GapRoom(160*mb, 1600*mb), 100 * mb},
-		"the largest maxmemory":       {ledger.GapRoom(math.MaxInt64, 0), ledger.GapRoom(0, 0)},
+		"gaps in a half-full server":  {ledger.FragmentationLimit(160*mb, 80*mb), 90 * mb},
+		"gaps far above maxmemory":    {ledger.FragmentationLimit(160*mb, 1600*mb), 100 * mb},
+		"the largest maxmemory":       {ledger.FragmentationLimit(math.MaxInt64, 0), ledger.FragmentationLimit(0, 0)},
 		"spill in a small container":  {ledger.Spill(256 * mb), 64 * mb},
 		"spill on an unknown machine": {ledger.Spill(0), 1024 * mb},
 	} {
