@@ -208,7 +208,7 @@ func (s *Server) buildServices() {
 	s.listeners.divert = s.group.Divert
 	s.housekeeper.reclaimer = defrag.Start(s.ks, s.opt.Config, &s.host.Cycle.Reclaim, s.evictor.fragmentationLimit)
 	s.evictor.reclaimer = s.housekeeper.reclaimer
-	s.ks.Relieve = s.evictor.relieveReplay
+	s.ks.Reclaim = s.evictor.reclaimReplay
 	s.evictor.compressor.Start(s.housekeeper.reclaimer)
 	s.evictor.offloader = s.tier.start(func() int64 { return s.evictor.claims.goal(s.evictor.limit.Load()).bytes })
 	s.housekeeper.ticker = startTicker(restPeriod, s.housekeeper.wake)

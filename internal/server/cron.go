@@ -172,7 +172,7 @@ func (k *housekeeper) round() {
 	if now-k.sampled >= int64(samplePeriod)*9/10 {
 		k.sampled = now
 		k.worker.Do(func() { s.host.KeyCounts.Update(k.worker.Tx) })
-		s.ks.Relax()
+		s.ks.ReleaseUnused()
 		k.reclaimer.Check()
 		k.sample(now)
 	}

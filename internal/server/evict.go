@@ -133,7 +133,7 @@ func (v *evictor) evict(w *exec.Worker) (enough bool, wait *command.Wait) {
 	if spec := w.Turn.Command.Spec; spec.UsesData() && !spec.Is(command.ReadOnly) {
 		p.defragTime = maxDefragTime // slowing readers down would not slow the growth
 	}
-	result := v.relieve(p)
+	result := v.reclaim(p)
 	if result == freedEnough {
 		v.within()
 		return true, nil
@@ -219,7 +219,7 @@ func (v *evictor) slice(w *exec.Worker) outcome {
 	}
 	p := pressure{tx: w.Tx, w: w, limit: limit, nanos: sliceNanos, defragTime: maxDefragTime, forClaim: v.claims.pending()}
 	p.over[ledger.Data] = v.s.host.Meter.Limited() > v.claims.goal(limit).bytes
-	return v.relieve(p)
+	return v.reclaim(p)
 }
 
 // outcome is how an attempt to free memory ended.

@@ -53,8 +53,8 @@ const (
 	maxUnpaidGrowth = 16 << 20
 )
 
-// relieve runs the steps. The caller has filled in p, except for the limit and the deadline of Fragmentation.
-func (v *evictor) relieve(p pressure) outcome {
+// reclaim runs the steps. The caller has filled in p, except for the limit and the deadline of Fragmentation.
+func (v *evictor) reclaim(p pressure) outcome {
 	if p.defragTime > 0 && v.hasGrown() {
 		p.deadline = clock.Real.Mono() + v.payForGrowth(p.defragTime)*defragNanosPerByte
 		p.fragmentationLimit = v.fragmentationLimit()
@@ -113,7 +113,7 @@ func (v *evictor) compress(p pressure) outcome {
 	switch {
 	case p.forClaim && v.compressor.Shrink(p.tx, v.claims.goal(p.limit).bytes, p.nanos):
 		return outOfTime
-	case !p.forClaim && v.compressor.Relieve(p.tx, p.nanos):
+	case !p.forClaim && v.compressor.Reclaim(p.tx, p.nanos):
 		return compressing
 	}
 	return freedNothing
@@ -131,10 +131,10 @@ func (v *evictor) evictKeys(p pressure) outcome {
 	return v.free(p.w, p.limit, p.nanos)
 }
 
-// relieveReplay implements keyspace.Keyspace.Relieve. Loaders and the stream from a primary may neither evict nor
+// reclaimReplay implements keyspace.Keyspace.Reclaim. Loaders and the stream from a primary may neither evict nor
 // refuse, so they offload or compress in a way of their own instead of running the steps for Data.
-func (v *evictor) relieveReplay(tx *keyspace.Txn, atMost time.Duration) {
-	v.relieve(pressure{tx: tx, defragTime: min(atMost, maxDefragTime)})
+func (v *evictor) reclaimReplay(tx *keyspace.Txn, atMost time.Duration) {
+	v.reclaim(pressure{tx: tx, defragTime: min(atMost, maxDefragTime)})
 	if v.offloader == nil || !v.offloader.MakeRoom(tx) {
 		v.compressor.MakeRoom(tx, atMost)
 	}

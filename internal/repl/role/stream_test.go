@@ -184,7 +184,7 @@ func TestFailureIsReportedBeforeApplyReturns(t *testing.T) {
 func TestStreamWaitsForItsPredecessor(t *testing.T) {
 	r := newReplica(t, 1)
 	outside, comeBack := make(chan struct{}, 2), make(chan struct{})
-	r.Keyspace.Relieve = func(tx *keyspace.Txn, _ time.Duration) {
+	r.Keyspace.Reclaim = func(tx *keyspace.Txn, _ time.Duration) {
 		tx.Locks.WithoutWorkerLock(func() {
 			outside <- struct{}{}
 			<-comeBack

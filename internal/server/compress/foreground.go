@@ -83,11 +83,11 @@ func (r *relief) overworked(now int64) bool { return r.paidUntil.Load()-now > ma
 // values down.
 const catchUp = int64(10 * time.Millisecond)
 
-// Relieve is for a command that finds more than maxmemory in use. It compresses for about nanos, and reports whether
+// Reclaim is for a command that finds more than maxmemory in use. It compresses for about nanos, and reports whether
 // that makes eviction or refusal needless. The owner of tx holds its worker lock and has no partition locked.
 //
 // Commands pay only for growth. What was there when maxmemory was lowered is left to the background.
-func (c *Compressor) Relieve(tx *keyspace.Txn, nanos int64) bool {
+func (c *Compressor) Reclaim(tx *keyspace.Txn, nanos int64) bool {
 	r, limit, began := &c.relief, c.limit(), clock.Real.Mono()
 	if !r.mayTry(began) {
 		return false
@@ -120,7 +120,7 @@ func (c *Compressor) Relieve(tx *keyspace.Txn, nanos int64) bool {
 	return used <= goal+ledger.Overshoot(limit)
 }
 
-// MakeRoom is Relieve for loaders and replicas. Once half of ledger.Overshoot is used up, the writer compresses
+// MakeRoom is Reclaim for loaders and replicas. Once half of ledger.Overshoot is used up, the writer compresses
 // until it has made up for all that it added. But a replica must not fall behind for good, so this work has the same
 // share of the time as in the commands of a cache.
 //

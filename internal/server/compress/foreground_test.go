@@ -63,7 +63,7 @@ func newLoadCompressor(f *fixture, reclaimer Reclaimer) *Compressor {
 		Host: &stats.Host{Meter: stats.NewMeter(f.ks, zero, zero)},
 	})
 	c.reclaimer = reclaimer
-	f.ks.Relieve = c.MakeRoom
+	f.ks.Reclaim = c.MakeRoom
 	c.Configure(leastData)
 	return c
 }

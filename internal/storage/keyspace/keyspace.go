@@ -116,8 +116,8 @@ type Keyspace struct {
 	Compression Compression
 	// Tier is nil without Options.Tier.
 	Tier *Tier
-	// Relieve, unless nil, does the work of MakeRoom. Set it before the keyspace is in use.
-	Relieve func(t *Txn, limit time.Duration)
+	// Reclaim, unless nil, does the work of MakeRoom. Set it before the keyspace is in use.
+	Reclaim func(t *Txn, limit time.Duration)
 	// Forecast predicts the hit ratio with other limits.
 	Forecast forecast.Forecast
 }
@@ -236,8 +236,8 @@ func (ks *Keyspace) Grown() int64 { return ks.space.Grown() }
 // LazyFreed is how many values were freed in the background since the start.
 func (ks *Keyspace) LazyFreed() int64 { return ks.trash.values.Load() }
 
-// Relax should be called about ten times a second: see offheap.Space.Relax.
-func (ks *Keyspace) Relax() { ks.space.Relax() }
+// ReleaseUnused should be called about ten times a second: see offheap.Space.ReleaseUnused.
+func (ks *Keyspace) ReleaseUnused() { ks.space.ReleaseUnused() }
 
 // Slack is the number of free bytes in slabs that are in use.
 func (ks *Keyspace) Slack() int64 {

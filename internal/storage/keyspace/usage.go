@@ -80,7 +80,7 @@ const (
 // The owner of t holds its worker lock and has no partition locked. Global transactions may run meanwhile, as in
 // Locks.WithoutWorkerLock.
 func (t *Txn) MakeRoom(limit time.Duration) {
-	if t.ks.Relieve != nil {
-		t.ks.Relieve(t, limit)
+	if t.ks.Reclaim != nil {
+		t.ks.Reclaim(t, limit)
 	}
 }

@@ -18,14 +18,14 @@ const aheadPages = chunkPages / 10
 // ahead is the making of the next chunk. Space.mu guards it.
 type ahead struct {
 	busy  bool
-	seen  uint32 // first of the free pages at the top when Relax looked last
+	seen  uint32 // first of the free pages at the top when ReleaseUnused looked last
 	age   int    // how often it was the same
 	wide  int    // chunks below hugeFrom that were made huge pages
 	small uint32 // first page of the chunk that keepSmall has chosen, or 0
 	done  sync.WaitGroup
 }
 
-// patience is how many calls of Relax the free pages at the top may lie ready
+// patience is how many calls of ReleaseUnused the free pages at the top may lie ready
 // for nothing.
 const patience = 2
 
@@ -65,9 +65,9 @@ func (s *Space) nextToWiden() (chunk int, ok bool) {
 	return s.ahead.wide - 1, true
 }
 
-// Relax releases the memory prepared for growth if nothing has grown for a while. Call
+// ReleaseUnused releases the memory prepared for growth if nothing has grown for a while. Call
 // it about ten times a second.
-func (s *Space) Relax() {
+func (s *Space) ReleaseUnused() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.top == 1 {

@@ -39,7 +39,7 @@ func takesAdvice(t *testing.T) bool {
 	return unix.Madvise(page, unix.MADV_NOHUGEPAGE) == nil && refusesHugePages(t, unsafe.Pointer(&page[0]))
 }
 
-// Linux would make the last chunk a huge page again within seconds, and take back what Relax has released.
+// Linux would make the last chunk a huge page again within seconds, and take back what ReleaseUnused has released.
 func TestReleasedTailStaysSmall(t *testing.T) {
 	if !takesAdvice(t) {
 		t.Skip("this system takes no advice on huge pages")
@@ -49,13 +49,13 @@ func TestReleasedTailStaysSmall(t *testing.T) {
 	h.Alloc(hugeFrom+chunkSize/2, Values)
 	last := h.Alloc(2*MaxSlab, Values)
 	for range patience + 1 {
-		s.Relax()
+		s.ReleaseUnused()
 	}
 	if !refusesHugePages(t, s.Ptr(last)) {
 		t.Error("the last chunk may become a huge page while nothing grows")
 	}
 	h.Alloc(2*MaxSlab, Values)
-	s.Relax()
+	s.ReleaseUnused()
 	if refusesHugePages(t, s.Ptr(last)) {
 		t.Error("the last chunk stays small although the data grows")
 	}

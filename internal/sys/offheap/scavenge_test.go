@@ -22,7 +22,7 @@ func TestScavengeHoles(t *testing.T) {
 	}
 	s.ahead.wait()
 	s.Scavenge(func(int64) bool {
-		s.Relax()
+		s.ReleaseUnused()
 		return true
 	})
 	if s.Idle() != 0 || s.smallBelow == 0 {
@@ -35,7 +35,7 @@ func TestScavengeHoles(t *testing.T) {
 		h.Free(r, Values)
 	}
 	s.Scavenge(func(int64) bool { return true }) // the holes join once all are clean
-	s.Relax()
+	s.ReleaseUnused()
 	if s.smallBelow != 0 {
 		t.Errorf("huge pages stay suspended with %d holes", s.holes)
 	}
