@@ -109,9 +109,9 @@ func (m *meter) chargeScriptArguments(c *Ctx) bool {
 
 // memoryWait is the job of a request that waits for memory. Its handler never sees it.
 type memoryWait struct {
-	waiter  *event.Waiter // of a read
-	claim   *Claim        // of a write
-	resumed *Wait         // Ctx.Resumed of the refused run
+	waiter      *event.Waiter // of a read
+	reservation *Reservation  // of a write
+	resumed     *Wait         // Ctx.Resumed of the refused run
 }
 
 // takeMemoryWait returns the job of a request that has waited for memory, or the zero value. The handler gets the
@@ -134,17 +134,17 @@ func (m *meter) waitForMemory(c *Ctx, earlier memoryWait, err error) *Wait {
 		return earlier.joinLine(c, ForMemory)
 	}
 
-	mayClaim := m.budget.Need() > 0 && c.Settings.EvictFirst != nil && c.mayStartAgain() && c.Tx.Dirty == 0
-	claimedInVain := earlier.claim != nil && earlier.claim.Failed.Load()
-	if !mayClaim || claimedInVain {
+	mayReserve := m.budget.Need() > 0 && c.Settings.EvictFirst != nil && c.mayStartAgain() && c.Tx.Dirty == 0
+	reservedInVain := earlier.reservation != nil && earlier.reservation.Failed.Load()
+	if !mayReserve || reservedInVain {
 		return nil
 	}
-	claim := newClaim(c, m.budget.Need())
-	evicted := c.Settings.EvictFirst(claim)
+	reservation := newReservation(c, m.budget.Need())
+	evicted := c.Settings.EvictFirst(reservation)
 	if !evicted.Exists() {
 		return nil
 	}
-	return &Wait{Reason: ForEviction, Until: evicted, Job: memoryWait{claim: claim, resumed: c.Resumed}}
+	return &Wait{Reason: ForEviction, Until: evicted, Job: memoryWait{reservation: reservation, resumed: c.Resumed}}
 }
 
 // joinLine returns a wait at the end of the pool's line.
@@ -157,8 +157,8 @@ func (earlier memoryWait) joinLine(c *Ctx, reason *Reason) *Wait {
 	}
 }
 
-// Claim is the room that a write asks a cache to make.
-type Claim struct {
+// Reservation is the room that a write asks a cache to make.
+type Reservation struct {
 	Bytes int64           // of new data
 	Keys  keyspace.Hashes // of the command; they must not be evicted for it
 	Own   int64           // about how many bytes their values take
@@ -166,15 +166,15 @@ type Claim struct {
 	Failed atomic.Bool
 }
 
-func newClaim(c *Ctx, size int64) *Claim {
-	claim := &Claim{Bytes: size, Keys: keyspace.Hashes{}}
+func newReservation(c *Ctx, size int64) *Reservation {
+	reservation := &Reservation{Bytes: size, Keys: keyspace.Hashes{}}
 	for _, k := range c.Keys {
-		if o, ok := c.Tx.LookupNoTouch(k); ok && !claim.Keys[k.Hash] {
-			claim.Own += int64(o.Class().Outside(o))
+		if o, ok := c.Tx.LookupNoTouch(k); ok && !reservation.Keys[k.Hash] {
+			reservation.Own += int64(o.Class().Outside(o))
 		}
-		claim.Keys[k.Hash] = true
+		reservation.Keys[k.Hash] = true
 	}
-	return claim
+	return reservation
 }
 
 // ForbidRestart is for a read that is about to do what it cannot repeat, such as advancing a cursor. If other

@@ -64,7 +64,7 @@ type Settings struct {
 	MaxSteps int64        // the work of one command (command-work-limit); 0 for no limit
 	// EvictFirst, unless nil, starts to make room for a write, and returns when the write should try again. It returns
 	// the zero Event if eviction would not help. It is safe for concurrent use.
-	EvictFirst func(*Claim) event.Event
+	EvictFirst func(*Reservation) event.Event
 	// EndSlice, unless nil, does the work of Ctx.EndSlice for a client's own request.
 	EndSlice func(c *Ctx) error
 

@@ -50,7 +50,7 @@ type Hooks struct {
 	// which there can be more. No partition is locked. It is needed while the state has MemoryLimit.
 	Evict func(w *Worker) (enough bool, wait *command.Wait)
 	// EvictFirst is command.Settings.EvictFirst.
-	EvictFirst func(*command.Claim) event.Event
+	EvictFirst func(*command.Reservation) event.Event
 	// DiskError returns the reply to a write. It is needed while the state has DiskError.
 	DiskError func() error
 	// AOFBroken reports whether the AOF cannot be written. A replica needs it while the state

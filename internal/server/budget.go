@@ -9,7 +9,7 @@ import (
 // newMemoryPool returns the memory that the budgets of commands share.
 func newMemoryPool(s *core, v *evictor, gc *collector) *budget.Pool {
 	host := s.host
-	pool := &budget.Pool{Claimed: v.claims.pending, Usage: func() budget.Usage {
+	pool := &budget.Pool{Reserved: v.reservations.pending, Usage: func() budget.Usage {
 		return budget.Usage{
 			MaxMemory: v.limit.Load(),
 			Machine:   host.Machine.TotalMemory,

@@ -323,12 +323,12 @@ func (k *housekeeper) lookForLarge() {
 // evict finishes the evictions that commands had no time for, and makes room for the writes that wait. Only for
 // such a write does it wait for a slow command or the tier. Otherwise the next command or round goes on with the work.
 func (k *housekeeper) evict() {
-	claimed := k.evictor.claims.take()
+	reserved := k.evictor.reservations.take()
 	expiredOrEvicted := false
 	last := outOfTime
 	aging := &k.s.ks.Manager.Aging
 	var age thread.Age
-	for last == outOfTime || (last == stalled || last == offloading) && claimed {
+	for last == outOfTime || (last == stalled || last == offloading) && reserved {
 		if last == offloading {
 			k.evictor.offloader.Await()
 		}
@@ -344,10 +344,10 @@ func (k *housekeeper) evict() {
 	if expiredOrEvicted {
 		k.worker.Engine().Durability.Flush()
 	}
-	if claimed {
-		failed := k.evictor.claimFailed(last)
+	if reserved {
+		failed := k.evictor.reservationFailed(last)
 		// The evicted keys leave gaps that are still resident, and too small for a large value.
-		k.reclaimer.Purge(func() { k.evictor.claims.end(failed) })
+		k.reclaimer.Purge(func() { k.evictor.reservations.end(failed) })
 	}
 }
 

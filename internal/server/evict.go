@@ -30,10 +30,10 @@ type evictor struct {
 	loops int64
 	kick  chan struct{} // wakes the housekeeper
 
-	claims     claims
-	offloader  *offload.Offloader // nil without a tier
-	compressor *compress.Compressor
-	reclaimer  *defrag.Reclaimer
+	reservations reservations
+	offloader    *offload.Offloader // nil without a tier
+	compressor   *compress.Compressor
+	reclaimer    *defrag.Reclaimer
 }
 
 // budgetPart limits the budgets of all loops together to maxmemory/budgetPart. That is how far a loop's view of the
@@ -123,7 +123,7 @@ func (v *evictor) evict(w *exec.Worker) (enough bool, wait *command.Wait) {
 		return true, nil
 	}
 	meter := v.s.host.Meter
-	over := meter.LimitedFor(w.Tx) > v.claims.goal(limit).bytes
+	over := meter.LimitedFor(w.Tx) > v.reservations.goal(limit).bytes
 	if !over && !v.hasGrown() {
 		v.within()
 		return true, nil
@@ -141,7 +141,7 @@ func (v *evictor) evict(w *exec.Worker) (enough bool, wait *command.Wait) {
 	v.beyond()
 	switch result {
 	case freedNothing:
-		// Background freeing will make room soon. A claim alone is no reason to refuse a write.
+		// Background freeing will make room soon. A reservation alone is no reason to refuse a write.
 		return v.s.ks.PendingFrees() > 0 || meter.LimitedFor(w.Tx) <= limit, nil
 	case stalled:
 		return meter.LimitedFor(w.Tx)-limit <= v.overshoot(limit), command.WaitForStall(w.Evictor.Stall)
@@ -164,12 +164,12 @@ func (v *evictor) awaitOffloader(tx *keyspace.Txn, limit int64) (enough bool, wa
 }
 
 // tierCredit is offload.Offloader.Credit, or 0 without a tier. The offloader leaves its last Slack unused. Other writes
-// may exceed the limit by that much, but a claim needs all its room.
+// may exceed the limit by that much, but a reservation needs all its room.
 func (v *evictor) tierCredit() int64 {
 	switch {
 	case v.offloader == nil:
 		return 0
-	case v.claims.pending():
+	case v.reservations.pending():
 		return max(v.offloader.Credit()-v.offloader.Slack(), 0)
 	}
 	return v.offloader.Credit()
@@ -191,23 +191,23 @@ func (v *evictor) overshoot(limit int64) int64 {
 }
 
 // evictFirst implements exec.Hooks.EvictFirst.
-func (v *evictor) evictFirst(c *command.Claim) event.Event {
+func (v *evictor) evictFirst(c *command.Reservation) event.Event {
 	usage := v.s.engine.Memory.Usage()
 	besideKeys := usage.Used - v.s.ks.Used()
 	if !usage.FitsAfterEviction(c.Bytes, besideKeys+c.Own) {
 		return event.Event{}
 	}
-	ended := v.claims.add(c)
+	ended := v.reservations.add(c)
 	v.wake()
 	return ended
 }
 
-// claimFailed reports whether the active claim will get no room, now that its evictions have ended as last says.
-func (v *evictor) claimFailed(last outcome) bool {
+// reservationFailed reports whether the active claim will get no room, now that its evictions have ended as last says.
+func (v *evictor) reservationFailed(last outcome) bool {
 	// Another write may have taken the room since, but that can be evicted too.
 	hadRoom := last == freedEnough
 	mayGetRoom := v.s.ks.PendingFrees() > 0 || v.s.engine.State.Any(state.Paused|state.WritesHeld)
-	hasRoom := v.claims.active.Load().Bytes <= v.s.engine.Memory.Usage().Spare()
+	hasRoom := v.reservations.active.Load().Bytes <= v.s.engine.Memory.Usage().Spare()
 	return !hadRoom && !mayGetRoom && !hasRoom
 }
 
@@ -217,8 +217,8 @@ func (v *evictor) slice(w *exec.Worker) outcome {
 	if limit == 0 || v.s.engine.State.Any(keepsKeys) || v.ignored() {
 		return freedNothing
 	}
-	p := pressure{tx: w.Tx, w: w, limit: limit, nanos: sliceNanos, defragTime: maxDefragTime, forClaim: v.claims.pending()}
-	p.over[ledger.Data] = v.s.host.Meter.Limited() > v.claims.goal(limit).bytes
+	p := pressure{tx: w.Tx, w: w, limit: limit, nanos: sliceNanos, defragTime: maxDefragTime, forReservation: v.reservations.pending()}
+	p.over[ledger.Data] = v.s.host.Meter.Limited() > v.reservations.goal(limit).bytes
 	return v.reclaim(p)
 }
 
@@ -250,7 +250,7 @@ func (v *evictor) free(w *exec.Worker, limit, nanos int64) outcome {
 		defer func() { v.s.engine.Stats.Delayed("eviction-cycle", clock.Real.Mono()-began) }()
 	}
 	used := v.charged(w.Tx) // before the goal: a write whose claim has ended must not count twice
-	target := v.claims.goal(limit)
+	target := v.reservations.goal(limit)
 	over := used - target.bytes
 	for n := 1; over > 0; n++ {
 		credit := v.tierCredit()
@@ -267,7 +267,7 @@ func (v *evictor) free(w *exec.Worker, limit, nanos int64) outcome {
 		over -= freed + max(v.tierCredit()-credit, 0)
 		if n%keysPerClockRead == 0 {
 			used = v.charged(w.Tx) // others may be evicting too
-			target = v.claims.goal(limit)
+			target = v.reservations.goal(limit)
 			over = used - target.bytes
 			now := clock.Real.Mono()
 			began = cmp.Or(began, now)

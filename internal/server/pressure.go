@@ -36,10 +36,10 @@ type pressure struct {
 	deadline           int64         // monotonic nanoseconds
 
 	// For Data.
-	w        *exec.Worker // the owner of tx
-	limit    int64        // maxmemory
-	nanos    int64        // how long each step may take
-	forClaim bool         // the housekeeper is making room for a write that waits
+	w              *exec.Worker // the owner of tx
+	limit          int64        // maxmemory
+	nanos          int64        // how long each step may take
+	forReservation bool         // the housekeeper is making room for a write that waits
 }
 
 // The time for gaps is in proportion to the memory that the keyspace has taken from the system. So commands spend none
@@ -103,7 +103,7 @@ func (v *evictor) defragment(p pressure) outcome {
 }
 
 func (v *evictor) offload(p pressure) outcome {
-	if v.offloader == nil || v.charged(p.tx) > v.claims.goal(p.limit).bytes {
+	if v.offloader == nil || v.charged(p.tx) > v.reservations.goal(p.limit).bytes {
 		return freedNothing
 	}
 	return offloading
@@ -111,9 +111,9 @@ func (v *evictor) offload(p pressure) outcome {
 
 func (v *evictor) compress(p pressure) outcome {
 	switch {
-	case p.forClaim && v.compressor.Shrink(p.tx, v.claims.goal(p.limit).bytes, p.nanos):
+	case p.forReservation && v.compressor.Shrink(p.tx, v.reservations.goal(p.limit).bytes, p.nanos):
 		return outOfTime
-	case !p.forClaim && v.compressor.Reclaim(p.tx, p.nanos):
+	case !p.forReservation && v.compressor.Reclaim(p.tx, p.nanos):
 		return compressing
 	}
 	return freedNothing
@@ -121,10 +121,10 @@ func (v *evictor) compress(p pressure) outcome {
 
 func (v *evictor) evictKeys(p pressure) outcome {
 	result := v.free(p.w, p.limit, p.nanos)
-	if result != freedNothing || !p.forClaim {
+	if result != freedNothing || !p.forReservation {
 		return result
 	}
-	// The memory may belong to a running write that has yet to store its key. The claim keeps further ones out.
+	// The memory may belong to a running write that has yet to store its key. The reservation keeps further ones out.
 	if !p.w.Evictor.AwaitCommands(p.tx) {
 		return stalled
 	}

@@ -207,8 +207,8 @@ func (b *Budget) room(lasting bool) int64 {
 	if onlyToFreeMemory {
 		return usage.roomToShrink()
 	}
-	freeRoomIsClaimed := lasting && b.pool.Claimed != nil && b.pool.Claimed()
-	if freeRoomIsClaimed {
+	freeRoomIsReserved := lasting && b.pool.Reserved != nil && b.pool.Reserved()
+	if freeRoomIsReserved {
 		usage.Used = max(usage.Used, usage.MaxMemory)
 	}
 	return usage.room(lasting)

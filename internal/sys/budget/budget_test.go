@@ -66,11 +66,11 @@ func TestCommandsShareThePool(t *testing.T) {
 
 func TestClaimedRoomIsLeftAlone(t *testing.T) {
 	pool := poolOf(Usage{MaxMemory: 100 * mb, Used: 20 * mb, Cache: true})
-	for _, claimed := range []bool{false, true} {
-		pool.Claimed = func() bool { return claimed }
+	for _, reserved := range []bool{false, true} {
+		pool.Reserved = func() bool { return reserved }
 		b := pool.Open(0)
-		if !b.Keep(40*mb) || b.Keep(40*mb) == claimed {
-			t.Errorf("if claimed is %t, the error is %v", claimed, b.Err())
+		if !b.Keep(40*mb) || b.Keep(40*mb) == reserved {
+			t.Errorf("if claimed is %t, the error is %v", reserved, b.Err())
 		}
 		b.Close()
 	}

@@ -28,9 +28,9 @@ type Pool struct {
 	// Granted, unless nil, follows each reservation with the bytes that commands hold and may hold.
 	// Garbage that does not fit into the difference has to be collected now.
 	Granted func(held, room int64)
-	// Claimed, unless nil, reports whether a cache is making room for a write that waits. Other
+	// Reserved, unless nil, reports whether a cache is making room for a write that waits. Other
 	// writes must leave that room alone, so they get only what they would in a full cache.
-	Claimed func() bool
+	Reserved func() bool
 
 	held      atomic.Int64
 	line      event.WaitQueue // the reads that wait for memory; see queue.go

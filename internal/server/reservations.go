@@ -8,7 +8,7 @@ import (
 	"sigrun/internal/storage/keyspace"
 )
 
-// claims makes room for the writes that are too large to fit on top of a full cache.
+// reservations makes room for the writes that are too large to fit on top of a full cache.
 //
 // Valkey stores such a value first and evicts afterwards, so for a while it holds both the value and the keys that have
 // to go. Here the write waits until the cache has evicted as much as the write adds, and then starts again.
@@ -18,9 +18,9 @@ import (
 // well, and then find out whether they still need anything.
 //
 // It is safe for concurrent use.
-type claims struct {
-	active atomic.Pointer[command.Claim] // nil for none
-	unseen atomic.Bool                   // the housekeeper has yet to take the active claim
+type reservations struct {
+	active atomic.Pointer[command.Reservation] // nil for none
+	unseen atomic.Bool                         // the housekeeper has yet to take the active claim
 	ended  event.Signal
 }
 
@@ -31,7 +31,7 @@ type goal struct {
 }
 
 // goal lowers limit by the active claim, so that other writes do not use up the room made for it.
-func (cs *claims) goal(limit int64) goal {
+func (cs *reservations) goal(limit int64) goal {
 	if c := cs.active.Load(); c != nil {
 		return goal{limit - c.Bytes, c.Keys}
 	}
@@ -39,10 +39,10 @@ func (cs *claims) goal(limit int64) goal {
 }
 
 // pending reports whether a write waits for eviction.
-func (cs *claims) pending() bool { return cs.active.Load() != nil }
+func (cs *reservations) pending() bool { return cs.active.Load() != nil }
 
 // add makes c the active claim unless there is one, and returns the end of whichever is active.
-func (cs *claims) add(c *command.Claim) event.Event {
+func (cs *reservations) add(c *command.Reservation) event.Event {
 	ended := cs.ended.Next()
 	activated := cs.active.CompareAndSwap(nil, c)
 	if activated {
@@ -51,11 +51,11 @@ func (cs *claims) add(c *command.Claim) event.Event {
 	return ended
 }
 
-// take reports whether a claim has become active since the last call. If so, the caller has to call end.
-func (cs *claims) take() bool { return cs.unseen.Swap(false) }
+// take reports whether a reservation has become active since the last call. If so, the caller has to call end.
+func (cs *reservations) take() bool { return cs.unseen.Swap(false) }
 
 // end lets all writes try again. failed is about the active claim.
-func (cs *claims) end(failed bool) {
+func (cs *reservations) end(failed bool) {
 	cs.active.Swap(nil).Failed.Store(failed)
 	cs.ended.Fire()
 }
