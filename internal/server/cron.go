@@ -31,16 +31,16 @@ type housekeeper struct {
 	woken      chan struct{} // asks for a round now
 	quit, done chan struct{}
 
-	worker    *exec.Worker
-	reclaimer *defrag.Reclaimer
-	sweeper   keyspace.Sweeper
-	upkeep    upkeep
-	sampled   int64 // monotonic nanoseconds
-	pacer     thread.Pacer
-	gc        *collector
-	calls     uint64 // commands executed before the last round
-	idle      int    // rounds since the last one in which there was something to do
-	untidy    bool   // tidy has left memory to take back
+	worker       *exec.Worker
+	reclaimer    *defrag.Reclaimer
+	sweeper      keyspace.Sweeper
+	upkeep       upkeep
+	sampled      int64 // monotonic nanoseconds
+	pacer        thread.Pacer
+	gc           *collector
+	calls        uint64 // commands executed before the last round
+	idle         int    // rounds since the last one in which there was something to do
+	needsCleanup bool   // tidy has left memory to take back
 
 	lookAt    int64  // when the next search for large keys may begin, in monotonic nanoseconds
 	looked    uint64 // commands executed when the last search for large keys ended
@@ -124,7 +124,7 @@ func (k *housekeeper) period() time.Duration {
 func (k *housekeeper) rests() bool {
 	s := k.s
 	calls := s.engine.Stats.RecentCalls()
-	hasGarbage := k.untidy || s.ks.PendingFrees() > 0
+	hasGarbage := k.needsCleanup || s.ks.PendingFrees() > 0
 	hasExpiries := k.sweeper.Volatile() || s.engine.Local.Expiring() > 0
 	unusual := s.engine.State.Load()&^(state.MemoryLimit|state.Replica) != 0 || s.host.Knobs.NoCron.Load()
 	busy := calls != k.calls || hasGarbage || hasExpiries || unusual || !s.persist.Quiet()
@@ -136,14 +136,14 @@ func (k *housekeeper) rests() bool {
 	return k.idle > restAfter
 }
 
-// tidyTurns is the most calls of Keyspace.Tidy in one round.
-const tidyTurns = 20
+// cleanupTurns is the most calls of Keyspace.FreeFlushed in one round.
+const cleanupTurns = 20
 
-// tidy returns to each partition's heap the blocks that other partitions have freed.
-func (k *housekeeper) tidy() {
-	k.untidy = true
-	for n := 0; k.untidy && n < tidyTurns; n++ {
-		k.worker.Do(func() { k.untidy = k.worker.Tx.Keyspace().Tidy() })
+// cleanUp returns to each partition's heap the blocks that other partitions have freed.
+func (k *housekeeper) cleanUp() {
+	k.needsCleanup = true
+	for n := 0; k.needsCleanup && n < cleanupTurns; n++ {
+		k.worker.Do(func() { k.needsCleanup = k.worker.Tx.Keyspace().CollectRemoteFrees() })
 		k.pacer.Yield()
 	}
 }
@@ -163,8 +163,8 @@ func (k *housekeeper) round() {
 	k.evictLost()
 	k.maintain()
 	s.modules.cron(k.worker)
-	k.tidy()
-	for s.engine.Sessions.Tracking.Tidy() {
+	k.cleanUp()
+	for s.engine.Sessions.Tracking.FreeFlushed() {
 		k.pacer.Yield()
 	}
 	k.lookForLarge()

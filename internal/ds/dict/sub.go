@@ -41,21 +41,21 @@ func (d *Dict) Random(h *offheap.Heap, src *rng.Source) offheap.Ref {
 	for {
 		x := src.Uint64()
 		i, e := d.dir.canonical(h, d.dir.index(x))
-		// Each entry of the directory stands for as many tickets, and the records
-		// of a segment hold the first tickets of its entries.
+		// Each entry of the directory stands for as many handles, and the records
+		// of a segment hold the first handles of its entries.
 		first := d.dir.index(x) - i
-		ticket := int(first*tickets + x%tickets)
-		if room := tickets << (d.dir.depth() - e.depth()); e.count() > room {
-			ticket = int(src.Uint64n(uint64(e.count()))) // only if hashes collide on purpose
+		handle := int(first*handles + x%handles)
+		if room := handles << (d.dir.depth() - e.depth()); e.count() > room {
+			handle = int(src.Uint64n(uint64(e.count()))) // only if hashes collide on purpose
 		}
-		if ticket < e.count() {
-			return nthOf(h, e, ticket)
+		if handle < e.count() {
+			return nthOf(h, e, handle)
 		}
 	}
 }
 
-// tickets is more than the records of a segment whose hashes are random.
-const tickets = 512
+// handles is more than the records of a segment whose hashes are random.
+const handles = 512
 
 // nthOf is record n of the segment of e, counted from 0 through its buckets.
 func nthOf(h *offheap.Heap, e *entry, n int) offheap.Ref {

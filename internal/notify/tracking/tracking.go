@@ -177,7 +177,7 @@ func (t *Table) Evict(chance *rng.Source, key []byte, ids []uint64) ([]byte, []u
 	return key, ids, false
 }
 
-// Flush empties the table. The memory is freed by Tidy. The caller has locked all
+// Flush empties the table. The memory is freed by FreeFlushed. The caller has locked all
 // partitions.
 func (t *Table) Flush() {
 	for i := range t.parts {
@@ -193,11 +193,11 @@ func (t *Table) Flush() {
 	t.items.Store(0)
 }
 
-// tidySlice is how many entries are freed while a stripe is locked, about.
-const tidySlice = 256
+// freeSlice is how many entries are freed while a stripe is locked, about.
+const freeSlice = 256
 
-// Tidy frees some of what Flush has left, and reports whether there is more.
-func (t *Table) Tidy() (more bool) {
+// FreeFlushed frees some of what Flush has left, and reports whether there is more.
+func (t *Table) FreeFlushed() (more bool) {
 	for i := range t.parts {
 		s := &t.parts[i]
 		s.mu.Lock()
@@ -217,7 +217,7 @@ func (t *Table) tidy(s *stripe) {
 	d := &s.dead[n-1]
 	var room [64]offheap.Ref
 	pos := uint64(0)
-	for freed := 0; freed < tidySlice; {
+	for freed := 0; freed < freeSlice; {
 		var refs []offheap.Ref
 		refs, pos = d.Drain(s.heap, pos, room[:0])
 		for _, r := range refs {

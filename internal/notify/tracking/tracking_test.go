@@ -90,7 +90,7 @@ func TestModel(t *testing.T) {
 					clear(m)
 				}
 			},
-			"tidy": func(*rapid.T) { table.Tidy() },
+			"tidy": func(*rapid.T) { table.FreeFlushed() },
 			"": func(rt *rapid.T) {
 				if table.Keys() != int64(len(m)) || table.Items() != m.items() {
 					rt.Fatalf("%d keys and %d items, not %d and %d", table.Keys(), table.Items(), len(m), m.items())
@@ -102,7 +102,7 @@ func TestModel(t *testing.T) {
 		})
 		for _, _, ok := table.Evict(chance, nil, nil); ok; _, _, ok = table.Evict(chance, nil, nil) {
 		}
-		for table.Tidy() {
+		for table.FreeFlushed() {
 		}
 		if n := used.Load(); n > 64<<10 {
 			rt.Fatalf("%d bytes are left of an empty table", n)
@@ -137,7 +137,7 @@ func TestMemory(t *testing.T) {
 		t.Errorf("%.1f bytes for each key", each)
 	}
 	table.Flush()
-	for table.Tidy() {
+	for table.FreeFlushed() {
 	}
 	if n := used.Load(); n != 0 {
 		t.Errorf("%d bytes in use after a flush", n)

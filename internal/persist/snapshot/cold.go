@@ -65,7 +65,7 @@ func WriteCold(w io.Writer, t *keyspace.Txn, keepsExpired bool) error {
 		chunk = binary.AppendUvarint(chunk[:0], uint64(db))
 		empty := len(chunk)
 		t.Database().EachCold(func(o value.Object) {
-			address = ks.Tier.Store.AppendAddress(address[:0], o.Ticket())
+			address = ks.Tier.Store.AppendAddress(address[:0], o.Handle())
 			chunk = binary.AppendUvarint(chunk, uint64(t.Access().Idle(o.Rec)))
 			chunk = binary.AppendUvarint(chunk, uint64(t.Access().Frequency(o.Rec)))
 			chunk = appendField(appendField(chunk, o.Rec.Bytes()), address)
@@ -187,7 +187,7 @@ func (l *coldLoader) storeChunk() error {
 			l.stats.Expired++
 			continue
 		}
-		if err := l.adoption.Adopt(stub.Ticket(), address); err != nil {
+		if err := l.adoption.Adopt(stub.Handle(), address); err != nil {
 			return err
 		}
 		o := t.Cold().Insert(stub)

@@ -75,7 +75,7 @@ func (w *worker) step() (more bool) {
 	case room < 0 && excess < -w.Slack() && w.mayFindNews():
 		return w.recall(min(-excess, w.Slack()))
 	}
-	more, err := store.Tidy()
+	more, err := store.Compact()
 	if err != nil {
 		return w.noteWrite(err)
 	}
@@ -134,9 +134,9 @@ func (w *worker) probe() (more bool) {
 	if store.Room() < w.Slack() {
 		return w.noteWrite(nil) // it would not be written to anyway
 	}
-	tickets, err := store.Write(nil, [][]byte{[]byte("probe")})
+	handles, err := store.Write(nil, [][]byte{[]byte("probe")})
 	if err == nil {
-		store.Delete(tickets[0])
+		store.Delete(handles[0])
 	}
 	return w.noteWrite(err)
 }

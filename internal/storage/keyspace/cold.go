@@ -35,7 +35,7 @@ type coldState struct {
 	detach  func(wait func())
 	failure *ColdError // with which a lookup is unwinding its handler
 
-	copies      map[uint32]coldCopy // by the id of the ticket
+	copies      map[uint32]coldCopy // by the id of the handle
 	copiedBytes int64
 	touched     []touchedKey // see TierSettings.Always
 }
@@ -144,21 +144,21 @@ func (c Cold) collect(b *tier.Batch, keys []Key, limit int64) (_ *tier.Batch, n 
 		if b == nil {
 			b = c.t.cold.tier.Store.NewBatch()
 		}
-		b.Add(l.object().Ticket())
+		b.Add(l.object().Handle())
 	}
 	return b, n
 }
 
-// Length returns the length of the cold values of the keys. With seen, it leaves out the tickets that are in there, and
+// Length returns the length of the cold values of the keys. With seen, it leaves out the handles that are in there, and
 // adds the others. The partitions of the keys are locked.
 func (c Cold) Length(keys []Key, seen map[uint32]bool) (bytes int64) {
 	var l location
 	for _, k := range keys {
-		if !c.t.findCold(k, &l) || seen[l.object().Ticket().ID] {
+		if !c.t.findCold(k, &l) || seen[l.object().Handle().ID] {
 			continue
 		}
 		if seen != nil {
-			seen[l.object().Ticket().ID] = true
+			seen[l.object().Handle().ID] = true
 		}
 		bytes += int64(l.object().ColdLength())
 	}
@@ -251,7 +251,7 @@ func (c Cold) Recall(o value.Object) (value.Object, error) {
 	return l.object(), nil
 }
 
-// Insert adds a copy of a cold record of an earlier process, and returns it. The tier has adopted its ticket. Its key
+// Insert adds a copy of a cold record of an earlier process, and returns it. The tier has adopted its handle. Its key
 // is absent from the selected database, and its partition is locked.
 func (c Cold) Insert(stub value.Object) value.Object {
 	t, k := c.t, KeyOf(stub.Rec.Key())
@@ -267,8 +267,8 @@ func (c Cold) Insert(stub value.Object) value.Object {
 
 // copyOf returns the copy of the cold value o, and makes it if there is none yet.
 func (t *Txn) copyOf(o value.Object) (value.Object, *ColdError) {
-	s, ticket := &t.cold, o.Ticket()
-	if c, ok := s.copies[ticket.ID]; ok {
+	s, handle := &t.cold, o.Handle()
+	if c, ok := s.copies[handle.ID]; ok {
 		return c.object(), nil
 	}
 	replayed := t.SeeExpired
@@ -277,7 +277,7 @@ func (t *Txn) copyOf(o value.Object) (value.Object, *ColdError) {
 	}
 	b := s.tier.Store.NewBatch()
 	defer b.Release()
-	b.Add(ticket)
+	b.Add(handle)
 	t.awaitValues(b)
 	stored, err := b.Value(0)
 	if err != nil {
@@ -288,7 +288,7 @@ func (t *Txn) copyOf(o value.Object) (value.Object, *ColdError) {
 	if s.copies == nil {
 		s.copies = map[uint32]coldCopy{}
 	}
-	s.copies[ticket.ID] = c
+	s.copies[handle.ID] = c
 	s.copiedBytes += int64(o.ColdLength())
 	return c.object(), nil
 }
@@ -348,7 +348,7 @@ func (l *location) readTiered(t *Txn, k Key) value.Object {
 	if !t.cold.wanted {
 		return stub
 	}
-	o, id := l.mustCopy(t), stub.Ticket().ID
+	o, id := l.mustCopy(t), stub.Handle().ID
 	c := t.cold.copies[id]
 	if c.counted {
 		return o
@@ -376,7 +376,7 @@ func (l *location) recallIfCopied(t *Txn, k Key) {
 	if !l.object().Cold() {
 		return
 	}
-	id := l.object().Ticket().ID
+	id := l.object().Handle().ID
 	if c, ok := t.cold.copies[id]; ok {
 		delete(t.cold.copies, id)
 		t.noteWrite(l.part, k) // first, because k may be a view of the stub

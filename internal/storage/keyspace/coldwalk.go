@@ -12,7 +12,7 @@ import (
 )
 
 // A snapshot never reads a cold value with its partition locked. The walker and the writers put a copy of the record on
-// a pile, and retain its ticket. The walker later reads all values of the pile in the order of the file, and recalls
+// a pile, and retain its handle. The walker later reads all values of the pile in the order of the file, and recalls
 // none.
 //
 // A pile of all records would take as much memory as the keys. But the values of a random few lie far apart, and each
@@ -52,7 +52,7 @@ func (c *Snapshot) leavesForLater(o value.Object) bool {
 	if c.pass == c.passes-1 || !o.Cold() || !c.needs(o.Rec) {
 		return false
 	}
-	return c.ks.Tier.Store.Part(o.Ticket(), c.passes) > c.pass
+	return c.ks.Tier.Store.Part(o.Handle(), c.passes) > c.pass
 }
 
 // pileIsFull reports whether the walker should not wait for the end of its pass. That takes a writer which deletes many
@@ -92,7 +92,7 @@ func (p *pile) all() iter.Seq2[uint64, value.Object] {
 	}
 }
 
-// saveCold reads and emits the values on the pile. It releases their tickets even after Abort.
+// saveCold reads and emits the values on the pile. It releases their handles even after Abort.
 func (c *Snapshot) saveCold(put func([]byte)) {
 	p := pile{blocks: c.cold.take()}
 	if len(p.blocks) == 0 {
@@ -121,7 +121,7 @@ func (c *Snapshot) scanPile(p *pile, records int, put func([]byte)) {
 	scan := c.ks.Tier.Store.NewScan(records)
 	defer scan.Close()
 	for tag, o := range p.all() {
-		scan.Add(o.Ticket(), tag)
+		scan.Add(o.Handle(), tag)
 	}
 	var own []byte
 	var selected int
@@ -160,7 +160,7 @@ func (tr *Tier) unreadable(o value.Object, err error) *UnreadableError {
 	return &UnreadableError{bytes.Clone(o.Rec.Key()), ColdError{err}}
 }
 
-// withCopy calls use with a plain copy of the cold value o, whose ticket has these bytes.
+// withCopy calls use with a plain copy of the cold value o, whose handle has these bytes.
 func withCopy(o value.Object, stored []byte, use func(value.Object)) {
 	record := o.Load(stored)
 	defer value.FreeRecord(o.Heap, record)
@@ -208,7 +208,7 @@ func (tr *Tier) visitCopies(stubs []value.Object, visit func(value.Object)) (fai
 	scan := tr.Store.NewScan(len(stubs))
 	defer scan.Close()
 	for i, o := range stubs {
-		scan.Add(o.Ticket(), uint64(i))
+		scan.Add(o.Handle(), uint64(i))
 	}
 	yield := func(i uint64, stored []byte, err error) bool {
 		if err != nil {

@@ -21,7 +21,7 @@ type lostKeys struct {
 type lostKey struct {
 	db     int
 	name   []byte
-	ticket tier.Ticket
+	handle tier.Handle
 }
 
 // maxLostKeys limits how long a snapshot searches a dead disk. The next one finds more.
@@ -31,7 +31,7 @@ const maxLostKeys = 1000
 func (lk *lostKeys) add(db int, stub value.Object) (more bool) {
 	lk.mu.Lock()
 	defer lk.mu.Unlock()
-	lk.keys = append(lk.keys, lostKey{db, bytes.Clone(stub.Rec.Key()), stub.Ticket()})
+	lk.keys = append(lk.keys, lostKey{db, bytes.Clone(stub.Rec.Key()), stub.Handle()})
 	return len(lk.keys) < maxLostKeys
 }
 
@@ -53,7 +53,7 @@ func (c Cold) EvictLost() {
 		}
 		t.Select(lost.db)
 		var l location
-		if t.findCold(k, &l) && l.object().Ticket() == lost.ticket {
+		if t.findCold(k, &l) && l.object().Handle() == lost.handle {
 			l.evictLost(t, k)
 		}
 		t.Unlock()

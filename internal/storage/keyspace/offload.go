@@ -20,7 +20,7 @@ type Transfer struct {
 
 	items   []transferItem
 	stored  [][]byte // for each item, on the way to the tier
-	tickets []tier.Ticket
+	handles []tier.Handle
 	buf     []byte // holds the keys and the copies; what it has outgrown stays valid
 	scratch []byte
 	pins    []offheap.Pin
@@ -67,7 +67,7 @@ func (x *Transfer) Wait(store *tier.Store) (err error) {
 		x.read.Wait()
 		return nil
 	}
-	x.tickets, err = store.Write(x.tickets[:0], x.stored)
+	x.handles, err = store.Write(x.handles[:0], x.stored)
 	return err
 }
 
@@ -89,9 +89,9 @@ func (x *Transfer) Commit(t *Txn) {
 				x.recall(t, &l, i)
 			}
 		case found && t.ks.mayOffload(l.tb, it.table, l.object()) && l.object().IsStoredAs(x.stored[i], &x.scratch):
-			l.offload(t, it.key, x.tickets[i]) // it does not matter what has happened to the key in between
+			l.offload(t, it.key, x.handles[i]) // it does not matter what has happened to the key in between
 		default:
-			t.ks.Tier.Store.Delete(x.tickets[i])
+			t.ks.Tier.Store.Delete(x.handles[i])
 		}
 	}
 }
@@ -123,10 +123,10 @@ func (it transferItem) find(ks *Keyspace, l *location) bool {
 	return l.d.Find(l.part.heap, it.key.Hash, it.key.B, &l.pos) && l.part.frozenAt(l.object()) == nil
 }
 
-// offload replaces the value at l by the stub for a ticket.
-func (l *location) offload(t *Txn, k Key, ticket tier.Ticket) {
+// offload replaces the value at l by the stub for a handle.
+func (l *location) offload(t *Txn, k Key, handle tier.Handle) {
 	o := l.object()
-	access, shape, stub := o.Rec.Access(), o.ColdShape(), o.ColdStub(ticket)
+	access, shape, stub := o.Rec.Access(), o.ColdShape(), o.ColdStub(handle)
 	o.CountCold(stub) // before the frame is freed, which may be the last of its dictionary
 	t.useBudget(l.part)
 	o.Class().Free(o)
@@ -137,7 +137,7 @@ func (l *location) offload(t *Txn, k Key, ticket tier.Ticket) {
 
 func (x *Transfer) recall(t *Txn, l *location, i int) {
 	stored, err := x.read.Value(i)
-	if o := l.object(); err == nil && o.Cold() && o.Ticket() == x.tickets[i] {
+	if o := l.object(); err == nil && o.Cold() && o.Handle() == x.handles[i] {
 		l.replaceStub(t, o.Load(stored))
 	}
 }
@@ -153,7 +153,7 @@ func (x *Transfer) Reset() {
 	}
 	clear(x.items)
 	clear(x.stored)
-	*x = Transfer{items: x.items[:0], stored: x.stored[:0], tickets: x.tickets[:0], buf: x.buf[:0], scratch: x.scratch}
+	*x = Transfer{items: x.items[:0], stored: x.stored[:0], handles: x.handles[:0], buf: x.buf[:0], scratch: x.scratch}
 	if cap(x.buf) > maxKept {
 		x.buf = nil
 	}
@@ -237,8 +237,8 @@ func (h *Hand) GatherCold(t *Txn, x *Transfer, want int64) (stall event.Event) {
 			if x.read == nil {
 				x.read = h.ks.Tier.Store.NewBatch()
 			}
-			x.read.Add(o.Ticket())
-			x.tickets = append(x.tickets, o.Ticket())
+			x.read.Add(o.Handle())
+			x.handles = append(x.handles, o.Handle())
 			x.addItem(part, table, KeyOf(o.Rec.Key()), o.ColdLength())
 		}
 		return h.ks.mayOffload(h.ks.tableAt(part, table), table, o), true

@@ -42,8 +42,8 @@ func newTierFixture(t testing.TB, always bool) *tierFixture {
 	testkit.NoError(t, err)
 	f.store.SetLimits(tier.Limits{MaxSize: 1 << 30, ReadMemory: 16 << 10, Timeout: time.Hour})
 	t.Cleanup(func() { // after that of the fixture, which deletes all keys
-		if n, bytes := f.store.Tickets(), f.ks.Tier.PlainBytes.Load(); !t.Failed() && (n != 0 || bytes != 0) {
-			t.Errorf("%d tickets and %d bytes are left", n, bytes)
+		if n, bytes := f.store.Handles(), f.ks.Tier.PlainBytes.Load(); !t.Failed() && (n != 0 || bytes != 0) {
+			t.Errorf("%d handles and %d bytes are left", n, bytes)
 		}
 		testkit.NoError(t, f.store.Close())
 	})
@@ -135,8 +135,8 @@ func TestPitfallKeyGoesWhileItsValueIsWritten(t *testing.T) {
 				if got := f.read("k"); got != c.want {
 					t.Fatalf("the key has the wrong value %.10q", got)
 				}
-				if cold, want := f.store.Tickets() > 0, c.want == old; cold != want || f.isCold("k") != want {
-					t.Errorf("%d tickets", f.store.Tickets())
+				if cold, want := f.store.Handles() > 0, c.want == old; cold != want || f.isCold("k") != want {
+					t.Errorf("%d handles", f.store.Handles())
 				}
 			})
 		}

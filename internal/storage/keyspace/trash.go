@@ -182,9 +182,9 @@ func (tr *trash) heldUpAt(part *partition) bool {
 	return part.mu.Stall().Exists() && tr.ks.PendingFrees() > 0
 }
 
-// Tidy returns to each partition's heap some of its blocks that other partitions have freed, and reports
+// CollectRemoteFrees returns to each partition's heap some of its blocks that other partitions have freed, and reports
 // whether more are left. The caller holds its worker lock.
-func (ks *Keyspace) Tidy() (more bool) {
+func (ks *Keyspace) CollectRemoteFrees() (more bool) {
 	began := clock.Real.Mono()
 	for _, part := range ks.partitions {
 		for part.heap.Strays() {
@@ -194,12 +194,12 @@ func (ks *Keyspace) Tidy() (more bool) {
 			if part.mu.LockUnlessStalled().Exists() {
 				break
 			}
-			part.heap.TakeBack(tidyBlocks)
+			part.heap.TakeBack(remoteFreesPerCall)
 			part.mu.Unlock()
 		}
 	}
 	return false
 }
 
-// tidyBlocks is how many blocks are taken back while a partition is held.
-const tidyBlocks = 1024
+// remoteFreesPerCall is how many blocks are taken back while a partition is held.
+const remoteFreesPerCall = 1024

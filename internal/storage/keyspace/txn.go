@@ -291,7 +291,7 @@ func (t *Txn) LookupRaw(k Key) (o value.Object, ok bool) {
 	part, tb := t.home(k)
 	o, ok = part.lookup(tb, k)
 	if ok && len(t.cold.copies) > 0 && o.Cold() {
-		if c, copied := t.cold.copies[o.Ticket().ID]; copied {
+		if c, copied := t.cold.copies[o.Handle().ID]; copied {
 			o = c.object()
 		}
 	}

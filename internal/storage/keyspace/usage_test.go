@@ -28,7 +28,7 @@ func TestUsedLagsByAtMostTheBudget(t *testing.T) {
 		f.Strings().Set(a, text[:1<<random.Uint64n(19)], NoExpiry)
 		f.Rename(a, b)
 		f.Unlock()
-		f.ks.Tidy()
+		f.ks.CollectRemoteFrees()
 		n := lag()
 		if n != f.Usage.Unpublished() || max(n, -n) > budget {
 			t.Fatalf("Used lags by %d bytes, and %d are unpublished", n, f.Usage.Unpublished())

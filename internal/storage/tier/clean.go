@@ -10,14 +10,14 @@ import (
 )
 
 // The file grows until it has twice the size of its live entries, or reaches its maximum. From then on, the writer
-// cleans segments to get free ones. When entries die and nobody writes, Tidy shrinks the file to the same size.
+// cleans segments to get free ones. When entries die and nobody writes, Compact shrinks the file to the same size.
 //
 // At twice the size, the emptiest segment is at most half full, so cleaning writes less than the clients do. At the
 // maximum it may be three quarters full, and cleaning writes up to three times as much.
 
-// survey is the state of the segments, as the writer sees it. Only the writer makes segments fuller, so a survey
+// segmentStats is the state of the segments, as the writer sees it. Only the writer makes segments fuller, so a survey
 // stays true enough while it acts on it.
-type survey struct {
+type segmentStats struct {
 	free                int // how many segments are
 	firstFree, lastFree int
 	victim              int // the best one to clean, or -1 if none is worth it
@@ -28,11 +28,11 @@ type survey struct {
 // although up to an eighth of one is lost where the next entry does not fit.
 const worthCleaning = 13
 
-func (s *Store) survey() survey {
+func (s *Store) segmentStats() segmentStats {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now, size := clock.Real.Mono(), int64(s.opt.SegmentSize)
-	v := survey{victim: -1, surplus: s.surplus()}
+	v := segmentStats{victim: -1, surplus: s.surplus()}
 	least := int32(size/16*worthCleaning) + 1
 	for i, seg := range slices.Backward(s.segments) {
 		switch {
@@ -52,7 +52,7 @@ func (s *Store) makeFree(n int) error {
 	var cannotGrow error
 	for {
 		var err error
-		switch v := s.survey(); {
+		switch v := s.segmentStats(); {
 		case v.free >= n:
 			return nil
 		case cannotGrow == nil && (v.surplus < 0 || v.victim < 0):
@@ -103,15 +103,15 @@ func (s *Store) setAllocated(i int, allocated bool) {
 	s.Stats.FileBytes.Store(int64(s.allocated) * int64(s.opt.SegmentSize))
 }
 
-// Tidy does one step towards a smaller file, and reports whether another may follow. It waits for the disk. It does
+// Compact does one step towards a smaller file, and reports whether another may follow. It waits for the disk. It does
 // nothing while the file has the right size, however long that lasts.
-func (s *Store) Tidy() (more bool, err error) {
-	if !s.untidy() {
+func (s *Store) Compact() (more bool, err error) {
+	if !s.needsCompaction() {
 		return false, nil
 	}
 	err = s.asWriter(func() error {
-		switch v := s.survey(); {
-		case s.Tickets() == 0:
+		switch v := s.segmentStats(); {
+		case s.Handles() == 0:
 			return s.dropFile()
 		case v.surplus <= 0:
 		case v.free > 1: // the last one is for cleaning
@@ -126,8 +126,8 @@ func (s *Store) Tidy() (more bool, err error) {
 	return more && err == nil, err
 }
 
-// untidy is a quick test whether Tidy may have work.
-func (s *Store) untidy() bool {
+// needsCompaction is a quick test whether Compact may have work.
+func (s *Store) needsCompaction() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	emptied := s.table.used == 0 && s.allocated > 0
@@ -139,8 +139,8 @@ func (s *Store) surplus() int {
 	return s.allocated - min(int(2*s.live/int64(s.opt.SegmentSize))+spareSegments, s.maxSegments())
 }
 
-// Tickets is the number of entries that have references. After all values are deleted, it shows forgotten ones.
-func (s *Store) Tickets() int {
+// Handles is the number of entries that have references. After all values are deleted, it shows forgotten ones.
+func (s *Store) Handles() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.table.used
@@ -177,7 +177,7 @@ type cleaning struct {
 }
 
 type move struct {
-	piece    Ticket
+	piece    Handle
 	from, to location
 }
 
@@ -253,7 +253,7 @@ func (c *cleaning) copyLive(window []byte, from, next, end int) (int, error) {
 	return next, nil
 }
 
-func (c *cleaning) copyIfLive(piece Ticket, from location, data []byte) error {
+func (c *cleaning) copyIfLive(piece Handle, from location, data []byte) error {
 	c.mu.Lock()
 	live := c.liesAt(piece.ID, from)
 	c.mu.Unlock()

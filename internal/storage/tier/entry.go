@@ -38,13 +38,13 @@ func appendEntry(dst []byte, generation, id uint32, data []byte) []byte {
 }
 
 // headerOf returns what the entry at the beginning of b claims to be. b has at least headerSize bytes.
-func headerOf(b []byte) Ticket {
-	return Ticket{ID: binary.LittleEndian.Uint32(b[4:]), Length: binary.LittleEndian.Uint32(b[8:])}
+func headerOf(b []byte) Handle {
+	return Handle{ID: binary.LittleEndian.Uint32(b[4:]), Length: binary.LittleEndian.Uint32(b[8:])}
 }
 
 // verifyEntry returns a view of the bytes of the entry at the beginning of b, if that is sound and the wanted one. b
 // has room for the wanted entry.
-func verifyEntry(b []byte, generation uint32, want Ticket) (data []byte, ok bool) {
+func verifyEntry(b []byte, generation uint32, want Handle) (data []byte, ok bool) {
 	end := headerSize + int(want.Length)
 	ok = headerOf(b) == want && binary.LittleEndian.Uint32(b) == crc32.Update(generation, castagnoli, b[4:end])
 	return b[headerSize:end], ok

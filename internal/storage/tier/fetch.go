@@ -33,7 +33,7 @@ type Batch struct {
 // fetcher is the state of all Batches.
 type fetcher struct {
 	mu      sync.Mutex
-	reads   map[uint32]*read // by the id of the ticket
+	reads   map[uint32]*read // by the id of the handle
 	started int64            // the sum of Batch.started
 	line    []*Batch         // those that wait until that sum is below its limit
 }
@@ -41,7 +41,7 @@ type fetcher struct {
 // read brings one value into memory.
 type read struct {
 	store  *Store
-	ticket Ticket
+	handle Handle
 
 	// These belong to the fetcher's lock.
 	holders       int // Batches, and the disk while it works
@@ -70,15 +70,15 @@ func (s *Store) NewBatch() *Batch {
 	return b
 }
 
-// Add adds the value of a valid ticket, and keeps that ticket valid until Release. It reads nothing yet.
-func (b *Batch) Add(t Ticket) {
+// Add adds the value of a valid handle, and keeps that handle valid until Release. It reads nothing yet.
+func (b *Batch) Add(t Handle) {
 	s, f := b.store, &b.store.fetcher
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	r := f.reads[t.ID]
 	if r == nil || r.over && r.err != nil && clock.Real.Mono()-r.ended > int64(failureLife) {
 		s.Retain(t)
-		r = &read{store: s, ticket: t}
+		r = &read{store: s, handle: t}
 		f.reads[t.ID] = r
 	}
 	r.holders++
@@ -161,8 +161,8 @@ func (b *Batch) start() {
 		if !r.started {
 			r.started, r.began = true, now
 			r.holders++
-			bytes += int64(r.ticket.Length)
-			r.readPiece(b.store.locate(r.ticket, 0))
+			bytes += int64(r.handle.Length)
+			r.readPiece(b.store.locate(r.handle, 0))
 		}
 	}
 	b.started += bytes
@@ -219,12 +219,12 @@ func (r *read) release() {
 	if r.holders > 0 {
 		return
 	}
-	if f := &r.store.fetcher; f.reads[r.ticket.ID] == r {
-		delete(f.reads, r.ticket.ID)
+	if f := &r.store.fetcher; f.reads[r.handle.ID] == r {
+		delete(f.reads, r.handle.ID)
 	}
 	freeBuffer(r.buf)
 	r.buf, r.value = nil, nil
-	r.store.Release(r.ticket)
+	r.store.Release(r.handle)
 }
 
 func (r *read) readPiece(at resolved) {
@@ -246,7 +246,7 @@ func (r *read) readEnded(buf []byte, err error) {
 	case !sound:
 		freeBuffer(buf)
 		r.retry(ErrDamaged)
-	case len(data) == int(r.ticket.Length):
+	case len(data) == int(r.handle.Length):
 		r.buf, r.value = buf, data
 		r.finish(nil)
 	default:
@@ -258,21 +258,21 @@ func (r *read) readEnded(buf []byte, err error) {
 // addPiece takes the next piece of a long value, and goes on.
 func (r *read) addPiece(data []byte) {
 	if r.buf == nil {
-		r.buf = allocBuffer(int(r.ticket.Length))
+		r.buf = allocBuffer(int(r.handle.Length))
 		r.value = r.buf[:0]
 	}
 	r.value = append(r.value, data...)
 	r.piece++
-	if r.piece == r.store.countPieces(r.ticket) {
+	if r.piece == r.store.countPieces(r.handle) {
 		r.finish(nil)
 	} else {
-		r.readPiece(r.store.locate(r.ticket, r.piece))
+		r.readPiece(r.store.locate(r.handle, r.piece))
 	}
 }
 
 // retry follows a failed read of an entry. It reads once more, and as often as cleaning has moved the entry meanwhile.
 func (r *read) retry(err error) {
-	now := r.store.locate(r.ticket, r.piece)
+	now := r.store.locate(r.handle, r.piece)
 	if now == r.at {
 		r.failures++
 	}

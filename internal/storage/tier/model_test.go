@@ -32,14 +32,14 @@ func (r *rig) churn(steps int) (errors int) {
 		}
 	}
 	for step := range steps {
-		for r.Room() <= 0 || len(r.tickets) > 0 && step%50 == 49 && r.random.Uint64n(30) > 0 {
+		for r.Room() <= 0 || len(r.handles) > 0 && step%50 == 49 && r.random.Uint64n(30) > 0 {
 			r.deleteAny()
 		}
 		note(r.write(r.randomLength(), r.randomLength(), r.randomLength()))
-		if len(r.tickets) > 0 {
-			note(r.read(r.tickets[r.random.Uint64n(uint64(len(r.tickets)))]))
+		if len(r.handles) > 0 {
+			note(r.read(r.handles[r.random.Uint64n(uint64(len(r.handles)))]))
 		}
-		_, err := r.Tidy()
+		_, err := r.Compact()
 		note(err)
 	}
 	return errors + r.scanAll()
@@ -96,15 +96,15 @@ func TestLostWriteShowsNoEarlierValue(t *testing.T) {
 	r := newRig(t, 8)
 	for range 2 {
 		r.fill(testSegment / 2)
-		for len(r.tickets) > 0 {
+		for len(r.handles) > 0 {
 			r.deleteAt(0)
 		}
 		r.closeSegment(&r.writer.fresh)
 	}
 	r.failAll(vfs.OpWrite, vfs.Fault{Lie: true})
 	r.fill(testSegment / 2)
-	if failed := r.scanAll(); failed != len(r.tickets) {
-		t.Errorf("%d of %d lost values cannot be read", failed, len(r.tickets))
+	if failed := r.scanAll(); failed != len(r.handles) {
+		t.Errorf("%d of %d lost values cannot be read", failed, len(r.handles))
 	}
 }
 
@@ -112,8 +112,8 @@ func TestGarbledReadsAreNoticed(t *testing.T) {
 	r := newRig(t, 8)
 	r.fill(testSegment)
 	r.failAll(vfs.OpRead, vfs.Fault{Lie: true})
-	for _, ticket := range r.tickets {
-		if err := r.read(ticket); err != ErrDamaged {
+	for _, handle := range r.handles {
+		if err := r.read(handle); err != ErrDamaged {
 			t.Fatalf("got %v", err)
 		}
 	}
@@ -122,11 +122,11 @@ func TestGarbledReadsAreNoticed(t *testing.T) {
 func TestReadersBesideTheWriter(t *testing.T) {
 	r := newRig(t, 12)
 	r.fill(2 * testSegment)
-	lasting := map[Ticket]string{}
-	for ticket, value := range r.values {
-		r.Retain(ticket)
-		defer r.Release(ticket)
-		lasting[ticket] = string(value)
+	lasting := map[Handle]string{}
+	for handle, value := range r.values {
+		r.Retain(handle)
+		defer r.Release(handle)
+		lasting[handle] = string(value)
 	}
 	r.setLimits(func(l *Limits) { l.MaxSize += 4 * testSegment }) // for the retained values
 	var stop atomic.Bool
@@ -134,14 +134,14 @@ func TestReadersBesideTheWriter(t *testing.T) {
 	for range 4 {
 		readers.Go(func() {
 			for !stop.Load() {
-				for ticket, want := range lasting {
+				for handle, want := range lasting {
 					b := r.NewBatch()
-					b.Add(ticket)
+					b.Add(handle)
 					done := b.Queue()
 					r.Submit()
 					done.Await()
 					if got, err := b.Value(0); string(got) != want {
-						t.Errorf("ticket %v: %v", ticket, err)
+						t.Errorf("handle %v: %v", handle, err)
 					}
 					b.Release()
 				}

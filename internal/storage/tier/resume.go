@@ -54,7 +54,7 @@ func (s *Store) Discard() {
 }
 
 // AppendAddress appends where a value is: the id and the location of each of its entries.
-func (s *Store) AppendAddress(dst []byte, t Ticket) []byte {
+func (s *Store) AppendAddress(dst []byte, t Handle) []byte {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for i := range s.countPieces(t) {
@@ -93,15 +93,15 @@ func (s *Store) Resume(description []byte) (Adoption, error) {
 	return Adoption{s}, nil
 }
 
-// Adopt makes a ticket valid, as if Write had returned it. Nobody may delete the value before End.
-func (a Adoption) Adopt(t Ticket, address []byte) error {
+// Adopt makes a handle valid, as if Write had returned it. Nobody may delete the value before End.
+func (a Adoption) Adopt(t Handle, address []byte) error {
 	s := a.s
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for i := range s.countPieces(t) {
 		id, idLen := binary.Uvarint(address)
 		p, locationLen := binary.Uvarint(address[max(idLen, 0):])
-		piece := Ticket{uint32(id), uint32(min(int(t.Length)-i*s.maxPiece, s.maxPiece))}
+		piece := Handle{uint32(id), uint32(min(int(t.Length)-i*s.maxPiece, s.maxPiece))}
 		wellFormed := idLen > 0 && locationLen > 0 && (i > 0 || piece.ID == t.ID)
 		if !wellFormed || !s.mayAdopt(piece, location(p)) {
 			if i > 0 {
@@ -120,7 +120,7 @@ func (a Adoption) Adopt(t Ticket, address []byte) error {
 	return nil
 }
 
-func (x *index) mayAdopt(piece Ticket, p location) bool {
+func (x *index) mayAdopt(piece Handle, p location) bool {
 	if piece.ID == 0 || x.table.inUse(piece.ID) || p.segment() >= len(x.segments) {
 		return false
 	}

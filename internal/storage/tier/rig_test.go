@@ -22,14 +22,14 @@ type rig struct {
 	inject atomic.Pointer[func(vfs.Op) vfs.Fault]
 	random *rng.Source
 
-	values  map[Ticket][]byte
-	tickets []Ticket
+	values  map[Handle][]byte
+	handles []Handle
 
 	tableBytes, readBytes atomic.Int64
 }
 
 func newRig(t testing.TB, segments int) *rig {
-	r := &rig{t: t, mem: vfs.NewMem(), random: rng.New(1), values: map[Ticket][]byte{}}
+	r := &rig{t: t, mem: vfs.NewMem(), random: rng.New(1), values: map[Handle][]byte{}}
 	r.open(segments)
 	t.Cleanup(r.close)
 	return r
@@ -54,10 +54,10 @@ func (r *rig) open(segments int) {
 // close checks that nothing is left once all values are deleted.
 func (r *rig) close() {
 	r.heal()
-	for len(r.tickets) > 0 {
+	for len(r.handles) > 0 {
 		r.deleteAt(0)
 	}
-	testkit.Eventually(r.t, "all tickets to be released", func() bool { return r.Tickets() == 0 })
+	testkit.Eventually(r.t, "all tickets to be released", func() bool { return r.Handles() == 0 })
 	r.mu.Lock()
 	left := [...]int64{
 		r.live, int64(len(r.pieces)), r.Stats.Values.Load(), r.Stats.LiveBytes.Load(), r.tableBytes.Load(),
@@ -110,9 +110,9 @@ func (r *rig) write(lengths ...int) error {
 	for _, n := range lengths {
 		values = append(values, []byte(testkit.Noise(int(r.random.Uint64n(1<<40)), n)))
 	}
-	tickets, err := r.Write(nil, values)
-	for i, t := range tickets {
-		r.values[t], r.tickets = values[i], append(r.tickets, t)
+	handles, err := r.Write(nil, values)
+	for i, t := range handles {
+		r.values[t], r.handles = values[i], append(r.handles, t)
 	}
 	return err
 }
@@ -125,23 +125,23 @@ func (r *rig) fill(bytes int64) {
 }
 
 func (r *rig) deleteAt(i int) {
-	r.Delete(r.tickets[i])
-	delete(r.values, r.tickets[i])
-	last := len(r.tickets) - 1
-	r.tickets[i], r.tickets = r.tickets[last], r.tickets[:last]
+	r.Delete(r.handles[i])
+	delete(r.values, r.handles[i])
+	last := len(r.handles) - 1
+	r.handles[i], r.handles = r.handles[last], r.handles[:last]
 }
 
-func (r *rig) deleteAny() { r.deleteAt(int(r.random.Uint64n(uint64(len(r.tickets))))) }
+func (r *rig) deleteAny() { r.deleteAt(int(r.random.Uint64n(uint64(len(r.handles))))) }
 
-func (r *rig) check(t Ticket, got []byte, err error) error {
+func (r *rig) check(t Handle, got []byte, err error) error {
 	if err == nil && !bytes.Equal(got, r.values[t]) {
-		r.t.Fatalf("ticket %v has returned wrong bytes", t)
+		r.t.Fatalf("handle %v has returned wrong bytes", t)
 	}
 	return err
 }
 
 // read fails the test if the store returns wrong bytes.
-func (r *rig) read(t Ticket) error {
+func (r *rig) read(t Handle) error {
 	b := r.NewBatch()
 	defer b.Release()
 	b.Add(t)
@@ -152,30 +152,30 @@ func (r *rig) read(t Ticket) error {
 
 // scanAll is read for all values. It returns how many could not be read.
 func (r *rig) scanAll() (failed int) {
-	scan := r.NewScan(len(r.tickets))
+	scan := r.NewScan(len(r.handles))
 	defer scan.Close()
-	for i, t := range r.tickets {
+	for i, t := range r.handles {
 		scan.Add(t, uint64(i))
 	}
 	seen := map[uint64]bool{}
 	for scan.Next(func(i uint64, got []byte, err error) bool {
 		seen[i] = true
-		if r.check(r.tickets[i], got, err) != nil {
+		if r.check(r.handles[i], got, err) != nil {
 			failed++
 		}
 		return true
 	}) {
 	}
-	if len(seen) != len(r.tickets) {
-		r.t.Fatalf("the scan has yielded %d of %d values", len(seen), len(r.tickets))
+	if len(seen) != len(r.handles) {
+		r.t.Fatalf("the scan has yielded %d of %d values", len(seen), len(r.handles))
 	}
 	return failed
 }
 
-func (r *rig) tidy() {
+func (r *rig) compact() {
 	for more := true; more; {
 		var err error
-		more, err = r.Tidy()
+		more, err = r.Compact()
 		testkit.NoError(r.t, err)
 	}
 }

@@ -21,7 +21,7 @@ type Scan struct {
 
 type scanEntry struct {
 	location location
-	ticket   Ticket
+	handle   Handle
 	tag      uint64
 }
 
@@ -51,15 +51,15 @@ func (s *Store) NewScan(n int) *Scan {
 	return &Scan{store: s, all: bigbuf.Array[scanEntry](nil, n)[:0]}
 }
 
-// Add adds a value before the first call of Next. Its ticket has to stay valid until Next has yielded the tag.
-func (sc *Scan) Add(t Ticket, tag uint64) {
+// Add adds a value before the first call of Next. Its handle has to stay valid until Next has yielded the tag.
+func (sc *Scan) Add(t Handle, tag uint64) {
 	sc.all = sc.all[:len(sc.all)+1]
-	sc.all[len(sc.all)-1] = scanEntry{ticket: t, tag: tag}
+	sc.all[len(sc.all)-1] = scanEntry{handle: t, tag: tag}
 }
 
 // Part says in which of n equal parts of the file a value begins, from 0 on. A caller with too many values for one
 // Scan can take one part at a time.
-func (s *Store) Part(t Ticket, n int) int {
+func (s *Store) Part(t Handle, n int) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.table.location(t.ID).segment() * n / len(s.segments)
@@ -96,7 +96,7 @@ func (sc *Scan) sort() {
 	for some := range slices.Chunk(sc.all, perLock) {
 		sc.store.mu.Lock()
 		for i := range some {
-			some[i].location = sc.store.table.location(some[i].ticket.ID)
+			some[i].location = sc.store.table.location(some[i].handle.ID)
 		}
 		sc.store.mu.Unlock()
 	}
@@ -118,7 +118,7 @@ func (sc *Scan) nextSpan() *span {
 	s, first := sc.store, sc.unread[0].location
 	n, end := 0, first.offset()
 	for _, e := range sc.unread {
-		entryEnd := e.location.offset() + headerSize + min(int(e.ticket.Length), s.maxPiece)
+		entryEnd := e.location.offset() + headerSize + min(int(e.handle.Length), s.maxPiece)
 		near := e.location.segment() == first.segment() && e.location.offset()-end <= maxSpanGap
 		if n > 0 && (!near || entryEnd-first.offset() > maxSpanSize) {
 			break
@@ -145,9 +145,9 @@ func (sc *Scan) deliver(sp *span, yield func(tag uint64, value []byte, err error
 	defer freeBuffer(sp.buf)
 	for _, e := range sp.entries {
 		var value []byte
-		whole := sp.err == nil && sc.store.countPieces(e.ticket) == 1
+		whole := sp.err == nil && sc.store.countPieces(e.handle) == 1
 		if whole {
-			value, whole = verifyEntry(sp.buf[e.location.offset()-sp.from:], sp.generation, e.ticket)
+			value, whole = verifyEntry(sp.buf[e.location.offset()-sp.from:], sp.generation, e.handle)
 		}
 		switch {
 		case whole:
@@ -168,7 +168,7 @@ func (sc *Scan) deliver(sp *span, yield func(tag uint64, value []byte, err error
 func (sc *Scan) deliverAlone(e scanEntry, yield func(tag uint64, value []byte, err error) bool) (more bool) {
 	b := sc.store.NewBatch()
 	defer b.Release()
-	b.Add(e.ticket)
+	b.Add(e.handle)
 	b.Wait()
 	value, err := b.Value(0)
 	return yield(e.tag, value, err)

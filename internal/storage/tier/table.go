@@ -83,13 +83,13 @@ func (t *table) put(id uint32, p location) {
 }
 
 func (t *table) retain(id uint32) {
-	invariant.Assert(t.inUse(id), "tier: retaining a ticket that is not valid")
+	invariant.Assert(t.inUse(id), "tier: retaining a handle that is not valid")
 	t.set(id, t.get(id)+oneReference)
 }
 
 // release drops a reference, and reports whether it was the last. The id is then free.
 func (t *table) release(id uint32) (last bool) {
-	invariant.Assert(t.inUse(id), "tier: a ticket is released twice")
+	invariant.Assert(t.inUse(id), "tier: a handle is released twice")
 	if word := t.get(id) - oneReference; word >= oneReference {
 		t.set(id, word)
 		return false
@@ -140,17 +140,17 @@ type index struct {
 }
 
 // countPieces returns the number of entries of a value. It needs no lock.
-func (x *index) countPieces(t Ticket) int { return max((int(t.Length)+x.maxPiece-1)/x.maxPiece, 1) }
+func (x *index) countPieces(t Handle) int { return max((int(t.Length)+x.maxPiece-1)/x.maxPiece, 1) }
 
 // footprint is the size of a value's entries, in bytes. It needs no lock.
-func (x *index) footprint(t Ticket) int64 {
+func (x *index) footprint(t Handle) int64 {
 	full := x.countPieces(t) - 1
 	return int64(full*entrySize(x.maxPiece) + entrySize(int(t.Length)-full*x.maxPiece))
 }
 
 // piece returns the id and the length of entry i of a value.
-func (x *index) piece(t Ticket, i int) Ticket {
-	piece := Ticket{ID: t.ID, Length: uint32(min(int(t.Length)-i*x.maxPiece, x.maxPiece))}
+func (x *index) piece(t Handle, i int) Handle {
+	piece := Handle{ID: t.ID, Length: uint32(min(int(t.Length)-i*x.maxPiece, x.maxPiece))}
 	if i > 0 {
 		piece.ID = x.pieces[t.ID][i-1]
 	}
@@ -158,7 +158,7 @@ func (x *index) piece(t Ticket, i int) Ticket {
 }
 
 // addPiece notes that id is the next entry of the value t.
-func (x *index) addPiece(t Ticket, id uint32) {
+func (x *index) addPiece(t Handle, id uint32) {
 	if x.pieces == nil {
 		x.pieces = map[uint32][]uint32{}
 	}
@@ -166,14 +166,14 @@ func (x *index) addPiece(t Ticket, id uint32) {
 }
 
 // addLive counts an entry that arrives at a location with n = 1, and one that leaves it with n = -1.
-func (x *index) addLive(p location, piece Ticket, n int) {
+func (x *index) addLive(p location, piece Handle, n int) {
 	size := n * entrySize(int(piece.Length))
 	x.segments[p.segment()].live += int32(size)
 	x.live += int64(size)
 }
 
 // release drops a reference to a value, and with the last one its entries.
-func (x *index) release(t Ticket) {
+func (x *index) release(t Handle) {
 	if x.closed || !x.releasePiece(x.piece(t, 0)) || int(t.Length) <= x.maxPiece {
 		return
 	}
@@ -183,7 +183,7 @@ func (x *index) release(t Ticket) {
 	delete(x.pieces, t.ID)
 }
 
-func (x *index) releasePiece(piece Ticket) (last bool) {
+func (x *index) releasePiece(piece Handle) (last bool) {
 	p := x.table.location(piece.ID)
 	last = x.table.release(piece.ID)
 	if last {
@@ -194,14 +194,14 @@ func (x *index) releasePiece(piece Ticket) (last bool) {
 
 // resolved is all that a reader needs to fetch and verify an entry.
 type resolved struct {
-	piece      Ticket
+	piece      Handle
 	location   location
 	generation uint32
 }
 
 // locate returns where entry i of a retained value is now. Cleaning may move it at any time after the lock is released,
 // and the segment may be reused. The reader then finds that the entry fails its checks, and asks again.
-func (s *Store) locate(t Ticket, i int) resolved {
+func (s *Store) locate(t Handle, i int) resolved {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed {

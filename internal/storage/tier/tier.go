@@ -1,12 +1,12 @@
-// Package tier stores byte strings in a file on a local SSD. It knows no key: Write returns a Ticket for each value,
+// Package tier stores byte strings in a file on a local SSD. It knows no key: Write returns a Handle for each value,
 // and the caller is the index.
 //
 // The file is a log (Rosenblum and Ousterhout, "The Design and Implementation of a Log-Structured File System", 1992).
-// It is divided into segments. Writes append entries to an open segment, and a table in memory maps each ticket to the
+// It is divided into segments. Writes append entries to an open segment, and a table in memory maps each handle to the
 // location of its entry. Cleaning moves the live entries out of the emptiest segment, and changes only that table. So
-// the holders of tickets never notice it.
+// the holders of handles never notice it.
 //
-//	table.go     tickets, places and segments
+//	table.go     handles, places and segments
 //	entry.go     the bytes of an entry
 //	write.go     appending entries
 //	clean.go     finding and making free segments, and giving them back
@@ -32,9 +32,9 @@ import (
 	"sigrun/internal/sys/vfs"
 )
 
-// Ticket names a stored value. Its bytes never change. The ticket is valid until Delete, and beyond that for those who
+// Handle names a stored value. Its bytes never change. The handle is valid until Delete, and beyond that for those who
 // have retained it. The zero value names nothing.
-type Ticket struct {
+type Handle struct {
 	ID     uint32
 	Length uint32 // of the value, in bytes
 }
@@ -61,7 +61,7 @@ type Options struct {
 	Dir string
 	// SegmentSize is for tests: a power of two from 64 KB to the constant of that name, which is the default.
 	SegmentSize int
-	// TableGrew and ReadsGrew report by how many bytes the memory for tickets, or for values that were read, has grown
+	// TableGrew and ReadsGrew report by how many bytes the memory for handles, or for values that were read, has grown
 	// or shrunk.
 	TableGrew, ReadsGrew func(bytes int64)
 	// ReadTook reports the time of a successful read of a Batch, in nanoseconds.
@@ -203,27 +203,27 @@ func (s *Store) Capacity() int64 {
 // Room is how many bytes are left of the Capacity. It is negative after that has been lowered.
 func (s *Store) Room() int64 { return s.Capacity() - s.Stats.LiveBytes.Load() }
 
-// Retain keeps a valid ticket valid until Release, even if its value is deleted.
-func (s *Store) Retain(t Ticket) {
+// Retain keeps a valid handle valid until Release, even if its value is deleted.
+func (s *Store) Retain(t Handle) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.table.retain(t.ID)
 }
 
 // Release undoes one Retain.
-func (s *Store) Release(t Ticket) {
+func (s *Store) Release(t Handle) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.release(t)
 }
 
-// Delete ends the life of a value. Call it once for each ticket of Write. It does no I/O.
-func (s *Store) Delete(t Ticket) {
+// Delete ends the life of a value. Call it once for each handle of Write. It does no I/O.
+func (s *Store) Delete(t Handle) {
 	s.count(t, -1)
 	s.Release(t)
 }
 
-func (s *Store) count(t Ticket, n int64) {
+func (s *Store) count(t Handle, n int64) {
 	s.Stats.Values.Add(n)
 	s.Stats.LiveBytes.Add(n * s.footprint(t))
 }

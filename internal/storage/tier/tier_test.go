@@ -16,14 +16,14 @@ import (
 func TestPitfallCleaningRacesWithARead(t *testing.T) {
 	r := newRig(t, 8)
 	r.fill(testSegment)
-	ticket := r.tickets[0]
+	handle := r.handles[0]
 	moves := 0
 	r.fail(func(op vfs.Op) vfs.Fault {
 		if op.Kind != vfs.OpRead || op.Size > vfs.BlockSize/2 || moves == 3 {
 			return vfs.Fault{}
 		}
 		moves++ // the read is held here, while its segment is cleaned and filled with other values
-		before := r.locate(ticket, 0)
+		before := r.locate(handle, 0)
 		r.closeSegment(&r.writer.survivors)
 		if err := r.asWriter(func() error { return r.clean(before.location.segment()) }); err != nil {
 			t.Error(err)
@@ -35,7 +35,7 @@ func TestPitfallCleaningRacesWithARead(t *testing.T) {
 		}
 		return vfs.Fault{}
 	})
-	if err := r.read(ticket); err != nil || moves != 3 {
+	if err := r.read(handle); err != nil || moves != 3 {
 		t.Errorf("after %d moves: %v", moves, err)
 	}
 }
@@ -44,7 +44,7 @@ func TestWriteAmplification(t *testing.T) {
 	r := newRig(t, 204)
 	r.fill(r.Capacity())
 	replace := func() (factor float64) {
-		before, n := r.Stats.WrittenBytes.Load(), len(r.tickets)
+		before, n := r.Stats.WrittenBytes.Load(), len(r.handles)
 		for range n / 8 {
 			for range 8 {
 				r.deleteAny()
@@ -72,14 +72,14 @@ func TestFileFollowsItsValues(t *testing.T) {
 	for r.Stats.LiveBytes.Load() > 3*testSegment {
 		r.deleteAny()
 	}
-	r.tidy()
+	r.compact()
 	if segments := r.Stats.FileBytes.Load() / testSegment; segments > 6+spareSegments || r.scanAll() > 0 {
 		t.Errorf("%d segments are left", segments)
 	}
-	for len(r.tickets) > 0 {
+	for len(r.handles) > 0 {
 		r.deleteAny()
 	}
-	r.tidy()
+	r.compact()
 	if info, err := r.mem.Stat("/tier/" + FileName); err != nil || info.Size() != 0 || r.Stats.FileBytes.Load() != 0 {
 		t.Errorf("the file of an empty store has %d bytes: %v", info.Size(), err)
 	}
@@ -96,7 +96,7 @@ func TestFullDiskReusesDeadSpace(t *testing.T) {
 	if !errors.Is(err, syscall.ENOSPC) {
 		t.Fatalf("got %v", err)
 	}
-	for range len(r.tickets) / 2 { // this frees no segment as a whole
+	for range len(r.handles) / 2 { // this frees no segment as a whole
 		r.deleteAny()
 	}
 	r.fill(7 * testSegment)
@@ -111,10 +111,10 @@ func TestHungDisk(t *testing.T) {
 	r.setLimits(func(l *Limits) { l.Timeout = 2 * tick })
 
 	_, release := r.hold(vfs.OpRead, 1000)
-	if err := r.read(r.tickets[0]); err != ErrTimeout {
+	if err := r.read(r.handles[0]); err != ErrTimeout {
 		t.Errorf("a read: %v", err)
 	}
-	if failed := r.scanAll(); failed != len(r.tickets) {
+	if failed := r.scanAll(); failed != len(r.handles) {
 		t.Errorf("a scan has %d errors", failed)
 	}
 	release()
@@ -139,9 +139,9 @@ func TestBatchesShareReads(t *testing.T) {
 	r := newRig(t, 8)
 	r.fill(testSegment)
 	first, second := r.NewBatch(), r.NewBatch()
-	first.Add(r.tickets[0])
-	second.Add(r.tickets[0])
-	second.Add(r.tickets[1])
+	first.Add(r.handles[0])
+	second.Add(r.handles[0])
+	second.Add(r.handles[1])
 	first.Wait()
 	if second.Done() {
 		t.Error("a value has arrived that nobody has asked for")
@@ -149,7 +149,7 @@ func TestBatchesShareReads(t *testing.T) {
 	second.Wait()
 	first.Release()
 	third := r.NewBatch()
-	third.Add(r.tickets[0])
+	third.Add(r.handles[0])
 	if !third.Done() || r.Stats.Reads.Load() != 2 {
 		t.Errorf("%d reads", r.Stats.Reads.Load())
 	}
@@ -162,15 +162,15 @@ func TestBatchesWaitForMemory(t *testing.T) {
 	r.fill(testSegment)
 	r.setLimits(func(l *Limits) { l.ReadMemory = 1500 })
 	var batches []*Batch
-	for _, ticket := range r.tickets[:5] {
+	for _, handle := range r.handles[:5] {
 		b := r.NewBatch()
-		b.Add(ticket)
+		b.Add(handle)
 		b.Queue()
 		batches = append(batches, b)
 	}
 	r.Submit()
 	batches[2].Release() // its client has left
-	testkit.NoError(t, r.read(r.tickets[9]))
+	testkit.NoError(t, r.read(r.handles[9]))
 	for _, b := range slices.Delete(batches, 2, 3) {
 		testkit.Eventually(t, "the next batch", b.Done)
 		if held := r.readBytes.Load(); held > 2000 {
@@ -194,8 +194,8 @@ func TestResume(t *testing.T) {
 	description, err := r.Keep()
 	testkit.NoError(t, err)
 	var addresses [][]byte
-	for _, ticket := range r.tickets {
-		addresses = append(addresses, r.AppendAddress(nil, ticket))
+	for _, handle := range r.handles {
+		addresses = append(addresses, r.AppendAddress(nil, handle))
 	}
 	live := r.Stats.LiveBytes.Load()
 	testkit.NoError(t, r.Close())
@@ -206,13 +206,13 @@ func TestResume(t *testing.T) {
 	}
 	adoption, err := r.Resume(description)
 	testkit.NoError(t, err)
-	for i, ticket := range r.tickets {
-		if adoption.Adopt(ticket, addresses[i][:len(addresses[i])-1]) == nil {
+	for i, handle := range r.handles {
+		if adoption.Adopt(handle, addresses[i][:len(addresses[i])-1]) == nil {
 			t.Fatal("a torn address is accepted")
 		}
-		testkit.NoError(t, adoption.Adopt(ticket, addresses[i]))
-		if adoption.Adopt(ticket, addresses[i]) == nil {
-			t.Fatal("a ticket is adopted twice")
+		testkit.NoError(t, adoption.Adopt(handle, addresses[i]))
+		if adoption.Adopt(handle, addresses[i]) == nil {
+			t.Fatal("a handle is adopted twice")
 		}
 	}
 	adoption.End()
@@ -227,9 +227,9 @@ func TestHungDiskFailsTheWholeLine(t *testing.T) {
 	r.setLimits(func(l *Limits) { l.ReadMemory, l.Timeout = 500, 2*tick })
 	held, _ := r.hold(vfs.OpRead, 1000)
 	var batches []*Batch
-	for _, ticket := range r.tickets[:10] {
+	for _, handle := range r.handles[:10] {
 		b := r.NewBatch()
-		b.Add(ticket)
+		b.Add(handle)
 		b.Queue()
 		batches = append(batches, b)
 	}
@@ -273,7 +273,7 @@ func TestCleaningRecoversFromFailedWrites(t *testing.T) {
 	for range 500 {
 		testkit.NoError(t, replace())
 	}
-	r.tidy()
+	r.compact()
 	if size := r.Stats.FileBytes.Load(); size > r.Limits().MaxSize || r.scanAll() > 0 {
 		t.Errorf("the file has %d bytes, or values are lost", size)
 	}

@@ -26,13 +26,13 @@ type appender struct {
 	offset     int // where writer.buf goes; a multiple of vfs.BlockSize
 }
 
-// Write stores values, and appends a ticket for each to dst. It waits for the disk, and cleans segments if it needs
+// Write stores values, and appends a handle for each to dst. It waits for the disk, and cleans segments if it needs
 // them. After an error it has stored nothing. A value has less than 4 GB.
-func (s *Store) Write(dst []Ticket, values [][]byte) ([]Ticket, error) {
+func (s *Store) Write(dst []Handle, values [][]byte) ([]Handle, error) {
 	first := len(dst)
 	err := s.asWriter(func() (err error) {
 		for _, value := range values {
-			var t Ticket
+			var t Handle
 			t, err = s.appendValue(value)
 			if t.ID != 0 {
 				dst = append(dst, t)
@@ -94,8 +94,8 @@ func (s *Store) freeAfterUse(buf []byte) {
 // maxEntry is the size of the largest entry, and of the largest write.
 func (s *Store) maxEntry() int { return entrySize(s.maxPiece) }
 
-// appendValue appends the entries of a value. After an error, a ticket that it returns has to be released.
-func (s *Store) appendValue(value []byte) (t Ticket, err error) {
+// appendValue appends the entries of a value. After an error, a handle that it returns has to be released.
+func (s *Store) appendValue(value []byte) (t Handle, err error) {
 	a := &s.writer.fresh
 	t.Length = uint32(len(value))
 	for i := range s.countPieces(t) {
@@ -116,14 +116,14 @@ func (s *Store) appendValue(value []byte) (t Ticket, err error) {
 }
 
 // addEntry returns the id for the next entry of t, or 0 if all ids are taken.
-func (s *Store) addEntry(t Ticket, p location, length int) (id uint32) {
+func (s *Store) addEntry(t Handle, p location, length int) (id uint32) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	id = s.table.add(p)
 	if id == 0 {
 		return 0
 	}
-	s.addLive(p, Ticket{id, uint32(length)}, 1)
+	s.addLive(p, Handle{id, uint32(length)}, 1)
 	if t.ID != 0 {
 		s.addPiece(t, id)
 	}
@@ -199,12 +199,12 @@ func (s *Store) closeSegment(a *appender) {
 // openSegment gives a the first free segment. There is none if a failed write or an unreadable entry has left a
 // cleaning unfinished. The file then grows even beyond its maximum, because no later cleaning could begin otherwise.
 func (s *Store) openSegment(a *appender) error {
-	if s.survey().free == 0 {
+	if s.segmentStats().free == 0 {
 		if err := s.grow(spareSegments); err != nil {
 			return err
 		}
 	}
-	i := s.survey().firstFree
+	i := s.segmentStats().firstFree
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.generation++

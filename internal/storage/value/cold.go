@@ -16,7 +16,7 @@ import (
 // record has the place dict.Cold and keeps its kind, its expiry and its access bits.
 //
 // The class of a cold value knows its type, its encoding and its length, and can free it. It cannot show the content,
-// because that takes a read, which may wait or fail. Whoever needs the content reads the bytes of the Ticket, and makes
+// because that takes a read, which may wait or fail. Whoever needs the content reads the bytes of the Handle, and makes
 // a plain copy of the record with Load. For handlers, the keyspace does that.
 
 // ColdValues is what the cold values of one offheap.Space share.
@@ -32,7 +32,7 @@ func coldValuesOf(h *offheap.Heap) *ColdValues { return h.Space().Cold.(*ColdVal
 //
 //	id:4 length:4 fields:7
 //
-// id is that of the ticket, and length that of the flat form.
+// id is that of the handle, and length that of the flat form.
 type cold []byte
 
 const atColdFields = 8
@@ -70,7 +70,7 @@ func registerCold(kind dict.Kind) {
 	c.Outside = func(Object) int { return 0 }
 	c.Free = func(o Object) {
 		o.cold().count(o.Heap, -1)
-		coldValuesOf(o.Heap).Store.Delete(o.Ticket())
+		coldValuesOf(o.Heap).Store.Delete(o.Handle())
 	}
 	if c.Len != nil {
 		c.Len = func(o Object) int { return o.cold().get(coldElements) }
@@ -85,10 +85,10 @@ func registerCold(kind dict.Kind) {
 // Cold reports whether o is stored in the tier.
 func (o Object) Cold() bool { return o.Rec.Residency() == dict.Cold }
 
-// Ticket names the bytes of the cold value o.
-func (o Object) Ticket() tier.Ticket {
+// Handle names the bytes of the cold value o.
+func (o Object) Handle() tier.Handle {
 	c := o.cold()
-	t := tier.Ticket{ID: binary.LittleEndian.Uint32(c), Length: uint32(c.get(coldBody))}
+	t := tier.Handle{ID: binary.LittleEndian.Uint32(c), Length: uint32(c.get(coldBody))}
 	if t.Length == 0 {
 		t.Length = uint32(c.length())
 	}
@@ -165,9 +165,9 @@ func (o Object) ColdShape() dict.Shape {
 	return shape
 }
 
-// ColdStub returns the stub for a record of ColdShape. The tier holds the result of AppendStored under the ticket t.
+// ColdStub returns the stub for a record of ColdShape. The tier holds the result of AppendStored under the handle t.
 // o stays as it is. The caller calls CountCold, and stores the stub.
-func (o Object) ColdStub(t tier.Ticket) (stub [dict.StubSize]byte) {
+func (o Object) ColdStub(t tier.Handle) (stub [dict.StubSize]byte) {
 	c, length := cold(stub[:]), t.Length
 	if o.Compressed() {
 		f := o.Frame()
@@ -204,20 +204,20 @@ func (c cold) holdDictionary(h *offheap.Heap, n int64) {
 
 // RetainCold keeps a copy of the record of the cold value o valid until ReleaseCold, even if o is freed.
 func (o Object) RetainCold() {
-	coldValuesOf(o.Heap).Store.Retain(o.Ticket())
+	coldValuesOf(o.Heap).Store.Retain(o.Handle())
 	o.cold().holdDictionary(o.Heap, 1)
 }
 
 // ReleaseCold undoes RetainCold.
 func (o Object) ReleaseCold() {
 	o.cold().holdDictionary(o.Heap, -1)
-	coldValuesOf(o.Heap).Store.Release(o.Ticket())
+	coldValuesOf(o.Heap).Store.Release(o.Handle())
 }
 
-// Load makes a plain copy of the record of the cold value o, in o's heap. stored is the bytes of its ticket. The copy
+// Load makes a plain copy of the record of the cold value o, in o's heap. stored is the bytes of its handle. The copy
 // is in no table. The caller puts it into one, or frees it with FreeRecord.
 func (o Object) Load(stored []byte) (record offheap.Ref) {
-	invariant.Assert(o.Cold() && len(stored) == int(o.Ticket().Length), "loading a value from the wrong bytes")
+	invariant.Assert(o.Cold() && len(stored) == int(o.Handle().Length), "loading a value from the wrong bytes")
 	dictionary, isFrame := o.cold().dictionary()
 	if !isFrame {
 		return o.restore(stored)
