@@ -54,7 +54,7 @@ func Testify(out *os.File) error {
 	told := last
 	var buf []byte
 	for {
-		thread.Doze(beat - time.Duration(clock.now()-last))
+		thread.SleepOnProcessor(beat - time.Duration(clock.now()-last))
 		now := clock.now()
 		w := Span{now, now}
 		if now-last > int64(beat+tolerated) {

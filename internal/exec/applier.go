@@ -123,7 +123,7 @@ func (s *Stream) applyBatch(b batch.Batch, input []byte) (relayed int, err error
 		case err != nil:
 			return relayed, err
 		case e.Sessions.Waits.Parked.Load() > 0 && e.Clock.Mono()-began >= int64(preempt.Limit):
-			thread.Nap(clientsShare)
+			thread.ShortSleep(clientsShare)
 		}
 	}
 	return relayed, nil

@@ -11,9 +11,9 @@ import (
 	"sigrun/internal/sys/vfs"
 )
 
-// lockPatience is how long a start waits for the lock of the AOF. The previous server may
+// lockTimeout is how long a start waits for the lock of the AOF. The previous server may
 // have closed its sockets and still be syncing.
-const lockPatience = time.Second
+const lockTimeout = time.Second
 
 // aofLocks holds the lock of an AOF for as long as anything in this server may change its
 // files: the writer, a rewrite, or both. There can be two, because dir may change during a

@@ -60,7 +60,7 @@ func (m *Manager) openSnapshot() error {
 
 // openAOF is Open with appendonly yes.
 func (m *Manager) openAOF() error {
-	if err := m.Rewriter.lockForWriter(lockPatience); err != nil {
+	if err := m.Rewriter.lockForWriter(lockTimeout); err != nil {
 		return err
 	}
 	found, err := m.prepare()

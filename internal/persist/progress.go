@@ -46,7 +46,7 @@ func (p *progress) waitABit(n int64) {
 	default:
 		return
 	}
-	thread.Nap(time.Duration(n) * time.Microsecond)
+	thread.ShortSleep(time.Duration(n) * time.Microsecond)
 }
 
 // LoadInfo is what INFO reports while data is being loaded.

@@ -75,7 +75,7 @@ func (l *listeners) listenUnix(path string) error {
 	}
 	l.clearSocketPath(path)
 	ln, err := l.net.Listen("unix", path, o)
-	for waited := time.Duration(0); waited < socketPatience; waited += socketPoll {
+	for waited := time.Duration(0); waited < socketTimeout; waited += socketPoll {
 		if !errors.Is(err, syscall.EADDRINUSE) {
 			break
 		}
@@ -92,8 +92,8 @@ func (l *listeners) listenUnix(path string) error {
 
 // A start waits this long for a Unix socket that is in use. Its owner may just have been killed.
 const (
-	socketPatience = time.Second
-	socketPoll     = 50 * time.Millisecond
+	socketTimeout = time.Second
+	socketPoll    = 50 * time.Millisecond
 )
 
 // removeSocketFile removes the file of the Unix socket, if that is still this server's.

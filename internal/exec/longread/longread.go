@@ -68,7 +68,7 @@ func (r *Reader) leaveLoop() bool {
 // pause runs between two slices, with no lock held.
 func (r *Reader) pause(globalWaits bool) {
 	if globalWaits {
-		thread.Nap(globalShare)
+		thread.ShortSleep(globalShare)
 	}
 	clock := r.Turn.Clock
 	if r.acquired && clock.Mono()-r.since < int64(timeSlice) {

@@ -140,7 +140,7 @@ func (m *Monitor) run() {
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
 		thread.Hurry()
-		sleep = thread.Doze
+		sleep = thread.SleepOnProcessor
 	}
 	for !m.closed.Load() {
 		m.timer.Wait()

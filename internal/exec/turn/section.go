@@ -96,7 +96,7 @@ func (t *Turn) GiveWay(now int64) {
 		return
 	}
 	t.Detach(locking.Working)
-	thread.Nap(othersShare)
+	thread.ShortSleep(othersShare)
 	t.EndSection()
 }
 

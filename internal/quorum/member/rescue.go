@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// folderPatience is the least time that a shutdown waits to hear whether the folder is there. Its disk may hang.
-	folderPatience = time.Second
+	// folderTimeout is the least time that a shutdown waits to hear whether the folder is there. Its disk may hang.
+	folderTimeout = time.Second
 	// rescuePoll is how often a shutdown that waits for the rescue looks for a reason to stop waiting.
 	rescuePoll = 50 * time.Millisecond
 )
@@ -31,7 +31,7 @@ var (
 // script, and only until interrupted returns true. The caller holds no worker lock.
 func (m *Member) Rescue(interrupted func() bool) error {
 	d := m.governing()
-	if d == nil || !folderIsGone(d.log, max(folderPatience, d.tasks.timeout)) {
+	if d == nil || !folderIsGone(d.log, max(folderTimeout, d.tasks.timeout)) {
 		return nil
 	}
 	err := rescuer{d, interrupted}.save()

@@ -121,8 +121,8 @@ func (w *Writer) writePiece(end uint64) error {
 	if len(o.tail) > 0 {
 		o.views = append(o.views, o.tail)
 	}
-	if nap := w.nap.Load(); nap > 0 {
-		thread.Nap(time.Duration(nap))
+	if sleep := w.sleep.Load(); sleep > 0 {
+		thread.ShortSleep(time.Duration(sleep))
 	}
 	o.join()
 	began := w.Clock.Mono()

@@ -125,7 +125,7 @@ type Writer struct {
 	Options
 	settings atomic.Pointer[Settings]
 	saving   atomic.Bool
-	nap      atomic.Int64 // before each write, in nanoseconds
+	sleep    atomic.Int64 // before each write, in nanoseconds
 
 	state    atomic.Uint32
 	active   atomic.Bool   // there is a current file
@@ -180,8 +180,8 @@ func (w *Writer) SetSaving(on bool) {
 	w.kick.commit()
 }
 
-// SetNap makes each write come d later, as on a slow disk.
-func (w *Writer) SetNap(d time.Duration) { w.nap.Store(int64(d)) }
+// SetSleep makes each write come d later, as on a slow disk.
+func (w *Writer) SetSleep(d time.Duration) { w.sleep.Store(int64(d)) }
 
 // State is the present state.
 func (w *Writer) State() State { return State(w.state.Load()) }

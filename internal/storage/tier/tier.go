@@ -228,14 +228,14 @@ func (s *Store) count(t Handle, n int64) {
 	s.Stats.LiveBytes.Add(n * s.footprint(t))
 }
 
-// closePatience is how long Close waits for a disk that may hang.
-const closePatience = time.Second
+// closeTimeout is how long Close waits for a disk that may hang.
+const closeTimeout = time.Second
 
 // Close fails the reads that are under way, removes the file unless Keep was called, and unlocks the folder. No
 // other call may run or follow, except for Interrupt and the Release of a Batch.
 func (s *Store) Close() error {
 	s.Interrupt()
-	err := within(closePatience, nil, func() error {
+	err := within(closeTimeout, nil, func() error {
 		defer s.unlock()
 		err := s.disk.close()
 		if !s.kept {

@@ -36,8 +36,8 @@ const (
 	granted // free, but reserved for waiters that have slept
 )
 
-// Patience is how long LockUnlessStalled waits before it marks a stall.
-const Patience = time.Millisecond
+// StallThreshold is how long LockUnlessStalled waits before it marks a stall.
+const StallThreshold = time.Millisecond
 
 // Lock locks m.
 func (m *Mutex) Lock() {
@@ -153,7 +153,7 @@ func (m *Mutex) wait(impatient bool) event.Event {
 	}
 	w := waiter{m: m}
 	if impatient {
-		w.deadline = clock.Real.Mono() + int64(Patience)
+		w.deadline = clock.Real.Mono() + int64(StallThreshold)
 	}
 	for !w.take() {
 		if stall := w.giveUp(); stall.Exists() {

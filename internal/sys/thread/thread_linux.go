@@ -15,18 +15,18 @@ import (
 // milliseconds, so workers call it through a Pacer.
 func Yield() { _, _, _ = syscall.RawSyscall(syscall.SYS_SCHED_YIELD, 0, 0, 0) }
 
-// Nap is clock.Sleep for short times. In an idle process, Go's timers cannot sleep for less than a
+// ShortSleep is clock.Sleep for short times. In an idle process, Go's timers cannot sleep for less than a
 // millisecond. Nap blocks a thread.
-func Nap(d time.Duration) {
+func ShortSleep(d time.Duration) {
 	ts := syscall.NsecToTimespec(int64(d))
 	for syscall.Nanosleep(&ts, &ts) == syscall.EINTR {
 		continue // for as long as is left
 	}
 }
 
-// Doze is like Nap, but keeps the thread's Go processor, so the sleep does not wake Go's monitor
+// SleepOnProcessor is like ShortSleep, but keeps the thread's Go processor, so the sleep does not wake Go's monitor
 // thread. Use it only on a thread that has a processor to itself. A signal may end it early.
-func Doze(d time.Duration) {
+func SleepOnProcessor(d time.Duration) {
 	ts := syscall.NsecToTimespec(int64(d))
 	_, _, _ = syscall.RawSyscall(syscall.SYS_NANOSLEEP, uintptr(unsafe.Pointer(&ts)), 0, 0)
 }
@@ -70,7 +70,7 @@ func lowerPriority(niceness int) {
 	runtime.LockOSThread()
 	_ = unix.SchedSetAttr(0,
 		&unix.SchedAttr{Size: unix.SizeofSchedAttr, Policy: unix.SCHED_BATCH, Nice: int32(niceness)}, 0)
-	Nap(50 * time.Microsecond)
+	ShortSleep(50 * time.Microsecond)
 }
 
 // cpuTime returns the nanoseconds for which the calling thread has run.

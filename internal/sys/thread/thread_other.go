@@ -12,11 +12,11 @@ import (
 // Yield lets others run that wait for this core.
 func Yield() { runtime.Gosched() }
 
-// Nap is clock.Sleep for short times.
-func Nap(d time.Duration) { clock.Sleep(d) }
+// ShortSleep is clock.Sleep for short times.
+func ShortSleep(d time.Duration) { clock.Sleep(d) }
 
-// Doze is Nap.
-func Doze(d time.Duration) { clock.Sleep(d) }
+// SleepOnProcessor is ShortSleep.
+func SleepOnProcessor(d time.Duration) { clock.Sleep(d) }
 
 // Hurry does nothing here.
 func Hurry() {}

@@ -190,7 +190,7 @@ func (k *Walker) step(w *Walk, workerLock *keyspace.WorkerLock, t *keyspace.Txn)
 		return
 	}
 	if stalled {
-		clock.Sleep(thread.Patience)
+		clock.Sleep(thread.StallThreshold)
 	}
 	r := w.scan.count()
 	if r == nil {

@@ -44,8 +44,8 @@
 // would deadlock if the holder of the worker lock waited for one of those partitions or for the owner's detached lock.
 // It does neither:
 //
-//   - With a worker lock, an owner waits for a partition for thread.Patience at most. Then it gives up, or unlocks the
-//     worker lock.
+//   - With a worker lock, an owner waits for a partition for thread.StallThreshold at most. Then it gives up, or
+//     unlocks the worker lock.
 //   - A global transaction that finds a new detached lock after taking the worker locks unlocks them all and starts
 //     again.
 //   - The fence and the transactions under Gates.Exclude do wait for partitions with all worker locks taken, but they

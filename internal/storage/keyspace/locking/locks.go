@@ -156,19 +156,19 @@ func (l *Locks) LockUnlessStalled(keys []Key) event.Event {
 
 // Relock adds the partitions of more keys to those that l has. To keep the order, it starts over after calling unlock,
 // which must call Release. Unless it is patient, it gives up as LockUnlessStalled does.
-func (l *Locks) Relock(unlock func(), more []Key, patient bool) event.Event {
+func (l *Locks) Relock(unlock func(), more []Key, wait bool) event.Event {
 	held := l.partitions()
 	unlock()
-	return l.lockSet(held, more, patient)
+	return l.lockSet(held, more, wait)
 }
 
 // lockSet locks the wanted partitions and those of keys, in ascending order.
-func (l *Locks) lockSet(wanted Set, keys []Key, patient bool) event.Event {
+func (l *Locks) lockSet(wanted Set, keys []Key, wait bool) event.Event {
 	invariant.Assert(l.empty(), "a transaction locks twice")
 	wanted.AddKeys(l.manager, keys)
 	l.mode = somePartitions
 	for i := range wanted.All {
-		if patient {
+		if wait {
 			l.workerLock.lockPartition(l.manager.PartitionMutex(i))
 		} else if stall := l.manager.partitions[i].LockUnlessStalled(); stall.Exists() {
 			l.Release()

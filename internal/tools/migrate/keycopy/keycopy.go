@@ -115,20 +115,20 @@ func (c *Copier) dropUnknownTypes(ctx context.Context, db int, keys []string) (k
 	return known, err
 }
 
-// oomPatience is how long a target may refuse all writes for lack of memory. Sigrun does so for a moment when it has to
+// oomTimeout is how long a target may refuse all writes for lack of memory. Sigrun does so for a moment when it has to
 // compress much.
-const oomPatience = 3 * time.Second
+const oomTimeout = 3 * time.Second
 
 // sendPatiently is Pipeline on the target, but repeats the commands that get OOM while the target makes room.
 func (c *Copier) sendPatiently(ctx context.Context, commands []remote.Command) ([]client.Reply, error) {
 	replies := make([]client.Reply, len(commands))
-	sent, giveUpAt := 0, clock.Real.Mono()+int64(oomPatience)
+	sent, giveUpAt := 0, clock.Real.Mono()+int64(oomTimeout)
 	err := remote.Poll(ctx, func() (done bool, err error) {
 		latest, err := c.Target.Pipeline(ctx, commands[sent:]...)
 		copy(replies[sent:], latest)
 		refused := slices.IndexFunc(latest, func(r client.Reply) bool { return remote.Refused(r.Err, "OOM") })
 		if refused > 0 {
-			sent, giveUpAt = sent+refused, clock.Real.Mono()+int64(oomPatience)
+			sent, giveUpAt = sent+refused, clock.Real.Mono()+int64(oomTimeout)
 		}
 		return refused < 0 || clock.Real.Mono() > giveUpAt, err
 	})
