@@ -183,7 +183,7 @@ func (s *Server) netOptions() netio.Options {
 		Clock:           s.opt.Clock,
 		Fixed:           s.opt.Config.Bool(config.IOThreadsAlwaysActive),
 		Space:           s.ks.Space(),
-		Intake:          func() int { return int(ledger.Intake(s.evictor.limit.Load())) },
+		ReadLimit:       func() int { return int(ledger.ReadLimit(s.evictor.limit.Load())) },
 		Handshakes:      max(1, s.cpus/2),
 		HandshakeFailed: s.creds.handshakeFailed,
 		AcceptFailed: func(err error) {

@@ -23,7 +23,7 @@ func (l *Loop) cron() {
 	l.srv.handler.Cron(l)
 	now := l.srv.opts.Clock.Mono()
 	l.endUnkeptPromises(now)
-	l.advanceIntake()
+	l.advanceReadLimiter()
 	// Output that was queued earlier in this turn stays in Out until the turn ends.
 	if now >= l.trimAt && len(l.segs) == 0 && len(l.Out) == 0 {
 		l.trimAt = now + int64(trimEvery)

@@ -52,7 +52,7 @@
 //	inbox.go               messages from other goroutines, and waking a loop
 //	move_linux.go          connections move between loops, when package balance says so
 //	forward_linux.go       loops that only copy bytes between two connections
-//	package intake         permits for large requests
+//	package readlimit         permits for large requests
 //	package handshake      limits on TLS handshakes
 //
 // # Diverting and adopting

@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"sigrun/internal/net/netio/intake"
+	"sigrun/internal/net/netio/readlimit"
 	"sigrun/internal/sys/sockets"
 )
 
@@ -59,7 +59,7 @@ func (e *epollLoop) read(c *Conn) {
 		e.moderator.sent()
 	}
 	switch {
-	case c.want >= intake.Threshold && !l.mayReadLarge(c):
+	case c.want >= readlimit.Threshold && !l.mayReadLarge(c):
 		return
 	case c.tls != nil:
 		for until := c.InputBytes() + drainMost; c.InputBytes() < until && e.readTLS(c); {

@@ -64,10 +64,10 @@ type Options struct {
 	// Space, if set, lends the blocks that large values are read into; see Conn.Expect. It must
 	// outlive the server.
 	Space *offheap.Space
-	// Intake, if set, returns how many bytes the large requests that are still arriving should take
+	// ReadLimit, if set, returns how many bytes the large requests that are still arriving should take
 	// together; 0 is no limit. The epoll driver lets further ones wait, for two seconds at most.
 	// Any loop may call it.
-	Intake func() int
+	ReadLimit func() int
 	// Clock is clock.Real by default. It paces Cron; it never decides about I/O.
 	Clock clock.Clock
 	// Handshakes bounds the TLS handshakes that compute at the same time, by default

@@ -73,12 +73,12 @@ const (
 
 // largeInput is the state of a connection that sends large requests.
 type largeInput struct {
-	from, to int         // see Conn.Expect; to is 0 if no value is expected
-	block    offheap.Pin // unless zero, the carry buffer is a block of Options.Space
-	inIntake bool        // the unfinished request has entered Loop.intake
-	medium   bool        // the last large request had at most mediumMax bytes
-	lowWater int         // the socket's low-water mark in bytes, 0 if it has none
-	usual    int         // the last carry buffer's length: the next one need not grow step by step
+	from, to      int         // see Conn.Expect; to is 0 if no value is expected
+	block         offheap.Pin // unless zero, the carry buffer is a block of Options.Space
+	inReadLimiter bool        // the unfinished request has entered Loop.readLimiter
+	medium        bool        // the last large request had at most mediumMax bytes
+	lowWater      int         // the socket's low-water mark in bytes, 0 if it has none
+	usual         int         // the last carry buffer's length: the next one need not grow step by step
 }
 
 // Expect announces that In[from:to], counted as for Want, will be a value that the handler may
@@ -206,7 +206,7 @@ func (l *Loop) keep(c *Conn) {
 	consumed := len(c.carry) - len(rest)
 	if carried && consumed >= bigbuf.Min/2 {
 		c.largeInput().usual = min(len(c.carry), usualMax)
-		l.leaveIntake(c)
+		l.leaveReadLimiter(c)
 	}
 	switch {
 	case len(rest) == 0:

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sigrun/internal/net/netio/intake"
+	"sigrun/internal/net/netio/readlimit"
 	"sigrun/internal/sys/bigbuf"
 )
 
@@ -32,14 +32,14 @@ type Loop struct {
 	gathered
 	detached int // Ticks that are away; see handover.go
 
-	intake  intake.Queue[*Conn]
-	bufs    bufPool
-	epoch   uint32 // counts load samples
-	trimAt  int64  // when idle memory is given back next, by the clock's Mono
-	staleAt int64  // when endStalledCloses runs next, by the clock's Mono
-	rest    int64  // how much later than usual the next Cron may be, in nanoseconds
-	stopped bool
-	counts  counters
+	readLimiter readlimit.Queue[*Conn]
+	bufs        bufPool
+	epoch       uint32 // counts load samples
+	trimAt      int64  // when idle memory is given back next, by the clock's Mono
+	staleAt     int64  // when endStalledCloses runs next, by the clock's Mono
+	rest        int64  // how much later than usual the next Cron may be, in nanoseconds
+	stopped     bool
+	counts      counters
 }
 
 // gathered is the work lists of the current turn.
@@ -246,7 +246,7 @@ func (l *Loop) insert(c *Conn) {
 
 // remove takes c off l.
 func (l *Loop) remove(c *Conn) {
-	l.leaveIntake(c)
+	l.leaveReadLimiter(c)
 	l.conns[c.slot] = nil
 	l.free = append(l.free, c.slot)
 	c.slot = -1

@@ -105,8 +105,8 @@ func FragmentationLimit(maxMemory, used int64) int64 {
 // shrinks by as much meanwhile, so this adds nothing to the sum.
 func Overshoot(maxMemory int64) int64 { return sixteenth(maxMemory, 1*mb) }
 
-// Intake is the part of Clients that large requests may take while they arrive.
-func Intake(maxMemory int64) int64 { return sixteenth(maxMemory, 0) }
+// ReadLimit is the part of Clients that large requests may take while they arrive.
+func ReadLimit(maxMemory int64) int64 { return sixteenth(maxMemory, 0) }
 
 // TierReads is the part of Clients that values from the tier may take until their commands have run. A longer value
 // does not go to the tier.

@@ -1,4 +1,4 @@
-// Package intake limits how many large requests an event loop receives at the same time.
+// Package readlimit limits how many large requests an event loop receives at the same time.
 //
 // A request takes memory from its first byte until it has run. A loop that reads a little from every ready socket in
 // turn holds all large requests half finished: a hundred clients that each send 10 MB need a gigabyte. Finishing a few
@@ -10,7 +10,7 @@
 // The limit is soft, because it must never cause an outage. Two requests are always admitted, whatever their size. A
 // permit stops counting after a while, so that a slow sender cannot block the others. And a request that has waited
 // too long is admitted anyway.
-package intake
+package readlimit
 
 import (
 	"slices"

@@ -13,7 +13,7 @@ func (idleDriver) poll(*Conn) {}
 
 func TestIntake(t *testing.T) {
 	clk := clock.NewManual(0)
-	l := &Loop{drv: idleDriver{}, srv: &Server{opts: Options{Clock: clk, Intake: func() int { return 3 << 20 }}}}
+	l := &Loop{drv: idleDriver{}, srv: &Server{opts: Options{Clock: clk, ReadLimit: func() int { return 3 << 20 }}}}
 	l.srv.active.Store(1)
 	conns := make([]*Conn, 14)
 	for i := range conns {
@@ -22,7 +22,7 @@ func TestIntake(t *testing.T) {
 	}
 	expect := func(when string, heard int) {
 		t.Helper()
-		l.advanceIntake()
+		l.advanceReadLimiter()
 		for i, c := range conns {
 			if c.is(isReadOff) != (i >= heard) {
 				t.Fatalf("%s: connection %d waits: %v", when, i, c.is(isReadOff))
@@ -30,16 +30,16 @@ func TestIntake(t *testing.T) {
 		}
 	}
 	expect("at first", 3)
-	l.leaveIntake(conns[1])
+	l.leaveReadLimiter(conns[1])
 	expect("after a request", 4)
-	l.leaveIntake(conns[4])
+	l.leaveReadLimiter(conns[4])
 	expect("after one has left the queue", 5)
 	clk.Advance(200 * time.Millisecond)
 	expect("behind slow senders", 8)
 	clk.Advance(2 * time.Second)
 	expect("after the longest wait", len(conns))
 	for _, c := range conns {
-		l.leaveIntake(c)
+		l.leaveReadLimiter(c)
 	}
 	for _, c := range conns {
 		l.mayReadLarge(c)
