@@ -10,7 +10,7 @@ import (
 // A server joins in single steps: the old identity at its address is removed, the new one is added as a learner, and
 // it gets a vote when it has caught up. The leader acts only on an identity that it has probed itself.
 type changes struct {
-	t          *tenure
+	t          *leadership
 	queue      []request // the first may be proposed
 	index      uint64    // of that proposal; 0 if there is none
 	removes    bool      // that proposal removes a member
@@ -50,7 +50,7 @@ func (n *Node) Remove(addr Addr, done func(error)) {
 			return change{}, ErrNotMember
 		case member.ID == n.id:
 			return change{}, ErrIsLeader
-		case !meta.with(c, 0).majority(n.tenure.followers.up):
+		case !meta.with(c, 0).majority(n.leadership.followers.up):
 			return change{}, ErrNoMajority
 		}
 		return c, nil
@@ -63,7 +63,7 @@ func (n *Node) Share(shared *Shared, done func(error)) {
 }
 
 func (n *Node) request(r request) {
-	switch t := n.tenure; {
+	switch t := n.leadership; {
 	case t == nil:
 		n.do(Answer{r.done, ErrNotLeader})
 	case t.handover != nil:
@@ -130,7 +130,7 @@ func (c *changes) answer(err error) {
 	c.queue, c.index = c.queue[1:], 0
 }
 
-// abandon ends all requests with the tenure.
+// abandon ends all requests with the leadership.
 func (c *changes) abandon() {
 	if c.index != 0 {
 		c.answer(ErrUnknown)

@@ -46,8 +46,8 @@ func (c *ownClock) watch() {
 		return
 	}
 	c.record, c.jumpedTo = ClockUntested, wall
-	if n.tenure != nil {
-		n.tenure.clocks.unconfirmed = true
+	if n.leadership != nil {
+		n.leadership.clocks.unconfirmed = true
 	}
 }
 
@@ -77,7 +77,7 @@ func skewOf(r *Report, now int64) int64 {
 
 // clocks is a leader's view of the wall clocks.
 type clocks struct {
-	t *tenure
+	t *leadership
 	// reference is how far the group's time is ahead of the leader's clock, in milliseconds.
 	reference int64
 	agreed    bool // a majority of the voters has that time
@@ -128,7 +128,7 @@ func (c *clocks) update() {
 	}).skew
 }
 
-// judgeJump lets the leader go on after a jump of its clock, or ends its tenure. A handover would commit what the
+// judgeJump lets the leader go on after a jump of its clock, or ends its leadership. A handover would commit what the
 // leader has run by the wrong time.
 func (c *clocks) judgeJump() {
 	if !c.unconfirmed {

@@ -70,11 +70,11 @@ func (c *compaction) age(latest uint64) {
 // neededByFollowers lowers index to that of the entry after which a follower will continue, if it is worth waiting for.
 func (c *compaction) neededByFollowers(index uint64) uint64 {
 	n := c.n
-	if n.tenure == nil {
+	if n.leadership == nil {
 		return index
 	}
 	first, _ := n.log.FirstIndex() // it cannot fail
-	for _, f := range n.tenure.followers.all {
+	for _, f := range n.leadership.followers.all {
 		has := max(f.match, f.sentFrom)
 		if has == 0 { // it has not answered in this term, and may need all that there is
 			has = first - 1

@@ -87,7 +87,7 @@ func (c *consensus) receive(m *pb.Message) {
 	if fromLeader && m.GetTerm() >= c.hard.Term {
 		c.n.election.restart()
 	}
-	t := c.n.tenure
+	t := c.n.leadership
 	t.received(m)
 	c.step(m)
 	if outranked := t != nil && t.handover == nil && m.GetTerm() > t.term; outranked {
@@ -95,9 +95,9 @@ func (c *consensus) receive(m *pb.Message) {
 	}
 }
 
-// standAgain follows a higher term that has ended a tenure. It may come from the loser of a close election, who cannot
-// win that term either. Everybody else would then wait for a whole timeout. If there is a new leader after all, its
-// followers refuse the pre-vote. So do those that still follow this member, which a group of five has to wait for.
+// standAgain follows a higher term that has ended a leadership. It may come from the loser of a close election, who
+// cannot win that term either. Everybody else would then wait for a whole timeout. If there is a new leader after all,
+// its followers refuse the pre-vote. So do those that still follow this member, which a group of five has to wait for.
 func (c *consensus) standAgain() {
 	c.drain()
 	if c.n.raft == c && c.leader == 0 && c.hard.Vote == 0 {
@@ -121,7 +121,7 @@ func (c *consensus) checkCommit(m *pb.Message) error {
 // step passes a message to the library. That refuses only answers from members that it no longer has.
 func (c *consensus) step(m *pb.Message) { _ = c.node.Step(m) }
 
-// stepDown ends a tenure. Any member may move on to the next term, but the library does so only for a message.
+// stepDown ends a leadership. Any member may move on to the next term, but the library does so only for a message.
 func (c *consensus) stepDown() {
 	self := uint64(c.n.id)
 	c.step(&pb.Message{Type: pb.MsgAppResp.Enum(), From: &self, To: &self, Term: new(c.hard.Term + 1)})
@@ -155,8 +155,8 @@ func (c *consensus) observe(ready *raft.Ready) {
 	if soft := ready.SoftState; soft != nil {
 		c.leader, c.leads = ID(soft.Lead), soft.RaftState == raft.StateLeader
 	}
-	if n.tenure != nil && (!c.leads || n.tenure.term != c.hard.Term) {
-		n.tenure.end()
+	if n.leadership != nil && (!c.leads || n.leadership.term != c.hard.Term) {
+		n.leadership.end()
 	}
 	if c.leader != before {
 		n.election.leaderChanged()
@@ -164,13 +164,13 @@ func (c *consensus) observe(ready *raft.Ready) {
 	if !c.leads {
 		return
 	}
-	if n.tenure == nil {
-		n.tenure = newTenure(n)
+	if n.leadership == nil {
+		n.leadership = newLeadership(n)
 	}
 	// The library hands out an entry only once this member's disk has it. The followers can commit it sooner.
-	n.tenure.committed(c.hard.Commit)
+	n.leadership.committed(c.hard.Commit)
 	for _, confirmed := range ready.ReadStates {
-		n.tenure.lease.confirmed(confirmed.RequestCtx)
+		n.leadership.lease.confirmed(confirmed.RequestCtx)
 	}
 }
 
@@ -194,13 +194,13 @@ func (c *consensus) route(m *pb.Message) {
 
 func (c *consensus) deliver(m *pb.Message) {
 	to := ID(m.GetTo())
-	isAppend := m.GetType() == pb.MsgApp && c.n.tenure != nil
+	isAppend := m.GetType() == pb.MsgApp && c.n.leadership != nil
 	switch {
 	case c.n.raft != c:
 	case to == c.n.id:
 		c.step(m)
-	case isAppend && c.n.tenure.followers.spares(to): // to the library, the message is lost
-	case isAppend && c.n.tenure.pacing.hold(m):
+	case isAppend && c.n.leadership.followers.spares(to): // to the library, the message is lost
+	case isAppend && c.n.leadership.pacing.hold(m):
 	default:
 		c.n.discovery.send(to, Message{Raft: m})
 	}
@@ -250,9 +250,9 @@ func (c *consensus) apply(m *pb.Message) {
 		if found.confChange != nil {
 			c.node.ApplyConfChange(found.confChange)
 		}
-		n.tenure.applied(afterHandover)
+		n.leadership.applied(afterHandover)
 		if invariant.Enabled {
-			n.tenure.checkProposals()
+			n.leadership.checkProposals()
 		}
 	}
 	n.log.Applied(n.committed.index)

@@ -35,7 +35,7 @@ const (
 	following                   // a committed prefix
 	leading                     // commands run
 	resigned                    // no more commands run, and their replies are being released
-	doubtful                    // effects of a past tenure, which may yet be committed
+	doubtful                    // effects of a past leadership, which may yet be committed
 	standalone                  // commands run, but there is no group yet
 )
 
@@ -58,8 +58,8 @@ type data struct {
 
 	recovery   func(error) // waits until the new group serves; usually nil
 	configured *Shared
-	confirmed  bool    // see Conditions.Confirmed
-	tenure     *tenure // whose commands have run, until the state is clean or unloaded again
+	confirmed  bool        // see Conditions.Confirmed
+	leadership *leadership // whose commands have run, until the state is clean or unloaded again
 }
 
 // canServe reports whether the member could lead soon.
@@ -93,16 +93,16 @@ func (d *data) backlog() uint64 {
 
 // committedOffset returns the offset before which the keyspace's effects are known to be committed, and on this disk.
 func (d *data) committedOffset() uint64 {
-	if d.tenure != nil {
-		return min(d.tenure.effects.released, d.n.committed.end)
+	if d.leadership != nil {
+		return min(d.leadership.effects.released, d.n.committed.end)
 	}
 	return d.offset
 }
 
 // releasedOffset is like committedOffset, but the effects need not be on this member's own disk.
 func (d *data) releasedOffset() uint64 {
-	if d.tenure != nil {
-		return d.tenure.effects.released
+	if d.leadership != nil {
+		return d.leadership.effects.released
 	}
 	return d.offset
 }
@@ -114,10 +114,10 @@ func (d *data) start(j Job) {
 }
 
 func (d *data) advance() {
-	if d.state == leading && !d.tenure.ended {
+	if d.state == leading && !d.leadership.ended {
 		// A leader has run its effects already, so they count as applied as soon as they are committed.
 		d.read, d.applied = newCursor(d.n.committed.whole), d.n.committed.whole
-		d.offset = d.tenure.effects.released
+		d.offset = d.leadership.effects.released
 	}
 	d.rescue.dismiss()
 	if d.job != nil {
@@ -125,7 +125,7 @@ func (d *data) advance() {
 	}
 	d.settle()
 	switch acting := d.state == leading || d.state == resigned; {
-	case acting && d.tenure.ended: // first, because clients may still be running commands
+	case acting && d.leadership.ended: // first, because clients may still be running commands
 		d.start(Depose{})
 	case !d.isConfigured(), d.confirmationDue():
 		d.configure()
@@ -137,7 +137,7 @@ func (d *data) advance() {
 		d.start(Follow{Group: d.n.group, Offset: d.offset})
 	case d.state == following, d.state == standalone:
 		d.follow()
-	case d.state == leading && d.tenure.handover.wantsResignation():
+	case d.state == leading && d.leadership.handover.wantsResignation():
 		d.start(Resign{})
 	}
 }
@@ -153,8 +153,8 @@ func (d *data) configure() {
 // settle makes the changes of the state that need no job.
 func (d *data) settle() {
 	switch {
-	case d.state == resigned && !d.tenure.ended && d.tenure.effects.released == d.offset:
-		d.state, d.tenure = clean, nil
+	case d.state == resigned && !d.leadership.ended && d.leadership.effects.released == d.offset:
+		d.state, d.leadership = clean, nil
 	case d.state == doubtful && !d.discarded:
 		d.judge()
 	}
@@ -166,7 +166,7 @@ func (d *data) settle() {
 // judge decides whether a deposed leader can keep its data: only if all that it ran was proposed, and those very
 // entries are committed. An entry with the same index and term is the same entry, and so are all before it.
 func (d *data) judge() {
-	n, t := d.n, d.tenure
+	n, t := d.n, d.leadership
 	last := t.effects.last()
 	kept := false
 	switch {
@@ -180,7 +180,7 @@ func (d *data) judge() {
 		return // it is too early to tell
 	}
 	if kept {
-		d.state, d.tenure = clean, nil
+		d.state, d.leadership = clean, nil
 		return
 	}
 	n.noticef("This member has run writes that the group has not committed. Reloading its data.")
@@ -211,15 +211,15 @@ func (d *data) endRecovery(err error) {
 // unload gives the data up. They stay in memory until a Load has opened its snapshot.
 func (d *data) unload() {
 	d.offset = d.releasedOffset() // the advice for a rescued file names it
-	d.state, d.tenure, d.unfinished = unloaded, nil, nil
+	d.state, d.leadership, d.unfinished = unloaded, nil, nil
 	d.caughtUp, d.discarded = false, false
 	d.n.snapshots.spoil()
 }
 
-// tenureEnded holds back the output of a tenure at once. Depose comes too late for that: it has to wait for the
+// leadershipEnded holds back the output of a leadership at once. Depose comes too late for that: it has to wait for the
 // running job and for all shards.
-func (d *data) tenureEnded(t *tenure) {
-	if d.tenure == t {
+func (d *data) leadershipEnded(t *leadership) {
+	if d.leadership == t {
 		d.n.do(Fence{})
 		d.n.snapshots.spoil()
 	}
@@ -244,7 +244,7 @@ const applyPeriod = 5 * time.Millisecond
 func (d *data) gathers() bool {
 	n, size := d.n, d.backlog()
 	small := 0 < size && size < uint64(n.cfg.EntrySize/8)
-	return small && n.now < d.gatherUntil && n.tenure == nil
+	return small && n.now < d.gatherUntil && n.leadership == nil
 }
 
 // deadline is when the data need a step, or 0.
@@ -270,11 +270,11 @@ func (d *data) follow() {
 		return
 	}
 	d.caughtUp = true
-	if t := n.tenure; t.mayServe() {
+	if t := n.leadership; t.mayServe() {
 		if d.offset != t.effects.end {
 			panic(fmt.Sprintf("BUG: quorum: the data end at %d, and the log at %d", d.offset, t.effects.end))
 		}
-		d.tenure = t
+		d.leadership = t
 		d.start(Lead{Group: n.group, Term: t.term, Offset: d.offset})
 	}
 }
@@ -346,12 +346,12 @@ func (n *Node) Done(r Result) {
 	case Lead:
 		d.state = leading
 		d.rescue.dataInUse()
-		d.tenure.setServing(!d.tenure.ended)
+		d.leadership.setServing(!d.leadership.ended)
 		d.endRecovery(nil)
 	case Resign:
 		d.state, d.offset = resigned, r.Offset
 		d.discarded = d.discarded || r.Err != nil
-		d.tenure.setServing(false)
+		d.leadership.setServing(false)
 	case Depose:
 		d.state, d.offset = doubtful, r.Offset
 		d.discarded = d.discarded || r.Err != nil

@@ -100,7 +100,7 @@ func (n *Node) Hello() Hello {
 		HasFiles: n.cfg.HasFiles, Serving: n.data.state == standalone,
 		Self: n.discovery.ownAddr(), List: n.cfg.Members, Layout: n.cfg.Layout,
 		Level: n.cfg.Level, Version: n.cfg.Facts().Version, InSight: n.cfg.Files.InSight,
-		Term: n.raft.term(), Leads: n.tenure != nil, Members: meta.Members, MembersAge: meta.Index,
+		Term: n.raft.term(), Leads: n.leadership != nil, Members: meta.Members, MembersAge: meta.Index,
 		Standing: n.recoverer.standing(), Shared: end.meta.Shared, SharedVersion: end.sharedVersion(),
 	}
 }
@@ -154,14 +154,14 @@ func (d *discovery) addrOf(id ID) (Addr, bool) {
 // targets returns the addresses that need probes now.
 func (d *discovery) targets() (addrs []Addr) {
 	n := d.n
-	if n.tenure == nil && n.raft != nil && n.raft.leader != 0 {
+	if n.leadership == nil && n.raft != nil && n.raft.leader != 0 {
 		if leader, known := d.addrOf(n.raft.leader); known && n.election.isUnheard() {
 			return []Addr{leader}
 		}
 		return nil
 	}
 	for _, m := range n.committed.meta.Members {
-		inTouch := m.ID == n.id || n.tenure != nil && n.tenure.followers.up(m)
+		inTouch := m.ID == n.id || n.leadership != nil && n.leadership.followers.up(m)
 		if !inTouch {
 			addrs = append(addrs, m.Addr)
 		}
@@ -238,11 +238,11 @@ func (n *Node) Probed(addr Addr, hello *Hello, err error) {
 	obstacle := d.obstacle(addr, hello, err)
 	c.problem.set(n, obstacle)
 	switch {
-	case n.tenure != nil:
+	case n.leadership != nil:
 		if errors.Is(err, ErrRefused) {
-			n.tenure.followers.refused(addr)
+			n.leadership.followers.refused(addr)
 		}
-		n.tenure.changes.found(addr, candidate(addr, hello, obstacle))
+		n.leadership.changes.found(addr, candidate(addr, hello, obstacle))
 	case n.raft != nil:
 		d.checkLeader(addr, hello, err)
 	default:

@@ -5,7 +5,7 @@
 // result everywhere, in one order. Ours read the clock, make random choices, and run on several loops at once.
 //
 // So the leader runs commands first, as a single server does, and replicates their effects afterwards. Replies wait
-// until the effects are committed (tenure.go). Followers apply committed effects only. The price is that a leader's
+// until the effects are committed (leadership.go). Followers apply committed effects only. The price is that a leader's
 // memory is ahead of the log, and may have to be reloaded when the leader is deposed (data.go). Reads add no entry
 // while the leader has a lease (lease.go). docs/internals/quorum.md describes the design across all packages.
 //
@@ -18,11 +18,11 @@
 //	consensus   the library's RawNode, and what it has committed
 //	disk        the queue of writes to the log
 //	election    when a follower stands for election
-//	tenure      one term as the leader: proposals, the lease, the followers' progress
+//	leadership      one term as the leader: proposals, the lease, the followers' progress
 //	pacing      the leader's appends that can wait a moment
 //	changes     the leader's changes of the metadata: members, shared settings, the format level
 //	clocks      the leader's view of the wall clocks, by which keys expire
-//	handover    the planned end of a tenure
+//	handover    the planned end of a leadership
 //	data        which job the keyspace does next: load, apply, lead or step back
 //	rescue      saving the last copy of the data, after the folders were removed
 //	snapshots   taking, sending and installing them

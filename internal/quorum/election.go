@@ -132,7 +132,7 @@ func (e *election) isUnheard() bool {
 // hasReachedLeader reports whether this member has every entry that was committed when it found its present leader.
 // Later reports do not move that goal, which a busy follower might otherwise never reach.
 func (e *election) hasReachedLeader() bool {
-	if t := e.n.tenure; t != nil {
+	if t := e.n.leadership; t != nil {
 		return t.established
 	}
 	return e.firstCommit != 0 && e.n.committed.index >= e.firstCommit

@@ -10,7 +10,7 @@ import (
 
 // followers is what a leader knows about the other members.
 type followers struct {
-	t   *tenure
+	t   *leadership
 	all []*follower
 	// recent is the commit indexes of the last beats, oldest first. A follower that has the oldest has caught up.
 	recent [3]uint64

@@ -7,7 +7,7 @@ import (
 	"sigrun/internal/base/invariant"
 )
 
-// handover is the planned end of a tenure. Every command that ran gets its reply, and the successor needs no wait:
+// handover is the planned end of a leadership. Every command that ran gets its reply, and the successor needs no wait:
 //
 //  1. The data stop running commands, and the rest of their effects commit.
 //  2. The leader drops its lease, and commits an entry that says so.
@@ -15,7 +15,7 @@ import (
 //
 // Its methods advance and finish work on nil.
 type handover struct {
-	t         *tenure
+	t         *leadership
 	successor ID
 	deadline  time.Duration
 	index     uint64 // of the entry of step 2; 0 before
@@ -37,10 +37,10 @@ type handoverRequest struct {
 
 // HandOver makes another member the leader: the one at an address, or the best one for the zero Addr. If none is fit,
 // the leader goes on serving, and waits a few beats for one. started gets nil if the handover begins, or is under way
-// to that member already. ended, which may be nil, then follows the end of the tenure. It gets ErrNoSuccessor if too
-// few members are left to elect one.
+// to that member already. ended, which may be nil, then follows the end of the leadership. It gets ErrNoSuccessor if
+// too few members are left to elect one.
 func (n *Node) HandOver(to Addr, started, ended func(error)) {
-	t := n.tenure
+	t := n.leadership
 	if t == nil {
 		n.do(Answer{started, ErrNotLeader})
 		return
@@ -49,7 +49,7 @@ func (n *Node) HandOver(to Addr, started, ended func(error)) {
 }
 
 // tryHandover answers a request, or keeps it for the next step.
-func (t *tenure) tryHandover(r handoverRequest) {
+func (t *leadership) tryHandover(r handoverRequest) {
 	err := t.handOver(r.to, "a handover was requested")
 	mayWait := errors.Is(err, ErrNoSuccessor) && t.n.now < r.deadline
 	if mayWait && t.expectsSuccessor(r.to) {
@@ -63,7 +63,7 @@ func (t *tenure) tryHandover(r handoverRequest) {
 }
 
 // expectsSuccessor reports whether a member may soon be fit to take over. If to is not zero, only that one counts.
-func (t *tenure) expectsSuccessor(to Addr) bool {
+func (t *leadership) expectsSuccessor(to Addr) bool {
 	meta, fs := t.n.committed.meta, &t.followers
 	named, _ := meta.memberAt(to)
 	expected, _ := meta.voters(func(m Member) bool {
@@ -74,7 +74,7 @@ func (t *tenure) expectsSuccessor(to Addr) bool {
 	return expected > 0
 }
 
-func (t *tenure) retryHandoverRequests() {
+func (t *leadership) retryHandoverRequests() {
 	requests := t.handoverRequests
 	t.handoverRequests = nil
 	for _, r := range requests {
@@ -82,14 +82,14 @@ func (t *tenure) retryHandoverRequests() {
 	}
 }
 
-func (t *tenure) refuseHandoverRequests() {
+func (t *leadership) refuseHandoverRequests() {
 	for _, r := range t.handoverRequests {
 		t.n.do(Answer{r.started, ErrNotLeader})
 	}
 	t.handoverRequests = nil
 }
 
-func (t *tenure) handOver(to Addr, reason string) error {
+func (t *leadership) handOver(to Addr, reason string) error {
 	if t.handover != nil {
 		return t.handover.checkSuccessor(to)
 	}
@@ -112,7 +112,7 @@ func (h *handover) checkSuccessor(to Addr) error {
 }
 
 // chooseSuccessor returns the best of the fit members. If to is not zero, only that one counts.
-func (t *tenure) chooseSuccessor(to Addr) (best Member, err error) {
+func (t *leadership) chooseSuccessor(to Addr) (best Member, err error) {
 	meta, fs := t.n.committed.meta, &t.followers
 	candidates := meta.Members
 	if !to.IsZero() {
@@ -133,7 +133,7 @@ func (t *tenure) chooseSuccessor(to Addr) (best Member, err error) {
 	return best, nil
 }
 
-func (t *tenure) isFitSuccessor(m Member) bool {
+func (t *leadership) isFitSuccessor(m Member) bool {
 	fs, f := &t.followers, t.followers.of(m.ID)
 	recently := max(3*Beat, t.n.cfg.Timeout/4) // how long a successor may have been silent
 	answers := f != nil && t.n.now-f.heardAt <= recently
@@ -141,7 +141,7 @@ func (t *tenure) isFitSuccessor(m Member) bool {
 }
 
 // prefers reports whether f is a better successor than another follower.
-func (t *tenure) prefers(f, other *follower) bool {
+func (t *leadership) prefers(f, other *follower) bool {
 	// A follower whose data differ from the leader's comes last, but stays eligible. If all followers differ, the
 	// leader is probably the one that is wrong.
 	if f.report.Differs != other.report.Differs {
@@ -157,7 +157,7 @@ func (t *tenure) prefers(f, other *follower) bool {
 }
 
 // handOverIfUnfit hands over if another member would serve better. Without such a member, nothing changes.
-func (t *tenure) handOverIfUnfit() {
+func (t *leadership) handOverIfUnfit() {
 	n := t.n
 	leftBehind := t.commit > n.committed.index // the others' disks work
 	switch {
@@ -178,9 +178,9 @@ func (t *tenure) handOverIfUnfit() {
 	}
 }
 
-// isHeldUp reports whether the tenure has waited a timeout for its keyspace, while a successor's has nothing to do. A
-// script on the local port can hold a keyspace for ever.
-func (t *tenure) isHeldUp() bool {
+// isHeldUp reports whether the leadership has waited a timeout for its keyspace, while a successor's has nothing to do.
+// A script on the local port can hold a keyspace for ever.
+func (t *leadership) isHeldUp() bool {
 	if t.serving || !t.mayServe() || t.n.now < t.unreadyAt+t.n.cfg.Timeout {
 		return false
 	}
@@ -232,7 +232,7 @@ func (h *handover) replaceLostSuccessor() {
 // leases of earlier leaders must have run out too.
 func (h *handover) announce() {
 	t, n := h.t, h.t.n
-	if !t.established || n.now < t.waitUntil || !t.changes.idle() || n.data.tenure == t {
+	if !t.established || n.now < t.waitUntil || !t.changes.idle() || n.data.leadership == t {
 		return
 	}
 	invariant.Assert(!t.serving && t.effects.released == t.effects.end, "quorum: a handover with unanswered writes")

@@ -19,7 +19,7 @@ const (
 	leaseWait = 300 * time.Millisecond
 )
 
-// lease is the right of one tenure to answer reads.
+// lease is the right of one leadership to answer reads.
 type lease struct {
 	n       *Node
 	until   time.Duration

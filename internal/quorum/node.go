@@ -79,10 +79,10 @@ type Node struct {
 	group string // "" while it belongs to none
 	self  Addr   // zero while unknown
 
-	committed  cursor     // as far as this member's disk has the entries
-	raft       *consensus // nil while there is no log, or during a recovery
-	tenure     *tenure    // nil unless it is the leader
-	founding   *founding  // nil unless it founds a group
+	committed  cursor      // as far as this member's disk has the entries
+	raft       *consensus  // nil while there is no log, or during a recovery
+	leadership *leadership // nil unless it is the leader
+	founding   *founding   // nil unless it founds a group
 	disk       disk
 	election   election
 	data       data
@@ -170,25 +170,25 @@ func (n *Node) Actions() []Action {
 	return actions
 }
 
-// checkRoles asserts that the library, the tenure and the data agree on whether this member leads. They may differ
+// checkRoles asserts that the library, the leadership and the data agree on whether this member leads. They may differ
 // within a step, but not at its end.
 func (n *Node) checkRoles() {
-	d, t := &n.data, n.tenure
+	d, t := &n.data, n.leadership
 	ranCommands := d.state == leading || d.state == resigned || d.state == doubtful
-	invariant.Assert(!ranCommands || d.tenure != nil, "quorum: the data hold the writes of an unknown tenure")
+	invariant.Assert(!ranCommands || d.leadership != nil, "quorum: the data hold the writes of an unknown leadership")
 	if t == nil {
 		return
 	}
 	elected := n.raft != nil && n.raft.leads && n.raft.hard.Term == t.term
-	invariant.Assert(elected && !t.ended, "quorum: a tenure has outlived its term")
-	ownsData := d.state == leading && d.tenure == t
+	invariant.Assert(elected && !t.ended, "quorum: a leadership has outlived its term")
+	ownsData := d.state == leading && d.leadership == t
 	invariant.Assert(!t.serving || ownsData, "quorum: a leader serves without its data")
 }
 
 // Deadline is when the driver has to make the next step at the latest, even without an event.
 func (n *Node) Deadline() time.Duration {
 	deadline := n.nextBeat
-	others := [...]time.Duration{n.election.deadline, n.discovery.retryAt, n.tenure.deadline(), n.data.deadline()}
+	others := [...]time.Duration{n.election.deadline, n.discovery.retryAt, n.leadership.deadline(), n.data.deadline()}
 	for _, at := range others {
 		if at > n.now {
 			deadline = min(deadline, at)
@@ -202,14 +202,14 @@ func (n *Node) advance() {
 	n.raft.drain() // so that no part acts on a role that the events have ended
 	if n.now >= n.nextBeat {
 		n.nextBeat = n.now + n.election.beatPeriod()
-		n.tenure.beat()
+		n.leadership.beat()
 		n.snapshots.beat()
 		n.discovery.beat()
 		n.disk.beat()
 	}
 	n.discovery.advance()
 	n.election.advance()
-	n.tenure.advance()
+	n.leadership.advance()
 	// The parts above may have campaigned or proposed, and those below act on the outcome.
 	n.raft.drain()
 	n.recoverer.advance()
@@ -242,8 +242,8 @@ func (n *Node) Receive(m Message) {
 	case n.forks.separates(m.From):
 	case m.Sample != nil:
 		n.do(CheckSample{m.Sample})
-	case m.Report != nil && n.tenure != nil:
-		n.tenure.reported(m.From, m.Report)
+	case m.Report != nil && n.leadership != nil:
+		n.leadership.reported(m.From, m.Report)
 	case m.Report != nil:
 		n.election.reported(m.From, m.Report)
 	case m.Raft != nil && ID(m.Raft.GetFrom()) == m.From && ID(m.Raft.GetTo()) == n.id:
@@ -257,9 +257,9 @@ func (n *Node) Unreachable(a Addr) {
 	member, ok := n.committed.meta.memberAt(a)
 	switch {
 	case !ok || n.raft == nil || member.ID == 0:
-	case n.tenure != nil:
+	case n.leadership != nil:
 		n.raft.node.ReportUnreachable(uint64(member.ID))
-		n.tenure.followers.unreachable(member.ID)
+		n.leadership.followers.unreachable(member.ID)
 	case member.ID == n.raft.leader:
 		n.discovery.suspectLeader()
 	}
@@ -267,7 +267,7 @@ func (n *Node) Unreachable(a Addr) {
 
 // leave stops taking part in the consensus.
 func (n *Node) leave() {
-	n.tenure.end()
+	n.leadership.end()
 	n.raft = nil
 	n.election.stop()
 }

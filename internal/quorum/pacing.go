@@ -24,7 +24,7 @@ const (
 // several together, and sync them once. If one of the first stalls, one of the others overtakes it within pacingDelay.
 // Moraru, Andersen and Kaminsky call this thrifty, in "There Is More Consensus in Egalitarian Parliaments".
 type pacing struct {
-	t           *tenure
+	t           *leadership
 	held        []*pb.Message // oldest first
 	sendAt      time.Duration
 	pausedUntil time.Duration // until then it holds nothing back
@@ -32,7 +32,7 @@ type pacing struct {
 
 // Hurry says that a client waits for all followers, and not only for a majority.
 func (n *Node) Hurry() {
-	if t := n.tenure; t != nil {
+	if t := n.leadership; t != nil {
 		t.pacing.pausedUntil, t.pacing.sendAt = n.now+Beat, n.now
 	}
 }

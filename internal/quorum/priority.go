@@ -17,14 +17,14 @@ const (
 	maxApplyPause = time.Second
 )
 
-// probation is how long a member has to be healthy before its priority counts. It outlasts tenures.
+// probation is how long a member has to be healthy before its priority counts. It outlasts leaderships.
 type probation struct {
 	length time.Duration
 	ledAt  time.Duration // this member's last beat as the leader
 }
 
 // watchHealth notes at each beat since when each follower has been healthy.
-func (t *tenure) watchHealth() {
+func (t *leadership) watchHealth() {
 	n, p := t.n, &t.n.probation
 	if n.now-p.ledAt >= forgetProbations*n.cfg.Probation {
 		p.length = n.cfg.Probation
@@ -38,13 +38,13 @@ func (t *tenure) watchHealth() {
 }
 
 // isHealthy reports whether a follower could take over now, and gives INFO nothing to complain about.
-func (t *tenure) isHealthy(s MemberStatus) bool {
+func (t *leadership) isHealthy(s MemberStatus) bool {
 	applies := t.n.now-t.followers.of(s.ID).appliedAt < maxApplyPause
 	return t.isFitSuccessor(s.Member) && s.Up && !s.isImpaired() && applies
 }
 
 // provenPriority is the priority of a follower that has passed its probation, or else 0.
-func (t *tenure) provenPriority(f *follower) int {
+func (t *leadership) provenPriority(f *follower) int {
 	if t.n.now-f.unhealthyAt < t.n.probation.length {
 		return 0
 	}
@@ -53,7 +53,7 @@ func (t *tenure) provenPriority(f *follower) int {
 
 // handOverIfOutranked follows watchHealth. It waits for the healthy member with the highest priority, so that the lead
 // does not get there in two steps.
-func (t *tenure) handOverIfOutranked() {
+func (t *leadership) handOverIfOutranked() {
 	n := t.n
 	isSteady := t.serving && t.handover == nil && t.changes.idle() && n.committed.meta.Formed
 	if !isSteady {

@@ -104,7 +104,7 @@ func (d *discovery) membershipProblem() string {
 	n := d.n
 	other, self := d.bestInformed(), d.ownAddr()
 	_, isMember := n.committed.meta.member(n.id)
-	takesPart := n.tenure != nil || n.founding != nil || n.raft != nil && n.raft.leader != 0
+	takesPart := n.leadership != nil || n.founding != nil || n.raft != nil && n.raft.leader != 0
 	othersKnowMore := other != nil && other.Group == n.group && other.MembersAge > n.committed.meta.Index
 	others := d.standings()
 	recovering := slices.IndexFunc(others, func(s recovery.Standing) bool { return s.Recovering })

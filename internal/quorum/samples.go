@@ -26,7 +26,7 @@ type CheckSample struct{ Sample *Sample }
 
 // SendSample sends the followers a sample, which was taken while this member served in the sample's term.
 func (n *Node) SendSample(sample *Sample) {
-	t := n.tenure
+	t := n.leadership
 	if t == nil || t.term != sample.Term || !t.serving {
 		return
 	}

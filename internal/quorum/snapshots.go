@@ -16,7 +16,7 @@ import (
 // So a snapshot has two positions. Its entry is the last one that was applied when the snapshot was requested, and its
 // cut is the offset that the data had when the snapshot began, which may be later. A member that loads the file replays
 // the log after the entry, and skips the effects before the cut (data.collect). The file becomes the log's snapshot
-// only once its cut is committed. If the tenure ends before that, the file is discarded.
+// only once its cut is committed. If the leadership ends before that, the file is discarded.
 
 // After a snapshot or its transfer has failed, the next one waits for some timeouts. The pause before a member's own
 // doubles up to a limit, because each attempt may take the last room on its disk.
@@ -70,7 +70,7 @@ func (s *snapshots) busy() bool { return s.inProgress() || s.n.now < s.retryAt }
 
 func (s *snapshots) mayTake() bool {
 	d := &s.n.data
-	sound := d.state == following && d.tenure == nil || d.state == leading && !d.tenure.ended
+	sound := d.state == following && d.leadership == nil || d.state == leading && !d.leadership.ended
 	return !s.busy() && sound && d.loaded()
 }
 
@@ -172,10 +172,10 @@ func (s *snapshots) adopt(from **wal.Staged) {
 // serveRequests sends a snapshot to the followers whose data have failed, and takes one first if need be.
 func (s *snapshots) serveRequests() {
 	n := s.n
-	if n.tenure == nil {
+	if n.leadership == nil {
 		return
 	}
-	for _, f := range n.tenure.followers.all {
+	for _, f := range n.leadership.followers.all {
 		switch cut := f.report.NeedsSnapshotStart; {
 		case cut == 0 || f.silent:
 		case !s.reaches(cut):
@@ -196,10 +196,10 @@ func (s *snapshots) reaches(offset uint64) bool {
 // send sends the log's snapshot to a follower.
 func (s *snapshots) send(to ID) {
 	n := s.n
-	if n.tenure == nil {
+	if n.leadership == nil {
 		return
 	}
-	f := n.tenure.followers.of(to)
+	f := n.leadership.followers.of(to)
 	addr, _ := n.discovery.addrOf(to)
 	switch {
 	case f == nil || f.sending:
@@ -208,7 +208,7 @@ func (s *snapshots) send(to ID) {
 	default:
 		f.sending, f.deferred, f.sentFrom = true, false, n.log.Snapshot().Index
 		n.noticef("Sending a snapshot to %s.", addr)
-		n.do(SendSnapshot{To: addr, Transfer: Transfer{n.discovery.envelope(to), n.tenure.term}})
+		n.do(SendSnapshot{To: addr, Transfer: Transfer{n.discovery.envelope(to), n.leadership.term}})
 	}
 }
 
@@ -220,7 +220,7 @@ func (n *Node) SnapshotSent(transfer Transfer, err error) {
 	if isDamage(err) {
 		n.FileDamaged(err)
 	}
-	if t := n.tenure; t != nil && t.term == transfer.Term {
+	if t := n.leadership; t != nil && t.term == transfer.Term {
 		t.followers.snapshotSent(transfer.To, err)
 	}
 }

@@ -32,7 +32,7 @@ func (n *Node) Conditions() Conditions {
 	c := Conditions{Group: n.group, Self: n.id, Loaded: n.data.loaded(), Level: n.committed.meta.Level}
 	c.Term, c.Replaying, c.Confirmed = n.raft.term(), n.data.replays(), n.data.confirmed
 	c.Elected = n.raft != nil && n.raft.leader != 0
-	if t := n.tenure; t != nil {
+	if t := n.leadership; t != nil {
 		c.Serving, c.FollowersBehind, c.DisksFull = t.serving, t.followers.allBehind(), t.followers.disksFull()
 	}
 	if r := n.election.report; c.Serving || c.Elected && r != nil && r.Serving {
@@ -44,7 +44,7 @@ func (n *Node) Conditions() Conditions {
 
 // Synced appends to dst the offset up to which each follower has synced the effects. Only a leader has followers.
 func (n *Node) Synced(dst []uint64) []uint64 {
-	if t := n.tenure; t != nil {
+	if t := n.leadership; t != nil {
 		for _, f := range t.followers.all {
 			if f.heard && !f.silent {
 				dst = append(dst, t.followers.offset(f))
@@ -142,9 +142,9 @@ func (n *Node) Status() Status {
 	s.Self.Addr, s.Self.ID = n.discovery.ownAddr(), n.id
 	s.Members = n.discovery.reportedMembers()
 	switch {
-	case n.tenure != nil:
+	case n.leadership != nil:
 		s.Leader = s.Self.Addr
-		s.CommitOffset = max(s.CommitOffset, n.tenure.effects.released)
+		s.CommitOffset = max(s.CommitOffset, n.leadership.effects.released)
 	case n.election.report != nil:
 		s.Leader, _ = n.discovery.addrOf(n.raft.leader)
 	default:
@@ -166,8 +166,8 @@ func (n *Node) Status() Status {
 // reportedMembers is the leader's view of the members, or nil without a leader.
 func (d *discovery) reportedMembers() []MemberStatus {
 	switch n := d.n; {
-	case n.tenure != nil:
-		return n.tenure.followers.statuses()
+	case n.leadership != nil:
+		return n.leadership.followers.statuses()
 	case n.election.report != nil:
 		return n.election.report.Members
 	}

@@ -58,7 +58,7 @@ type barrier struct {
 	shift    atomic.Uint64 // the group's offset minus the feed's, modulo 2^64
 	proposed atomic.Uint64 // the node has the feed up to here
 	lease    atomic.Int64  // its end, by proc.Uptime
-	fenced   atomic.Bool   // the tenure is over, and its connections are still there
+	fenced   atomic.Bool   // the leadership is over, and its connections are still there
 	hidden   atomic.Bool   // the data may hold what is not committed, although the mode is following
 	doubts   atomic.Uint64 // grows when fenced or hidden is set; see awaitCommit
 	stopping atomic.Bool   // the server is shutting down
@@ -190,9 +190,9 @@ func (b *barrier) lead() {
 	b.setMode(leading)
 }
 
-// resign ends the feed of a tenure. The caller has locked all partitions.
+// resign ends the feed of a leadership. The caller has locked all partitions.
 func (b *barrier) resign() {
-	invariant.Assert(b.mode.Load() == leading, "member: a resignation without a tenure")
+	invariant.Assert(b.mode.Load() == leading, "member: a resignation without a leadership")
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.engine.Feed.AppendControl(ping)

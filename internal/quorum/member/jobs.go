@@ -30,7 +30,7 @@ type jobs struct {
 
 	// These change with all partitions locked.
 	stream *exec.Stream // applies committed effects; nil unless the member follows
-	tail   *feed.Reader // of the next tenure; a server that is serving gets it with its first snapshot
+	tail   *feed.Reader // of the next leadership; a server that is serving gets it with its first snapshot
 }
 
 // start queues a job. REQUIRES: driver.mu.
@@ -112,7 +112,7 @@ func (j *jobs) setHidden(hidden bool) {
 
 // stopServing makes the engine a replica. w has locked all partitions.
 func (j *jobs) stopServing(w *exec.Worker) {
-	j.d.shards.StepBack(w)
+	j.d.shards.StepDown(w)
 	j.d.clients.setServing(false)
 	j.replication.Step(w, repl.Membership.HideStream)
 }
@@ -245,7 +245,7 @@ func (j *jobs) leadAndPropose(job quorum.Lead) {
 	j.d.step(func(n *quorum.Node) {
 		if invariant.Enabled {
 			start := tail.Offset() + j.d.barrier.shift.Load()
-			invariant.Assert(start == job.Offset, "member: a tenure's feed does not continue the log")
+			invariant.Assert(start == job.Offset, "member: a leadership's feed does not continue the log")
 		}
 		j.d.proposer.begin(tail, job.Term)
 		n.Done(quorum.Result{})
@@ -257,7 +257,7 @@ func (j *jobs) lead(w *exec.Worker, job quorum.Lead) {
 	if d.Engine.Durability.Grouped() {
 		j.detach()
 		j.openTail()
-		d.Engine.State.EndPause() // a pause from before was not meant for this tenure
+		d.Engine.State.EndPause() // a pause from before was not meant for this leadership
 		d.barrier.lead()
 	} else { // the server has been serving on its own
 		j.files.StopAOF()
@@ -270,7 +270,7 @@ func (j *jobs) lead(w *exec.Worker, job quorum.Lead) {
 	d.shards.Lead(w, job.Group, job.Term)
 }
 
-// openTail starts to keep the feed for the next tenure. The caller has locked all partitions.
+// openTail starts to keep the feed for the next leadership. The caller has locked all partitions.
 func (j *jobs) openTail() {
 	if j.tail != nil {
 		j.tail.Close()

@@ -72,7 +72,7 @@ func TestLeaderThatCannotCommitStillStops(t *testing.T) {
 	}()
 	testkit.Eventually(t, "the end of the shutdown", stopped.Load)
 	if leader.status().Leader.IsZero() {
-		t.Error("the shutdown has waited for the end of the tenure")
+		t.Error("the shutdown has waited for the end of the leadership")
 	}
 	if leader.hasBackup() {
 		t.Error("it has saved a write that is not committed")
@@ -160,7 +160,7 @@ func TestHandoversAndSnapshotsUnderWrites(t *testing.T) {
 		var writers sync.WaitGroup
 		for _, m := range all {
 			c := m.dial()
-			c.MustDo("PING") // the connection now belongs to this tenure
+			c.MustDo("PING") // the connection now belongs to this leadership
 			writers.Go(func() { incrementUntilClosed(c, &answered) })
 		}
 		admin, enough := from.dialLocal(), answered.Load()+100

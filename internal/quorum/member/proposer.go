@@ -10,10 +10,10 @@ import (
 	"sigrun/internal/sys/proc"
 )
 
-// proposer takes the feed of a tenure to the node, and times the commits. driver.mu guards it.
+// proposer takes the feed of a leadership to the node, and times the commits. driver.mu guards it.
 type proposer struct {
 	barrier *barrier
-	reader  *feed.Reader // nil outside of a tenure
+	reader  *feed.Reader // nil outside of a leadership
 	term    uint64
 	unitEnd uint64 // the next offset of the feed that is known to lie between two units
 	views   [][]byte
@@ -28,9 +28,9 @@ type timedProposal struct {
 	at  time.Duration
 }
 
-// begin takes over a reader that stands where the tenure of a term begins.
+// begin takes over a reader that stands where the leadership of a term begins.
 func (p *proposer) begin(reader *feed.Reader, term uint64) {
-	invariant.Assert(p.reader == nil, "member: the last tenure's reader is still open")
+	invariant.Assert(p.reader == nil, "member: the last leadership's reader is still open")
 	p.reader, p.term, p.unitEnd = reader, term, reader.Offset()
 	p.barrier.proposed.Store(reader.Offset())
 }

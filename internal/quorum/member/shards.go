@@ -21,9 +21,9 @@ type Shards interface {
 	Loaded(w *exec.Worker, record []byte) error
 	// Founding precedes the first snapshot of a new group. It may change the record.
 	Founding(w *exec.Worker, recovers bool)
-	// Lead and StepBack enclose the time in which this member runs commands. StepBack may come again.
+	// Lead and StepDown enclose the time in which this member runs commands. StepDown may come again.
 	Lead(w *exec.Worker, group string, term uint64)
-	StepBack(w *exec.Worker)
+	StepDown(w *exec.Worker)
 
 	// HasClusterClients reports whether all clients are taken to follow redirections. The caller holds a worker lock.
 	HasClusterClients() bool
@@ -53,7 +53,7 @@ type noShards struct{}
 func (noShards) Record() []byte                    { return nil }
 func (noShards) Founding(*exec.Worker, bool)       {}
 func (noShards) Lead(*exec.Worker, string, uint64) {}
-func (noShards) StepBack(*exec.Worker)             {}
+func (noShards) StepDown(*exec.Worker)             {}
 func (noShards) HasClusterClients() bool           { return false }
 func (noShards) Moved(*session.Session, int) error { return ErrNoLeader }
 func (noShards) PassToHome(*command.Ctx) error     { return nil }

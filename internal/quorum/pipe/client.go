@@ -43,8 +43,8 @@ type client struct {
 	deadline int64    // when it has waited long enough, on the monotonic clock
 
 	// These are set with the outcome relayed.
-	leader *tls.Conn
-	tenure *tenure
+	leader     *tls.Conn
+	leadership *leadership
 }
 
 // divert takes care of a connection that this member could not serve when it arrived.
@@ -64,7 +64,7 @@ func (r *Router) divert(nc net.Conn, ln *netio.Listener) {
 	result := c.wait()
 	if result == relayed {
 		r.count(-1, +1)
-		r.startRelay(netio.Forwardable(c.conn), c.leader, c.tenure)
+		r.startRelay(netio.Forwardable(c.conn), c.leader, c.leadership)
 		return
 	}
 	r.count(-1, 0)
@@ -127,7 +127,7 @@ func (c *client) try(v *view) outcome {
 		c.r.opts.Logf(logs.Verbose, "Cannot relay a client to the leader %s: %v", v.Leader.Addr, err)
 		return undecided
 	}
-	c.leader, c.tenure = leader, v.tenure
+	c.leader, c.leadership = leader, v.leadership
 	return relayed
 }
 
@@ -153,7 +153,7 @@ func (c *client) secure() error {
 // open returns a connection on which the leader of v has given its go-ahead for this client.
 func (c *client) open(v *view) (*tls.Conn, error) {
 	// An attempt that begins at the last moment still gets a fair chance.
-	ctx, cancel := context.WithTimeout(v.tenure.ctx, max(timeUntil(c.deadline), c.r.opts.Timeout/2))
+	ctx, cancel := context.WithTimeout(v.leadership.ctx, max(timeUntil(c.deadline), c.r.opts.Timeout/2))
 	defer cancel()
 	began := clock.Real.Mono()
 	leader, err := c.r.openPipe(ctx, v, c.conn)
@@ -181,7 +181,7 @@ func (r *Router) openPipe(ctx context.Context, v *view, client net.Conn) (*tls.C
 	if !stop() {
 		err = ctx.Err()
 	}
-	if err == nil && v.tenure.over.Load() {
+	if err == nil && v.leadership.over.Load() {
 		err = errNotServing
 	}
 	if err != nil {

@@ -15,7 +15,7 @@ type outage struct {
 // Failure returns why no client can be relayed to the leader, once that has lasted for a timeout. Otherwise it returns
 // nil. It is cheap.
 func (r *Router) Failure() error {
-	o := r.view.Load().tenure.outage.Load()
+	o := r.view.Load().leadership.outage.Load()
 	if o == nil || -timeUntil(o.since) < r.opts.Timeout {
 		return nil
 	}
@@ -25,11 +25,11 @@ func (r *Router) Failure() error {
 // noteAttempt follows each attempt to open a pipe to the leader of v. The caller is one of r.tasks.
 func (r *Router) noteAttempt(v *view, began int64, err error) {
 	if err == nil {
-		v.tenure.outage.Store(nil)
+		v.leadership.outage.Store(nil)
 		return
 	}
 	o := &outage{since: began, cause: err}
-	if v.tenure.outage.CompareAndSwap(nil, o) {
+	if v.leadership.outage.CompareAndSwap(nil, o) {
 		r.tasks.Go(func() { r.retryDuring(o, v) })
 	}
 }
@@ -41,19 +41,19 @@ func (r *Router) retryDuring(o *outage, v *view) {
 	defer pause.Stop()
 	for {
 		select {
-		case <-v.tenure.ctx.Done():
+		case <-v.leadership.ctx.Done():
 			return
 		case <-pause.C:
 		}
-		if v.tenure.outage.Load() != o {
+		if v.leadership.outage.Load() != o {
 			return
 		}
-		ctx, cancel := context.WithTimeout(v.tenure.ctx, r.opts.Timeout)
+		ctx, cancel := context.WithTimeout(v.leadership.ctx, r.opts.Timeout)
 		leader, err := r.openPipe(ctx, v, nil)
 		cancel()
 		if err == nil {
 			closeSocket(leader)
-			v.tenure.outage.Store(nil)
+			v.leadership.outage.Store(nil)
 			return
 		}
 		pause.Reset(checkPeriod)

@@ -11,7 +11,7 @@ import (
 )
 
 // OpenLink connects to the leader of another group with the same secret. That leader serves the link like a client
-// that may do everything, so its replies wait for their commit. The link closes when that leader's tenure ends.
+// that may do everything, so its replies wait for their commit. The link closes when that leader's leadership ends.
 //
 // It fails unless the member at the address serves, and the name of its group begins with group. ctx limits only the
 // opening. The caller owns the result. Closing it discards the bytes that are still unsent. Otherwise the system would
@@ -57,7 +57,7 @@ func (r *Router) OpenFor(ctx context.Context, client netio.Origin) (net.Conn, er
 		_ = leader.SetReadDeadline(clock.Deadline(r.opts.Timeout))
 	}
 	return &link{Conn: leader, unbind: []func() bool{
-		context.AfterFunc(v.tenure.ctx, drain), context.AfterFunc(ctx, func() { closeSocket(leader) }),
+		context.AfterFunc(v.leadership.ctx, drain), context.AfterFunc(ctx, func() { closeSocket(leader) }),
 	}}, nil
 }
 

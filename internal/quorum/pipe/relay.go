@@ -25,10 +25,10 @@ const (
 // It ends by draining: it discards further requests, delivers the remaining replies, and then closes gracefully. Only a
 // broken client makes it close at once.
 type relay struct {
-	client  net.Conn
-	leader  *tls.Conn
-	tenure  *tenure
-	running atomic.Int32 // goroutines
+	client     net.Conn
+	leader     *tls.Conn
+	leadership *leadership
+	running    atomic.Int32 // goroutines
 
 	drainOnce sync.Once
 	stopTimer func() // of drainTime; set by drainOnce
@@ -40,22 +40,22 @@ type relay struct {
 //
 // A pipe stays on the forwarder's loops until it has to wait for a socket, or to end. It waits for that on a new
 // goroutine, because handshakes have made the caller's stack large.
-func (r *Router) startRelay(client net.Conn, leader *tls.Conn, t *tenure) {
+func (r *Router) startRelay(client net.Conn, leader *tls.Conn, t *leadership) {
 	setResetOnClose(leader, false) // the requests of a client that leaves must still arrive
 	r.tasks.Go(func() {
 		r.forwarder.Forward(t.ctx, client, leader, func() bool { return !t.over.Load() })
-		r.startGoroutines(&relay{client: client, leader: leader, tenure: t})
+		r.startGoroutines(&relay{client: client, leader: leader, leadership: t})
 	})
 }
 
 func (r *Router) startGoroutines(p *relay) {
-	forgetTenure := context.AfterFunc(p.tenure.ctx, p.drain)
+	forgetLeadership := context.AfterFunc(p.leadership.ctx, p.drain)
 	forgetRouter := context.AfterFunc(r.ctx, p.abort)
 	finish := func() {
 		if p.running.Add(-1) > 0 {
 			return
 		}
-		forgetTenure()
+		forgetLeadership()
 		forgetRouter()
 		p.stopTimer()
 		p.abort()
@@ -72,7 +72,7 @@ func (r *Router) startGoroutines(p *relay) {
 }
 
 // draining reports whether requests must no longer be passed on.
-func (p *relay) draining() bool { return p.drains.Load() || p.tenure.over.Load() }
+func (p *relay) draining() bool { return p.drains.Load() || p.leadership.over.Load() }
 
 // drain begins to drain, and interrupts both goroutines so that they notice. Once it has returned, it leaves the
 // deadlines to them.
@@ -140,7 +140,7 @@ func (p *relay) copyReplies() bool {
 		var err error
 		if p.draining() {
 			p.drain()
-			replies, err = in.readWithin(max(silenceTime, time.Duration(p.tenure.patience.Load())))
+			replies, err = in.readWithin(max(silenceTime, time.Duration(p.leadership.patience.Load())))
 		} else {
 			replies, err = in.read()
 		}

@@ -122,7 +122,7 @@ func TestLeaderChangeDeliversRepliesToPipeliningClient(t *testing.T) {
 
 func TestRequestsStopBeforeThePipeIsInterrupted(t *testing.T) {
 	m, client, leader := newGroup(t, long).scripted((*member).dialPlain)
-	m.view.Load().tenure.over.Store(true) // all that SetRoute has done for certain when it returns
+	m.view.Load().leadership.over.Store(true) // all that SetRoute has done for certain when it returns
 	client.send("late\n")
 	leader.expectRest("")
 	client.Close()

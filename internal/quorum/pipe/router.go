@@ -97,14 +97,14 @@ type Router struct {
 // view is the router's knowledge at one time. It never changes.
 type view struct {
 	Route
-	closed   bool
-	giveUpAt int64 // on the monotonic clock; never while a member serves
-	tenure   *tenure
-	outdated chan struct{} // closed when another view has replaced this one
+	closed     bool
+	giveUpAt   int64 // on the monotonic clock; never while a member serves
+	leadership *leadership
+	outdated   chan struct{} // closed when another view has replaced this one
 }
 
-// tenure is the time for which Route.Leader stays the same.
-type tenure struct {
+// leadership is the time for which Route.Leader stays the same.
+type leadership struct {
 	over   atomic.Bool
 	outage atomic.Pointer[outage] // nil unless the last attempt to open a pipe has failed
 	// patience is how long its pipes wait for further replies once it is over, in nanoseconds; 0 means silenceTime.
@@ -113,8 +113,8 @@ type tenure struct {
 	cancel   context.CancelFunc
 }
 
-func newTenure() *tenure {
-	t := new(tenure)
+func newLeadership() *leadership {
+	t := new(leadership)
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	return t
 }
@@ -131,7 +131,7 @@ func New(o Options) *Router {
 	}
 	r.take = r.divert
 	r.ctx, r.cancel = context.WithCancel(context.Background())
-	r.view.Store(&view{giveUpAt: r.waitEnd(), tenure: newTenure(), outdated: make(chan struct{})})
+	r.view.Store(&view{giveUpAt: r.waitEnd(), leadership: newLeadership(), outdated: make(chan struct{})})
 	return r
 }
 
@@ -172,14 +172,14 @@ func (r *Router) StopServing() {
 // replace puts next into effect. The caller holds mu.
 func (r *Router) replace(old, next *view) {
 	invariant.Assert(old == r.view.Load() && !old.closed, "pipe: an outdated or final view is replaced")
-	next.tenure, next.outdated = old.tenure, make(chan struct{})
+	next.leadership, next.outdated = old.leadership, make(chan struct{})
 	if next.Leader != old.Leader || next.Group != old.Group || next.closed {
-		next.tenure = newTenure()
+		next.leadership = newLeadership()
 		if handsOver := next.Elected && next.Leader.ID == 0; handsOver { // the last replies wait for a commit
-			old.tenure.patience.Store(int64(r.opts.Timeout))
+			old.leadership.patience.Store(int64(r.opts.Timeout))
 		}
-		old.tenure.over.Store(true)
-		r.tasks.Go(old.tenure.cancel) // with thousands of pipes, that takes too long for the caller
+		old.leadership.over.Store(true)
+		r.tasks.Go(old.leadership.cancel) // with thousands of pipes, that takes too long for the caller
 	}
 	r.view.Store(next)
 	close(old.outdated)

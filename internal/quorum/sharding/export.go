@@ -44,7 +44,7 @@ const (
 
 // exporter sends the slots of one move. All its work is on one goroutine, but for the reading of replies.
 type exporter struct {
-	t      *tenure
+	t      *leadership
 	move   shards.Move
 	ctx    context.Context
 	cancel context.CancelCauseFunc
@@ -61,7 +61,7 @@ type exporter struct {
 }
 
 // followExport starts and ends the exporter, as the machine says.
-func (t *tenure) followExport() {
+func (t *leadership) followExport() {
 	move := t.machine.Exporting()
 	if x := t.exporter; x != nil && (move == nil || move.Number != x.move.Number) {
 		x.cancel(nil)

@@ -21,7 +21,7 @@ import (
 // importer is the connection from a source. It stays an ordinary session on its loop, so its writes go through the
 // group's log like any others. It implements session.Import and route.Import.
 type importer struct {
-	t       *tenure
+	t       *leadership
 	move    *shards.Move
 	session *session.Session
 	failed  atomic.Bool // the copy is incomplete for good
@@ -31,7 +31,7 @@ const errNotImported = command.ReplyError("ERR The command is not part of the op
 
 // Import carries out QUORUM IMPORT stage [move]. The command has locked the keyspace.
 func (s *Service) Import(c *command.Ctx) error {
-	t, from := s.tenure.Load(), exec.SessionOf(c)
+	t, from := s.leadership.Load(), exec.SessionOf(c)
 	im, _ := from.Link.(*importer)
 	switch stage := strings.ToUpper(string(c.Arg(2))); {
 	case t == nil:
@@ -47,7 +47,7 @@ func (s *Service) Import(c *command.Ctx) error {
 	return command.ErrSyntax
 }
 
-func (t *tenure) beginImport(c *command.Ctx) error {
+func (t *leadership) beginImport(c *command.Ctx) error {
 	move, err := shards.DecodeMove(c.Arg(3))
 	if err != nil {
 		return asReply(err)
@@ -110,7 +110,7 @@ func (im *importer) observe(m *shards.Machine) {
 }
 
 // followImport forgets the importer once the machine has ended its stream. Its further commands are refused.
-func (t *tenure) followImport() {
+func (t *leadership) followImport() {
 	if im := t.importer; im != nil && t.machine.Importing() != im.move.Number {
 		t.importer = nil
 	}
@@ -159,7 +159,7 @@ func (*importer) Unsent() int { return 0 }
 
 // Flushing precedes a command that deletes keys without naming them. Its error is a reply.
 func (s *Service) Flushing(w *exec.Worker) (err error) {
-	t := s.tenure.Load()
+	t := s.leadership.Load()
 	if t == nil || s.Current().Map == nil {
 		return nil
 	}

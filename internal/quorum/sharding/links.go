@@ -28,7 +28,7 @@ const (
 
 // links is a leader's links to the other shards. It is safe for concurrent use.
 type links struct {
-	t   *tenure
+	t   *leadership
 	mu  sync.Mutex // guards all, and the fields of each link that say so
 	all map[shards.ID]*link
 }
@@ -219,7 +219,7 @@ func (l *link) markDown(why error) {
 		l.t.s.Engine.Logf(logs.Warning, "Shard %d does not answer: %v", id, why)
 	}
 	if isNew || l.t.report.Load().statuses[id] != nil { // it may have called since, and then died
-		_ = l.t.event(func(m *shards.Machine) { m.Lost(id) }) // the link ends with the tenure
+		_ = l.t.event(func(m *shards.Machine) { m.Lost(id) }) // the link ends with the leadership
 	}
 }
 
@@ -241,7 +241,7 @@ func askStatus(conn *client.Conn, request *shards.Status) (*shards.Status, error
 // Status carries out QUORUM STATUS, and returns the reply. It takes no lock, and so works during a slow command.
 // If the caller wants the sizes of the slots, the error is the wait for that reply.
 func (s *Service) Status(request []byte) ([]byte, error) {
-	t := s.tenure.Load()
+	t := s.leadership.Load()
 	if t == nil {
 		return nil, errNotLeader
 	}

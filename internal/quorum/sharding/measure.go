@@ -71,7 +71,7 @@ func (s *Service) measure(ctx context.Context, slots *shards.SlotSet) (*shards.S
 }
 
 // measuredStatus is status with the sizes of all slots, unless ctx ends first. The caller holds no worker lock.
-func (t *tenure) measuredStatus(ctx context.Context, receiver *shards.Status) *shards.Status {
+func (t *leadership) measuredStatus(ctx context.Context, receiver *shards.Status) *shards.Status {
 	before := t.s.dataBytes()
 	sizes, err := t.s.measure(ctx, hashslot.All())
 	status := t.status(receiver)
@@ -85,7 +85,7 @@ func (t *tenure) measuredStatus(ctx context.Context, receiver *shards.Status) *s
 
 // measureShards returns the argument of shards.Machine.Measured. It leaves out the shards that fail, or have not
 // answered when ctx ends.
-func (t *tenure) measureShards(ctx context.Context) []*shards.Status {
+func (t *leadership) measureShards(ctx context.Context) []*shards.Status {
 	links := t.links.list()
 	statuses := make([]*shards.Status, len(links))
 	var all sync.WaitGroup
@@ -118,14 +118,14 @@ func (l *link) measure(ctx context.Context) (*shards.Status, error) {
 }
 
 // replan measures the shards whenever the machine wants that.
-func (t *tenure) replan() {
+func (t *leadership) replan() {
 	for t.sizesWanted.Wait(t.ctx) {
 		if !t.report.Load().wantsSizes { // the signal is from before the last round ended
 			continue
 		}
 		began := proc.Uptime()
 		statuses := t.measureShards(t.ctx)
-		_ = t.event(func(m *shards.Machine) { // the loop ends with the tenure
+		_ = t.event(func(m *shards.Machine) { // the loop ends with the leadership
 			m.Measured(statuses)
 			m.Replan()
 		})

@@ -27,7 +27,7 @@ type outbox struct {
 
 // publish is exec.Hooks.Published. In a group, that is called once the message is in the feed.
 func (s *Service) publish(kind pubsub.Kind, channel, message []byte) {
-	t := s.tenure.Load()
+	t := s.leadership.Load()
 	if t == nil || kind == pubsub.Shard || s.Current().Map == nil {
 		return
 	}

@@ -119,7 +119,7 @@ func (s *Service) describe(record *shards.Record, shard *shards.Shard) ShardInfo
 	info := ShardInfo{Shard: shard, Peer: record.Peer(shard), Served: record.SlotsOf(shard), Bytes: -1}
 	var last *shards.Status
 	var failure error
-	if t := s.tenure.Load(); t != nil {
+	if t := s.leadership.Load(); t != nil {
 		last, failure = t.links.state(shard.ID)
 		info.Problem = t.report.Load().obstacles[shard.ID]
 	}
@@ -156,7 +156,7 @@ func (s *Service) problem(info *Info) string {
 // Ready returns why a member should get no clients, or nil. It needs no worker lock.
 func (s *Service) Ready() error {
 	record := s.Current()
-	if t := s.tenure.Load(); t != nil && t.report.Load().problem != "" {
+	if t := s.leadership.Load(); t != nil && t.report.Load().problem != "" {
 		return errors.New(t.report.Load().problem)
 	}
 	switch {

@@ -29,17 +29,17 @@ func asReply(err error) error {
 // Request makes a request of shards.Machine for the client of c, at the home. The reply is OK once the new goals are
 // committed, or an error.
 func (s *Service) Request(c *command.Ctx, request func(m *shards.Machine) error) error {
-	return s.atHome(c, func(t *tenure) error { return t.request(request) })
+	return s.atHome(c, func(t *leadership) error { return t.request(request) })
 }
 
 // Plan is Request for a request that moves slots, and so needs their sizes.
 func (s *Service) Plan(c *command.Ctx, request func(m *shards.Machine) error) error {
-	return s.atHome(c, func(t *tenure) error { return t.plan(request) })
+	return s.atHome(c, func(t *leadership) error { return t.plan(request) })
 }
 
 // Add is Plan for shards.Machine.Add, with the groups that have a member at these addresses.
 func (s *Service) Add(c *command.Ctx, addrs []quorum.Addr) error {
-	return s.atHome(c, func(t *tenure) error {
+	return s.atHome(c, func(t *leadership) error {
 		var groups []*shards.Status
 		for _, addr := range addrs {
 			status, err := t.inspect(addr)
@@ -54,7 +54,7 @@ func (s *Service) Add(c *command.Ctx, addrs []quorum.Addr) error {
 
 // Replace lets this new group take the place of a lost shard. It returns false if no cluster expects one here.
 func (s *Service) Replace(c *command.Ctx) (claimed bool, err error) {
-	t := s.tenure.Load()
+	t := s.leadership.Load()
 	if t == nil || !t.report.Load().isClaimed {
 		return false, nil
 	}
@@ -62,8 +62,8 @@ func (s *Service) Replace(c *command.Ctx) (claimed bool, err error) {
 }
 
 // atHome runs work beside the loop if this is the home, or is in no cluster. Otherwise it passes the command on.
-func (s *Service) atHome(c *command.Ctx, work func(t *tenure) error) error {
-	t, record := s.tenure.Load(), s.Current()
+func (s *Service) atHome(c *command.Ctx, work func(t *leadership) error) error {
+	t, record := s.leadership.Load(), s.Current()
 	switch {
 	case t == nil:
 		return errNotLeader
@@ -76,18 +76,18 @@ func (s *Service) atHome(c *command.Ctx, work func(t *tenure) error) error {
 }
 
 // runFor returns the wait of a client whose reply is OK, or the error of work.
-func (t *tenure) runFor(work func() error) error {
+func (t *leadership) runFor(work func() error) error {
 	wait, done := command.WaitForTask()
 	t.start(func() { done(command.StatusOrError("OK", asReply(work()))) })
 	return wait
 }
 
-func (t *tenure) request(request func(m *shards.Machine) error) (refusal error) {
+func (t *leadership) request(request func(m *shards.Machine) error) (refusal error) {
 	err := t.event(func(m *shards.Machine) { refusal = request(m) })
 	return errors.Join(err, refusal)
 }
 
-func (t *tenure) plan(request func(m *shards.Machine) error) error {
+func (t *leadership) plan(request func(m *shards.Machine) error) error {
 	ctx, cancel := context.WithTimeout(t.ctx, measureTimeout)
 	defer cancel()
 	// While a shard is down, most requests are refused, and tools repeat them. The others must not scan for each.
@@ -106,7 +106,7 @@ func (t *tenure) plan(request func(m *shards.Machine) error) error {
 }
 
 // inspect returns the status of the group that has a member at an address. Its errors say what to do.
-func (t *tenure) inspect(addr quorum.Addr) (*shards.Status, error) {
+func (t *leadership) inspect(addr quorum.Addr) (*shards.Status, error) {
 	hello, err := t.s.Member.Probe(t.ctx, addr)
 	switch {
 	case errors.Is(err, quorum.ErrWrongSecret):
@@ -133,7 +133,7 @@ const homeTimeouts = 30
 // askHome sends the command of c to the home, and returns the wait for its reply. This shard has checked the client's
 // rights.
 func (s *Service) askHome(c *command.Ctx) error {
-	t := s.tenure.Load()
+	t := s.leadership.Load()
 	if t == nil {
 		return errNotLeader
 	}

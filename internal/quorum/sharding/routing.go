@@ -70,7 +70,7 @@ func (s *Service) route(w *exec.Worker) {
 	r.garbage = *r.foreign.Without(record.Kept())
 	s.sweeper.Rewind()
 
-	t := s.tenure.Load()
+	t := s.leadership.Load()
 	state := route.State{View: r.view, Removed: record.IsRemoved(), Follows: t == nil}
 	if t != nil {
 		t.describeMove(&state)

@@ -6,7 +6,7 @@
 // for its commit, as all output of a group does.
 //
 //	routing.go   what a record means for clients and for the keyspace
-//	tenure.go    the steps of the machine
+//	leadership.go    the steps of the machine
 //	links.go     exchanging statuses with the other shards
 //	probes.go    finding their leaders while this group has none
 //	export.go    sending slots
@@ -64,13 +64,13 @@ type Service struct {
 	Options
 	Fanout *fanout.Service
 
-	timeout time.Duration // quorum-timeout
-	record  atomic.Pointer[shards.Record]
-	encoded []byte                 // the record as the log has it; nil if the log has none
-	tenure  atomic.Pointer[tenure] // nil unless this member runs commands
-	routing routing
-	sweeper slots.Sweeper
-	counts  counts
+	timeout    time.Duration // quorum-timeout
+	record     atomic.Pointer[shards.Record]
+	encoded    []byte                     // the record as the log has it; nil if the log has none
+	leadership atomic.Pointer[leadership] // nil unless this member runs commands
+	routing    routing
+	sweeper    slots.Sweeper
+	counts     counts
 
 	workerMu sync.Mutex // guards worker; it comes before the worker locks
 	worker   *exec.Worker
@@ -109,7 +109,7 @@ func New(o Options) *Service {
 func (s *Service) Close() {
 	s.cancel()
 	s.Fanout.Close()
-	s.exclusively(s.StepBack) // nothing starts a goroutine without a tenure
+	s.exclusively(s.StepDown) // nothing starts a goroutine without a leadership
 	s.running.Wait()
 }
 
@@ -189,7 +189,7 @@ var errDeposed = errors.New("this member is no longer the leader")
 
 // AwaitCommit implements fanout.Groups.
 func (s *Service) AwaitCommit(ctx context.Context) error {
-	t := s.tenure.Load()
+	t := s.leadership.Load()
 	if t == nil {
 		return errDeposed
 	}

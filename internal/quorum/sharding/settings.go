@@ -22,7 +22,7 @@ import (
 
 // settings keeps one shard's settings and users in line with the home's.
 type settings struct {
-	t        *tenure
+	t        *leadership
 	last     atomic.Pointer[namedSettings] // saves computing the digest for each status
 	adopting atomic.Bool
 	// inSync says that this leader has had the home's settings, and has not lost contact since. The home then waits for
@@ -98,7 +98,7 @@ func (st *settings) adopt(change *quorum.Shared) {
 
 // MayLagHome implements member.Shards.
 func (s *Service) MayLagHome() bool {
-	t := s.tenure.Load()
+	t := s.leadership.Load()
 	return t != nil && s.followsHome() && !t.settings.inSync
 }
 
@@ -110,7 +110,7 @@ func (s *Service) followsHome() bool {
 
 // SharedChanged implements member.Shards.
 func (s *Service) SharedChanged() {
-	if t := s.tenure.Load(); t != nil {
+	if t := s.leadership.Load(); t != nil {
 		t.links.announce()
 	}
 }
@@ -125,7 +125,7 @@ func (s *Service) PassToHome(c *command.Ctx) error {
 
 // AwaitShared implements member.Shards.
 func (s *Service) AwaitShared() func() error {
-	t := s.tenure.Load()
+	t := s.leadership.Load()
 	if t == nil || s.Current().Shard != shards.Home {
 		return nil
 	}

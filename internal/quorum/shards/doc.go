@@ -18,7 +18,7 @@
 // MemoryDB also records a transfer in the logs of both shards (Taleb et al., SIGMOD 2024), and the numbers of the moves
 // follow the configurations of MIT's shardkv. docs/internals/shards.md has the failures and the reasons.
 //
-// A [Machine] does no input or output, and lives for one tenure of a leader. Package quorum/sharding drives it in a
+// A [Machine] does no input or output, and lives for one leadership of a leader. Package quorum/sharding drives it in a
 // server, and test/sim/quorum in a simulation.
 //
 //	record.go    what a shard keeps in its log

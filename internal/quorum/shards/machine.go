@@ -31,7 +31,7 @@ type Conditions struct {
 	Committed *Record
 }
 
-// Machine is the part of one shard in a cluster, for one tenure of its leader. It is not safe for concurrent use.
+// Machine is the part of one shard in a cluster, for one leadership of its leader. It is not safe for concurrent use.
 //
 // A step is At, any number of events, and Advance. No client's command may run meanwhile. Before the next one does,
 // the driver puts a changed record into the feed, and applies Holding, Awaiting, Exporting and Importing.
@@ -41,9 +41,9 @@ type Machine struct {
 	record *Record
 	heard  map[ID]*Status // the newest status of each other shard
 
-	export    *export       // nil unless this tenure sends slots
+	export    *export       // nil unless this leadership sends slots
 	importing uint64        // the number of the move whose stream is arriving, or 0
-	readyAt   time.Duration // when this tenure first saw the phase Ready
+	readyAt   time.Duration // when this leadership first saw the phase Ready
 	retryAt   time.Duration // the home opens no move before this
 	claim     *Status       // see Claimed
 	claimedAt time.Duration
@@ -167,8 +167,8 @@ func (m *Machine) setPeer(p Peer) {
 	})
 }
 
-// StatusOf returns the newest status of a shard, or nil if that is down or has not been heard in this tenure. It also
-// takes this shard's own ID.
+// StatusOf returns the newest status of a shard, or nil if that is down or has not been heard in this leadership. It
+// also takes this shard's own ID.
 func (m *Machine) StatusOf(id ID) *Status {
 	if id == m.record.Shard {
 		return &Status{Self: m.at.Self, Progress: m.record.progress()}

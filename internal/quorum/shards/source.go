@@ -2,14 +2,14 @@ package shards
 
 import "time"
 
-// The source decides a move. It releases the slots only if the target has said over this tenure's own connection that
-// it has all keys, and if nothing has changed in the slots since. The phase Ready in the target's status is not enough:
-// that may be the copy from an earlier leader, and this leader may have taken more writes.
+// The source decides a move. It releases the slots only if the target has said over this leadership's own connection
+// that it has all keys, and if nothing has changed in the slots since. The phase Ready in the target's status is not
+// enough: that may be the copy from an earlier leader, and this leader may have taken more writes.
 //
 // The stream need not wait for the commit of what it carries. Released follows those effects in the same log, so it
 // commits only if they do. Otherwise the target drops its copy, which nobody has seen.
 
-// export is this tenure's attempt to send the slots of the open move.
+// export is this leadership's attempt to send the slots of the open move.
 type export struct {
 	move     Move
 	holding  bool

@@ -74,7 +74,7 @@ func TestWithoutALeaderAHandshakeSucceeds(t *testing.T) {
 	c.MustDo("CLIENT", "SETINFO", "LIB-NAME", "any")
 	c.MustDo("SELECT", "3")
 	c.MustDo("QUORUM", "RECOVER", "ACCEPT-DATA-LOSS")
-	survivor.Await("its tenure", survivor.Leads)
+	survivor.Await("its leadership", survivor.Leads)
 	if reply, err := c.TryDo("CLIENT", "INFO"); err == nil && !strings.Contains(reply.Text, " db=3 ") {
 		t.Errorf("the connection is served as %v", reply)
 	}

@@ -215,7 +215,7 @@ func TestFailoverToANamedMember(t *testing.T) {
 	leader.Expect("-ERR no member has this address", "FAILOVER", "TO", harness.Host, "1")
 	wanted.Expect("-ERR this member is not the leader", "FAILOVER")
 	leader.AwaitReply("FAILOVER TO "+wanted.Public.HostPort(), "+OK")
-	wanted.Await("its tenure", wanted.Leads)
+	wanted.Await("its leadership", wanted.Leads)
 }
 
 func TestDeposedLeaderEndsItsScript(t *testing.T) {

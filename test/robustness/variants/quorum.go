@@ -14,7 +14,7 @@ var QuorumBugs = []Edit{
 	{File: "internal/quorum/bug.go", New: "package quorum" + quorumBugSource},
 	{File: "internal/quorum/wal/bug.go", New: "package wal" + quorumBugSource},
 	{
-		File: "internal/quorum/tenure.go",
+		File: "internal/quorum/leadership.go",
 		Old:  "t.effects.add(t.lastIndex, len(data)-effectsHeaderSize, whole)\n",
 		New: `t.effects.add(t.lastIndex, len(data)-effectsHeaderSize, whole)
 			if hasBug("release before the commit") && t.effects.commit(t.lastIndex) {
@@ -23,7 +23,7 @@ var QuorumBugs = []Edit{
 		`,
 	},
 	{
-		File: "internal/quorum/tenure.go",
+		File: "internal/quorum/leadership.go",
 		Old:  "\tif afterHandover {\n",
 		New:  "if afterHandover || hasBug(\"skip the wait for the lease\") {\n",
 	},
@@ -53,7 +53,7 @@ var QuorumBugs = []Edit{
 			if m.GetType() == pb.MsgProp { c.step(m) }
 		`,
 	},
-	{ // It ends a deposed tenure in the middle of the step, and so would hide the bug.
+	{ // It ends a deposed leadership in the middle of the step, and so would hide the bug.
 		File: "internal/quorum/consensus.go",
 		Old:  "func (c *consensus) standAgain() {\n",
 		New: `func (c *consensus) standAgain() {

@@ -64,7 +64,7 @@ var ShardServerBugs = slices.Concat(QuorumServerBugs, moveStops, []Edit{
 	{File: "internal/quorum/switches.go", New: "package quorum" + switchesSource},
 	{File: "internal/quorum/sharding/switches.go", New: "package sharding" + switchesSource},
 	{
-		File: "internal/quorum/tenure.go",
+		File: "internal/quorum/leadership.go",
 		Old:  `hasBug("release before the commit")`,
 		New:  `(hasBug("release before the commit") || confirmsEarly(data))`,
 	},
@@ -79,7 +79,7 @@ var ShardServerBugs = slices.Concat(QuorumServerBugs, moveStops, []Edit{
 		`,
 	},
 	{
-		File: "internal/quorum/sharding/tenure.go",
+		File: "internal/quorum/sharding/leadership.go",
 		Old:  "*t.machine.Holding(), *awaited, overdue\n",
 		New: `*t.machine.Holding(), *awaited, overdue
 			if isOn("skip the hold and the last check") { state.Held = shards.SlotSet{} }
@@ -117,7 +117,7 @@ var ShardServerBugs = slices.Concat(QuorumServerBugs, moveStops, []Edit{
 var moveStops = []Edit{
 	{File: "internal/quorum/sharding/stops.go", New: stopsSource},
 	{
-		File: "internal/quorum/sharding/tenure.go",
+		File: "internal/quorum/sharding/leadership.go",
 		Old:  "\t\ts.writeRecord(w, record)\n",
 		New: `before := s.Current()
 			s.writeRecord(w, record)
@@ -125,7 +125,7 @@ var moveStops = []Edit{
 		`,
 	},
 	{
-		File: "internal/quorum/sharding/tenure.go",
+		File: "internal/quorum/sharding/leadership.go",
 		Old:  "\t\tt.committed = record\n",
 		New: `stopBetween(t.committed, record, " committed")
 			t.committed = record

@@ -68,7 +68,7 @@ func (g *group) fillFollowersDisks() {
 }
 
 // All replies wait behind a write that has found no room, even the errors that would explain it.
-func TestFullDisksEndATenureOnlyIfAWriteIsStuck(t *testing.T) {
+func TestFullDisksEndALeadershipOnlyIfAWriteIsStuck(t *testing.T) {
 	playFormed(t, plainSettings(3), func(g *group) {
 		p := g.leader().proc
 		g.fillFollowersDisks()

@@ -88,10 +88,10 @@ func TestRescueOutlastsAnElection(t *testing.T) {
 		dead.kill(forever)
 		m.proc.burst(200)
 		g.w.Advance(4 * g.set.timeout)
-		tenures := m.timesLogged("This member is the leader")
+		leaderships := m.timesLogged("This member is the leader")
 		g.net.heal()
 		g.await(asPlanned, patience, "the election", func() bool {
-			return m.timesLogged("This member is the leader") > tenures
+			return m.timesLogged("This member is the leader") > leaderships
 		})
 	})
 }

@@ -12,7 +12,7 @@ import (
 	"sigrun/test/sim"
 )
 
-// shardLeader is the model of package sharding, for one tenure.
+// shardLeader is the model of package sharding, for one leadership.
 type shardLeader struct {
 	s       *site
 	k       *keyspace
@@ -28,7 +28,7 @@ type shardLeader struct {
 	calledBy  [maxSites]bool
 }
 
-// lead begins a tenure.
+// lead begins a leadership.
 func (s *site) lead(k *keyspace) *shardLeader {
 	c := s.c
 	l := &shardLeader{s: s, k: k, data: s.replay(k.bytes, int(k.p.log.Snapshot().Offset)), recordEnd: k.offset()}
@@ -47,7 +47,7 @@ func (s *site) lead(k *keyspace) *shardLeader {
 
 func (l *shardLeader) leads() bool { return l.k.shard == l && !l.k.p.dead }
 
-// after calls f with all shards of the keyspace locked, unless the tenure ends first.
+// after calls f with all shards of the keyspace locked, unless the leadership ends first.
 func (l *shardLeader) after(d time.Duration, f func()) {
 	l.k.p.after(d, func() {
 		switch {

@@ -11,11 +11,11 @@ import (
 )
 
 // A leader runs commands before they are committed, so winning an election is not enough to begin. Its log may end with
-// entries of earlier leaders that it has not applied, and an earlier leader may still be answering reads. A tenure
+// entries of earlier leaders that it has not applied, and an earlier leader may still be answering reads. A leadership
 // therefore goes through these stages:
 //
 //  1. Elected. The library appends an empty entry. Its commit also commits all earlier entries of this log.
-//  2. Established. That entry is committed, so the offset at which this tenure's effects begin is known.
+//  2. Established. That entry is committed, so the offset at which this leadership's effects begin is known.
 //  3. Serving. The data have reached that offset, and every earlier lease is over (see mayServe).
 //
 // While it serves, the driver passes the feed to Replicate. Raft commits indexes but replies wait for offsets, so
@@ -23,10 +23,10 @@ import (
 // The next leader drops a unit whose last entry is missing, so replies are released only up to the last whole unit.
 //
 // A proposal cannot be skipped or retried later, because its effects have happened and later ones build on them. If the
-// library refuses one, the tenure ends.
+// library refuses one, the leadership ends.
 
-// tenure is one term as the leader. The methods that Node and consensus call work on nil.
-type tenure struct {
+// leadership is one term as the leader. The methods that Node and consensus call work on nil.
+type leadership struct {
 	n    *Node
 	term uint64
 
@@ -51,15 +51,15 @@ type tenure struct {
 	handoverRequests []handoverRequest // those that wait for a fit successor
 }
 
-func newTenure(n *Node) *tenure {
-	t := &tenure{n: n, term: n.raft.hard.Term, waitUntil: n.now + leaseWait, lease: lease{n: n}}
+func newLeadership(n *Node) *leadership {
+	t := &leadership{n: n, term: n.raft.hard.Term, waitUntil: n.now + leaseWait, lease: lease{n: n}}
 	t.unreadyAt, t.committedAt = n.now, n.now
 	t.followers.t, t.changes.t, t.pacing.t, t.clocks.t = t, t, t, t
 	return t
 }
 
-// deadline is when the tenure needs a step besides its beats. It needs none if that has passed.
-func (t *tenure) deadline() time.Duration {
+// deadline is when the leadership needs a step besides its beats. It needs none if that has passed.
+func (t *leadership) deadline() time.Duration {
 	switch {
 	case t == nil:
 		return 0
@@ -70,14 +70,14 @@ func (t *tenure) deadline() time.Duration {
 }
 
 // mayServe reports whether commands may run as soon as the data have caught up with the log.
-func (t *tenure) mayServe() bool {
+func (t *leadership) mayServe() bool {
 	isReady := t != nil && t.established && t.n.now >= t.waitUntil && t.n.committed.meta.Serves
 	return isReady && t.handover == nil && !t.n.recoverer.rollCall.Running(t.n.now) && !t.clocks.awaitsSuccessor()
 }
 
-// applied is called for each entry that reaches Node.committed, and establishes the tenure at the first one of its
+// applied is called for each entry that reaches Node.committed, and establishes the leadership at the first one of its
 // term. afterHandover says that the entry before was a handover, so that no earlier lease is left to wait for.
-func (t *tenure) applied(afterHandover bool) {
+func (t *leadership) applied(afterHandover bool) {
 	if t == nil || t.established || t.n.committed.term != t.term {
 		return
 	}
@@ -93,10 +93,10 @@ func (t *tenure) applied(afterHandover bool) {
 	t.propose(append([]byte{kindChange}, mustJSON(mark)...))
 }
 
-// checkProposals compares the entry that has just reached Node.committed with the tenure's own records. The library
-// does not say which index it gives a proposal, so the tenure counts them. If it miscounted, it could release replies
-// before their commit.
-func (t *tenure) checkProposals() {
+// checkProposals compares the entry that has just reached Node.committed with the leadership's own records. The library
+// does not say which index it gives a proposal, so the leadership counts them. If it miscounted, it could release
+// replies before their commit.
+func (t *leadership) checkProposals() {
 	if t == nil || !t.established {
 		return
 	}
@@ -107,7 +107,7 @@ func (t *tenure) checkProposals() {
 }
 
 // committed takes the library's commit index, and releases the replies that it covers.
-func (t *tenure) committed(index uint64) {
+func (t *leadership) committed(index uint64) {
 	if index > t.commit {
 		t.commit, t.committedAt = index, t.n.now
 	}
@@ -117,27 +117,27 @@ func (t *tenure) committed(index uint64) {
 }
 
 // setServing tells the followers at once, because their clients are waiting.
-func (t *tenure) setServing(serving bool) {
+func (t *leadership) setServing(serving bool) {
 	t.serving = serving
 	if !t.ended {
 		t.followers.report()
 	}
 }
 
-// propose appends an entry, and reports whether the library has taken it. If not, the tenure is about to end.
-func (t *tenure) propose(data []byte) bool { return t.proposed(t.n.raft.node.Propose(data)) }
+// propose appends an entry, and reports whether the library has taken it. If not, the leadership is about to end.
+func (t *leadership) propose(data []byte) bool { return t.proposed(t.n.raft.node.Propose(data)) }
 
-func (t *tenure) proposed(err error) bool {
+func (t *leadership) proposed(err error) bool {
 	if err == nil {
 		t.lastIndex++
 	}
 	return err == nil
 }
 
-// Room returns how many bytes Replicate takes in its next call for the tenure of a term. It is 0 if the disks have to
-// catch up first, or if that tenure is over.
+// Room returns how many bytes Replicate takes in its next call for the leadership of a term. It is 0 if the disks have
+// to catch up first, or if that leadership is over.
 func (n *Node) Room(term uint64) int {
-	t := n.tenure
+	t := n.leadership
 	if t == nil || t.term != term || !t.established {
 		return 0
 	}
@@ -150,7 +150,7 @@ func (n *Node) Room(term uint64) int {
 // disksBehind reports whether too many proposed effects wait for a disk. The followers can commit without the
 // leader's, but what that lacks stays in memory. During a handover only uncommitted effects count, because that very
 // disk may be the reason for it.
-func (t *tenure) disksBehind() bool {
+func (t *leadership) disksBehind() bool {
 	stored := t.n.committed.end + t.n.committed.partial
 	if t.handover != nil {
 		stored = t.effects.committed
@@ -158,11 +158,11 @@ func (t *tenure) disksBehind() bool {
 	return t.effects.end-stored >= t.n.cfg.MaxBehind
 }
 
-// Replicate proposes the next effects of a tenure that has Room for them. whole says that they end with a unit of the
-// feed. It copies them.
+// Replicate proposes the next effects of a leadership that has Room for them. whole says that they end with a unit of
+// the feed. It copies them.
 func (n *Node) Replicate(effects [][]byte, whole bool) {
-	t := n.tenure
-	invariant.Assert(t != nil && t.established, "quorum: effects without an established tenure")
+	t := n.leadership
+	invariant.Assert(t != nil && t.established, "quorum: effects without an established leadership")
 	invariant.Assert(t.handover == nil || t.handover.index == 0, "quorum: effects after the entry of a handover")
 	data := effectsEntry(t.effects.end, effects, whole)
 	invariant.Assert(len(data)-effectsHeaderSize <= n.Room(t.term), "quorum: more effects than there is room for")
@@ -175,19 +175,19 @@ func (n *Node) Replicate(effects [][]byte, whole bool) {
 }
 
 // received sees each message before the library does. A pre-vote may name this term, but its sender hears no leader.
-func (t *tenure) received(m *pb.Message) {
+func (t *leadership) received(m *pb.Message) {
 	if t != nil && m.GetTerm() == t.term && m.GetType() != pb.MsgPreVote {
 		t.followers.received(m)
 	}
 }
 
-func (t *tenure) reported(from ID, r *Report) {
+func (t *leadership) reported(from ID, r *Report) {
 	if r.Term == t.term {
 		t.followers.reported(from, r)
 	}
 }
 
-func (t *tenure) beat() {
+func (t *leadership) beat() {
 	if t == nil {
 		return
 	}
@@ -213,10 +213,10 @@ func (t *tenure) beat() {
 // stuckTimeouts is for how many timeouts a commit may make no progress. That is far longer than a slow sync takes.
 const stuckTimeouts = 10
 
-// stepDownIfStuck ends a tenure that cannot commit, whatever the reason. The library does not, because heartbeats need
-// no disk and have a connection of their own. Another leader may do better, so the others get the first try. If none
-// does, clients at least stop waiting behind that commit.
-func (t *tenure) stepDownIfStuck() {
+// stepDownIfStuck ends a leadership that cannot commit, whatever the reason. The library does not, because heartbeats
+// need no disk and have a connection of their own. Another leader may do better, so the others get the first try. If
+// none does, clients at least stop waiting behind that commit.
+func (t *leadership) stepDownIfStuck() {
 	n := t.n
 	switch {
 	case !t.awaitsCommit():
@@ -231,20 +231,20 @@ func (t *tenure) stepDownIfStuck() {
 	}
 }
 
-func (t *tenure) awaitsCommit() bool {
+func (t *leadership) awaitsCommit() bool {
 	return !t.established || t.serving && (t.commit < t.lastIndex || t.disksBehind())
 }
 
 // nearsCommit reports whether long work is under way that the next commit needs, and that stepping down would spoil.
-func (t *tenure) nearsCommit() bool {
+func (t *leadership) nearsCommit() bool {
 	if t.followers.disksFull() {
 		return t.n.snapshots.makesRoom()
 	}
 	return t.followers.anyVoterCatchesUp()
 }
 
-// laggards returns the voters that have yet to store what the tenure is waiting for.
-func (t *tenure) laggards() (addrs []Addr) {
+// laggards returns the voters that have yet to store what the leadership is waiting for.
+func (t *leadership) laggards() (addrs []Addr) {
 	n := t.n
 	last, _ := n.log.LastIndex() // it cannot fail
 	for _, m := range n.committed.meta.Members {
@@ -260,9 +260,9 @@ func (t *tenure) laggards() (addrs []Addr) {
 }
 
 // stuckFor is how long the next commit has made no progress, to within a beat.
-func (t *tenure) stuckFor() time.Duration { return t.n.now - max(t.committedAt, t.nearedAt) }
+func (t *leadership) stuckFor() time.Duration { return t.n.now - max(t.committedAt, t.nearedAt) }
 
-func (t *tenure) advance() {
+func (t *leadership) advance() {
 	if t != nil {
 		t.pacing.advance()
 		t.changes.advance()
@@ -273,24 +273,24 @@ func (t *tenure) advance() {
 }
 
 // end stops releasing. The data may be ahead of what will ever be committed; see data.go.
-func (t *tenure) end() {
+func (t *leadership) end() {
 	if t == nil || t.ended {
 		return
 	}
 	t.ended, t.serving = true, false
-	t.n.tenure = nil
+	t.n.leadership = nil
 	t.lease.drop()
 	t.changes.abandon()
 	t.refuseHandoverRequests()
 	t.handover.finish()
-	t.n.data.tenureEnded(t)
+	t.n.data.leadershipEnded(t)
 	t.n.election.restart()
 }
 
 // recentProposals is how many committed proposals are kept to tell the offsets of followers that lag.
 const recentProposals = 1024
 
-// proposals is the entries with effects of one tenure.
+// proposals is the entries with effects of one leadership.
 type proposals struct {
 	list      []proposal // oldest first
 	done      int        // how many of them are committed

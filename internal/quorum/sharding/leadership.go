@@ -30,12 +30,12 @@ func (s *Service) moveSize() int64 {
 	return largest
 }
 
-// tenure is the time in which this member runs commands.
-type tenure struct {
+// leadership is the time in which this member runs commands.
+type leadership struct {
 	s      *Service
 	group  string // the recovery.Origin of its name
 	term   uint64
-	ctx    context.Context // ends with the tenure
+	ctx    context.Context // ends with the leadership
 	cancel context.CancelFunc
 	wakeup peer.Signal // a step is due
 	grown  peer.Signal // the record has changed
@@ -61,7 +61,7 @@ type tenure struct {
 
 // Lead implements member.Shards.
 func (s *Service) Lead(w *exec.Worker, group string, term uint64) {
-	t := &tenure{
+	t := &leadership{
 		s: s, group: recovery.Origin(group), term: term, wakeup: peer.NewSignal(), grown: peer.NewSignal(),
 		recordEnd: s.Engine.Feed.End(), committed: s.Current(), inbox: map[shards.ID]*shards.Status{},
 		sizesWanted: peer.NewSignal(),
@@ -76,7 +76,7 @@ func (s *Service) Lead(w *exec.Worker, group string, term uint64) {
 		NewName:  func() string { return rng.Hex(40) },
 		Logf:     s.Engine.Logf,
 	}, s.Current(), proc.Uptime())
-	s.tenure.Store(t)
+	s.leadership.Store(t)
 	s.route(w)
 	t.wakeup.Raise()
 	t.start(t.run)
@@ -84,24 +84,24 @@ func (s *Service) Lead(w *exec.Worker, group string, term uint64) {
 	t.start(t.replan)
 }
 
-// StepBack implements member.Shards.
-func (s *Service) StepBack(w *exec.Worker) {
-	if t := s.tenure.Swap(nil); t != nil {
+// StepDown implements member.Shards.
+func (s *Service) StepDown(w *exec.Worker) {
+	if t := s.leadership.Swap(nil); t != nil {
 		t.cancel()
 		s.route(w)
 	}
 }
 
-// start runs a goroutine, which has to end soon after the tenure. The caller holds a worker lock, or is such a
+// start runs a goroutine, which has to end soon after the leadership. The caller holds a worker lock, or is such a
 // goroutine.
-func (t *tenure) start(f func()) {
+func (t *leadership) start(f func()) {
 	if t.ctx.Err() == nil {
 		t.s.running.Go(f)
 	}
 }
 
 // step reports an event to the machine, and carries out what follows from it.
-func (t *tenure) step(w *exec.Worker, event func(m *shards.Machine)) {
+func (t *leadership) step(w *exec.Worker, event func(m *shards.Machine)) {
 	t.advance(w, event)
 	if !t.machine.Idle() || !t.s.routing.garbage.Empty() {
 		t.wakeup.Raise()
@@ -109,7 +109,7 @@ func (t *tenure) step(w *exec.Worker, event func(m *shards.Machine)) {
 }
 
 // advance is step for run, which needs no wake-up. event may be nil.
-func (t *tenure) advance(w *exec.Worker, event func(m *shards.Machine)) {
+func (t *leadership) advance(w *exec.Worker, event func(m *shards.Machine)) {
 	s, m := t.s, t.machine
 	t.stepping = w
 	self := t.self()
@@ -141,13 +141,13 @@ func (t *tenure) advance(w *exec.Worker, event func(m *shards.Machine)) {
 	}
 }
 
-// event makes a step for a goroutine that holds no worker lock. It fails if the tenure is over.
-func (t *tenure) event(event func(m *shards.Machine)) error {
+// event makes a step for a goroutine that holds no worker lock. It fails if the leadership is over.
+func (t *leadership) event(event func(m *shards.Machine)) error {
 	return t.exclusively(func(w *exec.Worker) { t.step(w, event) })
 }
 
-// exclusively calls f with the keyspace locked, or fails if the tenure is over.
-func (t *tenure) exclusively(f func(w *exec.Worker)) (err error) {
+// exclusively calls f with the keyspace locked, or fails if the leadership is over.
+func (t *leadership) exclusively(f func(w *exec.Worker)) (err error) {
 	t.s.exclusively(func(w *exec.Worker) {
 		if t.ctx.Err() != nil {
 			err = errDeposed
@@ -159,7 +159,7 @@ func (t *tenure) exclusively(f func(w *exec.Worker)) (err error) {
 }
 
 // describeMove adds the present move to the state of routing.
-func (t *tenure) describeMove(state *route.State) {
+func (t *leadership) describeMove(state *route.State) {
 	if move := t.machine.Exporting(); move != nil {
 		state.Exported = move.Slots
 	}
@@ -173,7 +173,7 @@ const (
 )
 
 // run makes the steps that no command makes, and deletes garbage. While there is nothing to do, it takes no lock.
-func (t *tenure) run() {
+func (t *leadership) run() {
 	timer := clock.NewTimer(heartbeat)
 	defer timer.Stop()
 	for busy := false; ; {
@@ -188,7 +188,7 @@ func (t *tenure) run() {
 			}
 		}
 		hasGarbage := false
-		_ = t.exclusively(func(w *exec.Worker) { // the next round sees the end of the tenure
+		_ = t.exclusively(func(w *exec.Worker) { // the next round sees the end of the leadership
 			t.advance(w, nil)
 			hasGarbage = !t.s.routing.garbage.Empty()
 			busy = hasGarbage || !t.machine.Idle()
@@ -205,13 +205,13 @@ func (t *tenure) run() {
 }
 
 // isOutdated reports whether the last step has seen other members, or a problem that may have passed.
-func (t *tenure) isOutdated() bool {
+func (t *leadership) isOutdated() bool {
 	last := t.report.Load()
 	return last.problem != "" || t.s.Current().Shard == shards.Home && !slices.Equal(t.self().Members, last.members)
 }
 
 // announceCommits tells the other shards of each record as soon as that is committed.
-func (t *tenure) announceCommits() {
+func (t *leadership) announceCommits() {
 	for t.grown.Wait(t.ctx) {
 		record := t.s.Current() // it is in the feed already
 		if t.awaitCommit(t.ctx) != nil {
@@ -224,24 +224,24 @@ func (t *tenure) announceCommits() {
 	}
 }
 
-func (t *tenure) committedRecord() *shards.Record {
+func (t *leadership) committedRecord() *shards.Record {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.committed
 }
 
-// awaitCommit returns nil once the feed is committed up to its present end, within this tenure.
-func (t *tenure) awaitCommit(ctx context.Context) error {
+// awaitCommit returns nil once the feed is committed up to its present end, within this leadership.
+func (t *leadership) awaitCommit(ctx context.Context) error {
 	wait := t.s.Member.Committed()
 	committed := wait(func() bool { return ctx.Err() != nil || t.ctx.Err() != nil })
-	if !committed || t.ctx.Err() != nil { // after the tenure, the feed may be another leader's
+	if !committed || t.ctx.Err() != nil { // after the leadership, the feed may be another leader's
 		return errDeposed
 	}
 	return nil
 }
 
 // status returns what to tell a shard whose own last status is known, or nil. It needs no worker lock.
-func (t *tenure) status(receiver *shards.Status) *shards.Status {
+func (t *leadership) status(receiver *shards.Status) *shards.Status {
 	self := t.self()
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -253,7 +253,7 @@ func (t *tenure) status(receiver *shards.Status) *shards.Status {
 
 // deliver passes a status on to the next step. It needs no worker lock. Most statuses repeat the last, and cause no
 // step.
-func (t *tenure) deliver(status *shards.Status) {
+func (t *leadership) deliver(status *shards.Status) {
 	t.mu.Lock()
 	if waiting := t.inbox[status.Shard]; waiting == nil || !status.Precedes(waiting) { // a request may overtake a reply
 		t.inbox[status.Shard] = status
@@ -264,11 +264,11 @@ func (t *tenure) deliver(status *shards.Status) {
 	}
 }
 
-func (t *tenure) isNews(status *shards.Status) bool {
+func (t *leadership) isNews(status *shards.Status) bool {
 	return status.Shard != 0 && !status.Repeats(t.report.Load().statuses[status.Shard])
 }
 
-func (t *tenure) takeInbox() (all []*shards.Status) {
+func (t *leadership) takeInbox() (all []*shards.Status) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, status := range t.inbox {
@@ -279,7 +279,7 @@ func (t *tenure) takeInbox() (all []*shards.Status) {
 }
 
 // self describes the group. It needs no worker lock.
-func (t *tenure) self() shards.Self {
+func (t *leadership) self() shards.Self {
 	s := t.s
 	group, _ := s.Member.Status()
 	self := shards.Self{

@@ -9,7 +9,7 @@ import (
 
 // A source's reply waits for the commit of its release, and so arrives together with the news of that release.
 func TestLateStatusDoesNotDisplaceANewerOne(t *testing.T) {
-	leader := &tenure{wakeup: peer.NewSignal(), inbox: map[shards.ID]*shards.Status{}}
+	leader := &leadership{wakeup: peer.NewSignal(), inbox: map[shards.ID]*shards.Status{}}
 	leader.report.Store(new(report))
 	for _, seq := range []uint64{1, 3, 2} {
 		leader.deliver(&shards.Status{Progress: shards.Progress{Shard: 2}, Seq: seq})
