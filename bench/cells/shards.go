@@ -15,29 +15,29 @@ import (
 // shardCells measure a cluster of quorum groups with three members each, which share all cores with the generator. The
 // column of the peer has the baseline that the cell names, which is Sigrun too.
 var shardCells = []Cell{
-	shardCell("shards-get-p1", CPUPerOpUnit, 1.05, 1, shardCPU("GET "+homeKeys, 1),
+	shardCell("shards-get-p1", CPUPerOpUnit, 1.05, 1, shardCPU("GET "+coordinatorKeys, 1),
 		"CPU of a shard's members per single GET ÷ one group with cluster-enabled"),
-	shardCell("shards-get-p16", CPUPerOpUnit, 1.05, 1, shardCPU("GET "+homeKeys, 16), "the same in pipelines of 16"),
-	shardCell("shards-set-p16", CPUPerOpUnit, 1.05, 1, shardCPU(setHomeKey, 16), "the same for SET"),
-	shardCell("shards-idle", "ms CPU/s", 1.2, 1, idleHome, "CPU of the home's idle leader with three shards ÷ alone"),
+	shardCell("shards-get-p16", CPUPerOpUnit, 1.05, 1, shardCPU("GET "+coordinatorKeys, 16), "the same in pipelines of 16"),
+	shardCell("shards-set-p16", CPUPerOpUnit, 1.05, 1, shardCPU(setCoordinatorKey, 16), "the same for SET"),
+	shardCell("shards-idle", "ms CPU/s", 1.2, 1, idleCoordinator, "CPU of the coordinator's idle leader with three shards ÷ alone"),
 	shardCell("shards-move", "s", 1.5, 1, moveAllKeys, "moving 1 M keys ÷ writing them to a group in pipelines"),
 	shardCell("shards-hold", "ms", 8, 5, holdOfMoves,
 		"p99 over 200 moves of the slowest SET in each, with its redirection ÷ the median before; syncs of 5 ms"),
 	shardCell("shards-kill", "ms", 2, 1.2, shardGap,
-		"median time to the next write through the home after kill -9 of another shard's leader ÷ in one group"),
+		"median time to the next write through the coordinator after kill -9 of another shard's leader ÷ in one group"),
 }
 
 func shardCell(name, unit string, bar, goal float64, measure rig.Runner, about string) Cell {
 	return Cell{name, "shards", unit, low, Times(bar), Times(goal), rig.OnAllCores(measure), about}
 }
 
-// With up to three shards, homeKeys are at the home, and lastShardKey is at the last.
+// With up to three shards, coordinatorKeys are at the coordinator, and lastShardKey is at the last.
 const (
-	homeKeys     = "{b}:############"
-	lastShardKey = "a"
+	coordinatorKeys = "{b}:############"
+	lastShardKey    = "a"
 )
 
-var setHomeKey = "SET " + homeKeys + " " + value64
+var setCoordinatorKey = "SET " + coordinatorKeys + " " + value64
 
 // startShards returns a cluster whose slots are spread evenly.
 func startShards(r *rig.Rig, k harness.Kind, count int) *harness.Shards {
@@ -62,17 +62,17 @@ func stopGroups(groups ...*harness.Group) {
 	}
 }
 
-// aloneAndHome returns one group as the peer, and the home of three shards as ours.
-func aloneAndHome(r *rig.Rig) [2]deployment {
-	home := startShards(r, r.Kinds[ours], 3).Groups[0]
-	return [2]deployment{peer: deploymentOf(startLoneGroup(r)), ours: deploymentOf(home)}
+// aloneAndCoordinator returns one group as the peer, and the coordinator of three shards as ours.
+func aloneAndCoordinator(r *rig.Rig) [2]deployment {
+	coordinator := startShards(r, r.Kinds[ours], 3).Groups[0]
+	return [2]deployment{peer: deploymentOf(startLoneGroup(r)), ours: deploymentOf(coordinator)}
 }
 
 func shardCPU(command string, pipeline int) rig.Runner {
 	return func(r *rig.Rig) rig.Outcome {
-		both := aloneAndHome(r)
+		both := aloneAndCoordinator(r)
 		for _, d := range both {
-			fillWith(d.servers[0], setHomeKey, quorumKeys)
+			fillWith(d.servers[0], setCoordinatorKey, quorumKeys)
 			d.settle()
 		}
 		return rig.Sample(r.Rounds, func(who int) float64 {
@@ -84,34 +84,35 @@ func shardCPU(command string, pipeline int) rig.Runner {
 	}
 }
 
-// idleHome measures both leaders at the same time, because the cost of idling depends on what else the machine does.
-func idleHome(r *rig.Rig) rig.Outcome {
-	both := aloneAndHome(r)
+// idleCoordinator measures both leaders at the same time, because the cost of idling depends on what else the machine
+// does.
+func idleCoordinator(r *rig.Rig) rig.Outcome {
+	both := aloneAndCoordinator(r)
 	time.Sleep(r.Settling(5 * time.Second)) // until the loops rest
 	millis := idleMillis(r, both[peer].servers[0], both[ours].servers[0])
 	return rig.Outcome{Peer: millis[peer], Ours: millis[ours]}
 }
 
-// assign asks the home to give the slots from first to last to a shard.
-func assign(home *server, first, last int, to *server) {
-	home.Run("CLUSTER MIGRATESLOTS SLOTSRANGE %d %d NODE %s", first, last, to.Do("CLUSTER", "MYID").Text)
+// assign asks the coordinator to give the slots from first to last to a shard.
+func assign(coordinator *server, first, last int, to *server) {
+	coordinator.Run("CLUSTER MIGRATESLOTS SLOTSRANGE %d %d NODE %s", first, last, to.Do("CLUSTER", "MYID").Text)
 }
 
 func moveAllKeys(r *rig.Rig) rig.Outcome {
 	var seconds rig.Samples
 	for range r.Rounds {
 		s := startShards(r, r.Kinds[ours], 2)
-		home, target, keys := s.Home(), s.Leader(1), r.Scaled(memoryKeys)
-		assign(home, 0, hashslot.Slots-1, home)
+		coordinator, target, keys := s.Coordinator(), s.Leader(1), r.Scaled(memoryKeys)
+		assign(coordinator, 0, hashslot.Slots-1, coordinator)
 		s.AwaitMoves()
 
 		begin := time.Now()
-		fillWith(home, setKey, keys)
+		fillWith(coordinator, setKey, keys)
 		seconds[peer] = append(seconds[peer], time.Since(begin).Seconds())
 		deploymentOf(s.Groups[0]).settle()
 
 		begin = time.Now()
-		assign(home, 0, hashslot.Slots-1, target)
+		assign(coordinator, 0, hashslot.Slots-1, target)
 		s.AwaitMoves()
 		seconds[ours] = append(seconds[ours], time.Since(begin).Seconds())
 		if got := target.Do("DBSIZE").Int(); got < keys {
@@ -125,8 +126,8 @@ func moveAllKeys(r *rig.Rig) rig.Outcome {
 // holdOfMoves moves a slot back and forth. Its writer has a connection to both leaders, as a cluster client would.
 func holdOfMoves(r *rig.Rig) rig.Outcome {
 	s := startShards(r, withSlowSyncs(r.Kinds[ours]), 2)
-	home, slot := s.Home(), hashslot.Slot([]byte(lastShardKey))
-	leaders := [2]*server{s.Leader(1), home}
+	coordinator, slot := s.Coordinator(), hashslot.Slot([]byte(lastShardKey))
+	leaders := [2]*server{s.Leader(1), coordinator}
 	writers := [2]*testkit.Client{leaders[0].Dial(), leaders[1].Dial()}
 	set := []string{"SET", lastShardKey, value64}
 	lone := medianMicros(r.Scaled(500), func() { writers[0].MustDo(set...) }) / 1000
@@ -134,7 +135,7 @@ func holdOfMoves(r *rig.Rig) rig.Outcome {
 	var holds []float64
 	for move := range r.Scaled(200) {
 		source, target := move%2, 1-move%2
-		order := rig.InBackground(func() { assign(home, slot, slot, leaders[target]) })
+		order := rig.InBackground(func() { assign(coordinator, slot, slot, leaders[target]) })
 		var slowest time.Duration
 		rig.PollUntil(0, rig.ReplyTimeout, "the end of a move", func() (moved bool) {
 			begin := time.Now()

@@ -19,12 +19,12 @@ Makes a cluster of groups match the list, and waits until the slots have moved.
 Shards that are not in the list are drained and removed.
 
 Each ADDRESS is a member of one group, as HOST:PORT[@QUORUM-PORT], or several members joined by commas.
-The first group is the home.
+The first group is the coordinator.
 
   --add-only      remove no shard
   --remove-only   add no group; succeed at once if there is no cluster or nothing to remove
   --surplus HOST  with --remove-only: also succeed if this name of a surplus member is not in DNS,
-                  unless the home says that a surplus shard is up
+                  unless the coordinator says that a surplus shard is up
   --timeout 10m   stop waiting after this time, while the moves go on; no limit by default
 
 Connecting:
@@ -74,7 +74,7 @@ func parseShards(args []string) (job reshard.Job, timeout time.Duration, err err
 	case err != nil:
 		return job, 0, err
 	case len(addresses) == 0:
-		return job, 0, errors.New("expected the address of each group, with the home first")
+		return job, 0, errors.New("expected the address of each group, with the coordinator first")
 	case job.AddOnly && job.RemoveOnly:
 		return job, 0, errors.New("--add-only and --remove-only exclude each other")
 	case job.Surplus != "" && !job.RemoveOnly:

@@ -48,7 +48,7 @@ type Shared struct {
 	AllUsers bool `json:",omitempty"`
 	// Index is the log entry of the last change.
 	Index uint64 `json:",omitempty"`
-	// From names the state of a cluster's home that the last change has copied, or is "".
+	// From names the state of a cluster's coordinator that the last change has copied, or is "".
 	From string `json:",omitempty"`
 	// Source says where that state came from, or is nil.
 	Source *Source `json:",omitempty"`

@@ -144,7 +144,7 @@ func TestHeartbeatsAreNotAudited(t *testing.T) {
 	partitions := harness.StartShards(t, 2, 1, withAudit)
 	partitions.Add(1)
 	for heartbeat, n := range map[string]*harness.Node{
-		"quorum|status": partitions.Home(),
+		"quorum|status": partitions.Coordinator(),
 		"replconf":      harness.StartFleet(t, harness.Sigrun.With(withAudit), harness.Sigrun).Primary,
 	} {
 		calls := func() string { return n.Info("commandstats").Parts("cmdstat_" + heartbeat)["calls"] }

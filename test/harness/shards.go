@@ -13,7 +13,7 @@ import (
 // Sharded is a member of a group that can be a shard.
 var Sharded = Sigrun.With("cluster-enabled yes", "quorum-sharded yes")
 
-// Shards is some quorum groups, of which the first is to be the home of a cluster.
+// Shards is some quorum groups, of which the first is to be the coordinator of a cluster.
 type Shards struct {
 	Groups []*Group
 	t      testing.TB
@@ -43,17 +43,17 @@ func ShardsOf(t testing.TB, groups ...*Group) *Shards { return &Shards{Groups: g
 // Leader waits for the leader of a group, and returns its local port.
 func (s *Shards) Leader(group int) *Node { return s.Groups[group].Leader().Node }
 
-// Home is the Leader of the first group.
-func (s *Shards) Home() *Node { return s.Leader(0) }
+// Coordinator is the Leader of the first group.
+func (s *Shards) Coordinator() *Node { return s.Leader(0) }
 
-// BeginAdding asks the home to add some groups. With none, the first group only becomes the home.
+// BeginAdding asks the coordinator to add some groups. With none, the first group only becomes the coordinator.
 func (s *Shards) BeginAdding(groups ...int) {
 	s.t.Helper()
 	command := []string{"QUORUM", "SHARD", "ADD"}
 	for _, i := range groups {
 		command = append(command, s.Groups[i].Members[0].Listed)
 	}
-	s.Home().AwaitReply(strings.Join(command, " "), "+OK") // a short quorum-timeout may fail it on a busy machine
+	s.Coordinator().AwaitReply(strings.Join(command, " "), "+OK") // a short quorum-timeout may fail it on a busy machine
 }
 
 // Add is BeginAdding and AwaitMoves.
@@ -66,7 +66,7 @@ func (s *Shards) Add(groups ...int) {
 // Remove drains a group, and waits until it has left the cluster.
 func (s *Shards) Remove(group int) {
 	s.t.Helper()
-	s.Home().Expect("+OK", "QUORUM", "SHARD", "REMOVE", s.Groups[group].Members[0].Listed)
+	s.Coordinator().Expect("+OK", "QUORUM", "SHARD", "REMOVE", s.Groups[group].Members[0].Listed)
 	s.AwaitMoves()
 	s.Leader(group).AwaitField("shard_id", "0")
 }
@@ -75,8 +75,8 @@ func (s *Shards) Remove(group int) {
 func (s *Shards) AwaitMoves() {
 	s.t.Helper()
 	Await(s.t, "the end of all moves", func() bool {
-		home := s.Home().Info("shards")
-		for name, value := range home {
+		coordinator := s.Coordinator().Info("shards")
+		for name, value := range coordinator {
 			if !strings.HasPrefix(name, "shard_") && !strings.HasPrefix(value, "state=active") {
 				return false
 			}
@@ -84,11 +84,11 @@ func (s *Shards) AwaitMoves() {
 		for i := range s.Groups {
 			info := s.Leader(i).Info("shards")
 			isMember := info["shard_id"] != "0"
-			if isMember && (info["shard_map_version"] != home["shard_map_version"] || info["shard_problem"] != "") {
+			if isMember && (info["shard_map_version"] != coordinator["shard_map_version"] || info["shard_problem"] != "") {
 				return false
 			}
 		}
-		return home["shard_slots_to_move"] == "0" && home["shard_open_move"] == "0"
+		return coordinator["shard_slots_to_move"] == "0" && coordinator["shard_open_move"] == "0"
 	})
 }
 
@@ -109,7 +109,7 @@ func (s *Shards) Owner(key string) (owner *Group) {
 func (s *Shards) Move(key string, group int) {
 	s.t.Helper()
 	slot := strconv.Itoa(hashslot.Slot([]byte(key)))
-	s.Home().Expect("+OK", "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", slot, slot, "NODE",
+	s.Coordinator().Expect("+OK", "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", slot, slot, "NODE",
 		s.Leader(group).Do("CLUSTER", "MYID").Text)
 }
 

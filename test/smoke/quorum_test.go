@@ -50,19 +50,19 @@ func TestQuorumGroup(t *testing.T) {
 func TestClusterOfGroups(t *testing.T) {
 	t.Parallel()
 	s := harness.StartShards(t, 2, 2)
-	home := strings.ReplaceAll(s.Groups[0].List(), " ", ",")
+	coordinator := strings.ReplaceAll(s.Groups[0].List(), " ", ",")
 	other := strings.ReplaceAll(s.Groups[1].List(), " ", ",")
-	run(t, "shard 1 has 16384 slots", "quorum shards %v", home)
-	digest := fill(s.Home())
+	run(t, "shard 1 has 16384 slots", "quorum shards %v", coordinator)
+	digest := fill(s.Coordinator())
 
-	run(t, "shard 2 has 8192 slots", "quorum shards %v %v", home, other)
+	run(t, "shard 2 has 8192 slots", "quorum shards %v %v", coordinator, other)
 	s.AwaitMoves()
 	expectData(s.Leader(1), digest)
-	s.Home().Expect("-MOVED 15495", "GET", tag)
-	expectQueriesSpanShards(s.Home())
+	s.Coordinator().Expect("-MOVED 15495", "GET", tag)
+	expectQueriesSpanShards(s.Coordinator())
 	expectData(restoredFrom(t, s.Groups[0].Leader().Public), digest)
 
-	run(t, "shard 1 has 16384 slots", "quorum shards %v", home)
+	run(t, "shard 1 has 16384 slots", "quorum shards %v", coordinator)
 	s.AwaitMoves()
-	expectData(s.Home(), digest)
+	expectData(s.Coordinator(), digest)
 }

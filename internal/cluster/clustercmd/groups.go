@@ -89,7 +89,7 @@ func (o Groups) flushSlot(c *command.Ctx) error {
 	return flush(c, func(*hashslot.SlotSet) error { return o.Slots().Flushing(exec.WorkerOf(c)) })
 }
 
-// migrateSlots takes slots of any shard, because the cluster's home carries the moves out.
+// migrateSlots takes slots of any shard, because the cluster's coordinator carries the moves out.
 func (o Groups) migrateSlots(c *command.Ctx) error {
 	var wanted []SlotsToNode
 	a := c.Args(2)

@@ -7,8 +7,9 @@ import (
 	"strings"
 )
 
-// HomeShard is the ID of the shard that keeps the map of a cluster of groups. Only its ShardList is always up to date.
-const HomeShard = 1
+// CoordinatorShard is the ID of the shard that keeps the map of a cluster of groups. Only its ShardList is always up to
+// date.
+const CoordinatorShard = 1
 
 // ShardList is the reply of QUORUM SHARD LIST: a cluster of groups, as one of its members knows it.
 type ShardList struct {
@@ -59,7 +60,8 @@ func ParseShardList(r Reply) *ShardList {
 	return list
 }
 
-// Shards returns the ID and the line of each shard in INFO shards, beginning with the home. The IDs can have gaps.
+// Shards returns the ID and the line of each shard in INFO shards, beginning with the coordinator. The IDs can have
+// gaps.
 func (i Info) Shards() iter.Seq2[int64, Info] {
 	var ids []int64
 	for name := range i {

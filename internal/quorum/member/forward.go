@@ -162,7 +162,8 @@ func (f *forwarder) open(origin netio.Origin) (*client.Conn, error) {
 	return conn, nil
 }
 
-// forwardTimeouts is for how many quorum-timeouts the leader may take to reply. It may have to wait for the home.
+// forwardTimeouts is for how many quorum-timeouts the leader may take to reply. It may have to wait for the
+// coordinator.
 const forwardTimeouts = 40
 
 // closeIfSilent ends a pipe whose packets are lost while the leader stays the same, unless stop is called first.

@@ -176,7 +176,7 @@ func revealsData(spec *command.Spec, argv [][]byte) bool {
 
 // learnsLate reports whether a change may have been answered before this member applies it. Otherwise every session has
 // logged in before the change, and stays, as on a single server. The caller has locked all partitions.
-func (sh *sharing) learnsLate() bool { return sh.d.clients.refusing || sh.d.shards.MayLagHome() }
+func (sh *sharing) learnsLate() bool { return sh.d.clients.refusing || sh.d.shards.MayLagCoordinator() }
 
 // closeSessions closes the sessions that are logged in as a user. The client that has asked for the change is spared,
 // because it gets its reply first. The caller has locked all partitions.

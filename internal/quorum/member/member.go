@@ -107,7 +107,8 @@ func (m *Member) CheckUnused() error {
 }
 
 // Open prepares a server that starts as a member. It takes the place of loading the data, and no client is served yet.
-// It may wait for up to a timeout for the other members, and another for a cluster's home. Start or Close follows.
+// It may wait for up to a timeout for the other members, and another for a cluster's coordinator. Start or Close
+// follows.
 func (m *Member) Open() error {
 	hasFiles, err := m.files.Open()
 	if err != nil {

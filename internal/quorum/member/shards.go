@@ -30,12 +30,12 @@ type Shards interface {
 	// Moved returns the error that sends a client to the leader, or without one to this member's public port.
 	Moved(client *session.Session, slot int) error
 
-	// PassToHome sends a change of the shared settings or users to the cluster's home. It returns what the command's
-	// handler has to return, or nil if this group makes the change itself.
-	PassToHome(c *command.Ctx) error
-	// MayLagHome reports whether this leader may have missed a change of the home's users. The caller holds a worker
-	// lock.
-	MayLagHome() bool
+	// PassToCoordinator sends a change of the shared settings or users to the cluster's coordinator. It returns what
+	// the command's handler has to return, or nil if this group makes the change itself.
+	PassToCoordinator(c *command.Ctx) error
+	// MayLagCoordinator reports whether this leader may have missed a change of the coordinator's users. The caller
+	// holds a worker lock.
+	MayLagCoordinator() bool
 	// SharedChanged follows a change of Member.Shared. It must not block.
 	SharedChanged()
 	// AwaitShared returns a function that waits until all other shards have Member.Shared, or nil if there are none.
@@ -50,16 +50,16 @@ var ErrNotClusterEnabled = errors.New("the group is a shard of a cluster, so eac
 // noShards is the Shards of a member without cluster-enabled.
 type noShards struct{}
 
-func (noShards) Record() []byte                    { return nil }
-func (noShards) Founding(*exec.Worker, bool)       {}
-func (noShards) Lead(*exec.Worker, string, uint64) {}
-func (noShards) StepDown(*exec.Worker)             {}
-func (noShards) HasClusterClients() bool           { return false }
-func (noShards) Moved(*session.Session, int) error { return ErrNoLeader }
-func (noShards) PassToHome(*command.Ctx) error     { return nil }
-func (noShards) MayLagHome() bool                  { return false }
-func (noShards) SharedChanged()                    {}
-func (noShards) AwaitShared() func() error         { return nil }
+func (noShards) Record() []byte                       { return nil }
+func (noShards) Founding(*exec.Worker, bool)          {}
+func (noShards) Lead(*exec.Worker, string, uint64)    {}
+func (noShards) StepDown(*exec.Worker)                {}
+func (noShards) HasClusterClients() bool              { return false }
+func (noShards) Moved(*session.Session, int) error    { return ErrNoLeader }
+func (noShards) PassToCoordinator(*command.Ctx) error { return nil }
+func (noShards) MayLagCoordinator() bool              { return false }
+func (noShards) SharedChanged()                       {}
+func (noShards) AwaitShared() func() error            { return nil }
 
 func (noShards) Loaded(_ *exec.Worker, record []byte) error {
 	if record != nil {

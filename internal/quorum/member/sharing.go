@@ -90,7 +90,7 @@ func (sh *sharing) share(c *command.Ctx, preview preview, secrets ...config.Pair
 		return command.ReplyError("READONLY This change applies to the whole group. Send it to any member's main " +
 			"port, not to a follower's quorum-local-port or Unix socket.")
 	}
-	if passed := d.shards.PassToHome(c); passed != nil {
+	if passed := d.shards.PassToCoordinator(c); passed != nil {
 		return passed
 	}
 	wait, answer := awaitNode(s)
@@ -262,7 +262,7 @@ func (d *driver) deleteUsers(c *command.Ctx, plain command.Handler) error {
 				gone[userKey(name)] = nil
 			}
 		}
-		// Even an empty change is shared, because a shard may still have a user whom the home has deleted.
+		// Even an empty change is shared, because a shard may still have a user whom the coordinator has deleted.
 		return &quorum.Shared{Users: gone}, ":" + strconv.Itoa(len(gone)) + "\r\n", nil
 	})
 }
@@ -317,7 +317,7 @@ func (sh *sharing) apply(w *exec.Worker, base, shared *quorum.Shared) {
 	}
 	sh.applyUsers(w, wanted)
 	sh.assignSecrets()
-	sh.conflicts.update(shared, !sh.confirmed.Load() || sh.d.shards.MayLagHome())
+	sh.conflicts.update(shared, !sh.confirmed.Load() || sh.d.shards.MayLagCoordinator())
 	sh.d.Configured(w)
 	sh.d.shards.SharedChanged()
 }

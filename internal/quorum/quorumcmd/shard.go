@@ -152,7 +152,7 @@ func writeShard(w *resp.Writer, s *sharding.ShardInfo) {
 // forShards returns a handler that only the link from another shard may call.
 func (h handlers) forShards(run func(*sharding.Service, *command.Ctx) error) command.Handler {
 	return func(c *command.Ctx) error {
-		c.HideFrom(2) // the home's status may hold passwords
+		c.HideFrom(2) // the coordinator's status may hold passwords
 		switch {
 		case !exec.SessionOf(c).Is(session.Shard):
 			return errOnlyForShards

@@ -32,7 +32,7 @@ func newReport(m *shards.Machine, record *shards.Record, self *shards.Self) *rep
 	case r.isClaimed && !record.Recovered:
 		r.problem = m.Claimed()
 	case len(unheard) > 0:
-		r.problem = fmt.Sprintf("this recovered home serves nothing until shard %d answers", unheard[0])
+		r.problem = fmt.Sprintf("this recovered coordinator serves nothing until shard %d answers", unheard[0])
 	}
 	return r
 }
@@ -161,7 +161,7 @@ func (s *Service) Ready() error {
 	}
 	switch {
 	case record.Recovered:
-		return errors.New("this group has been recovered, and serves nothing until the home admits it")
+		return errors.New("this group has been recovered, and serves nothing until the coordinator admits it")
 	case record.IsRemoved():
 		return shards.ErrRemoved
 	case record.Map == nil && record.Slots.Empty():

@@ -26,20 +26,20 @@ func asReply(err error) error {
 	return command.ReplyError("ERR " + err.Error())
 }
 
-// Request makes a request of shards.Machine for the client of c, at the home. The reply is OK once the new goals are
-// committed, or an error.
+// Request makes a request of shards.Machine for the client of c, at the coordinator. The reply is OK once the new goals
+// are committed, or an error.
 func (s *Service) Request(c *command.Ctx, request func(m *shards.Machine) error) error {
-	return s.atHome(c, func(t *leadership) error { return t.request(request) })
+	return s.atCoordinator(c, func(t *leadership) error { return t.request(request) })
 }
 
 // Plan is Request for a request that moves slots, and so needs their sizes.
 func (s *Service) Plan(c *command.Ctx, request func(m *shards.Machine) error) error {
-	return s.atHome(c, func(t *leadership) error { return t.plan(request) })
+	return s.atCoordinator(c, func(t *leadership) error { return t.plan(request) })
 }
 
 // Add is Plan for shards.Machine.Add, with the groups that have a member at these addresses.
 func (s *Service) Add(c *command.Ctx, addrs []quorum.Addr) error {
-	return s.atHome(c, func(t *leadership) error {
+	return s.atCoordinator(c, func(t *leadership) error {
 		var groups []*shards.Status
 		for _, addr := range addrs {
 			status, err := t.inspect(addr)
@@ -61,16 +61,17 @@ func (s *Service) Replace(c *command.Ctx) (claimed bool, err error) {
 	return true, t.runFor(func() error { return t.request((*shards.Machine).Replace) })
 }
 
-// atHome runs work beside the loop if this is the home, or is in no cluster. Otherwise it passes the command on.
-func (s *Service) atHome(c *command.Ctx, work func(t *leadership) error) error {
+// atCoordinator runs work beside the loop if this is the coordinator, or is in no cluster. Otherwise it passes the
+// command on.
+func (s *Service) atCoordinator(c *command.Ctx, work func(t *leadership) error) error {
 	t, record := s.leadership.Load(), s.Current()
 	switch {
 	case t == nil:
 		return errNotLeader
 	case !c.MayBlock():
 		return command.ReplyError("ERR A cluster of groups cannot be changed inside a transaction")
-	case record.Shard != 0 && record.Shard != shards.Home && !exec.SessionOf(c).Is(session.Shard):
-		return s.askHome(c)
+	case record.Shard != 0 && record.Shard != shards.Coordinator && !exec.SessionOf(c).Is(session.Shard):
+		return s.askCoordinator(c)
 	}
 	return t.runFor(func() error { return work(t) })
 }
@@ -127,12 +128,13 @@ func (t *leadership) inspect(addr quorum.Addr) (*shards.Status, error) {
 	return t.s.exchange(conn, t.status(nil))
 }
 
-// homeTimeouts is for how many quorum-timeouts a command may take at the home. It may have to ask all shards.
-const homeTimeouts = 30
+// coordinatorTimeouts is for how many quorum-timeouts a command may take at the coordinator. It may have to ask all
+// shards.
+const coordinatorTimeouts = 30
 
-// askHome sends the command of c to the home, and returns the wait for its reply. This shard has checked the client's
-// rights.
-func (s *Service) askHome(c *command.Ctx) error {
+// askCoordinator sends the command of c to the coordinator, and returns the wait for its reply. This shard has checked
+// the client's rights.
+func (s *Service) askCoordinator(c *command.Ctx) error {
 	t := s.leadership.Load()
 	if t == nil {
 		return errNotLeader
@@ -143,7 +145,7 @@ func (s *Service) askHome(c *command.Ctx) error {
 	}
 	wait, done := command.WaitForTask()
 	t.start(func() {
-		reply, err := s.callHome(t.ctx, words)
+		reply, err := s.callCoordinator(t.ctx, words)
 		done(func(c *command.Ctx) error {
 			if err == nil {
 				gather.Write(c.W, reply)
@@ -154,21 +156,21 @@ func (s *Service) askHome(c *command.Ctx) error {
 	return wait
 }
 
-// callHome returns the home's reply, or an error for the client.
-func (s *Service) callHome(ctx context.Context, words []string) (client.Reply, error) {
-	conn, err := s.dialShard(ctx, shards.Home)
+// callCoordinator returns the coordinator's reply, or an error for the client.
+func (s *Service) callCoordinator(ctx context.Context, words []string) (client.Reply, error) {
+	conn, err := s.dialShard(ctx, shards.Coordinator)
 	if err != nil {
-		return client.Reply{}, command.ReplyError("CLUSTERDOWN This change needs the home, which is shard 1. " +
+		return client.Reply{}, command.ReplyError("CLUSTERDOWN This change needs the coordinator, which is shard 1. " +
 			"Nothing has changed: " + err.Error())
 	}
 	defer conn.Close()
-	_ = conn.Socket.SetDeadline(clock.Deadline(homeTimeouts * s.timeout)) // the write reports a broken connection
+	_ = conn.Socket.SetDeadline(clock.Deadline(coordinatorTimeouts * s.timeout)) // the write reports a broken connection
 	reply, err := conn.Do(words...)
 	if refusal, ok := errors.AsType[client.Error](err); ok {
 		return reply, command.ReplyError(refusal)
 	}
 	if err != nil {
-		return reply, command.ReplyError("CLUSTERDOWN The cluster's home has not answered, and may or may not have " +
+		return reply, command.ReplyError("CLUSTERDOWN The cluster's coordinator has not answered, and may or may not have " +
 			"made the change. Repeat the command")
 	}
 	return reply, nil

@@ -135,7 +135,7 @@ func (s *Service) Loaded(w *exec.Worker, encoded []byte) (err error) {
 }
 
 // Founding implements member.Shards. A group that is recovered without a record keeps all slots. It cannot have given
-// any away, because no slot moves before all members of the home have stored a map.
+// any away, because no slot moves before all members of the coordinator have stored a map.
 func (s *Service) Founding(w *exec.Worker, recovers bool) {
 	switch {
 	case recovers && s.encoded != nil:

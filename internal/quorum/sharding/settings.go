@@ -16,28 +16,28 @@ import (
 	"sigrun/internal/sys/proc"
 )
 
-// The home's shared settings and all its users are those of the whole cluster. So no group can bring a weaker password
-// or a further user along. Any other shard passes changes to the home, and commits what the home has committed. They
-// travel in statuses, and not in the map, so that no password reaches the feed or a backup.
+// The coordinator's shared settings and all its users are those of the whole cluster. So no group can bring a weaker
+// password or a further user along. Any other shard passes changes to the coordinator, and commits what the coordinator
+// has committed. They travel in statuses, and not in the map, so that no password reaches the feed or a backup.
 
-// settings keeps one shard's settings and users in line with the home's.
+// settings keeps one shard's settings and users in line with the coordinator's.
 type settings struct {
 	t        *leadership
 	last     atomic.Pointer[namedSettings] // saves computing the digest for each status
 	adopting atomic.Bool
-	// inSync says that this leader has had the home's settings, and has not lost contact since. The home then waits for
-	// this shard before it answers a change. Only steps write the field.
+	// inSync says that this leader has had the coordinator's settings, and has not lost contact since. The coordinator
+	// then waits for this shard before it answers a change. Only steps write the field.
 	inSync bool
 }
 
-// namedSettings is a copy of the home's settings, with their digest in From.
+// namedSettings is a copy of the coordinator's settings, with their digest in From.
 type namedSettings struct {
 	quorum.Shared
 	original *quorum.Shared
 }
 
-// ofHome returns this group's settings as the other shards get them. It needs no worker lock.
-func (st *settings) ofHome() *quorum.Shared {
+// ofCoordinator returns this group's settings as the other shards get them. It needs no worker lock.
+func (st *settings) ofCoordinator() *quorum.Shared {
 	own, source := st.t.s.Member.SharedWithAllUsers(), st.t.s.Member.AsSource()
 	last := st.last.Load()
 	if last != nil && last.original == own && slices.Equal(last.Source.Members, source.Members) {
@@ -54,32 +54,32 @@ func (st *settings) ofHome() *quorum.Shared {
 
 // digest is shards.Self.Settings. It needs no worker lock.
 func (st *settings) digest() string {
-	if st.t.s.Current().Shard == shards.Home {
-		return st.ofHome().From
+	if st.t.s.Current().Shard == shards.Coordinator {
+		return st.ofCoordinator().From
 	}
 	return st.t.s.Member.Shared().From
 }
 
-// attach adds the settings to a status of the home, if its receiver lacks them.
+// attach adds the settings to a status of the coordinator, if its receiver lacks them.
 func (st *settings) attach(status, receiver *shards.Status) {
 	isMember := receiver != nil && receiver.Cluster == status.Cluster && receiver.Shard != 0
-	if status.Shard == shards.Home && isMember && receiver.Settings != status.Settings {
-		status.Shared = st.ofHome()
+	if status.Shard == shards.Coordinator && isMember && receiver.Settings != status.Settings {
+		status.Shared = st.ofCoordinator()
 	}
 }
 
-// follow adopts the settings in the home's last status, unless this group has them. It is part of a step.
+// follow adopts the settings in the coordinator's last status, unless this group has them. It is part of a step.
 func (st *settings) follow(own string) {
 	t := st.t
-	home := t.machine.StatusOf(shards.Home)
-	isUpToDate := home != nil && home.Settings == own
-	st.inSync = (st.inSync || isUpToDate) && t.s.isReachable(shardName(shards.Home))
+	coordinator := t.machine.StatusOf(shards.Coordinator)
+	isUpToDate := coordinator != nil && coordinator.Settings == own
+	st.inSync = (st.inSync || isUpToDate) && t.s.isReachable(shardName(shards.Coordinator))
 	isInCluster := t.s.Current().Shard != 0
 	switch {
-	case isInCluster && home != nil && home.Shared != nil && home.Shared.From != own:
-		st.adopt(home.Shared)
+	case isInCluster && coordinator != nil && coordinator.Shared != nil && coordinator.Shared.From != own:
+		st.adopt(coordinator.Shared)
 	case !isInCluster && t.s.Member.Shared().Source != nil:
-		st.adopt(new(quorum.Shared)) // the members of a removed shard must stop asking the home for users
+		st.adopt(new(quorum.Shared)) // the members of a removed shard must stop asking the coordinator for users
 	}
 }
 
@@ -96,16 +96,16 @@ func (st *settings) adopt(change *quorum.Shared) {
 	})
 }
 
-// MayLagHome implements member.Shards.
-func (s *Service) MayLagHome() bool {
+// MayLagCoordinator implements member.Shards.
+func (s *Service) MayLagCoordinator() bool {
 	t := s.leadership.Load()
-	return t != nil && s.followsHome() && !t.settings.inSync
+	return t != nil && s.followsCoordinator() && !t.settings.inSync
 }
 
-// followsHome reports whether this group takes its settings and users from another.
-func (s *Service) followsHome() bool {
+// followsCoordinator reports whether this group takes its settings and users from another.
+func (s *Service) followsCoordinator() bool {
 	id := s.Current().Shard
-	return id != 0 && id != shards.Home
+	return id != 0 && id != shards.Coordinator
 }
 
 // SharedChanged implements member.Shards.
@@ -115,24 +115,24 @@ func (s *Service) SharedChanged() {
 	}
 }
 
-// PassToHome implements member.Shards.
-func (s *Service) PassToHome(c *command.Ctx) error {
-	if !s.followsHome() || exec.SessionOf(c).Is(session.Shard) {
+// PassToCoordinator implements member.Shards.
+func (s *Service) PassToCoordinator(c *command.Ctx) error {
+	if !s.followsCoordinator() || exec.SessionOf(c).Is(session.Shard) {
 		return nil
 	}
-	return s.askHome(c)
+	return s.askCoordinator(c)
 }
 
 // AwaitShared implements member.Shards.
 func (s *Service) AwaitShared() func() error {
 	t := s.leadership.Load()
-	if t == nil || s.Current().Shard != shards.Home {
+	if t == nil || s.Current().Shard != shards.Coordinator {
 		return nil
 	}
 	return t.settings.awaitOthers
 }
 
-// sharedPoll is how often the home looks whether the other shards have its settings.
+// sharedPoll is how often the coordinator looks whether the other shards have its settings.
 const sharedPoll = busyPeriod / 50
 
 func (st *settings) awaitOthers() error {
@@ -152,9 +152,9 @@ func (st *settings) awaitOthers() error {
 	}
 }
 
-// laggards names the shards that lack the home's present settings, and says whether any of these still answers.
+// laggards names the shards that lack the coordinator's present settings, and says whether any of these still answers.
 func (st *settings) laggards() (names []string, anyIsUp bool) {
-	record, statuses, want := st.t.s.Current(), st.t.report.Load().statuses, st.ofHome().From
+	record, statuses, want := st.t.s.Current(), st.t.report.Load().statuses, st.ofCoordinator().From
 	for _, shard := range record.Others() {
 		if status := statuses[shard.ID]; status != nil && status.Settings == want {
 			continue

@@ -44,7 +44,7 @@ type Machine struct {
 	export    *export       // nil unless this leadership sends slots
 	importing uint64        // the number of the move whose stream is arriving, or 0
 	readyAt   time.Duration // when this leadership first saw the phase Ready
-	retryAt   time.Duration // the home opens no move before this
+	retryAt   time.Duration // the coordinator opens no move before this
 	claim     *Status       // see Claimed
 	claimedAt time.Duration
 	measured  measurement
@@ -60,13 +60,13 @@ func (m *Machine) At(c Conditions) { m.at = c }
 
 // Advance ends a step, and returns the record. The pointer is the same as before unless the record has changed.
 func (m *Machine) Advance() *Record {
-	for before := (*Record)(nil); before != m.record; { // the home may be a party of its own move
+	for before := (*Record)(nil); before != m.record; { // the coordinator may be a party of its own move
 		before = m.record
 		m.recoverMap()
 		m.takePlace()
 		m.advanceSource()
 		m.advanceTarget()
-		m.advanceHome()
+		m.advanceCoordinator()
 	}
 	r := m.record
 	invariant.Assert(!r.Slots.Overlaps(r.Incoming()), "shards: a shard imports slots that it has")
@@ -76,7 +76,7 @@ func (m *Machine) Advance() *Record {
 // Idle reports whether only an event can change anything. Otherwise the driver makes several steps a second.
 func (m *Machine) Idle() bool {
 	r := m.record
-	return m.export == nil && r.Step.Phase != Ready && !r.Recovered && !m.homeHasWork()
+	return m.export == nil && r.Step.Phase != Ready && !r.Recovered && !m.coordinatorHasWork()
 }
 
 // change replaces the record by a changed copy.
@@ -182,13 +182,13 @@ func (m *Machine) StatusOf(id ID) *Status {
 // adoptMap takes the map that comes with a status, if that is the next one for this group.
 func (m *Machine) adoptMap(s *Status) {
 	r, offered := m.record, s.Map
-	if offered == nil || r.Shard == Home {
+	if offered == nil || r.Shard == Coordinator {
 		return
 	}
-	homeGroup := offered.Shards[0].Group
+	coordinatorGroup := offered.Shards[0].Group
 	isKnownCluster := r.Map != nil && offered.Cluster == r.Map.Cluster
-	isNewer := isKnownCluster && offered.Version > r.Map.Version && homeGroup == r.HomeGroup
-	invites := !isKnownCluster && r.Shard == 0 && s.Shard == Home && offered.shardOf(m.at.Self.Group) != nil
+	isNewer := isKnownCluster && offered.Version > r.Map.Version && coordinatorGroup == r.CoordinatorGroup
+	invites := !isKnownCluster && r.Shard == 0 && s.Shard == Coordinator && offered.shardOf(m.at.Self.Group) != nil
 	if isNewer || invites {
 		m.setMap(offered)
 	}
@@ -198,7 +198,7 @@ func (m *Machine) setMap(next *Map) {
 	m.change(func(r *Record) {
 		isGone := func(p Peer) bool { return next.Shard(p.Shard) == nil || next.Cluster != r.Map.Cluster }
 		r.Peers = slices.DeleteFunc(slices.Clone(r.Peers), isGone)
-		r.Map, r.HomeGroup = next, next.Shards[0].Group
+		r.Map, r.CoordinatorGroup = next, next.Shards[0].Group
 		r.Restored = SlotSet{} // from now on, the map decides which keys stay
 	})
 }

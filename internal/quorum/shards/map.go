@@ -14,14 +14,14 @@ const MaxShards = 64
 // ID is the number of a shard. It outlasts a recovery of the shard's group. 0 is no shard.
 type ID int
 
-// Home is the shard that changes the map. It cannot be removed.
-const Home ID = 1
+// Coordinator is the shard that changes the map. It cannot be removed.
+const Coordinator ID = 1
 
 // Map describes the whole cluster. A value never changes: a change makes a copy with the next version.
 type Map struct {
 	Cluster string // a random name
 	Version uint64
-	Shards  []Shard // in the order of their IDs, so the home is the first
+	Shards  []Shard // in the order of their IDs, so the coordinator is the first
 	LastID  ID
 
 	Move        Move   `json:",omitzero"`  // the open one
@@ -30,7 +30,7 @@ type Map struct {
 	LastError   string `json:",omitempty"` // of the last of those
 	PausedUntil int64  `json:",omitempty"` // no move opens before this Unix time in milliseconds
 
-	// ByHand says that an operator has chosen the goals. The home then changes them only to finish a drain.
+	// ByHand says that an operator has chosen the goals. The coordinator then changes them only to finish a drain.
 	ByHand bool `json:",omitempty"`
 	// AvoidsEviction says that a move fails rather than make a cache evict keys.
 	AvoidsEviction bool `json:",omitempty"`
@@ -54,7 +54,7 @@ func DecodeMove(text []byte) (*Move, error) {
 
 func (m *Move) involves(id ID) bool { return m.Source == id || m.Target == id }
 
-// State is what the home intends for a shard.
+// State is what the coordinator intends for a shard.
 type State string
 
 // The states of a shard.
@@ -128,17 +128,17 @@ func (m *Map) next() *Map {
 	return &next
 }
 
-var errMalformedMap = errors.New("the map lacks its home, the members of a shard, or a party of its move")
+var errMalformedMap = errors.New("the map lacks its coordinator, the members of a shard, or a party of its move")
 
 // check returns an error if a map from outside lacks something that this package relies on. It accepts nil.
 func (m *Map) check() error {
 	if m == nil {
 		return nil
 	}
-	hasHome := len(m.Shards) > 0 && m.Shards[0].ID == Home
+	hasCoordinator := len(m.Shards) > 0 && m.Shards[0].ID == Coordinator
 	lacksMembers := slices.ContainsFunc(m.Shards, Shard.lacksMembers)
 	lacksParty := m.Move.Number != 0 && (m.Shard(m.Move.Source) == nil || m.Shard(m.Move.Target) == nil)
-	if !hasHome || lacksMembers || lacksParty {
+	if !hasCoordinator || lacksMembers || lacksParty {
 		return errMalformedMap
 	}
 	return nil

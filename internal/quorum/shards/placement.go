@@ -279,7 +279,7 @@ func (p *packing) put(s *sizedSlot, shard int) {
 
 // roomiest returns the staying shard that is furthest below its limit.
 func (p *packing) roomiest(limits []int64) int {
-	best := 0 // the home never drains
+	best := 0 // the coordinator never drains
 	for i, b := range p.bins {
 		if !b.draining && limits[i]-p.placed[i] > limits[best]-p.placed[best] {
 			best = i

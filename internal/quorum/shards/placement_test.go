@@ -14,9 +14,9 @@ const megabyte = 1 << 20
 
 // model is a cluster whose moves take no time. Like a real source, it cancels a move that does not fit.
 type model struct {
-	home   *Machine
-	limits []Limit // by ID, less one
-	sizes  [hashslot.Slots]int64
+	coordinator *Machine
+	limits      []Limit // by ID, less one
+	sizes       [hashslot.Slots]int64
 }
 
 // newModel spreads the slots evenly over the first shards. The others are as if they had just been added.
@@ -29,10 +29,10 @@ func newModel(withSlots int, limits ...Limit) *model {
 		}
 		s.Goal = s.Slots
 	}
-	return &model{home: newMachine("1", &Record{Shard: Home, Map: first, HomeGroup: "1"}), limits: limits}
+	return &model{coordinator: newMachine("1", &Record{Shard: Coordinator, Map: first, CoordinatorGroup: "1"}), limits: limits}
 }
 
-func (c *model) shard(id ID) *Shard { return c.home.record.Map.Shard(id) }
+func (c *model) shard(id ID) *Shard { return c.coordinator.record.Map.Shard(id) }
 
 func (c *model) bytes(slots *SlotSet) (sum int64) {
 	for slot := range slots.All() {
@@ -51,18 +51,18 @@ func (c *model) fill(id ID, bytes int64) {
 
 func (c *model) measured() *Machine {
 	var all []*Status
-	for _, s := range c.home.record.Map.Shards {
+	for _, s := range c.coordinator.record.Map.Shards {
 		status := &Status{Progress: Progress{Cluster: "cluster", Shard: s.ID}, Sizes: new(Sizes)}
 		status.Roster = rosterOf(s.Group)
 		status.SetLimit(c.limits[s.ID-1])
 		for slot := range s.Slots.All() {
 			status.Sizes.Slots[slot] = c.sizes[slot]
 		}
-		c.home.heard[s.ID] = status
+		c.coordinator.heard[s.ID] = status
 		all = append(all, status)
 	}
-	c.home.Measured(all)
-	return c.home
+	c.coordinator.Measured(all)
+	return c.coordinator
 }
 
 func (c *model) removeLast() error { return c.measured().Remove(fmt.Sprint(len(c.limits), ":6379")) }
@@ -84,20 +84,20 @@ func (c *model) run(err error) outcome {
 	}
 	result := fitted
 	for failures := 0; failures < 10; {
-		move, ok := c.home.nextMove()
+		move, ok := c.coordinator.nextMove()
 		if !ok {
 			return result
 		}
 		limit := c.limits[move.Target-1]
 		switch {
 		case limit.Takes(c.bytes(&c.shard(move.Target).Slots), c.bytes(&move.Slots)):
-			c.home.completeMove(&move)
-		case limit.Evicts && !c.home.record.Map.AvoidsEviction:
-			c.home.completeMove(&move)
+			c.coordinator.completeMove(&move)
+		case limit.Evicts && !c.coordinator.record.Map.AvoidsEviction:
+			c.coordinator.completeMove(&move)
 			result = evicted
 		default:
 			failures++
-			c.home.abandonMove(&move, "no room")
+			c.coordinator.abandonMove(&move, "no room")
 			c.measured().Replan()
 		}
 	}
@@ -105,7 +105,7 @@ func (c *model) run(err error) outcome {
 }
 
 func (c *model) ranges() (count int) {
-	for _, s := range c.home.record.Map.Shards {
+	for _, s := range c.coordinator.record.Map.Shards {
 		for range s.Slots.Ranges() {
 			count++
 		}
@@ -148,7 +148,7 @@ func TestPlansPutSkewedDataWhereThereIsRoom(t *testing.T) {
 		for slot := range c.shard(last).Slots.All() {
 			largest = max(largest, c.sizes[slot])
 		}
-		for id := Home; id < last; id++ {
+		for id := Coordinator; id < last; id++ {
 			room := c.limits[id-1].Capacity - c.bytes(&c.shard(id).Slots)
 			usable, roomiest = usable+max(room-largest, 0), max(roomiest, room)
 		}
@@ -181,8 +181,8 @@ func TestEvenDataGetEvenRanges(t *testing.T) {
 				c.sizes[slot] = int64(perSlot * (slot % 3))
 			}
 			c.run(c.removeLast())
-			if slots := &c.shard(Home).Slots; slots.Len() != hashslot.Slots/2 || c.ranges() != 4 {
-				t.Errorf("%+v, %d bytes per slot: the home has %s, want half in 2 ranges", limit, perSlot, slots.Text())
+			if slots := &c.shard(Coordinator).Slots; slots.Len() != hashslot.Slots/2 || c.ranges() != 4 {
+				t.Errorf("%+v, %d bytes per slot: the coordinator has %s, want half in 2 ranges", limit, perSlot, slots.Text())
 			}
 		}
 	}
@@ -200,9 +200,9 @@ func TestNewShardGetsLargeSlotsFromAnyRange(t *testing.T) {
 }
 
 func TestRequestsByRoom(t *testing.T) {
-	const tag = 11000 // a slot of shard 3, which an even split gives to the home
+	const tag = 11000 // a slot of shard 3, which an even split gives to the coordinator
 	assign := func(c *model) error {
-		wanted := Assignment{To: Home}
+		wanted := Assignment{To: Coordinator}
 		wanted.Slots.Add(tag)
 		return c.measured().Assign([]Assignment{wanted})
 	}
@@ -241,26 +241,26 @@ func TestRequestsByRoom(t *testing.T) {
 }
 
 func TestCacheOfAnOlderVersionDoesNotGetAllSlots(t *testing.T) {
-	home := newMachine("home", new(Record))
-	home.at.Self.Bytes, home.at.Self.CacheCapacity = 100*megabyte, 100*megabyte
-	if err := home.Add([]*Status{NewStatus(new(Record), Self{Roster: rosterOf("older")}, 0, nil)}); err != nil {
+	coordinator := newMachine("home", new(Record))
+	coordinator.at.Self.Bytes, coordinator.at.Self.CacheCapacity = 100*megabyte, 100*megabyte
+	if err := coordinator.Add([]*Status{NewStatus(new(Record), Self{Roster: rosterOf("older")}, 0, nil)}); err != nil {
 		t.Fatal(err)
 	}
-	if got := home.record.Map.Shard(2).Goal.Len(); got != hashslot.Slots/2 {
+	if got := coordinator.record.Map.Shard(2).Goal.Len(); got != hashslot.Slots/2 {
 		t.Errorf("the new shard is to get %d slots, want half", got)
 	}
 }
 
 func TestPlanFromAnIncompleteMeasurementAsksForAnother(t *testing.T) {
 	for _, isCutShort := range []bool{false, true} {
-		home := newModel(2, Limit{}, Limit{}).measured()
+		coordinator := newModel(2, Limit{}, Limit{}).measured()
 		if isCutShort {
-			home.MeasureAgain()
+			coordinator.MeasureAgain()
 		}
-		if err := home.Remove("2:6379"); err != nil {
+		if err := coordinator.Remove("2:6379"); err != nil {
 			t.Fatal(err)
 		}
-		if got := home.WantsSizes(); got != isCutShort {
+		if got := coordinator.WantsSizes(); got != isCutShort {
 			t.Errorf("cut short: %t, but WantsSizes returns %t", isCutShort, got)
 		}
 	}

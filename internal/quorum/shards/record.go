@@ -23,17 +23,18 @@ type Record struct {
 	Step  Step    `json:",omitzero"`
 	// Arrivals grows whenever clients may be sent here for further slots, and again when the shard serves these.
 	Arrivals uint64 `json:",omitempty"`
-	// Recovered says that the group may have forgotten part of its log. It serves nothing until the home admits it.
+	// Recovered says that the group may have forgotten part of its log. It serves nothing until the coordinator admits
+	// it.
 	Recovered bool `json:",omitempty"`
 	// Restored has the slots that the file covered from which a new group has loaded its keys. It is empty if there
 	// was no file, or if the file did not say.
 	Restored SlotSet `json:",omitzero"`
 
-	Map       *Map   `json:",omitempty"` // the newest that it has seen; a removed shard keeps it to direct clients
-	HomeGroup string `json:",omitempty"` // the group whose maps it accepts
-	Peers     []Peer `json:",omitempty"` // the other shards, as far as it has heard them
-	// Removed is the shards that the home has taken out of the map, until that is committed. A log that ends before
-	// then may be a deposed leader's, whose successor has given them slots. So a recovery has to ask them.
+	Map              *Map   `json:",omitempty"`          // the newest that it has seen; a removed shard keeps it to direct clients
+	CoordinatorGroup string `json:"HomeGroup,omitempty"` // the group whose maps it accepts
+	Peers            []Peer `json:",omitempty"`          // the other shards, as far as it has heard them
+	// Removed is the shards that the coordinator has taken out of the map, until that is committed. A log that ends
+	// before then may be a deposed leader's, whose successor has given them slots. So a recovery has to ask them.
 	Removed []Shard `json:",omitempty"`
 }
 
@@ -128,7 +129,7 @@ func (r *Record) Kept() *SlotSet {
 	switch phase := r.Step.Phase; {
 	case r.Map == nil: // a new group may have loaded a backup
 		return hashslot.All()
-	case r.Recovered: // the home may give it these slots, but half an import is of no use
+	case r.Recovered: // the coordinator may give it these slots, but half an import is of no use
 		keepsMove = phase == Ready || phase == Released
 	case phase == Released: // if the target is lost first, or this entry is, the keys are still needed
 		keepsMove = !r.Map.hasClosed(&r.Step.Move)
@@ -203,8 +204,8 @@ func (r *Record) Contact(s *Shard) Contact {
 
 // groupOf returns the group whose word counts for a shard.
 func (r *Record) groupOf(s *Shard) string {
-	if s.ID == Home {
-		return r.HomeGroup
+	if s.ID == Coordinator {
+		return r.CoordinatorGroup
 	}
 	return s.Group
 }

@@ -13,18 +13,19 @@ import (
 // QUORUM RECOVER makes a new group from one member's log. That log may lack a release, or end with entries that were
 // never committed. So the new group's record is Recovered, and its own word about slots no longer counts.
 //
-// The home names the new group in the map, and from then on the shards ignore the old one. It settles an open move of
-// that shard by what the other party says. Then the map is right about the shard, which takes its slots from there.
+// The coordinator names the new group in the map, and from then on the shards ignore the old one. It settles an open
+// move of that shard by what the other party says. Then the map is right about the shard, which takes its slots from
+// there.
 //
-// If the home itself was recovered, its map may be outdated too. It first needs each shard's promise to accept no
-// further map of the old group, as in the first phase of Paxos. Then it goes on from the newest map that any has.
+// If the coordinator itself was recovered, its map may be outdated too. It first needs each shard's promise to accept
+// no further map of the old group, as in the first phase of Paxos. Then it goes on from the newest map that any has.
 
 // AfterRecovery returns the record of a group that is recovered from one with r.
 func (r *Record) AfterRecovery() *Record {
 	next := *r
 	next.Recovered = r.Recovered || r.Shard != 0
-	if r.Shard == Home {
-		next.HomeGroup = ""
+	if r.Shard == Coordinator {
+		next.CoordinatorGroup = ""
 	}
 	if r.IsRemoved() { // this log may be a deposed leader's, which has missed the release of these slots
 		next.Slots = SlotSet{}
@@ -41,14 +42,14 @@ func (r *Record) AfterRestore() *Record {
 	return next
 }
 
-// awaitsMap reports whether this is a recovered home that has yet to find the newest map.
-func (r *Record) awaitsMap() bool { return r.Shard == Home && r.HomeGroup == "" }
+// awaitsMap reports whether this is a recovered coordinator that has yet to find the newest map.
+func (r *Record) awaitsMap() bool { return r.Shard == Coordinator && r.CoordinatorGroup == "" }
 
 // claimLife is how long a claim counts. The shards repeat it every second.
 const claimLife = 10 * time.Second
 
-// noteClaim remembers that a cluster takes this empty group for one of its shards. A group that is to replace the home
-// learns the map in this way.
+// noteClaim remembers that a cluster takes this empty group for one of its shards. A group that is to replace the
+// coordinator learns the map in this way.
 func (m *Machine) noteClaim(s *Status) {
 	r := m.record
 	expected := s.To
@@ -68,11 +69,11 @@ func (m *Machine) noteClaim(s *Status) {
 	m.followClaim()
 }
 
-// followClaim makes a replacement the home, if that is the shard which the cluster has lost.
+// followClaim makes a replacement the coordinator, if that is the shard which the cluster has lost.
 func (m *Machine) followClaim() {
 	theirs := cmp.Or(m.claim.Map, m.record.Map)
-	if m.record.Recovered && m.claim.To.Shard == Home && theirs != nil {
-		m.change(func(r *Record) { r.Shard, r.Map, r.HomeGroup = Home, theirs, "" })
+	if m.record.Recovered && m.claim.To.Shard == Coordinator && theirs != nil {
+		m.change(func(r *Record) { r.Shard, r.Map, r.CoordinatorGroup = Coordinator, theirs, "" })
 	}
 }
 
@@ -141,9 +142,9 @@ func (m *Machine) noteReplacement(asked ID, s *Status) {
 	case r.awaitsMap() && s.Shard == 0 && (isSame || replaces): // it is removed, not invited yet, or lost too
 		m.heard[asked] = s
 	case isSame, !wasRecovered && !replaces:
-	case asked == Home:
-		m.noticef("The cluster's home has been recovered.")
-		m.change(func(r *Record) { r.HomeGroup = s.Group })
+	case asked == Coordinator:
+		m.noticef("The cluster's coordinator has been recovered.")
+		m.change(func(r *Record) { r.CoordinatorGroup = s.Group })
 	case m.leadsCluster() && s.Recovered:
 		m.noticef("Shard %d has been recovered.", asked)
 		m.changeMap(func(next *Map) { next.Shard(asked).replaceBy(&s.Roster, next.Version) })
@@ -154,7 +155,7 @@ func (s *Shard) replaceBy(group *Roster, version uint64) {
 	s.Group, s.Members, s.Recovering, s.Since = group.Group, group.addrs(), true, version
 }
 
-// newestMap returns the newest map that any shard has shown to a recovered home, or nil.
+// newestMap returns the newest map that any shard has shown to a recovered coordinator, or nil.
 func (m *Machine) newestMap() (newest *Map) {
 	for _, s := range m.heard {
 		if s.Cluster == m.record.Map.Cluster && s.Map.version() > newest.version() { // equal versions are equal maps
@@ -171,7 +172,7 @@ func (m *Machine) others() []*Shard {
 		return r.Others()
 	}
 	newest := m.newestMap()
-	all := (&Record{Shard: Home, Map: newest}).Others()
+	all := (&Record{Shard: Coordinator, Map: newest}).Others()
 	if r.Map.Version <= newest.version() {
 		return all
 	}
@@ -183,7 +184,7 @@ func (m *Machine) others() []*Shard {
 	return all
 }
 
-// Unheard returns the shards for which a recovered home is waiting.
+// Unheard returns the shards for which a recovered coordinator is waiting.
 func (m *Machine) Unheard() (ids []ID) {
 	if !m.record.awaitsMap() {
 		return nil
@@ -196,13 +197,13 @@ func (m *Machine) Unheard() (ids []ID) {
 	return ids
 }
 
-// hasAnswered reports whether a shard's group has given a recovered home its promise, or is outside the cluster. A
-// group that was removed and added again has two IDs and knows only one, so its name or its addresses count too.
+// hasAnswered reports whether a shard's group has given a recovered coordinator its promise, or is outside the cluster.
+// A group that was removed and added again has two IDs and knows only one, so its name or its addresses count too.
 func (m *Machine) hasAnswered(shard *Shard) bool {
 	addrs := m.record.Contact(shard).Addrs
 	for _, s := range m.heard {
 		isThatShard := s.Shard == shard.ID || s.Group == shard.Group || s.Recovered && s.hasAny(addrs)
-		hasPromised := s.HomeGroup == m.at.Self.Group && s.Map != nil
+		hasPromised := s.CoordinatorGroup == m.at.Self.Group && s.Map != nil
 		if isThatShard && (hasPromised || s.Shard == 0) {
 			return true
 		}
@@ -210,14 +211,15 @@ func (m *Machine) hasAnswered(shard *Shard) bool {
 	return false
 }
 
-// A group that was just joining may have a map that the recovered home has not heard of. These gaps put the home's next
-// versions and IDs beyond those in that map.
+// A group that was just joining may have a map that the recovered coordinator has not heard of. These gaps put the
+// coordinator's next versions and IDs beyond those in that map.
 const (
 	versionGap = 1_000_000
 	idGap      = 100
 )
 
-// recoverMap lets a recovered home go on from the newest map, once all shards have promised to take only its own.
+// recoverMap lets a recovered coordinator go on from the newest map, once all shards have promised to take only its
+// own.
 func (m *Machine) recoverMap() {
 	r := m.record
 	if !r.awaitsMap() || len(m.Unheard()) > 0 {
@@ -230,11 +232,11 @@ func (m *Machine) recoverMap() {
 	if r.Map.Completed >= newest.version() {
 		newest = r.Map
 	}
-	m.noticef("The recovered home goes on from version %d of the map.", newest.Version)
+	m.noticef("The recovered coordinator goes on from version %d of the map.", newest.Version)
 	next := newest.next()
 	next.Version += versionGap
 	next.LastID += idGap
-	next.Shard(Home).replaceBy(&m.at.Self.Roster, next.Version)
+	next.Shard(Coordinator).replaceBy(&m.at.Self.Roster, next.Version)
 	m.setMap(next)
 	if move := &next.Move; move.Number != 0 && move.Number == r.Map.Completed { // no other shard has seen it close
 		m.completeMove(move)
@@ -246,6 +248,6 @@ func (m *Machine) takeSlotsBack(place *Shard) {
 	if m.cfg.HasKeys(place.Slots.Without(m.record.Kept())) {
 		return
 	}
-	m.noticef("The home has admitted this group as shard %d, with %d slots.", place.ID, place.Slots.Len())
+	m.noticef("The coordinator has admitted this group as shard %d, with %d slots.", place.ID, place.Slots.Len())
 	m.change(func(r *Record) { r.Recovered, r.Slots, r.Step = false, place.Slots, Step{} })
 }

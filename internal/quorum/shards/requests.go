@@ -15,22 +15,22 @@ import (
 
 // The errors of requests that need no details.
 var (
-	ErrNoCluster = errors.New("this group is not part of a cluster. Run QUORUM SHARD ADD to create one")
-	ErrRemoved   = errors.New("this group has been removed from its cluster. Stop it, or add it again at another shard")
-	errNotHome   = errors.New("this group is not the cluster's home")
-	errAwaitsMap = errors.New("the home has been recovered, and waits to hear from all shards")
-	errIsHome    = errors.New("that is the home, which cannot be removed")
-	errTooMany   = fmt.Errorf("a cluster has at most %d shards", MaxShards)
+	ErrNoCluster      = errors.New("this group is not part of a cluster. Run QUORUM SHARD ADD to create one")
+	ErrRemoved        = errors.New("this group has been removed from its cluster. Stop it, or add it again at another shard")
+	errNotCoordinator = errors.New("this group is not the cluster's coordinator")
+	errAwaitsMap      = errors.New("the coordinator has been recovered, and waits to hear from all shards")
+	errIsCoordinator  = errors.New("that is the coordinator, which cannot be removed")
+	errTooMany        = fmt.Errorf("a cluster has at most %d shards", MaxShards)
 )
 
-func (m *Machine) checkIsHome() error {
+func (m *Machine) checkIsCoordinator() error {
 	switch r := m.record; {
 	case r.Map == nil:
 		return ErrNoCluster
 	case r.IsRemoved():
 		return ErrRemoved
-	case r.Shard != Home:
-		return errNotHome
+	case r.Shard != Coordinator:
+		return errNotCoordinator
 	case r.awaitsMap():
 		return errAwaitsMap
 	}
@@ -38,8 +38,8 @@ func (m *Machine) checkIsHome() error {
 }
 
 // Add adds the groups that have just replied with these statuses, and evens out the data. A group that is part of the
-// cluster already stays, even if it was being removed. If this group is in no cluster, it becomes the home of a new
-// one, and gets all slots.
+// cluster already stays, even if it was being removed. If this group is in no cluster, it becomes the coordinator of a
+// new one, and gets all slots.
 func (m *Machine) Add(groups []*Status) error {
 	next, err := m.mapToExtend()
 	if err != nil {
@@ -71,7 +71,7 @@ func (m *Machine) mapToExtend() (*Map, error) {
 	case self.Unfit != "":
 		return nil, errors.New(self.Unfit)
 	case r.Map != nil:
-		return r.Map.next(), m.checkIsHome()
+		return r.Map.next(), m.checkIsCoordinator()
 	case m.Claimed() != "":
 		return nil, errors.New(m.Claimed())
 	}
@@ -92,7 +92,7 @@ func (m *Map) add(group *Roster, state State) *Shard {
 func (m *Machine) checkJoiner(to *Map, group *Status) error {
 	const startEmpty = "Start its members with empty directories and quorum-sharded yes"
 	wasRemoved := group.Cluster == to.Cluster && to.Shard(group.Shard) == nil // it may not have heard that yet
-	hadHomeHere := group.Map != nil && m.at.Self.hasAny(group.Map.Shards[0].Members)
+	hadCoordinatorHere := group.Map != nil && m.at.Self.hasAny(group.Map.Shards[0].Members)
 	isAtAShard := func(member Member) bool { return m.record.Find(member.Addr.Client()) != nil }
 	switch {
 	case group.Unfit != "":
@@ -100,8 +100,8 @@ func (m *Machine) checkJoiner(to *Map, group *Status) error {
 	case group.CrossSlot || m.at.Self.CrossSlot:
 		return errors.New("commands across slots cannot work with several shards. Set cluster-cross-slot no in " +
 			"both groups, and check that your applications still work")
-	case group.Shard != 0 && group.Cluster != to.Cluster && hadHomeHere:
-		return errors.New("its cluster has lost its home, which was at this group's addresses. To replace that home, " +
+	case group.Shard != 0 && group.Cluster != to.Cluster && hadCoordinatorHere:
+		return errors.New("its cluster has lost its coordinator, which was at this group's addresses. To replace that coordinator, " +
 			"start this group with empty directories, and run QUORUM RECOVER ACCEPT-DATA-LOSS on it")
 	case group.Shard != 0 && !wasRemoved:
 		return fmt.Errorf("it is shard %d of the cluster %.8s. Remove it there first", group.Shard, group.Cluster)
@@ -125,7 +125,7 @@ func (m *Machine) checkJoiner(to *Map, group *Status) error {
 // that are new in that map.
 func (m *Machine) evenOut(next *Map, joiners map[ID]*Status) error {
 	statusOf := func(id ID) *Status {
-		if id == Home { // the record does not say so before the first map
+		if id == Coordinator { // the record does not say so before the first map
 			return &Status{Self: m.at.Self}
 		}
 		return cmp.Or(joiners[id], m.StatusOf(id))
@@ -145,7 +145,7 @@ func (m *Machine) evenOut(next *Map, joiners map[ID]*Status) error {
 // pursue makes a map with new goals the present one.
 func (m *Machine) pursue(next *Map) {
 	if m.record.Map == nil {
-		m.change(func(r *Record) { *r = Record{Shard: Home, Slots: *hashslot.All()} })
+		m.change(func(r *Record) { *r = Record{Shard: Coordinator, Slots: *hashslot.All()} })
 	}
 	next.Failures, next.LastError, m.retryAt = 0, "", 0
 	m.setMap(next)
@@ -153,15 +153,15 @@ func (m *Machine) pursue(next *Map) {
 
 // Remove drains the shard that has a member with this host:port for clients, and then forgets that shard.
 func (m *Machine) Remove(client string) error {
-	if err := m.checkIsHome(); err != nil {
+	if err := m.checkIsCoordinator(); err != nil {
 		return err
 	}
 	leaving := m.record.Find(client)
 	switch {
 	case leaving == nil:
 		return fmt.Errorf("no shard has a member at %s. See QUORUM SHARD LIST", client)
-	case leaving.ID == Home:
-		return errIsHome
+	case leaving.ID == Coordinator:
+		return errIsCoordinator
 	}
 	next := m.record.Map.next()
 	next.Shard(leaving.ID).State = Draining
@@ -177,7 +177,7 @@ type Assignment struct {
 // Assign moves particular slots. They stay there until the next Add or Remove. A cache needs room for them too,
 // unless all shards are full.
 func (m *Machine) Assign(wanted []Assignment) error {
-	if err := m.checkIsHome(); err != nil {
+	if err := m.checkIsCoordinator(); err != nil {
 		return err
 	}
 	next := m.record.Map.next()
@@ -206,7 +206,7 @@ func (m *Machine) Assign(wanted []Assignment) error {
 
 // Pause lets no move open for at least d. An open move goes on. 0 ends all pauses.
 func (m *Machine) Pause(d time.Duration) error {
-	if err := m.checkIsHome(); err != nil {
+	if err := m.checkIsCoordinator(); err != nil {
 		return err
 	}
 	m.changeMap(func(next *Map) {

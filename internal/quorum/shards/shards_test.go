@@ -65,42 +65,42 @@ func TestSpreadIsEvenAndMovesTheLeast(t *testing.T) {
 	})
 }
 
-// homeOfTwo returns a home with so many bytes of data, which has just opened its first move.
-func homeOfTwo(t testing.TB, size int64) (home, other *Machine) {
-	home, other = newMachine("home", new(Record)), newMachine("other", new(Record))
-	home.at.Self.Bytes = size
-	if err := home.Add([]*Status{NewStatus(other.record, other.at.Self, 0, nil)}); err != nil {
+// coordinatorOfTwo returns a coordinator with so many bytes of data, which has just opened its first move.
+func coordinatorOfTwo(t testing.TB, size int64) (coordinator, other *Machine) {
+	coordinator, other = newMachine("home", new(Record)), newMachine("other", new(Record))
+	coordinator.at.Self.Bytes = size
+	if err := coordinator.Add([]*Status{NewStatus(other.record, other.at.Self, 0, nil)}); err != nil {
 		t.Fatal(err)
 	}
-	other.Heard(NewStatus(home.Advance(), home.at.Self, 0, nil))
-	home.Heard(NewStatus(other.Advance(), other.at.Self, 0, nil))
-	home.Advance()
-	return home, other
+	other.Heard(NewStatus(coordinator.Advance(), coordinator.at.Self, 0, nil))
+	coordinator.Heard(NewStatus(other.Advance(), other.at.Self, 0, nil))
+	coordinator.Advance()
+	return coordinator, other
 }
 
 func TestMovesTakeTheirSizeAndHalveAfterAFailure(t *testing.T) {
-	home, _ := homeOfTwo(t, 16<<30) // a megabyte in each slot
+	coordinator, _ := coordinatorOfTwo(t, 16<<30) // a megabyte in each slot
 	for _, want := range []int{64, 32, 16, 8, 4, 2, 1, 1} {
-		move := home.Exporting()
+		move := coordinator.Exporting()
 		if move == nil || move.Slots.Len() != want {
 			t.Fatalf("the move is %v, want one of %d slots", move, want)
 		}
-		home.ExportFailed(move.Number, "no reason")
-		home.Advance()
-		if home.Exporting() != nil {
+		coordinator.ExportFailed(move.Number, "no reason")
+		coordinator.Advance()
+		if coordinator.Exporting() != nil {
 			t.Fatal("the next move opens without a pause")
 		}
-		home.at.Now += maxRetryPause
-		home.Advance()
+		coordinator.at.Now += maxRetryPause
+		coordinator.Advance()
 	}
 }
 
 func TestLastCopyOutlastsALostTarget(t *testing.T) {
 	for name, keepsCopy := range map[string]bool{"recovered before its import": false, "recovered when ready": true} {
 		t.Run(name, func(t *testing.T) {
-			home, target := homeOfTwo(t, 1<<20)
-			move := *home.Exporting()
-			target.Heard(NewStatus(home.record, home.at.Self, 1, nil))
+			coordinator, target := coordinatorOfTwo(t, 1<<20)
+			move := *coordinator.Exporting()
+			target.Heard(NewStatus(coordinator.record, coordinator.at.Self, 1, nil))
 			survivor := target.Advance()
 			if err := errors.Join(target.BeginImport(&move), target.EndImport(move.Number)); err != nil {
 				t.Fatal(err)
@@ -108,33 +108,33 @@ func TestLastCopyOutlastsALostTarget(t *testing.T) {
 			if keepsCopy {
 				survivor = target.Advance()
 			}
-			home.CaughtUp(move.Number)
-			home.TargetReady(move.Number, false)
+			coordinator.CaughtUp(move.Number)
+			coordinator.TargetReady(move.Number, false)
 
 			target = newMachine("other", survivor.AfterRecovery())
 			target.at.Self.Group = "recovered"
 			for seq := range uint64(3) {
-				_ = home.Replied(2, NewStatus(target.Advance(), target.at.Self, seq, nil))
-				target.Heard(NewStatus(home.Advance(), home.at.Self, 2+seq, nil))
+				_ = coordinator.Replied(2, NewStatus(target.Advance(), target.at.Self, seq, nil))
+				target.Heard(NewStatus(coordinator.Advance(), coordinator.at.Self, 2+seq, nil))
 			}
-			atHome := home.record.Served().Overlaps(&move.Slots)
+			atCoordinator := coordinator.record.Served().Overlaps(&move.Slots)
 			atTarget := target.Advance().Served().Overlaps(&move.Slots)
-			if atHome == keepsCopy || atTarget != keepsCopy {
-				t.Errorf("the source serves the slots: %v; the target does: %v", atHome, atTarget)
+			if atCoordinator == keepsCopy || atTarget != keepsCopy {
+				t.Errorf("the source serves the slots: %v; the target does: %v", atCoordinator, atTarget)
 			}
 		})
 	}
 }
 
-func TestEmptyHomeBeginsWithTheNewestMap(t *testing.T) {
-	old, other := homeOfTwo(t, 1<<20)
+func TestEmptyCoordinatorBeginsWithTheNewestMap(t *testing.T) {
+	old, other := coordinatorOfTwo(t, 1<<20)
 	empty := newMachine("home", new(Record))
 	empty.at.Self.Group = "new"
 	missedItsRemoval := *other.record
 	other.Heard(NewStatus(old.record, old.at.Self, 1, nil))
 	for _, caller := range []*Record{other.Advance(), &missedItsRemoval} {
 		s := NewStatus(caller, other.at.Self, 0, nil)
-		s.To = new(caller.Contact(caller.Map.Shard(Home)))
+		s.To = new(caller.Contact(caller.Map.Shard(Coordinator)))
 		empty.Heard(s)
 	}
 	if err := empty.Replace(); err != nil || empty.record.Map.version() != old.record.Map.Version {
@@ -142,64 +142,64 @@ func TestEmptyHomeBeginsWithTheNewestMap(t *testing.T) {
 	}
 }
 
-func TestRecoveredHomeDoesNotWaitForAnUncommittedID(t *testing.T) {
+func TestRecoveredCoordinatorDoesNotWaitForAnUncommittedID(t *testing.T) {
 	for _, group := range []string{"other", "other, recovered"} {
-		old, other := homeOfTwo(t, 1<<20)
+		old, other := coordinatorOfTwo(t, 1<<20)
 		other.at.Self.Group = group
 		old.changeShard(2, func(s *Shard) { s.ID, s.Group = 3, group }) // removed and added again, but never committed
-		home := newMachine("home", old.record.AfterRecovery())
-		home.at.Self.Group = "recovered"
+		coordinator := newMachine("home", old.record.AfterRecovery())
+		coordinator.at.Self.Group = "recovered"
 		for seq := range uint64(2) {
-			status := NewStatus(home.Advance(), home.at.Self, seq, nil)
-			_ = other.Replied(Home, status)
-			home.Heard(NewStatus(other.Advance(), other.at.Self, seq, status))
+			status := NewStatus(coordinator.Advance(), coordinator.at.Self, seq, nil)
+			_ = other.Replied(Coordinator, status)
+			coordinator.Heard(NewStatus(other.Advance(), other.at.Self, seq, status))
 		}
-		if unheard := home.Unheard(); len(unheard) > 0 {
-			t.Errorf("with the group %q, the home waits for the shards %v", group, unheard)
+		if unheard := coordinator.Unheard(); len(unheard) > 0 {
+			t.Errorf("with the group %q, the coordinator waits for the shards %v", group, unheard)
 		}
 	}
 }
 
-func TestRecoveredHomeKeepsAMoveThatNoOtherMapShows(t *testing.T) {
+func TestRecoveredCoordinatorKeepsAMoveThatNoOtherMapShows(t *testing.T) {
 	for _, changesDuringMove := range []int{0, 1} {
-		old, other := homeOfTwo(t, 1<<20)
+		old, other := coordinatorOfTwo(t, 1<<20)
 		for range changesDuringMove {
 			old.changeMap(func(*Map) {})
 		}
 		other.Heard(NewStatus(old.record, old.at.Self, 1, nil))
 		old.completeMove(old.Exporting())
 		moved := old.record.Map.Shards[1].Slots
-		home := newMachine("home", old.record.AfterRecovery())
-		home.at.Self.Group = "recovered"
-		status := NewStatus(home.Advance(), home.at.Self, 0, nil)
-		_ = other.Replied(Home, status)
-		home.Heard(NewStatus(other.Advance(), other.at.Self, 0, status))
-		if got := home.Advance().Map; got.Version < versionGap || got.Shards[1].Slots != moved {
+		coordinator := newMachine("home", old.record.AfterRecovery())
+		coordinator.at.Self.Group = "recovered"
+		status := NewStatus(coordinator.Advance(), coordinator.at.Self, 0, nil)
+		_ = other.Replied(Coordinator, status)
+		coordinator.Heard(NewStatus(other.Advance(), other.at.Self, 0, status))
+		if got := coordinator.Advance().Map; got.Version < versionGap || got.Shards[1].Slots != moved {
 			t.Errorf("after %d changes it goes on with %s", changesDuringMove, encode(got))
 		}
 	}
 }
 
-func TestRecoveredHomeAsksAShardUntilItsRemovalIsCommitted(t *testing.T) {
-	home, _ := homeOfTwo(t, 1<<20)
-	home.ExportFailed(home.Exporting().Number, "no reason")
-	home.changeShard(2, func(s *Shard) { s.State, s.Goal = Draining, SlotSet{} })
+func TestRecoveredCoordinatorAsksAShardUntilItsRemovalIsCommitted(t *testing.T) {
+	coordinator, _ := coordinatorOfTwo(t, 1<<20)
+	coordinator.ExportFailed(coordinator.Exporting().Number, "no reason")
+	coordinator.changeShard(2, func(s *Shard) { s.State, s.Goal = Draining, SlotSet{} })
 	for _, want := range []int{1, 0} {
-		record := home.Advance()
+		record := coordinator.Advance()
 		unheard := newMachine("home", record.AfterRecovery()).Unheard()
 		if record.Map.Shard(2) != nil || len(unheard) != want {
 			t.Errorf("it waits for %v after a recovery from %s", unheard, record.Encode())
 		}
-		home.at.Committed = record
+		coordinator.at.Committed = record
 	}
 }
 
 func TestForgottenShardKeepsItsKeys(t *testing.T) {
-	home, _ := homeOfTwo(t, 1<<20)
-	before := home.record.Map
-	forgotten := newMachine("other", &Record{Shard: 2, Slots: before.Shards[1].Goal, Map: before, HomeGroup: "home"})
-	home.changeMap(func(next *Map) { next.Shards, next.Move = next.Shards[:1], Move{} })
-	forgotten.Heard(NewStatus(home.record, home.at.Self, 1, nil))
+	coordinator, _ := coordinatorOfTwo(t, 1<<20)
+	before := coordinator.record.Map
+	forgotten := newMachine("other", &Record{Shard: 2, Slots: before.Shards[1].Goal, Map: before, CoordinatorGroup: "home"})
+	coordinator.changeMap(func(next *Map) { next.Shards, next.Move = next.Shards[:1], Move{} })
+	forgotten.Heard(NewStatus(coordinator.record, coordinator.at.Self, 1, nil))
 	if r := forgotten.Advance(); !r.Served().Empty() || *r.Kept() != before.Shards[1].Goal {
 		t.Errorf("it serves %s, and keeps %s", r.Served().Text(), r.Kept().Text())
 	}
@@ -207,13 +207,13 @@ func TestForgottenShardKeepsItsKeys(t *testing.T) {
 
 // A deposed leader may hear of its shard's removal without having seen the release.
 func TestRecoveredGroupOutsideTheMapKeepsNoKeys(t *testing.T) {
-	home, _ := homeOfTwo(t, 1<<20)
-	before := home.record.Map
-	record := &Record{Shard: 2, Slots: before.Shards[1].Goal, Map: before, HomeGroup: "home"}
-	home.changeMap(func(next *Map) { next.Shards, next.Move = next.Shards[:1], Move{} })
+	coordinator, _ := coordinatorOfTwo(t, 1<<20)
+	before := coordinator.record.Map
+	record := &Record{Shard: 2, Slots: before.Shards[1].Goal, Map: before, CoordinatorGroup: "home"}
+	coordinator.changeMap(func(next *Map) { next.Shards, next.Move = next.Shards[:1], Move{} })
 	hear := func(r *Record) *Record {
 		m := newMachine("other", r)
-		m.Heard(NewStatus(home.record, home.at.Self, 1, nil))
+		m.Heard(NewStatus(coordinator.record, coordinator.at.Self, 1, nil))
 		return m.Advance()
 	}
 	for _, r := range []*Record{hear(record.AfterRecovery()), hear(record).AfterRecovery()} {
@@ -224,11 +224,11 @@ func TestRecoveredGroupOutsideTheMapKeepsNoKeys(t *testing.T) {
 }
 
 func TestRefusedRequestsChangeNothing(t *testing.T) {
-	home, other := homeOfTwo(t, 1<<30)
+	coordinator, other := coordinatorOfTwo(t, 1<<30)
 	joiner := func(edit func(s *Status)) func() error {
 		s := NewStatus(new(Record), Self{Roster: rosterOf("third")}, 0, nil)
 		edit(s)
-		return func() error { return home.Add([]*Status{s}) }
+		return func() error { return coordinator.Add([]*Status{s}) }
 	}
 	for part, request := range map[string]func() error{
 		"it has data":               joiner(func(s *Status) { s.HasKeys = true }),
@@ -237,16 +237,16 @@ func TestRefusedRequestsChangeNothing(t *testing.T) {
 		"run QUORUM RECOVER": joiner(func(s *Status) {
 			s.Members = append(s.Members, other.at.Self.Members...)
 		}),
-		"has lost its home": joiner(func(s *Status) {
-			s.Shard, s.Cluster, s.Map = 2, "earlier", home.record.Map
+		"has lost its coordinator": joiner(func(s *Status) {
+			s.Shard, s.Cluster, s.Map = 2, "earlier", coordinator.record.Map
 		}),
-		"not the cluster's home": func() error { return other.Pause(time.Second) },
-		"no cluster expects":     home.Replace,
-		"is leaving":             func() error { return home.Assign([]Assignment{{To: 9}}) },
+		"not the cluster's coordinator": func() error { return other.Pause(time.Second) },
+		"no cluster expects":            coordinator.Replace,
+		"is leaving":                    func() error { return coordinator.Assign([]Assignment{{To: 9}}) },
 	} {
-		before := home.record
-		if err := request(); err == nil || !strings.Contains(err.Error(), part) || home.Advance() != before {
-			t.Errorf("got %v and the record %s, want an error with %q", err, home.record.Encode(), part)
+		before := coordinator.record
+		if err := request(); err == nil || !strings.Contains(err.Error(), part) || coordinator.Advance() != before {
+			t.Errorf("got %v and the record %s, want an error with %q", err, coordinator.record.Encode(), part)
 		}
 	}
 }
@@ -256,19 +256,19 @@ func TestClusterHasAtMost64Shards(t *testing.T) {
 	for i := range MaxShards {
 		groups = append(groups, NewStatus(new(Record), Self{Roster: rosterOf(fmt.Sprint(i))}, 0, nil))
 	}
-	home := newMachine("home", new(Record))
-	if err := home.Add(groups); err == nil || home.record.Map != nil {
+	coordinator := newMachine("home", new(Record))
+	if err := coordinator.Add(groups); err == nil || coordinator.record.Map != nil {
 		t.Errorf("one too many gives %v", err)
 	}
-	if err := home.Add(groups[1:]); err != nil {
+	if err := coordinator.Add(groups[1:]); err != nil {
 		t.Error(err)
 	}
 }
 
 // A record has to come back from the log as it was written, and routing must cope with any that decodes.
 func FuzzRecord(f *testing.F) {
-	home, other := homeOfTwo(f, 0)
-	f.Add(home.record.Encode())
+	coordinator, other := coordinatorOfTwo(f, 0)
+	f.Add(coordinator.record.Encode())
 	f.Add(other.record.Encode())
 	f.Add([]byte(`{"Shard":2}`))
 	f.Fuzz(func(t *testing.T, text []byte) {

@@ -8,7 +8,8 @@ import (
 )
 
 // Counting the bytes of each slot as they change would slow down every write. So the shards measure their slots only
-// when the home asks: before it plans, and after a move has failed. The results stay in the memory of its leader.
+// when the coordinator asks: before it plans, and after a move has failed. The results stay in the memory of its
+// leader.
 
 // Limit is how much data a shard can hold.
 type Limit struct {
@@ -41,7 +42,7 @@ func (s *Sizes) Sum() (bytes int64, largest int) {
 	return bytes, largest
 }
 
-// measurement is what the home has learned from Measured.
+// measurement is what the coordinator has learned from Measured.
 type measurement struct {
 	slots   []int64          // the bytes of each slot, wherever it is by now
 	limits  map[string]Limit // of the groups that have been measured, less their overhead

@@ -77,8 +77,8 @@ func (m *Machine) cancel(reason string) {
 	m.change(func(r *Record) { r.Step = Step{Move: move, Phase: Cancelled, Reason: reason} })
 }
 
-// revokeRelease serves released slots again if the home has closed their move in the source's favour. The home does
-// that only if the target's group is gone, and its keys with it. So the source has the last copy.
+// revokeRelease serves released slots again if the coordinator has closed their move in the source's favour. The
+// coordinator does that only if the target's group is gone, and its keys with it. So the source has the last copy.
 func (m *Machine) revokeRelease() {
 	r := m.record
 	move := r.Step.Move

@@ -58,14 +58,15 @@ type Self struct {
 	Unfit string `json:",omitempty"`
 	// CrossSlot is the setting cluster-cross-slot, which only a cluster with a single shard can honor.
 	CrossSlot bool `json:",omitempty"`
-	// Settings is the digest of the shared settings and users: the home's own, or those that another shard has adopted.
+	// Settings is the digest of the shared settings and users: the coordinator's own, or those that another shard has
+	// adopted.
 	Settings string `json:",omitempty"`
 	HasKeys  bool   `json:",omitempty"` // in slots that it does not serve
 
 	Bytes    int64 // of its data, in memory and in the tier
 	Capacity int64 `json:",omitempty"` // the most that Bytes can be; 0 for no limit
-	// CacheCapacity takes the place of Capacity in a cache. A home of an older version ignores it, and so lets a full
-	// cache shrink.
+	// CacheCapacity takes the place of Capacity in a cache. A coordinator of an older version ignores it, and so lets a
+	// full cache shrink.
 	CacheCapacity int64 `json:",omitempty"`
 }
 
@@ -83,13 +84,13 @@ func (s *Self) limit() Limit {
 
 // Progress is the part of a Record that other shards act on.
 type Progress struct {
-	Cluster    string `json:",omitempty"` // of its map
-	Shard      ID     `json:",omitempty"`
-	MapVersion uint64 `json:",omitempty"`
-	HomeGroup  string `json:",omitempty"`
-	Recovered  bool   `json:",omitempty"`
-	Standalone bool   `json:",omitempty"` // it serves all slots, and has never been part of a cluster
-	Step       Step   `json:",omitzero"`
+	Cluster          string `json:",omitempty"` // of its map
+	Shard            ID     `json:",omitempty"`
+	MapVersion       uint64 `json:",omitempty"`
+	CoordinatorGroup string `json:"HomeGroup,omitempty"`
+	Recovered        bool   `json:",omitempty"`
+	Standalone       bool   `json:",omitempty"` // it serves all slots, and has never been part of a cluster
+	Step             Step   `json:",omitzero"`
 }
 
 // Status is what a leader tells another, at each change and once a second. The other replies with its own.
@@ -105,7 +106,7 @@ type Status struct {
 
 	// These are nil if the receiver has them already.
 	Map    *Map           `json:",omitempty"`
-	Shared *quorum.Shared `json:",omitempty"` // only from the home
+	Shared *quorum.Shared `json:",omitempty"` // only from the coordinator
 }
 
 // NewStatus returns the status of a group for a receiver whose own last status is known, or nil. The record must be
@@ -120,7 +121,7 @@ func NewStatus(r *Record, self Self, seq uint64, receiver *Status) *Status {
 }
 
 func (r *Record) progress() Progress {
-	p := Progress{Shard: r.Shard, HomeGroup: r.HomeGroup, Recovered: r.Recovered, Step: r.Step}
+	p := Progress{Shard: r.Shard, CoordinatorGroup: r.CoordinatorGroup, Recovered: r.Recovered, Step: r.Step}
 	if r.Map != nil {
 		p.Cluster = r.Map.Cluster
 	} else {

@@ -11,7 +11,7 @@ var (
 	// ErrNotYet says that the same request may succeed after a later step.
 	ErrNotYet    = errors.New("the target does not know the move yet, or is still deleting old keys of these slots")
 	errNotOpen   = errors.New("the target's map has no such move")
-	errRecovered = errors.New("the target has been recovered, and the home has not admitted it yet")
+	errRecovered = errors.New("the target has been recovered, and the coordinator has not admitted it yet")
 	errRepeated  = errors.New("a failover of the source has interrupted this move")
 	errEnded     = errors.New("the target has given this move up")
 )

@@ -29,10 +29,10 @@ func TestArchiveMayEndEarlyOnlyIfItsShardWasDown(t *testing.T) {
 		{end: time.Minute, downSince: time.Minute + 3*time.Second, isComplete: true},
 		{end: time.Minute, downSince: 30 * time.Minute},
 	} {
-		home := &archive.ShardState{DownSince: map[int]int64{2: at(c.downSince)}}
-		home.Owner, home.Time = 1, at(time.Hour)
-		p := plan{states: []*archive.ShardState{home}, parts: []*archive.Part{&home.Part, {Owner: 2, Time: at(c.end)}}}
-		p.history.streams = []*archive.Stream{{Segments: []*archive.Segment{{Last: home.Time}}}}
+		coordinator := &archive.ShardState{DownSince: map[int]int64{2: at(c.downSince)}}
+		coordinator.Owner, coordinator.Time = 1, at(time.Hour)
+		p := plan{states: []*archive.ShardState{coordinator}, parts: []*archive.Part{&coordinator.Part, {Owner: 2, Time: at(c.end)}}}
+		p.history.streams = []*archive.Stream{{Segments: []*archive.Segment{{Last: coordinator.Time}}}}
 		p.history.backups = []*archive.Backup{{Manifest: archive.Manifest{SegmentTime: at(c.segmentTime)}}}
 		if err := p.checkEnds(); (err == nil) != c.isComplete {
 			t.Errorf("%+v: got %v", c, err)

@@ -25,8 +25,8 @@ const (
 )
 
 // supervisor runs a shardArchiver for each shard, and takes the scheduled backups of all shards. The archivers do not
-// depend on each other, on the home or on those backups. Each passes on what it learns about the cluster's layout, so
-// any one live shard is enough to find the others.
+// depend on each other, on the coordinator or on those backups. Each passes on what it learns about the cluster's
+// layout, so any one live shard is enough to find the others.
 type supervisor struct {
 	Job
 	interval time.Duration
@@ -121,12 +121,12 @@ func (s *supervisor) run() error {
 	return nil
 }
 
-// startKnownShards starts archivers for the home and for the shards in the newest backups. The addresses in those
-// backups make a restart independent of the one server that the user has named.
+// startKnownShards starts archivers for the coordinator and for the shards in the newest backups. The addresses in
+// those backups make a restart independent of the one server that the user has named.
 func (s *supervisor) startKnownShards() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.archiverOf(shards.Home)
+	s.archiverOf(shards.Coordinator)
 	for _, b := range s.earlier.recent() {
 		if !b.IsPartial() && b.Problem == nil {
 			now := time.UnixMicro(s.Out.Clock.Wall())
@@ -219,9 +219,9 @@ func (s *supervisor) untilDue() time.Duration {
 
 func (s *supervisor) backUpAll(maxWait time.Duration) error {
 	s.mu.Lock()
-	home := s.archivers[shards.Home]
+	coordinator := s.archivers[shards.Coordinator]
 	s.mu.Unlock()
-	seed := home.currentSeed()
+	seed := coordinator.currentSeed()
 	seed.Alone = false
 	return s.backUp(s.ctx, seed, maxWait, (*archive.Backup).CheckCoverage)
 }

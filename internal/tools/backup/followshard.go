@@ -187,7 +187,7 @@ func (a *shardArchiver) Seeds() (seeds []shards.Seed) {
 	a.parent.mu.Lock()
 	defer a.parent.mu.Unlock()
 	addrs := slices.Concat(a.announced, a.members, []string{source.Addr})
-	if a.Shard == shards.Home { // a single group may be reachable only through the user's address
+	if a.Shard == shards.Coordinator { // a single group may be reachable only through the user's address
 		addrs = slices.Insert(addrs, 0, source.Addr)
 	}
 	for _, addr := range addrs {
@@ -252,10 +252,10 @@ func (a *shardArchiver) Recorded(record []byte) {
 func (a *shardArchiver) HasBase() bool { return a.currentBase() != nil }
 
 // IsRemoved implements follow.Owner. The map of a second cluster, which somebody may have started by mistake in place
-// of a lost home, removes nothing.
+// of a lost coordinator, removes nothing.
 func (a *shardArchiver) IsRemoved() bool {
 	a.parent.mu.Lock()
 	defer a.parent.mu.Unlock()
 	layout := &a.parent.layout
-	return a.Shard != shards.Home && a.cluster == layout.Cluster && layout.Addrs[a.Shard] == nil
+	return a.Shard != shards.Coordinator && a.cluster == layout.Cluster && layout.Addrs[a.Shard] == nil
 }

@@ -189,7 +189,7 @@ func goesBeyond(stream *archive.Stream, p archive.Period) bool {
 
 // subject names a shard in messages.
 func (h history) subject(shard int) string {
-	if shard == shards.Home && len(h.shards()) <= 1 {
+	if shard == shards.Coordinator && len(h.shards()) <= 1 {
 		return h.name
 	}
 	return fmt.Sprintf("%s, shard %d,", h.name, shard)

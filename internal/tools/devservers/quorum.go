@@ -83,7 +83,7 @@ func ParseQuorum(args []string) (Plan, error) {
 	return q, q.spreadMetrics()
 }
 
-// groups divides the plan. The first group is the home of a cluster.
+// groups divides the plan. The first group is the coordinator of a cluster.
 func (q *quorumPlan) groups() (groups []*group) {
 	for i := range len(q.ports) / groupSize {
 		g := &group{quorumPlan: *q, name: "The group"}

@@ -113,7 +113,7 @@ var setups = map[string]func(t *testing.T) target{
 	},
 	"shards": func(t *testing.T) target {
 		c := harness.StartShards(t, 2, 1)
-		return at(c.Home(), "<group>", c.Groups[1].Members[0].Listed)
+		return at(c.Coordinator(), "<group>", c.Groups[1].Members[0].Listed)
 	},
 	"survivor": func(t *testing.T) target {
 		g := harness.StartGroup(t, sigrun, sigrun, sigrun)

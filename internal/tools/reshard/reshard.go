@@ -1,7 +1,7 @@
 // Package reshard is "sigrun quorum shards": it makes a cluster of groups match a list of groups, and waits for that.
 //
-// It keeps no state. Each round reads the home's map and asks for what is missing, so a run can be stopped and repeated
-// at any time. The home moves the slots, also after the run has ended.
+// It keeps no state. Each round reads the coordinator's map and asks for what is missing, so a run can be stopped and
+// repeated at any time. The coordinator moves the slots, also after the run has ended.
 package reshard
 
 import (
@@ -23,14 +23,14 @@ const pollInterval = 200 * time.Millisecond
 
 // Job describes the cluster that the user wants.
 type Job struct {
-	Groups     []Group         // at least one; the first is the home
+	Groups     []Group         // at least one; the first is the coordinator
 	AddOnly    bool            // keep the shards that are not in Groups
 	RemoveOnly bool            // add no group, and create no cluster
 	Login      client.Endpoint // for all members; its address is ignored
 	Out        io.Writer       // gets what is about to change, and the progress
 
 	// Surplus, unless empty, is a host name that exists in DNS as long as any surplus group does. Without that name the
-	// job is done, even if the home does not answer. It needs RemoveOnly.
+	// job is done, even if the coordinator does not answer. It needs RemoveOnly.
 	Surplus string
 }
 
@@ -42,7 +42,7 @@ func (j Job) Run(ctx context.Context) error {
 	r := &run{Job: j, announced: map[string]bool{}, shownAt: clock.Real.Mono()}
 	ticker := clock.NewTicker(pollInterval)
 	defer ticker.Stop()
-	status := "the home has not answered"
+	status := "the coordinator has not answered"
 	for {
 		err := r.round(ctx)
 		switch {
@@ -90,8 +90,8 @@ func (r *run) round(ctx context.Context) error {
 	case list.Cluster == "" && r.RemoveOnly:
 		r.announce("There is no cluster, and so no shard to remove.")
 		return nil
-	case list.Cluster != "" && list.ThisShard != client.HomeShard:
-		return fmt.Errorf("%w: the first must be the home, which is at %s", errWrongList,
+	case list.Cluster != "" && list.ThisShard != client.CoordinatorShard:
+		return fmt.Errorf("%w: the first must be the coordinator, which is at %s", errWrongList,
 			strings.Join(list.Shards[0].Members, ","))
 	}
 
@@ -126,7 +126,7 @@ type difference struct {
 }
 
 func (r *run) compare(ctx context.Context, list *client.ShardList) (d difference, err error) {
-	listed := map[int64]Group{client.HomeShard: r.Groups[0]}
+	listed := map[int64]Group{client.CoordinatorShard: r.Groups[0]}
 	var unknown error // about a group that could be any shard
 	for _, group := range r.Groups[1:] {
 		id, err := r.identify(ctx, group, list)
@@ -184,7 +184,7 @@ func isUnsettled(s client.Shard) bool { return s.State != "active" }
 func isStaying(s client.Shard) bool { return s.State == "active" || s.Goal > 0 }
 
 // errAccepted is the outcome of a round that has changed the map.
-var errAccepted = errors.New("the home has accepted the change")
+var errAccepted = errors.New("the coordinator has accepted the change")
 
 func (r *run) add(ctx context.Context, groups []Group) error {
 	if r.AddOnly && len(groups) == 0 {

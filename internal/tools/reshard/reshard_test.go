@@ -23,7 +23,7 @@ func newRun(t *testing.T, job Job, words string) *run {
 
 // clusterOf returns a map with a shard for each state. Shard 1 has the members a1:1 and b1:1, and so on.
 func clusterOf(states ...string) *client.ShardList {
-	list := &client.ShardList{Cluster: "name", ThisShard: client.HomeShard}
+	list := &client.ShardList{Cluster: "name", ThisShard: client.CoordinatorShard}
 	for i, state := range states {
 		id := i + 1
 		shard := client.Shard{ID: int64(id), State: state}

@@ -27,15 +27,15 @@ func (r *run) checkSuperseded(d difference) error {
 	return nil
 }
 
-// servesAllSlots reports whether a group that is in no cluster was created as a single group. Until it becomes a home,
-// its members can still go back to cluster-enabled no.
+// servesAllSlots reports whether a group that is in no cluster was created as a single group. Until it becomes a
+// coordinator, its members can still go back to cluster-enabled no.
 func (r *run) servesAllSlots(ctx context.Context, group Group) (bool, error) {
 	reply, err := group.do(ctx, r.Login, "INFO", "shards")
 	return client.ParseInfo(reply.Text)["shard_slots"] != "0", err
 }
 
-// isSurplusGone applies Job.Surplus. list is nil if the home has not answered. The home's word counts for more than
-// that of DNS, whose caches also remember that a name did not exist.
+// isSurplusGone applies Job.Surplus. list is nil if the coordinator has not answered. The coordinator's word counts for
+// more than that of DNS, whose caches also remember that a name did not exist.
 func (r *run) isSurplusGone(ctx context.Context, list *client.ShardList) bool {
 	isLiveSurplus := func(s client.Shard) bool {
 		return s.State != "down" && !slices.ContainsFunc(r.Groups, func(g Group) bool { return g.is(s) })

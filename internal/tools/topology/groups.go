@@ -49,15 +49,15 @@ func (s *survey) groups(start *Node) {
 // maxListSources is how many members are asked for the list of shards. Each one that hangs delays the picture.
 const maxListSources = 3
 
-// shardList prefers the list of the home, which alone knows what a new shard waits for. A member without a leader has
-// no list, so the other shards come last. A user who may not run QUORUM gets what INFO says.
+// shardList prefers the list of the coordinator, which alone knows what a new shard waits for. A member without a
+// leader has no list, so the other shards come last. A user who may not run QUORUM gets what INFO says.
 func (s *survey) shardList(start *Node) *client.ShardList {
 	list := shardsInInfo(start.info)
 	sources := []*Node{start}
 	for _, shard := range list.Shards {
 		switch {
 		case shard.ID == list.ThisShard || shard.State == "down":
-		case shard.ID == client.HomeShard:
+		case shard.ID == client.CoordinatorShard:
 			sources = slices.Insert(sources, 0, s.member(shard.Leader))
 		default:
 			sources = append(sources, s.member(shard.Leader))

@@ -145,7 +145,7 @@ func (l *Layout) addPrimary(ctx context.Context, addr string, line *nodesconf.No
 		return err
 	case len(line.Open) > 0:
 		return fmt.Errorf("%s is migrating slot %d; try again when it has finished", addr, line.Open[0].Slot)
-	case owner.Info.Int("shard_id") == client.HomeShard && owner.Info.Int("shard_open_move") != 0:
+	case owner.Info.Int("shard_id") == client.CoordinatorShard && owner.Info.Int("shard_open_move") != 0:
 		return errors.New("slots are moving between the shards; try again when they have finished, " +
 			"or after QUORUM SHARD PAUSE")
 	case line.Slots.Empty():

@@ -18,7 +18,7 @@ func TestArchiverBehindALoadBalancer(t *testing.T) {
 	for first, name := range []string{"home first", "home second"} {
 		t.Run(name, func(test *testing.T) {
 			t := newTool(test)
-			s := startHome(t)
+			s := startCoordinator(t)
 			s.Add(1)
 			balancer := harness.NewBalancer(t, s.Leader(first).Addr, s.Leader(1-first).Addr, s.Leader(first).Addr)
 			archiver := t.follow(balancer.Addr)

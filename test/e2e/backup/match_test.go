@@ -81,10 +81,10 @@ func TestMatchEvictsNothing(test *testing.T) {
 func TestMatchInAClusterWithOtherShards(test *testing.T) {
 	testkit.Slow(test)
 	t := newTool(test)
-	s := startHome(t)
+	s := startCoordinator(t)
 	s.Add(1)
-	t.backup(s.Home().Addr).ends(0, "")
-	s.Home().Run("QUORUM SHARD PAUSE 0")
+	t.backup(s.Coordinator().Addr).ends(0, "")
+	s.Coordinator().Run("QUORUM SHARD PAUSE 0")
 	s.Add(2)
 	for i := range 100 {
 		s.Do("DEL", "still:"+strconv.Itoa(i))

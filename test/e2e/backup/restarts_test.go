@@ -68,9 +68,9 @@ func TestClusterThatStartedOver(t *testing.T) {
 	for first, name := range []string{"home dies first", "home dies last"} {
 		t.Run(name, func(test *testing.T) {
 			t := newTool(test)
-			s := startHome(t)
+			s := startCoordinator(t)
 			s.Add(1)
-			archiver := t.followAnew(s.Home().Addr)
+			archiver := t.followAnew(s.Coordinator().Addr)
 			t.awaitVerified()
 			keyOf := []string{"b", "a"} // by group
 			for _, i := range []int{first, 1 - first} {
@@ -85,9 +85,9 @@ func TestClusterThatStartedOver(t *testing.T) {
 				g.Settle()
 			}
 			s.Add(1)
-			t.backup(s.Home().Addr, "--name", "main").ends(0, "0 keys")
+			t.backup(s.Coordinator().Addr, "--name", "main").ends(0, "0 keys")
 
-			refusal := t.restore("--target", s.Home().Addr).ends(1, "started over")
+			refusal := t.restore("--target", s.Coordinator().Addr).ends(1, "started over")
 			t.restored(t.advisedPoint(refusal)...).Expect(":502", "DBSIZE")
 		})
 	}
@@ -96,9 +96,9 @@ func TestClusterThatStartedOver(t *testing.T) {
 func TestMovesDoNotHideTheLossOfAShard(test *testing.T) {
 	testkit.Slow(test)
 	t := newTool(test)
-	s := startHome(t)
+	s := startCoordinator(t)
 	s.Add(1)
-	archiver := t.followAnew(s.Home().Addr)
+	archiver := t.followAnew(s.Coordinator().Addr)
 	t.awaitVerified()
 	s.Leader(1).Run("SET a last")
 	t.awaitArchived("a")
@@ -108,7 +108,7 @@ func TestMovesDoNotHideTheLossOfAShard(test *testing.T) {
 	lost.Restart()
 	s.Leader(1).AwaitReply("QUORUM RECOVER ACCEPT-DATA-LOSS", "+OK")
 	archiver.Await("Backed up 0 keys of shard 2", 1)
-	s.Home().Run("QUORUM SHARD PAUSE 0")
+	s.Coordinator().Run("QUORUM SHARD PAUSE 0")
 	s.AwaitMoves()
 	s.Add(2)
 	archiver.Await("of shard 3 of main to", 1)

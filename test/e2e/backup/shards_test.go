@@ -117,12 +117,12 @@ func (m *trails) wantAll(lengths []int) {
 // stillKeys are written once, to all kinds of slots.
 const stillKeys = 500
 
-// startHome starts three groups, of which the first is a cluster with the still keys.
-func startHome(t *tool) *harness.Shards {
+// startCoordinator starts three groups, of which the first is a cluster with the still keys.
+func startCoordinator(t *tool) *harness.Shards {
 	s := harness.StartShards(t, 3, 1, "repl-timestamps yes")
 	s.Add()
 	for i := range stillKeys {
-		s.Home().Run("SET still:%d v", i)
+		s.Coordinator().Run("SET still:%d v", i)
 	}
 	return s
 }
@@ -130,13 +130,13 @@ func startHome(t *tool) *harness.Shards {
 func TestBackupWhileSlotsMove(test *testing.T) {
 	testkit.Slow(test)
 	t := newTool(test)
-	m, s := &trails{tool: t}, startHome(t)
-	s.Home().Run("CONFIG SET rdb-key-save-delay 2000")
+	m, s := &trails{tool: t}, startCoordinator(t)
+	s.Coordinator().Run("CONFIG SET rdb-key-save-delay 2000")
 	var began time.Time
 	m.during(s, func() {
 		s.BeginAdding(1, 2)
-		s.Home().Await("a move", func() bool {
-			info := s.Home().Info("shards")
+		s.Coordinator().Await("a move", func() bool {
+			info := s.Coordinator().Info("shards")
 			return info["shard_open_move"] != "0" || info["shard_slots_to_move"] == "0"
 		})
 		began = time.Now()
@@ -152,13 +152,13 @@ func TestBackupWhileSlotsMove(test *testing.T) {
 func TestLostShardComesBackFromItsBackup(test *testing.T) {
 	testkit.Slow(test)
 	t := newTool(test)
-	s := startHome(t)
+	s := startCoordinator(t)
 	s.Add(1, 2)
 	s.Remove(1) // so the shards' numbers are not their places in the backup
-	t.backup(s.Home().Addr).ends(0, "Backed up")
-	s.Home().Run("QUORUM SHARD PAUSE 3600")
+	t.backup(s.Coordinator().Addr).ends(0, "Backed up")
+	s.Coordinator().Run("QUORUM SHARD PAUSE 3600")
 	s.BeginAdding(1)
-	t.restore("--target", s.Home().Addr, "--replace").ends(1, "is moving slots")
+	t.restore("--target", s.Coordinator().Addr, "--replace").ends(1, "is moving slots")
 
 	lost := s.Groups[2].Members[0]
 	t.restore("--shard", "2", "--dir", t.TempDir()).ends(1, "has no shard 2")
@@ -175,8 +175,8 @@ func TestLostShardComesBackFromItsBackup(test *testing.T) {
 func TestUndoFlushAllOfACluster(test *testing.T) {
 	testkit.Slow(test)
 	t := newTool(test)
-	m, s := &trails{tool: t}, startHome(t)
-	archiver := t.followAnew(s.Home().Addr)
+	m, s := &trails{tool: t}, startCoordinator(t)
+	archiver := t.followAnew(s.Coordinator().Addr)
 	m.during(s, func() {
 		s.BeginAdding(1, 2)
 		archiver.Await("Backed up", 3)
@@ -202,11 +202,11 @@ func TestUndoFlushAllOfACluster(test *testing.T) {
 func TestRestoreInsideMoves(test *testing.T) {
 	testkit.Slow(test)
 	t := newTool(test)
-	m, s, random := &trails{tool: t}, startHome(t), newModel(t)
+	m, s, random := &trails{tool: t}, startCoordinator(t), newModel(t)
 	s.Add(1, 2)
 	archiver := t.followAnew(s.Leader(1).Addr)
 	t.awaitRestorable(s)
-	s.Home().Run("QUORUM SHARD PAUSE 0") // the backup has paused the moves
+	s.Coordinator().Run("QUORUM SHARD PAUSE 0") // the backup has paused the moves
 	began := time.Now()
 	m.during(s, func() {
 		for i := range testkit.Cases(2, 12) {
@@ -255,21 +255,21 @@ func (t *tool) awaitRestorable(s *harness.Shards) {
 	}
 }
 
-func TestArchiverOutlastsALostHome(test *testing.T) {
+func TestArchiverOutlastsALostCoordinator(test *testing.T) {
 	testkit.Slow(test)
 	t := newTool(test)
-	s := startHome(t)
+	s := startCoordinator(t)
 	s.Add(1)
-	archiver := t.followAnew(s.Home().Addr)
-	home := s.Groups[0].Members[0]
-	home.Kill()
-	home.Wipe()
-	home.Restart()
+	archiver := t.followAnew(s.Coordinator().Addr)
+	coordinator := s.Groups[0].Members[0]
+	coordinator.Kill()
+	coordinator.Wipe()
+	coordinator.Restart()
 	archiver.Await("cannot follow shard 1", 1)
 	s.Leader(1).Expect("+OK", "SET", "a", "later")
 	t.awaitArchived("a")
 
-	// The gap in the home's archive must not keep the other shard from being restored.
+	// The gap in the coordinator's archive must not keep the other shard from being restored.
 	s.Leader(1).Expect("+OK", "SET", "d", "by mistake")
 	mistake := t.awaitArchived("d").position
 	t.restore("--before", mistake, "--dir", t.TempDir()).ends(1, "has a gap")
@@ -279,11 +279,11 @@ func TestArchiverOutlastsALostHome(test *testing.T) {
 func TestRemovedGroupStandsForNoCluster(test *testing.T) {
 	testkit.Slow(test)
 	t := newTool(test)
-	s := startHome(t)
+	s := startCoordinator(t)
 	s.Add(1)
 	s.Remove(1)
 	t.backup(s.Leader(1).Addr).ends(1, "has been removed")
-	t.backup(s.Home().Addr).ends(0, "")
+	t.backup(s.Coordinator().Addr).ends(0, "")
 	t.restore("--target", s.Leader(1).Addr, "--replace").ends(1, "has been removed")
 	t.restore("--target", s.Leader(2).Addr).ends(1, "Run QUORUM SHARD ADD")
 }
@@ -291,9 +291,9 @@ func TestRemovedGroupStandsForNoCluster(test *testing.T) {
 func TestShardWithoutABaseIsReported(test *testing.T) {
 	testkit.Slow(test)
 	t := newTool(test)
-	s := startHome(t)
-	s.Home().Run("ACL SETUSER default -client|pause") // the base of a single shard needs no pause
-	archiver := t.followAnew(s.Home().Addr)
+	s := startCoordinator(t)
+	s.Coordinator().Run("ACL SETUSER default -client|pause") // the base of a single shard needs no pause
+	archiver := t.followAnew(s.Coordinator().Addr)
 	s.Add(1)
 	archiver.Await("of shard 2", 1)
 	archiver.stop()
@@ -310,12 +310,12 @@ func TestShardWithoutABaseIsReported(test *testing.T) {
 func TestLostShardHasGainedSlotsSinceTheBackup(test *testing.T) {
 	testkit.Slow(test)
 	t := newTool(test)
-	s := startHome(t)
-	fill(s.Home(), classicData, sigrunData)
+	s := startCoordinator(t)
+	fill(s.Coordinator(), classicData, sigrunData)
 	s.Add(1, 2)
 	keys := s.Keys()
-	t.backup(s.Home().Addr).ends(0, "all slots")
-	s.Home().Run("QUORUM SHARD PAUSE 0")
+	t.backup(s.Coordinator().Addr).ends(0, "all slots")
+	s.Coordinator().Run("QUORUM SHARD PAUSE 0")
 	s.Remove(1)
 	digest := s.Leader(2).Digest()
 
@@ -340,16 +340,16 @@ func TestLostShardHasGainedSlotsSinceTheBackup(test *testing.T) {
 func TestBackupAsADrainEnds(test *testing.T) {
 	testkit.Slow(test)
 	t := newTool(test)
-	s := startHome(t)
+	s := startCoordinator(t)
 	s.Add(1)
-	before := s.Home().Do("INFO", "everything").Text
+	before := s.Coordinator().Do("INFO", "everything").Text
 	s.Remove(1)
 
 	// The seed still lists the group, as it does for a moment after the group has left.
 	_, listed, _ := strings.Cut(before, "\r\nshard2:")
 	listed, _, _ = strings.Cut(listed, "\r\n")
 	filler := regexp.MustCompile(`(?s)shard_moves_released:.*shard_last_hold_usec:\d+`)
-	stale := harness.NewFilteringProxy(t, s.Home().Addr, harness.Filters{Replies: func(data []byte) []byte {
+	stale := harness.NewFilteringProxy(t, s.Coordinator().Addr, harness.Filters{Replies: func(data []byte) []byte {
 		return filler.ReplaceAllFunc(data, func(lines []byte) []byte {
 			return fmt.Appendf(nil, "%-*s", len(lines), "shard2:"+listed)
 		})
@@ -370,9 +370,9 @@ func TestArchiverStartsWhileAShardIsDown(t *testing.T) {
 	}{{"seed", 0, true}, {"other shard", 1, true}, {"first start", 1, false}} {
 		t.Run(c.name, func(test *testing.T) {
 			t := newTool(test)
-			s := startHome(t)
+			s := startCoordinator(t)
 			s.Add(1)
-			seed, dead := s.Home().Addr, s.Groups[c.dead].Members[0]
+			seed, dead := s.Coordinator().Addr, s.Groups[c.dead].Members[0]
 			if c.isRestart {
 				archiver := t.followAnew(seed)
 				t.awaitVerified()
@@ -398,8 +398,8 @@ func TestArchiverStartsWhileAShardIsDown(t *testing.T) {
 func TestArchiverFinishesAShardThatLeftInItsAbsence(test *testing.T) {
 	testkit.Slow(test)
 	t := newTool(test)
-	s := startHome(t)
-	archiver := t.followAnew(s.Home().Addr)
+	s := startCoordinator(t)
+	archiver := t.followAnew(s.Coordinator().Addr)
 	s.Add(1)
 	archiver.Await("of shard 2", 1)
 	archiver.stop()
@@ -410,13 +410,13 @@ func TestArchiverFinishesAShardThatLeftInItsAbsence(test *testing.T) {
 	// The removed group has the only copy of the end of its stream, so the archiver has to wait for its restart.
 	removed := s.Groups[1].Members[0]
 	removed.Kill()
-	archiver = t.follow(s.Home().Addr)
+	archiver = t.follow(s.Coordinator().Addr)
 	archiver.Await("cannot follow shard 2", 1)
 	removed.Restart()
 	archiver.Await("Shard 2 has left", 1)
 	archiver.Await("Following", 2)
 	archiver.stop()
-	// The move has copied the key to the home, so the log has it twice.
+	// The move has copied the key to the coordinator, so the log has it twice.
 	mistake := slices.MinFunc(t.log("--key", "d"), func(a, b logged) int { return a.time.Compare(b.time) })
 	t.restored("--before", mistake.position).Expect(":1", "EXISTS", "a", "d")
 	t.restored().Expect(":502", "DBSIZE")

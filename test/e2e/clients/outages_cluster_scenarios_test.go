@@ -20,9 +20,9 @@ var scenarios = []struct {
 	{"settings", configureAllNodes},
 	{"dead shard", deadShard{shard: 1}.play},
 	{"dead shard, new client", deadShard{shard: 1, newClients: true}.play},
-	{"dead home", deadShard{}.play},
-	{"1 of 3 in home", deadShard{survivors: 1}.play},
-	{"1 of 3 in home, new client", deadShard{survivors: 1, newClients: true}.play},
+	{"dead coordinator", deadShard{}.play},
+	{"1 of 3 in coordinator", deadShard{survivors: 1}.play},
+	{"1 of 3 in coordinator, new client", deadShard{survivors: 1, newClients: true}.play},
 }
 
 const (

@@ -129,7 +129,7 @@ func startGroupCluster(t *testing.T) deployment {
 	s := harness.StartShards(t, shardCount, nodesPerShard, "quorum-timeout "+failureTimeout, "io-threads 1")
 	s.Add(1, 2)
 	for shard := range shardCount { // the same layout as on Valkey
-		s.Home().Run("CLUSTER MIGRATESLOTS SLOTSRANGE %d %d NODE %s",
+		s.Coordinator().Run("CLUSTER MIGRATESLOTS SLOTSRANGE %d %d NODE %s",
 			firstSlot(shard), firstSlot(shard+1)-1, nodeID(s.Leader(shard)))
 		s.AwaitMoves()
 	}
@@ -143,7 +143,7 @@ func (c groupCluster) nodes(shard int) (nodes []*harness.Node) {
 	return nodes
 }
 
-func (c groupCluster) seeds() []string { return homePorts(c.Shards) }
+func (c groupCluster) seeds() []string { return coordinatorPorts(c.Shards) }
 
 func (c groupCluster) beginHandover(primary, replica *harness.Node) {
 	port := replica.Run("CONFIG GET port").Texts()[1] // replica.Port is the local port

@@ -24,7 +24,7 @@ var shardStages = []shardStage{
 	{name: "start", change: func(*harness.Shards) {}},
 	{name: "grow", change: func(s *harness.Shards) { s.Add(1, 2) }},
 	{name: "kill a leader", change: func(s *harness.Shards) { killLeader(s.Groups[1]) }, cuts: true},
-	{name: "kill the home's leader", change: func(s *harness.Shards) { killLeader(s.Groups[0]) }, cuts: true},
+	{name: "kill the coordinator's leader", change: func(s *harness.Shards) { killLeader(s.Groups[0]) }, cuts: true},
 	{name: "shrink", change: func(s *harness.Shards) { s.Remove(2) }},
 	{name: "stop the removed group", change: stopLastGroup, cuts: true},
 	{name: "shrink and stop unnoticed", change: removeAndStop, idle: true, cuts: true},
@@ -57,7 +57,7 @@ func TestClusterOfShards(t *testing.T) {
 		t.Run(library, func(t *testing.T) {
 			s := harness.StartShards(t, 3, 3)
 			s.Add()
-			w := &listWriter{t: t, library: library, client: connect(t, homePorts(s))}
+			w := &listWriter{t: t, library: library, client: connect(t, coordinatorPorts(s))}
 			for _, stage := range shardStages {
 				stage.run(t, s, w)
 			}
@@ -65,8 +65,8 @@ func TestClusterOfShards(t *testing.T) {
 	}
 }
 
-// homePorts returns the seeds that docs/operating/shards.md asks for.
-func homePorts(s *harness.Shards) (ports []string) {
+// coordinatorPorts returns the seeds that docs/operating/shards.md asks for.
+func coordinatorPorts(s *harness.Shards) (ports []string) {
 	for _, m := range s.Groups[0].Members {
 		ports = append(ports, m.Public.Port)
 	}

@@ -111,7 +111,7 @@ func TestVerifyNoticesASlotThatLeftAndCameBack(t *testing.T) {
 	s := harness.StartShards(t, 2, 1)
 	s.Add(1)
 	s.Do("MSET", "{b}1", "v", "{b}2", "v")
-	m := between(t, s.Home(), sigrun(t))
+	m := between(t, s.Coordinator(), sigrun(t))
 	m.Sample = 1 // for its message, which comes after the layout has been read
 	m.onEvent = func(string) {
 		for _, group := range []int{1, 0} {

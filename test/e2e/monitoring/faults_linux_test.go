@@ -258,7 +258,7 @@ func testShards(r *rig) {
 	s := harness.ShardsOf(r, group(), group())
 	s.Add(1)
 	r.queries = append(r.queries, dashboardQueries(r.T)["cluster"]...)
-	r.checkHealthy(s.Home())
+	r.checkHealthy(s.Coordinator())
 
 	spare := harness.StartGroup(r, member()).Leader().Node
 	r.fires("SigrunShardProblem", spare, func() { r.prometheus.scrape(r.targets) })
@@ -267,12 +267,12 @@ func testShards(r *rig) {
 	}
 
 	r.fires("SigrunShardMovesStalled", nil, func() {
-		s.Home().Run("QUORUM SHARD PAUSE 600")
+		s.Coordinator().Run("QUORUM SHARD PAUSE 600")
 		s.Move("b", 1)
 	})
 	r.fires("SigrunShardMovesFailing", nil, func() {
-		s.Home().Run("CONFIG SET maxmemory 1") // for all shards, so the target has no room
-		s.Home().Run("QUORUM SHARD PAUSE 0")
+		s.Coordinator().Run("CONFIG SET maxmemory 1") // for all shards, so the target has no room
+		s.Coordinator().Run("QUORUM SHARD PAUSE 0")
 	})
 	kill := func(members []*harness.Member) func() {
 		return func() {
@@ -281,11 +281,11 @@ func testShards(r *rig) {
 			}
 		}
 	}
-	home := s.Groups[0].Members
-	r.fires("SigrunClusterSlotsUnserved", home[0].Node, func() {
+	coordinator := s.Groups[0].Members
+	r.fires("SigrunClusterSlotsUnserved", coordinator[0].Node, func() {
 		r.fires("SigrunShardDown", nil, kill(s.Groups[1].Members))
 	})
-	r.fires("SigrunClusterDown", home[0].Node, kill(home[1:]))
+	r.fires("SigrunClusterDown", coordinator[0].Node, kill(coordinator[1:]))
 }
 
 // testArchive plays an archiver whose store hangs, and then works again.

@@ -192,20 +192,20 @@ func TestDiscardedChangeIsUndone(t *testing.T) {
 	m.ExpectNumber("maxmemory", 0)
 }
 
-func TestShardStartsWithTheUsersOfTheHome(t *testing.T) {
+func TestShardStartsWithTheUsersOfTheCoordinator(t *testing.T) {
 	s := startShards(t, 2, 3, "quorum-timeout 3000", "user app on >old +@all", "user gone on >old +@all")
 	s.Add(1)
 	shard := s.Groups[1]
 	shard.Converge()
 	killAll(shard)
 	for _, line := range []string{"ACL SETUSER app resetpass >new", "ACL DELUSER gone"} {
-		expectError(s.Home(), line, "have yet to confirm it: 2 (")
+		expectError(s.Coordinator(), line, "have yet to confirm it: 2 (")
 	}
 	replies := map[string]string{"AUTH app old": "-WRONGPASS", "AUTH gone old": "-WRONGPASS", "AUTH app new": "+OK"}
 	expectFirstReplies(t, shard.Members[0], replies)
-	expectError(s.Home(), "ACL DELUSER gone", "have yet to confirm it: 2 (") // a second attempt is no success either
+	expectError(s.Coordinator(), "ACL DELUSER gone", "have yet to confirm it: 2 (") // a second attempt is no success either
 
-	t.Log("the shard comes to serve without the home, and its own log brings no old password back")
+	t.Log("the shard comes to serve without the coordinator, and its own log brings no old password back")
 	killAll(s.Groups[0])
 	shard.Members[1].Restart()
 	s.Leader(1).AwaitReply("SET "+highKey+" v", "+OK")
@@ -216,19 +216,19 @@ func TestShardStartsWithTheUsersOfTheHome(t *testing.T) {
 	for _, m := range s.Groups[0].Members {
 		m.Restart()
 	}
-	s.Home().AwaitReply("ACL SETUSER app >newer", "+OK")
+	s.Coordinator().AwaitReply("ACL SETUSER app >newer", "+OK")
 	shard.Members[0].AwaitReply("AUTH app newer", "+OK")
 }
 
-func TestShardIgnoresTheFileOfAHomeMemberThatDoesNotLead(t *testing.T) {
+func TestShardIgnoresTheFileOfACoordinatorMemberThatDoesNotLead(t *testing.T) {
 	s := startShards(t, 2, 3, "quorum-timeout 3000")
 	s.Add(1)
-	home, shard := s.Groups[0], s.Groups[1]
+	coordinator, shard := s.Groups[0], s.Groups[1]
 	shard.Converge()
 	killAll(shard)
-	stale := home.Leader()
-	expectError(s.Home(), "ACL SETUSER app on >new", "have yet to confirm it: 2 (")
-	killAll(home)
+	stale := coordinator.Leader()
+	expectError(s.Coordinator(), "ACL SETUSER app on >new", "have yet to confirm it: 2 (")
+	killAll(coordinator)
 
 	stale.Restart("user gone on >old +@all")
 	expectFirstReplies(t, shard.Members[0], map[string]string{"AUTH gone old": "-WRONGPASS", "AUTH app new": "+OK"})
@@ -239,8 +239,8 @@ func TestRemovedShardStartsWithItsOwnUsers(t *testing.T) {
 	s.Add(1)
 	s.Remove(1)
 	removed := s.Groups[1].Members[0]
-	s.Home().Run("ACL SETUSER app resetpass >new")
-	harness.Await(t, "a start without the home's users", func() bool {
+	s.Coordinator().Run("ACL SETUSER app resetpass >new")
+	harness.Await(t, "a start without the coordinator's users", func() bool {
 		s.Leader(1)
 		removed.Kill()
 		removed.Restart()
@@ -270,12 +270,12 @@ func TestFollowerClosesTheSessionsOfARevokedLogin(t *testing.T) {
 
 func TestNewShardClosesTheSessionsOfItsOwnUsers(t *testing.T) {
 	s := startShards(t, 2, 1, "user app on >old +@all")
-	s.Home().Run("ACL SETUSER app resetpass >new")
+	s.Coordinator().Run("ACL SETUSER app resetpass >new")
 	early := logIn(s.Groups[1].Leader().Node, "app", "old")
 	s.Add(1)
 	expectClosed(t, early)
 
 	later := logIn(s.Groups[1].Leader().Node, "app", "new")
-	s.Home().Run("ACL SETUSER app resetpass >newer")
+	s.Coordinator().Run("ACL SETUSER app resetpass >newer")
 	later.MustDo("PING")
 }

@@ -137,8 +137,8 @@ func TestClientsWithTLSAreToldTLSPorts(t *testing.T) {
 		g.Settle()
 	}
 	s.Add(1)
-	home, follower, other := s.Groups[0].Leader(), s.Groups[0].Followers()[0], s.Groups[1].Leader()
-	follower.Public.Expect(movedTo(home), "GET", lowKey)
+	coordinator, follower, other := s.Groups[0].Leader(), s.Groups[0].Followers()[0], s.Groups[1].Leader()
+	follower.Public.Expect(movedTo(coordinator), "GET", lowKey)
 	expectError(follower.Public, "GET "+highKey, other.Public.Addr)
 
 	dial := func(m *harness.Member) *testkit.Client {
@@ -149,7 +149,7 @@ func TestClientsWithTLSAreToldTLSPorts(t *testing.T) {
 	for _, hop := range []struct {
 		from, to *harness.Member
 		key      string
-	}{{home, other, highKey}, {other, home, lowKey}, {follower, home, lowKey}, {follower, other, highKey}} {
+	}{{coordinator, other, highKey}, {other, coordinator, lowKey}, {follower, coordinator, lowKey}, {follower, other, highKey}} {
 		c := dial(hop.from)
 		if reply, err := c.TryDo("GET", hop.key); !strings.HasSuffix(reply.Text, tlsAddrs[hop.to]) {
 			t.Errorf("got %v and %v, want MOVED to %s", reply, err, tlsAddrs[hop.to])
@@ -163,9 +163,9 @@ func TestClientsWithTLSAreToldTLSPorts(t *testing.T) {
 	}
 
 	// The local port is plain, so this client has to read from the former leader over a relayed connection.
-	reader := dial(home)
+	reader := dial(coordinator)
 	reader.MustDo("READONLY")
-	home.AwaitReply("FAILOVER", "+OK")
+	coordinator.AwaitReply("FAILOVER", "+OK")
 	follower.Await("the lead", follower.Leads)
 	reader.Send("GET", lowKey)
 	expectReply(t, reader, "-MOVED 3300 "+tlsAddrs[follower])

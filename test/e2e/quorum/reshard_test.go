@@ -16,48 +16,48 @@ func addresses(g *harness.Group) string { return strings.ReplaceAll(g.List(), " 
 
 func TestShardsToolMatchesTheList(t *testing.T) {
 	s := startShards(t, 3, 1)
-	home, second, third := addresses(s.Groups[0]), addresses(s.Groups[1]), addresses(s.Groups[2])
+	coordinator, second, third := addresses(s.Groups[0]), addresses(s.Groups[1]), addresses(s.Groups[2])
 	absent := harness.Host + ":" + harness.FreePort(t) + "@" + harness.FreePort(t)
 
-	runTool(t, 0, "There is no cluster", "shards", "--remove-only", home, absent)
-	runTool(t, 0, "shard 1 has 16384 slots", "shards", home)
-	fill(s.Home(), 1000, 10)
-	runTool(t, 0, "shard 3 has 5461 slots", "shards", home, absent+","+second, third)
+	runTool(t, 0, "There is no cluster", "shards", "--remove-only", coordinator, absent)
+	runTool(t, 0, "shard 1 has 16384 slots", "shards", coordinator)
+	fill(s.Coordinator(), 1000, 10)
+	runTool(t, 0, "shard 3 has 5461 slots", "shards", coordinator, absent+","+second, third)
 
 	s.Move(lowKey, 1)
 	s.AwaitMoves()
-	version := s.Home().Info("shards")["shard_map_version"]
+	version := s.Coordinator().Info("shards")["shard_map_version"]
 	alias := strings.Replace(third, harness.Host, "localhost", 1)
-	runTool(t, 0, "shard 2 has 5462 slots", "shards", home, second, alias)
-	runTool(t, 0, "The cluster is ready", "shards", home, "--add-only")
-	runTool(t, 0, "No shard is left", "shards", home, second, third, absent, "--remove-only")
-	runTool(t, 1, "not done after", "shards", home, second, absent, "--remove-only", "--timeout", "300ms")
-	runTool(t, 1, "the first must be the home", "shards", second, home)
-	runTool(t, 1, "members of one group", "shards", home, third, alias)
-	if now := s.Home().Info("shards")["shard_map_version"]; now != version {
+	runTool(t, 0, "shard 2 has 5462 slots", "shards", coordinator, second, alias)
+	runTool(t, 0, "The cluster is ready", "shards", coordinator, "--add-only")
+	runTool(t, 0, "No shard is left", "shards", coordinator, second, third, absent, "--remove-only")
+	runTool(t, 1, "not done after", "shards", coordinator, second, absent, "--remove-only", "--timeout", "300ms")
+	runTool(t, 1, "the first must be the coordinator", "shards", second, coordinator)
+	runTool(t, 1, "members of one group", "shards", coordinator, third, alias)
+	if now := s.Coordinator().Info("shards")["shard_map_version"]; now != version {
 		t.Fatalf("the map has changed from version %s to %s", version, now)
 	}
 
-	s.Home().Expect("+OK", "QUORUM", "SHARD", "PAUSE", "600")
+	s.Coordinator().Expect("+OK", "QUORUM", "SHARD", "PAUSE", "600")
 	harness.Await(t, "a removal that is paused", func() bool {
-		return strings.Contains(runTool(t, 1, "not done after", "shards", home, "--timeout", "500ms"), "paused")
+		return strings.Contains(runTool(t, 1, "not done after", "shards", coordinator, "--timeout", "500ms"), "paused")
 	})
 	harness.Await(t, "a shard that is taken back", func() bool {
-		runTool(t, 1, "not done after", "shards", home, second, "--timeout", "500ms")
-		return strings.HasPrefix(s.Home().Info("shards")["shard2"], "state=active")
+		runTool(t, 1, "not done after", "shards", coordinator, second, "--timeout", "500ms")
+		return strings.HasPrefix(s.Coordinator().Info("shards")["shard2"], "state=active")
 	})
-	s.Home().Expect("+OK", "QUORUM", "SHARD", "PAUSE", "0")
-	runTool(t, 0, "shard 1 has 8192 slots, shard 2 has 8192 slots.", "shards", home, second)
-	runTool(t, 0, "Removing shard 2 ("+second, "shards", home, "--remove-only")
-	s.Home().Expect(":1000", "DBSIZE")
+	s.Coordinator().Expect("+OK", "QUORUM", "SHARD", "PAUSE", "0")
+	runTool(t, 0, "shard 1 has 8192 slots, shard 2 has 8192 slots.", "shards", coordinator, second)
+	runTool(t, 0, "Removing shard 2 ("+second, "shards", coordinator, "--remove-only")
+	s.Coordinator().Expect(":1000", "DBSIZE")
 }
 
 func TestShardsToolWaitsForGroupsAndLeaders(t *testing.T) {
 	s := startShards(t, 1, 3)
 	late := harness.PlanGroup(t, harness.Sharded)
 	s.Add()
-	fill(s.Home(), 1000, 10)
-	s.Home().Expect("+OK", "QUORUM", "SHARD", "PAUSE", "600")
+	fill(s.Coordinator(), 1000, 10)
+	s.Coordinator().Expect("+OK", "QUORUM", "SHARD", "PAUSE", "600")
 
 	var output strings.Builder
 	tool := exec.CommandContext(t.Context(), testkit.SigrunBinary(t), "quorum", "shards", "--timeout", "2m",
@@ -66,10 +66,10 @@ func TestShardsToolWaitsForGroupsAndLeaders(t *testing.T) {
 	testkit.NoError(t, tool.Start())
 	late.Members[0].Start()
 	harness.Await(t, "the new shard", func() bool {
-		return strings.HasPrefix(s.Home().Info("shards")["shard2"], "state=active")
+		return strings.HasPrefix(s.Coordinator().Info("shards")["shard2"], "state=active")
 	})
 	s.Groups[0].Leader().Kill()
-	s.Home().AwaitReply("QUORUM SHARD PAUSE 0", "+OK")
+	s.Coordinator().AwaitReply("QUORUM SHARD PAUSE 0", "+OK")
 	if err := tool.Wait(); err != nil {
 		t.Fatalf("%v:\n%s", err, &output)
 	}
@@ -80,7 +80,7 @@ func TestShardsToolWaitsForGroupsAndLeaders(t *testing.T) {
 func TestShardsToolEndsAtARefusal(t *testing.T) {
 	s := startShards(t, 1, 1)
 	s.Add()
-	fill(s.Home(), 3000, 10000)
+	fill(s.Coordinator(), 3000, 10000)
 	other := func(settings ...string) *harness.Shards { return harness.StartShards(t, 1, 1, settings...) }
 	foreign := other()
 	foreign.Add()

@@ -30,14 +30,14 @@ func TestRemovedGroupHasNoSay(t *testing.T) {
 	removed.Expect(":0", "PUBLISH", "news", "back")
 }
 
-func TestNewShardGetsAllUsersOfTheHome(t *testing.T) {
+func TestNewShardGetsAllUsersOfTheCoordinator(t *testing.T) {
 	t.Parallel()
-	home := harness.StartGroup(t, harness.Sharded.With("user reader on >secret ~* +get"))
+	coordinator := harness.StartGroup(t, harness.Sharded.With("user reader on >secret ~* +get"))
 	other := harness.StartGroup(t, harness.Sharded.With("user reader on nopass ~* +@all", "user extra on nopass"))
-	s := harness.ShardsOf(t, home, other)
+	s := harness.ShardsOf(t, coordinator, other)
 	s.Add(1)
-	if got, want := s.Leader(1).Ask("ACL LIST").String(), s.Home().Ask("ACL LIST").String(); got != want {
-		t.Errorf("the new shard has the users %s, and the home has %s", got, want)
+	if got, want := s.Leader(1).Ask("ACL LIST").String(), s.Coordinator().Ask("ACL LIST").String(); got != want {
+		t.Errorf("the new shard has the users %s, and the coordinator has %s", got, want)
 	}
 }
 
@@ -46,9 +46,9 @@ func TestMovesAreSmallBesideMaxmemory(t *testing.T) {
 	s.Add(1)
 	const fillSlots = "for i = 1, 4000 do server.pcall('SET', 'key:' .. i, string.rep('v', 8000)) end"
 	s.Leader(1).Do("EVAL", fillSlots, "0")
-	before := s.Home().Number("shard_moves_received")
+	before := s.Coordinator().Number("shard_moves_received")
 	s.Remove(1)
-	if moves := s.Home().Number("shard_moves_received") - before; moves < 4 {
+	if moves := s.Coordinator().Number("shard_moves_received") - before; moves < 4 {
 		t.Errorf("half of maxmemory has come in %d moves, and none of its keys could be evicted meanwhile", moves)
 	}
 }

@@ -7,13 +7,13 @@ import (
 	"sigrun/test/harness"
 )
 
-func TestRecoveredShardWaitsForTheHome(t *testing.T) {
+func TestRecoveredShardWaitsForTheCoordinator(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
 	k := harness.Sharded.With("quorum-timeout 1000")
 	s := harness.ShardsOf(t, harness.StartGroup(t, k), harness.StartGroup(t, k, k, k))
 	s.Add(1)
-	g, home := s.Groups[1], s.Groups[0].Members[0]
+	g, coordinator := s.Groups[1], s.Groups[0].Members[0]
 	const keptKey = "d"
 	s.Do("SET", keptKey, "kept")
 	s.Do("SET", highKey, "old")
@@ -22,9 +22,9 @@ func TestRecoveredShardWaitsForTheHome(t *testing.T) {
 	survivor.Shutdown()
 	s.Move(highKey, 0) // the survivor does not hear of this
 	s.AwaitMoves()
-	home.Do("SET", highKey, "new")
+	coordinator.Do("SET", highKey, "new")
 
-	home.Kill()
+	coordinator.Kill()
 	for _, m := range g.Members {
 		if m != survivor {
 			m.Kill()
@@ -34,14 +34,14 @@ func TestRecoveredShardWaitsForTheHome(t *testing.T) {
 	survivor.AwaitReply("QUORUM RECOVER ACCEPT-DATA-LOSS", "+OK")
 	survivor.Expect("-CLUSTERDOWN", "GET", highKey)
 	survivor.Expect("-CLUSTERDOWN", "GET", keptKey)
-	home.Restart()
+	coordinator.Restart()
 	survivor.AwaitReply("GET "+keptKey, "kept")
 	survivor.Expect("-MOVED", "GET", highKey)
-	home.Expect("$3\r\nnew", "GET", highKey)
+	coordinator.Expect("$3\r\nnew", "GET", highKey)
 }
 
 func TestEmptyGroupReplacesALostShard(t *testing.T) {
-	for lost, name := range []string{"the home", "another"} {
+	for lost, name := range []string{"the coordinator", "another"} {
 		t.Run(name, func(t *testing.T) {
 			s := startShards(t, 2, 1)
 			s.Add(1)

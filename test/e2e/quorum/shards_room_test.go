@@ -10,8 +10,8 @@ import (
 )
 
 // With three shards, these hash tags are at the first, the second and the third. An even split of the third shard's
-// slots gives its tag to the home.
-const homeTag, secondTag, thirdTag = "b", "c", "d"
+// slots gives its tag to the coordinator.
+const coordinatorTag, secondTag, thirdTag = "b", "c", "d"
 
 // startThreeShards returns a cluster in which each shard has room for one hash tag of 18 MB, but not for two.
 func startThreeShards(t *testing.T, policy string) *harness.Shards {
@@ -41,17 +41,17 @@ func expectTagsApart(t *testing.T, s *harness.Shards) {
 	}
 }
 
-// drainWhilePaused has the home plan the removal of the third shard, and calls grow before the first move.
+// drainWhilePaused has the coordinator plan the removal of the third shard, and calls grow before the first move.
 func drainWhilePaused(s *harness.Shards, grow func()) {
-	s.Home().Run("QUORUM SHARD PAUSE 3600")
-	s.Home().Run("QUORUM SHARD REMOVE %s", s.Groups[2].Members[0].Listed)
+	s.Coordinator().Run("QUORUM SHARD PAUSE 3600")
+	s.Coordinator().Run("QUORUM SHARD REMOVE %s", s.Groups[2].Members[0].Listed)
 	grow()
-	s.Home().Run("QUORUM SHARD PAUSE 0")
+	s.Coordinator().Run("QUORUM SHARD PAUSE 0")
 }
 
 func TestDrainTakesALargeSlotWhereThereIsRoom(t *testing.T) {
 	s := startThreeShards(t, "allkeys-lru")
-	fillTag(s, homeTag)
+	fillTag(s, coordinatorTag)
 	fillTag(s, thirdTag)
 	s.Remove(2)
 	expectTagsApart(t, s)
@@ -60,7 +60,7 @@ func TestDrainTakesALargeSlotWhereThereIsRoom(t *testing.T) {
 func TestDrainFollowsDataThatGrowAfterThePlan(t *testing.T) {
 	s := startThreeShards(t, "allkeys-lru")
 	drainWhilePaused(s, func() {
-		fillTag(s, homeTag)
+		fillTag(s, coordinatorTag)
 		fillTag(s, thirdTag)
 	})
 	s.AwaitMoves()
@@ -69,20 +69,20 @@ func TestDrainFollowsDataThatGrowAfterThePlan(t *testing.T) {
 
 func TestSlotThatFitsNowhereIsNamed(t *testing.T) {
 	s := startThreeShards(t, "noeviction")
-	home, slot := s.Home(), hashslot.Slot([]byte(thirdTag))
+	coordinator, slot := s.Coordinator(), hashslot.Slot([]byte(thirdTag))
 	named := fmt.Sprintf("slot %d has 17.", slot)
-	fillTag(s, homeTag)
+	fillTag(s, coordinatorTag)
 	fillTag(s, secondTag)
 	fillTag(s, thirdTag)
-	expectError(home, fmt.Sprintf("CLUSTER MIGRATESLOTS SLOTSRANGE %d %[1]d NODE %s", slot,
-		home.Do("CLUSTER", "MYID").Text), named)
-	expectError(home, "QUORUM SHARD REMOVE "+s.Groups[2].Members[0].Listed, named)
+	expectError(coordinator, fmt.Sprintf("CLUSTER MIGRATESLOTS SLOTSRANGE %d %[1]d NODE %s", slot,
+		coordinator.Do("CLUSTER", "MYID").Text), named)
+	expectError(coordinator, "QUORUM SHARD REMOVE "+s.Groups[2].Members[0].Listed, named)
 
 	s.Leader(2).Run("FLUSHALL SYNC")
 	drainWhilePaused(s, func() { fillTag(s, thirdTag) })
-	home.AwaitReply("INFO shards", named)
-	home.AwaitReply("QUORUM SHARD LIST", named)
-	s.Leader(1).Run("FLUSHALL SYNC") // the slot's goal is still the home
+	coordinator.AwaitReply("INFO shards", named)
+	coordinator.AwaitReply("QUORUM SHARD LIST", named)
+	s.Leader(1).Run("FLUSHALL SYNC") // the slot's goal is still the coordinator
 	s.AwaitMoves()
 	expectTagsApart(t, s)
 }

@@ -18,7 +18,7 @@ func epochOf(n *harness.Node) int64 {
 func TestClusterScanSkipsNoHeldSlot(t *testing.T) {
 	s := startShards(t, 2, 2)
 	s.Add(1)
-	source := s.Home()
+	source := s.Coordinator()
 	source.Do("SET", lowKey, "v")
 	for range 5 {
 		s.Move(lowKey, 1)
@@ -80,7 +80,7 @@ func TestEpochGrowsWheneverSlotsArrive(t *testing.T) {
 			t.Fatalf("the epoch is %d after the slot of %s has arrived, want more than %d", after, key, before)
 		}
 		line := fmt.Sprintf("%s master - 0 0 %d ", s.Groups[1].Leader().Listed, after)
-		s.Home().AwaitReply("CLUSTER NODES", line)
+		s.Coordinator().AwaitReply("CLUSTER NODES", line)
 		s.Groups[1].Followers()[0].AwaitReply("CLUSTER NODES", line)
 	}
 }

@@ -15,7 +15,7 @@ import (
 	"sigrun/test/harness/workload"
 )
 
-// With two shards, the first of these keys is at the home, and the second is not.
+// With two shards, the first of these keys is at the coordinator, and the second is not.
 const lowKey, highKey = "b", "a"
 
 // startShards starts groups that are in no cluster yet, as a slow and parallel test.
@@ -110,9 +110,9 @@ func count(t *testing.T, s *harness.Shards, f func(awaitProgress func())) {
 func TestClusterGrowsAndShrinksUnderWrites(t *testing.T) {
 	t.Parallel()
 	s := harness.StartShards(t, 3, 1)
-	s.Home().Expect("-CLUSTERDOWN", "SET", lowKey, "v")
+	s.Coordinator().Expect("-CLUSTERDOWN", "SET", lowKey, "v")
 	s.Add()
-	fill(s.Home(), 3000, 100)
+	fill(s.Coordinator(), 3000, 100)
 	count(t, s, func(awaitProgress func()) {
 		s.Add(1, 2)
 		for i, want := range []int{5462, 5461, 5461} {
@@ -135,12 +135,12 @@ func TestClusterGrowsAndShrinksUnderWrites(t *testing.T) {
 func TestLeadersDieDuringMoves(t *testing.T) {
 	s := startShards(t, 2, 3, "rdb-key-save-delay 200")
 	s.Add()
-	fill(s.Home(), 4000, 100)
+	fill(s.Coordinator(), 4000, 100)
 	count(t, s, func(func()) {
 		s.BeginAdding(1)
 		for _, g := range []*harness.Group{s.Groups[1], s.Groups[0]} {
-			s.Home().Await("a move", func() bool {
-				info := s.Home().Info("shards")
+			s.Coordinator().Await("a move", func() bool {
+				info := s.Coordinator().Info("shards")
 				return info["shard_open_move"] != "0" || info["shard_slots_to_move"] == "0"
 			})
 			replaceLeader(g)
@@ -160,14 +160,14 @@ func TestAllKindsOfDataMove(t *testing.T) {
 	s.Add()
 	const tag = "{" + highKey + "}"
 	load := workload.NewForSlot(t, tag)
-	load.Write(s.Home())
-	load.WriteLarge(s.Home())
-	before := s.Home().Digest()
+	load.Write(s.Coordinator())
+	load.WriteLarge(s.Coordinator())
+	before := s.Coordinator().Digest()
 	s.Add(1)
 	if got := s.Leader(1).Digest(); got != before {
 		t.Errorf("the digest has changed from %s to %s", before, got)
 	}
-	s.Home().Await("the sweep", func() bool { return strings.Trim(s.Home().Digest(), "0") == "" })
+	s.Coordinator().Await("the sweep", func() bool { return strings.Trim(s.Coordinator().Digest(), "0") == "" })
 }
 
 func TestRecordOutlastsSnapshotsAndRestarts(t *testing.T) {
@@ -179,31 +179,31 @@ func TestRecordOutlastsSnapshotsAndRestarts(t *testing.T) {
 	for _, g := range s.Groups {
 		restartAll(g)
 	}
-	s.Home().Expect("$3\r\nlow", "GET", lowKey)
-	s.Home().Expect("-MOVED 15495 "+s.Groups[1].Members[0].Public.Addr, "GET", highKey)
+	s.Coordinator().Expect("$3\r\nlow", "GET", lowKey)
+	s.Coordinator().Expect("-MOVED 15495 "+s.Groups[1].Members[0].Public.Addr, "GET", highKey)
 	s.Leader(1).Expect("$4\r\nhigh", "GET", highKey)
 
 	m := s.Groups[1].Members[0]
 	m.Kill()
-	s.Home().AwaitReply("QUORUM SHARD LIST", "$4\r\ndown")
-	s.Home().Expect("+OK", "SET", lowKey, "still here")
-	if !s.Home().Shows("CLUSTER INFO", "cluster_state:ok") || !s.Home().Shows("INFO shards", "shard 2 is down") {
-		t.Errorf("the home says %s", s.Home().Ask("INFO shards").Text)
+	s.Coordinator().AwaitReply("QUORUM SHARD LIST", "$4\r\ndown")
+	s.Coordinator().Expect("+OK", "SET", lowKey, "still here")
+	if !s.Coordinator().Shows("CLUSTER INFO", "cluster_state:ok") || !s.Coordinator().Shows("INFO shards", "shard 2 is down") {
+		t.Errorf("the coordinator says %s", s.Coordinator().Ask("INFO shards").Text)
 	}
 }
 
 func TestClientsOfAMovingSlot(t *testing.T) {
 	s := startShards(t, 2, 1)
 	s.Add(1)
-	home, target := s.Home(), s.Groups[1].Members[0].Public.Addr
-	blocked, watcher, subscriber, cache := home.Dial(), home.Dial(), home.Dial(), home.Dial()
+	coordinator, target := s.Coordinator(), s.Groups[1].Members[0].Public.Addr
+	blocked, watcher, subscriber, cache := coordinator.Dial(), coordinator.Dial(), coordinator.Dial(), coordinator.Dial()
 	blocked.Send("BLPOP", lowKey, "0")
 	watcher.MustDo("WATCH", lowKey)
 	subscriber.MustDo("SSUBSCRIBE", lowKey)
 	cache.Hello(3)
 	cache.MustDo("CLIENT", "TRACKING", "ON")
 	cache.MustDo("GET", lowKey)
-	home.AwaitField("blocked_clients", "1")
+	coordinator.AwaitField("blocked_clients", "1")
 
 	s.Move(lowKey, 1)
 	s.AwaitMoves()
@@ -236,15 +236,15 @@ func TestCopiesOfAMoveCauseNoEvents(t *testing.T) {
 func TestFlushCancelsAMove(t *testing.T) {
 	s := startShards(t, 2, 1)
 	s.Add(1)
-	home := s.Home()
-	home.Do("SET", lowKey, "v")
-	home.Do("CONFIG", "SET", "rdb-key-save-delay", "100000000")
+	coordinator := s.Coordinator()
+	coordinator.Do("SET", lowKey, "v")
+	coordinator.Do("CONFIG", "SET", "rdb-key-save-delay", "100000000")
 	s.Move(lowKey, 1)
-	home.AwaitField("rdb_bgsave_in_progress", "1")
-	home.Do("FLUSHALL")
-	home.Do("CONFIG", "SET", "rdb-key-save-delay", "0")
+	coordinator.AwaitField("rdb_bgsave_in_progress", "1")
+	coordinator.Do("FLUSHALL")
+	coordinator.Do("CONFIG", "SET", "rdb-key-save-delay", "0")
 	s.AwaitMoves()
-	home.ExpectNumber("shard_moves_cancelled", 1)
+	coordinator.ExpectNumber("shard_moves_cancelled", 1)
 	s.Leader(1).Expect("$-1", "GET", lowKey)
 }
 
@@ -298,7 +298,7 @@ func TestUncommittedChangesStayInTheirShard(t *testing.T) {
 	other.AwaitReply("FT._LIST", "ix")
 }
 
-func TestSettingsAndUsersAreThoseOfTheHome(t *testing.T) {
+func TestSettingsAndUsersAreThoseOfTheCoordinator(t *testing.T) {
 	s := startShards(t, 3, 1)
 	s.Add(1)
 	s.Leader(1).Expect("+OK", "CONFIG", "SET", "maxmemory", "1gb")
@@ -313,26 +313,26 @@ func TestSettingsAndUsersAreThoseOfTheHome(t *testing.T) {
 	s.Leader(1).Expect("$-1", "ACL", "GETUSER", "ada")
 
 	// The links between the shards need no user, and no place among the clients.
-	admin := s.Home().Dial()
+	admin := s.Coordinator().Dial()
 	admin.MustDo("ACL", "SETUSER", "admin", "on", ">secret", "+@all", "~*", "&*")
 	admin.MustDo("AUTH", "admin", "secret")
 	admin.MustDo("ACL", "SETUSER", "default", "off")
 	admin.MustDo("CLIENT", "KILL", "TYPE", "normal")
 	admin.MustDo("ACL", "SETUSER", "default", "on")
-	expectError(s.Home(), "QUORUM STATUS {}", "only for the links")
-	expectError(s.Home(), "QUORUM RECORD {}", "only from a primary")
+	expectError(s.Coordinator(), "QUORUM STATUS {}", "only for the links")
+	expectError(s.Coordinator(), "QUORUM RECORD {}", "only from a primary")
 }
 
 func TestChangesWhileAShardIsDown(t *testing.T) {
 	s := startShards(t, 2, 1, "quorum-timeout 300")
 	s.Add(1)
-	home, other := s.Groups[0].Members[0], s.Groups[1].Members[0]
+	coordinator, other := s.Groups[0].Members[0], s.Groups[1].Members[0]
 	other.Kill()
-	expectError(home.Node, "CONFIG SET maxmemory 1gb", "have yet to confirm it: 2 (")
+	expectError(coordinator.Node, "CONFIG SET maxmemory 1gb", "have yet to confirm it: 2 (")
 	other.Restart()
 	other.AwaitField("maxmemory", "1073741824")
 
-	home.Kill()
+	coordinator.Kill()
 	s.Groups[1].Leader()
 	expectError(other.Node, "CONFIG SET maxmemory 2gb", "Nothing has changed")
 	other.ExpectNumber("maxmemory", 1<<30)
@@ -343,11 +343,11 @@ func TestSearchAndFunctionsSpanTheShards(t *testing.T) {
 	testkit.NeedModule(t, "search")
 	s := startShards(t, 2, 1, "cluster-databases 2")
 	s.Add()
-	home := s.Home()
-	home.Do("FUNCTION", "LOAD", "#!lua name=lib\nserver.register_function('one', function() return 1 end)")
-	home.Run("FT.CREATE before PREFIX 1 doc: SCHEMA n NUMERIC")
+	coordinator := s.Coordinator()
+	coordinator.Do("FUNCTION", "LOAD", "#!lua name=lib\nserver.register_function('one', function() return 1 end)")
+	coordinator.Run("FT.CREATE before PREFIX 1 doc: SCHEMA n NUMERIC")
 	for i := range 100 {
-		home.Run("HSET doc:%d n %d", i, i)
+		coordinator.Run("HSET doc:%d n %d", i, i)
 	}
 	s.BeginAdding(1)
 	countAll := func(n *harness.Node, index string) {
@@ -356,19 +356,19 @@ func TestSearchAndFunctionsSpanTheShards(t *testing.T) {
 			t.Fatalf("the index %s finds %d documents", index, got)
 		}
 	}
-	home.Await("the move", func() bool {
-		countAll(home, "before")
-		return home.Field("shard_slots_to_move") == "0"
+	coordinator.Await("the move", func() bool {
+		countAll(coordinator, "before")
+		return coordinator.Field("shard_slots_to_move") == "0"
 	})
 	s.AwaitMoves()
 	other := s.Leader(1)
 	other.Expect(":1", "FCALL", "one", "0")
 	countAll(other, "before")
 	other.Run("FT.CREATE after PREFIX 1 doc: SCHEMA n NUMERIC")
-	countAll(home, "after")
+	countAll(coordinator, "after")
 
-	home.Run("ACL SETUSER limited on nopass +@all ~other:*")
-	limited := home.Dial()
+	coordinator.Run("ACL SETUSER limited on nopass +@all ~other:*")
+	limited := coordinator.Dial()
 	limited.MustDo("AUTH", "limited", "any")
 	if reply := limited.Do("FT.SEARCH", "after", "*"); !reply.IsError() {
 		t.Errorf("a user without the keys finds %v", reply)
@@ -379,8 +379,8 @@ func TestShardWithoutSlotsDoesNotDenyAnIndex(t *testing.T) {
 	testkit.NeedModule(t, "search")
 	s := startShards(t, 2, 1)
 	s.Add()
-	s.Home().Run("FT.CREATE books SCHEMA year NUMERIC")
-	s.Home().Run("QUORUM SHARD PAUSE 3600")
+	s.Coordinator().Run("FT.CREATE books SCHEMA year NUMERIC")
+	s.Coordinator().Run("QUORUM SHARD PAUSE 3600")
 	s.BeginAdding(1)
 	s.Leader(1).AwaitField("shard_id", "2")
 	for _, line := range []string{"FT.SEARCH books *", "FT.INFO books", "FT.CREATE books SCHEMA title TEXT"} {
@@ -394,22 +394,22 @@ func TestReturningGroupDropsItsOldDefinitions(t *testing.T) {
 	testkit.NeedModule(t, "search")
 	s := startShards(t, 2, 1)
 	s.Add(1)
-	home, returning := s.Home(), s.Leader(1)
+	coordinator, returning := s.Coordinator(), s.Leader(1)
 	const library = "#!lua name=%s\nserver.register_function('version', function() return %d end)"
 	returning.Do("FUNCTION", "LOAD", fmt.Sprintf(library, "old", 1))
-	home.Run("FT.CREATE changed SCHEMA old NUMERIC")
-	home.Run("FT.CREATE dropped SCHEMA old NUMERIC")
+	coordinator.Run("FT.CREATE changed SCHEMA old NUMERIC")
+	coordinator.Run("FT.CREATE dropped SCHEMA old NUMERIC")
 	s.Do("HSET", highKey, "new", "1")
 	s.Remove(1)
 
-	home.Do("FUNCTION", "LOAD", fmt.Sprintf(library, "new", 2))
-	home.Run("FT.DROPINDEX changed")
-	home.Run("FT.DROPINDEX dropped")
-	home.Run("FT.CREATE changed SCHEMA new NUMERIC")
+	coordinator.Do("FUNCTION", "LOAD", fmt.Sprintf(library, "new", 2))
+	coordinator.Run("FT.DROPINDEX changed")
+	coordinator.Run("FT.DROPINDEX dropped")
+	coordinator.Run("FT.CREATE changed SCHEMA new NUMERIC")
 	s.Add(1)
 	returning.Expect(":2", "FCALL", "version", "0")
 	returning.Expect("*1\r\n", "FT._LIST")
-	home.Expect("*1\r\n:1", "FT.SEARCH", "changed", "@new:[1 1]", "LIMIT", "0", "0")
+	coordinator.Expect("*1\r\n:1", "FT.SEARCH", "changed", "@new:[1 1]", "LIMIT", "0", "0")
 }
 
 func TestMistakesChangeNoCluster(t *testing.T) {
@@ -429,8 +429,8 @@ func TestMistakesChangeNoCluster(t *testing.T) {
 	}
 	s := harness.StartShards(t, 2, 1)
 	s.Add()
-	home := s.Home()
-	fill(home, 4000, 1000)
+	coordinator := s.Coordinator()
+	fill(coordinator, 4000, 1000)
 	for _, m := range mistakes {
 		m.AwaitField("quorum_format_level", "2")
 		m.AwaitField("role", "master")
@@ -439,7 +439,7 @@ func TestMistakesChangeNoCluster(t *testing.T) {
 
 	good := s.Groups[1].Members[0].Listed
 	for part, m := range mistakes {
-		expectError(home, "QUORUM SHARD ADD "+good+" "+m.Listed, part)
+		expectError(coordinator, "QUORUM SHARD ADD "+good+" "+m.Listed, part)
 	}
 	for line, part := range map[string]string{
 		"QUORUM SHARD ADD 127.0.0.1:1@" + harness.FreePort(t):      "Check that the group is running",
@@ -450,32 +450,32 @@ func TestMistakesChangeNoCluster(t *testing.T) {
 		"QUORUM SHARD SPLIT":                                       "syntax error",
 		"CLUSTER MIGRATESLOTS SLOTSRANGE 0 1 NODE " + harness.Host: "syntax error",
 	} {
-		expectError(home, line, part)
+		expectError(coordinator, line, part)
 	}
-	home.ExpectNumber("shard_map_version", 1)
+	coordinator.ExpectNumber("shard_map_version", 1)
 	s.Leader(1).ExpectNumber("shard_id", 0)
 }
 
 func TestShardIsNotRemovedIfItsDataWouldNotFit(t *testing.T) {
 	s := startShards(t, 2, 1)
 	s.Add()
-	fill(s.Home(), 8000, 1000)
+	fill(s.Coordinator(), 8000, 1000)
 	s.Add(1)
-	s.Home().Await("the sweep", func() bool { return s.Home().Number("sigrun_data_bytes") < 6<<20 })
-	s.Home().Run("CONFIG SET maxmemory %d", 7<<20)
+	s.Coordinator().Await("the sweep", func() bool { return s.Coordinator().Number("sigrun_data_bytes") < 6<<20 })
+	s.Coordinator().Run("CONFIG SET maxmemory %d", 7<<20)
 	expectError(s.Leader(1), "QUORUM SHARD REMOVE "+s.Groups[1].Members[0].Listed, "Raise maxmemory")
-	s.Home().Run("CONFIG SET maxmemory 0")
+	s.Coordinator().Run("CONFIG SET maxmemory 0")
 	s.Remove(1)
 }
 
 func TestPauseHoldsMovesBack(t *testing.T) {
 	s := startShards(t, 2, 1)
 	s.Add()
-	s.Home().Run("QUORUM SHARD PAUSE 3600")
+	s.Coordinator().Run("QUORUM SHARD PAUSE 3600")
 	s.BeginAdding(1)
-	s.Home().AwaitReply("INFO shards", "shard2:state=active")
+	s.Coordinator().AwaitReply("INFO shards", "shard2:state=active")
 	s.Leader(1).Run("QUORUM SHARD PAUSE 1") // it does not shorten the first
-	list := s.Home().Ask("QUORUM SHARD LIST")
+	list := s.Coordinator().Ask("QUORUM SHARD LIST")
 	paused, _ := list.Get("paused-ms")
 	if move, _ := list.Get("move"); paused.Int() < 3e6 || !move.Nil {
 		t.Fatalf("the list is %v", list)
@@ -501,8 +501,8 @@ func TestSingleGroupBecomesACluster(t *testing.T) {
 		g.Converge()
 	}
 	s := harness.ShardsOf(t, g, second)
-	expectError(s.Home(), add, "Set cluster-cross-slot no")
-	s.Home().Run("CONFIG SET cluster-cross-slot no")
+	expectError(s.Coordinator(), add, "Set cluster-cross-slot no")
+	s.Coordinator().Run("CONFIG SET cluster-cross-slot no")
 	s.Add(1)
 	if keys := s.Keys(); keys != 1002 {
 		t.Errorf("the shards serve %d keys", keys)
@@ -517,11 +517,11 @@ func TestSingleGroupBecomesACluster(t *testing.T) {
 	}
 }
 
-func TestHomeAloneMayAllowCommandsAcrossSlots(t *testing.T) {
+func TestCoordinatorAloneMayAllowCommandsAcrossSlots(t *testing.T) {
 	s := startShards(t, 2, 1, "cluster-cross-slot yes")
-	s.Home().Expect("+OK", "QUORUM", "SHARD", "ADD")
-	s.Home().Expect("+OK", "MSET", lowKey, "low", highKey, "high")
-	expectError(s.Home(), "QUORUM SHARD ADD "+s.Groups[1].Members[0].Listed, "Set cluster-cross-slot no")
+	s.Coordinator().Expect("+OK", "QUORUM", "SHARD", "ADD")
+	s.Coordinator().Expect("+OK", "MSET", lowKey, "low", highKey, "high")
+	expectError(s.Coordinator(), "QUORUM SHARD ADD "+s.Groups[1].Members[0].Listed, "Set cluster-cross-slot no")
 }
 
 func TestColdValuesMove(t *testing.T) {
@@ -539,7 +539,7 @@ func TestColdValuesMove(t *testing.T) {
 	for i := range keys {
 		commands = append(commands, []string{"SET", fmt.Sprint("{", highKey, "}", i), value(i)})
 	}
-	s.Home().Client().Pipeline(commands...)
+	s.Coordinator().Client().Pipeline(commands...)
 	s.Add(1)
 	target := s.Leader(1)
 	for i := 0; i < keys; i += 7 {
@@ -558,11 +558,11 @@ func TestSlotStaysWhileMigrateSendsItsKey(t *testing.T) {
 	s.Do("SET", lowKey, "v")
 	remote := harness.Sigrun.Start(t)
 	remote.Run("CLIENT PAUSE 600000 WRITE")
-	migrating := s.Home().Dial()
+	migrating := s.Coordinator().Dial()
 	migrating.Send("MIGRATE", "127.0.0.1", remote.Port, lowKey, "0", "600000")
 	remote.AwaitField("blocked_clients", "1")
 	s.Move(lowKey, 1)
-	s.Home().AwaitReply("QUORUM SHARD LIST", "the slots have changed")
+	s.Coordinator().AwaitReply("QUORUM SHARD LIST", "the slots have changed")
 	remote.Run("CLIENT UNPAUSE")
 	s.AwaitMoves()
 	s.Leader(1).Expect(":0", "EXISTS", lowKey)
@@ -572,11 +572,11 @@ func TestSlotStaysWhileMigrateSendsItsKey(t *testing.T) {
 func TestIdleClusterCountsNoCommands(t *testing.T) {
 	s := startShards(t, 2, 1)
 	s.Add(1)
-	home := s.Home()
-	home.Run("CONFIG RESETSTAT")
+	coordinator := s.Coordinator()
+	coordinator.Run("CONFIG RESETSTAT")
 	var info testkit.Info
-	home.Await("a status", func() bool {
-		info = home.Info("everything")
+	coordinator.Await("a status", func() bool {
+		info = coordinator.Info("everything")
 		return info["cmdstat_quorum|status"] != ""
 	})
 	counted := 0

@@ -22,7 +22,7 @@ func expectOutput(t *testing.T, succeeds bool, part, line string) {
 func TestOtherToolsOnShards(t *testing.T) {
 	s := startShards(t, 2, 2)
 	s.Add()
-	fill(s.Home(), 1000, 10)
+	fill(s.Coordinator(), 1000, 10)
 	s.Add(1)
 	follower := s.Groups[0].Followers()[0].Public
 	cli := "cli -e -p " + follower.Port + " "
@@ -61,14 +61,14 @@ func TestOtherToolsOnShards(t *testing.T) {
 func TestToolsRefuseToReadAllKeysDuringAMove(t *testing.T) {
 	s := startShards(t, 2, 1)
 	s.Add(1)
-	home := s.Groups[0].Members[0].Public
+	coordinator := s.Groups[0].Members[0].Public
 	s.Groups[1].Members[0].Process.Pause() // the move then stays open
 	defer s.Groups[1].Members[0].Process.Resume()
-	s.Home().Expect("+OK", "QUORUM", "SHARD", "REMOVE", s.Groups[1].Members[0].Listed)
-	harness.Await(t, "an open move", func() bool { return s.Home().Info("shards")["shard_open_move"] != "0" })
+	s.Coordinator().Expect("+OK", "QUORUM", "SHARD", "REMOVE", s.Groups[1].Members[0].Listed)
+	harness.Await(t, "an open move", func() bool { return s.Coordinator().Info("shards")["shard_open_move"] != "0" })
 
-	expectOutput(t, false, "slots are moving", "cli -p "+home.Port+" --all --export -")
-	expectOutput(t, false, "slots are moving", "migrate verify "+home.Addr+" "+harness.Sigrun.Start(t).Addr)
+	expectOutput(t, false, "slots are moving", "cli -p "+coordinator.Port+" --all --export -")
+	expectOutput(t, false, "slots are moving", "migrate verify "+coordinator.Addr+" "+harness.Sigrun.Start(t).Addr)
 }
 
 func TestClusterCheckFailsOnAMemberWithoutALeader(t *testing.T) {
@@ -93,6 +93,6 @@ func TestExportOfAShardNamesItsSlots(t *testing.T) {
 func TestHotKeysSessionTakesTheSlotsOfItsShard(t *testing.T) {
 	s := startShards(t, 2, 1)
 	s.Add(1)
-	expectError(s.Home(), "HOTKEYS START METRICS 1 CPU SLOTS 1 16383", "not handled by this node")
+	expectError(s.Coordinator(), "HOTKEYS START METRICS 1 CPU SLOTS 1 16383", "not handled by this node")
 	s.Leader(1).Run("HOTKEYS START METRICS 1 CPU SLOTS 1 16383")
 }

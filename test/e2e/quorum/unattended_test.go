@@ -14,31 +14,31 @@ import (
 // unknownSurplus has a malformed name, so that no DNS server is asked.
 const unknownSurplus = "--surplus=no..host"
 
-func TestShardsToolBelievesTheHomeOverDNS(t *testing.T) {
+func TestShardsToolBelievesTheCoordinatorOverDNS(t *testing.T) {
 	s := startShards(t, 2, 1)
 	s.Add(1)
-	home := addresses(s.Groups[0])
-	runTool(t, 2, "needs --remove-only", "shards", home, unknownSurplus)
-	runTool(t, 0, "Removing shard 2", "shards", "--remove-only", unknownSurplus, home)
-	s.Home().ExpectNumber("shard_count", 1)
+	coordinator := addresses(s.Groups[0])
+	runTool(t, 2, "needs --remove-only", "shards", coordinator, unknownSurplus)
+	runTool(t, 0, "Removing shard 2", "shards", "--remove-only", unknownSurplus, coordinator)
+	s.Coordinator().ExpectNumber("shard_count", 1)
 }
 
 func TestShardsToolLooksForTheSurplusInDNS(t *testing.T) {
 	s := startShards(t, 2, 1, "quorum-timeout 500")
 	s.Add(1)
-	home := addresses(s.Groups[0])
+	coordinator := addresses(s.Groups[0])
 	s.Groups[1].Members[0].Kill()
-	s.Home().AwaitReply("INFO shards", "shard 2 is down")
-	runTool(t, 0, "does not exist", "shards", "--remove-only", unknownSurplus, home)
+	s.Coordinator().AwaitReply("INFO shards", "shard 2 is down")
+	runTool(t, 0, "does not exist", "shards", "--remove-only", unknownSurplus, coordinator)
 	s.Groups[0].Members[0].Kill()
-	runTool(t, 0, "does not exist", "shards", "--remove-only", unknownSurplus, home)
-	runTool(t, 1, "not done after", "shards", "--remove-only", "--surplus=localhost", "--timeout=300ms", home)
+	runTool(t, 0, "does not exist", "shards", "--remove-only", unknownSurplus, coordinator)
+	runTool(t, 1, "not done after", "shards", "--remove-only", "--surplus=localhost", "--timeout=300ms", coordinator)
 }
 
 func TestShardsToolGivesWayToARemoval(t *testing.T) {
 	s := startShards(t, 2, 1)
 	s.Add()
-	s.Home().Expect("+OK", "QUORUM", "SHARD", "PAUSE", "600")
+	s.Coordinator().Expect("+OK", "QUORUM", "SHARD", "PAUSE", "600")
 	second := addresses(s.Groups[1])
 	tool := exec.CommandContext(t.Context(), testkit.SigrunBinary(t), "quorum", "shards", "--add-only", "--timeout=30s",
 		addresses(s.Groups[0]), second)
@@ -52,12 +52,12 @@ func TestShardsToolGivesWayToARemoval(t *testing.T) {
 		testkit.NoError(t, err)
 	}
 
-	s.Home().Expect("+OK", "QUORUM", "SHARD", "REMOVE", second)
+	s.Coordinator().Expect("+OK", "QUORUM", "SHARD", "REMOVE", second)
 	rest, _ := io.ReadAll(output) // Wait reports how the tool has ended
 	if tool.Wait() == nil || !strings.Contains(string(rest), "somebody else") {
 		t.Errorf("the tool goes on with:\n%s", rest)
 	}
-	s.Home().AwaitField("shard_count", "1")
+	s.Coordinator().AwaitField("shard_count", "1")
 }
 
 func TestShardsToolLeavesASingleGroupAlone(t *testing.T) {

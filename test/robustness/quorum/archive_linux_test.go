@@ -68,7 +68,7 @@ type archiveTrial struct {
 const stillKeys = 200
 
 func (a *archiveTrial) startArchiver() {
-	seed := a.home().members[0]
+	seed := a.coordinator().members[0]
 	words := slices.Concat(a.outside.enter, []string{
 		testkit.SigrunBinary(a.t), "backup", a.store, "--source", seed.name + ":" + seed.Public.Port,
 		"--follow", "--every", "5m", "--segment-time", "2s",

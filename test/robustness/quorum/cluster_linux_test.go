@@ -17,7 +17,7 @@ import (
 	"sigrun/test/robustness/variants"
 )
 
-// A cluster has a home, and two more groups so that it need not be a party of a move.
+// A cluster has a coordinator, and two more groups so that it need not be a party of a move.
 const clusterSize = 3
 
 // clusterSettings have fewer loops and a longer timeout than a single group, because nine servers share the machine.
@@ -28,7 +28,7 @@ var clusterSettings = append([]string{
 // cluster is groups on one network. Its embedded group is that network, and has the members of all.
 type cluster struct {
 	*group
-	shards   []*group // the first is the home; the others may be outside of the cluster
+	shards   []*group // the first is the coordinator; the others may be outside of the cluster
 	outside  machine  // on the same network, for a tool; no fault strikes it
 	switches string   // the folder of variants.SwitchesVariable
 }
@@ -50,12 +50,12 @@ func startCluster(t *testing.T, kind harness.Kind) *cluster {
 	for _, m := range c.members {
 		m.ID = m.Do("CLUSTER", "MYID").Text
 	}
-	c.home().do("QUORUM", "SHARD", "ADD", c.shards[1].members[0].Listed, c.shards[2].members[0].Listed)
+	c.coordinator().do("QUORUM", "SHARD", "ADD", c.shards[1].members[0].Listed, c.shards[2].members[0].Listed)
 	c.awaitRest()
 	return c
 }
 
-func (c *cluster) home() *group { return c.shards[0] }
+func (c *cluster) coordinator() *group { return c.shards[0] }
 
 func (c *cluster) awaitAllOK() {
 	c.t.Helper()
@@ -74,28 +74,28 @@ func leaderInfo(among []*member) testkit.Info {
 	return nil
 }
 
-// isAtRest reports whether the INFO of the home shows nothing left to do.
-func isAtRest(home testkit.Info) bool {
-	for _, value := range home {
+// isAtRest reports whether the INFO of the coordinator shows nothing left to do.
+func isAtRest(coordinator testkit.Info) bool {
+	for _, value := range coordinator {
 		if strings.HasPrefix(value, "state=") && !strings.HasPrefix(value, "state=active") {
 			return false
 		}
 	}
-	return home["shard_slots_to_move"] == "0" && home["shard_open_move"] == "0"
+	return coordinator["shard_slots_to_move"] == "0" && coordinator["shard_open_move"] == "0"
 }
 
 // awaitRest waits until all moves have ended, and the shards agree on the map and serve each slot once.
 func (c *cluster) awaitRest() {
 	c.t.Helper()
 	c.await("the end of all moves", func() bool {
-		home := leaderInfo(c.home().running())
-		if !isAtRest(home) {
+		coordinator := leaderInfo(c.coordinator().running())
+		if !isAtRest(coordinator) {
 			return false
 		}
 		served := 0
 		for _, g := range c.shards {
 			fields := leaderInfo(g.running())
-			if fields["shard_id"] != "0" && fields["shard_map_version"] != home["shard_map_version"] {
+			if fields["shard_id"] != "0" && fields["shard_map_version"] != coordinator["shard_map_version"] {
 				return false
 			}
 			slots, _ := strconv.Atoi(fields["shard_slots"])
@@ -114,11 +114,11 @@ func moveCommand(to *group, slots ...int) []string {
 	return append(words, "NODE", to.members[0].ID)
 }
 
-// beginMove returns when the home has the goal that a slot belongs to a group.
+// beginMove returns when the coordinator has the goal that a slot belongs to a group.
 func (c *cluster) beginMove(slot int, to *group) {
 	c.t.Helper()
-	c.await("the home's consent to a move", func() bool {
-		through := c.home().running()[0]
+	c.await("the coordinator's consent to a move", func() bool {
+		through := c.coordinator().running()[0]
 		reply, _ := ask(through.Public.Addr, patience, moveCommand(to, slot)...)
 		return reply.IsOK()
 	})

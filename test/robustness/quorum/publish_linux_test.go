@@ -21,7 +21,7 @@ func (m *member) hasClosingSocket(t *testing.T) bool {
 // A message on a link that its sender has given up could arrive after the messages of the next link.
 func TestAbandonedLinkDeliversNoMessage(t *testing.T) {
 	c := startCluster(t, harness.Sigrun)
-	sender, receiver := c.shards[1].awaitOK(), c.home().awaitOK()
+	sender, receiver := c.shards[1].awaitOK(), c.coordinator().awaitOK()
 	subscriber := receiver.Dial()
 	subscriber.MustDo("SUBSCRIBE", "news")
 	expectDelivery := func(message string) {

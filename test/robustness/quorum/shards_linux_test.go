@@ -79,8 +79,8 @@ func (c *cluster) beginSession(total *tally, chance *rng.Source, workloads ...wo
 // operate sends requests to any member. Mostly it lets the cluster finish one first. They may fail for many reasons.
 func (s *session) operate(ctx context.Context, chance *rng.Source) {
 	for ; ctx.Err() == nil; time.Sleep(100 * time.Millisecond) {
-		home, _ := ask(oneOf(chance, s.home().members).Public.Addr, time.Second, "INFO", "shards")
-		if isAtRest(testkit.ParseInfo(home.Text)) || chance.Uint64n(20) == 0 {
+		coordinator, _ := ask(oneOf(chance, s.coordinator().members).Public.Addr, time.Second, "INFO", "shards")
+		if isAtRest(testkit.ParseInfo(coordinator.Text)) || chance.Uint64n(20) == 0 {
 			_, _ = ask(oneOf(chance, s.members).Public.Addr, 3*time.Second, s.randomRequest(chance)...)
 		}
 	}

@@ -15,7 +15,7 @@ import (
 // moveSteps are the names of variants.SwitchesVariable, in their order.
 var moveSteps = []string{"open", "importing", "keys", "ready", "released", "owned", "close"}
 
-// shuttle moves a slot back and forth between the two shards that are not the home.
+// shuttle moves a slot back and forth between the two shards that are not the coordinator.
 type shuttle struct {
 	*cluster
 	slot           int
@@ -36,8 +36,8 @@ func (s *shuttle) moveUntil(point string) *member {
 	s.switchOn(point)
 	order, found := moveCommand(s.target, s.slot), -1
 	s.await("a stop at "+point, func() bool {
-		if order != nil { // the home may stop before it replies
-			if reply, _ := ask(s.home().members[0].Public.Addr, glance, order...); reply.IsOK() {
+		if order != nil { // the coordinator may stop before it replies
+			if reply, _ := ask(s.coordinator().members[0].Public.Addr, glance, order...); reply.IsOK() {
 				order = nil
 			}
 		}
@@ -56,7 +56,7 @@ func (m *member) isStopped() bool {
 // finish waits for the end of the move, and turns around.
 func (s *shuttle) finish() {
 	s.t.Helper()
-	s.beginMove(s.slot, s.target) // a home that has stopped early may have lost the goal
+	s.beginMove(s.slot, s.target) // a coordinator that has stopped early may have lost the goal
 	s.awaitRest()
 	s.source, s.target = s.target, s.source
 }
@@ -128,7 +128,7 @@ func strikeAtEachStep(c *cluster, moment string, f stepFault) {
 		}
 		for _, role := range roles {
 			r.awaitProgress(100)
-			groups := map[string]*group{"home": s.home(), "source": s.source, "target": s.target}
+			groups := map[string]*group{"home": s.coordinator(), "source": s.source, "target": s.target}
 			s.strikeAt(step+" "+moment, groups[role], f)
 			c.t.Logf("%v: %s of the %s at the step %s", r.now(), f.name, role, step)
 		}

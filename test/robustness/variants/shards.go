@@ -47,7 +47,7 @@ func stopBetween(before, after *shards.Record, moment string) {
 	if after.Step != before.Step {
 		stopAt(string(after.Step.Phase) + moment)
 	}
-	if after.Shard != shards.Home || before.Map == nil || before.Map.Move.Number == after.Map.Move.Number {
+	if after.Shard != shards.Coordinator || before.Map == nil || before.Map.Move.Number == after.Map.Move.Number {
 		return
 	}
 	if before.Map.Move.Number != 0 {

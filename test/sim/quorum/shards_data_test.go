@@ -12,7 +12,7 @@ const (
 	oneOwner       sim.Invariant = "no two shards serve a slot"
 	keepsSlotData  sim.Invariant = "a committed log always has all data of a slot"
 	slotsAreFresh  sim.Invariant = "no reply about a slot is old"
-	servesHomeless sim.Invariant = "with the home cut off, the other shards serve, and finish their move"
+	servesHomeless sim.Invariant = "with the coordinator cut off, the other shards serve, and finish their move"
 	clusterSettles sim.Invariant = "after the faults each move ends, the maps agree, and no hidden key remains"
 )
 
@@ -149,7 +149,7 @@ func (s *site) commit(e *effect) {
 	if isClients := e.kind == addKeys || e.kind == expireKey; isClients && !before.serves(e.slot) {
 		c.w.Failf(oneOwner, "%v has changed slot %d, which its log does not give it", s, usedSlots[e.slot])
 	}
-	foundsAnew := s.isLost && before.record.Map == nil && s.committed.record.Shard == shards.Home
+	foundsAnew := s.isLost && before.record.Map == nil && s.committed.record.Shard == shards.Coordinator
 	wasOutside := before.record.Recovered || foundsAnew
 	readmitted := wasOutside && !s.committed.record.Recovered && s.committed.record.Shard != 0
 	step := &before.record.Step

@@ -33,7 +33,7 @@ type shardFlaws struct {
 type cluster struct {
 	w        *sim.World
 	flaws    shardFlaws
-	sites    []*site // the first has the home
+	sites    []*site // the first has the coordinator
 	moveSize int64   // a slot counts as one byte
 	reached  map[string]int
 	onStep   func(s *site) // follows the commit of a step of a move
@@ -187,39 +187,39 @@ func (c *cluster) runOperator() {
 	for _, s := range c.sites {
 		l := s.leader()
 		isClaimed := l != nil && l.machine.Claimed() != "" && !l.data.record.Recovered
-		// Nothing else can tell an empty home about its shards, so the operator waits until each has reached it.
+		// Nothing else can tell an empty coordinator about its shards, so the operator waits until each has reached it.
 		isUnheard := func(o *site) bool { return o != s && o.committed.record.Shard != 0 && !l.calledBy[o.index] }
 		if isClaimed && (s.index != 0 || !slices.ContainsFunc(c.sites, isUnheard)) {
 			l.after(0, func() { l.step(func() { c.logRequest("replace", l.machine.Replace()) }) })
 		}
 	}
-	home, other := c.sites[0].leader(), sim.Pick(w, c.sites[1:]...)
+	coordinator, other := c.sites[0].leader(), sim.Pick(w, c.sites[1:]...)
 	// If the only shard is recovered to a time before it had a record, no cluster is left.
 	isShard := func(s *site) bool { return s.committed.record.Shard != 0 }
-	if home != nil && home.data.record.Map == nil && !slices.ContainsFunc(c.sites, isShard) {
-		home.after(0, func() { home.step(func() { c.logRequest("found", home.machine.Add(nil)) }) })
+	if coordinator != nil && coordinator.data.record.Map == nil && !slices.ContainsFunc(c.sites, isShard) {
+		coordinator.after(0, func() { coordinator.step(func() { c.logRequest("found", coordinator.machine.Add(nil)) }) })
 	}
-	if home == nil || c.isAtRest || home.data.record.Map == nil {
+	if coordinator == nil || c.isAtRest || coordinator.data.record.Map == nil {
 		return
 	}
-	m := home.machine
+	m := coordinator.machine
 	switch w.Intn(4) {
 	case 0:
-		c.add(home, other)
+		c.add(coordinator, other)
 	case 1:
-		home.after(0, func() { home.step(func() { c.logRequest("remove", m.Remove(other.addrs()[0].Client())) }) })
+		coordinator.after(0, func() { coordinator.step(func() { c.logRequest("remove", m.Remove(other.addrs()[0].Client())) }) })
 	default:
-		wanted := shards.Assignment{To: sim.Pick(w, home.data.record.Map.Shards...).ID}
+		wanted := shards.Assignment{To: sim.Pick(w, coordinator.data.record.Map.Shards...).ID}
 		first := sim.Pick(w, usedSlots[:]...)
 		wanted.Slots.AddRange(first, min(first+w.Intn(4000), hashslot.Slots-1))
-		home.after(0, func() { home.step(func() { c.logRequest("assign", m.Assign([]shards.Assignment{wanted})) }) })
+		coordinator.after(0, func() { coordinator.step(func() { c.logRequest("assign", m.Assign([]shards.Assignment{wanted})) }) })
 	}
 }
 
-func (c *cluster) add(home *shardLeader, s *site) {
-	home.exchange(s.addrs(), home.status(nil), func(reply *shards.Status) {
+func (c *cluster) add(coordinator *shardLeader, s *site) {
+	coordinator.exchange(s.addrs(), coordinator.status(nil), func(reply *shards.Status) {
 		if reply != nil {
-			home.step(func() { c.logRequest("add", home.machine.Add([]*shards.Status{reply})) })
+			coordinator.step(func() { c.logRequest("add", coordinator.machine.Add([]*shards.Status{reply})) })
 		}
 	})
 }
@@ -235,14 +235,14 @@ func (c *cluster) logRequest(name string, err error) {
 func (c *cluster) begin() {
 	c.runClients()
 	c.await(clusterSettles, "a cluster", func() bool {
-		home := c.sites[0].leader()
-		if home == nil {
+		coordinator := c.sites[0].leader()
+		if coordinator == nil {
 			return false
 		}
-		missing := func(s *site) bool { return home.announced.Find(s.addrs()[0].Client()) == nil }
+		missing := func(s *site) bool { return coordinator.announced.Find(s.addrs()[0].Client()) == nil }
 		i := slices.IndexFunc(c.sites[1:], missing)
 		if i >= 0 {
-			c.add(home, c.sites[1+i])
+			c.add(coordinator, c.sites[1+i])
 		}
 		return i < 0
 	})
@@ -358,10 +358,10 @@ func (c *cluster) replaceGroup(s *site) {
 	s.foundGroup(listed[len(listed)-1].index + 1) // at all of the old addresses
 }
 
-// isSettled reports whether all shards have the home's map, exactly their slots, and no other keys.
+// isSettled reports whether all shards have the coordinator's map, exactly their slots, and no other keys.
 func (c *cluster) isSettled() bool {
-	home := c.sites[0].committed.record.Map
-	if home == nil || home.Pending() > 0 || home.Move.Number != 0 {
+	coordinator := c.sites[0].committed.record.Map
+	if coordinator == nil || coordinator.Pending() > 0 || coordinator.Move.Number != 0 {
 		return false
 	}
 	var served shards.SlotSet
@@ -370,9 +370,9 @@ func (c *cluster) isSettled() bool {
 		if r.Map != nil && s.committed.hasKeys(hashslot.All().Without(r.Served())) {
 			return false
 		}
-		place := home.Shard(r.Shard)
+		place := coordinator.Shard(r.Shard)
 		isInPlace := place != nil && place.State == shards.Active && place.Slots == *r.Served()
-		if r.Shard != 0 && (!isInPlace || r.Map.Version != home.Version || r.Recovered) {
+		if r.Shard != 0 && (!isInPlace || r.Map.Version != coordinator.Version || r.Recovered) {
 			return false
 		}
 		served = *served.Union(r.Served())
@@ -380,9 +380,10 @@ func (c *cluster) isSettled() bool {
 	return served.Len() == hashslot.Slots
 }
 
-// loseHome cuts the home off for good. All slots of the others have to be served, also those of a move between them.
-func (c *cluster) loseHome() {
-	c.await(clusterSettles, "a home that knows all shards", c.isSettled)
+// loseCoordinator cuts the coordinator off for good. All slots of the others have to be served, also those of a move
+// between them.
+func (c *cluster) loseCoordinator() {
+	c.await(clusterSettles, "a coordinator that knows all shards", c.isSettled)
 	c.isAtRest = false
 	c.w.Advance(c.w.UpTo(5 * time.Second))
 	c.isAtRest = true
@@ -394,18 +395,18 @@ func (c *cluster) loseHome() {
 	begin := c.w.Now()
 	c.await(servesHomeless, "answers about all slots of the other shards", func() bool {
 		for slot, number := range usedSlots {
-			involvesHome := func(s *site) bool {
+			involvesCoordinator := func(s *site) bool {
 				step := &s.committed.record.Step
-				return step.Slots.Has(number) && (step.Source == shards.Home || step.Target == shards.Home)
+				return step.Slots.Has(number) && (step.Source == shards.Coordinator || step.Target == shards.Coordinator)
 			}
-			isHomes := c.sites[0].committed.serves(slot) || slices.ContainsFunc(c.sites, involvesHome)
-			if !isHomes && c.answeredAt[slot] <= begin {
+			isCoordinators := c.sites[0].committed.serves(slot) || slices.ContainsFunc(c.sites, involvesCoordinator)
+			if !isCoordinators && c.answeredAt[slot] <= begin {
 				return false
 			}
 		}
 		return true
 	})
-	c.reached["served without the home"]++
+	c.reached["served without the coordinator"]++
 }
 
 func (c *cluster) play() {
@@ -419,7 +420,7 @@ func (c *cluster) play() {
 	c.isAtRest = true
 	c.await(clusterSettles, "a settled cluster", c.isSettled)
 	if w.OneIn(4) {
-		c.loseHome()
+		c.loseCoordinator()
 	}
 }
 
@@ -427,7 +428,7 @@ func (c *cluster) play() {
 var shardSituations = []string{
 	"importing", "ready", "owned", "dropped", "released", "cancelled", "answer about a slot", "flush refused",
 	"add", "remove", "assign", "replace", "has joined", "is removed from", "recovered with a loss",
-	"recovered without a loss", "goes on from version", "has admitted this group", "served without the home",
+	"recovered without a loss", "goes on from version", "has admitted this group", "served without the coordinator",
 	"Took back the slots",
 }
 

@@ -116,7 +116,7 @@ func (s *Shard) SetRecord(encoded string) error {
 	if served := record.Served(); s.Slots != nil || served.Len() < hashslot.Slots {
 		s.SetSlots(served)
 	}
-	if s.Slots != nil || record.Shard > shards.Home {
+	if s.Slots != nil || record.Shard > shards.Coordinator {
 		s.Number = cmp.Or(s.Number, int(record.Shard))
 	}
 	return nil

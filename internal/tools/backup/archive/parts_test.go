@@ -12,7 +12,7 @@ import (
 
 const travellingSlot = 0
 
-// journey is the streams of three shards, between which one slot moves. The home keeps all other slots.
+// journey is the streams of three shards, between which one slot moves. The coordinator keeps all other slots.
 type journey struct {
 	streams [3]*recorder
 	records [3]shards.Record
@@ -107,7 +107,7 @@ func TestEachSlotIsInOnePartWhereverThePeriodsEnd(t *testing.T) {
 				t.Errorf("ends %v: shard %d lacks keys at %v", ends, p.ShardNumber(), p.End)
 			}
 			if p.Slots.Has(travellingSlot+1) && p.End != periods[0].End {
-				t.Errorf("ends %v: the home's other slots end at %v, want %v", ends, p.End, periods[0].End)
+				t.Errorf("ends %v: the coordinator's other slots end at %v, want %v", ends, p.End, periods[0].End)
 			}
 		}
 		if slots != hashslot.Slots {

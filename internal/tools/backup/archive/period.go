@@ -19,7 +19,7 @@ type Period struct {
 // Alone returns a period without segments for each shard of the backup.
 func (b *Backup) Alone() (periods []Period) {
 	for i, shard := range b.Shards {
-		// Older releases gave the home's number to a group that had just been removed.
+		// Older releases gave the coordinator's number to a group that had just been removed.
 		if isRemoved := i > 0 && shard.Number == 1 && shard.SlotSet().Empty(); !isRemoved {
 			periods = append(periods, Period{Base: b, Shard: i, Start: shard.Position, End: shard.Position})
 		}

@@ -16,8 +16,8 @@ import (
 
 // This file has what differs in a cluster of quorum groups. Its shards have numbers, and its moves can be paused.
 
-// Home is the number of a cluster's first shard. A single server or group counts as that shard.
-const Home = 1
+// Coordinator is the number of a cluster's first shard. A single server or group counts as that shard.
+const Coordinator = 1
 
 // OwnNumber returns the shard that the server says it is. That is 0 if its group has yet to be added to a cluster, or
 // has been removed from one.
@@ -25,7 +25,7 @@ func (s *Shard) OwnNumber() int {
 	if isOutside(s.Info) {
 		return 0
 	}
-	return max(int(s.Info.Int("shard_id")), Home)
+	return max(int(s.Info.Int("shard_id")), Coordinator)
 }
 
 // Layout is what one server knows about its cluster of groups. It is zero for any other kind of server.
@@ -124,16 +124,16 @@ const movePauseSeconds = "10"
 
 // pauseMoves lets no further move begin in a cluster of groups. The pause ends by itself.
 func (set Set) pauseMoves(ctx context.Context) error {
-	home := set[0]
-	if home.Number == 0 {
+	coordinator := set[0]
+	if coordinator.Number == 0 {
 		return nil
 	}
-	if _, err := home.Conn.Do(ctx, "QUORUM", "SHARD", "PAUSE", movePauseSeconds); err != nil {
+	if _, err := coordinator.Conn.Do(ctx, "QUORUM", "SHARD", "PAUSE", movePauseSeconds); err != nil {
 		return err
 	}
-	info, err := home.Conn.Info(ctx, "shards")
+	info, err := coordinator.Conn.Info(ctx, "shards")
 	if err == nil && info["shard_open_move"] != "0" {
-		return home.unsettled("is finishing a move of slots")
+		return coordinator.unsettled("is finishing a move of slots")
 	}
 	return err
 }

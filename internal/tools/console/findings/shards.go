@@ -33,7 +33,7 @@ func shardProblem(f *facts) *Finding {
 }
 
 func slotsMoving(f *facts) *Finding {
-	if f.info.Int("shard_slots_to_move") == 0 || f.info.Int("shard_id") != client.HomeShard {
+	if f.info.Int("shard_slots_to_move") == 0 || f.info.Int("shard_id") != client.CoordinatorShard {
 		return nil
 	}
 	return found(Note, "Slots are moving between the shards.",

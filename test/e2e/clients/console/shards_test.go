@@ -9,11 +9,11 @@ import (
 	"sigrun/test/harness"
 )
 
-// startTwoShards puts the key b on the home, and {a}1 and {a}2 on the other shard.
+// startTwoShards puts the key b on the coordinator, and {a}1 and {a}2 on the other shard.
 func startTwoShards(t *testing.T, members int, settings ...string) *harness.Shards {
 	s := harness.StartShards(t, 2, members, settings...)
 	s.Add(1)
-	s.Home().Run("SET b low")
+	s.Coordinator().Run("SET b low")
 	s.Leader(1).Run("MSET {a}1 high {a}2 high")
 	return s
 }
@@ -21,17 +21,17 @@ func startTwoShards(t *testing.T, members int, settings ...string) *harness.Shar
 func TestShardsAreDrawnFromAnyMember(t *testing.T) {
 	needBrowser(t)
 	s := startTwoShards(t, 3)
-	home, second := s.Groups[0], s.Groups[1]
+	coordinator, second := s.Groups[0], s.Groups[1]
 	p := start(t, second.Followers()[0].Public.Addr).open()
 	p.sees("Keys on all primaries\n3\n", "6 of 6", "leader of shard 1").withoutProblems().shoot("shards-overview")
 	p.visit("keys").sees("3 keys").key("b").sees("low").key("{a}1").sees("high")
 
-	s.Home().Run("QUORUM SHARD PAUSE 600")
+	s.Coordinator().Run("QUORUM SHARD PAUSE 600")
 	s.Move("b", 1)
-	p.visit("topology").sees("Shard 1 (home)", "1 slot left to move", "No move starts", "8,193 after the moves")
+	p.visit("topology").sees("Shard 1 (coordinator)", "1 slot left to move", "No move starts", "8,193 after the moves")
 	p.until("document.querySelectorAll('.card').length === 6").withoutProblems().fits("shards")
 
-	successor := home.Followers()[0]
+	successor := coordinator.Followers()[0]
 	testkit.Eventually(t, "checks that pass", func() bool { // they fail for a moment after a stall
 		p.visit("topology").clickIn(successor.Public.Addr, "Fail over…").fill("Name of the node", successor.Public.Addr)
 		return !strings.Contains(p.text(), "A check has failed")
@@ -39,7 +39,7 @@ func TestShardsAreDrawnFromAnyMember(t *testing.T) {
 	p.save()
 	harness.Await(t, "the handover", successor.Leads)
 
-	for _, m := range home.Members {
+	for _, m := range coordinator.Members {
 		m.Kill()
 	}
 	p.visit("topology").until("document.querySelectorAll('.card.bad').length === 3").sees("degraded")
@@ -49,15 +49,15 @@ func TestShardsAreDrawnFromAnyMember(t *testing.T) {
 func TestDeadMembersOfShardsAreCounted(t *testing.T) {
 	needBrowser(t)
 	s := startTwoShards(t, 3, "quorum-timeout 5000") // a member without a leader holds connections for two of these
-	home, second := s.Groups[0], s.Groups[1]
-	survivor, dead := home.Followers()[0], home.Followers()[1]
+	coordinator, second := s.Groups[0], s.Groups[1]
+	survivor, dead := coordinator.Followers()[0], coordinator.Followers()[1]
 	start(t, survivor.Addr).open().sees("Keys on all primaries\n3\n", "6 of 6") // the local port does not relay
 
 	dead.Kill()
 	p := start(t, second.Members[0].Public.Addr).open()
 	p.sees("Keys on all primaries\n3\n", "5 of 6", dead.Public.Addr, "cannot reach this member")
 
-	for _, m := range home.Members {
+	for _, m := range coordinator.Members {
 		if m != survivor && m != dead {
 			m.Kill()
 		}
@@ -85,24 +85,24 @@ func TestListingGoesOnPastADeadShard(t *testing.T) {
 func TestLeaderIsReachedAfterTheFollowerThatNamedItHasDied(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
-	home := startTwoShards(t, 3).Groups[0]
-	seed := home.Followers()[0]
+	coordinator := startTwoShards(t, 3).Groups[0]
+	seed := coordinator.Followers()[0]
 	c := start(t, seed.Public.Addr).owner()
 	c.await("topology", object{}, `"kind":"shards"`)
 	c.await("list", object{"separator": ":"}, `"name":"b"`)
 	seed.Kill()
-	c.await("list", object{"separator": ":", "node": home.Leader().Public.Addr}, `"name":"b"`)
+	c.await("list", object{"separator": ":", "node": coordinator.Leader().Public.Addr}, `"name":"b"`)
 }
 
 func TestShardsForAUserWhoCannotListThem(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
 	s := startTwoShards(t, 1)
-	s.Home().Run("ACL SETUSER viewer on >secret ~* +@all -@admin")
+	s.Coordinator().Run("ACL SETUSER viewer on >secret ~* +@all -@admin")
 	c := start(t, s.Groups[1].Members[0].Public.Addr)
 	c.user("viewer", "secret").await("topology", object{}, `"kind":"shards"`, `"shard":1`, `"shard":2`, `"keys":2`)
 
 	c.owner().run("QUORUM SHARD LIST").has(http.StatusOK, "slots-to-move")
 	c.owner().unlocked().run("QUORUM SHARD REMOVE " + s.Groups[1].Members[0].Listed).lacks(`"OK"`)
-	s.Home().AwaitField("shard_count", "2")
+	s.Coordinator().AwaitField("shard_count", "2")
 }

@@ -25,9 +25,9 @@ func (m *Machine) changeShard(id ID, edit func(s *Shard)) {
 	m.changeMap(func(next *Map) { edit(next.Shard(id)) })
 }
 
-func (m *Machine) leadsCluster() bool { return m.record.Shard == Home && !m.record.awaitsMap() }
+func (m *Machine) leadsCluster() bool { return m.record.Shard == Coordinator && !m.record.awaitsMap() }
 
-func (m *Machine) homeHasWork() bool {
+func (m *Machine) coordinatorHasWork() bool {
 	if !m.leadsCluster() {
 		return false
 	}
@@ -36,7 +36,7 @@ func (m *Machine) homeHasWork() bool {
 	return present.Pending() > 0 || slices.ContainsFunc(present.Shards, isUnsettled) || len(m.record.Removed) > 0
 }
 
-func (m *Machine) advanceHome() {
+func (m *Machine) advanceCoordinator() {
 	if !m.leadsCluster() {
 		return
 	}
@@ -79,8 +79,8 @@ func (m *Machine) forgetRemoved() {
 
 // obstacleToJoining says what a new shard waits for before it may get slots, or is "".
 //
-// A recovered home learns the shards from its own disk and from the other shards. If none of these knew the new shard,
-// the home would hand out its slots a second time.
+// A recovered coordinator learns the shards from its own disk and from the other shards. If none of these knew the new
+// shard, the coordinator would hand out its slots a second time.
 func (m *Machine) obstacleToJoining(joiner *Shard) string {
 	for _, other := range m.record.Others() {
 		switch status := m.StatusOf(other.ID); {
@@ -91,7 +91,7 @@ func (m *Machine) obstacleToJoining(joiner *Shard) string {
 		}
 	}
 	if !m.at.Stored {
-		return "a member of the home is down or behind"
+		return "a member of the coordinator is down or behind"
 	}
 	return ""
 }
@@ -160,7 +160,7 @@ func (m *Machine) openMove() {
 	}
 }
 
-// Obstacle says why the home does not go on with a shard, or is "".
+// Obstacle says why the coordinator does not go on with a shard, or is "".
 func (m *Machine) Obstacle(s *Shard) string {
 	switch {
 	case !m.leadsCluster():
