@@ -50,7 +50,7 @@ type barrier struct {
 	grown   peer.Signal // wakes the goroutine that proposes
 	tryStep func()      // makes that step at once, if nobody else is making one
 
-	gathering gathering
+	groupCommit groupCommit
 
 	mu   sync.Mutex   // keeps a ping out of the feed once the mode is no longer leading
 	mode atomic.Int32 // changes with all partitions locked
@@ -95,7 +95,7 @@ func (b *barrier) proposalDue() bool {
 
 // gathers reports whether so many bytes of effects should not be proposed yet.
 func (b *barrier) gathers(size uint64) bool {
-	return size == 0 || b.gathering.holds(size, clock.Real.Mono)
+	return size == 0 || b.groupCommit.holds(size, clock.Real.Mono)
 }
 
 // Committed implements effects.Group.

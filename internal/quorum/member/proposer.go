@@ -54,7 +54,7 @@ func (p *proposer) propose(n *quorum.Node) (any bool) {
 			p.unitEnd = p.barrier.endProposal()
 			p.waiting = append(p.waiting, timedProposal{p.unitEnd, proc.Uptime()})
 		}
-		p.barrier.gathering.proposed(p.reader.Lag(), clock.Real.Mono())
+		p.barrier.groupCommit.proposed(p.reader.Lag(), clock.Real.Mono())
 		to := min(p.unitEnd, from+room)
 		p.views = p.reader.Views(p.views[:0], to)
 		n.Replicate(p.views, to == p.unitEnd)
@@ -93,7 +93,7 @@ func (p *proposer) released(offset uint64) {
 func (p *proposer) allCommitted(end uint64) {
 	b := p.barrier
 	released, waiting := end-b.net.Released(), b.engine.Feed.End()-end
-	if b.gathering.committed(released, waiting, clock.Real.Mono()) {
+	if b.groupCommit.committed(released, waiting, clock.Real.Mono()) {
 		p.delay.Reset(gatherTime)
 	}
 }

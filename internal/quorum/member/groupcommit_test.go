@@ -21,7 +21,7 @@ const (
 // times. After each reply, its client takes the time next to write again.
 func playWrites(first []time.Duration, next time.Duration) (meanLatency time.Duration) {
 	const tick = 10 * time.Microsecond
-	var g gathering
+	var g groupCommit
 	var waiting, proposed []time.Duration // when each write arrived
 	var commitAt, latencies time.Duration
 	arrivals, writes := map[time.Duration]int{}, 0
@@ -57,7 +57,7 @@ func every(period time.Duration, count int) (times []time.Duration) {
 	return times
 }
 
-func TestGatheringKeepsWritesQuick(t *testing.T) {
+func TestGroupCommitKeepsWritesQuick(t *testing.T) {
 	const roundTrip = 100 * time.Microsecond
 	for name, c := range map[string]struct {
 		first []time.Duration
@@ -75,13 +75,13 @@ func TestGatheringKeepsWritesQuick(t *testing.T) {
 	}
 }
 
-func TestGatheringEndsByTimeOrSize(t *testing.T) {
+func TestGroupCommitEndsByTimeOrSize(t *testing.T) {
 	at := func(d time.Duration) func() int64 { return func() int64 { return int64(d) } }
-	for name, begin := range map[string]func(g *gathering){
-		"a proposal":     func(g *gathering) { g.proposed(1, 0) },
-		"a commit delay": func(g *gathering) { g.committed(2*gatherSize, 1, 0) },
+	for name, begin := range map[string]func(g *groupCommit){
+		"a proposal":     func(g *groupCommit) { g.proposed(1, 0) },
+		"a commit delay": func(g *groupCommit) { g.committed(2*gatherSize, 1, 0) },
 	} {
-		var g gathering
+		var g groupCommit
 		begin(&g)
 		if !g.holds(gatherSize-1, at(gatherTime-1)) {
 			t.Errorf("after %s, effects do not gather", name)

@@ -14,7 +14,7 @@ const (
 	gatherPause = 16
 )
 
-// gathering decides when effects are proposed. A proposal costs every member a message and a sync, whatever its size.
+// groupCommit decides when effects are proposed. A proposal costs every member a message and a sync, whatever its size.
 // So effects gather in two cases:
 //
 //   - While a proposal is on its way, they wait for its commit.
@@ -25,7 +25,7 @@ const (
 // bring the writes together, as with clients that do not wait for replies, or have other work between them.
 //
 // Sizes are in bytes, and times by the clock's Mono. Any goroutine may call holds; driver.mu guards the other methods.
-type gathering struct {
+type groupCommit struct {
 	until  atomic.Int64  // 0 if effects wait for nothing
 	enough atomic.Uint64 // effects of at least this size are proposed at once
 
@@ -35,13 +35,13 @@ type gathering struct {
 }
 
 // holds reports whether effects of that size should wait. It calls now only if it has to.
-func (g *gathering) holds(size uint64, now func() int64) bool {
+func (g *groupCommit) holds(size uint64, now func() int64) bool {
 	until := g.until.Load()
 	return until != 0 && size < g.enough.Load() && now() < until
 }
 
 // proposed follows a proposal. size is that of all effects that were waiting.
-func (g *gathering) proposed(size uint64, now int64) {
+func (g *groupCommit) proposed(size uint64, now int64) {
 	if fewCameBack := g.delaying && size < g.enough.Load()*3/4; fewCameBack {
 		g.pause = gatherPause
 	}
@@ -51,7 +51,7 @@ func (g *gathering) proposed(size uint64, now int64) {
 
 // committed follows the commit of the last proposal, which releases some effects while others are waiting. It reports
 // whether a commit delay begins. The caller then has to make a step after gatherTime.
-func (g *gathering) committed(released, waiting uint64, now int64) bool {
+func (g *groupCommit) committed(released, waiting uint64, now int64) bool {
 	expected := min((released+waiting)*9/10, gatherSize) // a few stragglers must not hold up the rest
 	g.pause = max(g.pause-1, 0)
 	if manyMissedIt := g.delayed && waiting > released/3; manyMissedIt {
@@ -67,7 +67,7 @@ func (g *gathering) committed(released, waiting uint64, now int64) bool {
 	return g.delaying
 }
 
-func (g *gathering) wait(enough uint64, now int64) {
+func (g *groupCommit) wait(enough uint64, now int64) {
 	g.enough.Store(enough)
 	g.until.Store(now + int64(gatherTime))
 }
